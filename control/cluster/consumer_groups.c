@@ -40,6 +40,14 @@ static uint64_t age_ms(uint64_t time_ns)
 	return time_ns != 0 ? now_ms - MIN(now_ms, time_ns / QR_NS_PER_MS) : 0;
 }
 
+static json_t *member_of(const struct quorate_group_offset *at)
+{
+	if (at->member == 0 || at->members == 0)
+		return json_null();
+	return at->member == QUORATE_MEMBER_KAFKA ? json_string("kafka")
+						  : json_sprintf("%016" PRIx64, at->member);
+}
+
 #define PARTITION(X)                                                                               \
 	X(WHOLE, partition, "", at->partition)                                                     \
 	X(WHOLE, offset, "Committed: the next record that the group processes", at->offset)        \
@@ -50,10 +58,10 @@ static uint64_t age_ms(uint64_t time_ns)
 	X(WHOLE, lag_ms, "Age of the oldest of them; 0: there is none", age_ms(at->next_time_ns))  \
 	X(WHOLE, lost_records, "Records that were deleted before the group processed them",        \
 	  next - at->offset)                                                                       \
-	X(TEXT, member, "The id of the member that claimed the partition; null: none holds it",    \
-	  at->member != 0 && at->members != 0 ? json_sprintf("%016" PRIx64, at->member)            \
-					      : json_null(),                                       \
-	  .none = true)                                                                            \
+	X(TEXT, member,                                                                            \
+	  "The id of the member that claimed the partition; 'kafka': the members are Kafka's "     \
+	  "clients; null: none holds it",                                                          \
+	  member_of(at), .none = true)                                                             \
 	X(WHOLE, commit_ms, "Time of the last commit or claim, since 1970",                        \
 	  at->commit_time_ns / QR_NS_PER_MS)
 static const struct ctl_resource partition_resource = CTL_RESOURCE("ConsumerPartition", PARTITION);
@@ -242,7 +250,7 @@ int ctl_groups_check_idle(struct ctl_groups_request *request, const json_t *grou
 	(void)snprintf(request->problem, sizeof(request->problem),
 		       "consumer group '%s' has %" PRIu64
 		       " live member%s: stop all members first; one "
-		       "that was killed counts until its lease ends",
+		       "that was killed counts until its lease or session ends",
 		       request->group, members, members == 1 ? "" : "s");
 	return QUORATE_LOCKED;
 }

@@ -11,6 +11,7 @@
 #include "control/base/heap.h"
 #include "control/kafka/groups/consumers.h"
 #include "control/kafka/groups/store.h"
+#include "control/kafka/groups/upkeep.h"
 #include "control/kafka/handlers/sender.h"
 #include "control/kafka/server/connection.h"
 #include "control/kafka/server/worker.h"
@@ -126,6 +127,7 @@ void kafka_loop_fini(struct kafka_gateway *gateway)
 	kafka_senders_fini(gateway);
 	kafka_store_destroy(gateway->store);
 	quorate_close(gateway->client);
+	kafka_upkeep_fini(gateway);
 	kafka_coordinator_fini(&gateway->groups);
 	kafka_peers_fini(&gateway->peers);
 	kafka_pool_fini(&gateway->topics.pool);
@@ -222,6 +224,7 @@ enum qr_error kafka_loop_turn(struct kafka_gateway *gateway)
 	if (kafka_gateway_is_first(gateway)) {
 		kafka_sessions_turn(gateway);
 		kafka_store_turn(gateway->store);
+		kafka_upkeep_turn(gateway);
 	}
 	if (gateway->now_ns >= gateway->tick_ns)
 		tick(gateway);

@@ -13,6 +13,7 @@
 
 #include "dataplane/admin/notify.h"
 #include "dataplane/client/auth/access.h"
+#include "dataplane/config/quantity.h"
 #include "dataplane/keys/keys.h"
 
 #include <pthread.h>
@@ -22,7 +23,8 @@
 #include <sys/resource.h>
 
 #define LOOPS_MAX 16u
-#define INITIAL_DELAY_MS 3000u /* as in Kafka */
+#define INITIAL_DELAY_MS 3000u			    /* as in Kafka */
+#define RETENTION_NS (KAFKA_SECOND * 3600 * 24 * 7) /* as Kafka's offsets.retention.minutes */
 
 struct options {
 	const char *config;
@@ -30,6 +32,7 @@ struct options {
 	uint32_t loop_count;
 	uint64_t initial_delay_ms;
 	bool auto_create;
+	qr_ns retention_ns;
 	const char *certificate;
 	const char *key;
 	struct kafka_policy policy;
@@ -55,6 +58,12 @@ static void read_initial_delay(void *field, char *text, struct argp_state *state
 {
 	if (ctl_units_parse_u64(text, INT32_MAX, field) != QR_OK)
 		ctl_usage_refuse(state, "--initial-rebalance-delay: give a number of milliseconds");
+}
+
+static void read_retention(void *field, char *text, struct argp_state *state)
+{
+	if (!dp_config_duration(text, field) || *(qr_ns *)field < KAFKA_SECOND)
+		ctl_usage_refuse(state, "--offsets-retention: give 1s or more, such as 30d");
 }
 
 /* The other half of the cores is for the node, and for the kernel's work on both their sockets. */
@@ -94,6 +103,9 @@ static void read_options(int argc, char **argv, struct options *options)
 		{"initial-rebalance-delay", 0, "MS",
 		 "How long an empty classic group waits for more members; default: 3000",
 		 offsetof(struct options, initial_delay_ms), read_initial_delay},
+		{"offsets-retention", 0, "TIME",
+		 "Delete the offsets of a group that has been empty this long; default: 7d",
+		 offsetof(struct options, retention_ns), read_retention},
 		{"certificate", 0, "FILE", "PEM: offer TLS; with --key. SIGHUP reads both again",
 		 offsetof(struct options, certificate), NULL},
 		{"key", 0, "FILE", "PEM: the certificate's private key",
@@ -304,6 +316,7 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 			.config = config,
 			.policy = options->policy,
 			.creates_topics = options->auto_create,
+			.groups.retention_ns = options->retention_ns,
 			.client = start_client(config, node->node, is_secured),
 			.groups.initial_delay_ns = options->initial_delay_ms * KAFKA_MS,
 		};
@@ -353,7 +366,8 @@ static enum ctl_exit run(const struct dp_config *config, const struct dp_node_co
 int main(int argc, char **argv)
 {
 	struct options options = {.loop_count = default_loop_count(),
-				  .initial_delay_ms = INITIAL_DELAY_MS};
+				  .initial_delay_ms = INITIAL_DELAY_MS,
+				  .retention_ns = RETENTION_NS};
 	const struct dp_node_config *node;
 	struct dp_config *config;
 	enum ctl_exit result;

@@ -3,7 +3,7 @@
  * A crash loses nothing.
  *
  * A query for offsets wakes a resting partition. So the thread runs only while the daemon is
- * scraped, and pauses longer in a cluster with many partitions.
+ * scraped, and pauses longer in a cluster with many partitions or groups.
  */
 #include "control/metrics/lag.h"
 
@@ -22,6 +22,7 @@
 #define SECOND 1000000000ull
 #define PAUSE_NS (3 * SECOND)
 #define PAUSE_PER_PARTITION_NS (SECOND / 100)
+#define PAUSE_PER_GROUP_NS (SECOND / 500)
 #define WANTED_NS (600 * SECOND) /* after a scrape */
 
 struct ctl_lag {
@@ -188,6 +189,7 @@ static qr_ns survey_cluster(struct ctl_lag *lag, struct ctl_lag_survey *survey)
 	ctl_watch_release(lag->daemon->watch, picture);
 	if (lag->client != NULL && !lag->thread.is_stopping)
 		(void)quorate_transactions_undecided(lag->client, add_hold, survey);
+	pause_ns = MAX(pause_ns, survey->count * PAUSE_PER_GROUP_NS);
 	if (survey->count > CTL_LAG_GROUPS_MAX) {
 		qsort(survey->groups, survey->count, sizeof(*survey->groups), by_urgency);
 		survey->omitted_groups = survey->count - CTL_LAG_GROUPS_MAX;

@@ -6,9 +6,10 @@ import {byId, fill, h} from './dom.js';
 import {sentence, span, whole} from './units.js';
 
 const GROUPS_MAX = 100; // shown: those with the most lag
+const PAUSE_MS = 2; // for each group beyond those, because a long list is work for the nodes
 const COLUMNS = ['Offset', 'Lag', 'Lag in time', 'Lost', 'Last commit'];
 
-let view = null; // {log, opened: a group's name or null, isBusy}; each click makes a new one
+let view = null; // {log, opened: a group's name or null, isBusy, dueMs}; each click makes a new one
 
 const figure = (text, style) => h('td', {class: `figure ${style ?? ''}`}, text);
 
@@ -60,11 +61,14 @@ export async function look() {
 	const mine = view;
 	let content;
 
-	if (mine.isBusy)
+	if (mine.isBusy || performance.now() < mine.dueMs)
 		return;
 	mine.isBusy = true;
 	try {
-		content = table(await ask(mine));
+		const groups = await ask(mine);
+
+		mine.dueMs = performance.now() + (groups.length - GROUPS_MAX) * PAUSE_MS;
+		content = table(groups);
 	} catch (error) {
 		if (!(error instanceof Problem))
 			throw error;

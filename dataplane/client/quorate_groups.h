@@ -78,6 +78,9 @@ struct quorate_group_offset {
 	uint64_t next_time_ns; /* append time of the oldest unprocessed record; 0: there is none */
 };
 
+/** The `member` of a partition while Kafka's clients are the group's members. */
+#define QUORATE_MEMBER_KAFKA UINT64_MAX
+
 typedef void (*quorate_group_offset_fn)(void *user, const struct quorate_group_offset *offset);
 
 /**

@@ -37,6 +37,9 @@ When it accepts connections, it prints:
 *--initial-rebalance-delay* _MS_
 	How long an empty classic group waits for more members, as Kafka's _group.initial.rebalance.delay.ms_. Default: 3000.
 
+*--offsets-retention* _TIME_
+	Delete the offsets of a group that has had no members and no commits for this long. Give all gateways the same value. Default: 7d.
+
 *--certificate* _FILE_, *--key* _FILE_
 	Offer TLS with this certificate and its private key, both in PEM. *SIGHUP* reads them again, for new connections. The gateway keeps the old ones if the
 	new ones are unusable or outside their dates.

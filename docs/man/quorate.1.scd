@@ -558,7 +558,7 @@ Both take *--watch*, and need no control daemon.
 
 ## consumer-group reset LOG[/PARTITION] GROUP; consumer-group delete LOG GROUP
 
-*reset* moves a group's offsets, and creates the group if need be. *delete* removes its offsets. Both refuse a group with live members, but do not see those that use Kafka's protocol. On a terminal they ask
+*reset* moves a group's offsets, and creates the group if need be. *delete* removes its offsets. Both refuse a group with live members, including those that use Kafka's protocol. On a terminal they ask
 first, unless you give *--yes*. With *--dry-run* they change nothing. *reset* takes one target:
 
 *--to-start*, *--to-end*

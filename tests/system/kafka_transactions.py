@@ -125,7 +125,7 @@ def offsets(site):
     producer, group = started(site, "offsets", bumping), f"group-{bumping}"
     equal((producer.commit_offset(group, "input", 4), producer.commit_offset(group, "input", 6, "note")), (0, 0), "two offsets")
     equal((producer.fetch_offset(group, "input"), producer.fetch_offset(group, "input", False)), ((UNSTABLE, -1, ""), (0, -1, "")), "before the commit")
-    refused = (producer.commit_offset(group, "input", 7, "x" * 128), producer.commit_offset("second", "input", 1))
+    refused = (producer.commit_offset(group, "input", 7, "x" * 4097), producer.commit_offset("second", "input", 1))
     equal(refused, (METADATA_TOO_LARGE, POLICY_VIOLATION), "long metadata, and a second group")
     equal((producer.end(True), producer.fetch_offset(group, "input")), (0, (0, 6, "note")), "after the commit")
     equal((producer.commit_offset(group, "input", 9), producer.end(False), producer.fetch_offset(group, "input")), (0, 0, (0, 6, "note")), "after an abort")

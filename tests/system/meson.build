@@ -102,6 +102,7 @@ cluster_tests = {
   'kafka_isolation': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_late': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_names': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'kafka_offsets': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_oracle': {'timeout': 900, 'tools': ['kafka', 'java'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_records': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, libquorate.get_shared_lib()]},
   'kafka_security': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
@@ -184,7 +185,7 @@ long_tests = [
   'compaction_faults', 'compaction_limits', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
   'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'identity', 'ipv6', 'issuers', 'joining',
   'journal', 'kafka_applications', 'kafka_brokers', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_homes', 'kafka_java', 'kafka_names', 'kafka_oracle',
-  'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',
+  'kafka_offsets', 'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',
   'log_rules', 'login', 'lost_control', 'majority', 'many', 'many_groups', 'members', 'metrics', 'moving', 'oauth', 'operating', 'page', 'pause', 'records', 'repair',
   'resizing', 'retention', 'scrub', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files',
   'service_health', 'service_library', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
@@ -195,7 +196,7 @@ long_tests = [
 # and the metrics, which are long only because they install Prometheus.
 gate_tests = [
   'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults', 'compaction_limits',
-  'disk', 'engines', 'gate', 'journal', 'kafka_brokers', 'kafka_exactly_once', 'kafka_groups',
+  'disk', 'engines', 'gate', 'journal', 'kafka_brokers', 'kafka_exactly_once', 'kafka_groups', 'kafka_offsets',
   'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'transaction_faults', 'transaction_resolver',
 ]
 

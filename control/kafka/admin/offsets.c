@@ -1,8 +1,10 @@
 /*
  * Answers DeleteGroups and OffsetDelete, which delete cursors and need no daemon. Each first asks
  * the topics for members of Quorate's own protocol, and deletes only where there are none. A crash
- * leaves some cursors deleted, and the same request deletes the others.
+ * leaves some cursors deleted, and the same request deletes the others. In an offline partition
+ * the deletion is deferred, as a commit is, if the group is known to use that partition.
  */
+#include "control/kafka/coordinator/positions.h"
 #include "control/kafka/server/fanout.h"
 #include "control/kafka/server/security/rights.h"
 
@@ -20,20 +22,55 @@ struct deletion {
 	int16_t *errors;  /* of OffsetDelete's topics */
 };
 
+static struct kafka_position *position_of(const struct kafka_query *query)
+{
+	const struct kafka_request *request = query->fanout->request;
+	const struct deletion *deletion = request->state;
+
+	return kafka_position_find(&request->gateway->groups, deletion->group,
+				   query->item->location.group);
+}
+
+static enum kafka_step ask_deletion(struct kafka_query *query, const struct dp_question *question,
+				    bool is_offline)
+{
+	struct kafka_request *request = query->fanout->request;
+	struct deletion *deletion = request->state;
+	struct kafka_position *position = position_of(query);
+
+	if (!is_offline && (position == NULL || position->state == KAFKA_SETTLED)) {
+		if (position != NULL && !kafka_position_is_durable(position))
+			return KAFKA_LATER;
+		return kafka_fanout_ask_cursor(query, question, deletion->group);
+	}
+	if (position == NULL && request->key == KAFKA_KEY_delete_groups)
+		return KAFKA_FINISHED;
+	position = kafka_position_use(&request->gateway->groups, deletion->group, question->group);
+	deletion->has_found = true;
+	if (position != NULL && kafka_position_defer(position, -1, &(struct qr_note){0}))
+		return kafka_position_is_durable(position) ? KAFKA_FINISHED : KAFKA_LATER;
+	*(int16_t *)query->item->out = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	return KAFKA_FINISHED;
+}
+
 static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
 {
 	const struct deletion *deletion = query->fanout->request->state;
+	const struct kafka_gateway *gateway = query->fanout->request->gateway;
+	bool is_offline = kafka_topics_is_offline(&gateway->topics, question->group);
 	struct wire_heartbeat heartbeat = {0};
 
-	if (!kafka_request_may_wait(query->fanout->request, TIMEOUT_NS)) {
+	if (!kafka_request_may_wait(query->fanout->request, TIMEOUT_NS) ||
+	    !kafka_coordinator_owns(&gateway->groups, deletion->group)) {
 		*(int16_t *)query->item->out = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 		return KAFKA_FINISHED;
 	}
 	if (deletion->is_deleting)
-		return kafka_fanout_ask_cursor(query, question, deletion->group);
+		return ask_deletion(query, question, is_offline);
+	if (is_offline) /* Quorate's own members stop without partition 0. */
+		return KAFKA_FINISHED;
 	memcpy(heartbeat.name, deletion->group.data, deletion->group.size_bytes);
-	return dp_client_ask_heartbeat(query->fanout->request->gateway->machine, question,
-				       &heartbeat) == QR_OK
+	return dp_client_ask_heartbeat(gateway->machine, question, &heartbeat) == QR_OK
 		       ? KAFKA_ASKED
 		       : KAFKA_LATER;
 }
@@ -48,13 +85,15 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 		if (answer->error != QR_UNKNOWN_GROUP)
 			*error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	} else if (!deletion->is_deleting) {
-		if (answer->assignment.members != 0)
+		if (answer->assignment.members > answer->assignment.granted.words[0]) /* Kafka's */
 			*error = deletion->busy;
 	} else if (answer->cursor.cursor.name[0] != '\0') {
 		deletion->has_found = true;
 		query->cursor.op = WIRE_CURSOR_DELETE;
 		query->cursor.seen = answer->cursor.applied;
 		return false;
+	} else if (position_of(query) != NULL && position_of(query)->state == KAFKA_SETTLED) {
+		kafka_position_remove(position_of(query));
 	}
 	return true;
 }

@@ -3,12 +3,26 @@
  */
 #include "control/kafka/cluster/topics.h"
 
+#include "consensus/base/search.h"
 #include "consensus/wire/known.h"
 #include "dataplane/client/records/kafka_batch.h"
 
 #include <stdlib.h>
 
 #define LOOKUP_NS 1000000000u
+
+struct kafka_numbered {
+	qr_group group;
+	const struct quorate_partition *partition;
+};
+
+static int compare_numbers(const void *one, const void *other)
+{
+	const struct kafka_numbered *a = one;
+	const struct kafka_numbered *b = other;
+
+	return (a->group > b->group) - (a->group < b->group);
+}
 
 static int compare_partitions(const void *one, const void *other)
 {
@@ -28,7 +42,8 @@ static void rebuild(struct kafka_topics *topics, const struct dp_cluster_view *v
 	kafka_pool_fini(&topics->pool);
 	sorted = kafka_pool_take(&topics->pool, count, sizeof(*sorted));
 	topics->all = kafka_pool_take(&topics->pool, count, sizeof(*topics->all));
-	topics->count = 0;
+	topics->numbered = kafka_pool_take(&topics->pool, count, sizeof(*topics->numbered));
+	topics->count = topics->numbered_count = 0;
 	topics->is_known |= 2 * (size_t)qr_nodes_count(view->witnesses) > view->node_count;
 	topics->round = view->round;
 	if (count == 0)
@@ -45,9 +60,13 @@ static void rebuild(struct kafka_topics *topics, const struct dp_cluster_view *v
 		/* While a log grows, a node may know a later partition before an earlier one. */
 		if (topic != NULL && next == topic->partitions + topic->count &&
 		    next->partition == topic->count &&
-		    strcmp(next->log, topic->partitions->log) == 0)
+		    strcmp(next->log, topic->partitions->log) == 0) {
 			topic->count++;
+			topics->numbered[topics->numbered_count++] =
+				(struct kafka_numbered){next->group, next};
+		}
 	}
+	qsort(topics->numbered, topics->numbered_count, sizeof(*topics->numbered), compare_numbers);
 }
 
 enum qr_error kafka_topics_follow(struct kafka_topics *topics, struct quorate_client *client,
@@ -115,6 +134,15 @@ const struct kafka_topic *kafka_topics_find_id(const struct kafka_topics *topics
 			return &topics->all[t];
 	}
 	return NULL;
+}
+
+const struct quorate_partition *kafka_topics_find_group(const struct kafka_topics *topics,
+							qr_group group)
+{
+	const struct kafka_numbered *all = topics->numbered;
+	uint32_t n = QR_SEARCH(all, topics->numbered_count, group, group);
+
+	return n < topics->numbered_count && all[n].group == group ? all[n].partition : NULL;
 }
 
 const struct quorate_partition *kafka_topic_partition(const struct kafka_topic *topic,

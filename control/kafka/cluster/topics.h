@@ -23,6 +23,9 @@ struct kafka_topics {
 	bool is_known;			   /* a majority of the nodes has described the cluster */
 	const struct kafka_health *health; /* the first loop's */
 	uint64_t cluster;
+	struct kafka_numbered
+		*numbered; /* the topics' partitions, by the numbers of their groups */
+	uint32_t numbered_count;
 	uint64_t round; /* of the client's metadata, which the index shows */
 	struct dp_lookup_state lookup;
 	qr_ns lookup_ns;  /* when the next one is due */
@@ -36,6 +39,8 @@ QR_MUST_USE enum qr_error kafka_topics_follow(struct kafka_topics *topics,
 const struct kafka_topic *kafka_topics_find(const struct kafka_topics *topics, struct qr_span name);
 const struct kafka_topic *kafka_topics_find_id(const struct kafka_topics *topics,
 					       const struct kafka_uuid *id);
+const struct quorate_partition *kafka_topics_find_group(const struct kafka_topics *topics,
+							qr_group group);
 const struct quorate_partition *kafka_topic_partition(const struct kafka_topic *topic,
 						      int32_t index);
 /** True if the partition has had no leader for clearly longer than an election takes. */

@@ -522,6 +522,12 @@ void kafka_classic_evict(struct kafka_coordinator *coordinator, struct kafka_cal
 		remove_member(member);
 }
 
+void kafka_classic_evict_all(struct kafka_group *group)
+{
+	while (!TAILQ_EMPTY(&group->members))
+		remove_member(TAILQ_FIRST(&group->members));
+}
+
 static void expire_members(struct kafka_group *group, qr_ns now_ns)
 {
 	struct kafka_member *next;

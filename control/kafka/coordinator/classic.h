@@ -48,6 +48,7 @@ int16_t kafka_classic_validate_commit(struct kafka_coordinator *coordinator,
 				      struct kafka_caller caller, bool is_transactional);
 /** Remove a member, which then loses its partitions and fetches their offsets again. */
 void kafka_classic_evict(struct kafka_coordinator *coordinator, struct kafka_caller caller);
+void kafka_classic_evict_all(struct kafka_group *group);
 /** True if a restored group has the invariants that classic.c relies on. */
 bool kafka_classic_is_valid(const struct kafka_group *group);
 /** Act on timeouts, and drop the groups that are vacant or belong to another coordinator. */

@@ -3,6 +3,8 @@
  */
 #include "control/kafka/coordinator/coordinator.h"
 
+#include "control/kafka/coordinator/positions.h"
+
 #include "consensus/base/assert.h"
 #include "consensus/base/crc.h"
 
@@ -28,7 +30,8 @@ void *kafka_coordinator_resize(struct kafka_coordinator *coordinator, const void
 	return resized;
 }
 
-static void release(struct kafka_coordinator *coordinator, const void *memory, size_t size_bytes)
+void kafka_coordinator_release(struct kafka_coordinator *coordinator, const void *memory,
+			       size_t size_bytes)
 {
 	QR_ASSERT(size_bytes <= coordinator->used_bytes);
 	coordinator->used_bytes -= size_bytes;
@@ -282,7 +285,8 @@ bool kafka_member_assign(struct kafka_member *member, struct qr_span assignment)
 			return false;
 		memcpy(at, assignment.data, assignment.size_bytes);
 	}
-	release(coordinator, member->assignment.data, member->assignment.size_bytes);
+	kafka_coordinator_release(coordinator, member->assignment.data,
+				  member->assignment.size_bytes);
 	member->assignment = (struct qr_span){at, assignment.size_bytes};
 	return true;
 }
@@ -298,7 +302,8 @@ bool kafka_member_set_topics(struct kafka_member *member, const qr_group *topics
 			return false;
 		memcpy(at, topics, count * sizeof(*at));
 	}
-	release(coordinator, member->consumer.topics, member->consumer.topic_count * sizeof(*at));
+	kafka_coordinator_release(coordinator, member->consumer.topics,
+				  member->consumer.topic_count * sizeof(*at));
 	member->consumer.topics = at;
 	member->consumer.topic_count = count;
 	return true;
@@ -308,7 +313,8 @@ void kafka_group_clear_ownerships(struct kafka_group *group)
 {
 	struct kafka_consumer_group *table = &group->consumer;
 
-	release(group->coordinator, table->rows, table->row_room * sizeof(*table->rows));
+	kafka_coordinator_release(group->coordinator, table->rows,
+				  table->row_room * sizeof(*table->rows));
 	table->rows = NULL;
 	table->row_count = table->row_room = 0;
 }
@@ -323,9 +329,10 @@ void kafka_member_destroy(struct kafka_member *member)
 	TAILQ_REMOVE(&group->members, member, link);
 	group->member_count--;
 	(void)kafka_member_set_topics(member, NULL, 0);
-	release(group->coordinator, member->protocols.at, member->metadata_bytes);
-	release(group->coordinator, member->assignment.data, member->assignment.size_bytes);
-	release(group->coordinator, member, sizeof(*member));
+	kafka_coordinator_release(group->coordinator, member->protocols.at, member->metadata_bytes);
+	kafka_coordinator_release(group->coordinator, member->assignment.data,
+				  member->assignment.size_bytes);
+	kafka_coordinator_release(group->coordinator, member, sizeof(*member));
 	kafka_coordinator_wake(group->coordinator);
 }
 
@@ -347,7 +354,7 @@ void kafka_group_destroy(struct kafka_group *group)
 		LIST_REMOVE(group, dirty_link);
 	coordinator->group_count--;
 	kafka_group_clear_ownerships(group);
-	release(coordinator, group->positions, group->position_count * sizeof(*group->positions));
+	kafka_positions_fini(group);
 	coordinator->release((void *)group->protocol.data);
 	coordinator->release(group);
 }

@@ -94,6 +94,11 @@ struct kafka_group {
 	struct kafka_consumer_group consumer;
 	struct kafka_position *positions; /* sorted by partition */
 	uint32_t position_count;
+	size_t positions_bytes;
+	qr_ns review_ns;   /* no position is due for a review earlier */
+	qr_ns save_ns;	   /* when to store the known offsets; 0: they have not changed */
+	qr_ns announce_ns; /* when to tell the topics of the members again */
+	uint32_t announced_count;
 };
 
 /** Set the members up to `prng`, and zero the others. */
@@ -105,6 +110,7 @@ struct kafka_coordinator {
 	struct kafka_topic_size (*find_topic)(const struct kafka_coordinator *coordinator,
 					      struct qr_span name);
 	qr_ns initial_delay_ns; /* as Kafka's group.initial.rebalance.delay.ms */
+	qr_ns retention_ns;	/* for the offsets of an empty group */
 	struct qr_prng prng;	/* for member ids, which DescribeGroups shows anyway */
 
 	qr_ns now_ns;
@@ -160,27 +166,13 @@ int16_t kafka_group_find(const struct kafka_coordinator *coordinator, struct qr_
 const struct qr_span *kafka_member_metadata(const struct kafka_member *member,
 					    struct qr_span protocol);
 
-/** Note the offset (0 for none) that an OffsetFetch, which began at `started_ns`, gives out. */
-void kafka_position_fetched(struct kafka_coordinator *coordinator, struct qr_span name,
-			    qr_group partition, qr_offset offset, qr_ns started_ns);
-void kafka_position_committed(struct kafka_coordinator *coordinator, struct qr_span name,
-			      qr_group partition, qr_offset offset);
-/** How far this coordinator knows the group to have come; WIRE_ANY_OFFSET if it does not know. */
-qr_offset kafka_position(const struct kafka_coordinator *coordinator, struct qr_span name,
-			 qr_group partition);
-
 /* ---- for this folder and for images; NULL and false mean that there is no room ---- */
-
-struct kafka_position {
-	qr_group partition;
-	int32_t generation; /* in which the offset was fetched */
-	qr_offset offset;
-	qr_ns committed_ns;
-};
 
 /** Allocate or resize memory within the budget. A failure leaves the old memory as it was. */
 void *kafka_coordinator_resize(struct kafka_coordinator *coordinator, const void *memory,
 			       size_t old_bytes, size_t new_bytes);
+void kafka_coordinator_release(struct kafka_coordinator *coordinator, const void *memory,
+			       size_t size_bytes);
 void kafka_coordinator_wake(struct kafka_coordinator *coordinator);
 bool kafka_coordinator_owns(const struct kafka_coordinator *coordinator, struct qr_span name);
 /** Errors: KAFKA_NOT_COORDINATOR, KAFKA_COORDINATOR_LOAD_IN_PROGRESS. */

@@ -1,67 +1,404 @@
 /*
- * Owns the groups' positions: for each partition, the offset that this coordinator has last given
- * to a member or taken from one. If a cursor is beyond it, another coordinator of the same group
- * has moved the cursor, and a member here is processing records for the second time.
+ * Owns the groups' positions. A crash loses the known offsets of the last minute, which are only
+ * hints. A response or a write that relies on a row waits for kafka_position_is_durable.
  */
-#include "control/kafka/coordinator/coordinator.h"
+#include "control/kafka/coordinator/positions.h"
+
+#include "control/kafka/coordinator/classic.h"
 
 #include "consensus/base/assert.h"
 #include "consensus/base/search.h"
 #include "consensus/wire/transactions.h"
 
-static struct kafka_position *find(const struct kafka_coordinator *coordinator, struct qr_span name,
-				   qr_group partition, struct kafka_group **ret_group)
-{
-	struct kafka_position *all;
-	uint32_t p;
+#define MINUTE_NS (60 * KAFKA_SECOND)
+#define HOUR_NS (60 * MINUTE_NS)
+#define RENEW_NS (24 * HOUR_NS) /* a full partition evicts cursors that are not rewritten */
+#define ROWS_MAX_BYTES (KAFKA_MEMBERS_MAX_BYTES / 4 * 3) /* empty groups leave room for members */
 
-	if (kafka_group_find(coordinator, name, ret_group) != KAFKA_OK || *ret_group == NULL)
-		return NULL;
-	all = (*ret_group)->positions;
-	p = QR_SEARCH(all, (*ret_group)->position_count, partition, partition);
-	return p < (*ret_group)->position_count && all[p].partition == partition ? &all[p] : NULL;
+/* ---- rows ---- */
+
+struct qr_note kafka_note_of(struct qr_span bytes)
+{
+	struct qr_note note = {.size_bytes = (uint8_t)qr_earlier(bytes.size_bytes, QR_NOTE_MAX)};
+
+	if (note.size_bytes != 0)
+		memcpy(note.bytes, bytes.data, note.size_bytes);
+	return note;
 }
 
-/** Without room, the position stays unknown. */
-static void insert(struct kafka_group *group, qr_group partition, qr_offset offset)
+qr_ns kafka_review_interval(const struct kafka_coordinator *coordinator)
 {
+	return qr_earlier(MINUTE_NS, coordinator->retention_ns / 4);
+}
+
+static void review_within(struct kafka_position *position, qr_ns delay_ns)
+{
+	struct kafka_group *group = position->group;
+
+	position->review_ns =
+		qr_earlier(position->review_ns, group->coordinator->now_ns + delay_ns);
+	group->review_ns = qr_earlier(group->review_ns, position->review_ns);
+}
+
+static struct kafka_position *find(struct kafka_group *group, qr_group partition, bool may_add)
+{
+	struct kafka_position *all = group->positions;
 	uint32_t count = group->position_count;
-	uint32_t p = QR_SEARCH(group->positions, count, partition, partition);
-	struct kafka_position *all =
-		kafka_coordinator_resize(group->coordinator, group->positions, count * sizeof(*all),
-					 (count + 1) * sizeof(*all));
+	uint32_t p = QR_SEARCH(all, count, partition, partition);
 
+	if (p < count && all[p].partition == partition)
+		return &all[p];
+	all = may_add ? kafka_coordinator_resize(group->coordinator, all, group->positions_bytes,
+						 (count + 1) * sizeof(*all))
+		      : NULL;
 	if (all == NULL)
-		return;
-	QR_ASSERT(p == count || all[p].partition > partition);
+		return NULL;
 	memmove(&all[p + 1], &all[p], (count - p) * sizeof(*all));
-	all[p] = (struct kafka_position){partition, group->generation, offset, 0};
+	all[p] = (struct kafka_position){group, partition, .offset = -1, .review_ns = UINT64_MAX,
+					 .limit = WIRE_ANY_OFFSET};
 	group->positions = all;
-	group->position_count++;
+	group->positions_bytes = ++group->position_count * sizeof(*all);
+	group->announce_ns = 0;
+	return &all[p];
 }
+
+struct kafka_position *kafka_position_find(const struct kafka_coordinator *coordinator,
+					   struct qr_span name, qr_group partition)
+{
+	struct kafka_group *group;
+
+	(void)kafka_group_find(coordinator, name, &group);
+	return group != NULL ? find(group, partition, false) : NULL;
+}
+
+struct kafka_position *kafka_position_use(struct kafka_coordinator *coordinator,
+					  struct qr_span name, qr_group partition)
+{
+	struct kafka_position *position = NULL;
+	struct kafka_group *group;
+
+	if (kafka_group_find(coordinator, name, &group) == KAFKA_OK && group == NULL)
+		group = kafka_group_create(coordinator, name);
+	if (group != NULL)
+		position = find(group, partition, coordinator->used_bytes < ROWS_MAX_BYTES);
+	if (position == NULL)
+		return NULL;
+	if (position->idle_ns != 0)
+		kafka_group_changed(group);
+	if (group->member_count == 0)
+		position->limit = WIRE_ANY_OFFSET;
+	position->idle_ns = 0;
+	position->is_used = true;
+	review_within(position, kafka_review_interval(coordinator));
+	return position;
+}
+
+static void drop_text(struct kafka_position *position, uint32_t t)
+{
+	struct qr_span *texts = position->texts;
+
+	kafka_coordinator_release(position->group->coordinator, texts[t].data, texts[t].size_bytes);
+	memmove(&texts[t], &texts[t + 1], (KAFKA_TEXTS_MAX - 1 - t) * sizeof(*texts));
+	texts[KAFKA_TEXTS_MAX - 1] = (struct qr_span){0};
+}
+
+static void drop_row(struct kafka_group *group, uint32_t p)
+{
+	struct kafka_position *all = group->positions;
+
+	QR_ASSERT(p < group->position_count);
+	while (all[p].texts[0].data != NULL)
+		drop_text(&all[p], 0);
+	memmove(&all[p], &all[p + 1], (--group->position_count - p) * sizeof(*all));
+}
+
+void kafka_position_remove(struct kafka_position *position)
+{
+	struct kafka_group *group = position->group;
+
+	drop_row(group, (uint32_t)(position - group->positions));
+	kafka_group_changed(group);
+	kafka_group_activate(group);
+}
+
+void kafka_positions_fini(struct kafka_group *group)
+{
+	while (group->position_count != 0)
+		drop_row(group, group->position_count - 1);
+	kafka_coordinator_release(group->coordinator, group->positions, group->positions_bytes);
+}
+
+bool kafka_position_restore(struct kafka_group *group, const struct kafka_position_image *image)
+{
+	struct kafka_coordinator *coordinator = group->coordinator;
+	struct kafka_position *position = find(group, (qr_group)image->partition, true);
+
+	if (position == NULL || position->texts[0].data != NULL || image->offset < -1 ||
+	    image->state < 0 || image->state > KAFKA_DEFERRED ||
+	    image->texts.count > KAFKA_TEXTS_MAX)
+		return false;
+	position->state = (enum kafka_position_state)image->state;
+	position->offset = image->offset;
+	position->note = kafka_note_of(image->note);
+	position->index = (qr_index)image->index;
+	position->idle_ns = (uint64_t)image->idle_ns;
+	position->is_exact = position->idle_ns != 0;
+	review_within(position,
+		      position->state == KAFKA_SETTLED ? kafka_review_interval(coordinator) : 0);
+	for (uint32_t t = 0; t < image->texts.count; t++) {
+		struct qr_span text = image->texts.at[t].value;
+		uint8_t *copy = NULL;
+
+		if (text.size_bytes > KAFKA_DIGEST_BYTES &&
+		    text.size_bytes <= KAFKA_DIGEST_BYTES + KAFKA_METADATA_MAX_BYTES)
+			copy = kafka_coordinator_resize(coordinator, NULL, 0, text.size_bytes);
+		if (copy == NULL)
+			return false;
+		text.data = memcpy(copy, text.data, text.size_bytes);
+		position->texts[t] = text;
+	}
+	return true;
+}
+
+static void store(struct kafka_position *position)
+{
+	position->is_storing = true;
+	kafka_group_changed(position->group);
+}
+
+bool kafka_position_is_durable(struct kafka_position *position)
+{
+	position->is_storing &=
+		position->group->home->is_volatile || !kafka_group_is_durable(position->group);
+	return !position->is_storing;
+}
+
+/* ---- long metadata ---- */
+
+/** Returns KAFKA_TEXTS_MAX if the note is not the digest of any text. */
+static uint32_t find_text(const struct kafka_position *position, const struct qr_note *note)
+{
+	for (uint32_t t = 0; t < KAFKA_TEXTS_MAX && position->texts[t].data != NULL; t++) {
+		if (memcmp(position->texts[t].data, note->bytes, KAFKA_DIGEST_BYTES) == 0)
+			return t;
+	}
+	return KAFKA_TEXTS_MAX;
+}
+
+struct qr_span kafka_position_metadata(const struct kafka_position *position,
+				       const struct qr_note *digest)
+{
+	uint32_t t = position != NULL ? find_text(position, digest) : KAFKA_TEXTS_MAX;
+
+	if (t == KAFKA_TEXTS_MAX)
+		return (struct qr_span){0};
+	return (struct qr_span){position->texts[t].data + KAFKA_DIGEST_BYTES,
+				position->texts[t].size_bytes - KAFKA_DIGEST_BYTES};
+}
+
+bool kafka_position_stage(struct kafka_position *position, const struct qr_note *digest,
+			  struct qr_span metadata)
+{
+	size_t size_bytes = KAFKA_DIGEST_BYTES + metadata.size_bytes;
+	uint32_t t = find_text(position, digest);
+	struct qr_span *texts = position->texts;
+	struct qr_span text;
+
+	QR_ASSERT(digest->size_bytes == KAFKA_DIGEST_BYTES);
+	if (position->group->home->state == KAFKA_HOME_ABSENT)
+		return false;
+	if (t == KAFKA_TEXTS_MAX) {
+		uint8_t *at =
+			kafka_coordinator_resize(position->group->coordinator, NULL, 0, size_bytes);
+
+		if (at == NULL)
+			return false;
+		memcpy(at, digest->bytes, KAFKA_DIGEST_BYTES);
+		memcpy(at + KAFKA_DIGEST_BYTES, metadata.data, metadata.size_bytes);
+		t--; /* The oldest text makes room, unless it is the cursor's. */
+		drop_text(position, find_text(position, &position->note) == t ? t - 1 : t);
+		texts[t] = (struct qr_span){at, size_bytes};
+		store(position);
+	}
+	text = texts[t];
+	memmove(&texts[1], &texts[0], t * sizeof(*texts));
+	texts[0] = text;
+	return true;
+}
+
+/* ---- standing in for the cursor ---- */
+
+static int64_t offset_of(const struct qr_cursor *cursor)
+{
+	return cursor->name[0] != '\0' ? (int64_t)qr_earlier(cursor->offset, INT64_MAX) : -1;
+}
+
+static bool is_same(const struct kafka_position *position, int64_t offset,
+		    const struct qr_note *note)
+{
+	return position->offset == offset && memcmp(&position->note, note, sizeof(*note)) == 0;
+}
+
+bool kafka_position_has(const struct kafka_position *position, int64_t offset,
+			const struct qr_note *note)
+{
+	return position != NULL && is_same(position, offset, note) &&
+	       (position->is_exact || position->state != KAFKA_SETTLED);
+}
+
+void kafka_position_learn(struct kafka_position *position, const struct wire_cursor_reply *reply)
+{
+	const struct qr_cursor *cursor = &reply->cursor;
+	uint32_t replaced;
+
+	if (position == NULL || position->state != KAFKA_SETTLED ||
+	    reply->applied < position->index)
+		return;
+	position->is_exact = !reply->is_claimed;
+	position->index = cursor->index;
+	if (is_same(position, offset_of(cursor), &cursor->note))
+		return;
+	/* A commit under way, or an undecided transaction, may bring the old metadata back. */
+	replaced = find_text(position, &position->note);
+	if (replaced != 0 && replaced != KAFKA_TEXTS_MAX && !reply->is_claimed &&
+	    replaced != find_text(position, &cursor->note))
+		drop_text(position, replaced);
+	if (position->offset < 0) { /* a cursor without a stored row would never expire */
+		kafka_group_changed(position->group);
+	} else if (position->group->save_ns == 0) {
+		position->group->save_ns = position->group->coordinator->now_ns + MINUTE_NS;
+	}
+	position->offset = offset_of(cursor);
+	position->note = cursor->note;
+}
+
+static void enter(struct kafka_position *position, enum kafka_position_state state)
+{
+	position->state = state;
+	position->limit = WIRE_ANY_OFFSET;
+	store(position);
+	review_within(position, 0);
+}
+
+void kafka_position_provide(struct kafka_position *position)
+{
+	if (position->state == KAFKA_SETTLED)
+		enter(position, KAFKA_PROVISIONAL);
+}
+
+bool kafka_position_defer(struct kafka_position *position, int64_t offset,
+			  const struct qr_note *note)
+{
+	/* A member that began at a provisional offset may have skipped records. */
+	if (position->group->home->state == KAFKA_HOME_ABSENT ||
+	    (position->state == KAFKA_PROVISIONAL && position->group->member_count != 0))
+		return kafka_position_has(position, offset, note);
+	if (position->state != KAFKA_DEFERRED || !is_same(position, offset, note))
+		enter(position, KAFKA_DEFERRED);
+	position->offset = offset;
+	position->note = *note;
+	return true;
+}
+
+/* ---- reviews ---- */
+
+/** True if the cursor is gone, or belongs to Quorate's own clients now, which write no notes. */
+static bool is_abandoned(const struct kafka_position *position, const struct qr_cursor *cursor)
+{
+	if (position->group->member_count != 0 || position->state != KAFKA_SETTLED)
+		return false;
+	if (cursor->name[0] == '\0' || cursor->member != 0)
+		return !position->is_used;
+	return position->is_exact && cursor->index > position->index &&
+	       cursor->note.size_bytes == 0;
+}
+
+/** Renew the cursor of a group with members, and let that of an empty group expire. */
+static enum kafka_review review_age(struct kafka_position *position, const struct qr_cursor *cursor,
+				    const struct qr_guarded_clock *clock)
+{
+	qr_ns retention_ns = position->group->coordinator->retention_ns;
+	bool was_used = position->is_used;
+
+	position->is_used = false;
+	position->review_ns = UINT64_MAX;
+	review_within(position, qr_earlier(was_used ? MINUTE_NS : HOUR_NS, retention_ns / 4));
+	if (position->offset < 0 || cursor->member != 0 || clock->now_ns == 0)
+		return KAFKA_REVIEW_DONE;
+	if (position->group->member_count != 0 || was_used) {
+		return qr_is_older(clock, cursor->time_ns, RENEW_NS) ? KAFKA_REVIEW_WRITE
+								     : KAFKA_REVIEW_DONE;
+	}
+	if (position->idle_ns == 0) {
+		position->idle_ns = clock->now_ns;
+		kafka_group_changed(position->group);
+	}
+	if (qr_is_older(clock, position->idle_ns, retention_ns) &&
+	    qr_is_older(clock, cursor->time_ns, retention_ns))
+		return KAFKA_REVIEW_DELETE;
+	return KAFKA_REVIEW_DONE;
+}
+
+enum kafka_review kafka_position_review(struct kafka_position *position,
+					const struct wire_cursor_reply *reply, bool is_confirmed)
+{
+	const struct qr_cursor *cursor = &reply->cursor;
+	bool differs = !is_same(position, offset_of(cursor), &cursor->note);
+	bool is_behind = reply->applied < position->index;
+
+	if (reply->is_claimed) {
+		kafka_position_learn(position, reply);
+		return KAFKA_REVIEW_DONE;
+	}
+	/* A deposed leader knows an old cursor. */
+	if (!is_confirmed &&
+	    (position->state != KAFKA_SETTLED || is_behind || is_abandoned(position, cursor)))
+		return KAFKA_REVIEW_CONFIRM;
+	if (is_abandoned(position, cursor)) {
+		kafka_position_remove(position);
+		return KAFKA_REVIEW_DONE;
+	}
+	if (position->state == KAFKA_DEFERRED && differs) {
+		if (!kafka_position_is_durable(position))
+			return KAFKA_REVIEW_DONE;
+		return position->offset < 0 ? KAFKA_REVIEW_DELETE : KAFKA_REVIEW_WRITE;
+	}
+	if (position->state == KAFKA_PROVISIONAL && differs)
+		kafka_classic_evict_all(position->group);
+	if (position->state != KAFKA_SETTLED)
+		enter(position, KAFKA_SETTLED);
+	if (is_behind) /* the partition has been restored from a backup */
+		position->index = 0;
+	kafka_position_learn(position, reply);
+	return review_age(position, cursor, &reply->ages.clock);
+}
+
+/* ---- two coordinators ---- */
 
 void kafka_position_fetched(struct kafka_coordinator *coordinator, struct qr_span name,
 			    qr_group partition, qr_offset offset, qr_ns started_ns)
 {
+	struct kafka_position *known = NULL;
 	struct kafka_group *group;
-	struct kafka_position *known = find(coordinator, name, partition, &group);
 
+	(void)kafka_group_find(coordinator, name, &group);
+	if (group != NULL && group->member_count != 0)
+		known = kafka_position_use(coordinator, name, partition);
 	/* Within a generation, a higher offset can only be another coordinator's work. */
 	if (known != NULL && known->committed_ns < started_ns &&
-	    (known->generation != group->generation || offset < known->offset))
-		*known = (struct kafka_position){partition, group->generation, offset, 0};
-	if (known == NULL && group != NULL)
-		insert(group, partition, offset);
+	    (known->generation != group->generation || offset < known->limit)) {
+		known->generation = group->generation;
+		known->limit = offset;
+	}
 }
 
 void kafka_position_committed(struct kafka_coordinator *coordinator, struct qr_span name,
 			      qr_group partition, qr_offset offset)
 {
-	struct kafka_group *group;
-	struct kafka_position *known = find(coordinator, name, partition, &group);
+	struct kafka_position *known = kafka_position_find(coordinator, name, partition);
 
-	if (known != NULL && known->offset < offset) {
-		known->offset = offset;
+	if (known != NULL && known->limit < offset) {
+		known->limit = offset;
 		known->committed_ns = coordinator->now_ns;
 	}
 }
@@ -69,8 +406,7 @@ void kafka_position_committed(struct kafka_coordinator *coordinator, struct qr_s
 qr_offset kafka_position(const struct kafka_coordinator *coordinator, struct qr_span name,
 			 qr_group partition)
 {
-	struct kafka_group *group;
-	const struct kafka_position *known = find(coordinator, name, partition, &group);
+	const struct kafka_position *known = kafka_position_find(coordinator, name, partition);
 
-	return known != NULL ? known->offset : WIRE_ANY_OFFSET;
+	return known != NULL ? known->limit : WIRE_ANY_OFFSET;
 }

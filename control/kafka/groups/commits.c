@@ -1,18 +1,50 @@
 /*
  * Answers OffsetCommit and OffsetFetch from the partitions' cursors, which Quorate's own consumer
- * groups use too. A cursor's note is the metadata of its offset.
+ * groups use too. A cursor's note is the metadata of its offset, or the digest of long metadata.
+ * For an offline partition, the group's row stands in for the cursor (positions.h).
  */
 #include "control/kafka/groups/commits.h"
 
 #include "control/base/clock.h"
+#include "control/kafka/coordinator/consumer.h"
 #include "control/kafka/server/fanout.h"
 #include "control/kafka/server/security/rights.h"
 
+#include <nettle/base16.h>
+#include <nettle/sha2.h>
 #include <stdlib.h>
 
 #define TIMEOUT_NS (5 * KAFKA_SECOND) /* the member's heartbeats wait behind the request */
 #define RENEW_MS 86400000	      /* a full partition evicts cursors that are not rewritten */
 #define GROUP_LIST_VERSION 8	      /* of OffsetFetch */
+#define UNSTABLE_VERSION 7
+#define DIGEST_PREFIX "quorate.digest: "
+#define PREFIX_BYTES (sizeof(DIGEST_PREFIX) - 1)
+
+static bool is_digest(struct qr_span note)
+{
+	return note.size_bytes == KAFKA_DIGEST_BYTES &&
+	       memcmp(note.data, DIGEST_PREFIX, PREFIX_BYTES) == 0;
+}
+
+static bool needs_digest(struct qr_span metadata)
+{
+	return metadata.size_bytes > QR_NOTE_MAX || is_digest(metadata);
+}
+
+/** The metadata behind a note. It is null if the row lacks that metadata. */
+static struct qr_span metadata_of(const struct kafka_position *position, const struct qr_note *note)
+{
+	const struct qr_span bytes = {note->bytes, note->size_bytes};
+
+	return is_digest(bytes) ? kafka_position_metadata(position, note) : bytes;
+}
+
+static bool is_offline(const struct kafka_query *query)
+{
+	return kafka_topics_is_offline(&query->fanout->request->gateway->topics,
+				       query->item->location.group);
+}
 
 /* ---- committing ---- */
 
@@ -34,18 +66,77 @@ static int16_t check_offset(const struct quorate_partition *partition,
 {
 	if (partition == NULL)
 		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-	if (commit->metadata.size_bytes > QR_NOTE_MAX)
+	if (commit->metadata.size_bytes > KAFKA_METADATA_MAX_BYTES)
 		return KAFKA_OFFSET_METADATA_TOO_LARGE;
 	return commit->offset < 0 ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_OK;
 }
 
-struct qr_note kafka_note_of(struct qr_span bytes)
+struct qr_note kafka_commit_note(struct qr_span metadata)
 {
-	struct qr_note note = {.size_bytes = (uint8_t)qr_earlier(bytes.size_bytes, QR_NOTE_MAX)};
+	struct qr_note note = {KAFKA_DIGEST_BYTES, DIGEST_PREFIX};
+	uint8_t digest[(KAFKA_DIGEST_BYTES - PREFIX_BYTES) / 2];
+	struct sha256_ctx hash;
 
-	if (note.size_bytes != 0)
-		memcpy(note.bytes, bytes.data, note.size_bytes);
+	if (!needs_digest(metadata))
+		return kafka_note_of(metadata);
+	sha256_init(&hash);
+	sha256_update(&hash, metadata.size_bytes, metadata.data);
+	sha256_digest(&hash, sizeof(digest), digest);
+	base16_encode_update((char *)note.bytes + PREFIX_BYTES, sizeof(digest), digest);
 	return note;
+}
+
+/* The row must know which metadata the cursor has, before new metadata replaces any. */
+bool kafka_commit_must_read(const struct kafka_query *query)
+{
+	const struct kafka_commit_partition *wanted = query->item->in;
+
+	return query->cursor.seen == 0 && needs_digest(wanted->metadata);
+}
+
+/** Find the row, and put long metadata there. Returns NULL without a row, or after an error. */
+static struct kafka_position *stage(struct kafka_query *query, struct qr_span name)
+{
+	struct kafka_coordinator *coordinator = &query->fanout->request->gateway->groups;
+	struct kafka_position *position =
+		kafka_position_use(coordinator, name, query->item->location.group);
+	const struct kafka_commit_partition *wanted = query->item->in;
+	struct kafka_committed_partition *result = query->item->out;
+
+	if (query->cursor.note.size_bytes == 0)
+		query->cursor.note = kafka_commit_note(wanted->metadata);
+	if (!needs_digest(wanted->metadata) ||
+	    (position != NULL &&
+	     kafka_position_stage(position, &query->cursor.note, wanted->metadata)))
+		return position;
+	result->error = kafka_coordinator_check(coordinator, name);
+	if (result->error == KAFKA_OK)
+		result->error = KAFKA_OFFSET_METADATA_TOO_LARGE;
+	return NULL;
+}
+
+bool kafka_commit_prepare(struct kafka_query *query, struct qr_span group)
+{
+	const struct kafka_committed_partition *result = query->item->out;
+	struct kafka_position *position = stage(query, group);
+
+	if (position == NULL)
+		return result->error == KAFKA_OK;
+	position->is_exact = false;
+	return position->state == KAFKA_SETTLED && kafka_position_is_durable(position);
+}
+
+static enum kafka_step defer_commit(struct kafka_query *query, struct qr_span group)
+{
+	const struct kafka_commit_partition *wanted = query->item->in;
+	struct kafka_committed_partition *result = query->item->out;
+	struct kafka_position *position = stage(query, group);
+
+	if (position != NULL && kafka_position_defer(position, wanted->offset, &query->cursor.note))
+		return kafka_position_is_durable(position) ? KAFKA_FINISHED : KAFKA_LATER;
+	if (result->error == KAFKA_OK)
+		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	return KAFKA_FINISHED;
 }
 
 /* Each attempt checks the member again, so a slow commit does not overwrite its successor's. */
@@ -55,6 +146,8 @@ static enum kafka_step ask_commit(struct kafka_query *query, const struct dp_que
 	const struct kafka_offset_commit_request *in = request->in;
 	const struct kafka_commit_partition *wanted = query->item->in;
 	struct kafka_committed_partition *result = query->item->out;
+	const struct kafka_position *position =
+		kafka_position_find(&request->gateway->groups, in->group, question->group);
 
 	result->error =
 		kafka_classic_validate_commit(&request->gateway->groups, KAFKA_CALLER(in), false);
@@ -66,9 +159,16 @@ static enum kafka_step ask_commit(struct kafka_query *query, const struct dp_que
 		kafka_position_committed(&request->gateway->groups, in->group, question->group,
 					 (qr_offset)wanted->offset);
 	}
+	/* A partition may keep refusing a deferred offset, so a commit waits for that only briefly. */
+	if (is_offline(query) || (position != NULL && position->state == KAFKA_DEFERRED &&
+				  !kafka_request_may_wait(request, KAFKA_SECOND)))
+		return defer_commit(query, in->group);
+	if (kafka_commit_must_read(query))
+		return kafka_fanout_ask_cursor(query, question, in->group);
+	if (!kafka_commit_prepare(query, in->group))
+		return result->error == KAFKA_OK ? KAFKA_LATER : KAFKA_FINISHED;
 	query->cursor.op = WIRE_CURSOR_SET;
 	query->cursor.offset = (qr_offset)wanted->offset;
-	query->cursor.note = kafka_note_of(wanted->metadata);
 	return kafka_fanout_ask_cursor(query, question, in->group);
 }
 
@@ -89,21 +189,35 @@ int16_t kafka_commit_explain(enum qr_error error)
 /* A write names the state that it replaces, which the first attempt learns. */
 static bool take_commit(struct kafka_query *query, const struct dp_answer *answer)
 {
+	struct kafka_request *request = query->fanout->request;
+	const struct kafka_offset_commit_request *in = request->in;
+	const struct kafka_commit_partition *wanted = query->item->in;
 	const struct qr_cursor *cursor = &answer->cursor.cursor;
 	struct kafka_committed_partition *result = query->item->out;
+	struct kafka_position *position;
+	struct qr_span metadata;
 	bool is_fresh;
 
 	if (answer->error != QR_OK) {
 		result->error = kafka_commit_explain(answer->error);
+		query->is_confirming = false;
+		return !is_offline(query);
+	}
+	if (answer->cursor.is_claimed) {
+		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 		return true;
 	}
+	position = kafka_position_use(&request->gateway->groups, in->group,
+				      query->item->location.group);
+	kafka_position_learn(position, &answer->cursor);
+	metadata = metadata_of(position, &cursor->note);
 	is_fresh = query->cursor.seen != 0 ||
 		   llabs((int64_t)(ctl_clock_wall_ms() - cursor->time_ns / KAFKA_MS)) <
 			   (int64_t)RENEW_MS;
 	query->cursor.seen = answer->cursor.applied;
-	return cursor->name[0] != '\0' && cursor->offset == query->cursor.offset &&
-	       memcmp(&cursor->note, &query->cursor.note, sizeof(cursor->note)) == 0 &&
-	       cursor->member == 0 && is_fresh;
+	return cursor->name[0] != '\0' && cursor->offset == (qr_offset)wanted->offset &&
+	       kafka_is_same(metadata, wanted->metadata) && cursor->member == 0 && is_fresh &&
+	       (position == NULL || position->state == KAFKA_SETTLED);
 }
 
 static void add_commits(struct kafka_fanout *fanout, struct qr_span group,
@@ -164,28 +278,126 @@ bool kafka_offset_commit(struct kafka_request *request, struct kafka_offset_comm
 
 /* ---- fetching ---- */
 
-/* A deposed leader knows an old cursor, so a stable offset comes only from a confirmed one. */
-static enum kafka_step ask_offset(struct kafka_query *query, const struct dp_question *question)
+/** OffsetFetch does not say who asks. This is true only if the client cannot be a member. */
+static bool is_tool(const struct kafka_query *query, const struct kafka_group *group)
 {
 	const struct kafka_request *request = query->fanout->request;
 	const struct kafka_offset_fetch_request *in = request->in;
 	const struct kafka_wanted_group *wanted = query->item->in;
+	const struct kafka_member *member;
 
+	if (wanted->topics.is_null || in->require_stable != 0 || group == NULL)
+		return wanted->topics.is_null;
+	TAILQ_FOREACH (member, &group->members, link) {
+		if (kafka_is_same(member->client, request->client))
+			return false;
+	}
+	return group->member_count != 0;
+}
+
+/**
+ * Answer from the row. A member can be made to fetch again if that offset was out of date. Other
+ * consumers cannot, so they must wait.
+ */
+static enum kafka_step answer_from_row(struct kafka_query *query, const struct kafka_group *group,
+				       struct kafka_position *position)
+{
+	struct kafka_request *request = query->fanout->request;
+	const struct kafka_wanted_group *wanted = query->item->in;
+	struct kafka_partition_offset *result = query->item->out;
+
+	if (!is_tool(query, group) && (position == NULL || position->state != KAFKA_DEFERRED)) {
+		position = NULL;
+		if (group != NULL && group->member_count != 0)
+			position = kafka_position_use(group->coordinator, wanted->group,
+						      query->item->location.group);
+		if (position != NULL) {
+			kafka_position_provide(position);
+		} else {
+			result->error = request->dialect.version >= UNSTABLE_VERSION
+						? KAFKA_UNSTABLE_OFFSET_COMMIT
+						: KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+		}
+	}
+	if (position == NULL)
+		return KAFKA_FINISHED;
+	if (!kafka_position_is_durable(position))
+		return KAFKA_LATER;
+	result->offset = position->offset;
+	result->metadata = kafka_pool_copy(&request->pool, metadata_of(position, &position->note));
+	return KAFKA_FINISHED;
+}
+
+/* A deposed leader knows an old cursor, so a stable offset comes only from a confirmed one. */
+static enum kafka_step ask_offset(struct kafka_query *query, const struct dp_question *question)
+{
+	struct kafka_request *request = query->fanout->request;
+	const struct kafka_offset_fetch_request *in = request->in;
+	const struct kafka_wanted_group *wanted = query->item->in;
+	struct kafka_partition_offset *result = query->item->out;
+	struct kafka_position *position =
+		kafka_position_find(&request->gateway->groups, wanted->group, question->group);
+	struct kafka_group *group;
+
+	if (kafka_group_find(&request->gateway->groups, wanted->group, &group) != KAFKA_OK ||
+	    !kafka_request_may_wait(request, TIMEOUT_NS)) {
+		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+		return KAFKA_FINISHED;
+	}
+	if (is_offline(query) || (position != NULL && position->state == KAFKA_DEFERRED))
+		return answer_from_row(query, group, position);
 	if (in->require_stable != 0 && query->confirmed == 0)
 		return kafka_fanout_confirm(query, question);
 	query->cursor.op = WIRE_CURSOR_GET;
 	return kafka_fanout_ask_cursor(query, question, wanted->group);
 }
 
-static bool take_offset(struct kafka_query *query, const struct dp_answer *answer)
+/** Returns false if the cursor must be read again. */
+static bool answer_from_cursor(struct kafka_query *query, const struct wire_cursor_reply *reply)
 {
 	struct kafka_request *request = query->fanout->request;
+	struct kafka_coordinator *coordinator = &request->gateway->groups;
 	const struct kafka_offset_fetch_request *in = request->in;
 	const struct kafka_wanted_group *wanted = query->item->in;
-	const struct qr_cursor *cursor = &answer->cursor.cursor;
+	struct kafka_partition_offset *result = query->item->out;
+	qr_group partition = query->item->location.group;
+	bool exists = reply->cursor.name[0] != '\0';
+	struct kafka_position *position;
+	struct kafka_group *group;
+	struct qr_span metadata;
+
+	if (kafka_group_find(coordinator, wanted->group, &group) != KAFKA_OK)
+		return false;
+	if (in->require_stable != 0 && !wanted->topics.is_null)
+		kafka_position_fetched(coordinator, wanted->group, partition,
+				       exists ? reply->cursor.offset : 0, request->started_ns);
+	/* A tool that only watches a group must not keep its offsets from expiring. */
+	if (exists && group != NULL && group->member_count != 0 && reply->cursor.member == 0 &&
+	    !wanted->topics.is_null)
+		kafka_position_learn(kafka_position_use(coordinator, wanted->group, partition),
+				     reply);
+	position = kafka_position_find(coordinator, wanted->group, partition);
+	metadata = metadata_of(position, &reply->cursor.note);
+	if (metadata.data == NULL && query->cursor.seen != reply->cursor.index) {
+		query->cursor.seen =
+			reply->cursor.index; /* A commit may have overtaken the reply. */
+		query->is_confirming = true;
+		return false;
+	}
+	result->offset = exists ? (int64_t)reply->cursor.offset : -1;
+	result->metadata = kafka_pool_copy(&request->pool, metadata);
+	return true;
+}
+
+static bool take_offset(struct kafka_query *query, const struct dp_answer *answer)
+{
+	const struct kafka_offset_fetch_request *in = query->fanout->request->in;
 	struct kafka_partition_offset *result = query->item->out;
 
 	if (answer->error != QR_OK) {
+		query->is_confirming = false;
+		if (is_offline(query))
+			return false;
 		if (answer->error != QR_UNKNOWN_GROUP)
 			result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	} else if (in->require_stable != 0 && answer->from != query->confirmed) {
@@ -194,16 +406,7 @@ static bool take_offset(struct kafka_query *query, const struct dp_answer *answe
 	} else if (in->require_stable != 0 && answer->cursor.is_claimed) {
 		result->error = KAFKA_UNSTABLE_OFFSET_COMMIT;
 	} else {
-		if (in->require_stable != 0) {
-			kafka_position_fetched(&request->gateway->groups, wanted->group,
-					       query->item->location.group,
-					       cursor->name[0] != '\0' ? cursor->offset : 0,
-					       request->started_ns);
-		}
-		result->offset = cursor->name[0] != '\0' ? (int64_t)cursor->offset : -1;
-		result->metadata =
-			kafka_pool_copy(&request->pool, (struct qr_span){cursor->note.bytes,
-									 cursor->note.size_bytes});
+		return answer_from_cursor(query, &answer->cursor);
 	}
 	return true;
 }
@@ -233,12 +436,16 @@ static void add_offsets(struct kafka_fanout *fanout, struct kafka_wanted_group *
 {
 	struct kafka_request *request = fanout->request;
 	const struct kafka_topics *topics = &request->gateway->topics;
+	struct kafka_group *group;
+	int16_t refusal = kafka_group_find(&request->gateway->groups, wanted->group, &group);
 
+	if (refusal == KAFKA_OK)
+		refusal = kafka_consumer_validate_fetch(group, wanted->member, wanted->epoch);
 	result->group = wanted->group;
 	if (!kafka_may(request, SEAL_GROUP, wanted->group)) {
 		result->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
-	} else if (!qr_name_is_valid(wanted->group)) {
-		result->error = KAFKA_INVALID_GROUP_ID;
+	} else if (refusal != KAFKA_OK) {
+		result->error = refusal;
 	} else if (!topics->is_known) { /* "no offset" would make the consumer start over */
 		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	} else if (request->pool.size_bytes > KAFKA_RESPONSE_MAX_BYTES) {
@@ -304,8 +511,8 @@ bool kafka_offset_fetch(struct kafka_request *request, struct kafka_offset_fetch
 
 		if (!has_list) {
 			KAFKA_LIST_TAKE(&request->pool, &in->groups, 1);
-			in->groups.at[0] = (struct kafka_wanted_group){.group = in->group,
-								       .topics = in->topics};
+			in->groups.at[0] = (struct kafka_wanted_group){
+				.group = in->group, .epoch = -1, .topics = in->topics};
 		}
 		KAFKA_LIST_TAKE(&request->pool, &out->groups, in->groups.count);
 		for (uint32_t g = 0; g < in->groups.count; g++)

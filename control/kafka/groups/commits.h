@@ -4,6 +4,7 @@
 #ifndef CTL_KAFKA_GROUPS_COMMITS_H
 #define CTL_KAFKA_GROUPS_COMMITS_H
 
+#include "control/kafka/coordinator/positions.h"
 #include "control/kafka/server/fanout.h"
 
 /** Give each offset its result, and add those that pass the checks to the fanout. */
@@ -12,7 +13,14 @@ void kafka_commits_add(struct kafka_fanout *fanout, struct qr_span group,
 		       struct kafka_committed_topic_list *results);
 /** The error for a leader's refusal. */
 int16_t kafka_commit_explain(enum qr_error error);
-/** The first QR_NOTE_MAX bytes. */
-struct qr_note kafka_note_of(struct qr_span bytes);
+/** The note for an offset's metadata: the metadata itself if that fits, or else its digest. */
+struct qr_note kafka_commit_note(struct qr_span metadata);
+/** True if the query must first GET the cursor, and pass the reply to kafka_position_learn. */
+bool kafka_commit_must_read(const struct kafka_query *query);
+/**
+ * Prepare the group's row for a write of the query's offset. Returns true if the write may be sent.
+ * Otherwise the query must wait, unless its result has an error now.
+ */
+bool kafka_commit_prepare(struct kafka_query *query, struct qr_span group);
 
 #endif

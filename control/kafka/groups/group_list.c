@@ -1,18 +1,19 @@
 /*
  * Answers ListGroups and DescribeGroups. Tools ask every gateway, so each lists only the groups
- * that it coordinates: those with members here, and those with a cursor in any partition.
+ * that it coordinates: those with members here, and those with a cursor in any partition. For
+ * an offline partition, the groups' rows stand in.
  */
 #include "control/kafka/coordinator/consumer.h"
+#include "control/kafka/coordinator/positions.h"
 #include "control/kafka/server/fanout.h"
 #include "control/kafka/server/security/rights.h"
 
-#include "consensus/base/search.h"
-
+#include <stdlib.h>
 #include <strings.h>
 
 #define TIMEOUT_NS (10 * KAFKA_SECOND)
 #define NAME_BYTES (QR_NAME_MAX + 1)
-#define NAMES_MAX 16384u
+#define UNSORTED_MIN_BYTES ((size_t)1024 * NAME_BYTES)
 
 static struct qr_span state_of(const struct kafka_group *group)
 {
@@ -97,44 +98,90 @@ bool kafka_describe_groups(struct kafka_request *request, struct kafka_describe_
 
 /* ---- listing ---- */
 
-/** Insert a name into the sorted list in the request's scratch buffer, unless it is there. */
+/** The request's scratch buffer has the names: a sorted set, and after it those found since. */
+struct listing {
+	struct kafka_fanout *fanout;
+	size_t sorted_bytes;
+};
+
+static int compare_names(const void *one, const void *other)
+{
+	return strcmp(one, other);
+}
+
+static void sort_names(struct listing *listing, struct kafka_buffer *names)
+{
+	char(*all)[NAME_BYTES] = (void *)names->data;
+	size_t count = 1;
+
+	if (names->size_bytes == 0)
+		return;
+	qsort(all, names->size_bytes / NAME_BYTES, NAME_BYTES, compare_names);
+	for (size_t n = 1; n < names->size_bytes / NAME_BYTES; n++) {
+		if (strcmp(all[n], all[count - 1]) != 0)
+			memmove(all[count++], all[n], NAME_BYTES);
+	}
+	listing->sorted_bytes = names->size_bytes = count * NAME_BYTES;
+}
+
 static void note_name(struct kafka_request *request, const char name[NAME_BYTES])
 {
 	struct kafka_list_groups_response *out = request->out;
-	struct kafka_buffer *names = &request->scratch;
-	char(*all)[NAME_BYTES] = (void *)names->data;
-	size_t count = names->size_bytes / NAME_BYTES;
-	size_t at = QR_BISECT(i, count, strcmp(all[i], name) < 0);
+	struct listing *listing = request->state;
+	struct kafka_group *group;
+	int16_t error = kafka_group_find(&request->gateway->groups, kafka_text(name), &group);
 
-	if (!kafka_may_list(request, SEAL_GROUP, kafka_text(name)) ||
-	    (at < count && strcmp(all[at], name) == 0))
+	if (error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
+		out->error = error;
+	if (error != KAFKA_OK || !kafka_may_list(request, SEAL_GROUP, kafka_text(name)))
 		return;
-	if (count == NAMES_MAX) {
+	if (listing->sorted_bytes > (size_t)KAFKA_GROUPS_MAX * NAME_BYTES) {
 		out->error = KAFKA_GROUP_MAX_SIZE_REACHED;
 		return;
 	}
-	kafka_buffer_insert(names, at * NAME_BYTES, name, NAME_BYTES);
+	kafka_buffer_add(&request->scratch, name, NAME_BYTES);
+	if (request->scratch.size_bytes > 2 * listing->sorted_bytes + UNSORTED_MIN_BYTES)
+		sort_names(listing, &request->scratch);
 }
 
 static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
 {
 	query->cursor.op = WIRE_CURSOR_LIST;
+	query->cursor.wants_page = true;
 	return kafka_fanout_ask_cursor(query, question, (struct qr_span){0});
 }
 
 static bool take(struct kafka_query *query, const struct dp_answer *answer)
 {
-	struct kafka_list_groups_response *out = query->fanout->request->out;
+	struct kafka_request *request = query->fanout->request;
+	struct kafka_list_groups_response *out = request->out;
+	struct wire_cursor_reply page = answer->cursor;
 
 	if (answer->error != QR_OK) {
-		if (answer->error != QR_UNKNOWN_GROUP)
+		if (answer->error != QR_UNKNOWN_GROUP &&
+		    !kafka_topics_is_offline(&request->gateway->topics,
+					     query->item->location.group))
 			out->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 		return true;
 	}
-	if (answer->cursor.cursor.name[0] != '\0')
-		note_name(query->fanout->request, answer->cursor.cursor.name);
-	query->cursor.slot = answer->cursor.next_slot;
+	do {
+		note_name(request, page.cursor.name);
+	} while (wire_cursor_reply_next(&page));
+	query->cursor.slot = page.next_slot;
 	return query->cursor.slot == 0;
+}
+
+/** True if the group has an offset that no partition can list now. */
+static bool has_hidden_offset(const struct kafka_topics *topics, const struct kafka_group *group)
+{
+	for (uint32_t p = 0; p < group->position_count; p++) {
+		const struct kafka_position *position = &group->positions[p];
+
+		if (position->offset >= 0 && (position->state == KAFKA_DEFERRED ||
+					      kafka_topics_is_offline(topics, position->partition)))
+			return true;
+	}
+	return false;
 }
 
 static bool is_wanted(const struct kafka_text_list *states, struct qr_span state)
@@ -156,8 +203,11 @@ static void list(struct kafka_request *request, const struct kafka_list_groups_r
 	const struct kafka_buffer *names = &request->scratch;
 	struct kafka_group *group;
 
-	LIST_FOREACH (group, &request->gateway->groups.groups, link)
-		note_name(request, group->name);
+	LIST_FOREACH (group, &request->gateway->groups.groups, link) {
+		if (group->member_count != 0 || has_hidden_offset(&request->gateway->topics, group))
+			note_name(request, group->name);
+	}
+	sort_names(request->state, &request->scratch);
 	KAFKA_LIST_TAKE(&request->pool, &out->groups, names->size_bytes / NAME_BYTES);
 	out->groups.count = 0;
 	for (size_t at = 0; at < names->size_bytes; at += NAME_BYTES) {
@@ -181,16 +231,17 @@ bool kafka_list_groups(struct kafka_request *request, struct kafka_list_groups_r
 {
 	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask, take};
 	const struct kafka_topics *topics = &request->gateway->topics;
+	struct listing *listing = kafka_request_state(request, sizeof(*listing));
 
-	if (request->state == NULL) {
-		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);
-
+	if (listing->fanout == NULL) {
+		listing->fanout = kafka_fanout_create(request, &plan);
 		for (uint32_t t = 0; t < topics->count; t++) {
 			for (uint32_t p = 0; p < topics->all[t].count; p++)
-				kafka_fanout_add(fanout, &topics->all[t].partitions[p], NULL, NULL);
+				kafka_fanout_add(listing->fanout, &topics->all[t].partitions[p],
+						 NULL, NULL);
 		}
 	}
-	if (!kafka_fanout_run(request->state))
+	if (!kafka_fanout_run(listing->fanout))
 		return false;
 	list(request, in, out);
 	return true;

@@ -5,6 +5,7 @@
 #include "control/kafka/groups/image.h"
 
 #include "control/kafka/coordinator/migration.h"
+#include "control/kafka/coordinator/positions.h"
 
 static const struct kafka_dialect dialect = {
 	.version = KAFKA_IMAGE_VERSION, .is_flexible = true, .is_unlimited = true};
@@ -65,6 +66,22 @@ static void save_consumers(const struct kafka_group *group, struct kafka_group_i
 	}
 }
 
+static void save_position(const struct kafka_position *position, struct kafka_pool *pool,
+			  struct kafka_position_image *ret_image)
+{
+	*ret_image = (struct kafka_position_image){
+		.partition = (int32_t)position->partition,
+		.state = (int8_t)position->state,
+		.offset = position->offset,
+		.note = {position->note.bytes, position->note.size_bytes},
+		.index = (int64_t)position->index,
+		.idle_ns = (int64_t)position->idle_ns,
+		.texts.at = kafka_pool_take(pool, KAFKA_TEXTS_MAX, sizeof(struct kafka_text)),
+	};
+	for (uint32_t t = 0; t < KAFKA_TEXTS_MAX && position->texts[t].data != NULL; t++)
+		ret_image->texts.at[ret_image->texts.count++].value = position->texts[t];
+}
+
 void kafka_image_save(const struct kafka_group *group, struct kafka_buffer *buffer)
 {
 	struct kafka_group_image image = {
@@ -85,6 +102,9 @@ void kafka_image_save(const struct kafka_group *group, struct kafka_buffer *buff
 	}
 	if (group->state == KAFKA_CONSUMER)
 		save_consumers(group, &image, &pool);
+	KAFKA_LIST_TAKE(&pool, &image.positions, group->position_count);
+	for (uint32_t p = 0; p < group->position_count; p++)
+		save_position(&group->positions[p], &pool, &image.positions.at[p]);
 	kafka_buffer_add_int(buffer, KAFKA_IMAGE_VERSION, 1);
 	(void)kafka_encode(buffer, kafka_group_image_shape(), dialect, &image);
 	kafka_pool_fini(&pool);
@@ -177,6 +197,10 @@ static bool restore_group(struct kafka_group *group, const struct kafka_group_im
 	group->generation = image->generation;
 	for (uint32_t m = 0; m < image->members.count; m++) {
 		if (!restore_member(group, &image->members.at[m]))
+			return false;
+	}
+	for (uint32_t p = 0; p < image->positions.count; p++) {
+		if (!kafka_position_restore(group, &image->positions.at[p]))
 			return false;
 	}
 	(void)kafka_member_find(group, image->leader, (struct qr_span){0}, &group->leader);

@@ -112,8 +112,10 @@ enum kafka_step kafka_fanout_ask_cursor(struct kafka_query *query,
 {
 	struct dp_client *machine = query->fanout->request->gateway->machine;
 
-	if (group.size_bytes != 0)
+	if (group.size_bytes != 0) {
 		memcpy(query->cursor.name, group.data, group.size_bytes);
+		query->cursor.slot = WIRE_CURSOR_UNBOUNDED;
+	}
 	return dp_client_ask_cursor(machine, question, &query->cursor) == QR_OK ? KAFKA_ASKED
 										: KAFKA_LATER;
 }

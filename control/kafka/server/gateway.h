@@ -74,6 +74,7 @@ struct kafka_gateway {
 
 	LIST_HEAD(, kafka_sender) senders[KAFKA_SENDER_BUCKETS];
 	uint32_t sender_count;
+	struct kafka_upkeep *upkeep; /* only the first loop has one */
 };
 
 /** Change the epoll events for which a descriptor is watched. */

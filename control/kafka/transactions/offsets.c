@@ -19,7 +19,7 @@ struct commit {
 	uint8_t headers[KAFKA_FANOUT_WIDTH][WIRE_PART_HEADER_MAX];
 };
 
-static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
+static enum kafka_step claim(struct kafka_query *query, const struct dp_question *question)
 {
 	const struct kafka_request *request = query->fanout->request;
 	const struct kafka_commit_in_transaction_request *in = request->in;
@@ -32,7 +32,7 @@ static enum kafka_step ask(struct kafka_query *query, const struct dp_question *
 		.expected = WIRE_ANY_OFFSET,
 		.offset = {.member = commit->transaction->token,
 			   .until = (qr_offset)wanted->offset,
-			   .note = kafka_note_of(wanted->metadata)},
+			   .note = query->cursor.note},
 	};
 	struct wire_step step = {
 		.op = WIRE_STEP_JOIN, .id = header.id, .subject = WIRE_RELAYED_SUBJECT};
@@ -48,13 +48,42 @@ static enum kafka_step ask(struct kafka_query *query, const struct dp_question *
 		       : KAFKA_LATER;
 }
 
+/* The review for which a query waits may evict the member, so each attempt checks that member. */
+static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
+{
+	struct kafka_request *request = query->fanout->request;
+	const struct kafka_commit_in_transaction_request *in = request->in;
+	struct kafka_committed_partition *result = query->item->out;
+
+	result->error =
+		kafka_classic_validate_commit(&request->gateway->groups, KAFKA_CALLER(in), true);
+	if (result->error == KAFKA_OK && !kafka_request_may_wait(request, TIMEOUT_NS))
+		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	if (result->error != KAFKA_OK)
+		return KAFKA_FINISHED;
+	if (kafka_commit_must_read(query))
+		return kafka_fanout_ask_cursor(query, question, in->group);
+	if (!kafka_commit_prepare(query, in->group))
+		return result->error == KAFKA_OK ? KAFKA_LATER : KAFKA_FINISHED;
+	return claim(query, question);
+}
+
 static bool take(struct kafka_query *query, const struct dp_answer *answer)
 {
 	struct kafka_request *request = query->fanout->request;
 	const struct kafka_commit_in_transaction_request *in = request->in;
 	const struct kafka_commit_partition *wanted = query->item->in;
 	struct kafka_committed_partition *result = query->item->out;
+	struct kafka_position *position = kafka_position_find(&request->gateway->groups, in->group,
+							      query->item->location.group);
 
+	if (answer->error == QR_OK && kafka_commit_must_read(query)) {
+		kafka_position_learn(position, &answer->cursor);
+		query->cursor.seen = answer->cursor.applied;
+		return false;
+	}
+	if (position != NULL)
+		position->is_exact = false;
 	if (answer->error == QR_STALE) {
 		result->error = KAFKA_UNKNOWN_MEMBER_ID;
 		kafka_classic_evict(&request->gateway->groups, KAFKA_CALLER(in));
@@ -69,6 +98,31 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 					 query->item->location.group, (qr_offset)wanted->offset);
 	}
 	return true;
+}
+
+/* An offline partition cannot take part, and need not if its offset stays the same. */
+static void add_participants(struct commit *commit, struct qr_span group)
+{
+	const struct kafka_gateway *gateway = commit->fanout->request->gateway;
+	struct kafka_item **link = &commit->fanout->waiting;
+
+	for (struct kafka_item *item = *link; item != NULL; item = *link) {
+		const struct kafka_commit_partition *wanted = item->in;
+		struct kafka_committed_partition *result = item->out;
+		qr_group partition = item->location.group;
+		struct qr_note note;
+
+		if (!kafka_topics_is_offline(&gateway->topics, partition)) {
+			kafka_transaction_add(commit->transaction, partition);
+			link = &item->next;
+			continue;
+		}
+		note = kafka_commit_note(wanted->metadata);
+		if (!kafka_position_has(kafka_position_find(&gateway->groups, group, partition),
+					wanted->offset, &note))
+			result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+		*link = item->next;
+	}
 }
 
 bool kafka_commit_in_transaction(struct kafka_request *request,
@@ -87,11 +141,9 @@ bool kafka_commit_in_transaction(struct kafka_request *request,
 			request, &producer,
 			producer.is_bumping ? KAFKA_GOAL_BEGIN : KAFKA_GOAL_CONTINUE);
 		kafka_commits_add(commit->fanout, in->group, &in->topics, &out->topics);
-		for (const struct kafka_item *item = commit->fanout->waiting; item != NULL;
-		     item = item->next)
-			kafka_transaction_add(commit->transaction, item->location.group);
 		if (commit->fanout->waiting == NULL)
 			return true;
+		add_participants(commit, in->group);
 		error = kafka_classic_validate_commit(&request->gateway->groups, KAFKA_CALLER(in),
 						      true);
 	}

@@ -17,7 +17,7 @@
 #include "control/kafka/transactions/transaction.h"
 
 #include "control/base/clock.h"
-#include "control/kafka/groups/commits.h"
+#include "control/kafka/coordinator/positions.h"
 #include "control/kafka/server/connection.h"
 
 #include "dataplane/keys/keys.h"

@@ -211,8 +211,12 @@ static bool take_members(struct query *query, const struct dp_answer *answer)
 	struct row *rows = query->fanout->rows;
 
 	for (size_t r = query->item;
-	     r < query->fanout->row_count && strcmp(rows[r].name, rows[query->item].name) == 0; r++)
+	     r < query->fanout->row_count && strcmp(rows[r].name, rows[query->item].name) == 0;
+	     r++) {
 		rows[r].offset.members = answer->assignment.members;
+		if (answer->assignment.granted.words[0] != 0 && rows[r].offset.member == 0)
+			rows[r].offset.member = QUORATE_MEMBER_KAFKA;
+	}
 	return true;
 }
 
@@ -281,13 +285,35 @@ static int compare_rows(const void *left_row, const void *right_row)
 	return order != 0 ? order : (int)left->offset.partition - (int)right->offset.partition;
 }
 
+static qr_offset next_record(const struct quorate_group_offset *row)
+{
+	return row->offset > row->start ? row->offset : row->start;
+}
+
+static int compare_records(const void *left_row, const void *right_row)
+{
+	const struct quorate_group_offset *left = &((const struct row *)left_row)->offset;
+	const struct quorate_group_offset *right = &((const struct row *)right_row)->offset;
+
+	if (left->partition != right->partition)
+		return (int)left->partition - (int)right->partition;
+	return (next_record(left) > next_record(right)) - (next_record(left) < next_record(right));
+}
+
+/* Each question may read the disk, so groups that wait at the same record share one. */
+static bool shares_time(const struct row *rows, size_t r)
+{
+	return r != 0 && compare_records(&rows[r - 1], &rows[r]) == 0 &&
+	       rows[r - 1].offset.end == rows[r].offset.end;
+}
+
 static bool begin_time(struct query *query)
 {
 	const struct quorate_group_offset *row = &query->fanout->rows[query->item].offset;
 
 	query->partition = row->partition;
-	query->request.offset = row->offset > row->start ? row->offset : row->start;
-	return query->request.offset < row->end;
+	query->request.offset = next_record(row);
+	return query->request.offset < row->end && !shares_time(query->fanout->rows, query->item);
 }
 
 static enum qr_error ask_time(struct query *query, const struct dp_question *question)
@@ -317,11 +343,17 @@ int quorate_group_offsets(struct quorate_client *client, const char *log, const 
 	if (error == QUORATE_OK)
 		error = run(&fanout, fanout.handle.partition_count);
 	if (error == QUORATE_OK && fanout.row_count != 0) {
-		qsort(fanout.rows, fanout.row_count, sizeof(*fanout.rows), compare_rows);
+		qsort(fanout.rows, fanout.row_count, sizeof(*fanout.rows), compare_records);
 		fanout.begin = begin_time;
 		fanout.ask = ask_time;
 		fanout.take = take_time;
 		error = run(&fanout, fanout.row_count);
+		for (size_t r = 1; r < fanout.row_count; r++) {
+			if (shares_time(fanout.rows, r))
+				fanout.rows[r].offset.next_time_ns =
+					fanout.rows[r - 1].offset.next_time_ns;
+		}
+		qsort(fanout.rows, fanout.row_count, sizeof(*fanout.rows), compare_rows);
 	}
 	if (error == QUORATE_OK && !fanout.lacks_coordinator)
 		error = count_members(&fanout);

@@ -29,6 +29,15 @@ STRUCT(member_image)
 	LIST(protocol, protocols, 0, ON, NEVER)
 	BYTES(assignment, 0, ON, NEVER)
 END
+STRUCT(position_image)
+	INT(32, partition, 0, ON, 0)
+	INT(8, state, 0, ON, 0)
+	INT(64, offset, 0, ON, 0)
+	BYTES(note, 0, ON, NEVER)
+	INT(64, index, 0, ON, 0)
+	INT(64, idle_ns, 0, ON, 0)
+	LIST(text, texts, 0, ON, NEVER)
+END
 STRUCT(group_image)
 	STRING(name, 0, ON, NEVER)
 	INT(64, nonce, 0, ON, 0)
@@ -40,4 +49,5 @@ STRUCT(group_image)
 	INT(32, assignment_epoch, 0, ON, 0)
 	LIST(consumer_image, consumers, 0, ON, NEVER) /* in a consumer group, one for each member */
 	LIST(topic_image, topics, 0, ON, NEVER)
+	LIST(position_image, positions, 0, ON, NEVER)
 END

@@ -1,0 +1,207 @@
+/*
+ * One row beside a model of its cursor: outages, long metadata, and expiry.
+ */
+#include "control/kafka/coordinator/positions.h"
+#include "tests/unit/kafka/coordinator/rig.h"
+
+#define DAY_NS (KAFKA_SECOND * 3600 * 24)
+
+static const struct qr_note no_note;
+static struct wire_cursor_reply reply;
+static struct kafka_home *home;
+static struct client client;
+
+static struct kafka_position *row(void)
+{
+	return kafka_position_find(&rig.coordinator, client.join.group, 1);
+}
+
+static void flush(void)
+{
+	while (kafka_home_take_dirty(home) != NULL)
+		continue;
+	kafka_home_written(&rig.coordinator, home);
+}
+
+static void write_cursor(int64_t offset, struct qr_note note)
+{
+	reply.cursor = (struct qr_cursor){"g", ++reply.applied, (qr_offset)offset,
+					  .time_ns = reply.ages.clock.now_ns, .note = note};
+}
+
+static void commit(int64_t offset, struct qr_note note)
+{
+	write_cursor(offset, note);
+	kafka_position_learn(kafka_position_use(&rig.coordinator, client.join.group, 1), &reply);
+}
+
+static enum kafka_review review_after(unsigned days)
+{
+	reply.ages.clock.now_ns += days * DAY_NS;
+	return kafka_position_review(row(), &reply, true);
+}
+
+static void join(void)
+{
+	(void)client_join(&client);
+	flush();
+	assert_int_equal(row()->group->member_count, 1);
+}
+
+static int set_up(void **state)
+{
+	(void)state;
+	rig_init(1);
+	rig.coordinator.retention_ns = 7 * DAY_NS;
+	client_init(&client, NULL);
+	home = &rig.coordinator.homes[kafka_home_index(client.join.group)];
+	kafka_home_enter(&rig.coordinator, home, KAFKA_HOME_LOADING);
+	kafka_home_enter(&rig.coordinator, home, KAFKA_HOME_SERVING);
+	reply = (struct wire_cursor_reply){.ages.clock.now_ns = 1000 * DAY_NS};
+	commit(10, no_note);
+	flush();
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	rig_fini();
+	return 0;
+}
+
+static void known_offsets_are_saved_lazily(void **state)
+{
+	(void)state;
+	commit(20, no_note);
+	assert_true(kafka_group_is_durable(row()->group));
+	assert_int_not_equal(row()->group->save_ns, 0);
+}
+
+static void only_a_wrong_provisional_offset_evicts(void **state)
+{
+	(void)state;
+	for (int64_t actual = 9; actual <= 11; actual++) {
+		commit(10, no_note);
+		if (row()->group->member_count == 0) {
+			client_init(&client, NULL);
+			join();
+		}
+		write_cursor(actual, no_note);
+		kafka_position_provide(row());
+		assert_false(kafka_position_is_durable(row()));
+		kafka_position_learn(row(), &reply);
+		assert_true(kafka_position_defer(row(), 10, &no_note));
+		assert_false(kafka_position_defer(row(), 12, &no_note));
+		assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
+		assert_int_equal(row()->group->member_count, actual == 10);
+		assert_int_equal(row()->state, KAFKA_SETTLED);
+		assert_int_equal(row()->offset, actual);
+	}
+}
+
+static void only_a_decided_cursor_of_a_confirmed_leader_settles(void **state)
+{
+	(void)state;
+	join();
+	kafka_position_provide(row());
+	assert_int_equal(kafka_position_review(row(), &reply, false), KAFKA_REVIEW_CONFIRM);
+	reply.is_claimed = true;
+	assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
+	assert_int_equal(row()->state, KAFKA_PROVISIONAL);
+}
+
+static void a_deferred_commit_reaches_the_cursor(void **state)
+{
+	(void)state;
+	assert_true(kafka_position_defer(row(), 5, &no_note));
+	assert_false(kafka_position_is_durable(row()));
+	flush();
+	assert_int_equal(review_after(30), KAFKA_REVIEW_WRITE);
+	write_cursor(row()->offset, row()->note);
+	assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
+	assert_int_equal(row()->offset, 5);
+	assert_false(
+		kafka_position_is_durable(row())); /* or a successor could undo later commits */
+	assert_true(kafka_position_defer(row(), -1, &no_note));
+	flush();
+	assert_int_equal(review_after(0), KAFKA_REVIEW_DELETE);
+}
+
+static void without_a_home_only_an_unchanged_commit_succeeds(void **state)
+{
+	(void)state;
+	kafka_home_enter(&rig.coordinator, home, KAFKA_HOME_ABSENT);
+	commit(10, no_note);
+	assert_true(kafka_position_defer(row(), 10, &no_note));
+	assert_false(kafka_position_defer(row(), 11, &no_note));
+	assert_false(kafka_position_stage(row(), &(struct qr_note){KAFKA_DIGEST_BYTES, "a"},
+					  kafka_text("a")));
+}
+
+static void the_cursor_keeps_its_metadata_through_failures_and_late_replies(void **state)
+{
+	struct wire_cursor_reply late = reply;
+
+	(void)state;
+	rig.failure_percent = 5;
+	for (int64_t step = 0; step < 20000; step++) {
+		const struct qr_note digest = {KAFKA_DIGEST_BYTES,
+					       {(uint8_t)(1 + qr_prng_below(&rig.prng, 6))}};
+		struct qr_span metadata;
+
+		kafka_position_learn(row(), &reply);
+		kafka_position_learn(row(), &late);
+		if (qr_prng_below(&rig.prng, 4) == 0)
+			late = reply;
+		if (kafka_position_stage(row(), &digest, (struct qr_span){digest.bytes, 1}) &&
+		    qr_prng_below(&rig.prng, 2) == 0)
+			write_cursor(step, digest);
+		metadata = kafka_position_metadata(row(), &reply.cursor.note);
+		assert_true(kafka_is_same(metadata, kafka_text((char *)reply.cursor.note.bytes)));
+	}
+}
+
+static void offsets_expire_a_week_after_the_last_member(void **state)
+{
+	(void)state;
+	join();
+	for (unsigned month = 0; month < 3; month++)
+		assert_int_equal(review_after(30), KAFKA_REVIEW_WRITE);
+	kafka_classic_evict_all(row()->group);
+	assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
+	reply.ages.clock.leap_ns = 100 * DAY_NS;
+	assert_int_equal(review_after(106), KAFKA_REVIEW_DONE);
+	assert_int_equal(review_after(1), KAFKA_REVIEW_DELETE);
+	reply.cursor = (struct qr_cursor){0};
+	assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
+	flush();
+	rig_pass(1);
+	assert_int_equal(rig.coordinator.group_count, 0);
+}
+
+static void a_native_commit_ends_the_expiry(void **state)
+{
+	(void)state;
+	write_cursor(20, no_note);
+	assert_int_equal(review_after(30), KAFKA_REVIEW_DONE);
+	assert_null(row());
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(known_offsets_are_saved_lazily),
+		TEST(only_a_wrong_provisional_offset_evicts),
+		TEST(only_a_decided_cursor_of_a_confirmed_leader_settles),
+		TEST(a_deferred_commit_reaches_the_cursor),
+		TEST(without_a_home_only_an_unchanged_commit_succeeds),
+		TEST(the_cursor_keeps_its_metadata_through_failures_and_late_replies),
+		TEST(offsets_expire_a_week_after_the_last_member),
+		TEST(a_native_commit_ends_the_expiry),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
