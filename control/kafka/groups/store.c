@@ -102,7 +102,7 @@ static const struct kafka_topic *find_log(const struct kafka_gateway *gateway)
 static void reset(struct kafka_store *store, qr_group log)
 {
 	qr_ns now_ns = store->gateway->now_ns;
-	bool is_created = now_ns < store->call_ns && !store->cannot_create;
+	bool is_created = store->gateway->groups.homes[0].state == KAFKA_HOME_ABSENT;
 
 	store->log = log;
 	store->cannot_create = false;
