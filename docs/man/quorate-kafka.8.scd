@@ -58,7 +58,7 @@ When it accepts connections, it prints:
 
 # EXIT STATUS
 
-0 after SIGTERM or SIGINT; 1 after a failure that may be temporary; 2 for wrong usage or a wrong configuration.
+0 after SIGTERM or SIGINT, and up to three seconds in which its clients move; 1 after a failure that may be temporary; 2 for wrong usage or a wrong configuration.
 
 # SEE ALSO
 

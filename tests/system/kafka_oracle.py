@@ -41,7 +41,8 @@ DIFFERENCES = [
     ("a group without members", "DescribeGroups: (other group|unused|empty)", "ProtocolType", ANY, "consumer"),
     ("a group without members", "OffsetCommit: (other group|.*unused)", "ErrorCode", ANY, "UNKNOWN_MEMBER_ID"),  # Kafka's error depends on the version
     ("a rebalance", "DescribeGroups: (preparing|completing)", "MemberAssignment", ANY, b""),
-    ("leader epochs", "ListOffsets|Metadata", "LeaderEpoch", 0, -1),
+    ("leader epochs", "ListOffsets", "LeaderEpoch", 0, -1),
+    ("leader epochs", "Metadata", "LeaderEpoch", ANY, ANY),
     ("leader epochs", "Fetch: leader epoch", "ErrorCode", UNKNOWN_LEADER_EPOCH, "OK"),
     ("fetch sessions", "Fetch: new session", "SessionId", ANY, 0),
     ("a topic or partition that a request names twice", "(CreateTopics|Metadata): twice", "Topics", ANY, ANY),

@@ -14,6 +14,7 @@
 #include "consensus/base/prng.h"
 
 #define PROBE_NS (200 * KAFKA_MS)
+#define START_NS (600 * KAFKA_MS)
 #define SEARCH_NS (2 * KAFKA_SECOND) /* between probes of a node without a known gateway */
 /* These count probes and not time, in case this process has paused. */
 #define MISSES_MAX 15u
@@ -29,6 +30,7 @@ void kafka_brokers_init(struct kafka_brokers *brokers, qr_node self, qr_nodes co
 {
 	QR_ASSERT(qr_nodes_has(configured, self));
 	*brokers = (struct kafka_brokers){.self = self, .alive = configured, .changed_ns = now_ns};
+	brokers->started_ns = now_ns;
 	brokers->known = brokers->answering = brokers->unheard = configured & ~qr_nodes_of(self);
 }
 
@@ -39,6 +41,19 @@ struct kafka_broker_state kafka_brokers_state(const struct kafka_brokers *broker
 						   brokers->is_withdrawn || brokers->is_stopping};
 }
 
+bool kafka_brokers_is_starting(const struct kafka_brokers *brokers, qr_ns now_ns)
+{
+	qr_nodes unknown = brokers->nodes & ~brokers->known & ~qr_nodes_of(brokers->self);
+
+	return now_ns < brokers->started_ns + START_NS && (brokers->heard == 0 || unknown != 0);
+}
+
+/** Until any node has described the cluster, the gateway misses them all. */
+static qr_nodes missing_nodes(const struct kafka_brokers *brokers)
+{
+	return brokers->nodes != 0 ? brokers->silent : UINT64_MAX;
+}
+
 static void decide(struct kafka_brokers *brokers, qr_ns now_ns)
 {
 	unsigned silent_count = qr_nodes_count(brokers->silent);
@@ -46,7 +61,7 @@ static void decide(struct kafka_brokers *brokers, qr_ns now_ns)
 	qr_nodes alive = 0;
 
 	brokers->is_in_doubt = 2 * silent_count >= node_count &&
-			       (brokers->known & brokers->silent & ~brokers->answering) != 0;
+			       (brokers->known & missing_nodes(brokers) & ~brokers->answering) != 0;
 	brokers->is_withdrawn = brokers->is_in_doubt && 2 * silent_count > node_count;
 	brokers->is_withdrawn |= brokers->is_stopping && now_ns >= brokers->stopping_ns + NOTICE_NS;
 	brokers->legacy = 0;
@@ -95,9 +110,8 @@ static enum kafka_probe_effect start_connecting(struct kafka_probe *probe)
 static void take_answer(struct kafka_brokers *brokers, qr_node node)
 {
 	struct kafka_probe *probe = &brokers->probes[node];
-	bool is_better =
-		(brokers->heard & ~probe->said.heard) == 0 &&
-		(probe->said.heard & (brokers->nodes != 0 ? brokers->silent : UINT64_MAX)) != 0;
+	bool is_better = (brokers->heard & ~probe->said.heard) == 0 &&
+			 (probe->said.heard & missing_nodes(brokers)) != 0;
 
 	probe->state = KAFKA_ANSWERING;
 	probe->miss_count = 0;

@@ -52,6 +52,7 @@ struct kafka_brokers {
 	bool is_withdrawn; /* this gateway is cut off or stopping, and sends clients elsewhere */
 	bool is_stopping;  /* the process ends as soon as its clients have moved */
 	bool refuses_records; /* withdrawn even from the partitions whose leaders it reaches */
+	qr_ns started_ns;
 	qr_ns stopping_ns;
 	struct kafka_probe probes[QR_NODE_MAX + 1];
 };
@@ -59,6 +60,8 @@ struct kafka_brokers {
 /** @param configured  the nodes that have a gateway, with `self`. */
 void kafka_brokers_init(struct kafka_brokers *brokers, qr_node self, qr_nodes configured,
 			qr_ns now_ns);
+/** True for a moment after the start, while the first answers of nodes and brokers are due. */
+bool kafka_brokers_is_starting(const struct kafka_brokers *brokers, qr_ns now_ns);
 /** Begin a clean stop. The gateway withdraws when the others have had time to hear of that. */
 void kafka_brokers_stop(struct kafka_brokers *brokers, qr_ns now_ns);
 /** True if a stopping gateway may end. `is_busy` says that requests are under way. */

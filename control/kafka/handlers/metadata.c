@@ -185,6 +185,8 @@ bool kafka_metadata(struct kafka_request *request, struct kafka_metadata_request
 	struct kafka_topics *topics = &gateway->topics;
 	bool is_current = true;
 
+	if (kafka_brokers_is_starting(&gateway->brokers, gateway->now_ns))
+		return false;
 	if (request->state != NULL || !can_reuse(gateway, in)) {
 		struct kafka_tasks *tasks = kafka_request_state(request, sizeof(*tasks));
 

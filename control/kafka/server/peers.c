@@ -44,7 +44,7 @@ static void write_greeting(const struct kafka_gateway *first, uint8_t *ret_bytes
 	kafka_greeting_write(&greeting, &first->peers.ring, ret_bytes);
 }
 
-/** A hint gets one try, and then the known address gets one, so a replayed probe does no harm. */
+/** The hint and the known address take turns, so a replayed probe does no harm. */
 static struct wire_address next_address(struct kafka_gateway *gateway, qr_node node)
 {
 	struct kafka_peer *peer = &gateway->peers.all[node];
@@ -219,6 +219,15 @@ struct kafka_metadata_broker kafka_peers_find(const struct kafka_gateway *gatewa
 	return broker;
 }
 
+static void take_hint(struct kafka_gateway *first, const struct kafka_greeting *greeting)
+{
+	struct kafka_peer *peer = &first->peers.all[greeting->node];
+
+	if (peer->hint.port == 0)
+		first->brokers.probes[greeting->node].probed_ns = 0; /* the next probe is due */
+	peer->hint = greeting->address.listener;
+}
+
 struct qr_span kafka_peers_greet(struct kafka_gateway *gateway, struct qr_span client,
 				 struct kafka_pool *pool)
 {
@@ -228,7 +237,7 @@ struct qr_span kafka_peers_greet(struct kafka_gateway *gateway, struct qr_span c
 	(void)pthread_mutex_lock(&lock);
 	if (kafka_greeting_read(client, &gateway->loops->peers.ring, &greeting)) {
 		if (greeting.is_authentic && greeting.cluster == gateway->topics.cluster)
-			gateway->loops->peers.all[greeting.node].hint = greeting.address.listener;
+			take_hint(gateway->loops, &greeting);
 		answer = kafka_pool_take(pool, KAFKA_GREETING_BYTES, 1);
 		write_greeting(gateway->loops, answer);
 	}

@@ -315,6 +315,17 @@ static void a_legacy_broker_counts_while_it_answers(void **state)
 	assert_int_equal(views[1].legacy, 0);
 }
 
+static void a_broker_that_starts_cut_off_is_in_doubt(void **state)
+{
+	(void)state;
+	start(1);
+	kafka_brokers_init(&views[1], 1, ALL, now_ns);
+	assert_true(kafka_brokers_is_starting(&views[1], now_ns));
+	(void)after(1000, KAFKA_PROBE_LOST);
+	assert_false(kafka_brokers_is_starting(&views[1], now_ns));
+	assert_true(views[1].is_in_doubt);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -328,6 +339,7 @@ int main(void)
 		cmocka_unit_test(dead_nodes_make_no_broker_withdraw),
 		cmocka_unit_test(a_stopping_broker_serves_until_the_others_know),
 		cmocka_unit_test(a_legacy_broker_counts_while_it_answers),
+		cmocka_unit_test(a_broker_that_starts_cut_off_is_in_doubt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
