@@ -8,7 +8,7 @@ enum reply_flag { IS_CLAIMED = 1, HAS_AGES = 2, HAS_PAGE = 4 };
 /* In `member` of a LIST: `offset` has the slot. A node of 0.3.0 ignores both fields. */
 #define WANTS_PAGE 0x65676170u /* "page" */
 
-_Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + 43 + QR_SLOT_MAX_BYTES +
+_Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + 45 + QR_SLOT_MAX_BYTES +
 			       WIRE_CURSOR_PAGE_BYTES <=
 		       WIRE_DATAGRAM_SMALL,
 	       "every path carries a page");
@@ -103,8 +103,10 @@ void wire_put_cursor_reply(struct qr_writer *writer, qr_group group,
 	qr_cursor_write(writer, &reply->cursor);
 	if (reply->has_ages)
 		write_ages(writer, &reply->ages);
-	if (reply->has_page)
+	if (reply->has_page) {
+		qr_write_u16(writer, (uint16_t)reply->page.size_bytes);
 		qr_write_bytes(writer, reply->page.data, reply->page.size_bytes);
+	}
 	wire_message_end(writer, header, 0);
 }
 
@@ -132,8 +134,10 @@ enum qr_error wire_get_cursor_reply(const struct wire_message *message,
 	reply.cursor = qr_cursor_read(&reader);
 	if (reply.has_ages)
 		read_ages(&reader, &reply.ages);
-	reply.page = (struct qr_span){reader.at, qr_reader_left(&reader)};
-	while (reply.has_page && !reader.failed && qr_reader_left(&reader) != 0)
+	reply.page.size_bytes = reply.has_page ? qr_read_u16(&reader) : 0;
+	reply.page.data = reader.at;
+	wire_require(&reader, reply.page.size_bytes == qr_reader_left(&reader));
+	while (!reader.failed && qr_reader_left(&reader) != 0)
 		(void)qr_cursor_read(&reader);
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;

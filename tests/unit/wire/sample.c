@@ -557,6 +557,13 @@ static void sample_of_group(struct qr_prng *prng, enum wire_type type, union any
 		ret_it->cursor_reply = (struct wire_cursor_reply){
 			any(prng), any_error(prng), any_node(prng), slot,      slot % 2 != 0,
 			any(prng), any(prng),	    any(prng),	    any(prng), .cursor = cursor};
+		if (slot % 4 == 0) {
+			static const uint8_t page[84] = {1, 'a', [42] = 1, 'b'};
+
+			ret_it->cursor_reply.has_page = true;
+			ret_it->cursor_reply.next_slot *= slot;
+			ret_it->cursor_reply.page = (struct qr_span){page, sizeof(page)};
+		}
 		if (slot % 3 == 0) {
 			ret_it->cursor_reply.has_ages = true;
 			ret_it->cursor_reply.ages =
