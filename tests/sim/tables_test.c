@@ -90,9 +90,9 @@ static void compare_replicas(void)
 }
 
 /** Every node gets writes, so that a deposed leader has some to undo. */
-static void churn(void)
+static void churn(uint32_t steps)
 {
-	for (uint32_t step = 0; step < 1500 && story_all_run(story); step++) {
+	for (uint32_t step = 0; step < steps && story_all_run(story); step++) {
 		qr_node node = (qr_node)(1 + step % 3);
 		struct wire_cursor request = request_of(
 			node, sim_percent(&story->world, 20) ? WIRE_CURSOR_DELETE : WIRE_CURSOR_SET,
@@ -114,14 +114,14 @@ static void many_groups_survive_cuts_snapshots_and_power_failures(void **state)
 		for (uint32_t number = 0; number < ROWS; number++)
 			assert_true(create(number));
 		assert_false(create(ROWS));
-		for (qr_ns cut_ns = 1100 * STORY_MS; cut_ns < 3 * STORY_SECOND; cut_ns *= 2) {
+		for (uint32_t round = 0; round < 2; round++) {
 			qr_node node = story_leader(story);
+			const struct sim_fault isolation = {.kind = SIM_FAULT_ISOLATE, .a = node};
+			uint32_t cut = story_fault(story, isolation, STORY_FOR_EVER);
 
-			(void)story_fault(story,
-					  (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = node},
-					  cut_ns);
-			churn();
-			churn();
+			churn(round == 0 ? 3000 : 100); /* The long cut ends with a snapshot. */
+			story_run(story, 3 * STORY_ELECTION_NS);
+			story_heal(story, cut);
 			compare_replicas();
 			installs += story->world.nodes[node].core->stats.installs;
 		}

@@ -96,6 +96,7 @@ cluster_tests = {
   'kafka_clients': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_ecosystem': {'timeout': 1200, 'tools': ['kafka', 'go', 'pip', 'node', 'rsyslog'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_exactly_once': {'timeout': 600, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
+  'kafka_eviction': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_groups': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_homes': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_java': {'timeout': 600, 'tools': ['kafka', 'java'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},

@@ -35,6 +35,7 @@ struct script {
 static struct cut_rig rig;
 static struct qr_prng prng;
 static qr_index lasts[LOGS];
+static enum store_format format = STORE_FORMAT_CLOSABLE;
 
 static int clear(void **state)
 {
@@ -61,7 +62,7 @@ static void append(qr_group group, enum qr_entry_kind kind, const uint8_t *paylo
 					  .commit = lasts[group],
 					  .term = 1,
 					  .first_offset = 1000000,
-					  .format = STORE_FORMAT_CLOSABLE};
+					  .format = format};
 
 	lasts[group]++;
 	cut_rig_add(&rig, &entry, (struct qr_span){payload, size_bytes});
@@ -406,6 +407,13 @@ static void dropped_outcomes_are_no_tears(void **state)
 	assert_int_equal(rig.cut.torn_before, 0);
 }
 
+static void outcomes_that_a_large_table_drops_are_no_tears(void **state)
+{
+	format = STORE_FORMAT_PACKED;
+	dropped_outcomes_are_no_tears(state);
+	format = STORE_FORMAT_CLOSABLE;
+}
+
 static void a_relayed_part_needs_its_mark_or_a_complete_log(void **state)
 {
 	struct script script = {.id.transactor = 1, .is_relayed = true};
@@ -433,6 +441,7 @@ int main(void)
 		cmocka_unit_test_setup(a_base_stays_once_its_trim_has_deleted_records, clear),
 		cmocka_unit_test_setup(a_gap_between_two_copies_is_reported, clear),
 		cmocka_unit_test_setup(dropped_outcomes_are_no_tears, clear),
+		cmocka_unit_test_setup(outcomes_that_a_large_table_drops_are_no_tears, clear),
 		cmocka_unit_test_setup(a_relayed_part_needs_its_mark_or_a_complete_log, clear),
 	};
 

@@ -155,7 +155,8 @@ static struct dp_partition_state *empty_state(void)
 {
 	static _Alignas(64) uint8_t memory[4 << 20];
 	static struct dp_partition_state *state;
-	const struct dp_partition_limits limits = {SESSIONS_MAX, DP_OUTCOMES_SMALL};
+	const struct dp_partition_limits limits = {SESSIONS_MAX,
+						   DP_OUTCOMES_SMALL / DP_OUTCOMES_PER_ROW + 1};
 	struct qr_arena arena = {.base = memory, .size_bytes = sizeof(memory), .fresh = true};
 
 	if (state == NULL)

@@ -234,6 +234,50 @@ static void only_names_of_transactors_expire_while_there_is_room(void **state)
 	assert_int_equal(dp_cursor_named(&group()->partition->cursors, "@t1")->index, 0);
 }
 
+/** The reply to a request that writes nothing. */
+static struct wire_cursor_reply ask(struct wire_cursor request, struct dp_address from)
+{
+	request.seen = group()->partition->applied;
+	rig->core->reply_head = rig->core->reply_count = 0;
+	dp_cursors_request(rig->core, group(), &request, from);
+	assert_int_equal(rig->core->reply_count, 1);
+	return rig->core->replies[0].cursor;
+}
+
+static void only_gateways_use_an_offset_beyond_the_end(void **state)
+{
+	struct wire_cursor request = {1, WIRE_CURSOR_SET, .offset = 99, .name = "ahead"};
+
+	(void)state;
+	assert_int_equal(ask(request, HERE).status, QR_OUT_OF_RANGE);
+	request.slot = WIRE_CURSOR_UNBOUNDED;
+	rig->idle_until = 0;
+	dp_cursors_request(rig->core, group(), &request, HERE);
+	peer_agree(rig);
+	request.op = WIRE_CURSOR_GET;
+	assert_int_equal(ask(request, HERE).cursor.offset, 99);
+	request.slot = 0;
+	assert_int_equal(ask(request, HERE).cursor.offset, 0);
+}
+
+static void one_subject_leaves_room_for_others(void **state)
+{
+	static struct dp_caller channels[2] = {[1] = {.subject = 7, .guest.ticket.issued = 5}};
+	const struct wire_cursor request = {1, WIRE_CURSOR_SET, .name = "new"};
+
+	(void)state;
+	fill_table();
+	write_cursor(WIRE_CURSOR_DELETE, "g0");
+	for (uint32_t s = 1; s <= DP_SUBJECT_QUOTA(QR_CURSORS_SMALL); s++) {
+		struct dp_cursor_slot *slot = dp_rows_at(&group()->partition->cursors.slots, s);
+
+		slot->cursor.creator = 7;
+	}
+	rig->core->guard.channels = channels;
+	assert_int_equal(ask(request, (struct dp_address){.channel = 1}).status, QR_TOO_LARGE);
+	assert_int_equal(find_room(), QR_OK);
+}
+
 static uint32_t open_session(uint64_t transactor)
 {
 	const struct wire_session_open open = {.nonce = {1, transactor}};
@@ -335,6 +379,8 @@ int main(void)
 		cmocka_unit_test_setup(a_step_evicts_no_group_and_no_transactor, set_up),
 		cmocka_unit_test_setup(a_cursor_from_the_future_expires_in_time, set_up),
 		cmocka_unit_test_setup(the_base_has_a_place_in_a_full_table, set_up),
+		cmocka_unit_test_setup(only_gateways_use_an_offset_beyond_the_end, set_up),
+		cmocka_unit_test_setup(one_subject_leaves_room_for_others, set_up),
 		cmocka_unit_test_setup(a_claim_secures_its_place_and_its_format, set_up),
 		cmocka_unit_test_setup(only_names_of_transactors_expire_while_there_is_room,
 				       set_up),
