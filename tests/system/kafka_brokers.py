@@ -22,6 +22,7 @@ from gateways import Connection
 from tap import check, diag, equal
 
 ALL = {1, 2, 3}
+SETTINGS = {"dataplane": {"link": "host", "election_timeout_ms": "500"}}
 
 
 class Site(MachineGateways):
@@ -69,11 +70,11 @@ class Site(MachineGateways):
 
 
 @contextlib.contextmanager
-def three_machines():
+def three_machines(security=None):
   if not os.environ.get(lab.INSIDE) or not shutil.which("nft"):
     raise tap.Skip("needs root, a network namespace and nftables")
   lab.ip("link", "set", "lo", "up")
-  with tap.small_cluster({"dataplane": {"link": "host", "election_timeout_ms": "500"}}, logs=("events:partitions=3",), addresses={node: address_of(node) for node in ALL}) as nodes:
+  with tap.small_cluster(SETTINGS, security=security, logs=("events:partitions=3",), addresses={node: address_of(node) for node in ALL}) as nodes:
     site = Site(nodes)
     nodes.start()
     with site:
@@ -162,6 +163,14 @@ def dead_nodes(site):
   site.heal()
 
 
+def secured(site):
+  """Secured gateways find each other too, so the ends of a cut link know of a better gateway"""
+  site.stop()
+  with three_machines("required") as other:
+    other.faults._separate([1], [2])
+    wait_for(lambda: all("2 of 3 nodes, and sends clients elsewhere" in other.output(node) for node in (1, 2)), 60, "both withdraw")
+
+
 if __name__ == "__main__":
   lab.enter_network()
-  tap.run([discovery, cut_off, cut_link, paused, stopped, dead_nodes], three_machines)
+  tap.run([discovery, cut_off, cut_link, paused, stopped, dead_nodes, secured], three_machines)

@@ -22,7 +22,9 @@
 
 _Static_assert((DP_CHUNK_SLOTS & (DP_CHUNK_SLOTS - 1)) == 0, "slots are found by masking");
 _Static_assert(DP_CHUNK_SLOTS > WIRE_WINDOW_CHUNKS, "a slot for each chunk of the window");
-_Static_assert(DP_CLIENT_FETCHERS_MAX + DP_CLIENT_REQUESTS_MAX <= 1 << DP_SLOT_BITS,
+/* Only STATUS gets the extra slots, so that questions to a dead node cannot hide its death. */
+#define DP_PENDING_MAX (DP_CLIENT_REQUESTS_MAX + WIRE_DESCRIPTION_NODES)
+_Static_assert(DP_CLIENT_FETCHERS_MAX + DP_PENDING_MAX <= 1 << DP_SLOT_BITS,
 	       "a slot fits the request's number");
 
 /** OPENING comes again after a pause, with a session that may have expired since. */
@@ -239,7 +241,7 @@ struct dp_client {
 	uint32_t pending_end; /* no question from here on is used */
 	struct dp_scheduler scheduler;
 	struct dp_flows flows;
-	struct dp_pending pending[DP_CLIENT_REQUESTS_MAX];
+	struct dp_pending pending[DP_PENDING_MAX];
 	struct wire_endpoint nodes[QR_NODE_MAX + 1];
 	qr_ns narrow_until_ns[QR_NODE_MAX + 1]; /* path_mtu.c */
 	qr_nodes small_senders;			/* nodes that have obeyed WIRE_REQUEST_SMALL */

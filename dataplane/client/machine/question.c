@@ -13,16 +13,17 @@ static struct dp_pending *start(struct dp_client *client, enum wire_type type,
 				const struct dp_question *question)
 {
 	bool is_groupless = type == WIRE_DESCRIBE || type == WIRE_STATUS || type == WIRE_UNDECIDED;
+	uint32_t slot_count = type == WIRE_STATUS ? DP_PENDING_MAX : DP_CLIENT_REQUESTS_MAX;
 	struct dp_pending *pending = NULL;
 	uint32_t slot;
 
 	QR_ASSERT(question->on_answer != NULL && question->timeout_ns != 0);
-	for (slot = 0; slot < DP_CLIENT_REQUESTS_MAX; slot++) {
+	for (slot = 0; slot < slot_count; slot++) {
 		pending = &client->pending[slot];
 		if (!pending->used)
 			break;
 	}
-	if (slot == DP_CLIENT_REQUESTS_MAX)
+	if (slot == slot_count)
 		return NULL;
 	if (slot >= client->pending_end)
 		client->pending_end = slot + 1;
@@ -289,7 +290,7 @@ qr_ns dp_pending_deadline(const struct dp_pending *pending)
 
 void dp_client_refused(struct dp_client *client, uint64_t counter, enum qr_error why)
 {
-	for (uint32_t slot = 0; slot < DP_CLIENT_REQUESTS_MAX; slot++) {
+	for (uint32_t slot = 0; slot < DP_PENDING_MAX; slot++) {
 		struct dp_pending *pending = &client->pending[slot];
 
 		if (!pending->used || pending->type != WIRE_DESCRIBE ||
@@ -314,7 +315,7 @@ struct dp_pending *dp_pending_find(struct dp_client *client, enum wire_type type
 	uint32_t slot = (uint32_t)(request & DP_SLOT_MASK) - DP_CLIENT_FETCHERS_MAX;
 	struct dp_pending *pending;
 
-	if (slot >= DP_CLIENT_REQUESTS_MAX)
+	if (slot >= DP_PENDING_MAX)
 		return NULL;
 	pending = &client->pending[slot];
 	return pending->used && pending->type == type && pending->request == request ? pending

@@ -199,8 +199,10 @@ static void so_many_questions_and_no_more(void **state)
 	for (unsigned i = 0; i < DP_CLIENT_REQUESTS_MAX; i++)
 		assert_int_equal(dp_client_ask_tail(fake->client, &ask), QR_OK);
 	assert_int_equal(dp_client_ask_tail(fake->client, &ask), QR_AGAIN);
+	ask.node = 1;
+	assert_int_equal(dp_client_ask_status(fake->client, &ask), QR_OK);
 	fake_run(fake, SECOND / 10);
-	assert_int_equal(answers, DP_CLIENT_REQUESTS_MAX);
+	assert_int_equal(answers, DP_CLIENT_REQUESTS_MAX + 1);
 	assert_int_equal(dp_client_ask_tail(fake->client, &ask), QR_OK);
 }
 
