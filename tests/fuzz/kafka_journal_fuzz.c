@@ -11,6 +11,13 @@
 
 static struct kafka_coordinator coordinator;
 
+static struct kafka_topic_size find_topic(const struct kafka_coordinator *unused,
+					  struct qr_span name)
+{
+	(void)unused;
+	return (struct kafka_topic_size){(qr_group)name.size_bytes, 3};
+}
+
 static void expect_round_trip(const struct kafka_group *group)
 {
 	struct kafka_buffer image = {0};
@@ -24,7 +31,9 @@ static void expect_round_trip(const struct kafka_group *group)
 static void join(const struct kafka_group *group)
 {
 	const struct kafka_member *member = TAILQ_FIRST(&group->members);
-	struct kafka_protocol protocol = {.name = kafka_text("range")};
+	static const uint8_t subscription[] = {0, 0, 0, 0, 0, 1, 0, 1, 'a', 0, 0, 0, 0};
+	struct kafka_protocol protocol = {.name = kafka_text("range"),
+					  .metadata = {subscription, sizeof(subscription)}};
 	struct kafka_pool pool = {0};
 	const struct kafka_join_group_request in = {
 		.group = kafka_text(group->name),
@@ -45,8 +54,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	struct kafka_journal journal = {&coordinator, home, .end = 100};
 	struct qr_reader reader = qr_reader_over(data, size_bytes);
 
-	coordinator = (struct kafka_coordinator){
-		.brokers = &brokers, .resize = reallocarray, .release = free};
+	coordinator = (struct kafka_coordinator){.brokers = &brokers,
+						 .resize = reallocarray,
+						 .release = free,
+						 .find_topic = find_topic};
 	qr_prng_init(&coordinator.prng, 1);
 	kafka_home_enter(&coordinator, home, KAFKA_HOME_LOADING);
 	while (qr_reader_left(&reader) != 0) {

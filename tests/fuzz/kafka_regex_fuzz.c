@@ -50,8 +50,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		return 0;
 	for (int i = 0; i < regex.count; i++)
 		QR_ASSERT((unsigned)(i + regex.program[i].distance) <= (unsigned)regex.count);
-	if (newline != NULL)
+	if (newline != NULL) {
 		(void)kafka_regex_matches(
 			&regex, (struct qr_span){newline + 1, size_bytes - text_bytes - 1});
+	}
 	return 0;
 }

@@ -193,9 +193,10 @@ static bool find_subscriptions(const struct kafka_group *group, const struct kaf
 
 		if (member->protocols.count == 0)
 			continue;
-		for (uint32_t t = 0; member->consumer.topic_count != 0 && t < topics->count; t++)
+		for (uint32_t t = 0; member->consumer.topic_count != 0 && t < topics->count; t++) {
 			is_subscribed[t] |= kafka_assignment_subscribes(
 				member, topics->all[t].partitions[0].group);
+		}
 		reader = qr_reader_over(member->protocols.at[0].metadata.data,
 					member->protocols.at[0].metadata.size_bytes);
 		(void)dp_kafka_read(&reader, 2); /* every version begins with the topics */

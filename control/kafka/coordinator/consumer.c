@@ -84,9 +84,10 @@ void kafka_consumer_reconcile(struct kafka_member *member, bool has_reported)
 	}
 	if (has_reported || has_changed)
 		member->consumer.is_confirmed = has_reported && is_as_reported;
-	if (!has_advanced && (has_changed || member->consumer.deadline_ns == 0))
+	if (!has_advanced && (has_changed || member->consumer.deadline_ns == 0)) {
 		member->consumer.deadline_ns =
 			group->coordinator->now_ns + member->rebalance_timeout_ns;
+	}
 	if (has_changed)
 		kafka_group_changed(group);
 }
@@ -137,6 +138,18 @@ void kafka_consumer_remove(struct kafka_member *member)
 
 /* ---- subscribing ---- */
 
+/** Add a topic to a sorted set, and return the set's new size. */
+static uint32_t add_topic(qr_group *topics, uint32_t count, qr_group topic)
+{
+	uint32_t at = QR_BISECT(i, count, topics[i] < topic);
+
+	if (at < count && topics[at] == topic)
+		return count;
+	memmove(&topics[at + 1], &topics[at], (count - at) * sizeof(*topics));
+	topics[at] = topic;
+	return count + 1;
+}
+
 /** Replace a member's topics, unless they are the same. Returns false if there is no room. */
 static bool set_topics(struct kafka_member *member, const qr_group *topics, uint32_t count)
 {
@@ -166,12 +179,9 @@ bool kafka_consumer_resolve(struct kafka_member *member, const struct kafka_topi
 	for (uint32_t t = 0; has_room && t < total; t++) {
 		struct kafka_topic_size topic =
 			t < match_count ? matches[t] : kafka_read_topic(coordinator, &names);
-		uint32_t at = QR_BISECT(i, count, topics[i] < topic.id);
 
-		if (topic.partition_count == 0 || (at < count && topics[at] == topic.id))
-			continue;
-		memmove(&topics[at + 1], &topics[at], (count++ - at) * sizeof(*topics));
-		topics[at] = topic.id;
+		if (topic.partition_count != 0)
+			count = add_topic(topics, count, topic.id);
 		has_room = kafka_assignment_cover(group, topic);
 	}
 	has_room = has_room && set_topics(member, topics, count);

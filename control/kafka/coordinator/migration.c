@@ -240,7 +240,7 @@ static int16_t adopt_assignment(struct kafka_member *member)
 	assigned = open_message(member->assignment);
 	knows_all = mark_partitions(group, &assigned);
 	adopt_marked(member, false);
-	/* A custom assignor, such as that of Streams, needs its user data. Sticky ones do without. */
+	/* A custom assignor, such as that of Streams, needs its user data. Sticky ones do not. */
 	if (assigned.bytes.failed ||
 	    ((int32_t)read_int32(&assigned.bytes) > 0 &&
 	     !kafka_is_same(group->protocol, kafka_text("sticky")) &&

@@ -156,8 +156,7 @@ static const char *find_problem(const struct kafka_consumer_group_heartbeat_requ
 	if (in->epoch == KAFKA_EPOCH_JOIN &&
 	    (in->rebalance_timeout_ms < 0 || in->owned.is_null || in->owned.count != 0 ||
 	     (in->names.is_null && in->regex.data == NULL)))
-		return "a member must join with a rebalance timeout, a subscription and no "
-		       "partitions";
+		return "joining needs a rebalance timeout, a subscription and no partitions";
 	return NULL;
 }
 
