@@ -23,6 +23,7 @@
 #define PAUSE_NS (3 * SECOND)
 #define PAUSE_PER_PARTITION_NS (SECOND / 100)
 #define PAUSE_PER_GROUP_NS (SECOND / 500)
+#define ACTIVE_MS 86400000
 #define WANTED_NS (600 * SECOND) /* after a scrape */
 
 struct ctl_lag {
@@ -113,6 +114,9 @@ static void add_groups(struct ctl_lag_survey *survey, const struct log *log, con
 			.lost_records = ctl_json_number(group, "lost_records"),
 			.retention_used = retention_used(log, group),
 		};
+		row->is_active =
+			row->members != 0 ||
+			ctl_json_number(group, "commit_ms") + ACTIVE_MS > ctl_clock_wall_ms();
 		(void)snprintf(row->log, sizeof(row->log), "%s", log->name);
 		(void)snprintf(row->group, sizeof(row->group), "%s", ctl_json_word(group, "group"));
 	}
@@ -164,6 +168,10 @@ static int by_urgency(const void *left, const void *right)
 	const struct ctl_lag_group *a = left;
 	const struct ctl_lag_group *b = right;
 
+	if (a->is_active != b->is_active) /* abandoned groups have the most lag */
+		return a->is_active ? -1 : 1;
+	if ((a->members != 0) != (b->members != 0))
+		return a->members != 0 ? -1 : 1;
 	if ((a->lost_records != 0) != (b->lost_records != 0))
 		return a->lost_records != 0 ? -1 : 1;
 	if (a->retention_used != b->retention_used)

@@ -15,6 +15,7 @@ struct ctl_lag_group {
 	char log[WIRE_NAME_MAX + 1];
 	char group[WIRE_NAME_MAX + 1];
 	uint64_t members;
+	bool is_active; /* the group has members, or has committed within a day */
 	uint64_t lag_records;
 	uint64_t lag_ms;
 	uint64_t lost_records;
@@ -32,7 +33,8 @@ struct ctl_lag_hold {
 
 struct ctl_lag_survey {
 	struct ctl_lag_group *groups;
-	uint32_t count; /* CTL_LAG_GROUPS_MAX at most: those that are nearest to a loss */
+	uint32_t
+		count; /* CTL_LAG_GROUPS_MAX at most: active ones first, and those nearest to a loss */
 	uint32_t omitted_groups;
 	uint32_t failed_logs; /* whose groups are unknown */
 	struct ctl_lag_hold *holds;

@@ -5,7 +5,7 @@ import {get, Problem} from './api.js';
 import {byId, fill, h} from './dom.js';
 import {sentence, span, whole} from './units.js';
 
-const GROUPS_MAX = 100; // shown: those with the most lag
+const GROUPS_MAX = 100; // shown: those with members, and then those with the most lag
 const PAUSE_MS = 2; // for each group beyond those, because a long list is work for the nodes
 const COLUMNS = ['Offset', 'Lag', 'Lag in time', 'Lost', 'Last commit'];
 
@@ -36,8 +36,8 @@ function groupRows(group) {
 }
 
 function table(groups) {
-	const worst = new Set(groups.toSorted((a, b) => b.lost_records - a.lost_records || b.lag_records - a.lag_records)
-		.slice(0, GROUPS_MAX));
+	const worst = new Set(groups.toSorted((a, b) => Boolean(b.members) - Boolean(a.members) ||
+		b.lost_records - a.lost_records || b.lag_records - a.lag_records).slice(0, GROUPS_MAX));
 
 	if (!groups.length)
 		return h('p', {class: 'empty'}, 'No consumer group reads this log.');
@@ -45,7 +45,7 @@ function table(groups) {
 			h('thead', {}, h('tr', {}, h('th', {scope: 'col'}, 'Group'), h('th', {scope: 'col'}, 'Members'),
 					 COLUMNS.map(title => h('th', {scope: 'col', class: 'figure'}, title)))),
 			h('tbody', {}, groups.filter(group => worst.has(group)).map(groupRows)))),
-		groups.length > worst.size && h('p', {class: 'quiet'}, `${whole(groups.length - worst.size)} more, with less lag: see `,
+		groups.length > worst.size && h('p', {class: 'quiet'}, `${whole(groups.length - worst.size)} more: see `,
 						h('code', {}, 'quorate consumer-group list'))];
 }
 

@@ -3,6 +3,7 @@
 
 import json
 
+from confluent_kafka import Consumer
 from kafka.protocol.admin import DeleteGroupsRequest, ListGroupsRequest
 from kafka.protocol.commit import OffsetCommitRequest, OffsetFetchRequest
 from kafka.protocol.group import LeaveGroupRequest
@@ -124,6 +125,23 @@ def an_offline_partition_stalls_nothing(site):
   equal(fetch(site, "busy", "lone"), (7, "m" * 200), "the deferred commit")
 
 
+def a_real_consumer_skips_nothing(site):
+  """librdkafka reads its healthy partitions during an outage, and the other one afterwards from its true offset"""
+  def has_read(topic):
+    read.extend((record.topic(), record.offset()) for record in consumer.consume(10, 0.1) if not record.error())
+    return {offset for name, offset in read if name == topic} == set(range(4, 10))
+
+  for log in ("events/0", "lone"):
+    tool(site, "reset", log, "real", "--to-offset", "4", "--yes")
+  site.nodes.kill(3)
+  read, consumer = [], Consumer({"bootstrap.servers": site.bootstrap(), "group.id": "real", "log_level": 0})
+  consumer.subscribe(["events", "lone"])
+  wait_for_data(lambda: has_read("events"), 60, "the healthy records")
+  site.nodes.start(3)
+  wait_for_data(lambda: has_read("lone"), 60, "the other records")
+  consumer.close()
+
+
 def only_unused_offsets_expire(site):
   """The offsets of an empty group expire, but not those of a quiet member, nor those that Quorate's own reader has taken over"""
   site.flags = ("--offsets-retention", "6s")
@@ -131,11 +149,12 @@ def only_unused_offsets_expire(site):
   equal([commit(site, who, "events", 1) for who in (join(site, "quiet"), "native")], [0, 0], "the commits")
   site.nodes.quorate("read", "events", "--consumer-group", "native")
   commit(site, "empty", "events", 1)
-  wait_for(lambda: fetch(site, "empty", "events")[0] == -1, 60, "the expiry")
-  equal([fetch(site, group, "events")[0] for group in ("quiet", "native", "plain")], [1, 10, -1], "the offsets")
+  wait_for(lambda: fetch(site, "empty", "events")[0] == fetch(site, "plain", "events")[0] == -1, 60, "the expiry")
+  equal([fetch(site, group, "events")[0] for group in ("quiet", "native")], [1, 10], "the offsets")
 
 
-TESTS = [metadata_and_offsets_are_as_large_as_in_kafka, tools_see_the_members, an_offline_partition_stalls_nothing, only_unused_offsets_expire]
+TESTS = [metadata_and_offsets_are_as_large_as_in_kafka, tools_see_the_members, an_offline_partition_stalls_nothing, a_real_consumer_skips_nothing,
+         only_unused_offsets_expire]
 
 if __name__ == "__main__":
   tap.run(TESTS, lambda: gateways.running(LOGS))
