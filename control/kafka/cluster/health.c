@@ -37,9 +37,10 @@ void kafka_health_list(struct kafka_health *health, const struct dp_cluster_view
 		all[p] = old != NULL ? *old
 				     : (struct kafka_partition_health){.leaderless_ns = now_ns};
 		all[p].group = view->partitions[p].group;
-		if (all[p].term == 0)
+		if (all[p].term == 0) {
 			all[p].in_sync = all[p].replicas =
 				view->partitions[p].replicas & ~(qr_nodes)1;
+		}
 	}
 	(void)pthread_mutex_lock(&lock);
 	free(health->partitions);

@@ -116,9 +116,10 @@ static void list_brokers(struct kafka_request *request, qr_nodes nodes,
 			 struct kafka_metadata_broker_list *out)
 {
 	KAFKA_LIST_TAKE(&request->pool, out, qr_nodes_count(nodes));
-	for (uint32_t b = 0; b < out->count; b++)
+	for (uint32_t b = 0; b < out->count; b++) {
 		out->at[b] =
 			kafka_peers_find(request->gateway, qr_nodes_take(&nodes), &request->pool);
+	}
 }
 
 /*

@@ -74,9 +74,10 @@ static void step(struct kafka_gateway *gateway, qr_node node, enum kafka_probe_e
 	if (effect == KAFKA_DO_SEND) {
 		write_greeting(gateway, greeting);
 		if (!ctl_gateway_send_probe(peer->watch.fd,
-					    (struct qr_span){greeting, sizeof(greeting)}))
+					    (struct qr_span){greeting, sizeof(greeting)})) {
 			effect = kafka_brokers_step(brokers, node, KAFKA_PROBE_LOST,
 						    gateway->now_ns);
+		}
 	}
 	gateway->peers.step_count++;
 	if (brokers->is_withdrawn != was_withdrawn && !brokers->is_stopping) {
@@ -123,9 +124,10 @@ static void receive(struct kafka_gateway *gateway, qr_node node)
 		recv(peer->watch.fd, kafka_buffer_reserve(&peer->input, room_bytes), room_bytes, 0);
 	struct qr_span greeting;
 
-	if (result == 0 || (result < 0 && errno != EAGAIN))
+	if (result == 0 || (result < 0 && errno != EAGAIN)) {
 		step(gateway, node,
 		     result < 0 && errno == ECONNREFUSED ? KAFKA_PROBE_REFUSED : KAFKA_PROBE_LOST);
+	}
 	if (result <= 0)
 		return;
 	peer->input.size_bytes += (size_t)result;
