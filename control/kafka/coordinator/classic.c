@@ -276,9 +276,10 @@ static int16_t start_join(struct kafka_coordinator *coordinator, struct kafka_jo
 					       ? (qr_ns)in->rebalance_timeout_ms * KAFKA_MS
 					       : member->session_timeout_ns;
 	stays = keeps_generation(member->group, member, in);
-	if (is_new && member->is_pending) /* assignors sort the members by their ids */
+	if (is_new && member->is_pending) { /* assignors sort the members by their ids */
 		kafka_member_renew_id(member,
 				      in->instance.data != NULL ? in->instance : join->client);
+	}
 	memcpy(join->member, member->id, sizeof(join->member));
 	/* A client that repeats its first request must not leave a member behind each time. */
 	if (is_new && in->instance.data == NULL && join->version >= ID_REQUIRED_VERSION)

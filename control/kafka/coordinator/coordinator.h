@@ -34,7 +34,7 @@ enum kafka_group_state {
 };
 
 enum kafka_home_state {
-	KAFKA_HOME_ABSENT, /* there is no log: the live brokers divide the groups, and store nothing */
+	KAFKA_HOME_ABSENT,  /* there is no log, so the live brokers divide the groups */
 	KAFKA_HOME_FOREIGN, /* another gateway holds the home, or none does */
 	KAFKA_HOME_LOADING,
 	KAFKA_HOME_SERVING,

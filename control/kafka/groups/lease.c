@@ -53,10 +53,11 @@ static void on_claim(void *context, const struct dp_answer *answer)
 	struct kafka_lease *lease = context;
 
 	lease->has_rival = hear(lease, &lease->claim, answer) > 1;
-	if (answer->error == QR_TOO_LARGE)
+	if (answer->error == QR_TOO_LARGE) {
 		ctl_complain(
 			"node %u has no lease left for Kafka's groups: stop some native consumers",
 			answer->from);
+	}
 	if (answer->error != QR_OK)
 		return;
 	lease->is_granted = wire_share_has(&answer->assignment.granted, TOKEN);

@@ -208,9 +208,10 @@ static struct qr_span group_of(const struct kafka_request *request)
 	struct qr_span name = {0};
 
 	for (size_t f = 0; f < shape->field_count; f++) {
-		if (shape->fields[f].type == KAFKA_GROUP)
+		if (shape->fields[f].type == KAFKA_GROUP) {
 			memcpy(&name, (uint8_t *)request->in + shape->fields[f].offset,
 			       sizeof(name));
+		}
 	}
 	return name;
 }
