@@ -33,8 +33,7 @@ struct ctl_lag_hold {
 
 struct ctl_lag_survey {
 	struct ctl_lag_group *groups;
-	uint32_t
-		count; /* CTL_LAG_GROUPS_MAX at most: active ones first, and those nearest to a loss */
+	uint32_t count; /* CTL_LAG_GROUPS_MAX at most: the active ones that are nearest to a loss */
 	uint32_t omitted_groups;
 	uint32_t failed_logs; /* whose groups are unknown */
 	struct ctl_lag_hold *holds;

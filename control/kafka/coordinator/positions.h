@@ -16,7 +16,7 @@
 #define KAFKA_DIGEST_BYTES 48u	       /* of a note that stands for longer metadata */
 #define KAFKA_TEXTS_MAX 3u /* the cursor's metadata, and that of two commits under way */
 
-/* Images hold these numbers. Only a review settles a row, and no request writes its cursor before. */
+/* Images hold these numbers. Requests write a cursor only after a review has settled its row. */
 enum kafka_position_state {
 	KAFKA_SETTLED,
 	KAFKA_PROVISIONAL, /* a member has been given the row's offset, which may be out of date */

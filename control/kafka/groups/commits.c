@@ -159,7 +159,7 @@ static enum kafka_step ask_commit(struct kafka_query *query, const struct dp_que
 		kafka_position_committed(&request->gateway->groups, in->group, question->group,
 					 (qr_offset)wanted->offset);
 	}
-	/* A partition may keep refusing a deferred offset, so a commit waits for that only briefly. */
+	/* A partition may keep refusing a deferred offset, so a commit waits only briefly. */
 	if (is_offline(query) || (position != NULL && position->state == KAFKA_DEFERRED &&
 				  !kafka_request_may_wait(request, KAFKA_SECOND)))
 		return defer_commit(query, in->group);
@@ -308,9 +308,10 @@ static enum kafka_step answer_from_row(struct kafka_query *query, const struct k
 
 	if (!is_tool(query, group) && (position == NULL || position->state != KAFKA_DEFERRED)) {
 		position = NULL;
-		if (group != NULL && group->member_count != 0)
+		if (group != NULL && group->member_count != 0) {
 			position = kafka_position_use(group->coordinator, wanted->group,
 						      query->item->location.group);
+		}
 		if (position != NULL) {
 			kafka_position_provide(position);
 		} else {
@@ -368,14 +369,16 @@ static bool answer_from_cursor(struct kafka_query *query, const struct wire_curs
 
 	if (kafka_group_find(coordinator, wanted->group, &group) != KAFKA_OK)
 		return false;
-	if (in->require_stable != 0 && !wanted->topics.is_null)
+	if (in->require_stable != 0 && !wanted->topics.is_null) {
 		kafka_position_fetched(coordinator, wanted->group, partition,
 				       exists ? reply->cursor.offset : 0, request->started_ns);
+	}
 	/* A tool that only watches a group must not keep its offsets from expiring. */
 	if (exists && group != NULL && group->member_count != 0 && reply->cursor.member == 0 &&
-	    !wanted->topics.is_null)
+	    !wanted->topics.is_null) {
 		kafka_position_learn(kafka_position_use(coordinator, wanted->group, partition),
 				     reply);
+	}
 	position = kafka_position_find(coordinator, wanted->group, partition);
 	metadata = metadata_of(position, &reply->cursor.note);
 	if (metadata.data == NULL && query->cursor.seen != reply->cursor.index) {

@@ -236,9 +236,10 @@ bool kafka_list_groups(struct kafka_request *request, struct kafka_list_groups_r
 	if (listing->fanout == NULL) {
 		listing->fanout = kafka_fanout_create(request, &plan);
 		for (uint32_t t = 0; t < topics->count; t++) {
-			for (uint32_t p = 0; p < topics->all[t].count; p++)
+			for (uint32_t p = 0; p < topics->all[t].count; p++) {
 				kafka_fanout_add(listing->fanout, &topics->all[t].partitions[p],
 						 NULL, NULL);
+			}
 		}
 	}
 	if (!kafka_fanout_run(listing->fanout))

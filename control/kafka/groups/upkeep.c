@@ -10,8 +10,7 @@
 #include <stdlib.h>
 
 #define RUNNING_MAX 32u
-#define REVIEWS_MAX                                                                                \
-	1024u /* A scan queues no more routine reviews, so that urgent jobs start soon. */
+#define REVIEWS_MAX 1024u	 /* routine ones in a scan, so that urgent jobs start soon */
 #define SCAN_NS (100 * KAFKA_MS) /* for the groups with members */
 #define FULL_SCAN_NS (500 * KAFKA_MS)
 #define TIMEOUT_NS (2 * KAFKA_SECOND)
@@ -46,9 +45,10 @@ static enum step review(struct job *job, const struct dp_answer *answer)
 		&job->gateway->groups, kafka_text(job->cursor.name), job->partition);
 	enum kafka_review next = KAFKA_REVIEW_DONE;
 
-	if (position != NULL)
+	if (position != NULL) {
 		next = kafka_position_review(position, &answer->cursor,
 					     answer->from == job->confirmed);
+	}
 	if (next == KAFKA_REVIEW_DONE)
 		return FREE;
 	job->cursor.op = WIRE_CURSOR_GET;

@@ -1,6 +1,6 @@
 /*
  * What the coordinator asks of partitions without a client's request. It has its positions reviewed
- * (positions.h), and tells each topic how many members a group has, so that Quorate's tools see them.
+ * (positions.h), and tells each topic how many members a group has, for Quorate's own tools.
  */
 #ifndef CTL_KAFKA_GROUPS_UPKEEP_H
 #define CTL_KAFKA_GROUPS_UPKEEP_H

@@ -349,9 +349,10 @@ int quorate_group_offsets(struct quorate_client *client, const char *log, const 
 		fanout.take = take_time;
 		error = run(&fanout, fanout.row_count);
 		for (size_t r = 1; r < fanout.row_count; r++) {
-			if (shares_time(fanout.rows, r))
+			if (shares_time(fanout.rows, r)) {
 				fanout.rows[r].offset.next_time_ns =
 					fanout.rows[r - 1].offset.next_time_ns;
+			}
 		}
 		qsort(fanout.rows, fanout.row_count, sizeof(*fanout.rows), compare_rows);
 	}
