@@ -81,8 +81,8 @@ static struct place_size measure_place(const struct dp_core_config *config)
 	struct qr_arena overflow = {0};
 
 	create_place(NULL, &arena, &overflow, config);
-	return (struct place_size){qr_blocks_for(arena.used_bytes) * QR_BLOCK_BYTES,
-				   qr_blocks_for(overflow.used_bytes) * QR_BLOCK_BYTES};
+	return (struct place_size){(size_t)qr_blocks_for(arena.used_bytes) * QR_BLOCK_BYTES,
+				   (size_t)qr_blocks_for(overflow.used_bytes) * QR_BLOCK_BYTES};
 }
 
 size_t dp_core_place_bytes(const struct dp_core_config *config)

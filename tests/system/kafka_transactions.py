@@ -24,7 +24,7 @@ from transactional import INIT, Producer
 LOGS = ("plain", "fenced", "late", "input", "crowded", "model:partitions=3", "wide:partitions=140", "crash:partitions=2", "volatile:durability=memory")
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}}
 HOMES, RELAYED_SUBJECT, STEP_LOOK, STEP_COMMIT, COMMITTED, FORGOTTEN = "kafka.transactions", 1, 0, 2, 2, 4
-OUT_OF_RANGE, UNKNOWN_TOPIC, TIMED_OUT, METADATA_TOO_LARGE, LOADING, ILLEGAL_GENERATION, UNKNOWN_MEMBER, NO_ROOM = 1, 3, 7, 12, 14, 22, 25, 28
+UNKNOWN_TOPIC, TIMED_OUT, METADATA_TOO_LARGE, LOADING, ILLEGAL_GENERATION, UNKNOWN_MEMBER = 3, 7, 12, 14, 22, 25
 POLICY_VIOLATION, INVALID_EPOCH, INVALID_STATE, INVALID_MAPPING, INVALID_TIMEOUT, NOT_ATTEMPTED, UNSTABLE, FENCED = 44, 47, 48, 49, 50, 55, 88, 90
 
 
