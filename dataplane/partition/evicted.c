@@ -9,6 +9,8 @@
 
 #define SEQUENCE_MASK ((uint64_t)INT32_MAX) /* Kafka's sequences wrap */
 #define EPOCH_SHIFT 32
+#define SPAN_SHIFT 48
+#define SPAN_ANY UINT16_MAX
 #define BATCH_MIN_BYTES 61 /* A shorter relayed chunk has no records, and only skips sequences. */
 
 static struct dp_transaction_key key_of(const uint64_t nonce[2], uint64_t sequence)
@@ -19,25 +21,36 @@ static struct dp_transaction_key key_of(const uint64_t nonce[2], uint64_t sequen
 		nonce[1], epoch << EPOCH_SHIFT | (sequence & SEQUENCE_MASK), WIRE_RELAYED_SUBJECT};
 }
 
-void dp_evicted_remember(struct dp_outcomes *evicted, const uint64_t nonce[2], uint64_t next)
+void dp_evicted_remember(struct dp_outcomes *evicted, const uint64_t nonce[2], uint64_t next,
+			 uint64_t span)
 {
-	if (wire_session_is_relayed(nonce) && next != 0)
-		dp_outcomes_put(evicted, key_of(nonce, next), 0);
+	struct dp_transaction_key key = key_of(nonce, next);
+
+	key.number |= (span < SPAN_ANY ? span : SPAN_ANY) << SPAN_SHIFT;
+	if (next != 0)
+		dp_outcomes_put(evicted, key, 0);
 }
 
-bool dp_evicted_has_chunk(const struct dp_outcomes *evicted, const uint64_t nonce[2],
-			  const struct wire_chunk *chunk)
+enum qr_error dp_evicted_check(const struct dp_outcomes *evicted, const uint64_t nonce[2],
+			       const struct wire_chunk *chunk)
 {
-	const struct dp_transaction_key end = key_of(nonce, chunk->sequence + chunk->count);
-	uint32_t row = dp_outcomes_find(evicted, &end);
+	const struct dp_transaction_key first = key_of(nonce, chunk->sequence);
+	uint32_t row = dp_outcomes_find(evicted, &first);
 	uint64_t reached;
+	uint64_t behind;
+	uint64_t span;
 
-	if (row == DP_ROW_NONE || !wire_session_is_relayed(nonce) ||
+	if (row == DP_ROW_NONE ||
 	    (chunk->kind == WIRE_CHUNK_RELAYED && chunk->total_bytes < BATCH_MIN_BYTES))
-		return false;
+		return QR_OK;
 	reached = dp_outcome_at(evicted, row)->key.number;
-	return reached >> EPOCH_SHIFT == end.number >> EPOCH_SHIFT &&
-	       ((reached - end.number) & SEQUENCE_MASK) < SEQUENCE_MASK / 2;
+	behind = (reached - first.number) & SEQUENCE_MASK;
+	span = reached >> SPAN_SHIFT;
+	if ((uint16_t)(reached >> EPOCH_SHIFT) != (uint16_t)nonce[0] || behind == 0 ||
+	    behind > SEQUENCE_MASK / 2)
+		return QR_OK;
+	return chunk->count <= behind && (behind <= span || span == SPAN_ANY) ? QR_STALE
+									      : QR_CONFLICT;
 }
 
 static void save(const struct dp_partition_state *state, struct qr_writer *writer)

@@ -21,6 +21,7 @@
 
 #define CACHE_LINE_BYTES 64
 #define FIRST_CHUNK_MS 20u /* a new session has this long to send its first chunk */
+#define KAFKA_WINDOW 5u	   /* a Kafka producer repeats only so many of its latest batches */
 #define ORDER_LEFT 0
 #define ORDER_HAS_CHUNKS ((uint64_t)1 << 63) /* above every index */
 
@@ -329,17 +330,34 @@ void dp_session_enter_live(struct dp_sessions *sessions, uint32_t row)
 	sessions->live++;
 }
 
+static void remember_evicted(struct dp_sessions *sessions, uint32_t row)
+{
+	const struct dp_session *session = &sessions->sessions[row];
+	const uint64_t *nonce = sessions->lives[row].nonce;
+	uint16_t epoch = 0;
+	uint64_t span = 0;
+
+	(void)dp_sessions_find_relayed(sessions, nonce, &epoch);
+	if (epoch > (uint16_t)nonce[0])
+		return; /* The producer has replaced the session itself. */
+	for (uint32_t age = 0; age < session->kept && age < KAFKA_WINDOW; age++) {
+		const struct dp_session_chunk *chunk =
+			&dp_session_ring(sessions, row)[dp_session_position(session, age)];
+
+		if ((chunk->offset & WIRE_PART_REFUSED) == 0) /* A skip has stored nothing. */
+			span += chunk->count;
+	}
+	dp_evicted_remember(sessions->evicted, nonce, session->next_appended, span);
+}
+
 /** Free the row of the oldest ENDING session. */
 static void end_first_expiring(struct dp_sessions *sessions)
 {
 	uint32_t row = sessions->expiring[sessions->expiring_first];
 
 	QR_ASSERT(sessions->expiring_count > 0);
-	/* A table that was never full has evicted nobody. */
-	if (sessions->evicted != NULL && sessions->taken >= sessions->capacity) {
-		dp_evicted_remember(sessions->evicted, sessions->lives[row].nonce,
-				    sessions->sessions[row].next_appended);
-	}
+	if (sessions->evicted != NULL && wire_session_is_relayed(sessions->lives[row].nonce))
+		remember_evicted(sessions, row);
 	free_row(sessions, row);
 	sessions->expiring_first = (sessions->expiring_first + 1) % sessions->rows;
 	sessions->expiring_count--;

@@ -188,11 +188,15 @@ void dp_sessions_drop_replies(struct dp_sessions *sessions);
 /* ---- evicted relayed sessions: evicted.c ---- */
 
 void dp_sessions_set_evicted(struct dp_sessions *sessions, struct dp_outcomes *evicted);
-/** The session's expiry is committed, and `next` was its next sequence. */
-void dp_evicted_remember(struct dp_outcomes *evicted, const uint64_t nonce[2], uint64_t next);
-/** True if an earlier session with this nonce has committed the chunk's sequences. */
-bool dp_evicted_has_chunk(const struct dp_outcomes *evicted, const uint64_t nonce[2],
-			  const struct wire_chunk *chunk);
+/** The session's expiry is committed. Its producer may repeat `span` sequences before `next`. */
+void dp_evicted_remember(struct dp_outcomes *evicted, const uint64_t nonce[2], uint64_t next,
+			 uint64_t span);
+/**
+ * Compare a chunk with the evicted session of this nonce.
+ * Errors: QR_STALE  that session has stored the chunk; QR_CONFLICT  it has spent the sequence.
+ */
+enum qr_error dp_evicted_check(const struct dp_outcomes *evicted, const uint64_t nonce[2],
+			       const struct wire_chunk *chunk);
 
 /* ---- as bytes, for snapshots ---- */
 

@@ -36,8 +36,15 @@ enum qr_error dp_partition_check_chunk(struct dp_partition_state *state,
 		return state->fence.epoch <= state->applied ? QR_FENCED : QR_BUSY;
 	}
 	if (dp_sessions_expected(sessions, row) == 0 &&
-	    dp_evicted_has_chunk(&state->evicted, dp_sessions_nonce(sessions, row), chunk))
-		return QR_STALE;
+	    wire_session_is_relayed(dp_sessions_nonce(sessions, row))) {
+		enum qr_error error =
+			dp_evicted_check(&state->evicted, dp_sessions_nonce(sessions, row), chunk);
+
+		if (wire_session_index(chunk->session) > state->applied)
+			return QR_BUSY; /* A new leader may have yet to apply the eviction. */
+		if (error != QR_OK)
+			return error;
+	}
 	switch (verdict) {
 	case DP_SESSION_APPEND:
 		return QR_OK;

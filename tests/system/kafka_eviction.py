@@ -6,6 +6,7 @@ import tap
 from cluster import wait_for
 from tap import equal
 
+OUT_OF_ORDER = 45
 DUPLICATE = 46
 OTHERS = 40
 
@@ -26,4 +27,22 @@ def a_repeated_batch(site):
   equal(site.nodes.end("demo"), OTHERS + 3, "the records")
 
 
-tap.run([a_repeated_batch], lambda: gateways.running(("demo",), {"storage": {"sessions": "16"}}, nodes=1))
+def a_batch_that_is_no_retry(site):
+  """An evicted producer's batch is no duplicate if its sequence was skipped, or precedes the latest five batches"""
+  def verdict(producer, sequence):
+    def is_final():
+      errors.append(connection.produce("old", gateways.batch(b"value", producer=(producer, 0, sequence)))[0])
+      return errors[-1] in (0, OUT_OF_ORDER, DUPLICATE)
+
+    errors = []
+    wait_for(is_final, 60, "a final answer")
+    return errors[-1]
+
+  with site.connect() as connection:
+    for producer, sequence in [*((1, sequence) for sequence in range(6)), (2, 3), *((100 + other, 0) for other in range(16))]:
+      equal(verdict(producer, sequence), 0, "a first batch")
+    equal([verdict(1, sequence) for sequence in (0, 1, 6)], [OUT_OF_ORDER, DUPLICATE, 0], "a producer that starts over")
+    equal([verdict(2, sequence) for sequence in (2, 3, 4)], [OUT_OF_ORDER, DUPLICATE, 0], "a producer with skipped sequences")
+
+
+tap.run([a_repeated_batch, a_batch_that_is_no_retry], lambda: gateways.running(("demo", "old"), {"storage": {"sessions": "16"}}, nodes=1))

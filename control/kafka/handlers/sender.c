@@ -169,6 +169,8 @@ static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset 
 		   sender->count != 0 && !sender->is_skipping) {
 		on_misfit(sender, sequence, error);
 	} else {
+		if (error == QR_CONFLICT && sender->count != 0) /* with an evicted session */
+			finish_first(sender, KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER, QR_STALE, -1);
 		fail_all(sender, error);
 	}
 }

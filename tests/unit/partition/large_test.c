@@ -235,7 +235,7 @@ static void format_3_saves_no_more_outcomes_than_it_did(void **state)
 /* ---- producers ---- */
 
 /** Open a relayed session as a leader does, and return its first chunk. */
-static struct wire_chunk open_session(uint64_t producer, uint16_t epoch)
+static struct wire_chunk append_open(uint64_t producer, uint16_t epoch)
 {
 	struct store_session_change change = {.op = STORE_SESSION_EXPIRE};
 	struct entry entry = entry_of(partition->last + 1, QR_ENTRY_SESSION, 0);
@@ -252,9 +252,17 @@ static struct wire_chunk open_session(uint64_t producer, uint16_t epoch)
 		STORE_SESSION_OPEN, entry.value,
 		.nonce = {(uint64_t)WIRE_RELAYED_MARK << 32 | epoch, producer}};
 	store_session_change_encode(at, &change);
-	settle(entry);
+	assert_int_equal(append(entry, partition->applied), QR_OK);
 	return (struct wire_chunk){
 		.session = entry.value, .owner = wire_session_owner(change.nonce), .count = 1};
+}
+
+static struct wire_chunk open_session(uint64_t producer, uint16_t epoch)
+{
+	const struct wire_chunk chunk = append_open(producer, epoch);
+
+	commit(partition->last, 0);
+	return chunk;
 }
 
 static enum qr_error check(struct wire_chunk chunk, uint64_t sequence)
@@ -290,10 +298,61 @@ static void a_wrapped_sequence_is_no_repeat(void **state)
 	const uint64_t *nonce = dp_sessions_nonce(partition->sessions, 0);
 
 	(void)state;
-	dp_evicted_remember(&partition->evicted, nonce, (uint64_t)INT32_MAX + 6);
+	dp_evicted_remember(&partition->evicted, nonce, (uint64_t)INT32_MAX + 6, 7);
+	assert_int_equal(check(chunk, INT32_MAX - 2), QR_CONFLICT);
 	assert_int_equal(check(chunk, INT32_MAX - 1), QR_STALE);
 	assert_int_equal(check(chunk, 4), QR_STALE);
 	assert_int_equal(check(chunk, 5), QR_GAP);
+}
+
+static struct entry expiry_of(uint64_t session)
+{
+	struct entry entry = entry_of(partition->last + 1, QR_ENTRY_SESSION, 0);
+
+	store_session_change_encode(
+		entry.payload,
+		&(struct store_session_change){.op = STORE_SESSION_EXPIRE, .session = session});
+	return entry;
+}
+
+/** Store batches of producer 1, and return its session. */
+static uint64_t produce(uint64_t batches)
+{
+	uint64_t session = open_session(1, 0).session;
+
+	for (uint64_t sequence = 0; sequence < batches; sequence++)
+		settle(entry_of_record(partition->last + 1, session, sequence));
+	return session;
+}
+
+static void a_replica_with_more_sessions_remembers_an_eviction(void **state)
+{
+	(void)state;
+	settle(expiry_of(produce(1)));
+	assert_int_equal(check(open_session(1, 0), 0), QR_STALE);
+}
+
+static void a_new_epoch_is_no_eviction(void **state)
+{
+	const struct entry expiry = expiry_of(produce(1));
+
+	(void)state;
+	assert_int_equal(append(expiry, partition->applied), QR_OK);
+	(void)open_session(1, 1);
+	assert_int_equal(partition->evicted.rows.count, 0);
+}
+
+static void a_new_leader_first_applies_an_eviction(void **state)
+{
+	const struct entry expiry = expiry_of(produce(1));
+	struct wire_chunk chunk;
+
+	(void)state;
+	assert_int_equal(append(expiry, partition->applied), QR_OK);
+	chunk = append_open(1, 0);
+	assert_int_equal(check(chunk, 0), QR_BUSY);
+	commit(partition->last, 0);
+	assert_int_equal(check(chunk, 0), QR_STALE);
 }
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -309,6 +368,9 @@ int main(void)
 		CASE(ids_expire_after_a_week_but_not_by_a_step),
 		CASE(format_3_saves_no_more_outcomes_than_it_did),
 		CASE(an_evicted_producer_repeats_no_batch),
+		CASE(a_replica_with_more_sessions_remembers_an_eviction),
+		CASE(a_new_epoch_is_no_eviction),
+		CASE(a_new_leader_first_applies_an_eviction),
 		CASE(a_wrapped_sequence_is_no_repeat),
 	};
 
