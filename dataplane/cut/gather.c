@@ -245,7 +245,7 @@ enum qr_error dp_cut_add_snapshot(struct dp_cut *cut, struct dp_cut_log *log,
 	for (uint32_t s = 0; s < state->cursors.slots.used; s++)
 		note_base(log, s, dp_cursor_newest(&state->cursors, s));
 	for (uint32_t o = 0, row = table->outcomes.oldest; o < log->outcome_count; o++) {
-		const struct dp_outcome *outcome = dp_outcome_at(&table->outcomes, row);
+		const struct dp_outcome_row *outcome = dp_outcome_at(&table->outcomes, row);
 
 		if (!reserve(cut))
 			return QR_NO_MEMORY;

@@ -9,7 +9,7 @@
 struct dp_outcomes dp_outcomes_create(struct qr_arena *arena, struct qr_arena *overflow,
 				      uint32_t capacity)
 {
-	struct dp_outcomes outcomes = {.rows = {.row_bytes = sizeof(struct dp_outcome),
+	struct dp_outcomes outcomes = {.rows = {.row_bytes = sizeof(struct dp_outcome_row),
 						.capacity = capacity,
 						.near_count = NEAR_ROWS}};
 
@@ -39,7 +39,7 @@ uint32_t dp_outcomes_find(const struct dp_outcomes *outcomes, const struct dp_tr
 
 static void remove_row(struct dp_outcomes *outcomes, uint32_t row)
 {
-	const struct dp_outcome *outcome = dp_outcome_at(outcomes, row);
+	const struct dp_outcome_row *outcome = dp_outcome_at(outcomes, row);
 
 	dp_outcome_at(outcomes, outcome->older)->newer = outcome->newer;
 	dp_outcome_at(outcomes, outcome->newer)->older = outcome->older;
@@ -63,7 +63,7 @@ void dp_outcomes_trim(struct dp_outcomes *outcomes, uint32_t count)
 void dp_outcomes_put(struct dp_outcomes *outcomes, struct dp_transaction_key key, uint64_t time_ns)
 {
 	uint32_t row = dp_outcomes_find(outcomes, &key);
-	struct dp_outcome *outcome;
+	struct dp_outcome_row *outcome;
 
 	if (row != DP_ROW_NONE) {
 		if (dp_outcome_at(outcomes, row)->key.number > key.number &&
@@ -91,10 +91,10 @@ void dp_outcomes_expire(struct dp_outcomes *outcomes, const struct qr_guarded_cl
 	uint32_t now_s = (uint32_t)(clock->now_ns / SECOND_NS);
 
 	while (outcomes->rows.count > DP_OUTCOMES_SMALL && now_s != 0) {
-		struct dp_outcome *oldest = dp_outcome_at(outcomes, outcomes->oldest);
+		struct dp_outcome_row *oldest = dp_outcome_at(outcomes, outcomes->oldest);
 
 		/* Outcomes of unknown age begin to age now. */
-		for (struct dp_outcome *outcome = oldest; outcome->time_s == 0;
+		for (struct dp_outcome_row *outcome = oldest; outcome->time_s == 0;
 		     outcome = dp_outcome_at(outcomes, outcome->newer))
 			outcome->time_s = now_s;
 		if (qr_age(clock, oldest->time_s * SECOND_NS) < age_ns)

@@ -16,7 +16,7 @@
 #define DP_OUTCOMES_HEAD_BYTES 6u
 #define DP_OUTCOME_BYTES ((size_t)28)
 
-struct dp_outcome {
+struct dp_outcome_row {
 	struct dp_row_link link;
 	uint32_t older; /* The rows form a ring. */
 	uint32_t newer;
@@ -30,7 +30,7 @@ struct dp_outcomes {
 	uint64_t dropped_number; /* the highest among the dropped outcomes that are not relayed */
 };
 
-static inline struct dp_outcome *dp_outcome_at(const struct dp_outcomes *outcomes, uint32_t row)
+static inline struct dp_outcome_row *dp_outcome_at(const struct dp_outcomes *outcomes, uint32_t row)
 {
 	return dp_rows_at(&outcomes->rows, row);
 }
