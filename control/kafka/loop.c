@@ -88,7 +88,7 @@ enum qr_error kafka_loop_init(struct kafka_gateway *gateway, qr_node node)
 						.on_event = kafka_workers_hear};
 	gateway->now_ns = ctl_clock_now();
 	gateway->topics.cluster = wire_cluster_id(gateway->config->cluster);
-	gateway->topics.health = &gateway->loops->survey.health;
+	gateway->topics.health = &gateway->loops->poller.health;
 	TAILQ_INIT(&gateway->connections);
 	TAILQ_INIT(&gateway->busy);
 	TAILQ_INIT(&gateway->sessions.all);
@@ -132,7 +132,7 @@ void kafka_loop_fini(struct kafka_gateway *gateway)
 	kafka_peers_fini(&gateway->peers);
 	kafka_pool_fini(&gateway->topics.pool);
 	kafka_aliases_fini(&gateway->names.known);
-	free(gateway->survey.health.partitions);
+	free(gateway->poller.health.partitions);
 	free(gateway->scratch);
 	(void)close(gateway->listener.fd);
 	(void)close(gateway->workers.fd);
@@ -184,7 +184,7 @@ static void tick(struct kafka_gateway *gateway)
 	kafka_senders_tick(gateway);
 	gateway->figures.producers = gateway->sender_count;
 	if (kafka_gateway_is_first(gateway)) {
-		kafka_survey_tick(&gateway->survey, gateway->client, gateway->config);
+		kafka_status_poller_tick(&gateway->poller, gateway->client, gateway->config);
 		kafka_peers_tick(gateway);
 		kafka_classic_tick(&gateway->groups);
 	}

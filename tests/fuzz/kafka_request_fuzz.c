@@ -133,7 +133,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		.now_ns = (qr_ns)1 << 62, /* beyond the real clock, so that no handler yields */
 		.topics.all = topics,
 		.topics.is_known = true,
-		.topics.health = &gateway.survey.health,
+		.topics.health = &gateway.poller.health,
 		.brokers = {.self = 1, .alive = qr_nodes_of(1)},
 		.groups = {.brokers = &gateway.brokers,
 			   .resize = reallocarray,

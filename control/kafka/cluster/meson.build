@@ -1,1 +1,1 @@
-ctl_kafka_sources += files('health.c', 'survey.c', 'topics.c')
+ctl_kafka_sources += files('health.c', 'status_poller.c', 'topics.c')

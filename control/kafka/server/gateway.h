@@ -12,7 +12,7 @@
 
 #include "control/base/gateway_figures.h"
 #include "control/http/certificate.h"
-#include "control/kafka/cluster/survey.h"
+#include "control/kafka/cluster/status_poller.h"
 #include "control/kafka/cluster/topics.h"
 #include "control/kafka/coordinator/classic.h"
 #include "control/kafka/server/names.h"
@@ -62,7 +62,7 @@ struct kafka_gateway {
 	TAILQ_HEAD(, kafka_connection) busy;	   /* those that have requests or are closing */
 	struct kafka_connection *_Atomic arrivals; /* a stack of those that are moving here */
 	struct kafka_topics topics;
-	struct kafka_survey survey; /* only the first loop's is used */
+	struct kafka_status_poller poller; /* only the first loop's is used */
 	struct kafka_names names;
 	struct kafka_peers peers;
 	struct kafka_brokers brokers;

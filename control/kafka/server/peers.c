@@ -176,9 +176,9 @@ void kafka_peers_tick(struct kafka_gateway *gateway)
 
 	(void)pthread_mutex_lock(&lock);
 	(void)load_keys(gateway, &unused);
-	brokers->nodes = gateway->survey.nodes;
-	brokers->heard = gateway->survey.heard;
-	brokers->silent = gateway->survey.health.silent & brokers->nodes;
+	brokers->nodes = gateway->poller.nodes;
+	brokers->heard = gateway->poller.heard;
+	brokers->silent = gateway->poller.health.silent & brokers->nodes;
 	gateway->peers.step_count++;
 	probed = (brokers->known | brokers->heard) & ~qr_nodes_of(brokers->self);
 	while (probed != 0)

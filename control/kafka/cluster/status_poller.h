@@ -1,8 +1,8 @@
 /*
- * The first loop's questions to the nodes: which nodes answer, and how their partitions are.
+ * The first loop polls the nodes' status: which nodes answer, and how their partitions are.
  */
-#ifndef CTL_KAFKA_CLUSTER_SURVEY_H
-#define CTL_KAFKA_CLUSTER_SURVEY_H
+#ifndef CTL_KAFKA_CLUSTER_STATUS_POLLER_H
+#define CTL_KAFKA_CLUSTER_STATUS_POLLER_H
 
 #include "control/kafka/cluster/health.h"
 
@@ -10,7 +10,7 @@
 
 /** A pass over all pages of STATUS of one node's cores. */
 struct kafka_sweep {
-	struct kafka_survey *survey;
+	struct kafka_status_poller *poller;
 	qr_node node;
 	uint8_t core;
 	uint32_t first;
@@ -22,7 +22,7 @@ struct kafka_sweep {
 };
 
 /** Zeroed memory is the first state. */
-struct kafka_survey {
+struct kafka_status_poller {
 	struct kafka_health health;
 	struct dp_client *machine;
 	uint64_t round; /* of the description that `health` lists */
@@ -32,7 +32,7 @@ struct kafka_survey {
 	struct kafka_sweep sweeps[QR_NODE_MAX + 1];
 };
 
-void kafka_survey_tick(struct kafka_survey *survey, struct quorate_client *client,
-		       const struct dp_config *config);
+void kafka_status_poller_tick(struct kafka_status_poller *poller, struct quorate_client *client,
+			      const struct dp_config *config);
 
 #endif
