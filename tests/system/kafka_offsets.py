@@ -111,7 +111,7 @@ def an_offline_partition_stalls_nothing(site):
   producer = Producer(site, "pipe")
   equal(producer.init(), 0, "the producer")
   equal([producer.commit_offset("right", "lone", offset, member=(right.id, right.generation)) for offset in (2, 3)], [0, LOADING], "a transaction")
-  equal(producer.fetch_offset("idle", "lone")[0], UNSTABLE, "a consumer that is no member")
+  equal([producer.fetch_offset(group, "lone")[0] for group in ("idle", "right")], [UNSTABLE] * 2, "a consumer that is no member")
   equal(Member(site, "idle").offsets(), {("lone", 0): 2}, "all offsets")
   equal(ask(site, "gone", DeleteGroupsRequest[0](["gone"]), lambda response: response.results[0])[1], 0, "the deletion")
   listed = dict(ask(site, "idle", ListGroupsRequest[1](), lambda response: (response.groups, response.error_code))[0])
@@ -123,6 +123,19 @@ def an_offline_partition_stalls_nothing(site):
   lags = {"busy": 3, "right": 7, "wrong": 6, "idle": 8}
   wait_for_data(lambda: {name: group["lag_records"] for name, group in groups_of(site, "lone").items()} == lags, 60, "the cursors")
   equal(fetch(site, "busy", "lone"), (7, "m" * 200), "the deferred commit")
+
+
+def a_deferred_commit_rewinds_no_later_reader(site):
+  """A commit during an outage replaces what Quorate's own reader committed before that outage, but not what it commits afterwards"""
+  site.nodes.quorate("read", "lone", "--consumer-group", "before")
+  site.nodes.kill(3)
+  equal([commit(site, group, "lone", 3) for group in ("before", "after")], [0, 0], "the commits")
+  site.kill_all()
+  site.nodes.start(3)
+  site.nodes.quorate("read", "lone", "--consumer-group", "after")
+  site.start(1)
+  wait_for_data(lambda: groups_of(site, "lone")["before"]["lag_records"] == 7, 60, "the deferred commit")
+  wait_for_data(lambda: fetch(site, "after", "lone")[0] == 10, 60, "the reader's later offset")
 
 
 def a_real_consumer_skips_nothing(site):
@@ -153,8 +166,8 @@ def only_unused_offsets_expire(site):
   equal([fetch(site, group, "events")[0] for group in ("quiet", "native")], [1, 10], "the offsets")
 
 
-TESTS = [metadata_and_offsets_are_as_large_as_in_kafka, tools_see_the_members, an_offline_partition_stalls_nothing, a_real_consumer_skips_nothing,
-         only_unused_offsets_expire]
+TESTS = [metadata_and_offsets_are_as_large_as_in_kafka, tools_see_the_members, an_offline_partition_stalls_nothing,
+         a_deferred_commit_rewinds_no_later_reader, a_real_consumer_skips_nothing, only_unused_offsets_expire]
 
 if __name__ == "__main__":
   tap.run(TESTS, lambda: gateways.running(LOGS))

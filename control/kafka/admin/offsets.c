@@ -4,6 +4,7 @@
  * leaves some cursors deleted, and the same request deletes the others. In an offline partition
  * the deletion is deferred, as a commit is, if the group is known to use that partition.
  */
+#include "control/base/clock.h"
 #include "control/kafka/coordinator/positions.h"
 #include "control/kafka/server/fanout.h"
 #include "control/kafka/server/security/rights.h"
@@ -47,7 +48,8 @@ static enum kafka_step ask_deletion(struct kafka_query *query, const struct dp_q
 		return KAFKA_FINISHED;
 	position = kafka_position_use(&request->gateway->groups, deletion->group, question->group);
 	deletion->has_found = true;
-	if (position != NULL && kafka_position_defer(position, -1, &(struct qr_note){0}))
+	if (position != NULL &&
+	    kafka_position_defer(position, -1, &(struct qr_note){0}, ctl_clock_wall_ms()))
 		return kafka_position_is_durable(position) ? KAFKA_FINISHED : KAFKA_LATER;
 	*(int16_t *)query->item->out = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	return KAFKA_FINISHED;

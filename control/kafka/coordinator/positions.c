@@ -12,7 +12,6 @@
 
 #define MINUTE_NS (60 * KAFKA_SECOND)
 #define HOUR_NS (60 * MINUTE_NS)
-#define RENEW_NS (24 * HOUR_NS) /* a full partition evicts cursors that are not rewritten */
 #define ROWS_MAX_BYTES (KAFKA_MEMBERS_MAX_BYTES / 4 * 3) /* empty groups leave room for members */
 
 /* ---- rows ---- */
@@ -142,6 +141,7 @@ bool kafka_position_restore(struct kafka_group *group, const struct kafka_positi
 	position->note = kafka_note_of(image->note);
 	position->index = (qr_index)image->index;
 	position->idle_ns = (uint64_t)image->idle_ns;
+	position->deferred_ms = (uint64_t)image->deferred_ms;
 	position->is_exact = position->idle_ns != 0;
 	review_within(position,
 		      position->state == KAFKA_SETTLED ? kafka_review_interval(coordinator) : 0);
@@ -275,6 +275,7 @@ void kafka_position_learn(struct kafka_position *position, const struct wire_cur
 static void enter(struct kafka_position *position, enum kafka_position_state state)
 {
 	position->state = state;
+	position->is_writing &= state == KAFKA_DEFERRED;
 	position->limit = WIRE_ANY_OFFSET;
 	store(position);
 	review_within(position, 0);
@@ -287,7 +288,7 @@ void kafka_position_provide(struct kafka_position *position)
 }
 
 bool kafka_position_defer(struct kafka_position *position, int64_t offset,
-			  const struct qr_note *note)
+			  const struct qr_note *note, uint64_t wall_ms)
 {
 	/* A member that began at a provisional offset may have skipped records. */
 	if (position->group->home->state == KAFKA_HOME_ABSENT ||
@@ -297,6 +298,8 @@ bool kafka_position_defer(struct kafka_position *position, int64_t offset,
 		enter(position, KAFKA_DEFERRED);
 	position->offset = offset;
 	position->note = *note;
+	/* A review's write of an earlier offset must not pass for another client's progress. */
+	position->deferred_ms = position->is_writing ? UINT64_MAX : wall_ms;
 	return true;
 }
 
@@ -313,6 +316,17 @@ static bool is_abandoned(const struct kafka_position *position, const struct qr_
 	       cursor->note.size_bytes == 0;
 }
 
+/**
+ * True if another client has gone beyond a deferred offset since that was committed. The two times
+ * come from different clocks, so they never decide against an offset that moves the cursor forward.
+ */
+static bool is_overtaken(const struct kafka_position *position, const struct qr_cursor *cursor)
+{
+	return position->state == KAFKA_DEFERRED && cursor->index > position->index &&
+	       offset_of(cursor) > position->offset &&
+	       cursor->time_ns / KAFKA_MS > position->deferred_ms;
+}
+
 /** Renew the cursor of a group with members, and let that of an empty group expire. */
 static enum kafka_review review_age(struct kafka_position *position, const struct qr_cursor *cursor,
 				    const struct qr_guarded_clock *clock)
@@ -326,8 +340,9 @@ static enum kafka_review review_age(struct kafka_position *position, const struc
 	if (position->offset < 0 || cursor->member != 0 || clock->now_ns == 0)
 		return KAFKA_REVIEW_DONE;
 	if (position->group->member_count != 0 || was_used) {
-		return qr_is_older(clock, cursor->time_ns, RENEW_NS) ? KAFKA_REVIEW_WRITE
-								     : KAFKA_REVIEW_DONE;
+		return qr_is_older(clock, cursor->time_ns, KAFKA_CURSOR_RENEW_NS)
+			       ? KAFKA_REVIEW_WRITE
+			       : KAFKA_REVIEW_DONE;
 	}
 	if (position->idle_ns == 0) {
 		position->idle_ns = clock->now_ns;
@@ -358,9 +373,12 @@ enum kafka_review kafka_position_review(struct kafka_position *position,
 		kafka_position_remove(position);
 		return KAFKA_REVIEW_DONE;
 	}
+	if (is_overtaken(position, cursor)) /* members may have been given the row's offset */
+		position->state = KAFKA_PROVISIONAL;
 	if (position->state == KAFKA_DEFERRED && differs) {
 		if (!kafka_position_is_durable(position))
 			return KAFKA_REVIEW_DONE;
+		position->is_writing = true;
 		return position->offset < 0 ? KAFKA_REVIEW_DELETE : KAFKA_REVIEW_WRITE;
 	}
 	if (position->state == KAFKA_PROVISIONAL && differs)

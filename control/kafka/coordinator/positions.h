@@ -15,6 +15,8 @@
 #define KAFKA_METADATA_MAX_BYTES 4096u /* as Kafka's offset.metadata.max.bytes */
 #define KAFKA_DIGEST_BYTES 48u	       /* of a note that stands for longer metadata */
 #define KAFKA_TEXTS_MAX 3u /* the cursor's metadata, and that of two commits under way */
+/* A full partition evicts cursors that are not rewritten. */
+#define KAFKA_CURSOR_RENEW_NS (KAFKA_SECOND * 3600 * 24)
 
 /* Images hold these numbers. Requests write a cursor only after a review has settled its row. */
 enum kafka_position_state {
@@ -31,6 +33,7 @@ struct kafka_position {
 	struct qr_note note;
 	qr_index index;	  /* of the entry that wrote that offset */
 	uint64_t idle_ns; /* the nodes' time since which the row has been unused; 0: it is in use */
+	uint64_t deferred_ms; /* when the deferred offset was committed, since 1970 */
 	struct qr_span
 		texts[KAFKA_TEXTS_MAX]; /* each a digest and its metadata; the newest first */
 
@@ -38,6 +41,7 @@ struct kafka_position {
 	bool is_exact;	 /* the coordinator has begun no write since it read the cursor */
 	bool is_used;	 /* since the last review */
 	bool is_storing; /* requests depend on a change that may not be durable yet */
+	bool is_writing; /* a review has begun to write a deferred offset */
 	bool is_missing; /* the gateway did not know the partition at the last review */
 	qr_ns review_ns;
 	int32_t generation; /* in which `limit` was fetched */
@@ -77,7 +81,7 @@ bool kafka_position_is_durable(struct kafka_position *position);
 void kafka_position_provide(struct kafka_position *position);
 /** Commit an offset in the row alone; -1 deletes the offset. Returns false if the row cannot. */
 bool kafka_position_defer(struct kafka_position *position, int64_t offset,
-			  const struct qr_note *note);
+			  const struct qr_note *note, uint64_t wall_ms);
 /** Keep the metadata for which a digest stands. Returns false without room, or without a home. */
 bool kafka_position_stage(struct kafka_position *position, const struct qr_note *digest,
 			  struct qr_span metadata);

@@ -15,7 +15,6 @@
 #include <stdlib.h>
 
 #define TIMEOUT_NS (5 * KAFKA_SECOND) /* the member's heartbeats wait behind the request */
-#define RENEW_MS 86400000	      /* a full partition evicts cursors that are not rewritten */
 #define GROUP_LIST_VERSION 8	      /* of OffsetFetch */
 #define UNSTABLE_VERSION 7
 #define DIGEST_PREFIX "quorate.digest: "
@@ -132,7 +131,8 @@ static enum kafka_step defer_commit(struct kafka_query *query, struct qr_span gr
 	struct kafka_committed_partition *result = query->item->out;
 	struct kafka_position *position = stage(query, group);
 
-	if (position != NULL && kafka_position_defer(position, wanted->offset, &query->cursor.note))
+	if (position != NULL && kafka_position_defer(position, wanted->offset, &query->cursor.note,
+						     ctl_clock_wall_ms()))
 		return kafka_position_is_durable(position) ? KAFKA_FINISHED : KAFKA_LATER;
 	if (result->error == KAFKA_OK)
 		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
@@ -213,7 +213,7 @@ static bool take_commit(struct kafka_query *query, const struct dp_answer *answe
 	metadata = metadata_of(position, &cursor->note);
 	is_fresh = query->cursor.seen != 0 ||
 		   llabs((int64_t)(ctl_clock_wall_ms() - cursor->time_ns / KAFKA_MS)) <
-			   (int64_t)RENEW_MS;
+			   (int64_t)(KAFKA_CURSOR_RENEW_NS / KAFKA_MS);
 	query->cursor.seen = answer->cursor.applied;
 	return cursor->name[0] != '\0' && cursor->offset == (qr_offset)wanted->offset &&
 	       kafka_is_same(metadata, wanted->metadata) && cursor->member == 0 && is_fresh &&
@@ -278,21 +278,26 @@ bool kafka_offset_commit(struct kafka_request *request, struct kafka_offset_comm
 
 /* ---- fetching ---- */
 
-/** OffsetFetch does not say who asks. This is true only if the client cannot be a member. */
+/** OffsetFetch does not say who asks, so this compares client ids. `group` may be NULL. */
+static bool may_be_member(const struct kafka_request *request, const struct kafka_group *group)
+{
+	const struct kafka_member *member = group != NULL ? TAILQ_FIRST(&group->members) : NULL;
+
+	while (member != NULL &&
+	       (member->is_pending || !kafka_is_same(member->client, request->client)))
+		member = TAILQ_NEXT(member, link);
+	return member != NULL;
+}
+
 static bool is_tool(const struct kafka_query *query, const struct kafka_group *group)
 {
 	const struct kafka_request *request = query->fanout->request;
 	const struct kafka_offset_fetch_request *in = request->in;
 	const struct kafka_wanted_group *wanted = query->item->in;
-	const struct kafka_member *member;
 
-	if (wanted->topics.is_null || in->require_stable != 0 || group == NULL)
-		return wanted->topics.is_null;
-	TAILQ_FOREACH (member, &group->members, link) {
-		if (kafka_is_same(member->client, request->client))
-			return false;
-	}
-	return group->member_count != 0;
+	return wanted->topics.is_null ||
+	       (in->require_stable == 0 && group != NULL && group->member_count != 0 &&
+		!may_be_member(request, group));
 }
 
 /**
@@ -308,8 +313,8 @@ static enum kafka_step answer_from_row(struct kafka_query *query, const struct k
 
 	if (!is_tool(query, group) && (position == NULL || position->state != KAFKA_DEFERRED)) {
 		position = NULL;
-		if (group != NULL && group->member_count != 0) {
-			position = kafka_position_use(group->coordinator, wanted->group,
+		if (may_be_member(request, group)) {
+			position = kafka_position_use(&request->gateway->groups, wanted->group,
 						      query->item->location.group);
 		}
 		if (position != NULL) {

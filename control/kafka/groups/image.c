@@ -76,6 +76,7 @@ static void save_position(const struct kafka_position *position, struct kafka_po
 		.note = {position->note.bytes, position->note.size_bytes},
 		.index = (int64_t)position->index,
 		.idle_ns = (int64_t)position->idle_ns,
+		.deferred_ms = (int64_t)position->deferred_ms,
 		.texts.at = kafka_pool_take(pool, KAFKA_TEXTS_MAX, sizeof(struct kafka_text)),
 	};
 	for (uint32_t t = 0; t < KAFKA_TEXTS_MAX && position->texts[t].data != NULL; t++)

@@ -36,6 +36,7 @@ STRUCT(position_image)
 	BYTES(note, 0, ON, NEVER)
 	INT(64, index, 0, ON, 0)
 	INT(64, idle_ns, 0, ON, 0)
+	INT(64, deferred_ms, 0, ON, 0)
 	LIST(text, texts, 0, ON, NEVER)
 END
 STRUCT(group_image)

@@ -35,6 +35,11 @@ static void commit(int64_t offset, struct qr_note note)
 	kafka_position_learn(kafka_position_use(&rig.coordinator, client.join.group, 1), &reply);
 }
 
+static bool defer(int64_t offset)
+{
+	return kafka_position_defer(row(), offset, &no_note, reply.ages.clock.now_ns / KAFKA_MS);
+}
+
 static enum kafka_review review_after(unsigned days)
 {
 	reply.ages.clock.now_ns += days * DAY_NS;
@@ -91,8 +96,8 @@ static void only_a_wrong_provisional_offset_evicts(void **state)
 		kafka_position_provide(row());
 		assert_false(kafka_position_is_durable(row()));
 		kafka_position_learn(row(), &reply);
-		assert_true(kafka_position_defer(row(), 10, &no_note));
-		assert_false(kafka_position_defer(row(), 12, &no_note));
+		assert_true(defer(10));
+		assert_false(defer(12));
 		assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
 		assert_int_equal(row()->group->member_count, actual == 10);
 		assert_int_equal(row()->state, KAFKA_SETTLED);
@@ -114,7 +119,7 @@ static void only_a_decided_cursor_of_a_confirmed_leader_settles(void **state)
 static void a_deferred_commit_reaches_the_cursor(void **state)
 {
 	(void)state;
-	assert_true(kafka_position_defer(row(), 5, &no_note));
+	assert_true(defer(5));
 	assert_false(kafka_position_is_durable(row()));
 	flush();
 	assert_int_equal(review_after(30), KAFKA_REVIEW_WRITE);
@@ -123,9 +128,39 @@ static void a_deferred_commit_reaches_the_cursor(void **state)
 	assert_int_equal(row()->offset, 5);
 	assert_false(
 		kafka_position_is_durable(row())); /* or a successor could undo later commits */
-	assert_true(kafka_position_defer(row(), -1, &no_note));
+	assert_true(defer(-1));
 	flush();
 	assert_int_equal(review_after(0), KAFKA_REVIEW_DELETE);
+}
+
+static void only_later_progress_overtakes_a_deferred_commit(void **state)
+{
+	(void)state;
+	join();
+	write_cursor(30, no_note);
+	assert_true(defer(20));
+	flush();
+	assert_int_equal(review_after(1), KAFKA_REVIEW_WRITE);
+	write_cursor(15, no_note);
+	assert_int_equal(review_after(1), KAFKA_REVIEW_WRITE);
+	write_cursor(30, no_note);
+	assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
+	assert_int_equal(row()->offset, 30);
+	assert_int_equal(row()->group->member_count, 0);
+}
+
+static void a_late_write_of_a_review_overtakes_nothing(void **state)
+{
+	(void)state;
+	assert_true(defer(20));
+	flush();
+	assert_int_equal(review_after(0), KAFKA_REVIEW_WRITE);
+	assert_true(defer(5));
+	flush();
+	reply.ages.clock.now_ns += KAFKA_SECOND;
+	write_cursor(20, no_note);
+	assert_int_equal(review_after(0), KAFKA_REVIEW_WRITE);
+	assert_int_equal(row()->offset, 5);
 }
 
 static void without_a_home_only_an_unchanged_commit_succeeds(void **state)
@@ -133,8 +168,8 @@ static void without_a_home_only_an_unchanged_commit_succeeds(void **state)
 	(void)state;
 	kafka_home_enter(&rig.coordinator, home, KAFKA_HOME_ABSENT);
 	commit(10, no_note);
-	assert_true(kafka_position_defer(row(), 10, &no_note));
-	assert_false(kafka_position_defer(row(), 11, &no_note));
+	assert_true(defer(10));
+	assert_false(defer(11));
 	assert_false(kafka_position_stage(row(), &(struct qr_note){KAFKA_DIGEST_BYTES, "a"},
 					  kafka_text("a")));
 }
@@ -197,6 +232,8 @@ int main(void)
 		TEST(only_a_wrong_provisional_offset_evicts),
 		TEST(only_a_decided_cursor_of_a_confirmed_leader_settles),
 		TEST(a_deferred_commit_reaches_the_cursor),
+		TEST(only_later_progress_overtakes_a_deferred_commit),
+		TEST(a_late_write_of_a_review_overtakes_nothing),
 		TEST(without_a_home_only_an_unchanged_commit_succeeds),
 		TEST(the_cursor_keeps_its_metadata_through_failures_and_late_replies),
 		TEST(offsets_expire_a_week_after_the_last_member),
