@@ -74,7 +74,7 @@ def topics_and_configs(site):
   hosted = [one["partition"].partition("-")[0] for broker in sizes for one in broker["logDirs"][0]["partitions"]]
   equal((hosted.count("audit"), hosted.count("orders")), (6, 9), "the replicas that kafka-log-dirs lists")
   topics("--delete")
-  equal(site.java.tool("topics", "--list").split(), ["orders"], "the topics")
+  equal(site.java.tool("topics", "--list", "--exclude-internal").split(), ["orders"], "the topics")
 
 
 def admin_client(site):

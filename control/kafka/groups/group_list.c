@@ -47,7 +47,7 @@ static void describe_members(struct kafka_request *request, const struct kafka_g
 {
 	const struct kafka_member *member;
 
-	if (group->state == KAFKA_STABLE)
+	if (group->state == KAFKA_STABLE && group->member_count != 0)
 		out->protocol = group->protocol;
 	KAFKA_LIST_TAKE(&request->pool, &out->members, group->member_count);
 	out->members.count = 0;
