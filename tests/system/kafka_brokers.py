@@ -10,6 +10,7 @@ import struct
 import time
 
 import confluent_kafka
+from kafka.protocol.commit import GroupCoordinatorRequest
 from kafka.protocol.metadata import MetadataRequest
 
 import tap
@@ -74,7 +75,8 @@ def three_machines(security=None):
   if not os.environ.get(lab.INSIDE) or not shutil.which("nft"):
     raise tap.Skip("needs root, a network namespace and nftables")
   lab.ip("link", "set", "lo", "up")
-  with tap.small_cluster(SETTINGS, security=security, logs=("events:partitions=3",), addresses={node: address_of(node) for node in ALL}) as nodes:
+  with tap.small_cluster(SETTINGS, security=security, logs=("events:partitions=3", "kafka.groups:partitions=3"),
+                         addresses={node: address_of(node) for node in ALL}) as nodes:
     site = Site(nodes)
     nodes.start()
     with site:
@@ -127,6 +129,18 @@ def cut_link(site):
     site.expect(ALL, order[2:])
 
 
+def firewall(site):
+  """Gateways that reach all nodes, but not each other, still name the same coordinator"""
+  def coordinators():
+    with contextlib.ExitStack() as stack:
+      return {stack.enter_context(site.connect(node)).ask(GroupCoordinatorRequest[0]("billing")).coordinator_id for node in ALL}
+
+  site.heal()
+  site.faults._drop(f"meta mark {ALL} tcp dport 9092-9093")
+  wait_for(lambda: all(site.brokers(node) == {node} for node in ALL), 60, "each gateway is alone")
+  wait_for(lambda: coordinators() in ({1}, {2}, {3}), 60, "one coordinator")
+
+
 def paused(site):
   """The others stop naming a paused machine"""
   site.heal()
@@ -173,4 +187,4 @@ def secured(site):
 
 if __name__ == "__main__":
   lab.enter_network()
-  tap.run([discovery, cut_off, cut_link, paused, stopped, dead_nodes, secured], three_machines)
+  tap.run([discovery, cut_off, cut_link, firewall, paused, stopped, dead_nodes, secured], three_machines)

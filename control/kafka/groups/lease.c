@@ -136,11 +136,11 @@ static struct wire_heartbeat heartbeat_of(qr_node node, uint64_t member)
 	return heartbeat;
 }
 
-/** Ask about the known holder, or else about the other live gateways in turn. */
+/** Ask about the known holder, or else about the other gateways in turn. */
 static void search(struct kafka_lease *lease, qr_node preferred)
 {
 	const struct kafka_brokers *brokers = &lease->gateway->brokers;
-	qr_nodes others = brokers->alive & ~qr_nodes_of(brokers->self);
+	qr_nodes others = brokers->known & ~qr_nodes_of(brokers->self);
 	struct wire_heartbeat heartbeat;
 
 	if (!qr_nodes_has(others, lease->holder))

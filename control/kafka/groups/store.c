@@ -190,7 +190,10 @@ bool kafka_store_locate(struct kafka_request *request, struct qr_span group, qr_
 		return true;
 	}
 	*ret_node = store->holders[home];
-	if (!qr_nodes_has(gateway->brokers.alive, *ret_node))
+	/* A holder that fails its probes for longer than a lease lasts is behind a firewall. */
+	if (!qr_nodes_has(gateway->brokers.alive, *ret_node) &&
+	    (!qr_nodes_has(gateway->brokers.known, *ret_node) ||
+	     kafka_request_may_wait(request, 2 * MOVING_NS)))
 		*ret_node = 0;
 	if (*ret_node == kafka_lease_preferred(&gateway->brokers, home) ||
 	    kafka_gateway_cannot_reach(gateway, partition != NULL ? partition->group : 0))
