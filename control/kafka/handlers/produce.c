@@ -174,9 +174,10 @@ static bool check(struct kafka_request *request, const struct kafka_produce_topi
 		return refuse(append, KAFKA_TOPIC_AUTHORIZATION_FAILED,
 			      "no role allows appending to this log");
 	}
-	if (kafka_is_same(topic->name, kafka_text(KAFKA_GROUPS_LOG)))
+	if (kafka_is_same(topic->name, kafka_text(KAFKA_GROUPS_LOG))) {
 		return refuse(append, KAFKA_INVALID_TOPIC_EXCEPTION,
 			      "only gateways write to this log");
+	}
 	if (partition == NULL && !request->gateway->topics.is_known)
 		return refuse(append, KAFKA_REQUEST_TIMED_OUT, "too few nodes have answered");
 	if (partition == NULL)
