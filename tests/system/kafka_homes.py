@@ -6,7 +6,7 @@ import os
 import signal
 import zlib
 
-from kafka.protocol.group import LeaveGroupRequest
+from kafka.protocol.group import HeartbeatRequest, LeaveGroupRequest
 
 import gateways
 import smalldisk
@@ -85,17 +85,22 @@ def paused_coordinator(site):
   leader, follower = site.members
   node = site.coordinator(GROUP)
   process = site.processes.pop(node)
+  heartbeat, noisy = HeartbeatRequest[0](GROUP, follower.generation, follower.id), leader.connection
+  frame = b"\0\x0c" + bytes(8) + heartbeat.encode()
   try:
+    noisy.socket.sendall((len(frame).to_bytes(4, "big") + frame) * 5000)  # so that the pause begins in the middle of a turn
+    noisy.receive_frame()
     freeze(process)
     equal(follow(site, leader), [0], "the heartbeat at the successor")
     equal(leader.connection.ask(LeaveGroupRequest[1](GROUP, follower.id)).error_code, 0, "the follower's removal")
     equal(leader.heartbeat(), REBALANCING, "the leader's heartbeat")
     leader.lead_alone()
     site.stop()  # so that the lease is free when the first coordinator wakes up
+    follower.connection.send_frame(frame)
   finally:
     site.processes[node] = process
     process.send_signal(signal.SIGCONT)
-  check(follower.heartbeat() != 0, "the removed member is accepted")
+  check(follower.connection.receive_frame()[-2:] != bytes(2), "the removed member is accepted")
   equal(follow(site, leader, follower), [0, UNKNOWN_MEMBER], "the heartbeats")
   site.start(*set(site.nodes.nodes) - {node})
 

@@ -136,6 +136,9 @@ static void turn_home(struct kafka_store *store, uint32_t home,
 		lease->is_granted = false;
 	kafka_lease_turn(lease);
 	kafka_tenure_turn(tenure);
+	if (gateway->groups.homes[home].state == KAFKA_HOME_SERVING &&
+	    (gateway->leased_ns == 0 || lease->until_ns < gateway->leased_ns))
+		gateway->leased_ns = lease->until_ns;
 	store->holders[home] = lease->is_granted ? gateway->brokers.self : lease->holder;
 	if (tenure->unused > tenure->start && may_call(store)) {
 		store->trim_home = home;
@@ -153,6 +156,7 @@ void kafka_store_turn(struct kafka_store *store)
 	bool is_usable = log != NULL && !is_barred;
 	qr_group first = is_usable ? log->partitions[0].group : 0;
 
+	gateway->leased_ns = 0;
 	if (first != store->log)
 		reset(store, first);
 	for (uint32_t h = 0; h < KAFKA_GROUP_HOMES; h++) {

@@ -222,7 +222,16 @@ static struct qr_span group_of(const struct kafka_request *request)
  */
 static bool awaits_home(const struct kafka_request *request)
 {
-	for (uint32_t h = 0; kafka_needs_groups(request->key) && h < KAFKA_GROUP_HOMES; h++) {
+	qr_ns leased_ns = request->gateway->leased_ns;
+
+	if (!kafka_needs_groups(request->key))
+		return false;
+	/* The process may have been paused since the store last checked its leases. */
+	if (leased_ns != 0 && dp_time_now() >= leased_ns) {
+		kafka_gateway_wake_at(request->gateway, leased_ns);
+		return true;
+	}
+	for (uint32_t h = 0; h < KAFKA_GROUP_HOMES; h++) {
 		const struct kafka_home *home = &request->gateway->groups.homes[h];
 		bool is_held = home->state == KAFKA_HOME_PAUSED ||
 			       (home->state == KAFKA_HOME_LOADING && request->state == NULL);
