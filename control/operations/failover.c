@@ -74,7 +74,7 @@ static bool is_gone(const struct ctl_round *round, struct ctl_failover *failover
 	return failover->missed >= MISSED_MAX;
 }
 
-/* Whether operations run, and nobody has told of any for long. */
+/* True if operations are running, and no daemon has reported progress for a long time. */
 static bool is_silent(const struct ctl_round *round, struct ctl_failover *failover)
 {
 	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);

@@ -243,7 +243,7 @@ static bool compare_now(const struct ctl_reconciler *reconciler, uint64_t least,
 	return whole;
 }
 
-/* A log that the control log does not know: its records are there, and nobody governs it. */
+/* A log that is missing from the control log keeps its records, but no daemon manages it. */
 static void note_unknown(struct ctl_reconciler *reconciler, struct ctl_diff *diff,
 			 struct ctl_reconciler_health *health)
 {
@@ -328,7 +328,7 @@ static void adopt_services(struct ctl_reconciler *reconciler)
 	free(refusal);
 }
 
-/* Have the node know where the others are, before it is told that they host something. */
+/* Give the node its peers' addresses before any log that those peers host. */
 static void reconcile_nodes(struct ctl_reconciler *reconciler, struct ctl_reconciler_health *health)
 {
 	struct store_node nodes[QR_NODE_MAX];

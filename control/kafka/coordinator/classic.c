@@ -328,7 +328,7 @@ static void describe_generation(const struct kafka_group *group, const struct ka
 		out->generation = member->consumer.epoch;
 		return;
 	}
-	/* If the next rebalance has begun, nobody needs to assign: SyncGroup will fail. */
+	/* If the next rebalance has begun, the leader need not assign: SyncGroup will fail. */
 	if (group->state == KAFKA_PREPARING_REBALANCE)
 		return;
 	/* Older clients cannot skip the assignment, so a restarted leader acts as a follower. */

@@ -43,7 +43,7 @@ int16_t kafka_consumer_validate_fetch(struct kafka_group *group, struct qr_span 
 /** Kafka's name for the state of a consumer group. */
 const char *kafka_consumer_state(const struct kafka_group *group);
 
-/** True if the partition belongs in the assignment that the member is told. */
+/** True if the partition belongs in the assignment that the member receives. */
 static inline bool kafka_consumer_is_assigned(const struct kafka_ownership *row,
 					      const struct kafka_member *member)
 {

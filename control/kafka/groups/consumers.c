@@ -122,7 +122,7 @@ list_partitions(struct kafka_request *request, const struct kafka_member *member
 	return list;
 }
 
-/** Of a classic member, this has only the names. The result points into the member. */
+/** The result points into the member, and has only topic names for a classic member. */
 static struct kafka_consumer_subscription subscription_of(struct kafka_request *request,
 							  const struct kafka_member *member)
 {
