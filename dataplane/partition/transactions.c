@@ -35,6 +35,12 @@ static void remember_memo(struct dp_transactions *table, const struct dp_transac
 	if (part->is_committed || part->is_withdrawn)
 		key.number += part->is_committed ? WIRE_ENDING_COMMITTED : WIRE_ENDING_WITHDRAWN;
 	dp_outcomes_put(&table->outcomes, key, part->time_ns);
+	/* A committed part that this one has passed must not bring an older memo back. */
+	for (struct dp_transaction **older = table->parts; *older != part; older++) {
+		if (dp_transaction_has_memo(*older) && (*older)->key.transactor == key.transactor &&
+		    key.number > WIRE_ENDING_COMMITTED)
+			(*older)->holder.member = key.number - WIRE_ENDING_COMMITTED;
+	}
 }
 
 static void remember_abort(struct dp_transactions *table, const struct dp_transaction *part)

@@ -114,6 +114,7 @@ static void plan_join(struct kafka_transaction *transaction, uint64_t memo)
 	uint8_t missing[STEP_PARTICIPANTS * sizeof(qr_group)];
 	struct wire_part header = {
 		.id.number = WIRE_ANY_NUMBER,
+		.is_first = transaction->may_pass,
 		.timeout_ms = transaction->goal == KAFKA_GOAL_INIT
 				      ? EMPTY_TIMEOUT_MS
 				      : (uint32_t)(transaction->token >> SERIAL_BITS),
@@ -266,15 +267,26 @@ static void continue_work(struct kafka_transaction *transaction)
 
 	if (transaction->goal == KAFKA_GOAL_INIT) {
 		continue_init(transaction);
-	} else if (home->number == 0) {
+	} else if (home->number == 0 || home->state == WIRE_TRANSACTION_COMMITTED) {
 		continue_ended(transaction, home->memo);
-	} else if (home->state == WIRE_TRANSACTION_COMMITTED) {
-		continue_ended(transaction, home->memo + WIRE_ENDING_COMMITTED);
 	} else if (home->memo >> ENDING_BITS == transaction->token) {
 		continue_open(transaction);
 	} else {
 		decide(transaction, KAFKA_PRODUCER_FENCED);
 	}
+}
+
+static bool has_offline_participant(const struct kafka_transaction *transaction)
+{
+	struct qr_reader reader = qr_reader_over(transaction->participants,
+						 transaction->home.participants.size_bytes);
+
+	while (qr_reader_left(&reader) != 0) {
+		if (kafka_topics_is_offline(&transaction->request->gateway->topics,
+					    qr_read_u32(&reader)))
+			return true;
+	}
+	return false;
 }
 
 static void on_answer(void *context, const struct dp_answer *answer)
@@ -299,6 +311,12 @@ static void on_answer(void *context, const struct dp_answer *answer)
 		memcpy(transaction->participants, home->participants.data, listed_bytes);
 	}
 	home->participants = (struct qr_span){transaction->participants, listed_bytes};
+	if (home->number != 0 && home->state == WIRE_TRANSACTION_COMMITTED) {
+		home->memo += WIRE_ENDING_COMMITTED;
+		transaction->may_pass = has_offline_participant(transaction);
+		if (transaction->may_pass) /* The nodes' resolvers finish that transaction. */
+			home->number = 0;
+	}
 	continue_work(transaction);
 	if (transaction->error == KAFKA_OK &&
 	    (home->number != 0 ? home->state == WIRE_TRANSACTION_COMMITTED : has_aborted)) {

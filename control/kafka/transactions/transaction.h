@@ -39,6 +39,7 @@ struct kafka_transaction {
 	uint64_t token;	 /* the producer's; INIT: that of its empty transaction, once chosen */
 	uint64_t tag;	 /* tells an empty transaction of this request from those of others */
 	bool has_opened; /* the home has shown a part with that tag */
+	bool may_pass;	 /* the home's committed part waits for an offline participant */
 	uint32_t wanted_count;
 	qr_group wanted[WIRE_PARTICIPANTS_MAX - 1];
 

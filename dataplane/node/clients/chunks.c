@@ -205,6 +205,9 @@ static bool wants_packed(const struct dp_partition_state *state, const struct wi
 	if (chunk->subject == WIRE_RELAYED_SUBJECT && claim->name[0] != '\0' &&
 	    dp_cursors_format(state, claim->name, claim->until) == STORE_FORMAT_PACKED)
 		return true;
+	if (chunk->subject == WIRE_RELAYED_SUBJECT && header->holder.member != 0 &&
+	    header->is_first)
+		return true; /* Release 0.3.0 would take the memo from the part that this one passes. */
 	return chunk->effect == STORE_EFFECT_ABORT ||
 	       table->outcomes.rows.count + table->count > DP_OUTCOMES_SMALL;
 }

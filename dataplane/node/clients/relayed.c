@@ -76,7 +76,7 @@ const struct dp_transaction *dp_relayed_find(const struct dp_group *group,
 										step->subject});
 	}
 	for (uint32_t p = 0; p < table->count; p++) {
-		const struct dp_transaction *part = table->parts[p];
+		const struct dp_transaction *part = table->parts[is_any ? table->count - 1 - p : p];
 
 		if (dp_transaction_has_memo(part) &&
 		    (is_any ? part->key.transactor == step->id.transactor
@@ -160,6 +160,15 @@ static enum qr_error join_home(struct dp_core *core, struct dp_group *group,
 	if (header->holder.member == 0 || header->offset.member != 0 ||
 	    step->id.number != WIRE_ANY_NUMBER)
 		return QR_MALFORMED;
+	/* With `is_first`, a new part may pass a committed one that waits for a participant. */
+	header->is_first &= part != NULL && part->marked != 0 &&
+			    part->holder.member + WIRE_ENDING_COMMITTED == step->memo;
+	if (header->is_first) {
+		enum qr_error error = dp_format_refusal(core, group, STORE_FORMAT_PACKED);
+
+		header->id.number = next_number(core, group);
+		return error == QR_OK ? enlist(core, group, NULL, *header) : error;
+	}
 	if (part != NULL ? part->marked != 0 || part->holder.member != header->holder.member
 			 : memo_of(group, step->id.transactor) != step->memo)
 		return QR_OK; /* the answer shows why nothing has happened */
@@ -181,8 +190,22 @@ static bool is_overtaken(const struct dp_partition_state *state, const struct dp
 	return dp_cursor_named(&state->cursors, name)->offset > limit;
 }
 
+/** True if an earlier transaction of this transactor still waits for its mark here. */
+static bool has_predecessor(const struct dp_transactions *table, struct wire_transaction_id id)
+{
+	for (uint32_t p = 0; p < table->count; p++) {
+		const struct dp_transaction *part = table->parts[p];
+
+		if (dp_transaction_is_relayed(part) && part->marked == 0 &&
+		    part->key.transactor == id.transactor && part->key.number < id.number)
+			return true;
+	}
+	return false;
+}
+
 /**
  * Within a transaction an offset only rises, so a late copy of a step changes nothing.
+ * A header without an offset opens an empty part, whose outcome the partition remembers.
  * @param limit  the group must not have come further, or the result is QR_STALE.
  */
 static enum qr_error claim(struct dp_core *core, struct dp_group *group,
@@ -193,9 +216,13 @@ static enum qr_error claim(struct dp_core *core, struct dp_group *group,
 	enum qr_error error;
 	uint32_t slot;
 
-	if (header->holder.member != 0 || offset->member == 0 ||
-	    header->participants.size_bytes != 0 || header->id.number == WIRE_ANY_NUMBER)
+	if (header->holder.member != 0 || header->participants.size_bytes != 0 ||
+	    header->id.number == WIRE_ANY_NUMBER)
 		return QR_MALFORMED;
+	if (part != NULL && offset->member == 0)
+		return QR_OK;
+	if (has_predecessor(&group->partition->transactions, header->id))
+		return QR_BUSY;
 	if (part != NULL && part->offset.member != 0) {
 		if (memcmp(part->offset.name, offset->name, sizeof(offset->name)) != 0)
 			return QR_LOCKED;
@@ -203,10 +230,10 @@ static enum qr_error claim(struct dp_core *core, struct dp_group *group,
 		    memcmp(offset, &part->offset, sizeof(*offset)) == 0)
 			return QR_OK;
 	}
-	if (is_overtaken(group->partition, part, offset->name, limit))
+	if (offset->member != 0 && is_overtaken(group->partition, part, offset->name, limit))
 		return QR_STALE;
 	error = refusal(core, group, header);
-	if (error == QR_OK)
+	if (error == QR_OK && offset->member != 0)
 		error = dp_cursors_find_room(core, group, offset->name, offset->until, &slot);
 	if (error == QR_OK)
 		error = dp_steps_write(core, group, header, WIRE_RELAYED_SUBJECT);

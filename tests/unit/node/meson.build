@@ -16,6 +16,7 @@ unit_tests += {
   'node/formats': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/chunks': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/cleaning': {'deps': [qr_node_dep], 'sources': node_rig},
+  'node/relayed': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/crowd': {'deps': [qr_node_dep], 'sources': files('../storage/disk.c')},
   'node/deadline': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/forecast': {'deps': [qr_node_dep]},
