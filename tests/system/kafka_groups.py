@@ -14,7 +14,7 @@ from gateways import batch
 from tap import check, equal
 
 LOGS = ("events:partitions=2",)
-OUT_OF_RANGE, UNKNOWN_TOPIC, METADATA_TOO_LARGE, NOT_COORDINATOR = 1, 3, 12, 16
+UNKNOWN_TOPIC, METADATA_TOO_LARGE, NOT_COORDINATOR = 3, 12, 16
 ILLEGAL_GENERATION, INCONSISTENT_PROTOCOL, INVALID_GROUP, UNKNOWN_MEMBER, INVALID_SESSION, REBALANCING = range(22, 28)
 
 
@@ -136,7 +136,7 @@ def commits_are_fenced(site):
 def offsets_are_shared(site):
   """Quorate's tools and Kafka's requests see the same offsets; what a cursor cannot hold is refused"""
   member = Member(site, "shared")
-  equal((member.commit(4), member.commit(-2), member.commit(5, metadata="x" * 4097)), (0, OUT_OF_RANGE, METADATA_TOO_LARGE), "the commits")
+  equal((member.commit(-2), member.commit(4), member.commit(5, metadata="x" * 4097)), (0, 0, METADATA_TOO_LARGE), "the commits")
   described = json.loads(site.nodes.quorate("consumer-group", "describe", "events", "shared", "--output", "json").stdout)
   equal([(row["offset"], row["lag_records"]) for row in described["partitions"] if row["partition"] == 0], [(4, 6)], "the offset and the lag")
   site.nodes.quorate("read", "events", "--consumer-group", "shared")

@@ -17,7 +17,7 @@ from tap import check, equal
 from transactional import LOADING, Producer
 
 LOGS = ("events:partitions=2", "lone:replicas=3", "kafka.groups:partitions=3", "kafka.transactions:partitions=4")
-UNSTABLE = 88
+UNSTABLE, FENCED = 88, 90
 
 
 def ask(site, group, request, row_of):
@@ -70,6 +70,7 @@ def metadata_and_offsets_are_as_large_as_in_kafka(site):
   for size in (127, 128, 4096, 0, 128, 4096):
     equal((commit(site, "plain", "events", size, "m" * size), fetch(site, "plain", "events")), (0, (size, "m" * size)), f"{size} bytes")
   equal(commit(site, "plain", "events", 1, "m" * 4097), METADATA_TOO_LARGE, "4,097 bytes")
+  equal(([commit(site, "reset", "events", offset) for offset in (5, -2)], fetch(site, "reset", "events")), ([0, 0], (-1, "")), "a negative offset")
   restart(site)
   fetch(site, "piped", "events")
   producer = Producer(site, "pipe")
@@ -111,7 +112,8 @@ def an_offline_partition_stalls_nothing(site):
   producer = Producer(site, "pipe")
   equal(producer.init(), 0, "the producer")
   equal([producer.commit_offset("right", "lone", offset, member=(right.id, right.generation)) for offset in (2, 3)], [0, LOADING], "a transaction")
-  equal([producer.fetch_offset(group, "lone")[0] for group in ("idle", "right")], [UNSTABLE] * 2, "a consumer that is no member")
+  equal(producer.end(False), 0, "the abort")
+  equal([producer.fetch_offset(group, "lone")[:2] for group in ("idle", "wrong")], [(0, 2), (UNSTABLE, -1)], "a consumer that is no member")
   equal(Member(site, "idle").offsets(), {("lone", 0): 2}, "all offsets")
   equal(ask(site, "gone", DeleteGroupsRequest[0](["gone"]), lambda response: response.results[0])[1], 0, "the deletion")
   listed = dict(ask(site, "idle", ListGroupsRequest[1](), lambda response: (response.groups, response.error_code))[0])
@@ -136,6 +138,47 @@ def a_deferred_commit_rewinds_no_later_reader(site):
   site.start(1)
   wait_for_data(lambda: groups_of(site, "lone")["before"]["lag_records"] == 7, 60, "the deferred commit")
   wait_for_data(lambda: fetch(site, "after", "lone")[0] == 10, 60, "the reader's later offset")
+
+
+def transactions_go_on_without_their_input(site):
+  """A transaction outlives its input partition, and the next ones commit or abort that partition's offset across changes of coordinator"""
+  def patiently(request):
+    return wait_for(lambda: {request()} - {LOADING, NOT_COORDINATOR}, 60, "an answer").pop()
+
+  def started():
+    new = Producer(site, group, bumping)
+    equal(patiently(new.init), 0, "InitProducerId")
+    return new
+
+  def stable_offset():
+    return wait_for(lambda: row if (row := producer.fetch_offset(group, "lone"))[0] == 0 else None, 60, "a stable offset")[1:]
+
+  def begin(offset):
+    equal(patiently(lambda: producer.commit_offset(group, "lone", offset, str(offset) * 200)), 0, f"offset {offset}")
+
+  for bumping in (False, True):
+    group = f"pipeline-{bumping}"
+    producer = started()
+    begin(2)
+    site.nodes.kill(3)
+    equal(patiently(lambda: producer.end(True)), 0, "the commit of the transaction that was under way")
+    equal(patiently(lambda: producer.fetch_offset(group, "lone")[0]), UNSTABLE, "an unknown offset")
+    for offset, commits, expected in ((4, True, 4), (6, False, 4), (7, True, 7)):
+      begin(offset)
+      if offset != 4:
+        restart(site)
+        fetch(site, group, "events")
+      equal(producer.fetch_offset(group, "lone")[0], UNSTABLE, "a pending offset")
+      equal((patiently(lambda: producer.end(commits)), stable_offset()), (0, (expected, str(expected) * 200)), "the outcome")
+    zombie, producer = producer, started()
+    begin(8)
+    site.nodes.start(3)
+    wait_for_data(lambda: groups_of(site, "lone").get(group), 60, "the first transaction's mark")
+    equal(patiently(lambda: producer.end(True)), 0, "a commit after the outage")
+    wait_for_data(lambda: groups_of(site, "lone")[group]["lag_records"] == 2, 60, "the cursor")
+    equal(patiently(lambda: zombie.end(True)), FENCED, "the earlier producer")
+    begin(9)
+    equal((patiently(lambda: producer.end(True)), stable_offset()[0]), (0, 9), "an ordinary transaction")
 
 
 def a_real_consumer_skips_nothing(site):
@@ -167,7 +210,7 @@ def only_unused_offsets_expire(site):
 
 
 TESTS = [metadata_and_offsets_are_as_large_as_in_kafka, tools_see_the_members, an_offline_partition_stalls_nothing,
-         a_deferred_commit_rewinds_no_later_reader, a_real_consumer_skips_nothing, only_unused_offsets_expire]
+         a_deferred_commit_rewinds_no_later_reader, transactions_go_on_without_their_input, a_real_consumer_skips_nothing, only_unused_offsets_expire]
 
 if __name__ == "__main__":
   tap.run(TESTS, lambda: gateways.running(LOGS))

@@ -36,7 +36,6 @@ DIFFERENCES = [
     ("wrong batches", "Produce: append time", "ErrorCode", "OK", "INVALID_TIMESTAMP"),
     ("a response to Produce", "Produce", "LogStartOffset", ANY, -1),
     ("a response to Produce", "Produce: repeat", "LogAppendTimeMs", ANY, -1),
-    ("committed offsets", "OffsetCommit: negative", "ErrorCode", "OK", "OFFSET_OUT_OF_RANGE"),
     ("a group without members", "DescribeGroups: (other group|unused)", "GroupState", "Dead", "Empty"),
     ("a group without members", "DescribeGroups: (other group|unused|empty)", "ProtocolType", ANY, "consumer"),
     ("a group without members", "OffsetCommit: (other group|.*unused)", "ErrorCode", ANY, "UNKNOWN_MEMBER_ID"),  # Kafka's error depends on the version

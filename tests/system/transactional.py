@@ -117,7 +117,7 @@ class Producer:
 
   def claim_offset(self, group, topic, offset, metadata="", member=("", -1)):
     """TxnOffsetCommit alone."""
-    if member[0]:
+    if not self.connection:
       self.node = self.site.coordinator(group) - 1
     topics = topic_with(topic, [struct.pack(">iqi", 0, offset, -1) + text(metadata) + NO_TAGS])
     response = self.ask(COMMIT_OFFSETS, 5 if self.bumping else 3,

@@ -40,7 +40,7 @@ static enum kafka_step ask_deletion(struct kafka_query *query, const struct dp_q
 	struct kafka_position *position = position_of(query);
 
 	if (!is_offline && (position == NULL || position->state == KAFKA_SETTLED)) {
-		if (position != NULL && !kafka_position_is_durable(position))
+		if (position != NULL && !kafka_position_begin_write(position, false))
 			return KAFKA_LATER;
 		return kafka_fanout_ask_cursor(query, question, deletion->group);
 	}
@@ -94,7 +94,8 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 		query->cursor.op = WIRE_CURSOR_DELETE;
 		query->cursor.seen = answer->cursor.applied;
 		return false;
-	} else if (position_of(query) != NULL && position_of(query)->state == KAFKA_SETTLED) {
+	} else if (position_of(query) != NULL && position_of(query)->state == KAFKA_SETTLED &&
+		   position_of(query)->pending == NULL) {
 		kafka_position_remove(position_of(query));
 	}
 	return true;

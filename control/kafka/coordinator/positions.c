@@ -1,6 +1,6 @@
 /*
- * Owns the groups' positions. A crash loses the known offsets of the last minute, which are only
- * hints. A response or a write that relies on a row waits for kafka_position_is_durable.
+ * Owns the groups' positions. A crash loses the last minute's progress of the known offsets, but no
+ * backward move. A response or a write that relies on a row waits for kafka_position_is_durable.
  */
 #include "control/kafka/coordinator/positions.h"
 
@@ -8,7 +8,6 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/search.h"
-#include "consensus/wire/transactions.h"
 
 #define MINUTE_NS (60 * KAFKA_SECOND)
 #define HOUR_NS (60 * MINUTE_NS)
@@ -37,6 +36,12 @@ static void review_within(struct kafka_position *position, qr_ns delay_ns)
 	position->review_ns =
 		qr_earlier(position->review_ns, group->coordinator->now_ns + delay_ns);
 	group->review_ns = qr_earlier(group->review_ns, position->review_ns);
+}
+
+static void save(struct kafka_position *position)
+{
+	position->is_saving = true;
+	kafka_group_changed(position->group);
 }
 
 static struct kafka_position *find(struct kafka_group *group, qr_group partition, bool may_add)
@@ -83,7 +88,7 @@ struct kafka_position *kafka_position_use(struct kafka_coordinator *coordinator,
 	if (position == NULL)
 		return NULL;
 	if (position->idle_ns != 0)
-		kafka_group_changed(group);
+		save(position);
 	if (group->member_count == 0)
 		position->limit = WIRE_ANY_OFFSET;
 	position->idle_ns = 0;
@@ -101,11 +106,31 @@ static void drop_text(struct kafka_position *position, uint32_t t)
 	texts[KAFKA_TEXTS_MAX - 1] = (struct qr_span){0};
 }
 
+static bool set_pending(struct kafka_position *position, const struct kafka_pending *pending)
+{
+	if (position->pending == NULL) {
+		position->pending = kafka_coordinator_resize(position->group->coordinator, NULL, 0,
+							     sizeof(*pending));
+	}
+	if (position->pending != NULL)
+		*position->pending = *pending;
+	review_within(position, 0);
+	return position->pending != NULL;
+}
+
+static void drop_pending(struct kafka_position *position)
+{
+	kafka_coordinator_release(position->group->coordinator, position->pending,
+				  position->pending != NULL ? sizeof(*position->pending) : 0);
+	position->pending = NULL;
+}
+
 static void drop_row(struct kafka_group *group, uint32_t p)
 {
 	struct kafka_position *all = group->positions;
 
 	QR_ASSERT(p < group->position_count);
+	drop_pending(&all[p]);
 	while (all[p].texts[0].data != NULL)
 		drop_text(&all[p], 0);
 	memmove(&all[p], &all[p + 1], (--group->position_count - p) * sizeof(*all));
@@ -142,7 +167,20 @@ bool kafka_position_restore(struct kafka_group *group, const struct kafka_positi
 	position->index = (qr_index)image->index;
 	position->idle_ns = (uint64_t)image->idle_ns;
 	position->deferred_ms = (uint64_t)image->deferred_ms;
+	position->lowest = image->lowest;
+	position->is_transactional = image->is_transactional != 0;
 	position->is_exact = position->idle_ns != 0;
+	if (image->pending.count != 0) {
+		const struct kafka_pending_image *saved = image->pending.at;
+		const struct kafka_pending pending = {{(qr_group)saved->home,
+						       (uint64_t)saved->transactor,
+						       (uint64_t)saved->number},
+						      saved->offset,
+						      kafka_note_of(saved->note)};
+
+		if (pending.offset < 0 || !set_pending(position, &pending))
+			return false;
+	}
 	review_within(position,
 		      position->state == KAFKA_SETTLED ? kafka_review_interval(coordinator) : 0);
 	for (uint32_t t = 0; t < image->texts.count; t++) {
@@ -170,7 +208,18 @@ bool kafka_position_is_durable(struct kafka_position *position)
 {
 	position->is_storing &=
 		position->group->home->is_volatile || !kafka_group_is_durable(position->group);
-	return !position->is_storing;
+	position->is_saving &= !kafka_group_is_durable(position->group);
+	return !position->is_storing && !position->is_saving;
+}
+
+bool kafka_position_begin_write(struct kafka_position *position, bool is_transactional)
+{
+	if (is_transactional && !position->is_transactional)
+		save(position);
+	position->is_transactional |= is_transactional;
+	position->is_exact = false;
+	return position->state == KAFKA_SETTLED && position->pending == NULL &&
+	       kafka_position_is_durable(position);
 }
 
 /* ---- long metadata ---- */
@@ -242,7 +291,7 @@ static bool is_same(const struct kafka_position *position, int64_t offset,
 bool kafka_position_has(const struct kafka_position *position, int64_t offset,
 			const struct qr_note *note)
 {
-	return position != NULL && is_same(position, offset, note) &&
+	return position != NULL && position->pending == NULL && is_same(position, offset, note) &&
 	       (position->is_exact || position->state != KAFKA_SETTLED);
 }
 
@@ -260,10 +309,12 @@ void kafka_position_learn(struct kafka_position *position, const struct wire_cur
 		return;
 	/* A commit under way, or an undecided transaction, may bring the old metadata back. */
 	replaced = find_text(position, &position->note);
-	if (replaced != 0 && replaced != KAFKA_TEXTS_MAX && !reply->is_claimed &&
-	    replaced != find_text(position, &cursor->note))
+	if (position->pending == NULL && replaced != 0 && replaced != KAFKA_TEXTS_MAX &&
+	    !reply->is_claimed && replaced != find_text(position, &cursor->note))
 		drop_text(position, replaced);
-	if (position->offset < 0) { /* a cursor without a stored row would never expire */
+	if (offset_of(cursor) < position->offset) {
+		save(position);
+	} else if (position->offset < 0) { /* a cursor without a stored row would never expire */
 		kafka_group_changed(position->group);
 	} else if (position->group->save_ns == 0) {
 		position->group->save_ns = position->group->coordinator->now_ns + MINUTE_NS;
@@ -287,20 +338,92 @@ void kafka_position_provide(struct kafka_position *position)
 		enter(position, KAFKA_PROVISIONAL);
 }
 
-bool kafka_position_defer(struct kafka_position *position, int64_t offset,
-			  const struct qr_note *note, uint64_t wall_ms)
+/* A known offset can lag behind the cursor, unless nobody has used the row since its review. */
+bool kafka_position_is_safe(const struct kafka_position *position)
 {
-	/* A member that began at a provisional offset may have skipped records. */
-	if (position->group->home->state == KAFKA_HOME_ABSENT ||
-	    (position->state == KAFKA_PROVISIONAL && position->group->member_count != 0))
-		return kafka_position_has(position, offset, note);
+	return position->state == KAFKA_DEFERRED ||
+	       (position->offset >= 0 && position->group->home->state != KAFKA_HOME_ABSENT &&
+		(!position->is_transactional || (position->is_exact && position->idle_ns != 0)));
+}
+
+/* A member that began at a provisional offset may have skipped records. */
+static bool may_change(const struct kafka_position *position)
+{
+	return position->group->home->state != KAFKA_HOME_ABSENT &&
+	       (position->state != KAFKA_PROVISIONAL || position->group->member_count == 0);
+}
+
+static void defer(struct kafka_position *position, int64_t offset, const struct qr_note *note,
+		  uint64_t wall_ms)
+{
+	if (position->state != KAFKA_DEFERRED || position->offset < position->lowest)
+		position->lowest = position->offset;
 	if (position->state != KAFKA_DEFERRED || !is_same(position, offset, note))
 		enter(position, KAFKA_DEFERRED);
 	position->offset = offset;
 	position->note = *note;
 	/* A review's write of an earlier offset must not pass for another client's progress. */
 	position->deferred_ms = position->is_writing ? UINT64_MAX : wall_ms;
+}
+
+bool kafka_position_defer(struct kafka_position *position, int64_t offset,
+			  const struct qr_note *note, uint64_t wall_ms)
+{
+	if (!may_change(position) || position->pending != NULL)
+		return kafka_position_has(position, offset, note);
+	defer(position, offset, note, wall_ms);
 	return true;
+}
+
+/* ---- pending offsets ---- */
+
+bool kafka_position_awaits(const struct kafka_position *position, struct wire_transaction_id id)
+{
+	return position->pending != NULL && position->pending->id.transactor == id.transactor &&
+	       position->pending->id.number == id.number;
+}
+
+bool kafka_positions_admit(const struct kafka_group *group, struct wire_transaction_id id)
+{
+	struct kafka_group *other;
+
+	LIST_FOREACH (other, &group->coordinator->groups, link) {
+		for (uint32_t p = 0; other->home == group->home && p < other->position_count; p++) {
+			struct kafka_position *row = &other->positions[p];
+
+			if (row->pending != NULL && row->pending->id.transactor == id.transactor
+				    ? row->pending->id.number != id.number
+				    : row->is_transactional && !kafka_position_is_durable(row))
+				return false;
+		}
+	}
+	return true;
+}
+
+bool kafka_position_hold(struct kafka_position *position, const struct kafka_pending *pending)
+{
+	bool is_own = kafka_position_awaits(position, pending->id);
+
+	if (is_own && pending->offset < position->pending->offset)
+		return true; /* As with a claim, a late request changes nothing. */
+	if ((!is_own && (position->pending != NULL || !may_change(position))) ||
+	    !set_pending(position, pending))
+		return false;
+	position->is_transactional = true;
+	store(position);
+	return true;
+}
+
+void kafka_position_resolve(struct kafka_position *position, struct wire_transaction_id id,
+			    enum wire_transaction_state state, uint64_t wall_ms)
+{
+	if (position == NULL || !kafka_position_awaits(position, id) ||
+	    state == WIRE_TRANSACTION_OPEN)
+		return;
+	if (state == WIRE_TRANSACTION_COMMITTED)
+		defer(position, position->pending->offset, &position->pending->note, wall_ms);
+	drop_pending(position);
+	store(position);
 }
 
 /* ---- reviews ---- */
@@ -317,13 +440,15 @@ static bool is_abandoned(const struct kafka_position *position, const struct qr_
 }
 
 /**
- * True if another client has gone beyond a deferred offset since that was committed. The two times
- * come from different clocks, so they never decide against an offset that moves the cursor forward.
+ * True if another client has moved the cursor since a deferred offset was committed. An offset from
+ * `lowest` up to the deferred one may be a late write of this group, as may a transaction's mark.
  */
 static bool is_overtaken(const struct kafka_position *position, const struct qr_cursor *cursor)
 {
+	bool is_reset = offset_of(cursor) < position->lowest && !position->is_transactional;
+
 	return position->state == KAFKA_DEFERRED && cursor->index > position->index &&
-	       offset_of(cursor) > position->offset &&
+	       (offset_of(cursor) > position->offset || is_reset) &&
 	       cursor->time_ns / KAFKA_MS > position->deferred_ms;
 }
 
@@ -360,8 +485,11 @@ enum kafka_review kafka_position_review(struct kafka_position *position,
 	const struct qr_cursor *cursor = &reply->cursor;
 	bool differs = !is_same(position, offset_of(cursor), &cursor->note);
 	bool is_behind = reply->applied < position->index;
+	/* A member that began too early has read those records again by now. */
+	bool is_harmless = position->state == KAFKA_PROVISIONAL && !position->is_transactional &&
+			   position->offset >= 0 && position->offset <= offset_of(cursor);
 
-	if (reply->is_claimed) {
+	if (reply->is_claimed || position->pending != NULL) {
 		kafka_position_learn(position, reply);
 		return KAFKA_REVIEW_DONE;
 	}
@@ -381,7 +509,7 @@ enum kafka_review kafka_position_review(struct kafka_position *position,
 		position->is_writing = true;
 		return position->offset < 0 ? KAFKA_REVIEW_DELETE : KAFKA_REVIEW_WRITE;
 	}
-	if (position->state == KAFKA_PROVISIONAL && differs)
+	if (position->state == KAFKA_PROVISIONAL && differs && !is_harmless)
 		kafka_classic_evict_all(position->group);
 	if (position->state != KAFKA_SETTLED)
 		enter(position, KAFKA_SETTLED);

@@ -11,6 +11,7 @@
 #include "control/kafka/coordinator/coordinator.h"
 
 #include "consensus/wire/groups.h"
+#include "consensus/wire/transactions.h"
 
 #define KAFKA_METADATA_MAX_BYTES 4096u /* as Kafka's offset.metadata.max.bytes */
 #define KAFKA_DIGEST_BYTES 48u	       /* of a note that stands for longer metadata */
@@ -25,6 +26,16 @@ enum kafka_position_state {
 	KAFKA_DEFERRED,	   /* the row's offset is committed, but not in the cursor yet */
 };
 
+/**
+ * A transaction's offset for an offline partition. The transaction has an empty part in the group's
+ * home, from which any coordinator learns the outcome.
+ */
+struct kafka_pending {
+	struct wire_transaction_id id;
+	int64_t offset;
+	struct qr_note note;
+};
+
 struct kafka_position {
 	struct kafka_group *group;
 	qr_group partition;
@@ -33,7 +44,10 @@ struct kafka_position {
 	struct qr_note note;
 	qr_index index;	  /* of the entry that wrote that offset */
 	uint64_t idle_ns; /* the nodes' time since which the row has been unused; 0: it is in use */
-	uint64_t deferred_ms; /* when the deferred offset was committed, since 1970 */
+	uint64_t deferred_ms;  /* when the deferred offset was committed, since 1970 */
+	int64_t lowest;	       /* of the row's offsets since just before its first deferred one */
+	bool is_transactional; /* an offset that is too low would break exactly-once delivery */
+	struct kafka_pending *pending; /* or NULL; other commits and stable fetches wait for it */
 	struct qr_span
 		texts[KAFKA_TEXTS_MAX]; /* each a digest and its metadata; the newest first */
 
@@ -41,6 +55,7 @@ struct kafka_position {
 	bool is_exact;	 /* the coordinator has begun no write since it read the cursor */
 	bool is_used;	 /* since the last review */
 	bool is_storing; /* requests depend on a change that may not be durable yet */
+	bool is_saving;	 /* the same, but requests go on if the home can store nothing */
 	bool is_writing; /* a review has begun to write a deferred offset */
 	bool is_missing; /* the gateway did not know the partition at the last review */
 	qr_ns review_ns;
@@ -75,13 +90,29 @@ void kafka_position_learn(struct kafka_position *position, const struct wire_cur
 /** True if a commit of this offset would change nothing. `position` may be NULL. */
 bool kafka_position_has(const struct kafka_position *position, int64_t offset,
 			const struct qr_note *note);
-/** True if the home has stored what the next three functions, or a review, have changed. */
+/** True if the home has stored the changes of the row on which requests depend. */
 bool kafka_position_is_durable(struct kafka_position *position);
+/** Announce a write of the cursor. Returns false if that write must wait. */
+bool kafka_position_begin_write(struct kafka_position *position, bool is_transactional);
+/** True if a consumer that cannot be made to fetch again may start at the row's offset. */
+bool kafka_position_is_safe(const struct kafka_position *position);
 /** Note that a member gets the row's offset in place of the cursor's. */
 void kafka_position_provide(struct kafka_position *position);
 /** Commit an offset in the row alone; -1 deletes the offset. Returns false if the row cannot. */
 bool kafka_position_defer(struct kafka_position *position, int64_t offset,
 			  const struct qr_note *note, uint64_t wall_ms);
+/** True if the row has a pending offset of this transaction. */
+bool kafka_position_awaits(const struct kafka_position *position, struct wire_transaction_id id);
+/**
+ * True if a transaction may open its part in this group's home. The home remembers only the latest
+ * commit of a transactor, so no stored row there may still wait for an earlier one.
+ */
+bool kafka_positions_admit(const struct kafka_group *group, struct wire_transaction_id id);
+/** Keep the offset of a transaction whose part is open. Returns false if the row cannot. */
+bool kafka_position_hold(struct kafka_position *position, const struct kafka_pending *pending);
+/** Take what the group's home says of a transaction's part. `position` may be NULL. */
+void kafka_position_resolve(struct kafka_position *position, struct wire_transaction_id id,
+			    enum wire_transaction_state state, uint64_t wall_ms);
 /** Keep the metadata for which a digest stands. Returns false without room, or without a home. */
 bool kafka_position_stage(struct kafka_position *position, const struct qr_note *digest,
 			  struct qr_span metadata);

@@ -67,7 +67,14 @@ static int16_t check_offset(const struct quorate_partition *partition,
 		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 	if (commit->metadata.size_bytes > KAFKA_METADATA_MAX_BYTES)
 		return KAFKA_OFFSET_METADATA_TOO_LARGE;
-	return commit->offset < 0 ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_OK;
+	return KAFKA_OK;
+}
+
+const struct quorate_partition *kafka_commit_home(const struct kafka_topics *topics,
+						  struct qr_span group)
+{
+	return kafka_topic_partition(kafka_topics_find(topics, kafka_text(KAFKA_GROUPS_LOG)),
+				     (int32_t)kafka_home_index(group));
 }
 
 struct qr_note kafka_commit_note(struct qr_span metadata)
@@ -93,20 +100,19 @@ bool kafka_commit_must_read(const struct kafka_query *query)
 	return query->cursor.seen == 0 && needs_digest(wanted->metadata);
 }
 
-/** Find the row, and put long metadata there. Returns NULL without a row, or after an error. */
-static struct kafka_position *stage(struct kafka_query *query, struct qr_span name)
+struct kafka_position *kafka_commit_stage(struct kafka_coordinator *coordinator,
+					  struct qr_span name, const struct kafka_item *item,
+					  struct qr_note *note)
 {
-	struct kafka_coordinator *coordinator = &query->fanout->request->gateway->groups;
 	struct kafka_position *position =
-		kafka_position_use(coordinator, name, query->item->location.group);
-	const struct kafka_commit_partition *wanted = query->item->in;
-	struct kafka_committed_partition *result = query->item->out;
+		kafka_position_use(coordinator, name, item->location.group);
+	const struct kafka_commit_partition *wanted = item->in;
+	struct kafka_committed_partition *result = item->out;
 
-	if (query->cursor.note.size_bytes == 0)
-		query->cursor.note = kafka_commit_note(wanted->metadata);
+	if (note->size_bytes == 0)
+		*note = kafka_commit_note(wanted->metadata);
 	if (!needs_digest(wanted->metadata) ||
-	    (position != NULL &&
-	     kafka_position_stage(position, &query->cursor.note, wanted->metadata)))
+	    (position != NULL && kafka_position_stage(position, note, wanted->metadata)))
 		return position;
 	result->error = kafka_coordinator_check(coordinator, name);
 	if (result->error == KAFKA_OK)
@@ -117,19 +123,21 @@ static struct kafka_position *stage(struct kafka_query *query, struct qr_span na
 bool kafka_commit_prepare(struct kafka_query *query, struct qr_span group)
 {
 	const struct kafka_committed_partition *result = query->item->out;
-	struct kafka_position *position = stage(query, group);
+	struct kafka_request *request = query->fanout->request;
+	struct kafka_position *position = kafka_commit_stage(&request->gateway->groups, group,
+							     query->item, &query->cursor.note);
 
 	if (position == NULL)
 		return result->error == KAFKA_OK;
-	position->is_exact = false;
-	return position->state == KAFKA_SETTLED && kafka_position_is_durable(position);
+	return kafka_position_begin_write(position, request->key != KAFKA_KEY_offset_commit);
 }
 
 static enum kafka_step defer_commit(struct kafka_query *query, struct qr_span group)
 {
 	const struct kafka_commit_partition *wanted = query->item->in;
 	struct kafka_committed_partition *result = query->item->out;
-	struct kafka_position *position = stage(query, group);
+	struct kafka_position *position = kafka_commit_stage(
+		&query->fanout->request->gateway->groups, group, query->item, &query->cursor.note);
 
 	if (position != NULL && kafka_position_defer(position, wanted->offset, &query->cursor.note,
 						     ctl_clock_wall_ms()))
@@ -155,7 +163,9 @@ static enum kafka_step ask_commit(struct kafka_query *query, const struct dp_que
 		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	if (result->error != KAFKA_OK)
 		return KAFKA_FINISHED;
-	if (in->generation >= 0) {
+	if (position != NULL && position->pending != NULL)
+		return KAFKA_LATER;
+	if (in->generation >= 0 && wanted->offset >= 0) {
 		kafka_position_committed(&request->gateway->groups, in->group, question->group,
 					 (qr_offset)wanted->offset);
 	}
@@ -167,7 +177,7 @@ static enum kafka_step ask_commit(struct kafka_query *query, const struct dp_que
 		return kafka_fanout_ask_cursor(query, question, in->group);
 	if (!kafka_commit_prepare(query, in->group))
 		return result->error == KAFKA_OK ? KAFKA_LATER : KAFKA_FINISHED;
-	query->cursor.op = WIRE_CURSOR_SET;
+	query->cursor.op = wanted->offset >= 0 ? WIRE_CURSOR_SET : WIRE_CURSOR_DELETE;
 	query->cursor.offset = (qr_offset)wanted->offset;
 	return kafka_fanout_ask_cursor(query, question, in->group);
 }
@@ -215,9 +225,13 @@ static bool take_commit(struct kafka_query *query, const struct dp_answer *answe
 		   llabs((int64_t)(ctl_clock_wall_ms() - cursor->time_ns / KAFKA_MS)) <
 			   (int64_t)(KAFKA_CURSOR_RENEW_NS / KAFKA_MS);
 	query->cursor.seen = answer->cursor.applied;
-	return cursor->name[0] != '\0' && cursor->offset == (qr_offset)wanted->offset &&
-	       kafka_is_same(metadata, wanted->metadata) && cursor->member == 0 && is_fresh &&
-	       (position == NULL || position->state == KAFKA_SETTLED);
+	if (position != NULL &&
+	    (position->state != KAFKA_SETTLED || !kafka_position_is_durable(position)))
+		return false;
+	if (cursor->name[0] == '\0')
+		return wanted->offset < 0;
+	return cursor->offset == (qr_offset)wanted->offset &&
+	       kafka_is_same(metadata, wanted->metadata) && cursor->member == 0 && is_fresh;
 }
 
 static void add_commits(struct kafka_fanout *fanout, struct qr_span group,
@@ -264,9 +278,13 @@ bool kafka_offset_commit(struct kafka_request *request, struct kafka_offset_comm
 		const struct kafka_commit_topic *topic = &in->topics.at[t];
 
 		for (uint32_t p = 0; p < topic->partitions.count; p++) {
-			if (kafka_request_awaits(request, topic->name,
-						 topic->partitions.at[p].index))
+			struct kafka_commit_partition *commit = &topic->partitions.at[p];
+
+			if (kafka_request_awaits(request, topic->name, commit->index))
 				return false;
+			if (commit->offset < 0) /* KafkaJS resets an offset in this way. */
+				*commit = (struct kafka_commit_partition){.index = commit->index,
+									  .offset = -1};
 		}
 	}
 	if (request->state == NULL) {
@@ -302,7 +320,7 @@ static bool is_tool(const struct kafka_query *query, const struct kafka_group *g
 
 /**
  * Answer from the row. A member can be made to fetch again if that offset was out of date. Other
- * consumers cannot, so they must wait.
+ * consumers cannot, so they wait unless the offset is safe.
  */
 static enum kafka_step answer_from_row(struct kafka_query *query, const struct kafka_group *group,
 				       struct kafka_position *position)
@@ -312,14 +330,16 @@ static enum kafka_step answer_from_row(struct kafka_query *query, const struct k
 	struct kafka_partition_offset *result = query->item->out;
 
 	if (!is_tool(query, group) && (position == NULL || position->state != KAFKA_DEFERRED)) {
-		position = NULL;
-		if (may_be_member(request, group)) {
+		bool is_member = may_be_member(request, group);
+
+		if (is_member) {
 			position = kafka_position_use(&request->gateway->groups, wanted->group,
 						      query->item->location.group);
 		}
-		if (position != NULL) {
+		if (position != NULL && is_member) {
 			kafka_position_provide(position);
-		} else {
+		} else if (position == NULL || !kafka_position_is_safe(position)) {
+			position = NULL;
 			result->error = request->dialect.version >= UNSTABLE_VERSION
 						? KAFKA_UNSTABLE_OFFSET_COMMIT
 						: KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
@@ -348,6 +368,10 @@ static enum kafka_step ask_offset(struct kafka_query *query, const struct dp_que
 	if (kafka_group_find(&request->gateway->groups, wanted->group, &group) != KAFKA_OK ||
 	    !kafka_request_may_wait(request, TIMEOUT_NS)) {
 		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+		return KAFKA_FINISHED;
+	}
+	if (in->require_stable != 0 && position != NULL && position->pending != NULL) {
+		result->error = KAFKA_UNSTABLE_OFFSET_COMMIT;
 		return KAFKA_FINISHED;
 	}
 	if (is_offline(query) || (position != NULL && position->state == KAFKA_DEFERRED))

@@ -15,6 +15,13 @@ void kafka_commits_add(struct kafka_fanout *fanout, struct qr_span group,
 int16_t kafka_commit_explain(enum qr_error error);
 /** The note for an offset's metadata: the metadata itself if that fits, or else its digest. */
 struct qr_note kafka_commit_note(struct qr_span metadata);
+/** Find the item's row, and put long metadata there. Returns NULL without a row, or on an error. */
+struct kafka_position *kafka_commit_stage(struct kafka_coordinator *coordinator,
+					  struct qr_span name, const struct kafka_item *item,
+					  struct qr_note *note);
+/** The partition that is a group's home; NULL if the gateway knows none. */
+const struct quorate_partition *kafka_commit_home(const struct kafka_topics *topics,
+						  struct qr_span group);
 /** True if the query must first GET the cursor, and pass the reply to kafka_position_learn. */
 bool kafka_commit_must_read(const struct kafka_query *query);
 /**

@@ -69,6 +69,8 @@ static void save_consumers(const struct kafka_group *group, struct kafka_group_i
 static void save_position(const struct kafka_position *position, struct kafka_pool *pool,
 			  struct kafka_position_image *ret_image)
 {
+	const struct kafka_pending *pending = position->pending;
+
 	*ret_image = (struct kafka_position_image){
 		.partition = (int32_t)position->partition,
 		.state = (int8_t)position->state,
@@ -77,8 +79,19 @@ static void save_position(const struct kafka_position *position, struct kafka_po
 		.index = (int64_t)position->index,
 		.idle_ns = (int64_t)position->idle_ns,
 		.deferred_ms = (int64_t)position->deferred_ms,
+		.lowest = position->lowest,
+		.is_transactional = (int8_t)position->is_transactional,
 		.texts.at = kafka_pool_take(pool, KAFKA_TEXTS_MAX, sizeof(struct kafka_text)),
 	};
+	if (pending != NULL) {
+		KAFKA_LIST_TAKE(pool, &ret_image->pending, 1);
+		ret_image->pending.at[0] = (struct kafka_pending_image){
+			.home = (int32_t)pending->id.home,
+			.transactor = (int64_t)pending->id.transactor,
+			.number = (int64_t)pending->id.number,
+			.offset = pending->offset,
+			.note = {pending->note.bytes, pending->note.size_bytes}};
+	}
 	for (uint32_t t = 0; t < KAFKA_TEXTS_MAX && position->texts[t].data != NULL; t++)
 		ret_image->texts.at[ret_image->texts.count++].value = position->texts[t];
 }

@@ -4,8 +4,9 @@
  */
 #include "control/kafka/groups/upkeep.h"
 
+#include "control/base/clock.h"
 #include "control/base/heap.h"
-#include "control/kafka/coordinator/positions.h"
+#include "control/kafka/groups/commits.h"
 
 #include <stdlib.h>
 
@@ -18,15 +19,16 @@
 #define ANNOUNCE_NS (3 * KAFKA_SECOND)
 #define LEASE_MS 10000
 
-enum step { FREE, ANNOUNCE, CONFIRM, CURSOR };
+enum step { FREE, ANNOUNCE, CONFIRM, CURSOR, OUTCOME };
 
 struct job {
 	struct kafka_gateway *gateway;
 	enum step step;
 	bool is_asked;
 	qr_group partition;
-	qr_node confirmed;	   /* this node has shown that it leads */
-	struct wire_cursor cursor; /* has the group's name in every step */
+	qr_node confirmed;	       /* this node has shown that it leads */
+	struct wire_cursor cursor;     /* has the group's name in every step */
+	struct wire_transaction_id id; /* OUTCOME */
 };
 
 struct kafka_upkeep {
@@ -35,6 +37,7 @@ struct kafka_upkeep {
 	uint32_t review_count;	     /* in the latest scan */
 	qr_ns scan_ns;
 	qr_ns full_scan_ns;
+	uint64_t terms; /* the sum over all partitions, which changes with any leader */
 };
 
 /* ---- running a job ---- */
@@ -45,7 +48,9 @@ static enum step review(struct job *job, const struct dp_answer *answer)
 		&job->gateway->groups, kafka_text(job->cursor.name), job->partition);
 	enum kafka_review next = KAFKA_REVIEW_DONE;
 
-	if (position != NULL) {
+	if (job->step == OUTCOME) {
+		kafka_position_resolve(position, job->id, answer->step.state, ctl_clock_wall_ms());
+	} else if (position != NULL) {
 		next = kafka_position_review(position, &answer->cursor,
 					     answer->from == job->confirmed);
 	}
@@ -80,22 +85,29 @@ static void on_answer(void *context, const struct dp_answer *answer)
 static void ask(struct kafka_gateway *gateway, struct job *job)
 {
 	const struct quorate_partition *partition =
-		kafka_topics_find_group(&gateway->topics, job->partition);
-	struct dp_question question = {job->partition, .timeout_ns = TIMEOUT_NS,
-				       .on_answer = on_answer, .context = job};
+		job->step == OUTCOME
+			? kafka_commit_home(&gateway->topics, kafka_text(job->cursor.name))
+			: kafka_topics_find_group(&gateway->topics, job->partition);
+	struct dp_question question = {
+		.timeout_ns = TIMEOUT_NS, .on_answer = on_answer, .context = job};
 	struct wire_heartbeat heartbeat = {.member = WIRE_RELAYED_MEMBER};
 	struct kafka_group *group;
 
 	(void)kafka_group_find(&gateway->groups, kafka_text(job->cursor.name), &group);
 	if (group == NULL || partition == NULL ||
-	    kafka_gateway_cannot_reach(gateway, job->partition)) {
+	    kafka_gateway_cannot_reach(gateway, partition->group)) {
 		job->step = FREE;
 		return;
 	}
+	question.group = partition->group;
 	question.replicas = dp_location_of(partition).replicas;
 	question.node = job->confirmed != 0 ? job->confirmed : dp_location_of(partition).node;
 	if (job->step == CONFIRM) {
 		job->is_asked = dp_client_ask_tail(gateway->machine, &question) == QR_OK;
+	} else if (job->step == OUTCOME) {
+		const struct wire_step look = {.id = job->id, .subject = WIRE_RELAYED_SUBJECT};
+
+		job->is_asked = dp_client_ask_step(gateway->machine, &question, &look) == QR_OK;
 	} else if (job->step == CURSOR) {
 		job->is_asked =
 			dp_client_ask_cursor(gateway->machine, &question, &job->cursor) == QR_OK;
@@ -110,12 +122,10 @@ static void ask(struct kafka_gateway *gateway, struct job *job)
 
 /* ---- finding what is due ---- */
 
-static void queue(struct kafka_gateway *gateway, const struct kafka_group *group,
-		  qr_group partition, enum step step)
+static void queue(struct kafka_gateway *gateway, const struct kafka_group *group, struct job job)
 {
-	struct job job = {gateway, step, .partition = partition,
-			  .cursor.slot = WIRE_CURSOR_WITH_AGES};
-
+	job.gateway = gateway;
+	job.cursor.slot = WIRE_CURSOR_WITH_AGES;
 	memcpy(job.cursor.name, group->name, sizeof(group->name));
 	kafka_buffer_add(&gateway->upkeep->waiting, &job, sizeof(job));
 }
@@ -135,7 +145,8 @@ static void announce(struct kafka_gateway *gateway, struct kafka_group *group)
 			(void)kafka_position_use(&gateway->groups, kafka_text(group->name), number);
 		if (partition != NULL && partition - partition->partition != first) {
 			first = partition - partition->partition;
-			queue(gateway, group, first->group, ANNOUNCE);
+			queue(gateway, group,
+			      (struct job){.step = ANNOUNCE, .partition = first->group});
 		}
 	}
 	group->announced_count = group->member_count;
@@ -147,7 +158,14 @@ static bool queue_review(struct kafka_gateway *gateway, struct kafka_position *p
 {
 	bool is_urgent = position->state != KAFKA_SETTLED;
 	bool was_missing = position->is_missing;
+	struct job job = {.step = CURSOR, .partition = position->partition};
 
+	if (position->pending != NULL) { /* The row stays due until the outcome is known. */
+		job.step = OUTCOME;
+		job.id = position->pending->id;
+		queue(gateway, position->group, job);
+		return true;
+	}
 	if (!is_urgent && gateway->upkeep->review_count++ >= REVIEWS_MAX)
 		return true;
 	position->is_missing =
@@ -155,7 +173,7 @@ static bool queue_review(struct kafka_gateway *gateway, struct kafka_position *p
 	position->review_ns = gateway->now_ns + (is_urgent && !position->is_missing
 							 ? RETRY_NS
 							 : kafka_review_interval(&gateway->groups));
-	queue(gateway, position->group, position->partition, CURSOR);
+	queue(gateway, position->group, job);
 	return !was_missing || !position->is_missing;
 }
 
@@ -189,12 +207,20 @@ static void scan_group(struct kafka_gateway *gateway, struct kafka_group *group)
 
 static void scan(struct kafka_gateway *gateway, struct kafka_upkeep *upkeep)
 {
+	const struct kafka_health *health = gateway->topics.health;
 	struct kafka_group *group;
+	uint64_t terms = 0;
 
+	for (uint32_t p = 0; p < health->count; p++)
+		terms += health->partitions[p].term;
 	upkeep->scan_ns = gateway->now_ns + SCAN_NS;
 	upkeep->review_count = 0;
-	LIST_FOREACH (group, &gateway->groups.active, active_link)
+	LIST_FOREACH (group, &gateway->groups.active, active_link) {
+		if (terms != upkeep->terms) /* A new leader knows no members. */
+			group->announce_ns = 0;
 		scan_group(gateway, group);
+	}
+	upkeep->terms = terms;
 	if (gateway->now_ns < upkeep->full_scan_ns)
 		return;
 	upkeep->full_scan_ns = gateway->now_ns + FULL_SCAN_NS;

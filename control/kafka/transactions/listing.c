@@ -8,7 +8,7 @@
 #include "control/kafka/transactions/transaction.h"
 
 #define TIMEOUT_NS (10 * KAFKA_SECOND)
-#define LISTED_MAX 1024u /* as many transactions as the homes can have open */
+#define LISTED_MAX 16384u /* as many transactions as the homes can have open */
 
 static enum kafka_step ask_home(struct kafka_query *query, const struct dp_question *question,
 				struct wire_step step)

@@ -207,7 +207,7 @@ static bool wants_packed(const struct dp_partition_state *state, const struct wi
 		return true;
 	if (chunk->subject == WIRE_RELAYED_SUBJECT && header->holder.member != 0 &&
 	    header->is_first)
-		return true; /* Release 0.3.0 would take the memo from the part that this one passes. */
+		return true; /* Release 0.3.0 would restore the memo of the passed part. */
 	return chunk->effect == STORE_EFFECT_ABORT ||
 	       table->outcomes.rows.count + table->count > DP_OUTCOMES_SMALL;
 }

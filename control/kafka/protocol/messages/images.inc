@@ -29,6 +29,13 @@ STRUCT(member_image)
 	LIST(protocol, protocols, 0, ON, NEVER)
 	BYTES(assignment, 0, ON, NEVER)
 END
+STRUCT(pending_image)
+	INT(32, home, 0, ON, 0)
+	INT(64, transactor, 0, ON, 0)
+	INT(64, number, 0, ON, 0)
+	INT(64, offset, 0, ON, 0)
+	BYTES(note, 0, ON, NEVER)
+END
 STRUCT(position_image)
 	INT(32, partition, 0, ON, 0)
 	INT(8, state, 0, ON, 0)
@@ -37,6 +44,9 @@ STRUCT(position_image)
 	INT(64, index, 0, ON, 0)
 	INT(64, idle_ns, 0, ON, 0)
 	INT(64, deferred_ms, 0, ON, 0)
+	INT(64, lowest, 0, ON, 0)
+	INT(8, is_transactional, 0, ON, 0)
+	LIST(pending_image, pending, 0, ON, NEVER) /* at most one */
 	LIST(text, texts, 0, ON, NEVER)
 END
 STRUCT(group_image)

@@ -10,5 +10,5 @@ unit_tests += {
   'kafka/coordinator/consumer_model': kafka_consumer_test,
   'kafka/coordinator/coordinator': kafka_coordinator_test,
   'kafka/coordinator/journal': kafka_journal_test,
-  'kafka/coordinator/positions': kafka_coordinator_test,
+  'kafka/coordinator/positions': kafka_journal_test,
 }

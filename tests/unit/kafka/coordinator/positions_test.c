@@ -2,6 +2,7 @@
  * One row beside a model of its cursor: outages, long metadata, and expiry.
  */
 #include "control/kafka/coordinator/positions.h"
+#include "control/kafka/groups/image.h"
 #include "tests/unit/kafka/coordinator/rig.h"
 
 #define DAY_NS (KAFKA_SECOND * 3600 * 24)
@@ -10,6 +11,7 @@ static const struct qr_note no_note;
 static struct wire_cursor_reply reply;
 static struct kafka_home *home;
 static struct client client;
+static struct kafka_buffer stored;
 
 static struct kafka_position *row(void)
 {
@@ -18,9 +20,21 @@ static struct kafka_position *row(void)
 
 static void flush(void)
 {
-	while (kafka_home_take_dirty(home) != NULL)
-		continue;
+	const struct kafka_group *group = kafka_home_take_dirty(home);
+
+	if (group != NULL) {
+		stored.size_bytes = 0;
+		kafka_image_save(group, &stored);
+	}
 	kafka_home_written(&rig.coordinator, home);
+}
+
+static void change_coordinator(void)
+{
+	kafka_home_enter(&rig.coordinator, home, KAFKA_HOME_LOADING);
+	assert_true(kafka_image_restore(&rig.coordinator, home,
+					(struct qr_span){stored.data, stored.size_bytes}));
+	kafka_home_enter(&rig.coordinator, home, KAFKA_HOME_SERVING);
 }
 
 static void write_cursor(int64_t offset, struct qr_note note)
@@ -71,6 +85,8 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
 	(void)state;
+	kafka_buffer_fini(&stored);
+	stored = (struct kafka_buffer){0};
 	rig_fini();
 	return 0;
 }
@@ -86,7 +102,11 @@ static void known_offsets_are_saved_lazily(void **state)
 static void only_a_wrong_provisional_offset_evicts(void **state)
 {
 	(void)state;
-	for (int64_t actual = 9; actual <= 11; actual++) {
+	for (int64_t round = 0; round < 6; round++) {
+		int64_t actual = 9 + round % 3;
+		bool is_transactional = round >= 3;
+
+		(void)kafka_position_begin_write(row(), is_transactional);
 		commit(10, no_note);
 		if (row()->group->member_count == 0) {
 			client_init(&client, NULL);
@@ -99,7 +119,8 @@ static void only_a_wrong_provisional_offset_evicts(void **state)
 		assert_true(defer(10));
 		assert_false(defer(12));
 		assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
-		assert_int_equal(row()->group->member_count, actual == 10);
+		assert_int_equal(row()->group->member_count,
+				 is_transactional ? actual == 10 : actual >= 10);
 		assert_int_equal(row()->state, KAFKA_SETTLED);
 		assert_int_equal(row()->offset, actual);
 	}
@@ -147,6 +168,121 @@ static void only_later_progress_overtakes_a_deferred_commit(void **state)
 	assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
 	assert_int_equal(row()->offset, 30);
 	assert_int_equal(row()->group->member_count, 0);
+}
+
+static void a_later_reset_overtakes_a_deferred_commit(void **state)
+{
+	(void)state;
+	assert_true(defer(20));
+	flush();
+	change_coordinator();
+	reply.ages.clock.now_ns += KAFKA_SECOND;
+	write_cursor(3, no_note);
+	assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
+	assert_int_equal(row()->offset, 3);
+}
+
+static void a_safe_offset_skips_nothing_and_repeats_no_transaction(void **state)
+{
+	(void)state;
+	commit(5, no_note);
+	assert_false(kafka_position_is_durable(row()));
+	flush();
+	commit(8, no_note);
+	change_coordinator();
+	assert_true(kafka_position_is_safe(row()));
+	assert_int_equal(row()->offset, 5);
+	assert_false(kafka_position_begin_write(row(), true));
+	flush();
+	change_coordinator();
+	assert_false(kafka_position_is_safe(row()));
+}
+
+/** A pipeline, and what the partitions know of its transactions. */
+struct pipeline {
+	struct kafka_pending open;
+	bool has_part; /* in the group's home */
+	bool is_acknowledged;
+	uint64_t latest; /* the only commit that the group's home remembers */
+	int64_t committed;
+	bool is_offline;
+};
+
+static void send_offset(struct pipeline *pipeline)
+{
+	if (kafka_position_awaits(row(), pipeline->open.id)) {
+		pipeline->is_acknowledged = kafka_position_is_durable(row());
+	} else if (pipeline->has_part) {
+		(void)kafka_position_hold(row(), &pipeline->open);
+	} else if (pipeline->is_offline) {
+		pipeline->has_part = kafka_positions_admit(row()->group, pipeline->open.id);
+	} else if (kafka_position_begin_write(row(), true)) {
+		write_cursor(pipeline->committed = pipeline->open.offset++, no_note);
+	}
+}
+
+/* A transaction whose offset is in no row stands for one of another group with the same home. */
+static void end_transaction(struct pipeline *pipeline, bool commits)
+{
+	if (commits && pipeline->is_acknowledged)
+		pipeline->committed = pipeline->open.offset;
+	if (commits && pipeline->has_part &&
+	    (pipeline->is_acknowledged || !kafka_position_awaits(row(), pipeline->open.id)))
+		pipeline->latest = pipeline->open.id.number;
+	pipeline->has_part = pipeline->is_acknowledged = false;
+	pipeline->open.id.number++;
+	pipeline->open.offset = (int64_t)qr_prng_below(&rig.prng, 100);
+}
+
+static void look(const struct pipeline *pipeline, struct wire_transaction_id id)
+{
+	enum wire_transaction_state state = WIRE_TRANSACTION_ABORTED;
+
+	if (id.number == pipeline->open.id.number) {
+		state = WIRE_TRANSACTION_OPEN;
+	} else if (id.number <= pipeline->latest) {
+		state = id.number == pipeline->latest ? WIRE_TRANSACTION_COMMITTED
+						      : WIRE_TRANSACTION_FORGOTTEN;
+	}
+	kafka_position_resolve(row(), id, state, reply.ages.clock.now_ns / KAFKA_MS);
+}
+
+static void a_stable_offset_is_that_of_the_latest_commit(void **state)
+{
+	struct pipeline pipeline = {.open.id = {1, 1, 1}, .committed = 10};
+	struct wire_transaction_id asked = {0};
+	unsigned answer_count = 0;
+
+	(void)state;
+	for (unsigned step = 0; step < 200000; step++) {
+		uint64_t choice = qr_prng_below(&rig.prng, 20);
+
+		reply.ages.clock.now_ns += KAFKA_MS;
+		(void)kafka_position_use(&rig.coordinator, client.join.group, 1);
+		if (choice < 8) {
+			send_offset(&pipeline);
+		} else if (choice < 11) {
+			end_transaction(&pipeline, choice != 8);
+		} else if (choice < 14) {
+			flush();
+		} else if (choice < 17) {
+			look(&pipeline, asked);
+			asked = row()->pending != NULL ? row()->pending->id : asked;
+		} else if (choice == 17) {
+			change_coordinator();
+		} else if (choice == 18) {
+			pipeline.is_offline = !pipeline.is_offline;
+		} else if (!pipeline.is_offline && review_after(0) == KAFKA_REVIEW_WRITE) {
+			write_cursor(row()->offset, no_note);
+		}
+		if (row()->pending == NULL && kafka_position_is_safe(row())) {
+			assert_int_equal(row()->offset, pipeline.committed);
+			answer_count++;
+		} else if (row()->pending == NULL) {
+			assert_int_equal(reply.cursor.offset, pipeline.committed);
+		}
+	}
+	assert_true(answer_count > 10000);
 }
 
 static void a_late_write_of_a_review_overtakes_nothing(void **state)
@@ -233,6 +369,9 @@ int main(void)
 		TEST(only_a_decided_cursor_of_a_confirmed_leader_settles),
 		TEST(a_deferred_commit_reaches_the_cursor),
 		TEST(only_later_progress_overtakes_a_deferred_commit),
+		TEST(a_later_reset_overtakes_a_deferred_commit),
+		TEST(a_safe_offset_skips_nothing_and_repeats_no_transaction),
+		TEST(a_stable_offset_is_that_of_the_latest_commit),
 		TEST(a_late_write_of_a_review_overtakes_nothing),
 		TEST(without_a_home_only_an_unchanged_commit_succeeds),
 		TEST(the_cursor_keeps_its_metadata_through_failures_and_late_replies),
