@@ -23,6 +23,12 @@ static inline bool wire_is_daemons_log(const char *name)
 	return strcmp(name, WIRE_AUDIT_LOG) == 0 || strcmp(name, WIRE_SERVICES_LOG) == 0;
 }
 
+/** True if only Kafka gateways may write this log. No role gives that right. */
+static inline bool wire_is_gateways_log(const char *name)
+{
+	return strcmp(name, KAFKA_GROUPS_LOG) == 0 || strcmp(name, KAFKA_NAMES_LOG) == 0;
+}
+
 /** The port of a node's control daemon, by default. 0: there is none so high. */
 static inline uint16_t wire_daemon_port(uint64_t host_port)
 {

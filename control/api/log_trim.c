@@ -9,6 +9,7 @@
 #include "control/api/handlers.h"
 #include "control/base/heap.h"
 #include "control/cluster/positions.h"
+#include "control/gate/gate.h"
 #include "control/membership/close.h"
 
 #include <stdlib.h>
@@ -61,6 +62,8 @@ static bool read_request(const struct ctl_http_call *call, struct trim *trim)
 				 "logs whose names begin with '_' belong to the cluster itself");
 		return false;
 	}
+	if (wire_is_gateways_log(trim->log) && !ctl_gate_allows(call, CTL_RULE_GATEWAY, NULL))
+		return refuse(call, "the Kafka gateways need this log's records: leave it to them");
 	if (dp_config_log(call->daemon->config, trim->log) == NULL &&
 	    !ctl_api_made_log(call, trim->log, NULL)) {
 		ctl_api_no_log(call->answer, trim->log);

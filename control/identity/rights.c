@@ -63,6 +63,8 @@ static bool permits(const json_t *grant, const struct ctl_identity_need *need)
 	bool fits = is_on(grant, need->resource);
 
 	if (need->resource == CTL_IDENTITY_ON_LOGS && need->name != NULL) {
+		if (need->verb == SEAL_APPEND && wire_is_gateways_log(need->name))
+			return false;
 		fits = strcmp(need->name, WIRE_AUDIT_LOG) == 0
 			       ? is_on(grant, CTL_IDENTITY_ON_AUDIT)
 			       : fits && covers(ctl_json_word(grant, "pattern"), need->name);

@@ -16,7 +16,7 @@ import gateways
 import tap
 from cluster import Daemons, wait_for, wait_for_data
 from gateways import batch
-from kafka_admin import SETTINGS, TIMED_OUT, UNKNOWN_TOPIC, ask, create, new_topic, results
+from kafka_admin import INVALID_TOPIC, SETTINGS, TIMED_OUT, UNKNOWN_TOPIC, ask, create, new_topic, results
 from tap import check, equal
 
 NAMES, LOADING = "kafka.names", 14
@@ -102,7 +102,7 @@ def restart(site):
   offsets = ask(site, OffsetFetchRequest[3](GROUP, None), site.coordinator(GROUP)).topics
   equal({topic: rows[0][1] for topic, rows in offsets}, {STREAMS: 1, "_control": 1}, "the group's offsets")
   with site.connect() as connection:
-    equal(connection.produce(NAMES, batch(b"_opaque"))[0], 0, "a Kafka batch")
+    equal(connection.produce(NAMES, batch(b"_opaque"))[0], INVALID_TOPIC, "a Kafka batch")
   site.nodes.quorate("append", NAMES, input=b"".join(b"%030000d\n" % number for number in range(300)) + b"\nplain\n" + b"y" * 40000 + b"\n")
   wait_for(lambda: not groups(site), 60, "the groups are forgotten")
   start_again()

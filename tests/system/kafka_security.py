@@ -300,6 +300,22 @@ def aliases(site):
   equal(set(site.nodes.quorate("read", "kafka.names").stdout.decode().split()), set(names[:2]), "the stored names")
 
 
+def own_logs(site):
+  """No role allows writing or trimming the gateways' logs, or taking their leases"""
+  site.role("all", "logs:append,read,admin:*", "consumer-groups:consume:*")
+  secret, api = site.client("all", "all"), site.api(site.user("all", "all"))
+  for log in ("kafka.groups", "kafka.names"):
+    with site.append_as("all", secret, log) as append:
+      said = append.communicate(b"forged\n", 60)[1]
+    check(append.returncode != 0 and b"forged" not in site.nodes.quorate("read", log).stdout, f"a record for {log}: {said}")
+    equal(api.ask("post", f"/v1/logs/{log}/records", {"records": [{"value": "forged"}]}).status, 403, "a record over HTTP")
+    equal(api.ask("post", f"/v1/logs/{log}/trim?confirm={log}", {"partition": 0, "before_offset": 0}).status, 400, "a trim")
+    site.change("post", f"/v1/logs/{log}/trim?confirm={log}", {"partition": 0, "before_offset": 0})
+  environment = {**os.environ, "QUORATE_CREDENTIALS": path(site, "all.credentials")}
+  equal([site.nodes.quorate("read", "kafka.groups", *options, env=environment, check=False).returncode == 0 for options in ((), ("--group", "coordinator"))],
+        [True, False], "a reader, and a member")
+
+
 def transactions(site):
   """Two subjects with the same transactional id do not fence each other"""
   producers = [confluent_kafka.Producer({"bootstrap.servers": site.kafka.bootstrap(), "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
@@ -472,7 +488,7 @@ def consumer_protocol(site):
   equal((error, b"orders" in described, b"secret" in described), (0, True, False), "the assignment")
 
 
-TESTS = [passwords_and_secrets, tokens, wrong_credentials, scram_is_a_choice, strangers, each_request_needs_its_right, verbs_differ, administration, aliases,
+TESTS = [passwords_and_secrets, tokens, wrong_credentials, scram_is_a_choice, strangers, each_request_needs_its_right, verbs_differ, administration, aliases, own_logs,
          consumer_protocol,
          transactions, revocations, sessions_expire, daemons_act_for_sessions, compaction, certificates_are_reloaded, strangers_time_out, metrics_and_status,
          many_logins_at_once, rights_that_hold_are_not_denied, daemons_fail, securing_closes_connections]

@@ -174,7 +174,7 @@ static bool check(struct kafka_request *request, const struct kafka_produce_topi
 		return refuse(append, KAFKA_TOPIC_AUTHORIZATION_FAILED,
 			      "no role allows appending to this log");
 	}
-	if (kafka_is_same(topic->name, kafka_text(KAFKA_GROUPS_LOG))) {
+	if (partition != NULL && wire_is_gateways_log(partition->log)) {
 		return refuse(append, KAFKA_INVALID_TOPIC_EXCEPTION,
 			      "only gateways write to this log");
 	}

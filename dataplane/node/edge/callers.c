@@ -8,6 +8,7 @@
  * extra slot, and never evicts the original channel.
  */
 #include "consensus/wire/base.h"
+#include "consensus/wire/known.h"
 #include "dataplane/node/lookup.h"
 
 #define POSITION_BITS 16
@@ -286,6 +287,20 @@ static bool may_use_group(const struct seal_ticket *ticket, const struct wire_me
 	return (rights & SEAL_READ) != 0 && (to_group & SEAL_GROUP) != 0;
 }
 
+/** True if the message could trim, write or fence a log, or take a coordinator's lease. */
+static bool is_for_gateways(const struct wire_message *message)
+{
+	struct wire_heartbeat heartbeat;
+	struct wire_members members;
+
+	if (message->type == WIRE_MEMBERS)
+		return wire_get_members(message, &members) == QR_OK &&
+		       members.op == WIRE_MEMBERS_TRIM;
+	if (message->type == WIRE_HEARTBEAT)
+		return wire_get_heartbeat(message, &heartbeat) == QR_OK && heartbeat.member != 0;
+	return message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN;
+}
+
 /** Unlisted message types need the admin right. `ret_denial` names the missing right. */
 static bool is_permitted(const struct seal_ticket *ticket, const struct wire_message *message,
 			 const char *log, enum dp_denial_kind *ret_denial)
@@ -296,8 +311,10 @@ static bool is_permitted(const struct seal_ticket *ticket, const struct wire_mes
 		*ret_denial = DP_DENIAL_MONITOR;
 		return message->type == WIRE_DESCRIBE || may_monitor(ticket, message);
 	}
+	*ret_denial = DP_DENIAL_APPEND;
+	if (wire_is_gateways_log(log) && ticket->issued != SEAL_OF_KEY && is_for_gateways(message))
+		return false;
 	if (message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN) {
-		*ret_denial = DP_DENIAL_APPEND;
 		return (rights & SEAL_APPEND) != 0 ||
 		       ((rights & SEAL_READ) != 0 && is_of_guest(message));
 	}
