@@ -35,6 +35,7 @@ struct log_request {
 	qr_nodes nodes;	   /* likewise */
 	bool adopt;	   /* the nodes have it, and the control log does not know it */
 	struct qr_log_settings settings;
+	bool starts_degraded; /* a replica has been placed on a node that does not answer */
 };
 
 #define TYPED_WORD NULL
@@ -77,7 +78,7 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 	};
 	const char *cause = problem.text;
 
-	if ((strcmp(log, KAFKA_NAMES_LOG) == 0 || strcmp(log, KAFKA_GROUPS_LOG) == 0) &&
+	if (wire_is_gateways_log(log) &&
 	    (settings->compaction != QR_COMPACTION_OFF || settings->retention_age_ms != 0 ||
 	     settings->retention_bytes != 0)) {
 		ctl_http_problem(call->answer, 400, "bad-argument",
@@ -294,7 +295,7 @@ static unsigned default_replicas(const struct ctl_http_call *call, qr_nodes name
 }
 
 /* Lists of nodes, one a partition; NULL: they cannot be placed; in the answer. */
-static json_t *place(const struct ctl_http_call *call, const struct log_request *request,
+static json_t *place(const struct ctl_http_call *call, struct log_request *request,
 		     qr_group *ret_first)
 {
 	const struct ctl_picture *picture =
@@ -314,6 +315,9 @@ static json_t *place(const struct ctl_http_call *call, const struct log_request 
 	lists = json_array();
 	if (request->nodes != 0)
 		placement.among = request->nodes; /* whoever names them knows why */
+	/* With a commit quorum of its own, a log may need more than a majority. */
+	if (request->nodes != 0 || request->settings.commit_quorum != 0)
+		placement.absent = 0;
 	*ret_first = placement.next;
 	if (replicas == 0)
 		replicas = default_replicas(call, request->nodes);
@@ -324,6 +328,7 @@ static json_t *place(const struct ctl_http_call *call, const struct log_request 
 			json_decref(lists);
 			return refuse_place(call, &placement, qr_nodes_count(nodes), replicas);
 		}
+		request->starts_degraded |= (nodes & placement.absent) != 0;
 		(void)json_array_append_new(lists, ctl_json_nodes(nodes));
 	}
 	return lists;
@@ -363,8 +368,9 @@ static qr_ns preferred_wait(const struct ctl_http_call *call)
  * takes longer than clients wait. Nodes that have not opened their replica get some time, too: the
  * answer tells of those that do not. False: the log was deleted since; in the answer.
  */
-static bool answer_led(const struct ctl_http_call *call, const char *name)
+static bool answer_led(const struct ctl_http_call *call, const struct log_request *request)
 {
+	qr_ns opening = request->starts_degraded ? 0 : OPENING_TIME;
 	qr_ns wait = preferred_wait(call);
 	qr_ns begun = ctl_clock_now();
 	json_t *log = NULL;
@@ -377,25 +383,24 @@ static bool answer_led(const struct ctl_http_call *call, const char *name)
 		if (picture == NULL)
 			picture = ctl_watch_take(call->daemon->watch);
 		json_decref(log);
-		log = ctl_api_log_json(call, picture, name);
+		log = ctl_api_log_json(call, picture, request->log);
 		ctl_watch_release(call->daemon->watch, picture);
-		patience = has(log, "down")	  ? CTL_API_PATIENCE
-			   : has(log, "degraded") ? OPENING_TIME
-						  : 0;
+		patience = has(log, "down") ? CTL_API_PATIENCE : has(log, "degraded") ? opening : 0;
 		patience = patience < wait ? patience : wait;
 	} while (ctl_clock_now() < begun + patience && !ctl_http_is_ending(call->request));
 	call->answer->json = log;
 	if (log == NULL)
-		ctl_api_no_log(call->answer, name);
+		ctl_api_no_log(call->answer, request->log);
 	return log != NULL;
 }
 
-static void answer_made(const struct ctl_http_call *call, const char *name)
+static void answer_made(const struct ctl_http_call *call, const struct log_request *request)
 {
-	if (!answer_led(call, name))
+	if (!answer_led(call, request))
 		return;
 	call->answer->status = has(call->answer->json, "down") ? 202 : 201;
-	(void)snprintf(call->answer->location, sizeof(call->answer->location), "/v1/logs/%s", name);
+	(void)snprintf(call->answer->location, sizeof(call->answer->location), "/v1/logs/%s",
+		       request->log);
 }
 
 /* A state that knows the logs of the configuration has room for more partitions. */
@@ -500,7 +505,7 @@ static bool leaves_room(const struct ctl_http_call *call, const struct log_reque
 }
 
 /* The arguments of the record; NULL: it cannot be; in the answer. */
-static json_t *make_arguments(const struct ctl_http_call *call, const struct log_request *request)
+static json_t *make_arguments(const struct ctl_http_call *call, struct log_request *request)
 {
 	unsigned voters = request->replicas != 0 ? (unsigned)request->replicas
 						 : default_replicas(call, request->nodes);
@@ -596,7 +601,7 @@ void ctl_api_create_log(const struct ctl_http_call *call)
 		if (ctl_http_flag(call->request, "dry_run")) {
 			call->answer->json = CTL_OBJECT(PLACEMENT);
 		} else {
-			answer_made(call, request.log);
+			answer_made(call, &request);
 		}
 	}
 	json_decref(placement);
@@ -724,7 +729,7 @@ static void grow(const struct ctl_http_call *call, struct log_request *request, 
 {
 	if (prepare_growth(call, request, args) &&
 	    ctl_api_command(call, "log.grow", json_incref(args), NULL))
-		(void)answer_led(call, request->log);
+		(void)answer_led(call, request);
 	json_decref(args);
 }
 

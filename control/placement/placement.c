@@ -7,12 +7,12 @@
 
 /* ---- partitions ---- */
 
-static qr_nodes with_room(const struct ctl_placement *placement, qr_group group)
+static qr_nodes with_room(const struct ctl_placement *placement, qr_nodes nodes, qr_group group)
 {
 	qr_nodes found = 0;
 
 	QR_ASSERT(placement->cores > 0 && placement->cores <= CTL_PLACEMENT_CORES_MAX);
-	for (qr_nodes left = placement->among; left != 0;) {
+	for (qr_nodes left = nodes; left != 0;) {
 		qr_node node = qr_nodes_take(&left);
 
 		if (placement->made[node][group % placement->cores] < placement->spare)
@@ -72,9 +72,11 @@ struct ctl_placement ctl_placement_now(const struct dp_config *config,
 	struct ctl_placement placement = {.cores = config->cores, .spare = CTL_PLACEMENT_CORE_MAX};
 
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		placement.absent |= qr_nodes_of(cluster->members[i].endpoint.node);
 		if (ctl_cluster_present(&cluster->members[i]) > 0)
 			placement.among |= qr_nodes_of(cluster->members[i].endpoint.node);
 	}
+	placement.absent &= ~placement.among & ~ctl_state_draining(state);
 	placement.among &= ~ctl_state_draining(state);
 	find_racks(&placement, state);
 	for (uint32_t i = 0; i < cluster->replica_count; i++)
@@ -101,11 +103,14 @@ qr_group ctl_placement_number(qr_group next, bool is_first, uint8_t cores, uint3
 
 qr_nodes ctl_placement_next(struct ctl_placement *placement, unsigned replicas)
 {
+	qr_nodes absent = with_room(placement, placement->absent, placement->next);
 	qr_nodes chosen = 0;
 
 	for (unsigned i = 0; i < replicas; i++) {
 		qr_node node = ctl_placement_substitute(placement, placement->next, chosen, chosen);
 
+		if (node == 0 && 2 * i > replicas)
+			node = ctl_placement_best(placement, absent & ~chosen, chosen);
 		if (node == 0)
 			break;
 		QR_ASSERT(!qr_nodes_has(chosen, node));
@@ -120,7 +125,8 @@ qr_nodes ctl_placement_next(struct ctl_placement *placement, unsigned replicas)
 qr_node ctl_placement_substitute(const struct ctl_placement *placement, qr_group group,
 				 qr_nodes hosts, qr_nodes staying)
 {
-	return ctl_placement_best(placement, with_room(placement, group) & ~hosts, staying);
+	return ctl_placement_best(placement, with_room(placement, placement->among & ~hosts, group),
+				  staying);
 }
 
 /* ---- rebalancing ---- */

@@ -14,6 +14,7 @@
 
 struct ctl_placement {
 	qr_nodes among;
+	qr_nodes absent;		  /* these nodes do not answer, and are not drained */
 	uint8_t cores;			  /* of each node; group g runs on core g % cores */
 	uint32_t spare;			  /* partitions that each core can make */
 	qr_group next;			  /* the number that the next partition gets */
@@ -34,7 +35,9 @@ struct ctl_placement ctl_placement_now(const struct dp_config *config,
  * @param is_first  no number was ever given out: the gap is half of all that are left.
  */
 qr_group ctl_placement_number(qr_group next, bool is_first, uint8_t cores, uint32_t random);
-/** The nodes for the next partition. @return as many as there are, when that is less than wanted.
+/**
+ * The nodes for the next partition. Absent nodes make up for a lack, as long as they stay a
+ * minority. @return as many as there are, when that is less than wanted.
  */
 qr_nodes ctl_placement_next(struct ctl_placement *placement, unsigned replicas);
 /**

@@ -247,13 +247,13 @@ def automatic_creation(site):
 
 
 def with_a_dead_node(site):
-  """While a node is dead, creating a topic that needs it can be retried, and deleting its topic does not hold up another deletion"""
+  """While a node is dead, a topic of three replicas can be created, and deleting its topic does not hold up another deletion"""
   equal([row[0] for row in create(site, new_topic("stuck", -1, assignments=[(0, [3])]), new_topic("free", -1, assignments=[(0, [1])]))], [0, 0], "the errors")
   site.nodes.kill(3)
   with site.connect() as connection:
     wait_for(lambda: connection.search("stuck", -1)[0] == LEADER_NOT_AVAILABLE, 60, "an offline partition")
   wait_for(lambda: ask(site, DeleteTopicsRequest[1](["stuck", "free"], 2000)).topic_error_codes[1][1] in (0, UNKNOWN_TOPIC), 60, "the other deletion")
-  equal(create(site, new_topic("three", replicas=3))[0][0], TIMED_OUT, "three replicas")
+  equal(create(site, new_topic("three", replicas=3))[0][0], 0, "three replicas")
   wait_for(lambda: create(site, new_topic("four", replicas=4))[0][0] == INVALID_REPLICAS, 60, "a final refusal of four replicas")
 
 

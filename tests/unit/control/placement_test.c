@@ -33,6 +33,19 @@ static void who_hosts_least_comes_first(void **state)
 	assert_int_equal(ctl_placement_next(&placement, 1), 0x04);
 }
 
+static void absent_nodes_come_last_and_stay_a_minority(void **state)
+{
+	struct ctl_placement placement = nodes(0x0c, 1, 8);
+
+	(void)state;
+	placement.absent = 0x32;
+	placement.hosted[2] = placement.hosted[3] = 9;
+	assert_int_equal(ctl_placement_next(&placement, 2), 0x0c);
+	assert_int_equal(ctl_placement_next(&placement, 3), 0x0e);
+	assert_int_equal(ctl_placement_next(&placement, 4), 0x0c);
+	assert_int_equal(ctl_placement_next(&placement, 5), 0x0c);
+}
+
 /* Each core has room of its own, and a group's number says which core it is. */
 static void a_full_core_takes_no_more(void **state)
 {
@@ -297,6 +310,7 @@ int main(void)
 		cmocka_unit_test(partitions_spread_over_nodes),
 		cmocka_unit_test(numbers_leave_gaps_and_do_not_run_out),
 		cmocka_unit_test(who_hosts_least_comes_first),
+		cmocka_unit_test(absent_nodes_come_last_and_stay_a_minority),
 		cmocka_unit_test(a_full_core_takes_no_more),
 		cmocka_unit_test(a_substitute_has_room_on_the_core_of_the_group),
 		cmocka_unit_test(another_rack_counts_for_more_than_any_load),
