@@ -13,4 +13,5 @@ ctl_operations_sources = files(
   'rebalance.c',
   'task.c',
   'task_end.c',
+  'widen.c',
 )

@@ -210,6 +210,11 @@ struct ctl_hosts {
 /** @param seen  at the look before; zeros again when somebody else was the controller. */
 void ctl_hosts_advance(const struct ctl_round *round, struct ctl_hosts *seen);
 
+/* ---- widen.c ---- */
+
+/** Begin to add the replicas that the Kafka gateways' logs lack. No operation may be running. */
+void ctl_widen_advance(const struct ctl_round *round);
+
 /* ---- failover.c ---- */
 
 #define CTL_OPERATION_HEARTBEAT 60000000000ull /* a running operation reports this often */
