@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #define PATIENCE_NS ((qr_ns)1000000000u)
+#define HEADER_BYTES 12 /* the size, the correlation id, and the length of the rows */
 
 struct wire_address ctl_gateway_address(const struct dp_node_config *node)
 {
@@ -45,62 +46,84 @@ bool ctl_gateway_send_probe(int fd, struct qr_span client)
 	       (id_bytes == 0 || send(fd, client.data, id_bytes, MSG_NOSIGNAL) == id_bytes);
 }
 
-/** Take one step with a socket that is ready. Returns true if the gateway has answered. */
-static bool advance(struct pollfd *probe)
-{
-	uint8_t answer[512];
-	bool is_up;
+/** The arrays are indexed by node. */
+struct census {
+	qr_nodes nodes; /* of the cluster */
+	qr_nodes live;
+	uint32_t open_count;
+	struct wire_address addresses[QR_NODE_MAX + 1];
+	struct pollfd probes[QR_NODE_MAX + 1];
+};
 
-	if (probe->events == POLLOUT && ctl_gateway_send_probe(probe->fd, (struct qr_span){0})) {
+static void begin_probe(struct census *census, qr_node node, struct wire_address at)
+{
+	if (at.port == 0 || census->addresses[node].port != 0)
+		return;
+	census->addresses[node] = at;
+	census->probes[node] = (struct pollfd){ctl_gateway_connect(at), POLLOUT, 0};
+	census->open_count += census->probes[node].fd >= 0;
+}
+
+/** Take one step with a socket that is ready. The answer fits into one segment. */
+static void advance(struct census *census, qr_node node)
+{
+	uint8_t answer[HEADER_BYTES + QR_NODE_MAX * CTL_GATEWAY_ROW_BYTES];
+	struct pollfd *probe = &census->probes[node];
+	ssize_t size_bytes;
+
+	if (probe->events == POLLOUT && ctl_gateway_send_probe(probe->fd, CTL_GATEWAY_CENSUS)) {
 		probe->events = POLLIN;
-		return false;
+		return;
 	}
-	is_up = recv(probe->fd, answer, sizeof(answer), 0) > 0;
+	size_bytes = recv(probe->fd, answer, sizeof(answer), 0);
+	census->live |= size_bytes > 0 ? qr_nodes_of(node) : 0;
 	(void)close(probe->fd);
 	probe->fd = -1;
-	return is_up;
+	census->open_count--;
+	for (qr_nodes left = census->nodes; left != 0 && size_bytes == sizeof(answer);) {
+		qr_node other = qr_nodes_take(&left);
+		const uint8_t *row = &answer[HEADER_BYTES + (other - 1) * CTL_GATEWAY_ROW_BYTES];
+		struct wire_address at = {.port = (uint16_t)(row[16] | row[17] << 8)};
+
+		memcpy(&at.ip, row, sizeof(at.ip));
+		begin_probe(census, other, at);
+	}
 }
 
-static qr_nodes find_living(const struct dp_config *config)
+static void take_census(struct census *census, const struct dp_config *config)
 {
-	struct pollfd probes[DP_CONFIG_NODES_MAX];
 	qr_ns until_ns = ctl_clock_now() + PATIENCE_NS;
-	uint32_t open_count = 0;
-	qr_nodes living = 0;
 
-	for (uint32_t n = 0; n < config->node_count; n++) {
-		const struct dp_node_config *node = &config->nodes[n];
-
-		probes[n] = (struct pollfd){
-			node->kafka.port != 0 ? ctl_gateway_connect(ctl_gateway_address(node)) : -1,
-			POLLOUT, 0};
-		open_count += probes[n].fd >= 0;
-	}
-	while (open_count != 0 &&
-	       poll(probes, config->node_count, ctl_clock_poll_ms(ctl_clock_now(), until_ns)) > 0) {
-		for (uint32_t n = 0; n < config->node_count; n++) {
-			if (probes[n].revents != 0 && advance(&probes[n]))
-				living |= qr_nodes_of(config->nodes[n].node);
-			open_count -= probes[n].revents != 0 && probes[n].fd < 0;
+	for (qr_node node = 0; node <= QR_NODE_MAX; node++)
+		census->probes[node].fd = -1;
+	for (uint32_t n = 0; n < config->node_count; n++)
+		begin_probe(census, config->nodes[n].node, ctl_gateway_address(&config->nodes[n]));
+	while (census->open_count != 0 && poll(census->probes, QR_NODE_MAX + 1,
+					       ctl_clock_poll_ms(ctl_clock_now(), until_ns)) > 0) {
+		for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+			if (census->probes[node].revents != 0)
+				advance(census, node);
 		}
 	}
-	for (uint32_t n = 0; n < config->node_count; n++) {
-		if (probes[n].fd >= 0)
-			(void)close(probes[n].fd);
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+		if (census->probes[node].fd >= 0)
+			(void)close(census->probes[node].fd);
 	}
-	return living;
 }
 
-json_t *ctl_gateways_probe(const struct dp_config *config, struct ctl_findings *warnings)
+json_t *ctl_gateways_probe(const struct dp_config *config, const struct ctl_cluster *cluster,
+			   struct ctl_findings *warnings)
 {
-	qr_nodes living = find_living(config);
+	struct census census = {0};
 	json_t *gateways = NULL;
 
-	for (uint32_t n = 0; n < config->node_count; n++) {
-		qr_node node = config->nodes[n].node;
-		struct wire_address at = ctl_gateway_address(&config->nodes[n]);
+	for (uint32_t i = 0; i < cluster->member_count; i++)
+		census.nodes |= qr_nodes_of(cluster->members[i].endpoint.node) & ~qr_nodes_of(0);
+	take_census(&census, config);
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+		struct wire_address at = census.addresses[node];
 		struct ctl_address_text address = ctl_units_address(at.ip, at.port);
-		bool is_up = qr_nodes_has(living, node);
+		bool is_up = qr_nodes_has(census.live, node);
 
 		if (at.port == 0)
 			continue;

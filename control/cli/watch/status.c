@@ -36,12 +36,13 @@ static void print_gateways(const json_t *gateways)
 	}
 }
 
-/* Only the configuration knows them, and --endpoints may name another cluster. */
+/* The search starts from the configuration, and --endpoints may name another cluster. */
 static json_t *probe_gateways(const struct ctl_options *options, struct ctl_findings *warnings)
 {
 	struct dp_config *config =
 		options->target.endpoints == NULL ? ctl_target_peek_config(&options->target) : NULL;
-	json_t *gateways = config != NULL ? ctl_gateways_probe(config, warnings) : NULL;
+	json_t *gateways =
+		config != NULL ? ctl_gateways_probe(config, options->cluster, warnings) : NULL;
 
 	free(config);
 	return gateways;

@@ -37,6 +37,7 @@ void kafka_brokers_init(struct kafka_brokers *brokers, qr_node self, qr_nodes co
 struct kafka_broker_state kafka_brokers_state(const struct kafka_brokers *brokers)
 {
 	return (struct kafka_broker_state){.heard = brokers->heard,
+					   .is_carrying = brokers->is_carrying,
 					   .is_leaving =
 						   brokers->is_withdrawn || brokers->is_stopping};
 }

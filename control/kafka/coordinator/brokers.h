@@ -21,9 +21,10 @@ enum kafka_probe_effect { KAFKA_DO_NOTHING, KAFKA_DO_CONNECT, KAFKA_DO_SEND, KAF
 
 /** What a broker says of itself in its answer to a probe. */
 struct kafka_broker_state {
-	qr_nodes heard;	 /* the nodes that answer the broker */
-	bool is_leaving; /* clients should not be sent to the broker */
-	bool is_legacy;	 /* a gateway of 0.3.0, which says nothing */
+	qr_nodes heard;	  /* the nodes that answer the broker */
+	bool is_leaving;  /* clients should not be sent to the broker */
+	bool is_carrying; /* the broker has groups that it served without their homes */
+	bool is_legacy;	  /* a gateway of 0.3.0, which says nothing */
 };
 
 struct kafka_probe {
@@ -52,6 +53,7 @@ struct kafka_brokers {
 	bool is_withdrawn; /* this gateway is cut off or stopping, and sends clients elsewhere */
 	bool is_stopping;  /* the process ends as soon as its clients have moved */
 	bool refuses_records; /* withdrawn even from the partitions whose leaders it reaches */
+	bool is_carrying;     /* the caller keeps this current */
 	qr_ns started_ns;
 	qr_ns stopping_ns;
 	struct kafka_probe probes[QR_NODE_MAX + 1];

@@ -5,6 +5,7 @@
  */
 #include "control/kafka/coordinator/consumer.h"
 #include "control/kafka/coordinator/positions.h"
+#include "control/kafka/groups/store.h"
 #include "control/kafka/server/fanout.h"
 #include "control/kafka/server/security/rights.h"
 
@@ -12,6 +13,7 @@
 #include <strings.h>
 
 #define TIMEOUT_NS (10 * KAFKA_SECOND)
+#define VACANT_NS (3 * KAFKA_SECOND)
 #define NAME_BYTES (QR_NAME_MAX + 1)
 #define UNSORTED_MIN_BYTES ((size_t)1024 * NAME_BYTES)
 
@@ -233,6 +235,11 @@ bool kafka_list_groups(struct kafka_request *request, struct kafka_list_groups_r
 	const struct kafka_topics *topics = &request->gateway->topics;
 	struct listing *listing = kafka_request_state(request, sizeof(*listing));
 
+	if (kafka_store_has_vacancy(request->gateway->store)) {
+		if (listing->fanout == NULL && kafka_request_may_wait(request, VACANT_NS))
+			return false;
+		out->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	}
 	if (listing->fanout == NULL) {
 		listing->fanout = kafka_fanout_create(request, &plan);
 		for (uint32_t t = 0; t < topics->count; t++) {

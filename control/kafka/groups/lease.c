@@ -161,7 +161,9 @@ static void search(struct kafka_lease *lease, qr_node preferred)
 void kafka_lease_turn(struct kafka_lease *lease)
 {
 	struct kafka_gateway *gateway = lease->gateway;
-	qr_node preferred = kafka_lease_preferred(&gateway->brokers, lease->home);
+	qr_node preferred = lease->carrier != 0
+				    ? lease->carrier
+				    : kafka_lease_preferred(&gateway->brokers, lease->home);
 
 	claim(lease, preferred);
 	if (is_due(gateway, &lease->announcement, lease->is_granted, RENEW_NS)) {

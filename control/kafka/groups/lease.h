@@ -23,6 +23,7 @@ struct kafka_lease {
 	qr_ns seen_ns;	 /* when the home was last known to have a holder */
 
 	qr_ns fresh_ns;	 /* until then, the log is too new for a leader to have forgotten a lease */
+	qr_node carrier; /* this gateway has groups to store, and so comes first; or 0 */
 	bool is_granted; /* by the latest answer */
 	bool has_rival;
 	qr_ns until_ns;

@@ -1,6 +1,9 @@
 /*
  * Owns the lease and the tenure of each home, and a thread that asks a control daemon to create or
  * trim the log. Without the log, or beside a gateway of 0.3.0, the homes are absent.
+ *
+ * When the log comes into use, each gateway that has groups in memory is a carrier. The carriers
+ * hold the homes in turn and store those groups. No home serves until the last carrier is done.
  */
 #include "control/kafka/groups/store.h"
 
@@ -14,6 +17,7 @@
 #include <stdlib.h>
 
 #define CALL_PAUSE_NS (5 * KAFKA_SECOND)
+#define CARRY_NS (10 * KAFKA_SECOND) /* then a carrier is ignored, and gives up */
 #define FRESH_NS (500 * KAFKA_MS)
 #define LOOK_NS (20 * KAFKA_MS)
 #define MOVING_NS KAFKA_SECOND	     /* FindCoordinator waits so long for the preferred holder, */
@@ -22,6 +26,7 @@
 struct kafka_store {
 	struct kafka_gateway *gateway;
 	qr_group log; /* its first partition; 0 while the homes are absent */
+	qr_ns carry_until_ns;
 	struct kafka_lease leases[KAFKA_GROUP_HOMES];
 	struct kafka_tenure tenures[KAFKA_GROUP_HOMES];
 
@@ -105,6 +110,7 @@ static void reset(struct kafka_store *store, qr_group log)
 	bool is_created = store->gateway->groups.homes[0].state == KAFKA_HOME_ABSENT;
 
 	store->log = log;
+	store->carry_until_ns = now_ns + CARRY_NS;
 	store->cannot_create = false;
 	for (uint32_t h = 0; h < KAFKA_GROUP_HOMES; h++) {
 		struct kafka_lease *lease = &store->leases[h];
@@ -118,8 +124,36 @@ static void reset(struct kafka_store *store, qr_group log)
 		kafka_lease_cancel(lease);
 		store->tenures[h].lease = lease;
 		kafka_tenure_end(&store->tenures[h]);
+		if (log != 0) {
+			kafka_tenure_carry(&store->tenures[h]);
+		} else {
+			kafka_buffer_fini(&store->tenures[h].carried);
+		}
 		store->holders[h] = 0;
 	}
+}
+
+/** Announce whether this gateway is a carrier. Returns the first live carrier, or 0. */
+static qr_node find_carrier(struct kafka_store *store)
+{
+	struct kafka_gateway *gateway = store->gateway;
+	const struct kafka_brokers *brokers = &gateway->brokers;
+	bool is_carrying = store->log == 0 && !LIST_EMPTY(&gateway->groups.groups);
+	bool is_late = gateway->now_ns >= store->carry_until_ns;
+
+	for (uint32_t h = 0; h < KAFKA_GROUP_HOMES; h++) {
+		if (is_late)
+			kafka_buffer_fini(&store->tenures[h].carried);
+		is_carrying |= store->tenures[h].carried.size_bytes != 0;
+	}
+	kafka_peers_carry(gateway, is_carrying);
+	for (qr_nodes left = brokers->alive; left != 0 && !is_late;) {
+		qr_node node = qr_nodes_take(&left);
+
+		if (node == brokers->self ? is_carrying : brokers->probes[node].said.is_carrying)
+			return node;
+	}
+	return 0;
 }
 
 static void turn_home(struct kafka_store *store, uint32_t home,
@@ -155,12 +189,15 @@ void kafka_store_turn(struct kafka_store *store)
 		gateway->brokers.legacy != 0 || (log != NULL && log->count < KAFKA_GROUP_HOMES);
 	bool is_usable = log != NULL && !is_barred;
 	qr_group first = is_usable ? log->partitions[0].group : 0;
+	qr_node carrier;
 
 	gateway->leased_ns = 0;
 	if (first != store->log)
 		reset(store, first);
+	carrier = find_carrier(store);
 	for (uint32_t h = 0; h < KAFKA_GROUP_HOMES; h++) {
 		if (is_usable) {
+			store->leases[h].carrier = carrier;
 			turn_home(store, h, &log->partitions[h]);
 		} else { /* the log may exist, and then UNKNOWN_MEMBER_ID would be wrong */
 			kafka_home_enter(&gateway->groups, &gateway->groups.homes[h],
@@ -177,6 +214,21 @@ void kafka_store_write(struct kafka_store *store)
 {
 	for (uint32_t h = 0; h < KAFKA_GROUP_HOMES; h++)
 		kafka_tenure_write(&store->tenures[h]);
+}
+
+bool kafka_store_has_vacancy(const struct kafka_store *store)
+{
+	for (uint32_t h = 0; store != NULL && store->log != 0 && h < KAFKA_GROUP_HOMES; h++) {
+		const struct kafka_gateway *gateway = store->gateway;
+		const struct kafka_lease *lease = &store->leases[h];
+
+		if (gateway->groups.homes[h].state != KAFKA_HOME_SERVING &&
+		    (lease->holder == 0 ||
+		     qr_nodes_has(gateway->brokers.refusing, lease->holder)) &&
+		    !kafka_gateway_cannot_reach(gateway, lease->location.group))
+			return true;
+	}
+	return false;
 }
 
 bool kafka_store_locate(struct kafka_request *request, struct qr_span group, qr_node *ret_node)

@@ -13,6 +13,8 @@ void kafka_store_destroy(struct kafka_store *store);
 void kafka_store_turn(struct kafka_store *store);
 /** Write what the turn's requests have changed. */
 void kafka_store_write(struct kafka_store *store);
+/** True while a home that has a leader is about to get a coordinator. */
+bool kafka_store_has_vacancy(const struct kafka_store *store);
 /**
  * Find a group's coordinator, or write 0 if there is none. The first call has the log created.
  * Returns false while the request should wait, because the coordinator is about to change.

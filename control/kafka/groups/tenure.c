@@ -11,6 +11,7 @@
 #include "control/kafka/groups/tenure.h"
 
 #include "control/base/complain.h"
+#include "control/kafka/groups/image.h"
 
 #define RETRY_NS (500 * KAFKA_MS)
 #define BUFFER_BYTES (1u << 20)
@@ -150,6 +151,43 @@ static bool read_from(struct kafka_tenure *tenure, qr_offset from)
 	return true;
 }
 
+void kafka_tenure_carry(struct kafka_tenure *tenure)
+{
+	const struct kafka_coordinator *coordinator = &tenure->lease->gateway->groups;
+	struct kafka_buffer *carried = &tenure->carried;
+	const struct kafka_group *group;
+
+	kafka_buffer_fini(carried);
+	LIST_FOREACH (group, &coordinator->groups, link) {
+		struct kafka_buffer image = {0};
+
+		if (group->home != &coordinator->homes[tenure->lease->home] ||
+		    group->home->state != KAFKA_HOME_ABSENT)
+			continue;
+		kafka_image_save(group, &image);
+		kafka_buffer_add(carried, &image.size_bytes, sizeof(image.size_bytes));
+		kafka_buffer_add(carried, image.data, image.size_bytes);
+		kafka_buffer_fini(&image);
+	}
+}
+
+/* The carried images come first, so that they never replace a group that the home has. */
+static void begin_reading(struct kafka_tenure *tenure)
+{
+	struct kafka_journal *journal = &tenure->journal;
+
+	for (size_t at = 0; at < tenure->carried.size_bytes;) {
+		struct qr_span image = {.data = tenure->carried.data + at + sizeof(size_t)};
+
+		memcpy(&image.size_bytes, tenure->carried.data + at, sizeof(size_t));
+		journal->dropped_count +=
+			!kafka_image_restore(journal->coordinator, journal->home, image);
+		journal->wants_checkpoint = true;
+		at += sizeof(size_t) + image.size_bytes;
+	}
+	tenure->step = KAFKA_TENURE_READING;
+}
+
 static void load(struct kafka_tenure *tenure)
 {
 	struct kafka_journal *journal = &tenure->journal;
@@ -164,7 +202,7 @@ static void load(struct kafka_tenure *tenure)
 	}
 	if (tenure->step == KAFKA_TENURE_FENCING &&
 	    (tenure->has_fence || journal->home->is_volatile))
-		tenure->step = KAFKA_TENURE_READING;
+		begin_reading(tenure);
 	if (tenure->step != KAFKA_TENURE_READING || !read_from(tenure, journal->base))
 		return;
 	if (journal->dropped_count != 0) {
@@ -212,9 +250,12 @@ static void serve(struct kafka_tenure *tenure)
 {
 	struct kafka_journal *journal = &tenure->journal;
 
+	if (journal->home->is_volatile ||
+	    (is_flushed(tenure) && !journal->wants_checkpoint && !journal->is_checkpointing))
+		kafka_buffer_fini(&tenure->carried);
 	if (!tenure->has_lapsed || (is_flushed(tenure) && !journal->wants_record)) {
 		tenure->has_lapsed = false;
-		enter(tenure, KAFKA_HOME_SERVING);
+		enter(tenure, tenure->lease->carrier == 0 ? KAFKA_HOME_SERVING : KAFKA_HOME_PAUSED);
 	} else if (journal->home->is_volatile) {
 		tenure->error = QR_FENCED; /* nothing can prove the contrary */
 	} else {
@@ -269,5 +310,5 @@ void kafka_tenure_end(struct kafka_tenure *tenure)
 	dp_producer_close(gateway->client, tenure->producer, true);
 	tenure->journal.home->is_volatile = false;
 	kafka_journal_fini(&tenure->journal);
-	*tenure = (struct kafka_tenure){.lease = tenure->lease};
+	*tenure = (struct kafka_tenure){.lease = tenure->lease, .carried = tenure->carried};
 }

@@ -20,6 +20,8 @@ enum kafka_tenure_step {
 /** Set `lease`, and zero the other members. */
 struct kafka_tenure {
 	const struct kafka_lease *lease;
+	struct kafka_buffer
+		carried; /* images that the home lacks, with sizes; outlasts the tenure */
 	enum kafka_tenure_step step;
 	enum qr_error error; /* ends the tenure */
 	qr_ns retry_ns;
@@ -34,6 +36,8 @@ struct kafka_tenure {
 	struct kafka_journal journal;
 };
 
+/** Keep the groups of an absent home, so that a later tenure stores them. */
+void kafka_tenure_carry(struct kafka_tenure *tenure);
 /** Follow the lease, and set the home's state. Call this before any request of the turn. */
 void kafka_tenure_turn(struct kafka_tenure *tenure);
 /** Write what the turn has changed. */

@@ -43,6 +43,7 @@ void kafka_greeting_write(const struct kafka_greeting *greeting, const struct se
 		(void)sign(&ring->keys[0], ret_bytes, ret_bytes + SIGNED_BYTES);
 	qr_write_u64(&writer, greeting->state.heard);
 	qr_write_u8(&writer, greeting->state.is_leaving);
+	qr_write_u8(&writer, greeting->state.is_carrying);
 }
 
 bool kafka_greeting_read(struct qr_span bytes, const struct seal_keyring *ring,
@@ -72,6 +73,7 @@ bool kafka_greeting_read(struct qr_span bytes, const struct seal_keyring *ring,
 	signature = qr_read_bytes(&reader, SIGNATURE_BYTES);
 	greeting.state.heard = qr_read_u64(&reader) & ~(qr_nodes)1;
 	greeting.state.is_leaving = qr_read_u8(&reader) != 0;
+	greeting.state.is_carrying = qr_read_u8(&reader) != 0;
 	if (greeting.node == 0 || greeting.node > QR_NODE_MAX || address->port == 0)
 		return false;
 	for (uint32_t k = 0; k < ring->count; k++) {

@@ -10,7 +10,7 @@
 #include "consensus/seal/keyring.h"
 #include "dataplane/config/config.h"
 
-#define KAFKA_GREETING_BYTES 326u
+#define KAFKA_GREETING_BYTES 327u
 
 struct kafka_address {
 	struct wire_address listener;	    /* for probes */

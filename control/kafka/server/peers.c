@@ -193,6 +193,15 @@ void kafka_peers_stop(struct kafka_gateway *gateway)
 	(void)pthread_mutex_unlock(&lock);
 }
 
+void kafka_peers_carry(struct kafka_gateway *gateway, bool is_carrying)
+{
+	if (gateway->brokers.is_carrying == is_carrying)
+		return;
+	(void)pthread_mutex_lock(&lock);
+	gateway->brokers.is_carrying = is_carrying;
+	(void)pthread_mutex_unlock(&lock);
+}
+
 void kafka_peers_follow(struct kafka_gateway *gateway)
 {
 	if (gateway->peers.step_count == gateway->loops->peers.step_count)
@@ -230,21 +239,37 @@ static void take_hint(struct kafka_gateway *first, const struct kafka_greeting *
 	peer->hint = greeting->address.listener;
 }
 
+static void write_census(const struct kafka_peers *peers, struct qr_writer writer)
+{
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+		const struct wire_address *at = &peers->all[node].address.listener;
+
+		qr_write_bytes(&writer, at->ip.bytes, sizeof(at->ip.bytes));
+		qr_write_u16(&writer, at->port);
+	}
+}
+
 struct qr_span kafka_peers_greet(struct kafka_gateway *gateway, struct qr_span client,
 				 struct kafka_pool *pool)
 {
 	struct kafka_greeting greeting;
 	uint8_t *answer = NULL;
+	size_t size_bytes = 0;
 
 	(void)pthread_mutex_lock(&lock);
 	if (kafka_greeting_read(client, &gateway->loops->peers.ring, &greeting)) {
 		if (greeting.is_authentic && greeting.cluster == gateway->topics.cluster)
 			take_hint(gateway->loops, &greeting);
 		answer = kafka_pool_take(pool, KAFKA_GREETING_BYTES, 1);
+		size_bytes = KAFKA_GREETING_BYTES;
 		write_greeting(gateway->loops, answer);
+	} else if (kafka_is_same(client, CTL_GATEWAY_CENSUS)) {
+		size_bytes = (size_t)QR_NODE_MAX * CTL_GATEWAY_ROW_BYTES;
+		answer = kafka_pool_take(pool, size_bytes, 1);
+		write_census(&gateway->loops->peers, qr_writer_over(answer, size_bytes));
 	}
 	(void)pthread_mutex_unlock(&lock);
-	return (struct qr_span){answer, answer != NULL ? KAFKA_GREETING_BYTES : 0};
+	return (struct qr_span){answer, size_bytes};
 }
 
 /** Returns false if `advertise_kafka` is not HOST:PORT. */

@@ -47,7 +47,9 @@ void kafka_peers_follow(struct kafka_gateway *gateway);
 /** The address of a broker that is alive or known, with its texts in the pool. */
 struct kafka_metadata_broker kafka_peers_find(const struct kafka_gateway *gateway, qr_node node,
 					      struct kafka_pool *pool);
-/** If a client's id is another gateway's greeting, returns this gateway's. Otherwise null. */
+/** Tell the other gateways whether this one has groups that their homes lack. */
+void kafka_peers_carry(struct kafka_gateway *gateway, bool is_carrying);
+/** Answer a client's id that is a greeting or CTL_GATEWAY_CENSUS. Returns null for other ids. */
 struct qr_span kafka_peers_greet(struct kafka_gateway *gateway, struct qr_span client,
 				 struct kafka_pool *pool);
 
