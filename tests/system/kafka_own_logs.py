@@ -2,6 +2,7 @@
 """The gateways' own logs appear, grow and return from a backup without an operator's care."""
 
 import contextlib
+import os
 import shutil
 
 from kafka.protocol.admin import ListGroupsRequest
@@ -58,7 +59,7 @@ def absent_node(site):
   nodes.kill(3)
   nodes.wait_new_leader(3, "_control")
   nodes.quorate("log", "create", "late")
-  nodes.quorate("log", "alter", "late", "--partitions", "2", "--yes")
+  nodes.quorate("log", "alter", "late", "--partitions", "2")
   nodes.quorate("append", "late", "--partition", "1", input=b"before\n")
   nodes.start(3)
   site.daemons.start(3)
@@ -73,9 +74,12 @@ def absent_node(site):
 
 def single_replica(site):
   """A gateway's log that began with one replica gets three, and a user's log does not"""
+  def voters(partition):
+    return sum(replica["role"] in ("follower", "leader") for replica in site.nodes.replicas("kafka.names", partition).values())
+
   for log in ("mine", "kafka.names"):
     site.nodes.quorate("log", "create", log, "--replicas", "1", "--partitions", "2")
-  wait_for(lambda: all(len(site.nodes.group("kafka.names", partition)["voters"]) == 3 for partition in (0, 1)), 120, "three voters")
+  wait_for(lambda: all(voters(partition) == 3 for partition in (0, 1)), 120, "three voters")
   equal(len(site.nodes.replicas("mine")), 1, "the replicas of the user's log")
 
 
@@ -83,6 +87,11 @@ def restored(_):
   """A restore keeps members and long metadata, and the restored cursors count where the groups' rows are ahead of them"""
   with gateways.running(("events", HOMES + ":partitions=3"), nodes=1) as site:
     nodes = site.nodes
+
+    def pad():
+      """A backup may lack each partition's last entry."""
+      for group in GROUPS:
+        equal(commit(site, group, "events", 0, os.urandom(100).hex()), 0, "another group's commit")
 
     def back_up(log, partition=0):
       path = f"{nodes.directory}/backup-{log}-{partition}"
@@ -100,14 +109,17 @@ def restored(_):
     equal(site.connect().produce("events", batch(*[b"x"] * 100))[0], 0, "producing")
     member = Member(site, "busy", session_ms=600000).lead_alone()
     equal([commit(site, member, "events", 3), commit(site, "quiet", "events", 4, "m" * 4096)], [0, 0], "the first commits")
+    pad()
     paths = [back_up("events")]
     equal({commit(site, member, "events", offset) for offset in range(50, 90)}, {0}, "the later commits")
     member.lead_alone()  # which stores the row
+    pad()
     restore(*paths, *(back_up(HOMES, home) for home in range(3)))
     equal((follow(site, member), assignment(member)), ([0], (0, b"all")), "the member")
     equal([fetch(site, group, "events") for group in ("busy", "quiet")], [(3, ""), (4, "m" * 4096)], "the offsets")
     for offset, metadata in ((89, ""), *((number, str(number) * 200) for number in range(5, 10))):
       equal((commit(site, member, "events", offset, metadata), fetch(site, "busy", "events")), (0, (offset, metadata)), "a new commit")
+    pad()
     nodes.quorate_log("backup", nodes.data(1), "-o", f"{nodes.directory}/whole")
     restore(f"{nodes.directory}/whole")
     equal((follow(site, member), fetch(site, "busy", "events")), ([0], (9, "9" * 200)), "the group after a whole backup")

@@ -415,7 +415,7 @@ static void a_request_that_is_repeated_is_carried_out_once(void **state)
 /* What has changed since may refuse another request, but not this one. */
 static void a_repeated_request_has_its_first_outcome_whatever_has_changed(void **state)
 {
-	static const char *const bodies[] = {"{\"log\": \"once\"}",
+	static const char *const bodies[] = {"{\"log\": \"once\", \"commit_quorum\": 2}",
 					     "{\"verb\": \"add\", \"nodes\": [4]}"};
 	static const char *const headers[] = {JSON "Idempotency-Key: one\r\n",
 					      JSON "Idempotency-Key: two\r\n"};
@@ -424,8 +424,9 @@ static void a_repeated_request_has_its_first_outcome_whatever_has_changed(void *
 
 	(void)state;
 	json_decref(ask(201, "POST /v1/logs", headers[0], bodies[0]));
-	atomic_store(&fake.watch.away, 0x1c); /* too few for another one */
-	expect_problem("POST /v1/logs", "{\"log\": \"other\"}", 409, "no-room");
+	atomic_store(&fake.watch.away, 0x18); /* too few for another one */
+	expect_problem("POST /v1/logs", "{\"log\": \"other\", \"commit_quorum\": 2}", 409,
+		       "no-room");
 	json_decref(ask(201, "POST /v1/logs", headers[0], bodies[0]));
 	operation = ask(202, "POST /v1/logs/once/members", headers[1], bodies[1]);
 	id = number(operation, "id");
@@ -643,7 +644,7 @@ static void a_log_needs_nodes_that_have_room(void **state)
 	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"b\"}")); /* on 2, 3 and 4 */
 	json_decref(ask(200, "DELETE /v1/logs/a?confirm=a", "", NULL));
 	atomic_store(&fake.watch.away, 0x18); /* two of four answer, which is no majority */
-	expect_problem("POST /v1/logs", "{\"log\": \"c\", \"commit_quorum\": 3}", 409, "no-room");
+	expect_problem("POST /v1/logs", "{\"log\": \"c\", \"commit_quorum\": 2}", 409, "no-room");
 	expect_problem("POST /v1/logs", "{\"log\": \"c\", \"replicas\": 4}", 409, "no-room");
 	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"c\", \"replicas\": 2}"));
 }
