@@ -221,10 +221,11 @@ bool kafka_store_has_vacancy(const struct kafka_store *store)
 	for (uint32_t h = 0; store != NULL && store->log != 0 && h < KAFKA_GROUP_HOMES; h++) {
 		const struct kafka_gateway *gateway = store->gateway;
 		const struct kafka_lease *lease = &store->leases[h];
+		bool has_died = !qr_nodes_has(gateway->brokers.alive, lease->holder) &&
+				gateway->now_ns < gateway->brokers.changed_ns + VACANT_NS;
 
 		if (gateway->groups.homes[h].state != KAFKA_HOME_SERVING &&
-		    (lease->holder == 0 ||
-		     qr_nodes_has(gateway->brokers.refusing, lease->holder)) &&
+		    (lease->holder == 0 || has_died) &&
 		    !kafka_gateway_cannot_reach(gateway, lease->location.group))
 			return true;
 	}
