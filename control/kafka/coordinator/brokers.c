@@ -16,6 +16,8 @@
 #define PROBE_NS (200 * KAFKA_MS)
 #define START_NS (600 * KAFKA_MS)
 #define SEARCH_NS (2 * KAFKA_SECOND) /* between probes of a node without a known gateway */
+/* Told that there is no leader, franz-go would not ask another gateway for five seconds. */
+#define FALLBACK_NS (8 * KAFKA_SECOND)
 /* These count probes and not time, in case this process has paused. */
 #define MISSES_MAX 15u
 #define MACHINE_MISSES_MAX 7u /* if the broker's node is silent too */
@@ -78,6 +80,13 @@ static void decide(struct kafka_brokers *brokers, qr_ns now_ns)
 		brokers->is_withdrawn |= probe->better_count >= BETTER_MIN;
 	}
 	brokers->refuses_records = brokers->is_withdrawn && (alive != 0 || brokers->is_stopping);
+	brokers->fallback = 0;
+	if (!brokers->is_withdrawn) {
+		brokers->served_ns = now_ns;
+	} else if (alive == 0 && now_ns < brokers->served_ns + FALLBACK_NS) {
+		brokers->fallback =
+			brokers->known & brokers->silent & ~brokers->answering & ~brokers->refusing;
+	}
 	if (alive == 0 || !kafka_brokers_state(brokers).is_leaving)
 		alive |= qr_nodes_of(brokers->self);
 	if (alive == brokers->alive)
@@ -228,6 +237,8 @@ qr_node kafka_brokers_leader(const struct kafka_brokers *brokers, qr_group parti
 	QR_ASSERT(!qr_nodes_has(brokers->alive, 0));
 	if (qr_nodes_has(brokers->alive, leader))
 		return leader;
+	if (brokers->fallback != 0)
+		return choose(brokers->fallback, key);
 	replicas &= brokers->alive;
 	return choose(replicas != 0 ? replicas : brokers->alive, key);
 }

@@ -54,6 +54,8 @@ struct kafka_brokers {
 	bool is_stopping;  /* the process ends as soon as its clients have moved */
 	bool refuses_records; /* withdrawn even from the partitions whose leaders it reaches */
 	bool is_carrying;     /* the caller keeps this current */
+	qr_nodes fallback; /* just after a cut: the silent brokers, which clients may still reach */
+	qr_ns served_ns;   /* when the gateway was last not withdrawn */
 	qr_ns started_ns;
 	qr_ns stopping_ns;
 	struct kafka_probe probes[QR_NODE_MAX + 1];
@@ -76,7 +78,7 @@ enum kafka_probe_effect kafka_brokers_step(struct kafka_brokers *brokers, qr_nod
 					   enum kafka_probe_event event, qr_ns now_ns);
 /** The coordinator of a group or transactional id. */
 qr_node kafka_brokers_coordinator(const struct kafka_brokers *brokers, struct qr_span key);
-/** The live broker beside a partition's leader (0: unknown), else beside a replica, else any. */
+/** The live broker beside the leader (0: unknown), else a fallback, one by a replica, or any. */
 qr_node kafka_brokers_leader(const struct kafka_brokers *brokers, qr_group partition,
 			     qr_node leader, qr_nodes replicas);
 

@@ -34,6 +34,8 @@ static bool locate(struct kafka_request *request, struct qr_span key, int8_t key
 	if (key_type == KEY_TYPE_GROUP && !is_refused(request, key, &found->error) &&
 	    !kafka_store_locate(request, key, &node))
 		return false;
+	if (key_type == KEY_TYPE_TRANSACTION && request->gateway->brokers.fallback != 0)
+		node = kafka_brokers_leader(&request->gateway->brokers, 0, 0, 0); /* any will do */
 	if (node == 0)
 		found->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (found->error != KAFKA_OK)

@@ -12,6 +12,7 @@
 
 #define FRESH_NS (200 * KAFKA_MS) /* a description with leaders is reused for so long */
 #define PATIENCE_NS KAFKA_SECOND  /* then the older description answers */
+#define BRIEF_NS (100 * KAFKA_MS) /* the patience for known topics while a node is silent */
 #define ENDPOINT_OF_BROKER 1
 
 static void list_nodes(struct kafka_request *request, qr_nodes nodes, struct kafka_number_list *out)
@@ -43,7 +44,7 @@ static void describe_partition(struct kafka_request *request,
 	out->leader = kafka_brokers_leader(brokers, partition->group, health.leader,
 					   reaching != 0 ? reaching : health.replicas);
 	out->leader_epoch = health.term != 0 ? (int32_t)qr_earlier(health.term, INT32_MAX) : -1;
-	if (health.leader == 0 && reaching == 0 &&
+	if (health.leader == 0 && reaching == 0 && brokers->fallback == 0 &&
 	    (health.is_offline || (brokers->is_withdrawn && brokers->is_in_doubt))) {
 		out->error = KAFKA_LEADER_NOT_AVAILABLE;
 		out->leader = -1;
@@ -145,14 +146,15 @@ static qr_node choose_controller(const struct kafka_brokers *brokers)
 	return kafka_brokers_leader(brokers, 0, brokers->self, 0);
 }
 
-/** True if a recent description can answer. A log that it lacks may have been created since. */
-static bool can_reuse(const struct kafka_gateway *gateway, const struct kafka_metadata_request *in)
+/** True if the description has the wanted topics. Any other may have been created since. */
+static bool knows_topics(const struct kafka_gateway *gateway,
+			 const struct kafka_metadata_request *in)
 {
 	bool has_all = in->topics.count != 0;
 
 	for (uint32_t t = 0; has_all && t < in->topics.count; t++)
 		has_all = find(&gateway->topics, &in->topics.at[t]) != NULL;
-	return has_all && gateway->now_ns < gateway->topics.leaders_ns + FRESH_NS;
+	return has_all;
 }
 
 /** Renew the description, and create the topics that it lacks. Returns true when both are done. */
@@ -160,12 +162,14 @@ static bool renew(struct kafka_request *request, const struct kafka_metadata_req
 		  struct kafka_tasks *tasks)
 {
 	struct kafka_gateway *gateway = request->gateway;
+	bool is_brief = gateway->brokers.silent != 0 && knows_topics(gateway, in);
 	int error;
 
 	if (tasks->has_looked)
 		return kafka_tasks_run(request);
 	error = dp_lookup_all(gateway->client, &tasks->lookup, DP_DEPTH_LEADERS);
-	if (error == QUORATE_AGAIN && kafka_request_may_wait(request, PATIENCE_NS))
+	if (error == QUORATE_AGAIN &&
+	    kafka_request_may_wait(request, is_brief ? BRIEF_NS : PATIENCE_NS))
 		return false;
 	tasks->has_looked = true;
 	tasks->is_current = error == QUORATE_OK;
@@ -188,7 +192,8 @@ bool kafka_metadata(struct kafka_request *request, struct kafka_metadata_request
 
 	if (kafka_brokers_is_starting(&gateway->brokers, gateway->now_ns))
 		return false;
-	if (request->state != NULL || !can_reuse(gateway, in)) {
+	if (request->state != NULL || !knows_topics(gateway, in) ||
+	    gateway->now_ns >= topics->leaders_ns + FRESH_NS) {
 		struct kafka_tasks *tasks = kafka_request_state(request, sizeof(*tasks));
 
 		if (!renew(request, in, tasks))

@@ -271,6 +271,23 @@ static void every_set_of_cuts_leaves_the_best_brokers(void **state)
 	}
 }
 
+static void a_broker_that_is_cut_off_names_the_silent_ones_at_first(void **state)
+{
+	(void)state;
+	start(1);
+	pass(500);
+	for (qr_node n = 2; n <= NODES; n++)
+		cut(1, n);
+	pass(2500);
+	(void)after(0, KAFKA_PROBE_REFUSED);
+	for (qr_group p = 1; p < 50; p++) {
+		assert_true(kafka_brokers_leader(&views[1], p, 0, ALL) > 2);
+		assert_int_equal(kafka_brokers_leader(&views[1], p, 1, ALL), 1);
+	}
+	pass(8000);
+	assert_int_equal(views[1].fallback, 0);
+}
+
 static void dead_nodes_make_no_broker_withdraw(void **state)
 {
 	(void)state;
@@ -336,6 +353,7 @@ int main(void)
 		cmocka_unit_test(the_hash_never_changes),
 		cmocka_unit_test(brokers_agree_once_faults_stop),
 		cmocka_unit_test(every_set_of_cuts_leaves_the_best_brokers),
+		cmocka_unit_test(a_broker_that_is_cut_off_names_the_silent_ones_at_first),
 		cmocka_unit_test(dead_nodes_make_no_broker_withdraw),
 		cmocka_unit_test(a_stopping_broker_serves_until_the_others_know),
 		cmocka_unit_test(a_legacy_broker_counts_while_it_answers),
