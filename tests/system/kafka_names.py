@@ -90,7 +90,7 @@ def clients(site):
 
 
 def restart(site):
-  """New gateways list the full names. A flood of records displaces the names of groups until their next commit, but not those of topics"""
+  """New gateways list the full names. Groups add no records to the log of names, and a flood of records displaces no name in use"""
   def start_again():
     site.stop()
     site.start()
@@ -104,9 +104,10 @@ def restart(site):
   with site.connect() as connection:
     equal(connection.produce(NAMES, batch(b"_opaque"))[0], INVALID_TOPIC, "a Kafka batch")
   site.nodes.quorate("append", NAMES, input=b"".join(b"%030000d\n" % number for number in range(300)) + b"\nplain\n" + b"y" * 40000 + b"\n")
-  wait_for(lambda: not groups(site), 60, "the groups are forgotten")
   start_again()
-  wait_for(lambda: commit(site, GROUP) == 0 and groups(site) == {GROUP}, 60, "the group is listed again")
+  wait_for(lambda: groups(site) == {GROUP, "_claimed"}, 60, "the groups after the flood")
+  wait_for(lambda: commit(site, "short lived") == 0 and "short lived" in groups(site), 60, "a new group")
+  check(b"short lived" not in site.nodes.quorate("read", NAMES).stdout, "the log of names has the new group")
 
 
 def deletion(site):

@@ -488,7 +488,8 @@ def consumer_protocol(site):
   equal((error, b"orders" in described, b"secret" in described), (0, True, False), "the assignment")
 
 
-TESTS = [passwords_and_secrets, tokens, wrong_credentials, scram_is_a_choice, strangers, each_request_needs_its_right, verbs_differ, administration, aliases, own_logs,
+TESTS = [passwords_and_secrets, tokens, wrong_credentials, scram_is_a_choice, strangers, each_request_needs_its_right, verbs_differ, administration, aliases,
+         own_logs,
          consumer_protocol,
          transactions, revocations, sessions_expire, daemons_act_for_sessions, compaction, certificates_are_reloaded, strangers_time_out, metrics_and_status,
          many_logins_at_once, rights_that_hold_are_not_denied, daemons_fail, securing_closes_connections]

@@ -201,6 +201,20 @@ void kafka_group_renew_deadline(struct kafka_group *group)
 	}
 }
 
+bool kafka_group_set_full_name(struct kafka_group *group, struct qr_span name)
+{
+	void *room = NULL;
+
+	if (group->full_name.size_bytes == 0 && name.size_bytes != 0 &&
+	    name.size_bytes <= INT16_MAX)
+		room = kafka_coordinator_resize(group->coordinator, NULL, 0, name.size_bytes);
+	if (room != NULL) {
+		group->full_name =
+			(struct qr_span){memcpy(room, name.data, name.size_bytes), name.size_bytes};
+	}
+	return room != NULL;
+}
+
 /* The protocol's name is outside the budget, so that a full coordinator can still rebalance. */
 bool kafka_group_set_protocol(struct kafka_group *group, struct qr_span name)
 {
@@ -352,6 +366,7 @@ void kafka_group_destroy(struct kafka_group *group)
 		LIST_REMOVE(group, active_link);
 	if (group->is_dirty)
 		LIST_REMOVE(group, dirty_link);
+	kafka_coordinator_release(coordinator, group->full_name.data, group->full_name.size_bytes);
 	coordinator->group_count--;
 	kafka_group_clear_ownerships(group);
 	kafka_positions_fini(group);

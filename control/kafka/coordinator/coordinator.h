@@ -81,7 +81,8 @@ struct kafka_group {
 	struct kafka_home *home;
 	struct kafka_coordinator *coordinator;
 	char name[QR_NAME_MAX + 1];
-	uint64_t nonce; /* is part of each member id that the group gives out */
+	struct qr_span full_name; /* for lists, if `name` is an alias; or empty */
+	uint64_t nonce;		  /* is part of each member id that the group gives out */
 	enum kafka_group_state state;
 	int32_t generation;
 	qr_ns deadline_ns; /* ends the present state, unless that is stable */
@@ -187,6 +188,8 @@ struct kafka_group *kafka_group_create(struct kafka_coordinator *coordinator, st
 void kafka_group_activate(struct kafka_group *group);
 /** Give the present state the longest rebalance timeout of any member, from now. */
 void kafka_group_renew_deadline(struct kafka_group *group);
+/** Returns false also if the group already has its full name. */
+bool kafka_group_set_full_name(struct kafka_group *group, struct qr_span name);
 bool kafka_group_set_protocol(struct kafka_group *group, struct qr_span name);
 /** Free the group's memory. Its stored image stays. `group` may be NULL. */
 void kafka_group_destroy(struct kafka_group *group);

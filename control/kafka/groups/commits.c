@@ -54,7 +54,7 @@ static int16_t check_names(struct kafka_request *request, struct qr_span group,
 		return KAFKA_GROUP_AUTHORIZATION_FAILED;
 	if (!kafka_may(request, SEAL_READ, topic))
 		return KAFKA_TOPIC_AUTHORIZATION_FAILED;
-	return kafka_names_have(&request->gateway->names, group)
+	return kafka_names_admit_group(request->gateway, group)
 		       ? KAFKA_OK
 		       : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 }

@@ -182,7 +182,7 @@ static int16_t check(struct kafka_request *request,
 	    !kafka_is_same(in->assignor, kafka_text(KAFKA_ASSIGNOR_RANGE)))
 		return KAFKA_UNSUPPORTED_ASSIGNOR;
 	if (!gateway->topics.is_known ||
-	    (in->epoch == KAFKA_EPOCH_JOIN && !kafka_names_have(&gateway->names, in->group)))
+	    (in->epoch == KAFKA_EPOCH_JOIN && !kafka_names_admit_group(gateway, in->group)))
 		return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	return KAFKA_OK;
 }

@@ -135,7 +135,7 @@ static void note_name(struct kafka_request *request, const char name[NAME_BYTES]
 
 	if (error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
 		out->error = error;
-	if (error != KAFKA_OK || !kafka_may_list(request, SEAL_GROUP, kafka_text(name)))
+	if (error != KAFKA_OK || !kafka_may_quietly(request, SEAL_GROUP, kafka_text(name)))
 		return;
 	if (listing->sorted_bytes > (size_t)KAFKA_GROUPS_MAX * NAME_BYTES) {
 		out->error = KAFKA_GROUP_MAX_SIZE_REACHED;
@@ -215,7 +215,11 @@ static void list(struct kafka_request *request, const struct kafka_list_groups_r
 	for (size_t at = 0; at < names->size_bytes; at += NAME_BYTES) {
 		struct qr_span name = kafka_text((const char *)names->data + at);
 
-		if (kafka_group_find(&request->gateway->groups, name, &group) == KAFKA_OK &&
+		if (kafka_group_find(&request->gateway->groups, name, &group) != KAFKA_OK)
+			continue;
+		if (group != NULL && kafka_needs_alias(group->full_name))
+			(void)kafka_aliases_add(&request->aliases, group->full_name);
+		if (kafka_aliases_find(&request->aliases, name).data != NULL &&
 		    is_wanted(&in->states, state_of(group)) &&
 		    is_wanted(&in->types, type_of(group))) {
 			out->groups.at[out->groups.count++] = (struct kafka_listed_group){

@@ -1,6 +1,6 @@
 /*
  * Owns no state. An image holds what members have been told, but no timers and no pending members.
- * Any client with the right to append can write to a home, so an image is checked like a request.
+ * In an open cluster any client can write to a home, so an image is checked like a request.
  */
 #include "control/kafka/groups/image.h"
 
@@ -100,6 +100,7 @@ void kafka_image_save(const struct kafka_group *group, struct kafka_buffer *buff
 {
 	struct kafka_group_image image = {
 		.name = kafka_text(group->name),
+		.full_name = group->full_name,
 		.nonce = (int64_t)group->nonce,
 		.state = (int8_t)group->state,
 		.generation = group->generation,
@@ -206,6 +207,7 @@ static bool restore_group(struct kafka_group *group, const struct kafka_group_im
 {
 	if (image->state < 0 || image->state > KAFKA_CONSUMER || image->generation < 0)
 		return false;
+	(void)kafka_group_set_full_name(group, image->full_name);
 	group->nonce = (uint64_t)image->nonce;
 	group->state = (enum kafka_group_state)image->state;
 	group->generation = image->generation;

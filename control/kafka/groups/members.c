@@ -85,7 +85,7 @@ bool kafka_join_group(struct kafka_request *request, struct kafka_join_group_req
 		join->version = request->dialect.version;
 		join->client = request->client;
 		join->host = request->connection->ip;
-		join->is_loading = !kafka_names_have(&request->gateway->names, in->group);
+		join->is_loading = !kafka_names_admit_group(request->gateway, in->group);
 	}
 	return kafka_classic_join(&request->gateway->groups, join, in, out);
 }

@@ -144,6 +144,28 @@ static bool append(struct kafka_gateway *gateway, const json_t *name)
 	return error == QUORATE_OK;
 }
 
+bool kafka_names_admit_group(const struct kafka_gateway *gateway, struct qr_span group)
+{
+	return gateway->groups.homes[kafka_home_index(group)].state != KAFKA_HOME_ABSENT ||
+	       kafka_names_have(&gateway->names, group);
+}
+
+void kafka_names_give_groups(const struct kafka_request *request)
+{
+	struct kafka_group *group;
+	const char *alias;
+	json_t *name;
+
+	json_object_foreach(request->aliases.names, alias, name)
+	{
+		(void)kafka_group_find(&request->gateway->groups, kafka_text(alias), &group);
+		if (group != NULL &&
+		    kafka_group_set_full_name(
+			    group, kafka_aliases_find(&request->aliases, kafka_text(alias))))
+			kafka_group_changed(group);
+	}
+}
+
 /** True if the request uses this name in a way that needs it stored. */
 static bool needs(const struct kafka_request *request, int16_t key, struct qr_span alias)
 {
@@ -152,6 +174,8 @@ static bool needs(const struct kafka_request *request, int16_t key, struct qr_sp
 	const struct kafka_offset_commit_request *commit = request->in;
 	const struct kafka_commit_in_transaction_request *claim = request->in;
 
+	if (kafka_needs_groups(key) && kafka_names_admit_group(request->gateway, alias))
+		return false;
 	switch (key) {
 	case KAFKA_KEY_metadata:
 		if (kafka_topics_find(&request->gateway->topics, alias) != NULL)

@@ -1,6 +1,7 @@
 /*
  * The full names behind aliases (alias.h), which only lists need. Each is a record in one log,
  * which every gateway follows. A name is stored before its topic or its group comes to exist.
+ * A group with a home keeps its name in its image instead, so that the name goes with the group.
  */
 #ifndef CTL_KAFKA_SERVER_NAMES_H
 #define CTL_KAFKA_SERVER_NAMES_H
@@ -37,9 +38,13 @@ struct kafka_storing {
 void kafka_names_follow(struct kafka_gateway *gateway);
 /**
  * True while a request must wait: for the known names to load, or for its own to be stored. It
- * gives up in time, so a handler that creates a topic or a group must ask kafka_names_have.
+ * gives up in time, so a handler that creates a topic must ask kafka_names_have.
  */
 bool kafka_names_await(struct kafka_request *request, int16_t key);
+/** True if a group's name is stored, or will be stored with the group. Only for the first loop. */
+bool kafka_names_admit_group(const struct kafka_gateway *gateway, struct qr_span group);
+/** Give the request's groups their full names, after its handler. Only for the first loop. */
+void kafka_names_give_groups(const struct kafka_request *request);
 
 /** True if Kafka's name for this log or group is the same, or is stored. */
 static inline bool kafka_names_have(const struct kafka_names *names, struct qr_span name)

@@ -262,6 +262,8 @@ void kafka_request_advance(struct kafka_request *request)
 		return;
 	QR_ASSERT(request->pending_batches == 0);
 	request->is_done = true;
+	if (kafka_needs_groups(request->key))
+		kafka_names_give_groups(request);
 	if (!request->is_silent)
 		encode(request);
 	kafka_pool_fini(&request->pool);

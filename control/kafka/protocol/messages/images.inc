@@ -61,4 +61,5 @@ STRUCT(group_image)
 	LIST(consumer_image, consumers, 0, ON, NEVER) /* in a consumer group, one for each member */
 	LIST(topic_image, topics, 0, ON, NEVER)
 	LIST(position_image, positions, 0, ON, NEVER)
+	STRING(full_name, 0, ON, NEVER) /* empty unless `name` is an alias */
 END
