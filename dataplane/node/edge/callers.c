@@ -293,9 +293,10 @@ static bool is_for_gateways(const struct wire_message *message)
 	struct wire_heartbeat heartbeat;
 	struct wire_members members;
 
-	if (message->type == WIRE_MEMBERS)
+	if (message->type == WIRE_MEMBERS) {
 		return wire_get_members(message, &members) == QR_OK &&
 		       members.op == WIRE_MEMBERS_TRIM;
+	}
 	if (message->type == WIRE_HEARTBEAT)
 		return wire_get_heartbeat(message, &heartbeat) == QR_OK && heartbeat.member != 0;
 	return message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN;
