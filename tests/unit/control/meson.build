@@ -31,6 +31,8 @@ unit_tests += {
   'control/report_plan': {'deps': [ctl_membership_dep]},
   'control/state': {'deps': [ctl_state_dep], 'sources': control_records},
   'control/state_file': {'deps': [ctl_state_dep], 'sources': control_records},
+  'control/state_logs': {'deps': [ctl_state_dep], 'sources': control_records},
+  'control/state_members': {'deps': [ctl_state_dep], 'sources': control_records},
   'control/state_model': {'deps': [ctl_state_dep], 'sources': control_requests, 'timeout': 180},
   'control/suggest': {'deps': [ctl_base_dep]},
   'control/target': {'deps': [ctl_cluster_dep]},
