@@ -128,6 +128,14 @@ enum qr_error dp_memory_reserve(size_t size_bytes, struct dp_memory *ret_memory)
 	return QR_OK;
 }
 
+bool dp_memory_can_reserve(size_t size_bytes)
+{
+	void *mapping = mmap(NULL, size_bytes, PROT_READ | PROT_WRITE,
+			     MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+
+	return mapping != MAP_FAILED && munmap(mapping, size_bytes) == 0;
+}
+
 void dp_memory_give_back(const struct dp_memory *memory, struct qr_span span)
 {
 	void *start = (void *)span.data; /* madvise knows no const */

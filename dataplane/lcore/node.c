@@ -92,10 +92,24 @@ static uint32_t places_with_files(uint32_t wanted, uint32_t least)
 	return most > least ? (uint32_t)most : least;
 }
 
+/** Where address space is limited, lower the places until `shares` such cores would fit. */
+static void fit_address_space(struct dp_core_config *config, uint32_t least, uint32_t shares)
+{
+	while (config->places > least && config->places > 1) {
+		size_t sparse_bytes;
+		size_t bytes = dp_plan_core_bytes(config, &sparse_bytes);
+
+		if (dp_memory_can_reserve(shares * (bytes + sparse_bytes)))
+			return;
+		config->places -= (config->places - least + 15) / 16;
+	}
+}
+
 static enum qr_error build_core(struct dp_process *process, struct dp_host *host,
 				struct dp_runner *runner, struct dp_problem *problem)
 {
 	const struct dp_plan *plan = &process->plan;
+	uint32_t expected = dp_plan_expected(plan, host->node, runner->number);
 	struct dp_core_config config;
 	struct qr_arena sparse;
 	size_t sparse_bytes;
@@ -108,8 +122,9 @@ static enum qr_error build_core(struct dp_process *process, struct dp_host *host
 	config.security = host->published->security;
 	config.made_first = DP_MADE_FIRST;
 	config.vouched = host->config->new_cluster;
-	config.places = places_with_files(config.places,
-					  dp_plan_expected(plan, host->node, runner->number));
+	config.places = places_with_files(config.places, expected);
+	/* One share is for each core that is not built yet, and one for everything else. */
+	fit_address_space(&config, expected, runner->cores - runner->number + 1u);
 	bytes = dp_plan_core_bytes(&config, &sparse_bytes);
 	if (dp_memory_map(bytes, &runner->memory) != QR_OK ||
 	    dp_memory_reserve(sparse_bytes, &runner->sparse) != QR_OK) {

@@ -137,12 +137,13 @@ enum qr_error dp_replica_open(struct dp_process *process, struct dp_host *host,
 	enum qr_error error;
 
 	if (count_on_core(host->roster, log->group, cores) == dp_core_place_count(runner->core)) {
-		return dp_refuse(problem, QR_NO_MEMORY,
-				 "core %u of node %u has %u partitions, as many as it can: delete "
-				 "some, or raise the limit of open files (LimitNOFILE) if that is "
-				 "below %u",
-				 runner->number, host->node, dp_core_place_count(runner->core),
-				 2 * DP_PLACES_MAX + 256);
+		return dp_refuse(
+			problem, QR_NO_MEMORY,
+			"core %u of node %u has %u partitions, as many as it can: delete "
+			"some, or raise the limit of open files (LimitNOFILE) if that is "
+			"below %u, or allow more address space (vm.overcommit_memory, ulimit -v)",
+			runner->number, host->node, dp_core_place_count(runner->core),
+			2 * DP_PLACES_MAX + 256);
 	}
 	replica = calloc(1, sizeof(*replica));
 	if (replica == NULL)
