@@ -133,6 +133,10 @@ static void warn_of_table(const struct ctl_cluster *cluster, enum wire_table tab
 			"unfinished transactions; look for stalled ones (quorate transaction list)",
 		[WIRE_TABLE_SESSIONS] = "active producers; spread them over more partitions, or "
 					"raise [storage] sessions",
+		[WIRE_TABLE_OUTCOMES] = "a week's transactors and transactional ids, beyond which "
+					"it forgets the longest idle; reuse them",
+		[WIRE_TABLE_EVICTED] = "a day's Kafka producers, beyond which it may store a late "
+				       "retry twice; reuse producers",
 	};
 	uint8_t percent = 0;
 	qr_group group = 0;

@@ -161,10 +161,9 @@ static void put_tables(struct ctl_page *page, const struct ctl_metrics_input *in
 						 "How full the fullest table of this kind is, in "
 						 "the partitions that the node leads."};
 	static const char *const names[WIRE_TABLES] = {
-		[WIRE_TABLE_CURSORS] = "groups",
-		[WIRE_TABLE_LEASES] = "members",
-		[WIRE_TABLE_PARTS] = "transactions",
-		[WIRE_TABLE_SESSIONS] = "sessions",
+		[WIRE_TABLE_CURSORS] = "groups",     [WIRE_TABLE_LEASES] = "members",
+		[WIRE_TABLE_PARTS] = "transactions", [WIRE_TABLE_SESSIONS] = "sessions",
+		[WIRE_TABLE_OUTCOMES] = "outcomes",  [WIRE_TABLE_EVICTED] = "evicted",
 	};
 	const struct ctl_cluster *cluster = input->picture->cluster;
 

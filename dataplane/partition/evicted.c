@@ -3,30 +3,32 @@
  *
  * A Kafka producer does not notice an eviction, and may repeat a batch in its next session. This
  * table recognizes that batch. A row may be missing, but never names a sequence that the committed
- * log has not reached. Snapshots keep the table from log format 4 on.
+ * log has not reached.
+ *
+ * Snapshots of format 3 have no place for this table, and keep its newest rows as guests among the
+ * outcomes of transactions (outcomes.h). So an eviction does not end the way back to release 0.3.0.
  */
 #include "dataplane/partition/table.h"
 
 #define SEQUENCE_MASK ((uint64_t)INT32_MAX) /* Kafka's sequences wrap */
-#define EPOCH_SHIFT 32
-#define SPAN_SHIFT 48
-#define SPAN_ANY UINT16_MAX
+#define SPAN_SHIFT 32
+#define EPOCH_FACTOR 0x9e3779b97f4a7c15u
 #define BATCH_MIN_BYTES 61 /* A shorter relayed chunk has no records, and only skips sequences. */
 
-static struct dp_transaction_key key_of(const uint64_t nonce[2], uint64_t sequence)
+static struct dp_transaction_key key_of(const uint64_t nonce[2])
 {
-	uint64_t epoch = (uint16_t)nonce[0];
-
 	return (struct dp_transaction_key){
-		nonce[1], epoch << EPOCH_SHIFT | (sequence & SEQUENCE_MASK), WIRE_RELAYED_SUBJECT};
+		.transactor = (nonce[1] + (uint16_t)nonce[0] * EPOCH_FACTOR) << 1,
+		.subject = WIRE_RELAYED_SUBJECT};
 }
 
 void dp_evicted_remember(struct dp_outcomes *evicted, const uint64_t nonce[2], uint64_t next,
 			 uint64_t span)
 {
-	struct dp_transaction_key key = key_of(nonce, next);
+	struct dp_transaction_key key = key_of(nonce);
 
-	key.number |= (span < SPAN_ANY ? span : SPAN_ANY) << SPAN_SHIFT;
+	key.number = (span < SEQUENCE_MASK ? span : SEQUENCE_MASK) << SPAN_SHIFT |
+		     (next & SEQUENCE_MASK);
 	if (next != 0)
 		dp_outcomes_put(evicted, key, 0);
 }
@@ -34,35 +36,33 @@ void dp_evicted_remember(struct dp_outcomes *evicted, const uint64_t nonce[2], u
 enum qr_error dp_evicted_check(const struct dp_outcomes *evicted, const uint64_t nonce[2],
 			       const struct wire_chunk *chunk)
 {
-	const struct dp_transaction_key first = key_of(nonce, chunk->sequence);
-	uint32_t row = dp_outcomes_find(evicted, &first);
+	const struct dp_transaction_key key = key_of(nonce);
+	bool is_skip = chunk->kind == WIRE_CHUNK_RELAYED && chunk->total_bytes < BATCH_MIN_BYTES;
+	uint32_t row = dp_outcomes_find(evicted, &key);
 	uint64_t reached;
 	uint64_t behind;
-	uint64_t span;
 
-	if (row == DP_ROW_NONE ||
-	    (chunk->kind == WIRE_CHUNK_RELAYED && chunk->total_bytes < BATCH_MIN_BYTES))
+	if (row == DP_ROW_NONE)
 		return QR_OK;
 	reached = dp_outcome_at(evicted, row)->key.number;
-	behind = (reached - first.number) & SEQUENCE_MASK;
-	span = reached >> SPAN_SHIFT;
-	if ((uint16_t)(reached >> EPOCH_SHIFT) != (uint16_t)nonce[0] || behind == 0 ||
-	    behind > SEQUENCE_MASK / 2)
+	behind = (reached - (is_skip ? chunk->count : chunk->sequence)) & SEQUENCE_MASK;
+	if (behind == 0 || behind > SEQUENCE_MASK / 2)
 		return QR_OK;
-	return chunk->count <= behind && (behind <= span || span == SPAN_ANY) ? QR_STALE
-									      : QR_CONFLICT;
+	if (is_skip)
+		return QR_STALE; /* A late skip would let the batches behind it in again. */
+	return chunk->count <= behind && behind <= reached >> SPAN_SHIFT ? QR_STALE : QR_CONFLICT;
 }
 
 static void save(const struct dp_partition_state *state, struct qr_writer *writer)
 {
-	dp_outcomes_save(&state->evicted, writer);
+	dp_outcomes_save(&state->evicted, NULL, writer);
 }
 
 static bool restore(struct dp_partition_state *state, const struct store_prefix *base,
 		    struct qr_reader *reader)
 {
 	(void)base;
-	return dp_outcomes_restore(&state->evicted, reader);
+	return dp_outcomes_restore(&state->evicted, NULL, reader);
 }
 
 const struct dp_table dp_evicted_table = {

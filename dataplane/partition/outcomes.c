@@ -103,23 +103,44 @@ void dp_outcomes_expire(struct dp_outcomes *outcomes, const struct qr_guarded_cl
 	}
 }
 
-void dp_outcomes_save(const struct dp_outcomes *outcomes, struct qr_writer *writer)
+static void save_newest(const struct dp_outcomes *outcomes, uint32_t count,
+			struct qr_writer *writer)
 {
-	uint32_t count = outcomes->rows.count;
-	bool is_large = count > DP_OUTCOMES_SMALL;
+	uint32_t row = outcomes->oldest;
 
-	qr_write_u16(writer, is_large ? LARGE_FORM : (uint16_t)count);
-	if (is_large)
-		qr_write_u32(writer, count);
-	for (uint32_t row = outcomes->oldest; count-- != 0;
-	     row = dp_outcome_at(outcomes, row)->newer) {
-		dp_transaction_key_write(writer, &dp_outcome_at(outcomes, row)->key);
-		if (is_large)
-			qr_write_u32(writer, dp_outcome_at(outcomes, row)->time_s);
+	for (uint32_t left = outcomes->rows.count; left != 0; left--) {
+		const struct dp_outcome_row *outcome = dp_outcome_at(outcomes, row);
+
+		row = outcome->newer;
+		if (left > count)
+			continue;
+		dp_transaction_key_write(writer, &outcome->key);
+		if (count > DP_OUTCOMES_SMALL)
+			qr_write_u32(writer, outcome->time_s);
 	}
 }
 
-bool dp_outcomes_restore(struct dp_outcomes *outcomes, struct qr_reader *reader)
+/* The guests come first, so release 0.3.0 drops them first. */
+void dp_outcomes_save(const struct dp_outcomes *outcomes, const struct dp_outcomes *guests,
+		      struct qr_writer *writer)
+{
+	uint32_t count = outcomes->rows.count;
+	uint32_t total = count + (guests != NULL ? guests->rows.count : 0);
+
+	if (count > DP_OUTCOMES_SMALL) {
+		qr_write_u16(writer, LARGE_FORM);
+		qr_write_u32(writer, count);
+	} else {
+		total = total < DP_OUTCOMES_SMALL ? total : DP_OUTCOMES_SMALL;
+		qr_write_u16(writer, (uint16_t)total);
+		if (guests != NULL)
+			save_newest(guests, total - count, writer);
+	}
+	save_newest(outcomes, count, writer);
+}
+
+bool dp_outcomes_restore(struct dp_outcomes *outcomes, struct dp_outcomes *guests,
+			 struct qr_reader *reader)
 {
 	uint32_t count = qr_read_u16(reader);
 	bool is_large = count == LARGE_FORM;
@@ -130,8 +151,11 @@ bool dp_outcomes_restore(struct dp_outcomes *outcomes, struct qr_reader *reader)
 		return false;
 	for (uint32_t o = 0; o < count; o++) {
 		const struct dp_transaction_key key = dp_transaction_key_read(reader);
+		bool is_guest = guests != NULL && outcomes->rows.count == 0 &&
+				key.subject == WIRE_RELAYED_SUBJECT && key.transactor % 2 == 0;
 
-		dp_outcomes_put(outcomes, key, is_large ? qr_read_u32(reader) * SECOND_NS : 0);
+		dp_outcomes_put(is_guest ? guests : outcomes, key,
+				is_large ? qr_read_u32(reader) * SECOND_NS : 0);
 	}
-	return outcomes->rows.count == count;
+	return outcomes->rows.count + (guests != NULL ? guests->rows.count : 0) == count;
 }

@@ -46,8 +46,14 @@ void dp_outcomes_put(struct dp_outcomes *outcomes, struct dp_transaction_key key
 void dp_outcomes_trim(struct dp_outcomes *outcomes, uint32_t count);
 void dp_outcomes_expire(struct dp_outcomes *outcomes, const struct qr_guarded_clock *clock,
 			qr_ns age_ns);
-void dp_outcomes_save(const struct dp_outcomes *outcomes, struct qr_writer *writer);
+/**
+ * @param guests  NULL, or a table whose newest rows fill what is left of DP_OUTCOMES_SMALL. Its
+ *                keys are relayed and have even transactors, which no gateway's transaction has.
+ */
+void dp_outcomes_save(const struct dp_outcomes *outcomes, const struct dp_outcomes *guests,
+		      struct qr_writer *writer);
 /** Returns false if dp_outcomes_save cannot have written these bytes. */
-QR_MUST_USE bool dp_outcomes_restore(struct dp_outcomes *outcomes, struct qr_reader *reader);
+QR_MUST_USE bool dp_outcomes_restore(struct dp_outcomes *outcomes, struct dp_outcomes *guests,
+				     struct qr_reader *reader);
 
 #endif

@@ -43,6 +43,8 @@ void dp_partition_clear(struct dp_partition_state *state)
 		.evicted = state->evicted,
 		.transactions = {.parts = state->transactions.parts,
 				 .rows = state->transactions.rows,
+				 .far_rows = state->transactions.far_rows,
+				 .capacity = state->transactions.capacity,
 				 .outcomes = state->transactions.outcomes,
 				 .aborts.ranges = state->transactions.aborts.ranges,
 				 .aborts.capacity = state->transactions.aborts.capacity}};
@@ -113,6 +115,15 @@ void dp_partition_expire(struct dp_partition_state *state, const struct qr_guard
 {
 	dp_outcomes_expire(&state->transactions.outcomes, clock, 7 * DAY_NS);
 	dp_outcomes_expire(&state->evicted, clock, DAY_NS);
+}
+
+bool dp_partition_fills_format_3(const struct dp_partition_state *state)
+{
+	const struct dp_transactions *table = &state->transactions;
+	uint32_t evicted = state->evicted.rows.count + dp_sessions_expiring(state->sessions);
+
+	return table->count >= DP_TRANSACTIONS_SMALL ||
+	       table->outcomes.rows.count + table->count + evicted > DP_OUTCOMES_SMALL;
 }
 
 size_t dp_partition_image_bytes(struct dp_partition_limits limits)

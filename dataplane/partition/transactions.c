@@ -9,14 +9,19 @@
  */
 #include "dataplane/partition/table.h"
 
+#define PART_BYTES ((size_t)WIRE_PART_HEADER_MAX + 25) /* in a snapshot */
+
 struct dp_transactions dp_transactions_create(struct qr_arena *arena, struct qr_arena *overflow,
 					      const struct dp_partition_limits *limits)
 {
 	uint32_t outcomes = DP_OUTCOMES_PER_ROW * limits->table_rows;
-	struct dp_transactions table = {0};
+	uint32_t parts = limits->table_rows / DP_ROWS_PER_TRANSACTION;
+	uint32_t far_count = parts > DP_TRANSACTIONS_SMALL ? parts - DP_TRANSACTIONS_SMALL : 0;
+	struct dp_transactions table = {.capacity = DP_TRANSACTIONS_SMALL + far_count};
 
-	table.parts = qr_arena_take(arena, DP_TRANSACTIONS_MAX * sizeof(void *), 64);
-	table.rows = qr_arena_take(arena, DP_TRANSACTIONS_MAX * sizeof(*table.rows), 64);
+	table.parts = qr_arena_take(arena, table.capacity * sizeof(void *), 64);
+	table.rows = qr_arena_take(arena, DP_TRANSACTIONS_SMALL * sizeof(*table.rows), 64);
+	table.far_rows = qr_arena_take(overflow, far_count * sizeof(*table.rows), 64);
 	table.outcomes = dp_outcomes_create(
 		arena, overflow, outcomes > DP_OUTCOMES_SMALL ? outcomes : DP_OUTCOMES_SMALL);
 	table.aborts.capacity = limits->sessions < DP_ABORTS_MAX ? limits->sessions : DP_ABORTS_MAX;
@@ -111,7 +116,10 @@ static struct dp_transaction *find_exactly(const struct dp_transactions *table,
 static struct dp_transaction *take_row(struct dp_transactions *table)
 {
 	if (table->count == table->used) {
-		table->parts[table->used] = &table->rows[table->used];
+		table->parts[table->used] =
+			table->used < DP_TRANSACTIONS_SMALL
+				? &table->rows[table->used]
+				: &table->far_rows[table->used - DP_TRANSACTIONS_SMALL];
 		table->used++;
 	}
 	return memset(table->parts[table->count++], 0,
@@ -124,9 +132,10 @@ static struct dp_transaction *open_part(struct dp_transactions *table,
 {
 	struct dp_transaction *part;
 
-	if (table->count == DP_TRANSACTIONS_MAX)
+	/* Recovery learns of commits late, and must not spread over all rows meanwhile. */
+	if (table->count == table->used && table->used >= DP_TRANSACTIONS_SMALL)
 		retire(table, placed->entry.commit);
-	if (table->count == DP_TRANSACTIONS_MAX)
+	if (table->count == table->capacity)
 		return NULL;
 	part = take_row(table);
 	part->key = (struct dp_transaction_key){header->id.transactor, header->id.number,
@@ -353,13 +362,14 @@ static void save_part(const struct dp_transaction *part, qr_index applied, struc
 static void save(const struct dp_partition_state *state, struct qr_writer *writer)
 {
 	const struct dp_transactions *table = &state->transactions;
+	bool has_guests = dp_partition_format(state, state->applied) < dp_evicted_table.since;
 	uint32_t count = table->count;
 
 	while (count != 0 && table->parts[count - 1]->opened > state->applied)
 		count--;
 	qr_write_u64(writer, table->aborted_end);
 	qr_write_u64(writer, table->outcomes.dropped_number);
-	dp_outcomes_save(&table->outcomes, writer);
+	dp_outcomes_save(&table->outcomes, has_guests ? &state->evicted : NULL, writer);
 	qr_write_u16(writer, (uint16_t)count);
 	for (uint32_t p = 0; p < count; p++)
 		save_part(table->parts[p], state->applied, writer);
@@ -394,10 +404,12 @@ static bool restore(struct dp_partition_state *state, const struct store_prefix 
 		    struct qr_reader *reader)
 {
 	struct dp_transactions *table = &state->transactions;
+	bool has_guests = dp_partition_format(state, base->index) < dp_evicted_table.since;
 
 	table->aborted_end = qr_read_u64(reader);
 	table->outcomes.dropped_number = qr_read_u64(reader);
-	if (!dp_outcomes_restore(&table->outcomes, reader) || table->aborted_end > base->offset)
+	if (!dp_outcomes_restore(&table->outcomes, has_guests ? &state->evicted : NULL, reader) ||
+	    table->aborted_end > base->offset)
 		return false;
 	table->aborts.unindexed_end = table->aborted_end; /* Format 3 has no index. */
 	for (uint32_t count = qr_read_u16(reader); count != 0; count--) {
@@ -410,8 +422,8 @@ static bool restore(struct dp_partition_state *state, const struct store_prefix 
 const struct dp_table dp_transactions_table = {
 	.since = STORE_FORMAT_CLOSABLE,
 	.image_bytes = 18 + DP_OUTCOMES_HEAD_BYTES + DP_OUTCOMES_SMALL * DP_OUTCOME_BYTES +
-		       (size_t)DP_TRANSACTIONS_MAX * (WIRE_PART_HEADER_MAX + 25),
-	.row_bytes = DP_OUTCOMES_PER_ROW * DP_OUTCOME_BYTES,
+		       DP_TRANSACTIONS_SMALL * PART_BYTES,
+	.row_bytes = DP_OUTCOMES_PER_ROW * DP_OUTCOME_BYTES + PART_BYTES / DP_ROWS_PER_TRANSACTION,
 	.append = append,
 	.truncate = undo,
 	.commit = commit_entries,

@@ -12,7 +12,9 @@
 #include "dataplane/partition/outcomes.h"
 #include "dataplane/partition/sessions.h"
 
-#define DP_TRANSACTIONS_MAX 256u
+#define DP_TRANSACTIONS_SMALL 256u /* Format 3 holds so many parts. */
+#define DP_ROWS_PER_TRANSACTION                                                                    \
+	8u /* Format 4 holds dp_partition_limits.table_rows divided by this. */
 
 struct dp_partition_limits;
 struct dp_partition_state;
@@ -61,10 +63,12 @@ struct dp_transactions {
 	qr_offset visible_end; /* no committed record before it is undecided */
 	qr_offset aborted_end; /* no record from here to `visible_end` is aborted */
 	qr_index retired;      /* the newest entry that forgot a part which has left the table */
+	uint32_t capacity;
 	uint32_t count;
 	uint32_t used;		       /* later rows were never taken, and are untouched */
 	struct dp_transaction **parts; /* oldest first; from `count` to `used`, free rows */
 	struct dp_transaction *rows;
+	struct dp_transaction *far_rows; /* from DP_TRANSACTIONS_SMALL on, in the overflow arena */
 
 	/* The latest commit of each transactor, or its memo at a relayed home. */
 	struct dp_outcomes outcomes;

@@ -83,16 +83,27 @@ static enum qr_error check_claim(const struct dp_partition_state *state,
 	return cursor->offset > claim->from || claim->until > end ? QR_CONFLICT : QR_OK;
 }
 
-static enum qr_error check_first(const struct dp_transactions *table, qr_offset expected,
+static enum qr_error check_room(const struct dp_partition_state *state)
+{
+	const struct dp_transactions *table = &state->transactions;
+	bool is_small = state->switched[STORE_FORMAT_PACKED] == 0;
+
+	return table->count < (is_small ? DP_TRANSACTIONS_SMALL : table->capacity) ? QR_OK
+										   : QR_BUSY;
+}
+
+static enum qr_error check_first(const struct dp_partition_state *state, qr_offset expected,
 				 qr_offset end)
 {
+	const struct dp_transactions *table = &state->transactions;
+
 	for (uint32_t p = 0; expected != WIRE_ANY_OFFSET && p < table->count; p++) {
 		if (table->parts[p]->is_locking && table->parts[p]->marked == 0)
 			return QR_CONFLICT;
 	}
 	if (expected != WIRE_ANY_OFFSET && expected != end)
 		return QR_CONFLICT;
-	return table->count < DP_TRANSACTIONS_MAX ? QR_OK : QR_BUSY;
+	return check_room(state);
 }
 
 /** Why the chunk cannot join its part, which is NULL if the partition has none. */
@@ -108,7 +119,7 @@ static enum qr_error check_join(const struct dp_partition_state *state,
 		return error;
 	if (!header->is_first)
 		return part != NULL && part->prepared == 0 ? QR_OK : QR_ABORTED;
-	return part == NULL ? check_first(&state->transactions, header->expected, end) : QR_ABORTED;
+	return part == NULL ? check_first(state, header->expected, end) : QR_ABORTED;
 }
 
 enum qr_error dp_transactions_check_relayed(const struct dp_partition_state *state,
@@ -130,7 +141,7 @@ enum qr_error dp_transactions_check_relayed(const struct dp_partition_state *sta
 	latest = header->holder.member == 0 ? dp_transactions_outcome(table, &key) : NULL;
 	if (latest != NULL && latest->number >= key.number)
 		return QR_ABORTED;
-	return table->count < DP_TRANSACTIONS_MAX ? QR_OK : QR_BUSY;
+	return check_room(state);
 }
 
 bool dp_transactions_have_claim(const struct dp_partition_state *state, const char *name)

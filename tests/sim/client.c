@@ -59,6 +59,9 @@ static void got_records(void *context, const struct dp_read_batch *batch)
 {
 	struct sim_consumer *consumer = context;
 
+	if (consumer->client->world->plan->has_gateways && batch->kind == WIRE_CHUNK_OPAQUE &&
+	    consumer->next - batch->offset < batch->count)
+		consumer->next = batch->offset; /* A read within an opaque batch gets all of it. */
 	if (batch->offset != consumer->next) {
 		sim_fail(consumer->client->world, 33, "a reader gets offset %lu instead of %lu",
 			 (unsigned long)batch->offset, (unsigned long)consumer->next);

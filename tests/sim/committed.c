@@ -190,7 +190,7 @@ static void add_chunks(struct sim_world *world, struct sim_log *log, qr_group gr
 
 		if (chunk.session != 0 || count != 0) /* a resolver's mark has no session */
 			add_to_session(world, log, &chunk);
-		if (chunk.kind == WIRE_CHUNK_PART)
+		if (chunk.kind == WIRE_CHUNK_PART && chunk.subject != WIRE_RELAYED_SUBJECT)
 			sim_verdicts_chunk(world, group, &chunk, &records);
 		for (uint32_t r = 0; r < count; r++) {
 			struct wire_record record = {0};
@@ -492,8 +492,10 @@ static void check_records(struct sim_world *world, qr_group group,
 {
 	const struct sim_log *log = &world->oracle.logs[group];
 	struct qr_reader records = qr_reader_over(batch->body.data, batch->body.size_bytes);
+	bool is_relayed = world->plan->has_gateways && batch->kind == WIRE_CHUNK_OPAQUE;
 
-	if (!with_attributes && (batch->kind != WIRE_CHUNK_RECORDS || batch->time_ns != 0))
+	if (!with_attributes &&
+	    ((batch->kind != WIRE_CHUNK_RECORDS && !is_relayed) || batch->time_ns != 0))
 		sim_fail(world, 5, "%s more than values, unasked", who);
 	for (uint32_t r = 0; r < batch->count; r++) {
 		struct wire_record record = {0};

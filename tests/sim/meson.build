@@ -71,6 +71,12 @@ quorate_sim_exe = executable('quorate-sim', files('main.c'), sim_git_source,
 # A run takes several times as long with a sanitizer.
 sim_seeds = get_option('b_sanitize') == 'none' ? '1..200' : '1..24'
 
+# The gateway's senders run on simulated clients.
+sim_wrapped = []
+foreach call : ['dp_producer_open', 'dp_producer_close', 'kafka_request_is_abandoned', 'kafka_request_may_wait']
+  sim_wrapped += '-Wl,--wrap=' + call
+endforeach
+
 sim_tests = {
   'clocks': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'long': true},
   'compaction': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
@@ -86,6 +92,7 @@ sim_tests = {
   'network': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'paxos': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'registry': {'deps': [ctl_registry_dep], 'sources': files('registry.c', 'registry_judge.c') + registry_rig, 'timeout': 300},
+  'relayed': {'deps': [sim_world_dep, ctl_kafka_dep, declare_dependency(link_args: sim_wrapped)], 'sources': files('story.c'), 'timeout': 300},
   'repair': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'long': true},
   'scrub': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
   'retention': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'long': true},

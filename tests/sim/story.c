@@ -70,12 +70,17 @@ struct story *story_create(uint64_t seed, qr_node nodes)
 	return story;
 }
 
-void story_begin(struct story *story)
+void story_start(struct story *story)
 {
 	sim_set_observer(violated);
 	qr_assert_set_hook(asserted);
 	told = &story->world;
 	sim_world_init(&story->world, &story->plan, false);
+}
+
+void story_begin(struct story *story)
+{
+	story_start(story);
 	story_run_acked(story, 100);
 }
 

@@ -25,6 +25,8 @@ struct story {
 
 /** A plan: one group, two clients, quick disks and links. */
 struct story *story_create(uint64_t seed, qr_node nodes);
+/** Create the world from the plan. No time passes. */
+void story_start(struct story *story);
 /** Start it, and wait until clients have got answers. */
 void story_begin(struct story *story);
 /** The end that every story has; frees it. */

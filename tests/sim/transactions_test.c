@@ -558,7 +558,7 @@ static void a_full_table_refuses_parts_and_recovers(void **state)
 	story->plan.sessions_max = 600;
 	story->plan.open_timeout_ms = 60000;
 	(void)begin(story);
-	while (parts(story, HOME) < DP_TRANSACTIONS_MAX) {
+	while (parts(story, HOME) < DP_TRANSACTIONS_SMALL) {
 		(void)stage(story, OTHER);
 		stream(story);
 		kill_client(story);

@@ -193,13 +193,12 @@ static enum qr_error advance_cursor(struct dp_core *core, struct dp_group *group
 }
 
 /**
- * Only snapshots of format 4 keep the index of aborts, and many outcomes. A relayed claim switches
+ * Only snapshots of format 4 keep the index of aborts, and large tables. A relayed claim switches
  * the log now if its cursor needs that, because its commit must not wait for the gate.
  */
 static bool wants_packed(const struct dp_partition_state *state, const struct wire_part *header,
 			 const struct store_chunk *chunk)
 {
-	const struct dp_transactions *table = &state->transactions;
 	const struct wire_claim *claim = &header->offset;
 
 	if (chunk->subject == WIRE_RELAYED_SUBJECT && claim->name[0] != '\0' &&
@@ -208,8 +207,7 @@ static bool wants_packed(const struct dp_partition_state *state, const struct wi
 	if (chunk->subject == WIRE_RELAYED_SUBJECT && header->holder.member != 0 &&
 	    header->is_first)
 		return true; /* Release 0.3.0 would restore the memo of the passed part. */
-	return chunk->effect == STORE_EFFECT_ABORT ||
-	       table->outcomes.rows.count + table->count > DP_OUTCOMES_SMALL;
+	return chunk->effect == STORE_EFFECT_ABORT || dp_partition_fills_format_3(state);
 }
 
 enum qr_error dp_chunks_append_part(struct dp_core *core, struct dp_group *group,

@@ -4,7 +4,6 @@
 #include "dataplane/node/leader/leader.h"
 
 #define EXPIRIES_PER_ENTRY 16 /* the most sessions that one entry expires */
-#define HOUR_MS 3600000u
 
 static void put_change(struct dp_core *core, struct dp_group *group,
 		       const struct store_session_change *change)
@@ -46,20 +45,23 @@ static bool is_in_transaction(const struct dp_group *group, uint32_t row)
 	return false;
 }
 
-/** True if relayed sessions turn over so fast that snapshots should keep the evicted ones. */
-static bool evicts_early(const struct dp_core *core, const struct dp_group *group)
+/** Switch the open entry's log to a format whose snapshots have room for all evicted sessions. */
+static void keep_evicted(struct dp_core *core, struct dp_group *group)
 {
-	return group->partition->evicted.rows.count != 0 &&
-	       dp_sessions_count_heard(group->sessions, core->now_ns, HOUR_MS) >
-		       core->config.sessions_max / 2;
+	enum store_format format = dp_partition_fills_format_3(group->partition)
+					   ? STORE_FORMAT_PACKED
+					   : STORE_FORMAT_CLOSABLE;
+
+	if (dp_format_is_ready(core, group, format))
+		store_entry_raise_format(group->log, format);
 }
 
 /**
  * Choose the session to expire to make room for a new one; 0 if the table has room.
  * Errors: QR_BUSY  earlier expiries must commit first, or all clients were active very recently.
  */
-static enum qr_error find_victim(const struct dp_core *core, const struct dp_group *group,
-				 uint64_t *ret_session)
+static enum qr_error find_victim(struct dp_core *core, struct dp_group *group,
+				 uint64_t *ret_session, bool *ret_is_relayed)
 {
 	uint32_t quiet;
 
@@ -74,6 +76,9 @@ static enum qr_error find_victim(const struct dp_core *core, const struct dp_gro
 	if (quiet == DP_SESSION_NONE || may_be_in_use(core, group, quiet) ||
 	    dp_sessions_expiring(group->sessions) >= DP_SESSIONS_EXPIRING_MAX)
 		return QR_BUSY;
+	*ret_is_relayed = wire_session_is_relayed(dp_sessions_nonce(group->sessions, quiet));
+	if (*ret_is_relayed && dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE) == QR_BUSY)
+		return QR_BUSY; /* Earlier formats cannot keep the evicted session. */
 	*ret_session = dp_sessions_id(group->sessions, quiet);
 	return QR_OK;
 }
@@ -118,6 +123,7 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 	struct store_session_change open = {.op = STORE_SESSION_OPEN,
 					    .nonce = {request->nonce[0], request->nonce[1]}};
 	struct store_session_change expire = {.op = STORE_SESSION_EXPIRE};
+	bool evicts_relayed = false;
 	enum qr_error error = wire_session_is_guest(request->nonce)
 				      ? QR_OK
 				      : check_fence(core, group, &request->fence, &open.fencing);
@@ -125,7 +131,7 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 	if (error == QR_OK && wire_session_is_relayed(request->nonce))
 		error = find_predecessor(group, request->nonce, &expire.session);
 	if (error == QR_OK && expire.session == 0)
-		error = find_victim(core, group, &expire.session);
+		error = find_victim(core, group, &expire.session, &evicts_relayed);
 	if (error != QR_OK)
 		return error;
 	dp_append_flush(core, group);
@@ -139,9 +145,8 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 	put_change(core, group, &open);
 	if (open.fencing != STORE_FENCE_KEEP)
 		store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
-	if (group->partition->switched[STORE_FORMAT_PACKED] == 0 && evicts_early(core, group) &&
-	    dp_format_is_ready(core, group, STORE_FORMAT_PACKED))
-		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
+	if (evicts_relayed && !dp_group_is_internal(group))
+		keep_evicted(core, group);
 	dp_append_propose(core, group);
 	return QR_OK;
 }

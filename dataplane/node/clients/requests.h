@@ -85,7 +85,7 @@ struct dp_reply {
 	};
 };
 
-#define DP_ABORTED_RANGES_MAX (2 * DP_TRANSACTIONS_MAX)
+#define DP_ABORTED_RANGES_MAX (2 * DP_TRANSACTIONS_SMALL)
 
 /** The aborted ranges of one group, complete for the records from `from` to `until`. */
 struct dp_lookahead {

@@ -232,12 +232,17 @@ static qr_nodes awaited_by_any_group(const struct dp_core *core)
 	return awaited;
 }
 
+static uint8_t percent_of(const struct dp_rows *rows)
+{
+	return (uint8_t)(100 * rows->count / rows->capacity);
+}
+
 static void fill_table_use(const struct dp_core *core, const struct dp_group *group,
 			   uint8_t ret_percent[WIRE_TABLES])
 {
 	const struct dp_partition_state *state = group->partition;
 	const struct dp_partition_limits limits = dp_core_limits(&core->config);
-	const struct dp_rows *leases = &core->coordinator.leases;
+	const struct qr_guarded_clock clock = dp_clock_guarded(core, group);
 	uint32_t active =
 		dp_sessions_count_heard(state->sessions, core->now_ns, WIRE_SESSION_QUIET_MS);
 	bool is_small = state->switched[STORE_FORMAT_PACKED] == 0 &&
@@ -248,10 +253,14 @@ static void fill_table_use(const struct dp_core *core, const struct dp_group *gr
 		(uint8_t)(100 * state->cursors.slots.count /
 			  (is_small ? QR_CURSORS_SMALL : limits.table_rows));
 	if (group->lease_count != 0)
-		ret_percent[WIRE_TABLE_LEASES] = (uint8_t)(100 * leases->count / leases->capacity);
+		ret_percent[WIRE_TABLE_LEASES] = percent_of(&core->coordinator.leases);
 	ret_percent[WIRE_TABLE_PARTS] =
-		(uint8_t)(100 * state->transactions.count / DP_TRANSACTIONS_MAX);
+		(uint8_t)(100 * state->transactions.count /
+			  (is_small ? DP_TRANSACTIONS_SMALL : state->transactions.capacity));
 	ret_percent[WIRE_TABLE_SESSIONS] = (uint8_t)(100 * active / limits.sessions);
+	dp_partition_expire(group->partition, &clock); /* An idle log takes no snapshot to do so. */
+	ret_percent[WIRE_TABLE_OUTCOMES] = percent_of(&state->transactions.outcomes.rows);
+	ret_percent[WIRE_TABLE_EVICTED] = percent_of(&state->evicted.rows);
 }
 
 static void fill_group_health(struct dp_core *core, uint32_t position,

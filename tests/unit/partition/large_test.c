@@ -157,27 +157,72 @@ static void every_uncommitted_write_can_be_undone(void **state)
 
 /* ---- transactional ids ---- */
 
+static struct wire_part part_of(uint64_t transactor, uint64_t number, enum wire_part_op op)
+{
+	return (struct wire_part){.id = {1, transactor, number},
+				  .op = op,
+				  .expected = WIRE_ANY_OFFSET,
+				  .holder = {"@kafka", .member = 4 * transactor}};
+}
+
+static struct entry step_of(struct wire_part part)
+{
+	struct entry entry = entry_of(partition->last + 1, QR_ENTRY_DATA, 0);
+	struct qr_writer writer = qr_writer_over(entry.payload + STORE_CHUNK_HEADER_BYTES, 128);
+	struct store_chunk chunk = {
+		.count = 1, .kind = WIRE_CHUNK_PART, .subject = WIRE_RELAYED_SUBJECT};
+
+	wire_put_part(&writer, &part);
+	chunk.body_bytes = (uint32_t)qr_writer_size(&writer);
+	dp_transactions_vote(partition, &part, 0, &chunk);
+	store_chunk_encode(entry.payload, &chunk);
+	entry.header.payload_bytes = store_chunk_bytes(chunk.body_bytes);
+	return entry;
+}
+
 static void run_transaction(uint64_t transactor)
 {
-	struct wire_part part = {.id = {1, transactor, partition->last + 1},
-				 .expected = WIRE_ANY_OFFSET,
-				 .holder = {"@kafka", .member = 4 * transactor}};
+	uint64_t number = partition->last + 1;
 
-	for (int ends = 0; ends <= 1; ends++) {
-		struct entry entry = entry_of(partition->last + 1, QR_ENTRY_DATA, 0);
-		struct qr_writer writer =
-			qr_writer_over(entry.payload + STORE_CHUNK_HEADER_BYTES, 128);
-		struct store_chunk chunk = {
-			.count = 1, .kind = WIRE_CHUNK_PART, .subject = WIRE_RELAYED_SUBJECT};
+	settle(step_of(part_of(transactor, number, WIRE_PART_ADD)));
+	settle(step_of(part_of(transactor, number, WIRE_PART_ABORT)));
+}
 
-		part.op = ends ? WIRE_PART_ABORT : WIRE_PART_ADD;
-		wire_put_part(&writer, &part);
-		chunk.body_bytes = (uint32_t)qr_writer_size(&writer);
-		dp_transactions_vote(partition, &part, 0, &chunk);
-		store_chunk_encode(entry.payload, &chunk);
-		entry.header.payload_bytes = store_chunk_bytes(chunk.body_bytes);
-		settle(entry);
+/** Open transactions until the table refuses one. Returns the number of open ones. */
+static uint32_t fill_parts(void)
+{
+	struct wire_part part = part_of(partition->last + 1, 1, WIRE_PART_ADD);
+
+	for (; dp_transactions_check_relayed(partition, &part) == QR_OK; part.id.transactor++)
+		settle(step_of(part));
+	assert_int_equal(dp_transactions_check_relayed(partition, &part), QR_BUSY);
+	return partition->transactions.count;
+}
+
+static void only_format_4_holds_thousands_of_open_transactions(void **state)
+{
+	(void)state;
+	format = STORE_FORMAT_CLOSABLE;
+	assert_int_equal(fill_parts(), DP_TRANSACTIONS_SMALL);
+	assert_true(dp_partition_fills_format_3(partition));
+	format = STORE_FORMAT_PACKED;
+	settle(step_of(part_of(1, 1, WIRE_PART_ABORT)));
+	assert_int_equal(fill_parts(), 4096);
+	restart(0);
+	settle(step_of(part_of(4000, 1, WIRE_PART_ABORT)));
+	assert_int_equal(partition->transactions.count, 4095);
+	assert_int_equal(fill_parts(), 4096);
+}
+
+static void recovery_takes_no_rows_for_finished_transactions(void **state)
+{
+	(void)state;
+	for (uint64_t step = 0; step < 2000; step++) {
+		enum wire_part_op op = step % 2 == 0 ? WIRE_PART_ADD : WIRE_PART_ABORT;
+
+		assert_int_equal(append(step_of(part_of(1 + step / 2, 1, op)), step), QR_OK);
 	}
+	assert_int_equal(partition->transactions.used, DP_TRANSACTIONS_SMALL);
 }
 
 static bool has_memo(uint64_t transactor)
@@ -355,6 +400,51 @@ static void a_new_leader_first_applies_an_eviction(void **state)
 	assert_int_equal(check(chunk, 0), QR_STALE);
 }
 
+static void large_batches_have_an_exact_span(void **state)
+{
+	const struct wire_chunk chunk = open_session(1, 0);
+
+	(void)state;
+	dp_evicted_remember(&partition->evicted, dp_sessions_nonce(partition->sessions, 0), 500001,
+			    500000);
+	assert_int_equal(check(chunk, 0), QR_CONFLICT);
+	assert_int_equal(check(chunk, 1), QR_STALE);
+}
+
+static void a_late_skip_reopens_no_sequence(void **state)
+{
+	struct wire_chunk skip;
+
+	(void)state;
+	settle(expiry_of(produce(3)));
+	skip = open_session(1, 0);
+	skip.kind = WIRE_CHUNK_RELAYED;
+	for (skip.count = 1; skip.count <= 3; skip.count++)
+		assert_int_equal(check(skip, 0), skip.count < 3 ? QR_STALE : QR_OK);
+}
+
+static void format_3_keeps_the_newest_evicted_producers_beside_its_outcomes(void **state)
+{
+	(void)state;
+	format = STORE_FORMAT_CLOSABLE;
+	run_transaction(7);
+	for (uint64_t producer = 1; producer <= DP_OUTCOMES_SMALL; producer++) {
+		uint64_t session = open_session(producer, 0).session;
+
+		assert_false(dp_partition_fills_format_3(partition));
+		settle(entry_of_record(partition->last + 1, session, 0));
+		settle(expiry_of(session));
+		if (producer == 10)
+			restart(600);
+	}
+	assert_true(dp_partition_fills_format_3(partition));
+	restart(0);
+	assert_true(has_memo(7));
+	assert_int_equal(check(open_session(1, 0), 0), QR_OK);
+	assert_int_equal(check(open_session(2, 0), 0), QR_STALE);
+	assert_int_equal(check(open_session(DP_OUTCOMES_SMALL, 0), 0), QR_STALE);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -372,6 +462,11 @@ int main(void)
 		CASE(a_new_epoch_is_no_eviction),
 		CASE(a_new_leader_first_applies_an_eviction),
 		CASE(a_wrapped_sequence_is_no_repeat),
+		CASE(large_batches_have_an_exact_span),
+		CASE(a_late_skip_reopens_no_sequence),
+		CASE(format_3_keeps_the_newest_evicted_producers_beside_its_outcomes),
+		CASE(only_format_4_holds_thousands_of_open_transactions),
+		CASE(recovery_takes_no_rows_for_finished_transactions),
 	};
 
 	return cmocka_run_group_tests_name("partition/large", tests, NULL, NULL);

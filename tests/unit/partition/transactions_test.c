@@ -372,7 +372,7 @@ static void a_condition_locks_out_other_conditions_until_its_mark(void **state)
 
 static void a_lagging_replica_finds_room_and_shows_nothing_early(void **state)
 {
-	const uint64_t extra = DP_TRANSACTIONS_MAX + 1;
+	const uint64_t extra = DP_TRANSACTIONS_SMALL + 1;
 
 	(void)state;
 	for (uint64_t number = 1; number < extra; number++)
