@@ -125,15 +125,14 @@ struct kafka_uuid kafka_topic_id(const struct kafka_topics *topics, const struct
 const struct kafka_topic *kafka_topics_find_id(const struct kafka_topics *topics,
 					       const struct kafka_uuid *id)
 {
-	struct qr_reader reader = qr_reader_over(id->bytes, sizeof(id->bytes));
-	bool is_ours = (uint64_t)dp_kafka_read(&reader, 8) == topics->cluster;
-	int64_t group = dp_kafka_read(&reader, 8);
+	const struct quorate_partition *first =
+		kafka_topics_find_group(topics, kafka_uuid_group(id));
+	const struct kafka_topic *topic =
+		first != NULL ? kafka_topics_find(topics, kafka_text(first->log)) : NULL;
 
-	for (uint32_t t = 0; is_ours && t < topics->count; t++) {
-		if (topics->all[t].partitions[0].group == group)
-			return &topics->all[t];
-	}
-	return NULL;
+	if (topic == NULL || memcmp(kafka_topic_id(topics, topic).bytes, id, sizeof(*id)) != 0)
+		return NULL;
+	return topic;
 }
 
 const struct quorate_partition *kafka_topics_find_group(const struct kafka_topics *topics,

@@ -39,6 +39,7 @@ struct kafka_consumer_member {
 
 	/* The rest is not durable. */
 	int32_t acknowledged_epoch; /* from the latest heartbeat */
+	int32_t settled_epoch;	    /* the member owns exactly its targets of this epoch; 0: none */
 	bool is_confirmed;	    /* the member has reported exactly its assignment */
 	int16_t position;	    /* scratch for saving an image */
 	uint32_t load;		    /* the assignor's count of the member's target partitions */

@@ -415,6 +415,8 @@ static int16_t validate(struct kafka_coordinator *coordinator, struct kafka_call
 static int16_t apply_sync(struct kafka_group *group, const struct kafka_member *member,
 			  const struct kafka_sync_group_request *in)
 {
+	if (member->consumer.is_upgraded)
+		return KAFKA_UNKNOWN_MEMBER_ID;
 	if ((in->protocol_type.data != NULL &&
 	     !kafka_is_same(in->protocol_type, member->protocol_type)) ||
 	    (in->protocol.data != NULL && !kafka_is_same(in->protocol, protocol_of(member))))

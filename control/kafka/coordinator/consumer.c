@@ -12,7 +12,7 @@
 #include "consensus/base/assert.h"
 #include "consensus/base/search.h"
 
-#define WAITING_INTERVAL_MS 500 /* between the heartbeats of a member that awaits partitions */
+#define WAITING_INTERVAL_MS 500 /* between the heartbeats of a member that is not settled */
 /* Each member finds a new topic in its own heartbeat. The first must not get all partitions. */
 #define DISCOVERY_NS ((KAFKA_CONSUMER_INTERVAL_MS + WAITING_INTERVAL_MS) * KAFKA_MS)
 
@@ -71,6 +71,7 @@ void kafka_consumer_reconcile(struct kafka_member *member, bool has_reported)
 	bool is_as_reported = true;
 
 	QR_ASSERT(group->state == KAFKA_CONSUMER);
+	member->consumer.settled_epoch = has_advanced ? member->consumer.epoch : 0;
 	KAFKA_EACH_OWNERSHIP (row, group) {
 		if (has_advanced && can_take(row, member)) {
 			row->owner = member;
@@ -79,6 +80,8 @@ void kafka_consumer_reconcile(struct kafka_member *member, bool has_reported)
 			row->is_revoking = true;
 			has_changed = true;
 		}
+		if (row->target == member && row->owner != member)
+			member->consumer.settled_epoch = 0;
 		is_as_reported &= row->is_marked == kafka_consumer_is_assigned(row, member);
 		row->is_marked = false;
 	}
@@ -301,10 +304,8 @@ static bool mark_reported(const struct kafka_member *member,
 
 	for (uint32_t t = 0; t < topics->count; t++) {
 		const struct kafka_consumer_topic *topic = &topics->at[t];
-		qr_group id = 0;
+		qr_group id = kafka_uuid_group(&topic->id);
 
-		for (size_t i = sizeof(topic->id) - sizeof(id); i < sizeof(topic->id); i++)
-			id = id << 8 | topic->id.bytes[i];
 		for (uint32_t p = 0; p < topic->partitions.count; p++) {
 			struct kafka_ownership *row = kafka_assignment_find(
 				member->group, id, (uint32_t)topic->partitions.at[p].value);
@@ -317,13 +318,10 @@ static bool mark_reported(const struct kafka_member *member,
 	return owns_all;
 }
 
-static int32_t interval_ms(const struct kafka_member *member)
+/** Only new targets can change the partitions of a settled member. */
+static bool is_settled(const struct kafka_member *member)
 {
-	KAFKA_EACH_OWNERSHIP (row, member->group) {
-		if (row->target == member && row->owner != member)
-			return WAITING_INTERVAL_MS;
-	}
-	return KAFKA_CONSUMER_INTERVAL_MS;
+	return member->consumer.settled_epoch == member->group->consumer.assignment_epoch;
 }
 
 int16_t kafka_consumer_heartbeat(struct kafka_coordinator *coordinator,
@@ -363,14 +361,15 @@ int16_t kafka_consumer_heartbeat(struct kafka_coordinator *coordinator,
 	kafka_consumer_assign(member->group);
 	member->consumer.acknowledged_epoch = in->epoch;
 	is_fenced = !mark_reported(member, &in->owned) && in->epoch < member->consumer.commit_epoch;
-	kafka_consumer_reconcile(member, !in->owned.is_null && !is_fenced);
+	if (!in->owned.is_null || !is_settled(member))
+		kafka_consumer_reconcile(member, !in->owned.is_null && !is_fenced);
 	if (!member->consumer.is_confirmed || is_full || in->epoch != member->consumer.epoch)
 		call->assignee = member;
 	if (is_fenced)
 		return KAFKA_FENCED_MEMBER_EPOCH;
 	out->member = in->member;
 	out->epoch = member->consumer.epoch;
-	out->interval_ms = interval_ms(member);
+	out->interval_ms = is_settled(member) ? KAFKA_CONSUMER_INTERVAL_MS : WAITING_INTERVAL_MS;
 	return KAFKA_OK;
 }
 

@@ -350,7 +350,7 @@ static bool describe_member(struct kafka_request *request, const struct kafka_me
 		.client = member->client,
 		.host = kafka_pool_copy(&request->pool, kafka_text(host)),
 		.names = subscription.names,
-		.regex = subscription.regex,
+		.regex = subscription.regex.data != NULL ? subscription.regex : kafka_text(""),
 		.assignment = list_partitions(request, member, kafka_consumer_is_assigned),
 		.target = list_partitions(request, member, is_target),
 		.is_upgraded = (int8_t)member->consumer.is_upgraded,

@@ -31,6 +31,14 @@ struct kafka_uuid {
 	uint8_t bytes[16];
 };
 
+/** A topic's id ends with the consensus group of the topic's first partition. */
+static inline qr_group kafka_uuid_group(const struct kafka_uuid *id)
+{
+	struct qr_reader reader = qr_reader_over(id->bytes + 8, 8);
+
+	return (qr_group)__builtin_bswap64(qr_read_u64(&reader));
+}
+
 struct kafka_field {
 	enum kafka_type type;
 	int8_t first; /* version */
