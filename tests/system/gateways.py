@@ -27,6 +27,7 @@ from cluster import Problem, mortal, wait_for, wait_for_data
 from tap import equal
 
 NO_PRODUCER = (-1, -1, -1)
+NOT_LEADER = 6
 
 
 class Gateways:
@@ -234,7 +235,7 @@ class Connection:
     def answer():
       self.send_fetch(topic, {partition: offset}, **options)
       error, end, data = self.receive_fetch()[partition]
-      return (error, end, data) if error or data or end == offset else None
+      return (error, end, data) if error not in (0, NOT_LEADER) or data or not error and end == offset else None
 
     return wait_for_data(answer, 60, f"a fetch of {topic} at {offset}")
 

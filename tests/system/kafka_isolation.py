@@ -17,7 +17,7 @@ from tap import check, equal
 from transactional import Producer
 
 SESSIONS = 16
-LOGS = ("healthy", "crowded", "open", "lonely:replicas=3", "kafka.transactions:partitions=4")
+LOGS = ("healthy", "crowded", "open", "wide:partitions=16", "lonely:replicas=3", "kafka.transactions:partitions=4")
 NO_LEADER, NOT_LEADER, TIMED_OUT = 5, 6, 7
 GIVE_UP_S = 10  # the gateway's own timeout
 
@@ -63,6 +63,17 @@ def fetches_tell_both_ends(site):
     wait_for_data(lambda: ends(1) == (3, 3), 60, "the end of the transaction")
 
 
+def backlogs_tell_the_end(site):
+  """The high watermark follows undecided records while a consumer is far behind them"""
+  producer = Producer(site, "wide")
+  with site.connect() as connection:
+    equal({connection.produce("wide", batch(bytes(50000)))[0] for _ in range(100)}, {0}, "the errors")
+    equal(connection.fetch("wide", 0, partition_bytes=1)[1], 100, "the first end")
+    equal((producer.init(), producer.send("wide", b"open")), (0, 0), "the errors")
+    check(any(time.sleep(0.2) or connection.fetch("wide", offset, partition_bytes=1)[1] == 101 for offset in range(1, 70)), "the end lags")
+    equal(producer.end(True), 0, "the commit")
+
+
 def offline_partitions_delay_nothing(site):
   """A batch for a silent partition fails within its request's timeout, and an offline partition is refused beside healthy ones"""
   def produce(timeout_ms, *topics):
@@ -78,6 +89,8 @@ def offline_partitions_delay_nothing(site):
     wait_for(lambda: produce(30000, *both) == [0, 0], 60, "both partitions")
     freeze(site.nodes.processes[3])
     try:
+      connection.send_fetch("lonely", {0: 0}, wait_ms=100)
+      equal(connection.receive_fetch()[0][0], NOT_LEADER, "the error of a partition whose ends are unknown")
       start = time.monotonic()
       check(produce(1000, "lonely")[0] in (TIMED_OUT, NOT_LEADER) and time.monotonic() - start < GIVE_UP_S, "the batch has not failed in time")
       wait_for(lambda: produce(30000, *both) == [NOT_LEADER, 0], 60, "a refusal beside a success")
@@ -91,5 +104,5 @@ def offline_partitions_delay_nothing(site):
     wait_for(lambda: produce(30000, *both) == [0, 0], 60, "the partition's return")
 
 
-tap.run([fetches_tell_both_ends, forgotten_producers_continue, offline_partitions_delay_nothing],
+tap.run([fetches_tell_both_ends, backlogs_tell_the_end, forgotten_producers_continue, offline_partitions_delay_nothing],
         lambda: gateways.running(LOGS, {"storage": {"sessions": str(SESSIONS)}}))

@@ -11,7 +11,7 @@
 #define RESPONSE_BYTES (4u << 20)
 #define WAIT_MAX_MS 30000
 #define UNREAD_NS KAFKA_SECOND	    /* even max_wait_ms = 0 waits so long for records that exist */
-#define PATIENT_NS (100 * KAFKA_MS) /* from this max_wait_ms on, no fetch waits longer */
+#define PATIENT_NS (100 * KAFKA_MS) /* UNREAD_NS does not apply from this max_wait_ms on */
 #define ID_VERSION 13
 #define MARKER_VERSION 5 /* python3-kafka 2.0 asks in version 4, and takes a marker for a record */
 
@@ -165,8 +165,11 @@ static void answer(struct kafka_request *request, const struct kafka_fetch_parti
 	result->index = wanted->index;
 	result->high_watermark = result->last_stable_offset = result->log_start_offset = -1;
 	/* A request that names a partition twice may have moved the source since. */
-	if (source == NULL || source->next != (qr_offset)wanted->offset)
+	if (source == NULL || source->next != (qr_offset)wanted->offset) {
+		if (result->error == KAFKA_OK) /* the leader has not told the ends */
+			result->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
 		return;
+	}
 	if (dp_queue_peek(source->queue) == NULL && source->at.error != QUORATE_OK) {
 		result->error = explain(source->at.error);
 		kafka_source_stop(source);
@@ -245,7 +248,7 @@ bool kafka_fetch(struct kafka_request *request, struct kafka_fetch_request *in,
 		seek_topic(request, &in->topics.at[t], &out->topics.at[t], sources, &available);
 		sources += in->topics.at[t].partitions.count;
 	}
-	if (available.is_starting && kafka_request_may_wait(request, PATIENT_NS))
+	if (available.is_starting && kafka_request_may_wait(request, KAFKA_STARTING_NS))
 		return false;
 	if (!available.is_urgent &&
 	    ((available.size_bytes < at_most(in->min_bytes, RESPONSE_BYTES) &&

@@ -14,8 +14,7 @@
 #define BURST_BYTES (512u << 10) /* the gateway is near its nodes */
 /* Java's consumer leaves a partition out of its fetches while it still has records of it. */
 #define UNWANTED_NS (5 * KAFKA_SECOND)
-#define STARTING_NS (50 * KAFKA_MS)
-#define BLOCKED_NS (500 * KAFKA_MS) /* between questions for the end behind an open transaction */
+#define BEHIND_NS (500 * KAFKA_MS) /* between questions for an end that reads do not reach */
 #define UNUSED_NS (30 * KAFKA_SECOND)
 
 struct kafka_prefetch {
@@ -167,12 +166,13 @@ struct kafka_source *kafka_prefetch_seek(struct kafka_prefetch *prefetch, uint32
 					 qr_offset offset)
 {
 	struct kafka_source *source = &prefetch->sources[partition];
+	bool is_behind = source->at.is_blocked || source->at.fetched < source->at.end;
 
 	QR_ASSERT(partition < prefetch->count);
 	source->wanted_ns = prefetch->used_ns;
 	if (source->next != offset)
 		kafka_source_stop(source);
-	if (source->at.is_blocked && prefetch->used_ns >= source->asked_ns + BLOCKED_NS)
+	if (is_behind && prefetch->used_ns >= source->asked_ns + BEHIND_NS)
 		ask_range(source); /* reads tell only the visible end */
 	if (has_started(source))
 		return source;
@@ -184,7 +184,9 @@ struct kafka_source *kafka_prefetch_seek(struct kafka_prefetch *prefetch, uint32
 
 bool kafka_prefetch_is_starting(const struct kafka_prefetch *prefetch, uint32_t partition)
 {
-	return prefetch->used_ns < prefetch->sources[partition].asked_ns + STARTING_NS;
+	const struct kafka_source *source = &prefetch->sources[partition];
+
+	return !source->is_asked || prefetch->used_ns < source->asked_ns + KAFKA_STARTING_NS;
 }
 
 /* Records that the client leaves out must not keep the wanted ones out of a full buffer. */

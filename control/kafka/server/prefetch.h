@@ -6,6 +6,8 @@
 
 #include "control/kafka/server/connection.h"
 
+#define KAFKA_STARTING_NS (250 * KAFKA_MS) /* a fetch waits so long for a leader's first answer */
+
 /** One partition of a prefetch. It is stopped, asks its leader for its range, or is fetched. */
 struct kafka_source {
 	struct dp_queue *queue;
@@ -24,7 +26,7 @@ struct kafka_prefetch *kafka_prefetch_of(struct kafka_connection *connection,
 /** Make a partition continue at `offset`. Returns NULL until the source has started or failed. */
 struct kafka_source *kafka_prefetch_seek(struct kafka_prefetch *prefetch, uint32_t partition,
 					 qr_offset offset);
-/** True if the question for a partition that has not started is so new that its answer is near. */
+/** True if the question for a partition that has not started may still be answered soon. */
 bool kafka_prefetch_is_starting(const struct kafka_prefetch *prefetch, uint32_t partition);
 /** Move past the source's first batch, and free that. */
 void kafka_source_advance(struct kafka_source *source);
