@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""Apache Kafka and the gateway get the same seeded sequences of requests, wrong ones included, in all versions that the gateway offers.
+"""Three Kafka brokers and three gateways get the same seeded sequences of requests, wrong ones included, in all versions that the gateway offers.
 
-Their answers must agree, except as DIFFERENCES says. QUORATE_ORACLE_SEEDS is the number of seeds, at least 2.
+Both have their default settings, and suffer the same faults. Their answers must agree, except as DIFFERENCES says.
+QUORATE_ORACLE_SEEDS is the number of seeds, at least 2.
 """
 
 import collections
@@ -11,9 +12,13 @@ import os
 import random
 import re
 import struct
+import threading
+import time
 
 import jvm
+import lab
 import oracle
+import sites
 import tap
 from cluster import Problem, wait_for, wait_for_data
 from gateways import batch, patched, records_of
@@ -21,7 +26,9 @@ from oracle import find
 from transactional import ATTRIBUTES_AT, TRANSACTIONAL
 
 SEEDS = range(int(os.environ.get("QUORATE_ORACLE_SEEDS", "2")))
-THEN_MS, CONTROL, UNKNOWN_LEADER_EPOCH, ANY = 1_700_000_000_000, 0x20, 75, ...
+THEN_MS, CONTROL, UNKNOWN_LEADER_EPOCH, ANY = int(time.time() - 3600) * 1000, 0x20, 75, ...
+MISSING = {"GroupId": "missing", "GroupsNames": ["missing"], "GroupIds": ["missing"]}
+EPOCHS = ("MemberEpoch", "GroupEpoch", "AssignmentEpoch")
 ADMIN = ("CreateTopics", "CreatePartitions", "DeleteTopics", "AlterConfigs", "IncrementalAlterConfigs")
 
 # The subject of a row in the manual's tables of differences; a pattern for "request: case"; the field; Kafka's value; the gateway's value.
@@ -38,20 +45,35 @@ DIFFERENCES = [
     ("a response to Produce", "Produce: repeat", "LogAppendTimeMs", ANY, -1),
     ("a group without members", "DescribeGroups: (other group|unused)", "GroupState", "Dead", "Empty"),
     ("a group without members", "DescribeGroups: (other group|unused|empty)", "ProtocolType", ANY, "consumer"),
-    ("a group without members", "OffsetCommit: (other group|.*unused)", "ErrorCode", ANY, "UNKNOWN_MEMBER_ID"),  # Kafka's error depends on the version
+    ("a group without members", "OffsetCommit: (other group|.*unused)", "ErrorCode", "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID"),
+    ("a group without members", "(OffsetCommit|ConsumerGroupHeartbeat): .*(other group|unused)", "ErrorCode", "GROUP_ID_NOT_FOUND", "UNKNOWN_MEMBER_ID"),
+    ("an offline partition", "ListOffsets: offline", "ErrorCode", "NOT_LEADER_OR_FOLLOWER", "LEADER_NOT_AVAILABLE"),
     ("a rebalance", "DescribeGroups: (preparing|completing)", "MemberAssignment", ANY, b""),
-    ("leader epochs", "ListOffsets", "LeaderEpoch", 0, -1),
+    ("leader epochs", "ListOffsets", "LeaderEpoch", ANY, -1),
     ("leader epochs", "Metadata", "LeaderEpoch", ANY, ANY),
     ("leader epochs", "Fetch: leader epoch", "ErrorCode", UNKNOWN_LEADER_EPOCH, "OK"),
+    ("Metadata", "Metadata: automatic creation", "ErrorCode", "OK", "UNKNOWN_TOPIC_OR_PARTITION"),
     ("fetch sessions", "Fetch: new session", "SessionId", ANY, 0),
     ("a topic or partition that a request names twice", "(CreateTopics|Metadata): twice", "Topics", ANY, ANY),
     ("a topic or partition that a request names twice", "ListOffsets: twice", "Partitions", ANY, ANY),
 
     ("defaults", "CreateTopics", "Configs", ANY, ANY),
-    ("defaults", "DescribeConfigs", "ConfigSource", 4, 5),  # Kafka's retention is in its file, to match ours
+    ("defaults", "CreateTopics: defaults", "ReplicationFactor", 1, 3),
+    ("defaults", "DescribeConfigs", "Value", "604800000", "-1"),
     ("error codes", ".*AlterConfigs: null", "ErrorCode", "INVALID_REQUEST", "INVALID_CONFIG"),
     ("error codes", "DescribeConfigs: name", "ErrorCode", "INVALID_TOPIC_EXCEPTION", "UNKNOWN_TOPIC_OR_PARTITION"),
     ("OffsetDelete", "OffsetDelete: other group", "ErrorCode", "GROUP_ID_NOT_FOUND", "OK"),
+
+    ("heartbeats", "ConsumerGroupHeartbeat", "HeartbeatIntervalMs", 5000, 3000),
+    ("heartbeats", "ConsumerGroupHeartbeat", "HeartbeatIntervalMs", 5000, 500),
+    ("an unchanged assignment", "ConsumerGroupHeartbeat: (has revoked|lost response)", "Assignment", None, ANY),
+    ("a commit with an earlier member epoch", "OffsetCommit: earlier epoch", "ErrorCode", "STALE_MEMBER_EPOCH", "OK"),
+    ("a commit before version 9", "OffsetCommit: early version", "ErrorCode", "UNSUPPORTED_VERSION", "OK"),
+    ("a static member", "ConsumerGroupDescribe: away", "GroupState", "Reconciling", "Stable"),
+    ("a static member", "ConsumerGroupHeartbeat: replaced", "ErrorCode", "FENCED_INSTANCE_ID", "UNKNOWN_MEMBER_ID"),
+    ("DescribeGroups", "DescribeGroups: consumers", "GroupState", "Dead", "Stable"),
+    ("DescribeGroups", "DescribeGroups: consumers", "ProtocolType", "", "consumer"),
+    ("DescribeGroups", "DescribeGroups: consumers", "Members", [], ANY),
 
     ("transaction markers", "Produce: transactional", "BaseOffset", ANY, ANY),
     ("transaction markers", "Fetch: transactional", "HighWatermark", ANY, ANY),
@@ -60,6 +82,7 @@ DIFFERENCES = [
     ("a partition that was not added", ".*not added", "ErrorCode", "TRANSACTION_ABORTABLE", "INVALID_TXN_STATE"),
     ("DescribeTransactions", "DescribeTransactions: offsets", "Topics", ANY, ANY),
     ("DescribeTransactions", "DescribeTransactions: offsets", "Topic", "__consumer_offsets", ANY),
+    ("DescribeTransactions", "DescribeTransactions: offsets", "Partitions", ANY, 0),
 ]
 SEEN = []
 
@@ -67,16 +90,19 @@ SEEN = []
 class Run:
   """One seed of one sequence, with a topic, a group and a transactional id of its own. Odd seeds give them a name that needs an alias."""
 
-  barriers = itertools.count(1)
+  barriers = itertools.count(1 << 30)
 
   def __init__(self, sides, sequence, seed):
     name = f"_{sequence}-{seed}-{'long' * 30}" if seed % 2 else f"{sequence}-{seed}"
     self.sides, self.name, self.seed, self.random, self.problems = sides, name, seed, random.Random(name), []
     self.fields = {**dict.fromkeys(("Name", "Topic", "ResourceName", "GroupId", "Key", "TransactionalId", "V3AndBelowTransactionalId"), name),
-                   "TimeoutMs": 60000, "timeoutMs": 60000, "ReplicaId": -1, "Acks": -1, "ForgottenTopicsData": [], "Assignments": [], "Configs": []}
+                   "TimeoutMs": 60000, "timeoutMs": 60000, "ReplicaId": -1, "Acks": -1, "ForgottenTopicsData": [], "Assignments": [], "Configs": [],
+                   "AllowAutoTopicCreation": 0}
+    self.opaque = ()  # fields whose positive values each side may choose
     self.offered = {api["ApiKey"]: api for api in sides[1].ask("ApiVersions", 3, {})["ApiKeys"]}
     for side in sides:
       side.ids = {}
+      side.disconnect()
 
   def version(self, api, first=0, last=99):
     specification = self.sides[0].specification(f"{api}Request")
@@ -87,6 +113,8 @@ class Run:
   def unlisted(self, case, answers):
     found = []
     for difference in oracle.differences(*answers):
+      if difference[0] in self.opaque and min(difference[1:]) > 0:
+        continue
       rows = [row for row in DIFFERENCES if re.match(row[1], case) and all(wanted in (ANY, got) for wanted, got in zip(row[2:], difference))]
       SEEN.extend(rows)
       found += [] if rows else [difference]
@@ -100,11 +128,11 @@ class Run:
   def ask(self, api, case="", versions=(), **fields):
     """Returns Kafka's answer. `versions` holds the first and perhaps the last version that suit the case."""
     version, fields, case = self.version(api, *versions), {**self.fields, **fields}, f"{api}: {case}"
-    if api == "Fetch":  # the gateway reads ahead, and learns a little later that the partition has changed
+    if api in ("Fetch", "Metadata"):  # the gateway learns a little later that a partition or its replicas have changed
       return self.settle(case, version, lambda side: side.ask(api, version, fields))
     answers = [side.ask(api, version, fields) for side in self.sides]
     if api in ADMIN and "OK" in find(answers[0], "ErrorCode"):
-      self.await_broker()
+      self.await_brokers(fields["Name"] or self.name)
     return self.compare(case, version, answers)
 
   def settle(self, case, version, read):
@@ -115,17 +143,21 @@ class Run:
 
   def start(self, api, lane, case="", versions=(), **fields):
     """For a request that may wait for others. Returns a function that does the rest of `ask`."""
-    version = self.version(api, *versions)
-    waits = [side.send(api, version, {**self.fields, **fields}, lane) for side in self.sides]
-    return lambda: self.compare(f"{api}: {case}", version, [wait() for wait in waits])
+    version, fields = self.version(api, *versions), {**self.fields, **fields}
+    waits = [side.send(api, version, fields, lane) for side in self.sides]
+    return lambda: self.compare(f"{api}: {case}", version, [side.ask(api, version, fields) if oracle.TRANSIENT.search(str(answer := wait())) else answer
+                                                            for side, wait in zip(self.sides, waits)])
 
-  def await_broker(self):
-    """Kafka's controller answers before its broker has applied a change. The broker has done so once it shows the second change after it."""
+  def await_brokers(self, topic):
+    """Both sides answer before all brokers have applied a change. One of Kafka's has done so once it shows the second change after it."""
+    kafka, ours = self.sides
     for _ in range(2):
-      value, kafka = str(next(self.barriers)), self.sides[0]
-      fields = {"ResourceType": 4, "Name": "log.flush.interval.ms", "Value": value + "000000", "ConfigurationKeys": None}
+      fields = {"ResourceType": 4, "Name": "max.connections", "Value": str(next(self.barriers)), "ConfigurationKeys": None}
       kafka.ask("IncrementalAlterConfigs", 1, fields)
-      wait_for(lambda fields=fields: fields["Value"] in find(kafka.ask("DescribeConfigs", 1, fields), "Value"), 120, "Kafka applies a change")
+      wait_for(lambda fields=fields: all(fields["Value"] in find(kafka.ask("DescribeConfigs", 1, fields, node), "Value") for node in kafka.nodes), 120,
+               "Kafka applies a change")
+    wait_for(lambda: len({len(find(ours.ask("Metadata", 4, {**self.fields, "Name": topic}, node), "LeaderId")) for node in ours.nodes}) == 1, 120,
+             "the gateways apply a change")
 
   def await_both(self, api, version, condition, **fields):
     for side in self.sides:
@@ -133,7 +165,7 @@ class Run:
 
   def create(self, partitions):
     """Returns the topic's id."""
-    return find(self.ask("CreateTopics", versions=(7,), NumPartitions=partitions, ReplicationFactor=1), "TopicId")[0]
+    return find(self.ask("CreateTopics", versions=(7,), NumPartitions=partitions, ReplicationFactor=3), "TopicId")[0]
 
   def shuffled(self, cases, times=1):
     return self.random.sample(list(cases) * times, len(cases) * times)
@@ -167,6 +199,7 @@ def records(run):
       data = draw(producer=(producer, *claim)) if claim else draw()
       answer = run.ask("Produce", step, Records=patched(data, 35, ">q", -1) if step == "no maximum" else data, Acks=-1 if claim else choose([1, -1]))
       end += count(data) * (find(answer, "ErrorCode") == ["OK"])
+      run.await_both("ListOffsets", 1, lambda answer, end=end: find(answer, "Offset") == [end], Timestamp=-1)  # acks=1 does not wait for that
       if step not in claims:
         sequence, sent = sequence + count(data), [*sent, data]
     run.ask("Fetch", FetchOffset=choose([run.random.randint(0, end), run.random.randint(0, end), end, end + 1, -1]), IsolationLevel=choose([0, 1]))
@@ -179,7 +212,7 @@ def records(run):
            "count too high": patched(good, 57, ">i", 3), "count 0": patched(good, 57, ">i", 0), "last delta": patched(good, 23, ">i", 5),
            "record length": patched(good, 61, ">b", 2), "control": patched(good, ATTRIBUTES_AT, ">h", CONTROL),
            "append time": patched(good, ATTRIBUTES_AT, ">h", 8), "unknown codec": patched(good, ATTRIBUTES_AT, ">h", 7),
-           "not gzip": patched(good, ATTRIBUTES_AT, ">h", 1), "future": draw(times_ms=[1 << 42] * 5), "too large": batch(bytes(300000)),
+           "not gzip": patched(good, ATTRIBUTES_AT, ">h", 1), "future": draw(times_ms=[1 << 42] * 5), "too large": batch(bytes(1100000)),
            "negative sequence": draw(producer=(8, 0, -1)), "unknown producer": draw(producer=(9, 0, 5)),
            "late start of an epoch": draw(producer=(11, 1, 5)),
            "no transactional id": patched(draw(producer=(10, 0, 0), compression=0), ATTRIBUTES_AT, ">h", TRANSACTIONAL)}
@@ -215,10 +248,10 @@ def topics(run):
     return {"NumPartitions": -1, "ReplicationFactor": -1, "Assignments": [{"PartitionIndex": index, "BrokerIds": list(nodes)}]}
 
   choose = run.random.choice
-  run.fields.update(NumPartitions=1, ReplicationFactor=1, ResourceType=2, ConfigurationKeys=["retention.ms"], TopicNames=[run.name])
-  creations = {"plain": {"NumPartitions": 2}, "placed": placed(1), "retention": setting("retention.ms", "86400000"),
+  run.fields.update(NumPartitions=1, ReplicationFactor=3, ResourceType=2, ConfigurationKeys=["retention.ms"], TopicNames=[run.name])
+  creations = {"plain": {"NumPartitions": 2}, "placed": placed(1, 3), "retention": setting("retention.ms", "86400000"),
                "dry": {"validateOnly": 1, "versions": (0, 6)},  # later versions have an id, which Kafka invents
-               "no partitions": {"NumPartitions": choose([0, -2])}, "replicas": {"ReplicationFactor": choose([0, 2, -2])},
+               "no partitions": {"NumPartitions": choose([0, -2])}, "replicas": {"ReplicationFactor": choose([0, 4, -2])},
                "name": {"Name": choose(["", "a/b", "..", "x" * 250])}, "twice": {"Topics": [{}, {}]},
                "unknown node": placed(9), "node twice": placed(1, 1), "hole": placed(1, index=1), "both": {**placed(1), "NumPartitions": 1},
                "unknown setting": setting("colour", "red"), "bad value": setting("retention.ms", choose(["soon", "-2", None]))}
@@ -233,7 +266,7 @@ def topics(run):
            ("IncrementalAlterConfigs", "delete", setting("retention.ms", None, 1)), ("IncrementalAlterConfigs", "append", setting("retention.ms", "1", 2)),
            ("DeleteTopics", "", {}),
            ("DeleteTopics", "unknown id", {"TopicNames": ["missing"], "Name": None, "TopicId": b"stranger" * 2}),
-           ("Metadata", "name", {"Name": choose(["a/b", "x" * 250])}), ("Metadata", "twice", {"Topics": [{}, {}]}),
+           ("Metadata", "name", {"Name": choose(["a/b", "x" * 250])}), ("Metadata", "twice", {"Topics": [{}, {}], "versions": (4,)}),
            ("DescribeConfigs", "name", {"ResourceName": "a/b"}), ("DescribeCluster", "", {"EndpointType": choose([1, 2])})]
   for api, case, fields in run.shuffled(cases):
     if "Alter" in api and case != "set":  # with two faults, either error is right
@@ -241,8 +274,14 @@ def topics(run):
     if api == "CreateTopics" and (case == "both" or choose([0, 0, 1])):
       run.ask("DeleteTopics")
     run.ask(api, case, **fields)
-    run.ask("Metadata")
-    run.ask("DescribeConfigs")
+    exists = find(run.ask("DescribeConfigs"), "ErrorCode") == ["OK"]
+    run.ask("Metadata", versions=(0 if exists else 4,))  # earlier versions make Kafka create the topic
+  other = {"Name": f"{run.name}-other", "TopicNames": [f"{run.name}-other"]}
+  run.ask("CreateTopics", "defaults", (5,), NumPartitions=-1, ReplicationFactor=-1, **other)
+  run.ask("DeleteTopics", **other)
+  run.ask("Metadata", "automatic creation", AllowAutoTopicCreation=1, **other)
+  wait_for(lambda: find(run.sides[0].ask("Metadata", 4, other), "LeaderId"), 120, "Kafka creates the topic")
+  run.ask("Metadata", "automatic creation", **other)
 
 
 def groups(run):
@@ -268,8 +307,8 @@ def groups(run):
               ("SyncGroup", "protocol", {**known, "ProtocolName": "other"}),
               ("JoinGroup", "timeout", {"SessionTimeoutMs": choose([1, 1 << 30])}), ("JoinGroup", "stranger", callers["stranger"]),
               ("JoinGroup", "no group", {"GroupId": ""}), ("JoinGroup", "no protocol", {"Protocols": []}), ("LeaveGroup", "stranger", callers["stranger"]),
-              ("LeaveGroup", "other group", {"GroupId": "missing", "MemberId": "stranger"}), ("DeleteGroups", "other group", {"GroupsNames": ["missing"]}),
-              ("OffsetDelete", "other group", {"GroupId": "missing"}), ("DescribeGroups", "other group", {"Groups": ["missing"]})]
+              ("LeaveGroup", "other group", {"GroupId": "missing", "MemberId": "stranger"}), ("DeleteGroups", "other group", MISSING),
+              ("OffsetDelete", "other group", {"GroupId": "missing"}), ("DescribeGroups", "other group", {**MISSING, "Groups": ["missing"]})]
     if members:
       cases += [("JoinGroup", "type", {"ProtocolType": "other"}), ("JoinGroup", "protocol", {"Protocols": [{"Name": "other"}]}), ("DeleteGroups", "", {}),
                 ("OffsetDelete", "", {})]
@@ -323,6 +362,157 @@ def groups(run):
     run.ask("OffsetCommit", case, **fields)
   for api in ("OffsetDelete", "OffsetFetch", "OffsetCommit", "DeleteGroups", "OffsetFetch", "DeleteGroups"):
     run.ask(api, "at the end")
+
+
+class Consumer:
+  """A member of a group with the consumer protocol, which has its own epoch and partitions on each side."""
+
+  def __init__(self, run, name, **fields):
+    self.run, self.epochs, self.owned = run, collections.defaultdict(int), collections.defaultdict(list)
+    self.joining = {"MemberId": name, "MemberEpoch": 0, "RebalanceTimeoutMs": 600000, "SubscribedTopicNames": [run.name], "TopicPartitions": [], **fields}
+    self.fields = {"MemberId": name, "TopicPartitions": lambda side: self.owned[side], **self.epoch(0),
+                   **{key: fields[key] for key in ("GroupId", "InstanceId") if key in fields}}
+    self.beat("join", **self.joining)
+
+  def epoch(self, delta):
+    return dict.fromkeys(("MemberEpoch", "GenerationIdOrMemberEpoch"), lambda side: self.epochs[side] + delta)
+
+  def note(self, side):
+    tap.equal(side.latest["ErrorCode"], 0, f"the error of a heartbeat to {type(side.site).__name__}")
+    self.epochs[side] = side.latest["MemberEpoch"]
+    if side.latest["Assignment"]:
+      self.owned[side] = side.latest["Assignment"]["TopicPartitions"]
+
+  def beat(self, case, **fields):
+    self.run.ask("ConsumerGroupHeartbeat", case, (int("SubscribedTopicRegex" in fields),), **{**self.fields, **fields})
+    for side in self.run.sides:
+      self.note(side)
+
+
+def reconcile(run, members, partitions):
+  """Send heartbeats until the members have equal shares of so many partitions. No partition may have two owners meanwhile."""
+  def is_done(side):
+    before = [(member.epochs[side], member.owned[side]) for member in members]
+    for member in members:
+      side.ask("ConsumerGroupHeartbeat", 1, {**run.fields, **member.fields})
+      member.note(side)
+      shares = [sum(find(one.owned[side], "Partitions"), []) for one in members]
+      tap.equal(len(set(sum(shares, []))), sum(map(len, shares)), f"the distinct partitions in {shares}")
+    return before == [(member.epochs[side], member.owned[side]) for member in members] and set(map(len, shares)) == {partitions // len(members)}
+
+  wait_for(lambda: all([is_done(side) for side in run.sides]), 120, "equal shares")
+
+
+def consumers(run):
+  """The consumer protocol"""
+  run.create(6)
+  run.opaque, choose, heartbeat = EPOCHS, run.random.choice, "ConsumerGroupHeartbeat"
+  run.fields.update(GroupIds=[run.name], GroupsNames=[run.name], PartitionIndexes=[0])
+  run.ask("ConsumerGroupDescribe", "unused")
+  first = Consumer(run, "first", RackId="rack", ServerAssignor=[None, "range", "uniform"][run.seed % 3])
+
+  def probe(members, partitions=6):
+    reconcile(run, members, partitions)
+    member = choose(members)
+    member.beat("steady", **choose([{}, {"TopicPartitions": None}]))
+    member.beat("all fields", **{**member.joining, **member.fields})
+    callers = {"member": {}, "future epoch": member.epoch(5), "stranger": {"MemberId": "stranger", "InstanceId": None}, "other group": MISSING,
+               "outsider": {"MemberId": None, "MemberEpoch": -1, "GenerationIdOrMemberEpoch": -1}}
+    for case, fields in run.shuffled(callers.items()):
+      for api in (heartbeat, "OffsetCommit", "OffsetFetch"):
+        run.ask(api, case, (1 if api == heartbeat else 9,), **{**member.fields, **fields}, CommittedOffset=run.random.randrange(100))
+    run.ask("ConsumerGroupDescribe", "stable")
+    run.ask("ListGroups", "consumers", (5,), StatesFilter=["Stable"], TypesFilter=choose([[], ["consumer"], ["classic"]]))
+
+  probe([first])
+  wrong = {"no group": {"GroupId": ""}, "no member": {"MemberId": ""}, "no timeout": {"RebalanceTimeoutMs": -1}, "no topics": {"SubscribedTopicNames": None},
+           "null partitions": {"TopicPartitions": None}, "partitions": {"TopicPartitions": first.fields["TopicPartitions"]}, "epoch": {"MemberEpoch": -3},
+           "not static": {"MemberEpoch": -2}, "stranger leaves": {"MemberEpoch": -1}, "empty instance": {"InstanceId": ""},
+           "leaves other group": {**MISSING, "MemberEpoch": -1},
+           "assignor": {"ServerAssignor": "other"}, **{text: {"SubscribedTopicRegex": text} for text in ("(", "a**", "(?=a)", r"(a)\1", "a{1001}")}}
+  for case, fields in run.shuffled(wrong.items()):
+    run.ask(heartbeat, case, (1,), **{**first.joining, "MemberId": "stranger", **fields})
+  for api in ("DeleteGroups", "OffsetDelete", "Heartbeat", "SyncGroup"):
+    run.ask(api, "consumers", (0, 4), **first.fields, GenerationId=first.fields["MemberEpoch"])
+  run.ask("DescribeGroups", "consumers", (5,), Groups=[run.name])
+  run.ask("OffsetCommit", "early version", (0, 8), **first.fields, CommittedOffset=1)
+  run.ask("OffsetCommit", "member", (9,), **first.fields)
+
+  stale = {**first.fields, **dict.fromkeys(first.epoch(0), dict(first.epochs).get), "TopicPartitions": dict(first.owned).get}
+  static = Consumer(run, "static", InstanceId="instance")
+  first.beat("must revoke")
+  run.ask("ConsumerGroupDescribe", "revoking")
+  run.ask("OffsetCommit", "revoking", (9,), **first.fields)
+  static.beat("waits")
+  first.beat("has revoked")
+  first.beat("lost response", MemberEpoch=stale["MemberEpoch"])
+  probe([first, static])
+  for api in (heartbeat, "OffsetCommit", "OffsetFetch"):
+    run.ask(api, "before a revocation", (0 if api == heartbeat else 9,), **stale)
+  run.ask(heartbeat, "instance in use", **{**static.joining, "MemberId": "stranger"})
+  run.ask(heartbeat, "unknown instance", **{**static.fields, "InstanceId": "other"})
+  static.beat("leaves for a while", MemberEpoch=-2)
+  run.ask("ConsumerGroupDescribe", "away")
+  successor = Consumer(run, "successor", InstanceId="instance")
+  run.ask(heartbeat, "replaced", **{**successor.fields, "MemberId": "static"})
+  third = Consumer(run, "third", SubscribedTopicNames=[], SubscribedTopicRegex=f"(?i)(none|{run.name.upper()})")
+  probe([first, successor, third])
+  run.ask("CreatePartitions", Count=12, Assignments=None)
+  probe([first, successor, third], 12)
+  earlier = dict(first.epochs)
+  third.beat("leaves", MemberEpoch=-1)
+  probe([first, successor], 12)
+  run.ask("OffsetCommit", "earlier epoch", (9,), MemberId="first", GenerationIdOrMemberEpoch=earlier.get)
+  for member in (first, successor):
+    member.beat("leaves", MemberEpoch=-1)
+  for api in ("OffsetCommit", "OffsetFetch", "DeleteGroups", "OffsetFetch"):
+    run.ask(api, "at the end")
+
+
+def join_alone(run, partitions, member=None):
+  """Let the group's only classic consumer join, and assign these partitions to itself. Returns the fields that identify it."""
+  topics = struct.pack(">hih", 0, 1, len(run.name)) + run.name.encode()
+  run.fields.update(SessionTimeoutMs=600000, ProtocolType="consumer", ProtocolName="range", Protocols=[{"Name": "range", "Metadata": topics + bytes(4)}])
+  name = (member or run.ask("JoinGroup", "first", (4,)))["MemberId"]
+  run.start("JoinGroup", 1, "consumer", (1,), MemberId=name, RebalanceTimeoutMs=600000)()
+  generations = {side: side.latest["GenerationId"] for side in run.sides}
+  member = {"MemberId": name, "GenerationId": generations.get, "GenerationIdOrMemberEpoch": generations.get}
+  share = topics + struct.pack(f">i{partitions}ii", partitions, *range(partitions), 0)
+  answers = [side.ask("SyncGroup", 5, {**run.fields, **member, "Assignments": [{"Assignment": share}]}) for side in run.sides]
+  run.compare("SyncGroup: consumer", 5, [{**answer, "Assignment": answer["Assignment"][2:len(topics) + 4]} for answer in answers])  # up to the count
+  return member
+
+
+def migration(run):
+  """A running group changes to the consumer protocol, and back"""
+  run.create(2)
+  run.opaque = (*EPOCHS, "GenerationId")
+  run.fields.update(GroupIds=[run.name], PartitionIndexes=[0])
+
+  def probe(case):
+    for api in ("Heartbeat", "OffsetCommit"):
+      run.ask(api, case, **classic, CommittedOffset=run.random.randrange(100))
+      run.ask(api, f"wrong generation, {case}", MemberId=classic["MemberId"], GenerationId=99, GenerationIdOrMemberEpoch=99)
+    run.ask("OffsetFetch", case)
+    run.ask("ConsumerGroupDescribe", case)
+
+  classic = join_alone(run, 2)
+  probe("classic")
+  newcomer = Consumer(run, "newcomer")
+  probe("converted")
+  run.ask("JoinGroup", "type", ProtocolType="other")
+  newcomer.beat("waits")
+  classic = join_alone(run, 0, classic)
+  reconcile(run, [newcomer], 1)
+  probe("mixed")
+  newcomer.beat("leaves", MemberEpoch=-1)
+  run.ask("Heartbeat", "alone again", **classic)
+  ours = run.sides[1]  # the gateway converts the group only after its members have joined once more
+  ours.ask("JoinGroup", 1, {**run.fields, **classic, "RebalanceTimeoutMs": 600000})
+  wait_for(lambda: find(ours.ask("ConsumerGroupDescribe", 0, run.fields), "ErrorCode") == ["GROUP_ID_NOT_FOUND"], 120, "a classic group")
+  classic = join_alone(run, 2, classic)
+  probe("classic again")
+  run.ask("LeaveGroup", **classic)
 
 
 def committed_values(side, fields):
@@ -415,10 +605,130 @@ def bumping_transactions(run):
   transactions(run, bumping=True)
 
 
-def case_of(sequence):
+@contextlib.contextmanager
+def kept_alive(run, member):
+  """Send the member's heartbeats in the background, because one side may take longer than a session to recover."""
+  def keep(side, node):
+    own = oracle.Side(side.site, side.specification)
+    fields = side.resolve(member.fields)
+    while not is_over.wait(3):
+      with contextlib.suppress(OSError, KeyError):
+        own.send("ConsumerGroupHeartbeat", 1, fields, node=node)()
+      own.disconnect()
+
+  is_over = threading.Event()
+  for pair in itertools.product(run.sides, sites.NODES):
+    threading.Thread(target=keep, args=pair, daemon=True).start()
+  try:
+    yield
+  finally:
+    is_over.set()
+
+
+def offline_partition(run, topic, member):
+  """The victim has the only replica of `topic`."""
+  def compare(api, versions, **fields):
+    version = run.version(api, *versions)
+    run.settle(f"{api}: offline", version, lambda side: side.send(api, version, {**run.fields, **fields})())
+
+  both = [{}, {"Name": topic, "Topic": topic}]
+  compare("Metadata", (5,), Name=topic, TopicId=None)
+  compare("Produce", (0, 12), Name=topic, TransactionalId=None, Records=batch(b"refused"))
+  compare("ListOffsets", (), Topics=both, Timestamp=-2)
+  compare("Fetch", (0, 12), Topics=both)
+  run.ask("OffsetCommit", "offline", Topics=both, **member, CommittedOffset=2)
+  run.ask("OffsetFetch", "offline", Topics=both)
+
+
+def survive(run, fault):
+  """The fault hits the machine that coordinates a group of each protocol and an open transaction."""
+  def key_at_victims(kind):
+    keys = (f"{run.name}-{number}" for number in range(1000))
+    return next((key for key in keys if all(side.coordinator(key, kind) == side.victim for side in run.sides)), f"{run.name}-elsewhere")
+
+  def produce(case, number):
+    for index in range(3):
+      run.ask("Produce", case, Index=index, TransactionalId=None, Records=batch(b"%d" % number, producer=(1 << 40, 0, number), times_ms=[THEN_MS]))
+
+  def transact(sequence):
+    for index in range(3):
+      run.ask("Produce", "open transaction", (12,), Index=index,
+              Records=lambda side: patched(batch(b"open", producer=(*side.ids[producer], sequence)), ATTRIBUTES_AT, ">h", TRANSACTIONAL))
+
+  def resume(case, number):
+    run.ask("Metadata", case, (5,), TopicId=None)
+    tap.equal(run.ask("Heartbeat", case, **classic)["ErrorCode"], "OK", "Kafka's answer in the same generation")
+    run.ask("DescribeGroups", case, Groups=[run.name])
+    before = dict(consumer.epochs), dict(consumer.owned)
+    consumer.beat(case)
+    tap.equal((consumer.epochs, consumer.owned), before, "the member's epochs and partitions")
+    for member in (classic, consumer.fields):
+      run.ask("OffsetFetch", case, (9,), **member, RequireStable=1)
+      run.ask("OffsetCommit", case, (9,), **member, CommittedOffset=number, CommittedMetadata=case)
+    produce("repeat", number - 1)
+    produce(case, number)
+    transact(number)
+    for index, level in itertools.product(range(3), (0, 1)):
+      run.ask("ListOffsets", case, (2,), PartitionIndex=index, Timestamp=-1, IsolationLevel=level)
+      run.ask("Fetch", case, Partition=index, FetchOffset=level, IsolationLevel=level)
+
+  run.fields.update(TopicId=run.create(3), PartitionIndexes=[0, 1], PartitionMaxBytes=1, MinBytes=1, TransactionTimeoutMs=900000)
+  run.opaque, lone = EPOCHS, f"{run.name}-lone"
+  classic = join_alone(run, 3)
+  for side in run.sides:
+    side.victim = side.coordinator(run.name)
+  run.ask("CreateTopics", Name=lone, NumPartitions=-1, ReplicationFactor=-1, Assignments=[{"BrokerIds": lambda side: [side.victim]}])
+  run.fields.update(TransactionalId=key_at_victims(1))
+  producer = run.ask("InitProducerId")["Producer"]
+  produce("", 0)
+  transact(0)
+  run.ask("TxnOffsetCommit", "open", (5,), Producer=producer, PartitionIndex=1, CommittedOffset=1, **classic)
+  run.ask("OffsetCommit", Topics=[{}, {"Name": lone}], **classic)
+  consumer = Consumer(run, "consumer", GroupId=key_at_victims(0))
+  reconcile(run, [consumer], 3)
+  run.ask("OffsetCommit", "member", (9,), **consumer.fields)
+  with kept_alive(run, consumer):
+    try:
+      for side in run.sides:
+        side.nodes.remove(side.victim)
+        fault(side.site, side.victim)
+      run.await_both("Metadata", 5, lambda answer: "victim" not in str([find(answer, field) for field in ("NodeId", "LeaderId", "IsrNodes")]))
+      resume("after a fault", 1)
+      offline_partition(run, lone, classic)
+    finally:
+      for side in run.sides:
+        side.site.heal()
+        side.nodes, side.victim = list(sites.NODES), None
+        side.disconnect()
+    resume("after a fault, healed", 2)
+  consumer.beat("leaves", MemberEpoch=-1)
+  run.ask("EndTxn", "commit", (5,), Producer=producer, Committed=1)
+  for index in range(3):
+    fields = {**run.fields, "Partition": index, "PartitionIndex": index}
+    run.settle("Fetch: committed", 4, lambda side, fields=fields: {"values": (values := committed_values(side, fields)), "all": len(values) == 6 or side})
+  run.settle("OffsetFetch: committed", 7, lambda side: side.ask("OffsetFetch", 7, {**run.fields, "Topics": None}))
+  run.ask("LeaveGroup", **classic)
+
+
+def restarted(run):
+  """Groups, producers and transactions while their coordinator restarts"""
+  survive(run, sites.Site.stop)
+
+
+def killed(run):
+  """Groups, producers and transactions when a machine is killed"""
+  survive(run, sites.Site.kill)
+
+
+def cut_off(run):
+  """Groups, producers and transactions when a machine is cut off"""
+  survive(run, sites.Site.cut)
+
+
+def case_of(sequence, seeds=SEEDS):
   def case(sides):
     unlisted = 0
-    for seed in SEEDS:
+    for seed in seeds:
       run = Run(sides, sequence.__name__, seed)
       try:
         sequence(run)
@@ -434,9 +744,12 @@ def case_of(sequence):
 
 def listed():
   """Each listed difference has occurred, and has its row in the manual"""
-  manual = "".join(jvm.read(f"{tap.SOURCE}/docs/kafka/{page}.md") for page in ("clients", "admin", "transactions"))
+  manual = "".join(jvm.read(f"{tap.SOURCE}/docs/kafka/{page}.md") for page in ("clients", "admin", "transactions", "consumer-protocol"))
   tap.equal([row for row in DIFFERENCES if row not in SEEN], [], "the differences that did not occur")
   tap.equal([row[0] for row in DIFFERENCES if f"\n| {row[0]} |" not in manual], [], "the subjects that the manual lacks")
 
 
-tap.run([*map(case_of, (records, topics, groups, transactions, bumping_transactions)), listed], lambda: oracle.running(spare_partitions=16))
+if __name__ == "__main__":
+  lab.enter_network()
+  tap.run([*map(case_of, (records, topics, groups, consumers, migration, transactions, bumping_transactions)),
+           case_of(restarted, SEEDS[::2]), case_of(killed, SEEDS[1::2]), case_of(cut_off, SEEDS[::2]), listed], oracle.running)

@@ -1,4 +1,4 @@
-"""One Apache Kafka broker beside a gateway. Both get each request, and their answers are compared.
+"""Three Apache Kafka brokers beside three gateways. Both sides get each request, and their answers are compared.
 
 The codec follows the specifications in Kafka's own jar, so it shares nothing with the gateway's table of messages.
 """
@@ -6,46 +6,26 @@ The codec follows the specifications in Kafka's own jar, so it shares nothing wi
 import contextlib
 import functools
 import json
-import os
 import re
-import socket
 import struct
-import subprocess
 import zipfile
 
-import gateways
 import jvm
+import sites
 import tap
-from cluster import Daemons, mortal, wait_for
+from cluster import Timeout, wait_for
 from transactional import Response, varint
 
 INTEGERS = {"bool": ">?", "int8": ">b", "int16": ">h", "int32": ">i", "int64": ">q"}
-ERRORS = {int(code): name for name, code in re.findall(r"KAFKA_(\w+) = (-?\d+),", jvm.read(f"{tap.SOURCE}/control/kafka/protocol/messages.h"))}
-TRANSIENT = re.compile("LEADER_NOT_AVAILABLE|NOT_LEADER_OR_FOLLOWER|COORDINATOR_(LOAD|NOT)|NOT_COORDINATOR|CONCURRENT_TRANSACTIONS")
-UNCOMPARED = {"ErrorMessage", "Port", "ClusterId", "TransactionStartTimeMs"}
+ERRORS = {78: "OFFSET_NOT_AVAILABLE"} | {
+    int(code): name for name, code in re.findall(r"KAFKA_(\w+) = (-?\d+),", jvm.read(f"{tap.SOURCE}/control/kafka/protocol/messages.h"))}
+TRANSIENT = re.compile("LEADER_NOT_AVAILABLE|NOT_LEADER_OR_FOLLOWER|COORDINATOR_(LOAD|NOT)|NOT_COORDINATOR|CONCURRENT_TRANSACTIONS|OFFSET_NOT_AVAILABLE")
+UNCOMPARED = {"ErrorMessage", "ClusterId", "TransactionStartTimeMs"}
 RANDOM = {"MemberId": "member", "Leader": "member", "TopicId": "topic"}  # fields whose values each side draws for itself
-ORDER = ("Name", "Topic", "PartitionIndex", "Index", "MemberId", "GroupId")
-BROKER = """
-process.roles=broker,controller
-node.id=1
-controller.quorum.voters=1@127.0.0.1:{controller}
-listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}
-controller.listener.names=CONTROLLER
-broker.session.timeout.ms=600000
-log.dirs={directory}/kafka
-log.index.size.max.bytes=4096
-log.cleaner.enable=false
-log.retention.ms=-1
-message.max.bytes=262144
-auto.create.topics.enable=false
-group.initial.rebalance.delay.ms=0
-offsets.commit.timeout.ms=60000
-offsets.topic.num.partitions=1
-offsets.topic.replication.factor=1
-transaction.state.log.num.partitions=1
-transaction.state.log.replication.factor=1
-transaction.state.log.min.isr=1
-"""
+ORDER = ("Name", "Topic", "PartitionIndex", "Index", "MemberId", "GroupId", "NodeId")
+BROKER_IDS = {"NodeId", "BrokerId", "LeaderId", "ControllerId", "ReplicaNodes", "IsrNodes", "OfflineReplicas"}
+PARTITION_FIELDS = {"Produce": ("Name", "Index"), "Fetch": ("Topic", "Partition"), "ListOffsets": ("Name", "PartitionIndex"),
+                    "DeleteRecords": ("Name", "PartitionIndex")}
 
 
 def covers(versions, version):
@@ -85,6 +65,8 @@ class Message:
     if kind == "uuid":
       return stream.read(16)
     if kind[0].isupper():
+      if kind == field["type"] and "nullableVersions" in field and stream.take(">b")[0] < 0:
+        return None
       value = {one["name"]: self.decode(one["type"], one, stream) for one in self.fields(kind, field)}
       for _ in range(stream.count() + 1 if self.is_flexible else 0):
         stream.count()
@@ -99,12 +81,25 @@ class Message:
     return stream.read(count).decode() if kind == "string" else stream.read(count)
 
 
-class Side:
-  """Kafka or the gateway. In requests and answers, names such as "member 2" stand for the ids that this side has drawn."""
+def order_of(element):
+  return [str(element.get(key)) for key in ORDER] if isinstance(element, dict) else element
 
-  def __init__(self, port, specification):
-    self.port, self.specification = port, specification
+
+class Side:
+  """A client of one site. In requests and answers, names such as "member 2" stand for the ids that this side has drawn.
+
+  The sides place leaders differently, so answers call a broker either "victim", if a fault is meant for it, or "other".
+  """
+
+  def __init__(self, site, specification):
+    self.site, self.specification = site, specification
+    self.nodes, self.victim = list(sites.NODES), None  # requests go only to `nodes`
     self.connections, self.ids = {}, {}
+    self.latest = None  # the latest answer, before it was normalized
+
+  def disconnect(self):
+    while self.connections:
+      self.connections.popitem()[1].socket.close()
 
   def name(self, kind, value):
     return next((name for name, known in self.ids.items() if known == value), None) or self.add_name(f"{kind} {len(self.ids)}", value)
@@ -125,39 +120,76 @@ class Side:
 
   def normalize(self, value, field=""):
     if isinstance(value, list):
-      return sorted((self.normalize(one) for one in value), key=lambda one: [str(one.get(key)) for key in ORDER] if isinstance(one, dict) else one)
+      return sorted((self.normalize(one, field) for one in value), key=order_of)
     if isinstance(value, dict):
+      value = dict(value)
+      if "Host" in value:
+        value["Host"] = value["Host"] == self.site.host(value.get("NodeId", value.get("BrokerId")))
+      if field == "TopicPartitions":  # an assignor may choose any partitions
+        value["Partitions"] = len(value["Partitions"])
       if "ProducerEpoch" in value and value["ProducerId"] >= 0:
         value["Producer"] = self.name("producer", (value.pop("ProducerId"), value.pop("ProducerEpoch")))
       return {name: self.normalize(one, name) for name, one in value.items() if name not in UNCOMPARED}
     if field in RANDOM and value and any(value) and value != "stranger":
       return self.name(RANDOM[field], value)
+    if field in BROKER_IDS and value in sites.NODES:
+      return "victim" if value == self.victim and (field != "ControllerId" or value not in self.nodes) else "other"
+    if field == "ClientHost":
+      return value.replace(self.site.NETWORK, "")
     if field == "Records":  # without the leader's epoch
       return value and value[:12] + bytes(4) + value[16:]
     return ERRORS.get(value, value) if field.endswith("ErrorCode") else value
 
-  def send(self, api, version, fields, lane=0):
-    """Returns a function that waits for the answer. Each lane is a connection."""
+  def coordinator(self, key, kind=0):
+    def found():
+      self.ask("FindCoordinator", 1, {"Key": key, "KeyType": kind})
+      return self.latest["ErrorCode"] or self.latest["NodeId"] in self.nodes
+
+    wait_for(found, 120, f"a coordinator of {key}")
+    return self.latest["NodeId"]
+
+  def route(self, api, fields):
+    """The broker to which a client would send the request, or None if any will do."""
+    if api in PARTITION_FIELDS:
+      topic, index = (fields.get(name, 0) for name in PARTITION_FIELDS[api])
+      self.send("Metadata", 4, {"Name": topic, "AllowAutoTopicCreation": 0})()
+      return dict(zip(find(self.latest, "PartitionIndex"), find(self.latest, "LeaderId"))).get(index)
+    if re.search("Group|Heartbeat|Offset[CDF]", api):
+      return self.coordinator(fields["GroupId"])
+    if re.search("Txn|Transactions|InitProducerId", api) and fields["TransactionalId"]:
+      return self.coordinator(fields["TransactionalId"], 1)
+    return None
+
+  def send(self, api, version, fields, lane=0, node=None):
+    """Returns a function that waits for the answer. Each lane has its own connections."""
     request, response = (Message(self.specification(api + kind), version) for kind in ("Request", "Response"))
-    connection = self.connections[lane] = self.connections.get(lane) or gateways.Connection(self.port)
+    node = node or self.route(api, fields)
+    key = (lane, node if node in self.nodes else self.nodes[0])
+    if key not in self.connections:
+      self.connections[key] = self.site.connect(key[1])
+      self.send("Heartbeat", 0, {}, *key)()  # move to the gateway's loop of groups now: it learns of topics from other loops only later
+    connection = self.connections[key]
     header = struct.pack(">hhih4s", request.top["apiKey"], version, 0, 4, b"test") + bytes(request.is_flexible)
     connection.send_frame(header + request.encode("Request", request.top, self.resolve(fields)))
 
     def receive():
       frame = connection.receive_frame()
       if frame is None:
-        self.connections.pop(lane).socket.close()
+        self.connections.pop(key).socket.close()
         return {"ErrorCode": "closed"}
       stream = Response(frame[4 + (response.is_flexible and api != "ApiVersions"):])
-      answer = response.decode("Response", response.top, stream)
+      self.latest = response.decode("Response", response.top, stream)
       tap.equal(stream.read(), b"", f"the bytes after {api} {version}")
-      return self.normalize(answer)
+      return self.normalize(self.latest)
 
     return receive
 
-  def ask(self, api, version, fields):
+  def ask(self, api, version, fields, node=None):
     """Like a client, repeat the request after a transient error."""
-    return wait_for(lambda: not TRANSIENT.search(str(answer := self.send(api, version, fields)())) and answer, 120, f"an answer to {api} {fields}")
+    try:
+      return wait_for(lambda: not TRANSIENT.search(str(answer := self.send(api, version, fields, node=node)())) and answer, 120, api)
+    except Timeout as timeout:
+      raise Timeout(f"{timeout}; {type(self.site).__name__} says {self.latest}") from None
 
 
 def find(answer, field):
@@ -168,46 +200,19 @@ def find(answer, field):
 
 
 def differences(theirs, ours, field=""):
-  """(field, Kafka's value, the gateway's value). Beside an error, the other fields mean nothing."""
+  """(field, Kafka's value, the gateway's value). Beside most errors, the other fields mean nothing."""
   if isinstance(theirs, dict) and isinstance(ours, dict):
-    has_error = {theirs.get("ErrorCode"), ours.get("ErrorCode")} - {None, "OK"}
+    has_error = {theirs.get("ErrorCode"), ours.get("ErrorCode")} - {None, "OK", "LEADER_NOT_AVAILABLE"}
     return [one for name in (["ErrorCode"] if has_error else {**theirs, **ours}) for one in differences(theirs.get(name), ours.get(name), name)]
   if isinstance(theirs, list) and isinstance(ours, list) and len(theirs) == len(ours):
     return [one for pair in zip(theirs, ours) for one in differences(*pair, field)]
   return [(field, theirs, ours)] if theirs != ours else []
 
 
-def is_listening(port):
-  with socket.socket() as probe:
-    return probe.connect_ex(("127.0.0.1", port)) == 0
-
-
 @contextlib.contextmanager
-def broker(jars, directory, port):
-  settings, output = os.path.join(directory, "kafka.properties"), os.path.join(directory, "kafka.out")
-  with open(settings, "w", encoding="utf-8") as text:
-    text.write(BROKER.format(directory=directory, port=port, controller=port + 1))
-  java = mortal(["java", *jvm.QUICK_START, "-Xmx512m", "-cp", jars, f"-Djava.io.tmpdir={directory}", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"])
-  subprocess.run([*java, "kafka.tools.StorageTool", "format", "-t", "A" * 21 + "w", "-c", settings], check=True, stdout=subprocess.DEVNULL, timeout=300)
-  with open(output, "wb") as out, subprocess.Popen([*java, "kafka.Kafka", settings], stdout=out, stderr=out) as process:
-    try:
-      wait_for(lambda: process.poll() is not None or is_listening(port), 300, "Kafka listens")
-      tap.check(process.poll() is None, f"Kafka has ended: {jvm.read(output)}")
-      yield
-    finally:
-      process.kill()
-
-
-@contextlib.contextmanager
-def running(spare_partitions):
-  """Kafka's side and the gateway's. The cluster has one node, so that the ids of brokers agree."""
-  jars = jvm.class_path()
-  # A batch that is out of order waits for three election timeouts.
-  settings = {"control": {"nodes": "1", "spare": str(spare_partitions)}, "dataplane": {"election_timeout_ms": "100", "heartbeat_ms": "20"}}
-  with (zipfile.ZipFile(next(jar for jar in jars.split(":") if "/kafka-clients-" in jar)) as archive,
-        gateways.running(("unused",), settings, nodes=1) as site, Daemons(site.nodes) as daemons, broker(jars, site.nodes.directory, site.port(1) + 1)):
-    daemons.start()
+def running():
+  """Kafka's side and the gateways'."""
+  jar = next(jar for jar in jvm.class_path().split(":") if "/kafka-clients-" in jar)
+  with zipfile.ZipFile(jar) as archive, sites.Kafka() as theirs, sites.Quorate() as ours:
     specification = functools.cache(lambda name: json.loads(re.sub(rb"(?m)^\s*//.*", b"", archive.read(f"common/message/{name}.json"))))
-    gateway = Side(site.port(1), specification)
-    gateway.ask("ListGroups", 0, {})  # move to the event loop of groups now: it learns of topics from other loops only later
-    yield Side(site.port(1) + 1, specification), gateway
+    yield Side(theirs, specification), Side(ours, specification)
