@@ -50,7 +50,7 @@ DIFFERENCES = [
     ("an offline partition", "ListOffsets: offline", "ErrorCode", "NOT_LEADER_OR_FOLLOWER", "LEADER_NOT_AVAILABLE"),
     ("a rebalance", "DescribeGroups: (preparing|completing)", "MemberAssignment", ANY, b""),
     ("leader epochs", "ListOffsets", "LeaderEpoch", ANY, -1),
-    ("leader epochs", "Metadata", "LeaderEpoch", ANY, ANY),
+    ("leader epochs", "Metadata", "LeaderEpoch", range(1 << 31), range(1, 1 << 31)),
     ("leader epochs", "Fetch: leader epoch", "ErrorCode", UNKNOWN_LEADER_EPOCH, "OK"),
     ("Metadata", "Metadata: automatic creation", "ErrorCode", "OK", "UNKNOWN_TOPIC_OR_PARTITION"),
     ("fetch sessions", "Fetch: new session", "SessionId", ANY, 0),
@@ -66,7 +66,7 @@ DIFFERENCES = [
 
     ("heartbeats", "ConsumerGroupHeartbeat", "HeartbeatIntervalMs", 5000, 3000),
     ("heartbeats", "ConsumerGroupHeartbeat", "HeartbeatIntervalMs", 5000, 500),
-    ("an unchanged assignment", "ConsumerGroupHeartbeat: (has revoked|lost response)", "Assignment", None, ANY),
+    ("an unchanged assignment", "ConsumerGroupHeartbeat: (has revoked|lost response|steady)", "Assignment", None, ANY),
     ("a commit with an earlier member epoch", "OffsetCommit: earlier epoch", "ErrorCode", "STALE_MEMBER_EPOCH", "OK"),
     ("a commit before version 9", "OffsetCommit: early version", "ErrorCode", "UNSUPPORTED_VERSION", "OK"),
     ("a static member", "ConsumerGroupDescribe: away", "GroupState", "Reconciling", "Stable"),
@@ -85,6 +85,10 @@ DIFFERENCES = [
     ("DescribeTransactions", "DescribeTransactions: offsets", "Partitions", ANY, 0),
 ]
 SEEN = []
+
+
+def fits(wanted, got):
+  return isinstance(got, int) and got in wanted if isinstance(wanted, range) else wanted in (ANY, got)
 
 
 class Run:
@@ -115,7 +119,7 @@ class Run:
     for difference in oracle.differences(*answers):
       if difference[0] in self.opaque and min(difference[1:]) > 0:
         continue
-      rows = [row for row in DIFFERENCES if re.match(row[1], case) and all(wanted in (ANY, got) for wanted, got in zip(row[2:], difference))]
+      rows = [row for row in DIFFERENCES if re.match(row[1], case) and all(map(fits, row[2:], difference))]
       SEEN.extend(rows)
       found += [] if rows else [difference]
     return found
@@ -705,7 +709,8 @@ def survive(run, fault):
   run.ask("EndTxn", "commit", (5,), Producer=producer, Committed=1)
   for index in range(3):
     fields = {**run.fields, "Partition": index, "PartitionIndex": index}
-    run.settle("Fetch: committed", 4, lambda side, fields=fields: {"values": (values := committed_values(side, fields)), "all": len(values) == 6 or side})
+    run.await_both("ListOffsets", 2, lambda answer: find(answer, "Offset")[0] >= 6, PartitionIndex=index, Timestamp=-1, IsolationLevel=1)
+    run.settle("Fetch: committed", 4, lambda side, fields=fields: {"values": committed_values(side, fields)})
   run.settle("OffsetFetch: committed", 7, lambda side: side.ask("OffsetFetch", 7, {**run.fields, "Topics": None}))
   run.ask("LeaveGroup", **classic)
 

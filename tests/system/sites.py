@@ -10,6 +10,7 @@ import signal
 import socket
 import subprocess
 import tempfile
+import time
 
 from kafka.protocol.metadata import MetadataRequest
 
@@ -119,7 +120,7 @@ class Site(contextlib.ExitStack):
       lab.ip("link", "set", self.machines[node].outer[0], "type", "bridge_slave", "state", "3")
       self.drop(node)
       self.start(node)
-    cluster.wait_for(lambda: all(map(self.is_healthy, NODES)), 300, f"{type(self).__name__} is healthy")
+    cluster.wait_for(lambda: all(map(self.is_healthy, NODES)) or time.sleep(0.5), 300, f"{type(self).__name__} is healthy")
 
   def is_healthy(self, node):
     """Whether this broker names all brokers, and all replicas as in sync."""
