@@ -282,9 +282,10 @@ bool kafka_offset_commit(struct kafka_request *request, struct kafka_offset_comm
 
 			if (kafka_request_awaits(request, topic->name, commit->index))
 				return false;
-			if (commit->offset < 0) /* KafkaJS resets an offset in this way. */
-				*commit = (struct kafka_commit_partition){.index = commit->index,
-									  .offset = -1};
+			if (commit->offset < 0) { /* KafkaJS resets an offset in this way. */
+				commit->offset = -1;
+				commit->metadata = (struct qr_span){0};
+			}
 		}
 	}
 	if (request->state == NULL) {
