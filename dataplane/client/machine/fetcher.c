@@ -399,12 +399,15 @@ static void note_current(struct dp_fetcher *fetcher, const struct wire_records *
 {
 	struct dp_client *client = fetcher->client;
 	qr_ns rtt_ns = client->now_ns - fetcher->asked_ns;
+	bool may_be_held = fetcher->config.follow && wait_ms_of(fetcher) > 1;
 
 	fetcher->committed = records->committed;
 	if (fetcher->known_end < records->committed)
 		fetcher->known_end = records->committed;
 	if (fetcher->first_slice && rtt_ns < (qr_ns)fetcher->config.wait_ms * 1000000u) {
-		dp_route_sample(client, &fetcher->route, rtt_ns);
+		/* A wait for records is no round trip, and would delay leaving a dead replica. */
+		if (!may_be_held || rtt_ns < fetcher->route.rtt.smoothed)
+			dp_route_sample(client, &fetcher->route, rtt_ns);
 		dp_read_window_sample(&fetcher->window, rtt_ns);
 		client->read_rto_floor_ns = qr_earlier(client->read_rto_floor_ns, 2 * rtt_ns);
 	}

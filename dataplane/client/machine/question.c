@@ -120,6 +120,8 @@ enum qr_error dp_client_ask_step(struct dp_client *client, const struct dp_quest
 		located.replicas = client->locate(client->locate_context, question->group);
 	if (located.replicas == 0)
 		located.replicas = known_nodes(client);
+	if (located.node == 0) /* or else each step would wait for a first replica that is down */
+		located.node = client->step_leaders[question->group % DP_BUCKETS];
 	pending = located.replicas != 0 ? start(client, WIRE_STEP, &located) : NULL;
 	if (pending == NULL)
 		return QR_AGAIN;
@@ -459,6 +461,7 @@ static enum qr_error receive_step(struct dp_client *client, qr_node from,
 		     (step->status == QR_STALE || qr_error_class(step->status) == QR_CLASS_CONFIG);
 	if (step->status != QR_OK && step->status != QR_DENIED && !is_refused)
 		return ask_again(client, pending, from, step->status, step->leader);
+	client->step_leaders[message->group % DP_BUCKETS] = from;
 	dp_pending_end(client, pending, step->status);
 	return QR_OK;
 }

@@ -268,6 +268,22 @@ static void following_goes_on(void **state)
 	assert_true(dp_client_stats(fake->client)->tx_datagrams < 2000);
 }
 
+static void held_reads_do_not_delay_leaving_a_dead_replica(void **state)
+{
+	(void)state;
+	start(34, 1, 100);
+	config.follow = true;
+	open_consumer();
+	fake_run(fake, SECOND / 10);
+	fake->delay_min_ns = fake->delay_max_ns = SECOND / 6; /* as if the node held each read */
+	fake_run(fake, 5 * SECOND);
+	fake->delay_min_ns = fake->delay_max_ns = SECOND / 10000;
+	fake->node_down[1] = true;
+	put(1, 100);
+	fake_run(fake, SECOND * 3 / 4);
+	assert_true(seen_next == 2);
+}
+
 /* What it has may not be all that there is. */
 static void a_replica_that_hears_no_leader_is_left(void **state)
 {
@@ -632,6 +648,7 @@ int main(void)
 		cmocka_unit_test_teardown(an_empty_or_reversed_range_gives_no_record, finish),
 		cmocka_unit_test_teardown(what_is_not_there_yet_is_waited_for, finish),
 		cmocka_unit_test_teardown(following_goes_on, finish),
+		cmocka_unit_test_teardown(held_reads_do_not_delay_leaving_a_dead_replica, finish),
 		cmocka_unit_test_teardown(a_replica_that_hears_no_leader_is_left, finish),
 		cmocka_unit_test_teardown(a_log_without_a_leader_is_waited_for, finish),
 		cmocka_unit_test_teardown(another_replica_is_asked_when_one_is_silent, finish),

@@ -1,4 +1,5 @@
 #include "consensus/wire/layout.h"
+#include "dataplane/client/machine/internal.h"
 #include "tests/unit/client/machine/fake.h"
 #include "tests/unit/unit.h"
 
@@ -232,6 +233,27 @@ static void an_idle_client_sleeps(void **state)
 	assert_true(dp_client_next_deadline(fake->client) == UINT64_MAX);
 }
 
+static void a_step_goes_to_the_node_that_answered_the_last_one(void **state)
+{
+	const struct wire_header header = {.from = 3, .cluster = FAKE_CLUSTER};
+	const struct dp_pending *pending = &fake->client->pending[0];
+	const struct dp_question ask = question();
+	const struct wire_step step = {0};
+	uint8_t bytes[512];
+	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+
+	(void)state;
+	assert_int_equal(dp_client_ask_step(fake->client, &ask, &step), QR_OK);
+	assert_int_equal(pending->route.target, 1);
+	wire_begin(&writer);
+	wire_put_step_reply(&writer, FAKE_GROUP,
+			    &(struct wire_step_reply){.request = pending->request});
+	fake_deliver(fake, bytes, wire_finish(&writer, &header));
+	assert_int_equal(answers, 1);
+	assert_int_equal(dp_client_ask_step(fake->client, &ask, &step), QR_OK);
+	assert_int_equal(pending->route.target, 3);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -248,6 +270,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(without_a_leader_the_tail_has_no_quorum, start,
 						finish),
 		cmocka_unit_test_setup_teardown(the_status_is_asked_of_one_core, start, finish),
+		cmocka_unit_test_setup_teardown(a_step_goes_to_the_node_that_answered_the_last_one,
+						start, finish),
 		cmocka_unit_test_setup_teardown(silence_has_an_end, start, finish),
 		cmocka_unit_test_setup_teardown(so_many_questions_and_no_more, start, finish),
 		cmocka_unit_test_setup_teardown(
