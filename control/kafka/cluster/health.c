@@ -114,6 +114,9 @@ bool kafka_health_judge(struct kafka_health *health, qr_ns patience_ns, qr_ns no
 	for (uint32_t p = 0; p < health->count; p++) {
 		struct kafka_partition_health *partition = &health->partitions[p];
 		qr_nodes answering = partition->replicas & ~health->silent;
+		bool is_hopeless =
+			health->hears_most &&
+			2 * qr_nodes_count(answering) < qr_nodes_count(partition->replicas);
 		qr_ns known_ns = now_ns;
 
 		if (qr_nodes_has(health->silent, partition->leader))
@@ -122,8 +125,9 @@ bool kafka_health_judge(struct kafka_health *health, qr_ns patience_ns, qr_ns no
 			continue;
 		/* Time alone proves nothing, because this process may have paused. */
 		for (qr_nodes left = answering; left != 0;)
-			known_ns = qr_earlier(known_ns, health->swept_ns[qr_nodes_take(&left)]);
-		partition->is_offline |= known_ns >= partition->leaderless_ns + patience_ns;
+			known_ns = qr_earlier(known_ns, health->reported_ns[qr_nodes_take(&left)]);
+		partition->is_offline |=
+			known_ns >= partition->leaderless_ns + (is_hopeless ? 0 : patience_ns);
 		offline_count += partition->is_offline;
 		is_electing |= !partition->is_offline ||
 			       2 * qr_nodes_count(answering & ~partition->failed) >

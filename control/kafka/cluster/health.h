@@ -27,8 +27,9 @@ struct kafka_health {
 	struct kafka_partition_health *partitions; /* by group; the owner frees them */
 	uint32_t count;
 	_Atomic uint32_t offline_count;
-	qr_nodes silent;		 /* the nodes that have stopped answering */
-	qr_ns swept_ns[QR_NODE_MAX + 1]; /* a node has reported all its partitions since then */
+	qr_nodes silent;		    /* the nodes that have stopped answering */
+	bool hears_most;		    /* of the nodes, so the gateway is not cut off */
+	qr_ns reported_ns[QR_NODE_MAX + 1]; /* a node has reported all its partitions since then */
 };
 
 /** Add and remove partitions, so that the table matches the cluster's description. */
@@ -38,7 +39,8 @@ void kafka_health_list(struct kafka_health *health, const struct dp_cluster_view
 bool kafka_health_take(struct kafka_health *health, qr_node node,
 		       const struct wire_status_group *report, qr_ns now_ns);
 /**
- * Mark the partitions that have had no leader for `patience_ns` as offline.
+ * Mark the partitions that have had no leader for `patience_ns` as offline. A partition needs no
+ * such time if most of its replicas are silent, and most nodes are not.
  * Returns true if a partition may be about to get a leader.
  */
 bool kafka_health_judge(struct kafka_health *health, qr_ns patience_ns, qr_ns now_ns);

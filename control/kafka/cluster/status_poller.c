@@ -16,63 +16,69 @@
 
 static void on_answer(void *context, const struct dp_answer *answer);
 
-static void ask(struct kafka_sweep *sweep)
+static void ask(struct kafka_node_poll *poll)
 {
-	const struct dp_question question = {.node = sweep->node,
-					     .core = sweep->core,
-					     .first = sweep->first,
+	const struct dp_question question = {.node = poll->node,
+					     .core = poll->core,
+					     .first = poll->first,
 					     .timeout_ns = TIMEOUT_NS,
 					     .on_answer = on_answer,
-					     .context = sweep};
+					     .context = poll};
 
-	if (sweep->core == 0 && sweep->first == 0)
-		sweep->began_ns = dp_time_now();
-	sweep->is_asking = dp_client_ask_status(sweep->poller->machine, &question) == QR_OK;
+	if (poll->core == 0 && poll->first == 0)
+		poll->began_ns = dp_time_now();
+	poll->is_asking = dp_client_ask_status(poll->poller->machine, &question) == QR_OK;
 }
 
-static void miss(struct kafka_sweep *sweep)
+/** Returns false if the pass has ended, after the last core. */
+static bool next_core(struct kafka_node_poll *poll)
 {
-	if (++sweep->miss_count < MISSES_MAX)
-		return;
-	sweep->poller->heard &= ~qr_nodes_of(sweep->node);
-	sweep->core = 0; /* the node may return with fewer cores */
-	sweep->first = 0;
+	poll->first = 0;
+	if (++poll->core < poll->core_count)
+		return true;
+	poll->core = 0;
+	if (poll->miss_count < poll->core_count) /* a core has answered in this pass */
+		poll->poller->health.reported_ns[poll->node] = poll->began_ns;
+	return false;
+}
+
+static void miss(struct kafka_node_poll *poll)
+{
+	if (++poll->miss_count >= MISSES_MAX)
+		poll->poller->heard &= ~qr_nodes_of(poll->node);
+	(void)next_core(poll); /* a stuck core must not hide the later ones */
 }
 
 /** Returns true if the next page is due at once. */
-static bool take_page(struct kafka_sweep *sweep, const struct wire_status_reply *page, qr_ns now_ns)
+static bool take_page(struct kafka_node_poll *poll, const struct wire_status_reply *page,
+		      qr_ns now_ns)
 {
-	struct kafka_status_poller *poller = sweep->poller;
-	qr_ns *swept_ns = &poller->health.swept_ns[sweep->node];
+	struct kafka_status_poller *poller = poll->poller;
 
-	sweep->miss_count = 0;
-	sweep->due_ns = now_ns + PAUSE_NS;
-	poller->heard |= qr_nodes_of(sweep->node);
+	poll->miss_count = 0;
+	poll->core_count = page->cores;
+	poll->due_ns = now_ns + PAUSE_NS;
+	poller->heard |= qr_nodes_of(poll->node);
 	for (uint32_t g = 0; g < page->group_count; g++) {
-		if (kafka_health_take(&poller->health, sweep->node, &page->groups[g], now_ns))
+		if (kafka_health_take(&poller->health, poll->node, &page->groups[g], now_ns))
 			poller->changed_ns = now_ns;
 	}
-	sweep->first += page->group_count;
-	if (page->group_count == 0 || sweep->first >= page->total) {
-		sweep->first = 0;
-		if (++sweep->core >= page->cores) {
-			sweep->core = 0;
-			*swept_ns = sweep->began_ns;
-			return false;
-		}
-	}
-	return ++sweep->page_count < PAGES_MAX || *swept_ns < poller->changed_ns;
+	poll->first += page->group_count;
+	if ((page->group_count == 0 || poll->first >= page->total) && !next_core(poll))
+		return false;
+	return ++poll->page_count < PAGES_MAX ||
+	       poller->health.reported_ns[poll->node] < poller->changed_ns;
 }
 
 static void on_answer(void *context, const struct dp_answer *answer)
 {
-	struct kafka_sweep *sweep = context;
+	struct kafka_node_poll *poll = context;
 
-	sweep->is_asking = false;
+	poll->is_asking = false;
 	if (answer->error != QR_OK) {
-		miss(sweep);
-	} else if (take_page(sweep, &answer->status, dp_time_now())) {
-		ask(sweep);
+		miss(poll);
+	} else if (take_page(poll, &answer->status, dp_time_now())) {
+		ask(poll);
 	}
 }
 
@@ -83,6 +89,7 @@ void kafka_status_poller_tick(struct kafka_status_poller *poller, struct quorate
 	qr_ns patience_ns = (OFFLINE_MS + OFFLINE_ELECTIONS * config->election_timeout_ms) * DP_MS;
 	qr_nodes was_silent = poller->health.silent;
 	qr_ns now_ns = dp_time_now();
+	size_t prompt_count = 0;
 
 	if (poller->round != view.round)
 		kafka_health_list(&poller->health, &view, now_ns);
@@ -91,19 +98,21 @@ void kafka_status_poller_tick(struct kafka_status_poller *poller, struct quorate
 	poller->nodes = 0;
 	poller->health.silent = ~(qr_nodes)1; /* a removed node stays in this set */
 	for (size_t n = 0; n < view.node_count; n++) {
-		struct kafka_sweep *sweep = &poller->sweeps[view.nodes[n].node];
+		struct kafka_node_poll *poll = &poller->polls[view.nodes[n].node];
 
-		sweep->poller = poller;
-		sweep->node = view.nodes[n].node;
-		poller->nodes |= qr_nodes_of(sweep->node);
-		if (sweep->miss_count < MISSES_MAX)
-			poller->health.silent &= ~qr_nodes_of(sweep->node);
-		if (!sweep->is_asking && now_ns >= sweep->due_ns) {
-			sweep->page_count = 0;
-			ask(sweep);
+		poll->poller = poller;
+		poll->node = view.nodes[n].node;
+		poller->nodes |= qr_nodes_of(poll->node);
+		prompt_count += poll->miss_count == 0;
+		if (poll->miss_count < MISSES_MAX)
+			poller->health.silent &= ~qr_nodes_of(poll->node);
+		if (!poll->is_asking && now_ns >= poll->due_ns) {
+			poll->page_count = 0;
+			ask(poll);
 		}
 	}
 	poller->heard &= poller->nodes;
+	poller->health.hears_most = 2 * prompt_count > view.node_count;
 	if (kafka_health_judge(&poller->health, patience_ns, now_ns) ||
 	    poller->health.silent != was_silent)
 		poller->changed_ns = now_ns;

@@ -9,10 +9,11 @@
 #include "dataplane/config/config.h"
 
 /** A pass over all pages of STATUS of one node's cores. */
-struct kafka_sweep {
+struct kafka_node_poll {
 	struct kafka_status_poller *poller;
 	qr_node node;
 	uint8_t core;
+	uint8_t core_count;
 	uint32_t first;
 	bool is_asking;
 	uint32_t page_count; /* since the last pause */
@@ -28,8 +29,8 @@ struct kafka_status_poller {
 	uint64_t round; /* of the description that `health` lists */
 	qr_nodes nodes;
 	qr_nodes heard;	  /* the nodes that have answered, and have not become silent since */
-	qr_ns changed_ns; /* sweeps hurry until they have seen everything after this time */
-	struct kafka_sweep sweeps[QR_NODE_MAX + 1];
+	qr_ns changed_ns; /* polls hurry until they have seen everything after this time */
+	struct kafka_node_poll polls[QR_NODE_MAX + 1];
 };
 
 void kafka_status_poller_tick(struct kafka_status_poller *poller, struct quorate_client *client,

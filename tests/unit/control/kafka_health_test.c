@@ -33,11 +33,11 @@ static struct kafka_partition_health lead(qr_node node, qr_term term, qr_index c
 	return kafka_health_of(&health, GROUP);
 }
 
-static bool is_offline_after(unsigned seconds, qr_nodes swept)
+static bool is_offline_after(unsigned seconds, qr_nodes reported)
 {
 	now_ns += seconds * KAFKA_SECOND;
-	while (swept != 0)
-		health.swept_ns[qr_nodes_take(&swept)] = now_ns;
+	while (reported != 0)
+		health.reported_ns[qr_nodes_take(&reported)] = now_ns;
 	(void)kafka_health_judge(&health, 3 * KAFKA_SECOND, now_ns);
 	assert_int_equal(health.offline_count, kafka_health_of(&health, GROUP).is_offline);
 	return health.offline_count != 0;
@@ -91,12 +91,25 @@ static void only_fresh_reports_make_a_partition_offline(void **state)
 	assert_false(lead(2, 6, 11, 11).is_offline);
 }
 
+static void a_partition_without_most_replicas_is_offline_at_once(void **state)
+{
+	(void)state;
+	health.silent = qr_nodes_of(1) | qr_nodes_of(2);
+	assert_false(is_offline_after(1, ALL));
+	health.hears_most = true;
+	health.silent = qr_nodes_of(1);
+	assert_false(is_offline_after(0, ALL));
+	health.silent |= qr_nodes_of(2);
+	assert_true(is_offline_after(0, ALL));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(a_deposed_leader_does_not_lower_the_epoch, start),
 		cmocka_unit_test_setup(a_follower_is_in_sync_while_it_keeps_up, start),
 		cmocka_unit_test_setup(only_fresh_reports_make_a_partition_offline, start),
+		cmocka_unit_test_setup(a_partition_without_most_replicas_is_offline_at_once, start),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

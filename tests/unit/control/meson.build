@@ -21,6 +21,9 @@ unit_tests += {
   'control/kafka_health': {'deps': [ctl_kafka_dep]},
   'control/kafka_regex': {'deps': [ctl_kafka_dep]},
   'control/kafka_sasl': {'deps': [ctl_kafka_dep]},
+  'control/kafka_status_poller': {
+    'deps': [ctl_kafka_dep, declare_dependency(link_args: '-Wl,--wrap=dp_admin_view,--wrap=dp_admin_machine,--wrap=dp_client_ask_status')],
+  },
   'control/log_settings': {'deps': [ctl_reconciler_dep], 'sources': control_records},
   'control/metrics': {'deps': [ctl_metrics_dep]},
   'control/metrics_alerts': {'script': files('metrics_alerts.sh'), 'tools': ['prometheus'], 'long': true, 'gate': true, 'timeout': 180},
