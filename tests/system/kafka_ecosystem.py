@@ -143,6 +143,20 @@ def migration(site):
     equal(process.returncode, 0, f"the status with {strategy}, after {errors[-3000:]}")
 
 
+def outage(site):
+  """librdkafka's transactions commit offsets again after all gateways were down"""
+  command = mortal([*confluent_python(), "outage.py", site.bootstrap()])
+  with subprocess.Popen(command, cwd=WORK, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+    try:
+      for action in (site.kill_all, site.start):
+        tap.check(process.stdout.readline(), "the producer has ended")
+        action()
+        print(file=process.stdin, flush=True)
+      equal(process.wait(180), 0, "the producer's status")
+    finally:
+      process.kill()
+
+
 def kafkajs(site):
   """kafkajs follows the scenario, with the one compression that it has built in"""
   download("npm", "ci", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund", "--fetch-retries=0", "--fetch-timeout=30000")
@@ -167,4 +181,5 @@ def rsyslog(site):
   equal(stored_codecs(site, "syslog", [0, len(lines) - 1]), {"lz4"}, "the stored compressions")
 
 
-tap.run([franz_go, sarama, confluent, migration, kafkajs, rsyslog], running)
+if __name__ == "__main__":
+  tap.run([franz_go, sarama, confluent, migration, outage, kafkajs, rsyslog], running)

@@ -34,6 +34,8 @@
 #define PIPELINE_MAX_BYTES (8u << 20)
 #define STALLED_NS (30 * KAFKA_SECOND) /* in the middle of a request or a response */
 #define IDLE_NS (600 * KAFKA_SECOND)   /* as Kafka's connections.max.idle.ms */
+#define HUNG_NS (2 * KAFKA_SECOND)
+#define CACHED_NS (900 * KAFKA_SECOND) /* librdkafka remembers an unused coordinator so long */
 
 static void set_busy(struct kafka_connection *connection, bool is_busy)
 {
@@ -425,6 +427,18 @@ void kafka_connection_destroy(struct kafka_connection *connection)
 	free(connection);
 }
 
+/*
+ * After AddOffsetsToTxn, librdkafka waits for the group's coordinator that it remembers, even if it
+ * has dropped that broker (librdkafka#5511). It looks for another only when one of its connections
+ * opens or closes. A producer that is merely slow connects again, and keeps its transaction.
+ */
+static bool may_hang(const struct kafka_connection *connection, qr_ns now_ns)
+{
+	return connection->is_librdkafka && connection->has_added_offsets &&
+	       now_ns >= connection->active_ns + HUNG_NS &&
+	       now_ns < connection->gateway->brokers.changed_ns + CACHED_NS;
+}
+
 size_t kafka_connection_tick(struct kafka_connection *connection)
 {
 	qr_ns now_ns = connection->gateway->now_ns;
@@ -435,7 +449,8 @@ size_t kafka_connection_tick(struct kafka_connection *connection)
 		size_bytes += kafka_request_bytes(request);
 	if (size_bytes != 0 && now_ns >= connection->active_ns + STALLED_NS) {
 		kafka_connection_close(connection, "a client that stalled for 30 seconds");
-	} else if (now_ns >= connection->active_ns + IDLE_NS || kafka_sasl_is_over(connection)) {
+	} else if (now_ns >= connection->active_ns + IDLE_NS || kafka_sasl_is_over(connection) ||
+		   may_hang(connection, now_ns)) {
 		kafka_connection_close(connection, NULL);
 	}
 	return size_bytes + connection->sequences.room_bytes +

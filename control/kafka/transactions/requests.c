@@ -139,6 +139,7 @@ bool kafka_add_offsets(struct kafka_request *request, struct kafka_add_offsets_r
 	if (!kafka_transaction_run(request->state))
 		return false;
 	out->error = error_for(request->state, FENCED_VERSION);
+	request->connection->has_added_offsets = out->error == KAFKA_OK;
 	return true;
 }
 
@@ -149,6 +150,7 @@ bool kafka_end_transaction(struct kafka_request *request, struct kafka_end_trans
 						request->dialect.version >= BUMPING_VERSION};
 	struct kafka_transaction *transaction = request->state;
 
+	request->connection->has_added_offsets = false;
 	if (transaction == NULL) {
 		request->state = transaction = kafka_transaction_create(
 			request, &producer,
