@@ -13,8 +13,7 @@
 #include "dataplane/partition/sessions.h"
 
 #define DP_TRANSACTIONS_SMALL 256u /* Format 3 holds so many parts. */
-#define DP_ROWS_PER_TRANSACTION                                                                    \
-	8u /* Format 4 holds dp_partition_limits.table_rows divided by this. */
+#define DP_ROWS_PER_TRANSACTION 8u /* Format 4 holds one part for so many of `table_rows`. */
 
 struct dp_partition_limits;
 struct dp_partition_state;

@@ -304,9 +304,10 @@ static void run_gateway(struct gateway *gateway, bool is_calm)
 		if (connections[c].answered < connections[c].received)
 			sim_client_wake(world, gateway->client->id, world->now_ns);
 		if (!is_calm && connections[c].queued < connections[c].received &&
-		    sim_between(world, 0, 80) == 0)
+		    sim_between(world, 0, 80) == 0) {
 			gateway->resumes_ns =
 				world->now_ns + sim_between(world, 0, 8) * STORY_SECOND;
+		}
 		serve(&connections[c]);
 	}
 }
