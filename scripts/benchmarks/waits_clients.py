@@ -1,6 +1,6 @@
 """The clients of waits_bench.py, whose programs are in tests/system/ecosystem/waits.
 
-A program gets the brokers, a group and topics. It sends a record to each topic every 20 ms, and reads the topics as the group's only member.
+A program gets the brokers, a group and topics. It sends a record to each topic every 50 ms, and reads the topics as the group's only member.
 It prints lines "EVENT VALUE TIME". Times are in microseconds, and a record's value is the time of its sending. Only the first topic is measured,
 so the other records have the value 0, as has the event "assigned".
 """

@@ -24,7 +24,7 @@ public class Waits implements ConsumerRebalanceListener {
     var topics = List.of(arguments).subList(2, arguments.length);
     var producer = new KafkaProducer<>(Map.of("bootstrap.servers", arguments[0]), new StringSerializer(), new StringSerializer());
     new Thread(() -> consume(arguments[0], arguments[1], topics)).start();
-    for (;; Thread.sleep(20)) {
+    for (;; Thread.sleep(50)) {
       var value = now();
       report("sent", value);
       producer.send(new ProducerRecord<>(topics.get(0), value, value), (metadata, error) -> report(error == null ? "acked" : "failed", value));

@@ -34,7 +34,7 @@ def produce():
     producer.produce(topics[0], value, value, on_delivery=on_delivery)
     for topic in topics[1:]:
       producer.produce(topic, b"0")
-    time.sleep(0.02)
+    time.sleep(0.05)
     producer.poll(0)
 
 

@@ -26,7 +26,7 @@ func connect(options ...kgo.Opt) *kgo.Client {
 
 func produce(topics []string) {
 	producer := connect()
-	for range time.Tick(20 * time.Millisecond) {
+	for range time.Tick(50 * time.Millisecond) {
 		value := fmt.Append(nil, time.Now().UnixMicro())
 		report("sent", value)
 		producer.Produce(context.Background(), &kgo.Record{Topic: topics[0], Key: value, Value: value}, func(_ *kgo.Record, err error) {
