@@ -104,4 +104,5 @@ def producers(site):
   wait_for(lambda: warns(site), 60, "the warning")
 
 
-tap.run([groups, open_transactions, transactional_ids, producers], lambda: gateways.running(LOGS, {"storage": {"sessions": "4096", "snapshot": "16M"}}, nodes=1))
+tap.run([groups, open_transactions, transactional_ids, producers],
+        lambda: gateways.running(LOGS, {"storage": {"sessions": "4096", "snapshot": "16M"}}, nodes=1))
