@@ -89,7 +89,13 @@ static void retire(struct dp_transactions *table, qr_index index)
 		if (dp_transaction_has_memo(oldest)) {
 			remember_memo(table, oldest);
 		} else if (oldest->is_committed) {
-			dp_outcomes_put(&table->outcomes, oldest->key, oldest->time_ns);
+			const struct dp_transaction_key *latest =
+				dp_transactions_outcome(table, &oldest->key);
+
+			/* A passed transaction may get its mark after its successor. */
+			if (!dp_transaction_is_relayed(oldest) || latest == NULL ||
+			    latest->number < oldest->key.number)
+				dp_outcomes_put(&table->outcomes, oldest->key, oldest->time_ns);
 		} else if (oldest->filled != 0) {
 			remember_abort(table, oldest);
 		}

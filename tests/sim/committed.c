@@ -190,7 +190,7 @@ static void add_chunks(struct sim_world *world, struct sim_log *log, qr_group gr
 
 		if (chunk.session != 0 || count != 0) /* a resolver's mark has no session */
 			add_to_session(world, log, &chunk);
-		if (chunk.kind == WIRE_CHUNK_PART && chunk.subject != WIRE_RELAYED_SUBJECT)
+		if (chunk.kind == WIRE_CHUNK_PART)
 			sim_verdicts_chunk(world, group, &chunk, &records);
 		for (uint32_t r = 0; r < count; r++) {
 			struct wire_record record = {0};

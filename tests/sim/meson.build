@@ -90,6 +90,11 @@ sim_tests = {
   'leaders': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'logs': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'long': true},
   'network': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
+  'passing': {
+    'deps': [sim_world_dep, declare_dependency(link_args: '-Wl,--wrap=dp_steps_request,--wrap=sim_verdicts_chunk,--wrap=sim_verdicts_cursor')],
+    'sources': files('story.c'),
+    'timeout': 300,
+  },
   'paxos': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'registry': {'deps': [ctl_registry_dep], 'sources': files('registry.c', 'registry_judge.c') + registry_rig, 'timeout': 300},
   'relayed': {'deps': [sim_world_dep, ctl_kafka_dep, declare_dependency(link_args: sim_wrapped)], 'sources': files('story.c'), 'timeout': 300},

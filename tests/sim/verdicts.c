@@ -222,6 +222,8 @@ void sim_verdicts_chunk(struct sim_world *world, qr_group group, const struct st
 	struct wire_part header;
 
 	QR_ASSERT(wire_next_part(body, &header) == QR_OK);
+	if (chunk->subject == WIRE_RELAYED_SUBJECT)
+		return; /* passing_test.c judges relayed transactions. */
 	transaction = sim_verdicts_get(world, header.id.number);
 	part = &transaction->parts[group];
 	count->refusals += chunk->refusal != QR_OK;
@@ -346,6 +348,8 @@ void sim_verdicts_check_table(struct sim_world *world, qr_node node, qr_group gr
 	for (uint32_t p = 0; p < table->count && table->parts[p]->opened <= applied; p++) {
 		const struct dp_transaction *part = table->parts[p];
 
+		if (dp_transaction_is_relayed(part))
+			continue;
 		digest += digest_of(part->key.transactor, part->key.number,
 				    SIM_FATE_OPEN + dp_index_is_within(part->prepared, applied) +
 					    dp_index_is_within(part->marked, applied));

@@ -210,8 +210,10 @@ static void start(struct dp_resolver *resolver, const struct wire_undecided_part
 		if (resolution->phase == DP_RESOLUTION_DONE) {
 			idle = resolution;
 		} else if (resolution->part.id.transactor == part->id.transactor &&
-			   resolution->part.id.number == part->id.number) {
-			return;
+			   resolution->part.id.number == part->id.number &&
+			   (resolution->phase != DP_RESOLUTION_MARK || resolution->count != 0 ||
+			    resolution->part.group == part->group)) {
+			return; /* Without the home's list, a resolution marks only its own part. */
 		}
 	}
 	QR_ASSERT(idle != NULL); /* the resolver asks only with room for a full reply */

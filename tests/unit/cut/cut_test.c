@@ -194,6 +194,7 @@ static void plan_relayed(struct script *script)
 {
 	unsigned early = some_of(script->groups);
 	unsigned filled = rig.has_empty_parts ? some_of(script->groups) : script->groups;
+	bool is_passed = below(2) == 0;
 
 	plan(script, LIST, early);
 	plan(script, ADD, early & filled);
@@ -206,9 +207,10 @@ static void plan_relayed(struct script *script)
 		return;
 	}
 	plan(script, COMMIT, 1u << KAFKA_HOME);
+	plan(script, RELEASE, is_passed);
 	plan(script, FINISH, filled);
 	plan(script, FORGET, 1u << KAFKA_HOME);
-	plan(script, RELEASE, 1);
+	plan(script, RELEASE, !is_passed);
 }
 
 static void begin(struct script *script, unsigned actor, bool is_relayed)
