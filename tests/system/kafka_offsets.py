@@ -2,6 +2,7 @@
 """The offsets of Kafka's groups: long metadata, offline partitions, expiry, and Quorate's own tools."""
 
 import json
+import time
 
 from confluent_kafka import Consumer
 from kafka.protocol.admin import DeleteGroupsRequest, ListGroupsRequest
@@ -106,6 +107,7 @@ def an_offline_partition_stalls_nothing(site):
   busy, right, wrong = (join(site, group) for group in ("busy", "right", "wrong"))
   equal([commit(site, who, "lone", 2) for who in (busy, right, "idle", "gone")], [0] * 4, "the commits")
   site.nodes.kill(3)
+  equal(fetch(site, "busy", "lone")[0], 2, "a provisional offset")
   equal((commit(site, busy, "lone", 7, "m" * 200), commit(site, busy, "events", 1)), (0, 0), "commits during the outage")
   equal([fetch(site, group, "lone")[0] for group in ("busy", "right", "wrong")], [7, 2, -1], "the offsets during the outage")
   equal(commit(site, right, "lone", 2), 0, "an unchanged commit")
@@ -198,6 +200,18 @@ def a_real_consumer_skips_nothing(site):
   consumer.close()
 
 
+def a_deferred_commit_skips_no_later_record(site):
+  """If a partition returns without the records that a deferred commit covers, as after a restore, the group reads their replacements"""
+  site.nodes.kill(3)
+  equal(commit(site, "ahead", "lone", 13), 0, "the commit")
+  site.kill_all()
+  time.sleep(10)  # The gateway allows clocks to differ by so much.
+  site.nodes.start(3)
+  site.nodes.quorate("append", "lone", input=b"x\n" * 5)
+  site.start(1)
+  equal(wait_for_data(lambda: groups_of(site, "lone").get("ahead"), 60, "the cursor")["lag_records"], 5, "the lag")
+
+
 def only_unused_offsets_expire(site):
   """The offsets of an empty group expire, but not those of a quiet member, nor those that Quorate's own reader has taken over"""
   site.flags = ("--offsets-retention", "6s")
@@ -210,7 +224,8 @@ def only_unused_offsets_expire(site):
 
 
 TESTS = [metadata_and_offsets_are_as_large_as_in_kafka, tools_see_the_members, an_offline_partition_stalls_nothing,
-         a_deferred_commit_rewinds_no_later_reader, transactions_go_on_without_their_input, a_real_consumer_skips_nothing, only_unused_offsets_expire]
+         a_deferred_commit_rewinds_no_later_reader, transactions_go_on_without_their_input, a_real_consumer_skips_nothing,
+         a_deferred_commit_skips_no_later_record, only_unused_offsets_expire]
 
 if __name__ == "__main__":
   tap.run(TESTS, lambda: gateways.running(LOGS))

@@ -10,7 +10,7 @@
 #include "consensus/base/search.h"
 
 #define MINUTE_NS (60 * KAFKA_SECOND)
-#define HOUR_NS (60 * MINUTE_NS)
+#define IDLE_NS (5 * MINUTE_NS)				 /* between two reviews of an unused row */
 #define ROWS_MAX_BYTES (KAFKA_MEMBERS_MAX_BYTES / 4 * 3) /* empty groups leave room for members */
 
 /* ---- rows ---- */
@@ -167,6 +167,7 @@ bool kafka_position_restore(struct kafka_group *group, const struct kafka_positi
 	position->index = (qr_index)image->index;
 	position->idle_ns = (uint64_t)image->idle_ns;
 	position->deferred_ms = (uint64_t)image->deferred_ms;
+	position->changed_ms = (uint64_t)image->changed_ms;
 	position->lowest = image->lowest;
 	position->is_transactional = image->is_transactional != 0;
 	position->is_exact = position->idle_ns != 0;
@@ -346,11 +347,12 @@ bool kafka_position_is_safe(const struct kafka_position *position)
 		(!position->is_transactional || (position->is_exact && position->idle_ns != 0)));
 }
 
-/* A member that began at a provisional offset may have skipped records. */
-static bool may_change(const struct kafka_position *position)
+/* Another gateway may serve the partition already, from a provisional offset that is wrong. */
+static bool may_change(const struct kafka_position *position, bool is_transactional)
 {
 	return position->group->home->state != KAFKA_HOME_ABSENT &&
-	       (position->state != KAFKA_PROVISIONAL || position->group->member_count == 0);
+	       (position->state != KAFKA_PROVISIONAL || position->group->member_count == 0 ||
+		(position->offset >= 0 && !is_transactional));
 }
 
 static void defer(struct kafka_position *position, int64_t offset, const struct qr_note *note,
@@ -369,8 +371,14 @@ static void defer(struct kafka_position *position, int64_t offset, const struct 
 bool kafka_position_defer(struct kafka_position *position, int64_t offset,
 			  const struct qr_note *note, uint64_t wall_ms)
 {
-	if (!may_change(position) || position->pending != NULL)
-		return kafka_position_has(position, offset, note);
+	bool is_unchanged = kafka_position_has(position, offset, note);
+
+	if (!may_change(position, position->is_transactional) || position->pending != NULL ||
+	    (is_unchanged && position->state == KAFKA_PROVISIONAL &&
+	     position->group->member_count != 0))
+		return is_unchanged;
+	if (position->state != KAFKA_DEFERRED || position->offset != offset)
+		position->changed_ms = wall_ms;
 	defer(position, offset, note, wall_ms);
 	return true;
 }
@@ -391,25 +399,27 @@ bool kafka_positions_admit(const struct kafka_group *group, struct wire_transact
 		for (uint32_t p = 0; other->home == group->home && p < other->position_count; p++) {
 			struct kafka_position *row = &other->positions[p];
 
-			if (row->pending != NULL && row->pending->id.transactor == id.transactor
-				    ? row->pending->id.number != id.number
-				    : row->is_transactional && !kafka_position_is_durable(row))
+			if ((row->pending != NULL && row->pending->id.transactor == id.transactor &&
+			     row->pending->id.number != id.number) ||
+			    (row->is_transactional && !kafka_position_is_durable(row)))
 				return false;
 		}
 	}
 	return true;
 }
 
-bool kafka_position_hold(struct kafka_position *position, const struct kafka_pending *pending)
+bool kafka_position_hold(struct kafka_position *position, const struct kafka_pending *pending,
+			 uint64_t wall_ms)
 {
 	bool is_own = kafka_position_awaits(position, pending->id);
 
 	if (is_own && pending->offset < position->pending->offset)
 		return true; /* As with a claim, a late request changes nothing. */
-	if ((!is_own && (position->pending != NULL || !may_change(position))) ||
+	if ((!is_own && (position->pending != NULL || !may_change(position, true))) ||
 	    !set_pending(position, pending))
 		return false;
 	position->is_transactional = true;
+	position->changed_ms = wall_ms;
 	store(position);
 	return true;
 }
@@ -442,6 +452,7 @@ static bool is_abandoned(const struct kafka_position *position, const struct qr_
 /**
  * True if another client has moved the cursor since a deferred offset was committed. An offset from
  * `lowest` up to the deferred one may be a late write of this group, as may a transaction's mark.
+ * Members may have started at the row's offset in spite of an earlier reset, so that counts too.
  */
 static bool is_overtaken(const struct kafka_position *position, const struct qr_cursor *cursor)
 {
@@ -449,7 +460,17 @@ static bool is_overtaken(const struct kafka_position *position, const struct qr_
 
 	return position->state == KAFKA_DEFERRED && cursor->index > position->index &&
 	       (offset_of(cursor) > position->offset || is_reset) &&
-	       cursor->time_ns / KAFKA_MS > position->deferred_ms;
+	       (cursor->time_ns / KAFKA_MS > position->deferred_ms ||
+		(is_reset && position->group->member_count != 0));
+}
+
+/* A restore has dropped records that the group read. A cursor beyond `end` means a wrong clock. */
+void kafka_position_bound(struct kafka_position *position, qr_offset cursor, qr_offset end)
+{
+	if (position->state != KAFKA_DEFERRED || position->offset <= (int64_t)end || cursor > end)
+		return;
+	defer(position, (int64_t)end, &position->note, position->deferred_ms);
+	kafka_classic_evict_all(position->group);
 }
 
 /** Renew the cursor of a group with members, and let that of an empty group expire. */
@@ -461,7 +482,7 @@ static enum kafka_review review_age(struct kafka_position *position, const struc
 
 	position->is_used = false;
 	position->review_ns = UINT64_MAX;
-	review_within(position, qr_earlier(was_used ? MINUTE_NS : HOUR_NS, retention_ns / 4));
+	review_within(position, qr_earlier(was_used ? MINUTE_NS : IDLE_NS, retention_ns / 4));
 	if (position->offset < 0 || cursor->member != 0 || clock->now_ns == 0)
 		return KAFKA_REVIEW_DONE;
 	if (position->group->member_count != 0 || was_used) {

@@ -45,6 +45,7 @@ struct kafka_position {
 	qr_index index;	  /* of the entry that wrote that offset */
 	uint64_t idle_ns; /* the nodes' time since which the row has been unused; 0: it is in use */
 	uint64_t deferred_ms;  /* when the deferred offset was committed, since 1970 */
+	uint64_t changed_ms;   /* when a deferred or pending offset last changed, since 1970 */
 	int64_t lowest;	       /* of the row's offsets since just before its first deferred one */
 	bool is_transactional; /* an offset that is too low would break exactly-once delivery */
 	struct kafka_pending *pending; /* or NULL; other commits and stable fetches wait for it */
@@ -109,7 +110,8 @@ bool kafka_position_awaits(const struct kafka_position *position, struct wire_tr
  */
 bool kafka_positions_admit(const struct kafka_group *group, struct wire_transaction_id id);
 /** Keep the offset of a transaction whose part is open. Returns false if the row cannot. */
-bool kafka_position_hold(struct kafka_position *position, const struct kafka_pending *pending);
+bool kafka_position_hold(struct kafka_position *position, const struct kafka_pending *pending,
+			 uint64_t wall_ms);
 /** Take what the group's home says of a transaction's part. `position` may be NULL. */
 void kafka_position_resolve(struct kafka_position *position, struct wire_transaction_id id,
 			    enum wire_transaction_state state, uint64_t wall_ms);
@@ -120,6 +122,8 @@ bool kafka_position_stage(struct kafka_position *position, const struct qr_note 
 struct qr_span kafka_position_metadata(const struct kafka_position *position,
 				       const struct qr_note *digest);
 
+/** Lower a deferred offset to `end`: later records were appended after `changed_ms`. */
+void kafka_position_bound(struct kafka_position *position, qr_offset cursor, qr_offset end);
 /**
  * Compare a row with its cursor. This may evict the group's members, or remove the row. Unless the
  * result is DONE, the caller carries it out, and calls again with the partition's next reply.

@@ -79,6 +79,7 @@ static void save_position(const struct kafka_position *position, struct kafka_po
 		.index = (int64_t)position->index,
 		.idle_ns = (int64_t)position->idle_ns,
 		.deferred_ms = (int64_t)position->deferred_ms,
+		.changed_ms = (int64_t)position->changed_ms,
 		.lowest = position->lowest,
 		.is_transactional = (int8_t)position->is_transactional,
 		.texts.at = kafka_pool_take(pool, KAFKA_TEXTS_MAX, sizeof(struct kafka_text)),

@@ -18,8 +18,9 @@
 #define RETRY_NS (500 * KAFKA_MS)
 #define ANNOUNCE_NS (3 * KAFKA_SECOND)
 #define LEASE_MS 10000
+#define SKEW_MS 10000 /* between the gateway's clock and append times */
 
-enum step { FREE, ANNOUNCE, CONFIRM, CURSOR, OUTCOME };
+enum step { FREE, ANNOUNCE, SEARCH, CONFIRM, CURSOR, OUTCOME };
 
 struct job {
 	struct kafka_gateway *gateway;
@@ -29,6 +30,8 @@ struct job {
 	qr_node confirmed;	       /* this node has shown that it leads */
 	struct wire_cursor cursor;     /* has the group's name in every step */
 	struct wire_transaction_id id; /* OUTCOME */
+	uint64_t changed_ms;	       /* the row's, when the job was queued */
+	qr_offset end; /* SEARCH has found the first record that was appended later */
 };
 
 struct kafka_upkeep {
@@ -51,6 +54,8 @@ static enum step review(struct job *job, const struct dp_answer *answer)
 	if (job->step == OUTCOME) {
 		kafka_position_resolve(position, job->id, answer->step.state, ctl_clock_wall_ms());
 	} else if (position != NULL) {
+		if (job->changed_ms == position->changed_ms)
+			kafka_position_bound(position, answer->cursor.cursor.offset, job->end);
 		next = kafka_position_review(position, &answer->cursor,
 					     answer->from == job->confirmed);
 	}
@@ -74,6 +79,9 @@ static void on_answer(void *context, const struct dp_answer *answer)
 	job->is_asked = false;
 	if (answer->error != QR_OK || job->step == ANNOUNCE) {
 		job->step = FREE;
+	} else if (job->step == SEARCH) {
+		job->end = answer->found.offset;
+		job->step = CONFIRM;
 	} else if (job->step == CONFIRM) {
 		job->confirmed = answer->from;
 		job->step = CURSOR;
@@ -91,6 +99,7 @@ static void ask(struct kafka_gateway *gateway, struct job *job)
 	struct dp_question question = {
 		.timeout_ns = TIMEOUT_NS, .on_answer = on_answer, .context = job};
 	struct wire_heartbeat heartbeat = {.member = WIRE_RELAYED_MEMBER};
+	struct dp_client *machine = gateway->machine;
 	struct kafka_group *group;
 
 	(void)kafka_group_find(&gateway->groups, kafka_text(job->cursor.name), &group);
@@ -103,20 +112,21 @@ static void ask(struct kafka_gateway *gateway, struct job *job)
 	question.replicas = dp_location_of(partition).replicas;
 	question.node = job->confirmed != 0 ? job->confirmed : dp_location_of(partition).node;
 	if (job->step == CONFIRM) {
-		job->is_asked = dp_client_ask_tail(gateway->machine, &question) == QR_OK;
+		job->is_asked = dp_client_ask_tail(machine, &question) == QR_OK;
+	} else if (job->step == SEARCH) {
+		question.time_ns = (job->changed_ms + SKEW_MS) * KAFKA_MS;
+		job->is_asked = dp_client_ask_time(machine, &question) == QR_OK;
 	} else if (job->step == OUTCOME) {
 		const struct wire_step look = {.id = job->id, .subject = WIRE_RELAYED_SUBJECT};
 
-		job->is_asked = dp_client_ask_step(gateway->machine, &question, &look) == QR_OK;
+		job->is_asked = dp_client_ask_step(machine, &question, &look) == QR_OK;
 	} else if (job->step == CURSOR) {
-		job->is_asked =
-			dp_client_ask_cursor(gateway->machine, &question, &job->cursor) == QR_OK;
+		job->is_asked = dp_client_ask_cursor(machine, &question, &job->cursor) == QR_OK;
 	} else {
 		heartbeat.lease_ms = group->member_count != 0 ? LEASE_MS : 0;
 		heartbeat.held.words[0] = group->member_count;
 		memcpy(heartbeat.name, group->name, sizeof(heartbeat.name));
-		job->is_asked =
-			dp_client_ask_heartbeat(gateway->machine, &question, &heartbeat) == QR_OK;
+		job->is_asked = dp_client_ask_heartbeat(machine, &question, &heartbeat) == QR_OK;
 	}
 }
 
@@ -125,6 +135,7 @@ static void ask(struct kafka_gateway *gateway, struct job *job)
 static void queue(struct kafka_gateway *gateway, const struct kafka_group *group, struct job job)
 {
 	job.gateway = gateway;
+	job.end = INT64_MAX;
 	job.cursor.slot = WIRE_CURSOR_WITH_AGES;
 	memcpy(job.cursor.name, group->name, sizeof(group->name));
 	kafka_buffer_add(&gateway->upkeep->waiting, &job, sizeof(job));
@@ -158,7 +169,7 @@ static bool queue_review(struct kafka_gateway *gateway, struct kafka_position *p
 {
 	bool is_urgent = position->state != KAFKA_SETTLED;
 	bool was_missing = position->is_missing;
-	struct job job = {.step = CURSOR, .partition = position->partition};
+	struct job job = {.partition = position->partition, .changed_ms = position->changed_ms};
 
 	if (position->pending != NULL) { /* The row stays due until the outcome is known. */
 		job.step = OUTCOME;
@@ -166,6 +177,7 @@ static bool queue_review(struct kafka_gateway *gateway, struct kafka_position *p
 		queue(gateway, position->group, job);
 		return true;
 	}
+	job.step = position->state == KAFKA_DEFERRED ? SEARCH : CURSOR;
 	if (!is_urgent && gateway->upkeep->review_count++ >= REVIEWS_MAX)
 		return true;
 	position->is_missing =

@@ -7,6 +7,7 @@
  * then, every later owner of its partitions sees the claims, and waits for their outcome.
  * While a group has two coordinators, a partition refuses the member that lags (positions.c).
  */
+#include "control/base/clock.h"
 #include "control/kafka/groups/commits.h"
 #include "control/kafka/server/fanout.h"
 #include "control/kafka/transactions/transaction.h"
@@ -19,6 +20,7 @@ struct commit {
 	struct kafka_fanout *fanout;
 	struct kafka_item *held;	       /* the offsets that go into rows */
 	struct kafka_committed_partition home; /* the result of the item for the group's home */
+	bool has_held; /* A second join then keeps a restore from cutting off the rows' image. */
 	uint8_t headers[KAFKA_FANOUT_WIDTH][WIRE_PART_HEADER_MAX];
 };
 
@@ -85,7 +87,7 @@ static int16_t hold(struct kafka_request *request, bool holds)
 		    (position->pending != NULL && !kafka_position_awaits(position, pending.id)) ||
 		    (holds &&
 		     (kafka_commit_stage(coordinator, in->group, item, &pending.note) == NULL ||
-		      !kafka_position_hold(position, &pending))))
+		      !kafka_position_hold(position, &pending, ctl_clock_wall_ms()))))
 			error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	}
 	return error;
@@ -130,6 +132,7 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 	struct kafka_committed_partition *result = query->item->out;
 	struct kafka_position *position = kafka_position_find(&request->gateway->groups, in->group,
 							      query->item->location.group);
+	struct commit *commit = request->state;
 
 	if (answer->error == QR_OK && wanted != NULL && kafka_commit_must_read(query)) {
 		kafka_position_learn(position, &answer->cursor);
@@ -147,9 +150,11 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 		result->error = kafka_commit_explain(answer->error);
 	} else if (answer->step.state != WIRE_TRANSACTION_OPEN) {
 		result->error = KAFKA_INVALID_PRODUCER_EPOCH;
-	} else if (wanted == NULL) {
+	} else if (wanted == NULL && !commit->has_held) {
 		result->error = hold(request, true);
-	} else if (in->generation >= 0) {
+		commit->has_held = true;
+		return result->error != KAFKA_OK;
+	} else if (wanted != NULL && in->generation >= 0) {
 		kafka_position_committed(&request->gateway->groups, in->group,
 					 query->item->location.group, (qr_offset)wanted->offset);
 	}

@@ -205,7 +205,7 @@ static bool has_predecessor(const struct dp_transactions *table, struct wire_tra
 
 /**
  * Within a transaction an offset only rises, so a late copy of a step changes nothing.
- * A header without an offset opens an empty part, whose outcome the partition remembers.
+ * A header without an offset opens an empty part, or extends it over the log's latest entries.
  * @param limit  the group must not have come further, or the result is QR_STALE.
  */
 static enum qr_error claim(struct dp_core *core, struct dp_group *group,
@@ -219,11 +219,9 @@ static enum qr_error claim(struct dp_core *core, struct dp_group *group,
 	if (header->holder.member != 0 || header->participants.size_bytes != 0 ||
 	    header->id.number == WIRE_ANY_NUMBER)
 		return QR_MALFORMED;
-	if (part != NULL && offset->member == 0)
-		return QR_OK;
 	if (has_predecessor(&group->partition->transactions, header->id))
 		return QR_BUSY;
-	if (part != NULL && part->offset.member != 0) {
+	if (part != NULL && part->offset.member != 0 && offset->member != 0) {
 		if (memcmp(part->offset.name, offset->name, sizeof(offset->name)) != 0)
 			return QR_LOCKED;
 		if (offset->until < part->offset.until ||

@@ -91,11 +91,43 @@ static void a_claim_waits_for_the_mark_of_its_predecessor(void **state)
 	assert_int_equal(join(header, WIRE_ANY_OFFSET), QR_OK);
 }
 
+static void a_late_mark_leaves_the_latest_outcome(void **state)
+{
+	struct wire_part header = {.id = {group->config.group + 1, TRANSACTOR, 2}};
+
+	(void)state;
+	assert_int_equal(join(header, WIRE_ANY_OFFSET), QR_OK);
+	header.id.number = 1;
+	assert_int_equal(join(header, WIRE_ANY_OFFSET), QR_OK);
+	mark(0, WIRE_STEP_FINISH);
+	mark(0, WIRE_STEP_FINISH);
+	header.id.number = 2;
+	assert_int_equal(join(header, WIRE_ANY_OFFSET), QR_OK);
+	assert_int_equal(table->count, 0);
+}
+
+/* The cut keeps a committed part up to its last chunk, and so keeps what lies before that chunk. */
+static void each_join_of_an_empty_part_is_logged(void **state)
+{
+	const struct wire_part header = {.id = {group->config.group + 1, TRANSACTOR, 1}};
+
+	(void)state;
+	for (unsigned round = 0; round < 2; round++) {
+		qr_index last = group->partition->last;
+
+		assert_int_equal(join(header, WIRE_ANY_OFFSET), QR_OK);
+		assert_true(group->partition->last > last);
+	}
+	assert_int_equal(table->count, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(the_memo_is_that_of_the_latest_transaction, set_up),
 		cmocka_unit_test_setup(a_claim_waits_for_the_mark_of_its_predecessor, set_up),
+		cmocka_unit_test_setup(a_late_mark_leaves_the_latest_outcome, set_up),
+		cmocka_unit_test_setup(each_join_of_an_empty_part_is_logged, set_up),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -44,6 +44,7 @@ STRUCT(position_image)
 	INT(64, index, 0, ON, 0)
 	INT(64, idle_ns, 0, ON, 0)
 	INT(64, deferred_ms, 0, ON, 0)
+	INT(64, changed_ms, 0, ON, 0)
 	INT(64, lowest, 0, ON, 0)
 	INT(8, is_transactional, 0, ON, 0)
 	LIST(pending_image, pending, 0, ON, NEVER) /* at most one */

@@ -117,13 +117,75 @@ static void only_a_wrong_provisional_offset_evicts(void **state)
 		assert_false(kafka_position_is_durable(row()));
 		kafka_position_learn(row(), &reply);
 		assert_true(defer(10));
-		assert_false(defer(12));
+		assert_false(is_transactional && defer(12));
+		assert_int_equal(row()->state, KAFKA_PROVISIONAL);
 		assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
 		assert_int_equal(row()->group->member_count,
 				 is_transactional ? actual == 10 : actual >= 10);
 		assert_int_equal(row()->state, KAFKA_SETTLED);
 		assert_int_equal(row()->offset, actual);
 	}
+}
+
+static void a_provisional_offset_changes_only_if_starting_there_is_harmless(void **state)
+{
+	const struct kafka_pending pending = {{1, 1, 1}, .offset = 12};
+	struct kafka_position *unknown = kafka_position_use(&rig.coordinator, client.join.group, 2);
+
+	(void)state;
+	join();
+	kafka_position_provide(unknown);
+	assert_false(kafka_position_defer(unknown, 12, &no_note, 1));
+	kafka_position_provide(row());
+	assert_false(kafka_position_hold(row(), &pending, 1));
+	assert_true(defer(12));
+}
+
+static void the_second_join_follows_the_stored_offset(void **state)
+{
+	const struct kafka_pending pending = {{1, 1, 1}, .offset = 12};
+
+	(void)state;
+	assert_true(kafka_position_hold(row(), &pending, 1));
+	assert_false(kafka_positions_admit(row()->group, pending.id));
+	flush();
+	assert_true(kafka_positions_admit(row()->group, pending.id));
+}
+
+static void an_unnoticed_reset_overtakes_a_commit_after_a_provisional_offset(void **state)
+{
+	(void)state;
+	write_cursor(3, no_note);
+	join();
+	kafka_position_provide(row());
+	assert_true(defer(12));
+	flush();
+	change_coordinator();
+	assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
+	assert_int_equal(row()->offset, 3);
+	assert_int_equal(row()->group->member_count, 0);
+}
+
+static void a_deferred_commit_skips_no_record_after_a_restore(void **state)
+{
+	uint64_t changed_ms = reply.ages.clock.now_ns / KAFKA_MS;
+
+	(void)state;
+	join();
+	assert_true(defer(20));
+	reply.ages.clock.now_ns += DAY_NS;
+	assert_true(defer(20));
+	flush();
+	change_coordinator();
+	assert_int_equal(row()->changed_ms, changed_ms);
+	kafka_position_bound(row(), reply.cursor.offset, 9);
+	kafka_position_bound(row(), reply.cursor.offset, 20);
+	assert_int_equal(row()->group->member_count, 1);
+	kafka_position_bound(row(), reply.cursor.offset, 15);
+	flush();
+	assert_int_equal(review_after(0), KAFKA_REVIEW_WRITE);
+	assert_int_equal(row()->offset, 15);
+	assert_int_equal(row()->group->member_count, 0);
 }
 
 static void only_a_decided_cursor_of_a_confirmed_leader_settles(void **state)
@@ -213,7 +275,7 @@ static void send_offset(struct pipeline *pipeline)
 	if (kafka_position_awaits(row(), pipeline->open.id)) {
 		pipeline->is_acknowledged = kafka_position_is_durable(row());
 	} else if (pipeline->has_part) {
-		(void)kafka_position_hold(row(), &pipeline->open);
+		(void)kafka_position_hold(row(), &pipeline->open, 1);
 	} else if (pipeline->is_offline) {
 		pipeline->has_part = kafka_positions_admit(row()->group, pipeline->open.id);
 	} else if (kafka_position_begin_write(row(), true)) {
@@ -366,6 +428,10 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(known_offsets_are_saved_lazily),
 		TEST(only_a_wrong_provisional_offset_evicts),
+		TEST(a_provisional_offset_changes_only_if_starting_there_is_harmless),
+		TEST(the_second_join_follows_the_stored_offset),
+		TEST(an_unnoticed_reset_overtakes_a_commit_after_a_provisional_offset),
+		TEST(a_deferred_commit_skips_no_record_after_a_restore),
 		TEST(only_a_decided_cursor_of_a_confirmed_leader_settles),
 		TEST(a_deferred_commit_reaches_the_cursor),
 		TEST(only_later_progress_overtakes_a_deferred_commit),
