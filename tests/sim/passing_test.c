@@ -26,6 +26,7 @@ static struct story *story;
 static struct sim_world *world;
 static qr_group absent;
 static struct dp_answer answer;
+static bool is_answered;
 static uint32_t deepest; /* the most parts that the home has held at once */
 
 /* ---- what the nodes and the oracle call; the linker dictates the names ---- */
@@ -58,9 +59,10 @@ void check_chunk(struct sim_world *checked, qr_group group, const struct store_c
 	for (uint32_t t = 1; t <= TRANSACTIONS; t++) {
 		if (transactions[t].id.number != header.id.number)
 			continue;
-		if (transactions[t].commits != commits)
+		if (transactions[t].commits != commits) {
 			sim_fail(checked, 31, "group %u has a wrong mark of transaction %u", group,
 				 t);
+		}
 		transactions[t].awaits_mark[group] = false;
 	}
 }
@@ -101,12 +103,12 @@ static void maybe_crash(void)
 /** Returns true if `answer` has the step's result. */
 static bool try_step(qr_group group, const struct wire_step *step)
 {
-	bool is_answered = false;
 	const struct dp_question question = {.group = group,
 					     .timeout_ns = 2 * STORY_SECOND,
 					     .on_answer = on_answer,
 					     .context = &is_answered};
 
+	is_answered = false;
 	if (dp_client_ask_step(world->clients[CLIENT].machine, &question, step) != QR_OK)
 		return false;
 	sim_client_wake(world, CLIENT, world->now_ns);
