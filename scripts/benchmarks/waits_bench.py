@@ -27,7 +27,7 @@ FAULTS = {"restart": "rolling restart", "node": "`kill -9` of a node", "gateway"
 NODES = (1, 2, 3)
 PARTITIONS = 6
 HOLD_S = 7  # every consumer sends a heartbeat and a commit in this time
-CALM_S = 5  # before each fault; franz-go asks for metadata at most once in this time
+CALM_S = 5  # before each fault; consumers commit in this time, and franz-go may ask for metadata again
 SILENT_S = 60  # is added to the limit, because librdkafka gives up on a request after this time
 GROUP, TRANSACTION = 0, 1
 
@@ -103,8 +103,7 @@ class Trial(contextlib.ExitStack):
     for name, command in commands.items():
       group = wait_for(self.try_group, 120, f"a group that machine {self.victim} coordinates")
       self.histories[name] = self.enter_context(waits_clients.running([*command, self.site.bootstrap(), group, name, *topics], f"{prefix}-{name}"))
-    time.sleep(CALM_S)
-    wait_for(lambda: self.is_complete(time.time() - 3, time.time() - 2), 120, "all clients work")
+    wait_for(lambda: self.is_complete(time.time() - CALM_S - 1, time.time() - 2), 120, "all clients work")
 
   def hold(self, seconds: float, limit_s: float) -> float:
     """Wait so long, and then until the records of the last two seconds have arrived. Returns the end of those seconds."""
