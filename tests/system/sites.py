@@ -112,12 +112,12 @@ class Site(contextlib.ExitStack):
 
   def silence(self, node):
     """Cut a machine off from its peers and its clients."""
-    lab.ip("link", "set", self.machines[node].outer[0], "type", "bridge_slave", "state", "0")
+    lab.ip("link", "set", self.machines[node].outer[0], "nomaster")
 
   def heal(self):
     """End all faults, and wait until the site is healthy."""
     for node in NODES:
-      lab.ip("link", "set", self.machines[node].outer[0], "type", "bridge_slave", "state", "3")
+      lab.ip("link", "set", self.machines[node].outer[0], "master", type(self).__name__.lower())
       self.drop(node)
       self.start(node)
     cluster.wait_for(lambda: all(map(self.is_healthy, NODES)) or time.sleep(0.5), 300, f"{type(self).__name__} is healthy")
