@@ -682,6 +682,8 @@ def survive(run, fault):
   for side in run.sides:
     side.victim = side.coordinator(run.name)
   run.ask("CreateTopics", Name=lone, NumPartitions=-1, ReplicationFactor=-1, Assignments=[{"BrokerIds": lambda side: [side.victim]}])
+  for _ in range(2):  # A commit beyond the end of an offline partition would be lowered.
+    run.ask("Produce", versions=(0, 12), Name=lone, TransactionalId=None, Records=batch(b"read"))
   run.fields.update(TransactionalId=key_at_victims(1))
   producer = run.ask("InitProducerId")["Producer"]
   produce("", 0)
