@@ -118,6 +118,11 @@ static void take_answer(struct ctl_member_changes *change, struct ctl_member_wor
 {
 	if (status == QR_OK) {
 		work->taken = true;
+	} else if (status == QR_NOT_FOUND && change->order->is_governed) {
+		ctl_heap_set(&work->cause,
+			     "its leader, node %u, does not know the new hosts: check the control "
+			     "daemon there",
+			     from);
 	} else if (status == QR_NOT_FOUND) {
 		fail(change, work, lacking(change, step, from));
 	} else if (status == QR_CONFIG) {

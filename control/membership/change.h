@@ -22,9 +22,10 @@
 struct ctl_member_order {
 	const char *log;
 	struct ctl_change change;
-	qr_ns timeout; /* without anything moving: the change of that group has failed */
-	bool no_wait;  /* done once the leader has taken the change */
-	bool opens;    /* a plan only: nodes that do not host it yet are made to first */
+	qr_ns timeout;	  /* without anything moving: the change of that group has failed */
+	bool no_wait;	  /* done once the leader has taken the change */
+	bool is_governed; /* The control log names the hosts, and a leader may lag behind it. */
+	bool opens;	  /* a plan only: nodes that do not host it yet are made to first */
 };
 
 /** What has become of one group. */

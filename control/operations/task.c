@@ -139,6 +139,7 @@ static enum ctl_task_state let_in(struct ctl_task *task, struct ctl_round *round
 						 "%s: see 'quorate events', and try again",
 						 task->log));
 	}
+	task->order.is_governed = made;
 	if (!made) {
 		why = ctl_member_change_obstacle(&task->change);
 		return why != NULL ? fail(task, why) : CTL_TASK_DONE;

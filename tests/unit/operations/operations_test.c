@@ -169,6 +169,14 @@ static void a_step_that_was_lost_is_asked_for_again(void **state)
 	expect_hosts(made, 0x16);
 }
 
+static void a_leader_gets_time_to_learn_of_a_new_host(void **state)
+{
+	(void)state;
+	stage.stale_hosts = 3;
+	expect_end(stage_finish(replace_three(), SOON), CTL_OPERATION_DONE);
+	expect_members(made, 0x16, 0);
+}
+
 /* Node 5 does not vote. Of two voters a third one would look as if it had been missing. */
 static void what_has_failed_does_not_go_on_while_that_is_recorded(void **state)
 {
@@ -926,6 +934,7 @@ int main(void)
 		TEST(a_long_fill_makes_few_records),
 		TEST(a_step_whose_answer_was_lost_is_not_done_twice),
 		TEST(a_step_that_was_lost_is_asked_for_again),
+		TEST(a_leader_gets_time_to_learn_of_a_new_host),
 		TEST(what_has_failed_does_not_go_on_while_that_is_recorded),
 		TEST(a_daemon_is_followed_at_any_step),
 		TEST(what_nobody_has_told_of_for_long_is_not_carried_out),

@@ -310,6 +310,8 @@ enum qr_error ctl_member_view_request(const struct ctl_cluster *cluster,
 	*ret_from = view->leader->node;
 	if (is_dead() || group == NULL || strikes(&stage.lost_requests))
 		return QR_TIMED_OUT;
+	if (strikes(&stage.stale_hosts))
+		return QR_NOT_FOUND;
 	if (group->leader != 0) {
 		*ret_from = group->leader;
 		error = members->op == WIRE_MEMBERS_TRANSFER ? transfer(group, members->to)

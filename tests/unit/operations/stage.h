@@ -52,6 +52,7 @@ struct stage {
 	unsigned number;      /* of records */
 	/* faults: of so many that come next */
 	unsigned lost_requests; /* to leaders */
+	unsigned stale_hosts;	/* requests to a leader that does not know the new host yet */
 	unsigned lost_answers;	/* of leaders that have done it */
 	unsigned lost_records;	/* to the control log */
 	unsigned lost_outcomes; /* of records that were applied */
