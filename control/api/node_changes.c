@@ -77,11 +77,15 @@ bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_addres
 		       qr_node moving)
 {
 	const struct ctl_address_text text = ctl_units_address(host->ip, host->port);
-	struct dp_config *config = ctl_api_config_now(call);
-	bool fits = moving != 0 || config->node_count < DP_CONFIG_NODES_MAX;
 	const struct dp_node_config *strange = NULL;
 	const struct dp_node_config *same = NULL;
+	struct dp_config *config;
+	bool fits;
 
+	/* A daemon that has just started may not know that a node has moved. */
+	(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
+	config = ctl_api_config_now(call);
+	fits = moving != 0 || config->node_count < DP_CONFIG_NODES_MAX;
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		const struct dp_node_config *node = &config->nodes[i];
 
