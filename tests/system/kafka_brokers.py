@@ -162,6 +162,47 @@ def stopped(site):
   check(order[0] not in [broker[0] for broker in site.metadata(order[1]).brokers], "another client sees the stopped gateway")
 
 
+def as_librdkafka(connection):
+  connection.send_frame(struct.pack(">hhih", 18, 3, 0, -1) + b"\0\x0blibrdkafka\x022\0")  # ApiVersions
+  connection.receive_frame()
+  return connection
+
+
+def returned(site):
+  """librdkafka is sent to a gateway that has returned only after its reconnect back-off"""
+  def leaders():
+    with site.connect(other) as connection:
+      return {row[2] for row in as_librdkafka(connection).ask(MetadataRequest[5](["events"], False)).topics[0][3]}
+
+  site.heal()
+  victim = site.leader(1)[0]
+  other = min(ALL - {victim})
+  wait_for(lambda: all(broker[3] for broker in site.metadata(other).brokers), 60, "all gateways have told their racks")
+  site.kill(victim)
+  site.wait_agreed()
+  began = time.monotonic()
+  site.start(victim)
+  check(victim not in leaders() or time.monotonic() > began + 10, "the gateway leads at once")
+  wait_for(lambda: leaders() == {row[2] for row in site.metadata(other).topics[0][3]}, 60, "all clients get the same leaders")
+
+
+def no_coordinator(site):
+  """While a group has no coordinator, librdkafka's producers are sent to a live gateway, and its consumers are told to wait"""
+  def lookup_error(key_type):
+    connection.send_frame(struct.pack(">hhihh7sb", 10, 1, 0, -1, 7, b"billing", key_type))
+    return struct.unpack_from(">8xh", connection.receive_frame())[0]
+
+  site.heal()
+  for node in ALL:
+    site.nodes.kill(node)
+  site.kill(3)  # a new process knows no holder of the group's home
+  site.start(3)
+  with as_librdkafka(site.connect(3)) as connection:
+    equal(lookup_error(0), 15, "COORDINATOR_NOT_AVAILABLE for a consumer")
+    equal(lookup_error(1), 0, "the error for a transactional id")
+    equal(lookup_error(0), 0, "the error for that producer's group")
+
+
 def dead_nodes(site):
   """A gateway serves without its node, and the last machine tells tools that its partitions are offline"""
   with clients_continue(site) as order:
@@ -187,4 +228,4 @@ def secured(site):
 
 if __name__ == "__main__":
   lab.enter_network()
-  tap.run([discovery, cut_off, cut_link, firewall, paused, stopped, dead_nodes, secured], three_machines)
+  tap.run([discovery, cut_off, cut_link, firewall, paused, stopped, returned, no_coordinator, dead_nodes, secured], three_machines)

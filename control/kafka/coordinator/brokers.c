@@ -18,6 +18,7 @@
 #define SEARCH_NS (2 * KAFKA_SECOND) /* between probes of a node without a known gateway */
 /* Told that there is no leader, franz-go would not ask another gateway for five seconds. */
 #define FALLBACK_NS (8 * KAFKA_SECOND)
+#define BACKOFF_NS (10 * KAFKA_SECOND) /* librdkafka's reconnect.backoff.max.ms */
 /* These count probes and not time, in case this process has paused. */
 #define MISSES_MAX 15u
 #define MACHINE_MISSES_MAX 7u /* if the broker's node is silent too */
@@ -117,7 +118,7 @@ static enum kafka_probe_effect start_connecting(struct kafka_probe *probe)
 	return KAFKA_DO_CONNECT;
 }
 
-static void take_answer(struct kafka_brokers *brokers, qr_node node)
+static void take_answer(struct kafka_brokers *brokers, qr_node node, qr_ns now_ns)
 {
 	struct kafka_probe *probe = &brokers->probes[node];
 	bool is_better = (brokers->heard & ~probe->said.heard) == 0 &&
@@ -126,6 +127,9 @@ static void take_answer(struct kafka_brokers *brokers, qr_node node)
 	probe->state = KAFKA_ANSWERING;
 	probe->miss_count = 0;
 	probe->better_count = is_better ? probe->better_count + 1 : 0;
+	if (probe->has_answered && qr_nodes_has(brokers->refusing, node))
+		probe->backoff_end_ns = now_ns + BACKOFF_NS;
+	probe->has_answered = true;
 	brokers->known |= qr_nodes_of(node);
 	brokers->answering |= qr_nodes_of(node);
 	brokers->unheard &= ~qr_nodes_of(node);
@@ -160,7 +164,7 @@ static enum kafka_probe_effect step_probe(struct kafka_brokers *brokers, qr_node
 		probe->state = KAFKA_CONNECTED;
 		return KAFKA_DO_SEND;
 	case KAFKA_PROBE_ANSWERED:
-		take_answer(brokers, node);
+		take_answer(brokers, node, now_ns);
 		return KAFKA_DO_NOTHING;
 	case KAFKA_PROBE_LOST: /* A secured broker closes connections that do not authenticate. */
 		if (probe->state == KAFKA_ANSWERING)
@@ -169,7 +173,8 @@ static enum kafka_probe_effect step_probe(struct kafka_brokers *brokers, qr_node
 	case KAFKA_PROBE_REFUSED:
 		break;
 	}
-	*probe = (struct kafka_probe){.probed_ns = probe->probed_ns};
+	*probe = (struct kafka_probe){.has_answered = probe->has_answered,
+				      .probed_ns = probe->probed_ns};
 	brokers->answering &= ~qr_nodes_of(node);
 	brokers->unheard &= ~qr_nodes_of(node);
 	brokers->refusing &= ~qr_nodes_of(node);
@@ -199,6 +204,19 @@ qr_nodes kafka_brokers_reaching(const struct kafka_brokers *brokers, qr_nodes no
 			reaching |= qr_nodes_of(node);
 	}
 	return reaching;
+}
+
+qr_nodes kafka_brokers_settled(const struct kafka_brokers *brokers, qr_ns now_ns)
+{
+	qr_nodes settled = 0;
+
+	for (qr_nodes left = brokers->alive; left != 0;) {
+		qr_node node = qr_nodes_take(&left);
+
+		if (now_ns >= brokers->probes[node].backoff_end_ns)
+			settled |= qr_nodes_of(node);
+	}
+	return settled;
 }
 
 /* Rendezvous hashing: a broker that starts or stops moves only its own keys. */

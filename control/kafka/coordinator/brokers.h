@@ -31,7 +31,9 @@ struct kafka_probe {
 	enum { KAFKA_CLOSED, KAFKA_CONNECTING, KAFKA_CONNECTED, KAFKA_ANSWERING } state;
 	uint32_t miss_count;   /* periods without an answer */
 	uint32_t better_count; /* answers in a row in which the broker reached more nodes */
+	bool has_answered;     /* ever: a broker that merely starts later has not returned */
 	qr_ns probed_ns;
+	qr_ns backoff_end_ns; /* by then, clients that the broker refused have tried again */
 	struct kafka_broker_state said; /* the caller sets it before KAFKA_PROBE_ANSWERED */
 };
 
@@ -73,6 +75,8 @@ bool kafka_brokers_may_end(const struct kafka_brokers *brokers, bool is_busy, qr
 struct kafka_broker_state kafka_brokers_state(const struct kafka_brokers *brokers);
 /** The other live brokers that reach any of these nodes. */
 qr_nodes kafka_brokers_reaching(const struct kafka_brokers *brokers, qr_nodes nodes);
+/** The live brokers, without those that have just returned. The result may be empty. */
+qr_nodes kafka_brokers_settled(const struct kafka_brokers *brokers, qr_ns now_ns);
 /** Take an event of the connection to another broker. */
 enum kafka_probe_effect kafka_brokers_step(struct kafka_brokers *brokers, qr_node node,
 					   enum kafka_probe_event event, qr_ns now_ns);

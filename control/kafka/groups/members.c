@@ -36,6 +36,14 @@ static bool locate(struct kafka_request *request, struct qr_span key, int8_t key
 		return false;
 	if (key_type == KEY_TYPE_TRANSACTION && request->gateway->brokers.fallback != 0)
 		node = kafka_brokers_leader(&request->gateway->brokers, 0, 0, 0); /* any will do */
+	request->connection->is_producer |= key_type == KEY_TYPE_TRANSACTION;
+	/*
+	 * librdkafka's producer hangs after three failed lookups, but retries a wrong coordinator.
+	 * Its consumer needs the error to defer commits. A gateway in doubt disconnects the client.
+	 */
+	if (node == 0 && request->connection->is_librdkafka && request->connection->is_producer &&
+	    !request->gateway->brokers.is_in_doubt)
+		node = kafka_brokers_coordinator(&request->gateway->brokers, key);
 	if (node == 0)
 		found->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (found->error != KAFKA_OK)

@@ -29,6 +29,7 @@ static void describe_partition(struct kafka_request *request,
 	const struct kafka_brokers *brokers = &request->gateway->brokers;
 	struct kafka_partition_health health =
 		kafka_health_of(request->gateway->topics.health, partition->group);
+	qr_nodes settled = kafka_brokers_settled(brokers, request->gateway->now_ns);
 	qr_nodes reaching;
 	qr_nodes offline;
 
@@ -43,6 +44,10 @@ static void describe_partition(struct kafka_request *request,
 	out->index = (int32_t)partition->partition;
 	out->leader = kafka_brokers_leader(brokers, partition->group, health.leader,
 					   reaching != 0 ? reaching : health.replicas);
+	/* librdkafka would wait out its reconnect back-off for a gateway that has just returned. */
+	if (request->connection->is_librdkafka && reaching == 0 && settled != 0 &&
+	    !qr_nodes_has(settled, (qr_node)out->leader))
+		out->leader = kafka_brokers_leader(brokers, partition->group, 0, settled);
 	out->leader_epoch = health.term != 0 ? (int32_t)qr_earlier(health.term, INT32_MAX) : -1;
 	if (health.leader == 0 && reaching == 0 && brokers->fallback == 0 &&
 	    (health.is_offline || (brokers->is_withdrawn && brokers->is_in_doubt))) {
@@ -190,6 +195,7 @@ bool kafka_metadata(struct kafka_request *request, struct kafka_metadata_request
 	struct kafka_topics *topics = &gateway->topics;
 	bool is_current = true;
 
+	request->connection->is_producer |= in->allows_creation != 0; /* librdkafka's default */
 	if (kafka_brokers_is_starting(&gateway->brokers, gateway->now_ns))
 		return false;
 	if (request->state != NULL || !knows_topics(gateway, in) ||

@@ -306,6 +306,8 @@ static bool end_request(struct kafka_connection *connection)
 	STAILQ_REMOVE_HEAD(&connection->requests, link);
 	if (request->key == KAFKA_KEY_metadata || request->key == KAFKA_KEY_find_coordinator)
 		turn_away(connection);
+	if (request->key == KAFKA_KEY_produce || request->key == KAFKA_KEY_commit_in_transaction)
+		connection->is_producer = true;
 	kafka_request_destroy(request);
 	connection->written_bytes = 0;
 	return true;

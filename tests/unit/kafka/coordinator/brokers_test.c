@@ -84,6 +84,27 @@ static void a_closed_connection_gets_one_more_try(void **state)
 	assert_false(qr_nodes_has(views[1].alive, 2));
 }
 
+static void a_broker_settles_ten_seconds_after_its_return(void **state)
+{
+	const qr_nodes others = ALL & ~qr_nodes_of(2);
+
+	(void)state;
+	start(1);
+	(void)after(0, KAFKA_PROBE_REFUSED); /* a late first start is no return */
+	(void)after(200, KAFKA_PROBE_ANSWERED);
+	assert_int_equal(kafka_brokers_settled(&views[1], now_ns), ALL);
+	(void)after(0, KAFKA_PROBE_LOST);
+	(void)after(0, KAFKA_PROBE_REFUSED);
+	assert_int_equal(kafka_brokers_settled(&views[1], now_ns), others);
+	(void)after(60000, KAFKA_PROBE_TICK);
+	(void)after(0, KAFKA_PROBE_CONNECTED);
+	(void)after(0, KAFKA_PROBE_ANSWERED);
+	(void)after(9999, KAFKA_PROBE_ANSWERED);
+	assert_int_equal(views[1].alive, ALL);
+	assert_int_equal(kafka_brokers_settled(&views[1], now_ns), others);
+	assert_int_equal(kafka_brokers_settled(&views[1], now_ns + KAFKA_MS), ALL);
+}
+
 static void a_leader_is_as_near_to_the_records_as_possible(void **state)
 {
 	const struct kafka_brokers view = {.self = 1, .alive = ALL & ~qr_nodes_of(2)};
@@ -349,6 +370,7 @@ int main(void)
 		cmocka_unit_test(a_silent_broker_is_dead_after_three_seconds),
 		cmocka_unit_test(local_trouble_is_not_blamed_on_a_broker),
 		cmocka_unit_test(a_closed_connection_gets_one_more_try),
+		cmocka_unit_test(a_broker_settles_ten_seconds_after_its_return),
 		cmocka_unit_test(a_leader_is_as_near_to_the_records_as_possible),
 		cmocka_unit_test(the_hash_never_changes),
 		cmocka_unit_test(brokers_agree_once_faults_stop),
