@@ -6,7 +6,7 @@
 #include "dataplane/partition/table.h"
 #include "tests/fuzz/fuzz.h"
 
-#define MEMORY_BYTES (1u << 20)
+#define MEMORY_BYTES (2u << 20)
 
 static void check_header(const uint8_t *data, size_t size_bytes)
 {
@@ -36,6 +36,7 @@ static size_t copy_table(const uint8_t *image, size_t size_bytes, uint8_t ret_im
 	qr_arena_init(&arena, memory, sizeof(memory));
 	state.transactions = dp_transactions_create(&arena, &arena,
 						    &(struct dp_partition_limits){.sessions = 4});
+	state.evicted = dp_outcomes_create(&arena, &arena, DP_OUTCOMES_SMALL);
 	if (!dp_transactions_table.restore(&state, &base, &reader) || reader.failed)
 		return 0;
 	has_index = qr_reader_left(&reader) != 0;
