@@ -137,6 +137,7 @@ static bool restore_member(struct kafka_group *group, const struct kafka_member_
 		kafka_member_create(group->coordinator, group, kafka_text(group->name));
 
 	if (member == NULL || image->id.size_bytes >= sizeof(member->id) ||
+	    image->id.size_bytes == 0 || image->id.data[0] == '\0' ||
 	    image->protocol_type.size_bytes == 0 || image->session_timeout_ms < 0 ||
 	    image->rebalance_timeout_ms < 0)
 		return false;
