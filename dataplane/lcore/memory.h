@@ -26,7 +26,7 @@ struct dp_memory {
 QR_MUST_USE enum qr_error dp_memory_map(size_t size_bytes, struct dp_memory *ret_memory);
 /** Zeros that take no memory until they are used, page by page. Errors: QR_NO_MEMORY. */
 QR_MUST_USE enum qr_error dp_memory_reserve(size_t size_bytes, struct dp_memory *ret_memory);
-/** True if `ulimit -v` and vm.overcommit_memory would now allow dp_memory_reserve so much. */
+/** True if `ulimit -v` and vm.overcommit_memory would now allow a reservation of this size. */
 bool dp_memory_can_reserve(size_t size_bytes);
 /** The content of whole pages may go; they are zeros again. */
 void dp_memory_give_back(const struct dp_memory *memory, struct qr_span span);

@@ -339,7 +339,7 @@ void kafka_position_provide(struct kafka_position *position)
 		enter(position, KAFKA_PROVISIONAL);
 }
 
-/* A known offset can lag behind the cursor, unless nobody has used the row since its review. */
+/* A known offset can lag behind the cursor, unless the row is unused since its review. */
 bool kafka_position_is_safe(const struct kafka_position *position)
 {
 	return position->state == KAFKA_DEFERRED ||

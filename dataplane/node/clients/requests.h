@@ -21,7 +21,7 @@
 #define DP_SENDERS_MAX 1024	/* clients whose numbered datagrams are remembered */
 #define DP_ANSWERS_PER_REPLY 46 /* so many fit a frame of 1,280 bytes */
 
-/* In a secured cluster, one subject may fill so much of the cursors and of the leases. */
+/* In a secured cluster, one subject may fill this share of the cursors and of the leases. */
 #define DP_SUBJECT_QUOTA(limit) ((limit) / 8 * 7)
 
 struct dp_group;
