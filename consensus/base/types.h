@@ -54,6 +54,11 @@ static inline qr_ns qr_earlier(qr_ns a, qr_ns b)
 	return a < b ? a : b;
 }
 
+static inline qr_ns qr_later(qr_ns a, qr_ns b)
+{
+	return a > b ? a : b;
+}
+
 /** Blocks that hold `bytes` bytes. */
 static inline uint32_t qr_blocks_for(uint64_t bytes)
 {

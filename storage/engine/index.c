@@ -7,6 +7,8 @@
  *                memory is bounded for ever and a search never reads more than a share of the log
  *                that is constant.
  *
+ * The first checkpoint may lie before the log's origin, because it describes its whole interval.
+ *
  * A snapshot carries the checkpoints; recovery appends every entry behind it again. `base` is where
  * that began: nothing at or below it is in `entries`.
  */
@@ -60,14 +62,38 @@ void store_index_init(struct store_index *index, struct qr_arena *arena,
 		qr_arena_take(arena, parameters->checkpoints_max * sizeof(*index->checkpoints), 64);
 }
 
+void store_index_widen(struct store_checkpoint *checkpoint, const struct store_timestamps *more)
+{
+	struct store_timestamps *own = &checkpoint->timestamps;
+
+	own->records_end_ms = qr_later(own->records_end_ms, more->records_end_ms);
+	if (more->pieces_end == 0)
+		return;
+	if (own->pieces_end == 0 || own->pieces_first > more->pieces_first)
+		own->pieces_first = more->pieces_first;
+	own->pieces_end = qr_later(own->pieces_end, more->pieces_end);
+	own->pieces_end_ms = qr_later(own->pieces_end_ms, more->pieces_end_ms);
+}
+
+/** Add the following interval to that of `checkpoint`. */
+static void merge(struct store_checkpoint *checkpoint, const struct store_checkpoint *next)
+{
+	store_index_widen(checkpoint, &next->timestamps);
+	if (checkpoint->unexamined == next->index)
+		checkpoint->unexamined = next->unexamined;
+}
+
 /** Drop every second checkpoint; the first stays. */
 static void thin_out(struct store_index *index)
 {
-	uint32_t kept = (index->checkpoint_count + 1) / 2;
-
-	for (uint32_t i = 0; i < kept; i++)
-		index->checkpoints[i] = index->checkpoints[2 * (size_t)i];
-	index->checkpoint_count = kept;
+	for (uint32_t i = 1; i < index->checkpoint_count; i++) {
+		if (i % 2 == 0) {
+			index->checkpoints[i / 2] = index->checkpoints[i];
+		} else {
+			merge(&index->checkpoints[i / 2], &index->checkpoints[i]);
+		}
+	}
+	index->checkpoint_count = (index->checkpoint_count + 1) / 2;
 	QR_ASSERT(index->spacing_blocks <= UINT32_MAX / 2);
 	index->spacing_blocks *= 2;
 }
@@ -81,14 +107,25 @@ static bool is_far_enough(const struct store_index *index, qr_block block)
 
 static void add_checkpoint(struct store_index *index, const struct store_checkpoint *checkpoint)
 {
-	if (!is_far_enough(index, checkpoint->block))
-		return;
-	if (index->checkpoint_count == index->checkpoint_max) {
+	if (index->checkpoint_count == index->checkpoint_max &&
+	    is_far_enough(index, checkpoint->block))
 		thin_out(index);
-		if (!is_far_enough(index, checkpoint->block))
-			return;
+	if (is_far_enough(index, checkpoint->block)) {
+		index->checkpoints[index->checkpoint_count++] = *checkpoint;
+	} else {
+		merge(&index->checkpoints[index->checkpoint_count - 1], checkpoint);
 	}
-	index->checkpoints[index->checkpoint_count++] = *checkpoint;
+}
+
+/** Other entries may take the place of those that once followed the log's last entry. */
+static void reopen_last_interval(struct store_log *log)
+{
+	if (log->index.checkpoint_count > 0) {
+		struct store_checkpoint *last =
+			&log->index.checkpoints[log->index.checkpoint_count - 1];
+
+		last->unexamined = qr_earlier(last->unexamined, log->last.index + 1);
+	}
 }
 
 void store_index_append(struct store_log *log, const struct store_entry *entry, uint64_t digest)
@@ -106,6 +143,7 @@ void store_index_append(struct store_log *log, const struct store_entry *entry, 
 		.first_offset = entry->first_offset,
 		.digest = digest,
 		.time_ns = entry->time_ns,
+		.stored_bytes = index->stored_bytes,
 		.blocks = entry->blocks,
 		.bytes = store_entry_bytes(entry),
 		.record_count = entry->record_count,
@@ -115,7 +153,11 @@ void store_index_append(struct store_log *log, const struct store_entry *entry, 
 		index->first = entry->index - index->mask;
 	add_checkpoint(index, &(struct store_checkpoint){.index = entry->index,
 							 .first_offset = entry->first_offset,
-							 .block = entry->block});
+							 .block = entry->block,
+							 .time_ns = entry->time_ns,
+							 .stored_bytes = index->stored_bytes,
+							 .unexamined = entry->index});
+	index->stored_bytes += at->bytes;
 	/* After a cut deep below: this entry is there, and everything that follows it will be. */
 	if (log->intact > entry->block)
 		log->intact = entry->block;
@@ -127,6 +169,7 @@ void store_index_truncate(struct store_log *log, qr_index to)
 {
 	struct store_index *index = &log->index;
 
+	index->stored_bytes = store_index_bytes_upto(log, to);
 	log->last = store_index_prefix(log, to);
 	if (log->hashed_from > to)
 		log->hashed_from = 0;
@@ -134,6 +177,15 @@ void store_index_truncate(struct store_log *log, qr_index to)
 	       index->checkpoints[index->checkpoint_count - 1].index > to)
 		index->checkpoint_count--;
 	QR_ASSERT(index->first <= to + 1);
+	reopen_last_interval(log);
+}
+
+uint64_t store_index_bytes_upto(const struct store_log *log, qr_index to)
+{
+	const struct store_index_entry *next =
+		store_index_at(log, qr_later(to + 1, log->index.first));
+
+	return next != NULL ? next->stored_bytes : log->index.stored_bytes;
 }
 
 const struct store_index_entry *store_index_at(const struct store_log *log, qr_index at)
@@ -219,7 +271,7 @@ static struct store_checkpoint checkpoint_below(const struct store_log *log, uin
 {
 	const struct store_origin *origin = &log->origin;
 
-	if (below > 0)
+	if (below > 0 && log->index.checkpoints[below - 1].index > origin->base.index)
 		return log->index.checkpoints[below - 1];
 	return (struct store_checkpoint){
 		.index = origin->base.index + 1,
@@ -245,8 +297,13 @@ struct store_checkpoint store_index_before_offset(const struct store_log *log, q
 void store_index_drop(struct store_log *log)
 {
 	struct store_index *index = &log->index;
-	uint32_t gone = store_index_checkpoints_upto(log, log->origin.base.index);
+	qr_index first = log->origin.base.index + 1;
+	uint32_t gone = store_index_checkpoints_upto(log, first);
 
+	if (gone == 0)
+		return;
+	gone--;
+	index->checkpoints[gone].unexamined = qr_later(index->checkpoints[gone].unexamined, first);
 	index->checkpoint_count -= gone;
 	memmove(&index->checkpoints[0], &index->checkpoints[gone],
 		index->checkpoint_count * sizeof(index->checkpoints[0]));
@@ -276,11 +333,13 @@ void store_index_restore(struct store_log *log, const struct store_snapshot *sna
 
 	QR_ASSERT(log->last.index == 0 && index->checkpoint_count == 0);
 	store_index_begin(log, &snapshot->base);
+	index->stored_bytes = snapshot->stored_bytes;
 	index->spacing_blocks = snapshot->spacing_blocks;
 	for (uint32_t c = 0; c < snapshot->checkpoint_count; c++) {
 		struct store_checkpoint checkpoint =
-			store_checkpoint_decode(checkpoints + (size_t)c * STORE_CHECKPOINT_BYTES);
+			store_checkpoint_decode(snapshot, checkpoints, c);
 
 		add_checkpoint(index, &checkpoint);
 	}
+	reopen_last_interval(log);
 }

@@ -61,8 +61,9 @@ struct store_index_entry {
 	qr_term term;
 	qr_block block;
 	qr_offset first_offset;
-	uint64_t digest;  /* of the header */
-	uint64_t time_ns; /* when it was closed */
+	uint64_t digest;       /* of the header */
+	uint64_t time_ns;      /* when it was closed */
+	uint64_t stored_bytes; /* as in a checkpoint */
 	uint32_t blocks;
 	uint32_t bytes; /* header and payload */
 	uint32_t record_count;
@@ -76,6 +77,7 @@ struct store_index {
 	uint32_t mask;
 	qr_index first;		  /* the oldest entry that is still there */
 	struct store_prefix base; /* in front of what recovery read */
+	uint64_t stored_bytes;	  /* up to the last entry */
 
 	struct store_checkpoint *checkpoints;
 	uint32_t checkpoint_count;
@@ -105,7 +107,11 @@ qr_index store_index_find(const struct store_log *log, qr_offset offset);
 struct store_checkpoint store_index_before_offset(const struct store_log *log, qr_offset offset);
 /** How many checkpoints are of entries up to `to`. */
 uint32_t store_index_checkpoints_upto(const struct store_log *log, qr_index to);
-/** Checkpoints in front of the log's origin are gone. */
+/** The running count of stored bytes after entry `to`. It is an upper bound for an old entry. */
+uint64_t store_index_bytes_upto(const struct store_log *log, qr_index to);
+/** Extend the checkpoint's bounds so that they also cover `more`. */
+void store_index_widen(struct store_checkpoint *checkpoint, const struct store_timestamps *more);
+/** Drop the checkpoints whose whole intervals lie before the log's origin. */
 void store_index_drop(struct store_log *log);
 /** Begin behind `base`: nothing is known of what lies in front. */
 void store_index_begin(struct store_log *log, const struct store_prefix *base);

@@ -108,13 +108,15 @@ static bool are_checkpoints_sound(const struct store_snapshot *snapshot, const u
 	struct store_checkpoint before = {0};
 
 	for (uint32_t c = 0; c < snapshot->checkpoint_count; c++) {
-		struct store_checkpoint at =
-			store_checkpoint_decode(bytes + (size_t)c * STORE_CHECKPOINT_BYTES);
+		struct store_checkpoint at = store_checkpoint_decode(snapshot, bytes, c);
 
 		if (at.index <= before.index || at.index > snapshot->base.index ||
 		    at.first_offset < before.first_offset ||
 		    at.first_offset > snapshot->base.offset || at.block >= snapshot->base.block ||
 		    (c > 0 && at.block <= before.block))
+			return false;
+		if (snapshot->is_wide && (at.stored_bytes < before.stored_bytes ||
+					  at.stored_bytes > snapshot->stored_bytes))
 			return false;
 		before = at;
 	}

@@ -33,7 +33,8 @@
 size_t store_snapshot_bytes(uint32_t checkpoints_max, size_t state_bytes)
 {
 	const struct store_snapshot largest = {.state_bytes = (uint32_t)state_bytes,
-					       .checkpoint_count = checkpoints_max};
+					       .checkpoint_count = checkpoints_max,
+					       .is_wide = true};
 
 	QR_ASSERT(state_bytes <= UINT32_MAX);
 	return store_snapshot_file_bytes(&largest);
@@ -148,17 +149,12 @@ static uint32_t file_to_use(const struct store_log *log)
 
 /* ---- taking one ---- */
 
-static void put_checkpoints(const struct store_log *log, uint8_t *at, uint32_t count)
-{
-	for (uint32_t c = 0; c < count; c++, at += STORE_CHECKPOINT_BYTES)
-		store_checkpoint_encode(at, &log->index.checkpoints[c]);
-}
-
 void store_snapshot_stamp(const struct store_log *log, struct store_snapshot *snapshot)
 {
 	qr_offset agreed = store_log_agreed_offset(log);
 
-	snapshot->format = log->slots.current.format;
+	if (!snapshot->is_wide || snapshot->format < log->slots.current.format)
+		snapshot->format = log->slots.current.format;
 	snapshot->retained_records =
 		snapshot->base.offset > agreed ? snapshot->base.offset - agreed : 0;
 }
@@ -199,13 +195,17 @@ void store_snapshot_take(struct store_log *log, qr_index index, uint64_t time_ns
 		.state_bytes = (uint32_t)state_bytes,
 		.checkpoint_count = store_index_checkpoints_upto(log, index),
 		.spacing_blocks = log->index.spacing_blocks,
+		.stored_bytes = store_index_bytes_upto(log, index),
+		.is_wide = log->slots.current.format >= STORE_FORMAT_PACKED,
 		.time_ns = time_ns,
 		.segment = segment_behind(log, index),
 	};
 	store_snapshot_stamp(log, &taken);
 	QR_ASSERT(store_snapshot_file_bytes(&taken) <= buffer.size_bytes);
-	put_checkpoints(log, buffer.data + STORE_SNAPSHOT_STATE_AT + state_bytes,
-			taken.checkpoint_count);
+	for (uint32_t c = 0; c < taken.checkpoint_count; c++) {
+		store_checkpoint_encode(&taken, buffer.data + STORE_SNAPSHOT_STATE_AT + state_bytes,
+					c, &log->index.checkpoints[c]);
+	}
 	store_snapshot_lend(log, &taken, buffer);
 }
 

@@ -35,8 +35,10 @@
 #define SEGMENT_AT 104
 #define FLAGS_AT 112
 #define FLAG_GIVEN 1u
+#define FLAG_WIDE 2u
 #define RETAINED_RECORDS_AT 116
-#define USED_BYTES (RETAINED_RECORDS_AT + 8)
+#define STORED_BYTES_AT 124
+#define USED_BYTES (STORED_BYTES_AT + 8)
 
 void store_snapshot_encode(uint8_t bytes[STORE_SNAPSHOT_HEADER_BYTES],
 			   const struct store_snapshot *snapshot)
@@ -67,8 +69,10 @@ void store_snapshot_encode(uint8_t bytes[STORE_SNAPSHOT_HEADER_BYTES],
 	store_put_u32(bytes + BODY_CRC_AT, snapshot->body_crc);
 	store_put_u64(bytes + TIME_AT, snapshot->time_ns);
 	store_put_u64(bytes + SEGMENT_AT, snapshot->segment);
-	store_put_u32(bytes + FLAGS_AT, snapshot->given ? FLAG_GIVEN : 0);
+	store_put_u32(bytes + FLAGS_AT,
+		      (snapshot->given ? FLAG_GIVEN : 0) | (snapshot->is_wide ? FLAG_WIDE : 0));
 	store_put_u64(bytes + RETAINED_RECORDS_AT, is_first ? 0 : snapshot->retained_records);
+	store_put_u64(bytes + STORED_BYTES_AT, snapshot->is_wide ? snapshot->stored_bytes : 0);
 	store_put_u32(bytes + CRC_AT, qr_crc32c(0, bytes, STORE_SNAPSHOT_HEADER_BYTES));
 }
 
@@ -96,6 +100,9 @@ static bool is_well_formed(const struct store_snapshot *snapshot)
 		return false;
 	if (snapshot->retained_records >
 	    (snapshot->format == STORE_FORMAT_FIRST ? 0 : base->offset))
+		return false;
+	if (snapshot->is_wide ? snapshot->format < STORE_FORMAT_PACKED
+			      : snapshot->stored_bytes != 0)
 		return false;
 	return store_geometry_is_sound(&snapshot->geometry) && is_segment_sound(snapshot);
 }
@@ -139,29 +146,58 @@ enum qr_error store_snapshot_decode(const uint8_t bytes[STORE_SNAPSHOT_HEADER_BY
 	flags = qr_read_u32(&reader);
 	snapshot.given = (flags & FLAG_GIVEN) != 0;
 	snapshot.retained_records = qr_read_u64(&reader);
+	snapshot.is_wide = (flags & FLAG_WIDE) != 0;
+	snapshot.stored_bytes = qr_read_u64(&reader);
 	QR_ASSERT(!reader.failed && reader.at == bytes + USED_BYTES);
-	if (reserved != 0 || (flags & ~FLAG_GIVEN) != 0 ||
+	if (reserved != 0 || (flags & ~(FLAG_GIVEN | FLAG_WIDE)) != 0 ||
 	    !store_is_zero(reader.at, qr_reader_left(&reader)) || !is_well_formed(&snapshot))
 		return QR_MALFORMED;
+	if (!snapshot.is_wide)
+		snapshot.stored_bytes = snapshot.base.block * QR_BLOCK_BYTES;
 	*ret_snapshot = snapshot;
 	return QR_OK;
 }
 
-void store_checkpoint_encode(uint8_t bytes[STORE_CHECKPOINT_BYTES],
+void store_checkpoint_encode(const struct store_snapshot *snapshot, uint8_t *table, uint32_t number,
 			     const struct store_checkpoint *checkpoint)
 {
+	uint8_t *bytes = table + number * store_checkpoint_bytes(snapshot);
+
 	store_put_u64(bytes, checkpoint->index);
 	store_put_u64(bytes + 8, checkpoint->first_offset);
 	store_put_u64(bytes + 16, checkpoint->block);
+	if (!snapshot->is_wide)
+		return;
+	store_put_u64(bytes + 24, checkpoint->time_ns);
+	store_put_u64(bytes + 32, checkpoint->stored_bytes);
+	store_put_u64(bytes + 40, checkpoint->unexamined);
+	store_put_u64(bytes + 48, checkpoint->timestamps.records_end_ms);
+	store_put_u64(bytes + 56, checkpoint->timestamps.pieces_end_ms);
+	store_put_u64(bytes + 64, checkpoint->timestamps.pieces_first);
+	store_put_u64(bytes + 72, checkpoint->timestamps.pieces_end);
 }
 
-struct store_checkpoint store_checkpoint_decode(const uint8_t bytes[STORE_CHECKPOINT_BYTES])
+struct store_checkpoint store_checkpoint_decode(const struct store_snapshot *snapshot,
+						const uint8_t *table, uint32_t number)
 {
-	struct qr_reader reader = qr_reader_over(bytes, STORE_CHECKPOINT_BYTES);
-	struct store_checkpoint checkpoint;
+	size_t size_bytes = store_checkpoint_bytes(snapshot);
+	struct qr_reader reader = qr_reader_over(table + number * size_bytes, size_bytes);
+	struct store_checkpoint checkpoint = {0};
 
 	checkpoint.index = qr_read_u64(&reader);
 	checkpoint.first_offset = qr_read_u64(&reader);
 	checkpoint.block = qr_read_u64(&reader);
+	if (!snapshot->is_wide) {
+		checkpoint.stored_bytes = checkpoint.block * QR_BLOCK_BYTES;
+		checkpoint.unexamined = checkpoint.index;
+		return checkpoint;
+	}
+	checkpoint.time_ns = qr_read_u64(&reader);
+	checkpoint.stored_bytes = qr_read_u64(&reader);
+	checkpoint.unexamined = qr_read_u64(&reader);
+	checkpoint.timestamps.records_end_ms = qr_read_u64(&reader);
+	checkpoint.timestamps.pieces_end_ms = qr_read_u64(&reader);
+	checkpoint.timestamps.pieces_first = qr_read_u64(&reader);
+	checkpoint.timestamps.pieces_end = qr_read_u64(&reader);
 	return checkpoint;
 }

@@ -18,6 +18,7 @@
 #define STORE_SNAPSHOT_HEADER_BYTES QR_BLOCK_BYTES
 #define STORE_SNAPSHOTS 16 /* of a group, at most */
 #define STORE_CHECKPOINT_BYTES 24
+#define STORE_CHECKPOINT_WIDE_BYTES 80
 
 struct store_snapshot {
 	uint64_t serial; /* orders them; from 1 */
@@ -32,22 +33,45 @@ struct store_snapshot {
 	uint64_t time_ns;	   /* of the last entry that it contains, as its header says */
 	uint64_t segment;	   /* that begins right behind the base; 0: none does */
 	uint64_t retained_records; /* before the base, from the agreed start on; 0 in format 1 */
-	bool given; /* by a peer: counts once the slots name its base, and not before */
+	uint64_t stored_bytes;	   /* up to the base, as in a checkpoint */
+	bool is_wide; /* the file has `stored_bytes`, and all columns of its checkpoints */
+	bool given;   /* by a peer: counts once the slots name its base, and not before */
 	enum store_format format; /* of the slots when taken or given; 2 is stored as 1 */
 };
 
-/** Entry `index` begins at `block`. */
+/** Upper bounds for the timestamps in some entries, in ms since 1970. All zeros: there are none. */
+struct store_timestamps {
+	uint64_t records_end_ms; /* one past the latest timestamp of a record */
+	uint64_t pieces_end_ms;	 /* the same for the survivors in pieces of a base */
+	qr_offset pieces_first;	 /* the offsets that those pieces stand for */
+	qr_offset pieces_end;
+};
+
+/** Entry `index` begins at `block`. The checkpoint's interval reaches to the next checkpoint. */
 struct store_checkpoint {
 	qr_index index;
 	qr_offset first_offset;
 	qr_block block;
+	uint64_t time_ns; /* the entry's append time; 0: unknown */
+	/*
+	 * A running count of the bytes of earlier entries, without padding. Only differences within
+	 * one replica have a meaning. Entries that a narrow snapshot covers count as whole blocks.
+	 */
+	uint64_t stored_bytes;
+	qr_index unexamined; /* `timestamps` covers the interval's entries before this one */
+	struct store_timestamps timestamps;
 };
+
+static inline size_t store_checkpoint_bytes(const struct store_snapshot *snapshot)
+{
+	return snapshot->is_wide ? STORE_CHECKPOINT_WIDE_BYTES : STORE_CHECKPOINT_BYTES;
+}
 
 /** State and checkpoints, without padding. */
 static inline uint64_t store_snapshot_body_bytes(const struct store_snapshot *snapshot)
 {
 	return snapshot->state_bytes +
-	       (uint64_t)snapshot->checkpoint_count * STORE_CHECKPOINT_BYTES;
+	       (uint64_t)snapshot->checkpoint_count * store_checkpoint_bytes(snapshot);
 }
 
 /** Of the file: header, body, padding. */
@@ -65,8 +89,10 @@ void store_snapshot_encode(uint8_t bytes[STORE_SNAPSHOT_HEADER_BYTES],
 QR_MUST_USE enum qr_error store_snapshot_decode(const uint8_t bytes[STORE_SNAPSHOT_HEADER_BYTES],
 						struct store_snapshot *ret_snapshot);
 
-void store_checkpoint_encode(uint8_t bytes[STORE_CHECKPOINT_BYTES],
+/** @param table  the snapshot's checkpoints, which follow its state. */
+void store_checkpoint_encode(const struct store_snapshot *snapshot, uint8_t *table, uint32_t number,
 			     const struct store_checkpoint *checkpoint);
-struct store_checkpoint store_checkpoint_decode(const uint8_t bytes[STORE_CHECKPOINT_BYTES]);
+struct store_checkpoint store_checkpoint_decode(const struct store_snapshot *snapshot,
+						const uint8_t *table, uint32_t number);
 
 #endif

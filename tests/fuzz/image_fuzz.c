@@ -130,8 +130,7 @@ static void check_checkpoints(const struct store_log *log, const uint8_t *bytes)
 	struct store_checkpoint before;
 
 	for (uint32_t c = 0; c < chosen->checkpoint_count; c++) {
-		struct store_checkpoint at =
-			store_checkpoint_decode(bytes + (size_t)c * STORE_CHECKPOINT_BYTES);
+		struct store_checkpoint at = store_checkpoint_decode(chosen, bytes, c);
 
 		check_checkpoint(&at, c == 0 ? NULL : &before, &chosen->base);
 		before = at;

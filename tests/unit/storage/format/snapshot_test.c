@@ -123,14 +123,22 @@ static void nothing_is_not_found(void **state)
 
 static void a_checkpoint_keeps_its_fields(void **state)
 {
-	const struct store_checkpoint checkpoint = {.index = 1, .first_offset = 2, .block = 3};
-	struct store_checkpoint decoded;
-	uint8_t bytes[STORE_CHECKPOINT_BYTES];
+	const struct store_checkpoint checkpoint = {1, 2, 3, 4, 5, 6, {7, 8, 9, 10}};
+	const struct store_checkpoint narrow = {1, 2, 3, 0, 3ull * QR_BLOCK_BYTES, 1, {0}};
+	uint8_t table[2 * STORE_CHECKPOINT_WIDE_BYTES];
 
 	(void)state;
-	store_checkpoint_encode(bytes, &checkpoint);
-	decoded = store_checkpoint_decode(bytes);
-	assert_memory_equal(&decoded, &checkpoint, sizeof(decoded));
+	for (int is_wide = 0; is_wide <= 1; is_wide++) {
+		const struct store_snapshot snapshot = {.is_wide = is_wide};
+		size_t columns = is_wide ? 10 : 3;
+		struct store_checkpoint decoded;
+
+		store_checkpoint_encode(&snapshot, table, 1, &checkpoint);
+		for (size_t c = 0; c < columns; c++)
+			assert_int_equal(table[8 * (columns + c)], c + 1);
+		decoded = store_checkpoint_decode(&snapshot, table, 1);
+		assert_memory_equal(&decoded, is_wide ? &checkpoint : &narrow, sizeof(decoded));
+	}
 }
 
 int main(void)
