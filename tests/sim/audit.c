@@ -163,6 +163,8 @@ static void audit_index(struct sim_world *world, qr_node node, qr_group number)
 			sim_media_block(&world->nodes[node].disk.media, number, checkpoint->block);
 		struct store_entry entry;
 
+		if (c == 0 && checkpoint->index <= log->origin.base.index)
+			continue; /* a reader begins at the origin instead */
 		if (bytes == NULL || store_entry_decode(bytes, &entry) != QR_OK ||
 		    entry.index != checkpoint->index) {
 			sim_fail(world, 15,
