@@ -11,7 +11,7 @@
  * the disk little more than that. For whoever goes on behind it, each read is twice as long as the
  * one before, up to a bound, and while one is consumed the next is on its way. The bound is what an
  * append may have to wait for in the device's queue; a longer entry takes several reads. A user
- * that says how much it wants gets a large first read, and little is read beyond that amount.
+ * that says how much it wants gets a large first read, and beyond that only whole entries.
  *
  * A read that fails is done again in parts as small as what is wanted: what is not wanted yet, or
  * ever, costs nobody a sound entry.
@@ -44,12 +44,12 @@ struct store_reader {
 	qr_block high;
 	enum read_state state; /* of the read of [high, high + read_blocks) */
 	uint32_t read_blocks;
-	bool read_is_needed;	  /* all of it, for the entry that is looked at */
-	bool read_grows;	  /* the one after it is twice as long */
-	uint32_t extent_blocks;	  /* of the next read, unless an entry needs more or less */
-	uint32_t expected_blocks; /* that the user wants after the current entry */
-	qr_block careful_until;	  /* a read failed: below this nothing is read that is not needed */
-	bool streams;		  /* it gave an entry: who asks again wants what is behind it */
+	bool read_is_needed;	/* all of it, for the entry that is looked at */
+	bool read_grows;	/* the one after it is twice as long */
+	uint32_t extent_blocks; /* of the next read, unless an entry needs more or less */
+	qr_block expected_end;	/* of what the user wants */
+	qr_block careful_until; /* a read failed: below this nothing is read that is not needed */
+	bool streams;		/* it gave an entry: who asks again wants what is behind it */
 	uint64_t completions;
 	enum qr_error error; /* stays */
 
@@ -109,7 +109,7 @@ static void start(struct store_reader *reader, struct store_log *log, uint64_t t
 	reader->low = 0;
 	reader->high = 0;
 	reader->extent_blocks = bounded(reader, EXTENT_FIRST_BLOCKS);
-	reader->expected_blocks = UINT32_MAX;
+	reader->expected_end = UINT64_MAX;
 	reader->careful_until = 0;
 	reader->streams = false;
 	reader->generation = log->generation;
@@ -207,9 +207,9 @@ void store_reader_expect(struct store_reader *reader, uint32_t size_bytes)
 {
 	uint32_t blocks = size_bytes / QR_BLOCK_BYTES;
 
-	reader->expected_blocks = blocks > EXTENT_FIRST_BLOCKS ? blocks : EXTENT_FIRST_BLOCKS;
-	if (reader->high == 0) /* before the first read */
-		reader->extent_blocks = bounded(reader, reader->expected_blocks);
+	reader->expected_end = reader->before.block + blocks;
+	if (reader->high == 0 && blocks > EXTENT_FIRST_BLOCKS) /* before the first read */
+		reader->extent_blocks = bounded(reader, blocks);
 }
 
 /* ---- the buffer ---- */
@@ -249,14 +249,16 @@ static void want(struct store_reader *reader, qr_block needed)
 {
 	uint32_t needs = needed > reader->high ? (uint32_t)(needed - reader->high) : 0;
 	uint32_t blocks = bounded(reader, needs);
+	qr_block wanted_end = needed > reader->expected_end ? needed : reader->expected_end;
 	qr_block end = read_end(reader);
 
 	QR_ASSERT(!is_inflight(reader));
 	reader->read_grows = blocks <= reader->extent_blocks; /* nobody needs so much at once */
 	if (reader->read_grows && reader->high >= reader->careful_until)
 		blocks = reader->extent_blocks;
-	if (reader->streams && end > needed + reader->expected_blocks)
-		end = needed + reader->expected_blocks;
+	/* A seek from a distant checkpoint passes the expected end, and still needs long reads. */
+	if ((reader->streams || reader->low < reader->expected_end) && end > wanted_end)
+		end = wanted_end;
 	if (reader->high + blocks > end)
 		blocks = end > reader->high ? (uint32_t)(end - reader->high) : 0;
 	reader->state = blocks > 0 ? READ_WANTED : READ_NONE;
@@ -267,7 +269,7 @@ static void want(struct store_reader *reader, qr_block needed)
 /** The entry that is looked at is there: whether to read on behind it. */
 static bool reads_ahead(const struct store_reader *reader, qr_block end)
 {
-	return reader->streams && reader->high < end + reader->expected_blocks / 2 &&
+	return reader->streams && reader->high < reader->expected_end &&
 	       reader->high < end + (qr_block)EXTENTS_AHEAD * reader->extent_blocks &&
 	       reader->high + reader->extent_blocks <= reader->low + reader->ring_blocks;
 }
