@@ -60,8 +60,10 @@ void wire_put_base_piece(struct qr_writer *writer, const struct wire_base_piece 
 	qr_write_u64(writer, piece->first);
 	qr_write_u64(writer, piece->end);
 	qr_write_u64(writer, piece->time_ns);
-	if (piece->is_packed)
+	if (piece->is_packed) {
 		qr_write_u64(writer, PACKED_MARK);
+		qr_write_u64(writer, piece->end_ms);
+	}
 	qr_write_bytes(writer, piece->survivors.data, piece->survivors.size_bytes);
 }
 
@@ -76,17 +78,19 @@ bool wire_piece_is_packed(struct qr_span body)
 enum qr_error wire_get_base_piece(struct qr_span body, struct wire_base_piece *ret_piece)
 {
 	struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
-	struct wire_base_piece piece;
+	struct wire_base_piece piece = {0};
 
 	piece.id = qr_read_u64(&reader);
 	piece.first = qr_read_u64(&reader);
 	piece.end = qr_read_u64(&reader);
 	piece.time_ns = qr_read_u64(&reader);
+	piece.is_packed = wire_piece_is_packed(body);
+	if (piece.is_packed) {
+		(void)qr_read_u64(&reader);
+		piece.end_ms = qr_read_u64(&reader);
+	}
 	if (reader.failed || piece.first >= piece.end)
 		return QR_MALFORMED;
-	piece.is_packed = wire_piece_is_packed(body);
-	if (piece.is_packed)
-		(void)qr_read_u64(&reader);
 	piece.survivors = (struct qr_span){reader.at, qr_reader_left(&reader)};
 	*ret_piece = piece;
 	return QR_OK;
@@ -125,6 +129,17 @@ bool wire_survivors_are_valid(struct qr_span survivors, qr_offset first, qr_offs
 		first = survivor.offset + 1;
 	}
 	return !reader.failed;
+}
+
+uint64_t wire_survivors_end_ms(struct qr_span survivors)
+{
+	struct qr_reader reader = qr_reader_over(survivors.data, survivors.size_bytes);
+	struct wire_survivor survivor;
+	uint64_t end_ms = 0;
+
+	while (wire_next_survivor(&reader, &survivor))
+		end_ms = qr_later(end_ms, wire_records_end_ms(survivor.record, survivor.time_ns));
+	return end_ms;
 }
 
 static void recode(uint8_t *survivors, size_t size_bytes, bool subtracts)

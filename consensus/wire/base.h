@@ -14,7 +14,7 @@
 #define WIRE_BASE_CURSOR "@" /* no group and no transactor can have this name */
 #define WIRE_PIECE_HEADER_BYTES 32u
 #define WIRE_SURVIVOR_HEADER_BYTES 16u
-#define WIRE_PACKED_HEADER_BYTES (WIRE_PIECE_HEADER_BYTES + 8)
+#define WIRE_PACKED_HEADER_BYTES (WIRE_PIECE_HEADER_BYTES + 16)
 #define WIRE_UNPACKED_MAX_BYTES ((1u << 20) + 4096) /* of the survivors in one packed piece */
 
 /** What the reserved cursor says. All zeros: the partition was never compacted. */
@@ -48,7 +48,8 @@ struct wire_base_piece {
 	qr_offset end;
 	uint64_t time_ns; /* stands in for the append times after the last survivor */
 	struct qr_span survivors;
-	bool is_packed; /* `survivors` is a zstd frame of the result of wire_survivors_subtract */
+	bool is_packed;	 /* `survivors` is a zstd frame of the result of wire_survivors_subtract */
+	uint64_t end_ms; /* of a packed piece: wire_survivors_end_ms */
 };
 
 struct wire_survivor {
@@ -74,6 +75,8 @@ QR_MUST_USE enum qr_error wire_get_base_piece(struct qr_span body,
 bool wire_next_survivor(struct qr_reader *survivors, struct wire_survivor *ret_survivor);
 /** True if all records are well formed, and their offsets ascend within [first, end). */
 bool wire_survivors_are_valid(struct qr_span survivors, qr_offset first, qr_offset end);
+/** Like wire_records_end_ms; 0 if there are no survivors. */
+uint64_t wire_survivors_end_ms(struct qr_span survivors);
 /** True if the body of a piece needs log format 4. */
 bool wire_piece_is_packed(struct qr_span body);
 /** Replace each offset and append time by its difference to the previous one, in place. */

@@ -390,6 +390,29 @@ void wire_put_records(struct qr_writer *writer, qr_group group, const struct wir
 QR_MUST_USE enum qr_error wire_get_records(const struct wire_message *message,
 					   struct wire_records *ret_records);
 
+/* SEARCH follows a TAIL. Releases up to 0.3.0 ignore it, so their replies have no interval. */
+#define WIRE_SEARCH 47
+
+/** Asks where the next record with at least this timestamp may be. */
+struct wire_search {
+	bool is_present;
+	qr_offset from;
+	uint64_t time_ms;
+};
+
+/** The offsets [first, end) may hold such a record. If they are empty, no visible offset does. */
+struct wire_interval {
+	bool is_present;
+	qr_offset first;
+	qr_offset end;
+	uint64_t skipped_end_ms; /* above all timestamps between `from` and `first` */
+};
+
+/** Writes nothing unless the search is present. */
+void wire_put_search(struct qr_writer *writer, qr_group group, const struct wire_search *search);
+/** Consume the SEARCH that ends a datagram, like wire_next_fence. Errors: QR_MALFORMED. */
+QR_MUST_USE enum qr_error wire_next_search(struct qr_reader *rest, struct wire_search *ret_search);
+
 /** TAIL: the log's end, linearizable (ReadIndex, thesis §6.4). Leader only. */
 struct wire_tail {
 	uint64_t request;
@@ -401,6 +424,7 @@ struct wire_tail_reply {
 	qr_node leader;
 	qr_offset start;
 	qr_offset end; /* one past the last committed record */
+	struct wire_interval interval;
 };
 
 void wire_put_tail(struct qr_writer *writer, qr_group group, const struct wire_tail *tail);

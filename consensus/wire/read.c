@@ -166,6 +166,33 @@ enum qr_error wire_get_tail(const struct wire_message *message, struct wire_tail
 	return QR_OK;
 }
 
+void wire_put_search(struct qr_writer *writer, qr_group group, const struct wire_search *search)
+{
+	uint8_t *header;
+
+	if (!search->is_present)
+		return;
+	header = wire_message_begin(writer, (enum wire_type)WIRE_SEARCH, group);
+	qr_write_u64(writer, search->from);
+	qr_write_u64(writer, search->time_ms);
+	wire_message_end(writer, header, 0);
+}
+
+enum qr_error wire_next_search(struct qr_reader *rest, struct wire_search *ret_search)
+{
+	qr_group group;
+	struct wire_search search = {.is_present = wire_enter_last(rest, WIRE_SEARCH, &group)};
+
+	if (search.is_present) {
+		search.from = qr_read_u64(rest);
+		search.time_ms = qr_read_u64(rest);
+		if (!wire_message_is_whole(rest))
+			return QR_MALFORMED;
+	}
+	*ret_search = search;
+	return QR_OK;
+}
+
 void wire_put_tail_reply(struct qr_writer *writer, qr_group group,
 			 const struct wire_tail_reply *reply)
 {
@@ -177,6 +204,11 @@ void wire_put_tail_reply(struct qr_writer *writer, qr_group group,
 	qr_write_u8(writer, (uint8_t)reply->status);
 	qr_write_u8(writer, reply->leader);
 	qr_write_zeros(writer, 6);
+	if (reply->interval.is_present) {
+		qr_write_u64(writer, reply->interval.first);
+		qr_write_u64(writer, reply->interval.end);
+		qr_write_u64(writer, reply->interval.skipped_end_ms);
+	}
 	wire_message_end(writer, header, 0);
 }
 
@@ -184,7 +216,7 @@ enum qr_error wire_get_tail_reply(const struct wire_message *message,
 				  struct wire_tail_reply *ret_reply)
 {
 	struct qr_reader reader = wire_message_reader(message);
-	struct wire_tail_reply reply;
+	struct wire_tail_reply reply = {0};
 
 	QR_ASSERT(message->type == WIRE_TAIL_REPLY);
 
@@ -194,7 +226,14 @@ enum qr_error wire_get_tail_reply(const struct wire_message *message,
 	reply.status = wire_read_status(&reader);
 	reply.leader = wire_read_node(&reader);
 	wire_read_zeros(&reader, 6);
-	wire_require(&reader, reply.start <= reply.end);
+	reply.interval.is_present = qr_reader_left(&reader) != 0;
+	if (reply.interval.is_present) {
+		reply.interval.first = qr_read_u64(&reader);
+		reply.interval.end = qr_read_u64(&reader);
+		reply.interval.skipped_end_ms = qr_read_u64(&reader);
+	}
+	wire_require(&reader,
+		     reply.start <= reply.end && reply.interval.first <= reply.interval.end);
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 

@@ -176,6 +176,24 @@ enum qr_error wire_record_next(struct qr_reader *records, bool is_attributed,
 	return QR_OK;
 }
 
+/* Every replica runs this on the append path, so it decodes only the start of each record. */
+uint64_t wire_records_end_ms(struct qr_span records, uint64_t time_ns)
+{
+	uint64_t latest_ns = 0;
+
+	for (size_t at = 0; at < records.size_bytes;) {
+		struct qr_reader reader =
+			qr_reader_over(records.data + at, records.size_bytes - at);
+		uint64_t stamp_ns;
+
+		at += WIRE_RECORD_PREFIX_BYTES + (size_t)qr_read_u32(&reader);
+		stamp_ns =
+			(qr_read_u8(&reader) & HAS_TIMESTAMP) != 0 ? qr_read_u64(&reader) : time_ns;
+		latest_ns = qr_later(latest_ns, stamp_ns <= INT64_MAX ? stamp_ns : time_ns);
+	}
+	return wire_end_ms(latest_ns);
+}
+
 bool wire_record_next_header(struct qr_reader *headers, struct wire_record_header *ret_header)
 {
 	struct wire_record_header header;

@@ -74,6 +74,18 @@ QR_MUST_USE enum qr_error wire_record_next(struct qr_reader *records, bool is_at
  */
 bool wire_record_next_header(struct qr_reader *headers, struct wire_record_header *ret_header);
 
+/** The first whole millisecond after a time. */
+static inline uint64_t wire_end_ms(uint64_t time_ns)
+{
+	return time_ns / 1000000 + 1;
+}
+
+/**
+ * The wire_end_ms of the latest timestamp among records with attributes. The append time `time_ns`
+ * stands in for a missing or negative timestamp. Accepts any bytes.
+ */
+uint64_t wire_records_end_ms(struct qr_span records, uint64_t time_ns);
+
 static inline bool wire_header_is_tombstone(const struct wire_record_header *header)
 {
 	return header->name.data != NULL && header->name.size_bytes == strlen(WIRE_TOMBSTONE) &&

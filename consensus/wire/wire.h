@@ -94,6 +94,7 @@ enum wire_type {
 	WIRE_STEP_REPLY = 44,
 	WIRE_UNDECIDED = 45,
 	WIRE_UNDECIDED_REPLY = 46,
+	/* 47 is WIRE_SEARCH, which completes a TAIL */
 };
 
 /**

@@ -164,8 +164,10 @@ struct qr_span ctl_pieces_cut(struct ctl_pieces *pieces, enum ctl_packing packin
 	pieces->cut_bytes += piece.survivors.size_bytes;
 	rest->first = piece.end;
 	piece.is_packed = frame_bytes != 0;
-	if (piece.is_packed)
+	if (piece.is_packed) {
+		piece.end_ms = wire_survivors_end_ms(piece.survivors);
 		piece.survivors = (struct qr_span){pieces->frame, frame_bytes};
+	}
 	wire_put_base_piece(&writer, &piece);
 	QR_ASSERT(!writer.failed);
 	return (struct qr_span){pieces->body, qr_writer_size(&writer)};

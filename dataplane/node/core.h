@@ -68,7 +68,7 @@ struct dp_peer_config {
 	uint16_t udp;
 };
 
-#define DP_CHECKPOINTS_MAX 19661u		      /* 1.5 MiB, as in released snapshots */
+#define DP_CHECKPOINTS_MAX 17874u		      /* 1.5 MiB, as in released snapshots */
 #define DP_SCRUB_PAUSE_NS ((qr_ns)60 * 1000000000)    /* a good value for scrub_pause_ns */
 #define DP_URGENT_BLOCKS 512			      /* a good value for urgent_blocks */
 #define DP_RETENTION_HOLD_NS ((qr_ns)10 * 1000000000) /* a good value for retention_hold_ns */

@@ -40,6 +40,7 @@ qr_node_sources = files(
   'group/rest.c',
   'group/snapshot.c',
   'group/step.c',
+  'group/timestamps.c',
   'group/tick.c',
   'group/window.c',
   'hosted.c',

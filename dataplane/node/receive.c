@@ -126,6 +126,7 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 struct trailer {
 	bool is_repeated; /* a READ wants attributes */
 	struct wire_fence fence;
+	struct wire_search search;
 };
 
 static enum qr_error receive_group_request(struct dp_core *core, struct dp_group *group,
@@ -161,8 +162,10 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 
 		error = wire_get_tail(message, &tail);
 		if (error == QR_OK) {
-			dp_tail_confirm(core, group, &(struct wire_step){.request = tail.request},
-					0, from);
+			dp_tail_confirm(core, &(struct dp_tail){.group = group,
+								.to = from,
+								.step.request = tail.request,
+								.search = trailer->search});
 		}
 	} else if (message->type == WIRE_MEMBERS) {
 		struct wire_members members;
@@ -243,10 +246,13 @@ static bool is_permitted(struct dp_core *core, const struct dp_group *group,
 			 const struct dp_address *from)
 {
 	const struct wire_message tail = {.type = WIRE_TAIL, .group = message->group};
+	const struct wire_message reading = {.type = WIRE_READ, .group = message->group};
 	struct wire_read read;
 
 	if (trailer->is_repeated && wire_get_read(message, &read) == QR_OK && read.max_bytes == 0)
 		message = &tail;
+	if (trailer->search.is_present) /* the reply reveals timestamps of records */
+		message = &reading;
 	return dp_callers_permit(core, from, message, group->config.name);
 }
 
@@ -261,7 +267,9 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 	struct dp_group *group = is_for_node ? NULL : dp_core_find_group(core, message->group);
 	enum qr_error error = QR_OK;
 
-	if (message->type == WIRE_SESSION_OPEN && wire_next_fence(rest, &trailer.fence) != QR_OK) {
+	if ((message->type == WIRE_SESSION_OPEN &&
+	     wire_next_fence(rest, &trailer.fence) != QR_OK) ||
+	    (message->type == WIRE_TAIL && wire_next_search(rest, &trailer.search) != QR_OK)) {
 		error = QR_MALFORMED;
 	} else if (message->type == WIRE_WAIT) {
 		error = dp_wait_request(core, message, from);

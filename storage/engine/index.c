@@ -62,23 +62,10 @@ void store_index_init(struct store_index *index, struct qr_arena *arena,
 		qr_arena_take(arena, parameters->checkpoints_max * sizeof(*index->checkpoints), 64);
 }
 
-void store_index_widen(struct store_checkpoint *checkpoint, const struct store_timestamps *more)
-{
-	struct store_timestamps *own = &checkpoint->timestamps;
-
-	own->records_end_ms = qr_later(own->records_end_ms, more->records_end_ms);
-	if (more->pieces_end == 0)
-		return;
-	if (own->pieces_end == 0 || own->pieces_first > more->pieces_first)
-		own->pieces_first = more->pieces_first;
-	own->pieces_end = qr_later(own->pieces_end, more->pieces_end);
-	own->pieces_end_ms = qr_later(own->pieces_end_ms, more->pieces_end_ms);
-}
-
 /** Add the following interval to that of `checkpoint`. */
 static void merge(struct store_checkpoint *checkpoint, const struct store_checkpoint *next)
 {
-	store_index_widen(checkpoint, &next->timestamps);
+	store_timestamps_merge(&checkpoint->timestamps, &next->timestamps);
 	if (checkpoint->unexamined == next->index)
 		checkpoint->unexamined = next->unexamined;
 }

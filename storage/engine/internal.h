@@ -5,6 +5,7 @@
  *   log.c       creation, routing of ops and completions, queries
  *   compare.c   where another replica's log parts from this one
  *   index.c     where entries are: dense for the newest, sparse for all
+ *   timestamps.c  the timestamps of records in the sparse index
  *   window.c    the newest bytes, in memory that may be lent
  *   layout.c    the leader's open entry
  *   place.c     a follower's fragments
@@ -109,8 +110,6 @@ struct store_checkpoint store_index_before_offset(const struct store_log *log, q
 uint32_t store_index_checkpoints_upto(const struct store_log *log, qr_index to);
 /** The running count of stored bytes after entry `to`. It is an upper bound for an old entry. */
 uint64_t store_index_bytes_upto(const struct store_log *log, qr_index to);
-/** Extend the checkpoint's bounds so that they also cover `more`. */
-void store_index_widen(struct store_checkpoint *checkpoint, const struct store_timestamps *more);
 /** Drop the checkpoints whose whole intervals lie before the log's origin. */
 void store_index_drop(struct store_log *log);
 /** Begin behind `base`: nothing is known of what lies in front. */

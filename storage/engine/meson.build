@@ -20,6 +20,7 @@ qr_store_engine_sources = files(
   'slots.c',
   'snapshot.c',
   'start.c',
+  'timestamps.c',
   'window.c',
   'wipe.c',
   'write.c',

@@ -158,6 +158,20 @@ enum qr_error store_snapshot_decode(const uint8_t bytes[STORE_SNAPSHOT_HEADER_BY
 	return QR_OK;
 }
 
+void store_timestamps_merge(struct store_timestamps *timestamps,
+			    const struct store_timestamps *next)
+{
+	struct store_pieces *pieces = &timestamps->pieces;
+
+	timestamps->records_end_ms = qr_later(timestamps->records_end_ms, next->records_end_ms);
+	if (pieces->base_id == next->pieces.base_id && pieces->end == next->pieces.first) {
+		pieces->end = next->pieces.end;
+		pieces->end_ms = qr_later(pieces->end_ms, next->pieces.end_ms);
+	} else if (next->pieces.base_id != 0) {
+		*pieces = next->pieces;
+	}
+}
+
 void store_checkpoint_encode(const struct store_snapshot *snapshot, uint8_t *table, uint32_t number,
 			     const struct store_checkpoint *checkpoint)
 {
@@ -172,9 +186,10 @@ void store_checkpoint_encode(const struct store_snapshot *snapshot, uint8_t *tab
 	store_put_u64(bytes + 32, checkpoint->stored_bytes);
 	store_put_u64(bytes + 40, checkpoint->unexamined);
 	store_put_u64(bytes + 48, checkpoint->timestamps.records_end_ms);
-	store_put_u64(bytes + 56, checkpoint->timestamps.pieces_end_ms);
-	store_put_u64(bytes + 64, checkpoint->timestamps.pieces_first);
-	store_put_u64(bytes + 72, checkpoint->timestamps.pieces_end);
+	store_put_u64(bytes + 56, checkpoint->timestamps.pieces.base_id);
+	store_put_u64(bytes + 64, checkpoint->timestamps.pieces.first);
+	store_put_u64(bytes + 72, checkpoint->timestamps.pieces.end);
+	store_put_u64(bytes + 80, checkpoint->timestamps.pieces.end_ms);
 }
 
 struct store_checkpoint store_checkpoint_decode(const struct store_snapshot *snapshot,
@@ -196,8 +211,9 @@ struct store_checkpoint store_checkpoint_decode(const struct store_snapshot *sna
 	checkpoint.stored_bytes = qr_read_u64(&reader);
 	checkpoint.unexamined = qr_read_u64(&reader);
 	checkpoint.timestamps.records_end_ms = qr_read_u64(&reader);
-	checkpoint.timestamps.pieces_end_ms = qr_read_u64(&reader);
-	checkpoint.timestamps.pieces_first = qr_read_u64(&reader);
-	checkpoint.timestamps.pieces_end = qr_read_u64(&reader);
+	checkpoint.timestamps.pieces.base_id = qr_read_u64(&reader);
+	checkpoint.timestamps.pieces.first = qr_read_u64(&reader);
+	checkpoint.timestamps.pieces.end = qr_read_u64(&reader);
+	checkpoint.timestamps.pieces.end_ms = qr_read_u64(&reader);
 	return checkpoint;
 }

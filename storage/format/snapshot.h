@@ -18,7 +18,7 @@
 #define STORE_SNAPSHOT_HEADER_BYTES QR_BLOCK_BYTES
 #define STORE_SNAPSHOTS 16 /* of a group, at most */
 #define STORE_CHECKPOINT_BYTES 24
-#define STORE_CHECKPOINT_WIDE_BYTES 80
+#define STORE_CHECKPOINT_WIDE_BYTES 88
 
 struct store_snapshot {
 	uint64_t serial; /* orders them; from 1 */
@@ -39,13 +39,23 @@ struct store_snapshot {
 	enum store_format format; /* of the slots when taken or given; 2 is stored as 1 */
 };
 
-/** Upper bounds for the timestamps in some entries, in ms since 1970. All zeros: there are none. */
-struct store_timestamps {
-	uint64_t records_end_ms; /* one past the latest timestamp of a record */
-	uint64_t pieces_end_ms;	 /* the same for the survivors in pieces of a base */
-	qr_offset pieces_first;	 /* the offsets that those pieces stand for */
-	qr_offset pieces_end;
+/** Consecutive pieces of one base, which stand for the offsets [first, end). */
+struct store_pieces {
+	uint64_t base_id; /* 0: there are none */
+	qr_offset first;
+	qr_offset end;
+	uint64_t end_ms; /* above the timestamp of every survivor */
 };
+
+/** Bounds for the timestamps in some entries, in ms since 1970. All zeros: there are none. */
+struct store_timestamps {
+	uint64_t records_end_ms;    /* above the timestamp of every record */
+	struct store_pieces pieces; /* only the last run of pieces */
+};
+
+/** Extend the bounds by those of the entries that follow. */
+void store_timestamps_merge(struct store_timestamps *timestamps,
+			    const struct store_timestamps *next);
 
 /** Entry `index` begins at `block`. The checkpoint's interval reaches to the next checkpoint. */
 struct store_checkpoint {

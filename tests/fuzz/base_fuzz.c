@@ -74,6 +74,25 @@ static bool unpack(struct wire_base_piece *piece, bool packs)
 	return dp_unpack(unpacker, turn, piece->first, piece) == QR_OK;
 }
 
+/** The quick walk over timestamps agrees with the decoder of records. */
+static void check_timestamps(struct qr_span survivors)
+{
+	struct qr_reader reader = qr_reader_over(survivors.data, survivors.size_bytes);
+	struct wire_survivor one;
+	uint64_t end_ms = 0;
+
+	while (wire_next_survivor(&reader, &one)) {
+		struct qr_reader bytes = qr_reader_over(one.record.data, one.record.size_bytes);
+		struct wire_record record;
+
+		QR_ASSERT(wire_record_next(&bytes, true, &record) == QR_OK);
+		if (record.has_timestamp && record.timestamp_ns >= 0)
+			one.time_ns = (uint64_t)record.timestamp_ns;
+		end_ms = qr_later(end_ms, wire_end_ms(one.time_ns));
+	}
+	QR_ASSERT(end_ms == wire_survivors_end_ms(survivors));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 {
 	struct dp_read read = {.attributes = true};
@@ -81,11 +100,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	struct qr_reader wanted;
 	uint8_t bulk[300];
 
+	(void)wire_records_end_ms((struct qr_span){data, size_bytes}, 0);
 	if (size_bytes < CHOICE_BYTES ||
 	    wire_get_base_piece((struct qr_span){data + CHOICE_BYTES, size_bytes - CHOICE_BYTES},
 				&piece) != QR_OK ||
 	    !unpack(&piece, data[0] % 2 != 0))
 		return 0;
+	check_timestamps(piece.survivors);
 	wanted = qr_reader_over(piece.survivors.data, piece.survivors.size_bytes);
 	read.next = piece.first + data[0] % (piece.end - piece.first);
 	read.base.end = piece.end;

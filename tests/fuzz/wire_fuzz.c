@@ -46,6 +46,18 @@ static void check_fence(struct qr_reader *rest)
 			 qr_writer_size(&writer) - body_at) == 0);
 }
 
+static void check_search(struct qr_reader rest)
+{
+	uint8_t again[WIRE_MESSAGE_HEADER_BYTES + 16];
+	struct qr_writer writer = qr_writer_over(again, sizeof(again));
+	struct wire_search search;
+
+	if (wire_next_search(&rest, &search) != QR_OK || !search.is_present)
+		return;
+	wire_put_search(&writer, 0, &search);
+	QR_ASSERT(memcmp(again + WIRE_MESSAGE_HEADER_BYTES, rest.end - 16, 16) == 0);
+}
+
 static void check_messages(struct qr_reader *messages)
 {
 	static uint8_t again[WIRE_DATAGRAM_MAX];
@@ -61,6 +73,7 @@ static void check_messages(struct qr_reader *messages)
 		}
 		if (message.type == WIRE_SESSION_OPEN || message.type == WIRE_SESSION_REPLY)
 			check_fence(messages);
+		check_search(*messages);
 		if (sample_reencode(&message, &writer) != QR_OK)
 			continue;
 		QR_ASSERT(!writer.failed);

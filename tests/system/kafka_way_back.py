@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """Evicted Kafka producers on a node that goes back to release 0.3.0, and returns."""
 
+import time
+
 import gateways
 import tap
 from cluster import wait_for
@@ -38,4 +40,17 @@ def there_and_back(site):
   equal(site.nodes.end("demo"), OTHERS + 1, "the records")
 
 
-tap.run([there_and_back], lambda: gateways.running(("demo",), {"storage": {"sessions": "16"}}, nodes=1))
+def search_without_an_index(site):
+  """A search by timestamp is right under a leader of release 0.3.0"""
+  ahead_ms = int(time.time() + 1800) * 1000
+  site.nodes.stop()
+  site.nodes.build = released_build(COMMIT_0_3_0)
+  site.nodes.start()
+  site.nodes.leader()
+  with site.connect() as connection:
+    wait_for(lambda: connection.search("demo", -1)[0] == 0, 60, "a leader")
+    first = connection.produce("demo", gateways.batch(b"a", b"b", times_ms=[5, ahead_ms]))[1]
+    equal([connection.search("demo", ahead_ms + more) for more in (0, 1)], [(0, ahead_ms, first + 1), (0, -1, -1)], "the searches")
+
+
+tap.run([there_and_back, search_without_an_index], lambda: gateways.running(("demo",), {"storage": {"sessions": "16"}}, nodes=1))

@@ -110,6 +110,7 @@ cluster_tests = {
   'kafka_offsets': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_oracle': {'timeout': 900, 'tools': ['nft', 'kafka', 'java'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_records': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, libquorate.get_shared_lib()]},
+  'kafka_search': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_security': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_transactions': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'lab_clients': {'timeout': 180},

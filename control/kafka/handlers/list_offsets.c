@@ -1,60 +1,43 @@
 /*
  * Answers ListOffsets. Owns the fetchers that scan partitions.
  *
- * Nodes can search only by append time. A record is normally stamped before it is appended, so the
- * first one with a given timestamp is not appended much earlier. A scan starts there, and reads
- * until it finds that record.
+ * A search by timestamp reads only the intervals that the leader names (time_search.c).
  */
 #include "control/kafka/handlers/convert.h"
+#include "control/kafka/handlers/time_search.h"
 #include "control/kafka/server/fanout.h"
 #include "control/kafka/server/security/rights.h"
 
 #define LATEST (-1)
 #define EARLIEST (-2)
-#define MAX_TIMESTAMP (-3)
 #define MAX_TIMESTAMP_VERSION 7
-#define CLOCK_LEAD_MS 5000 /* how far a producer's clock may be ahead of the cluster's */
 #define TIMEOUT_NS (20 * KAFKA_SECOND)
 
 struct kafka_scan {
 	struct dp_fetcher *fetcher;
-	qr_offset from;
-	qr_offset end; /* as the leader knew it */
-	bool is_found;
+	struct kafka_time_search search;
 	bool is_unreadable;
 };
 
 /* ---- scanning ---- */
 
-static void consider(struct kafka_query *query, qr_offset offset, int64_t time_ms)
-{
-	const struct kafka_search_partition *wanted = query->item->in;
-	struct kafka_found_partition *result = query->item->out;
-	bool wants_max = wanted->time_ms == MAX_TIMESTAMP;
-
-	if (query->scan->is_found ||
-	    (wants_max ? time_ms <= result->time_ms : time_ms < wanted->time_ms))
-		return;
-	result->offset = (int64_t)offset;
-	result->time_ms = time_ms;
-	query->scan->is_found = !wants_max;
-}
-
 static void scan_kafka(struct kafka_query *query, const struct dp_kafka_batch *batch,
 		       qr_offset offset)
 {
-	const struct kafka_search_partition *wanted = query->item->in;
+	struct kafka_time_search *search = &query->scan->search;
 	struct dp_kafka_records records;
 	struct wire_record record;
 	enum qr_error error;
 
-	if (batch->max_ms < wanted->time_ms)
+	if (!kafka_time_search_wants(search, offset, batch->max_ms))
 		return;
 	error = dp_kafka_records_open(&records, batch, &query->fanout->request->gateway->scratch);
 	for (; error == QR_OK && (error = dp_kafka_records_next(&records, &record)) == QR_OK;
 	     offset++) {
-		if (record.has_timestamp && offset >= query->scan->from)
-			consider(query, offset, record.timestamp_ns / DP_KAFKA_NS_PER_MS);
+		if (record.has_timestamp) {
+			kafka_time_search_record(search, offset,
+						 record.timestamp_ns / DP_KAFKA_NS_PER_MS);
+		}
 	}
 	query->scan->is_unreadable |= error != QR_AGAIN;
 }
@@ -62,22 +45,26 @@ static void scan_kafka(struct kafka_query *query, const struct dp_kafka_batch *b
 static void on_batch(void *context, const struct dp_read_batch *chunk)
 {
 	struct kafka_query *query = context;
+	struct kafka_time_search *search = &query->scan->search;
 	struct wire_record record = {0};
 	qr_offset offset = chunk->offset;
 	struct dp_kafka_batch batch;
 	struct qr_reader reader;
 
-	if (query->scan->is_found || chunk->kind == WIRE_CHUNK_GAP)
+	if (search->is_done || chunk->kind == WIRE_CHUNK_GAP)
 		return;
 	if (dp_kafka_batch_of(chunk, &batch)) {
 		scan_kafka(query, &batch, offset);
 	} else if (chunk->kind == WIRE_CHUNK_OPAQUE) {
-		consider(query, offset, kafka_record_time_ms(&record, chunk->time_ns));
+		kafka_time_search_record(search, qr_later(offset, search->from),
+					 kafka_record_time_ms(&record, chunk->time_ns));
 	} else {
 		reader = qr_reader_over(chunk->body.data, chunk->body.size_bytes);
 		while (wire_record_next(&reader, chunk->kind == WIRE_CHUNK_ATTRIBUTED, &record) ==
-		       QR_OK)
-			consider(query, offset++, kafka_record_time_ms(&record, chunk->time_ns));
+		       QR_OK) {
+			kafka_time_search_record(search, offset++,
+						 kafka_record_time_ms(&record, chunk->time_ns));
+		}
 	}
 }
 
@@ -94,40 +81,72 @@ static void start_scan(struct kafka_query *query)
 	struct kafka_request *request = query->fanout->request;
 	struct dp_fetcher_config config = dp_fetcher_config_default();
 
-	config.from = query->scan->from;
-	config.known_end = query->scan->end;
+	config.from = query->scan->search.from;
+	config.until = query->scan->search.until;
+	config.known_end = query->scan->search.end;
 	config.attributes = true;
 	config.record_max_bytes = KAFKA_STORED_MAX_BYTES;
 	config.on_batch = on_batch;
 	config.context = query;
 	/* If the client has no room for a fetcher, the next step tries again. */
-	if (dp_fetcher_open(request->gateway->client, query->item->location, config,
-			    &query->scan->fetcher) == QUORATE_OK)
-		kafka_request_on_abandon(request, stop_scan, query->scan);
+	(void)!dp_fetcher_open(request->gateway->client, query->item->location, config,
+			       &query->scan->fetcher);
 }
 
-static enum kafka_step continue_scan(struct kafka_query *query)
+/** Read the search's interval. Returns false while that goes on. A failure is in the result. */
+static bool scan_interval(struct kafka_query *query)
 {
 	struct kafka_found_partition *result = query->item->out;
 	struct kafka_request *request = query->fanout->request;
 	struct kafka_scan *scan = query->scan;
-	bool is_done;
+	enum qr_error error = scan->search.is_done ? QR_OK : QR_AGAIN;
 
 	if (scan->fetcher == NULL)
 		start_scan(query);
-	is_done = scan->is_found || (scan->fetcher != NULL && dp_fetcher_is_done(scan->fetcher));
-	if (!is_done &&
+	if (error == QR_AGAIN && scan->fetcher != NULL && dp_fetcher_is_done(scan->fetcher))
+		error = dp_fetcher_error(scan->fetcher);
+	if (error == QR_AGAIN &&
 	    !kafka_gateway_cannot_reach(request->gateway, query->item->location.group) &&
 	    kafka_request_may_wait(request, TIMEOUT_NS))
-		return KAFKA_LATER;
-	if (!is_done || scan->is_unreadable ||
-	    (!scan->is_found && dp_fetcher_error(scan->fetcher) != QR_OK)) {
-		result->error =
-			scan->is_unreadable ? KAFKA_CORRUPT_MESSAGE : KAFKA_LEADER_NOT_AVAILABLE;
-		result->offset = result->time_ms = -1;
+		return false;
+	if (scan->is_unreadable) {
+		result->error = KAFKA_CORRUPT_MESSAGE;
+	} else if (error == QR_OK) {
+		kafka_time_search_advance(&scan->search, scan->search.until);
+	} else if (error == QR_OUT_OF_RANGE && dp_fetcher_start(scan->fetcher) != 0) {
+		kafka_time_search_advance(&scan->search, dp_fetcher_start(scan->fetcher));
+	} else {
+		result->error = KAFKA_LEADER_NOT_AVAILABLE;
 	}
 	stop_scan(scan);
-	return KAFKA_FINISHED;
+	return true;
+}
+
+static enum kafka_step continue_search(struct kafka_query *query, struct dp_question question)
+{
+	const struct kafka_search_partition *wanted = query->item->in;
+	struct kafka_found_partition *result = query->item->out;
+	struct kafka_request *request = query->fanout->request;
+	const struct kafka_time_search *search;
+
+	if (query->scan == NULL) {
+		query->scan = kafka_pool_take(&request->pool, 1, sizeof(*query->scan));
+		query->scan->search = kafka_time_search_begin(wanted->time_ms);
+		kafka_request_on_abandon(request, stop_scan, query->scan);
+	}
+	search = &query->scan->search;
+	if (search->from < search->until && !scan_interval(query))
+		return KAFKA_LATER;
+	if (result->error != KAFKA_OK)
+		return KAFKA_FINISHED;
+	if (search->is_done) {
+		result->offset = search->offset;
+		result->time_ms = search->time_ms;
+		return KAFKA_FINISHED;
+	}
+	question.search = kafka_time_search_question(search);
+	return dp_client_ask_tail(request->gateway->machine, &question) == QR_OK ? KAFKA_ASKED
+										 : KAFKA_LATER;
 }
 
 /* ---- the fanout ---- */
@@ -137,23 +156,17 @@ static enum kafka_step ask(struct kafka_query *query, const struct dp_question *
 	const struct kafka_list_offsets_request *in = query->fanout->request->in;
 	const struct kafka_search_partition *wanted = query->item->in;
 	struct dp_client *machine = query->fanout->request->gateway->machine;
-	struct dp_question search = *question;
 	enum qr_error error;
 
-	if (query->scan != NULL)
-		return continue_scan(query);
+	if (wanted->time_ms != LATEST && wanted->time_ms != EARLIEST)
+		return continue_search(query, *question);
 	if (wanted->time_ms == LATEST &&
 	    in->is_committed_only != 0) { /* any step tells the visible end */
 		error = dp_client_ask_step(machine, question,
 					   &(struct wire_step){.id.number = WIRE_ANY_NUMBER,
 							       .subject = WIRE_RELAYED_SUBJECT});
-	} else if (wanted->time_ms <= CLOCK_LEAD_MS) {
-		error = dp_client_ask_tail(machine, question);
 	} else {
-		search.time_ns = qr_earlier((uint64_t)wanted->time_ms - CLOCK_LEAD_MS,
-					    INT64_MAX / KAFKA_MS) *
-				 KAFKA_MS;
-		error = dp_client_ask_time(machine, &search);
+		error = dp_client_ask_tail(machine, question);
 	}
 	return error == QR_OK ? KAFKA_ASKED : KAFKA_LATER;
 }
@@ -162,29 +175,20 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 {
 	const struct kafka_search_partition *wanted = query->item->in;
 	struct kafka_found_partition *result = query->item->out;
-	bool has_searched = wanted->time_ms > CLOCK_LEAD_MS;
-	qr_offset from;
-	qr_offset end;
 
 	if (answer->error != QR_OK) {
 		result->error = answer->error == QR_UNKNOWN_GROUP ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
 								  : KAFKA_LEADER_NOT_AVAILABLE;
-		return true;
-	}
-	if (answer->type == WIRE_STEP_REPLY) {
+	} else if (query->scan != NULL) {
+		kafka_time_search_answer(&query->scan->search, &answer->tail);
+		return false;
+	} else if (answer->type == WIRE_STEP_REPLY) {
 		result->offset = (int64_t)answer->step.visible_end;
-		return true;
+	} else {
+		result->offset = (int64_t)(wanted->time_ms == LATEST ? answer->tail.end
+								     : answer->tail.start);
 	}
-	from = has_searched ? answer->found.offset : answer->tail.start;
-	end = has_searched ? answer->found.end : answer->tail.end;
-	if (wanted->time_ms == LATEST || wanted->time_ms == EARLIEST) {
-		result->offset = (int64_t)(wanted->time_ms == LATEST ? end : from);
-	} else if (from < end) {
-		query->scan =
-			kafka_pool_take(&query->fanout->request->pool, 1, sizeof(*query->scan));
-		*query->scan = (struct kafka_scan){.from = from, .end = end};
-	}
-	return query->scan == NULL;
+	return true;
 }
 
 static void add_topic(struct kafka_fanout *fanout, const struct kafka_search_topic *wanted,
@@ -194,7 +198,7 @@ static void add_topic(struct kafka_fanout *fanout, const struct kafka_search_top
 	const struct kafka_topic *topic =
 		kafka_topics_find(&request->gateway->topics, wanted->name);
 	int64_t lowest =
-		request->dialect.version >= MAX_TIMESTAMP_VERSION ? MAX_TIMESTAMP : EARLIEST;
+		request->dialect.version >= MAX_TIMESTAMP_VERSION ? KAFKA_MAX_TIMESTAMP : EARLIEST;
 
 	result->name = wanted->name;
 	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);

@@ -6,4 +6,5 @@ ctl_kafka_sources += files(
   'produce.c',
   'sender.c',
   'sequences.c',
+  'time_search.c',
 )

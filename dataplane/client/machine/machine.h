@@ -367,12 +367,13 @@ typedef void (*dp_answer_fn)(void *context, const struct dp_answer *answer);
 
 /** Who is asked, how long, and whom to tell. */
 struct dp_question {
-	qr_group group;	   /* TAIL */
-	qr_nodes replicas; /* TAIL */
-	qr_node node;	   /* STATUS: this node; TAIL: where to begin; DESCRIBE: 0 any */
-	uint8_t core;	   /* STATUS */
-	uint32_t first;	   /* DESCRIBE, STATUS: paging */
-	uint64_t time_ns;  /* dp_client_ask_time: since 1970 */
+	qr_group group;		   /* TAIL */
+	qr_nodes replicas;	   /* TAIL */
+	qr_node node;		   /* STATUS: this node; TAIL: where to begin; DESCRIBE: 0 any */
+	uint8_t core;		   /* STATUS */
+	uint32_t first;		   /* DESCRIBE, STATUS: paging */
+	uint64_t time_ns;	   /* dp_client_ask_time: since 1970 */
+	struct wire_search search; /* TAIL */
 	qr_ns timeout_ns;
 	dp_answer_fn on_answer;
 	void *context;

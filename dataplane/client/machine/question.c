@@ -223,6 +223,7 @@ static void put(struct qr_writer *writer, const struct dp_pending *pending)
 		wire_put_undecided(writer, &pending->undecided);
 	} else {
 		wire_put_tail(writer, pending->question.group, &tail);
+		wire_put_search(writer, pending->question.group, &pending->question.search);
 	}
 }
 

@@ -186,10 +186,9 @@ void dp_read_end(struct dp_core *core, const struct dp_group *group);
 
 /**
  * Answer a step once the leader is confirmed, and the entry `written` is committed, unless that is
- * 0. A step without an id stands for a TAIL.
+ * 0. A step without an id stands for a TAIL. The caller sets `group`, `to`, `step`, `search` and `written`.
  */
-void dp_tail_confirm(struct dp_core *core, struct dp_group *group, const struct wire_step *step,
-		     qr_index written, struct dp_address from);
+void dp_tail_confirm(struct dp_core *core, const struct dp_tail *request);
 void dp_tail_done(struct dp_core *core, const struct qr_read_done *done);
 void dp_tail_applied(struct dp_core *core, struct dp_group *group);
 /** The group is being removed: fail its pending TAIL requests with QR_UNKNOWN_GROUP. */

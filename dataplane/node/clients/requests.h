@@ -188,8 +188,9 @@ struct dp_tail {
 	struct dp_group *group;
 	struct dp_address to;
 	struct wire_step step; /* of a TAIL, only `request` is set */
-	uint64_t context;      /* identifies the request to consensus */
-	bool ready;	       /* leadership is confirmed: answer once `index` is applied */
+	struct wire_search search;
+	uint64_t context; /* identifies the request to consensus */
+	bool ready;	  /* leadership is confirmed: answer once `index` is applied */
 	qr_index index;
 	qr_index written; /* the step has written this entry, in this term; or 0 */
 	qr_term term;

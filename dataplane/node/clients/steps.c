@@ -183,7 +183,10 @@ void dp_steps_request(struct dp_core *core, struct dp_group *group, struct wire_
 	    step.op != WIRE_STEP_JOIN)
 		error = QR_OK;
 	if (error == QR_OK) {
-		dp_tail_confirm(core, group, &step, written, from);
+		dp_tail_confirm(core, &(struct dp_tail){.group = group,
+							.to = from,
+							.step = step,
+							.written = written});
 	} else {
 		dp_steps_reply(core, group, &step, error, from);
 	}

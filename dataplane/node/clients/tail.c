@@ -5,34 +5,37 @@
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
+#include "dataplane/node/group/timestamps.h"
 #include "dataplane/node/leader/leader.h"
 
 _Static_assert(DP_TAILS_MAX <= QR_READS_MAX, "consensus takes all tails of one group");
 
-static void tail_reply(struct dp_core *core, const struct dp_group *group,
-		       const struct wire_step *step, enum qr_error status, struct dp_address to)
+static void tail_reply(struct dp_core *core, const struct dp_tail *tail, enum qr_error status)
 {
+	const struct dp_group *group = tail->group;
 	struct dp_reply *reply;
 
-	if (step->id.number != 0) {
-		dp_steps_reply(core, group, step, status, to);
+	if (tail->step.id.number != 0) {
+		dp_steps_reply(core, group, &tail->step, status, tail->to);
 		return;
 	}
-	reply = dp_reply_post(core, DP_REPLY_TAIL, group->config.group, to);
+	reply = dp_reply_post(core, DP_REPLY_TAIL, group->config.group, tail->to);
 	if (reply == NULL)
 		return;
 	reply->tail = (struct wire_tail_reply){
-		.request = step->request,
+		.request = tail->step.request,
 		.status = status,
 		.leader = status == QR_NOT_LEADER ? group->status->leader : 0,
 		.start = status == QR_OK ? dp_group_start(group) : 0,
 		.end = group->partition->committed_end,
 	};
+	if (status == QR_OK && tail->search.is_present)
+		reply->tail.interval = dp_timestamps_search(group, &tail->search);
 }
 
-void dp_tail_confirm(struct dp_core *core, struct dp_group *group, const struct wire_step *step,
-		     qr_index written, struct dp_address from)
+void dp_tail_confirm(struct dp_core *core, const struct dp_tail *request)
 {
+	struct dp_group *group = request->group;
 	struct qr_event event = {.kind = QR_EVENT_READ};
 	struct dp_tail *tail = NULL;
 	enum qr_error error = dp_group_leader_refusal(group);
@@ -44,16 +47,13 @@ void dp_tail_confirm(struct dp_core *core, struct dp_group *group, const struct 
 	if (error == QR_OK && tail == NULL)
 		error = QR_BUSY;
 	if (error != QR_OK) {
-		tail_reply(core, group, step, error, from);
+		tail_reply(core, request, error);
 		return;
 	}
-	*tail = (struct dp_tail){.used = true,
-				 .group = group,
-				 .to = from,
-				 .step = *step,
-				 .written = written,
-				 .term = group->status->term,
-				 .context = ++core->tail_context};
+	*tail = *request;
+	tail->used = true;
+	tail->term = group->status->term;
+	tail->context = ++core->tail_context;
 	event.context = tail->context;
 	dp_group_step(core, group, &event);
 }
@@ -66,7 +66,7 @@ void dp_tail_end(struct dp_core *core, const struct dp_group *group)
 		if (!tail->used || tail->group != group)
 			continue;
 		tail->used = false;
-		tail_reply(core, group, &tail->step, QR_UNKNOWN_GROUP, tail->to);
+		tail_reply(core, tail, QR_UNKNOWN_GROUP);
 	}
 }
 
@@ -79,7 +79,7 @@ void dp_tail_done(struct dp_core *core, const struct qr_read_done *done)
 			continue;
 		if (done->failed) {
 			tail->used = false;
-			tail_reply(core, tail->group, &tail->step, QR_NOT_LEADER, tail->to);
+			tail_reply(core, tail, QR_NOT_LEADER);
 			return;
 		}
 		tail->ready = true;
@@ -103,6 +103,6 @@ void dp_tail_applied(struct dp_core *core, struct dp_group *group)
 		if (tail->written > group->partition->applied && !is_deposed)
 			continue;
 		tail->used = false;
-		tail_reply(core, group, &tail->step, is_deposed ? QR_BUSY : QR_OK, tail->to);
+		tail_reply(core, tail, is_deposed ? QR_BUSY : QR_OK);
 	}
 }

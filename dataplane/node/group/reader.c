@@ -3,6 +3,7 @@
  * released reader keeps its position, so that the next user can continue there. Nothing is durable.
  */
 #include "dataplane/node/group/life.h"
+#include "dataplane/node/group/timestamps.h"
 #include "dataplane/node/repair/repairs.h"
 
 void dp_reader_create(struct dp_core *core, struct qr_arena *arena,
@@ -148,6 +149,8 @@ enum qr_error dp_reader_peek(struct dp_cold_reader *reader)
 
 	reader->is_stale = error == QR_OK && !has_expected_term(reader);
 	reader->has_entry = error == QR_OK && !reader->is_stale;
+	if (reader->has_entry)
+		dp_timestamps_examine(reader->group->log, &reader->location, reader->bytes);
 	return reader->is_stale ? QR_CORRUPT : error;
 }
 

@@ -5,6 +5,7 @@
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
+#include "dataplane/node/group/timestamps.h"
 #include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
 
@@ -172,6 +173,8 @@ void dp_group_recover(struct dp_core *core, struct dp_group *group)
 		/* What the entry's leader knew to be committed stays committed. */
 		if (error == QR_OK && found.entry.commit > group->commit_hint)
 			group->commit_hint = found.entry.commit;
+		if (error == QR_OK)
+			dp_timestamps_append(group->log, &found.entry, found.payload);
 	}
 	if (error == QR_BUSY) {
 		repair_missing_entry(core, group);

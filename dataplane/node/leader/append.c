@@ -7,6 +7,7 @@
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
+#include "dataplane/node/group/timestamps.h"
 #include "dataplane/node/leader/leader.h"
 #include "dataplane/node/probe.h"
 #include "dataplane/node/replication/replication.h"
@@ -90,9 +91,11 @@ void dp_append_propose(struct dp_core *core, struct dp_group *group)
 	struct store_entry entry = store_entry_close(group->log, records, group->status->commit,
 						     next_append_time(core, group));
 	struct qr_event event = {.kind = QR_EVENT_PROPOSE, .propose.kind = entry.kind};
+	const struct qr_span payload = dp_group_payload(group, entry.index);
 
 	QR_ASSERT(entry.index == group->status->last + 1);
-	dp_partition_append_own(group->partition, &entry, dp_group_payload(group, entry.index));
+	dp_timestamps_append(group->log, &entry, payload);
+	dp_partition_append_own(group->partition, &entry, payload);
 	if (entry.kind == QR_ENTRY_CONFIGURATION)
 		event.propose.configuration = &group->partition->membership.configuration;
 	group->closed_ns[entry.index % DP_TIMES] = core->now_ns;

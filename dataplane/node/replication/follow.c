@@ -14,6 +14,7 @@
  * bytes never overwrite an accepted entry, and a new term discards an older leader's fragments.
  */
 #include "dataplane/node/group/life.h"
+#include "dataplane/node/group/timestamps.h"
 #include "dataplane/node/replication/replication.h"
 
 #define ACK_DELAY_DIVISOR 4 /* an ACK may be delayed by retransmit_min_ns / this */
@@ -94,6 +95,7 @@ static bool take_entry(struct dp_core *core, struct dp_group *group,
 	if (dp_partition_append(group->partition, entry, dp_group_payload(group, entry->index)) !=
 	    QR_OK)
 		return false;
+	dp_timestamps_append(group->log, entry, dp_group_payload(group, entry->index));
 	if (entry->kind == QR_ENTRY_CONFIGURATION)
 		summary.configuration = &group->partition->membership.configuration;
 	group->closed_ns[entry->index % DP_TIMES] = core->now_ns;

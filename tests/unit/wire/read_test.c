@@ -113,12 +113,18 @@ static void tails_come_back(void **state)
 		struct wire_tail_reply got;
 
 		sample_tail_reply(&prng, &put);
+		if (i % 2 != 0)
+			put.interval = (struct wire_interval){true, put.start, put.end, i};
 		wire_put_tail_reply(one_begin(&one), 9, &put);
 		assert_int_equal(wire_get_tail_reply(one_end(&one), &got), QR_OK);
 		SAME(put, got, request);
 		SAME(put, got, status);
 		SAME(put, got, leader);
 		SAME(put, got, start);
+		SAME(put, got, interval.is_present);
+		SAME(put, got, interval.first);
+		SAME(put, got, interval.end);
+		SAME(put, got, interval.skipped_end_ms);
 		SAME(put, got, end);
 	}
 }

@@ -123,14 +123,14 @@ static void nothing_is_not_found(void **state)
 
 static void a_checkpoint_keeps_its_fields(void **state)
 {
-	const struct store_checkpoint checkpoint = {1, 2, 3, 4, 5, 6, {7, 8, 9, 10}};
+	const struct store_checkpoint checkpoint = {1, 2, 3, 4, 5, 6, {7, {8, 9, 10, 11}}};
 	const struct store_checkpoint narrow = {1, 2, 3, 0, 3ull * QR_BLOCK_BYTES, 1, {0}};
 	uint8_t table[2 * STORE_CHECKPOINT_WIDE_BYTES];
 
 	(void)state;
 	for (int is_wide = 0; is_wide <= 1; is_wide++) {
 		const struct store_snapshot snapshot = {.is_wide = is_wide};
-		size_t columns = is_wide ? 10 : 3;
+		size_t columns = is_wide ? 11 : 3;
 		struct store_checkpoint decoded;
 
 		store_checkpoint_encode(&snapshot, table, 1, &checkpoint);
