@@ -6,7 +6,7 @@
 
 enum qr_entry_kind {
 	QR_ENTRY_DATA = 1,
-	QR_ENTRY_NOOP = 2, /* a new leader's first entry (Raft §8) */
+	QR_ENTRY_NOOP = 2, /* a new leader's first entry (Raft §8), or a switch of the format */
 	QR_ENTRY_CONFIGURATION = 3,
 	QR_ENTRY_SESSION = 4,
 	QR_ENTRY_TRIM = 5,   /* the log begins at a later segment */

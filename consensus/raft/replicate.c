@@ -104,12 +104,11 @@ void raft_replicate_supply(struct raft_group *group, qr_node to, struct qr_effec
 void raft_replicate_propose(struct raft_group *group, const struct qr_event *event,
 			    struct qr_effects *effects)
 {
-	bool noop = event->propose.kind == QR_ENTRY_NOOP;
+	bool is_first = group->last + 1 == group->term_start;
 
 	QR_ASSERT(group->role == QR_ROLE_LEADER);
-	QR_ASSERT(noop || raft_can_propose(group));
+	QR_ASSERT(is_first ? event->propose.kind == QR_ENTRY_NOOP : raft_can_propose(group));
 	QR_ASSERT(event->propose.kind != QR_ENTRY_CONFIGURATION || raft_can_change(group));
-	QR_ASSERT(noop == (group->last + 1 == group->term_start));
 	raft_log_append(group, group->state.term, effects);
 	group->matched = group->last;
 	if (event->propose.kind == QR_ENTRY_CONFIGURATION)

@@ -70,6 +70,8 @@ static void write_ages(struct qr_writer *writer, const struct wire_ages *ages)
 	qr_write_u64(writer, ages->expired_end);
 	qr_write_u64(writer, ages->mature_end);
 	qr_write_u64(writer, ages->unread);
+	qr_write_u64(writer, ages->padding_bytes);
+	qr_write_u64(writer, ages->first_ns);
 }
 
 static void read_ages(struct qr_reader *reader, struct wire_ages *ret_ages)
@@ -82,6 +84,8 @@ static void read_ages(struct qr_reader *reader, struct wire_ages *ret_ages)
 	ret_ages->expired_end = qr_read_u64(reader);
 	ret_ages->mature_end = qr_read_u64(reader);
 	ret_ages->unread = qr_read_u64(reader);
+	ret_ages->padding_bytes = qr_read_u64(reader);
+	ret_ages->first_ns = qr_read_u64(reader);
 }
 
 void wire_put_cursor_reply(struct qr_writer *writer, qr_group group,

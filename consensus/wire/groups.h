@@ -46,7 +46,7 @@ struct wire_cursor {
 	bool wants_page; /* LIST: without this, only the first QR_CURSORS_SMALL slots are listed */
 };
 
-/** All that a cleaner knows of the time. */
+/** What only cleaners ask for, which includes all that they know of the time. */
 struct wire_ages {
 	struct qr_guarded_clock clock;
 	/* since the cursor was written; too large after a step, so only for pauses */
@@ -58,6 +58,8 @@ struct wire_ages {
 	qr_offset mature_end;  /* earlier records have passed compact_after */
 	/* Retention keeps the records from here on for readers that a transaction has stalled. */
 	qr_offset unread;
+	uint64_t padding_bytes; /* in the log after the base's `tail` */
+	uint64_t first_ns;	/* the append time of the log's first entry; 0: unknown */
 };
 
 /*

@@ -107,7 +107,7 @@ static const struct ctl_http_route routes[] = {
 	{CTL_HTTP_POST, "/v1/logs/{log}/trim", ctl_api_trim_log, CTL_RULE_LOG_ADMIN, &ctl_api_trim, "confirm dry_run?",
 	 TEXT("trimLog", "logs", "Delete the records before an offset or a time, for good",
 	      ANSWERS(OBJECT(200, "They can no longer be read; or a dry run", ctl_api_trimmed_log)),
-	      .about = "Repeating it deletes nothing more. The nodes free the space later, by whole segments.",
+	      .about = "Repeating it deletes nothing more. The nodes free the space later.",
 	      .problems = "not-confirmed not-trimmed no-such-partition log-of-the-cluster")},
 
 	{CTL_HTTP_GET, "/v1/logs/{log}/members", ctl_api_get_members, CTL_RULE_LOG_SEE, NULL, "fresh?",

@@ -1,11 +1,13 @@
 /*
  * Owns no state. A round rewrites the whole base, so it waits until the backlog is half as large:
  * compaction then writes at most three bytes for each appended one, and the log peaks at two bases
- * and one backlog.
+ * and one backlog. A smaller backlog waits only for tombstone_age, because it may delete values.
  */
 #include "control/compaction/policy.h"
 
 #define TOMBSTONE_AGE_MS ((uint64_t)24 * 3600 * 1000)
+#define QUIET_MIN_NS ((qr_ns)60 * 1000000000)
+#define QUIET_NS_PER_BYTE 1000u /* rounds for a small backlog rewrite at most 1 MB a second */
 
 static uint64_t surplus(uint64_t value, uint64_t amount)
 {
@@ -17,6 +19,12 @@ static uint64_t retention_ns(const struct qr_log_settings *settings)
 	return settings->compaction == QR_COMPACTION_WITH_RETENTION
 		       ? settings->retention_age_ms * QR_NS_PER_MS
 		       : 0;
+}
+
+static qr_ns tombstone_age_ns(const struct qr_log_settings *settings)
+{
+	return QR_NS_PER_MS *
+	       (settings->tombstone_age_ms != 0 ? settings->tombstone_age_ms : TOMBSTONE_AGE_MS);
 }
 
 uint64_t ctl_compaction_backlog(const struct wire_cursor_reply *state)
@@ -31,9 +39,7 @@ struct ctl_cleaning ctl_compaction_plan(const struct qr_log_settings *settings,
 {
 	const struct wire_base base = wire_base_of(&state->cursor);
 	const struct qr_guarded_clock *clock = &state->ages.clock;
-	qr_ns tombstone_ns =
-		QR_NS_PER_MS *
-		(settings->tombstone_age_ms != 0 ? settings->tombstone_age_ms : TOMBSTONE_AGE_MS);
+	qr_ns tombstone_ns = tombstone_age_ns(settings);
 	uint64_t keep_ns = retention_ns(settings);
 	bool has_excess = false;
 	struct ctl_cleaning plan = {.young_ns = UINT64_MAX,
@@ -62,12 +68,27 @@ struct ctl_cleaning ctl_compaction_plan(const struct qr_log_settings *settings,
 	return plan;
 }
 
+/** True if a tombstone in the backlog may have waited for tombstone_age. */
+static bool has_waited(const struct qr_log_settings *settings,
+		       const struct wire_cursor_reply *state)
+{
+	const struct wire_ages *ages = &state->ages;
+	qr_ns wait_ns = qr_later(tombstone_age_ns(settings),
+				 QUIET_MIN_NS + wire_base_of(&state->cursor).size_bytes *
+							QUIET_NS_PER_BYTE);
+
+	if (state->cursor.time_ns != 0)
+		return ages->idle_ns >= wait_ns;
+	return (ages->first_ns != 0 ? qr_age(&ages->clock, ages->first_ns)
+				    : ages->clock.tenure_ns) >= wait_ns;
+}
+
 bool ctl_compaction_is_due(const struct qr_log_settings *settings,
 			   const struct wire_cursor_reply *state, uint64_t least_bytes)
 {
 	const struct wire_base base = wire_base_of(&state->cursor);
 	uint64_t idle_ns = state->ages.idle_ns;
-	uint64_t backlog_bytes = ctl_compaction_backlog(state);
+	uint64_t backlog_bytes = surplus(ctl_compaction_backlog(state), state->ages.padding_bytes);
 
 	/* A long pause stems from a compact_after that may have been lowered since. */
 	if (settings->compaction == QR_COMPACTION_OFF ||
@@ -79,6 +100,7 @@ bool ctl_compaction_is_due(const struct qr_log_settings *settings,
 	if (state->end <= base.end || state->end == state->start)
 		return false;
 	return (backlog_bytes >= least_bytes && backlog_bytes >= base.size_bytes / 2) ||
+	       has_waited(settings, state) ||
 	       (settings->compact_every_ms != 0 &&
 		idle_ns >= settings->compact_every_ms * QR_NS_PER_MS) ||
 	       (retention_ns(settings) != 0 && idle_ns >= retention_ns(settings));

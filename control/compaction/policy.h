@@ -19,7 +19,7 @@ struct ctl_cleaning {
 	bool is_urgent;		  /* the base needs this even if there are no new records */
 };
 
-/** The bytes that the log has gained since its last round. `state` has the base's cursor. */
+/** The padded bytes that the log has gained since its last round. `state` has the base's cursor. */
 uint64_t ctl_compaction_backlog(const struct wire_cursor_reply *state);
 /** All ages come from the leader's guarded clock in `state`. */
 struct ctl_cleaning ctl_compaction_plan(const struct qr_log_settings *settings,

@@ -370,29 +370,10 @@ static enum qr_error check_nodes(const struct dp_config *config, struct dp_confi
 
 /* ---- [log NAME] ---- */
 
-/** A log begins where a segment does and a snapshot is: so much from one place to the next. */
-static uint64_t retention_step(const struct dp_config *config)
-{
-	uint64_t segments =
-		(config->snapshot_bytes + config->segment_bytes - 1) / config->segment_bytes;
-
-	return segments * config->segment_bytes;
-}
-
-static void format_of(const char *section, const char *key, const void *object, char text[24])
-{
-	dp_config_value_format(dp_config_key_find(section, key), object, text, 24);
-}
-
-static enum qr_error check_retention(const struct dp_config *config,
-				     const struct dp_log_config *log,
+static enum qr_error check_retention(const struct dp_log_config *log,
 				     struct dp_config_problem *problem)
 {
-	unsigned long long step_mib = (retention_step(config) + MIB - 1) / MIB;
 	uint64_t bytes = log->settings.retention_bytes;
-	char segment[24];
-	char snapshot[24];
-	char given[24];
 
 	if (log->settings.compaction != QR_COMPACTION_OFF &&
 	    log->settings.durability == WIRE_DURABLE_MEMORY) {
@@ -410,16 +391,7 @@ static enum qr_error check_retention(const struct dp_config *config,
 			"that the log could begin at: remove it, or use durability = quorum",
 			log->name, bytes != 0 ? "retention_bytes" : "retention_age");
 	}
-	if (bytes == 0 || bytes >= retention_step(config))
-		return QR_OK;
-	format_of("storage", "segment", config, segment);
-	format_of("storage", "snapshot", config, snapshot);
-	format_of("log", "retention_bytes", log, given);
-	return dp_config_complain(
-		problem,
-		"[log %s] retention_bytes = %s is too small: with segment = %s and snapshot = %s "
-		"retention deletes %lluM at a time; use %lluM or more, or 0 to keep everything",
-		log->name, given, segment, snapshot, step_mib, step_mib);
+	return QR_OK;
 }
 
 enum qr_error dp_config_check_rules(const struct dp_log_config *log, unsigned voters,
@@ -492,7 +464,7 @@ enum qr_error dp_config_check_log(const struct dp_config *config, const struct d
 	/* A log may have lost voters since its quorum was set. Consensus then lowers the quorum. */
 	if (dp_config_check_rules(log, VOTERS_MAX, problem) != QR_OK)
 		return QR_CONFIG;
-	return check_retention(config, log, problem);
+	return check_retention(log, problem);
 }
 
 static enum qr_error check_logs(const struct dp_config *config, struct dp_config_problem *problem)

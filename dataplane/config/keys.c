@@ -136,8 +136,8 @@ static const struct dp_config_key keys[] = {
 		 "free, the one that was idle longest expires"},
 	{PROCESS("storage", "snapshot", SIZE, snapshot_bytes), .min = MIB, .max = 64 * GIB,
 	 .multiple = QR_BLOCK_BYTES, .fallback = "128M",
-	 .help = "bytes of a partition's log between two snapshots; a start reads about as much, "
-		 "and retention deletes as much at a time"},
+	 .help = "bytes of a partition's log between two snapshots; a start reads at most about as "
+		 "much"},
 	{PROCESS("storage", "fill", SIZE, fill_bytes), .min = 0, .max = 4 * GIB, .multiple = 1,
 	 .fallback = "128M",
 	 .help = "bytes a second that a core sends to replicas that lag far behind, on top of what "

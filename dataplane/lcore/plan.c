@@ -365,6 +365,7 @@ void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 		.scrub_bytes_per_second = from->scrub_bytes,
 		.scrub_pause_ns = DP_SCRUB_PAUSE_NS,
 		.retention_hold_ns = DP_RETENTION_HOLD_NS,
+		.reclaim_ns = DP_RECLAIM_NS,
 		.inflight_bytes =
 			two_entries_bytes > INFLIGHT_BYTES ? two_entries_bytes : INFLIGHT_BYTES,
 		.client_ports = 1u << DP_HOST_PORT_NUMBER,

@@ -72,6 +72,7 @@ struct dp_peer_config {
 #define DP_SCRUB_PAUSE_NS ((qr_ns)60 * 1000000000)    /* a good value for scrub_pause_ns */
 #define DP_URGENT_BLOCKS 512			      /* a good value for urgent_blocks */
 #define DP_RETENTION_HOLD_NS ((qr_ns)10 * 1000000000) /* a good value for retention_hold_ns */
+#define DP_RECLAIM_NS ((qr_ns)60 * 1000000000)	      /* a good value for reclaim_ns */
 #define DP_PEERS_MAX QR_MEMBERS_MAX
 
 /** The cluster's nodes: how this one reaches the others, and where its clients find all of them. */
@@ -123,6 +124,7 @@ struct dp_core_config {
 	qr_ns scrub_pause_ns;	 /* from the end of a pass to the next one; replicas compare their
 				  * logs DP_DIGESTS_A_PAUSE times as often; 0: never */
 	qr_ns retention_hold_ns; /* a follower that did not move for so long holds nothing */
+	qr_ns reclaim_ns; /* paces expiry and inner snapshots; 0: only whole segments expire */
 	uint32_t readers; /* cold readers shared by the groups of this core, at least 1 + peers */
 	uint32_t client_ports; /* bit p: what comes by port p is a client's, whatever it claims */
 	struct dp_entrance entrances[DP_ENTRANCES_MAX]; /* the first counts for other ports, too */

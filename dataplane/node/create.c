@@ -32,6 +32,7 @@ struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *
 		.mends = core_config->nodes.peer_count != 0,
 		.borrows = true,
 		.erases = core_config->erase_expired,
+		.shrinks = core_config->reclaim_ns != 0 && config->group != WIRE_CONTROL_GROUP,
 	};
 	qr_nodes others = ~qr_nodes_of(core_config->node);
 

@@ -47,6 +47,7 @@ qr_node_sources = files(
   'leader/append.c',
   'leader/cleaning.c',
   'leader/close.c',
+  'leader/expire.c',
   'leader/formats.c',
   'leader/membership.c',
   'leader/retain.c',

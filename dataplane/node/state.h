@@ -104,6 +104,17 @@ struct dp_format_gate {
 	struct wire_obstacle obstacle; /* the cause of the latest QR_UNSUPPORTED */
 };
 
+/** A leader's search for the first entry that has not expired: leader/expire.c. */
+struct dp_expiry {
+	qr_index low; /* that entry lies in [low, high]; 0: no search is under way */
+	qr_index high;
+	qr_offset end;	   /* the records before this offset have expired, */
+	uint64_t old_ns;   /* because an entry with this append time has */
+	uint64_t young_ns; /* the append time of entry `high`; 0: unknown */
+	qr_ns next_ns;	   /* no search begins sooner */
+	struct dp_cold_reader *reader;
+};
+
 /** What a group needs while it leads. */
 struct dp_leader {
 	bool resigns; /* led when the core was told to stop; accepts no more entries */
@@ -126,6 +137,9 @@ struct dp_leader {
 	struct dp_cold_reader
 		*time_reader; /* reads that time from the disk; NULL: no read is pending */
 	struct dp_format_gate gate;
+	struct dp_expiry expiry;
+	qr_ns cut_ns;	  /* when this leader last raised the cutoff */
+	qr_ns trimmed_ns; /* when it last moved the start */
 };
 
 /** Retention keeps the records from `offset` on. An `until_ns` of 0 means that there is no hold. */
@@ -182,6 +196,8 @@ struct dp_group {
 	uint8_t *marks;	    /* marks.h */
 	qr_ns *deadline_ns; /* of consensus and of the transport */
 	qr_ns upkeep_ns;    /* the next housekeeping (tick.c) */
+	qr_ns reminder_ns;  /* when retention or a snapshot needs an earlier look */
+	qr_ns snapshot_ns;  /* when the latest snapshot was begun */
 	qr_ns committed_ns; /* when the commit index last moved */
 	uint64_t elections;
 	uint32_t parked_count; /* of reads */

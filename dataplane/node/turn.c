@@ -83,6 +83,7 @@ static void send_group(struct dp_core *core, struct dp_group *group)
 		dp_group_touch(group);
 	/* Heartbeats keep postponing a follower's election timer, so upkeep_ns counts too. */
 	deadline_ns = qr_earlier(dp_replicate_deadline(core, group), group->upkeep_ns);
+	deadline_ns = qr_earlier(deadline_ns, group->reminder_ns);
 	if (!group->rests)
 		deadline_ns = qr_earlier(deadline_ns, qr_replica_next_deadline(group->replica));
 	if (group->follower.ack_due && group->status->role != QR_ROLE_LEADER)

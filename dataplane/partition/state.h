@@ -30,7 +30,7 @@ struct dp_trim {
 	struct store_start start;
 };
 
-/** The first offset that an operator's trim has kept. All zeros: there was no such trim. */
+/** The first offset that expiry and an operator's trims have kept. All zeros: all records. */
 struct dp_cutoff {
 	qr_index index; /* of its entry; 0 if it comes from a snapshot */
 	qr_offset offset;
@@ -156,7 +156,7 @@ qr_term dp_partition_term(const struct dp_partition_state *state, qr_index index
 enum store_format dp_partition_format(const struct dp_partition_state *state, qr_index index);
 /** The fence at `applied`, or a later one if the appended view has changed it twice. */
 const struct dp_fence *dp_partition_applied_fence(const struct dp_partition_state *state);
-/** An operator has deleted the records before this offset. At most `committed_end`. */
+/** The records before this offset are expired or trimmed. At most `committed_end`. */
 qr_offset dp_partition_cutoff(const struct dp_partition_state *state);
 /** Take one trim that is committed. Returns false if none is left. */
 bool dp_partition_take_trim(struct dp_partition_state *state, struct store_start *ret_start);

@@ -1,11 +1,11 @@
 /*
  * Trim entries, of which there are two forms.
  *
- * Retention gives up whole segments. Such a trim stays here until the store takes it, and the slots
+ * Retention moves the log's start. Such a trim stays here until the store takes it, and the slots
  * then keep the start of the log. A later trim makes an earlier one needless, so a full table drops
  * its oldest.
  *
- * An operator's trim sets the cutoff: any offset, before which no record is served. Snapshots keep
+ * Expiry or an operator sets the cutoff, an offset before which no record is served. Snapshots keep
  * it. A leader raises it only when the previous one is committed, so two are enough to undo one.
  */
 #include "dataplane/partition/table.h"

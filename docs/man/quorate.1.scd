@@ -192,7 +192,7 @@ The name then stays taken, and the same command continues. It warns if it delete
 ## log trim LOG[/PARTITION] --before OFFSET|TIME
 
 Deletes the records before an offset or an append time, on all nodes and for good. The other records keep their offsets. The records become unreadable
-at once; the nodes free their space later, by whole segments. It needs a control daemon.
+at once; the nodes free their space later. It needs a control daemon.
 
 *--before*=_OFFSET_|_TIME_
 	The first record to keep. A plain number is an offset, at most the end, and needs a partition if the log has several. A time is written as for

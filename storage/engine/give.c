@@ -21,9 +21,10 @@ const struct store_snapshot *store_snapshot_to_give(const struct store_log *log)
 	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
 		const struct store_snapshot *file = &log->snapshots.files[n];
 
-		if (file->serial != 0 && file->segment > log->skipped_segment &&
-		    file->segment >= log->origin.segment &&
-		    (first == NULL || file->segment < first->segment))
+		if (store_snapshot_can_begin(file, log->slots.current.format) &&
+		    file->base.index > log->skipped_index &&
+		    file->base.index >= log->origin.base.index &&
+		    (first == NULL || file->base.index < first->base.index))
 			first = file;
 	}
 	return first;
@@ -31,9 +32,8 @@ const struct store_snapshot *store_snapshot_to_give(const struct store_log *log)
 
 void store_give_skip_damaged(struct store_log *log)
 {
-	if (log->give_check.failures >= FAILURES_MAX &&
-	    log->skipped_segment < log->give_check.segment)
-		log->skipped_segment = log->give_check.segment;
+	if (log->give_check.failures >= FAILURES_MAX && log->skipped_index < log->give_check.index)
+		log->skipped_index = log->give_check.index;
 }
 
 static const struct store_snapshot *find(const struct store_log *log, qr_index base)
@@ -155,8 +155,8 @@ void store_give_complete(struct store_log *log, enum qr_error result)
 	if (file->serial != give->serial)
 		return; /* the file is being used again */
 	if (check->serial != file->serial) {
-		*check =
-			(struct store_give_check){.serial = file->serial, .segment = file->segment};
+		*check = (struct store_give_check){.serial = file->serial,
+						   .index = file->base.index};
 	}
 	if (result == QR_OK)
 		give->result = check_piece(check, give, file);

@@ -263,7 +263,7 @@ static struct store_checkpoint checkpoint_below(const struct store_log *log, uin
 	return (struct store_checkpoint){
 		.index = origin->base.index + 1,
 		.first_offset = origin->base.offset,
-		.block = store_segment_block(log, origin->segment),
+		.block = store_origin_block(log),
 	};
 }
 

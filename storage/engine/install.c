@@ -28,7 +28,7 @@ static enum qr_error check(const struct store_log *log, const struct store_snaps
 
 	if (error != QR_OK)
 		return error;
-	if (given->segment == 0 || given->base.index <= log->last.index)
+	if (!store_snapshot_can_begin(given, given->format) || given->base.index <= log->last.index)
 		return QR_STALE;
 	/* Who recovers may have been away when that term began. */
 	if (log->condition != QR_AGAIN && given->base.term > log->slots.current.state.term)
@@ -81,22 +81,22 @@ bool store_install_is_whole(const struct store_log *log)
 void store_install_name(struct store_log *log)
 {
 	const struct store_snapshot *given = &log->snapshots.taken;
+	const struct store_start start = store_snapshot_start(given);
 	struct store_slot *slot = &log->slots.current;
 
 	QR_ASSERT(log->snapshots.phase == STORE_SNAPSHOT_NAME);
 	store_slots_raise_format(log, given->format);
 	store_reuse_forbid(log, given->base.block); /* recovery skips these entries unexamined */
-	if (log->start.segment < given->segment) {
-		log->start = (struct store_start){.segment = given->segment,
-						  .before = given->base.index,
-						  .offset = given->base.offset};
-	}
+	if (!store_snapshot_precedes(given, &log->start))
+		log->start = start;
+	if (slot->format >= STORE_FORMAT_PACKED)
+		slot->origin = given->base;
 	if (log->condition == QR_AGAIN)
 		store_slots_enter_term(log, given->base.term);
 	if (slot->settled.index < given->base.index)
 		slot->settled = given->base;
 	slot->start = log->start;
-	slot->reset = log->condition != QR_AGAIN || given->segment >= log->segments.end;
+	slot->reset = log->condition != QR_AGAIN || start.segment >= log->segments.end;
 	log->slots.dirty = true;
 }
 
@@ -117,7 +117,7 @@ enum qr_error store_install_end(struct store_log *log)
 	if (snapshots->phase == STORE_SNAPSHOT_IDLE)
 		return QR_NO_SPACE; /* given up; the log is as it was */
 	if (snapshots->phase != STORE_SNAPSHOT_NAME ||
-	    log->slots.durable_start < snapshots->taken.segment || !is_idle(log))
+	    !store_snapshot_precedes(&snapshots->taken, &log->slots.durable_start) || !is_idle(log))
 		return QR_AGAIN;
 	return QR_OK;
 }

@@ -184,7 +184,8 @@ struct store_segments {
 	uint64_t first; /* segments first..end-1 exist */
 	uint64_t end;
 	qr_block ready;	     /* from the tail to here writes find their space */
-	qr_block found;	     /* the start saw space taken up to about here */
+	qr_block found;	     /* space is taken up to about here, even if less is ready */
+	qr_block freed;	     /* the blocks before this one have been returned */
 	qr_block goal;	     /* that is being moved to here, */
 	uint32_t step;	     /* by so much at a time */
 	uint32_t step_max;   /* while a full disk is searched for what was found; 0: no bound */
@@ -196,6 +197,7 @@ struct store_segments {
 	bool preparing;
 	bool recycling; /* the first one's file becomes the one that is being prepared */
 	bool written;	/* what is being prepared needs no zeros afterwards */
+	bool is_whole;	/* its whole file gets space */
 	bool dropping;
 	bool ample; /* it has been quiet: what is ready may be too much */
 	bool full;  /* the last attempt found no space */
@@ -263,10 +265,12 @@ struct store_slots {
 	struct store_slot current; /* the newest in memory */
 	uint64_t durable_generation;
 	qr_index durable_settled;
-	uint64_t durable_start;	     /* a segment */
+	struct store_start durable_start;
+	qr_index durable_origin;
 	uint64_t written_generation; /* of the bytes in `blocks` */
 	qr_index written_settled;
-	uint64_t written_start;
+	struct store_start written_start;
+	qr_index written_origin;
 	bool dirty;  /* `current` is newer than what was written */
 	bool mirror; /* the twin has yet to get the same bytes */
 	bool inflight;
@@ -321,7 +325,7 @@ struct store_log {
 	struct store_repair repair;
 	struct store_give give;
 	struct store_give_check give_check;
-	uint64_t skipped_segment; /* no snapshot up to this segment is offered */
+	qr_index skipped_index; /* no snapshot up to this entry is offered */
 	struct store_recovery recovery;
 	struct store_log_counters counters;
 	uint64_t completions; /* of every kind */
@@ -365,6 +369,12 @@ static inline uint32_t store_stride_rest(const struct store_log *log, qr_block b
 static inline qr_block store_segment_block(const struct store_log *log, uint64_t segment)
 {
 	return segment * log->parameters.geometry.segment_blocks;
+}
+
+/** The entry after the origin begins here, or at the next stride. */
+static inline qr_block store_origin_block(const struct store_log *log)
+{
+	return qr_later(log->origin.base.block, store_segment_block(log, log->origin.segment));
 }
 
 /** Fill in where in which file `block` is. */

@@ -64,9 +64,9 @@ struct store_give {
 
 /** What the pieces that were read say about damage. */
 struct store_give_check {
-	uint64_t serial;  /* of the snapshot that was read last */
-	uint64_t segment; /* of that snapshot */
-	uint64_t bytes;	  /* of its file that `crc` has reached; 0: none */
+	uint64_t serial; /* of the snapshot that was read last */
+	qr_index index;	 /* of that snapshot's base */
+	uint64_t bytes;	 /* of its file that `crc` has reached; 0: none */
 	uint32_t crc;
 	uint32_t failures; /* in a row */
 };
@@ -131,6 +131,8 @@ struct store_origin {
 
 /** Give up what may be: the slots name a later start for good, and snapshots stand for it. */
 void store_origin_advance(struct store_log *log);
+/** True if the slots name an origin, and the segment after that origin still exists. */
+bool store_origin_is_saved(const struct store_log *log);
 /** At a start, once slots and snapshots are known. */
 void store_origin_restore(struct store_log *log);
 

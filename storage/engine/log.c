@@ -212,6 +212,8 @@ void store_log_retry(struct store_log *log)
 		return;
 	store_segments_tick(log);
 	store_zeros_tick(log);
+	if (log->condition == QR_NO_SPACE)
+		store_origin_advance(log);
 	store_slots_touch(log);
 }
 

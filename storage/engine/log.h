@@ -40,6 +40,9 @@
  */
 #define STORE_REACH_STRIDES 4
 
+/* Fewer blocks than this are not worth an inner snapshot, or a trim entry. */
+#define STORE_WORTHWHILE_BLOCKS 64u
+
 struct store_log; /* engine/internal.h */
 
 struct store_log_parameters {
@@ -62,6 +65,7 @@ struct store_log_parameters {
 	bool forgets;		   /* store_log_forget */
 	bool borrows;		   /* its window: it has one while it is lent one */
 	bool erases;		   /* a reused file never keeps its old content */
+	bool shrinks; /* once quiet, it keeps only ready_blocks ready, however long it is */
 	/* Without slots the log is filled anew, and begins with these members; none: there is
 	 * nobody else, and it is damage. */
 	struct qr_configuration anew;
@@ -141,10 +145,18 @@ struct store_retention {
 	qr_offset before_offset; /* records before this one may go */
 	qr_index last;		 /* the entries after this one must stay */
 	qr_offset start_limit;	 /* the log must begin before this offset */
+	qr_offset
+		inner_limit; /* an inner snapshot qualifies only before this offset; 0: none does */
 };
 /** @return whether the log could begin later: ret_start is then the latest that is allowed. */
 bool store_trim_wanted(const struct store_log *log, const struct store_retention *retention,
 		       struct store_start *ret_start);
+/** Where the entry `index` begins, or else the nearest earlier one that memory knows. */
+struct store_checkpoint store_log_locate(const struct store_log *log, qr_index index);
+/** The latest known entry from which on the committed log has at least `size_bytes`, unpadded. */
+struct store_checkpoint store_log_locate_last(const struct store_log *log, uint64_t size_bytes);
+/** The padding of the entries from `block` on, as far as memory knows it. */
+uint64_t store_log_padding(const struct store_log *log, qr_block block);
 
 /* ---- the leader lays out entries ---- */
 
@@ -263,6 +275,8 @@ unsigned store_log_pending(const struct store_log *log);
 uint64_t store_log_backlog(const struct store_log *log);
 /** Before a poll: the usual backlog of all logs that share this log's core, and so its disk. */
 void store_log_set_core_backlog(struct store_log *log, uint64_t blocks);
+/** True if further calls of store_log_retry will make a quiet log return space. */
+bool store_log_has_surplus(const struct store_log *log);
 /** How many segments are ready in front of the tail: a benchmark waits for them. */
 uint32_t store_log_ready_segments(const struct store_log *log);
 /** What a new log takes of the disk at once. @param ready_blocks  of its parameters. */

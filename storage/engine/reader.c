@@ -131,7 +131,9 @@ static void begin_at(struct store_reader *reader, struct store_checkpoint checkp
 	reader->behind = reader->linked ? reader->before.block : checkpoint.block;
 	/* Where the entry itself begins: behind a gap that its predecessor cannot know of. */
 	reader->before.block = checkpoint.block;
-	reader->placed = true;
+	/* An origin inside a stride does not say whether the next entry has fitted there. */
+	reader->placed =
+		before != log->origin.base.index || checkpoint.block % log->stride_blocks == 0;
 }
 
 /** Make the entry `index` the wanted one. Returns the nearest known place at or before it. */

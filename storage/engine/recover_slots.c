@@ -190,7 +190,7 @@ static enum qr_error step_slots(struct store_log *log)
 		return store_recovery_fail(log, error);
 	log->restore.forgets = is_forgetting(&slots->current);
 	log->start = slots->current.start;
-	slots->durable_start = slots->current.start.segment;
+	slots->durable_start = slots->current.start;
 	log->recovery.phase = STORE_RECOVERY_RESET;
 	return QR_OK;
 }
@@ -262,7 +262,7 @@ static enum qr_error lose_beginning(struct store_log *log)
 	forget(log);
 	store_restore_begin(log, true);
 	log->start = log->slots.current.start;
-	log->slots.durable_start = log->start.segment;
+	log->slots.durable_start = log->start;
 	log->last = (struct store_prefix){0};
 	log->recovery.reset_is_saved = log->recovery.reset_is_stable = false;
 	log->recovery.phase = STORE_RECOVERY_RESET;
@@ -273,13 +273,17 @@ static enum qr_error lose_beginning(struct store_log *log)
 static enum qr_error step_state(struct store_log *log)
 {
 	struct store_recovery *recovery = &log->recovery;
+	const struct store_prefix *origin = &log->slots.current.origin;
 	enum qr_error error = store_restore_step(log);
 
 	if (error == QR_AGAIN)
 		return QR_AGAIN;
+	if (log->restore.buffer.data == NULL && recovery->behind.index == 0 &&
+	    store_origin_is_saved(log) && origin->term != 0)
+		recovery->behind = *origin;
 	if (error == QR_NOT_FOUND && recovery->behind.index > 0) {
 		store_index_begin(log, &recovery->behind);
-	} else if (error == QR_NOT_FOUND && recovery->stride_first > 0) {
+	} else if (error == QR_NOT_FOUND && (recovery->stride_first > 0 || origin->index > 0)) {
 		log->last.block = recovery->stride_first * log->stride_blocks;
 		recovery->adopts = log->restore.buffer.data == NULL;
 		/* What the first segments did is gone with them, and with the snapshots. */

@@ -88,7 +88,7 @@ unsigned store_repair_poll(struct store_log *log, struct store_op *ret_op)
 	/* No entry is on the disk before its term: write.c. */
 	if (!repair->wanted || (store_is_mending(log) && store_slots_is_busy(log)))
 		return 0;
-	if (repair->block < store_segment_block(log, log->origin.segment)) {
+	if (repair->block < store_origin_block(log)) {
 		repair->wanted = false; /* given up meanwhile */
 		return 0;
 	}

@@ -50,6 +50,14 @@ static bool contradicts_slots(const struct store_log *log, const struct store_pr
 	return base->index > slot->settled.index || base->term > slot->state.term;
 }
 
+/** After an install, even the segment in which the origin lies may not exist yet. */
+static bool is_beyond_segments(const struct store_log *log, const struct store_prefix *base)
+{
+	return base->block > store_segment_block(log, log->segments.end) &&
+	       (log->segments.first < log->segments.end ||
+		base->index > log->slots.current.origin.index);
+}
+
 /** Errors: QR_FOREIGN  somebody else's, written here by mistake; others: nothing can be used. */
 static enum qr_error check_header(const struct store_log *log, const struct store_snapshot *header)
 {
@@ -58,12 +66,10 @@ static enum qr_error check_header(const struct store_log *log, const struct stor
 	/* The slots were not written any more: the log that was here stays. */
 	if (header->given && header->base.index > log->slots.current.settled.index)
 		return QR_NOT_FOUND;
-	if (contradicts_slots(log, &header->base) ||
-	    header->base.block > store_segment_block(log, log->segments.end))
+	if (contradicts_slots(log, &header->base) || is_beyond_segments(log, &header->base))
 		return QR_CORRUPT;
 	/* What follows it is gone: it stands for an earlier start. */
-	if (header->segment < log->segments.first &&
-	    header->base.block < store_segment_block(log, log->segments.first))
+	if (!store_snapshot_is_followed(header, &log->slots.current, log->segments.first))
 		return QR_NOT_FOUND;
 	return store_snapshot_file_bytes(header) <= log->restore.buffer.size_bytes ? QR_OK
 										   : QR_CONFIG;

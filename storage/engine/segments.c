@@ -16,7 +16,10 @@
  * never gets the last part, however late "no space" is noticed: without room for the entry that
  * gives up the beginning of the log, what is full stays full. For the same reason a log that has a
  * beginning to give up keeps more ready, takes room for whole segments, and makes new ones of those
- * that it needs no longer.
+ * that it needs no longer. A log that `shrinks` does so only while it is busy.
+ *
+ * A log that grows slowly also frees the blocks before an origin inside its first segment. A busy
+ * log leaves them, because it will soon reuse the whole file.
  */
 #include "consensus/base/assert.h"
 #include "storage/engine/internal.h"
@@ -30,7 +33,7 @@
 #define BUSY_TICKS 30u /* a log counts as busy for so long after it was last not calm */
 
 /* What a completion is of. */
-enum { DROPPED_FIRST, DROPPED_LAST, GIVEN_BACK };
+enum { DROPPED_FIRST, DROPPED_LAST, GIVEN_BACK, FREED_PREFIX };
 
 /* ---- how much ---- */
 
@@ -78,17 +81,24 @@ static uint32_t reserve_ahead(const struct store_log *log)
 	return 2 * log->window_blocks;
 }
 
-/** Only then is there a beginning to give up. */
-static bool has_snapshot(const struct store_log *log)
+/** True if the log has lately grown too little to need whole segments. */
+static bool is_slow(const struct store_log *log)
 {
-	return store_snapshot_newest(log) != NULL;
+	return log->parameters.shrinks &&
+	       log->segments.ahead < qr_earlier(reserve_ahead(log), ahead_max(log));
+}
+
+/** True if the log keeps a large reserve, and takes space for whole segments. */
+static bool is_large(const struct store_log *log)
+{
+	return !is_slow(log) && store_snapshot_boundary(log) != 0;
 }
 
 static uint32_t ahead_min(const struct store_log *log)
 {
 	uint32_t blocks = log->parameters.ready_blocks;
 
-	if (blocks < reserve_ahead(log) && has_snapshot(log))
+	if (blocks < reserve_ahead(log) && is_large(log))
 		blocks = reserve_ahead(log);
 	if (blocks < URGENT_PART * log->parameters.urgent_blocks)
 		blocks = URGENT_PART * log->parameters.urgent_blocks;
@@ -167,22 +177,41 @@ void store_segments_tick(struct store_log *log)
 		segments->quiet = 0;
 		segments->ample = true;
 		segments->ahead /= 4;
+		segments->ahead_min = ahead_min(log);
 		if (segments->ahead < segments->ahead_min)
 			segments->ahead = segments->ahead_min;
 	}
 }
 
+bool store_log_has_surplus(const struct store_log *log)
+{
+	const struct store_segments *segments = &log->segments;
+
+	return log->parameters.shrinks && log->parameters.ready_blocks != 0 && !segments->stuck &&
+	       qr_later(segments->ready, segments->found) >
+		       next_block(log) + (uint64_t)SURPLUS_TIMES * log->parameters.ready_blocks &&
+	       (segments->ahead > log->parameters.ready_blocks || is_slow(log));
+}
+
 /* ---- giving back ---- */
 
 /**
- * In front of the log's origin. That lies where it does because of the newest snapshot, which a
- * start may have read from the device's cache: until it is on stable media nothing goes.
+ * The origin lies where it does because of the newest snapshot, which recovery may have read from
+ * the device's cache. Nothing goes until that snapshot is on stable media, and the slots too.
  */
+static bool is_origin_stable(const struct store_log *log)
+{
+	return log->snapshots.newest_is_stable &&
+	       (log->slots.current.format < STORE_FORMAT_PACKED ||
+		log->slots.durable_origin >= log->origin.base.index);
+}
+
+/** The segments before the log's origin. */
 static uint64_t count_unneeded(const struct store_log *log)
 {
 	const struct store_segments *segments = &log->segments;
 
-	if (!log->snapshots.newest_is_stable)
+	if (!is_origin_stable(log))
 		return 0;
 	return log->origin.segment > segments->first ? log->origin.segment - segments->first : 0;
 }
@@ -201,6 +230,8 @@ static uint64_t count_kept(const struct store_log *log)
 	uint64_t needed = segments->end - segments->first - count_unneeded(log);
 	uint64_t lately = (log->counters.write_blocks - log->zeros.ticks[0]) / segment_blocks;
 
+	if (is_slow(log))
+		return 0;
 	if (!segments->full && segments->busy_ticks > 0 && store_reuse_keeps(log, segments->first))
 		return most + needed / SPARE_ONE_IN + lately;
 	return segments->full || wanted > most ? most : wanted;
@@ -228,6 +259,37 @@ unsigned store_segments_drop(struct store_log *log, struct store_op *ret_op)
 	return drop(log, segments->first, DROPPED_FIRST, ret_op);
 }
 
+static unsigned free_blocks(struct store_log *log, qr_block from, qr_block end, uint32_t which,
+			    struct store_op *ret_op)
+{
+	*ret_op = (struct store_op){.kind = STORE_OP_FREE,
+				    .size_bytes = (uint32_t)(end - from) * QR_BLOCK_BYTES,
+				    .blocks = (uint32_t)(end - from),
+				    .tag = store_tag(STORE_PART_DROP, which)};
+	store_op_locate(log, ret_op, from);
+	log->segments.dropping = true;
+	return 1;
+}
+
+/** Free the blocks before the origin in its segment, once both slots name that origin. */
+static unsigned free_prefix(struct store_log *log, struct store_op *ret_op)
+{
+	struct store_segments *segments = &log->segments;
+	qr_block from = store_segment_block(log, log->origin.segment);
+	qr_block end = log->origin.base.block;
+
+	if (end <= qr_later(from, segments->freed) || log->origin.segment >= segments->end ||
+	    log->repair.inflight)
+		return 0;
+	if (!is_origin_stable(log) || store_slots_is_busy(log))
+		return 0;
+	if (!is_slow(log) && segments->busy_ticks > 0)
+		return 0;
+	segments->freed = end;
+	store_reuse_forbid(log, end); /* the file no longer counts as written space */
+	return free_blocks(log, from, end, FREED_PREFIX, ret_op);
+}
+
 /** The last file as a whole, or its last part; nobody writes there from here on. */
 static unsigned give_back(struct store_log *log, struct store_op *ret_op)
 {
@@ -248,20 +310,14 @@ static unsigned give_back(struct store_log *log, struct store_op *ret_op)
 		segments->goal = 0;
 		return drop(log, segments->end - 1, DROPPED_LAST, ret_op);
 	}
-	if (has_snapshot(log)) { /* its segments have space as a whole */
+	if (is_large(log)) { /* its segments have space as a whole */
 		segments->ample = false;
 		return 0;
 	}
 	segments->ready = segments->ready < keep ? segments->ready : keep;
 	segments->found = 0;
 	segments->goal = 0;
-	segments->dropping = true;
-	*ret_op = (struct store_op){.kind = STORE_OP_FREE,
-				    .size_bytes = (uint32_t)(taken - keep) * QR_BLOCK_BYTES,
-				    .blocks = (uint32_t)(taken - keep),
-				    .tag = store_tag(STORE_PART_DROP, GIVEN_BACK)};
-	store_op_locate(log, ret_op, keep);
-	return 1;
+	return free_blocks(log, keep, taken, GIVEN_BACK, ret_op);
 }
 
 void store_segments_dropped(struct store_log *log, uint32_t which, enum qr_error result)
@@ -276,7 +332,7 @@ void store_segments_dropped(struct store_log *log, uint32_t which, enum qr_error
 		log->counters.dropped++;
 	} else if (gone && which == DROPPED_LAST) {
 		segments->end--;
-	} else if (!gone) { /* it only takes space: tried again later */
+	} else if (!gone && which != FREED_PREFIX) { /* it only takes space: tried again later */
 		segments->stuck = true;
 	}
 }
@@ -320,12 +376,13 @@ static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_o
 		.size_bytes = segments->step * QR_BLOCK_BYTES,
 		.blocks = segments->step,
 		.file_bytes = segment_blocks * QR_BLOCK_BYTES,
-		.whole = has_snapshot(log),
+		.whole = is_large(log) && !(segments->full && log->parameters.shrinks),
 		.zeros = !keeps && !log->zeros.is_journaled && store_zeros_at_once(log),
 		.keeps = keeps,
 		.tag = store_tag(STORE_PART_SEGMENTS, is_new)};
 	store_op_locate(log, ret_op, segments->ready);
 	segments->written = ret_op->zeros || keeps;
+	segments->is_whole = ret_op->whole || segments->recycling;
 	return 1;
 }
 
@@ -360,6 +417,8 @@ unsigned store_segments_poll(struct store_log *log, struct store_op *ret_op)
 	judge(log);
 	if (unneeded > count_kept(log) && !segments->stuck)
 		return store_segments_drop(log, ret_op);
+	if (free_prefix(log, ret_op) != 0)
+		return 1;
 	if (segments->goal < segments->asked)
 		segments->goal = segments->asked;
 	if (segments->ready >= segments->goal && segments->ready < low_mark(log, segments->ahead)) {
@@ -389,6 +448,8 @@ void store_segments_complete(struct store_log *log, bool is_new,
 		if (segments->ready >= segments->found)
 			segments->step_max = 0;
 		segments->end += is_new;
+		if (segments->is_whole && log->parameters.shrinks)
+			segments->found = store_segment_block(log, segments->end);
 		segments->full = false;
 		log->counters.segments += is_new;
 		if (log->condition == QR_NO_SPACE)

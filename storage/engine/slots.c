@@ -48,10 +48,10 @@ void store_slots_touch(struct store_log *log)
 {
 	struct store_slots *slots = &log->slots;
 	qr_index before = slots->current.settled.index;
-	uint64_t start = slots->current.start.segment;
+	qr_index start = slots->current.start.before;
 
 	settle(log);
-	if (slots->current.settled.index != before || slots->current.start.segment != start ||
+	if (slots->current.settled.index != before || slots->current.start.before != start ||
 	    slots->current.lazy != log->parameters.lazy)
 		slots->dirty = true;
 }
@@ -112,11 +112,15 @@ unsigned store_slots_poll(struct store_log *log, struct store_op *ret_op)
 		settle(log);
 		if (!store_is_mending(log)) /* how it was written is still to be judged by */
 			slots->current.lazy = log->parameters.lazy;
+		if (slots->current.format >= STORE_FORMAT_PACKED &&
+		    slots->current.origin.index < log->origin.base.index)
+			slots->current.origin = log->origin.base;
 		slots->current.serial++;
 		store_slot_encode(slots->blocks, &slots->current);
 		slots->written_generation = slots->current.state.generation;
 		slots->written_settled = slots->current.settled.index;
-		slots->written_start = slots->current.start.segment;
+		slots->written_start = slots->current.start;
+		slots->written_origin = slots->current.origin.index;
 		slots->dirty = false;
 		slots->inflight_mirror = false;
 		slot = slots->current.serial % STORE_SLOTS;
@@ -154,6 +158,7 @@ void store_slots_complete(struct store_log *log, enum qr_error result)
 	slots->durable_generation = slots->written_generation;
 	slots->durable_settled = slots->written_settled;
 	slots->durable_start = slots->written_start;
+	slots->durable_origin = slots->written_origin;
 	slots->mirror = true;
 	if (log->condition != QR_AGAIN)
 		store_origin_advance(log);

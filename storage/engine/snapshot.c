@@ -9,7 +9,8 @@
  * (restore.c).
  *
  * When all files are in use, one in the middle gives way, so that those that stay lie about evenly
- * over the log, however long it is: they are the places where it can begin (start.c).
+ * over the log, however long it is: they are the places where it can begin (start.c). Inner
+ * snapshots give way first, because the others suit every format and let files be reused.
  *
  * After a crash the newest one may have been read from the device's cache. It is made durable
  * before another one is overwritten, and before a segment goes that is not needed because of it.
@@ -29,6 +30,8 @@
 #include <string.h>
 
 #define PIECE_BYTES (256u << 10)
+#define GROWTH_TIMES 16u /* a log grows by so many times the size of each inner snapshot */
+#define LONG_PART 16u	 /* of snapshot_blocks: so much takes recovery long to read */
 
 size_t store_snapshot_bytes(uint32_t checkpoints_max, size_t state_bytes)
 {
@@ -75,22 +78,60 @@ static uint64_t segment_behind(const struct store_log *log, qr_index index)
 	return next != NULL && next->block % segment_blocks == 0 ? next->block / segment_blocks : 0;
 }
 
+qr_block store_snapshot_boundary(const struct store_log *log)
+{
+	qr_block block = 0;
+
+	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
+		if (store_snapshot_can_begin(&log->snapshots.files[n], STORE_FORMAT_FIRST))
+			block = qr_later(block, log->snapshots.files[n].base.block);
+	}
+	return block;
+}
+
+static bool can_take(const struct store_log *log, qr_index index)
+{
+	const struct store_snapshot *newest = store_snapshot_newest(log);
+
+	return log->parameters.snapshot_blocks != 0 && !log->parameters.lazy &&
+	       (log->condition == QR_OK || log->condition == QR_NO_SPACE) &&
+	       index > (newest == NULL ? 0 : newest->base.index) && store_index_knows(log, index);
+}
+
 bool store_snapshot_is_due(const struct store_log *log, qr_index index)
 {
-	const struct store_snapshots *snapshots = &log->snapshots;
-	uint32_t after_blocks = log->parameters.snapshot_blocks;
-	const struct store_snapshot *newest;
-
 	/* Asked before every entry that is applied: nearly all are in the middle of a segment. */
-	if (segment_behind(log, index) == 0)
-		return false;
-	if (after_blocks == 0 || log->parameters.lazy || snapshots->phase != STORE_SNAPSHOT_IDLE ||
-	    (log->condition != QR_OK && log->condition != QR_NO_SPACE) || index == 0 ||
-	    !store_index_knows(log, index))
-		return false;
-	newest = store_snapshot_newest(log);
-	return store_index_prefix(log, index).block >=
-	       (newest == NULL ? 0 : newest->base.block) + after_blocks;
+	return segment_behind(log, index) != 0 && log->snapshots.phase == STORE_SNAPSHOT_IDLE &&
+	       can_take(log, index) &&
+	       store_index_prefix(log, index).block >=
+		       store_snapshot_boundary(log) + log->parameters.snapshot_blocks;
+}
+
+enum store_urgency store_snapshot_urgency(const struct store_log *log, qr_index index,
+					  qr_offset cutoff)
+{
+	static const struct store_snapshot none = {.is_wide = true};
+	const struct store_snapshot *newest = store_snapshot_newest(log);
+	bool can_begin = log->slots.current.format >= STORE_FORMAT_PACKED;
+	uint64_t blocks;
+
+	if (!can_take(log, index))
+		return STORE_URGENCY_NONE;
+	if (newest == NULL)
+		newest = &none;
+	if (newest->base.index <= log->start.before && newest != &none && can_begin)
+		return STORE_URGENCY_HIGH;
+	blocks = store_index_prefix(log, index).block - newest->base.block;
+	/* On a full disk, each attempt costs an older snapshot. */
+	if (log->condition == QR_OK && blocks >= STORE_WORTHWHILE_BLOCKS &&
+	    blocks * QR_BLOCK_BYTES >= GROWTH_TIMES * store_snapshot_file_bytes(newest)) {
+		return blocks >= log->parameters.snapshot_blocks / LONG_PART ? STORE_URGENCY_HIGH
+									     : STORE_URGENCY_NORMAL;
+	}
+	if (can_begin && ((cutoff >= newest->base.offset && cutoff > log->start.offset) ||
+			  (!newest->is_wide && log->condition == QR_OK)))
+		return STORE_URGENCY_NORMAL;
+	return STORE_URGENCY_LOW;
 }
 
 /* ---- which file ---- */
@@ -100,12 +141,13 @@ static qr_block gap_without(const struct store_snapshots *snapshots, uint32_t nu
 {
 	qr_block block = snapshots->files[number].base.block;
 	qr_block before = 0;
-	qr_block behind = UINT64_MAX;
+	qr_block behind = STORE_COUNT_MAX;
 
 	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
 		qr_block other = snapshots->files[n].base.block;
 
-		if (n == number || snapshots->files[n].serial == 0)
+		if (n == number || snapshots->files[n].serial == 0 ||
+		    (snapshots->files[n].segment == 0 && snapshots->files[number].segment != 0))
 			continue;
 		if (other <= block && other > before)
 			before = other;
@@ -123,12 +165,11 @@ static qr_block worth(const struct store_log *log, uint32_t number)
 	if (file->serial == 0) /* on a full disk the last resort: there is no space for it */
 		return log->condition == QR_NO_SPACE ? UINT64_MAX - 1 : 1;
 	/* Where the log begins, or could begin next, and the newest. */
-	if (file == store_snapshot_newest(log) ||
-	    (file->segment != 0 && file->segment == log->origin.segment))
+	if (file == store_snapshot_newest(log) || file->base.index == log->origin.base.index)
 		return UINT64_MAX;
-	if (file->segment < log->origin.segment)
+	if (file->base.index < log->origin.base.index)
 		return 0;
-	return gap_without(&log->snapshots, number);
+	return gap_without(&log->snapshots, number) + (file->segment != 0 ? STORE_COUNT_MAX : 0);
 }
 
 /** One that nobody needs: older than where the log begins, empty, or the most dispensable. */
@@ -296,7 +337,7 @@ unsigned store_snapshot_poll(struct store_log *log, struct store_op *ret_op)
 	case STORE_SNAPSHOT_IDLE:
 		newest = store_snapshot_newest(log);
 		if (newest == NULL || snapshots->newest_is_stable ||
-		    log->origin.segment <= log->segments.first)
+		    store_origin_block(log) <= store_segment_block(log, log->segments.first))
 			return 0;
 		snapshots->phase = STORE_SNAPSHOT_CONFIRM;
 		*ret_op =

@@ -22,9 +22,21 @@ struct store_snapshot_buffer {
 size_t store_snapshot_bytes(uint32_t checkpoints_max, size_t state_bytes);
 /**
  * Whether a snapshot of the state after entry `index` is worth while: the next entry begins a
- * segment, it lies snapshot_blocks behind the newest one, and no other is being written.
+ * segment, it lies snapshot_blocks after the latest such snapshot, and no other is being written.
  */
 bool store_snapshot_is_due(const struct store_log *log, qr_index index);
+
+enum store_urgency {
+	STORE_URGENCY_NONE,   /* no snapshot can be taken there */
+	STORE_URGENCY_LOW,    /* it would not pay */
+	STORE_URGENCY_NORMAL, /* it lets space return, or shortens recovery */
+	STORE_URGENCY_HIGH, /* recovery would read much, or the origin waits for a newer snapshot */
+};
+/** How much the log needs an inner snapshot after entry `index`, given its committed cutoff. */
+enum store_urgency store_snapshot_urgency(const struct store_log *log, qr_index index,
+					  qr_offset cutoff);
+/** The block at which the latest snapshot before a segment ends; 0 if there is none. */
+qr_block store_snapshot_boundary(const struct store_log *log);
 /**
  * Write one: the state after entry `index`, which is committed. It waits until the slots say that
  * so much is settled; if there is no space it is given up.

@@ -1,12 +1,12 @@
 /*
  * Where the log begins.
  *
- * The start is what was agreed: an entry of the log says that what lies in front of a segment is
+ * The start is what was agreed: an entry of the log says that what lies before a snapshot is
  * given up, so every replica comes to the same start, in the same order with everything else. It
  * goes to the slots with the settled prefix that has reached it. Nothing below it is served.
  *
- * The origin is what is really there: the newest snapshot that stands for a segment at or below the
- * start, if there is a newer one as well, so that one damaged file costs nothing. A start reads the
+ * The origin is what is really there: the latest snapshot at or below the start, if there is a
+ * newer one as well, so that one damaged file costs nothing. Recovery reads the
  * log from a snapshot, and a replica that has less is given that one and what follows it; in front
  * of the origin nobody needs anything. It moves once the slots name the start for good.
  *
@@ -16,9 +16,13 @@
  * was agreed (give.c). Snapshots therefore carry the agreed offset, so that such a replica never
  * calls a record deleted that others still have.
  *
+ * From format 4 on, both may lie inside a segment, whose earlier blocks are then freed. The files
+ * no longer show what is gone, so the slots name the origin before anything is removed.
+ *
  * A crash leaves segments in front of the origin, never a hole behind it: the first one goes first.
  */
 #include "consensus/base/assert.h"
+#include "consensus/base/search.h"
 #include "storage/engine/internal.h"
 
 struct store_start store_log_start(const struct store_log *log)
@@ -40,46 +44,96 @@ bool store_trim(struct store_log *log, const struct store_start *start)
 {
 	if (log->agreed_offset < start->offset)
 		log->agreed_offset = start->offset;
-	if (start->segment <= log->start.segment ||
+	if (start->before <= log->start.before || start->segment < log->start.segment ||
+	    (start->segment == log->start.segment &&
+	     log->slots.current.format < STORE_FORMAT_PACKED) ||
 	    !store_start_is_sound(start, &log->last, &log->parameters.geometry))
 		return false;
 	log->start = *start;
 	return true;
 }
 
+struct store_checkpoint store_log_locate(const struct store_log *log, qr_index index)
+{
+	const struct store_index_entry *entry = store_index_at(log, index);
+
+	if (entry == NULL)
+		return store_index_before(log, index);
+	return (struct store_checkpoint){.index = index,
+					 .first_offset = entry->first_offset,
+					 .block = entry->block,
+					 .time_ns = entry->time_ns,
+					 .stored_bytes = entry->stored_bytes};
+}
+
+struct store_checkpoint store_log_locate_last(const struct store_log *log, uint64_t size_bytes)
+{
+	uint64_t total_bytes = store_log_locate(log, log->released + 1).stored_bytes;
+	qr_index first = log->origin.base.index + 1;
+
+	if (log->released == log->last.index)
+		total_bytes = log->index.stored_bytes;
+	first += QR_BISECT(i, qr_later(log->released, first) - first,
+			   total_bytes - store_log_locate(log, first + 1 + i).stored_bytes >=
+				   size_bytes);
+	return store_log_locate(log, first);
+}
+
+uint64_t store_log_padding(const struct store_log *log, qr_block block)
+{
+	const struct store_index *index = &log->index;
+	uint32_t at = QR_BISECT(i, index->checkpoint_count, index->checkpoints[i].block < block);
+
+	if (at == index->checkpoint_count)
+		return 0;
+	return (log->last.block - index->checkpoints[at].block) * QR_BLOCK_BYTES -
+	       (index->stored_bytes - index->checkpoints[at].stored_bytes);
+}
+
+/** True if moving the start to this snapshot is allowed, and worth a trim entry. */
+static bool is_progress(const struct store_log *log, const struct store_retention *retention,
+			const struct store_snapshot *file)
+{
+	bool is_inner = file->segment == 0;
+
+	if (is_inner && file->base.offset >= retention->inner_limit)
+		return false;
+	/* The replica starts here already, and the log must be able to follow. */
+	if (file->base.index <= log->start.before)
+		return file->base.index == log->start.before &&
+		       log->agreed_offset < log->start.offset;
+	if (!is_inner)
+		return file != store_snapshot_newest(log) ||
+		       file->base.offset < retention->inner_limit;
+	/* Otherwise each trim entry would give cause for the next one. */
+	return file->base.offset > log->start.offset || retention->last != 0 ||
+	       file->base.block >= store_origin_block(log) + STORE_WORTHWHILE_BLOCKS;
+}
+
 bool store_trim_wanted(const struct store_log *log, const struct store_retention *retention,
 		       struct store_start *ret_start)
 {
-	const struct store_snapshot *newest = store_snapshot_newest(log);
-	uint64_t after = log->start.segment;
-	bool found = false;
+	qr_index found = 0;
 
 	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
 		const struct store_snapshot *file = &log->snapshots.files[n];
+		qr_block next = qr_later(file->base.block, store_segment_block(log, file->segment));
 		/* Its time may not be known: 0. */
 		bool is_old = file->time_ns != 0 && file->time_ns < retention->before_ns;
 		bool is_far = retention->keep_blocks != 0 &&
-			      store_segment_block(log, file->segment) + retention->keep_blocks <=
-				      log->released_block;
+			      next + retention->keep_blocks <= log->released_block;
 		bool is_unneeded = retention->before_offset != 0 &&
 				   file->base.offset <= retention->before_offset;
-		bool is_later = file != newest && file->segment > after;
-		/* The replica starts here already, and the log must be able to follow. */
-		bool is_own =
-			file->segment == after && !found && log->agreed_offset < log->start.offset;
 
-		if (file->serial == 0 || !(is_later || is_own) ||
-		    !(is_old || is_far || is_unneeded) ||
+		if (file->serial == 0 || file->base.index <= found ||
+		    !(is_old || is_far || is_unneeded) || !is_progress(log, retention, file) ||
 		    (retention->last != 0 && file->base.index > retention->last) ||
 		    (retention->start_limit != 0 && file->base.offset >= retention->start_limit))
 			continue;
-		after = file->segment;
-		found = true;
-		*ret_start = (struct store_start){.segment = file->segment,
-						  .before = file->base.index,
-						  .offset = file->base.offset};
+		found = file->base.index;
+		*ret_start = store_snapshot_start(file);
 	}
-	return found;
+	return found != 0;
 }
 
 /** The later of two places to begin, if that is within what the slots allow and what is there. */
@@ -87,29 +141,44 @@ static const struct store_snapshot *later(const struct store_log *log,
 					  const struct store_snapshot *best,
 					  const struct store_snapshot *file)
 {
-	if (file->serial == 0 || file->segment == 0 || file->segment > log->slots.durable_start ||
-	    file->segment < log->segments.first)
+	if (!store_snapshot_can_begin(file, log->slots.current.format) ||
+	    !store_snapshot_precedes(file, &log->slots.durable_start) ||
+	    !store_snapshot_is_followed(file, &log->slots.current, log->segments.first))
 		return best;
-	return best == NULL || file->segment > best->segment ? file : best;
+	return best == NULL || file->base.index > best->base.index ? file : best;
 }
 
-/** The latest place to begin that leaves a newer snapshot; NULL: there is none. */
+/**
+ * The latest place to begin that leaves a newer snapshot; NULL: there is none. A full disk may have
+ * no room for a newer one until the log begins at the newest.
+ */
 static const struct store_snapshot *find_origin(const struct store_log *log)
 {
 	const struct store_snapshot *newest = store_snapshot_newest(log);
 	const struct store_snapshot *best = NULL;
+	bool is_stuck =
+		log->condition == QR_NO_SPACE && log->slots.current.format >= STORE_FORMAT_PACKED;
 
 	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
-		if (&log->snapshots.files[n] != newest)
+		if (&log->snapshots.files[n] != newest || is_stuck)
 			best = later(log, best, &log->snapshots.files[n]);
 	}
 	return best;
+}
+
+bool store_origin_is_saved(const struct store_log *log)
+{
+	const struct store_prefix *saved = &log->slots.current.origin;
+
+	return saved->index != 0 &&
+	       store_stride_end(log, saved->block) >= store_segment_block(log, log->segments.first);
 }
 
 void store_origin_restore(struct store_log *log)
 {
 	const struct store_snapshot *newest = store_snapshot_newest(log);
 	const struct store_snapshot *file = find_origin(log);
+	const struct store_prefix *saved = &log->slots.current.origin;
 	struct store_origin *origin = &log->origin;
 
 	log->agreed_offset = log->start.offset;
@@ -118,11 +187,17 @@ void store_origin_restore(struct store_log *log)
 	if (file == NULL && log->segments.first > 0 && newest != NULL)
 		file = later(log, NULL, newest);
 	if (file != NULL) {
-		*origin = (struct store_origin){.segment = file->segment, .base = file->base};
+		*origin = (struct store_origin){store_snapshot_start(file).segment, file->base};
+	} else if (store_origin_is_saved(log)) {
+		origin->segment = qr_later(saved->block / log->parameters.geometry.segment_blocks,
+					   log->segments.first);
+		origin->base = *saved;
 	} else if (log->segments.first > 0) { /* its snapshot is damaged: the slots know enough */
 		*origin = (struct store_origin){
 			.segment = log->start.segment,
-			.base = {.index = log->start.before, .offset = log->start.offset}};
+			.base = {.index = log->start.before,
+				 .block = store_segment_block(log, log->start.segment),
+				 .offset = log->start.offset}};
 	}
 	store_index_drop(log);
 }
@@ -131,8 +206,9 @@ void store_origin_advance(struct store_log *log)
 {
 	const struct store_snapshot *file = find_origin(log);
 
-	if (file == NULL || file->segment <= log->origin.segment)
+	if (file == NULL || file->base.index <= log->origin.base.index)
 		return;
-	log->origin = (struct store_origin){.segment = file->segment, .base = file->base};
+	log->slots.dirty |= log->slots.current.format >= STORE_FORMAT_PACKED;
+	log->origin = (struct store_origin){store_snapshot_start(file).segment, file->base};
 	store_index_drop(log);
 }

@@ -152,10 +152,9 @@ static bool is_group_sound(const struct store_backup_group *group)
 		return false;
 	if (group->continues)
 		return group->round != 0 && group->snapshot_count == 0;
-	/* An empty prefix lies in front of the first segment, and no other one does. */
-	return (group->before.index == 0) == (group->first_segment == 0) &&
-	       group->snapshot_count <= STORE_SNAPSHOTS &&
-	       (group->snapshot_count > 0 || group->first_segment == 0);
+	if (group->snapshot_count > STORE_SNAPSHOTS || group->before.index > group->start.before)
+		return false;
+	return group->before.index == 0 ? group->first_segment == 0 : group->snapshot_count > 0;
 }
 
 static bool read_group(struct qr_reader *reader, struct store_backup_group *group)

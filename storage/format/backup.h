@@ -40,7 +40,7 @@ struct store_backup_group {
 	struct qr_configuration configuration;
 	qr_term term; /* the highest that the node knew: above every entry's, or the same */
 	struct store_start start;
-	uint64_t first_segment;	    /* the entries begin with its first block */
+	uint64_t first_segment;	    /* no entry lies before it */
 	struct store_prefix before; /* what lies in front of it; the first snapshot's base */
 	uint32_t snapshot_count;
 	uint32_t round; /* groups ascend within a round; the first is 0 */

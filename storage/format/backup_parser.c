@@ -122,8 +122,8 @@ static bool is_base_sound(const struct store_backup_parser *parser,
 	qr_index above = parser->snapshots > 0 ? parser->bases[parser->snapshots - 1].index
 					       : group->before.index;
 
-	if (group->first_segment > 0 && parser->snapshots == 0) {
-		return snapshot->segment == group->first_segment &&
+	if (group->before.index > 0 && parser->snapshots == 0) {
+		return store_snapshot_start(snapshot).segment == group->first_segment &&
 		       is_same(&snapshot->base, &group->before);
 	}
 	return snapshot->base.index > above;

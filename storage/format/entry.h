@@ -183,7 +183,7 @@ QR_MUST_USE enum qr_error store_chunk_next(struct qr_reader *payload, struct sto
 
 /** Where a log begins: what lies in front of it was given up (retention). All zero: nothing was. */
 struct store_start {
-	uint64_t segment; /* it begins with this one's first block */
+	uint64_t segment; /* it begins with this one's first block; from format 4 on, with any */
 	qr_index before;  /* the last entry in front of it */
 	qr_offset offset; /* of the first record */
 };

@@ -30,11 +30,7 @@
 #define VOTERS_AT 56
 #define VOTERS_OUTGOING_AT 64
 #define LEARNERS_AT 72
-#define SETTLED_INDEX_AT 80
-#define SETTLED_TERM_AT 88
-#define SETTLED_BLOCK_AT 96
-#define SETTLED_OFFSET_AT 104
-#define SETTLED_CHAIN_AT 112
+#define SETTLED_AT 80
 #define FLAGS_AT 120
 #define FLAG_LAZY 1u
 #define FLAG_RESET 2u
@@ -47,7 +43,8 @@
 #define REUSABLE_FROM_AT 160
 #define DOUBT_TERM_AT 168
 #define DOUBT_INDEX_AT 176
-#define SLOT_USED_BYTES (DOUBT_INDEX_AT + 8)
+#define ORIGIN_AT 184
+#define SLOT_USED_BYTES (ORIGIN_AT + 40)
 
 _Static_assert(SLOT_USED_BYTES <= 512, "a slot lies in one sector");
 _Static_assert(STORE_SLOT_BYTES == QR_BLOCK_BYTES, "a slot is written as one block");
@@ -72,6 +69,24 @@ void store_slot_forget_votes(struct store_slot *slot)
 	slot->state.doubt = (struct qr_log_end){0};
 }
 
+static void put_prefix(uint8_t *at, const struct store_prefix *prefix)
+{
+	store_put_u64(at, prefix->index);
+	store_put_u64(at + 8, prefix->term);
+	store_put_u64(at + 16, prefix->block);
+	store_put_u64(at + 24, prefix->offset);
+	store_put_u64(at + 32, prefix->chain);
+}
+
+static void read_prefix(struct qr_reader *reader, struct store_prefix *ret_prefix)
+{
+	ret_prefix->index = qr_read_u64(reader);
+	ret_prefix->term = qr_read_u64(reader);
+	ret_prefix->block = qr_read_u64(reader);
+	ret_prefix->offset = qr_read_u64(reader);
+	ret_prefix->chain = qr_read_u64(reader);
+}
+
 void store_slot_encode(uint8_t bytes[STORE_SLOT_BYTES], const struct store_slot *slot)
 {
 	QR_ASSERT(slot->serial > 0);
@@ -92,11 +107,7 @@ void store_slot_encode(uint8_t bytes[STORE_SLOT_BYTES], const struct store_slot 
 	store_put_u64(bytes + VOTERS_AT, slot->configuration.voters);
 	store_put_u64(bytes + VOTERS_OUTGOING_AT, slot->configuration.voters_outgoing);
 	store_put_u64(bytes + LEARNERS_AT, slot->configuration.learners);
-	store_put_u64(bytes + SETTLED_INDEX_AT, slot->settled.index);
-	store_put_u64(bytes + SETTLED_TERM_AT, slot->settled.term);
-	store_put_u64(bytes + SETTLED_BLOCK_AT, slot->settled.block);
-	store_put_u64(bytes + SETTLED_OFFSET_AT, slot->settled.offset);
-	store_put_u64(bytes + SETTLED_CHAIN_AT, slot->settled.chain);
+	put_prefix(bytes + SETTLED_AT, &slot->settled);
 	store_put_u32(bytes + FLAGS_AT, (slot->lazy ? FLAG_LAZY : 0) |
 						(slot->reset ? FLAG_RESET : 0) |
 						(slot->state.amnesia ? FLAG_AMNESIA : 0));
@@ -108,6 +119,7 @@ void store_slot_encode(uint8_t bytes[STORE_SLOT_BYTES], const struct store_slot 
 		store_put_u64(bytes + REUSABLE_FROM_AT, slot->reusable_from);
 	store_put_u64(bytes + DOUBT_TERM_AT, slot->state.doubt.term);
 	store_put_u64(bytes + DOUBT_INDEX_AT, slot->state.doubt.index);
+	put_prefix(bytes + ORIGIN_AT, &slot->origin);
 	store_put_u32(bytes + CRC_AT, qr_crc32c(0, bytes, STORE_SLOT_BYTES));
 }
 
@@ -133,11 +145,11 @@ static bool is_empty_or_not(const struct store_prefix *prefix)
 bool store_start_is_sound(const struct store_start *start, const struct store_prefix *within,
 			  const struct store_geometry *geometry)
 {
-	if (start->segment == 0)
-		return start->before == 0 && start->offset == 0;
+	if (start->before == 0)
+		return start->segment == 0 && start->offset == 0;
 	/* The prefix may end in the stride in front of the segment, whose rest is unused. */
-	return start->before != 0 && start->before <= within->index &&
-	       start->offset <= within->offset && start->segment <= STORE_SEGMENTS_MAX &&
+	return start->before <= within->index && start->offset <= within->offset &&
+	       start->segment <= STORE_SEGMENTS_MAX &&
 	       start->segment * geometry->segment_blocks < within->block + geometry->stride_blocks;
 }
 
@@ -160,6 +172,12 @@ static bool is_well_formed(const struct store_slot *slot)
 		return false;
 	if (slot->format < STORE_FORMAT_HASHED && slot->reusable_from != 0)
 		return false;
+	if (slot->format < STORE_FORMAT_PACKED &&
+	    (slot->origin.index != 0 || (slot->start.segment == 0 && slot->start.before != 0)))
+		return false;
+	if (!is_empty_or_not(&slot->origin) || slot->origin.index > slot->start.before ||
+	    slot->origin.block > slot->settled.block + slot->geometry.stride_blocks)
+		return false;
 	return is_empty_or_not(&slot->settled) && store_geometry_is_sound(&slot->geometry) &&
 	       store_start_is_sound(&slot->start, &slot->settled, &slot->geometry);
 }
@@ -179,11 +197,7 @@ static bool read_fields(struct qr_reader *reader, struct store_slot *slot, uint3
 	slot->configuration = (struct qr_configuration){.voters = qr_read_u64(reader)};
 	slot->configuration.voters_outgoing = qr_read_u64(reader);
 	slot->configuration.learners = qr_read_u64(reader);
-	slot->settled.index = qr_read_u64(reader);
-	slot->settled.term = qr_read_u64(reader);
-	slot->settled.block = qr_read_u64(reader);
-	slot->settled.offset = qr_read_u64(reader);
-	slot->settled.chain = qr_read_u64(reader);
+	read_prefix(reader, &slot->settled);
 	*ret_flags = qr_read_u32(reader);
 	reserved = qr_read_u32(reader);
 	slot->start.segment = qr_read_u64(reader);
@@ -193,6 +207,7 @@ static bool read_fields(struct qr_reader *reader, struct store_slot *slot, uint3
 	slot->reusable_from = qr_read_u64(reader);
 	slot->state.doubt.term = qr_read_u64(reader);
 	slot->state.doubt.index = qr_read_u64(reader);
+	read_prefix(reader, &slot->origin);
 	return reserved == 0;
 }
 

@@ -6,6 +6,7 @@
  * A few files take turns, body first, header last. So a crash, or damage, costs one of them, and
  * the others are whole; they are older, and the log is read from further back. One that stands for
  * all that lies in front of a segment lets the log begin there, once what is before it is given up.
+ * Any other snapshot is an *inner* one, at which only a log of format 4 can begin.
  */
 #ifndef QR_STORE_FORMAT_SNAPSHOT_H
 #define QR_STORE_FORMAT_SNAPSHOT_H
@@ -71,6 +72,38 @@ struct store_checkpoint {
 	qr_index unexamined; /* `timestamps` covers the interval's entries before this one */
 	struct store_timestamps timestamps;
 };
+
+/** The start of a log that begins right after the snapshot. */
+static inline struct store_start store_snapshot_start(const struct store_snapshot *snapshot)
+{
+	uint64_t inner = snapshot->base.block / snapshot->geometry.segment_blocks;
+
+	return (struct store_start){.segment = snapshot->segment != 0 ? snapshot->segment : inner,
+				    .before = snapshot->base.index,
+				    .offset = snapshot->base.offset};
+}
+
+static inline bool store_snapshot_can_begin(const struct store_snapshot *snapshot,
+					    enum store_format format)
+{
+	return snapshot->serial != 0 && (snapshot->segment != 0 || format >= STORE_FORMAT_PACKED);
+}
+
+/** True if the snapshot lies at or before `start`. */
+static inline bool store_snapshot_precedes(const struct store_snapshot *snapshot,
+					   const struct store_start *start)
+{
+	return snapshot->base.index <= start->before &&
+	       store_snapshot_start(snapshot).segment <= start->segment;
+}
+
+/** True if a replica with this slot and this first segment has all entries after the snapshot. */
+static inline bool store_snapshot_is_followed(const struct store_snapshot *snapshot,
+					      const struct store_slot *slot, uint64_t first)
+{
+	return snapshot->base.index >= slot->origin.index &&
+	       store_snapshot_start(snapshot).segment >= first;
+}
 
 static inline size_t store_checkpoint_bytes(const struct store_snapshot *snapshot)
 {

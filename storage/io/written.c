@@ -23,6 +23,7 @@ struct run {
 	off_t until; /* 0: there is none */
 	off_t size_bytes;
 	off_t taken_bytes; /* of the disk, by the whole file */
+	off_t hole_bytes;  /* before the run */
 };
 
 /** The last one without a hole. @return false: nobody knows. */
@@ -37,6 +38,7 @@ static bool find_last_run(int fd, struct run *ret_run)
 	*ret_run = (struct run){.size_bytes = status.st_size,
 				.taken_bytes = status.st_blocks * S_BLKSIZE};
 	while (until < status.st_size && (from = lseek(fd, until, SEEK_DATA)) >= 0) {
+		ret_run->hole_bytes += from - until;
 		until = lseek(fd, from, SEEK_HOLE);
 		if (until <= from)
 			return false;
@@ -80,7 +82,7 @@ void io_find_written(int folder, struct store_extent *segments)
 		}
 		first = (s - 1) * (uint64_t)(run.size_bytes / QR_BLOCK_BYTES);
 		if (s == end) {
-			off_t bytes = MIN(run.taken_bytes, run.size_bytes);
+			off_t bytes = MIN(run.taken_bytes + run.hole_bytes, run.size_bytes);
 
 			segments->taken = first + (uint64_t)bytes / QR_BLOCK_BYTES;
 		}

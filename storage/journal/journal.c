@@ -393,9 +393,9 @@ static bool conflicts(const struct store_journal *journal, const struct store_jo
 	if (is_read(op->kind))
 		return group->dirty != 0 && op->kind == STORE_OP_READ_SLOTS;
 	if (op->kind == STORE_OP_WRITE || op->kind == STORE_OP_WRITE_LAZY ||
-	    op->kind == STORE_OP_FILL || op->kind == STORE_OP_FREE)
+	    op->kind == STORE_OP_FILL || (op->kind == STORE_OP_FREE && op->offset_bytes != 0))
 		return is_replayable(journal, group) && op_start(op) < group->high;
-	return is_replayable(journal, group);
+	return is_replayable(journal, group); /* freeing a prefix depends on the slots, too */
 }
 
 /**

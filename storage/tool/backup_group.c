@@ -1,7 +1,7 @@
 /*
  * One group of a backup: where it begins, the snapshots, and the entries that are committed.
  *
- * It begins at the latest snapshot that stands for a segment at or below the log's start: nothing
+ * It begins at the latest snapshot at or below the log's start at which a log can begin: nothing
  * in front of that is ever needed, and a node that runs may be removing it. Snapshots that know of
  * more than the slots said, when they were read first, are left out; so are files that do not hold,
  * which the node may be writing over. Only the one at the beginning cannot be done without.
@@ -52,11 +52,13 @@ static const struct tool_snapshot *find_beginning(const struct tool_replica *rep
 	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
 		const struct tool_snapshot *file = &files[n];
 
-		if (file->state != TOOL_SNAPSHOT_SOUND || file->header.segment == 0 ||
-		    file->header.segment > replica->slot.start.segment ||
-		    file->header.segment < replica->segments.first)
+		if (file->state != TOOL_SNAPSHOT_SOUND ||
+		    !store_snapshot_can_begin(&file->header, replica->slot.format) ||
+		    !store_snapshot_precedes(&file->header, &replica->slot.start) ||
+		    !store_snapshot_is_followed(&file->header, &replica->slot,
+						replica->segments.first))
 			continue;
-		if (best == NULL || file->header.segment > best->header.segment)
+		if (best == NULL || file->header.base.index > best->header.base.index)
 			best = file;
 	}
 	return best;
@@ -113,9 +115,9 @@ static enum qr_error begin(struct tool_backup *backup, const struct tool_source 
 		.round = backup->round,
 	};
 	if (beginning != NULL) {
-		backup->begin.first_segment = beginning->header.segment;
+		backup->begin.first_segment = store_snapshot_start(&beginning->header).segment;
 		backup->begin.before = beginning->header.base;
-	} else if (replica->segments.first > 0) {
+	} else if (replica->segments.first > 0 || slot->origin.index > 0) {
 		if (store_directory_is_in_use(&backup->directories[0].directory))
 			return QR_AGAIN; /* it may have been written over just now */
 		return complain(backup, QR_CORRUPT,

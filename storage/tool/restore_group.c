@@ -438,6 +438,12 @@ static enum qr_error write_slots(struct tool_restored *restored, const struct st
 	};
 
 	slot.settled.chain = restored->chain;
+	/* The trim entry that has switched the log may lie after the backup's end. */
+	if ((slot.start.before != 0 && slot.start.segment == 0) ||
+	    (restored->group.before.index != 0 && restored->snapshots[0].segment == 0))
+		slot.format = qr_later(slot.format, STORE_FORMAT_PACKED);
+	if (slot.format >= STORE_FORMAT_PACKED)
+		slot.origin = restored->group.before;
 	for (uint32_t i = 0; i < STORE_SLOTS; i++)
 		store_slot_encode(blocks + (size_t)i * STORE_SLOT_BYTES, &slot);
 	return write_file(restored, STORE_STATE_NAME, (struct qr_span){blocks, sizeof(blocks)});

@@ -165,11 +165,8 @@ static void examine_file(const struct tool_replica *replica, uint64_t cluster, u
 /** Whether a start that begins with it finds all that follows it. */
 static bool is_usable(const struct tool_replica *replica, const struct tool_snapshot *file)
 {
-	uint64_t first = replica->segments.first;
-
 	return file->state == TOOL_SNAPSHOT_SOUND &&
-	       (file->header.segment >= first ||
-		file->header.base.block >= first * replica->slot.geometry.segment_blocks);
+	       store_snapshot_is_followed(&file->header, &replica->slot, replica->segments.first);
 }
 
 /** Those that are never written over must be whole. */
@@ -196,7 +193,7 @@ static void judge(const struct tool_replica *replica,
 				 "the newest one, and its body is damaged");
 		}
 	}
-	if (first > 0 && !usable && snapshots->error == QR_OK) {
+	if ((first > 0 || replica->slot.origin.index > 0) && !usable && snapshots->error == QR_OK) {
 		snapshots->error = QR_CORRUPT;
 		(void)snprintf(
 			snapshots->problem.text, sizeof(snapshots->problem.text),

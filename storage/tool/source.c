@@ -64,8 +64,9 @@ static bool is_given_up(const struct tool_source *source)
 	struct store_slot now;
 
 	return tool_replica_slot(&source->replica, &now) == QR_OK &&
-	       now.start.segment > source->replica.slot.start.segment &&
-	       now.start.segment > segment_of_next(source);
+	       now.start.before > source->last.index &&
+	       (now.start.before > source->replica.slot.start.before ||
+		now.origin.index > source->replica.slot.origin.index);
 }
 
 static bool is_end(const struct tool_source *source, enum qr_error error)
@@ -109,7 +110,7 @@ static bool go_on(struct tool_source *source)
 	if (replica->slot.reset || !can_have_it ||
 	    replica->slot.geometry.segment_blocks != geometry.segment_blocks ||
 	    replica->slot.geometry.stride_blocks != geometry.stride_blocks ||
-	    replica->segments.first > segment) {
+	    replica->segments.first > segment || replica->slot.origin.index > source->last.index) {
 		replica->slot.geometry = geometry;
 		return false;
 	}

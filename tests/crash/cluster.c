@@ -28,6 +28,7 @@
 #define ELECTION_NS 30000000
 #define HEARTBEAT_NS 6000000
 #define RETRANSMIT_NS 2000000
+#define RECLAIM_NS 5000000
 #define RETENTION_HOLD_NS 10000000 /* one that was down for longer gets a snapshot */
 #define SPANS_MAX 32
 
@@ -88,6 +89,9 @@ static struct dp_core_config config_of(struct cluster *cluster, qr_node node)
 		.heartbeat_interval_ns = cluster_ns(cluster, HEARTBEAT_NS),
 		.retransmit_min_ns = cluster_ns(cluster, RETRANSMIT_NS),
 		.retention_hold_ns = cluster_ns(cluster, RETENTION_HOLD_NS),
+		.reclaim_ns = round->segment_blocks > round->stride_blocks
+				      ? cluster_ns(cluster, RECLAIM_NS)
+				      : 0,
 		.geometry = {.segment_blocks = round->segment_blocks,
 			     .stride_blocks = round->stride_blocks},
 		.window_blocks = round->window_blocks,

@@ -90,7 +90,7 @@ static bool check_slot(struct judge *judge, qr_node node, qr_group group,
 	}
 	if (!log->has_slot)
 		return true;
-	if (revived->slot.start.segment < log->slot.start.segment) {
+	if (revived->slot.start.before < log->slot.start.before) {
 		return complain(judge, "FORGOTTEN: node %u group %u: where the log begins", node,
 				group);
 	}

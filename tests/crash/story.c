@@ -82,6 +82,10 @@ static struct tape_round shape(uint64_t seed)
 		if (round.write_max_blocks > round.stride_blocks)
 			round.write_max_blocks = round.stride_blocks;
 	}
+	if (seed % 4 == 3) { /* logs that begin inside their segments (cluster.c) */
+		round.segment_blocks = 8 * round.stride_blocks;
+		round.retention_blocks /= 8;
+	}
 	return round;
 }
 

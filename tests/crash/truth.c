@@ -90,9 +90,10 @@ static void check_gone(struct truth *truth, qr_node node, const struct truth_rol
 	bool covered = log->slot.reset;
 
 	for (uint32_t f = 0; f < STORE_SNAPSHOTS; f++) {
-		covered = covered ||
-			  (log->files[f].serial != 0 && log->files[f].segment > role->segment &&
-			   log->files[f].segment <= log->slot.start.segment);
+		covered =
+			covered || (log->files[f].serial != 0 &&
+				    store_snapshot_start(&log->files[f]).segment > role->segment &&
+				    store_snapshot_precedes(&log->files[f], &log->slot.start));
 	}
 	if (log->has_slot && covered &&
 	    (log->slot.reset || role->segment < log->slot.start.segment))
@@ -279,12 +280,12 @@ static void check_start(struct truth *truth, qr_node node, qr_group group,
 	const struct store_start *before = &log->slot.start;
 	const struct store_snapshot *given = &log->given;
 
-	if ((log->has_slot && memcmp(start, before, sizeof(*start)) == 0) || start->segment == 0 ||
+	if ((log->has_slot && memcmp(start, before, sizeof(*start)) == 0) || start->before == 0 ||
 	    truth_is_lazy(truth, group))
 		return;
-	if (start->segment >= before->segment &&
+	if (start->before >= before->before &&
 	    (is_agreed(truth, group, start) ||
-	     (given->serial != 0 && start->segment == given->segment &&
+	     (given->serial != 0 && start->segment == store_snapshot_start(given).segment &&
 	      start->before == given->base.index && start->offset == given->base.offset)))
 		return;
 	truth_complain(truth,
@@ -391,6 +392,9 @@ static void note_write(struct truth *truth, qr_node node, const struct truth_rol
 		return;
 	}
 	block = block_of(truth, role, op);
+	if (op->data == NULL && block + op->size_bytes / QR_BLOCK_BYTES <=
+					truth->groups[role->group].logs[node].slot.origin.block)
+		return; /* a stable slot has given up these blocks */
 	if (op->data != NULL && !learn_write(truth, node, role, op))
 		return;
 	if (truth->groups[role->group].logs[node].slot.reset)
@@ -440,7 +444,7 @@ static void slot_is_firm(struct truth *truth, qr_node node, qr_group group,
 
 	if (log->has_slot && slot->serial <= log->slot.serial)
 		return;
-	if (slot->start.segment > log->slot.start.segment)
+	if (slot->start.before > log->slot.start.before)
 		truth->trims++;
 	log->has_slot = true;
 	log->slot = *slot;

@@ -334,35 +334,59 @@ static void check_quorum(struct sim_world *world, qr_node leader, qr_group group
 
 qr_block sim_oracle_start(const struct sim_world *world, qr_group group)
 {
-	return world->oracle.logs[group].start.segment * world->plan->geometry.segment_blocks;
+	const struct sim_log *log = &world->oracle.logs[group];
+
+	return log->start.before == 0 ? 0 : log->entries[log->start.before].block;
 }
 
-/** A start is that of an entry which begins a segment, and only moves on. */
-static void add_trim(struct sim_world *world, struct sim_log *log, struct qr_reader payload)
+/** Unless age or an operator may be the cause, the entries from the cutoff on fill the limit. */
+static void check_kept_bytes(struct sim_world *world, const struct sim_log *log)
 {
+	const struct sim_plan *plan = world->plan;
+	uint64_t blocks = 0;
+
+	if (plan->retention_ns != 0 || sim_plan_compacts(plan))
+		return;
+	/* After a snapshot of an older format, padding and gaps count too. */
+	for (qr_index i = log->count; i > 0 && log->entries[i - 1].first_offset >= log->cutoff; i--)
+		blocks = log->entries[log->count - 1].block + log->entries[log->count - 1].blocks -
+			 log->entries[i - 1].block;
+	if (blocks < plan->retention_blocks)
+		sim_fail(world, 9, "the cutoff keeps only %lu blocks", (unsigned long)blocks);
+}
+
+/** A start only moves on. Before format 4, its first entry begins a segment. */
+static void add_trim(struct sim_world *world, struct sim_log *log, const struct store_entry *trim,
+		     struct qr_reader payload)
+{
+	uint32_t segment_blocks = world->plan->geometry.segment_blocks;
 	struct store_start start = {0};
-	const struct sim_entry *first;
+	const struct sim_entry *before;
+	qr_block next;
 	enum qr_error error =
 		store_trim_decode((struct qr_span){payload.at, qr_reader_left(&payload)}, &start);
 
 	if (store_cutoff_decode((struct qr_span){payload.at, qr_reader_left(&payload)},
 				&log->cutoff) == QR_OK) {
 		if (log->cutoff > log->visible_end)
-			sim_fail(world, 33, "an operator's trim passes an undecided record");
-		world->count.compaction.trims++;
+			sim_fail(world, 33, "the cutoff passes an undecided record");
+		world->count.compaction.trims += sim_plan_compacts(world->plan);
+		check_kept_bytes(world, log);
 		return;
 	}
-	if (error != QR_OK || start.before >= log->count || start.segment <= log->start.segment) {
+	if (error != QR_OK || start.before > log->count || start.before <= log->start.before) {
 		sim_fail(world, 9, "the log is to begin at segment %lu, behind entry %lu",
 			 (unsigned long)start.segment, (unsigned long)start.before);
 	}
-	first = &log->entries[start.before];
-	if (first->block != start.segment * world->plan->geometry.segment_blocks ||
-	    first->first_offset != start.offset) {
-		sim_fail(world, 9, "the log is to begin at block %lu, record %lu; it has %lu, %lu",
-			 (unsigned long)(start.segment * world->plan->geometry.segment_blocks),
-			 (unsigned long)start.offset, (unsigned long)first->block,
-			 (unsigned long)first->first_offset);
+	before = &log->entries[start.before - 1];
+	next = start.before < log->count ? before[1].block : trim->block;
+	if ((next != start.segment * segment_blocks &&
+	     (!log->has_format_4 ||
+	      (before->block + before->blocks) / segment_blocks != start.segment)) ||
+	    before->first_offset + before->record_count != start.offset) {
+		sim_fail(world, 9, "the log cannot begin in segment %lu, record %lu, at block %lu",
+			 (unsigned long)start.segment, (unsigned long)start.offset,
+			 (unsigned long)next);
 	}
 	if (start.offset > log->visible_end) {
 		sim_fail(world, 33, "a trim passes the undecided record %lu",
@@ -396,7 +420,7 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 	    !sim_verdicts_cursor(world, group, payload))
 		sim_workers_committed(world, group, payload);
 	if (decoded.kind == QR_ENTRY_TRIM)
-		add_trim(world, log, payload);
+		add_trim(world, log, &decoded, payload);
 	if (decoded.kind == QR_ENTRY_CONFIGURATION)
 		sim_changes_add(world, group, decoded.term, payload);
 	if (decoded.kind == QR_ENTRY_DATA)
@@ -406,11 +430,13 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 			 (unsigned long)decoded.index, decoded.record_count,
 			 (unsigned long)(log->record_count - decoded.first_offset));
 	}
+	log->has_format_4 |= decoded.format >= STORE_FORMAT_PACKED;
 	log->has_switched |= decoded.format >= STORE_FORMAT_HASHED;
 	if (!log->has_switched)
 		log->unswitched_end = log->record_count;
 	sim_bases_check_start(world, group);
 	sim_verdicts_entry(world, group, entry);
+	entry->bytes = store_entry_bytes(&decoded);
 	entry->term = decoded.term;
 	entry->time_ns = decoded.time_ns;
 	entry->committed_in = sim_node_group(&world->nodes[node], group)->status->term;

@@ -6,6 +6,7 @@
 #include "tests/sim/disk.h"
 
 #include "consensus/base/assert.h"
+#include "storage/engine/internal.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"
@@ -199,7 +200,8 @@ static void give_room(const struct sim_world *world, struct sim_disk *disk, qr_g
 
 	if (disk->full_until_ns > world->now_ns) {
 		disk->freed_blocks +=
-			given->whole ? world->plan->geometry.segment_blocks : given->filled;
+			(given->whole ? world->plan->geometry.segment_blocks : given->filled) -
+			given->freed;
 	}
 }
 
@@ -235,7 +237,8 @@ static void add_segment(struct sim_disk *disk, const struct store_op *op)
 
 	sim_media_add_segment(&disk->media, op->group, op->segment);
 	segment = &disk->media.groups[op->group].segments[op->segment];
-	segment->filled = op->blocks;
+	segment->freed = sim_disk_place(op, 0).block;
+	segment->filled = segment->freed + op->blocks;
 	segment->whole = op->whole || op->recycled != STORE_NONE_RECYCLED;
 }
 
@@ -270,12 +273,45 @@ static enum qr_error prepare(struct sim_world *world, struct sim_disk *disk,
 	return QR_OK;
 }
 
+/** Both slots must have given the blocks up. The hole is not durable: they may come back. */
+static void free_prefix(struct sim_world *world, struct sim_disk *disk, const struct store_op *op)
+{
+	static const uint8_t zeros[QR_BLOCK_BYTES];
+	struct sim_segment *segment = &disk->media.groups[op->group].segments[op->segment];
+	const struct sim_place end = sim_disk_place(op, op->blocks);
+
+	for (uint32_t s = 0; s < STORE_SLOTS; s++) {
+		const struct sim_place place = {op->group, SIM_SLOTS_SEGMENT, s};
+		struct store_slot slot;
+
+		if (store_slot_decode(sim_media_promised(&disk->media, place), &slot) == QR_OK &&
+		    slot.origin.block < sim_disk_block(disk, &end))
+			sim_fail(world, 9, "group %u frees blocks that slot %u keeps", op->group,
+				 s);
+	}
+	if (sim_media_damage_count(&disk->media) != 0)
+		world->mended_ns = world->now_ns;
+	for (uint32_t b = 0; b < op->blocks; b++)
+		sim_media_write(&disk->media, sim_disk_place(op, b), zeros, UINT8_MAX, b % 4 != 0);
+	if (op->blocks > segment->freed) {
+		if (disk->full_until_ns > world->now_ns)
+			disk->freed_blocks += op->blocks - segment->freed;
+		segment->freed = op->blocks;
+	}
+}
+
 /** More of a segment is there, or less: of what holds nothing. */
 static enum qr_error fill(struct sim_world *world, struct sim_disk *disk, const struct store_op *op)
 {
 	struct sim_segment *segment = &disk->media.groups[op->group].segments[op->segment];
 	uint32_t from = sim_disk_place(op, 0).block;
 	uint32_t end = from + op->blocks;
+
+	if (op->kind == STORE_OP_FREE && from == 0 &&
+	    (op->tag >> 32 & UINT8_MAX) == STORE_PART_DROP) {
+		free_prefix(world, disk, op);
+		return QR_OK;
+	}
 
 	for (uint32_t b = 0; b < op->blocks; b++) {
 		if (!sim_media_is_free(&disk->media, sim_disk_place(op, b))) {
@@ -372,9 +408,11 @@ static bool grow(struct sim_disk *disk, const struct store_op *op, bool is_full)
 
 	if (*blocks >= end)
 		return true;
-	if (!is_full)
-		*blocks = end;
-	return !is_full;
+	if (is_full && disk->freed_blocks < end - *blocks)
+		return false;
+	disk->freed_blocks -= is_full ? end - *blocks : 0;
+	*blocks = end;
+	return true;
 }
 
 /** A slot that cannot be read, however often it is tried, until it is written. */

@@ -417,10 +417,10 @@ static void check_ages(struct sim_world *world, qr_group group)
 	const struct sim_log *log = &world->oracle.logs[group];
 	qr_offset from = past.logs[group].start;
 
-	past.logs[group].start = log->start.offset;
+	past.logs[group].start = log->deleted_before;
 	if (past.hurried || past.logs[group].excused || world->plan->retention_blocks != 0)
 		return;
-	for (qr_offset offset = from; offset < log->start.offset; offset++) {
+	for (qr_offset offset = from; offset < log->deleted_before; offset++) {
 		const struct sim_record *record = &world->oracle.records[log->records[offset]];
 		qr_ns time_ns = time_of(world, record->invoked);
 
@@ -479,7 +479,7 @@ static void check_clocks(struct sim_world *world, qr_node id)
 		    sim_is_quorum(&running->status->configuration, SIM_MAJORITY, jumped))
 			past.logs[group].excused = true;
 		check_times(world, id, group);
-		if (past.logs[group].start != world->oracle.logs[group].start.offset)
+		if (past.logs[group].start != world->oracle.logs[group].deleted_before)
 			check_ages(world, group);
 	}
 }

@@ -28,6 +28,7 @@ struct sim_place {
 
 struct sim_segment {
 	uint8_t **blocks; /* NULL: zeros */
+	uint32_t freed;	  /* so many blocks at its beginning take no space */
 	uint32_t filled;  /* so many are there; then comes a hole, */
 	bool whole;	  /* for which there is space, too */
 };

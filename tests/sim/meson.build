@@ -89,6 +89,7 @@ sim_tests = {
   'journal': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'leaders': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'logs': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'long': true},
+  'expiry': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'network': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'passing': {
     'deps': [sim_world_dep, declare_dependency(link_args: '-Wl,--wrap=dp_steps_request,--wrap=sim_verdicts_chunk,--wrap=sim_verdicts_cursor')],

@@ -83,6 +83,7 @@ static void configure(struct sim_world *world, struct sim_node *node)
 		.scrub_bytes_per_second = plan->scrub_bytes_per_second,
 		.scrub_pause_ns = SIM_SCRUB_PAUSE_NS,
 		.retention_hold_ns = plan->retention_hold_ns,
+		.reclaim_ns = plan->reclaim_ns,
 		.entry_max_bytes = plan->entry_max_bytes,
 		.record_max_bytes = plan->record_max_bytes,
 		.sessions_max = plan->sessions_max,

@@ -63,6 +63,7 @@ struct sim_entry {
 	qr_term committed_in; /* the term of the node that said so first */
 	qr_block block;
 	uint32_t blocks;
+	uint32_t bytes; /* without padding */
 	qr_offset first_offset;
 	uint32_t record_count;
 	uint64_t time_ns;
@@ -125,6 +126,7 @@ struct sim_log {
 		*slots;	  /* If a story writes cursors itself, it gets the committed ones here. */
 	qr_ns claimed_ns; /* when the base's cursor was last written */
 	qr_offset cutoff;
+	bool has_format_4;
 	qr_offset deleted_before; /* the highest start that the log has had */
 	uint8_t *pieces;	  /* since the last base: the index, size and body of each */
 	size_t pieces_bytes;

@@ -278,6 +278,7 @@ static void choose_retention(struct sim_plan *plan, struct qr_prng *prng)
 	uint32_t segments = (uint32_t)between(prng, 1, 6);
 
 	plan->retention_hold_ns = spread(prng, 10, 10000) * MS;
+	plan->reclaim_ns = plan->seed % 5 * (plan->seed % 5) * 400 * MS;
 	if (one_in(prng, 3))
 		return;
 	if (one_in(prng, 3))

@@ -120,6 +120,7 @@ struct sim_plan {
 	uint32_t snapshot_blocks;
 	uint32_t retention_blocks;
 	qr_ns retention_ns;
+	qr_ns reclaim_ns;
 	qr_ns retention_hold_ns;
 	qr_nodes erasing; /* nodes with erase_expired; as leaders they do not switch a log */
 	uint32_t scrub_bytes_per_second;

@@ -358,12 +358,13 @@ static void restart_all(struct story *story)
 	story_run_acked(story, 20);
 }
 
-static struct story *begin_with_retention(uint64_t seed)
+static struct story *begin_with_retention(uint64_t seed, qr_ns reclaim_ns)
 {
 	struct story *story = create(seed);
 
-	story->plan.retention_blocks = story->plan.geometry.segment_blocks;
+	story->plan.retention_blocks = reclaim_ns != 0 ? 2 : story->plan.geometry.segment_blocks;
 	story->plan.retention_hold_ns = 10 * STORY_MS;
+	story->plan.reclaim_ns = reclaim_ns;
 	story->plan.open_timeout_ms = 60000;
 	return begin(story);
 }
@@ -378,7 +379,7 @@ static void await_entries(struct story *story, qr_group group, uint64_t count)
 
 static void retention_waits_for_an_undecided_part_across_a_restart(void **state)
 {
-	struct story *story = begin_with_retention(13);
+	struct story *story = begin_with_retention(13, STORY_SECOND);
 	const struct sim_log *log = &story->world.oracle.logs[OTHER];
 	uint32_t number;
 	qr_offset first;
@@ -390,7 +391,7 @@ static void retention_waits_for_an_undecided_part_across_a_restart(void **state)
 	await_entries(story, OTHER, 200);
 	restart_all(story);
 	story_run(story, 2 * STORY_SECOND);
-	assert_true(log->start.offset <= first);
+	assert_true(log->deleted_before <= first);
 	pause_resolvers(story, false);
 	await_no_parts(story, 2 * STORY_SECOND);
 	assert_int_equal(fate(story, number, OTHER), SIM_FATE_COMMITTED);
@@ -411,7 +412,7 @@ static qr_offset stall_readers(struct story *story)
 
 static void stalled_readers_get_time_to_catch_up_under_a_new_leader(void **state)
 {
-	struct story *story = begin_with_retention(19);
+	struct story *story = begin_with_retention(19, STORY_SECOND);
 	const struct sim_log *log = &story->world.oracle.logs[OTHER];
 	qr_offset first = stall_readers(story);
 	qr_node leader = sim_oracle_leader(&story->world, OTHER);
@@ -420,14 +421,14 @@ static void stalled_readers_get_time_to_catch_up_under_a_new_leader(void **state
 	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_KILL, .a = leader},
 			  3 * STORY_SECOND);
 	story_run(story, 8 * STORY_SECOND);
-	assert_true(log->start.offset <= first);
+	assert_true(log->deleted_before <= first);
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 6 * STORY_SECOND, log->start.offset > first);
 	story_end(story);
 }
 
 static void one_long_transaction_after_another_does_not_stop_retention(void **state)
 {
-	struct story *story = begin_with_retention(20);
+	struct story *story = begin_with_retention(20, STORY_SECOND);
 	qr_offset first = stall_readers(story);
 
 	(void)state;
@@ -439,7 +440,7 @@ static void one_long_transaction_after_another_does_not_stop_retention(void **st
 
 static void full_disks_end_the_time_to_catch_up(void **state)
 {
-	struct story *story = begin_with_retention(21);
+	struct story *story = begin_with_retention(21, 0); /* the other log frees nothing */
 	qr_offset first = stall_readers(story);
 
 	(void)state;

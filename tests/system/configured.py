@@ -48,7 +48,7 @@ def members_of_the_control_log(world):
 def refusals_write_nothing_new(world):
     """A refused request writes no record that daemons of version 1 do not understand"""
     nodes, _ = world
-    refused(nodes, "128", "log", "alter", "demo", "--retention-bytes", "1k")
+    refused(nodes, "commit_quorum", "log", "alter", "demo", "--commit-quorum", "6")
     refused(nodes, "drain", "node", "remove", "5")
     check("log.seed" not in records(nodes), f"records: {records(nodes)}")
 

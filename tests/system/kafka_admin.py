@@ -150,7 +150,7 @@ def refused_settings(site):
                       ("cleanup.policy", "delete\0"), ("cleanup.policy", None),
                       ("message.timestamp.type", "LogAppendTime"), ("max.message.bytes", "10000000"), ("min.insync.replicas", "3"),
                       ("min.insync.replicas", "0"), ("remote.storage.enable", "true"), ("retention.ms", "soon"), ("retention.ms", "-2"),
-                      ("retention.ms", "9" * 40), ("retention.bytes", "1000"), ("quorate.engine", '"}'), ("retention.days", "1")):
+                      ("retention.ms", "9" * 40), ("retention.bytes", "many"), ("quorate.engine", '"}'), ("retention.days", "1")):
     [(error, message)] = create(site, ("refused", 1, 3, [], [(name, value)]))
     check(error == INVALID_CONFIG and name.removeprefix("quorate.") in message.replace("_", "."), f"{name}={value}: {error}, {message}")
   equal(log_of(site, "refused"), None, "the log")

@@ -82,15 +82,15 @@ def another_node_refuses(world: World) -> None:
     check("node 2: " in said and "MiB of memory" in said, said)
 
 
-def a_retention_that_no_node_takes(world: World) -> None:
-    """A retention that nodes would refuse is refused before it is written"""
-    run(world, "log", "create", "kept", "--retention-bytes", "128M")
+def a_setting_that_no_node_takes(world: World) -> None:
+    """A setting that nodes would refuse is refused before it is written"""
+    run(world, "log", "create", "kept", "--retention-bytes", "1k")
     api = world.daemons.api(2)
     before = events(world)
     for words in (("create", "small"), ("create", "small", "--dry-run"), ("alter", "kept")):
-        said = run(world, "log", *words, "--retention-bytes", "10M", code=1)
-        check("retention_bytes = 10M is too small" in said and "128M or more" in said, said)
-    equal(api.ask("patch", "/v1/logs/kept?dry_run=1", {"retention_bytes": 1}).problem, "bad-argument", "a dry run")
+        said = run(world, "log", *words, "--commit-quorum", "6", code=1)
+        check("commit_quorum" in said, said)
+    equal(api.ask("patch", "/v1/logs/kept?dry_run=1", {"retention_bytes": -1}).problem, "bad-argument", "a dry run")
     equal(events(world), before, "records of the control log")
     check("small" not in logs(world), "it is there")
     run(world, "log", "delete", "kept", "--yes")
@@ -200,7 +200,7 @@ def only_the_named_authority_is_trusted(world: World) -> None:
 
 
 TESTS = [counts_and_names, memory_that_is_not_there, a_partition_has_one_name, only_the_named_authority_is_trusted,
-         made_means_that_it_takes_appends, events_are_whole_after_a_restart, a_retention_that_no_node_takes, who_is_missing_is_named,
+         made_means_that_it_takes_appends, events_are_whole_after_a_restart, a_setting_that_no_node_takes, who_is_missing_is_named,
          another_node_refuses]
 
 if __name__ == "__main__":

@@ -17,6 +17,18 @@ static inline bool dp_group_is_internal(const struct dp_group *group)
 {
 	return dp_group_is_control(group) || group->config.name[0] == '_';
 }
+/** True if the log takes inner snapshots, and its records expire through the cutoff. */
+static inline bool dp_group_reclaims(const struct dp_core *core, const struct dp_group *group)
+{
+	return core->config.reclaim_ns != 0 && !dp_group_is_internal(group);
+}
+/** Returns true from `at_ns` on. Until then it arranges a tick for that time, even at rest. */
+static inline bool dp_group_await(const struct dp_core *core, struct dp_group *group, qr_ns at_ns)
+{
+	if (core->now_ns < at_ns)
+		group->reminder_ns = qr_earlier(group->reminder_ns, at_ns);
+	return core->now_ns >= at_ns;
+}
 static inline bool dp_group_is_leader(const struct dp_group *group)
 {
 	return group->phase == DP_PHASE_RUNNING && group->status->role == QR_ROLE_LEADER;
@@ -102,6 +114,8 @@ void dp_snapshot_release(struct dp_core *core, struct dp_group *group);
 enum qr_error dp_snapshot_restore(struct dp_core *core, struct dp_group *group);
 /** Take a snapshot of a running group, if one is due. Called before each entry is applied. */
 void dp_snapshot_offer(struct dp_core *core, struct dp_group *group);
+/** Take a snapshot of a log that has fallen quiet, if that pays. */
+void dp_snapshot_tick(struct dp_core *core, struct dp_group *group);
 
 /* ---- rest.c ---- */
 

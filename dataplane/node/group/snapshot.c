@@ -6,12 +6,18 @@
  * background. Copying takes about a millisecond for 4,096 active sessions, and microseconds for
  * tens. All groups of a core share one buffer.
  *
- * Invariant: a snapshot holds the committed state after the last entry before a segment. It is
- * taken just before the segment's first entry is applied.
+ * A snapshot holds the committed state after one entry. Replicas choose the same entries wherever
+ * they can, because each frees its log only up to a snapshot of its own. They choose the last entry
+ * before a segment, the last of a period of append time, the last before a pause, and a cleaner's
+ * write to its cursor.
  *
  * A crash loses the snapshot that was being written, never the one before.
  */
 #include "dataplane/node/group/life.h"
+
+#define URGENT_PART 60u /* of reclaim_ns: the pause after which an urgent snapshot is taken */
+#define RETRY_NS (16 * QR_NS_PER_MS)
+#define GROUPS_PER_RETRY 16u /* the more groups may want the buffer, the rarer each one asks */
 
 void dp_snapshot_create(struct dp_core *core, struct qr_arena *arena,
 			const struct dp_core_config *config)
@@ -49,15 +55,16 @@ void dp_snapshot_release(struct dp_core *core, struct dp_group *group)
 
 /* ---- saving ---- */
 
-void dp_snapshot_offer(struct dp_core *core, struct dp_group *group)
+static void take(struct dp_core *core, struct dp_group *group)
 {
 	struct store_snapshot_buffer buffer = core->snapshot_buffer;
 	struct qr_guarded_clock clock;
 	struct qr_writer writer;
 
-	if (!store_snapshot_is_due(group->log, group->partition->applied) ||
-	    !dp_partition_can_save(group->partition) || !dp_snapshot_claim(core, group))
+	if (store_snapshot_is_busy(group->log) || !dp_partition_can_save(group->partition) ||
+	    !dp_snapshot_claim(core, group))
 		return;
+	group->snapshot_ns = core->now_ns;
 	clock = dp_clock_guarded(core, group);
 	dp_partition_expire(group->partition, &clock);
 	writer = qr_writer_over(buffer.data + STORE_SNAPSHOT_STATE_AT,
@@ -66,6 +73,60 @@ void dp_snapshot_offer(struct dp_core *core, struct dp_group *group)
 	QR_ASSERT(!writer.failed);
 	store_snapshot_take(group->log, group->partition->applied,
 			    group->partition->applied_time_ns, buffer, qr_writer_size(&writer));
+}
+
+static enum store_urgency urgency_of(const struct dp_group *group)
+{
+	return store_snapshot_urgency(group->log, group->partition->applied,
+				      dp_partition_cutoff(group->partition));
+}
+
+/** The periods of different groups are staggered, because the groups share the buffer. */
+static bool ends_period(const struct dp_core *core, const struct dp_group *group)
+{
+	uint64_t shift_ns = (uint64_t)group->config.group * 2654435761u;
+	uint64_t next_ns = store_log_time(group->log, group->partition->applied + 1);
+
+	return (group->partition->applied_time_ns + shift_ns) / core->config.reclaim_ns <
+	       (next_ns + shift_ns) / core->config.reclaim_ns;
+}
+
+/** A cleaner's claim lies between the records that its base replaces and that base's pieces. */
+static bool follows_cleaner(const struct dp_group *group)
+{
+	const struct dp_cursors *cursors = &group->partition->cursors;
+	qr_index applied = group->partition->applied;
+	uint32_t slot = group->config.settings.compaction == QR_COMPACTION_OFF
+				? DP_ROW_NONE
+				: dp_cursors_find(cursors, WIRE_BASE_CURSOR, applied);
+
+	return slot != DP_ROW_NONE && dp_cursor_at(cursors, slot, applied)->index == applied;
+}
+
+void dp_snapshot_offer(struct dp_core *core, struct dp_group *group)
+{
+	if (store_snapshot_is_due(group->log, group->partition->applied) ||
+	    (dp_group_reclaims(core, group) &&
+	     ((ends_period(core, group) && urgency_of(group) >= STORE_URGENCY_NORMAL) ||
+	      (follows_cleaner(group) && urgency_of(group) >= STORE_URGENCY_LOW))))
+		take(core, group);
+}
+
+void dp_snapshot_tick(struct dp_core *core, struct dp_group *group)
+{
+	enum store_urgency urgency = urgency_of(group);
+	qr_ns pause_ns =
+		core->config.reclaim_ns / (urgency == STORE_URGENCY_HIGH ? URGENT_PART : 2);
+	uint64_t retries = 1 + (core->random ^ group->config.group) %
+				       (1 + core->hosted.count / GROUPS_PER_RETRY);
+
+	if (!dp_group_reclaims(core, group) || urgency < STORE_URGENCY_NORMAL)
+		return;
+	if (!dp_group_await(core, group,
+			    qr_later(group->committed_ns, group->snapshot_ns) + pause_ns))
+		return;
+	take(core, group);
+	(void)dp_group_await(core, group, (core->now_ns / RETRY_NS + retries) * RETRY_NS);
 }
 
 /* ---- restoring ---- */

@@ -56,12 +56,18 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 	struct qr_event event = {.kind = QR_EVENT_TICK, .random = core->random};
 
 	if (core->now_ns >= group->upkeep_ns) {
-		group->upkeep_ns =
-			group->rests ? dp_rest_next_look(core, group) : core->now_ns + DP_UPKEEP_NS;
+		group->upkeep_ns = group->rests && !store_log_has_surplus(group->log)
+					   ? dp_rest_next_look(core, group)
+					   : core->now_ns + DP_UPKEEP_NS;
 		store_log_retry(group->log);
 		check_stalled_commit(group);
 		dp_group_set_floor(group);
 		dp_cleaning_tick(core, group);
+		group->reminder_ns = 0;
+	}
+	if (core->now_ns >= group->reminder_ns) {
+		group->reminder_ns = UINT64_MAX;
+		dp_snapshot_tick(core, group);
 		dp_retain_tick(core, group);
 	}
 	dp_membership_follow_settings(core, group);

@@ -162,6 +162,14 @@ void dp_append_noop(struct dp_core *core, struct dp_group *group)
 	dp_append_propose(core, group);
 }
 
+void dp_append_switch(struct dp_core *core, struct dp_group *group, enum store_format format)
+{
+	if (open_entry(core, group, QR_ENTRY_NOOP, 0) != QR_OK)
+		return;
+	store_entry_raise_format(group->log, format);
+	dp_append_propose(core, group);
+}
+
 enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 			     const struct store_start *start)
 {
@@ -171,6 +179,7 @@ enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 		return error;
 	store_trim_encode(store_entry_take(group->log, STORE_TRIM_BYTES), start);
 	store_entry_raise_format(group->log, dp_format_of_trim(core, group));
+	group->leader.trimmed_ns = core->now_ns;
 	dp_append_propose(core, group);
 	return QR_OK;
 }
@@ -182,6 +191,7 @@ enum qr_error dp_append_cutoff(struct dp_core *core, struct dp_group *group, qr_
 	if (error != QR_OK)
 		return error;
 	store_cutoff_encode(store_entry_take(group->log, STORE_CUTOFF_BYTES), offset);
+	group->leader.cut_ns = core->now_ns;
 	store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
 	dp_append_propose(core, group);
 	return QR_OK;
@@ -236,6 +246,8 @@ void dp_append_leave(struct dp_core *core, struct dp_group *group)
 void dp_append_lost(struct dp_core *core, struct dp_group *group)
 {
 	dp_reader_release(&group->leader.time_reader);
+	dp_reader_release(&group->leader.expiry.reader);
+	group->leader.expiry = (struct dp_expiry){0};
 	group->leader.last_time_ns = 0;
 	group->leader.open_records = 0;
 	dp_sessions_drop_replies(group->sessions);

@@ -36,6 +36,8 @@ QR_MUST_USE enum qr_error dp_append_configuration(struct dp_core *core, struct d
 						  const struct qr_configuration *configuration);
 QR_MUST_USE enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 					 const struct store_start *start);
+/** Switch the log to `format` with an empty entry, if there is room for one. */
+void dp_append_switch(struct dp_core *core, struct dp_group *group, enum store_format format);
 QR_MUST_USE enum qr_error dp_append_cutoff(struct dp_core *core, struct dp_group *group,
 					   qr_offset offset);
 QR_MUST_USE enum qr_error dp_append_close_log(struct dp_core *core, struct dp_group *group);
@@ -49,6 +51,15 @@ void dp_append_lost(struct dp_core *core, struct dp_group *group);
 void dp_membership_follow_settings(struct dp_core *core, struct dp_group *group);
 void dp_membership_request(struct dp_core *core, struct dp_group *group,
 			   const struct wire_members *request, struct dp_address from);
+
+/* ---- expire.c ---- */
+
+/** The blocks that hold the log's newest retention_bytes; 0 if there is no such limit. */
+uint64_t dp_expire_kept_blocks(const struct dp_core *core, const struct dp_group *group);
+/** Return the search's reader, because dp_expire_tick may not run for a while. */
+void dp_expire_pause(struct dp_group *group);
+/** Raise the cutoff over the expired records. Returns true if that has appended an entry. */
+bool dp_expire_tick(struct dp_core *core, struct dp_group *group, bool is_full);
 
 /* ---- retain.c ---- */
 

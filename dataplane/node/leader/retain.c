@@ -3,8 +3,9 @@
  * applies it once it is committed. So all replicas begin at the same record, whichever one leads.
  *
  * Records may be deleted if they lie more than retention_bytes back, or are older than the
- * retention age by the nodes' agreed time (cluster/clock.h). A log can begin only at a segment that
- * follows a snapshot, so a little more is kept than was asked for.
+ * retention age by the nodes' agreed time (cluster/clock.h). The cutoff hides them first
+ * (expire.c). A log can begin only after a snapshot, and before format 4 only where a segment begins
+ * too, so the disk keeps a little more than was asked for.
  *
  * A compacted log gives up the segments that its base replaces, but not the base's own pieces. Its
  * cleaner applies the retention settings. On full disks no cleaner can write, so the leader then
@@ -13,7 +14,7 @@
  * The control log has no retention. Its records may go once a checkpoint replaces them.
  *
  * An operator's trim takes two steps. Its entry sets the cutoff, which hides the records at once
- * (dataplane/partition/trims.c). Retention then deletes the segments before the cutoff.
+ * (dataplane/partition/trims.c). Retention then deletes the entries before the cutoff.
  *
  * Nothing deletes a record beyond the visible end, because no reader can have seen that record.
  * After a transaction has stalled readers, they get as long again to catch up, unless disks are
@@ -99,13 +100,14 @@ static bool is_held(const struct dp_core *core, struct dp_group *group,
  * Where retention by size and age would begin the log. It deletes a base as a whole, and first
  * deletes its cursor, because a cursor whose pieces are missing stands for damage.
  */
-static bool find_retained_start(struct dp_core *core, struct dp_group *group,
+static bool find_retained_start(struct dp_core *core, struct dp_group *group, qr_offset inner_limit,
 				struct store_start *ret_start)
 {
 	const struct qr_log_settings *settings = &group->config.settings;
 	bool is_compacted = settings->compaction != QR_COMPACTION_OFF;
 	const struct store_retention retention = {
-		.keep_blocks = is_compacted ? 0 : settings->retention_bytes / QR_BLOCK_BYTES,
+		.keep_blocks = is_compacted ? 0 : dp_expire_kept_blocks(core, group),
+		.inner_limit = inner_limit,
 		.before_offset = dp_cleaning_expired_end(core, group),
 		.before_ns = dp_clock_age_limit(core, group),
 		.start_limit = dp_cleaning_first_unread(group) + 1};
@@ -117,25 +119,68 @@ static bool find_retained_start(struct dp_core *core, struct dp_group *group,
 	return dp_cursors_delete(core, group, WIRE_BASE_CURSOR);
 }
 
-static bool find_new_start(struct dp_core *core, struct dp_group *group,
+static bool find_new_start(struct dp_core *core, struct dp_group *group, qr_offset inner_limit,
 			   struct store_start *ret_start)
 {
 	const struct wire_base base = dp_group_base(group);
 	qr_offset cutoff = dp_partition_cutoff(group->partition);
 	const struct store_retention unneeded[] = {
-		{.before_offset = cutoff != 0 ? cutoff : group->leader.needed_offset},
-		{.before_offset = base.end, .last = base.after},
+		{.before_offset = cutoff != 0 ? cutoff : group->leader.needed_offset,
+		 .inner_limit = inner_limit},
+		{.before_offset = base.end,
+		 .last = base.after,
+		 .inner_limit = inner_limit != 0 ? UINT64_MAX : 0},
 	};
 	struct store_start start;
 
-	if (!find_retained_start(core, group, ret_start))
+	if (!find_retained_start(core, group, inner_limit, ret_start))
 		*ret_start = (struct store_start){0};
 	for (size_t r = 0; r < sizeof(unneeded) / sizeof(unneeded[0]); r++) {
 		if (store_trim_wanted(group->log, &unneeded[r], &start) &&
-		    start.segment > ret_start->segment)
+		    start.before > ret_start->before)
 			*ret_start = start;
 	}
-	return ret_start->segment != 0;
+	return ret_start->before != 0;
+}
+
+/**
+ * The offset before which the log may now begin at an inner snapshot. Such trims are rare, so a busy
+ * log keeps to whole segments. The trim that empties a log may be its last, and therefore waits
+ * until the followers have taken their snapshots too.
+ */
+static qr_offset find_inner_limit(const struct dp_core *core, struct dp_group *group)
+{
+	const struct dp_leader *leader = &group->leader;
+	qr_offset end = group->partition->committed_end;
+	qr_ns period_ns = core->config.reclaim_ns;
+
+	if (!dp_group_reclaims(core, group) || group->partition->switched[STORE_FORMAT_PACKED] == 0)
+		return 0;
+	if (is_full(core, group))
+		return UINT64_MAX;
+	if (!dp_group_await(core, group,
+			    qr_later(leader->trimmed_ns, leader->tenure_ns) + period_ns))
+		return 0;
+	return dp_group_start(group) == end &&
+			       dp_group_await(core, group, leader->cut_ns + period_ns)
+		       ? UINT64_MAX
+		       : end;
+}
+
+/**
+ * Format 4 ends the way back to older releases, so it must pay: the log has deleted records, or it
+ * needs the sizes and times in its index to survive a restart.
+ */
+static bool wants_format_4(const struct dp_core *core, struct dp_group *group)
+{
+	if (!dp_group_reclaims(core, group) ||
+	    group->partition->switched[STORE_FORMAT_PACKED] != 0 ||
+	    group->config.settings.durability == WIRE_DURABLE_MEMORY)
+		return false;
+	return dp_group_start(group) != 0 || dp_group_base(group).id != 0 ||
+	       store_snapshot_boundary(group->log) != 0 ||
+	       (group->config.settings.retention_bytes != 0 &&
+		store_log_tail(group->log) >= STORE_WORTHWHILE_BLOCKS);
 }
 
 void dp_retain_tick(struct dp_core *core, struct dp_group *group)
@@ -148,8 +193,16 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 	/* Wait until the trims of earlier leaders, and this leader's latest trim, are applied. */
 	if (!dp_group_is_leader(group) || !qr_replica_can_propose(group->replica) ||
 	    group->partition->applied < group->status->term_start ||
-	    group->partition->applied < group->leader.trim_index ||
-	    !find_new_start(core, group, &start) || is_held(core, group, &start))
+	    group->partition->applied < group->leader.trim_index) {
+		dp_expire_pause(group);
+		return;
+	}
+	if (wants_format_4(core, group) && dp_format_is_ready(core, group, STORE_FORMAT_PACKED))
+		dp_append_switch(core, group, STORE_FORMAT_PACKED);
+	if (dp_expire_tick(core, group, is_full(core, group)))
+		group->leader.trim_index = group->status->last;
+	if (!find_new_start(core, group, find_inner_limit(core, group), &start) ||
+	    is_held(core, group, &start))
 		return;
 	if (dp_append_trim(core, group, &start) == QR_OK)
 		group->leader.trim_index = group->status->last;

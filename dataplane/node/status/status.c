@@ -9,10 +9,12 @@
 #define SILENCE_MIN_NS                                                                             \
 	1000000000u /* the least silence after which a member counts as not following */
 
-/** The bytes from the log's first segment to its tail; 0 if the tail is before that segment. */
+/** The bytes from the log's start to its tail; 0 if the tail is before the start's segment. */
 static uint64_t log_bytes(const struct dp_core *core, const struct dp_group *group)
 {
-	qr_block first = store_log_start(group->log).segment * core->config.geometry.segment_blocks;
+	qr_block first =
+		qr_later(store_log_start(group->log).segment * core->config.geometry.segment_blocks,
+			 store_log_origin(group->log).block);
 	qr_block tail = store_log_tail(group->log);
 
 	return tail > first ? (tail - first) * QR_BLOCK_BYTES : 0;

@@ -321,10 +321,6 @@ static void keys_must_agree_with_each_other(void **state)
 		{WHOLE "commit_quorum = 1\n", "commit_quorum = 1 would lose acknowledged records"},
 		{WHOLE "replicas = 1,2\ncommit_quorum = 2\n",
 		 "commit_quorum = 2 with 2 replicas would let one failed node stop the log"},
-		{WHOLE "retention_bytes = 127M\n",
-		 "[log events] retention_bytes = 127M is too small: with segment = 64M and "
-		 "snapshot = 128M retention deletes 128M at a time; use 128M or more, or 0"},
-		{"[storage]\nsegment = 96M\n" WHOLE "retention_bytes = 128M\n", "use 192M or more"},
 		{"[dataplane]\nrun_dir = "
 		 "/0123456789012345678901234567890123456789012345678901234567"
 		 "8901234567890123456789\n" WHOLE,

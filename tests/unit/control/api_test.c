@@ -219,12 +219,8 @@ static void a_repeated_deletion_spares_a_new_log_of_that_name(void **state)
 static void a_retention_that_nodes_refuse_is_refused_before_it_is_written(void **state)
 {
 	static const char *const lines[][3] = {
-		{"POST /v1/logs", "{\"log\": \"a\", \"retention_bytes\": 10485760}",
-		 "use 128M or more"},
-		{"POST /v1/logs", "{\"log\": \"a\", \"retention_bytes\": 134217727}", "128M"},
 		{"POST /v1/logs", "{\"log\": \"a\", \"retention_age_ms\": 18446744073710}",
 		 "18446744073709 at most"},
-		{"PATCH /v1/logs/made", "{\"retention_bytes\": 1}", "use 128M or more"},
 		{"PATCH /v1/logs/made", "{\"retention_bytes\": -1}", "whole number"},
 		{"PATCH /v1/logs/made", "{\"retention_age_ms\": 18446744073710}", "at most"},
 	};
@@ -250,8 +246,8 @@ static void a_retention_that_nodes_refuse_is_refused_before_it_is_written(void *
 /* An earlier version has written it; whoever changes it makes it one that nodes open. */
 static void a_log_that_nodes_refuse_can_be_mended(void **state)
 {
-	json_t *args = json_pack("{s:s, s:[[i]], s:i}", "name", "old", "placement", 1,
-				 "retention_bytes", 10);
+	json_t *args =
+		json_pack("{s:s, s:[[i]], s:i}", "name", "old", "placement", 1, "commit_quorum", 6);
 	const struct ctl_ledger_record create = {
 		.type = "log.create", .id = "old", .by = "test", .args = args};
 	struct ctl_ledger_result result;
@@ -262,7 +258,7 @@ static void a_log_that_nodes_refuse_can_be_mended(void **state)
 	ctl_ledger_result_fini(&result);
 	json_decref(args);
 	expect_problem("PATCH /v1/logs/old", "{\"retention_age_ms\": 1000}", 400, "bad-argument");
-	json_decref(ask(200, "PATCH /v1/logs/old", JSON, "{\"retention_bytes\": 0}"));
+	json_decref(ask(200, "PATCH /v1/logs/old", JSON, "{\"commit_quorum\": 0}"));
 	json_decref(ask(200, "PATCH /v1/logs/old", JSON, "{\"retention_age_ms\": 1000}"));
 }
 
@@ -271,7 +267,6 @@ static void quantities_are_taken_as_people_type_them(void **state)
 {
 	static const char *const wrong[] = {
 		"{\"log\": \"b\", \"retention_bytes\": \"10 lumps\"}",
-		"{\"log\": \"b\", \"retention_bytes\": \"10M\"}",
 		"{\"log\": \"b\", \"retention_bytes\": \"\"}",
 		"{\"log\": \"b\", \"retention_age_ms\": \"7\"}",
 		"{\"log\": \"b\", \"nodes\": \"1-x\"}",

@@ -70,6 +70,30 @@ static bool is_due(struct qr_log_settings settings, struct wire_base base, uint6
 	return ctl_compaction_is_due(&settings, &reply, MIB);
 }
 
+static void a_small_backlog_waits_only_for_tombstone_age(void **state)
+{
+	const struct qr_log_settings hour = {.compaction = QR_COMPACTION_ON,
+					     .tombstone_age_ms = 3600000};
+	const struct qr_log_settings instant = {.tombstone_age_ms = 1};
+	struct wire_cursor_reply first = {.end = 9,
+					  .tail = 1000,
+					  .ages = {.clock.now_ns = WRITTEN_NS,
+						   .idle_ns = WRITTEN_NS,
+						   .first_ns = WRITTEN_NS}};
+
+	(void)state;
+	assert_false(is_due(hour, (struct wire_base){0}, 1, 3599));
+	assert_true(is_due(hour, (struct wire_base){0}, 1, 3600));
+	assert_false(is_due(hour, (struct wire_base){0}, 0, 3600));
+	assert_false(is_due(instant, (struct wire_base){0}, 1, 70));
+	assert_true(is_due(instant, (struct wire_base){0}, 1, 71));
+	assert_true(ctl_compaction_is_due(&hour, &first, MIB));
+	first.ages.padding_bytes = 3 * MIB;
+	assert_false(ctl_compaction_is_due(&hour, &first, MIB));
+	first.ages.clock.now_ns += 3600 * SECOND_NS;
+	assert_true(ctl_compaction_is_due(&hour, &first, MIB));
+}
+
 static void a_round_waits_for_its_reason(void **state)
 {
 	const struct qr_log_settings usual = {0};
@@ -84,7 +108,7 @@ static void a_round_waits_for_its_reason(void **state)
 	const struct wire_base failing = {.pause_ns = 60 * SECOND_NS};
 
 	(void)state;
-	assert_false(is_due(usual, plain, 4 * MIB, 1000000));
+	assert_false(is_due(usual, plain, 4 * MIB, 86399));
 	assert_true(is_due(usual, plain, 5 * MIB, 0));
 	assert_false(is_due(often, plain, 1, 4) || is_due(often, plain, 0, 5));
 	assert_true(is_due(often, plain, 1, 5));
@@ -201,6 +225,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(keys_follow_a_model_within_their_limit),
+		cmocka_unit_test(a_small_backlog_waits_only_for_tombstone_age),
 		cmocka_unit_test(a_round_waits_for_its_reason),
 		cmocka_unit_test(retention_charges_no_more_than_the_source),
 		cmocka_unit_test(a_node_restores_every_piece),

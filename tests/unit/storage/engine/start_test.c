@@ -475,7 +475,7 @@ static void retention_reaches_a_start_that_is_later_than_agreed(void **state)
 	(void)state;
 	prepare_giver();
 	store_slots_raise_format(giver.log, STORE_FORMAT_HASHED);
-	giver.log->skipped_segment = 5;
+	giver.log->skipped_index = 5 * SEGMENT;
 	append_upto(&rig, 1);
 	assert_int_equal(store_install_begin(rig.log, rig.snapshot, fetch()), QR_OK);
 	rig_drain(&rig);

@@ -1,0 +1,255 @@
+/* Expiry in quiet logs, and logs that begin inside a segment. */
+#include "dataplane/node/group/life.h"
+#include "tests/sim/attributes.h"
+#include "tests/sim/story.h"
+
+#define RECLAIM_NS (12 * STORY_SECOND)
+#define KEPT_NS (30 * STORY_SECOND)
+#define READY_BLOCKS 16u
+
+static const struct sim_log *log_of(const struct story *story)
+{
+	return &story->world.oracle.logs[1];
+}
+
+static struct story *create(uint64_t seed)
+{
+	struct story *story = story_create(seed, 3);
+
+	story->plan.geometry.segment_blocks = 1024;
+	story->plan.snapshot_blocks = 2048;
+	story->plan.ready_blocks = READY_BLOCKS;
+	story->plan.reclaim_ns = RECLAIM_NS;
+	story->plan.retention_ns = KEPT_NS;
+	story->plan.retention_hold_ns = STORY_SECOND;
+	story->plan.scrub_bytes_per_second = 1u << 20;
+	story->plan.appends_per_second = 20;
+	story->plan.burst = 1;
+	return story;
+}
+
+static void append(struct story *story, uint64_t records)
+{
+	story->world.quiet = false;
+	story_run_acked(story, records);
+	story->world.quiet = true;
+	story_run(story, STORY_SECOND);
+}
+
+static void restart(struct story *story, qr_node node)
+{
+	assert_true(sim_node_crash(&story->world, node, true, story->world.now_ns + STORY_MS));
+	STORY_AWAIT(story, story_all_run(story));
+}
+
+static uint64_t taken_blocks(const struct story *story, qr_node node)
+{
+	const struct sim_media *media = &story->world.nodes[node].disk.media;
+	const struct sim_media_group *group = &media->groups[1];
+	uint64_t blocks = 0;
+
+	for (uint32_t s = group->segment_first; s < group->segment_count; s++) {
+		const struct sim_segment *segment = &group->segments[s];
+
+		blocks +=
+			(segment->whole ? media->segment_blocks : segment->filled) - segment->freed;
+	}
+	return blocks;
+}
+
+static void await_empty(struct story *story, qr_node node)
+{
+	STORY_AWAIT_IN(story, 100 * STORY_MS, KEPT_NS + 4 * RECLAIM_NS,
+		       story_all_run(story) &&
+			       taken_blocks(story, node) <= (uint64_t)3 * READY_BLOCKS &&
+			       store_log_origin(story_group(story, node)->log).offset ==
+				       log_of(story)->record_count);
+}
+
+/** Follow the cutoff to the log's end: no record goes early, or more than two seconds late. */
+static void expect_punctual_cutoffs(struct story *story)
+{
+	const struct sim_log *log = log_of(story);
+
+	for (unsigned step = 0; log->cutoff < log->record_count; step++) {
+		uint64_t limit_ns =
+			dp_clock_time(story->world.nodes[1].core) - story->plan.retention_ns;
+
+		assert_true(step < 1000);
+		assert_true(log->cutoff == 0 ||
+			    sim_append_time(log, log->cutoff - 1) < limit_ns + STORY_SECOND / 2);
+		assert_true(sim_append_time(log, log->cutoff) + 2 * STORY_SECOND > limit_ns);
+		story_run(story, 100 * STORY_MS);
+	}
+}
+
+static void a_resting_log_expires_shrinks_and_then_writes_nothing(void **state)
+{
+	struct story *story = create(1);
+	struct store_log_counters before;
+	struct store_log_counters after;
+	qr_index entries;
+
+	(void)state;
+	story_start(story);
+	append(story, 300);
+	entries = log_of(story)->count;
+	STORY_AWAIT(story, story_group(story, 1)->rests);
+	expect_punctual_cutoffs(story);
+	for (qr_node node = 1; node <= 3; node++)
+		await_empty(story, node);
+	assert_true(log_of(story)->count < entries + 25);
+	story_run(story, RECLAIM_NS);
+	before = store_log_counters(story_group(story, 1)->log);
+	story_run(story, 3 * KEPT_NS);
+	after = store_log_counters(story_group(story, 1)->log);
+	assert_memory_equal(&before, &after, sizeof(before));
+	assert_true(story_group(story, 1)->rests);
+	story_end(story);
+}
+
+static void a_restart_reads_no_entries_and_expiry_finds_their_times(void **state)
+{
+	struct story *story = create(2);
+
+	(void)state;
+	story_start(story);
+	append(story, 300);
+	story_run(story, RECLAIM_NS);
+	for (qr_node node = 1; node <= 3; node++) {
+		restart(story, node);
+		assert_true(story_group(story, node)->log->index.base.index +
+				    STORE_WORTHWHILE_BLOCKS >
+			    log_of(story)->count);
+	}
+	STORY_AWAIT(story, log_of(story)->cutoff != 0); /* a restart delays the guarded clock */
+	expect_punctual_cutoffs(story);
+	story_end(story);
+}
+
+static void a_formerly_busy_log_returns_its_spare_space(void **state)
+{
+	struct story *story = create(4);
+
+	(void)state;
+	story->plan.appends_per_second = 500;
+	story->plan.record_bytes = 16000;
+	story_start(story);
+	append(story, 1500);
+	assert_true(store_snapshot_boundary(story_group(story, 1)->log) != 0);
+	for (qr_node node = 1; node <= 3; node++)
+		await_empty(story, node);
+	story_end(story);
+}
+
+static void the_limit_counts_bytes_without_padding(void **state)
+{
+	struct story *story = create(5);
+	const struct sim_log *log = log_of(story);
+	uint64_t kept_bytes = 0;
+
+	(void)state;
+	story->plan.retention_ns = 0;
+	story->plan.retention_blocks = 8;
+	story_start(story);
+	append(story, 500);
+	story_run(story, 5 * RECLAIM_NS);
+	for (qr_index i = 0; i < log->count; i++)
+		kept_bytes += log->entries[i].first_offset >= log->deleted_before
+				      ? log->entries[i].bytes
+				      : 0;
+	assert_in_range(kept_bytes, 8 * QR_BLOCK_BYTES, 10 * QR_BLOCK_BYTES);
+	story_end(story);
+}
+
+/* Large entries often skip the rest of the stride in which the snapshot ends. */
+static void a_follower_is_filled_from_inside_a_segment(void **state)
+{
+	(void)state;
+	for (unsigned turns = 0; turns < 30; turns += 2 * SEED_STEP) {
+		struct story *story = create(10 + turns);
+		qr_node away;
+		uint32_t cut;
+
+		story->plan.record_bytes = 16000;
+		story->plan.retention_ns = 4 * STORY_SECOND;
+		story->plan.reclaim_ns = 2 * STORY_SECOND;
+		story_start(story);
+		append(story, 5);
+		away = story_next(story, story_leader(story), 1);
+		cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = away},
+				  STORY_FOR_EVER);
+		story->world.quiet = false;
+		STORY_AWAIT(story,
+			    store_log_origin(story_group(story, story_leader(story))->log).offset >
+				    50);
+		story_heal(story, cut);
+		STORY_AWAIT_IN(story, STORY_MS / 20, 60 * STORY_SECOND,
+			       story->world.nodes[away].core->install.writing);
+		story_run(story, turns * STORY_MS / 10);
+		restart(story, away);
+		append(story, 20);
+		assert_int_equal(story->world.count.repairs, 0);
+		story_end(story);
+	}
+}
+
+/* Older snapshots are still on the disk, but their entries are freed. */
+static void a_damaged_snapshot_does_not_move_the_origin_back(void **state)
+{
+	static const uint8_t zeros[QR_BLOCK_BYTES];
+	struct story *story = create(7);
+	const struct store_log *log;
+	qr_index origin;
+	uint32_t file;
+
+	(void)state;
+	story_start(story);
+	append(story, 300);
+	await_empty(story, 2);
+	log = story_group(story, 2)->log;
+	origin = store_log_origin(log).index;
+	file = (uint32_t)(store_snapshot_to_give(log) - log->snapshots.files);
+	sim_media_write(&story->world.nodes[2].disk.media,
+			(struct sim_place){1, SIM_SNAPSHOT_SEGMENT + file, 0}, zeros, UINT8_MAX,
+			true);
+	restart(story, 2);
+	assert_int_equal(store_log_origin(story_group(story, 2)->log).index, origin);
+	story_end(story);
+}
+
+static void full_disks_recover_when_the_records_expire(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 50; seed < 56; seed += SEED_STEP) {
+		struct story *story = create(seed);
+		uint64_t acked;
+
+		story->plan.geometry.segment_blocks = 128;
+		story->plan.snapshot_blocks = 128;
+		story->plan.ready_blocks = 64;
+		story_start(story);
+		story_run_acked(story, 8 * seed);
+		story_fill_disks(story, 1u << 1 | 1u << 2 | 1u << 3);
+		STORY_AWAIT(story, store_log_condition(story_group(story, 1)->log) == QR_NO_SPACE);
+		acked = story->world.count.acked;
+		STORY_AWAIT_IN(story, STORY_STEP_NS, 10 * KEPT_NS,
+			       story->world.count.acked > acked + 800);
+		story_end(story);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_resting_log_expires_shrinks_and_then_writes_nothing),
+		cmocka_unit_test(a_restart_reads_no_entries_and_expiry_finds_their_times),
+		cmocka_unit_test(a_formerly_busy_log_returns_its_spare_space),
+		cmocka_unit_test(the_limit_counts_bytes_without_padding),
+		cmocka_unit_test(a_follower_is_filled_from_inside_a_segment),
+		cmocka_unit_test(a_damaged_snapshot_does_not_move_the_origin_back),
+		cmocka_unit_test(full_disks_recover_when_the_records_expire),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
