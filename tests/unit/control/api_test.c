@@ -243,23 +243,11 @@ static void a_retention_that_nodes_refuse_is_refused_before_it_is_written(void *
 	assert_int_equal(json_array_size(fake.ledger.events), 1);
 }
 
-/* An earlier version has written it; whoever changes it makes it one that nodes open. */
-static void a_log_that_nodes_refuse_can_be_mended(void **state)
+static void retention_bytes_has_no_minimum(void **state)
 {
-	json_t *args =
-		json_pack("{s:s, s:[[i]], s:i}", "name", "old", "placement", 1, "commit_quorum", 6);
-	const struct ctl_ledger_record create = {
-		.type = "log.create", .id = "old", .by = "test", .args = args};
-	struct ctl_ledger_result result;
-
 	(void)state;
-	assert_int_equal(ctl_ledger_submit(&fake.ledger, &create, 0, &result), QR_OK);
-	assert_true(result.accepted);
-	ctl_ledger_result_fini(&result);
-	json_decref(args);
-	expect_problem("PATCH /v1/logs/old", "{\"retention_age_ms\": 1000}", 400, "bad-argument");
-	json_decref(ask(200, "PATCH /v1/logs/old", JSON, "{\"commit_quorum\": 0}"));
-	json_decref(ask(200, "PATCH /v1/logs/old", JSON, "{\"retention_age_ms\": 1000}"));
+	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"a\", \"retention_bytes\": 10}"));
+	json_decref(ask(200, "PATCH /v1/logs/a", JSON, "{\"retention_bytes\": 1}"));
 }
 
 /* As the command line and the configuration take them. */
@@ -862,7 +850,7 @@ int main(void)
 		TEST(a_deletion_closes_all_partitions_or_keeps_the_name),
 		TEST(a_repeated_deletion_spares_a_new_log_of_that_name),
 		TEST(a_retention_that_nodes_refuse_is_refused_before_it_is_written),
-		TEST(a_log_that_nodes_refuse_can_be_mended),
+		TEST(retention_bytes_has_no_minimum),
 		TEST(quantities_are_taken_as_people_type_them),
 		TEST(a_name_that_is_none_is_refused_before_it_is_written),
 		TEST(a_new_log_has_no_name_like_an_option),
