@@ -146,7 +146,7 @@ def wait_trimmed(nodes):
     start = None
     while start != start_of(nodes):
         start = start_of(nodes)
-        time.sleep(3)
+        time.sleep(7)  # cutoffs are five seconds apart
 
 
 def of_a_log_that_begins_later():
@@ -187,6 +187,7 @@ def of_a_log_that_begins_later():
             tool(nodes, "diff", nodes.data(node) + ".old", nodes.data(node))
         nodes.start()
         nodes.leader()
+        wait_trimmed(nodes)
         after = nodes.quorate("read", "demo", "--from", "start", "--offsets").stdout.splitlines()
         check(after and after[-1] in before, "the newest record is one of before")
         known = before.index(after[-1]) + 1

@@ -48,8 +48,13 @@ def start_of(nodes):
     return min((replica["start"] for replica in nodes.replicas().values()), default=0)
 
 
+def stored_start(nodes, node):
+    """The first record that a node's slots keep. The cutoff may hide later ones."""
+    return struct.unpack_from("<Q", pread(os.path.join(Segments(nodes.data(node)).folder, "state"), 0, BLOCK), 144)[0]
+
+
 def wait_gone(nodes, offset):
-    wait_for(lambda: start_of(nodes) > offset, 60, f"records up to {offset} are given up")
+    wait_for(lambda: min((stored_start(nodes, node) for node in nodes.replicas()), default=0) > offset, 60, f"records up to {offset} are given up")
 
 
 def old_records_go():
@@ -122,10 +127,10 @@ def files_keep_their_content():
 
 
 def expired_records_are_erased():
-    """with erase_expired, reused files lose their content, and the log keeps its format"""
+    """with erase_expired, reused files lose their content, although the log's format would let it stay"""
     with tap.small_cluster({"storage": {**KEPT["storage"], "erase_expired": "on"}}, logs=LOGS) as nodes:
         equal(old_blocks_after(nodes, RECORD), [], "old headers after the ends")
-        equal(pread(os.path.join(Segments(nodes.data(1)).folder, "state"), 0, BLOCK)[4], 1, "version of the slots")
+        equal(pread(os.path.join(Segments(nodes.data(1)).folder, "state"), 0, BLOCK)[4], 4, "version of the slots")
 
 
 def fall_behind(nodes, node):

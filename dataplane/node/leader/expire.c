@@ -54,10 +54,13 @@ static qr_offset excess_end(const struct dp_group *group)
 	uint64_t limit_bytes = qr_earlier(group->config.settings.retention_bytes, STORE_COUNT_MAX);
 	uint64_t most_bytes = limit_bytes + limit_bytes / EXCESS_PART + QR_BLOCK_BYTES;
 	qr_offset first = qr_later(dp_group_start(group), store_log_start(group->log).offset);
+	struct store_checkpoint kept;
 
 	if (limit_bytes == 0 || store_log_locate_last(group->log, most_bytes).first_offset <= first)
 		return 0;
-	return store_log_locate_last(group->log, limit_bytes).first_offset;
+	kept = store_log_locate_last(group->log, limit_bytes);
+	/* A checkpoint of an older format has no time, and its count includes padding. */
+	return kept.time_ns != 0 ? kept.first_offset : 0;
 }
 
 /* ---- by age ---- */

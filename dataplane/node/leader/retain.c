@@ -173,13 +173,15 @@ static qr_offset find_inner_limit(const struct dp_core *core, struct dp_group *g
  */
 static bool wants_format_4(const struct dp_core *core, struct dp_group *group)
 {
+	uint64_t limit_bytes = group->config.settings.retention_bytes;
+
 	if (!dp_group_reclaims(core, group) ||
 	    group->partition->switched[STORE_FORMAT_PACKED] != 0 ||
 	    group->config.settings.durability == WIRE_DURABLE_MEMORY)
 		return false;
 	return dp_group_start(group) != 0 || dp_group_base(group).id != 0 ||
 	       store_snapshot_boundary(group->log) != 0 ||
-	       (group->config.settings.retention_bytes != 0 &&
+	       (limit_bytes != 0 && limit_bytes / QR_BLOCK_BYTES < core->config.snapshot_blocks &&
 		store_log_tail(group->log) >= STORE_WORTHWHILE_BLOCKS);
 }
 
