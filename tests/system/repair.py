@@ -362,10 +362,11 @@ def wait_snapshot(nodes, blocks):
 def damage_snapshots(nodes, node, count):
     """
     The newest snapshots of a node: a wrong bit in the header, one in the body, or nothing is left,
-    on each node something else.
+    on each node something else. A count of 1 means all that follow the first one before a segment.
     """
     found = headers(nodes, node)
-    for path in sorted(filter(found.get, found), key=lambda path: base_of(found[path]))[-count:]:
+    first = min(base for base in map(base_of, found.values()) if base >= SNAPSHOT_BLOCKS)
+    for path in [path for path, header in found.items() if header and (count > 1 or base_of(header) > first)]:
         if node == 3:
             os.truncate(path, 0)
             continue
