@@ -93,12 +93,16 @@ static void a_resting_log_expires_shrinks_and_then_writes_nothing(void **state)
 	(void)state;
 	story_start(story);
 	append(story, 300);
+	for (unsigned lone = 0; lone < 5; lone++) {
+		story_run(story, STORY_SECOND);
+		append(story, 1);
+	}
 	entries = log_of(story)->count;
 	STORY_AWAIT(story, story_group(story, 1)->rests);
 	expect_punctual_cutoffs(story);
 	for (qr_node node = 1; node <= 3; node++)
 		await_empty(story, node);
-	assert_true(log_of(story)->count < entries + 25);
+	assert_true(log_of(story)->count < entries + 30);
 	story_run(story, RECLAIM_NS);
 	before = store_log_counters(story_group(story, 1)->log);
 	story_run(story, 3 * KEPT_NS);

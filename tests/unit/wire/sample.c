@@ -571,6 +571,8 @@ static void sample_of_group(struct qr_prng *prng, enum wire_type type, union any
 						   any(prng),
 						   any(prng),
 						   any(prng),
+						   any(prng),
+						   any(prng),
 						   any(prng)};
 		}
 	} else if (type == WIRE_HEARTBEAT) {
