@@ -341,6 +341,7 @@ struct wire_read {
 	uint32_t max_bytes; /* of record bodies in the answer; at least one record comes anyway */
 	uint32_t wait_ms;   /* at the end of the log: hold the request this long for new records */
 	bool attributes;    /* and append times; with max_bytes 0, one time and no records */
+	bool combines;	    /* several slices may share a datagram; only with `attributes` */
 	/* A replica that has yet to apply this entry answers BUSY. With 0, a base gets VERSION. */
 	qr_index applied;
 };
@@ -380,7 +381,7 @@ void wire_put_read(struct qr_writer *writer, qr_group group, const struct wire_r
 QR_MUST_USE enum qr_error wire_get_read(const struct wire_message *message,
 					struct wire_read *ret_read);
 /**
- * Consume the repetition of a READ, which asks for attributes.
+ * Consume the repetition of a READ, which asks for attributes. Two more ask for `combines`.
  * @param rest  what follows `message` in its datagram.
  * @return whether there was one.
  */

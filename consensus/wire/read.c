@@ -27,8 +27,10 @@ static void put_read(struct qr_writer *writer, qr_group group, const struct wire
 
 void wire_put_read(struct qr_writer *writer, qr_group group, const struct wire_read *read)
 {
-	put_read(writer, group, read);
-	if (read->attributes)
+	/* Older nodes take the second pair for a duplicate; a third copy alone would differ. */
+	unsigned copies = read->attributes ? 2 + 2u * read->combines : 1;
+
+	while (copies-- > 0)
 		put_read(writer, group, read);
 }
 

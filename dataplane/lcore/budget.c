@@ -5,6 +5,7 @@
 #include "dataplane/lcore/plan.h"
 
 #include "dataplane/lcore/internal.h"
+#include "dataplane/node/clients/cache.h"
 #include "dataplane/packet/fragments.h"
 #include "dataplane/port/pool.h"
 #include "dataplane/port/port.h"
@@ -75,13 +76,15 @@ static void add_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 {
 	uint32_t expected = dp_plan_expected(plan, node, core);
 	struct dp_core_config config;
+	struct qr_arena cache = {0};
 	size_t sparse_bytes;
 	uint64_t windows;
 
 	dp_plan_core(plan, node, core, &config);
 	budget->place_bytes = dp_core_place_bytes(&config);
+	(void)dp_cache_create(&cache, config.cache_blocks);
 	windows = (uint64_t)config.window_blocks * QR_BLOCK_BYTES * config.windows;
-	add_row(budget, dp_plan_core_bytes(&config, &sparse_bytes) - windows,
+	add_row(budget, dp_plan_core_bytes(&config, &sparse_bytes) - windows + cache.used_bytes,
 		"node %u core %u: readers, snapshots, requests", node, core);
 	add_row(budget, windows, "node %u core %u: log windows (%u)", node, core, config.windows);
 	if (plan->config->journal_partitions != 0 && expected >= plan->config->journal_partitions) {

@@ -18,6 +18,8 @@
 #define CROWDED_GROUPS 128u
 #define INFLIGHT_BYTES (4u << 20)
 #define READERS_FOR_CLIENTS 4u
+#define CACHE_STRIDES 8u
+#define CACHE_BYTES_MAX (64u << 20)
 #define REMOTE_MTU 1500u /* between clients and nodes: not fragmented on the way */
 
 _Static_assert(DP_CONFIG_VOTERS_MAX == QR_VOTERS_MAX, "the configuration promises what raft can");
@@ -326,6 +328,14 @@ static void plan_entrances(const struct dp_plan *plan, qr_node node, struct dp_c
 		config->client_ports |= 1u << DP_CARD_PORT_NUMBER;
 }
 
+/** A small stride, which saves memory elsewhere, also gives a small cache. */
+static uint32_t cache_blocks(const struct dp_config *config)
+{
+	uint64_t bytes = (uint64_t)CACHE_STRIDES * config->stride_bytes;
+
+	return qr_blocks_for(bytes < CACHE_BYTES_MAX ? bytes : CACHE_BYTES_MAX);
+}
+
 void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 		  struct dp_core_config *ret_config)
 {
@@ -368,6 +378,7 @@ void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 		.reclaim_ns = DP_RECLAIM_NS,
 		.inflight_bytes =
 			two_entries_bytes > INFLIGHT_BYTES ? two_entries_bytes : INFLIGHT_BYTES,
+		.cache_blocks = cache_blocks(from),
 		.client_ports = 1u << DP_HOST_PORT_NUMBER,
 		.windows = windows != 0 ? windows : 1, /* 0 would be one for each place */
 		.places = expected > DP_PLACES_MAX ? expected : DP_PLACES_MAX,

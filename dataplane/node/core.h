@@ -126,6 +126,7 @@ struct dp_core_config {
 	qr_ns retention_hold_ns; /* a follower that did not move for so long holds nothing */
 	qr_ns reclaim_ns; /* paces expiry and inner snapshots; 0: only whole segments expire */
 	uint32_t readers; /* cold readers shared by the groups of this core, at least 1 + peers */
+	uint32_t cache_blocks; /* of entries for clients' reads; raised to hold a stride */
 	uint32_t client_ports; /* bit p: what comes by port p is a client's, whatever it claims */
 	struct dp_entrance entrances[DP_ENTRANCES_MAX]; /* the first counts for other ports, too */
 

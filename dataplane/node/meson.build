@@ -2,7 +2,9 @@
 
 qr_node_sources = files(
   'clients/assign.c',
+  'clients/backlog.c',
   'clients/base.c',
+  'clients/cache.c',
   'clients/chunks.c',
   'clients/coordinator.c',
   'clients/cursors.c',

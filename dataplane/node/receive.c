@@ -125,6 +125,7 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 /** What may follow a request in its datagram, and completes it. */
 struct trailer {
 	bool is_repeated; /* a READ wants attributes */
+	bool combines;	  /* the READ has two more copies */
 	struct wire_fence fence;
 	struct wire_search search;
 };
@@ -155,6 +156,7 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 
 		error = wire_get_read(message, &read);
 		read.attributes = trailer->is_repeated;
+		read.combines = trailer->combines;
 		if (error == QR_OK)
 			dp_read_request(core, group, &read, from);
 	} else if (message->type == WIRE_TAIL) {
@@ -267,6 +269,8 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 	struct dp_group *group = is_for_node ? NULL : dp_core_find_group(core, message->group);
 	enum qr_error error = QR_OK;
 
+	if (trailer.is_repeated && wire_next_read_repeated(rest, message))
+		trailer.combines = wire_next_read_repeated(rest, message);
 	if ((message->type == WIRE_SESSION_OPEN &&
 	     wire_next_fence(rest, &trailer.fence) != QR_OK) ||
 	    (message->type == WIRE_TAIL && wire_next_search(rest, &trailer.search) != QR_OK)) {

@@ -2,6 +2,7 @@
 #ifndef DP_NODE_STATE_H
 #define DP_NODE_STATE_H
 
+#include "dataplane/node/clients/cache.h"
 #include "dataplane/node/clients/requests.h"
 #include "dataplane/node/cluster/clock.h"
 #include "dataplane/node/cluster/layout.h"
@@ -29,7 +30,8 @@
 #define DP_BUSY_RETRY_US 200u
 #define DP_LINGER_NS 10000000u /* a stopping leader still redirects clients for this long */
 #define DP_READ_TURN_BYTES (128u << 10) /* of records for readers, in one turn */
-#define DP_READER_KEEP_NS 10000000u	/* a streaming client keeps its cold reader this long, */
+#define DP_IDLE_READ_BLOCKS 256u	/* of cold reads in flight, on a node without appends */
+#define DP_READER_KEEP_NS 10000000u	/* a base's client keeps its cold reader this long, */
 #define DP_READER_IDLE_NS 2000000u	/* unless the client pauses for this long */
 
 enum dp_phase {
@@ -236,6 +238,7 @@ struct dp_group {
 	struct dp_stalls stalls;
 	struct dp_scrub_group scrubbed;
 
+	struct dp_cached_log cached;
 	struct dp_cleaning cleaning;
 	struct dp_peer_link links[DP_PEERS_MAX]; /* by the core's peer position */
 	struct qr_message held[DP_HELD_MAX];	 /* messages that wait for the disk */
@@ -270,12 +273,12 @@ struct dp_peer {
 struct dp_cold_reader {
 	struct store_reader *reader;
 	struct dp_group *group; /* NULL: never used */
-	bool busy;		/* a stream or a read holds it */
+	bool busy;		/* a stream, a read or a load holds it */
 	bool has_entry;
-	bool is_continued; /* a client's request began where the one before had ended */
-	bool is_stale;	   /* `location` is a truncated entry that is still on the disk */
+	bool is_stale; /* `location` is a truncated entry that is still on the disk */
 	struct store_location location;
 	struct qr_span bytes;
+	struct dp_load load;
 	uint64_t used_turn;
 	qr_ns used_ns;	/* when the reader was last acquired */
 	qr_ns keeps_ns; /* reserved for a streaming client until this time */
@@ -364,7 +367,10 @@ struct dp_core {
 
 	uint32_t reader_count;
 	struct dp_cold_reader *readers;
-	uint32_t reader_cursor; /* the first to read from the disk: round robin */
+	uint32_t reader_cursor;	  /* the first to read from the disk: round robin */
+	uint32_t load_count;	  /* readers that are filling the cache */
+	qr_ns appending_until_ns; /* appends are expected until then, so few reads may be in flight */
+	struct dp_cache *cache;
 
 	struct dp_fetch fetches[DP_PEERS_MAX]; /* by peer position */
 	bool fetching;			       /* at least one fetch is pending */

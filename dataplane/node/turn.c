@@ -17,8 +17,9 @@
 #include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
 
-#define IDLE_BATCH 8u	      /* idle groups that are polled for disk work at a time */
-#define IDLE_POLL_NS 1000000u /* the period of that polling */
+#define IDLE_BATCH 8u		 /* idle groups that are polled for disk work at a time */
+#define IDLE_POLL_NS 1000000u	 /* the period of that polling */
+#define APPENDING_NS 1000000000u /* after an append, further ones are expected for this long */
 
 /* ---- a turn ---- */
 
@@ -171,9 +172,19 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 }
 
 /**
- * Start cold reads in round robin, but only a few, because an append's write queues behind the
- * reads in flight.
+ * An append's write queues behind the cold reads in flight, so only a core without recent appends
+ * may have several. The node's cores share one disk, and therefore that larger allowance.
  */
+static uint32_t inflight_limit(const struct dp_core *core)
+{
+	uint32_t blocks = DP_IDLE_READ_BLOCKS / core->config.cores;
+
+	return core->now_ns < core->appending_until_ns || blocks < STORE_READ_BLOCKS_MAX
+		       ? STORE_READ_BLOCKS_MAX
+		       : blocks;
+}
+
+/** Start cold reads in round robin. */
 static unsigned poll_readers(struct dp_core *core, struct store_op *ops, unsigned max)
 {
 	uint32_t first = core->reader_cursor;
@@ -190,7 +201,7 @@ static unsigned poll_readers(struct dp_core *core, struct store_op *ops, unsigne
 
 		if (wanted == 0)
 			continue;
-		if (inflight != 0 && inflight + wanted > STORE_READ_BLOCKS_MAX)
+		if (inflight != 0 && inflight + wanted > inflight_limit(core))
 			break; /* this reader goes first next time */
 		inflight += wanted;
 		taken = store_reader_poll(reader, &ops[count]);
@@ -244,8 +255,13 @@ static void note_backlog(struct dp_core *core)
 	core->backlog -= core->backlog / DP_BACKLOG_TURNS;
 	DP_FOR_MARKED(core, g, DP_MARK_DISK)
 	{
-		if (core->groups[g].phase == DP_PHASE_RUNNING)
-			core->backlog += store_log_backlog(core->groups[g].log);
+		const struct dp_group *group = &core->groups[g];
+		uint64_t blocks =
+			group->phase == DP_PHASE_RUNNING ? store_log_backlog(group->log) : 0;
+
+		core->backlog += blocks;
+		if (blocks != 0)
+			core->appending_until_ns = core->now_ns + APPENDING_NS;
 	}
 }
 

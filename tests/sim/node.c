@@ -91,6 +91,7 @@ static void configure(struct sim_world *world, struct sim_node *node)
 		.inflight_bytes = plan->inflight_bytes,
 		.fill_bytes_per_second = plan->fill_bytes_per_second,
 		.readers = (uint32_t)plan->node_count + 1,
+		.cache_blocks = plan->geometry.stride_blocks * node->id,
 		.entrances = {{.datagram_max = plan->datagram_max}},
 		.places = plan->group_count + plan->spare_places,
 	};
@@ -364,19 +365,29 @@ static bool poll_datagrams(struct sim_world *world, struct sim_node *node,
 	return true;
 }
 
-/** What cold reads have in flight is what an append may have to wait for. */
-static void check_cold_reads(const struct dp_core *core)
+static uint32_t cold_blocks(const struct dp_core *core)
 {
 	uint32_t blocks = 0;
 
 	for (uint32_t r = 0; r < core->reader_count; r++)
 		blocks += store_reader_inflight(core->readers[r].reader);
-	QR_ASSERT(blocks <= STORE_READ_BLOCKS_MAX);
+	return blocks;
+}
+
+/** What cold reads have in flight is what an append may have to wait for. */
+static void check_cold_reads(const struct dp_core *core, uint32_t before_blocks, bool was_appending)
+{
+	uint32_t blocks = cold_blocks(core);
+
+	QR_ASSERT(blocks <= DP_IDLE_READ_BLOCKS);
+	QR_ASSERT(!was_appending || blocks <= STORE_READ_BLOCKS_MAX || blocks == before_blocks);
 }
 
 static bool poll_disk(struct sim_world *world, struct sim_node *node, uint32_t *ret_started)
 {
 	struct store_op ops[OPS_BURST];
+	bool was_appending = node->core->now_ns < node->core->appending_until_ns;
+	uint32_t before_blocks = cold_blocks(node->core);
 	unsigned count = OPS_BURST;
 
 	while (count == OPS_BURST) {
@@ -389,7 +400,7 @@ static bool poll_disk(struct sim_world *world, struct sim_node *node, uint32_t *
 		}
 		*ret_started += count;
 	}
-	check_cold_reads(node->core);
+	check_cold_reads(node->core, before_blocks, was_appending);
 	return true;
 }
 

@@ -203,6 +203,7 @@ static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 		.offset = fetcher->next,
 		.wait_ms = wait_ms_of(fetcher),
 		.attributes = fetcher->config.attributes,
+		.combines = fetcher->config.attributes,
 		.applied = fetcher->config.applied,
 	};
 

@@ -182,6 +182,19 @@ void dp_read_pump(struct dp_core *core);
 /** End the group's reads with QR_BUSY, and forget the clients that wait for its records. */
 void dp_read_end(struct dp_core *core, const struct dp_group *group);
 
+/* ---- backlog.c ---- */
+
+/** A read that continues an earlier one has records loaded beyond its own end. */
+void dp_backlog_begin(const struct dp_core *core, struct dp_read *read);
+/**
+ * Find the entry with the read's next record. The result is valid until dp_backlog_pump.
+ * Errors: QR_AGAIN  the entry is not loaded yet; those of store_reader_next.
+ */
+enum qr_error dp_backlog_find(struct dp_core *core, struct dp_read *read,
+			      struct dp_cached_entry **ret_entry);
+/** Move the entries that the disk has delivered into the cache. */
+void dp_backlog_pump(struct dp_core *core);
+
 /* ---- tail.c ---- */
 
 /**

@@ -1,13 +1,11 @@
 /*
- * Serves READ requests: from the log window for recent records, otherwise from the disk through a
- * cold reader. Only committed records are served, and by default only those before the visible
+ * Serves READ requests: from the log window for recent records, otherwise from the cache
+ * (backlog.c). Only committed records are served, and by default only those before the visible
  * end: the first record of an undecided transaction. Compacted records come from the base (base.c).
  *
- * The reply is a series of slices, one in each datagram. Reads use the buffers that the turn has
- * left, up to DP_READ_TURN_BYTES, so they never hold up appends. At the end of the log, a read may
- * be held until a record is committed or its wait ends.
- *
- * A released cold reader keeps its position, because a streaming client usually continues there.
+ * The reply is a series of slices, which share datagrams if the client accepts that. Reads use the
+ * buffers that the turn has left, up to DP_READ_TURN_BYTES, so they never hold up appends. At the
+ * end of the log, a read may be held until a record is committed or its wait ends.
  *
  * A client that follows a log has one held read for each partition, often more than core->reads has
  * slots. A held read therefore yields its slot to a new read and is parked. Turns ignore a parked
@@ -21,6 +19,20 @@
 #include "dataplane/node/repair/repairs.h"
 
 #define PARKED_SLACK_NS 1000000u /* parked reads time out up to this late, in batches */
+#define SLICE_MIN_BYTES 128u	 /* of room, for which another slice is tried */
+
+_Static_assert(WIRE_MESSAGE_HEADER_BYTES + WIRE_RECORDS_BYTES + WIRE_RECORDS_TIME_BYTES +
+			       WIRE_ABORTED_BYTES <=
+		       SLICE_MIN_BYTES,
+	       "a slice for aborted records always fits");
+
+/** Where a read's next record is: in an entry, or in a piece if the read uses a base. */
+struct source {
+	struct store_location at;
+	struct qr_span bytes;
+	struct dp_cached_entry *cached; /* NULL: the entry is in the window */
+	struct wire_base_piece piece;
+};
 
 static qr_offset end_of(const struct dp_read *read)
 {
@@ -29,89 +41,64 @@ static qr_offset end_of(const struct dp_read *read)
 
 /* ---- finding the entry ---- */
 
-static bool has_offset(const struct store_location *at, qr_offset offset)
+static enum qr_error find_entry(struct dp_core *core, struct dp_read *read, struct source *source)
 {
-	return offset >= at->first_offset && offset < at->first_offset + at->record_count;
-}
+	enum qr_error error;
 
-static enum qr_error find_cold(struct dp_core *core, struct dp_read *read,
-			       struct store_location *ret_at, struct qr_span *ret_bytes)
-{
-	enum qr_error error = QR_OK;
-
-	if (dp_damage_is_repairing(core, read->group)) {
-		dp_reader_release(&read->reader);
-		return QR_AGAIN;
-	}
-	if (read->reader == NULL)
-		read->reader = dp_reader_acquire_for(core, read);
-	if (read->reader == NULL)
-		return QR_AGAIN;
-	/* A client whose partitions take turns returns after the reader has served others. */
-	store_reader_expect(read->reader->reader,
-			    read->reader->is_continued ? UINT32_MAX : read->left_bytes);
-	while (error == QR_OK &&
-	       !(read->reader->has_entry && has_offset(&read->reader->location, read->next))) {
-		/* The pieces of a whole base may lie between two records. */
-		if (read->reader->has_entry && read->reader->location.record_count == 0)
-			store_reader_skip(read->reader->reader, read->next);
-		error = dp_reader_next(core, read->reader);
-	}
-	if (error == QR_BUSY) {
-		dp_reader_release(&read->reader);
-		return QR_AGAIN;
-	}
-	if (error != QR_OK)
-		return error;
-	*ret_at = read->reader->location;
-	*ret_bytes = read->reader->bytes;
-	return QR_OK;
-}
-
-static enum qr_error find_entry(struct dp_core *core, struct dp_read *read,
-				struct store_location *ret_at, struct qr_span *ret_bytes)
-{
 	if (dp_lookahead_is_pending(&core->lookaheads, read))
 		return QR_BUSY; /* A client's retries must not fill the slots meanwhile. */
 	if (read->ahead != NULL) {
-		enum qr_error error = dp_lookahead_continue(core, read);
-
+		error = dp_lookahead_continue(core, read);
 		if (error != QR_AGAIN)
 			dp_reader_release(&read->reader); /* it is beyond the read's position */
 		if (error != QR_OK)
 			return error == QR_BUSY ? QR_AGAIN : error;
 		dp_lookahead_end(&core->lookaheads, read);
 	}
-	if (store_window_find(read->group->log, read->next, ret_at, ret_bytes) == QR_OK) {
+	source->cached = NULL;
+	if (store_window_find(read->group->log, read->next, &source->at, &source->bytes) == QR_OK) {
 		if (read->group->window != NULL)
 			read->group->window->used_ns = core->now_ns;
-		dp_reader_release(&read->reader);
 		return QR_OK;
 	}
-	return find_cold(core, read, ret_at, ret_bytes);
+	error = dp_backlog_find(core, read, &source->cached);
+	if (error == QR_OK) {
+		source->at = source->cached->at;
+		source->bytes = (struct qr_span){source->cached->data, source->at.bytes};
+	}
+	return error;
 }
 
 /* ---- a slice ---- */
 
-/** Begin an empty slice. Its records go straight into the datagram, after the fixed fields. */
-static struct dp_slice begin_slice(const struct dp_read *read, const struct qr_writer *writer)
+/** Copy records straight into the datagram, after the room for the slice's fixed fields. */
+static struct dp_slice fill_slice(struct dp_core *core, struct dp_read *read,
+				  const struct source *source, const struct qr_writer *writer)
 {
 	uint32_t fixed_bytes = WIRE_MESSAGE_HEADER_BYTES + WIRE_RECORDS_BYTES +
 			       (read->attributes ? WIRE_RECORDS_TIME_BYTES : 0);
-	uint32_t left_bytes = read->is_small ? WIRE_DATAGRAM_SMALL - WIRE_HEADER_BYTES
-					     : (uint32_t)qr_writer_left(writer);
-	uint32_t room = left_bytes - fixed_bytes;
-
-	return (struct dp_slice){
+	uint32_t room = (uint32_t)qr_writer_left(writer) - fixed_bytes;
+	struct dp_slice slice = {
 		.records = {.offset = read->next, .has_time = read->attributes},
 		.bulk = writer->at + fixed_bytes,
 		.room = room,
 		.limit = read->left_bytes < room ? read->left_bytes : room,
+		.is_further = qr_writer_size(writer) > WIRE_HEADER_BYTES,
+		.lookaheads = &core->lookaheads,
 	};
+
+	if (read->base.end != 0) {
+		dp_slice_fill_base(&slice, read, &source->piece);
+	} else {
+		dp_slice_fill(&slice, read, source->at.first_offset, source->bytes);
+	}
+	if (source->cached != NULL &&
+	    (read->time_only || read->next == source->at.first_offset + source->at.record_count))
+		dp_cache_mark_served(core->cache, source->cached);
+	return slice;
 }
 
-static void send_slice(struct dp_core *core, struct dp_read *read, struct dp_slice *slice,
-		       struct dp_tx *tx, struct qr_writer *writer)
+static void put_slice(struct dp_read *read, struct dp_slice *slice, struct qr_writer *writer)
 {
 	const struct dp_group *group = read->group;
 	const uint8_t *bulk;
@@ -133,10 +120,9 @@ static void send_slice(struct dp_core *core, struct dp_read *read, struct dp_sli
 	wire_put_records(writer, group->config.group, &slice->records);
 	bulk = qr_write_room(writer, slice->bytes);
 	QR_ASSERT(bulk == slice->bulk);
-	dp_send_finish(core, tx, writer);
 }
 
-/** Account for a slice of a paced reply. Other reads may use the cold reader during a pause. */
+/** Account for a datagram of a paced reply. Other reads may use the cold reader during a pause. */
 static void pace(const struct dp_core *core, struct dp_read *read, uint32_t size_bytes)
 {
 	if (read->burst_ns + read->pause_ns < core->now_ns)
@@ -236,10 +222,7 @@ static enum qr_error status_of_missing(const struct dp_read *read, enum qr_error
 	return error == QR_NOT_FOUND || error == QR_OUT_OF_RANGE ? QR_BUSY : error;
 }
 
-/** Find the read's next record in an entry, or in a piece if the read uses a base. */
-static enum qr_error find_record(struct dp_core *core, struct dp_read *read,
-				 struct store_location *ret_at, struct qr_span *ret_bytes,
-				 struct wire_base_piece *ret_piece)
+static enum qr_error find_record(struct dp_core *core, struct dp_read *read, struct source *source)
 {
 	enum qr_error error;
 
@@ -249,20 +232,28 @@ static enum qr_error find_record(struct dp_core *core, struct dp_read *read,
 	if (read->base.end == 0) {
 		return read->next < store_log_start(read->group->log).offset
 			       ? QR_NOT_FOUND
-			       : find_entry(core, read, ret_at, ret_bytes);
+			       : find_entry(core, read, source);
 	}
-	error = dp_base_find_piece(core, read, ret_piece);
+	error = dp_base_find_piece(core, read, &source->piece);
 	if (error == QR_BUSY)
 		dp_reader_release(&read->reader);
 	return error == QR_BUSY ? QR_AGAIN : error;
 }
 
-/** Send a slice. Errors: QR_AGAIN  not yet; QR_BUSY  no buffer; QR_NOT_FOUND  the read is over. */
+/** True if the datagram may have room for the records that follow this slice. */
+static bool can_combine(const struct dp_read *read, const struct dp_slice *slice,
+			const struct qr_writer *writer)
+{
+	return read->combines && read->base.end == 0 && !slice->records.last &&
+	       (!slice->full || slice->records.kind == WIRE_CHUNK_OPAQUE) &&
+	       qr_writer_left(writer) >= SLICE_MIN_BYTES;
+}
+
+/** Send a datagram. Errors: QR_AGAIN  not yet; QR_BUSY  no buffer; QR_NOT_FOUND  the read ended. */
 static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 {
-	struct wire_base_piece piece = {0};
-	struct store_location at = {0};
-	struct qr_span bytes = {0};
+	uint32_t sent_bytes = 0;
+	struct source source = {0};
 	struct qr_writer writer;
 	struct dp_tx *tx;
 	struct dp_slice slice;
@@ -275,7 +266,7 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 		refuse(core, read, error);
 		return QR_NOT_FOUND;
 	}
-	error = find_record(core, read, &at, &bytes, &piece);
+	error = find_record(core, read, &source);
 	if (error == QR_AGAIN)
 		return QR_AGAIN;
 	if (error != QR_OK) {
@@ -285,15 +276,11 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 	tx = dp_send_begin_client(core, &read->to, &writer);
 	if (tx == NULL)
 		return QR_BUSY;
-	slice = begin_slice(read, &writer);
-	slice.lookaheads = &core->lookaheads;
-	if (read->base.end != 0) {
-		dp_slice_fill_base(&slice, read, &piece);
-	} else {
-		dp_slice_fill(&slice, read, at.first_offset, bytes);
-	}
+	if (read->is_small)
+		writer.end = writer.start + WIRE_DATAGRAM_SMALL;
+	slice = fill_slice(core, read, &source, &writer);
 	if (slice.records.count == 0 && slice.lacks_verdict) {
-		dp_lookahead_begin(&core->lookaheads, read, at.index);
+		dp_lookahead_begin(&core->lookaheads, read, source.at.index);
 		return QR_OK;
 	}
 	if (slice.records.count == 0 && !read->time_only) {
@@ -301,9 +288,17 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 		refuse(core, read, QR_CORRUPT);
 		return QR_NOT_FOUND;
 	}
-	send_slice(core, read, &slice, tx, &writer);
+	do { /* The next call deals with whatever prevents a further slice. */
+		put_slice(read, &slice, &writer);
+		sent_bytes += slice.bytes;
+		if (!can_combine(read, &slice, &writer) ||
+		    find_record(core, read, &source) != QR_OK)
+			break;
+		slice = fill_slice(core, read, &source, &writer);
+	} while (slice.records.count != 0);
+	dp_send_finish(core, tx, &writer);
 	if (read->pause_ns != 0)
-		pace(core, read, slice.bytes);
+		pace(core, read, sent_bytes);
 	return slice.records.last ? QR_NOT_FOUND : QR_OK;
 }
 
@@ -337,8 +332,13 @@ void dp_read_create(struct dp_core *core, struct qr_arena *arena,
 		arena, (size_t)config->places * DP_PARKED_PER_GROUP * sizeof(*reads), 64);
 	struct dp_lookahead *slots = qr_arena_take(arena, DP_READS_MAX * sizeof(*slots), 64);
 	struct dp_unpacker *unpacker = dp_unpacker_create(arena);
+	uint32_t stride_blocks = config->geometry.stride_blocks;
+	struct dp_cache *cache =
+		dp_cache_create(arena, config->cache_blocks > stride_blocks ? config->cache_blocks
+									    : stride_blocks + 1);
 
 	if (core != NULL) {
+		core->cache = cache;
 		core->unpacker = unpacker;
 		core->parked.reads = reads;
 		core->lookaheads.slots = slots;
@@ -487,6 +487,7 @@ void dp_read_pump(struct dp_core *core)
 	if (core->parked.count != 0 && core->now_ns >= core->parked.look_at_ns)
 		wake_parked(core);
 	core->read_at_ns = core->parked.count != 0 ? core->parked.look_at_ns : UINT64_MAX;
+	dp_backlog_pump(core);
 	dp_wait_pump(core);
 	if (core->waits.has_news)
 		core->read_at_ns = core->now_ns;
@@ -549,6 +550,7 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 		.left_bytes =
 			request->max_bytes == 0 && !request->attributes ? 1 : request->max_bytes,
 		.attributes = request->attributes,
+		.combines = request->combines,
 		.time_only = request->attributes && request->max_bytes == 0,
 		.uncommitted = (request->request & WIRE_REQUEST_UNCOMMITTED) != 0 ||
 			       (request->attributes && request->max_bytes == 0),
@@ -572,5 +574,6 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 			return;		 /* a duplicate of a read in progress */
 		}
 	}
+	dp_backlog_begin(core, &wanted);
 	admit(core, &wanted);
 }

@@ -122,7 +122,23 @@ struct dp_base_search {
 	qr_index index;
 };
 
-/** A client's read. The reply is a series of slices, one in each datagram. */
+/** What the cache holds ahead of a read: backlog.c. */
+struct dp_backlog {
+	qr_offset end; /* the records up to here were seen in the cache */
+	qr_block end_block;
+	enum qr_error error;  /* why the record at `end` could not be loaded */
+	uint64_t ahead_bytes; /* to load beyond the end of the read */
+};
+
+/** A cold reader's job of filling the cache: backlog.c. */
+struct dp_load {
+	bool is_running;
+	bool has_begun; /* the first wanted record was found */
+	uint32_t left_blocks;
+	qr_offset next;
+};
+
+/** A client's read. The reply is a series of slices. */
 struct dp_read {
 	bool used;
 	struct dp_group *group;
@@ -138,13 +154,15 @@ struct dp_read {
 	bool uncommitted;      /* WIRE_REQUEST_UNCOMMITTED, or `time_only` */
 	bool wants_base_end;   /* WIRE_READ_BASE_END */
 	bool is_small;	       /* WIRE_REQUEST_SMALL */
+	bool combines;	       /* the client accepts several slices in a datagram */
 	bool waits;	       /* the client asked to wait for new records */
 	qr_ns until_ns;	       /* when that wait ends */
 	uint32_t pause_ns;     /* from the start of one burst to the next: WIRE_REQUEST_PACED */
 	uint32_t burst_bytes;  /* sent so far in the current burst */
 	qr_ns burst_ns;	       /* when the current burst may begin */
-	struct dp_cold_reader *reader;
-	struct dp_lookahead *ahead; /* that the read waits for; NULL: none */
+	struct dp_backlog backlog;
+	struct dp_cold_reader *reader; /* for a base or a lookahead */
+	struct dp_lookahead *ahead;    /* that the read waits for; NULL: none */
 	struct dp_base_search base;
 };
 

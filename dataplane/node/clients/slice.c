@@ -1,5 +1,5 @@
 /*
- * Copies records of an entry into a slice, which is one datagram of the reply to a read. A slice
+ * Copies records of an entry into a slice, which is one message of the reply to a read. A slice
  * holds records of one kind and of one entry, so it has one append time.
  *
  * A read that did not ask for attributes gets the values alone, as plain records. A value is always
@@ -61,14 +61,15 @@ static inline bool count_record(struct dp_slice *slice, struct dp_read *read, si
 {
 	size_t size_bytes = LENGTH_BYTES + record.size_bytes;
 
-	if (slice->records.count == 0 && (size_bytes > slice->room || read->piece_offset != 0)) {
+	if (slice->records.count == 0 && !slice->is_further &&
+	    (size_bytes > slice->room || read->piece_offset != 0)) {
 		slice->records.count = 1;
 		add_piece(slice, read, LENGTH_BYTES, record);
 		read->next += read->piece_offset == 0;
 		slice->full = true;
 		return false;
 	}
-	if (slice->records.count != 0 && bytes + size_bytes > slice->limit) {
+	if (bytes + size_bytes > (slice->records.count != 0 ? slice->limit : slice->room)) {
 		slice->full = true;
 		return false;
 	}
@@ -125,6 +126,9 @@ static void add_chunk(struct dp_slice *slice, struct dp_read *read, const struct
 static void add_opaque(struct dp_slice *slice, struct dp_read *read,
 		       const struct store_chunk *chunk, struct qr_span body, qr_offset first)
 {
+	slice->full = true;
+	if (slice->is_further && body.size_bytes > slice->room)
+		return;
 	slice->records.offset = first;
 	slice->records.count = chunk->count;
 	if (body.size_bytes > slice->room || read->piece_offset != 0) {
@@ -132,7 +136,6 @@ static void add_opaque(struct dp_slice *slice, struct dp_read *read,
 	} else {
 		add_bytes(slice, body.data, (uint32_t)body.size_bytes);
 	}
-	slice->full = true;
 	if (read->piece_offset == 0)
 		read->next = first + chunk->count;
 }

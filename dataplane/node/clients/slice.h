@@ -1,4 +1,4 @@
-/* One datagram of the reply to a read, filled from one entry: slice.c. */
+/* One message of the reply to a read, filled from one entry: slice.c. */
 #ifndef DP_NODE_CLIENTS_SLICE_H
 #define DP_NODE_CLIENTS_SLICE_H
 
@@ -7,10 +7,11 @@
 
 struct dp_slice {
 	struct wire_records records;
-	uint8_t *bulk;	/* where the records go in the datagram */
-	uint32_t bytes; /* written to `bulk` so far */
-	uint32_t room;	/* the capacity of `bulk` */
-	uint32_t limit; /* the client's limit on `bytes`; the first record may exceed it */
+	uint8_t *bulk;	 /* where the records go in the datagram */
+	uint32_t bytes;	 /* written to `bulk` so far */
+	uint32_t room;	 /* the capacity of `bulk` */
+	uint32_t limit;	 /* the client's limit on `bytes`; the first record may exceed it */
+	bool is_further; /* another slice precedes it in the datagram, so it takes no pieces */
 	bool full;
 	bool lacks_verdict; /* on the next records, so the read must look ahead */
 	struct dp_lookaheads *lookaheads;

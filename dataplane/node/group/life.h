@@ -162,20 +162,22 @@ void dp_windows_turn(struct dp_core *core);
 void dp_reader_create(struct dp_core *core, struct qr_arena *arena,
 		      const struct dp_core_config *config);
 struct dp_cold_reader *dp_reader_acquire(struct dp_core *core, struct dp_group *group);
-/** A reader for a client: one at the read's offset, or a restarted one; NULL if none is free. */
+/** A reader for a base: one at the read's offset, or a restarted one; NULL if none is free. */
 struct dp_cold_reader *dp_reader_acquire_for(struct dp_core *core, const struct dp_read *read);
 /** A free reader that is already positioned at this entry; NULL if there is none. */
 struct dp_cold_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *group,
 					    qr_index index);
 /** Release the reader that `held` points to, if there is one, and clear that pointer. */
 void dp_reader_release(struct dp_cold_reader **held);
-/** Reset the group's free readers: their buffers may hold bytes that were repaired since. */
-void dp_reader_forget(struct dp_core *core, const struct dp_group *group);
+/** Release and stop a reader that was filling the cache. */
+void dp_reader_end_load(struct dp_core *core, struct dp_cold_reader *reader);
+/** Drop what the cache and the free readers hold of a log that was repaired or replaced. */
+void dp_reader_forget(struct dp_core *core, struct dp_group *group);
 /**
  * Invalidate the readers at entries above `to`, which were truncated. A stream from an earlier
  * leadership may have left such a reader, and a client's read would reuse it.
  */
-void dp_reader_cut(struct dp_core *core, const struct dp_group *group, qr_index to);
+void dp_reader_cut(struct dp_core *core, struct dp_group *group, qr_index to);
 /**
  * Move to the next entry. On QR_OK, `location` and `bytes` are set.
  * Errors: QR_BUSY  the entry is damaged and being repaired: release the reader, and start again

@@ -84,8 +84,6 @@ struct dp_cold_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_grou
 
 		if (!reader->busy && reader->group == group && reader->has_entry &&
 		    reader->location.index == index) {
-			store_reader_expect(reader->reader,
-					    UINT32_MAX); /* a client may have had it */
 			take(core, reader);
 			return reader;
 		}
@@ -106,8 +104,27 @@ void dp_reader_release(struct dp_cold_reader **held)
 		store_reader_stop(reader->reader);
 }
 
-void dp_reader_cut(struct dp_core *core, const struct dp_group *group, qr_index to)
+void dp_reader_end_load(struct dp_core *core, struct dp_cold_reader *reader)
 {
+	QR_ASSERT(reader->load.is_running);
+	reader->load.is_running = reader->has_entry = false;
+	reader->used_turn = 0; /* The reader keeps no position, so it is the first to be reused. */
+	core->load_count--;
+	dp_reader_release(&reader);
+}
+
+static void forget_cached(struct dp_core *core, struct dp_group *group)
+{
+	group->cached = (struct dp_cached_log){0};
+	for (uint32_t r = 0; r < core->reader_count; r++) {
+		if (core->readers[r].group == group && core->readers[r].load.is_running)
+			dp_reader_end_load(core, &core->readers[r]);
+	}
+}
+
+void dp_reader_cut(struct dp_core *core, struct dp_group *group, qr_index to)
+{
+	forget_cached(core, group);
 	for (uint32_t r = 0; r < core->reader_count; r++) {
 		struct dp_cold_reader *reader = &core->readers[r];
 
@@ -119,8 +136,9 @@ void dp_reader_cut(struct dp_core *core, const struct dp_group *group, qr_index 
 	}
 }
 
-void dp_reader_forget(struct dp_core *core, const struct dp_group *group)
+void dp_reader_forget(struct dp_core *core, struct dp_group *group)
 {
+	forget_cached(core, group);
 	for (uint32_t r = 0; r < core->reader_count; r++) {
 		struct dp_cold_reader *reader = &core->readers[r];
 
@@ -194,7 +212,7 @@ static bool is_at_offset(const struct dp_cold_reader *reader, const struct dp_gr
 }
 
 /**
- * A streaming client releases its reader after each request. With more such clients than readers,
+ * A base's client releases its reader after each request. With more such clients than readers,
  * LRU would always evict the reader that is needed next, and every request would seek again. So a
  * reader stays reserved for a while.
  */
@@ -211,7 +229,6 @@ struct dp_cold_reader *dp_reader_acquire_for(struct dp_core *core, const struct 
 	for (uint32_t r = 0; r < core->reader_count; r++) {
 		reader = &core->readers[r];
 		if (!reader->busy && is_at_offset(reader, read->group, read->next)) {
-			reader->is_continued = true;
 			take(core, reader);
 			return reader;
 		}
@@ -221,7 +238,6 @@ struct dp_cold_reader *dp_reader_acquire_for(struct dp_core *core, const struct 
 		return NULL;
 	reader = dp_reader_acquire(core, read->group);
 	if (reader != NULL) {
-		reader->is_continued = false;
 		reader->keeps_ns = core->now_ns + DP_READER_KEEP_NS;
 		store_reader_start_offset(reader->reader, read->group->log, read->next,
 					  dp_reader_tag(core, reader));

@@ -747,8 +747,13 @@ void sample_put(struct qr_writer *writer, enum wire_type type, struct qr_prng *p
 		sample_chunk_reply(prng, &it.answers);
 		break;
 	case WIRE_READ:
-		it.read = (struct wire_read){any(prng),	  any(prng), any32(prng),
-					     any32(prng), false,     any(prng) * up_to(prng, 1)};
+		it.read = (struct wire_read){any(prng),
+					     any(prng),
+					     any32(prng),
+					     any32(prng),
+					     false,
+					     false,
+					     any(prng) * up_to(prng, 1)};
 		break;
 	case WIRE_RECORDS:
 		sample_records(prng, &it.records);
