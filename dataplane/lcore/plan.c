@@ -123,17 +123,21 @@ const struct wire_endpoint *dp_plan_card(const struct dp_plan *plan, qr_node nod
 	return has_cards(plan) ? find(plan, plan->cards, node) : NULL;
 }
 
-/** What a client and a node at this address can send each other in one frame. */
-static uint16_t client_datagram_bytes(const struct dp_plan *plan, struct qr_ip ip)
+/** What a node at this address and a client on its machine can send each other. */
+static uint16_t local_datagram_bytes(const struct dp_plan *plan, struct qr_ip ip)
 {
 	uint32_t frame = frame_bytes(ip);
 	uint32_t buffer = frame > plan->peer_datagram_bytes ? frame : plan->peer_datagram_bytes;
 
-	if (!qr_ip_is_loopback(ip))
-		return (uint16_t)frame;
 	/* Thousands of buffers, which a device fills, are as large as its frames. */
 	return (uint16_t)(has_cards(plan) && buffer < DP_HOST_DATAGRAM_MAX ? buffer
 									   : DP_HOST_DATAGRAM_MAX);
+}
+
+/** What any client and a node at this address can send each other in one frame. */
+static uint16_t client_datagram_bytes(const struct dp_plan *plan, struct qr_ip ip)
+{
+	return qr_ip_is_loopback(ip) ? local_datagram_bytes(plan, ip) : (uint16_t)frame_bytes(ip);
 }
 
 /**
@@ -191,8 +195,8 @@ void dp_plan_endpoints(struct dp_plan *plan)
 			.ip = node->ip,
 		};
 		if (qr_nodes_has(plan->hosted, node->node) &&
-		    plan->endpoints[i].datagram_max > plan->client_datagram_bytes)
-			plan->client_datagram_bytes = plan->endpoints[i].datagram_max;
+		    local_datagram_bytes(plan, node->host_ip) > plan->client_datagram_bytes)
+			plan->client_datagram_bytes = local_datagram_bytes(plan, node->host_ip);
 	}
 }
 
@@ -313,6 +317,7 @@ static void plan_entrances(const struct dp_plan *plan, qr_node node, struct dp_c
 	config->entrances[0] = (struct dp_entrance){
 		.port = DP_HOST_PORT_NUMBER,
 		.datagram_max = find(plan, plan->endpoints, node)->datagram_max,
+		.local_max = plan->client_datagram_bytes,
 	};
 	if (card == NULL)
 		return;

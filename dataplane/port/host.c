@@ -60,6 +60,7 @@ struct host_queue {
 
 struct host_port {
 	struct dp_port port;
+	struct qr_ip local_source; /* of datagrams that this machine sends to the port */
 	struct host_queue queues[];
 };
 
@@ -148,6 +149,8 @@ static void take(struct host_port *self, uint8_t number, unsigned slot, struct d
 		.mbuf = mbuf,
 	};
 	qr_address_from_socket(&queue->rx_from[slot], &rx->from.ip, &rx->from.udp);
+	rx->from.is_local =
+		qr_ip_is_loopback(rx->from.ip) || qr_ip_is_same(rx->from.ip, self->local_source);
 }
 
 static int receive(struct host_queue *queue, int fd, unsigned max)
@@ -405,6 +408,22 @@ static enum qr_error open_queues(struct host_port *self, const struct dp_host_co
 	return error;
 }
 
+/** Ask the kernel, which sends to a secondary IPv4 address from the interface's primary one. */
+static struct qr_ip find_local_source(struct qr_ip ip, uint16_t udp)
+{
+	union qr_socket_address address;
+	socklen_t size_bytes = qr_address_to_socket(ip, udp, qr_ip_family(ip), &address);
+	int fd = socket(qr_ip_family(ip), SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	if (fd < 0)
+		return ip;
+	if (connect(fd, &address.any, size_bytes) == 0 &&
+	    getsockname(fd, &address.any, &size_bytes) == 0)
+		qr_address_from_socket(&address, &ip, &udp);
+	(void)close(fd);
+	return ip;
+}
+
 enum qr_error dp_host_open(const struct dp_host_config *config, struct dp_port **ret_port,
 			   char *problem, size_t problem_bytes)
 {
@@ -427,6 +446,7 @@ enum qr_error dp_host_open(const struct dp_host_config *config, struct dp_port *
 		host_close(&self->port);
 		return error;
 	}
+	self->local_source = find_local_source(config->ip, common->udp_base);
 	(void)snprintf(self->port.name, sizeof(self->port.name), "host udp/%u", common->udp_base);
 	*ret_port = &self->port;
 	return QR_OK;

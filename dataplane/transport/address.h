@@ -11,6 +11,7 @@ struct dp_address {
 	uint16_t udp;	  /* host order */
 	uint8_t port;	  /* which port of the process */
 	uint8_t hop[6];	  /* the MAC address of the last hop, which gets the answer; else 0 */
+	bool is_local;	  /* the sender is on this machine, so no frame limits its datagrams */
 	uint32_t channel; /* set by the core: the channel that seals answers; 0: unsealed */
 };
 
@@ -23,6 +24,7 @@ static inline bool dp_address_is_same(const struct dp_address *a, const struct d
 struct dp_entrance {
 	uint8_t port;	       /* the dp_address.port of datagrams that arrive here */
 	uint32_t datagram_max; /* the largest answer, in bytes */
+	uint32_t local_max;    /* the largest datagram to and from a local client */
 };
 
 #define DP_ENTRANCES_MAX 2 /* the host's kernel, and a card */

@@ -34,6 +34,7 @@ cluster_tests = {
   'advertised': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'api': {'timeout': 300, 'needs': quorate_controld_exe},
   'audit': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'backlog': {'timeout': 300},
   'backup': {'timeout': 300},
   'backup_transactions': {'timeout': 600, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe, libquorate.get_shared_lib()]},
   'bare_metal': {'timeout': 420, 'tools': ['vm', 'busybox'], 'heavy': true, 'needs': [quorate_bench_exe]},

@@ -11,8 +11,12 @@
 
 void dp_path_stalled(struct dp_client *client, qr_node node, qr_ns stall_ns)
 {
-	/* A node takes more than a frame only on loopback, which loses nothing by size. */
-	if (stall_ns >= STALL_NS && client->nodes[node].datagram_max <= FRAME_BYTES)
+	const struct wire_endpoint *known = &client->nodes[node];
+
+	/* A node takes more than a frame only from its own machine, where size loses nothing. But
+	 * a proxy at an advertised address makes a remote client look local. */
+	if (stall_ns >= STALL_NS &&
+	    (known->datagram_max <= FRAME_BYTES || known->advertised.port != 0))
 		client->narrow_until_ns[node] = client->now_ns + NARROW_NS;
 }
 

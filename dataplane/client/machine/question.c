@@ -334,8 +334,29 @@ static void learn(struct dp_client *client, qr_node from,
 		return;
 	client->nodes_version = description->version;
 	client->nodes_source = from;
-	for (uint32_t i = 0; i < description->node_count; i++)
-		dp_client_set_node(client, &description->nodes[i]);
+	for (uint32_t i = 0; i < description->node_count; i++) {
+		struct wire_endpoint told = description->nodes[i];
+		const struct wire_endpoint *known = &client->nodes[told.node];
+
+		if (known->datagram_max > told.datagram_max && qr_ip_is_same(known->ip, told.ip))
+			told.datagram_max = known->datagram_max; /* see learn_datagram_max */
+		dp_client_set_node(client, &told);
+	}
+}
+
+/**
+ * Only a node itself knows that it takes large datagrams from this client, which shares its
+ * machine. So its own word counts, even if the other nodes have answered first.
+ */
+static void learn_datagram_max(struct dp_client *client, qr_node from,
+			       const struct wire_description *description)
+{
+	for (uint32_t i = 0; i < description->node_count; i++) {
+		const struct wire_endpoint *told = &description->nodes[i];
+
+		if (told->node == from && qr_ip_is_same(told->ip, client->nodes[from].ip))
+			client->nodes[from].datagram_max = told->datagram_max;
+	}
 }
 
 enum qr_error dp_client_described(struct dp_client *client, qr_node from,
@@ -351,6 +372,7 @@ enum qr_error dp_client_described(struct dp_client *client, qr_node from,
 		error = QR_MALFORMED;
 	if (error != QR_OK)
 		return error;
+	learn_datagram_max(client, from, description);
 	pending = dp_pending_find(client, WIRE_DESCRIBE, description->request);
 	if (pending == NULL || description->first != pending->question.first)
 		return QR_STALE;

@@ -43,7 +43,7 @@ static void put_description(struct dp_core *core, struct qr_writer *writer,
 {
 	struct wire_description description;
 
-	dp_status_describe(core, &reply->describe, reply->to.port, &description);
+	dp_status_describe(core, &reply->describe, &reply->to, &description);
 	wire_put_description(writer, &description);
 	wire_put_addresses(writer, &description);
 }

@@ -41,7 +41,8 @@ const struct dp_entrance *dp_core_entrance(const struct dp_core *core, uint8_t p
 struct dp_tx *dp_send_begin_client(struct dp_core *core, const struct dp_address *to,
 				   struct qr_writer *writer)
 {
-	uint32_t max_bytes = dp_core_entrance(core, to->port)->datagram_max;
+	const struct dp_entrance *entrance = dp_core_entrance(core, to->port);
+	uint32_t max_bytes = to->is_local ? entrance->local_max : entrance->datagram_max;
 	struct dp_tx *tx = dp_send_begin(core, writer);
 
 	if (tx == NULL)

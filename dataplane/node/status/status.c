@@ -408,10 +408,10 @@ void dp_status_fill(struct dp_core *core, const struct wire_status *request, siz
 		fill_stages(core, ret_reply);
 }
 
-void dp_status_describe(struct dp_core *core, const struct wire_describe *request, uint8_t port,
-			struct wire_description *ret_description)
+void dp_status_describe(struct dp_core *core, const struct wire_describe *request,
+			const struct dp_address *client, struct wire_description *ret_description)
 {
-	const struct dp_entrance *entrance = dp_core_entrance(core, port);
+	const struct dp_entrance *entrance = dp_core_entrance(core, client->port);
 	const struct dp_nodes *nodes = &core->config.nodes;
 	const struct dp_roster *roster = core->published != NULL ? core->published->roster : NULL;
 
@@ -444,4 +444,8 @@ void dp_status_describe(struct dp_core *core, const struct wire_describe *reques
 		nodes->count < WIRE_DESCRIPTION_NODES ? nodes->count : WIRE_DESCRIPTION_NODES;
 	memcpy(ret_description->nodes, nodes->endpoints[entrance - core->config.entrances],
 	       ret_description->node_count * sizeof(ret_description->nodes[0]));
+	for (uint32_t n = 0; client->is_local && n < ret_description->node_count; n++) {
+		if (ret_description->nodes[n].node == core->config.node)
+			ret_description->nodes[n].datagram_max = (uint16_t)entrance->local_max;
+	}
 }

@@ -103,7 +103,7 @@ static void datagrams_fit_the_link_and_the_clients(void **state)
 	make(NODES "host = 10.0.0.5:7000\n[log a]\n", 0x20);
 	assert_int_equal(plan.endpoints[0].datagram_max, DP_HOST_DATAGRAM_MAX);
 	assert_int_equal(plan.endpoints[2].datagram_max, 1472);
-	assert_int_equal(plan.client_datagram_bytes, 1472);
+	assert_int_equal(plan.client_datagram_bytes, DP_HOST_DATAGRAM_MAX);
 	make(NODES "host = [fd00::5]:7000\n[log a]\n", 0x20);
 	assert_int_equal(plan.endpoints[2].datagram_max, 1452);
 	/* On a card the headers of the node's family count; the test's interface does not exist. */
