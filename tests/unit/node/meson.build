@@ -12,6 +12,8 @@ node_door = node_rig + files('door.c')
 
 unit_tests += {
   'node/assign': {'deps': [qr_node_dep]},
+  'node/backlog': {'deps': [qr_node_dep], 'sources': files('../storage/disk.c')},
+  'node/cache': {'deps': [qr_node_dep]},
   'node/base': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/formats': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/chunks': {'deps': [qr_node_dep], 'sources': node_rig},

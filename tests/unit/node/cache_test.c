@@ -1,0 +1,108 @@
+/* The cache of entries against a model: it may forget, but never returns anything else. */
+#include "consensus/base/prng.h"
+#include "dataplane/node/clients/cache.h"
+#include "tests/unit/unit.h"
+
+#include <string.h>
+
+#define BLOCKS 8u
+#define ENTRY_MAX_BYTES ((BLOCKS - 1) * QR_BLOCK_BYTES)
+#define LOGS 3u
+#define ENTRIES 60u
+
+static struct dp_cache *create(void)
+{
+	static _Alignas(QR_BLOCK_BYTES) uint8_t memory[2 * BLOCKS * QR_BLOCK_BYTES];
+	struct qr_arena arena;
+
+	qr_arena_init(&arena, memory, sizeof(memory));
+	return dp_cache_create(&arena, BLOCKS);
+}
+
+static const uint8_t *content_of(const struct store_location *at)
+{
+	static uint8_t bytes[ENTRY_MAX_BYTES];
+
+	return memset(bytes, (uint8_t)at->term, at->bytes);
+}
+
+static void draw_log(struct qr_prng *prng, struct store_location *entries)
+{
+	qr_offset offset = 0;
+
+	for (uint32_t e = 0; e < ENTRIES; e++) {
+		uint32_t most_bytes =
+			(ENTRY_MAX_BYTES - STORE_ENTRY_HEADER_BYTES) >> qr_prng_below(prng, 12);
+		uint32_t most_records = e < ENTRIES / 2 ? 9 : UINT32_MAX >> qr_prng_below(prng, 32);
+
+		entries[e] =
+			(struct store_location){.first_offset = offset, .term = qr_prng_next(prng)};
+		entries[e].bytes =
+			STORE_ENTRY_HEADER_BYTES + (uint32_t)qr_prng_below(prng, most_bytes);
+		entries[e].record_count = 1 + (uint32_t)qr_prng_below(prng, most_records);
+		offset += entries[e].record_count;
+	}
+}
+
+static void finds_only_what_the_log_has_now(void **state)
+{
+	static struct store_location model[LOGS][ENTRIES];
+	struct dp_cached_log logs[LOGS] = {0};
+	struct dp_cache *cache = create();
+	struct qr_prng prng;
+
+	(void)state;
+	qr_prng_init(&prng, 1);
+	for (uint32_t step = 0; step < 60000; step++) {
+		uint32_t l = step % LOGS;
+		const struct store_location *at = &model[l][qr_prng_below(&prng, ENTRIES)];
+		bool adds = qr_prng_below(&prng, 2) == 0;
+		struct dp_cached_entry *found;
+		uint32_t unserved_bytes = 0;
+
+		if (step < LOGS || qr_prng_below(&prng, 300) == 0) {
+			draw_log(&prng, model[l]);
+			logs[l] = (struct dp_cached_log){0};
+		}
+		if (adds)
+			dp_cache_add(cache, &logs[l], at, content_of(at));
+		found = dp_cache_find(cache, &logs[l],
+				      at->first_offset + qr_prng_below(&prng, at->record_count));
+		assert_true(!adds || (found != NULL && found->data != NULL));
+		assert_true(found == NULL || found->at.term == at->term);
+		if (found != NULL && found->data != NULL) {
+			assert_int_equal(memcmp(found->data, content_of(at), at->bytes), 0);
+			if (qr_prng_below(&prng, 2) == 0)
+				dp_cache_mark_served(cache, found);
+		}
+		for (uint32_t r = 0; r < cache->row_count; r++)
+			unserved_bytes += cache->rows[r].laps != 0 ? cache->rows[r].at.bytes : 0;
+		assert_int_equal(cache->unserved_bytes, unserved_bytes);
+	}
+}
+
+static void an_unserved_entry_stays_for_some_laps_and_its_position_for_longer(void **state)
+{
+	struct store_location at = {.record_count = 1, .bytes = 10000};
+	struct dp_cached_log log = {0};
+	struct dp_cache *cache = create();
+
+	(void)state;
+	dp_cache_add(cache, &log, &at, content_of(&at));
+	for (at.first_offset = 1; at.first_offset < 50; at.first_offset++) {
+		dp_cache_add(cache, &log, &at, content_of(&at));
+		dp_cache_mark_served(cache, dp_cache_find(cache, &log, at.first_offset));
+		assert_true(at.first_offset > 20 || dp_cache_find(cache, &log, 0)->data != NULL);
+	}
+	assert_null(dp_cache_find(cache, &log, 0)->data);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(finds_only_what_the_log_has_now),
+		cmocka_unit_test(an_unserved_entry_stays_for_some_laps_and_its_position_for_longer),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
