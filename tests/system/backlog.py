@@ -43,7 +43,7 @@ def datagrams(nodes, node, direction):
 
 def run_on(nodes, machine, *arguments, **options):
     command = [*nodes.prefixes[machine], nodes.binary("quorate"), "--config", nodes.config, *arguments]
-    return subprocess.run(command, stdout=subprocess.PIPE, check=True, timeout=120, **options).stdout
+    return subprocess.run(command, capture_output=True, check=True, timeout=120, **options).stdout
 
 
 def local(nodes):
@@ -57,8 +57,8 @@ def local(nodes):
             return count < len(LINES) / FRAME_BYTES / 2
 
         # The counts include heartbeats and retransmissions, of which a slow machine has more.
-        wait_for(lambda: is_large("rx", "append", f"on{node}", input=LINES), "large datagrams to the node")
-        wait_for(lambda: is_large("tx", "read", f"on{node}", "--count", "4000"), "large datagrams from the node")
+        wait_for(lambda: is_large("rx", "append", f"on{node}", input=LINES), 20, "large datagrams to the node")
+        wait_for(lambda: is_large("tx", "read", f"on{node}", "--count", "4000"), 20, "large datagrams from the node")
 
 
 def remote(nodes):
