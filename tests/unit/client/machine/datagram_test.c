@@ -77,6 +77,35 @@ static void check_log(uint64_t count, uint32_t size_bytes)
 	}
 }
 
+static void ignore_answer(void *context, const struct dp_answer *answer)
+{
+	(void)context;
+	assert_int_equal(answer->error, QR_OK);
+}
+
+/** Returns the limit of node 2 after a description from `node`, which names no limits. */
+static uint32_t limit_after_asking(qr_node node)
+{
+	const struct dp_question question = {
+		.node = node, .timeout_ns = SECOND, .on_answer = ignore_answer};
+
+	assert_int_equal(dp_client_ask_describe(fake->client, &question), QR_OK);
+	fake_run(fake, SECOND / 10);
+	return dp_client_datagram_max(fake->client, 2);
+}
+
+/** The other nodes do not know that the client shares a machine with node 2. */
+static void only_a_node_itself_lowers_its_limit(void **state)
+{
+	(void)state;
+	start(LARGE);
+	open_producer(32768);
+	assert_int_equal(limit_after_asking(2), OLD);
+	fake->client->nodes[2].datagram_max = LARGE;
+	assert_int_equal(limit_after_asking(1), LARGE);
+	assert_int_equal(limit_after_asking(2), OLD);
+}
+
 /** A leader goes while it has a part of the record, and the next one takes other datagrams. */
 static void a_record_in_pieces_goes_on_at_a_leader_with_another_limit(void **state)
 {
@@ -245,6 +274,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(a_record_in_pieces_goes_on_at_a_leader_with_another_limit,
 					  finish),
+		cmocka_unit_test_teardown(only_a_node_itself_lowers_its_limit, finish),
 		cmocka_unit_test_teardown(chunks_follow_the_leader, finish),
 		cmocka_unit_test_teardown(a_size_that_was_asked_for_counts_where_nodes_are_silent,
 					  finish),
