@@ -369,7 +369,7 @@ struct dp_core {
 	struct dp_cold_reader *readers;
 	uint32_t reader_cursor;	  /* the first to read from the disk: round robin */
 	uint32_t load_count;	  /* readers that are filling the cache */
-	qr_ns appending_until_ns; /* appends are expected until then, so few reads may be in flight */
+	qr_ns appending_until_ns; /* few reads may be in flight until then: turn.c */
 	struct dp_cache *cache;
 
 	struct dp_fetch fetches[DP_PEERS_MAX]; /* by peer position */
