@@ -6,6 +6,7 @@ qr_store_format_sources = files(
   'chunk.c',
   'configuration.c',
   'entry.c',
+  'frame.c',
   'hash.c',
   'journal.c',
   'sectors.c',

@@ -64,6 +64,7 @@ fuzz_targets = {
   'sealed': {'deps': [qr_node_dep], 'sources': node_door, 'rounds': 3000},
   'sessions': {'deps': [qr_node_dep], 'rounds': 50000},
   'settings': {'deps': [qr_client_socket_dep], 'rounds': 50000},
+  'pack': {'deps': [qr_store_format_dep, qr_wire_dep], 'rounds': 30000},
   'journal': {'deps': [qr_store_journal_dep]},
   'slot': {'deps': [qr_store_engine_dep, qr_wire_dep]},
   'redirect': {'deps': [ctl_cli_dep]},
