@@ -70,6 +70,7 @@ struct dp_peer_config {
 
 #define DP_CHECKPOINTS_MAX 17874u		      /* 1.5 MiB, as in released snapshots */
 #define DP_SCRUB_PAUSE_NS ((qr_ns)60 * 1000000000)    /* a good value for scrub_pause_ns */
+#define DP_PACK_DELAY_NS ((qr_ns)5 * 1000000000)      /* a good value for pack_delay_ns */
 #define DP_URGENT_BLOCKS 512			      /* a good value for urgent_blocks */
 #define DP_RETENTION_HOLD_NS ((qr_ns)10 * 1000000000) /* a good value for retention_hold_ns */
 #define DP_RECLAIM_NS ((qr_ns)60 * 1000000000)	      /* a good value for reclaim_ns */
@@ -123,6 +124,7 @@ struct dp_core_config {
 	uint32_t scrub_bytes_per_second; /* of all groups together; 0: nothing is scrubbed */
 	qr_ns scrub_pause_ns;	 /* from the end of a pass to the next one; replicas compare their
 				  * logs DP_DIGESTS_A_PAUSE times as often; 0: never */
+	qr_ns pack_delay_ns;	 /* from settling entries to packing them; 0: nothing is packed */
 	qr_ns retention_hold_ns; /* a follower that did not move for so long holds nothing */
 	qr_ns reclaim_ns; /* paces expiry and inner snapshots; 0: only whole segments expire */
 	uint32_t readers; /* cold readers shared by the groups of this core, at least 1 + peers */

@@ -56,6 +56,7 @@
 	     "Bytes that were read from the disk and sent to followers that lag.") \
 	CORE(scrubbed_bytes, "scrubbed_bytes", 1, "Bytes of logs that were read to verify them.") \
 	CORE(scrub_passes, "scrub_passes", 1, "Times that all logs of the core were verified.") \
+	CORE(packed_bytes, "packed_bytes", 1, "Bytes of disk space that packing has freed.") \
 	CORE(rests, "rests", 1, "Times that an idle group went to rest.") \
 	CORE(rests_broken, "broken_rests", 1, \
 	     "Times that a group woke because a node fell silent, restarted or disagreed.") \

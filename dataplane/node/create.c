@@ -142,6 +142,8 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	dp_parts_create(core != NULL ? &core->parts : NULL, arena, dp_chunk_max_bytes(config));
 	dp_snapshot_create(core, arena, config);
 	dp_repair_create(core, arena, config);
+	store_packer_init(core != NULL ? &core->pack.packer : NULL, arena,
+			  config->geometry.stride_blocks);
 	dp_fetch_create(core, arena);
 	dp_hosted_create(core, sparse, config);
 	return core;

@@ -127,6 +127,7 @@ static void leave_shared(struct dp_core *core, struct dp_group *group)
 	if (core->install.group == group) /* the group keeps the buffer until the disk is done */
 		core->install = (struct dp_install){0};
 	dp_scrub_forget(core, group);
+	dp_pack_leave(core, group);
 	dp_reader_forget(core, group);
 }
 
@@ -155,6 +156,7 @@ static void vacate(struct dp_core *core, struct dp_group *group)
 			core->readers[r].group = NULL;
 	}
 	dp_snapshot_release(core, group);
+	dp_pack_forget(core, group);
 	index_remove(core, group->config.group);
 	clear_place(core, group);
 	core->hosted.closing--;

@@ -37,6 +37,7 @@ qr_node_sources = files(
   'edge/send.c',
   'group/apply.c',
   'group/group.c',
+  'group/pack.c',
   'group/reader.c',
   'group/recover.c',
   'group/rest.c',

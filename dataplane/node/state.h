@@ -9,6 +9,7 @@
 #include "dataplane/node/cluster/support.h"
 #include "dataplane/node/core.h"
 #include "dataplane/node/edge/guard.h"
+#include "dataplane/node/group/pack.h"
 #include "dataplane/node/leader/cleaning.h"
 #include "dataplane/node/repair/digest.h"
 #include "dataplane/node/repair/transfers.h"
@@ -237,6 +238,7 @@ struct dp_group {
 	struct dp_loss loss;
 	struct dp_stalls stalls;
 	struct dp_scrub_group scrubbed;
+	struct dp_pack_job packing;
 
 	struct dp_cached_log cached;
 	struct dp_cleaning cleaning;
@@ -378,6 +380,7 @@ struct dp_core {
 	struct dp_repair repair;
 	struct dp_install install;
 	struct dp_scrub scrub;
+	struct dp_pack pack;
 	struct dp_digests digests;
 
 	struct store_snapshot_buffer snapshot_buffer; /* the groups use it one at a time */

@@ -164,6 +164,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_read_pump(core);
 	dp_repair_pump(core);
 	dp_install_pump(core);
+	dp_pack_pump(core);
 	dp_digest_pump(core);
 	dp_clock_pump(core);
 	dp_layout_pump(core);
@@ -302,6 +303,7 @@ qr_ns dp_core_next_deadline(const struct dp_core *core)
 	deadline_ns = qr_earlier(deadline_ns, core->coordinator.due_ns);
 	deadline_ns = qr_earlier(deadline_ns, core->undecided_at_ns);
 	deadline_ns = qr_earlier(deadline_ns, dp_repair_deadline(core));
+	deadline_ns = qr_earlier(deadline_ns, dp_pack_deadline(core));
 	return qr_earlier(deadline_ns, dp_install_deadline(core));
 }
 

@@ -105,7 +105,7 @@ static bool is_idle(const struct store_log *log)
 	return !store_recovery_is_reading(log) && !store_slots_is_busy(log) &&
 	       log->writes.inflight == 0 && !log->segments.preparing && !log->segments.dropping &&
 	       !log->wipe.inflight && !log->zeros.inflight && !log->repair.inflight &&
-	       !log->give.inflight;
+	       !log->give.inflight && !store_pack_is_inflight(log);
 }
 
 enum qr_error store_install_end(struct store_log *log)

@@ -22,6 +22,8 @@
  *   recover_read.c, recover_slots.c  what it reads, and where it begins
  *   start.c     where the log begins: what was given up, and what is still there
  *   reuse.c     which reused files keep their old content
+ *   frames.c    reading and deleting frames
+ *   pack.c      replacing settled entries by frames
  *   reader.c    cold reads
  *   repair.c    entries that the disk has lost, written again
  */
@@ -29,6 +31,7 @@
 #define QR_STORE_ENGINE_INTERNAL_H
 
 #include "storage/engine/internal_start.h"
+#include "storage/engine/pack.h"
 #include "storage/engine/reader.h"
 
 #define STORE_WIPE_BLOCKS 64
@@ -49,6 +52,7 @@ enum store_part {
 	STORE_PART_DROP,
 	STORE_PART_GIVE,
 	STORE_PART_ZEROS,
+	STORE_PART_PACK,
 };
 
 static inline uint64_t store_tag(enum store_part part, uint32_t number)
@@ -291,6 +295,24 @@ void store_slots_enter_term(struct store_log *log, qr_term term);
 unsigned store_slots_poll(struct store_log *log, struct store_op *ret_op);
 void store_slots_complete(struct store_log *log, enum qr_error result);
 
+/* ---- pack.c ---- */
+
+struct store_packing {
+	struct store_packer *packer;  /* lent */
+	struct store_prefix gathered; /* the packer read this entry last, */
+	qr_block gathered_end;	      /* and the entry begins before this block */
+	qr_block redo_first;	      /* these spans have had repairs since they were packed */
+	qr_block redo_end;
+};
+
+/** True if the block is more likely to be in a frame than in its segment. */
+bool store_pack_is_likely(const struct store_log *log, qr_block block);
+/** A repair has put the block back into its segment. */
+void store_pack_again(struct store_log *log, qr_block block);
+bool store_pack_is_inflight(const struct store_log *log);
+unsigned store_pack_poll(struct store_log *log, struct store_op *ret_op);
+void store_pack_complete(struct store_log *log, enum qr_error result);
+
 /* ---- the log ---- */
 
 struct store_log {
@@ -319,6 +341,8 @@ struct store_log {
 	struct store_wipe wipe;
 	struct store_segments segments;
 	struct store_zeros zeros;
+	struct store_frames frames;
+	struct store_packing packing;
 	struct store_slots slots;
 	struct store_snapshots snapshots;
 	struct store_restore restore;

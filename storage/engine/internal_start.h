@@ -5,6 +5,7 @@
 #ifndef QR_STORE_ENGINE_INTERNAL_START_H
 #define QR_STORE_ENGINE_INTERNAL_START_H
 
+#include "storage/engine/frames.h"
 #include "storage/engine/recover.h"
 
 #define STORE_RECOVERY_AHEAD_MAX 3
@@ -112,6 +113,7 @@ struct store_repair {
 	qr_block block;
 	uint32_t blocks;
 	uint8_t *data; /* the caller's */
+	bool lacks_space;
 	bool wanted;
 	bool inflight;
 };
@@ -216,6 +218,10 @@ struct store_recovery {
 	uint64_t sync_next;	/* SYNC: the next segment, up to the tail's */
 	bool sync_inflight;
 	struct store_recovery_read reads[STORE_RECOVERY_AHEAD_MAX + 1];
+	struct store_unpack unpack;
+	bool unpack_inflight;
+	qr_block unpack_next; /* no frame is looked for again below this block */
+	qr_block framed_end;  /* a frame proves that the log was settled up to here */
 	struct store_tail tail;
 	qr_nodes voters; /* after the last entry; 0: those of the slots */
 	struct store_damage damage;
@@ -242,6 +248,8 @@ enum qr_error store_recovery_stride_state(struct store_log *log, uint64_t stride
  * the hole's own, so that the older part of the window stays as it is.
  */
 uint8_t *store_recovery_memory(const struct store_log *log, uint64_t stride);
+/** The segment lacks the next entry at `block`. True if recovery now looks for a frame. */
+bool store_recovery_unpack(struct store_log *log, qr_block block);
 /** Up to the last segment within reach of the end: zeros may lie behind it in a cache only. */
 bool store_recovery_wants_sync(const struct store_log *log);
 /** Whether the disk still reads into the window. */

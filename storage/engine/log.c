@@ -55,6 +55,7 @@ struct store_extent store_log_restart(struct store_log *log)
 	store_index_restart(&log->index, &before.index);
 	return (struct store_extent){.first = before.segments.first,
 				     .count = before.segments.end - before.segments.first,
+				     .frames_end = before.frames.end,
 				     .from = before.last.block,
 				     .until = before.segments.ready};
 }
@@ -138,6 +139,8 @@ unsigned store_log_poll(struct store_log *log, struct store_op *ops, unsigned ma
 		taken += store_snapshot_poll(log, &ops[taken]);
 	if (taken < max)
 		taken += store_give_poll(log, &ops[taken]);
+	if (taken < max)
+		taken += store_pack_poll(log, &ops[taken]);
 	return taken;
 }
 
@@ -187,6 +190,9 @@ void store_log_complete(struct store_log *log, const struct store_completion *co
 		break;
 	case STORE_PART_REPAIR:
 		store_repair_complete(log, completion->result);
+		break;
+	case STORE_PART_PACK:
+		store_pack_complete(log, completion->result);
 		break;
 	case STORE_PART_GIVE:
 		store_give_complete(log, completion->result);

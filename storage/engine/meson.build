@@ -2,11 +2,13 @@
 
 qr_store_engine_sources = files(
   'compare.c',
+  'frames.c',
   'give.c',
   'index.c',
   'install.c',
   'layout.c',
   'log.c',
+  'pack.c',
   'place.c',
   'reader.c',
   'recover.c',

@@ -17,6 +17,7 @@ struct store_extent {
 	qr_block from;
 	qr_block until;
 	qr_block taken;	      /* about so far they take space, written or not. 0: unknown */
+	uint64_t frames_end;  /* no segment from this one on has a file of frames */
 	bool has_no_snapshot; /* all their files are empty; false: some may be */
 };
 
@@ -57,13 +58,15 @@ struct store_op {
 	bool zeros;	     /* PREPARE, FILL: write them; else it only reads as zeros */
 	bool keeps;	     /* PREPARE: the file of `recycled` keeps its old content */
 	bool is_vote;	     /* WRITE_SLOT: the first copy of a new hard state, such as a vote */
-	uint64_t tag;	     /* comes back */
-	qr_ns asked_ns;	     /* the loop's, which measures the device; comes back */
+	bool is_frame;	/* READ, WRITE, FREE, DROP: of the file of frames, which WRITE creates */
+	bool is_packed; /* FREE: a frame has these blocks. WRITE: they may be a hole */
+	uint64_t tag;	/* comes back */
+	qr_ns asked_ns; /* the loop's, which measures the device; comes back */
 };
 
 /**
  * Errors: QR_IO, QR_NO_SPACE; a read of a file or range that does not exist is QR_NOT_FOUND.
- * A short write is QR_IO. Nothing is retried below.
+ * A short write is QR_IO. FREE may be QR_UNSUPPORTED. Nothing is retried below.
  */
 struct store_completion {
 	enum store_op_kind kind;

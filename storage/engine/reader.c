@@ -16,6 +16,8 @@
  * A read that fails is done again in parts as small as what is wanted: what is not wanted yet, or
  * ever, costs nobody a sound entry.
  *
+ * An entry that the segment lacks may be in a frame (frames.c), whose entries then fill the ring.
+ *
  * An entry is given when its header, payload and padding hold, its position is right, and it is the
  * successor by chain of the one before. What was read ahead above the commit index may be cut off
  * meanwhile and replaced: then what the buffer holds is the past, and is read again. Where the
@@ -50,6 +52,10 @@ struct store_reader {
 	qr_block expected_end;	/* of what the user wants */
 	qr_block careful_until; /* a read failed: below this nothing is read that is not needed */
 	bool streams;		/* it gave an entry: who asks again wants what is behind it */
+	struct store_unpack unpack; /* while this wants blocks, the read is of a frame */
+	struct store_span unpacked; /* the blocks of the latest frame */
+	qr_block guessed_end;	    /* below these, a frame was looked for before the segment, */
+	qr_block missed_end;	    /* and after it */
 	uint64_t completions;
 	enum qr_error error; /* stays */
 
@@ -96,6 +102,13 @@ static uint32_t bounded(const struct store_reader *reader, uint32_t blocks)
 	return blocks < most ? blocks : most;
 }
 
+static void forget_frames(struct store_reader *reader)
+{
+	reader->unpack.wanted_blocks = 0;
+	reader->unpacked = (struct store_span){0};
+	reader->guessed_end = reader->missed_end = 0;
+}
+
 static void start(struct store_reader *reader, struct store_log *log, uint64_t tag)
 {
 	uint32_t strides = reader->buffer_blocks / log->stride_blocks;
@@ -114,6 +127,7 @@ static void start(struct store_reader *reader, struct store_log *log, uint64_t t
 	reader->streams = false;
 	reader->generation = log->generation;
 	reader->error = QR_OK;
+	forget_frames(reader);
 }
 
 /** Begin at a checkpoint, or right at an entry when it is still in the dense index. */
@@ -161,6 +175,7 @@ static void jump_to(struct store_reader *reader, struct store_checkpoint checkpo
 {
 	reader->streams = false;
 	reader->extent_blocks = bounded(reader, EXTENT_FIRST_BLOCKS);
+	reader->guessed_end = reader->missed_end = 0;
 	begin_at(reader, checkpoint);
 }
 
@@ -223,6 +238,7 @@ static void forget_what_was_cut(struct store_reader *reader)
 		return;
 	reader->generation = reader->log->generation;
 	reader->low = reader->high;
+	forget_frames(reader);
 	reader->state = is_inflight(reader) ? READ_VOID : READ_NONE;
 	reader->before.block = reader->behind;
 	if (reader->linked)
@@ -271,9 +287,15 @@ static void want(struct store_reader *reader, qr_block needed)
 /** The entry that is looked at is there: whether to read on behind it. */
 static bool reads_ahead(const struct store_reader *reader, qr_block end)
 {
-	return reader->streams && reader->high < reader->expected_end &&
+	return reader->streams && reader->high != reader->unpacked.end &&
+	       reader->high < reader->expected_end &&
 	       reader->high < end + (qr_block)EXTENTS_AHEAD * reader->extent_blocks &&
 	       reader->high + reader->extent_blocks <= reader->low + reader->ring_blocks;
+}
+
+static uint8_t *memory_of(const struct store_reader *reader, qr_block block)
+{
+	return reader->buffer + (size_t)(block % reader->ring_blocks) * QR_BLOCK_BYTES;
 }
 
 /** The bytes of [block, block + blocks), or NULL while they are being read. */
@@ -295,7 +317,7 @@ static const uint8_t *bytes_at(struct store_reader *reader, qr_block block, uint
 	}
 	if (end > reader->high)
 		return NULL;
-	return reader->buffer + (size_t)(block % reader->ring_blocks) * QR_BLOCK_BYTES;
+	return memory_of(reader, block);
 }
 
 uint32_t store_reader_wanted(const struct store_reader *reader)
@@ -319,15 +341,19 @@ unsigned store_reader_poll(struct store_reader *reader, struct store_op *ret_op)
 	forget_what_was_cut(reader);
 	if (reader->state != READ_WANTED)
 		return 0;
+	reader->state = READ_INFLIGHT;
+	if (reader->unpack.wanted_blocks != 0) {
+		*ret_op = store_unpack_op(reader->log, &reader->unpack, reader->tag);
+		return 1;
+	}
 	*ret_op = (struct store_op){
 		.kind = STORE_OP_READ,
-		.data = reader->buffer + (size_t)(at % reader->ring_blocks) * QR_BLOCK_BYTES,
+		.data = memory_of(reader, at),
 		.size_bytes = reader->read_blocks * QR_BLOCK_BYTES,
 		.blocks = reader->read_blocks,
 		.tag = reader->tag,
 	};
 	store_op_locate(reader->log, ret_op, at);
-	reader->state = READ_INFLIGHT;
 	if (reader->read_grows)
 		reader->extent_blocks = bounded(reader, 2 * reader->extent_blocks);
 	return 1;
@@ -344,6 +370,22 @@ static void fail(struct store_reader *reader, enum qr_error result)
 	reader->extent_blocks = bounded(reader, EXTENT_FIRST_BLOCKS);
 }
 
+static void complete_unpack(struct store_reader *reader, enum qr_error result)
+{
+	const struct store_frame *frame = &reader->unpack.frame;
+
+	result = store_unpack_complete(reader->log, &reader->unpack, result);
+	if (result == QR_AGAIN) {
+		reader->state = READ_WANTED;
+		reader->read_blocks = reader->unpack.wanted_blocks;
+	} else if (result == QR_OK) {
+		reader->low = reader->unpacked.first = frame->block;
+		reader->high = reader->unpacked.end = frame->block + frame->blocks;
+	} else if (result != QR_NOT_FOUND) {
+		reader->high = reader->low;
+	}
+}
+
 void store_reader_complete(struct store_reader *reader, const struct store_completion *completion)
 {
 	bool counts;
@@ -358,7 +400,9 @@ void store_reader_complete(struct store_reader *reader, const struct store_compl
 	reader->state = READ_NONE;
 	if (!counts)
 		return;
-	if (completion->result == QR_OK) {
+	if (reader->unpack.wanted_blocks != 0) {
+		complete_unpack(reader, completion->result);
+	} else if (completion->result == QR_OK) {
 		reader->high += reader->read_blocks;
 	} else {
 		fail(reader, completion->result);
@@ -406,6 +450,40 @@ static enum qr_error probe(struct store_reader *reader, qr_block block, uint32_t
 	return store_entry_verify(bytes, &expected, ret_entry);
 }
 
+/** Look for the frame that covers a block whose memory holds nothing of use. */
+static enum qr_error want_frame(struct store_reader *reader, qr_block block, qr_block *tried_end)
+{
+	uint8_t *memory = memory_of(reader, block);
+
+	if (is_inflight(reader))
+		return QR_AGAIN;
+	if (block < reader->low || block >= reader->high)
+		reader->low = reader->high = block;
+	*tried_end = block + 1;
+	reader->unpack = store_unpack_begin(block, memory, memory);
+	reader->state = READ_WANTED;
+	reader->read_blocks = reader->unpack.wanted_blocks;
+	return QR_AGAIN;
+}
+
+/** As probe, in the segment or in a frame. Trying the frame first only saves reading a hole. */
+static enum qr_error probe_copies(struct store_reader *reader, qr_block block, uint32_t blocks,
+				  struct store_entry *ret_entry, const uint8_t **ret_bytes)
+{
+	enum qr_error error;
+
+	if (reader->unpack.wanted_blocks != 0)
+		return QR_AGAIN;
+	if ((block < reader->low || block >= reader->high) && block >= reader->guessed_end &&
+	    store_pack_is_likely(reader->log, block))
+		return want_frame(reader, block, &reader->guessed_end);
+	error = probe(reader, block, blocks, ret_entry, ret_bytes);
+	if (error == QR_OK || error == QR_AGAIN || block < reader->missed_end ||
+	    !store_frames_may_cover(reader->log, block))
+		return error;
+	return want_frame(reader, block, &reader->missed_end);
+}
+
 /**
  * An entry that the index still has is where it says, and is that one. Without this a cut suffix
  * whose zeros the device has lost would be read in place of what replaced it: both are successors
@@ -417,7 +495,7 @@ static enum qr_error step_known(struct store_reader *reader, const struct store_
 	enum qr_error error;
 
 	reader->before.block = known->block;
-	error = probe(reader, known->block, known->blocks, ret_entry, ret_bytes);
+	error = probe_copies(reader, known->block, known->blocks, ret_entry, ret_bytes);
 	if (error == QR_OK && store_entry_digest(*ret_bytes) != known->digest)
 		return QR_STALE;
 	return error;
@@ -435,11 +513,11 @@ static enum qr_error step(struct store_reader *reader, struct store_entry *ret_e
 
 	if (known != NULL)
 		return step_known(reader, known, ret_entry, ret_bytes);
-	error = probe(reader, tail, 1, ret_entry, ret_bytes);
+	error = probe_copies(reader, tail, 1, ret_entry, ret_bytes);
 	if (error == QR_OK || error == QR_AGAIN || next == tail || reader->placed)
 		return error;
 	reader->before.block = next; /* a gap: do not look there again */
-	return probe(reader, next, 1, ret_entry, ret_bytes);
+	return probe_copies(reader, next, 1, ret_entry, ret_bytes);
 }
 
 static bool is_wanted(const struct store_reader *reader, const struct store_entry *entry)
@@ -510,6 +588,11 @@ struct store_missing store_reader_missing(const struct store_reader *reader)
 		missing.before.block = reader->behind;
 	}
 	return missing;
+}
+
+bool store_reader_has_unpacked(const struct store_reader *reader, qr_block block)
+{
+	return block >= reader->unpacked.first && block < reader->unpacked.end;
 }
 
 qr_index store_reader_index(const struct store_reader *reader)

@@ -50,6 +50,8 @@ void store_reader_complete(struct store_reader *reader, const struct store_compl
 QR_MUST_USE enum qr_error store_reader_next(struct store_reader *reader,
 					    struct store_location *ret_location,
 					    struct qr_span *ret_bytes);
+/** True if the entry that was just returned, at `block`, came from a frame. */
+bool store_reader_has_unpacked(const struct store_reader *reader, qr_block block);
 /** After QR_CORRUPT or QR_IO: the entry that it did not get. */
 struct store_missing store_reader_missing(const struct store_reader *reader);
 
@@ -81,5 +83,7 @@ QR_MUST_USE enum qr_error store_repair_write(struct store_log *log,
 					     const struct store_missing *missing, qr_block block,
 					     uint8_t *bytes, uint32_t entry_bytes);
 bool store_repair_is_busy(const struct store_log *log);
+/** True if the latest repair was of a packed entry, and the disk had no room for its blocks. */
+bool store_repair_lacks_space(const struct store_log *log);
 
 #endif

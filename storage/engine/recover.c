@@ -158,6 +158,8 @@ static enum qr_error begin_look(struct store_log *log, enum qr_error reason)
 	store_recovery_note_damage(log, log->last.block, reason);
 	if (log->last.index < log->slots.current.settled.index)
 		return miss(log, QR_CORRUPT);
+	if (log->last.block < recovery->framed_end)
+		return miss(log, QR_CORRUPT);
 	if (log->last.index < recovery->given && !is_refuted(log))
 		return miss(log, QR_CORRUPT); /* a write was lost: once more */
 	recovery->phase = STORE_RECOVERY_LOOK;
@@ -222,6 +224,8 @@ static enum qr_error adopt(struct store_log *log)
 		before.chain = entry.chain;
 	} else if (error == QR_AGAIN || error == QR_IO) {
 		return error;
+	} else if (store_recovery_unpack(log, log->last.block)) {
+		return QR_AGAIN;
 	} else if (slot->settled.index == slot->start.before) {
 		before = slot->settled;
 	} else {
@@ -254,6 +258,8 @@ static enum qr_error step_scan(struct store_log *log, struct store_recovered_ent
 		if (second == QR_OK)
 			return accept(log, &entry, ret_entry);
 	}
+	if (store_recovery_unpack(log, tail) || store_recovery_unpack(log, next))
+		return QR_AGAIN;
 	if (error == QR_NOT_FOUND || is_no_hole(second))
 		error = second;
 	if (is_no_hole(error) && !is_refuted(log)) {
@@ -393,6 +399,7 @@ void store_recover_begin(struct store_log *log, struct store_extent segments,
 	log->restore.is_empty = segments.has_no_snapshot;
 	store_restore_begin(log, false);
 	recovery->found = segments;
+	log->frames.end = segments.frames_end;
 	log->segments.first = segments.first;
 	log->segments.end = segments.first + segments.count;
 	recovery->phase = STORE_RECOVERY_SLOTS;
@@ -482,6 +489,7 @@ bool store_recover_again(struct store_log *log)
 	recovery->stride_count = /* what was given may lie anywhere */
 		store_segment_block(log, log->segments.end) / log->stride_blocks;
 	recovery->read_again = log->last.block;
+	recovery->unpack_next = 0;
 	recovery->damage = (struct store_damage){0};
 	recovery->phase = STORE_RECOVERY_SCAN;
 	return true;

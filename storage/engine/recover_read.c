@@ -4,6 +4,8 @@
 #include "consensus/base/assert.h"
 #include "storage/engine/internal.h"
 
+#define UNPACK_NUMBER (STORE_RECOVERY_AHEAD_MAX + 1) /* follows the numbers of the strides */
+
 static struct store_recovery_read *read_of(struct store_log *log, uint64_t stride)
 {
 	return &log->recovery.reads[stride % (log->recovery.ahead + 1)];
@@ -33,7 +35,33 @@ bool store_recovery_is_reading(const struct store_log *log)
 		if (log->recovery.reads[i].inflight)
 			return true;
 	}
-	return false;
+	return log->recovery.unpack_inflight;
+}
+
+/* The block may be part of a torn tail, so the header goes to the twin slot's unused memory. */
+bool store_recovery_unpack(struct store_log *log, qr_block block)
+{
+	struct store_recovery *recovery = &log->recovery;
+
+	if (block < recovery->unpack_next || !store_frames_may_cover(log, block) ||
+	    store_recovery_stride_state(log, block / log->stride_blocks) != QR_OK)
+		return false;
+	recovery->unpack_next = block + 1;
+	recovery->unpack = store_unpack_begin(block, store_window_at(log, block),
+					      log->slots.blocks + STORE_SLOT_BYTES);
+	return true;
+}
+
+static void complete_unpack(struct store_log *log, enum qr_error result)
+{
+	struct store_recovery *recovery = &log->recovery;
+	const struct store_frame *frame = &recovery->unpack.frame;
+
+	recovery->unpack_inflight = false;
+	if (store_unpack_complete(log, &recovery->unpack, result) == QR_NOT_FOUND)
+		return;
+	recovery->framed_end = frame->block + frame->blocks;
+	log->intact = recovery->read_again = log->last.block;
 }
 
 /** One past the last stride that may be asked for now. */
@@ -117,6 +145,11 @@ unsigned store_recovery_poll(struct store_log *log, struct store_op *ops, unsign
 		taken += store_segments_drop(log, &ops[taken]);
 	if (recovery->phase == STORE_RECOVERY_STATE && taken < max)
 		taken += store_restore_poll(log, &ops[taken]);
+	if (taken < max && recovery->unpack.wanted_blocks != 0 && !recovery->unpack_inflight) {
+		ops[taken++] = store_unpack_op(log, &recovery->unpack,
+					       store_tag(STORE_PART_RECOVERY, UNPACK_NUMBER));
+		recovery->unpack_inflight = true;
+	}
 	while (taken < max && recovery->stride_next < read_bound(log))
 		ask_stride(log, &ops[taken++]);
 	if (taken < max && store_recovery_wants_sync(log) && !recovery->sync_inflight) {
@@ -135,6 +168,10 @@ void store_recovery_complete(struct store_log *log, uint32_t number, enum qr_err
 {
 	struct store_recovery_read *read;
 
+	if (number == UNPACK_NUMBER) {
+		complete_unpack(log, result);
+		return;
+	}
 	QR_ASSERT(number <= log->recovery.ahead);
 	read = &log->recovery.reads[number];
 	QR_ASSERT(read->inflight);
@@ -169,7 +206,7 @@ enum qr_error store_recovery_stride_state(struct store_log *log, uint64_t stride
 
 	if (stride < log->recovery.stride_first || stride >= log->recovery.stride_count)
 		return QR_NOT_FOUND;
-	if (read->stride != stride || !read->done)
+	if (read->stride != stride || !read->done || log->recovery.unpack.wanted_blocks != 0)
 		return QR_AGAIN;
 	if (read->result == QR_OK)
 		return QR_OK;

@@ -228,6 +228,7 @@ static enum qr_error step_reset(struct store_log *log)
 	if (segments->first == segments->end) {
 		segments->first = segments->end = slot->start.segment;
 		recovery->found = (struct store_extent){0};
+		log->frames = (struct store_frames){0};
 	}
 	slot->reset = false;
 	if (segments->first > slot->start.segment) {

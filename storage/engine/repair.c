@@ -81,6 +81,11 @@ bool store_repair_is_busy(const struct store_log *log)
 	return log->repair.inflight || (goes_on && log->repair.wanted);
 }
 
+bool store_repair_lacks_space(const struct store_log *log)
+{
+	return log->repair.lacks_space;
+}
+
 unsigned store_repair_poll(struct store_log *log, struct store_op *ret_op)
 {
 	struct store_repair *repair = &log->repair;
@@ -93,6 +98,7 @@ unsigned store_repair_poll(struct store_log *log, struct store_op *ret_op)
 		return 0;
 	}
 	*ret_op = (struct store_op){.kind = store_write_kind(log),
+				    .is_packed = store_frames_may_cover(log, repair->block),
 				    .data = repair->data,
 				    .size_bytes = repair->blocks * QR_BLOCK_BYTES,
 				    .blocks = repair->blocks,
@@ -107,10 +113,15 @@ void store_repair_complete(struct store_log *log, enum qr_error result)
 {
 	QR_ASSERT(log->repair.inflight);
 	log->repair.inflight = false;
+	log->repair.lacks_space =
+		result == QR_NO_SPACE && store_frames_may_cover(log, log->repair.block);
+	if (log->repair.lacks_space)
+		return;
 	if (result != QR_OK) {
 		store_log_poison(log);
 	} else {
 		log->counters.repairs++;
+		store_pack_again(log, log->repair.block);
 		/* The file may have more damage, which must not outlive its entries. */
 		store_reuse_forbid(log, log->repair.block + log->repair.blocks);
 		if (store_is_mending(log)) /* from now on it must be there */

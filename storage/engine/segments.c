@@ -33,7 +33,7 @@
 #define BUSY_TICKS 30u /* a log counts as busy for so long after it was last not calm */
 
 /* What a completion is of. */
-enum { DROPPED_FIRST, DROPPED_LAST, GIVEN_BACK, FREED_PREFIX };
+enum { DROPPED_FIRST, DROPPED_LAST, GIVEN_BACK, FREED_PREFIX, DELETED_FRAMES };
 
 /* ---- how much ---- */
 
@@ -248,14 +248,30 @@ static unsigned drop(struct store_log *log, uint64_t segment, uint32_t which,
 	return 1;
 }
 
+/** True if a repair or the packer is changing a file, which may have expired meanwhile. */
+static bool is_rewriting(const struct store_log *log)
+{
+	return log->repair.inflight || store_pack_is_inflight(log);
+}
+
+static bool delete_frames(struct store_log *log, qr_block end, struct store_op *ret_op)
+{
+	if (log->segments.stuck || is_rewriting(log) || !store_frames_delete(log, end, ret_op))
+		return false;
+	ret_op->tag = store_tag(STORE_PART_DROP, DELETED_FRAMES);
+	log->segments.dropping = true;
+	return true;
+}
+
 unsigned store_segments_drop(struct store_log *log, struct store_op *ret_op)
 {
 	struct store_segments *segments = &log->segments;
 
-	/* What is being repaired may lie there. */
-	if (segments->dropping || segments->preparing || segments->stuck || log->repair.inflight)
+	if (segments->dropping || segments->preparing || segments->stuck || is_rewriting(log))
 		return 0;
 	QR_ASSERT(segments->first < segments->end);
+	if (delete_frames(log, store_segment_block(log, segments->first + 1), ret_op))
+		return 1;
 	return drop(log, segments->first, DROPPED_FIRST, ret_op);
 }
 
@@ -279,7 +295,7 @@ static unsigned free_prefix(struct store_log *log, struct store_op *ret_op)
 	qr_block end = log->origin.base.block;
 
 	if (end <= qr_later(from, segments->freed) || log->origin.segment >= segments->end ||
-	    log->repair.inflight)
+	    is_rewriting(log))
 		return 0;
 	if (!is_origin_stable(log) || store_slots_is_busy(log))
 		return 0;
@@ -332,6 +348,8 @@ void store_segments_dropped(struct store_log *log, uint32_t which, enum qr_error
 		log->counters.dropped++;
 	} else if (gone && which == DROPPED_LAST) {
 		segments->end--;
+	} else if (which == DELETED_FRAMES && (gone || result == QR_UNSUPPORTED)) {
+		store_frames_deleted(log, result);
 	} else if (!gone && which != FREED_PREFIX) { /* it only takes space: tried again later */
 		segments->stuck = true;
 	}
@@ -366,8 +384,11 @@ static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_o
 		blocks = step;
 	if (blocks > rest)
 		blocks = rest;
+	if (is_new && unneeded > 0 &&
+	    delete_frames(log, store_segment_block(log, segments->first + 1), ret_op))
+		return 1;
 	segments->preparing = true;
-	segments->recycling = is_new && unneeded > 0 && !log->repair.inflight;
+	segments->recycling = is_new && unneeded > 0 && !is_rewriting(log) && !segments->stuck;
 	keeps = segments->recycling && store_reuse_keeps(log, segments->first);
 	segments->step = keeps ? segment_blocks : (uint32_t)blocks;
 	*ret_op = (struct store_op){
@@ -417,6 +438,9 @@ unsigned store_segments_poll(struct store_log *log, struct store_op *ret_op)
 	judge(log);
 	if (unneeded > count_kept(log) && !segments->stuck)
 		return store_segments_drop(log, ret_op);
+	if (log->frames.end != 0 && is_origin_stable(log) && !store_slots_is_busy(log) &&
+	    delete_frames(log, store_origin_block(log), ret_op))
+		return 1;
 	if (free_prefix(log, ret_op) != 0)
 		return 1;
 	if (segments->goal < segments->asked)

@@ -44,7 +44,8 @@
 #define DOUBT_TERM_AT 168
 #define DOUBT_INDEX_AT 176
 #define ORIGIN_AT 184
-#define SLOT_USED_BYTES (ORIGIN_AT + 40)
+#define PACKED_END_AT 224
+#define SLOT_USED_BYTES (PACKED_END_AT + 8)
 
 _Static_assert(SLOT_USED_BYTES <= 512, "a slot lies in one sector");
 _Static_assert(STORE_SLOT_BYTES == QR_BLOCK_BYTES, "a slot is written as one block");
@@ -120,6 +121,8 @@ void store_slot_encode(uint8_t bytes[STORE_SLOT_BYTES], const struct store_slot 
 	store_put_u64(bytes + DOUBT_TERM_AT, slot->state.doubt.term);
 	store_put_u64(bytes + DOUBT_INDEX_AT, slot->state.doubt.index);
 	put_prefix(bytes + ORIGIN_AT, &slot->origin);
+	if (slot->format >= STORE_FORMAT_PACKED)
+		store_put_u64(bytes + PACKED_END_AT, slot->packed_end);
 	store_put_u32(bytes + CRC_AT, qr_crc32c(0, bytes, STORE_SLOT_BYTES));
 }
 
@@ -175,6 +178,8 @@ static bool is_well_formed(const struct store_slot *slot)
 	if (slot->format < STORE_FORMAT_PACKED &&
 	    (slot->origin.index != 0 || (slot->start.segment == 0 && slot->start.before != 0)))
 		return false;
+	if (slot->packed_end > (slot->format < STORE_FORMAT_PACKED ? 0 : STORE_COUNT_MAX))
+		return false;
 	if (!is_empty_or_not(&slot->origin) || slot->origin.index > slot->start.before ||
 	    slot->origin.block > slot->settled.block + slot->geometry.stride_blocks)
 		return false;
@@ -208,6 +213,7 @@ static bool read_fields(struct qr_reader *reader, struct store_slot *slot, uint3
 	slot->state.doubt.term = qr_read_u64(reader);
 	slot->state.doubt.index = qr_read_u64(reader);
 	read_prefix(reader, &slot->origin);
+	slot->packed_end = qr_read_u64(reader);
 	return reserved == 0;
 }
 

@@ -65,6 +65,8 @@ struct store_slot {
 	enum store_format format; /* the highest that this replica has stored; it never falls */
 	/* Segments below this one are zeroed before reuse. Stored from STORE_FORMAT_HASHED on. */
 	uint64_t reusable_from;
+	/* The packer has dealt with the spans before this block. Stored from format 4 on. */
+	qr_block packed_end;
 	/* From format 4 on, the entries up to here may have lost their blocks. Term 0: the term and
 	 * the chain are unknown. */
 	struct store_prefix origin;

@@ -42,6 +42,7 @@
 #define IDENTITY_NAME "node"
 #define PROBE_NAME "probe.tmp"
 #define SEGMENT_SUFFIX ".seg"
+#define FRAMES_SUFFIX ".pack"
 #define STATE_BYTES ((size_t)STORE_SLOTS * STORE_SLOT_BYTES)
 #define DIRECTORY_MODE 0750
 #define RINGS_END_MS 30000u
@@ -90,6 +91,12 @@ void store_group_name(char *name, qr_group group)
 void store_segment_name(char *name, uint64_t segment)
 {
 	(void)snprintf(name, STORE_NAME_BYTES, "%016llx" SEGMENT_SUFFIX,
+		       (unsigned long long)segment);
+}
+
+void store_frames_name(char *name, uint64_t segment)
+{
+	(void)snprintf(name, STORE_NAME_BYTES, "%016llx" FRAMES_SUFFIX,
 		       (unsigned long long)segment);
 }
 
@@ -587,6 +594,10 @@ static enum qr_error scan_group(int folder, const char *name, struct store_exten
 	while ((entry = readdir(stream)) != NULL) {
 		if (ends_with(entry->d_name, IO_TEMPORARY_SUFFIX))
 			(void)unlinkat(folder, entry->d_name, 0);
+		segment = strtoull(entry->d_name, NULL, 16);
+		if (ends_with(entry->d_name, FRAMES_SUFFIX) && segment >= found.frames_end &&
+		    segment < STORE_SEGMENTS_MAX)
+			found.frames_end = segment + 1;
 		if (!parse_segment(entry->d_name, &segment))
 			continue;
 		found.count++;

@@ -104,28 +104,33 @@ void io_files_drop(struct store_io *io, uint32_t group)
 	io->groups[group].hint = IO_NONE;
 }
 
-static void name_file(char *name, uint64_t segment)
+void io_file_name(char *name, uint64_t segment)
 {
 	if (segment >= IO_SNAPSHOT_SEGMENT) {
 		store_snapshot_name(name, (uint32_t)(segment - IO_SNAPSHOT_SEGMENT));
+	} else if (segment >= IO_FRAMES_SEGMENT) {
+		store_frames_name(name, segment - IO_FRAMES_SEGMENT);
 	} else {
 		store_segment_name(name, segment);
 	}
 }
 
 /** Opening over a slot of the table closes what was in it. */
-static void open_segment(struct store_io *io, uint32_t number, uint32_t group, uint64_t segment)
+static void open_segment(struct store_io *io, uint32_t number, uint32_t group,
+			 const struct store_op *op)
 {
+	bool creates = op->is_frame && op->kind == STORE_OP_WRITE;
 	struct io_file *file = &io->files[number];
-	int flags = O_RDWR | (io->features.direct ? O_DIRECT : 0);
+	int flags = O_RDWR | (io->features.direct ? O_DIRECT : 0) | (creates ? O_CREAT : 0);
 	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_OPEN, number);
 
 	*file = (struct io_file){.state = IO_FILE_OPENING,
 				 .group = group,
-				 .segment = segment,
+				 .segment = io_file_of(op),
 				 .waiters = {IO_NONE, IO_NONE}};
-	name_file(file->name, segment);
-	io_uring_prep_openat_direct(sqe, io->groups[group].fd, file->name, flags, 0,
+	io_file_name(file->name, file->segment);
+	io_uring_prep_openat_direct(sqe, io->groups[group].fd, file->name, flags,
+				    creates ? IO_FILE_MODE : 0,
 				    (unsigned)io_file_number(io, number));
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_OPEN, number));
 	io->groups[group].hint = number;
@@ -137,17 +142,23 @@ static bool is_snapshot(enum store_op_kind kind)
 	       kind == STORE_OP_SYNC_SNAPSHOT;
 }
 
+uint64_t io_file_of(const struct store_op *op)
+{
+	if (op->is_frame)
+		return IO_FRAMES_SEGMENT + op->segment;
+	return op->segment + (is_snapshot(op->kind) ? IO_SNAPSHOT_SEGMENT : 0);
+}
+
 void io_files_use(struct store_io *io, uint32_t request)
 {
 	const struct store_op *op = &io->requests[request].op;
-	uint64_t segment = op->segment + (is_snapshot(op->kind) ? IO_SNAPSHOT_SEGMENT : 0);
 	uint32_t group = io->requests[request].group;
-	uint32_t number = find(io, group, segment);
+	uint32_t number = find(io, group, io_file_of(op));
 	struct io_file *file;
 
 	if (number == IO_NONE) {
 		number = io_files_claim(io);
-		open_segment(io, number, group, segment);
+		open_segment(io, number, group, op);
 	}
 	file = &io->files[number];
 	file->pins++;

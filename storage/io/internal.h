@@ -34,6 +34,8 @@
 #define IO_NONE UINT32_MAX
 /* The first snapshot file's place among the segments. */
 #define IO_SNAPSHOT_SEGMENT ((uint64_t)1 << 63)
+/* The same for the first file of frames. */
+#define IO_FRAMES_SEGMENT ((uint64_t)1 << 62)
 
 /** errno or a negated result of the ring, as an error of ours. */
 enum qr_error store_error_of(int number);
@@ -113,7 +115,7 @@ static inline uint64_t io_user_data(enum io_user user, uint32_t number)
 struct io_request {
 	struct store_op op;
 	char name[STORE_NAME_BYTES]; /* DROP: of the file */
-	bool unlinked;		     /* DROP: it has no name any more, and the folder is synced */
+	bool syncs_folder;	     /* its last step, after it has removed or created a name */
 	bool written;		     /* PREPARE, FILL: the space is written, asked for or not */
 	bool journaled;
 	enum qr_error result;
@@ -144,6 +146,7 @@ struct io_file {
 	uint64_t segment; /* or a snapshot file, from IO_SNAPSHOT_SEGMENT on */
 	uint32_t pins;	  /* operations that use it */
 	uint64_t used;	  /* when last: the smallest is replaced first */
+	bool is_named;	  /* frames: the folder was synced since the file was opened */
 	struct io_list waiters;
 	char name[STORE_NAME_BYTES];
 };
@@ -234,6 +237,9 @@ static inline int io_file_number(const struct store_io *io, uint32_t file)
 	return (int)(io->group_count + file);
 }
 
+/** The file of an operation, as in io_file.segment. */
+uint64_t io_file_of(const struct store_op *op);
+void io_file_name(char *name, uint64_t segment);
 /** Have the segment of a request opened: the request starts now, or when that is done. */
 void io_files_use(struct store_io *io, uint32_t request);
 void io_files_opened(struct store_io *io, uint32_t number, int result);
@@ -249,8 +255,8 @@ void io_files_closed(struct store_io *io, uint32_t number);
 void io_files_drop(struct store_io *io, uint32_t group);
 
 void io_drop_begin(struct store_io *io, uint32_t number);
-/** A step of it is done. @return false: that was the last one. */
-bool io_drop_go_on(struct store_io *io, uint32_t request, int result);
+/** A step of a request is done. True if the request goes on, to make a name durable. */
+bool io_sync_name(struct store_io *io, uint32_t request, int result);
 /** True if one fallocate does all of this FILL, so that it need not wait for other groups. */
 bool io_fill_only_allocates(const struct store_io *io, const struct store_op *op);
 void io_prepare_begin(struct store_io *io, uint32_t request);

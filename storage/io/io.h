@@ -19,6 +19,7 @@
  *   DIR/group-%08x/state                two hard-state slots
  *   DIR/group-%08x/snapshot-%u          snapshots, by turns; empty until they are used
  *   DIR/group-%08x/%016x.seg            segments, by number
+ *   DIR/group-%08x/%016x.pack           the frames of a segment, if it has any
  *   DIR/group-%08x/ *.tmp               something half made: removed at start
  */
 #ifndef QR_STORE_IO_IO_H
@@ -205,6 +206,7 @@ void store_group_files_close(struct store_group_files *files);
 #define STORE_NAME_BYTES 32
 void store_group_name(char *name, qr_group group);
 void store_segment_name(char *name, uint64_t segment);
+void store_frames_name(char *name, uint64_t segment);
 void store_snapshot_name(char *name, uint32_t number);
 #define STORE_STATE_NAME "state"
 

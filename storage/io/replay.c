@@ -263,7 +263,7 @@ void store_replay_overlay(const struct store_replay *replay, qr_group group,
 	enum store_record_kind kind =
 		op->kind == STORE_OP_READ ? STORE_RECORD_SEGMENT : STORE_RECORD_SLOT;
 
-	if (replay == NULL)
+	if (replay == NULL || op->is_frame)
 		return;
 	for (size_t i = find_items(replay, group); is_of_group(replay, i, group); i++) {
 		const struct store_record *record = &replay->items[i].record;

@@ -274,13 +274,19 @@ unsigned store_io_submit(struct store_io *io, const struct store_op *ops, unsign
 
 /* ---- completion ---- */
 
-static enum qr_error result_of(const struct store_op *op, int result)
+static enum qr_error result_of(const struct io_request *request, int result)
 {
+	const struct store_op *op = &request->op;
+
+	if (op->kind == STORE_OP_FREE && result == -EOPNOTSUPP)
+		return QR_UNSUPPORTED;
 	if (result < 0)
 		return store_error_of(-result);
-	if (is_sync(op->kind) || op->kind == STORE_OP_DROP || op->kind == STORE_OP_FREE ||
+	if (is_sync(op->kind) || request->syncs_folder || op->kind == STORE_OP_FREE ||
 	    op->kind == STORE_OP_FILL || (uint32_t)result == op->size_bytes)
 		return QR_OK;
+	if (is_write(op->kind) && (op->is_frame || op->is_packed))
+		return QR_NO_SPACE;			  /* only a part of the hole got space */
 	return is_write(op->kind) ? QR_IO : QR_NOT_FOUND; /* short: the file ends too soon */
 }
 
@@ -291,14 +297,13 @@ static void handle(struct store_io *io, uint64_t user_data, int result)
 	switch ((enum io_user)(user_data >> 32)) {
 	case IO_USER_REQUEST:
 		QR_ASSERT(number <= io->depth);
-		if (io->requests[number].op.kind == STORE_OP_DROP &&
-		    io_drop_go_on(io, number, result))
+		if (io_sync_name(io, number, result))
 			break;
 		if (io->requests[number].op.kind == STORE_OP_FILL && result < 0) {
 			io_prepare_begin(io, number); /* it knows other ways to get space */
 			break;
 		}
-		io_request_finish(io, number, result_of(&io->requests[number].op, result));
+		io_request_finish(io, number, result_of(&io->requests[number], result));
 		break;
 	case IO_USER_OPEN:
 		QR_ASSERT(number < io->file_count);

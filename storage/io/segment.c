@@ -267,20 +267,28 @@ void io_drop_begin(struct store_io *io, uint32_t number)
 	uint32_t group = request->group;
 	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_REQUEST, number);
 
-	io_files_forget(io, group, request->op.segment);
-	store_segment_name(request->name, request->op.segment);
+	io_files_forget(io, group, io_file_of(&request->op));
+	io_file_name(request->name, io_file_of(&request->op));
 	io_uring_prep_unlinkat(sqe, io->groups[group].fd, request->name, 0);
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_REQUEST, number));
 }
 
-bool io_drop_go_on(struct store_io *io, uint32_t number, int result)
+bool io_sync_name(struct store_io *io, uint32_t number, int result)
 {
 	struct io_request *request = &io->requests[number];
+	const struct store_op *op = &request->op;
 	struct io_uring_sqe *sqe;
 
-	if (request->unlinked || result < 0)
+	if (op->is_frame && op->kind == STORE_OP_WRITE) {
+		struct io_file *file = &io->files[request->file];
+
+		file->is_named = file->is_named || (request->syncs_folder && result == 0);
+		if (file->is_named || result != (int)op->size_bytes)
+			return false;
+	} else if (op->kind != STORE_OP_DROP || request->syncs_folder || result < 0) {
 		return false;
-	request->unlinked = true;
+	}
+	request->syncs_folder = true;
 	sqe = io_sqe(io, IO_USER_REQUEST, number);
 	io_uring_prep_fsync(sqe, io->groups[request->group].fd, 0);
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_REQUEST, number));

@@ -30,6 +30,9 @@ struct store_journal_group {
 	uint64_t first;	      /* no dirty record lies before this position, */
 	uint64_t low;	      /* or is for a block below this one */
 	uint64_t high;	      /* one past the highest block of the replayable records */
+	uint64_t floor;	      /* no replayable record is for a block below this one, */
+	uint64_t next_floor;  /* or below this one, */
+	uint64_t floor_tail;  /* once the proven tail has reached this position */
 	uint64_t records_end; /* one past the position of the last record; 0: none */
 	uint64_t void_end;    /* the same for a VOID record after that one */
 	qr_ns since_ns;	      /* when it became dirty */

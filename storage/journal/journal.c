@@ -311,6 +311,23 @@ static bool count_writer(struct store_journal *journal, struct store_journal_gro
 	       journal->writers_before >= journal->parameters.writers_min;
 }
 
+static uint64_t floor_of(const struct store_journal *journal,
+			 const struct store_journal_group *group)
+{
+	return group->floor_tail <= journal->proven.tail ? group->next_floor : group->floor;
+}
+
+/** The group is about to get a record for this block. */
+static void raise_floor(const struct store_journal *journal, struct store_journal_group *group,
+			uint64_t block)
+{
+	if (group->high != 0 && group->floor_tail > journal->proven.tail)
+		return;
+	group->floor = group->high != 0 ? group->next_floor : block;
+	group->next_floor = block;
+	group->floor_tail = group->records_end;
+}
+
 static void put_write(struct store_journal *journal, uint32_t number, qr_ns now_ns)
 {
 	const struct store_journal_request *request = &journal->requests[number];
@@ -332,6 +349,7 @@ static void put_write(struct store_journal *journal, uint32_t number, qr_ns now_
 	if (journal->oldest == STORE_JOURNAL_NONE)
 		journal->oldest = request->place;
 	if (!is_slot) {
+		raise_floor(journal, group, op_start(op));
 		group->low = group->low < op_start(op) ? group->low : op_start(op);
 		group->high = op_end(op);
 	}
@@ -388,6 +406,10 @@ static bool is_read(enum store_op_kind kind)
 static bool conflicts(const struct store_journal *journal, const struct store_journal_group *group,
 		      const struct store_op *op)
 {
+	if (op->is_frame) /* deleting frames relies on slots, which may be in the journal */
+		return op->data == NULL && is_replayable(journal, group);
+	if (op->kind == STORE_OP_FREE && op->is_packed && op_end(op) <= floor_of(journal, group))
+		return false;
 	if (op->kind == STORE_OP_READ)
 		return group->dirty != 0 && op_end(op) > group->low;
 	if (is_read(op->kind))
@@ -412,6 +434,8 @@ static bool may_take(struct store_journal *journal, struct store_journal_group *
 	bool is_slot = op->kind == STORE_OP_WRITE_SLOT;
 
 	if (op->kind != STORE_OP_WRITE && !is_slot)
+		return false;
+	if (op->is_frame || op->is_packed) /* a writeback must never lack space */
 		return false;
 	if (blocks > WRITE_BLOCKS_MAX) {
 		group->direct_left = DIRECT_WRITES + 1;

@@ -39,6 +39,7 @@ struct tool_reads {
 	/* The thread's own. */
 	int segment_fd;
 	uint64_t segment_open; /* the number of what segment_fd is */
+	bool is_frame;
 };
 
 enum qr_error tool_read_at(int fd, const struct store_op *op)
@@ -59,22 +60,24 @@ enum qr_error tool_read_at(int fd, const struct store_op *op)
 	return QR_OK;
 }
 
-static int open_segment(int folder, uint64_t segment)
+static int open_segment(int folder, const struct store_op *op)
 {
 	char name[STORE_NAME_BYTES];
 	int fd;
 
-	store_segment_name(name, segment);
+	(op->is_frame ? store_frames_name : store_segment_name)(name, op->segment);
 	fd = openat(folder, name, O_RDONLY | O_DIRECT | O_CLOEXEC);
 	return fd < 0 && errno == EINVAL ? openat(folder, name, O_RDONLY | O_CLOEXEC) : fd;
 }
 
 static enum qr_error read_segment(struct tool_reads *reads, const struct store_op *op)
 {
-	if (reads->segment_fd < 0 || reads->segment_open != op->segment) {
+	if (reads->segment_fd < 0 || reads->segment_open != op->segment ||
+	    reads->is_frame != op->is_frame) {
 		if (reads->segment_fd >= 0)
 			(void)close(reads->segment_fd);
-		reads->segment_fd = open_segment(reads->folder, op->segment);
+		reads->segment_fd = open_segment(reads->folder, op);
+		reads->is_frame = op->is_frame;
 		reads->segment_open = op->segment;
 		if (reads->segment_fd < 0)
 			return errno == ENOENT ? QR_NOT_FOUND : QR_IO;

@@ -275,6 +275,7 @@ enum qr_error tool_replica_begin(const struct tool_directory *directory,
 		return error;
 	if (replica->slot.reset) /* those that are there are of another log */
 		segments.count = 0;
+	segments.frames_end = segments.first + segments.count; /* a running node may add frames */
 	/* All of it is looked at, whatever a snapshot says. */
 	store_recover_begin(replica->log, segments, NULL);
 	if (before->index > 0)

@@ -48,6 +48,7 @@ static void add_counts(struct judge_counts *to, const struct judge_counts *from)
 	to->disks += from->disks;
 	to->logs += from->logs;
 	to->restored += from->restored;
+	to->packed += from->packed;
 	to->trimmed += from->trimmed;
 	to->exchanged += from->exchanged;
 	to->replayed += from->replayed;

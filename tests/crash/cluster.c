@@ -30,6 +30,7 @@
 #define RETRANSMIT_NS 2000000
 #define RECLAIM_NS 5000000
 #define RETENTION_HOLD_NS 10000000 /* one that was down for longer gets a snapshot */
+#define PACK_DELAY_NS 1000000
 #define SPANS_MAX 32
 
 static qr_ns clock_of(clockid_t id)
@@ -88,6 +89,7 @@ static struct dp_core_config config_of(struct cluster *cluster, qr_node node)
 		.election_timeout_ns = cluster_ns(cluster, ELECTION_NS),
 		.heartbeat_interval_ns = cluster_ns(cluster, HEARTBEAT_NS),
 		.retransmit_min_ns = cluster_ns(cluster, RETRANSMIT_NS),
+		.pack_delay_ns = cluster->packs ? PACK_DELAY_NS : 0,
 		.retention_hold_ns = cluster_ns(cluster, RETENTION_HOLD_NS),
 		.reclaim_ns = round->segment_blocks > round->stride_blocks
 				      ? cluster_ns(cluster, RECLAIM_NS)
@@ -368,6 +370,8 @@ static void note_asked(struct cluster_node *self, const struct store_op *op)
 {
 	bool is_durable = op->kind == STORE_OP_WRITE || op->kind == STORE_OP_WRITE_SLOT;
 
+	if (op->is_frame)
+		return;
 	if (is_durable || op->kind == STORE_OP_WRITE_LAZY)
 		put_write(self, TAPE_ASKED, op);
 	QR_ASSERT(self->write_count < CLUSTER_DEPTH);
@@ -397,9 +401,10 @@ static void reap(struct cluster *cluster, qr_node node)
 		return;
 	count = store_io_reap(self->io, completions, CLUSTER_OPS_MAX);
 	for (unsigned i = 0; i < count; i++) {
-		/* Recording needs a disk that works; only a snapshot may not be there yet. */
+		/* Recording needs a disk that works; only snapshots and frames may be missing. */
 		QR_ASSERT(completions[i].result == QR_OK ||
-			  completions[i].kind == STORE_OP_READ_SNAPSHOT);
+			  completions[i].kind == STORE_OP_READ_SNAPSHOT ||
+			  (completions[i].result == QR_NOT_FOUND && cluster->packs));
 		self->saving -= completions[i].kind == STORE_OP_WRITE_SNAPSHOT;
 		note_stored(self, &completions[i]);
 		dp_core_complete(self->core, &completions[i], cluster->now_ns);

@@ -62,6 +62,7 @@ struct cluster_packet {
 typedef void (*cluster_receive)(void *context, struct qr_span datagram, qr_ns now_ns);
 
 struct cluster {
+	bool packs;
 	struct tape_round round;
 	struct media *media; /* [1..TAPE_NODES] */
 	struct dp_group_config groups[CLUSTER_GROUPS_MAX];

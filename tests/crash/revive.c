@@ -33,6 +33,7 @@ struct running {
 
 /** The files of a group in the image. */
 struct files {
+	const struct media *media;
 	uint32_t state; /* MEDIA_NONE: a new group */
 	uint32_t snapshots[STORE_SNAPSHOTS];
 	uint32_t folder;
@@ -124,6 +125,7 @@ static void begin_revived(struct revived *revived)
 	revived->invented = false;
 	revived->remains = false;
 	revived->trimmed = false;
+	revived->packed = false;
 	revived->base = 0;
 	revived->wrong = NULL;
 	revived->missing = 0;
@@ -231,6 +233,14 @@ static bool ask(struct revive *revive, qr_group group, struct revived *revived)
 
 /* ---- over the image in memory ---- */
 
+static uint32_t frames_of(const struct files *files, uint64_t segment)
+{
+	char name[STORE_NAME_BYTES];
+
+	store_frames_name(name, segment);
+	return media_find(files->media, files->folder, name);
+}
+
 /** @return false: the disk code would refuse the directory. */
 static bool find_files(const struct revive *revive, qr_group group, struct files *files)
 {
@@ -240,6 +250,7 @@ static bool find_files(const struct revive *revive, qr_group group, struct files
 	uint64_t first = UINT64_MAX;
 	uint64_t count = 0;
 
+	files->media = media;
 	files->state = MEDIA_NONE;
 	for (uint32_t s = 0; s < STORE_SNAPSHOTS; s++)
 		files->snapshots[s] = MEDIA_NONE;
@@ -273,6 +284,10 @@ static bool find_files(const struct revive *revive, qr_group group, struct files
 			return false;
 	}
 	files->extent = (struct store_extent){.first = count == 0 ? 0 : first, .count = count};
+	for (uint64_t s = 0; s < count; s++) {
+		if (frames_of(files, first + s) != MEDIA_NONE)
+			files->extent.frames_end = first + s + 1;
+	}
 	if (files->state == MEDIA_NONE)
 		return count == 0;
 	return media_file(media, files->state)->size_bytes == STATE_BYTES;
@@ -297,7 +312,7 @@ static uint32_t file_of(const struct files *files, const struct store_op *op)
 		return files->state;
 	if (op->kind == STORE_OP_READ_SNAPSHOT || op->kind == STORE_OP_SYNC_SNAPSHOT)
 		return files->snapshots[op->segment];
-	return segment_of(files, op->segment);
+	return op->is_frame ? frames_of(files, op->segment) : segment_of(files, op->segment);
 }
 
 static enum qr_error read_image(const struct revive *revive, const struct files *files,
@@ -334,6 +349,12 @@ static void drop(struct revive *revive, struct files *files, struct running *run
 {
 	struct tape_op unlink = {.kind = TAPE_OP_UNLINK, .folder = files->folder};
 
+	if (running->op.is_frame) {
+		store_frames_name(unlink.name, running->op.segment);
+		running->effect = revive->list->count;
+		(void)media_write(revive->media, revive->list, &unlink);
+		return;
+	}
 	QR_ASSERT(files->extent.count > 0 && running->op.segment == files->extent.first);
 	store_segment_name(unlink.name, running->op.segment);
 	running->effect = revive->list->count;
@@ -413,6 +434,27 @@ static bool has_remains(const struct revive *revive, qr_group group, const struc
 	return false;
 }
 
+/** Whether a frame of the image has the entry. `unpack` keeps the previous call's frame. */
+static bool is_in_frame(const struct revive *revive, const struct files *files,
+			const struct truth_version *version, struct store_unpack *unpack)
+{
+	static uint8_t span[STORE_SPAN_BLOCKS * QR_BLOCK_BYTES];
+	qr_block block = version->entry.block;
+	uint8_t *memory = span + (block - store_span_of(revive->log->stride_blocks, block).first) *
+					 QR_BLOCK_BYTES;
+	enum qr_error error = QR_OK;
+
+	if (block >= unpack->frame.block + unpack->frame.blocks)
+		*unpack = store_unpack_begin(block, memory, memory);
+	while (unpack->wanted_blocks != 0) {
+		const struct store_op op = store_unpack_op(revive->log, unpack, 0);
+
+		error = store_unpack_complete(revive->log, unpack, read_image(revive, files, &op));
+	}
+	return error == QR_OK &&
+	       memcmp(memory, version->bytes, store_entry_bytes(&version->entry)) == 0;
+}
+
 /**
  * An entry that was not read, for the snapshot stands for it, and that is not there; 0: none. What
  * lies in front of the log's origin may be gone.
@@ -421,6 +463,7 @@ static qr_index find_missing(const struct revive *revive, const struct files *fi
 			     const struct revived *revived)
 {
 	uint32_t segment_blocks = revive->truth->round.segment_blocks;
+	struct store_unpack unpack = {0};
 
 	for (qr_index i = store_log_origin(revive->log).index + 1; i <= revived->base; i++) {
 		const struct truth_version *version =
@@ -435,7 +478,8 @@ static qr_index find_missing(const struct revive *revive, const struct files *fi
 			return i;
 		file = media_file(revive->media, segment_of(files, segment));
 		if (at + size_bytes > file->size_bytes ||
-		    memcmp(file->data + at, version->bytes, size_bytes) != 0)
+		    (memcmp(file->data + at, version->bytes, size_bytes) != 0 &&
+		     !is_in_frame(revive, files, version, &unpack)))
 			return i;
 	}
 	return 0;
@@ -462,6 +506,7 @@ static void look_around(const struct revive *revive, qr_group group, const struc
 			struct revived *revived)
 {
 	revived->trimmed = files->extent.first > 0;
+	revived->packed = files->extent.frames_end != 0;
 	revived->remains = has_remains(revive, group, files);
 	if (revived->base == 0 || revived->wrong != NULL || revived->invented)
 		return;

@@ -287,6 +287,7 @@ bool story_record(struct tape *tape, const struct story_options *options,
 	tap_attach(tape, media);
 	tap_put(&(struct tape_event){.kind = TAPE_ROUND, .round = round});
 	cluster_init(&story->cluster, &round, options->path, media);
+	story->cluster.packs = !options->calm && round.seed % 3 != 0;
 	story->cluster.slow = (qr_node)below(story, TAPE_NODES + 1);
 	story->cluster.loss_permille = (uint32_t)below(story, 3) * 10;
 	story->start_ns = story->cluster.now_ns;

@@ -399,6 +399,8 @@ static void note_write(struct truth *truth, qr_node node, const struct truth_rol
 		return;
 	if (truth->groups[role->group].logs[node].slot.reset)
 		return; /* the segment belongs to the log that a snapshot has replaced */
+	if (op->data == NULL && block < truth->groups[role->group].logs[node].slot.settled.block)
+		return; /* the images must still yield punched entries */
 	forget(truth, &truth->groups[role->group].logs[node], block,
 	       block + op->size_bytes / QR_BLOCK_BYTES);
 }

@@ -7,6 +7,7 @@
 
 #include "consensus/base/assert.h"
 #include "storage/engine/internal.h"
+#include "tests/sim/frames.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"
@@ -42,6 +43,8 @@ void sim_disk_fini(struct sim_disk *disk)
 
 bool sim_disk_is_write(const struct store_op *op)
 {
+	if (op->is_frame)
+		return false;
 	return op->kind == STORE_OP_WRITE || op->kind == STORE_OP_WRITE_LAZY ||
 	       op->kind == STORE_OP_WRITE_SLOT || op->kind == STORE_OP_WRITE_SNAPSHOT;
 }
@@ -179,7 +182,7 @@ static bool is_unused(const struct sim_media *media, qr_group group, uint64_t se
 
 /** A segment is only given up when nobody writes to it any more. */
 /** A full disk has what was given back since. */
-static bool take_room(struct sim_world *world, struct sim_disk *disk, uint32_t blocks)
+bool sim_disk_take_room(struct sim_world *world, struct sim_disk *disk, uint32_t blocks)
 {
 	if (disk->full_until_ns <= world->now_ns) {
 		disk->freed_blocks = 0;
@@ -217,6 +220,9 @@ static void drop(struct sim_world *world, struct sim_disk *disk, qr_group group,
 				 (unsigned long)segment, group);
 		}
 	}
+	if (sim_media_has_segment(&disk->media, group, segment) &&
+	    disk->media.groups[group].segments[segment].frames != NULL)
+		sim_fail(world, 9, "a segment of group %u is dropped before its frames", group);
 	if (is_unused(&disk->media, group, segment)) {
 		sim_media_drop_last_segment(&disk->media, group);
 		return;
@@ -267,7 +273,8 @@ static enum qr_error prepare(struct sim_world *world, struct sim_disk *disk,
 		recycle(world, disk, op);
 		return QR_OK;
 	}
-	if (!take_room(world, disk, op->whole ? world->plan->geometry.segment_blocks : op->blocks))
+	if (!sim_disk_take_room(world, disk,
+				op->whole ? world->plan->geometry.segment_blocks : op->blocks))
 		return QR_NO_SPACE;
 	add_segment(disk, op);
 	return QR_OK;
@@ -331,8 +338,9 @@ static enum qr_error fill(struct sim_world *world, struct sim_disk *disk, const 
 	if (end <= segment->filled)
 		return QR_OK;
 	if (!segment->whole &&
-	    !take_room(world, disk,
-		       (op->whole ? world->plan->geometry.segment_blocks : end) - segment->filled))
+	    !sim_disk_take_room(world, disk,
+				(op->whole ? world->plan->geometry.segment_blocks : end) -
+					segment->filled))
 		return QR_NO_SPACE;
 	segment->filled = end;
 	segment->whole = segment->whole || op->whole;
@@ -443,6 +451,8 @@ static enum qr_error read_blocks(struct sim_world *world, struct sim_disk *disk,
 	for (uint32_t b = 0; b < op->blocks; b++) {
 		memcpy(op->data + (size_t)b * QR_BLOCK_BYTES,
 		       sim_media_at(&disk->media, sim_disk_place(op, b)), QR_BLOCK_BYTES);
+		if (sim_media_is_hole(&disk->media, sim_disk_place(op, b)))
+			memset(op->data + (size_t)b * QR_BLOCK_BYTES, 0, QR_BLOCK_BYTES);
 	}
 	if (disk->read_flip_until_ns > world->now_ns)
 		flip_returned(world, disk, op);
@@ -533,6 +543,13 @@ static enum qr_error write_blocks(struct sim_world *world, qr_node node,
 	if (flying->op.kind == STORE_OP_WRITE_SNAPSHOT &&
 	    !grow(disk, &flying->op, disk->full_until_ns > world->now_ns))
 		return QR_NO_SPACE;
+	if (sim_media_is_hole(&disk->media, sim_disk_place(&flying->op, 0))) {
+		if (flying->is_journaled)
+			sim_fail(world, 21, "node %u's journal takes a write that needs space",
+				 node);
+		if (!sim_disk_take_room(world, disk, flying->op.blocks))
+			return QR_NO_SPACE;
+	}
 	if (is_hole(disk, &flying->op))
 		sim_fail(world, 21, "node %u writes to a hole of group %u", node, flying->op.group);
 	if (memcmp(flying->bytes, flying->op.data, flying->op.size_bytes) != 0)
@@ -567,6 +584,8 @@ static enum qr_error carry_out(struct sim_world *world, qr_node node,
 {
 	struct sim_disk *disk = &world->nodes[node].disk;
 
+	if (sim_frames_handle(&flying->op))
+		return sim_frames_carry_out(world, node, &flying->op, 100);
 	switch (flying->op.kind) {
 	case STORE_OP_PREPARE:
 		return prepare(world, disk, &flying->op);
@@ -746,8 +765,11 @@ void sim_disk_crash(struct sim_world *world, qr_node node, bool power)
 		sim_point(world, sim_effect_of_op(flying->op.kind), SIM_FAILS_FLIGHT);
 		if (flying->is_journaled)
 			continue;
-		if (flying->op.kind == STORE_OP_PREPARE || flying->op.kind == STORE_OP_DROP ||
-		    flying->op.kind == STORE_OP_FILL || flying->op.kind == STORE_OP_FREE) {
+		if (sim_frames_handle(&flying->op)) {
+			(void)sim_frames_carry_out(world, node, &flying->op, share(world));
+		} else if (flying->op.kind == STORE_OP_PREPARE ||
+			   flying->op.kind == STORE_OP_DROP || flying->op.kind == STORE_OP_FILL ||
+			   flying->op.kind == STORE_OP_FREE) {
 			leave_segment(world, disk, &flying->op);
 		} else if (sim_disk_is_write(&flying->op)) {
 			leave_part(world, disk, flying, power);

@@ -25,6 +25,13 @@ struct sim_journal_count {
 	uint64_t lost_votes;
 };
 
+struct sim_frames_count {
+	uint64_t packed;
+	uint64_t damaged; /* reads */
+	uint64_t refused; /* by a full disk */
+	uint64_t deleted;
+};
+
 struct sim_disk_op {
 	struct store_op op;
 	uint8_t *bytes;	      /* writes: as they were when the write started */
@@ -73,6 +80,9 @@ bool sim_disk_finish(struct sim_world *world, qr_node node, struct sim_disk_op *
 void sim_disk_crash(struct sim_world *world, qr_node node, bool power);
 void sim_disk_op_free(struct sim_disk_op *op);
 
+/** False if the disk is full, and has not been given back so many blocks since. */
+bool sim_disk_take_room(struct sim_world *world, struct sim_disk *disk, uint32_t blocks);
+/** Frames do not count: frames.c has their rules. */
 bool sim_disk_is_write(const struct store_op *op);
 /** Where block `block` of an operation is. */
 struct sim_place sim_disk_place(const struct store_op *op, uint32_t block);

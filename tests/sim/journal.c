@@ -121,7 +121,7 @@ static void drop_if_current(struct sim_disk *disk, struct shadow *shadow)
 
 static void set_unsure(struct sim_disk *disk, const struct store_op *op, bool is_unsure)
 {
-	if (op->kind != STORE_OP_WRITE && op->kind != STORE_OP_WRITE_SLOT)
+	if (op->is_frame || (op->kind != STORE_OP_WRITE && op->kind != STORE_OP_WRITE_SLOT))
 		return;
 	for (uint32_t b = 0; b < op->blocks; b++) {
 		struct shadow *shadow = shadow_of(disk, sim_disk_place(op, b));
@@ -137,7 +137,7 @@ static void check_direct(struct sim_world *world, qr_node node, const struct sto
 	const struct sim_journal *journal = world->nodes[node].disk.journal;
 	struct sim_place first = sim_disk_place(op, 0);
 
-	for (uint32_t s = 0; s < journal->shadow_count; s++) {
+	for (uint32_t s = 0; !op->is_frame && s < journal->shadow_count; s++) {
 		struct sim_place place = journal->shadows[s].place;
 
 		if (place.group == first.group && place.segment == first.segment &&
@@ -414,6 +414,9 @@ static void replay(struct sim_world *world, qr_node node)
 
 			if (record->kind == STORE_RECORD_SLOT)
 				place.segment = SIM_SLOTS_SEGMENT;
+			if (sim_media_is_hole(&disk->media, place))
+				sim_fail(world, 21, "node %u's replay needs space for a hole",
+					 node);
 			store_record_expand(record, shadow_of(disk, place)->bytes);
 		}
 		world->count.journal.replayed += found[g].count;

@@ -37,12 +37,46 @@ static void forget_all(struct sim_images *images)
 		forget(images, images->count - 1);
 }
 
+void sim_media_drop_frames(struct sim_segment *segment)
+{
+	sim_free(segment->frames);
+	sim_free(segment->packed);
+	segment->frames = NULL;
+	segment->packed = NULL;
+}
+
+static struct sim_packed *packed_of(const struct sim_media *media, struct sim_place place)
+{
+	struct sim_packed *packed =
+		sim_media_has_segment(media, place.group, place.segment)
+			? media->groups[place.group].segments[place.segment].packed
+			: NULL;
+
+	return packed != NULL ? &packed[place.block] : NULL;
+}
+
+bool sim_media_is_hole(const struct sim_media *media, struct sim_place place)
+{
+	const struct sim_packed *packed = packed_of(media, place);
+
+	return packed != NULL && packed->is_hole;
+}
+
+static void fill_hole(const struct sim_media *media, struct sim_place place)
+{
+	struct sim_packed *packed = packed_of(media, place);
+
+	if (packed != NULL)
+		packed->is_hole = false;
+}
+
 static void free_segment(const struct sim_media *media, struct sim_segment *segment)
 {
 	for (uint32_t b = 0; b < media->segment_blocks; b++)
 		sim_free(segment->blocks[b]);
 	sim_free(segment->blocks);
 	segment->blocks = NULL;
+	sim_media_drop_frames(segment);
 }
 
 static void forget_segment(struct sim_images *images, qr_group group, uint32_t segment)
@@ -108,6 +142,8 @@ struct store_extent sim_media_extent(const struct sim_media *media, qr_group num
 		}
 		extent.from = (qr_block)(s - 1) * media->segment_blocks;
 	}
+	for (uint32_t s = group->segment_first; s < group->segment_count; s++)
+		extent.frames_end = group->segments[s].frames != NULL ? s + 1 : extent.frames_end;
 	return extent;
 }
 
@@ -276,6 +312,10 @@ static void forget_if_whole(struct sim_media *media, const struct sim_place *pla
 void sim_media_write(struct sim_media *media, struct sim_place place, const uint8_t *bytes,
 		     unsigned sectors, bool stable)
 {
+	if (sectors != ALL_SECTORS && sim_media_is_hole(media, place) &&
+	    find(&media->damage, &place) == NULL)
+		return; /* the frame is still the block's only sound copy */
+	fill_hole(media, place);
 	if (!stable && find(&media->cached, &place) == NULL) {
 		const struct sim_image *damage = find(&media->damage, &place);
 		bool repairs = damage != NULL && memcmp(damage->before, bytes, QR_BLOCK_BYTES) == 0;
@@ -325,12 +365,32 @@ void sim_media_cut_power(struct sim_media *media, struct qr_prng *prng)
 	forget_all(&media->cached);
 }
 
+bool sim_media_spread(struct sim_media *media, struct sim_place place)
+{
+	const struct sim_packed *packed = packed_of(media, place);
+	const struct sim_packed *all;
+
+	if (packed == NULL || packed->frame == 0 || find(&media->damage, &place) == NULL)
+		return false;
+	all = packed - place.block;
+	for (place.block = 0; place.block < media->segment_blocks; place.block++) {
+		if (!all[place.block].is_hole || all[place.block].frame != packed->frame ||
+		    find(&media->damage, &place) != NULL)
+			continue;
+		remember(&media->damage, place, sim_media_at(media, place), zeros)->life =
+			media->life;
+		put(media, place, zeros, ALL_SECTORS);
+	}
+	return true;
+}
+
 void sim_media_damage(struct sim_media *media, struct sim_place place, const uint8_t *bytes)
 {
 	if (find(&media->damage, &place) != NULL)
 		return;
 	remember(&media->damage, place, sim_media_at(media, place), bytes)->life = media->life;
 	put(media, place, bytes, ALL_SECTORS);
+	(void)sim_media_spread(media, place);
 }
 
 void sim_media_lose(struct sim_media *media, struct sim_place place, const uint8_t *bytes)
@@ -366,6 +426,7 @@ void sim_media_mend_at(struct sim_media *media, uint32_t number)
 {
 	const struct sim_image *image = &media->damage.images[number];
 
+	fill_hole(media, image->place);
 	if (is_between(media, image))
 		put(media, image->place, image->before, ALL_SECTORS);
 	forget(&media->damage, number);

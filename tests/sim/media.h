@@ -26,11 +26,18 @@ struct sim_place {
 	uint32_t block;	  /* in it */
 };
 
+struct sim_packed {
+	uint32_t frame; /* one more than the block at which the covering frame lies; 0: none */
+	bool is_hole;
+};
+
 struct sim_segment {
-	uint8_t **blocks; /* NULL: zeros */
-	uint32_t freed;	  /* so many blocks at its beginning take no space */
-	uint32_t filled;  /* so many are there; then comes a hole, */
-	bool whole;	  /* for which there is space, too */
+	uint8_t *frames;	   /* the file of frames; NULL: there is none */
+	struct sim_packed *packed; /* for each block, if there is such a file */
+	uint8_t **blocks;	   /* NULL: zeros */
+	uint32_t freed;		   /* so many blocks at its beginning take no space */
+	uint32_t filled;	   /* so many are there; then comes a hole, */
+	bool whole;		   /* for which there is space, too */
 };
 
 struct sim_image {
@@ -123,6 +130,11 @@ void sim_media_cut_power(struct sim_media *media, struct qr_prng *prng);
 void sim_media_damage(struct sim_media *media, struct sim_place place, const uint8_t *bytes);
 /** A write that never reached the place: it holds what it held. */
 void sim_media_lose(struct sim_media *media, struct sim_place place, const uint8_t *bytes);
+/** True if the block is damaged and has a frame. All holes of that frame are then damaged too. */
+bool sim_media_spread(struct sim_media *media, struct sim_place place);
+/** True if the block was packed and punched, so that the node reads zeros there (frames.c). */
+bool sim_media_is_hole(const struct sim_media *media, struct sim_place place);
+void sim_media_drop_frames(struct sim_segment *segment);
 /** Damage that nobody has overwritten since. */
 uint32_t sim_media_damage_count(const struct sim_media *media);
 void sim_media_mend(struct sim_media *media);

@@ -81,6 +81,7 @@ static void configure(struct sim_world *world, struct sim_node *node)
 		.checkpoints_max = 64,
 		.snapshot_blocks = plan->snapshot_blocks,
 		.scrub_bytes_per_second = plan->scrub_bytes_per_second,
+		.pack_delay_ns = plan->pack_delay_ns,
 		.scrub_pause_ns = SIM_SCRUB_PAUSE_NS,
 		.retention_hold_ns = plan->retention_hold_ns,
 		.reclaim_ns = plan->reclaim_ns,

@@ -443,6 +443,18 @@ static void choose_journal(struct sim_plan *plan)
 		plan->journal_damage_percent = (uint32_t)between(&prng, 5, 60);
 }
 
+static void choose_packing(struct sim_plan *plan)
+{
+	struct qr_prng prng;
+
+	qr_prng_init(&prng, plan->seed ^ 0xf4a3e5f4a3e5u);
+	if (one_in(&prng, 2))
+		return;
+	plan->pack_delay_ns = spread(&prng, 20, 4000) * MS;
+	plan->lost_frames_percent = one_in(&prng, 2) ? 0 : 5;
+	plan->cannot_punch = one_in(&prng, 8) ? qr_nodes_of(1) : 0;
+}
+
 void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds, bool has_transactions)
 {
 	struct qr_prng prng;
@@ -458,6 +470,7 @@ void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds, bool 
 	choose_times(plan, &prng);
 	choose_sizes(plan, &prng);
 	choose_journal(plan);
+	choose_packing(plan);
 	choose_clients(plan, &prng);
 	if (one_in(&prng, 40))
 		choose_haste(plan, &prng);

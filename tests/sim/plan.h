@@ -124,6 +124,9 @@ struct sim_plan {
 	qr_ns retention_hold_ns;
 	qr_nodes erasing; /* nodes with erase_expired; as leaders they do not switch a log */
 	uint32_t scrub_bytes_per_second;
+	qr_ns pack_delay_ns;
+	uint32_t lost_frames_percent; /* writes of frames that succeed, but lose sectors */
+	qr_nodes cannot_punch;
 	bool asks_scrub; /* every start is followed by a pass that somebody asks for */
 	uint32_t asked_bytes_per_second;
 	uint32_t inflight_bytes;

@@ -194,6 +194,10 @@ void sim_report_print(const struct sim_count *count, double wall_seconds, double
 	line("starts", count->starts);
 	line("restored from a snapshot", count->restored);
 	line("entries repaired", count->repairs);
+	line("frames packed", count->frames.packed);
+	line("frames found damaged", count->frames.damaged);
+	line("frames without space", count->frames.refused);
+	line("frames deleted", count->frames.deleted);
 	line("damage found by recovery", count->damage_found);
 	line("segments refused, disk full", count->no_space);
 	print_journal(&count->journal);

@@ -25,6 +25,8 @@ has_adopted() { [[ $(grep -cE '^ +(led in that ballot|cut a suffix|fetched a sna
 ((count < 100)) || result 'proposers have adopted logs: over a suffix, by a snapshot, with another configuration' has_adopted
 has_replayed() { [[ $(grep -cE '^ +((errors|torn writes) of a journal|records replayed|replicas lost (entries|votes)) +[1-9]' <<<"$output") == 5 ]]; }
 ((count < 100)) || result 'journals have failed, torn and lost records' has_replayed
+has_packed() { [[ $(grep -cE '^ +frames (packed|found damaged|without space|deleted) +[1-9]' <<<"$output") == 4 ]]; }
+((count < 100)) || result 'frames were packed, damaged, refused by full disks and deleted' has_packed
 has_changed() { [[ $(grep -cE '^  (changes of the (engine|commit quorum)|commits without a majority) +[1-9]' <<<"$output") == 3 ]]; }
 result 'logs have changed their rules, and minorities have committed' has_changed
 

@@ -161,6 +161,7 @@ struct sim_count {
 	uint64_t damage_found; /* recoveries that refused planted damage */
 	uint64_t no_space;
 	struct sim_journal_count journal;
+	struct sim_frames_count frames;
 	uint64_t trims;
 	struct sim_changes changes;
 	struct sim_log_count logs;

@@ -34,6 +34,7 @@ void dp_group_silence(struct dp_core *core, struct dp_group *group)
 	dp_read_end(core, group);
 	dp_fetch_forget(core, group);
 	dp_scrub_leave(core, group);
+	dp_pack_leave(core, group);
 	dp_replicate_stop(core, group);
 	dp_reader_forget(core, group);
 }
@@ -44,6 +45,7 @@ void dp_group_restart(struct dp_core *core, struct dp_group *group)
 		core->recovering++;
 	set_awaits_repair(core, group, false);
 	dp_reader_forget(core, group);
+	dp_pack_forget(core, group);
 	group->segments = store_log_restart(group->log);
 	dp_partition_clear(group->partition);
 	group->phase = DP_PHASE_NEW;

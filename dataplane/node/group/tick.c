@@ -60,6 +60,7 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 					   ? dp_rest_next_look(core, group)
 					   : core->now_ns + DP_UPKEEP_NS;
 		store_log_retry(group->log);
+		dp_pack_offer(core, group);
 		check_stalled_commit(group);
 		dp_group_set_floor(group);
 		dp_cleaning_tick(core, group);

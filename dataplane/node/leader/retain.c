@@ -199,7 +199,8 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 		dp_expire_pause(group);
 		return;
 	}
-	if (wants_format_4(core, group) && dp_format_is_ready(core, group, STORE_FORMAT_PACKED))
+	if ((wants_format_4(core, group) || dp_pack_wants_switch(core, group)) &&
+	    dp_format_is_ready(core, group, STORE_FORMAT_PACKED))
 		dp_append_switch(core, group, STORE_FORMAT_PACKED);
 	if (dp_expire_tick(core, group, is_full(core, group)))
 		group->leader.trim_index = group->status->last;

@@ -142,7 +142,9 @@ static void pump_repair(struct dp_core *core)
 		return;
 	}
 	if (repair->writing) {
-		if (!store_repair_is_busy(repair->group->log)) {
+		if (store_repair_lacks_space(repair->group->log)) {
+			give_up(core);
+		} else if (!store_repair_is_busy(repair->group->log)) {
 			core->stats.repaired_entries++;
 			dp_reader_forget(core, repair->group);
 			end_repair(repair);

@@ -6,10 +6,10 @@ store_files = files('io/files.c')
 store_logs = store_files + files('tool/logs.c')
 store_choice = files('../../../storage/tool/choice.c', '../../../storage/tool/input.c')
 
-foreach name : ['chunk', 'configuration', 'entry', 'session', 'slot', 'snapshot']
+foreach name : ['chunk', 'configuration', 'entry', 'frame', 'session', 'slot', 'snapshot']
   unit_tests += {'storage/format' / name: {'deps': [qr_store_format_dep]}}
 endforeach
-foreach name : ['compare', 'index', 'layout', 'place', 'reader', 'recover', 'repair', 'reuse', 'segments', 'slots', 'snapshot', 'start', 'tail', 'window', 'wipe', 'write', 'zeros']
+foreach name : ['compare', 'index', 'layout', 'pack', 'place', 'reader', 'recover', 'repair', 'reuse', 'segments', 'slots', 'snapshot', 'start', 'tail', 'window', 'wipe', 'write', 'zeros']
   unit_tests += {'storage/engine' / name: {'deps': [qr_store_engine_dep], 'sources': store_rig}}
 endforeach
 unit_tests += {

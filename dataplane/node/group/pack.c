@@ -1,0 +1,124 @@
+/*
+ * Decides which group the core's packer (storage/engine/pack.h) serves, and reads entries for it.
+ *
+ * A group with a span to pack waits in a queue for `pack_delay_ns`, and then packs what was settled
+ * when it joined. By then the journal has usually dropped those entries, so packing does not
+ * disturb the group's appends. Nothing here is durable.
+ */
+#include "dataplane/node/group/life.h"
+
+bool dp_pack_wants_switch(const struct dp_core *core, struct dp_group *group)
+{
+	return core->config.pack_delay_ns != 0 && !dp_group_is_internal(group) &&
+	       group->partition->switched[STORE_FORMAT_PACKED] == 0 &&
+	       store_pack_is_due(group->log);
+}
+
+void dp_pack_offer(struct dp_core *core, struct dp_group *group)
+{
+	const struct store_slot *slot = store_log_slot(group->log);
+	struct dp_pack *pack = &core->pack;
+
+	if (core->config.pack_delay_ns == 0 || group->packing.goal != 0 ||
+	    group->phase != DP_PHASE_RUNNING || pack->packer.cannot_punch ||
+	    slot->format < STORE_FORMAT_PACKED || !store_pack_is_due(group->log))
+		return;
+	group->packing = (struct dp_pack_job){.goal = slot->settled.block,
+					      .at_ns = core->now_ns + core->config.pack_delay_ns};
+	*(pack->first != NULL ? &pack->last->packing.next : &pack->first) = group;
+	pack->last = group;
+}
+
+void dp_pack_leave(struct dp_core *core, const struct dp_group *group)
+{
+	if (core->pack.first == group)
+		dp_reader_release(&core->pack.reader);
+}
+
+void dp_pack_forget(struct dp_core *core, struct dp_group *group)
+{
+	struct dp_pack *pack = &core->pack;
+	struct dp_group **link = &pack->first;
+	struct dp_group *previous = NULL;
+
+	if (group->packing.goal == 0)
+		return;
+	dp_pack_leave(core, group);
+	if (pack->first == group)
+		store_pack_end(&pack->packer, group->log);
+	for (; *link != group; link = &previous->packing.next)
+		previous = *link;
+	*link = group->packing.next;
+	if (pack->last == group)
+		pack->last = previous;
+	group->packing = (struct dp_pack_job){0};
+}
+
+/** Returns false if no reader is free. The last free one is left to others. */
+static bool begin_reading(struct dp_core *core, struct dp_group *group)
+{
+	struct dp_pack *pack = &core->pack;
+	uint64_t blocks = pack->packer.span.end - pack->packer.next.before.block;
+
+	if (dp_reader_count_free(core) >= 2 && core->repair.group != group)
+		pack->reader = dp_reader_acquire(core, group);
+	if (pack->reader == NULL)
+		return false;
+	store_reader_start_at(pack->reader->reader, group->log, &pack->packer.next,
+			      dp_reader_tag(core, pack->reader));
+	if (blocks <= UINT32_MAX / QR_BLOCK_BYTES)
+		store_reader_expect(pack->reader->reader, (uint32_t)blocks * QR_BLOCK_BYTES);
+	return true;
+}
+
+/** Damaged entries are repaired on the way, as for any other reader. */
+static void gather(struct dp_core *core, struct dp_group *group)
+{
+	struct dp_pack *pack = &core->pack;
+	enum qr_error error = pack->reader != NULL || begin_reading(core, group) ? QR_OK : QR_BUSY;
+
+	while (error == QR_OK && pack->packer.phase == STORE_PACK_GATHER) {
+		error = dp_reader_next(core, pack->reader);
+		if (error == QR_OK)
+			store_pack_add(group->log, pack->reader->reader, pack->reader->bytes.data);
+	}
+	if (error == QR_AGAIN)
+		return;
+	dp_reader_release(&pack->reader);
+	dp_group_touch(group);
+	*group->marks |= DP_MARK_DISK;
+	if (error == QR_BUSY) {
+		group->packing.at_ns = core->now_ns + core->config.retransmit_min_ns;
+	} else if (error == QR_OUT_OF_RANGE) { /* the log's origin has moved: choose again */
+		store_pack_end(&pack->packer, group->log);
+	} else if (error != QR_OK) {
+		store_pack_skip(group->log);
+	}
+}
+
+void dp_pack_pump(struct dp_core *core)
+{
+	struct store_packer *packer = &core->pack.packer;
+	struct dp_group *group = core->pack.first;
+
+	if (group == NULL || packer->inflight || core->now_ns < group->packing.at_ns)
+		return;
+	core->stats.packed_bytes = packer->freed_blocks * QR_BLOCK_BYTES;
+	if (group->phase != DP_PHASE_RUNNING || group->status->failed ||
+	    packer->phase == STORE_PACK_FAILED ||
+	    (packer->phase == STORE_PACK_IDLE &&
+	     !store_pack_begin(packer, group->log, group->packing.goal))) {
+		dp_pack_forget(core, group);
+		dp_pack_offer(core, group);
+	} else if (packer->phase == STORE_PACK_GATHER) {
+		gather(core, group);
+	}
+}
+
+qr_ns dp_pack_deadline(const struct dp_core *core)
+{
+	const struct dp_pack *pack = &core->pack;
+	bool awaits_disk = pack->reader != NULL || pack->packer.phase > STORE_PACK_GATHER;
+
+	return pack->first == NULL || awaits_disk ? UINT64_MAX : pack->first->packing.at_ns;
+}

@@ -1,0 +1,34 @@
+/* The core's queue of groups that have spans to pack. */
+#ifndef QR_NODE_GROUP_PACK_H
+#define QR_NODE_GROUP_PACK_H
+
+#include "storage/engine/pack.h"
+
+struct dp_core;
+struct dp_group;
+
+struct dp_pack_job {
+	struct dp_group *next;
+	qr_block goal; /* the settled end when the group joined the queue; 0: it is not queued */
+	qr_ns at_ns;
+};
+
+struct dp_pack {
+	struct store_packer packer; /* serves the first group */
+	struct dp_cold_reader *reader;
+	struct dp_group *first;
+	struct dp_group *last;
+};
+
+/** True if only the log's format keeps it from being packed. */
+bool dp_pack_wants_switch(const struct dp_core *core, struct dp_group *group);
+/** Queue the group if it has a span to pack. */
+void dp_pack_offer(struct dp_core *core, struct dp_group *group);
+/** The group has stopped running, so the packer stops reading its log. */
+void dp_pack_leave(struct dp_core *core, const struct dp_group *group);
+/** Remove the group from the queue. The disk must have finished the packer's op for it. */
+void dp_pack_forget(struct dp_core *core, struct dp_group *group);
+void dp_pack_pump(struct dp_core *core);
+qr_ns dp_pack_deadline(const struct dp_core *core);
+
+#endif

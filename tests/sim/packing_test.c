@@ -1,0 +1,213 @@
+/* Stories of packing. frames.c checks every punch, and the oracle checks every record. */
+#include "storage/engine/internal.h"
+#include "tests/sim/rot.h"
+
+static struct story *create(uint64_t seed, qr_node nodes)
+{
+	struct story *story = story_create(seed, nodes);
+
+	story->plan.pack_delay_ns = 100 * STORY_MS;
+	story->plan.appends_per_second = 100;
+	story->plan.burst = 1;
+	story->plan.snapshot_blocks = 0; /* recovery reads every frame */
+	return story;
+}
+
+static uint32_t count_holes(const struct story *story, qr_node node)
+{
+	const struct sim_media *media = &story->world.nodes[node].disk.media;
+	uint32_t count = 0;
+
+	for (qr_block block = 0; sim_media_block(media, 1, block) != NULL; block++)
+		count += sim_media_is_hole(media, sim_media_place(media, 1, block));
+	return count;
+}
+
+static bool is_packed(const struct story *story, qr_node node)
+{
+	return story_all_run(story) &&
+	       count_holes(story, node) + story->plan.geometry.stride_blocks >=
+		       store_log_tail(story_group(story, node)->log);
+}
+
+static void fill_and_pack(struct story *story)
+{
+	story_begin(story);
+	story_run_acked(story, 300);
+	story->world.quiet = true;
+	story_run(story, 5 * STORY_SECOND);
+	for (qr_node node = 1; node <= story->plan.node_count; node++)
+		STORY_AWAIT(story, is_packed(story, node));
+}
+
+static void restart(struct story *story, qr_node node)
+{
+	assert_true(sim_node_crash(&story->world, node, true, story->world.now_ns + STORY_MS));
+}
+
+static void a_restart_continues_where_the_packer_was(void **state)
+{
+	struct story *story = create(1, 1);
+
+	(void)state;
+	fill_and_pack(story);
+	story_run(story, STORY_SECOND);
+	restart(story, 1);
+	STORY_AWAIT(story, story_all_run(story));
+	assert_false(store_pack_is_due(story_group(story, 1)->log));
+	story_end(story);
+}
+
+static void readers_find_frames_that_the_slots_do_not_name(void **state)
+{
+	struct story *story = create(1, 1);
+
+	(void)state;
+	fill_and_pack(story);
+	story_group(story, 1)->log->slots.current.packed_end = 0;
+	story_scrub(story, 1, 0);
+	STORY_AWAIT(story, story_scrub_ended(story, 1));
+	assert_int_equal(story_scrubbed(story, 1).damaged, 0);
+	story_end(story);
+}
+
+static void a_damaged_frame_is_repaired_and_packed_again(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 1; seed <= 4; seed++) {
+		struct story *story = create(seed, 3);
+
+		fill_and_pack(story);
+		assert_true(rot_flip(story, 2, 20) && rot_flip(story, 2, 70));
+		assert_int_equal(rot_count(story, 2), 32);
+		if (seed % 2 == 0) {
+			restart(story, 2);
+		} else {
+			story_scrub(story, 2, 0);
+		}
+		STORY_AWAIT(story, rot_count(story, 2) == 0 && is_packed(story, 2));
+		story_end(story);
+	}
+}
+
+static void a_repair_waits_for_space(void **state)
+{
+	struct story *story = create(1, 3);
+
+	(void)state;
+	story->plan.journal_writers = 1;
+	story->plan.scrub_bytes_per_second = 1u << 20;
+	fill_and_pack(story);
+	story_fill_disks(story, qr_nodes_of(2));
+	assert_true(rot_flip(story, 2, 20));
+	STORY_AWAIT(story, store_repair_lacks_space(story_group(story, 2)->log));
+	assert_int_not_equal(store_log_condition(story_group(story, 2)->log), QR_POISONED);
+	story_fill_disks(story, 0);
+	STORY_AWAIT(story, rot_count(story, 2) == 0 && is_packed(story, 2));
+	story_end(story);
+}
+
+static bool is_at(const struct story *story, enum store_pack_phase phase)
+{
+	const struct sim_node *node = &story->world.nodes[1];
+
+	return node->up && node->core->pack.packer.phase == phase;
+}
+
+static void a_sole_copy_survives_crashes_and_lost_frames(void **state)
+{
+	static const enum store_pack_phase phases[] = {STORE_PACK_WRITE, STORE_PACK_CHECK,
+						       STORE_PACK_PUNCH};
+
+	(void)state;
+	for (uint32_t seed = 1; seed <= 4; seed++) {
+		struct story *story = create(seed, 1);
+
+		story->plan.journal_writers = seed % 2;
+		story->plan.geometry = (struct store_geometry){
+			.segment_blocks = 960, .stride_blocks = seed <= 2 ? 16 : 160};
+		story->plan.window_blocks = 320;
+		story->plan.record_bytes = 5000;
+		story->plan.lost_frames_percent = 20;
+		story_begin(story);
+		for (uint32_t round = 0; round < 9; round++) {
+			uint64_t goal = story->world.count.frames.packed + round % 2 * 8 / seed;
+
+			STORY_AWAIT_IN(story, STORY_MS / 20, 60 * STORY_SECOND,
+				       story->world.count.frames.packed >= goal &&
+					       is_at(story, phases[round % 3]));
+			restart(story, 1);
+		}
+		story_end(story);
+	}
+}
+
+/** The other groups keep the journal's tail before the records of the packed one. */
+static void no_replay_reaches_a_hole(void **state)
+{
+	struct story *story = create(1, 1);
+
+	(void)state;
+	story->plan.group_count = 3;
+	story->plan.journal_writers = 1;
+	story->plan.pack_delay_ns = STORY_MS;
+	story->plan.geometry.segment_blocks = 960;
+	story_begin(story);
+	for (uint32_t round = 0; round < 6; round++) {
+		uint64_t goal = story->world.count.frames.packed + 1 + (uint64_t)3 * round;
+
+		STORY_AWAIT_IN(story, STORY_MS / 4, 60 * STORY_SECOND,
+			       story->world.count.frames.packed >= goal);
+		restart(story, 1);
+	}
+	story_end(story);
+}
+
+/** A punch that reached the disk late would hit the new entries in a reused file. */
+static void retention_overtakes_the_packer(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 1; seed <= 4; seed++) {
+		struct story *story = create(seed, 3);
+
+		story->plan.snapshot_blocks = 16;
+		story->plan.retention_ns = STORY_SECOND;
+		story->plan.disk_max_ns = 20 * STORY_MS;
+		story->plan.disk_late_percent = 10;
+		story->plan.election_timeout_ns = 2 * STORY_SECOND;
+		story_begin(story);
+		story_run(story, 30 * STORY_SECOND);
+		assert_true(story->world.count.frames.deleted != 0);
+		story_end(story);
+	}
+}
+
+static void a_file_system_without_holes_gets_one_frame(void **state)
+{
+	struct story *story = create(1, 1);
+
+	(void)state;
+	story->plan.cannot_punch = qr_nodes_of(1);
+	story_begin(story);
+	STORY_AWAIT(story, story->world.nodes[1].core->pack.packer.cannot_punch);
+	story_run(story, 3 * STORY_SECOND);
+	assert_int_equal(story_group(story, 1)->log->frames.end, 1);
+	assert_null(story->world.nodes[1].core->pack.first);
+	story_end(story);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(no_replay_reaches_a_hole),
+		cmocka_unit_test(a_restart_continues_where_the_packer_was),
+		cmocka_unit_test(readers_find_frames_that_the_slots_do_not_name),
+		cmocka_unit_test(a_damaged_frame_is_repaired_and_packed_again),
+		cmocka_unit_test(a_repair_waits_for_space),
+		cmocka_unit_test(a_sole_copy_survives_crashes_and_lost_frames),
+		cmocka_unit_test(retention_overtakes_the_packer),
+		cmocka_unit_test(a_file_system_without_holes_gets_one_frame),
+	};
+
+	return cmocka_run_group_tests_name("sim/packing", tests, NULL, NULL);
+}
