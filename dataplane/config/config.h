@@ -109,6 +109,7 @@ struct dp_config {
 	/* [storage] */
 	bool direct_io;
 	bool erase_expired;
+	bool pack;
 	uint32_t journal_partitions; /* 0: no journal */
 	uint64_t segment_bytes;
 	uint64_t stride_bytes;

@@ -112,6 +112,8 @@ static const struct dp_config_key keys[] = {
 	 .multiple = QR_BLOCK_BYTES, .fallback = "256K",
 	 .help = "bytes kept ready after the end of a partition that is hardly used: the disk "
 		 "space of an empty one"},
+	{PROCESS("storage", "pack", SWITCH, pack), .fallback = "on",
+	 .help = "on: store small entries without their padding once they are committed"},
 	{PROCESS("storage", "erase_expired", SWITCH, erase_expired), .fallback = "off",
 	 .help = "on: zero the files of expired records before they are reused, which can double "
 		 "the bytes written"},

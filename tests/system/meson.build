@@ -155,6 +155,7 @@ cluster_tests = {
   'rotten_tail': {'timeout': 240},
   'sandbox': {'timeout': 240, 'tools': ['gdb'], 'all_drivers': true},
   'roles': {'timeout': 240, 'needs': [quorate_controld_exe]},
+  'packing': {'timeout': 240},
   'scrub': {'timeout': 240},
   'service_api': {'timeout': 300, 'tools': ['prometheus'], 'needs': [quorate_controld_exe]},
   'service_call': {'timeout': 300, 'tools': ['websockets'], 'needs': [quorate_controld_exe]},
@@ -196,7 +197,7 @@ long_tests = [
   'kafka_offsets', 'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',
   'expiry', 'kafka_crowds', 'kafka_way_back',
   'log_rules', 'login', 'lost_control', 'majority', 'many', 'many_groups', 'members', 'metrics', 'moving', 'oauth', 'operating', 'page', 'pause', 'records', 'repair',
-  'resizing', 'retention', 'scrub', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files',
+  'packing', 'resizing', 'retention', 'scrub', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files',
   'service_health', 'service_library', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'transaction_cli', 'transaction_faults', 'transaction_outcomes', 'transaction_resolver', 'truth', 'tutorial', 'upgrade',
 ]

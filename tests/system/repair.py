@@ -27,7 +27,7 @@ from segments import BLOCK, Segments, pread, pwrite
 from tap import Skip, check, diag, equal
 from traffic import Stream, line_of, numbers_of, stop_and_compare
 
-SCRUBBED = {"storage": {"scrub": "512M"}}
+SCRUBBED = {"storage": {"pack": "off", "scrub": "512M"}}
 RECORDS = 6000
 WINDOW_BLOCKS = (4 << 20) // BLOCK  # of SMALL: what is newer is read from memory
 READ_BYTES = 16 << 10
@@ -45,7 +45,7 @@ BULK_RECORD_BYTES = 100000
 BULK_S = 300
 ROOM_BYTES = 4 * BULK_BYTES
 # Segments for that much; and nobody reads but the starts.
-LARGE = {"storage": {"segment": "8M", "stride": "2M", "window": "8M", "snapshot": "64M", "scrub": "0",
+LARGE = {"storage": {"pack": "off", "segment": "8M", "stride": "2M", "window": "8M", "snapshot": "64M", "scrub": "0",
                      "segments_ahead": "2"}}
 
 

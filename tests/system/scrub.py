@@ -20,7 +20,7 @@ from traffic import Stream, stop_and_compare
 
 RECORDS = 6000
 SCRUB_S = 600
-QUIET = {"storage": {"scrub": "0"}, "dataplane": {"cores": "2", "lcores": "1"}}
+QUIET = {"storage": {"pack": "off", "scrub": "0"}, "dataplane": {"cores": "2", "lcores": "1"}}
 
 
 @contextlib.contextmanager
