@@ -355,7 +355,7 @@ struct quorate_producer_options {
 };
 
 /**
- * Open a session with a partition. A client may have 4096 producers.
+ * Open a session with a partition. A client may have 16384 producers.
  *
  * @param options  read until return; NULL: all defaults.
  * Errors: NOT_FOUND, DENIED, NO_QUORUM, TIMED_OUT, INTERRUPTED, CONFIG, NO_MEMORY, IO. Blocks for

@@ -13,7 +13,7 @@
 
 #define DP_NEVER UINT64_MAX
 #define DP_PREFIX_BYTES WIRE_RECORD_PREFIX_BYTES
-#define DP_BUCKETS 1024
+#define DP_BUCKETS 4096
 /* The low bits of a request's number: a fetcher's slot, or that of a question after all those. */
 #define DP_SLOT_BITS 13
 #define DP_SLOT_MASK ((1u << DP_SLOT_BITS) - 1)
@@ -220,10 +220,11 @@ struct dp_scheduler {
 	uint32_t served_first; /* among the busy ones, for fairness */
 	uint32_t fetcher_end;  /* no slot from here on is taken */
 	struct dp_producer *producers[DP_CLIENT_PRODUCERS_MAX];
-	struct dp_producer *buckets[DP_BUCKETS]; /* by group */
+	struct dp_producer *buckets[DP_BUCKETS]; /* by dp_scheduler_bucket */
 	struct dp_fetcher *fetchers[DP_CLIENT_FETCHERS_MAX];
 	qr_ns fetchers_due[DP_CLIENT_FETCHERS_MAX];
 	struct dp_waitset *waitsets; /* a list */
+	qr_ns waitsets_due;	     /* the earliest time at which one of them needs a turn */
 };
 
 struct dp_client {
@@ -298,11 +299,16 @@ static inline bool dp_producer_has_receipts(const struct dp_producer *producer)
 }
 
 /* scheduler.c */
+/** The chain that has a group's producers with this wire_session_owner, among others. */
+struct dp_producer **dp_scheduler_bucket(struct dp_scheduler *scheduler, qr_group group,
+					 uint32_t owner);
+/** Draw another nonce for a producer that the scheduler has. */
+void dp_scheduler_renew_nonce(struct dp_scheduler *scheduler, struct dp_producer *producer);
 void dp_scheduler_add_producer(struct dp_scheduler *scheduler, struct dp_producer *producer);
 void dp_scheduler_remove_producer(struct dp_scheduler *scheduler, struct dp_producer *producer);
 /** The producer has something to send. */
 void dp_scheduler_wake(struct dp_scheduler *scheduler, struct dp_producer *producer);
-/** @return false: there are too many. */
+/** Clear a new fetcher, and give it a slot. Returns false if there are too many. */
 bool dp_scheduler_add_fetcher(struct dp_scheduler *scheduler, struct dp_fetcher *fetcher);
 void dp_scheduler_remove_fetcher(struct dp_scheduler *scheduler, const struct dp_fetcher *fetcher);
 /** After every change of the fetcher's timers. */

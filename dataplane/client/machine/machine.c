@@ -63,9 +63,6 @@ static bool concerns(const struct dp_leader_route *route, const qr_group *group)
 
 static void end_all(struct dp_client *client, const qr_group *group, enum qr_error error)
 {
-	uint32_t first = group != NULL ? *group % DP_BUCKETS : 0;
-	uint32_t end = group != NULL ? first + 1 : DP_BUCKETS;
-
 	for (uint32_t i = 0; i < client->pending_end; i++) {
 		if (client->pending[i].used && concerns(&client->pending[i].route, group))
 			dp_pending_end(client, &client->pending[i], error);
@@ -77,7 +74,7 @@ static void end_all(struct dp_client *client, const qr_group *group, enum qr_err
 			dp_fetcher_end(fetcher, error);
 	}
 	/* By bucket: a completion may append, which reorders the list. */
-	for (uint32_t b = first; b < end; b++) {
+	for (uint32_t b = 0; b < DP_BUCKETS; b++) {
 		for (struct dp_producer *producer = client->scheduler.buckets[b]; producer != NULL;
 		     producer = producer->next_in_bucket) {
 			if (concerns(&producer->route, group))
@@ -172,7 +169,8 @@ static enum qr_error receive_session(struct dp_client *client, qr_node from,
 		error = wire_next_fence(rest, &reply.fence);
 	if (error != QR_OK)
 		return error;
-	for (struct dp_producer *producer = client->scheduler.buckets[message->group % DP_BUCKETS];
+	for (struct dp_producer *producer = *dp_scheduler_bucket(&client->scheduler, message->group,
+								 wire_session_owner(reply.nonce));
 	     producer != NULL; producer = producer->next_in_bucket) {
 		if (producer->config.group == message->group &&
 		    producer->nonce[0] == reply.nonce[0] && producer->nonce[1] == reply.nonce[1]) {
@@ -200,7 +198,8 @@ static enum qr_error receive_chunk_reply(struct dp_client *client, qr_node from,
 
 	if (error != QR_OK)
 		return error;
-	for (struct dp_producer *producer = client->scheduler.buckets[message->group % DP_BUCKETS];
+	for (struct dp_producer *producer =
+		     *dp_scheduler_bucket(&client->scheduler, message->group, reply->owner);
 	     producer != NULL; producer = producer->next_in_bucket) {
 		if (producer->session == reply->session &&
 		    wire_session_owner(producer->nonce) == reply->owner &&

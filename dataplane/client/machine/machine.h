@@ -32,7 +32,7 @@
 #include "consensus/wire/record.h"
 #include "consensus/wire/transactions.h"
 
-#define DP_CLIENT_PRODUCERS_MAX 4096 /* as many as the partitions that a cluster can have */
+#define DP_CLIENT_PRODUCERS_MAX 16384
 #define DP_CLIENT_FETCHERS_MAX 4096
 #define DP_CLIENT_REQUESTS_MAX 128 /* questions under way at once */
 #define DP_CLIENT_SEEDS_MAX 16
@@ -300,6 +300,7 @@ struct dp_fetcher_config {
 	uint32_t reorder_bytes;	   /* memory for slices that follow a lost one */
 	qr_ns timeout_ns;	   /* without progress */
 	dp_batch_fn on_batch;
+	void (*on_activity)(void *context); /* the fetcher's state may have changed; or NULL */
 	void *context;
 };
 
@@ -334,6 +335,8 @@ qr_offset dp_fetcher_start(const struct dp_fetcher *fetcher);
 void dp_fetcher_route(const struct dp_fetcher *fetcher, qr_nodes *ret_replicas, qr_node *ret_node);
 /** Stop asking until resumed: what has been asked for may still be delivered. */
 void dp_fetcher_pause(struct dp_fetcher *fetcher, bool paused);
+/** True if the fetcher is done, or is paused and expects no more of an answer. */
+bool dp_fetcher_is_idle(const struct dp_fetcher *fetcher);
 
 /* ---- single questions ---- */
 

@@ -31,7 +31,7 @@ static bool changes_fence(const struct dp_fence_claim *claim)
 static void renew_nonce(struct dp_producer *producer)
 {
 	QR_ASSERT(producer->state == DP_PRODUCER_OPENING);
-	dp_producer_draw_nonce(producer);
+	dp_scheduler_renew_nonce(&producer->client->scheduler, producer);
 	producer->is_nonce_new = true;
 	producer->route.timer_at = 0;
 }

@@ -3,7 +3,7 @@
  *
  * producers[0 .. busy_count) have something to send or to wait for, and the others have not. A
  * producer becomes busy when it opens a chunk, and idle only at the end of a turn. Replies find
- * their producer through a hash table by group.
+ * their producer through a hash table by group and owner.
  *
  * fetchers_due[slot] is when that fetcher needs a turn. Every change of a fetcher renews it.
  */
@@ -22,13 +22,37 @@ static void swap(struct dp_scheduler *scheduler, uint32_t left, uint32_t right)
 	moved->position = right;
 }
 
+struct dp_producer **dp_scheduler_bucket(struct dp_scheduler *scheduler, qr_group group,
+					 uint32_t owner)
+{
+	return &scheduler->buckets[(group + (owner * 0x9e3779b97f4a7c15u >> 40)) % DP_BUCKETS];
+}
+
+/** The link that points to the producer, or else the last link of its chain. */
+static struct dp_producer **find_link(struct dp_scheduler *scheduler,
+				      const struct dp_producer *producer)
+{
+	struct dp_producer **link = dp_scheduler_bucket(scheduler, producer->config.group,
+							wire_session_owner(producer->nonce));
+
+	while (*link != NULL && *link != producer)
+		link = &(*link)->next_in_bucket;
+	return link;
+}
+
+void dp_scheduler_renew_nonce(struct dp_scheduler *scheduler, struct dp_producer *producer)
+{
+	*find_link(scheduler, producer) = producer->next_in_bucket;
+	producer->next_in_bucket = NULL;
+	dp_producer_draw_nonce(producer);
+	*find_link(scheduler, producer) = producer;
+}
+
 void dp_scheduler_add_producer(struct dp_scheduler *scheduler, struct dp_producer *producer)
 {
-	struct dp_producer **bucket = &scheduler->buckets[producer->config.group % DP_BUCKETS];
-
 	QR_ASSERT(scheduler->producer_count < DP_CLIENT_PRODUCERS_MAX);
-	producer->next_in_bucket = *bucket;
-	*bucket = producer;
+	QR_ASSERT(producer->next_in_bucket == NULL);
+	*find_link(scheduler, producer) = producer;
 	producer->position = scheduler->producer_count++;
 	scheduler->producers[producer->position] = producer;
 	dp_scheduler_wake(scheduler, producer);
@@ -36,10 +60,8 @@ void dp_scheduler_add_producer(struct dp_scheduler *scheduler, struct dp_produce
 
 void dp_scheduler_remove_producer(struct dp_scheduler *scheduler, struct dp_producer *producer)
 {
-	struct dp_producer **link = &scheduler->buckets[producer->config.group % DP_BUCKETS];
+	struct dp_producer **link = find_link(scheduler, producer);
 
-	while (*link != NULL && *link != producer)
-		link = &(*link)->next_in_bucket;
 	if (*link == NULL)
 		return; /* removed before */
 	QR_ASSERT(scheduler->producers[producer->position] == producer);
@@ -95,7 +117,7 @@ bool dp_scheduler_add_fetcher(struct dp_scheduler *scheduler, struct dp_fetcher 
 	scheduler->fetcher_end += slot == scheduler->fetcher_end;
 	scheduler->fetchers[slot] = fetcher;
 	scheduler->fetchers_due[slot] = 0;
-	fetcher->slot = slot;
+	*fetcher = (struct dp_fetcher){.slot = slot};
 	return true;
 }
 
@@ -112,8 +134,16 @@ void dp_scheduler_remove_fetcher(struct dp_scheduler *scheduler, const struct dp
 
 void dp_scheduler_renew(struct dp_scheduler *scheduler, const struct dp_fetcher *fetcher)
 {
-	if (scheduler->fetchers[fetcher->slot] == fetcher)
-		scheduler->fetchers_due[fetcher->slot] = dp_fetcher_deadline(fetcher);
+	if (scheduler->fetchers[fetcher->slot] != fetcher)
+		return;
+	scheduler->fetchers_due[fetcher->slot] = dp_fetcher_deadline(fetcher);
+	if (fetcher->config.on_activity != NULL)
+		fetcher->config.on_activity(fetcher->config.context);
+}
+
+bool dp_fetcher_is_idle(const struct dp_fetcher *fetcher)
+{
+	return dp_fetcher_deadline(fetcher) == DP_NEVER;
 }
 
 /* ---- a turn ---- */

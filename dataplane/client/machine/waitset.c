@@ -44,6 +44,9 @@ struct dp_waitset {
 	qr_nodes to_probe; /* those of them that are due for an empty WAIT */
 	qr_ns renew_ns;
 	qr_ns due_ns; /* when the set needs a turn */
+	/* These ranges let a NEWS skip the sets that it does not concern. */
+	qr_group group_min, group_max;
+	uint64_t request_min, request_max; /* of the SENT entries */
 };
 
 struct dp_waitset *dp_waitset_create(struct qr_arena *arena, struct dp_client *client,
@@ -63,7 +66,9 @@ struct dp_waitset *dp_waitset_create(struct qr_arena *arena, struct dp_client *c
 		.config = *config,
 		.entries = entries,
 		.due_ns = DP_NEVER,
+		.group_min = UINT32_MAX,
 	};
+	client->scheduler.waitsets_due = dp_waitsets_deadline(client);
 	client->scheduler.waitsets = set;
 	return set;
 }
@@ -89,7 +94,14 @@ void dp_waitset_add(struct dp_waitset *set, uint32_t index, qr_group group, qr_n
 		.node = node,
 		.state = qr_nodes_has(set->polled, node) ? POLLED : UNSENT,
 	};
-	set->due_ns = 0;
+	set->group_min = group < set->group_min ? group : set->group_min;
+	set->group_max = group > set->group_max ? group : set->group_max;
+	set->due_ns = set->client->scheduler.waitsets_due = 0;
+}
+
+void dp_waitset_cancel(struct dp_waitset *set, uint32_t index)
+{
+	set->entries[index].state = OUT;
 }
 
 static void release(struct dp_waitset *set, struct entry *entry, qr_ns silent_ns)
@@ -191,17 +203,21 @@ static void send_entries(struct dp_waitset *set, struct dp_client_turn *turn, ui
 		wait.groups[wait.count++].offset = entry->offset;
 	}
 	QR_ASSERT(wait.count != 0);
+	set->request_max = wait.request;
 	send_wait(turn, &wait, node, core);
 }
 
 static void schedule(struct dp_waitset *set)
 {
 	set->due_ns = set->to_probe != 0 ? 0 : DP_NEVER;
+	set->request_min = UINT64_MAX;
 	for (uint32_t i = 0; i < set->config.count; i++) {
 		const struct entry *entry = &set->entries[i];
 
 		if (entry->state == UNSENT)
 			set->due_ns = 0;
+		if (entry->state == SENT)
+			set->request_min = qr_earlier(set->request_min, entry->request);
 		if (entry->state == SENT || entry->state == POLLED)
 			set->due_ns = qr_earlier(set->due_ns, entry->due_ns);
 		if (entry->state == HELD || entry->state == POLLED)
@@ -209,8 +225,17 @@ static void schedule(struct dp_waitset *set)
 	}
 }
 
+static void schedule_all(struct dp_scheduler *scheduler)
+{
+	scheduler->waitsets_due = DP_NEVER;
+	for (const struct dp_waitset *set = scheduler->waitsets; set != NULL; set = set->next)
+		scheduler->waitsets_due = qr_earlier(scheduler->waitsets_due, set->due_ns);
+}
+
 void dp_waitsets_poll(struct dp_client_turn *turn)
 {
+	if (turn->now_ns < dp_waitsets_deadline(turn->client))
+		return;
 	for (struct dp_waitset *set = turn->client->scheduler.waitsets; set != NULL;
 	     set = set->next) {
 		if (turn->now_ns < set->due_ns)
@@ -227,22 +252,21 @@ void dp_waitsets_poll(struct dp_client_turn *turn)
 		}
 		schedule(set);
 	}
+	schedule_all(&turn->client->scheduler);
 }
 
 qr_ns dp_waitsets_deadline(const struct dp_client *client)
 {
-	qr_ns deadline_ns = DP_NEVER;
-
-	for (const struct dp_waitset *set = client->scheduler.waitsets; set != NULL;
-	     set = set->next)
-		deadline_ns = qr_earlier(deadline_ns, set->due_ns);
-	return deadline_ns;
+	return client->scheduler.waitsets != NULL ? client->scheduler.waitsets_due : DP_NEVER;
 }
 
 /* ---- news ---- */
 
 static void take_answer(struct dp_waitset *set, qr_node from, const struct wire_news *news)
 {
+	if (set->polled == 0 &&
+	    (news->request < set->request_min || news->request > set->request_max))
+		return;
 	if (!news->is_full)
 		set->polled &= ~qr_nodes_of(from);
 	for (uint32_t i = 0; i < set->config.count; i++) {
@@ -270,6 +294,8 @@ static void take_answer(struct dp_waitset *set, qr_node from, const struct wire_
 static void take_list(struct dp_waitset *set, const struct wire_news *news)
 {
 	for (uint32_t n = 0; n < news->count; n++) {
+		if (news->groups[n] < set->group_min || news->groups[n] > set->group_max)
+			continue;
 		for (uint32_t i = 0; i < set->config.count; i++) {
 			if (set->entries[i].group == news->groups[n] &&
 			    set->entries[i].state != OUT)
@@ -293,6 +319,7 @@ enum qr_error dp_waitsets_receive(struct dp_client *client, qr_node from,
 			take_list(set, &news);
 		}
 	}
+	schedule_all(&client->scheduler);
 	return QR_OK;
 }
 

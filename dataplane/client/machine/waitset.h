@@ -35,6 +35,8 @@ void dp_waitset_remove(struct dp_waitset *set);
 /** Wait at `node` for the record at `offset`. Entry `index` must not be in the set. */
 void dp_waitset_add(struct dp_waitset *set, uint32_t index, qr_group group, qr_node node,
 		    qr_offset offset);
+/** Take an entry out of the set, without releasing it. */
+void dp_waitset_cancel(struct dp_waitset *set, uint32_t index);
 
 /* ---- for the machine, over all wait sets of a client ---- */
 
