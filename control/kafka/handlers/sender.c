@@ -24,7 +24,11 @@
 #include <stdlib.h>
 
 #define SENDERS_MAX (DP_CLIENT_PRODUCERS_MAX - 96) /* the rest write the internal logs */
-#define RING_EXTRA_BYTES (2u << 20)		   /* beside the largest batch */
+#define SENDERS_USUAL 4000u			   /* any loop may have so many */
+#define SENDERS_SHARED 32768u			   /* a loop may also have its share of these */
+#define BUCKETS 8192u
+#define CROWDED_IDLE_NS (10 * KAFKA_SECOND) /* replaces IDLE_NS beyond SENDERS_USUAL */
+#define RING_EXTRA_BYTES (2u << 20)	    /* beside the largest batch */
 #define IDLE_NS (60 * KAFKA_SECOND)
 #define SHRINK_NS KAFKA_SECOND /* an idle sender that has used much memory gives it back */
 #define SMALL_BYTES (64u << 10)
@@ -41,6 +45,8 @@ struct pending_batch {
 
 struct kafka_sender {
 	LIST_ENTRY(kafka_sender) link;
+	TAILQ_ENTRY(kafka_sender) queue_link;
+	struct sender_queue *queue;
 	struct kafka_gateway *gateway;
 	struct dp_location location;
 	int64_t producer;
@@ -59,6 +65,15 @@ struct kafka_sender {
 	struct pending_batch batches[WIRE_WINDOW_CHUNKS];
 	uint32_t first;
 	uint32_t count;
+};
+
+TAILQ_HEAD(sender_queue, kafka_sender);
+
+/** Each sender is in one of the two queues, which begin with the least recently used. */
+struct kafka_senders {
+	LIST_HEAD(, kafka_sender) buckets[BUCKETS];
+	struct sender_queue active; /* may have pending batches, or memory to give back */
+	struct sender_queue idle;
 };
 
 /* ---- results ---- */
@@ -307,9 +322,19 @@ static void tick_pending(struct kafka_sender *sender)
 
 /* ---- the table ---- */
 
+static void move_to(struct kafka_sender *sender, struct sender_queue *queue)
+{
+	if (sender->queue != NULL)
+		TAILQ_REMOVE(sender->queue, sender, queue_link);
+	if (queue != NULL)
+		TAILQ_INSERT_TAIL(queue, sender, queue_link);
+	sender->queue = queue;
+}
+
 static void close_sender(struct kafka_gateway *gateway, struct kafka_sender *sender)
 {
 	stop_machine(sender);
+	move_to(sender, NULL);
 	LIST_REMOVE(sender, link);
 	gateway->sender_count--;
 	free(sender);
@@ -318,16 +343,12 @@ static void close_sender(struct kafka_gateway *gateway, struct kafka_sender *sen
 /** Close the idle sender that was used longest ago. Returns false if none is idle. */
 static bool evict(struct kafka_gateway *gateway)
 {
-	struct kafka_sender *oldest = NULL;
-	struct kafka_sender *sender;
+	struct kafka_sender *oldest = TAILQ_FIRST(&gateway->senders->idle);
 
-	for (uint32_t b = 0; b < KAFKA_SENDER_BUCKETS; b++) {
-		LIST_FOREACH (sender, &gateway->senders[b], link) {
-			if (sender->count == 0 &&
-			    (oldest == NULL || sender->used_ns < oldest->used_ns))
-				oldest = sender;
-		}
-	}
+	if (oldest == NULL)
+		oldest = TAILQ_FIRST(&gateway->senders->active);
+	while (oldest != NULL && oldest->count != 0)
+		oldest = TAILQ_NEXT(oldest, queue_link);
 	if (oldest != NULL)
 		close_sender(gateway, oldest);
 	return oldest != NULL;
@@ -336,20 +357,28 @@ static bool evict(struct kafka_gateway *gateway)
 /** Find or create a sender. Returns NULL while all that the client has room for are busy. */
 static struct kafka_sender *find(struct kafka_gateway *gateway, qr_group group, int64_t producer)
 {
-	size_t bucket = (group + (uint64_t)producer) % KAFKA_SENDER_BUCKETS;
+	size_t bucket = (group + ((uint64_t)producer * 0x9e3779b97f4a7c15u >> 40)) % BUCKETS;
 	struct kafka_sender *sender;
 
-	LIST_FOREACH (sender, &gateway->senders[bucket], link) {
+	if (gateway->senders == NULL) {
+		gateway->senders = ctl_heap_take(1, sizeof(*gateway->senders));
+		TAILQ_INIT(&gateway->senders->active);
+		TAILQ_INIT(&gateway->senders->idle);
+	}
+	LIST_FOREACH (sender, &gateway->senders->buckets[bucket], link) {
 		if (sender->location.group == group && sender->producer == producer)
 			return sender;
 	}
-	if (gateway->sender_count == SENDERS_MAX && !evict(gateway))
+	if (gateway->sender_count >= SENDERS_USUAL &&
+	    gateway->sender_count >=
+		    qr_earlier(SENDERS_SHARED / gateway->loop_count, SENDERS_MAX) &&
+	    !evict(gateway))
 		return NULL;
 	sender = ctl_heap_take(1, sizeof(*sender));
 	sender->gateway = gateway;
 	sender->location.group = group;
 	sender->producer = producer;
-	LIST_INSERT_HEAD(&gateway->senders[bucket], sender, link);
+	LIST_INSERT_HEAD(&gateway->senders->buckets[bucket], sender, link);
 	gateway->sender_count++;
 	return sender;
 }
@@ -389,6 +418,7 @@ bool kafka_senders_append(struct kafka_gateway *gateway, const struct kafka_appe
 	if (sender == NULL || (sender->count != 0 && !continues(sender, batch)))
 		return false;
 	sender->used_ns = gateway->now_ns;
+	move_to(sender, &gateway->senders->active);
 	if (sender->producer >= 0 && batch->epoch < sender->epoch) {
 		append->result->error = KAFKA_INVALID_PRODUCER_EPOCH;
 		return true;
@@ -408,34 +438,47 @@ bool kafka_senders_append(struct kafka_gateway *gateway, const struct kafka_appe
 	return error != QR_AGAIN;
 }
 
-static void look_at_all(struct kafka_gateway *gateway, bool closes_all)
+/** Close the senders at the head of a queue that have been unused for `idle_ns`. */
+static void close_unused(struct kafka_gateway *gateway, struct sender_queue *queue, qr_ns idle_ns)
 {
-	for (uint32_t b = 0; b < KAFKA_SENDER_BUCKETS && gateway->sender_count != 0; b++) {
-		struct kafka_sender *next;
+	struct kafka_sender *next;
 
-		for (struct kafka_sender *sender = LIST_FIRST(&gateway->senders[b]); sender != NULL;
-		     sender = next) {
-			qr_ns idle_ns = sender->count == 0 ? gateway->now_ns - sender->used_ns : 0;
-
-			next = LIST_NEXT(sender, link);
-			if (closes_all || idle_ns >= IDLE_NS) {
-				close_sender(gateway, sender);
-			} else if (sender->is_large && idle_ns >= SHRINK_NS) {
-				stop_machine(sender);
-			} else if (sender->count != 0) {
-				tick_pending(sender);
-			}
-		}
+	for (struct kafka_sender *sender = TAILQ_FIRST(queue);
+	     sender != NULL && gateway->now_ns - sender->used_ns >= idle_ns; sender = next) {
+		next = TAILQ_NEXT(sender, queue_link);
+		close_sender(gateway, sender);
 	}
 }
 
 void kafka_senders_tick(struct kafka_gateway *gateway)
 {
-	look_at_all(gateway, false);
+	struct kafka_senders *senders = gateway->senders;
+	struct kafka_sender *next;
+
+	if (senders == NULL)
+		return;
+	for (struct kafka_sender *sender = TAILQ_FIRST(&senders->active); sender != NULL;
+	     sender = next) {
+		next = TAILQ_NEXT(sender, queue_link);
+		if (sender->count != 0) {
+			tick_pending(sender);
+		} else if (!sender->is_large) {
+			move_to(sender, &senders->idle);
+		} else if (gateway->now_ns >= sender->used_ns + SHRINK_NS) {
+			stop_machine(sender);
+		}
+	}
+	close_unused(gateway, &senders->idle,
+		     gateway->sender_count > SENDERS_USUAL ? CROWDED_IDLE_NS : IDLE_NS);
 }
 
 void kafka_senders_fini(struct kafka_gateway *gateway)
 {
-	look_at_all(gateway, true);
+	if (gateway->senders == NULL)
+		return;
+	close_unused(gateway, &gateway->senders->active, 0);
+	close_unused(gateway, &gateway->senders->idle, 0);
 	QR_ASSERT(gateway->sender_count == 0);
+	free(gateway->senders);
+	gateway->senders = NULL;
 }

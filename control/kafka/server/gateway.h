@@ -29,7 +29,6 @@
 #define KAFKA_TIMEOUT_MS 10000 /* of the gateway's client */
 /* A log may hold records from a time when record_max was higher. */
 #define KAFKA_STORED_MAX_BYTES DP_CONFIG_ENTRY_MAX_BYTES
-#define KAFKA_SENDER_BUCKETS 1024u
 
 /** How the gateway admits clients. Workers may read `ca`. */
 struct kafka_policy {
@@ -73,7 +72,7 @@ struct kafka_gateway {
 	struct ctl_gateway_figures figures; /* the report has the sums of all loops */
 	uint8_t *scratch;		    /* for dp_kafka_records_open */
 
-	LIST_HEAD(, kafka_sender) senders[KAFKA_SENDER_BUCKETS];
+	struct kafka_senders *senders; /* NULL before the first batch */
 	uint32_t sender_count;
 	struct kafka_upkeep *upkeep; /* only the first loop has one */
 };
