@@ -1,1 +1,1 @@
-ctl_kafka_sources += files('alias.c', 'codec.c', 'memory.c', 'messages.c')
+ctl_kafka_sources += files('alias.c', 'codec.c', 'fetch_session.c', 'memory.c', 'messages.c')

@@ -56,7 +56,7 @@ STRUCT(fetch_topic)
 	LIST(fetch_partition, partitions, 0, ON, NEVER)
 END
 STRUCT(forgotten_topic)
-	FIXED(STRING, name, 7, 12, NEVER)
+	TOPIC(name, 7, 12, NEVER)
 	UUID(id, 13, ON)
 	LIST(number, partitions, 7, ON, NEVER)
 END
@@ -90,7 +90,7 @@ END
 STRUCT(fetch_response)
 	THROTTLE(1)
 	ERROR(7)
-	FIXED(INT32, session, 7, ON, 0)
+	INT(32, session, 7, ON, 0)
 	LIST(fetched_topic, topics, 0, ON, NEVER)
 END
 

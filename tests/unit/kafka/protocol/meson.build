@@ -1,0 +1,1 @@
+unit_tests += {'kafka/protocol/fetch_session': {'deps': [ctl_kafka_dep]}}
