@@ -2,7 +2,8 @@
  * An event loop. The first owns the listening socket, and deals the connections to all in turn.
  *
  * The connections of all loops share a budget of memory. Beyond it, no new ones are accepted, and
- * each loop that has more than an equal share closes the connections that hold the most.
+ * each loop that has more than an equal share closes the connections that hold the most. Records
+ * that are read ahead have a budget of their own, at which reading slows down instead.
  */
 #include "control/kafka/loop.h"
 
@@ -13,7 +14,7 @@
 #include "control/kafka/groups/store.h"
 #include "control/kafka/groups/upkeep.h"
 #include "control/kafka/handlers/sender.h"
-#include "control/kafka/server/connection.h"
+#include "control/kafka/server/prefetch.h"
 #include "control/kafka/server/worker.h"
 
 #include "dataplane/keys/keys.h"
@@ -27,7 +28,9 @@
 
 #define EVENTS_MAX 256
 #define TICK_NS (100 * KAFKA_MS)
-#define BUDGET_BYTES ((size_t)512 << 20)
+#define SWEEP_NS (500 * KAFKA_MS)
+#define FETCHED_BYTES                                                                              \
+	(KAFKA_BUDGET_BYTES / 2) /* so unsent responses cannot fill the other budget */
 
 static void accept_connections(struct kafka_gateway *gateway, struct kafka_watch *watch,
 			       uint32_t events)
@@ -91,6 +94,8 @@ enum qr_error kafka_loop_init(struct kafka_gateway *gateway, qr_node node)
 	gateway->topics.health = &gateway->loops->poller.health;
 	TAILQ_INIT(&gateway->connections);
 	TAILQ_INIT(&gateway->busy);
+	TAILQ_INIT(&gateway->prefetches.unasked);
+	dp_pool_init(&gateway->prefetches.pool, FETCHED_BYTES);
 	TAILQ_INIT(&gateway->sessions.all);
 	gateway->sessions.answered_ns = gateway->now_ns;
 	if (gateway->workers.fd < 0 ||
@@ -139,42 +144,57 @@ void kafka_loop_fini(struct kafka_gateway *gateway)
 	(void)close(gateway->epoll_fd);
 }
 
-static void tick_connections(struct kafka_gateway *gateway)
+/** What a loop may use of a budget: an equal share, or all that the other loops leave. */
+static size_t share_of(const struct kafka_gateway *gateway, size_t budget_bytes,
+		       size_t others_bytes)
 {
+	return budget_bytes -
+	       qr_earlier(others_bytes, budget_bytes - budget_bytes / gateway->loop_count);
+}
+
+static void close_largest(struct kafka_gateway *gateway, size_t limit_bytes)
+{
+	size_t total_bytes = gateway->connection_bytes;
 	struct kafka_connection *connection;
-	size_t largest_bytes = 0;
-	size_t total_bytes = 0;
-	size_t others_bytes = 0;
-	size_t limit_bytes = BUDGET_BYTES / gateway->loop_count;
 
-	TAILQ_FOREACH (connection, &gateway->connections, link) {
-		size_t size_bytes = kafka_connection_tick(connection);
-
-		total_bytes += size_bytes;
-		if (size_bytes > largest_bytes)
-			largest_bytes = size_bytes;
-	}
-	gateway->figures.buffered_bytes = total_bytes;
-	for (uint32_t l = 0; l < gateway->loop_count; l++) {
-		if (&gateway->loops[l] != gateway)
-			others_bytes += gateway->loops[l].figures.buffered_bytes;
-	}
-	if (others_bytes + limit_bytes < BUDGET_BYTES)
-		limit_bytes = BUDGET_BYTES - others_bytes;
-	if (kafka_gateway_is_first(gateway)) {
-		kafka_gateway_watch(gateway, &gateway->listener,
-				    total_bytes + others_bytes <= BUDGET_BYTES ? EPOLLIN : 0);
-	}
-	for (; total_bytes > limit_bytes && largest_bytes != 0; largest_bytes /= 2) {
+	for (size_t above = total_bytes; total_bytes > limit_bytes && above != 0; above /= 2) {
 		TAILQ_FOREACH (connection, &gateway->connections, link) {
-			size_t size_bytes = kafka_connection_tick(connection);
-
-			if (total_bytes > limit_bytes && size_bytes >= largest_bytes) {
-				total_bytes -= size_bytes;
+			if (total_bytes > limit_bytes && connection->size_bytes <= above &&
+			    connection->size_bytes > above / 2) {
+				total_bytes -= connection->size_bytes;
 				kafka_connection_close(connection, "the gateway's limit of memory");
 			}
 		}
 	}
+}
+
+static void tick_connections(struct kafka_gateway *gateway)
+{
+	struct dp_prefetch_pool *pool = &gateway->prefetches.pool;
+	struct kafka_connection *connection;
+	size_t connection_bytes = 0; /* these two: of the other loops */
+	size_t fetched_bytes = 0;
+
+	if (gateway->now_ns >= gateway->sweep_ns || dp_pool_is_full(pool)) {
+		gateway->sweep_ns = gateway->now_ns + SWEEP_NS;
+		TAILQ_FOREACH (connection, &gateway->connections, link)
+			kafka_connection_tick(connection);
+	}
+	gateway->figures.buffered_bytes = gateway->connection_bytes + pool->held_bytes;
+	gateway->fetched_bytes = pool->held_bytes + pool->unsent_bytes;
+	for (uint32_t l = 0; l < gateway->loop_count; l++) {
+		if (&gateway->loops[l] != gateway) {
+			connection_bytes += gateway->loops[l].connection_bytes;
+			fetched_bytes += gateway->loops[l].fetched_bytes;
+		}
+	}
+	pool->budget_bytes = share_of(gateway, FETCHED_BYTES, fetched_bytes);
+	if (kafka_gateway_is_first(gateway)) {
+		bool has_room = gateway->connection_bytes + connection_bytes <= KAFKA_BUDGET_BYTES;
+
+		kafka_gateway_watch(gateway, &gateway->listener, has_room ? EPOLLIN : 0);
+	}
+	close_largest(gateway, share_of(gateway, KAFKA_BUDGET_BYTES, connection_bytes));
 }
 
 static void tick(struct kafka_gateway *gateway)
@@ -192,8 +212,9 @@ static void tick(struct kafka_gateway *gateway)
 
 static int wait_ms(const struct kafka_gateway *gateway)
 {
+	qr_ns due_ns = qr_earlier(gateway->wake_ns, gateway->tick_ns);
 	int own_ms =
-		ctl_clock_poll_ms(ctl_clock_now(), qr_earlier(gateway->wake_ns, gateway->tick_ns));
+		ctl_clock_poll_ms(ctl_clock_now(), kafka_connections_deadline(gateway, due_ns));
 	int client_ms = quorate_next_timeout(gateway->client);
 
 	return client_ms >= 0 && client_ms < own_ms ? client_ms : own_ms;
@@ -203,6 +224,7 @@ enum qr_error kafka_loop_turn(struct kafka_gateway *gateway)
 {
 	struct epoll_event events[EVENTS_MAX];
 	int count = epoll_wait(gateway->epoll_fd, events, EVENTS_MAX, wait_ms(gateway));
+	uint32_t offline_count = gateway->topics.health->offline_count;
 	struct kafka_connection *next;
 
 	gateway->now_ns = ctl_clock_now();
@@ -218,6 +240,7 @@ enum qr_error kafka_loop_turn(struct kafka_gateway *gateway)
 	kafka_connections_adopt(gateway);
 	if (quorate_poll(gateway->client, 0) != QUORATE_OK)
 		return QR_IO;
+	dp_pool_serve(&gateway->prefetches.pool, gateway->client, ctl_clock_now());
 	if (kafka_topics_follow(&gateway->topics, gateway->client, gateway->now_ns) != QR_OK)
 		return QR_DENIED;
 	kafka_names_follow(gateway);
@@ -228,13 +251,18 @@ enum qr_error kafka_loop_turn(struct kafka_gateway *gateway)
 	}
 	if (gateway->now_ns >= gateway->tick_ns)
 		tick(gateway);
+	kafka_connections_wake(gateway, gateway->brokers.is_withdrawn ||
+						offline_count != gateway->offline_count);
+	gateway->offline_count = offline_count;
 	for (struct kafka_connection *busy = TAILQ_FIRST(&gateway->busy); busy != NULL;
 	     busy = next) {
 		next = TAILQ_NEXT(busy, busy_link);
 		kafka_connection_advance(busy);
 	}
+	kafka_prefetches_ask(gateway);
 	if (kafka_gateway_is_first(gateway))
 		kafka_store_write(gateway->store);
 	kafka_gateway_wake_at(gateway, gateway->groups.wake_ns);
+	kafka_gateway_wake_at(gateway, dp_pool_deadline(&gateway->prefetches.pool));
 	return QR_OK;
 }

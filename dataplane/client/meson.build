@@ -46,6 +46,7 @@ qr_client_socket_sources = qr_client_records_sources + files(
   'core/layout.c',
   'core/lookup.c',
   'core/metadata.c',
+  'core/prefetch_pool.c',
   'core/prefetcher.c',
   'core/query.c',
   'core/read.c',

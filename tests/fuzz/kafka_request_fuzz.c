@@ -54,12 +54,24 @@ static void name_member(struct kafka_request *request, struct qr_span *id)
 		*id = kafka_pool_copy(&request->pool, kafka_text(member->id));
 }
 
+/** A Fetch needs a cluster, but its session does not. */
+static void expand_fetch(struct kafka_request *request)
+{
+	struct kafka_fetch_session *session = &connection.fetch_session;
+
+	(void)kafka_fetch_session_expand(session, request->in, request->dialect, 1, &request->pool);
+	QR_ASSERT((session->id == 0) == (session->rows.size_bytes == 0));
+	expect_round_trip(request, kafka_fetch_request_shape());
+}
+
 /** Returns false if the request needs a cluster. */
 static bool prepare(struct kafka_request *request, unsigned key)
 {
 	request->connection = &connection;
 	request->storing.has_ended = true; /* there is no daemon to create a log */
-	if (key == KAFKA_KEY_join_group) {
+	if (key == KAFKA_KEY_fetch) {
+		expand_fetch(request);
+	} else if (key == KAFKA_KEY_join_group) {
 		name_member(request, &((struct kafka_join_group_request *)request->in)->member);
 	} else if (key == KAFKA_KEY_sync_group) {
 		struct kafka_sync_group_request *in = request->in;
@@ -170,6 +182,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		if (waiting[w] != NULL)
 			kafka_request_destroy(waiting[w]);
 	}
+	kafka_buffer_fini(&connection.fetch_session.rows);
+	connection.fetch_session.id = 0;
 	kafka_coordinator_fini(&gateway.groups);
 	QR_ASSERT(gateway.groups.used_bytes == 0 && gateway.groups.group_count == 0);
 	return 0;

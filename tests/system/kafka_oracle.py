@@ -53,7 +53,7 @@ DIFFERENCES = [
     ("leader epochs", "Metadata", "LeaderEpoch", range(1 << 31), range(1, 1 << 31)),
     ("leader epochs", "Fetch: leader epoch", "ErrorCode", UNKNOWN_LEADER_EPOCH, "OK"),
     ("Metadata", "Metadata: automatic creation", "ErrorCode", "OK", "UNKNOWN_TOPIC_OR_PARTITION"),
-    ("fetch sessions", "Fetch: new session", "SessionId", ANY, 0),
+    ("fetch sessions", "Fetch: new session by name", "SessionId", "open", "none"),
     ("a topic or partition that a request names twice", "(CreateTopics|Metadata): twice", "Topics", ANY, ANY),
     ("a topic or partition that a request names twice", "ListOffsets: twice", "Partitions", ANY, ANY),
 
@@ -231,7 +231,8 @@ def records(run):
            ("Produce", "topic", (), {"Name": "missing", "Records": good}),
            ("Fetch", "partition", (), {"Partition": 2}),
            ("Fetch", "topic", (), {"Topic": "missing", "TopicId": b"stranger" * 2}), ("Fetch", "session", (7,), {"SessionId": 5, "SessionEpoch": 1}),
-           ("Fetch", "new session", (7,), {"SessionEpoch": 0, "FetchOffset": end}),
+           ("Fetch", "new session", (13,), {"SessionEpoch": 0, "FetchOffset": end}),
+           ("Fetch", "new session by name", (7, 12), {"SessionEpoch": 0, "FetchOffset": end}),
            ("Fetch", "leader epoch", (9,), {"CurrentLeaderEpoch": 5, "FetchOffset": end}),
            ("ListOffsets", "maximum", (), {"Timestamp": -3}), ("ListOffsets", "negative", (), {"Timestamp": -9}),
            ("ListOffsets", "partition", (), {"PartitionIndex": 2}), ("ListOffsets", "topic", (), {"Name": "missing"}),

@@ -99,6 +99,7 @@ cluster_tests = {
   'kafka_ecosystem': {'timeout': 1200, 'tools': ['kafka', 'go', 'pip', 'node', 'rsyslog'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_exactly_once': {'timeout': 600, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_crowds': {'timeout': 1200, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
+  'kafka_fetches': {'timeout': 600, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_way_back': {'timeout': 900, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, libquorate.get_shared_lib()]},
   'kafka_eviction': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_groups': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
@@ -195,7 +196,7 @@ long_tests = [
   'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'identity', 'ipv6', 'issuers', 'joining',
   'journal', 'kafka_applications', 'kafka_brokers', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_homes', 'kafka_java', 'kafka_names', 'kafka_oracle', 'kafka_own_logs',
   'kafka_offsets', 'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',
-  'expiry', 'kafka_crowds', 'kafka_way_back',
+  'expiry', 'kafka_crowds', 'kafka_fetches', 'kafka_way_back',
   'log_rules', 'login', 'lost_control', 'majority', 'many', 'many_groups', 'members', 'metrics', 'moving', 'oauth', 'operating', 'page', 'pause', 'records', 'repair',
   'packing', 'resizing', 'retention', 'scrub', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files',
   'service_health', 'service_library', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
@@ -206,7 +207,7 @@ long_tests = [
 # and the metrics, which are long only because they install Prometheus.
 gate_tests = [
   'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults', 'compaction_limits',
-  'disk', 'engines', 'gate', 'journal', 'kafka_brokers', 'kafka_exactly_once', 'kafka_groups', 'kafka_offsets',
+  'disk', 'engines', 'gate', 'journal', 'kafka_brokers', 'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets',
   'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'transaction_faults', 'transaction_resolver',
 ]
 

@@ -134,6 +134,8 @@ class Side:
       return self.name(RANDOM[field], value)
     if field in BROKER_IDS and value in sites.NODES:
       return "victim" if value == self.victim and (field != "ControllerId" or value not in self.nodes) else "other"
+    if field == "SessionId":
+      return "open" if value else "none"
     if field == "ClientHost":
       return value.replace(self.site.NETWORK, "")
     if field == "Records":  # without the leader's epoch

@@ -1,7 +1,9 @@
 /*
  * Answers Fetch from the connection's prefetches. Clients get only committed and decided records,
- * whatever isolation they ask for, so a response never lists aborted transactions. The gateway
- * declines fetch sessions, and clients then name all their partitions in every request.
+ * whatever isolation they ask for, so a response never lists aborted transactions.
+ *
+ * Kafka returns all that a partition holds, up to the request's limits. So a fetch that has enough
+ * bytes still lingers briefly for records that existed when it first looked.
  */
 #include "control/kafka/handlers/convert.h"
 #include "control/kafka/server/prefetch.h"
@@ -12,15 +14,32 @@
 #define WAIT_MAX_MS 30000
 #define UNREAD_NS KAFKA_SECOND	    /* even max_wait_ms = 0 waits so long for records that exist */
 #define PATIENT_NS (100 * KAFKA_MS) /* UNREAD_NS does not apply from this max_wait_ms on */
-#define ID_VERSION 13
+#define LINGER_NS (100 * KAFKA_MS)
 #define MARKER_VERSION 5 /* python3-kafka 2.0 asks in version 4, and takes a marker for a record */
+
+/** One partition of a fetch. */
+struct part {
+	const struct kafka_fetch_partition *wanted;
+	struct kafka_fetched_partition *result;
+	struct kafka_source *source; /* NULL: it has nothing to say yet */
+	bool has_goal;
+	qr_offset goal;	   /* the visible end at the first look */
+	size_t records_at; /* in the request's scratch buffer */
+};
+
+struct progress {
+	qr_ns linger_ns; /* the request's age at which lingering ends; 0: it has not begun */
+	uint32_t count;
+	struct part parts[];
+};
 
 /** What a fetch could return now. */
 struct available {
 	uint64_t size_bytes;
-	bool is_urgent;	  /* an error or a full source: waiting would add nothing */
-	bool has_unread;  /* records may exist that the prefetch has yet to get */
-	bool is_starting; /* a partition is about to learn its high watermark */
+	bool is_urgent;	    /* an error or a full source: waiting would add nothing */
+	bool has_unread;    /* records may exist that the prefetch has yet to get */
+	bool lacks_backlog; /* a partition has not reached its goal, and has room for more */
+	bool is_starting;   /* a partition is about to learn its high watermark */
 };
 
 /* Java's consumer fails on codes that Kafka never returns here, so most become a retriable one. */
@@ -51,16 +70,29 @@ static bool needs_marker(const struct kafka_request *request, const struct kafka
 	       (request->dialect.version >= MARKER_VERSION || in->isolation_level != 0);
 }
 
-static void add_source(const struct kafka_request *request, const struct kafka_source *source,
-		       struct available *available)
+static size_t at_most(int32_t wanted, size_t limit)
 {
+	return wanted <= 0 ? 0 : qr_earlier((size_t)wanted, limit);
+}
+
+static void add_part(const struct kafka_request *request, struct part *part,
+		     struct available *available)
+{
+	const struct kafka_source *source = part->source;
+
 	if (source == NULL) {
 		available->has_unread = true;
 		return;
 	}
+	if (!part->has_goal)
+		part->goal = source->at.visible_end;
+	part->has_goal = true;
+	available->lacks_backlog |=
+		source->at.fetched < part->goal &&
+		dp_queue_bytes(source->queue) < at_most(part->wanted->max_bytes, RESPONSE_BYTES);
 	available->size_bytes += dp_queue_bytes(source->queue);
 	available->has_unread |= source->at.fetched < source->at.visible_end;
-	available->is_urgent |= source->at.error != QUORATE_OK || dp_queue_is_full(source->queue) ||
+	available->is_urgent |= source->at.error != QUORATE_OK || kafka_source_is_full(source) ||
 				needs_marker(request, source);
 }
 
@@ -70,7 +102,7 @@ static int16_t find_prefetch(struct kafka_request *request, const struct kafka_f
 			     struct kafka_prefetch **ret_prefetch)
 {
 	const struct kafka_topics *topics = &request->gateway->topics;
-	bool has_id = request->dialect.version >= ID_VERSION;
+	bool has_id = request->dialect.version >= KAFKA_FETCH_ID_VERSION;
 
 	*ret_topic = has_id ? kafka_topics_find_id(topics, &wanted->id)
 			    : kafka_topics_find(topics, wanted->name);
@@ -95,10 +127,9 @@ static int16_t check_partition(const struct kafka_gateway *gateway,
 	return KAFKA_OK;
 }
 
-/** Place the sources of one topic. `sources` gets NULL for those that have nothing to say yet. */
+/** Place the sources of one topic. */
 static void seek_topic(struct kafka_request *request, const struct kafka_fetch_topic *wanted,
-		       struct kafka_fetched_topic *result, struct kafka_source **sources,
-		       struct available *available)
+		       struct part *parts, struct available *available)
 {
 	const struct kafka_topic *topic = NULL;
 	struct kafka_prefetch *prefetch = NULL;
@@ -106,25 +137,23 @@ static void seek_topic(struct kafka_request *request, const struct kafka_fetch_t
 
 	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
 		const struct kafka_fetch_partition *partition = &wanted->partitions.at[p];
-		int16_t *own_error = &result->partitions.at[p].error;
+		int16_t *own_error = &parts[p].result->error;
 
 		*own_error = error;
 		if (error == KAFKA_OK) {
 			*own_error = check_partition(
 				request->gateway, kafka_topic_partition(topic, partition->index));
 		}
-		sources[p] = *own_error == KAFKA_OK
-				     ? kafka_prefetch_seek(prefetch, (uint32_t)partition->index,
-							   (qr_offset)partition->offset)
-				     : NULL;
+		parts[p].source =
+			*own_error == KAFKA_OK
+				? kafka_prefetch_seek(prefetch, (uint32_t)partition->index,
+						      (qr_offset)partition->offset)
+				: NULL;
 		available->is_urgent |= *own_error != KAFKA_OK;
 		available->is_starting |=
-			*own_error == KAFKA_OK && sources[p] == NULL &&
+			*own_error == KAFKA_OK && parts[p].source == NULL &&
 			kafka_prefetch_is_starting(prefetch, (uint32_t)partition->index);
-		add_source(request, sources[p], available);
 	}
-	if (error == KAFKA_OK)
-		kafka_prefetch_prune(prefetch);
 }
 
 /** Append a source's batches, up to `limit` in the buffer. The first of a response always fits. */
@@ -148,11 +177,6 @@ static void drain(struct kafka_source *source, struct kafka_buffer *buffer, size
 		}
 		kafka_source_advance(source);
 	}
-}
-
-static size_t at_most(int32_t wanted, size_t limit)
-{
-	return wanted <= 0 ? 0 : qr_earlier((size_t)wanted, limit);
 }
 
 static void answer(struct kafka_request *request, const struct kafka_fetch_partition *wanted,
@@ -188,74 +212,114 @@ static void answer(struct kafka_request *request, const struct kafka_fetch_parti
 	result->log_start_offset = (int64_t)source->at.start;
 }
 
+/* Clients rotate the partitions of full requests, so that each is served first in its turn. */
 static void answer_all(struct kafka_request *request, const struct kafka_fetch_request *in,
-		       struct kafka_fetch_response *out, const struct available *available)
+		       const struct available *available)
 {
-	struct kafka_source **sources = request->state;
-	const uint8_t *records;
+	struct progress *progress = request->state;
+	struct kafka_buffer *records = &request->scratch;
+	uint32_t first = in->session_epoch > 0 ? request->connection->fetch_turn : 0;
+	size_t size_bytes =
+		qr_earlier(available->size_bytes, at_most(in->max_bytes, RESPONSE_BYTES));
 
-	(void)kafka_buffer_reserve(&request->scratch,
-				   qr_earlier(available->size_bytes, RESPONSE_BYTES));
-	for (uint32_t t = 0; t < in->topics.count; t++) {
-		for (uint32_t p = 0; p < in->topics.at[t].partitions.count; p++) {
-			answer(request, &in->topics.at[t].partitions.at[p], *sources++,
-			       &out->topics.at[t].partitions.at[p]);
-		}
+	(void)kafka_buffer_reserve(records, size_bytes + size_bytes / 8); /* native records grow */
+	for (uint32_t i = 0; i < progress->count; i++) {
+		uint32_t p = (first + i) % progress->count;
+		struct part *part = &progress->parts[p];
+
+		part->records_at = records->size_bytes;
+		answer(request, part->wanted, part->source, part->result);
+		if (part->records_at == 0 && records->size_bytes != 0)
+			request->connection->fetch_turn = p + 1;
 	}
-	records = request->scratch.data; /* the buffer no longer moves */
-	for (uint32_t t = 0; t < out->topics.count; t++) {
-		for (uint32_t p = 0; p < out->topics.at[t].partitions.count; p++) {
-			out->topics.at[t].partitions.at[p].records.data = records;
-			records += out->topics.at[t].partitions.at[p].records.size_bytes;
-		}
-	}
-	QR_ASSERT(records == request->scratch.data + request->scratch.size_bytes);
+	for (uint32_t p = 0; p < progress->count; p++) /* the buffer no longer moves */
+		progress->parts[p].result->records.data =
+			records->data + progress->parts[p].records_at;
+}
+
+/** The id for a new session; 0 while the loop's connections take much memory. */
+static int32_t new_session_id(const struct kafka_gateway *gateway)
+{
+	return gateway->connection_bytes < KAFKA_BUDGET_BYTES / 4 / gateway->loop_count
+		       ? (int32_t)(gateway->now_ns % INT32_MAX) + 1
+		       : 0;
 }
 
 static void begin(struct kafka_request *request, const struct kafka_fetch_request *in,
 		  struct kafka_fetch_response *out)
 {
+	struct progress *progress;
 	size_t count = 0;
 
+	for (uint32_t t = 0; t < in->topics.count; t++)
+		count += in->topics.at[t].partitions.count;
+	progress = kafka_request_state(request, sizeof(*progress) + count * sizeof(struct part));
 	KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
 	for (uint32_t t = 0; t < in->topics.count; t++) {
+		const struct kafka_fetch_topic *wanted = &in->topics.at[t];
 		struct kafka_fetched_topic *result = &out->topics.at[t];
 
-		result->name = in->topics.at[t].name;
-		result->id = in->topics.at[t].id;
-		KAFKA_LIST_TAKE(&request->pool, &result->partitions,
-				in->topics.at[t].partitions.count);
-		count += result->partitions.count;
+		result->name = wanted->name;
+		result->id = wanted->id;
+		KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
+		for (uint32_t p = 0; p < wanted->partitions.count; p++) {
+			progress->parts[progress->count++] =
+				(struct part){.wanted = &wanted->partitions.at[p],
+					      .result = &result->partitions.at[p]};
+		}
 	}
-	(void)kafka_request_state(request, count * sizeof(void *)); /* a source for each */
+}
+
+static bool should_wait(struct kafka_request *request, const struct kafka_fetch_request *in,
+			const struct available *available)
+{
+	qr_ns wait_ns = at_most(in->max_wait_ms, WAIT_MAX_MS) * KAFKA_MS;
+	struct progress *progress = request->state;
+
+	if (available->is_starting && kafka_request_may_wait(request, KAFKA_STARTING_NS))
+		return true;
+	if (available->is_urgent)
+		return false;
+	if (available->size_bytes < at_most(in->min_bytes, RESPONSE_BYTES) &&
+	    kafka_request_may_wait(request, wait_ns))
+		return true;
+	if (available->size_bytes == 0) {
+		return available->has_unread &&
+		       kafka_request_may_wait(request, wait_ns < PATIENT_NS ? UNREAD_NS : wait_ns);
+	}
+	if (progress->linger_ns == 0)
+		progress->linger_ns = request->gateway->now_ns - request->started_ns + LINGER_NS;
+	return available->lacks_backlog &&
+	       available->size_bytes < at_most(in->max_bytes, RESPONSE_BYTES) &&
+	       kafka_request_may_wait(request, progress->linger_ns);
 }
 
 bool kafka_fetch(struct kafka_request *request, struct kafka_fetch_request *in,
 		 struct kafka_fetch_response *out)
 {
-	qr_ns wait_ns = at_most(in->max_wait_ms, WAIT_MAX_MS) * KAFKA_MS;
+	struct kafka_connection *connection = request->connection;
 	struct available available = {0};
-	struct kafka_source **sources;
+	struct progress *progress;
 
-	if (in->session != 0 && in->session_epoch > 0) {
-		out->error = KAFKA_FETCH_SESSION_ID_NOT_FOUND;
-		return true;
-	}
-	if (request->state == NULL)
+	if (request->state == NULL) {
+		out->error = kafka_fetch_session_expand(
+			&connection->fetch_session, in, request->dialect,
+			new_session_id(request->gateway), &request->pool);
+		if (out->error != KAFKA_OK)
+			return true;
 		begin(request, in, out);
-	sources = request->state;
-	for (uint32_t t = 0; t < in->topics.count; t++) {
-		seek_topic(request, &in->topics.at[t], &out->topics.at[t], sources, &available);
-		sources += in->topics.at[t].partitions.count;
 	}
-	if (available.is_starting && kafka_request_may_wait(request, KAFKA_STARTING_NS))
+	progress = request->state;
+	for (uint32_t t = 0, p = 0; t < in->topics.count; p += in->topics.at[t++].partitions.count)
+		seek_topic(request, &in->topics.at[t], &progress->parts[p], &available);
+	kafka_prefetches_await(connection, true);
+	for (uint32_t p = 0; p < progress->count; p++)
+		add_part(request, &progress->parts[p], &available);
+	request->is_asleep = progress->count != 0 && should_wait(request, in, &available);
+	if (request->is_asleep)
 		return false;
-	if (!available.is_urgent &&
-	    ((available.size_bytes < at_most(in->min_bytes, RESPONSE_BYTES) &&
-	      kafka_request_may_wait(request, wait_ns)) ||
-	     (available.size_bytes == 0 && available.has_unread &&
-	      kafka_request_may_wait(request, wait_ns < PATIENT_NS ? UNREAD_NS : wait_ns))))
-		return false;
-	answer_all(request, in, out, &available);
+	answer_all(request, in, &available);
+	kafka_prefetches_await(connection, false);
+	kafka_fetch_session_reduce(&connection->fetch_session, in, out);
 	return true;
 }

@@ -7,6 +7,7 @@
 #include "dataplane/client/records/kafka_batch.h"
 
 #define NULL_LENGTH (-1)
+#define SPLICE_MIN_BYTES (64u << 10) /* a splice costs two system calls */
 
 /* Every list of messages.h has this layout. */
 struct list {
@@ -238,7 +239,13 @@ static bool write_field(struct kafka_buffer *buffer, const struct kafka_field *f
 		if (span.data == NULL)
 			span = value->span;
 		write_length(buffer, field, dialect, span.data == NULL, span.size_bytes);
-		kafka_buffer_add(buffer, span.data, span.size_bytes);
+		if (dialect.splices != NULL && span.size_bytes >= SPLICE_MIN_BYTES) {
+			const struct kafka_splice splice = {buffer->size_bytes, span};
+
+			kafka_buffer_add(dialect.splices, &splice, sizeof(splice));
+		} else {
+			kafka_buffer_add(buffer, span.data, span.size_bytes);
+		}
 	}
 	return dialect.is_unlimited || buffer->size_bytes <= KAFKA_RESPONSE_MAX_BYTES;
 }

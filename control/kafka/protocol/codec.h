@@ -55,12 +55,19 @@ struct kafka_shape {
 	bool is_bare;
 };
 
+/** Bytes that belong at position `at` of an encoded message, but were not copied there. */
+struct kafka_splice {
+	size_t at;
+	struct qr_span bytes;
+};
+
 /** Flexible versions have varints for lengths, and tagged fields after each struct. */
 struct kafka_dialect {
 	int16_t version;
 	bool is_flexible;
 	struct kafka_aliases *aliases; /* decoding adds to them, and encoding looks them up */
 	bool is_unlimited;	       /* the limits of requests and responses do not apply */
+	struct kafka_buffer *splices;  /* gets the large fields of bytes; NULL: all are copied */
 };
 
 void kafka_skip_tags(struct qr_reader *reader);

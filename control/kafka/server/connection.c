@@ -8,6 +8,9 @@
  * The input is read to its end after the client has closed the connection, because a producer with
  * acks=0 does not wait for its requests. Other requests are then abandoned (request.h).
  *
+ * A connection with requests is busy, or else it sleeps: while its Fetch waits for records, or for
+ * room in the socket.
+ *
  * Before its first request that needs the groups, a connection moves to the first loop, and stays.
  */
 #include "control/kafka/server/connection.h"
@@ -34,16 +37,60 @@
 #define PIPELINE_MAX_BYTES (8u << 20)
 #define STALLED_NS (30 * KAFKA_SECOND) /* in the middle of a request or a response */
 #define IDLE_NS (600 * KAFKA_SECOND)   /* as Kafka's connections.max.idle.ms */
+#define SLEEP_MAX_NS KAFKA_SECOND      /* then a Fetch checks its topics and rights again */
 #define HUNG_NS (2 * KAFKA_SECOND)
 #define CACHED_NS (900 * KAFKA_SECOND) /* librdkafka remembers an unused coordinator so long */
 
 static void set_busy(struct kafka_connection *connection, bool is_busy)
 {
+	if (connection->is_asleep)
+		LIST_REMOVE(connection, wheel_link);
+	connection->is_asleep = false;
 	if (is_busy && !connection->is_busy)
 		TAILQ_INSERT_TAIL(&connection->gateway->busy, connection, busy_link);
 	if (!is_busy && connection->is_busy)
 		TAILQ_REMOVE(&connection->gateway->busy, connection, busy_link);
 	connection->is_busy = is_busy;
+}
+
+static void sleep_until(struct kafka_connection *connection, qr_ns wake_ns)
+{
+	struct kafka_gateway *gateway = connection->gateway;
+	uint64_t wake_ms = qr_earlier(wake_ns, gateway->now_ns + SLEEP_MAX_NS) / KAFKA_MS + 1;
+
+	QR_ASSERT(wake_ms > gateway->wheel_ms);
+	set_busy(connection, false);
+	LIST_INSERT_HEAD(&gateway->wheel[wake_ms % KAFKA_WHEEL_MS], connection, wheel_link);
+	connection->is_asleep = true;
+}
+
+void kafka_connection_wake(struct kafka_connection *connection)
+{
+	if (connection->is_asleep)
+		set_busy(connection, true);
+}
+
+void kafka_connections_wake(struct kafka_gateway *gateway, bool wakes_all)
+{
+	uint64_t now_ms = gateway->now_ns / KAFKA_MS;
+
+	for (uint64_t i = 0; i < KAFKA_WHEEL_MS && (wakes_all || gateway->wheel_ms + i < now_ms);
+	     i++) {
+		size_t slot = (gateway->wheel_ms + i + 1) % KAFKA_WHEEL_MS;
+
+		while (!LIST_EMPTY(&gateway->wheel[slot]))
+			set_busy(LIST_FIRST(&gateway->wheel[slot]), true);
+	}
+	gateway->wheel_ms = now_ms;
+}
+
+qr_ns kafka_connections_deadline(const struct kafka_gateway *gateway, qr_ns limit_ns)
+{
+	for (uint64_t ms = gateway->wheel_ms + 1; ms * KAFKA_MS < limit_ns; ms++) {
+		if (!LIST_EMPTY(&gateway->wheel[ms % KAFKA_WHEEL_MS]))
+			return ms * KAFKA_MS;
+	}
+	return limit_ns;
 }
 
 static void close_socket(struct kafka_connection *connection)
@@ -252,33 +299,33 @@ static bool start_request(struct kafka_connection *connection)
 static bool send_response(struct kafka_connection *connection, const struct kafka_request *request)
 {
 	const struct kafka_request *next = STAILQ_NEXT(request, link);
-	const struct kafka_buffer *response = &request->response;
 	bool has_more = next != NULL && next->response.size_bytes != 0;
-	struct qr_span rest;
-	ssize_t result;
 
 	/* An ended session has no rights, and a client would take that refusal as final. */
 	if (request->is_fatal || kafka_session_has_ended(connection->sasl.session))
 		kafka_connection_close(connection, NULL);
-	if (connection->watch.fd < 0 || response->size_bytes == 0)
-		return true;
-	QR_ASSERT(connection->written_bytes < response->size_bytes);
-	rest = (struct qr_span){response->data + connection->written_bytes,
-				response->size_bytes - connection->written_bytes};
-	result = connection->tls.session != NULL
-			 ? kafka_tls_send(&connection->tls, rest.data, rest.size_bytes)
-			 : send(connection->watch.fd, rest.data, rest.size_bytes,
-				MSG_NOSIGNAL | (has_more ? MSG_MORE : 0));
-	if (result < 0 && errno != EAGAIN && errno != EINTR) {
-		close_socket(connection);
-		return true;
+	while (connection->watch.fd >= 0 && connection->written_bytes < request->frame_bytes) {
+		struct qr_span part = kafka_request_output(request, connection->written_bytes);
+		bool is_last = !has_more &&
+			       connection->written_bytes + part.size_bytes == request->frame_bytes;
+		ssize_t result =
+			connection->tls.session != NULL
+				? kafka_tls_send(&connection->tls, part.data, part.size_bytes)
+				: send(connection->watch.fd, part.data, part.size_bytes,
+				       MSG_NOSIGNAL | (is_last ? 0 : MSG_MORE));
+
+		if (result > 0) {
+			connection->written_bytes += (size_t)result;
+			connection->gateway->figures.sent_bytes += (size_t)result;
+			connection->active_ns = connection->gateway->now_ns;
+		}
+		if (result < 0 && errno != EAGAIN && errno != EINTR) {
+			close_socket(connection);
+		} else if (result != (ssize_t)part.size_bytes) {
+			return false;
+		}
 	}
-	if (result > 0) {
-		connection->written_bytes += (size_t)result;
-		connection->gateway->figures.sent_bytes += (size_t)result;
-		connection->active_ns = connection->gateway->now_ns;
-	}
-	return connection->written_bytes == response->size_bytes;
+	return true;
 }
 
 /*
@@ -319,7 +366,7 @@ static bool end_request(struct kafka_connection *connection)
 static void hand_over(struct kafka_connection *connection, struct kafka_gateway *to)
 {
 	QR_ASSERT(STAILQ_EMPTY(&connection->requests));
-	QR_ASSERT(LIST_EMPTY(&connection->prefetches));
+	QR_ASSERT(connection->prefetches.size_bytes == 0);
 	QR_ASSERT(!connection->is_busy);
 	connection->next_arrival = to->arrivals;
 	while (!atomic_compare_exchange_weak(&to->arrivals, &connection->next_arrival, connection))
@@ -329,7 +376,10 @@ static void hand_over(struct kafka_connection *connection, struct kafka_gateway 
 
 static void leave_loop(struct kafka_connection *connection)
 {
-	(void)kafka_prefetches_prune(connection, UINT64_MAX);
+	kafka_prefetches_prune(connection, UINT64_MAX);
+	kafka_buffer_fini(&connection->prefetches);
+	connection->gateway->connection_bytes -= connection->size_bytes;
+	connection->size_bytes = 0;
 	connection->gateway->figures.connections--;
 	set_busy(connection, false);
 	TAILQ_REMOVE(&connection->gateway->connections, connection, link);
@@ -341,6 +391,19 @@ static void move_to_first_loop(struct kafka_connection *connection)
 	connection->watch.is_added = false;
 	leave_loop(connection);
 	hand_over(connection, connection->gateway->loops);
+}
+
+static void count_bytes(struct kafka_connection *connection)
+{
+	const struct kafka_request *request;
+	size_t size_bytes = connection->input.room_bytes + connection->sequences.room_bytes +
+			    connection->fetch_session.rows.room_bytes + connection->prefetch_bytes;
+
+	STAILQ_FOREACH (request, &connection->requests, link)
+		size_bytes += kafka_request_bytes(request);
+	if (size_bytes != connection->size_bytes)
+		connection->gateway->connection_bytes += size_bytes - connection->size_bytes;
+	connection->size_bytes = size_bytes;
 }
 
 void kafka_connection_advance(struct kafka_connection *connection)
@@ -359,6 +422,7 @@ void kafka_connection_advance(struct kafka_connection *connection)
 	if (connection->taken_bytes == connection->input.size_bytes)
 		drop_input(connection); /* an idle connection holds no buffer */
 	request = STAILQ_FIRST(&connection->requests);
+	count_bytes(connection);
 	has_frame = next_frame(connection).data != NULL;
 	if (has_frame && request == NULL) { /* nothing else keeps a request from starting */
 		move_to_first_loop(connection);
@@ -367,6 +431,11 @@ void kafka_connection_advance(struct kafka_connection *connection)
 				    EPOLLRDHUP | (has_frame ? 0 : EPOLLIN) |
 					    (request != NULL && request->is_done ? EPOLLOUT : 0));
 		set_busy(connection, request != NULL);
+		/* A withdrawn gateway may end as soon as no connection is busy. */
+		if (request != NULL && request->key == KAFKA_KEY_fetch &&
+		    (request->is_asleep || request->is_done) &&
+		    !connection->gateway->brokers.is_withdrawn)
+			sleep_until(connection, request->wake_ns);
 	} else if (request == NULL) {
 		kafka_connection_destroy(connection);
 	}
@@ -425,6 +494,7 @@ void kafka_connection_destroy(struct kafka_connection *connection)
 	}
 	kafka_sasl_fini(connection);
 	kafka_buffer_fini(&connection->sequences);
+	kafka_buffer_fini(&connection->fetch_session.rows);
 	leave_loop(connection);
 	free(connection);
 }
@@ -441,20 +511,17 @@ static bool may_hang(const struct kafka_connection *connection, qr_ns now_ns)
 	       now_ns < connection->gateway->brokers.changed_ns + CACHED_NS;
 }
 
-size_t kafka_connection_tick(struct kafka_connection *connection)
+void kafka_connection_tick(struct kafka_connection *connection)
 {
 	qr_ns now_ns = connection->gateway->now_ns;
-	const struct kafka_request *request;
-	size_t size_bytes = connection->input.room_bytes;
+	bool has_work = connection->input.room_bytes != 0 || !STAILQ_EMPTY(&connection->requests);
 
-	STAILQ_FOREACH (request, &connection->requests, link)
-		size_bytes += kafka_request_bytes(request);
-	if (size_bytes != 0 && now_ns >= connection->active_ns + STALLED_NS) {
+	if (has_work && now_ns >= connection->active_ns + STALLED_NS) {
 		kafka_connection_close(connection, "a client that stalled for 30 seconds");
 	} else if (now_ns >= connection->active_ns + IDLE_NS || kafka_sasl_is_over(connection) ||
 		   may_hang(connection, now_ns)) {
 		kafka_connection_close(connection, NULL);
 	}
-	return size_bytes + connection->sequences.room_bytes +
-	       kafka_prefetches_prune(connection, now_ns);
+	kafka_prefetches_prune(connection, now_ns);
+	count_bytes(connection);
 }

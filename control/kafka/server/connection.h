@@ -4,6 +4,7 @@
 #ifndef CTL_KAFKA_SERVER_CONNECTION_H
 #define CTL_KAFKA_SERVER_CONNECTION_H
 
+#include "control/kafka/protocol/fetch_session.h"
 #include "control/kafka/server/request.h"
 #include "control/kafka/server/security/sasl.h"
 #include "control/kafka/server/security/tls.h"
@@ -22,7 +23,10 @@ struct kafka_connection {
 	TAILQ_ENTRY(kafka_connection) link;
 	TAILQ_ENTRY(kafka_connection) busy_link;
 	struct kafka_connection *next_arrival;
+	LIST_ENTRY(kafka_connection) wheel_link;
 	bool is_busy;
+	bool is_asleep;
+	size_t size_bytes;	 /* its part of the loop's connection_bytes */
 	atomic_bool is_deserted; /* either end has closed, perhaps before all input was read */
 	struct qr_ip ip;
 	qr_ns accepted_ns;
@@ -39,8 +43,11 @@ struct kafka_connection {
 	struct kafka_buffer input;
 	size_t taken_bytes; /* of the input, by requests */
 	STAILQ_HEAD(, kafka_request) requests;
-	size_t written_bytes; /* of the first request's response */
-	LIST_HEAD(, kafka_prefetch) prefetches;
+	size_t written_bytes;		/* of the first request's response */
+	struct kafka_buffer prefetches; /* prefetch.h */
+	size_t prefetch_bytes;		/* of those, without their batches */
+	struct kafka_fetch_session fetch_session;
+	uint32_t fetch_turn; /* the partition that is served first in an incremental fetch */
 	struct kafka_binding bindings[KAFKA_BINDINGS];
 	struct kafka_buffer sequences; /* handlers/sequences.h */
 };
@@ -50,6 +57,12 @@ void kafka_connection_create(struct kafka_gateway *gateway, int fd, struct qr_ip
 			     struct ctl_certificate *certificate);
 /** Take in the connections that are new, or come from other loops. */
 void kafka_connections_adopt(struct kafka_gateway *gateway);
+/** Wake the sleepers whose time has come, or all. */
+void kafka_connections_wake(struct kafka_gateway *gateway, bool wakes_all);
+/** When the next sleeper is due, but `limit_ns` at the latest. */
+qr_ns kafka_connections_deadline(const struct kafka_gateway *gateway, qr_ns limit_ns);
+/** If the connection sleeps, advance it in this turn. */
+void kafka_connection_wake(struct kafka_connection *connection);
 /** Start, advance and answer the requests. This may free the connection, or give it away. */
 void kafka_connection_advance(struct kafka_connection *connection);
 /** Close the socket, and drop the unread input. @param problem  to tell the operator, or NULL. */
@@ -60,8 +73,8 @@ void kafka_connection_complain(struct kafka_connection *connection, const char *
 bool kafka_connection_is_confidential(const struct kafka_connection *connection);
 /** True if the client has sent bytes that no request has taken yet. */
 bool kafka_connection_has_input(const struct kafka_connection *connection);
-/** Close it if it is idle, stalled or no longer admitted. @return the memory that it holds. */
-size_t kafka_connection_tick(struct kafka_connection *connection);
+/** Close the connection if it is idle, stalled or no longer admitted, and prune its prefetches. */
+void kafka_connection_tick(struct kafka_connection *connection);
 /** Free a connection at once. Only when the gateway ends, and no answer can arrive any more. */
 void kafka_connection_destroy(struct kafka_connection *connection);
 

@@ -21,7 +21,7 @@
 
 #include "consensus/base/assert.h"
 #include "dataplane/client/base/clock.h"
-#include "dataplane/client/core/batches.h"
+#include "dataplane/client/core/prefetch_pool.h"
 
 #include <stdatomic.h>
 #include <sys/queue.h>
@@ -29,6 +29,15 @@
 #define KAFKA_TIMEOUT_MS 10000 /* of the gateway's client */
 /* A log may hold records from a time when record_max was higher. */
 #define KAFKA_STORED_MAX_BYTES DP_CONFIG_ENTRY_MAX_BYTES
+#define KAFKA_BUDGET_BYTES ((size_t)512 << 20) /* for the connections of all loops */
+#define KAFKA_WHEEL_MS 1024u		       /* longer than any connection sleeps */
+
+/** What the prefetches of a loop share (prefetch.h). */
+struct kafka_prefetches {
+	struct dp_prefetch_pool pool;
+	TAILQ_HEAD(, kafka_source) unasked; /* sources whose questions wait for room */
+	uint32_t question_count;
+};
 
 /** How the gateway admits clients. Workers may read `ca`. */
 struct kafka_policy {
@@ -59,7 +68,14 @@ struct kafka_gateway {
 	atomic_bool is_stopped; /* workers should give up */
 
 	TAILQ_HEAD(, kafka_connection) connections;
-	TAILQ_HEAD(, kafka_connection) busy;	   /* those that have requests or are closing */
+	TAILQ_HEAD(, kafka_connection) busy;		     /* those that every turn advances */
+	LIST_HEAD(, kafka_connection) wheel[KAFKA_WHEEL_MS]; /* sleepers, by their millisecond */
+	uint64_t wheel_ms;	/* the sleepers up to this time have been woken */
+	uint32_t offline_count; /* of partitions, as the sleepers know it */
+	qr_ns sweep_ns;		/* when all connections are checked next */
+	atomic_size_t connection_bytes;
+	atomic_size_t fetched_bytes; /* read ahead, or in unsent responses */
+	struct kafka_prefetches prefetches;
 	struct kafka_connection *_Atomic arrivals; /* a stack of those that are moving here */
 	struct kafka_topics topics;
 	struct kafka_status_poller poller; /* only the first loop's is used */

@@ -1,35 +1,51 @@
 /*
- * Owns a connection's prefetchers (batches.h), and starts and stops their partitions.
+ * Owns a connection's prefetchers (batches.h), and starts and stops their partitions. Every change
+ * of a source wakes the connection.
  */
 #include "control/kafka/server/prefetch.h"
 
 #include "control/base/heap.h"
+
+#include "consensus/base/search.h"
 
 #include <stdlib.h>
 
 #define BUFFER_MIN_BYTES (8u << 20)
 #define BUFFER_MAX_BYTES (32u << 20)
 #define PARTITION_BYTES (512u << 10)
-#define BASE_BYTES (20u << 10)	 /* the estimated memory of an idle prefetch */
-#define BURST_BYTES (512u << 10) /* the gateway is near its nodes */
+#define BASE_BYTES (12u << 10) /* the estimated memory of an idle prefetch */
+#define QUESTIONS_MAX (DP_CLIENT_REQUESTS_MAX * 3 / 4) /* commits need the rest */
 /* Java's consumer leaves a partition out of its fetches while it still has records of it. */
 #define UNWANTED_NS (5 * KAFKA_SECOND)
 #define BEHIND_NS (500 * KAFKA_MS) /* between questions for an end that reads do not reach */
 #define UNUSED_NS (30 * KAFKA_SECOND)
 
 struct kafka_prefetch {
-	LIST_ENTRY(kafka_prefetch) link;
+	struct kafka_connection *connection;
 	struct kafka_gateway *gateway;
 	struct dp_prefetcher *prefetcher;
 	qr_ns used_ns;
+	bool is_awaited;
 	uint32_t count;
 	struct kafka_source sources[]; /* with room for all that the topic may get */
 };
 
-/*
- * Each partition gets a share of the buffer, and many partitions take turns of one share. A node
- * seeks and reads ahead for each turn, so after a short one it has read most bytes in vain.
- */
+/** A connection's table of prefetches is sorted by the group of each topic's first partition. */
+struct row {
+	qr_group group;
+	struct kafka_prefetch *prefetch;
+};
+
+static uint32_t count_rows(const struct kafka_connection *connection)
+{
+	return (uint32_t)(connection->prefetches.size_bytes / sizeof(struct row));
+}
+
+static void on_change(void *context)
+{
+	kafka_connection_wake(context);
+}
+
 static uint64_t buffer_bytes_for(const struct kafka_topic *topic)
 {
 	uint64_t size_bytes =
@@ -43,41 +59,47 @@ static struct kafka_prefetch *create(struct kafka_connection *connection,
 {
 	const struct dp_prefetch_config config = {.buffer_bytes = buffer_bytes_for(topic),
 						  .record_max_bytes = KAFKA_STORED_MAX_BYTES,
-						  .burst_bytes = BURST_BYTES};
+						  .pool = &connection->gateway->prefetches.pool,
+						  .on_change = on_change};
 	struct kafka_gateway *gateway = connection->gateway;
 	struct dp_prefetcher *prefetcher = dp_prefetcher_create(gateway->client, &config);
 	struct kafka_prefetch *prefetch;
 
 	if (prefetcher == NULL)
 		return NULL;
-	dp_prefetcher_attach(prefetcher);
 	prefetch = ctl_heap_resize(
 		NULL, 1, sizeof(*prefetch) + DP_LOG_PARTITIONS_MAX * sizeof(struct kafka_source));
-	*prefetch = (struct kafka_prefetch){.gateway = gateway, .prefetcher = prefetcher};
-	LIST_INSERT_HEAD(&connection->prefetches, prefetch, link);
+	*prefetch = (struct kafka_prefetch){
+		.connection = connection, .gateway = gateway, .prefetcher = prefetcher};
+	connection->prefetch_bytes += BASE_BYTES;
 	return prefetch;
 }
 
 struct kafka_prefetch *kafka_prefetch_of(struct kafka_connection *connection,
 					 const struct kafka_topic *topic)
 {
+	const struct row *rows = (const void *)connection->prefetches.data;
+	qr_group group = topic->partitions[0].group;
+	uint32_t r = QR_SEARCH(rows, count_rows(connection), group, group);
+	bool is_new = r == count_rows(connection) || rows[r].group != group;
 	struct kafka_prefetch *prefetch;
 
-	QR_ASSERT(topic->count != 0);
-	LIST_FOREACH (prefetch, &connection->prefetches, link) {
-		if (prefetch->sources[0].at.location.group == topic->partitions[0].group)
-			break;
-	}
-	if (topic->count > DP_LOG_PARTITIONS_MAX ||
-	    (prefetch == NULL && (prefetch = create(connection, topic)) == NULL))
+	if (topic->count > DP_LOG_PARTITIONS_MAX)
 		return NULL;
+	prefetch = is_new ? create(connection, topic) : rows[r].prefetch;
+	if (prefetch == NULL)
+		return NULL;
+	if (is_new) {
+		kafka_buffer_insert(&connection->prefetches, r * sizeof(*rows),
+				    &(struct row){group, prefetch}, sizeof(*rows));
+	}
 	QR_ASSERT(prefetch->gateway == connection->gateway); /* a move closes all prefetches */
 	for (; prefetch->count < topic->count; prefetch->count++) {
 		struct kafka_source *source = &prefetch->sources[prefetch->count];
 
 		*source = (struct kafka_source){.prefetch = prefetch};
 		source->at.location = dp_location_of(&topic->partitions[prefetch->count]);
-		source->queue = dp_prefetcher_add(prefetch->prefetcher, &source->at, NULL);
+		source->queue = dp_prefetcher_add(prefetch->prefetcher, &source->at, connection);
 	}
 	prefetch->used_ns = connection->gateway->now_ns;
 	return prefetch;
@@ -94,12 +116,26 @@ void kafka_source_advance(struct kafka_source *source)
 
 void kafka_source_stop(struct kafka_source *source)
 {
-	if (source->is_asked)
-		dp_client_cancel(source->prefetch->gateway->machine, source);
+	struct kafka_gateway *gateway = source->prefetch->gateway;
+
+	if (source->question == KAFKA_QUESTION_QUEUED)
+		TAILQ_REMOVE(&gateway->prefetches.unasked, source, link);
+	if (source->question == KAFKA_QUESTION_SENT) {
+		dp_client_cancel(gateway->machine, source);
+		gateway->prefetches.question_count--;
+	}
+	source->question = KAFKA_QUESTION_NONE;
 	dp_queue_stop(source->queue);
 	dp_prefetcher_release(source->prefetch->prefetcher);
-	source->is_asked = source->has_visible_end = source->at.is_blocked = false;
+	source->has_visible_end = source->at.is_blocked = false;
 	source->at.error = QUORATE_OK;
+}
+
+bool kafka_source_is_full(const struct kafka_source *source)
+{
+	return dp_queue_peek(source->queue) != NULL &&
+	       (dp_queue_is_full(source->queue) ||
+		dp_prefetcher_is_full(source->prefetch->prefetcher));
 }
 
 static void destroy(struct kafka_prefetch *prefetch)
@@ -107,7 +143,7 @@ static void destroy(struct kafka_prefetch *prefetch)
 	for (uint32_t p = 0; p < prefetch->count; p++)
 		kafka_source_stop(&prefetch->sources[p]);
 	dp_prefetcher_destroy(prefetch->prefetcher);
-	LIST_REMOVE(prefetch, link);
+	prefetch->connection->prefetch_bytes -= BASE_BYTES;
 	free(prefetch);
 }
 
@@ -119,9 +155,12 @@ static bool has_started(const struct kafka_source *source)
 static void on_range(void *context, const struct dp_answer *answer)
 {
 	struct kafka_source *source = context;
+	struct kafka_prefetches *shared = &source->prefetch->gateway->prefetches;
 
-	QR_ASSERT(source->is_asked);
-	source->is_asked = false;
+	QR_ASSERT(source->question == KAFKA_QUESTION_SENT);
+	source->question = KAFKA_QUESTION_NONE;
+	shared->question_count--;
+	kafka_connection_wake(source->prefetch->connection);
 	if (has_started(source)) {
 		if (answer->error == QR_OK && answer->tail.end > source->at.end)
 			source->at.end = answer->tail.end;
@@ -134,6 +173,8 @@ static void on_range(void *context, const struct dp_answer *answer)
 	if (!source->has_visible_end) {
 		source->at.visible_end = answer->step.visible_end;
 		source->has_visible_end = true;
+		source->question = KAFKA_QUESTION_QUEUED;
+		TAILQ_INSERT_HEAD(&shared->unasked, source, link);
 		return;
 	}
 	source->at.start = answer->tail.start;
@@ -143,23 +184,36 @@ static void on_range(void *context, const struct dp_answer *answer)
 	source->at.until = UINT64_MAX;
 }
 
-/** Ask for the visible end first, which any step tells, so that it cannot exceed the end. */
-static void ask_range(struct kafka_source *source)
+/* Ask for the visible end first, which any step tells, so that it cannot exceed the end. */
+void kafka_prefetches_ask(struct kafka_gateway *gateway)
 {
 	const struct wire_step look = {.id.number = WIRE_ANY_NUMBER,
 				       .subject = WIRE_RELAYED_SUBJECT};
-	struct kafka_gateway *gateway = source->prefetch->gateway;
-	const struct dp_question question =
-		dp_question_for(gateway->client, source->at.location, on_range, source);
-	enum qr_error error;
+	struct kafka_prefetches *shared = &gateway->prefetches;
 
-	if (source->is_asked)
-		return;
-	error = source->has_visible_end ? dp_client_ask_tail(gateway->machine, &question)
-					: dp_client_ask_step(gateway->machine, &question, &look);
-	source->is_asked = error == QR_OK;
-	if (source->is_asked)
+	while (!TAILQ_EMPTY(&shared->unasked) && shared->question_count < QUESTIONS_MAX) {
+		struct kafka_source *source = TAILQ_FIRST(&shared->unasked);
+		const struct dp_question question =
+			dp_question_for(gateway->client, source->at.location, on_range, source);
+
+		if ((source->has_visible_end
+			     ? dp_client_ask_tail(gateway->machine, &question)
+			     : dp_client_ask_step(gateway->machine, &question, &look)) != QR_OK)
+			return;
+		TAILQ_REMOVE(&shared->unasked, source, link);
+		shared->question_count++;
+		source->question = KAFKA_QUESTION_SENT;
 		source->asked_ns = gateway->now_ns;
+	}
+}
+
+static void ask_range(struct kafka_source *source)
+{
+	if (source->question != KAFKA_QUESTION_NONE)
+		return;
+	source->question = KAFKA_QUESTION_QUEUED;
+	TAILQ_INSERT_TAIL(&source->prefetch->gateway->prefetches.unasked, source, link);
+	kafka_prefetches_ask(source->prefetch->gateway);
 }
 
 struct kafka_source *kafka_prefetch_seek(struct kafka_prefetch *prefetch, uint32_t partition,
@@ -172,7 +226,8 @@ struct kafka_source *kafka_prefetch_seek(struct kafka_prefetch *prefetch, uint32
 	source->wanted_ns = prefetch->used_ns;
 	if (source->next != offset)
 		kafka_source_stop(source);
-	if (is_behind && prefetch->used_ns >= source->asked_ns + BEHIND_NS)
+	if (is_behind && prefetch->used_ns >= source->asked_ns + BEHIND_NS &&
+	    prefetch->gateway->prefetches.question_count < QUESTIONS_MAX / 2)
 		ask_range(source); /* reads tell only the visible end */
 	if (has_started(source))
 		return source;
@@ -186,20 +241,27 @@ bool kafka_prefetch_is_starting(const struct kafka_prefetch *prefetch, uint32_t 
 {
 	const struct kafka_source *source = &prefetch->sources[partition];
 
-	return !source->is_asked || prefetch->used_ns < source->asked_ns + KAFKA_STARTING_NS;
+	return source->question != KAFKA_QUESTION_SENT ||
+	       prefetch->used_ns < source->asked_ns + KAFKA_STARTING_NS;
 }
 
 /* Records that the client leaves out must not keep the wanted ones out of a full buffer. */
-void kafka_prefetch_prune(struct kafka_prefetch *prefetch)
+static void stop_unwanted(struct kafka_prefetch *prefetch)
 {
+	bool is_starved = dp_prefetcher_is_full(prefetch->prefetcher);
+
+	for (uint32_t p = 0; p < prefetch->count && is_starved; p++) {
+		is_starved = prefetch->sources[p].wanted_ns != prefetch->used_ns ||
+			     dp_queue_peek(prefetch->sources[p].queue) == NULL;
+	}
 	for (uint32_t p = 0; p < prefetch->count; p++) {
 		struct kafka_source *source = &prefetch->sources[p];
 		qr_ns unwanted_ns = prefetch->used_ns - source->wanted_ns;
-		bool is_in_way = dp_queue_peek(source->queue) != NULL &&
+		bool is_in_way = is_starved && dp_queue_peek(source->queue) != NULL &&
 				 dp_prefetcher_is_full(prefetch->prefetcher);
 
 		if (unwanted_ns == 0 ||
-		    !(has_started(source) || source->is_asked || source->has_visible_end))
+		    !(has_started(source) || source->question != KAFKA_QUESTION_NONE))
 			continue;
 		if (unwanted_ns >= UNWANTED_NS || is_in_way ||
 		    kafka_gateway_cannot_reach(prefetch->gateway, source->at.location.group))
@@ -207,19 +269,45 @@ void kafka_prefetch_prune(struct kafka_prefetch *prefetch)
 	}
 }
 
-size_t kafka_prefetches_prune(struct kafka_connection *connection, qr_ns now_ns)
+void kafka_prefetches_await(struct kafka_connection *connection, bool is_waiting)
 {
-	struct kafka_prefetch *next;
-	size_t size_bytes = 0;
+	const struct row *rows = (const void *)connection->prefetches.data;
 
-	for (struct kafka_prefetch *prefetch = LIST_FIRST(&connection->prefetches);
-	     prefetch != NULL; prefetch = next) {
-		next = LIST_NEXT(prefetch, link);
+	for (uint32_t r = 0; r < count_rows(connection); r++) {
+		struct kafka_prefetch *prefetch = rows[r].prefetch;
+
+		prefetch->is_awaited =
+			is_waiting && prefetch->used_ns == connection->gateway->now_ns;
+		dp_prefetcher_await(prefetch->prefetcher, prefetch->is_awaited);
+		if (prefetch->is_awaited)
+			stop_unwanted(prefetch);
+	}
+}
+
+/** Drop the batches that exceed a prefetch's allowance. The client's next fetch reads them again. */
+static void shrink(struct kafka_prefetch *prefetch)
+{
+	for (uint32_t p = 0; p < prefetch->count; p++) {
+		if (kafka_source_is_full(&prefetch->sources[p]))
+			kafka_source_stop(&prefetch->sources[p]);
+	}
+}
+
+void kafka_prefetches_prune(struct kafka_connection *connection, qr_ns now_ns)
+{
+	struct row *rows = (void *)connection->prefetches.data;
+	uint32_t kept = 0;
+
+	for (uint32_t r = 0; r < count_rows(connection); r++) {
+		struct kafka_prefetch *prefetch = rows[r].prefetch;
+
 		if (now_ns - prefetch->used_ns >= UNUSED_NS) {
 			destroy(prefetch);
-		} else {
-			size_bytes += BASE_BYTES + dp_prefetcher_bytes(prefetch->prefetcher);
+			continue;
 		}
+		if (!prefetch->is_awaited && dp_pool_is_full(&prefetch->gateway->prefetches.pool))
+			shrink(prefetch);
+		rows[kept++] = rows[r];
 	}
-	return size_bytes;
+	connection->prefetches.size_bytes = kept * sizeof(*rows);
 }

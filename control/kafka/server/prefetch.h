@@ -16,7 +16,8 @@ struct kafka_source {
 	qr_ns wanted_ns; /* when a fetch last named the partition */
 	struct kafka_prefetch *prefetch;
 	qr_ns asked_ns; /* when the leader was last asked */
-	bool is_asked;
+	TAILQ_ENTRY(kafka_source) link;
+	enum { KAFKA_QUESTION_NONE, KAFKA_QUESTION_QUEUED, KAFKA_QUESTION_SENT } question;
 	bool has_visible_end; /* the leader has told it since the source stopped */
 };
 
@@ -32,9 +33,16 @@ bool kafka_prefetch_is_starting(const struct kafka_prefetch *prefetch, uint32_t 
 void kafka_source_advance(struct kafka_source *source);
 /** Stop reading a partition, and forget its records and its error. */
 void kafka_source_stop(struct kafka_source *source);
-/** Stop the partitions that the client no longer asks for, or that cannot be reached. */
-void kafka_prefetch_prune(struct kafka_prefetch *prefetch);
-/** Close the prefetches that are long unused at `now_ns`. Returns the memory of the others. */
-size_t kafka_prefetches_prune(struct kafka_connection *connection, qr_ns now_ns);
+/** True if the source has batches, and gets no more until the client takes some. */
+bool kafka_source_is_full(const struct kafka_source *source);
+/**
+ * Call this after a fetch has placed all its sources, and again when it has its answer. It stops
+ * the partitions that the client no longer asks for, or that cannot be reached.
+ */
+void kafka_prefetches_await(struct kafka_connection *connection, bool is_waiting);
+/** Close the prefetches that are long unused at `now_ns`, and give back memory that is needed. */
+void kafka_prefetches_prune(struct kafka_connection *connection, qr_ns now_ns);
+/** Send the queued questions for which there is room. */
+void kafka_prefetches_ask(struct kafka_gateway *gateway);
 
 #endif

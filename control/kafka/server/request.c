@@ -13,7 +13,6 @@
 
 #define SIZE_BYTES 4
 #define HOME_WAIT_NS (3 * KAFKA_SECOND)
-#define HEADROOM_BYTES 1024 /* beside the records of a response, so that they seldom move */
 
 struct kafka_api {
 	int16_t key;
@@ -128,7 +127,7 @@ static const char *decode(struct kafka_request *request, struct qr_span frame)
 			       : "a version of a request that the gateway does not offer";
 	}
 	request->dialect = (struct kafka_dialect){version, version >= api->first_flexible,
-						  &request->aliases, false};
+						  &request->aliases, false, NULL};
 	if (request->dialect.is_flexible)
 		kafka_skip_tags(&reader);
 	request->in = kafka_decode(&reader, api->request(), request->dialect, &request->pool);
@@ -153,7 +152,10 @@ struct kafka_request *kafka_request_create(struct kafka_gateway *gateway, struct
 
 void kafka_request_destroy(struct kafka_request *request)
 {
+	if (request->key == KAFKA_KEY_fetch && request->is_done)
+		request->gateway->prefetches.pool.unsent_bytes -= kafka_request_bytes(request);
 	kafka_worker_join(request);
+	kafka_buffer_fini(&request->splices);
 	kafka_aliases_fini(&request->aliases);
 	kafka_pool_fini(&request->pool);
 	kafka_buffer_fini(&request->scratch);
@@ -164,10 +166,12 @@ void kafka_request_destroy(struct kafka_request *request)
 static void encode(struct kafka_request *request)
 {
 	struct kafka_buffer *response = &request->response;
+	const struct kafka_splice *splices;
 	struct qr_writer size;
 
 	QR_ASSERT(response->size_bytes == 0);
-	(void)kafka_buffer_reserve(response, request->scratch.size_bytes + HEADROOM_BYTES);
+	if (request->key == KAFKA_KEY_fetch)
+		request->dialect.splices = &request->splices;
 	kafka_buffer_add_int(response, 0, SIZE_BYTES);
 	kafka_buffer_add_int(response, request->correlation, 4);
 	/* A client must be able to read this header before it knows the versions. */
@@ -175,8 +179,31 @@ static void encode(struct kafka_request *request)
 		kafka_buffer_add_varint(response, 0);
 	request->is_fatal |=
 		!kafka_encode(response, request->api->response(), request->dialect, request->out);
+	splices = (const void *)request->splices.data;
+	request->frame_bytes = response->size_bytes;
+	for (size_t s = 0; s < request->splices.size_bytes / sizeof(*splices); s++)
+		request->frame_bytes += splices[s].bytes.size_bytes;
 	size = qr_writer_over(response->data, SIZE_BYTES);
-	dp_kafka_write(&size, (int64_t)response->size_bytes - SIZE_BYTES, SIZE_BYTES);
+	dp_kafka_write(&size, (int64_t)request->frame_bytes - SIZE_BYTES, SIZE_BYTES);
+}
+
+struct qr_span kafka_request_output(const struct kafka_request *request, size_t at)
+{
+	const struct kafka_splice *splice = (const void *)request->splices.data;
+	size_t left = request->splices.size_bytes / sizeof(*splice);
+
+	QR_ASSERT(at < request->frame_bytes);
+	for (; left != 0 && at >= splice->at; left--, splice++) {
+		size_t inside = at - splice->at;
+
+		if (inside < splice->bytes.size_bytes) {
+			return (struct qr_span){splice->bytes.data + inside,
+						splice->bytes.size_bytes - inside};
+		}
+		at -= splice->bytes.size_bytes;
+	}
+	return (struct qr_span){request->response.data + at,
+				(left != 0 ? splice->at : request->response.size_bytes) - at};
 }
 
 /* Clients may close right after leaving a group, and after a Produce that gets no response. */
@@ -258,6 +285,8 @@ static bool run(struct kafka_request *request)
 
 void kafka_request_advance(struct kafka_request *request)
 {
+	request->is_asleep = false;
+	request->wake_ns = UINT64_MAX;
 	if (request->is_done || kafka_worker_is_busy(request) || !run(request))
 		return;
 	QR_ASSERT(request->pending_batches == 0);
@@ -267,7 +296,10 @@ void kafka_request_advance(struct kafka_request *request)
 	if (!request->is_silent)
 		encode(request);
 	kafka_pool_fini(&request->pool);
-	kafka_buffer_fini(&request->scratch);
+	if (request->splices.size_bytes == 0)
+		kafka_buffer_fini(&request->scratch);
+	if (request->key == KAFKA_KEY_fetch)
+		request->gateway->prefetches.pool.unsent_bytes += kafka_request_bytes(request);
 }
 
 size_t kafka_request_bytes(const struct kafka_request *request)
@@ -297,6 +329,7 @@ bool kafka_request_may_wait(struct kafka_request *request, qr_ns age_ns)
 	age_ns = qr_earlier(age_ns, request->timeout_ns);
 	if (request->gateway->now_ns >= request->started_ns + age_ns)
 		return false;
+	request->wake_ns = qr_earlier(request->wake_ns, request->started_ns + age_ns);
 	kafka_gateway_wake_at(request->gateway, request->started_ns + age_ns);
 	return true;
 }

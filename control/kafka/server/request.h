@@ -2,7 +2,8 @@
  * One request, from its frame to its encoded response.
  *
  * A handler never blocks. The gateway calls it again after every turn until it returns true, and
- * then encodes the response at once, so the response may point into the gateway's tables.
+ * then encodes the response at once, so the response may point into the gateway's tables. A
+ * handler that sets `is_asleep` is called only at its timeouts, or after kafka_connection_wake.
  *
  * A client that closes its connection may repeat the request elsewhere, and move on. So the request
  * is then abandoned: its handler is not called again, and nothing more is sent for it.
@@ -38,12 +39,16 @@ struct kafka_request {
 	struct kafka_cleanup *cleanups;
 	uint32_t pending_batches; /* senders point to the request until this is 0 */
 	bool is_pipelined; /* a Produce whose batches are queued: the next Produce may start */
-	bool is_silent;	   /* the client wants no response */
-	bool is_fatal;	   /* the connection closes instead */
+	bool is_asleep;
+	qr_ns wake_ns;	/* the earliest timeout of the latest call */
+	bool is_silent; /* the client wants no response */
+	bool is_fatal;	/* the connection closes instead */
 
 	struct kafka_worker *worker; /* NULL unless a thread works for the request */
 	bool is_done;
-	struct kafka_buffer response; /* a whole frame */
+	struct kafka_buffer response; /* the frame, without the splices */
+	struct kafka_buffer splices;  /* of a Fetch; they point into `scratch` */
+	size_t frame_bytes;
 };
 
 #define KAFKA_HANDLER(name, key, first, last, flexible)                                            \
@@ -68,6 +73,8 @@ bool kafka_request_is_abandoned(const struct kafka_request *request);
 /** Register a function that cancels what the handler has started, if the request is abandoned. */
 void kafka_request_on_abandon(struct kafka_request *request, void (*cancel)(void *context),
 			      void *context);
+/** The contiguous bytes of the response's frame that begin at position `at`. */
+struct qr_span kafka_request_output(const struct kafka_request *request, size_t at);
 size_t kafka_request_bytes(const struct kafka_request *request);
 /** The handler's state, which is zeroed at first. */
 void *kafka_request_state(struct kafka_request *request, size_t size_bytes);

@@ -68,10 +68,9 @@ struct dp_fetch_position {
 struct dp_prefetch_config {
 	uint64_t buffer_bytes;
 	uint32_t record_max_bytes;
-	/* Backlogs skip the slow start, with so many bytes in flight. Use 0 for a distant node. */
-	uint32_t burst_bytes;
-	bool uncommitted;  /* as in dp_fetcher_config */
-	bool until_is_end; /* likewise */
+	struct dp_prefetch_pool *pool; /* drives the prefetcher; NULL: the owner does */
+	bool uncommitted;	       /* as in dp_fetcher_config */
+	bool until_is_end;	       /* likewise */
 	bool skips_deleted;
 	bool by_time; /* the caller merges by append time, and so needs a batch in every queue */
 
@@ -91,8 +90,8 @@ void dp_prefetcher_destroy(struct dp_prefetcher *prefetcher);
 /** Add one of at most DP_LOG_PARTITIONS_MAX queues. `position` must outlive the prefetcher. */
 struct dp_queue *dp_prefetcher_add(struct dp_prefetcher *prefetcher,
 				   struct dp_fetch_position *position, void *context);
-/** Let the client drive the prefetcher. An owner with its own task calls the next three instead. */
-void dp_prefetcher_attach(struct dp_prefetcher *prefetcher);
+/** Tell the pool whether a reader waits for batches. Repeat the call whenever the reader looks. */
+void dp_prefetcher_await(struct dp_prefetcher *prefetcher, bool is_awaited);
 /** End the fetches that are over, and resume those that have room. */
 void dp_prefetcher_collect(struct dp_prefetcher *prefetcher, qr_ns now_ns);
 /** Start fetches for the queues that need one, in turn. */
@@ -105,7 +104,7 @@ void dp_prefetcher_cancel(struct dp_prefetcher *prefetcher);
 void dp_prefetcher_release(struct dp_prefetcher *prefetcher);
 /** What delays a fetch that is still trying, or QUORATE_OK. */
 int dp_prefetcher_trouble(const struct dp_prefetcher *prefetcher);
-/** True if the batches fill buffer_bytes. */
+/** True if the batches fill buffer_bytes, or what the pool allows. */
 bool dp_prefetcher_is_full(const struct dp_prefetcher *prefetcher);
 /** An estimate of the memory in use. */
 size_t dp_prefetcher_bytes(const struct dp_prefetcher *prefetcher);

@@ -9,11 +9,12 @@
  * A fetch pauses when its queue holds one share, and drops what still comes beyond two. No fetch
  * starts while the blocks fill buffer_bytes, except for an empty queue that a merge waits for.
  *
- * A node seeks on its disk for each request, so many small ones waste most of what it reads. With
- * burst_bytes, a partition that has filled its last turn asks for its next share in one request.
+ * In a pool, backlogs always take turns, each with one of the pool's slots. Up to FETCHES_MAX
+ * partitions that have caught up keep their fetches, while the pool has few such fetches.
  */
 #include "consensus/base/assert.h"
 #include "dataplane/client/core/client.h"
+#include "dataplane/client/core/prefetch_pool.h"
 #include "dataplane/client/machine/waitset.h"
 
 #include <stdlib.h>
@@ -24,6 +25,16 @@
 #define FETCH_BYTES (256u << 10)  /* the estimated memory of one fetch */
 #define SHARE_MIN_BYTES 4096u
 #define SHARE_MAX_BYTES (16u << 20)
+
+/* in a pool */
+#define TURN_BYTES (1u << 20) /* the least share, so that a turn takes whole entries */
+#define ALLOWANCE_MIN_BYTES (32u << 10)
+#define OWN_SLOTS 4u
+#define SLOT_BYTES (256u << 10)	 /* that a fetch with a slot asks for at first */
+#define STALLED_NS (100 * DP_MS) /* without a batch: the fetch gives up its slot */
+#define STALLED_MAX 4u		 /* such fetches of a partition: more would overload a slow node */
+#define POOL_FOLLOWS_MAX 1024u
+#define POOL_TURNS_MAX 48u /* beyond them, even a turn at a partition's end needs a slot */
 
 struct block {
 	struct block *next;
@@ -38,10 +49,9 @@ struct dp_queue {
 	struct block *first;
 	struct block *last;
 	uint64_t queued_bytes;
-	struct fetch *fetch;  /* NULL: none */
-	bool has_filled_turn; /* its last fetch ended before the partition did */
-	bool is_waiting;      /* it is in the wait set */
-	bool is_probing;      /* it needs the append time of the record at `probe` */
+	struct fetch *fetch; /* NULL: none */
+	bool is_waiting;     /* it is in the wait set */
+	bool is_probing;     /* it needs the append time of the record at `probe` */
 	qr_offset probe;
 	qr_ns silent_ns; /* its node has left the wait unanswered for this long */
 	qr_ns retry_ns;	 /* no replica heard a leader: no fetch before this time */
@@ -52,7 +62,11 @@ struct fetch {
 	struct dp_fetcher *fetcher;
 	uint64_t taken_bytes;
 	uint64_t probe_ns;
-	bool is_turn; /* it ends at the replica's end, although more is wanted */
+	bool is_turn;	  /* it ends at the replica's end, although more is wanted */
+	bool takes_turns; /* it ends after one share */
+	bool has_slot;	  /* or had one until it stalled */
+	bool has_stalled;
+	qr_ns progress_ns;
 	bool is_paused;
 	bool has_dropped; /* a batch, and so must drop the rest */
 };
@@ -60,12 +74,14 @@ struct fetch {
 struct dp_prefetcher {
 	struct quorate_client *client;
 	struct dp_prefetch_config config;
-	struct dp_task task;
-	qr_ns served_ns; /* when that task last ran */
+	struct dp_pool_member member;
+	bool is_awaited;
 	qr_ns due_ns;
-	struct fetch fetches[FETCHES_MAX];
+	struct fetch fetches[2 * FETCHES_MAX]; /* only a pool uses the second half */
 	uint32_t fetch_count;
-	uint32_t burst_count;	    /* of those, the ones that ask for a whole share at once */
+	uint32_t follow_count; /* of those, in a pool, the ones that take no turns */
+	uint32_t slot_count;
+	uint32_t slot_turn;	    /* the queue that gets the next slot */
 	struct dp_waitset *waitset; /* with an entry for each queue; NULL until one waits */
 	uint32_t turn;		    /* the queue that gets the next free fetch */
 	uint32_t share_bytes;
@@ -86,16 +102,90 @@ static void notify(const struct dp_queue *queue)
 		queue->prefetcher->config.on_change(queue->context);
 }
 
-static bool takes_turns(const struct dp_prefetcher *prefetcher)
+static void set_due(struct dp_prefetcher *prefetcher)
 {
-	return prefetcher->queue_count > FETCHES_MAX;
+	prefetcher->due_ns = 0;
+	if (prefetcher->config.pool != NULL)
+		dp_pool_set_due(prefetcher->config.pool, &prefetcher->member, true);
 }
 
-/** True if the queue's next turn asks for a whole share at once. */
-static bool is_burst(const struct dp_queue *queue)
+static void set_held(struct dp_prefetcher *prefetcher, uint64_t held_bytes)
 {
-	return queue->prefetcher->config.burst_bytes != 0 && takes_turns(queue->prefetcher) &&
-	       queue->has_filled_turn;
+	struct dp_prefetch_pool *pool = prefetcher->config.pool;
+
+	if (pool != NULL) {
+		pool->held_bytes = pool->held_bytes + held_bytes - prefetcher->held_bytes;
+		pool->holder_count =
+			pool->holder_count + (held_bytes != 0) - (prefetcher->held_bytes != 0);
+	}
+	prefetcher->held_bytes = held_bytes;
+}
+
+static uint64_t allowance(const struct dp_prefetcher *prefetcher)
+{
+	const struct dp_prefetch_config *config = &prefetcher->config;
+
+	if (config->pool == NULL)
+		return config->buffer_bytes;
+	return qr_earlier(config->buffer_bytes,
+			  ALLOWANCE_MIN_BYTES +
+				  dp_pool_allowance(config->pool, prefetcher->is_awaited));
+}
+
+static uint32_t fetches_max(const struct dp_prefetcher *prefetcher)
+{
+	return prefetcher->config.pool != NULL ? 2 * FETCHES_MAX : FETCHES_MAX;
+}
+
+static bool is_behind(const struct dp_queue *queue)
+{
+	return queue->at->fetched < queue->at->visible_end;
+}
+
+/** True if the queue's next fetch is a turn. */
+static bool takes_turns(const struct dp_queue *queue)
+{
+	const struct dp_prefetcher *prefetcher = queue->prefetcher;
+
+	if (prefetcher->config.pool == NULL)
+		return prefetcher->queue_count > FETCHES_MAX;
+	return is_behind(queue) || prefetcher->follow_count == FETCHES_MAX ||
+	       prefetcher->config.pool->follow_count == POOL_FOLLOWS_MAX;
+}
+
+static bool needs_slot(const struct dp_queue *queue)
+{
+	const struct dp_prefetch_pool *pool = queue->prefetcher->config.pool;
+
+	return pool != NULL && takes_turns(queue) &&
+	       (is_behind(queue) || pool->fetch_count - pool->follow_count >= POOL_TURNS_MAX);
+}
+
+static uint32_t *stalled_count(const struct dp_queue *queue)
+{
+	return &queue->prefetcher->config.pool
+			->stalled_counts[queue->at->location.group % DP_POOL_BUCKETS];
+}
+
+/** Add a fetch to the counts, with a `step` of 1, or take it out with -1. */
+static void count_fetch(const struct fetch *fetch, int step)
+{
+	struct dp_prefetcher *prefetcher = fetch->queue->prefetcher;
+	struct dp_prefetch_pool *pool = prefetcher->config.pool;
+
+	prefetcher->fetch_count += (uint32_t)step;
+	if (pool == NULL)
+		return;
+	pool->fetch_count += (uint32_t)step;
+	if (fetch->has_stalled) {
+		*stalled_count(fetch->queue) += (uint32_t)step;
+	} else if (fetch->has_slot) {
+		prefetcher->slot_count += (uint32_t)step;
+		pool->slot_count += (uint32_t)step;
+	} else if (!fetch->takes_turns) {
+		prefetcher->follow_count += (uint32_t)step;
+		pool->follow_count += (uint32_t)step;
+	}
 }
 
 /** How long a node may hold a read or a wait. That must not look like an absent program. */
@@ -112,7 +202,9 @@ static bool is_full(const struct fetch *fetch)
 	const struct dp_prefetcher *prefetcher = fetch->queue->prefetcher;
 
 	return dp_queue_is_full(fetch->queue) ||
-	       (takes_turns(prefetcher) && fetch->taken_bytes >= prefetcher->share_bytes);
+	       (prefetcher->config.pool != NULL && dp_prefetcher_is_full(prefetcher)) ||
+	       (fetch->takes_turns &&
+		fetch->taken_bytes >= qr_earlier(prefetcher->share_bytes, allowance(prefetcher)));
 }
 
 static void set_paused(struct fetch *fetch, bool is_paused)
@@ -146,7 +238,7 @@ static int keep(struct fetch *fetch, const struct dp_read_batch *batch, uint32_t
 	*(queue->first == NULL ? &queue->first : &queue->last->next) = block;
 	queue->last = block;
 	queue->queued_bytes += cost_of(block);
-	queue->prefetcher->held_bytes += cost_of(block);
+	set_held(queue->prefetcher, queue->prefetcher->held_bytes + cost_of(block));
 	fetch->taken_bytes += cost_of(block);
 	return QUORATE_OK;
 }
@@ -174,6 +266,11 @@ static void take_batch(struct fetch *fetch, const struct dp_read_batch *batch)
 	fetch->has_dropped |= queue->at->error != QUORATE_OK ||
 			      queue->at->fetched >= queue->at->until ||
 			      queue->queued_bytes >= 2 * (uint64_t)prefetcher->share_bytes;
+	if (prefetcher->config.pool != NULL) {
+		fetch->has_dropped |= dp_pool_is_full(prefetcher->config.pool) &&
+				      dp_prefetcher_is_full(prefetcher);
+		fetch->progress_ns = prefetcher->config.pool->served_ns;
+	}
 	if (fetch->has_dropped)
 		return;
 	follow_base(fetch);
@@ -191,7 +288,7 @@ static void take_batch(struct fetch *fetch, const struct dp_read_batch *batch)
 	if (queue->at->visible_end < queue->at->fetched)
 		queue->at->visible_end = queue->at->fetched;
 	queue->at->is_loose = false;
-	set_paused(fetch, is_full(fetch));
+	set_paused(fetch, is_full(fetch) || (fetch->is_paused && fetch->has_slot));
 	notify(queue);
 }
 
@@ -213,6 +310,13 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 	free((void *)decoded.body.data);
 }
 
+static void on_activity(void *context)
+{
+	const struct fetch *fetch = context;
+
+	set_due(fetch->queue->prefetcher);
+}
+
 /* ---- waiting ---- */
 
 static void on_release(void *context, uint32_t index, qr_ns silent_ns)
@@ -221,7 +325,7 @@ static void on_release(void *context, uint32_t index, qr_ns silent_ns)
 
 	prefetcher->queues[index].is_waiting = false;
 	prefetcher->queues[index].silent_ns = silent_ns;
-	prefetcher->due_ns = 0;
+	set_due(prefetcher);
 }
 
 static struct dp_waitset *create_waitset(struct dp_prefetcher *prefetcher)
@@ -265,7 +369,7 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 	const struct dp_prefetcher *prefetcher = queue->prefetcher;
 	struct dp_fetcher_config config = dp_fetcher_config_default();
 	uint32_t first_bytes =
-		FLIGHT_BYTES / (takes_turns(prefetcher) ? FETCHES_MAX : prefetcher->queue_count);
+		FLIGHT_BYTES / (uint32_t)qr_earlier(prefetcher->queue_count, FETCHES_MAX);
 
 	config.attributes = true;
 	/* A probe delivers only a time, so it need not wait for a transaction. */
@@ -284,7 +388,7 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 		config.on_batch = on_probe;
 		return config;
 	}
-	fetch->is_turn = takes_turns(prefetcher) && queue->at->until > queue->at->end;
+	fetch->is_turn = fetch->takes_turns && queue->at->until > queue->at->end;
 	config.from = queue->at->fetched;
 	config.until = fetch->is_turn ? UINT64_MAX : queue->at->until;
 	config.until_is_end = prefetcher->config.until_is_end;
@@ -292,25 +396,34 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 	config.needs_leader = fetch->is_turn;
 	if (config.first_bytes > first_bytes)
 		config.first_bytes = first_bytes;
-	if (is_burst(queue))
-		config.first_bytes = prefetcher->share_bytes;
+	if (fetch->has_slot)
+		config.first_bytes = SLOT_BYTES;
 	config.read_bytes = prefetcher->share_bytes;
+	if (prefetcher->config.pool != NULL) {
+		config.read_bytes =
+			(uint32_t)qr_earlier(config.read_bytes / 2, allowance(prefetcher));
+		config.on_activity = on_activity;
+		config.aligns_waits = true;
+	}
 	config.reorder_bytes = prefetcher->share_bytes + config.record_max_bytes;
 	config.on_batch = on_batch;
 	return config;
 }
 
 /** Errors: NO_MEMORY; CONFIG: the client has too many fetchers. */
-static int start(struct dp_queue *queue)
+static int start(struct dp_queue *queue, qr_ns now_ns)
 {
 	struct dp_prefetcher *prefetcher = queue->prefetcher;
 	struct fetch *fetch = prefetcher->fetches;
 	int error;
 
-	QR_ASSERT(prefetcher->fetch_count < FETCHES_MAX);
+	QR_ASSERT(prefetcher->fetch_count < fetches_max(prefetcher));
 	while (fetch->queue != NULL)
 		fetch++;
-	*fetch = (struct fetch){.queue = queue};
+	*fetch = (struct fetch){.queue = queue,
+				.takes_turns = takes_turns(queue),
+				.has_slot = needs_slot(queue),
+				.progress_ns = now_ns};
 	error = dp_fetcher_open(prefetcher->client, queue->at->location, configure(fetch),
 				&fetch->fetcher);
 	if (error != QUORATE_OK) {
@@ -319,8 +432,7 @@ static int start(struct dp_queue *queue)
 	}
 	queue->fetch = fetch;
 	queue->silent_ns = 0;
-	prefetcher->fetch_count++;
-	prefetcher->burst_count += is_burst(queue);
+	count_fetch(fetch, 1);
 	return QUORATE_OK;
 }
 
@@ -335,8 +447,12 @@ static bool wants_fetch(const struct dp_queue *queue)
 	if (queue->at->fetched >= queue->at->until ||
 	    queue->queued_bytes > prefetcher->share_bytes / 2)
 		return false;
-	if (is_burst(queue) && (uint64_t)prefetcher->burst_count * prefetcher->share_bytes >=
-				       prefetcher->config.burst_bytes)
+	if (needs_slot(queue) &&
+	    (prefetcher->slot_count == OWN_SLOTS ||
+	     prefetcher->held_bytes + (uint64_t)prefetcher->slot_count * SLOT_BYTES >=
+		     allowance(prefetcher) ||
+	     (is_behind(queue) &&
+	      dp_pool_allowance(prefetcher->config.pool, prefetcher->is_awaited) == 0)))
 		return false;
 	return !dp_prefetcher_is_full(prefetcher) ||
 	       (prefetcher->config.by_time && queue->first == NULL);
@@ -347,7 +463,8 @@ void dp_prefetcher_start(struct dp_prefetcher *prefetcher, qr_ns now_ns)
 	uint32_t first = prefetcher->turn;
 
 	prefetcher->due_ns = UINT64_MAX;
-	for (uint32_t i = 0; i < prefetcher->queue_count && prefetcher->fetch_count < FETCHES_MAX;
+	for (uint32_t i = 0;
+	     i < prefetcher->queue_count && prefetcher->fetch_count < fetches_max(prefetcher);
 	     i++) {
 		uint32_t index = (first + i) % prefetcher->queue_count;
 		struct dp_queue *queue = &prefetcher->queues[index];
@@ -358,15 +475,41 @@ void dp_prefetcher_start(struct dp_prefetcher *prefetcher, qr_ns now_ns)
 			prefetcher->due_ns = qr_earlier(prefetcher->due_ns, queue->retry_ns);
 			continue;
 		}
-		queue->at->error = start(queue);
+		if (needs_slot(queue)) {
+			dp_pool_set_in_line(prefetcher->config.pool, &prefetcher->member, true);
+			continue;
+		}
+		queue->at->error = start(queue, now_ns);
 		notify(queue);
 		prefetcher->turn = index + 1;
 	}
 }
 
+bool dp_prefetcher_grant(struct dp_prefetcher *prefetcher, qr_ns now_ns)
+{
+	for (uint32_t i = 0;
+	     i < prefetcher->queue_count && prefetcher->fetch_count < fetches_max(prefetcher);
+	     i++) {
+		uint32_t index = (prefetcher->slot_turn + i) % prefetcher->queue_count;
+		struct dp_queue *queue = &prefetcher->queues[index];
+
+		if (!wants_fetch(queue) || queue->retry_ns > now_ns)
+			continue;
+		if (*stalled_count(queue) < STALLED_MAX) {
+			queue->at->error = start(queue, now_ns);
+			notify(queue);
+			prefetcher->slot_turn = index + 1;
+			return true;
+		}
+		queue->retry_ns = now_ns + STALLED_NS;
+		set_due(prefetcher);
+	}
+	return false;
+}
+
 int dp_prefetcher_trouble(const struct dp_prefetcher *prefetcher)
 {
-	for (uint32_t i = 0; i < FETCHES_MAX; i++) {
+	for (uint32_t i = 0; i < fetches_max(prefetcher); i++) {
 		const struct fetch *fetch = &prefetcher->fetches[i];
 
 		if (fetch->queue != NULL && !fetch->is_paused &&
@@ -385,20 +528,18 @@ static void end(struct fetch *fetch)
 	QR_ASSERT(queue->fetch == fetch);
 	dp_fetcher_close(fetch->fetcher);
 	queue->fetch = NULL;
-	queue->prefetcher->fetch_count--;
-	queue->prefetcher->burst_count -= is_burst(queue);
-	queue->has_filled_turn = fetch->is_paused;
+	count_fetch(fetch, -1);
 	fetch->queue = NULL;
 }
 
 void dp_prefetcher_cancel(struct dp_prefetcher *prefetcher)
 {
-	for (uint32_t i = 0; i < FETCHES_MAX; i++) {
+	for (uint32_t i = 0; i < fetches_max(prefetcher); i++) {
 		if (prefetcher->fetches[i].queue != NULL)
 			end(&prefetcher->fetches[i]);
 	}
 	QR_ASSERT(prefetcher->fetch_count == 0);
-	QR_ASSERT(prefetcher->burst_count == 0);
+	QR_ASSERT(prefetcher->slot_count == 0);
 	prefetcher->due_ns = UINT64_MAX;
 	if (prefetcher->waitset == NULL)
 		return;
@@ -430,7 +571,8 @@ static void conclude(struct fetch *fetch, qr_ns now_ns)
 		}
 	} else if (is_deleted) {
 		dp_queue_skip_deleted(queue);
-	} else if (error == QR_OK && fetch->is_turn && queue->at->fetched < queue->at->until) {
+	} else if (error == QR_OK && fetch->is_turn && takes_turns(queue) &&
+		   queue->at->fetched < queue->at->until) {
 		queue->at->error = wait_for_records(queue);
 	} else if (error == QR_AGAIN) {
 		queue->retry_ns = now_ns + (qr_ns)prefetcher->queue_count * BACKOFF_NS;
@@ -449,9 +591,22 @@ static void note_ends(struct dp_fetch_position *at, const struct dp_fetcher *fet
 	at->is_blocked = dp_fetcher_trouble(fetcher) == QR_LOCKED;
 }
 
+/** In a pool, a paused fetch takes the rest of its answer, which the node has read, and ends. */
+static void collect_pooled(struct fetch *fetch, bool is_lost, qr_ns now_ns)
+{
+	if (is_lost || dp_fetcher_is_idle(fetch->fetcher)) {
+		notify(fetch->queue);
+		end(fetch);
+	} else if (fetch->has_slot && now_ns >= fetch->progress_ns + STALLED_NS) {
+		count_fetch(fetch, -1);
+		fetch->has_stalled = true;
+		count_fetch(fetch, 1);
+	}
+}
+
 void dp_prefetcher_collect(struct dp_prefetcher *prefetcher, qr_ns now_ns)
 {
-	for (uint32_t i = 0; i < FETCHES_MAX; i++) {
+	for (uint32_t i = 0; i < fetches_max(prefetcher); i++) {
 		struct fetch *fetch = &prefetcher->fetches[i];
 		struct dp_queue *queue = fetch->queue;
 		bool is_lost;
@@ -466,7 +621,9 @@ void dp_prefetcher_collect(struct dp_prefetcher *prefetcher, qr_ns now_ns)
 		if (!is_lost && dp_fetcher_is_done(fetch->fetcher)) {
 			conclude(fetch, now_ns);
 			end(fetch);
-		} else if (is_lost || (takes_turns(prefetcher) && fetch->is_paused)) {
+		} else if (prefetcher->config.pool != NULL) {
+			collect_pooled(fetch, is_lost, now_ns);
+		} else if (is_lost || (fetch->takes_turns && fetch->is_paused)) {
 			end(fetch);
 		} else {
 			set_paused(fetch, is_full(fetch));
@@ -491,17 +648,23 @@ void dp_queue_pop(struct dp_queue *queue)
 	block->next = queue->prefetcher->popped;
 	queue->prefetcher->popped = block;
 	if (queue->fetch == NULL || queue->fetch->is_paused)
-		queue->prefetcher->due_ns = 0;
+		set_due(queue->prefetcher);
 }
 
 void dp_queue_stop(struct dp_queue *queue)
 {
-	if (queue->fetch != NULL || queue->is_waiting)
-		dp_prefetcher_cancel(queue->prefetcher); /* the others continue where they are */
+	if (queue->fetch != NULL)
+		end(queue->fetch);
+	if (queue->is_waiting) {
+		dp_waitset_cancel(queue->prefetcher->waitset,
+				  (uint32_t)(queue - queue->prefetcher->queues));
+	}
+	queue->is_waiting = false;
+	queue->silent_ns = 0;
 	while (queue->first != NULL)
 		dp_queue_pop(queue);
 	queue->at->until = 0;
-	queue->prefetcher->due_ns = 0;
+	set_due(queue->prefetcher);
 }
 
 void dp_queue_probe(struct dp_queue *queue, qr_offset offset)
@@ -545,8 +708,10 @@ struct dp_prefetcher *dp_prefetcher_create(struct quorate_client *client,
 	struct dp_prefetcher *prefetcher =
 		malloc(sizeof(*prefetcher) + DP_LOG_PARTITIONS_MAX * sizeof(struct dp_queue));
 
-	if (prefetcher != NULL)
-		*prefetcher = (struct dp_prefetcher){.client = client, .config = *config};
+	if (prefetcher != NULL) {
+		*prefetcher = (struct dp_prefetcher){
+			.client = client, .config = *config, .member.prefetcher = prefetcher};
+	}
 	return prefetcher;
 }
 
@@ -554,12 +719,15 @@ void dp_prefetcher_destroy(struct dp_prefetcher *prefetcher)
 {
 	if (prefetcher == NULL)
 		return;
-	dp_task_detach(prefetcher->client, &prefetcher->task);
 	dp_prefetcher_cancel(prefetcher);
 	for (uint32_t i = 0; i < prefetcher->queue_count; i++)
 		dp_queue_stop(&prefetcher->queues[i]);
 	dp_prefetcher_release(prefetcher);
 	QR_ASSERT(prefetcher->held_bytes == 0);
+	if (prefetcher->config.pool != NULL) {
+		dp_pool_set_due(prefetcher->config.pool, &prefetcher->member, false);
+		dp_pool_set_in_line(prefetcher->config.pool, &prefetcher->member, false);
+	}
 	free(prefetcher);
 }
 
@@ -572,9 +740,10 @@ struct dp_queue *dp_prefetcher_add(struct dp_prefetcher *prefetcher,
 	dp_prefetcher_cancel(prefetcher); /* the number of queues sizes fetches and the wait set */
 	*queue = (struct dp_queue){.prefetcher = prefetcher, .at = position, .context = context};
 	prefetcher->queue_count++;
-	prefetcher->due_ns = 0;
+	set_due(prefetcher);
 	prefetcher->share_bytes = SHARE_MAX_BYTES; /* a queue holds up to twice its share */
-	while (prefetcher->share_bytes > SHARE_MIN_BYTES &&
+	while (prefetcher->share_bytes >
+		       (prefetcher->config.pool != NULL ? TURN_BYTES : SHARE_MIN_BYTES) &&
 	       (uint64_t)prefetcher->share_bytes * prefetcher->queue_count >
 		       prefetcher->config.buffer_bytes / 2)
 		prefetcher->share_bytes /= 2;
@@ -588,14 +757,14 @@ void dp_prefetcher_release(struct dp_prefetcher *prefetcher)
 
 		QR_ASSERT(prefetcher->held_bytes >= cost_of(block));
 		prefetcher->popped = block->next;
-		prefetcher->held_bytes -= cost_of(block);
+		set_held(prefetcher, prefetcher->held_bytes - cost_of(block));
 		free(block);
 	}
 }
 
 bool dp_prefetcher_is_full(const struct dp_prefetcher *prefetcher)
 {
-	return prefetcher->held_bytes >= prefetcher->config.buffer_bytes;
+	return prefetcher->held_bytes >= allowance(prefetcher);
 }
 
 size_t dp_prefetcher_bytes(const struct dp_prefetcher *prefetcher)
@@ -608,32 +777,12 @@ qr_ns dp_prefetcher_deadline(const struct dp_prefetcher *prefetcher)
 	return prefetcher->due_ns;
 }
 
-static void serve(void *context)
+void dp_prefetcher_await(struct dp_prefetcher *prefetcher, bool is_awaited)
 {
-	struct dp_prefetcher *prefetcher = context;
-	qr_ns now_ns = dp_time_now();
-
-	if (dp_was_absent(prefetcher->client, now_ns - prefetcher->served_ns))
-		dp_prefetcher_cancel(prefetcher); /* the fetches have run out of time */
-	prefetcher->served_ns = now_ns;
-	dp_prefetcher_collect(prefetcher, now_ns);
-	dp_prefetcher_start(prefetcher, now_ns);
-}
-
-static qr_ns deadline(const void *context)
-{
-	return dp_prefetcher_deadline(context);
-}
-
-static void close_task(void *context)
-{
-	dp_prefetcher_destroy(context);
-}
-
-void dp_prefetcher_attach(struct dp_prefetcher *prefetcher)
-{
-	QR_ASSERT(prefetcher->task.serve == NULL);
-	prefetcher->task = (struct dp_task){
-		.serve = serve, .deadline = deadline, .close = close_task, .context = prefetcher};
-	dp_task_attach(prefetcher->client, &prefetcher->task);
+	prefetcher->is_awaited = is_awaited;
+	/* The allowance changes without notice, so a queue that had no room may have some now. */
+	for (uint32_t i = 0; i < prefetcher->queue_count && prefetcher->due_ns != 0; i++) {
+		if (wants_fetch(&prefetcher->queues[i]))
+			set_due(prefetcher);
+	}
 }

@@ -213,6 +213,8 @@ static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 	read.request = fetcher->request | (fetcher->asked_small ? WIRE_REQUEST_SMALL : 0) |
 		       (fetcher->config.uncommitted ? WIRE_REQUEST_UNCOMMITTED : 0);
 	size_request(fetcher, &read);
+	if (fetcher->config.aligns_waits && read.wait_ms >= 4)
+		read.wait_ms -= (uint32_t)(turn->now_ns / 1000000u % (read.wait_ms / 4));
 	wire_put_read(&writer, fetcher->config.group, &read);
 	dp_client_turn_send(turn, &writer, fetcher->route.target,
 			    dp_route_core(client, &fetcher->route));

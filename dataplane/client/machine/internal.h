@@ -308,7 +308,7 @@ void dp_scheduler_add_producer(struct dp_scheduler *scheduler, struct dp_produce
 void dp_scheduler_remove_producer(struct dp_scheduler *scheduler, struct dp_producer *producer);
 /** The producer has something to send. */
 void dp_scheduler_wake(struct dp_scheduler *scheduler, struct dp_producer *producer);
-/** Clear a new fetcher, and give it a slot. Returns false if there are too many. */
+/** @return false: there are too many. */
 bool dp_scheduler_add_fetcher(struct dp_scheduler *scheduler, struct dp_fetcher *fetcher);
 void dp_scheduler_remove_fetcher(struct dp_scheduler *scheduler, const struct dp_fetcher *fetcher);
 /** After every change of the fetcher's timers. */

@@ -117,7 +117,7 @@ bool dp_scheduler_add_fetcher(struct dp_scheduler *scheduler, struct dp_fetcher 
 	scheduler->fetcher_end += slot == scheduler->fetcher_end;
 	scheduler->fetchers[slot] = fetcher;
 	scheduler->fetchers_due[slot] = 0;
-	*fetcher = (struct dp_fetcher){.slot = slot};
+	fetcher->slot = slot;
 	return true;
 }
 

@@ -2,6 +2,7 @@
  * The interface for batches, on a client without sockets. Every queue reads the fake's one log.
  */
 #include "dataplane/client/core/client.h"
+#include "dataplane/client/core/prefetch_pool.h"
 #include "tests/unit/client/machine/fake.h"
 #include "tests/unit/unit.h"
 
@@ -40,10 +41,10 @@ static int tear_down(void **state)
 	return 0;
 }
 
-static void open_queues(uint32_t count, uint32_t burst_bytes)
+static void open_queues(uint32_t count)
 {
-	const struct dp_prefetch_config config = {
-		.buffer_bytes = BUFFER_BYTES, .record_max_bytes = 4096, .burst_bytes = burst_bytes};
+	const struct dp_prefetch_config config = {.buffer_bytes = BUFFER_BYTES,
+						  .record_max_bytes = 4096};
 
 	prefetcher = dp_prefetcher_create(&client, &config);
 	for (uint32_t q = 0; q < count; q++) {
@@ -95,7 +96,7 @@ static void expect_rest(uint32_t count, qr_offset *next)
 static void a_full_queue_pauses_and_resumes(void **state)
 {
 	(void)state;
-	open_queues(1, 0);
+	open_queues(1);
 	run(100);
 	assert_true(dp_queue_is_full(queues[0]));
 	assert_true(dp_queue_bytes(queues[0]) < BUFFER_BYTES + 4096);
@@ -107,11 +108,8 @@ static void many_queues_take_turns_despite_losses(void **state)
 {
 	(void)state;
 	fake->loss_percent = 2;
-	for (uint32_t burst_bytes = 0; burst_bytes <= BUFFER_BYTES; burst_bytes += BUFFER_BYTES) {
-		dp_prefetcher_destroy(prefetcher);
-		open_queues(QUEUES_MAX, burst_bytes);
-		expect_rest(QUEUES_MAX, (qr_offset[QUEUES_MAX]){0});
-	}
+	open_queues(QUEUES_MAX);
+	expect_rest(QUEUES_MAX, (qr_offset[QUEUES_MAX]){0});
 }
 
 static void a_stopped_queue_moves_and_the_others_continue(void **state)
@@ -119,7 +117,7 @@ static void a_stopped_queue_moves_and_the_others_continue(void **state)
 	const struct dp_read_batch *borrowed;
 
 	(void)state;
-	open_queues(2, 0);
+	open_queues(2);
 	run(100);
 	borrowed = dp_queue_peek(queues[0]);
 	dp_queue_stop(queues[0]);
@@ -136,7 +134,7 @@ static void an_error_ends_only_its_own_queue(void **state)
 {
 	(void)state;
 	fake->start = 100;
-	open_queues(2, 0);
+	open_queues(2);
 	positions[0].fetched = 100;
 	expect_rest(1, (qr_offset[]){100});
 	assert_int_equal(positions[0].error, QUORATE_OK);
@@ -146,7 +144,7 @@ static void an_error_ends_only_its_own_queue(void **state)
 static void a_loose_position_skips_deleted_records(void **state)
 {
 	(void)state;
-	open_queues(1, 0);
+	open_queues(1);
 	positions[0].start = 100;
 	positions[0].is_loose = true;
 	dp_queue_skip_deleted(queues[0]);
@@ -170,7 +168,7 @@ static void a_following_queue_gets_what_a_producer_appends(void **state)
 	uint64_t sequence;
 
 	(void)state;
-	open_queues(1, 0);
+	open_queues(1);
 	positions[0].fetched = RECORDS;
 	positions[0].until = UINT64_MAX;
 	assert_int_equal(
@@ -181,6 +179,128 @@ static void a_following_queue_gets_what_a_producer_appends(void **state)
 	dp_producer_close(&client, producer, false);
 	assert_int_equal(end, RECORDS + 1);
 	assert_int_equal(expect_batch(dp_queue_peek(queues[0]), RECORDS), end);
+}
+
+/* ---- pools ---- */
+
+#define READERS 30u /* more than a pool has slots */
+#define POOL_BYTES (2u << 20)
+
+static struct dp_prefetch_pool pool;
+static struct reader {
+	struct dp_prefetcher *prefetcher;
+	struct dp_fetch_position positions[2];
+	struct dp_queue *queues[2];
+	qr_offset next[2];
+	bool is_woken;
+} readers[READERS];
+
+static void wake(void *context)
+{
+	((struct reader *)context)->is_woken = true;
+}
+
+static void open_reader(struct reader *reader, struct dp_location at)
+{
+	const struct dp_prefetch_config config = {.buffer_bytes = 8u << 20,
+						  .record_max_bytes = 4096,
+						  .pool = &pool,
+						  .on_change = wake};
+
+	*reader = (struct reader){dp_prefetcher_create(&client, &config), .is_woken = true};
+	for (uint32_t q = 0; q < 2; q++) {
+		reader->positions[q] = (struct dp_fetch_position){
+			.location = at, .end = RECORDS, .visible_end = RECORDS, .until = RECORDS};
+		reader->queues[q] =
+			dp_prefetcher_add(reader->prefetcher, &reader->positions[q], reader);
+	}
+}
+
+static void take_batches(struct reader *reader)
+{
+	for (uint32_t q = 0; q < 2; q++) {
+		for (; dp_queue_peek(reader->queues[q]) != NULL; dp_queue_pop(reader->queues[q]))
+			reader->next[q] =
+				expect_batch(dp_queue_peek(reader->queues[q]), reader->next[q]);
+	}
+	dp_prefetcher_release(reader->prefetcher);
+	dp_prefetcher_await(reader->prefetcher, true);
+	reader->is_woken = false;
+}
+
+/** The readers from `first` on look only when they are woken, and the others never do. */
+static void run_pool(uint32_t first, uint32_t turns)
+{
+	while (turns-- != 0) {
+		if (dp_pool_deadline(&pool) <= fake->now_ns)
+			dp_pool_serve(&pool, &client, fake->now_ns);
+		fake_run(fake, DP_MS);
+		assert_true(pool.held_bytes < POOL_BYTES + POOL_BYTES / 2);
+		for (uint32_t r = first; r < READERS; r++) {
+			if (readers[r].is_woken && (dp_prefetcher_is_full(readers[r].prefetcher) ||
+						    qr_prng_below(&fake->prng, 4) == 0))
+				take_batches(&readers[r]);
+		}
+	}
+}
+
+/** Expect that the readers from `first` on have read everything, and close all. */
+static void close_readers(uint32_t first)
+{
+	for (uint32_t r = 0; r < READERS; r++) {
+		assert_int_equal(readers[r].next[0] + readers[r].next[1],
+				 r < first ? 0 : 2 * RECORDS);
+		dp_prefetcher_destroy(readers[r].prefetcher);
+	}
+	assert_int_equal(pool.held_bytes + pool.holder_count + pool.line_count, 0);
+	assert_int_equal(pool.fetch_count + pool.follow_count + pool.slot_count, 0);
+	assert_int_equal(dp_pool_deadline(&pool), UINT64_MAX);
+}
+
+static void absent_readers_neither_fill_a_pool_nor_stop_the_others(void **state)
+{
+	(void)state;
+	fake->loss_percent = 2;
+	dp_pool_init(&pool, POOL_BYTES);
+	for (uint32_t r = 0; r < READERS; r++) {
+		open_reader(&readers[r], location);
+		run_pool(READERS, 50);
+	}
+	assert_int_equal(dp_pool_deadline(&pool), UINT64_MAX);
+	run_pool(READERS / 2, 5000);
+	close_readers(READERS / 2);
+}
+
+static void readers_of_a_pool_advance_together_once_it_has_room(void **state)
+{
+	(void)state;
+	dp_pool_init(&pool, POOL_BYTES);
+	pool.unsent_bytes = POOL_BYTES;
+	for (uint32_t r = 0; r < READERS; r++)
+		open_reader(&readers[r], location);
+	run_pool(0, 100);
+	assert_int_equal(fake->received[1], 0);
+	pool.unsent_bytes = 0;
+	for (uint32_t turn = 0; turn < 5000 && readers[0].next[0] != RECORDS; turn++)
+		run_pool(0, 1);
+	for (uint32_t r = 0; r < READERS; r++)
+		assert_true(readers[r].next[0] != 0 && readers[r].next[1] != 0);
+	run_pool(0, 5000);
+	close_readers(0);
+}
+
+static void a_dead_partition_does_not_keep_the_slots(void **state)
+{
+	const struct dp_location dead = {.group = FAKE_GROUP + 1, .replicas = 0x8, .node = 3};
+
+	(void)state;
+	fake->node_down[3] = true;
+	dp_pool_init(&pool, POOL_BYTES);
+	for (uint32_t r = 0; r < READERS; r++)
+		open_reader(&readers[r], r < READERS - 1 ? dead : location);
+	run_pool(READERS - 1, 2000);
+	assert_true(pool.fetch_count < READERS / 2);
+	close_readers(READERS - 1);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -194,6 +314,9 @@ int main(void)
 		TEST(an_error_ends_only_its_own_queue),
 		TEST(a_loose_position_skips_deleted_records),
 		TEST(a_following_queue_gets_what_a_producer_appends),
+		TEST(absent_readers_neither_fill_a_pool_nor_stop_the_others),
+		TEST(readers_of_a_pool_advance_together_once_it_has_room),
+		TEST(a_dead_partition_does_not_keep_the_slots),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
