@@ -28,7 +28,7 @@ struct kafka_fetch_session {
 int16_t kafka_fetch_session_expand(struct kafka_fetch_session *session,
 				   struct kafka_fetch_request *in, struct kafka_dialect dialect,
 				   int32_t new_id, struct kafka_pool *pool);
-/** Note the response to that request, and remove the partitions that have no news for the client. */
+/** Note the response to that request, and remove the partitions that have no news. */
 void kafka_fetch_session_reduce(struct kafka_fetch_session *session,
 				const struct kafka_fetch_request *in,
 				struct kafka_fetch_response *out);

@@ -284,7 +284,7 @@ void kafka_prefetches_await(struct kafka_connection *connection, bool is_waiting
 	}
 }
 
-/** Drop the batches that exceed a prefetch's allowance. The client's next fetch reads them again. */
+/** Drop the batches that exceed a prefetch's allowance. The next fetch reads them again. */
 static void shrink(struct kafka_prefetch *prefetch)
 {
 	for (uint32_t p = 0; p < prefetch->count; p++) {

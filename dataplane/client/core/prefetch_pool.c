@@ -13,6 +13,7 @@
 #include "dataplane/client/core/client.h"
 
 #define SLOTS 12u
+#define BATCHES_BYTES (1u << 20) /* in flight: a node sends a whole batch, whatever was asked */
 #define FETCHES_MAX (DP_CLIENT_FETCHERS_MAX / 2) /* stalled fetches give up their slots */
 
 uint64_t dp_pool_allowance(const struct dp_prefetch_pool *pool, bool is_awaited)
@@ -48,6 +49,7 @@ void dp_pool_set_in_line(struct dp_prefetch_pool *pool, struct dp_pool_member *m
 static bool can_grant(const struct dp_prefetch_pool *pool)
 {
 	return pool->line_count != 0 && pool->slot_count < SLOTS &&
+	       (pool->slot_count < 2 || pool->slot_count * pool->batch_bytes < BATCHES_BYTES) &&
 	       pool->fetch_count < FETCHES_MAX && pool->unsent_bytes < pool->budget_bytes;
 }
 
@@ -90,7 +92,8 @@ qr_ns dp_pool_deadline(const struct dp_prefetch_pool *pool)
 
 void dp_pool_init(struct dp_prefetch_pool *pool, uint64_t budget_bytes)
 {
-	*pool = (struct dp_prefetch_pool){.budget_bytes = budget_bytes};
+	*pool = (struct dp_prefetch_pool){.budget_bytes = budget_bytes,
+					  .batch_bytes = BATCHES_BYTES};
 	TAILQ_INIT(&pool->due);
 	TAILQ_INIT(&pool->line);
 }

@@ -28,6 +28,7 @@ struct dp_prefetch_pool {
 
 	/* The prefetchers keep these counts. */
 	uint64_t held_bytes;
+	uint64_t batch_bytes;  /* the size of the largest recent batch */
 	uint32_t holder_count; /* prefetchers that hold batches */
 	uint32_t fetch_count;
 	uint32_t follow_count; /* fetches that stay at the end of their partitions */

@@ -259,6 +259,7 @@ static void take_batch(struct fetch *fetch, const struct dp_read_batch *batch)
 {
 	struct dp_queue *queue = fetch->queue;
 	const struct dp_prefetcher *prefetcher = queue->prefetcher;
+	struct dp_prefetch_pool *pool = prefetcher->config.pool;
 	bool needs_time = queue->at->since_ns != 0 ||
 			  (prefetcher->config.by_time && prefetcher->queue_count > 1);
 	uint32_t count = batch->count;
@@ -266,10 +267,12 @@ static void take_batch(struct fetch *fetch, const struct dp_read_batch *batch)
 	fetch->has_dropped |= queue->at->error != QUORATE_OK ||
 			      queue->at->fetched >= queue->at->until ||
 			      queue->queued_bytes >= 2 * (uint64_t)prefetcher->share_bytes;
-	if (prefetcher->config.pool != NULL) {
-		fetch->has_dropped |= dp_pool_is_full(prefetcher->config.pool) &&
-				      dp_prefetcher_is_full(prefetcher);
-		fetch->progress_ns = prefetcher->config.pool->served_ns;
+	if (pool != NULL) {
+		fetch->has_dropped |= dp_pool_is_full(pool) && dp_prefetcher_is_full(prefetcher);
+		fetch->progress_ns = pool->served_ns;
+		pool->batch_bytes -= pool->batch_bytes / 64;
+		if (pool->batch_bytes < batch->body.size_bytes)
+			pool->batch_bytes = batch->body.size_bytes;
 	}
 	if (fetch->has_dropped)
 		return;
@@ -597,7 +600,8 @@ static void collect_pooled(struct fetch *fetch, bool is_lost, qr_ns now_ns)
 	if (is_lost || dp_fetcher_is_idle(fetch->fetcher)) {
 		notify(fetch->queue);
 		end(fetch);
-	} else if (fetch->has_slot && now_ns >= fetch->progress_ns + STALLED_NS) {
+	} else if (fetch->has_slot && now_ns >= fetch->progress_ns + STALLED_NS &&
+		   dp_fetcher_trouble(fetch->fetcher) != QR_OK) {
 		count_fetch(fetch, -1);
 		fetch->has_stalled = true;
 		count_fetch(fetch, 1);
