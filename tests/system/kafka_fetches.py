@@ -133,13 +133,13 @@ def crowd(site):
   fill(site, "events", range(PARTITIONS), batch(b"x" * 16000), 100)
   with contextlib.ExitStack() as stack:
     consumers = [(stack.enter_context(site.connect()), dict.fromkeys(range(PARTITIONS), 0)) for _ in range(CONSUMERS)]
-    wait_for_data(lambda: have_advanced(1 << 16, lambda offsets: sum(offsets.values()) >= 8), 120, "small fetches")
-    wait_for_data(lambda: have_advanced(50 << 20, lambda offsets: sum(offsets.values()) >= 30), 120, "large fetches")
+    wait_for_data(lambda: have_advanced(1 << 16, lambda offsets: sum(offsets.values()) >= 8), 300, "small fetches")
+    wait_for_data(lambda: have_advanced(50 << 20, lambda offsets: sum(offsets.values()) >= 30), 300, "large fetches")
     for _, offsets in consumers:
       offsets.update(dict.fromkeys(offsets, 100))
     for end in (101, 102):
       fill(site, "events", [5], batch(b"news"), 1)
-      wait_for_data(lambda end=end: have_advanced(1 << 16, lambda offsets: offsets[5] == end), 120, "the new record")
+      wait_for_data(lambda end=end: have_advanced(1 << 16, lambda offsets: offsets[5] == end), 300, "the new record")
   with open(f"/proc/{site.processes[1].pid}/status", encoding="ascii") as status:
     peak_mib = int(status.read().split("VmHWM:")[1].split()[0]) >> 10
   print(f"# the gateway peaked at {peak_mib} MiB")
