@@ -292,9 +292,10 @@ static void free_prefix(struct sim_world *world, struct sim_disk *disk, const st
 		struct store_slot slot;
 
 		if (store_slot_decode(sim_media_promised(&disk->media, place), &slot) == QR_OK &&
-		    slot.origin.block < sim_disk_block(disk, &end))
+		    slot.origin.block < sim_disk_block(disk, &end)) {
 			sim_fail(world, 9, "group %u frees blocks that slot %u keeps", op->group,
 				 s);
+		}
 	}
 	if (sim_media_damage_count(&disk->media) != 0)
 		world->mended_ns = world->now_ns;
@@ -544,9 +545,10 @@ static enum qr_error write_blocks(struct sim_world *world, qr_node node,
 	    !grow(disk, &flying->op, disk->full_until_ns > world->now_ns))
 		return QR_NO_SPACE;
 	if (sim_media_is_hole(&disk->media, sim_disk_place(&flying->op, 0))) {
-		if (flying->is_journaled)
+		if (flying->is_journaled) {
 			sim_fail(world, 21, "node %u's journal takes a write that needs space",
 				 node);
+		}
 		if (!sim_disk_take_room(world, disk, flying->op.blocks))
 			return QR_NO_SPACE;
 	}

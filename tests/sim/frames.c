@@ -64,9 +64,10 @@ static enum qr_error write_frame(struct sim_world *world, struct sim_disk *disk,
 		segment->packed = sim_take(disk->media.segment_blocks * sizeof(*segment->packed));
 	}
 	for (uint32_t b = 0; b < disk->media.segment_blocks; b++) {
-		if (segment->packed[b].frame == first + 1 && segment->packed[b].is_hole)
+		if (segment->packed[b].frame == first + 1 && segment->packed[b].is_hole) {
 			sim_fail(world, 9, "the only copy of a frame of group %u is overwritten",
 				 op->group);
+		}
 	}
 	for (uint32_t b = 0; b < frame.blocks; b++)
 		segment->packed[frame.block % disk->media.segment_blocks + b].frame = first + 1;
@@ -79,9 +80,10 @@ static enum qr_error write_frame(struct sim_world *world, struct sim_disk *disk,
 	    (!world->calm && sim_percent(world, world->plan->lost_frames_percent)))
 		percent = 50;
 	for (uint32_t at = 0; at < op->size_bytes; at += SIM_SECTOR_BYTES) {
-		if (percent == 100 || sim_percent(world, percent))
+		if (percent == 100 || sim_percent(world, percent)) {
 			memcpy(segment->frames + op->offset_bytes + at, op->data + at,
 			       SIM_SECTOR_BYTES);
+		}
 	}
 	return result;
 }
@@ -104,9 +106,10 @@ static void punch(struct sim_world *world, struct sim_disk *disk, const struct s
 		struct sim_place place = sim_disk_place(op, b);
 
 		if (memcmp(entries[b], sim_media_promised(&disk->media, place), QR_BLOCK_BYTES) !=
-		    0)
+		    0) {
 			sim_fail(world, 9, "a frame of group %u differs from its entries",
 				 op->group);
+		}
 		segment->packed[place.block].is_hole |=
 			percent == 100 || sim_percent(world, percent);
 	}
@@ -151,9 +154,10 @@ enum qr_error sim_frames_carry_out(struct sim_world *world, qr_node node, const 
 	if (exists && op->kind == STORE_OP_WRITE)
 		return write_frame(world, disk, op, percent);
 	if (!exists || segment_of(disk, op)->frames == NULL) {
-		if (op->kind == STORE_OP_WRITE || op->is_packed)
+		if (op->kind == STORE_OP_WRITE || op->is_packed) {
 			sim_fail(world, 13, "node %u packs a deleted segment of group %u", node,
 				 op->group);
+		}
 		return QR_NOT_FOUND;
 	}
 	if (op->kind == STORE_OP_READ)

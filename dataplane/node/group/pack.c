@@ -25,7 +25,11 @@ void dp_pack_offer(struct dp_core *core, struct dp_group *group)
 		return;
 	group->packing = (struct dp_pack_job){.goal = slot->settled.block,
 					      .at_ns = core->now_ns + core->config.pack_delay_ns};
-	*(pack->first != NULL ? &pack->last->packing.next : &pack->first) = group;
+	if (pack->last != NULL) {
+		pack->last->packing.next = group;
+	} else {
+		pack->first = group;
+	}
 	pack->last = group;
 }
 
