@@ -21,6 +21,7 @@ typedef uint8_t qr_node;    /* a node of a cluster: 1..QR_NODE_MAX; 0 means none
 typedef uint64_t qr_nodes;  /* a set of nodes: bit n stands for node n; bit 0 is never set */
 
 #define QR_NODE_MAX 63
+#define QR_PARTITIONS_MAX 32768u /* of a cluster; one core may host them all */
 #define QR_BLOCK_BYTES 4096u
 
 #define QR_MUST_USE __attribute__((warn_unused_result))
