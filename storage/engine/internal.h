@@ -279,10 +279,12 @@ struct store_slots {
 	bool mirror; /* the twin has yet to get the same bytes */
 	bool inflight;
 	bool inflight_mirror;
+	uint64_t routine_serial; /* of a change that only housekeeping has asked for */
 };
 
 void store_slots_begin(struct store_log *log);
 void store_slots_touch(struct store_log *log);
+void store_slots_tick(struct store_log *log);
 void store_slots_raise_format(struct store_log *log, enum store_format format);
 bool store_slots_is_busy(const struct store_log *log);
 /** Whether the newest (term, vote) that was asked for is on stable media. */

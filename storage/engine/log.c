@@ -220,7 +220,7 @@ void store_log_retry(struct store_log *log)
 	store_zeros_tick(log);
 	if (log->condition == QR_NO_SPACE)
 		store_origin_advance(log);
-	store_slots_touch(log);
+	store_slots_tick(log);
 }
 
 /* ---- the suffix and the window ---- */

@@ -58,6 +58,7 @@ struct store_op {
 	bool zeros;	     /* PREPARE, FILL: write them; else it only reads as zeros */
 	bool keeps;	     /* PREPARE: the file of `recycled` keeps its old content */
 	bool is_vote;	     /* WRITE_SLOT: the first copy of a new hard state, such as a vote */
+	bool is_routine;     /* WRITE_SLOT: nothing waits for it, so it may take a moment longer */
 	bool is_frame;	/* READ, WRITE, FREE, DROP: of the file of frames, which WRITE creates */
 	bool is_packed; /* FREE: a frame has these blocks. WRITE: they may be a hole */
 	uint64_t tag;	/* comes back */

@@ -54,6 +54,16 @@ void store_slots_touch(struct store_log *log)
 	if (slots->current.settled.index != before || slots->current.start.before != start ||
 	    slots->current.lazy != log->parameters.lazy)
 		slots->dirty = true;
+	slots->routine_serial = 0;
+}
+
+void store_slots_tick(struct store_log *log)
+{
+	bool was_dirty = log->slots.dirty;
+
+	store_slots_touch(log);
+	if (log->slots.dirty && !was_dirty)
+		log->slots.routine_serial = log->slots.current.serial + 1;
 }
 
 /* No write waits for this: until the slots say so, the entry's own version stops older releases. */
@@ -139,6 +149,7 @@ unsigned store_slots_poll(struct store_log *log, struct store_op *ret_op)
 				  .blocks = 1,
 				  .is_vote = slots->written_generation != slots->durable_generation,
 				  .tag = store_tag(STORE_PART_SLOTS, 1)};
+	ret_op->is_routine = !ret_op->is_vote && slots->routine_serial == slots->current.serial;
 	return 1;
 }
 

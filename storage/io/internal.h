@@ -10,6 +10,7 @@
  *   policy.c     the security mode and the revoked tickets
  *   ring.c       creation; operations from submission to completion
  *   journal.c    creating and opening a core's journal
+ *   lag.c        how far a running node's files lag behind its journals
  *   replay.c     journals at a start, at a stop, and for tools
  *   attach.c     groups that come and go while a ring is in use
  *   files.c      the bounded cache of open segments
@@ -85,6 +86,8 @@ void io_journal_name(char name[STORE_NAME_BYTES], unsigned core, const char *suf
 uint32_t io_journal_blocks(int fd);
 /** The ring uses this file from now on, unless it has a journal. @param file  may be NULL. */
 void io_journal_begin(struct store_io *io, const struct store_journal_file *file);
+/** lag.c: call this regularly while the ring has a journal. */
+void io_lag_publish(struct store_io *io, qr_ns now_ns);
 /**
  * replay.c: read the journals into `directory->replay`, which has to be freed after errors too.
  * After QR_CORRUPT it has the records that are left.
@@ -219,6 +222,7 @@ struct store_io {
 	struct store_journal *journal; /* NULL: every write goes to its file */
 	struct qr_arena journal_arena;
 	int journal_fd;
+	qr_ns lag_due_ns; /* 0: lag.c holds no lock */
 };
 
 void io_list_push(struct store_io *io, struct io_list *list, uint32_t request);

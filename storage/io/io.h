@@ -127,6 +127,11 @@ QR_MUST_USE enum qr_error store_directory_inspect(const char *path, bool running
 /** Whether a process runs on a directory that was opened to look at it. It takes the lock for a
  * moment, in which a start would be refused. */
 bool store_directory_is_in_use(const struct store_directory *directory);
+/**
+ * Wait until the running node has written back what its journals held a moment ago.
+ * @return false: the node has ended, or has made no progress for 30 seconds.
+ */
+bool store_directory_await_files(const struct store_directory *directory);
 
 /**
  * Begin a data directory that is made of a backup: it is there and empty, or comes to be, and is

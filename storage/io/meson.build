@@ -9,6 +9,7 @@ qr_store_io_sources = files(
   'files.c',
   'fresh.c',
   'journal.c',
+  'lag.c',
   'lost.c',
   'nodes.c',
   'policy.c',

@@ -207,7 +207,10 @@ static void poll_journal(struct store_io *io, qr_ns now_ns)
 {
 	struct store_journal_effect effect;
 
-	while (io->journal != NULL && store_journal_poll(io->journal, now_ns, &effect)) {
+	if (io->journal == NULL)
+		return;
+	io_lag_publish(io, now_ns);
+	while (store_journal_poll(io->journal, now_ns, &effect)) {
 		switch (effect.kind) {
 		case STORE_JOURNAL_ISSUE:
 			issue(io, effect.number);

@@ -66,6 +66,7 @@ struct store_writeback {
 	uint64_t high;	       /* of the group, when it began */
 	uint8_t *run;	       /* STORE_WRITEBACK_BLOCKS */
 	qr_ns due_ns;
+	uint64_t flush_end; /* records before this position are due at once */
 	struct store_op op;
 	bool has_op; /* which the caller has not polled yet */
 };
@@ -80,6 +81,7 @@ struct store_journal {
 	uint64_t head;			/* the position of the open batch */
 	struct store_batch header;	/* of the open batch */
 	struct store_journal_list open; /* its requests */
+	bool is_urgent;			/* somebody waits for one of its records */
 	struct store_journal_flight batches[STORE_BATCHES_INFLIGHT];
 	uint32_t first_batch;
 	uint32_t batch_count;

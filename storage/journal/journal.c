@@ -31,7 +31,8 @@
 #define FLIGHT_BYTES ((size_t)STORE_BATCH_BLOCKS_MAX * QR_BLOCK_BYTES)
 #define MARK_NUMBER STORE_BATCHES_INFLIGHT /* follows the numbers of the batches */
 #define ECHO_NS 100000000u    /* without records, until an empty batch echoes the last ones */
-#define MARK_NS 20000000u     /* at least, between two marks */
+#define MARK_NS 1000000000u   /* between two marks, */
+#define MARK_BLOCKS 128u      /* unless the journal grows by so much */
 #define PERIOD_NS 1000000000u /* in which writing groups are counted */
 
 struct store_journal *store_journal_create(struct qr_arena *arena,
@@ -133,7 +134,8 @@ static uint32_t put_record(struct store_journal *journal, const struct store_rec
 
 /**
  * When the open batch is due. An empty batch echoes the previous one, proves a VOID record, or
- * proves that all groups are clean and a replay has no work.
+ * proves that all groups are clean and a replay has no work. Routine slots wait for another
+ * record's batch, or for the echo.
  */
 static qr_ns batch_deadline(const struct store_journal *journal)
 {
@@ -141,7 +143,7 @@ static qr_ns batch_deadline(const struct store_journal *journal)
 
 	if (journal->has_failed || journal->batch_count == STORE_BATCHES_INFLIGHT)
 		return UINT64_MAX;
-	if (header->size_bytes > header->records_at)
+	if (journal->is_urgent || (journal->is_quiet && header->size_bytes > header->records_at))
 		return 0;
 	if (!has_room_for_batch(journal))
 		return UINT64_MAX;
@@ -153,7 +155,7 @@ static qr_ns batch_deadline(const struct store_journal *journal)
 	if (journal->void_end > journal->proven.end ||
 	    (journal->oldest == STORE_JOURNAL_NONE && journal->records_end > journal->proven.tail))
 		return 0;
-	return header->records_at > STORE_BATCH_HEADER_BYTES && !journal->is_quiet
+	return header->size_bytes > STORE_BATCH_HEADER_BYTES && !journal->is_quiet
 		       ? journal->sealed_ns + ECHO_NS
 		       : UINT64_MAX;
 }
@@ -181,6 +183,7 @@ static void open_next_batch(struct store_journal *journal, uint32_t blocks)
 
 	journal->head += blocks;
 	journal->open.head = STORE_JOURNAL_NONE;
+	journal->is_urgent = false;
 	echo = journal->memory + open_offset(journal) + STORE_BATCH_HEADER_BYTES;
 	header->previous_blocks = blocks;
 	header->previous_records_at = header->records_at;
@@ -255,7 +258,8 @@ static qr_ns mark_deadline(const struct store_journal *journal)
 {
 	if (journal->has_failed || journal->is_marking || journal->marked == journal->proven.end)
 		return UINT64_MAX;
-	return journal->marked_ns + MARK_NS;
+	return journal->proven.end - journal->marked >= MARK_BLOCKS ? 0
+								    : journal->marked_ns + MARK_NS;
 }
 
 /**
@@ -362,6 +366,7 @@ static void put_write(struct store_journal *journal, uint32_t number, qr_ns now_
 	journal->records_end = group->records_end = journal->head + 1;
 	group->void_end = 0;
 	group->group = op->group;
+	journal->is_urgent |= !op->is_routine;
 	if (op->is_vote)
 		journal->vote_end = journal->records_end;
 	if (journal->places_used <= request->place)
@@ -380,6 +385,7 @@ static void withdraw(struct store_journal *journal, uint32_t number)
 		(void)put_record(journal, &(struct store_record){.kind = STORE_RECORD_VOID,
 								 .group = group->group});
 		journal->void_end = group->void_end = journal->head + 1;
+		journal->is_urgent = true;
 	}
 }
 

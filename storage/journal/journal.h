@@ -59,6 +59,11 @@ void store_journal_written_back(struct store_journal *journal, enum qr_error res
  * @return false: a replay would still write to the group's files; poll, and ask again later.
  */
 bool store_journal_release(struct store_journal *journal, uint32_t place);
+/** The positions whose records may be missing from their files. False if there are none. */
+bool store_journal_dirty_range(const struct store_journal *journal, uint64_t *ret_first,
+			       uint64_t *ret_last);
+/** Write all present records back, without pauses. */
+void store_journal_flush(struct store_journal *journal);
 /** Begin no more writes because records have aged: the caller is about to end. */
 void store_journal_quiesce(struct store_journal *journal);
 

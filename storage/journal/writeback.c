@@ -10,7 +10,12 @@
 
 #include "consensus/base/assert.h"
 
-#define AGE_NS 1000000000u /* a group gathers records for so long, unless the journal fills up */
+/*
+ * Each writeback costs two slots and three flushes, so a group gathers records for AGE_NS. That
+ * ends early when the journal is half full, or has had no batch for IDLE_NS.
+ */
+#define AGE_NS ((qr_ns)120 * 1000000000)
+#define IDLE_NS 1000000000u
 
 static struct store_record record_at(const struct store_journal *journal, uint32_t offset)
 {
@@ -148,17 +153,33 @@ void store_journal_written_back(struct store_journal *journal, enum qr_error res
 qr_ns store_writeback_deadline(const struct store_journal *journal)
 {
 	uint64_t usable_blocks = journal->parameters.blocks - STORE_JOURNAL_MARGIN_BLOCKS;
+	uint64_t tail = store_journal_tail(journal);
 	qr_ns ripe_ns;
 
 	if (journal->oldest == STORE_JOURNAL_NONE ||
 	    journal->writeback.group != STORE_JOURNAL_NONE || journal->has_failed)
 		return UINT64_MAX;
-	if (journal->head - store_journal_tail(journal) >= usable_blocks / 4 * 3)
+	if (journal->head - tail >= usable_blocks / 4 * 3 || tail < journal->writeback.flush_end)
 		return 0;
 	if (journal->is_quiet)
 		return UINT64_MAX;
-	ripe_ns = journal->groups[journal->oldest].since_ns + AGE_NS;
-	return ripe_ns > journal->writeback.due_ns ? ripe_ns : journal->writeback.due_ns;
+	ripe_ns = qr_earlier(journal->groups[journal->oldest].since_ns + AGE_NS,
+			     journal->sealed_ns +
+				     (journal->head - tail < usable_blocks / 2 ? IDLE_NS : 0));
+	return qr_later(ripe_ns, journal->writeback.due_ns);
+}
+
+bool store_journal_dirty_range(const struct store_journal *journal, uint64_t *ret_first,
+			       uint64_t *ret_last)
+{
+	*ret_first = store_journal_tail(journal);
+	*ret_last = journal->head;
+	return journal->oldest != STORE_JOURNAL_NONE;
+}
+
+void store_journal_flush(struct store_journal *journal)
+{
+	journal->writeback.flush_end = journal->head + 1;
 }
 
 bool store_writeback_poll(struct store_journal *journal, qr_ns now_ns,

@@ -195,6 +195,8 @@ bool sim_journal_take(struct sim_world *world, qr_node node, struct sim_disk_op 
 	if (!is_running(disk))
 		return false;
 	check_vote(world, node, &op->op);
+	if (sim_percent(world, 1)) /* as for a backup */
+		store_journal_flush(disk->journal->writer);
 	while (disk->journal->requests[request] != NULL)
 		request++;
 	op->is_journaled = store_journal_take(disk->journal->writer, request, op->op.group, &op->op,

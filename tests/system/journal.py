@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """Nodes with many busy partitions, whose newest records are only in the journal when they are killed."""
 
+import concurrent.futures
 import os
 import re
 import subprocess
+import time
 
 import majority
 import tap
@@ -61,6 +63,26 @@ def records_survive_a_kill_of_all_nodes(nodes):
         equal(verified(nodes, 1), before, "what verify finds without the journal")
     start(nodes)
     equal(sorted(nodes.quorate("read", "demo").stdout.decode().split()), sorted(written), "the records")
+
+
+def a_backup_has_what_the_journal_holds(_):
+    """a backup of a busy node has the records that were only in its journal"""
+    with tap.small_cluster({"storage": {"journal": "1"}}, nodes=1, logs=("demo", "quiet")) as nodes:
+        start(nodes)
+        with subprocess.Popen([nodes.binary("quorate"), "--config", nodes.config, "append", "demo"], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as busy:
+            def write_for(seconds):
+                for _ in range(10 * seconds):
+                    os.write(busy.stdin.fileno(), b"tick\n")
+                    time.sleep(0.1)
+
+            write_for(1)
+            nodes.quorate("append", "quiet", input=b"a lone record")
+            write_for(3)
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                pool.submit(write_for, 2)
+                nodes.quorate_log("backup", nodes.data(1), "-o", backup := os.path.join(nodes.directory, "busy.backup"))
+        with open(backup, "rb") as file:
+            check(b"a lone record" in file.read(), "the backup lacks the record")
 
 
 def a_clean_stop_needs_no_journal(nodes):
@@ -146,5 +168,5 @@ def a_single_node_reports_its_loss(_):
 
 if __name__ == "__main__":
     tap.run([records_survive_a_kill_of_all_nodes, a_clean_stop_needs_no_journal, a_flipped_bit_loses_nothing, a_zeroed_journal_is_repaired,
-             a_single_node_reports_its_loss],
+             a_single_node_reports_its_loss, a_backup_has_what_the_journal_holds],
             lambda: tap.small_cluster(logs=(f"demo:partitions={PARTITIONS}",)))

@@ -15,6 +15,7 @@ endforeach
 unit_tests += {
   'storage/engine/crash': {'deps': [qr_store_engine_dep], 'sources': store_rig, 'timeout': 300},
   'storage/engine/timestamps': {'deps': [qr_store_engine_dep], 'sources': store_rig},
+  'storage/journal/cost': {'deps': [qr_store_journal_dep]},
   'storage/journal/replay': {'deps': [qr_store_journal_dep], 'timeout': 300},
   'storage/io/copies': {'deps': [qr_store_io_dep], 'sources': store_files},
   'storage/io/device': {'deps': [qr_store_io_dep]},

@@ -97,6 +97,7 @@ static void begin_write(qr_group number)
 				      .data = group->bytes,
 				      .size_bytes = QR_BLOCK_BYTES,
 				      .is_vote = is_slot && draw(2) == 0};
+	group->op.is_routine = is_slot && !group->op.is_vote && draw(2) == 0;
 	group->op.offset_bytes =
 		(uint64_t)(is_slot ? draw(STORE_SLOTS) : group->tail) * QR_BLOCK_BYTES;
 	fill(group->bytes, ++last_write);
@@ -128,6 +129,8 @@ static void step(void)
 	struct store_journal_effect effect;
 
 	now_ns += draw(4000000);
+	if (draw(200) == 0)
+		store_journal_flush(journal);
 	if (draw(20) == 0)
 		journal->parameters.writers_min = draw(5) == 0 ? 100 : 1;
 	for (uint32_t n = draw(4); n > 0; n--)
