@@ -137,8 +137,8 @@ def run_system(arguments: Arguments, system: str) -> Figures:
     report.say(f"{system}: measuring")
     figures = rounds.figures(system, day.measure, repeatable=False)
     time.sleep(arguments.settle)
-    return {**figures, "create_s": create_s, "payload_mib": day.sent_count * (KEY_BYTES + VALUE_BYTES) / 2**20,
-            "disk_mib": disk_bytes(site.directory) / MACHINES / 2**20}
+    disk_mib = disk_bytes(site.directory) / MACHINES / 2**20
+  return {**figures, "create_s": create_s, "payload_mib": day.sent_count * (KEY_BYTES + VALUE_BYTES) / 2**20, "disk_mib": disk_mib}
 
 
 def options(parser: Parser) -> None:

@@ -294,6 +294,81 @@ public class Cases {
     System.out.println(Arrays.toString(times));
   }
 
+  /** Runs the task in so many threads, and returns the seconds until all have ended. */
+  static double together(int threads, Callable<?> task) throws Exception {
+    var pool = Executors.newFixedThreadPool(threads);
+    long began = System.nanoTime();
+    try {
+      for (var result : Collections.nCopies(threads, task).stream().map(pool::submit).toList())
+        result.get();
+    } finally {
+      pool.shutdownNow();
+    }
+    return (System.nanoTime() - began) / 1e9;
+  }
+
+  /** The producers share `count` records, and send them as fast as they can. Prints the seconds. */
+  static void flood(String topic, String producers, String count, String size, String hasKeys) throws Exception {
+    var left = new AtomicLong(Long.parseLong(count));
+    var failure = new CompletableFuture<Exception>();
+    var value = new byte[Integer.parseInt(size)];
+    new Random(1).nextBytes(value);
+    System.out.println(together(Integer.parseInt(producers), () -> {
+      try (var producer = new KafkaProducer<>(settings(), new LongSerializer(), new ByteArraySerializer())) {
+        for (long key; (key = left.decrementAndGet()) >= 0;) {
+          producer.send(new ProducerRecord<>(topic, Boolean.parseBoolean(hasKeys) ? key : null, value), (unused, error) -> {
+            if (error != null)
+              failure.complete(error);
+          });
+        }
+      }
+      return null;
+    }));
+    if (failure.isDone())
+      throw failure.get();
+  }
+
+  static Void readAll(String topic) {
+    try (var consumer = new KafkaConsumer<>(settings(), new ByteBufferDeserializer(), new ByteBufferDeserializer())) {
+      var partitions = consumer.partitionsFor(topic).stream().map(one -> new TopicPartition(topic, one.partition())).toList();
+      long left = consumer.endOffsets(partitions).values().stream().mapToLong(end -> end).sum();
+      consumer.assign(partitions);
+      partitions.forEach(partition -> consumer.seek(partition, 0));
+      for (int count; left > 0; left -= count) {
+        if ((count = consumer.poll(Duration.ofSeconds(60)).count()) == 0)
+          throw new IllegalStateException(left + " records are missing");
+      }
+      consumer.close(org.apache.kafka.clients.consumer.CloseOptions.timeout(Duration.ZERO)); // or it would wait for its last fetch
+    }
+    return null;
+  }
+
+  /** Each consumer reads the whole topic. Prints the seconds. */
+  static void drain(String topic, String consumers) throws Exception {
+    System.out.println(together(Integer.parseInt(consumers), () -> readAll(topic)));
+  }
+
+  static List<Long> appendFor(String topic, String seconds) throws Exception {
+    List<Long> times = new ArrayList<>();
+    try (var producer = producer("linger.ms", 0)) {
+      for (long end = System.nanoTime() + (long) (1e9 * Double.parseDouble(seconds)), began; (began = System.nanoTime()) < end; Thread.sleep(2)) {
+        producer.send(new ProducerRecord<>(topic, "" + times.size(), "x".repeat(200))).get();
+        times.add(System.nanoTime() - began);
+      }
+    }
+    return times;
+  }
+
+  /** Prints two lists of nanoseconds: of lone appends, and of those while a consumer reads the backlog again and again. */
+  static void appendBeside(String topic, String backlog, String seconds) throws Exception {
+    var alone = appendFor(topic, seconds);
+    var beside = new FutureTask<>(() -> appendFor(topic, seconds));
+    new Thread(beside).start();
+    while (!beside.isDone())
+      readAll(backlog);
+    System.out.println(List.of(alone, beside.get()));
+  }
+
   // ---- the driver ----
 
   static final ByteArrayOutputStream logged = new ByteArrayOutputStream();

@@ -1,0 +1,112 @@
+"""Play a busy hour through Kafka's Java client, with Quorate and with Apache Kafka: backlogs, and many keyed producers.
+
+The three machines are network namespaces with default settings, so Kafka does not flush. Quorate restarts before each backlog, and reads it from the disk;
+Kafka serves it from the page cache. A number in --rows is a backlog of so many partitions. In `ten`, ten consumers read the backlog of 64 together. In
+`beside`, a producer appends lone records to another topic while that backlog drains. In `keyed`, 50 producers write 300 partitions at their retention limit.
+Needs root, nftables, python3-kafka, the JDK and Maven.
+"""
+import json
+import os
+import sys
+import time
+from typing import Any
+
+import jvm
+import lab
+
+from . import host, report, rounds, systems
+from .command import COUNT, SECONDS, Arguments, Parser
+from .day_bench import SYSTEMS
+from .kafka_bench import CLIENT_JVM, PYTHON, Figures, rounded, table
+
+ROWS = ["1", "64", "1000", "ten", "beside", "keyed"]
+RECORD_BYTES = 1024
+KEYED_PRODUCERS, KEYED_PARTITIONS, RETENTION_BYTES = 50, 300, 1 << 20  # Kafka's smallest segment
+
+
+class Hour:
+  def __init__(self, site: Any, java: Any, arguments: Arguments) -> None:
+    self.site, self.java, self.arguments = site, java, arguments
+    self.count = (arguments.mib << 20) // RECORD_BYTES
+    self.topics: set[str] = set()
+
+  def create(self, topic: str, partitions: int, *settings: str) -> bool:
+    """Returns False if the topic exists already."""
+    if topic in self.topics:
+      return False
+    self.topics.add(topic)
+    self.java.tool("topics", "--create", "--topic", topic, "--partitions", partitions, "--replication-factor", 3, *(f"--config={one}" for one in settings))
+    self.java.run("prime", self.java.bootstrap, topic)
+    return True
+
+  def backlog(self, partitions: int) -> str:
+    if self.create(topic := f"backlog-{partitions}", partitions):
+      self.java.run("flood", topic, 1, self.count, RECORD_BYTES, False)
+      self.java.run("drain", topic, 1)  # warms the JVMs up
+    if "node" in self.site.PROGRAMS:
+      for node in self.site.machines:
+        self.site.kill(node)
+      self.site.heal()
+    os.sync()
+    return topic
+
+  def usage(self) -> list[float]:
+    processes = self.site.processes.values()
+    return [host.cpu_seconds(processes), sum(host.counter(process, "io", "read_bytes") for process in processes)]
+
+  def timed(self, load: str, count: int, case: str, *words: Any) -> Figures:
+    """Run a case that moves `count` records, and prints its seconds."""
+    before = self.usage()
+    seconds = float(rounds.measure(load, lambda: self.java.run(case, *words), repeatable=False))
+    cpu_s, read_bytes = (now - then for now, then in zip(self.usage(), before))
+    figures = {(load, "records/s"): count / seconds, (load, "servers' CPU, µs a record"): 1e6 * cpu_s / count}
+    if case == "drain" and read_bytes != 0:
+      figures[load, "bytes read for each byte of the backlog"] = read_bytes / self.count / RECORD_BYTES
+    return figures
+
+  def beside(self) -> Figures:
+    self.create("lone", 3)
+    times = json.loads(self.java.run("appendBeside", "lone", self.backlog(64), self.arguments.seconds))
+    return {(load, f"p{percent}, µs"): sorted(own)[len(own) * percent // 100] / 1e3
+            for load, own in zip(("appends alone", "appends beside a backlog"), times) for percent in (50, 99)}
+
+  def keyed(self) -> Figures:
+    if self.create("keyed", KEYED_PARTITIONS, f"retention.bytes={RETENTION_BYTES}", f"segment.bytes={RETENTION_BYTES}"):
+      self.java.run("flood", "keyed", KEYED_PRODUCERS, KEYED_PARTITIONS * RETENTION_BYTES // RECORD_BYTES, RECORD_BYTES, True)
+    return self.timed(f"{KEYED_PRODUCERS} keyed producers", self.count, "flood", "keyed", KEYED_PRODUCERS, self.count, RECORD_BYTES, True)
+
+  def measure(self, row: str) -> Figures:
+    if row == "ten":
+      return self.timed("ten readers of one backlog", 10 * self.count, "drain", self.backlog(64), 10)
+    if row.isdigit():
+      return self.timed(f"backlog of {int(row):,}", self.count, "drain", self.backlog(int(row)), 1)
+    return self.keyed() if row == "keyed" else self.beside()
+
+
+def options(parser: Parser) -> None:
+  parser.runs(3)
+  parser.subset("--only", SYSTEMS, "the systems")
+  parser.subset("--rows", ROWS, "the loads")
+  parser.option("--mib N", COUNT, 400, "MiB of records in each load")
+  parser.option("--seconds S", SECONDS, 5, "seconds of appends alone, and again beside a backlog")
+
+
+def run(arguments: Arguments) -> None:
+  if sys.executable != PYTHON:
+    os.execv(PYTHON, [PYTHON, *sys.argv])
+  import sites  # needs PYTHON
+
+  if "quorate" in arguments.only:
+    host.built(arguments.build, "control/quorate-kafka")
+  jars = jvm.class_path()  # the download needs the outer network
+  lab.enter_network()
+  host.raise_file_limit()
+  runs: list[tuple[str, Figures]] = []
+  for system in arguments.only:
+    with getattr(sites, SYSTEMS[system])() as site, jvm.running(jars, site.bootstrap(), site.directory, (*CLIENT_JVM, "-Xmx3G", jvm.QUICK_START[0])) as java:
+      hour = Hour(site, java, arguments)
+      for row in (row for row in arguments.rows for _ in range(arguments.runs)):
+        runs.append((system, hour.measure(row)))
+        report.say(f"{system}, {row}: {' '.join(map(rounded, runs[-1][1].values()))}")
+  print(f"{host.description()}, Kafka {systems.kafka_version()}, {time.strftime('%Y-%m-%d')}; medians of {arguments.runs}, and their ranges\n\n"
+        f"{table(runs, arguments.only)}")
