@@ -5,6 +5,7 @@
  */
 #include "control/api/api.h"
 #include "control/api/handlers.h"
+#include "control/api/reservations.h"
 #include "control/base/json.h"
 #include "control/placement/placement.h"
 
@@ -36,6 +37,7 @@ struct log_request {
 	bool adopt;	   /* the nodes have it, and the control log does not know it */
 	struct qr_log_settings settings;
 	bool starts_degraded; /* a replica has been placed on a node that does not answer */
+	struct ctl_reservation reservation;
 };
 
 #define TYPED_WORD NULL
@@ -213,12 +215,33 @@ static bool read_request(const struct ctl_http_call *call, struct log_request *r
 
 /* ---- placing ---- */
 
+/* The replicas that the picture shows on a node, in the groups from `first` on. */
+static uint32_t count_open(const struct ctl_cluster *cluster, qr_node node, qr_group first)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++)
+		count += cluster->replicas[i].node == node &&
+			 cluster->replicas[i].group.group >= first;
+	return count;
+}
+
+/* The nodes' load includes the replicas that they have yet to open. */
 static struct ctl_placement look_around(const struct ctl_daemon *daemon,
-					const struct ctl_picture *picture)
+					const struct ctl_picture *picture, const char *log)
 {
 	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
+	const struct ctl_reservation others = ctl_reservations_sum(state, log);
 	struct ctl_placement placement = ctl_placement_now(daemon->config, picture->cluster, state);
 
+	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
+		qr_node node = picture->cluster->members[i].endpoint.node;
+
+		placement.hosted[node] -= count_open(picture->cluster, node, CTL_STATE_GROUP_FIRST);
+		placement.hosted[node] += others.replicas[node];
+		for (uint8_t core = 0; core < placement.cores; core++)
+			placement.hosted[node] += placement.made[node][core];
+	}
 	placement.next = ctl_daemon_first_group(daemon, picture, state);
 	ctl_ledger_unlock(daemon->ledger);
 	return placement;
@@ -295,42 +318,33 @@ static unsigned default_replicas(const struct ctl_http_call *call, qr_nodes name
 }
 
 /* Lists of nodes, one a partition; NULL: they cannot be placed; in the answer. */
-static json_t *place(const struct ctl_http_call *call, struct log_request *request,
-		     qr_group *ret_first)
+static json_t *choose_nodes(const struct ctl_http_call *call, struct log_request *request,
+			    struct ctl_placement *placement)
 {
-	const struct ctl_picture *picture =
-		ctl_watch_settled(call->daemon->watch, CTL_API_PATIENCE);
-	struct ctl_placement placement;
 	unsigned replicas = (unsigned)request->replicas;
-	json_t *lists;
-	bool taken;
+	json_t *lists = json_array();
 
-	/* what the picture has of logs, the state has to have; in vain: the record will tell */
-	(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
-	placement = look_around(call->daemon, picture);
-	taken = is_unknown_there(call, picture, request->log);
-	ctl_watch_release(call->daemon->watch, picture);
-	if (taken)
-		return NULL;
-	lists = json_array();
 	if (request->nodes != 0)
-		placement.among = request->nodes; /* whoever names them knows why */
+		placement->among = request->nodes; /* whoever names them knows why */
 	/* With a commit quorum of its own, a log may need more than a majority. */
 	if (request->nodes != 0 || request->settings.commit_quorum != 0)
-		placement.absent = 0;
-	*ret_first = placement.next;
+		placement->absent = 0;
 	if (replicas == 0)
 		replicas = default_replicas(call, request->nodes);
 	for (uint64_t i = 0; i < request->partitions; i++) {
-		qr_nodes nodes = ctl_placement_next(&placement, replicas);
+		qr_nodes nodes = ctl_placement_next(placement, replicas);
 
 		if (nodes == 0 || qr_nodes_count(nodes) < replicas) {
 			json_decref(lists);
-			return refuse_place(call, &placement, qr_nodes_count(nodes), replicas);
+			return refuse_place(call, placement, qr_nodes_count(nodes), replicas);
 		}
-		request->starts_degraded |= (nodes & placement.absent) != 0;
+		request->starts_degraded |= (nodes & placement->absent) != 0;
 		(void)json_array_append_new(lists, ctl_json_nodes(nodes));
+		while (nodes != 0)
+			request->reservation.replicas[qr_nodes_take(&nodes)]++;
 	}
+	request->reservation.log = request->log;
+	request->reservation.partitions = (uint32_t)request->partitions;
 	return lists;
 }
 
@@ -406,7 +420,9 @@ static void answer_made(const struct ctl_http_call *call, const struct log_reque
 /* A state that knows the logs of the configuration has room for more partitions. */
 static void make_room(const struct ctl_http_call *call, uint64_t partitions)
 {
-	bool has_room = partitions <= ctl_state_room(ctl_ledger_lock(call->daemon->ledger));
+	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
+	bool has_room =
+		partitions + ctl_reservations_sum(state, "").partitions <= ctl_state_room(state);
 
 	ctl_ledger_unlock(call->daemon->ledger);
 	if (!has_room &&
@@ -435,31 +451,27 @@ static char *lacks_disk(const struct dp_config *config, const struct ctl_member 
  * not tell others of their memory: one that lacks it refuses its replicas later, and its daemon
  * says why.
  */
-static bool has_capacity(const struct ctl_http_call *call, const json_t *placement)
+static bool has_capacity(const struct ctl_http_call *call, const struct ctl_cluster *cluster,
+			 const struct ctl_placement *placement, const uint32_t *more)
 {
 	const struct ctl_daemon *daemon = call->daemon;
-	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
-	unsigned more[QR_NODE_MAX + 1] = {0};
-	const json_t *hosts;
 	char *lacks = NULL;
-	size_t position;
 
-	json_array_foreach(placement, position, hosts)
-	{
-		qr_nodes nodes = 0;
+	for (uint32_t i = 0; i < cluster->member_count && lacks == NULL; i++) {
+		qr_node node = cluster->members[i].endpoint.node;
+		uint32_t open = count_open(cluster, node, 0);
 
-		(void)!ctl_json_read_nodes(hosts, &nodes);
-		while (nodes != 0)
-			more[qr_nodes_take(&nodes)]++;
+		if (more[node] != 0) {
+			lacks = lacks_disk(
+				daemon->config, &cluster->members[i],
+				(unsigned)qr_later(placement->hosted[node], open + more[node]) -
+					open);
+		}
 	}
-	for (uint32_t i = 0; i < picture->cluster->member_count && lacks == NULL; i++) {
-		const struct ctl_member *member = &picture->cluster->members[i];
-
-		lacks = lacks_disk(daemon->config, member, more[member->endpoint.node]);
+	if (lacks == NULL && more[daemon->node] != 0 && daemon->reconciler != NULL) {
+		lacks = ctl_reconciler_lacks_room(daemon->reconciler, more[daemon->node],
+						  placement->hosted[daemon->node]);
 	}
-	ctl_watch_release(daemon->watch, picture);
-	if (lacks == NULL && more[daemon->node] != 0 && daemon->reconciler != NULL)
-		lacks = ctl_reconciler_lacks_room(daemon->reconciler, more[daemon->node]);
 	if (lacks == NULL)
 		return true;
 	ctl_http_problem(
@@ -486,6 +498,7 @@ static bool leaves_room(const struct ctl_http_call *call, const struct log_reque
 	uint32_t reserved = 0;
 	bool is_own = false;
 
+	room -= (uint32_t)qr_earlier(room, ctl_reservations_sum(state, request->log).partitions);
 	for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
 		if (ctl_state_find_log(state, own[i].name) != NULL)
 			continue;
@@ -502,6 +515,37 @@ static bool leaves_room(const struct ctl_http_call *call, const struct log_reque
 		"the cluster has room for %u more partitions, and keeps %u for its own logs", room,
 		reserved);
 	return false;
+}
+
+/* Choose nodes that have room, and reserve it. Returns the lists of choose_nodes, or NULL. */
+static json_t *place(const struct ctl_http_call *call, struct log_request *request,
+		     qr_group *ret_first)
+{
+	const struct ctl_picture *picture =
+		ctl_watch_settled(call->daemon->watch, CTL_API_PATIENCE);
+	struct ctl_placement placement;
+	json_t *lists = NULL;
+	bool fits;
+
+	/* The state must know the picture's logs. Without a quorum, the record fails too. */
+	(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
+	ctl_reservations_lock();
+	placement = look_around(call->daemon, picture, request->log);
+	*ret_first = placement.next;
+	if (!is_unknown_there(call, picture, request->log))
+		lists = choose_nodes(call, request, &placement);
+	fits = lists != NULL &&
+	       has_capacity(call, picture->cluster, &placement, request->reservation.replicas);
+	if (fits && request->reservation.first == 0)
+		make_room(call, request->partitions);
+	fits = fits && leaves_room(call, request);
+	ctl_reservations_unlock(
+		fits && !ctl_http_flag(call->request, "dry_run") ? &request->reservation : NULL);
+	ctl_watch_release(call->daemon->watch, picture);
+	if (fits)
+		return lists;
+	json_decref(lists);
+	return NULL;
 }
 
 /* The arguments of the record; NULL: it cannot be; in the answer. */
@@ -526,17 +570,14 @@ static json_t *make_arguments(const struct ctl_http_call *call, struct log_reque
 	if (!are_valid_settings(call, request->log, &request->settings, voters))
 		return NULL;
 	placement = place(call, request, &first);
-	if (placement == NULL || !has_capacity(call, placement)) {
-		json_decref(placement);
+	if (placement == NULL)
 		return NULL;
-	}
-	make_room(call, request->partitions);
 	args = json_pack("{s:s, s:I, s:I, s:n, s:o}", "name", request->log, "partitions",
 			 (json_int_t)request->partitions, "group", (json_int_t)first, "durability",
 			 "placement", placement);
 	ctl_json_set_settings(args, &request->settings, first);
 	ctl_json_set(args, "durability", json_string(request->durability));
-	if (leaves_room(call, request) && spares_old_nodes(call, args))
+	if (spares_old_nodes(call, args))
 		return args;
 	json_decref(args);
 	return NULL;
@@ -594,16 +635,16 @@ void ctl_api_create_log(const struct ctl_http_call *call)
 		args = request.adopt ? find_unknown(call, request.log)
 				     : make_arguments(call, &request);
 	}
-	if (args == NULL)
-		return;
 	placement = json_incref(json_object_get(args, "placement"));
-	if (ctl_api_command(call, request.adopt ? "log.adopt" : "log.create", args, NULL)) {
+	if (args != NULL &&
+	    ctl_api_command(call, request.adopt ? "log.adopt" : "log.create", args, NULL)) {
 		if (ctl_http_flag(call->request, "dry_run")) {
 			call->answer->json = CTL_OBJECT(PLACEMENT);
 		} else {
 			answer_made(call, &request);
 		}
 	}
+	ctl_reservations_release(&request.reservation);
 	json_decref(placement);
 }
 
@@ -688,6 +729,7 @@ static void count_missing(const struct ctl_daemon *daemon, struct log_request *r
 		const struct qr_configuration *members =
 			ctl_cluster_members(picture->cluster, log->partitions[0].group);
 
+		request->reservation.first = log->partition_count;
 		request->partitions -= log->partition_count;
 		request->replicas = qr_nodes_count(members != NULL && members->voters != 0
 							   ? members->voters
@@ -721,8 +763,7 @@ static bool prepare_growth(const struct ctl_http_call *call, struct log_request 
 	ctl_json_set(args, "placement", placement);
 	ctl_json_set(args, "group", json_integer(first));
 	/* Older daemons stop at this record even if it is refused. */
-	return has_capacity(call, placement) && leaves_room(call, request) &&
-	       ctl_api_would_accept(call, "log.grow", args);
+	return ctl_api_would_accept(call, "log.grow", args);
 }
 
 static void grow(const struct ctl_http_call *call, struct log_request *request, json_t *args)
@@ -730,6 +771,7 @@ static void grow(const struct ctl_http_call *call, struct log_request *request, 
 	if (prepare_growth(call, request, args) &&
 	    ctl_api_command(call, "log.grow", json_incref(args), NULL))
 		(void)answer_led(call, request);
+	ctl_reservations_release(&request->reservation);
 	json_decref(args);
 }
 

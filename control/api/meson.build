@@ -35,6 +35,7 @@ ctl_api_sources = files(
   'records/receipts.c',
   'records/routes.c',
   'records/transactions.c',
+  'reservations.c',
   'routes.c',
   'security.c',
   'status.c',

@@ -32,7 +32,9 @@ struct ctl_reconciler {
 	bool is_refused; /* services.adopt: each further try would be a record, and cause a look */
 	bool has_corrected_peers;
 	bool has_changed_node; /* since the node last got a layout version */
-	char *deleted; /* the deleted logs that came with that version; NULL before the first */
+	char *deleted;	   /* the deleted logs that came with that version; NULL before the first */
+	uint64_t capacity; /* for ctl_reconciler_lacks_room; 0: the release does not tell */
+	qr_ns capacity_until_ns;
 	struct ctl_thread thread; /* its lock guards the fields below */
 	struct ctl_reconciler_health health;
 	uint32_t unknown_count;
@@ -280,7 +282,7 @@ static void note_unknown(struct ctl_reconciler *reconciler, struct ctl_diff *dif
 		ctl_complain("%s", health->unknown);
 }
 
-char *ctl_reconciler_lacks_room(const struct ctl_reconciler *reconciler, unsigned more)
+static char *ask_room(const struct ctl_reconciler *reconciler, unsigned more)
 {
 	char *command = ctl_heap_print("log room %u", more);
 	struct reply reply = ask(reconciler, command);
@@ -291,6 +293,32 @@ char *ctl_reconciler_lacks_room(const struct ctl_reconciler *reconciler, unsigne
 	free(command);
 	free(reply.answer);
 	return lacks;
+}
+
+/* A node that is opening replicas answers slowly, so a burst of requests shares one answer. */
+char *ctl_reconciler_lacks_room(struct ctl_reconciler *reconciler, unsigned more, unsigned total)
+{
+	char *lacks;
+
+	if (ctl_clock_now() >= reconciler->capacity_until_ns) {
+		struct reply reply = ask(reconciler, "log capacity");
+
+		reconciler->capacity = reply.answer == NULL ? UINT64_MAX : 0;
+		if (reply.text != NULL) {
+			(void)!dp_lines_number(dp_lines_word(&reply.text), UINT64_MAX,
+					       &reconciler->capacity);
+		}
+		reconciler->capacity_until_ns = ctl_clock_now() + FRESH;
+		free(reply.answer);
+	}
+	if (total <= reconciler->capacity)
+		return NULL;
+	lacks = ask_room(reconciler, more);
+	if (lacks != NULL || reconciler->capacity == 0)
+		return lacks;
+	return ctl_heap_print("node %u would have %u partitions, and has the memory for %llu",
+			      reconciler->daemon->node, total,
+			      (unsigned long long)reconciler->capacity);
 }
 
 json_t *ctl_reconciler_find_unknown(struct ctl_reconciler *reconciler, const char *name)

@@ -29,9 +29,10 @@ void ctl_reconciler_get_health(struct ctl_reconciler *reconciler,
 			       struct ctl_reconciler_health *ret_health);
 /**
  * Why the local node cannot bear so many partitions more, with the numbers; NULL: it can, or does
- * not tell. The caller frees it.
+ * not tell. The caller frees it. Only one thread at a time may call this.
+ * @param total  the replicas that the node would have, with those that it has yet to open.
  */
-char *ctl_reconciler_lacks_room(const struct ctl_reconciler *reconciler, unsigned more);
+char *ctl_reconciler_lacks_room(struct ctl_reconciler *reconciler, unsigned more, unsigned total);
 /**
  * What takes back a log that the node knows and the control log does not: the arguments of
  * log.adopt, a new reference. NULL: the node has none of this name, or not all of its partitions.

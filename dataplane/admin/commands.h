@@ -20,6 +20,7 @@
  *   log close GROUP...     they are deleted, with their files; a number is never used again
  *   log list [FIRST]       the partitions that the node knows
  *   log version            a word that changes with that list, and with each start
+ *   log capacity           the most partitions for which the node has the memory
  *   log room COUNT         whether the node's memory bears so many partitions more
  *   log own                the names with '_' in front that `log open` accepts
  *   log lost GROUP         for a node whose data was lost: see below

@@ -16,7 +16,7 @@
 	"log open GROUP NAME PARTITION HOSTS FOUNDERS quorum|memory RETENTION_BYTES "              \
 	"RETENTION_AGE_MS [engine=raft|paxos] [commit_quorum=N] [old]"
 #define LOG_COMMANDS                                                                               \
-	OPEN ", log close GROUP..., log list [FIRST], log version, log room COUNT, "               \
+	OPEN ", log close GROUP..., log list [FIRST], log version, log room COUNT, log capacity, " \
 	     "log own, log lost GROUP"
 
 static void say_outcome(char *answer, enum qr_error error, const struct dp_problem *problem)
@@ -152,6 +152,9 @@ void dp_command_log(const struct dp_command_server *server, char *rest, char *an
 		close_logs(process, server->hosted, rest, answer);
 	} else if (strcmp(verb, "own") == 0 && is_bare) {
 		dp_say(answer, "ok\n" WIRE_AUDIT_LOG " " WIRE_SERVICES_LOG "\n");
+	} else if (strcmp(verb, "capacity") == 0 && is_bare) {
+		dp_say(answer, "ok\n%llu\n",
+		       (unsigned long long)dp_process_capacity(process, first));
 	} else if (strcmp(verb, "version") == 0 && is_bare) {
 		dp_say(answer, "ok\n%llx-%llx\n", (unsigned long long)server->opened_ns,
 		       (unsigned long long)dp_process_logs_version(process, first));

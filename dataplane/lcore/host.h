@@ -94,6 +94,8 @@ QR_MUST_USE bool dp_process_view_node(const struct dp_process *process, qr_node 
 
 /* ---- logs that are made and changed while it runs: roster.c ---- */
 
+/** The most replicas for which a hosted node has the memory, with those that it has now. */
+uint64_t dp_process_capacity(const struct dp_process *process, qr_node node);
 /** Whether a hosted node can bear so many partitions more. Errors: as dp_process_open_logs. */
 QR_MUST_USE enum qr_error dp_process_has_room(struct dp_process *process, qr_node node,
 					      uint32_t more, struct dp_problem *ret_problem);

@@ -127,6 +127,18 @@ enum qr_error dp_replicas_have_memory(const struct dp_process *process, const st
 		(unsigned long long)((there + dp_memory_resident()) >> 20));
 }
 
+uint64_t dp_process_capacity(const struct dp_process *process, qr_node node)
+{
+	uint64_t available_bytes = dp_memory_available();
+	uint64_t count = (available_bytes + dp_memory_resident()) / process->budget.place_bytes;
+
+	for (uint32_t h = 0; h < process->host_count; h++) {
+		if (process->hosts[h].node != node)
+			count -= qr_earlier(count, process->hosts[h].roster->replica_count);
+	}
+	return available_bytes != 0 ? count : UINT32_MAX;
+}
+
 enum qr_error dp_replica_open(struct dp_process *process, struct dp_host *host,
 			      const struct store_roster_log *log, bool lost,
 			      struct dp_problem *problem)

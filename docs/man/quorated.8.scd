@@ -138,6 +138,9 @@ To do the same by hand, send the commands to every node.
 *log room* _COUNT_
 	Report whether the node has the memory for _COUNT_ more partitions, with all partitions in full use. If not, the answer gives the figures.
 
+*log capacity*
+	Report the most partitions for which the node has the memory, by the same rule, including those that it hosts.
+
 *log lost* _GROUP_
 	For a node that was started with *--lost-data*: declare that the numbers from _GROUP_ on were unused when the data was lost. Until it receives this
 	command, the node does not count in any log that it opens, even a new one, before the others have filled it.

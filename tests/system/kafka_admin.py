@@ -127,6 +127,18 @@ def placement(site):
   equal([replicas_of(site, name) for name in ("plain", "placed", "trial")], [[[1, 2, 3]], [[2, 3], [2, 3], [1, 2]], None], "the replicas")
 
 
+def many_topics(site):
+  """The topics of one request are spread evenly and usable at once, and one that is too large fails alone"""
+  names = [f"many-{number}" for number in range(60)]
+  errors = [row[0] for row in create(site, new_topic("huge", 4096), *(new_topic(name, replicas=1) for name in names))]
+  check(errors[0] != 0 and not any(errors[1:]), f"the errors {errors}")
+  hosts = [replicas_of(site, name)[0][0] for name in names]
+  check(all(hosts.count(node) >= 18 for node in site.nodes.nodes), f"the hosts {hosts}")
+  with site.connect() as connection:
+    equal({connection.produce(name, batch(b"first")) for name in names}, {(0, 0)}, "the first records")
+  equal({row[1] for row in ask(site, DeleteTopicsRequest[3](names, 30000)).topic_error_codes}, {0}, "the deletions")
+
+
 def wrong_topics(site):
   """Wrong topics get Kafka's errors"""
   cases = [(new_topic("plain"), EXISTS), (new_topic("a", 0), INVALID_PARTITIONS), (new_topic("b", 1 << 30), INVALID_PARTITIONS),
@@ -258,5 +270,5 @@ def with_a_dead_node(site):
 
 
 if __name__ == "__main__":
-  tap.run([without_a_daemon, life_of_a_topic, placement, wrong_topics, refused_settings, settings, deleting_records, deleting_groups, automatic_creation,
-           with_a_dead_node], running)
+  tap.run([without_a_daemon, life_of_a_topic, placement, many_topics, wrong_topics, refused_settings, settings, deleting_records, deleting_groups,
+           automatic_creation, with_a_dead_node], running)

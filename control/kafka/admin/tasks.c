@@ -1,6 +1,6 @@
 /*
  * Runs the tasks of a request. All its memory is the request's. A crash leaves the earlier tasks
- * done and the later ones undone; the daemon finishes the one that it has been sent.
+ * done and the later ones undone; the daemon finishes those that it has been sent.
  */
 #include "control/kafka/admin/tasks.h"
 
@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #define TASKS_MAX 1024u
+#define HELPERS_MAX 127u /* threads of all requests together; each has a connection to a daemon */
 #define START_NS (20 * KAFKA_SECOND) /* no task starts later, because clients wait 30 seconds */
 #define SPREAD_NS (5 * KAFKA_SECOND) /* for a change to reach the nodes' descriptions */
 #define LOOKUP_NS (20 * KAFKA_MS)
@@ -90,6 +91,7 @@ static void complain_seldom(const char *path, const char *refusal)
 json_t *kafka_task_ask(struct kafka_task *task, const char *method, const json_t *body,
 		       const char *format, ...)
 {
+	struct kafka_tasks *tasks = task->request->state;
 	struct kafka_daemon_answer answer;
 	va_list arguments;
 	char *path;
@@ -97,7 +99,9 @@ json_t *kafka_task_ask(struct kafka_task *task, const char *method, const json_t
 	va_start(arguments, format);
 	path = ctl_heap_vprint(format, arguments);
 	va_end(arguments);
+	(void)pthread_mutex_unlock(&tasks->lock);
 	answer = kafka_daemon_ask(task->request, method, path, body);
+	(void)pthread_mutex_lock(&tasks->lock);
 	if (answer.status / 100 != 2 || answer.json == NULL) {
 		/* The next step after "undecided" is one that only HTTP's clients can take. */
 		const char *text = strcmp(answer.problem, "undecided") == 0
@@ -211,14 +215,18 @@ void kafka_task_queue(struct kafka_task *task)
 /* ---- running ---- */
 
 /**
- * Tasks that succeed may outlast the request's timeout, but then the first that times out is the
- * last. This also runs in the loop if no worker became free in time, and then performs nothing.
+ * Tasks that succeed may outlast the request's timeout, but then none starts after one has timed out.
  */
-static void perform_all(struct kafka_request *request)
+static void *perform_unstarted(void *context)
 {
+	struct kafka_request *request = context;
 	struct kafka_tasks *tasks = request->state;
 
-	for (struct kafka_task *task = tasks->first; task != NULL; task = task->next) {
+	(void)pthread_mutex_lock(&tasks->lock);
+	while (tasks->unstarted != NULL) {
+		struct kafka_task *task = tasks->unstarted;
+
+		tasks->unstarted = task->next;
 		if (*task->error != KAFKA_OK)
 			continue;
 		if (ctl_clock_now() < request->started_ns + tasks->start_ns &&
@@ -231,6 +239,32 @@ static void perform_all(struct kafka_request *request)
 					      "the gateway had no time for this change: repeat it");
 		}
 	}
+	(void)pthread_mutex_unlock(&tasks->lock);
+	return NULL;
+}
+
+/** This also runs in the loop if no worker became free in time, and then only fails the tasks. */
+static void perform_all(struct kafka_request *request)
+{
+	static atomic_uint helpers_in_use;
+	struct kafka_tasks *tasks = request->state;
+	uint32_t wanted = tasks->start_ns != 0 ? tasks->count - 1 : 0;
+	pthread_t helpers[HELPERS_MAX];
+	uint32_t count = 0;
+
+	tasks->unstarted = tasks->first;
+	(void)pthread_mutex_init(&tasks->lock, NULL);
+	for (; count < wanted; count++) {
+		if (helpers_in_use++ >= HELPERS_MAX ||
+		    pthread_create(&helpers[count], NULL, perform_unstarted, request) != 0) {
+			helpers_in_use--;
+			break;
+		}
+	}
+	(void)perform_unstarted(request);
+	for (; count > 0; helpers_in_use--)
+		(void)pthread_join(helpers[--count], NULL);
+	(void)pthread_mutex_destroy(&tasks->lock);
 	tasks->performed_ns = ctl_clock_now();
 }
 

@@ -1,7 +1,8 @@
 /*
  * A task is the part of a request that needs the control daemon, usually for one topic. Its handler
- * checks it against the gateway's tables, and queues it. One worker then performs the request's
- * tasks in order. The response waits until the gateway's index of topics shows their effects.
+ * checks it against the gateway's tables, and queues it. A worker and its helper threads then
+ * perform the request's tasks. Only their calls to the daemon overlap, so tasks need no locks. The
+ * response waits until the gateway's index of topics shows their effects.
  */
 #ifndef CTL_KAFKA_ADMIN_TASKS_H
 #define CTL_KAFKA_ADMIN_TASKS_H
@@ -9,6 +10,7 @@
 #include "control/kafka/server/security/rights.h"
 
 #include <jansson.h>
+#include <pthread.h>
 
 struct kafka_task {
 	struct kafka_request *request;
@@ -48,6 +50,8 @@ struct kafka_tasks {
 	bool has_looked;
 	bool is_current; /* the index is newer than the request */
 	struct kafka_task *first;
+	struct kafka_task *unstarted;
+	pthread_mutex_t lock; /* held by the thread that uses the request */
 	uint32_t count;
 	qr_ns start_ns;	    /* the request's age after which no task starts */
 	qr_ns performed_ns; /* 0: the worker has not ended */
