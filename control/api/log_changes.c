@@ -24,7 +24,8 @@
 #include <string.h>
 
 #define OPENING_TIME (5 * CTL_API_SECOND) /* a control daemon looks each second */
-#define REPLICAS 3			  /* unless told */
+#define LOOK_NS (CTL_API_SECOND / 10)
+#define REPLICAS 3 /* unless told */
 
 /* ---- what is asked for ---- */
 
@@ -220,9 +221,10 @@ static uint32_t count_open(const struct ctl_cluster *cluster, qr_node node, qr_g
 {
 	uint32_t count = 0;
 
-	for (uint32_t i = 0; i < cluster->replica_count; i++)
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		count += cluster->replicas[i].node == node &&
 			 cluster->replicas[i].group.group >= first;
+	}
 	return count;
 }
 
@@ -377,6 +379,13 @@ static qr_ns preferred_wait(const struct ctl_http_call *call)
 							   : CTL_API_PATIENCE;
 }
 
+/* A picture costs the nodes work for each partition, so waiting requests share a few pictures. */
+static void await_next_look(void)
+{
+	(void)nanosleep(&(struct timespec){.tv_nsec = (long)(LOOK_NS - ctl_clock_now() % LOOK_NS)},
+			NULL);
+}
+
 /*
  * Answer with the log once all partitions have a leader, so that it takes appends, or when that
  * takes longer than clients wait. Nodes that have not opened their replica get some time, too: the
@@ -391,9 +400,11 @@ static bool answer_led(const struct ctl_http_call *call, const struct log_reques
 	qr_ns patience;
 
 	do {
-		const struct ctl_picture *picture =
-			ctl_watch_next(call->daemon->watch, CTL_API_SECOND);
+		const struct ctl_picture *picture;
 
+		if (log != NULL)
+			await_next_look();
+		picture = ctl_watch_next(call->daemon->watch, CTL_API_SECOND);
 		if (picture == NULL)
 			picture = ctl_watch_take(call->daemon->watch);
 		json_decref(log);

@@ -220,9 +220,10 @@ const struct ctl_picture *ctl_watch_next(struct ctl_watch *watch, qr_ns timeout)
 	(void)pthread_mutex_lock(&watch->thread.lock);
 	attend(watch);
 	number = watch->begun + 1;
-	if (watch->wanted < number)
+	if (watch->wanted < number) {
 		watch->wanted = number;
-	(void)pthread_cond_broadcast(&watch->thread.changed);
+		(void)pthread_cond_broadcast(&watch->thread.changed);
+	}
 	picture = await_picture(watch, number, timeout);
 	(void)pthread_mutex_unlock(&watch->thread.lock);
 	return picture;
