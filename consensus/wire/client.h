@@ -83,6 +83,8 @@ struct wire_description {
 	struct wire_endpoint nodes[WIRE_DESCRIPTION_NODES];
 	uint64_t version; /* of the node's layout: a higher one is newer; 0: it has none */
 	uint64_t digest;  /* of all partitions, without their leaders; 0: an earlier release */
+	struct qr_span
+		rows; /* instead of `partitions`, if `first` asks for them (rows.h); borrowed */
 };
 
 void wire_put_describe(struct qr_writer *writer, const struct wire_describe *describe);

@@ -7,6 +7,7 @@
 #include "consensus/base/cursor.h"
 #include "consensus/wire/client.h"
 #include "consensus/wire/message.h"
+#include "consensus/wire/rows.h"
 
 #define FIXED_BYTES (8 + 4 + 4 + 1 + 1 + 2)
 #define PARTITION_BYTES_MAX (4 + 4 + 8 + 1 + 1 + 1 + WIRE_NAME_MAX)
@@ -24,9 +25,9 @@ _Static_assert(BYTES_WITHOUT_PARTITIONS(WIRE_DESCRIPTION_NODES, 0) +
 		       WIRE_DATAGRAM_MIN,
 	       "a full description and its addresses fit the smallest datagram");
 _Static_assert(BYTES_WITHOUT_PARTITIONS(WIRE_DESCRIPTION_NODES, WIRE_DESCRIPTION_NODES) +
-			       PARTITION_BYTES_MAX <=
+			       PARTITION_BYTES_MAX * 5 / 4 <=
 		       WIRE_DATAGRAM_MIN,
-	       "advertised addresses leave room for a partition");
+	       "advertised addresses leave room for a partition, also as a row");
 
 void wire_put_describe(struct qr_writer *writer, const struct wire_describe *describe)
 {
@@ -89,6 +90,23 @@ static void get_partition(struct qr_reader *reader, struct wire_partition *ret_p
 	memcpy(ret_partition->name, name, name_bytes);
 }
 
+bool wire_put_partition_row(struct wire_rows *rows, const struct wire_partition *row)
+{
+	uint8_t bytes[PARTITION_BYTES_MAX];
+	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+
+	put_partition(&writer, row);
+	return wire_rows_put(rows, &writer);
+}
+
+bool wire_next_partition_row(struct wire_rows *rows, struct wire_partition *ret_row)
+{
+	struct qr_reader reader = wire_rows_next(rows);
+
+	get_partition(&reader, ret_row);
+	return !reader.failed;
+}
+
 static void put_endpoint(struct qr_writer *writer, const struct wire_endpoint *endpoint)
 {
 	QR_ASSERT(endpoint->node != 0 && endpoint->cores != 0);
@@ -130,12 +148,15 @@ static uint32_t count_advertised(const struct wire_description *description)
 	return count;
 }
 
+size_t wire_description_room(const struct wire_description *description)
+{
+	return WIRE_DATAGRAM_MIN -
+	       BYTES_WITHOUT_PARTITIONS(description->node_count, count_advertised(description));
+}
+
 void wire_put_description(struct qr_writer *writer, const struct wire_description *description)
 {
-	uint32_t room =
-		(WIRE_DATAGRAM_MIN -
-		 BYTES_WITHOUT_PARTITIONS(description->node_count, count_advertised(description))) /
-		PARTITION_BYTES_MAX;
+	uint32_t room = (uint32_t)(wire_description_room(description) / PARTITION_BYTES_MAX);
 	uint32_t count = description->partition_count < room ? description->partition_count : room;
 	uint8_t *header = wire_message_begin(writer, WIRE_DESCRIPTION, 0);
 
@@ -152,6 +173,8 @@ void wire_put_description(struct qr_writer *writer, const struct wire_descriptio
 		put_partition(writer, &description->partitions[i]);
 	for (uint32_t i = 0; i < description->node_count; i++)
 		put_endpoint(writer, &description->nodes[i]);
+	if (description->rows.size_bytes != 0)
+		qr_write_bytes(writer, description->rows.data, description->rows.size_bytes);
 	wire_message_end(writer, header, 0);
 }
 
@@ -179,6 +202,8 @@ enum qr_error wire_get_description(const struct wire_message *message,
 		get_partition(&reader, &description.partitions[i]);
 	for (uint32_t i = 0; i < description.node_count; i++)
 		get_endpoint(&reader, &description.nodes[i], &known);
+	if (wire_wants_rows(description.first, WIRE_ROWS))
+		description.rows = wire_read_rest(&reader);
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 

@@ -69,6 +69,21 @@ static void get_group(struct qr_reader *reader, bool has_space_fields,
 	}
 }
 
+static void put_upkeep(struct qr_writer *writer, const struct wire_health_group *group)
+{
+	qr_write_u8(writer, group->compaction_error);
+	qr_write_u64(writer, group->obstacle);
+	qr_write_bytes(writer, group->used_percent, WIRE_TABLES);
+}
+
+static void get_upkeep(struct qr_reader *reader, struct wire_health_group *ret_group)
+{
+	ret_group->compaction_error = qr_read_u8(reader);
+	ret_group->obstacle = qr_read_u64(reader);
+	for (uint32_t t = 0; t < WIRE_TABLES; t++)
+		ret_group->used_percent[t] = qr_read_u8(reader);
+}
+
 void wire_put_health(struct qr_writer *writer, const struct wire_health *health)
 {
 	QR_ASSERT(health->group_count <= WIRE_HEALTH_GROUPS);
@@ -93,11 +108,8 @@ void wire_put_health(struct qr_writer *writer, const struct wire_health *health)
 	if (!health->has_upkeep_fields)
 		return;
 	qr_write_u64(writer, health->settled_ns);
-	for (uint32_t i = 0; i < health->group_count; i++) {
-		qr_write_u8(writer, health->groups[i].compaction_error);
-		qr_write_u64(writer, health->groups[i].obstacle);
-		qr_write_bytes(writer, health->groups[i].used_percent, WIRE_TABLES);
-	}
+	for (uint32_t i = 0; i < health->group_count; i++)
+		put_upkeep(writer, &health->groups[i]);
 }
 
 void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health)
@@ -123,10 +135,18 @@ void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health)
 	if (!ret_health->has_upkeep_fields)
 		return;
 	ret_health->settled_ns = qr_read_u64(reader);
-	for (uint32_t i = 0; !reader->failed && i < ret_health->group_count; i++) {
-		ret_health->groups[i].compaction_error = qr_read_u8(reader);
-		ret_health->groups[i].obstacle = qr_read_u64(reader);
-		for (uint32_t t = 0; t < WIRE_TABLES; t++)
-			ret_health->groups[i].used_percent[t] = qr_read_u8(reader);
-	}
+	for (uint32_t i = 0; !reader->failed && i < ret_health->group_count; i++)
+		get_upkeep(reader, &ret_health->groups[i]);
+}
+
+void wire_put_health_row(struct qr_writer *writer, const struct wire_health_group *group)
+{
+	put_upkeep(writer, group);
+	put_group(writer, group, true);
+}
+
+void wire_get_health_row(struct qr_reader *reader, struct wire_health_group *ret_group)
+{
+	get_upkeep(reader, ret_group);
+	get_group(reader, true, ret_group);
 }

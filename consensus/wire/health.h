@@ -92,5 +92,8 @@ struct wire_health {
 void wire_put_health(struct qr_writer *writer, const struct wire_health *health);
 /** Marks the reader as failed where the bytes cannot be. The caller sets the `has_` fields. */
 void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health);
+/** One group with all its fields, as a part of a row. */
+void wire_put_health_row(struct qr_writer *writer, const struct wire_health_group *group);
+void wire_get_health_row(struct qr_reader *reader, struct wire_health_group *ret_group);
 
 #endif

@@ -14,6 +14,7 @@ qr_wire_sources = files(
   'read.c',
   'receipt.c',
   'record.c',
+  'rows.c',
   'status.c',
   'transactions.c',
 )

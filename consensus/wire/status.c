@@ -6,6 +6,7 @@
 #include "consensus/contract/replica.h"
 #include "consensus/wire/client.h"
 #include "consensus/wire/message.h"
+#include "consensus/wire/rows.h"
 
 #define COUNTERS 13 /* u64 fields from uptime_ns to scrubbed_bytes */
 
@@ -145,6 +146,29 @@ static void get_group(struct qr_reader *reader, bool has_rules, struct wire_stat
 	}
 }
 
+bool wire_put_replica_row(struct wire_rows *rows, const struct wire_replica_row *row)
+{
+	uint8_t bytes[WIRE_ROW_BYTES_MAX];
+	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+
+	qr_write_u8(&writer, row->knows_members);
+	qr_write_u64(&writer, row->members_index);
+	put_group(&writer, &row->status, true);
+	wire_put_health_row(&writer, &row->health);
+	return wire_rows_put(rows, &writer);
+}
+
+bool wire_next_replica_row(struct wire_rows *rows, struct wire_replica_row *ret_row)
+{
+	struct qr_reader reader = wire_rows_next(rows);
+
+	*ret_row = (struct wire_replica_row){.knows_members = wire_read_bool(&reader)};
+	ret_row->members_index = qr_read_u64(&reader);
+	get_group(&reader, true, &ret_row->status);
+	wire_get_health_row(&reader, &ret_row->health);
+	return !reader.failed;
+}
+
 static void put_groups(struct qr_writer *writer, const struct wire_status_reply *reply)
 {
 	qr_write_u32(writer, reply->group_count);
@@ -243,6 +267,10 @@ void wire_put_status_reply(struct qr_writer *writer, const struct wire_status_re
 	} else {
 		put_groups(writer, reply);
 	}
+	if (reply->has_rows) {
+		qr_write_u32(writer, reply->role_changes);
+		qr_write_bytes(writer, reply->rows.data, reply->rows.size_bytes);
+	}
 	wire_message_end(writer, header, 0);
 }
 
@@ -273,6 +301,12 @@ enum qr_error wire_get_status_reply(const struct wire_message *message,
 		wire_get_health(&reader, &reply.health);
 	} else {
 		get_groups(&reader, &reply);
+	}
+	reply.has_rows = form == FORM_HEALTH_WITH_UPKEEP && qr_reader_left(&reader) != 0 &&
+			 wire_wants_rows(reply.first, WIRE_REPLICA_ROWS);
+	if (reply.has_rows) {
+		reply.role_changes = qr_read_u32(&reader);
+		reply.rows = wire_read_rest(&reader);
 	}
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;

@@ -102,7 +102,10 @@ struct wire_status_reply {
 	} stages[WIRE_STAGES];
 	uint32_t total; /* groups on this core */
 	uint32_t first;
-	bool is_health; /* it answers HEALTH: no counters, no groups, but `health` */
+	bool is_health;	       /* it answers HEALTH: no counters, no groups, but `health` */
+	bool has_rows;	       /* `first` asks for them (rows.h), and the reply has the next two */
+	uint32_t role_changes; /* of all the core's replicas, since its start */
+	struct qr_span rows;   /* borrowed */
 	uint32_t group_count;
 	union {
 		struct wire_status_group groups[WIRE_STATUS_GROUPS];

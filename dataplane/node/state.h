@@ -388,6 +388,7 @@ struct dp_core {
 
 	uint32_t reply_head;
 	uint32_t reply_count;
+	uint32_t role_changes; /* of all replicas: tells a poller when to read all pages again */
 	struct dp_reply replies[DP_REPLIES_MAX];
 	struct dp_refusal refusal;
 	struct dp_guard guard;

@@ -55,6 +55,7 @@ fuzz_targets = {
     'rounds': 50000,
   },
   'record': {'deps': [qr_wire_dep]},
+  'rows': {'deps': [qr_wire_dep], 'rounds': 20000},
   'recover': {
     'deps': [qr_store_engine_dep, qr_wire_dep],
     'sources': store_rig + files('damage.c', 'snapshot.c'),

@@ -29,25 +29,6 @@ static void put_chunk_reply(struct qr_writer *writer, const struct dp_reply *rep
 	wire_put_chunk_reply(writer, reply->group, &chunk);
 }
 
-static void put_status(struct dp_core *core, struct qr_writer *writer, const struct dp_reply *reply)
-{
-	struct wire_status_reply status;
-
-	dp_status_fill(core, &reply->status, qr_writer_left(writer) - WIRE_MESSAGE_HEADER_BYTES,
-		       &status);
-	wire_put_status_reply(writer, &status);
-}
-
-static void put_description(struct dp_core *core, struct qr_writer *writer,
-			    const struct dp_reply *reply)
-{
-	struct wire_description description;
-
-	dp_status_describe(core, &reply->describe, &reply->to, &description);
-	wire_put_description(writer, &description);
-	wire_put_addresses(writer, &description);
-}
-
 static void put_news(struct qr_writer *writer, const struct dp_wait_answer *answer)
 {
 	const struct wire_news news = {.request = answer->request,
@@ -73,13 +54,13 @@ static void put(struct dp_core *core, struct qr_writer *writer, const struct dp_
 		wire_put_records(writer, reply->group, &reply->records);
 		break;
 	case DP_REPLY_DESCRIPTION:
-		put_description(core, writer, reply);
+		dp_status_put_description(core, writer, &reply->describe, &reply->to);
 		break;
 	case DP_REPLY_DELETED:
 		wire_put_deleted(writer, reply->group);
 		break;
 	case DP_REPLY_STATUS:
-		put_status(core, writer, reply);
+		dp_status_put(core, writer, &reply->status);
 		break;
 	case DP_REPLY_MEMBERS:
 		wire_put_members_reply(writer, reply->group, &reply->members);

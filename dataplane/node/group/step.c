@@ -28,6 +28,7 @@ static void cut_suffix(struct dp_core *core, struct dp_group *group, qr_index to
 
 static void role_changed(struct dp_core *core, struct dp_group *group)
 {
+	core->role_changes++;
 	if (group->status->source != group->follower.stream_from)
 		dp_ack_reset_stream(group); /* one term can bring a supply, and then a leader */
 	if (group->status->role == QR_ROLE_LEADER) {

@@ -1,11 +1,15 @@
 /* A core's reports about itself: replies to STATUS and DESCRIBE, and telemetry. */
 #include "dataplane/node/status/status.h"
 
+#include "consensus/wire/rows.h"
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/founding.h"
 #include "dataplane/node/replication/replication.h"
 
+#define REPLICA_ROWS_MAX 64	 /* of a page, because appends wait while the core fills it */
+#define REPLICA_ROWS_BYTES 1056	 /* then the page fits the smallest MTU of IPv6 */
+#define PARTITION_ROWS_BYTES 896 /* likewise, with up to seven nodes */
 #define SILENCE_MIN_NS                                                                             \
 	1000000000u /* the least silence after which a member counts as not following */
 
@@ -408,38 +412,66 @@ void dp_status_fill(struct dp_core *core, const struct wire_status *request, siz
 		fill_stages(core, ret_reply);
 }
 
-void dp_status_describe(struct dp_core *core, const struct wire_describe *request,
-			const struct dp_address *client, struct wire_description *ret_description)
+static void put_replica_rows(struct dp_core *core, uint32_t first, struct wire_rows *rows)
+{
+	uint32_t positions[REPLICA_ROWS_MAX];
+	uint32_t count = dp_hosted_page(core, first, positions, REPLICA_ROWS_MAX);
+
+	for (uint32_t i = 0; i < count; i++) {
+		const struct dp_group *group = &core->groups[positions[i]];
+		struct wire_replica_row row;
+		enum qr_error error = dp_core_describe_group(core, positions[i], &row.status);
+
+		QR_ASSERT(error == QR_OK);
+		fill_group_health(core, positions[i], &row.health);
+		row.knows_members = group->phase == DP_PHASE_RUNNING &&
+				    (dp_partition_is_closed(group->partition) ||
+				     dp_group_refusal(group) == QR_OK);
+		row.members_index = row.knows_members ? group->status->configuration_index : 0;
+		if (!wire_put_replica_row(rows, &row))
+			break;
+	}
+}
+
+void dp_status_put(struct dp_core *core, struct qr_writer *writer,
+		   const struct wire_status *request)
+{
+	uint8_t bytes[REPLICA_ROWS_BYTES];
+	struct wire_rows rows = {.writer = qr_writer_over(bytes, sizeof(bytes))};
+	struct wire_status_reply reply;
+
+	dp_status_fill(core, request, qr_writer_left(writer) - WIRE_MESSAGE_HEADER_BYTES, &reply);
+	reply.has_rows = wire_wants_rows(request->first, WIRE_REPLICA_ROWS);
+	if (reply.has_rows)
+		put_replica_rows(core, request->first - WIRE_REPLICA_ROWS, &rows);
+	reply.role_changes = core->role_changes;
+	reply.rows = wire_rows_written(&rows);
+	wire_put_status_reply(writer, &reply);
+}
+
+static struct wire_partition describe_partition(struct dp_core *core,
+						const struct dp_group_config *config)
+{
+	const struct dp_group *group = dp_core_find_group(core, config->group);
+	struct wire_partition partition = {
+		.group = config->group,
+		.partition = config->partition,
+		.replicas = config->replicas,
+		.durability = (uint8_t)config->settings.durability,
+	};
+
+	if (group != NULL && group->phase == DP_PHASE_RUNNING)
+		partition.leader = group->status->leader;
+	memcpy(partition.name, config->name, sizeof(partition.name));
+	return partition;
+}
+
+static void describe_nodes(struct dp_core *core, const struct dp_address *client,
+			   struct wire_description *ret_description)
 {
 	const struct dp_entrance *entrance = dp_core_entrance(core, client->port);
 	const struct dp_nodes *nodes = &core->config.nodes;
-	const struct dp_roster *roster = core->published != NULL ? core->published->roster : NULL;
 
-	memset(ret_description, 0, sizeof(*ret_description));
-	ret_description->request = request->request;
-	ret_description->total = roster != NULL ? roster->count : 0;
-	ret_description->first = request->first;
-	ret_description->digest = roster != NULL ? roster->digest : 0;
-	if (roster != NULL && core->published->layout != NULL)
-		ret_description->version = core->published->layout->version;
-	for (uint32_t p = request->first;
-	     p < ret_description->total &&
-	     ret_description->partition_count < WIRE_DESCRIPTION_PARTITIONS;
-	     p++) {
-		const struct dp_group_config *from = &roster->partitions[p].config;
-		const struct dp_group *group = dp_core_find_group(core, from->group);
-		struct wire_partition *to =
-			&ret_description->partitions[ret_description->partition_count++];
-
-		to->group = from->group;
-		to->partition = from->partition;
-		to->replicas = from->replicas;
-		to->durability = (uint8_t)from->settings.durability;
-		to->leader = group != NULL && group->phase == DP_PHASE_RUNNING
-				     ? group->status->leader
-				     : 0;
-		memcpy(to->name, from->name, sizeof(to->name));
-	}
 	ret_description->node_count =
 		nodes->count < WIRE_DESCRIPTION_NODES ? nodes->count : WIRE_DESCRIPTION_NODES;
 	memcpy(ret_description->nodes, nodes->endpoints[entrance - core->config.entrances],
@@ -448,4 +480,38 @@ void dp_status_describe(struct dp_core *core, const struct wire_describe *reques
 		if (ret_description->nodes[n].node == core->config.node)
 			ret_description->nodes[n].datagram_max = (uint16_t)entrance->local_max;
 	}
+}
+
+void dp_status_put_description(struct dp_core *core, struct qr_writer *writer,
+			       const struct wire_describe *request, const struct dp_address *client)
+{
+	const struct dp_roster *roster = core->published != NULL ? core->published->roster : NULL;
+	struct wire_description page = {.request = request->request, .first = request->first};
+	bool wants_rows = wire_wants_rows(request->first, WIRE_ROWS);
+	uint8_t bytes[PARTITION_ROWS_BYTES];
+	struct wire_rows rows = {0};
+
+	if (roster != NULL) {
+		page.total = roster->count;
+		page.digest = roster->digest;
+		page.version =
+			core->published->layout != NULL ? core->published->layout->version : 0;
+	}
+	describe_nodes(core, client, &page);
+	rows.writer =
+		qr_writer_over(bytes, qr_earlier(sizeof(bytes), wire_description_room(&page)));
+	for (uint32_t p = request->first - (wants_rows ? WIRE_ROWS : 0);
+	     p < page.total && page.partition_count < WIRE_DESCRIPTION_PARTITIONS; p++) {
+		const struct wire_partition partition =
+			describe_partition(core, &roster->partitions[p].config);
+
+		if (!wants_rows) {
+			page.partitions[page.partition_count++] = partition;
+		} else if (!wire_put_partition_row(&rows, &partition)) {
+			break;
+		}
+	}
+	page.rows = wire_rows_written(&rows);
+	wire_put_description(writer, &page);
+	wire_put_addresses(writer, &page);
 }

@@ -7,5 +7,6 @@ unit_tests += {
   'wire/peer': {'deps': [qr_wire_dep], 'sources': wire_sample},
   'wire/read': {'deps': [qr_wire_dep], 'sources': wire_sample},
   'wire/record': {'deps': [qr_wire_dep]},
+  'wire/rows': {'deps': [qr_wire_dep]},
   'wire/status': {'deps': [qr_wire_dep], 'sources': wire_sample},
 }

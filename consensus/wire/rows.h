@@ -1,0 +1,61 @@
+/*
+ * Dense pages of HEALTH and DESCRIPTION. Neighbouring partitions are much alike, so each row holds
+ * only the bytes in which it differs from the row before. Byte table: docs/formats/wire.md.
+ */
+#ifndef QR_WIRE_ROWS_H
+#define QR_WIRE_ROWS_H
+
+#include "consensus/wire/client.h"
+
+#define WIRE_ROWS 0x10000000u /* added to the first position; releases up to 0.3.0 send no rows */
+#define WIRE_REPLICA_ROWS (WIRE_HEALTH_FLAGS | WIRE_ROWS)
+#define WIRE_ROW_BYTES_MAX 480
+
+/** What STATUS, HEALTH and MEMBERS tell of one replica. */
+struct wire_replica_row {
+	struct wire_status_group status;
+	struct wire_health_group health;
+	bool knows_members;	/* MEMBERS would answer with QR_OK */
+	qr_index members_index; /* of the entry with the configuration */
+};
+
+/** One page, while it is written or read. Set `writer` or `reader`, and zero the rest. */
+struct wire_rows {
+	struct qr_writer writer;
+	struct qr_reader reader;
+	uint8_t last[WIRE_ROW_BYTES_MAX];
+};
+
+/** True if `first` is a position plus `flags`, which are WIRE_ROWS or WIRE_REPLICA_ROWS. */
+static inline bool wire_wants_rows(uint32_t first, uint32_t flags)
+{
+	return first - flags <= 2 * QR_PARTITIONS_MAX;
+}
+
+static inline struct wire_rows wire_rows_over(struct qr_span page)
+{
+	const void *data = page.size_bytes != 0 ? (const void *)page.data : "";
+
+	return (struct wire_rows){.reader = qr_reader_over(data, page.size_bytes)};
+}
+
+static inline struct qr_span wire_rows_written(const struct wire_rows *rows)
+{
+	return (struct qr_span){rows->writer.start, qr_writer_size(&rows->writer)};
+}
+
+/** These return false, and write nothing, if the row does not fit. */
+bool wire_put_replica_row(struct wire_rows *rows, const struct wire_replica_row *row);
+bool wire_put_partition_row(struct wire_rows *rows, const struct wire_partition *row);
+/** These return false at the end of the page, and at a malformed row. */
+bool wire_next_replica_row(struct wire_rows *rows, struct wire_replica_row *ret_row);
+bool wire_next_partition_row(struct wire_rows *rows, struct wire_partition *ret_row);
+/** The bytes that the description's nodes leave for partitions in the smallest datagram. */
+size_t wire_description_room(const struct wire_description *description);
+
+/* For the codecs of rows. */
+bool wire_rows_put(struct wire_rows *rows, const struct qr_writer *row);
+/** Returns a reader of the next row, or a failed one. */
+struct qr_reader wire_rows_next(struct wire_rows *rows);
+
+#endif
