@@ -1,6 +1,7 @@
 /*
  * Answers DescribeConfigs, AlterConfigs and IncrementalAlterConfigs. Owns no state.
  */
+#include "control/base/json.h"
 #include "control/kafka/admin/settings.h"
 
 #define DESCRIBED_MAX 4096u /* as many as a cluster has logs */
@@ -34,12 +35,24 @@ static void keep_wanted(struct kafka_request *request, const struct kafka_text_l
 	entries->count = count;
 }
 
+/* Returns the logs by name. The list of all logs is costly in a large cluster. */
+static json_t *fetch_logs(struct kafka_task *task, const struct kafka_config_described_list *wanted)
+{
+	json_t *log;
+
+	if (wanted->count != 1)
+		return kafka_task_list_logs(task);
+	log = kafka_task_ask(task, "GET", NULL, "/v1/logs/%.*s?fresh=1",
+			     (int)wanted->at->name.size_bytes, (const char *)wanted->at->name.data);
+	return log != NULL ? json_pack("{s:o}", ctl_json_word(log, "log"), log) : NULL;
+}
+
 /* One task describes all topics, so its failure becomes that of each. */
 static void describe_topics(struct kafka_task *task)
 {
 	const struct kafka_describe_configs_request *in = task->request->in;
 	struct kafka_describe_configs_response *out = task->request->out;
-	json_t *logs = kafka_task_list_logs(task);
+	json_t *logs = fetch_logs(task, &out->resources);
 
 	for (uint32_t r = 0; logs != NULL && r < out->resources.count; r++) {
 		struct kafka_config_described *result = &out->resources.at[r];

@@ -6,7 +6,7 @@
 
 #define DEFAULT (-1) /* partitions or replicas */
 #define END (-1)     /* an offset */
-#define PARTITIONS_MAX 4096
+#define PARTITIONS_MAX 1024
 #define MESSAGE_VERSION 5 /* of DeleteTopics */
 
 static const json_t *first_partition(const json_t *log)

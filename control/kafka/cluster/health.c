@@ -45,6 +45,7 @@ void kafka_health_list(struct kafka_health *health, const struct dp_cluster_view
 	(void)pthread_mutex_lock(&lock);
 	free(health->partitions);
 	health->partitions = all;
+	health->are_all_led = false;
 	health->count = (uint32_t)view->partition_count;
 	(void)pthread_mutex_unlock(&lock);
 }
@@ -102,6 +103,7 @@ bool kafka_health_take(struct kafka_health *health, qr_node node,
 		lose_leader(partition, now_ns);
 	}
 	(void)pthread_mutex_unlock(&lock);
+	health->are_all_led &= partition->leader != 0;
 	return partition->leader != old.leader || partition->in_sync != old.in_sync;
 }
 
@@ -134,6 +136,7 @@ bool kafka_health_judge(struct kafka_health *health, qr_ns patience_ns, qr_ns no
 				       qr_nodes_count(partition->replicas);
 	}
 	health->offline_count = offline_count;
+	health->are_all_led = offline_count == 0 && !is_electing;
 	(void)pthread_mutex_unlock(&lock);
 	return is_electing;
 }

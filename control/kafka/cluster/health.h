@@ -28,6 +28,7 @@ struct kafka_health {
 	uint32_t count;
 	_Atomic uint32_t offline_count;
 	qr_nodes silent;		    /* the nodes that have stopped answering */
+	bool are_all_led;		    /* so only a change of `silent` needs judging */
 	bool hears_most;		    /* of the nodes, so the gateway is not cut off */
 	qr_ns reported_ns[QR_NODE_MAX + 1]; /* a node has reported all its partitions since then */
 };

@@ -1,14 +1,16 @@
 /*
- * Has at most one STATUS under way to each node. A quiet cluster costs a few pages between pauses,
+ * Has at most one STATUS under way to each node. A quiet cluster costs about a page between pauses,
  * however many partitions it has. After any change, the poller reads all pages without a pause.
  */
 #include "control/kafka/cluster/status_poller.h"
 
+#include "consensus/wire/rows.h"
 #include "dataplane/client/base/clock.h"
 #include "dataplane/client/machine/machine.h"
 
 #define PAUSE_NS (150 * DP_MS)
-#define PAGES_MAX 4u
+#define PAUSE_PER_GROUP_NS (DP_MS / 20) /* between hurried passes, which would slow elections */
+#define GROUPS_MIN 16u			/* between pauses */
 #define TIMEOUT_NS (400 * DP_MS)
 #define MISSES_MAX 4u /* a count, so that a pause of this process silences no node */
 #define OFFLINE_MS 2000u
@@ -18,9 +20,10 @@ static void on_answer(void *context, const struct dp_answer *answer);
 
 static void ask(struct kafka_node_poll *poll)
 {
+	uint32_t flags = poll->is_plain ? 0 : WIRE_REPLICA_ROWS;
 	const struct dp_question question = {.node = poll->node,
 					     .core = poll->core,
-					     .first = poll->first,
+					     .first = poll->first + flags,
 					     .timeout_ns = TIMEOUT_NS,
 					     .on_answer = on_answer,
 					     .context = poll};
@@ -37,6 +40,8 @@ static bool next_core(struct kafka_node_poll *poll)
 	if (++poll->core < poll->core_count)
 		return true;
 	poll->core = 0;
+	poll->is_plain = false;
+	poll->hurry_ns = poll->began_ns + poll->poller->health.count * PAUSE_PER_GROUP_NS;
 	if (poll->miss_count < poll->core_count) /* a core has answered in this pass */
 		poll->poller->health.reported_ns[poll->node] = poll->began_ns;
 	return false;
@@ -49,25 +54,44 @@ static void miss(struct kafka_node_poll *poll)
 	(void)next_core(poll); /* a stuck core must not hide the later ones */
 }
 
+static void take_group(struct kafka_node_poll *poll, const struct wire_status_group *group,
+		       qr_ns now_ns)
+{
+	if (kafka_health_take(&poll->poller->health, poll->node, group, now_ns))
+		poll->poller->changed_ns = now_ns;
+	poll->first++;
+	poll->group_count++;
+}
+
 /** Returns true if the next page is due at once. */
 static bool take_page(struct kafka_node_poll *poll, const struct wire_status_reply *page,
 		      qr_ns now_ns)
 {
 	struct kafka_status_poller *poller = poll->poller;
+	struct wire_rows rows = wire_rows_over(page->rows);
+	uint32_t first = poll->first;
+	struct wire_replica_row row;
 
 	poll->miss_count = 0;
 	poll->core_count = page->cores;
 	poll->due_ns = now_ns + PAUSE_NS;
 	poller->heard |= qr_nodes_of(poll->node);
-	for (uint32_t g = 0; g < page->group_count; g++) {
-		if (kafka_health_take(&poller->health, poll->node, &page->groups[g], now_ns))
-			poller->changed_ns = now_ns;
+	if (page->first >= WIRE_REPLICA_ROWS && !page->has_rows) {
+		poll->is_plain = true;
+		return true;
 	}
-	poll->first += page->group_count;
-	if ((page->group_count == 0 || poll->first >= page->total) && !next_core(poll))
+	if (poll->role_changes[poll->core] != page->role_changes)
+		poller->changed_ns = now_ns;
+	poll->role_changes[poll->core] = page->role_changes;
+	for (uint32_t g = 0; g < page->group_count; g++)
+		take_group(poll, &page->groups[g], now_ns);
+	while (wire_next_replica_row(&rows, &row))
+		take_group(poll, &row.status, now_ns);
+	if ((poll->first == first || poll->first >= page->total) && !next_core(poll))
 		return false;
-	return ++poll->page_count < PAGES_MAX ||
-	       poller->health.reported_ns[poll->node] < poller->changed_ns;
+	return poll->group_count < GROUPS_MIN ||
+	       (poller->health.reported_ns[poll->node] < poller->changed_ns &&
+		now_ns >= poll->hurry_ns);
 }
 
 static void on_answer(void *context, const struct dp_answer *answer)
@@ -91,9 +115,9 @@ void kafka_status_poller_tick(struct kafka_status_poller *poller, struct quorate
 	qr_ns now_ns = dp_time_now();
 	size_t prompt_count = 0;
 
-	if (poller->round != view.round)
+	if (poller->edition != view.edition)
 		kafka_health_list(&poller->health, &view, now_ns);
-	poller->round = view.round;
+	poller->edition = view.edition;
 	poller->machine = dp_admin_machine(client);
 	poller->nodes = 0;
 	poller->health.silent = ~(qr_nodes)1; /* a removed node stays in this set */
@@ -107,12 +131,14 @@ void kafka_status_poller_tick(struct kafka_status_poller *poller, struct quorate
 		if (poll->miss_count < MISSES_MAX)
 			poller->health.silent &= ~qr_nodes_of(poll->node);
 		if (!poll->is_asking && now_ns >= poll->due_ns) {
-			poll->page_count = 0;
+			poll->group_count = 0;
 			ask(poll);
 		}
 	}
 	poller->heard &= poller->nodes;
 	poller->health.hears_most = 2 * prompt_count > view.node_count;
+	if (poller->health.silent == was_silent && poller->health.are_all_led)
+		return;
 	if (kafka_health_judge(&poller->health, patience_ns, now_ns) ||
 	    poller->health.silent != was_silent)
 		poller->changed_ns = now_ns;

@@ -16,20 +16,23 @@ struct kafka_node_poll {
 	uint8_t core_count;
 	uint32_t first;
 	bool is_asking;
-	uint32_t page_count; /* since the last pause */
-	uint32_t miss_count; /* unanswered questions in a row */
+	bool is_plain; /* the node sends no rows; each pass tries them again */
+	uint32_t role_changes[UINT8_MAX + 1]; /* by core, as last reported */
+	uint32_t group_count;		      /* since the last pause */
+	uint32_t miss_count;		      /* unanswered questions in a row */
 	qr_ns began_ns;
 	qr_ns due_ns;
+	qr_ns hurry_ns; /* no pass hurries before this time */
 };
 
 /** Zeroed memory is the first state. */
 struct kafka_status_poller {
 	struct kafka_health health;
 	struct dp_client *machine;
-	uint64_t round; /* of the description that `health` lists */
+	uint64_t edition; /* of the description that `health` lists */
 	qr_nodes nodes;
-	qr_nodes heard;	  /* the nodes that have answered, and have not become silent since */
-	qr_ns changed_ns; /* polls hurry until they have seen everything after this time */
+	qr_nodes heard; /* the nodes that have answered, and have not become silent since */
+	_Atomic qr_ns changed_ns; /* polls hurry until they have seen everything after this time */
 	struct kafka_node_poll polls[QR_NODE_MAX + 1];
 };
 

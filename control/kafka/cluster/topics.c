@@ -44,8 +44,7 @@ static void rebuild(struct kafka_topics *topics, const struct dp_cluster_view *v
 	topics->all = kafka_pool_take(&topics->pool, count, sizeof(*topics->all));
 	topics->numbered = kafka_pool_take(&topics->pool, count, sizeof(*topics->numbered));
 	topics->count = topics->numbered_count = 0;
-	topics->is_known |= 2 * (size_t)qr_nodes_count(view->witnesses) > view->node_count;
-	topics->round = view->round;
+	topics->edition = view->edition;
 	if (count == 0)
 		return;
 	memcpy(sorted, view->partitions, count * sizeof(*sorted));
@@ -75,7 +74,8 @@ enum qr_error kafka_topics_follow(struct kafka_topics *topics, struct quorate_cl
 	const struct dp_cluster_view view = dp_admin_view(client);
 	int error = QUORATE_AGAIN;
 
-	if (topics->round != view.round)
+	topics->is_known |= 2 * (size_t)qr_nodes_count(view.witnesses) > view.node_count;
+	if (topics->edition != view.edition)
 		rebuild(topics, &view);
 	if (now_ns >= topics->lookup_ns)
 		error = dp_lookup_all(client, &topics->lookup, DP_DEPTH_MAJORITY);

@@ -26,10 +26,11 @@ struct kafka_topics {
 	struct kafka_numbered
 		*numbered; /* the topics' partitions, by the numbers of their groups */
 	uint32_t numbered_count;
-	uint64_t round; /* of the client's metadata, which the index shows */
+	uint64_t edition; /* of the client's metadata, which the index shows */
 	struct dp_lookup_state lookup;
 	qr_ns lookup_ns;  /* when the next one is due */
-	qr_ns leaders_ns; /* when a round last renewed the leaders */
+	qr_ns renewed_ns; /* when a Metadata request last renewed the description */
+	qr_ns leaders_ns; /* when the last one began that renewed the leaders too */
 };
 
 /** Follow the client's description, and renew it regularly. Errors: QR_DENIED. */

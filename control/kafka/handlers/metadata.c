@@ -10,7 +10,7 @@
 #include "control/kafka/server/connection.h"
 #include "control/kafka/transactions/home.h"
 
-#define FRESH_NS (200 * KAFKA_MS) /* a description with leaders is reused for so long */
+#define FRESH_NS (200 * KAFKA_MS) /* a description is reused for so long */
 #define PATIENCE_NS KAFKA_SECOND  /* then the older description answers */
 #define BRIEF_NS (100 * KAFKA_MS) /* the patience for known topics while a node is silent */
 #define ENDPOINT_OF_BROKER 1
@@ -168,11 +168,15 @@ static bool renew(struct kafka_request *request, const struct kafka_metadata_req
 {
 	struct kafka_gateway *gateway = request->gateway;
 	bool is_brief = gateway->brokers.silent != 0 && knows_topics(gateway, in);
+	bool has_new_leaders = gateway->loops->poller.changed_ns >= gateway->topics.leaders_ns;
 	int error;
 
 	if (tasks->has_looked)
 		return kafka_tasks_run(request);
-	error = dp_lookup_all(gateway->client, &tasks->lookup, DP_DEPTH_LEADERS);
+	/* Renewing the leaders fetches all partitions. */
+	error = dp_lookup_all(gateway->client, &tasks->lookup,
+			      has_new_leaders && tasks->lookup.round == 0 ? DP_DEPTH_LEADERS
+									  : DP_DEPTH_MAJORITY);
 	if (error == QUORATE_AGAIN &&
 	    kafka_request_may_wait(request, is_brief ? BRIEF_NS : PATIENCE_NS))
 		return false;
@@ -180,7 +184,9 @@ static bool renew(struct kafka_request *request, const struct kafka_metadata_req
 	tasks->is_current = error == QUORATE_OK;
 	if (!tasks->is_current)
 		return true;
-	gateway->topics.leaders_ns = gateway->now_ns;
+	gateway->topics.renewed_ns = gateway->now_ns;
+	if (tasks->lookup.depth == DP_DEPTH_LEADERS)
+		gateway->topics.leaders_ns = request->started_ns;
 	for (uint32_t t = 0; gateway->creates_topics && t < in->topics.count; t++) {
 		if (in->allows_creation != 0 && find(&gateway->topics, &in->topics.at[t]) == NULL)
 			kafka_tasks_create_topic(request, in->topics.at[t].name);
@@ -199,7 +205,7 @@ bool kafka_metadata(struct kafka_request *request, struct kafka_metadata_request
 	if (kafka_brokers_is_starting(&gateway->brokers, gateway->now_ns))
 		return false;
 	if (request->state != NULL || !knows_topics(gateway, in) ||
-	    gateway->now_ns >= topics->leaders_ns + FRESH_NS) {
+	    gateway->now_ns >= topics->renewed_ns + FRESH_NS) {
 		struct kafka_tasks *tasks = kafka_request_state(request, sizeof(*tasks));
 
 		if (!renew(request, in, tasks))

@@ -28,7 +28,7 @@ struct dp_lookup_state {
 
 /** The cluster as it was last described. The arrays are borrowed until the client's next turn. */
 struct dp_cluster_view {
-	uint64_t round;	    /* counts the attempts to renew the description */
+	uint64_t edition;   /* rises whenever the partitions are replaced */
 	qr_nodes witnesses; /* the nodes that answered in the last successful round */
 	const struct quorate_partition *partitions;
 	size_t partition_count;

@@ -237,6 +237,7 @@ void quorate_close(struct quorate_client *client)
 	dp_access_destroy(client->udp.access);
 	free(client->machine); /* the arena's memory begins with it */
 	free(client->partitions);
+	free(client->metadata.by_name);
 	free(client->metadata.partitions);
 	explicit_bzero(client->ticket, sizeof(client->ticket));
 	free(client);

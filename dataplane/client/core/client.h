@@ -73,6 +73,8 @@ struct dp_metadata {
 	/* the client's description */
 	uint64_t version;
 	uint64_t digest;
+	uint64_t edition;  /* counts the descriptions that were fetched */
+	uint32_t *by_name; /* a hash table of the partitions' positions, each plus 1 */
 	qr_node source;
 	qr_nodes witnesses; /* the nodes that answered in the last successful round */
 
@@ -87,6 +89,7 @@ struct dp_metadata {
 	struct wire_description newest; /* its first page */
 	struct quorate_partition *partitions; /* NULL until the round fetches the other pages */
 	uint32_t count;
+	bool wants_rows;
 };
 
 /** Everything of one client: the machine in memory of its own, the socket, what is open. */

@@ -34,9 +34,12 @@ int dp_lookup_all(struct quorate_client *client, struct dp_lookup_state *lookup,
 
 struct dp_cluster_view dp_admin_view(const struct quorate_client *client)
 {
-	return (struct dp_cluster_view){client->metadata.ended, client->metadata.witnesses,
-					client->partitions,	client->partition_count,
-					client->nodes,		client->node_count};
+	return (struct dp_cluster_view){client->metadata.edition,
+					client->metadata.witnesses,
+					client->partitions,
+					client->partition_count,
+					client->nodes,
+					client->node_count};
 }
 
 bool dp_lookup_renew(struct dp_lookup_state *lookup, int error)
@@ -45,18 +48,6 @@ bool dp_lookup_renew(struct dp_lookup_state *lookup, int error)
 		return false;
 	*lookup = (struct dp_lookup_state){.is_renewed = true};
 	return true;
-}
-
-const struct quorate_partition *dp_lookup_known(const struct quorate_client *client,
-						const char *log, uint32_t partition)
-{
-	for (size_t i = 0; i < client->partition_count; i++) {
-		const struct quorate_partition *found = &client->partitions[i];
-
-		if (found->partition == partition && strcmp(found->log, log) == 0)
-			return (found->replicas & ~(uint64_t)1) != 0 ? found : NULL;
-	}
-	return NULL;
 }
 
 /** The newest description lacks the partition. */

@@ -12,7 +12,9 @@
  * Invariants: ended <= started <= ended + 1; wanted <= started + 1.
  */
 #include "consensus/base/assert.h"
+#include "consensus/base/crc.h"
 #include "consensus/base/search.h"
+#include "consensus/wire/rows.h"
 #include "dataplane/client/core/client.h"
 
 #include <stdlib.h>
@@ -36,6 +38,27 @@ qr_nodes dp_metadata_locate(void *context, qr_group group)
 								   : 0;
 }
 
+/** Returns the slot of `by_name` that has the partition, or the empty one that would. */
+static uint32_t *find_slot(const struct quorate_client *client, const char *log, uint32_t partition)
+{
+	for (size_t hash = qr_crc32c(partition * 0x9e3779b1u, log, strlen(log));; hash++) {
+		uint32_t *slot = &client->metadata.by_name[hash % (2 * client->partition_count)];
+
+		if (*slot == 0 || (client->partitions[*slot - 1].partition == partition &&
+				   strcmp(client->partitions[*slot - 1].log, log) == 0))
+			return slot;
+	}
+}
+
+const struct quorate_partition *dp_lookup_known(const struct quorate_client *client,
+						const char *log, uint32_t partition)
+{
+	uint32_t slot = client->partition_count != 0 ? *find_slot(client, log, partition) : 0;
+	const struct quorate_partition *found = slot != 0 ? &client->partitions[slot - 1] : NULL;
+
+	return found != NULL && (found->replicas & ~(uint64_t)1) != 0 ? found : NULL;
+}
+
 static void publish_nodes(struct quorate_client *client)
 {
 	struct dp_metadata *metadata = &client->metadata;
@@ -56,15 +79,25 @@ static void publish_nodes(struct quorate_client *client)
 /** Copies, so that a description of the same size keeps the address that a program may hold. */
 static enum qr_error publish(struct quorate_client *client)
 {
-	const struct dp_metadata *metadata = &client->metadata;
-	struct quorate_partition *partitions =
-		reallocarray(client->partitions, metadata->count + 1, sizeof(*partitions));
+	struct dp_metadata *metadata = &client->metadata;
+	uint32_t *by_name = calloc(2 * metadata->count + 1, sizeof(*by_name));
+	struct quorate_partition *partitions = NULL;
 
-	if (partitions == NULL)
+	if (by_name != NULL)
+		partitions =
+			reallocarray(client->partitions, metadata->count + 1, sizeof(*partitions));
+	if (partitions == NULL) {
+		free(by_name);
 		return QR_NO_MEMORY;
+	}
 	memcpy(partitions, metadata->partitions, metadata->count * sizeof(*partitions));
 	client->partitions = partitions;
 	client->partition_count = metadata->count;
+	free(metadata->by_name);
+	metadata->by_name = by_name;
+	for (uint32_t i = metadata->count; i-- > 0;)
+		*find_slot(client, partitions[i].log, partitions[i].partition) = i + 1;
+	metadata->edition++;
 	publish_nodes(client);
 	return QR_OK;
 }
@@ -90,6 +123,7 @@ static void reset_round(struct quorate_client *client)
 	free(metadata->partitions);
 	metadata->partitions = NULL;
 	metadata->count = 0;
+	metadata->wants_rows = false;
 	metadata->asked = 0;
 	metadata->answered = 0;
 	metadata->grace_until_ns = 0;
@@ -118,8 +152,9 @@ static struct quorate_client *client_of(struct dp_metadata *metadata)
 static bool ask(struct quorate_client *client, qr_node node, qr_ns timeout_ns,
 		dp_answer_fn on_answer)
 {
+	uint32_t flags = client->metadata.wants_rows ? WIRE_ROWS : 0;
 	const struct dp_question question = {.node = node,
-					     .first = client->metadata.count,
+					     .first = client->metadata.count + flags,
 					     .timeout_ns = timeout_ns,
 					     .on_answer = on_answer,
 					     .context = &client->metadata};
@@ -153,11 +188,19 @@ static void take_page(struct quorate_client *client, const struct wire_descripti
 {
 	struct dp_metadata *metadata = &client->metadata;
 	qr_ns left_ns = dp_time_left(metadata->until_ns);
+	uint32_t before = metadata->count;
+	struct wire_partition row;
 
-	QR_ASSERT(page->first == metadata->count);
+	QR_ASSERT((page->first & ~WIRE_ROWS) == metadata->count);
 	for (uint32_t i = 0; i < page->partition_count; i++)
 		metadata->partitions[metadata->count++] = partition_of(&page->partitions[i]);
-	if (page->partition_count == 0 || metadata->count == page->total) {
+	for (struct wire_rows rows = wire_rows_over(page->rows);
+	     metadata->count < page->total && wire_next_partition_row(&rows, &row);)
+		metadata->partitions[metadata->count++] = partition_of(&row);
+	/* An older node sends no rows, and is asked for plain pages from then on. */
+	metadata->wants_rows = before == 0 || (metadata->wants_rows && metadata->count != before);
+	if ((page->first < WIRE_ROWS && page->partition_count == 0) ||
+	    metadata->count == page->total) {
 		end_round(client, publish(client));
 	} else if (!ask(client, metadata->is_newest_direct ? metadata->newest_from : 0,
 			left_ns < PAGE_NS ? left_ns : PAGE_NS, on_page)) {

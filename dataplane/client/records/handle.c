@@ -85,8 +85,8 @@ uint32_t dp_handle_watch(struct dp_handle *handle)
 	if (handle->partition_count == 0)
 		return 0;
 	metadata->is_watched = true;
-	if (handle->watched_round != metadata->ended) {
-		handle->watched_round = metadata->ended;
+	if (handle->watched_edition != metadata->edition) {
+		handle->watched_edition = metadata->edition;
 		handle->known_count = count_described(handle);
 	}
 	return handle->known_count > handle->partition_count ? handle->known_count

@@ -19,7 +19,7 @@ struct dp_handle {
 	uint32_t partition_count; /* 0 until the log is found */
 	qr_group first_group;	  /* of partition 0: a new log of the same name has another one */
 	uint32_t known_count;	  /* what dp_handle_watch has found, */
-	uint64_t watched_round;	  /* in the description of this round */
+	uint64_t watched_edition; /* in the description of this round */
 	int error;		  /* that has ended the whole handle */
 	struct dp_reason reason;  /* of that error */
 };

@@ -3,6 +3,7 @@
  */
 #include "control/kafka/cluster/status_poller.h"
 
+#include "consensus/wire/rows.h"
 #include "dataplane/client/machine/machine.h"
 #include "tests/unit/unit.h"
 
@@ -62,10 +63,49 @@ static void a_stuck_core_does_not_hide_the_later_ones(void **state)
 	assert_true(poller.health.reported_ns[1] == 0);
 }
 
+/* Answer for a core with 200 groups until the poller pauses. Returns the number of pages. */
+static unsigned count_pages(bool has_rows, uint32_t role_changes)
+{
+	static const struct dp_config config;
+	static const uint8_t rows[20]; /* each repeats the row before */
+	unsigned count = 0;
+
+	poller.polls[1].due_ns = 0;
+	kafka_status_poller_tick(&poller, NULL, &config);
+	for (; poller.polls[1].is_asking && count < 100; count++) {
+		const struct dp_answer answer = {
+			.status = {
+				.cores = 1,
+				.total = 200,
+				.first = asked.first,
+				.has_rows = has_rows,
+				.role_changes = role_changes,
+				.rows = {rows, has_rows ? sizeof(rows) : 0},
+				.group_count = asked.first < WIRE_ROWS ? WIRE_STATUS_GROUPS : 0,
+			}};
+
+		asked.on_answer(asked.context, &answer);
+	}
+	return count;
+}
+
+static void a_quiet_node_costs_one_page_until_a_role_changes(void **state)
+{
+	(void)state;
+	memset(&poller, 0, sizeof(poller));
+	assert_int_equal(count_pages(false, 0), 1 + 25);
+	assert_int_equal(count_pages(true, 0), 1);
+	assert_int_equal(count_pages(true, 0), 1);
+	assert_int_equal(count_pages(true, 1), 8);
+	assert_int_equal(count_pages(true, 1), 10);
+	assert_int_equal(count_pages(true, 1), 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_stuck_core_does_not_hide_the_later_ones),
+		cmocka_unit_test(a_quiet_node_costs_one_page_until_a_role_changes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
