@@ -139,6 +139,7 @@ static void rehearse(const struct ctl_http_call *call, const char *type, const j
 	QR_ASSERT(error == QR_OK);
 	json_decref(saved);
 	ctl_seed_copy(copy, call->daemon->config);
+	ctl_state_assume_large(copy);
 	text = ctl_ledger_text(&record);
 	QR_ASSERT(text != NULL);
 	ctl_state_apply(copy, ctl_state_next(copy), text, strlen(text), &outcome);

@@ -136,8 +136,8 @@ static const struct ctl_field new_log[] = {
 	MEMBER(TEXT, log, .needed = true,
 	       .about = "Its name. One that begins with '-' can only be adopted"),
 	MEMBER(TEXT, durability, .words = CTL_WORDS("quorum")),
-	MEMBER(WHOLE, partitions, .max = CTL_STATE_GROUPS_MAX,
-	       .about = "All logs together have at most 4096"),
+	MEMBER(WHOLE, partitions, .max = CTL_STATE_GROWN_MAX,
+	       .about = "All logs together have at most 32768"),
 	MEMBER(WHOLE, replicas, .max = QR_VOTERS_MAX,
 	       .about = "Of each partition. Without it and 'nodes': 3, or as many as there are "
 			"nodes"),
@@ -216,15 +216,13 @@ static bool read_request(const struct ctl_http_call *call, struct log_request *r
 
 /* ---- placing ---- */
 
-/* The replicas that the picture shows on a node, in the groups from `first` on. */
-static uint32_t count_open(const struct ctl_cluster *cluster, qr_node node, qr_group first)
+/* The replicas that a node has opened. */
+static uint32_t count_open(const struct ctl_member *member)
 {
 	uint32_t count = 0;
 
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		count += cluster->replicas[i].node == node &&
-			 cluster->replicas[i].group.group >= first;
-	}
+	for (uint8_t core = 0; core < member->endpoint.cores; core++)
+		count += member->cores[core].status.total;
 	return count;
 }
 
@@ -239,11 +237,14 @@ static struct ctl_placement look_around(const struct ctl_daemon *daemon,
 	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
 		qr_node node = picture->cluster->members[i].endpoint.node;
 
-		placement.hosted[node] -= count_open(picture->cluster, node, CTL_STATE_GROUP_FIRST);
-		placement.hosted[node] += others.replicas[node];
+		placement.hosted[node] = others.replicas[node];
 		for (uint8_t core = 0; core < placement.cores; core++)
 			placement.hosted[node] += placement.made[node][core];
 	}
+	for (uint32_t i = 0; i < picture->cluster->replica_count &&
+			     picture->cluster->replicas[i].group.group < CTL_STATE_GROUP_FIRST;
+	     i++)
+		placement.hosted[picture->cluster->replicas[i].node]++;
 	placement.next = ctl_daemon_first_group(daemon, picture, state);
 	ctl_ledger_unlock(daemon->ledger);
 	return placement;
@@ -428,19 +429,6 @@ static void answer_made(const struct ctl_http_call *call, const struct log_reque
 		       request->log);
 }
 
-/* A state that knows the logs of the configuration has room for more partitions. */
-static void make_room(const struct ctl_http_call *call, uint64_t partitions)
-{
-	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
-	bool has_room =
-		partitions + ctl_reservations_sum(state, "").partitions <= ctl_state_room(state);
-
-	ctl_ledger_unlock(call->daemon->ledger);
-	if (!has_room &&
-	    !ctl_http_flag(call->request, "dry_run")) /* in vain: the state refuses the new log */
-		(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);
-}
-
 /* Why a node's disk has no room for so many partitions more; NULL: it has, or does not tell. */
 static char *lacks_disk(const struct dp_config *config, const struct ctl_member *member,
 			unsigned more)
@@ -470,7 +458,7 @@ static bool has_capacity(const struct ctl_http_call *call, const struct ctl_clus
 
 	for (uint32_t i = 0; i < cluster->member_count && lacks == NULL; i++) {
 		qr_node node = cluster->members[i].endpoint.node;
-		uint32_t open = count_open(cluster, node, 0);
+		uint32_t open = count_open(&cluster->members[i]);
 
 		if (more[node] != 0) {
 			lacks = lacks_disk(
@@ -493,8 +481,11 @@ static bool has_capacity(const struct ctl_http_call *call, const struct ctl_clus
 	return false;
 }
 
-/* Users may not take the partitions of logs that Quorate creates later. False: in the answer. */
-static bool leaves_room(const struct ctl_http_call *call, const struct log_request *request)
+/*
+ * The room that the state needs for the request and those under way. Users may not take the
+ * partitions of logs that Quorate creates later.
+ */
+static uint32_t count_needed(const struct ctl_state *state, const struct log_request *request)
 {
 	static const struct {
 		const char *name;
@@ -504,12 +495,9 @@ static bool leaves_room(const struct ctl_http_call *call, const struct log_reque
 		   {KAFKA_NAMES_LOG, 1},
 		   {KAFKA_GROUPS_LOG, KAFKA_GROUP_HOMES},
 		   {KAFKA_HOMES_LOG, KAFKA_HOMES}};
-	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
-	uint32_t room = ctl_state_version(state) > 1 ? ctl_state_room(state) : UINT32_MAX;
 	uint32_t reserved = 0;
 	bool is_own = false;
 
-	room -= (uint32_t)qr_earlier(room, ctl_reservations_sum(state, request->log).partitions);
 	for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
 		if (ctl_state_find_log(state, own[i].name) != NULL)
 			continue;
@@ -517,15 +505,67 @@ static bool leaves_room(const struct ctl_http_call *call, const struct log_reque
 		is_own |= strcmp(request->log, own[i].name) == 0 &&
 			  request->partitions == own[i].partitions;
 	}
+	return (uint32_t)request->partitions +
+	       ctl_reservations_sum(state, request->log).partitions +
+	       (is_own || request->adopt || ctl_state_version(state) == 1 ? 0 : reserved);
+}
+
+/* Every node lists all partitions, so none may be too old for that. False: in the answer. */
+static bool enlarge(const struct ctl_http_call *call, const struct ctl_picture *picture)
+{
+	char *refusal = NULL;
+
+	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
+		qr_node node = picture->cluster->members[i].endpoint.node;
+
+		if (qr_nodes_has(picture->upgraded, node))
+			continue;
+		ctl_http_problem(
+			call->answer, 409, "too-many-partitions",
+			"upgrade and start quorated and quorate-controld there, or remove the node",
+			"a cluster passes %d partitions only if all nodes run a release after "
+			"0.3.0, and node %u has not reported one",
+			CTL_STATE_GROUPS_SMALL, node);
+		return false;
+	}
+	if (!ctl_http_flag(call->request, "dry_run")) {
+		(void)ctl_daemon_submit(call->daemon, "cluster.enlarge", json_object(),
+					CTL_API_SECOND, &refusal);
+	}
+	free(refusal);
+	return true;
+}
+
+/*
+ * Raise the state's limit if the request needs that: first by seeding the configured logs, and then
+ * by cluster.enlarge. If such a record fails, the state refuses the log. False: in the answer.
+ */
+static bool make_room(const struct ctl_http_call *call, const struct ctl_picture *picture,
+		      const struct log_request *request)
+{
+	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
+	uint32_t needed = count_needed(state, request);
+	uint32_t count = ctl_state_group_count(state);
+	bool has_room = request->partitions == 0 || needed <= ctl_state_room(state);
+
 	ctl_ledger_unlock(call->daemon->ledger);
-	if (is_own || request->partitions == 0 || request->partitions + reserved <= room)
+	if (has_room)
 		return true;
-	ctl_http_problem(
-		call->answer, 409, "too-many-partitions",
-		"request fewer, or delete a log that is not needed",
-		"the cluster has room for %u more partitions, and keeps %u for its own logs", room,
-		reserved);
-	return false;
+	if (count + needed > CTL_STATE_GROUPS_MAX) {
+		ctl_http_problem(call->answer, 409, "too-many-partitions",
+				 "request fewer, or delete a log that is not needed",
+				 "the cluster has room for %u more partitions, and keeps %u for "
+				 "its own logs and other requests",
+				 CTL_STATE_GROUPS_MAX - count,
+				 needed - (uint32_t)request->partitions);
+		return false;
+	}
+	if (request->reservation.first == 0 && !ctl_http_flag(call->request, "dry_run"))
+		(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);
+	state = ctl_ledger_lock(call->daemon->ledger);
+	needed = ctl_state_group_count(state) + count_needed(state, request);
+	ctl_ledger_unlock(call->daemon->ledger);
+	return needed <= CTL_STATE_GROUPS_SMALL || enlarge(call, picture);
 }
 
 /* Choose nodes that have room, and reserve it. Returns the lists of choose_nodes, or NULL. */
@@ -546,10 +586,8 @@ static json_t *place(const struct ctl_http_call *call, struct log_request *reque
 	if (!is_unknown_there(call, picture, request->log))
 		lists = choose_nodes(call, request, &placement);
 	fits = lists != NULL &&
-	       has_capacity(call, picture->cluster, &placement, request->reservation.replicas);
-	if (fits && request->reservation.first == 0)
-		make_room(call, request->partitions);
-	fits = fits && leaves_room(call, request);
+	       has_capacity(call, picture->cluster, &placement, request->reservation.replicas) &&
+	       make_room(call, picture, request);
 	ctl_reservations_unlock(
 		fits && !ctl_http_flag(call->request, "dry_run") ? &request->reservation : NULL);
 	ctl_watch_release(call->daemon->watch, picture);
@@ -595,8 +633,10 @@ static json_t *make_arguments(const struct ctl_http_call *call, struct log_reque
 }
 
 /* The same of a log that the node of this daemon has, and the control log not. */
-static json_t *find_unknown(const struct ctl_http_call *call, const char *name)
+static json_t *find_unknown(const struct ctl_http_call *call, struct log_request *request)
 {
+	const char *name = request->log;
+	const struct ctl_picture *picture;
 	struct ctl_reconciler *reconciler = call->daemon->reconciler;
 	json_t *args = reconciler != NULL ? ctl_reconciler_find_unknown(reconciler, name) : NULL;
 
@@ -606,7 +646,17 @@ static json_t *find_unknown(const struct ctl_http_call *call, const char *name)
 				 "names it",
 				 "node %u has no log '%.64s' that the control log does not know",
 				 call->daemon->node, name);
+		return NULL;
 	}
+	request->partitions = json_array_size(json_object_get(args, "placement"));
+	picture = ctl_watch_take(call->daemon->watch);
+	ctl_reservations_lock();
+	if (!make_room(call, picture, request)) {
+		json_decref(args);
+		args = NULL;
+	}
+	ctl_reservations_unlock(NULL);
+	ctl_watch_release(call->daemon->watch, picture);
 	return args;
 }
 
@@ -643,7 +693,7 @@ void ctl_api_create_log(const struct ctl_http_call *call)
 	if (repeated) { /* the state answers with the first outcome */
 		args = json_pack("{s:s, s:[]}", "name", request.log, "placement");
 	} else {
-		args = request.adopt ? find_unknown(call, request.log)
+		args = request.adopt ? find_unknown(call, &request)
 				     : make_arguments(call, &request);
 	}
 	placement = json_incref(json_object_get(args, "placement"));

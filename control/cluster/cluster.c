@@ -10,6 +10,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/search.h"
+#include "consensus/wire/rows.h"
 #include "dataplane/client/auth/credentials.h"
 
 #include <stdlib.h>
@@ -250,11 +251,24 @@ static bool is_own_address(const struct ctl_ask *ask, const struct wire_descript
 	return false;
 }
 
+static void add_to_account(struct account *account, const struct wire_partition *partition)
+{
+	if ((account->partition_count & (account->partition_count - 1)) == 0) {
+		account->partitions =
+			ctl_heap_resize(account->partitions, (size_t)2 * account->partition_count,
+					sizeof(*partition));
+	}
+	account->partitions[account->partition_count++] = *partition;
+}
+
 static void take_page(struct ctl_ask *ask, const struct wire_description *description)
 {
 	struct account *account = ask->context;
 	struct ctl_cluster *cluster = account->inquiry->cluster;
-	uint32_t count = description->partition_count;
+	struct wire_rows rows = wire_rows_over(description->rows);
+	uint32_t before = account->partition_count;
+	bool wanted_rows = ask->first >= WIRE_ROWS;
+	struct wire_partition row;
 
 	if (ask->first != 0 && description->digest != account->digest) {
 		ask->first = account->partition_count = 0; /* the node's logs have changed */
@@ -271,14 +285,16 @@ static void take_page(struct ctl_ask *ask, const struct wire_description *descri
 	account->inquiry->is_begun = true;
 	account->node_count = description->node_count;
 	memcpy(account->nodes, description->nodes, sizeof(account->nodes));
-	account->partitions =
-		ctl_heap_resize(account->partitions, account->partition_count + count + 1,
-				sizeof(*account->partitions));
-	memcpy(&account->partitions[account->partition_count], description->partitions,
-	       count * sizeof(*account->partitions));
-	account->partition_count += count;
-	ask->first += count;
-	if (ask->first < description->total && count != 0)
+	for (uint32_t i = 0; i < description->partition_count; i++)
+		add_to_account(account, &description->partitions[i]);
+	while (wire_next_partition_row(&rows, &row))
+		add_to_account(account, &row);
+	/* An older node sends no rows, and is asked for plain pages from then on. */
+	ask->first = account->partition_count;
+	if (before == 0 || (wanted_rows && account->partition_count != before))
+		ask->first += WIRE_ROWS;
+	if (account->partition_count < description->total &&
+	    (wanted_rows || account->partition_count != before))
 		return;
 	ask->done = true;
 	if (!account->inquiry->is_told && !cluster->is_described)
@@ -423,12 +439,14 @@ enum ctl_exit ctl_cluster_discover(struct ctl_cluster *cluster, const struct ctl
 	return result;
 }
 
-/** What one core is asked: for its replicas, and then for their health. */
+/** A core is asked for a page of STATUS, and then for rows, or else for all STATUS and HEALTH. */
 struct asking {
 	struct ctl_cluster *cluster;
 	uint32_t count;
 	uint32_t *places; /* of those that it has told of, in the cluster's list */
 	uint32_t next;	  /* of these: health comes in the same order, unless logs came or went */
+	qr_group next_group; /* the rows so far were of lower groups */
+	uint32_t resume;     /* the next plain page, if the node sends no rows */
 };
 
 static struct ctl_replica *find_told(struct asking *asking, qr_group group)
@@ -476,7 +494,7 @@ static void take_health(struct ctl_ask *ask, struct ctl_member *member,
 }
 
 /* Room for all that the partitions let expect, at once: there may be megabytes to move. */
-static uint32_t add_replica(struct ctl_cluster *cluster)
+static struct ctl_replica *add_replica(struct ctl_cluster *cluster)
 {
 	if (cluster->replica_count >= cluster->replica_room) {
 		cluster->replica_room = 2 * cluster->replica_count + 1;
@@ -485,7 +503,45 @@ static uint32_t add_replica(struct ctl_cluster *cluster)
 		cluster->replicas = ctl_heap_resize(cluster->replicas, cluster->replica_room,
 						    sizeof(*cluster->replicas));
 	}
-	return cluster->replica_count++;
+	return &cluster->replicas[cluster->replica_count++];
+}
+
+/* The rows repeat the groups of the first page. */
+static void take_rows(struct ctl_ask *ask, struct ctl_member *member,
+		      const struct wire_status_reply *status)
+{
+	struct wire_status_reply *last = &member->cores[ask->port - member->endpoint.port].status;
+	struct wire_rows rows = wire_rows_over(status->rows);
+	struct asking *asking = ask->context;
+	struct wire_replica_row row;
+
+	if (!status->has_rows) {
+		ask->first = asking->resume;
+		return;
+	}
+	member->is_old = false;
+	member->has_health = true;
+	member->health = status->health;
+	for (; wire_next_replica_row(&rows, &row); ask->first++) {
+		struct ctl_replica *replica = find_told(asking, row.status.group);
+
+		if (row.status.group < asking->next_group)
+			continue; /* a new group has shifted the pages */
+		asking->next_group = row.status.group + 1;
+		*(replica != NULL ? replica : add_replica(asking->cluster)) = (struct ctl_replica){
+			.node = status->node,
+			.group = row.status,
+			.has_health = true,
+			.is_row = true,
+			.knows_members = row.knows_members,
+			.members_index = row.members_index,
+			.health = row.health,
+		};
+	}
+	last->first = ask->first - WIRE_REPLICA_ROWS;
+	last->group_count = 0;
+	last->total = status->total;
+	ask->done = last->first >= status->total || ask->first == status->first;
 }
 
 static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
@@ -499,6 +555,10 @@ static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
 
 	if (member == NULL || status->node != ask->node || status->first != ask->first)
 		return;
+	if (ask->first >= WIRE_REPLICA_ROWS) {
+		take_rows(ask, member, status);
+		return;
+	}
 	if (ask->first >= WIRE_HEALTH_FIRST) {
 		take_health(ask, member, status);
 		return;
@@ -516,14 +576,17 @@ static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
 	asking->places = ctl_heap_resize(asking->places, asking->count + status->group_count,
 					 sizeof(*asking->places));
 	for (uint32_t i = 0; i < status->group_count; i++) {
-		uint32_t place = asking->places[asking->count++] = add_replica(cluster);
-
-		cluster->replicas[place] =
+		asking->places[asking->count++] = cluster->replica_count;
+		*add_replica(cluster) =
 			(struct ctl_replica){.node = status->node, .group = status->groups[i]};
 	}
 	ask->first += status->group_count;
 	if (first + status->group_count >= status->total || status->group_count == 0)
 		ask->first = WIRE_HEALTH_FLAGS;
+	if (status->first == WIRE_STATUS_RULES) {
+		asking->resume = ask->first;
+		ask->first = WIRE_REPLICA_ROWS;
+	}
 }
 
 static int by_group_and_node(const void *left, const void *right)

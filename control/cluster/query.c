@@ -30,6 +30,7 @@
 #define MILLISECOND 1000000ull
 #define REPEAT (100 * MILLISECOND) /* the first repetition; then twice as long each time */
 #define REPEAT_DOUBLINGS 4
+#define PAGING_TIMEOUTS 10
 #define FRESH_MAX 128 /* questions under way that were asked once: their answers fit the socket */
 
 struct query {
@@ -251,6 +252,7 @@ static void take_message(struct query *query, const struct wire_message *message
 	query->take(ask, &query->answer);
 	if (!ask->done && ask->first != first) {
 		ask->tries = 0;
+		ask->paged_ns = now;
 		send_question(query, ask, now);
 	}
 }
@@ -438,11 +440,21 @@ static void forget_repetitions(struct query *query)
 	}
 }
 
+static bool is_paging(const struct query *query, qr_ns timeout, qr_ns now)
+{
+	for (size_t i = 0; i < query->ask_count; i++) {
+		if (is_open(&query->asks[i]) && now < query->asks[i].paged_ns + timeout)
+			return true;
+	}
+	return false;
+}
+
 /* The timeout is meant for the nodes, so it stands still while a daemon is asked for a ticket. */
 static void run(struct query *query, qr_ns timeout)
 {
 	qr_ns deadline = ctl_clock_now() + timeout;
 	qr_ns latest = deadline + ctl_access_grace();
+	qr_ns paging_end = ctl_clock_now() + PAGING_TIMEOUTS * timeout;
 
 	for (;;) {
 		struct pollfd wait = {.fd = query->socket, .events = POLLIN};
@@ -455,6 +467,8 @@ static void run(struct query *query, qr_ns timeout)
 			deadline = qr_earlier(now + timeout, latest);
 			forget_repetitions(query);
 		}
+		if (now >= deadline && now < paging_end && is_paging(query, timeout, now))
+			deadline = now + REPEAT / 4;
 		if (now >= deadline)
 			end_without_ticket(query, now);
 		next = send_due(query, now);

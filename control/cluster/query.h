@@ -33,6 +33,7 @@ struct ctl_ask {
 	 */
 	enum qr_error strange;
 	bool awaits_ticket; /* the node has refused the question, and another ticket may come */
+	qr_ns paged_ns;	    /* when the last page came; 0: none has */
 	qr_ns sent;
 	uint32_t tries;
 };
@@ -53,7 +54,8 @@ typedef void (*ctl_query_taker)(struct ctl_ask *ask, const struct ctl_answer *an
 
 /**
  * Ask, until every ask is done, refused or strange, or `timeout` has passed: that is not an error,
- * the asks tell. Errors: QR_IO  no socket; the cause has been told.
+ * the asks tell. While pages keep coming, the call may take ten times as long.
+ * Errors: QR_IO  no socket; the cause has been told.
  */
 QR_MUST_USE enum qr_error ctl_query(const char *cluster, struct ctl_ask *asks, size_t ask_count,
 				    qr_ns timeout, ctl_query_taker take);

@@ -42,7 +42,8 @@ static struct qr_log_settings settings_of(const struct ctl_daemon *daemon,
 }
 
 /** List the compacted partitions that this node leads. To free(). */
-static struct wire_partition *list_partitions(const struct ctl_daemon *daemon, uint32_t *ret_count)
+static struct wire_partition *list_partitions(const struct ctl_daemon *daemon, uint32_t *ret_count,
+					      qr_ns *ret_pause_ns)
 {
 	const struct ctl_picture *picture = ctl_watch_peek(daemon->watch);
 	const struct ctl_cluster *cluster = picture->cluster;
@@ -57,6 +58,7 @@ static struct wire_partition *list_partitions(const struct ctl_daemon *daemon, u
 		    settings_of(daemon, partition).compaction != QR_COMPACTION_OFF)
 			list[(*ret_count)++] = *partition;
 	}
+	*ret_pause_ns = qr_later(PAUSE_NS, ctl_watch_pause(picture));
 	ctl_watch_release(daemon->watch, picture);
 	return list;
 }
@@ -199,13 +201,14 @@ static void *run(void *context)
 	(void)pthread_setname_np(pthread_self(), "cleaner");
 	while (!cleaner->thread.is_stopping) {
 		uint32_t count;
-		struct wire_partition *list = list_partitions(cleaner->daemon, &count);
+		qr_ns pause_ns;
+		struct wire_partition *list = list_partitions(cleaner->daemon, &count, &pause_ns);
 
 		for (uint32_t p = 0;
 		     p < count && ((p != 0 && cleaner->client != NULL) || is_ready(cleaner)); p++)
 			compact(cleaner, &list[p]);
 		free(list);
-		(void)ctl_thread_sleep(&cleaner->thread, PAUSE_NS + count * PAUSE_PER_PARTITION_NS);
+		(void)ctl_thread_sleep(&cleaner->thread, pause_ns + count * PAUSE_PER_PARTITION_NS);
 	}
 	return NULL;
 }

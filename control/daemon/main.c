@@ -43,7 +43,7 @@
 
 #define SECOND 1000000000ull
 #define TURN_MS 1000
-#define STUCK (30 * SECOND) /* without a picture: a thread hangs */
+#define STUCK (45 * SECOND) /* without a picture: a thread hangs */
 
 struct process {
 	struct ctl_daemon_options options;

@@ -1,6 +1,6 @@
 /*
  * Looking at the members of groups. A look is two rounds, STATUS of every core and then MEMBERS of
- * the replicas that answered: a node that is away is waited for once.
+ * the older nodes that answered: a node that is away is waited for once.
  */
 #include "control/membership/view.h"
 #include "control/base/heap.h"
@@ -65,19 +65,35 @@ static void find_rules(const struct ctl_cluster *cluster, struct ctl_member_view
 }
 
 /* The leader is believed; without its word, who has the latest entry. */
-static void take_members(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void believe(struct ctl_member_view *view, qr_node node,
+		    const struct wire_members_reply *members)
 {
-	struct ctl_member_view *view = ask->context;
-	const struct wire_members_reply *members = &answer->members;
-	bool better = view->source == 0 || is_leader(view, ask->node) ||
+	bool better = view->source == 0 || is_leader(view, node) ||
 		      (!is_leader(view, view->source) && members->index > view->members.index);
 
-	ask->done = true;
 	if (members->status != QR_OK || qr_configuration_members(&members->configuration) == 0 ||
 	    qr_configuration_is_waiting(&members->configuration) || !better)
 		return;
-	view->source = ask->node;
+	view->source = node;
 	view->members = *members;
+}
+
+static void take_members(struct ctl_ask *ask, const struct ctl_answer *answer)
+{
+	ask->done = true;
+	believe(ask->context, ask->node, &answer->members);
+}
+
+static void take_row(struct ctl_member_view *view, const struct ctl_replica *replica)
+{
+	const struct wire_members_reply members = {
+		.leader = replica->group.leader,
+		.committed = replica->members_index <= replica->group.commit,
+		.index = replica->members_index,
+		.configuration = replica->group.configuration,
+	};
+
+	believe(view, replica->node, &members);
 }
 
 static void find_leader(const struct ctl_cluster *cluster, struct ctl_member_view *view)
@@ -190,7 +206,11 @@ static enum ctl_exit ask_members(const struct ctl_cluster *cluster, qr_ns timeou
 		if (take_from(views->before, view))
 			continue;
 		CTL_FOR_REPLICAS (replica, cluster, view->group) {
-			if ((view->leader != NULL && view->leader != replica) ||
+			if (view->leader != NULL && view->leader != replica)
+				continue;
+			if (replica->knows_members)
+				take_row(view, replica);
+			if (replica->is_row ||
 			    !ctl_member_view_address(cluster, view->group, replica->node,
 						     &asks[ask_count]))
 				continue;

@@ -152,6 +152,14 @@ static void take_line(struct ctl_figures *figures, char *line, uint64_t *next)
 	}
 }
 
+static int by_group(const void *left, const void *right)
+{
+	const struct ctl_group_figures *a = left;
+	const struct ctl_group_figures *b = right;
+
+	return (a->group > b->group) - (a->group < b->group);
+}
+
 enum qr_error ctl_figures_take(struct ctl_figures *figures, char *answer, uint64_t *ret_next)
 {
 	char *text = dp_lines_line(&answer);
@@ -161,6 +169,8 @@ enum qr_error ctl_figures_take(struct ctl_figures *figures, char *answer, uint64
 	*ret_next = 0;
 	while ((text = dp_lines_line(&answer)) != NULL)
 		take_line(figures, text, ret_next);
+	if (*ret_next == 0 && figures->group_count != 0)
+		qsort(figures->groups, figures->group_count, sizeof(*figures->groups), by_group);
 	return QR_OK;
 }
 

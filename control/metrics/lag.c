@@ -49,23 +49,21 @@ static struct log find_log(const struct ctl_daemon *daemon, const struct ctl_clu
 	const struct dp_log_config *section = dp_config_log(daemon->config, name);
 	const struct ctl_state_log *made =
 		ctl_state_find_log(ctl_ledger_lock(daemon->ledger), name);
-	struct log log = {.name = name, .partition_count = cluster->partition_count};
+	struct log log = {.name = name};
 
-	if (section != NULL || made != NULL)
+	if (section != NULL || made != NULL) {
 		log.settings = ctl_seed_settings(section, made);
-	ctl_ledger_unlock(daemon->ledger);
-	log.bytes = ctl_heap_take(log.partition_count, sizeof(*log.bytes));
-	for (uint32_t i = 0; i < cluster->partition_count; i++) {
-		const struct wire_partition *partition = &cluster->partitions[i];
-
-		if (partition->partition >= log.partition_count ||
-		    strcmp(partition->name, name) != 0)
-			continue;
-		CTL_FOR_REPLICAS (replica, cluster, partition->group) {
-			log.bytes[partition->partition] = MAX(log.bytes[partition->partition],
-							      (double)replica->group.log_bytes);
-		}
+		log.partition_count = section != NULL ? section->partitions : made->partition_count;
 	}
+	log.bytes = ctl_heap_take(log.partition_count, sizeof(*log.bytes));
+	for (uint32_t p = 0; p < log.partition_count; p++) {
+		qr_group group =
+			section != NULL ? section->first_group + p : made->partitions[p].group;
+
+		CTL_FOR_REPLICAS (replica, cluster, group)
+			log.bytes[p] = MAX(log.bytes[p], (double)replica->group.log_bytes);
+	}
+	ctl_ledger_unlock(daemon->ledger);
 	return log;
 }
 

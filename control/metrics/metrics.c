@@ -103,8 +103,8 @@ static char *make(const struct ctl_daemon *daemon, bool open_metrics)
 		.picture = picture,
 		.now_ns = ctl_clock_now(),
 	};
-	struct ctl_figures *figures =
-		ctl_figures_ask(daemon->config->run_dir, daemon->node, PATIENCE);
+	struct ctl_figures *figures = ctl_figures_ask(daemon->config->run_dir, daemon->node,
+						      PATIENCE + ctl_watch_pause(picture) / 4);
 	struct ctl_metrics_self self = {0};
 	char *text;
 

@@ -5,6 +5,8 @@
 #include "control/base/heap.h"
 #include "control/metrics/print.h"
 
+#include "consensus/base/search.h"
+
 #include <math.h>
 #include <stdlib.h>
 
@@ -87,11 +89,10 @@ static const struct ctl_family peer_families[PEER_VALUES] = {
 
 static const struct ctl_group_figures *use_of(const struct ctl_figures *figures, qr_group group)
 {
-	for (uint32_t i = 0; figures != NULL && i < figures->group_count; i++) {
-		if (figures->groups[i].group == group)
-			return &figures->groups[i];
-	}
-	return NULL;
+	uint32_t count = figures != NULL ? figures->group_count : 0;
+	uint32_t at = QR_BISECT(i, count, figures->groups[i].group < group);
+
+	return at < count && figures->groups[at].group == group ? &figures->groups[at] : NULL;
 }
 
 static void fill_use(struct ctl_row *row, const struct ctl_group_figures *use)

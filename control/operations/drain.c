@@ -357,8 +357,7 @@ bool ctl_drain_is_quiet(const struct ctl_drain *drain, const struct ctl_round *r
 
 void ctl_drain_fini(struct ctl_drain *drain)
 {
-	for (uint32_t i = 0; i < drain->stay_count; i++)
-		free(drain->stays[i].why);
+	free(drain->why);
 	free(drain->stays);
 	for (uint32_t i = 0; i < drain->attempt_count; i++)
 		free(drain->attempts[i].why);

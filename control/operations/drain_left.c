@@ -8,6 +8,8 @@
 #include "control/membership/report.h"
 #include "control/operations/operations.h"
 
+#include "consensus/base/search.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,33 +17,36 @@
 
 static bool stays(const struct ctl_drain *drain, qr_group group)
 {
-	for (uint32_t i = 0; i < drain->stay_count; i++) {
-		if (drain->stays[i].group == group)
-			return true;
-	}
-	return false;
+	uint32_t at = QR_BISECT(i, drain->stay_count, drain->stays[i] < group);
+
+	return at < drain->stay_count && drain->stays[at] == group;
 }
 
 void ctl_drain_leave(struct ctl_drain *drain, qr_group group, char *why)
 {
-	drain->stays = ctl_heap_resize(drain->stays, drain->stay_count + 1, sizeof(*drain->stays));
-	drain->stays[drain->stay_count++] = (struct ctl_stay){.group = group, .why = why};
+	uint32_t at = drain->stay_count++;
+
+	drain->stays = ctl_heap_resize(drain->stays, drain->stay_count, sizeof(*drain->stays));
+	for (; at > 0 && drain->stays[at - 1] > group; at--)
+		drain->stays[at] = drain->stays[at - 1];
+	drain->stays[at] = group;
+	if (drain->why != NULL) {
+		free(why);
+		return;
+	}
+	drain->example = group;
+	drain->why = why;
 }
 
 /* The first such reason is the one that is told. */
 void ctl_drain_fail(struct ctl_drain *drain, qr_group group, char *why)
 {
-	struct ctl_stay *last;
-	struct ctl_stay first;
-
-	ctl_drain_leave(drain, group, why);
-	if (drain->failed)
-		return;
+	if (!drain->failed) {
+		free(drain->why);
+		drain->why = NULL;
+	}
 	drain->failed = true;
-	first = drain->stays[0];
-	last = &drain->stays[drain->stay_count - 1];
-	drain->stays[0] = *last;
-	*last = first;
+	ctl_drain_leave(drain, group, why);
 }
 
 bool ctl_drain_is_left(const struct ctl_drain *drain, const struct ctl_round *round,
@@ -130,8 +135,7 @@ void ctl_drain_note_attempt(struct ctl_drain *drain, qr_group group, qr_nodes no
 	ctl_heap_set(&attempt->why, "%s", why);
 }
 
-struct ctl_drain_place ctl_drain_find_place(const struct ctl_drain *drain,
-					    const struct ctl_round *round,
+struct ctl_drain_place ctl_drain_find_place(const struct ctl_drain *drain, struct ctl_round *round,
 					    const struct ctl_member_view *view)
 {
 	const struct ctl_attempt *attempt = ctl_drain_attempt(drain, view->group);
@@ -149,7 +153,7 @@ struct ctl_drain_place ctl_drain_find_place(const struct ctl_drain *drain,
 /* ---- giving up, and the end ---- */
 
 /* Why a partition has not gone for so long. */
-static char *obstacle(const struct ctl_drain *drain, const struct ctl_round *round,
+static char *obstacle(const struct ctl_drain *drain, struct ctl_round *round,
 		      const struct ctl_member_view *view)
 {
 	const struct ctl_cluster *cluster = round->picture->cluster;
@@ -176,7 +180,7 @@ static char *obstacle(const struct ctl_drain *drain, const struct ctl_round *rou
 }
 
 /* What keeps a partition that is waited for; unlike at the end, a change of its members is fine. */
-static char *wait_text(const struct ctl_drain *drain, const struct ctl_round *round,
+static char *wait_text(const struct ctl_drain *drain, struct ctl_round *round,
 		       const struct ctl_member_view *view)
 {
 	char *name = ctl_health_group_name(round->picture->cluster, view->group);
@@ -192,7 +196,7 @@ static char *wait_text(const struct ctl_drain *drain, const struct ctl_round *ro
 	return text;
 }
 
-void ctl_drain_tell_wait(struct ctl_drain *drain, const struct ctl_round *round)
+void ctl_drain_tell_wait(struct ctl_drain *drain, struct ctl_round *round)
 {
 	qr_group unseen = ctl_drain_unseen(drain, round);
 
@@ -222,7 +226,7 @@ void ctl_drain_tell_wait(struct ctl_drain *drain, const struct ctl_round *round)
 	}
 }
 
-void ctl_drain_give_up(struct ctl_drain *drain, const struct ctl_round *round)
+void ctl_drain_give_up(struct ctl_drain *drain, struct ctl_round *round)
 {
 	qr_group unseen;
 
@@ -248,9 +252,9 @@ void ctl_drain_sum_up(struct ctl_drain *drain, const struct ctl_round *round)
 			     drain->node);
 		return;
 	}
-	name = ctl_health_group_name(round->picture->cluster, drain->stays[0].group);
+	name = ctl_health_group_name(round->picture->cluster, drain->example);
 	length = strlen(name);
-	why = drain->stays[0].why;
+	why = drain->why;
 	if (strncmp(why, name, length) == 0 && strncmp(why + length, ": ", 2) == 0)
 		why += length + 2; /* a change of members names its partition itself */
 	ctl_heap_set(&drain->text,

@@ -80,12 +80,16 @@ bool ctl_drain_concerns(const struct ctl_round *round, const struct ctl_member_v
 
 /* @param ret_away  nodes that could host something, and do not answer, or not all of their cores.
  */
-static struct ctl_placement survey(const struct ctl_round *round, const struct ctl_state *state,
+static struct ctl_placement survey(struct ctl_round *round, const struct ctl_state *state,
 				   qr_nodes *ret_away)
 {
 	const struct ctl_cluster *cluster = round->picture->cluster;
-	struct ctl_placement placement = ctl_placement_now(round->daemon->config, cluster, state);
+	struct ctl_placement placement;
 
+	if (round->load.cores == 0 || round->load_next != ctl_state_next(state))
+		round->load = ctl_placement_now(round->daemon->config, cluster, state);
+	round->load_next = ctl_state_next(state);
+	placement = round->load;
 	*ret_away = 0;
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		if (ctl_cluster_present(&cluster->members[i]) != cluster->members[i].endpoint.cores)
@@ -178,9 +182,8 @@ static qr_nodes sound_hosts(const struct ctl_cluster *cluster, qr_group group)
 	return sound;
 }
 
-struct ctl_drain_place ctl_drain_place(const struct ctl_round *round,
-				       const struct ctl_member_view *view, qr_node node,
-				       qr_nodes except)
+struct ctl_drain_place ctl_drain_place(struct ctl_round *round, const struct ctl_member_view *view,
+				       qr_node node, qr_nodes except)
 {
 	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
 	qr_nodes others = newcomers(state, view->group, node);

@@ -17,6 +17,7 @@
 #define LOOK_AGAIN (100 * MILLISECOND)	 /* while something runs */
 #define LOOK_AT_FILL (500 * MILLISECOND) /* also the lag that keeping up allows */
 #define LEADERS_AGAIN (2 * SECOND)	 /* a transfer shows by then */
+#define REST_STEPS 8			 /* an operation ends the rest after one of them */
 
 _Static_assert(CTL_CLUSTER_MADE_FIRST == CTL_STATE_GROUP_FIRST, "one range of numbers");
 
@@ -49,20 +50,17 @@ static void add_changes(void *context, struct ctl_cluster *cluster)
 			ctl_cluster_add_node(cluster, &endpoint);
 		}
 	}
-	for (uint32_t i = 0; i < ctl_state_log_count(state); i++) {
-		const struct ctl_state_log *log = ctl_state_log(state, i);
+	for (uint32_t i = 0; i < ctl_state_group_count(state); i++) {
+		const struct ctl_state_owner *owner = ctl_state_owner(state, i);
+		struct wire_partition partition = {
+			.group = owner->group,
+			.partition = owner->partition,
+			.replicas = owner->log->partitions[owner->partition].hosts,
+			.durability = (uint8_t)owner->log->settings.durability,
+		};
 
-		for (uint32_t p = 0; p < log->partition_count; p++) {
-			struct wire_partition partition = {
-				.group = log->partitions[p].group,
-				.partition = p,
-				.replicas = log->partitions[p].hosts,
-				.durability = (uint8_t)log->settings.durability,
-			};
-
-			memcpy(partition.name, log->name, sizeof(partition.name));
-			ctl_cluster_add(cluster, &partition);
-		}
+		memcpy(partition.name, owner->log->name, sizeof(partition.name));
+		ctl_cluster_add(cluster, &partition);
 	}
 	ctl_ledger_unlock(ledger);
 }
@@ -141,14 +139,23 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 	return round.filling ? LOOK_AT_FILL : LOOK_AGAIN;
 }
 
-/* Until it is time for another look, or another record was applied. */
-static void wait(struct ctl_driver *driver, qr_ns until)
+/*
+ * Wait until it is time for another look, or another record was applied. With many partitions, rest
+ * first, or each record would cost a picture of them all.
+ */
+static void wait(struct ctl_driver *driver, qr_ns until, qr_ns rest_ns)
 {
 	struct ctl_ledger *ledger = driver->daemon->ledger;
 	uint64_t applied = ctl_ledger_applied(ledger);
-	qr_ns now = ctl_clock_now();
+	qr_ns now;
 
-	if (now < until && ctl_ledger_wait(ledger, applied, until - now) == QR_OK)
+	for (unsigned i = 0; i < REST_STEPS && rest_ns >= SECOND / 4; i++) {
+		(void)ctl_thread_sleep(&driver->thread, rest_ns / REST_STEPS);
+		if (driver->hosts.count != 0 || read_work(ledger).runs)
+			break;
+	}
+	now = ctl_clock_now();
+	if (ctl_ledger_wait(ledger, applied, qr_later(until, now) - now) == QR_OK)
 		driver->idle = false;
 }
 
@@ -162,12 +169,14 @@ static void *run(void *context)
 			driver->idle ? ctl_watch_peek(watch) : ctl_watch_next(watch, SECOND);
 		qr_ns started = ctl_clock_now();
 		qr_ns pause = SECOND;
+		qr_ns rest_ns = 0;
 
 		if (picture != NULL) {
 			pause = advance(driver, picture);
+			rest_ns = ctl_watch_pause(picture);
 			ctl_watch_release(watch, picture);
 		}
-		wait(driver, started + pause);
+		wait(driver, started + pause, rest_ns);
 	}
 	return NULL;
 }

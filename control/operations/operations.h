@@ -11,6 +11,7 @@
 #define CTL_OPERATIONS_OPERATIONS_H
 
 #include "control/membership/change.h"
+#include "control/placement/placement.h"
 #include "control/runtime/daemon.h"
 
 #define CTL_STALL_TIMEOUT 30000000000ull /* an operation fails after this long without progress */
@@ -24,6 +25,9 @@ struct ctl_round {
 	bool evens_leaders; /* filled: a rebalance has only leaders left to move */
 	/* Replicas that drains have assigned to each node, and that the picture lacks. */
 	uint32_t arriving[QR_NODE_MAX + 1];
+	/* The nodes' load, which drains count once for each state; `cores` is 0 before that. */
+	struct ctl_placement load;
+	uint64_t load_next;
 };
 
 /** Whether the state still has a group: the picture may be older. task.c. Any thread. */
@@ -105,11 +109,10 @@ struct ctl_drain {
 	qr_ns progress;	 /* when something was under way last */
 	bool seen_clear; /* at the look before nothing was left */
 	uint32_t stay_count;
-	struct ctl_stay {
-		qr_group group;
-		char *why;
-	} * stays;
-	bool failed; /* one of them could have gone */
+	qr_group *stays;  /* ascending */
+	qr_group example; /* the first of them that failed, or else the first */
+	char *why;	  /* that one stays */
+	bool failed;	  /* one of them could have gone */
 	uint32_t attempt_count;
 	/* Partitions that somebody could not take: others are to. */
 	struct ctl_attempt {
@@ -142,17 +145,16 @@ void ctl_drain_note_attempt(struct ctl_drain *drain, qr_group group, qr_nodes no
 /** NULL: nobody has failed to take it. */
 const struct ctl_attempt *ctl_drain_attempt(const struct ctl_drain *drain, qr_group group);
 /** ctl_drain_place, without those that have failed; those that have failed elsewhere come last. */
-struct ctl_drain_place ctl_drain_find_place(const struct ctl_drain *drain,
-					    const struct ctl_round *round,
+struct ctl_drain_place ctl_drain_find_place(const struct ctl_drain *drain, struct ctl_round *round,
 					    const struct ctl_member_view *view);
 /** A partition stays, since nobody can take it. Takes over the text. */
 void ctl_drain_leave(struct ctl_drain *drain, qr_group group, char *why);
 /** Likewise, though it could have gone, or that is not known: the drain has failed. */
 void ctl_drain_fail(struct ctl_drain *drain, qr_group group, char *why);
 /** Nothing could be begun for too long: what is left stays. */
-void ctl_drain_give_up(struct ctl_drain *drain, const struct ctl_round *round);
+void ctl_drain_give_up(struct ctl_drain *drain, struct ctl_round *round);
 /** Say what it waits for, while nothing moves. */
-void ctl_drain_tell_wait(struct ctl_drain *drain, const struct ctl_round *round);
+void ctl_drain_tell_wait(struct ctl_drain *drain, struct ctl_round *round);
 /** Say how it ended. */
 void ctl_drain_sum_up(struct ctl_drain *drain, const struct ctl_round *round);
 
@@ -177,9 +179,8 @@ struct ctl_drain_place {
  * @param view    certain; else nothing is known of it.
  * @param except  nodes that are not to take it.
  */
-struct ctl_drain_place ctl_drain_place(const struct ctl_round *round,
-				       const struct ctl_member_view *view, qr_node node,
-				       qr_nodes except);
+struct ctl_drain_place ctl_drain_place(struct ctl_round *round, const struct ctl_member_view *view,
+				       qr_node node, qr_nodes except);
 /** Count a partition towards the load of the node that is to take it, for later placements. */
 void ctl_drain_reserve(struct ctl_round *round, const struct ctl_member_view *view, qr_node to);
 

@@ -10,7 +10,7 @@
 #include "control/state/state.h"
 
 #define CTL_PLACEMENT_CORES_MAX 16
-#define CTL_PLACEMENT_CORE_MAX 4096 /* partitions; a node that lacks the memory refuses them */
+#define CTL_PLACEMENT_CORE_MAX QR_PARTITIONS_MAX /* a node that lacks the memory refuses them */
 
 struct ctl_placement {
 	qr_nodes among;

@@ -22,7 +22,7 @@
 #define TRY_AGAIN SECOND
 #define FRESH SECOND	   /* so long a comparison holds */
 #define NEWER (2 * SECOND) /* for a picture, behind one that waits for a node that is away */
-#define PAGES_MAX 1024
+#define PAGES_MAX QR_PARTITIONS_MAX
 #define NO_LAYOUT UINT64_MAX /* the node does not run, or its release has no layout versions */
 
 struct ctl_reconciler {

@@ -44,12 +44,14 @@ struct ctl_state {
 	uint64_t skipped;
 	uint32_t later;
 	bool balance;
+	bool large; /* cluster.enlarge was applied */
 	qr_nodes draining;
 	qr_group group_next; /* the first that was not given out */
 	uint32_t group_count;
 	uint32_t log_count;
-	struct ctl_state_log *logs[CTL_STATE_GROUPS_MAX]; /* by name */
-	struct ctl_state_log *made[CTL_STATE_GROUPS_MAX]; /* the same, by their first groups */
+	struct ctl_state_log *logs[CTL_STATE_GROUPS_MAX];    /* by name */
+	struct ctl_state_log *made[CTL_STATE_GROUPS_MAX];    /* the same, by their first groups */
+	struct ctl_state_owner owners[CTL_STATE_GROUPS_MAX]; /* by group */
 	uint32_t node_count;
 	struct ctl_state_node nodes[QR_NODE_MAX]; /* ascending */
 	uint32_t invitation_count;
@@ -68,6 +70,11 @@ struct ctl_state {
 static inline bool ctl_state_is_seed(qr_group group)
 {
 	return group < CTL_STATE_GROUP_FIRST;
+}
+
+static inline uint32_t ctl_state_groups_max(const struct ctl_state *state)
+{
+	return state->large ? CTL_STATE_GROUPS_MAX : CTL_STATE_GROUPS_SMALL;
 }
 
 static inline qr_group ctl_state_last_group(const struct ctl_state_log *log)
@@ -148,6 +155,7 @@ void ctl_state_node_set(struct ctl_state *state, const struct ctl_state_node *no
 
 /* ---- logs.c ---- */
 
+void ctl_state_enlarge(struct request *request);
 void ctl_state_log_create(struct request *request);
 void ctl_state_log_adopt(struct request *request);
 void ctl_state_log_seed(struct request *request);

@@ -92,7 +92,7 @@ static const char *check_logs(const struct ctl_state *state)
 			return "a group that was not given out belongs to no log";
 		groups += log->partition_count;
 	}
-	if (groups != state->group_count || groups > CTL_STATE_GROUPS_MAX)
+	if (groups != state->group_count || groups > ctl_state_groups_max(state))
 		return "the partitions are counted, and not too many";
 	return NULL;
 }

@@ -62,29 +62,26 @@ const struct ctl_state_log *ctl_state_find_log(const struct ctl_state *state, co
 	return find(state, name);
 }
 
-/* The number of logs whose groups begin at or below `group`. */
-static uint32_t made_up_to(const struct ctl_state *state, qr_group group)
+uint32_t ctl_state_group_count(const struct ctl_state *state)
 {
-	return QR_BISECT(i, state->log_count, state->made[i]->partitions[0].group <= group);
+	return state->group_count;
+}
+
+const struct ctl_state_owner *ctl_state_owner(const struct ctl_state *state, uint32_t position)
+{
+	QR_ASSERT(position < state->group_count);
+	return &state->owners[position];
 }
 
 static struct ctl_state_group *find_group(const struct ctl_state *state, qr_group group,
 					  const struct ctl_state_log **ret_log)
 {
-	/* Only an added partition is not in the first log that this tries. */
-	for (uint32_t i = made_up_to(state, group); i-- > 0;) {
-		struct ctl_state_log *log = state->made[i];
-		uint32_t at;
+	uint32_t at = QR_SEARCH(state->owners, state->group_count, group, group);
 
-		if (ctl_state_last_group(log) < group)
-			continue;
-		at = QR_SEARCH(log->partitions, log->partition_count, group, group);
-		if (log->partitions[at].group == group) {
-			*ret_log = log;
-			return &log->partitions[at];
-		}
-	}
-	return NULL;
+	if (at == state->group_count || state->owners[at].group != group)
+		return NULL;
+	*ret_log = state->owners[at].log;
+	return &state->owners[at].log->partitions[state->owners[at].partition];
 }
 
 const struct ctl_state_log *ctl_state_find_group(const struct ctl_state *state, qr_group group,
@@ -151,7 +148,12 @@ void ctl_state_log_add(struct ctl_state *state, struct ctl_state_log *log)
 	uint32_t place = place_of(state, log->name);
 	uint32_t last = state->log_count;
 
-	QR_ASSERT(state->log_count < CTL_STATE_GROUPS_MAX);
+	QR_ASSERT(log->partition_count <= CTL_STATE_GROUPS_MAX - state->group_count);
+	for (uint32_t p = log->partition_count, old = state->group_count; p-- > 0;) {
+		for (; old > 0 && state->owners[old - 1].group > log->partitions[p].group; old--)
+			state->owners[old + p] = state->owners[old - 1];
+		state->owners[old + p] = (struct ctl_state_owner){log->partitions[p].group, p, log};
+	}
 	memmove(state->logs + place + 1, state->logs + place,
 		(state->log_count - place) * sizeof(struct ctl_state_log *));
 	state->logs[place] = log;
@@ -177,6 +179,10 @@ static void take_out(struct ctl_state_log **logs, uint32_t count, const struct c
 
 static void remove_log(struct ctl_state *state, struct ctl_state_log *log)
 {
+	for (uint32_t i = 0, kept = 0; i < state->group_count; i++) {
+		if (state->owners[i].log != log)
+			state->owners[kept++] = state->owners[i];
+	}
 	take_out(state->logs, state->log_count, log);
 	take_out(state->made, state->log_count, log);
 	state->log_count--;
@@ -218,9 +224,20 @@ static bool name_is_free(const struct request *request, const char *name)
 	return true;
 }
 
+void ctl_state_enlarge(struct request *request)
+{
+	request->state->large = true;
+}
+
+void ctl_state_assume_large(struct ctl_state *copy)
+{
+	copy->large = true;
+}
+
 uint32_t ctl_state_room(const struct ctl_state *state)
 {
-	uint32_t max = ctl_state_version(state) == 1 ? STATE_GROUPS_MAX_1 : CTL_STATE_GROUPS_MAX;
+	uint32_t max =
+		ctl_state_version(state) == 1 ? STATE_GROUPS_MAX_1 : ctl_state_groups_max(state);
 
 	return max - state->group_count;
 }
@@ -234,11 +251,11 @@ static bool has_room(const struct request *request, size_t partitions, uint64_t 
 {
 	const struct ctl_state *state = request->state;
 
-	if (partitions == 0 || partitions > CTL_STATE_GROUPS_MAX) {
+	if (partitions == 0 || partitions > CTL_STATE_GROUPS_SMALL) {
 		return ctl_state_refuse(request->outcome, "bad-argument",
 					"a log has 1 to %d partitions, not %zu: correct "
 					"'partitions' and 'placement'",
-					CTL_STATE_GROUPS_MAX, partitions);
+					CTL_STATE_GROUPS_SMALL, partitions);
 	}
 	if (partitions > room) {
 		return ctl_state_refuse(
@@ -372,7 +389,7 @@ static struct ctl_state_log *extend(const struct request *request, struct ctl_st
 	struct ctl_state_log *log;
 
 	if (!has_room(request, count - from, first,
-		      CTL_STATE_GROUPS_MAX - request->state->group_count) ||
+		      ctl_state_groups_max(request->state) - request->state->group_count) ||
 	    !ctl_state_check_no_member_change(request, old->name))
 		return NULL;
 	log = ctl_state_log_take(count);
@@ -498,7 +515,8 @@ void ctl_state_log_seed(struct request *request)
 			"it");
 		return;
 	}
-	log = make(request, name, first, CTL_STATE_GROUPS_MAX - request->state->group_count);
+	log = make(request, name, first,
+		   ctl_state_groups_max(request->state) - request->state->group_count);
 	if (log != NULL)
 		log->settings = qr_settings_unset(log->settings, first);
 }

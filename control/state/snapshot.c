@@ -14,10 +14,15 @@
 
 #define STATE(kind, name, ...) CTL_FIELD(kind, #name, struct ctl_state, name, ##__VA_ARGS__)
 static const struct ctl_field state_fields[] = {
-	STATE(WHOLE, next),	  STATE(WHOLE, last),
-	STATE(WHOLE, skipped),	  STATE(WHOLE, later),
-	STATE(FLAG, balance),	  STATE(NODES, draining, .none = true),
-	STATE(WHOLE, group_next), {0}};
+	STATE(WHOLE, next),
+	STATE(WHOLE, last),
+	STATE(WHOLE, skipped),
+	STATE(WHOLE, later),
+	STATE(FLAG, balance),
+	STATE(NODES, draining, .none = true),
+	STATE(WHOLE, group_next),
+	CTL_FIELD(FLAG, "large", struct ctl_state, large, .optional = true),
+	{0}};
 
 #define NODE(kind, name, member, ...)                                                              \
 	CTL_FIELD(kind, name, struct ctl_state_node, member, ##__VA_ARGS__)
@@ -322,6 +327,8 @@ int ctl_state_version(const struct ctl_state *state)
 		state->log_count != 0 && ctl_state_is_seed(state->made[0]->partitions[0].group);
 	int of_identity = ctl_identity_version(state->identity);
 
+	if (state->large)
+		return CTL_STATE_VERSION_LARGE;
 	if (find_advertised(state, 0) != NULL || of_identity == 5 || has_grown_log(state) ||
 	    state->invitation_count != 0 || has_rebalance(state))
 		return 5;
@@ -349,6 +356,8 @@ json_t *ctl_state_save(const struct ctl_state *state)
 				version = qr_settings[row].version;
 		}
 	}
+	if (state->large)
+		ctl_json_set(saved, "large", json_true());
 	ctl_json_set(saved, "v", json_integer(version));
 	for (size_t i = 0; i < LIST_COUNT; i++) {
 		json_t *list = json_array();

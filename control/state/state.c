@@ -67,6 +67,7 @@ static const struct type types[] = {
 	 {"partitions", "nodes", "old"},
 	 5},
 	{"log.grow", ctl_state_log_grow, {"name", "partitions", "placement"}, {"group"}, 5},
+	{"cluster.enlarge", ctl_state_enlarge, {NULL}, {NULL}, CTL_STATE_VERSION_LARGE},
 	{"node.remove", ctl_state_node_remove, {"node"}, {NULL}, 2},
 	{"audit.create", ctl_state_log_create, {"name", "placement"}, {"partitions", "group"}, 3},
 	{"audit.adopt", ctl_state_log_adopt, {"name", "group", "placement"}, {"hosts"}, 3},
@@ -218,7 +219,7 @@ static uint32_t request_of(const struct request *request, const struct type *typ
 {
 	const char *about =
 		type == &identity_type ? ctl_identity_about(request->type) : type->needs[0];
-	const json_t *subject = json_object_get(request->args, about);
+	const json_t *subject = about != NULL ? json_object_get(request->args, about) : NULL;
 	char *text = subject != NULL
 			     ? json_dumps(subject, JSON_ENCODE_ANY | JSON_COMPACT | JSON_SORT_KEYS)
 			     : ctl_heap_print("%s", "");

@@ -23,16 +23,18 @@
 
 #include <jansson.h>
 
-/* 5, or the highest version of a setting: a union is as large as its largest member. */
+/* 6, or the highest version of a setting: a union is as large as its largest member. */
 #define CTL_STATE_VERSION                                                                          \
 	((int)sizeof(union {                                                                       \
-		char records[5];                                                                   \
+		char records[6];                                                                   \
 		QR_LOG_SETTINGS(CTL_SINCE, CTL_SINCE, CTL_SINCE)                                   \
 	}))
 #define CTL_SINCE(name, kind, words, max, version, ...) char name[version];
+#define CTL_STATE_VERSION_LARGE 6		/* knows cluster.enlarge */
 #define CTL_STATE_RECORD_MAX ((size_t)64 << 10) /* bytes */
-#define CTL_STATE_GROUPS_MAX 4096		/* partitions of all logs that are known here */
-#define CTL_STATE_GROWN_MAX 1024 /* partitions of a log that grows: what clients handle */
+#define CTL_STATE_GROUPS_MAX QR_PARTITIONS_MAX	/* of all logs, after cluster.enlarge */
+#define CTL_STATE_GROUPS_SMALL 4096		/* before that record, and of one log */
+#define CTL_STATE_GROWN_MAX 1024 /* partitions of a new or grown log: what clients handle */
 #define CTL_STATE_GROUP_FIRST QR_CREATED_FIRST
 #define CTL_STATE_OPERATIONS_MAX 1024 /* kept; the oldest that has ended goes for a new one */
 #define CTL_STATE_OUTCOMES_MAX 1024   /* remembered by id */
@@ -125,6 +127,13 @@ struct ctl_outcome {
 	const json_t *values;
 };
 
+/** The log and the partition of a group. */
+struct ctl_state_owner {
+	qr_group group;
+	uint32_t partition;
+	struct ctl_state_log *log;
+};
+
 struct ctl_state;
 
 /** Whether a request can be named so: 1 to 64 printable characters of ASCII. NULL cannot. */
@@ -137,6 +146,11 @@ int ctl_state_version_of(const char *type, const json_t *args);
  * it, and its limits hold, as long as it has to know no more.
  */
 int ctl_state_version(const struct ctl_state *state);
+/** The number of partitions of all logs, and each by its position in the order of groups. */
+uint32_t ctl_state_group_count(const struct ctl_state *state);
+const struct ctl_state_owner *ctl_state_owner(const struct ctl_state *state, uint32_t position);
+/** For a rehearsal on a copy, because a real request appends cluster.enlarge if it needs to. */
+void ctl_state_assume_large(struct ctl_state *copy);
 /** Partitions that can still be made. */
 uint32_t ctl_state_room(const struct ctl_state *state);
 

@@ -30,6 +30,7 @@
 
 struct ctl_watch {
 	qr_nodes old; /* nodes stay old while they do not answer; only take_picture uses this */
+	qr_nodes upgraded;		  /* likewise */
 	uint32_t missed[QR_NODE_MAX + 1]; /* pictures in a row, by node; likewise */
 	struct ctl_cluster *configured;	  /* what the configuration says: each picture begins so */
 	pthread_mutex_t more_lock;	  /* over the two behind it, and while they are called */
@@ -69,12 +70,17 @@ static void destroy_picture(struct ctl_picture *picture)
 	free(picture);
 }
 
-static void count_silence(struct ctl_watch *watch, struct ctl_picture *picture)
+static void note_answers(struct ctl_watch *watch, struct ctl_picture *picture)
 {
 	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
 		const struct ctl_member *member = &picture->cluster->members[i];
 		uint32_t *missed = &watch->missed[member->endpoint.node];
 
+		if (member->has_health) {
+			watch->upgraded &= ~qr_nodes_of(member->endpoint.node);
+			if (member->health.has_upkeep_fields)
+				watch->upgraded |= qr_nodes_of(member->endpoint.node);
+		}
 		if (ctl_cluster_present(member) != 0) {
 			*missed = 0;
 		} else if (!member->cores[0].refused && *missed < DOUBTFUL_MAX) {
@@ -130,7 +136,8 @@ static struct ctl_picture *take_picture(struct ctl_watch *watch, uint64_t number
 		return NULL;
 	}
 	watch->old = ctl_rules_old_nodes(picture->cluster);
-	count_silence(watch, picture);
+	note_answers(watch, picture);
+	picture->upgraded = watch->upgraded;
 	take_time(picture->cluster);
 	picture->taken_ms = ctl_clock_wall_ms();
 	ctl_health_problems(picture->cluster, &picture->problems);
@@ -181,7 +188,7 @@ void ctl_watch_release(struct ctl_watch *watch, const struct ctl_picture *pictur
 static const struct ctl_picture *await_picture(struct ctl_watch *watch, uint64_t number,
 					       qr_ns timeout)
 {
-	qr_ns until = ctl_clock_now() + timeout;
+	qr_ns until = ctl_clock_now() + timeout + ctl_watch_pause(watch->newest);
 
 	while (watch->newest->number < number &&
 	       ctl_clock_await(&watch->thread.changed, &watch->thread.lock, until))
@@ -193,7 +200,8 @@ static const struct ctl_picture *await_picture(struct ctl_watch *watch, uint64_t
 static qr_ns interval(const struct ctl_watch *watch, bool attended)
 {
 	qr_ns each = attended ? PER_PARTITION : UNATTENDED_PER_PARTITION;
-	qr_ns max = attended ? INTERVAL_MAX : UNATTENDED_MAX;
+	qr_ns max =
+		attended ? qr_later(INTERVAL_MAX, ctl_watch_pause(watch->newest)) : UNATTENDED_MAX;
 	qr_ns wanted = INTERVAL + watch->newest->cluster->partition_count * each;
 
 	return wanted < max ? wanted : max;

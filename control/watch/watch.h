@@ -1,7 +1,7 @@
 /*
  * What the cluster looks like: a thread asks every core of every node, and makes a picture of it
  * that never changes afterwards. It does so twice a second; with thousands of partitions every
- * three seconds, and every 25 while nobody takes a picture.
+ * 3 to 16 seconds, and every 25 while nobody takes a picture.
  */
 #ifndef CTL_WATCH_WATCH_H
 #define CTL_WATCH_WATCH_H
@@ -19,8 +19,15 @@ struct ctl_picture {
 	struct ctl_findings warnings;
 	struct ctl_member_views members; /* of all groups */
 	bool is_doubtful; /* a node has only just fallen silent, and may be slow rather than gone */
+	qr_nodes upgraded;   /* the nodes that ran a release after 0.3.0 when they last answered */
 	uint32_t references; /* the watch's */
 };
+
+/** The pause after routine work on all partitions, which keeps that work a small load. */
+static inline qr_ns ctl_watch_pause(const struct ctl_picture *picture)
+{
+	return picture->cluster->partition_count * (qr_ns)500000;
+}
 
 struct ctl_watch;
 
@@ -48,7 +55,7 @@ const struct ctl_picture *ctl_watch_peek(struct ctl_watch *watch);
 void ctl_watch_release(struct ctl_watch *watch, const struct ctl_picture *picture);
 /**
  * The first picture that was begun after this call, which does not wait for its turn; NULL after
- * `timeout`. To be released. Any thread.
+ * `timeout` plus ctl_watch_pause. To be released. Any thread.
  */
 const struct ctl_picture *ctl_watch_next(struct ctl_watch *watch, qr_ns timeout);
 /**

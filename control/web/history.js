@@ -67,6 +67,7 @@ const SENTENCES = {
 	'node.resume': args => `node ${args.node} is back in service`,
 	'member.change': change,
 	'member.rebalance': change,
+	'cluster.enlarge': () => 'the cluster may have up to 32,768 partitions',
 	'cluster.rebalance': rebalance,
 	'operation.step': args => `operation ${args.operation}: ${[stageOf(args).amount, stageOf(args).where].filter(Boolean).join(', ')}`,
 	'operation.end': args => `operation ${args.operation} ${args.result}${args.text ? `: ${args.text}` : ''}`,

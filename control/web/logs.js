@@ -11,6 +11,7 @@ import {engineOf, isOwn, isPlain, survival} from './quorum.js';
 import {bytes, count, list, many, size, span, whole} from './units.js';
 
 const BEHIND_BYTES = 2 ** 20; // less is under way all the time, and no hindrance
+const LOGS_MAX = 200; // shown: the search finds the others
 const WORDS = {leader: 'leads', follower: 'follows', learner: 'learns', standby: 'waits'};
 
 function retention(log) {
@@ -186,7 +187,8 @@ export function logHead({nodes}) {
 
 /** @param view  {status, partitions, logs, pace}; `search` may be empty. */
 export function logRows(view, search) {
-	const rows = arrange(view.partitions, search).flatMap(log => {
+	const logs = arrange(view.partitions, search);
+	const rows = logs.slice(0, LOGS_MAX).flatMap(log => {
 		const fold = log.folds && foldOf(log.siblings, view, log.open);
 
 		return [fold && kept(`log-${fold.name}`, JSON.stringify(fold), () => makeRow(fold)),
@@ -197,5 +199,7 @@ export function logRows(view, search) {
 			})];
 	});
 
+	if (logs.length > LOGS_MAX)
+		rows.push(h('tr', {}, h('td', {class: 'empty', colspan: 99}, `Search to see ${many(logs.length - LOGS_MAX, 'more log')}.`)));
 	return rows.length || !search ? rows : h('tr', {}, h('td', {class: 'empty', colspan: 99}, `No log is called ‘${search}’.`));
 }

@@ -18,7 +18,7 @@ import * as services from './services.js';
 import {cores, picker, time} from './time.js';
 import * as transactions from './transactions.js';
 import {clock} from './units.js';
-import {discs, exposure, findings, OLD_S, verdict} from './verdict.js';
+import {discs, exposure, findings, isOld, pauseMs, verdict} from './verdict.js';
 
 const EVERY_MS = 1000;
 const HIDDEN_MS = 5000; // between looks when nobody sees them
@@ -97,7 +97,7 @@ function showTop(status) {
 /* Whether it is well, and whether that is news: also while an answer is awaited. */
 function showState() {
 	view.age_s = (performance.now() - fresh_at) / 1000;
-	document.body.classList.toggle('old', view.problem !== null || view.age_s > OLD_S);
+	document.body.classList.toggle('old', view.problem !== null || isOld(view));
 	if (view.status || view.problem)
 		fill(byId('verdict'), verdict(view));
 	if (view.status) {
@@ -120,7 +120,7 @@ function show() {
 	showState();
 	if (!status)
 		return;
-	charts.note(view.problem || view.age_s > OLD_S ? null : view.pace.total(view.partitions));
+	charts.note(view.problem || isOld(view) ? null : view.pace.total(view.partitions));
 	if (document.hidden)
 		return; // the title in its tab says whether to look
 	const core = cores(status, view.pace, chosen_core);
@@ -159,7 +159,7 @@ async function watch() {
 			following = true;
 			followEvents(view.status.control);
 		}
-		const every_ms = document.hidden ? HIDDEN_MS : EVERY_MS;
+		const every_ms = Math.max(document.hidden ? HIDDEN_MS : EVERY_MS, pauseMs(view));
 
 		await new Promise(done => {
 			wake = done;

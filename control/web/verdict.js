@@ -7,7 +7,11 @@ import {isOwn} from './quorum.js';
 import {either, list, many, naming, sentence, span} from './units.js';
 
 const FINDINGS = 8; // of a kind; a node that is away takes hundreds of partitions with it
-export const OLD_S = 5; // the daemon looks at the nodes every three seconds at least, the page at the daemon every second
+const OLD_S = 5; // the daemon looks at the nodes every three seconds at least, the page at the daemon every second
+
+/* With many thousand partitions, both pause for half a millisecond for each. */
+export const pauseMs = ({partitions}) => partitions.length / 2;
+export const isOld = view => view.age_s > Math.max(OLD_S, 3 * pauseMs(view) / 1000);
 
 /* What else may fail, as the partition that has least to spare says. */
 function endurance(partitions) {
@@ -64,13 +68,13 @@ function silence({problem, status, age_s}) {
 
 /** @param view  {status, partitions, problem, age_s, checks} */
 export function verdict(view) {
-	const {status, partitions, age_s, checks} = view;
+	const {status, partitions, checks} = view;
 
 	if (view.problem)
 		return silence(view);
 	const logs = partitions.filter(p => !isOwn(p.log));
 	const idle = logs.filter(p => p.leader === null);
-	const warnings = status.warnings.length + checks.length + (age_s > OLD_S);
+	const warnings = status.warnings.length + checks.length + isOld(view);
 
 	if (idle.length)
 		return [heading('bad', `${many(idle.length, 'partition')} cannot be appended to`),
@@ -85,9 +89,9 @@ export function verdict(view) {
 }
 
 /** What is wrong, each with what to do about it. */
-export function findings({status, problem, age_s, checks}) {
+export function findings({status, problem, age_s, checks, partitions}) {
 	return problem ? [] : [
-		age_s > OLD_S && h('li', {class: 'warn'}, `The figures are ${span(age_s)} old: nothing newer has arrived. `,
+		isOld({age_s, partitions}) && h('li', {class: 'warn'}, `The figures are ${span(age_s)} old: nothing newer has arrived. `,
 				   h('b', {}, 'If this persists, see what quorate-controld printed.')),
 		several(status.problems, 'bad'),
 		checks.map(text => finding(text, 'warn')),

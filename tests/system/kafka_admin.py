@@ -130,7 +130,7 @@ def placement(site):
 def many_topics(site):
   """The topics of one request are spread evenly and usable at once, and one that is too large fails alone"""
   names = [f"many-{number}" for number in range(60)]
-  errors = [row[0] for row in create(site, new_topic("huge", 4096), *(new_topic(name, replicas=1) for name in names))]
+  errors = [row[0] for row in create(site, new_topic("huge", 1025), *(new_topic(name, replicas=1) for name in names))]
   check(errors[0] != 0 and not any(errors[1:]), f"the errors {errors}")
   hosts = [replicas_of(site, name)[0][0] for name in names]
   check(all(hosts.count(node) >= 18 for node in site.nodes.nodes), f"the hosts {hosts}")

@@ -39,33 +39,23 @@ static qr_nodes members_of(const struct ctl_cluster *cluster,
 	return members == NULL ? partition->replicas : qr_configuration_members(members);
 }
 
-static bool is_first_of_log(const struct ctl_cluster *cluster, uint32_t partition)
-{
-	for (uint32_t i = 0; i < partition; i++) {
-		if (strcmp(cluster->partitions[i].name, cluster->partitions[partition].name) == 0)
-			return false;
-	}
-	return true;
-}
-
 /* ---- all logs ---- */
 
 /* What a log holds is known when somebody answers for each of its partitions. */
-static json_t *log_row(const struct ctl_cluster *cluster, uint32_t first)
+static json_t *log_row(const struct ctl_cluster *cluster, const json_t *positions)
 {
-	const struct wire_partition *log = &cluster->partitions[first];
-	json_int_t partitions = 0;
+	const struct wire_partition *log =
+		&cluster->partitions[json_integer_value(json_array_get(positions, 0))];
+	json_int_t partitions = (json_int_t)json_array_size(positions);
 	json_int_t records = 0;
 	json_int_t bytes = 0;
 	qr_nodes nodes = 0;
 	bool known = true;
 
-	for (uint32_t i = first; i < cluster->partition_count; i++) {
+	for (size_t p = 0; p < json_array_size(positions); p++) {
+		json_int_t i = json_integer_value(json_array_get(positions, p));
 		const struct ctl_replica *replica;
 
-		if (strcmp(cluster->partitions[i].name, log->name) != 0)
-			continue;
-		partitions++;
 		nodes |= members_of(cluster, &cluster->partitions[i]);
 		replica = best_replica(cluster, cluster->partitions[i].group);
 		if (replica == NULL) {
@@ -95,15 +85,26 @@ static enum ctl_exit list(struct ctl_arguments *arguments)
 	};
 	enum ctl_exit result = ctl_options_look(arguments->options);
 	const struct ctl_cluster *cluster = arguments->options->cluster;
+	json_t *positions;
+	const char *name;
+	json_t *logs;
 	json_t *rows;
 
 	if (result != CTL_EXIT_OK && !arguments->options->is_barred) /* then it has the names */
 		return result;
 	rows = json_array();
+	logs = json_object(); /* it keeps the order of its keys */
 	for (uint32_t i = 0; i < cluster->partition_count; i++) {
-		if (is_first_of_log(cluster, i))
-			(void)json_array_append_new(rows, log_row(cluster, i));
+		name = cluster->partitions[i].name;
+		if (json_object_get(logs, name) == NULL)
+			ctl_json_set(logs, name, json_array());
+		ctl_json_append(json_object_get(logs, name), json_integer(i));
 	}
+	json_object_foreach(logs, name, positions)
+	{
+		ctl_json_append(rows, log_row(cluster, positions));
+	}
+	json_decref(logs);
 	ctl_rows_print(columns, rows, arguments->options);
 	if (!arguments->options->is_barred)
 		ctl_options_tell_gaps(cluster);

@@ -221,19 +221,29 @@ static void print_groups(const struct ctl_cluster *cluster, FILE *stream, unsign
 	json_t *rows = json_array();
 	uint32_t count = ctl_cluster_count_groups(cluster);
 	uint32_t hidden = 0;
+	uint32_t listed = 0;
 
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		qr_group group = cluster->replicas[i].group.group;
+	/* Of many groups, a first pass takes those without a leader. */
+	for (unsigned pass = 0; pass < 2; pass++) {
+		for (uint32_t i = 0; i < cluster->replica_count; i++) {
+			qr_group group = cluster->replicas[i].group.group;
 
-		if (!ctl_cluster_begins_group(cluster, i))
-			continue;
-		if (count > GROUPS_SHOWN && is_well(cluster, group)) {
-			hidden++;
-		} else {
-			add_group(rows, cluster, group, columns);
+			if (!ctl_cluster_begins_group(cluster, i) ||
+			    pass != (count > GROUPS_SHOWN &&
+				     ctl_cluster_leader(cluster, group) != NULL))
+				continue;
+			if (count > GROUPS_SHOWN && is_well(cluster, group)) {
+				hidden++;
+			} else if (listed++ < GROUPS_SHOWN) {
+				add_group(rows, cluster, group, columns);
+			}
 		}
 	}
 	(void)print_more(columns, rows, stream, cells);
+	if (listed > GROUPS_SHOWN) {
+		fprintf(stream, "and %u more unhealthy: 'quorate status -o json' has them all\n",
+			listed - GROUPS_SHOWN);
+	}
 	if (hidden != 0) {
 		fprintf(stream,
 			"\n"
@@ -259,8 +269,14 @@ static void print_rules(const struct ctl_cluster *cluster, FILE *stream, unsigne
 	json_t *rows = json_array();
 
 	for (uint32_t i = 0; i < cluster->partition_count; i++) {
-		json_t *row = ctl_rules_of_group(cluster, cluster->partitions[i].group);
+		qr_group group = cluster->partitions[i].group;
+		const struct qr_configuration *members = ctl_cluster_members(cluster, group);
+		json_t *row;
 
+		if (members == NULL || (qr_rules_are_default(&members->rules) &&
+					ctl_rules_dissenters(cluster, group) == 0))
+			continue;
+		row = ctl_rules_of_group(cluster, group);
 		if (!ctl_rules_are_plain(row)) {
 			ctl_json_set(row, "log", ctl_json_string(cluster->partitions[i].name));
 			if (!json_equal(row, json_array_get(rows, json_array_size(rows) - 1)))

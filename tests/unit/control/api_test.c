@@ -172,9 +172,18 @@ static void users_cannot_take_the_last_partitions(void **state)
 		made += count;
 	}
 	assert_true(made > 4080);
+	atomic_store(&fake.watch.old, qr_nodes_of(2));
 	expect_problem("POST /v1/logs", "{\"log\": \"more\"}", 409, "too-many-partitions");
 	json_decref(ask(200, "POST /v1/logs?dry_run=1", JSON,
 			"{\"log\": \"kafka.transactions\", \"partitions\": 4}"));
+	atomic_store(&fake.watch.old, 0);
+	expect_problem("POST /v1/logs", "{\"log\": \"more\", \"partitions\": 1025}", 400,
+		       "bad-argument");
+	json_decref(ask(200, "POST /v1/logs?dry_run=1", JSON,
+			"{\"log\": \"more\", \"partitions\": 99}"));
+	assert_true(ctl_state_version(fake.ledger.state) < CTL_STATE_VERSION_LARGE);
+	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"more\", \"partitions\": 99}"));
+	assert_int_equal(ctl_state_version(fake.ledger.state), CTL_STATE_VERSION_LARGE);
 }
 
 /* One partition on each of the nodes. */

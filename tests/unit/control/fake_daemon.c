@@ -311,7 +311,7 @@ struct seen {
 
 /* All partitions, of the file and of the state. */
 static uint32_t list(const struct ctl_watch *watch, const struct ctl_state *state,
-		     struct seen seen[CTL_STATE_GROUPS_MAX])
+		     struct seen seen[2 * CTL_STATE_GROUPS_SMALL])
 {
 	uint32_t count = 0;
 
@@ -332,7 +332,7 @@ static uint32_t list(const struct ctl_watch *watch, const struct ctl_state *stat
 
 static void see(struct ctl_watch *watch, struct ctl_picture *picture)
 {
-	struct seen *seen = ctl_heap_take((size_t)2 * CTL_STATE_GROUPS_MAX, sizeof(*seen));
+	struct seen *seen = ctl_heap_take((size_t)2 * CTL_STATE_GROUPS_SMALL, sizeof(*seen));
 	const struct qr_configuration control = {.voters = 0x0e};
 	struct ctl_cluster *cluster = picture->cluster;
 	qr_nodes up = 0x1e & ~atomic_load(&watch->away);
@@ -365,6 +365,8 @@ static void see(struct ctl_watch *watch, struct ctl_picture *picture)
 		add_partition(cluster, seen[i].name, seen[i].number, &seen[i].group);
 		add_replicas(cluster, seen[i].group.group, &members, up);
 	}
+	for (uint32_t i = 0; i < cluster->replica_count; i++)
+		cluster->members[cluster->replicas[i].node - 1].cores[0].status.total++;
 	for (uint32_t i = 0; i < count; i++) /* the replicas stay where they are now */
 		see_view(cluster, &seen[i].group, up, &picture->members.views[i]);
 	ctl_ledger_unlock(watch->ledger);
@@ -380,6 +382,7 @@ const struct ctl_picture *ctl_watch_take(struct ctl_watch *watch)
 	picture->cluster = ctl_cluster_create();
 	memcpy(picture->cluster->name, "demo", 5);
 	see(watch, picture);
+	picture->upgraded = ~atomic_load(&watch->old);
 	ctl_health_problems(picture->cluster, &picture->problems);
 	ctl_health_warnings(picture->cluster, &picture->warnings);
 	atomic_fetch_add(&watch->taken, 1);

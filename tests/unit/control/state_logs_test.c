@@ -386,7 +386,7 @@ static void there_are_as_many_partitions_as_a_cluster_takes(void **state)
 	/* Daemons that know the later version take more. */
 	assert_true(records_apply(&records, "log.seed", "'name':'f','placement':[[1]],'group':1")
 			    .accepted);
-	assert_int_equal(ctl_state_room(records.state), CTL_STATE_GROUPS_MAX - FIRST_VERSION - 1);
+	assert_int_equal(ctl_state_room(records.state), CTL_STATE_GROUPS_SMALL - FIRST_VERSION - 1);
 	assert_true(records_apply(&records, "log.create", "'name':'c','placement':[%s]", placement)
 			    .accepted);
 	records_restart(&records);
@@ -403,6 +403,13 @@ static void every_partition_can_be_a_log_of_its_own(void **state)
 		struct ctl_outcome outcome;
 		char text[256];
 
+		if (i == CTL_STATE_GROUPS_SMALL) { /* older daemons have refused such records */
+			expect_refused(records_apply(&records, "log.create",
+						     "'name':'b','placement':[[1]]"),
+				       "too-many-partitions", "exceed the limit of 4096");
+			assert_true(records_apply(&records, "cluster.enlarge", " ").accepted);
+			records_restart(&records);
+		}
 		(void)snprintf(text, sizeof(text),
 			       "{\"v\":1,\"type\":\"log.create\",\"id\":\"%u\",\"by\":\"ann\","
 			       "\"at_ms\":1,\"args\":{\"name\":\"a%u\",\"placement\":[[1]]}}",
@@ -412,7 +419,7 @@ static void every_partition_can_be_a_log_of_its_own(void **state)
 		assert_true(outcome.accepted);
 	}
 	expect_refused(records_apply(&records, "log.create", "'name':'b','placement':[[1]]"),
-		       "too-many-partitions", "exceed the limit of 4096");
+		       "too-many-partitions", "exceed the limit of 32768");
 	records_restart(&records);
 	assert_int_equal(ctl_state_log_count(records.state), CTL_STATE_GROUPS_MAX);
 }
