@@ -19,15 +19,13 @@ void dp_idler_init(struct dp_idler *idler, enum dp_idle policy, bool isolated, q
 	};
 }
 
-bool dp_idler_busy(struct dp_idler *idler, qr_ns now_ns, bool awaits_disk)
+bool dp_idler_busy(struct dp_idler *idler, qr_ns now_ns)
 {
 	if (idler->is_woken && now_ns - idler->busy_at_ns >= DP_IDLE_LONE_NS) {
 		idler->lone_left = DP_IDLE_LONE_TURNS;
 	} else if (idler->lone_left != 0) {
 		idler->lone_left--;
 	}
-	if (awaits_disk)
-		idler->lone_left = 0;
 	idler->busy_at_ns = now_ns;
 	if (idler->isolated || now_ns - idler->yielded_at_ns < DP_IDLE_BUSY_NS)
 		return false;

@@ -11,8 +11,8 @@
  *             times a second, not a million.
  *             Where whatever comes wakes the thread (`is_woken`) it sleeps for as long as it may,
  *             DP_IDLE_WOKEN_MAX_NS at most, since ports have timers of their own.
- *             It also does so at once after lone work, such as signs of life: the first few turns
- *             that end a sleep of that kind after DP_IDLE_LONE_NS, unless they use the disk.
+ *             It also does so at once for DP_IDLE_LONE_TURNS after a pause of DP_IDLE_LONE_NS. So a
+ *             light load costs only its work, and polling begins when the pauses cease.
  *   thrifty   sleeps like adaptive, but at once: for machines where others need the CPU.
  *
  * A loop that always has work yields too, every DP_IDLE_BUSY_NS, on a CPU that is not isolated: its
@@ -29,7 +29,7 @@
 #define DP_IDLE_SLEEP_MIN_NS 50000u
 #define DP_IDLE_BUSY_NS 50000u
 #define DP_IDLE_LONE_NS 1000000u
-#define DP_IDLE_LONE_TURNS 4u
+#define DP_IDLE_LONE_TURNS 48u
 #define DP_IDLE_SLEEP_MAX_NS 1000000u
 #define DP_IDLE_WOKEN_MAX_NS 32000000u /* above a heartbeat of the profile dev */
 
@@ -49,7 +49,7 @@ struct dp_idler {
 void dp_idler_init(struct dp_idler *idler, enum dp_idle policy, bool isolated, qr_ns now_ns);
 
 /** A turn had work. @return whether to yield before the next one. */
-bool dp_idler_busy(struct dp_idler *idler, qr_ns now_ns, bool awaits_disk);
+bool dp_idler_busy(struct dp_idler *idler, qr_ns now_ns);
 
 /**
  * A turn had none.

@@ -211,21 +211,11 @@ static void rest(struct dp_lcore *lcore, qr_ns now_ns)
 	}
 }
 
-static bool awaits_disk(const struct dp_lcore *lcore)
-{
-	for (uint32_t r = 0; r < lcore->runner_count; r++) {
-		if (store_io_inflight(lcore->runners[r]->io) != 0)
-			return true;
-	}
-	return false;
-}
-
 /** After a turn that had work. */
 static void go_on(struct dp_lcore *lcore, qr_ns now_ns)
 {
 	struct dp_idler *idler = &lcore->idler;
-	bool yields = dp_idler_busy(
-		idler, now_ns, (idler->is_woken || idler->lone_left != 0) && awaits_disk(lcore));
+	bool yields = dp_idler_busy(idler, now_ns);
 
 	idler->awaits_write = false;
 	for (uint32_t r = 0; r < lcore->runner_count; r++)

@@ -147,16 +147,17 @@ static void lone_work_is_not_followed_by_spinning(void **state)
 		qr_ns now_ns = 10 * MS + 50 * US * turn;
 
 		/* with more and more of it, a client may be at work */
-		(void)dp_idler_busy(&idler, now_ns, false);
+		(void)dp_idler_busy(&idler, now_ns);
 		assert_int_equal(dp_idler_next(&idler, now_ns + US, NEVER, &sleep_ns),
 				 turn < DP_IDLE_LONE_TURNS ? DP_IDLE_SLEEP : DP_IDLE_YIELD);
 	}
-	/* the disk answers sooner than a thread wakes */
-	(void)dp_idler_busy(&idler, 20 * MS, true);
-	assert_int_equal(dp_idler_next(&idler, 20 * MS + US, NEVER, &sleep_ns), DP_IDLE_YIELD);
+	/* A lone append sleeps during its write, too. */
+	idler.awaits_write = true;
+	(void)dp_idler_busy(&idler, 20 * MS);
+	assert_int_equal(dp_idler_next(&idler, 20 * MS + US, NEVER, &sleep_ns), DP_IDLE_SLEEP);
 	/* nothing would end the sleep */
-	idler.is_woken = false;
-	(void)dp_idler_busy(&idler, 30 * MS, false);
+	dp_idler_init(&idler, DP_IDLE_ADAPTIVE, false, 0);
+	(void)dp_idler_busy(&idler, 30 * MS);
 	assert_int_equal(dp_idler_next(&idler, 30 * MS + US, NEVER, &sleep_ns), DP_IDLE_YIELD);
 }
 
@@ -166,12 +167,12 @@ static void a_busy_loop_yields_now_and_then_unless_isolated(void **state)
 
 	(void)state;
 	dp_idler_init(&idler, DP_IDLE_POLL, false, 0);
-	assert_false(dp_idler_busy(&idler, 49 * US, false));
-	assert_true(dp_idler_busy(&idler, 50 * US, false));
-	assert_false(dp_idler_busy(&idler, 51 * US, false));
-	assert_true(dp_idler_busy(&idler, 100 * US, false));
+	assert_false(dp_idler_busy(&idler, 49 * US));
+	assert_true(dp_idler_busy(&idler, 50 * US));
+	assert_false(dp_idler_busy(&idler, 51 * US));
+	assert_true(dp_idler_busy(&idler, 100 * US));
 	dp_idler_init(&idler, DP_IDLE_POLL, true, 0);
-	assert_false(dp_idler_busy(&idler, 1000 * MS, false));
+	assert_false(dp_idler_busy(&idler, 1000 * MS));
 }
 
 int main(void)
