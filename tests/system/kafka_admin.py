@@ -221,6 +221,9 @@ def deleting_groups(site):
   def offsets():
     return [row[1] for _, rows in ask(site, OffsetFetchRequest[3]("billing", places), node).topics for row in rows]
 
+  def members():
+    return json.loads(site.nodes.quorate("consumer-group", "describe", "other", "billing", "-o", "json").stdout)["members"]
+
   def delete_group(at=node):
     return ask(site, DeleteGroupsRequest[1](["billing"]), at).results[0][1]
 
@@ -234,9 +237,10 @@ def deleting_groups(site):
   equal((delete_group(), delete_group(node % 3 + 1)), (NON_EMPTY_GROUP, NOT_COORDINATOR), "deleting a group with a Kafka member")
   equal(delete_offsets(("other", [0]), ("events", [1, 2]), ("absent", [0])), [SUBSCRIBED, 0, UNKNOWN_TOPIC, UNKNOWN_TOPIC], "deleting offsets")
   consumer.close()
+  wait_for(lambda: not members(), 60, "the node has forgotten Kafka's member")
   with site.nodes.popen("read", "other", "--consumer-group", "billing", "--follow", stdout=subprocess.DEVNULL) as member:
     try:
-      wait_for(lambda: json.loads(site.nodes.quorate("consumer-group", "describe", "other", "billing", "-o", "json").stdout)["members"], 60, "a member")
+      wait_for(members, 60, "a member")
       equal((delete_group(), delete_offsets(("other", [0])), offsets()), (NON_EMPTY_GROUP, [SUBSCRIBED], [0, -1, 0]), "with a member of Quorate's")
     finally:
       member.terminate()

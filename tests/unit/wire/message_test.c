@@ -100,6 +100,8 @@ static void bytes_after_a_body_are_malformed(void **state)
 		message.body.data = longer;
 		for (unsigned more = 1; more <= 64; more++) {
 			message.body.size_bytes++;
+			if (type == WIRE_TAIL_REPLY && more == 3 * sizeof(uint64_t))
+				continue; /* the answer to a search has three more fields */
 			assert_int_equal(reencode(&message, &body_bytes), QR_MALFORMED);
 		}
 	}
