@@ -7,6 +7,7 @@
 #include "consensus/base/assert.h"
 #include "consensus/wire/message.h"
 
+#define WORD_BYTES 8u /* most are equal, and are skipped whole */
 #define KEPT_MAX 31u
 #define REPLACED_MAX 7u
 #define REPLACED_BITS 3
@@ -21,6 +22,9 @@ bool wire_rows_put(struct wire_rows *rows, const struct qr_writer *row)
 	for (size_t at = 0; at < size_bytes; at++) {
 		size_t end = at;
 
+		if (at % WORD_BYTES == 0 && at + WORD_BYTES <= size_bytes &&
+		    memcmp(row->start + at, rows->last + at, WORD_BYTES) == 0)
+			at += WORD_BYTES - 1;
 		if (at < done || row->start[at] == rows->last[at])
 			continue;
 		while (end < size_bytes && end - at < REPLACED_MAX &&
