@@ -34,6 +34,8 @@ struct ctl_reconciler {
 	bool has_changed_node; /* since the node last got a layout version */
 	char *deleted;	   /* the deleted logs that came with that version; NULL before the first */
 	uint64_t capacity; /* for ctl_reconciler_lacks_room; 0: the release does not tell */
+	char *refusal;	   /* of so many more partitions, by `log room`; or NULL */
+	unsigned refused_count;
 	qr_ns capacity_until_ns;
 	struct ctl_thread thread; /* its lock guards the fields below */
 	struct ctl_reconciler_health health;
@@ -298,8 +300,6 @@ static char *ask_room(const struct ctl_reconciler *reconciler, unsigned more)
 /* A node that is opening replicas answers slowly, so a burst of requests shares one answer. */
 char *ctl_reconciler_lacks_room(struct ctl_reconciler *reconciler, unsigned more, unsigned total)
 {
-	char *lacks;
-
 	if (ctl_clock_now() >= reconciler->capacity_until_ns) {
 		struct reply reply = ask(reconciler, "log capacity");
 
@@ -308,14 +308,21 @@ char *ctl_reconciler_lacks_room(struct ctl_reconciler *reconciler, unsigned more
 			(void)!dp_lines_number(dp_lines_word(&reply.text), UINT64_MAX,
 					       &reconciler->capacity);
 		}
+		reconciler->refused_count = 0;
 		reconciler->capacity_until_ns = ctl_clock_now() + FRESH;
 		free(reply.answer);
 	}
 	if (total <= reconciler->capacity)
 		return NULL;
-	lacks = ask_room(reconciler, more);
-	if (lacks != NULL || reconciler->capacity == 0)
-		return lacks;
+	if (reconciler->refused_count != more) {
+		free(reconciler->refusal);
+		reconciler->refusal = ask_room(reconciler, more);
+		reconciler->refused_count = more;
+	}
+	if (reconciler->refusal != NULL)
+		return ctl_heap_print("%s", reconciler->refusal);
+	if (reconciler->capacity == 0)
+		return NULL;
 	return ctl_heap_print("node %u would have %u partitions, and has the memory for %llu",
 			      reconciler->daemon->node, total,
 			      (unsigned long long)reconciler->capacity);
@@ -532,5 +539,6 @@ void ctl_reconciler_stop(struct ctl_reconciler *reconciler)
 	free(reconciler->listing.logs);
 	free(reconciler->unknown);
 	free(reconciler->deleted);
+	free(reconciler->refusal);
 	free(reconciler);
 }

@@ -41,7 +41,7 @@ static bool next_core(struct kafka_node_poll *poll)
 		return true;
 	poll->core = 0;
 	poll->is_plain = false;
-	poll->hurry_ns = poll->began_ns + poll->poller->health.count * PAUSE_PER_GROUP_NS;
+	poll->hurry_ns = dp_time_now() + poll->poller->health.count * PAUSE_PER_GROUP_NS;
 	if (poll->miss_count < poll->core_count) /* a core has answered in this pass */
 		poll->poller->health.reported_ns[poll->node] = poll->began_ns;
 	return false;
