@@ -17,8 +17,8 @@
 
 #define SERVICE_RUN_DIR "/run/quorate"
 #define VOTERS_MAX DP_CONFIG_VOTERS_MAX
-#define GROUPS_MAX 4096u /* of all logs together */
-#define RUN_DIR_MAX 64u	 /* a socket's path is 107 bytes, its name below the directory up to 40 */
+
+#define RUN_DIR_MAX 64u /* a socket's path is 107 bytes, its name below the directory up to 40 */
 #define ENTRY_SLACK (uint64_t)(8 * KIB) /* of a stride: headers and padding of an entry */
 
 /* By profile: how long the links and the scheduler can keep a healthy node quiet. */
@@ -483,11 +483,11 @@ static enum qr_error check_logs(const struct dp_config *config, struct dp_config
 			return QR_CONFIG;
 		groups += log->partitions;
 	}
-	if (groups > GROUPS_MAX) {
+	if (groups > QR_PARTITIONS_MAX) {
 		return dp_config_complain(problem,
 					  "%llu partitions in all, with [control] spare for each "
 					  "core: at most %u",
-					  (unsigned long long)groups, GROUPS_MAX);
+					  (unsigned long long)groups, QR_PARTITIONS_MAX);
 	}
 	return QR_OK;
 }

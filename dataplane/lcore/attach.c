@@ -1,7 +1,7 @@
 /*
- * The disk ring of a runner follows the roster: a group's folder and state file, which the main
- * thread has opened, are registered before the core opens the group, and let go after it has
- * vacated its place. Then the main thread may close and remove them: it waits for runner.settled.
+ * The disk ring of a runner follows the roster: it attaches a group before the core opens that
+ * group, and detaches it once its place is vacant. Then the main thread may remove the group's
+ * files: it waits for runner.settled.
  */
 #include "dataplane/lcore/internal.h"
 

@@ -69,6 +69,7 @@ static void add_row(struct dp_budget *budget, uint64_t bytes, const char *format
 	row->bytes = bytes;
 	budget->row_count++;
 	budget->total_bytes += bytes;
+	budget->shared_bytes += bytes;
 }
 
 static void add_core(const struct dp_plan *plan, qr_node node, uint8_t core,
@@ -81,7 +82,6 @@ static void add_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 	uint64_t windows;
 
 	dp_plan_core(plan, node, core, &config);
-	budget->place_bytes = dp_core_place_bytes(&config);
 	(void)dp_cache_create(&cache, config.cache_blocks);
 	windows = (uint64_t)config.window_blocks * QR_BLOCK_BYTES * config.windows;
 	add_row(budget, dp_plan_core_bytes(&config, &sparse_bytes) - windows + cache.used_bytes,
@@ -91,8 +91,9 @@ static void add_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 		add_row(budget, (uint64_t)dp_plan_journal_blocks(plan->config) * QR_BLOCK_BYTES,
 			"node %u core %u: journal", node, core);
 	}
-	add_row(budget, expected * budget->place_bytes,
-		"node %u core %u: partitions in full use (%u)", node, core, expected);
+	add_row(budget, expected * DP_PARTITION_BYTES, "node %u core %u: partitions (%u)", node,
+		core, expected);
+	budget->shared_bytes -= expected * DP_PARTITION_BYTES;
 }
 
 void dp_plan_budget(const struct dp_plan *plan, struct dp_budget *ret_budget)

@@ -272,6 +272,11 @@ void dp_runner_pass_denials(struct dp_runner *runner, qr_ns now_ns);
 /** Those of the configuration and what the node remembers, in force with the first turn. */
 QR_MUST_USE enum qr_error dp_host_load_roster(struct dp_process *process, struct dp_host *host,
 					      struct dp_problem *problem);
+/** How many of those partitions a core has to host. */
+uint32_t dp_host_count_hosted(const struct dp_host *host, uint8_t core);
+/** Open their replicas, once the cores exist. */
+QR_MUST_USE enum qr_error dp_host_open_replicas(struct dp_process *process, struct dp_host *host,
+						struct dp_problem *problem);
 void dp_host_close_roster(struct dp_host *host);
 /** The node's data was lost: so were logs that it is told of from here on (roster.c). */
 QR_MUST_USE enum qr_error dp_host_lose_made(struct dp_host *host, struct dp_problem *problem);

@@ -18,7 +18,7 @@
 #include <sys/eventfd.h>
 
 /* More than the longest lines of all logs and ranges. Untouched pages cost nothing. */
-#define TEXT_BYTES_MAX (2u << 20)
+#define TEXT_BYTES_MAX (QR_PARTITIONS_MAX << 9)
 
 struct dp_host_layout {
 	struct dp_layout published[2]; /* the one in force and the one before */

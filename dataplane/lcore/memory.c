@@ -118,6 +118,8 @@ enum qr_error dp_memory_reserve(size_t size_bytes, struct dp_memory *ret_memory)
 		return QR_NO_MEMORY;
 	/* A log that is hardly used touches a few bytes here and there. */
 	(void)madvise(mapping, size_bytes, MADV_NOHUGEPAGE);
+	/* A core dump of a terabyte of zeros would delay the next start. */
+	(void)madvise(mapping, size_bytes, MADV_DONTDUMP);
 	*ret_memory = (struct dp_memory){
 		.base = mapping,
 		.size_bytes = size_bytes,
@@ -296,6 +298,11 @@ uint64_t dp_memory_available(void)
 uint64_t dp_memory_resident(void)
 {
 	return read_number("/proc/self", "status", "VmRSS:") << 10;
+}
+
+uint64_t dp_memory_dirty(void)
+{
+	return read_number("/proc", "meminfo", "Dirty:") << 10;
 }
 
 void dp_memory_unmap(struct dp_memory *memory)

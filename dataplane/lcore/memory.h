@@ -39,6 +39,8 @@ uint64_t dp_memory_available(void);
 uint64_t dp_memory_available_below(const char *root);
 /** What the process has of it. */
 uint64_t dp_memory_resident(void);
+/** The bytes in the machine's page cache that wait to be written. */
+uint64_t dp_memory_dirty(void);
 /** Takes one that was never mapped. */
 void dp_memory_unmap(struct dp_memory *memory);
 /** Free 2 MiB pages of the machine; 0 when there is no such pool. */

@@ -15,12 +15,9 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
-
-#define FILES_SPARE 256u
 
 static bool is_anothers(const char *path)
 {
@@ -78,20 +75,6 @@ enum qr_error dp_host_begin(struct dp_host *host, uint32_t above, struct dp_prob
 	return error;
 }
 
-/** The disk ring wants room for two files of each in its table, and the kernel bounds that. */
-static uint32_t places_with_files(uint32_t wanted, uint32_t least)
-{
-	struct rlimit limit;
-	uint64_t most;
-
-	if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
-		return least;
-	most = limit.rlim_cur > (rlim_t)2 * FILES_SPARE ? (limit.rlim_cur - FILES_SPARE) / 2 : 0;
-	if (most > wanted)
-		return wanted;
-	return most > least ? (uint32_t)most : least;
-}
-
 /** Where address space is limited, lower the places until `shares` such cores would fit. */
 static void fit_address_space(struct dp_core_config *config, uint32_t least, uint32_t shares)
 {
@@ -122,9 +105,11 @@ static enum qr_error build_core(struct dp_process *process, struct dp_host *host
 	config.security = host->published->security;
 	config.made_first = DP_MADE_FIRST;
 	config.vouched = host->config->new_cluster;
-	config.places = places_with_files(config.places, expected);
 	/* One share is for each core that is not built yet, and one for everything else. */
-	fit_address_space(&config, expected, runner->cores - runner->number + 1u);
+	fit_address_space(&config,
+			  (uint32_t)qr_later(expected, dp_host_count_hosted(host, runner->number)),
+			  runner->cores - runner->number + 1u);
+	fit_address_space(&config, expected, 1);
 	bytes = dp_plan_core_bytes(&config, &sparse_bytes);
 	if (dp_memory_map(bytes, &runner->memory) != QR_OK ||
 	    dp_memory_reserve(sparse_bytes, &runner->sparse) != QR_OK) {
@@ -191,6 +176,8 @@ enum qr_error dp_host_build(struct dp_process *process, struct dp_host *host,
 	const struct dp_plan *plan = &process->plan;
 	enum qr_error begun = dp_host_begin(host, 0, problem);
 
+	if (begun == QR_OK)
+		begun = dp_host_load_roster(process, host, problem);
 	if (begun != QR_OK)
 		return begun;
 	host->published = &host->versions[0];
@@ -213,7 +200,7 @@ enum qr_error dp_host_build(struct dp_process *process, struct dp_host *host,
 		if (error != QR_OK)
 			return error;
 	}
-	begun = dp_host_load_roster(process, host, problem);
+	begun = dp_host_open_replicas(process, host, problem);
 	if (begun == QR_OK)
 		begun = dp_host_open_layout(process, host, problem);
 	return begun == QR_OK ? all_are_there(host, problem) : begun;

@@ -346,7 +346,8 @@ void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 {
 	const struct dp_config *from = plan->config;
 	uint32_t expected = dp_plan_expected(plan, node, core);
-	uint32_t windows = expected < from->windows ? expected : from->windows;
+	uint32_t windows =
+		from->control_nodes == 0 && expected < from->windows ? expected : from->windows;
 	uint32_t two_entries_bytes = 2 * (from->entry_max_bytes + from->record_max_bytes);
 
 	*ret_config = (struct dp_core_config){
@@ -387,7 +388,7 @@ void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 		.cache_blocks = cache_blocks(from),
 		.client_ports = 1u << DP_HOST_PORT_NUMBER,
 		.windows = windows != 0 ? windows : 1, /* 0 would be one for each place */
-		.places = expected > DP_PLACES_MAX ? expected : DP_PLACES_MAX,
+		.places = QR_PARTITIONS_MAX,
 	};
 	dp_plan_nodes(plan, node, &ret_config->nodes);
 	plan_entrances(plan, node, ret_config);

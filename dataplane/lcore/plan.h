@@ -45,7 +45,6 @@ void dp_plan_nodes(const struct dp_plan *plan, qr_node node, struct dp_nodes *re
 /** All partitions of the configuration as `node` knows them, plan->group_count of them, ascending.
  */
 void dp_plan_logs(const struct dp_plan *plan, qr_node node, struct store_roster_log *logs);
-#define DP_PLACES_MAX 4096u /* partitions that a core can have */
 
 /** Partitions of a core that the configuration names, and those that it expects to come. */
 uint32_t dp_plan_expected(const struct dp_plan *plan, qr_node node, uint8_t core);
@@ -63,6 +62,7 @@ qr_node dp_plan_highest_node(const struct dp_plan *plan);
 
 /* ---- memory ---- */
 
+#define DP_PARTITION_BYTES ((uint64_t)300 << 10) /* of an ordinary partition, with page tables */
 #define DP_BUDGET_ROWS_MAX (4 * DP_CONFIG_NODES_MAX * 16 + 4)
 
 struct dp_budget_row {
@@ -74,7 +74,7 @@ struct dp_budget {
 	uint32_t mbuf_count;
 	uint64_t dpdk_bytes; /* what EAL is asked for: buffers, rings, drivers */
 	uint64_t total_bytes;
-	uint64_t place_bytes; /* that a partition may need in the end */
+	uint64_t shared_bytes; /* the total without the partitions */
 	uint32_t row_count;
 	struct dp_budget_row rows[DP_BUDGET_ROWS_MAX];
 };

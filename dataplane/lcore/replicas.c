@@ -1,5 +1,5 @@
 /*
- * The replicas that a node hosts, as open files. Their folders are made and opened here, since that
+ * The replicas that a node hosts. Their folders are created and examined here, since that
  * may wait; the cores get them with the roster that names them (attach.c), and have let go of them
  * when the runner has settled.
  *
@@ -12,6 +12,9 @@
 #include <stdlib.h>
 
 #define REMOVED_AT_ONCE 64 /* replicas: the main thread answers commands in between */
+#define SHARING_MIN 24u	   /* replicas that share a flush */
+#define FLUSHES_BYTES                                                                              \
+	((uint64_t)4 << 20) /* writing so much takes about as long as one replica's flushes */
 
 /** The first one that is not below `group`. */
 static uint32_t place_of(const struct dp_host_roster *roster, qr_group group)
@@ -41,24 +44,65 @@ static bool add(struct dp_host_roster *roster, struct dp_replica *replica)
 		(roster->replica_count - at) * sizeof(struct dp_replica *));
 	more[at] = replica;
 	roster->replica_count++;
+	roster->core_counts[replica->log.group % roster->config->cores]++;
 	return true;
 }
 
 static void take_out(struct dp_host_roster *roster, uint32_t at)
 {
+	roster->core_counts[roster->replicas[at]->log.group % roster->config->cores]--;
+	roster->closing_count -= roster->replicas[at]->closing;
 	free(roster->replicas[at]);
 	roster->replica_count--;
 	memmove(&roster->replicas[at], &roster->replicas[at + 1],
 		(roster->replica_count - at) * sizeof(struct dp_replica *));
 }
 
-static uint32_t count_on_core(const struct dp_host_roster *roster, qr_group group, uint32_t cores)
+/* A flush of the file system also waits for what other programs have written. */
+bool dp_replicas_share_flush(uint32_t count)
 {
-	uint32_t count = 0;
+	return count >= SHARING_MIN && dp_memory_dirty() <= count * FLUSHES_BYTES;
+}
 
-	for (uint32_t r = 0; r < roster->replica_count; r++)
-		count += roster->replicas[r]->log.group % cores == group % cores;
-	return count;
+/** True if the node founds this log, and cannot have had a replica of it before. */
+static bool is_founded_here(const struct dp_host *host, const struct store_roster_log *log)
+{
+	const struct dp_host_roster *roster = host->roster;
+	struct dp_problem problem;
+
+	return qr_nodes_has(log->hosts & log->founders, host->node) && !log->left &&
+	       log->group >= roster->saved.lost_below && host->published->doubt == DP_DOUBT_NONE &&
+	       dp_roster_known(roster, log->group) == NULL &&
+	       dp_roster_check_log(roster->config, roster, log, &problem) == QR_OK &&
+	       dp_roster_check_known(roster, log, &problem) == QR_OK;
+}
+
+bool dp_replicas_create(const struct dp_host *host, const struct store_roster_log *logs,
+			uint32_t count)
+{
+	const struct dp_config *config = host->roster->config;
+	struct store_slot *slots = calloc(count + 1, sizeof(*slots));
+	uint32_t founded = 0;
+	bool is_synced;
+
+	for (uint32_t l = 0; l < count && slots != NULL; l++) {
+		if (!is_founded_here(host, &logs[l]))
+			continue;
+		slots[founded++] = (struct store_slot){
+			.cluster = host->directory.identity.cluster,
+			.node = host->node,
+			.group = logs[l].group,
+			.serial = 1,
+			.lazy = logs[l].settings.durability == WIRE_DURABLE_MEMORY,
+			.geometry = {.segment_blocks = qr_blocks_for(config->segment_bytes),
+				     .stride_blocks = qr_blocks_for(config->stride_bytes)},
+			.configuration = {.voters = logs[l].founders},
+		};
+	}
+	is_synced = dp_replicas_share_flush(founded) &&
+		    store_directory_create_groups(&host->directory, slots, founded);
+	free(slots);
+	return is_synced;
 }
 
 static enum qr_error open_files(const struct dp_host *host, struct dp_replica *replica, bool lost,
@@ -71,8 +115,6 @@ static enum qr_error open_files(const struct dp_host *host, struct dp_replica *r
 
 	directory.lost_data = lost;
 	error = store_directory_group(&directory, group, &replica->segments, &store);
-	if (error == QR_OK)
-		error = store_directory_open_group(&directory, group, &replica->files, &store);
 	if (error != QR_OK)
 		dp_complain(problem, "node %u: %s", host->node, store.text);
 	return error;
@@ -89,7 +131,7 @@ static const struct store_journal_file *find_journal(const struct dp_process *pr
 					     .cores = (uint8_t)config->cores};
 
 	if (runner->journal.fd == 0 && journal.writers_min != 0 &&
-	    count_on_core(host->roster, group, config->cores) >= journal.writers_min &&
+	    host->roster->core_counts[runner->number] >= journal.writers_min &&
 	    store_journal_open(&host->directory, runner->number, &journal))
 		runner->journal = journal;
 	return runner->journal.fd != 0 ? &runner->journal : NULL;
@@ -107,36 +149,42 @@ uint32_t dp_replicas_count_new(const struct dp_host *host, const struct store_ro
 	return more;
 }
 
+/**
+ * The memory that is left for new partitions. Buffers and existing partitions count with what they
+ * use now, or will ordinarily use if that is more. On a small machine, the buffers get only half.
+ */
+static uint64_t room_bytes(const struct dp_process *process)
+{
+	uint64_t available_bytes = dp_memory_available();
+	uint64_t total_bytes = available_bytes + dp_memory_resident();
+	uint64_t promised_bytes = qr_earlier(process->budget.shared_bytes, total_bytes / 2);
+
+	if (available_bytes == 0) /* the kernel does not tell */
+		return QR_PARTITIONS_MAX * DP_PARTITION_BYTES;
+	for (uint32_t h = 0; h < process->host_count; h++)
+		promised_bytes += process->hosts[h].roster->replica_count * DP_PARTITION_BYTES;
+	return qr_earlier(available_bytes, total_bytes - qr_earlier(promised_bytes, total_bytes));
+}
+
 enum qr_error dp_replicas_have_memory(const struct dp_process *process, const struct dp_host *host,
 				      uint32_t more, struct dp_problem *problem)
 {
-	uint64_t place_bytes = process->budget.place_bytes;
-	uint64_t there = more != 0 ? dp_memory_available() : 0;
-	uint64_t promised = 0;
+	uint64_t left_bytes = more != 0 ? room_bytes(process) : 0;
 
-	for (uint32_t h = 0; h < process->host_count; h++)
-		promised += process->hosts[h].roster->replica_count * place_bytes;
-	if (there == 0 || promised + more * place_bytes <= there + dp_memory_resident())
+	if (more * DP_PARTITION_BYTES <= left_bytes)
 		return QR_OK;
 	return dp_refuse(
 		problem, QR_NO_MEMORY,
-		"node %u: %u more partitions may need up to %llu MiB of memory, those that are "
-		"here %llu MiB, and there are %llu MiB: create fewer, or lower [storage] sessions",
-		host->node, more, (unsigned long long)(more * place_bytes >> 20),
-		(unsigned long long)(promised >> 20),
-		(unsigned long long)((there + dp_memory_resident()) >> 20));
+		"node %u: %u more partitions may need up to %llu MiB of memory, and %llu MiB are "
+		"left: create fewer, delete some, or add memory",
+		host->node, more, (unsigned long long)(more * DP_PARTITION_BYTES >> 20) + 1,
+		(unsigned long long)(left_bytes >> 20));
 }
 
 uint64_t dp_process_capacity(const struct dp_process *process, qr_node node)
 {
-	uint64_t available_bytes = dp_memory_available();
-	uint64_t count = (available_bytes + dp_memory_resident()) / process->budget.place_bytes;
-
-	for (uint32_t h = 0; h < process->host_count; h++) {
-		if (process->hosts[h].node != node)
-			count -= qr_earlier(count, process->hosts[h].roster->replica_count);
-	}
-	return available_bytes != 0 ? count : UINT32_MAX;
+	return dp_process_host(process, node)->roster->replica_count +
+	       room_bytes(process) / DP_PARTITION_BYTES;
 }
 
 enum qr_error dp_replica_open(struct dp_process *process, struct dp_host *host,
@@ -148,43 +196,37 @@ enum qr_error dp_replica_open(struct dp_process *process, struct dp_host *host,
 	struct dp_replica *replica;
 	enum qr_error error;
 
-	if (count_on_core(host->roster, log->group, cores) == dp_core_place_count(runner->core)) {
+	if (host->roster->core_counts[runner->number] == dp_core_place_count(runner->core)) {
 		return dp_refuse(
 			problem, QR_NO_MEMORY,
 			"core %u of node %u has %u partitions, as many as it can: delete "
-			"some, or raise the limit of open files (LimitNOFILE) if that is "
-			"below %u, or allow more address space (vm.overcommit_memory, ulimit -v)",
-			runner->number, host->node, dp_core_place_count(runner->core),
-			2 * DP_PLACES_MAX + 256);
+			"some, or allow more address space (vm.overcommit_memory, ulimit -v)",
+			runner->number, host->node, dp_core_place_count(runner->core));
 	}
 	replica = calloc(1, sizeof(*replica));
 	if (replica == NULL)
 		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
 	replica->log = *log;
 	error = open_files(host, replica, lost, problem);
-	if (error == QR_OK && !add(host->roster, replica)) {
-		store_group_files_close(&replica->files);
+	if (error == QR_OK && !add(host->roster, replica))
 		error = dp_refuse(problem, QR_NO_MEMORY, "out of memory");
-	}
 	if (error != QR_OK) {
 		free(replica);
 		return error;
 	}
-	replica->files.journal = find_journal(process, host, log->group);
+	replica->journal = find_journal(process, host, log->group);
 	return QR_OK;
 }
 
 void dp_replica_undo(struct dp_host_roster *roster, qr_group group)
 {
-	uint32_t at = place_of(roster, group);
-
-	store_group_files_close(&roster->replicas[at]->files);
-	take_out(roster, at);
+	take_out(roster, place_of(roster, group));
 }
 
 void dp_replica_close(struct dp_host *host, struct dp_replica *replica)
 {
 	replica->closing = true;
+	host->roster->closing_count++;
 	replica->without = host->roster->version + 1;
 }
 
@@ -197,9 +239,6 @@ static bool remove_closed(struct dp_process *process, struct dp_host *host,
 	/* L5: acquire. Pairs with L4 in attach.c. */
 	if (__atomic_load_n(&runner->settled, __ATOMIC_ACQUIRE) < replica->without)
 		return false;
-	if (!replica->closed)
-		store_group_files_close(&replica->files);
-	replica->closed = true;
 	return !store_directory_discard_some(&host->directory, replica->log.group);
 }
 
@@ -207,20 +246,17 @@ bool dp_replicas_tend(struct dp_process *process, struct dp_host *host)
 {
 	struct dp_host_roster *roster = host->roster;
 	uint32_t removed = 0;
-	bool left = false;
 
-	for (uint32_t r = 0; r < roster->replica_count; r++) {
-		if (!roster->replicas[r]->closing)
-			continue;
-		if (removed < REMOVED_AT_ONCE &&
+	for (uint32_t r = 0;
+	     r < roster->replica_count && roster->closing_count != 0 && removed < REMOVED_AT_ONCE;
+	     r++) {
+		if (roster->replicas[r]->closing &&
 		    remove_closed(process, host, roster->replicas[r])) {
 			take_out(roster, r--);
 			removed++;
-		} else {
-			left = true;
 		}
 	}
-	return left;
+	return roster->closing_count != 0;
 }
 
 /* A command is saved before it shows. Between two saves replicas only go, once they are closed. */
@@ -233,10 +269,7 @@ uint64_t dp_process_logs_version(struct dp_process *process, qr_node node)
 
 void dp_replicas_fini(struct dp_host_roster *roster)
 {
-	for (uint32_t r = 0; r < roster->replica_count; r++) {
-		if (!roster->replicas[r]->closed)
-			store_group_files_close(&roster->replicas[r]->files);
+	for (uint32_t r = 0; r < roster->replica_count; r++)
 		free(roster->replicas[r]);
-	}
 	free(roster->replicas);
 }

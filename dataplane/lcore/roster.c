@@ -227,7 +227,7 @@ static const struct dp_roster *make_roster(struct dp_host *host)
 		partitions[k].segments = replica->segments;
 		partitions[k].doubted = replica->segments.count == 0 && is_seed(log->group) &&
 					!dp_roster_is_changed(roster, log->group);
-		partitions[k].files = &replica->files;
+		partitions[k].files = replica->journal;
 	}
 	memcpy(roster->deleted[which], roster->saved.closed,
 	       roster->saved.closed_count * sizeof(roster->saved.closed[0]));
@@ -374,7 +374,6 @@ enum qr_error dp_host_load_roster(struct dp_process *process, struct dp_host *ho
 				  struct dp_problem *problem)
 {
 	struct dp_host_roster *roster = calloc(1, sizeof(*roster));
-	enum qr_error error;
 
 	host->roster = roster;
 	if (roster != NULL) {
@@ -383,12 +382,33 @@ enum qr_error dp_host_load_roster(struct dp_process *process, struct dp_host *ho
 	}
 	if (roster == NULL || !allocate(roster))
 		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
-	error = load(process, host, problem);
-	if (error != QR_OK)
-		return error;
+	return load(process, host, problem);
+}
+
+uint32_t dp_host_count_hosted(const struct dp_host *host, uint8_t core)
+{
+	const struct dp_host_roster *roster = host->roster;
+	uint32_t count = 0;
+
+	for (uint32_t k = 0; k < roster->known_count; k++) {
+		count += roster->known[k].group % roster->config->cores == core &&
+			 qr_nodes_has(roster->known[k].hosts, host->node);
+	}
+	return count;
+}
+
+enum qr_error dp_host_open_replicas(struct dp_process *process, struct dp_host *host,
+				    struct dp_problem *problem)
+{
+	const struct dp_host_roster *roster = host->roster;
+	uint32_t count = dp_replicas_count_new(host, roster->known, roster->known_count);
+	enum qr_error error;
+
 	if (host->directory.unproven && roster->saved.lost_below == 0)
 		host->published->doubt = DP_DOUBT_FOUNDER;
 	store_directory_sweep(&host->directory, 0, is_kept, host);
+	host->directory.is_synced =
+		dp_replicas_share_flush(count) && store_directory_sync(&host->directory);
 	error = open_all(process, host, problem);
 	host->published->roster = make_roster(host);
 	return error;
@@ -541,6 +561,7 @@ enum qr_error dp_process_open_logs(struct dp_process *process, qr_node node,
 					ret_problem);
 	if (first != QR_OK)
 		return first;
+	host->directory.is_synced = dp_replicas_create(host, logs, count);
 	store_roster_copy(&host->roster->next, &host->roster->saved);
 	for (uint32_t l = 0; l < count; l++) {
 		struct dp_problem problem;

@@ -4,7 +4,7 @@
  *
  *   roster.c        the list: seeded by the configuration, changed by commands, published to cores
  *   roster_check.c  whether a command can be followed
- *   replicas.c      the replicas that are here, as open files
+ *   replicas.c      the replicas that are here, and the admission of new ones
  */
 #ifndef DP_LCORE_ROSTER_H
 #define DP_LCORE_ROSTER_H
@@ -15,11 +15,10 @@
 struct dp_replica {
 	bool is_new; /* the node does not remember it yet */
 	bool closing;
-	bool closed;	  /* and its files are being removed */
 	uint64_t without; /* closing: the first version of the roster that does not name it */
 	struct store_roster_log log;
 	struct store_extent segments;
-	struct store_group_files files;
+	const struct store_journal_file *journal; /* of its core; NULL: there was none yet */
 };
 
 /** One that should be here, and could not be opened at the start. */
@@ -39,7 +38,9 @@ struct dp_host_roster {
 	struct store_roster_log *known; /* both, as they are in force; ascending */
 
 	uint32_t replica_count;
-	struct dp_replica **replicas; /* ascending; they do not move: poll loops know `files` */
+	uint32_t closing_count;
+	uint32_t core_counts[DP_PORT_CORES_MAX]; /* of replicas */
+	struct dp_replica **replicas;		 /* ascending */
 	uint32_t failure_count;
 	struct dp_replica_failure *failures; /* as many as can be known */
 
@@ -86,12 +87,14 @@ struct dp_replica *dp_replica_find(const struct dp_host_roster *roster, qr_group
 /** How many of them the node would host, and does not yet. */
 uint32_t dp_replicas_count_new(const struct dp_host *host, const struct store_roster_log *logs,
 			       uint32_t count);
-/**
- * Whether there is memory for so many partitions more, should all that the node has come to need
- * what they may. Errors: QR_NO_MEMORY, with the numbers.
- */
+/** Whether there is memory for so many partitions more. Errors: QR_NO_MEMORY, with the numbers. */
 enum qr_error dp_replicas_have_memory(const struct dp_process *process, const struct dp_host *host,
 				      uint32_t more, struct dp_problem *problem);
+/** True if one flush of the whole file system is cheaper than the flushes of so many replicas. */
+bool dp_replicas_share_flush(uint32_t count);
+/** Create the folders of new logs together, if that pays. Returns true if everything is synced. */
+bool dp_replicas_create(const struct dp_host *host, const struct store_roster_log *logs,
+			uint32_t count);
 /**
  * Make its folder and open what is in it.
  * @param lost  if nothing is there, it was lost, and is not new.

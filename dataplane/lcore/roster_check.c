@@ -95,16 +95,19 @@ enum qr_error dp_roster_check_log(const struct dp_config *config,
 enum qr_error dp_roster_check_known(const struct dp_host_roster *roster,
 				    const struct store_roster_log *log, struct dp_problem *problem)
 {
+	const struct store_roster_log *same = dp_roster_known(roster, log->group);
+
 	if (store_roster_is_closed(&roster->saved, log->group)) {
 		return dp_refuse(
 			problem, QR_CONFIG,
 			"group %u was deleted, and numbers are not used again: use a new one",
 			log->group);
 	}
-	for (uint32_t k = 0; k < roster->known_count; k++) {
+	for (uint32_t k = same != NULL ? (uint32_t)(same - roster->known) : 0;
+	     k < roster->known_count; k++) {
 		const struct store_roster_log *known = &roster->known[k];
 		bool same_name =
-			strcmp(known->name, log->name) == 0 && known->partition == log->partition;
+			known->partition == log->partition && strcmp(known->name, log->name) == 0;
 		struct qr_log_settings settings;
 
 		if (known->group != log->group && !same_name)

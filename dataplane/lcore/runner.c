@@ -19,8 +19,7 @@
 #define DISK_LOOK_NS 1000000000u
 #define WAKE_NS 25000000u /* between two signals to the main thread */
 #define SEGMENTS_LOOK_NS 50000000u
-#define SHOWN_MAX 4u	     /* groups after a sleep */
-#define FILES_OPEN_MAX 1024u /* segments that the ring keeps open, or as many as it must */
+#define SHOWN_MAX 4u /* groups after a sleep */
 
 _Static_assert(DP_BURST <= UINT16_MAX, "bursts are counted in 16 bits by DPDK");
 
@@ -43,7 +42,6 @@ enum qr_error dp_runner_start(struct dp_runner *runner, struct store_problem *pr
 		.depth = 2 * DP_DISK_BATCH,
 		.buffers = spans,
 		.places = places,
-		.files_max = places > FILES_OPEN_MAX / 4 ? FILES_OPEN_MAX : 0,
 	};
 	enum qr_error error = QR_NO_MEMORY;
 

@@ -209,8 +209,6 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 uint32_t dp_core_place_count(const struct dp_core *core);
 /** Positions from here on never had a group. */
 uint32_t dp_core_places_taken(const struct dp_core *core);
-/** What a group may need in the end, beside the windows. */
-size_t dp_core_place_bytes(const struct dp_core_config *config);
 /**
  * Memory that is not needed any more, for a while at least: its content may go.
  * @return none if there is none.

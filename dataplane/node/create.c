@@ -86,11 +86,6 @@ static struct place_size measure_place(const struct dp_core_config *config)
 				   (size_t)qr_blocks_for(overflow.used_bytes) * QR_BLOCK_BYTES};
 }
 
-size_t dp_core_place_bytes(const struct dp_core_config *config)
-{
-	return measure_place(config).tables_bytes + sizeof(struct dp_group);
-}
-
 void dp_place_build(struct dp_core *core, uint32_t position)
 {
 	const struct place_size size = measure_place(&core->config);

@@ -232,6 +232,7 @@ struct dp_group {
 	/* recovery and repair */
 	struct store_extent segments; /* the files that recovery begins with */
 	bool doubted;		      /* as in struct dp_partition */
+	bool is_restored;	      /* recovery has dealt with the snapshots */
 	bool awaits_repair;	      /* recovery waits for an entry that the disk has lost */
 	qr_index commit_hint;	      /* recovered entries up to this index are committed */
 	enum qr_error damage;	      /* why recovery gave up */

@@ -25,12 +25,8 @@
 
 static void visit_group(struct dp_core *core, struct dp_group *group)
 {
-	if (group->phase == DP_PHASE_NEW &&
-	    (group->segments.has_no_snapshot || dp_snapshot_claim(core, group)) &&
-	    dp_window_claim(core, group, UINT64_MAX)) {
-		store_recover_begin(group->log, group->segments, &core->snapshot_buffer);
-		group->phase = DP_PHASE_RECOVERING;
-	}
+	if (group->phase == DP_PHASE_NEW)
+		dp_group_begin_recovery(core, group);
 	if (group->phase == DP_PHASE_RECOVERING)
 		dp_group_recover(core, group);
 	if (group->phase != DP_PHASE_RUNNING)

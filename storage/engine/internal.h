@@ -285,6 +285,8 @@ struct store_slots {
 void store_slots_begin(struct store_log *log);
 void store_slots_touch(struct store_log *log);
 void store_slots_tick(struct store_log *log);
+/** Count the slots that recovery has read as durable. Returns false if they are out of date. */
+bool store_slots_keep(struct store_log *log);
 void store_slots_raise_format(struct store_log *log, enum store_format format);
 bool store_slots_is_busy(const struct store_log *log);
 /** Whether the newest (term, vote) that was asked for is on stable media. */

@@ -88,7 +88,7 @@ void store_install_name(struct store_log *log);
 
 struct store_restore {
 	struct store_snapshot_buffer buffer; /* lent; NULL: nothing is looked at */
-	bool is_empty;			     /* there are no snapshots: the buffer is not touched */
+	uint32_t file_count;		     /* that may be in use; 0: the buffer is not touched */
 	uint32_t known;	     /* files whose headers were read, into snapshots.files */
 	uint32_t chosen;     /* whose body is being read; STORE_SNAPSHOTS: nobody's */
 	uint64_t next_bytes; /* of that file, to be read next */
@@ -197,10 +197,13 @@ struct store_recovery {
 	enum qr_error result;	   /* FAILED: why */
 	uint32_t slots_asked;	   /* so many of them */
 	bool slots_doubted;	   /* one was of no use, and they are read again */
+	bool slots_equal;	   /* both slots held the same bytes */
 	bool slots_lost;	   /* or the log's beginning: others may have it all */
 	enum qr_error slots_results[STORE_SLOTS];
 	uint64_t stride_first; /* strides first..count-1 exist */
 	uint64_t stride_count;
+	qr_block holes_from;	    /* the files hold only zeros from here on, which are not read */
+	qr_block zeroed_end;	    /* memory has those zeros up to here */
 	bool reset_is_saved;	    /* the slots that say so are written anew, */
 	bool reset_is_stable;	    /* and they are on stable media */
 	bool adopts;		    /* the log begins with whatever the first of them holds */
@@ -248,6 +251,8 @@ enum qr_error store_recovery_stride_state(struct store_log *log, uint64_t stride
  * the hole's own, so that the older part of the window stays as it is.
  */
 uint8_t *store_recovery_memory(const struct store_log *log, uint64_t stride);
+/** Where the block, or an entry that begins there, was not read because it is a hole: zero it. */
+void store_recovery_fill_holes(struct store_log *log, qr_block block);
 /** The segment lacks the next entry at `block`. True if recovery now looks for a frame. */
 bool store_recovery_unpack(struct store_log *log, qr_block block);
 /** Up to the last segment within reach of the end: zeros may lie behind it in a cache only. */

@@ -4,7 +4,7 @@
  * Reading (recover_read.c) begins where the slots say (recover_slots.c), behind the newest sound
  * snapshot (restore.c), which it must where the log's first segments were given up (start.c). What
  * lies below it was settled, so that no tail can begin there; damage to it is found when it is
- * read. Strides are read whole, a few ahead, straight to their ring place in the window, and the
+ * read. Strides are read, a few ahead, straight to their ring place in the window, and the
  * entries are verified there: header, payload, padding, position, chain. The next entry lies right
  * behind the last one or, if the rest of that stride was too small for it, at the next stride; the
  * first of the two that is the successor is it. Both can never be: see wipe.c. So when recovery is
@@ -54,7 +54,8 @@
  * device's cache that were never acknowledged to it, entries as well as zeros over a suffix that
  * was cut off. Before the log opens, the segments within reach of the end, on both sides of it, are
  * synced and the slots written anew, so that "recovered" means durable, and what was seen to be
- * gone does not come back.
+ * gone does not come back. A start that has synced the whole file system needs neither, unless
+ * recovery changes something.
  *
  * Under durability = memory any block may be missing after a crash, nothing was promised: the first
  * hole is the end, whatever lies behind it (the slots say how the log was written). Such a torn
@@ -127,6 +128,8 @@ static enum qr_error finish(struct store_log *log)
 		  log->writes.end == store_segment_block(log, log->segments.first));
 	log->writes.end = log->last.block;
 	store_segments_begin(log, &log->recovery.found);
+	/* Logs that open by the hundred will share the journal, and would wait long for zeros. */
+	log->zeros.is_journaled = log->recovery.found.is_synced;
 	log->condition = QR_OK;
 	QR_ASSERT(store_slots_is_state_durable(log));
 	return QR_NOT_FOUND;
@@ -142,6 +145,7 @@ static enum qr_error probe(struct store_log *log, qr_block block, struct store_e
 
 	if (error != QR_OK)
 		return error;
+	store_recovery_fill_holes(log, block);
 	return store_entry_verify(store_window_at(log, block), &expected, ret_entry);
 }
 
@@ -304,13 +308,15 @@ static enum qr_error look_at_stride(struct store_log *log, uint64_t stride)
 {
 	struct store_recovery *recovery = &log->recovery;
 	qr_block reach = log->slots.current.lazy ? UINT64_MAX : store_reach(log, log->last.block);
-	qr_block block = stride * log->stride_blocks;
-	const uint8_t *bytes = store_recovery_memory(log, stride);
+	qr_block first = stride * log->stride_blocks;
+	qr_block end = qr_earlier(first + log->stride_blocks, recovery->holes_from);
 
-	for (uint32_t i = 0; i < log->stride_blocks; i++, block++, bytes += QR_BLOCK_BYTES) {
-		uint32_t remains =
-			block < log->last.block ? 0 : store_reuse_remains(log, bytes, block);
+	for (qr_block block = qr_later(first, log->last.block); block < end; block++) {
+		const uint8_t *bytes =
+			store_recovery_memory(log, stride) + (block - first) * QR_BLOCK_BYTES;
+		uint32_t remains = store_reuse_remains(log, bytes, block);
 
+		store_recovery_fill_holes(log, block);
 		if (block < reach && !is_refuted(log))
 			store_tail_examine(log, bytes, block);
 		if (remains == 0)
@@ -352,7 +358,8 @@ static enum qr_error step_sync(struct store_log *log)
 
 	if (store_recovery_wants_sync(log) || recovery->sync_inflight)
 		return QR_AGAIN;
-	log->slots.dirty = true; /* also makes good a torn or damaged twin */
+	if (!recovery->found.is_synced || !recovery->slots_equal || !store_slots_keep(log))
+		log->slots.dirty = true; /* also makes good a torn or damaged twin */
 	recovery->phase = STORE_RECOVERY_SAVE;
 	return QR_OK;
 }
@@ -379,6 +386,7 @@ static enum qr_error step_look(struct store_log *log)
 	store_tail_record_doubt(log);
 	recovery->phase = STORE_RECOVERY_WIPE;
 	recovery->damage = (struct store_damage){0};
+	recovery->found.is_synced &= recovery->torn_end == log->last.block;
 	log->writes.end = recovery->torn_end;
 	store_wipe_from(log, log->last.block);
 	return QR_OK;
@@ -396,7 +404,7 @@ void store_recover_begin(struct store_log *log, struct store_extent segments,
 		QR_ASSERT(buffer->size_bytes >= STORE_SNAPSHOT_HEADER_BYTES);
 		log->restore.buffer = *buffer;
 	}
-	log->restore.is_empty = segments.has_no_snapshot;
+	log->restore.file_count = STORE_SNAPSHOTS - segments.unused_snapshots;
 	store_restore_begin(log, false);
 	recovery->found = segments;
 	log->frames.end = segments.frames_end;
@@ -486,8 +494,10 @@ bool store_recover_again(struct store_log *log)
 	for (unsigned i = 0; i <= recovery->ahead; i++)
 		recovery->reads[i] = (struct store_recovery_read){.stride = UINT64_MAX};
 	recovery->stride_next = store_recovery_tail_stride(log);
-	recovery->stride_count = /* what was given may lie anywhere */
-		store_segment_block(log, log->segments.end) / log->stride_blocks;
+	/* What was given may lie anywhere. */
+	recovery->holes_from = recovery->zeroed_end = store_segment_block(log, log->segments.end);
+	recovery->stride_count = recovery->holes_from / log->stride_blocks;
+	recovery->found.is_synced = false;
 	recovery->read_again = log->last.block;
 	recovery->unpack_next = 0;
 	recovery->damage = (struct store_damage){0};

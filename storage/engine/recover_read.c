@@ -4,6 +4,8 @@
 #include "consensus/base/assert.h"
 #include "storage/engine/internal.h"
 
+#include <string.h>
+
 #define UNPACK_NUMBER (STORE_RECOVERY_AHEAD_MAX + 1) /* follows the numbers of the strides */
 
 static struct store_recovery_read *read_of(struct store_log *log, uint64_t stride)
@@ -20,6 +22,30 @@ uint8_t *store_recovery_memory(const struct store_log *log, uint64_t stride)
 			 (stride - recovery->stride_hole - 1) % recovery->ahead;
 	}
 	return store_window_at(log, stride * log->stride_blocks);
+}
+
+static uint8_t *memory_of(const struct store_log *log, qr_block block)
+{
+	return store_recovery_memory(log, block / log->stride_blocks) +
+	       block % log->stride_blocks * QR_BLOCK_BYTES;
+}
+
+/** The window may hold anything, even the missing part of a torn entry. */
+static void zero_holes(struct store_log *log, qr_block end)
+{
+	for (; log->recovery.zeroed_end < end; log->recovery.zeroed_end++)
+		memset(memory_of(log, log->recovery.zeroed_end), 0, QR_BLOCK_BYTES);
+}
+
+void store_recovery_fill_holes(struct store_log *log, qr_block block)
+{
+	qr_block stride_end = block + store_stride_rest(log, block);
+	struct store_entry entry;
+
+	zero_holes(log, block + 1);
+	if (log->recovery.zeroed_end < stride_end &&
+	    store_entry_decode(memory_of(log, block), &entry) == QR_OK)
+		zero_holes(log, qr_earlier(block + entry.blocks, stride_end));
 }
 
 uint64_t store_recovery_tail_stride(const struct store_log *log)
@@ -46,6 +72,7 @@ bool store_recovery_unpack(struct store_log *log, qr_block block)
 	if (block < recovery->unpack_next || !store_frames_may_cover(log, block) ||
 	    store_recovery_stride_state(log, block / log->stride_blocks) != QR_OK)
 		return false;
+	zero_holes(log, store_span_of(log->stride_blocks, block).end);
 	recovery->unpack_next = block + 1;
 	recovery->unpack = store_unpack_begin(block, store_window_at(log, block),
 					      log->slots.blocks + STORE_SLOT_BYTES);
@@ -83,17 +110,20 @@ static void ask_stride(struct store_log *log, struct store_op *ret_op)
 	struct store_recovery *recovery = &log->recovery;
 	uint64_t stride = recovery->stride_next++;
 	struct store_recovery_read *read = read_of(log, stride);
+	qr_block end = qr_earlier((stride + 1) * log->stride_blocks, recovery->holes_from);
+	qr_block first =
+		qr_later(stride * log->stride_blocks, qr_earlier(log->last.block, end - 1));
 
 	QR_ASSERT(!read->inflight && log->window != NULL);
 	*read = (struct store_recovery_read){.stride = stride, .inflight = true};
 	*ret_op = (struct store_op){
 		.kind = STORE_OP_READ,
-		.data = store_recovery_memory(log, stride),
-		.size_bytes = log->stride_blocks * QR_BLOCK_BYTES,
-		.blocks = log->stride_blocks,
+		.data = memory_of(log, first),
+		.size_bytes = (uint32_t)(end - first) * QR_BLOCK_BYTES,
+		.blocks = (uint32_t)(end - first),
 		.tag = store_tag(STORE_PART_RECOVERY, (uint32_t)(stride % (recovery->ahead + 1))),
 	};
-	store_op_locate(log, ret_op, stride * log->stride_blocks);
+	store_op_locate(log, ret_op, first);
 }
 
 bool store_recovery_wants_sync(const struct store_log *log)
@@ -101,7 +131,8 @@ bool store_recovery_wants_sync(const struct store_log *log)
 	const struct store_recovery *recovery = &log->recovery;
 	uint64_t next = recovery->sync_next;
 
-	return recovery->phase == STORE_RECOVERY_SYNC && next < log->segments.end &&
+	return recovery->phase == STORE_RECOVERY_SYNC && !recovery->found.is_synced &&
+	       next < log->segments.end &&
 	       (log->slots.current.lazy ||
 		store_segment_block(log, next) < store_reach(log, log->last.block));
 }

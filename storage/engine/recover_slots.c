@@ -123,7 +123,9 @@ static void spare_only_copy(struct store_log *log)
 	uint64_t next = (slots->current.serial + 1) % STORE_SLOTS;
 	struct store_slot slot;
 
-	if (memcmp(slots->blocks, slots->blocks + STORE_SLOT_BYTES, STORE_SLOT_BYTES) != 0 &&
+	log->recovery.slots_equal =
+		memcmp(slots->blocks, slots->blocks + STORE_SLOT_BYTES, STORE_SLOT_BYTES) == 0;
+	if (!log->recovery.slots_equal &&
 	    store_slot_decode(slots->blocks + next * STORE_SLOT_BYTES, &slot) == QR_OK &&
 	    slot.serial == slots->current.serial)
 		slots->current.serial++;
@@ -239,13 +241,14 @@ static enum qr_error step_reset(struct store_log *log)
 	if (slot->format < STORE_FORMAT_HASHED) /* such slots do not store reusable_from */
 		store_reuse_forbid(log, store_segment_block(log, segments->end));
 	recovery->stride_first = segments->first * strides;
-	recovery->stride_count = segments->end * strides;
-	/* Holes are zeros, and need no reading. */
-	if (recovery->found.until > recovery->stride_first * log->stride_blocks &&
-	    recovery->found.until < recovery->stride_count * log->stride_blocks) {
-		recovery->stride_count =
-			store_stride_end(log, recovery->found.until) / log->stride_blocks;
+	/* Holes are zeros, and need no reading. In the settled prefix, frames stand for them. */
+	recovery->holes_from = store_segment_block(log, segments->end);
+	if (recovery->found.until > store_segment_block(log, segments->first)) {
+		recovery->holes_from = qr_earlier(
+			recovery->holes_from, qr_later(recovery->found.until, slot->settled.block));
 	}
+	recovery->zeroed_end = recovery->holes_from;
+	recovery->stride_count = store_stride_end(log, recovery->holes_from) / log->stride_blocks;
 	recovery->phase = STORE_RECOVERY_STATE;
 	return QR_OK;
 }

@@ -29,6 +29,14 @@ static void choose(struct store_log *log)
 		newest == NULL ? STORE_SNAPSHOTS : (uint32_t)(newest - log->snapshots.files);
 }
 
+static void next_file(struct store_log *log)
+{
+	if (++log->restore.known < log->restore.file_count)
+		return;
+	log->restore.known = STORE_SNAPSHOTS;
+	choose(log);
+}
+
 static struct store_snapshot *chosen_of(struct store_log *log)
 {
 	QR_ASSERT(log->restore.chosen < STORE_SNAPSHOTS);
@@ -71,6 +79,9 @@ static enum qr_error check_header(const struct store_log *log, const struct stor
 	/* What follows it is gone: it stands for an earlier start. */
 	if (!store_snapshot_is_followed(header, &log->slots.current, log->segments.first))
 		return QR_NOT_FOUND;
+	if (log->recovery.found.snapshot_bytes != 0 &&
+	    store_snapshot_file_bytes(header) > log->recovery.found.snapshot_bytes)
+		return QR_NOT_FOUND; /* the file has lost its end */
 	return store_snapshot_file_bytes(header) <= log->restore.buffer.size_bytes ? QR_OK
 										   : QR_CONFIG;
 }
@@ -86,8 +97,7 @@ static void void_header(struct store_log *log, enum qr_error result)
 		return;
 	if (!was_read && result != QR_OK)
 		restore->refused = QR_IO;
-	if (++restore->known == STORE_SNAPSHOTS)
-		choose(log);
+	next_file(log);
 }
 
 static void take_header(struct store_log *log, enum qr_error result)
@@ -103,8 +113,7 @@ static void take_header(struct store_log *log, enum qr_error result)
 		header->serial = 0;
 	if (result == QR_CORRUPT || result == QR_CONFIG || result == QR_VERSION)
 		restore->refused = result;
-	if (++restore->known == STORE_SNAPSHOTS)
-		choose(log);
+	next_file(log);
 }
 
 /* ---- the body ---- */
@@ -162,10 +171,10 @@ static void take_piece(struct store_log *log, enum qr_error result)
 void store_restore_begin(struct store_log *log, bool forgets)
 {
 	const struct store_restore *lent = &log->restore;
-	uint32_t known = lent->is_empty ? STORE_SNAPSHOTS : 0;
+	uint32_t known = lent->file_count == 0 ? STORE_SNAPSHOTS : 0;
 
 	log->restore = (struct store_restore){.buffer = lent->buffer,
-					      .is_empty = lent->is_empty,
+					      .file_count = lent->file_count,
 					      .known = known,
 					      .chosen = known,
 					      .forgets = forgets};

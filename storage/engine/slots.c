@@ -13,6 +13,8 @@
 #include "consensus/base/assert.h"
 #include "storage/engine/internal.h"
 
+#include <string.h>
+
 void store_slots_begin(struct store_log *log)
 {
 	struct store_slots *slots = &log->slots;
@@ -109,6 +111,24 @@ void store_slots_enter_term(struct store_log *log, qr_term term)
 	state->vote = 0;
 	state->generation++;
 	log->slots.dirty = true;
+}
+
+bool store_slots_keep(struct store_log *log)
+{
+	struct store_slots *slots = &log->slots;
+	const struct store_slot *slot = &slots->current;
+	uint8_t *twin = slots->blocks + STORE_SLOT_BYTES;
+
+	if (store_slots_is_busy(log) || slot->lazy != log->parameters.lazy ||
+	    (slot->format >= STORE_FORMAT_PACKED && slot->origin.index < log->origin.base.index))
+		return false;
+	store_slot_encode(twin, slot);
+	if (memcmp(slots->blocks, twin, STORE_SLOT_BYTES) != 0)
+		return false;
+	slots->durable_generation = slot->state.generation;
+	slots->durable_settled = slot->settled.index;
+	slots->durable_origin = slot->origin.index;
+	return true;
 }
 
 unsigned store_slots_poll(struct store_log *log, struct store_op *ret_op)

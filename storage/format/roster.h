@@ -11,8 +11,8 @@
 #include "consensus/base/search.h"
 
 #define STORE_ROSTER_NAME_MAX 63
-#define STORE_ROSTER_LOGS_MAX 4096u
-#define STORE_ROSTER_CLOSED_MAX 8192u
+#define STORE_ROSTER_LOGS_MAX QR_PARTITIONS_MAX
+#define STORE_ROSTER_CLOSED_MAX (2 * QR_PARTITIONS_MAX)
 #define STORE_ROSTER_VERSION_MAX (((uint64_t)1 << 48) - 1)
 
 /** A partition. */

@@ -24,6 +24,7 @@
 
 /* This part of its maximum is allocated after a file's end, so a list can grow on a full disk. */
 #define SPARE_PART 8
+#define SPARE_BYTES_MAX (128u << 10)
 
 /** Errors: QR_CORRUPT; QR_VERSION. */
 static enum qr_error check(const struct io_copies *kind, struct io_copy *copy)
@@ -164,7 +165,9 @@ static enum qr_error write_all(int folder, const struct io_copies *kind, const s
 		error = overwrite_all(folder, kind, bytes, problem);
 	}
 	if (error == QR_OK)
-		(void)allocate_all(folder, kind, bytes.size_bytes + kind->bytes_max / SPARE_PART);
+		(void)allocate_all(folder, kind,
+				   bytes.size_bytes + qr_earlier(kind->bytes_max / SPARE_PART,
+								 SPARE_BYTES_MAX));
 	return error;
 }
 

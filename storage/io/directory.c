@@ -43,8 +43,8 @@
 #define PROBE_NAME "probe.tmp"
 #define SEGMENT_SUFFIX ".seg"
 #define FRAMES_SUFFIX ".pack"
+#define SNAPSHOT_PREFIX "snapshot-"
 #define STATE_BYTES ((size_t)STORE_SLOTS * STORE_SLOT_BYTES)
-#define DIRECTORY_MODE 0750
 #define RINGS_END_MS 30000u
 
 /* ---- small things ---- */
@@ -102,7 +102,7 @@ void store_frames_name(char *name, uint64_t segment)
 
 void store_snapshot_name(char *name, uint32_t number)
 {
-	(void)snprintf(name, STORE_NAME_BYTES, "snapshot-%u", number);
+	(void)snprintf(name, STORE_NAME_BYTES, SNAPSHOT_PREFIX "%u", number);
 }
 
 enum qr_error io_write_beside(int folder, const char *name, struct qr_span bytes,
@@ -397,7 +397,7 @@ static int make_folder(const char *path, size_t parent_bytes)
 	int result;
 	int fd;
 
-	if (mkdir(path, DIRECTORY_MODE) != 0)
+	if (mkdir(path, IO_FOLDER_MODE) != 0)
 		return errno == EEXIST ? 0 : errno;
 	if (parent_bytes == 0) { /* "/" or the working directory */
 		(void)snprintf(parent, sizeof(parent), "%s", path[0] == '/' ? "/" : ".");
@@ -578,13 +578,26 @@ static bool parse_segment(const char *name, uint64_t *ret_segment)
 	return strcmp(name, expected) == 0;
 }
 
+static void note_snapshot(int folder, const char *name, struct store_extent *found)
+{
+	struct stat status = {.st_size = INT64_MAX}; /* if the size is unknown */
+	unsigned long number = strtoul(name + strlen(SNAPSHOT_PREFIX), NULL, 10);
+
+	(void)fstatat(folder, name, &status, 0);
+	if (number >= STORE_SNAPSHOTS || status.st_size == 0)
+		return;
+	found->unused_snapshots =
+		(uint32_t)qr_earlier(found->unused_snapshots, STORE_SNAPSHOTS - 1 - number);
+	found->snapshot_bytes = qr_later(found->snapshot_bytes, (uint64_t)status.st_size);
+}
+
 /** Find the segments, and remove what a crash left half made. */
 static enum qr_error scan_group(int folder, const char *name, struct store_extent *ret_segments,
 				struct store_problem *problem)
 {
 	DIR *stream = io_list(folder);
 	const struct dirent *entry;
-	struct store_extent found = {.first = UINT64_MAX};
+	struct store_extent found = {.first = UINT64_MAX, .unused_snapshots = STORE_SNAPSHOTS};
 	uint64_t end = 0;
 	uint64_t segment;
 
@@ -594,6 +607,8 @@ static enum qr_error scan_group(int folder, const char *name, struct store_exten
 	while ((entry = readdir(stream)) != NULL) {
 		if (ends_with(entry->d_name, IO_TEMPORARY_SUFFIX))
 			(void)unlinkat(folder, entry->d_name, 0);
+		if (strncmp(entry->d_name, SNAPSHOT_PREFIX, strlen(SNAPSHOT_PREFIX)) == 0)
+			note_snapshot(folder, entry->d_name, &found);
 		segment = strtoull(entry->d_name, NULL, 16);
 		if (ends_with(entry->d_name, FRAMES_SUFFIX) && segment >= found.frames_end &&
 		    segment < STORE_SEGMENTS_MAX)
@@ -651,25 +666,39 @@ static enum qr_error check_state(const struct store_directory *directory, int fo
 				 name);
 }
 
-/** Empty ones, where there are none; the folder is synced afterwards. */
-static enum qr_error create_snapshots(int folder, struct store_extent *segments,
-				      struct store_problem *problem)
+/**
+ * Some files take O_DIRECT, and their writes go through the page cache all the same: on ext4 with
+ * data=journal, or with chattr +j. statx tells since Linux 6.1, by an alignment of 0.
+ */
+static bool is_direct(int folder)
 {
-	char name[STORE_NAME_BYTES];
+#ifdef STATX_DIOALIGN
+	struct statx status = {0};
 
-	segments->has_no_snapshot = true;
-	for (uint32_t number = 0; number < STORE_SNAPSHOTS; number++) {
-		struct stat status = {0};
-		int fd;
+	if (statx(folder, STORE_STATE_NAME, 0, STATX_DIOALIGN, &status) == 0 &&
+	    (status.stx_mask & STATX_DIOALIGN) != 0)
+		return status.stx_dio_mem_align != 0;
+#else
+	(void)folder;
+#endif
+	return true;
+}
 
-		store_snapshot_name(name, number);
-		fd = openat(folder, name, O_WRONLY | O_CREAT | O_CLOEXEC, IO_FILE_MODE);
-		if (fd < 0 || fstat(fd, &status) != 0 || close(fd) != 0)
-			return io_told(problem, name, errno);
-		if (status.st_size != 0)
-			segments->has_no_snapshot = false;
-	}
-	return QR_OK;
+/** The ring opens the state file later, and could not say what is wrong. */
+static enum qr_error check_access(const struct store_directory *directory, int folder,
+				  const char *name, struct store_problem *problem)
+{
+	int fd = openat(folder, STORE_STATE_NAME, O_RDWR | O_CLOEXEC);
+
+	if (fd < 0 || close(fd) != 0)
+		return io_told(problem, name, errno);
+	if (!directory->direct || is_direct(folder))
+		return QR_OK;
+	return store_problem_set(problem, QR_NO_DIRECT_IO,
+				 "%s: the file system takes O_DIRECT, but keeps writes in "
+				 "the page cache, as ext4 does with data=journal: mount it "
+				 "with data=ordered, or run with --direct-io=off",
+				 name);
 }
 
 enum qr_error store_directory_group(struct store_directory *directory, qr_group group,
@@ -682,7 +711,7 @@ enum qr_error store_directory_group(struct store_directory *directory, qr_group 
 	int folder;
 
 	store_group_name(name, group);
-	if (mkdirat(directory->fd, name, DIRECTORY_MODE) != 0 && errno != EEXIST)
+	if (mkdirat(directory->fd, name, IO_FOLDER_MODE) != 0 && errno != EEXIST)
 		return io_told(ret_problem, name, errno);
 	folder = openat(directory->fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (folder < 0)
@@ -691,10 +720,12 @@ enum qr_error store_directory_group(struct store_directory *directory, qr_group 
 	if (error == QR_OK)
 		error = check_state(directory, folder, name, segments.count, ret_problem);
 	if (error == QR_OK)
-		error = create_snapshots(folder, &segments, ret_problem);
+		error = check_access(directory, folder, name, ret_problem);
+	segments.is_synced = directory->is_synced && segments.count != 0;
 	if (error == QR_OK && !directory->direct)
 		error = io_forget_cached(folder, name, ret_problem);
-	if (error == QR_OK && (fsync(folder) != 0 || fsync(directory->fd) != 0))
+	if (error == QR_OK && !segments.is_synced &&
+	    (fsync(folder) != 0 || fsync(directory->fd) != 0))
 		error = io_told(ret_problem, name, errno);
 	if (error == QR_OK) {
 		io_find_written(folder, &segments);

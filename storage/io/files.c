@@ -1,10 +1,8 @@
 /*
- * The bounded cache of open segments, and of snapshot files. A log of ten thousand segments uses a
- * few of them at a time: the one at its tail, the next, and what readers are in. Segments are
- * opened by the ring itself, into the ring's own file table, so that no descriptor of the process
- * is used and nobody waits.
+ * The bounded cache of open files: segments, frames, snapshots and slots. The ring itself opens
+ * them, into its own file table, so that no descriptor of the process is used and nobody waits.
  *
- * A slot with operations in flight is pinned; the one that was used longest ago is replaced first.
+ * A slot with operations in flight is pinned. The clock algorithm replaces the others.
  */
 #include "storage/io/internal.h"
 
@@ -13,48 +11,56 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 
 _Static_assert(IO_SNAPSHOT_SEGMENT > STORE_SEGMENTS_MAX &&
 		       STORE_SNAPSHOTS <= UINT64_MAX - IO_SNAPSHOT_SEGMENT,
 	       "a snapshot is never taken for a segment");
 
-static uint32_t find(struct store_io *io, uint32_t group, uint64_t segment)
+/** Take a file out of its group's list. Returns its slot, or IO_NONE if it is not cached. */
+static uint32_t unlist(struct store_io *io, uint32_t group, uint64_t segment)
 {
-	uint32_t hint = io->groups[group].hint;
+	uint32_t *link = &io->groups[group].files;
+	uint32_t number;
 
-	if (hint < io->file_count && io->files[hint].state != IO_FILE_EMPTY &&
-	    io->files[hint].group == group && io->files[hint].segment == segment)
-		return hint;
-	for (uint32_t i = 0; i < io->file_count; i++) {
-		const struct io_file *file = &io->files[i];
-
-		if (file->state != IO_FILE_EMPTY && file->group == group &&
-		    file->segment == segment) {
-			io->groups[group].hint = i;
-			return i;
-		}
-	}
-	return IO_NONE;
+	while (*link != IO_NONE && io->files[*link].segment != segment)
+		link = &io->files[*link].next;
+	number = *link;
+	if (number != IO_NONE)
+		*link = io->files[number].next;
+	return number;
 }
 
-uint32_t io_files_claim(struct store_io *io)
+static void list_first(struct store_io *io, uint32_t number)
 {
-	uint32_t oldest = IO_NONE;
+	struct io_file *file = &io->files[number];
 
-	for (uint32_t i = 0; i < io->file_count; i++) {
-		const struct io_file *file = &io->files[i];
+	file->is_used = true;
+	file->next = io->groups[file->group].files;
+	io->groups[file->group].files = number;
+}
 
-		if (file->pins > 0 || file->state == IO_FILE_OPENING ||
-		    file->state == IO_FILE_CLOSING)
-			continue;
-		if (file->state == IO_FILE_EMPTY)
-			return i;
-		if (oldest == IO_NONE || file->used < io->files[oldest].used)
-			oldest = i;
+uint32_t io_files_claim(struct store_io *io, const struct io_request *request)
+{
+	struct io_file *file = &io->files[io->hand];
+
+	for (uint32_t passed = 0; file->state != IO_FILE_EMPTY; passed++) {
+		QR_ASSERT(passed < 2 * io->file_count);
+		if (file->state == IO_FILE_OPEN && file->pins == 0 && !file->is_used) {
+			(void)unlist(io, file->group, file->segment);
+			break;
+		}
+		file->is_used = false;
+		io->hand = (io->hand + 1) % io->file_count;
+		file = &io->files[io->hand];
 	}
-	QR_ASSERT(oldest != IO_NONE);
-	io->files[oldest].state = IO_FILE_EMPTY;
-	return oldest;
+	*file = (struct io_file){.state = IO_FILE_OPENING,
+				 .group = request->group,
+				 .segment = io_file_of(&request->op),
+				 .waiters = {IO_NONE, IO_NONE}};
+	io_file_path(file->name, request->op.group, file->segment);
+	list_first(io, io->hand);
+	return io->hand;
 }
 
 static void close_forgotten(struct store_io *io, uint32_t number)
@@ -72,7 +78,7 @@ static void close_forgotten(struct store_io *io, uint32_t number)
 
 void io_files_forget(struct store_io *io, uint32_t group, uint64_t segment)
 {
-	uint32_t number = find(io, group, segment);
+	uint32_t number = unlist(io, group, segment);
 
 	if (number == IO_NONE)
 		return;
@@ -90,23 +96,27 @@ void io_files_drop(struct store_io *io, uint32_t group)
 {
 	const int none = -1;
 
-	for (uint32_t i = 0; i < io->file_count; i++) {
+	for (uint32_t i = io->groups[group].files; i != IO_NONE; i = io->files[i].next) {
 		struct io_file *file = &io->files[i];
 
-		if (file->state == IO_FILE_EMPTY || file->group != group)
-			continue;
 		QR_ASSERT(file->state == IO_FILE_OPEN && file->pins == 0);
 		/* Else it is closed when the slot is used again. */
 		(void)io_uring_register_files_update(&io->ring, (unsigned)io_file_number(io, i),
 						     &none, 1);
 		file->state = IO_FILE_EMPTY;
 	}
-	io->groups[group].hint = IO_NONE;
 }
 
-void io_file_name(char *name, uint64_t segment)
+void io_file_path(char path[IO_PATH_BYTES], qr_group group, uint64_t segment)
 {
-	if (segment >= IO_SNAPSHOT_SEGMENT) {
+	char *name;
+
+	store_group_name(path, group);
+	name = path + strlen(path);
+	*name++ = '/';
+	if (segment == IO_STATE_SEGMENT) {
+		memcpy(name, STORE_STATE_NAME, sizeof(STORE_STATE_NAME));
+	} else if (segment >= IO_SNAPSHOT_SEGMENT) {
 		store_snapshot_name(name, (uint32_t)(segment - IO_SNAPSHOT_SEGMENT));
 	} else if (segment >= IO_FRAMES_SEGMENT) {
 		store_frames_name(name, segment - IO_FRAMES_SEGMENT);
@@ -116,24 +126,16 @@ void io_file_name(char *name, uint64_t segment)
 }
 
 /** Opening over a slot of the table closes what was in it. */
-static void open_segment(struct store_io *io, uint32_t number, uint32_t group,
-			 const struct store_op *op)
+static void open_file(struct store_io *io, uint32_t number, bool creates)
 {
-	bool creates = op->is_frame && op->kind == STORE_OP_WRITE;
 	struct io_file *file = &io->files[number];
 	int flags = O_RDWR | (io->features.direct ? O_DIRECT : 0) | (creates ? O_CREAT : 0);
 	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_OPEN, number);
 
-	*file = (struct io_file){.state = IO_FILE_OPENING,
-				 .group = group,
-				 .segment = io_file_of(op),
-				 .waiters = {IO_NONE, IO_NONE}};
-	io_file_name(file->name, file->segment);
-	io_uring_prep_openat_direct(sqe, io->groups[group].fd, file->name, flags,
+	io_uring_prep_openat_direct(sqe, io->directory_fd, file->name, flags,
 				    creates ? IO_FILE_MODE : 0,
 				    (unsigned)io_file_number(io, number));
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_OPEN, number));
-	io->groups[group].hint = number;
 }
 
 static bool is_snapshot(enum store_op_kind kind)
@@ -144,6 +146,8 @@ static bool is_snapshot(enum store_op_kind kind)
 
 uint64_t io_file_of(const struct store_op *op)
 {
+	if (op->kind == STORE_OP_READ_SLOTS || op->kind == STORE_OP_WRITE_SLOT)
+		return IO_STATE_SEGMENT;
 	if (op->is_frame)
 		return IO_FRAMES_SEGMENT + op->segment;
 	return op->segment + (is_snapshot(op->kind) ? IO_SNAPSHOT_SEGMENT : 0);
@@ -153,16 +157,17 @@ void io_files_use(struct store_io *io, uint32_t request)
 {
 	const struct store_op *op = &io->requests[request].op;
 	uint32_t group = io->requests[request].group;
-	uint32_t number = find(io, group, io_file_of(op));
+	uint32_t number = unlist(io, group, io_file_of(op));
 	struct io_file *file;
 
 	if (number == IO_NONE) {
-		number = io_files_claim(io);
-		open_segment(io, number, group, op);
+		number = io_files_claim(io, &io->requests[request]);
+		open_file(io, number, io_may_create(op));
+	} else {
+		list_first(io, number);
 	}
 	file = &io->files[number];
 	file->pins++;
-	file->used = ++io->clock;
 	io->requests[request].file = number;
 	if (file->state == IO_FILE_OPEN) {
 		io_request_start(io, request);
@@ -179,7 +184,10 @@ void io_files_opened(struct store_io *io, uint32_t number, int result)
 
 	QR_ASSERT(file->state == IO_FILE_OPENING);
 	file->waiters = (struct io_list){IO_NONE, IO_NONE};
-	file->state = result < 0 ? IO_FILE_EMPTY : IO_FILE_OPEN;
+	file->state = IO_FILE_OPEN;
+	if (result < 0 &&
+	    file->group != IO_NO_GROUP) /* this also closes the slot's previous file */
+		io_files_forget(io, file->group, file->segment);
 	while ((request = io_list_pop(io, &waiters)) != IO_NONE) {
 		if (result < 0) {
 			io_request_finish(io, request, store_error_of(-result));

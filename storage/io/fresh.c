@@ -133,7 +133,7 @@ static bool remove_some(int parent, const char *name)
 	return unlinkat(parent, name, AT_REMOVEDIR) != 0 && removed == REMOVED_AT_ONCE;
 }
 
-static void remove_folder(int parent, const char *name)
+void io_remove_folder(int parent, const char *name)
 {
 	while (remove_some(parent, name))
 		;
@@ -162,7 +162,7 @@ void store_directory_discard(struct store_directory *directory)
 	while (stream != NULL && (entry = readdir(stream)) != NULL) {
 		if (strncmp(entry->d_name, GROUP_PREFIX, strlen(GROUP_PREFIX)) == 0 &&
 		    strcmp(entry->d_name, MARK_NAME) != 0)
-			remove_folder(directory->fd, entry->d_name);
+			io_remove_folder(directory->fd, entry->d_name);
 	}
 	if (stream != NULL)
 		(void)closedir(stream);

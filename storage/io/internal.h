@@ -2,6 +2,7 @@
  * What the files of storage/io share. Nobody outside includes this.
  *
  *   directory.c  the node's directory: lock, identity, group folders
+ *   bulk.c       many groups that share one flush
  *   fresh.c      one that is made of a backup
  *   starts.c     the node's start counter
  *   copies.c     a small list that is kept twice
@@ -13,7 +14,7 @@
  *   lag.c        how far a running node's files lag behind its journals
  *   replay.c     journals at a start, at a stop, and for tools
  *   attach.c     groups that come and go while a ring is in use
- *   files.c      the bounded cache of open segments
+ *   files.c      the bounded cache of open files
  *   segment.c    a new segment, step by step, more of it, and the end of one
  *   written.c    how far the segments of a group are written
  *   device.c     what the device can do
@@ -31,12 +32,17 @@
 #define IO_LOCK_NAME "lock"
 #define IO_TEMPORARY_SUFFIX ".tmp"
 #define IO_FILE_MODE 0640
-#define IO_JOURNALS_MAX 64 /* one for each core */
+#define IO_FOLDER_MODE 0750
+#define IO_NEW_PREFIX "new-" /* of a group's folder that is not complete */
+#define IO_PATH_BYTES (STORE_NAME_BYTES + STORE_NAME_BYTES) /* a group's folder and a name */
+#define IO_JOURNALS_MAX 64				    /* one for each core */
 #define IO_NONE UINT32_MAX
 /* The first snapshot file's place among the segments. */
 #define IO_SNAPSHOT_SEGMENT ((uint64_t)1 << 63)
 /* The same for the first file of frames. */
 #define IO_FRAMES_SEGMENT ((uint64_t)1 << 62)
+/* The same for the state file. */
+#define IO_STATE_SEGMENT UINT64_MAX
 
 /** errno or a negated result of the ring, as an error of ours. */
 enum qr_error store_error_of(int number);
@@ -76,6 +82,10 @@ void io_enable(struct store_io *io);
 
 /** Whether a folder of a group is there. */
 bool io_has_groups(int folder);
+/** Remove a folder and its files, as far as that is possible. */
+void io_remove_folder(int parent, const char *name);
+/** False if store_directory_sync can never succeed here. */
+bool io_has_syncfs(const struct store_directory *directory);
 /** written.c: fill in what is known of the files. */
 void io_find_written(int folder, struct store_extent *segments);
 /** cache.c: what is read of a folder's files from here on comes from the disk. */
@@ -105,6 +115,7 @@ enum io_user {
 	IO_USER_REQUEST = 1,
 	IO_USER_OPEN,
 	IO_USER_CLOSE,
+	IO_USER_FOLDER,
 	IO_USER_PREPARE,
 	IO_USER_JOURNAL,
 };
@@ -117,9 +128,9 @@ static inline uint64_t io_user_data(enum io_user user, uint32_t number)
 /** An operation of the engine under way. */
 struct io_request {
 	struct store_op op;
-	char name[STORE_NAME_BYTES]; /* DROP: of the file */
-	bool syncs_folder;	     /* its last step, after it has removed or created a name */
-	bool written;		     /* PREPARE, FILL: the space is written, asked for or not */
+	char name[IO_PATH_BYTES]; /* of the file to remove, or the folder to sync */
+	bool syncs_folder;	  /* its last step, after it has removed or created a name */
+	bool written;		  /* PREPARE, FILL: the space is written, asked for or not */
 	bool journaled;
 	enum qr_error result;
 	uint32_t group; /* position in `groups` */
@@ -135,9 +146,7 @@ struct io_list {
 
 struct io_group {
 	qr_group group;
-	bool vacant;
-	int fd;	       /* its folder; whoever has attached it closes that */
-	uint32_t hint; /* the file slot that was used last */
+	uint32_t files; /* its cached files through io_file.next, the latest used first */
 };
 
 enum io_file_state { IO_FILE_EMPTY, IO_FILE_OPENING, IO_FILE_OPEN, IO_FILE_CLOSING };
@@ -148,10 +157,11 @@ struct io_file {
 	uint32_t group;	  /* position in `groups` */
 	uint64_t segment; /* or a snapshot file, from IO_SNAPSHOT_SEGMENT on */
 	uint32_t pins;	  /* operations that use it */
-	uint64_t used;	  /* when last: the smallest is replaced first */
-	bool is_named;	  /* frames: the folder was synced since the file was opened */
+	uint32_t next;
+	bool is_used;  /* since the clock hand last passed */
+	bool is_named; /* the folder was synced since the file was opened */
 	struct io_list waiters;
-	char name[STORE_NAME_BYTES];
+	char name[IO_PATH_BYTES];
 };
 
 /* The group of a file that has no name any more: it is closed after its last use. */
@@ -183,8 +193,8 @@ struct io_prepare {
 	uint64_t end_bytes;  /* to here */
 	uint32_t inflight;
 	enum qr_error result;
-	char recycled[STORE_NAME_BYTES]; /* empty: none */
-	char temporary[STORE_NAME_BYTES];
+	char recycled[IO_PATH_BYTES]; /* empty: none */
+	char temporary[IO_PATH_BYTES];
 	struct io_list waiting; /* PREPAREs and FILLs of other groups */
 };
 
@@ -201,17 +211,21 @@ struct store_io {
 	int event_fd; /* written by the kernel when there is something to reap; -1: none */
 	struct store_io_features features;
 
+	int directory_fd; /* all paths begin here */
 	struct io_group *groups;
-	qr_group *numbers; /* of the groups again, close together: they are searched for each op */
+	uint32_t
+		*places; /* in `groups`: the attached ones by group number, then the vacated ones */
+	uint32_t attached_count;
+	uint32_t used_count;
 	uint32_t group_count;
 	struct io_buffer *buffers; /* ascending */
 	uint32_t buffer_count;
 	uint8_t *zeros;
 
-	/* File table: the groups' state files first, then the cache of segments. */
+	/* File table: the node's directory, a folder for each request, and then the cache. */
 	struct io_file *files; /* of the cache only */
 	uint32_t file_count;
-	uint64_t clock;
+	uint32_t hand; /* the next candidate for replacement */
 
 	struct io_request *requests; /* `depth`, and one for the writeback */
 	uint32_t depth;
@@ -238,17 +252,22 @@ uint32_t io_group_find(const struct store_io *io, qr_group group);
 /** The table's number of a cached file. */
 static inline int io_file_number(const struct store_io *io, uint32_t file)
 {
-	return (int)(io->group_count + file);
+	return (int)(1 + io->depth + file);
 }
 
 /** The file of an operation, as in io_file.segment. */
 uint64_t io_file_of(const struct store_op *op);
-void io_file_name(char *name, uint64_t segment);
+void io_file_path(char path[IO_PATH_BYTES], qr_group group, uint64_t segment);
+/** Files of frames and of snapshots are created by their first write. */
+static inline bool io_may_create(const struct store_op *op)
+{
+	return (op->is_frame && op->kind == STORE_OP_WRITE) || op->kind == STORE_OP_WRITE_SNAPSHOT;
+}
 /** Have the segment of a request opened: the request starts now, or when that is done. */
 void io_files_use(struct store_io *io, uint32_t request);
 void io_files_opened(struct store_io *io, uint32_t number, int result);
-/** An empty slot, the oldest unused one given up for it. There are more slots than requests. */
-uint32_t io_files_claim(struct store_io *io);
+/** A slot in which to open the request's file. There are more slots than requests. */
+uint32_t io_files_claim(struct store_io *io, const struct io_request *request);
 void io_files_release(struct store_io *io, uint32_t number);
 
 /** The segment's file goes away: it is not found any more, and closed, so that its space is free.
@@ -258,6 +277,8 @@ void io_files_closed(struct store_io *io, uint32_t number);
 /** All files of a group, of which none is in use, are closed. */
 void io_files_drop(struct store_io *io, uint32_t group);
 
+/** Sync the folder of a request's group. The result arrives as that of the request's step. */
+void io_sync_folder(struct store_io *io, uint32_t number);
 void io_drop_begin(struct store_io *io, uint32_t number);
 /** A step of a request is done. True if the request goes on, to make a name durable. */
 bool io_sync_name(struct store_io *io, uint32_t request, int result);

@@ -17,7 +17,7 @@
  *   DIR/formats, DIR/formats-2          the log formats that other nodes support: support.h
  *   DIR/journal-%u                      a core's small writes, while many groups write: journal.c
  *   DIR/group-%08x/state                two hard-state slots
- *   DIR/group-%08x/snapshot-%u          snapshots, by turns; empty until they are used
+ *   DIR/group-%08x/snapshot-%u          snapshots, by turns; created when they are first used
  *   DIR/group-%08x/%016x.seg            segments, by number
  *   DIR/group-%08x/%016x.pack           the frames of a segment, if it has any
  *   DIR/group-%08x/ *.tmp               something half made: removed at start
@@ -27,6 +27,7 @@
 
 #include "consensus/base/codec.h"
 #include "storage/engine/op.h"
+#include "storage/format/slot.h"
 #include "storage/journal/replay.h"
 
 /* ---- a node's data directory ---- */
@@ -52,8 +53,9 @@ struct store_directory {
 		*replay; /* after store_directory_inspect of a crashed node; else NULL */
 	bool direct;	 /* O_DIRECT is in use */
 	bool lost_data;	 /* it held more once: groups that are not here are lost, and not new */
-	bool is_first;	 /* it remembers no start before this one */
-	bool unproven;	 /* it began empty, and nobody has shown yet that it is new */
+	bool is_synced; /* the caller has synced everything, and no closed group has changed since */
+	bool is_first;	/* it remembers no start before this one */
+	bool unproven;	/* it began empty, and nobody has shown yet that it is new */
 };
 
 /** What a person needs to see when a directory is refused. */
@@ -155,15 +157,24 @@ void store_directory_discard_group(struct store_directory *directory, qr_group g
 bool store_directory_discard_some(struct store_directory *directory, qr_group group);
 
 /**
- * Make the group's folder, state file and snapshot files if they are not there. A state file that
+ * Make the group's folder and state file if they are not there. A state file that
  * is missing beside segments, or in a directory whose data was lost, is made as one that cannot be
  * read: the group has forgotten what it promised.
  * Errors: QR_CORRUPT  a segment among others is missing, or the state file is of another size;
- *         QR_NO_SPACE, QR_IO.
+ *         QR_NO_DIRECT_IO, QR_NO_SPACE, QR_IO.
  */
 QR_MUST_USE enum qr_error store_directory_group(struct store_directory *directory, qr_group group,
 						struct store_extent *ret_segments,
 						struct store_problem *ret_problem);
+
+/** Make the directory's whole file system durable. Returns false if that is not possible. */
+QR_MUST_USE bool store_directory_sync(const struct store_directory *directory);
+/**
+ * Create the folders of new groups with these first slots, and then sync the file system. A group
+ * that has files keeps them. Returns false after a failure; store_directory_group then does the rest.
+ */
+QR_MUST_USE bool store_directory_create_groups(const struct store_directory *directory,
+					       const struct store_slot *slots, uint32_t count);
 
 struct store_journal_file {
 	int fd;		      /* the caller closes it, after the ring */
@@ -193,20 +204,6 @@ enum store_loss store_replay_loss(const struct store_replay *replay, qr_group gr
 void store_replay_overlay(const struct store_replay *replay, qr_group group,
 			  const struct store_op *op);
 
-/** What the ring needs of a group. */
-struct store_group_files {
-	int folder;
-	int state;
-	const struct store_journal_file *journal; /* that the ring uses from now on; may be NULL */
-};
-
-/** Open them. Errors: QR_NOT_FOUND, QR_NO_DIRECT_IO, QR_IO. */
-QR_MUST_USE enum qr_error store_directory_open_group(struct store_directory *directory,
-						     qr_group group,
-						     struct store_group_files *ret_files,
-						     struct store_problem *ret_problem);
-void store_group_files_close(struct store_group_files *files);
-
 /* Names of files, for tools. The buffer holds at least STORE_NAME_BYTES. */
 #define STORE_NAME_BYTES 32
 void store_group_name(char *name, qr_group group);
@@ -232,8 +229,7 @@ struct store_io_parameters {
 	uint32_t depth;			   /* operations in flight */
 	const struct qr_span *buffers;	   /* memory to register: windows, reader buffers */
 	uint32_t buffer_count;
-	uint32_t places;    /* groups that can be attached at a time */
-	uint32_t files_max; /* segments that are kept open; 0: four per group, 64 at least */
+	uint32_t places; /* groups that can be attached at a time */
 };
 
 /** Errors: QR_UNSUPPORTED (no io_uring, or not permitted), QR_NO_MEMORY, QR_CONFIG, QR_IO. */
@@ -245,10 +241,9 @@ void store_io_destroy(struct store_io *io);
 
 /**
  * A group that is used from here on: from the thread that the ring is bound to.
- * @param files  stay open until it is detached. If the kernel does not take them, every operation
- * on its state fails, and the group says so.
+ * @param journal  the ring uses it from now on, unless the ring has one; may be NULL.
  */
-void store_io_attach(struct store_io *io, qr_group group, const struct store_group_files *files);
+void store_io_attach(struct store_io *io, qr_group group, const struct store_journal_file *journal);
 /**
  * Nothing of it is in flight. Its files are closed here: what is removed then is free.
  * @return false: the journal still has records of it; reap, and try again.

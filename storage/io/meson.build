@@ -2,6 +2,7 @@
 
 qr_store_io_sources = files(
   'attach.c',
+  'bulk.c',
   'cache.c',
   'copies.c',
   'device.c',

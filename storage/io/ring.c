@@ -27,6 +27,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -35,6 +36,7 @@
 #define ZEROS_BYTES (128u << 10)
 #define FILES_PER_GROUP 4
 #define FILES_MIN 64
+#define FILES_MAX 4096
 #define REAP_BATCH 64
 #define QUEUE_SPARE 16 /* opens and steps of PREPARE, beside the requests */
 
@@ -85,14 +87,16 @@ struct io_uring_sqe *io_sqe(struct store_io *io, enum io_user user, uint32_t num
 	return sqe;
 }
 
-uint32_t io_group_find(const struct store_io *io, qr_group group)
+void io_sync_folder(struct store_io *io, uint32_t number)
 {
-	uint32_t i = 0;
+	struct io_request *request = &io->requests[number];
+	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_FOLDER, number);
 
-	while (i < io->group_count && (io->numbers[i] != group || io->groups[i].vacant))
-		i++;
-	QR_ASSERT(i < io->group_count);
-	return i;
+	QR_ASSERT(number < io->depth);
+	store_group_name(request->name, request->op.group);
+	io_uring_prep_openat_direct(sqe, io->directory_fd, request->name, O_RDONLY | O_DIRECTORY, 0,
+				    1 + number);
+	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_FOLDER, number));
 }
 
 /** The registered buffer that holds the memory of an operation; -1 if there is none. */
@@ -120,17 +124,12 @@ static bool is_sync(enum store_op_kind kind)
 	return kind == STORE_OP_SYNC || kind == STORE_OP_SYNC_SNAPSHOT;
 }
 
-static bool is_slot(enum store_op_kind kind)
-{
-	return kind == STORE_OP_READ_SLOTS || kind == STORE_OP_WRITE_SLOT;
-}
-
 void io_request_start(struct store_io *io, uint32_t number)
 {
 	const struct io_request *request = &io->requests[number];
 	const struct store_op *op = &request->op;
 	int buffer = buffer_of(io, op);
-	int file = is_slot(op->kind) ? (int)request->group : io_file_number(io, request->file);
+	int file = io_file_number(io, request->file);
 	struct io_uring_sqe *sqe;
 
 	if (op->kind == STORE_OP_FILL && !io_fill_only_allocates(io, op)) {
@@ -187,8 +186,6 @@ static void issue(struct store_io *io, uint32_t number)
 		io_prepare_begin(io, number);
 	} else if (kind == STORE_OP_DROP) {
 		io_drop_begin(io, number);
-	} else if (is_slot(kind)) {
-		io_request_start(io, number);
 	} else {
 		io_files_use(io, number);
 	}
@@ -293,6 +290,18 @@ static enum qr_error result_of(const struct io_request *request, int result)
 	return is_write(op->kind) ? QR_IO : QR_NOT_FOUND; /* short: the file ends too soon */
 }
 
+/** If the folder did not open, its slot may hold another one. The sync then fails with EBADF. */
+static void sync_opened_folder(struct store_io *io, uint32_t number, int result)
+{
+	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_REQUEST, number);
+
+	io_uring_prep_fsync(sqe, result < 0 ? -1 : (int)(1 + number), 0);
+	sqe->flags |= IOSQE_FIXED_FILE;
+	io_uring_sqe_set_data64(sqe, io->requests[number].op.kind == STORE_OP_PREPARE
+					     ? io_user_data(IO_USER_PREPARE, 0)
+					     : io_user_data(IO_USER_REQUEST, number));
+}
+
 static void handle(struct store_io *io, uint64_t user_data, int result)
 {
 	uint32_t number = (uint32_t)user_data;
@@ -315,6 +324,9 @@ static void handle(struct store_io *io, uint64_t user_data, int result)
 	case IO_USER_CLOSE:
 		QR_ASSERT(number < io->file_count);
 		io_files_closed(io, number);
+		break;
+	case IO_USER_FOLDER:
+		sync_opened_folder(io, number, result);
 		break;
 	case IO_USER_PREPARE:
 		io_prepare_advance(io, number, result);
@@ -496,14 +508,12 @@ static enum qr_error create_ring(struct store_io *io, struct store_problem *prob
 /** The ring holds the directory, and so its lock, as long as it may write (directory.c). */
 static void hold(struct store_io *io, int directory_fd)
 {
-	(void)io_uring_register_files_update(&io->ring, io->group_count + io->file_count,
-					     &directory_fd, 1);
+	(void)io_uring_register_files_update(&io->ring, 0, &directory_fd, 1);
 }
 
-/** The state files go to the front of the file table, the directory to its end. */
 static enum qr_error make_file_table(struct store_io *io, struct store_problem *problem)
 {
-	uint32_t count = io->group_count + io->file_count + 1;
+	uint32_t count = (uint32_t)io_file_number(io, io->file_count);
 	int result = io_uring_register_files_sparse(&io->ring, count);
 
 	if (result == -EMFILE) {
@@ -560,11 +570,11 @@ static bool allocate(struct store_io *io)
 
 	io->zeros = zeros == MAP_FAILED ? NULL : zeros;
 	io->groups = calloc(io->group_count + 1, sizeof(*io->groups));
-	io->numbers = calloc(io->group_count + 1, sizeof(*io->numbers));
+	io->places = calloc(io->group_count + 1, sizeof(*io->places));
 	io->buffers = calloc(io->buffer_count + 1, sizeof(*io->buffers));
 	io->files = calloc(io->file_count, sizeof(*io->files));
 	io->requests = calloc(io->depth + 1, sizeof(*io->requests));
-	return io->zeros != NULL && io->groups != NULL && io->numbers != NULL &&
+	return io->zeros != NULL && io->groups != NULL && io->places != NULL &&
 	       io->buffers != NULL && io->files != NULL && io->requests != NULL;
 }
 
@@ -572,10 +582,6 @@ static void set_up_lists(struct store_io *io)
 {
 	const struct io_list empty = {IO_NONE, IO_NONE};
 
-	for (uint32_t i = 0; i < io->group_count; i++)
-		io->groups[i] = (struct io_group){.vacant = true, .fd = -1, .hint = IO_NONE};
-	for (uint32_t i = 0; i < io->file_count; i++)
-		io->files[i].waiters = empty;
 	for (uint32_t i = 0; i < io->depth; i++)
 		io->requests[i].next = i + 1 < io->depth ? i + 1 : IO_NONE;
 	io->free = 0;
@@ -583,21 +589,17 @@ static void set_up_lists(struct store_io *io)
 	io->prepare.waiting = empty;
 }
 
+/** The kernel bounds the ring's file table by the process's limit of open files. */
 static uint32_t file_count_for(const struct store_io_parameters *parameters)
 {
-	uint32_t count = parameters->files_max;
+	/* Each request and writeback pins one file at most, and may be closing another. */
+	uint32_t least = 2 * parameters->depth + FILES_MIN;
+	uint64_t count = qr_earlier((uint64_t)parameters->places * FILES_PER_GROUP, FILES_MAX);
+	struct rlimit limit;
 
-	if (count == 0)
-		count = parameters->places * FILES_PER_GROUP;
-	if (count < FILES_MIN && parameters->files_max == 0)
-		count = FILES_MIN;
-	/*
-	 * Every request and the writeback pin one file at most, and of every group one is closed at
-	 * a time: with one more there is always one to replace.
-	 */
-	return count > parameters->depth + 1 + parameters->places
-		       ? count
-		       : parameters->depth + 1 + parameters->places + 1;
+	if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
+		count = qr_earlier(count, limit.rlim_cur / 2);
+	return (uint32_t)qr_later(count, least);
 }
 
 enum qr_error store_io_create(const struct store_io_parameters *parameters,
@@ -610,6 +612,7 @@ enum qr_error store_io_create(const struct store_io_parameters *parameters,
 	if (io == NULL)
 		goto no_memory;
 	io->event_fd = -1;
+	io->directory_fd = parameters->directory->fd;
 	io->depth = parameters->depth;
 	io->group_count = parameters->places;
 	io->buffer_count = parameters->buffer_count;
@@ -668,7 +671,7 @@ void store_io_destroy(struct store_io *io)
 	if (io->journal != NULL)
 		(void)munmap(io->journal_arena.base, io->journal_arena.size_bytes);
 	free(io->groups);
-	free(io->numbers);
+	free(io->places);
 	free(io->buffers);
 	free(io->files);
 	free(io->requests);

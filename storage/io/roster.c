@@ -16,6 +16,7 @@
 #include "storage/io/copies.h"
 #include "storage/io/internal.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -164,7 +165,7 @@ static size_t encode(const struct store_roster *roster, uint8_t *bytes)
 {
 	uint8_t *at = bytes + HEADER_BYTES;
 
-	memset(bytes, 0, BYTES_MAX);
+	memset(bytes, 0, HEADER_BYTES + (size_t)roster->log_count * LOG_BYTES);
 	store_put_u32(bytes + IO_COPIES_WORD, roster->lost_below);
 	store_put_u32(bytes + 24, roster->log_count);
 	store_put_u32(bytes + 28, roster->closed_count);
@@ -314,6 +315,8 @@ void store_directory_sweep(struct store_directory *directory, qr_group first,
 	while (stream != NULL && (entry = readdir(stream)) != NULL) {
 		if (group_of(entry->d_name, &group) && group >= first && !is_kept(context, group))
 			store_directory_discard_group(directory, group);
+		if (fnmatch(IO_NEW_PREFIX "????????" IO_TEMPORARY_SUFFIX, entry->d_name, 0) == 0)
+			io_remove_folder(directory->fd, entry->d_name);
 	}
 	if (stream != NULL)
 		(void)closedir(stream);

@@ -29,6 +29,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 
 #define ZERO_PIECE_BYTES (128u << 10)
 #define SEGMENT_MODE 0640
@@ -47,18 +48,13 @@ static void on_file(struct store_io *io, struct io_uring_sqe *sqe)
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_PREPARE, 0));
 }
 
-static int folder(const struct store_io *io)
-{
-	return io->groups[io->files[io->prepare.file].group].fd;
-}
-
 static void start_take(struct store_io *io)
 {
 	struct io_prepare *prepare = &io->prepare;
 	struct io_uring_sqe *sqe = step_sqe(io, IO_PREPARE_TAKE);
 
-	io_uring_prep_renameat(sqe, folder(io), prepare->recycled, folder(io), prepare->temporary,
-			       0);
+	io_uring_prep_renameat(sqe, io->directory_fd, prepare->recycled, io->directory_fd,
+			       prepare->temporary, 0);
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_PREPARE, 0));
 }
 
@@ -69,7 +65,7 @@ static void start_open(struct store_io *io)
 		    (prepare->recycled[0] == 0 ? O_TRUNC : 0);
 	struct io_uring_sqe *sqe = step_sqe(io, IO_PREPARE_OPEN);
 
-	io_uring_prep_openat_direct(sqe, folder(io), prepare->temporary, flags, SEGMENT_MODE,
+	io_uring_prep_openat_direct(sqe, io->directory_fd, prepare->temporary, flags, SEGMENT_MODE,
 				    (unsigned)io_file_number(io, prepare->file));
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_PREPARE, 0));
 }
@@ -127,17 +123,16 @@ static void start_rename(struct store_io *io)
 	struct io_prepare *prepare = &io->prepare;
 	struct io_uring_sqe *sqe = step_sqe(io, IO_PREPARE_RENAME);
 
-	io_uring_prep_renameat(sqe, folder(io), prepare->temporary, folder(io),
+	io_uring_prep_renameat(sqe, io->directory_fd, prepare->temporary, io->directory_fd,
 			       io->files[prepare->file].name, 0);
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_PREPARE, 0));
 }
 
 static void start_sync_folder(struct store_io *io, enum io_prepare_step step)
 {
-	struct io_uring_sqe *sqe = step_sqe(io, step);
-
-	io_uring_prep_fsync(sqe, folder(io), 0);
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_PREPARE, 0));
+	io->prepare.step = step;
+	io->prepare.inflight++;
+	io_sync_folder(io, io->prepare.request);
 }
 
 static void start_close(struct store_io *io)
@@ -152,7 +147,7 @@ static void start_unlink(struct store_io *io)
 {
 	struct io_uring_sqe *sqe = step_sqe(io, IO_PREPARE_UNLINK);
 
-	io_uring_prep_unlinkat(sqe, folder(io), io->prepare.temporary, 0);
+	io_uring_prep_unlinkat(sqe, io->directory_fd, io->prepare.temporary, 0);
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_PREPARE, 0));
 }
 
@@ -190,10 +185,8 @@ static void finish(struct store_io *io)
 	struct io_prepare *prepare = &io->prepare;
 	uint32_t next;
 
-	if (prepare->is_new) {
-		io->files[prepare->file].state =
-			prepare->result == QR_OK ? IO_FILE_OPEN : IO_FILE_EMPTY;
-	}
+	if (prepare->is_new)
+		io_files_opened(io, prepare->file, prepare->result == QR_OK ? 0 : -ENOENT);
 	prepare->step = IO_PREPARE_IDLE;
 	io_request_finish(io, prepare->request, prepare->result);
 	next = io_list_pop(io, &prepare->waiting);
@@ -206,22 +199,16 @@ static void begin_file(struct store_io *io, const struct store_op *op)
 	struct io_prepare *prepare = &io->prepare;
 	struct io_file *file = &io->files[prepare->file];
 
-	*file = (struct io_file){.state = IO_FILE_OPENING,
-				 .group = io->requests[prepare->request].group,
-				 .segment = op->segment,
-				 .pins = 1,
-				 .used = ++io->clock,
-				 .waiters = {IO_NONE, IO_NONE}};
-	store_segment_name(file->name, op->segment);
-	(void)snprintf(prepare->temporary, sizeof(prepare->temporary), "%016llx.tmp",
-		       (unsigned long long)op->segment);
+	file->pins = 1;
+	(void)snprintf(prepare->temporary, sizeof(prepare->temporary), "%.*s" IO_TEMPORARY_SUFFIX,
+		       (int)strcspn(file->name, "."), file->name);
 	io->requests[prepare->request].file = prepare->file;
 	if (op->recycled == STORE_NONE_RECYCLED) {
 		start_open(io);
 		return;
 	}
 	io_files_forget(io, file->group, op->recycled);
-	store_segment_name(prepare->recycled, op->recycled);
+	io_file_path(prepare->recycled, op->group, op->recycled);
 	start_take(io);
 }
 
@@ -251,8 +238,10 @@ void io_prepare_begin(struct store_io *io, uint32_t request)
 	prepare->inflight = 0;
 	prepare->result = QR_OK;
 	prepare->recycled[0] = 0;
-	prepare->file = prepare->is_new ? io_files_claim(io) : io->requests[request].file;
+	prepare->file = io->requests[request].file;
 	if (prepare->is_new) {
+		io_files_forget(io, io->requests[request].group, op->segment);
+		prepare->file = io_files_claim(io, &io->requests[request]);
 		begin_file(io, op);
 	} else if (op->whole) {
 		start_allocate(io);
@@ -265,11 +254,12 @@ void io_drop_begin(struct store_io *io, uint32_t number)
 {
 	struct io_request *request = &io->requests[number];
 	uint32_t group = request->group;
-	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_REQUEST, number);
+	struct io_uring_sqe *sqe;
 
 	io_files_forget(io, group, io_file_of(&request->op));
-	io_file_name(request->name, io_file_of(&request->op));
-	io_uring_prep_unlinkat(sqe, io->groups[group].fd, request->name, 0);
+	io_file_path(request->name, request->op.group, io_file_of(&request->op));
+	sqe = io_sqe(io, IO_USER_REQUEST, number);
+	io_uring_prep_unlinkat(sqe, io->directory_fd, request->name, 0);
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_REQUEST, number));
 }
 
@@ -277,9 +267,8 @@ bool io_sync_name(struct store_io *io, uint32_t number, int result)
 {
 	struct io_request *request = &io->requests[number];
 	const struct store_op *op = &request->op;
-	struct io_uring_sqe *sqe;
 
-	if (op->is_frame && op->kind == STORE_OP_WRITE) {
+	if (io_may_create(op)) {
 		struct io_file *file = &io->files[request->file];
 
 		file->is_named = file->is_named || (request->syncs_folder && result == 0);
@@ -289,9 +278,7 @@ bool io_sync_name(struct store_io *io, uint32_t number, int result)
 		return false;
 	}
 	request->syncs_folder = true;
-	sqe = io_sqe(io, IO_USER_REQUEST, number);
-	io_uring_prep_fsync(sqe, io->groups[request->group].fd, 0);
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_REQUEST, number));
+	io_sync_folder(io, number);
 	return true;
 }
 

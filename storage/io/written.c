@@ -97,4 +97,9 @@ void io_find_written(int folder, struct store_extent *segments)
 		if (run.from != 0)
 			return;
 	}
+	/* Nothing at all is written. An `until` of 0 would make recovery read every hole. */
+	if (segments->until == 0 && segments->count != 0 && segments->count <= SEGMENTS_MAX) {
+		segments->from = segments->until =
+			segments->first * (uint64_t)(run.size_bytes / QR_BLOCK_BYTES) + 1;
+	}
 }

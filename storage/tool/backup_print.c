@@ -24,7 +24,7 @@
 #define ROSTER_MAGIC 0x314c5251u
 #define ROSTER_HEADER_BYTES 32u
 #define ROSTER_LOG_BYTES 112u
-#define ROSTER_BYTES_MAX ((size_t)1 << 20)
+#define ROSTER_BYTES_MAX ((size_t)512 * QR_PARTITIONS_MAX)
 
 uint64_t tool_wall_ns(void)
 {

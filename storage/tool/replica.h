@@ -10,7 +10,7 @@
 #include "storage/io/io.h"
 #include "storage/tool/reads.h"
 
-#define TOOL_GROUPS_MAX 4096
+#define TOOL_GROUPS_MAX QR_PARTITIONS_MAX
 
 /** A directory that nobody writes to meanwhile, unless it was opened so. */
 struct tool_directory {

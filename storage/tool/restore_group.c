@@ -251,7 +251,7 @@ enum qr_error tool_restored_group(struct tool_restored *restored,
 static enum qr_error write_file(struct tool_restored *restored, const char *name,
 				struct qr_span bytes)
 {
-	int fd = openat(restored->folder, name, O_WRONLY | O_CLOEXEC);
+	int fd = openat(restored->folder, name, O_WRONLY | O_CREAT | O_CLOEXEC, SEGMENT_MODE);
 	int failed = fd < 0 ? errno : write_all(fd, bytes.data, bytes.size_bytes, 0);
 	int closed = sync_and_close(&fd);
 

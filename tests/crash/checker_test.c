@@ -614,6 +614,8 @@ static uint8_t *file_of(qr_node node, const char *name)
 
 	at = media_find(&media[node], at, "group-00000001");
 	at = media_find(&media[node], at, name);
+	if (at == MEDIA_NONE && strstr(name, "snapshot") != NULL)
+		return NULL;
 	assert_int_not_equal(at, MEDIA_NONE);
 	return media[node].files[at].data;
 }

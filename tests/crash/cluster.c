@@ -149,13 +149,9 @@ static enum qr_error open_group(struct cluster *cluster, struct cluster_node *se
 
 	*partition = (struct dp_partition){.config = cluster->groups[g], .here = true};
 	error = store_directory_group(&self->directory, g + 1, &partition->segments, problem);
-	if (error == QR_OK) {
-		error = store_directory_open_group(&self->directory, g + 1, &self->files[g],
-						   problem);
-	}
-	self->files[g].journal = self->journal.writers_min != 0 ? &self->journal : NULL;
 	if (error == QR_OK)
-		store_io_attach(self->io, g + 1, &self->files[g]);
+		store_io_attach(self->io, g + 1,
+				self->journal.writers_min != 0 ? &self->journal : NULL);
 	return error;
 }
 
@@ -227,8 +223,6 @@ static void end(struct cluster *cluster, qr_node node)
 	QR_ASSERT(self->up);
 	tap_forget(node);
 	store_io_destroy(self->io);
-	for (uint32_t g = 0; g < cluster->round.group_count; g++)
-		store_group_files_close(&self->files[g]);
 	if (self->journal.fd != 0)
 		(void)close(self->journal.fd);
 	self->journal.fd = 0;

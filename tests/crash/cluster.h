@@ -42,7 +42,6 @@ struct cluster_node {
 	struct dp_published published;
 	struct dp_roster roster;
 	struct dp_partition partitions[CLUSTER_GROUPS_MAX];
-	struct store_group_files files[CLUSTER_GROUPS_MAX];
 	struct store_journal_file journal;
 	uint32_t write_count; /* of entries and slots in flight, in a round with a journal */
 	struct store_op writes[CLUSTER_DEPTH];

@@ -602,24 +602,20 @@ static enum qr_error revive_group_in(struct revive *revive, struct store_directo
 	struct store_io_parameters parameters = {
 		.directory = directory, .depth = 2 * OPS_MAX, .places = 1};
 	struct store_io *io = NULL;
-	struct store_group_files files;
 	struct store_extent segments = {0};
 	enum qr_error error;
 
 	begin_revived(revived);
 	error = store_directory_group(directory, group, &segments, problem);
-	if (error == QR_OK)
-		error = store_directory_open_group(directory, group, &files, problem);
 	if (error != QR_OK)
 		return error;
 	error = store_io_create(&parameters, &io, problem);
 	if (error == QR_OK) {
-		store_io_attach(io, group, &files);
+		store_io_attach(io, group, NULL);
 		begin_log(revive, group, segments);
 		drive(revive, io, group, revived);
 		store_io_destroy(io);
 	}
-	store_group_files_close(&files);
 	return error;
 }
 

@@ -145,14 +145,29 @@ static struct tape_op op_make(enum tape_op_kind kind, uint32_t folder, const cha
 	return op;
 }
 
+/** If the path begins with a group's folder, return that folder, and leave the rest in `path`. */
+static uint32_t descend(uint32_t folder, const char **path)
+{
+	const char *slash = strchr(*path, '/');
+	char name[TAPE_NAME_BYTES] = "";
+
+	if (slash == NULL)
+		return folder;
+	QR_ASSERT(slash - *path < TAPE_NAME_BYTES);
+	memcpy(name, *path, (size_t)(slash - *path));
+	*path = slash + 1;
+	return media_find_visible(&tap.media[tap.node], folder, name);
+}
+
 uint32_t tap_open(uint32_t folder, const char *name, int flags, uint32_t *ret_id)
 {
-	uint32_t file = media_find_visible(&tap.media[tap.node], folder, name);
+	uint32_t parent = descend(folder, &name);
+	uint32_t file = media_find_visible(&tap.media[tap.node], parent, name);
 	struct tape_op op;
 
 	*ret_id = 0;
 	if (file == MEDIA_NONE && (flags & O_CREAT) != 0) {
-		op = op_make(TAPE_OP_CREATE, folder, name);
+		op = op_make(TAPE_OP_CREATE, parent, name);
 		*ret_id = tap_begin(&op);
 		return op.file;
 	}
@@ -165,9 +180,10 @@ uint32_t tap_open(uint32_t folder, const char *name, int flags, uint32_t *ret_id
 
 struct tape_op tap_op_rename(uint32_t folder, const char *name, const char *new_name)
 {
-	struct tape_op op = {.kind = TAPE_OP_RENAME, .folder = folder};
+	struct tape_op op = {.kind = TAPE_OP_RENAME, .folder = descend(folder, &name)};
 
-	op.file = media_find_visible(&tap.media[tap.node], folder, name);
+	(void)descend(folder, &new_name);
+	op.file = media_find_visible(&tap.media[tap.node], op.folder, name);
 	QR_ASSERT(op.file != MEDIA_NONE);
 	set_name(op.name, name);
 	set_name(op.new_name, new_name);
@@ -176,7 +192,7 @@ struct tape_op tap_op_rename(uint32_t folder, const char *name, const char *new_
 
 struct tape_op tap_op_unlink(uint32_t folder, const char *name)
 {
-	struct tape_op op = {.kind = TAPE_OP_UNLINK, .folder = folder};
+	struct tape_op op = {.kind = TAPE_OP_UNLINK, .folder = descend(folder, &name)};
 
 	set_name(op.name, name);
 	return op;
@@ -193,19 +209,6 @@ static uint32_t folder_of_path(const char *path)
 	if (strlen(path) == above && strncmp(path, root, above) == 0)
 		return TAPE_TOP;
 	return MEDIA_NONE;
-}
-
-/** The same as tap_open, for a name that may begin with a group's folder. */
-static uint32_t open_below(uint32_t folder, const char *path, int flags, uint32_t *ret_id)
-{
-	const char *slash = strchr(path, '/');
-	char name[TAPE_NAME_BYTES] = "";
-
-	if (slash == NULL)
-		return tap_open(folder, path, flags, ret_id);
-	QR_ASSERT(slash - path < TAPE_NAME_BYTES);
-	memcpy(name, path, (size_t)(slash - path));
-	return tap_open(tap_open(folder, name, 0, ret_id), slash + 1, flags, ret_id);
 }
 
 /** Making what is there, or removing what is not, has no effect: nothing to take down. */
@@ -304,7 +307,7 @@ int __wrap_openat64(int at, const char *name, int flags, ...)
 		va_end(arguments);
 	}
 	if (folder != MEDIA_NONE && strcmp(name, ".") != 0)
-		file = open_below(folder, name, flags, &id);
+		file = tap_open(folder, name, flags, &id);
 	fd = __real_openat64(at, name, flags, mode);
 	if (id != 0)
 		tap_end(id, fd < 0);

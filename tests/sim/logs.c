@@ -226,6 +226,11 @@ static void publish(struct sim_world *world, struct sim_node *node)
 
 		if (node->incarnation % 2 == 0) /* a file system that knows of no holes */
 			segments.from = segments.until = 0;
+		if (node->incarnation % 3 ==
+		    0) /* as if the snapshots were too large for a window */
+			segments.snapshot_bytes = 0;
+		segments.is_synced =
+			node->incarnation % 4 < 2 && node->disk.media.cached.count == 0;
 		node->partitions[count++] = (struct dp_partition){
 			.config = {.group = group,
 				   .name = "log",

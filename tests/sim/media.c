@@ -128,10 +128,15 @@ struct store_extent sim_media_extent(const struct sim_media *media, qr_group num
 	const struct sim_media_group *group = &media->groups[number];
 	struct store_extent extent = {.first = group->segment_first,
 				      .count = group->segment_count - group->segment_first,
-				      .has_no_snapshot = true};
+				      .unused_snapshots = STORE_SNAPSHOTS};
 
-	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++)
-		extent.has_no_snapshot = extent.has_no_snapshot && group->snapshot_blocks[n] == 0;
+	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
+		if (group->snapshot_blocks[n] != 0)
+			extent.unused_snapshots = STORE_SNAPSHOTS - 1 - n;
+		extent.snapshot_bytes =
+			qr_later(extent.snapshot_bytes,
+				 (uint64_t)group->snapshot_blocks[n] * QR_BLOCK_BYTES);
+	}
 	for (uint32_t s = group->segment_count; s > group->segment_first; s--) {
 		uint32_t filled = group->segments[s - 1].filled;
 

@@ -417,11 +417,10 @@ def cores_without_a_log_of_their_own():
 
 def more_than_memory_bears():
     """Partitions that could need more memory than there is are refused before the first is made, with the numbers"""
-    settings = {"control": {"nodes": "1"}, "storage": {"sessions": 65536}}
-    with tap.small_cluster(nodes=1, logs=(), settings=settings) as nodes:
+    settings = {"control": {"nodes": "1"}}
+    with tap.small_cluster(nodes=1, logs=(), settings=settings) as nodes, tap.available_memory(nodes.directory, 50):
         nodes.start()
-        pages = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-        count = pages // (65536 * 64 * 32) + 8  # what the answers of that many sessions take alone
+        count = 200
         lines = [opening(FIRST + p, "large", hosts="1", founders="1", partition=p) for p in range(count)]
         answer = ask(nodes, 1, "\n".join(lines[:1] + [line.removeprefix("log open ") for line in lines[1:]]))
         check(f"{count} more partitions may need up to" in answer, f"they were not refused: {answer}")
@@ -430,6 +429,7 @@ def more_than_memory_bears():
 
 
 if __name__ == "__main__":
+    tap.keep_mounts_private()
     tap.run([a_log_is_made, it_is_remembered, a_log_is_deleted,
              a_node_dies_before_the_log_is_used, a_node_is_away_while_a_log_is_deleted,
              more_come_than_were_expected, a_host_comes_and_goes, the_only_replica_keeps_its_log,

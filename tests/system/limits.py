@@ -28,8 +28,7 @@ class World(NamedTuple):
 @contextlib.contextmanager
 def make() -> Iterator[World]:
     """A cluster that is ready."""
-    many = {"sessions": "65536"}  # so that a partition may need 160 MiB of memory
-    with tap.small_cluster({"control": {"nodes": "1,2,3"}, "storage": many}) as nodes:
+    with tap.small_cluster({"control": {"nodes": "1,2,3"}}) as nodes:
         nodes.start()
         nodes.leader("_control")
         nodes.leader()
@@ -63,22 +62,20 @@ def made_means_that_it_takes_appends(world: World) -> None:
 
 def memory_that_is_not_there(world: World) -> None:
     """A log that could need more memory than the nodes have is refused before it is written, with the numbers"""
-    if os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") > 150 << 30:
-        raise tap.Skip("this machine has memory for it")
     before = events(world)
     for words in ((), ("--dry-run",)):
-        said = run(world, "log", "create", "huge", "--partitions", "1000", *words, code=1)
-        check("1000 more partitions may need up to 1" in said and "MiB of memory" in said, said)
+        with tap.available_memory(world.nodes.directory, 50):
+            said = run(world, "log", "create", "huge", "--partitions", "1000", *words, code=1)
+        check("1000 more partitions may need up to 293" in said and "MiB of memory" in said, said)
     equal(events(world), before, "records of the control log")
 
 
 def another_node_refuses(world: World) -> None:
     """Where another node has no memory for its replicas, the command says so with that node's numbers"""
-    if os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") > 40 << 30:
-        raise tap.Skip("this machine has memory for it")
-    said = run(world, "--api", world.daemons.address(1), "log", "create", "far", "--nodes", "2", "--partitions", "300",
-               "--timeout", "8", code=1)
-    run(world, "log", "delete", "far", "--yes")
+    with tap.available_memory(world.nodes.directory, 10):
+        said = run(world, "--api", world.daemons.address(1), "log", "create", "far", "--nodes", "2", "--partitions", "300",
+                   "--timeout", "8", code=1)
+        run(world, "log", "delete", "far", "--yes")
     check("node 2: " in said and "MiB of memory" in said, said)
 
 

@@ -342,7 +342,7 @@ def bytes_read(process):
 
 def headers(nodes, node):
     """The first block of each of a node's snapshots; empty where there is none."""
-    return {path: pread(path, 0, BLOCK)
+    return {path: pread(path, 0, BLOCK) if os.path.exists(path) else b""
             for path in (os.path.join(Segments(nodes.data(node)).folder, f"snapshot-{number}")
                          for number in range(SNAPSHOTS))}
 
@@ -424,7 +424,7 @@ def starts():
         one.check_lines(bulk.check(nodes))
         stop_and_compare(nodes)
         for node in nodes.nodes:
-            for path in headers(nodes, node):
+            for path in filter(os.path.exists, headers(nodes, node)):
                 os.truncate(path, 0)  # the damage that was done
             equal(verify(nodes, node), (0, [""]), f"what is wrong with node {node}")
 

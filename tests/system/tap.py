@@ -103,6 +103,21 @@ def keep_mounts_private():
     os.execv(unshare, [unshare, "-m", "--propagation", "private", sys.executable, *sys.argv])
 
 
+@contextlib.contextmanager
+def available_memory(directory, mebibytes):
+    """Show this test's processes a machine with little free memory. Needs keep_mounts_private."""
+    if not os.environ.get(PRIVATE):
+        raise Skip("this needs a mount namespace of its own")
+    path = os.path.join(directory, "meminfo")
+    with open(path, "w", encoding="ascii") as file:
+        file.write(f"MemAvailable: {mebibytes << 10} kB\n")
+    subprocess.run(["mount", "--bind", path, "/proc/meminfo"], check=True, timeout=60)
+    try:
+        yield
+    finally:
+        subprocess.run(["umount", "--lazy", "/proc/meminfo"], check=True, timeout=60)
+
+
 def _name(test):
     return (test.__doc__ or test.__name__).strip().splitlines()[0].rstrip(".")
 

@@ -71,6 +71,8 @@ void dp_group_set_floor(struct dp_group *group);
 
 /** Continue recovery. */
 void dp_group_recover(struct dp_core *core, struct dp_group *group);
+/** Move a new group on to recovery, if the memory for that is free. */
+void dp_group_begin_recovery(struct dp_core *core, struct dp_group *group);
 /** Stop serving clients and peers until the group has recovered again. */
 void dp_group_silence(struct dp_core *core, struct dp_group *group);
 /** The group's log was replaced: discard the state derived from it, and recover again. */

@@ -155,6 +155,25 @@ static void repair_missing_entry(struct dp_core *core, struct dp_group *group)
 	core->deadline_ns = qr_earlier(core->deadline_ns, *group->deadline_ns);
 }
 
+/* Most snapshots fit into the window, which is unused until then. So groups recover side by side. */
+void dp_group_begin_recovery(struct dp_core *core, struct dp_group *group)
+{
+	const struct store_extent *found = &group->segments;
+	struct store_snapshot_buffer buffer = core->snapshot_buffer;
+	size_t window_bytes =
+		qr_earlier(store_log_window(group->log).size_bytes, buffer.size_bytes);
+	bool fits = found->unused_snapshots == STORE_SNAPSHOTS ||
+		    (found->snapshot_bytes != 0 && found->snapshot_bytes <= window_bytes);
+
+	if ((!fits && !dp_snapshot_claim(core, group)) || !dp_window_claim(core, group, UINT64_MAX))
+		return;
+	if (fits)
+		buffer = (struct store_snapshot_buffer){group->window->memory, window_bytes};
+	store_recover_begin(group->log, *found, &buffer);
+	group->phase = DP_PHASE_RECOVERING;
+	group->is_restored = false;
+}
+
 void dp_group_recover(struct dp_core *core, struct dp_group *group)
 {
 	struct store_recovered_entry found;

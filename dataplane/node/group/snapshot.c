@@ -136,11 +136,12 @@ enum qr_error dp_snapshot_restore(struct dp_core *core, struct dp_group *group)
 	struct store_recovered_state found;
 	enum qr_error error;
 
-	if (core->snapshot_user != group || core->install.group == group)
-		return QR_OK; /* an earlier call restored the snapshot */
+	if (group->is_restored)
+		return QR_OK;
 	error = store_recover_state(group->log, &found);
 	if (error == QR_AGAIN)
 		return QR_AGAIN;
+	group->is_restored = true;
 	dp_snapshot_release(core, group);
 	if (error != QR_OK)
 		return error == QR_NOT_FOUND ? QR_OK : error;

@@ -13,6 +13,8 @@
 #include <unistd.h>
 
 #define NODES "[node 1]\ndata = /d/1\n[node 2]\ndata = /d/2\n[node 3]\ndata = /d/3\n"
+#define WIDE_LOG(name) "[log " name "]\npartitions = 1024\n"
+#define FOUR_LOGS(name) WIDE_LOG(name "1") WIDE_LOG(name "2") WIDE_LOG(name "3") WIDE_LOG(name "4")
 #define WHOLE NODES "[log events]\n"
 #define WHOLE_BUT_1 "data = /d/1\n[node 2]\ndata = /d/2\n[node 3]\ndata = /d/3\n[log events]\n"
 #define LAB6                                                                                       \
@@ -293,7 +295,9 @@ static void keys_must_agree_with_each_other(void **state)
 		{"[storage]\nstride = 2M\nwindow = 16M\n" WHOLE, "is too small"},
 		{"[dataplane]\nheartbeat_ms = 60\n" WHOLE, "more than a third"},
 		{"[control]\nnodes = 3,4\n" WHOLE, "[control] nodes names node 4"},
-		{"[control]\nspare = 1024\n[dataplane]\ncores = 4\n" WHOLE, "at most 4096"},
+		{"[control]\nspare = 1024\n[dataplane]\ncores = 16\n" FOUR_LOGS("a") FOUR_LOGS("b")
+			 FOUR_LOGS("c") FOUR_LOGS("d") WHOLE,
+		 "at most 32768"},
 		{"[control]\nnodes = 1\n[node 1]\ncontrol = 127.0.0.1:7300\n" WHOLE_BUT_1,
 		 "[node 1] control port 7300 is one of the host ports of node 3"},
 		{"[control]\nnodes = 1\n[node 1]\ncontrol = 127.0.0.1:7280\n" WHOLE_BUT_1,

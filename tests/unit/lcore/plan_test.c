@@ -158,10 +158,10 @@ static void the_budget_is_the_sum_of_its_rows_and_grows_with_the_groups(void **s
 	one = budget.total_bytes;
 	make(NODES "[log a]\npartitions = 3\n", 2);
 	dp_plan_budget(&plan, &budget);
-	assert_int_equal(budget.total_bytes, one + 2 * (budget.place_bytes + config.window_bytes));
+	assert_int_equal(budget.total_bytes, one + 2 * (DP_PARTITION_BYTES + config.window_bytes));
 	make(NODES "[log a]\npartitions = 20\n", 2);
 	dp_plan_budget(&plan, &budget);
-	assert_int_equal(budget.total_bytes, one + 19 * budget.place_bytes +
+	assert_int_equal(budget.total_bytes, one + 19 * DP_PARTITION_BYTES +
 						     15 * config.window_bytes +
 						     config.segment_bytes /* the journal */);
 }

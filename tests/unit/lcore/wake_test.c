@@ -16,7 +16,6 @@
 
 static char path[] = "/var/tmp/quorate-wake-XXXXXX";
 static struct store_directory directory;
-static struct store_group_files files;
 static struct store_io *io;
 
 static int set_up(void **state)
@@ -31,9 +30,8 @@ static int set_up(void **state)
 	/* Where there is no O_DIRECT the writes still take their time: they are durable. */
 	assert_int_equal(store_directory_open(path, 1, 1, false, &directory, &problem), QR_OK);
 	assert_int_equal(store_directory_group(&directory, group, &segments, &problem), QR_OK);
-	assert_int_equal(store_directory_open_group(&directory, group, &files, &problem), QR_OK);
 	assert_int_equal(store_io_create(&parameters, &io, &problem), QR_OK);
-	store_io_attach(io, group, &files);
+	store_io_attach(io, group, NULL);
 	return 0;
 }
 
@@ -41,7 +39,6 @@ static int tear_down(void **state)
 {
 	(void)state;
 	store_io_destroy(io);
-	store_group_files_close(&files);
 	store_directory_discard(&directory);
 	/* Its identity, and the doubt whether it is new, are left. */
 	(void)unlinkat(directory.fd, "node", 0);

@@ -290,9 +290,11 @@ struct store_extent disk_extent(const struct disk *disk)
 	struct store_extent extent = disk->extent;
 	uint64_t end = extent.first + extent.count;
 
-	extent.has_no_snapshot = true;
-	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++)
-		extent.has_no_snapshot = extent.has_no_snapshot && disk->snapshot_bytes[n] == 0;
+	extent.unused_snapshots = STORE_SNAPSHOTS;
+	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
+		if (disk->snapshot_bytes[n] != 0)
+			extent.unused_snapshots = STORE_SNAPSHOTS - 1 - n;
+	}
 	for (uint64_t s = end; s > extent.first; s--) {
 		bool is_whole =
 			s - 1 < disk->lent_count || disk->filled[s - 1] == disk->segment_blocks;

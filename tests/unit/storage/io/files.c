@@ -64,13 +64,10 @@ static enum qr_error open_ring(struct files_log *files, qr_group group,
 		.buffer_count = 2,
 		.places = 1,
 	};
-	enum qr_error error =
-		store_directory_open_group(&files->directory, group, &files->group, problem);
+	enum qr_error error = store_io_create(&parameters, &files->io, problem);
 
 	if (error == QR_OK)
-		error = store_io_create(&parameters, &files->io, problem);
-	if (error == QR_OK)
-		store_io_attach(files->io, group, &files->group);
+		store_io_attach(files->io, group, NULL);
 	return error;
 }
 
@@ -111,7 +108,6 @@ enum qr_error files_open(struct files_log *files, const char *path,
 void files_close(struct files_log *files)
 {
 	store_io_destroy(files->io);
-	store_group_files_close(&files->group);
 	store_directory_close(&files->directory);
 	free(files->memory);
 }

@@ -18,7 +18,6 @@ void files_remove(const char *path);
 
 struct files_log {
 	struct store_directory directory;
-	struct store_group_files group;
 	struct store_io *io;
 	struct store_log *log;
 	struct store_reader *reader;

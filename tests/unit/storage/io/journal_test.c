@@ -29,7 +29,6 @@
 #define PATIENCE_NS (60ull * 1000000000)
 
 struct model {
-	struct store_group_files files;
 	uint32_t stamps[LOG_BLOCKS + STORE_SLOTS]; /* of the last completed write; 0: none */
 	bool is_busy[LOG_BLOCKS + STORE_SLOTS];
 	uint32_t tail;
@@ -229,11 +228,7 @@ static void attach(qr_group group)
 		assert_int_equal(posix_fallocate(fd, 0, (off_t)SEGMENT_BLOCKS * QR_BLOCK_BYTES), 0);
 		(void)close(fd);
 	}
-	assert_int_equal(
-		store_directory_open_group(&directory, group, &models[group].files, &problem),
-		QR_OK);
-	models[group].files.journal = &journal;
-	store_io_attach(io, group, &models[group].files);
+	store_io_attach(io, group, &journal);
 }
 
 static enum qr_error open_directory(void)
@@ -273,8 +268,6 @@ static void open_timeless_ring(void)
 
 static void close_files(void)
 {
-	for (qr_group group = 0; group < GROUPS; group++)
-		store_group_files_close(&models[group].files);
 	(void)close(journal.fd);
 	store_directory_close(&directory);
 }
@@ -396,7 +389,6 @@ static void recreate(qr_group group)
 {
 	TURN_UNTIL(memchr(models[group].is_busy, true, sizeof(models[group].is_busy)) == NULL);
 	TURN_UNTIL(store_io_detach(io, group));
-	store_group_files_close(&models[group].files);
 	store_directory_discard_group(&directory, group);
 	models[group] = (struct model){0};
 	attach(group);

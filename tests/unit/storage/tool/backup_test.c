@@ -253,7 +253,7 @@ static void lose_snapshots(unsigned number)
 	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
 		(void)snprintf(name, sizeof(name), "%s/group-%08x/snapshot-%u", logs_paths[number],
 			       FILES_GROUP, n);
-		assert_int_equal(truncate(name, 0), 0);
+		assert_true(truncate(name, 0) == 0 || (n != 0 && access(name, F_OK) != 0));
 	}
 }
 

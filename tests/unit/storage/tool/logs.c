@@ -246,7 +246,7 @@ int logs_open_snapshot(unsigned number, uint32_t file)
 
 	(void)snprintf(name, sizeof(name), "%s/group-%08x/snapshot-%u", logs_paths[number],
 		       FILES_GROUP, file);
-	fd = open(name, O_RDWR | O_CLOEXEC);
+	fd = open(name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	assert_true(fd >= 0);
 	return fd;
 }
