@@ -140,10 +140,13 @@ bool dp_memory_can_reserve(size_t size_bytes)
 
 void dp_memory_give_back(const struct dp_memory *memory, struct qr_span span)
 {
-	void *start = (void *)span.data; /* madvise knows no const */
+	size_t skip_bytes = -(uintptr_t)span.data % QR_BLOCK_BYTES; /* a block is a page */
+	void *start;
 
-	if (memory->huge)
-		return; /* a pool's pages are of no use to others */
+	if (memory->huge || span.size_bytes < skip_bytes + QR_BLOCK_BYTES)
+		return;				  /* a pool's pages are of no use to others */
+	start = (void *)(span.data + skip_bytes); /* madvise knows no const */
+	span.size_bytes = (span.size_bytes - skip_bytes) / QR_BLOCK_BYTES * QR_BLOCK_BYTES;
 	/*
 	 * Since Linux 5.18. Before, locking it again needs a limit that allows it, or CAP_IPC_LOCK.
 	 */

@@ -19,7 +19,8 @@
 #define DISK_LOOK_NS 1000000000u
 #define WAKE_NS 25000000u /* between two signals to the main thread */
 #define SEGMENTS_LOOK_NS 50000000u
-#define SHOWN_MAX 4u /* groups after a sleep */
+#define SHRUNK_MAX 64u /* groups after a sleep */
+#define SHOWN_MAX 4u   /* groups after a sleep */
 
 _Static_assert(DP_BURST <= UINT16_MAX, "bursts are counted in 16 bits by DPDK");
 
@@ -336,6 +337,18 @@ static void give_back(const struct dp_runner *runner)
 		dp_memory_give_back(&runner->memory, idle);
 }
 
+/** Two groups a tick, because each takes several system calls. */
+static void shrink_groups(const struct dp_runner *runner, uint64_t ticks)
+{
+	struct qr_span unused[DP_UNUSED_SPANS];
+
+	for (uint64_t n = 0;
+	     n < 2 * ticks && n < SHRUNK_MAX && dp_core_shrink(runner->core, unused); n++) {
+		for (unsigned s = 0; s < DP_UNUSED_SPANS; s++)
+			dp_memory_give_back(&runner->sparse, unused[s]);
+	}
+}
+
 /** Now and then: it is a system call. */
 static void look_at_disk(struct dp_runner *runner, qr_ns now_ns)
 {
@@ -389,6 +402,7 @@ static void tick(struct dp_runner *runner, qr_ns now_ns)
 	for (uint32_t p = 0; runner->number == 0 && p < runner->host->port_count; p++)
 		dp_port_tick(runner->host->ports[p], now_ns);
 	show_groups(runner, ticks);
+	shrink_groups(runner, ticks);
 	__atomic_store_n(&runner->heard, dp_core_heard(runner->core), __ATOMIC_RELAXED);
 	count_segments(runner, now_ns);
 	dp_runner_pass_denials(runner, now_ns);

@@ -103,7 +103,7 @@ struct dp_core_config {
 	struct store_geometry geometry;
 	uint32_t window_blocks;
 	uint32_t small_blocks;	 /* of each group's own small window */
-	uint32_t crowded_groups; /* from so many on, a group rests after one heartbeat; 0: never */
+	uint32_t crowded_groups; /* so many make a core crowded (rest.c, pace.c); 0: never */
 	uint32_t windows;	 /* shared by the groups of this core; 0: one for each */
 	uint32_t write_depth;
 	uint32_t write_max_blocks;
@@ -214,6 +214,12 @@ uint32_t dp_core_places_taken(const struct dp_core *core);
  * @return none if there is none.
  */
 struct qr_span dp_core_take_idle(struct dp_core *core);
+#define DP_UNUSED_SPANS 5
+/**
+ * Let one group give up memory. Before its next call to the core, the caller may zero any part of
+ * the spans, which lie in the sparse arena. Returns false if no group is due.
+ */
+bool dp_core_shrink(struct dp_core *core, struct qr_span ret_unused[DP_UNUSED_SPANS]);
 /** No group is at this position, or one that is closing. */
 bool dp_core_is_vacant(const struct dp_core *core, uint32_t position);
 /** Memory that disk operations touch, for registration. @return how many spans were written. */

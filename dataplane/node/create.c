@@ -108,6 +108,9 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	uint8_t *marks =
 		qr_arena_take(sparse, (config->places | (DP_MARKS_LINE - 1)) + 1, DP_MARKS_LINE);
 	qr_ns *deadlines_ns = qr_arena_take(sparse, config->places * sizeof(qr_ns), 64);
+	size_t lines = config->places / DP_MARKS_LINE + 1;
+	uint8_t *line_marks = qr_arena_take(sparse, lines + sizeof(uint64_t), 64);
+	qr_ns *line_deadlines_ns = qr_arena_take(sparse, lines * sizeof(qr_ns), 64);
 	const struct place_size size = measure_place(config);
 	uint8_t *tables = qr_arena_take(sparse, config->places * size.tables_bytes, QR_BLOCK_BYTES);
 	uint8_t *overflow = qr_arena_take(sparse, config->places * size.overflow_bytes, 64);
@@ -120,6 +123,8 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 		core->tables = tables;
 		core->overflow = overflow;
 		core->marks = marks;
+		core->line_marks = line_marks;
+		core->line_deadlines_ns = line_deadlines_ns;
 		core->deadlines_ns = deadlines_ns;
 		core->peer_count = config->nodes.peer_count;
 		core->incarnation = config->incarnation;

@@ -22,6 +22,9 @@
 #include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
 
+#define APPLIED_PER_TURN 1024u /* partitions of a new roster */
+#define OPENING_COST 64u       /* opening a group, which faults its pages in, counts as so many */
+
 void dp_hosted_create(struct dp_core *core, struct qr_arena *arena,
 		      const struct dp_core_config *config)
 {
@@ -60,14 +63,14 @@ static void index_remove(struct dp_core *core, qr_group group)
 /* ---- opening ---- */
 
 /** Initialize a vacant place, including the links of peers that may join later. */
-static void init_place(const struct dp_core *core, struct dp_group *group)
+static void init_place(struct dp_core *core, struct dp_group *group)
 {
 	group->phase = DP_PHASE_VACANT;
 	group->scrubbed.state = DP_SCRUB_DONE; /* a scrub must not wait for a vacant place */
 	group->marks = &core->marks[group - core->groups];
-	group->deadline_ns = &core->deadlines_ns[group - core->groups];
+	group->line_marks = &core->line_marks[(group - core->groups) / DP_MARKS_LINE];
 	*group->marks = 0;
-	*group->deadline_ns = UINT64_MAX;
+	dp_group_set_deadline(core, group, UINT64_MAX);
 	for (uint32_t p = 0; p < DP_PEERS_MAX; p++)
 		dp_stream_init(&group->links[p].stream, core->config.retransmit_min_ns);
 }
@@ -84,7 +87,7 @@ static void clear_place(struct dp_core *core, struct dp_group *group)
 
 static void open_group(struct dp_core *core, const struct dp_partition *partition)
 {
-	uint32_t position = 0;
+	uint32_t position = core->hosted.first_vacant;
 	struct store_log_parameters parameters =
 		dp_core_log_parameters(&core->config, &partition->config);
 	struct dp_group *group;
@@ -92,6 +95,7 @@ static void open_group(struct dp_core *core, const struct dp_partition *partitio
 	while (position < core->group_count && core->groups[position].phase != DP_PHASE_VACANT)
 		position++;
 	QR_ASSERT(position < dp_core_place_count(core));
+	core->hosted.first_vacant = position + 1;
 	group = &core->groups[position];
 	if (group->log == NULL)
 		dp_place_build(core, position);
@@ -111,7 +115,7 @@ static void open_group(struct dp_core *core, const struct dp_partition *partitio
 	if (position == core->group_count)
 		core->group_count++;
 	index_insert(core, partition->config.group, position);
-	dp_group_touch(group);
+	dp_group_mark(group, DP_MARK_NEW);
 }
 
 /* ---- closing ---- */
@@ -145,7 +149,7 @@ static void close_group(struct dp_core *core, struct dp_group *group)
 	group->phase = DP_PHASE_CLOSING;
 	group->awaits_repair = false;
 	*group->marks = 0;
-	*group->deadline_ns = UINT64_MAX;
+	dp_group_set_deadline(core, group, UINT64_MAX);
 	core->hosted.closing++;
 }
 
@@ -159,6 +163,8 @@ static void vacate(struct dp_core *core, struct dp_group *group)
 	dp_pack_forget(core, group);
 	index_remove(core, group->config.group);
 	clear_place(core, group);
+	core->hosted.first_vacant =
+		(uint32_t)qr_earlier(core->hosted.first_vacant, (uint64_t)(group - core->groups));
 	core->hosted.closing--;
 }
 
@@ -186,7 +192,7 @@ static void change_group(struct dp_core *core, struct dp_group *group,
 	group->config.settings = partition->config.settings;
 }
 
-static void apply_roster(struct dp_core *core, const struct dp_roster *roster)
+static void close_removed(struct dp_core *core, const struct dp_roster *roster)
 {
 	for (uint32_t c = 0; c < core->hosted.count; c++) {
 		const struct dp_hosted_place *place = &core->hosted.places[c];
@@ -196,8 +202,22 @@ static void apply_roster(struct dp_core *core, const struct dp_roster *roster)
 		if ((partition == NULL || !partition->here) && group->phase != DP_PHASE_CLOSING)
 			close_group(core, group);
 	}
-	for (uint32_t m = 0; m < roster->count; m++) {
-		const struct dp_partition *partition = &roster->partitions[m];
+}
+
+/** Except at the start, a large roster takes several turns, or peers would take this node for dead. */
+static void apply_roster(struct dp_core *core, const struct dp_roster *roster)
+{
+	struct dp_hosted *hosted = &core->hosted;
+
+	if (hosted->applying != roster->version) {
+		close_removed(core, roster);
+		hosted->applying = roster->version;
+		hosted->next = 0;
+	}
+	for (uint32_t cost = 0;
+	     hosted->next < roster->count && (cost < APPLIED_PER_TURN || hosted->version == 0);
+	     cost++) {
+		const struct dp_partition *partition = &roster->partitions[hosted->next++];
 		struct dp_group *group;
 
 		if (!partition->here ||
@@ -208,9 +228,11 @@ static void apply_roster(struct dp_core *core, const struct dp_roster *roster)
 			change_group(core, group, partition);
 		} else {
 			open_group(core, partition);
+			cost += OPENING_COST;
 		}
 	}
-	core->hosted.version = roster->version;
+	if (hosted->next == roster->count)
+		hosted->version = roster->version;
 }
 
 static void vacate_idle(struct dp_core *core)

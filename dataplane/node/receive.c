@@ -77,6 +77,7 @@ static enum qr_error receive_consensus(struct dp_core *core, struct dp_group *gr
 		return QR_OK;
 	}
 	dp_room_heard(core, group, peer, &received);
+	dp_pace_expedite(core, group);
 	dp_rest_hear(core, group, &received);
 	dp_group_step(core, group, &event);
 	if (qr_message_suspects_leader(&received))
@@ -136,6 +137,8 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 {
 	enum qr_error error = QR_MALFORMED;
 
+	if (message->type != WIRE_READ) /* a consumer reads all partitions, even the quiet ones */
+		dp_pace_expedite(core, group);
 	if (message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN)
 		dp_gone_suspect(core, group);
 	if (message->type == WIRE_CHUNK) {
@@ -356,7 +359,7 @@ void dp_core_complete(struct dp_core *core, const struct store_completion *compl
 	core->now_ns = now_ns;
 	QR_ASSERT(group != NULL && group->inflight != 0 && core->inflight != 0);
 	group->inflight--;
-	*group->marks |= DP_MARK_DISK;
+	dp_group_mark(group, DP_MARK_DISK);
 	core->inflight--;
 	core->answered_ns = now_ns;
 	if (completion->kind == STORE_OP_READ && dp_reader_of_tag(core, completion->tag, &reader)) {
@@ -366,6 +369,8 @@ void dp_core_complete(struct dp_core *core, const struct store_completion *compl
 	}
 	if (!dp_group_is_here(group))
 		return; /* the group is closing, and needs no result */
+	core->dropped_segments -= store_log_counters(group->log).dropped;
 	store_log_complete(group->log, completion, now_ns);
+	core->dropped_segments += store_log_counters(group->log).dropped;
 	dp_group_touch(group);
 }

@@ -9,6 +9,7 @@
 #include "dataplane/node/cluster/support.h"
 #include "dataplane/node/core.h"
 #include "dataplane/node/edge/guard.h"
+#include "dataplane/node/group/pace.h"
 #include "dataplane/node/group/pack.h"
 #include "dataplane/node/leader/cleaning.h"
 #include "dataplane/node/repair/digest.h"
@@ -196,8 +197,8 @@ struct dp_group {
 	/* The fields from here on are cleared when the place becomes vacant. */
 	struct dp_group_config config;
 	enum dp_phase phase;
-	uint8_t *marks;	    /* marks.h */
-	qr_ns *deadline_ns; /* of consensus and of the transport */
+	uint8_t *marks; /* marks.h */
+	uint8_t *line_marks;
 	qr_ns upkeep_ns;    /* the next housekeeping (tick.c) */
 	qr_ns reminder_ns;  /* when retention or a snapshot needs an earlier look */
 	qr_ns snapshot_ns;  /* when the latest snapshot was begun */
@@ -228,6 +229,12 @@ struct dp_group {
 	bool may_rest;	  /* the leader's heartbeats say so */
 	qr_nodes resting; /* followers that have said that they rest */
 	struct dp_rest_share rest_share;
+	qr_ns rested_ns; /* when the rest began */
+	bool has_permit; /* pace.c */
+
+	/* shrink.c */
+	qr_index shrunk_index;	/* the last entry when the rings were last shrunk */
+	qr_block emptied_block; /* the tail when the small window was last emptied */
 
 	/* recovery and repair */
 	struct store_extent segments; /* the files that recovery begins with */
@@ -262,12 +269,15 @@ struct dp_peer {
 	uint32_t incarnation;
 	qr_ns heard_ns;
 	qr_ns met_ns;	      /* when this incarnation was first heard */
+	qr_ns ended_ns;	      /* when the previous one was last heard */
 	bool watches;	      /* the peer has sent a WATCH since it started */
 	bool is_silent;	      /* not heard for nearly an election timeout */
 	bool is_gone;	      /* reported as ended, and not heard since: gone.c */
 	qr_ns told_ns;	      /* when this core last sent the peer a WATCH */
-	uint32_t differences; /* consecutive WATCHes whose checksums differed from ours */
+	uint32_t differences; /* the weight of consecutive WATCHes whose checksums differed */
 	qr_ns differed_ns;    /* when the last of them was counted */
+	uint64_t difference;  /* by how much the checksums differed then */
+	qr_ns doubted_ns; /* the peer may have forgotten the rests that began before this time */
 	uint32_t mail_count;
 	struct dp_mail *mail; /* the outbox; it has room for dp_core.mail_max messages */
 };
@@ -297,6 +307,9 @@ struct dp_hosted_place {
 struct dp_hosted {
 	uint64_t version; /* of the roster that was applied last; 0: none */
 	uint32_t closing;
+	uint32_t first_vacant; /* no earlier position is vacant */
+	uint64_t applying;     /* the version of the roster that is being applied, */
+	uint32_t next;	       /* and its next partition */
 	uint32_t count;
 	struct dp_hosted_place *places; /* ascending by group; as many as the core has */
 };
@@ -329,6 +342,9 @@ struct dp_core {
 	struct dp_layout_exchange layout;
 	qr_ns rest_at_ns;			      /* the next WATCH */
 	struct wire_watch rest_sums[QR_NODE_MAX + 1]; /* checksums of resting groups, by node */
+	uint32_t sweep_left; /* groups that the sweep has yet to examine: rest.c */
+	uint32_t sweep_position;
+	struct dp_pace pace;
 	const struct dp_published *published;
 	bool stopping;
 	qr_ns stop_at_ns;      /* stopping waits for handovers until this time */
@@ -342,8 +358,11 @@ struct dp_core {
 	struct dp_group *groups;
 	uint8_t *marks; /* marks.h; indexed like `groups`, as are the next two */
 	qr_ns *deadlines_ns;
-	uint8_t *tables;   /* each group's log, replica, partition state and assembly */
-	uint8_t *overflow; /* the rows of each group's large tables that few groups need */
+	uint8_t *tables;	  /* each group's log, replica, partition state and assembly */
+	uint8_t *overflow;	  /* the rows of each group's large tables that few groups need */
+	uint8_t *line_marks;	  /* for each DP_MARKS_LINE groups: the marks that they may have, */
+	qr_ns *line_deadlines_ns; /* and a lower bound of their deadlines */
+	uint64_t dropped_segments;
 	struct dp_hosted hosted;
 	qr_ns deadline_ns; /* the earliest of the groups' */
 	qr_ns quiet_at_ns; /* when idle groups are next polled for disk work */

@@ -47,13 +47,12 @@ static void visit_group(struct dp_core *core, struct dp_group *group)
 	dp_group_sync(core, group);
 }
 
-static void run_timers(struct dp_core *core)
+/** Tick the groups of one line that are due. Returns the line's earliest deadline. */
+static qr_ns run_line(struct dp_core *core, uint32_t first)
 {
 	qr_ns earliest = UINT64_MAX;
 
-	if (core->now_ns < core->deadline_ns)
-		return;
-	for (uint32_t g = 0; g < core->group_count; g++) {
+	for (uint32_t g = first; g < first + DP_MARKS_LINE && g < core->group_count; g++) {
 		struct dp_group *group = &core->groups[g];
 
 		if (core->deadlines_ns[g] <= core->now_ns) {
@@ -64,7 +63,21 @@ static void run_timers(struct dp_core *core)
 		}
 		earliest = qr_earlier(earliest, core->deadlines_ns[g]);
 	}
-	core->deadline_ns = earliest;
+	return earliest;
+}
+
+static void run_timers(struct dp_core *core)
+{
+	if (core->now_ns < core->deadline_ns)
+		return;
+	core->deadline_ns = UINT64_MAX;
+	for (uint32_t first = 0; first < core->group_count; first += DP_MARKS_LINE) {
+		qr_ns *line_ns = &core->line_deadlines_ns[first / DP_MARKS_LINE];
+
+		if (*line_ns <= core->now_ns)
+			*line_ns = run_line(core, first);
+		core->deadline_ns = qr_earlier(core->deadline_ns, *line_ns);
+	}
 }
 
 /** Send the group's fragments, and set the deadline for its next visit. */
@@ -81,22 +94,39 @@ static void send_group(struct dp_core *core, struct dp_group *group)
 	/* Heartbeats keep postponing a follower's election timer, so upkeep_ns counts too. */
 	deadline_ns = qr_earlier(dp_replicate_deadline(core, group), group->upkeep_ns);
 	deadline_ns = qr_earlier(deadline_ns, group->reminder_ns);
-	if (!group->rests)
-		deadline_ns = qr_earlier(deadline_ns, qr_replica_next_deadline(group->replica));
+	deadline_ns = qr_earlier(deadline_ns, dp_pace_deadline(core, group));
 	if (group->follower.ack_due && group->status->role != QR_ROLE_LEADER)
 		deadline_ns = qr_earlier(deadline_ns, group->follower.ack_at_ns);
 	if (store_entry_is_open(group->log) && core->now_ns < group->leader.linger_until_ns)
 		deadline_ns = qr_earlier(deadline_ns, group->leader.linger_until_ns);
-	*group->deadline_ns = deadline_ns;
-	core->deadline_ns = qr_earlier(core->deadline_ns, deadline_ns);
+	dp_group_set_deadline(core, group, deadline_ns);
+}
+
+/** Recovery needs a window, so only that many new groups try to begin it. */
+static void touch_new_groups(struct dp_core *core)
+{
+	uint32_t count = 0;
+
+	DP_FOR_MARKED(core, g, DP_MARK_NEW)
+	{
+		if (core->groups[g].phase != DP_PHASE_NEW) {
+			core->marks[g] &= (uint8_t)~DP_MARK_NEW;
+			continue;
+		}
+		dp_mark(core, g, DP_MARK_TOUCHED);
+		if (++count == core->window_count)
+			return;
+	}
 }
 
 static void visit_groups(struct dp_core *core)
 {
+	if (core->recovering != 0)
+		touch_new_groups(core);
 	DP_FOR_MARKED(core, g, DP_MARK_TOUCHED)
 	{
 		visit_group(core, &core->groups[g]);
-		core->marks[g] |= DP_MARK_DISK;
+		dp_mark(core, g, DP_MARK_DISK);
 	}
 }
 
@@ -145,6 +175,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_windows_turn(core);
 	dp_intake_turn(core);
 	dp_rest_turn(core);
+	dp_pace_turn(core);
 	dp_coordinator_turn(core);
 	dp_undecided_turn(core);
 	run_timers(core);
@@ -223,7 +254,7 @@ static unsigned poll_group(const struct dp_core *core, struct dp_group *group, s
 	taken = store_log_poll(group->log, ops, max);
 	group->inflight += taken;
 	if (group->inflight != 0)
-		*group->marks |= DP_MARK_DISK;
+		dp_group_mark(group, DP_MARK_DISK);
 	return taken;
 }
 
@@ -239,10 +270,9 @@ static void mark_idle_groups(struct dp_core *core)
 	if (core->quiet_first >= core->group_count)
 		core->quiet_first = 0;
 	for (uint32_t n = 0; n < IDLE_BATCH && core->quiet_first < core->group_count; n++) {
-		uint8_t *marks = &core->marks[core->quiet_first++];
-
-		if ((*marks & DP_MARK_RESTS) == 0)
-			*marks |= DP_MARK_DISK;
+		if ((core->marks[core->quiet_first] & DP_MARK_RESTS) == 0)
+			dp_mark(core, core->quiet_first, DP_MARK_DISK);
+		core->quiet_first++;
 	}
 }
 
@@ -284,7 +314,8 @@ qr_ns dp_core_next_deadline(const struct dp_core *core)
 	qr_ns deadline_ns = qr_earlier(core->deadline_ns, core->read_at_ns);
 
 	if (core->recovering > core->awaiting_repair || core->reply_count != 0 ||
-	    core->receipts.due_count != 0 || core->guard.greeting_count != 0)
+	    core->receipts.due_count != 0 || core->guard.greeting_count != 0 ||
+	    core->hosted.applying != core->hosted.version)
 		return core->now_ns;
 	if (core->fetching) {
 		deadline_ns =
@@ -294,6 +325,8 @@ qr_ns dp_core_next_deadline(const struct dp_core *core)
 		deadline_ns = qr_earlier(deadline_ns, core->rest_at_ns);
 	if (core->now_ns < core->linger_until_ns)
 		deadline_ns = qr_earlier(deadline_ns, core->linger_until_ns);
+	if (core->pace.has_queue)
+		deadline_ns = qr_earlier(deadline_ns, core->pace.next_ns);
 	if (core->parts.retry_at_ns != 0)
 		deadline_ns = qr_earlier(deadline_ns, core->parts.retry_at_ns);
 	deadline_ns = qr_earlier(deadline_ns, core->coordinator.due_ns);
@@ -329,7 +362,8 @@ void dp_core_stop(struct dp_core *core)
 		if (dp_group_is_leader(group)) {
 			group->leader.resigns = true;
 			dp_append_flush(core, group);
-			dp_group_step(core, group, &event);
+			if (!group->rests || dp_pace_admit(core, group))
+				dp_group_step(core, group, &event);
 		}
 	}
 }
@@ -360,7 +394,7 @@ uint32_t dp_core_ready_segments(const struct dp_core *core)
 {
 	uint32_t fewest = UINT32_MAX;
 
-	for (uint32_t g = 0; g < core->group_count; g++) {
+	for (uint32_t g = 0; g < core->group_count && fewest != 0; g++) {
 		uint32_t ready = store_log_ready_segments(core->groups[g].log);
 
 		if (dp_group_is_here(&core->groups[g]) && ready < fewest)

@@ -8,33 +8,56 @@
 
 #include <string.h>
 
+#define FIRST_CELLS 16u
+
 void dp_row_map_init(struct dp_row_map *map, struct qr_arena *arena, uint32_t rows)
 {
-	uint32_t cells = 2;
+	uint32_t cells = FIRST_CELLS;
 
 	QR_ASSERT(rows > 0 && rows <= UINT32_MAX / 4);
 	while (cells < 2 * rows)
 		cells *= 2;
-	map->mask = cells - 1;
-	map->cells = qr_arena_take(arena, cells * sizeof(struct dp_row_cell), 64);
+	*map = (struct dp_row_map){.mask = FIRST_CELLS - 1, .capacity = rows};
+	map->cells = map->memory = qr_arena_take(arena, 2 * sizeof(struct dp_row_cell) * cells, 64);
 }
 
 void dp_row_map_clear(struct dp_row_map *map)
 {
-	if (map->used)
+	if (map->count != 0)
 		memset(map->cells, 0, ((size_t)map->mask + 1) * sizeof(map->cells[0]));
-	map->used = false;
+	map->count = 0;
+	map->mask = FIRST_CELLS - 1;
+	map->cells = map->memory;
+}
+
+static void put(struct dp_row_map *map, struct dp_row_cell cell)
+{
+	uint32_t at = cell.hash & map->mask;
+
+	while (map->cells[at].place != 0)
+		at = (at + 1) & map->mask;
+	map->cells[at] = cell;
+}
+
+static void grow(struct dp_row_map *map)
+{
+	struct dp_row_cell *old = map->cells;
+
+	map->cells += map->mask + 1;
+	map->mask = 2 * map->mask + 1;
+	for (; old < map->cells; old++) {
+		if (old->place != 0)
+			put(map, *old);
+		old->place = 0;
+	}
 }
 
 void dp_row_map_insert(struct dp_row_map *map, uint32_t hash, uint32_t row)
 {
-	uint32_t at = hash & map->mask;
-
-	QR_ASSERT(row <= map->mask / 2);
-	while (map->cells[at].place != 0)
-		at = (at + 1) & map->mask;
-	map->cells[at] = (struct dp_row_cell){hash, row + 1};
-	map->used = true;
+	QR_ASSERT(map->count < map->capacity);
+	if (map->count++ > map->mask / 2)
+		grow(map);
+	put(map, (struct dp_row_cell){hash, row + 1});
 }
 
 void dp_row_map_remove(struct dp_row_map *map, uint32_t hash, uint32_t row)
@@ -60,4 +83,5 @@ void dp_row_map_remove(struct dp_row_map *map, uint32_t hash, uint32_t row)
 		}
 	}
 	map->cells[hole].place = 0;
+	map->count--;
 }

@@ -2,6 +2,7 @@
  * A hash index with open addressing over the rows of the caller's table. The keys stay in that
  * table, and the caller compares them. Probing is linear, at half load or less. Deletion shifts
  * later cells back, so there are no tombstones, and probes do not grow longer over time.
+ * The table doubles as rows come, so that a few rows touch only a few pages.
  *
  * Several rows may have the same hash, and even the same key: removal names the row.
  *
@@ -21,8 +22,10 @@ struct dp_row_cell {
 
 struct dp_row_map {
 	uint32_t mask;
-	bool used; /* a row was inserted since the last clear */
+	uint32_t count;
+	uint32_t capacity;
 	struct dp_row_cell *cells;
+	struct dp_row_cell *memory; /* a table of each size, smallest first; the others are empty */
 };
 
 /** Make room for `rows` rows. While the arena measures, this only counts the bytes. */

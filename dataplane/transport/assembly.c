@@ -1,5 +1,6 @@
 /*
- * A ring of accounts, one per entry from `next` on: entry i is at i mod DP_ASSEMBLY_ENTRIES.
+ * A ring of accounts, one per entry from `next` on: entry i is at (i - base) mod
+ * DP_ASSEMBLY_ENTRIES. An empty ring starts over, so that a quiet group touches only one page.
  *
  * An account is empty (entry_bytes 0) or holds
  *
@@ -38,6 +39,7 @@ struct account {
 struct dp_assembly {
 	qr_term term;
 	qr_index next;
+	qr_index base;
 	qr_index high; /* the highest entry heard of; next - 1: none */
 	struct account accounts[DP_ASSEMBLY_ENTRIES];
 };
@@ -50,12 +52,12 @@ _Static_assert(DP_ASSEMBLY_ENTRY_BYTES_MAX < UINT32_MAX / 2, "byte positions do 
 
 static struct account *account_at(struct dp_assembly *assembly, qr_index index)
 {
-	return &assembly->accounts[index % DP_ASSEMBLY_ENTRIES];
+	return &assembly->accounts[(index - assembly->base) % DP_ASSEMBLY_ENTRIES];
 }
 
 static const struct account *account_of(const struct dp_assembly *assembly, qr_index index)
 {
-	return &assembly->accounts[index % DP_ASSEMBLY_ENTRIES];
+	return &assembly->accounts[(index - assembly->base) % DP_ASSEMBLY_ENTRIES];
 }
 
 static bool is_known(const struct account *account)
@@ -93,7 +95,7 @@ void dp_assembly_reset(struct dp_assembly *assembly, qr_term term, qr_index next
 	for (qr_index index = assembly->next; index <= assembly->high; index++)
 		empty(account_at(assembly, index));
 	assembly->term = term;
-	assembly->next = next;
+	assembly->next = assembly->base = next;
 	assembly->high = next - 1;
 }
 
@@ -264,6 +266,8 @@ void dp_assembly_pop(struct dp_assembly *assembly)
 	QR_ASSERT(assembly->high >= assembly->next);
 	empty(account);
 	assembly->next++;
+	if (dp_assembly_is_empty(assembly))
+		assembly->base = assembly->next;
 }
 
 void dp_assembly_spoil(struct dp_assembly *assembly)

@@ -167,6 +167,21 @@ void store_index_truncate(struct store_log *log, qr_index to)
 	reopen_last_interval(log);
 }
 
+qr_index store_log_shrink(struct store_log *log, uint32_t kept, struct qr_span ret_unused[2])
+{
+	struct store_index *index = &log->index;
+	qr_index settled = qr_earlier(log->released, log->writes.flushed.index);
+
+	/* A truncation needs the entry before the first one that it removes. */
+	QR_ASSERT(kept != 0);
+	if (settled >= index->first + kept)
+		index->first = settled + 1 - kept;
+	qr_ring_unused(
+		(struct qr_ring){index->entries, (size_t)index->mask + 1, sizeof(*index->entries)},
+		index->first, log->last.index + 1, ret_unused);
+	return index->first;
+}
+
 uint64_t store_index_bytes_upto(const struct store_log *log, qr_index to)
 {
 	const struct store_index_entry *next =

@@ -28,6 +28,7 @@
 #define QR_STORE_ENGINE_LOG_H
 
 #include "consensus/base/arena.h"
+#include "consensus/base/ring.h"
 #include "storage/engine/op.h"
 #include "storage/format/entry.h"
 #include "storage/format/snapshot.h"
@@ -105,6 +106,13 @@ bool store_window_is_idle(const struct store_log *log);
  * ended.
  */
 uint8_t *store_window_take(struct store_log *log);
+/** Forget the content of an idle small window. Returns its memory. */
+struct qr_span store_window_empty(struct store_log *log);
+/**
+ * Drop from the dense index all but `kept` of the entries that are durable and released.
+ * Returns the first entry that stays. The content of `ret_unused` is no longer needed.
+ */
+qr_index store_log_shrink(struct store_log *log, uint32_t kept, struct qr_span ret_unused[2]);
 
 /** An entry by its place: behind its predecessor, of which more or less is known. */
 struct store_missing {

@@ -89,6 +89,14 @@ uint8_t *store_window_take(struct store_log *log)
 	return window;
 }
 
+struct qr_span store_window_empty(struct store_log *log)
+{
+	QR_ASSERT(log->window == NULL && store_window_is_idle(log));
+	log->intact = log->last.block;
+	return (struct qr_span){log->small,
+				(size_t)2 * log->parameters.small_blocks * QR_BLOCK_BYTES};
+}
+
 /* ---- what it holds ---- */
 
 static void describe(const struct store_log *log, qr_index at, struct store_location *ret_location,

@@ -16,6 +16,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#define SHARING_FILES_MIN 1000u /* so many files share one flush of the file system */
+
 struct group_loss {
 	qr_group group;
 	enum store_loss loss;
@@ -299,7 +301,7 @@ static int by_file(const void *left, const void *right)
 
 /** A file that is missing was removed by hand; recovery deals with that. */
 static enum qr_error write_file(int folder, const struct store_replay_item *items, size_t count,
-				struct store_problem *problem)
+				bool syncs, struct store_problem *problem)
 {
 	char group[STORE_NAME_BYTES];
 	char file[STORE_NAME_BYTES] = STORE_STATE_NAME;
@@ -322,13 +324,14 @@ static enum qr_error write_file(int folder, const struct store_replay_item *item
 		is_written = pwrite(fd, block, sizeof(block),
 				    (off_t)items[i].record.block * QR_BLOCK_BYTES) == sizeof(block);
 	}
-	if (!is_written || fdatasync(fd) != 0) {
+	if (!is_written || (syncs && fdatasync(fd) != 0)) {
 		error = store_problem_set(problem, store_error_of(errno),
 					  "%s: %s: the journal has records for this file; free "
 					  "some space, or repair the disk, and start again",
 					  path, strerrordesc_np(errno));
 	}
-	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+	if (syncs)
+		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 	(void)close(fd);
 	return error;
 }
@@ -361,7 +364,23 @@ static enum qr_error note_loss(int folder, struct group_loss lost, struct store_
 
 		item.record.bytes =
 			store_record_trim(slots + (size_t)item.record.block * STORE_SLOT_BYTES);
-		error = write_file(folder, &item, 1, problem);
+		error = write_file(folder, &item, 1, true, problem);
+	}
+	return error;
+}
+
+static enum qr_error write_items(const struct store_directory *directory, bool syncs,
+				 struct store_problem *problem)
+{
+	struct store_replay *replay = directory->replay;
+	enum qr_error error = QR_OK;
+
+	for (size_t first = 0, end = 0; first < replay->count && error == QR_OK; first = end) {
+		while (end < replay->count &&
+		       is_same_file(&replay->items[first].record, &replay->items[end].record))
+			end++;
+		error = write_file(directory->fd, &replay->items[first], end - first, syncs,
+				   problem);
 	}
 	return error;
 }
@@ -371,15 +390,16 @@ static enum qr_error write_files(const struct store_directory *directory,
 {
 	struct store_replay *replay = directory->replay;
 	enum qr_error error = QR_OK;
+	size_t files = 1;
 
 	if (replay->count != 0)
 		qsort(replay->items, replay->count, sizeof(*replay->items), by_file);
-	for (size_t first = 0, end = 0; first < replay->count && error == QR_OK; first = end) {
-		while (end < replay->count &&
-		       is_same_file(&replay->items[first].record, &replay->items[end].record))
-			end++;
-		error = write_file(directory->fd, &replay->items[first], end - first, problem);
-	}
+	for (size_t i = 1; i < replay->count; i++)
+		files += !is_same_file(&replay->items[i - 1].record, &replay->items[i].record);
+	/* If the shared flush fails, the second attempt tells which file is to blame. */
+	if (files < SHARING_FILES_MIN || write_items(directory, false, problem) != QR_OK ||
+	    !store_directory_sync(directory))
+		error = write_items(directory, true, problem);
 	for (size_t i = 0; i < replay->loss_count && error == QR_OK; i++)
 		error = note_loss(directory->fd, replay->losses[i], problem);
 	return error;

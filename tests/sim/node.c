@@ -414,6 +414,19 @@ static void end_if_stopped(struct sim_world *world, struct sim_node *node)
 	}
 }
 
+/** The system takes back all memory that the core calls unused. */
+static void shrink_groups(struct dp_core *core)
+{
+	struct qr_span unused[DP_UNUSED_SPANS];
+
+	while (dp_core_shrink(core, unused)) {
+		for (unsigned s = 0; s < DP_UNUSED_SPANS; s++) {
+			if (unused[s].size_bytes != 0)
+				memset((void *)unused[s].data, 0, unused[s].size_bytes);
+		}
+	}
+}
+
 void sim_node_turn(struct sim_world *world, qr_node id)
 {
 	struct sim_node *node = &world->nodes[id];
@@ -440,6 +453,7 @@ void sim_node_turn(struct sim_world *world, qr_node id)
 	if (!poll_datagrams(world, node, &turn, &sent) || !poll_disk(world, node, &started))
 		return;
 	sim_trace(world, SIM_TRACE_TURN, id, sent, started, 0);
+	shrink_groups(node->core);
 	sim_fault_operator(world, id);
 	sim_keeper_tend(world, node);
 	end_if_stopped(world, node);

@@ -141,7 +141,7 @@ void dp_wait_committed(struct dp_core *core, struct dp_group *group)
 {
 	if (first_of(&core->waits, set_of(core, group)) == NO_WAITER)
 		return;
-	*group->marks |= DP_MARK_NEWS;
+	dp_group_mark(group, DP_MARK_NEWS);
 	core->waits.has_news = true;
 }
 

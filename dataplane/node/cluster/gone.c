@@ -14,6 +14,19 @@
 
 #define PROBE_INTERVAL_NS 1000000u /* the least time between two probes of a peer */
 
+void dp_gone_hint(struct dp_core *core, struct dp_group *group)
+{
+	const struct dp_peer *leader = dp_core_find_peer(core, group->status->leader);
+	struct qr_event event = {
+		.kind = QR_EVENT_PEER_GONE,
+		.random = (core->random ^ group->config.group) * 2654435761u,
+		.peer = group->status->leader,
+	};
+
+	if (leader != NULL && leader->is_gone)
+		dp_group_step(core, group, &event);
+}
+
 void dp_core_peer_gone(struct dp_core *core, qr_node node, qr_ns now_ns)
 {
 	struct dp_peer *peer = dp_core_find_peer(core, node);
@@ -22,16 +35,14 @@ void dp_core_peer_gone(struct dp_core *core, qr_node node, qr_ns now_ns)
 	if (peer == NULL || peer->is_gone || dp_core_link_is_down(core, node))
 		return;
 	peer->is_gone = true;
+	if (dp_core_is_crowded(core))
+		dp_pace_queue_resting(core);
 	for (uint32_t g = 0; g < core->group_count; g++) {
 		struct dp_group *group = &core->groups[g];
-		struct qr_event event = {
-			.kind = QR_EVENT_PEER_GONE,
-			.random = (core->random ^ group->config.group) * 2654435761u,
-			.peer = node,
-		};
 
-		if (group->phase == DP_PHASE_RUNNING && group->status->leader == node)
-			dp_group_step(core, group, &event);
+		if ((core->marks[g] & DP_MARK_QUEUED) == 0 && group->phase == DP_PHASE_RUNNING &&
+		    group->status->leader == node)
+			dp_gone_hint(core, group);
 	}
 }
 

@@ -18,6 +18,8 @@ static inline bool dp_peers_are_due(const struct dp_core *core)
 
 /** A client or a peer acts as if the group had no leader: probe the leader in this turn. */
 void dp_gone_suspect(struct dp_core *core, const struct dp_group *group);
+/** Tell consensus if the process of the group's leader has been reported as ended. */
+void dp_gone_hint(struct dp_core *core, struct dp_group *group);
 void dp_gone_turn(struct dp_core *core);
 
 #endif

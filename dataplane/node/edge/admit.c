@@ -43,7 +43,6 @@ static void note_heard(struct dp_core *core, struct dp_peer *peer, const struct 
 	(void)dp_replay_check(&peer->replay, header->incarnation, header->counter);
 	if (peer->incarnation != header->incarnation) {
 		dp_rest_restarted(core, peer);
-		peer->met_ns = core->now_ns;
 		if (peer->incarnation != 0)
 			dp_formats_forget(core, peer->config.node);
 	}

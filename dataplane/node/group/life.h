@@ -29,6 +29,11 @@ static inline bool dp_group_await(const struct dp_core *core, struct dp_group *g
 		group->reminder_ns = qr_earlier(group->reminder_ns, at_ns);
 	return core->now_ns >= at_ns;
 }
+static inline bool dp_core_is_crowded(const struct dp_core *core)
+{
+	return core->config.crowded_groups != 0 &&
+	       core->hosted.count >= core->config.crowded_groups;
+}
 static inline bool dp_group_is_leader(const struct dp_group *group)
 {
 	return group->phase == DP_PHASE_RUNNING && group->status->role == QR_ROLE_LEADER;
@@ -133,6 +138,12 @@ void dp_rest_consider(struct dp_core *core, struct dp_group *group);
 qr_ns dp_rest_next_look(const struct dp_core *core, const struct dp_group *group);
 /** Note what a peer's message says about resting. Call before consensus takes the message. */
 void dp_rest_hear(struct dp_core *core, struct dp_group *group, const struct qr_message *message);
+/** True if the peer is silent, and this core's leaders therefore rest without it. */
+bool dp_rest_omits(const struct dp_core *core, const struct dp_peer *peer);
+/** True if this node and the peers that are not silent form a quorum of the group. */
+bool dp_rest_hears_quorum(const struct dp_core *core, const struct dp_group *group);
+/** True if a resting group has lost its leader, or as the leader its quorum. */
+bool dp_rest_is_broken(struct dp_core *core, const struct dp_group *group);
 /** Send the peer one WATCH now. */
 void dp_rest_tell(struct dp_core *core, struct dp_peer *peer);
 /** Send the WATCH messages that are due, and wake the groups that rest with a silent peer. */
@@ -140,6 +151,11 @@ void dp_rest_turn(struct dp_core *core);
 void dp_rest_restarted(struct dp_core *core, struct dp_peer *peer);
 /** Handle a WATCH. Returns false if the datagram is not one. */
 bool dp_rest_receive(struct dp_core *core, struct dp_peer *peer, const struct qr_reader *messages);
+
+/* ---- shrink.c ---- */
+
+/** Mark the group for dp_core_shrink, if it has memory to return. */
+void dp_shrink_tick(struct dp_core *core, struct dp_group *group);
 
 /* ---- window.c ---- */
 

@@ -90,7 +90,7 @@ static void gather(struct dp_core *core, struct dp_group *group)
 		return;
 	dp_reader_release(&pack->reader);
 	dp_group_touch(group);
-	*group->marks |= DP_MARK_DISK;
+	dp_group_mark(group, DP_MARK_DISK);
 	if (error == QR_BUSY) {
 		group->packing.at_ns = core->now_ns + core->config.retransmit_min_ns;
 	} else if (error == QR_OUT_OF_RANGE) { /* the log's origin has moved: choose again */

@@ -56,7 +56,7 @@ void dp_group_restart(struct dp_core *core, struct dp_group *group)
 	group->follower.stream_term = 0;
 	group->follower.acked_index = 0;
 	group->follower.acked_credit = 0;
-	*group->deadline_ns = UINT64_MAX;
+	dp_group_set_deadline(core, group, UINT64_MAX);
 	group->loss.unfit = false;
 	memset(group->closed_ns, 0, sizeof(group->closed_ns));
 	dp_group_touch(group);
@@ -137,7 +137,7 @@ static void repair_missing_entry(struct dp_core *core, struct dp_group *group)
 
 	set_awaits_repair(core, group, true);
 	dp_group_note_committed(group, settled->index, settled->term);
-	*group->deadline_ns = UINT64_MAX;
+	dp_group_set_deadline(core, group, UINT64_MAX);
 	if (dp_damage_is_repairing(core, group) || core->install.group == group)
 		return;
 	if (group->loss.unfit && missing.before.index < settled->index) {
@@ -146,13 +146,12 @@ static void repair_missing_entry(struct dp_core *core, struct dp_group *group)
 	} else if (group->loss.asked) {
 		group->loss.asked = !dp_window_claim(core, group, UINT64_MAX) ||
 				    !store_recover_again(group->log);
-		*group->deadline_ns = core->now_ns;
+		dp_group_set_deadline(core, group, core->now_ns);
 	} else {
 		group->loss.asked = dp_damage_report(core, group, &missing);
 		if (!group->loss.asked)
-			*group->deadline_ns = group->loss.lost_until_ns;
+			dp_group_set_deadline(core, group, group->loss.lost_until_ns);
 	}
-	core->deadline_ns = qr_earlier(core->deadline_ns, *group->deadline_ns);
 }
 
 /* Most snapshots fit into the window, which is unused until then. So groups recover side by side. */

@@ -16,6 +16,10 @@
  * wake. Each WATCH carries checksums of the groups that its sender believes to rest with the
  * receiver. If the checksums keep differing, a message was lost, and those groups wake too.
  *
+ * A crowded core cannot afford the heartbeats of all its groups. Its leaders rest without a silent
+ * follower, as long as they hear a quorum. Groups that need an election wake in turn (pace.c), and
+ * a slow sweep wakes those whose follower has returned or whose checksums differ.
+ *
  * A crash loses memory only: no group rests after a start.
  */
 #include "dataplane/node/edge/send.h"
@@ -28,6 +32,9 @@
 #define GROUPS_PER_PERIOD 512			 /* each such batch lengthens the period */
 #define DIFFERENCES_MAX 3			 /* checksum mismatches in a row to tolerate */
 #define INTRODUCTION_NS ((qr_ns)10 * 1000000000) /* between WATCHes to a peer that sends none */
+#define CHANGING_PART 64u      /* on a crowded core, a changing mismatch counts so much less */
+#define SWEEP_WAKE_NS 2000000u /* the sweep wakes one group in this time, */
+#define SWEEP_WAKE_COST 64u    /* or passes so many */
 
 /* ---- the checksums ---- */
 
@@ -70,20 +77,72 @@ static void update_checksums(struct dp_core *core, struct dp_group *group)
 	};
 	add_share(core, share, share->number);
 	*group->marks &= (uint8_t)~DP_MARK_RESTS;
-	*group->marks |= group->rests ? DP_MARK_RESTS : 0;
+	dp_group_mark(group, group->rests ? DP_MARK_RESTS : 0);
+}
+
+/* ---- silent peers ---- */
+
+/** The limit is just under an election timeout, so that groups wake before their timers expire. */
+static bool is_silent(const struct dp_core *core, const struct dp_peer *peer)
+{
+	return core->now_ns - peer->heard_ns >=
+	       core->config.election_timeout_ns - core->config.heartbeat_interval_ns;
+}
+
+bool dp_rest_omits(const struct dp_core *core, const struct dp_peer *peer)
+{
+	return peer->is_silent && dp_core_is_crowded(core);
+}
+
+static qr_nodes silent_nodes(const struct dp_core *core)
+{
+	qr_nodes nodes = 0;
+
+	for (uint32_t p = 0; p < core->peer_count; p++)
+		nodes |= core->peers[p].is_silent ? qr_nodes_of(core->peers[p].config.node) : 0;
+	return nodes;
+}
+
+bool dp_rest_hears_quorum(const struct dp_core *core, const struct dp_group *group)
+{
+	return qr_configuration_has_quorum(&group->status->configuration, ~silent_nodes(core));
+}
+
+/** The followers that must rest before their leader does. */
+static qr_nodes needed_followers(const struct dp_core *core, const struct dp_group *group)
+{
+	qr_nodes omitted = dp_core_is_crowded(core) && dp_rest_hears_quorum(core, group)
+				   ? silent_nodes(core)
+				   : 0;
+
+	return qr_configuration_members(&group->status->configuration) &
+	       ~qr_nodes_of(core->config.node) & ~omitted;
+}
+
+bool dp_rest_is_broken(struct dp_core *core, const struct dp_group *group)
+{
+	const struct dp_peer *leader = dp_core_find_peer(core, group->status->leader);
+
+	if (leader == NULL)
+		return !dp_rest_hears_quorum(core, group);
+	return leader->is_silent || leader->is_gone || leader->met_ns >= group->rested_ns;
 }
 
 /* ---- waking ---- */
 
 /** Give consensus the omitted heartbeats or replies, as of the time when each peer was heard. */
-static void repeat_heartbeats(struct dp_core *core, struct dp_group *group)
+static void repeat_heartbeats(struct dp_core *core, struct dp_group *group, qr_nodes partners)
 {
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		struct qr_message message;
 		struct qr_event event = {.kind = QR_EVENT_MESSAGE, .message = &message};
+		const struct dp_peer *peer = &core->peers[p];
+		/* What a restarted peer has sent since does not stand for the omitted messages. */
+		qr_ns at_ns = peer->met_ns > group->rested_ns ? peer->ended_ns : peer->heard_ns;
 
-		if (qr_replica_repeat(group->replica, core->peers[p].config.node, &message))
-			dp_group_step_at(core, group, &event, core->peers[p].heard_ns);
+		if (qr_nodes_has(partners, peer->config.node) &&
+		    qr_replica_repeat(group->replica, peer->config.node, &message))
+			dp_group_step_at(core, group, &event, at_ns);
 	}
 }
 
@@ -97,9 +156,15 @@ void dp_rest_end(struct dp_core *core, struct dp_group *group)
 	update_checksums(core, group);
 }
 
+static qr_nodes partners_of(const struct dp_group *group)
+{
+	return group->resting | qr_nodes_of(group->rest_share.followed);
+}
+
 void dp_rest_wake(struct dp_core *core, struct dp_group *group)
 {
 	bool rested = group->rests;
+	qr_nodes partners = partners_of(group);
 
 	dp_rest_end(core, group);
 	if (!rested)
@@ -107,7 +172,7 @@ void dp_rest_wake(struct dp_core *core, struct dp_group *group)
 	QR_ASSERT(group->phase == DP_PHASE_RUNNING);
 	if (group->upkeep_ns > core->now_ns + DP_UPKEEP_NS)
 		group->upkeep_ns = core->now_ns;
-	repeat_heartbeats(core, group);
+	repeat_heartbeats(core, group, partners);
 	dp_group_touch(group);
 }
 
@@ -124,8 +189,41 @@ void dp_rest_interrupt(struct dp_core *core, struct dp_group *group, const struc
 		dp_rest_wake(core, group);
 }
 
+/** True if a resting group has a member that is up, but may not be resting with it. */
+static bool is_in_doubt(const struct dp_core *core, const struct dp_group *group)
+{
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		if (qr_nodes_has(partners_of(group), core->peers[p].config.node) &&
+		    core->peers[p].doubted_ns >= group->rested_ns)
+			return true;
+	}
+	return dp_group_is_leader(group) && (needed_followers(core, group) & ~group->resting) != 0;
+}
+
+static void sweep(struct dp_core *core)
+{
+	uint64_t budget = SWEEP_WAKE_COST * core->config.heartbeat_interval_ns / SWEEP_WAKE_NS;
+
+	for (uint64_t cost = 0; cost <= budget && core->sweep_left != 0; cost++) {
+		struct dp_group *group = &core->groups[core->sweep_position];
+
+		core->sweep_position = (core->sweep_position + 1) % core->group_count;
+		core->sweep_left--;
+		if (group->rests && is_in_doubt(core, group)) {
+			core->stats.rests_broken++;
+			dp_rest_wake(core, group);
+			cost += SWEEP_WAKE_COST;
+		}
+	}
+}
+
 static void wake_all(struct dp_core *core, const struct dp_peer *peer)
 {
+	if (dp_core_is_crowded(core)) {
+		core->sweep_left = core->group_count;
+		dp_pace_queue_resting(core);
+		return;
+	}
 	for (uint32_t g = 0; g < core->group_count; g++) {
 		struct dp_group *group = &core->groups[g];
 
@@ -152,10 +250,8 @@ static bool is_caught_up(const struct dp_group *group)
 /** On a crowded core, the heartbeats between rare entries would cost more than the entries. */
 static qr_ns idle_threshold_ns(const struct dp_core *core)
 {
-	bool is_crowded = core->config.crowded_groups != 0 &&
-			  core->hosted.count >= core->config.crowded_groups;
-
-	return (is_crowded ? 1 : IDLE_HEARTBEATS) * core->config.heartbeat_interval_ns;
+	return (dp_core_is_crowded(core) ? 1 : IDLE_HEARTBEATS) *
+	       core->config.heartbeat_interval_ns;
 }
 
 /** True if the leader has nothing pending, and its last commit and its election are a while ago. */
@@ -186,6 +282,7 @@ static bool can_rest(struct dp_core *core, const struct dp_group *group, qr_node
 static void begin_rest(struct dp_core *core, struct dp_group *group)
 {
 	group->rests = true;
+	group->rested_ns = core->now_ns;
 	core->stats.rests++;
 	update_checksums(core, group);
 	dp_group_touch(group);
@@ -193,21 +290,22 @@ static void begin_rest(struct dp_core *core, struct dp_group *group)
 
 qr_ns dp_rest_next_look(const struct dp_core *core, const struct dp_group *group)
 {
-	qr_ns period_ns = HOUSEKEEPING_NS * (1 + core->hosted.count / GROUPS_PER_PERIOD);
-	qr_ns shift_ns =
-		group->config.group % HOUSEKEEPING_PHASES * (period_ns / HOUSEKEEPING_PHASES);
+	uint64_t periods = 1 + core->hosted.count / GROUPS_PER_PERIOD;
+	qr_ns period_ns = HOUSEKEEPING_NS * periods;
+	qr_ns shift_ns = group->config.group % (HOUSEKEEPING_PHASES * periods) *
+			 (HOUSEKEEPING_NS / HOUSEKEEPING_PHASES);
 
 	return (core->now_ns / period_ns + 1) * period_ns + shift_ns;
 }
 
 void dp_rest_consider(struct dp_core *core, struct dp_group *group)
 {
-	qr_nodes followers = qr_configuration_members(&group->status->configuration) &
-			     ~qr_nodes_of(core->config.node);
+	qr_nodes followers;
 	bool may_rest;
 
 	if (!dp_group_is_leader(group) || group->rests)
 		return;
+	followers = needed_followers(core, group);
 	may_rest = is_idle(core, group);
 	for (qr_nodes left = followers; left != 0 && may_rest;)
 		may_rest = can_rest(core, group, qr_nodes_take(&left));
@@ -264,24 +362,20 @@ void dp_rest_tell(struct dp_core *core, struct dp_peer *peer)
 	peer->told_ns = core->now_ns;
 }
 
-/** The limit is just under an election timeout, so that groups wake before their timers expire. */
-static bool is_silent(const struct dp_core *core, const struct dp_peer *peer)
-{
-	return core->now_ns - peer->heard_ns >=
-	       core->config.election_timeout_ns - core->config.heartbeat_interval_ns;
-}
-
 void dp_rest_turn(struct dp_core *core)
 {
 	if (core->now_ns < core->rest_at_ns)
 		return;
 	core->rest_at_ns = core->now_ns + core->config.heartbeat_interval_ns;
+	sweep(core);
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		struct dp_peer *peer = &core->peers[p];
 		bool was_silent = peer->is_silent;
 
 		if (peer->config.node == 0)
 			continue;
+		if (was_silent && !is_silent(core, peer))
+			core->sweep_left = core->group_count;
 		peer->is_silent = is_silent(core, peer);
 		if (peer->is_silent && !was_silent)
 			wake_all(core, peer);
@@ -293,10 +387,23 @@ void dp_rest_turn(struct dp_core *core)
 
 void dp_rest_restarted(struct dp_core *core, struct dp_peer *peer)
 {
+	peer->ended_ns = peer->heard_ns;
+	peer->met_ns = peer->doubted_ns = core->now_ns;
 	wake_all(core, peer);
 	peer->watches = false;
 	peer->differences = 0;
 	peer->told_ns = 0;
+}
+
+/** Among thousands of groups, some are always about to rest or wake, so that the checksums differ. */
+static void count_difference(const struct dp_core *core, struct dp_peer *peer, uint64_t difference)
+{
+	if (!dp_core_is_crowded(core)) {
+		peer->differences += CHANGING_PART;
+	} else if (core->sweep_left == 0) {
+		peer->differences += difference == peer->difference ? CHANGING_PART : 1;
+	}
+	peer->difference = difference;
 }
 
 bool dp_rest_receive(struct dp_core *core, struct dp_peer *peer, const struct qr_reader *messages)
@@ -318,10 +425,12 @@ bool dp_rest_receive(struct dp_core *core, struct dp_peer *peer, const struct qr
 	if (watch.led == own->followed && watch.followed == own->led) {
 		peer->differences = 0;
 	} else if (core->now_ns - peer->differed_ns >= core->config.heartbeat_interval_ns / 2) {
-		peer->differences++; /* a burst of probes (gone.c) counts once */
-		peer->differed_ns = core->now_ns;
+		count_difference(core, peer,
+				 mix(watch.led - own->followed) + watch.followed - own->led);
+		peer->differed_ns = core->now_ns; /* a burst of probes (gone.c) counts once */
 	}
-	if (peer->differences > DIFFERENCES_MAX) {
+	if (peer->differences > DIFFERENCES_MAX * CHANGING_PART) {
+		peer->doubted_ns = core->now_ns;
 		peer->differences = 0;
 		wake_all(core, peer);
 	}

@@ -70,6 +70,7 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 		group->reminder_ns = UINT64_MAX;
 		dp_snapshot_tick(core, group);
 		dp_retain_tick(core, group);
+		dp_shrink_tick(core, group);
 	}
 	dp_membership_follow_settings(core, group);
 	dp_rest_consider(core, group);
@@ -78,7 +79,8 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 	/* All groups share the turn's random bits, so mix in the group's number. */
 	event.random ^= group->config.group * 2654435761u;
 	event.store_hangs = store_hangs(core, group);
-	if (qr_replica_next_deadline(group->replica) <= core->now_ns)
+	if (qr_replica_next_deadline(group->replica) <= core->now_ns &&
+	    (dp_group_is_leader(group) || dp_pace_admit(core, group)))
 		dp_group_step(core, group, &event);
 	dp_room_tick(core, group);
 }

@@ -239,6 +239,10 @@ void dp_window_release(struct dp_core *core, struct dp_group *group)
 	drop_partial_entries(group);
 	window->group = NULL;
 	group->window = NULL;
+	if (group->phase == DP_PHASE_RUNNING && dp_core_is_crowded(core)) {
+		dp_shrink_tick(core, group);
+		dp_group_touch(group);
+	}
 }
 
 /** A loan lasts until the holder's first write is durable, so that it serves a batch of entries. */

@@ -13,7 +13,7 @@
 
 void dp_undecided_note(struct dp_core *core, struct dp_group *group)
 {
-	*group->marks |= DP_MARK_PARTS;
+	dp_group_mark(group, DP_MARK_PARTS);
 	core->undecided_at_ns = qr_earlier(core->undecided_at_ns, core->now_ns + LOOK_NS);
 }
 

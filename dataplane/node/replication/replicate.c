@@ -320,6 +320,14 @@ static enum qr_error send_next(struct dp_core *core, struct dp_group *group,
 	return QR_OK;
 }
 
+/** Thousands of idle groups must not keep retransmitting to a node that is down. */
+static bool is_paused(const struct dp_core *core, const struct dp_group *group, uint32_t peer)
+{
+	return group->rests ||
+	       (dp_rest_omits(core, &core->peers[peer]) && dp_group_is_leader(group) &&
+		group->status->commit == group->status->last);
+}
+
 bool dp_replicate_pump(struct dp_core *core, struct dp_group *group)
 {
 	bool more = false;
@@ -335,6 +343,10 @@ bool dp_replicate_pump(struct dp_core *core, struct dp_group *group)
 
 		if (!link->stream.active || dp_core_link_is_down(core, peer->config.node))
 			continue;
+		if (is_paused(core, group, p)) {
+			dp_reader_release(&link->reader);
+			continue;
+		}
 		while (error == QR_OK)
 			error = send_next(core, group, peer, link);
 		more = more || error == QR_BUSY ||
@@ -356,7 +368,8 @@ qr_ns dp_replicate_deadline(const struct dp_core *core, const struct dp_group *g
 
 		if (is_paced(core, group, link))
 			deadline = core->fill_at_ns;
-		earliest = qr_earlier(earliest, deadline);
+		if (!is_paused(core, group, p))
+			earliest = qr_earlier(earliest, deadline);
 	}
 	return earliest;
 }

@@ -76,11 +76,7 @@ static void describe_peers(const struct dp_core *core, const struct dp_group *gr
 
 uint64_t dp_core_dropped_segments(const struct dp_core *core)
 {
-	uint64_t sum = 0;
-
-	for (uint32_t g = 0; g < core->group_count; g++)
-		sum += store_log_counters(core->groups[g].log).dropped;
-	return sum;
+	return core->dropped_segments;
 }
 
 enum qr_error dp_core_group_use(const struct dp_core *core, uint32_t position,

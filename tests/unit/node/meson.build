@@ -20,6 +20,7 @@ unit_tests += {
   'node/cleaning': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/relayed': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/crowd': {'deps': [qr_node_dep], 'sources': files('../storage/disk.c')},
+  'node/pace': {'deps': [qr_node_dep], 'sources': files('../storage/disk.c')},
   'node/deadline': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/forecast': {'deps': [qr_node_dep]},
   'node/forget': {'deps': [qr_node_dep], 'sources': node_rig},

@@ -26,6 +26,7 @@ unit_tests += {
   'storage/io/starts': {'deps': [qr_store_io_dep], 'sources': store_files},
   'storage/io/ring': {'deps': [qr_store_io_dep], 'sources': store_files, 'timeout': 120},
   'storage/io/fresh': {'deps': [qr_store_io_dep], 'sources': store_files},
+  'storage/io/bulk': {'deps': [qr_store_io_dep], 'sources': store_files},
   'storage/io/space': {
     'deps': [qr_store_io_dep, declare_dependency(link_args: '-Wl,--wrap=io_uring_submit')],
     'sources': store_files,

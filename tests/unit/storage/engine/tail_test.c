@@ -120,9 +120,58 @@ static void the_doubt_is_durable_before_the_tail_is_zeroed(void **state)
 	rig_fini(&rig);
 }
 
+/** Recover with the window as it is, from files that are synced and are holes from `until` on. */
+static uint32_t count_recovery_ops(qr_block until)
+{
+	struct store_extent found = disk_extent(&rig.disk);
+	struct store_recovered_entry entry;
+	enum qr_error error;
+	uint32_t ops = 0;
+
+	found.is_synced = true;
+	found.until = until;
+	(void)store_log_restart(rig.log);
+	store_recover_begin(rig.log, found, NULL);
+	while ((error = store_recover_next(rig.log, &entry)) != QR_NOT_FOUND) {
+		assert_true(error == QR_OK || error == QR_AGAIN);
+		for (ops += rig_poll(&rig); rig.disk.pending_count != 0; rig_finish(&rig, 0))
+			assert_true(rig.disk.pending[0].op.blocks <= 3);
+	}
+	return ops;
+}
+
+static void a_synced_log_is_only_read(void **state)
+{
+	(void)state;
+	begin(1);
+	assert_int_equal(rig_append(&rig, 10000), QR_OK);
+	rig_drain(&rig);
+	assert_int_equal(count_recovery_ops(3), 2);
+	assert_int_equal(store_log_last(rig.log), 1);
+	rig.disk.slots[STORE_SLOT_BYTES + 40] ^= 1;
+	(void)count_recovery_ops(3);
+	assert_memory_equal(rig.disk.slots, rig.disk.slots + STORE_SLOT_BYTES, STORE_SLOT_BYTES);
+	rig_fini(&rig);
+}
+
+static void old_memory_does_not_complete_an_entry_that_ends_in_a_hole(void **state)
+{
+	(void)state;
+	begin(1);
+	assert_int_equal(rig_append(&rig, 10000), QR_OK);
+	rig_drain(&rig);
+	memset(disk_block(&rig.disk, 2), 0, QR_BLOCK_BYTES);
+	(void)count_recovery_ops(2);
+	assert_int_equal(store_log_last(rig.log), 0);
+	assert_int_equal(store_log_slot(rig.log)->state.doubt.index, 0);
+	rig_fini(&rig);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_synced_log_is_only_read),
+		cmocka_unit_test(old_memory_does_not_complete_an_entry_that_ends_in_a_hole),
 		cmocka_unit_test(any_flipped_bit_puts_all_durable_entries_in_doubt),
 		cmocka_unit_test(a_power_cut_over_zeros_leaves_no_doubt),
 		cmocka_unit_test(the_doubt_is_durable_before_the_tail_is_zeroed),
