@@ -248,7 +248,7 @@ struct store_zeros {
 	qr_ns block_ns;	      /* for each block of a piece */
 	uint32_t piece;	      /* blocks in flight */
 	bool inflight;
-	bool is_journaled; /* the log's latest write went to the journal */
+	bool is_journaled; /* the log's latest write found the core's journal in use */
 };
 
 /** A write of entries has completed. */

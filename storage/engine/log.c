@@ -157,7 +157,7 @@ void store_log_complete(struct store_log *log, const struct store_completion *co
 	switch ((enum store_part)(tag >> 32)) {
 	case STORE_PART_WRITE:
 		store_writes_complete(log, number, completion->result);
-		log->zeros.is_journaled = completion->journaled;
+		log->zeros.is_journaled = completion->journaled || completion->is_shared;
 		if (!completion->journaled)
 			store_zeros_observe(log, &log->writes.ring[number], took_ns);
 		break;

@@ -78,6 +78,7 @@ struct store_completion {
 	enum qr_error result;
 	bool written;	/* PREPARE, FILL: the space is as good as written, whatever `zeros` said */
 	bool journaled; /* WRITE: durable in a journal, so it has not waited for its own file */
+	bool is_shared; /* WRITE: many groups write to this disk */
 	qr_ns asked_ns;
 };
 

@@ -15,6 +15,7 @@
  *   a later flush pays for them too. So a log writes none while the zeros for one write would take
  *   more than an eighth of that latency, as observed lately.
  * - A log whose writes go through the core's journal never waits for its own files, and needs none.
+ *   Its neighbours get none either: hundreds of calm logs would fill the disk's queue with zeros.
  * - No log writes them while the disk is far behind with it, or with the whole core. Zeros that the
  *   tail has passed are never made up for.
  *

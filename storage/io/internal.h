@@ -227,7 +227,7 @@ struct store_io {
 	uint32_t file_count;
 	uint32_t hand; /* the next candidate for replacement */
 
-	struct io_request *requests; /* `depth`, and one for the writeback */
+	struct io_request *requests; /* `depth`, and one for each writeback */
 	uint32_t depth;
 	uint32_t inflight;
 	uint32_t free;

@@ -169,9 +169,10 @@ void io_request_finish(struct store_io *io, uint32_t number, enum qr_error resul
 	if (request->file != IO_NONE)
 		io_files_release(io, request->file);
 	request->file = IO_NONE;
-	if (number == io->depth) {
+	if (number >= io->depth) {
 		io->inflight--;
-		store_journal_written_back(io->journal, result, journal_now(io));
+		store_journal_written_back(io->journal, number - io->depth, result,
+					   journal_now(io));
 	} else {
 		io_list_push(io, &io->finished, number);
 	}
@@ -223,9 +224,9 @@ static void poll_journal(struct store_io *io, qr_ns now_ns)
 		case STORE_JOURNAL_WRITE_BACK:
 		default:
 			io->inflight++;
-			io->requests[io->depth] = (struct io_request){
+			io->requests[io->depth + effect.op.tag] = (struct io_request){
 				.op = effect.op, .group = effect.number, .file = IO_NONE};
-			issue(io, io->depth);
+			issue(io, io->depth + (uint32_t)effect.op.tag);
 		}
 	}
 }
@@ -308,7 +309,7 @@ static void handle(struct store_io *io, uint64_t user_data, int result)
 
 	switch ((enum io_user)(user_data >> 32)) {
 	case IO_USER_REQUEST:
-		QR_ASSERT(number <= io->depth);
+		QR_ASSERT(number < io->depth + STORE_WRITEBACKS_MAX);
 		if (io_sync_name(io, number, result))
 			break;
 		if (io->requests[number].op.kind == STORE_OP_FILL && result < 0) {
@@ -384,6 +385,7 @@ unsigned store_io_reap(struct store_io *io, struct store_completion *completions
 			.result = request->result,
 			.written = request->written,
 			.journaled = request->journaled,
+			.is_shared = io->journal != NULL && store_journal_is_shared(io->journal),
 			.asked_ns = request->op.asked_ns,
 		};
 		request->next = io->free;
@@ -476,8 +478,8 @@ static enum qr_error create_ring(struct store_io *io, struct store_problem *prob
 	for (unsigned i = 0; i < sizeof(setups) / sizeof(setups[0]) && result == -EINVAL; i++) {
 		struct io_uring_params params = {.flags = setups[i]};
 
-		result =
-			io_uring_queue_init_params(2 * io->depth + QUEUE_SPARE, &io->ring, &params);
+		result = io_uring_queue_init_params(
+			2 * (io->depth + STORE_WRITEBACKS_MAX) + QUEUE_SPARE, &io->ring, &params);
 		io->features.deferred_taskrun =
 			result == 0 && (setups[i] & IORING_SETUP_DEFER_TASKRUN) != 0;
 	}
@@ -573,7 +575,7 @@ static bool allocate(struct store_io *io)
 	io->places = calloc(io->group_count + 1, sizeof(*io->places));
 	io->buffers = calloc(io->buffer_count + 1, sizeof(*io->buffers));
 	io->files = calloc(io->file_count, sizeof(*io->files));
-	io->requests = calloc(io->depth + 1, sizeof(*io->requests));
+	io->requests = calloc(io->depth + STORE_WRITEBACKS_MAX, sizeof(*io->requests));
 	return io->zeros != NULL && io->groups != NULL && io->places != NULL &&
 	       io->buffers != NULL && io->files != NULL && io->requests != NULL;
 }

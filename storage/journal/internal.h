@@ -6,6 +6,8 @@
 #include "storage/format/slot.h"
 #include "storage/journal/journal.h"
 
+#include <sys/queue.h>
+
 #define STORE_JOURNAL_NONE UINT32_MAX
 #define STORE_WRITEBACK_BLOCKS 64u /* of one write */
 
@@ -24,6 +26,7 @@ struct store_journal_list {
 
 /** A group's records in the journal. Positions are the journal's; blocks are op_start's. */
 struct store_journal_group {
+	TAILQ_ENTRY(store_journal_group) link;
 	qr_group group;
 	uint32_t dirty;	      /* records that are not yet durable in their files */
 	uint32_t newest;      /* the byte offset of the last one */
@@ -39,6 +42,7 @@ struct store_journal_group {
 	uint64_t period;      /* in which it last wrote */
 	uint32_t waiters;     /* its requests in `waiting` */
 	uint32_t direct_left; /* not 0: its writes go straight to their files */
+	bool has_writeback;
 };
 
 /** All batches before `end` are on stable media, and the last of them has this tail. */
@@ -56,7 +60,7 @@ struct store_journal_flight {
 };
 
 struct store_writeback {
-	uint32_t group; /* position in `groups`; STORE_JOURNAL_NONE: none is under way */
+	uint32_t group; /* position in `groups` */
 	uint32_t count; /* of the group's records that it covers */
 	uint32_t records_left;
 	uint32_t next; /* the byte offset of the newest record that is left */
@@ -65,17 +69,13 @@ struct store_writeback {
 	uint64_t head;	       /* of the journal, when it began */
 	uint64_t high;	       /* of the group, when it began */
 	uint8_t *run;	       /* STORE_WRITEBACK_BLOCKS */
-	qr_ns due_ns;
-	uint64_t flush_end; /* records before this position are due at once */
 	struct store_op op;
-	bool has_op; /* which the caller has not polled yet */
 };
 
 struct store_journal {
 	struct store_journal_parameters parameters;
 	struct store_journal_request *requests;
 	struct store_journal_group *groups; /* by place */
-	uint32_t places_used;		    /* no place from here on has ever had a record */
 	uint8_t *memory;		/* each batch at its offset in the file, without sectors */
 	uint8_t *sectors;		/* of the batches in flight, and of a mark */
 	uint64_t head;			/* the position of the open batch */
@@ -96,7 +96,7 @@ struct store_journal {
 	qr_ns marked_ns;
 	uint32_t mark; /* the place of the newest mark */
 	bool is_marking;
-	uint32_t oldest; /* the dirty group with the lowest `first`; STORE_JOURNAL_NONE */
+	TAILQ_HEAD(store_journal_groups, store_journal_group) dirty; /* sorted by `first` */
 	struct store_journal_list waiting;
 	struct store_journal_list votes;     /* durable, and waiting for their echo */
 	struct store_journal_list issued;    /* until the caller polls them */
@@ -107,17 +107,20 @@ struct store_journal {
 	uint64_t period;
 	uint32_t writers;	 /* groups that have written in this period, */
 	uint32_t writers_before; /* and in the one before */
-	struct store_writeback writeback;
+	struct store_writeback writebacks[STORE_WRITEBACKS_MAX];
+	uint32_t running;   /* a bit for each of those that is under way, */
+	uint32_t unpolled;  /* and for each whose operation the caller has yet to poll */
+	qr_ns paced_ns;	    /* when the next writeback may begin without need */
+	uint64_t flush_end; /* records before this position are due at once */
 };
 
 /** No dirty record lies before this position. */
 static inline uint64_t store_journal_tail(const struct store_journal *journal)
 {
-	return journal->oldest != STORE_JOURNAL_NONE ? journal->groups[journal->oldest].first
-						     : journal->head;
+	return TAILQ_EMPTY(&journal->dirty) ? journal->head : TAILQ_FIRST(&journal->dirty)->first;
 }
 
-/** Write a dirty group's records to its files, unless another group's are being written. */
+/** Write a dirty group's records to its files, unless too many writebacks are under way. */
 void store_writeback_begin(struct store_journal *journal, uint32_t number);
 /** When the oldest dirty group's writeback is due; UINT64_MAX: never. */
 qr_ns store_writeback_deadline(const struct store_journal *journal);

@@ -1,7 +1,7 @@
 /*
  * Group commit across the groups of a core. While many groups write, their small writes become
  * records of one journal, and complete when a batch of records is durable. The records go to their
- * own files later, a group at a time (writeback.c). After a crash, the next start does that
+ * own files later, group by group (writeback.c). After a crash, the next start does that
  * (replay.c). The engine notices none of this: operations mean what engine/op.h says.
  *
  * The journal's memory has the layout of its file, and a record stays there until it has been
@@ -28,6 +28,7 @@
 
 #define WRITE_BLOCKS_MAX 4u /* larger writes would gain less than their second copy costs */
 #define DIRECT_WRITES 8u    /* small writes that follow a large one straight to the files */
+#define SLOTS_PART 8u	    /* of the ring is kept for slots, which cannot bypass it */
 #define FLIGHT_BYTES ((size_t)STORE_BATCH_BLOCKS_MAX * QR_BLOCK_BYTES)
 #define MARK_NUMBER STORE_BATCHES_INFLIGHT /* follows the numbers of the batches */
 #define ECHO_NS 100000000u    /* without records, until an empty batch echoes the last ones */
@@ -42,9 +43,7 @@ struct store_journal *store_journal_create(struct qr_arena *arena,
 	struct store_journal *journal = qr_arena_take(arena, sizeof(*journal), sizeof(uint64_t));
 	struct store_journal fresh = {.parameters = *parameters,
 				      .header = {.size_bytes = STORE_BATCH_HEADER_BYTES,
-						 .records_at = STORE_BATCH_HEADER_BYTES},
-				      .oldest = STORE_JOURNAL_NONE,
-				      .writeback.group = STORE_JOURNAL_NONE};
+						 .records_at = STORE_BATCH_HEADER_BYTES}};
 
 	fresh.open = fresh.waiting = fresh.votes = fresh.issued = fresh.completed = empty;
 	fresh.requests = qr_arena_take(arena, parameters->requests * sizeof(*fresh.requests),
@@ -55,10 +54,14 @@ struct store_journal *store_journal_create(struct qr_arena *arena,
 				     QR_BLOCK_BYTES);
 	fresh.sectors =
 		qr_arena_take(arena, MARK_NUMBER * FLIGHT_BYTES + QR_BLOCK_BYTES, QR_BLOCK_BYTES);
-	fresh.writeback.run = qr_arena_take(arena, (size_t)STORE_WRITEBACK_BLOCKS * QR_BLOCK_BYTES,
-					    QR_BLOCK_BYTES);
-	if (journal != NULL)
+	for (uint32_t w = 0; w < STORE_WRITEBACKS_MAX; w++) {
+		fresh.writebacks[w].run = qr_arena_take(
+			arena, (size_t)STORE_WRITEBACK_BLOCKS * QR_BLOCK_BYTES, QR_BLOCK_BYTES);
+	}
+	if (journal != NULL) {
 		*journal = fresh;
+		TAILQ_INIT(&journal->dirty);
+	}
 	return journal;
 }
 
@@ -109,9 +112,11 @@ static uint32_t open_offset(const struct store_journal *journal)
 	return (uint32_t)(journal->head % journal->parameters.blocks) * QR_BLOCK_BYTES;
 }
 
-static bool has_room_for_batch(const struct store_journal *journal)
+/** True if the ring can take another batch, and so many blocks more. */
+static bool has_room_for(const struct store_journal *journal, uint32_t extra_blocks)
 {
-	return journal->head + STORE_BATCH_BLOCKS_MAX + STORE_JOURNAL_MARGIN_BLOCKS <=
+	return journal->head + extra_blocks + STORE_BATCH_BLOCKS_MAX +
+		       STORE_JOURNAL_MARGIN_BLOCKS <=
 	       store_journal_tail(journal) + journal->parameters.blocks;
 }
 
@@ -120,7 +125,7 @@ static bool has_room(const struct store_journal *journal, uint32_t blocks)
 	return journal->header.size_bytes + (blocks + 1) * STORE_RECORD_HEADER_BYTES +
 			       blocks * QR_BLOCK_BYTES <=
 		       STORE_BATCH_BYTES_MAX &&
-	       has_room_for_batch(journal);
+	       has_room_for(journal, 0);
 }
 
 /** @return the record's offset in the journal. */
@@ -145,7 +150,7 @@ static qr_ns batch_deadline(const struct store_journal *journal)
 		return UINT64_MAX;
 	if (journal->is_urgent || (journal->is_quiet && header->size_bytes > header->records_at))
 		return 0;
-	if (!has_room_for_batch(journal))
+	if (!has_room_for(journal, 0))
 		return UINT64_MAX;
 	if (journal->vote_end > journal->head - header->previous_blocks ||
 	    !has_room(journal, WRITE_BLOCKS_MAX))
@@ -153,7 +158,7 @@ static qr_ns batch_deadline(const struct store_journal *journal)
 	if (journal->batch_count != 0)
 		return UINT64_MAX;
 	if (journal->void_end > journal->proven.end ||
-	    (journal->oldest == STORE_JOURNAL_NONE && journal->records_end > journal->proven.tail))
+	    (TAILQ_EMPTY(&journal->dirty) && journal->records_end > journal->proven.tail))
 		return 0;
 	return header->size_bytes > STORE_BATCH_HEADER_BYTES && !journal->is_quiet
 		       ? journal->sealed_ns + ECHO_NS
@@ -298,6 +303,12 @@ static bool is_replayable(const struct store_journal *journal,
 	       (group->void_end == 0 || group->void_end > journal->proven.end);
 }
 
+bool store_journal_is_shared(const struct store_journal *journal)
+{
+	return journal->writers >= journal->parameters.writers_min ||
+	       journal->writers_before >= journal->parameters.writers_min;
+}
+
 /** True if enough groups have written in this period or the last one. */
 static bool count_writer(struct store_journal *journal, struct store_journal_group *group,
 			 qr_ns now_ns)
@@ -311,8 +322,7 @@ static bool count_writer(struct store_journal *journal, struct store_journal_gro
 	}
 	journal->writers += group->period != period;
 	group->period = period;
-	return journal->writers >= journal->parameters.writers_min ||
-	       journal->writers_before >= journal->parameters.writers_min;
+	return store_journal_is_shared(journal);
 }
 
 static uint64_t floor_of(const struct store_journal *journal,
@@ -349,9 +359,8 @@ static void put_write(struct store_journal *journal, uint32_t number, qr_ns now_
 		group->first = journal->head;
 		group->since_ns = now_ns;
 		group->low = UINT64_MAX;
+		TAILQ_INSERT_TAIL(&journal->dirty, group, link);
 	}
-	if (journal->oldest == STORE_JOURNAL_NONE)
-		journal->oldest = request->place;
 	if (!is_slot) {
 		raise_floor(journal, group, op_start(op));
 		group->low = group->low < op_start(op) ? group->low : op_start(op);
@@ -366,11 +375,12 @@ static void put_write(struct store_journal *journal, uint32_t number, qr_ns now_
 	journal->records_end = group->records_end = journal->head + 1;
 	group->void_end = 0;
 	group->group = op->group;
-	journal->is_urgent |= !op->is_routine;
+	/* More routine slots would save nothing, and would use up the caller's requests. */
+	journal->is_urgent |=
+		!op->is_routine ||
+		journal->header.size_bytes - journal->header.records_at >= QR_BLOCK_BYTES;
 	if (op->is_vote)
 		journal->vote_end = journal->records_end;
-	if (journal->places_used <= request->place)
-		journal->places_used = request->place + 1;
 	push(journal, &journal->open, number);
 }
 
@@ -450,6 +460,8 @@ static bool may_take(struct store_journal *journal, struct store_journal_group *
 	}
 	if (!count_writer(journal, group, now_ns) || group->waiters != 0 ||
 	    (group->direct_left != 0 && !(is_slot && group->dirty != 0)))
+		return false;
+	if (!is_slot && !has_room_for(journal, journal->parameters.blocks / SLOTS_PART))
 		return false;
 	return has_room(journal, blocks) && (is_slot || !conflicts(journal, group, op));
 }

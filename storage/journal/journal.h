@@ -12,6 +12,7 @@
 
 /** The average pause between the writebacks of two groups, unless the journal fills up. */
 #define STORE_WRITEBACK_PAUSE_NS 4000000u
+#define STORE_WRITEBACKS_MAX 16u /* groups at once */
 
 struct store_journal;
 
@@ -27,7 +28,7 @@ enum store_journal_effect_kind {
 	STORE_JOURNAL_ISSUE,	  /* request `number` has waited, and may go to its file now */
 	STORE_JOURNAL_COMPLETE,	  /* request `number` ends with `result` */
 	STORE_JOURNAL_WRITE,	  /* write `op` durably to the journal's file */
-	STORE_JOURNAL_WRITE_BACK, /* carry `op` out for place `number`; one at a time */
+	STORE_JOURNAL_WRITE_BACK, /* carry `op` out for place `number` */
 };
 
 struct store_journal_effect {
@@ -53,12 +54,16 @@ bool store_journal_poll(struct store_journal *journal, qr_ns now_ns,
 qr_ns store_journal_deadline(const struct store_journal *journal);
 /** The WRITE with this `number` has ended. @param written_bytes  0 after an error. */
 void store_journal_written(struct store_journal *journal, uint32_t number, uint32_t written_bytes);
-void store_journal_written_back(struct store_journal *journal, enum qr_error result, qr_ns now_ns);
+/** @param tag  of the WRITE_BACK's operation. Tags in flight differ, below STORE_WRITEBACKS_MAX. */
+void store_journal_written_back(struct store_journal *journal, uint64_t tag, enum qr_error result,
+				qr_ns now_ns);
 /**
  * Free a place for another group.
  * @return false: a replay would still write to the group's files; poll, and ask again later.
  */
 bool store_journal_release(struct store_journal *journal, uint32_t place);
+/** True if so many groups have lately written that small writes use the journal. */
+bool store_journal_is_shared(const struct store_journal *journal);
 /** The positions whose records may be missing from their files. False if there are none. */
 bool store_journal_dirty_range(const struct store_journal *journal, uint64_t *ret_first,
 			       uint64_t *ret_last);

@@ -1,6 +1,7 @@
 /*
  * Writing a group's records from the journal's memory to its own files: one group and one write at
- * a time, so that the journal's batches find the disk free.
+ * a time, so that the journal's batches find the disk free. The fuller the journal, the more groups
+ * overlap. A group for which an operation waits does not queue behind the others.
  *
  * Records link backwards, so the newest go first. Neighbouring blocks become one write. The slots
  * go last, one after the other: a tool that reads a running node's files then finds every entry
@@ -16,6 +17,7 @@
  */
 #define AGE_NS ((qr_ns)120 * 1000000000)
 #define IDLE_NS 1000000000u
+#define URGENT_PERCENT 60u /* of the ring: pauses end, and each further percent adds a writeback */
 
 static struct store_record record_at(const struct store_journal *journal, uint32_t offset)
 {
@@ -29,9 +31,9 @@ static struct store_record record_at(const struct store_journal *journal, uint32
 }
 
 /** Fill the run from its end, and note the newest record of each slot. @return its blocks. */
-static uint32_t gather_run(struct store_journal *journal, struct store_record *ret_lowest)
+static uint32_t gather_run(const struct store_journal *journal, struct store_writeback *writeback,
+			   struct store_record *ret_lowest)
 {
-	struct store_writeback *writeback = &journal->writeback;
 	uint32_t blocks = 0;
 
 	for (; writeback->records_left != 0 && blocks < STORE_WRITEBACK_BLOCKS;
@@ -56,10 +58,9 @@ static uint32_t gather_run(struct store_journal *journal, struct store_record *r
 	return blocks;
 }
 
-static uint32_t gather_slot(struct store_journal *journal, struct store_record *ret_record)
+static uint32_t gather_slot(const struct store_journal *journal, struct store_writeback *writeback,
+			    struct store_record *ret_record)
 {
-	struct store_writeback *writeback = &journal->writeback;
-
 	for (unsigned slot = 0; slot < STORE_SLOTS; slot++) {
 		if (writeback->slots[slot] == STORE_JOURNAL_NONE)
 			continue;
@@ -74,36 +75,40 @@ static uint32_t gather_slot(struct store_journal *journal, struct store_record *
 }
 
 /** @return false: nothing is left to write. */
-static bool write_next(struct store_journal *journal)
+static bool write_next(struct store_journal *journal, uint64_t tag)
 {
+	struct store_writeback *writeback = &journal->writebacks[tag];
 	struct store_record lowest;
-	uint32_t blocks = gather_run(journal, &lowest);
+	uint32_t blocks = gather_run(journal, writeback, &lowest);
 
 	if (blocks == 0)
-		blocks = gather_slot(journal, &lowest);
+		blocks = gather_slot(journal, writeback, &lowest);
 	if (blocks == 0)
 		return false;
-	journal->writeback.op = (struct store_op){
+	writeback->op = (struct store_op){
 		.kind = lowest.kind == STORE_RECORD_SLOT ? STORE_OP_WRITE_SLOT : STORE_OP_WRITE,
 		.group = lowest.group,
 		.segment = lowest.segment,
 		.offset_bytes = (uint64_t)lowest.block * QR_BLOCK_BYTES,
-		.data = journal->writeback.run +
-			(size_t)(STORE_WRITEBACK_BLOCKS - blocks) * QR_BLOCK_BYTES,
+		.data = writeback->run + (size_t)(STORE_WRITEBACK_BLOCKS - blocks) * QR_BLOCK_BYTES,
 		.size_bytes = blocks * QR_BLOCK_BYTES,
-		.blocks = blocks};
-	journal->writeback.has_op = true;
+		.blocks = blocks,
+		.tag = tag};
+	journal->unpolled |= 1u << tag;
 	return true;
 }
 
 void store_writeback_begin(struct store_journal *journal, uint32_t number)
 {
-	struct store_writeback *writeback = &journal->writeback;
-	const struct store_journal_group *group = &journal->groups[number];
+	unsigned tag = (unsigned)__builtin_ctz(~journal->running);
+	struct store_writeback *writeback = journal->writebacks + tag;
+	struct store_journal_group *group = &journal->groups[number];
 	bool has_begun;
 
-	if (writeback->group != STORE_JOURNAL_NONE)
+	if (tag == STORE_WRITEBACKS_MAX || group->has_writeback)
 		return;
+	journal->running |= 1u << tag;
+	group->has_writeback = true;
 	writeback->group = number;
 	writeback->next = group->newest;
 	writeback->records_left = writeback->count = group->dirty;
@@ -111,32 +116,33 @@ void store_writeback_begin(struct store_journal *journal, uint32_t number)
 	writeback->high = group->high;
 	for (unsigned slot = 0; slot < STORE_SLOTS; slot++)
 		writeback->slots[slot] = STORE_JOURNAL_NONE;
-	has_begun = write_next(journal);
+	has_begun = write_next(journal, tag);
 	QR_ASSERT(has_begun);
 }
 
-static uint32_t find_oldest(const struct store_journal *journal)
+/** Move a group to its place in the dirty list. Only the groups of the last moments are newer. */
+static void requeue(struct store_journal *journal, struct store_journal_group *group)
 {
-	uint32_t oldest = STORE_JOURNAL_NONE;
+	struct store_journal_group *older = TAILQ_LAST(&journal->dirty, store_journal_groups);
 
-	for (uint32_t g = 0; g < journal->places_used; g++) {
-		const struct store_journal_group *group = &journal->groups[g];
-
-		if (group->dirty != 0 &&
-		    (oldest == STORE_JOURNAL_NONE || group->first < journal->groups[oldest].first))
-			oldest = g;
-	}
-	return oldest;
+	while (older->first > group->first)
+		older = TAILQ_PREV(older, store_journal_groups, link);
+	if (group->dirty != 0 && older == group)
+		return;
+	TAILQ_REMOVE(&journal->dirty, group, link);
+	if (group->dirty != 0)
+		TAILQ_INSERT_AFTER(&journal->dirty, older, group, link);
 }
 
-void store_journal_written_back(struct store_journal *journal, enum qr_error result, qr_ns now_ns)
+void store_journal_written_back(struct store_journal *journal, uint64_t tag, enum qr_error result,
+				qr_ns now_ns)
 {
-	struct store_writeback *writeback = &journal->writeback;
+	struct store_writeback *writeback = &journal->writebacks[tag];
 	struct store_journal_group *group = &journal->groups[writeback->group];
 
 	if (result != QR_OK) {
 		journal->has_failed = true;
-	} else if (write_next(journal)) {
+	} else if (write_next(journal, tag)) {
 		return;
 	} else { /* the group's remaining records have come since the writeback began */
 		group->dirty -= writeback->count;
@@ -144,29 +150,41 @@ void store_journal_written_back(struct store_journal *journal, enum qr_error res
 		group->since_ns = now_ns;
 		if (group->low < writeback->high)
 			group->low = writeback->high;
-		journal->oldest = find_oldest(journal);
+		requeue(journal, group);
 	}
-	writeback->group = STORE_JOURNAL_NONE;
+	journal->running &= ~(1u << tag);
+	group->has_writeback = false;
 	journal->has_progressed = true;
+}
+
+/** The oldest dirty group without a writeback; NULL: there is none. */
+static const struct store_journal_group *find_next(const struct store_journal *journal)
+{
+	const struct store_journal_group *group = TAILQ_FIRST(&journal->dirty);
+
+	while (group != NULL && group->has_writeback)
+		group = TAILQ_NEXT(group, link);
+	return group;
 }
 
 qr_ns store_writeback_deadline(const struct store_journal *journal)
 {
-	uint64_t usable_blocks = journal->parameters.blocks - STORE_JOURNAL_MARGIN_BLOCKS;
-	uint64_t tail = store_journal_tail(journal);
-	qr_ns ripe_ns;
+	const struct store_journal_group *group = find_next(journal);
+	uint64_t running = (uint64_t)__builtin_popcount(journal->running);
+	uint64_t percent;
 
-	if (journal->oldest == STORE_JOURNAL_NONE ||
-	    journal->writeback.group != STORE_JOURNAL_NONE || journal->has_failed)
+	if (group == NULL || journal->has_failed || running >= STORE_WRITEBACKS_MAX / 4 * 3)
 		return UINT64_MAX;
-	if (journal->head - tail >= usable_blocks / 4 * 3 || tail < journal->writeback.flush_end)
+	percent = 100 * (journal->head - group->first) /
+		  (journal->parameters.blocks - STORE_JOURNAL_MARGIN_BLOCKS);
+	if (percent >= URGENT_PERCENT + running ||
+	    (running == 0 && group->first < journal->flush_end))
 		return 0;
-	if (journal->is_quiet)
+	if (journal->is_quiet || running != 0)
 		return UINT64_MAX;
-	ripe_ns = qr_earlier(journal->groups[journal->oldest].since_ns + AGE_NS,
-			     journal->sealed_ns +
-				     (journal->head - tail < usable_blocks / 2 ? IDLE_NS : 0));
-	return qr_later(ripe_ns, journal->writeback.due_ns);
+	return qr_later(journal->paced_ns,
+			qr_earlier(group->since_ns + AGE_NS,
+				   journal->sealed_ns + (percent < 50 ? IDLE_NS : 0)));
 }
 
 bool store_journal_dirty_range(const struct store_journal *journal, uint64_t *ret_first,
@@ -174,28 +192,29 @@ bool store_journal_dirty_range(const struct store_journal *journal, uint64_t *re
 {
 	*ret_first = store_journal_tail(journal);
 	*ret_last = journal->head;
-	return journal->oldest != STORE_JOURNAL_NONE;
+	return !TAILQ_EMPTY(&journal->dirty);
 }
 
 void store_journal_flush(struct store_journal *journal)
 {
-	journal->writeback.flush_end = journal->head + 1;
+	journal->flush_end = journal->head + 1;
 }
 
 bool store_writeback_poll(struct store_journal *journal, qr_ns now_ns,
 			  struct store_journal_effect *ret_effect)
 {
-	struct store_writeback *writeback = &journal->writeback;
+	const struct store_writeback *writeback;
 	qr_ns due_ns = store_writeback_deadline(journal);
 
 	if (due_ns <= now_ns) {
 		if (due_ns != 0) /* not from now on: a core that has slept catches up */
-			writeback->due_ns = due_ns + STORE_WRITEBACK_PAUSE_NS;
-		store_writeback_begin(journal, journal->oldest);
+			journal->paced_ns = due_ns + STORE_WRITEBACK_PAUSE_NS;
+		store_writeback_begin(journal, (uint32_t)(find_next(journal) - journal->groups));
 	}
-	if (!writeback->has_op)
+	if (journal->unpolled == 0)
 		return false;
-	writeback->has_op = false;
+	writeback = &journal->writebacks[__builtin_ctz(journal->unpolled)];
+	journal->unpolled &= journal->unpolled - 1;
 	*ret_effect = (struct store_journal_effect){
 		.kind = STORE_JOURNAL_WRITE_BACK, .number = writeback->group, .op = writeback->op};
 	return true;

@@ -28,7 +28,7 @@ struct sim_journal {
 	enum sim_journal_damage damage;
 	bool is_planned; /* by a story, which answers for the cluster's survival */
 	struct sim_disk_op *requests[SIM_DISK_OPS_MAX];
-	struct sim_disk_op *writes[WRITE_BACK + 1];
+	struct sim_disk_op *writes[WRITE_BACK + STORE_WRITEBACKS_MAX];
 	uint32_t shadow_count;
 	struct shadow shadows[SHADOWS_MAX];
 	uint8_t file[FILE_BYTES];
@@ -238,7 +238,9 @@ qr_ns sim_journal_poll(struct sim_world *world, qr_node node)
 	if (!is_running(&world->nodes[node].disk))
 		return UINT64_MAX;
 	while (store_journal_poll(journal->writer, clock_of(world, node), &effect)) {
-		uint32_t number = effect.kind == STORE_JOURNAL_WRITE ? effect.number : WRITE_BACK;
+		uint32_t number = effect.kind == STORE_JOURNAL_WRITE
+					  ? effect.number
+					  : WRITE_BACK + (uint32_t)effect.op.tag;
 
 		if (effect.kind == STORE_JOURNAL_ISSUE || effect.kind == STORE_JOURNAL_COMPLETE) {
 			end_request(world, node, &effect);
@@ -262,7 +264,7 @@ static void land(struct sim_world *world, struct sim_disk *disk, const struct st
 
 	for (uint32_t b = 0; b < op->blocks; b++) {
 		struct shadow *shadow =
-			op->tag == WRITE_BACK ? shadow_of(disk, sim_disk_place(op, b)) : NULL;
+			op->tag >= WRITE_BACK ? shadow_of(disk, sim_disk_place(op, b)) : NULL;
 		size_t from = (size_t)b * QR_BLOCK_BYTES;
 		uint8_t *to = shadow != NULL ? shadow->bytes
 					     : disk->journal->file + op->offset_bytes + from;
@@ -292,9 +294,9 @@ void sim_journal_finish(struct sim_world *world, qr_node node, struct sim_disk_o
 	disk->has_failed_journal |= fails;
 	world->count.journal.errors += fails;
 	land(world, disk, &op->op, fails ? 50 : 100, false);
-	if (op->op.tag == WRITE_BACK) {
-		store_journal_written_back(disk->journal->writer, fails ? QR_IO : QR_OK,
-					   clock_of(world, node));
+	if (op->op.tag >= WRITE_BACK) {
+		store_journal_written_back(disk->journal->writer, op->op.tag - WRITE_BACK,
+					   fails ? QR_IO : QR_OK, clock_of(world, node));
 	} else {
 		store_journal_written(disk->journal->writer, (uint32_t)op->op.tag,
 				      fails ? 0 : op->op.size_bytes);
@@ -462,7 +464,7 @@ void sim_journal_crash(struct sim_world *world, qr_node node, bool power)
 
 	if (!is_running(disk))
 		return;
-	for (uint32_t w = 0; w <= WRITE_BACK; w++) {
+	for (uint32_t w = 0; w < WRITE_BACK + STORE_WRITEBACKS_MAX; w++) {
 		uint32_t percent;
 
 		if (journal->writes[w] == NULL)

@@ -312,7 +312,6 @@ static void tear(int fd, uint64_t offset_bytes, size_t size_bytes, const uint8_t
 static void cut_power(void)
 {
 	const struct store_journal state = *io->journal;
-	const struct store_op writeback = io->requests[DEPTH].op;
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	uint64_t position = state.durable.end;
 
@@ -335,8 +334,12 @@ static void cut_power(void)
 		tear(open_beside("journal-0"),
 		     store_journal_mark_offset(journal.blocks, state.mark), QR_BLOCK_BYTES, NULL);
 	}
-	if (state.writeback.group != STORE_JOURNAL_NONE)
-		tear(open_file(&writeback), writeback.offset_bytes, writeback.size_bytes, NULL);
+	for (unsigned w = 0; w < STORE_WRITEBACKS_MAX; w++) {
+		const struct store_op *op = &state.writebacks[w].op;
+
+		if ((state.running >> w & 1) != 0)
+			tear(open_file(op), op->offset_bytes, op->size_bytes, NULL);
+	}
 	for (unsigned f = 0; f < DEPTH; f++) {
 		if (flights[f].is_used)
 			land(&flights[f], false);
@@ -503,12 +506,12 @@ static void writes_go_to_their_files_while_the_journal_is_full(void **state)
 {
 	(void)state;
 	open_timeless_ring();
-	io->journal->writeback.group = 0; /* as if a writeback never ended */
+	io->journal->running = (1u << STORE_WRITEBACKS_MAX) - 1; /* as if none ever ended */
 	for (uint32_t n = 0; n < STORE_JOURNAL_BLOCKS_MIN + 100; n++) {
 		assert_true(start(n % GROUPS, models[n % GROUPS].tail++, 1, true));
 		drain();
 	}
-	io->journal->writeback.group = STORE_JOURNAL_NONE;
+	io->journal->running = 0;
 	assert_in_range(journaled_count, 100, STORE_JOURNAL_BLOCKS_MIN);
 	cut_power();
 	check_after_the_cut();

@@ -51,7 +51,7 @@ static void run_disk(void)
 		if (effect.kind == STORE_JOURNAL_WRITE) {
 			store_journal_written(journal, effect.number, effect.op.size_bytes);
 		} else if (effect.kind == STORE_JOURNAL_WRITE_BACK) {
-			store_journal_written_back(journal, QR_OK, now_ns);
+			store_journal_written_back(journal, effect.op.tag, QR_OK, now_ns);
 		} else {
 			assert_in_range(now_ns - op->asked_ns, 0, op->is_routine ? 100 * MS : 0);
 			if (op->is_routine && op->offset_bytes == 0)

@@ -34,7 +34,7 @@ struct group {
 static struct group groups[GROUPS];
 static uint8_t file[FILE_BYTES];
 static struct store_journal *journal;
-static struct store_journal_effect flights[STORE_BATCHES_INFLIGHT + 2];
+static struct store_journal_effect flights[STORE_BATCHES_INFLIGHT + 1 + STORE_WRITEBACKS_MAX];
 static uint32_t flight_count;
 static uint32_t last_write;
 static struct qr_prng prng;
@@ -121,7 +121,7 @@ static void land(uint32_t flight)
 		groups[op->group].stored[block_of(op) + b] =
 			identify(op->data + b * QR_BLOCK_BYTES);
 	}
-	store_journal_written_back(journal, QR_OK, now_ns);
+	store_journal_written_back(journal, effect.op.tag, QR_OK, now_ns);
 }
 
 static void step(void)
