@@ -91,6 +91,17 @@ static inline void qr_run_set_segment(struct msghdr *run, uint8_t *control, uint
 	memcpy(control + CMSG_LEN(0), &size_bytes, sizeof(size_bytes));
 }
 
+/** The size of each datagram but the last, in a run that was received with UDP_GRO. */
+static inline uint32_t qr_run_segment_bytes(const struct mmsghdr *run)
+{
+	const struct cmsghdr *control = CMSG_FIRSTHDR(&run->msg_hdr);
+	int size_bytes = 0;
+
+	if (control != NULL && control->cmsg_level == SOL_UDP && control->cmsg_type == UDP_GRO)
+		memcpy(&size_bytes, CMSG_DATA(control), sizeof(size_bytes));
+	return size_bytes > 0 ? (uint32_t)size_bytes : run->msg_len;
+}
+
 static inline void qr_runs_make(struct qr_runs *runs, const struct mmsghdr *datagrams,
 				unsigned count, bool may_join)
 {

@@ -154,6 +154,7 @@ static bool take_answers(struct dp_producer *producer, const struct wire_chunk_r
 		chunk->answered = true;
 		chunk->offset = answer->offset;
 		any = true;
+		dp_rtt_sample(&producer->client->scheduler.rtt, now_of(producer) - chunk->first_ns);
 		if (chunk->sends == 1) /* else it is not known which copy is answered (Karn) */
 			newest = chunk;
 	}

@@ -20,6 +20,7 @@
 
 #define PACE_NS 500000u			/* pause between bursts of pieces */
 #define BLIND_WINDOW_BYTES (128u << 10) /* without receipts: fits a default socket buffer */
+#define CROWD_NS 250000u /* by which each busy producer of a crowd delays all timers */
 #define QUIET_NS (WIRE_SESSION_QUIET_MS * 1000000ull / 2)
 
 /* ---- the window ---- */
@@ -361,11 +362,30 @@ static bool extend_timer(struct dp_producer *producer, qr_ns now_ns)
 	return true;
 }
 
+/**
+ * When the answer counts as late. The requests of a crowd queue behind each other, and repeating
+ * them all would only lengthen that queue. So each also waits as long as the others lately have,
+ * and the client repeats at most one request in CROWD_NS.
+ */
+static qr_ns late_at(const struct dp_producer *producer)
+{
+	const struct dp_client *client = producer->client;
+	qr_ns crowd_ns =
+		(qr_later(client->scheduler.busy_count, DP_PRODUCERS_FEW) - DP_PRODUCERS_FEW) *
+		CROWD_NS;
+
+	if (producer->route.timer_at == 0)
+		return DP_NEVER;
+	if (crowd_ns != 0)
+		crowd_ns += dp_rtt_timeout(client, &client->scheduler.rtt);
+	return producer->route.timer_at + qr_earlier(crowd_ns, client->config.retransmit_max_ns);
+}
+
 static void check_timer(struct dp_producer *producer, qr_ns now_ns)
 {
 	const struct dp_chunk *oldest = dp_producer_chunk(producer, producer->first);
 
-	if (!dp_route_is_late(&producer->route, now_ns) || extend_timer(producer, now_ns))
+	if (now_ns < late_at(producer) || extend_timer(producer, now_ns))
 		return;
 	if (producer->first < producer->next && oldest->sends != 0 &&
 	    oldest->body_bytes + DP_CHUNK_OVERHEAD > WIRE_DATAGRAM_SMALL) {
@@ -380,13 +400,15 @@ static void check_timer(struct dp_producer *producer, qr_ns now_ns)
 /**
  * The session may have expired meanwhile, and nobody could tell then whether a chunk that is sent
  * now was appended before: so the node is asked first. All that was sent has been answered.
+ * A relayed producer saves that round trip, because its sequences outlive its session.
  */
 static bool wants_to_ask(const struct dp_producer *producer, qr_ns now_ns)
 {
 	const struct dp_chunk *first = &producer->chunks[producer->first & (DP_CHUNK_SLOTS - 1)];
 
 	if (producer->state != DP_PRODUCER_OPEN || producer->piece_at != 0 ||
-	    producer->config.transactor != 0 || now_ns - producer->heard_ns < QUIET_NS)
+	    producer->config.transactor != 0 || wire_session_is_relayed(producer->nonce) ||
+	    now_ns - producer->heard_ns < QUIET_NS)
 		return false;
 	return producer->first == producer->closed ? producer->open_count != 0 : first->sends == 0;
 }
@@ -440,8 +462,7 @@ qr_ns dp_producer_deadline(const struct dp_producer *producer)
 
 	if (producer->state == DP_PRODUCER_ENDED)
 		return DP_NEVER;
-	if (route->timer_at != 0 && route->timer_at < deadline)
-		deadline = route->timer_at;
+	deadline = qr_earlier(deadline, late_at(producer));
 	if (producer->flow != NULL && !producer->flow->has_receipts)
 		deadline = qr_earlier(deadline, producer->flow->probe_at_ns);
 	/* Held back by the window alone, only an answer or the timer changes anything. */

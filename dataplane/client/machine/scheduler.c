@@ -89,14 +89,20 @@ static bool is_idle(const struct dp_producer *producer)
 /** A completion may wake more producers meanwhile: they get their turn, too. */
 static void poll_producers(struct dp_scheduler *scheduler, struct dp_client_turn *turn)
 {
+	uint32_t count = scheduler->busy_count;
 	uint32_t first =
 		scheduler->served_first < scheduler->busy_count ? scheduler->served_first : 0;
 
 	QR_ASSERT(scheduler->busy_count <= scheduler->producer_count);
-	for (uint32_t i = first; i < scheduler->busy_count; i++)
-		dp_producer_poll(scheduler->producers[i], turn);
-	for (uint32_t i = 0; i < first; i++)
-		dp_producer_poll(scheduler->producers[i], turn);
+	for (uint32_t i = 0; i < scheduler->busy_count; i++) {
+		uint32_t position = i < count ? (first + i) % count : i;
+
+		dp_producer_poll(scheduler->producers[position], turn);
+		if (dp_client_turn_is_full(turn) && count > DP_PRODUCERS_FEW) {
+			scheduler->served_first = position + 1; /* another turn follows at once */
+			return;
+		}
+	}
 	scheduler->served_first = first + 1;
 	for (uint32_t i = scheduler->busy_count; i-- > 0;) {
 		if (is_idle(scheduler->producers[i]))

@@ -16,6 +16,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#define BURSTS_MAX 8u		      /* that one turn receives */
 #define SOCKET_BUFFER_BYTES (4 << 20) /* asked for; the kernel gives what it may */
 #define SEND_WAIT_MS 1
 
@@ -128,11 +129,11 @@ void dp_udp_flush(struct dp_udp *udp)
 	union qr_socket_address to[DP_UDP_BURST];
 	struct iovec spans[DP_UDP_BURST];
 	struct mmsghdr messages[DP_UDP_BURST];
+	qr_ns now_ns = dp_time_now();
 	unsigned count;
 
+	/* Time stands still here, or timers could keep the loop from ever reading an answer. */
 	do {
-		qr_ns now_ns = dp_time_now();
-
 		for (unsigned i = 0; i < DP_UDP_BURST; i++) {
 			tx[i] = (struct dp_client_tx){
 				.data = udp->tx + (size_t)i * udp->datagram_max,
@@ -174,20 +175,15 @@ void dp_udp_leave(struct dp_udp *udp, struct dp_producer *producer)
 static void deliver(struct dp_udp *udp, const struct mmsghdr *message, qr_ns now_ns)
 {
 	const struct dp_client_stats *stats = dp_client_stats(udp->client);
-	const struct cmsghdr *control = CMSG_FIRSTHDR(&message->msg_hdr);
 	struct qr_span rest = {message->msg_hdr.msg_iov->iov_base, message->msg_len};
-	int segment_bytes = 0;
+	uint32_t segment_bytes = qr_run_segment_bytes(message);
 	struct dp_place source;
 
-	if (control != NULL && control->cmsg_level == SOL_UDP && control->cmsg_type == UDP_GRO)
-		memcpy(&segment_bytes, CMSG_DATA(control), sizeof(segment_bytes));
 	qr_address_from_socket(message->msg_hdr.msg_name, &source.ip, &source.port);
 	do {
-		struct qr_span datagram = rest;
+		struct qr_span datagram = {rest.data, qr_earlier(rest.size_bytes, segment_bytes)};
 		uint64_t drops = stats->drops;
 
-		if (segment_bytes > 0 && (size_t)segment_bytes < rest.size_bytes)
-			datagram.size_bytes = (size_t)segment_bytes;
 		dp_client_receive(udp->client, datagram, now_ns);
 		dp_udp_note_answer(udp, &source, stats->drops == drops);
 		rest.data += datagram.size_bytes;
@@ -196,7 +192,7 @@ static void deliver(struct dp_udp *udp, const struct mmsghdr *message, qr_ns now
 }
 
 /** Take a burst. @return how many came; ret_error QR_IO if the socket is broken. */
-static unsigned receive(struct dp_udp *udp, enum qr_error *ret_error)
+static unsigned receive_burst(struct dp_udp *udp, enum qr_error *ret_error)
 {
 	_Alignas(struct cmsghdr) uint8_t controls[DP_UDP_BURST][CMSG_SPACE(sizeof(int))];
 	union qr_socket_address from[DP_UDP_BURST];
@@ -232,6 +228,17 @@ static unsigned receive(struct dp_udp *udp, enum qr_error *ret_error)
 	for (int i = 0; i < count; i++)
 		deliver(udp, &messages[i], now_ns);
 	return (unsigned)count;
+}
+
+/** Take what has arrived, up to a limit. Returns true if there was anything. */
+static bool receive(struct dp_udp *udp, enum qr_error *ret_error)
+{
+	unsigned first = receive_burst(udp, ret_error);
+
+	for (unsigned count = first, bursts = 1; count == DP_UDP_BURST && bursts < BURSTS_MAX;
+	     bursts++)
+		count = receive_burst(udp, ret_error);
+	return first != 0;
 }
 
 qr_ns dp_udp_deadline(const struct dp_udp *udp)
@@ -273,20 +280,17 @@ enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
 	dp_client_set_wall_clock(udp->client, dp_time_read(CLOCK_REALTIME), now_ns);
 	for (;;) {
 		qr_ns due_ns = dp_udp_deadline(udp);
-		unsigned came;
+		bool came;
 
 		now_ns = dp_time_now();
 		dp_udp_refresh(udp, now_ns);
 		if (udp->access != NULL && dp_access_tend(udp->access, udp->client, now_ns))
 			due_ns = 0;
-		dp_udp_flush(udp);
+		/* Answers come first, so that no timer repeats a request that has its answer. */
 		came = receive(udp, &error);
-		if (error != QR_OK)
+		dp_udp_flush(udp);
+		if (error != QR_OK || came)
 			return error;
-		if (came != 0) {
-			dp_udp_flush(udp); /* what the callbacks appended leaves at once */
-			return QR_OK;
-		}
 		/* A timer may have ended what the caller waits for: nothing else may ever come. */
 		if (timeout_ns == 0 || dp_time_now() >= (due_ns < until_ns ? due_ns : until_ns))
 			return QR_OK;
