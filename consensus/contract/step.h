@@ -33,8 +33,9 @@ enum qr_event_kind {
 struct qr_event {
 	enum qr_event_kind kind;
 	qr_ns now_ns;
-	uint32_t random;  /* TICK, PEER_GONE: fresh uniform bits, which spread elections */
-	bool store_hangs; /* TICK: the disk has been stuck for an election timeout */
+	uint32_t random;       /* TICK, PEER_GONE: fresh uniform bits, which spread elections */
+	bool store_hangs;      /* TICK: the disk has been stuck for an election timeout */
+	bool store_is_crowded; /* TICK: writes are slow only because they queue behind others */
 	union {
 		const struct qr_message *message;
 		struct {

@@ -74,6 +74,8 @@ void raft_tick(struct raft_group *group, const struct qr_event *event, struct qr
 	QR_ASSERT(group->ticked_ns <= group->now_ns);
 	group->random = event->random;
 	group->ticked_ns = group->now_ns;
+	if (event->store_is_crowded)
+		group->write_since_ns = group->now_ns;
 	if (group->founding)
 		raft_found_tick(group, effects);
 	if (group->state.amnesia || raft_is_in_doubt(group))

@@ -18,6 +18,8 @@
 
 #define DISK_LOOK_NS 1000000000u
 #define WAKE_NS 25000000u /* between two signals to the main thread */
+#define GROUPS_PER_BURST 32u
+#define BURSTS_MAX 8u /* of one port in a turn */
 #define SEGMENTS_LOOK_NS 50000000u
 #define SHRUNK_MAX 64u /* groups after a sleep */
 #define SHOWN_MAX 4u   /* groups after a sleep */
@@ -95,21 +97,36 @@ static void take_burst(struct dp_runner *runner, const struct dp_rx *rx, unsigne
 	rte_pktmbuf_free_bulk(done, done_count);
 }
 
+/**
+ * A turn of a core with many groups takes long, and must not leave heartbeats waiting in the port
+ * while their timers expire. Returns true if anything has arrived.
+ */
+static bool receive_port(struct dp_runner *runner, struct dp_port *port, qr_ns now_ns)
+{
+	uint32_t bursts = 1 + RTE_MIN(runner->view_count / GROUPS_PER_BURST, BURSTS_MAX - 1);
+	struct dp_rx rx[DP_BURST];
+	unsigned received = DP_BURST;
+	uint32_t b = 0;
+
+	for (; b < bursts && received == DP_BURST; b++) {
+		received = dp_port_rx(port, runner->number, rx, DP_BURST);
+		if (received == 0)
+			break;
+		take_burst(runner, rx, received, now_ns);
+	}
+	return b != 0;
+}
+
 static bool receive_ports(struct dp_runner *runner, qr_ns now_ns)
 {
 	struct dp_host *host = runner->host;
 	bool busy = false;
 
 	for (uint32_t p = 0; p < host->port_count; p++) {
-		struct dp_rx rx[DP_BURST];
-		unsigned received;
-
 		if (runner->number >= dp_port_queues(host->ports[p]) ||
 		    now_ns < runner->host_poll_at_ns[p])
 			continue;
-		received = dp_port_rx(host->ports[p], runner->number, rx, DP_BURST);
-		if (received > 0) {
-			take_burst(runner, rx, received, now_ns);
+		if (receive_port(runner, host->ports[p], now_ns)) {
 			runner->received_at_ns[p] = now_ns;
 			busy = true;
 		} else if (dp_port_event_fd(host->ports[p], runner->number) >= 0) {

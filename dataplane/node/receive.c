@@ -10,6 +10,8 @@
 #include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
 
+#define CROWDED_OPS 32u
+
 /**
  * A recovering group that lacks an entry still sends and serves fetches. A group without hard state
  * listens to consensus messages, to find the leader.
@@ -362,6 +364,8 @@ void dp_core_complete(struct dp_core *core, const struct store_completion *compl
 	dp_group_mark(group, DP_MARK_DISK);
 	core->inflight--;
 	core->answered_ns = now_ns;
+	if (core->inflight >= CROWDED_OPS)
+		core->crowded_until_ns = now_ns + 4 * core->config.election_timeout_ns;
 	if (completion->kind == STORE_OP_READ && dp_reader_of_tag(core, completion->tag, &reader)) {
 		store_reader_complete(reader->reader, completion);
 		dp_group_touch(group);

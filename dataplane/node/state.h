@@ -379,8 +379,9 @@ struct dp_core {
 
 	qr_ns fill_at_ns; /* when the catch-up rate limit next allows a send */
 
-	uint32_t inflight; /* disk operations of all groups, */
-	qr_ns answered_ns; /* and when the disk last completed one */
+	uint32_t inflight;	/* disk operations of all groups, */
+	qr_ns answered_ns;	/* and when the disk last completed one */
+	qr_ns crowded_until_ns; /* the disk has lately completed one of many operations in flight */
 	uint64_t backlog; /* DP_BACKLOG_TURNS times the blocks that wait for the disk, on average */
 
 	uint32_t window_count;
@@ -414,7 +415,9 @@ struct dp_core {
 	struct dp_guard guard;
 	uint32_t read_count;
 	uint32_t read_cursor; /* round robin */
-	qr_ns read_at_ns;     /* when the reads next need a turn; UINT64_MAX: none waits */
+	qr_ns slots_due_ns;   /* when one of `reads` can continue, unless a commit comes first */
+	qr_ns slots_seen_ns;
+	qr_ns read_at_ns; /* when the reads next need a turn; UINT64_MAX: none waits */
 	struct dp_read reads[DP_READS_MAX];
 	struct dp_parked parked;
 	struct dp_unpacker *unpacker;
@@ -423,6 +426,7 @@ struct dp_core {
 	qr_ns undecided_at_ns; /* the next look at the parts of transactions */
 	struct dp_coordinator coordinator;
 	struct dp_open opens[DP_OPENS_MAX];
+	uint32_t open_end; /* no open from here on is used */
 	uint64_t tail_context;
 	struct dp_tail tails[DP_TAILS_MAX];
 	struct dp_parts parts;

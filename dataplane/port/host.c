@@ -2,9 +2,9 @@
  * The kernel's UDP: one nonblocking socket per core, for clients without DPDK. A node with a
  * `loopback` address has a second socket there, which answers the clients at loopback addresses.
  *
- * Datagrams are received straight into mbufs: each queue keeps up to DP_BURST of them armed, handed
- * to recvmmsg as they stand; those that were filled go up and are replaced from the pool. When the
- * pool is empty fewer are armed, and the kernel's socket buffer takes the wait.
+ * The kernel may deliver a run of datagrams from one sender at once (udp(7), UDP_GRO), which costs
+ * far less than each alone. So a queue receives into buffers of its own, and copies the datagrams
+ * into mbufs. While the pool is empty, those buffers and then the socket's take the wait.
  *
  * Nothing that a socket reports here is fatal: a refused, unreachable or full destination costs the
  * datagram, which is counted, and the transport or the client repairs it. A refusal is also kept
@@ -23,6 +23,7 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -31,6 +32,8 @@
 /* Room for a burst of large datagrams while the core writes to disk; the kernel doubles it for its
  * own overhead and caps it at net.core.rmem_max. */
 #define SOCKET_BUFFER_BYTES (4 << 20)
+#define RUNS_MAX 32u					  /* of one system call */
+#define RUN_BYTES ((64u << 10) + 9 * RTE_CACHE_LINE_SIZE) /* runs begin in different cache sets */
 
 _Static_assert(DP_BURST <= QR_BURST_MAX && DP_SEGMENTS_MAX <= QR_BURST_SPANS_MAX,
 	       "one call sends a burst");
@@ -46,11 +49,14 @@ struct host_queue {
 	struct host_socket loopback;
 	int both_fd;	       /* epoll: readable when either socket is; -1 without `loopback` */
 	bool is_loopback_next; /* the sockets take turns at being read first */
-	unsigned armed_count;
-	struct rte_mbuf *armed[DP_BURST];
-	struct mmsghdr rx_messages[DP_BURST];
-	struct iovec rx_spans[DP_BURST];
-	union qr_socket_address rx_from[DP_BURST];
+	uint8_t *runs;
+	unsigned run_count;
+	unsigned run_next;
+	unsigned taken_bytes; /* of that run */
+	struct mmsghdr rx_messages[RUNS_MAX];
+	struct iovec rx_spans[RUNS_MAX];
+	union qr_socket_address rx_from[RUNS_MAX];
+	_Alignas(struct cmsghdr) uint8_t rx_controls[RUNS_MAX][CMSG_SPACE(sizeof(int))];
 	struct mmsghdr tx_messages[DP_BURST];
 	struct iovec tx_spans[DP_BURST * DP_SEGMENTS_MAX];
 	union qr_socket_address tx_to[DP_BURST];
@@ -95,68 +101,56 @@ static bool host_take_gone(struct dp_port *port, uint8_t core, struct dp_address
 
 /* ---- receiving ---- */
 
-static void arm(struct host_port *self, struct host_queue *queue, unsigned slot,
-		struct rte_mbuf *mbuf)
+static void arm(struct host_queue *queue, unsigned run)
 {
-	queue->armed[slot] = mbuf;
-	queue->rx_spans[slot].iov_base = rte_pktmbuf_mtod(mbuf, void *);
-	queue->rx_spans[slot].iov_len =
-		RTE_MIN(self->port.common.datagram_max, (uint32_t)rte_pktmbuf_tailroom(mbuf));
+	queue->rx_spans[run] = (struct iovec){queue->runs + (size_t)run * RUN_BYTES, RUN_BYTES};
+	queue->rx_messages[run].msg_hdr = (struct msghdr){
+		.msg_name = &queue->rx_from[run],
+		.msg_namelen = sizeof(queue->rx_from[run]),
+		.msg_iov = &queue->rx_spans[run],
+		.msg_iovlen = 1,
+		.msg_control = queue->rx_controls[run],
+		.msg_controllen = sizeof(queue->rx_controls[run]),
+	};
 }
 
-/** Arm slots up to DP_BURST again, as far as the pool has buffers. */
-static void arm_all(struct host_port *self, struct host_queue *queue)
-{
-	struct rte_mempool *pool = self->port.common.pool;
-
-	while (queue->armed_count < DP_BURST) {
-		struct rte_mbuf *mbuf = rte_pktmbuf_alloc(pool);
-
-		if (mbuf == NULL)
-			return;
-		arm(self, queue, queue->armed_count++, mbuf);
-	}
-}
-
-/** The first `used` slots were given away: the armed ones move to the front. */
-static void close_gap(struct host_port *self, struct host_queue *queue, unsigned used)
-{
-	unsigned left = queue->armed_count - used;
-	unsigned move = left < used ? left : used;
-	unsigned i;
-
-	for (i = 0; i < move; i++)
-		arm(self, queue, i, queue->armed[queue->armed_count - 1 - i]);
-	queue->armed_count = left;
-}
-
-/** Give the datagram of a slot up as rx[0]. */
-static void take(struct host_port *self, uint8_t number, unsigned slot, struct dp_rx *rx)
+/** Copy the queue's next datagram into `mbuf`. */
+static struct dp_rx take(struct host_port *self, uint8_t number, struct rte_mbuf *mbuf)
 {
 	struct host_queue *queue = &self->queues[number];
-	const struct mmsghdr *message = &queue->rx_messages[slot];
-	struct rte_mbuf *mbuf = queue->armed[slot];
-
-	/* Empty or cut off: the decoder refuses it, and counts it where a person looks. */
-	if ((message->msg_hdr.msg_flags & MSG_TRUNC) != 0 || message->msg_len == 0)
-		dp_port_count(&self->port.counters[number].stats.rx_ignored, 1);
-	mbuf->data_len = (uint16_t)message->msg_len;
-	mbuf->pkt_len = message->msg_len;
-	*rx = (struct dp_rx){
-		.bytes = {rte_pktmbuf_mtod(mbuf, const uint8_t *), message->msg_len},
+	const struct mmsghdr *run = &queue->rx_messages[queue->run_next];
+	uint32_t size_bytes = RTE_MIN(qr_run_segment_bytes(run), run->msg_len - queue->taken_bytes);
+	uint32_t room_bytes =
+		RTE_MIN(self->port.common.datagram_max, (uint32_t)rte_pktmbuf_tailroom(mbuf));
+	struct dp_rx rx = {
+		.bytes = {rte_pktmbuf_mtod(mbuf, const uint8_t *), RTE_MIN(size_bytes, room_bytes)},
 		.from.port = self->port.common.number,
 		.core = number,
 		.mbuf = mbuf,
 	};
-	qr_address_from_socket(&queue->rx_from[slot], &rx->from.ip, &rx->from.udp);
-	rx->from.is_local =
-		qr_ip_is_loopback(rx->from.ip) || qr_ip_is_same(rx->from.ip, self->local_source);
+
+	/* Empty or cut off: the decoder refuses it, and counts it where a person looks. */
+	if (size_bytes > room_bytes || size_bytes == 0)
+		dp_port_count(&self->port.counters[number].stats.rx_ignored, 1);
+	mbuf->pkt_len = mbuf->data_len = (uint16_t)rx.bytes.size_bytes;
+	memcpy(rte_pktmbuf_mtod(mbuf, void *),
+	       (const uint8_t *)run->msg_hdr.msg_iov->iov_base + queue->taken_bytes,
+	       rx.bytes.size_bytes);
+	qr_address_from_socket(run->msg_hdr.msg_name, &rx.from.ip, &rx.from.udp);
+	rx.from.is_local =
+		qr_ip_is_loopback(rx.from.ip) || qr_ip_is_same(rx.from.ip, self->local_source);
+	queue->taken_bytes += size_bytes;
+	if (queue->taken_bytes == run->msg_len) {
+		queue->taken_bytes = 0;
+		arm(queue, queue->run_next++);
+	}
+	return rx;
 }
 
-static int receive(struct host_queue *queue, int fd, unsigned max)
+static int receive(struct host_queue *queue, int fd)
 {
 	for (unsigned tries = 0; tries < 2; tries++) {
-		int count = recvmmsg(fd, queue->rx_messages, max, MSG_DONTWAIT, NULL);
+		int count = recvmmsg(fd, queue->rx_messages, RUNS_MAX, MSG_DONTWAIT, NULL);
 
 		if (count >= 0 || errno == EAGAIN)
 			return count;
@@ -165,13 +159,13 @@ static int receive(struct host_queue *queue, int fd, unsigned max)
 	return 0;
 }
 
-static int receive_either(struct host_queue *queue, unsigned max)
+static int receive_either(struct host_queue *queue)
 {
 	int count = 0;
 
 	for (unsigned i = 0; i < 2 && count <= 0; i++) {
 		count = receive(queue,
-				queue->is_loopback_next ? queue->loopback.fd : queue->main.fd, max);
+				queue->is_loopback_next ? queue->loopback.fd : queue->main.fd);
 		queue->is_loopback_next = !queue->is_loopback_next;
 	}
 	return count;
@@ -181,25 +175,27 @@ static unsigned host_rx(struct dp_port *port, uint8_t number, struct dp_rx *rx, 
 {
 	struct host_port *self = host_of(port);
 	struct host_queue *queue = &self->queues[number];
+	bool may_have_more = true;
 	unsigned count = 0;
-	int n;
-	int i;
 
-	arm_all(self, queue);
-	if (max > queue->armed_count)
-		max = queue->armed_count;
-	if (max == 0)
-		return 0;
-	n = queue->loopback.fd < 0 ? receive(queue, queue->main.fd, max)
-				   : receive_either(queue, max);
-	if (n <= 0)
-		return 0;
-	for (i = 0; i < n; i++) {
-		take(self, number, (unsigned)i, &rx[count++]);
-		queue->rx_messages[i].msg_hdr.msg_namelen = sizeof(queue->rx_from[i]);
+	while (count < max) {
+		struct rte_mbuf *mbuf;
+
+		if (queue->run_next == queue->run_count && may_have_more) {
+			int runs = queue->loopback.fd < 0 ? receive(queue, queue->main.fd)
+							  : receive_either(queue);
+
+			queue->run_next = 0;
+			queue->run_count = runs > 0 ? (unsigned)runs : 0;
+			may_have_more = queue->run_count == RUNS_MAX;
+		}
+		mbuf = queue->run_next < queue->run_count ? rte_pktmbuf_alloc(port->common.pool)
+							  : NULL;
+		if (mbuf == NULL)
+			break;
+		rx[count++] = take(self, number, mbuf);
 	}
-	close_gap(self, queue, (unsigned)n);
-	dp_port_count(&port->counters[number].stats.rx_frames, (unsigned)n);
+	dp_port_count(&port->counters[number].stats.rx_frames, count);
 	return count;
 }
 
@@ -277,8 +273,7 @@ static void host_close(struct dp_port *port)
 		struct host_queue *queue = &self->queues[i];
 		const int fds[] = {queue->main.fd, queue->loopback.fd, queue->both_fd};
 
-		if (queue->armed_count > 0)
-			rte_pktmbuf_free_bulk(queue->armed, queue->armed_count);
+		free(queue->runs);
 		for (size_t n = 0; n < RTE_DIM(fds); n++) {
 			if (fds[n] >= 0)
 				(void)close(fds[n]);
@@ -310,13 +305,9 @@ static void link_messages(struct host_queue *queue)
 {
 	unsigned i;
 
+	for (i = 0; i < RUNS_MAX; i++)
+		arm(queue, i);
 	for (i = 0; i < DP_BURST; i++) {
-		queue->rx_messages[i].msg_hdr = (struct msghdr){
-			.msg_name = &queue->rx_from[i],
-			.msg_namelen = sizeof(queue->rx_from[i]),
-			.msg_iov = &queue->rx_spans[i],
-			.msg_iovlen = 1,
-		};
 		queue->tx_messages[i].msg_hdr = (struct msghdr){
 			.msg_name = &queue->tx_to[i],
 			.msg_iov = &queue->tx_spans[(size_t)i * DP_SEGMENTS_MAX],
@@ -364,6 +355,7 @@ static enum qr_error open_socket(struct host_socket *opened, struct qr_ip ip, ui
 		return explain(errno, ip, udp, problem);
 	raise_buffers(opened->fd);
 	qr_refusals_ask(opened->fd);
+	(void)setsockopt(opened->fd, SOL_UDP, UDP_GRO, &(int){1}, sizeof(int));
 	opened->can_segment = qr_burst_can_segment(opened->fd);
 	if (bind(opened->fd, &address.any, address_bytes) != 0)
 		return explain(errno, ip, udp, problem);
@@ -376,6 +368,9 @@ static enum qr_error open_queue(struct host_queue *queue, const struct dp_host_c
 	enum qr_error error = open_socket(&queue->main, config->ip, udp, problem);
 	struct epoll_event readable = {.events = EPOLLIN};
 
+	queue->runs = calloc(RUNS_MAX, RUN_BYTES);
+	if (queue->runs == NULL)
+		return dp_port_fail(problem, QR_NO_MEMORY, "no memory for the host port");
 	link_messages(queue);
 	if (error != QR_OK || qr_ip_is_none(config->loopback))
 		return error;

@@ -199,7 +199,8 @@ void dp_backlog_pump(struct dp_core *core);
 
 /**
  * Answer a step once the leader is confirmed, and the entry `written` is committed, unless that is
- * 0. A step without an id stands for a TAIL. The caller sets `group`, `to`, `step`, `search` and `written`.
+ * 0. A step without an id stands for a TAIL. The caller sets `group`, `to`, `step`, `search` and
+ * `written`.
  */
 void dp_tail_confirm(struct dp_core *core, const struct dp_tail *request);
 void dp_tail_done(struct dp_core *core, const struct qr_read_done *done);

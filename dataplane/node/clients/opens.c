@@ -43,7 +43,7 @@ struct dp_open *dp_opens_remember(struct dp_core *core, const struct dp_open *re
 {
 	struct dp_open *place = NULL;
 
-	for (uint32_t o = 0; o < DP_OPENS_MAX; o++) {
+	for (uint32_t o = 0; o < core->open_end; o++) {
 		struct dp_open *open = &core->opens[o];
 
 		if (!open->used) {
@@ -54,6 +54,8 @@ struct dp_open *dp_opens_remember(struct dp_core *core, const struct dp_open *re
 			break;
 		}
 	}
+	if (place == NULL && core->open_end < DP_OPENS_MAX)
+		place = &core->opens[core->open_end++];
 	if (place != NULL)
 		*place = *request;
 	return place;
@@ -61,7 +63,7 @@ struct dp_open *dp_opens_remember(struct dp_core *core, const struct dp_open *re
 
 void dp_opens_committed(struct dp_core *core, struct dp_group *group)
 {
-	for (uint32_t o = 0; o < DP_OPENS_MAX; o++) {
+	for (uint32_t o = 0; o < core->open_end; o++) {
 		struct dp_open *open = &core->opens[o];
 		uint32_t row;
 
@@ -73,11 +75,13 @@ void dp_opens_committed(struct dp_core *core, struct dp_group *group)
 		open->used = false;
 		dp_opens_reply(core, open, QR_OK);
 	}
+	while (core->open_end != 0 && !core->opens[core->open_end - 1].used)
+		core->open_end--;
 }
 
 void dp_opens_end(struct dp_core *core, const struct dp_group *group)
 {
-	for (uint32_t o = 0; o < DP_OPENS_MAX; o++) {
+	for (uint32_t o = 0; o < core->open_end; o++) {
 		struct dp_open *open = &core->opens[o];
 
 		if (!open->used || open->group != group)

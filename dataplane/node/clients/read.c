@@ -19,6 +19,7 @@
 #include "dataplane/node/repair/repairs.h"
 
 #define PARKED_SLACK_NS 1000000u /* parked reads time out up to this late, in batches */
+#define HELD_LOOK_NS 20000000u	 /* without a commit, held reads are checked at most this often */
 #define SLICE_MIN_BYTES 128u	 /* of room, for which another slice is tried */
 
 _Static_assert(WIRE_MESSAGE_HEADER_BYTES + WIRE_RECORDS_BYTES + WIRE_RECORDS_TIME_BYTES +
@@ -430,6 +431,7 @@ static void admit(struct dp_core *core, const struct dp_read *read)
 	*slot = *read;
 	slot->used = true;
 	core->read_count++;
+	core->slots_due_ns = 0;
 }
 
 /** Readmit parked reads that have new records or timed out: at most half of the slots a turn. */
@@ -479,11 +481,28 @@ void dp_read_end(struct dp_core *core, const struct dp_group *group)
 	dp_wait_forget(core, group);
 }
 
-void dp_read_pump(struct dp_core *core)
+/** Returns when one of the slots is next due. */
+static qr_ns pump_slots(struct dp_core *core)
 {
 	uint64_t until_bytes = core->stats.tx_bytes + DP_READ_TURN_BYTES;
 	uint32_t first = core->read_cursor++;
+	qr_ns due_ns = UINT64_MAX;
 
+	core->slots_seen_ns = core->now_ns;
+	for (uint32_t n = 0; n < DP_READS_MAX; n++) {
+		uint32_t r = (first + n) % DP_READS_MAX;
+
+		if (core->stats.tx_bytes >= until_bytes) {
+			core->read_cursor = r; /* the remaining reads go first in the next turn */
+			return core->now_ns;
+		}
+		due_ns = qr_earlier(due_ns, pump_one(core, &core->reads[r], until_bytes));
+	}
+	return due_ns;
+}
+
+void dp_read_pump(struct dp_core *core)
+{
 	if (core->parked.count != 0 && core->now_ns >= core->parked.look_at_ns)
 		wake_parked(core);
 	core->read_at_ns = core->parked.count != 0 ? core->parked.look_at_ns : UINT64_MAX;
@@ -493,18 +512,9 @@ void dp_read_pump(struct dp_core *core)
 		core->read_at_ns = core->now_ns;
 	if (core->read_count == 0)
 		return;
-	for (uint32_t n = 0; n < DP_READS_MAX; n++) {
-		uint32_t r = (first + n) % DP_READS_MAX;
-		qr_ns due_ns;
-
-		if (core->stats.tx_bytes >= until_bytes) {
-			core->read_cursor = r; /* the remaining reads go first in the next turn */
-			core->read_at_ns = core->now_ns;
-			return;
-		}
-		due_ns = pump_one(core, &core->reads[r], until_bytes);
-		core->read_at_ns = qr_earlier(core->read_at_ns, due_ns);
-	}
+	if (core->now_ns >= qr_earlier(core->slots_due_ns, core->slots_seen_ns + HELD_LOOK_NS))
+		core->slots_due_ns = pump_slots(core);
+	core->read_at_ns = qr_earlier(core->read_at_ns, core->slots_due_ns);
 }
 
 /** Check where a read begins, and let it use the base if that holds its offset. */

@@ -11,11 +11,11 @@
 #include "dataplane/node/core.h"
 #include "dataplane/partition/transactions.h"
 
-#define DP_REPLIES_MAX 256    /* queued replies that wait for a buffer */
+#define DP_REPLIES_MAX 1024   /* queued replies that wait for a buffer */
 #define DP_READS_MAX 64	      /* reads being served, or held at the end of a log */
 #define DP_PARKED_PER_GROUP 8 /* further held reads, on average for each group */
 #define DP_WAITERS_MAX 1024   /* clients that wait for records in many groups */
-#define DP_OPENS_MAX 64	      /* session opens that wait for their commit */
+#define DP_OPENS_MAX 1024     /* session opens that wait for their commit */
 #define DP_MEMBERS_MAX 1024   /* of one consumer group */
 #define DP_TAILS_MAX QR_READS_MAX
 #define DP_SENDERS_MAX 1024	/* clients whose numbered datagrams are remembered */

@@ -2,7 +2,8 @@
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-#define STUCK_RETRIES 10 /* of DP_UPKEEP_NS each */
+#define STUCK_RETRIES 10    /* of DP_UPKEEP_NS each */
+#define CROWDED_TIMEOUTS 20 /* election timeouts that a write may queue behind others */
 
 /** A number that changes whenever a pending write or catch-up read progresses; 0 if idle. */
 static uint64_t disk_progress(const struct dp_core *core, const struct dp_group *group)
@@ -34,6 +35,18 @@ static bool store_hangs(const struct dp_core *core, struct dp_group *group)
 		group->owed_since_ns = core->now_ns;
 	}
 	return owed != 0 && core->now_ns - group->owed_since_ns >= core->config.election_timeout_ns;
+}
+
+/**
+ * True if the disk works through a long queue. Other replicas have the same load, so elections
+ * would only add their own writes to it.
+ */
+static bool store_is_crowded(const struct dp_core *core, const struct dp_group *group)
+{
+	qr_ns timeout_ns = core->config.election_timeout_ns;
+
+	return core->now_ns < core->crowded_until_ns &&
+	       core->now_ns < group->owed_since_ns + CROWDED_TIMEOUTS * timeout_ns;
 }
 
 /** Count stalled commits. A long stall may mean that a follower needs an undamaged snapshot. */
@@ -79,6 +92,8 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 	/* All groups share the turn's random bits, so mix in the group's number. */
 	event.random ^= group->config.group * 2654435761u;
 	event.store_hangs = store_hangs(core, group);
+	event.store_is_crowded = store_is_crowded(core, group);
+	event.store_hangs &= !event.store_is_crowded;
 	if (qr_replica_next_deadline(group->replica) <= core->now_ns &&
 	    (dp_group_is_leader(group) || dp_pace_admit(core, group)))
 		dp_group_step(core, group, &event);
