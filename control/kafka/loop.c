@@ -94,6 +94,7 @@ enum qr_error kafka_loop_init(struct kafka_gateway *gateway, qr_node node)
 	gateway->topics.health = &gateway->loops->poller.health;
 	TAILQ_INIT(&gateway->connections);
 	TAILQ_INIT(&gateway->busy);
+	TAILQ_INIT(&gateway->line);
 	TAILQ_INIT(&gateway->prefetches.unasked);
 	dp_pool_init(&gateway->prefetches.pool, FETCHED_BYTES);
 	TAILQ_INIT(&gateway->sessions.all);
@@ -148,6 +149,7 @@ void kafka_loop_fini(struct kafka_gateway *gateway)
 static size_t share_of(const struct kafka_gateway *gateway, size_t budget_bytes,
 		       size_t others_bytes)
 {
+	QR_ASSERT(gateway->loop_count != 0);
 	return budget_bytes -
 	       qr_earlier(others_bytes, budget_bytes - budget_bytes / gateway->loop_count);
 }
@@ -210,6 +212,16 @@ static void tick(struct kafka_gateway *gateway)
 	}
 }
 
+/** Let the waiting Produce requests continue in the order of their arrival. */
+static void advance_line(struct kafka_gateway *gateway)
+{
+	for (struct kafka_request *first; (first = TAILQ_FIRST(&gateway->line)) != NULL;) {
+		kafka_request_advance(first);
+		if (first->is_in_line)
+			return;
+	}
+}
+
 static int wait_ms(const struct kafka_gateway *gateway)
 {
 	qr_ns due_ns = qr_earlier(gateway->wake_ns, gateway->tick_ns);
@@ -254,6 +266,7 @@ enum qr_error kafka_loop_turn(struct kafka_gateway *gateway)
 	kafka_connections_wake(gateway, gateway->brokers.is_withdrawn ||
 						offline_count != gateway->offline_count);
 	gateway->offline_count = offline_count;
+	advance_line(gateway);
 	for (struct kafka_connection *busy = TAILQ_FIRST(&gateway->busy); busy != NULL;
 	     busy = next) {
 		next = TAILQ_NEXT(busy, busy_link);

@@ -232,9 +232,10 @@ static void answer_all(struct kafka_request *request, const struct kafka_fetch_r
 		if (part->records_at == 0 && records->size_bytes != 0)
 			request->connection->fetch_turn = p + 1;
 	}
-	for (uint32_t p = 0; p < progress->count; p++) /* the buffer no longer moves */
+	for (uint32_t p = 0; p < progress->count; p++) { /* the buffer no longer moves */
 		progress->parts[p].result->records.data =
 			records->data + progress->parts[p].records_at;
+	}
 }
 
 /** The id for a new session; 0 while the loop's connections take much memory. */

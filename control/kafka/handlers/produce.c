@@ -23,6 +23,7 @@ struct progress {
 	uint32_t partition;
 	bool is_checked; /* that batch waits in `append` for its sender */
 	bool has_worked; /* in this call of the handler */
+	bool is_in_line; /* the request waits only for its turn */
 	struct kafka_append append;
 	struct kafka_transaction *transaction; /* NULL: the request has none */
 };
@@ -200,6 +201,17 @@ static bool queue_batch(struct kafka_request *request, struct kafka_append *appe
 	return true;
 }
 
+/**
+ * While the senders are crowded, requests wait in a line. TCP then holds their clients back, whose
+ * batches grow meanwhile.
+ */
+static bool awaits_turn(struct kafka_request *request)
+{
+	const struct kafka_request *first = TAILQ_FIRST(&request->gateway->line);
+
+	return (first != NULL && first != request) || kafka_senders_are_crowded(request->gateway);
+}
+
 /** Hand a topic's remaining batches to their senders. Returns false while one has to wait. */
 static bool queue_topic(struct kafka_request *request, const struct kafka_produce_topic *topic,
 			struct kafka_produced_topic *result, struct progress *progress)
@@ -209,8 +221,10 @@ static bool queue_topic(struct kafka_request *request, const struct kafka_produc
 		KAFKA_LIST_TAKE(&request->pool, &result->partitions, topic->partitions.count);
 	}
 	for (; progress->partition < topic->partitions.count; progress->partition++) {
+		progress->is_in_line = awaits_turn(request);
 		/* A batch of a few bytes can take milliseconds to decompress. */
-		if (progress->has_worked && kafka_gateway_must_yield(request->gateway))
+		if (progress->is_in_line ||
+		    (progress->has_worked && kafka_gateway_must_yield(request->gateway)))
 			return false;
 		if (kafka_request_awaits(request, topic->name,
 					 topic->partitions.at[progress->partition].index))
@@ -300,8 +314,11 @@ bool kafka_produce(struct kafka_request *request, struct kafka_produce_request *
 	for (; progress->topic < in->topics.count; progress->topic++) {
 		if (!queue_topic(request, &in->topics.at[progress->topic],
 				 &out->topics.at[progress->topic], progress))
-			return false;
+			break;
 	}
+	kafka_request_set_in_line(request, progress->is_in_line);
+	if (progress->topic < in->topics.count)
+		return false;
 	request->is_pipelined = true;
 	if (request->pending_batches != 0)
 		return false;

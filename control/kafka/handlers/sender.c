@@ -32,6 +32,9 @@
 #define IDLE_NS (60 * KAFKA_SECOND)
 #define SHRINK_NS KAFKA_SECOND /* an idle sender that has used much memory gives it back */
 #define SMALL_BYTES (64u << 10)
+#define PENDING_MAX 128u /* batches, beyond which the senders are crowded, */
+#define YOUNG_MIN 16u	 /* unless so few are young: stuck partitions must not stop the others */
+#define YOUNG_TICKS 3u
 #define GAP_TIMEOUTS 3 /* election timeouts, after which no deposed leader still answers */
 
 struct pending_batch {
@@ -41,6 +44,7 @@ struct pending_batch {
 	struct kafka_produced_partition *result;
 	struct kafka_request *request; /* NULL: the batch has its result, and no bytes */
 	struct wire_transaction_id transaction;
+	uint64_t tick; /* at which it was queued */
 };
 
 struct kafka_sender {
@@ -74,6 +78,9 @@ struct kafka_senders {
 	LIST_HEAD(, kafka_sender) buckets[BUCKETS];
 	struct sender_queue active; /* may have pending batches, or memory to give back */
 	struct sender_queue idle;
+	uint64_t tick;
+	uint32_t pending_count;		    /* batches without a result */
+	uint32_t young_counts[YOUNG_TICKS]; /* the same for each of the latest ticks */
 };
 
 /* ---- results ---- */
@@ -115,8 +122,14 @@ static struct pending_batch *pending_at(struct kafka_sender *sender, uint32_t po
 /** Give a batch its result, unless it has one. */
 static void answer(struct pending_batch *batch, int16_t code, enum qr_error error, int64_t offset)
 {
+	struct kafka_senders *senders;
+
 	if (batch->request == NULL)
 		return;
+	senders = batch->request->gateway->senders;
+	senders->pending_count--;
+	if (senders->tick - batch->tick < YOUNG_TICKS)
+		senders->young_counts[batch->tick % YOUNG_TICKS]--;
 	QR_ASSERT(batch->request->pending_batches != 0);
 	batch->request->pending_batches--;
 	batch->request = NULL;
@@ -408,9 +421,13 @@ static void restart(struct kafka_sender *sender, const struct kafka_append *appe
 bool kafka_senders_append(struct kafka_gateway *gateway, const struct kafka_append *append)
 {
 	const struct dp_kafka_batch *batch = &append->batch;
-	const struct pending_batch pending = {append->bytes,	 (uint32_t)batch->count,
-					      append->is_oldest, append->result,
-					      append->request,	 append->transaction};
+	struct pending_batch pending = {append->bytes,
+					(uint32_t)batch->count,
+					append->is_oldest,
+					append->result,
+					append->request,
+					append->transaction,
+					0};
 	struct kafka_sender *sender =
 		find(gateway, append->location.group, batch->producer >= 0 ? batch->producer : -1);
 	enum qr_error error;
@@ -430,12 +447,24 @@ bool kafka_senders_append(struct kafka_gateway *gateway, const struct kafka_appe
 	error = send_batch(sender, &pending);
 	if (error == QR_OK) {
 		QR_ASSERT(sender->count < WIRE_WINDOW_CHUNKS); /* the machine takes no more */
+		gateway->senders->pending_count++;
+		pending.tick = gateway->senders->tick;
+		gateway->senders->young_counts[pending.tick % YOUNG_TICKS]++;
 		*pending_at(sender, sender->count++) = pending;
 		append->request->pending_batches++;
 	} else if (error != QR_AGAIN) {
 		append->result->error = explain(sender, error);
 	}
 	return error != QR_AGAIN;
+}
+
+bool kafka_senders_are_crowded(const struct kafka_gateway *gateway)
+{
+	uint32_t count = 0;
+
+	for (uint32_t t = 0; t < YOUNG_TICKS && gateway->senders != NULL; t++)
+		count += gateway->senders->young_counts[t];
+	return count >= YOUNG_MIN && gateway->senders->pending_count >= PENDING_MAX;
 }
 
 /** Close the senders at the head of a queue that have been unused for `idle_ns`. */
@@ -457,6 +486,7 @@ void kafka_senders_tick(struct kafka_gateway *gateway)
 
 	if (senders == NULL)
 		return;
+	senders->young_counts[++senders->tick % YOUNG_TICKS] = 0;
 	for (struct kafka_sender *sender = TAILQ_FIRST(&senders->active); sender != NULL;
 	     sender = next) {
 		next = TAILQ_NEXT(sender, queue_link);

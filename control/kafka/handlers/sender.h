@@ -22,6 +22,8 @@ struct kafka_append {
 
 /** Queue a batch, or give it its error. Returns false if the caller must try again later. */
 bool kafka_senders_append(struct kafka_gateway *gateway, const struct kafka_append *append);
+/** True if so many batches are under way that more would only queue in the nodes' sockets. */
+bool kafka_senders_are_crowded(const struct kafka_gateway *gateway);
 /** Fail the batches that cannot wait, resend those that met a gap, and close idle senders. */
 void kafka_senders_tick(struct kafka_gateway *gateway);
 /** Close all senders. Their pending batches get no results. */

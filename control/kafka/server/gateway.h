@@ -68,7 +68,8 @@ struct kafka_gateway {
 	atomic_bool is_stopped; /* workers should give up */
 
 	TAILQ_HEAD(, kafka_connection) connections;
-	TAILQ_HEAD(, kafka_connection) busy;		     /* those that every turn advances */
+	TAILQ_HEAD(, kafka_connection) busy; /* those that every turn advances */
+	TAILQ_HEAD(, kafka_request) line;    /* wait while the senders are crowded */
 	LIST_HEAD(, kafka_connection) wheel[KAFKA_WHEEL_MS]; /* sleepers, by their millisecond */
 	uint64_t wheel_ms;	/* the sleepers up to this time have been woken */
 	uint32_t offline_count; /* of partitions, as the sleepers know it */

@@ -150,8 +150,20 @@ struct kafka_request *kafka_request_create(struct kafka_gateway *gateway, struct
 	return NULL;
 }
 
+void kafka_request_set_in_line(struct kafka_request *request, bool is_in_line)
+{
+	if (is_in_line && !request->is_in_line)
+		TAILQ_INSERT_TAIL(&request->gateway->line, request, line_link);
+	if (!is_in_line && request->is_in_line) {
+		TAILQ_REMOVE(&request->gateway->line, request, line_link);
+		kafka_gateway_wake_at(request->gateway, 0);
+	}
+	request->is_in_line = is_in_line;
+}
+
 void kafka_request_destroy(struct kafka_request *request)
 {
+	kafka_request_set_in_line(request, false);
 	if (request->key == KAFKA_KEY_fetch && request->is_done)
 		request->gateway->prefetches.pool.unsent_bytes -= kafka_request_bytes(request);
 	kafka_worker_join(request);

@@ -16,6 +16,8 @@
 
 struct kafka_request {
 	STAILQ_ENTRY(kafka_request) link;
+	TAILQ_ENTRY(kafka_request) line_link;
+	bool is_in_line;
 	struct kafka_gateway *gateway;
 	struct kafka_connection *connection;
 	const struct kafka_api *api;
@@ -66,6 +68,8 @@ bool kafka_needs_groups(int64_t key);
 struct kafka_request *kafka_request_create(struct kafka_gateway *gateway, struct qr_span frame,
 					   const char **ret_problem);
 void kafka_request_destroy(struct kafka_request *request);
+/** Join or leave the loop's line of Produce requests. */
+void kafka_request_set_in_line(struct kafka_request *request, bool is_in_line);
 /** Call the handler, unless the request is done. */
 void kafka_request_advance(struct kafka_request *request);
 /** True if the client has left, and would have waited for the response if it wanted the work. */
