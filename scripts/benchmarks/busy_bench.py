@@ -41,7 +41,7 @@ class Hour:
 
   def backlog(self, partitions: int) -> str:
     if self.create(topic := f"backlog-{partitions}", partitions):
-      self.java.run("flood", topic, 1, self.count, RECORD_BYTES, False)
+      self.java.run("flood", topic, 1, 0, self.count, RECORD_BYTES, False)
       self.java.run("drain", topic, 1)  # warms the JVMs up
     if "node" in self.site.PROGRAMS:
       for node in self.site.machines:
@@ -54,13 +54,12 @@ class Hour:
     processes = self.site.processes.values()
     return [host.cpu_seconds(processes), sum(host.counter(process, "io", "read_bytes") for process in processes)]
 
-  def timed(self, load: str, count: int, case: str, *words: Any) -> Figures:
-    """Run a case that moves `count` records, and prints its seconds."""
-    before = self.usage()
-    seconds = float(rounds.measure(load, lambda: self.java.run(case, *words), repeatable=False))
+  def drain(self, load: str, topic: str, readers: int) -> Figures:
+    before, count = self.usage(), readers * self.count
+    seconds = float(rounds.measure(load, lambda: self.java.run("drain", topic, readers), repeatable=False))
     cpu_s, read_bytes = (now - then for now, then in zip(self.usage(), before))
     figures = {(load, "records/s"): count / seconds, (load, "servers' CPU, µs a record"): 1e6 * cpu_s / count}
-    if case == "drain" and read_bytes != 0:
+    if "node" in self.site.PROGRAMS:
       figures[load, "bytes read for each byte of the backlog"] = read_bytes / self.count / RECORD_BYTES
     return figures
 
@@ -71,15 +70,16 @@ class Hour:
             for load, own in zip(("appends alone", "appends beside a backlog"), times) for percent in (50, 99)}
 
   def keyed(self) -> Figures:
-    if self.create("keyed", KEYED_PARTITIONS, f"retention.bytes={RETENTION_BYTES}", f"segment.bytes={RETENTION_BYTES}"):
-      self.java.run("flood", "keyed", KEYED_PRODUCERS, KEYED_PARTITIONS * RETENTION_BYTES // RECORD_BYTES, RECORD_BYTES, True)
-    return self.timed(f"{KEYED_PRODUCERS} keyed producers", self.count, "flood", "keyed", KEYED_PRODUCERS, self.count, RECORD_BYTES, True)
+    self.create("keyed", KEYED_PARTITIONS, f"retention.bytes={RETENTION_BYTES}", f"segment.bytes={RETENTION_BYTES}")
+    load, warm = f"{KEYED_PRODUCERS} keyed producers", KEYED_PARTITIONS * RETENTION_BYTES // RECORD_BYTES
+    seconds = rounds.measure(load, lambda: self.java.run("flood", "keyed", KEYED_PRODUCERS, warm, self.count, RECORD_BYTES, True), repeatable=False)
+    return {(load, "records/s"): self.count / float(seconds)}
 
   def measure(self, row: str) -> Figures:
     if row == "ten":
-      return self.timed("ten readers of one backlog", 10 * self.count, "drain", self.backlog(64), 10)
+      return self.drain("ten readers of one backlog", self.backlog(64), 10)
     if row.isdigit():
-      return self.timed(f"backlog of {int(row):,}", self.count, "drain", self.backlog(int(row)), 1)
+      return self.drain(f"backlog of {int(row):,}", self.backlog(int(row)), 1)
     return self.keyed() if row == "keyed" else self.beside()
 
 

@@ -307,23 +307,28 @@ public class Cases {
     return (System.nanoTime() - began) / 1e9;
   }
 
-  /** The producers share `count` records, and send them as fast as they can. Prints the seconds. */
-  static void flood(String topic, String producers, String count, String size, String hasKeys) throws Exception {
-    var left = new AtomicLong(Long.parseLong(count));
+  /** The producers share `warm` and then `count` records, and send as fast as they can. Prints the seconds of the last `count` acknowledgements. */
+  static void flood(String topic, String producers, String warm, String count, String size, String hasKeys) throws Exception {
+    var left = new AtomicLong(Long.parseLong(warm) + Long.parseLong(count));
+    var cold = new AtomicLong(Long.parseLong(warm));
+    var began = new AtomicLong(System.nanoTime());
     var failure = new CompletableFuture<Exception>();
     var value = new byte[Integer.parseInt(size)];
     new Random(1).nextBytes(value);
-    System.out.println(together(Integer.parseInt(producers), () -> {
+    together(Integer.parseInt(producers), () -> {
       try (var producer = new KafkaProducer<>(settings(), new LongSerializer(), new ByteArraySerializer())) {
         for (long key; (key = left.decrementAndGet()) >= 0;) {
           producer.send(new ProducerRecord<>(topic, Boolean.parseBoolean(hasKeys) ? key : null, value), (unused, error) -> {
             if (error != null)
               failure.complete(error);
+            if (cold.decrementAndGet() == 0)
+              began.set(System.nanoTime());
           });
         }
       }
       return null;
-    }));
+    });
+    System.out.println((System.nanoTime() - began.get()) / 1e9);
     if (failure.isDone())
       throw failure.get();
   }
