@@ -178,9 +178,8 @@ static unsigned host_rx(struct dp_port *port, uint8_t number, struct dp_rx *rx, 
 	bool may_have_more = true;
 	unsigned count = 0;
 
-	while (count < max) {
-		struct rte_mbuf *mbuf;
-
+	for (struct rte_mbuf *mbuf;
+	     count < max && (mbuf = rte_pktmbuf_alloc(port->common.pool)) != NULL;) {
 		if (queue->run_next == queue->run_count && may_have_more) {
 			int runs = queue->loopback.fd < 0 ? receive(queue, queue->main.fd)
 							  : receive_either(queue);
@@ -189,10 +188,10 @@ static unsigned host_rx(struct dp_port *port, uint8_t number, struct dp_rx *rx, 
 			queue->run_count = runs > 0 ? (unsigned)runs : 0;
 			may_have_more = queue->run_count == RUNS_MAX;
 		}
-		mbuf = queue->run_next < queue->run_count ? rte_pktmbuf_alloc(port->common.pool)
-							  : NULL;
-		if (mbuf == NULL)
+		if (queue->run_next == queue->run_count) {
+			rte_pktmbuf_free(mbuf);
 			break;
+		}
 		rx[count++] = take(self, number, mbuf);
 	}
 	dp_port_count(&port->counters[number].stats.rx_frames, count);

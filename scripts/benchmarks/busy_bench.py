@@ -1,6 +1,6 @@
 """Play a busy hour through Kafka's Java client, with Quorate and with Apache Kafka: backlogs, and many keyed producers.
 
-The three machines are network namespaces with default settings, so Kafka does not flush. Quorate restarts before each backlog, and reads it from the disk;
+The three machines are network namespaces with default settings, so Kafka does not flush. Quorate restarts after a backlog is written, and reads it from the disk;
 Kafka serves it from the page cache. A number in --rows is a backlog of so many partitions. In `ten`, ten consumers read the backlog of 64 together. In
 `beside`, a producer appends lone records to another topic while that backlog drains. In `keyed`, 50 producers write 300 partitions at their retention limit.
 Needs root, nftables, python3-kafka, the JDK and Maven.
@@ -42,11 +42,10 @@ class Hour:
   def backlog(self, partitions: int) -> str:
     if self.create(topic := f"backlog-{partitions}", partitions):
       self.java.run("flood", topic, 1, 0, self.count, RECORD_BYTES, False)
-      self.java.run("drain", topic, 1)  # warms the JVMs up
-    if "node" in self.site.PROGRAMS:
-      for node in self.site.machines:
+      for node in self.site.machines if "node" in self.site.PROGRAMS else ():
         self.site.kill(node)
       self.site.heal()
+      self.java.run("drain", topic, 1)  # warms up
     os.sync()
     return topic
 

@@ -263,6 +263,22 @@ static void hashicorp_503_a_leader_whose_disk_hangs_steps_down(void **state)
 	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 }
 
+static void a_write_that_queues_behind_other_groups_keeps_the_leader(void **state)
+{
+	(void)state;
+	rig_start(&rig, 3, 4, "11");
+	rig_lead(&rig);
+	for (unsigned i = 1; i <= 40; i++) {
+		assert_int_equal(rig.group.role, QR_ROLE_LEADER);
+		rig_step(&rig, (struct qr_event){.kind = QR_EVENT_TICK,
+						 .now_ns = rig.group.now_ns + RIG_ELECTION_NS / 10,
+						 .store_is_crowded = i <= 30});
+		rig_acknowledge(&rig, 2, 2);
+		rig_acknowledge(&rig, 3, 2);
+	}
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
+}
+
 static void hashicorp_503_a_slow_disk_that_moves_keeps_the_leader(void **state)
 {
 	(void)state;
@@ -406,6 +422,7 @@ int main(void)
 		cmocka_unit_test(a_failed_store_ends_leadership_at_once),
 		cmocka_unit_test(a_failed_store_neither_votes_nor_acknowledges_nor_stands),
 		cmocka_unit_test(hashicorp_503_a_leader_whose_disk_hangs_steps_down),
+		cmocka_unit_test(a_write_that_queues_behind_other_groups_keeps_the_leader),
 		cmocka_unit_test(hashicorp_503_a_slow_disk_that_moves_keeps_the_leader),
 		cmocka_unit_test(hashicorp_503_a_server_whose_disk_hangs_does_not_stand),
 		cmocka_unit_test(a_disk_that_hangs_meanwhile_withdraws_the_candidacy),

@@ -12,7 +12,7 @@ from cluster import Daemons
 from tap import check, equal
 
 LOGS = ("orders:partitions=3",)
-SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}}
+SETTINGS = {"control": {"nodes": "1,2,3"}}
 
 
 @contextlib.contextmanager
@@ -133,4 +133,11 @@ def consumer_protocol(site):
         "the stages")
 
 
-tap.run([produce_and_consume, same_lag, topics_and_configs, admin_client, streams, groups_and_records, transactions, consumer_protocol], running)
+def overload(site):
+  """Fifty keyed producers on 300 partitions overload a small machine, and every record is still stored once"""
+  site.java.tool("topics", "--create", "--topic", "keyed", "--partitions", 300)
+  site.java.run("flood", "keyed", 50, 0, 60000, 100, True)
+  equal(len(read_json(site, "keyed")), 60000, "stored records")
+
+
+tap.run([produce_and_consume, same_lag, topics_and_configs, admin_client, streams, groups_and_records, transactions, consumer_protocol, overload], running)

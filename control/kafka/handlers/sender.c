@@ -120,13 +120,11 @@ static struct pending_batch *pending_at(struct kafka_sender *sender, uint32_t po
 }
 
 /** Give a batch its result, unless it has one. */
-static void answer(struct pending_batch *batch, int16_t code, enum qr_error error, int64_t offset)
+static void answer(struct kafka_senders *senders, struct pending_batch *batch, int16_t code,
+		   enum qr_error error, int64_t offset)
 {
-	struct kafka_senders *senders;
-
 	if (batch->request == NULL)
 		return;
-	senders = batch->request->gateway->senders;
 	senders->pending_count--;
 	if (senders->tick - batch->tick < YOUNG_TICKS)
 		senders->young_counts[batch->tick % YOUNG_TICKS]--;
@@ -143,7 +141,7 @@ static void finish_first(struct kafka_sender *sender, int16_t code, enum qr_erro
 			 int64_t offset)
 {
 	QR_ASSERT(sender->count != 0);
-	answer(pending_at(sender, 0), code, error, offset);
+	answer(sender->gateway->senders, pending_at(sender, 0), code, error, offset);
 	sender->first = (sender->first + 1) % WIRE_WINDOW_CHUNKS;
 	sender->count--;
 	sender->gap_ns = 0;
@@ -307,7 +305,8 @@ static bool expire_batches(struct kafka_sender *sender)
 
 		if (batch->request != NULL && (kafka_request_is_abandoned(batch->request) ||
 					       !kafka_request_may_wait(batch->request, IDLE_NS)))
-			answer(batch, KAFKA_REQUEST_TIMED_OUT, QR_TIMED_OUT, -1);
+			answer(sender->gateway->senders, batch, KAFKA_REQUEST_TIMED_OUT,
+			       QR_TIMED_OUT, -1);
 		is_awaited |= batch->request != NULL;
 	}
 	return is_awaited;

@@ -18,7 +18,6 @@
 #define DP_SLOT_BITS 13
 #define DP_SLOT_MASK ((1u << DP_SLOT_BITS) - 1)
 #define DP_CHUNK_OVERHEAD (WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + WIRE_CHUNK_BYTES)
-#define DP_PRODUCERS_FEW 16u /* that are busy at once; more are a crowd */
 #define DP_CHUNK_SLOTS 128 /* a power of two above the largest window and the chunk being filled */
 
 _Static_assert((DP_CHUNK_SLOTS & (DP_CHUNK_SLOTS - 1)) == 0, "slots are found by masking");
@@ -220,6 +219,7 @@ struct dp_scheduler {
 	uint32_t busy_count;
 	uint32_t served_first; /* among the busy ones, for fairness */
 	struct dp_rtt rtt;     /* of all producers' chunks, from their first copy to their answer */
+	qr_ns crowd_ns;	       /* is added to all producers' timers */
 	uint32_t fetcher_end;  /* no slot from here on is taken */
 	struct dp_producer *producers[DP_CLIENT_PRODUCERS_MAX];
 	struct dp_producer *buckets[DP_BUCKETS]; /* by dp_scheduler_bucket */

@@ -20,7 +20,6 @@
 
 #define PACE_NS 500000u			/* pause between bursts of pieces */
 #define BLIND_WINDOW_BYTES (128u << 10) /* without receipts: fits a default socket buffer */
-#define CROWD_NS 250000u /* by which each busy producer of a crowd delays all timers */
 #define QUIET_NS (WIRE_SESSION_QUIET_MS * 1000000ull / 2)
 
 /* ---- the window ---- */
@@ -362,23 +361,11 @@ static bool extend_timer(struct dp_producer *producer, qr_ns now_ns)
 	return true;
 }
 
-/**
- * When the answer counts as late. The requests of a crowd queue behind each other, and repeating
- * them all would only lengthen that queue. So each also waits as long as the others lately have,
- * and the client repeats at most one request in CROWD_NS.
- */
 static qr_ns late_at(const struct dp_producer *producer)
 {
-	const struct dp_client *client = producer->client;
-	qr_ns crowd_ns =
-		(qr_later(client->scheduler.busy_count, DP_PRODUCERS_FEW) - DP_PRODUCERS_FEW) *
-		CROWD_NS;
+	qr_ns timer_at = producer->route.timer_at;
 
-	if (producer->route.timer_at == 0)
-		return DP_NEVER;
-	if (crowd_ns != 0)
-		crowd_ns += dp_rtt_timeout(client, &client->scheduler.rtt);
-	return producer->route.timer_at + qr_earlier(crowd_ns, client->config.retransmit_max_ns);
+	return timer_at != 0 ? timer_at + producer->client->scheduler.crowd_ns : DP_NEVER;
 }
 
 static void check_timer(struct dp_producer *producer, qr_ns now_ns)

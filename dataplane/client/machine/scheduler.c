@@ -9,6 +9,9 @@
  */
 #include "dataplane/client/machine/internal.h"
 
+#define PRODUCERS_FEW 16u /* that are busy at once; more are a crowd */
+#define CROWD_NS 250000u
+
 /* ---- producers ---- */
 
 static void swap(struct dp_scheduler *scheduler, uint32_t left, uint32_t right)
@@ -86,6 +89,21 @@ static bool is_idle(const struct dp_producer *producer)
 		producer->state == DP_PRODUCER_OPEN && producer->route.timer_at == 0);
 }
 
+/**
+ * The requests of a crowd queue behind each other, and repeating them all would only lengthen that
+ * queue. So each also waits as long as the others lately have, and CROWD_NS for each of them.
+ */
+static qr_ns crowd_delay(const struct dp_client *client)
+{
+	const struct dp_scheduler *scheduler = &client->scheduler;
+
+	if (scheduler->busy_count <= PRODUCERS_FEW)
+		return 0;
+	return qr_earlier(dp_rtt_timeout(client, &scheduler->rtt) +
+				  (qr_ns)scheduler->busy_count * CROWD_NS,
+			  client->config.retransmit_max_ns);
+}
+
 /** A completion may wake more producers meanwhile: they get their turn, too. */
 static void poll_producers(struct dp_scheduler *scheduler, struct dp_client_turn *turn)
 {
@@ -94,11 +112,12 @@ static void poll_producers(struct dp_scheduler *scheduler, struct dp_client_turn
 		scheduler->served_first < scheduler->busy_count ? scheduler->served_first : 0;
 
 	QR_ASSERT(scheduler->busy_count <= scheduler->producer_count);
+	scheduler->crowd_ns = crowd_delay(turn->client);
 	for (uint32_t i = 0; i < scheduler->busy_count; i++) {
 		uint32_t position = i < count ? (first + i) % count : i;
 
 		dp_producer_poll(scheduler->producers[position], turn);
-		if (dp_client_turn_is_full(turn) && count > DP_PRODUCERS_FEW) {
+		if (dp_client_turn_is_full(turn) && count > PRODUCERS_FEW) {
 			scheduler->served_first = position + 1; /* another turn follows at once */
 			return;
 		}

@@ -44,6 +44,7 @@ static void end_load(struct dp_core *core, struct dp_cold_reader *reader, enum q
 		if (read->group == reader->group && read->backlog.end == reader->load.next)
 			read->backlog.error = error;
 	}
+	core->slots_due_ns = 0;
 	dp_reader_end_load(core, reader);
 }
 
@@ -62,6 +63,7 @@ static void pump_load(struct dp_core *core, struct dp_cold_reader *reader)
 			dp_cache_add(core->cache, &group->cached, at, reader->bytes.data);
 			load->next = end_of(at);
 			load->has_begun = true;
+			core->slots_due_ns = 0;
 			if (is_in_memory(core, group, load->next))
 				break;
 		}

@@ -321,6 +321,9 @@ static qr_ns pump_one(struct dp_core *core, struct dp_read *read, uint64_t until
 		return UINT64_MAX;
 	if (error == QR_AGAIN && read->next >= end_of(read))
 		return read->until_ns;
+	if (error == QR_AGAIN && read->base.end == 0 && read->ahead == NULL &&
+	    core->load_count != 0)
+		return core->now_ns + HELD_LOOK_NS; /* any progress of a load ends this wait */
 	return core->now_ns;
 }
 

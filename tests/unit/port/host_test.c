@@ -107,7 +107,7 @@ static void carries_bursts_in_order(void **state)
 	}
 	dp_port_tx(port, 1, mbufs, to, 2 * DP_BURST);
 	while (received < 2 * DP_BURST) {
-		/* A short burst leaves armed buffers behind, which must not get mixed up. */
+		/* A short burst ends in the middle of a run. */
 		unsigned n = dp_port_rx(port, 0, rx, received % 13 + 1);
 
 		assert_true(n > 0);

@@ -148,7 +148,7 @@ static void step(void)
 
 static void run(uint64_t seed)
 {
-	static _Alignas(QR_BLOCK_BYTES) uint8_t memory[2 * FILE_BYTES];
+	static _Alignas(QR_BLOCK_BYTES) uint8_t memory[4 * FILE_BYTES];
 	const struct store_journal_parameters parameters = {RING_BLOCKS, 1, seed, GROUPS, GROUPS};
 	struct qr_arena arena;
 
