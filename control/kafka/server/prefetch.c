@@ -10,10 +10,8 @@
 
 #include <stdlib.h>
 
-#define BUFFER_MIN_BYTES (8u << 20)
-#define BUFFER_MAX_BYTES (32u << 20)
-#define PARTITION_BYTES (512u << 10)
-#define BASE_BYTES (12u << 10) /* the estimated memory of an idle prefetch */
+#define BUFFER_BYTES (8u << 20) /* two responses */
+#define BASE_BYTES (12u << 10)	/* the estimated memory of an idle prefetch */
 #define QUESTIONS_MAX (DP_CLIENT_REQUESTS_MAX * 3 / 4) /* commits need the rest */
 /* Java's consumer leaves a partition out of its fetches while it still has records of it. */
 #define UNWANTED_NS (5 * KAFKA_SECOND)
@@ -46,18 +44,9 @@ static void on_change(void *context)
 	kafka_connection_wake(context);
 }
 
-static uint64_t buffer_bytes_for(const struct kafka_topic *topic)
+static struct kafka_prefetch *create(struct kafka_connection *connection)
 {
-	uint64_t size_bytes =
-		qr_earlier((uint64_t)topic->count * PARTITION_BYTES, BUFFER_MAX_BYTES);
-
-	return size_bytes > BUFFER_MIN_BYTES ? size_bytes : BUFFER_MIN_BYTES;
-}
-
-static struct kafka_prefetch *create(struct kafka_connection *connection,
-				     const struct kafka_topic *topic)
-{
-	const struct dp_prefetch_config config = {.buffer_bytes = buffer_bytes_for(topic),
+	const struct dp_prefetch_config config = {.buffer_bytes = BUFFER_BYTES,
 						  .record_max_bytes = KAFKA_STORED_MAX_BYTES,
 						  .pool = &connection->gateway->prefetches.pool,
 						  .on_change = on_change};
@@ -86,7 +75,7 @@ struct kafka_prefetch *kafka_prefetch_of(struct kafka_connection *connection,
 
 	if (topic->count > DP_LOG_PARTITIONS_MAX)
 		return NULL;
-	prefetch = is_new ? create(connection, topic) : rows[r].prefetch;
+	prefetch = is_new ? create(connection) : rows[r].prefetch;
 	if (prefetch == NULL)
 		return NULL;
 	if (is_new) {
