@@ -82,7 +82,8 @@ void store_backup_group_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 	store_put_u32(at, group->snapshot_count);
 	store_put_u32(at + 4, group->round);
 	store_put_u32(at + 8, group->continues);
-	if (group->round != 0)
+	store_put_u32(at + 12, group->is_packed);
+	if (group->round != 0 || group->is_packed)
 		store_put_u16(block + VERSION_AT, VERSION_ROUNDS);
 	seal(block);
 }
@@ -160,6 +161,7 @@ static bool is_group_sound(const struct store_backup_group *group)
 static bool read_group(struct qr_reader *reader, struct store_backup_group *group)
 {
 	uint32_t continues;
+	uint32_t is_packed;
 
 	group->geometry.segment_blocks = qr_read_u32(reader);
 	group->geometry.stride_blocks = qr_read_u32(reader);
@@ -176,7 +178,9 @@ static bool read_group(struct qr_reader *reader, struct store_backup_group *grou
 	group->round = qr_read_u32(reader);
 	continues = qr_read_u32(reader);
 	group->continues = continues != 0;
-	return continues <= 1 && is_group_sound(group);
+	is_packed = qr_read_u32(reader);
+	group->is_packed = is_packed != 0;
+	return continues <= 1 && is_packed <= 1 && is_group_sound(group);
 }
 
 static bool read_header(struct qr_reader *reader, struct store_backup_header *header)
@@ -240,9 +244,10 @@ static bool read_fields(uint32_t magic, struct qr_reader *reader, struct store_b
 	}
 }
 
-static bool needs_rounds(const struct store_backup_item *item)
+static bool needs_version_2(const struct store_backup_item *item)
 {
-	return (item->kind == STORE_BACKUP_GROUP && item->group.round != 0) ||
+	return (item->kind == STORE_BACKUP_GROUP &&
+		(item->group.round != 0 || item->group.is_packed)) ||
 	       (item->kind == STORE_BACKUP_TRAILER && item->trailer.point_ns != 0);
 }
 
@@ -263,7 +268,7 @@ static enum qr_error decode_own(const uint8_t *block, uint32_t magic,
 	if (!read_fields(magic, &reader, item) || reserved != 0 ||
 	    !store_is_zero(reader.at, qr_reader_left(&reader)))
 		return QR_MALFORMED;
-	return (version == VERSION_ROUNDS) == needs_rounds(item) ? QR_OK : QR_MALFORMED;
+	return (version == VERSION_ROUNDS) == needs_version_2(item) ? QR_OK : QR_MALFORMED;
 }
 
 static enum qr_error decode_snapshot(const uint8_t *block, struct store_backup_item *item)

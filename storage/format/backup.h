@@ -45,6 +45,7 @@ struct store_backup_group {
 	uint32_t snapshot_count;
 	uint32_t round; /* groups ascend within a round; the first is 0 */
 	bool continues; /* the entries follow `before`, where an earlier round has ended */
+	bool is_packed; /* the log has format 4, and frames may stand for its entries */
 };
 
 struct store_backup_end {

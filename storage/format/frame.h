@@ -9,6 +9,8 @@
 
 #define STORE_FRAME_HEADER_BYTES 80
 #define STORE_SPAN_BLOCKS 128u
+#define STORE_SPAN_BYTES ((size_t)STORE_SPAN_BLOCKS * QR_BLOCK_BYTES)
+#define STORE_GAIN_ONE_IN 5u /* packing must save a fifth of the blocks */
 #define STORE_FRAME_FIELDS 7
 
 /** A span is the part of the log space that one frame can cover. Each stride begins a span. */

@@ -12,6 +12,7 @@
  * client has to expect anyway.
  */
 #include "storage/tool/backup.h"
+#include "storage/tool/run.h"
 #include "storage/tool/tool.h"
 
 #include "consensus/base/crc.h"
@@ -31,6 +32,8 @@ struct held {
 	size_t used_bytes;
 	size_t room_bytes;
 };
+
+static struct tool_run run; /* empty between groups */
 
 static enum qr_error complain(struct tool_backup *backup, enum qr_error error, const char *text)
 {
@@ -113,6 +116,7 @@ static enum qr_error begin(struct tool_backup *backup, const struct tool_source 
 		.term = backup->majority_lost ? backup->survivors.term : slot->state.term,
 		.start = slot->start,
 		.round = backup->round,
+		.is_packed = slot->format >= STORE_FORMAT_PACKED,
 	};
 	if (beginning != NULL) {
 		backup->begin.first_segment = store_snapshot_start(&beginning->header).segment;
@@ -241,13 +245,26 @@ static bool has_transactions(const struct store_entry *entry, const uint8_t *byt
 	return false;
 }
 
+static void write_run(struct tool_backup *backup)
+{
+	const struct qr_span entries = {run.entries, run.size_bytes};
+	const struct qr_span frame = tool_run_pack(&run);
+
+	tool_output_write_as(backup->output, entries, frame.size_bytes != 0 ? frame : entries);
+	run.size_bytes = 0;
+}
+
 static void write_entry(struct tool_backup *backup, const struct store_entry *entry,
 			const uint8_t *bytes)
 {
 	struct store_backup_end *end = &backup->end;
 	size_t size_bytes = (size_t)entry->blocks * QR_BLOCK_BYTES;
+	uint32_t stride_blocks = backup->begin.geometry.stride_blocks;
 
-	tool_output_write(backup->output, (struct qr_span){bytes, size_bytes});
+	if (!tool_run_fits(&run, stride_blocks, entry))
+		write_run(backup);
+	if (!backup->begin.is_packed || !tool_run_add(&run, stride_blocks, entry, bytes))
+		tool_output_write(backup->output, (struct qr_span){bytes, size_bytes});
 	end->last = (struct store_prefix){
 		.index = entry->index,
 		.term = entry->term,
@@ -389,6 +406,7 @@ static enum qr_error back_up(struct tool_backup *backup, struct tool_source *sou
 	} else if (error == QR_OK) {
 		error = write_entries(backup, source, &held);
 	}
+	write_run(backup);
 	if (error == QR_OK)
 		write_end(backup);
 	free(held.bytes);

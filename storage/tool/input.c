@@ -97,7 +97,7 @@ static enum qr_error need(struct tool_input *input, size_t size_bytes)
 
 static uint8_t *next_of(const struct tool_input *input)
 {
-	return input->buffer + input->at_bytes;
+	return input->unpacked_blocks != 0 ? input->unpacked : input->buffer + input->at_bytes;
 }
 
 /** What a person should know about bytes that are not what they should be. */
@@ -126,6 +126,30 @@ static enum qr_error check_nothing_follows(struct tool_input *input, struct stor
 		    problem);
 }
 
+/** If a frame comes next, take it from the input. The parser then gets its entries. */
+static enum qr_error unpack(struct tool_input *input)
+{
+	static uint8_t entries[STORE_SPAN_BYTES];
+	enum qr_error error = need(input, STORE_BACKUP_BLOCK_BYTES);
+	struct store_frame frame;
+	size_t size_bytes;
+
+	if (error != QR_OK || !input->parser.group.is_packed ||
+	    store_frame_decode(next_of(input), &frame) != QR_OK)
+		return error;
+	size_bytes = (size_t)qr_blocks_for(frame.size_bytes) * QR_BLOCK_BYTES;
+	error = need(input, size_bytes);
+	if (error == QR_OK)
+		error = store_frame_unpack(&frame, memcpy(entries, next_of(input), size_bytes));
+	if (error != QR_OK)
+		return error;
+	input->at_bytes += size_bytes;
+	input->passed_bytes += size_bytes;
+	input->unpacked = entries;
+	input->unpacked_blocks = frame.blocks;
+	return QR_OK;
+}
+
 enum qr_error tool_input_next(struct tool_input *input, struct store_backup_item *ret_item,
 			      uint8_t **ret_bytes, struct store_problem *ret_problem)
 {
@@ -134,12 +158,12 @@ enum qr_error tool_input_next(struct tool_input *input, struct store_backup_item
 
 	if (input->parser.phase == STORE_BACKUP_DONE)
 		return check_nothing_follows(input, ret_problem);
-	error = need(input, STORE_BACKUP_BLOCK_BYTES);
+	error = input->unpacked_blocks != 0 ? QR_OK : unpack(input);
 	if (error == QR_OK)
 		error = store_backup_look(&input->parser, next_of(input), ret_item);
 	if (error == QR_OK) {
 		size_bytes = (size_t)ret_item->blocks * STORE_BACKUP_BLOCK_BYTES;
-		error = need(input, size_bytes);
+		error = input->unpacked_blocks != 0 ? QR_OK : need(input, size_bytes);
 	}
 	if (error == QR_OK)
 		error = store_backup_take(&input->parser, next_of(input), ret_item);
@@ -148,6 +172,11 @@ enum qr_error tool_input_next(struct tool_input *input, struct store_backup_item
 			    text_of(input, error), ret_problem);
 	}
 	*ret_bytes = next_of(input);
+	if (input->unpacked_blocks != 0) {
+		input->unpacked += size_bytes;
+		input->unpacked_blocks -= ret_item->blocks;
+		return QR_OK;
+	}
 	input->at_bytes += size_bytes;
 	input->passed_bytes += size_bytes;
 	return QR_OK;

@@ -3,6 +3,7 @@
 #define QR_STORE_TOOL_INPUT_H
 
 #include "storage/format/backup.h"
+#include "storage/format/frame.h"
 #include "storage/io/io.h"
 
 struct tool_input {
@@ -14,6 +15,8 @@ struct tool_input {
 	size_t end_bytes;      /* of what was read */
 	uint64_t passed_bytes; /* of the backup, in front of `at_bytes` */
 	struct store_backup_parser parser;
+	uint8_t *unpacked; /* the entries of a frame that have not been taken yet */
+	uint32_t unpacked_blocks;
 };
 
 /** @param path  "-": standard input. Errors: QR_IO, QR_NO_MEMORY, with the cause. */

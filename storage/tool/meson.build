@@ -15,6 +15,7 @@ quorate_log_sources = qr_partition_sources + qr_cut_sources + files(
   'replica.c',
   'restore.c',
   'restore_group.c',
+  'run.c',
   'snapshots.c',
   'source.c',
   'survivors.c',

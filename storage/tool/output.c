@@ -188,8 +188,13 @@ static void stop_thread(struct tool_output *output)
 
 void tool_output_write(struct tool_output *output, struct qr_span bytes)
 {
-	const uint8_t *data = bytes.data;
-	size_t left_bytes = bytes.size_bytes;
+	tool_output_write_as(output, bytes, bytes);
+}
+
+void tool_output_write_as(struct tool_output *output, struct qr_span bytes, struct qr_span stored)
+{
+	const uint8_t *data = stored.data;
+	size_t left_bytes = stored.size_bytes;
 
 	output->crc = qr_crc32c(output->crc, bytes.data, bytes.size_bytes);
 	output->size_bytes += bytes.size_bytes;

@@ -40,6 +40,8 @@ QR_MUST_USE enum qr_error tool_output_open(struct tool_output *ret_output, const
 /** Whether a write has failed: then nothing more is written, and tool_output_close tells it. */
 bool tool_output_has_failed(struct tool_output *output);
 void tool_output_write(struct tool_output *output, struct qr_span bytes);
+/** Write `stored`, and count `bytes` in its place. */
+void tool_output_write_as(struct tool_output *output, struct qr_span bytes, struct qr_span stored);
 /**
  * @param whole  everything was written: a file gets its name. Else it is removed.
  * Durability: a file is on stable media when this returns QR_OK.

@@ -27,6 +27,8 @@ struct tool_restored {
 	uint32_t segment_blocks;
 	struct tool_segment segment;
 	int unsynced; /* the segment before it, whose bytes are on their way; -1 */
+	int frames;   /* the segment's file of frames; -1: it is not open */
+	qr_block packed_end;
 	uint64_t chain;
 	enum store_format format; /* the highest of its entries and snapshots */
 	struct store_snapshot snapshots[STORE_SNAPSHOTS];

@@ -4,9 +4,9 @@
  * applied the last entry: the term is the highest one that the backup's node knew, and nobody has
  * this node's vote. It is for the nodes to be restored alike; docs/operations/backup.md says why.
  *
- * Segments are written whole, zeros included, so that later writes are overwrites
- * (storage/io/segment.c). Their way to the disk begins piece by piece; one is waited for when the
- * next one has been written, so that the disk always has something to do.
+ * Segments are sparse, and a log of format 4 is packed, so the directory takes no more space than
+ * the original. The log's last entry stays in its segment, as on a node. Writeback begins piece by
+ * piece, and a segment is synced when the next one has been written, so that the disk stays busy.
  *
  * For another cluster the headers of entries are written anew, and with them the chain: header and
  * digest of each, the bases of the snapshots, the settled prefix. Payloads and positions stay.
@@ -18,6 +18,7 @@
  */
 #include "storage/tool/decree.h"
 #include "storage/tool/restore.h"
+#include "storage/tool/run.h"
 
 #include "consensus/base/assert.h"
 #include "consensus/base/configuration.h"
@@ -29,10 +30,9 @@
 #include <unistd.h>
 
 #define PIECE_BLOCKS ((8u << 20) / QR_BLOCK_BYTES)
-#define ZEROS_BYTES ((size_t)256 << 10)
 #define SEGMENT_MODE 0640
 
-static const uint8_t zeros[ZEROS_BYTES];
+static struct tool_run run; /* of the one group that is not paused */
 
 static enum qr_error told(struct tool_restored *restored, const char *name, int number)
 {
@@ -64,12 +64,14 @@ void tool_restored_init(struct tool_restored *ret_restored, struct store_directo
 					       .cluster = cluster,
 					       .folder = -1,
 					       .segment = {.fd = -1},
-					       .unsynced = -1};
+					       .unsynced = -1,
+					       .frames = -1};
 }
 
 static void close_files(struct tool_restored *restored)
 {
-	int *const files[] = {&restored->segment.fd, &restored->unsynced, &restored->folder};
+	int *const files[] = {&restored->segment.fd, &restored->unsynced, &restored->frames,
+			      &restored->folder};
 
 	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
 		if (*files[i] >= 0)
@@ -102,21 +104,6 @@ static int append(struct tool_segment *segment, const uint8_t *data, size_t size
 	return failed;
 }
 
-/** Zeros up to a block of the segment. @return 0 or errno. */
-static int append_zeros(struct tool_segment *segment, uint32_t upto_blocks)
-{
-	int failed = 0;
-
-	QR_ASSERT(upto_blocks >= segment->at_blocks);
-	while (failed == 0 && segment->at_blocks < upto_blocks) {
-		size_t left_bytes = (size_t)(upto_blocks - segment->at_blocks) * QR_BLOCK_BYTES;
-
-		failed =
-			append(segment, zeros, left_bytes < ZEROS_BYTES ? left_bytes : ZEROS_BYTES);
-	}
-	return failed;
-}
-
 /** Nobody here reads it again. @return 0 or errno. */
 static int sync_and_close(int *fd)
 {
@@ -143,7 +130,7 @@ static enum qr_error finish_segment(struct tool_restored *restored)
 	if (segment->fd < 0)
 		return QR_OK;
 	store_segment_name(name, segment->number);
-	failed = append_zeros(segment, restored->segment_blocks);
+	failed = sync_and_close(&restored->frames);
 	if (failed == 0)
 		failed = sync_and_close(&restored->unsynced);
 	if (failed != 0)
@@ -159,7 +146,6 @@ static enum qr_error begin_segment(struct tool_restored *restored, uint64_t numb
 	struct tool_segment *segment = &restored->segment;
 	off_t size_bytes = (off_t)restored->segment_blocks * QR_BLOCK_BYTES;
 	char name[STORE_NAME_BYTES];
-	int failed;
 
 	store_segment_name(name, number);
 	*segment = (struct tool_segment){.is_begun = true, .number = number};
@@ -167,31 +153,55 @@ static enum qr_error begin_segment(struct tool_restored *restored, uint64_t numb
 			     SEGMENT_MODE);
 	if (segment->fd < 0)
 		return told(restored, name, errno);
-	/* In one piece, and a full disk is known before it is written full. */
-	failed = posix_fallocate(segment->fd, 0, size_bytes);
-	return failed == 0 || failed == EOPNOTSUPP || failed == EINVAL
-		       ? QR_OK
-		       : told(restored, name, failed);
+	return ftruncate(segment->fd, size_bytes) == 0 ? QR_OK : told(restored, name, errno);
 }
 
-/** Have the segment open, and written up to the block. */
+/** Open the block's segment, and continue at that block. */
 static enum qr_error reach(struct tool_restored *restored, qr_block block)
 {
 	struct tool_segment *segment = &restored->segment;
 	uint64_t number = block / restored->segment_blocks;
 	enum qr_error error = QR_OK;
-	char name[STORE_NAME_BYTES];
-	int failed;
 
 	if (segment->fd >= 0 && segment->number != number)
 		error = finish_segment(restored);
 	if (error == QR_OK && segment->fd < 0)
 		error = begin_segment(restored, number);
-	if (error != QR_OK)
-		return error;
-	failed = append_zeros(segment, (uint32_t)(block % restored->segment_blocks));
-	store_segment_name(name, number);
-	return failed == 0 ? QR_OK : told(restored, name, failed);
+	segment->at_blocks = (uint32_t)(block % restored->segment_blocks);
+	return error;
+}
+
+/** Returns 0 or errno. */
+static int open_frames(struct tool_restored *restored, int flags)
+{
+	char name[STORE_NAME_BYTES];
+
+	store_frames_name(name, restored->segment.number);
+	if (restored->frames < 0)
+		restored->frames =
+			openat(restored->folder, name, flags | O_RDWR | O_CLOEXEC, SEGMENT_MODE);
+	return restored->frames < 0 ? errno : 0;
+}
+
+/** Write the run to the open segment, or to that segment's frames. Returns 0 or errno. */
+static int write_run(struct tool_restored *restored, bool may_pack)
+{
+	const struct store_span span =
+		store_span_of(restored->group.geometry.stride_blocks, run.block);
+	const struct qr_span frame = may_pack ? tool_run_pack(&run) : (struct qr_span){0};
+	size_t size_bytes = run.size_bytes;
+
+	if (size_bytes == 0)
+		return 0;
+	run.size_bytes = 0;
+	restored->segment.at_blocks = (uint32_t)(run.block % restored->segment_blocks);
+	if (frame.size_bytes == 0)
+		return append(&restored->segment, run.entries, size_bytes);
+	restored->packed_end = span.end;
+	if (open_frames(restored, O_CREAT) != 0)
+		return errno;
+	return write_all(restored->frames, frame.data, frame.size_bytes,
+			 (off_t)(span.first % restored->segment_blocks) * QR_BLOCK_BYTES);
 }
 
 static enum qr_error resume(struct tool_restored *restored)
@@ -214,8 +224,12 @@ static enum qr_error resume(struct tool_restored *restored)
 
 enum qr_error tool_restored_pause(struct tool_restored *restored)
 {
-	int failed = sync_and_close(&restored->unsynced);
+	int failed = write_run(restored, false);
 
+	if (failed == 0)
+		failed = sync_and_close(&restored->unsynced);
+	if (failed == 0)
+		failed = sync_and_close(&restored->frames);
 	if (failed == 0)
 		failed = sync_and_close(&restored->segment.fd);
 	close_files(restored);
@@ -243,7 +257,9 @@ enum qr_error tool_restored_group(struct tool_restored *restored,
 	restored->segment_blocks = group->geometry.segment_blocks;
 	restored->chain = group->before.chain;
 	restored->snapshot_count = 0;
-	restored->format = STORE_FORMAT_FIRST;
+	restored->format = group->is_packed ? STORE_FORMAT_PACKED : STORE_FORMAT_FIRST;
+	restored->packed_end = 0;
+	run.size_bytes = 0;
 	error = store_directory_group(restored->directory, group->group, &none, &restored->problem);
 	return error == QR_OK ? resume(restored) : error;
 }
@@ -289,9 +305,11 @@ static void adopt_entry(struct tool_restored *restored, const struct store_entry
 enum qr_error tool_restored_entry(struct tool_restored *restored, const struct store_entry *entry,
 				  uint8_t *bytes)
 {
-	enum qr_error error = reach(restored, entry->block);
+	uint32_t stride_blocks = restored->group.geometry.stride_blocks;
+	int failed = tool_run_fits(&run, stride_blocks, entry) ? 0 : write_run(restored, true);
+	enum qr_error error =
+		failed == 0 ? reach(restored, entry->block) : told(restored, "segments", failed);
 	char name[STORE_NAME_BYTES];
-	int failed;
 
 	if (error != QR_OK)
 		return error;
@@ -304,12 +322,51 @@ enum qr_error tool_restored_entry(struct tool_restored *restored, const struct s
 		if (restored->snapshots[n].base.index == entry->index)
 			restored->snapshots[n].base.chain = restored->chain;
 	}
+	if (restored->group.is_packed && tool_run_add(&run, stride_blocks, entry, bytes))
+		return QR_OK;
 	failed = append(&restored->segment, bytes, (size_t)entry->blocks * QR_BLOCK_BYTES);
 	store_segment_name(name, restored->segment.number);
 	return failed == 0 ? QR_OK : told(restored, name, failed);
 }
 
 /* ---- the cut ---- */
+
+/**
+ * Delete the open segment's frames, from the last down to the first that does not lie wholly after
+ * the entry `last`. The entries of that one return to the segment. Returns 0 or errno.
+ */
+static int cut_frames(struct tool_restored *restored, qr_index last)
+{
+	qr_block block = restored->segment_blocks;
+	int failed = open_frames(restored, 0);
+	struct store_frame frame;
+	char name[STORE_NAME_BYTES];
+
+	if (failed != 0)
+		return failed == ENOENT ? 0 : failed;
+	while (block != 0) {
+		ssize_t got;
+
+		block = store_span_of(restored->group.geometry.stride_blocks, block - 1).first;
+		got = pread(restored->frames, run.entries, STORE_SPAN_BYTES,
+			    (off_t)block * QR_BLOCK_BYTES);
+		if (got < 0 ||
+		    (got > 0 && ftruncate(restored->frames, (off_t)block * QR_BLOCK_BYTES) != 0))
+			return errno;
+		if (got == 0 || store_frame_decode(run.entries, &frame) != QR_OK)
+			continue;
+		restored->packed_end = restored->segment.number * restored->segment_blocks + block;
+		if (frame.index > last)
+			continue;
+		if (store_frame_unpack(&frame, run.entries) != QR_OK)
+			return EIO;
+		return write_all(restored->segment.fd, run.entries,
+				 (size_t)frame.blocks * QR_BLOCK_BYTES,
+				 (off_t)(frame.block % restored->segment_blocks) * QR_BLOCK_BYTES);
+	}
+	store_frames_name(name, restored->segment.number);
+	return unlinkat(restored->folder, name, 0) == 0 ? 0 : errno;
+}
 
 /** Move `end` to the last entry up to `last` in the open segment. Returns 0 or errno. */
 static int seek(struct tool_restored *restored, qr_index last, struct store_backup_end *end)
@@ -322,7 +379,7 @@ static int seek(struct tool_restored *restored, qr_index last, struct store_back
 			  (off_t)block * QR_BLOCK_BYTES) != sizeof(header))
 			return EIO;
 		if (store_entry_decode(header, &entry) != QR_OK) {
-			entry.blocks = 1; /* the unused rest of a stride */
+			entry.blocks = 1; /* packed, or the unused rest of a stride */
 			continue;
 		}
 		if (entry.index > last)
@@ -364,8 +421,10 @@ enum qr_error tool_restored_cut(struct tool_restored *restored, qr_index last,
 	QR_ASSERT(last > restored->group.start.before && last < end->last.index);
 	while ((error = resume(restored)) == QR_OK) {
 		char name[STORE_NAME_BYTES];
-		int failed = seek(restored, last, end);
+		int failed = cut_frames(restored, last);
 
+		if (failed == 0)
+			failed = seek(restored, last, end);
 		if (failed == 0 && end->last.index == last)
 			break;
 		store_segment_name(name, segment->number--);
@@ -375,14 +434,18 @@ enum qr_error tool_restored_cut(struct tool_restored *restored, qr_index last,
 	}
 	if (error != QR_OK)
 		return error;
-	/* Finishing the segment writes zeros over the rest. */
 	segment->at_blocks =
 		(uint32_t)(end->last.block - segment->number * restored->segment_blocks);
 	segment->started_blocks = segment->at_blocks;
+	if (ftruncate(segment->fd, (off_t)segment->at_blocks * QR_BLOCK_BYTES) != 0 ||
+	    ftruncate(segment->fd, (off_t)restored->segment_blocks * QR_BLOCK_BYTES) != 0)
+		return told(restored, "segments", errno);
 	restored->chain = end->last.chain;
+	restored->packed_end = qr_earlier(
+		restored->packed_end,
+		store_span_of(restored->group.geometry.stride_blocks, end->last.block - 1).first);
 	error = drop_snapshots(restored, last);
-	close_files(restored);
-	return error;
+	return error == QR_OK ? tool_restored_pause(restored) : error;
 }
 
 /* ---- the end of a group ---- */
@@ -433,15 +496,12 @@ static enum qr_error write_slots(struct tool_restored *restored, const struct st
 		.settled = *last,
 		.start = restored->group.start,
 		.format = restored->format,
+		.packed_end = restored->packed_end,
 		/* Nobody has examined the restored entries (storage/engine/reuse.c). */
 		.reusable_from = last->block / restored->segment_blocks + 1,
 	};
 
 	slot.settled.chain = restored->chain;
-	/* The trim entry that has switched the log may lie after the backup's end. */
-	if ((slot.start.before != 0 && slot.start.segment == 0) ||
-	    (restored->group.before.index != 0 && restored->snapshots[0].segment == 0))
-		slot.format = qr_later(slot.format, STORE_FORMAT_PACKED);
 	if (slot.format >= STORE_FORMAT_PACKED)
 		slot.origin = restored->group.before;
 	for (uint32_t i = 0; i < STORE_SLOTS; i++)
@@ -463,6 +523,8 @@ enum qr_error tool_restored_end(struct tool_restored *restored, const struct sto
 	}
 	if (error == QR_OK && restored->decree != NULL)
 		error = tool_decree_write(restored->decree, restored, end->time_ns, &last);
+	if (error == QR_OK && (failed = write_run(restored, false)) != 0)
+		error = told(restored, "segments", failed);
 	if (error == QR_OK)
 		error = finish_segment(restored);
 	if (error == QR_OK && (failed = sync_and_close(&restored->unsynced)) != 0)

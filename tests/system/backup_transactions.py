@@ -2,6 +2,7 @@
 """A restore gives whole transactions, whatever else happens to the logs while they are backed up."""
 
 import contextlib
+import glob
 import multiprocessing
 import os
 import re
@@ -290,5 +291,28 @@ def full_disk():
     equal(start(nodes), [list(range(10))] * 2, "the bank")
 
 
+def inside_a_frame():
+  """The cut ends a packed log inside a frame, several segments before its end"""
+  with tap.small_cluster(logs=BANK, nodes=1) as nodes:
+    path, folder = f"{nodes.directory}/backup", f"{nodes.data(1)}/group-00000002"
+    nodes.start()
+    transfer(nodes, range(150))
+    nodes.stop()
+    shutil.copytree(folder, f"{path}.early")
+    nodes.start()
+    transfer(nodes, range(150, 1200))
+    wait_for(lambda: len(glob.glob(f"{nodes.data(1)}/group-00000001/*.pack")) > 1, 120, "the log is packed")
+    nodes.stop()
+    shutil.rmtree(folder)
+    os.rename(f"{path}.early", folder)
+    nodes.quorate_log("backup", "--majority-lost", nodes.data(1), "-o", path)
+    restore(nodes, path, "--cut", "whole")
+    equal(len(glob.glob(f"{nodes.data(1)}/group-00000001/*.pack")), 1, "the remaining files of frames")
+    equal(start(nodes), [list(range(150))] * 2, "the bank")
+    transfer(nodes, range(2000, 2200))
+    nodes.stop()
+    equal(start(nodes), [[*range(150), *range(2000, 2200)]] * 2, "the bank after further transfers")
+
+
 tap.keep_mounts_private()
-tap.run([one_node, several_nodes, slow_pipe, before_snapshots, beyond_a_trim, lost_majority, full_disk])
+tap.run([one_node, several_nodes, slow_pipe, before_snapshots, beyond_a_trim, lost_majority, full_disk, inside_a_frame])

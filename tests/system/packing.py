@@ -4,12 +4,14 @@
 import contextlib
 import glob
 import os
+import pathlib
 import shutil
 import subprocess
 
 import tap
 from cluster import mortal, wait_for
 from segments import BLOCK, pread, pwrite, wait_settled
+from space import taken_bytes
 from tap import check, equal
 from traffic import stop_and_compare
 
@@ -71,6 +73,23 @@ def restart(nodes):
   check(nodes.quorate("read", "demo").stdout == LINES, "the records differ")
 
 
+def packed_backup(nodes):
+  """the backup of a packed log and its restored copy are small, also for another cluster; damage to the backup is found"""
+  saved = nodes.data(1) + ".backup"
+  nodes.quorate_log("backup", nodes.data(1), "-o", saved)
+  check(os.path.getsize(saved) < 200 * RECORDS, f"the backup has {os.path.getsize(saved)} bytes")
+  for restored, options in ((saved + ".same", ()), (saved + ".other", ("--cluster", "other", "--members", "1"))):
+    nodes.quorate_log("restore", saved, restored, "--node", "1", *options)
+    nodes.quorate_log("verify", restored)
+    check(taken_bytes(restored) < 200 * RECORDS + 128 * BLOCK, f"the restored log takes {taken_bytes(restored)} bytes")
+  nodes.quorate_log("diff", nodes.data(1) + ".plain", saved + ".same")
+  sound = pathlib.Path(saved).read_bytes()
+  frame = sound.index(b"QRK1")
+  for at in range(frame + 20, frame + 5 * BLOCK, 1021):
+    pathlib.Path(saved).write_bytes(sound[:at] + bytes([sound[at] ^ 1]) + sound[at + 1:])
+    nodes.quorate_log("restore", "--check", saved, status=1)
+
+
 def damage(nodes):
   """verify finds a damaged frame; the node repairs it, and packs the same frame again"""
   path = path_of(nodes, 2, f"{1:016x}.pack")
@@ -95,4 +114,4 @@ def rebuild(nodes):
 
 
 if __name__ == "__main__":
-  tap.run([backup, restart, damage, rebuild], filled_cluster)
+  tap.run([backup, restart, packed_backup, damage, rebuild], filled_cluster)
