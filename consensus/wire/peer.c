@@ -304,7 +304,7 @@ void wire_put_clock(struct qr_writer *writer, const struct wire_clock *clock)
 	qr_write_u64(writer, clock->agreed_ns);
 	qr_write_u32(writer, clock->heard);
 	qr_write_u32(writer, 0);
-	if (clock->leap_ns != 0) {
+	if (clock->steady_ns != 0) {
 		qr_write_u64(writer, clock->leap_ns);
 		qr_write_u64(writer, clock->steady_ns);
 	}
@@ -337,7 +337,7 @@ enum qr_error wire_get_clock(const struct qr_reader *messages, struct wire_clock
 	wire_read_zeros(&reader, sizeof(uint32_t));
 	clock.leap_ns = has_leap ? qr_read_u64(&reader) : 0;
 	clock.steady_ns = has_leap ? qr_read_u64(&reader) : 0;
-	wire_require(&reader, clock.time_ns != 0 && has_leap == (clock.leap_ns != 0));
+	wire_require(&reader, clock.time_ns != 0 && has_leap == (clock.steady_ns != 0));
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 

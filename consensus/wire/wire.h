@@ -292,7 +292,7 @@ struct wire_clock {
 	uint64_t time_ns;   /* its wall clock, ns since 1970 */
 	uint64_t agreed_ns; /* what the nodes agreed on, as far as it knows; 0: nothing */
 	uint32_t heard;	    /* the receiver's newest incarnation that it has heard; 0: none */
-	/* As in qr_guarded_clock. Sent only with a leap, to nodes that support log format 4. */
+	/* As in qr_guarded_clock. Only nodes that support log format 4 take a steady_ns above 0. */
 	uint64_t leap_ns;
 	qr_ns steady_ns;
 };

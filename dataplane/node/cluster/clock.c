@@ -10,8 +10,8 @@
  *     the monotonic clock has measured.
  *
  * A crash forgets all readings. A starting node delays nothing else, but expires no record by age
- * until it has followed the agreed time for an hour. So a clock that is set soon after the machine
- * boots does no harm. It learns of earlier jumps from its peers.
+ * until it or a peer has followed the agreed time for an hour. So a clock that is set soon after
+ * the machines boot does no harm. A node also learns of earlier jumps from its peers.
  */
 #include "dataplane/node/cluster/clock.h"
 
@@ -147,13 +147,15 @@ static bool is_plausible(uint64_t time_ns)
 static bool send_clock(struct dp_core *core, const struct dp_peer *peer)
 {
 	bool takes_leap =
-		qr_nodes_has(dp_formats_supporting(core, STORE_FORMAT_PACKED), peer->config.node);
+		qr_nodes_has(dp_formats_supporting(core, STORE_FORMAT_PACKED), peer->config.node) &&
+		(core->clock.leap_ns != 0 || qr_nodes_has(core->formats.heard, peer->config.node));
 	const struct wire_clock clock = {
 		.time_ns = dp_core_wall_clock(core),
 		.agreed_ns = core->clock.known ? core->clock.middle_ns + core->now_ns : 0,
 		.heard = peer->incarnation,
-		.leap_ns = takes_leap ? core->clock.leap_ns : 0,
-		.steady_ns = core->now_ns - core->clock.stepped_ns,
+		.leap_ns = core->clock.leap_ns,
+		.steady_ns =
+			takes_leap && core->clock.known ? core->now_ns - core->clock.stepped_ns : 0,
 	};
 	struct qr_writer writer;
 	struct dp_tx *tx;
@@ -221,13 +223,17 @@ void dp_clock_pump(struct dp_core *core)
 		send_owed_clocks(core);
 }
 
-/** Take over a leap that the peer saw before this node started. */
+/** Take over what the peer saw before this node started: a steady time, and a leap before it. */
 static void learn_leap(struct dp_core *core, const struct wire_clock *told)
 {
 	struct dp_clock *clock = &core->clock;
 
-	if (told->leap_ns <= clock->leap_ns || is_near(told->leap_ns, clock->leap_ns) ||
-	    !is_near(told->agreed_ns, dp_clock_time(core)))
+	if (!is_near(told->agreed_ns, dp_clock_time(core)))
+		return;
+	if (clock->stepped_ns == clock->since_ns &&
+	    told->steady_ns > core->now_ns - clock->since_ns)
+		clock->since_ns = clock->stepped_ns = core->now_ns - told->steady_ns; /* may wrap */
+	if (told->leap_ns <= clock->leap_ns || is_near(told->leap_ns, clock->leap_ns))
 		return;
 	clock->leap_ns = told->leap_ns;
 	if (clock->stepped_ns == clock->since_ns ||

@@ -101,6 +101,28 @@ static void a_started_node_learns_of_a_leap_from_its_peers(void **state)
 	assert_int_equal(qr_age(&clock, stamp_ns), DAY + 2 * HOUR);
 }
 
+static qr_ns age_after_hearing(uint64_t agreed_ns)
+{
+	const struct wire_clock told = {
+		.time_ns = agreed_ns, .agreed_ns = agreed_ns, .steady_ns = 2 * HOUR};
+	uint8_t datagram[WIRE_DATAGRAM_MIN];
+	struct qr_writer writer = qr_writer_over(datagram, sizeof(datagram));
+	struct qr_guarded_clock clock;
+
+	wire_begin(&writer);
+	wire_put_clock(&writer, &told);
+	rig_send(rig, 1, &writer);
+	clock = dp_clock_guarded(rig->core, group());
+	return qr_age(&clock, rig_time(rig) - DAY);
+}
+
+static void a_peer_vouches_only_for_its_own_time(void **state)
+{
+	(void)state;
+	assert_true(age_after_hearing(rig_time(rig) - DAY) < MINUTE);
+	assert_true(age_after_hearing(rig_time(rig)) > DAY - MINUTE);
+}
+
 static void daemons_get_a_leap_only_after_an_hour(void **state)
 {
 	struct dp_clock_view view;
@@ -376,6 +398,7 @@ int main(void)
 		cmocka_unit_test(no_series_of_steps_overstates_an_age),
 		cmocka_unit_test_setup(a_started_node_learns_of_a_leap_from_its_peers, set_up),
 		cmocka_unit_test_setup(daemons_get_a_leap_only_after_an_hour, set_up),
+		cmocka_unit_test_setup(a_peer_vouches_only_for_its_own_time, set_up),
 		cmocka_unit_test_setup(a_step_evicts_no_group_and_no_transactor, set_up),
 		cmocka_unit_test_setup(a_cursor_from_the_future_expires_in_time, set_up),
 		cmocka_unit_test_setup(the_base_has_a_place_in_a_full_table, set_up),
