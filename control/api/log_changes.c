@@ -63,6 +63,29 @@ const struct ctl_resource ctl_api_log_change = {
 				"many replicas as partition 0 has voters"),
 		QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, SETTING){0}}};
 
+/* Older nodes refuse a log that keeps less than they delete at a time. False: in the answer. */
+static bool suits_old_nodes(const struct ctl_http_call *call, uint64_t retention_bytes)
+{
+	const struct dp_config *config = call->daemon->config;
+	uint64_t least_bytes =
+		((config->snapshot_bytes - 1) / config->segment_bytes + 1) * config->segment_bytes;
+	const struct ctl_picture *picture;
+	qr_nodes old;
+
+	if (retention_bytes == 0 || retention_bytes >= least_bytes)
+		return true;
+	picture = ctl_watch_take(call->daemon->watch);
+	old = picture->outdated;
+	ctl_watch_release(call->daemon->watch, picture);
+	if (old != 0) {
+		ctl_http_problem(
+			call->answer, 409, "old-node", "upgrade quorated there, or keep more",
+			"a retention below %s needs a release after 0.3.0 on node %s",
+			ctl_units_bytes((double)least_bytes).text, ctl_units_nodes(old).text);
+	}
+	return old == 0;
+}
+
 /*
  * Whether nodes take it, by the rule that they judge by themselves: what they refuse would stand in
  * the control log, and nowhere else. The state does not ask, since it has no configuration, and
@@ -93,7 +116,7 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 	(void)snprintf(section.name, sizeof(section.name), "%s", log);
 	if (dp_config_check_log(config, &section, &problem) == QR_OK &&
 	    dp_config_check_rules(&section, voters, &problem) == QR_OK)
-		return true;
+		return suits_old_nodes(call, settings->retention_bytes);
 	if (strstr(cause, "] ") != NULL) /* behind the section, which there is none of */
 		cause = strstr(cause, "] ") + 2;
 	ctl_api_refuse(call->answer, 400, "bad-argument", cause);

@@ -30,7 +30,8 @@
 
 struct ctl_watch {
 	qr_nodes old; /* nodes stay old while they do not answer; only take_picture uses this */
-	qr_nodes upgraded;		  /* likewise */
+	qr_nodes upgraded; /* likewise */
+	qr_nodes answered; /* the nodes that have ever reported their health; likewise */
 	uint32_t missed[QR_NODE_MAX + 1]; /* pictures in a row, by node; likewise */
 	struct ctl_cluster *configured;	  /* what the configuration says: each picture begins so */
 	pthread_mutex_t more_lock;	  /* over the two behind it, and while they are called */
@@ -77,10 +78,13 @@ static void note_answers(struct ctl_watch *watch, struct ctl_picture *picture)
 		uint32_t *missed = &watch->missed[member->endpoint.node];
 
 		if (member->has_health) {
+			watch->answered |= qr_nodes_of(member->endpoint.node);
 			watch->upgraded &= ~qr_nodes_of(member->endpoint.node);
 			if (member->health.has_upkeep_fields)
 				watch->upgraded |= qr_nodes_of(member->endpoint.node);
 		}
+		picture->outdated |=
+			qr_nodes_of(member->endpoint.node) & watch->answered & ~watch->upgraded;
 		if (ctl_cluster_present(member) != 0) {
 			*missed = 0;
 		} else if (!member->cores[0].refused && *missed < DOUBTFUL_MAX) {

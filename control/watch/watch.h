@@ -20,6 +20,7 @@ struct ctl_picture {
 	struct ctl_member_views members; /* of all groups */
 	bool is_doubtful; /* a node has only just fallen silent, and may be slow rather than gone */
 	qr_nodes upgraded;   /* the nodes that ran a release after 0.3.0 when they last answered */
+	qr_nodes outdated;   /* those that ran an older one */
 	uint32_t references; /* the watch's */
 };
 
