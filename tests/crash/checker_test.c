@@ -734,6 +734,7 @@ static void an_invented_record_is_found(void **state)
 	entry.record_count = 0;
 	entry.kind = QR_ENTRY_NOOP;
 	entry.time_ns++;
+	entry.payload_hash = store_entry_hash(&entry, bytes + STORE_ENTRY_HEADER_BYTES);
 	memset(bytes, 0, (size_t)version->entry.blocks * QR_BLOCK_BYTES);
 	store_entry_encode(bytes, &entry);
 	settle_nothing();
