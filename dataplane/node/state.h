@@ -402,6 +402,7 @@ struct dp_core {
 	struct dp_install install;
 	struct dp_scrub scrub;
 	struct dp_pack pack;
+	qr_ns expiry_ns; /* the latest turn that a group has booked to search for expired records */
 	struct dp_digests digests;
 
 	struct store_snapshot_buffer snapshot_buffer; /* the groups use it one at a time */

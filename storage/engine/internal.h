@@ -201,6 +201,7 @@ struct store_segments {
 	bool preparing;
 	bool recycling; /* the first one's file becomes the one that is being prepared */
 	bool written;	/* what is being prepared needs no zeros afterwards */
+	bool borrows;	/* it may come from the node's reserve, so the disk stays full */
 	bool is_whole;	/* its whole file gets space */
 	bool dropping;
 	bool ample; /* it has been quiet: what is ready may be too much */
@@ -307,6 +308,7 @@ struct store_packing {
 	qr_block gathered_end;	      /* and the entry begins before this block */
 	qr_block redo_first;	      /* these spans have had repairs since they were packed */
 	qr_block redo_end;
+	bool has_begun; /* a span, since the log was opened */
 };
 
 /** True if the block is more likely to be in a frame than in its segment. */

@@ -61,15 +61,24 @@ struct store_op {
 	bool keeps;	     /* PREPARE: the file of `recycled` keeps its old content */
 	bool is_vote;	     /* WRITE_SLOT: the first copy of a new hard state, such as a vote */
 	bool is_routine;     /* WRITE_SLOT: nothing waits for it, so it may take a moment longer */
-	bool is_frame;	/* READ, WRITE, FREE, DROP: of the file of frames, which WRITE creates */
-	bool is_packed; /* FREE: a frame has these blocks. WRITE: they may be a hole */
-	uint64_t tag;	/* comes back */
-	qr_ns asked_ns; /* the loop's, which measures the device; comes back */
+	bool is_frame;	     /* of the segment's file of frames, which WRITE creates */
+	bool is_packed;	     /* FREE: a frame has these blocks. WRITE: they may be a hole */
+	bool grows;	     /* PREPARE, FILL: fails unless the node's reserve is complete */
+	bool borrows;	     /* PREPARE, FILL: may use that reserve */
+	uint64_t tag;	     /* comes back */
+	qr_ns asked_ns;	     /* the loop's, which measures the device; comes back */
 };
+
+/** True if the operation may use the node's reserve on a full disk (storage/io/reserve.c). */
+static inline bool store_op_may_borrow(const struct store_op *op)
+{
+	return op->borrows || op->is_frame || op->is_packed || op->kind == STORE_OP_FREE ||
+	       op->kind == STORE_OP_WRITE_SNAPSHOT;
+}
 
 /**
  * Errors: QR_IO, QR_NO_SPACE; a read of a file or range that does not exist is QR_NOT_FOUND.
- * A short write is QR_IO. FREE may be QR_UNSUPPORTED. Nothing is retried below.
+ * A short write is QR_IO. FREE may be QR_UNSUPPORTED. Only QR_NO_SPACE is ever retried below.
  */
 struct store_completion {
 	enum store_op_kind kind;

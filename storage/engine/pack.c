@@ -4,7 +4,8 @@
  * copy or a whole frame. Invariants:
  *
  * - A frame holds all entries that lie wholly within its span, so rewriting it changes no byte.
- * - A frame is written only if all its entries were read from the segment.
+ * - A frame is written only if all its entries were read from the segment. Otherwise the existing
+ *   frame is synced and checked, which finishes a punch that a crash has interrupted.
  * - The slots name format 4 before a frame exists. Older releases would take holes for damage.
  * - The last settled block stays in its segment, so the end of the written space (io/written.c)
  *   never moves back.
@@ -17,8 +18,6 @@
 #include "consensus/base/assert.h"
 #include "consensus/base/search.h"
 #include "storage/engine/internal.h"
-
-#define GAIN_ONE_IN 5u /* packing must save a fifth of the blocks */
 
 void store_packer_init(struct store_packer *packer, struct qr_arena *arena, uint32_t stride_blocks)
 {
@@ -56,7 +55,7 @@ static bool is_padded(const struct store_log *log, uint32_t interval)
 	/* Released snapshots count whole blocks, and the gap before a stride is no padding. */
 	if (padding_bytes == 0 || padding_bytes > most_bytes)
 		padding_bytes = most_bytes / 2;
-	return padding_bytes * GAIN_ONE_IN >= space_bytes;
+	return padding_bytes * STORE_GAIN_ONE_IN >= space_bytes;
 }
 
 bool store_pack_is_likely(const struct store_log *log, qr_block block)
@@ -99,6 +98,11 @@ bool store_pack_is_due(struct store_log *log)
 	       (log->condition == QR_OK || log->condition == QR_NO_SPACE) && find_span(log, &span);
 }
 
+void store_pack_allow(struct store_log *log)
+{
+	store_slots_raise_format(log, STORE_FORMAT_PACKED);
+}
+
 void store_pack_again(struct store_log *log, qr_block block)
 {
 	const struct store_span span = store_span_of(log->stride_blocks, block);
@@ -136,10 +140,15 @@ bool store_pack_begin(struct store_packer *packer, struct store_log *log, qr_blo
 
 	QR_ASSERT(packer->phase == STORE_PACK_IDLE);
 	QR_ASSERT(log->slots.current.format >= STORE_FORMAT_PACKED);
+	/* A power cut can undo the last punch, which no later frame has made durable. */
+	if (!log->packing.has_begun && log->slots.current.packed_end != 0)
+		store_pack_again(log, log->slots.current.packed_end - 1);
+	log->packing.has_begun = true;
 	if (packer->cannot_punch || !find_span(log, span) || span->end >= goal)
 		return false;
 	log->packing.packer = packer;
 	packer->phase = STORE_PACK_GATHER;
+	packer->has_frame = false;
 	packer->next = start_of(log, *span);
 	store_frame_begin(&packer->builder, packer->memory, (uint32_t)(span->end - span->first));
 	return true;
@@ -193,17 +202,14 @@ void store_pack_add(struct store_log *log, const struct store_reader *reader, co
 			(struct store_missing){.before = log->packing.gathered, .linked = true};
 	}
 	if (entry.block >= packer->span.first && entry.block + entry.blocks <= packer->span.end) {
-		if (store_reader_has_unpacked(reader, entry.block)) {
-			pass_span(log);
-			return;
-		}
+		packer->has_frame |= store_reader_has_unpacked(reader, entry.block);
 		store_frame_add(&packer->builder, &entry, bytes);
 	}
 	if (entry.block + entry.blocks < packer->span.end)
 		return;
 	blocks = store_frame_seal(&packer->builder);
 	packer->phase = STORE_PACK_WRITE;
-	if (blocks == 0 || (frame->blocks - blocks) * GAIN_ONE_IN < frame->blocks)
+	if (blocks == 0 || (frame->blocks - blocks) * STORE_GAIN_ONE_IN < frame->blocks)
 		pass_span(log);
 }
 
@@ -232,6 +238,8 @@ unsigned store_pack_poll(struct store_log *log, struct store_op *ret_op)
 					    .is_frame = true,
 					    .data = packer->memory,
 					    .blocks = qr_blocks_for(frame->size_bytes)};
+		if (packer->has_frame)
+			*ret_op = (struct store_op){.kind = STORE_OP_SYNC, .is_frame = true};
 		store_op_locate(log, ret_op, packer->span.first);
 		if (log->frames.end <= ret_op->segment)
 			log->frames.end = ret_op->segment + 1;
@@ -272,7 +280,8 @@ void store_pack_complete(struct store_log *log, enum qr_error result)
 		packer->check = store_unpack_begin(frame->block, memory, memory);
 		packer->phase = STORE_PACK_CHECK;
 	} else {
-		packer->freed_blocks += frame->blocks - qr_blocks_for(frame->size_bytes);
+		if (!packer->has_frame)
+			packer->freed_blocks += frame->blocks - qr_blocks_for(frame->size_bytes);
 		pass_span(log);
 	}
 }

@@ -21,6 +21,7 @@ struct store_packer {
 	uint8_t *memory; /* for one span */
 	enum store_pack_phase phase;
 	bool inflight;
+	bool has_frame; /* an entry came from the span's frame, so only the punch is left to do */
 	bool cannot_punch; /* the file system has refused, so frames would only cost space */
 	struct store_span span;
 	struct store_missing next; /* the entry that the caller adds next */
@@ -33,6 +34,8 @@ void store_packer_init(struct store_packer *packer, struct qr_arena *arena, uint
 
 /** True if a settled span seems worth packing, whatever the log's format. Reads nothing. */
 bool store_pack_is_due(struct store_log *log);
+/** Raise the slots to format 4 before the log's own switch has arrived. */
+void store_pack_allow(struct store_log *log);
 /** Begin the next span that is due, if it ends before the block `goal`. The log needs format 4. */
 bool store_pack_begin(struct store_packer *packer, struct store_log *log, qr_block goal);
 /** Add the entry `packer->next`, which `reader` has just returned. */

@@ -16,7 +16,8 @@
  * never gets the last part, however late "no space" is noticed: without room for the entry that
  * gives up the beginning of the log, what is full stays full. For the same reason a log that has a
  * beginning to give up keeps more ready, takes room for whole segments, and makes new ones of those
- * that it needs no longer. A log that `shrinks` does so only while it is busy.
+ * that it needs no longer. A log that `shrinks` does so only while it is busy, and otherwise
+ * relies on the node's reserve.
  *
  * A log that grows slowly also frees the blocks before an origin inside its first segment. A busy
  * log leaves them, because it will soon reuse the whole file.
@@ -29,6 +30,7 @@
 #define QUIET_TICKS 10u
 #define SURPLUS_TIMES 2u
 #define URGENT_PART 4u /* at most a quarter of the ready blocks is kept for urgent entries */
+#define BORROWED_BLOCKS 8u
 #define SPARE_ONE_IN 8u
 #define BUSY_TICKS 30u /* a log counts as busy for so long after it was last not calm */
 
@@ -357,6 +359,17 @@ void store_segments_dropped(struct store_log *log, uint32_t which, enum qr_error
 
 /* ---- making ready ---- */
 
+/** What a log on a full disk must borrow for its next trim entry. That is too little for records. */
+static uint32_t count_borrowed(const struct store_log *log)
+{
+	uint32_t blocks = (uint32_t)qr_earlier(store_segments_reserve(log) / 4, BORROWED_BLOCKS);
+
+	return log->segments.full && log->parameters.shrinks &&
+			       log->segments.ready < next_block(log) + blocks
+		       ? blocks
+		       : 0;
+}
+
 /** The next step towards the goal: of a segment that is there, or of a new one. */
 static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_op *ret_op)
 {
@@ -380,6 +393,9 @@ static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_o
 		step = STEP_BLOCKS;
 	if (segments->step_max != 0)
 		step = segments->step_max;
+	segments->borrows = unneeded == 0 && count_borrowed(log) != 0;
+	if (segments->borrows)
+		step = count_borrowed(log);
 	if (blocks > step)
 		blocks = step;
 	if (blocks > rest)
@@ -400,6 +416,9 @@ static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_o
 		.whole = is_large(log) && !(segments->full && log->parameters.shrinks),
 		.zeros = !keeps && !log->zeros.is_journaled && store_zeros_at_once(log),
 		.keeps = keeps,
+		.grows = log->parameters.shrinks && !segments->borrows && !segments->recycling &&
+			 (is_new || segments->ready + blocks > segments->found),
+		.borrows = segments->borrows,
 		.tag = store_tag(STORE_PART_SEGMENTS, is_new)};
 	store_op_locate(log, ret_op, segments->ready);
 	segments->written = ret_op->zeros || keeps;
@@ -474,9 +493,9 @@ void store_segments_complete(struct store_log *log, bool is_new,
 		segments->end += is_new;
 		if (segments->is_whole && log->parameters.shrinks)
 			segments->found = store_segment_block(log, segments->end);
-		segments->full = false;
+		segments->full = segments->borrows;
 		log->counters.segments += is_new;
-		if (log->condition == QR_NO_SPACE)
+		if (log->condition == QR_NO_SPACE && !segments->full)
 			log->condition = QR_OK;
 	} else if (result == QR_NO_SPACE && !is_new && segments->ready < segments->found &&
 		   segments->step > 1) {

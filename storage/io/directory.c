@@ -498,6 +498,7 @@ enum qr_error store_directory_open(const char *path, uint64_t cluster, qr_node n
 	error = open_all(&directory, path, &identity, direct, ret_problem);
 	if (error == QR_OK) {
 		io_find_lost(&directory);
+		directory.reserve = io_reserve_create(directory.fd);
 		*ret_directory = directory;
 	} else {
 		store_directory_close(&directory);
@@ -556,6 +557,7 @@ enum qr_error store_directory_inspect(const char *path, bool running,
 void store_directory_close(struct store_directory *directory)
 {
 	io_replay_free(directory);
+	io_reserve_destroy(directory->reserve);
 	if (directory->lock_fd > 0)
 		(void)close(directory->lock_fd);
 	if (directory->fd > 0)

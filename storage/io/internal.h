@@ -17,6 +17,7 @@
  *   files.c      the bounded cache of open files
  *   segment.c    a new segment, step by step, more of it, and the end of one
  *   written.c    how far the segments of a group are written
+ *   reserve.c    space that lets a full disk free more
  *   device.c     what the device can do
  */
 #ifndef QR_STORE_IO_INTERNAL_H
@@ -118,6 +119,7 @@ enum io_user {
 	IO_USER_FOLDER,
 	IO_USER_PREPARE,
 	IO_USER_JOURNAL,
+	IO_USER_RESERVE,
 };
 
 static inline uint64_t io_user_data(enum io_user user, uint32_t number)
@@ -132,6 +134,8 @@ struct io_request {
 	bool syncs_folder;	  /* its last step, after it has removed or created a name */
 	bool written;		  /* PREPARE, FILL: the space is written, asked for or not */
 	bool journaled;
+	bool has_borrowed; /* it has released the reserve */
+	uint32_t releases; /* of the reserve, when this request began to refill it */
 	enum qr_error result;
 	uint32_t group; /* position in `groups` */
 	uint32_t file;	/* the file slot that it keeps in place; IO_NONE */
@@ -237,6 +241,7 @@ struct store_io {
 	struct qr_arena journal_arena;
 	int journal_fd;
 	qr_ns lag_due_ns; /* 0: lag.c holds no lock */
+	struct store_reserve *reserve;
 };
 
 void io_list_push(struct store_io *io, struct io_list *list, uint32_t request);
@@ -287,6 +292,16 @@ bool io_fill_only_allocates(const struct store_io *io, const struct store_op *op
 void io_prepare_begin(struct store_io *io, uint32_t request);
 /** A step, or a piece of `expected` bytes of one, is done. */
 void io_prepare_advance(struct store_io *io, uint32_t expected, int result);
+
+/** Returns NULL if the node must do without a reserve. */
+struct store_reserve *io_reserve_create(int folder);
+void io_reserve_destroy(struct store_reserve *reserve);
+/** Call before a request is issued. True if the request waits for the reserve, or has failed. */
+bool io_reserve_refill(struct store_io *io, uint32_t number);
+/** Call when a request ends. True if the request waits for the reserve, to try again. */
+bool io_reserve_release(struct store_io *io, uint32_t number, enum qr_error result);
+/** Either wait has ended. True if the request is to be issued. */
+bool io_reserve_changed(struct store_io *io, uint32_t number, int result);
 
 /* liburing 2.3 takes the two numbers as off_t, and later versions as unsigned. */
 static inline void io_prep_fallocate(struct io_uring_sqe *sqe, int fd, int mode,

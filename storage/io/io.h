@@ -46,6 +46,7 @@ struct store_replay;
 struct store_directory {
 	int fd;
 	int lock_fd;
+	struct store_reserve *reserve; /* for a full disk; may be NULL */
 	struct store_identity identity;
 	bool has_damaged_journal;  /* some groups have lost records: store_replay_loss */
 	bool has_repaired_journal; /* a journal is damaged, but nothing is lost */

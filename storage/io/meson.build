@@ -15,6 +15,7 @@ qr_store_io_sources = files(
   'nodes.c',
   'policy.c',
   'replay.c',
+  'reserve.c',
   'ring.c',
   'roster.c',
   'segment.c',

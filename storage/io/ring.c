@@ -13,7 +13,7 @@
  *
  * Durability is the kernel's answer and nothing else: a write counts when its completion says that
  * all of its bytes were written with RWF_DSYNC. Short, failed or cancelled ones are errors, and
- * nothing is tried again.
+ * only a lack of space may lead to a second attempt (reserve.c).
  */
 #include "storage/io/internal.h"
 
@@ -169,6 +169,8 @@ void io_request_finish(struct store_io *io, uint32_t number, enum qr_error resul
 	if (request->file != IO_NONE)
 		io_files_release(io, request->file);
 	request->file = IO_NONE;
+	if (io_reserve_release(io, number, result))
+		return;
 	if (number >= io->depth) {
 		io->inflight--;
 		store_journal_written_back(io->journal, number - io->depth, result,
@@ -183,6 +185,8 @@ static void issue(struct store_io *io, uint32_t number)
 {
 	enum store_op_kind kind = io->requests[number].op.kind;
 
+	if (io_reserve_refill(io, number))
+		return;
 	if (kind == STORE_OP_PREPARE) {
 		io_prepare_begin(io, number);
 	} else if (kind == STORE_OP_DROP) {
@@ -286,7 +290,7 @@ static enum qr_error result_of(const struct io_request *request, int result)
 	if (is_sync(op->kind) || request->syncs_folder || op->kind == STORE_OP_FREE ||
 	    op->kind == STORE_OP_FILL || (uint32_t)result == op->size_bytes)
 		return QR_OK;
-	if (is_write(op->kind) && (op->is_frame || op->is_packed))
+	if (is_write(op->kind) && store_op_may_borrow(op))
 		return QR_NO_SPACE;			  /* only a part of the hole got space */
 	return is_write(op->kind) ? QR_IO : QR_NOT_FOUND; /* short: the file ends too soon */
 }
@@ -331,6 +335,10 @@ static void handle(struct store_io *io, uint64_t user_data, int result)
 		break;
 	case IO_USER_PREPARE:
 		io_prepare_advance(io, number, result);
+		break;
+	case IO_USER_RESERVE:
+		if (io_reserve_changed(io, number, result))
+			issue(io, number);
 		break;
 	case IO_USER_JOURNAL:
 		io->inflight--;
@@ -619,6 +627,7 @@ enum qr_error store_io_create(const struct store_io_parameters *parameters,
 	io->group_count = parameters->places;
 	io->buffer_count = parameters->buffer_count;
 	io->file_count = file_count_for(parameters);
+	io->reserve = parameters->directory->reserve;
 	io->features.direct = parameters->directory->direct;
 	if (!allocate(io))
 		goto no_memory;

@@ -268,7 +268,7 @@ bool io_sync_name(struct store_io *io, uint32_t number, int result)
 	struct io_request *request = &io->requests[number];
 	const struct store_op *op = &request->op;
 
-	if (io_may_create(op)) {
+	if (io_may_create(op) || (op->is_frame && op->kind == STORE_OP_SYNC)) {
 		struct io_file *file = &io->files[request->file];
 
 		file->is_named = file->is_named || (request->syncs_folder && result == 0);

@@ -614,6 +614,28 @@ static enum qr_error carry_out(struct sim_world *world, qr_node node,
 	}
 }
 
+/** The rules of storage/io/reserve.c. */
+static enum qr_error carry_out_with_reserve(struct sim_world *world, qr_node node,
+					    const struct sim_disk_op *flying)
+{
+	struct sim_disk *disk = &world->nodes[node].disk;
+	uint32_t blocks = world->plan->reserve_blocks;
+	enum qr_error result;
+
+	if (disk->has_released && flying->op.grows) {
+		if (!sim_disk_take_room(world, disk, blocks))
+			return QR_NO_SPACE;
+		disk->has_released = false;
+	}
+	result = carry_out(world, node, flying);
+	if (result != QR_NO_SPACE || blocks == 0 || disk->has_released ||
+	    !store_op_may_borrow(&flying->op))
+		return result;
+	disk->has_released = true;
+	disk->freed_blocks += blocks;
+	return carry_out(world, node, flying);
+}
+
 static void take_out(struct sim_disk *disk, const struct sim_disk_op *op)
 {
 	for (uint32_t f = 0; f < disk->flying_count; f++) {
@@ -661,7 +683,7 @@ void sim_disk_complete(struct sim_world *world, qr_node node, struct sim_disk_op
 
 	take_out(disk, op);
 	if (op->result == QR_OK)
-		op->result = carry_out(world, node, op);
+		op->result = carry_out_with_reserve(world, node, op);
 	if (op->result == QR_IO || op->result == QR_NO_SPACE)
 		sim_point(world, sim_effect_of_op(op->op.kind), SIM_FAILS_ERROR);
 	disk->lied = disk->lied || op->result == QR_IO;

@@ -55,6 +55,7 @@ struct sim_disk {
 	uint32_t slow_times;
 	qr_ns full_until_ns; /* for others than who has given something back: */
 	uint32_t freed_blocks;
+	bool has_released; /* its reserve, which then counts as freed */
 	qr_ns read_error_until_ns;
 	qr_ns sync_error_until_ns;
 	qr_ns read_flip_until_ns;

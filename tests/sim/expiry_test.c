@@ -151,6 +151,7 @@ static void the_limit_counts_bytes_without_padding(void **state)
 	struct story *story = create(5);
 	const struct sim_log *log = log_of(story);
 	uint64_t kept_bytes = 0;
+	uint64_t oldest_bytes = 0; /* that entry stays whole */
 
 	(void)state;
 	story->plan.retention_ns = 0;
@@ -158,11 +159,13 @@ static void the_limit_counts_bytes_without_padding(void **state)
 	story_start(story);
 	append(story, 500);
 	story_run(story, 5 * RECLAIM_NS);
-	for (qr_index i = 0; i < log->count; i++)
-		kept_bytes += log->entries[i].first_offset >= log->deleted_before
-				      ? log->entries[i].bytes
-				      : 0;
-	assert_in_range(kept_bytes, 8 * QR_BLOCK_BYTES, 10 * QR_BLOCK_BYTES);
+	for (qr_index i = log->count;
+	     i-- > 0 && log->entries[i].first_offset >= log->deleted_before;) {
+		oldest_bytes = log->entries[i].bytes;
+		kept_bytes += oldest_bytes;
+	}
+	assert_in_range(kept_bytes, 8 * QR_BLOCK_BYTES,
+			oldest_bytes + (uint64_t)10 * QR_BLOCK_BYTES);
 	story_end(story);
 }
 
@@ -243,6 +246,64 @@ static void full_disks_recover_when_the_records_expire(void **state)
 	}
 }
 
+/* The log has no snapshot yet, and elections use up its own ready blocks. */
+static void a_quiet_log_on_full_disks_expires_from_the_reserve(void **state)
+{
+	struct story *story = create(8);
+
+	(void)state;
+	story->plan.reserve_blocks = 64;
+	story->plan.retention_ns = 2 * KEPT_NS;
+	story_start(story);
+	story_run_acked(story, 40);
+	story_fill_disks(story, 1u << 1 | 1u << 2 | 1u << 3);
+	STORY_AWAIT(story, store_log_condition(story_group(story, 1)->log) == QR_NO_SPACE);
+	story->world.quiet = true;
+	for (unsigned round = 0; round < READY_BLOCKS; round++) {
+		restart(story, story_leader(story));
+		story_run(story, 3 * STORY_SECOND);
+	}
+	STORY_AWAIT_IN(story, 100 * STORY_MS, 10 * KEPT_NS,
+		       store_log_origin(story_group(story, 1)->log).offset >= 40);
+	story_fill_disks(story, 0);
+	story_end(story);
+}
+
+static void a_long_retention_is_punctual_after_a_rolling_restart(void **state)
+{
+	struct story *story = create(9);
+
+	(void)state;
+	story->plan.retention_ns = 600 * STORY_SECOND;
+	story->plan.scrub_bytes_per_second = 0;
+	story_start(story);
+	append(story, 300);
+	story_run(story, 550 * STORY_SECOND);
+	for (qr_node node = 1; node <= 3; node++) {
+		restart(story, node);
+		story_run(story, 5 * STORY_SECOND);
+	}
+	expect_punctual_cutoffs(story);
+	story_end(story);
+}
+
+static void most_of_a_burst_returns_its_space(void **state)
+{
+	struct story *story = create(6);
+
+	(void)state;
+	story->plan.retention_ns = 0;
+	story->plan.retention_blocks = 64;
+	story->plan.appends_per_second = 500;
+	story->plan.record_bytes = 16000;
+	story_start(story);
+	STORY_AWAIT(story,
+		    story_all_run(story) && store_log_tail(story_group(story, 1)->log) > 1500);
+	story->world.quiet = true;
+	STORY_AWAIT(story, store_log_origin(story_group(story, 1)->log).block > 1000);
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -253,6 +314,9 @@ int main(void)
 		cmocka_unit_test(a_follower_is_filled_from_inside_a_segment),
 		cmocka_unit_test(a_damaged_snapshot_does_not_move_the_origin_back),
 		cmocka_unit_test(full_disks_recover_when_the_records_expire),
+		cmocka_unit_test(a_quiet_log_on_full_disks_expires_from_the_reserve),
+		cmocka_unit_test(a_long_retention_is_punctual_after_a_rolling_restart),
+		cmocka_unit_test(most_of_a_burst_returns_its_space),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -160,6 +160,8 @@ enum qr_error sim_frames_carry_out(struct sim_world *world, qr_node node, const 
 		}
 		return QR_NOT_FOUND;
 	}
+	if (op->kind == STORE_OP_SYNC)
+		return QR_OK;
 	if (op->kind == STORE_OP_READ)
 		return read_frame(world, disk, op);
 	if (op->kind == STORE_OP_FREE && qr_nodes_has(world->plan->cannot_punch, node))

@@ -142,6 +142,89 @@ static void a_sole_copy_survives_crashes_and_lost_frames(void **state)
 	}
 }
 
+static uint32_t count_stored_twice(const struct story *story)
+{
+	const struct sim_media *media = &story->world.nodes[1].disk.media;
+	uint32_t count = 0;
+
+	for (uint32_t s = 0; s < media->groups[1].segment_count; s++) {
+		const struct sim_packed *packed = media->groups[1].segments[s].packed;
+
+		for (uint32_t b = 0; packed != NULL && b < media->segment_blocks; b++)
+			count += packed[b].frame != 0 && !packed[b].is_hole;
+	}
+	return count;
+}
+
+static void an_interrupted_punch_is_finished(void **state)
+{
+	struct story *story = create(1, 1);
+
+	(void)state;
+	story_begin(story);
+	for (uint32_t round = 0; round < 20; round++) {
+		story_run(story, 2 * STORY_SECOND);
+		STORY_AWAIT_IN(story, STORY_MS / 20, 60 * STORY_SECOND,
+			       is_at(story, STORE_PACK_PUNCH));
+		restart(story, 1);
+	}
+	story_run_acked(story, 50);
+	story->world.quiet = true;
+	STORY_AWAIT(story, count_stored_twice(story) == 0);
+	story_end(story);
+}
+
+static void a_full_disk_is_packed_from_the_reserve(void **state)
+{
+	struct story *story = create(1, 1);
+
+	(void)state;
+	story->plan.pack_delay_ns = 5 * STORY_SECOND;
+	story->plan.reclaim_ns = 60 * STORY_SECOND;
+	story->plan.reserve_blocks = 16;
+	story_begin(story);
+	story_run_acked(story, 200);
+	story_fill_disks(story, qr_nodes_of(1));
+	STORY_AWAIT(story, store_log_condition(story_group(story, 1)->log) == QR_NO_SPACE);
+	assert_int_equal(story->world.count.frames.packed, 0);
+	story_run(story, STORY_SECOND);
+	story_run_acked(story, 100);
+	story_fill_disks(story, 0);
+	story_end(story);
+}
+
+/** The log was written without packing, so its switch to format 4 lies at its end. */
+static void a_new_replica_never_holds_the_whole_log_unpacked(void **state)
+{
+	struct story *story = create(1, 3);
+	qr_block end;
+	qr_node away;
+	uint32_t cut;
+
+	(void)state;
+	story->plan.pack_delay_ns = 0;
+	story->plan.disk_min_ns = story->plan.disk_max_ns = 20 * STORY_MS;
+	story_begin(story);
+	away = story_next(story, story_leader(story), 1);
+	cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = away},
+			  STORY_FOR_EVER);
+	story_run(story, 100 * STORY_SECOND);
+	story->world.quiet = true;
+	for (qr_node node = 1; node <= 3; node++)
+		story->world.nodes[node].core->config.pack_delay_ns = 100 * STORY_MS;
+	story_run(story, 5 * STORY_SECOND);
+	end = store_log_tail(story_group(story, story_leader(story))->log);
+	story_heal(story, cut);
+	for (unsigned step = 0; store_log_tail(story_group(story, away)->log) < end; step++) {
+		assert_true(step < 1000);
+		story_run(story, 200 * STORY_MS);
+		assert_in_range(store_log_tail(story_group(story, away)->log) -
+					count_holes(story, away),
+				0, end / 3);
+	}
+	story_end(story);
+}
+
 /** The other groups keep the journal's tail before the records of the packed one. */
 static void no_replay_reaches_a_hole(void **state)
 {
@@ -205,6 +288,9 @@ int main(void)
 		cmocka_unit_test(a_damaged_frame_is_repaired_and_packed_again),
 		cmocka_unit_test(a_repair_waits_for_space),
 		cmocka_unit_test(a_sole_copy_survives_crashes_and_lost_frames),
+		cmocka_unit_test(an_interrupted_punch_is_finished),
+		cmocka_unit_test(a_full_disk_is_packed_from_the_reserve),
+		cmocka_unit_test(a_new_replica_never_holds_the_whole_log_unpacked),
 		cmocka_unit_test(retention_overtakes_the_packer),
 		cmocka_unit_test(a_file_system_without_holes_gets_one_frame),
 	};

@@ -279,6 +279,7 @@ static void choose_retention(struct sim_plan *plan, struct qr_prng *prng)
 
 	plan->retention_hold_ns = spread(prng, 10, 10000) * MS;
 	plan->reclaim_ns = plan->seed % 5 * (plan->seed % 5) * 400 * MS;
+	plan->reserve_blocks = (uint32_t)(plan->seed % 3 * 32);
 	if (one_in(prng, 3))
 		return;
 	if (one_in(prng, 3))

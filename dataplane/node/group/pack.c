@@ -4,8 +4,30 @@
  * A group with a span to pack waits in a queue for `pack_delay_ns`, and then packs what was settled
  * when it joined. By then the journal has usually dropped those entries, so packing does not
  * disturb the group's appends. Nothing here is durable.
+ *
+ * A new replica receives its entries unpacked. It waits while the packer is late, so a core holds
+ * only the padding that arrives within a few delays.
  */
 #include "dataplane/node/group/life.h"
+
+#define LAG_DELAYS 6u
+
+/** True if the last applied entry was already old when this replica committed it. */
+static bool is_filling(const struct dp_core *core, const struct dp_group *group)
+{
+	return !dp_group_is_leader(group) && group->committed_ns != 0 &&
+	       group->partition->applied_time_ns + LAG_DELAYS * core->config.pack_delay_ns +
+			       (core->now_ns - group->committed_ns) <
+		       dp_clock_time(core);
+}
+
+bool dp_pack_holds_back(const struct dp_core *core, const struct dp_group *group)
+{
+	return group->packing.goal != 0 &&
+	       store_log_tail(group->log) > group->packing.goal + STORE_SPAN_BLOCKS &&
+	       core->now_ns > core->pack.first->packing.at_ns + core->config.pack_delay_ns &&
+	       is_filling(core, group);
+}
 
 bool dp_pack_wants_switch(const struct dp_core *core, struct dp_group *group)
 {
@@ -18,7 +40,13 @@ void dp_pack_offer(struct dp_core *core, struct dp_group *group)
 {
 	const struct store_slot *slot = store_log_slot(group->log);
 	struct dp_pack *pack = &core->pack;
+	qr_nodes unsure =
+		group->config.replicas & ~core->formats.support.nodes[STORE_FORMAT_PACKED];
 
+	/* An upgraded log switches only after all its old entries, by the same rule as here. */
+	if (group->phase == DP_PHASE_RUNNING && unsure == 0 && is_filling(core, group) &&
+	    dp_pack_wants_switch(core, group))
+		store_pack_allow(group->log);
 	if (core->config.pack_delay_ns == 0 || group->packing.goal != 0 ||
 	    group->phase != DP_PHASE_RUNNING || pack->packer.cannot_punch ||
 	    slot->format < STORE_FORMAT_PACKED || !store_pack_is_due(group->log))

@@ -22,6 +22,8 @@ struct dp_pack {
 
 /** True if only the log's format keeps it from being packed. */
 bool dp_pack_wants_switch(const struct dp_core *core, struct dp_group *group);
+/** True if a replica that is being filled must take no entries until the packer has caught up. */
+bool dp_pack_holds_back(const struct dp_core *core, const struct dp_group *group);
 /** Queue the group if it has a span to pack. */
 void dp_pack_offer(struct dp_core *core, struct dp_group *group);
 /** The group has stopped running, so the packer stops reading its log. */

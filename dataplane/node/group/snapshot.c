@@ -8,14 +8,16 @@
  *
  * A snapshot holds the committed state after one entry. Replicas choose the same entries wherever
  * they can, because each frees its log only up to a snapshot of its own. They choose the last entry
- * before a segment, the last of a period of append time, the last before a pause, and a cleaner's
- * write to its cursor.
+ * before a segment, the last of a period of append time or of a share of retention_bytes, the last
+ * before a pause, and a cleaner's write to its cursor.
  *
  * A crash loses the snapshot that was being written, never the one before.
  */
 #include "dataplane/node/group/life.h"
 
-#define URGENT_PART 60u /* of reclaim_ns: the pause after which an urgent snapshot is taken */
+#define URGENT_PART 60u	   /* of reclaim_ns: the pause after which an urgent snapshot is taken */
+#define SHARES 4u	   /* of retention_bytes */
+#define SHARE_MIN_PART 16u /* of snapshot_blocks */
 #define RETRY_NS (16 * QR_NS_PER_MS)
 #define GROUPS_PER_RETRY 16u /* the more groups may want the buffer, the rarer each one asks */
 
@@ -91,6 +93,19 @@ static bool ends_period(const struct dp_core *core, const struct dp_group *group
 	       (next_ns + shift_ns) / core->config.reclaim_ns;
 }
 
+/** Without these snapshots, a burst would stay on the disk until its last record has expired. */
+static bool ends_share(const struct dp_core *core, const struct dp_group *group)
+{
+	uint64_t limit_bytes = group->config.settings.retention_bytes;
+	uint64_t blocks = 1 + qr_later(limit_bytes / SHARES / QR_BLOCK_BYTES,
+				       core->config.snapshot_blocks / SHARE_MIN_PART);
+	qr_index applied = group->partition->applied;
+
+	return limit_bytes != 0 && blocks < core->config.snapshot_blocks / 2 &&
+	       store_log_locate(group->log, applied).block / blocks <
+		       store_log_locate(group->log, applied + 1).block / blocks;
+}
+
 /** A cleaner's claim lies between the records that its base replaces and that base's pieces. */
 static bool follows_cleaner(const struct dp_group *group)
 {
@@ -107,7 +122,8 @@ void dp_snapshot_offer(struct dp_core *core, struct dp_group *group)
 {
 	if (store_snapshot_is_due(group->log, group->partition->applied) ||
 	    (dp_group_reclaims(core, group) &&
-	     ((ends_period(core, group) && urgency_of(group) >= STORE_URGENCY_NORMAL) ||
+	     (((ends_period(core, group) || ends_share(core, group)) &&
+	       urgency_of(group) >= STORE_URGENCY_NORMAL) ||
 	      (follows_cleaner(group) && urgency_of(group) >= STORE_URGENCY_LOW))))
 		take(core, group);
 }

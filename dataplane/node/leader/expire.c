@@ -4,7 +4,8 @@
  *
  * Append times never fall, so a bisection finds the first entry that has not expired. It reads the
  * disk only where the index in memory is too coarse. The leader then does nothing until that entry
- * expires. Cutoffs keep a minimum distance in time, the *step*, so that the log can rest.
+ * expires. Cutoffs keep a minimum distance in time, the *step*, so that the log can rest. Each
+ * cutoff costs a write, so the steps grow on a core where many logs expire records all the time.
  *
  * The cutoff passes no record that a transaction has kept from its readers. A compacted log is left
  * to its cleaner. A crash loses only the search.
@@ -15,15 +16,29 @@
 #define STEPS_PER_AGE 100u
 #define STEP_MIN_PART 12u /* of reclaim_ns */
 #define STEP_MAX_TIMES 5u
+#define SEARCHES_PER_PERIOD 600u /* of a core, within reclaim_ns, before its steps grow */
+#define READ_BLOCKS_MAX 512u
 #define EXCESS_PART 16u /* of retention_bytes: a smaller excess is not worth a cutoff */
 #define READ_PAUSE_NS (4 * QR_NS_PER_MS)
 
-static qr_ns step_ns(const struct dp_core *core, const struct dp_group *group)
+static qr_ns longest_step_ns(const struct dp_core *core, const struct dp_group *group)
 {
 	qr_ns share_ns = group->config.settings.retention_age_ms * QR_NS_PER_MS / STEPS_PER_AGE;
 
 	return qr_later(core->config.reclaim_ns / STEP_MIN_PART,
 			qr_earlier(share_ns, core->config.reclaim_ns * STEP_MAX_TIMES));
+}
+
+/** The time of the group's next search: the core's next free turn, if that is soon enough. */
+static qr_ns book_search(struct dp_core *core, const struct dp_group *group)
+{
+	qr_ns latest_ns = core->now_ns + longest_step_ns(core, group);
+	qr_ns turn_ns = qr_later(core->now_ns + core->config.reclaim_ns / STEP_MIN_PART,
+				 core->expiry_ns + core->config.reclaim_ns / SEARCHES_PER_PERIOD);
+
+	if (turn_ns < latest_ns)
+		core->expiry_ns = turn_ns;
+	return qr_earlier(turn_ns, latest_ns);
 }
 
 /* ---- by size ---- */
@@ -96,8 +111,12 @@ static enum qr_error narrow(struct dp_core *core, struct dp_group *group, uint64
 	/* A checkpoint does not say where its entry's records end. */
 	if (store_log_offset_after(group->log, at.index, &end) != QR_OK)
 		end = at.first_offset;
-	if (at.time_ns == 0 || (at.index == search->low && at.time_ns < limit_ns &&
-				store_log_time(group->log, at.index) == 0)) {
+	if (at.index == search->low && at.time_ns != 0 && at.time_ns < limit_ns &&
+	    search->young_ns - at.time_ns <= longest_step_ns(core, group) &&
+	    store_log_locate(group->log, search->high).block > at.block + READ_BLOCKS_MAX) {
+		search->high = at.index + 1; /* the rest expires soon, and is too long to read */
+	} else if (at.time_ns == 0 || (at.index == search->low && at.time_ns < limit_ns &&
+				       store_log_time(group->log, at.index) == 0)) {
 		enum qr_error error = read_entry(core, group, at.index);
 
 		if (error != QR_OK)
@@ -128,7 +147,7 @@ static bool search_expired(struct dp_core *core, struct dp_group *group, uint64_
 		if (limit_ns <= search->young_ns || !dp_group_await(core, group, search->next_ns))
 			return true;
 		*search = (struct dp_expiry){.high = group->partition->applied + 1,
-					     .next_ns = core->now_ns + step_ns(core, group)};
+					     .next_ns = book_search(core, group)};
 	}
 	search->low = qr_later(search->low, store_log_origin(group->log).index + 1);
 	while (error == QR_OK && search->low < search->high)

@@ -24,12 +24,14 @@
  * Otherwise that follower would restart from a later snapshot again and again. The delay ends when
  * the log has doubled, or when disks are full, so a slow follower cannot fill the other disks.
  */
+#include "consensus/wire/known.h"
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 #include "dataplane/node/replication/replication.h"
 
-#define HELD_STEPS_MIN 2 /* a follower may always delay this many deletions */
+#define HELD_STEPS_MIN 2       /* a follower may always delay this many deletions */
+#define HOMES_KEPT_PERIODS 60u /* of reclaim_ns */
 #define CATCH_UP_MAX_NS ((qr_ns)WIRE_OPEN_MAX_MS * QR_NS_PER_MS)
 
 static bool is_full(const struct dp_core *core, const struct dp_group *group)
@@ -119,6 +121,21 @@ static bool find_retained_start(struct dp_core *core, struct dp_group *group, qr
 	return dp_cursors_delete(core, group, WIRE_BASE_CURSOR);
 }
 
+/**
+ * The homes of Kafka's transactions have no records, and snapshots hold their state. They keep
+ * recent entries only so that a restore can cut them back to the ends of other logs.
+ */
+static uint64_t homes_age_limit(const struct dp_core *core, const struct dp_group *group)
+{
+	struct qr_guarded_clock clock;
+
+	if (group->partition->committed_end != 0 ||
+	    strcmp(group->config.name, KAFKA_HOMES_LOG) != 0)
+		return 0;
+	clock = dp_clock_guarded(core, group);
+	return qr_age_limit(&clock, HOMES_KEPT_PERIODS * core->config.reclaim_ns);
+}
+
 static bool find_new_start(struct dp_core *core, struct dp_group *group, qr_offset inner_limit,
 			   struct store_start *ret_start)
 {
@@ -126,6 +143,7 @@ static bool find_new_start(struct dp_core *core, struct dp_group *group, qr_offs
 	qr_offset cutoff = dp_partition_cutoff(group->partition);
 	const struct store_retention unneeded[] = {
 		{.before_offset = cutoff != 0 ? cutoff : group->leader.needed_offset,
+		 .before_ns = homes_age_limit(core, group),
 		 .inner_limit = inner_limit},
 		{.before_offset = base.end,
 		 .last = base.after,

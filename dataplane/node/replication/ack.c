@@ -29,7 +29,7 @@ static qr_block credit_of(const struct dp_core *core, const struct dp_group *gro
 
 	if (blocks < 2 * (qr_block)group->follower.largest_entry_blocks)
 		blocks = 2 * (qr_block)group->follower.largest_entry_blocks;
-	credit = store_log_tail(group->log) + blocks;
+	credit = store_log_tail(group->log) + (dp_pack_holds_back(core, group) ? 0 : blocks);
 	return credit < limit ? credit : limit;
 }
 
