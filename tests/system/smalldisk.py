@@ -1,4 +1,4 @@
-"""A small ext4 image, mounted by loop: a disk that a test can fill, and empty again.
+"""A small ext4 or XFS image, mounted by loop: a disk that a test can fill, and empty again.
 
 Mount only in a mount namespace of one's own (tap.keep_mounts_private): whatever happens to the
 process, the kernel then unmounts, and with the mount its loop device goes.
@@ -11,18 +11,21 @@ import subprocess
 
 from cluster import Problem
 
-TOOLS = ("mkfs.ext4", "mount", "umount")
+OPTIONS = {"ext4": ("-F", "-m", "0"), "xfs": ()}
 FILL_TRIES = 5
 PATH = os.environ.get("PATH", "") + ":/usr/sbin:/sbin"
 
 
-def unavailable():
+def unavailable(kind="ext4"):
     """Why there can be none here; None when there can."""
     if os.geteuid() != 0:
         return "mounting needs root"
-    for tool in TOOLS:
+    for tool in (f"mkfs.{kind}", "mount", "umount"):
         if not shutil.which(tool, path=PATH):
             return f"{tool} is not installed"
+    with open("/proc/filesystems", encoding="ascii") as known:
+        if kind != "ext4" and kind not in known.read().split():
+            return f"the kernel has not loaded {kind}"
     return None
 
 
@@ -36,12 +39,12 @@ def _run(*command):
 class SmallDisk:
     """The file `image`, as a file system at `path`."""
 
-    def __init__(self, image, path, size_bytes):
+    def __init__(self, image, path, size_bytes, kind="ext4"):
         self.path = path
         self.ballast = os.path.join(path, "ballast")
         with open(image, "wb") as out:
             out.truncate(size_bytes)
-        _run("mkfs.ext4", "-q", "-F", "-m", "0", image)
+        _run(f"mkfs.{kind}", "-q", *OPTIONS[kind], image)
         os.makedirs(path, exist_ok=True)
         _run("mount", "-o", "loop", image, path)
 

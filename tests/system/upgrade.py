@@ -10,6 +10,7 @@ The released binaries are built from the repository's history. All checkouts sha
 
 import contextlib
 import functools
+import glob
 import hashlib
 import json
 import os
@@ -28,6 +29,7 @@ from cluster import mortal, scratch, wait_for, wait_for_data
 from controld import Daemons
 from ledger import cache_folder
 from segments import Segments
+from space import MIB, taken_bytes
 from tap import Failure, Skip, check, diag, equal
 from traffic import Stream, Witness, read_lines, stop_and_compare, verify
 from transacting import Transactor, connect, refusal
@@ -392,6 +394,43 @@ def journals_pass_between_builds():
             check(sorted(nodes.quorate("read", "demo").stdout.decode().split()) == sorted(written), f"other records after a crash of the {word} build")
 
 
+def an_upgraded_cluster_shrinks():
+    """Lone and expired records of 0.3.0 return their space after an upgrade under load, and nothing is packed before its end"""
+    released = released_build(COMMIT_0_3_0)
+    lines = b"".join(b"%0100d\n" % number for number in range(4000))
+    settings = {**SETTINGS, "storage": {"segment": "64M", "stride": "8M", "window": "16M"}}
+    with tap.small_cluster(settings, logs=("demo", "lone", "aged:retention_age=5s")) as nodes, Daemons(nodes) as daemons:
+        def taken():
+            return [taken_bytes(f"{nodes.data(node)}/group-{group:08x}") for node in nodes.nodes for group in groups]
+
+        def create_small():
+            return nodes.quorate("--api", f"http://{daemons.address(1)}", "log", "create", "small", "--retention-bytes", "1M", check=False)
+
+        nodes.build = released
+        nodes.start()
+        daemons.start()
+        nodes.quorate("append", "lone", "--window", "1", input=lines)
+        nodes.quorate("append", "aged", input=lines * 40)
+        for log in ("lone", "aged"):
+            nodes.wait_converged(log)
+        groups = [nodes.group(log)["group"] for log in ("lone", "aged")]
+        before = taken()
+        check(min(before) > 15 * MIB, f"the release takes {before}")
+        with Stream(nodes, "one", rate=100) as stream:
+            for node in nodes.nodes:
+                equal(glob.glob(f"{nodes.directory}/**/*.pack", recursive=True), [], "frames beside a node of the release")
+                check(create_small().returncode != 0, "a retention that the release refuses was accepted")
+                change(nodes, daemons, node, tap.BUILD, may_crash=False)
+            wait_for(lambda: create_small().returncode == 0, 60, "a small retention is accepted")
+            wait_for(lambda: max(taken()) < 2 * MIB, 300, "the logs shrink")
+            stream.finish()
+        diag(f"{sum(before) >> 20} MiB became {sum(taken()) >> 20} MiB")
+        verify(nodes, [stream])
+        check(nodes.quorate("read", "lone").stdout == lines, "the lone records differ")
+        equal(nodes.quorate("read", "aged").stdout, b"", "the expired records")
+        stop_and_compare(nodes, [(log, 0) for log in ("demo", "lone", "aged")])
+
+
 def roll(commit, log_format):
     """`log_format` is the newest one that the release knows."""
     released = released_build(commit)
@@ -442,4 +481,5 @@ if __name__ == "__main__":
     os.environ["QUORATE_TEST_IDLE"] = ""  # nor `idle = thrifty`
     tap.run([rolling_upgrade, rolling_upgrade_from_0_2_0, rolling_upgrade_from_0_3_0, keys_wait_for_the_upgrade, many_partitions_are_followed,
              an_old_node_is_refused_as_a_member, halves_of_both_builds, files_are_zeroed_until_all_are_upgraded, fences_wait_for_the_upgrade,
-             transactions_wait_for_the_upgrade, paxos_waits_for_the_upgrade, nothing_waits_for_0_3_0, journals_pass_between_builds])
+             transactions_wait_for_the_upgrade, paxos_waits_for_the_upgrade, nothing_waits_for_0_3_0, journals_pass_between_builds,
+             an_upgraded_cluster_shrinks])
