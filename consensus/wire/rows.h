@@ -16,6 +16,7 @@ struct wire_replica_row {
 	struct wire_status_group status;
 	struct wire_health_group health;
 	bool knows_members;	/* MEMBERS would answer with QR_OK */
+	bool has_consumers;	/* a consumer group has a cursor or a member here */
 	qr_index members_index; /* of the entry with the configuration */
 };
 

@@ -152,6 +152,7 @@ bool wire_put_replica_row(struct wire_rows *rows, const struct wire_replica_row 
 	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
 
 	qr_write_u8(&writer, row->knows_members);
+	qr_write_u8(&writer, row->has_consumers);
 	qr_write_u64(&writer, row->members_index);
 	put_group(&writer, &row->status, true);
 	wire_put_health_row(&writer, &row->health);
@@ -163,6 +164,7 @@ bool wire_next_replica_row(struct wire_rows *rows, struct wire_replica_row *ret_
 	struct qr_reader reader = wire_rows_next(rows);
 
 	*ret_row = (struct wire_replica_row){.knows_members = wire_read_bool(&reader)};
+	ret_row->has_consumers = wire_read_bool(&reader);
 	ret_row->members_index = qr_read_u64(&reader);
 	get_group(&reader, true, &ret_row->status);
 	wire_get_health_row(&reader, &ret_row->health);

@@ -534,6 +534,7 @@ static void take_rows(struct ctl_ask *ask, struct ctl_member *member,
 			.has_health = true,
 			.is_row = true,
 			.knows_members = row.knows_members,
+			.has_consumers = row.has_consumers,
 			.members_index = row.members_index,
 			.health = row.health,
 		};

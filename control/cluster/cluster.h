@@ -32,8 +32,9 @@ struct ctl_replica {
 	qr_node node;
 	struct wire_status_group group;
 	bool has_health;
-	bool is_row; /* it came in a row, which has the next two as well */
+	bool is_row; /* it came in a row, which has the next three as well */
 	bool knows_members;
+	bool has_consumers;
 	qr_index members_index;
 	struct wire_health_group health;
 };

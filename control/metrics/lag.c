@@ -41,6 +41,7 @@ struct log {
 	struct qr_log_settings settings;
 	double *bytes; /* on disk, by partition */
 	uint32_t partition_count;
+	bool may_have_groups;
 };
 
 static struct log find_log(const struct ctl_daemon *daemon, const struct ctl_cluster *cluster,
@@ -55,11 +56,15 @@ static struct log find_log(const struct ctl_daemon *daemon, const struct ctl_clu
 		log.settings = ctl_seed_settings(section, made);
 		log.partition_count = section != NULL ? section->partitions : made->partition_count;
 	}
+	log.may_have_groups = log.partition_count == 0; /* only the nodes know this log */
 	log.bytes = ctl_heap_take(log.partition_count, sizeof(*log.bytes));
 	for (uint32_t p = 0; p < log.partition_count; p++) {
 		qr_group group =
 			section != NULL ? section->first_group + p : made->partitions[p].group;
+		const struct ctl_replica *leader = ctl_cluster_leader(cluster, group);
 
+		log.may_have_groups |=
+			leader == NULL || !leader->knows_members || leader->has_consumers;
 		CTL_FOR_REPLICAS (replica, cluster, group)
 			log.bytes[p] = MAX(log.bytes[p], (double)replica->group.log_bytes);
 	}
@@ -125,17 +130,16 @@ static void survey_log(struct ctl_lag *lag, const struct ctl_cluster *cluster, c
 {
 	struct ctl_groups_request request = {.client = lag->client, .log = name};
 	json_t *groups = json_array();
-	int error =
-		lag->client != NULL ? ctl_groups_list(&request, true, groups) : QUORATE_TIMED_OUT;
+	struct log log = find_log(lag->daemon, cluster, name);
+	int error = lag->client != NULL ? QUORATE_OK : QUORATE_TIMED_OUT;
 
+	if (error == QUORATE_OK && log.may_have_groups)
+		error = ctl_groups_list(&request, true, groups);
 	if (error != QUORATE_OK && error != QUORATE_NOT_FOUND) /* else just deleted */
 		survey->failed_logs++;
-	if (json_array_size(groups) != 0) {
-		struct log log = find_log(lag->daemon, cluster, name);
-
+	if (json_array_size(groups) != 0)
 		add_groups(survey, &log, groups);
-		free(log.bytes);
-	}
+	free(log.bytes);
 	json_decref(groups);
 }
 

@@ -18,9 +18,10 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define OPEN_AT_A_TIME 64 /* partitions: a node makes their files before it answers */
-#define OFFSET_BITS 38	  /* of a layout's version; the bits above them are its epoch */
-#define GROWTH 256	  /* elements that a list grows by */
+#define OPEN_AT_A_TIME 256  /* partitions: a node makes their files before it answers */
+#define COMMAND_BYTES 60000 /* no line is added beyond this size: a node takes 64 KiB */
+#define OFFSET_BITS 38	    /* of a layout's version; the bits above them are its epoch */
+#define GROWTH 256	    /* elements that a list grows by */
 
 /** A list of `count` elements, with room for one more. */
 static void *grown(void *list, uint32_t count, size_t size_bytes)
@@ -262,6 +263,8 @@ char *ctl_diff_command(const struct ctl_diff *diff, bool many, uint32_t *done)
 		return ctl_heap_print("log lost %u", diff->lost_below);
 	}
 	for (uint32_t n = 0; n < (many ? most : 1) && *done < end; n++, ++*done) {
+		if (command != NULL && strlen(command) > COMMAND_BYTES)
+			break;
 		if (closes) {
 			ctl_heap_add(&command, "%s%u", n == 0 ? "log close " : "\n",
 				     diff->close[*done - closes_from]);

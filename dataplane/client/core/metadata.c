@@ -83,9 +83,10 @@ static enum qr_error publish(struct quorate_client *client)
 	uint32_t *by_name = calloc(2 * metadata->count + 1, sizeof(*by_name));
 	struct quorate_partition *partitions = NULL;
 
-	if (by_name != NULL)
+	if (by_name != NULL) {
 		partitions =
 			reallocarray(client->partitions, metadata->count + 1, sizeof(*partitions));
+	}
 	if (partitions == NULL) {
 		free(by_name);
 		return QR_NO_MEMORY;

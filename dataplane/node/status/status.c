@@ -424,6 +424,9 @@ static void put_replica_rows(struct dp_core *core, uint32_t first, struct wire_r
 				    (dp_partition_is_closed(group->partition) ||
 				     dp_group_refusal(group) == QR_OK);
 		row.members_index = row.knows_members ? group->status->configuration_index : 0;
+		row.has_consumers =
+			row.knows_members &&
+			(group->partition->cursors.slots.count != 0 || group->lease_count != 0);
 		if (!wire_put_replica_row(rows, &row))
 			break;
 	}
@@ -497,7 +500,8 @@ void dp_status_put_description(struct dp_core *core, struct qr_writer *writer,
 	rows.writer =
 		qr_writer_over(bytes, qr_earlier(sizeof(bytes), wire_description_room(&page)));
 	for (uint32_t p = request->first - (wants_rows ? WIRE_ROWS : 0);
-	     p < page.total && page.partition_count < WIRE_DESCRIPTION_PARTITIONS; p++) {
+	     roster != NULL && p < page.total && page.partition_count < WIRE_DESCRIPTION_PARTITIONS;
+	     p++) {
 		const struct wire_partition partition =
 			describe_partition(core, &roster->partitions[p].config);
 
