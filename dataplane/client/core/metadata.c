@@ -185,10 +185,10 @@ static struct quorate_partition partition_of(const struct wire_partition *from)
 
 static void on_page(void *context, const struct dp_answer *answer);
 
+/** A round outlasts its time while pages keep coming, or a large cluster could never be read. */
 static void take_page(struct quorate_client *client, const struct wire_description *page)
 {
 	struct dp_metadata *metadata = &client->metadata;
-	qr_ns left_ns = dp_time_left(metadata->until_ns);
 	uint32_t before = metadata->count;
 	struct wire_partition row;
 
@@ -204,7 +204,7 @@ static void take_page(struct quorate_client *client, const struct wire_descripti
 	    metadata->count == page->total) {
 		end_round(client, publish(client));
 	} else if (!ask(client, metadata->is_newest_direct ? metadata->newest_from : 0,
-			left_ns < PAGE_NS ? left_ns : PAGE_NS, on_page)) {
+			qr_earlier(client->timeout_ns, PAGE_NS), on_page)) {
 		reset_round(client);
 	}
 }
