@@ -312,6 +312,10 @@ static void *run(void *context)
 		picture = take_picture(watch, number, wanted ? NULL : watch->newest);
 		if (picture != NULL)
 			show(watch, picture);
+		/* Large pictures without a pause would slow what their callers wait for. */
+		(void)ctl_thread_sleep(&watch->thread,
+				       qr_earlier(2 * (ctl_clock_now() - last),
+						  ctl_watch_pause(watch->newest) / 4));
 	}
 	return NULL;
 }
