@@ -5,8 +5,12 @@ long that takes until all of them accept appends, what an idle node then needs, 
 the page's requests are answered, and how long a node takes to start again.
 
 With --drain, it starts a fourth node and measures only how long draining a node with all those partitions takes.
+
+With --kafka, it also starts gateways, and librdkafka creates the logs and writes a record to each partition. It first times
+100 topics of 6 partitions, which stay. That needs python3-kafka and python3-confluent-kafka.
 """
 import os
+import sys
 import time
 import urllib.request
 from collections import Counter
@@ -17,6 +21,7 @@ from cluster import Cluster, Daemons, Problem, wait_for
 from . import host, rounds
 from .command import COUNT, Arguments, Parser, at_least
 from .host import output
+from .kafka_bench import PYTHON
 from .report import spread
 from .rounds import timed
 
@@ -94,18 +99,66 @@ def drain(cluster: Cluster, logs: list[str]) -> None:
   print(f"and has closed its replicas: {time.monotonic() - began:.1f} s", flush=True)
 
 
+def used_kib(cluster: Cluster) -> list[tuple[float, float]]:
+  """The memory and the disk space of each node."""
+  return [(host.counter(cluster.processes[node], "status", "VmRSS"), int(output(["du", "-sk", cluster.data(node)]).split()[0])) for node in NODES]
+
+
+def heal(cluster: Cluster, node: int) -> None:
+  def is_healthy() -> bool:
+    time.sleep(0.5)  # constant questions would slow the start
+    return bool(cluster.quorate("status", check=False).returncode == 0)
+
+  cluster.start(node)
+  wait_for(is_healthy, 5 * PATIENCE_S, "a healthy cluster")
+
+
+def through_kafka(cluster: Cluster, logs: list[str], arguments: Arguments) -> None:
+  from gateways import Gateways  # these need PYTHON
+  from topics import Topics
+
+  site = Gateways(cluster, loops=None)
+  cluster.start()
+  with Daemons(cluster) as daemons, site:
+    daemons.start()
+    cluster.wait_healthy()
+    empty, count = used_kib(cluster), 0
+    for topics in (Topics(site, (f"topic-{number}" for number in range(100)), 6), Topics(site, logs, arguments.partitions)):
+      count += len(topics.places)
+      print(f"{len(topics.names)} topics of {topics.partitions}: created in {once('a creation', topics.create):.1f} s", flush=True)
+      print(f"and a record in each after {once('the records', lambda: topics.write(bytes(200))):.1f} s more", flush=True)
+    time.sleep(SETTLE_S)
+    programs = {"node": cluster, "daemon": daemons, "gateway": site}
+    processes = [program.processes[node] for program in programs.values() for node in NODES]
+    percent = dict(zip(processes, rounds.measure("idle programs", lambda: host.cpu_percent(processes, IDLE_S))))
+    for name, program in programs.items():
+      spread(f"idle {name}, CPU", [percent[process] for process in program.processes.values()], "% of a core")
+      spread(f"idle {name}, memory", [host.counter(process, "status", "VmRSS") / 1024 for process in program.processes.values()], "MiB")
+    for column, name in enumerate(("memory", "disk")):
+      spread(f"{name} of each of {count:,} replicas", [(now[column] - was[column]) / count for now, was in zip(used_kib(cluster), empty)], "KiB")
+    answers(cluster, daemons.address(1))
+    spread("a node starts, until all is healthy",
+           [rounds.measure("a restart", lambda: timed(lambda: heal(cluster, node)), before=lambda: cluster.stop(node)) for node in NODES[:arguments.runs]], "s")
+
+
 def options(parser: Parser) -> None:
   parser.runs(3)
   parser.option("--partitions N", COUNT, 1000, "partitions of each log")
   parser.option("--logs N", at_least(0), 1, "logs to create")
-  parser.option("--sessions N", str, "4096", "[storage] sessions: fewer let more partitions fit in memory")
+  parser.option("--sessions N", str, "4096", "[storage] sessions")
   parser.flag("--drain", "measure a drain instead")
+  parser.flag("--kafka", "create and fill the logs through Kafka gateways")
 
 
 def run(arguments: Arguments) -> None:
+  if arguments.kafka and sys.executable != PYTHON:
+    os.execv(PYTHON, [PYTHON, *sys.argv])
   settings = {**host.CONTROL, "storage": {"sessions": arguments.sessions}}
   logs = [f"many{number}" for number in range(arguments.logs)]
   with host.cluster(arguments.build, nodes=4 if arguments.drain else 3, settings=settings) as cluster:
+    if arguments.kafka:
+      through_kafka(cluster, logs, arguments)
+      return
     cluster.start()
     with Daemons(cluster) as daemons:
       daemons.start()
