@@ -1,7 +1,7 @@
 /*
  * Handles hints that a peer's process has ended: a link has closed, or a kernel reports the port as
  * unreachable. Every group that follows the peer gets the hint, even a resting one, and consensus
- * decides what to do (consensus/raft/gone.c).
+ * decides what to do (consensus/raft/gone.c). On a crowded core, resting groups get it in turn.
  *
  * A kernel reports that only in answer to a datagram, and a follower normally only replies. So a
  * follower probes its leader when others act as if there were no leader: when a client sends its
@@ -36,12 +36,13 @@ void dp_core_peer_gone(struct dp_core *core, qr_node node, qr_ns now_ns)
 		return;
 	peer->is_gone = true;
 	if (dp_core_is_crowded(core))
-		dp_pace_queue_resting(core);
+		core->pace.checks_rests = true;
 	for (uint32_t g = 0; g < core->group_count; g++) {
 		struct dp_group *group = &core->groups[g];
 
-		if ((core->marks[g] & DP_MARK_QUEUED) == 0 && group->phase == DP_PHASE_RUNNING &&
-		    group->status->leader == node)
+		if (core->pace.checks_rests && (core->marks[g] & DP_MARK_RESTS) != 0)
+			continue;
+		if (group->phase == DP_PHASE_RUNNING && group->status->leader == node)
 			dp_gone_hint(core, group);
 	}
 }

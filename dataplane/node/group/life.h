@@ -138,8 +138,6 @@ void dp_rest_consider(struct dp_core *core, struct dp_group *group);
 qr_ns dp_rest_next_look(const struct dp_core *core, const struct dp_group *group);
 /** Note what a peer's message says about resting. Call before consensus takes the message. */
 void dp_rest_hear(struct dp_core *core, struct dp_group *group, const struct qr_message *message);
-/** True if the peer is silent, and this core's leaders therefore rest without it. */
-bool dp_rest_omits(const struct dp_core *core, const struct dp_peer *peer);
 /** True if this node and the peers that are not silent form a quorum of the group. */
 bool dp_rest_hears_quorum(const struct dp_core *core, const struct dp_group *group);
 /** True if a resting group has lost its leader, or as the leader its quorum. */

@@ -5,6 +5,7 @@
  * So on a crowded core, a group needs a permit to campaign. It keeps the permit until it commits or
  * rests, or for a limited time. The other groups wait in a round-robin queue, and still vote. The
  * queue gets half of the permits, so that groups in use need not wait behind resting ones.
+ * As in congestion control, failed elections lower the number of permits, and successes raise it.
  *
  * Only timers are delayed, so safety does not depend on this file. A crash loses memory only.
  */
@@ -14,11 +15,13 @@
 
 #define PERMIT_MIN_NS (300 * QR_NS_PER_MS)
 #define FUTILE_PART 10u	  /* without a reachable quorum, a permit lasts only this part as long */
+#define BACKOFF_PART 8u	  /* of the permits is withheld after each failure */
 #define EXAMINED_MAX 512u /* queued groups in one turn */
 
 static uint32_t queue_permits(const struct dp_core *core)
 {
-	return (uint32_t)qr_earlier(core->config.crowded_groups, DP_PERMITS_MAX / 2);
+	return (uint32_t)qr_earlier(core->config.crowded_groups, DP_PERMITS_MAX / 2) -
+	       core->pace.withheld;
 }
 
 static void grant(struct dp_core *core, struct dp_group *group)
@@ -26,10 +29,12 @@ static void grant(struct dp_core *core, struct dp_group *group)
 	qr_ns span_ns = qr_later(2 * core->config.election_timeout_ns, PERMIT_MIN_NS);
 
 	QR_ASSERT(core->pace.count < DP_PERMITS_MAX);
-	if (!dp_rest_hears_quorum(core, group))
+	/* A peer that merely stalls must not find thousands of groups awake. */
+	if (!dp_rest_hears_quorum(core, group) &&
+	    core->now_ns >= core->pace.checked_ns + FUTILE_PART * span_ns)
 		span_ns /= FUTILE_PART;
-	core->pace.permits[core->pace.count++] =
-		(struct dp_permit){group, core->now_ns, core->now_ns + span_ns};
+	core->pace.permits[core->pace.count++] = (struct dp_permit){
+		group, group->status->term, core->now_ns, core->now_ns + span_ns};
 	group->has_permit = true;
 }
 
@@ -44,23 +49,30 @@ static void enqueue(struct dp_core *core, uint32_t position)
 
 bool dp_pace_admit(struct dp_core *core, struct dp_group *group)
 {
+	const struct qr_replica_status *status = group->status;
+	const struct dp_pace *pace = &core->pace;
+
 	/* First elections keep their order, which spreads the leaders. */
-	if (!dp_core_is_crowded(core) || group->has_permit || group->status->term == 0 ||
+	if (!dp_core_is_crowded(core) || status->term == 0 ||
 	    group->config.group == WIRE_CONTROL_GROUP)
 		return true;
-	if (core->pace.count < 2 * queue_permits(core) &&
-	    (!core->pace.has_queue || group->status->leader != 0)) {
+	/* A candidate's votes may only be late, so it queues instead of starting over. */
+	if (group->has_permit && (!pace->has_queue || status->role != QR_ROLE_CANDIDATE))
+		return true;
+	if (pace->count < 2 * queue_permits(core) && (!pace->has_queue || status->leader != 0)) {
 		grant(core, group);
-	} else {
-		enqueue(core, (uint32_t)(group - core->groups));
+		return true;
 	}
-	return group->has_permit;
+	enqueue(core, (uint32_t)(group - core->groups));
+	return false;
 }
 
-void dp_pace_queue_resting(struct dp_core *core)
+static void queue_resting(struct dp_core *core)
 {
 	struct dp_group *control = dp_core_find_group(core, WIRE_CONTROL_GROUP);
 
+	core->pace.checks_rests = false;
+	core->pace.checked_ns = core->now_ns;
 	DP_FOR_MARKED(core, g, DP_MARK_RESTS)
 	{
 		enqueue(core, g);
@@ -78,7 +90,7 @@ static void wake(struct dp_core *core, struct dp_group *group)
 
 void dp_pace_expedite(struct dp_core *core, struct dp_group *group)
 {
-	if (group->rests && (*group->marks & DP_MARK_QUEUED) != 0 && dp_rest_is_broken(core, group))
+	if (group->rests && dp_core_is_crowded(core) && dp_rest_is_broken(core, group))
 		wake(core, group);
 }
 
@@ -121,21 +133,34 @@ static void serve_next(struct dp_core *core)
 	dp_group_touch(group);
 }
 
+/** Returns true if the permit has ended. */
+static bool review(struct dp_core *core, const struct dp_permit *permit)
+{
+	struct dp_group *group = permit->group;
+
+	if (group->rests || group->committed_ns > permit->since_ns) {
+		core->pace.withheld -= core->pace.withheld != 0;
+	} else if (core->now_ns < permit->until_ns) {
+		return false;
+	} else if (group->status->term > permit->term) {
+		core->pace.withheld += (queue_permits(core) + BACKOFF_PART / 2) / BACKOFF_PART;
+	}
+	group->has_permit = false;
+	return true;
+}
+
 void dp_pace_turn(struct dp_core *core)
 {
 	struct dp_pace *pace = &core->pace;
 
+	if (pace->checks_rests)
+		queue_resting(core);
 	if (core->now_ns < pace->next_ns)
 		return;
 	pace->next_ns = core->now_ns + QR_NS_PER_MS;
 	for (uint32_t i = pace->count; i-- > 0;) {
-		struct dp_permit *permit = &pace->permits[i];
-
-		if (permit->group->rests || permit->group->committed_ns > permit->since_ns ||
-		    core->now_ns >= permit->until_ns) {
-			permit->group->has_permit = false;
-			*permit = pace->permits[--pace->count];
-		}
+		if (review(core, &pace->permits[i]))
+			pace->permits[i] = pace->permits[--pace->count];
 	}
 	for (uint32_t n = 0;
 	     n < EXAMINED_MAX && pace->has_queue && pace->count < queue_permits(core); n++)

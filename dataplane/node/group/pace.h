@@ -10,12 +10,16 @@ struct dp_core;
 struct dp_group;
 
 struct dp_pace {
-	bool has_queue;	 /* some groups may have DP_MARK_QUEUED */
+	bool checks_rests; /* the next turn queues all resting groups, to wake those that must elect */
+	bool has_queue;	   /* some groups may have DP_MARK_QUEUED */
 	uint32_t cursor; /* the position at which the queue continues */
 	qr_ns next_ns;
+	qr_ns checked_ns;  /* when the resting groups were last queued */
+	uint32_t withheld; /* of the queue's permits, because elections have failed */
 	uint32_t count;
 	struct dp_permit {
 		struct dp_group *group;
+		qr_term term;
 		qr_ns since_ns;
 		qr_ns until_ns;
 	} permits[DP_PERMITS_MAX];
@@ -23,8 +27,6 @@ struct dp_pace {
 
 /** True if the group may begin an election now. Otherwise it has joined the queue. */
 bool dp_pace_admit(struct dp_core *core, struct dp_group *group);
-/** Queue all resting groups. In its turn, each wakes if it has lost its leader or its quorum. */
-void dp_pace_queue_resting(struct dp_core *core);
 /** A client or a candidate waits for this group, so it does not rest until its turn. */
 void dp_pace_expedite(struct dp_core *core, struct dp_group *group);
 /** The group's next tick of consensus; UINT64_MAX if it rests, or waits in the queue. */

@@ -89,11 +89,6 @@ static bool is_silent(const struct dp_core *core, const struct dp_peer *peer)
 	       core->config.election_timeout_ns - core->config.heartbeat_interval_ns;
 }
 
-bool dp_rest_omits(const struct dp_core *core, const struct dp_peer *peer)
-{
-	return peer->is_silent && dp_core_is_crowded(core);
-}
-
 static qr_nodes silent_nodes(const struct dp_core *core)
 {
 	qr_nodes nodes = 0;
@@ -125,7 +120,7 @@ bool dp_rest_is_broken(struct dp_core *core, const struct dp_group *group)
 
 	if (leader == NULL)
 		return !dp_rest_hears_quorum(core, group);
-	return leader->is_silent || leader->is_gone || leader->met_ns >= group->rested_ns;
+	return is_silent(core, leader) || leader->is_gone || leader->met_ns >= group->rested_ns;
 }
 
 /* ---- waking ---- */
@@ -221,7 +216,7 @@ static void wake_all(struct dp_core *core, const struct dp_peer *peer)
 {
 	if (dp_core_is_crowded(core)) {
 		core->sweep_left = core->group_count;
-		dp_pace_queue_resting(core);
+		core->pace.checks_rests = true;
 		return;
 	}
 	for (uint32_t g = 0; g < core->group_count; g++) {

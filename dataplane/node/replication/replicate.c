@@ -324,8 +324,8 @@ static enum qr_error send_next(struct dp_core *core, struct dp_group *group,
 static bool is_paused(const struct dp_core *core, const struct dp_group *group, uint32_t peer)
 {
 	return group->rests ||
-	       (dp_rest_omits(core, &core->peers[peer]) && dp_group_is_leader(group) &&
-		group->status->commit == group->status->last);
+	       (core->peers[peer].is_silent && dp_core_is_crowded(core) &&
+		dp_group_is_leader(group) && group->status->commit == group->status->last);
 }
 
 bool dp_replicate_pump(struct dp_core *core, struct dp_group *group)

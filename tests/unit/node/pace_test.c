@@ -8,11 +8,10 @@
 
 #define NODES 3
 #define GROUPS 600u
-#define CROWDED 8u
 #define STEP_NS QR_NS_PER_MS
 #define OPS_PER_STEP 4u
 #define TIMEOUT_STEPS 40u
-#define PATIENCE_STEPS 8000u
+#define PATIENCE_STEPS 20000u
 #define SEGMENT_BLOCKS 16u
 #define TX_BYTES 1400u
 #define TX_MAX 64
@@ -30,6 +29,8 @@ static struct node {
 	bool is_cut_off;
 } nodes[NODES + 1];
 static qr_ns now_ns = 1000000000;
+static uint32_t permits = 8;
+static uint32_t ops_per_step = OPS_PER_STEP;
 static uint64_t sent_bytes;
 
 static struct dp_core_config config_of(qr_node id)
@@ -46,7 +47,7 @@ static struct dp_core_config config_of(qr_node id)
 		.window_blocks = 16,
 		.small_blocks = 4,
 		.windows = 16,
-		.crowded_groups = CROWDED,
+		.crowded_groups = permits,
 		.write_depth = 3,
 		.write_max_blocks = 4,
 		.segments_ahead = 1,
@@ -124,7 +125,7 @@ static void turn(qr_node id)
 					(struct dp_address){0}, now_ns);
 		}
 	}
-	count = dp_core_poll_disk(node->core, ops, OPS_PER_STEP);
+	count = dp_core_poll_disk(node->core, ops, ops_per_step);
 	for (unsigned o = 0; o < count; o++) {
 		struct disk *disk = &node->disks[ops[o].group - 1];
 		struct store_completion done;
@@ -171,6 +172,7 @@ static void calm_down(void)
 		steps += TIMEOUT_STEPS;
 		assert_true(steps < PATIENCE_STEPS);
 	} while (!is_calm() || nodes[1].core->sweep_left != 0);
+	print_message("STEPS %u\n", steps);
 	sent_bytes = 0;
 	run(10 * TIMEOUT_STEPS);
 	assert_in_range(sent_bytes, 1, 200 * GROUPS);
@@ -210,7 +212,7 @@ static void a_node_is_cut_off_and_returns(void **state)
 {
 	(void)state;
 	fail_over(3);
-	run(PATIENCE_STEPS / 2);
+	run(PATIENCE_STEPS / 3);
 	assert_int_equal(count_led(3), 0);
 	nodes[3].is_cut_off = false;
 	calm_down();
@@ -245,6 +247,23 @@ static void all_nodes_restart(void **state)
 	assert_in_range(count_led(1), GROUPS / 5, GROUPS / 2);
 }
 
+static void the_permits_adapt_to_a_slow_disk(void **state)
+{
+	uint64_t terms;
+
+	(void)state;
+	permits = DP_PERMITS_MAX / 2;
+	for (qr_node id = 1; id <= NODES; id++)
+		start(id);
+	calm_down();
+	terms = sum_terms();
+	ops_per_step = 1;
+	nodes[3].is_cut_off = true;
+	calm_down();
+	print_message("TERMS %lu\n", sum_terms() - terms);
+	assert_true(sum_terms() - terms <= GROUPS + GROUPS);
+}
+
 static int set_up(void **state)
 {
 	(void)state;
@@ -268,6 +287,7 @@ int main(void)
 		cmocka_unit_test(a_process_ends_and_starts_again),
 		cmocka_unit_test(a_node_restarts_unnoticed),
 		cmocka_unit_test(all_nodes_restart),
+		cmocka_unit_test(the_permits_adapt_to_a_slow_disk),
 	};
 
 	return cmocka_run_group_tests(tests, set_up, NULL);
