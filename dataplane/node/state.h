@@ -230,7 +230,10 @@ struct dp_group {
 	qr_nodes resting; /* followers that have said that they rest */
 	struct dp_rest_share rest_share;
 	qr_ns rested_ns; /* when the rest began */
-	bool has_permit; /* pace.c */
+
+	/* pace.c */
+	bool has_permit;
+	qr_term permit_term; /* the term in which its turn came */
 
 	/* shrink.c */
 	qr_index shrunk_index;	/* the last entry when the rings were last shrunk */
@@ -362,6 +365,7 @@ struct dp_core {
 	uint8_t *overflow;	  /* the rows of each group's large tables that few groups need */
 	uint8_t *line_marks;	  /* for each DP_MARKS_LINE groups: the marks that they may have, */
 	qr_ns *line_deadlines_ns; /* and a lower bound of their deadlines */
+	uint32_t timer_line;	  /* the line whose timers ran last */
 	uint64_t dropped_segments;
 	struct dp_hosted hosted;
 	qr_ns deadline_ns; /* the earliest of the groups' */

@@ -17,6 +17,7 @@
 #include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
 
+#define TICKS_PER_TURN 128u
 #define IDLE_BATCH 8u		 /* idle groups that are polled for disk work at a time */
 #define IDLE_POLL_NS 1000000u	 /* the period of that polling */
 #define APPENDING_NS 1000000000u /* after an append, further ones are expected for this long */
@@ -47,36 +48,49 @@ static void visit_group(struct dp_core *core, struct dp_group *group)
 	dp_group_sync(core, group);
 }
 
-/** Tick the groups of one line that are due. Returns the line's earliest deadline. */
-static qr_ns run_line(struct dp_core *core, uint32_t first)
+/** Tick the groups of one line that are due. Returns how many those were. */
+static uint32_t run_line(struct dp_core *core, uint32_t line)
 {
-	qr_ns earliest = UINT64_MAX;
+	qr_ns *line_ns = &core->line_deadlines_ns[line];
+	uint32_t ticks = 0;
 
-	for (uint32_t g = first; g < first + DP_MARKS_LINE && g < core->group_count; g++) {
+	if (*line_ns > core->now_ns)
+		return 0;
+	*line_ns = UINT64_MAX;
+	for (uint32_t g = line * DP_MARKS_LINE;
+	     g < (line + 1) * DP_MARKS_LINE && g < core->group_count; g++) {
 		struct dp_group *group = &core->groups[g];
 
-		if (core->deadlines_ns[g] <= core->now_ns) {
-			if (group->phase != DP_PHASE_RUNNING)
-				continue; /* only running groups have timers */
+		if (core->deadlines_ns[g] > core->now_ns) {
+			*line_ns = qr_earlier(*line_ns, core->deadlines_ns[g]);
+		} else if (group->phase == DP_PHASE_RUNNING) { /* only running groups have timers */
 			dp_group_tick(core, group);
 			dp_group_touch(group);
+			*line_ns = core->now_ns;
+			ticks++;
 		}
-		earliest = qr_earlier(earliest, core->deadlines_ns[g]);
 	}
-	return earliest;
+	return ticks;
 }
 
+/**
+ * An overloaded core delays timers instead of lengthening its turns, so that it still hears and
+ * answers its peers. The first line, which has the control log, never waits.
+ */
 static void run_timers(struct dp_core *core)
 {
+	uint32_t lines = core->group_count / DP_MARKS_LINE + 1;
+	uint32_t ticks;
+
 	if (core->now_ns < core->deadline_ns)
 		return;
-	core->deadline_ns = UINT64_MAX;
-	for (uint32_t first = 0; first < core->group_count; first += DP_MARKS_LINE) {
-		qr_ns *line_ns = &core->line_deadlines_ns[first / DP_MARKS_LINE];
-
-		if (*line_ns <= core->now_ns)
-			*line_ns = run_line(core, first);
-		core->deadline_ns = qr_earlier(core->deadline_ns, *line_ns);
+	ticks = run_line(core, 0);
+	core->deadline_ns = core->line_deadlines_ns[0];
+	for (uint32_t n = 1; n < lines && ticks < TICKS_PER_TURN; n++) {
+		core->timer_line = core->timer_line + 1 < lines ? core->timer_line + 1 : 1;
+		ticks += run_line(core, core->timer_line);
+		core->deadline_ns =
+			qr_earlier(core->deadline_ns, core->line_deadlines_ns[core->timer_line]);
 	}
 }
 

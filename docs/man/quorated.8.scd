@@ -136,7 +136,7 @@ To do the same by hand, send the commands to every node.
 	List the names that begin with *\_* and that *log open* accepts. They belong to the control daemons' own logs.
 
 *log room* _COUNT_
-	Report whether the node has the memory for _COUNT_ more partitions, with all partitions in full use. If not, the answer gives the figures.
+	Report whether the node has the memory for _COUNT_ more partitions. If not, the answer gives the figures.
 
 *log capacity*
 	Report the most partitions for which the node has the memory, by the same rule, including those that it hosts.

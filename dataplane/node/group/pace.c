@@ -33,9 +33,10 @@ static void grant(struct dp_core *core, struct dp_group *group)
 	if (!dp_rest_hears_quorum(core, group) &&
 	    core->now_ns >= core->pace.checked_ns + FUTILE_PART * span_ns)
 		span_ns /= FUTILE_PART;
-	core->pace.permits[core->pace.count++] = (struct dp_permit){
-		group, group->status->term, core->now_ns, core->now_ns + span_ns};
+	core->pace.permits[core->pace.count++] =
+		(struct dp_permit){group, core->now_ns, core->now_ns + span_ns};
 	group->has_permit = true;
+	group->permit_term = group->status->term;
 }
 
 /** Nodes begin at different positions, so that they rarely compete for the same group. */
@@ -52,14 +53,15 @@ bool dp_pace_admit(struct dp_core *core, struct dp_group *group)
 	const struct qr_replica_status *status = group->status;
 	const struct dp_pace *pace = &core->pace;
 
-	/* First elections keep their order, which spreads the leaders. */
-	if (!dp_core_is_crowded(core) || status->term == 0 ||
+	/* A new group's first attempt keeps its time, because that order spreads the leaders. */
+	if (!dp_core_is_crowded(core) || (status->term == 0 && status->role == QR_ROLE_FOLLOWER) ||
 	    group->config.group == WIRE_CONTROL_GROUP)
 		return true;
-	/* A candidate's votes may only be late, so it queues instead of starting over. */
-	if (group->has_permit && (!pace->has_queue || status->role != QR_ROLE_CANDIDATE))
+	/* The votes of a new term may only be late, so the group queues instead of starting over. */
+	if (group->has_permit && (!pace->has_queue || status->term == group->permit_term))
 		return true;
-	if (pace->count < 2 * queue_permits(core) && (!pace->has_queue || status->leader != 0)) {
+	if (!group->has_permit && pace->count < 2 * queue_permits(core) &&
+	    (!pace->has_queue || status->leader != 0)) {
 		grant(core, group);
 		return true;
 	}
@@ -125,6 +127,7 @@ static void serve_next(struct dp_core *core)
 		return;
 	if (!group->has_permit)
 		grant(core, group);
+	group->permit_term = group->status->term;
 	if (group->rests) {
 		wake(core, group);
 	} else {
@@ -142,7 +145,7 @@ static bool review(struct dp_core *core, const struct dp_permit *permit)
 		core->pace.withheld -= core->pace.withheld != 0;
 	} else if (core->now_ns < permit->until_ns) {
 		return false;
-	} else if (group->status->term > permit->term) {
+	} else if (group->status->term > group->permit_term) {
 		core->pace.withheld += (queue_permits(core) + BACKOFF_PART / 2) / BACKOFF_PART;
 	}
 	group->has_permit = false;

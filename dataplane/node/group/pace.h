@@ -19,7 +19,6 @@ struct dp_pace {
 	uint32_t count;
 	struct dp_permit {
 		struct dp_group *group;
-		qr_term term;
 		qr_ns since_ns;
 		qr_ns until_ns;
 	} permits[DP_PERMITS_MAX];

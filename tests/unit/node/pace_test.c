@@ -27,10 +27,12 @@ static struct node {
 	size_t memory_bytes;
 	uint32_t incarnation;
 	bool is_cut_off;
+	struct store_op ops[GROUPS];
+	unsigned op_count;
 } nodes[NODES + 1];
 static qr_ns now_ns = 1000000000;
 static uint32_t permits = 8;
-static uint32_t ops_per_step = OPS_PER_STEP;
+static bool is_slow; /* disks queue all operations, and complete one in each step */
 static uint64_t sent_bytes;
 
 static struct dp_core_config config_of(qr_node id)
@@ -110,7 +112,6 @@ static void turn(qr_node id)
 	const struct dp_turn told = {.now_ns = now_ns,
 				     .random = dp_row_hash(now_ns + id),
 				     .published = &node->published};
-	struct store_op ops[OPS_PER_STEP];
 	struct dp_tx tx[TX_MAX];
 	unsigned count;
 
@@ -125,15 +126,19 @@ static void turn(qr_node id)
 					(struct dp_address){0}, now_ns);
 		}
 	}
-	count = dp_core_poll_disk(node->core, ops, ops_per_step);
+	node->op_count += dp_core_poll_disk(node->core, node->ops + node->op_count,
+					    (is_slow ? GROUPS : OPS_PER_STEP) - node->op_count);
+	count = is_slow ? node->op_count != 0 : node->op_count;
 	for (unsigned o = 0; o < count; o++) {
-		struct disk *disk = &node->disks[ops[o].group - 1];
+		struct disk *disk = &node->disks[node->ops[o].group - 1];
 		struct store_completion done;
 
-		disk_start(disk, &ops[o]);
+		disk_start(disk, &node->ops[o]);
 		done = disk_finish(disk, 0);
 		dp_core_complete(node->core, &done, now_ns);
 	}
+	node->op_count -= count;
+	memmove(node->ops, node->ops + count, node->op_count * sizeof(node->ops[0]));
 }
 
 static void run(uint32_t steps)
@@ -172,7 +177,6 @@ static void calm_down(void)
 		steps += TIMEOUT_STEPS;
 		assert_true(steps < PATIENCE_STEPS);
 	} while (!is_calm() || nodes[1].core->sweep_left != 0);
-	print_message("STEPS %u\n", steps);
 	sent_bytes = 0;
 	run(10 * TIMEOUT_STEPS);
 	assert_in_range(sent_bytes, 1, 200 * GROUPS);
@@ -257,11 +261,10 @@ static void the_permits_adapt_to_a_slow_disk(void **state)
 		start(id);
 	calm_down();
 	terms = sum_terms();
-	ops_per_step = 1;
+	is_slow = true;
 	nodes[3].is_cut_off = true;
 	calm_down();
-	print_message("TERMS %lu\n", sum_terms() - terms);
-	assert_true(sum_terms() - terms <= GROUPS + GROUPS);
+	assert_true(sum_terms() - terms <= GROUPS / 2);
 }
 
 static int set_up(void **state)
