@@ -359,7 +359,7 @@ void store_segments_dropped(struct store_log *log, uint32_t which, enum qr_error
 
 /* ---- making ready ---- */
 
-/** What a log on a full disk must borrow for its next trim entry. That is too little for records. */
+/** What a log on a full disk must borrow for its next trim entry: too little for records. */
 static uint32_t count_borrowed(const struct store_log *log)
 {
 	uint32_t blocks = (uint32_t)qr_earlier(store_segments_reserve(log) / 4, BORROWED_BLOCKS);

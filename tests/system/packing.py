@@ -110,6 +110,8 @@ def rebuild(nodes):
   start(nodes, 3, flags=("--lost-data",))
   nodes.wait_caught_up(3)
   wait_packed(nodes, 3)
+  size_bytes = nodes.replicas()[3]["log_bytes"]
+  check(size_bytes < 400 * RECORDS, f"the reported size is {size_bytes}")
   stop_and_compare(nodes)
 
 

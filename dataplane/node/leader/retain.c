@@ -4,8 +4,8 @@
  *
  * Records may be deleted if they lie more than retention_bytes back, or are older than the
  * retention age by the nodes' agreed time (cluster/clock.h). The cutoff hides them first
- * (expire.c). A log can begin only after a snapshot, and before format 4 only where a segment begins
- * too, so the disk keeps a little more than was asked for.
+ * (expire.c). A log can begin only after a snapshot, and before format 4 only where a segment
+ * begins too, so the disk keeps a little more than was asked for.
  *
  * A compacted log gives up the segments that its base replaces, but not the base's own pieces. Its
  * cleaner applies the retention settings. On full disks no cleaner can write, so the leader then
@@ -162,8 +162,8 @@ static bool find_new_start(struct dp_core *core, struct dp_group *group, qr_offs
 }
 
 /**
- * The offset before which the log may now begin at an inner snapshot. Such trims are rare, so a busy
- * log keeps to whole segments. The trim that empties a log may be its last, and therefore waits
+ * The offset before which the log may now begin at an inner snapshot. Such trims are rare, so a
+ * busy log keeps to whole segments. The trim that empties a log may be its last, so it waits
  * until the followers have taken their snapshots too.
  */
 static qr_offset find_inner_limit(const struct dp_core *core, struct dp_group *group)

@@ -13,15 +13,27 @@
 #define SILENCE_MIN_NS                                                                             \
 	1000000000u /* the least silence after which a member counts as not following */
 
+/** The bytes from a block to the log's tail, without the padding that packing removes. */
+static uint64_t bytes_from(const struct dp_core *core, const struct dp_group *group, qr_block first)
+{
+	uint64_t size_bytes =
+		(qr_later(store_log_tail(group->log), first) - first) * QR_BLOCK_BYTES;
+	uint64_t padding_bytes = store_log_padding(group->log, first);
+	const struct store_slot *slot = store_log_slot(group->log);
+	bool is_packed = core->config.pack_delay_ns != 0 && slot->format >= STORE_FORMAT_PACKED &&
+			 !slot->lazy && padding_bytes * STORE_GAIN_ONE_IN >= size_bytes;
+
+	return size_bytes - (is_packed ? qr_earlier(padding_bytes, size_bytes) : 0);
+}
+
 /** The bytes from the log's start to its tail; 0 if the tail is before the start's segment. */
 static uint64_t log_bytes(const struct dp_core *core, const struct dp_group *group)
 {
 	qr_block first =
 		qr_later(store_log_start(group->log).segment * core->config.geometry.segment_blocks,
 			 store_log_origin(group->log).block);
-	qr_block tail = store_log_tail(group->log);
 
-	return tail > first ? (tail - first) * QR_BLOCK_BYTES : 0;
+	return bytes_from(core, group, first);
 }
 
 /**
@@ -33,7 +45,6 @@ static uint64_t lag_bytes(const struct dp_core *core, const struct dp_group *gro
 {
 	uint64_t total_bytes = log_bytes(core, group);
 	uint64_t window_blocks = core->config.window_blocks;
-	qr_block tail = store_log_tail(group->log);
 	qr_block at;
 
 	if (match >= group->status->last)
@@ -42,10 +53,7 @@ static uint64_t lag_bytes(const struct dp_core *core, const struct dp_group *gro
 		return WIRE_LAG_UNKNOWN; /* the follower has not answered this leader yet */
 	if (store_log_block_after(group->log, match, &at) != QR_OK)
 		at = link->credit > window_blocks ? link->credit - window_blocks : 0;
-	if (at >= tail)
-		return 0;
-	return (tail - at) * QR_BLOCK_BYTES < total_bytes ? (tail - at) * QR_BLOCK_BYTES
-							  : total_bytes;
+	return qr_earlier(bytes_from(core, group, at), total_bytes);
 }
 
 static void describe_peers(const struct dp_core *core, const struct dp_group *group,
