@@ -177,9 +177,10 @@ static int open_frames(struct tool_restored *restored, int flags)
 	char name[STORE_NAME_BYTES];
 
 	store_frames_name(name, restored->segment.number);
-	if (restored->frames < 0)
+	if (restored->frames < 0) {
 		restored->frames =
 			openat(restored->folder, name, flags | O_RDWR | O_CLOEXEC, SEGMENT_MODE);
+	}
 	return restored->frames < 0 ? errno : 0;
 }
 

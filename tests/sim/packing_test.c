@@ -36,8 +36,9 @@ static void fill_and_pack(struct story *story)
 	story_run_acked(story, 300);
 	story->world.quiet = true;
 	story_run(story, 5 * STORY_SECOND);
-	for (qr_node node = 1; node <= story->plan.node_count; node++)
+	for (qr_node node = 1; node <= story->plan.node_count; node++) {
 		STORY_AWAIT(story, is_packed(story, node));
+	}
 }
 
 static void restart(struct story *story, qr_node node)

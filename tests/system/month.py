@@ -10,6 +10,7 @@ import collections
 import contextlib
 import json
 import os
+import re
 import statistics
 import time
 
@@ -34,6 +35,14 @@ WARM_DAYS = 5
 SETTINGS = {"control": {"nodes": "1,2,3"}, "dataplane": {**tap.PATIENT["dataplane"], "idle": "thrifty"}}
 TOPICS = {"events": {"retention.ms": KEPT_DAYS * DAY_S * 1000}, "paid": {"retention.ms": KEPT_DAYS * DAY_S * 1000}, "sized": {"retention.bytes": SIZED_BYTES},
           "table": {"cleanup.policy": "compact"}}
+
+
+def memory_of(folder, has_pools):
+  """The resident MiB outside a node's pools, and the size of those. Its windows and read cache are mappings of a fixed size, which fill over weeks."""
+  with open(f"{folder}/smaps", encoding="utf-8") as smaps:
+    mappings = [(int(size) / 1024, int(used) / 1024) for size, used in re.findall(r"^Size: +(\d+).*?^Anonymous: +(\d+)", smaps.read(), re.M | re.S)]
+  pools = [(size, used) for size, used in mappings if has_pools and 64 < size < 1024]
+  return sum(used for _, used in mappings) - sum(used for _, used in pools), sum(size for size, _ in pools)
 
 
 class Month:
@@ -136,8 +145,8 @@ class Month:
     usage = {f"disk {node}": sum(group_bytes(self.nodes, node).values()) / MIB for node in self.nodes.nodes}
     for name, programs in (("node", self.nodes), ("daemon", self.daemons), ("gateway", self.gateways)):
       folder = f"/proc/{programs.processes[1].pid}"
-      with open(f"{folder}/status", encoding="ascii") as status:
-        usage[f"memory {name}"] = int(status.read().partition("RssAnon:")[2].split()[0]) / 1024
+      usage[f"memory {name}"], pools = memory_of(folder, has_pools=name == "node")
+      usage.setdefault("pools", pools)
       usage[f"files {name}"] = len(os.listdir(f"{folder}/fd"))
     self.usage.append(usage)
     diag(f"day {len(self.usage)}: " + ", ".join(f"{name} {value:.4g}" for name, value in usage.items()))

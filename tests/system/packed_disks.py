@@ -42,7 +42,7 @@ def mounted(kind, logs, count=1):
 
 
 def wait_appending(nodes, meanwhile=lambda: None):
-  wait_for(lambda: meanwhile() or nodes.quorate("append", "demo", "--timeout", "2", input=lines(20000), check=False).returncode == 0, 120, "a large append succeeds")
+  wait_for(lambda: meanwhile() or nodes.quorate("append", "demo", "--timeout", "2", input=lines(20000), check=False).returncode == 0, 120, "a large append")
 
 
 def full_disk_is_packed(kind):
