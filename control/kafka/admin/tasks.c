@@ -215,7 +215,7 @@ void kafka_task_queue(struct kafka_task *task)
 /* ---- running ---- */
 
 /**
- * Tasks that succeed may outlast the request's timeout, but then none starts after one has timed out.
+ * Tasks that succeed may outlast the timeout, but then none starts after one has timed out.
  */
 static void *perform_unstarted(void *context)
 {
