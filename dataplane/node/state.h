@@ -347,6 +347,8 @@ struct dp_core {
 	struct wire_watch rest_sums[QR_NODE_MAX + 1]; /* checksums of resting groups, by node */
 	uint32_t sweep_left; /* groups that the sweep has yet to examine: rest.c */
 	uint32_t sweep_position;
+	uint32_t sweep_woken; /* the position that it woke last, */
+	qr_ns sweep_until_ns; /* and how long it waits for that group to rest again */
 	struct dp_pace pace;
 	const struct dp_published *published;
 	bool stopping;

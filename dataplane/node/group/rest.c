@@ -32,9 +32,10 @@
 #define GROUPS_PER_PERIOD 512			 /* each such batch lengthens the period */
 #define DIFFERENCES_MAX 3			 /* checksum mismatches in a row to tolerate */
 #define INTRODUCTION_NS ((qr_ns)10 * 1000000000) /* between WATCHes to a peer that sends none */
-#define CHANGING_PART 64u      /* on a crowded core, a changing mismatch counts so much less */
-#define SWEEP_WAKE_NS 2000000u /* the sweep wakes one group in this time, */
-#define SWEEP_WAKE_COST 64u    /* or passes so many */
+#define CHANGING_PART 64u     /* on a crowded core, a changing mismatch counts so much less */
+#define SWEEP_WAKE_NS 500000u /* the sweep wakes one group in this time, */
+#define SWEEP_WAKE_COST 16u   /* or passes so many */
+#define SWEEP_HEARTBEATS 64u  /* the longest wait for a batch of the sweep */
 
 /* ---- the checksums ---- */
 
@@ -195,10 +196,14 @@ static bool is_in_doubt(const struct dp_core *core, const struct dp_group *group
 	return dp_group_is_leader(group) && (needed_followers(core, group) & ~group->resting) != 0;
 }
 
+/** Each batch waits for the one before, because a peer that still recovers lets no group rest. */
 static void sweep(struct dp_core *core)
 {
 	uint64_t budget = SWEEP_WAKE_COST * core->config.heartbeat_interval_ns / SWEEP_WAKE_NS;
 
+	if (core->now_ns < core->sweep_until_ns && !core->groups[core->sweep_woken].rests)
+		return;
+	core->sweep_until_ns = 0;
 	for (uint64_t cost = 0; cost <= budget && core->sweep_left != 0; cost++) {
 		struct dp_group *group = &core->groups[core->sweep_position];
 
@@ -208,6 +213,10 @@ static void sweep(struct dp_core *core)
 			core->stats.rests_broken++;
 			dp_rest_wake(core, group);
 			cost += SWEEP_WAKE_COST;
+			core->sweep_woken = (uint32_t)(group - core->groups);
+			core->sweep_until_ns =
+				core->now_ns +
+				SWEEP_HEARTBEATS * core->config.heartbeat_interval_ns;
 		}
 	}
 }
