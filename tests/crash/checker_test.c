@@ -435,24 +435,34 @@ static void a_header_before_its_body_is_found(void **state)
 /** A snapshot is completed before any slot says that so much is settled. */
 static void a_snapshot_before_it_is_settled_is_found(void **state)
 {
+	static uint8_t bytes[256][STORE_SLOT_BYTES];
 	uint64_t header = find_header();
 	struct store_snapshot snapshot;
-	uint64_t p = header;
+	unsigned count = 0;
 
 	(void)state;
 	assert_int_equal(store_snapshot_decode(doctored.events[header].op.data, &snapshot), QR_OK);
-	for (;; p--) {
-		const struct tape_event *event = &doctored.events[p];
+	for (uint64_t p = 0, older = 0; p < header; p++) {
+		struct tape_event *event = &doctored.events[p];
+		struct store_slot before;
 		struct store_slot slot;
 
-		if (event->kind == TAPE_BEGIN && event->node == doctored.events[header].node &&
-		    event->op.kind == TAPE_OP_WRITE && event->op.data != NULL &&
-		    store_slot_decode(event->op.data, &slot) == QR_OK &&
-		    slot.settled.index < snapshot.base.index)
-			break;
+		if (event->kind != TAPE_BEGIN || event->node != doctored.events[header].node ||
+		    event->op.kind != TAPE_OP_WRITE || event->op.data == NULL ||
+		    store_slot_decode(event->op.data, &slot) != QR_OK)
+			continue;
+		if (slot.settled.index < snapshot.base.index) {
+			older = p;
+			continue;
+		}
+		assert_int_equal(store_slot_decode(doctored.events[older].op.data, &before), QR_OK);
+		before.serial = slot.serial;
+		before.state = slot.state;
+		assert_true(count < sizeof(bytes) / sizeof(bytes[0]));
+		store_slot_encode(bytes[count], &before);
+		event->op.data = bytes[count++];
 	}
-	move(header, p);
-	expect("no stable slot calls settled");
+	expect_at("no stable slot calls settled", header);
 }
 
 /* ---- what is given up ---- */

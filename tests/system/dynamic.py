@@ -275,7 +275,7 @@ def nonsense_is_refused(nodes):
            opening(FIRST + 40, "a", hosts=","), opening(FIRST + 40, "a", founders="0"),
            opening(FIRST + 40, "a", founders="1,2,3,4,5,6,7,8"),
            opening(FIRST + 40, "a", partition=-1), opening(FIRST + 40, "a", rest="disk 0 0"),
-           opening(FIRST + 40, "a", rest="quorum 1 0"), opening(FIRST + 40, "a", rest="quorum 0 x"),
+           opening(FIRST + 40, "a", rest="quorum -1 0"), opening(FIRST + 40, "a", rest="quorum 0 x"),
            opening(FIRST + 40, "a", rest="memory 0 1000"),
            opening(FIRST + 40, "a", rest="quorum 0 99999999999999999999"))
     for command in bad:
