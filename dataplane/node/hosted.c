@@ -204,7 +204,7 @@ static void close_removed(struct dp_core *core, const struct dp_roster *roster)
 	}
 }
 
-/** Except at the start, a large roster takes several turns, or peers would take this node for dead. */
+/** After the start, a large roster takes several turns, or peers would take this node for dead. */
 static void apply_roster(struct dp_core *core, const struct dp_roster *roster)
 {
 	struct dp_hosted *hosted = &core->hosted;

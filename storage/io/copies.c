@@ -164,10 +164,11 @@ static enum qr_error write_all(int folder, const struct io_copies *kind, const s
 		*ret_replaces = true;
 		error = overwrite_all(folder, kind, bytes, problem);
 	}
-	if (error == QR_OK)
+	if (error == QR_OK) {
 		(void)allocate_all(folder, kind,
 				   bytes.size_bytes + qr_earlier(kind->bytes_max / SPARE_PART,
 								 SPARE_BYTES_MAX));
+	}
 	return error;
 }
 

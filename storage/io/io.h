@@ -54,9 +54,9 @@ struct store_directory {
 		*replay; /* after store_directory_inspect of a crashed node; else NULL */
 	bool direct;	 /* O_DIRECT is in use */
 	bool lost_data;	 /* it held more once: groups that are not here are lost, and not new */
-	bool is_synced; /* the caller has synced everything, and no closed group has changed since */
-	bool is_first;	/* it remembers no start before this one */
-	bool unproven;	/* it began empty, and nobody has shown yet that it is new */
+	bool is_synced;	 /* the caller has just synced the whole file system */
+	bool is_first;	 /* it remembers no start before this one */
+	bool unproven;	 /* it began empty, and nobody has shown yet that it is new */
 };
 
 /** What a person needs to see when a directory is refused. */
@@ -172,7 +172,7 @@ QR_MUST_USE enum qr_error store_directory_group(struct store_directory *director
 QR_MUST_USE bool store_directory_sync(const struct store_directory *directory);
 /**
  * Create the folders of new groups with these first slots, and then sync the file system. A group
- * that has files keeps them. Returns false after a failure; store_directory_group then does the rest.
+ * that has files keeps them. Returns false after a failure; store_directory_group does the rest.
  */
 QR_MUST_USE bool store_directory_create_groups(const struct store_directory *directory,
 					       const struct store_slot *slots, uint32_t count);

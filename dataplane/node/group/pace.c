@@ -13,7 +13,7 @@
 #include "dataplane/node/cluster/peers.h"
 #include "dataplane/node/group/life.h"
 
-#define PERMIT_MIN_NS (300 * QR_NS_PER_MS)
+#define PERMIT_MIN_NS ((qr_ns)300 * QR_NS_PER_MS)
 #define FUTILE_PART 10u	  /* without a reachable quorum, a permit lasts only this part as long */
 #define BACKOFF_PART 8u	  /* of the permits is withheld after each failure */
 #define EXAMINED_MAX 512u /* queued groups in one turn */
@@ -57,7 +57,7 @@ bool dp_pace_admit(struct dp_core *core, struct dp_group *group)
 	if (!dp_core_is_crowded(core) || (status->term == 0 && status->role == QR_ROLE_FOLLOWER) ||
 	    group->config.group == WIRE_CONTROL_GROUP)
 		return true;
-	/* The votes of a new term may only be late, so the group queues instead of starting over. */
+	/* The votes of a new term may only be late, so the group does not start over yet. */
 	if (group->has_permit && (!pace->has_queue || status->term == group->permit_term))
 		return true;
 	if (!group->has_permit && pace->count < 2 * queue_permits(core) &&

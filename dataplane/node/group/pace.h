@@ -10,9 +10,9 @@ struct dp_core;
 struct dp_group;
 
 struct dp_pace {
-	bool checks_rests; /* the next turn queues all resting groups, to wake those that must elect */
+	bool checks_rests; /* the next turn queues all resting groups */
 	bool has_queue;	   /* some groups may have DP_MARK_QUEUED */
-	uint32_t cursor; /* the position at which the queue continues */
+	uint32_t cursor;   /* the position at which the queue continues */
 	qr_ns next_ns;
 	qr_ns checked_ns;  /* when the resting groups were last queued */
 	uint32_t withheld; /* of the queue's permits, because elections have failed */

@@ -154,7 +154,7 @@ static void repair_missing_entry(struct dp_core *core, struct dp_group *group)
 	}
 }
 
-/* Most snapshots fit into the window, which is unused until then. So groups recover side by side. */
+/* Most snapshots fit into the window, which is still unused. So groups recover side by side. */
 void dp_group_begin_recovery(struct dp_core *core, struct dp_group *group)
 {
 	const struct store_extent *found = &group->segments;

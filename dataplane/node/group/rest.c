@@ -399,7 +399,7 @@ void dp_rest_restarted(struct dp_core *core, struct dp_peer *peer)
 	peer->told_ns = 0;
 }
 
-/** Among thousands of groups, some are always about to rest or wake, so that the checksums differ. */
+/** Among thousands of groups, some are always about to rest or wake, so the checksums differ. */
 static void count_difference(const struct dp_core *core, struct dp_peer *peer, uint64_t difference)
 {
 	if (!dp_core_is_crowded(core)) {

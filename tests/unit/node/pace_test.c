@@ -8,7 +8,7 @@
 
 #define NODES 3
 #define GROUPS 600u
-#define STEP_NS QR_NS_PER_MS
+#define STEP_NS ((qr_ns)QR_NS_PER_MS)
 #define OPS_PER_STEP 4u
 #define TIMEOUT_STEPS 40u
 #define PATIENCE_STEPS 20000u
@@ -200,7 +200,7 @@ static uint32_t count_led(qr_node id)
 	return count;
 }
 
-/** Nearly every election succeeds at the first attempt, and the groups then rest without the node. */
+/** Nearly every election succeeds at the first attempt, and groups then rest without the node. */
 static void fail_over(qr_node id)
 {
 	uint64_t terms = sum_terms();

@@ -1,4 +1,4 @@
-/* Groups that are created together. This program replaces the C library's flushes, to watch them. */
+/* Groups that are created together. This program replaces libc's flushes, to watch them. */
 #include "storage/format/snapshot.h"
 #include "storage/io/internal.h"
 #include "storage/io/roster.h"
