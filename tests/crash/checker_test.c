@@ -564,6 +564,7 @@ static void a_start_of_its_own_is_found(void **state)
 
 	(void)state;
 	slot.start.offset++;
+	slot.settled.offset = qr_later(slot.settled.offset, slot.start.offset); /* a valid slot */
 	store_slot_encode(bytes, &slot);
 	doctored.events[write].op.data = tape_keep(&doctored, bytes, sizeof(bytes));
 	expect("which is not committed");
