@@ -194,7 +194,7 @@ static void a_full_disk_is_packed_from_the_reserve(void **state)
 	story_end(story);
 }
 
-/** The log was written without packing, so its switch to format 4 lies at its end. */
+/** The others do not pack, so they send faster than the packer works, and no switch arrives. */
 static void a_new_replica_never_holds_the_whole_log_unpacked(void **state)
 {
 	struct story *story = create(1, 3);
@@ -211,8 +211,7 @@ static void a_new_replica_never_holds_the_whole_log_unpacked(void **state)
 			  STORY_FOR_EVER);
 	story_run(story, 100 * STORY_SECOND);
 	story->world.quiet = true;
-	for (qr_node node = 1; node <= 3; node++)
-		story->world.nodes[node].core->config.pack_delay_ns = 100 * STORY_MS;
+	story->world.nodes[away].core->config.pack_delay_ns = 100 * STORY_MS;
 	story_run(story, 5 * STORY_SECOND);
 	end = store_log_tail(story_group(story, story_leader(story))->log);
 	story_heal(story, cut);
@@ -221,7 +220,7 @@ static void a_new_replica_never_holds_the_whole_log_unpacked(void **state)
 		story_run(story, 200 * STORY_MS);
 		assert_in_range(store_log_tail(story_group(story, away)->log) -
 					count_holes(story, away),
-				0, end / 3);
+				0, (uint64_t)6 * STORE_SPAN_BLOCKS);
 	}
 	story_end(story);
 }
