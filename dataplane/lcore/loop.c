@@ -202,11 +202,8 @@ static void rest(struct dp_lcore *lcore, qr_ns now_ns)
 		(void)sched_yield();
 		break;
 	case DP_IDLE_SLEEP:
-		if (may_sleep(lcore)) {
+		if (may_sleep(lcore))
 			sleep_at_most(lcore, sleep_ns);
-		} else {
-			(void)sched_yield();
-		}
 		break;
 	}
 }

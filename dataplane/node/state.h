@@ -205,6 +205,7 @@ struct dp_group {
 	qr_ns committed_ns; /* when the commit index last moved */
 	uint64_t elections;
 	uint32_t parked_count; /* of reads */
+	bool has_held_read;    /* one of core->reads may wait for its next commit */
 	uint32_t lease_count;  /* in dp_core.coordinator */
 	struct dp_leader leader;
 	struct dp_follower follower;

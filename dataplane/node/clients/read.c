@@ -19,8 +19,9 @@
 #include "dataplane/node/repair/repairs.h"
 
 #define PARKED_SLACK_NS 1000000u /* parked reads time out up to this late, in batches */
-#define HELD_LOOK_NS 20000000u	 /* without a commit, held reads are checked at most this often */
-#define SLICE_MIN_BYTES 128u	 /* of room, for which another slice is tried */
+#define LOAD_LOOK_NS 5000000u
+#define HELD_LOOK_NS 100000000u /* without a commit, held reads are checked at most this often */
+#define SLICE_MIN_BYTES 128u	/* of room, for which another slice is tried */
 
 _Static_assert(WIRE_MESSAGE_HEADER_BYTES + WIRE_RECORDS_BYTES + WIRE_RECORDS_TIME_BYTES +
 			       WIRE_ABORTED_BYTES <=
@@ -319,11 +320,13 @@ static qr_ns pump_one(struct dp_core *core, struct dp_read *read, uint64_t until
 	}
 	if (!read->used)
 		return UINT64_MAX;
-	if (error == QR_AGAIN && read->next >= end_of(read))
+	if (error == QR_AGAIN && read->next >= end_of(read)) {
+		read->group->has_held_read = true;
 		return read->until_ns;
+	}
 	if (error == QR_AGAIN && read->base.end == 0 && read->ahead == NULL &&
 	    core->load_count != 0)
-		return core->now_ns + HELD_LOOK_NS; /* any progress of a load ends this wait */
+		return core->now_ns + LOAD_LOOK_NS; /* any progress of a load ends this wait */
 	return core->now_ns;
 }
 

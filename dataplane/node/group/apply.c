@@ -95,7 +95,9 @@ void dp_apply_committed(struct dp_core *core, struct dp_group *group, qr_index c
 	dp_tail_applied(core, group);
 	if (dp_partition_is_closed(group->partition))
 		dp_read_end(core, group); /* waiting readers ask again, and learn of the deletion */
-	core->slots_due_ns = 0;
+	if (group->has_held_read)
+		core->slots_due_ns = 0;
+	group->has_held_read = false;
 	if (group->parked_count != 0)
 		core->parked.look_at_ns = 0;
 	if (group->partition->committed_end != end_before ||
