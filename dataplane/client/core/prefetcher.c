@@ -627,8 +627,8 @@ void dp_prefetcher_collect(struct dp_prefetcher *prefetcher, qr_ns now_ns)
 			end(fetch);
 		} else if (prefetcher->config.pool != NULL) {
 			collect_pooled(fetch, is_lost, now_ns);
-		} else if (is_lost || (fetch->takes_turns && fetch->is_paused)) {
-			end(fetch);
+		} else if (is_lost || (fetch->takes_turns && dp_fetcher_is_idle(fetch->fetcher))) {
+			end(fetch); /* the rest of the turn's last answer has arrived */
 		} else {
 			set_paused(fetch, is_full(fetch));
 		}
