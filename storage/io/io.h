@@ -181,6 +181,7 @@ struct store_journal_file {
 	int fd;		      /* the caller closes it, after the ring */
 	uint32_t blocks;      /* of its ring */
 	uint32_t writers_min; /* so many groups must write within a second to use it */
+	qr_ns routine_ns;     /* as in struct store_journal_parameters */
 	uint8_t cores;	      /* of the node */
 	uint64_t secret;
 };

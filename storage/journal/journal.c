@@ -139,8 +139,8 @@ static uint32_t put_record(struct store_journal *journal, const struct store_rec
 
 /**
  * When the open batch is due. An empty batch echoes the previous one, proves a VOID record, or
- * proves that all groups are clean and a replay has no work. Routine slots wait for another
- * record's batch, or for the echo.
+ * proves that all groups are clean and a replay has no work. Routine slots wait briefly for
+ * another record's batch.
  */
 static qr_ns batch_deadline(const struct store_journal *journal)
 {
@@ -160,7 +160,9 @@ static qr_ns batch_deadline(const struct store_journal *journal)
 	if (journal->void_end > journal->proven.end ||
 	    (TAILQ_EMPTY(&journal->dirty) && journal->records_end > journal->proven.tail))
 		return 0;
-	return header->size_bytes > STORE_BATCH_HEADER_BYTES && !journal->is_quiet
+	if (header->size_bytes > header->records_at)
+		return journal->sealed_ns + qr_earlier(journal->parameters.routine_ns, ECHO_NS);
+	return header->records_at > STORE_BATCH_HEADER_BYTES && !journal->is_quiet
 		       ? journal->sealed_ns + ECHO_NS
 		       : UINT64_MAX;
 }

@@ -22,6 +22,7 @@ struct store_journal_parameters {
 	uint64_t secret;
 	uint32_t requests;
 	uint32_t places;
+	qr_ns routine_ns; /* the longest wait of a routine slot; well below an election timeout */
 };
 
 enum store_journal_effect_kind {

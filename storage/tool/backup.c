@@ -237,13 +237,13 @@ static bool await_files(const struct tool_options *options)
 		(void)store_directory_await_files(&directories[d].directory);
 	if (store_directory_await_files(&directories[0].directory))
 		return true;
-	tool_complain("the node has ended or its disk hangs, so this backup may lack the last two "
-		      "minutes");
+	tool_complain("the node has ended, or its disk hangs: repeat the backup while the node is "
+		      "stopped");
 	return false;
 }
 
 /** Choose the backup's point in time, and wait until the node's files show all earlier commits. */
-static void await_point(const struct tool_options *options)
+static void await_point(void)
 {
 	/* A node of release 0.3.0 writes its journals back at this pace, and cannot be asked. */
 	uint64_t lag_ns = TOOL_LAG_NS + qr_earlier(stream.count, 4096) * STORE_WRITEBACK_PAUSE_NS;
@@ -253,8 +253,6 @@ static void await_point(const struct tool_options *options)
 	if (stream.newest_ns > stream.point_ns + TOOL_NS_PER_S)
 		stream.point_ns = 0; /* this machine's clock says nothing about append times */
 	(void)nanosleep(&lag, NULL);
-	if (!await_files(options))
-		stream.point_ns = 0;
 }
 
 static void print_copies(const struct tool_options *options)
@@ -279,14 +277,14 @@ static bool back_up_all(const struct tool_options *options, struct tool_output *
 	bool sound;
 
 	write_header(output, identity);
-	if (is_running)
-		(void)await_files(options);
+	if (is_running && !await_files(options))
+		return false;
 	sound = back_up_round(options, output);
 	/* The point must lie after the start of every log. */
 	while (sound && is_running && stream.has_transactions && !options->group_given &&
 	       (stream.round == 1 || stream.has_new_start) && stream.round < ROUNDS_MAX) {
-		await_point(options);
-		sound = back_up_round(options, output);
+		await_point();
+		sound = await_files(options) && back_up_round(options, output);
 	}
 	if (stream.round == ROUNDS_MAX && stream.has_new_start) {
 		tool_complain(

@@ -56,6 +56,7 @@ void sim_journal_start(struct sim_world *world, qr_node node)
 	const struct store_journal_parameters parameters = {
 		.blocks = RING_BLOCKS,
 		.writers_min = world->plan->journal_writers,
+		.routine_ns = world->plan->election_timeout_ns / 3,
 		.secret = world->nodes[node].incarnation,
 		.requests = SIM_DISK_OPS_MAX,
 		.places = SIM_GROUPS_MAX + 1};

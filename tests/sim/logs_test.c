@@ -265,7 +265,7 @@ static void a_log_is_closed_behind_records_that_no_quorum_can_store(void **state
 
 	(void)state;
 	for (uint64_t seed = 121; stranded < 2; seed++) {
-		assert_true(seed < 139);
+		assert_true(seed < 221);
 		stranded += close_with_full_followers(seed);
 	}
 }

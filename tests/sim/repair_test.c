@@ -389,7 +389,7 @@ static void damage_in_what_lost_is_not_waited_for(void **state)
 		story->plan.record_max_bytes = 4096;
 		story->plan.record_bytes = 4096;
 		story->plan.client_count = 4;
-		story->plan.appends_per_second = 4000;
+		story->plan.appends_per_second = 8000;
 		story_begin(story);
 		story_run_acked(story, 500);
 		old = story_leader(story);

@@ -9,6 +9,7 @@
 
 #define GROUPS 240u
 #define MS 1000000u
+#define ROUTINE_NS 50000000u
 #define SLOT_REQUEST(group) (GROUPS + (group))
 
 static struct store_journal *journal;
@@ -53,7 +54,7 @@ static void run_disk(void)
 		} else if (effect.kind == STORE_JOURNAL_WRITE_BACK) {
 			store_journal_written_back(journal, effect.op.tag, QR_OK, now_ns);
 		} else {
-			assert_in_range(now_ns - op->asked_ns, 0, op->is_routine ? 100 * MS : 0);
+			assert_in_range(now_ns - op->asked_ns, 0, op->is_routine ? ROUTINE_NS : 0);
 			if (op->is_routine && op->offset_bytes == 0)
 				write_slot(op->group, 1);
 		}
@@ -63,8 +64,8 @@ static void run_disk(void)
 /** Like the engine, each group notes its new entries in both slots, at most once a second. */
 static uint64_t bytes_per_record(uint32_t rate)
 {
-	const struct store_journal_parameters parameters = {STORE_JOURNAL_BLOCKS_MAX, 1, 1,
-							    2 * GROUPS, GROUPS};
+	const struct store_journal_parameters parameters = {
+		STORE_JOURNAL_BLOCKS_MAX, 1, 1, 2 * GROUPS, GROUPS, ROUTINE_NS};
 	struct qr_arena arena = {0};
 	struct qr_prng prng;
 	uint64_t count = 0;
