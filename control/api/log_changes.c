@@ -569,7 +569,9 @@ static bool make_room(const struct ctl_http_call *call, const struct ctl_picture
 	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
 	uint32_t needed = count_needed(state, request);
 	uint32_t count = ctl_state_group_count(state);
-	bool has_room = request->partitions == 0 || needed <= ctl_state_room(state);
+	bool exists = request->reservation.first == 0 &&
+		      ctl_state_find_log(state, request->log) != NULL; /* the state refuses it */
+	bool has_room = request->partitions == 0 || exists || needed <= ctl_state_room(state);
 
 	ctl_ledger_unlock(call->daemon->ledger);
 	if (has_room)

@@ -291,6 +291,7 @@ static bool run(struct kafka_request *request)
 	}
 	for (; request->cleanups != NULL; request->cleanups = request->cleanups->next)
 		request->cleanups->cancel(request->cleanups->context);
+	kafka_request_set_in_line(request, false);
 	request->is_silent = true;
 	return request->pending_batches == 0;
 }
