@@ -126,11 +126,12 @@ static const struct store_journal_file *find_journal(const struct dp_process *pr
 {
 	const struct dp_config *config = &process->config;
 	struct dp_runner *runner = &host->runners[group % config->cores];
-	struct store_journal_file journal = {.blocks = dp_plan_journal_blocks(config),
-					     .writers_min = config->journal_partitions,
-					     .routine_ns = (qr_ns)config->election_timeout_ms *
-							   QR_NS_PER_MS / 3,
-					     .cores = (uint8_t)config->cores};
+	struct store_journal_file journal = {
+		.blocks = dp_plan_journal_blocks(config),
+		.writers_min = config->journal_partitions,
+		.routine_ns = (qr_ns)(config->election_timeout_ms - config->heartbeat_ms) *
+			      QR_NS_PER_MS / 2,
+		.cores = (uint8_t)config->cores};
 
 	if (runner->journal.fd == 0 && journal.writers_min != 0 &&
 	    host->roster->core_counts[runner->number] >= journal.writers_min &&

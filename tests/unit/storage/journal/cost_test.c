@@ -9,7 +9,7 @@
 
 #define GROUPS 240u
 #define MS 1000000u
-#define ROUTINE_NS 50000000u
+#define ROUTINE_NS 60000000u /* as with the default timers */
 #define SLOT_REQUEST(group) (GROUPS + (group))
 
 static struct store_journal *journal;
