@@ -15,7 +15,7 @@
  * Each writeback costs two slots and three flushes, so a group gathers records for AGE_NS. That
  * ends early when the journal is half full, or has had no batch for IDLE_NS.
  */
-#define AGE_NS ((qr_ns)120 * 1000000000)
+#define AGE_NS ((qr_ns)180 * 1000000000)
 #define IDLE_NS 1000000000u
 #define URGENT_PERCENT 60u /* of the ring: pauses end, and each further percent adds a writeback */
 

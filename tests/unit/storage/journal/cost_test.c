@@ -76,10 +76,10 @@ static uint64_t bytes_per_record(uint32_t rate)
 	journal = store_journal_create(&arena, &parameters);
 	qr_prng_init(&prng, rate);
 	written_bytes = 0;
-	for (uint32_t ms = 0; ms < 365000; ms++, now_ns += MS) {
+	for (uint32_t ms = 0; ms < 1205000; ms++, now_ns += MS) {
 		qr_group group = ms % 1000 / 4;
 
-		if (ms < 360000 && qr_prng_below(&prng, 1000) < rate) {
+		if (ms < 1200000 && qr_prng_below(&prng, 1000) < rate) {
 			write_entry((qr_group)qr_prng_below(&prng, GROUPS));
 			count++;
 		}
