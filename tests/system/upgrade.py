@@ -113,7 +113,7 @@ class Reader:
         self.process.wait(60)
 
 
-def change(nodes, daemons, node, build, may_crash):
+def change(nodes, daemons, node, build, may_crash, flags=()):
     """Stop a node and its control daemon in order, and start them with the binaries of `build`."""
     start = time.monotonic()
     equal(daemons.stop(node), 0, f"exit status of control daemon {node}")
@@ -121,7 +121,7 @@ def change(nodes, daemons, node, build, may_crash):
     # When all is done, a node of 0.1.0 may crash: DPDK's interrupt thread looked at memory that was gone.
     check(status == 0 or (status == -signal.SIGSEGV and may_crash), f"exit status of node {node}: {status}")
     nodes.build = build
-    nodes.start(node)
+    nodes.start(node, flags=flags)
     daemons.start(node)
     nodes.wait_caught_up(node)
     nodes.wait_progress()
@@ -449,7 +449,8 @@ def roll(commit, log_format):
         steps = [*((node, tap.BUILD) for node in nodes.nodes), (2, released), (2, tap.BUILD)]
         old = set(nodes.nodes)
         for node, build in steps:
-            change(nodes, daemons, node, build, may_crash=commit == COMMIT and node in old)
+            way_back = ["--set", "storage.pack=off"] if build == tap.BUILD else []
+            change(nodes, daemons, node, build, may_crash=commit == COMMIT and node in old, flags=way_back)
             old = old - {node} if build == tap.BUILD else old | {node}
             operate(nodes, daemons, node, old if log_format < 3 else set())
         for source in sources:

@@ -198,7 +198,7 @@ static bool wants_format_4(const struct dp_core *core, struct dp_group *group)
 	    group->config.settings.durability == WIRE_DURABLE_MEMORY)
 		return false;
 	return dp_group_start(group) != 0 || dp_group_base(group).id != 0 ||
-	       store_snapshot_boundary(group->log) != 0 ||
+	       (core->config.pack_delay_ns != 0 && store_snapshot_boundary(group->log) != 0) ||
 	       (limit_bytes != 0 && limit_bytes / QR_BLOCK_BYTES < core->config.snapshot_blocks &&
 		store_log_tail(group->log) >= STORE_WORTHWHILE_BLOCKS);
 }
