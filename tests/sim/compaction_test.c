@@ -35,7 +35,7 @@ static struct story *create_dense(struct qr_log_settings settings)
 	story->plan.record_max_bytes = 1024;
 	story->plan.attributed_percent = 1;
 	story->plan.appends_per_second = 2000;
-	story->plan.turn_ns = STORY_MS / 2;
+	story->plan.turn_ns = 2 * STORY_MS;
 	story->plan.datagram_max = SIM_DATAGRAM_MAX;
 	story->plan.burst = 2000;
 	story->plan.upgrade_at_ns = STORY_FOR_EVER;

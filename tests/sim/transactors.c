@@ -209,7 +209,8 @@ static void note_result(struct sim_world *world, struct sim_client *client)
 	transactor->number = 0;
 	transactor->step_at_ns = world->now_ns;
 	if (sim_percent(world, 50))
-		transactor->step_at_ns += sim_between(world, 1, qr_later(2ull * world->plan->think_ms, 1)) * MS;
+		transactor->step_at_ns +=
+			sim_between(world, 1, qr_later(2ull * world->plan->think_ms, 1)) * MS;
 }
 
 /* ---- between transactions ---- */
