@@ -25,10 +25,11 @@ from .kafka_bench import PYTHON
 
 SYSTEMS = {"quorate": "Quorate", "kafka": "Kafka"}
 ROWS = {"create_s": ("creating the topics, s", 1), "payload_mib": ("keys and values, MiB", 1), "disk_mib": ("disk, MiB", 1),
-        "written_bytes": ("bytes written for each record", 0), "p50_ms": ("send to consumer, p50, ms", 2), "p99_ms": ("send to consumer, p99, ms", 2),
+        "written_bytes": ("bytes written for each record, with commits", 0), "p50_ms": ("send to consumer, p50, ms", 2), "p99_ms": ("send to consumer, p99, ms", 2),
         "cores": ("CPU, cores", 3), "gateway_cores": ("of that, the gateway", 3), "memory_mib": ("memory, MiB", 0)}
 MACHINES, SERVICES = 3, 4
 KEY_BYTES, VALUE_BYTES = 10, 200
+QUIET_S = 10  # the groups commit their last offsets, and an idle journal writes its records back
 SENT = struct.Struct("d")  # begins each value
 
 Figures = dict[str, float]
@@ -105,13 +106,17 @@ class Day(contextlib.ExitStack):
 
   def usage(self) -> list[float]:
     processes = self.site.processes
-    return [time.monotonic(), host.cpu_seconds(processes.values()), host.cpu_seconds(processes[key] for key in processes if key[1] == "gateway"),
-            sum(host.counter(process, "io", "write_bytes") for process in processes.values())]
+    return [time.monotonic(), host.cpu_seconds(processes.values()), host.cpu_seconds(processes[key] for key in processes if key[1] == "gateway")]
+
+  def written_bytes(self) -> int:
+    time.sleep(QUIET_S)
+    return sum(host.counter(process, "io", "write_bytes") for process in self.site.processes.values())
 
   def measure(self) -> Figures:
-    first, before = self.sent_count, self.usage()
+    first, written_before, before = self.sent_count, self.written_bytes(), self.usage()
     self.play(self.arguments.seconds)
-    seconds, cpu_s, gateway_s, written_bytes = (now - then for now, then in zip(self.usage(), before))
+    seconds, cpu_s, gateway_s = (now - then for now, then in zip(self.usage(), before))
+    written_bytes = self.written_bytes() - written_before
     delays = sorted(list(self.delays.values())[first:])
     return {"cores": cpu_s / seconds / MACHINES, "gateway_cores": gateway_s / seconds / MACHINES, "written_bytes": written_bytes / len(delays) / MACHINES,
             "memory_mib": sum(host.counter(process, "smaps_rollup", "Pss") for process in self.site.processes.values()) / 1024 / MACHINES,
