@@ -287,6 +287,7 @@ bool kafka_sasl_authenticate(struct kafka_request *request,
 	if (request->is_silent) {
 		kafka_buffer_add_int(&request->response, (int64_t)out->message.size_bytes, 4);
 		kafka_buffer_add(&request->response, out->message.data, out->message.size_bytes);
+		request->frame_bytes = request->response.size_bytes;
 	}
 	return true;
 }
