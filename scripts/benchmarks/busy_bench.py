@@ -1,6 +1,6 @@
 """Play a busy hour through Kafka's Java client, with Quorate and with Apache Kafka: backlogs, and many keyed producers.
 
-The three machines are network namespaces with default settings, so Kafka does not flush. Quorate restarts after a backlog is written, and reads it from the disk;
+The three machines are network namespaces with default settings, so Kafka does not flush. Quorate restarts after storing a backlog, and reads it from the disk;
 Kafka serves it from the page cache. A number in --rows is a backlog of so many partitions. In `ten`, ten consumers read the backlog of 64 together. In
 `beside`, a producer appends lone records to another topic while that backlog drains. In `keyed`, 50 producers write 300 partitions at their retention limit.
 Needs root, nftables, python3-kafka, the JDK and Maven.
@@ -53,9 +53,13 @@ class Hour:
     processes = self.site.processes.values()
     return [host.cpu_seconds(processes), sum(host.counter(process, "io", "read_bytes") for process in processes)]
 
+  def timed(self, load: str, *words: Any) -> float:
+    """Run a case that prints its seconds."""
+    return rounds.measure(load, lambda: float(self.java.run(*words)), repeatable=False)
+
   def drain(self, load: str, topic: str, readers: int) -> Figures:
     before, count = self.usage(), readers * self.count
-    seconds = float(rounds.measure(load, lambda: self.java.run("drain", topic, readers), repeatable=False))
+    seconds = self.timed(load, "drain", topic, readers)
     cpu_s, read_bytes = (now - then for now, then in zip(self.usage(), before))
     figures = {(load, "records/s"): count / seconds, (load, "servers' CPU, µs a record"): 1e6 * cpu_s / count}
     if "node" in self.site.PROGRAMS:
@@ -71,8 +75,8 @@ class Hour:
   def keyed(self) -> Figures:
     self.create("keyed", KEYED_PARTITIONS, f"retention.bytes={RETENTION_BYTES}", f"segment.bytes={RETENTION_BYTES}")
     load, warm = f"{KEYED_PRODUCERS} keyed producers", KEYED_PARTITIONS * RETENTION_BYTES // RECORD_BYTES
-    seconds = rounds.measure(load, lambda: self.java.run("flood", "keyed", KEYED_PRODUCERS, warm, self.count, RECORD_BYTES, True), repeatable=False)
-    return {(load, "records/s"): self.count / float(seconds)}
+    seconds = self.timed(load, "flood", "keyed", KEYED_PRODUCERS, warm, self.count, RECORD_BYTES, True)
+    return {(load, "records/s"): self.count / seconds}
 
   def measure(self, row: str) -> Figures:
     if row == "ten":

@@ -25,7 +25,8 @@ from .kafka_bench import PYTHON
 
 SYSTEMS = {"quorate": "Quorate", "kafka": "Kafka"}
 ROWS = {"create_s": ("creating the topics, s", 1), "payload_mib": ("keys and values, MiB", 1), "disk_mib": ("disk, MiB", 1),
-        "written_bytes": ("bytes written for each record, with commits", 0), "p50_ms": ("send to consumer, p50, ms", 2), "p99_ms": ("send to consumer, p99, ms", 2),
+        "written_bytes": ("bytes written for each record, with commits", 0),
+        "p50_ms": ("send to consumer, p50, ms", 2), "p99_ms": ("send to consumer, p99, ms", 2),
         "cores": ("CPU, cores", 3), "gateway_cores": ("of that, the gateway", 3), "memory_mib": ("memory, MiB", 0)}
 MACHINES, SERVICES = 3, 4
 KEY_BYTES, VALUE_BYTES = 10, 200

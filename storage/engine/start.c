@@ -99,12 +99,14 @@ static bool is_progress(const struct store_log *log, const struct store_retentio
 	if (is_inner && file->base.offset >= retention->inner_limit)
 		return false;
 	/* The replica starts here already, and the log must be able to follow. */
-	if (file->base.index <= log->start.before)
+	if (file->base.index <= log->start.before) {
 		return file->base.index == log->start.before &&
 		       log->agreed_offset < log->start.offset;
-	if (!is_inner)
+	}
+	if (!is_inner) {
 		return file != store_snapshot_newest(log) ||
 		       file->base.offset < retention->inner_limit;
+	}
 	/* Otherwise each trim entry would give cause for the next one. */
 	return file->base.offset > log->start.offset || retention->last != 0 ||
 	       file->base.block >= store_origin_block(log) + STORE_WORTHWHILE_BLOCKS;

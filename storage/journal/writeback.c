@@ -173,7 +173,7 @@ qr_ns store_writeback_deadline(const struct store_journal *journal)
 	uint64_t running = (uint64_t)__builtin_popcount(journal->running);
 	uint64_t percent;
 
-	if (group == NULL || journal->has_failed || running >= STORE_WRITEBACKS_MAX / 4 * 3)
+	if (group == NULL || journal->has_failed || 4 * running / 3 >= STORE_WRITEBACKS_MAX)
 		return UINT64_MAX;
 	percent = 100 * (journal->head - group->first) /
 		  (journal->parameters.blocks - STORE_JOURNAL_MARGIN_BLOCKS);

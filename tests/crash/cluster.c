@@ -149,9 +149,10 @@ static enum qr_error open_group(struct cluster *cluster, struct cluster_node *se
 
 	*partition = (struct dp_partition){.config = cluster->groups[g], .here = true};
 	error = store_directory_group(&self->directory, g + 1, &partition->segments, problem);
-	if (error == QR_OK)
+	if (error == QR_OK) {
 		store_io_attach(self->io, g + 1,
 				self->journal.writers_min != 0 ? &self->journal : NULL);
+	}
 	return error;
 }
 

@@ -348,9 +348,11 @@ static void check_kept_bytes(struct sim_world *world, const struct sim_log *log)
 	if (plan->retention_ns != 0 || sim_plan_compacts(plan))
 		return;
 	/* After a snapshot of an older format, padding and gaps count too. */
-	for (qr_index i = log->count; i > 0 && log->entries[i - 1].first_offset >= log->cutoff; i--)
+	for (qr_index i = log->count; i > 0 && log->entries[i - 1].first_offset >= log->cutoff;
+	     i--) {
 		blocks = log->entries[log->count - 1].block + log->entries[log->count - 1].blocks -
 			 log->entries[i - 1].block;
+	}
 	if (blocks < plan->retention_blocks)
 		sim_fail(world, 9, "the cutoff keeps only %lu blocks", (unsigned long)blocks);
 }

@@ -330,9 +330,10 @@ static enum qr_error fill(struct sim_world *world, struct sim_disk *disk, const 
 	if (op->kind == STORE_OP_FREE) { /* a reused file loses its old content */
 		static const uint8_t zeros[QR_BLOCK_BYTES];
 
-		for (uint32_t b = 0; b < op->blocks; b++)
+		for (uint32_t b = 0; b < op->blocks; b++) {
 			sim_media_write(&disk->media, sim_disk_place(op, b), zeros, UINT8_MAX,
 					true);
+		}
 		segment->filled = from;
 		segment->whole = false;
 		return QR_OK;

@@ -419,9 +419,10 @@ static void replay(struct sim_world *world, qr_node node)
 
 			if (record->kind == STORE_RECORD_SLOT)
 				place.segment = SIM_SLOTS_SEGMENT;
-			if (sim_media_is_hole(&disk->media, place))
+			if (sim_media_is_hole(&disk->media, place)) {
 				sim_fail(world, 21, "node %u's replay needs space for a hole",
 					 node);
+			}
 			store_record_expand(record, shadow_of(disk, place)->bytes);
 		}
 		world->count.journal.replayed += found[g].count;

@@ -325,9 +325,10 @@ static bool is_doing(const struct sim_node *node, qr_group number, enum sim_doin
 	case SIM_DOING_WRITE:
 		return is_writing(&node->disk, number, STORE_OP_WRITE);
 	case SIM_DOING_READ:
-		for (uint32_t r = 0; r < core->reader_count; r++)
+		for (uint32_t r = 0; r < core->reader_count; r++) {
 			found |=
 				core->readers[r].group == group && core->readers[r].load.is_running;
+		}
 		return found;
 	case SIM_DOING_FILL:
 		for (uint32_t p = 0; p < core->peer_count; p++)

@@ -208,9 +208,10 @@ static void note_result(struct sim_world *world, struct sim_client *client)
 	world->count.transactions.doubts += transactor->was_in_doubt && error != QR_IN_DOUBT;
 	transactor->number = 0;
 	transactor->step_at_ns = world->now_ns;
-	if (sim_percent(world, 50))
+	if (sim_percent(world, 50)) {
 		transactor->step_at_ns +=
 			sim_between(world, 1, qr_later(2ull * world->plan->think_ms, 1)) * MS;
+	}
 }
 
 /* ---- between transactions ---- */

@@ -304,9 +304,10 @@ static bool expire_batches(struct kafka_sender *sender)
 		struct pending_batch *batch = pending_at(sender, b);
 
 		if (batch->request != NULL && (kafka_request_is_abandoned(batch->request) ||
-					       !kafka_request_may_wait(batch->request, IDLE_NS)))
+					       !kafka_request_may_wait(batch->request, IDLE_NS))) {
 			answer(sender->gateway->senders, batch, KAFKA_REQUEST_TIMED_OUT,
 			       QR_TIMED_OUT, -1);
+		}
 		is_awaited |= batch->request != NULL;
 	}
 	return is_awaited;

@@ -219,9 +219,10 @@ static void open_reader(struct reader *reader, struct dp_location at)
 static void take_batches(struct reader *reader)
 {
 	for (uint32_t q = 0; q < 2; q++) {
-		for (; dp_queue_peek(reader->queues[q]) != NULL; dp_queue_pop(reader->queues[q]))
+		for (; dp_queue_peek(reader->queues[q]) != NULL; dp_queue_pop(reader->queues[q])) {
 			reader->next[q] =
 				expect_batch(dp_queue_peek(reader->queues[q]), reader->next[q]);
+		}
 	}
 	dp_prefetcher_release(reader->prefetcher);
 	dp_prefetcher_await(reader->prefetcher, true);

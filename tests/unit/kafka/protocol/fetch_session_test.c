@@ -99,9 +99,10 @@ static void expect_news(const struct kafka_fetch_response *out)
 	for (uint32_t t = 0; t < out->topics.count; t++) {
 		const struct kafka_fetched_topic *topic = &out->topics.at[t];
 
-		for (uint32_t p = 0; p < topic->partitions.count; p++)
+		for (uint32_t p = 0; p < topic->partitions.count; p++) {
 			find(topic->name, topic->id, topic->partitions.at[p].index)->has_news ^=
 				true;
+		}
 	}
 	for (uint32_t i = 0; i < TOPICS * PARTITIONS; i++) {
 		const struct partition *partition = &model[i % TOPICS][i / TOPICS];
