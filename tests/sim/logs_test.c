@@ -264,8 +264,8 @@ static void a_log_is_closed_behind_records_that_no_quorum_can_store(void **state
 	unsigned stranded = 0;
 
 	(void)state;
-	for (uint64_t seed = 121; stranded < 2; seed++) {
-		assert_true(seed < 221);
+	for (uint64_t seed = 140; stranded < 2; seed++) {
+		assert_true(seed < 158);
 		stranded += close_with_full_followers(seed);
 	}
 }

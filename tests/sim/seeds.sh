@@ -28,21 +28,21 @@ has_replayed() { [[ $(grep -cE '^ +((errors|torn writes) of a journal|records re
 has_packed() { [[ $(grep -cE '^ +frames (packed|found damaged|without space|deleted) +[1-9]' <<<"$output") == 4 ]]; }
 ((count < 100)) || result 'frames were packed, damaged, refused by full disks and deleted' has_packed
 has_changed() { [[ $(grep -cE '^  (changes of the (engine|commit quorum)|commits without a majority) +[1-9]' <<<"$output") == 3 ]]; }
-((count < 100)) || result 'logs have changed their rules, and minorities have committed' has_changed
+result 'logs have changed their rules, and minorities have committed' has_changed
 
 rivals=${seeds%..*}..$((${seeds%..*} + count / 6))
 output=$("$sim" --seeds "$rivals" --rivals --min-rate 0 --jobs 2 2>&1)
 result "seeds $rivals find nothing with conditions, fences and a consumer group" test $? == 0
 has_competed() { [[ $(grep -cE '^  (conditional records|conflicts|changes of a fence|fenced writers) +[1-9]' <<<"$output") == 4 ]]; }
-((count < 100)) || result 'conditions and fences have both passed and refused writers' has_competed
+result 'conditions and fences have both passed and refused writers' has_competed
 has_shared() { [[ $(grep -cE '^  (committed offsets|(hand|take)overs of a partition) +[1-9]' <<<"$output") == 3 ]]; }
-((count < 100)) || result 'members have committed, handed over and taken over' has_shared
+result 'members have committed, handed over and taken over' has_shared
 
 transactions=${seeds%..*}..$((${seeds%..*} + count / 4))
 output=$("$sim" --seeds "$transactions" --transactions --jobs 2 2>&1)
 result "seeds $transactions find nothing with transactions" test $? == 0
 has_resolved() { [[ $(grep -cE '^ +(streamed first|parts (committed|aborted) by nodes|aborted records skipped|outcomes: (committed|aborted)) +[1-9]' <<<"$output") == 6 ]]; }
-((count < 100)) || result 'nodes have decided transactions both ways, and readers have skipped aborted records' has_resolved
+result 'nodes have decided transactions both ways, and readers have skipped aborted records' has_resolved
 
 output=$("$sim" --seeds "$transactions" --compaction --jobs 2 2>&1)
 result "seeds $transactions find nothing with compaction" test $? == 0

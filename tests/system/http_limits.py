@@ -67,7 +67,7 @@ def memory_is_bounded(site):
   for what, count, request, status, limit_mib in [
       ("envelopes", 4, ("/v1/transactions", envelope, NDJSON), 413, 64), ("JSON records", 16, (RECORDS, large), 200, 128),
       ("JSON records with a key", 16, (RECORDS + "?key_field=user.id", large), 200, 128),
-      ("empty lines with a long key", 32, ("/v1/logs/absent/records?key=" + "k" * 160, "\n" * 100000, "text/plain"), 404, 450),
+      ("empty lines with a long key", 32, ("/v1/logs/absent/records?key=" + "k" * 160, "\n" * 100000, "text/plain"), 404, 400),
       ("commands", 128, ("/v1/users", '{"name":"x","roles":' + objects(21000) + "}"), 400, 200),
       ("commands without a role", 128, ("/v1/users", '{"roles":' + objects(21000) + "}", JSON, site.nobody), 403, 64)]:
     site.daemons.kill(1)
