@@ -54,7 +54,7 @@ bool wire_next_partition_row(struct wire_rows *rows, struct wire_partition *ret_
 /** The bytes that the description's nodes leave for partitions in the smallest datagram. */
 size_t wire_description_room(const struct wire_description *description);
 
-/* For the codecs of rows. */
+/* The codecs of STATUS and DESCRIBE use these functions for their rows. */
 bool wire_rows_put(struct wire_rows *rows, const struct qr_writer *row);
 /** Returns a reader of the next row, or a failed one. */
 struct qr_reader wire_rows_next(struct wire_rows *rows);

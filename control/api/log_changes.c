@@ -351,7 +351,7 @@ static json_t *choose_nodes(const struct ctl_http_call *call, struct log_request
 	json_t *lists = json_array();
 
 	if (request->nodes != 0)
-		placement->among = request->nodes; /* whoever names them knows why */
+		placement->among = request->nodes; /* the request's own choice of nodes wins */
 	/* With a commit quorum of its own, a log may need more than a majority. */
 	if (request->nodes != 0 || request->settings.commit_quorum != 0)
 		placement->absent = 0;

@@ -149,7 +149,7 @@ int ctl_state_version(const struct ctl_state *state);
 /** The number of partitions of all logs, and each by its position in the order of groups. */
 uint32_t ctl_state_group_count(const struct ctl_state *state);
 const struct ctl_state_owner *ctl_state_owner(const struct ctl_state *state, uint32_t position);
-/** For a rehearsal on a copy, because a real request appends cluster.enlarge if it needs to. */
+/** Raise the limit of a rehearsal's copy, as a real request would with cluster.enlarge. */
 void ctl_state_assume_large(struct ctl_state *copy);
 /** Partitions that can still be made. */
 uint32_t ctl_state_room(const struct ctl_state *state);

@@ -13,8 +13,8 @@
 
 #define REMOVED_AT_ONCE 64 /* replicas: the main thread answers commands in between */
 #define SHARING_MIN 24u	   /* replicas that share a flush */
-#define FLUSHES_BYTES                                                                              \
-	((uint64_t)4 << 20) /* writing so much takes about as long as one replica's flushes */
+/* Writing this many bytes takes about as long as one replica's flushes. */
+#define FLUSHES_BYTES ((uint64_t)4 << 20)
 
 /** The first one that is not below `group`. */
 static uint32_t place_of(const struct dp_host_roster *roster, qr_group group)

@@ -30,7 +30,7 @@ void store_reader_start_offset(struct store_reader *reader, struct store_log *lo
  */
 void store_reader_start_at(struct store_reader *reader, struct store_log *log,
 			   const struct store_missing *missing, uint64_t tag);
-/** The user wants so much more log space. Beyond it, only the entry that is asked for is read. */
+/** Read `size_bytes` of log space ahead. Beyond that range, read only the requested entry. */
 void store_reader_expect(struct store_reader *reader, uint32_t size_bytes);
 /** Make a started reader give the entry `index` next. */
 void store_reader_seek(struct store_reader *reader, qr_index index);

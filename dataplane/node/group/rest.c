@@ -32,7 +32,7 @@
 #define GROUPS_PER_PERIOD 512			 /* each such batch lengthens the period */
 #define DIFFERENCES_MAX 3			 /* checksum mismatches in a row to tolerate */
 #define INTRODUCTION_NS ((qr_ns)10 * 1000000000) /* between WATCHes to a peer that sends none */
-#define CHANGING_PART 64u     /* on a crowded core, a changing mismatch counts so much less */
+#define CHANGING_PART 64u     /* changing mismatches that count as one on a crowded core */
 #define SWEEP_WAKE_NS 500000u /* the sweep wakes one group in this time, */
 #define SWEEP_WAKE_COST 16u   /* or passes so many */
 #define SWEEP_HEARTBEATS 64u  /* the longest wait for a batch of the sweep */
