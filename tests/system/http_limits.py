@@ -67,7 +67,7 @@ def memory_is_bounded(site):
   for what, count, request, status, limit_mib in [
       ("envelopes", 4, ("/v1/transactions", envelope, NDJSON), 413, 64), ("JSON records", 16, (RECORDS, large), 200, 128),
       ("JSON records with a key", 16, (RECORDS + "?key_field=user.id", large), 200, 128),
-      ("empty lines with a long key", 32, ("/v1/logs/absent/records?key=" + "k" * 160, "\n" * 100000, "text/plain"), 404, 400),
+      ("empty lines with a long key", 32, ("/v1/logs/absent/records?key=" + "k" * 160, "\n" * 100000, "text/plain"), 404, 250),
       ("commands", 128, ("/v1/users", '{"name":"x","roles":' + objects(21000) + "}"), 400, 200),
       ("commands without a role", 128, ("/v1/users", '{"roles":' + objects(21000) + "}", JSON, site.nobody), 403, 64)]:
     site.daemons.kill(1)
@@ -91,6 +91,13 @@ def large_records_work(site):
   equal([post(site, RECORDS, broken, NDJSON) for broken in (value[:-1], value + "x", value.replace("7", "07"), "[" * 99999)], [400] * 4, "broken records")
   headers = [{"name": "a", "name_base64": None, "value": "b", "value_base64": None}] * 256
   equal(post(site, "/v1/transactions", json.dumps({"log": "demo", "data": value, "headers": headers})), 200, "256 headers")
+
+
+def repeated_keys(site):
+  """Records keep their keys, whether or not those equal the previous one"""
+  keys = ["a", "a", "a", "b", "bb", "b", "a"]
+  equal(post(site, RECORDS + "?key_separator=:", "".join(f"{key}:x\n" for key in keys), "text/plain"), 200, "the append")
+  equal([json.loads(line)["key"] for line in site.nodes.quorate("read", "demo", "--last", "7", "-o", "json").stdout.splitlines()], keys, "the keys")
 
 
 def oversized_bodies_get_an_answer(site):
@@ -136,4 +143,4 @@ def abandoned_changes(site):
   wait_for(half_closed, 60, "an append within a second of its half-close")
 
 
-tap.run([rights_come_first, memory_is_bounded, large_records_work, oversized_bodies_get_an_answer, abandoned_changes], running)
+tap.run([rights_come_first, memory_is_bounded, large_records_work, repeated_keys, oversized_bodies_get_an_answer, abandoned_changes], running)

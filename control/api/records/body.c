@@ -214,16 +214,22 @@ static enum qr_error add_lines(struct ctl_body *body, struct ctl_input *input, s
 	return error;
 }
 
+static size_t count_lines(const struct ctl_body *body, struct qr_span lines)
+{
+	size_t count = 1;
+
+	for (size_t at = 0; body->type != CTL_BODY_BINARY && at < lines.size_bytes; at++)
+		count += lines.data[at] == '\n';
+	return qr_earlier(count, CTL_BODY_RECORDS_MAX);
+}
+
 /* The most memory that the lines take as records, beside the tree of one line. */
 static size_t cost_of(const struct ctl_body *body, struct qr_span lines)
 {
 	const struct ctl_append_choices *choices = &body->choices;
 	size_t query_bytes = choices->key != NULL ? strlen(choices->key) : 0;
-	size_t count = 1;
+	size_t count = count_lines(body, lines);
 
-	for (size_t at = 0; body->type != CTL_BODY_BINARY && at < lines.size_bytes; at++)
-		count += lines.data[at] == '\n';
-	count = qr_earlier(count, CTL_BODY_RECORDS_MAX);
 	for (size_t i = 0; i < choices->header_count; i++) {
 		query_bytes += sizeof(struct quorate_header) + choices->headers[i].name_bytes +
 			       choices->headers[i].value_bytes;
@@ -249,6 +255,7 @@ enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes)
 	} else if (body->reserve != NULL && !body->reserve(body->context, cost_of(body, bytes))) {
 		error = QR_BUSY;
 	} else {
+		ctl_batch_reserve(&body->batch, count_lines(body, bytes));
 		error = input.is_raw ? add_line(body, &input, bytes, 1)
 				     : add_lines(body, &input, bytes);
 	}

@@ -13,6 +13,8 @@ struct ctl_batch {
 	size_t size_bytes; /* of the values, keys and headers */
 };
 
+/** Make room for so many more records at once. */
+void ctl_batch_reserve(struct ctl_batch *batch, size_t more);
 /** Add a copy of the record. */
 void ctl_batch_add(struct ctl_batch *batch, const struct quorate_record *record, uint64_t line);
 void ctl_batch_fini(struct ctl_batch *batch);
