@@ -2,14 +2,24 @@
  * Any bytes as a backup: first as they are, then as steps of 8 bytes that change a sound one (bytes
  * and blocks, with their checksums mended or not). What the parser takes up to the trailer must be
  * what a log can be: dense, in its strides, counted, and with every checksum right.
+ *
+ * The same steps change a backup with frames. The tool's reader must yield the original, or fail.
  */
 #include "consensus/base/assert.h"
+#include "storage/format/put.h"
+#include "storage/tool/input.h"
+#include "storage/tool/run.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/storage/backup_sample.h"
 
+#include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #define STEP_BYTES 8
+#define FRAME_CRC_AT 4
+#define FRAME_BODY_CRC_AT 68
 
 enum step { FLIP, SET, DROP, DOUBLE, SWAP, MEND_ALL, STEPS };
 
@@ -112,6 +122,15 @@ static void mend_trailer(void)
 	store_backup_trailer_encode(block_at(sample.blocks - 1), &trailer);
 }
 
+static void mend_frame(uint8_t *block)
+{
+	store_put_u32(block + FRAME_BODY_CRC_AT,
+		      qr_crc32c(0, block + STORE_FRAME_HEADER_BYTES,
+				STORE_BACKUP_BLOCK_BYTES - STORE_FRAME_HEADER_BYTES));
+	store_put_u32(block + FRAME_CRC_AT,
+		      qr_crc32c_around(block, STORE_FRAME_HEADER_BYTES, FRAME_CRC_AT));
+}
+
 /* 0 what, 1 block, 2 where in it u16, 4 value u32 */
 static void change(const uint8_t *step)
 {
@@ -126,7 +145,8 @@ static void change(const uint8_t *step)
 		break;
 	case SET: /* in the part where fields are, and the checksum holds */
 		memcpy(block_at(block) + at % 192, &value, sizeof(value));
-		sample_mend(block_at(block));
+		(memcmp(block_at(block), "QRK1", 4) == 0 ? mend_frame
+							 : sample_mend)(block_at(block));
 		break;
 	case DROP:
 		if (sample.blocks > 1)
@@ -144,6 +164,108 @@ static void change(const uint8_t *step)
 		mend_trailer();
 		break;
 	}
+}
+
+/* ---- frames ---- */
+
+static struct backup_sample plain;
+static struct backup_sample packed;
+
+static void add_packed(struct qr_span bytes)
+{
+	QR_ASSERT(bytes.size_bytes != 0);
+	memcpy(packed.bytes + (size_t)packed.blocks * STORE_BACKUP_BLOCK_BYTES, bytes.data,
+	       bytes.size_bytes);
+	packed.blocks += qr_blocks_for(bytes.size_bytes);
+}
+
+static struct qr_span last_plain(uint32_t blocks)
+{
+	return (struct qr_span){plain.bytes +
+					(size_t)(plain.blocks - blocks) * STORE_BACKUP_BLOCK_BYTES,
+				(size_t)blocks * STORE_BACKUP_BLOCK_BYTES};
+}
+
+static void add_frame(uint32_t entries, uint32_t payload_bytes)
+{
+	static struct tool_run run;
+	struct store_entry entry;
+
+	run.size_bytes = 0;
+	for (uint32_t i = 0; i < entries; i++) {
+		sample_entry(&plain, payload_bytes);
+		QR_ASSERT(store_entry_decode(last_plain(1).data, &entry) == QR_OK);
+		QR_ASSERT(tool_run_add(&run, SAMPLE_STRIDE_BLOCKS, &entry, last_plain(1).data));
+	}
+	add_packed(tool_run_pack(&run));
+}
+
+static void create_packed(void)
+{
+	sample_header(&plain);
+	sample_group(&plain, 3, 0, 0);
+	plain.group.is_packed = true;
+	store_backup_group_encode(plain.bytes + STORE_BACKUP_BLOCK_BYTES, &plain.group);
+	add_packed(last_plain(2));
+	add_frame(SAMPLE_STRIDE_BLOCKS, 5);
+	add_frame(3, 2000);
+	sample_entry(&plain, 4000);
+	add_packed(last_plain(2));
+	add_frame(2, 0);
+	sample_end(&plain);
+	sample_trailer(&plain);
+	add_packed(last_plain(2));
+}
+
+/** Read the sample as a restore does. Returns true if all of it was accepted. */
+static bool read_packed(void)
+{
+	size_t size_bytes = (size_t)sample.blocks * STORE_BACKUP_BLOCK_BYTES;
+	int fd = memfd_create("backup", MFD_CLOEXEC);
+	struct store_backup_item item;
+	struct store_problem problem;
+	struct tool_input input;
+	bool is_original = true;
+	enum qr_error error;
+	uint8_t *bytes;
+	char path[32];
+
+	QR_ASSERT(write(fd, sample.bytes, size_bytes) == (ssize_t)size_bytes);
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	QR_ASSERT(tool_input_open(&input, path, &problem) == QR_OK);
+	while ((error = tool_input_next(&input, &item, &bytes, &problem)) == QR_OK) {
+		size_t at = (input.parser.blocks - item.blocks) * STORE_BACKUP_BLOCK_BYTES;
+
+		QR_ASSERT(input.unpacked_blocks < STORE_SPAN_BLOCKS);
+		QR_ASSERT(input.passed_bytes <= size_bytes &&
+			  input.parser.blocks <= SAMPLE_BLOCKS_MAX);
+		if (item.kind == STORE_BACKUP_ENTRY) {
+			is_original &= memcmp(bytes, plain.bytes + at,
+					      store_entry_bytes(&item.entry)) == 0;
+		}
+	}
+	tool_input_close(&input);
+	(void)close(fd);
+	if (error != QR_NOT_FOUND)
+		return false;
+	QR_ASSERT(is_original && input.parser.blocks == plain.blocks);
+	return true;
+}
+
+static void change_packed(const uint8_t *data, size_t size_bytes)
+{
+	if (packed.blocks == 0) {
+		create_packed();
+		sample = packed;
+		QR_ASSERT(read_packed());
+	}
+	sample.blocks = packed.blocks;
+	memcpy(sample.bytes, packed.bytes, (size_t)packed.blocks * STORE_BACKUP_BLOCK_BYTES);
+	for (size_t at = 0; at + STEP_BYTES <= size_bytes; at += STEP_BYTES) {
+		if (data[at] % STEPS != MEND_ALL) /* the trailer still describes the original */
+			change(data + at);
+	}
+	(void)read_packed();
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
@@ -173,5 +295,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		QR_ASSERT(!same);
 	mend_trailer();
 	(void)parse(sample.bytes, sample.blocks);
+	change_packed(data, size_bytes);
 	return 0;
 }

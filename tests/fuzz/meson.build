@@ -13,7 +13,7 @@ fuzz_targets = {
   'authorization': {'deps': [ctl_gate_dep], 'rounds': 100000},
   'backup': {
     'deps': [qr_store_format_dep, qr_wire_dep],
-    'sources': files('../unit/storage/backup_sample.c'),
+    'sources': files('../unit/storage/backup_sample.c', '../../storage/tool/input.c', '../../storage/tool/run.c'),
     'rounds': 100000,
   },
   'base': {'deps': [qr_node_dep], 'rounds': 50000},
