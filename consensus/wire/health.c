@@ -108,6 +108,7 @@ void wire_put_health(struct qr_writer *writer, const struct wire_health *health)
 	if (!health->has_upkeep_fields)
 		return;
 	qr_write_u64(writer, health->settled_ns);
+	qr_write_u64(writer, health->upgraded);
 	for (uint32_t i = 0; i < health->group_count; i++)
 		put_upkeep(writer, &health->groups[i]);
 }
@@ -135,6 +136,7 @@ void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health)
 	if (!ret_health->has_upkeep_fields)
 		return;
 	ret_health->settled_ns = qr_read_u64(reader);
+	ret_health->upgraded = qr_read_u64(reader);
 	for (uint32_t i = 0; !reader->failed && i < ret_health->group_count; i++)
 		get_upkeep(reader, &ret_health->groups[i]);
 }

@@ -69,6 +69,7 @@ static void refuse_undecided(const struct ctl_http_call *call, enum qr_error err
 				 "log alter') or free disk space; then repeat the request",
 				 "the disks of the control log are full, so it takes only changes "
 				 "that free space");
+		(void)json_object_set_new(call->answer->json, "lacks", json_string("capacity"));
 		return;
 	}
 	if (error == QR_TOO_LARGE) {
@@ -101,6 +102,11 @@ static bool catch_up(const struct ctl_http_call *call, struct ctl_api_key *ret_k
 	if (error != QR_OK)
 		refuse_undecided(call, error, ret_key);
 	return error == QR_OK;
+}
+
+bool ctl_api_may_submit(const struct ctl_http_call *call)
+{
+	return catch_up(call, &(struct ctl_api_key){0}) && ctl_http_may_change(call);
 }
 
 bool ctl_api_find_repeated(const struct ctl_http_call *call, bool *ret_repeated)

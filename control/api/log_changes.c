@@ -20,6 +20,7 @@
 #include "consensus/base/configuration.h"
 #include "dataplane/config/keys.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -63,25 +64,38 @@ const struct ctl_resource ctl_api_log_change = {
 				"many replicas as partition 0 has voters"),
 		QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, SETTING){0}}};
 
+/* The nodes that may run 0.3.0. The last picture can predate a node's start, so look again. */
+static qr_nodes find_outdated(struct ctl_watch *watch)
+{
+	const struct ctl_picture *picture = ctl_watch_take(watch);
+	qr_nodes outdated;
+
+	if (picture->outdated != 0) {
+		ctl_watch_release(watch, picture);
+		picture = ctl_watch_settled(watch, CTL_API_PATIENCE);
+	}
+	outdated = picture->outdated;
+	ctl_watch_release(watch, picture);
+	return outdated;
+}
+
 /* Older nodes refuse a log that keeps less than they delete at a time. False: in the answer. */
 static bool suits_old_nodes(const struct ctl_http_call *call, uint64_t retention_bytes)
 {
 	const struct dp_config *config = call->daemon->config;
 	uint64_t least_bytes =
 		((config->snapshot_bytes - 1) / config->segment_bytes + 1) * config->segment_bytes;
-	const struct ctl_picture *picture;
 	qr_nodes old;
 
 	if (retention_bytes == 0 || retention_bytes >= least_bytes)
 		return true;
-	picture = ctl_watch_take(call->daemon->watch);
-	old = picture->outdated;
-	ctl_watch_release(call->daemon->watch, picture);
+	old = find_outdated(call->daemon->watch);
 	if (old != 0) {
-		ctl_http_problem(
-			call->answer, 409, "old-node", "upgrade quorated there, or keep more",
-			"a retention below %s needs a release after 0.3.0 on node %s",
-			ctl_units_bytes((double)least_bytes).text, ctl_units_nodes(old).text);
+		ctl_http_problem(call->answer, 409, "old-node",
+				 "upgrade and start quorated there, or keep more",
+				 "a retention below %s needs a release after 0.3.0 on node %s",
+				 ctl_units_bytes((double)least_bytes).text,
+				 ctl_units_nodes(old).text);
 	}
 	return old == 0;
 }
@@ -251,10 +265,11 @@ static uint32_t count_open(const struct ctl_member *member)
 
 /* The nodes' load includes the replicas that they have yet to open. */
 static struct ctl_placement look_around(const struct ctl_daemon *daemon,
-					const struct ctl_picture *picture, const char *log)
+					const struct ctl_picture *picture,
+					const struct ctl_reservation *own)
 {
 	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
-	const struct ctl_reservation others = ctl_reservations_sum(state, log);
+	const struct ctl_reservation others = ctl_reservations_sum(state, own);
 	struct ctl_placement placement = ctl_placement_now(daemon->config, picture->cluster, state);
 
 	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
@@ -268,33 +283,26 @@ static struct ctl_placement look_around(const struct ctl_daemon *daemon,
 			     picture->cluster->replicas[i].group.group < CTL_STATE_GROUP_FIRST;
 	     i++)
 		placement.hosted[picture->cluster->replicas[i].node]++;
+	placement.spare = UINT32_MAX; /* make_room enforces the limit, and names it */
 	placement.next = ctl_daemon_first_group(daemon, picture, state);
 	ctl_ledger_unlock(daemon->ledger);
 	return placement;
 }
 
 static json_t *refuse_place(const struct ctl_http_call *call, const struct ctl_placement *placement,
-			    unsigned found, unsigned wanted)
+			    unsigned wanted)
 {
 	unsigned there = qr_nodes_count(placement->among);
-	const struct ctl_nodes_text nodes = ctl_units_nodes(placement->among);
 
-	if (there < wanted) {
-		ctl_http_problem(call->answer, 409, "no-room",
-				 "request fewer replicas, name more nodes, or start or resume "
-				 "those that are unreachable or drained",
-				 "%u %s wanted of each partition, each on a node of its own, and "
-				 "there %s %u for them: %s",
-				 wanted, wanted == 1 ? "replica is" : "replicas are",
-				 there == 1 ? "is" : "are", there, nodes.text);
-		return NULL;
-	}
 	ctl_http_problem(call->answer, 409, "no-room",
-			 "request fewer, delete a log that is not needed, or add nodes",
-			 "%u %s wanted for each partition, and %u of nodes %s %s room: each core "
-			 "creates up to %u partitions while running",
-			 wanted, wanted == 1 ? "node is" : "nodes are", found, nodes.text,
-			 found == 1 ? "has" : "have", placement->spare);
+			 "request fewer replicas, name more nodes, or start or resume "
+			 "those that are unreachable or drained",
+			 "%u %s wanted of each partition, each on a node of its own, and "
+			 "there %s %u for them: %s",
+			 wanted, wanted == 1 ? "replica is" : "replicas are",
+			 there == 1 ? "is" : "are", there, ctl_units_nodes(placement->among).text);
+	if (there + qr_nodes_count(placement->absent) >= wanted)
+		ctl_json_set(call->answer->json, "lacks", json_string("live-nodes"));
 	return NULL;
 }
 
@@ -362,14 +370,13 @@ static json_t *choose_nodes(const struct ctl_http_call *call, struct log_request
 
 		if (nodes == 0 || qr_nodes_count(nodes) < replicas) {
 			json_decref(lists);
-			return refuse_place(call, placement, qr_nodes_count(nodes), replicas);
+			return refuse_place(call, placement, replicas);
 		}
 		request->starts_degraded |= (nodes & placement->absent) != 0;
 		(void)json_array_append_new(lists, ctl_json_nodes(nodes));
 		while (nodes != 0)
 			request->reservation.replicas[qr_nodes_take(&nodes)]++;
 	}
-	request->reservation.log = request->log;
 	request->reservation.partitions = (uint32_t)request->partitions;
 	return lists;
 }
@@ -500,6 +507,7 @@ static bool has_capacity(const struct ctl_http_call *call, const struct ctl_clus
 		call->answer, 409, "no-room",
 		"request fewer partitions, name other nodes, or delete a log that is not needed",
 		"%s", lacks);
+	ctl_json_set(call->answer->json, "lacks", json_string("capacity"));
 	free(lacks);
 	return false;
 }
@@ -529,68 +537,89 @@ static uint32_t count_needed(const struct ctl_state *state, const struct log_req
 			  request->partitions == own[i].partitions;
 	}
 	return (uint32_t)request->partitions +
-	       ctl_reservations_sum(state, request->log).partitions +
+	       ctl_reservations_sum(state, &request->reservation).partitions +
 	       (is_own || request->adopt || ctl_state_version(state) == 1 ? 0 : reserved);
 }
 
-/* Every node lists all partitions, so none may be too old for that. False: in the answer. */
-static bool enlarge(const struct ctl_http_call *call, const struct ctl_picture *picture)
+/* The number of partitions that the state must allow for the request; 0 if it does so already. */
+static uint32_t limit_needed(struct ctl_ledger *ledger, const struct log_request *request)
 {
-	char *refusal = NULL;
+	const struct ctl_state *state;
+	uint32_t needed;
+	bool is_refused;
 
-	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
-		qr_node node = picture->cluster->members[i].endpoint.node;
+	ctl_reservations_lock();
+	state = ctl_ledger_lock(ledger);
+	needed = count_needed(state, request);
+	needed = needed > ctl_state_room(state) ? needed + ctl_state_group_count(state) : 0;
+	is_refused = strcmp(request->durability, "quorum") != 0 ||
+		     (request->reservation.first == 0 &&
+		      ctl_state_find_log(state, request->log) != NULL);
+	ctl_ledger_unlock(ledger);
+	ctl_reservations_unlock(NULL);
+	return is_refused || request->partitions == 0 ? 0 : needed;
+}
 
-		if (qr_nodes_has(picture->upgraded, node))
-			continue;
-		ctl_http_problem(
-			call->answer, 409, "too-many-partitions",
-			"upgrade and start quorated and quorate-controld there, or remove the node",
-			"a cluster passes %d partitions only if all nodes run a release after "
-			"0.3.0, and node %u has not reported one",
-			CTL_STATE_GROUPS_SMALL, node);
+/* Every node lists all partitions, so none may be too old for that. False: in the answer. */
+static bool can_reach(const struct ctl_http_call *call, uint32_t limit, qr_nodes outdated)
+{
+	if (limit > CTL_STATE_GROUPS_MAX) {
+		ctl_http_problem(call->answer, 409, "too-many-partitions",
+				 "request fewer, or delete a log that is not needed",
+				 "a cluster has at most %u partitions, and this one would have %u, "
+				 "with those kept for its own logs and other requests",
+				 CTL_STATE_GROUPS_MAX, limit);
 		return false;
 	}
-	if (!ctl_http_flag(call->request, "dry_run")) {
-		(void)ctl_daemon_submit(call->daemon, "cluster.enlarge", json_object(),
-					CTL_API_SECOND, &refusal);
+	if (limit <= CTL_STATE_GROUPS_SMALL || outdated == 0)
+		return true;
+	ctl_http_problem(
+		call->answer, 409, "too-many-partitions",
+		"upgrade and start quorated and quorate-controld there, or remove the node",
+		"a cluster passes %d partitions only if all nodes run a release after "
+		"0.3.0, and node %u has not reported one",
+		CTL_STATE_GROUPS_SMALL, qr_nodes_take(&outdated));
+	return false;
+}
+
+/* Seed the configured logs, and if that is not enough, enlarge the cluster. */
+static void raise_limit(const struct ctl_daemon *daemon, const struct log_request *request,
+			bool may_enlarge)
+{
+	static pthread_mutex_t lock =
+		PTHREAD_MUTEX_INITIALIZER; /* a burst appends each record once */
+	qr_ns until = ctl_clock_now() + CTL_API_PATIENCE;
+	char *refusal = NULL;
+
+	(void)pthread_mutex_lock(&lock);
+	if (ctl_clock_now() < until && request->reservation.first == 0)
+		(void)!ctl_seed_logs(daemon->ledger, daemon->config);
+	if (ctl_clock_now() < until && may_enlarge &&
+	    limit_needed(daemon->ledger, request) > CTL_STATE_GROUPS_SMALL) {
+		(void)ctl_daemon_submit(daemon, "cluster.enlarge", json_object(), CTL_API_PATIENCE,
+					&refusal);
 	}
+	(void)pthread_mutex_unlock(&lock);
 	free(refusal);
-	return true;
 }
 
 /*
- * Raise the state's limit if the request needs that: first by seeding the configured logs, and then
- * by cluster.enlarge. If such a record fails, the state refuses the log. False: in the answer.
+ * Raise the state's limit if the request needs that. Older releases cannot follow, so this comes
+ * after all other checks. If a record fails, the state refuses the log. False: in the answer.
  */
-static bool make_room(const struct ctl_http_call *call, const struct ctl_picture *picture,
-		      const struct log_request *request)
+static bool make_room(const struct ctl_http_call *call, const struct log_request *request)
 {
-	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
-	uint32_t needed = count_needed(state, request);
-	uint32_t count = ctl_state_group_count(state);
-	bool exists = request->reservation.first == 0 &&
-		      ctl_state_find_log(state, request->log) != NULL; /* the state refuses it */
-	bool has_room = request->partitions == 0 || exists || needed <= ctl_state_room(state);
+	uint32_t limit = limit_needed(call->daemon->ledger, request);
+	qr_nodes outdated = limit != 0 ? find_outdated(call->daemon->watch) : 0;
 
-	ctl_ledger_unlock(call->daemon->ledger);
-	if (has_room)
-		return true;
-	if (count + needed > CTL_STATE_GROUPS_MAX) {
-		ctl_http_problem(call->answer, 409, "too-many-partitions",
-				 "request fewer, or delete a log that is not needed",
-				 "the cluster has room for %u more partitions, and keeps %u for "
-				 "its own logs and other requests",
-				 CTL_STATE_GROUPS_MAX - count,
-				 needed - (uint32_t)request->partitions);
+	if (!can_reach(call, limit, outdated))
 		return false;
-	}
-	if (request->reservation.first == 0 && !ctl_http_flag(call->request, "dry_run"))
-		(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);
-	state = ctl_ledger_lock(call->daemon->ledger);
-	needed = ctl_state_group_count(state) + count_needed(state, request);
-	ctl_ledger_unlock(call->daemon->ledger);
-	return needed <= CTL_STATE_GROUPS_SMALL || enlarge(call, picture);
+	if (limit == 0 || ctl_http_flag(call->request, "dry_run"))
+		return true;
+	if (!ctl_api_may_submit(call))
+		return false;
+	raise_limit(call->daemon, request, outdated == 0);
+	return can_reach(call, limit_needed(call->daemon->ledger, request), outdated);
 }
 
 /* Choose nodes that have room, and reserve it. Returns the lists of choose_nodes, or NULL. */
@@ -606,13 +635,12 @@ static json_t *place(const struct ctl_http_call *call, struct log_request *reque
 	/* The state must know the picture's logs. Without a quorum, the record fails too. */
 	(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
 	ctl_reservations_lock();
-	placement = look_around(call->daemon, picture, request->log);
+	placement = look_around(call->daemon, picture, &request->reservation);
 	*ret_first = placement.next;
 	if (!is_unknown_there(call, picture, request->log))
 		lists = choose_nodes(call, request, &placement);
 	fits = lists != NULL &&
-	       has_capacity(call, picture->cluster, &placement, request->reservation.replicas) &&
-	       make_room(call, picture, request);
+	       has_capacity(call, picture->cluster, &placement, request->reservation.replicas);
 	ctl_reservations_unlock(
 		fits && !ctl_http_flag(call->request, "dry_run") ? &request->reservation : NULL);
 	ctl_watch_release(call->daemon->watch, picture);
@@ -651,7 +679,7 @@ static json_t *make_arguments(const struct ctl_http_call *call, struct log_reque
 			 "placement", placement);
 	ctl_json_set_settings(args, &request->settings, first);
 	ctl_json_set(args, "durability", json_string(request->durability));
-	if (spares_old_nodes(call, args))
+	if (spares_old_nodes(call, args) && make_room(call, request))
 		return args;
 	json_decref(args);
 	return NULL;
@@ -661,7 +689,6 @@ static json_t *make_arguments(const struct ctl_http_call *call, struct log_reque
 static json_t *find_unknown(const struct ctl_http_call *call, struct log_request *request)
 {
 	const char *name = request->log;
-	const struct ctl_picture *picture;
 	struct ctl_reconciler *reconciler = call->daemon->reconciler;
 	json_t *args = reconciler != NULL ? ctl_reconciler_find_unknown(reconciler, name) : NULL;
 
@@ -674,15 +701,10 @@ static json_t *find_unknown(const struct ctl_http_call *call, struct log_request
 		return NULL;
 	}
 	request->partitions = json_array_size(json_object_get(args, "placement"));
-	picture = ctl_watch_take(call->daemon->watch);
-	ctl_reservations_lock();
-	if (!make_room(call, picture, request)) {
-		json_decref(args);
-		args = NULL;
-	}
-	ctl_reservations_unlock(NULL);
-	ctl_watch_release(call->daemon->watch, picture);
-	return args;
+	if (ctl_api_would_accept(call, "log.adopt", args) && make_room(call, request))
+		return args;
+	json_decref(args);
+	return NULL;
 }
 
 static const struct ctl_resource nodes_resource = {.name = "Nodes"};
@@ -715,6 +737,7 @@ void ctl_api_create_log(const struct ctl_http_call *call)
 
 	if (!read_request(call, &request) || !ctl_api_find_repeated(call, &repeated))
 		return;
+	request.reservation.log = request.log;
 	if (repeated) { /* the state answers with the first outcome */
 		args = json_pack("{s:s, s:[]}", "name", request.log, "placement");
 	} else {
@@ -849,7 +872,7 @@ static bool prepare_growth(const struct ctl_http_call *call, struct log_request 
 	ctl_json_set(args, "placement", placement);
 	ctl_json_set(args, "group", json_integer(first));
 	/* Older daemons stop at this record even if it is refused. */
-	return ctl_api_would_accept(call, "log.grow", args);
+	return ctl_api_would_accept(call, "log.grow", args) && make_room(call, request);
 }
 
 static void grow(const struct ctl_http_call *call, struct log_request *request, json_t *args)
@@ -876,7 +899,7 @@ void ctl_api_alter_log(const struct ctl_http_call *call)
 {
 	const char *name = call->request->parts[0];
 	bool may = ctl_api_spares_own_log(call, ctl_gate_holds_key(&call->request->caller));
-	struct log_request request = {.log = name};
+	struct log_request request = {.log = name, .durability = "quorum", .reservation.log = name};
 	json_t *args = may ? alter_arguments(call, &request) : NULL;
 
 	if (args == NULL)

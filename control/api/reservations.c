@@ -33,14 +33,17 @@ void ctl_reservations_release(const struct ctl_reservation *reservation)
 	ctl_reservations_unlock(NULL);
 }
 
-struct ctl_reservation ctl_reservations_sum(const struct ctl_state *state, const char *log)
+struct ctl_reservation ctl_reservations_sum(const struct ctl_state *state,
+					    const struct ctl_reservation *own)
 {
 	struct ctl_reservation sum = {0};
 
 	for (const struct ctl_reservation *at = newest; at != NULL; at = at->next) {
 		const struct ctl_state_log *known = ctl_state_find_log(state, at->log);
 
-		if (strcmp(at->log, log) == 0 ||
+		if (at == own)
+			sum = (struct ctl_reservation){0};
+		if (strcmp(at->log, own->log) == 0 ||
 		    (known != NULL && known->partition_count > at->first))
 			continue;
 		sum.partitions += at->partitions;

@@ -22,7 +22,8 @@ void ctl_reservations_unlock(struct ctl_reservation *placed);
 /** The request's record is decided, or given up. Accepts a reservation that was never placed. */
 void ctl_reservations_release(const struct ctl_reservation *reservation);
 
-/** Under the lock: the sum of what is reserved for other logs than `log`. */
-struct ctl_reservation ctl_reservations_sum(const struct ctl_state *state, const char *log);
+/** Under the lock: the sum of what is reserved before `own`, for other logs. */
+struct ctl_reservation ctl_reservations_sum(const struct ctl_state *state,
+					    const struct ctl_reservation *own);
 
 #endif

@@ -30,8 +30,8 @@
 
 struct ctl_watch {
 	qr_nodes old; /* nodes stay old while they do not answer; only take_picture uses this */
-	qr_nodes upgraded; /* likewise */
-	qr_nodes answered; /* the nodes that have ever reported their health; likewise */
+	qr_nodes upgraded; /* the nodes that any node has reported as upgraded; likewise */
+	qr_nodes outdated; /* the nodes whose last answer came from 0.3.0 or older; likewise */
 	uint32_t missed[QR_NODE_MAX + 1]; /* pictures in a row, by node; likewise */
 	struct ctl_cluster *configured;	  /* what the configuration says: each picture begins so */
 	pthread_mutex_t more_lock;	  /* over the two behind it, and while they are called */
@@ -73,18 +73,19 @@ static void destroy_picture(struct ctl_picture *picture)
 
 static void note_answers(struct ctl_watch *watch, struct ctl_picture *picture)
 {
+	qr_nodes nodes = 0;
+
 	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
 		const struct ctl_member *member = &picture->cluster->members[i];
 		uint32_t *missed = &watch->missed[member->endpoint.node];
 
-		if (member->has_health) {
-			watch->answered |= qr_nodes_of(member->endpoint.node);
-			watch->upgraded &= ~qr_nodes_of(member->endpoint.node);
-			if (member->health.has_upkeep_fields)
-				watch->upgraded |= qr_nodes_of(member->endpoint.node);
+		nodes |= qr_nodes_of(member->endpoint.node);
+		if (member->has_health && member->health.has_upkeep_fields) {
+			watch->outdated &= ~qr_nodes_of(member->endpoint.node);
+			watch->upgraded |= member->health.upgraded;
+		} else if (member->has_health) {
+			watch->outdated |= qr_nodes_of(member->endpoint.node);
 		}
-		picture->outdated |=
-			qr_nodes_of(member->endpoint.node) & watch->answered & ~watch->upgraded;
 		if (ctl_cluster_present(member) != 0) {
 			*missed = 0;
 		} else if (!member->cores[0].refused && *missed < DOUBTFUL_MAX) {
@@ -92,6 +93,7 @@ static void note_answers(struct ctl_watch *watch, struct ctl_picture *picture)
 			picture->is_doubtful = true;
 		}
 	}
+	picture->outdated = nodes & (watch->outdated | ~watch->upgraded);
 }
 
 /* The earliest time counts, because a node that has just started may know of no leap. */
@@ -141,7 +143,6 @@ static struct ctl_picture *take_picture(struct ctl_watch *watch, uint64_t number
 	}
 	watch->old = ctl_rules_old_nodes(picture->cluster);
 	note_answers(watch, picture);
-	picture->upgraded = watch->upgraded;
 	take_time(picture->cluster);
 	picture->taken_ms = ctl_clock_wall_ms();
 	ctl_health_problems(picture->cluster, &picture->problems);

@@ -19,8 +19,7 @@ struct ctl_picture {
 	struct ctl_findings warnings;
 	struct ctl_member_views members; /* of all groups */
 	bool is_doubtful; /* a node has only just fallen silent, and may be slow rather than gone */
-	qr_nodes upgraded;   /* the nodes that ran a release after 0.3.0 when they last answered */
-	qr_nodes outdated;   /* those that ran an older one */
+	qr_nodes outdated;   /* the nodes that are not known to run a release after 0.3.0 */
 	uint32_t references; /* the watch's */
 };
 

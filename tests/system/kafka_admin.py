@@ -156,6 +156,15 @@ def wrong_topics(site):
   equal(errors, [INVALID_CONFIG] * 1024 + [POLICY], "too many topics")
 
 
+def without_memory(site):
+  """A lack of memory is not blamed on the replication factor, and an existing topic is still reported as such"""
+  with tap.available_memory(site.nodes.directory, 50):
+    wait_for(lambda: create(site, new_topic("large", 1000), validate_only=True)[0][0], 60, "the daemon sees the shortage")
+    [(error, message), (existing, _)] = create(site, new_topic("large", 1000), new_topic("plain", 1000))
+  wait_for(lambda: not create(site, new_topic("large", 200), validate_only=True)[0][0], 60, "the daemon sees the memory again")
+  check(error == POLICY and "memory" in message and existing == EXISTS, f"{error}, {message}, {existing}")
+
+
 def refused_settings(site):
   """A setting that Quorate cannot honour is refused by name, and creates nothing"""
   for name, value in (("cleanup.policy", "comp"), ("cleanup.policy", "compact,remove"), ("cleanup.policy", ""), ("delete.retention.ms", "-1"),
@@ -274,5 +283,6 @@ def with_a_dead_node(site):
 
 
 if __name__ == "__main__":
-  tap.run([without_a_daemon, life_of_a_topic, placement, many_topics, wrong_topics, refused_settings, settings, deleting_records, deleting_groups,
-           automatic_creation, with_a_dead_node], running)
+  tap.keep_mounts_private()
+  tap.run([without_a_daemon, life_of_a_topic, placement, many_topics, wrong_topics, without_memory, refused_settings, settings, deleting_records,
+           deleting_groups, automatic_creation, with_a_dead_node], running)

@@ -431,6 +431,28 @@ def an_upgraded_cluster_shrinks():
         stop_and_compare(nodes, [(log, 0) for log in ("demo", "lone", "aged")])
 
 
+def a_small_retention_beside_a_dead_node():
+    """A daemon that has never seen a dead node refuses a small retention if that node ran 0.3.0, and accepts it if the node was upgraded"""
+    with tap.small_cluster(SETTINGS) as nodes, Daemons(nodes) as daemons:
+        def create_after_death(build):
+            nodes.build = build
+            nodes.start(3)
+            nodes.build = tap.BUILD
+            nodes.quorate("append", "demo", input=b"one\n")
+            nodes.wait_converged("demo")
+            nodes.kill(3)
+            daemons.start(1)
+            done = nodes.quorate("--api", f"http://{daemons.address(1)}", "log", "create", "small", "--retention-bytes", "1M", check=False)
+            daemons.kill(1)
+            return done
+
+        nodes.start(1, 2)
+        refused = create_after_death(released_build(COMMIT_0_3_0))
+        check(refused.returncode != 0 and b"after 0.3.0 on node 3" in refused.stderr, f"beside the old node: {refused.stderr}")
+        # The node may die before its first heartbeat has announced its release.
+        wait_for(lambda: create_after_death(tap.BUILD).returncode == 0, 60, "a small retention beside the upgraded node")
+
+
 def roll(commit, log_format):
     """`log_format` is the newest one that the release knows."""
     released = released_build(commit)
@@ -483,4 +505,4 @@ if __name__ == "__main__":
     tap.run([rolling_upgrade, rolling_upgrade_from_0_2_0, rolling_upgrade_from_0_3_0, keys_wait_for_the_upgrade, many_partitions_are_followed,
              an_old_node_is_refused_as_a_member, halves_of_both_builds, files_are_zeroed_until_all_are_upgraded, fences_wait_for_the_upgrade,
              transactions_wait_for_the_upgrade, paxos_waits_for_the_upgrade, nothing_waits_for_0_3_0, journals_pass_between_builds,
-             an_upgraded_cluster_shrinks])
+             an_upgraded_cluster_shrinks, a_small_retention_beside_a_dead_node])

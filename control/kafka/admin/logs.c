@@ -186,8 +186,9 @@ bool kafka_create_topics(struct kafka_request *request, struct kafka_create_topi
 		if (topic != NULL && result->error == KAFKA_OK)
 			result->id = kafka_topic_id(topics, topic);
 		/* Programs create their topics at every start, and tolerate only this error. */
-		if (topic != NULL && result->error >= KAFKA_INVALID_PARTITIONS &&
-		    result->error <= KAFKA_INVALID_CONFIG) {
+		if (topic != NULL && (result->error == KAFKA_POLICY_VIOLATION ||
+				      (result->error >= KAFKA_INVALID_PARTITIONS &&
+				       result->error <= KAFKA_INVALID_CONFIG))) {
 			result->error = KAFKA_TOPIC_ALREADY_EXISTS;
 			result->message = kafka_text("a log of this name exists");
 		}

@@ -58,8 +58,12 @@ static int16_t explain(const struct kafka_task *task, const struct kafka_daemon_
 		{"not-trimmed", KAFKA_REQUEST_TIMED_OUT},
 		{"operation-runs", KAFKA_REQUEST_TIMED_OUT},
 	};
+	const char *lacks = ctl_json_word(answer->json, "lacks");
 
-	if (task->lacks_nodes && strcmp(answer->problem, "no-room") == 0)
+	if (strcmp(lacks, "capacity") == 0)
+		return KAFKA_POLICY_VIOLATION;
+	if (strcmp(lacks, "live-nodes") == 0 ||
+	    (task->lacks_nodes && strcmp(answer->problem, "no-room") == 0))
 		return KAFKA_REQUEST_TIMED_OUT;
 	for (size_t e = 0; e < sizeof(errors) / sizeof(errors[0]); e++) {
 		if (strcmp(answer->problem, errors[e].problem) == 0)

@@ -2,13 +2,14 @@
 #include "dataplane/node/status/status.h"
 
 #include "consensus/wire/rows.h"
+#include "dataplane/node/cluster/support.h"
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/founding.h"
 #include "dataplane/node/replication/replication.h"
 
 #define REPLICA_ROWS_MAX 64	 /* of a page, because appends wait while the core fills it */
-#define REPLICA_ROWS_BYTES 1056	 /* then the page fits the smallest MTU of IPv6 */
+#define REPLICA_ROWS_BYTES 1048	 /* then the page fits the smallest MTU of IPv6 */
 #define PARTITION_ROWS_BYTES 896 /* likewise, with up to seven nodes */
 #define SILENCE_MIN_NS                                                                             \
 	1000000000u /* the least silence after which a member counts as not following */
@@ -336,6 +337,7 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 	health->has_space_fields = (first & WIRE_HEALTH_SPACE) != 0;
 	health->has_upkeep_fields = health->has_space_fields && (first & WIRE_HEALTH_UPKEEP) != 0;
 	health->settled_ns = clock.settled_ns;
+	health->upgraded = dp_formats_supporting(core, STORE_FORMAT_PACKED);
 	health->disk_full_in_s = dp_forecast_full_in_s(&core->forecast, core->disk_free_bytes);
 	for (uint32_t i = 0; i < count; i++) {
 		struct wire_health_group *group = &health->groups[i];

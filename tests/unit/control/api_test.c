@@ -1,6 +1,7 @@
 /* The routes over a fake cluster (fake_daemon.h): what clients rely on, beyond the form of
  * answers, which api_contract.py looks at. */
 #include "control/api/api.h"
+#include "control/api/reservations.h"
 #include "control/api/routes.h"
 #include "control/base/json.h"
 
@@ -181,6 +182,14 @@ static void users_cannot_take_the_last_partitions(void **state)
 		       "bad-argument");
 	json_decref(ask(200, "POST /v1/logs?dry_run=1", JSON,
 			"{\"log\": \"more\", \"partitions\": 99}"));
+	expect_problem("PATCH /v1/logs/events", "{\"partitions\": 99}", 409, "log-of-the-file");
+	expect_problem("POST /v1/logs", "{\"log\": \"more\", \"durability\": \"memory\"}", 400,
+		       "bad-argument");
+	/* A record that waits for a quorum holds up other requests, and may be committed later. */
+	atomic_store(&fake.ledger.silent, true);
+	expect_problem("POST /v1/logs", "{\"log\": \"more\"}", 503, "undecided");
+	assert_int_equal(atomic_load(&fake.ledger.unanswered), 0);
+	atomic_store(&fake.ledger.silent, false);
 	assert_true(ctl_state_version(fake.ledger.state) < CTL_STATE_VERSION_LARGE);
 	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"more\", \"partitions\": 99}"));
 	assert_int_equal(ctl_state_version(fake.ledger.state), CTL_STATE_VERSION_LARGE);
@@ -257,6 +266,8 @@ static void retention_bytes_has_no_minimum(void **state)
 	(void)state;
 	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"a\", \"retention_bytes\": 10}"));
 	json_decref(ask(200, "PATCH /v1/logs/a", JSON, "{\"retention_bytes\": 1}"));
+	atomic_store(&fake.watch.old, qr_nodes_of(4));
+	expect_problem("PATCH /v1/logs/a", "{\"retention_bytes\": 2}", 409, "old-node");
 }
 
 /* As the command line and the configuration take them. */
@@ -625,6 +636,37 @@ static void keys_of_the_controller_are_no_clients(void **state)
 	http_reply_fini(&reply);
 }
 
+static void expect_missing(const char *member, const char *text)
+{
+	json_t *problem = ask(409, "POST /v1/logs", JSON, "{\"log\": \"a\", \"partitions\": 9}");
+
+	assert_non_null(strstr(ctl_json_word(problem, member), text));
+	json_decref(problem);
+}
+
+static void a_refused_log_is_told_what_is_missing(void **state)
+{
+	static struct ctl_reservation earlier = {.log = "earlier",
+						 .partitions = CTL_STATE_GROUPS_MAX};
+	static struct ctl_reservation later = {.log = "later", .partitions = 1};
+
+	(void)state;
+	atomic_store(&fake.watch.away, 0x1c);
+	expect_missing("lacks", "live-nodes");
+	atomic_store(&fake.watch.away, 0);
+	atomic_store(&fake.watch.cramped, 0x1e);
+	expect_missing("lacks", "capacity");
+	atomic_store(&fake.watch.cramped, 0);
+	ctl_reservations_lock();
+	ctl_reservations_unlock(&earlier);
+	ctl_reservations_lock();
+	ctl_reservations_unlock(&later);
+	assert_int_equal(ctl_reservations_sum(fake.ledger.state, &earlier).partitions, 0);
+	expect_missing("detail", "at most 32768 partitions, and this one would have 32778");
+	ctl_reservations_release(&earlier);
+	ctl_reservations_release(&later);
+}
+
 static void a_log_needs_nodes_that_have_room(void **state)
 {
 	(void)state;
@@ -878,6 +920,7 @@ int main(void)
 		TEST(a_request_that_is_undecided_names_the_key_to_repeat_it_with),
 		TEST(a_daemon_that_lags_does_not_deny_a_later_operation),
 		TEST(keys_of_the_controller_are_no_clients),
+		TEST(a_refused_log_is_told_what_is_missing),
 		TEST(a_log_needs_nodes_that_have_room),
 		TEST(a_log_needs_room_on_the_disk_of_each_of_its_nodes),
 		TEST(nodes_that_have_joined_count_for_the_replicas_of_a_new_log),

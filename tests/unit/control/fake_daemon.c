@@ -48,6 +48,7 @@ enum qr_error ctl_ledger_submit(struct ctl_ledger *ledger, const struct ctl_ledg
 	(void)timeout;
 	QR_ASSERT(record != NULL);
 	if (!atomic_load(&ledger->exists) || atomic_load(&ledger->silent)) {
+		atomic_fetch_add(&ledger->unanswered, 1);
 		free(text);
 		json_decref(record);
 		return atomic_load(&ledger->exists) ? QR_TIMED_OUT : QR_NOT_FOUND;
@@ -382,7 +383,7 @@ const struct ctl_picture *ctl_watch_take(struct ctl_watch *watch)
 	picture->cluster = ctl_cluster_create();
 	memcpy(picture->cluster->name, "demo", 5);
 	see(watch, picture);
-	picture->upgraded = ~atomic_load(&watch->old);
+	picture->outdated = atomic_load(&watch->old);
 	ctl_health_problems(picture->cluster, &picture->problems);
 	ctl_health_warnings(picture->cluster, &picture->warnings);
 	atomic_fetch_add(&watch->taken, 1);

@@ -19,7 +19,8 @@ struct ctl_ledger {
 	struct ctl_state *state;
 	json_t *events;
 	atomic_bool exists;
-	atomic_bool silent; /* takes nothing, and does not tell its end */
+	atomic_bool silent;	/* takes nothing, and does not tell its end */
+	atomic_uint unanswered; /* records that were submitted meanwhile */
 };
 
 struct ctl_watch {

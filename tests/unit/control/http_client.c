@@ -175,6 +175,8 @@ bool http_is_problem(const struct http_reply *reply, int status, const char *cod
 		return false;
 	}
 	problem = http_json(reply);
+	if (strcmp(code, "no-room") == 0) /* only this problem may have a sixth member */
+		(void)json_object_del(problem, "lacks");
 	is = json_unpack(problem, "{s:s, s:s, s:i, s:s, s:s !}", "type", &type, "title", &title,
 			 "status", &told, "detail", &detail, "next", &next) == 0 &&
 	     told == status && strrchr(type, '/') != NULL &&
