@@ -44,6 +44,14 @@ static void forget(void)
 	free(truth);
 }
 
+/** A file of a node's only group, or MEDIA_NONE. */
+static uint32_t find_file(qr_node node, const char *name)
+{
+	uint32_t data = media_find(&media[node], TAPE_TOP, "data");
+
+	return media_find(&media[node], media_find(&media[node], data, "group-00000001"), name);
+}
+
 /** One group that promises durability and keeps all of it, and snapshots of it on each node. */
 static bool is_suitable(const struct tape *tape)
 {
@@ -66,21 +74,23 @@ static bool is_suitable(const struct tape *tape)
 }
 
 /**
- * One group that promises durability, and gave segments up on each node. Node 1 has a snapshot
+ * One group that promises durability, and deleted whole segments on each node. Node 1 has a snapshot
  * beyond the first entry that it kept, so that entry exists there and must not be lost.
  */
 static bool is_trimmed(const struct tape *tape)
 {
 	const struct tape_round *round = &tape->events[0].round;
 	const struct truth_log *log;
-	bool suitable =
-		round->group_count == 1 && round->lazy_groups == 0 && round->retention_blocks != 0;
+	bool suitable = round->group_count == 1 && round->lazy_groups == 0 &&
+			round->retention_blocks >= round->segment_blocks;
 
 	if (!suitable)
 		return false;
 	learn(tape);
-	for (qr_node node = 1; node <= TAPE_NODES; node++)
-		suitable = suitable && truth->groups[1].logs[node].slot.start.segment > 1;
+	for (qr_node node = 1; node <= TAPE_NODES; node++) {
+		suitable = suitable && truth->groups[1].logs[node].slot.start.segment > 1 &&
+			   find_file(node, "0000000000000001.seg") == MEDIA_NONE;
+	}
 	log = &truth->groups[1].logs[1];
 	suitable = suitable && log->snapshot.base.index > log->slot.start.before + 1;
 	forget();
@@ -621,10 +631,8 @@ static void expect_of_media(const char *words)
 /** A file of a node's only group, to be tampered with. */
 static uint8_t *file_of(qr_node node, const char *name)
 {
-	uint32_t at = media_find(&media[node], TAPE_TOP, "data");
+	uint32_t at = find_file(node, name);
 
-	at = media_find(&media[node], at, "group-00000001");
-	at = media_find(&media[node], at, name);
 	if (at == MEDIA_NONE && strstr(name, "snapshot") != NULL)
 		return NULL;
 	assert_int_not_equal(at, MEDIA_NONE);
