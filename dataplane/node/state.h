@@ -218,6 +218,8 @@ struct dp_group {
 	bool starved;  /* the group found no window or no reader since its last tick */
 	uint64_t owed; /* changes whenever the disk makes progress; 0: the disk owes nothing */
 	qr_ns owed_since_ns;
+	uint64_t queued; /* like `owed`, but with the writes of entries */
+	qr_ns queued_since_ns;
 
 	/* window.c */
 	struct dp_window *window;		  /* NULL: the group has none */

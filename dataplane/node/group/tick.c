@@ -41,12 +41,18 @@ static bool store_hangs(const struct dp_core *core, struct dp_group *group)
  * True if the disk works through a long queue. Other replicas have the same load, so elections
  * would only add their own writes to it.
  */
-static bool store_is_crowded(const struct dp_core *core, const struct dp_group *group)
+static bool store_is_crowded(const struct dp_core *core, struct dp_group *group)
 {
 	qr_ns timeout_ns = core->config.election_timeout_ns;
+	const struct qr_replica_status *status = group->status;
+	uint64_t queued = group->owed + (status->durable < status->last ? status->durable + 1 : 0);
 
+	if (queued != group->queued || queued == 0) {
+		group->queued = queued;
+		group->queued_since_ns = core->now_ns;
+	}
 	return core->now_ns < core->crowded_until_ns &&
-	       core->now_ns < group->owed_since_ns + CROWDED_TIMEOUTS * timeout_ns;
+	       core->now_ns < group->queued_since_ns + CROWDED_TIMEOUTS * timeout_ns;
 }
 
 /** Count stalled commits. A long stall may mean that a follower needs an undamaged snapshot. */

@@ -1,5 +1,6 @@
 /* Three crowded cores, whose disks need many election timeouts for one vote of every group. */
 #include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
 #include "tests/unit/storage/disk.h"
 #include "tests/unit/unit.h"
 
@@ -251,6 +252,27 @@ static void all_nodes_restart(void **state)
 	assert_in_range(count_led(1), GROUPS / 5, GROUPS / 2);
 }
 
+static void leaders_outlast_a_long_queue_of_entries(void **state)
+{
+	uint64_t terms = sum_terms();
+
+	(void)state;
+	run(30 * TIMEOUT_STEPS);
+	is_slow = true;
+	for (uint32_t g = 0; g < GROUPS; g++) {
+		if (dp_group_is_leader(&nodes[1].core->groups[g]))
+			dp_append_noop(nodes[1].core, &nodes[1].core->groups[g]);
+	}
+	calm_down();
+	for (unsigned step = 0; nodes[1].op_count + nodes[2].op_count + nodes[3].op_count != 0;
+	     step++) {
+		assert_true(step < PATIENCE_STEPS);
+		run(1);
+	}
+	is_slow = false;
+	assert_int_equal(sum_terms(), terms);
+}
+
 static void the_permits_adapt_to_a_slow_disk(void **state)
 {
 	uint64_t terms;
@@ -290,6 +312,7 @@ int main(void)
 		cmocka_unit_test(a_process_ends_and_starts_again),
 		cmocka_unit_test(a_node_restarts_unnoticed),
 		cmocka_unit_test(all_nodes_restart),
+		cmocka_unit_test(leaders_outlast_a_long_queue_of_entries),
 		cmocka_unit_test(the_permits_adapt_to_a_slow_disk),
 	};
 
