@@ -13,6 +13,7 @@
 
 #include "dataplane/admin/notify.h"
 #include "dataplane/client/auth/access.h"
+#include "dataplane/client/base/time_slice.h"
 #include "dataplane/config/quantity.h"
 #include "dataplane/keys/keys.h"
 
@@ -278,6 +279,7 @@ static enum qr_error run_loops(struct kafka_gateway *loops, struct options *opti
 	pthread_t threads[LOOPS_MAX];
 	uint32_t count = 1;
 
+	dp_time_slice_shorten(); /* the other loops inherit the slice */
 	failure = QR_OK;
 	while (count < options->loop_count &&
 	       pthread_create(&threads[count], NULL, run_loop, &loops[count]) == 0)

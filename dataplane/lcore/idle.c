@@ -2,6 +2,9 @@
 #include "dataplane/lcore/idle.h"
 
 #define SLEEP_WORTH_NS 20000u /* a system call and a wake-up take about this */
+#define YIELDS_AVERAGED 8u
+#define CONTENDED_FACTOR 32u /* times a slow yield, until the next yield */
+#define CONTENDED_MAX_NS 2000000000u
 #define SOCKET_PAUSE_NS 5000u
 #define SOCKET_SILENT_NS 10000000u
 #define SOCKET_SILENT_PAUSE_NS 200000u
@@ -19,6 +22,18 @@ void dp_idler_init(struct dp_idler *idler, enum dp_idle policy, bool isolated, q
 	};
 }
 
+void dp_idler_yielded(struct dp_idler *idler, qr_ns began_ns, qr_ns now_ns)
+{
+	qr_ns took_ns = now_ns - began_ns;
+
+	/* One slow yield may be a pause of the whole machine, so its weight is limited. */
+	idler->yield_ns -= idler->yield_ns / YIELDS_AVERAGED;
+	idler->yield_ns += qr_earlier(took_ns / YIELDS_AVERAGED, DP_IDLE_CONTENDED_NS * 3 / 4);
+	if (idler->yield_ns >= DP_IDLE_CONTENDED_NS)
+		idler->contended_until_ns =
+			now_ns + qr_earlier(CONTENDED_FACTOR * took_ns, CONTENDED_MAX_NS);
+}
+
 bool dp_idler_busy(struct dp_idler *idler, qr_ns now_ns)
 {
 	if (idler->is_woken && now_ns - idler->busy_at_ns >= DP_IDLE_LONE_NS) {
@@ -27,7 +42,8 @@ bool dp_idler_busy(struct dp_idler *idler, qr_ns now_ns)
 		idler->lone_left--;
 	}
 	idler->busy_at_ns = now_ns;
-	if (idler->isolated || now_ns - idler->yielded_at_ns < DP_IDLE_BUSY_NS)
+	if (idler->isolated || now_ns < idler->contended_until_ns ||
+	    now_ns - idler->yielded_at_ns < DP_IDLE_BUSY_NS)
 		return false;
 	idler->yielded_at_ns = now_ns;
 	return true;
@@ -40,11 +56,13 @@ enum dp_idle_action dp_idler_next(struct dp_idler *idler, qr_ns now_ns, qr_ns de
 	qr_ns left_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
 	qr_ns spin_ns = idler->awaits_write ? DP_IDLE_WRITE_NS : DP_IDLE_SPIN_NS;
 	qr_ns sleep_ns = idle_ns / 8;
+	bool is_contended = now_ns < idler->contended_until_ns;
 
 	idler->yielded_at_ns = now_ns; /* whatever comes out of it, others get the CPU */
 	if (idler->policy == DP_IDLE_POLL)
 		return idler->isolated ? DP_IDLE_SPIN : DP_IDLE_YIELD;
-	if (idler->policy == DP_IDLE_ADAPTIVE && idle_ns < spin_ns && idler->lone_left == 0)
+	if (idler->policy == DP_IDLE_ADAPTIVE && idle_ns < spin_ns && idler->lone_left == 0 &&
+	    !is_contended)
 		return DP_IDLE_YIELD;
 	if (sleep_ns < DP_IDLE_SLEEP_MIN_NS)
 		sleep_ns = DP_IDLE_SLEEP_MIN_NS;
@@ -55,7 +73,7 @@ enum dp_idle_action dp_idler_next(struct dp_idler *idler, qr_ns now_ns, qr_ns de
 	if (sleep_ns > left_ns)
 		sleep_ns = left_ns;
 	if (sleep_ns < SLEEP_WORTH_NS)
-		return DP_IDLE_YIELD;
+		return is_contended ? DP_IDLE_SPIN : DP_IDLE_YIELD;
 	*ret_sleep_ns = sleep_ns;
 	return DP_IDLE_SLEEP;
 }

@@ -18,6 +18,9 @@
  * A loop that always has work yields too, every DP_IDLE_BUSY_NS, on a CPU that is not isolated: its
  * own disk writes may be waiting for a kernel worker on the same CPU, which else gets it at the
  * next tick, up to 4 ms later.
+ *
+ * Threads that never yield would take a whole time slice at each yield, and starve the loop. So if
+ * yields take DP_IDLE_CONTENDED_NS on average, the loop is thrifty for a while, and does not yield.
  */
 #ifndef DP_LCORE_IDLE_H
 #define DP_LCORE_IDLE_H
@@ -28,6 +31,7 @@
 #define DP_IDLE_WRITE_NS 1000000u
 #define DP_IDLE_SLEEP_MIN_NS 50000u
 #define DP_IDLE_BUSY_NS 50000u
+#define DP_IDLE_CONTENDED_NS 500000u
 #define DP_IDLE_LONE_NS 1000000u
 #define DP_IDLE_LONE_TURNS 48u
 #define DP_IDLE_SLEEP_MAX_NS 1000000u
@@ -44,9 +48,13 @@ struct dp_idler {
 	qr_ns sleep_max_ns; /* lower when something without a deadline is polled */
 	qr_ns busy_at_ns;   /* the last turn that had work */
 	qr_ns yielded_at_ns;
+	qr_ns yield_ns; /* the moving average of how long a yield takes */
+	qr_ns contended_until_ns;
 };
 
 void dp_idler_init(struct dp_idler *idler, enum dp_idle policy, bool isolated, qr_ns now_ns);
+
+void dp_idler_yielded(struct dp_idler *idler, qr_ns began_ns, qr_ns now_ns);
 
 /** A turn had work. @return whether to yield before the next one. */
 bool dp_idler_busy(struct dp_idler *idler, qr_ns now_ns);

@@ -6,6 +6,7 @@
  * The end: every core is told to stop; it goes on polling, because the others may still need it to
  * hand leadership over; when all cores of the process have stopped, or it was abandoned, it leaves.
  */
+#include "dataplane/client/base/time_slice.h"
 #include "dataplane/lcore/internal.h"
 
 #include <urcu-qsbr.h>
@@ -93,6 +94,7 @@ static enum qr_error start(struct dp_lcore *lcore)
 	if (lcore->poller_count > 0)
 		lcore->idler.sleep_max_ns = DP_IDLE_SLEEP_MIN_NS;
 	(void)prctl(PR_SET_TIMERSLACK, TIMER_SLACK_NS);
+	dp_time_slice_shorten();
 	for (uint32_t r = 0; r < lcore->runner_count; r++) {
 		enum qr_error error = dp_runner_start(lcore->runners[r], &lcore->start_problem);
 
@@ -190,6 +192,14 @@ static bool may_sleep(struct dp_lcore *lcore)
 	return lcore->idler.is_woken == was_woken;
 }
 
+static void yield(struct dp_lcore *lcore)
+{
+	qr_ns began_ns = dp_clock_now();
+
+	(void)sched_yield();
+	dp_idler_yielded(&lcore->idler, began_ns, dp_clock_now());
+}
+
 static void rest(struct dp_lcore *lcore, qr_ns now_ns)
 {
 	qr_ns sleep_ns = 0;
@@ -199,7 +209,7 @@ static void rest(struct dp_lcore *lcore, qr_ns now_ns)
 		rte_pause();
 		break;
 	case DP_IDLE_YIELD:
-		(void)sched_yield();
+		yield(lcore);
 		break;
 	case DP_IDLE_SLEEP:
 		if (may_sleep(lcore))
@@ -220,7 +230,7 @@ static void go_on(struct dp_lcore *lcore, qr_ns now_ns)
 	if (idler->is_woken)
 		idler->is_woken = await(lcore, false);
 	if (yields)
-		(void)sched_yield();
+		yield(lcore);
 }
 
 /* ---- the loop ---- */

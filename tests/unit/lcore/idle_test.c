@@ -175,6 +175,24 @@ static void a_busy_loop_yields_now_and_then_unless_isolated(void **state)
 	assert_false(dp_idler_busy(&idler, 1000 * MS));
 }
 
+static void slow_yields_end_the_yielding_for_a_while(void **state)
+{
+	struct dp_idler idler;
+	qr_ns sleep_ns = 0;
+
+	(void)state;
+	dp_idler_init(&idler, DP_IDLE_ADAPTIVE, false, 0);
+	dp_idler_yielded(&idler, 0, 100 * MS);
+	assert_true(dp_idler_busy(&idler, 100 * MS));
+	dp_idler_yielded(&idler, 100 * MS, 103 * MS);
+	assert_false(dp_idler_busy(&idler, 150 * MS));
+	assert_int_equal(dp_idler_next(&idler, 150 * MS, NEVER, &sleep_ns), DP_IDLE_SLEEP);
+	assert_int_equal(dp_idler_next(&idler, 150 * MS, 0, &sleep_ns), DP_IDLE_SPIN);
+	assert_true(dp_idler_busy(&idler, 200 * MS));
+	dp_idler_yielded(&idler, 200 * MS, 200 * MS + US);
+	assert_true(dp_idler_busy(&idler, 201 * MS));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -190,6 +208,7 @@ int main(void)
 		cmocka_unit_test(who_is_woken_sleeps_as_long_as_ports_allow),
 		cmocka_unit_test(lone_work_is_not_followed_by_spinning),
 		cmocka_unit_test(a_busy_loop_yields_now_and_then_unless_isolated),
+		cmocka_unit_test(slow_yields_end_the_yielding_for_a_while),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
