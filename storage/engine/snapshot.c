@@ -78,6 +78,11 @@ static uint64_t segment_behind(const struct store_log *log, qr_index index)
 	return next != NULL && next->block % segment_blocks == 0 ? next->block / segment_blocks : 0;
 }
 
+bool store_snapshot_ends_segment(const struct store_log *log, qr_index index)
+{
+	return segment_behind(log, index) != 0;
+}
+
 qr_block store_snapshot_boundary(const struct store_log *log)
 {
 	qr_block block = 0;

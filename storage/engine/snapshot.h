@@ -25,6 +25,11 @@ size_t store_snapshot_bytes(uint32_t checkpoints_max, size_t state_bytes);
  * segment, it lies snapshot_blocks after the latest such snapshot, and no other is being written.
  */
 bool store_snapshot_is_due(const struct store_log *log, qr_index index);
+/**
+ * True if the entry after `index` begins a segment. A snapshot at `index` then lets retention delete
+ * the segment before, so that entry must be committed: a smaller replacement might fit there.
+ */
+bool store_snapshot_ends_segment(const struct store_log *log, qr_index index);
 
 enum store_urgency {
 	STORE_URGENCY_NONE,   /* no snapshot can be taken there */

@@ -1,5 +1,6 @@
 /* Expiry in quiet logs, and logs that begin inside a segment. */
 #include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
 #include "tests/sim/attributes.h"
 #include "tests/sim/story.h"
 
@@ -304,6 +305,38 @@ static void most_of_a_burst_returns_its_space(void **state)
 	story_end(story);
 }
 
+/* The next leader may replace that entry with a smaller one, which still fits the old segment. */
+static void an_uncommitted_entry_does_not_end_a_segment_for_a_snapshot(void **state)
+{
+	struct story *story = create(7);
+	struct dp_group *group;
+	qr_node old;
+	uint32_t split;
+
+	(void)state;
+	story->plan.retention_ns = 0;
+	story_start(story);
+	append(story, 10);
+	old = story_leader(story);
+	group = story_group(story, old);
+	for (qr_block block = store_log_tail(group->log); block < 1023; block++) {
+		dp_append_noop(story->world.nodes[old].core, group);
+		STORY_AWAIT(story, group->status->commit == group->status->last);
+	}
+	split = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_SPLIT, .amount = 1u << old},
+			    STORY_FOR_EVER);
+	assert_int_equal(dp_append_open(story->world.nodes[old].core, group, QR_ENTRY_NOOP,
+					QR_BLOCK_BYTES, false),
+			 QR_OK);
+	dp_append_propose(story->world.nodes[old].core, group);
+	assert_int_equal(store_log_locate(group->log, group->status->commit + 1).block, 1024);
+	story_run(story, RECLAIM_NS);
+	story_heal(story, split);
+	story_run(story, STORY_SECOND);
+	assert_int_not_equal(store_snapshot_boundary(group->log), 1023);
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -317,6 +350,7 @@ int main(void)
 		cmocka_unit_test(a_quiet_log_on_full_disks_expires_from_the_reserve),
 		cmocka_unit_test(a_long_retention_is_punctual_after_a_rolling_restart),
 		cmocka_unit_test(most_of_a_burst_returns_its_space),
+		cmocka_unit_test(an_uncommitted_entry_does_not_end_a_segment_for_a_snapshot),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

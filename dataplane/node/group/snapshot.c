@@ -138,6 +138,8 @@ void dp_snapshot_tick(struct dp_core *core, struct dp_group *group)
 
 	if (!dp_group_reclaims(core, group) || urgency < STORE_URGENCY_NORMAL)
 		return;
+	if (store_snapshot_ends_segment(group->log, group->partition->applied))
+		return; /* the next entry is not committed */
 	if (!dp_group_await(core, group,
 			    qr_later(group->committed_ns, group->snapshot_ns) + pause_ns))
 		return;
