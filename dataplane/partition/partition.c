@@ -106,9 +106,10 @@ void dp_partition_commit(struct dp_partition_state *state, const struct dp_commi
 		if (tables[t]->commit != NULL)
 			tables[t]->commit(state, commit);
 	}
+	if (commit->index != state->applied)
+		state->applied_time_ns = commit->time_ns;
 	state->applied = commit->index;
 	state->committed_end = commit->end;
-	state->applied_time_ns = commit->time_ns;
 }
 
 void dp_partition_expire(struct dp_partition_state *state, const struct qr_guarded_clock *clock)

@@ -126,6 +126,7 @@ static void a_restart_reads_no_entries_and_expiry_finds_their_times(void **state
 		assert_true(story_group(story, node)->log->index.base.index +
 				    STORE_WORTHWHILE_BLOCKS >
 			    log_of(story)->count);
+		assert_int_not_equal(story_group(story, node)->partition->applied_time_ns, 0);
 	}
 	STORY_AWAIT(story, log_of(story)->cutoff != 0); /* a restart delays the guarded clock */
 	expect_punctual_cutoffs(story);
