@@ -131,7 +131,7 @@ static void leave_shared(struct dp_core *core, struct dp_group *group)
 	if (core->install.group == group) /* the group keeps the buffer until the disk is done */
 		core->install = (struct dp_install){0};
 	dp_scrub_forget(core, group);
-	dp_pack_leave(core, group);
+	dp_pack_release_reader(core, group);
 	dp_reader_forget(core, group);
 }
 

@@ -11,6 +11,7 @@
 #include "dataplane/node/group/life.h"
 
 #define LAG_DELAYS 6u
+#define JOB_BLOCKS_MAX (1u << 18) /* after these, a long log lets the other groups have a turn */
 
 /** True if the last applied entry was already old when this replica committed it. */
 static bool is_filling(const struct dp_core *core, const struct dp_group *group)
@@ -23,7 +24,10 @@ static bool is_filling(const struct dp_core *core, const struct dp_group *group)
 
 bool dp_pack_holds_back(const struct dp_core *core, const struct dp_group *group)
 {
+	/* Commits may be waiting for a voter. */
 	return group->packing.goal != 0 &&
+	       (group->status->amnesia ||
+		!qr_configuration_is_voter(&group->status->configuration, core->config.node)) &&
 	       store_log_tail(group->log) > group->packing.goal + STORE_SPAN_BLOCKS &&
 	       core->now_ns > core->pack.first->packing.at_ns + core->config.pack_delay_ns &&
 	       is_filling(core, group);
@@ -53,6 +57,9 @@ void dp_pack_offer(struct dp_core *core, struct dp_group *group)
 		return;
 	group->packing = (struct dp_pack_job){.goal = slot->settled.block,
 					      .at_ns = core->now_ns + core->config.pack_delay_ns};
+	if (!is_filling(core, group))
+		group->packing.goal =
+			qr_earlier(slot->settled.block, slot->packed_end + JOB_BLOCKS_MAX);
 	if (pack->last != NULL) {
 		pack->last->packing.next = group;
 	} else {
@@ -61,7 +68,7 @@ void dp_pack_offer(struct dp_core *core, struct dp_group *group)
 	pack->last = group;
 }
 
-void dp_pack_leave(struct dp_core *core, const struct dp_group *group)
+void dp_pack_release_reader(struct dp_core *core, const struct dp_group *group)
 {
 	if (core->pack.first == group)
 		dp_reader_release(&core->pack.reader);
@@ -75,7 +82,7 @@ void dp_pack_forget(struct dp_core *core, struct dp_group *group)
 
 	if (group->packing.goal == 0)
 		return;
-	dp_pack_leave(core, group);
+	dp_pack_release_reader(core, group);
 	if (pack->first == group)
 		store_pack_end(&pack->packer, group->log);
 	for (; *link != group; link = &previous->packing.next)

@@ -9,7 +9,7 @@ struct dp_group;
 
 struct dp_pack_job {
 	struct dp_group *next;
-	qr_block goal; /* the settled end when the group joined the queue; 0: it is not queued */
+	qr_block goal; /* where this job ends; 0: the group is not queued */
 	qr_ns at_ns;
 };
 
@@ -27,7 +27,7 @@ bool dp_pack_holds_back(const struct dp_core *core, const struct dp_group *group
 /** Queue the group if it has a span to pack. */
 void dp_pack_offer(struct dp_core *core, struct dp_group *group);
 /** The group has stopped running, so the packer stops reading its log. */
-void dp_pack_leave(struct dp_core *core, const struct dp_group *group);
+void dp_pack_release_reader(struct dp_core *core, const struct dp_group *group);
 /** Remove the group from the queue. The disk must have finished the packer's op for it. */
 void dp_pack_forget(struct dp_core *core, struct dp_group *group);
 void dp_pack_pump(struct dp_core *core);

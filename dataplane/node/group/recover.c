@@ -34,7 +34,7 @@ void dp_group_silence(struct dp_core *core, struct dp_group *group)
 	dp_read_end(core, group);
 	dp_fetch_forget(core, group);
 	dp_scrub_leave(core, group);
-	dp_pack_leave(core, group);
+	dp_pack_release_reader(core, group);
 	dp_replicate_stop(core, group);
 	dp_reader_forget(core, group);
 }
