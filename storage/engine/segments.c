@@ -297,7 +297,7 @@ static unsigned free_prefix(struct store_log *log, struct store_op *ret_op)
 	qr_block end = log->origin.base.block;
 
 	if (end <= qr_later(from, segments->freed) || log->origin.segment >= segments->end ||
-	    is_rewriting(log))
+	    segments->stuck || is_rewriting(log))
 		return 0;
 	if (!is_origin_stable(log) || store_slots_is_busy(log))
 		return 0;
@@ -352,8 +352,10 @@ void store_segments_dropped(struct store_log *log, uint32_t which, enum qr_error
 		segments->end--;
 	} else if (which == DELETED_FRAMES && (gone || result == QR_UNSUPPORTED)) {
 		store_frames_deleted(log, result);
-	} else if (!gone && which != FREED_PREFIX) { /* it only takes space: tried again later */
-		segments->stuck = true;
+	} else if (!gone && (which != FREED_PREFIX || result != QR_UNSUPPORTED)) {
+		segments->stuck = true; /* the next tick tries again */
+		if (which == FREED_PREFIX)
+			segments->freed = 0;
 	}
 }
 
