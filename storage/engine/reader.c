@@ -188,14 +188,6 @@ void store_reader_seek(struct store_reader *reader, qr_index index)
 		jump_to(reader, checkpoint);
 }
 
-void store_reader_skip(struct store_reader *reader, qr_offset offset)
-{
-	const struct store_checkpoint checkpoint = store_index_before_offset(reader->log, offset);
-
-	if (store_reader_index(reader) < checkpoint.index)
-		jump_to(reader, checkpoint);
-}
-
 void store_reader_start_at(struct store_reader *reader, struct store_log *log,
 			   const struct store_missing *missing, uint64_t tag)
 {

@@ -34,8 +34,6 @@ void store_reader_start_at(struct store_reader *reader, struct store_log *log,
 void store_reader_expect(struct store_reader *reader, uint32_t size_bytes);
 /** Make a started reader give the entry `index` next. */
 void store_reader_seek(struct store_reader *reader, qr_index index);
-/** Let a started reader leave out entries that lie before the record `offset`. */
-void store_reader_skip(struct store_reader *reader, qr_offset offset);
 /** Of the op that it needs next, and of the one that is in flight; 0: none. */
 uint32_t store_reader_wanted(const struct store_reader *reader);
 uint32_t store_reader_inflight(const struct store_reader *reader);

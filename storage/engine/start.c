@@ -98,7 +98,7 @@ static bool is_progress(const struct store_log *log, const struct store_retentio
 
 	if (is_inner && file->base.offset >= retention->inner_limit)
 		return false;
-	/* The replica starts here already, and the log must be able to follow. */
+	/* This replica starts here already, but the agreed start may still have to advance. */
 	if (file->base.index <= log->start.before) {
 		return file->base.index == log->start.before &&
 		       log->agreed_offset < log->start.offset;

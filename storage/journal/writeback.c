@@ -207,7 +207,7 @@ bool store_writeback_poll(struct store_journal *journal, qr_ns now_ns,
 	qr_ns due_ns = store_writeback_deadline(journal);
 
 	if (due_ns <= now_ns) {
-		if (due_ns != 0) /* not from now on: a core that has slept catches up */
+		if (due_ns != 0) /* pacing from the due time lets a core catch up after a sleep */
 			journal->paced_ns = due_ns + STORE_WRITEBACK_PAUSE_NS;
 		store_writeback_begin(journal, (uint32_t)(find_next(journal) - journal->groups));
 	}

@@ -21,7 +21,7 @@
 struct part {
 	const struct kafka_fetch_partition *wanted;
 	struct kafka_fetched_partition *result;
-	struct kafka_source *source; /* NULL: it has nothing to say yet */
+	struct kafka_source *source; /* NULL until the leader has told the ends */
 	bool has_goal;
 	qr_offset goal;	   /* the visible end at the first look */
 	size_t records_at; /* in the request's scratch buffer */
@@ -212,7 +212,7 @@ static void answer(struct kafka_request *request, const struct kafka_fetch_parti
 	result->log_start_offset = (int64_t)source->at.start;
 }
 
-/* Clients rotate the partitions of full requests, so that each is served first in its turn. */
+/* Incremental fetches begin with each partition in turn. Clients rotate full ones themselves. */
 static void answer_all(struct kafka_request *request, const struct kafka_fetch_request *in,
 		       const struct available *available)
 {

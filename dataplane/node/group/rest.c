@@ -186,7 +186,7 @@ void dp_rest_interrupt(struct dp_core *core, struct dp_group *group, const struc
 }
 
 /** True if a resting group has a member that is up, but may not be resting with it. */
-static bool is_in_doubt(const struct dp_core *core, const struct dp_group *group)
+static bool may_have_awake_member(const struct dp_core *core, const struct dp_group *group)
 {
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		if (qr_nodes_has(partners_of(group), core->peers[p].config.node) &&
@@ -209,7 +209,7 @@ static void sweep(struct dp_core *core)
 
 		core->sweep_position = (core->sweep_position + 1) % core->group_count;
 		core->sweep_left--;
-		if (group->rests && is_in_doubt(core, group)) {
+		if (group->rests && may_have_awake_member(core, group)) {
 			core->stats.rests_broken++;
 			dp_rest_wake(core, group);
 			cost += SWEEP_WAKE_COST;
