@@ -16,6 +16,7 @@
 /* Java's consumer leaves a partition out of its fetches while it still has records of it. */
 #define UNWANTED_NS (5 * KAFKA_SECOND)
 #define BEHIND_NS (500 * KAFKA_MS) /* between questions for an end that reads do not reach */
+#define AIM_NS KAFKA_SECOND
 #define UNUSED_NS (30 * KAFKA_SECOND)
 
 struct kafka_prefetch {
@@ -23,6 +24,7 @@ struct kafka_prefetch {
 	struct kafka_gateway *gateway;
 	struct dp_prefetcher *prefetcher;
 	qr_ns used_ns;
+	qr_ns aimed_ns; /* when the sources last moved to their leaders */
 	bool is_awaited;
 	uint32_t count;
 	struct kafka_source sources[]; /* with room for all that the topic may get */
@@ -64,6 +66,21 @@ static struct kafka_prefetch *create(struct kafka_connection *connection)
 	return prefetch;
 }
 
+/** A follower learns of a lone commit only with the next heartbeat, so reads follow the leader. */
+static void aim_at_leaders(struct kafka_prefetch *prefetch, const struct kafka_topic *topic)
+{
+	prefetch->aimed_ns = prefetch->used_ns;
+	for (uint32_t p = 0; p < topic->count; p++) {
+		struct dp_location location = dp_location_of(&topic->partitions[p]);
+
+		if (prefetch->sources[p].at.until == 0)
+			continue;
+		location.node =
+			kafka_health_of(prefetch->gateway->topics.health, location.group).leader;
+		dp_queue_prefer(prefetch->sources[p].queue, location);
+	}
+}
+
 struct kafka_prefetch *kafka_prefetch_of(struct kafka_connection *connection,
 					 const struct kafka_topic *topic)
 {
@@ -91,6 +108,8 @@ struct kafka_prefetch *kafka_prefetch_of(struct kafka_connection *connection,
 		source->queue = dp_prefetcher_add(prefetch->prefetcher, &source->at, connection);
 	}
 	prefetch->used_ns = connection->gateway->now_ns;
+	if (prefetch->used_ns >= prefetch->aimed_ns + AIM_NS)
+		aim_at_leaders(prefetch, topic);
 	return prefetch;
 }
 

@@ -114,6 +114,8 @@ const struct dp_read_batch *dp_queue_peek(const struct dp_queue *queue);
 void dp_queue_pop(struct dp_queue *queue);
 /** Pop all batches, and set `until` to 0. */
 void dp_queue_stop(struct dp_queue *queue);
+/** Continue at the location's node, unless a fetch is catching up. The queue keeps its batches. */
+void dp_queue_prefer(struct dp_queue *queue, struct dp_location location);
 /** Fetch only the append time of one record, for on_probe. The queue must be stopped. */
 void dp_queue_probe(struct dp_queue *queue, qr_offset offset);
 /** If `fetched` is below `start`, skip the deleted records, or fail with OUT_OF_RANGE. */

@@ -655,7 +655,7 @@ void dp_queue_pop(struct dp_queue *queue)
 		set_due(queue->prefetcher);
 }
 
-void dp_queue_stop(struct dp_queue *queue)
+static void stop_reading(struct dp_queue *queue)
 {
 	if (queue->fetch != NULL)
 		end(queue->fetch);
@@ -665,10 +665,26 @@ void dp_queue_stop(struct dp_queue *queue)
 	}
 	queue->is_waiting = false;
 	queue->silent_ns = 0;
+	set_due(queue->prefetcher);
+}
+
+void dp_queue_stop(struct dp_queue *queue)
+{
+	stop_reading(queue);
 	while (queue->first != NULL)
 		dp_queue_pop(queue);
 	queue->at->until = 0;
-	set_due(queue->prefetcher);
+}
+
+void dp_queue_prefer(struct dp_queue *queue, struct dp_location location)
+{
+	/* A fetch of known records may have left that replica because of damage. */
+	if (location.node == 0 || location.node == queue->at->location.node ||
+	    !qr_nodes_has(location.replicas, location.node) ||
+	    (queue->fetch != NULL && is_behind(queue)))
+		return;
+	stop_reading(queue);
+	queue->at->location = location;
 }
 
 void dp_queue_probe(struct dp_queue *queue, qr_offset offset)
