@@ -36,10 +36,11 @@ struct progress {
 /** What a fetch could return now. */
 struct available {
 	uint64_t size_bytes;
-	bool is_urgent;	    /* an error or a full source: waiting would add nothing */
-	bool has_unread;    /* records may exist that the prefetch has yet to get */
-	bool lacks_backlog; /* a partition has not reached its goal, and has room for more */
-	bool is_starting;   /* a partition is about to learn its high watermark */
+	uint64_t fitting_bytes; /* within the partitions' limits */
+	bool is_urgent;		/* an error or a full source: waiting would add nothing */
+	bool has_unread;	/* records may exist that the prefetch has yet to get */
+	bool lacks_backlog;	/* a partition has not reached its goal, and has room for more */
+	bool is_starting;	/* a partition is about to learn its high watermark */
 };
 
 /* Java's consumer fails on codes that Kafka never returns here, so most become a retriable one. */
@@ -91,6 +92,7 @@ static void add_part(const struct kafka_request *request, struct part *part,
 		source->at.fetched < part->goal &&
 		dp_queue_bytes(source->queue) < at_most(part->wanted->max_bytes, RESPONSE_BYTES);
 	available->size_bytes += dp_queue_bytes(source->queue);
+	available->fitting_bytes += at_most(part->wanted->max_bytes, dp_queue_bytes(source->queue));
 	available->has_unread |= source->at.fetched < source->at.visible_end;
 	available->is_urgent |= source->at.error != QUORATE_OK || kafka_source_is_full(source) ||
 				needs_marker(request, source);
@@ -220,7 +222,7 @@ static void answer_all(struct kafka_request *request, const struct kafka_fetch_r
 	struct kafka_buffer *records = &request->scratch;
 	uint32_t first = in->session_epoch > 0 ? request->connection->fetch_turn : 0;
 	size_t size_bytes =
-		qr_earlier(available->size_bytes, at_most(in->max_bytes, RESPONSE_BYTES));
+		qr_earlier(available->fitting_bytes, at_most(in->max_bytes, RESPONSE_BYTES));
 
 	(void)kafka_buffer_reserve(records, size_bytes + size_bytes / 8); /* native records grow */
 	for (uint32_t i = 0; i < progress->count; i++) {

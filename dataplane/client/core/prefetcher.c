@@ -68,6 +68,7 @@ struct fetch {
 	bool has_stalled;
 	qr_ns progress_ns;
 	bool is_paused;
+	bool is_large;	  /* in a pool, the fetch ends to free the pages of a large batch */
 	bool has_dropped; /* a batch, and so must drop the rest */
 };
 
@@ -201,7 +202,7 @@ static bool is_full(const struct fetch *fetch)
 {
 	const struct dp_prefetcher *prefetcher = fetch->queue->prefetcher;
 
-	return dp_queue_is_full(fetch->queue) ||
+	return fetch->is_large || dp_queue_is_full(fetch->queue) ||
 	       (prefetcher->config.pool != NULL && dp_prefetcher_is_full(prefetcher)) ||
 	       (fetch->takes_turns &&
 		fetch->taken_bytes >= qr_earlier(prefetcher->share_bytes, allowance(prefetcher)));
@@ -270,6 +271,7 @@ static void take_batch(struct fetch *fetch, const struct dp_read_batch *batch)
 	if (pool != NULL) {
 		fetch->has_dropped |= dp_pool_is_full(pool) && dp_prefetcher_is_full(prefetcher);
 		fetch->progress_ns = pool->served_ns;
+		fetch->is_large |= !fetch->takes_turns && batch->body.size_bytes > FETCH_BYTES;
 		pool->batch_bytes -= pool->batch_bytes / 64;
 		if (pool->batch_bytes < batch->body.size_bytes)
 			pool->batch_bytes = batch->body.size_bytes;
