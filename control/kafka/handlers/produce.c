@@ -146,14 +146,16 @@ static bool check_transaction(const struct kafka_transaction *transaction,
 }
 
 /**
- * A batch that awaits an election would hold up the line, so its client waits instead. A stopping
- * or crowded gateway still takes batches with acks=0, which no client would repeat.
+ * A batch that awaits an election would hold up the line, so an idempotent producer waits instead.
+ * Another producer's retry could fall behind its later batches. A stopping gateway still takes
+ * batches with acks=0, which no client would repeat.
  */
 static bool check_leader(const struct kafka_request *request, struct kafka_append *append)
 {
 	const struct kafka_produce_request *in = request->in;
+	const struct progress *progress = request->state;
 	bool holds_line =
-		request->is_in_line &&
+		request->is_in_line && progress->is_checked && append->batch.producer >= 0 &&
 		kafka_health_of(request->gateway->topics.health, append->location.group).leader ==
 			0;
 
