@@ -22,15 +22,22 @@ static bool is_filling(const struct dp_core *core, const struct dp_group *group)
 		       dp_clock_time(core);
 }
 
+/** False if commits may be waiting for this replica. */
+static bool is_dispensable(const struct dp_core *core, const struct dp_group *group)
+{
+	const struct qr_configuration *members = &group->status->configuration;
+
+	return !qr_configuration_is_voter(members, core->config.node) ||
+	       qr_configuration_can_commit(
+		       members, ~(dp_rest_silent_nodes(core) | qr_nodes_of(core->config.node)));
+}
+
 bool dp_pack_holds_back(const struct dp_core *core, const struct dp_group *group)
 {
-	/* Commits may be waiting for a voter. */
 	return group->packing.goal != 0 &&
-	       (group->status->amnesia ||
-		!qr_configuration_is_voter(&group->status->configuration, core->config.node)) &&
 	       store_log_tail(group->log) > group->packing.goal + STORE_SPAN_BLOCKS &&
 	       core->now_ns > core->pack.first->packing.at_ns + core->config.pack_delay_ns &&
-	       is_filling(core, group);
+	       is_filling(core, group) && is_dispensable(core, group);
 }
 
 bool dp_pack_wants_switch(const struct dp_core *core, struct dp_group *group)

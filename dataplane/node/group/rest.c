@@ -90,7 +90,7 @@ static bool is_silent(const struct dp_core *core, const struct dp_peer *peer)
 	       core->config.election_timeout_ns - core->config.heartbeat_interval_ns;
 }
 
-static qr_nodes silent_nodes(const struct dp_core *core)
+qr_nodes dp_rest_silent_nodes(const struct dp_core *core)
 {
 	qr_nodes nodes = 0;
 
@@ -101,14 +101,15 @@ static qr_nodes silent_nodes(const struct dp_core *core)
 
 bool dp_rest_hears_quorum(const struct dp_core *core, const struct dp_group *group)
 {
-	return qr_configuration_has_quorum(&group->status->configuration, ~silent_nodes(core));
+	return qr_configuration_has_quorum(&group->status->configuration,
+					   ~dp_rest_silent_nodes(core));
 }
 
 /** The followers that must rest before their leader does. */
 static qr_nodes needed_followers(const struct dp_core *core, const struct dp_group *group)
 {
 	qr_nodes omitted = dp_core_is_crowded(core) && dp_rest_hears_quorum(core, group)
-				   ? silent_nodes(core)
+				   ? dp_rest_silent_nodes(core)
 				   : 0;
 
 	return qr_configuration_members(&group->status->configuration) &
