@@ -145,22 +145,13 @@ static bool check_transaction(const struct kafka_transaction *transaction,
 	return true;
 }
 
-/**
- * A batch that awaits an election would hold up the line, so an idempotent producer waits instead.
- * Another producer's retry could fall behind its later batches. A stopping gateway still takes
- * batches with acks=0, which no client would repeat.
- */
+/** A stopping gateway still takes batches with acks=0, which no client would repeat. */
 static bool check_leader(const struct kafka_request *request, struct kafka_append *append)
 {
 	const struct kafka_produce_request *in = request->in;
-	const struct progress *progress = request->state;
-	bool holds_line =
-		request->is_in_line && progress->is_checked && append->batch.producer >= 0 &&
-		kafka_health_of(request->gateway->topics.health, append->location.group).leader ==
-			0;
 
 	if (kafka_gateway_cannot_reach(request->gateway, append->location.group) ||
-	    ((request->gateway->brokers.refuses_records || holds_line) && in->acks != 0))
+	    (request->gateway->brokers.refuses_records && in->acks != 0))
 		return refuse(append, KAFKA_NOT_LEADER_OR_FOLLOWER, "no leader is in reach");
 	return true;
 }

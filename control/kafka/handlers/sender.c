@@ -32,7 +32,7 @@
 #define IDLE_NS (60 * KAFKA_SECOND)
 #define SHRINK_NS KAFKA_SECOND /* an idle sender that has used much memory gives it back */
 #define SMALL_BYTES (64u << 10)
-#define PENDING_MAX 128u /* batches, beyond which the senders are crowded, */
+#define PENDING_MAX 384u /* batches, beyond which the senders are crowded, */
 #define YOUNG_MIN 16u	 /* unless so few are young: stuck partitions must not stop the others */
 #define YOUNG_TICKS 3u
 #define GAP_TIMEOUTS 3 /* election timeouts, after which no deposed leader still answers */
