@@ -340,9 +340,11 @@ unsigned store_snapshot_poll(struct store_log *log, struct store_op *ret_op)
 		*ret_op = read_op(log);
 		break;
 	case STORE_SNAPSHOT_IDLE:
-		newest = store_snapshot_newest(log);
-		if (newest == NULL || snapshots->newest_is_stable ||
+		if (snapshots->newest_is_stable ||
 		    store_origin_block(log) <= store_segment_block(log, log->segments.first))
+			return 0;
+		newest = store_snapshot_newest(log);
+		if (newest == NULL)
 			return 0;
 		snapshots->phase = STORE_SNAPSHOT_CONFIRM;
 		*ret_op =
