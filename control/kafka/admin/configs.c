@@ -4,7 +4,7 @@
 #include "control/base/json.h"
 #include "control/kafka/admin/settings.h"
 
-#define DESCRIBED_MAX 4096u /* as many as a cluster has logs */
+#define DESCRIBED_MAX 4096u /* resources in one request, unless the cluster has more topics */
 
 /* The protocol's own numbers. */
 enum resource { TOPIC = 2, BROKER = 4 };
@@ -110,11 +110,12 @@ static void begin_descriptions(struct kafka_request *request,
 
 		result->type = in->resources.at[r].type;
 		result->name = in->resources.at[r].name;
-		if (r < DESCRIBED_MAX) {
+		if (r < DESCRIBED_MAX || r < request->gateway->topics.count) {
 			has_topic |= begin_description(&task, &in->resources.at[r], result);
 		} else {
 			result->error = KAFKA_POLICY_VIOLATION;
-			result->message = kafka_text("a request describes at most 4096 resources");
+			result->message = kafka_text(
+				"a request describes at most 4096 resources, or all topics");
 		}
 	}
 	if (has_topic)
