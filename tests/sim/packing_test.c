@@ -225,6 +225,41 @@ static void a_new_replica_never_holds_the_whole_log_unpacked(void **state)
 	story_end(story);
 }
 
+static void commits_do_not_wait_for_the_packer_of_a_lagging_voter(void **state)
+{
+	struct story *story = create(1, 3);
+	struct dp_core *core;
+	qr_node leader;
+	qr_node away;
+	uint32_t cut;
+
+	(void)state;
+	story->plan.pack_delay_ns = 0;
+	story->plan.disk_min_ns = story->plan.disk_max_ns = 20 * STORY_MS;
+	story_begin(story);
+	leader = story_leader(story);
+	away = story_next(story, leader, 1);
+	core = story->world.nodes[away].core;
+	cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = away},
+			  STORY_FOR_EVER);
+	story_run(story, 100 * STORY_SECOND);
+	core->config.pack_delay_ns = 100 * STORY_MS;
+	story_heal(story, cut);
+	STORY_AWAIT(story, dp_pack_holds_back(core, story_group(story, away)));
+	cut = story_fault(
+		story,
+		(struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = story_next(story, leader, 2)},
+		STORY_FOR_EVER);
+	story_run(story, 2 * STORY_ELECTION_NS);
+	for (unsigned step = 0; step < 100; step++) {
+		assert_false(dp_pack_holds_back(core, story_group(story, away)));
+		story_run(story, 20 * STORY_MS);
+	}
+	story_run_acked(story, 1);
+	story_heal(story, cut);
+	story_end(story);
+}
+
 /** The other groups keep the journal's tail before the records of the packed one. */
 static void no_replay_reaches_a_hole(void **state)
 {
@@ -291,6 +326,7 @@ int main(void)
 		cmocka_unit_test(an_interrupted_punch_is_finished),
 		cmocka_unit_test(a_full_disk_is_packed_from_the_reserve),
 		cmocka_unit_test(a_new_replica_never_holds_the_whole_log_unpacked),
+		cmocka_unit_test(commits_do_not_wait_for_the_packer_of_a_lagging_voter),
 		cmocka_unit_test(retention_overtakes_the_packer),
 		cmocka_unit_test(a_file_system_without_holes_gets_one_frame),
 	};

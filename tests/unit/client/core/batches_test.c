@@ -130,6 +130,30 @@ static void a_stopped_queue_moves_and_the_others_continue(void **state)
 	expect_rest(2, (qr_offset[]){7, 0});
 }
 
+static void a_queue_moves_to_a_preferred_replica_once_it_has_caught_up(void **state)
+{
+	struct dp_location leader = location;
+
+	(void)state;
+	leader.node = 2;
+	open_queues(1);
+	positions[0].until = UINT64_MAX;
+	run(100);
+	dp_queue_prefer(queues[0], leader);
+	for (qr_offset next = 0, turn = 0; next < RECORDS; turn++) {
+		assert_true(turn < 5000);
+		run(1);
+		for (; dp_queue_peek(queues[0]) != NULL; dp_queue_pop(queues[0]))
+			next = expect_batch(dp_queue_peek(queues[0]), next);
+		dp_prefetcher_release(prefetcher);
+	}
+	assert_int_equal(fake->received[2], 0);
+	dp_queue_prefer(queues[0], leader);
+	run(10);
+	assert_int_not_equal(fake->received[2], 0);
+	assert_null(dp_queue_peek(queues[0]));
+}
+
 static void an_error_ends_only_its_own_queue(void **state)
 {
 	(void)state;
@@ -312,6 +336,7 @@ int main(void)
 		TEST(a_full_queue_pauses_and_resumes),
 		TEST(many_queues_take_turns_despite_losses),
 		TEST(a_stopped_queue_moves_and_the_others_continue),
+		TEST(a_queue_moves_to_a_preferred_replica_once_it_has_caught_up),
 		TEST(an_error_ends_only_its_own_queue),
 		TEST(a_loose_position_skips_deleted_records),
 		TEST(a_following_queue_gets_what_a_producer_appends),
