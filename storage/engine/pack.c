@@ -52,7 +52,7 @@ static bool is_padded(const struct store_log *log, uint32_t interval)
 	uint64_t padding_bytes = space_bytes - (to->stored_bytes - from->stored_bytes);
 	uint64_t most_bytes = (to->index - from->index) * QR_BLOCK_BYTES;
 
-	/* Snapshots before format 4 count whole blocks, and the gap before a stride is no padding. */
+	/* Older snapshots count whole blocks, and the gap before a stride is no padding. */
 	if (padding_bytes == 0 || padding_bytes > most_bytes)
 		padding_bytes = most_bytes / 2;
 	return padding_bytes * STORE_GAIN_ONE_IN >= space_bytes;

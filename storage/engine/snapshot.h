@@ -26,8 +26,8 @@ size_t store_snapshot_bytes(uint32_t checkpoints_max, size_t state_bytes);
  */
 bool store_snapshot_is_due(const struct store_log *log, qr_index index);
 /**
- * True if the entry after `index` begins a segment. A snapshot at `index` then lets retention delete
- * the segment before, so that entry must be committed: a smaller replacement might fit there.
+ * True if the entry after `index` begins a segment. A snapshot at `index` then lets retention
+ * delete the segment before, so that entry must be committed: a replacement might fit there.
  */
 bool store_snapshot_ends_segment(const struct store_log *log, qr_index index);
 

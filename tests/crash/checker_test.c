@@ -74,8 +74,8 @@ static bool is_suitable(const struct tape *tape)
 }
 
 /**
- * One group that promises durability, and deleted whole segments on each node. Node 1 has a snapshot
- * beyond the first entry that it kept, so that entry exists there and must not be lost.
+ * One group that promises durability, and deleted whole segments on each node. Node 1 has a
+ * snapshot beyond the first entry that it kept, so that entry exists there and must not be lost.
  */
 static bool is_trimmed(const struct tape *tape)
 {
