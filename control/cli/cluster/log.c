@@ -105,6 +105,8 @@ static enum ctl_exit list(struct ctl_arguments *arguments)
 		ctl_json_append(rows, log_row(cluster, positions));
 	}
 	json_decref(logs);
+	if (!arguments->options->json && !arguments->options->csv)
+		ctl_rows_sort(columns, rows);
 	ctl_rows_print(columns, rows, arguments->options);
 	if (!arguments->options->is_barred)
 		ctl_options_tell_gaps(cluster);

@@ -97,6 +97,11 @@ static enum ctl_exit list_all_logs(struct ctl_groups_request *request, json_t *g
 	return result;
 }
 
+static bool is_table(const struct ctl_options *options)
+{
+	return !options->json && !options->csv;
+}
+
 static enum ctl_exit print_list(struct ctl_arguments *arguments, struct ctl_groups_request *request)
 {
 	static const struct ctl_row_column columns[] = {
@@ -114,15 +119,12 @@ static enum ctl_exit print_list(struct ctl_arguments *arguments, struct ctl_grou
 				       ? exit_of(request, ctl_groups_list(request, false, groups))
 				       : list_all_logs(request, groups);
 
+	if (is_table(arguments->options))
+		ctl_rows_sort(columns, groups);
 	if (result == CTL_EXIT_OK || json_array_size(groups) != 0)
 		ctl_rows_print(columns, json_incref(groups), arguments->options);
 	json_decref(groups);
 	return result;
-}
-
-static bool is_table(const struct ctl_options *options)
-{
-	return !options->json && !options->csv;
 }
 
 static const char *plural(uint64_t count)

@@ -412,6 +412,31 @@ void ctl_rows_print_json(const json_t *value, const struct ctl_options *options)
 	putchar('\n');
 }
 
+static int compare_rows(const void *left, const void *right, void *context)
+{
+	const struct ctl_row_column *columns = context;
+	int order = 0;
+
+	for (unsigned c = 0; c < 2 && order == 0; c++) {
+		order = strverscmp(ctl_json_word(*(json_t *const *)left, columns[c].key),
+				   ctl_json_word(*(json_t *const *)right, columns[c].key));
+	}
+	return order;
+}
+
+void ctl_rows_sort(const struct ctl_row_column *columns, json_t *rows)
+{
+	size_t count = json_array_size(rows);
+	json_t **sorted = ctl_heap_take(count + 1, sizeof(json_t *));
+
+	for (size_t r = 0; r < count; r++)
+		sorted[r] = json_incref(json_array_get(rows, r));
+	qsort_r(sorted, count, sizeof(json_t *), compare_rows, (void *)columns);
+	for (size_t r = 0; r < count; r++)
+		(void)json_array_set_new(rows, r, sorted[r]);
+	free(sorted);
+}
+
 void ctl_rows_print(const struct ctl_row_column *columns, json_t *rows,
 		    const struct ctl_options *options)
 {

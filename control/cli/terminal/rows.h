@@ -49,7 +49,9 @@ struct ctl_row_column {
  */
 void ctl_rows_print(const struct ctl_row_column *columns, json_t *rows,
 		    const struct ctl_options *options);
-/** The same of the rows that an object has; with -o json all of it. @param object  given up. */
+/** Sort the rows by the words in the first two columns, with t9 before t10. */
+void ctl_rows_sort(const struct ctl_row_column *columns, json_t *rows);
+/** Like ctl_rows_print for one member; -o json prints the whole object, which is given up. */
 void ctl_rows_print_of(const struct ctl_row_column *columns, json_t *object, const char *key,
 		       const struct ctl_options *options);
 /**

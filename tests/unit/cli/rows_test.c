@@ -214,6 +214,22 @@ static void a_file_gets_no_colours(void **state)
 	assert_int_equal(fclose(file), 0);
 }
 
+static void rows_sort_by_two_columns_with_numbers_in_order(void **state)
+{
+	const struct ctl_row_column names[] = {{.key = "log"}, {.key = "group"}};
+	const char *form = "[{s:s}, {s:s, s:s}, {s:s, s:s}]";
+	json_t *rows =
+		json_pack(form, "log", "t10", "log", "t9", "group", "b", "log", "t9", "group", "a");
+	json_t *before = json_copy(rows);
+
+	(void)state;
+	ctl_rows_sort(names, rows);
+	for (size_t r = 0; r < 3; r++)
+		assert_ptr_equal(json_array_get(rows, r), json_array_get(before, 2 - r));
+	json_decref(rows);
+	json_decref(before);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -229,6 +245,7 @@ int main(void)
 		cmocka_unit_test(a_cell_is_text_and_one_line),
 		cmocka_unit_test(cells_are_counted_not_bytes),
 		cmocka_unit_test(a_file_gets_no_colours),
+		cmocka_unit_test(rows_sort_by_two_columns_with_numbers_in_order),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
