@@ -373,7 +373,8 @@ static int restore_into(struct restore *restore, const char *path)
 		tool_complain(restore->problem.text);
 		return TOOL_FAILED;
 	}
-	(void)printf("%s is node %u's, fingerprint %08x. Start no node before all of them were "
+	(void)printf("%s is node %u's directory, fingerprint %08x. Start no node before all of "
+		     "them were "
 		     "restored and have printed the same fingerprint\n",
 		     path, restore->options->node, restore->fingerprint);
 	if (restore->decree.nodes != 0)

@@ -39,7 +39,7 @@ def machine_killed(site):
     programs.kill(3)
   site.topics.write(b"second")
   lines = site.nodes.quorate("status", "--timeout", "20", check=False).stdout.decode().splitlines()
-  check(len(lines) < 250 and any("more unhealthy" in line for line in lines), f"{len(lines)} lines")
+  check(len(lines) < 80 and any("more unhealthy" in line for line in lines), f"{len(lines)} lines")
 
 
 def restarted(site):

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define UNHEALTHY_SHOWN 8 /* in a cluster with more than GROUPS_SHOWN groups */
 #define GROUPS_SHOWN 64	  /* of more those that are well are counted only */
 #define FINDINGS_SHOWN 20 /* of one kind */
 
@@ -220,6 +221,7 @@ static void print_groups(const struct ctl_cluster *cluster, FILE *stream, unsign
 	};
 	json_t *rows = json_array();
 	uint32_t count = ctl_cluster_count_groups(cluster);
+	uint32_t most = count > GROUPS_SHOWN ? UNHEALTHY_SHOWN : GROUPS_SHOWN;
 	uint32_t hidden = 0;
 	uint32_t listed = 0;
 
@@ -234,15 +236,15 @@ static void print_groups(const struct ctl_cluster *cluster, FILE *stream, unsign
 				continue;
 			if (count > GROUPS_SHOWN && is_well(cluster, group)) {
 				hidden++;
-			} else if (listed++ < GROUPS_SHOWN) {
+			} else if (listed++ < most) {
 				add_group(rows, cluster, group, columns);
 			}
 		}
 	}
 	(void)print_more(columns, rows, stream, cells);
-	if (listed > GROUPS_SHOWN) {
+	if (listed > most) {
 		fprintf(stream, "and %u more unhealthy: 'quorate status -o json' has them all\n",
-			listed - GROUPS_SHOWN);
+			listed - most);
 	}
 	if (hidden != 0) {
 		fprintf(stream,
@@ -307,9 +309,12 @@ static json_t *stages_row(const struct ctl_member *member, unsigned core, unsign
 			slowest[i] = p99;
 			(void)json_object_set_new(
 				row, keys[i],
-				json_sprintf("%s/%s",
-					     ctl_units_duration(status->stages[i].p50_ns).text,
-					     ctl_units_duration(p99).text));
+				p99 == 0
+					? json_string("instant")
+					: json_sprintf(
+						  "%s/%s",
+						  ctl_units_duration(status->stages[i].p50_ns).text,
+						  ctl_units_duration(p99).text));
 		}
 	}
 	return row;
