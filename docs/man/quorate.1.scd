@@ -818,7 +818,7 @@ log keeps. *quorate-bench*(1) lists all options; _/usr/share/doc/quorate/benchma
 These commands run *quorate-log* _COMMAND_, which reads the data directories of stopped nodes and writes nothing.
 
 *verify* checks every block, and reports for each group whether a restart would find it intact. If retention has deleted segments, it reports where
-the log starts on disk, and where it starts for readers if that is later. It also checks the snapshots. An _unfinished_ snapshot is the harmless remainder
+the log starts on disk, and the agreed start if that is later. It counts expired records until their space returns. It also checks the snapshots. An _unfinished_ snapshot is the harmless remainder
 of a crash. A damaged one makes the command exit with 1.
 
 *diff* compares replicas block by block, from the first entry that all of them have, and names that entry. If one replica ends before another starts,
