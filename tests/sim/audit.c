@@ -159,10 +159,14 @@ static void audit_index(struct sim_world *world, qr_node node, qr_group number)
 
 	for (uint32_t c = 0; c < log->index.checkpoint_count; c++) {
 		const struct store_checkpoint *checkpoint = &log->index.checkpoints[c];
-		const uint8_t *bytes =
-			sim_media_block(&world->nodes[node].disk.media, number, checkpoint->block);
+		const struct sim_media *media = &world->nodes[node].disk.media;
+		const uint8_t *bytes = sim_media_block(media, number, checkpoint->block);
 		struct store_entry entry;
 
+		/* Planted damage before the log's start may have no copy to be repaired from. */
+		if (bytes != NULL && checkpoint->block < sim_oracle_start(world, number))
+			bytes = sim_media_promised(
+				media, sim_media_place(media, number, checkpoint->block));
 		if (c == 0 && checkpoint->index <= log->origin.base.index)
 			continue; /* a reader begins at the origin instead */
 		if (bytes == NULL || store_entry_decode(bytes, &entry) != QR_OK ||
