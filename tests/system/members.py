@@ -203,6 +203,8 @@ def remove_leader():
 def two_at_once():
     """of two changes that follow the same configuration one is taken, and the other is told"""
     with cluster([1, 2, 3], [4, 5], commit_quorum=2) as (nodes, streams, operator):
+        wait_for(lambda: (found := operator.leading()) and found[1].index and operator.is_reached([1, 2, 3], []),
+                 PATIENCE_S, "the leader's own change, which sets the commit quorum")
         for turn in range(10):
             leader, said = wait_for(operator.leading, PATIENCE_S, "a leader")
             learners = [set(), {4}][turn % 2]
