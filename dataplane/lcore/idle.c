@@ -29,9 +29,10 @@ void dp_idler_yielded(struct dp_idler *idler, qr_ns began_ns, qr_ns now_ns)
 	/* One slow yield may be a pause of the whole machine, so its weight is limited. */
 	idler->yield_ns -= idler->yield_ns / YIELDS_AVERAGED;
 	idler->yield_ns += qr_earlier(took_ns / YIELDS_AVERAGED, DP_IDLE_CONTENDED_NS * 3 / 4);
-	if (idler->yield_ns >= DP_IDLE_CONTENDED_NS)
+	if (idler->yield_ns >= DP_IDLE_CONTENDED_NS) {
 		idler->contended_until_ns =
 			now_ns + qr_earlier(CONTENDED_FACTOR * took_ns, CONTENDED_MAX_NS);
+	}
 }
 
 bool dp_idler_busy(struct dp_idler *idler, qr_ns now_ns)

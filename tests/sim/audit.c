@@ -164,9 +164,10 @@ static void audit_index(struct sim_world *world, qr_node node, qr_group number)
 		struct store_entry entry;
 
 		/* Planted damage before the log's start may have no copy to be repaired from. */
-		if (bytes != NULL && checkpoint->block < sim_oracle_start(world, number))
+		if (bytes != NULL && checkpoint->block < sim_oracle_start(world, number)) {
 			bytes = sim_media_promised(
 				media, sim_media_place(media, number, checkpoint->block));
+		}
 		if (c == 0 && checkpoint->index <= log->origin.base.index)
 			continue; /* a reader begins at the origin instead */
 		if (bytes == NULL || store_entry_decode(bytes, &entry) != QR_OK ||

@@ -131,7 +131,14 @@ void dp_rest_end(struct dp_core *core, struct dp_group *group);
 /** End the group's rest, and replay the omitted heartbeats. Call before changing its log. */
 void dp_rest_wake(struct dp_core *core, struct dp_group *group);
 /** The peers that this core has not heard for nearly an election timeout. */
-qr_nodes dp_rest_silent_nodes(const struct dp_core *core);
+static inline qr_nodes dp_rest_silent_nodes(const struct dp_core *core)
+{
+	qr_nodes nodes = 0;
+
+	for (uint32_t p = 0; p < core->peer_count; p++)
+		nodes |= core->peers[p].is_silent ? qr_nodes_of(core->peers[p].config.node) : 0;
+	return nodes;
+}
 /** Wake a resting group, unless the event only confirms the rest. */
 void dp_rest_interrupt(struct dp_core *core, struct dp_group *group, const struct qr_event *event);
 /** At a leader's tick: decide whether to offer rest to the followers, and whether to rest. */

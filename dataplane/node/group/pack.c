@@ -64,9 +64,10 @@ void dp_pack_offer(struct dp_core *core, struct dp_group *group)
 		return;
 	group->packing = (struct dp_pack_job){.goal = slot->settled.block,
 					      .at_ns = core->now_ns + core->config.pack_delay_ns};
-	if (!is_filling(core, group))
+	if (!is_filling(core, group)) {
 		group->packing.goal =
 			qr_earlier(slot->settled.block, slot->packed_end + JOB_BLOCKS_MAX);
+	}
 	if (pack->last != NULL) {
 		pack->last->packing.next = group;
 	} else {

@@ -90,15 +90,6 @@ static bool is_silent(const struct dp_core *core, const struct dp_peer *peer)
 	       core->config.election_timeout_ns - core->config.heartbeat_interval_ns;
 }
 
-qr_nodes dp_rest_silent_nodes(const struct dp_core *core)
-{
-	qr_nodes nodes = 0;
-
-	for (uint32_t p = 0; p < core->peer_count; p++)
-		nodes |= core->peers[p].is_silent ? qr_nodes_of(core->peers[p].config.node) : 0;
-	return nodes;
-}
-
 bool dp_rest_hears_quorum(const struct dp_core *core, const struct dp_group *group)
 {
 	return qr_configuration_has_quorum(&group->status->configuration,
