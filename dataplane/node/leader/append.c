@@ -246,7 +246,7 @@ void dp_append_leave(struct dp_core *core, struct dp_group *group)
 void dp_append_lost(struct dp_core *core, struct dp_group *group)
 {
 	dp_reader_release(&group->leader.time_reader);
-	dp_expire_pause(group);
+	dp_reader_release(&group->leader.expiry.reader);
 	group->leader.expiry = (struct dp_expiry){0};
 	group->leader.last_time_ns = 0;
 	group->leader.open_records = 0;
