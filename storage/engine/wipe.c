@@ -45,12 +45,12 @@ void store_wipe_from(struct store_log *log, qr_block low)
 }
 
 /*
- * The hole that a torn write leaves begins with the entry that its lowest block belongs to, at most
- * a stride further down: with this many blocks its end is within store_reach of that entry.
+ * A torn write spoils the entry of its lowest block. If that entry has skipped a gap, the hole
+ * begins in the stride before. With this many blocks, the write ends within store_reach of that.
  */
 static uint32_t piece_blocks(const struct store_log *log)
 {
-	uint32_t reach = STORE_REACH_STRIDES * log->stride_blocks;
+	uint32_t reach = (STORE_REACH_STRIDES - 1) * log->stride_blocks;
 
 	return reach < STORE_WIPE_BLOCKS ? reach : STORE_WIPE_BLOCKS;
 }

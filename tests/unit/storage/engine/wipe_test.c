@@ -180,13 +180,16 @@ static void a_torn_write_of_zeros_stays_within_reach(void **state)
 	(void)state;
 	parameters.geometry.segment_blocks = 128;
 	parameters.window_blocks = 128;
-	for (uint64_t seed = 1; seed <= 20; seed++) {
+	for (uint64_t seed = 1; seed <= 300; seed++) {
+		bool has_gaps = seed > 20; /* entries of three blocks leave a gap in each stride */
+
 		rig_fini(&rig);
 		rig_init(&rig, &parameters, seed);
 		assert_int_equal(rig_open(&rig), QR_NOT_FOUND);
 		rig_drain(&rig);
-		append(60, 5000);
-		rig_expect_durable(&rig, 60);
+		append(has_gaps ? 26 : 58, has_gaps ? 9000 : 5000);
+		append(2, 5000);
+		rig_expect_durable(&rig, has_gaps ? 28 : 60);
 		rig_truncate(&rig, 1);
 		(void)rig_poll(&rig);
 		for (uint64_t done = seed % 5; done > 0 && rig.disk.pending_count > 0; done--) {
