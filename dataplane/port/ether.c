@@ -424,14 +424,16 @@ static void ether_tick(struct dp_port *port, qr_ns now_ns)
 	dp_narrow_tick(&self->narrow, now_ns);
 }
 
-static bool ether_is_up(const struct dp_port *port)
+static enum dp_port_state ether_state(const struct dp_port *port)
 {
 	const struct ether_port *self = container_of(port, const struct ether_port, port);
 	struct rte_eth_link link;
 
 	return (__atomic_load_n(&self->gate, __ATOMIC_ACQUIRE) & 1) == 0 &&
-	       rte_eth_link_get_nowait(self->port_id, &link) == 0 &&
-	       link.link_status == RTE_ETH_LINK_UP;
+			       rte_eth_link_get_nowait(self->port_id, &link) == 0 &&
+			       link.link_status == RTE_ETH_LINK_UP
+		       ? DP_PORT_UP
+		       : DP_PORT_NO_LINK;
 }
 
 static int ether_await(struct dp_port *port, uint8_t queue, bool is_wanted)
@@ -458,7 +460,7 @@ const struct dp_port_ops dp_ether_ops = {
 	.rx = ether_rx,
 	.tx = ether_tx,
 	.tick = ether_tick,
-	.is_up = ether_is_up,
+	.state = ether_state,
 	.await = ether_await,
 	.take_gone = ether_take_gone,
 	.close = dp_ether_close,
@@ -480,9 +482,9 @@ static unsigned clients_rx(struct dp_port *port, uint8_t queue, struct dp_rx *rx
 	return 0; /* the device's port receives for both */
 }
 
-static bool clients_are_up(const struct dp_port *port)
+static enum dp_port_state clients_state(const struct dp_port *port)
 {
-	return ether_is_up(&container_of(port, const struct ether_clients, port)->device->port);
+	return ether_state(&container_of(port, const struct ether_clients, port)->device->port);
 }
 
 static void clients_close(struct dp_port *port)
@@ -497,6 +499,6 @@ static void clients_close(struct dp_port *port)
 const struct dp_port_ops dp_ether_clients_ops = {
 	.rx = clients_rx,
 	.tx = ether_tx,
-	.is_up = clients_are_up,
+	.state = clients_state,
 	.close = clients_close,
 };

@@ -96,9 +96,19 @@ bool dp_port_take_gone(struct dp_port *port, uint8_t core, struct dp_address *re
 	return port->ops->take_gone != NULL && port->ops->take_gone(port, core, ret_address);
 }
 
+enum dp_port_state dp_port_state(const struct dp_port *port)
+{
+	return port->ops->state != NULL ? port->ops->state(port) : DP_PORT_UP;
+}
+
 bool dp_port_is_up(const struct dp_port *port)
 {
-	return port->ops->is_up == NULL || port->ops->is_up(port);
+	return dp_port_state(port) <= DP_PORT_DEGRADED;
+}
+
+void dp_port_suspect(struct dp_port *port)
+{
+	__atomic_store_n(&port->is_suspected, true, __ATOMIC_RELAXED);
 }
 
 int dp_port_event_fd(const struct dp_port *port, uint8_t queue)

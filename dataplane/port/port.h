@@ -48,6 +48,14 @@ struct dp_port_stats {
 	uint64_t icmp_replies;
 };
 
+enum dp_port_state {
+	DP_PORT_UP,
+	DP_PORT_DEGRADED, /* a bond that passes frames, but not through all its members */
+	DP_PORT_NO_LINK,
+	DP_PORT_RESETTING, /* the device is being restarted, or fails to start */
+	DP_PORT_REMOVED,   /* the device is gone, and the port waits for its return */
+};
+
 /* ---- opening: one call a kind ---- */
 
 /** What every kind is told. */
@@ -160,8 +168,15 @@ void dp_port_tick(struct dp_port *port, qr_ns now_ns);
  * @return false: there is none for this core.
  */
 bool dp_port_take_gone(struct dp_port *port, uint8_t core, struct dp_address *ret_address);
-/** Whether frames can pass at all; a ring and a host port always can. Any thread. */
+/** Any thread; never blocks. A ring and a host port are always up. */
+enum dp_port_state dp_port_state(const struct dp_port *port);
+/** Whether frames can pass at all: the port is up or degraded. Any thread. */
 bool dp_port_is_up(const struct dp_port *port);
+/**
+ * Report that the device seems deaf or mute. The port restarts the device, but ever more rarely
+ * while the reports continue, since the fault may be elsewhere. Any thread; never blocks.
+ */
+void dp_port_suspect(struct dp_port *port);
 
 /** A descriptor that polls readable when the queue has datagrams; -1 if the kind has none. */
 int dp_port_event_fd(const struct dp_port *port, uint8_t queue);
