@@ -36,6 +36,17 @@ enum dp_link {
 	DP_LINK_PCI, /* a NIC on vfio-pci */
 };
 
+/* Two devices without `bond` are in active-backup. */
+enum dp_bond_mode { DP_BOND_DEFAULT, DP_BOND_ACTIVE_BACKUP, DP_BOND_LACP };
+
+#define DP_CONFIG_DEVICE_MAX 64
+#define DP_CONFIG_DEVICES_MAX 2
+
+struct dp_devices {
+	uint32_t count;
+	char names[DP_CONFIG_DEVICES_MAX][DP_CONFIG_DEVICE_MAX];
+};
+
 #define DP_CONFIG_NETWORKS_MAX 16
 
 struct dp_networks {
@@ -57,8 +68,9 @@ struct dp_node_config {
 	struct qr_ip host_ip; /* host = ADDRESS:PORT, for clients; core c at PORT + c */
 	uint16_t host_port;
 	struct qr_ip loopback; /* the node and its daemon listen here too; none: they do not */
-	char device[64];       /* lab: interface name; bare-metal: PCI address */
-	struct qr_ip ip;       /* address = ADDRESS/BITS on that device */
+	char device[DP_CONFIG_DEVICE_MAX]; /* interfaces or PCI addresses: see dp_config_devices */
+	enum dp_bond_mode bond;
+	struct qr_ip ip; /* address = ADDRESS/BITS on that device */
 	uint8_t prefix_bits;
 	struct qr_ip gateway;
 	uint16_t vlan;
@@ -191,6 +203,9 @@ const char *dp_config_find(void);
 const char *dp_config_dev_path(void);
 /** Create the missing directories of a configured path. On failure, errno has the cause. */
 bool dp_config_make_path(const char *path);
+
+/** Split a value of `device`. The count is 0 unless it names one device, or two different ones. */
+struct dp_devices dp_config_devices(const char *text);
 
 /** NULL when there is no such node. */
 const struct dp_node_config *dp_config_node(const struct dp_config *config, qr_node node);

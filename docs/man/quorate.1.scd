@@ -212,13 +212,16 @@ at once; the nodes free their space later. It needs a control daemon.
 Shows the nodes: whether they are up or being drained, how many groups they lead and host, where their control daemon is, and their rack. If no control
 daemon answers, the command queries the nodes directly, and cannot show drains.
 
-## node expose ADDRESS[:PORT] [--device NAME] [--address IP/BITS] [--rack NAME] [--set SECTION.KEY=VALUE]
+## node expose ADDRESS[:PORT] [--device NAME] [--bond MODE] [--address IP/BITS] [--rack NAME] [--set SECTION.KEY=VALUE]
 
 Lets other machines reach the only node of a secured cluster. The command sets _host_ in the configuration file, and _loopback_ for the clients on this machine.
 For a packaged node it then starts or restarts the units, and restores the old file if the node does not start.
 
 *--device*=_NAME_, *--address*=_IP/BITS_
-	The node's own network card, as a PCI address or an interface, and its address there.
+	The node's own network card, as a PCI address or an interface, and its address there. Two PCI addresses with a comma form a bond.
+
+*--bond*=_active-backup_|_lacp_
+	How those two cards work together. The default is _active-backup_.
 
 *--rack*=_NAME_
 	The node's rack or availability zone.

@@ -9,7 +9,7 @@
 #define CTL_OWN_CONFIG "/etc/quorate/quorate.ini" /* of the units */
 #define CTL_OWN_PORT 7100u			  /* of a node that has its machine to itself */
 
-/** --device, --address, --rack and --set. */
+/** --device, --bond, --address, --rack and --set. */
 extern const struct ctl_usage_item ctl_own_items[];
 /** Reads ADDRESS:PORT, as the file takes it. */
 ctl_usage_reader ctl_own_read_endpoint;
