@@ -14,7 +14,7 @@ import re
 import statistics
 import time
 
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 import tap
@@ -29,6 +29,7 @@ DAY_S = 86400
 SHIFTS = 4  # of a day; the clock moves after each
 SHIFT_S = 4  # at least, because spare space returns by the count of a node's ticks
 KEPT_DAYS = 2
+LATE_SHIFTS = 6  # A coordinator reviews a group once in a shift. Two reviews find it unused, and an election can make a review fail.
 SIZED_BYTES = MIB
 LONE_RECORDS = 60
 WARM_DAYS = 5
@@ -55,6 +56,7 @@ class Month:
     self.admin = AdminClient(self.common)
     self.producer = Producer({**self.common, "enable.idempotence": True, "linger.ms": 0})
     self.acknowledged = collections.defaultdict(list)  # by topic: (offset, value, time)
+    self.groups = []  # one for each shift
     self.usage = []
     for topic, settings in TOPICS.items():
       self.create(topic, 1, settings)
@@ -96,10 +98,20 @@ class Month:
       (producer.abort_transaction if number == 3 else producer.commit_transaction)(120)
 
   def consume(self, group):
-    with contextlib.closing(Consumer({**self.common, "group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False})) as consumer:
+    settings = {"group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False, "session.timeout.ms": 10000}
+    with contextlib.closing(Consumer({**self.common, **settings})) as consumer:
       consumer.subscribe(["events"])
       wait_for_data(lambda: (message := consumer.poll(0.1)) is not None and not message.error(), 120, f"a record for {group}")
       consumer.commit(offsets=[TopicPartition("events", 0, self.acknowledged["events"][-1][0])], asynchronous=False)
+    self.groups.append(group)
+    # A consumer tries only once to leave. If its coordinator has just changed, the session must end in real time: each move of the clock renews it.
+    wait_for(lambda: self.list_groups().get(group) == "Empty", 120, f"{group} is empty")
+
+  def list_groups(self):
+    """The state of each group. Some groups are missing while their coordinator changes."""
+    with contextlib.suppress(KafkaException):
+      return {group.id: group.state for group in self.admin.list_groups(timeout=10)}
+    return {}
 
   def work(self, name):
     for number in range(LONE_RECORDS):
@@ -140,6 +152,8 @@ class Month:
     table = self.read("table")
     equal(table[-1], self.acknowledged["table"][-1][:2], "the table's latest value")
     check(not any(f"secret of {day - 2}-" in value for _, value in table), f"a deleted value is readable after two days: {table}")
+    needed, allowed = set(self.groups[-KEPT_DAYS * SHIFTS:]), set(self.groups[-KEPT_DAYS * SHIFTS - LATE_SHIFTS:])
+    wait_for_data(lambda: needed <= set(self.list_groups()) <= allowed, 120, f"the groups of the last {KEPT_DAYS} days remain, and older ones expire")
 
   def measure(self):
     usage = {f"disk {node}": sum(group_bytes(self.nodes, node).values()) / MIB for node in self.nodes.nodes}
@@ -181,8 +195,6 @@ def month():
     for name in days[0]:
       early, late = max(usage[name] for usage in days[:len(days) // 2]), statistics.median_low(usage[name] for usage in days[-3:])
       check(late <= 1.1 * early + 4, f"{name} has grown from {early:.4g} to {late:.4g}")
-    groups = {group.id for group in site.admin.list_groups(timeout=60)}
-    check(f"{DAYS - 1}-0" in groups and len(groups) <= 5 * SHIFTS, f"the remaining groups: {groups}")
     wait_for(lambda: nodes.replicas("kafka.transactions")[1]["log_bytes"] < MIB, 120, "kafka.transactions is short")
     site.gateways.stop()
     site.daemons.close()

@@ -152,6 +152,19 @@ void kafka_positions_fini(struct kafka_group *group)
 	kafka_coordinator_release(group->coordinator, group->positions, group->positions_bytes);
 }
 
+/**
+ * A loaded row is reviewed at once, so that changes of the coordinator do not postpone its expiry.
+ * But the previous coordinator may still have a write under way. A review ahead of that write would
+ * remove a row that has no cursor yet, or declare a transactional row's old offset safe.
+ */
+static qr_ns first_review_delay(const struct kafka_position *position)
+{
+	if (position->state == KAFKA_SETTLED && position->idle_ns == 0 &&
+	    (position->offset < 0 || position->is_transactional))
+		return kafka_review_interval(position->group->coordinator);
+	return 0;
+}
+
 bool kafka_position_restore(struct kafka_group *group, const struct kafka_position_image *image)
 {
 	struct kafka_coordinator *coordinator = group->coordinator;
@@ -182,8 +195,7 @@ bool kafka_position_restore(struct kafka_group *group, const struct kafka_positi
 		if (pending.offset < 0 || !set_pending(position, &pending))
 			return false;
 	}
-	review_within(position,
-		      position->state == KAFKA_SETTLED ? kafka_review_interval(coordinator) : 0);
+	review_within(position, first_review_delay(position));
 	for (uint32_t t = 0; t < image->texts.count; t++) {
 		struct qr_span text = image->texts.at[t].value;
 		uint8_t *copy = NULL;

@@ -413,6 +413,43 @@ static void offsets_expire_a_week_after_the_last_member(void **state)
 	assert_int_equal(rig.coordinator.group_count, 0);
 }
 
+static bool is_due(void)
+{
+	return row()->review_ns <= rig.coordinator.now_ns &&
+	       row()->group->review_ns <= rig.coordinator.now_ns;
+}
+
+static void changes_of_the_coordinator_postpone_no_expiry(void **state)
+{
+	(void)state;
+	for (unsigned day = 0; day <= 7; day++) {
+		change_coordinator();
+		assert_true(is_due());
+		assert_int_equal(review_after(1),
+				 day < 7 ? KAFKA_REVIEW_DONE : KAFKA_REVIEW_DELETE);
+		flush();
+	}
+}
+
+static void a_new_coordinator_waits_for_late_claims_and_first_commits(void **state)
+{
+	(void)state;
+	(void)kafka_position_begin_write(row(), true);
+	flush();
+	change_coordinator();
+	assert_false(is_due());
+	assert_int_equal(review_after(1), KAFKA_REVIEW_DONE);
+	flush();
+	change_coordinator();
+	assert_true(is_due());
+
+	kafka_position_remove(row());
+	assert_non_null(kafka_position_use(&rig.coordinator, client.join.group, 1));
+	flush();
+	change_coordinator();
+	assert_false(is_due());
+}
+
 static void a_native_commit_ends_the_expiry(void **state)
 {
 	(void)state;
@@ -442,6 +479,8 @@ int main(void)
 		TEST(without_a_home_only_an_unchanged_commit_succeeds),
 		TEST(the_cursor_keeps_its_metadata_through_failures_and_late_replies),
 		TEST(offsets_expire_a_week_after_the_last_member),
+		TEST(changes_of_the_coordinator_postpone_no_expiry),
+		TEST(a_new_coordinator_waits_for_late_claims_and_first_commits),
 		TEST(a_native_commit_ends_the_expiry),
 	};
 
