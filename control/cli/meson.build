@@ -61,6 +61,7 @@ ctl_cli_sources = ctl_cli_records_sources + files(
   'doctor/doctor.c',
   'doctor/doctor_cpu.c',
   'doctor/doctor_disk.c',
+  'doctor/doctor_drivers.c',
   'doctor/doctor_kernel.c',
   'doctor/doctor_memory.c',
   'doctor/doctor_network.c',

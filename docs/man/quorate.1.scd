@@ -945,7 +945,7 @@ cluster on free ports, and deletes it at the end. *--port* is the port of node 1
 With a _COMMAND_, the cluster runs until that ends, and the exit status is the command's. Its environment has _$QUORATE_CONFIG_, and each member of the JSON
 line, such as _$QUORATE_DEV_KAFKA_.
 
-## setup [--device CARD] [--cpus LIST] [--huge-pages SIZE] [--disk DISK [--erase DISK]] [--undo] [--dry-run] [--yes]
+## setup [--device CARD[,CARD] [--no-iommu]] [--cpus LIST] [--huge-pages SIZE] [--disk DISK [--erase DISK]] [--undo] [--dry-run] [--yes]
 
 Prepares this machine for a node, through drop-in files that survive reboots. It needs root and systemd. It prints its plan and asks, unless *--yes* is given;
 *--dry-run* only prints the plan. Its last line says whether a reboot is needed. A second run does only what is missing. If it refuses any part, it changes
@@ -954,6 +954,8 @@ nothing and exits with 1. With no option, the card and the CPUs are those of the
 *--device* switches the IOMMU on, and binds the card with this PCI address or interface to vfio-pci. It refuses a card that has an address or a route, or that
 belongs to a bond, a bridge or a VLAN. Mellanox cards keep their driver. *--cpus* isolates these CPUs, and sets the governor _performance_. *--huge-pages* reserves
 pages of 2 MiB; with *--device*, the default is 1G.
+
+Name two cards for a bond. *--no-iommu* binds them even on a machine without an IOMMU. The cards and the node can then read and write all of the machine's memory.
 
 *--disk* formats an empty disk, and mounts it at _/var/lib/quorate_, which must be empty. The data disk of an earlier setup keeps its data. A disk that holds
 anything else is formatted only if *--erase* names it too, and a disk in use never is.
