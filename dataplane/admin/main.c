@@ -190,10 +190,10 @@ static void learn_layouts(const struct daemon *daemon)
 		(void)fprintf(stderr, "quorated: %s\n", news.text);
 }
 
-/** Serve until a signal comes. */
-static void run(struct daemon *daemon)
+/** Serve until a signal comes. @return false if a device needs a new process first. */
+static bool run(struct daemon *daemon)
 {
-	for (;;) {
+	while (!dp_process_needs_successor(daemon->process, daemon->notify_socket != NULL)) {
 		struct pollfd polled[DESCRIPTORS_MAX + 3];
 		int fds[DESCRIPTORS_MAX];
 		int keeper_ms = dp_keeper_tend(&daemon->keeper);
@@ -229,8 +229,9 @@ static void run(struct daemon *daemon)
 			}
 		}
 		if (was_signalled(daemon))
-			return;
+			return true;
 	}
+	return false;
 }
 
 static enum dp_exit stop(struct daemon *daemon)
@@ -269,6 +270,7 @@ static enum dp_exit serve(struct daemon *daemon)
 					     .context = daemon};
 	struct dp_problem problem = {""};
 	enum dp_exit result;
+	bool is_final;
 	enum qr_error error;
 
 	if (!take_signals(daemon))
@@ -293,9 +295,14 @@ static enum dp_exit serve(struct daemon *daemon)
 		(void)!dp_telemetry_register(daemon->process);
 		dp_keeper_init(&daemon->keeper, daemon->process, &daemon->config,
 			       daemon->options.nodes);
-		run(daemon);
+		is_final = run(daemon);
 		dp_keeper_fini(&daemon->keeper);
 		result = stop(daemon);
+		if (!is_final) {
+			result = complain("the device must be opened again: start the node again, "
+					  "as a service manager does automatically",
+					  QR_BUSY);
+		}
 		dp_telemetry_forget();
 	}
 	dp_resolving_destroy(daemon->resolving);

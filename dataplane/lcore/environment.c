@@ -18,6 +18,7 @@
 #include <rte_cycles.h>
 #include <rte_eal.h>
 #include <rte_errno.h>
+#include <rte_hypervisor.h>
 #include <rte_log.h>
 #include <rte_vfio.h>
 
@@ -224,6 +225,10 @@ static enum qr_error add_devices(const struct dp_plan *plan, struct arguments *a
 {
 	enum qr_error error = QR_OK;
 
+	/* Unasked, this driver takes over every interface of a Hyper-V guest that has no route. */
+	if (rte_hypervisor_get() == RTE_HYPERVISOR_HYPERV &&
+	    dp_plugin_load("librte_net_vdev_netvsc.so"))
+		add(arguments, "--vdev=net_vdev_netvsc,ignore=1");
 	if (plan->link != DP_LINK_PCI) {
 		add(arguments, "--no-pci");
 		add(arguments, "--iova-mode=va");
@@ -276,6 +281,12 @@ static enum qr_error explain(int error, const struct dp_environment *environment
 	if (error == ENOMEM) {
 		dp_complain(problem, "DPDK found no memory: lower [dataplane] cores or lcores");
 		return QR_NO_MEMORY;
+	}
+	if (error == EINVAL && plan->link == DP_LINK_PCI && rte_eal_iova_mode() == RTE_IOVA_PA) {
+		dp_complain(problem, "without an IOMMU, a NIC needs physical addresses: %s",
+			    environment->huge ? "start as root, or give the unit device.conf"
+					      : "reserve huge pages, as `quorate doctor` advises");
+		return QR_UNSUPPORTED;
 	}
 	/* Without the bus, EAL cannot parse the address of the NIC. */
 	if (error == ENODEV && plan->link == DP_LINK_PCI &&

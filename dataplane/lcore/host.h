@@ -148,5 +148,10 @@ uint64_t dp_process_logs_version(struct dp_process *process, qr_node node);
 
 /** Monotonic ns; the clock of every poll loop. */
 qr_ns dp_clock_now(void);
+/**
+ * Whether the process should end, so that a new one opens a device again.
+ * @param is_supervised  a service manager starts one. If not, a device that may still work is kept.
+ */
+bool dp_process_needs_successor(const struct dp_process *process, bool is_supervised);
 
 #endif

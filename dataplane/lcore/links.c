@@ -268,6 +268,18 @@ bool dp_runner_tell_gone(struct dp_runner *runner, qr_ns now_ns)
 	return any;
 }
 
+bool dp_process_needs_successor(const struct dp_process *process, bool is_supervised)
+{
+	for (uint32_t h = 0; h < process->host_count; h++) {
+		const struct dp_port *port = process->hosts[h].ports[DP_DEVICE_PORT_NUMBER];
+
+		if (port != NULL && dp_port_needs_new_process(port) &&
+		    (is_supervised || dp_port_state(port) >= DP_PORT_RESETTING))
+			return true;
+	}
+	return false;
+}
+
 void dp_host_close_ports(struct dp_host *host)
 {
 	while (host->port_count > 0) {

@@ -36,7 +36,8 @@ struct dp_port {
 	const struct dp_port_ops *ops;
 	struct dp_port_common common;
 	uint8_t queues;
-	bool is_suspected; /* an atomic: see dp_port_suspect */
+	bool is_suspected;	/* an atomic: see dp_port_suspect */
+	bool needs_new_process; /* an atomic */
 	char name[DP_PORT_NAME_BYTES];
 	struct dp_port_counters counters[DP_PORT_CORES_MAX];
 };

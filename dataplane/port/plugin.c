@@ -3,6 +3,7 @@
 
 #include <rte_version.h>
 
+#include <dlfcn.h>
 #include <link.h>
 #include <stdio.h>
 #include <string.h>
@@ -32,6 +33,14 @@ static int is_library_of(struct dl_phdr_info *object, size_t object_bytes, void 
 
 	(void)object_bytes;
 	return strstr(object->dlpi_name, plugin->library) != NULL;
+}
+
+bool dp_plugin_load(const char *library)
+{
+	char name[64];
+
+	(void)snprintf(name, sizeof(name), "%s.%d", library, ABI_NUMBER);
+	return dlopen(name, RTLD_NOW) != NULL;
 }
 
 bool dp_plugin_is_missing(enum dp_plugin plugin, char *ret_problem, size_t problem_bytes)

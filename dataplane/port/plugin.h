@@ -23,5 +23,7 @@ enum dp_plugin {
  * Context: any thread.
  */
 bool dp_plugin_is_missing(enum dp_plugin plugin, char *ret_problem, size_t problem_bytes);
+/** Load a plugin before rte_eal_init would. @return false if it is not installed. */
+bool dp_plugin_load(const char *library);
 
 #endif

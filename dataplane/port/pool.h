@@ -13,9 +13,11 @@
 #define DP_POOL_ROOM_MIN 2048u
 /* What AF_PACKET has in front of a frame in its ring beyond what its driver counts. */
 #define DP_POOL_SLACK_BYTES 34u
+/* Intel's cards count in these units, and ice of DPDK 22.11 rounds a buffer's size up to them. */
+#define DP_POOL_ROOM_UNIT 128
 /* The largest datagram_max that a buffer's 16-bit length allows. */
 #define DP_POOL_DATAGRAM_MAX                                                                       \
-	((uint32_t)RTE_ALIGN_FLOOR(UINT16_MAX - RTE_PKTMBUF_HEADROOM, RTE_CACHE_LINE_SIZE) -       \
+	((uint32_t)RTE_ALIGN_FLOOR(UINT16_MAX - RTE_PKTMBUF_HEADROOM, DP_POOL_ROOM_UNIT) -         \
 	 (uint32_t)DP_FRAME_OVERHEAD - DP_POOL_SLACK_BYTES)
 
 /** Bytes of data behind the headroom that a frame with a datagram of `datagram_max` takes. */
@@ -25,7 +27,7 @@ static inline uint32_t dp_pool_room_bytes(uint32_t datagram_max)
 
 	if (room < DP_POOL_ROOM_MIN)
 		room = DP_POOL_ROOM_MIN;
-	return RTE_ALIGN_CEIL(room, RTE_CACHE_LINE_SIZE);
+	return RTE_ALIGN_CEIL(room, DP_POOL_ROOM_UNIT);
 }
 
 /** Bytes of memory that a pool takes: the budget. */

@@ -2,7 +2,7 @@
  * The dispatch to the kinds, and what all of them share: checks at opening, counters.
  *
  * Invariants: a port's settings never change once it is open; counters[c] is written by the lcore
- * of core c only, and read by anybody.
+ * of core c only (`restarts` by the monitor), and read by anybody.
  */
 #include "dataplane/port/internal.h"
 
@@ -111,6 +111,11 @@ void dp_port_suspect(struct dp_port *port)
 	__atomic_store_n(&port->is_suspected, true, __ATOMIC_RELAXED);
 }
 
+bool dp_port_needs_new_process(const struct dp_port *port)
+{
+	return __atomic_load_n(&port->needs_new_process, __ATOMIC_RELAXED);
+}
+
 int dp_port_event_fd(const struct dp_port *port, uint8_t queue)
 {
 	QR_ASSERT(queue < port->queues);
@@ -143,6 +148,7 @@ void dp_port_read_stats(const struct dp_port *port, struct dp_port_stats *ret_st
 		add(&ret_stats->tx_dropped, &stats->tx_dropped);
 		add(&ret_stats->neighbour_replies, &stats->neighbour_replies);
 		add(&ret_stats->icmp_replies, &stats->icmp_replies);
+		add(&ret_stats->restarts, &stats->restarts);
 	}
 }
 

@@ -9,8 +9,8 @@
  * Every datagram is one mbuf of the process' pool, so a burst that reaches the wrong core can be
  * handed to the right one by a ring.
  *
- * A port has one queue per replication core of its node where the device can, one otherwise (core 0
- * polls it). Whether a queue receives only its own core's datagrams depends on the link: rte_flow
+ * A port has one queue per replication core of its node, and each must be polled even if the device
+ * has fewer. Whether a queue receives only its own core's datagrams depends on the link: rte_flow
  * steers by UDP destination port where the driver has it; memif delivers to the queue that the
  * sender's core has; AF_PACKET spreads by flow. So dp_rx.core, not the queue, says whose each is.
  *
@@ -46,6 +46,7 @@ struct dp_port_stats {
 	uint64_t tx_dropped; /* no room in the device, no neighbour yet, link down, too long */
 	uint64_t neighbour_replies; /* to ARP and neighbour discovery */
 	uint64_t icmp_replies;
+	uint64_t restarts; /* of the device, by its monitor */
 };
 
 enum dp_port_state {
@@ -140,10 +141,13 @@ QR_MUST_USE enum qr_error dp_ring_open(struct dp_fabric *fabric, uint32_t endpoi
 
 /* ---- using: the same for all ---- */
 
-/** Queues to poll: 1 or the node's cores. Core c polls queue c, if there is one. */
+/** Queues to poll: none or the node's cores. Core c polls queue c, if there is one. */
 uint8_t dp_port_queues(const struct dp_port *port);
 
-/** @return how many were received, at most DP_BURST. Their mbufs are the caller's to free. */
+/**
+ * @param max  at least 8 for a NIC: vector code rounds it down to a multiple of 4 or 8.
+ * @return how many were received, at most DP_BURST. Their mbufs are the caller's to free.
+ */
 unsigned dp_port_rx(struct dp_port *port, uint8_t queue, struct dp_rx *rx, unsigned max);
 
 /**
@@ -177,6 +181,8 @@ bool dp_port_is_up(const struct dp_port *port);
  * while the reports continue, since the fault may be elsewhere. Any thread; never blocks.
  */
 void dp_port_suspect(struct dp_port *port);
+/** Whether the device is present, but must be opened again with privileges. Any thread. */
+bool dp_port_needs_new_process(const struct dp_port *port);
 
 /** A descriptor that polls readable when the queue has datagrams; -1 if the kind has none. */
 int dp_port_event_fd(const struct dp_port *port, uint8_t queue);

@@ -91,6 +91,7 @@ cluster_tests = {
   'joining': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'keyed_cli': {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'keys': {'timeout': 300},
+  'device_recovery': {'timeout': 300},
   'lab': {'timeout': 180, 'needs': [libquorate.get_shared_lib()]},
   'kafka_admin': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_applications': {'timeout': 900, 'tools': ['kafka', 'java'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
@@ -197,7 +198,7 @@ cluster_tests = {
 long_tests = [
   'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clock_steps', 'clocks', 'compaction',
   'compaction_faults', 'compaction_limits', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
-  'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'identity', 'ipv6', 'issuers', 'joining',
+  'device_recovery', 'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'identity', 'ipv6', 'issuers', 'joining',
   'journal', 'kafka_applications', 'kafka_brokers', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_homes', 'kafka_java', 'kafka_names', 'kafka_oracle', 'kafka_own_logs',
   'kafka_offsets', 'kafka_partitions', 'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',
   'expiry', 'kafka_crowds', 'kafka_fetches', 'kafka_way_back',
