@@ -51,6 +51,13 @@ static uint32_t count_buffers(const struct dp_plan *plan)
 		count += runners * DP_FRAGMENTS_BUFFERS;
 	if (plan->link == DP_LINK_AF_XDP || plan->link == DP_LINK_PCI)
 		count += runners * BUFFERS_DEVICE_QUEUE;
+	for (uint32_t i = 0; i < plan->config->node_count; i++) {
+		const struct dp_node_config *node = &plan->config->nodes[i];
+
+		if (qr_nodes_has(plan->hosted, node->node) &&
+		    dp_config_devices(node->device).count > 1)
+			count += plan->config->cores * BUFFERS_DEVICE_QUEUE;
+	}
 	return count;
 }
 

@@ -33,7 +33,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#define ARGUMENTS_MAX 48
+#define ARGUMENTS_MAX 96
 #define LCORES_TEXT_MAX 4096
 #define MIB ((uint64_t)1 << 20)
 #define ALARM_POLL_US 100u
@@ -45,6 +45,7 @@ _Static_assert(sizeof(((struct dp_environment *)NULL)->lcores) / sizeof(unsigned
 struct arguments {
 	int count;
 	char *list[ARGUMENTS_MAX + 1]; /* EAL may reorder them, but does not write to them */
+	struct dp_devices devices[DP_CONFIG_NODES_MAX];
 	char memory[24];
 	char lcores[LCORES_TEXT_MAX];
 	char huge[512]; /* where a hugetlbfs is mounted */
@@ -220,6 +221,23 @@ static void add_memory(struct arguments *arguments, uint64_t memory_bytes, bool 
 	add(arguments, arguments->memory);
 }
 
+/** A bond can start with one of its cards. */
+static enum qr_error add_cards(const struct dp_devices *devices, struct arguments *arguments,
+			       struct dp_problem *problem)
+{
+	int count_before = arguments->count;
+	enum qr_error error = QR_CONFIG;
+
+	for (uint32_t i = 0; i < devices->count; i++) {
+		error = dp_vdev_check_pci(devices->names[i], problem->text, sizeof(problem->text));
+		if (error == QR_OK) {
+			add(arguments, "-a");
+			add(arguments, devices->names[i]);
+		}
+	}
+	return arguments->count > count_before ? QR_OK : error;
+}
+
 static enum qr_error add_devices(const struct dp_plan *plan, struct arguments *arguments,
 				 struct dp_problem *problem)
 {
@@ -239,9 +257,8 @@ static enum qr_error add_devices(const struct dp_plan *plan, struct arguments *a
 
 		if (!qr_nodes_has(plan->hosted, node->node))
 			continue;
-		error = dp_vdev_check_pci(node->device, problem->text, sizeof(problem->text));
-		add(arguments, "-a");
-		add(arguments, node->device);
+		arguments->devices[i] = dp_config_devices(node->device);
+		error = add_cards(&arguments->devices[i], arguments, problem);
 	}
 	return error;
 }

@@ -448,6 +448,16 @@ static void announce(struct ether_port *self, qr_ns now_ns)
 		send_own(self, put_announcement);
 }
 
+/** The bonding driver sends its LACP frames only within a burst, which may be empty. */
+static void send_lacp(struct ether_port *self)
+{
+	struct rte_mbuf *none = NULL;
+
+	rte_spinlock_lock(&self->cores[0].tx_lock);
+	(void)rte_eth_tx_burst(self->port_id, 0, &none, 0);
+	rte_spinlock_unlock(&self->cores[0].tx_lock);
+}
+
 static void ether_tick(struct dp_port *port, qr_ns now_ns)
 {
 	struct ether_port *self = ether_of(port);
@@ -458,6 +468,8 @@ static void ether_tick(struct dp_port *port, qr_ns now_ns)
 				  dp_memif_tick(self->memif, dp_ether_is_quiet(self), now_ns));
 	if (!gate_is_open(self, 0))
 		return;
+	if (self->is_lacp)
+		send_lacp(self);
 	refill_tokens(self, now_ns);
 	take_strays(self);
 	announce(self, now_ns);

@@ -1,4 +1,4 @@
-/* The Ethernet port as its own files see it: ether*.c and monitor.c. */
+/* The Ethernet port as its own files see it: ether*.c, bond.c and monitor.c. */
 #ifndef DP_PORT_ETHER_H
 #define DP_PORT_ETHER_H
 
@@ -6,6 +6,7 @@
 #include "dataplane/packet/frame.h"
 #include "dataplane/packet/narrow.h"
 #include "dataplane/packet/neighbour.h"
+#include "dataplane/port/bond.h"
 #include "dataplane/port/driver.h"
 #include "dataplane/port/interface.h"
 #include "dataplane/port/internal.h"
@@ -55,7 +56,9 @@ struct ether_port {
 	struct ether_core cores[DP_PORT_CORES_MAX];
 	struct ether_clients *clients; /* or NULL */
 	char device[RTE_DEV_NAME_MAX_LEN];
-	struct dp_vdev *vdev;	    /* or NULL: the device cannot be restarted */
+	struct dp_vdev *vdev; /* or NULL: the device cannot be restarted */
+	struct dp_bond *bond; /* in place of `vdev`, or NULL */
+	bool is_lacp;
 	struct dp_monitor *monitor; /* NULL for memif */
 	/* Of the monitor. */
 	enum dp_port_state state; /* an atomic */

@@ -76,6 +76,8 @@ enum qr_error dp_ether_open(const struct dp_ether_config *config, struct dp_port
 		error = init_addresses(self, config, &words);
 	if (error == QR_OK)
 		error = init_strays(self, &words);
+	if (error == QR_OK && config->members[0] != NULL)
+		error = dp_bond_create(self, config, &words);
 	if (error == QR_OK) {
 		error = self->memif != NULL ? dp_ether_start(self, &words)
 					    : dp_monitor_create(self, &words);
@@ -120,6 +122,7 @@ void dp_ether_close(struct dp_port *port)
 
 	dp_monitor_destroy(self->monitor);
 	dp_ether_stop(self);
+	dp_bond_destroy(self->bond);
 	rte_free(self->strays);
 	rte_free(self);
 }

@@ -32,7 +32,8 @@ static enum qr_error find_device(struct ether_port *self, const struct dp_port_p
 {
 	uint16_t port_id;
 
-	if (!dp_vdev_find(self->device, &port_id)) {
+	if (!dp_vdev_find(self->bond != NULL ? dp_bond_device(self->bond) : self->device,
+			  &port_id)) {
 		return dp_port_fail(
 			problem, QR_NOT_FOUND,
 			"no DPDK device %s: `dpdk-devbind.py --status-dev net` lists the devices",
@@ -51,6 +52,8 @@ static enum qr_error find_device(struct ether_port *self, const struct dp_port_p
 			       self->info.driver_name, self->device);
 	}
 	self->habits = dp_driver_habits(self->info.driver_name);
+	if (self->bond != NULL)
+		dp_bond_describe(self->bond);
 	if (dp_ether_has(self, DP_HABIT_NO_JUMBO))
 		self->info.max_mtu = RTE_ETHER_MTU;
 	self->interface = (struct dp_interface){0};

@@ -3,6 +3,7 @@
 qr_port_sources = files(
   # one source per line, sorted
   'bell.c',
+  'bond.c',
   'driver.c',
   'ether.c',
   'ether_open.c',

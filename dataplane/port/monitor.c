@@ -66,7 +66,9 @@ static int on_event(uint16_t port_id, enum rte_eth_event_type event, void *conte
 	struct dp_monitor *self = context;
 
 	(void)result;
-	if (port_id == __atomic_load_n(&self->port->port_id, __ATOMIC_RELAXED))
+	if (self->port->bond != NULL
+		    ? dp_bond_note_event(self->port->bond, port_id, event)
+		    : port_id == __atomic_load_n(&self->port->port_id, __ATOMIC_RELAXED))
 		post(self, event);
 	return 0;
 }
@@ -76,6 +78,8 @@ static void on_removal(const char *device, enum rte_dev_event_type event, void *
 {
 	struct dp_monitor *self = context;
 
+	if (event == RTE_DEV_EVENT_REMOVE && self->port->bond != NULL)
+		dp_bond_note_removal(self->port->bond, device);
 	if (event == RTE_DEV_EVENT_REMOVE && strcmp(device, self->port->device) == 0)
 		post(self, RTE_ETH_EVENT_INTR_RMV);
 }
@@ -127,6 +131,8 @@ static enum dp_port_state look(const struct ether_port *port)
 {
 	struct dp_interface interface = port->interface;
 
+	if (port->bond != NULL)
+		return dp_bond_look(port->bond);
 	if (interface.index == 0)
 		return dp_ether_has_link(port) ? DP_PORT_UP : DP_PORT_NO_LINK;
 	if (dp_interface_read(interface.index, &interface) == ENODEV)
@@ -145,6 +151,8 @@ static bool loses_patience(struct dp_monitor *self)
 	qr_ns age_ns = state_age(self);
 
 	if (port->interface.index != 0) /* the kernel has a watchdog for its cards */
+		return false;
+	if (is_suspected && port->bond != NULL && dp_bond_fail_over(port->bond))
 		return false;
 	/* A card with dead firmware looks like one without a cable. */
 	is_suspected = is_suspected || port->state == DP_PORT_NO_LINK;
@@ -171,6 +179,12 @@ static bool close_gate(struct dp_monitor *self)
 	return true;
 }
 
+static enum qr_error start(struct ether_port *port, const struct dp_port_problem *problem)
+{
+	return port->bond != NULL ? dp_bond_start(port->bond, problem)
+				  : dp_ether_start(port, problem);
+}
+
 /** @return false if only a probe can help. */
 static bool restart(struct dp_monitor *self)
 {
@@ -190,13 +204,15 @@ static bool restart(struct dp_monitor *self)
 		dp_ether_stop(port);
 		if (!rest(self, pause_ns) || __atomic_load_n(&self->is_removed, __ATOMIC_RELAXED))
 			return false;
+		if (port->bond != NULL)
+			dp_bond_reset(port->bond);
 		result = rte_eth_dev_reset(port->port_id);
 		if (result != 0 && result != -ENOTSUP) {
 			/* The driver is half initialized now, and must not be called again. */
 			__atomic_store_n(&port->port_id, RTE_MAX_ETHPORTS, __ATOMIC_RELAXED);
 			return false;
 		}
-		if (dp_ether_start(port, &problem) == QR_OK)
+		if (start(port, &problem) == QR_OK)
 			return true;
 		tell(self, self->problem);
 	}
@@ -215,6 +231,13 @@ static void give_up(struct dp_monitor *self)
 	struct ether_port *port = self->port;
 	unsigned looks = 0;
 
+	if (port->bond != NULL) {
+		dp_ether_stop(port);
+		dp_bond_abandon(port->bond);
+		while (rest(self, LOOK_NS))
+			dp_bond_tend_outsiders(port->bond);
+		return;
+	}
 	/* A spoiled pool would be worse than a removal that has to wait for the process' end. */
 	if (port->port_id != RTE_MAX_ETHPORTS && !dp_ether_has(port, DP_HABIT_FREES_TWICE)) {
 		dp_ether_stop(port);
@@ -250,6 +273,16 @@ static void recover(struct dp_monitor *self, enum dp_port_state state, const cha
 	tell(self, "restarted");
 }
 
+/** A bond goes on without a removed member. The gate stays closed if that was the last one. */
+static void tend_bond(struct dp_monitor *self)
+{
+	struct dp_bond *bond = self->port->bond;
+
+	if (dp_bond_has_removal(bond) && close_gate(self))
+		dp_ether_set_gate(self->port, dp_bond_shrink(bond));
+	dp_bond_tend_outsiders(bond);
+}
+
 static void watch(struct dp_monitor *self)
 {
 	enum rte_eth_event_type event = __atomic_load_n(&self->event, __ATOMIC_RELAXED);
@@ -259,7 +292,7 @@ static void watch(struct dp_monitor *self)
 		state = event == RTE_ETH_EVENT_UNKNOWN ? look(self->port) : DP_PORT_RESETTING;
 	set_state(self, state);
 	/* bnxt forbids calls while it recovers, and does not restore all settings afterwards. */
-	if (self->port->vdev == NULL ||
+	if ((self->port->vdev == NULL && self->port->bond == NULL) ||
 	    (event == RTE_ETH_EVENT_ERR_RECOVERING && state_age(self) < FIRMWARE_NS))
 		return;
 	if (state == DP_PORT_REMOVED) {
@@ -288,11 +321,13 @@ static void *run(void *context)
 		(void)sem_post(&self->started);
 		return NULL;
 	}
-	self->start_error = dp_ether_start(port, &problem);
+	self->start_error = start(port, &problem);
 	if (self->start_error == QR_OK)
 		set_state(self, look(port));
 	(void)sem_post(&self->started);
 	while (self->start_error == QR_OK && rest(self, LOOK_NS)) {
+		if (port->bond != NULL)
+			tend_bond(self);
 		watch(self);
 		(void)rte_timer_manage(); /* fails unless a driver uses timers */
 	}

@@ -76,12 +76,14 @@ struct dp_vdev;
 
 struct dp_ether_config {
 	struct dp_port_common common;
-	struct dp_vdev *vdev;	   /* from dp_vdev_open, closed after the port; or NULL and: */
-	const char *device;	   /* an ethdev's name as rte_eth_dev_get_port_by_name knows it */
-	struct qr_ip ip;	   /* ours */
-	uint8_t prefix_bits;	   /* of our network; all is on-link unless there is a gateway */
-	struct qr_ip gateway;	   /* none: all zeros */
-	uint16_t vlan;		   /* 0: untagged */
+	struct dp_vdev *vdev;	/* from dp_vdev_open, closed after the port; or NULL and: */
+	const char *device;	/* an ethdev's name as rte_eth_dev_get_port_by_name knows it */
+	const char *members[2]; /* PCI addresses of a bond, which `device` then labels; or NULL */
+	bool is_lacp;		/* that bond speaks LACP; otherwise it is in active-backup */
+	struct qr_ip ip;	/* ours */
+	uint8_t prefix_bits;	/* of our network; all is on-link unless there is a gateway */
+	struct qr_ip gateway;	/* none: all zeros */
+	uint16_t vlan;		/* 0: untagged */
 	const struct qr_ip *peers; /* to be talked to: their Ethernet addresses are asked for now */
 	uint32_t peer_count;
 	/*
