@@ -2,6 +2,9 @@
 #include "dataplane/port/interface.h"
 
 #include <errno.h>
+#include <linux/ethtool.h>
+#include <linux/sockios.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -37,14 +40,27 @@ int dp_interface_read(uint32_t index, struct dp_interface *ret_interface)
 	return failure;
 }
 
-void dp_interface_restore_mtu(const struct dp_interface *interface)
+/** A request whose failure needs no handling. */
+static void ask_once(const char *name, unsigned long code, struct ifreq request)
 {
-	struct ifreq request = {.ifr_mtu = (int)interface->mtu};
 	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
 		return;
-	memcpy(request.ifr_name, interface->name, sizeof(interface->name));
-	(void)ioctl(fd, SIOCSIFMTU, &request);
+	(void)snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", name);
+	(void)ioctl(fd, code, &request);
 	(void)close(fd);
+}
+
+uint32_t dp_interface_channels(const char *name)
+{
+	struct ethtool_channels channels = {.cmd = ETHTOOL_GCHANNELS};
+
+	ask_once(name, SIOCETHTOOL, (struct ifreq){.ifr_data = (char *)&channels});
+	return RTE_MAX(channels.combined_count, 1u);
+}
+
+void dp_interface_restore_mtu(const struct dp_interface *interface)
+{
+	ask_once(interface->name, SIOCSIFMTU, (struct ifreq){.ifr_mtu = (int)interface->mtu});
 }

@@ -17,6 +17,8 @@ struct dp_interface {
 
 /** @return 0, or errno: ENODEV if no interface has this index. */
 int dp_interface_read(uint32_t index, struct dp_interface *ret_interface);
+/** The queue pairs that AF_XDP can bind: at least 1. */
+uint32_t dp_interface_channels(const char *name);
 /** Give the interface the MTU that it had when it was read. */
 void dp_interface_restore_mtu(const struct dp_interface *interface);
 

@@ -142,7 +142,7 @@ static enum qr_error describe_xdp(const struct dp_vdev_config *config, struct dp
 	}
 	(void)snprintf(vdev->device, sizeof(vdev->device), "net_af_xdp_%s", config->device);
 	(void)snprintf(arguments, ARGUMENTS_BYTES, "iface=%s,queue_count=%u", config->device,
-		       config->cores);
+		       RTE_MIN((uint32_t)config->cores, dp_interface_channels(config->device)));
 	return QR_OK;
 }
 

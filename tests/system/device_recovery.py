@@ -13,9 +13,9 @@ from traffic import Stream, verify
 PATIENCE_S = 60
 
 
-def run_through(link, cores):
+def run_through(link):
     settings = lab.settings_of(link)
-    settings["dataplane"].update(cores=str(cores), lcores="1")
+    settings["dataplane"].update(cores="2", lcores="1")
     with lab.lab(settings) as (nodes, places):
         lab.start(nodes, link)
         node = nodes.leader()
@@ -51,12 +51,12 @@ def run_through(link, cores):
 
 def af_packet():
     """AF_PACKET: a node outlives the deletion of its interface, and follows a change of its MAC address"""
-    run_through("af_packet", cores=2)
+    run_through("af_packet")
 
 
 def af_xdp():
     """AF_XDP: a node outlives the deletion of its interface, and follows a change of its MAC address"""
-    run_through("af_xdp", cores=1)
+    run_through("af_xdp")
 
 
 if __name__ == "__main__":
