@@ -17,9 +17,10 @@ enum dp_habit {
 	DP_HABIT_NO_IPV4_CHECKSUM = 1 << 9,  /* may report the TX offload without having it */
 	DP_HABIT_NO_IPV6_CHECKSUM = 1 << 10, /* the same, for UDP over IPv6 */
 	DP_HABIT_UMEM = 1 << 11,	     /* registers the pool with the kernel */
-	DP_HABIT_SOCKET = 1 << 12,	/* receives for whatever MAC address its interface has */
-	DP_HABIT_STARTS_ONCE = 1 << 13, /* a second start fails, or needs privileges */
-	DP_HABIT_FREES_TWICE = 1 << 14, /* a stop frees RX buffers that were already delivered */
+	DP_HABIT_SOCKET = 1 << 12,	  /* receives for whatever MAC address its interface has */
+	DP_HABIT_STARTS_ONCE = 1 << 13,	  /* a second start fails, or needs privileges */
+	DP_HABIT_FREES_TWICE = 1 << 14,	  /* a stop frees RX buffers that were already delivered */
+	DP_HABIT_ALWAYS_LINKED = 1 << 15, /* no cable, and a query of the link spins for its host */
 };
 
 /** @param driver  rte_eth_dev_info.driver_name. @return a set of dp_habit. */

@@ -481,6 +481,8 @@ bool dp_ether_has_link(const struct ether_port *self)
 {
 	struct rte_eth_link link;
 
+	if (dp_ether_has(self, DP_HABIT_ALWAYS_LINKED))
+		return true;
 	return rte_eth_link_get_nowait(self->port_id, &link) == 0 &&
 	       link.link_status == RTE_ETH_LINK_UP;
 }

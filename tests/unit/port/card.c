@@ -7,6 +7,7 @@
 #include <rte_flow.h>
 #include <rte_timer.h>
 
+#include <dlfcn.h>
 #include <pthread.h>
 
 /* DPDK dictates the signatures, and names their parameters differently in each release. */
@@ -222,6 +223,15 @@ void card_request_release(const char *name)
 	removal_callback(name, RTE_DEV_EVENT_REMOVE, callback_context);
 }
 
+/** The monitor ends each look with this call. */
+int rte_timer_manage(void)
+{
+	int (*original)(void) = dlsym(RTLD_NEXT, "rte_timer_manage");
+
+	card.looks++;
+	return original();
+}
+
 static void on_watchdog(struct rte_timer *timer, void *context)
 {
 	if (card.is_hung)
@@ -348,7 +358,7 @@ int rte_eth_link_get_nowait(uint16_t port_id, struct rte_eth_link *link)
 {
 	control(port_id);
 	*link = (struct rte_eth_link){.link_status = !card.has_no_link};
-	card.looks++;
+	QR_ASSERT(!model->spins_for_link);
 	return 0;
 }
 

@@ -17,8 +17,8 @@
 #define JUMBO 8952u
 #define SERVER .has_rss = true, .filters_vlans = true, .filters_multicast = true
 #define GVE                                                                                        \
-	.always_spreads = true, .needs_set_mtu = true, .frees_twice = true, .starts_once = true,   \
-	.broken_offloads = RTE_MBUF_F_TX_IP_CKSUM
+	.always_spreads = true, .needs_set_mtu = true, .frees_twice = true,                        \
+	.spins_for_link = true, .starts_once = true, .broken_offloads = RTE_MBUF_F_TX_IP_CKSUM
 
 enum {
 	MLX5,
@@ -70,8 +70,9 @@ static const struct row {
 	[GVE_22] = {3, {"net_gve", 4, .max_mtu = 1500, .wire_mtu = 1460, GVE}},
 	[GVE_24] = {3, {"net_gve", 4, .max_mtu = 1460, .wire_mtu = 1460, .has_rss = true, GVE}},
 	[NETVSC] = {3,
-		    {"net_netvsc", 64, .max_mtu = 65535, .wire_mtu = 1500, .has_rss = true,
-		     .needs_pairs = true, .needs_set_mtu = true, .starts_once = true}},
+		    {"net_netvsc", 64, .max_mtu = 65535, .wire_mtu = 1500, .spins_for_link = true,
+		     .has_rss = true, .needs_pairs = true, .needs_set_mtu = true,
+		     .starts_once = true}},
 	[VIRTIO] = {1,
 		    {"net_virtio", 4, .lacks_reset = true, .max_mtu = 9698, .needs_pairs = true,
 		     .filters_vlans = true, .filters_multicast = true}},
