@@ -463,9 +463,10 @@ static void ether_tick(struct dp_port *port, qr_ns now_ns)
 	struct ether_port *self = ether_of(port);
 
 	__atomic_store_n(&self->now_ns, now_ns, __ATOMIC_RELAXED);
-	if (self->memif != NULL)
+	if (self->memif != NULL) {
 		dp_ether_set_gate(self,
 				  dp_memif_tick(self->memif, dp_ether_is_quiet(self), now_ns));
+	}
 	if (!gate_is_open(self, 0))
 		return;
 	if (self->is_lacp)

@@ -58,9 +58,10 @@ static enum qr_error find_device(struct ether_port *self, const struct dp_port_p
 		self->info.max_mtu = RTE_ETHER_MTU;
 	self->interface = (struct dp_interface){0};
 	if (self->info.if_index != 0 &&
-	    dp_interface_read(self->info.if_index, &self->interface) != 0)
+	    dp_interface_read(self->info.if_index, &self->interface) != 0) {
 		return dp_port_fail(problem, QR_NOT_FOUND, "the interface of %s is gone",
 				    self->device);
+	}
 	return QR_OK;
 }
 
@@ -164,9 +165,10 @@ static void choose_queues(struct ether_port *self, uint16_t most)
 		self->rx_queues = 1;
 	if (dp_ether_has(self, DP_HABIT_POWER_OF_TWO))
 		self->rx_queues = (uint16_t)rte_align32prevpow2(self->rx_queues);
-	if (dp_ether_has(self, DP_HABIT_PAIRS))
+	if (dp_ether_has(self, DP_HABIT_PAIRS)) {
 		self->rx_queues = self->tx_queues =
 			(uint16_t)RTE_MIN(self->rx_queues, self->tx_queues);
+	}
 }
 
 /** @return the TX offloads that checksums need. */
@@ -207,7 +209,7 @@ static int configure(struct ether_port *self, uint16_t queues_max)
 		conf.rx_adv_conf.rss_conf.rss_hf = rss_types(self);
 	}
 	result = rte_eth_dev_configure(self->port_id, self->rx_queues, self->tx_queues, &conf);
-	/* mlx5 may pass our MTU to the kernel. Asking for the kernel's would need larger buffers. */
+	/* mlx5 may pass our MTU to the kernel. The kernel's MTU would need larger buffers. */
 	if (self->interface.mtu > conf.rxmode.mtu && !dp_ether_has(self, DP_HABIT_IGNORES_MTU))
 		dp_interface_restore_mtu(&self->interface);
 	return result;
@@ -227,9 +229,10 @@ static enum qr_error set_up_queues(struct ether_port *self, const struct dp_port
 	if (result != 0)
 		return failed(self, problem, "configuring", result);
 	result = rte_eth_dev_adjust_nb_rx_tx_desc(self->port_id, &rx_descriptors, &tx_descriptors);
-	for (uint16_t queue = 0; queue < self->rx_queues && result == 0; queue++)
+	for (uint16_t queue = 0; queue < self->rx_queues && result == 0; queue++) {
 		result = rte_eth_rx_queue_setup(self->port_id, queue, rx_descriptors, socket, NULL,
 						pool);
+	}
 	if (result != 0)
 		return failed(self, problem, "setting up a receive queue", result);
 	for (uint16_t queue = 0; queue < self->tx_queues && result == 0; queue++)

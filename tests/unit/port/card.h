@@ -45,7 +45,7 @@ struct card {
 
 extern struct card card;
 
-void card_insert(const struct card_model *model);
+void card_insert(const struct card_model *inserted);
 /** It changes with every reset. */
 struct rte_ether_addr card_mac(void);
 /** A frame arrives, and is taken. Each queue has room for one. */
@@ -53,6 +53,6 @@ void card_deliver(struct rte_mbuf *frame, const struct dp_frame_local *sender, u
 bool card_takes_multicast(void);
 void card_raise(enum rte_eth_event_type event);
 /** As vfio-pci does before a removal. */
-void card_request_release(const char *device);
+void card_request_release(const char *name);
 
 #endif

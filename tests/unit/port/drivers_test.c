@@ -1,5 +1,5 @@
 /*
- * The Ethernet port on a fake card (card.h) that imitates each driver, as read in the source of DPDK
+ * The Ethernet port on a fake card (card.h) that imitates each driver, after the source of DPDK
  * 22.11 and 24.11. This thread plays all cores, and owns the clock.
  */
 #include "dataplane/port/pool.h"
