@@ -33,13 +33,14 @@ LATE_SHIFTS = 6  # A coordinator reviews a group once in a shift. Two reviews fi
 SIZED_BYTES = MIB
 LONE_RECORDS = 60
 WARM_DAYS = 5
+COLD_MIB = 96  # more than a window and the read cache together
 SETTINGS = {"control": {"nodes": "1,2,3"}, "dataplane": {**tap.PATIENT["dataplane"], "idle": "thrifty"}}
 TOPICS = {"events": {"retention.ms": KEPT_DAYS * DAY_S * 1000}, "paid": {"retention.ms": KEPT_DAYS * DAY_S * 1000}, "sized": {"retention.bytes": SIZED_BYTES},
           "table": {"cleanup.policy": "compact"}}
 
 
 def memory_of(folder, has_pools):
-  """The resident MiB outside a node's pools, and the size of those. Its windows and read cache are mappings of a fixed size, which fill over weeks."""
+  """The resident MiB outside a node's pools, and the size of those. Its windows and buffers are mappings of a fixed size, which fill over weeks."""
   with open(f"{folder}/smaps", encoding="utf-8") as smaps:
     mappings = [(int(size) / 1024, int(used) / 1024) for size, used in re.findall(r"^Size: +(\d+).*?^Anonymous: +(\d+)", smaps.read(), re.M | re.S)]
   pools = [(size, used) for size, used in mappings if has_pools and 64 < size < 1024]
@@ -60,6 +61,18 @@ class Month:
     self.usage = []
     for topic, settings in TOPICS.items():
       self.create(topic, 1, settings)
+    self.warm_up()
+
+  def warm_up(self):
+    """Make machine 1 take the bounded memory that it would otherwise take on random days: for the node's read cache, and for the daemon's compactions."""
+    self.nodes.quorate("log", "create", "cold", "--nodes", "1")
+    self.nodes.quorate("append", "cold", input=(b"x" * 65535 + b"\n") * 16 * COLD_MIB)
+    self.nodes.quorate("read", "cold")
+    self.nodes.quorate("log", "create", "keyed", "--nodes", "1", "--compaction", "on", "--compact-every", "1s")
+    self.nodes.quorate("append", "keyed", "-K", ":", input=b"key:old\nkey:new\n")
+    wait_for(lambda: b"old" not in self.nodes.quorate("read", "keyed").stdout, 120, "a compaction by daemon 1")
+    for log in ("cold", "keyed"):
+      self.nodes.quorate("log", "delete", log, "--yes")
 
   def start(self, *machines):
     with self.clock.applied():
@@ -194,7 +207,7 @@ def month():
     days = site.usage[WARM_DAYS:]
     for name in days[0]:
       early, late = max(usage[name] for usage in days[:len(days) // 2]), statistics.median_low(usage[name] for usage in days[-3:])
-      check(late <= 1.1 * early + 4, f"{name} has grown from {early:.4g} to {late:.4g}")
+      check(late <= (1 if name == "memory node" else 1.1) * early + 4, f"{name} has grown from {early:.4g} to {late:.4g}")
     wait_for(lambda: nodes.replicas("kafka.transactions")[1]["log_bytes"] < MIB, 120, "kafka.transactions is short")
     site.gateways.stop()
     site.daemons.close()
