@@ -221,11 +221,19 @@ def lacp_removal(rack):
 
 
 def lacp_idle(rack):
-  """LACP: a node that has nobody to talk to keeps both links"""
-  rack.serve((1, 2), bond="lacp", vlan="7")
+  """LACP: a lone node that has nothing to send keeps both links, and answers over IPv6 in its VLAN"""
+  equal(rack.stop(1), [0], "the exit status")
+  with open(rack.config, "w", encoding="ascii") as config:
+    config.write("[cluster]\nprofile = bare-metal\n[dataplane]\nidle = thrifty\nrun_dir = /run/quorate\n[storage]\nsegment = 16M\n[log a]\n[node 1]\n"
+                 f"data = /data/alone\ndevice = {address(1)},{address(2)}\nbond = lacp\nvlan = 7\naddress = fd00::1/64\n")
+  rack.start(1)
   rack.wait_said(": up", 2)
-  time.sleep(4)  # the partner waits three seconds
-  equal(rack.guest.run("cat /sys/class/net/port[12]/bonding_slave/ad_actor_oper_port_state").split(), ["63", "63"], "the partner's states")
+  rack.guest.run("set -e; modprobe 8021q; ip link add link br0 name tagged type vlan id 7; echo 0 >/proc/sys/net/ipv6/conf/tagged/disable_ipv6\n"
+                 "ip link set tagged up; ip addr add fd00::2/64 dev tagged")
+  wait_for(lambda: rack.guest.ask("ping -6 -c 1 -W 1 fd00::1")[0] == 0, 60, "an answer to a ping")
+  time.sleep(12)  # the node's announcements thin out, and the partner waits only three seconds
+  states = "cat /sys/class/net/port[12]/bonding_slave/ad_actor_oper_port_state"
+  wait_for(lambda: rack.guest.run(states).split() == ["63", "63"], 5, "the partner distributes on both links")
   equal(rack.stop(1), [0], "the exit status")
 
 

@@ -26,7 +26,7 @@ SCRIPTS = ["dpdk-devbind.py", "dpdk-hugepages.py"]
 IMPORTS = "argparse, glob, math, os, platform, re, subprocess, sys, encodings.idna, encodings.latin_1"
 # DPDK opens every driver that it finds, which takes seconds where a processor is emulated.
 DRIVERS = ["bus_pci", "bus_vdev", "mempool_ring", "net_bond", "net_e1000", "net_virtio", "net_vmxnet3"]
-MODULES = ["virtio_pci", "virtio_blk", "virtio_net", "vmxnet3", "vfio-pci", "vfio_iommu_type1", "bonding", "bridge"]
+MODULES = ["virtio_pci", "virtio_blk", "virtio_net", "vmxnet3", "vfio-pci", "vfio_iommu_type1", "bonding", "bridge", "8021q"]
 
 
 def run(*command, **options):
