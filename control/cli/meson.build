@@ -54,6 +54,7 @@ ctl_cli_sources = ctl_cli_records_sources + files(
   'config/config_problems.c',
   'config/context.c',
   'config/context_run.c',
+  'config/inherit.c',
   'config/own.c',
   'dev/dev.c',
   'dev/home.c',

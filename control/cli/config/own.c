@@ -237,11 +237,10 @@ bool ctl_own_has_units(void)
 	       access(CTL_OWN_CONFIG, F_OK) == 0;
 }
 
-bool ctl_own_systemctl(const char *verb, const char *option, qr_node node)
+/* `second` may be NULL. */
+static bool systemctl(const char *verb, const char *option, const char *first, const char *second)
 {
-	char *dataplane = ctl_heap_print("quorated@%u", node);
-	char *daemon = ctl_heap_print("quorate-controld@%u", node);
-	const char *const words[] = {"systemctl", "--quiet", verb, option, dataplane, daemon, NULL};
+	const char *const words[] = {"systemctl", "--quiet", verb, option, first, second, NULL};
 	int status = -1;
 	pid_t child;
 	int error = posix_spawnp(&child, words[0], NULL, NULL, (char *const *)words, environ);
@@ -251,12 +250,32 @@ bool ctl_own_systemctl(const char *verb, const char *option, qr_node node)
 	} else {
 		ctl_complain("systemctl cannot be run: %s", strerrordesc_np(error));
 	}
+	return status == 0;
+}
+
+bool ctl_own_systemctl(const char *verb, const char *option, qr_node node)
+{
+	char *dataplane = ctl_heap_print("quorated@%u", node);
+	char *daemon = ctl_heap_print("quorate-controld@%u", node);
+	bool is_done = systemctl(verb, option, dataplane, daemon);
+
 	free(daemon);
 	free(dataplane);
-	return status == 0;
+	return is_done;
 }
 
 bool ctl_own_restart_units(qr_node node)
 {
 	return ctl_own_systemctl("enable", "--", node) && ctl_own_systemctl("restart", "--", node);
+}
+
+/* Without the TLS options of a drop-in, a gateway would attract clients that it must refuse. */
+bool ctl_own_start_gateway(qr_node node)
+{
+	char *unit = ctl_heap_print("quorate-kafka@%u", node);
+	bool runs = access("/etc/systemd/system/quorate-kafka@.service.d", F_OK) == 0 &&
+		    systemctl("enable", "--now", unit, NULL);
+
+	free(unit);
+	return runs;
 }

@@ -37,5 +37,7 @@ bool ctl_own_has_units(void);
 bool ctl_own_systemctl(const char *verb, const char *option, qr_node node);
 /** Enable the node's units, and restart them. False: systemctl has said why. */
 bool ctl_own_restart_units(qr_node node);
+/** Enable and start the Kafka gateway, if the operator has prepared its unit. */
+bool ctl_own_start_gateway(qr_node node);
 
 #endif
