@@ -112,6 +112,12 @@ struct wire_message {
 /** The id that a cluster's name stands for: CRC64 of the name, never 0. */
 uint64_t wire_cluster_id(const char *name);
 
+/** The header's `cluster` between two nodes. It binds a datagram to the generations of both. */
+static inline uint64_t wire_link_id(uint64_t cluster, qr_group sender, qr_group receiver)
+{
+	return cluster ^ ((uint64_t)sender << 32 | receiver);
+}
+
 /** Start a datagram: leaves room for the header. `writer` then takes messages. */
 void wire_begin(struct qr_writer *writer);
 /**

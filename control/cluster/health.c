@@ -599,13 +599,23 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 	free(name);
 }
 
+static bool is_learning(const struct ctl_cluster *cluster, const struct ctl_replica *replica)
+{
+	const struct ctl_replica *leader = ctl_cluster_leader(cluster, replica->group.group);
+	const struct wire_health_peer *peer =
+		leader != NULL ? ctl_cluster_follower(leader, replica->node) : NULL;
+
+	return peer != NULL && peer->follows && replica->group.commit < leader->group.commit &&
+	       qr_nodes_has(leader->group.configuration.learners, replica->node);
+}
+
 static void find_non_voters(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		const struct ctl_replica *replica = &cluster->replicas[i];
 
 		/* Who was removed and hosts it again belongs to nobody yet: nothing is wrong. */
-		if (replica->group.role == WIRE_ROLE_NON_VOTER &&
+		if (replica->group.role == WIRE_ROLE_NON_VOTER && !is_learning(cluster, replica) &&
 		    !qr_configuration_is_waiting(&replica->group.configuration))
 			find_non_voter(cluster, replica, findings);
 	}

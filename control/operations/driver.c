@@ -37,6 +37,11 @@ static void add_changes(void *context, struct ctl_cluster *cluster)
 	struct ctl_ledger *ledger = context;
 	const struct ctl_state *state = ctl_ledger_lock(ledger);
 
+	/* Nodes that left make room for those that came. */
+	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
+		if (ctl_state_node(state, i)->is_gone)
+			ctl_cluster_drop_node(cluster, ctl_state_node(state, i)->node);
+	}
 	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
 		const struct ctl_state_node *node = ctl_state_node(state, i);
 		const struct wire_endpoint endpoint = {.node = node->node,
@@ -44,11 +49,8 @@ static void add_changes(void *context, struct ctl_cluster *cluster)
 						       .ip = node->host.ip,
 						       .port = node->host.port};
 
-		if (node->is_gone) {
-			ctl_cluster_drop_node(cluster, node->node);
-		} else {
+		if (!node->is_gone)
 			ctl_cluster_add_node(cluster, &endpoint);
-		}
 	}
 	for (uint32_t i = 0; i < ctl_state_group_count(state); i++) {
 		const struct ctl_state_owner *owner = ctl_state_owner(state, i);

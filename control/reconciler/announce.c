@@ -208,7 +208,9 @@ static bool announce(const struct ctl_daemon *daemon)
 	struct search search = {.own = dp_config_node(daemon->config, daemon->node)};
 	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
 	const struct ctl_state_node *known = ctl_state_find_node(state, daemon->node);
-	bool is_out = ctl_state_later(state) != 0 || (known != NULL && known->is_gone);
+	bool is_out =
+		ctl_state_later(state) != 0 ||
+		(known != NULL && (known->is_gone || known->generation > search.own->generation));
 	/* The node still answers at its loopback address, but is no copy of itself. */
 	bool is_exposed = known != NULL && qr_ip_is_same(known->host.ip, search.own->loopback);
 
@@ -269,6 +271,8 @@ static bool find_peer(const struct dp_config *config, const char *listed, qr_nod
 						    .host_port = told.host_port,
 						    .ip = told.ip};
 	}
+	if (told.node == number)
+		ret_peer->generation = told.generation;
 	return ret_peer->host_port != 0;
 }
 
@@ -294,6 +298,7 @@ bool ctl_announce_peer_addresses(struct ctl_ledger *ledger, const struct dp_conf
 		/* Beside a real address, a loopback address is only the file's default. */
 		if (known->node == own || known->is_gone ||
 		    !find_peer(config, listed, known->node, peer) ||
+		    peer->generation != known->generation ||
 		    qr_ip_is_loopback(peer->host_ip) != qr_ip_is_loopback(section->host_ip) ||
 		    (peer->host_port == known->host.port &&
 		     qr_ip_is_same(peer->host_ip, known->host.ip)))
@@ -312,4 +317,30 @@ bool ctl_announce_peer_addresses(struct ctl_ledger *ledger, const struct dp_conf
 	free(asks);
 	free(peers);
 	return is_done;
+}
+
+void ctl_announce_generations(const struct ctl_daemon *daemon, const char *listed)
+{
+	char *copy = ctl_heap_print("%s", listed);
+	struct store_node told;
+	char *rest = copy;
+
+	for (char *line;
+	     (line = dp_lines_line(&rest)) != NULL && dp_lines_read_node(line, &told);) {
+		qr_group recorded =
+			ctl_state_generation(ctl_ledger_lock(daemon->ledger), told.node);
+		json_t *args;
+
+		ctl_ledger_unlock(daemon->ledger);
+		if (told.generation <= recorded)
+			continue;
+		args = addresses_of(&(struct dp_node_config){.node = told.node,
+							     .host_ip = told.host_ip,
+							     .host_port = told.host_port,
+							     .ip = told.ip});
+		ctl_json_set(args, "generation", ctl_json_whole(told.generation));
+		if (write_record(daemon->ledger, daemon->node, "node.adopt", args) != QR_OK)
+			break;
+	}
+	free(copy);
 }

@@ -69,6 +69,16 @@ static const struct type types[] = {
 	{"log.grow", ctl_state_log_grow, {"name", "partitions", "placement"}, {"group"}, 5},
 	{"cluster.enlarge", ctl_state_enlarge, {NULL}, {NULL}, CTL_STATE_VERSION_LARGE},
 	{"node.remove", ctl_state_node_remove, {"node"}, {NULL}, 2},
+	{"node.release",
+	 ctl_state_node_release,
+	 {"nodes", "group"},
+	 {NULL},
+	 CTL_STATE_VERSION_REUSE},
+	{"node.adopt",
+	 ctl_state_node_adopt,
+	 {"node", "generation"},
+	 {"host", "link"},
+	 CTL_STATE_VERSION_REUSE},
 	{"audit.create", ctl_state_log_create, {"name", "placement"}, {"partitions", "group"}, 3},
 	{"audit.adopt", ctl_state_log_adopt, {"name", "group", "placement"}, {"hosts"}, 3},
 	{"services.create",
@@ -146,6 +156,9 @@ static int setting_version(const struct type *type, const char *name)
 	if (type->apply == ctl_state_log_adopt &&
 	    (strcmp(name, "groups") == 0 || strcmp(name, "from") == 0))
 		return STATE_VERSION_GROWN;
+	if ((type->apply == ctl_state_node_add || type->apply == ctl_state_node_admit) &&
+	    (strcmp(name, "reuse") == 0 || strcmp(name, "group") == 0))
+		return CTL_STATE_VERSION_REUSE;
 	for (const struct qr_setting *row = qr_settings; row < qr_settings + QR_SETTING_COUNT;
 	     row++) {
 		if (strcmp(row->name, name) == 0 &&

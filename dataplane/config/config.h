@@ -64,6 +64,7 @@ struct dp_node_config {
 	bool new_cluster; /* no node has ever served */
 	bool has_joined; /* it came while the cluster ran: not in the file, or not in all of them */
 	qr_node node;
+	qr_group generation; /* tells the holders of one number apart; 0 for the first */
 	char data[DP_CONFIG_DIRECTORY_MAX]; /* data directory */
 	struct qr_ip host_ip; /* host = ADDRESS:PORT, for clients; core c at PORT + c */
 	uint16_t host_port;
@@ -218,6 +219,13 @@ const struct dp_log_config *dp_config_log(const struct dp_config *config, const 
  */
 struct dp_node_config *dp_config_place(struct dp_config *config, qr_node node, struct qr_ip host_ip,
 				       uint16_t host_port, struct qr_ip link_ip);
+/**
+ * Prepare for news of a node: drop the section of an earlier holder of its number, or of the node
+ * itself if it is gone. Returns true if the node should be placed.
+ */
+bool dp_config_vacate(struct dp_config *config, qr_node node, qr_group generation, bool is_gone);
+/** The nodes that the logs of the file name, the control log's founders included. */
+qr_nodes dp_config_named(const struct dp_config *config);
 /** A node is removed from now on. */
 void dp_config_drop(struct dp_config *config, qr_node node);
 

@@ -221,6 +221,9 @@ static const struct dp_config_key keys[] = {
 	{NODE("loopback", IP, loopback), .fallback = "",
 	 .help = "a loopback address at which the node and its daemon listen too, on the ports of "
 		 "host and control"},
+	{NODE("generation", NUMBER, generation), .min = 1, .max = UINT32_MAX, .computed = "none",
+	 .help = "written by 'quorate node join' if the node's number had an earlier holder; never "
+		 "change it"},
 
 	{LOG("partitions", NUMBER, partitions), .min = 1, .max = 1024, .fallback = "1",
 	 .help = "partitions; each is one consensus group with its own order"},

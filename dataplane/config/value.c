@@ -472,8 +472,9 @@ void dp_config_value_format(const struct dp_config_key *key, const void *object,
 	case DP_KIND_SWITCH:
 		(void)snprintf(text, text_bytes, "%s", value != 0 ? "on" : "off");
 		break;
-	case DP_KIND_NUMBER:
-		(void)snprintf(text, text_bytes, "%llu", (unsigned long long)value);
+	case DP_KIND_NUMBER: /* Where 0 is not allowed, it means that the key is absent. */
+		(void)snprintf(text, text_bytes, "%.*llu", key->min == 0,
+			       (unsigned long long)value);
 		break;
 	case DP_KIND_SIZE:
 		format_size(value, text, text_bytes);

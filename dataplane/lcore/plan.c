@@ -283,6 +283,7 @@ static struct dp_peer_config plan_peer(const struct dp_plan *plan,
 {
 	struct dp_peer_config config = {
 		.node = peer->node,
+		.generation = peer->generation,
 		.cores = plan->config->cores,
 		.datagram_max = plan->peer_datagram_bytes,
 	};
@@ -353,6 +354,7 @@ void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 	*ret_config = (struct dp_core_config){
 		.cluster = wire_cluster_id(from->cluster),
 		.node = node,
+		.generation = dp_config_node(from, node)->generation,
 		.core = core,
 		.cores = from->cores,
 		.direct_io = from->direct_io,

@@ -60,6 +60,7 @@ struct dp_group_config {
 
 struct dp_peer_config {
 	qr_node node;
+	qr_group generation;
 	uint8_t cores;
 	uint32_t datagram_max; /* bytes that a datagram to it can carry */
 	/* It comes by the clients' port, where core c is at udp + c; none: by a port of the nodes.
@@ -88,6 +89,7 @@ struct dp_nodes {
 struct dp_core_config {
 	uint64_t cluster;
 	qr_node node;
+	qr_group generation; /* tells the holders of one number apart; 0 for the first */
 	uint8_t core;
 	uint8_t cores; /* of this node; it owns groups with group % cores == core */
 	uint32_t incarnation;

@@ -263,7 +263,7 @@ another machine must serve https. Give *--ca*, or set _$QUORATE_API_CA_ for *quo
 ## node move NODE HOST:PORT [--control ADDRESS:PORT] [--link IP]; node remove NODE
 
 *move* announces a node's new address to all nodes; its options are those of *node add*. A node that starts with a new _host_ does this by itself, through its control
-daemon. *remove* removes a drained node permanently, and its number is never used again. Both accept *--dry-run*.
+daemon. *remove* removes a drained node permanently. Both accept *--dry-run*.
 
 ## node drain NODE [--dry-run] [--yes] [--no-wait]; node resume NODE
 

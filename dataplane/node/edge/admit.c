@@ -51,10 +51,21 @@ static void note_heard(struct dp_core *core, struct dp_peer *peer, const struct 
 	peer->is_gone = false;
 }
 
+/** Another holder of the sender's number, or of this node's, is as foreign as another cluster. */
+static uint64_t expected_cluster(struct dp_core *core, const struct wire_header *header)
+{
+	const struct dp_peer *peer =
+		header->source == WIRE_FROM_PEER ? dp_core_find_peer(core, header->from) : NULL;
+
+	if (peer == NULL)
+		return core->config.cluster;
+	return wire_link_id(core->config.cluster, peer->config.generation, core->config.generation);
+}
+
 static bool is_for_us(struct dp_core *core, const struct wire_header *header,
 		      struct qr_span datagram, const struct dp_address *from)
 {
-	if (header->cluster == core->config.cluster &&
+	if (header->cluster == expected_cluster(core, header) &&
 	    (header->to == 0 || header->to == core->config.node))
 		return true;
 	dp_core_drop(core, WIRE_DROP_FOREIGN);

@@ -475,6 +475,11 @@ static void a_new_learner_has_lost_nothing(void **state)
 	replicas[2].group.role = WIRE_ROLE_NON_VOTER;
 	expect_problem("events/0 on node 3 started as an empty learner and does not vote");
 	expect_no_problem("has lost");
+	replicas[1].has_health = true;
+	replicas[1].health.peer_count = 1;
+	replicas[1].health.peers[0] = (struct wire_health_peer){.node = 3, .follows = true};
+	replicas[1].group.commit = replicas[2].group.commit + 1;
+	expect_no_problem("does not vote");
 }
 
 /* Each waits for the other for ever, so "check that quorated runs there" would not help. */
