@@ -31,11 +31,14 @@
 #define PRESENT_LOOKS 10u /* a card that we have released stays visible for a moment */
 
 #if RTE_VERSION < RTE_VERSION_NUM(23, 11, 0, 0)
+/* NOLINTBEGIN(readability-identifier-naming): DPDK has renamed these functions */
 #define rte_eth_bond_active_members_get rte_eth_bond_active_slaves_get
 #define rte_eth_bond_member_add rte_eth_bond_slave_add
 #define rte_eth_bond_member_remove rte_eth_bond_slave_remove
 #define rte_eth_bond_8023ad_member_info rte_eth_bond_8023ad_slave_info
+/* NOLINTEND(readability-identifier-naming) */
 #endif
+
 /* The driver is a plugin, and a node without a bond runs without it. */
 #define DRIVER(function)                                                                           \
 	((__typeof__(function) *)dp_plugin_symbol(DP_PLUGIN_BOND, RTE_STR(function)))
@@ -89,8 +92,8 @@ static enum qr_error join(struct dp_bond *bond, struct member *member,
 			  const struct dp_port_problem *problem)
 {
 	/*
-	 * A card may promise link interrupts and raise none, as e1000e does on vfio. Without this flag,
-	 * the driver polls the link every 10 ms. DPDK has no call that clears the flag.
+	 * A card may promise link interrupts and raise none, as e1000e does on vfio. Without this
+	 * flag, the driver polls the link every 10 ms. DPDK has no call that clears the flag.
 	 */
 	*(uint32_t *)member->info.dev_flags &= ~(uint32_t)RTE_ETH_DEV_INTR_LSC;
 	member->has_joined = rte_eth_dev_default_mac_addr_set(member->port_id, &bond->mac) == 0 &&
@@ -144,9 +147,10 @@ static enum qr_error start_without(struct dp_bond *bond, const struct member *ex
 	enum qr_error error = QR_OK;
 
 	for (struct member *member = bond->members; member < bond->members + MEMBERS; member++) {
-		if (member != excluded && error == QR_OK)
+		if (member != excluded && error == QR_OK) {
 			error = member->port_id != NO_PORT ? join(bond, member, problem)
 							   : QR_NOT_FOUND;
+		}
 	}
 	if (error == QR_OK) {
 		error = dp_ether_start(bond->port, problem);
@@ -326,7 +330,7 @@ void dp_bond_tend_outsiders(struct dp_bond *bond)
 			dp_vdev_unplug(member->vdev);
 			lose(member, "removed; waiting for its return");
 		}
-		/* A card that was there all along, and did not start, would fail the next process too. */
+		/* A card that never left, and did not start, would fail in a new process too. */
 		error = dp_vdev_check_pci(member->device, NULL, 0);
 		if (error != QR_OK && error != QR_DENIED) {
 			member->looks_left = PRESENT_LOOKS;
@@ -352,8 +356,9 @@ static void probe(struct dp_bond *bond, struct member *member)
 		tell(member, problem);
 		return;
 	}
-	if (member->info.if_index != 0)
-		(void)dp_interface_read(member->info.if_index, &member->interface);
+	if (member->info.if_index != 0 &&
+	    dp_interface_read(member->info.if_index, &member->interface) == 0)
+		member->info.max_mtu = (uint16_t)member->interface.mtu; /* its owner's choice */
 	if (rte_is_zero_ether_addr(&bond->mac))
 		(void)rte_eth_macaddr_get(member->port_id, &bond->mac);
 }
@@ -382,9 +387,10 @@ enum qr_error dp_bond_create(struct ether_port *port, const struct dp_ether_conf
 		bond.name, config->is_lacp ? BONDING_MODE_8023AD : BONDING_MODE_ACTIVE_BACKUP,
 		(uint8_t)rte_socket_id_by_idx(0));
 	port->bond = id >= 0 ? malloc(sizeof(bond)) : NULL;
-	if (port->bond == NULL)
+	if (port->bond == NULL) {
 		return dp_port_fail(problem, QR_UNSUPPORTED, "DPDK cannot create the bond %s",
 				    port->device);
+	}
 	bond.port_id = (uint16_t)id;
 	/* By MAC addresses, all clients behind a router would share one member. */
 	(void)DRIVER(rte_eth_bond_xmit_policy_set)(bond.port_id, BALANCE_XMIT_POLICY_LAYER34);

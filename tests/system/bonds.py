@@ -234,6 +234,13 @@ def lacp_idle(rack):
   time.sleep(12)  # the node's announcements thin out, and the partner waits only three seconds
   states = "cat /sys/class/net/port[12]/bonding_slave/ad_actor_oper_port_state"
   wait_for(lambda: rack.guest.run(states).split() == ["63", "63"], 5, "the partner distributes on both links")
+
+
+def both_removed(rack):
+  """a node outlives the removal of both cards, and stops in order"""
+  for card in (2, 1):
+    rack.remove(card)
+  rack.wait_said(f"device {address(1)},{address(2)}: removed")
   equal(rack.stop(1), [0], "the exit status")
 
 
@@ -259,4 +266,4 @@ if __name__ == "__main__":
   if not os.environ.get(lab.INSIDE):
     bare_metal.fetch()
   lab.enter_network()
-  tap.run([active_backup, silent_switch, other_models, restarts, single_card, bad_start, lacp, lacp_removal, lacp_idle], machines)
+  tap.run([active_backup, silent_switch, other_models, restarts, single_card, bad_start, lacp, lacp_removal, lacp_idle, both_removed], machines)

@@ -15,7 +15,7 @@
 #define IOMMU_WORDS "intel_iommu=on iommu=pt" /* AMD's IOMMU is on by default */
 #define UNSAFE_LINE "ExecStart=sh -ec 'echo Y >" CTL_NOIOMMU_MODE "'\n"
 
-/* The arguments: the card's address, a file of it, its address, its modalias, and a further line. */
+/* Arguments: the address, a file that must exist, the address, the modalias, UNSAFE_LINE or "". */
 #define UNIT_TEXT                                                                                  \
 	"[Unit]\n"                                                                                 \
 	"Description=Quorate, its network card\n"                                                  \
