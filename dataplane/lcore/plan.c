@@ -289,7 +289,8 @@ static struct dp_peer_config plan_peer(const struct dp_plan *plan,
 	};
 
 	if (dp_plan_is_by_host(plan, peer)) {
-		config.datagram_max = client_datagram_bytes(plan, peer->host_ip);
+		if (plan->link != DP_LINK_HOST || plan->config->datagram_max_bytes == 0)
+			config.datagram_max = client_datagram_bytes(plan, peer->host_ip);
 		config.ip = peer->host_ip;
 		config.udp = peer->host_port;
 	}
