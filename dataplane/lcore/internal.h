@@ -123,6 +123,7 @@ struct dp_runner {
 	qr_ns host_poll_at_ns[DP_PORTS_MAX];
 	qr_ns received_at_ns[DP_PORTS_MAX];
 	qr_ns busy_at_ns;
+	qr_ns decide_at_ns;
 	uint32_t durable_writes; /* pending or in flight */
 	qr_ns tick_at_ns;
 	qr_ns disk_at_ns;

@@ -226,6 +226,16 @@ static uint32_t inflight_limit(const struct dp_core *core)
 		       : blocks;
 }
 
+/** Each reader's own state lies beside its buffer, so asking the readers misses the caches. */
+static bool has_reader_in_use(const struct dp_core *core)
+{
+	for (uint32_t r = 0; r < core->reader_count; r++) {
+		if (core->readers[r].busy || core->readers[r].has_entry)
+			return true;
+	}
+	return false;
+}
+
 /** Start cold reads in round robin. */
 static unsigned poll_readers(struct dp_core *core, struct store_op *ops, unsigned max)
 {
@@ -233,6 +243,8 @@ static unsigned poll_readers(struct dp_core *core, struct store_op *ops, unsigne
 	uint32_t inflight = 0;
 	unsigned count = 0;
 
+	if (!has_reader_in_use(core))
+		return 0;
 	for (uint32_t r = 0; r < core->reader_count; r++)
 		inflight += store_reader_inflight(core->readers[r].reader);
 	for (uint32_t n = 0; n < core->reader_count && count < max; n++) {
