@@ -299,6 +299,8 @@ bool dp_bond_shrink(struct dp_bond *bond)
 {
 	bool has_member = false;
 
+	/* mlx5 frees its rules when it stops, and the bonding driver would free them again. */
+	(void)rte_flow_flush(bond->port_id, &(struct rte_flow_error){0});
 	for (struct member *member = bond->members; member < bond->members + MEMBERS; member++) {
 		if (is_removed(member)) {
 			leave(bond, member);

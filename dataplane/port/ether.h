@@ -51,8 +51,6 @@ struct ether_port {
 	qr_ns report_pause_ns;
 	uint32_t announcements; /* of our address, still to send */
 	uint16_t udp_clients;	/* where clients will be served: dp_ether_config */
-	/* Steering rules: one a queue for the peers' ports, one for the clients'. */
-	struct rte_flow *flows[2 * DP_PORT_CORES_MAX];
 	struct ether_core cores[DP_PORT_CORES_MAX];
 	struct ether_clients *clients; /* or NULL */
 	char device[RTE_DEV_NAME_MAX_LEN];
@@ -64,6 +62,7 @@ struct ether_port {
 	enum dp_port_state state; /* an atomic */
 	bool must_announce;	  /* an atomic, which the next tick takes */
 	uint32_t habits;
+	bool has_rules;
 	struct rte_eth_dev_info info;
 	struct dp_interface interface; /* as it was at the device's start */
 };

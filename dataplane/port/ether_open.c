@@ -16,8 +16,6 @@
 static enum qr_error init_addresses(struct ether_port *self, const struct dp_ether_config *config,
 				    const struct dp_port_problem *problem)
 {
-	unsigned core;
-
 	if (qr_ip_is_none(config->ip) ||
 	    config->prefix_bits > (qr_ip_is_v4(config->ip) ? 32 : 128) ||
 	    config->vlan > RTE_ETHER_MAX_VLAN_ID) {
@@ -33,7 +31,7 @@ static enum qr_error init_addresses(struct ether_port *self, const struct dp_eth
 	dp_neighbours_init(&self->neighbours, config->ip, config->prefix_bits, config->gateway);
 	for (uint32_t i = 0; i < config->peer_count; i++)
 		dp_neighbours_expect(&self->neighbours, config->peers[i]);
-	for (core = 0; core < DP_PORT_CORES_MAX; core++) {
+	for (unsigned core = 0; core < DP_PORT_CORES_MAX; core++) {
 		rte_spinlock_init(&self->cores[core].tx_lock);
 		self->cores[core].packet_id = (uint16_t)core;
 	}

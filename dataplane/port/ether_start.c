@@ -39,8 +39,7 @@ static enum qr_error find_device(struct ether_port *self, const struct dp_port_p
 			"no DPDK device %s: `dpdk-devbind.py --status-dev net` lists the devices",
 			self->device);
 	}
-	if (rte_eth_dev_info_get(port_id, &self->info) != 0 ||
-	    rte_eth_macaddr_get(port_id, &self->local.mac) != 0) {
+	if (rte_eth_dev_info_get(port_id, &self->info) != 0) {
 		return dp_port_fail(problem, QR_UNSUPPORTED,
 				    "device %s does not report its properties: is its link partner "
 				    "or firmware gone?",
@@ -226,6 +225,8 @@ static enum qr_error set_up_queues(struct ether_port *self, const struct dp_port
 	/* iavf reports 256 queues, but has only those that its host grants. */
 	if (result != 0 && self->rx_queues > 1 && !dp_ether_has(self, DP_HABIT_SPREADS))
 		result = configure(self, 1);
+	if (result == 0) /* iavf resets to obtain more queues, and may draw a new MAC address */
+		result = rte_eth_macaddr_get(self->port_id, &self->local.mac);
 	if (result != 0)
 		return failed(self, problem, "configuring", result);
 	result = rte_eth_dev_adjust_nb_rx_tx_desc(self->port_id, &rx_descriptors, &tx_descriptors);
@@ -242,8 +243,8 @@ static enum qr_error set_up_queues(struct ether_port *self, const struct dp_port
 
 /* ---- steering ---- */
 
-/** The rule "UDP to this port at our address goes to this queue". @return NULL if refused. */
-static struct rte_flow *steer(const struct ether_port *self, uint16_t udp_port, uint16_t queue)
+/** The rule "UDP to this port at our address goes to this queue". @return false if refused. */
+static bool steer(const struct ether_port *self, uint16_t udp_port, uint16_t queue)
 {
 	const struct rte_flow_attr attr = {.ingress = 1};
 	bool is_v4 = qr_ip_is_v4(self->local.ip);
@@ -278,31 +279,21 @@ static struct rte_flow *steer(const struct ether_port *self, uint16_t udp_port, 
 
 	memcpy(&ipv6.hdr.dst_addr, self->local.ip.bytes, sizeof(ipv6.hdr.dst_addr));
 	memset(&ipv6_mask.hdr.dst_addr, 0xff, sizeof(ipv6_mask.hdr.dst_addr));
-	if (rte_flow_validate(self->port_id, &attr, pattern, actions, &error) != 0)
-		return NULL;
-	return rte_flow_create(self->port_id, &attr, pattern, actions, &error);
-}
-
-/** The rules of a core's queue. @return false if the device refuses one. */
-static bool steer_queue(struct ether_port *self, uint16_t queue)
-{
-	struct rte_flow **flows = &self->flows[(size_t)2 * queue];
-
-	flows[0] = steer(self, (uint16_t)(self->local.udp_base + queue), queue);
-	if (flows[0] == NULL || self->udp_clients == 0 || self->udp_clients == self->local.udp_base)
-		return flows[0] != NULL;
-	flows[1] = steer(self, (uint16_t)(self->udp_clients + queue), queue);
-	return flows[1] != NULL;
+	return rte_flow_validate(self->port_id, &attr, pattern, actions, &error) == 0 &&
+	       rte_flow_create(self->port_id, &attr, pattern, actions, &error) != NULL;
 }
 
 static void steer_all(struct ether_port *self)
 {
-	uint16_t queue = 0;
-
 	if (self->rx_queues == 1 || dp_ether_has(self, DP_HABIT_SPREADS | DP_HABIT_NO_RULES))
 		return;
-	while (queue < self->rx_queues && steer_queue(self, queue))
-		queue++;
+	for (uint16_t queue = 0; queue < self->rx_queues; queue++) {
+		if (!steer(self, (uint16_t)(self->local.udp_base + queue), queue))
+			return;
+		self->has_rules = true;
+		if (self->udp_clients != 0 && self->udp_clients != self->local.udp_base)
+			(void)steer(self, (uint16_t)(self->udp_clients + queue), queue);
+	}
 }
 
 /* ---- start and stop ---- */
@@ -311,11 +302,10 @@ static void steer_all(struct ether_port *self)
 static enum qr_error init_fragments(struct ether_port *self, const struct dp_port_problem *problem)
 {
 	uint32_t datagram_max = RTE_MAX(self->port.common.datagram_max, CLIENT_DATAGRAM_BYTES);
-	uint16_t queue;
 
 	if (self->udp_clients == 0)
 		return QR_OK;
-	for (queue = 0; queue < self->rx_queues; queue++) {
+	for (uint16_t queue = 0; queue < self->rx_queues; queue++) {
 		self->fragments[queue] = dp_fragments_create(datagram_max);
 		if (self->fragments[queue] == NULL) {
 			return dp_port_fail(problem, QR_NO_MEMORY, "no memory for port %s",
@@ -386,11 +376,9 @@ void dp_ether_stop(struct ether_port *self)
 		self->fragments[core] = NULL;
 		self->cores[core].stalled_at = 0;
 	}
-	for (size_t i = 0; i < RTE_DIM(self->flows); i++) {
-		if (self->flows[i] != NULL)
-			(void)rte_flow_destroy(self->port_id, self->flows[i], &error);
-		self->flows[i] = NULL;
-	}
+	if (self->has_rules)
+		(void)rte_flow_flush(self->port_id, &error);
+	self->has_rules = false;
 	if (self->group_fd >= 0)
 		(void)close(self->group_fd);
 	self->group_fd = -1;

@@ -30,7 +30,9 @@
 #define PRESENT_LOOKS 10u	      /* a card that we have released stays visible for a moment */
 #define PATIENCE_MIN_NS (10 * SECOND) /* a link may take seconds to come up */
 #define PATIENCE_MAX_NS (320 * SECOND)
-#define FIRMWARE_NS (60 * SECOND) /* for a driver that recovers by itself */
+#define CALM_NS (60 * SECOND)	    /* without a suspicion, which ends a series of them */
+#define UNLINKED_NS (3600 * SECOND) /* between restarts while the link stays down */
+#define FIRMWARE_NS (60 * SECOND)   /* for a driver that recovers by itself */
 
 struct dp_monitor {
 	struct ether_port *port;
@@ -39,11 +41,13 @@ struct dp_monitor {
 	sem_t started;
 	enum qr_error start_error;
 	char problem[512];
-	bool is_ending;		       /* an atomic */
-	enum rte_eth_event_type event; /* an atomic: the latest since the device started */
-	bool is_removed;	       /* an atomic */
-	qr_ns changed_at;	       /* the last change of state */
-	qr_ns patience_ns;	       /* a suspicion counts this long after that change */
+	bool is_ending;			     /* an atomic */
+	enum rte_eth_event_type event;	     /* an atomic: the latest since the device started */
+	bool is_removed;		     /* an atomic */
+	qr_ns changed_at;		     /* the last change of state */
+	qr_ns patience_ns;		     /* a suspicion counts this long after that change */
+	qr_ns suspected_since, suspected_at; /* the latest series of suspicions */
+	bool is_unplugged;		     /* a restart did not bring the link back */
 };
 
 static const enum rte_eth_event_type events[] = {
@@ -106,6 +110,12 @@ static void tell(const struct dp_monitor *self, const char *text)
 		      self->port->device, text);
 }
 
+static void ask_for_new_process(struct dp_monitor *self)
+{
+	if (!__atomic_exchange_n(&self->port->port.needs_new_process, true, __ATOMIC_RELAXED))
+		tell(self, "only a new process can open it again");
+}
+
 /** How long the port has been in its state. */
 static qr_ns state_age(struct dp_monitor *self)
 {
@@ -149,19 +159,32 @@ static bool loses_patience(struct dp_monitor *self)
 	struct ether_port *port = self->port;
 	bool is_suspected = __atomic_exchange_n(&port->port.is_suspected, false, __ATOMIC_RELAXED);
 	qr_ns age_ns = state_age(self);
+	qr_ns now_ns = self->changed_at + age_ns;
+	bool has_link = port->state != DP_PORT_NO_LINK;
 
 	if (port->interface.index != 0) /* the kernel has a watchdog for its cards */
 		return false;
 	if (is_suspected && port->bond != NULL && dp_bond_fail_over(port->bond))
 		return false;
-	/* A card with dead firmware looks like one without a cable. */
-	is_suspected = is_suspected || port->state == DP_PORT_NO_LINK;
-	if (dp_ether_has(port, DP_HABIT_STARTS_ONCE)) /* a new process forgets the patience */
-		return is_suspected && age_ns >= PATIENCE_MAX_NS;
+	/* Only a new process helps here, and a short outage of the network must not end all nodes. */
+	if (dp_ether_has(port, DP_HABIT_STARTS_ONCE)) {
+		if (!is_suspected || !has_link)
+			return false;
+		if (self->suspected_at == 0 || now_ns - self->suspected_at > CALM_NS)
+			self->suspected_since = now_ns;
+		self->suspected_at = now_ns;
+		if (now_ns - self->suspected_since >= PATIENCE_MAX_NS)
+			ask_for_new_process(self);
+		return false;
+	}
 	if (age_ns > 2 * PATIENCE_MAX_NS)
 		self->patience_ns = PATIENCE_MIN_NS;
-	if (!is_suspected || age_ns < self->patience_ns)
+	/* Dead firmware looks like a missing cable, but more resets would disturb link training. */
+	self->is_unplugged = self->is_unplugged && !has_link;
+	if ((has_link && !is_suspected) ||
+	    age_ns < (self->is_unplugged ? UNLINKED_NS : self->patience_ns))
 		return false;
+	self->is_unplugged = !has_link;
 	self->patience_ns = RTE_MIN(2 * self->patience_ns, PATIENCE_MAX_NS);
 	return true;
 }
@@ -219,12 +242,6 @@ static bool restart(struct dp_monitor *self)
 	return false;
 }
 
-static void ask_for_new_process(struct dp_monitor *self)
-{
-	if (!__atomic_exchange_n(&self->port->port.needs_new_process, true, __ATOMIC_RELAXED))
-		tell(self, "only a new process can open it again");
-}
-
 /** Let go of the device, and wait until a new process could open it. */
 static void give_up(struct dp_monitor *self)
 {
@@ -265,7 +282,7 @@ static void recover(struct dp_monitor *self, enum dp_port_state state, const cha
 		give_up(self);
 		return;
 	}
-	/* A driver may report the reset that we have asked for. */
+	/* iavf reports the reset by which it obtains more queues. */
 	__atomic_store_n(&self->event, RTE_ETH_EVENT_UNKNOWN, __ATOMIC_RELAXED);
 	dp_port_count(&port->port.counters[0].stats.restarts, 1);
 	dp_ether_set_gate(port, true);
@@ -300,11 +317,7 @@ static void watch(struct dp_monitor *self)
 	} else if (state == DP_PORT_RESETTING) {
 		recover(self, state, "reset or reconfigured; restarting it");
 	} else if (loses_patience(self)) {
-		if (dp_ether_has(self->port, DP_HABIT_STARTS_ONCE)) {
-			ask_for_new_process(self);
-		} else {
-			recover(self, DP_PORT_RESETTING, "no frames pass; restarting it");
-		}
+		recover(self, DP_PORT_RESETTING, "no frames pass; restarting it");
 	}
 }
 
@@ -315,13 +328,11 @@ static void *run(void *context)
 	const struct dp_port_problem problem = {self->problem, sizeof(self->problem)};
 
 	(void)pthread_setname_np(pthread_self(), "device");
-	if (rte_thread_register() != 0) {
-		self->start_error = dp_port_fail(
-			&problem, QR_CONFIG, "DPDK has no lcore left: lower [dataplane] lcores");
-		(void)sem_post(&self->started);
-		return NULL;
-	}
-	self->start_error = start(port, &problem);
+	self->start_error =
+		rte_thread_register() == 0
+			? start(port, &problem)
+			: dp_port_fail(&problem, QR_CONFIG,
+				       "DPDK has no lcore left: lower [dataplane] lcores");
 	if (self->start_error == QR_OK)
 		set_state(self, look(port));
 	(void)sem_post(&self->started);
@@ -373,12 +384,12 @@ void dp_monitor_destroy(struct dp_monitor *monitor)
 	while (rte_dev_event_callback_unregister(NULL, on_removal, monitor) == -EAGAIN)
 		;
 	for (size_t i = 0; i < RTE_DIM(events); i++) {
-		uint16_t port_id = monitor->port->port_id;
-
-		while (port_id != RTE_MAX_ETHPORTS &&
-		       rte_eth_dev_callback_unregister(port_id, events[i], on_event, monitor) ==
-			       -EAGAIN)
-			;
+		for (uint16_t id = 0; id < RTE_MAX_ETHPORTS; id++) {
+			while (rte_eth_dev_is_valid_port(id) &&
+			       rte_eth_dev_callback_unregister(id, events[i], on_event, monitor) ==
+				       -EAGAIN)
+				;
+		}
 		(void)rte_eth_dev_callback_unregister(RTE_ETH_ALL, events[i], on_event, monitor);
 	}
 	free(monitor);

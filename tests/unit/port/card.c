@@ -284,6 +284,7 @@ int rte_eth_dev_configure(uint16_t port_id, uint16_t rx, uint16_t tx,
 	    (conf->rxmode.offloads & ~info.rx_offload_capa) != 0 ||
 	    (conf->txmode.offloads & ~info.tx_offload_capa) != 0)
 		return -EINVAL;
+	card.resets += model->resets_for_queues;
 	device.conf = *conf;
 	device.rx_queues = rx;
 	device.tx_queues = tx;
@@ -423,10 +424,10 @@ struct rte_flow *rte_flow_create(uint16_t port_id, const struct rte_flow_attr *a
 	return flow;
 }
 
-int rte_flow_destroy(uint16_t port_id, struct rte_flow *flow, struct rte_flow_error *error)
+int rte_flow_flush(uint16_t port_id, struct rte_flow_error *error)
 {
 	QR_ASSERT(is_started && device.flow_count > 0);
-	device.flow_count--;
+	device.flow_count = 0;
 	return 0;
 }
 

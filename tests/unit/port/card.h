@@ -30,7 +30,7 @@ struct card_model {
 	bool has_rss, always_spreads, needs_pairs, needs_power_of_two;
 	bool has_own_name, needs_set_mtu, filters_vlans, filters_multicast, has_multicast_list;
 	bool has_watchdog, reports_removal, rounds_buffers_up, frees_twice, starts_once,
-		spins_for_link, lacks_reset;
+		spins_for_link, lacks_reset, resets_for_queues;
 	uint64_t broken_offloads; /* mbuf flags */
 };
 

@@ -53,8 +53,8 @@ static const struct row {
 		  .rounds_buffers_up = true}},
 	[I40E] = {3, {"net_i40e", 64, .max_mtu = 9702, SERVER, .rules = CARD_RULES_NO_MAC}},
 	[IAVF] = {3,
-		  {"net_iavf", 256, .max_mtu = 9702, SERVER, .rules = CARD_RULES_ANY,
-		   .needs_pairs = true, .has_multicast_list = true}},
+		  {"net_iavf", 256, .max_mtu = 9702, SERVER, .rules = CARD_RULES_NO_MAC,
+		   .needs_pairs = true, .resets_for_queues = true, .has_multicast_list = true}},
 	[IAVF_SMALL] = {1,
 			{"net_iavf", 256, .granted = 2, .max_mtu = 9702, SERVER,
 			 .needs_pairs = true}},
@@ -371,11 +371,25 @@ static void restarts_a_suspect_ever_more_rarely(void **state)
 		assert_int_equal(restarts(), steps[i].restarts);
 	}
 	close_port();
-	open_port(NETVSC, false);
-	pass(0, false);
-	pass(100, true);
+}
+
+static void outlasts_an_outage_of_the_network(void **state)
+{
+	(void)state;
+	open_port(MLX5, false); /* without a kernel interface, as in a bond */
+	card.has_no_link = true;
+	RUN_UNTIL(dp_port_state(port) == DP_PORT_NO_LINK);
+	for (unsigned i = 0; i < 7; i++)
+		pass(60, true);
 	assert_false(dp_port_needs_new_process(port));
-	pass(220, true);
+	close_port();
+	open_port(NETVSC, false);
+	pass(0, true);
+	pass(1000, true);
+	for (unsigned i = 0; i < 5; i++)
+		pass(60, true);
+	assert_false(dp_port_needs_new_process(port));
+	pass(20, true);
 	check_traffic();
 	check_gives_up(DP_PORT_UP, 0);
 }
@@ -400,6 +414,20 @@ static void restarts_after_a_long_stall_or_loss_of_link(void **state)
 	RUN_UNTIL(dp_port_state(port) == DP_PORT_NO_LINK);
 	pass(20, false);
 	assert_int_equal(restarts(), 2);
+	pass(3599, true);
+	assert_int_equal(restarts(), 2);
+	pass(1, false);
+	assert_int_equal(restarts(), 3);
+	close_port();
+}
+
+static void closes_during_a_recovery(void **state)
+{
+	(void)state;
+	open_port(ICE, false);
+	card.failing_starts = 100;
+	card_raise(RTE_ETH_EVENT_INTR_RESET);
+	RUN_UNTIL(card.resets != 0);
 	close_port();
 }
 
@@ -415,6 +443,8 @@ int main(void)
 		cmocka_unit_test(lets_bnxt_finish_its_own_recovery),
 		cmocka_unit_test(restarts_a_suspect_ever_more_rarely),
 		cmocka_unit_test(restarts_after_a_long_stall_or_loss_of_link),
+		cmocka_unit_test(outlasts_an_outage_of_the_network),
+		cmocka_unit_test(closes_during_a_recovery),
 	};
 	int result;
 
