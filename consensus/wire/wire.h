@@ -64,6 +64,7 @@ enum wire_type {
 	WIRE_FETCHED = 5,
 	/* 6 is WIRE_DIGEST, 7 WIRE_CLOCK, 8 WIRE_WATCH: between peers as well, in datagrams of
 	 * their own */
+	WIRE_PROBE = 10,
 	/* client to node, and the answers */
 	WIRE_DESCRIBE = 16,
 	WIRE_DESCRIPTION = 17,
@@ -95,6 +96,8 @@ enum wire_type {
 	WIRE_UNDECIDED = 45,
 	WIRE_UNDECIDED_REPLY = 46,
 	/* 47 is WIRE_SEARCH, which completes a TAIL */
+	WIRE_PATH = 48,
+	WIRE_PATH_REPLY = 49,
 };
 
 /**
@@ -316,6 +319,11 @@ QR_MUST_USE enum qr_error wire_get_clock(const struct qr_reader *messages,
  * two (dataplane/node/group/rest.c). It travels alone, like CLOCK.
  */
 #define WIRE_WATCH 8 /* the type: wire_get_watch reads it, wire_next does not know it */
+/*
+ * With this value in `led`, the WATCH is a report: `followed` holds the nodes that the sender
+ * hears. Releases up to 0.3.0 see sums that differ from theirs, and wake their groups.
+ */
+#define WIRE_WATCH_REPORT UINT64_MAX
 
 struct wire_watch {
 	uint64_t led;	   /* a sum over the groups that the sender leads, and the receiver rests */

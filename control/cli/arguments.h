@@ -88,6 +88,7 @@ struct ctl_arguments {
 	bool is_fresh;
 	bool is_temporary;
 	bool shows_head;
+	bool tests_network;
 	bool renews; /* a password, a secret or a key */
 	struct ctl_append_choices appending;
 	struct ctl_read_choices reading;

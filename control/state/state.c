@@ -47,6 +47,8 @@ static const struct type types[] = {
 	{"operation.end", ctl_state_operation_end, {"operation", "result"}, {"text"}, 1},
 	{"operation.cancel", ctl_state_operation_cancel, {"operation"}, {NULL}, 1},
 	{"balance", ctl_state_balance, {"on"}, {NULL}, 1},
+	/* Only an event. It has version 1, because older daemons may safely skip it. */
+	{"node.network", NULL, {NULL}, {NULL}, 1},
 	{"log.seed", ctl_state_log_seed, {"name", "group", "placement"}, {"hosts"}, 2},
 	{"node.add", ctl_state_node_add, {"host"}, {"control", "link", "above"}, 2},
 	{"node.move", ctl_state_node_move, {"node", "host"}, {"control", "link"}, 2},
@@ -278,6 +280,8 @@ static void apply(struct request *request, struct ctl_outcome *ret_outcome)
 				       ctl_state_quote(request->type).text);
 		request->state->skipped++;
 		pass(request, ret_outcome);
+	} else if (type->apply == NULL) {
+		pass(request, ret_outcome); /* so it evicts no outcome that an older daemon keeps */
 	} else if (earlier == NULL) {
 		carry_out(request, type);
 		ctl_state_outcome_show(request->outcome, false, ret_outcome);

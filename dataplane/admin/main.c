@@ -181,6 +181,14 @@ static int watch_founding(const struct daemon *daemon, int timeout_ms)
 	return again ? earlier(timeout_ms, FOUNDING_POLL_MS) : timeout_ms;
 }
 
+static void watch_network(const struct daemon *daemon)
+{
+	struct dp_problem news;
+
+	while (dp_process_watch_network(daemon->process, &news))
+		(void)fprintf(stderr, "quorated: %s\n", news.text);
+}
+
 static void learn_layouts(const struct daemon *daemon)
 {
 	struct dp_problem news;
@@ -205,6 +213,7 @@ static bool run(struct daemon *daemon)
 		commands = dp_command_descriptors(&daemon->commands, fds);
 		count = commands + dp_keeper_descriptors(&daemon->keeper, fds + commands);
 		announce(daemon);
+		watch_network(daemon);
 		timeout_ms = give_sign(daemon);
 		if (dp_process_tend(daemon->process))
 			timeout_ms = TEND_MS;

@@ -197,6 +197,7 @@ static enum qr_error open_device(struct dp_process *process, struct dp_host *hos
 	enum qr_error error;
 
 	QR_ASSERT(host->port_count == DP_DEVICE_PORT_NUMBER);
+	host->card_peer_port = config->peer_port;
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		if (config->nodes[i].node != host->node)
 			peers[ether.peer_count++] = config->nodes[i].ip;

@@ -286,11 +286,13 @@ static struct dp_peer_config plan_peer(const struct dp_plan *plan,
 		.generation = peer->generation,
 		.cores = plan->config->cores,
 		.datagram_max = plan->peer_datagram_bytes,
+		.has_card = has_cards(plan),
 	};
 
-	if (dp_plan_is_by_host(plan, peer)) {
-		if (plan->link != DP_LINK_HOST || plan->config->datagram_max_bytes == 0)
-			config.datagram_max = client_datagram_bytes(plan, peer->host_ip);
+	if (dp_plan_is_by_host(plan, peer) &&
+	    (plan->link != DP_LINK_HOST || plan->config->datagram_max_bytes == 0))
+		config.datagram_max = client_datagram_bytes(plan, peer->host_ip);
+	if (dp_plan_is_by_host(plan, peer) || config.has_card) {
 		config.ip = peer->host_ip;
 		config.udp = peer->host_port;
 	}

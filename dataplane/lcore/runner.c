@@ -417,6 +417,7 @@ static void tick(struct dp_runner *runner, qr_ns now_ns)
 			       (uint64_t)wall.tv_sec * 1000000000u + (uint64_t)wall.tv_nsec,
 			       dp_clock_now());
 	look_at_disk(runner, now_ns);
+	dp_runner_check_network(runner, now_ns);
 	for (uint32_t p = 0; runner->number == 0 && p < runner->host->port_count; p++)
 		dp_port_tick(runner->host->ports[p], now_ns);
 	show_groups(runner, ticks);

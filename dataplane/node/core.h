@@ -63,10 +63,10 @@ struct dp_peer_config {
 	qr_group generation;
 	uint8_t cores;
 	uint32_t datagram_max; /* bytes that a datagram to it can carry */
-	/* It comes by the clients' port, where core c is at udp + c; none: by a port of the nodes.
-	 */
+	/* Its host address, where core c is at udp + c; none: it sends nothing from there. */
 	struct qr_ip ip;
 	uint16_t udp;
+	bool has_card; /* only reports use the host address: cluster/contact.c */
 };
 
 #define DP_CHECKPOINTS_MAX 17874u		      /* 1.5 MiB, as in released snapshots */

@@ -198,6 +198,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_mail_flush(core);
 	dp_greetings_flush(core);
 	dp_gone_turn(core);
+	dp_paths_pump(core);
 	dp_receipts_flush(core); /* before the refusals, which clients interpret by the receipts */
 	dp_reply_flush(core);
 	send_groups(core);

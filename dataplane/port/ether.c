@@ -406,6 +406,14 @@ static void ask_neighbours(struct ether_port *self, qr_ns now_ns)
 	}
 }
 
+bool dp_ether_is_resolved(struct dp_port *device, struct qr_ip ip)
+{
+	const struct dp_neighbours *neighbours = &ether_of(device)->neighbours;
+	struct rte_ether_addr mac;
+
+	return dp_neighbours_find(neighbours, dp_neighbours_next_hop(neighbours, ip), &mac);
+}
+
 /** A gratuitous ARP request, or an unsolicited neighbour advertisement. */
 static bool put_announcement(const struct dp_frame_local *local, struct rte_mbuf *mbuf)
 {

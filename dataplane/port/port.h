@@ -118,6 +118,9 @@ QR_MUST_USE enum qr_error dp_ether_serve(struct dp_port *device,
 					 struct dp_port **ret_port, char *problem,
 					 size_t problem_bytes);
 
+/** True if ARP or neighbour discovery has found the next hop towards `ip`. Any lcore. */
+bool dp_ether_is_resolved(struct dp_port *device, struct qr_ip ip);
+
 struct dp_host_config {
 	struct dp_port_common common;
 	struct qr_ip ip;       /* to bind */

@@ -901,6 +901,11 @@ that fixes it. Then it lists the profiles that can run here. The directories and
 If a configured cluster answers within a second, its problems and warnings follow, except with *-o json*. *doctor* changes nothing. It exits with 3 if the
 profile cannot run.
 
+## doctor --network
+
+Has the running nodes probe each other, core by core, and shows loss, the largest frame and the round trip of each path. It names the cause and the fix of each
+fault, and needs no quorum. It exits with 3 if a path fails or a node cannot be tested.
+
 ## scrub [--node NODE] [--rate SIZE] [--no-wait]
 
 Makes the nodes of this machine verify every byte of their logs now, up to the last entry that was committed when the pass started. A node repairs damaged entries

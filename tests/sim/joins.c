@@ -61,6 +61,9 @@ void sim_joins_tell(struct sim_world *world, struct sim_node *node)
 				(struct dp_peer_config){.node = peer,
 							.generation = world->nodes[peer].generation,
 							.cores = 1,
+							.ip = qr_ip_of_v4(peer),
+							.udp = world->plan->has_cards ? peer : 0,
+							.has_card = world->plan->has_cards,
 							.datagram_max = world->plan->datagram_max};
 		}
 	}

@@ -405,6 +405,12 @@ static void clocks_and_disks_are_warned_of(void **state)
 	health->clock_offset_known = false;
 	health->deletion_paused = true;
 	expect_warning("DELETION PAUSED: node 3 deletes no records by age");
+	health->deletion_paused = false;
+	health->has_upkeep_fields = true;
+	cluster.members[2].cores[0].network = WIRE_NETWORK_DEGRADED;
+	expect_warning("BOND DEGRADED: node 3");
+	cluster.members[2].cores[0].network = WIRE_NETWORK_REMOVED;
+	expect_problem("node 3 has lost its card");
 }
 
 static void a_leader_that_few_follow_is_none(void **state)

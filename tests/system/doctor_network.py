@@ -1,0 +1,212 @@
+#!/usr/bin/env python3
+"""`quorate doctor --network` names each real fault, on the veth pairs of lab.py."""
+
+import collections
+import concurrent.futures
+import configparser
+import contextlib
+import json
+import socket
+import struct
+import subprocess
+import threading
+import time
+
+import lab
+import tap
+import upgrade
+import wire
+from cluster import wait_for
+from tap import check, diag, equal
+from traffic import Stream, verify
+
+FROM_3, TO_3 = {(3, 1), (3, 2)}, {(1, 3), (2, 3)}
+ALL = FROM_3 | TO_3 | {(1, 2), (2, 1)}
+PATH, PATH_REPLY = 48, 49
+ETH_P_ALL = 3
+
+
+@contextlib.contextmanager
+def dropping(*matches):
+    """The test's bridges drop the frames that match."""
+    rules = "".join(f"{match} drop\n" for match in matches)
+    subprocess.run(["nft", "-f", "-"], check=True, text=True, timeout=60,
+                   input="table bridge faults {\nchain forward {\ntype filter hook forward priority 0\n" + rules + "}\n}\n")
+    try:
+        yield
+    finally:
+        subprocess.run(["nft", "delete", "table", "bridge", "faults"], check=True, timeout=60)
+
+
+def doctor(nodes):
+    done = nodes.quorate("doctor", "--network", "--timeout", "10", "-o", "json", check=False)
+    report = json.loads(done.stdout)
+    equal(done.returncode, 0 if report["passed"] else 3, "the exit status")
+    return report
+
+
+def causes(report, verdict="fail"):
+    found = {}
+    for finding in report["findings"]:
+        if finding["verdict"] == verdict:
+            found.setdefault(finding["cause"], set()).update((place["node"], place["to"]) for place in finding["where"])
+    return found
+
+
+def expect(nodes, wanted, words=""):
+    report = doctor(nodes)
+    equal(causes(report), wanted, "the failures")
+    check(words in json.dumps(report["findings"]), f"no '{words}' in {report['findings']}")
+    return report
+
+
+@contextlib.contextmanager
+def cards(formed=True, cores=2):
+    """Secured nodes with several cores."""
+    settings = lab.settings_of("af_packet")
+    settings["dataplane"].update(cores=str(cores), lcores="1")
+    with lab.lab(settings, security="required") as (nodes, places):
+        if formed:
+            nodes.start()
+            nodes.wait_healthy()
+        yield nodes, places
+
+
+def under_load():
+    """two tests at once find no fault in a loaded cluster, and cause no election"""
+    with cards() as (nodes, _), Stream(nodes, "load") as stream, concurrent.futures.ThreadPoolExecutor() as pool:
+        before = nodes.leadership()
+        for report in pool.map(lambda _: expect(nodes, {}), range(2)):
+            equal([(path["sent"], path["mtu_passed"]) for path in report["paths"]], [(132, 1500)] * 12, "probes and sizes")
+        table = nodes.quorate("doctor", "--network").stdout.decode()
+        diag(table)
+        check("All paths pass" in table, table)
+        stream.finish()
+        equal(nodes.leadership(), before, "the leader and its term")
+        verify(nodes, [stream])
+
+
+def switch_faults():
+    """a small MTU, loss, a one-way link, a dead queue, a closed link, a pulled cable and a stopped node"""
+    with cards() as (nodes, places):
+        with dropping("oifname qd3 ip length > 1437"):
+            expect(nodes, {"mtu": TO_3}, "datagram_max = 1409")
+            diag(nodes.quorate("doctor", "--network", check=False).stdout.decode())
+        with dropping("iifname qd3 ip protocol udp numgen random mod 4 == 0"):
+            expect(nodes, {"loss": FROM_3})
+        with dropping("iifname qd1 oifname qd3 ip protocol udp"):
+            expect(nodes, {"one-way": {(1, 3)}})
+        with dropping("iifname qd2 oifname qd3 udp dport 7001"):
+            expect(nodes, {"queue": {(2, 3)}}, "port 7001")
+        nodes.link("down", 1, 2)
+        expect(nodes, {"closed": {(1, 2), (2, 1)}})
+        nodes.link("up", 1, 2)
+        places[3].plug("down")
+        wait_for(lambda: nodes.status()["nodes"][2]["network"] == "no-link", 30, "the lost link")
+        expect(nodes, {"no-link": {(3, None)}})
+        nodes.stop(3)
+        equal(len(expect(nodes, {"untested": {(3, None)}})["paths"]), 4, "paths between the others")
+
+
+def never_formed():
+    """a firewall, or a switch that passes nothing, has kept the cluster from forming"""
+    for match, wanted in (("udp dport 7000-7001", {"firewall": ALL}), ('iifname "qd*"', {"neighbour": ALL}),
+                          ("iifname qd3", {"one-way": FROM_3, "neighbour": TO_3})):
+        with cards(formed=False) as (nodes, _), dropping(match):
+            nodes.start()
+            wait_for(lambda: nodes.status()["nodes"][2]["network"] != "up", 30, "a verdict")
+            expect(nodes, wanted)
+
+
+def wrong_settings():
+    """one machine's file has another peer_port, vlan, address, prefix or gateway"""
+    for section, pairs, cause, paths in (("dataplane", {"peer_port": "7010"}, "peer_port", FROM_3 | TO_3),
+                                         ("node 3", {"vlan": "7"}, "vlan", FROM_3 | TO_3),
+                                         ("node 3", {"address": f"{lab.DATA}.33/24"}, "address", TO_3),
+                                         ("node 3", {"address": "10.96.0.3/24"}, "gateway", FROM_3),
+                                         ("node 3", {"address": "10.96.0.3/24", "gateway": "10.96.0.9"}, "gateway", FROM_3)):
+        with cards(formed=False) as (nodes, _), dropping(*["iifname qd3", "oifname qd3"] * (cause == "gateway")):
+            parser = configparser.ConfigParser()
+            parser.read(nodes.config)
+            parser[section].update(pairs)
+            nodes.configs[3] = nodes.config + ".3"
+            with open(nodes.configs[3], "w", encoding="utf-8") as file:
+                parser.write(file)
+            nodes.start()
+            found = causes(doctor(nodes))
+            equal(found.get(cause), paths, f"{cause} in {found}")
+
+
+@contextlib.contextmanager
+def delaying(source, target, delay_s):
+    """Datagrams between two nodes bypass the bridge, and arrive late."""
+    stops, frames = threading.Event(), collections.deque()
+
+    def relay(raw):
+        while not stops.is_set():
+            with contextlib.suppress(TimeoutError):
+                frame = raw.recv(2048)
+                if frame[30:34] == socket.inet_aton(f"{lab.DATA}.{target}"):
+                    frames.append((time.monotonic() + delay_s, frame))
+            while frames and frames[0][0] < time.monotonic():
+                raw.sendto(frames.popleft()[1], (f"qd{target}", 0))
+
+    with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as raw, dropping(f"iifname qd{source} oifname qd{target} ip protocol udp"):
+        raw.bind((f"qd{source}", ETH_P_ALL))
+        raw.settimeout(0.01)
+        thread = threading.Thread(target=relay, args=(raw,))
+        thread.start()
+        try:
+            yield
+        finally:
+            stops.set()
+            thread.join()
+
+
+def warnings():
+    """AF_PACKET does not steer, and a slow path is too slow for the election timeout"""
+    with cards(cores=4) as (nodes, _), delaying(1, 2, 0.25):
+        found = causes(doctor(nodes), "warn")
+        check("steering" in found and found.get("round-trip", set()) >= {(1, 2), (2, 1)}, f"the warnings: {found}")
+
+
+def other_links():
+    """memif, the hosts' kernels and in-process rings pass"""
+    for options in ({}, {"settings": {"dataplane": {"link": "host"}}}, {"one_process": True}):
+        with tap.running_cluster(**options) as nodes:
+            nodes.wait_healthy()
+            equal(len(expect(nodes, {})["paths"]), 6, "paths")
+
+
+def no_amplification():
+    """a node sends fewer bytes than it was sent, and none to a node that it does not know"""
+    with tap.running_cluster() as nodes:
+        nodes.wait_healthy()
+
+        def ask(node, series, peer, size):
+            host, port = nodes.host(node).split(":")
+            client = wire.Client((host, int(port)), nodes.status()["cluster"])
+            client.send_messages(wire.message(PATH, struct.pack("<QQBHH", 1, series, peer, 0, size).ljust(1024, b"\0")))
+            body = client.receive(PATH_REPLY)
+            client.close()
+            return struct.unpack_from("<8xH2xH26xH", body)  # sent, received, datagram_max
+
+        equal([ask(1, 5, 2, 3000)[0] for _ in range(9)], [0, 0, 0, 1, 1, 1, 1, 1, 1], "probes sent after each request")
+        wait_for(lambda: ask(2, 5, 1, 0)[1] == 1, 30, "the probe")
+        equal([ask(1, 6, peer, 128)[2] for peer in (1, 9)], [0, 0], "the size towards no peer")
+
+
+def old_node():
+    """a node of 0.3.0 is named as too old, and the others are tested"""
+    with tap.small_cluster() as nodes:
+        nodes.start(1, 2)
+        nodes.build = upgrade.released_build(upgrade.COMMIT_0_3_0)
+        nodes.start(3)
+        nodes.build = tap.BUILD
+        nodes.wait_healthy()
+        equal(len(expect(nodes, {"too-old": {(3, None)}})["paths"]), 2, "paths")
+
+
+if __name__ == "__main__":
+    lab.enter_network()
+    tap.run([under_load, never_formed, wrong_settings, warnings, other_links, no_amplification, old_node, switch_faults], lab.bridges)
