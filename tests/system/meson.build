@@ -38,6 +38,7 @@ cluster_tests = {
   'backup': {'timeout': 300},
   'backup_transactions': {'timeout': 600, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe, libquorate.get_shared_lib()]},
   'bare_metal': {'timeout': 420, 'tools': ['vm', 'busybox'], 'heavy': true, 'needs': [quorate_bench_exe]},
+  'bonds': {'timeout': 900, 'tools': ['vm', 'busybox'], 'heavy': true},
   'bench_harness': {'timeout': 120},
   'bench_packets': {'timeout': 180, 'all_drivers': true, 'heavy': true, 'needs': [packets_round_exe]},
   'bench_peers': {'timeout': 120},
@@ -200,7 +201,7 @@ cluster_tests = {
 
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
-  'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clock_steps', 'clocks', 'compaction',
+  'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'bonds', 'cards', 'chaos', 'clock_steps', 'clocks', 'compaction',
   'compaction_faults', 'compaction_limits', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
   'device_recovery', 'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'identity', 'ipv6', 'issuers', 'joining',
   'journal', 'kafka_applications', 'kafka_brokers', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_homes', 'kafka_java', 'kafka_names', 'kafka_oracle', 'kafka_own_logs',
