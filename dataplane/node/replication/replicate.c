@@ -335,8 +335,8 @@ bool dp_replicate_pump(struct dp_core *core, struct dp_group *group)
 	if (!sends_its_log(group))
 		return false;
 	for (uint32_t n = 0; n < core->peer_count; n++) {
-		/* Rotate the first peer, so that the peers share the few buffers fairly. */
-		uint32_t p = (uint32_t)((core->turn + n) % core->peer_count);
+		/* Peers share few buffers. A fixed rotation could fall into step with the load. */
+		uint32_t p = (core->random % core->peer_count + n) % core->peer_count;
 		struct dp_peer *peer = &core->peers[p];
 		struct dp_peer_link *link = &group->links[p];
 		enum qr_error error = QR_OK;
