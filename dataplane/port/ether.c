@@ -28,6 +28,7 @@
 #define ASK_BURST 16u
 #define ANNOUNCEMENTS 3u
 #define STALL_NS 2000000000u
+#define STALL_STEP_NS (STALL_NS / 4) /* a pause of the machine counts no more than this */
 
 static struct ether_port *ether_of(struct dp_port *port)
 {
@@ -77,9 +78,9 @@ static void note_stall(struct ether_port *self, struct ether_core *own)
 {
 	qr_ns now_ns = __atomic_load_n(&self->now_ns, __ATOMIC_RELAXED);
 
-	if (own->stalled_at == 0)
-		own->stalled_at = now_ns;
-	if (now_ns - own->stalled_at >= STALL_NS)
+	own->stalled_ns += RTE_MIN(now_ns - own->refused_at, (qr_ns)STALL_STEP_NS);
+	own->refused_at = now_ns;
+	if (own->stalled_ns > STALL_NS)
 		dp_port_suspect(&self->port);
 }
 
@@ -102,7 +103,7 @@ static void send_burst(struct ether_port *self, struct dp_port *port, uint8_t co
 	if (is_shared)
 		rte_spinlock_unlock(&self->cores[queue].tx_lock);
 	if (sent != 0) {
-		self->cores[core].stalled_at = 0;
+		self->cores[core].stalled_ns = 0;
 	} else if (ready != 0) {
 		note_stall(self, &self->cores[core]);
 	}
@@ -376,9 +377,8 @@ static void take_strays(struct ether_port *self)
 {
 	struct rte_mbuf *mbufs[DP_BURST];
 	unsigned n = rte_ring_dequeue_burst(self->strays, (void **)mbufs, DP_BURST, NULL);
-	unsigned i;
 
-	for (i = 0; i < n; i++) {
+	for (unsigned i = 0; i < n; i++) {
 		struct dp_frame frame;
 		enum dp_frame_kind kind = dp_frame_parse(&self->local, mbufs[i], &frame);
 
@@ -540,11 +540,6 @@ const struct dp_port_ops dp_ether_ops = {
 
 /* ---- clients ---- */
 
-static struct ether_clients *clients_of(struct dp_port *port)
-{
-	return container_of(port, struct ether_clients, port);
-}
-
 static unsigned clients_rx(struct dp_port *port, uint8_t queue, struct dp_rx *rx, unsigned max)
 {
 	(void)port;
@@ -561,7 +556,7 @@ static enum dp_port_state clients_state(const struct dp_port *port)
 
 static void clients_close(struct dp_port *port)
 {
-	struct ether_clients *self = clients_of(port);
+	struct ether_clients *self = container_of(port, struct ether_clients, port);
 
 	self->device->local.udp_clients = 0;
 	self->device->clients = NULL;

@@ -22,7 +22,7 @@ struct ether_core {
 	bool is_gone;		/* it has met the closed gate since it last took that hint */
 	uint32_t packet_id;	/* of the last packet that may travel in parts */
 	rte_spinlock_t tx_lock; /* of the TX queue of this number; taken only when cores share it */
-	qr_ns stalled_at;	/* since when its TX queue has taken nothing, or 0 */
+	qr_ns stalled_ns, refused_at; /* how long its TX queue has taken nothing, and until when */
 } __rte_cache_aligned;
 
 struct ether_port {

@@ -374,7 +374,7 @@ void dp_ether_stop(struct ether_port *self)
 	for (size_t core = 0; core < DP_PORT_CORES_MAX; core++) {
 		dp_fragments_destroy(self->fragments[core]);
 		self->fragments[core] = NULL;
-		self->cores[core].stalled_at = 0;
+		self->cores[core].stalled_ns = 0;
 	}
 	if (self->has_rules)
 		(void)rte_flow_flush(self->port_id, &error);

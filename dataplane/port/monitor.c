@@ -166,7 +166,7 @@ static bool loses_patience(struct dp_monitor *self)
 		return false;
 	if (is_suspected && port->bond != NULL && dp_bond_fail_over(port->bond))
 		return false;
-	/* Only a new process helps here, and a short outage of the network must not end all nodes. */
+	/* Only a new process helps here, and a short network outage must not end all nodes. */
 	if (dp_ether_has(port, DP_HABIT_STARTS_ONCE)) {
 		if (!is_suspected || !has_link)
 			return false;

@@ -401,6 +401,8 @@ static void restarts_after_a_long_stall_or_loss_of_link(void **state)
 	pass(0, false);
 	card.is_stalled = true;
 	pass(100, false);
+	pass(100, false); /* the machine was paused */
+	pass(1, false);
 	pass(1, false);
 	assert_int_equal(restarts(), 0);
 	now += SECOND;
