@@ -21,12 +21,15 @@
 #include "dataplane/packet/mld.h"
 #include "dataplane/packet/ndp.h"
 
+#include <rte_cycles.h>
 #include <rte_malloc.h>
 
 #define ANSWERS_BURST 64u
 #define ANSWER_NS 1000000u /* one token: a thousand answers a second */
 #define ASK_BURST 16u
 #define ANNOUNCEMENTS 3u
+#define DRAIN_NS_PER_BYTE 400u /* drivers free 32 frames at once: 256 ns a byte at 1 Gbit/s */
+#define DRAIN_TRIES 16u	       /* at least, since the lcore may have been preempted */
 #define STALL_NS 2000000000u
 #define STALL_STEP_NS (STALL_NS / 4) /* a pause of the machine counts no more than this */
 
@@ -84,6 +87,25 @@ static void note_stall(struct ether_port *self, struct ether_core *own)
 		dp_port_suspect(&self->port);
 }
 
+/** A core can outrun the link, so offer the rest of a burst again while the queue drains. */
+static uint16_t send_rest(const struct ether_port *self, uint16_t queue, struct rte_mbuf **mbufs,
+			  uint16_t sent, uint16_t count)
+{
+	uint64_t wait_cycles =
+		rte_get_tsc_hz() * DRAIN_NS_PER_BYTE * self->port.common.datagram_max / NS_PER_S;
+	uint64_t since = rte_rdtsc();
+
+	for (unsigned tries = 0;
+	     sent < count && (tries < DRAIN_TRIES || rte_rdtsc() - since < wait_cycles);) {
+		uint16_t taken = rte_eth_tx_burst(self->port_id, queue, mbufs + sent, count - sent);
+
+		sent += taken;
+		tries = taken != 0 ? 0 : tries + 1;
+		since = taken != 0 ? rte_rdtsc() : since;
+	}
+	return sent;
+}
+
 /** One burst to the device; what it does not take is dropped. @param port  that it counts for. */
 static void send_burst(struct ether_port *self, struct dp_port *port, uint8_t core,
 		       struct rte_mbuf **mbufs, unsigned count)
@@ -100,6 +122,9 @@ static void send_burst(struct ether_port *self, struct dp_port *port, uint8_t co
 	if (self->is_checksum_offloaded)
 		ready = rte_eth_tx_prepare(self->port_id, queue, mbufs, ready);
 	sent = rte_eth_tx_burst(self->port_id, queue, mbufs, ready);
+	if (sent < ready && self->memif == NULL && !self->cores[core].is_dropping)
+		sent = send_rest(self, queue, mbufs, sent, ready);
+	self->cores[core].is_dropping = sent < ready; /* so a dead link costs one wait */
 	if (is_shared)
 		rte_spinlock_unlock(&self->cores[queue].tx_lock);
 	if (sent != 0) {

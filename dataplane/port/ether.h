@@ -20,6 +20,7 @@
 struct ether_core {
 	uint32_t gate_seen;	/* the last closed gate that this core knows of */
 	bool is_gone;		/* it has met the closed gate since it last took that hint */
+	bool is_dropping;	/* its TX queue did not take all of the last burst */
 	uint32_t packet_id;	/* of the last packet that may travel in parts */
 	rte_spinlock_t tx_lock; /* of the TX queue of this number; taken only when cores share it */
 	qr_ns stalled_ns, refused_at; /* how long its TX queue has taken nothing, and until when */

@@ -94,6 +94,9 @@ static void count_sent(const struct rte_mbuf *mbuf)
 static uint16_t transmit(void *queue, struct rte_mbuf **mbufs, uint16_t count)
 {
 	QR_ASSERT(is_started && (struct frame *)queue - waiting < device.tx_queues);
+	card.bursts++;
+	if (card.pace != 0)
+		count = card.bursts % card.pace == 0;
 	if (card.is_stalled)
 		return 0;
 	for (uint16_t i = 0; i < count; i++)

@@ -38,9 +38,10 @@ struct card {
 	/* Faults, which a test sets. */
 	_Atomic bool fails_reset, has_no_link, is_stalled, is_hung, is_recovering;
 	_Atomic unsigned failing_starts;
+	unsigned pace; /* it takes one frame in this many bursts; 0: all at once */
 	/* What the port did. */
 	_Atomic unsigned stops, resets, removals, looks;
-	unsigned datagrams, announcements, requests;
+	unsigned bursts, datagrams, announcements, requests;
 };
 
 extern struct card card;

@@ -423,6 +423,30 @@ static void restarts_after_a_long_stall_or_loss_of_link(void **state)
 	close_port();
 }
 
+static void waits_for_a_slow_link_but_only_once_for_a_dead_one(void **state)
+{
+	struct rte_mbuf *mbufs[DP_BURST];
+	struct dp_address to[DP_BURST];
+
+	(void)state;
+	open_port(ICE, false);
+	card.is_stalled = true;
+	send_from(0);
+	card.bursts = 0;
+	send_from(0);
+	assert_int_equal(card.bursts, 1);
+	card.is_stalled = false;
+	send_from(0);
+	card.pace = 10;
+	for (unsigned i = 0; i < DP_BURST; i++) {
+		mbufs[i] = test_mbuf(pool, JUMBO, 1);
+		to[i] = (struct dp_address){.ip = peer.ip, .udp = UDP_BASE, .hop = {2}};
+	}
+	dp_port_tx(port, 0, mbufs, to, DP_BURST);
+	assert_int_equal(card.datagrams, 1 + DP_BURST);
+	close_port();
+}
+
 static void closes_during_a_recovery(void **state)
 {
 	(void)state;
@@ -447,6 +471,7 @@ int main(void)
 		cmocka_unit_test(restarts_after_a_long_stall_or_loss_of_link),
 		cmocka_unit_test(outlasts_an_outage_of_the_network),
 		cmocka_unit_test(closes_during_a_recovery),
+		cmocka_unit_test(waits_for_a_slow_link_but_only_once_for_a_dead_one),
 	};
 	int result;
 
