@@ -120,6 +120,20 @@ void ctl_api_release_numbers(const struct ctl_http_call *call)
 	(void)release(call, UNUSED_MIN);
 }
 
+/* The state remembers refusals too, so a join with the same code would be refused for ever. */
+static bool is_exhausted(const struct ctl_http_call *call, const char *type, const json_t *args)
+{
+	struct ctl_http_answer answer = {0};
+	struct ctl_http_call trial = *call;
+	bool is_refused;
+
+	trial.answer = &answer;
+	is_refused = !ctl_api_would_accept(&trial, type, args) &&
+		     strcmp(ctl_http_problem_code(&answer), "nodes-exhausted") == 0;
+	ctl_http_answer_fini(&answer);
+	return is_refused;
+}
+
 bool ctl_api_number_node(const struct ctl_http_call *call, const char *type, json_t *args,
 			 struct ctl_ledger_result *ret_result)
 {
@@ -133,10 +147,9 @@ bool ctl_api_number_node(const struct ctl_http_call *call, const char *type, jso
 		ctl_json_set(args, "reuse", ctl_json_nodes(survey.vacant));
 		ctl_json_set(args, "group", ctl_json_whole(survey.generation));
 	}
-	if (ctl_api_command(call, type, args, ret_result))
-		return true;
-	if (strcmp(ctl_http_problem_code(call->answer), "nodes-exhausted") != 0)
-		return false;
+	if (survey.listed == 0 || !is_exhausted(call, type, args))
+		return ctl_api_command(call, type, args, ret_result);
+	json_decref(args);
 	if (survey.awaited != 0) {
 		ctl_http_problem(call->answer, 409, "nodes-exhausted",
 				 "start, upgrade or remove that node",
