@@ -99,10 +99,12 @@ def reuse_needs_every_node(site):
   site.nodes.quorate("log", "create", "orders", "--nodes", "2,3,63")
   site.nodes.quorate("append", "orders", input=b"first\n")
   site.kill(63)
-  said = site.nodes.quorate(*site.command(4), check=False).stderr
+  words = site.command(4)
+  said = site.nodes.quorate(*words, check=False).stderr
   check(b"needs an answer from node 63" in said, said)
   site.remove(63)
-  equal(site.add(4), 4, "the first reused number")
+  equal(site.join(words), 4, "the first reused number, with the code that was refused")
+  site.start(4, 4)
   wait_for(lambda: site.nodes.replicas("_control").get(4, {}).get("role") == "non-voter", PATIENCE_S, "an inherited replica without a vote")
   site.nodes.wait_healthy()
   check("has served before" not in site.nodes.output(4), site.nodes.output(4))
@@ -178,6 +180,26 @@ def the_founders_leave(site):
   site.nodes.quorate("cluster", "rebalance")
   site.nodes.wait_healthy()
   equal([site.nodes.quorate("read", log).stdout for log in ("orders", "later")], [b"first\n", b"later\n"], "the records")
+  equal({gateway["node"] for gateway in site.nodes.status()["gateways"]} & {2, 3}, set(), "the gateways of removed nodes")
+
+
+def a_lost_disk_reuses_no_offset(site):
+  """A node that has joined notices an empty directory, so a log that it alone had stays closed; its other logs are filled"""
+  site.nodes.quorate("log", "create", "lone", "--nodes", "5")
+  site.nodes.quorate("append", "lone", input=b"lost\n")
+  site.daemons.stop(5)
+  site.nodes.kill(5)
+  folder = Path(site.file(5)).parent
+  old = folder.rename(folder.with_name("old"))
+  folder.mkdir()
+  for name in ("quorate.ini", "cluster.key"):
+    shutil.copy(old / name, folder)
+  site.start(5, 5)
+  wait_for(lambda: site.nodes.replicas("lone").get(5, {}).get("condition") == "CORRUPT", PATIENCE_S, "a closed replica")
+  site.nodes.quorate("log", "delete", "lone", "--force", "--yes")
+  site.nodes.quorate("log", "create", "lone", "--nodes", "5")
+  site.nodes.quorate("append", "lone", input=b"new\n")
+  site.nodes.wait_healthy()
 
 
 def the_control_log_learns_from_the_nodes(site):
@@ -190,4 +212,4 @@ def the_control_log_learns_from_the_nodes(site):
 if __name__ == "__main__":
   lab.enter_network()
   tap.run([reuse_needs_every_node, a_dead_machine_is_replaced, a_join_continues, the_earlier_holder_stays_out, the_founders_leave,
-           the_control_log_learns_from_the_nodes], make_site)
+           a_lost_disk_reuses_no_offset, the_control_log_learns_from_the_nodes], make_site)
