@@ -171,8 +171,7 @@ struct dp_follower {
 	bool asks; /* the ACK names the next entry as missing */
 	qr_ns ack_at_ns;
 	uint64_t echo_ns;
-	qr_index
-		durable_index; /* when the ACK became due; it leaves with the reply to the next write */
+	qr_index durable_index; /* when the ACK became due: the next write ends its wait */
 	qr_block acked_credit;
 	uint32_t largest_entry_blocks; /* the largest that any leader has sent */
 };

@@ -1,6 +1,6 @@
 /*
  * Clients on the kernel's UDP, as cheaply as the kernel allows: one socket, a system call for each
- * burst, and segmentation offload. Client n sends from the nth address after 127.1.0.0 (IP_PKTINFO).
+ * burst, and segmentation offload. Client n sends from 127.1.0.0 + n (IP_PKTINFO).
  */
 #include "consensus/base/address.h"
 #include "tests/bench/packets/packets.h"

@@ -1,6 +1,6 @@
 /*
  * Many producers in a closed loop, each with its own address, sealed channel and session. They send
- * the datagrams that libquorate sends, but skip its bookkeeping, because one core has to run them all.
+ * the datagrams that libquorate sends, but skip its bookkeeping, because they share one core.
  */
 #include "consensus/base/crc.h"
 #include "consensus/seal/handshake.h"

@@ -1,5 +1,5 @@
 /*
- * Replaces the disk ring at link time: every operation succeeds in the next turn, and stores nothing.
+ * Replaces the disk ring at link time: operations succeed in the next turn, and store nothing.
  * Direct I/O copies no bytes either, so only the cost of submitting and completing is missing.
  */
 #include "tests/bench/packets/packets.h"
