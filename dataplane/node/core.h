@@ -63,6 +63,7 @@ struct dp_peer_config {
 	qr_group generation;
 	uint8_t cores;
 	uint32_t datagram_max; /* bytes that a datagram to it can carry */
+	uint32_t released_max; /* what it can receive if it runs 0.3.0 or older; 0: as much */
 	/* Its host address, where core c is at udp + c; none: it sends nothing from there. */
 	struct qr_ip ip;
 	uint16_t udp;
