@@ -11,8 +11,8 @@ static const struct {
 	uint32_t habits;
 } drivers[] = {
 	{"mlx5_pci", DP_HABIT_STARTS_ONCE},
-	{"net_af_packet",
-	 DP_HABIT_SOCKET | DP_HABIT_STARTS_ONCE | DP_HABIT_SPREADS | DP_HABIT_IGNORES_MTU},
+	{"net_af_packet", DP_HABIT_SOCKET | DP_HABIT_STARTS_ONCE | DP_HABIT_SPREADS |
+				  DP_HABIT_IGNORES_MTU | DP_HABIT_TX_JAMS},
 	{"net_af_xdp", DP_HABIT_SOCKET | DP_HABIT_STARTS_ONCE | DP_HABIT_SPREADS |
 			       DP_HABIT_IGNORES_MTU | DP_HABIT_UMEM},
 	{"net_bnxt", DP_HABIT_NO_RULES},

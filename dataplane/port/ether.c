@@ -20,6 +20,7 @@
 #include "dataplane/packet/echo.h"
 #include "dataplane/packet/mld.h"
 #include "dataplane/packet/ndp.h"
+#include "dataplane/port/raw.h"
 
 #include <rte_cycles.h>
 #include <rte_malloc.h>
@@ -87,6 +88,13 @@ static void note_stall(struct ether_port *self, struct ether_core *own)
 		dp_port_suspect(&self->port);
 }
 
+static uint16_t transmit(const struct ether_port *self, uint16_t queue, struct rte_mbuf **mbufs,
+			 uint16_t count)
+{
+	return self->raw_fd >= 0 ? dp_raw_send(self->raw_fd, mbufs, count)
+				 : rte_eth_tx_burst(self->port_id, queue, mbufs, count);
+}
+
 /** A core can outrun the link, so offer the rest of a burst again while the queue drains. */
 static uint16_t send_rest(const struct ether_port *self, uint16_t queue, struct rte_mbuf **mbufs,
 			  uint16_t sent, uint16_t count)
@@ -97,7 +105,7 @@ static uint16_t send_rest(const struct ether_port *self, uint16_t queue, struct 
 
 	for (unsigned tries = 0;
 	     sent < count && (tries < DRAIN_TRIES || rte_rdtsc() - since < wait_cycles);) {
-		uint16_t taken = rte_eth_tx_burst(self->port_id, queue, mbufs + sent, count - sent);
+		uint16_t taken = transmit(self, queue, mbufs + sent, count - sent);
 
 		sent += taken;
 		tries = taken != 0 ? 0 : tries + 1;
@@ -121,10 +129,15 @@ static void send_burst(struct ether_port *self, struct dp_port *port, uint8_t co
 		rte_spinlock_lock(&self->cores[queue].tx_lock);
 	if (self->is_checksum_offloaded)
 		ready = rte_eth_tx_prepare(self->port_id, queue, mbufs, ready);
-	sent = rte_eth_tx_burst(self->port_id, queue, mbufs, ready);
+	sent = transmit(self, queue, mbufs, ready);
 	if (sent < ready && self->memif == NULL && !self->cores[core].is_dropping)
 		sent = send_rest(self, queue, mbufs, sent, ready);
 	self->cores[core].is_dropping = sent < ready; /* so a dead link costs one wait */
+	/* An interface may refuse single frames. Those move to the end, and are dropped below. */
+	for (unsigned i = sent + 1u; self->raw_fd >= 0 && i < ready; i++) {
+		if (transmit(self, queue, &mbufs[i], 1) != 0)
+			mbufs[i] = mbufs[sent++];
+	}
 	if (is_shared)
 		rte_spinlock_unlock(&self->cores[queue].tx_lock);
 	if (sent != 0) {

@@ -42,6 +42,7 @@ struct ether_port {
 	struct rte_ring *strays;
 	/* One a queue, or none. */
 	struct dp_fragments *fragments[DP_PORT_CORES_MAX];
+	int raw_fd;   /* sends in place of the device, or -1 */
 	int group_fd; /* keeps the device in our multicast group, or -1 */
 	qr_ns now_ns; /* at the last tick; the owner of queue 0 writes it, all read it */
 	/* Of the owner of queue 0. */

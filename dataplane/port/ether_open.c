@@ -66,7 +66,7 @@ enum qr_error dp_ether_open(const struct dp_ether_config *config, struct dp_port
 	self->vdev = config->vdev;
 	self->memif = config->vdev != NULL ? dp_vdev_memif(config->vdev) : NULL;
 	self->port_id = RTE_MAX_ETHPORTS;
-	self->group_fd = -1;
+	self->raw_fd = self->group_fd = -1;
 	/* The card may have been replaced since the last process. */
 	self->must_announce = self->vdev != NULL && self->memif == NULL;
 	error = dp_port_init(&self->port, &dp_ether_ops, &config->common, &words);

@@ -12,6 +12,7 @@
 #include "dataplane/port/ether.h"
 
 #include "dataplane/port/group.h"
+#include "dataplane/port/raw.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -337,6 +338,11 @@ static enum qr_error start(struct ether_port *self, const struct dp_port_problem
 	result = rte_eth_dev_start(self->port_id);
 	if (result != 0)
 		return failed(self, problem, "starting", result);
+	if (dp_ether_has(self, DP_HABIT_TX_JAMS)) {
+		self->raw_fd = dp_raw_open(self->info.if_index);
+		if (self->raw_fd < 0)
+			return failed(self, problem, "opening a packet socket", -errno);
+	}
 	/* Some devices, virtio among them, take frames only of the VLANs that they were told. */
 	if (self->local.vlan != 0 &&
 	    (self->info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_VLAN_FILTER) != 0)
@@ -381,7 +387,9 @@ void dp_ether_stop(struct ether_port *self)
 	self->has_rules = false;
 	if (self->group_fd >= 0)
 		(void)close(self->group_fd);
-	self->group_fd = -1;
+	if (self->raw_fd >= 0)
+		(void)close(self->raw_fd);
+	self->raw_fd = self->group_fd = -1;
 	if (self->port_id == RTE_MAX_ETHPORTS)
 		return;
 	if (self->memif != NULL)

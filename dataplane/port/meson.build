@@ -16,6 +16,7 @@ qr_port_sources = files(
   'plugin.c',
   'pool.c',
   'port.c',
+  'raw.c',
   'ring.c',
   'vdev.c',
 )

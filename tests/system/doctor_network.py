@@ -108,6 +108,24 @@ def switch_faults():
         equal(len(expect(nodes, {"untested": {(3, None)}})["paths"]), 4, "paths between the others")
 
 
+def refused_frames():
+    """frames that the interface refuses do not hold up the others"""
+    with cards() as (nodes, _):
+        lab.ip("link", "set", "qd3", "mtu", "1400")
+        for _ in range(2):
+            expect(nodes, {"mtu": FROM_3 | TO_3})
+
+
+def af_xdp():
+    """AF_XDP loses nothing while the buffers of the whole pool pass between two threads"""
+    settings = lab.settings_of("af_xdp")
+    settings["dataplane"].update(cores="2")
+    with lab.lab(settings) as (nodes, _):
+        lab.start(nodes, "af_xdp")
+        for _ in range(12):
+            expect(nodes, {})
+
+
 def never_formed():
     """a firewall, or a switch that passes nothing, has kept the cluster from forming"""
     for match, wanted in (("udp dport 7000-7001", {"firewall": ALL}), ('iifname "qd*"', {"neighbour": ALL}),
@@ -209,4 +227,4 @@ def old_node():
 
 if __name__ == "__main__":
     lab.enter_network()
-    tap.run([under_load, never_formed, wrong_settings, warnings, other_links, no_amplification, old_node, switch_faults], lab.bridges)
+    tap.run([under_load, refused_frames, af_xdp, never_formed, wrong_settings, warnings, other_links, no_amplification, old_node, switch_faults], lab.bridges)
