@@ -322,11 +322,12 @@ static enum qr_error check_device(const struct dp_config *config, const struct d
 			node->node);
 	}
 	/* DPDK's drivers for kernel interfaces do not see a pulled cable. */
-	if (config->link != DP_LINK_PCI && dp_config_devices(node->device).count > 1) {
+	if (config->link != DP_LINK_PCI &&
+	    (node->bond != DP_BOND_DEFAULT || dp_config_devices(node->device).count > 1)) {
 		return dp_config_complain(
 			problem,
-			"[node %u] two devices need PCI addresses and profile = bare-metal: "
-			"otherwise let the kernel bond them, and write device = bond0",
+			"[node %u] bonded cards need PCI addresses and profile = bare-metal: "
+			"otherwise let the kernel bond them, and write only device = bond0",
 			node->node);
 	}
 	if (node->bond != DP_BOND_DEFAULT && dp_config_devices(node->device).count < 2) {

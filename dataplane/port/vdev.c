@@ -58,6 +58,12 @@ static enum qr_error check_interface(const char *interface, const struct dp_port
 		return dp_port_fail(problem, QR_CONFIG,
 				    "no interface is named: set `device =` of the node");
 	}
+	if (rte_pci_addr_parse(interface, &(struct rte_pci_addr){0}) == 0) {
+		return dp_port_fail(problem, QR_NOT_FOUND,
+				    "%s is a PCI address: name an interface in `device =`, or set "
+				    "profile = bare-metal",
+				    interface);
+	}
 	if (if_nametoindex(interface) == 0) {
 		return dp_port_fail(
 			problem, QR_NOT_FOUND,

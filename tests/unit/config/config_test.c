@@ -112,7 +112,7 @@ static void two_devices_form_a_bond(void **state)
 	assert_non_null(strstr(problem.text, "one of active-backup, lacp"));
 	assert_int_equal(dp_config_set(&config, "node.1.bond", "LACP", &problem), QR_OK);
 	assert_int_equal(dp_config_finish(&config, &problem), QR_CONFIG);
-	assert_non_null(strstr(problem.text, "bond needs two devices"));
+	assert_non_null(strstr(problem.text, "write only device = bond0"));
 	assert_int_equal(dp_config_set(&config, "node.1.device", "eth1,eth2", &problem), QR_OK);
 	assert_int_equal(dp_config_finish(&config, &problem), QR_CONFIG);
 	assert_non_null(strstr(problem.text, "let the kernel bond them"));
@@ -120,11 +120,15 @@ static void two_devices_form_a_bond(void **state)
 		finish("[cluster]\nprofile = bare-metal\n[node 1]\ndata = /d\nbond = lacp\n"
 		       "device = 3b:00.0 , 3b:00.1\naddress = 10.0.0.1/24\n[log a]\n"),
 		QR_OK);
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
 		assert_int_equal(dp_config_set(&config, "node.1.device", bad[i], &problem),
 				 QR_CONFIG);
+	}
 	assert_true(dp_config_print(&config, text, sizeof(text)) < sizeof(text));
 	assert_non_null(strstr(text, "device = 3b:00.0,3b:00.1\nbond = lacp\n"));
+	assert_int_equal(dp_config_set(&config, "node.1.device", "3b:00.0", &problem), QR_OK);
+	assert_int_equal(dp_config_finish(&config, &problem), QR_CONFIG);
+	assert_non_null(strstr(problem.text, "bond needs two devices"));
 }
 
 static void rings_are_for_a_process_that_hosts_all_nodes(void **state)
