@@ -116,10 +116,11 @@ bool ctl_api_has_node(const struct ctl_http_call *call, qr_node node);
 /**
  * Whether a node can be at an address. Nodes of one machine do not reach others, nor others them;
  * each has its address for itself, and a new one needs room. False: in the answer.
+ * @param link    the address of its card, or none.
  * @param moving  0: it is a new one.
  */
 bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_address *host,
-		       qr_node moving);
+		       struct qr_ip link, qr_node moving);
 /** ctl_api_command for a record that gives a new node its number. */
 bool ctl_api_enter_node(const struct ctl_http_call *call, const char *type, json_t *args,
 			struct ctl_ledger_result *ret_result);

@@ -138,7 +138,7 @@ static bool can_start(const struct ctl_http_call *call, const struct application
 				 needs_card ? "" : "no ");
 		return false;
 	}
-	return ctl_api_can_be_at(call, &application->host, 0) &&
+	return ctl_api_can_be_at(call, &application->host, application->link, 0) &&
 	       is_vacant(call, &application->host);
 }
 

@@ -80,12 +80,13 @@ struct dp_config *ctl_api_config_now(const struct ctl_http_call *call)
 /* ---- asking ---- */
 
 bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_address *host,
-		       qr_node moving)
+		       struct qr_ip link, qr_node moving)
 {
 	const struct ctl_address_text text = ctl_units_address(host->ip, host->port);
 	const struct dp_node_config *strange = NULL;
 	const struct dp_node_config *same = NULL;
 	struct dp_config *config;
+	qr_node link_holder = 0;
 	bool fits;
 
 	/* A daemon that has just started may not know that a node has moved. */
@@ -94,11 +95,15 @@ bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_addres
 	fits = moving != 0 || config->node_count < DP_CONFIG_NODES_MAX;
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		const struct dp_node_config *node = &config->nodes[i];
+		bool is_at_host =
+			node->host_port == host->port && qr_ip_is_same(node->host_ip, host->ip);
 
 		if (qr_ip_is_loopback(node->host_ip) != qr_ip_is_loopback(host->ip))
 			strange = node;
-		if (node->node == moving || node->host_port != host->port ||
-		    !qr_ip_is_same(node->host_ip, host->ip))
+		if (node->node != moving && !is_at_host && !qr_ip_is_none(link) &&
+		    qr_ip_is_same(node->ip, link))
+			link_holder = node->node;
+		if (node->node == moving || !is_at_host)
 			continue;
 		if (moving == 0 && node->has_joined) {
 			fits = true; /* it asks again */
@@ -119,6 +124,10 @@ bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_addres
 		ctl_http_problem(call->answer, 409, "address-taken",
 				 "give each node an address of its own", "node %u is at %s",
 				 same->node, text.text);
+	} else if (link_holder != 0) {
+		ctl_http_problem(call->answer, 409, "address-taken",
+				 "give each card an address of its own",
+				 "the card of node %u has that address", link_holder);
 	} else if (!fits) {
 		ctl_http_problem(
 			call->answer, 409, "too-many-nodes",
@@ -126,7 +135,7 @@ bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_addres
 			"a cluster has at most %d nodes", DP_CONFIG_NODES_MAX);
 	}
 	free(config);
-	return strange == NULL && same == NULL && fits;
+	return strange == NULL && same == NULL && link_holder == 0 && fits;
 }
 
 /* What the body says, as arguments of a record; NULL: it is wrong; in the answer. */
@@ -135,7 +144,7 @@ static json_t *read_addresses(const struct ctl_http_call *call, qr_node moving)
 	struct ctl_state_node node = {0};
 
 	if (!ctl_api_body(call, &ctl_api_addresses, &node) ||
-	    !ctl_api_can_be_at(call, &node.host, moving))
+	    !ctl_api_can_be_at(call, &node.host, node.link, moving))
 		return NULL;
 	return json_copy(call->request->body);
 }

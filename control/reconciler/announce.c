@@ -203,6 +203,37 @@ static bool move(const struct ctl_daemon *daemon, const struct search *search)
 	return true;
 }
 
+static void take_card(struct ctl_ask *ask, const struct ctl_answer *answer)
+{
+	*(struct qr_ip *)ask->context = answer->path.card.ip;
+	ask->done = true;
+}
+
+/* Announce a card's new address once the node runs with it. Returns false to be called again. */
+static bool move_card(const struct ctl_daemon *daemon, const struct dp_node_config *own)
+{
+	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
+	struct qr_ip in_use = {0};
+	struct ctl_ask ask = {.ip = own->host_ip,
+			      .port = own->host_port,
+			      .node = own->node,
+			      .type = WIRE_PATH,
+			      .path = {.peer = own->node},
+			      .context = &in_use};
+	qr_node holder = 0;
+
+	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
+		if (qr_ip_is_same(ctl_state_node(state, i)->link, own->ip))
+			holder = ctl_state_node(state, i)->node;
+	}
+	ctl_ledger_unlock(daemon->ledger);
+	if (holder != 0 && holder != own->node)
+		ctl_complain("node %u has this card's address: give another address", holder);
+	return holder != 0 ||
+	       (ctl_query(daemon->config->cluster, &ask, 1, GLANCE, take_card) == QR_OK &&
+		qr_ip_is_same(in_use, own->ip) && submit(daemon->ledger, own->node, own));
+}
+
 static bool announce(const struct ctl_daemon *daemon)
 {
 	struct search search = {.own = dp_config_node(daemon->config, daemon->node)};
@@ -213,6 +244,9 @@ static bool announce(const struct ctl_daemon *daemon)
 		(known != NULL && (known->is_gone || known->generation > search.own->generation));
 	/* The node still answers at its loopback address, but is no copy of itself. */
 	bool is_exposed = known != NULL && qr_ip_is_same(known->host.ip, search.own->loopback);
+	bool has_new_card = known != NULL && daemon->config->profile != DP_PROFILE_DEV &&
+			    qr_ip_is_same(known->host.ip, search.own->host_ip) &&
+			    !qr_ip_is_same(known->link, search.own->ip);
 
 	if (known != NULL)
 		note(&search, known->host.ip, known->host.port);
@@ -227,7 +261,9 @@ static bool announce(const struct ctl_daemon *daemon)
 		ask_peers(daemon, &search);
 	if (!search.answered)
 		return false;
-	return search.elsewhere.port == 0 ? advertise(daemon, search.own) : move(daemon, &search);
+	if (search.elsewhere.port != 0)
+		return move(daemon, &search);
+	return advertise(daemon, search.own) && (!has_new_card || move_card(daemon, search.own));
 }
 
 bool ctl_announce_own_address(const struct ctl_daemon *daemon)

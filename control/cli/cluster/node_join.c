@@ -15,6 +15,7 @@
 #include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
+#include "control/cli/config/config_problems.h"
 #include "control/cli/config/inherit.h"
 #include "control/cli/config/own.h"
 #include "control/cli/terminal/secrets.h"
@@ -30,6 +31,7 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>
+#include <net/if.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -54,8 +56,8 @@ static const char doc[] =
 	"Without a code, the node hosts nothing at first. Run 'quorate node add HOST:PORT' on a "
 	"machine of the cluster beforehand. For a secured cluster, also copy its key file to "
 	"DIRECTORY/cluster.key; the daemon must then speak https.\n\n"
-	"If the command is interrupted, repeat it. If you repeat it later with another --host, the "
-	"node moves there.\n\n"
+	"If the command is interrupted, repeat it. If you repeat it later with another --host or "
+	"--address, the node moves there.\n\n"
 	"Examples:\n"
 	"  quorate node join 10.0.0.1:7180 --code CODE --rack b\n"
 	"  quorate node join 10.0.0.1:7180 --data /srv/q --device eth1 --address 10.9.0.4/24";
@@ -207,12 +209,15 @@ static enum ctl_exit identify(struct joining *joining)
 /* ---- the file ---- */
 
 /* A start at the same place writes nothing, so it works on a full disk. */
-static enum ctl_exit update_file(struct joining *joining, const char *text)
+static enum ctl_exit update_file(struct joining *joining, const char *text, bool is_first)
 {
 	char *section = ctl_heap_print("node %u", joining->node);
 	char *data = joining->is_packaged ? ctl_heap_print("/var/lib/quorate/%u", joining->node)
 					  : realpath(joining->arguments->data, NULL);
 	char *edited = ctl_heap_print("%s", text);
+	/* A first join has used its code, and keeps even a faulty file for the next to correct. */
+	bool checks = !is_first &&
+		      (joining->arguments->device != NULL || joining->arguments->address != NULL);
 	bool written;
 
 	joining->arguments->host = joining->host;
@@ -221,7 +226,9 @@ static enum ctl_exit update_file(struct joining *joining, const char *text)
 	ctl_inherit(&edited, text, joining->node);
 	ctl_own_apply(&edited, joining->node, joining->arguments); /* The options prevail. */
 	joining->has_kafka = ctl_inherit_has_kafka(edited, joining->node);
-	written = strcmp(edited, text) == 0 || ctl_own_write(joining->file, edited);
+	written = strcmp(edited, text) == 0 ||
+		  ((!checks || ctl_own_is_valid(edited, joining->file)) &&
+		   ctl_own_write(joining->file, edited));
 	free(edited);
 	free(data);
 	free(section);
@@ -231,7 +238,7 @@ static enum ctl_exit update_file(struct joining *joining, const char *text)
 static enum ctl_exit create_file(struct joining *joining, const char *config)
 {
 	char *text = ctl_heap_print(FIRST_WORDS "%u.\n%s", joining->node, config);
-	enum ctl_exit result = update_file(joining, text);
+	enum ctl_exit result = update_file(joining, text, true);
 
 	free(text);
 	return result;
@@ -442,6 +449,16 @@ static bool has_usable_host(const struct joining *joining)
 	return false;
 }
 
+static bool has_usable_device(const char *device)
+{
+	if (device == NULL || ctl_config_is_bus_address(device) || if_nametoindex(device) != 0)
+		return true;
+	ctl_complain("there is no interface %s: %s", device,
+		     strchr(device, ',') != NULL ? "let the kernel bond the two, and name the bond"
+						 : "'ip link' lists them");
+	return false;
+}
+
 static int is_join_file(const struct dirent *file)
 {
 	return fnmatch("@(" JOIN_SECRET "|" JOIN_KEY "|" JOIN_PORT ")?(.new-*)", file->d_name,
@@ -478,7 +495,9 @@ static enum ctl_exit join(struct joining *joining)
 	char *text = read_file(joining);
 	enum ctl_exit result = CTL_EXIT_OK;
 
-	if (joining->node == 0) {
+	if (!has_usable_device(arguments->device)) {
+		result = CTL_EXIT_FAILED;
+	} else if (joining->node == 0) {
 		result = arguments->code != NULL ? redeem(joining) : fetch(joining);
 	} else {
 		if (arguments->code != NULL) {
@@ -486,7 +505,7 @@ static enum ctl_exit join(struct joining *joining)
 				     "not used",
 				     joining->file);
 		}
-		result = update_file(joining, text);
+		result = update_file(joining, text, false);
 	}
 	free(text);
 	if (result != CTL_EXIT_OK)
