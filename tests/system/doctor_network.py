@@ -11,12 +11,14 @@ import struct
 import subprocess
 import threading
 import time
+from pathlib import Path
 
 import lab
 import tap
 import upgrade
 import wire
 from cluster import wait_for
+from controld import Daemons
 from tap import check, diag, equal
 from traffic import Stream, verify
 
@@ -103,7 +105,7 @@ def switch_faults():
         nodes.link("up", 1, 2)
         places[3].plug("down")
         wait_for(lambda: nodes.status()["nodes"][2]["network"] == "no-link", 30, "the lost link")
-        expect(nodes, {"no-link": {(3, None)}})
+        expect(nodes, {"no-link": {(3, None)}}, "ip link set")
         nodes.stop(3)
         equal(len(expect(nodes, {"untested": {(3, None)}})["paths"]), 4, "paths between the others")
 
@@ -129,11 +131,11 @@ def af_xdp():
 def never_formed():
     """a firewall, or a switch that passes nothing, has kept the cluster from forming"""
     for match, wanted in (("udp dport 7000-7001", {"firewall": ALL}), ('iifname "qd*"', {"neighbour": ALL}),
-                          ("iifname qd3", {"one-way": FROM_3, "neighbour": TO_3})):
+                          ("iifname qd3", {"neighbour": FROM_3 | TO_3})):
         with cards(formed=False) as (nodes, _), dropping(match):
             nodes.start()
             wait_for(lambda: nodes.status()["nodes"][2]["network"] != "up", 30, "a verdict")
-            expect(nodes, wanted)
+            expect(nodes, wanted, "cached neighbours" if "firewall" in wanted else "check that device")
 
 
 def wrong_settings():
@@ -153,6 +155,45 @@ def wrong_settings():
             nodes.start()
             found = causes(doctor(nodes))
             equal(found.get(cause), paths, f"{cause} in {found}")
+
+
+def joining_card():
+    """a join with a wrong card changes nothing, and a repeated join moves the card's address"""
+    settings = lab.settings_of("af_packet")
+    settings = {"cluster": settings["cluster"], "node 1": settings["node 1"], "control": {"nodes": "1"}}
+    settings["node 1"]["control"] = f"{lab.CLIENTS}.254:7481"  # The daemons run outside the nodes' namespaces.
+    with lab.lab(settings, nodes=1, security="required") as (nodes, _), contextlib.closing(lab.Place(2)) as place, Daemons(nodes) as daemons:
+        host = f"{lab.CLIENTS}.2:{lab.PORT}"
+        nodes.prefixes[2], nodes.configs[2] = place.enter, f"{nodes.data(2)}/quorate.ini"
+        nodes.start(1)
+        daemons.start(1)
+        invitation = nodes.quorate("node", "invite").stdout.decode().split()[1:]
+
+        def join(device, address, words="is node 2"):
+            done = subprocess.run([*place.enter, nodes.binary("quorate"), *invitation, "--no-rebalance", "--host", host, "--data", nodes.data(2),
+                                   "--device", device, "--address", f"{address}/24", "--set", f"node.control={lab.CLIENTS}.254:7482"],
+                                  capture_output=True, text=True, timeout=120, check=False)
+            check(words in done.stdout + done.stderr and (done.returncode == 0) == (words == "is node 2"), str(done))
+
+        join("eth0", f"{lab.DATA}.1", "the card of node 1 has")
+        join("eth9", f"{lab.DATA}.2", "no interface eth9")
+        join("eth0", f"{lab.DATA}.2")
+        before = Path(nodes.configs[2]).read_bytes()
+        join("eth0", f"{lab.DATA}.1", "the same address")
+        join("eth9", f"{lab.DATA}.2", "no interface eth9")
+        join("eth0,eth1", f"{lab.DATA}.2", "let the kernel bond")
+        equal(Path(nodes.configs[2]).read_bytes(), before, "the file")
+        for command in (("add", f"{lab.CLIENTS}.3:{lab.PORT}"), ("move", "1", settings["node 1"]["host"])):
+            check(b"the card of node 2" in nodes.quorate("node", *command, "--link", f"{lab.DATA}.2", check=False).stderr, str(command))
+        for command in (("add", host), ("move", "2", host)):
+            nodes.quorate("node", *command, "--link", f"{lab.DATA}.2")
+        join("eth0", f"{lab.DATA}.22")
+        nodes.start(2)
+        wait_for(lambda: f"quorate node move 2 {host} --link {lab.DATA}.22" in json.dumps(doctor(nodes)), 60, "the advice")
+        daemons.start(2)
+        wait_for(lambda: doctor(nodes)["passed"], 60, "the new address")
+        equal(len(expect(nodes, {})["paths"]), 2, "paths")
+        nodes.stop(2)
 
 
 @contextlib.contextmanager
@@ -227,4 +268,5 @@ def old_node():
 
 if __name__ == "__main__":
     lab.enter_network()
-    tap.run([under_load, refused_frames, af_xdp, never_formed, wrong_settings, warnings, other_links, no_amplification, old_node, switch_faults], lab.bridges)
+    tap.run([under_load, refused_frames, af_xdp, never_formed, wrong_settings, joining_card, warnings,
+             other_links, no_amplification, old_node, switch_faults], lab.bridges)

@@ -80,8 +80,10 @@ static bool blame_settings(const struct subject *pair, const struct ctl_path *pa
 	if (!qr_ip_is_same(path->sender.peer_ip, other->ip)) {
 		add(pair, "fail", "address",
 		    "datagrams go to %s, but the card has %s\v"
-		    "give [node %u] the same address on all machines",
-		    IP(path->sender.peer_ip), IP(other->ip), pair->to);
+		    "correct address in each [node %u], or run 'quorate node move %u %s --link %s'",
+		    IP(path->sender.peer_ip), IP(other->ip), pair->to, pair->to,
+		    ctl_units_address(path->back->from->ip, path->back->from->port).text,
+		    IP(other->ip));
 	} else if (own->peer_port != other->peer_port) {
 		add(pair, "fail", "peer_port",
 		    "datagrams go to port %u, but the receiver listens at %u\v"
@@ -115,8 +117,8 @@ static void explain_silence(const struct subject *pair, const struct ctl_path *p
 	bool has_card = card->peer_port != 0;
 	bool is_resolved = !has_card || qr_nodes_has(card->resolved, pair->to);
 	unsigned port = has_card ? card->peer_port : path->back->from->port;
-	/* A node learns the address of whoever asks for its own, even if its answer is lost. */
-	bool is_answer_lost = has_card && is_resolved && is_on_link(path) &&
+	/* The sender may know the peer from its cache, or from a request whose answer was lost. */
+	bool is_answer_lost = has_card && path->back->arrived == 0 && is_on_link(path) &&
 			      is_on_link(path->back) &&
 			      !qr_nodes_has(path->back->sender.card.resolved, pair->node);
 
@@ -130,12 +132,13 @@ static void explain_silence(const struct subject *pair, const struct ctl_path *p
 		    "see 'quorate link list', and open it with 'quorate link up'");
 	} else if (has_card && blame_settings(pair, path)) {
 		return;
-	} else if (!is_resolved) {
+	} else if (!is_resolved || is_answer_lost) {
 		add(pair, "fail", "neighbour",
 		    "ARP or neighbour discovery gets no answer\v"
-		    "check the cables, and that both switch ports carry the nodes' VLAN; in a "
-		    "cloud, assign each address to its card");
-	} else if (path->back->arrived != 0 || is_answer_lost) {
+		    "check that device names the card on the nodes' network, the cables, and that "
+		    "both switch ports carry the nodes' VLAN; in a cloud, assign each address to "
+		    "its card");
+	} else if (path->back->arrived != 0) {
 		add(pair, "fail", "one-way",
 		    "frames pass only in the other direction\v"
 		    "allow UDP ports %u-%u both ways in each firewall or security group; then "
@@ -144,9 +147,12 @@ static void explain_silence(const struct subject *pair, const struct ctl_path *p
 	} else {
 		add(pair, "fail", "firewall",
 		    "no datagram arrives in either direction\v"
-		    "allow UDP ports %u-%u between the nodes in each firewall or security group; "
-		    "then check the switch and the routes",
-		    port, port + cores - 1);
+		    "check that the switch ports and routers forward, and that each firewall or "
+		    "security group allows UDP ports %u-%u%s",
+		    port, port + cores - 1,
+		    has_card ? "; repeat the test in a minute, because cached neighbours hide a "
+			       "dead switch port or a wrong device"
+			     : "");
 	}
 }
 
@@ -178,7 +184,7 @@ static void judge_path(const struct subject *pair, const struct ctl_path *path)
 		add(pair, "fail", "queue",
 		    "nothing arrives on core %u, unlike on others\v"
 		    "allow UDP port %u in each firewall or security group; if it is open, a card's "
-		    "queue or its steering fails: update the firmware, or try link = af_packet",
+		    "queue or its steering fails: update its driver and firmware",
 		    path->core, port + path->core);
 		return;
 	}
@@ -233,7 +239,8 @@ static void judge_card(json_t *findings, const struct ctl_path *path)
 		    wire_network_names[card->state], "the node %s\v%s",
 		    wire_network_texts[card->state],
 		    card->state < WIRE_NETWORK_RESETTING
-			    ? "check the cables and the switch ports"
+			    ? "check the cables and the switch ports; if device names an "
+			      "interface, run 'ip link set DEVICE up'"
 			    : "if that lasts, read the node's log and the kernel's");
 	}
 	if (card->handed_over > path->handed_over_before) {
