@@ -64,9 +64,10 @@ static void end_slice(qr_ns now_ns)
 
 	if (records - run.slice.records < (uint64_t)run.load.clients * run.load.window)
 		return;
-	if (run.slice.end_ns != 0)
+	if (run.slice.end_ns != 0) {
 		run.costs_ns[run.slices++] = (double)(busy_ns - run.slice.busy_ns) /
 					     (double)(records - run.slice.records);
+	}
 	run.slice.end_ns = now_ns + run.length_ns / SLICES;
 	run.slice.busy_ns = busy_ns;
 	run.slice.records = records;
@@ -133,9 +134,10 @@ static void create_nodes(const char *path)
 	options.nodes = dp_config_founders(&config);
 	if (dp_process_create(&options, &run.process, &problem) != QR_OK)
 		errx(1, "%s", problem.text);
-	for (uint32_t l = 0; l < run.process->environment.lcore_count; l++)
+	for (uint32_t l = 0; l < run.process->environment.lcore_count; l++) {
 		run.process->environment.isolated[l] =
 			true; /* As with isolcpus, no lcore yields. */
+	}
 }
 
 static uint32_t number(const char *text)
