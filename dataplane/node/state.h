@@ -452,6 +452,7 @@ struct dp_core {
 	struct dp_tx *tx;
 	unsigned tx_max;
 	unsigned tx_used;
+	bool is_saturated; /* the last turn used all its buffers */
 };
 
 #endif

@@ -210,6 +210,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_digest_pump(core);
 	dp_clock_pump(core);
 	dp_layout_pump(core);
+	core->is_saturated = core->tx_used == max;
 	core->polled_ns = turn->now_ns;
 	return core->tx_used;
 }
