@@ -39,9 +39,10 @@ uint16_t dp_raw_send(int fd, struct rte_mbuf **mbufs, uint16_t count)
 		size_t used = 0;
 
 		QR_ASSERT(mbufs[i]->nb_segs <= DP_SEGMENTS_MAX);
-		for (const struct rte_mbuf *part = mbufs[i]; part != NULL; part = part->next)
+		for (const struct rte_mbuf *part = mbufs[i]; part != NULL; part = part->next) {
 			spans[i][used++] =
 				(struct iovec){rte_pktmbuf_mtod(part, void *), part->data_len};
+		}
 		frames[i].msg_hdr = (struct msghdr){.msg_iov = spans[i], .msg_iovlen = used};
 	}
 	sent = sendmmsg(fd, frames, count, 0);

@@ -456,7 +456,7 @@ static bool has_usable_device(const char *device)
 	ctl_complain("there is no interface %s: %s", device,
 		     strchr(device, ',') != NULL ? "let the kernel bond the two, and name the bond"
 						 : "'ip link' lists them");
-	return false;
+	return strchr(device, ',') == NULL; /* An interface may be created after the join. */
 }
 
 static int is_join_file(const struct dirent *file)
