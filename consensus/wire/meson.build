@@ -10,7 +10,6 @@ qr_wire_sources = files(
   'health.c',
   'layout.c',
   'members.c',
-  'network.c',
   'peer.c',
   'read.c',
   'receipt.c',

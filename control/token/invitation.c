@@ -119,14 +119,12 @@ static char *proof_of(const struct ctl_invitation *invitation, const json_t *req
 }
 
 void ctl_invitation_sign(const struct ctl_invitation *invitation, json_t *request,
-			 const struct seal_secret *seed, struct seal_secret *ret_private)
+			 struct seal_secret *ret_private)
 {
 	uint8_t public_key[CURVE25519_SIZE];
-	char *text = proof_of(invitation, request);
+	char *text;
 
-	*ret_private = seal_derive(seed, "join key",
-				   (struct qr_span){(const uint8_t *)text, strlen(text)});
-	free(text);
+	ctl_secret_fill(ret_private->bytes, sizeof(ret_private->bytes));
 	curve25519_mul_g(public_key, ret_private->bytes);
 	text = ctl_base64url(public_key, sizeof(public_key));
 	ctl_json_set(request, "invitation", ctl_json_whole(invitation->number));
