@@ -196,6 +196,8 @@ bool kafka_position_restore(struct kafka_group *group, const struct kafka_positi
 			return false;
 	}
 	review_within(position, first_review_delay(position));
+	position->is_early = position->state == KAFKA_SETTLED && position->idle_ns == 0 &&
+			     first_review_delay(position) == 0;
 	for (uint32_t t = 0; t < image->texts.count; t++) {
 		struct qr_span text = image->texts.at[t].value;
 		uint8_t *copy = NULL;
@@ -495,6 +497,10 @@ static enum kafka_review review_age(struct kafka_position *position, const struc
 	position->is_used = false;
 	position->review_ns = UINT64_MAX;
 	review_within(position, qr_earlier(was_used ? MINUTE_NS : IDLE_NS, retention_ns / 4));
+	if (position->is_early) { /* A late write must not pass for a native client's commit. */
+		position->is_early = position->is_exact = false;
+		review_within(position, kafka_review_interval(position->group->coordinator));
+	}
 	if (position->offset < 0 || cursor->member != 0 || clock->now_ns == 0)
 		return KAFKA_REVIEW_DONE;
 	if (position->group->member_count != 0 || was_used) {

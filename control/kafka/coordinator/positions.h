@@ -54,6 +54,7 @@ struct kafka_position {
 
 	/* Images do not hold the rest. */
 	bool is_exact;	 /* the coordinator has begun no write since it read the cursor */
+	bool is_early;	 /* the next review may be ahead of the previous coordinator's last write */
 	bool is_used;	 /* since the last review */
 	bool is_storing; /* requests depend on a change that may not be durable yet */
 	bool is_saving;	 /* the same, but requests go on if the home can store nothing */

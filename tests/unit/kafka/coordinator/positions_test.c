@@ -450,6 +450,21 @@ static void a_new_coordinator_waits_for_late_claims_and_first_commits(void **sta
 	assert_false(is_due());
 }
 
+static void a_late_commit_of_the_previous_coordinator_expires(void **state)
+{
+	(void)state;
+	change_coordinator();
+	assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
+	write_cursor(20, no_note);
+	assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
+	assert_non_null(row());
+	assert_int_equal(review_after(7), KAFKA_REVIEW_DELETE);
+
+	write_cursor(30, no_note); /* This late, only a native client can have written. */
+	assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
+	assert_null(row());
+}
+
 static void a_native_commit_ends_the_expiry(void **state)
 {
 	(void)state;
@@ -481,6 +496,7 @@ int main(void)
 		TEST(offsets_expire_a_week_after_the_last_member),
 		TEST(changes_of_the_coordinator_postpone_no_expiry),
 		TEST(a_new_coordinator_waits_for_late_claims_and_first_commits),
+		TEST(a_late_commit_of_the_previous_coordinator_expires),
 		TEST(a_native_commit_ends_the_expiry),
 	};
 
