@@ -25,8 +25,8 @@ subdir('scenario')
 subdir('sim')
 subdir('crash')
 subdir('fuzz')
-subdir('system')
 subdir('bench')
+subdir('system')
 
 test_env = environment({
   'CMOCKA_MESSAGE_OUTPUT': 'TAP',

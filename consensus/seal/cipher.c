@@ -7,7 +7,6 @@
 
 #include <nettle/hkdf.h>
 #include <nettle/hmac.h>
-#include <nettle/memops.h>
 
 _Static_assert(SEAL_SECRET_BYTES == SHA256_DIGEST_SIZE, "one block of HKDF is a secret");
 
@@ -55,13 +54,18 @@ void seal_encrypt(const struct seal_cipher *cipher, const struct seal_job *job,
 bool seal_decrypt(const struct seal_cipher *cipher, const struct seal_job *job,
 		  const uint8_t tag[SEAL_TAG_BYTES])
 {
-	uint8_t computed[SEAL_TAG_BYTES];
+	uint64_t given[SEAL_TAG_BYTES / sizeof(uint64_t)];
+	uint64_t computed[2];
+	uint64_t difference;
 
-	/* Were the library to refuse its arguments, this would stay. */
-	for (unsigned i = 0; i < SEAL_TAG_BYTES; i++)
-		computed[i] = (uint8_t)~tag[i];
-	seal_gcm(cipher, job, true, computed);
-	return memeql_sec(computed, tag, SEAL_TAG_BYTES) != 0;
+	memcpy(given, tag, sizeof(given));
+	/* Were the library to refuse its arguments, these would stay. */
+	computed[0] = ~given[0];
+	computed[1] = ~given[1];
+	seal_gcm(cipher, job, true, (uint8_t *)computed);
+	difference = (computed[0] ^ given[0]) | (computed[1] ^ given[1]);
+	__asm__("" : "+r"(difference)); /* Constant time: the compiler cannot branch on one half. */
+	return difference == 0;
 }
 
 void seal_wipe(void *secret, size_t size_bytes)

@@ -94,12 +94,14 @@ void seal_refusal_write(const struct seal_header *header, uint8_t ret_datagram[W
 
 /** What the cipher is told of a datagram besides its text. */
 struct outside {
+	struct seal_job job;
 	uint8_t nonce[SEAL_NONCE_BYTES];
 	uint8_t associated[VOUCHED_MAX];
 };
 
-/** @param open_bytes  so much of the datagram is not encrypted. */
-static struct seal_job job_of(struct outside *outside, struct qr_span datagram, size_t open_bytes)
+/** @param open_bytes  so much of the datagram is not encrypted; the rest goes to `out`. */
+static inline const struct seal_job *job_of(struct outside *outside, struct qr_span datagram,
+					    size_t open_bytes, uint8_t *out)
 {
 	const size_t behind_tag = TAG_AT + SEAL_TAG_BYTES;
 
@@ -109,11 +111,13 @@ static struct seal_job job_of(struct outside *outside, struct qr_span datagram, 
 	memset(outside->nonce + sizeof(uint64_t), 0, SEAL_NONCE_BYTES - sizeof(uint64_t));
 	memcpy(outside->associated, datagram.data, TAG_AT);
 	memcpy(outside->associated + TAG_AT, datagram.data + behind_tag, open_bytes - behind_tag);
-	return (struct seal_job){
+	outside->job = (struct seal_job){
 		.nonce = outside->nonce,
 		.associated = {outside->associated, open_bytes - SEAL_TAG_BYTES},
 		.text = {datagram.data + open_bytes, datagram.size_bytes - open_bytes},
+		.out = out,
 	};
+	return &outside->job;
 }
 
 /* ---- flows ---- */
@@ -159,16 +163,16 @@ void seal_close(struct seal_flow *flow, const struct seal_header *header, uint8_
 		size_t size_bytes)
 {
 	struct outside outside;
-	struct seal_job job;
+	const struct seal_job *job;
 
 	if (header->wire.counter >> SEAL_REKEY_BITS != flow->generation) {
 		flow->generation = header->wire.counter >> SEAL_REKEY_BITS;
 		cipher_of(&flow->secret, flow->generation, &flow->cipher);
 	}
 	write_header(header, datagram, size_bytes);
-	job = job_of(&outside, (struct qr_span){datagram, size_bytes}, WIRE_HEADER_BYTES);
-	job.out = datagram + WIRE_HEADER_BYTES;
-	seal_encrypt(&flow->cipher, &job, datagram + TAG_AT);
+	job = job_of(&outside, (struct qr_span){datagram, size_bytes}, WIRE_HEADER_BYTES,
+		     datagram + WIRE_HEADER_BYTES);
+	seal_encrypt(&flow->cipher, job, datagram + TAG_AT);
 }
 
 /** Under another key than the flow has now, which it takes only if the datagram is genuine. */
@@ -191,14 +195,13 @@ static bool open_anew(struct seal_flow *flow, uint64_t generation, const struct 
 bool seal_open(struct seal_flow *flow, struct qr_span datagram, uint8_t *ret_messages)
 {
 	struct outside outside;
-	struct seal_job job = job_of(&outside, datagram, WIRE_HEADER_BYTES);
+	const struct seal_job *job = job_of(&outside, datagram, WIRE_HEADER_BYTES, ret_messages);
 	struct qr_reader nonce = qr_reader_over(outside.nonce, sizeof(outside.nonce));
 	uint64_t generation = qr_read_u64(&nonce) >> SEAL_REKEY_BITS;
 
-	job.out = ret_messages;
 	if (generation != flow->generation)
-		return open_anew(flow, generation, &job, datagram.data + TAG_AT);
-	return seal_decrypt(&flow->cipher, &job, datagram.data + TAG_AT);
+		return open_anew(flow, generation, job, datagram.data + TAG_AT);
+	return seal_decrypt(&flow->cipher, job, datagram.data + TAG_AT);
 }
 
 /* ---- authenticated, but in the open ---- */
@@ -208,12 +211,12 @@ void seal_vouch(const struct seal_secret *secret, const struct seal_header *head
 {
 	struct seal_cipher cipher;
 	struct outside outside;
-	struct seal_job job;
+	const struct seal_job *job;
 
 	write_header(header, datagram, size_bytes);
-	job = job_of(&outside, (struct qr_span){datagram, size_bytes}, size_bytes);
+	job = job_of(&outside, (struct qr_span){datagram, size_bytes}, size_bytes, NULL);
 	seal_cipher_init(&cipher, secret);
-	seal_encrypt(&cipher, &job, datagram + TAG_AT);
+	seal_encrypt(&cipher, job, datagram + TAG_AT);
 	seal_wipe(&cipher, sizeof(cipher));
 }
 
@@ -221,11 +224,11 @@ bool seal_is_vouched(const struct seal_secret *secret, struct qr_span datagram)
 {
 	struct seal_cipher cipher;
 	struct outside outside;
-	struct seal_job job = job_of(&outside, datagram, datagram.size_bytes);
+	const struct seal_job *job = job_of(&outside, datagram, datagram.size_bytes, NULL);
 	bool is_genuine;
 
 	seal_cipher_init(&cipher, secret);
-	is_genuine = seal_decrypt(&cipher, &job, datagram.data + TAG_AT);
+	is_genuine = seal_decrypt(&cipher, job, datagram.data + TAG_AT);
 	seal_wipe(&cipher, sizeof(cipher));
 	return is_genuine;
 }

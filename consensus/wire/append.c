@@ -160,23 +160,25 @@ enum qr_error wire_get_session_reply(const struct wire_message *message,
 
 void wire_put_chunk(struct qr_writer *writer, qr_group group, const struct wire_chunk *chunk)
 {
-	uint8_t *header = wire_message_begin(writer, WIRE_CHUNK, group);
+	struct qr_writer out = *writer;
+	uint8_t *header = wire_message_begin(&out, WIRE_CHUNK, group);
 	bool is_attributed = chunk->kind == WIRE_CHUNK_ATTRIBUTED;
 
-	qr_write_u64(writer, chunk->session);
-	qr_write_u64(writer, chunk->sequence);
-	qr_write_u32(writer, chunk->count);
-	qr_write_u32(writer, chunk->crc);
-	qr_write_u64(writer, chunk->is_conditional ? chunk->expected_offset : chunk->time_ns);
-	qr_write_u32(writer, chunk->total_bytes | (is_attributed ? ATTRIBUTED_BIT : 0));
-	qr_write_u32(writer, chunk->offset);
-	qr_write_u8(writer, (uint8_t)(is_attributed ? WIRE_CHUNK_RECORDS : chunk->kind));
-	qr_write_u8(writer,
+	qr_write_u64(&out, chunk->session);
+	qr_write_u64(&out, chunk->sequence);
+	qr_write_u32(&out, chunk->count);
+	qr_write_u32(&out, chunk->crc);
+	qr_write_u64(&out, chunk->is_conditional ? chunk->expected_offset : chunk->time_ns);
+	qr_write_u32(&out, chunk->total_bytes | (is_attributed ? ATTRIBUTED_BIT : 0));
+	qr_write_u32(&out, chunk->offset);
+	qr_write_u8(&out, (uint8_t)(is_attributed ? WIRE_CHUNK_RECORDS : chunk->kind));
+	qr_write_u8(&out,
 		    (uint8_t)(chunk->is_numbered * NUMBERED | chunk->wants_receipt * WANTS_RECEIPT |
 			      chunk->is_query * QUERY | chunk->is_conditional * CONDITIONAL));
-	qr_write_u16(writer, chunk->serial);
-	qr_write_u32(writer, chunk->owner);
-	wire_message_end(writer, header, chunk->bulk.size_bytes);
+	qr_write_u16(&out, chunk->serial);
+	qr_write_u32(&out, chunk->owner);
+	wire_message_end(&out, header, chunk->bulk.size_bytes);
+	*writer = out;
 }
 
 static bool has_records(const struct wire_chunk *chunk)
@@ -289,27 +291,29 @@ static void unpack_status(struct wire_chunk_reply *reply)
 void wire_put_chunk_reply(struct qr_writer *writer, qr_group group,
 			  const struct wire_chunk_reply *reply)
 {
-	uint8_t *header = wire_message_begin(writer, WIRE_CHUNK_REPLY, group);
+	struct qr_writer out = *writer;
+	uint8_t *header = wire_message_begin(&out, WIRE_CHUNK_REPLY, group);
 
 	QR_ASSERT(reply->answer_count <= WIRE_ANSWERS_MAX);
 
-	qr_write_u64(writer, reply->session);
-	qr_write_u64(writer, reply->sequence);
-	qr_write_u64(writer, reply->status == QR_CONFLICT ? reply->refusal.end : reply->expected);
-	qr_write_u32(writer, pack_refusal(reply->status, &reply->refusal));
-	qr_write_u8(writer, (uint8_t)pack_status(reply->status));
-	qr_write_u8(writer, reply->status == QR_UNSUPPORTED ? reply->refusal.obstacle.node
-							    : reply->refusal.leader);
-	qr_write_u8(writer, (uint8_t)reply->answer_count);
-	qr_write_u8(writer, 0);
-	qr_write_u32(writer, reply->owner);
+	qr_write_u64(&out, reply->session);
+	qr_write_u64(&out, reply->sequence);
+	qr_write_u64(&out, reply->status == QR_CONFLICT ? reply->refusal.end : reply->expected);
+	qr_write_u32(&out, pack_refusal(reply->status, &reply->refusal));
+	qr_write_u8(&out, (uint8_t)pack_status(reply->status));
+	qr_write_u8(&out, reply->status == QR_UNSUPPORTED ? reply->refusal.obstacle.node
+							  : reply->refusal.leader);
+	qr_write_u8(&out, (uint8_t)reply->answer_count);
+	qr_write_u8(&out, 0);
+	qr_write_u32(&out, reply->owner);
 	for (uint32_t i = 0; i < reply->answer_count; i++) {
-		qr_write_u64(writer, reply->answers[i].sequence);
-		qr_write_u64(writer, reply->answers[i].offset);
-		qr_write_u32(writer, reply->answers[i].count);
-		qr_write_u32(writer, reply->answers[i].crc);
+		qr_write_u64(&out, reply->answers[i].sequence);
+		qr_write_u64(&out, reply->answers[i].offset);
+		qr_write_u32(&out, reply->answers[i].count);
+		qr_write_u32(&out, reply->answers[i].crc);
 	}
-	wire_message_end(writer, header, 0);
+	wire_message_end(&out, header, 0);
+	*writer = out;
 }
 
 enum qr_error wire_get_chunk_reply(const struct wire_message *message,

@@ -168,7 +168,8 @@ bool wire_may_be_refusal(struct qr_span datagram, struct wire_header *ret_answer
 /** Whether a message of this type fills the rest of its datagram. */
 static bool carries_bulk(enum wire_type type)
 {
-	return type == WIRE_FRAGMENT || type == WIRE_FETCHED || type == WIRE_CHUNK;
+	return type == WIRE_FRAGMENT || type == WIRE_FETCHED || type == WIRE_CHUNK ||
+	       type == WIRE_PROBE;
 }
 
 /** DIGEST, CLOCK and ADDRESSES have readers of their own: wire_next_digest, wire_get_clock,
@@ -178,7 +179,8 @@ static bool is_known(uint8_t type)
 	return (type >= WIRE_RAFT && type <= WIRE_FETCHED) ||
 	       (type >= WIRE_DESCRIBE && type <= WIRE_MEMBERS_REPLY) || type == WIRE_WAIT ||
 	       type == WIRE_NEWS || type == WIRE_PING || type == WIRE_RECEIPT ||
-	       (type >= WIRE_CURSOR && type <= WIRE_UNDECIDED_REPLY);
+	       (type >= WIRE_CURSOR && type <= WIRE_UNDECIDED_REPLY) || type == WIRE_PROBE ||
+	       type == WIRE_PATH || type == WIRE_PATH_REPLY;
 }
 
 enum qr_error wire_next(struct qr_reader *messages, struct wire_message *ret_message)

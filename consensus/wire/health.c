@@ -109,6 +109,7 @@ void wire_put_health(struct qr_writer *writer, const struct wire_health *health)
 		return;
 	qr_write_u64(writer, health->settled_ns);
 	qr_write_u64(writer, health->upgraded);
+	qr_write_u8(writer, health->network);
 	for (uint32_t i = 0; i < health->group_count; i++)
 		put_upkeep(writer, &health->groups[i]);
 }
@@ -137,6 +138,7 @@ void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health)
 		return;
 	ret_health->settled_ns = qr_read_u64(reader);
 	ret_health->upgraded = qr_read_u64(reader);
+	ret_health->network = wire_read_at_most(reader, WIRE_NETWORK_STATES - 1);
 	for (uint32_t i = 0; !reader->failed && i < ret_health->group_count; i++)
 		get_upkeep(reader, &ret_health->groups[i]);
 }

@@ -11,6 +11,7 @@
 
 #include "consensus/base/codec.h"
 #include "consensus/base/configuration.h"
+#include "consensus/wire/network.h"
 
 #define WIRE_HEALTH_FIRST 0x80000000u  /* added to the position of the first group wanted */
 #define WIRE_HEALTH_SPACE 0x40000000u  /* added too, for the fields of form 2 */
@@ -74,9 +75,10 @@ struct wire_health {
 	uint8_t key_count;	       /* of the cluster's keys that it has; 0: none */
 	uint32_t key;		       /* the id of the one in use */
 	uint32_t key_sum;	       /* seal_keyring_sum */
-	bool has_upkeep_fields; /* the reply has the next two, and the groups' fields of form 3 */
+	bool has_upkeep_fields; /* the reply has the next three, and the groups' fields of form 3 */
 	uint64_t settled_ns;	/* the agreed time without a leap of the last hour; 0: not known */
 	qr_nodes upgraded;	/* the nodes that this node knows to support log format 4 */
+	uint8_t network;	/* enum wire_network, of the core that answers */
 	uint32_t group_count;
 	struct wire_health_group groups[WIRE_HEALTH_GROUPS];
 };
@@ -84,7 +86,7 @@ struct wire_health {
 /* As for STATUS_REPLY: add groups while they fit, and let the asker page. */
 #define WIRE_HEALTH_REPLY_BYTES 72			 /* without the groups */
 #define WIRE_HEALTH_SPACE_BYTES 16			 /* more with has_space_fields */
-#define WIRE_HEALTH_UPKEEP_BYTES 16			 /* more with has_upkeep_fields, */
+#define WIRE_HEALTH_UPKEEP_BYTES 17			 /* more with has_upkeep_fields, */
 #define WIRE_HEALTH_GROUP_UPKEEP_BYTES (9 + WIRE_TABLES) /* and then for each group */
 #define WIRE_HEALTH_GROUP_BYTES 40			 /* without the peers */
 #define WIRE_HEALTH_PEER_BYTES 10

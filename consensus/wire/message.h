@@ -4,6 +4,9 @@
  * A message is a header (type u8, flags u8 = 0, body length u16, group u32) and a body. An encoder
  * fills in the length last. A decoder reads all fields, lets the reader remember the first thing
  * that is wrong, and asks once whether the body was whole: neither short nor with bytes left over.
+ *
+ * The encoders of frequent messages work on a copy of the writer, which stays in registers. The
+ * compiler must assume that each byte written may change the original.
  */
 #ifndef QR_WIRE_MESSAGE_H
 #define QR_WIRE_MESSAGE_H

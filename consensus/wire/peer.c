@@ -22,26 +22,28 @@ _Static_assert(2 * 8 + 2 * 4 + 8 == WIRE_FETCHED_BYTES, "the fixed fields of wha
  */
 void wire_put_raft(struct qr_writer *writer, qr_group group, const struct qr_message *message)
 {
-	uint8_t *header = wire_message_begin(writer, WIRE_RAFT, group);
+	struct qr_writer out = *writer;
+	uint8_t *header = wire_message_begin(&out, WIRE_RAFT, group);
 
-	qr_write_u8(writer, (uint8_t)message->kind);
-	qr_write_u8(writer, message->reject);
-	qr_write_u8(writer, message->transfer);
-	qr_write_u8(writer, message->full);
-	qr_write_u8(writer, message->amnesia);
-	qr_write_u8(writer, message->rests);
-	qr_write_u8(writer, message->supply);
-	qr_write_zeros(writer, 1);
-	qr_write_u64(writer, message->term);
-	qr_write_u64(writer, message->index);
-	qr_write_u64(writer, message->log_term);
-	qr_write_u64(writer, message->commit);
-	qr_write_u64(writer, message->next_term);
-	qr_write_u64(writer, message->last);
-	qr_write_u64(writer, message->hint_index);
-	qr_write_u64(writer, message->hint_term);
-	qr_write_u64(writer, message->round);
-	wire_message_end(writer, header, 0);
+	qr_write_u8(&out, (uint8_t)message->kind);
+	qr_write_u8(&out, message->reject);
+	qr_write_u8(&out, message->transfer);
+	qr_write_u8(&out, message->full);
+	qr_write_u8(&out, message->amnesia);
+	qr_write_u8(&out, message->rests);
+	qr_write_u8(&out, message->supply);
+	qr_write_zeros(&out, 1);
+	qr_write_u64(&out, message->term);
+	qr_write_u64(&out, message->index);
+	qr_write_u64(&out, message->log_term);
+	qr_write_u64(&out, message->commit);
+	qr_write_u64(&out, message->next_term);
+	qr_write_u64(&out, message->last);
+	qr_write_u64(&out, message->hint_index);
+	qr_write_u64(&out, message->hint_term);
+	qr_write_u64(&out, message->round);
+	wire_message_end(&out, header, 0);
+	*writer = out;
 }
 
 enum qr_error wire_get_raft(const struct wire_message *message, struct qr_message *ret_raft)
@@ -81,18 +83,20 @@ enum qr_error wire_get_raft(const struct wire_message *message, struct qr_messag
 void wire_put_fragment(struct qr_writer *writer, qr_group group,
 		       const struct wire_fragment *fragment)
 {
-	uint8_t *header = wire_message_begin(writer, WIRE_FRAGMENT, group);
+	struct qr_writer out = *writer;
+	uint8_t *header = wire_message_begin(&out, WIRE_FRAGMENT, group);
 
-	qr_write_u64(writer, fragment->term | (fragment->supply ? SUPPLY_BIT : 0));
-	qr_write_u64(writer, fragment->index);
-	qr_write_u64(writer, fragment->entry_term);
-	qr_write_u64(writer, fragment->prev_term);
-	qr_write_u64(writer, fragment->block);
-	qr_write_u64(writer, fragment->commit);
-	qr_write_u32(writer, fragment->entry_bytes);
-	qr_write_u32(writer, fragment->offset);
-	qr_write_u64(writer, fragment->sent_ns);
-	wire_message_end(writer, header, fragment->bulk.size_bytes);
+	qr_write_u64(&out, fragment->term | (fragment->supply ? SUPPLY_BIT : 0));
+	qr_write_u64(&out, fragment->index);
+	qr_write_u64(&out, fragment->entry_term);
+	qr_write_u64(&out, fragment->prev_term);
+	qr_write_u64(&out, fragment->block);
+	qr_write_u64(&out, fragment->commit);
+	qr_write_u32(&out, fragment->entry_bytes);
+	qr_write_u32(&out, fragment->offset);
+	qr_write_u64(&out, fragment->sent_ns);
+	wire_message_end(&out, header, fragment->bulk.size_bytes);
+	*writer = out;
 }
 
 enum qr_error wire_get_fragment(const struct wire_message *message,
@@ -127,22 +131,24 @@ enum qr_error wire_get_fragment(const struct wire_message *message,
 
 void wire_put_ack(struct qr_writer *writer, qr_group group, const struct wire_ack *ack)
 {
-	uint8_t *header = wire_message_begin(writer, WIRE_ACK, group);
+	struct qr_writer out = *writer;
+	uint8_t *header = wire_message_begin(&out, WIRE_ACK, group);
 
 	QR_ASSERT(ack->missing_count <= WIRE_MISSING_MAX);
 
-	qr_write_u64(writer, ack->term);
-	qr_write_u64(writer, ack->received);
-	qr_write_u64(writer, ack->credit);
-	qr_write_u64(writer, ack->echo_ns);
-	qr_write_u32(writer, ack->received_bytes);
-	qr_write_u32(writer, ack->missing_count);
+	qr_write_u64(&out, ack->term);
+	qr_write_u64(&out, ack->received);
+	qr_write_u64(&out, ack->credit);
+	qr_write_u64(&out, ack->echo_ns);
+	qr_write_u32(&out, ack->received_bytes);
+	qr_write_u32(&out, ack->missing_count);
 	for (uint32_t i = 0; i < ack->missing_count; i++) {
-		qr_write_u64(writer, ack->missing[i].index);
-		qr_write_u32(writer, ack->missing[i].from);
-		qr_write_u32(writer, ack->missing[i].until);
+		qr_write_u64(&out, ack->missing[i].index);
+		qr_write_u32(&out, ack->missing[i].from);
+		qr_write_u32(&out, ack->missing[i].until);
 	}
-	wire_message_end(writer, header, 0);
+	wire_message_end(&out, header, 0);
+	*writer = out;
 }
 
 enum qr_error wire_get_ack(const struct wire_message *message, struct wire_ack *ret_ack)

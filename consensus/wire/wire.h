@@ -64,6 +64,7 @@ enum wire_type {
 	WIRE_FETCHED = 5,
 	/* 6 is WIRE_DIGEST, 7 WIRE_CLOCK, 8 WIRE_WATCH: between peers as well, in datagrams of
 	 * their own */
+	WIRE_PROBE = 10,
 	/* client to node, and the answers */
 	WIRE_DESCRIBE = 16,
 	WIRE_DESCRIPTION = 17,
@@ -95,6 +96,8 @@ enum wire_type {
 	WIRE_UNDECIDED = 45,
 	WIRE_UNDECIDED_REPLY = 46,
 	/* 47 is WIRE_SEARCH, which completes a TAIL */
+	WIRE_PATH = 48,
+	WIRE_PATH_REPLY = 49,
 };
 
 /**
@@ -111,6 +114,12 @@ struct wire_message {
 
 /** The id that a cluster's name stands for: CRC64 of the name, never 0. */
 uint64_t wire_cluster_id(const char *name);
+
+/** The header's `cluster` between two nodes. It binds a datagram to the generations of both. */
+static inline uint64_t wire_link_id(uint64_t cluster, qr_group sender, qr_group receiver)
+{
+	return cluster ^ ((uint64_t)sender << 32 | receiver);
+}
 
 /** Start a datagram: leaves room for the header. `writer` then takes messages. */
 void wire_begin(struct qr_writer *writer);
@@ -310,6 +319,11 @@ QR_MUST_USE enum qr_error wire_get_clock(const struct qr_reader *messages,
  * two (dataplane/node/group/rest.c). It travels alone, like CLOCK.
  */
 #define WIRE_WATCH 8 /* the type: wire_get_watch reads it, wire_next does not know it */
+/*
+ * With this value in `led`, the WATCH is a report: `followed` holds the nodes that the sender
+ * hears. Releases up to 0.3.0 see sums that differ from theirs, and wake their groups.
+ */
+#define WIRE_WATCH_REPORT UINT64_MAX
 
 struct wire_watch {
 	uint64_t led;	   /* a sum over the groups that the sender leads, and the receiver rests */

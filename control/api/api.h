@@ -116,14 +116,20 @@ bool ctl_api_has_node(const struct ctl_http_call *call, qr_node node);
 /**
  * Whether a node can be at an address. Nodes of one machine do not reach others, nor others them;
  * each has its address for itself, and a new one needs room. False: in the answer.
+ * @param link    the address of its card, or none.
  * @param moving  0: it is a new one.
  */
 bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_address *host,
-		       qr_node moving);
+		       struct qr_ip link, qr_node moving);
 /** ctl_api_command for a record that gives a new node its number. */
 bool ctl_api_enter_node(const struct ctl_http_call *call, const char *type, json_t *args,
 			struct ctl_ledger_result *ret_result);
-/** The configuration file of a new node, without its own section; to free(). */
+/** The part of that which offers the state a number. Takes `args`. */
+bool ctl_api_number_node(const struct ctl_http_call *call, const char *type, json_t *args,
+			 struct ctl_ledger_result *ret_result);
+/** Release numbers in advance if few are unused, because a node may be down at the next join. */
+void ctl_api_release_numbers(const struct ctl_http_call *call);
+/** The configuration file of a new node, without its own settings; to free(). */
 char *ctl_api_config_for(const struct ctl_http_call *call, qr_node node);
 
 /* ---- logs.c, log_changes.c, log_delete.c ---- */

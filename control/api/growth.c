@@ -1,7 +1,7 @@
 /*
  * Growing a cluster: a machine joins with an invitation, and a rebalance spreads the replicas.
- * Owns nothing. If the answer to a join is lost for good, the node has its number and the code is
- * used up; a new code for the same address gets the same number.
+ * Owns nothing. A machine that has lost the answer repeats its request, and gets the first outcome.
+ * A new code for the same address gets the same number too.
  */
 #include "control/api/api.h"
 #include "control/api/handlers.h"
@@ -138,7 +138,7 @@ static bool can_start(const struct ctl_http_call *call, const struct application
 				 needs_card ? "" : "no ");
 		return false;
 	}
-	return ctl_api_can_be_at(call, &application->host, 0) &&
+	return ctl_api_can_be_at(call, &application->host, application->link, 0) &&
 	       is_vacant(call, &application->host);
 }
 
@@ -159,21 +159,37 @@ static void welcome(const struct ctl_http_call *call, const struct seal_keyring 
 	free(sealed);
 }
 
+/* A repeated request must not obtain a number that has passed to another machine since. */
+static bool is_holder(const struct ctl_http_call *call, qr_node node,
+		      const struct ctl_address *host)
+{
+	const struct ctl_state_node *known =
+		ctl_state_find_node(ctl_ledger_lock(call->daemon->ledger), node);
+	bool holds = known != NULL && known->host.port == host->port &&
+		     qr_ip_is_same(known->host.ip, host->ip);
+
+	ctl_ledger_unlock(call->daemon->ledger);
+	return holds;
+}
+
 static void admit(const struct ctl_http_call *call, const struct seal_keyring *ring,
-		  const struct ctl_invitation *invitation)
+		  const struct ctl_invitation *invitation, const struct ctl_address *host)
 {
 	json_t *args = json_copy(call->request->body);
 	struct ctl_ledger_result result;
+	qr_node node;
 
 	(void)json_object_del(args, "proof");
 	if (!ctl_api_enter_node(call, "node.admit", args, &result))
 		return;
+	node = (qr_node)ctl_json_number(result.values, "node");
 	/* A repeated Idempotency-Key gets the first outcome, which only its sender may use. */
 	if (strcmp(ctl_json_word(result.values, "public_key"),
-		   ctl_json_word(call->request->body, "public_key")) == 0) {
-		welcome(call, ring, invitation, (qr_node)ctl_json_number(result.values, "node"));
+		   ctl_json_word(call->request->body, "public_key")) == 0 &&
+	    is_holder(call, node, host)) {
+		welcome(call, ring, invitation, node);
 	} else {
-		ctl_http_problem(call->answer, 409, "id-taken", "use another one",
+		ctl_http_problem(call->answer, 409, "id-taken", "use another one, or a new code",
 				 "another request had this Idempotency-Key");
 	}
 	ctl_ledger_result_fini(&result);
@@ -191,7 +207,7 @@ void ctl_api_join(const struct ctl_http_call *call)
 		ring.count = 0; /* no code is valid */
 	if (is_invited(call, &ring, &invitation) && has_no_old_node(call) &&
 	    can_start(call, &application))
-		admit(call, &ring, &invitation);
+		admit(call, &ring, &invitation, &application.host);
 	seal_wipe(&invitation, sizeof(invitation));
 	seal_wipe(&ring, sizeof(ring));
 }

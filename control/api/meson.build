@@ -24,6 +24,7 @@ ctl_api_sources = files(
   'logs.c',
   'members.c',
   'node_changes.c',
+  'node_numbers.c',
   'nodes.c',
   'operations.c',
   'probes.c',

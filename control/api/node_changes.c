@@ -42,20 +42,26 @@ struct dp_config *ctl_api_config_now(const struct ctl_http_call *call)
 {
 	struct dp_config *config = ctl_heap_take(1, sizeof(*config));
 	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
+	qr_nodes present = 0;
 
 	*config = *call->daemon->config;
+	/* Nodes that left make room for those that came. */
 	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
 		const struct ctl_state_node *node = ctl_state_node(state, i);
+
+		if (dp_config_vacate(config, node->node, node->generation, node->is_gone))
+			present |= qr_nodes_of(node->node);
+	}
+	while (present != 0) {
+		const struct ctl_state_node *node =
+			ctl_state_find_node(state, qr_nodes_take(&present));
 		struct dp_node_config *placed;
 
-		if (node->is_gone) {
-			dp_config_drop(config, node->node);
-			continue;
-		}
 		placed = dp_config_place(config, node->node, node->host.ip, node->host.port,
 					 node->link);
 		if (placed == NULL)
 			continue;
+		placed->generation = node->generation;
 		placed->control_ip = node->control.ip;
 		placed->control_port = node->control.port;
 		placed->advertise = (struct wire_address){node->advertise.ip, node->advertise.port};
@@ -74,12 +80,13 @@ struct dp_config *ctl_api_config_now(const struct ctl_http_call *call)
 /* ---- asking ---- */
 
 bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_address *host,
-		       qr_node moving)
+		       struct qr_ip link, qr_node moving)
 {
 	const struct ctl_address_text text = ctl_units_address(host->ip, host->port);
 	const struct dp_node_config *strange = NULL;
 	const struct dp_node_config *same = NULL;
 	struct dp_config *config;
+	qr_node link_holder = 0;
 	bool fits;
 
 	/* A daemon that has just started may not know that a node has moved. */
@@ -88,11 +95,15 @@ bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_addres
 	fits = moving != 0 || config->node_count < DP_CONFIG_NODES_MAX;
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		const struct dp_node_config *node = &config->nodes[i];
+		bool is_at_host =
+			node->host_port == host->port && qr_ip_is_same(node->host_ip, host->ip);
 
 		if (qr_ip_is_loopback(node->host_ip) != qr_ip_is_loopback(host->ip))
 			strange = node;
-		if (node->node == moving || node->host_port != host->port ||
-		    !qr_ip_is_same(node->host_ip, host->ip))
+		if (node->node != moving && !is_at_host && !qr_ip_is_none(link) &&
+		    qr_ip_is_same(node->ip, link))
+			link_holder = node->node;
+		if (node->node == moving || !is_at_host)
 			continue;
 		if (moving == 0 && node->has_joined) {
 			fits = true; /* it asks again */
@@ -113,6 +124,10 @@ bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_addres
 		ctl_http_problem(call->answer, 409, "address-taken",
 				 "give each node an address of its own", "node %u is at %s",
 				 same->node, text.text);
+	} else if (link_holder != 0) {
+		ctl_http_problem(call->answer, 409, "address-taken",
+				 "give each card an address of its own",
+				 "the card of node %u has that address", link_holder);
 	} else if (!fits) {
 		ctl_http_problem(
 			call->answer, 409, "too-many-nodes",
@@ -120,7 +135,7 @@ bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_addres
 			"a cluster has at most %d nodes", DP_CONFIG_NODES_MAX);
 	}
 	free(config);
-	return strange == NULL && same == NULL && fits;
+	return strange == NULL && same == NULL && link_holder == 0 && fits;
 }
 
 /* What the body says, as arguments of a record; NULL: it is wrong; in the answer. */
@@ -129,39 +144,15 @@ static json_t *read_addresses(const struct ctl_http_call *call, qr_node moving)
 	struct ctl_state_node node = {0};
 
 	if (!ctl_api_body(call, &ctl_api_addresses, &node) ||
-	    !ctl_api_can_be_at(call, &node.host, moving))
+	    !ctl_api_can_be_at(call, &node.host, node.link, moving))
 		return NULL;
 	return json_copy(call->request->body);
-}
-
-/*
- * The highest node that the state may not know: one of the file, or one that joined a cluster whose
- * control log was lost or restored older since, and that other nodes still tell of.
- */
-static json_int_t highest_node(const struct ctl_daemon *daemon)
-{
-	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
-	qr_nodes known = dp_config_founders(daemon->config) | daemon->config->removed;
-	qr_node highest = 0;
-
-	for (uint32_t i = 0; i < picture->cluster->replica_count; i++) {
-		const struct wire_status_group *group = &picture->cluster->replicas[i].group;
-
-		known |= qr_configuration_members(&group->configuration);
-		for (uint32_t p = 0; p < group->peer_count; p++)
-			known |= qr_nodes_of(group->peers[p].node);
-	}
-	ctl_watch_release(daemon->watch, picture);
-	while (known != 0)
-		highest = qr_nodes_take(&known);
-	return highest;
 }
 
 bool ctl_api_enter_node(const struct ctl_http_call *call, const char *type, json_t *args,
 			struct ctl_ledger_result *ret_result)
 {
-	(void)json_object_set_new(args, "above", json_integer(highest_node(call->daemon)));
-	if (!ctl_api_command(call, type, args, ret_result))
+	if (!ctl_api_number_node(call, type, args, ret_result))
 		return false;
 	/* so that it can take over any log; in vain: when one is to change */
 	if (!ctl_http_flag(call->request, "dry_run"))
@@ -239,14 +230,16 @@ void ctl_api_remove_node(const struct ctl_http_call *call)
 	/* whoever hosts what: in vain, the control log does not answer, which the command tells */
 	if (!dry_run && qr_nodes_has(draining, node))
 		(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);
-	if (ctl_api_command(call, "node.remove", json_pack("{s:i}", "node", node), NULL))
+	if (ctl_api_command(call, "node.remove", json_pack("{s:i}", "node", node), NULL)) {
+		ctl_api_release_numbers(call);
 		call->answer->json = CTL_OBJECT(REMOVED);
+	}
 }
 
 /* ---- what a new machine starts with ---- */
 
 #define CONFIG(X)                                                                                  \
-	X(NODE, node, "", node) X(TEXT, config, "The file, without the section of the node", text)
+	X(NODE, node, "", node) X(TEXT, config, "The file, without the node's own settings", text)
 const struct ctl_resource ctl_api_node_config = CTL_RESOURCE("NodeConfig", CONFIG);
 
 /* The settings of today: a new file does not begin by disagreeing. */
@@ -283,6 +276,8 @@ char *ctl_api_config_for(const struct ctl_http_call *call, qr_node node)
 {
 	struct dp_config *config = ctl_api_config_now(call);
 	char *text = ctl_heap_take(CONFIG_BYTES, 1);
+	const struct dp_node_config *own = dp_config_node(config, node);
+	qr_group generation = own != NULL ? own->generation : 0;
 
 	if (config->profile == DP_PROFILE_DEV) {
 		config->link = DP_LINK_HOST;
@@ -298,6 +293,8 @@ char *ctl_api_config_for(const struct ctl_http_call *call, qr_node node)
 	(void)snprintf(config->security_key_named, sizeof(config->security_key_named),
 		       "cluster.key");
 	(void)dp_config_print(config, text, CONFIG_BYTES);
+	if (generation != 0)
+		ctl_heap_add(&text, "\n[node %u]\ngeneration = %u\n", node, generation);
 	free(config);
 	return text;
 }

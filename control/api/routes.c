@@ -58,7 +58,7 @@ static const struct ctl_http_route routes[] = {
 	{CTL_HTTP_DELETE, "/v1/nodes/{node}", ctl_api_remove_node, CTL_RULE_NODES_ADMIN, NULL, "dry_run?",
 	 TEXT("removeNode", "nodes", "Retire a drained node for good",
 	      ANSWERS(OBJECT(200, "It is deleted; or a dry run", ctl_api_removed_node)),
-	      .about = "Its number is never used again.", .problems = "node-in-use")},
+	      .about = "A new node may get its number later.", .problems = "node-in-use")},
 	{CTL_HTTP_GET, "/v1/nodes/{node}/config", ctl_api_get_node_config, CTL_RULE_NODES_READ, NULL, NULL,
 	 TEXT("getNodeConfig", "nodes", "The configuration that a node starts with",
 	      ANSWERS(OBJECT(200, "The file", ctl_api_node_config)),

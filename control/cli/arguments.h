@@ -45,6 +45,7 @@ struct ctl_arguments {
 	const char *advertise_control;
 	const char *address;
 	const char *device;
+	const char *bond;
 	const char *rack;
 	const char *code; /* of an invitation */
 	const char *data;
@@ -66,6 +67,7 @@ struct ctl_arguments {
 	qr_ns max_open;	     /* how long a transaction may stay open; 0: the default */
 	const char *verdict; /* to force on a transaction: "commit" or "abort"; or NULL */
 	bool from_end;	     /* the newest record, and not the first one */
+	bool no_iommu;
 	bool follow;
 	bool offsets;
 	bool null;
@@ -86,6 +88,7 @@ struct ctl_arguments {
 	bool is_fresh;
 	bool is_temporary;
 	bool shows_head;
+	bool tests_network;
 	bool renews; /* a password, a secret or a key */
 	struct ctl_append_choices appending;
 	struct ctl_read_choices reading;

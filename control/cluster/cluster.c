@@ -522,6 +522,7 @@ static void take_rows(struct ctl_ask *ask, struct ctl_member *member,
 	member->is_old = false;
 	member->has_health = true;
 	member->health = status->health;
+	member->cores[ask->port - member->endpoint.port].network = status->health.network;
 	for (; wire_next_replica_row(&rows, &row); ask->first++) {
 		struct ctl_replica *replica = find_told(asking, row.status.group);
 
@@ -610,6 +611,7 @@ static void forget(struct ctl_cluster *cluster)
 			cluster->members[i].cores[j].answered =
 				cluster->members[i].cores[j].refused = false;
 			cluster->members[i].cores[j].strange = QR_OK;
+			cluster->members[i].cores[j].network = WIRE_NETWORK_UP;
 		}
 	}
 }
@@ -666,6 +668,24 @@ uint32_t ctl_cluster_present(const struct ctl_member *member)
 	for (uint8_t core = 0; core < member->endpoint.cores; core++)
 		present += member->cores[core].answered;
 	return present;
+}
+
+enum wire_network ctl_cluster_network(const struct ctl_member *member)
+{
+	enum wire_network state = WIRE_NETWORK_UP;
+
+	for (uint8_t core = 0; core < member->endpoint.cores; core++) {
+		if (member->cores[core].network > state)
+			state = member->cores[core].network;
+	}
+	return member->has_health && member->health.has_upkeep_fields ? state : WIRE_NETWORK_STATES;
+}
+
+bool ctl_cluster_is_cut_off(const struct ctl_member *member)
+{
+	enum wire_network state = ctl_cluster_network(member);
+
+	return state >= WIRE_NETWORK_CUT_OFF && state != WIRE_NETWORK_STATES;
 }
 
 bool ctl_cluster_uses(const struct ctl_cluster *cluster, qr_node node)

@@ -16,6 +16,7 @@ struct ctl_core {
 	bool answered;
 	bool refused;			 /* nothing listens there */
 	enum qr_error strange;		 /* as in ctl_ask */
+	uint8_t network;		 /* enum wire_network */
 	struct wire_status_reply status; /* its groups are in the replicas */
 };
 
@@ -78,6 +79,10 @@ enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout);
 
 /** Cores of a member that answered. */
 uint32_t ctl_cluster_present(const struct ctl_member *member);
+/** The highest state of a member's cores; WIRE_NETWORK_STATES if it is silent or too old. */
+enum wire_network ctl_cluster_network(const struct ctl_member *member);
+/** True if the member answers, but says that one of its cores reaches no peer. */
+bool ctl_cluster_is_cut_off(const struct ctl_member *member);
 /** Whether no node answers. Logs that were made while they ran are not known then. */
 bool ctl_cluster_is_silent(const struct ctl_cluster *cluster);
 /** True if enough nodes have answered to conclude that a log which is not listed does not exist. */

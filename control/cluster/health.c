@@ -144,6 +144,19 @@ static void find_away(const struct ctl_cluster *cluster, struct ctl_findings *fi
 	}
 }
 
+static void find_cut_off(const struct ctl_member *member, struct ctl_findings *findings)
+{
+	unsigned cores = 0;
+
+	for (uint8_t core = 0; core < member->endpoint.cores; core++)
+		cores += member->cores[core].network >= WIRE_NETWORK_CUT_OFF;
+	if (!ctl_cluster_is_cut_off(member))
+		return;
+	ctl_findings_add(findings, "node %u %s%s; run 'quorate doctor --network'",
+			 member->endpoint.node, wire_network_texts[ctl_cluster_network(member)],
+			 cores < member->endpoint.cores ? " (on some of its cores)" : "");
+}
+
 /* The word in front of the numbers of these nodes. */
 static const char *some(qr_nodes nodes)
 {
@@ -599,13 +612,23 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 	free(name);
 }
 
+static bool is_learning(const struct ctl_cluster *cluster, const struct ctl_replica *replica)
+{
+	const struct ctl_replica *leader = ctl_cluster_leader(cluster, replica->group.group);
+	const struct wire_health_peer *peer =
+		leader != NULL ? ctl_cluster_follower(leader, replica->node) : NULL;
+
+	return peer != NULL && peer->follows && replica->group.commit < leader->group.commit &&
+	       qr_nodes_has(leader->group.configuration.learners, replica->node);
+}
+
 static void find_non_voters(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		const struct ctl_replica *replica = &cluster->replicas[i];
 
 		/* Who was removed and hosts it again belongs to nobody yet: nothing is wrong. */
-		if (replica->group.role == WIRE_ROLE_NON_VOTER &&
+		if (replica->group.role == WIRE_ROLE_NON_VOTER && !is_learning(cluster, replica) &&
 		    !qr_configuration_is_waiting(&replica->group.configuration))
 			find_non_voter(cluster, replica, findings);
 	}
@@ -707,7 +730,8 @@ static void find_deaf(const struct ctl_cluster *cluster, const struct failure *f
 	ctl_findings_add(findings,
 			 "%s on node %u does not follow node %u, which leads: both run, but what "
 			 "one sends does not reach the other; check whether the link was closed "
-			 "(quorate link list), and look at the network between them",
+			 "(quorate link list), and look at the network between them "
+			 "(quorate doctor --network)",
 			 failure->what, node, leader);
 }
 
@@ -904,6 +928,8 @@ void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings 
 {
 	*ret_findings = (struct ctl_findings){0};
 	find_away(cluster, ret_findings);
+	for (uint32_t i = 0; i < cluster->member_count; i++)
+		find_cut_off(&cluster->members[i], ret_findings);
 	find_leaderless(cluster, ret_findings);
 	find_irreplaceable(cluster, ret_findings);
 	find_missing(cluster, ret_findings);

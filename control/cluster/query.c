@@ -91,6 +91,11 @@ static void put_question(struct qr_writer *writer, const struct ctl_ask *ask, ui
 
 		members.request = request;
 		wire_put_members(writer, ask->group, &members);
+	} else if (ask->type == WIRE_PATH) {
+		struct wire_path path = ask->path;
+
+		path.request = request;
+		wire_put_path(writer, &path);
 	} else {
 		wire_put_tail(writer, ask->group, &(struct wire_tail){.request = request});
 	}
@@ -230,6 +235,11 @@ static bool decode(struct query *query, const struct wire_message *message, stru
 		if (wire_get_members_reply(message, &answer->members) != QR_OK)
 			return false;
 		*ret_request = answer->members.request;
+	} else if (message->type == WIRE_PATH_REPLY) {
+		answer->type = WIRE_PATH;
+		if (wire_get_path_reply(message, &answer->path) != QR_OK)
+			return false;
+		*ret_request = answer->path.request;
 	} else {
 		return false;
 	}

@@ -16,10 +16,11 @@ struct ctl_ask {
 	struct qr_ip ip;
 	uint16_t port;
 	qr_node node;		     /* 0: whoever is there */
-	enum wire_type type;	     /* WIRE_DESCRIBE, WIRE_STATUS, WIRE_TAIL, WIRE_MEMBERS */
+	enum wire_type type;	     /* DESCRIBE, STATUS, TAIL, MEMBERS or PATH */
 	qr_group group;		     /* WIRE_TAIL, WIRE_MEMBERS */
 	uint32_t first;		     /* page; moved on by the taker */
 	struct wire_members members; /* WIRE_MEMBERS: all but its `request` */
+	struct wire_path path;	     /* WIRE_PATH: likewise */
 	qr_ns until;   /* give up at this time, unless the timeout is earlier; 0: at the timeout */
 	void *context; /* the taker's */
 	/* filled here, `done` by the taker */
@@ -46,6 +47,7 @@ struct ctl_answer {
 		struct wire_status_reply status;
 		struct wire_tail_reply tail;
 		struct wire_members_reply members;
+		struct wire_path_reply path;
 	};
 };
 

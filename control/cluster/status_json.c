@@ -133,6 +133,9 @@ static const char *state_of(const struct ctl_member *member)
 		  ? json_real((double)health->clock_offset_ns / 1e9)                               \
 		  : json_null(),                                                                   \
 	  .none = true)                                                                            \
+	X(WORD, network, "Its connection to the other nodes; null: not known",                     \
+	  wire_network_names[ctl_cluster_network(member)], .words = wire_network_names,            \
+	  .none = true)                                                                            \
 	X(FLAG, deletion_paused,                                                                   \
 	  "It deletes no records by age, because clocks differ; null: not known",                  \
 	  member->has_health ? ctl_json_flag(health->deletion_paused) : json_null(), .none = true) \

@@ -180,6 +180,12 @@ void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings 
 					 "(direct_io = off); latency is not that of the device",
 					 member->endpoint.node);
 		}
+		if (ctl_cluster_network(member) == WIRE_NETWORK_DEGRADED) {
+			ctl_findings_add(ret_findings,
+					 "BOND DEGRADED: node %u has lost a port of its bond; "
+					 "check its cables and the switch",
+					 member->endpoint.node);
+		}
 		if (member->has_health) {
 			warn_of_clock(member, ret_findings);
 			warn_of_disk(member, ret_findings);

@@ -114,7 +114,22 @@ static bool is_alive(const struct process *process)
 	return age < STUCK;
 }
 
-static void run(const struct process *process)
+/* Two daemons under one number would answer for each other's leases and checks. */
+static bool is_replaced(const struct process *process)
+{
+	const struct dp_node_config *own = process->claim.node;
+	qr_group latest = ctl_state_generation(ctl_ledger_lock(process->daemon.ledger), own->node);
+
+	ctl_ledger_unlock(process->daemon.ledger);
+	if (latest <= own->generation)
+		return false;
+	ctl_complain("this node was removed from the cluster, and node %u is now the machine with "
+		     "generation = %u: stop the node and the gateway here",
+		     own->node, latest);
+	return true;
+}
+
+static enum qr_error run(const struct process *process)
 {
 	struct pollfd wait = {.fd = process->signals, .events = POLLIN};
 	struct ctl_expiry expiry = {0};
@@ -123,6 +138,8 @@ static void run(const struct process *process)
 	print_address(process, "ready");
 	dp_notify(process->notify_socket, "READY=1");
 	while (!handle_signals(process)) {
+		if (is_replaced(process))
+			return QR_CONFIG;
 		ctl_expiry_watch(&expiry, &process->daemon);
 		has_announced = has_announced || ctl_announce_own_address(&process->daemon);
 		ctl_http_share_socket(process->daemon.server,
@@ -134,6 +151,7 @@ static void run(const struct process *process)
 			dp_notify(process->notify_socket, "WATCHDOG=1");
 	}
 	dp_notify(process->notify_socket, "STOPPING=1");
+	return QR_OK;
 }
 
 static void stop(struct process *process)
@@ -259,7 +277,7 @@ static enum ctl_exit serve(struct process *process)
 	process->names = names_of(process);
 	error = start(process);
 	if (error == QR_OK)
-		run(process);
+		error = run(process);
 	stop(process);
 	free(process->names);
 	if (error != QR_OK)

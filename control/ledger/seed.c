@@ -163,7 +163,12 @@ static void compare_node(char **lines, const struct dp_config *config,
 	if (section == NULL)
 		return;
 	host = ctl_units_address(section->host_ip, section->host_port);
-	if (known->is_gone) {
+	if (!known->is_gone && known->generation > section->generation) {
+		ctl_heap_add(lines,
+			     "[node %u] describes a machine that was removed: replace the section "
+			     "with that of the present node %u\n",
+			     known->node, known->node);
+	} else if (known->is_gone) {
 		ctl_heap_add(
 			lines,
 			"node %u was removed from the cluster: delete [node %u], and add %u to "

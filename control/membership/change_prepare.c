@@ -116,11 +116,11 @@ char *ctl_member_change_voteless(const struct ctl_member_changes *change,
 				    "'quorate member remove %s %s' first",
 				    ctl_units_nodes(away).text, change->order->log,
 				    ctl_units_nodes(away).text);
-	text = ctl_member_report_say(
-		waiting,
-		"[node|nodes] %s belonged to it before, and [has|have] no vote "
-		"until all voters have answered, %s",
-		ctl_units_nodes(waiting).text, who);
+	text = ctl_member_report_say(waiting,
+				     "[node|nodes] %s belonged to it before, or [has a reused "
+				     "number|have reused numbers], and [has|have] no vote "
+				     "until all voters have answered, %s",
+				     ctl_units_nodes(waiting).text, who);
 	free(who);
 	return text;
 }

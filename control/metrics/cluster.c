@@ -41,7 +41,18 @@ struct ctl_labels ctl_metrics_group_labels(const struct ctl_metrics_input *input
 
 /* ---- nodes ---- */
 
-enum node_value { UP, IN_USE, CORES, CORES_UP, DIRECT_IO, CLOCK, PAUSED, FULL_IN, NODE_VALUES };
+enum node_value {
+	UP,
+	IN_USE,
+	CORES,
+	CORES_UP,
+	DIRECT_IO,
+	CLOCK,
+	PAUSED,
+	FULL_IN,
+	NET,
+	NODE_VALUES
+};
 
 static const struct ctl_family node_families[NODE_VALUES] = {
 	[UP] = {"quorate_node_up", CTL_FAMILY_GAUGE,
@@ -61,12 +72,17 @@ static const struct ctl_family node_families[NODE_VALUES] = {
 	[FULL_IN] = {"quorate_node_disk_full_seconds", CTL_FAMILY_GAUGE,
 		     "Time until the node's disk is full at its recent rate; absent if it is not "
 		     "filling."},
+	[NET] = {"quorate_node_network_state", CTL_FAMILY_GAUGE,
+		 "0 up, 1 degraded bond, 2 cut off, 3 deaf, 4 mute, 5 no link, 6 resetting, 7 card "
+		 "removed."},
 };
 
 static void fill_node_health(struct ctl_row *row, const struct ctl_member *member)
 {
 	const struct wire_health *health = &member->health;
+	enum wire_network network = ctl_cluster_network(member);
 
+	row->values[NET] = network != WIRE_NETWORK_STATES ? (double)network : NAN;
 	row->values[CLOCK] = member->has_health && health->clock_offset_known
 				     ? (double)health->clock_offset_ns / 1e9
 				     : NAN;

@@ -102,6 +102,14 @@ static void fill_use(struct ctl_row *row, const struct ctl_group_figures *use)
 	row->values[READY] = use == NULL ? NAN : (double)use->ready_segments;
 }
 
+/* A node with a reused number has no hard state while it is on standby or learns. */
+static bool needs_no_vote(const struct ctl_cluster *cluster, const struct ctl_replica *replica)
+{
+	const struct qr_configuration *members = ctl_cluster_members(cluster, replica->group.group);
+
+	return members != NULL && !qr_configuration_is_voter(members, replica->node);
+}
+
 static void fill_replica(struct ctl_row *row, const struct ctl_replica *replica)
 {
 	const struct wire_status_group *group = &replica->group;
@@ -264,6 +272,8 @@ void ctl_metrics_replicas(struct ctl_page *page, const struct ctl_metrics_input 
 			continue;
 		row->labels = ctl_metrics_group_labels(input, replica->node, replica->group.group);
 		fill_replica(row, replica);
+		if (replica->group.role == WIRE_ROLE_NON_VOTER && needs_no_vote(cluster, replica))
+			row->values[ROLE] = CTL_ROLE_FOLLOWER;
 		fill_use(row, use_of(input->figures, replica->group.group));
 		if (replica->group.role == CTL_ROLE_LEADER) {
 			follower_count +=

@@ -92,7 +92,9 @@ static struct ctl_placement survey(struct ctl_round *round, const struct ctl_sta
 	placement = round->load;
 	*ret_away = 0;
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (ctl_cluster_present(&cluster->members[i]) != cluster->members[i].endpoint.cores)
+		if (ctl_cluster_present(&cluster->members[i]) !=
+			    cluster->members[i].endpoint.cores ||
+		    ctl_cluster_is_cut_off(&cluster->members[i]))
 			*ret_away |= qr_nodes_of(cluster->members[i].endpoint.node);
 	}
 	for (qr_node node = 1; node <= QR_NODE_MAX; node++)

@@ -17,6 +17,7 @@
 #define LOOK_AGAIN (100 * MILLISECOND)	 /* while something runs */
 #define LOOK_AT_FILL (500 * MILLISECOND) /* also the lag that keeping up allows */
 #define LEADERS_AGAIN (2 * SECOND)	 /* a transfer shows by then */
+#define NETWORK_AGAIN (5 * SECOND)	 /* a flapping link must not flood the control log */
 #define REST_STEPS 8			 /* an operation ends the rest after one of them */
 
 _Static_assert(CTL_CLUSTER_MADE_FIRST == CTL_STATE_GROUP_FIRST, "one range of numbers");
@@ -28,6 +29,8 @@ struct ctl_driver {
 	qr_ns leaders_at; /* when they are looked at next */
 	struct ctl_hosts hosts;
 	struct ctl_failover failover;
+	enum wire_network network; /* of the daemon's own node, as last recorded */
+	qr_ns network_at;
 	bool idle; /* nothing was wanted, and no record has come since */
 };
 
@@ -37,6 +40,11 @@ static void add_changes(void *context, struct ctl_cluster *cluster)
 	struct ctl_ledger *ledger = context;
 	const struct ctl_state *state = ctl_ledger_lock(ledger);
 
+	/* Nodes that left make room for those that came. */
+	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
+		if (ctl_state_node(state, i)->is_gone)
+			ctl_cluster_drop_node(cluster, ctl_state_node(state, i)->node);
+	}
 	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
 		const struct ctl_state_node *node = ctl_state_node(state, i);
 		const struct wire_endpoint endpoint = {.node = node->node,
@@ -44,11 +52,8 @@ static void add_changes(void *context, struct ctl_cluster *cluster)
 						       .ip = node->host.ip,
 						       .port = node->host.port};
 
-		if (node->is_gone) {
-			ctl_cluster_drop_node(cluster, node->node);
-		} else {
+		if (!node->is_gone)
 			ctl_cluster_add_node(cluster, &endpoint);
-		}
 	}
 	for (uint32_t i = 0; i < ctl_state_group_count(state); i++) {
 		const struct ctl_state_owner *owner = ctl_state_owner(state, i);
@@ -88,6 +93,30 @@ static struct work read_work(struct ctl_ledger *ledger)
 		work = (struct work){0};
 	ctl_ledger_unlock(ledger);
 	return work;
+}
+
+/* Record a change in the network of this daemon's node. The event travels by host addresses. */
+static void record_network(struct ctl_driver *driver, const struct ctl_picture *picture)
+{
+	const struct ctl_cluster *cluster = picture->cluster;
+	enum wire_network state = WIRE_NETWORK_STATES;
+	qr_node node = driver->daemon->node;
+	char *refusal;
+	json_t *args;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		if (cluster->members[i].endpoint.node == node)
+			state = ctl_cluster_network(&cluster->members[i]);
+	}
+	if (state == driver->network || state == WIRE_NETWORK_STATES || picture->outdated != 0 ||
+	    ctl_clock_now() < driver->network_at || ctl_cluster_leader(cluster, 0) == NULL)
+		return;
+	driver->network_at = ctl_clock_now() + NETWORK_AGAIN;
+	args = json_pack("{s:i, s:s}", "node", node, "state", wire_network_names[state]);
+	if (ctl_daemon_submit(driver->daemon, "node.network", args, NETWORK_AGAIN, &refusal) ==
+	    QR_OK)
+		driver->network = state;
+	free(refusal);
 }
 
 /* One round. @return how long the next one has time. */
@@ -173,6 +202,7 @@ static void *run(void *context)
 
 		if (picture != NULL) {
 			pause = advance(driver, picture);
+			record_network(driver, picture);
 			rest_ns = ctl_watch_pause(picture);
 			ctl_watch_release(watch, picture);
 		}

@@ -73,7 +73,8 @@ struct ctl_placement ctl_placement_now(const struct dp_config *config,
 
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		placement.absent |= qr_nodes_of(cluster->members[i].endpoint.node);
-		if (ctl_cluster_present(&cluster->members[i]) > 0)
+		if (ctl_cluster_present(&cluster->members[i]) > 0 &&
+		    (cluster->member_count == 1 || !ctl_cluster_is_cut_off(&cluster->members[i])))
 			placement.among |= qr_nodes_of(cluster->members[i].endpoint.node);
 	}
 	placement.absent &= ~placement.among & ~ctl_state_draining(state);

@@ -203,14 +203,50 @@ static bool move(const struct ctl_daemon *daemon, const struct search *search)
 	return true;
 }
 
+static void take_card(struct ctl_ask *ask, const struct ctl_answer *answer)
+{
+	*(struct qr_ip *)ask->context = answer->path.card.ip;
+	ask->done = true;
+}
+
+/* Announce a card's new address once the node runs with it. Returns false to be called again. */
+static bool move_card(const struct ctl_daemon *daemon, const struct dp_node_config *own)
+{
+	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
+	struct qr_ip in_use = {0};
+	struct ctl_ask ask = {.ip = own->host_ip,
+			      .port = own->host_port,
+			      .node = own->node,
+			      .type = WIRE_PATH,
+			      .path = {.peer = own->node},
+			      .context = &in_use};
+	qr_node holder = 0;
+
+	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
+		if (qr_ip_is_same(ctl_state_node(state, i)->link, own->ip))
+			holder = ctl_state_node(state, i)->node;
+	}
+	ctl_ledger_unlock(daemon->ledger);
+	if (holder != 0 && holder != own->node)
+		ctl_complain("node %u has this card's address: give another address", holder);
+	return holder != 0 ||
+	       (ctl_query(daemon->config->cluster, &ask, 1, GLANCE, take_card) == QR_OK &&
+		qr_ip_is_same(in_use, own->ip) && submit(daemon->ledger, own->node, own));
+}
+
 static bool announce(const struct ctl_daemon *daemon)
 {
 	struct search search = {.own = dp_config_node(daemon->config, daemon->node)};
 	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
 	const struct ctl_state_node *known = ctl_state_find_node(state, daemon->node);
-	bool is_out = ctl_state_later(state) != 0 || (known != NULL && known->is_gone);
+	bool is_out =
+		ctl_state_later(state) != 0 ||
+		(known != NULL && (known->is_gone || known->generation > search.own->generation));
 	/* The node still answers at its loopback address, but is no copy of itself. */
 	bool is_exposed = known != NULL && qr_ip_is_same(known->host.ip, search.own->loopback);
+	bool has_new_card = known != NULL && daemon->config->profile != DP_PROFILE_DEV &&
+			    qr_ip_is_same(known->host.ip, search.own->host_ip) &&
+			    !qr_ip_is_same(known->link, search.own->ip);
 
 	if (known != NULL)
 		note(&search, known->host.ip, known->host.port);
@@ -225,7 +261,9 @@ static bool announce(const struct ctl_daemon *daemon)
 		ask_peers(daemon, &search);
 	if (!search.answered)
 		return false;
-	return search.elsewhere.port == 0 ? advertise(daemon, search.own) : move(daemon, &search);
+	if (search.elsewhere.port != 0)
+		return move(daemon, &search);
+	return advertise(daemon, search.own) && (!has_new_card || move_card(daemon, search.own));
 }
 
 bool ctl_announce_own_address(const struct ctl_daemon *daemon)
@@ -269,6 +307,8 @@ static bool find_peer(const struct dp_config *config, const char *listed, qr_nod
 						    .host_port = told.host_port,
 						    .ip = told.ip};
 	}
+	if (told.node == number)
+		ret_peer->generation = told.generation;
 	return ret_peer->host_port != 0;
 }
 
@@ -294,6 +334,7 @@ bool ctl_announce_peer_addresses(struct ctl_ledger *ledger, const struct dp_conf
 		/* Beside a real address, a loopback address is only the file's default. */
 		if (known->node == own || known->is_gone ||
 		    !find_peer(config, listed, known->node, peer) ||
+		    peer->generation != known->generation ||
 		    qr_ip_is_loopback(peer->host_ip) != qr_ip_is_loopback(section->host_ip) ||
 		    (peer->host_port == known->host.port &&
 		     qr_ip_is_same(peer->host_ip, known->host.ip)))
@@ -312,4 +353,30 @@ bool ctl_announce_peer_addresses(struct ctl_ledger *ledger, const struct dp_conf
 	free(asks);
 	free(peers);
 	return is_done;
+}
+
+void ctl_announce_generations(const struct ctl_daemon *daemon, const char *listed)
+{
+	char *copy = ctl_heap_print("%s", listed);
+	struct store_node told;
+	char *rest = copy;
+
+	for (char *line;
+	     (line = dp_lines_line(&rest)) != NULL && dp_lines_read_node(line, &told);) {
+		qr_group recorded =
+			ctl_state_generation(ctl_ledger_lock(daemon->ledger), told.node);
+		json_t *args;
+
+		ctl_ledger_unlock(daemon->ledger);
+		if (told.generation <= recorded)
+			continue;
+		args = addresses_of(&(struct dp_node_config){.node = told.node,
+							     .host_ip = told.host_ip,
+							     .host_port = told.host_port,
+							     .ip = told.ip});
+		ctl_json_set(args, "generation", ctl_json_whole(told.generation));
+		if (write_record(daemon->ledger, daemon->node, "node.adopt", args) != QR_OK)
+			break;
+	}
+	free(copy);
 }

@@ -24,4 +24,7 @@ QR_MUST_USE bool ctl_announce_peer_addresses(struct ctl_ledger *ledger,
 					     const struct dp_config *config, qr_node own,
 					     const char *listed);
 
+/** Record the holders in `listed` that a lost or restored control log lacks. May block. */
+void ctl_announce_generations(const struct ctl_daemon *daemon, const char *listed);
+
 #endif

@@ -316,13 +316,15 @@ uint32_t ctl_diff_find_nodes(const struct ctl_state *state, qr_node own, char *l
 		record =
 			(struct store_node){.node = node->node,
 					    .is_gone = node->is_gone,
+					    .generation = node->generation,
 					    .host_ip = node->host.ip,
 					    .host_port = node->host.port,
 					    .ip = node->link,
 					    .advertise = {node->advertise.ip, node->advertise.port},
 					    .advertise_control = {node->advertise_control.ip,
 								  node->advertise_control.port}};
-		if ((node->node != own || node->is_gone) &&
+		if ((node->node != own || node->is_gone ||
+		     node->generation > known[own].generation) &&
 		    !dp_lines_is_same_node(&known[node->node], &record))
 			ret_nodes[count++] = record;
 	}

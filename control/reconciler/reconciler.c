@@ -370,6 +370,8 @@ static void reconcile_nodes(struct ctl_reconciler *reconciler, struct ctl_reconc
 	struct reply reply = ask(reconciler, "node list");
 	uint32_t count = 0;
 
+	if (reply.text != NULL)
+		ctl_announce_generations(reconciler->daemon, reply.text);
 	if (reply.text != NULL && !reconciler->has_corrected_peers) {
 		reconciler->has_corrected_peers = ctl_announce_peer_addresses(
 			reconciler->daemon->ledger, reconciler->daemon->config,
@@ -381,7 +383,7 @@ static void reconcile_nodes(struct ctl_reconciler *reconciler, struct ctl_reconc
 		ctl_ledger_unlock(reconciler->daemon->ledger);
 	}
 	for (uint32_t i = 0; i < count; i++) {
-		char *command = nodes[i].is_gone
+		char *command = nodes[i].is_gone && nodes[i].generation == 0
 					? ctl_heap_print("node gone %u", nodes[i].node)
 					: ctl_heap_print("node set %s",
 							 dp_lines_print_node(&nodes[i]).text);

@@ -1,7 +1,7 @@
 /*
- * Where nodes are that came, moved or left since the configuration was written. A number is given
- * out once in the life of a cluster: whoever was away while a node was removed would take a
- * newcomer under that number for the old one.
+ * Where nodes are that came, moved or left since the configuration was written. A new node gets
+ * an unused number while there is one, and then the number that was released first, under a new
+ * generation. docs/internals/node-numbers.md explains why that is safe.
  */
 #include "control/state/internal.h"
 
@@ -29,11 +29,20 @@ const struct ctl_state_node *ctl_state_find_node(const struct ctl_state *state, 
 	return NULL;
 }
 
+qr_group ctl_state_generation(const struct ctl_state *state, qr_node node)
+{
+	const struct ctl_state_node *known = ctl_state_find_node(state, node);
+
+	return known != NULL ? known->generation : 0;
+}
+
 /* In the place of what was known of the node. */
 void ctl_state_node_set(struct ctl_state *state, const struct ctl_state_node *node)
 {
 	uint32_t at = state->node_count;
 
+	if (node->generation >= state->group_next)
+		state->group_next = node->generation + 1;
 	for (uint32_t i = 0; i < state->node_count; i++) {
 		if (state->nodes[i].node == node->node) {
 			state->nodes[i] = *node;
@@ -73,6 +82,37 @@ static bool is_at(const struct ctl_state_node *node, const struct ctl_address *h
 
 /* ---- records ---- */
 
+/* Take the number that has been free longest. False: the record is refused. */
+static bool reuse_number(const struct request *request, struct ctl_state_node *node)
+{
+	const struct ctl_state *state = request->state;
+	uint64_t oldest = UINT64_MAX;
+	qr_nodes allowed = 0;
+
+	if (!READ(request, NODES, "reuse", &allowed) ||
+	    !READ(request, WHOLE, "group", &node->generation))
+		return false;
+	for (uint32_t i = 0; i < state->node_count; i++) {
+		const struct ctl_state_node *known = &state->nodes[i];
+
+		if (known->released != 0 && known->released < oldest &&
+		    qr_nodes_has(allowed & ~state->draining, known->node) &&
+		    ctl_state_operation_running(state, "", known->node) == NULL) {
+			oldest = known->released;
+			node->node = known->node;
+		}
+	}
+	if (node->generation < state->group_next)
+		node->generation = state->group_next;
+	if (node->node != 0 && node->generation != UINT32_MAX)
+		return true;
+	/* Released daemons store these words in their state, so they cannot change. */
+	return ctl_state_refuse(request->outcome, "nodes-exhausted",
+				"all node numbers up to %d have been used, and none is "
+				"reused: move an existing node, or create a new cluster",
+				QR_NODE_MAX);
+}
+
 /* Read a new node, and find its number. False: the record is refused. */
 static bool read_newcomer(const struct request *request, struct ctl_state_node *node)
 {
@@ -83,17 +123,15 @@ static bool read_newcomer(const struct request *request, struct ctl_state_node *
 	    !READ(request, WHOLE, "above", &above, .max = QR_NODE_MAX))
 		return false;
 	for (uint32_t i = 0; i < state->node_count; i++) {
-		if (is_at(&state->nodes[i], &node->host))
-			node->node = state->nodes[i].node; /* it asks again */
+		if (is_at(&state->nodes[i], &node->host)) { /* it asks again */
+			node->node = state->nodes[i].node;
+			node->generation = state->nodes[i].generation;
+		}
 		if (state->nodes[i].node > above)
 			above = state->nodes[i].node;
 	}
-	if (node->node == 0 && above >= QR_NODE_MAX) {
-		return ctl_state_refuse(request->outcome, "nodes-exhausted",
-					"all node numbers up to %d have been used, and none is "
-					"reused: move an existing node, or create a new cluster",
-					QR_NODE_MAX);
-	}
+	if (node->node == 0 && above >= QR_NODE_MAX)
+		return reuse_number(request, node);
 	if (node->node == 0)
 		node->node = (qr_node)(above + 1);
 	return true;
@@ -246,5 +284,40 @@ void ctl_state_node_remove(struct request *request)
 		return;
 	}
 	state->draining &= ~qr_nodes_of(node.node);
+	node.generation = ctl_state_generation(state, node.node);
 	ctl_state_node_set(state, &node);
+}
+
+/* Every node has dropped these nodes. `group` excludes the holders that came after that survey. */
+void ctl_state_node_release(struct request *request)
+{
+	qr_nodes nodes = 0;
+	qr_group group = 0;
+
+	if (!READ(request, NODES, "nodes", &nodes) || !READ(request, WHOLE, "group", &group))
+		return;
+	while (nodes != 0) {
+		struct ctl_state_node node = {.node = qr_nodes_take(&nodes), .is_gone = true};
+		const struct ctl_state_node *known = ctl_state_find_node(request->state, node.node);
+
+		if (known != NULL)
+			node = *known;
+		if (node.is_gone && node.released == 0 && node.generation < group) {
+			node.released = request->offset + 1;
+			ctl_state_node_set(request->state, &node);
+		}
+	}
+}
+
+/* The nodes know a later holder than this control log, which was lost or restored. */
+void ctl_state_node_adopt(struct request *request)
+{
+	struct ctl_state_node node = {.is_gone = !ctl_state_has(request, "host")};
+
+	if (READ(request, NODE, "node", &node.node) && read_node(request, &node) &&
+	    READ(request, WHOLE, "generation", &node.generation, .max = UINT32_MAX - 1) &&
+	    node.generation > ctl_state_generation(request->state, node.node)) {
+		request->state->draining &= ~qr_nodes_of(node.node);
+		ctl_state_node_set(request->state, &node);
+	}
 }

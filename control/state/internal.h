@@ -150,6 +150,8 @@ void ctl_state_node_admit(struct request *request);
 void ctl_state_node_move(struct request *request);
 void ctl_state_node_advertise(struct request *request);
 void ctl_state_node_remove(struct request *request);
+void ctl_state_node_release(struct request *request);
+void ctl_state_node_adopt(struct request *request);
 /** In the place of what was known of the node. */
 void ctl_state_node_set(struct ctl_state *state, const struct ctl_state_node *node);
 

@@ -26,12 +26,15 @@ static const struct ctl_field state_fields[] = {
 
 #define NODE(kind, name, member, ...)                                                              \
 	CTL_FIELD(kind, name, struct ctl_state_node, member, ##__VA_ARGS__)
-static const struct ctl_field node_fields[] = {NODE(NODE, "node", node),
-					       NODE(FLAG, "gone", is_gone),
-					       NODE(ADDRESS, "host", host, .none = true),
-					       NODE(ADDRESS, "control", control, .none = true),
-					       NODE(IP, "link", link, .none = true),
-					       {0}};
+static const struct ctl_field node_fields[] = {
+	NODE(NODE, "node", node),
+	NODE(FLAG, "gone", is_gone),
+	NODE(ADDRESS, "host", host, .none = true),
+	NODE(ADDRESS, "control", control, .none = true),
+	NODE(IP, "link", link, .none = true),
+	NODE(WHOLE, "generation", generation, .optional = true),
+	NODE(WHOLE, "released", released, .optional = true),
+	{0}};
 static const struct ctl_field advertised_fields[] = {
 	NODE(NODE, "node", node),
 	NODE(ADDRESS, "advertise", advertise, .none = true),
@@ -88,9 +91,21 @@ static const struct ctl_field outcome_fields[] = {
  * table above and a row in `lists` below that is all that a new kind needs here.
  */
 
+static bool needs_reuse(const struct ctl_state_node *node)
+{
+	return node->generation != 0 || node->released != 0;
+}
+
 static json_t *node_json(const struct ctl_state *state, uint32_t i)
 {
-	return i < state->node_count ? ctl_fields_json(node_fields, &state->nodes[i]) : NULL;
+	json_t *object =
+		i < state->node_count ? ctl_fields_json(node_fields, &state->nodes[i]) : NULL;
+
+	if (object != NULL && needs_reuse(&state->nodes[i])) {
+		ctl_json_set(object, "generation", ctl_json_whole(state->nodes[i].generation));
+		ctl_json_set(object, "released", ctl_json_whole(state->nodes[i].released));
+	}
+	return object;
 }
 
 static bool add_node(struct ctl_state *state, const json_t *saved)
@@ -98,7 +113,7 @@ static bool add_node(struct ctl_state *state, const json_t *saved)
 	struct ctl_state_node node = {0};
 
 	if (!ctl_fields_read(node_fields, saved, 0, &node) ||
-	    ctl_state_find_node(state, node.node) != NULL)
+	    (node.released != 0 && !node.is_gone) || ctl_state_find_node(state, node.node) != NULL)
 		return false;
 	ctl_state_node_set(state, &node);
 	return true;
@@ -135,6 +150,7 @@ static bool add_advertised(struct ctl_state *state, const json_t *saved)
 	known = ctl_state_find_node(state, node.node);
 	if (known == NULL || known->is_gone)
 		return false;
+	node.generation = known->generation;
 	node.host = known->host;
 	node.control = known->control;
 	node.link = known->link;
@@ -329,6 +345,10 @@ int ctl_state_version(const struct ctl_state *state)
 
 	if (state->large)
 		return CTL_STATE_VERSION_LARGE;
+	for (uint32_t i = 0; i < state->node_count; i++) {
+		if (needs_reuse(&state->nodes[i]))
+			return CTL_STATE_VERSION_REUSE;
+	}
 	if (find_advertised(state, 0) != NULL || of_identity == 5 || has_grown_log(state) ||
 	    state->invitation_count != 0 || has_rebalance(state))
 		return 5;

@@ -47,6 +47,8 @@ static const struct type types[] = {
 	{"operation.end", ctl_state_operation_end, {"operation", "result"}, {"text"}, 1},
 	{"operation.cancel", ctl_state_operation_cancel, {"operation"}, {NULL}, 1},
 	{"balance", ctl_state_balance, {"on"}, {NULL}, 1},
+	/* Only an event. It has version 1, because older daemons may safely skip it. */
+	{"node.network", NULL, {NULL}, {NULL}, 1},
 	{"log.seed", ctl_state_log_seed, {"name", "group", "placement"}, {"hosts"}, 2},
 	{"node.add", ctl_state_node_add, {"host"}, {"control", "link", "above"}, 2},
 	{"node.move", ctl_state_node_move, {"node", "host"}, {"control", "link"}, 2},
@@ -69,6 +71,16 @@ static const struct type types[] = {
 	{"log.grow", ctl_state_log_grow, {"name", "partitions", "placement"}, {"group"}, 5},
 	{"cluster.enlarge", ctl_state_enlarge, {NULL}, {NULL}, CTL_STATE_VERSION_LARGE},
 	{"node.remove", ctl_state_node_remove, {"node"}, {NULL}, 2},
+	{"node.release",
+	 ctl_state_node_release,
+	 {"nodes", "group"},
+	 {NULL},
+	 CTL_STATE_VERSION_REUSE},
+	{"node.adopt",
+	 ctl_state_node_adopt,
+	 {"node", "generation"},
+	 {"host", "link"},
+	 CTL_STATE_VERSION_REUSE},
 	{"audit.create", ctl_state_log_create, {"name", "placement"}, {"partitions", "group"}, 3},
 	{"audit.adopt", ctl_state_log_adopt, {"name", "group", "placement"}, {"hosts"}, 3},
 	{"services.create",
@@ -146,6 +158,9 @@ static int setting_version(const struct type *type, const char *name)
 	if (type->apply == ctl_state_log_adopt &&
 	    (strcmp(name, "groups") == 0 || strcmp(name, "from") == 0))
 		return STATE_VERSION_GROWN;
+	if ((type->apply == ctl_state_node_add || type->apply == ctl_state_node_admit) &&
+	    (strcmp(name, "reuse") == 0 || strcmp(name, "group") == 0))
+		return CTL_STATE_VERSION_REUSE;
 	for (const struct qr_setting *row = qr_settings; row < qr_settings + QR_SETTING_COUNT;
 	     row++) {
 		if (strcmp(row->name, name) == 0 &&
@@ -265,6 +280,8 @@ static void apply(struct request *request, struct ctl_outcome *ret_outcome)
 				       ctl_state_quote(request->type).text);
 		request->state->skipped++;
 		pass(request, ret_outcome);
+	} else if (type->apply == NULL) {
+		pass(request, ret_outcome); /* so it evicts no outcome that an older daemon keeps */
 	} else if (earlier == NULL) {
 		carry_out(request, type);
 		ctl_state_outcome_show(request->outcome, false, ret_outcome);

@@ -31,6 +31,7 @@
 	}))
 #define CTL_SINCE(name, kind, words, max, version, ...) char name[version];
 #define CTL_STATE_VERSION_LARGE 6		/* knows cluster.enlarge */
+#define CTL_STATE_VERSION_REUSE 6		/* reuses the numbers of nodes */
 #define CTL_STATE_RECORD_MAX ((size_t)64 << 10) /* bytes */
 #define CTL_STATE_GROUPS_MAX QR_PARTITIONS_MAX	/* of all logs, after cluster.enlarge */
 #define CTL_STATE_GROUPS_SMALL 4096		/* before that record, and of one log */
@@ -48,8 +49,10 @@
 /** A node that came, moved or left since the configuration was written. */
 struct ctl_state_node {
 	qr_node node;
-	bool is_gone;		      /* for good: its number is used up, and it has no addresses */
-	struct ctl_address host;      /* for clients */
+	bool is_gone;		 /* for good, so it has no addresses */
+	qr_group generation;	 /* tells the holders of one number apart; 0 for the first */
+	uint64_t released;	 /* one past the record that made the number free; 0: it is not */
+	struct ctl_address host; /* for clients */
 	struct ctl_address control;   /* its control daemon */
 	struct qr_ip link;	      /* between nodes, where those have a network of their own */
 	struct ctl_address advertise; /* as in the node's own configuration; port 0: none */
@@ -212,6 +215,8 @@ uint32_t ctl_state_node_count(const struct ctl_state *state);
 const struct ctl_state_node *ctl_state_node(const struct ctl_state *state, uint32_t position);
 /** NULL: it is where the configuration says, or there is none. */
 const struct ctl_state_node *ctl_state_find_node(const struct ctl_state *state, qr_node node);
+/** The generation of the number's latest holder. */
+qr_group ctl_state_generation(const struct ctl_state *state, qr_node node);
 
 uint32_t ctl_state_operation_count(const struct ctl_state *state);
 /** The newest first. */

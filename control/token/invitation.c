@@ -119,12 +119,14 @@ static char *proof_of(const struct ctl_invitation *invitation, const json_t *req
 }
 
 void ctl_invitation_sign(const struct ctl_invitation *invitation, json_t *request,
-			 struct seal_secret *ret_private)
+			 const struct seal_secret *seed, struct seal_secret *ret_private)
 {
 	uint8_t public_key[CURVE25519_SIZE];
-	char *text;
+	char *text = proof_of(invitation, request);
 
-	ctl_secret_fill(ret_private->bytes, sizeof(ret_private->bytes));
+	*ret_private = seal_derive(seed, "join key",
+				   (struct qr_span){(const uint8_t *)text, strlen(text)});
+	free(text);
 	curve25519_mul_g(public_key, ret_private->bytes);
 	text = ctl_base64url(public_key, sizeof(public_key));
 	ctl_json_set(request, "invitation", ctl_json_whole(invitation->number));

@@ -35,10 +35,11 @@ QR_MUST_USE bool ctl_invitation_read(const char *text, struct ctl_invitation *re
 
 /**
  * The new machine adds `invitation`, `public_key` and `proof` to its request.
+ * @param seed         random; the same seed, code and request give the same keys.
  * @param ret_private  opens the answer.
  */
 void ctl_invitation_sign(const struct ctl_invitation *invitation, json_t *request,
-			 struct seal_secret *ret_private);
+			 const struct seal_secret *seed, struct seal_secret *ret_private);
 /**
  * Whether a request was signed with an invitation under the ring's only key, and is unchanged. No
  * request counts during a rotation, because a holder of the old key would receive the new one.

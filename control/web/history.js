@@ -64,6 +64,7 @@ const SENTENCES = {
 	'node.remove': args => `node ${args.node} removed`,
 	'group.host': args => `group ${args.group} is hosted by nodes ${nodesOf(args)}`,
 	'node.drain': args => `node ${args.node} will be drained`,
+	'node.network': args => `network of node ${args.node}: ${args.state}`,
 	'node.resume': args => `node ${args.node} is back in service`,
 	'member.change': change,
 	'member.rebalance': change,

@@ -12,7 +12,8 @@
  *   node set NODE IP PORT LINK_IP|-
  *                          another node came, or moved: clients find it at IP and PORT, and the
  *                          nodes of a network device at LINK_IP
- *   node gone NODE         it left the cluster for good
+ *   node gone NODE         it left the cluster for good; for a later holder of the number, this
+ *                          is `node set NODE gone generation GENERATION`
  *   node list              what was told so, in these words without `node set`, or "NODE gone"
  *   log open GROUP NAME PARTITION HOSTS FOUNDERS DURABILITY RETENTION_BYTES RETENTION_AGE_MS [old]
  *                          know this partition, and host it if the node is among HOSTS; more of

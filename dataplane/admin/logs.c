@@ -181,7 +181,7 @@ void dp_command_log(const struct dp_command_server *server, char *rest, char *an
 static bool read_node(const char *verb, char *rest, struct store_node *node)
 {
 	if (strcmp(verb, "set") == 0)
-		return dp_lines_read_node(rest, node) && !node->is_gone;
+		return dp_lines_read_node(rest, node) && (!node->is_gone || node->generation != 0);
 	*node = (struct store_node){.node = dp_node_of(dp_lines_word(&rest)), .is_gone = true};
 	return strcmp(verb, "gone") == 0 && node->node != 0 && is_over(rest);
 }

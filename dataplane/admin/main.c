@@ -181,6 +181,14 @@ static int watch_founding(const struct daemon *daemon, int timeout_ms)
 	return again ? earlier(timeout_ms, FOUNDING_POLL_MS) : timeout_ms;
 }
 
+static void watch_network(const struct daemon *daemon)
+{
+	struct dp_problem news;
+
+	while (dp_process_watch_network(daemon->process, &news))
+		(void)fprintf(stderr, "quorated: %s\n", news.text);
+}
+
 static void learn_layouts(const struct daemon *daemon)
 {
 	struct dp_problem news;
@@ -190,10 +198,10 @@ static void learn_layouts(const struct daemon *daemon)
 		(void)fprintf(stderr, "quorated: %s\n", news.text);
 }
 
-/** Serve until a signal comes. */
-static void run(struct daemon *daemon)
+/** Serve until a signal comes. @return false if a device needs a new process first. */
+static bool run(struct daemon *daemon)
 {
-	for (;;) {
+	while (!dp_process_needs_successor(daemon->process, daemon->notify_socket != NULL)) {
 		struct pollfd polled[DESCRIPTORS_MAX + 3];
 		int fds[DESCRIPTORS_MAX];
 		int keeper_ms = dp_keeper_tend(&daemon->keeper);
@@ -205,6 +213,7 @@ static void run(struct daemon *daemon)
 		commands = dp_command_descriptors(&daemon->commands, fds);
 		count = commands + dp_keeper_descriptors(&daemon->keeper, fds + commands);
 		announce(daemon);
+		watch_network(daemon);
 		timeout_ms = give_sign(daemon);
 		if (dp_process_tend(daemon->process))
 			timeout_ms = TEND_MS;
@@ -229,8 +238,9 @@ static void run(struct daemon *daemon)
 			}
 		}
 		if (was_signalled(daemon))
-			return;
+			return true;
 	}
+	return false;
 }
 
 static enum dp_exit stop(struct daemon *daemon)
@@ -269,6 +279,7 @@ static enum dp_exit serve(struct daemon *daemon)
 					     .context = daemon};
 	struct dp_problem problem = {""};
 	enum dp_exit result;
+	bool is_final;
 	enum qr_error error;
 
 	if (!take_signals(daemon))
@@ -293,9 +304,14 @@ static enum dp_exit serve(struct daemon *daemon)
 		(void)!dp_telemetry_register(daemon->process);
 		dp_keeper_init(&daemon->keeper, daemon->process, &daemon->config,
 			       daemon->options.nodes);
-		run(daemon);
+		is_final = run(daemon);
 		dp_keeper_fini(&daemon->keeper);
 		result = stop(daemon);
+		if (!is_final) {
+			result = complain("the device must be opened again: start the node again, "
+					  "as a service manager does automatically",
+					  QR_BUSY);
+		}
 		dp_telemetry_forget();
 	}
 	dp_resolving_destroy(daemon->resolving);

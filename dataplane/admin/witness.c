@@ -6,6 +6,9 @@
  *   - CONFIG.disk-N, which names the data's file system if that is not the configuration's. The
  *     daemon's directory is usually on the data disk, and disappears with it.
  *
+ * A node that has joined founded no log of the file, so it asks no peer either. The same witnesses
+ * make it start as with --lost-data. It would otherwise begin its unreplicated logs at offset 0.
+ *
  * Removing both directories from a mounted disk therefore still starts a node afresh.
  *
  * CONFIG.disk-N is replaced atomically, and is durable before the node serves.
@@ -32,21 +35,24 @@ struct witness {
 	bool has_own_disk;
 };
 
-static bool is_alone(const struct dp_config *config, qr_node node)
+/** The hosts of the file's logs that the node has founded. The set is empty if it has joined. */
+static qr_nodes partners_of(const struct dp_config *config, qr_node node)
 {
-	bool has_log = false;
+	qr_nodes partners = 0;
 
 	for (uint32_t i = 0; i <= config->log_count; i++) {
 		const struct dp_log_config *log =
 			i < config->log_count ? &config->logs[i] : &config->control;
 
-		if (!qr_nodes_has(log->replicas, node))
-			continue;
-		if ((log->replicas | log->standby) != qr_nodes_of(node))
-			return false;
-		has_log = true;
+		if (qr_nodes_has(log->replicas, node))
+			partners |= log->replicas | log->standby;
 	}
-	return has_log;
+	return partners;
+}
+
+static bool is_alone(const struct dp_config *config, qr_node node)
+{
+	return (partners_of(config, node) & ~qr_nodes_of(node)) == 0;
 }
 
 /** Returns 0 or errno. */
@@ -106,7 +112,7 @@ static bool has_moved(const struct witness *witness)
 	       (!witness->has_own_disk || strcmp(witness->recorded, witness->current) != 0);
 }
 
-static bool may_start_empty(const struct dp_config *config, const struct dp_node_config *node)
+static bool may_start_empty(const struct dp_config *config, struct dp_node_config *node)
 {
 	struct witness witness = load(config, node);
 	bool has_state = probe(node->data, "-control/state") == 0;
@@ -114,6 +120,15 @@ static bool may_start_empty(const struct dp_config *config, const struct dp_node
 
 	if (!moved && !has_state)
 		return true;
+	if (partners_of(config, node->node) == 0) {
+		(void)fprintf(stderr,
+			      "quorated: node %u has run before, but %s holds no data: the others "
+			      "fill it. If the disk was merely not mounted, stop this node now, "
+			      "mount it and start again\n",
+			      node->node, node->data);
+		node->lost_data = true;
+		return true;
+	}
 	(void)fprintf(
 		stderr,
 		"quorated: node %u has run before, but %s holds no data: %s. Mount its disk, or "
@@ -126,13 +141,13 @@ static bool may_start_empty(const struct dp_config *config, const struct dp_node
 	return false;
 }
 
-bool dp_witness_check(const struct dp_config *config, qr_nodes nodes)
+bool dp_witness_check(struct dp_config *config, qr_nodes nodes)
 {
-	while (nodes != 0) {
-		const struct dp_node_config *node = dp_config_node(config, qr_nodes_take(&nodes));
+	for (uint32_t i = 0; i < config->node_count; i++) {
+		struct dp_node_config *node = &config->nodes[i];
 
-		if (is_alone(config, node->node) && starts_empty(node) &&
-		    !may_start_empty(config, node))
+		if (qr_nodes_has(nodes, node->node) && is_alone(config, node->node) &&
+		    starts_empty(node) && !may_start_empty(config, node))
 			return false;
 	}
 	return true;

@@ -4,8 +4,8 @@
 
 #include "dataplane/config/config.h"
 
-/** Returns false, after printing the reason, if one of the nodes must not start. */
-bool dp_witness_check(const struct dp_config *config, qr_nodes nodes);
+/** May set `lost_data`. Returns false, after printing the reason, if a node must not start. */
+bool dp_witness_check(struct dp_config *config, qr_nodes nodes);
 /** Note where the nodes' data is, if this user may write beside the configuration. */
 void dp_witness_record(const struct dp_config *config, qr_nodes nodes);
 

@@ -36,6 +36,17 @@ enum dp_link {
 	DP_LINK_PCI, /* a NIC on vfio-pci */
 };
 
+/* Two devices without `bond` are in active-backup. */
+enum dp_bond_mode { DP_BOND_DEFAULT, DP_BOND_ACTIVE_BACKUP, DP_BOND_LACP };
+
+#define DP_CONFIG_DEVICE_MAX 64
+#define DP_CONFIG_DEVICES_MAX 2
+
+struct dp_devices {
+	uint32_t count;
+	char names[DP_CONFIG_DEVICES_MAX][DP_CONFIG_DEVICE_MAX];
+};
+
 #define DP_CONFIG_NETWORKS_MAX 16
 
 struct dp_networks {
@@ -53,12 +64,14 @@ struct dp_node_config {
 	bool new_cluster; /* no node has ever served */
 	bool has_joined; /* it came while the cluster ran: not in the file, or not in all of them */
 	qr_node node;
+	qr_group generation; /* tells the holders of one number apart; 0 for the first */
 	char data[DP_CONFIG_DIRECTORY_MAX]; /* data directory */
 	struct qr_ip host_ip; /* host = ADDRESS:PORT, for clients; core c at PORT + c */
 	uint16_t host_port;
 	struct qr_ip loopback; /* the node and its daemon listen here too; none: they do not */
-	char device[64];       /* lab: interface name; bare-metal: PCI address */
-	struct qr_ip ip;       /* address = ADDRESS/BITS on that device */
+	char device[DP_CONFIG_DEVICE_MAX]; /* interfaces or PCI addresses: see dp_config_devices */
+	enum dp_bond_mode bond;
+	struct qr_ip ip; /* address = ADDRESS/BITS on that device */
 	uint8_t prefix_bits;
 	struct qr_ip gateway;
 	uint16_t vlan;
@@ -192,6 +205,9 @@ const char *dp_config_dev_path(void);
 /** Create the missing directories of a configured path. On failure, errno has the cause. */
 bool dp_config_make_path(const char *path);
 
+/** Split a value of `device`. The count is 0 unless it names one device, or two different ones. */
+struct dp_devices dp_config_devices(const char *text);
+
 /** NULL when there is no such node. */
 const struct dp_node_config *dp_config_node(const struct dp_config *config, qr_node node);
 /** NULL when the file has no such log. */
@@ -203,6 +219,13 @@ const struct dp_log_config *dp_config_log(const struct dp_config *config, const 
  */
 struct dp_node_config *dp_config_place(struct dp_config *config, qr_node node, struct qr_ip host_ip,
 				       uint16_t host_port, struct qr_ip link_ip);
+/**
+ * Prepare for news of a node: drop the section of an earlier holder of its number, or of the node
+ * itself if it is gone. Returns true if the node should be placed.
+ */
+bool dp_config_vacate(struct dp_config *config, qr_node node, qr_group generation, bool is_gone);
+/** The nodes that the logs of the file name, the control log's founders included. */
+qr_nodes dp_config_named(const struct dp_config *config);
 /** A node is removed from now on. */
 void dp_config_drop(struct dp_config *config, qr_node node);
 

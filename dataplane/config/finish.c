@@ -321,6 +321,21 @@ static enum qr_error check_device(const struct dp_config *config, const struct d
 			node->node, config->profile == DP_PROFILE_LAB ? "eth1" : "0000:3b:00.0",
 			node->node);
 	}
+	/* DPDK's drivers for kernel interfaces do not see a pulled cable. */
+	if (config->link != DP_LINK_PCI &&
+	    (node->bond != DP_BOND_DEFAULT || dp_config_devices(node->device).count > 1)) {
+		return dp_config_complain(
+			problem,
+			"[node %u] bonded cards need PCI addresses and profile = bare-metal: "
+			"otherwise let the kernel bond them, and write only device = bond0",
+			node->node);
+	}
+	if (node->bond != DP_BOND_DEFAULT && dp_config_devices(node->device).count < 2) {
+		return dp_config_complain(
+			problem,
+			"[node %u] bond needs two devices: write device = %s,SECOND or remove bond",
+			node->node, node->device);
+	}
 	/* Routers of IPv6 go by their link-local addresses. */
 	if (!qr_ip_is_none(node->gateway) &&
 	    !qr_ip_shares_prefix(node->gateway, node->ip, node->prefix_bits) &&

@@ -23,10 +23,12 @@ static const char *const profile_words[] = {"dev", "lab", "bare-metal", NULL};
 static const char *const idle_words[] = {"adaptive", "poll", "thrifty", NULL};
 static const char *const link_words[] = {"ring",   "memif", "host", "af_packet",
 					 "af_xdp", "pci",   NULL};
+/* The default is empty, and so is not printed: older releases would refuse the key. */
+static const char *const bond_words[] = {"", "active-backup", "lacp", NULL};
 static const char *const mode_words[] = {"off", "both", "required", NULL};
 
 _Static_assert(DP_PROFILE_BARE_METAL == 2 && DP_IDLE_THRIFTY == 2 && DP_LINK_PCI == 5 &&
-		       WIRE_DURABLE_MEMORY == 1 && SEAL_MODE_REQUIRED == 2,
+		       WIRE_DURABLE_MEMORY == 1 && SEAL_MODE_REQUIRED == 2 && DP_BOND_LACP == 2,
 	       "words stand in the order of their enumerations");
 
 #define FIELD(type, member)                                                                        \
@@ -181,8 +183,11 @@ static const struct dp_config_key keys[] = {
 	{NODE("host", ENDPOINT, host_ip), .second = FIELD(dp_node_config, host_port),
 	 .computed = "127.0.0.1, port 7000 + 100 * N",
 	 .help = "address and port for clients (kernel UDP); core c is at the port + c"},
-	{NODE("device", TEXT, device), .fallback = "",
-	 .help = "lab: the interface's name; bare-metal: the PCI address, as 0000:3b:00.0"},
+	{NODE("device", DEVICES, device), .fallback = "",
+	 .help = "lab: the interface's name; bare-metal: the PCI address, as 0000:3b:00.0, and two "
+		 "with a comma form a bond"},
+	{NODE("bond", WORD, bond), .words = bond_words, .fallback = "",
+	 .help = "how two devices work together; empty: active-backup"},
 	{NODE("address", NETWORK, ip), .second = FIELD(dp_node_config, prefix_bits), .fallback = "",
 	 .help = "IP address and network on the device, as 10.0.0.1/24 or fd00::1/64"},
 	{NODE("gateway", IP, gateway), .fallback = "",
@@ -216,6 +221,9 @@ static const struct dp_config_key keys[] = {
 	{NODE("loopback", IP, loopback), .fallback = "",
 	 .help = "a loopback address at which the node and its daemon listen too, on the ports of "
 		 "host and control"},
+	{NODE("generation", NUMBER, generation), .min = 1, .max = UINT32_MAX, .computed = "none",
+	 .help = "written by 'quorate node join' if the node's number had an earlier holder; never "
+		 "change it"},
 
 	{LOG("partitions", NUMBER, partitions), .min = 1, .max = 1024, .fallback = "1",
 	 .help = "partitions; each is one consensus group with its own order"},

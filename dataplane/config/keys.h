@@ -18,6 +18,7 @@ enum dp_config_kind {
 	DP_KIND_SIZE,	  /* see dp_config_size; min..max, a multiple of `multiple` */
 	DP_KIND_DURATION, /* see dp_config_duration; min..max ns; the field counts `multiple`s */
 	DP_KIND_CPUS,	  /* such as 2,3 or 2-5 */
+	DP_KIND_DEVICES,  /* one name, or two with a comma */
 	DP_KIND_IP,	  /* ADDRESS, IPv4 or IPv6 */
 	DP_KIND_ENDPOINT, /* ADDRESS:PORT, [IPV6]:PORT */
 	DP_KIND_NETWORK,  /* ADDRESS/BITS */

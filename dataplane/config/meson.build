@@ -5,6 +5,7 @@ qr_config_sources = files(
   'config.c',
   'control.c',
   'daemons.c',
+  'devices.c',
   'finish.c',
   'keys.c',
   'nodes.c',

@@ -17,6 +17,7 @@ struct dp_node_config *dp_config_place(struct dp_config *config, qr_node node, s
 		known = &config->nodes[config->node_count++];
 		*known = (struct dp_node_config){.node = node, .has_joined = true};
 	}
+	config->removed &= ~qr_nodes_of(node);
 	known->host_ip = host_ip;
 	known->host_port = host_port;
 	if (!qr_ip_is_none(link_ip))
@@ -35,4 +36,24 @@ void dp_config_drop(struct dp_config *config, qr_node node)
 	config->node_count--;
 	memmove(&config->nodes[at], &config->nodes[at + 1],
 		(config->node_count - at) * sizeof(config->nodes[0]));
+}
+
+bool dp_config_vacate(struct dp_config *config, qr_node node, qr_group generation, bool is_gone)
+{
+	const struct dp_node_config *known = dp_config_node(config, node);
+
+	if (known != NULL && known->generation > generation)
+		return false;
+	if (is_gone || (known != NULL && known->generation < generation))
+		dp_config_drop(config, node);
+	return !is_gone;
+}
+
+qr_nodes dp_config_named(const struct dp_config *config)
+{
+	qr_nodes named = config->control_nodes;
+
+	for (uint32_t i = 0; i < config->log_count; i++)
+		named |= config->logs[i].replicas | config->logs[i].standby;
+	return named;
 }

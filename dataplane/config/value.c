@@ -164,7 +164,7 @@ static enum qr_error parse_word(const struct dp_config_key *key, void *object, c
 			return QR_OK;
 		}
 		used += (size_t)snprintf(allowed + used, sizeof(allowed) - used, "%s%s",
-					 i == 0 ? "" : ", ", key->words[i]);
+					 used == 0 ? "" : ", ", key->words[i]);
 		QR_ASSERT(used < sizeof(allowed));
 	}
 	return dp_config_complain(problem, "%s = '%.80s' is unknown: use one of %s", key->name,
@@ -325,6 +325,24 @@ static enum qr_error parse_cpus(const struct dp_config_key *key, void *object, c
 	return parse_string(key, object, list, problem);
 }
 
+/** Kept as text, without blanks. */
+static enum qr_error parse_devices(const struct dp_config_key *key, void *object, const char *text,
+				   struct dp_config_problem *problem)
+{
+	struct dp_devices devices = dp_config_devices(text);
+	char list[sizeof(devices.names)];
+
+	(void)snprintf(list, sizeof(list), "%s%s%s", devices.names[0], devices.count > 1 ? "," : "",
+		       devices.names[1]);
+	if (text[0] != '\0' && (devices.count == 0 || strpbrk(list, " ;") != NULL)) {
+		return dp_config_complain(problem,
+					  "%s = '%.80s' is not a device: use another name, or two "
+					  "different ones with a comma for a bond",
+					  key->name, text);
+	}
+	return parse_string(key, object, list, problem);
+}
+
 static enum qr_error parse_nodes(const struct dp_config_key *key, void *object, const char *text,
 				 struct dp_config_problem *problem)
 {
@@ -371,6 +389,7 @@ static const value_parser parsers[] = {
 	[DP_KIND_SIZE] = parse_size,
 	[DP_KIND_DURATION] = parse_duration,
 	[DP_KIND_CPUS] = parse_cpus,
+	[DP_KIND_DEVICES] = parse_devices,
 	[DP_KIND_NODES] = parse_nodes,
 	[DP_KIND_IP] = dp_config_address_parse,
 	[DP_KIND_ENDPOINT] = dp_config_address_parse,
@@ -444,6 +463,7 @@ void dp_config_value_format(const struct dp_config_key *key, const void *object,
 	case DP_KIND_PATH:
 	case DP_KIND_TEXT:
 	case DP_KIND_CPUS:
+	case DP_KIND_DEVICES:
 		(void)snprintf(text, text_bytes, "%s", (const char *)object + key->field.offset);
 		break;
 	case DP_KIND_WORD:
@@ -452,8 +472,9 @@ void dp_config_value_format(const struct dp_config_key *key, const void *object,
 	case DP_KIND_SWITCH:
 		(void)snprintf(text, text_bytes, "%s", value != 0 ? "on" : "off");
 		break;
-	case DP_KIND_NUMBER:
-		(void)snprintf(text, text_bytes, "%llu", (unsigned long long)value);
+	case DP_KIND_NUMBER: /* Where 0 is not allowed, it means that the key is absent. */
+		(void)snprintf(text, text_bytes, "%.*llu", key->min == 0,
+			       (unsigned long long)value);
 		break;
 	case DP_KIND_SIZE:
 		format_size(value, text, text_bytes);

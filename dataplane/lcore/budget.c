@@ -51,6 +51,13 @@ static uint32_t count_buffers(const struct dp_plan *plan)
 		count += runners * DP_FRAGMENTS_BUFFERS;
 	if (plan->link == DP_LINK_AF_XDP || plan->link == DP_LINK_PCI)
 		count += runners * BUFFERS_DEVICE_QUEUE;
+	for (uint32_t i = 0; i < plan->config->node_count; i++) {
+		const struct dp_node_config *node = &plan->config->nodes[i];
+
+		if (qr_nodes_has(plan->hosted, node->node) &&
+		    dp_config_devices(node->device).count > 1)
+			count += plan->config->cores * BUFFERS_DEVICE_QUEUE;
+	}
 	return count;
 }
 
@@ -105,7 +112,10 @@ void dp_plan_budget(const struct dp_plan *plan, struct dp_budget *ret_budget)
 	uint64_t buffers;
 
 	*ret_budget = (struct dp_budget){.mbuf_count = count_buffers(plan)};
-	buffers = dp_pool_size_bytes(ret_budget->mbuf_count, room);
+	ret_budget->is_paged =
+		plan->link == DP_LINK_AF_XDP && room <= DP_VDEV_AF_XDP_DATAGRAM_MAX(false);
+	buffers = ret_budget->is_paged ? (uint64_t)ret_budget->mbuf_count * DP_POOL_PAGE_BYTES
+				       : dp_pool_size_bytes(ret_budget->mbuf_count, room);
 	ret_budget->dpdk_bytes = buffers + DPDK_BYTES;
 	add_row(ret_budget, buffers, "packet buffers (%u)", ret_budget->mbuf_count);
 	add_row(ret_budget, DPDK_BYTES, "DPDK: rings, drivers");

@@ -18,6 +18,7 @@
 #include <rte_cycles.h>
 #include <rte_eal.h>
 #include <rte_errno.h>
+#include <rte_hypervisor.h>
 #include <rte_log.h>
 #include <rte_vfio.h>
 
@@ -32,7 +33,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#define ARGUMENTS_MAX 48
+#define ARGUMENTS_MAX 96
 #define LCORES_TEXT_MAX 4096
 #define MIB ((uint64_t)1 << 20)
 #define ALARM_POLL_US 100u
@@ -44,6 +45,7 @@ _Static_assert(sizeof(((struct dp_environment *)NULL)->lcores) / sizeof(unsigned
 struct arguments {
 	int count;
 	char *list[ARGUMENTS_MAX + 1]; /* EAL may reorder them, but does not write to them */
+	struct dp_devices devices[DP_CONFIG_NODES_MAX];
 	char memory[24];
 	char lcores[LCORES_TEXT_MAX];
 	char huge[512]; /* where a hugetlbfs is mounted */
@@ -219,11 +221,32 @@ static void add_memory(struct arguments *arguments, uint64_t memory_bytes, bool 
 	add(arguments, arguments->memory);
 }
 
+/** A bond can start with one of its cards. */
+static enum qr_error add_cards(const struct dp_devices *devices, struct arguments *arguments,
+			       struct dp_problem *problem)
+{
+	int count_before = arguments->count;
+	enum qr_error error = QR_CONFIG;
+
+	for (uint32_t i = 0; i < devices->count; i++) {
+		error = dp_vdev_check_pci(devices->names[i], problem->text, sizeof(problem->text));
+		if (error == QR_OK) {
+			add(arguments, "-a");
+			add(arguments, devices->names[i]);
+		}
+	}
+	return arguments->count > count_before ? QR_OK : error;
+}
+
 static enum qr_error add_devices(const struct dp_plan *plan, struct arguments *arguments,
 				 struct dp_problem *problem)
 {
 	enum qr_error error = QR_OK;
 
+	/* Unasked, this driver takes over every interface of a Hyper-V guest that has no route. */
+	if (rte_hypervisor_get() == RTE_HYPERVISOR_HYPERV &&
+	    dp_plugin_load("librte_net_vdev_netvsc.so"))
+		add(arguments, "--vdev=net_vdev_netvsc,ignore=1");
 	if (plan->link != DP_LINK_PCI) {
 		add(arguments, "--no-pci");
 		add(arguments, "--iova-mode=va");
@@ -234,9 +257,8 @@ static enum qr_error add_devices(const struct dp_plan *plan, struct arguments *a
 
 		if (!qr_nodes_has(plan->hosted, node->node))
 			continue;
-		error = dp_vdev_check_pci(node->device, problem->text, sizeof(problem->text));
-		add(arguments, "-a");
-		add(arguments, node->device);
+		arguments->devices[i] = dp_config_devices(node->device);
+		error = add_cards(&arguments->devices[i], arguments, problem);
 	}
 	return error;
 }
@@ -276,6 +298,12 @@ static enum qr_error explain(int error, const struct dp_environment *environment
 	if (error == ENOMEM) {
 		dp_complain(problem, "DPDK found no memory: lower [dataplane] cores or lcores");
 		return QR_NO_MEMORY;
+	}
+	if (error == EINVAL && plan->link == DP_LINK_PCI && rte_eal_iova_mode() == RTE_IOVA_PA) {
+		dp_complain(problem, "without an IOMMU, a NIC needs physical addresses: %s",
+			    environment->huge ? "start as root, or give the unit device.conf"
+					      : "reserve huge pages, as `quorate doctor` advises");
+		return QR_UNSUPPORTED;
 	}
 	/* Without the bus, EAL cannot parse the address of the NIC. */
 	if (error == ENODEV && plan->link == DP_LINK_PCI &&

@@ -26,10 +26,11 @@ static bool is_held(const struct dp_host *host, const struct dp_group_config *co
 	       config->replicas == qr_nodes_of(host->node);
 }
 
-/** One that a command has brought here shows nothing of the directory. */
+/** A replica that is inherited, or that a command has added, shows nothing of the directory. */
 static bool is_as_configured(const struct dp_host *host, qr_group group)
 {
-	return group < DP_MADE_FIRST && !dp_roster_is_changed(host->roster, group);
+	return group < DP_MADE_FIRST && !dp_roster_is_changed(host->roster, group) &&
+	       !dp_roster_is_inherited(host, dp_roster_known(host->roster, group));
 }
 
 /** A replica of a log of the configuration, as its core shows it. */

@@ -137,6 +137,8 @@ bool dp_process_tend(struct dp_process *process);
  * @return it is to be looked at again soon.
  */
 bool dp_process_watch_founding(struct dp_process *process, struct dp_problem *ret_news);
+/** Word the next change in a core's connection to its peers. Returns false if there is none. */
+bool dp_process_watch_network(struct dp_process *process, struct dp_problem *ret_news);
 
 /** @return false beyond the last one that the node knows. */
 QR_MUST_USE bool dp_process_view_log(struct dp_process *process, qr_node node, uint32_t position,
@@ -148,5 +150,10 @@ uint64_t dp_process_logs_version(struct dp_process *process, qr_node node);
 
 /** Monotonic ns; the clock of every poll loop. */
 qr_ns dp_clock_now(void);
+/**
+ * Whether the process should end, so that a new one opens a device again.
+ * @param is_supervised  a service manager starts one. If not, a device that may still work is kept.
+ */
+bool dp_process_needs_successor(const struct dp_process *process, bool is_supervised);
 
 #endif

@@ -75,6 +75,7 @@ struct dp_host {
 	struct dp_port *ports[DP_PORTS_MAX];
 	struct dp_vdev *vdevs[DP_PORTS_MAX]; /* of the port at the same position, or NULL */
 	struct dp_route routes[QR_NODE_MAX + 1];
+	uint16_t card_peer_port; /* 0: the node has no card */
 
 	struct dp_host_nodes *nodes;   /* what it was told of the cluster's nodes */
 	struct dp_host_roster *roster; /* the logs that it knows */
@@ -123,9 +124,11 @@ struct dp_runner {
 	qr_ns host_poll_at_ns[DP_PORTS_MAX];
 	qr_ns received_at_ns[DP_PORTS_MAX];
 	qr_ns busy_at_ns;
+	qr_ns decide_at_ns;
 	uint32_t durable_writes; /* pending or in flight */
 	qr_ns tick_at_ns;
 	qr_ns disk_at_ns;
+	qr_ns network_at_ns;
 	qr_ns wake_at_ns;
 	qr_ns segments_at_ns;
 	uint64_t segments_after; /* disk operations, when they were last counted */
@@ -144,9 +147,11 @@ struct dp_runner {
 	struct dp_seqlock *views; /* one a group of this core */
 	bool recovered;
 	bool stopped;
-	uint64_t settled;     /* the version of the roster that was carried out last */
-	uint64_t scrub_ended; /* dp_core_scrub_ended, when all views say the same */
-	uint32_t heard;	      /* dp_core_heard */
+	uint64_t settled;	 /* the version of the roster that was carried out last */
+	uint64_t scrub_ended;	 /* dp_core_scrub_ended, when all views say the same */
+	uint32_t heard;		 /* dp_core_heard */
+	uint32_t network;	 /* dp_core_network, */
+	uint32_t logged_network; /* and what the main thread last said of it */
 	uint32_t ready_segments;
 	uint64_t dropped_segments;
 	uint64_t layouts_fetched;
@@ -306,6 +311,10 @@ void dp_host_close_ports(struct dp_host *host);
 void dp_host_route(const struct dp_process *process, struct dp_host *host, qr_node peer);
 /** Pass the ports' hints that a peer has ended on to the core. @return whether there were any. */
 bool dp_runner_tell_gone(struct dp_runner *runner, qr_ns now_ns);
+
+/* ---- network.c ---- */
+
+void dp_runner_check_network(struct dp_runner *runner, qr_ns now_ns);
 
 /* ---- runner.c: one core in the loop ---- */
 

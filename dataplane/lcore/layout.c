@@ -41,8 +41,10 @@ static char *print_layout(const struct dp_process *process, const struct dp_host
 
 	if (stream == NULL)
 		return NULL;
-	for (uint32_t n = 0; dp_process_view_node(process, host->node, n, &node); n++)
-		(void)fprintf(stream, "node %s\n", dp_lines_print_node(&node).text);
+	for (uint32_t n = 0; dp_process_view_node(process, host->node, n, &node); n++) {
+		if (node.node != host->node || node.is_gone) /* Its own entry misses its moves. */
+			(void)fprintf(stream, "node %s\n", dp_lines_print_node(&node).text);
+	}
 	for (uint32_t r = 0; r < saved->closed_count; r++)
 		(void)fprintf(stream, "%s\n", dp_lines_print_deleted(&saved->closed[r]).text);
 	for (uint32_t l = 0; l < saved->log_count; l++) {
@@ -184,8 +186,10 @@ static bool knows_node(const struct dp_process *process, qr_node hosted,
 	struct store_node known;
 
 	for (uint32_t n = 0; dp_process_view_node(process, hosted, n, &known); n++) {
-		if (known.node == node->node)
-			return known.is_gone || dp_lines_is_same_node(&known, node);
+		if (known.node == node->node) {
+			return store_node_is_stale(node, &known) ||
+			       dp_lines_is_same_node(&known, node);
+		}
 	}
 	return node->node == hosted && !node->is_gone; /* its configuration has its address */
 }

@@ -83,8 +83,10 @@ static enum qr_error open_ether(struct dp_host *host, const struct dp_vdev_confi
 				struct dp_ether_config *ether, struct dp_problem *problem)
 {
 	uint32_t at = host->port_count;
-	enum qr_error error = dp_vdev_open(vdev, &host->vdevs[at], problem->text, PROBLEM_BYTES);
+	enum qr_error error = QR_OK;
 
+	if (ether->members[0] == NULL) /* a bond opens its members itself */
+		error = dp_vdev_open(vdev, &host->vdevs[at], problem->text, PROBLEM_BYTES);
 	if (error != QR_OK)
 		return error;
 	ether->vdev = host->vdevs[at];
@@ -166,6 +168,7 @@ static enum qr_error open_device(struct dp_process *process, struct dp_host *hos
 				 struct dp_problem *problem)
 {
 	const struct dp_config *config = &process->config;
+	const struct dp_devices devices = dp_config_devices(host->config->device);
 	struct qr_ip peers[DP_CONFIG_NODES_MAX];
 	struct dp_vdev_config vdev = {
 		.kind = process->plan.link == DP_LINK_PCI      ? DP_VDEV_PCI
@@ -181,6 +184,9 @@ static enum qr_error open_device(struct dp_process *process, struct dp_host *hos
 	struct dp_ether_config ether = {
 		.common = common_of(process, host, config->peer_port,
 				    process->plan.peer_datagram_bytes),
+		.device = host->config->device,
+		.members = {devices.count > 1 ? devices.names[0] : NULL, devices.names[1]},
+		.is_lacp = host->config->bond == DP_BOND_LACP,
 		.ip = host->config->ip,
 		.prefix_bits = host->config->prefix_bits,
 		.gateway = host->config->gateway,
@@ -191,6 +197,7 @@ static enum qr_error open_device(struct dp_process *process, struct dp_host *hos
 	enum qr_error error;
 
 	QR_ASSERT(host->port_count == DP_DEVICE_PORT_NUMBER);
+	host->card_peer_port = config->peer_port;
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		if (config->nodes[i].node != host->node)
 			peers[ether.peer_count++] = config->nodes[i].ip;
@@ -266,6 +273,18 @@ bool dp_runner_tell_gone(struct dp_runner *runner, qr_ns now_ns)
 		}
 	}
 	return any;
+}
+
+bool dp_process_needs_successor(const struct dp_process *process, bool is_supervised)
+{
+	for (uint32_t h = 0; h < process->host_count; h++) {
+		const struct dp_port *port = process->hosts[h].ports[DP_DEVICE_PORT_NUMBER];
+
+		if (port != NULL && dp_port_needs_new_process(port) &&
+		    (is_supervised || dp_port_state(port) >= DP_PORT_RESETTING))
+			return true;
+	}
+	return false;
 }
 
 void dp_host_close_ports(struct dp_host *host)

@@ -202,9 +202,10 @@ static void yield(struct dp_lcore *lcore)
 
 static void rest(struct dp_lcore *lcore, qr_ns now_ns)
 {
+	qr_ns deadline_ns = lcore->idler.policy == DP_IDLE_POLL ? now_ns : next_deadline(lcore);
 	qr_ns sleep_ns = 0;
 
-	switch (dp_idler_next(&lcore->idler, now_ns, next_deadline(lcore), &sleep_ns)) {
+	switch (dp_idler_next(&lcore->idler, now_ns, deadline_ns, &sleep_ns)) {
 	case DP_IDLE_SPIN:
 		rte_pause();
 		break;

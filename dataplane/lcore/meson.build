@@ -14,6 +14,7 @@ qr_lcore_sources = files(
   'links.c',
   'loop.c',
   'memory.c',
+  'network.c',
   'node.c',
   'nodes.c',
   'observe.c',

@@ -24,13 +24,12 @@ static bool apply(struct dp_config *config, const struct store_node *node)
 {
 	struct dp_node_config *placed;
 
-	if (node->is_gone) {
-		dp_config_drop(config, node->node);
+	if (!dp_config_vacate(config, node->node, node->generation, node->is_gone))
 		return true;
-	}
 	placed = dp_config_place(config, node->node, node->host_ip, node->host_port, node->ip);
 	if (placed == NULL)
 		return false;
+	placed->generation = node->generation;
 	placed->advertise = (struct wire_address){node->advertise.ip, node->advertise.port};
 	placed->advertise_control =
 		(struct wire_address){node->advertise_control.ip, node->advertise_control.port};
@@ -38,6 +37,35 @@ static bool apply(struct dp_config *config, const struct store_node *node)
 }
 
 /* ---- the start ---- */
+
+/** A directory serves one holder of a number. A later holder enters itself at its first start. */
+static enum qr_error check_own(struct dp_host *host, struct dp_problem *problem)
+{
+	const struct dp_node_config *config = host->config;
+	struct store_nodes *known = &host->nodes->known;
+	const struct store_node *own = store_nodes_find(known, host->node);
+	struct store_problem store = {""};
+	enum qr_error error;
+
+	if (own != NULL ? !own->is_gone && own->generation == config->generation
+			: config->generation == 0)
+		return QR_OK;
+	if (known->count != 0) {
+		return dp_refuse(problem, QR_CONFIG,
+				 "%s belongs to a node %u that was removed from the cluster, or "
+				 "has another generation: to bring this machine back, empty that "
+				 "directory, and join again",
+				 config->data, host->node);
+	}
+	store_nodes_set(known, &(struct store_node){.node = host->node,
+						    .generation = config->generation,
+						    .host_ip = config->host_ip,
+						    .host_port = config->host_port,
+						    .ip = config->ip});
+	error = store_nodes_save(&host->directory, known, &store);
+	return error == QR_OK ? QR_OK
+			      : dp_refuse(problem, error, "node %u: %s", host->node, store.text);
+}
 
 enum qr_error dp_host_load_nodes(struct dp_process *process, struct dp_host *host,
 				 struct dp_problem *problem)
@@ -51,18 +79,19 @@ enum qr_error dp_host_load_nodes(struct dp_process *process, struct dp_host *hos
 	error = store_nodes_load(&host->directory, &host->nodes->known, &store);
 	if (error != QR_OK)
 		return dp_refuse(problem, error, "node %u: %s", host->node, store.text);
+	error = check_own(host, problem);
+	if (error != QR_OK)
+		return error;
+	/* Nodes that left make room for those that came. */
 	for (uint32_t n = 0; n < host->nodes->known.count; n++) {
 		const struct store_node *node = &host->nodes->known.list[n];
 
-		if (node->node == host->node && node->is_gone) {
-			return dp_refuse(
-				problem, QR_CONFIG,
-				"node %u was removed from the cluster, and its number is not "
-				"used again: leave it out; to bring this machine back, empty %s "
-				"and start "
-				"it with --join",
-				host->node, host->config->data);
-		}
+		if (node->is_gone && dp_process_host(process, node->node) == NULL)
+			(void)apply(&process->config, node);
+	}
+	for (uint32_t n = 0; n < host->nodes->known.count; n++) {
+		const struct store_node *node = &host->nodes->known.list[n];
+
 		if (dp_process_host(process, node->node) == NULL &&
 		    !apply(&process->config, node)) {
 			return dp_refuse(
@@ -99,9 +128,9 @@ static enum qr_error check(const struct dp_process *process, struct dp_host *hos
 {
 	const struct store_node *known = store_nodes_find(&host->nodes->known, node->node);
 
-	if (known != NULL && known->is_gone && !node->is_gone) {
-		return dp_refuse(problem, QR_CONFIG,
-				 "node %u was removed, and numbers are not used again", node->node);
+	if (known != NULL && store_node_is_stale(node, known)) {
+		return dp_refuse(problem, QR_CONFIG, "node %u was removed, and cannot return",
+				 node->node);
 	}
 	if (!node->is_gone && process->config.node_count == DP_CONFIG_NODES_MAX &&
 	    dp_config_node(&process->config, node->node) == NULL) {
@@ -133,7 +162,8 @@ enum qr_error dp_process_set_node(struct dp_process *process, qr_node hosted,
 	if (dp_process_host(process, node->node) == NULL) {
 		(void)apply(&process->config, node);
 		dp_plan_endpoints(&process->plan);
-	} else if (node->is_gone && node->node == hosted) { /* it does not start again */
+	} else if (node->node == hosted &&
+		   (node->is_gone || node->generation > host->config->generation)) {
 		return dp_refuse(ret_problem, QR_BUSY,
 				 "node %u runs here, and was removed from the cluster: stop it",
 				 node->node);

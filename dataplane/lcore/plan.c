@@ -283,12 +283,18 @@ static struct dp_peer_config plan_peer(const struct dp_plan *plan,
 {
 	struct dp_peer_config config = {
 		.node = peer->node,
+		.generation = peer->generation,
 		.cores = plan->config->cores,
 		.datagram_max = plan->peer_datagram_bytes,
+		.has_card = has_cards(plan),
 	};
 
 	if (dp_plan_is_by_host(plan, peer)) {
-		config.datagram_max = client_datagram_bytes(plan, peer->host_ip);
+		config.released_max = client_datagram_bytes(plan, peer->host_ip);
+		if (plan->link != DP_LINK_HOST || plan->config->datagram_max_bytes == 0)
+			config.datagram_max = config.released_max;
+	}
+	if (dp_plan_is_by_host(plan, peer) || config.has_card) {
 		config.ip = peer->host_ip;
 		config.udp = peer->host_port;
 	}
@@ -353,6 +359,7 @@ void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 	*ret_config = (struct dp_core_config){
 		.cluster = wire_cluster_id(from->cluster),
 		.node = node,
+		.generation = dp_config_node(from, node)->generation,
 		.core = core,
 		.cores = from->cores,
 		.direct_io = from->direct_io,

@@ -72,6 +72,7 @@ struct dp_budget_row {
 
 struct dp_budget {
 	uint32_t mbuf_count;
+	bool is_paged;	     /* each buffer is a page: dp_pool_create_paged */
 	uint64_t dpdk_bytes; /* what EAL is asked for: buffers, rings, drivers */
 	uint64_t total_bytes;
 	uint64_t shared_bytes; /* the total without the partitions */

@@ -104,7 +104,9 @@ static enum qr_error make_shared(struct dp_process *process, struct dp_problem *
 				? plan->peer_datagram_bytes
 				: plan->client_datagram_bytes;
 
-	process->pool = dp_pool_create(process->budget.mbuf_count, room, SOCKET_ID_ANY);
+	process->pool = process->budget.is_paged
+				? dp_pool_create_paged(process->budget.mbuf_count)
+				: dp_pool_create(process->budget.mbuf_count, room, SOCKET_ID_ANY);
 	if (process->pool == NULL &&
 	    dp_plugin_is_missing(DP_PLUGIN_MEMPOOL_RING, problem->text, sizeof(problem->text)))
 		return QR_UNSUPPORTED;

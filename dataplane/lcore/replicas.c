@@ -71,7 +71,8 @@ static bool is_founded_here(const struct dp_host *host, const struct store_roste
 	struct dp_problem problem;
 
 	return qr_nodes_has(log->hosts & log->founders, host->node) && !log->left &&
-	       log->group >= roster->saved.lost_below && host->published->doubt == DP_DOUBT_NONE &&
+	       !dp_roster_is_inherited(host, log) && log->group >= roster->saved.lost_below &&
+	       host->published->doubt == DP_DOUBT_NONE &&
 	       dp_roster_known(roster, log->group) == NULL &&
 	       dp_roster_check_log(roster->config, roster, log, &problem) == QR_OK &&
 	       dp_roster_check_known(roster, log, &problem) == QR_OK;
@@ -113,7 +114,7 @@ static enum qr_error open_files(const struct dp_host *host, struct dp_replica *r
 	qr_group group = replica->log.group;
 	enum qr_error error;
 
-	directory.lost_data = lost;
+	directory.lost_data = lost || dp_roster_is_inherited(host, &replica->log);
 	error = store_directory_group(&directory, group, &replica->segments, &store);
 	if (error != QR_OK)
 		dp_complain(problem, "node %u: %s", host->node, store.text);

@@ -13,7 +13,7 @@
  * host again it waits until a leader tells it that it belongs to the group, founder or not, and has
  * no vote until the others have told it enough (consensus/raft/recall.c): it could vote twice, or
  * for somebody who lacks what it had acknowledged. So it is where the node's data was lost
- * (lost_below).
+ * (lost_below), and where an earlier holder of its number may have been a member.
  *
  * What a crash leaves: the list from before a command or from after it. A log is never given up
  * before that is on stable media.
@@ -108,6 +108,13 @@ bool dp_roster_is_changed(const struct dp_host_roster *roster, qr_group group)
 	return store_roster_log_of(&roster->saved, group) != NULL;
 }
 
+/* A number that a log of the file names is not reused, so such a founder is the present holder. */
+bool dp_roster_is_inherited(const struct dp_host *host, const struct store_roster_log *log)
+{
+	return store_node_inherits(host->config->generation, log->group) &&
+	       !(is_seed(log->group) && qr_nodes_has(log->founders, host->node));
+}
+
 const struct store_roster_log *dp_roster_known(const struct dp_host_roster *roster, qr_group group)
 {
 	uint32_t at = QR_SEARCH(roster->known, roster->known_count, group, group);
@@ -185,7 +192,7 @@ static struct dp_group_config config_of(const struct dp_host *host,
 		.settings = log->settings,
 	};
 
-	if (log->waits) {
+	if (log->waits || dp_roster_is_inherited(host, log)) {
 		config.configuration =
 			(struct qr_configuration){.learners = qr_nodes_of(host->node)};
 	}

@@ -54,6 +54,8 @@ struct dp_host_roster {
 
 /** A command has said something of it. */
 bool dp_roster_is_changed(const struct dp_host_roster *roster, qr_group group);
+/** True if an earlier holder of the node's number may have had a replica of the partition. */
+bool dp_roster_is_inherited(const struct dp_host *host, const struct store_roster_log *log);
 /** NULL: no log has the group. */
 const struct store_roster_log *dp_roster_known(const struct dp_host_roster *roster, qr_group group);
 /** Delete these groups and raise the layout's version, in one save. Errors: QR_NO_SPACE, QR_IO. */

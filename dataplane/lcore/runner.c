@@ -17,7 +17,9 @@
 #include <time.h>
 
 #define DISK_LOOK_NS 1000000000u
-#define WAKE_NS 25000000u /* between two signals to the main thread */
+#define WAKE_NS 25000000u  /* between two signals to the main thread */
+#define QUIET_NS 10000u	   /* between two decisions of a core that has no input and no work */
+#define FULL_BURST_MIN 32u /* the vector code of several drivers returns no more */
 #define GROUPS_PER_BURST 32u
 #define BURSTS_MAX 8u /* of one port in a turn */
 #define SEGMENTS_LOOK_NS 50000000u
@@ -105,16 +107,16 @@ static bool receive_port(struct dp_runner *runner, struct dp_port *port, qr_ns n
 {
 	uint32_t bursts = 1 + RTE_MIN(runner->view_count / GROUPS_PER_BURST, BURSTS_MAX - 1);
 	struct dp_rx rx[DP_BURST];
-	unsigned received = DP_BURST;
-	uint32_t b = 0;
+	unsigned total = 0;
+	unsigned received;
 
-	for (; b < bursts && received == DP_BURST; b++) {
+	do {
 		received = dp_port_rx(port, runner->number, rx, DP_BURST);
-		if (received == 0)
-			break;
-		take_burst(runner, rx, received, now_ns);
-	}
-	return b != 0;
+		if (received != 0)
+			take_burst(runner, rx, received, now_ns);
+		total += received;
+	} while (received >= FULL_BURST_MIN && total < bursts * DP_BURST);
+	return total != 0;
 }
 
 static bool receive_ports(struct dp_runner *runner, qr_ns now_ns)
@@ -129,7 +131,8 @@ static bool receive_ports(struct dp_runner *runner, qr_ns now_ns)
 		if (receive_port(runner, host->ports[p], now_ns)) {
 			runner->received_at_ns[p] = now_ns;
 			busy = true;
-		} else if (dp_port_event_fd(host->ports[p], runner->number) >= 0) {
+		} else if (host->port_count > 1 &&
+			   dp_port_event_fd(host->ports[p], runner->number) >= 0) {
 			runner->host_poll_at_ns[p] =
 				now_ns + dp_idle_socket_pause(now_ns - runner->received_at_ns[p],
 							      now_ns - runner->busy_at_ns);
@@ -220,19 +223,27 @@ static void close_gap(struct dp_runner *runner, unsigned used)
 	runner->armed = left;
 }
 
-/** Where a datagram goes. */
-static struct dp_address route(const struct dp_host *host, const struct dp_tx *tx)
+/** Add a filled datagram to the batch of the port by which it leaves. */
+static void route(struct dp_runner *runner, const struct dp_tx *tx)
 {
-	const struct dp_route *way;
+	const struct dp_route *way = &runner->host->routes[tx->peer];
+	uint8_t port = tx->peer == 0 ? tx->to.port : way->port;
+	struct dp_batch *batch = &runner->batches[port];
+	struct rte_mbuf *mbuf = tx->handle;
 
-	if (tx->peer == 0)
-		return tx->to;
-	way = &host->routes[tx->peer];
-	return (struct dp_address){
-		.ip = way->ip,
-		.udp = (uint16_t)(way->udp_base + tx->peer_core),
-		.port = way->port,
-	};
+	QR_ASSERT(port < runner->host->port_count);
+	QR_ASSERT(tx->size_bytes <= tx->capacity_bytes);
+	mbuf->data_len = (uint16_t)tx->size_bytes;
+	mbuf->pkt_len = tx->size_bytes;
+	if (tx->peer == 0) {
+		batch->to[batch->count] = tx->to;
+	} else {
+		batch->to[batch->count] =
+			(struct dp_address){.ip = way->ip,
+					    .udp = (uint16_t)(way->udp_base + tx->peer_core),
+					    .port = port};
+	}
+	batch->mbufs[batch->count++] = mbuf;
 }
 
 static bool send_datagrams(struct dp_runner *runner, qr_ns now_ns, uint32_t random)
@@ -244,18 +255,8 @@ static bool send_datagrams(struct dp_runner *runner, qr_ns now_ns, uint32_t rand
 	arm(runner);
 	filled = dp_core_poll(runner->core, &turn, runner->tx, runner->armed);
 	QR_ASSERT(filled <= runner->armed);
-	for (unsigned i = 0; i < filled; i++) {
-		struct rte_mbuf *mbuf = runner->tx[i].handle;
-		struct dp_address to = route(host, &runner->tx[i]);
-		struct dp_batch *batch = &runner->batches[to.port];
-
-		QR_ASSERT(to.port < host->port_count);
-		QR_ASSERT(runner->tx[i].size_bytes <= runner->tx[i].capacity_bytes);
-		mbuf->data_len = (uint16_t)runner->tx[i].size_bytes;
-		mbuf->pkt_len = runner->tx[i].size_bytes;
-		batch->mbufs[batch->count] = mbuf;
-		batch->to[batch->count++] = to;
-	}
+	for (unsigned i = 0; i < filled; i++)
+		route(runner, &runner->tx[i]);
 	if (filled == 0)
 		return false;
 	close_gap(runner, filled);
@@ -416,6 +417,7 @@ static void tick(struct dp_runner *runner, qr_ns now_ns)
 			       (uint64_t)wall.tv_sec * 1000000000u + (uint64_t)wall.tv_nsec,
 			       dp_clock_now());
 	look_at_disk(runner, now_ns);
+	dp_runner_check_network(runner, now_ns);
 	for (uint32_t p = 0; runner->number == 0 && p < runner->host->port_count; p++)
 		dp_port_tick(runner->host->ports[p], now_ns);
 	show_groups(runner, ticks);
@@ -427,6 +429,19 @@ static void tick(struct dp_runner *runner, qr_ns now_ns)
 	wake_resolver(runner, now_ns);
 	/* L0: release; who sees it sees what recovery wrote. Pairs with L1 in process.c. */
 	__atomic_store_n(&runner->recovered, dp_core_is_recovered(runner->core), __ATOMIC_RELEASE);
+}
+
+/** Let the core decide, and carry out what it wants. Returns true if there was work. */
+static bool decide(struct dp_runner *runner, qr_ns now_ns, uint32_t random)
+{
+	bool busy = send_datagrams(runner, now_ns, random);
+
+	if (runner->settled != runner->attached_version)
+		dp_runner_settle(runner);
+	busy = submit(runner, now_ns) || busy;
+	if (now_ns >= runner->tick_at_ns)
+		tick(runner, now_ns);
+	return dp_runner_tell_gone(runner, now_ns) || busy;
 }
 
 bool dp_runner_turn(struct dp_runner *runner, qr_ns now_ns, uint32_t random)
@@ -441,13 +456,12 @@ bool dp_runner_turn(struct dp_runner *runner, qr_ns now_ns, uint32_t random)
 	busy = receive_ports(runner, now_ns);
 	busy = receive_inboxes(runner, now_ns) || busy;
 	busy = reap(runner, now_ns) || busy;
-	busy = send_datagrams(runner, now_ns, random) || busy;
-	if (runner->settled != runner->attached_version)
-		dp_runner_settle(runner);
-	busy = submit(runner, now_ns) || busy;
-	if (now_ns >= runner->tick_at_ns)
-		tick(runner, now_ns);
-	busy = dp_runner_tell_gone(runner, now_ns) || busy;
+	if (busy || now_ns >= runner->decide_at_ns) {
+		busy = decide(runner, now_ns, random) || busy;
+		runner->decide_at_ns = busy ? now_ns : now_ns + QUIET_NS;
+	} else {
+		dp_core_wake(runner->core, now_ns);
+	}
 	if (busy)
 		runner->busy_at_ns = now_ns;
 	count(&stats->polls, 1);

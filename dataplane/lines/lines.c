@@ -121,6 +121,8 @@ struct dp_line dp_lines_print_node(const struct store_node *node)
 		put_address(&line, "advertise", &node->advertise);
 		put_address(&line, "advertise_control", &node->advertise_control);
 	}
+	if (node->generation != 0)
+		put(&line, " generation %u", node->generation);
 	return line;
 }
 
@@ -337,6 +339,9 @@ bool dp_lines_read_node(char *line, struct store_node *ret_node)
 	    (!read_address(&line, &word, "advertise", &node.advertise) ||
 	     !read_address(&line, &word, "advertise_control", &node.advertise_control)))
 		return false;
+	if (strcmp(word, "generation") == 0 &&
+	    read_u32(dp_lines_word(&line), UINT32_MAX, &node.generation))
+		word = dp_lines_word(&line);
 	if (node.node == 0 || word[0] != '\0')
 		return false;
 	*ret_node = node;
@@ -396,7 +401,7 @@ static bool is_same_address(const struct store_address *a, const struct store_ad
 
 bool dp_lines_is_same_node(const struct store_node *a, const struct store_node *b)
 {
-	if (a->node != b->node || a->is_gone != b->is_gone)
+	if (a->node != b->node || a->is_gone != b->is_gone || a->generation != b->generation)
 		return false;
 	return a->is_gone ||
 	       (qr_ip_is_same(a->host_ip, b->host_ip) && a->host_port == b->host_port &&

@@ -60,12 +60,14 @@ struct dp_group_config {
 
 struct dp_peer_config {
 	qr_node node;
+	qr_group generation;
 	uint8_t cores;
 	uint32_t datagram_max; /* bytes that a datagram to it can carry */
-	/* It comes by the clients' port, where core c is at udp + c; none: by a port of the nodes.
-	 */
+	uint32_t released_max; /* what it can receive if it runs 0.3.0 or older; 0: as much */
+	/* Its host address, where core c is at udp + c; none: it sends nothing from there. */
 	struct qr_ip ip;
 	uint16_t udp;
+	bool has_card; /* only reports use the host address: cluster/contact.c */
 };
 
 #define DP_CHECKPOINTS_MAX 17874u		      /* 1.5 MiB, as in released snapshots */
@@ -88,6 +90,7 @@ struct dp_nodes {
 struct dp_core_config {
 	uint64_t cluster;
 	qr_node node;
+	qr_group generation; /* tells the holders of one number apart; 0 for the first */
 	uint8_t core;
 	uint8_t cores; /* of this node; it owns groups with group % cores == core */
 	uint32_t incarnation;

@@ -76,6 +76,7 @@
 	LOOP(disk_submitted, "disk_operations", 1, "Operations that were submitted to the disk.") \
 	LOOP(disk_deferred, "disk_deferrals", 1, "Turns in which the disk's queue was full.") \
 	LOOP(buffers_short, "buffer_shortages", 1, "Turns in which no packet buffer was left.") \
+	LOOP(card_restarts, "card_restarts", 1, "Restarts of the card; core 0 counts them.") \
 	LOOP(handed_over, "handed_over_datagrams", 1, \
 	     "Datagrams that came to another core of the node than their log's.") \
 	LOOP(handover_dropped, "handover_drops", 1, \

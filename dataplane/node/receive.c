@@ -95,6 +95,10 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 	struct dp_group *group = dp_core_find_group(core, message->group);
 	enum qr_error error = QR_MALFORMED;
 
+	if (message->type == WIRE_PROBE) {
+		dp_paths_take_probe(core, peer->config.node, message);
+		return;
+	}
 	if (group == NULL || !accepts_message(group, message->type)) {
 		dp_core_drop(core, WIRE_DROP_UNKNOWN_GROUP);
 		return;
@@ -223,6 +227,8 @@ static enum qr_error receive_node_request(struct dp_core *core, const struct wir
 		reply = error == QR_OK ? dp_reply_post(core, DP_REPLY_STATUS, 0, from) : NULL;
 		if (reply != NULL)
 			reply->status = status;
+	} else if (message->type == WIRE_PATH) {
+		error = dp_paths_request(core, message, from);
 	} else if (message->type == WIRE_UNDECIDED) {
 		struct wire_undecided undecided;
 
@@ -270,7 +276,7 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 	struct trailer trailer = {.is_repeated = message->type == WIRE_READ &&
 						 wire_next_read_repeated(rest, message)};
 	bool is_for_node = message->type == WIRE_DESCRIBE || message->type == WIRE_STATUS ||
-			   message->type == WIRE_UNDECIDED;
+			   message->type == WIRE_UNDECIDED || message->type == WIRE_PATH;
 	struct dp_group *group = is_for_node ? NULL : dp_core_find_group(core, message->group);
 	enum qr_error error = QR_OK;
 

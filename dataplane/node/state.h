@@ -5,7 +5,9 @@
 #include "dataplane/node/clients/cache.h"
 #include "dataplane/node/clients/requests.h"
 #include "dataplane/node/cluster/clock.h"
+#include "dataplane/node/cluster/contact.h"
 #include "dataplane/node/cluster/layout.h"
+#include "dataplane/node/cluster/paths.h"
 #include "dataplane/node/cluster/support.h"
 #include "dataplane/node/core.h"
 #include "dataplane/node/edge/guard.h"
@@ -169,7 +171,7 @@ struct dp_follower {
 	bool asks; /* the ACK names the next entry as missing */
 	qr_ns ack_at_ns;
 	uint64_t echo_ns;
-	qr_index acked_index;
+	qr_index durable_index; /* when the ACK became due: the next write ends its wait */
 	qr_block acked_credit;
 	uint32_t largest_entry_blocks; /* the largest that any leader has sent */
 };
@@ -273,7 +275,9 @@ struct dp_peer {
 	struct dp_replay replay;
 	struct dp_replay sealed; /* for sealed datagrams; unsealed ones cannot advance it */
 	uint32_t incarnation;
-	qr_ns heard_ns;
+	bool misses_us;	      /* its last WATCH said that it receives nothing from this core */
+	qr_ns received_ns;    /* the peer's last datagram, */
+	qr_ns heard_ns;	      /* and its last one while the link worked both ways: contact.c */
 	qr_ns met_ns;	      /* when this incarnation was first heard */
 	qr_ns ended_ns;	      /* when the previous one was last heard */
 	bool watches;	      /* the peer has sent a WATCH since it started */
@@ -346,6 +350,7 @@ struct dp_core {
 	struct dp_clock clock;
 	struct dp_formats formats;
 	struct dp_layout_exchange layout;
+	struct dp_contact contact;
 	qr_ns rest_at_ns;			      /* the next WATCH */
 	struct wire_watch rest_sums[QR_NODE_MAX + 1]; /* checksums of resting groups, by node */
 	uint32_t sweep_left; /* groups that the sweep has yet to examine: rest.c */
@@ -439,6 +444,7 @@ struct dp_core {
 	uint32_t open_end; /* no open from here on is used */
 	uint64_t tail_context;
 	struct dp_tail tails[DP_TAILS_MAX];
+	struct dp_paths paths;
 	struct dp_parts parts;
 	struct dp_receipts receipts;
 
@@ -446,6 +452,7 @@ struct dp_core {
 	struct dp_tx *tx;
 	unsigned tx_max;
 	unsigned tx_used;
+	bool is_saturated; /* the last turn used all its buffers */
 };
 
 #endif

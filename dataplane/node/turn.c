@@ -198,6 +198,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_mail_flush(core);
 	dp_greetings_flush(core);
 	dp_gone_turn(core);
+	dp_paths_pump(core);
 	dp_receipts_flush(core); /* before the refusals, which clients interpret by the receipts */
 	dp_reply_flush(core);
 	send_groups(core);
@@ -209,6 +210,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_digest_pump(core);
 	dp_clock_pump(core);
 	dp_layout_pump(core);
+	core->is_saturated = core->tx_used == max;
 	core->polled_ns = turn->now_ns;
 	return core->tx_used;
 }
@@ -226,6 +228,16 @@ static uint32_t inflight_limit(const struct dp_core *core)
 		       : blocks;
 }
 
+/** Each reader's own state lies beside its buffer, so asking the readers misses the caches. */
+static bool has_reader_in_use(const struct dp_core *core)
+{
+	for (uint32_t r = 0; r < core->reader_count; r++) {
+		if (core->readers[r].busy || core->readers[r].has_entry)
+			return true;
+	}
+	return false;
+}
+
 /** Start cold reads in round robin. */
 static unsigned poll_readers(struct dp_core *core, struct store_op *ops, unsigned max)
 {
@@ -233,6 +245,8 @@ static unsigned poll_readers(struct dp_core *core, struct store_op *ops, unsigne
 	uint32_t inflight = 0;
 	unsigned count = 0;
 
+	if (!has_reader_in_use(core))
+		return 0;
 	for (uint32_t r = 0; r < core->reader_count; r++)
 		inflight += store_reader_inflight(core->readers[r].reader);
 	for (uint32_t n = 0; n < core->reader_count && count < max; n++) {

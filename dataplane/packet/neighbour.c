@@ -274,6 +274,14 @@ static void note_asked(struct dp_neighbour *entry, qr_ns now_ns)
 	entry->ask_at = now_ns + pause;
 }
 
+void dp_neighbours_ask_again(struct dp_neighbours *neighbours)
+{
+	for (size_t i = 0; i < DP_NEIGHBOURS_MAX; i++) {
+		neighbours->entries[i].ask_at = 0;
+		neighbours->entries[i].asked = 0;
+	}
+}
+
 unsigned dp_neighbours_tick(struct dp_neighbours *neighbours, qr_ns now_ns, struct qr_ip *ret_ask,
 			    unsigned max)
 {

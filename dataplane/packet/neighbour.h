@@ -73,6 +73,8 @@ void dp_neighbours_want(struct dp_neighbours *neighbours, uint8_t core, struct q
 /** Believe a station, if it may be believed. */
 void dp_neighbours_learn(struct dp_neighbours *neighbours, const struct dp_station *station,
 			 qr_ns now_ns);
+/** Ask every neighbour at the next tick. What is known of them stays in use. */
+void dp_neighbours_ask_again(struct dp_neighbours *neighbours);
 /** Whom to ask now. @return how many of `ret_ask` were written. */
 unsigned dp_neighbours_tick(struct dp_neighbours *neighbours, qr_ns now_ns, struct qr_ip *ret_ask,
 			    unsigned max);

@@ -5,10 +5,10 @@
  * UDP port that could bring them to their core. What is not a datagram is for the owner of queue 0,
  * who owns the neighbour table and the answers: other queues pass it on through `strays`.
  *
- * The gate. A memif device may not be touched while its driver maps or unmaps its rings, so bursts
- * ask the gate first: odd is closed. A lcore that finds it closed notes so in `gate_seen`, outside
- * of any burst; when all have noted the current value nobody is inside (`is_quiet`). Devices other
- * than memif never close it.
+ * The gate. A device may not be touched while it restarts, or while memif maps or unmaps its rings,
+ * so bursts ask the gate first: odd is closed. A lcore that finds it closed notes so in
+ * `gate_seen`, outside of any burst; when all have noted the current value nobody is inside. The
+ * monitor moves the gate, or for memif the owner of queue 0.
  *
  * Answers are bounded by tokens that the tick refills: a flood of requests costs parsing, not
  * sending.
@@ -20,12 +20,19 @@
 #include "dataplane/packet/echo.h"
 #include "dataplane/packet/mld.h"
 #include "dataplane/packet/ndp.h"
+#include "dataplane/port/raw.h"
 
+#include <rte_cycles.h>
 #include <rte_malloc.h>
 
 #define ANSWERS_BURST 64u
 #define ANSWER_NS 1000000u /* one token: a thousand answers a second */
 #define ASK_BURST 16u
+#define ANNOUNCEMENTS 3u
+#define DRAIN_NS_PER_BYTE 400u /* drivers free 32 frames at once: 256 ns a byte at 1 Gbit/s */
+#define DRAIN_TRIES 16u	       /* at least, since the lcore may have been preempted */
+#define STALL_NS 2000000000u
+#define STALL_STEP_NS (STALL_NS / 4) /* a pause of the machine counts no more than this */
 
 static struct ether_port *ether_of(struct dp_port *port)
 {
@@ -48,8 +55,7 @@ static bool gate_is_open(struct ether_port *self, uint8_t core)
 	return false;
 }
 
-/** Every core that has a queue has seen the gate closed: no burst is running. */
-static bool is_quiet(const struct ether_port *self)
+bool dp_ether_is_quiet(const struct ether_port *self)
 {
 	unsigned core;
 
@@ -63,13 +69,50 @@ static bool is_quiet(const struct ether_port *self)
 	return true;
 }
 
-static void gate_set(struct ether_port *self, bool is_open)
+void dp_ether_set_gate(struct ether_port *self, bool is_open)
 {
 	if (is_open != ((self->gate & 1) == 0))
 		__atomic_store_n(&self->gate, self->gate + 1, __ATOMIC_RELEASE); /* G1 */
 }
 
 /* ---- sending ---- */
+
+/** A TX queue has refused a whole burst. */
+static void note_stall(struct ether_port *self, struct ether_core *own)
+{
+	qr_ns now_ns = __atomic_load_n(&self->now_ns, __ATOMIC_RELAXED);
+
+	own->stalled_ns += RTE_MIN(now_ns - own->refused_at, (qr_ns)STALL_STEP_NS);
+	own->refused_at = now_ns;
+	if (own->stalled_ns > STALL_NS)
+		dp_port_suspect(&self->port);
+}
+
+static uint16_t transmit(const struct ether_port *self, uint16_t queue, struct rte_mbuf **mbufs,
+			 uint16_t count)
+{
+	return self->raw_fd >= 0 ? dp_raw_send(self->raw_fd, mbufs, count)
+				 : rte_eth_tx_burst(self->port_id, queue, mbufs, count);
+}
+
+/** A core can outrun the link, so offer the rest of a burst again while the queue drains. */
+static uint16_t send_rest(const struct ether_port *self, uint16_t queue, struct rte_mbuf **mbufs,
+			  uint16_t sent, uint16_t count)
+{
+	uint64_t wait_cycles =
+		rte_get_tsc_hz() * DRAIN_NS_PER_BYTE * self->port.common.datagram_max / NS_PER_S;
+	uint64_t since = rte_rdtsc();
+
+	for (unsigned tries = 0;
+	     sent < count && (tries < DRAIN_TRIES || rte_rdtsc() - since < wait_cycles);) {
+		uint16_t taken = transmit(self, queue, mbufs + sent, count - sent);
+
+		sent += taken;
+		tries = taken != 0 ? 0 : tries + 1;
+		since = taken != 0 ? rte_rdtsc() : since;
+	}
+	return sent;
+}
 
 /** One burst to the device; what it does not take is dropped. @param port  that it counts for. */
 static void send_burst(struct ether_port *self, struct dp_port *port, uint8_t core,
@@ -86,9 +129,22 @@ static void send_burst(struct ether_port *self, struct dp_port *port, uint8_t co
 		rte_spinlock_lock(&self->cores[queue].tx_lock);
 	if (self->is_checksum_offloaded)
 		ready = rte_eth_tx_prepare(self->port_id, queue, mbufs, ready);
-	sent = rte_eth_tx_burst(self->port_id, queue, mbufs, ready);
+	sent = transmit(self, queue, mbufs, ready);
+	if (sent < ready && self->memif == NULL && !self->cores[core].is_dropping)
+		sent = send_rest(self, queue, mbufs, sent, ready);
+	self->cores[core].is_dropping = sent < ready; /* so a dead link costs one wait */
+	/* An interface may refuse single frames. Those move to the end, and are dropped below. */
+	for (unsigned i = sent + 1u; self->raw_fd >= 0 && i < ready; i++) {
+		if (transmit(self, queue, &mbufs[i], 1) != 0)
+			mbufs[i] = mbufs[sent++];
+	}
 	if (is_shared)
 		rte_spinlock_unlock(&self->cores[queue].tx_lock);
+	if (sent != 0) {
+		self->cores[core].stalled_ns = 0;
+	} else if (ready != 0) {
+		note_stall(self, &self->cores[core]);
+	}
 	dp_port_count(&port->counters[core].stats.tx_frames, sent);
 	dp_port_drop(port, core, mbufs + sent, count - sent);
 }
@@ -320,7 +376,7 @@ static unsigned ether_rx(struct dp_port *port, uint8_t queue, struct dp_rx *rx, 
 	uint16_t n;
 	uint16_t i;
 
-	if (!gate_is_open(self, queue))
+	if (!gate_is_open(self, queue) || queue >= self->rx_queues)
 		return 0;
 	n = rte_eth_rx_burst(self->port_id, queue, mbufs, (uint16_t)max);
 	for (i = 0; i < n; i++) {
@@ -359,9 +415,8 @@ static void take_strays(struct ether_port *self)
 {
 	struct rte_mbuf *mbufs[DP_BURST];
 	unsigned n = rte_ring_dequeue_burst(self->strays, (void **)mbufs, DP_BURST, NULL);
-	unsigned i;
 
-	for (i = 0; i < n; i++) {
+	for (unsigned i = 0; i < n; i++) {
 		struct dp_frame frame;
 		enum dp_frame_kind kind = dp_frame_parse(&self->local, mbufs[i], &frame);
 
@@ -389,23 +444,64 @@ static void ask_neighbours(struct ether_port *self, qr_ns now_ns)
 	}
 }
 
-/** Switches that watch who listens where are to know of us. */
-static void report_group(struct ether_port *self, qr_ns now_ns)
+bool dp_ether_is_resolved(struct dp_port *device, struct qr_ip ip)
 {
-	struct rte_mbuf *mbuf;
+	const struct dp_neighbours *neighbours = &ether_of(device)->neighbours;
+	struct rte_ether_addr mac;
 
-	if (qr_ip_is_v4(self->local.ip) || now_ns < self->report_at)
+	return dp_neighbours_find(neighbours, dp_neighbours_next_hop(neighbours, ip), &mac);
+}
+
+/** A gratuitous ARP request, or an unsolicited neighbour advertisement. */
+static bool put_announcement(const struct dp_frame_local *local, struct rte_mbuf *mbuf)
+{
+	const struct dp_station nobody = {.is_asking = true};
+
+	return qr_ip_is_v4(local->ip) ? dp_arp_put_request(local, local->ip, mbuf)
+				      : dp_ndp_put_advertisement(local, &nobody, mbuf);
+}
+
+static void send_own(struct ether_port *self,
+		     bool (*put)(const struct dp_frame_local *local, struct rte_mbuf *mbuf))
+{
+	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(self->port.common.pool);
+
+	if (mbuf != NULL && put(&self->local, mbuf)) {
+		send_burst(self, &self->port, 0, &mbuf, 1);
+	} else {
+		rte_pktmbuf_free(mbuf);
+	}
+}
+
+/** Tell switches of our multicast group, and after an outage everybody of our MAC address. */
+static void announce(struct ether_port *self, qr_ns now_ns)
+{
+	if (__atomic_exchange_n(&self->must_announce, false, __ATOMIC_RELAXED)) {
+		self->announcements = ANNOUNCEMENTS;
+		self->report_at = self->report_pause_ns = 0;
+		/* Other nodes ignore announcements, but believe a request for their address. */
+		dp_neighbours_ask_again(&self->neighbours);
+	}
+	if (now_ns < self->report_at)
 		return;
 	/* The first ones may be lost: a cable that was just plugged in carries nothing yet. */
 	self->report_pause_ns =
 		RTE_MIN(RTE_MAX(2 * self->report_pause_ns, DP_MLD_FIRST_NS), DP_MLD_REPORT_NS);
 	self->report_at = now_ns + self->report_pause_ns;
-	mbuf = rte_pktmbuf_alloc(self->port.common.pool);
-	if (mbuf != NULL && dp_mld_put_report(&self->local, mbuf)) {
-		send_burst(self, &self->port, 0, &mbuf, 1);
-	} else {
-		rte_pktmbuf_free(mbuf);
-	}
+	if (!qr_ip_is_v4(self->local.ip))
+		send_own(self, dp_mld_put_report);
+	if (take_token(&self->announcements))
+		send_own(self, put_announcement);
+}
+
+/** The bonding driver sends its LACP frames only within a burst, which may be empty. */
+static void send_lacp(struct ether_port *self)
+{
+	struct rte_mbuf *none = NULL;
+
+	rte_spinlock_lock(&self->cores[0].tx_lock);
+	(void)rte_eth_tx_burst(self->port_id, 0, &none, 0);
+	rte_spinlock_unlock(&self->cores[0].tx_lock);
 }
 
 static void ether_tick(struct dp_port *port, qr_ns now_ns)
@@ -413,25 +509,40 @@ static void ether_tick(struct dp_port *port, qr_ns now_ns)
 	struct ether_port *self = ether_of(port);
 
 	__atomic_store_n(&self->now_ns, now_ns, __ATOMIC_RELAXED);
-	if (self->memif != NULL)
-		gate_set(self, dp_memif_tick(self->memif, is_quiet(self), now_ns));
+	if (self->memif != NULL) {
+		dp_ether_set_gate(self,
+				  dp_memif_tick(self->memif, dp_ether_is_quiet(self), now_ns));
+	}
 	if (!gate_is_open(self, 0))
 		return;
+	if (self->is_lacp)
+		send_lacp(self);
 	refill_tokens(self, now_ns);
 	take_strays(self);
+	announce(self, now_ns);
 	ask_neighbours(self, now_ns);
-	report_group(self, now_ns);
 	dp_narrow_tick(&self->narrow, now_ns);
 }
 
-static bool ether_is_up(const struct dp_port *port)
+bool dp_ether_has_link(const struct ether_port *self)
 {
-	const struct ether_port *self = container_of(port, const struct ether_port, port);
 	struct rte_eth_link link;
 
-	return (__atomic_load_n(&self->gate, __ATOMIC_ACQUIRE) & 1) == 0 &&
-	       rte_eth_link_get_nowait(self->port_id, &link) == 0 &&
+	if (dp_ether_has(self, DP_HABIT_ALWAYS_LINKED))
+		return true;
+	return rte_eth_link_get_nowait(self->port_id, &link) == 0 &&
 	       link.link_status == RTE_ETH_LINK_UP;
+}
+
+static enum dp_port_state ether_state(const struct dp_port *port)
+{
+	const struct ether_port *self = container_of(port, const struct ether_port, port);
+
+	if (self->memif == NULL)
+		return __atomic_load_n(&self->state, __ATOMIC_ACQUIRE); /* with set_state */
+	if ((__atomic_load_n(&self->gate, __ATOMIC_ACQUIRE) & 1) != 0)
+		return DP_PORT_NO_LINK;
+	return dp_ether_has_link(self) ? DP_PORT_UP : DP_PORT_NO_LINK;
 }
 
 static int ether_await(struct dp_port *port, uint8_t queue, bool is_wanted)
@@ -447,7 +558,8 @@ static bool ether_take_gone(struct dp_port *port, uint8_t core, struct dp_addres
 {
 	struct ether_core *own = &ether_of(port)->cores[core];
 
-	if (!own->is_gone)
+	/* Only memif's gate says something about the other end. */
+	if (!own->is_gone || ether_of(port)->memif == NULL)
 		return false;
 	own->is_gone = false;
 	*ret_address = (struct dp_address){.port = port->common.number};
@@ -458,18 +570,13 @@ const struct dp_port_ops dp_ether_ops = {
 	.rx = ether_rx,
 	.tx = ether_tx,
 	.tick = ether_tick,
-	.is_up = ether_is_up,
+	.state = ether_state,
 	.await = ether_await,
 	.take_gone = ether_take_gone,
 	.close = dp_ether_close,
 };
 
 /* ---- clients ---- */
-
-static struct ether_clients *clients_of(struct dp_port *port)
-{
-	return container_of(port, struct ether_clients, port);
-}
 
 static unsigned clients_rx(struct dp_port *port, uint8_t queue, struct dp_rx *rx, unsigned max)
 {
@@ -480,14 +587,14 @@ static unsigned clients_rx(struct dp_port *port, uint8_t queue, struct dp_rx *rx
 	return 0; /* the device's port receives for both */
 }
 
-static bool clients_are_up(const struct dp_port *port)
+static enum dp_port_state clients_state(const struct dp_port *port)
 {
-	return ether_is_up(&container_of(port, const struct ether_clients, port)->device->port);
+	return ether_state(&container_of(port, const struct ether_clients, port)->device->port);
 }
 
 static void clients_close(struct dp_port *port)
 {
-	struct ether_clients *self = clients_of(port);
+	struct ether_clients *self = container_of(port, struct ether_clients, port);
 
 	self->device->local.udp_clients = 0;
 	self->device->clients = NULL;
@@ -497,6 +604,6 @@ static void clients_close(struct dp_port *port)
 const struct dp_port_ops dp_ether_clients_ops = {
 	.rx = clients_rx,
 	.tx = ether_tx,
-	.is_up = clients_are_up,
+	.state = clients_state,
 	.close = clients_close,
 };

@@ -1,11 +1,11 @@
 /*
  * Ways to join, the narrowest first. Of DPDK 22.11's drivers
  *
- *   e1000, ixgbe, mlx5              take a list of addresses;
+ *   e1000, ixgbe, iavf, bnxt, mlx5  take a list of addresses;
  *   af_packet, af_xdp               leave filters to the kernel, and would only make the interface
  *                                   promiscuous, which outlives a process that is killed: the
  *                                   kernel is asked through a socket that ends with us;
- *   virtio, vmxnet3, i40e, ice, iavf  take all multicast or none;
+ *   virtio, vmxnet3, i40e, ice      take all multicast or none;
  *   ena, gve                        have no filter to set: their hosts decide.
  */
 #include "dataplane/port/group.h"

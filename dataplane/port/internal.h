@@ -17,7 +17,7 @@ struct dp_port_ops {
 	void (*tx)(struct dp_port *port, uint8_t core, struct rte_mbuf **mbufs,
 		   const struct dp_address *to, unsigned count);
 	void (*tick)(struct dp_port *port, qr_ns now_ns);		   /* or NULL */
-	bool (*is_up)(const struct dp_port *port);			   /* or NULL: always */
+	enum dp_port_state (*state)(const struct dp_port *port);	   /* or NULL: always up */
 	int (*event_fd)(const struct dp_port *port, uint8_t queue);	   /* or NULL: has none */
 	int (*await)(struct dp_port *port, uint8_t queue, bool is_wanted); /* or NULL: event_fd */
 	/* or NULL: has no hints */
@@ -36,6 +36,8 @@ struct dp_port {
 	const struct dp_port_ops *ops;
 	struct dp_port_common common;
 	uint8_t queues;
+	bool is_suspected;	/* an atomic: see dp_port_suspect */
+	bool needs_new_process; /* an atomic */
 	char name[DP_PORT_NAME_BYTES];
 	struct dp_port_counters counters[DP_PORT_CORES_MAX];
 };

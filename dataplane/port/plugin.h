@@ -14,6 +14,7 @@ enum dp_plugin {
 	DP_PLUGIN_MEMIF,
 	DP_PLUGIN_AF_PACKET,
 	DP_PLUGIN_AF_XDP,
+	DP_PLUGIN_BOND,
 };
 
 /**
@@ -23,5 +24,9 @@ enum dp_plugin {
  * Context: any thread.
  */
 bool dp_plugin_is_missing(enum dp_plugin plugin, char *ret_problem, size_t problem_bytes);
+/** Load a plugin before rte_eal_init would. @return false if it is not installed. */
+bool dp_plugin_load(const char *library);
+/** A function of a plugin that is loaded. */
+void *dp_plugin_symbol(enum dp_plugin plugin, const char *symbol);
 
 #endif

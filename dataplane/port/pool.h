@@ -13,9 +13,11 @@
 #define DP_POOL_ROOM_MIN 2048u
 /* What AF_PACKET has in front of a frame in its ring beyond what its driver counts. */
 #define DP_POOL_SLACK_BYTES 34u
+/* Intel's cards count in these units, and ice of DPDK 22.11 rounds a buffer's size up to them. */
+#define DP_POOL_ROOM_UNIT 128
 /* The largest datagram_max that a buffer's 16-bit length allows. */
 #define DP_POOL_DATAGRAM_MAX                                                                       \
-	((uint32_t)RTE_ALIGN_FLOOR(UINT16_MAX - RTE_PKTMBUF_HEADROOM, RTE_CACHE_LINE_SIZE) -       \
+	((uint32_t)RTE_ALIGN_FLOOR(UINT16_MAX - RTE_PKTMBUF_HEADROOM, DP_POOL_ROOM_UNIT) -         \
 	 (uint32_t)DP_FRAME_OVERHEAD - DP_POOL_SLACK_BYTES)
 
 /** Bytes of data behind the headroom that a frame with a datagram of `datagram_max` takes. */
@@ -25,7 +27,7 @@ static inline uint32_t dp_pool_room_bytes(uint32_t datagram_max)
 
 	if (room < DP_POOL_ROOM_MIN)
 		room = DP_POOL_ROOM_MIN;
-	return RTE_ALIGN_CEIL(room, RTE_CACHE_LINE_SIZE);
+	return RTE_ALIGN_CEIL(room, DP_POOL_ROOM_UNIT);
 }
 
 /** Bytes of memory that a pool takes: the budget. */
@@ -39,5 +41,12 @@ size_t dp_pool_size_bytes(uint32_t count, uint32_t datagram_max);
  *         DP_POOL_DATAGRAM_MAX. rte_mempool_free releases the pool.
  */
 struct rte_mempool *dp_pool_create(uint32_t count, uint32_t datagram_max, int socket);
+
+#define DP_POOL_PAGE_BYTES 4096u
+/**
+ * The same for AF_XDP, once in a process: each buffer is one page. The driver tells the kernel of
+ * only as many bytes as the buffers have, so an ordinary pool's gaps would leave buffers outside.
+ */
+struct rte_mempool *dp_pool_create_paged(uint32_t count);
 
 #endif

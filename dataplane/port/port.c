@@ -2,7 +2,7 @@
  * The dispatch to the kinds, and what all of them share: checks at opening, counters.
  *
  * Invariants: a port's settings never change once it is open; counters[c] is written by the lcore
- * of core c only, and read by anybody.
+ * of core c only (`restarts` by the monitor), and read by anybody.
  */
 #include "dataplane/port/internal.h"
 
@@ -96,9 +96,24 @@ bool dp_port_take_gone(struct dp_port *port, uint8_t core, struct dp_address *re
 	return port->ops->take_gone != NULL && port->ops->take_gone(port, core, ret_address);
 }
 
+enum dp_port_state dp_port_state(const struct dp_port *port)
+{
+	return port->ops->state != NULL ? port->ops->state(port) : DP_PORT_UP;
+}
+
 bool dp_port_is_up(const struct dp_port *port)
 {
-	return port->ops->is_up == NULL || port->ops->is_up(port);
+	return dp_port_state(port) <= DP_PORT_DEGRADED;
+}
+
+void dp_port_suspect(struct dp_port *port)
+{
+	__atomic_store_n(&port->is_suspected, true, __ATOMIC_RELAXED);
+}
+
+bool dp_port_needs_new_process(const struct dp_port *port)
+{
+	return __atomic_load_n(&port->needs_new_process, __ATOMIC_RELAXED);
 }
 
 int dp_port_event_fd(const struct dp_port *port, uint8_t queue)
@@ -133,6 +148,7 @@ void dp_port_read_stats(const struct dp_port *port, struct dp_port_stats *ret_st
 		add(&ret_stats->tx_dropped, &stats->tx_dropped);
 		add(&ret_stats->neighbour_replies, &stats->neighbour_replies);
 		add(&ret_stats->icmp_replies, &stats->icmp_replies);
+		add(&ret_stats->restarts, &stats->restarts);
 	}
 }
 

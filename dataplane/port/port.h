@@ -9,8 +9,8 @@
  * Every datagram is one mbuf of the process' pool, so a burst that reaches the wrong core can be
  * handed to the right one by a ring.
  *
- * A port has one queue per replication core of its node where the device can, one otherwise (core 0
- * polls it). Whether a queue receives only its own core's datagrams depends on the link: rte_flow
+ * A port has one queue per replication core of its node, and each must be polled even if the device
+ * has fewer. Whether a queue receives only its own core's datagrams depends on the link: rte_flow
  * steers by UDP destination port where the driver has it; memif delivers to the queue that the
  * sender's core has; AF_PACKET spreads by flow. So dp_rx.core, not the queue, says whose each is.
  *
@@ -46,6 +46,15 @@ struct dp_port_stats {
 	uint64_t tx_dropped; /* no room in the device, no neighbour yet, link down, too long */
 	uint64_t neighbour_replies; /* to ARP and neighbour discovery */
 	uint64_t icmp_replies;
+	uint64_t restarts; /* of the device, by its monitor */
+};
+
+enum dp_port_state {
+	DP_PORT_UP,
+	DP_PORT_DEGRADED, /* a bond that passes frames, but not through all its members */
+	DP_PORT_NO_LINK,
+	DP_PORT_RESETTING, /* the device is being restarted, or fails to start */
+	DP_PORT_REMOVED,   /* the device is gone, and the port waits for its return */
 };
 
 /* ---- opening: one call a kind ---- */
@@ -67,12 +76,14 @@ struct dp_vdev;
 
 struct dp_ether_config {
 	struct dp_port_common common;
-	struct dp_vdev *vdev;	   /* from dp_vdev_open, closed after the port; or NULL and: */
-	const char *device;	   /* an ethdev's name as rte_eth_dev_get_port_by_name knows it */
-	struct qr_ip ip;	   /* ours */
-	uint8_t prefix_bits;	   /* of our network; all is on-link unless there is a gateway */
-	struct qr_ip gateway;	   /* none: all zeros */
-	uint16_t vlan;		   /* 0: untagged */
+	struct dp_vdev *vdev;	/* from dp_vdev_open, closed after the port; or NULL and: */
+	const char *device;	/* an ethdev's name as rte_eth_dev_get_port_by_name knows it */
+	const char *members[2]; /* PCI addresses of a bond, which `device` then labels; or NULL */
+	bool is_lacp;		/* that bond speaks LACP; otherwise it is in active-backup */
+	struct qr_ip ip;	/* ours */
+	uint8_t prefix_bits;	/* of our network; all is on-link unless there is a gateway */
+	struct qr_ip gateway;	/* none: all zeros */
+	uint16_t vlan;		/* 0: untagged */
 	const struct qr_ip *peers; /* to be talked to: their Ethernet addresses are asked for now */
 	uint32_t peer_count;
 	/*
@@ -107,6 +118,9 @@ QR_MUST_USE enum qr_error dp_ether_serve(struct dp_port *device,
 					 struct dp_port **ret_port, char *problem,
 					 size_t problem_bytes);
 
+/** True if ARP or neighbour discovery has found the next hop towards `ip`. Any lcore. */
+bool dp_ether_is_resolved(struct dp_port *device, struct qr_ip ip);
+
 struct dp_host_config {
 	struct dp_port_common common;
 	struct qr_ip ip;       /* to bind */
@@ -132,10 +146,13 @@ QR_MUST_USE enum qr_error dp_ring_open(struct dp_fabric *fabric, uint32_t endpoi
 
 /* ---- using: the same for all ---- */
 
-/** Queues to poll: 1 or the node's cores. Core c polls queue c, if there is one. */
+/** Queues to poll: none or the node's cores. Core c polls queue c, if there is one. */
 uint8_t dp_port_queues(const struct dp_port *port);
 
-/** @return how many were received, at most DP_BURST. Their mbufs are the caller's to free. */
+/**
+ * @param max  at least 8 for a NIC: vector code rounds it down to a multiple of 4 or 8.
+ * @return how many were received, at most DP_BURST. Their mbufs are the caller's to free.
+ */
 unsigned dp_port_rx(struct dp_port *port, uint8_t queue, struct dp_rx *rx, unsigned max);
 
 /**
@@ -160,8 +177,17 @@ void dp_port_tick(struct dp_port *port, qr_ns now_ns);
  * @return false: there is none for this core.
  */
 bool dp_port_take_gone(struct dp_port *port, uint8_t core, struct dp_address *ret_address);
-/** Whether frames can pass at all; a ring and a host port always can. Any thread. */
+/** Any thread; never blocks. A ring and a host port are always up. */
+enum dp_port_state dp_port_state(const struct dp_port *port);
+/** Whether frames can pass at all: the port is up or degraded. Any thread. */
 bool dp_port_is_up(const struct dp_port *port);
+/**
+ * Report that the device seems deaf or mute. The port restarts the device, but ever more rarely
+ * while the reports continue, since the fault may be elsewhere. Any thread; never blocks.
+ */
+void dp_port_suspect(struct dp_port *port);
+/** Whether the device is present, but must be opened again with privileges. Any thread. */
+bool dp_port_needs_new_process(const struct dp_port *port);
 
 /** A descriptor that polls readable when the queue has datagrams; -1 if the kind has none. */
 int dp_port_event_fd(const struct dp_port *port, uint8_t queue);

@@ -5,6 +5,7 @@
 #include "dataplane/port/vdev.h"
 
 #include "consensus/base/assert.h"
+#include "dataplane/port/interface.h"
 #include "dataplane/port/memif.h"
 #include "dataplane/port/plugin.h"
 #include "dataplane/port/pool.h"
@@ -16,6 +17,7 @@
 #include <rte_malloc.h>
 #include <rte_pci.h>
 #include <rte_string_fns.h>
+#include <rte_uuid.h>
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -25,7 +27,6 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -40,6 +41,7 @@
 
 struct dp_vdev {
 	enum dp_vdev_kind kind;
+	char interface[IF_NAMESIZE]; /* DP_VDEV_AF_PACKET, DP_VDEV_AF_XDP */
 	bool is_plugged;
 	char bus[8];
 	char device[RTE_DEV_NAME_MAX_LEN];
@@ -48,38 +50,21 @@ struct dp_vdev {
 
 /* ---- kernel interfaces ---- */
 
-/** Ask the kernel about an interface. @return 0 or errno. */
-static int interface_mtu(const char *interface, uint32_t *ret_mtu)
-{
-	struct ifreq request = {0};
-	int number = 0;
-	int fd;
-
-	if (strlen(interface) >= sizeof(request.ifr_name))
-		return ENODEV;
-	memcpy(request.ifr_name, interface, strlen(interface));
-	fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (fd < 0)
-		return errno;
-	if (ioctl(fd, SIOCGIFMTU, &request) == 0) {
-		*ret_mtu = (uint32_t)request.ifr_mtu;
-	} else {
-		number = errno;
-	}
-	(void)close(fd);
-	return number;
-}
-
 static enum qr_error check_interface(const char *interface, const struct dp_port_problem *problem)
 {
-	uint32_t mtu;
 	int fd;
 
 	if (interface == NULL || interface[0] == '\0' || strpbrk(interface, ",/ ") != NULL) {
 		return dp_port_fail(problem, QR_CONFIG,
 				    "no interface is named: set `device =` of the node");
 	}
-	if (interface_mtu(interface, &mtu) != 0) {
+	if (rte_pci_addr_parse(interface, &(struct rte_pci_addr){0}) == 0) {
+		return dp_port_fail(problem, QR_NOT_FOUND,
+				    "%s is a PCI address: name an interface in `device =`, or set "
+				    "profile = bare-metal",
+				    interface);
+	}
+	if (if_nametoindex(interface) == 0) {
 		return dp_port_fail(
 			problem, QR_NOT_FOUND,
 			"there is no interface %s (`ip link` lists them): correct "
@@ -163,7 +148,7 @@ static enum qr_error describe_xdp(const struct dp_vdev_config *config, struct dp
 	}
 	(void)snprintf(vdev->device, sizeof(vdev->device), "net_af_xdp_%s", config->device);
 	(void)snprintf(arguments, ARGUMENTS_BYTES, "iface=%s,queue_count=%u", config->device,
-		       config->cores);
+		       RTE_MIN((uint32_t)config->cores, dp_interface_channels(config->device)));
 	return QR_OK;
 }
 
@@ -258,10 +243,12 @@ static bool pci_can_be_bound(const char *address)
 static enum qr_error check_vfio(const char *address, const struct dp_port_problem *problem)
 {
 	char group[16];
-	char path[32];
+	char path[48];
 
 	pci_link(address, "iommu_group", group, sizeof(group));
 	(void)snprintf(path, sizeof(path), "/dev/vfio/%s", group);
+	if (access(path, F_OK) != 0)
+		(void)snprintf(path, sizeof(path), "/dev/vfio/noiommu-%s", group);
 	if (faccessat(AT_FDCWD, path, R_OK | W_OK, AT_EACCESS) == 0 || errno != EACCES)
 		return QR_OK;
 	return dp_port_fail(problem, QR_DENIED,
@@ -281,6 +268,14 @@ static bool pci_name(const char *address, char ret_name[PCI_PRI_STR_SIZE])
 	return true;
 }
 
+/** Hyper-V and Azure name a NIC by its UUID on the VMBus. */
+static bool is_vmbus(const char *address)
+{
+	rte_uuid_t uuid;
+
+	return address != NULL && rte_uuid_parse(address, uuid) == 0;
+}
+
 enum qr_error dp_vdev_check_pci(const char *address, char *problem, size_t problem_bytes)
 {
 	const struct dp_port_problem words = {problem, problem_bytes};
@@ -288,6 +283,8 @@ enum qr_error dp_vdev_check_pci(const char *address, char *problem, size_t probl
 	char driver[64];
 	char path[128];
 
+	if (is_vmbus(address))
+		return QR_OK;
 	if (!pci_name(address, name)) {
 		return dp_port_fail(
 			&words, QR_CONFIG,
@@ -310,8 +307,8 @@ enum qr_error dp_vdev_check_pci(const char *address, char *problem, size_t probl
 			&words, QR_UNSUPPORTED,
 			"NIC %s cannot be bound to vfio-pci, since the IOMMU is off: switch it on "
 			"in the firmware (VT-d, AMD-Vi), add `intel_iommu=on iommu=pt` to the "
-			"kernel command line and reboot; `quorate doctor --profile bare-metal` "
-			"looks at the rest",
+			"kernel command line and reboot; for a machine without one, see `quorate "
+			"doctor --profile bare-metal`",
 			name);
 	}
 	return dp_port_fail(&words, QR_UNSUPPORTED,
@@ -329,8 +326,9 @@ static enum qr_error describe_pci(const struct dp_vdev_config *config, struct dp
 	if (error != QR_OK)
 		return error;
 	QR_ASSERT(sizeof(vdev->device) >= PCI_PRI_STR_SIZE);
-	(void)pci_name(config->device, vdev->device);
-	(void)snprintf(vdev->bus, sizeof(vdev->bus), "pci");
+	if (!pci_name(config->device, vdev->device))
+		(void)rte_strscpy(vdev->device, config->device, sizeof(vdev->device));
+	(void)snprintf(vdev->bus, sizeof(vdev->bus), is_vmbus(config->device) ? "vmbus" : "pci");
 	return QR_OK;
 }
 
@@ -373,6 +371,13 @@ static bool lacks_driver(const struct dp_vdev *vdev, int result,
 		[DP_VDEV_PCI] = DP_PLUGIN_BUS_PCI,
 	};
 
+	if (is_vmbus(vdev->device)) {
+		(void)snprintf(problem->text, problem->size_bytes,
+			       "DPDK has no NIC %s: bind it to uio_hv_generic, and install the "
+			       "netvsc driver (Debian: apt-get install librte-meta-net)",
+			       vdev->device);
+		return true;
+	}
 	if (dp_plugin_is_missing(plugins[vdev->kind], problem->text, problem->size_bytes))
 		return true;
 	/* ENOTSUP is EAL's answer if no driver knows the card's PCI id. */
@@ -408,6 +413,23 @@ static int plug_at_bus(const struct dp_vdev *vdev, const char *arguments)
 	return result > 0 ? -ENOTSUP : result; /* above 0: no driver has the device's name */
 }
 
+bool dp_vdev_find(const char *device, uint16_t *ret_port_id)
+{
+	struct rte_eth_dev_info info;
+
+	if (rte_eth_dev_get_port_by_name(device, ret_port_id) == 0)
+		return true;
+	/* mlx4 has names such as "mlx4_0 port 1". */
+	for (uint16_t id = 0; id < RTE_MAX_ETHPORTS; id++) {
+		if (rte_eth_dev_is_valid_port(id) && rte_eth_dev_info_get(id, &info) == 0 &&
+		    strcasecmp(rte_dev_name(info.device), device) == 0) {
+			*ret_port_id = id;
+			return true;
+		}
+	}
+	return false;
+}
+
 static enum qr_error plug(struct dp_vdev *vdev, const char *arguments,
 			  const struct dp_port_problem *problem)
 {
@@ -415,7 +437,7 @@ static enum qr_error plug(struct dp_vdev *vdev, const char *arguments,
 	int result;
 
 	/* EAL probes PCI devices that its command line allows by itself. */
-	if (rte_eth_dev_get_port_by_name(vdev->device, &port_id) == 0) {
+	if (dp_vdev_find(vdev->device, &port_id)) {
 		return vdev->kind == DP_VDEV_PCI
 			       ? QR_OK
 			       : dp_port_fail(problem, QR_LOCKED,
@@ -427,7 +449,7 @@ static enum qr_error plug(struct dp_vdev *vdev, const char *arguments,
 		result = plug_at_bus(vdev, arguments);
 	if (result != 0 && lacks_driver(vdev, result, problem))
 		return QR_UNSUPPORTED;
-	if (result != 0 || rte_eth_dev_get_port_by_name(vdev->device, &port_id) != 0) {
+	if (result != 0 || !dp_vdev_find(vdev->device, &port_id)) {
 		return dp_port_fail(
 			problem, QR_UNSUPPORTED,
 			"DPDK cannot use device %s (%s): %s; `--log-level=lib.eal:debug` "
@@ -438,6 +460,25 @@ static enum qr_error plug(struct dp_vdev *vdev, const char *arguments,
 	}
 	vdev->is_plugged = true;
 	return QR_OK;
+}
+
+void dp_vdev_unplug(struct dp_vdev *vdev)
+{
+	(void)rte_eal_hotplug_remove(vdev->bus, vdev->device);
+	vdev->is_plugged = false;
+}
+
+bool dp_vdev_is_present(const struct dp_vdev *vdev)
+{
+	struct dp_interface interface;
+	enum qr_error error;
+
+	if (vdev->kind != DP_VDEV_PCI) {
+		return dp_interface_read(if_nametoindex(vdev->interface), &interface) == 0 &&
+		       interface.has_link;
+	}
+	error = dp_vdev_check_pci(vdev->device, NULL, 0);
+	return error == QR_OK || error == QR_DENIED;
 }
 
 enum qr_error dp_vdev_open(const struct dp_vdev_config *config, struct dp_vdev **ret_vdev,
@@ -451,6 +492,8 @@ enum qr_error dp_vdev_open(const struct dp_vdev_config *config, struct dp_vdev *
 	if (vdev == NULL)
 		return dp_port_fail(&words, QR_NO_MEMORY, "no memory for a device");
 	vdev->kind = config->kind;
+	if (config->device != NULL)
+		(void)rte_strscpy(vdev->interface, config->device, sizeof(vdev->interface));
 	error = describe(config, vdev, arguments, &words);
 	if (error == QR_OK)
 		error = plug(vdev, arguments, &words);
@@ -497,11 +540,12 @@ static uint32_t packet_datagram_max(uint32_t most, bool is_ipv6)
 uint32_t dp_vdev_datagram_max(enum dp_vdev_kind kind, const char *device, bool is_ipv6)
 {
 	uint32_t header_bytes = is_ipv6 ? QR_IPV6_UDP_BYTES : QR_IPV4_UDP_BYTES;
-	uint32_t mtu = STANDARD_MTU;
+	struct dp_interface interface = {.mtu = STANDARD_MTU};
+	uint32_t mtu;
 
 	if (device != NULL && (kind == DP_VDEV_AF_PACKET || kind == DP_VDEV_AF_XDP))
-		(void)interface_mtu(device, &mtu);
-	mtu = RTE_MAX(mtu, header_bytes + 1);
+		(void)dp_interface_read(if_nametoindex(device), &interface);
+	mtu = RTE_MAX(interface.mtu, header_bytes + 1);
 	switch (kind) {
 	case DP_VDEV_MEMIF:
 		return MEMIF_DATAGRAM_MAX;

@@ -7,7 +7,7 @@
  * peer. The lower node id is the memif server. Both sides come and go as they like: the port links
  * up when the other side is there (see memif.h for why this takes more than the driver).
  *
- * Threads: the main thread.
+ * Threads: the main thread; while a port is open on the device, that port's monitor.
  */
 #ifndef DP_PORT_VDEV_H
 #define DP_PORT_VDEV_H
@@ -33,7 +33,7 @@ struct dp_vdev_config {
 	qr_node peer;
 	/* the others */
 	bool is_ipv6;	    /* whose headers are 20 bytes longer */
-	const char *device; /* interface name, or PCI address such as 0000:01:00.0 */
+	const char *device; /* interface name, PCI address or VMBus UUID */
 };
 
 struct dp_vdev;
@@ -54,7 +54,13 @@ QR_MUST_USE enum qr_error dp_vdev_open(const struct dp_vdev_config *config,
  */
 QR_MUST_USE enum qr_error dp_vdev_check_pci(const char *address, char *problem,
 					    size_t problem_bytes);
-/** The ethdev's name. */
+/** Give a stopped device back to the kernel. */
+void dp_vdev_unplug(struct dp_vdev *vdev);
+/** Whether a process with privileges could open the device now. Not for memif. */
+bool dp_vdev_is_present(const struct dp_vdev *vdev);
+/** Find an ethdev by its own name, or the first one of the device with this name. */
+bool dp_vdev_find(const char *device, uint16_t *ret_port_id);
+/** The name for dp_vdev_find. */
 const char *dp_vdev_device(const struct dp_vdev *vdev);
 /** Unplug it: after the port on it was closed. Takes NULL. */
 void dp_vdev_close(struct dp_vdev *vdev);

@@ -212,13 +212,16 @@ at once; the nodes free their space later. It needs a control daemon.
 Shows the nodes: whether they are up or being drained, how many groups they lead and host, where their control daemon is, and their rack. If no control
 daemon answers, the command queries the nodes directly, and cannot show drains.
 
-## node expose ADDRESS[:PORT] [--device NAME] [--address IP/BITS] [--rack NAME] [--set SECTION.KEY=VALUE]
+## node expose ADDRESS[:PORT] [--device NAME] [--bond MODE] [--address IP/BITS] [--rack NAME] [--set SECTION.KEY=VALUE]
 
 Lets other machines reach the only node of a secured cluster. The command sets _host_ in the configuration file, and _loopback_ for the clients on this machine.
 For a packaged node it then starts or restarts the units, and restores the old file if the node does not start.
 
 *--device*=_NAME_, *--address*=_IP/BITS_
-	The node's own network card, as a PCI address or an interface, and its address there.
+	The node's own network card, as a PCI address or an interface, and its address there. Two PCI addresses with a comma form a bond.
+
+*--bond*=_active-backup_|_lacp_
+	How those two cards work together. The default is _active-backup_.
 
 *--rack*=_NAME_
 	The node's rack or availability zone.
@@ -260,7 +263,7 @@ another machine must serve https. Give *--ca*, or set _$QUORATE_API_CA_ for *quo
 ## node move NODE HOST:PORT [--control ADDRESS:PORT] [--link IP]; node remove NODE
 
 *move* announces a node's new address to all nodes; its options are those of *node add*. A node that starts with a new _host_ does this by itself, through its control
-daemon. *remove* removes a drained node permanently, and its number is never used again. Both accept *--dry-run*.
+daemon. *remove* removes a drained node permanently. Both accept *--dry-run*.
 
 ## node drain NODE [--dry-run] [--yes] [--no-wait]; node resume NODE
 
@@ -898,6 +901,11 @@ that fixes it. Then it lists the profiles that can run here. The directories and
 If a configured cluster answers within a second, its problems and warnings follow, except with *-o json*. *doctor* changes nothing. It exits with 3 if the
 profile cannot run.
 
+## doctor --network
+
+Has the running nodes probe each other, core by core, and shows loss, the largest frame and the round trip of each path. It names the cause and the fix of each
+fault, and needs no quorum. It exits with 3 if a path fails or a node cannot be tested.
+
 ## scrub [--node NODE] [--rate SIZE] [--no-wait]
 
 Makes the nodes of this machine verify every byte of their logs now, up to the last entry that was committed when the pass started. A node repairs damaged entries
@@ -942,7 +950,7 @@ cluster on free ports, and deletes it at the end. *--port* is the port of node 1
 With a _COMMAND_, the cluster runs until that ends, and the exit status is the command's. Its environment has _$QUORATE_CONFIG_, and each member of the JSON
 line, such as _$QUORATE_DEV_KAFKA_.
 
-## setup [--device CARD] [--cpus LIST] [--huge-pages SIZE] [--disk DISK [--erase DISK]] [--undo] [--dry-run] [--yes]
+## setup [--device CARD[,CARD] [--no-iommu]] [--cpus LIST] [--huge-pages SIZE] [--disk DISK [--erase DISK]] [--undo] [--dry-run] [--yes]
 
 Prepares this machine for a node, through drop-in files that survive reboots. It needs root and systemd. It prints its plan and asks, unless *--yes* is given;
 *--dry-run* only prints the plan. Its last line says whether a reboot is needed. A second run does only what is missing. If it refuses any part, it changes
@@ -951,6 +959,8 @@ nothing and exits with 1. With no option, the card and the CPUs are those of the
 *--device* switches the IOMMU on, and binds the card with this PCI address or interface to vfio-pci. It refuses a card that has an address or a route, or that
 belongs to a bond, a bridge or a VLAN. Mellanox cards keep their driver. *--cpus* isolates these CPUs, and sets the governor _performance_. *--huge-pages* reserves
 pages of 2 MiB; with *--device*, the default is 1G.
+
+Name two cards for a bond. *--no-iommu* binds them even on a machine without an IOMMU. The cards and the node can then read and write all of the machine's memory.
 
 *--disk* formats an empty disk, and mounts it at _/var/lib/quorate_, which must be empty. The data disk of an earlier setup keeps its data. A disk that holds
 anything else is formatted only if *--erase* names it too, and a disk in use never is.

@@ -251,7 +251,8 @@ PREFIX is _node1_ for a process that hosts node 1, and _node1-2-3_ for one that 
 
 *1*
 	The process failed. The message names the cause and the next step, and says if the cause may be temporary: another process still holds a port or
-	a directory, or an address or a device does not exist yet. The same command can succeed later.
+	a directory, or an address or a device does not exist yet. The same command can succeed later. A running node also ends with this
+	status when its device has returned after a removal, because only a new process may open the device.
 
 *2*
 	Wrong usage or configuration. A restart does not help.

@@ -159,6 +159,26 @@ groups:
           description: >-
             Set the clock (chronyc makestep), and check that a time service runs there. Records are kept meanwhile, so disks fill.
 
+      - alert: QuorateNodeCutOff
+        expr: max by (cluster, node) (quorate_node_network_state) > 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "node {{ $labels.node }} runs, but does not reach the other nodes"
+          description: >-
+            Its card, its cable or the switch has failed. 'quorate doctor --network' names the cause and the fix.
+
+      - alert: QuorateBondDegraded
+        expr: max by (cluster, node) (quorate_node_network_state) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "node {{ $labels.node }} has lost a port of its bond"
+          description: >-
+            The node still works, but one more failure cuts it off. Check its cables and the switch.
+
       - alert: QuorateNodeAway
         expr: >-
           max by (cluster, node) (quorate_node_up) == 0

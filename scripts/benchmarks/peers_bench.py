@@ -1,8 +1,9 @@
-"""Measure Quorate, libraft, Kafka, NATS, Redis and etcd in turns on one disk.
+"""Measure Quorate, libraft, Aeron Cluster, Kafka, NATS, Redis and etcd in turns on one disk.
 
 Every run reads back what was acknowledged; a missing record
 ends the script. docs/benchmarks/peers.md has the method.
 """
+import argparse
 import contextlib
 import json
 import math
@@ -56,13 +57,14 @@ ROWS = {"1": Row(64, 1), "64": Row(64, 64), "1024": Row(64, 1024), "16384": Row(
         "rate-transactions": Row(64, 1, rate=25, transactions=True)}
 DRAWN_BYTES = 64
 FIGURES = ("per_s", "p50_us", "p99_us")
+DEMANDS = {"busy_threads": "busy threads", "cpus": "CPUs used", "waiting_threads": "threads waiting for a CPU", "jit_cpus": "CPUs for JIT"}
 
 # The picture has no background, and its colours stand out from white and from black alike.
 INK = "#7b838c"
 PENS = {"embedded": "lc '#2f81f7' lw 3 pt 7 dt 2", "libraft-packed": "lc '#a371f7' lw 2 pt 13 dt 2",
         "libraft": "lc '#b58407' lw 2 pt 11 dt 2", "processes": "lc '#2f81f7' lw 3 pt 7",
         "kafka-flush": "lc '#db61a2' lw 2 pt 15", "kafka": "lc '#db61a2' lw 2 pt 14", "nats": "lc '#1b9aaa' lw 2 pt 3",
-        "redis": "lc '#e5534b' lw 2 pt 5", "etcd": "lc '#2a9d56' lw 2 pt 9"}
+        "redis": "lc '#e5534b' lw 2 pt 5", "etcd": "lc '#2a9d56' lw 2 pt 9", "aeron": "lc '#e0711b' lw 2 pt 12"}
 
 Results = dict[str, Any]
 Turn = list[tuple[str, Row, systems.Load]]
@@ -86,7 +88,7 @@ def describe(names: list[str], arguments: Arguments) -> Results:
           "versions": {name: re.findall(r"\d+(?:\.\d+)+", version())[0]
                        for name in names if (version := systems.SYSTEMS[name].version)},
           "seconds": arguments.seconds, "warmup_s": arguments.warmup, "jvm_warmup_s": arguments.jvm_warmup,
-          "runs": []}
+          "aeron_settings": arguments.aeron, "runs": []}
 
 
 def patiently(measure: systems.Measure, load: systems.Load) -> systems.Figures:
@@ -130,7 +132,7 @@ def take_turns(planned: dict[str, Turn], arguments: Arguments) -> Generator[list
     for number, name in rounds.turns(list(planned), arguments.runs):
       system = systems.SYSTEMS[name]
       place, measure = paused.get(name) or (
-        places.enter_context(systems.Place(arguments.build, arguments.dir or scratch(), arguments.jvm_warmup)), None)
+        places.enter_context(systems.Place(arguments.build, arguments.dir or scratch(), arguments.jvm_warmup, arguments.aeron)), None)
       try:
         place.signal(signal.SIGCONT)
         measure = measure or system.start(place, [load for _, _, load in planned[name]])
@@ -201,7 +203,15 @@ def table(results: Results) -> str:
                    *(ratio(ours[figure] / own[figure]) if ours else "" for figure in FIGURES)])
   count = max(run["round"] for run in results["runs"])
   return "\n".join([f"{results['machine']}; medians of {count} × {results['seconds']:g} s", "", report.table(rows, left=2), "",
-                    "Ratios divide embedded Quorate by libraft, and three processes by the other peers."])
+                    "Ratios divide embedded Quorate by libraft, and three processes by the other peers."]) + demand_table(results)
+
+
+def demand_table(results: Results) -> str:
+  """The medians of what Aeron's threads asked of the CPUs; empty without such runs."""
+  runs = [run for run in results["runs"] if "busy_threads" in run]
+  rows = [[load.label(), *(f"{statistics.median(run[figure] for run in runs if Row.of(run) == load):.3g}" for figure in DEMANDS)]
+          for load in sorted(set(map(Row.of, runs)))]
+  return "\n\n" + report.table([["Aeron's members and client", *DEMANDS.values()], *rows], left=1) if rows else ""
 
 
 def tics(units: list[str], first: int) -> str:
@@ -254,6 +264,12 @@ def read(path: str) -> Results:
   return results
 
 
+def aeron_setting(text: str) -> str:
+  if not re.fullmatch(r"(idle|(aeron|agrona)\.[\w.]+)=.+", text):
+    raise argparse.ArgumentTypeError(f"{text!r} is neither idle=STRATEGY nor a property such as aeron.mtu.length=8k")
+  return text
+
+
 def options(parser: Parser) -> None:
   parser.set_defaults(build="build")
   parser.runs(5)
@@ -262,7 +278,9 @@ def options(parser: Parser) -> None:
   parser.subset("--rows", ROWS, "the loads")
   parser.option("--seconds S", SECONDS, 1, "measured time of each load")
   parser.option("--warmup S", at_least(0, float), 0.3, "seconds of load before that")
-  parser.option("--jvm-warmup S", at_least(0, float), 150, "seconds of load before Kafka's first turn")
+  parser.option("--jvm-warmup S", at_least(0, float), 150, "seconds of load before the first turn of Kafka or Aeron")
+  parser.add_argument("--aeron", metavar="NAME=VALUE", action="append", default=[], type=aeron_setting,
+                      help="set a property of Aeron, or with idle=yield|backoff|sleep-ns|spin all its idle strategies; may be repeated")
   parser.option("--batch N", checked(int, "a power of two, so that it divides every load", lambda value: value > 0 and int(value).bit_count() == 1),
                 None, "the most records in a peer's batch (default: a number for each peer)")
   parser.option("--svg FILE", str, None, "draw p99 over throughput there")

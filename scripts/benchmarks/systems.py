@@ -12,12 +12,15 @@ import itertools
 import json
 import math
 import os
+import select
 import shutil
 import subprocess
 import tempfile
 import time
 import xml.etree.ElementTree as xml
-from collections.abc import Callable
+import zipfile
+from collections.abc import Callable, Sequence
+from pathlib import Path
 from typing import Any, NamedTuple
 
 from cluster import Cluster, Ports, Problem, mortal, wait_for
@@ -28,6 +31,8 @@ from .host import Process, listens, output
 HARNESSES = os.path.join(ROOT, "tests/bench/peers")
 GOPATH = "/usr/share/gocode"
 NATS_SERVER = "github.com/nats-io/nats-server/v2"
+AERON_VERSION = "1.51.0"
+AERON_JAR = f"aeron-all-{AERON_VERSION}.jar"
 TRANSACTORS = "tests/system/transactions-bench"
 PATIENCE_S = 120
 OPEN_LANES = 256  # records that a peer can have in flight in an open loop
@@ -67,10 +72,11 @@ Measure = Callable[[Load], Figures]
 class Place(contextlib.ExitStack):
   """A new directory, with the servers that use it."""
 
-  def __init__(self, build: str, parent: str, jvm_warmup_s: float = 0) -> None:
+  def __init__(self, build: str, parent: str, jvm_warmup_s: float = 0, aeron_settings: Sequence[str] = ()) -> None:
     super().__init__()
     self.build = build
     self.jvm_warmup_s = jvm_warmup_s
+    self.aeron_settings = aeron_settings
     self.servers: list[Process] = []
     self.directory = self.enter_context(tempfile.TemporaryDirectory(prefix="quorate-peers-", dir=parent))
 
@@ -93,22 +99,25 @@ class Place(contextlib.ExitStack):
       out.write(text)
     return path
 
-  def serve(self, replica: int, command: list[Any]) -> Process:
+  def serve(self, replica: int, command: list[Any], piped: bool = False) -> Process:
     with open(f"{self.data(replica)}.out", "wb") as out:
-      server = subprocess.Popen(mortal([str(word) for word in command]), stdin=subprocess.DEVNULL,
-                                stdout=out, stderr=out, start_new_session=True)
-    self.callback(server.wait)
+      server = subprocess.Popen(mortal([str(word) for word in command]), stdin=subprocess.PIPE if piped else subprocess.DEVNULL,
+                                stdout=subprocess.PIPE if piped else out, stderr=out, start_new_session=True)
+    self.enter_context(server)
     self.callback(server.kill)
     self.servers.append(server)
     return server
 
-  def wait_until_listening(self, addresses: list[str]) -> None:
+  def wait_until(self, condition: Callable[[], bool], what: str) -> None:
     def ready() -> bool:
       if any(server.poll() is not None for server in self.servers):
         raise Problem("a server has ended")
-      return all(map(listens, addresses))
+      return condition()
 
-    wait_for(ready, PATIENCE_S, "the servers listen")
+    wait_for(ready, PATIENCE_S, what)
+
+  def wait_until_listening(self, addresses: list[str]) -> None:
+    self.wait_until(lambda: all(map(listens, addresses)), "the servers listen")
 
   def signal(self, number: int) -> None:
     for server in self.servers:
@@ -276,11 +285,11 @@ def compiler_seconds(servers: list[Process]) -> float:
   return ticks / os.sysconf("SC_CLK_TCK")
 
 
-def warm_up(measure: Measure, loads: list[Load], seconds: float) -> None:
-  """Run the loads in a cycle. Before each comes a longer one of small requests, in which every broker leads."""
+def warm_up(measure: Measure, loads: list[Load], seconds: float, small: Load) -> None:
+  """Run the loads in a cycle. Before each comes the load of small requests."""
   deadline = time.monotonic() + seconds
-  small = [Load(64, 6, 0, 3, 1, 3, follow=True, flags=load.flags, transactions=load.transactions) for load in loads]
-  for load in itertools.cycle(itertools.chain(*zip(small, loads))):
+  smalls = [small._replace(flags=load.flags, transactions=load.transactions) for load in loads]
+  for load in itertools.cycle(itertools.chain(*zip(smalls, loads))):
     if time.monotonic() >= deadline:
       return
     with contextlib.suppress(TooShort):
@@ -314,7 +323,7 @@ def kafka(place: Place, loads: list[Load]) -> Measure:
     result = client(place.harness("kafka"), brokers, load)
     return {**result, "jit_cpus": (compiler_seconds(place.servers) - compiled_s) / (time.monotonic() - began)}
 
-  warm_up(measure, loads, place.jvm_warmup_s)
+  warm_up(measure, loads, place.jvm_warmup_s, Load(64, 6, 0, 3, 1, 3, follow=True))  # every broker leads a partition
   return measure
 
 
@@ -329,6 +338,105 @@ def nats(place: Place, _loads: list[Load]) -> Measure:
     place.serve(replica, [place.harness("nats-server"), "--config", file])
   place.wait_until_listening(clients)
   return lambda load: client(place.harness("nats"), clients, load)
+
+
+# The options for the compiler and the collector are those of Aeron's own benchmarks.
+AERON_JVM = ["-Xms256M", "-Xmx256M", "-XX:+AlwaysPreTouch", "-XX:+UseParallelGC", "-XX:-UsePerfData", "-XX:+UnlockExperimentalVMOptions",
+             "-XX:+TrustFinalNonStaticFields", "-Djava.net.preferIPv4Stack=true",
+             "--add-opens=java.base/jdk.internal.misc=ALL-UNNAMED", "--add-opens=java.base/java.util.zip=ALL-UNNAMED"]
+AERON_IDLE = "sleep-ns"
+AERON_AGENTS = ("shared", "sharednetwork", "conductor", "sender", "receiver", "archive", "archive.recorder", "cluster")
+AERON_SOCKET_BYTES = 2 << 20
+BUSY_SHARE = 0.1  # a busy thread runs, or waits for a CPU, for at least this share of the time
+
+ThreadTimes = dict[str, tuple[float, float]]
+
+
+def thread_times(servers: list[Process]) -> ThreadTimes:
+  """The seconds that each thread has run, and has waited for a CPU."""
+  times = {}
+  for path in (path for server in servers for path in glob.glob(f"/proc/{server.pid}/task/*/schedstat")):
+    with contextlib.suppress(OSError):  # the thread may have ended
+      ran_ns, waited_ns, _ = map(int, Path(path).read_bytes().split())
+      times[path] = ran_ns / 1e9, waited_ns / 1e9
+  return times
+
+
+def cpu_demand(before: ThreadTimes, after: ThreadTimes, seconds: float) -> Figures:
+  """How many threads ran and how many waited for a CPU, on average, and how many were busy."""
+  shares = [[(late - early) / seconds for early, late in zip(before.get(thread, (0, 0)), times)] for thread, times in after.items()]
+  return {"cpus": sum(ran for ran, _ in shares), "waiting_threads": sum(waited for _, waited in shares),
+          "busy_threads": sum(ran + waited >= BUSY_SHARE for ran, waited in shares)}
+
+
+def aeron_properties(overrides: Sequence[str]) -> dict[str, str]:
+  """The last value of a name counts. The name `idle` stands for the idle strategies of all agents."""
+  properties = {}
+  for line in [*Path(HARNESSES, "aeron.properties").read_text("utf-8").splitlines(), f"idle={AERON_IDLE}", *overrides]:
+    name, _, value = line.partition("=")
+    if name == "idle":
+      properties.update({f"aeron.{agent}.idle.strategy": value for agent in AERON_AGENTS})
+    elif name and not name.startswith("#"):
+      properties[name] = value
+  return properties
+
+
+def start_aeron(place: Place) -> Process:
+  """Start three members and their client, and return the client."""
+  for limit in ("rmem_max", "wmem_max"):
+    if int(Path("/proc/sys/net/core", limit).read_bytes()) < AERON_SOCKET_BYTES:
+      raise Problem(f"small socket buffers would slow it down: run `sysctl net.core.{limit}={AERON_SOCKET_BYTES}`")
+  memory = place.enter_context(tempfile.TemporaryDirectory(prefix="quorate-peers-", dir="/dev/shm"))
+  ports = place.enter_context(contextlib.closing(Ports(3)))
+  # Each member has endpoints for ingress, consensus, the log, catching up and its archive.
+  members = [[f"127.0.0.1:{ports.base + 16 * member + use}" for use in range(5)] for member in range(3)]
+
+  def java(number: int, main: str, own: dict[str, Any]) -> list[str]:
+    properties = {"aeron.dir": f"{memory}/{number}", **own, **aeron_properties(place.aeron_settings)}
+    return ["java", "-cp", f"{place.harness('aeron')}:{place.harness(AERON_JAR)}", *AERON_JVM,
+            *(f"-D{name}={value}" for name, value in properties.items()), main]
+
+  for member in range(3):
+    place.serve(member, java(member, "AeronMember", {
+      "aeron.cluster.member.id": member, "aeron.cluster.members": "|".join(f"{other},{','.join(members[other])}" for other in range(3)),
+      "aeron.cluster.dir": f"{place.data(member)}/cluster", "aeron.archive.dir": place.data(member),
+      "aeron.cluster.mark.file.dir": f"{memory}/marks-{member}", "aeron.archive.mark.file.dir": f"{memory}/marks-{member}",
+      "aeron.archive.control.channel": f"aeron:udp?endpoint={members[member][-1]}"}))
+  return place.serve(3, java(3, "AeronClient", {
+    "archives": ":".join(map(place.data, range(3))),
+    "aeron.cluster.egress.channel": f"aeron:udp?term-length=1m|mtu=8k|endpoint=127.0.0.1:{ports.base + 15}",
+    "aeron.cluster.ingress.endpoints": f"0={members[0][0]}"}), piped=True)  # the appointed leader
+
+
+def ask(program: Process, command: str) -> str:
+  """Send a command to a piped program, and return its output up to an empty line."""
+  assert program.stdin and program.stdout
+  with contextlib.suppress(BrokenPipeError):
+    os.write(program.stdin.fileno(), f"{command}\n".encode())
+  lines: list[bytes] = []
+  for line in program.stdout:
+    if line == b"\n":
+      return b"".join(lines).decode()
+    lines.append(line)
+  raise Problem("the client has ended")
+
+
+def aeron(place: Place, loads: list[Load]) -> Measure:
+  program = start_aeron(place)
+  place.wait_until(lambda: bool(select.select([program.stdout], [], [], 0)[0]), "the client connects")
+  ask(program, "")  # takes the empty line that says so
+
+  def measure(load: Load) -> Figures:
+    batches, records = load.split()
+    compiled_s, before, began = compiler_seconds(place.servers), thread_times(place.servers), time.monotonic()
+    ask(program, f"load {batches} {records} {load.size} {load.warmup_s + load.seconds}")
+    after, spent_s = thread_times(place.servers), time.monotonic() - began
+    costs = {**cpu_demand(before, after, spent_s), "jit_cpus": (compiler_seconds(place.servers) - compiled_s) / spent_s}
+    return {**figures(ask(program, "verify"), load, records), **costs}
+
+  # Many small messages get the code for each message compiled.
+  warm_up(measure, loads, place.jvm_warmup_s, Load(64, 64, 0, 1, 1))
+  return measure
 
 
 class System(NamedTuple):
@@ -371,6 +479,8 @@ SYSTEMS = {
   "libraft": System("libraft, an entry per record", lambda place, _: libraft(place, False),
                     batch_max=512, **LIBRAFT),
   "processes": System("Quorate, three processes", quorate_processes, partitioned=True, transactional=True),
+  "aeron": System("Aeron Cluster, file sync", aeron, "processes", 1024, "aeron", {"default-jdk-headless": "javac", "maven": "mvn"},
+                  lambda: AERON_VERSION, lasting=True),
   "kafka-flush": System("Kafka, flush.messages=1", kafka, flags=("-flush",), **KAFKA),
   "kafka": System("Kafka, no flush", kafka, **KAFKA),
   "nats": System("NATS JetStream, sync always", nats, "processes", 256, "nats", {"golang-go": "go"}, nats_version,
@@ -391,7 +501,7 @@ def missing(needs: dict[str, str]) -> list[str]:
 
 
 def build_harness(build: str, name: str) -> None:
-  """Into BUILD/peers, which also keeps the downloads. pom.xml and go.mod name their versions."""
+  """Into BUILD/peers, which also keeps the downloads. pom.xml, go.mod and AERON_VERSION name their versions."""
   folder = os.path.join(build, "peers")
   program = os.path.join(folder, name)
   os.makedirs(folder, exist_ok=True)
@@ -403,7 +513,16 @@ def build_harness(build: str, name: str) -> None:
     run("go", "build", "-trimpath", "-modcacherw", "-o", target, *sources,
         GOMODCACHE=os.path.join(folder, "modules"))
 
-  if name == "libraft":
+  def maven(goal: str, target: str, *flags: str) -> None:
+    run("mvn", "--quiet", "--batch-mode", f"-Dmaven.repo.local={folder}/maven", f"-DoutputDirectory={target}", *flags,
+        f"org.apache.maven.plugins:maven-dependency-plugin:3.8.1:{goal}")
+
+  if name == "aeron":
+    jar = os.path.join(folder, AERON_JAR)
+    if not zipfile.is_zipfile(jar):
+      maven("copy", folder, f"-Dartifact=io.aeron:aeron-all:{AERON_VERSION}", "-Dmdep.overWriteReleases")
+    run("javac", "-proc:none", "-cp", jar, "-d", program, "AeronMember.java", "AeronClient.java")
+  elif name == "libraft":
     run("cc", "-O2", "-Wall", "-Wextra", "-o", program, "libraft.c", "-lraft", "-luv")
   elif name in ("etcd", "redis"):
     run("go", "build", "-o", program, "load.go", f"{name}.go", GO111MODULE="off", GOPATH=GOPATH)
@@ -414,7 +533,6 @@ def build_harness(build: str, name: str) -> None:
   jars = f"{program}-jars"
   if name == "kafka" and not os.path.exists(os.path.join(jars, f"kafka_2.13-{kafka_version()}.jar")):
     with tempfile.TemporaryDirectory(dir=folder) as fresh:  # an interrupted download leaves no partial set
-      run("mvn", "--quiet", "--batch-mode", f"-Dmaven.repo.local={folder}/maven", f"-DoutputDirectory={fresh}/jars",
-          "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies")
+      maven("copy-dependencies", f"{fresh}/jars")
       shutil.rmtree(jars, ignore_errors=True)
       os.rename(f"{fresh}/jars", jars)

@@ -66,27 +66,41 @@ static bool has_valid_effect(const struct store_chunk *chunk)
 	       chunk->effect <= STORE_EFFECT_ABORT && chunk->refusal < QR_ERROR_COUNT;
 }
 
+/** Returns the reserved field. */
+static inline uint32_t decode_header(const uint8_t *header, struct store_chunk *ret_chunk)
+{
+	struct qr_reader fields = qr_reader_over(header, STORE_CHUNK_HEADER_BYTES);
+	uint32_t reserved;
+
+	ret_chunk->session = qr_read_u64(&fields);
+	ret_chunk->sequence = qr_read_u64(&fields);
+	ret_chunk->count = qr_read_u32(&fields);
+	ret_chunk->body_bytes = qr_read_u32(&fields);
+	ret_chunk->crc = qr_read_u32(&fields);
+	ret_chunk->kind = qr_read_u8(&fields);
+	ret_chunk->codec = qr_read_u8(&fields);
+	ret_chunk->effect = qr_read_u8(&fields);
+	ret_chunk->refusal = qr_read_u8(&fields);
+	ret_chunk->epoch = qr_read_u32(&fields);
+	reserved = qr_read_u32(&fields);
+	ret_chunk->time_ns = qr_read_u64(&fields);
+	return reserved;
+}
+
 enum qr_error store_chunk_next(struct qr_reader *payload, struct store_chunk *ret_chunk,
 			       struct qr_span *ret_body)
 {
-	struct store_chunk chunk = {0};
+	struct store_chunk chunk;
+	const uint8_t *header;
 	struct qr_span body;
 	uint32_t reserved;
 
 	if (!payload->failed && qr_reader_left(payload) == 0)
 		return QR_AGAIN;
-	chunk.session = qr_read_u64(payload);
-	chunk.sequence = qr_read_u64(payload);
-	chunk.count = qr_read_u32(payload);
-	chunk.body_bytes = qr_read_u32(payload);
-	chunk.crc = qr_read_u32(payload);
-	chunk.kind = qr_read_u8(payload);
-	chunk.codec = qr_read_u8(payload);
-	chunk.effect = qr_read_u8(payload);
-	chunk.refusal = qr_read_u8(payload);
-	chunk.epoch = qr_read_u32(payload);
-	reserved = qr_read_u32(payload);
-	chunk.time_ns = qr_read_u64(payload);
+	header = qr_read_bytes(payload, STORE_CHUNK_HEADER_BYTES);
+	if (header == NULL)
+		return QR_MALFORMED;
+	reserved = decode_header(header, &chunk);
 	body = (struct qr_span){qr_read_bytes(payload, chunk.body_bytes), chunk.body_bytes};
 	if (!read_padding(payload, chunk.body_bytes) || payload->failed)
 		return QR_MALFORMED;
@@ -94,7 +108,8 @@ enum qr_error store_chunk_next(struct qr_reader *payload, struct store_chunk *re
 		return QR_MALFORMED;
 	if ((chunk.effect | chunk.refusal) != 0 && !has_valid_effect(&chunk))
 		return QR_MALFORMED;
-	*ret_chunk = chunk;
+	(void)decode_header(header,
+			    ret_chunk); /* A wide copy of fresh, narrow fields would stall. */
 	*ret_body = body;
 	return QR_OK;
 }

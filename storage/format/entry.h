@@ -17,15 +17,11 @@
 #include "consensus/base/entry.h"
 #include "consensus/base/error.h"
 #include "consensus/base/types.h"
+#include "storage/format/hash.h"
 #include "storage/format/version.h"
 
 #define STORE_ENTRY_MAGIC 0x31455251u /* "QRE1" */
 #define STORE_ENTRY_HEADER_BYTES 128
-
-struct store_hash {
-	uint64_t low;
-	uint64_t high;
-};
 
 struct store_entry {
 	enum qr_entry_kind kind;

@@ -15,17 +15,26 @@
 
 #include "storage/format/put.h"
 
+struct store_hash store_hash(const uint8_t *data, size_t size_bytes, uint64_t seed)
+{
+	XXH128_hash_t hash;
+
+#ifdef __x86_64__
+	if (__builtin_cpu_supports("avx2"))
+		return store_hash_avx2(data, size_bytes, seed);
+#endif
+	hash = XXH3_128bits_withSeed(data, size_bytes, seed);
+	return (struct store_hash){.low = hash.low64, .high = hash.high64};
+}
+
 struct store_hash store_entry_hash(const struct store_entry *entry, const uint8_t *payload)
 {
 	uint8_t seed[3][sizeof(uint64_t)];
-	XXH128_hash_t hash;
 
 	if (!store_entry_is_hashed(entry))
 		return (struct store_hash){0};
 	store_put_u64(seed[0], entry->index);
 	store_put_u64(seed[1], entry->term);
 	store_put_u64(seed[2], entry->time_ns);
-	hash = XXH3_128bits_withSeed(payload, entry->payload_bytes,
-				     XXH3_64bits(seed, sizeof(seed)));
-	return (struct store_hash){.low = hash.low64, .high = hash.high64};
+	return store_hash(payload, entry->payload_bytes, XXH3_64bits(seed, sizeof(seed)));
 }

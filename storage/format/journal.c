@@ -6,9 +6,7 @@
  */
 #include "storage/format/journal.h"
 
-#define XXH_INLINE_ALL /* the archive stays pure, and needs no shared library */
-#include <xxhash.h>
-
+#include "storage/format/hash.h"
 #include "storage/format/put.h"
 #include "storage/format/slot.h"
 
@@ -17,14 +15,14 @@
 #define BARE_HEADER_BYTES 48u
 #define HASH_BYTES 16u
 
-static XXH128_hash_t hash_batch(const uint8_t *bytes, uint32_t size_bytes, uint64_t secret)
+static struct store_hash hash_batch(const uint8_t *bytes, uint32_t size_bytes, uint64_t secret)
 {
-	return XXH3_128bits_withSeed(bytes + HASH_BYTES, size_bytes - HASH_BYTES, secret);
+	return store_hash(bytes + HASH_BYTES, size_bytes - HASH_BYTES, secret);
 }
 
 void store_batch_seal(uint8_t *bytes, const struct store_batch *batch, uint64_t secret)
 {
-	XXH128_hash_t hash;
+	struct store_hash hash;
 
 	store_put_u32(bytes + 16, BATCH_MAGIC);
 	store_put_u32(bytes + 20, batch->size_bytes);
@@ -36,8 +34,8 @@ void store_batch_seal(uint8_t *bytes, const struct store_batch *batch, uint64_t 
 	store_put_u32(bytes + 60, batch->previous_records_at);
 	store_put_u32(bytes + 64, batch->previous_blocks);
 	hash = hash_batch(bytes, batch->size_bytes, secret);
-	store_put_u64(bytes, hash.low64);
-	store_put_u64(bytes + 8, hash.high64);
+	store_put_u64(bytes, hash.low);
+	store_put_u64(bytes + 8, hash.high);
 }
 
 bool store_batch_decode_header(struct qr_span bytes, struct store_batch *ret_batch)
@@ -73,12 +71,12 @@ bool store_batch_decode(struct qr_span bytes, uint64_t secret, struct store_batc
 {
 	struct qr_reader reader = qr_reader_over(bytes.data, bytes.size_bytes);
 	struct store_batch batch;
-	XXH128_hash_t hash;
+	struct store_hash hash;
 
-	hash.low64 = qr_read_u64(&reader);
-	hash.high64 = qr_read_u64(&reader);
-	if (!store_batch_decode_header(bytes, &batch) ||
-	    !XXH128_isEqual(hash, hash_batch(bytes.data, batch.size_bytes, secret)))
+	if (!store_batch_decode_header(bytes, &batch))
+		return false;
+	hash = hash_batch(bytes.data, batch.size_bytes, secret);
+	if (qr_read_u64(&reader) != hash.low || qr_read_u64(&reader) != hash.high)
 		return false;
 	*ret_batch = batch;
 	return true;

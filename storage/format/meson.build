@@ -8,6 +8,7 @@ qr_store_format_sources = files(
   'entry.c',
   'frame.c',
   'hash.c',
+  'hash_avx2.c',
   'journal.c',
   'sectors.c',
   'session.c',

@@ -54,12 +54,32 @@ struct store_address {
 
 struct store_node {
 	qr_node node;
-	bool is_gone;	      /* for good: its number is used up, and it has no addresses */
+	bool is_gone;	      /* for good, so it has no addresses */
 	struct qr_ip host_ip; /* for clients */
 	uint16_t host_port;
 	struct qr_ip ip; /* on the device that links the nodes; none where there is no such */
 	struct store_address advertise; /* as in the configuration */
 	struct store_address advertise_control;
+	qr_group generation; /* tells the holders of one number apart; 0 for the first */
 };
+
+/** True if `known` is newer: it describes a later holder of the number, or this one's removal. */
+static inline bool store_node_is_stale(const struct store_node *node,
+				       const struct store_node *known)
+{
+	if (node->generation != known->generation)
+		return node->generation < known->generation;
+	return known->is_gone && !node->is_gone;
+}
+
+/**
+ * True if an earlier holder of a node's number may have voted in the group. A generation is drawn
+ * from the counter of group numbers, so those are the groups below it. The node must begin such a
+ * replica on standby and without hard state, as if it were that holder and had lost its disk.
+ */
+static inline bool store_node_inherits(qr_group generation, qr_group group)
+{
+	return group < generation;
+}
 
 #endif

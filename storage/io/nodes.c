@@ -2,11 +2,11 @@
  * The list of nodes as bytes, for the two files that hold it. Behind their header (copies.c), whose
  * own word is the number of nodes, each takes 40 bytes, little-endian:
  *
- *   0 node u8, 1 gone u8, 2 port for clients u16, 4 advertised port u16, 6 advertised port of the
+ *   0 node u8, 1 flags u8, 2 port for clients u16, 4 advertised port u16, 6 advertised port of the
  *   daemon u16, 8 IP address for clients, 24 IP address between nodes
  *
  * For each advertised port that is not 0, its IP address follows in 16 more bytes. IPv4 addresses
- * are mapped into IPv6.
+ * are mapped into IPv6. With FLAG_REUSED, the generation u32 comes last.
  */
 #include "storage/io/nodes.h"
 
@@ -18,7 +18,10 @@
 #include <string.h>
 
 #define NODE_BYTES 40
-#define BYTES_MAX (IO_COPIES_HEADER_BYTES + QR_NODE_MAX * (NODE_BYTES + 2 * sizeof(struct qr_ip)))
+#define FLAG_GONE 1
+#define FLAG_REUSED 2
+#define BYTES_MAX                                                                                  \
+	(IO_COPIES_HEADER_BYTES + QR_NODE_MAX * (NODE_BYTES + 2 * sizeof(struct qr_ip) + 4))
 
 static const struct io_copies files = {
 	.names = {"nodes", "nodes-2"},
@@ -71,7 +74,7 @@ static size_t encode(const struct store_nodes *nodes, uint8_t *bytes)
 		const struct store_node *node = &nodes->list[n];
 
 		at[0] = node->node;
-		at[1] = node->is_gone;
+		at[1] = (node->is_gone ? FLAG_GONE : 0) | (node->generation != 0 ? FLAG_REUSED : 0);
 		store_put_u16(at + 2, node->host_port);
 		store_put_u16(at + 4, node->advertise.port);
 		store_put_u16(at + 6, node->advertise_control.port);
@@ -79,6 +82,10 @@ static size_t encode(const struct store_nodes *nodes, uint8_t *bytes)
 		memcpy(at + 24, node->ip.bytes, sizeof(node->ip.bytes));
 		at = put_advertised(at + NODE_BYTES, &node->advertise);
 		at = put_advertised(at, &node->advertise_control);
+		if (node->generation != 0) {
+			store_put_u32(at, node->generation);
+			at += 4;
+		}
 	}
 	return (size_t)(at - bytes);
 }
@@ -104,9 +111,11 @@ static bool decode(const struct io_copy *copy, struct store_nodes *nodes)
 		return false;
 	for (uint32_t n = 0; n < nodes->count; n++) {
 		struct store_node *node = &nodes->list[n];
+		uint8_t flags;
 
 		node->node = qr_read_u8(&reader);
-		node->is_gone = qr_read_u8(&reader) != 0;
+		flags = qr_read_u8(&reader);
+		node->is_gone = (flags & FLAG_GONE) != 0;
 		node->host_port = qr_read_u16(&reader);
 		node->advertise.port = qr_read_u16(&reader);
 		node->advertise_control.port = qr_read_u16(&reader);
@@ -116,6 +125,8 @@ static bool decode(const struct io_copy *copy, struct store_nodes *nodes)
 			read_ip(&reader, &node->advertise.ip);
 		if (node->advertise_control.port != 0)
 			read_ip(&reader, &node->advertise_control.ip);
+		if ((flags & FLAG_REUSED) != 0)
+			node->generation = qr_read_u32(&reader);
 		if (node->node <= last || node->node > QR_NODE_MAX)
 			return false;
 		last = node->node;

@@ -1,6 +1,6 @@
 /*
  * What a node remembers of the cluster's nodes that came, moved or left since the configuration was
- * written. With it a node finds all others after a restart, and takes no number twice.
+ * written. With it a node finds all others after a restart, and takes no removed node back.
  *
  * DIR/nodes and DIR/nodes-2 hold the same (copies.c).
  *

@@ -280,6 +280,8 @@ static void check_client_message(struct rig *rig, const struct wire_message *mes
 		error = wire_get_step_reply(message, &step);
 	} else if (message->type == WIRE_UNDECIDED_REPLY) {
 		error = wire_get_undecided_reply(message, &undecided);
+	} else if (message->type == WIRE_PATH_REPLY) {
+		error = wire_get_path_reply(message, &(struct wire_path_reply){0});
 	} else if (message->type == WIRE_MEMBERS_REPLY) {
 		error = wire_get_members_reply(message, &members);
 	} else {
@@ -415,6 +417,8 @@ bool rig_check_datagram(struct rig *rig, const struct dp_tx *tx)
 			check_fetch(rig, &message, tx->peer);
 		} else if (message.type == WIRE_FETCHED) {
 			check_fetched(rig, &message);
+		} else if (message.type == WIRE_PROBE) {
+			QR_ASSERT(wire_get_probe(&message, &(struct wire_probe){0}) == QR_OK);
 		} else {
 			QR_ASSERT(message.type == WIRE_ACK);
 			check_ack(rig, &message);

@@ -668,7 +668,7 @@ static void watch(const uint8_t *bytes)
 	struct wire_watch watch = {.led = own->followed, .followed = own->led};
 
 	if (bytes[4] % 4 == 0)
-		watch.led = bytes[5];
+		watch.led = bytes[5] < 128 ? bytes[5] : WIRE_WATCH_REPORT;
 	peer_watch(play.rig, peer->config.node, &watch);
 }
 

@@ -83,7 +83,8 @@ void sim_hear(struct sim_world *world, qr_node id, const struct sim_packet *pack
 	struct sim_node *node = &world->nodes[id];
 	const struct dp_stats *stats = dp_core_stats(node->core);
 	struct qr_span datagram = {packet->data, packet->size_bytes};
-	struct dp_address from = {.ip = qr_ip_of_v4(packet->from), .udp = packet->from};
+	struct dp_address from = {
+		.ip = qr_ip_of_v4(packet->from), .udp = packet->from, .port = packet->port};
 	uint64_t dropped = count_drops(stats);
 	uint64_t unsound = stats->drops[WIRE_DROP_CHECKSUM];
 

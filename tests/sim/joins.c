@@ -59,9 +59,33 @@ void sim_joins_tell(struct sim_world *world, struct sim_node *node)
 		if (peer != node->id && qr_nodes_has(known, peer)) {
 			told->peers[told->peer_count++] =
 				(struct dp_peer_config){.node = peer,
+							.generation = world->nodes[peer].generation,
 							.cores = 1,
+							.ip = qr_ip_of_v4(peer),
+							.udp = world->plan->has_cards ? peer : 0,
+							.has_card = world->plan->has_cards,
 							.datagram_max = world->plan->datagram_max};
 		}
 	}
 	node->published.nodes = told;
+}
+
+void sim_joins_reassign(struct sim_world *world, qr_node id)
+{
+	world->nodes[id].generation += world->logs.last + 1;
+	for (qr_node peer = 1; peer <= world->plan->node_count; peer++)
+		world->nodes[peer].known &= ~qr_nodes_of(id);
+}
+
+void sim_joins_reuse(struct sim_world *world, qr_node id)
+{
+	struct sim_node *node = &world->nodes[id];
+
+	sim_joins_reassign(world, id);
+	node->config.generation = node->generation;
+	sim_empty(world, id);
+	for (qr_group group = 0; sim_groups_next(node->keeper.hosts, &group);) {
+		if (store_node_inherits(node->generation, group))
+			sim_forget(world, id, group);
+	}
 }

@@ -266,7 +266,7 @@ static bool is_full(const struct story *story, qr_node node)
  * what is not committed is never let go. */
 static void a_window_full_of_uncommitted_entries_does_not_end_it(void **state)
 {
-	struct story *story = story_create(26, 5);
+	struct story *story = story_create(27, 5);
 	qr_index commit;
 	qr_node leader;
 	qr_node other;

@@ -198,7 +198,8 @@ static struct qr_configuration first_configuration(const struct sim_world *world
 {
 	struct qr_configuration founders = sim_logs_founders(world, group);
 
-	if (qr_nodes_has(qr_configuration_members(&founders), node))
+	if (qr_nodes_has(qr_configuration_members(&founders), node) &&
+	    group >= world->nodes[node].config.generation)
 		return founders;
 	return (struct qr_configuration){.learners = qr_nodes_of(node)};
 }

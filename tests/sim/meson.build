@@ -81,7 +81,9 @@ endforeach
 sim_tests = {
   'clocks': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'long': true},
   'compaction': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
+  'reuse': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'directory': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
+  'contact': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'disks': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'divergence': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
   'forget': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'long': true},

@@ -42,6 +42,7 @@ static struct sim_packet *packet_of(struct sim_net *net, uint8_t from, uint8_t t
 	packet->to = to;
 	packet->size_bytes = size_bytes;
 	packet->wrong = false;
+	packet->port = 0;
 	packet->next = NULL;
 	memcpy(packet->data, data, size_bytes);
 	return packet;
@@ -133,6 +134,15 @@ void sim_net_send(struct sim_world *world, uint8_t from, uint8_t to, const uint8
 		post(world, packet_of(net, from, to, data, size_bytes));
 		sim_point(world, effect, SIM_FAILS_TWICE);
 	}
+}
+
+void sim_net_send_by_host(struct sim_world *world, uint8_t from, uint8_t to, const uint8_t *data,
+			  uint32_t size_bytes)
+{
+	struct sim_packet *packet = packet_of(&world->net, from, to, data, size_bytes);
+
+	packet->port = SIM_HOST_PORT;
+	post(world, packet);
 }
 
 void sim_net_hint(struct sim_world *world, uint8_t to, qr_node gone)

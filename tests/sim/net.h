@@ -10,6 +10,7 @@
 #include "dataplane/node/core.h"
 
 #define SIM_HOSTS_MAX (2 * SIM_NODES_MAX + SIM_CLIENTS_MAX)
+#define SIM_HOST_PORT 1	  /* the dp_address.port of datagrams that bypass the cards */
 #define SIM_REMEMBERED 32 /* old datagrams that may come again */
 
 struct sim_world;
@@ -19,6 +20,7 @@ struct sim_packet {
 	uint8_t to;
 	uint32_t size_bytes;
 	bool wrong;		 /* nobody sent it so */
+	uint8_t port;		 /* at which it arrives */
 	struct sim_packet *next; /* in a node's inbox, or among the free */
 	uint8_t data[SIM_DATAGRAM_MAX];
 };
@@ -43,6 +45,9 @@ void sim_net_fini(struct sim_net *net);
 /** A host sends; copied. */
 void sim_net_send(struct sim_world *world, uint8_t from, uint8_t to, const uint8_t *data,
 		  uint32_t size_bytes);
+/** A node sends to another node's host address. */
+void sim_net_send_by_host(struct sim_world *world, uint8_t from, uint8_t to, const uint8_t *data,
+			  uint32_t size_bytes);
 /** A hint is on its way to a host that the process of `gone` has ended. */
 void sim_net_hint(struct sim_world *world, uint8_t to, qr_node gone);
 void sim_net_packet_free(struct sim_net *net, struct sim_packet *packet);

@@ -93,7 +93,8 @@ static void configure(struct sim_world *world, struct sim_node *node)
 		.fill_bytes_per_second = plan->fill_bytes_per_second,
 		.readers = (uint32_t)plan->node_count + 1,
 		.cache_blocks = plan->geometry.stride_blocks * node->id,
-		.entrances = {{.datagram_max = plan->datagram_max}},
+		.client_ports = plan->has_cards ? 1u << SIM_HOST_PORT : 0,
+		.entrances = {{.port = SIM_HOST_PORT, .datagram_max = plan->datagram_max}},
 		.places = plan->group_count + plan->spare_places,
 	};
 }
@@ -335,7 +336,11 @@ static bool send(struct sim_world *world, struct sim_node *node, const struct dp
 	} else {
 		sim_oracle_served(world, node->id, open);
 	}
-	sim_net_send(world, node->id, to, tx->data, tx->size_bytes);
+	if (tx->peer == 0 && tx->to.port == SIM_HOST_PORT && world->plan->has_cards) {
+		sim_net_send_by_host(world, node->id, to, tx->data, tx->size_bytes);
+	} else {
+		sim_net_send(world, node->id, to, tx->data, tx->size_bytes);
+	}
 	return true;
 }
 

@@ -65,6 +65,7 @@ struct sim_node {
 
 	struct dp_published published; /* of this life */
 	qr_nodes known;		       /* that it was told of; 0: of none yet in this life */
+	qr_group generation; /* of the number's latest holder; `config` has the running one's */
 	uint64_t tellings;
 	struct dp_nodes told[2]; /* the newest, and the one before */
 	struct dp_security security;
@@ -111,6 +112,10 @@ struct dp_group *sim_node_group(const struct sim_node *node, qr_group group);
 
 /** What the node is to know of the others by now. */
 void sim_joins_tell(struct sim_world *world, struct sim_node *node);
+/** The others learn that the number has a new holder. The earlier one may still run. */
+void sim_joins_reassign(struct sim_world *world, qr_node id);
+/** The node is down, and its next start is that of a new holder with an empty disk. */
+void sim_joins_reuse(struct sim_world *world, qr_node id);
 /** From then on everybody knows all. */
 qr_ns sim_joins_end(const struct sim_world *world);
 

@@ -127,6 +127,7 @@ static void choose_sizes(struct sim_plan *plan, struct qr_prng *prng)
 	plan->priorities = one_in(prng, 4);
 	plan->ordered_elections = plan->seed % 2 == 0;
 	plan->crowded_groups = plan->seed % 3 == 0 ? 1 : 0;
+	plan->has_cards = plan->seed % 5 == 1;
 	plan->small_blocks = 1 + (uint32_t)(plan->seed % 31);
 }
 

@@ -107,6 +107,7 @@ struct sim_plan {
 	uint32_t window_blocks;
 	uint32_t small_blocks;
 	uint32_t crowded_groups;
+	bool has_cards;	  /* the nodes also reach each other's host addresses, which never fail */
 	uint32_t windows; /* of a node, for its groups; 0: one for each */
 	uint32_t write_depth;
 	uint32_t write_max_blocks;

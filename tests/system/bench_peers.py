@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What `scripts/bench peers` computes, prints and cleans up. No peer is needed, and none runs."""
 
+import contextlib
 import json
 import os
 import shutil
@@ -146,8 +147,40 @@ def disturbed(directory):
     equal(["etcd" in line and "(2 disturbed, up to 40 % stolen)" in line for line in marked], [True] * 3, "marks")
 
 
+def aeron_settings():
+    """Aeron syncs its log and shares its threads, and --aeron overrides one property or all idle strategies"""
+    usual = peers.aeron_properties(options().aeron)
+    equal([usual[f"aeron.{name}"] for name in ("archive.file.sync.level", "archive.catalog.file.sync.level", "cluster.file.sync.level",
+                                               "threading.mode", "archive.threading.mode")], ["1", "1", "1", "SHARED", "SHARED"], "defaults")
+    channel = "aeron:udp?term-length=1m"
+    equal(peers.aeron_properties(options(aeron=f"aeron.cluster.log.channel={channel}").aeron), {**usual, "aeron.cluster.log.channel": channel}, "a channel")
+    idle = {name: value for name, value in peers.aeron_properties(["idle=spin", "aeron.cluster.idle.strategy=noop"]).items() if "idle" in name}
+    equal((idle.pop("aeron.cluster.idle.strategy"), set(idle.values())), ("noop", {"spin"}), "idle strategies")
+
+
+def cpu_demand(directory):
+    """a thread that mostly waits for a CPU counts as busy, and --from prints the medians of such figures"""
+    demand = peers.cpu_demand({"starved": (5, 5), "asleep": (9, 9), "ended": (1, 1)}, {"starved": (5, 7), "asleep": (9, 9), "new": (1, 0.5)}, 2)
+    equal(demand, {"cpus": 0.5, "waiting_threads": 1.25, "busy_threads": 2}, "the demand")
+    runs = [{**RESULTS["runs"][0], "system": "aeron", **demand, "jit_cpus": jit} for jit in (0, 0.25, 1)]
+    last = run("--from", saved(directory, {**RESULTS, "runs": RESULTS["runs"] + runs})).strip().splitlines()[-1]
+    equal([cell.strip() for cell in last.split("|")[1:-1]], ["64 B, 64 in flight", "2", "0.5", "1.25", "0.25"], "the last row")
+
+
+def lasting_client(directory):
+    """a piped client answers one command after another, and half an answer is a failure"""
+    with peers.Place(tap.BUILD, directory) as place:
+        client = place.serve(0, ["sh", "-c", "for n in 1 2; do read word; echo $n; echo $word; echo; done; read word; echo 3; echo lost >&2"], piped=True)
+        equal([peers.ask(client, word) for word in "ab"], ["1\na\n", "2\nb\n"], "the answers")
+        for word in "cd":
+            with contextlib.suppress(Problem):
+                raise tap.Failure(f"an ended client answered {peers.ask(client, word)!r}")
+        equal(place.last_words(), "\n0.out: lost", "its complaint")
+
+
 def points():
     """a line goes through the medians of the small records, by what is in flight"""
+    equal(set(peers_bench.PENS), set(peers.SYSTEMS), "the systems that have a pen")
     check("\n800 40\n51200 40\ne\n200 400\n12800 400\ne\n" in peers_bench.plot(RESULTS), peers_bench.plot(RESULTS))
 
 
@@ -170,7 +203,7 @@ def refusals(directory):
         listed = {line.split()[1] for line in text if line.startswith("peers ")}
     equal({package for system in peers.SYSTEMS.values() for package in system.needs} - listed, set(), "unlisted")
     for option, value in (("--only", "pigeon"), ("--rows", "2"), ("--rounds", "0"), ("--batch", "100"),
-                          ("--seconds", "nan"), ("--jvm-warmup", "-1")):
+                          ("--seconds", "nan"), ("--jvm-warmup", "-1"), ("--aeron", "idle"), ("--aeron", "mtu=8k")):
         check(option in run(option, value, status=2).splitlines()[-1], f"{option} is not named")
     for wrong in ([], {**RESULTS, "runs": []}, {**RESULTS, "versions": {"etcd": "3'"}}):
         check("is not what --json writes" in run("--from", saved(directory, wrong), status=1), f"{wrong}")
@@ -193,5 +226,5 @@ def cleaning(directory):
 
 
 if __name__ == "__main__":
-    tap.run([counting, same_load, planning, pausing, turns, table, other_rows, disturbed, points, picture, refusals, cleaning],
-            tempfile.TemporaryDirectory)
+    tap.run([counting, same_load, planning, pausing, turns, table, other_rows, disturbed, aeron_settings, cpu_demand, lasting_client,
+             points, picture, refusals, cleaning], tempfile.TemporaryDirectory)

@@ -175,7 +175,7 @@ def bad_codes_are_refused(site):
   brief = site.ask("node", "invite", "--life", "1")
   wait_for(lambda: time.time() * 1000 > brief["expires_ms"], PATIENCE_S, "the expiry")
   site.refused("expired", *words, brief["code"], *site.options(2))
-  equal((len(site.ask("node", "list")), os.listdir(site.nodes.data(2))), (1, []), "the nodes, and the newcomer's files")
+  equal((len(site.ask("node", "list")), os.listdir(site.nodes.data(2))), (1, ["join.secret"]), "the nodes, and the newcomer's files")
 
 
 def no_join_during_a_rotation(site):

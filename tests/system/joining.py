@@ -149,7 +149,7 @@ def a_node_leaves(nodes, daemons):
     wait_for(lambda: IS_TOLD in daemons.output(1), PATIENCE_S, "node 1 is told")
     nodes.stop(1)
     nodes.start(1, wait=False)
-    wait_for(lambda: "its number is not used again" in nodes.output(1), PATIENCE_S, "node 1 says why it does not start")
+    wait_for(lambda: "that was removed from the cluster" in nodes.output(1), PATIENCE_S, "node 1 says why it does not start")
 
 
 def run():
@@ -181,7 +181,7 @@ def in_one_process():
         wait_for(lambda: any(IS_TOLD in daemons.output(node) for node in nodes.nodes), PATIENCE_S, "the process is told")
         nodes.stop()
         nodes.start(wait=False)
-        wait_for(lambda: "its number is not used again" in nodes.output(1), PATIENCE_S, "it says why it does not start")
+        wait_for(lambda: "that was removed from the cluster" in nodes.output(1), PATIENCE_S, "it says why it does not start")
 
 
 if __name__ == "__main__":

@@ -127,12 +127,12 @@ def settings_of(link):
 
 
 @contextlib.contextmanager
-def lab(settings):
+def lab(settings, **options):
     """A cluster whose nodes are each in a place of their own; not started."""
     if not os.environ.get(INSIDE):
         raise Skip("network namespaces need root and iproute2")
     with contextlib.ExitStack() as stack:
-        nodes = stack.enter_context(tap.small_cluster(settings))
+        nodes = stack.enter_context(tap.small_cluster(settings, **options))
         places = {}
         for node in nodes.nodes:
             places[node] = Place(node)

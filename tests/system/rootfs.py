@@ -25,8 +25,8 @@ SCRIPTS = ["dpdk-devbind.py", "dpdk-hugepages.py"]
 # All that those import, of which there are no more files in the machine than need be.
 IMPORTS = "argparse, glob, math, os, platform, re, subprocess, sys, encodings.idna, encodings.latin_1"
 # DPDK opens every driver that it finds, which takes seconds where a processor is emulated.
-DRIVERS = ["bus_pci", "bus_vdev", "mempool_ring", "net_e1000", "net_virtio", "net_vmxnet3"]
-MODULES = ["virtio_pci", "virtio_blk", "virtio_net", "vmxnet3", "vfio-pci", "vfio_iommu_type1"]
+DRIVERS = ["bus_pci", "bus_vdev", "mempool_ring", "net_bond", "net_e1000", "net_virtio", "net_vmxnet3"]
+MODULES = ["virtio_pci", "virtio_blk", "virtio_net", "vmxnet3", "vfio-pci", "vfio_iommu_type1", "bonding", "bridge", "8021q"]
 
 
 def run(*command, **options):

@@ -43,7 +43,7 @@ PROGRAMS = {
     disable) rm -f ./*.wants/"$unit" ;;
     esac
     case $1-$unit in
-    restart-quorate-card.service) ln -sfn vfio-pci "/sys/bus/pci/devices/$(sed -n 's/.*CARD=//p' "$unit")/driver" ;;
+    restart-quorate-card*.service) ln -sfn vfio-pci "/sys/bus/pci/devices/$(sed -n 's/.*CARD=//p' "$unit")/driver" ;;
     enable-*.mount) echo '30 20 8:16 / /var/lib/quorate rw - ext4 /dev/sdb rw' >>/proc/self/mountinfo ;;
     disable-*.mount) sed -i /quorate/d /proc/self/mountinfo ;;
     esac""",
@@ -55,7 +55,7 @@ class Played:
 
   def __init__(self, root):
     self.root = root
-    for name in ("usr", "run/systemd/system", UNITS, "etc/tmpfiles.d", "var/lib/quorate"):
+    for name in ("usr", "run/systemd/system", UNITS, "etc/tmpfiles.d", "etc/udev", "var/lib/quorate"):
       (root / name).mkdir(parents=True)
     for name in ("bin", "sbin", "lib", "lib64"):
       self.link(name, f"usr/{name}")
@@ -226,6 +226,50 @@ def boots():
     machine.unchanged("--cpus 2 --yes", "full speed\nNothing to change. No reboot is needed.", 0)
 
 
+def bonds():
+  """Each card of a bond gets a unit, also within one IOMMU group, and a card that is left out is given back"""
+  with played() as machine:
+    files, _ = machine.state()
+    second = f"sys/bus/pci/devices/{MELLANOX}"
+    (machine.root / second / "driver").unlink()
+    machine.link(f"{second}/driver", "ice")
+    group = machine.write(f"sys/bus/pci/devices/{SPARE}/iommu_group/devices/{MELLANOX}", "")
+    for names, reason in (("eth1,eth0", "default route"), ("eth1,eth9", "'eth9' is no PCI"), (f"eth1,{SPARE}", "different"), ("eth1,", "different")):
+      machine.refuses(f"--device {names}", reason)
+    check((said := machine.setup("--device eth1,eth2 --yes")).count("iommu=pt") == 1 and said.count("restart") == 2, said)
+    check("ice.pkg" in said or os.path.exists("/usr/lib/firmware/intel/ice/ddp/ice.pkg"), said)
+    check(SPARE in (rules := machine.read("etc/udev/rules.d/90-quorate-card.rules")) and MELLANOX in rules, rules)
+    machine.unchanged("--device eth1,eth2 --yes", "Nothing to change.", 0)
+    ini = machine.write("etc/quorate/quorate.ini", "[cluster]\nprofile = bare-metal\n[log a]\n[node 1]\ndata = /d\naddress = 10.0.0.1/24\n"
+                        f"device = {SPARE}, {MELLANOX}\n")
+    machine.unchanged("--yes", f"Card {MELLANOX}", 0)
+    ini.unlink()
+    check((said := machine.setup("--device eth2,eth1 --yes")).rindex("disable") < said.index("start"), said)
+    group.unlink()
+    machine.unchanged("--device eth2 --dry-run", f"remove /{UNITS}/quorate-card2.service", 0)
+    machine.setup("--undo --yes")
+    check(machine.state()[0] == files, "what --undo leaves")
+
+
+def clouds():
+  """Where the firmware has no IOMMU it names the choices at once, and uses vfio's unsafe mode only if told to"""
+  with played() as machine:
+    shutil.rmtree(machine.root / f"sys/bus/pci/devices/{SPARE}/iommu_group")
+    machine.write("sys/firmware/acpi/tables/APIC", "")
+    machine.write("proc/sys/kernel/osrelease", "6.1\n")
+    machine.write("boot/config-6.1", "# CONFIG_VFIO_NOIOMMU is not set\n")
+    machine.refuses("--device eth1 --no-iommu", "af_xdp; this kernel's vfio has no mode")
+    machine.write("boot/config-6.1", "CONFIG_VFIO_NOIOMMU=y\n")
+    machine.refuses("--device eth1", "--no-iommu': the card and the node can then read and write all")
+    check("UNSAFE" in (said := machine.setup("--device eth1 --no-iommu --yes")) and "restart" in said and "No reboot" in said, said)
+    check("unsafe_noiommu" in (unit := machine.read(f"{UNITS}/quorate-card.service")) and "iommu_group" not in unit, unit)
+    name = machine.write(f"sys/bus/pci/devices/{SPARE}/iommu_group/name", "vfio-noiommu\n")
+    machine.unchanged("--device eth1 --yes", "UNSAFE", 0)
+    name.unlink()
+    machine.setup("--device eth1 --no-iommu --yes")
+    check("unsafe" not in machine.read(f"{UNITS}/quorate-card.service"), "a real IOMMU is preferred")
+
+
 def disks():
   """It formats a disk with content only by name, never one in use, and hides no files"""
   with played() as machine:
@@ -290,4 +334,5 @@ def mistakes():
 
 
 if __name__ == "__main__":
-  tap.run([asks_first, repeats_and_undoes, parts_are_independent, cards_in_use, other_cards, boots, disks, operators_files, configuration, mistakes])
+  tap.run([asks_first, repeats_and_undoes, parts_are_independent, cards_in_use, other_cards, boots, bonds, clouds, disks, operators_files,
+           configuration, mistakes])

@@ -30,7 +30,8 @@
 static const struct ctl_api_request plain_get;
 
 /* One call at all daemons, with one Idempotency-Key if it is a change. */
-static struct dp_daemons_result run(struct ctl_api *api, struct dp_request request, unsigned wait_s)
+static struct dp_daemons_result run(struct ctl_api *api, struct dp_request request,
+				    const struct ctl_api_request *asked)
 {
 	const char *headers[5] = {ACCEPT};
 	unsigned long long random[2];
@@ -40,10 +41,12 @@ static struct dp_daemons_result run(struct ctl_api *api, struct dp_request reque
 
 	dp_keys_random(random, sizeof(random));
 	(void)snprintf(key, sizeof(key), "Idempotency-Key: %016llx%016llx", random[0], random[1]);
-	(void)snprintf(prefer, sizeof(prefer), "Prefer: wait=%u", wait_s); /* RFC 7240 */
+	if (asked->key != NULL)
+		(void)snprintf(key, sizeof(key), "Idempotency-Key: %s", asked->key);
+	(void)snprintf(prefer, sizeof(prefer), "Prefer: wait=%u", asked->wait_s); /* RFC 7240 */
 	if (strcmp(request.method, "GET") != 0)
 		headers[count++] = key;
-	if (wait_s != 0)
+	if (asked->wait_s != 0)
 		headers[count++] = prefer;
 	if (request.body != NULL)
 		headers[count++] = "Content-Type: application/json";
@@ -75,13 +78,13 @@ static enum ctl_exit call(struct ctl_options *options, const struct ctl_api_requ
 
 	if (changes && !request->quiet)
 		transfer.tell_at = ctl_clock_now() + request->wait_s * SECOND + TELL_AFTER;
-	result = run(options->daemons, sent, request->wait_s);
+	result = run(options->daemons, sent, request);
 	while (result.response.status == 409 &&
 	       ctl_clock_now() + 2 * CTL_API_PAUSE < request->conflict_until &&
 	       ctl_clock_now() + 2 * CTL_API_PAUSE < sent.until_ns &&
 	       !ctl_interrupt_wait_until(ctl_clock_now() + CTL_API_PAUSE)) {
 		dp_response_fini(&result.response);
-		result = run(options->daemons, sent, request->wait_s);
+		result = run(options->daemons, sent, request);
 	}
 	outcome = ctl_api_conclude(options->daemons, request, &result,
 				   changes && strstr(path->data, "dry_run") == NULL, ret_answer);

@@ -23,10 +23,11 @@ struct ctl_api_request {
 	unsigned wait_s;      /* after it the daemon answers with what there is; 0: its own */
 	qr_ns conflict_until; /* until then a 409 is taken for "not yet"; 0: it is final */
 	const char *advice;   /* the next step if no daemon answers; NULL: to start one */
-	bool may_lack;	      /* a 404 is an answer without JSON */
-	bool quiet; /* if nobody decides it, that is not told, and it is not tried again */
-	bool mute;  /* a refusal is not told: it is asked again */
-	bool shows; /* the answer is what the command prints with -o json */
+	const char *key; /* the Idempotency-Key, of 43 characters at most; NULL: a random one */
+	bool may_lack;	 /* a 404 is an answer without JSON */
+	bool quiet;	 /* if nobody decides it, that is not told, and it is not tried again */
+	bool mute;	 /* a refusal is not told: it is asked again */
+	bool shows;	 /* the answer is what the command prints with -o json */
 };
 
 /**

@@ -32,7 +32,7 @@ static const char move_doc[] =
 	"Example:\n"
 	"  quorate node move 3 10.0.0.33:7100";
 
-static const char remove_doc[] = "Remove a drained node for good. Its number is never used again."
+static const char remove_doc[] = "Remove a drained node for good. A new node may get its number."
 				 "\v"
 				 "Example:\n"
 				 "  quorate node drain 3 && quorate node remove 3";

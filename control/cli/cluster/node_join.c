@@ -7,14 +7,16 @@
  * With the code of an invitation it also receives the cluster's key. On a packaged machine, both
  * files then go to /etc/quorate, and the units start.
  *
- * What a crash leaves: a number without a node, which the same command takes up, with a new code if
- * it had one; the key alone, which the operator must remove first; or the file, whole.
+ * After a crash at any line, the same command continues. JOIN_SECRET lets it repeat its request,
+ * which then gets the first outcome. The key waits in JOIN_KEY until the configuration is durable.
  */
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
+#include "control/cli/config/config_problems.h"
+#include "control/cli/config/inherit.h"
 #include "control/cli/config/own.h"
 #include "control/cli/terminal/secrets.h"
 #include "control/token/invitation.h"
@@ -24,9 +26,12 @@
 #include "dataplane/client/base/listener.h"
 #include "dataplane/keys/keys.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <limits.h>
+#include <net/if.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,6 +40,9 @@
 #include <unistd.h>
 
 #define FIRST_WORDS "; This machine is node "
+#define JOIN_SECRET "join.secret"
+#define JOIN_KEY "join.key"
+#define JOIN_PORT "join.port" /* a symbolic link, whose text is the port */
 #define CODE_HINT "a code has %d hexadecimal digits: copy it from 'quorate node invite'"
 #define SEED_HINT "check the address, that its machine runs, and that firewalls pass the TCP port"
 
@@ -48,7 +56,8 @@ static const char doc[] =
 	"Without a code, the node hosts nothing at first. Run 'quorate node add HOST:PORT' on a "
 	"machine of the cluster beforehand. For a secured cluster, also copy its key file to "
 	"DIRECTORY/cluster.key; the daemon must then speak https.\n\n"
-	"If you repeat the command with another --host, the node moves there.\n\n"
+	"If the command is interrupted, repeat it. If you repeat it later with another --host or "
+	"--address, the node moves there.\n\n"
 	"Examples:\n"
 	"  quorate node join 10.0.0.1:7180 --code CODE --rack b\n"
 	"  quorate node join 10.0.0.1:7180 --data /srv/q --device eth1 --address 10.9.0.4/24";
@@ -56,10 +65,12 @@ static const char doc[] =
 /* Who this machine becomes. */
 struct joining {
 	struct ctl_arguments *arguments; /* `name` is the seed */
+	int directory;
 	char *file;
 	char *key_file; /* where the configuration will look for it */
 	char *host;
 	qr_node node;
+	bool has_kafka;
 	bool is_packaged; /* the units run it */
 };
 
@@ -103,25 +114,41 @@ static bool find_own(const struct ctl_address *seed, struct qr_ip *ret_ip)
 	return found;
 }
 
-/* Our address where none was given. Nodes of one machine have ports of their own. */
+static qr_node node_at(const json_t *nodes, const char *host)
+{
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		if (strcmp(ctl_json_word(json_array_get(nodes, i), "address"), host) == 0)
+			return (qr_node)ctl_json_number(json_array_get(nodes, i), "node");
+	}
+	return 0;
+}
+
+/* Nodes of one machine have ports of their own. A repeated join must keep its port. */
+static uint16_t choose_port(const struct joining *joining, const json_t *nodes, struct qr_ip ip)
+{
+	uint64_t highest =
+		ctl_json_number(json_array_get(nodes, json_array_size(nodes) - 1), "node");
+	uint16_t port = (uint16_t)(7000 + 100 * (highest + 1));
+	char text[8] = "";
+
+	if (readlinkat(joining->directory, JOIN_PORT, text, sizeof(text) - 1) > 0)
+		return (uint16_t)strtoul(text, NULL, 10);
+	while (node_at(nodes, ctl_units_address(ip, port).text) != 0)
+		port += 100;
+	(void)snprintf(text, sizeof(text), "%u", port);
+	(void)!symlinkat(text, joining->directory, JOIN_PORT);
+	return port;
+}
+
+/* Our address where none was given. */
 static bool choose_host(struct joining *joining, const json_t *nodes)
 {
-	const struct ctl_arguments *arguments = joining->arguments;
 	struct ctl_address seed = {0};
 	struct qr_ip own;
-	json_int_t highest = 0;
-	const json_t *node;
-	size_t i;
 
-	json_array_foreach(nodes, i, node)
-	{
-		json_int_t number = json_integer_value(json_object_get(node, "node"));
-
-		highest = number > highest ? number : highest;
-	}
-	if (ctl_units_parse_address(arguments->name, &seed) && find_own(&seed, &own)) {
-		uint16_t port = qr_ip_is_loopback(own) ? (uint16_t)(7000 + 100 * (highest + 1))
-						       : CTL_OWN_PORT;
+	if (ctl_units_parse_address(joining->arguments->name, &seed) && find_own(&seed, &own)) {
+		uint16_t port =
+			qr_ip_is_loopback(own) ? choose_port(joining, nodes, own) : CTL_OWN_PORT;
 
 		joining->host = ctl_heap_print("%s", ctl_units_address(own, port).text);
 	} else {
@@ -168,17 +195,11 @@ static enum ctl_exit identify(struct joining *joining)
 	enum ctl_exit result =
 		ctl_api_call(joining->arguments->options, &request, &answer, "/v1/nodes?fresh=1");
 	const json_t *nodes = json_object_get(answer, "nodes");
-	const json_t *node;
-	size_t i;
 
 	if (result == CTL_EXIT_OK && joining->host == NULL && !choose_host(joining, nodes))
 		result = CTL_EXIT_USAGE;
-	json_array_foreach(nodes, i, node)
-	{
-		if (joining->host != NULL &&
-		    strcmp(ctl_json_word(node, "address"), joining->host) == 0)
-			joining->node = (qr_node)json_integer_value(json_object_get(node, "node"));
-	}
+	if (result == CTL_EXIT_OK)
+		joining->node = node_at(nodes, joining->host);
 	if (result == CTL_EXIT_OK && joining->node == 0)
 		result = take_number(joining);
 	json_decref(answer);
@@ -188,28 +209,36 @@ static enum ctl_exit identify(struct joining *joining)
 /* ---- the file ---- */
 
 /* A start at the same place writes nothing, so it works on a full disk. */
-static enum ctl_exit update_file(const struct joining *joining, const char *text)
+static enum ctl_exit update_file(struct joining *joining, const char *text, bool is_first)
 {
 	char *section = ctl_heap_print("node %u", joining->node);
 	char *data = joining->is_packaged ? ctl_heap_print("/var/lib/quorate/%u", joining->node)
 					  : realpath(joining->arguments->data, NULL);
 	char *edited = ctl_heap_print("%s", text);
+	/* A first join has used its code, and keeps even a faulty file for the next to correct. */
+	bool checks = !is_first &&
+		      (joining->arguments->device != NULL || joining->arguments->address != NULL);
 	bool written;
 
 	joining->arguments->host = joining->host;
 	ctl_own_set(&edited, section, "data", data);
 	ctl_own_apply(&edited, joining->node, joining->arguments);
-	written = strcmp(edited, text) == 0 || ctl_own_write(joining->file, edited);
+	ctl_inherit(&edited, text, joining->node);
+	ctl_own_apply(&edited, joining->node, joining->arguments); /* The options prevail. */
+	joining->has_kafka = ctl_inherit_has_kafka(edited, joining->node);
+	written = strcmp(edited, text) == 0 ||
+		  ((!checks || ctl_own_is_valid(edited, joining->file)) &&
+		   ctl_own_write(joining->file, edited));
 	free(edited);
 	free(data);
 	free(section);
 	return written ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 }
 
-static enum ctl_exit create_file(const struct joining *joining, const char *config)
+static enum ctl_exit create_file(struct joining *joining, const char *config)
 {
 	char *text = ctl_heap_print(FIRST_WORDS "%u.\n%s", joining->node, config);
-	enum ctl_exit result = update_file(joining, text);
+	enum ctl_exit result = update_file(joining, text, true);
 
 	free(text);
 	return result;
@@ -301,23 +330,42 @@ static enum ctl_exit unpack(struct joining *joining, const char *text)
 	struct dp_keys_problem problem = {
 		"the answer is not from the cluster that issued the code"};
 	struct seal_keyring ring;
+	char *path = ctl_heap_print("%s/" JOIN_KEY, joining->arguments->data);
 	uint32_t line;
 	bool is_stored =
 		config != NULL &&
 		seal_keyring_read((struct qr_span){(const uint8_t *)keys, (size_t)(config - keys)},
 				  &ring, &line) == QR_OK &&
-		dp_keys_store(joining->key_file, &ring, &problem) == QR_OK;
+		dp_keys_store(path, &ring, &problem) == QR_OK;
 
 	seal_wipe(&ring, sizeof(ring));
+	free(path);
 	if (!is_stored) {
 		ctl_complain("%s", problem.text);
 		return CTL_EXIT_FAILED;
 	}
 	joining->node = (qr_node)strtoul(text, NULL, 10);
-	if (create_file(joining, config + 2) == CTL_EXIT_OK)
-		return CTL_EXIT_OK;
-	(void)unlink(joining->key_file); /* it would make the next attempt refuse this machine */
-	return CTL_EXIT_FAILED;
+	return create_file(joining, config + 2);
+}
+
+static bool sign(const struct joining *joining, const struct ctl_invitation *invitation,
+		 json_t *body, struct seal_secret *ret_private)
+{
+	char *path = ctl_heap_print("%s/" JOIN_SECRET, joining->arguments->data);
+	struct dp_keys_problem problem;
+	struct seal_keyring ring;
+	enum qr_error error = dp_keys_create(path, &ring, &problem);
+
+	if (error == QR_STALE)
+		error = dp_keys_load(path, &ring, &problem);
+	if (error == QR_OK) {
+		ctl_invitation_sign(invitation, body, &ring.keys[0].secret, ret_private);
+	} else {
+		ctl_complain("%s", problem.text);
+	}
+	seal_wipe(&ring, sizeof(ring));
+	free(path);
+	return error == QR_OK;
 }
 
 static bool take_code(const char *given, struct ctl_invitation *ret_invitation)
@@ -339,8 +387,8 @@ static enum ctl_exit redeem(struct joining *joining)
 	struct ctl_invitation invitation;
 	struct seal_secret private_key;
 	enum qr_error error = seal_start();
-	enum ctl_exit result;
-	json_t *answer;
+	enum ctl_exit result = CTL_EXIT_FAILED;
+	json_t *answer = NULL;
 	json_t *body;
 
 	if (error != QR_OK)
@@ -352,9 +400,11 @@ static enum ctl_exit redeem(struct joining *joining)
 	if (arguments->rack != NULL)
 		ctl_json_set(body, "rack", json_string(arguments->rack));
 	ctl_json_set(body, "rebalance", json_boolean(!arguments->no_rebalance));
-	ctl_invitation_sign(&invitation, body, &private_key);
 	arguments->options->is_anonymous = true;
-	result = ctl_api_call(arguments->options, &request, &answer, "/v1/join");
+	if (sign(joining, &invitation, body, &private_key)) {
+		request.key = ctl_json_word(body, "public_key");
+		result = ctl_api_call(arguments->options, &request, &answer, "/v1/join");
+	}
 	if (result == CTL_EXIT_OK) {
 		char *text = ctl_invitation_open(&invitation, &private_key,
 						 ctl_json_word(answer, "sealed"));
@@ -399,13 +449,55 @@ static bool has_usable_host(const struct joining *joining)
 	return false;
 }
 
+static bool has_usable_device(const char *device)
+{
+	if (device == NULL || ctl_config_is_bus_address(device) || if_nametoindex(device) != 0)
+		return true;
+	ctl_complain("there is no interface %s: %s", device,
+		     strchr(device, ',') != NULL ? "let the kernel bond the two, and name the bond"
+						 : "'ip link' lists them");
+	return strchr(device, ',') == NULL; /* An interface may be created after the join. */
+}
+
+static int is_join_file(const struct dirent *file)
+{
+	return fnmatch("@(" JOIN_SECRET "|" JOIN_KEY "|" JOIN_PORT ")?(.new-*)", file->d_name,
+		       FNM_EXTMATCH) == 0;
+}
+
+/* The configuration is written. Without JOIN_SECRET, nothing opens a recorded answer any more. */
+static bool finish(const struct joining *joining)
+{
+	struct dirent **files = NULL;
+	int count;
+
+	if (fsync(joining->directory) != 0 ||
+	    (access(joining->key_file, F_OK) != 0 &&
+	     renameat(joining->directory, JOIN_KEY, AT_FDCWD, joining->key_file) != 0 &&
+	     errno != ENOENT)) {
+		ctl_complain("%s cannot be written: %s", joining->key_file, strerrordesc_np(errno));
+		return false;
+	}
+	/* A crash may also have left a temporary copy of a secret. */
+	count = scandirat(joining->directory, ".", &files, is_join_file, NULL);
+	for (int i = 0; i < count; i++) {
+		(void)unlinkat(joining->directory, files[i]->d_name, 0);
+		free(files[i]);
+	}
+	free(files);
+	(void)fsync(joining->directory);
+	return true;
+}
+
 static enum ctl_exit join(struct joining *joining)
 {
 	const struct ctl_arguments *arguments = joining->arguments;
 	char *text = read_file(joining);
 	enum ctl_exit result = CTL_EXIT_OK;
 
-	if (joining->node == 0) {
+	if (!has_usable_device(arguments->device)) {
+		result = CTL_EXIT_FAILED;
+	} else if (joining->node == 0) {
 		result = arguments->code != NULL ? redeem(joining) : fetch(joining);
 	} else {
 		if (arguments->code != NULL) {
@@ -413,11 +505,13 @@ static enum ctl_exit join(struct joining *joining)
 				     "not used",
 				     joining->file);
 		}
-		result = update_file(joining, text);
+		result = update_file(joining, text, false);
 	}
 	free(text);
 	if (result != CTL_EXIT_OK)
 		return result;
+	if (!finish(joining))
+		return CTL_EXIT_FAILED;
 	if (arguments->start)
 		return ctl_launch_node(joining->file, joining->node);
 	if (joining->is_packaged) {
@@ -429,12 +523,19 @@ static enum ctl_exit join(struct joining *joining)
 			return CTL_EXIT_FAILED;
 		}
 		printf("this machine is node %u, and runs\n", joining->node);
+		if (joining->has_kafka && !ctl_own_start_gateway(joining->node)) {
+			printf("give its Kafka gateway a certificate, and run 'systemctl enable "
+			       "--now quorate-kafka@%u'\n",
+			       joining->node);
+		}
 		return CTL_EXIT_OK;
 	}
 	printf("this machine is node %u: start it with\n"
 	       "  quorated --config %s --node %u\n"
 	       "  quorate-controld --config %s --node %u\n",
 	       joining->node, joining->file, joining->node, joining->file, joining->node);
+	if (joining->has_kafka)
+		printf("  quorate-kafka --config %s --node %u\n", joining->file, joining->node);
 	return CTL_EXIT_OK;
 }
 
@@ -442,6 +543,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 {
 	struct joining joining = {
 		.arguments = arguments,
+		.directory = -1,
 		.is_packaged = arguments->code != NULL && arguments->data == NULL &&
 			       !arguments->start && ctl_own_has_units(),
 	};
@@ -450,7 +552,9 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 
 	if (arguments->data == NULL)
 		arguments->data = joining.is_packaged ? "/etc/quorate" : "quorate-data";
-	if (mkdir(arguments->data, 0700) != 0 && errno != EEXIST) {
+	if (mkdir(arguments->data, 0700) == 0 || errno == EEXIST)
+		joining.directory = open(arguments->data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (joining.directory < 0) {
 		ctl_complain("%s cannot be created: %s", arguments->data, strerrordesc_np(errno));
 		free(daemons);
 		return CTL_EXIT_FAILED;
@@ -465,6 +569,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	result = arguments->code == NULL || has_usable_host(&joining) ? join(&joining)
 								      : CTL_EXIT_FAILED;
 	arguments->options->api = arguments->options->key_file = NULL;
+	(void)close(joining.directory);
 	free(joining.key_file);
 	free(daemons);
 	free(joining.host);

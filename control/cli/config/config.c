@@ -64,8 +64,10 @@ static enum ctl_exit check(const char *path, const struct ctl_options *options)
 	}
 	config = ctl_heap_take(1, sizeof(*config));
 	problems = ctl_config_problems_find(text, path, config);
-	if (json_array_size(problems) == 0)
+	if (json_array_size(problems) == 0) {
+		ctl_config_problems_add_devices(config, problems);
 		ctl_config_problems_add_services(config, problems);
+	}
 	sound = json_array_size(problems) == 0;
 	object = json_pack("{s:o, s:b, s:o}", "file", ctl_json_string(path), "sound", sound,
 			   "problems", problems);

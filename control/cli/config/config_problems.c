@@ -8,12 +8,15 @@
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/base/terminal.h"
+#include "control/base/units.h"
 #include "control/services/files/folder.h"
 #include "control/services/files/plan.h"
 
 #include "consensus/base/address.h"
 #include "dataplane/config/text.h"
 
+#include <fnmatch.h>
+#include <net/if.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -138,6 +141,35 @@ json_t *ctl_config_problems_find(const char *text, const char *name, struct dp_c
 	     dp_config_finish(ret_config, &problem) != QR_OK))
 		(void)add(problems, &problem, name);
 	return problems;
+}
+
+bool ctl_config_is_bus_address(const char *device)
+{
+	return fnmatch("*:*.*", device, 0) == 0 ||
+	       (strlen(device) >= IFNAMSIZ && fnmatch("*-*-*-*-*", device, 0) == 0);
+}
+
+/* A node opens only its own device. A file that some node can start with gets only warnings. */
+void ctl_config_problems_add_devices(const struct dp_config *config, json_t *problems)
+{
+	bool needs_bus = config->profile == DP_PROFILE_BARE_METAL;
+	qr_nodes wrong = 0;
+	char *text;
+
+	for (uint32_t i = 0; i < config->node_count && config->profile != DP_PROFILE_DEV; i++) {
+		if (ctl_config_is_bus_address(config->nodes[i].device) != needs_bus)
+			wrong |= qr_nodes_of(config->nodes[i].node);
+	}
+	text = ctl_heap_print("node %s cannot start: device must be %s in profile %s",
+			      ctl_units_nodes(wrong).text,
+			      needs_bus ? "a PCI address" : "an interface's name",
+			      dp_profile_name(config->profile));
+	if (qr_nodes_count(wrong) == config->node_count) {
+		ctl_json_append(problems, json_pack("{s:n, s:s}", "line", "text", text));
+	} else if (wrong != 0) {
+		ctl_complain("warning: %s", text);
+	}
+	free(text);
 }
 
 /* Only a daemon can tell where it may connect, because that depends on the cluster's state. */

@@ -19,6 +19,11 @@
  */
 json_t *ctl_config_problems_find(const char *text, const char *name, struct dp_config *ret_config);
 
+/** Whether `device` is a PCI address or a VMBus UUID, and not the name of an interface. */
+bool ctl_config_is_bus_address(const char *device);
+/** Report the devices that the profile cannot open. */
+void ctl_config_problems_add_devices(const struct dp_config *config, json_t *problems);
+
 /** Add the problems of the files in `[services] directory`, as a daemon would report them. */
 void ctl_config_problems_add_services(const struct dp_config *config, json_t *problems);
 

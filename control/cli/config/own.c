@@ -84,6 +84,8 @@ static void read_setting(void *field, char *text, struct argp_state *state)
 const struct ctl_usage_item ctl_own_items[] = {
 	{"device", 0, "NAME", "the node's own network card: its PCI address, or an interface",
 	 CTL_AT(device), NULL},
+	{"bond", 0, "active-backup|lacp", "how the two cards of --device A,B work together",
+	 CTL_AT(bond), NULL},
 	{"address", 0, "IP/BITS", "on that card", CTL_AT(address), NULL},
 	{"rack", 0, "NAME", "its rack or availability zone", CTL_AT(rack), NULL},
 	{"set", 0, "SECTION.KEY=VALUE",
@@ -95,8 +97,10 @@ const struct ctl_usage_item ctl_own_items[] = {
 void ctl_own_check(void *arguments, const struct argp_state *state)
 {
 	const struct ctl_arguments *given = arguments;
-	const char *const values[][2] = {
-		{"device", given->device}, {"address", given->address}, {"rack", given->rack}};
+	const char *const values[][2] = {{"device", given->device},
+					 {"bond", given->bond},
+					 {"address", given->address},
+					 {"rack", given->rack}};
 
 	for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++) {
 		if (values[i][1] != NULL)
@@ -104,6 +108,8 @@ void ctl_own_check(void *arguments, const struct argp_state *state)
 	}
 	if ((given->device == NULL) != (given->address == NULL) && given->code != NULL)
 		ctl_usage_refuse(state, "--device and --address belong together");
+	if (given->bond != NULL && (given->device == NULL || strchr(given->device, ',') == NULL))
+		ctl_usage_refuse(state, "--bond needs two cards, as in --device A,B");
 }
 
 /* ---- the file ---- */
@@ -161,6 +167,7 @@ void ctl_own_apply(char **text, qr_node node, const struct ctl_arguments *argume
 	const char *const pairs[][2] = {
 		{"rack", arguments->rack},
 		{"address", arguments->address},
+		{"bond", arguments->bond},
 		{"device", arguments->device},
 		{"advertise_control", arguments->advertise_control},
 		{"advertise", arguments->advertise},
@@ -230,11 +237,10 @@ bool ctl_own_has_units(void)
 	       access(CTL_OWN_CONFIG, F_OK) == 0;
 }
 
-bool ctl_own_systemctl(const char *verb, const char *option, qr_node node)
+/* `second` may be NULL. */
+static bool systemctl(const char *verb, const char *option, const char *first, const char *second)
 {
-	char *dataplane = ctl_heap_print("quorated@%u", node);
-	char *daemon = ctl_heap_print("quorate-controld@%u", node);
-	const char *const words[] = {"systemctl", "--quiet", verb, option, dataplane, daemon, NULL};
+	const char *const words[] = {"systemctl", "--quiet", verb, option, first, second, NULL};
 	int status = -1;
 	pid_t child;
 	int error = posix_spawnp(&child, words[0], NULL, NULL, (char *const *)words, environ);
@@ -244,12 +250,32 @@ bool ctl_own_systemctl(const char *verb, const char *option, qr_node node)
 	} else {
 		ctl_complain("systemctl cannot be run: %s", strerrordesc_np(error));
 	}
+	return status == 0;
+}
+
+bool ctl_own_systemctl(const char *verb, const char *option, qr_node node)
+{
+	char *dataplane = ctl_heap_print("quorated@%u", node);
+	char *daemon = ctl_heap_print("quorate-controld@%u", node);
+	bool is_done = systemctl(verb, option, dataplane, daemon);
+
 	free(daemon);
 	free(dataplane);
-	return status == 0;
+	return is_done;
 }
 
 bool ctl_own_restart_units(qr_node node)
 {
 	return ctl_own_systemctl("enable", "--", node) && ctl_own_systemctl("restart", "--", node);
+}
+
+/* Without the TLS options of a drop-in, a gateway would attract clients that it must refuse. */
+bool ctl_own_start_gateway(qr_node node)
+{
+	char *unit = ctl_heap_print("quorate-kafka@%u", node);
+	bool runs = access("/etc/systemd/system/quorate-kafka@.service.d", F_OK) == 0 &&
+		    systemctl("enable", "--now", unit, NULL);
+
+	free(unit);
+	return runs;
 }

@@ -6,6 +6,7 @@
 #include "control/base/heap.h"
 #include "control/base/terminal.h"
 #include "control/cli/command.h"
+#include "control/cli/doctor/paths.h"
 #include "control/cli/identity/cluster_key.h"
 #include "control/cli/watch/status_table.h"
 
@@ -17,11 +18,13 @@
 
 static const char doc[] =
 	"Check what this machine can do, and say how to fix what it cannot. Changes nothing.\v"
-	"Exits with 3 when the profile cannot run here. Directories and profile come from the "
+	"Exits with 3 when the profile cannot run here, or a path fails the network test. "
+	"Directories and profile come from the "
 	"configuration, if there is one. If its cluster answers within a second, its problems and "
 	"warnings follow, except with -o json.\n\n"
 	"Examples:\n"
 	"  quorate doctor --dir /var/lib/quorate\n"
+	"  quorate doctor --network\n"
 	"  quorate doctor --profile bare-metal -o json";
 
 static void read_profile(void *field, char *text, struct argp_state *state)
@@ -48,6 +51,8 @@ static const struct ctl_usage_item items[] = {
 	{"dir", 'd', "DIR", "data directory to look at; can be repeated", 0, read_directory},
 	{"profile", 0, "dev|lab|bare-metal", "the profile to judge by; default dev", CTL_AT(name),
 	 read_profile},
+	{"network", 0, NULL, "test the network between the running nodes instead",
+	 CTL_AT(tests_network), NULL},
 	{0},
 };
 
@@ -135,7 +140,7 @@ static void examine_cluster(struct ctl_options *options)
 		print_cluster(options->cluster);
 }
 
-static enum ctl_exit run(struct ctl_arguments *arguments)
+static enum ctl_exit check_machine(struct ctl_arguments *arguments)
 {
 	struct ctl_options *options = arguments->options;
 	struct ctl_report report = {.root = "", .lcores = "", .profile = DP_PROFILE_DEV};
@@ -162,6 +167,12 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	}
 	free(config);
 	return result;
+}
+
+static enum ctl_exit run(struct ctl_arguments *arguments)
+{
+	return arguments->tests_network ? ctl_paths_run(arguments->options)
+					: check_machine(arguments);
 }
 
 const struct ctl_verb ctl_doctor = {.doc = doc, .items = {items}, .run = run};

@@ -55,6 +55,9 @@ void ctl_report_print_json(const struct ctl_report *report, FILE *stream);
 
 /* ---- facts that `quorate setup` needs too ---- */
 
+#define CTL_NOIOMMU_MODE "/sys/module/vfio/parameters/enable_unsafe_noiommu_mode"
+#define CTL_NOIOMMU_RISK "the card and the node can then read and write all of the machine's memory"
+
 struct ctl_card {
 	char address[16]; /* on PCI, as the kernel writes it; "": there is no such card */
 	char driver[64];  /* "": none */
@@ -64,6 +67,14 @@ struct ctl_card {
 
 /** @param name  a PCI address with or without its domain, or the name of an interface. */
 struct ctl_card ctl_doctor_card(const char *root, const char *name);
+/** Report what the card's DPDK driver lacks here. */
+void ctl_doctor_needs(struct ctl_report *report, const struct ctl_card *card);
+/** True if the firmware describes no IOMMU, so that no option of the kernel can switch one on. */
+bool ctl_doctor_lacks_iommu(const char *root);
+/** False if the kernel is known to be built without vfio's no-IOMMU mode. */
+bool ctl_doctor_has_noiommu(const char *root);
+/** The choices of a machine without an IOMMU. */
+const char *ctl_doctor_noiommu_advice(const char *root);
 /** A line of /proc/meminfo, such as "MemTotal:"; 0 if it is missing. */
 uint64_t ctl_doctor_memory_kib(const char *root, const char *key);
 

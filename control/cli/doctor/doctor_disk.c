@@ -265,8 +265,8 @@ static bool lacks_data_disk(const struct ctl_report *report, const char *directo
 	return strncmp(directory, CTL_SETUP_DATA, length) == 0 &&
 	       (directory[length] == '/' || directory[length] == '\0') &&
 	       ctl_machine_has(report->root, CTL_SETUP_UNITS CTL_SETUP_DISK_UNIT) &&
-	       !ctl_plan_file_has(ctl_machine_path(report->root, "/proc/self/mountinfo").text,
-				  " " CTL_SETUP_DATA " ");
+	       !ctl_machine_file_has(ctl_machine_path(report->root, "/proc/self/mountinfo").text,
+				     " " CTL_SETUP_DATA " ");
 }
 
 void ctl_doctor_disk(struct ctl_report *report, const char *directory)

@@ -14,6 +14,10 @@
 
 #define NO_DOMAIN "0000:"				 /* what lspci leaves out of an address */
 #define CAP_BITS ((uint64_t)1 << 12 | (uint64_t)1 << 13) /* CAP_NET_ADMIN, CAP_NET_RAW */
+#define VMBUS "/sys/bus/vmbus/devices"
+#define WITHOUT_IOMMU                                                                              \
+	"switch on VT-d or AMD-Vi in the firmware. If there is none, as in most clouds, use the "  \
+	"kernel's UDP or link = af_xdp"
 
 /* Kernel driver of a NIC, and the DPDK driver of the same hardware (22.11). */
 static const struct driver {
@@ -140,8 +144,10 @@ static bool check_bound(struct ctl_report *report, const char *address)
 {
 	struct ctl_card card = ctl_doctor_card(report->root, address);
 
-	if (card.is_for_dpdk)
+	if (card.is_for_dpdk) {
 		ctl_report_ok(report, address, "bound to %s, ready for DPDK", card.driver);
+		ctl_doctor_needs(report, &card);
+	}
 	return card.is_for_dpdk;
 }
 
@@ -158,11 +164,19 @@ static unsigned check_all(struct ctl_report *report, const char *folder,
 	return usable;
 }
 
+/* Hyper-V and Azure have their NICs on the VMBus, where they need neither vfio nor an IOMMU. */
+static bool is_bound_on_vmbus(struct ctl_report *report, const char *uuid)
+{
+	return strcmp(ctl_machine_link(report->root, VMBUS "/%s/driver", uuid).text,
+		      "uio_hv_generic") == 0;
+}
+
 static void check_nics(struct ctl_report *report)
 {
 	unsigned usable = check_all(report, "/sys/bus/pci/devices", check_bound);
 
 	usable += check_all(report, "/sys/class/net", check_interface);
+	usable += check_all(report, VMBUS, is_bound_on_vmbus);
 	if (usable > 0) {
 		ctl_report_ok(report, "NIC for DPDK", "%u", usable);
 	} else {
@@ -172,50 +186,76 @@ static void check_nics(struct ctl_report *report)
 	}
 }
 
-/* What helps a machine without an IOMMU, if its kernel was built for that; "" if not. */
-static const char *noiommu_advice(const struct ctl_report *report, bool has_parameter)
+bool ctl_doctor_lacks_iommu(const char *root)
 {
-	if (has_parameter) {
-		return "; without one: echo Y > /sys/module/vfio/parameters/"
-		       "enable_unsafe_noiommu_mode";
-	}
-	/* The module that is there already does not know it. */
-	return ctl_machine_has(report->root, "/sys/module/vfio")
-		       ? ""
-		       : "; without one: modprobe vfio enable_unsafe_noiommu_mode=1";
+	static const char *const tables[] = {"DMAR", "IVRS", "IORT", "VIOT"};
+	bool lacks = ctl_machine_has(root, "/sys/firmware/acpi/tables");
+
+	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
+		lacks &= !ctl_machine_has(root, "/sys/firmware/acpi/tables/%s", tables[i]);
+	return lacks;
 }
 
-static void check_iommu(struct ctl_report *report)
+bool ctl_doctor_has_noiommu(const char *root)
 {
-	struct ctl_machine_text unsafe = ctl_machine_read(
-		report->root, "/sys/module/vfio/parameters/enable_unsafe_noiommu_mode");
+	struct ctl_machine_text release = ctl_machine_read(root, "/proc/sys/kernel/osrelease");
+	struct ctl_machine_text config = ctl_machine_path(root, "/boot/config-%s", release.text);
+
+	if (ctl_machine_has(root, "/sys/module/vfio"))
+		return ctl_machine_has(root, CTL_NOIOMMU_MODE);
+	return access(config.text, R_OK) != 0 ||
+	       ctl_machine_file_has(config.text, "CONFIG_VFIO_NOIOMMU=y");
+}
+
+const char *ctl_doctor_noiommu_advice(const char *root)
+{
+	return ctl_doctor_has_noiommu(root) ? WITHOUT_IOMMU
+		       ", or run 'quorate setup --device CARD --no-iommu': " CTL_NOIOMMU_RISK
+					    : WITHOUT_IOMMU
+		       "; this kernel's vfio has no mode without an IOMMU";
+}
+
+static void check_iommu(struct ctl_report *report, ctl_profiles blocks)
+{
 	struct ctl_machine_text cpu = ctl_machine_read(report->root, "/proc/cpuinfo");
 	glob_t groups = ctl_machine_list(report->root, "/sys/kernel/iommu_groups/*");
+	/* In its unsafe mode, vfio creates a group for each card. */
+	glob_t unsafe = ctl_machine_list(report->root, "/dev/vfio/noiommu-*");
 
-	if (groups.gl_pathc > 0) {
+	if (groups.gl_pathc > unsafe.gl_pathc) {
 		ctl_report_ok(report, "IOMMU", "on, %zu groups", groups.gl_pathc);
-	} else if (unsafe.text[0] == 'Y') {
+	} else if (ctl_machine_read(report->root, CTL_NOIOMMU_MODE).text[0] == 'Y') {
 		ctl_report_bad(report, CTL_PROFILES_NONE, "IOMMU",
-			       "off, vfio in its unsafe mode: a NIC can write anywhere in memory\v"
-			       "switch the IOMMU on in the firmware, and add 'iommu=pt' to the "
-			       "kernel command line");
+			       "off, and vfio is in its unsafe mode: " CTL_NOIOMMU_RISK
+			       "\v" WITHOUT_IOMMU);
+	} else if (ctl_doctor_lacks_iommu(report->root)) {
+		ctl_report_bad(report, blocks, "IOMMU", "absent\v%s",
+			       ctl_doctor_noiommu_advice(report->root));
 	} else {
-		ctl_report_bad(report, CTL_PROFILES_BARE_METAL, "IOMMU",
-			       "off or absent\vswitch it on in the firmware, add '%siommu=pt' to "
-			       "the kernel command line (quorate setup --device CARD does) and "
-			       "reboot%s",
+		ctl_report_bad(report, blocks, "IOMMU",
+			       "off or absent\vadd '%siommu=pt' to the kernel command line "
+			       "(quorate setup --device CARD does) and "
+			       "reboot; if it stays off, %s",
 			       strstr(cpu.text, "GenuineIntel") != NULL ? "intel_iommu=on " : "",
-			       noiommu_advice(report, unsafe.text[0] != '\0'));
+			       ctl_doctor_noiommu_advice(report->root));
 	}
 	globfree(&groups);
+	globfree(&unsafe);
 }
 
-static void check_vfio(struct ctl_report *report)
+static bool works_without_vfio(struct ctl_report *report, const char *address)
+{
+	struct ctl_card card = ctl_doctor_card(report->root, address);
+
+	return card.is_shared || (card.is_for_dpdk && strcmp(card.driver, "vfio-pci") != 0);
+}
+
+static void check_vfio(struct ctl_report *report, ctl_profiles blocks)
 {
 	if (ctl_machine_has(report->root, "/sys/bus/pci/drivers/vfio-pci")) {
 		ctl_report_ok(report, "vfio-pci", "loaded");
 	} else {
-		ctl_report_bad(report, CTL_PROFILES_BARE_METAL, "vfio-pci",
+		ctl_report_bad(report, blocks, "vfio-pci",
 			       "not loaded\vquorate setup --device CARD");
 	}
 }
@@ -254,15 +294,19 @@ static void check_raw(struct ctl_report *report)
 
 void ctl_doctor_network(struct ctl_report *report)
 {
+	unsigned others = check_all(report, "/sys/bus/pci/devices", works_without_vfio) +
+			  check_all(report, VMBUS, is_bound_on_vmbus);
+	ctl_profiles blocks = others > 0 ? CTL_PROFILES_NONE : CTL_PROFILES_BARE_METAL;
+
 	report->area = "network";
 	check_nics(report);
-	check_iommu(report);
-	check_vfio(report);
+	check_iommu(report, blocks);
+	check_vfio(report, blocks);
 	check_raw(report);
 }
 
 /* May DPDK have it as it is? */
-static void check_card(struct ctl_report *report, const struct ctl_card *card)
+static void check_card(struct ctl_report *report, const struct ctl_card *card, const char *device)
 {
 	if (card->is_for_dpdk || card->is_shared) {
 		ctl_report_ok(report, "node's card", "%s, bound to %s", card->address,
@@ -271,27 +315,55 @@ static void check_card(struct ctl_report *report, const struct ctl_card *card)
 		ctl_report_bad(report, CTL_PROFILES_BARE_METAL, "node's card",
 			       "%s is bound to %s, not to vfio-pci\vquorate setup --device %s",
 			       card->address, card->driver[0] != '\0' ? card->driver : "no driver",
-			       card->address);
+			       device);
 	}
+}
+
+/* Returns true if this machine has a card of this `device =`. */
+static bool check_device(struct ctl_report *report, const char *device)
+{
+	struct dp_devices devices = dp_config_devices(device);
+	const char *missing = NULL;
+	bool is_here = false;
+
+	if (is_bound_on_vmbus(report, device))
+		return true;
+	if (ctl_machine_has(report->root, VMBUS "/%s/class_id", device)) {
+		ctl_report_bad(report, CTL_PROFILES_BARE_METAL, "node's card",
+			       "%s is not bound to uio_hv_generic\vdriverctl -b vmbus set-override "
+			       "%s uio_hv_generic",
+			       device, device);
+		return true;
+	}
+	for (uint32_t i = 0; i < devices.count; i++) {
+		struct ctl_card card = ctl_doctor_card(report->root, devices.names[i]);
+
+		if (card.address[0] == '\0' || strchr(devices.names[i], ':') == NULL) {
+			missing = devices.names[i];
+			continue;
+		}
+		check_card(report, &card, device);
+		if (!card.is_for_dpdk) /* check_bound has covered the others */
+			ctl_doctor_needs(report, &card);
+		is_here = true;
+	}
+	if (is_here && missing != NULL) {
+		ctl_report_bad(report, CTL_PROFILES_NONE, "node's bond",
+			       "%s is no NIC of this machine, so the bond has no spare\vreplace "
+			       "the card, or correct `device =`",
+			       missing);
+	}
+	return is_here;
 }
 
 void ctl_doctor_cards(struct ctl_report *report, const struct dp_config *config)
 {
-	const char *last = "";
 	unsigned here = 0;
 
 	for (uint32_t i = 0; i < config->node_count; i++) {
-		const char *device = config->nodes[i].device;
-		struct ctl_card card = ctl_doctor_card(report->root, device);
-
 		/* Machines of one kind have their cards at one address. */
-		if (strcmp(device, last) == 0)
-			continue;
-		last = device;
-		if (card.address[0] != '\0' && strchr(device, ':') != NULL) {
-			check_card(report, &card);
-			here++;
-		}
+		if (i == 0 || strcmp(config->nodes[i].device, config->nodes[i - 1].device) != 0)
+			here += check_device(report, config->nodes[i].device);
 	}
 	if (here == 0) {
 		ctl_report_bad(report, CTL_PROFILES_BARE_METAL, "node's card",

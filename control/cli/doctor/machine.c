@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -81,6 +82,21 @@ bool ctl_machine_has(const char *root, const char *format, ...)
 
 	PATH(root, format, path);
 	return access(path.text, F_OK) == 0;
+}
+
+bool ctl_machine_file_has(const char *path, const char *text)
+{
+	FILE *file = fopen(path, "re");
+	size_t size_bytes = 0;
+	bool found = false;
+	char *line = NULL;
+
+	while (file != NULL && !found && getline(&line, &size_bytes, file) > 0)
+		found = line[strspn(line, " \t")] != '#' && strstr(line, text) != NULL;
+	if (file != NULL)
+		(void)fclose(file);
+	free(line);
+	return found;
 }
 
 glob_t ctl_machine_list(const char *root, const char *format, ...)

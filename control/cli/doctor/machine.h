@@ -25,6 +25,8 @@ struct ctl_machine_text ctl_machine_link(const char *root, const char *format, .
 	__attribute__((format(printf, 2, 3)));
 bool ctl_machine_has(const char *root, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
+/** True if a line of this file contains `text`, and is no comment. */
+bool ctl_machine_file_has(const char *path, const char *text);
 
 /** The paths that match a pattern; to globfree(). */
 glob_t ctl_machine_list(const char *root, const char *format, ...)

@@ -113,21 +113,6 @@ bool ctl_plan_owns(const char *path)
 	return strncmp(ctl_machine_read("", "%s", path).text, MARK, strlen(MARK) - 1) == 0;
 }
 
-bool ctl_plan_file_has(const char *path, const char *text)
-{
-	FILE *file = fopen(path, "re");
-	size_t size_bytes = 0;
-	bool found = false;
-	char *line = NULL;
-
-	while (file != NULL && !found && getline(&line, &size_bytes, file) > 0)
-		found = line[strspn(line, " \t")] != '#' && strstr(line, text) != NULL;
-	if (file != NULL)
-		(void)fclose(file);
-	free(line);
-	return found;
-}
-
 static struct ctl_machine_text folder_of(const char *path)
 {
 	return ctl_machine_path("", "%.*s", (int)(strrchr(path, '/') - path), path);

@@ -49,8 +49,6 @@ bool ctl_plan_apply(const struct ctl_plan *plan);
 
 /** True if setup has written this file. */
 bool ctl_plan_owns(const char *path);
-/** True if a line of this file contains `text`, and is no comment. */
-bool ctl_plan_file_has(const char *path, const char *text);
 /**
  * Run a command that changes nothing, now. Returns its output, to free. If it fails, refuses the
  * plan and returns NULL.

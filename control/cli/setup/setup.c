@@ -36,8 +36,11 @@ static void read_size(void *field, char *text, struct argp_state *state)
 }
 
 static const struct ctl_usage_item items[] = {
-	{"device", 0, "CARD", "give this card to the node: a PCI address or an interface",
+	{"device", 0, "CARD",
+	 "give this card to the node: a PCI address or an interface; two with a comma for a bond",
 	 CTL_AT(device), NULL},
+	{"no-iommu", 0, NULL, "bind it even without an IOMMU; " CTL_NOIOMMU_RISK, CTL_AT(no_iommu),
+	 NULL},
 	{"cpus", 0, "LIST", "isolate these CPUs, such as 2,3", CTL_AT(subject), NULL},
 	{"huge-pages", 0, "SIZE", "reserve this much memory; with --device, default 1G",
 	 CTL_AT(count), read_size},
@@ -63,6 +66,8 @@ static void check(void *context, const struct argp_state *state)
 
 	if (arguments->name != NULL && arguments->path == NULL)
 		ctl_usage_refuse(state, "--erase needs --disk, with the same disk");
+	if (arguments->no_iommu && arguments->device == NULL)
+		ctl_usage_refuse(state, "--no-iommu needs --device");
 	if (arguments->drops && names_a_part(arguments))
 		ctl_usage_refuse(state, "--undo removes everything: name no card, CPUs or disk");
 	if (options->target.endpoints != NULL || options->context != NULL || options->api != NULL)
@@ -103,7 +108,8 @@ void ctl_setup_require_no_node(struct ctl_plan *plan, bool at_boot_too)
 
 static void plan_undo(struct ctl_plan *plan)
 {
-	static const char *const units[] = {CTL_SETUP_CARD_UNIT, CTL_SETUP_DISK_UNIT};
+	static const char *const units[] = {CTL_SETUP_CARD_UNIT, CTL_SETUP_CARD2_UNIT,
+					    CTL_SETUP_DISK_UNIT};
 
 	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
 		struct ctl_machine_text path = ctl_machine_path("", CTL_SETUP_UNITS "%s", units[i]);
@@ -113,6 +119,7 @@ static void plan_undo(struct ctl_plan *plan)
 			(void)ctl_plan_remove(plan, path.text);
 		}
 	}
+	(void)ctl_plan_remove(plan, CTL_SETUP_HOTPLUG);
 	(void)ctl_plan_remove(plan, CTL_SETUP_CAPABILITIES);
 	if (plan->count > 0) {
 		ctl_setup_require_no_node(plan, true);
@@ -124,23 +131,35 @@ static void plan_undo(struct ctl_plan *plan)
 	plan->needs_reboot |= plan->needs_grub;
 }
 
-/* The one card of the configuration that this machine has; NULL: none, or several. */
+/* The addresses of those cards of a `device =` that this machine has. */
+static struct ctl_machine_text cards_here(const char *device)
+{
+	struct dp_devices devices = dp_config_devices(device);
+	struct ctl_card first = ctl_doctor_card("", devices.names[0]);
+	struct ctl_card second = ctl_doctor_card("", devices.names[1]);
+
+	return ctl_machine_path("", "%s%s%s", first.address,
+				first.address[0] != '\0' && second.address[0] != '\0' ? "," : "",
+				second.address);
+}
+
+/* The one card or bond of the configuration that this machine has; NULL: none, or several. */
 static const char *configured_card(struct ctl_plan *plan, const struct dp_config *config)
 {
-	struct ctl_card found = {.address = ""};
+	struct ctl_machine_text found = {""};
 	const char *name = NULL;
 
 	for (uint32_t i = 0; config->profile == DP_PROFILE_BARE_METAL && i < config->node_count;
 	     i++) {
-		struct ctl_card card = ctl_doctor_card("", config->nodes[i].device);
+		struct ctl_machine_text card = cards_here(config->nodes[i].device);
 
-		if (card.address[0] == '\0' || strcmp(card.address, found.address) == 0)
+		if (card.text[0] == '\0' || strcmp(card.text, found.text) == 0)
 			continue;
 		if (name != NULL) {
 			(void)ctl_plan_refuse(plan,
 					      "the configuration names %s and %s, and this machine "
 					      "has both: choose with --device",
-					      found.address, card.address);
+					      found.text, card.text);
 			return NULL;
 		}
 		found = card;
@@ -161,7 +180,7 @@ static void plan_parts(struct ctl_plan *plan, const struct ctl_arguments *argume
 	if (cpus != NULL)
 		ctl_setup_cpus(plan, cpus);
 	if (card != NULL)
-		ctl_setup_card(plan, card);
+		ctl_setup_cards(plan, card, arguments->no_iommu);
 	if (card != NULL || arguments->count != CTL_SETUP_PAGES_DEFAULT)
 		ctl_setup_pages(plan, arguments->count);
 	if (arguments->path != NULL)

@@ -13,8 +13,10 @@
 #define CTL_SETUP_DATA "/var/lib/quorate"
 #define CTL_SETUP_UNITS "/etc/systemd/system/"
 #define CTL_SETUP_CARD_UNIT "quorate-card.service"
+#define CTL_SETUP_CARD2_UNIT "quorate-card2.service" /* for the second card of a bond */
 #define CTL_SETUP_DISK_UNIT "var-lib-quorate.mount"
 #define CTL_SETUP_CAPABILITIES CTL_SETUP_UNITS "quorated@.service.d/device.conf"
+#define CTL_SETUP_HOTPLUG "/etc/udev/rules.d/90-quorate-card.rules"
 #define CTL_SETUP_PAGES "/etc/tmpfiles.d/quorate-huge-pages.conf"
 #define CTL_SETUP_IOMMU "/etc/default/grub.d/quorate-iommu.cfg"
 #define CTL_SETUP_CPUS "/etc/default/grub.d/quorate-cpus.cfg"
@@ -23,8 +25,11 @@
 
 extern const struct ctl_verb ctl_setup;
 
-/** @param name  a PCI address, or the name of an interface. */
-void ctl_setup_card(struct ctl_plan *plan, const char *name);
+/**
+ * @param names     a PCI address or the name of an interface; two with a comma for a bond.
+ * @param no_iommu  the operator permits vfio's unsafe mode where there is no IOMMU.
+ */
+void ctl_setup_cards(struct ctl_plan *plan, const char *names, bool no_iommu);
 /** @param erase  the disk that the operator permits to erase; NULL: none. */
 void ctl_setup_disk(struct ctl_plan *plan, const char *path, const char *erase);
 void ctl_setup_cpus(struct ctl_plan *plan, const char *list);

@@ -13,9 +13,9 @@
 
 #define DEVICES "/sys/bus/pci/devices/"
 #define IOMMU_WORDS "intel_iommu=on iommu=pt" /* AMD's IOMMU is on by default */
-#define UNIT CTL_SETUP_UNITS CTL_SETUP_CARD_UNIT
+#define UNSAFE_LINE "ExecStart=sh -ec 'echo Y >" CTL_NOIOMMU_MODE "'\n"
 
-/* The arguments are the card's address, twice, and its modalias. */
+/* Arguments: the address, a file that must exist, the address, the modalias, UNSAFE_LINE or "". */
 #define UNIT_TEXT                                                                                  \
 	"[Unit]\n"                                                                                 \
 	"Description=Quorate, its network card\n"                                                  \
@@ -24,7 +24,7 @@
 	"After=systemd-modules-load.service\n"                                                     \
 	"Before=sysinit.target network-pre.target\n"                                               \
 	"Wants=network-pre.target\n"                                                               \
-	"ConditionPathExists=" DEVICES "%s/iommu_group\n"                                          \
+	"ConditionPathExists=" DEVICES "%s/%s\n"                                                   \
 	"\n"                                                                                       \
 	"[Service]\n"                                                                              \
 	"Type=oneshot\n"                                                                           \
@@ -33,7 +33,7 @@
 	"Environment=CARD=%s\n"                                                                    \
 	"# New hardware can move another device to this address.\n"                                \
 	"ExecCondition=grep -qxF %s " DEVICES "${CARD}/modalias\n"                                 \
-	"ExecStart=modprobe vfio-pci\n"                                                            \
+	"ExecStart=modprobe vfio-pci\n%s"                                                          \
 	"ExecStart=sh -ec 'cd " DEVICES "${CARD}; echo vfio-pci >driver_override; "                \
 	"[ ! driver -ef /sys/bus/pci/drivers/vfio-pci ] || exit 0; "                               \
 	"[ ! -e driver ] || echo ${CARD} >driver/unbind; "                                         \
@@ -46,8 +46,24 @@
 	"[Install]\n"                                                                              \
 	"WantedBy=sysinit.target"
 
+/* For a card that is plugged in after the boot. The arguments are its address and its unit. */
+#define RULE_TEXT                                                                                  \
+	"\nACTION==\"add\", SUBSYSTEM==\"pci\", KERNEL==\"%s\", DRIVER!=\"vfio-pci\", "            \
+	"PROGRAM==\"/bin/systemctl is-active sysinit.target\", "                                   \
+	"RUN+=\"/bin/systemctl --no-block restart %s\""
+
 /* As in scripts/systemd/device.conf. */
 #define CAPABILITIES "CAP_BPF CAP_DAC_OVERRIDE CAP_PERFMON CAP_SYS_ADMIN CAP_SYS_RAWIO"
+
+/* Each card has its own unit, so that a bond's other card is bound even if one is missing. */
+static const char *const units[DP_CONFIG_DEVICES_MAX] = {CTL_SETUP_UNITS CTL_SETUP_CARD_UNIT,
+							 CTL_SETUP_UNITS CTL_SETUP_CARD2_UNIT};
+
+struct request {
+	struct ctl_card cards[DP_CONFIG_DEVICES_MAX]; /* the second one may have no address */
+	bool no_iommu;
+	bool has_words; /* the plan has the kernel's words for the IOMMU */
+};
 
 static const char *last_part(const char *path)
 {
@@ -135,7 +151,7 @@ static bool check_unused(struct ctl_plan *plan, const struct ctl_card *card)
 }
 
 /* vfio opens a group only if the kernel drives none of its devices, except bridges. */
-static void check_group(struct ctl_plan *plan, const char *address)
+static void check_group(struct ctl_plan *plan, const char *address, const char *partner)
 {
 	glob_t members = ctl_machine_list("", DEVICES "%s/iommu_group/devices/*", address);
 
@@ -143,9 +159,9 @@ static void check_group(struct ctl_plan *plan, const char *address)
 		const char *member = last_part(members.gl_pathv[i]);
 		struct ctl_machine_text driver = ctl_machine_link("", DEVICES "%s/driver", member);
 
-		if (strcmp(member, address) != 0 && driver.text[0] != '\0' &&
-		    strcmp(driver.text, "vfio-pci") != 0 && strcmp(driver.text, "pci-stub") != 0 &&
-		    strcmp(driver.text, "pcieport") != 0) {
+		if (strcmp(member, address) != 0 && strcmp(member, partner) != 0 &&
+		    driver.text[0] != '\0' && strcmp(driver.text, "vfio-pci") != 0 &&
+		    strcmp(driver.text, "pci-stub") != 0 && strcmp(driver.text, "pcieport") != 0) {
 			(void)ctl_plan_refuse(plan,
 					      "card %s shares its IOMMU group with %s, which the "
 					      "kernel drives (%s): choose another card or slot",
@@ -155,64 +171,145 @@ static void check_group(struct ctl_plan *plan, const char *address)
 	globfree(&members);
 }
 
-/* Give back the card of an earlier run, if that is another one. */
-static bool plan_release(struct ctl_plan *plan, const char *address)
+static bool needs_binding(const struct ctl_card *card)
 {
-	if (!ctl_plan_owns(UNIT) || ctl_plan_file_has(UNIT, address))
+	return card->address[0] != '\0' && !card->is_shared;
+}
+
+/* Give back the card of an earlier run, if that is another one. */
+static bool plan_release(struct ctl_plan *plan, const char *unit, const struct ctl_card *card)
+{
+	if (!ctl_plan_owns(unit) ||
+	    (needs_binding(card) && ctl_machine_file_has(unit, card->address)))
 		return false;
-	ctl_setup_require_no_node(plan, true);
-	ctl_plan_run(plan, "systemctl disable --quiet --now " CTL_SETUP_CARD_UNIT);
+	ctl_plan_run(plan, "systemctl disable --quiet --now %s", last_part(unit));
+	if (!needs_binding(card))
+		(void)ctl_plan_remove(plan, unit);
 	return true;
 }
 
-static void plan_binding(struct ctl_plan *plan, const struct ctl_card *card)
+/* Returns true if the card is to be bound without an IOMMU. */
+static bool plan_iommu(struct ctl_plan *plan, struct request *request, const char *address)
 {
-	bool has_iommu = ctl_machine_has("", DEVICES "%s/iommu_group", card->address);
-	bool changed;
+	bool has_iommu = ctl_machine_has("", DEVICES "%s/iommu_group", address) &&
+			 strcmp(ctl_machine_read("", DEVICES "%s/iommu_group/name", address).text,
+				"vfio-noiommu") != 0;
 
-	if (!has_iommu && ctl_plan_file_has("/proc/cmdline", IOMMU_WORDS)) {
-		(void)ctl_plan_refuse(plan, "the kernel has found no IOMMU, which vfio needs: "
-					    "switch on VT-d or AMD-Vi in the firmware");
+	if (!has_iommu && request->no_iommu && ctl_doctor_has_noiommu("")) {
+		ctl_plan_say(plan, "  UNSAFE without an IOMMU: " CTL_NOIOMMU_RISK);
+		return true;
 	}
-	check_group(plan, card->address);
-	ctl_plan_say(plan, "Card %s: bind it to vfio-pci; the kernel then has no interface for it",
-		     card->address);
-	ctl_setup_kernel_words(plan, CTL_SETUP_IOMMU, IOMMU_WORDS);
-	(void)plan_release(plan, card->address);
-	changed = ctl_plan_write(plan, UNIT, UNIT_TEXT, card->address, card->address,
-				 ctl_machine_read("", DEVICES "%s/modalias", card->address).text);
-	if (changed ||
-	    !ctl_machine_has("", CTL_SETUP_UNITS "sysinit.target.wants/" CTL_SETUP_CARD_UNIT))
-		ctl_plan_run(plan, "systemctl enable --quiet " CTL_SETUP_CARD_UNIT);
-	if (has_iommu && strcmp(card->driver, "vfio-pci") != 0) {
-		ctl_plan_run(plan, "systemctl restart " CTL_SETUP_CARD_UNIT);
-	} else if (has_iommu && changed) { /* a restart would take the card from a running node */
-		ctl_plan_run(plan, "systemctl start " CTL_SETUP_CARD_UNIT);
+	if (!has_iommu && (request->no_iommu || ctl_doctor_lacks_iommu("") ||
+			   ctl_machine_file_has("/proc/cmdline", IOMMU_WORDS))) {
+		return ctl_plan_refuse(plan, "card %s has no IOMMU, which vfio needs: %s", address,
+				       ctl_doctor_noiommu_advice(""));
 	}
+	if (!request->has_words)
+		ctl_setup_kernel_words(plan, CTL_SETUP_IOMMU, IOMMU_WORDS);
+	request->has_words = true;
 	plan->needs_reboot |= !has_iommu;
+	return false;
 }
 
-void ctl_setup_card(struct ctl_plan *plan, const char *name)
+static void plan_binding(struct ctl_plan *plan, struct request *request, uint32_t index)
 {
-	struct ctl_card card = ctl_doctor_card("", name);
+	const struct ctl_card *card = &request->cards[index];
+	const char *unit = last_part(units[index]);
+	bool is_unsafe;
+	bool changed;
+
+	check_group(plan, card->address, request->cards[1 - index].address);
+	ctl_plan_say(plan, "Card %s: bind it to vfio-pci; the kernel then has no interface for it",
+		     card->address);
+	is_unsafe = plan_iommu(plan, request, card->address);
+	changed = ctl_plan_write(plan, units[index], UNIT_TEXT, card->address,
+				 is_unsafe ? "modalias" : "iommu_group", card->address,
+				 ctl_machine_read("", DEVICES "%s/modalias", card->address).text,
+				 is_unsafe ? UNSAFE_LINE : "");
+	if (changed || !ctl_machine_has("", CTL_SETUP_UNITS "sysinit.target.wants/%s", unit))
+		ctl_plan_run(plan, "systemctl enable --quiet %s", unit);
+	if (!is_unsafe && !ctl_machine_has("", DEVICES "%s/iommu_group", card->address))
+		return; /* the next boot binds the card */
+	if (strcmp(card->driver, "vfio-pci") != 0) {
+		ctl_plan_run(plan, "systemctl restart %s", unit);
+	} else if (changed) { /* a restart would take the card from a running node */
+		ctl_plan_run(plan, "systemctl start %s", unit);
+	}
+}
+
+/* Setup installs no packages, so it only names what the card's driver lacks. */
+static void say_needs(struct ctl_plan *plan, const struct ctl_card *card)
+{
+	struct ctl_report report = {.root = ""};
+
+	ctl_doctor_needs(&report, card);
+	for (size_t i = 0; i < report.count; i++) {
+		ctl_plan_say(plan, "  Left to you, %s: %s: %s", report.checks[i].name,
+			     report.checks[i].value, report.checks[i].fix);
+	}
+	ctl_report_fini(&report);
+}
+
+/* Returns how many cards `names` has, or 0 after a refusal. */
+static uint32_t find_cards(struct ctl_plan *plan, const char *names, struct ctl_card *ret_cards)
+{
+	struct dp_devices devices = dp_config_devices(names);
+
+	for (uint32_t i = 0; i < devices.count; i++) {
+		ret_cards[i] = ctl_doctor_card("", devices.names[i]);
+		if (ret_cards[i].address[0] == '\0') {
+			return ctl_plan_refuse(
+				plan,
+				"'%s' is no PCI network card here: 'quorate doctor' lists "
+				"the cards; one that is bound to vfio-pci has only its address",
+				devices.names[i]);
+		}
+		if (!check_unused(plan, &ret_cards[i]))
+			return 0;
+	}
+	if (strcmp(ret_cards[0].address, ret_cards[1].address) == 0) {
+		return ctl_plan_refuse(plan,
+				       "'%s' is no PCI network card, nor two with different "
+				       "addresses: 'quorate doctor' lists the cards",
+				       names);
+	}
+	return devices.count;
+}
+
+void ctl_setup_cards(struct ctl_plan *plan, const char *names, bool no_iommu)
+{
+	struct request request = {.no_iommu = no_iommu};
+	uint32_t count = find_cards(plan, names, request.cards);
+	struct ctl_machine_text rules = {""};
 	bool changed = false;
 
-	if (card.address[0] == '\0') {
-		(void)ctl_plan_refuse(
-			plan,
-			"'%s' is no PCI network card here: 'quorate doctor' lists "
-			"the cards; one that is bound to vfio-pci has only its address",
-			name);
+	if (count == 0)
 		return;
+	/* All releases come first, because a card may move from one unit to the other. */
+	for (uint32_t i = 0; i < DP_CONFIG_DEVICES_MAX; i++) {
+		request.no_iommu |= ctl_machine_file_has(units[i], CTL_NOIOMMU_MODE);
+		changed |= plan_release(plan, units[i], &request.cards[i]);
 	}
-	if (!check_unused(plan, &card))
-		return;
-	if (card.is_shared) {
-		ctl_plan_say(plan, "Card %s: it keeps its driver %s, which DPDK works through",
-			     card.address, card.driver);
-		changed = plan_release(plan, card.address) && ctl_plan_remove(plan, UNIT);
+	if (changed)
+		ctl_setup_require_no_node(plan, true);
+	for (uint32_t i = 0; i < count; i++) {
+		const struct ctl_card *card = &request.cards[i];
+
+		if (card->is_shared) {
+			ctl_plan_say(plan,
+				     "Card %s: it keeps its driver %s, which DPDK works through",
+				     card->address, card->driver);
+		} else {
+			plan_binding(plan, &request, i);
+			rules = ctl_machine_path(rules.text, RULE_TEXT, card->address,
+						 last_part(units[i]));
+		}
+		say_needs(plan, card);
+	}
+	if (rules.text[0] != '\0' && ctl_machine_has("", "/etc/udev")) {
+		(void)ctl_plan_write(plan, CTL_SETUP_HOTPLUG, "%s", rules.text);
 	} else {
-		plan_binding(plan, &card);
+		(void)ctl_plan_remove(plan, CTL_SETUP_HOTPLUG);
 	}
 	/* An operator's own copy stays. */
 	if (!ctl_machine_has("", CTL_SETUP_CAPABILITIES) || ctl_plan_owns(CTL_SETUP_CAPABILITIES)) {

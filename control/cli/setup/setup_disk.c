@@ -61,14 +61,16 @@ static bool is_mounted_as_data(const struct disk *disk)
 {
 	struct ctl_machine_text number = ctl_machine_read("", BLOCKS "%s/dev", disk->name);
 
-	return ctl_plan_file_has(MOUNTS, ctl_machine_path("", " %s / " DATA " ", number.text).text);
+	return ctl_machine_file_has(MOUNTS,
+				    ctl_machine_path("", " %s / " DATA " ", number.text).text);
 }
 
 static bool check_directory(struct ctl_plan *plan)
 {
 	struct stat info;
 
-	if (ctl_plan_file_has(MOUNTS, " " DATA " ") || ctl_plan_file_has("/etc/fstab", DATA) ||
+	if (ctl_machine_file_has(MOUNTS, " " DATA " ") ||
+	    ctl_machine_file_has("/etc/fstab", DATA) ||
 	    (lstat(DATA, &info) == 0 && !S_ISDIR(info.st_mode))) {
 		return ctl_plan_refuse(plan, DATA " is already a mount, a link or in /etc/fstab: "
 						  "remove that first, or leave out --disk");
@@ -94,7 +96,7 @@ static bool is_in_use(const struct disk *disk)
 		struct ctl_machine_text number = ctl_machine_read(folder, "/dev");
 
 		used = has_match(ctl_machine_list(folder, "/holders/*")) ||
-		       ctl_plan_file_has(MOUNTS, ctl_machine_path("", " %s ", number.text).text);
+		       ctl_machine_file_has(MOUNTS, ctl_machine_path("", " %s ", number.text).text);
 	}
 	globfree(&partitions);
 	return used;
@@ -175,7 +177,7 @@ static void plan_disk(struct ctl_plan *plan, struct disk *disk, bool may_erase)
 	if (!is_mounted)
 		ctl_setup_require_no_node(plan, false);
 	if (disk->uuid[0] != '\0' &&
-	    (is_mounted || !may_erase || ctl_plan_file_has(UNIT, disk->uuid))) {
+	    (is_mounted || !may_erase || ctl_machine_file_has(UNIT, disk->uuid))) {
 		ctl_plan_say(plan, "Disk %s: keep its data, and mount it at " DATA, disk->path);
 	} else if (!plan_format(plan, disk, is_zeroed, may_erase)) {
 		return;

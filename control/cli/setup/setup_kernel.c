@@ -60,7 +60,7 @@ bool ctl_setup_pages_are_short(void)
 void ctl_setup_kernel_words(struct ctl_plan *plan, const char *path, const char *words)
 {
 	if (!ctl_machine_has("", GRUB_MENU)) {
-		if (ctl_plan_file_has("/proc/cmdline", words))
+		if (ctl_machine_file_has("/proc/cmdline", words))
 			return;
 		ctl_plan_say(plan, "  This machine has no GRUB. Add to the kernel command line: %s",
 			     words);
@@ -69,7 +69,7 @@ void ctl_setup_kernel_words(struct ctl_plan *plan, const char *path, const char 
 	}
 	ctl_plan_say(plan, "  boot   with %s", words);
 	if (ctl_plan_write(plan, path, "GRUB_CMDLINE_LINUX=\"$GRUB_CMDLINE_LINUX %s\"", words) ||
-	    !ctl_plan_file_has(GRUB_MENU, words))
+	    !ctl_machine_file_has(GRUB_MENU, words))
 		plan->needs_grub = true;
 }
 
@@ -81,8 +81,8 @@ static void refuse_other_isolation(struct ctl_plan *plan)
 	for (size_t i = 0; i <= files.gl_pathc; i++) {
 		const char *path = i < files.gl_pathc ? files.gl_pathv[i] : "/etc/default/grub";
 
-		if (!ctl_plan_owns(path) && (ctl_plan_file_has(path, "isolcpus=") ||
-					     ctl_plan_file_has(path, "nohz_full="))) {
+		if (!ctl_plan_owns(path) && (ctl_machine_file_has(path, "isolcpus=") ||
+					     ctl_machine_file_has(path, "nohz_full="))) {
 			(void)ctl_plan_refuse(plan,
 					      "%s already isolates CPUs: remove isolcpus and "
 					      "nohz_full there, or leave out --cpus",

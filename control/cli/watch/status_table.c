@@ -22,6 +22,8 @@ json_t *ctl_status_node_state(const struct ctl_cluster *cluster, const struct ct
 {
 	uint32_t present = ctl_cluster_present(member);
 
+	if (ctl_cluster_is_cut_off(member))
+		return json_string(wire_network_names[ctl_cluster_network(member)]);
 	if (present == member->endpoint.cores)
 		return json_string("up");
 	if (present > 0)

@@ -45,6 +45,20 @@ struct kafka_broker_state kafka_brokers_state(const struct kafka_brokers *broker
 						   brokers->is_withdrawn || brokers->is_stopping};
 }
 
+qr_nodes kafka_brokers_prune(struct kafka_brokers *brokers)
+{
+	qr_nodes removed = brokers->known & ~brokers->nodes & ~brokers->answering;
+
+	if (brokers->heard == 0)
+		return 0;
+	brokers->known &= ~removed;
+	brokers->refusing &= ~removed;
+	brokers->unheard &= ~removed;
+	for (qr_nodes left = removed; left != 0;)
+		brokers->probes[qr_nodes_take(&left)] = (struct kafka_probe){0};
+	return removed;
+}
+
 bool kafka_brokers_is_starting(const struct kafka_brokers *brokers, qr_ns now_ns)
 {
 	qr_nodes unknown = brokers->nodes & ~brokers->known & ~qr_nodes_of(brokers->self);

@@ -80,6 +80,9 @@ qr_nodes kafka_brokers_settled(const struct kafka_brokers *brokers, qr_ns now_ns
 /** Take an event of the connection to another broker. */
 enum kafka_probe_effect kafka_brokers_step(struct kafka_brokers *brokers, qr_node node,
 					   enum kafka_probe_event event, qr_ns now_ns);
+/** Forget the dead gateways of removed nodes. Returns the nodes whose sockets to close. */
+qr_nodes kafka_brokers_prune(struct kafka_brokers *brokers);
+
 /** The coordinator of a group or transactional id. */
 qr_node kafka_brokers_coordinator(const struct kafka_brokers *brokers, struct qr_span key);
 /** The live broker beside the leader (0: unknown), else a fallback, one by a replica, or any. */

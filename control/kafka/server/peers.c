@@ -180,6 +180,8 @@ void kafka_peers_tick(struct kafka_gateway *gateway)
 	brokers->heard = gateway->poller.heard;
 	brokers->silent = gateway->poller.health.silent & brokers->nodes;
 	gateway->peers.step_count++;
+	for (qr_nodes removed = kafka_brokers_prune(brokers); removed != 0;)
+		close_socket(&gateway->peers.all[qr_nodes_take(&removed)]);
 	probed = (brokers->known | brokers->heard) & ~qr_nodes_of(brokers->self);
 	while (probed != 0)
 		step(gateway, qr_nodes_take(&probed), KAFKA_PROBE_TICK);

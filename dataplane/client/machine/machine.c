@@ -286,6 +286,9 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 	case WIRE_HEARTBEAT:
 	case WIRE_STEP:
 	case WIRE_UNDECIDED:
+	case WIRE_PROBE:
+	case WIRE_PATH:
+	case WIRE_PATH_REPLY:
 		break;
 	}
 	return QR_MALFORMED;

@@ -1,7 +1,7 @@
 /*
  * Adds, updates and removes peers while the core runs. The published list of nodes replaces the
  * configured one. A peer keeps its position in the array until it leaves. A new peer takes the
- * first free position.
+ * first free position. A later holder of a peer's number is a new peer.
  *
  * The publisher ensures that a node hosts no replica when it leaves, because the groups forget
  * their state for that node here.
@@ -67,8 +67,10 @@ void dp_peers_follow(struct dp_core *core)
 
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		qr_node node = core->peers[p].config.node;
+		const struct dp_peer_config *next = find_config(nodes, node);
 
-		if (node != 0 && find_config(nodes, node) == NULL)
+		if (node != 0 &&
+		    (next == NULL || next->generation != core->peers[p].config.generation))
 			remove_peer(core, p);
 	}
 	for (uint32_t p = 0; p < nodes->peer_count; p++) {

@@ -38,23 +38,49 @@ static struct dp_peer *find_sender(struct dp_core *core, const struct wire_heade
 	return peer;
 }
 
-static void note_heard(struct dp_core *core, struct dp_peer *peer, const struct wire_header *header)
+/** Returns false if the datagram has bypassed the cards. Only a report may do that. */
+static bool note_heard(struct dp_core *core, struct dp_peer *peer, const struct wire_header *header,
+		       const struct dp_address *from, const struct qr_reader *messages)
 {
+	struct wire_watch report;
+
 	(void)dp_replay_check(&peer->replay, header->incarnation, header->counter);
+	if (peer->config.has_card && (core->config.client_ports >> from->port & 1) != 0) {
+		if (wire_get_watch(messages, &report) == QR_OK && report.led == WIRE_WATCH_REPORT) {
+			dp_contact_take_report(core, peer->config.node, &report);
+		} else {
+			dp_core_drop(core, WIRE_DROP_NOT_PEER);
+		}
+		return false;
+	}
 	if (peer->incarnation != header->incarnation) {
 		dp_rest_restarted(core, peer);
 		if (peer->incarnation != 0)
 			dp_formats_forget(core, peer->config.node);
 	}
 	peer->incarnation = header->incarnation;
-	peer->heard_ns = core->now_ns;
+	peer->received_ns = core->now_ns;
+	if (!peer->misses_us)
+		peer->heard_ns = core->now_ns;
 	peer->is_gone = false;
+	return true;
+}
+
+/** Another holder of the sender's number, or of this node's, is as foreign as another cluster. */
+static uint64_t expected_cluster(struct dp_core *core, const struct wire_header *header)
+{
+	const struct dp_peer *peer =
+		header->source == WIRE_FROM_PEER ? dp_core_find_peer(core, header->from) : NULL;
+
+	if (peer == NULL)
+		return core->config.cluster;
+	return wire_link_id(core->config.cluster, peer->config.generation, core->config.generation);
 }
 
 static bool is_for_us(struct dp_core *core, const struct wire_header *header,
 		      struct qr_span datagram, const struct dp_address *from)
 {
-	if (header->cluster == core->config.cluster &&
+	if (header->cluster == expected_cluster(core, header) &&
 	    (header->to == 0 || header->to == core->config.node))
 		return true;
 	dp_core_drop(core, WIRE_DROP_FOREIGN);
@@ -93,13 +119,11 @@ static bool admit_unsealed(struct dp_core *core, struct qr_span datagram,
 	if (header.wire.source == WIRE_FROM_CLIENT)
 		return true;
 	*ret_peer = find_sender(core, &header.wire, from, false);
-	if (*ret_peer != NULL)
-		note_heard(core, *ret_peer, &header.wire);
-	return *ret_peer != NULL;
+	return *ret_peer != NULL && note_heard(core, *ret_peer, &header.wire, from, ret_messages);
 }
 
 static bool admit_sealed(struct dp_core *core, struct qr_span datagram, struct dp_address *from,
-			 struct dp_peer **ret_peer)
+			 struct dp_peer **ret_peer, struct qr_reader *ret_messages)
 {
 	struct seal_header header;
 
@@ -109,6 +133,8 @@ static bool admit_sealed(struct dp_core *core, struct qr_span datagram, struct d
 	}
 	if (!is_for_us(core, &header.wire, datagram, from))
 		return false;
+	*ret_messages =
+		qr_reader_over(core->guard.messages, datagram.size_bytes - WIRE_HEADER_BYTES);
 	if (header.kind == SEAL_LINK) {
 		*ret_peer = find_sender(core, &header.wire, from, true);
 		if (*ret_peer == NULL ||
@@ -116,8 +142,7 @@ static bool admit_sealed(struct dp_core *core, struct qr_span datagram, struct d
 			return false;
 		(void)dp_replay_check(&(*ret_peer)->sealed, header.wire.incarnation,
 				      header.wire.counter);
-		note_heard(core, *ret_peer, &header.wire);
-		return true;
+		return note_heard(core, *ret_peer, &header.wire, from, ret_messages);
 	}
 	if (header.wire.from != 0) { /* a node's reply to a client */
 		dp_core_drop(core, WIRE_DROP_NOT_PEER);
@@ -138,9 +163,5 @@ bool dp_admit(struct dp_core *core, struct qr_span datagram, struct dp_address *
 	/* A node without keys treats a sealed datagram as an unknown protocol version. */
 	if (core->guard.security.ring.count == 0 || !seal_is_envelope(datagram))
 		return admit_unsealed(core, datagram, from, ret_peer, ret_messages);
-	if (!admit_sealed(core, datagram, from, ret_peer))
-		return false;
-	*ret_messages =
-		qr_reader_over(core->guard.messages, datagram.size_bytes - WIRE_HEADER_BYTES);
-	return true;
+	return admit_sealed(core, datagram, from, ret_peer, ret_messages);
 }

@@ -64,6 +64,7 @@ static bool is_flow_of(const struct dp_link_flow *link, const struct seal_header
 	const struct seal_header *known = &link->header;
 
 	return known->key == header->key && known->flow == header->flow &&
+	       known->wire.cluster == header->wire.cluster &&
 	       known->wire.incarnation == header->wire.incarnation &&
 	       known->wire.from == header->wire.from && known->wire.to == header->wire.to;
 }
@@ -99,16 +100,14 @@ bool dp_guard_open_link(struct dp_core *core, const struct dp_peer *peer,
 	return false;
 }
 
-static size_t encrypt_for_peer(struct dp_core *core, const struct wire_header *wire,
-			       struct qr_writer *writer)
+static size_t encrypt_for_peer(struct dp_core *core, const struct dp_peer *peer,
+			       const struct wire_header *wire, struct qr_writer *writer)
 {
-	const struct dp_peer *peer = dp_core_find_peer(core, wire->to);
 	const struct seal_key *key = &core->guard.security.ring.keys[0];
 	struct seal_header header = {
 		.wire = *wire, .kind = SEAL_LINK, .key = key->id, .flow = core->guard.flow};
 	struct dp_link_flow *link;
 
-	QR_ASSERT(peer != NULL);
 	link = &core->guard.to_peers[dp_core_peer_position(core, peer)];
 	if (!is_flow_of(link, &header)) {
 		link->header = header;
@@ -149,9 +148,15 @@ size_t dp_guard_finish(struct dp_core *core, const struct dp_tx *tx, struct qr_w
 	};
 
 	QR_ASSERT(!writer->failed);
-	if (tx->peer != 0 && core->guard.security.policy.mode != SEAL_MODE_OFF)
-		return encrypt_for_peer(core, &header, writer);
-	if (tx->peer == 0 && tx->to.channel != 0) {
+	if (tx->peer != 0) {
+		const struct dp_peer *peer = dp_core_find_peer(core, tx->peer);
+
+		QR_ASSERT(peer != NULL);
+		header.cluster = wire_link_id(header.cluster, core->config.generation,
+					      peer->config.generation);
+		if (core->guard.security.policy.mode != SEAL_MODE_OFF)
+			return encrypt_for_peer(core, peer, &header, writer);
+	} else if (tx->to.channel != 0) {
 		struct dp_caller *channel = dp_callers_find(core, &tx->to);
 
 		return channel != NULL ? encrypt_for_client(channel, &header, writer) : 0;

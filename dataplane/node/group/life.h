@@ -38,8 +38,16 @@ static inline bool dp_group_is_leader(const struct dp_group *group)
 {
 	return group->phase == DP_PHASE_RUNNING && group->status->role == QR_ROLE_LEADER;
 }
+/** A leader that does not hear this core sends heartbeats but no entries, and does not count. */
 static inline bool dp_group_hears_a_leader(const struct dp_core *core, const struct dp_group *group)
 {
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		const struct dp_peer *peer = &core->peers[p];
+
+		if (peer->misses_us && peer->is_silent &&
+		    peer->config.node == group->status->leader)
+			return false;
+	}
 	return group->rests || qr_replica_hears_a_leader(group->replica, core->now_ns);
 }
 static inline struct qr_span dp_payload_of(struct qr_span entry)

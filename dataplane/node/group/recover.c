@@ -54,7 +54,6 @@ void dp_group_restart(struct dp_core *core, struct dp_group *group)
 	group->commit_hint = 0;
 	group->follower.stream_from = 0;
 	group->follower.stream_term = 0;
-	group->follower.acked_index = 0;
 	group->follower.acked_credit = 0;
 	dp_group_set_deadline(core, group, UINT64_MAX);
 	group->loss.unfit = false;

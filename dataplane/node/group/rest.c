@@ -32,6 +32,7 @@
 #define GROUPS_PER_PERIOD 512			 /* each such batch lengthens the period */
 #define DIFFERENCES_MAX 3			 /* checksum mismatches in a row to tolerate */
 #define INTRODUCTION_NS ((qr_ns)10 * 1000000000) /* between WATCHes to a peer that sends none */
+#define SEARCH_NS ((qr_ns)1000000000)		 /* and to a peer that was never heard */
 #define CHANGING_PART 64u     /* changing mismatches that count as one on a crowded core */
 #define SWEEP_WAKE_NS 500000u /* the sweep wakes one group in this time, */
 #define SWEEP_WAKE_COST 16u   /* or passes so many */
@@ -345,6 +346,9 @@ void dp_rest_hear(struct dp_core *core, struct dp_group *group, const struct qr_
 
 void dp_rest_tell(struct dp_core *core, struct dp_peer *peer)
 {
+	const struct wire_watch report = dp_contact_report(core);
+	bool is_missed = !qr_nodes_has(report.followed, peer->config.node) &&
+			 core->now_ns - core->started_ns >= core->config.election_timeout_ns;
 	struct qr_writer writer;
 	struct dp_tx *tx;
 
@@ -353,7 +357,7 @@ void dp_rest_tell(struct dp_core *core, struct dp_peer *peer)
 	tx = dp_send_begin_peer(core, peer, &writer);
 	if (tx == NULL)
 		return;
-	wire_put_watch(&writer, &core->rest_sums[peer->config.node]);
+	wire_put_watch(&writer, is_missed ? &report : &core->rest_sums[peer->config.node]);
 	dp_send_finish(core, tx, &writer);
 	peer->told_ns = core->now_ns;
 }
@@ -364,6 +368,7 @@ void dp_rest_turn(struct dp_core *core)
 		return;
 	core->rest_at_ns = core->now_ns + core->config.heartbeat_interval_ns;
 	sweep(core);
+	dp_contact_turn(core);
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		struct dp_peer *peer = &core->peers[p];
 		bool was_silent = peer->is_silent;
@@ -376,7 +381,8 @@ void dp_rest_turn(struct dp_core *core)
 		if (peer->is_silent && !was_silent)
 			wake_all(core, peer);
 		if (peer->watches || peer->told_ns == 0 ||
-		    core->now_ns - peer->told_ns >= INTRODUCTION_NS)
+		    core->now_ns - peer->told_ns >=
+			    (peer->received_ns != 0 ? INTRODUCTION_NS : SEARCH_NS))
 			dp_rest_tell(core, peer);
 	}
 }
@@ -387,6 +393,7 @@ void dp_rest_restarted(struct dp_core *core, struct dp_peer *peer)
 	peer->met_ns = peer->doubted_ns = core->now_ns;
 	wake_all(core, peer);
 	peer->watches = false;
+	peer->misses_us = false;
 	peer->differences = 0;
 	peer->told_ns = 0;
 }
@@ -418,6 +425,12 @@ bool dp_rest_receive(struct dp_core *core, struct dp_peer *peer, const struct qr
 	if (core->rest_at_ns < core->now_ns + core->config.heartbeat_interval_ns / 2)
 		core->rest_at_ns = core->now_ns;
 	peer->watches = true;
+	peer->misses_us = watch.led == WIRE_WATCH_REPORT;
+	if (peer->misses_us) {
+		dp_contact_take_report(core, peer->config.node, &watch);
+		return true;
+	}
+	peer->heard_ns = core->now_ns;
 	if (watch.led == own->followed && watch.followed == own->led) {
 		peer->differences = 0;
 	} else if (core->now_ns - peer->differed_ns >= core->config.heartbeat_interval_ns / 2) {

@@ -60,7 +60,8 @@ bool dp_ack_is_due(const struct dp_core *core, const struct dp_group *group)
 	if (!group->follower.ack_due)
 		return credit_grew(core, group);
 	return group->follower.ack_now || core->now_ns >= group->follower.ack_at_ns ||
-	       store_log_durable(group->log).index != group->follower.acked_index;
+	       store_log_durable(group->log).index != group->follower.durable_index ||
+	       credit_grew(core, group);
 }
 
 void dp_ack_put(struct dp_core *core, struct dp_group *group, struct qr_writer *writer)
@@ -80,7 +81,6 @@ void dp_ack_put(struct dp_core *core, struct dp_group *group, struct qr_writer *
 		ack.missing[ack.missing_count++] = (struct wire_missing){ack.received + 1, 0, 0};
 	group->follower.asks = false;
 	wire_put_ack(writer, group->config.group, &ack);
-	group->follower.acked_index = store_log_durable(group->log).index;
 	group->follower.acked_credit = ack.credit;
 	group->follower.ack_due = false;
 	group->follower.ack_now = false;

@@ -249,6 +249,7 @@ void dp_follow_fragment(struct dp_core *core, struct dp_group *group, struct dp_
 	if (!group->follower.ack_due) {
 		group->follower.ack_at_ns =
 			core->now_ns + core->config.retransmit_min_ns / ACK_DELAY_DIVISOR;
+		group->follower.durable_index = store_log_durable(group->log).index;
 	}
 	group->follower.ack_due = true;
 	group->follower.echo_ns = fragment->sent_ns;

@@ -330,13 +330,14 @@ static bool is_paused(const struct dp_core *core, const struct dp_group *group, 
 
 bool dp_replicate_pump(struct dp_core *core, struct dp_group *group)
 {
+	/* While peers compete for buffers, a rotation could fall into step with the load. */
+	uint64_t first = core->is_saturated ? core->random : core->turn;
 	bool more = false;
 
 	if (!sends_its_log(group))
 		return false;
 	for (uint32_t n = 0; n < core->peer_count; n++) {
-		/* Rotate the first peer, so that the peers share the few buffers fairly. */
-		uint32_t p = (uint32_t)((core->turn + n) % core->peer_count);
+		uint32_t p = (uint32_t)((first + n) % core->peer_count);
 		struct dp_peer *peer = &core->peers[p];
 		struct dp_peer_link *link = &group->links[p];
 		enum qr_error error = QR_OK;

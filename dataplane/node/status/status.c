@@ -337,6 +337,7 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 	health->has_space_fields = (first & WIRE_HEALTH_SPACE) != 0;
 	health->has_upkeep_fields = health->has_space_fields && (first & WIRE_HEALTH_UPKEEP) != 0;
 	health->settled_ns = clock.settled_ns;
+	health->network = (uint8_t)dp_core_network(core);
 	health->upgraded = dp_formats_supporting(core, STORE_FORMAT_PACKED);
 	health->disk_full_in_s = dp_forecast_full_in_s(&core->forecast, core->disk_free_bytes);
 	for (uint32_t i = 0; i < count; i++) {

@@ -230,6 +230,93 @@ static void a_configured_card_must_be_bound(void **state)
 	assert_true(find("node's card")->well);
 }
 
+#define CARD "/sys/bus/pci/devices/0000:3b:00.0"
+
+static void card(const char *driver)
+{
+	file(CARD "/class", "0x020000\n");
+	assert_int_equal(symlink(driver, ctl_machine_path(root, CARD "/driver").text), 0);
+}
+
+static void look_at_network(void)
+{
+	begin();
+	ctl_doctor_network(&report);
+}
+
+static void ice_on_vfio_needs_its_firmware(void **state)
+{
+	(void)state;
+	card("vfio-pci");
+	file("/sys/bus/pci/drivers/vfio-pci/bind", "");
+	file("/sys/kernel/iommu_groups/0/type", "");
+	file(CARD "/modalias", "pci:v00008086d0000159Bsv00008086sd00000003bc02sc00i00\n");
+	file("/proc/sys/kernel/osrelease", "6.1\n");
+	file("/lib/modules/6.1/modules.alias",
+	     "# Aliases\nalias pci:v00008086d00001572sv*sd*bc*sc*i* i40e\n"
+	     "alias pci:v00008086d0000159Bsv*sd*bc*sc*i* ice\n");
+	file("/usr/lib/x86_64-linux-gnu/dpdk/pmds-23.0/librte_net_i40e.so.23", "");
+	look_at_network();
+	assert_non_null(strstr(find("DPDK driver")->value, "net_ice"));
+	assert_non_null(strstr(find("firmware")->fix, "non-free-firmware"));
+	assert_false(ctl_report_is_possible(&report, DP_PROFILE_BARE_METAL));
+	file("/lib/firmware/intel/ice/ddp/ice.pkg.zst", "");
+	look_at_network();
+	assert_non_null(strstr(find("firmware")->fix, "decompress"));
+	file("/lib/firmware/updates/intel/ice/ddp/ice.pkg", "");
+	look_at_network();
+	assert_true(ctl_report_is_possible(&report, DP_PROFILE_BARE_METAL));
+}
+
+static void mellanox_needs_verbs_and_no_iommu(void **state)
+{
+	static struct dp_config config = {.node_count = 1,
+					  .nodes = {{.device = "3b:00.0,3c:00.0"}}};
+
+	(void)state;
+	card("mlx4_core");
+	look_at_network();
+	ctl_doctor_cards(&report, &config);
+	assert_int_equal(find("IOMMU")->blocks | find("vfio-pci")->blocks, CTL_PROFILES_NONE);
+	assert_non_null(strstr(find("RDMA verbs")->fix, "ib_uverbs mlx4_ib"));
+	assert_false(find("flow steering")->well);
+	assert_non_null(strstr(find("node's bond")->value, "3c:00.0 is no NIC"));
+}
+
+#define UUID "000d3a6e-4548-000d-3a6e-4548000d3a6e"
+
+static void a_nic_on_the_vmbus_needs_only_its_driver(void **state)
+{
+	static struct dp_config config = {.node_count = 1, .nodes = {{.device = UUID}}};
+	struct ctl_machine_text link =
+		ctl_machine_path(root, "/sys/bus/vmbus/devices/" UUID "/driver");
+
+	(void)state;
+	file("/sys/bus/vmbus/devices/" UUID "/class_id", "");
+	ctl_doctor_cards(&report, &config);
+	assert_non_null(strstr(find("node's card")->fix, UUID " uio_hv_generic"));
+	assert_int_equal(symlink("uio_hv_generic", link.text), 0);
+	look_at_network();
+	ctl_doctor_cards(&report, &config);
+	assert_true(ctl_report_is_possible(&report, DP_PROFILE_BARE_METAL));
+}
+
+static void a_cloud_is_told_its_choices(void **state)
+{
+	(void)state;
+	file("/sys/firmware/acpi/tables/APIC", "");
+	look_at_network();
+	assert_null(strstr(find("IOMMU")->fix, "iommu=pt"));
+	assert_non_null(strstr(find("IOMMU")->fix, "af_xdp"));
+	assert_non_null(strstr(find("IOMMU")->fix, CTL_NOIOMMU_RISK));
+	file(CTL_NOIOMMU_MODE, "Y\n");
+	file("/sys/kernel/iommu_groups/0/name", "vfio-noiommu\n");
+	file("/dev/vfio/noiommu-0", "");
+	look_at_network();
+	assert_false(find("IOMMU")->well);
+	assert_int_equal(find("IOMMU")->blocks, CTL_PROFILES_NONE);
+}
+
 static void the_report_says_what_blocks_a_profile(void **state)
 {
 	char *text = NULL;
@@ -269,6 +356,12 @@ int main(void)
 						tear_down),
 		cmocka_unit_test_setup_teardown(a_nic_bound_to_vfio_is_ready, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_configured_card_must_be_bound, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(ice_on_vfio_needs_its_firmware, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(mellanox_needs_verbs_and_no_iommu, set_up,
+						tear_down),
+		cmocka_unit_test_setup_teardown(a_cloud_is_told_its_choices, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_nic_on_the_vmbus_needs_only_its_driver, set_up,
+						tear_down),
 		cmocka_unit_test_setup_teardown(the_report_says_what_blocks_a_profile, set_up,
 						tear_down),
 	};

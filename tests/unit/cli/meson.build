@@ -7,6 +7,7 @@ unit_tests += {
   'cli/context': {'deps': [ctl_cli_dep]},
   'cli/doctor': {'deps': [ctl_cli_dep]},
   'cli/figures': {'deps': [ctl_cli_dep]},
+  'cli/inherit': {'deps': [ctl_cli_dep]},
   'cli/input': {'deps': [ctl_cli_dep]},
   'cli/lines': {'deps': [ctl_cli_dep]},
   'cli/machine': {'deps': [ctl_cli_dep]},

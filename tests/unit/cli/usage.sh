@@ -95,6 +95,16 @@ printf '[cluster]\nnam = a\n[node 1]\ndata = /x\nhost = y\n' >bad.ini
 expect 'a sound configuration' 0 "sound: cluster 'a', profile dev, 1 node, 1 log with 2 partitions" config check good.ini
 expect 'its first problem' 2 "bad.ini:2: unknown key 'nam'" config check bad.ini
 expect 'and its second' 2 "bad.ini:5: host = 'y'" config check bad.ini
+cards() {
+	printf '[cluster]\nprofile = %s\n[log a]\n' "$1"
+	printf '[node %s]\ndata = /%s\naddress = 10.0.0.%s/24\ndevice = %s\n' 1 1 1 "$2" 2 2 2 "$3"
+} >cards.ini
+cards bare-metal eth1 eth1
+expect 'interfaces on bare metal' 2 'must be a PCI address' config check cards.ini
+cards lab 3b:00.0 0000:3b:00.0
+expect 'PCI addresses in a lab' 2 "must be an interface's name" config check cards.ini
+cards bare-metal f8615163-df3e-46c5-913f-f2d2f965ed0e eth1
+expect 'a file that serves only one node' 0 'warning: node 2 cannot start' config check cards.ini
 expect 'problems as JSON' 2 '"line": 5' config check bad.ini -o json
 expect 'a configuration that is no file' 2 'reading failed: is it a file?' config check .
 printf '[services]\ndirectory = %s/services\n' "$work" | cat good.ini - >services.ini

@@ -98,6 +98,39 @@ static void profiles_decide_what_the_file_leaves_open(void **state)
 	assert_string_equal(config.nodes[0].device, "0000:01:00.0");
 }
 
+static void two_devices_form_a_bond(void **state)
+{
+	static const char *const bad[] = {
+		"a,", ",a", "a,a", "a,b,c", "a b", "a;b", "3B:00.0,0000:3b:00.0"};
+	char text[4096];
+
+	(void)state;
+	assert_int_equal(finish(LAB), QR_OK);
+	assert_true(dp_config_print(&config, text, sizeof(text)) < sizeof(text));
+	assert_null(strstr(text, "bond"));
+	assert_int_equal(dp_config_set(&config, "node.1.bond", "802.3ad", &problem), QR_CONFIG);
+	assert_non_null(strstr(problem.text, "one of active-backup, lacp"));
+	assert_int_equal(dp_config_set(&config, "node.1.bond", "LACP", &problem), QR_OK);
+	assert_int_equal(dp_config_finish(&config, &problem), QR_CONFIG);
+	assert_non_null(strstr(problem.text, "write only device = bond0"));
+	assert_int_equal(dp_config_set(&config, "node.1.device", "eth1,eth2", &problem), QR_OK);
+	assert_int_equal(dp_config_finish(&config, &problem), QR_CONFIG);
+	assert_non_null(strstr(problem.text, "let the kernel bond them"));
+	assert_int_equal(
+		finish("[cluster]\nprofile = bare-metal\n[node 1]\ndata = /d\nbond = lacp\n"
+		       "device = 3b:00.0 , 3b:00.1\naddress = 10.0.0.1/24\n[log a]\n"),
+		QR_OK);
+	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+		assert_int_equal(dp_config_set(&config, "node.1.device", bad[i], &problem),
+				 QR_CONFIG);
+	}
+	assert_true(dp_config_print(&config, text, sizeof(text)) < sizeof(text));
+	assert_non_null(strstr(text, "device = 3b:00.0,3b:00.1\nbond = lacp\n"));
+	assert_int_equal(dp_config_set(&config, "node.1.device", "3b:00.0", &problem), QR_OK);
+	assert_int_equal(dp_config_finish(&config, &problem), QR_CONFIG);
+	assert_non_null(strstr(problem.text, "bond needs two devices"));
+}
+
 static void rings_are_for_a_process_that_hosts_all_nodes(void **state)
 {
 	(void)state;
@@ -720,6 +753,7 @@ int main(void)
 		cmocka_unit_test(the_smallest_file_is_a_cluster_of_three),
 		cmocka_unit_test(a_removed_node_is_named_without_a_section),
 		cmocka_unit_test(profiles_decide_what_the_file_leaves_open),
+		cmocka_unit_test(two_devices_form_a_bond),
 		cmocka_unit_test(rings_are_for_a_process_that_hosts_all_nodes),
 		cmocka_unit_test(groups_are_numbered_in_the_order_of_the_file),
 		cmocka_unit_test(lines_may_be_indented_and_commented),

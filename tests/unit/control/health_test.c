@@ -405,6 +405,12 @@ static void clocks_and_disks_are_warned_of(void **state)
 	health->clock_offset_known = false;
 	health->deletion_paused = true;
 	expect_warning("DELETION PAUSED: node 3 deletes no records by age");
+	health->deletion_paused = false;
+	health->has_upkeep_fields = true;
+	cluster.members[2].cores[0].network = WIRE_NETWORK_DEGRADED;
+	expect_warning("BOND DEGRADED: node 3");
+	cluster.members[2].cores[0].network = WIRE_NETWORK_REMOVED;
+	expect_problem("node 3 has lost its card");
 }
 
 static void a_leader_that_few_follow_is_none(void **state)
@@ -475,6 +481,11 @@ static void a_new_learner_has_lost_nothing(void **state)
 	replicas[2].group.role = WIRE_ROLE_NON_VOTER;
 	expect_problem("events/0 on node 3 started as an empty learner and does not vote");
 	expect_no_problem("has lost");
+	replicas[1].has_health = true;
+	replicas[1].health.peer_count = 1;
+	replicas[1].health.peers[0] = (struct wire_health_peer){.node = 3, .follows = true};
+	replicas[1].group.commit = replicas[2].group.commit + 1;
+	expect_no_problem("does not vote");
 }
 
 /* Each waits for the other for ever, so "check that quorated runs there" would not help. */

@@ -284,6 +284,19 @@ tests:
           - {labels: '{alertname="QuorateLogDiverged"}', value: 1}
           - {labels: '{alertname="QuorateReplicaDoesNotFollow"}', value: 1}
 
+  - name: a degraded bond and a deaf card
+    interval: 30s
+    input_series:
+      - {series: 'quorate_node_network_state{cluster="c",node="1",instance="a"}', values: '0x60'}
+      - {series: 'quorate_node_network_state{cluster="c",node="2",instance="a"}', values: '1x60'}
+      - {series: 'quorate_node_network_state{cluster="c",node="3",instance="a"}', values: '3x60'}
+    promql_expr_test:
+      - expr: count by (alertname, node) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="QuorateBondDegraded",node="2"}', value: 1}
+          - {labels: '{alertname="QuorateNodeCutOff",node="3"}', value: 1}
+
   - name: services that are well, empty, or ejected without calls raise no alarm
     interval: 30s
     input_series:

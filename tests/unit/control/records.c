@@ -40,6 +40,8 @@ struct ctl_outcome records_repeat(struct records *records, const char *id, const
 	if (strstr(args, "'consumer-groups'") != NULL || strstr(args, "'groups':[") != NULL ||
 	    strstr(args, "'scram'") != NULL)
 		version = 5;
+	if (strstr(args, "'reuse'") != NULL)
+		version = CTL_STATE_VERSION_REUSE;
 	return apply(records,
 		     ctl_heap_print("{'v':%d,'type':'%s','id':'%s','by':'operator',"
 				    "'at_ms':%llu,'args':{%s}}",

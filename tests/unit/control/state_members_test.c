@@ -79,6 +79,63 @@ static void a_node_comes_moves_and_leaves_for_good(void **state)
 		       "nodes-exhausted", "none is reused");
 }
 
+static struct ctl_outcome reuse(unsigned host, const char *allowed)
+{
+	return records_apply(&records, "node.add",
+			     "'host':'10.0.0.%u:7100','above':63,'reuse':[%s],'group':70000", host,
+			     allowed);
+}
+
+static void remove_node(qr_node node)
+{
+	struct ctl_outcome drain = records_apply(&records, "node.drain", "'node':%u", node);
+
+	(void)records_apply(&records, "operation.end", "'operation':%u,'result':'done'",
+			    (unsigned)drain.offset);
+	assert_true(records_apply(&records, "node.remove", "'node':%u", node).accepted);
+}
+
+static void released_numbers_are_reused_in_turn(void **state)
+{
+	(void)state;
+	remove_node(4);
+	remove_node(5);
+	expect_refused(reuse(1, "4,5"), "nodes-exhausted", "have been used");
+	assert_int_equal(ctl_state_version(records.state), 2);
+	(void)records_apply(&records, "node.release", "'nodes':[5],'group':65536");
+	(void)records_apply(&records, "node.release", "'nodes':[4,5],'group':65536");
+	records_restart(&records);
+	assert_int_equal(ctl_state_version(records.state), CTL_STATE_VERSION_REUSE);
+	expect_refused(reuse(1, "6"), "nodes-exhausted", "have been used");
+	assert_int_equal(node_of(reuse(1, "4,5")), 5);
+	assert_int_equal(node_of(reuse(1, "4,5")), 5);
+	assert_int_equal(node_of(reuse(2, "4,5")), 4);
+	(void)records_apply(&records, "node.advertise",
+			    "'node':4,'host':'10.0.0.2:7100','rack':'a'");
+	remove_node(5);
+	records_restart(&records);
+	assert_int_equal(ctl_state_generation(records.state, 5), 70000);
+	assert_int_equal(ctl_state_generation(records.state, 4), 70001);
+	/* A late release is about an earlier holder, and no release is about a present one. */
+	(void)records_apply(&records, "node.release", "'nodes':[5],'group':65536");
+	(void)records_apply(&records, "node.release", "'nodes':[4],'group':80000");
+	expect_refused(reuse(3, "4,5"), "nodes-exhausted", "have been used");
+}
+
+static void only_a_later_holder_is_adopted(void **state)
+{
+	(void)state;
+	remove_node(4);
+	(void)records_apply(&records, "node.adopt",
+			    "'node':4,'generation':70000,'host':'10.0.0.4:7100'");
+	assert_false(ctl_state_find_node(records.state, 4)->is_gone);
+	assert_int_equal(ctl_state_group_next(records.state), 70001);
+	remove_node(4);
+	(void)records_apply(&records, "node.adopt",
+			    "'node':4,'generation':70000,'host':'10.0.0.4:7100'");
+	assert_true(ctl_state_find_node(records.state, 4)->is_gone);
+}
+
 static struct ctl_outcome admit(unsigned invitation, const char *more)
 {
 	return records_apply(&records, "node.admit",
@@ -331,6 +388,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(advertised_addresses_last_until_they_are_withdrawn),
+		TEST(released_numbers_are_reused_in_turn),
+		TEST(only_a_later_holder_is_adopted),
 		TEST(a_node_comes_moves_and_leaves_for_good),
 		TEST(an_invitation_admits_once_however_many_follow),
 		TEST(members_of_a_log_are_changed_by_one_at_a_time),

@@ -62,6 +62,14 @@ static void what_a_log_keeps_holds_for_each_of_its_groups(void **state)
 	assert_int_equal(logs[2].settings.retention_age_ms, (uint64_t)7200 * 1000);
 }
 
+static void the_kernels_link_can_have_jumbo_frames(void **state)
+{
+	(void)state;
+	make("[dataplane]\nlink = host\ndatagram_max = 8972\n" NODES "[log a]\n", 4);
+	dp_plan_core(&plan, 2, 0, &core);
+	assert_int_equal(core.nodes.peers[0].datagram_max, 8972);
+}
+
 static void a_core_knows_its_peers_and_all_endpoints(void **state)
 {
 	(void)state;
@@ -201,6 +209,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(logs_are_the_same_on_every_node_but_for_who_waits),
 		cmocka_unit_test(what_a_log_keeps_holds_for_each_of_its_groups),
+		cmocka_unit_test(the_kernels_link_can_have_jumbo_frames),
 		cmocka_unit_test(a_core_knows_its_peers_and_all_endpoints),
 		cmocka_unit_test(extra_endpoints_follow_the_highest_node),
 		cmocka_unit_test(datagrams_fit_the_link_and_the_clients),

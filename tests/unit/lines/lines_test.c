@@ -94,6 +94,7 @@ static void any_node_comes_back(void **state)
 		struct dp_line line;
 
 		node.is_gone = any(1) != 0;
+		node.generation = (qr_group)(any(1) * any(UINT32_MAX));
 		node.host_ip = any_ip();
 		node.host_port = (uint16_t)(1 + any(UINT16_MAX - 1));
 		node.ip = any_ip();

@@ -62,19 +62,42 @@ static void an_answer_that_waits_keeps_the_core_awake(void **state)
 	assert_true(dp_core_next_deadline(rig->core) > rig->now_ns);
 }
 
+static void send_entry(void)
+{
+	static const uint8_t noop[8] = {0, 6};
+	const struct forge_entry *entry = forge_next(&forge, 0, noop);
+
+	forge_send(&forge, LEADER, entry,
+		   forge_fragment(&forge, entry, 0, store_entry_bytes(&entry->header)));
+}
+
 /** Entries of a leader, until it takes a read to tell where the first ones lie. */
 static void follow(void)
 {
-	static const uint8_t noop[8] = {0, 6};
-
 	for (unsigned e = 0; e < ENTRIES; e++) {
-		const struct forge_entry *entry = forge_next(&forge, 0, noop);
-
-		forge_send(&forge, LEADER, entry,
-			   forge_fragment(&forge, entry, 0, store_entry_bytes(&entry->header)));
+		send_entry();
 		rig_drain(rig);
 	}
 	assert_null(store_index_at(rig_group(rig, 0)->log, COLD));
+}
+
+static void after_a_slow_write_an_entry_gets_one_datagram_again(void **state)
+{
+	uint64_t sent;
+
+	(void)state;
+	follow();
+	send_entry();
+	rig->now_ns = rig_group(rig, 0)->follower.ack_at_ns;
+	rig_turn(rig, RIG_TX_MAX);
+	assert_false(rig_group(rig, 0)->follower.ack_due);
+	rig_drain(rig);
+	sent = rig->core->stats.tx_datagrams;
+	send_entry();
+	rig_turn(rig, RIG_TX_MAX);
+	rig_drain(rig);
+	assert_false(rig_group(rig, 0)->follower.ack_due);
+	assert_int_equal(rig->core->stats.tx_datagrams, sent + 1);
 }
 
 static void ask_for(qr_index index, qr_block block)
@@ -138,6 +161,7 @@ int main(void)
 		cmocka_unit_test_setup(a_recovered_core_waits_for_its_timers, set_up),
 		cmocka_unit_test_setup(a_held_read_wakes_the_core_when_its_time_is_over, set_up),
 		cmocka_unit_test_setup(an_answer_that_waits_keeps_the_core_awake, set_up),
+		cmocka_unit_test_setup(after_a_slow_write_an_entry_gets_one_datagram_again, set_up),
 		cmocka_unit_test_setup(an_entry_that_lies_elsewhere_is_looked_for_at_once, set_up),
 	};
 

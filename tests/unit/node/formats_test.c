@@ -4,6 +4,7 @@
 #include "tests/unit/unit.h"
 
 #include "consensus/base/crc.h"
+#include "dataplane/node/edge/send.h"
 #include "storage/engine/internal.h"
 
 #define TEXT(literal) ((struct qr_span){(const uint8_t *)(literal), sizeof(literal) - 1})
@@ -46,6 +47,33 @@ static int set_up(void **state)
 	rig_send(rig, 0, &writer);
 	peer_agree(rig);
 	return 0;
+}
+
+static size_t room_after_announcement(struct dp_peer *peer, enum store_format format)
+{
+	struct qr_message heartbeat = {.kind = QR_MESSAGE_HEARTBEAT,
+				       .from = peer->config.node,
+				       .log_term = format,
+				       .last = qr_nodes_of(peer->config.node)};
+	static struct dp_tx tx = {.data = datagram, .capacity_bytes = sizeof(datagram)};
+	struct qr_writer writer;
+
+	dp_formats_hear(rig->core, &heartbeat);
+	rig->core->tx = &tx;
+	rig->core->tx_used = 0;
+	assert_non_null(dp_send_begin_peer(rig->core, peer, &writer));
+	return (size_t)(writer.end - writer.start);
+}
+
+static void an_older_peer_gets_no_datagram_beyond_its_buffers(void **state)
+{
+	struct dp_peer *peer = &rig->core->peers[0];
+
+	(void)state;
+	peer->config.datagram_max = 1200;
+	peer->config.released_max = 600;
+	assert_int_equal(room_after_announcement(peer, STORE_FORMAT_PACKED), 1200);
+	assert_int_equal(room_after_announcement(peer, STORE_FORMAT_CLOSABLE), 600);
 }
 
 /** Send one record. @return the refusal; QR_OK: it is in the open entry. */
@@ -383,6 +411,7 @@ int main(void)
 		STORY(a_closed_log_answers_a_repeated_trim),
 		STORY(a_closed_log_stays_closed_after_a_start_from_a_snapshot),
 		STORY(the_logs_of_the_configuration_and_of_the_daemons_cannot_be_closed),
+		STORY(an_older_peer_gets_no_datagram_beyond_its_buffers),
 		STORY(closing_ends_parked_reads),
 		STORY(malformed_attributes_never_enter_the_log),
 		STORY(parked_reads_end_with_a_record_or_with_their_time),

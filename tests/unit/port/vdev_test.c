@@ -34,6 +34,8 @@ static void names_a_missing_interface(void **state)
 	fails(&config, QR_CONFIG, "no interface", "device =");
 	config.device = "an-interface-name-that-is-too-long";
 	fails(&config, QR_NOT_FOUND, "no interface", "ip link");
+	config.device = "0000:ff:1f.7";
+	fails(&config, QR_NOT_FOUND, "is a PCI address", "profile = bare-metal");
 	config.device = "lo,iface=eth0";
 	fails(&config, QR_CONFIG, "no interface", "device =");
 }

@@ -8,6 +8,8 @@
 
 #define EXPIRY_S 1766000000u
 
+static struct seal_secret seed;
+
 static struct seal_keyring ring_of(uint8_t first, uint8_t count)
 {
 	struct seal_keyring ring = {0};
@@ -25,7 +27,8 @@ static json_t *signed_request(const struct ctl_invitation *invitation,
 {
 	json_t *request = json_pack("{s:s}", "host", "10.0.0.2:7100");
 
-	ctl_invitation_sign(invitation, request, ret_private);
+	seed.bytes[0]++;
+	ctl_invitation_sign(invitation, request, &seed, ret_private);
 	return request;
 }
 

@@ -36,6 +36,7 @@ static void sample_health(struct wire_status_reply *ret_reply)
 	health->certificate_expiry_s = health->has_space_fields ? any() : 0;
 	health->has_upkeep_fields = health->has_space_fields && any() % 2 != 0;
 	health->upgraded = health->has_upkeep_fields ? any() : 0;
+	health->network = health->has_upkeep_fields ? (uint8_t)(any() % WIRE_NETWORK_STATES) : 0;
 	health->settled_ns = health->has_upkeep_fields ? any() : 0;
 	health->group_count = (uint32_t)(any() % (WIRE_HEALTH_GROUPS + 1));
 	for (uint32_t g = 0; g < health->group_count; g++) {
@@ -109,6 +110,7 @@ static void health_comes_back(void **state)
 		SAME(put, got, health.certificate_expiry_s);
 		SAME(put, got, health.settled_ns);
 		SAME(put, got, health.upgraded);
+		SAME(put, got, health.network);
 		SAME(put, got, health.group_count);
 		for (uint32_t g = 0; g < put.health.group_count; g++)
 			same_group(&put.health.groups[g], &got.health.groups[g]);

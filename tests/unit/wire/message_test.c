@@ -55,6 +55,8 @@ static size_t fixed_bytes(enum wire_type type)
 		return WIRE_FRAGMENT_BYTES;
 	if (type == WIRE_FETCHED)
 		return WIRE_FETCHED_BYTES;
+	if (type == WIRE_PROBE)
+		return WIRE_PROBE_MIN - WIRE_HEADER_BYTES - WIRE_MESSAGE_HEADER_BYTES - 1;
 	if (type == WIRE_CHUNK)
 		return WIRE_CHUNK_BYTES;
 	if (type == WIRE_RECORDS)

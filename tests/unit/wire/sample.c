@@ -37,6 +37,9 @@ const enum wire_type sample_types[SAMPLE_TYPES] = {
 	WIRE_STEP_REPLY,
 	WIRE_UNDECIDED,
 	WIRE_UNDECIDED_REPLY,
+	WIRE_PROBE,
+	WIRE_PATH,
+	WIRE_PATH_REPLY,
 };
 
 static uint8_t bulk_bytes[SAMPLE_BULK_MAX];
@@ -459,6 +462,9 @@ void sample_status_reply(struct qr_prng *prng, struct wire_status_reply *ret_rep
 
 /* Decoded forms of every type, so that one function can put any of them. */
 union anything {
+	struct wire_probe probe;
+	struct wire_path path;
+	struct wire_path_reply path_reply;
 	struct wire_cursor cursor;
 	struct wire_cursor_reply cursor_reply;
 	struct wire_heartbeat heartbeat;
@@ -706,6 +712,15 @@ static void put_anything(struct qr_writer *writer, enum wire_type type, qr_group
 	case WIRE_UNDECIDED_REPLY:
 		wire_put_undecided_reply(writer, &it->undecided_reply);
 		break;
+	case WIRE_PROBE:
+		wire_put_probe(writer, &it->probe);
+		break;
+	case WIRE_PATH:
+		wire_put_path(writer, &it->path);
+		break;
+	case WIRE_PATH_REPLY:
+		wire_put_path_reply(writer, &it->path_reply);
+		break;
 	}
 }
 
@@ -790,6 +805,22 @@ void sample_put(struct qr_writer *writer, enum wire_type type, struct qr_prng *p
 	case WIRE_UNDECIDED:
 	case WIRE_UNDECIDED_REPLY:
 		sample_of_transaction(prng, type, &it);
+		break;
+	case WIRE_PROBE:
+		it.probe = (struct wire_probe){
+			any(prng), any(prng),
+			(uint16_t)(WIRE_PROBE_MIN + up_to(prng, SAMPLE_BULK_MAX)), up_to(prng, 1)};
+		break;
+	case WIRE_PATH:
+		it.path = (struct wire_path){any(prng), any(prng), any_node(prng) | 1,
+					     (uint16_t)any32(prng),
+					     (uint16_t)(any32(prng) | WIRE_PROBE_MIN)};
+		break;
+	case WIRE_PATH_REPLY:
+		for (size_t i = 0; i < sizeof(it.path_reply); i++)
+			((uint8_t *)&it.path_reply)[i] = (uint8_t)any32(prng);
+		it.path_reply.is_closed = up_to(prng, 1);
+		it.path_reply.card.state %= WIRE_NETWORK_STATES;
 		break;
 	case WIRE_PING:
 	case WIRE_DESCRIBE:
@@ -895,6 +926,12 @@ static enum qr_error get_anything(const struct wire_message *message, union anyt
 		return wire_get_undecided(message, &ret_it->undecided);
 	case WIRE_UNDECIDED_REPLY:
 		return wire_get_undecided_reply(message, &ret_it->undecided_reply);
+	case WIRE_PROBE:
+		return wire_get_probe(message, &ret_it->probe);
+	case WIRE_PATH:
+		return wire_get_path(message, &ret_it->path);
+	case WIRE_PATH_REPLY:
+		return wire_get_path_reply(message, &ret_it->path_reply);
 	}
 	return QR_MALFORMED;
 }

@@ -49,6 +49,18 @@ static qr_node coordinator(const struct kafka_brokers *view, uint32_t key)
 	return kafka_brokers_coordinator(view, (struct qr_span){(uint8_t *)&key, sizeof(key)});
 }
 
+static void a_removed_broker_is_forgotten_once_it_is_dead(void **state)
+{
+	(void)state;
+	start_connected();
+	views[1].nodes = views[1].heard = ALL & ~qr_nodes_of(2);
+	assert_int_equal(kafka_brokers_prune(&views[1]), 0);
+	(void)after(0, KAFKA_PROBE_REFUSED);
+	assert_int_equal(kafka_brokers_prune(&views[1]), qr_nodes_of(2));
+	assert_false(qr_nodes_has(views[1].known | views[1].alive | views[1].refusing, 2));
+	assert_int_equal(after(0, KAFKA_PROBE_TICK), KAFKA_DO_CONNECT);
+}
+
 static void a_silent_broker_is_dead_after_three_seconds(void **state)
 {
 	(void)state;
@@ -372,6 +384,7 @@ int main(void)
 		cmocka_unit_test(a_closed_connection_gets_one_more_try),
 		cmocka_unit_test(a_broker_settles_ten_seconds_after_its_return),
 		cmocka_unit_test(a_leader_is_as_near_to_the_records_as_possible),
+		cmocka_unit_test(a_removed_broker_is_forgotten_once_it_is_dead),
 		cmocka_unit_test(the_hash_never_changes),
 		cmocka_unit_test(brokers_agree_once_faults_stop),
 		cmocka_unit_test(every_set_of_cuts_leaves_the_best_brokers),

@@ -6,6 +6,10 @@
 
 #include <string.h>
 
+#define XXH_INLINE_ALL
+#define XXH_VECTOR XXH_SCALAR
+#include <xxhash.h>
+
 #define BYTES ((size_t)2 * QR_BLOCK_BYTES)
 
 static _Alignas(8) uint8_t bytes[BYTES];
@@ -188,6 +192,23 @@ static void the_hash_follows_the_format(void **state)
 	assert_int_equal(store_entry_verify(bytes, &expected, &entry), QR_CHECKSUM);
 }
 
+static void vector_code_gives_the_same_hash(void **state)
+{
+	struct qr_prng prng;
+
+	(void)state;
+	qr_prng_init(&prng, 1);
+	for (size_t size_bytes = 0; size_bytes < 5000; size_bytes++) {
+		uint64_t seed = qr_prng_next(&prng);
+		const uint8_t *data = bytes + STORE_ENTRY_HEADER_BYTES + seed % 64;
+		XXH128_hash_t scalar = XXH3_128bits_withSeed(data, size_bytes, seed);
+		struct store_hash chosen = store_hash(data, size_bytes, seed);
+
+		assert_int_equal(chosen.low, scalar.low64);
+		assert_int_equal(chosen.high, scalar.high64);
+	}
+}
+
 static void mend(uint8_t *header)
 {
 	uint32_t crc;
@@ -275,6 +296,7 @@ int main(void)
 		cmocka_unit_test_setup(every_torn_write_is_detected, set_up),
 		cmocka_unit_test_setup(random_damage_is_detected, set_up),
 		cmocka_unit_test_setup(an_entry_of_another_place_is_refused, set_up),
+		cmocka_unit_test_setup(vector_code_gives_the_same_hash, set_up),
 		cmocka_unit_test_setup(the_hash_follows_the_format, set_up),
 		cmocka_unit_test_setup(a_sound_checksum_does_not_save_nonsense, set_up),
 		cmocka_unit_test_setup(nothing_is_found_in_zeros, set_up),

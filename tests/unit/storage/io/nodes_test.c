@@ -72,6 +72,7 @@ static void what_was_saved_is_loaded(void **state)
 		for (unsigned n = 0; n < 5; n++) {
 			struct store_node node = any_node(&prng);
 
+			node.generation = n % 2 * (UINT32_MAX - round);
 			store_nodes_set(&nodes, &node);
 			latest[node.node] = node;
 		}

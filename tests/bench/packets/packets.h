@@ -1,0 +1,44 @@
+/* The parts of the packet benchmark: the clients, and their access to the leader. */
+#ifndef TESTS_BENCH_PACKETS_H
+#define TESTS_BENCH_PACKETS_H
+
+#include "dataplane/lcore/internal.h"
+
+#define LEADER 2 /* of three nodes on two lcores, node 2 is the one that has its lcore alone */
+#define CLIENTS_MAX 1024u
+#define WINDOW_MAX 64u
+#define CLIENT_DATAGRAM_MAX 1472u
+
+/** All clients share one socket or device, but the leader sees an address for each. */
+struct access {
+	/** Room for the next datagram. */
+	uint8_t *(*begin)(void);
+	/** Queue that datagram. A full burst leaves at once. */
+	void (*send)(uint32_t client, size_t size_bytes);
+	/** Send what is queued, and pass one burst of arrivals to clients_receive. */
+	void (*poll)(qr_ns now_ns);
+};
+
+struct access access_by_kernel(const struct dp_process *process);
+/** With AF_XDP the clients use the interface "clients". With memif the leader gets another link. */
+struct access access_by_device(struct dp_process *process);
+
+struct load {
+	uint32_t clients;
+	uint32_t window; /* of each client; every record travels in a datagram of its own */
+	uint32_t record_bytes;
+};
+
+struct tally {
+	uint32_t sessions;
+	uint64_t records; /* acknowledged */
+	uint64_t timeouts;
+	struct qr_histogram latency;
+};
+
+const struct tally *clients_start(const struct dp_process *process, struct access access,
+				  struct load load);
+void clients_poll(qr_ns now_ns);
+void clients_receive(uint32_t number, struct qr_span datagram);
+
+#endif
