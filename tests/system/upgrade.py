@@ -446,8 +446,15 @@ def a_small_retention_beside_a_dead_node():
             daemons.kill(1)
             return done
 
+        # The release founds the cluster, because this build's founders assume that all nodes are like them.
+        released = nodes.build = released_build(COMMIT_0_3_0)
+        nodes.start()
+        nodes.quorate("append", "demo", input=b"one\n")
+        nodes.wait_converged("demo")
+        nodes.stop()
+        nodes.build = tap.BUILD
         nodes.start(1, 2)
-        refused = create_after_death(released_build(COMMIT_0_3_0))
+        refused = create_after_death(released)
         check(refused.returncode != 0 and b"after 0.3.0 on node 3" in refused.stderr, f"beside the old node: {refused.stderr}")
         # The node may die before its first heartbeat has announced its release.
         wait_for(lambda: create_after_death(tap.BUILD).returncode == 0, 60, "a small retention beside the upgraded node")
