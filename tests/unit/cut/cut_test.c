@@ -337,6 +337,28 @@ static void the_horizon_limits_the_cut(void **state)
 	expect(3, DP_CUT_OLD);
 }
 
+/* The copy of log 1 could also end just before a commit of the earlier transaction. */
+static void a_late_part_holds_back_its_successor_until_it_is_aborted(void **state)
+{
+	struct script abandoned = {.id = {.transactor = 1, .number = 1, .home = 1}, .groups = 2};
+	struct script next = {.id = {.transactor = 1, .number = 2}, .groups = 1};
+
+	(void)state;
+	step(&next, PREPARE, 0);
+	step(&next, FINISH, 0);
+	step(&abandoned, ADD, 1);
+	idle(0, 4 * RIG_SKEW_STEPS);
+	step(&abandoned, ABORT, 1);
+	feed(0, rig.count - 1);
+	expect(0, DP_CUT_NONE);
+	assert_int_equal(rig.logs[0].cut.cause, DP_CUT_ORDER);
+	feed(0, rig.count);
+	expect(lasts[0], DP_CUT_NONE);
+	qr_prng_init(&prng, 1);
+	for (unsigned trial = 0; trial < TRIALS; trial++)
+		assert_null(cut_rig_try(&rig, &prng));
+}
+
 static void a_tear_of_an_earlier_restore_cuts_nothing(void **state)
 {
 	(void)state;
@@ -437,6 +459,8 @@ int main(void)
 		cmocka_unit_test_setup(any_copies_give_whole_transactions, clear),
 		cmocka_unit_test_setup(damaged_payloads_break_nothing, clear),
 		cmocka_unit_test_setup(the_horizon_limits_the_cut, clear),
+		cmocka_unit_test_setup(a_late_part_holds_back_its_successor_until_it_is_aborted,
+				       clear),
 		cmocka_unit_test_setup(a_tear_of_an_earlier_restore_cuts_nothing, clear),
 		cmocka_unit_test_setup(an_absent_log_is_reported, clear),
 		cmocka_unit_test_setup(a_closed_log_is_not_cut, clear),

@@ -273,20 +273,25 @@ static bool is_in_order(const struct cut_rig *rig, const uint32_t *copied, const
 	return true;
 }
 
-/** The latest moment whose parts have all ended by `end`. */
+/**
+ * The latest moment whose transactions have all ended by `end`. A transaction began before its
+ * transactor's next one, even if the network has delayed all its chunks.
+ */
 static uint32_t last_safe_moment(const struct cut_rig *rig, uint32_t end)
 {
 	uint32_t moment = end;
 
 	for (uint32_t p = 0; p < rig->part_count; p++) {
 		const struct rig_part *part = &rig->parts[p];
-		const struct rig_part *other = part;
 
-		do {
-			if (part->gone > end && other->opened <= moment)
+		if (part->gone <= end)
+			continue;
+		for (const struct rig_part *other = rig->parts;
+		     other <= part && other->opened <= moment; other++) {
+			if (other->id.transactor == part->id.transactor &&
+			    other->id.number >= part->id.number)
 				moment = other->opened - 1;
-			other = &rig->parts[other->sibling];
-		} while (other != part);
+		}
 	}
 	return moment;
 }
