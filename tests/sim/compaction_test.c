@@ -69,27 +69,30 @@ static void a_larger_base_waits_for_the_upgrade(void **state)
 
 static void deletions_do_not_wait_for_the_upgrade(void **state)
 {
-	struct story *story = create_dense(
-		(struct qr_log_settings){.tombstone_age_ms = 3000, .retention_bytes = 400000});
+	struct story *story = create_dense((struct qr_log_settings){.tombstone_age_ms = 3000});
 
 	(void)state;
 	story->plan.tombstone_percent = 50;
 	story_begin(story);
-	STORY_AWAIT(story, story->world.count.compaction.tombstones > 50 &&
-				   story->world.count.compaction.expired != 0);
+	STORY_AWAIT(story, story->world.count.compaction.tombstones > 50);
 	assert_int_equal(story->world.count.compaction.packed, 0);
 	end_upgraded(story);
 }
 
 static void retention_does_not_wait_for_the_upgrade(void **state)
 {
-	struct story *story = create_dense((struct qr_log_settings){.retention_age_ms = 6000});
+	const struct qr_log_settings limits[] = {{.retention_age_ms = 6000},
+						 {.retention_bytes = 400000}};
 
 	(void)state;
-	story_begin(story);
-	STORY_AWAIT(story, story->world.count.compaction.expired > 2000);
-	assert_int_equal(story->world.count.compaction.packed, 0);
-	end_upgraded(story);
+	for (size_t l = 0; l < sizeof(limits) / sizeof(limits[0]); l++) {
+		struct story *story = create_dense(limits[l]);
+
+		story_begin(story);
+		STORY_AWAIT(story, story->world.count.compaction.expired > 2000);
+		assert_int_equal(story->world.count.compaction.packed, 0);
+		end_upgraded(story);
+	}
 }
 
 static void a_step_of_all_clocks_expires_nothing(void **state)

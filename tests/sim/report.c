@@ -278,6 +278,8 @@ static void print_group(const struct dp_group *group)
 	       raft->configuration.rules.engine, raft->configuration.voters,
 	       raft->configuration.rules.commit_quorum, raft->configuration.voters_outgoing,
 	       raft->configuration.rules.commit_quorum_outgoing);
+	if (group->status->in_doubt)
+		printf(" in doubt up to %" PRIu64 ",", raft->state.doubt.index);
 	printf(" %-13s term %" PRIu64 ", leader %u, commit %" PRIu64 ", durable %" PRIu64
 	       ", last %" PRIu64 ", store %s, writes %u, segments ahead %u\n",
 	       raft_role_name(raft->role), raft->state.term, raft->leader, raft->commit,
