@@ -88,7 +88,7 @@ def describe(names: list[str], arguments: Arguments) -> Results:
           "versions": {name: re.findall(r"\d+(?:\.\d+)+", version())[0]
                        for name in names if (version := systems.SYSTEMS[name].version)},
           "seconds": arguments.seconds, "warmup_s": arguments.warmup, "jvm_warmup_s": arguments.jvm_warmup,
-          "aeron_settings": arguments.aeron, "runs": []}
+          "aeron_settings": arguments.aeron, "log_state": arguments.log_state, "runs": []}
 
 
 def patiently(measure: systems.Measure, load: systems.Load) -> systems.Figures:
@@ -132,7 +132,8 @@ def take_turns(planned: dict[str, Turn], arguments: Arguments) -> Generator[list
     for number, name in rounds.turns(list(planned), arguments.runs):
       system = systems.SYSTEMS[name]
       place, measure = paused.get(name) or (
-        places.enter_context(systems.Place(arguments.build, arguments.dir or scratch(), arguments.jvm_warmup, arguments.aeron)), None)
+        places.enter_context(systems.Place(arguments.build, arguments.dir or scratch(), arguments.jvm_warmup, arguments.aeron,
+                                           arguments.log_state)), None)
       try:
         place.signal(signal.SIGCONT)
         measure = measure or system.start(place, [load for _, _, load in planned[name]])
@@ -279,6 +280,8 @@ def options(parser: Parser) -> None:
   parser.option("--seconds S", SECONDS, 1, "measured time of each load")
   parser.option("--warmup S", at_least(0, float), 0.3, "seconds of load before that")
   parser.option("--jvm-warmup S", at_least(0, float), 150, "seconds of load before the first turn of Kafka or Aeron")
+  parser.add_argument("--log-state", choices=("new", "steady"), default="new",
+                      help="steady first fills embedded Quorate's log until it reuses its files (default new)")
   parser.add_argument("--aeron", metavar="NAME=VALUE", action="append", default=[], type=aeron_setting,
                       help="set a property of Aeron, or with idle=yield|backoff|sleep-ns|spin all its idle strategies; may be repeated")
   parser.option("--batch N", checked(int, "a power of two, so that it divides every load", lambda value: value > 0 and int(value).bit_count() == 1),

@@ -72,11 +72,12 @@ Measure = Callable[[Load], Figures]
 class Place(contextlib.ExitStack):
   """A new directory, with the servers that use it."""
 
-  def __init__(self, build: str, parent: str, jvm_warmup_s: float = 0, aeron_settings: Sequence[str] = ()) -> None:
+  def __init__(self, build: str, parent: str, jvm_warmup_s: float = 0, aeron_settings: Sequence[str] = (), log_state: str = "new") -> None:
     super().__init__()
     self.build = build
     self.jvm_warmup_s = jvm_warmup_s
     self.aeron_settings = aeron_settings
+    self.log_state = log_state
     self.servers: list[Process] = []
     self.directory = self.enter_context(tempfile.TemporaryDirectory(prefix="quorate-peers-", dir=parent))
 
@@ -175,7 +176,7 @@ def quorate_bench(place: Place, load: Load, *where: str) -> Figures:
 
 
 def quorate_embedded(place: Place, _loads: list[Load]) -> Measure:
-  return lambda load: quorate_bench(place, load, "--embedded", "--dir", place.directory)
+  return lambda load: quorate_bench(place, load, "--embedded", "--dir", place.directory, "--log-state", place.log_state)
 
 
 def quorate_processes(place: Place, loads: list[Load]) -> Measure:
@@ -344,7 +345,7 @@ def nats(place: Place, _loads: list[Load]) -> Measure:
 AERON_JVM = ["-Xms256M", "-Xmx256M", "-XX:+AlwaysPreTouch", "-XX:+UseParallelGC", "-XX:-UsePerfData", "-XX:+UnlockExperimentalVMOptions",
              "-XX:+TrustFinalNonStaticFields", "-Djava.net.preferIPv4Stack=true",
              "--add-opens=java.base/jdk.internal.misc=ALL-UNNAMED", "--add-opens=java.base/java.util.zip=ALL-UNNAMED"]
-AERON_IDLE = "sleep-ns"
+AERON_IDLE = "yield"
 AERON_AGENTS = ("shared", "sharednetwork", "conductor", "sender", "receiver", "archive", "archive.recorder", "cluster")
 AERON_SOCKET_BYTES = 2 << 20
 BUSY_SHARE = 0.1  # a busy thread runs, or waits for a CPU, for at least this share of the time
@@ -479,7 +480,7 @@ SYSTEMS = {
   "libraft": System("libraft, an entry per record", lambda place, _: libraft(place, False),
                     batch_max=512, **LIBRAFT),
   "processes": System("Quorate, three processes", quorate_processes, partitioned=True, transactional=True),
-  "aeron": System("Aeron Cluster, file sync", aeron, "processes", 1024, "aeron", {"default-jdk-headless": "javac", "maven": "mvn"},
+  "aeron": System("Aeron Cluster, file sync", aeron, "processes", 64, "aeron", {"default-jdk-headless": "javac", "maven": "mvn"},
                   lambda: AERON_VERSION, lasting=True),
   "kafka-flush": System("Kafka, flush.messages=1", kafka, flags=("-flush",), **KAFKA),
   "kafka": System("Kafka, no flush", kafka, **KAFKA),
