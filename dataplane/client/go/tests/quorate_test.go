@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"reflect"
 	"runtime"
 	"strconv"
@@ -92,7 +93,24 @@ func freeze(t *testing.T) (thaw func()) {
 	thaw = func() { send(syscall.SIGCONT) }
 	t.Cleanup(thaw)
 	send(syscall.SIGSTOP)
+	for deadline := time.Now().Add(time.Minute); nodesRun(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("the nodes do not stop")
+		}
+	}
 	return thaw
+}
+
+// nodesRun looks at every thread, because SIGSTOP reaches one first while the others run on.
+func nodesRun() bool {
+	for _, pid := range strings.Fields(os.Getenv("QUORATE_TEST_PIDS")) {
+		for _, path := range must(filepath.Glob("/proc/" + pid + "/task/*/stat")) {
+			if stat, err := os.ReadFile(path); err == nil && !strings.Contains(string(stat), ") T ") {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func TestConditionsAndFences(t *testing.T) {
