@@ -8,6 +8,8 @@
 
 #include <stdlib.h>
 
+#define GROUPS_MAX 1000
+
 static const struct ctl_family of_groups[] = {
 	{"quorate_consumer_group_members", CTL_FAMILY_GAUGE, "Live members of the consumer group."},
 	{"quorate_consumer_group_lag_records", CTL_FAMILY_GAUGE,
@@ -59,7 +61,7 @@ static void print_holds(struct ctl_page *page, const struct ctl_metrics_input *i
 void ctl_metrics_consumer_groups(struct ctl_page *page, const struct ctl_metrics_input *input,
 				 struct ctl_lag *lag)
 {
-	struct ctl_lag_survey survey = ctl_lag_take(lag);
+	struct ctl_lag_survey survey = ctl_lag_take(lag, GROUPS_MAX);
 	struct ctl_row *rows = ctl_heap_take(survey.count + 1, sizeof(*rows));
 
 	for (uint32_t i = 0; i < survey.count; i++) {

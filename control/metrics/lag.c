@@ -2,8 +2,8 @@
  * Owns the thread that surveys consumer groups and transactions, its client, and the newest survey.
  * A crash loses nothing.
  *
- * A query for offsets wakes a resting partition. So the thread runs only while the daemon is
- * scraped, and pauses longer in a cluster with many partitions or groups.
+ * A query for offsets wakes a resting partition. So the thread runs only while its results are
+ * taken, and pauses longer in a cluster with many partitions or groups.
  */
 #include "control/metrics/lag.h"
 
@@ -24,7 +24,7 @@
 #define PAUSE_PER_PARTITION_NS (SECOND / 100)
 #define PAUSE_PER_GROUP_NS (SECOND / 500)
 #define ACTIVE_MS 86400000
-#define WANTED_NS (600 * SECOND) /* after a scrape */
+#define WANTED_NS (600 * SECOND) /* after a request */
 
 struct ctl_lag {
 	const struct ctl_daemon *daemon;
@@ -115,11 +115,11 @@ static void add_groups(struct ctl_lag_survey *survey, const struct log *log, con
 			.lag_records = ctl_json_number(group, "lag_records"),
 			.lag_ms = ctl_json_number(group, "lag_ms"),
 			.lost_records = ctl_json_number(group, "lost_records"),
+			.commit_ms = ctl_json_number(group, "commit_ms"),
 			.retention_used = retention_used(log, group),
 		};
 		row->is_active =
-			row->members != 0 ||
-			ctl_json_number(group, "commit_ms") + ACTIVE_MS > ctl_clock_wall_ms();
+			row->members != 0 || row->commit_ms + ACTIVE_MS > ctl_clock_wall_ms();
 		(void)snprintf(row->log, sizeof(row->log), "%s", log->name);
 		(void)snprintf(row->group, sizeof(row->group), "%s", ctl_json_word(group, "group"));
 	}
@@ -188,6 +188,7 @@ static qr_ns survey_cluster(struct ctl_lag *lag, struct ctl_lag_survey *survey)
 	const struct ctl_cluster *cluster = picture->cluster;
 	qr_ns pause_ns = MAX(PAUSE_NS, cluster->partition_count * PAUSE_PER_PARTITION_NS);
 
+	survey->taken_ms = ctl_clock_wall_ms();
 	if (lag->client == NULL && ctl_ledger_connect(lag->daemon->ledger, &lag->client) != QR_OK)
 		lag->client = NULL;
 	for (uint32_t i = 0; i < cluster->partition_count && !lag->thread.is_stopping; i++) {
@@ -200,11 +201,8 @@ static qr_ns survey_cluster(struct ctl_lag *lag, struct ctl_lag_survey *survey)
 	if (lag->client != NULL && !lag->thread.is_stopping)
 		(void)quorate_transactions_undecided(lag->client, add_hold, survey);
 	pause_ns = MAX(pause_ns, survey->count * PAUSE_PER_GROUP_NS);
-	if (survey->count > CTL_LAG_GROUPS_MAX) {
+	if (survey->count > 1)
 		qsort(survey->groups, survey->count, sizeof(*survey->groups), by_urgency);
-		survey->omitted_groups = survey->count - CTL_LAG_GROUPS_MAX;
-		survey->count = CTL_LAG_GROUPS_MAX;
-	}
 	return pause_ns;
 }
 
@@ -239,7 +237,7 @@ static void *run(void *context)
 	return NULL;
 }
 
-struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag)
+struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag, uint32_t groups_max)
 {
 	struct ctl_lag_survey copy;
 
@@ -247,6 +245,8 @@ struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag)
 	lag->wanted_until_ns = ctl_clock_now() + WANTED_NS;
 	(void)pthread_cond_signal(&lag->thread.changed);
 	copy = lag->survey;
+	copy.count = MIN(copy.count, groups_max);
+	copy.omitted_groups = lag->survey.count - copy.count;
 	copy.groups = ctl_heap_take(copy.count + 1, sizeof(*copy.groups));
 	for (uint32_t i = 0; i < copy.count; i++)
 		copy.groups[i] = lag->survey.groups[i];

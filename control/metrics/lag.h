@@ -1,14 +1,12 @@
 /*
- * The lag of all consumer groups and the undecided transactions, for the metrics. A thread asks the
- * nodes every few seconds while scrapes take its results, so a scrape never waits for a node. Any
- * thread.
+ * The lag of all consumer groups and the undecided transactions, for the metrics and the page. A
+ * thread asks the nodes every few seconds while requests take its results, so a request never waits
+ * for a node. Any thread.
  */
 #ifndef CTL_METRICS_LAG_H
 #define CTL_METRICS_LAG_H
 
 #include "control/runtime/daemon.h"
-
-#define CTL_LAG_GROUPS_MAX 1000
 
 /** One consumer group, over all partitions of its log. */
 struct ctl_lag_group {
@@ -19,6 +17,7 @@ struct ctl_lag_group {
 	uint64_t lag_records;
 	uint64_t lag_ms;
 	uint64_t lost_records;
+	uint64_t commit_ms;
 	double retention_used; /* from 1 on, retention may delete unprocessed records */
 };
 
@@ -32,8 +31,9 @@ struct ctl_lag_hold {
 };
 
 struct ctl_lag_survey {
-	struct ctl_lag_group *groups;
-	uint32_t count; /* CTL_LAG_GROUPS_MAX at most: the active ones that are nearest to a loss */
+	uint64_t taken_ms;	      /* when the survey began, since 1970; 0: there is no survey */
+	struct ctl_lag_group *groups; /* first the active ones that are nearest to a loss */
+	uint32_t count;
 	uint32_t omitted_groups;
 	uint32_t failed_logs; /* whose groups are unknown */
 	struct ctl_lag_hold *holds;
@@ -45,6 +45,6 @@ QR_MUST_USE enum qr_error ctl_lag_start(struct ctl_daemon *daemon);
 /** NULL is fine. */
 void ctl_lag_stop(struct ctl_lag *lag);
 /** A copy of the newest survey; free its arrays. It is empty after a long time without a call. */
-struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag);
+struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag, uint32_t groups_max);
 
 #endif

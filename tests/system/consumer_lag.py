@@ -145,6 +145,8 @@ def over_http(site):
     equal((len(seen), len(set(seen))), (30, 30), "records that were read")
     equal({row["group"]: row["lag_records"] for row in api.get("/v1/logs/orders/consumer-groups")["groups"]},
           {"billing": 33, "bills": 0}, "the list")
+    wait_for(lambda: {row["group"]: row["lag_records"] for row in site.local().get("/v1/consumer-groups")["groups"] if row["log"] == "orders"}
+             == {"billing": 33, "bills": 0}, 60, "the survey of all logs")
     for body, problem in [({}, "bad-argument"), ({"to": "start", "offset": 1}, "bad-argument"), ({"to": "x"}, "bad-argument"),
                           ({"time": "x"}, "bad-argument"), ({"position": ""}, "bad-argument"), ({"offset": 11}, "out-of-range"),
                           ({"position": "0:1", "partition": 0}, "bad-argument"), ({"position": "0:1,x"}, "bad-argument"),

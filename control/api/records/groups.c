@@ -1,5 +1,5 @@
 /*
- * /v1/logs/{log}/consumer-groups: lag, commits, resets and deletions. Owns nothing.
+ * The routes of consumer groups: lag, commits, resets and deletions. Owns nothing.
  *
  * Readers commit all the time, so the routes count as routine, and the handlers audit the rest:
  * resets, commits that go back, and deletions.
@@ -9,8 +9,12 @@
 #include "control/cli/records/moment.h"
 #include "control/cluster/consumer_groups.h"
 #include "control/gate/gate.h"
+#include "control/metrics/lag.h"
 
+#include <stdlib.h>
 #include <string.h>
+
+#define SURVEY_GROUPS_MAX 10000
 
 typedef int action(const struct ctl_http_call *call, struct ctl_groups_request *request,
 		   const struct ctl_groups_target *target);
@@ -70,6 +74,39 @@ static int get(const struct ctl_http_call *call, struct ctl_groups_request *requ
 void ctl_records_get_groups(const struct ctl_http_call *call)
 {
 	serve(call, get, NULL);
+}
+
+#define SURVEY(X)                                                                                  \
+	X(WHOLE, taken_ms, "When the survey began, since 1970; null: none has ended yet",          \
+	  ctl_json_known(survey.taken_ms != 0, survey.taken_ms), .none = true)                     \
+	X(WHOLE, unanswered_logs, "Logs with a partition whose lag is missing",                    \
+	  survey.failed_logs)                                                                      \
+	X(WHOLE, omitted_groups, "Groups beyond the first 10,000", survey.omitted_groups)          \
+	X(LIST, groups, "One for each group and log; active groups first", groups,                 \
+	  .of = &ctl_groups_summary)
+const struct ctl_resource ctl_records_survey = CTL_RESOURCE("ConsumerGroupSurvey", SURVEY);
+
+void ctl_records_get_survey(const struct ctl_http_call *call)
+{
+	struct ctl_lag_survey survey = ctl_lag_take(call->daemon->lag, SURVEY_GROUPS_MAX);
+	json_t *groups = json_array();
+
+	for (uint32_t i = 0; i < survey.count; i++) {
+		const struct ctl_lag_group *group = &survey.groups[i];
+		json_t *row = json_object();
+
+		ctl_json_set(row, "log", json_string(group->log));
+		ctl_json_set(row, "group", json_string(group->group));
+		ctl_json_set(row, "members", ctl_json_whole(group->members));
+		ctl_json_set(row, "lag_records", ctl_json_whole(group->lag_records));
+		ctl_json_set(row, "lag_ms", ctl_json_whole(group->lag_ms));
+		ctl_json_set(row, "lost_records", ctl_json_whole(group->lost_records));
+		ctl_json_set(row, "commit_ms", ctl_json_whole(group->commit_ms));
+		ctl_json_append(groups, row);
+	}
+	call->answer->json = CTL_OBJECT(SURVEY);
+	free(survey.groups);
+	free(survey.holds);
 }
 
 /* ---- PUT ---- */

@@ -29,6 +29,7 @@
 #define BURST_BYTES ((size_t)64 << 10) /* of a stream, between two checks of the caller's rights */
 #define SEARCH_NS (2 * CTL_API_SECOND) /* then a page ends, though its filter has found little */
 #define WAIT_MAX_S 300
+#define CONTAINS_MAX_BYTES 256
 #define TURN_MS 250
 #define EXACT_PARTITIONS 64 /* with more, the position is too long to send with every event */
 
@@ -44,6 +45,7 @@ struct reading {
 	char *partitions;
 	char *deleted;
 	char *key;	   /* NULL: any */
+	char *contains;	   /* a part of each wanted value; empty: any value */
 	qr_ns since_ns;	   /* may still be to come, so both consumers need the filter */
 	uint64_t limit;	   /* of `count` */
 	uint64_t count;	   /* records in this page or burst */
@@ -193,6 +195,7 @@ static void close_reading(void *source)
 	free(reading->partitions);
 	free(reading->deleted);
 	free(reading->key);
+	free(reading->contains);
 	free(reading);
 }
 
@@ -238,12 +241,20 @@ static void print_record(struct reading *reading, const struct quorate_record *r
 	json_decref(object);
 }
 
+static bool value_contains(const struct quorate_record *record, const char *text)
+{
+	return text[0] == '\0' ||
+	       (record->value_bytes > 0 &&
+		memmem(record->value, record->value_bytes, text, strlen(text)) != NULL);
+}
+
 static bool is_wanted(const struct reading *reading, const struct quorate_record *record)
 {
 	return record->append_time_ns >= reading->since_ns &&
 	       (reading->key == NULL ||
 		(record->key != NULL && record->key_bytes == strlen(reading->key) &&
-		 memcmp(record->key, reading->key, record->key_bytes) == 0));
+		 memcmp(record->key, reading->key, record->key_bytes) == 0)) &&
+	       value_contains(record, reading->contains);
 }
 
 /* Print up to `max_bytes` and one record. At the end of the log, wait only while there is none. */
@@ -420,6 +431,7 @@ static bool take_query(const struct ctl_http_call *call, struct reading *reading
 	reading->partitions = copy_query(request, "partition", "");
 	reading->deleted = copy_query(request, "deleted", "");
 	reading->key = copy_query(request, "key", NULL);
+	reading->contains = copy_query(request, "contains", "");
 	reading->uncommitted = ctl_http_flag(request, "uncommitted");
 	reading->limit = UINT64_MAX;
 	(void)snprintf(reading->record_max, sizeof(reading->record_max), "%u",
@@ -439,6 +451,10 @@ static bool take_query(const struct ctl_http_call *call, struct reading *reading
 		return ctl_records_refuse_argument(
 			call,
 			"'limit' is the size of a page: give 1 or more, and none for a stream");
+	}
+	if (strlen(reading->contains) > CONTAINS_MAX_BYTES) {
+		return ctl_records_refuse_argument(
+			call, "'contains' is too long: give at most %d bytes", CONTAINS_MAX_BYTES);
 	}
 	reading->may_follow = reading->form == FORM_EVENTS || *wait_s > 0;
 	return true;

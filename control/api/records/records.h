@@ -48,9 +48,11 @@ extern const struct ctl_resource ctl_records_appended;
 
 /** All groups of the log, or the one in the path. */
 void ctl_records_get_groups(const struct ctl_http_call *call);
+/** The groups of all logs. Never waits for a node. */
+void ctl_records_get_survey(const struct ctl_http_call *call);
 void ctl_records_put_group(const struct ctl_http_call *call);
 void ctl_records_delete_group(const struct ctl_http_call *call);
-extern const struct ctl_resource ctl_records_groups, ctl_records_group_change;
+extern const struct ctl_resource ctl_records_groups, ctl_records_survey, ctl_records_group_change;
 
 /* ---- transactions.c ---- */
 

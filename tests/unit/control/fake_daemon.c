@@ -5,6 +5,7 @@
 #include "control/base/heap.h"
 #include "control/gate/life.h"
 #include "control/membership/close.h"
+#include "control/metrics/lag.h"
 #include "control/metrics/metrics.h"
 #include "control/services/catalog/catalog.h"
 #include "control/services/registry/registry.h"
@@ -427,6 +428,13 @@ char *ctl_metrics_render(const struct ctl_http_call *call, bool open_metrics)
 {
 	(void)call;
 	return ctl_heap_print("quorate_fake 1\n%s", open_metrics ? "# EOF\n" : "");
+}
+
+struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag, uint32_t groups_max)
+{
+	(void)lag;
+	(void)groups_max;
+	return (struct ctl_lag_survey){0};
 }
 
 static void configure(struct dp_config *config)
