@@ -6,6 +6,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/gate/gate.h"
+#include "control/http/media.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -29,8 +30,7 @@ bool ctl_api_feed_window(const struct ctl_http_call *call, struct ctl_api_window
 	char *end = NULL;
 
 	*ret_window = (struct ctl_api_window){
-		.is_page = accept != NULL && strstr(accept, "application/json") != NULL &&
-			   strstr(accept, "text/event-stream") == NULL,
+		.is_page = ctl_http_prefers(accept, "application/json", "text/event-stream"),
 		.from = UINT64_MAX,
 		.limit = PAGE,
 	};

@@ -9,10 +9,10 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/memo.h"
+#include "control/gate/guesses.h"
 #include "control/gate/scram.h"
 #include "control/gate/session.h"
 #include "control/identity/password.h"
-#include "control/oauth/guesses.h"
 #include "control/oauth/provider.h"
 #include "control/token/secret.h"
 

@@ -7,6 +7,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/gate/gate.h"
+#include "control/http/media.h"
 #include "control/metrics/metrics.h"
 #include "control/reconciler/reconciler.h"
 #include "control/services/catalog/catalog.h"
@@ -153,7 +154,7 @@ void ctl_api_get_readyz(const struct ctl_http_call *call)
 void ctl_api_get_metrics(const struct ctl_http_call *call)
 {
 	const char *accept = ctl_http_header(call->request, "Accept");
-	bool open = accept != NULL && strstr(accept, "application/openmetrics-text") != NULL;
+	bool open = ctl_http_prefers(accept, "application/openmetrics-text", "text/plain");
 
 	call->answer->text = ctl_metrics_render(call, open);
 	call->answer->type = open ? "application/openmetrics-text; version=1.0.0; charset=utf-8"

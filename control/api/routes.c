@@ -139,7 +139,7 @@ static const struct ctl_http_route routes[] = {
 	{CTL_HTTP_POST, "/v1/tickets", ctl_api_post_ticket, CTL_RULE_TICKET, NULL, "logs",
 	 TEXT("issueTicket", "security", "A ticket for the nodes, with the caller's rights",
 	      ANSWERS(FILE(200, "A ticket and its session key; the manual's formats/sealed.md describes them", "application/octet-stream")),
-	      .about = "It also takes a client's name and secret as Basic credentials. The ticket lives for 'ticket_life', and no longer than the token that requested it.",
+	      .about = "The ticket lives for 'ticket_life', and no longer than the token that requested it.",
 	      .problems = "bad-name too-many-rights")},
 	{CTL_HTTP_GET, "/v1/security", ctl_api_get_security, CTL_RULE_NODES_READ, NULL, "fresh?",
 	 TEXT("getSecurity", "security", "The mode, and the keys of each node",

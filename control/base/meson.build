@@ -13,6 +13,7 @@ ctl_base_sources = files(
   'percent.c',
   'plain.c',
   'suggest.c',
+  'surrogates.c',
   'terminal.c',
   'thread.c',
   'units.c',

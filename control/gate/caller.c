@@ -437,11 +437,11 @@ const char *ctl_gate_caller_of_token(struct ctl_gate *gate, const char *token,
 	return conclude(gate, identify_bearer(gate, token, caller), caller);
 }
 
-const char *ctl_gate_identify(struct ctl_gate *gate, const char *header, bool takes_secret,
+const char *ctl_gate_identify(struct ctl_gate *gate, const char *header,
 			      struct ctl_http_caller *caller)
 {
 	const char *token = ctl_gate_read_scheme(header, "Bearer");
-	const char *why = "the Authorization header has no bearer token";
+	const char *why = "the Authorization header has no bearer token, and no client's secret";
 	struct ctl_gate_basic basic;
 	struct seal_pass pass;
 
@@ -450,8 +450,7 @@ const char *ctl_gate_identify(struct ctl_gate *gate, const char *header, bool ta
 	} else if (token != NULL) {
 		why = identify_bearer(gate, token, caller);
 	} else if (ctl_gate_read_basic(header, &basic)) {
-		why = takes_secret ? identify_client(gate, basic.name, basic.secret, caller)
-				   : "a client's secret gets tickets and tokens, and nothing else";
+		why = identify_client(gate, basic.name, basic.secret, caller);
 	}
 	seal_wipe(&pass, sizeof(pass));
 	seal_wipe(&basic, sizeof(basic));

@@ -2,6 +2,7 @@
  * Every request passes here before its handler: it has a subject and a right, or the mode lets it
  * do without, or it is refused as RFC 6750 3 says. Owns nothing.
  */
+#include "control/gate/guesses.h"
 #include "control/gate/internal.h"
 #include "control/gate/life.h"
 
@@ -11,6 +12,7 @@
 #include "consensus/base/address.h"
 #include "dataplane/keys/keys.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,8 +23,7 @@
 static void refuse_credentials(const struct ctl_http_call *call, const char *why)
 {
 	const char *header = ctl_http_header(call->request, "Authorization");
-	bool is_basic = ctl_gate_read_scheme(header, "Basic") != NULL &&
-			call->request->route->rule == CTL_RULE_TICKET;
+	bool is_basic = ctl_gate_read_scheme(header, "Basic") != NULL;
 	char *challenge;
 
 	if (why == ctl_gate_issuer_away) {
@@ -109,8 +110,7 @@ static bool authenticate(const struct ctl_http_call *call, struct ctl_gate_stand
 			ctl_gate_identify_uid(call->daemon->gate, request->peer.uid, caller);
 		return true;
 	}
-	why = ctl_gate_identify(call->daemon->gate, header, request->route->rule == CTL_RULE_TICKET,
-				caller);
+	why = ctl_gate_identify(call->daemon->gate, header, caller);
 	if (why != NULL)
 		refuse_credentials(call, why);
 	return why == NULL;
@@ -186,6 +186,34 @@ static bool judge(const struct ctl_http_call *call, struct ctl_http_caller *call
 	       (caller->via != CTL_VIA_NONE || ctl_http_admit_anonymous(call));
 }
 
+/*
+ * Count a wrong secret. Secrets are too long to guess, so the right one always passes, and nobody
+ * can lock a client out. The limit spares the nodes the query that follows each refusal. Requests
+ * for tickets are exempt, because the library recognizes a wrong secret by its 401.
+ */
+static bool is_throttled(const struct ctl_http_call *call)
+{
+	const struct ctl_http_request *request = call->request;
+	char subject[sizeof("client:") + CTL_GATE_SECRET_MAX];
+	struct ctl_gate_basic basic;
+	unsigned wait_s = 0;
+
+	if (request->route->rule != CTL_RULE_TICKET &&
+	    ctl_gate_read_basic(ctl_http_header(request, "Authorization"), &basic)) {
+		(void)snprintf(subject, sizeof(subject), "client:%s", basic.name);
+		wait_s = ctl_guesses_take(subject, request->peer.name);
+	}
+	seal_wipe(&basic, sizeof(basic));
+	if (wait_s == 0)
+		return false;
+	ctl_http_answer_fini(call->answer);
+	ctl_http_problem(call->answer, 429, "too-many-requests",
+			 "see 'quorate client list', and give the secret that the client got last",
+			 "the client's name or secret is wrong, as it was in earlier requests");
+	call->answer->retry_after_s = wait_s;
+	return true;
+}
+
 /* A user, a role or a key that another daemon has just made counts here at once. */
 static bool admit(const struct ctl_http_call *call, struct ctl_http_caller *caller)
 {
@@ -202,7 +230,8 @@ static bool admit(const struct ctl_http_call *call, struct ctl_http_caller *call
 		return true;
 	is_stale = strcmp(ctl_http_problem_code(call->answer), "not-current") == 0;
 	if (!is_stale && caller->via == CTL_VIA_NONE &&
-	    strcmp(ctl_http_problem_code(call->answer), "bad-credentials") != 0)
+	    (strcmp(ctl_http_problem_code(call->answer), "bad-credentials") != 0 ||
+	     is_throttled(call)))
 		return false;
 	if (!ctl_gate_catch_up(call->daemon->gate, next) && !is_stale)
 		return false;

@@ -54,7 +54,7 @@ void ctl_gate_refuse_stale(const struct ctl_http_call *call);
  * @param caller  zeros. If this fails it has no `via`, but maybe the subject that was claimed.
  * @return why it stands for nobody: a constant without quotes. NULL: it is good.
  */
-const char *ctl_gate_identify(struct ctl_gate *gate, const char *header, bool takes_secret,
+const char *ctl_gate_identify(struct ctl_gate *gate, const char *header,
 			      struct ctl_http_caller *caller);
 /** The same for a user at the Unix socket, which cannot fail. */
 void ctl_gate_identify_uid(struct ctl_gate *gate, uint32_t uid, struct ctl_http_caller *caller);

@@ -7,6 +7,7 @@ ctl_gate_sources = files(
   'envoy.c',
   'gate.c',
   'guard.c',
+  'guesses.c',
   'header.c',
   'reseal.c',
   'rights.c',
@@ -14,5 +15,6 @@ ctl_gate_sources = files(
   'scribe.c',
   'sealed.c',
   'session.c',
+  'throttle.c',
 )
 ctl_gate_libraries = []

@@ -27,6 +27,7 @@
 #include "control/http/text.h"
 
 #include "consensus/base/assert.h"
+#include "dataplane/client/records/kafka_batch.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,6 +37,7 @@
 #define DISCARD_MAX ((uint64_t)1 << 20) /* bytes of a body that are read only to be thrown away */
 #define LARGE_MAX ((size_t)128 << 20)	/* of all large bodies together */
 #define AUDITED_MAX 1024u		/* a refused body up to this size is parsed for the audit */
+#define GROWTH 4u /* of the buffer for a decompressed body, from one try to the next */
 #define RETRY_AFTER_S 1
 
 struct exchange {
@@ -568,6 +570,83 @@ static enum MHD_Result answer(struct exchange *exchange)
 	return result;
 }
 
+/* ---- the body's memory ---- */
+
+/* Set the exchange's part of the budget that all large bodies share. False: that is overdrawn. */
+static bool reserve_body(struct exchange *exchange, size_t size_bytes)
+{
+	size_t counted = size_bytes > CTL_HTTP_BODY_MAX ? size_bytes : 0;
+	size_t more = counted - exchange->large_bytes; /* wraps around when the part shrinks */
+
+	exchange->large_bytes = counted;
+	return more == 0 || atomic_fetch_add_explicit(&exchange->server->large_bytes, more,
+						      memory_order_relaxed) +
+					    more <=
+				    LARGE_MAX;
+}
+
+static void drop_body(struct exchange *exchange)
+{
+	(void)reserve_body(exchange, 0);
+	free(exchange->body);
+	exchange->body = NULL;
+	exchange->request.raw = "";
+	exchange->request.raw_bytes = 0;
+}
+
+/* Replace the body with its decompressed form. Errors: QR_BUSY; those of dp_kafka_decompress. */
+static enum qr_error decompress_within(struct exchange *exchange, unsigned format,
+				       size_t room_bytes)
+{
+	struct ctl_http_request *request = &exchange->request;
+	const struct qr_span input = {(const uint8_t *)request->raw, request->raw_bytes};
+	struct qr_writer output;
+	enum qr_error error;
+	uint8_t *plain;
+
+	if (!reserve_body(exchange, input.size_bytes + room_bytes))
+		return QR_BUSY;
+	plain = ctl_heap_resize(NULL, room_bytes, 1);
+	output = qr_writer_over(plain, room_bytes);
+	error = dp_kafka_decompress(format, input, &output);
+	if (error != QR_OK) {
+		free(plain);
+		return error;
+	}
+	free(exchange->body);
+	request->raw_bytes = qr_writer_size(&output);
+	request->raw = exchange->body = ctl_heap_resize(plain, request->raw_bytes + 1, 1);
+	exchange->body[request->raw_bytes] = '\0';
+	(void)reserve_body(exchange, request->raw_bytes);
+	return QR_OK;
+}
+
+/* A stream may lie about its size, so the buffer grows by trial, up to the route's limit. */
+static bool decompress(struct exchange *exchange)
+{
+	const struct ctl_http_request *request = &exchange->request;
+	unsigned format = ctl_http_intake_compression(request);
+	size_t max_bytes = ctl_http_intake_max(request->route);
+	size_t room_bytes = GROWTH * request->raw_bytes;
+	enum qr_error error;
+
+	if (format == 0 || request->raw_bytes == 0)
+		return true;
+	do {
+		room_bytes = qr_earlier(GROWTH * room_bytes, max_bytes);
+		error = decompress_within(exchange, format, room_bytes);
+	} while (error == QR_TOO_LARGE && room_bytes < max_bytes);
+	if (error == QR_OK)
+		return true;
+	drop_body(exchange);
+	if (error == QR_BUSY || error == QR_NO_MEMORY) {
+		refuse_busy(exchange, "uploads");
+	} else {
+		ctl_http_intake_refuse_compressed(request, error, &exchange->answer);
+	}
+	return false;
+}
+
 /* ---- the handler ---- */
 
 void ctl_http_caller_fini(struct ctl_http_caller *caller)
@@ -611,7 +690,7 @@ static bool admit_and_parse(struct exchange *exchange)
 		ctl_http_answer_fini(&unused);
 		return false;
 	}
-	return ctl_http_reserve(&call, ctl_http_intake_cost(request)) &&
+	return decompress(exchange) && ctl_http_reserve(&call, ctl_http_intake_cost(request)) &&
 	       ctl_http_intake_read(request, &exchange->answer) && (!names_log || admit(exchange));
 }
 
@@ -738,33 +817,6 @@ static enum MHD_Result look_at_headers(struct exchange *exchange, const char *ve
 	return MHD_YES;
 }
 
-/* All large bodies share one budget. */
-static bool reserve_body(struct exchange *exchange)
-{
-	size_t more = exchange->body_bytes - exchange->large_bytes;
-
-	if (exchange->body_bytes <= CTL_HTTP_BODY_MAX)
-		return true;
-	exchange->large_bytes += more;
-	return atomic_fetch_add_explicit(&exchange->server->large_bytes, more,
-					 memory_order_relaxed) +
-		       more <=
-	       LARGE_MAX;
-}
-
-static void drop_body(struct exchange *exchange)
-{
-	if (exchange->large_bytes != 0) {
-		atomic_fetch_sub_explicit(&exchange->server->large_bytes, exchange->large_bytes,
-					  memory_order_relaxed);
-	}
-	free(exchange->body);
-	exchange->body = NULL;
-	exchange->large_bytes = 0;
-	exchange->request.raw = "";
-	exchange->request.raw_bytes = 0;
-}
-
 static enum MHD_Result take_body(struct exchange *exchange, const char *body, size_t *body_bytes)
 {
 	size_t max_bytes = ctl_http_intake_max(exchange->request.route);
@@ -787,7 +839,7 @@ static enum MHD_Result take_body(struct exchange *exchange, const char *body, si
 		return MHD_YES;
 	if (exchange->body_bytes > max_bytes) {
 		ctl_http_intake_refuse_size(exchange->request.route, &exchange->answer);
-	} else if (!reserve_body(exchange)) {
+	} else if (!reserve_body(exchange, exchange->body_bytes)) {
 		refuse_busy(exchange, "uploads");
 	}
 	if (exchange->answer.status != 0) {

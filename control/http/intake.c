@@ -8,13 +8,9 @@
 #include "control/base/resource.h"
 #include "control/http/text.h"
 
-#include <string.h>
+#include "dataplane/client/records/kafka_batch.h"
 
-bool ctl_http_is_type(const char *type, const char *wanted)
-{
-	return type != NULL && strcspn(type, "; \t") == strlen(wanted) &&
-	       strncasecmp(type, wanted, strlen(wanted)) == 0;
-}
+#include <string.h>
 
 static bool is_json(const char *type)
 {
@@ -69,6 +65,42 @@ void ctl_http_intake_refuse_size(const struct ctl_http_route *route, struct ctl_
 			 "the request's body has more than %zu bytes", ctl_http_intake_max(route));
 }
 
+unsigned ctl_http_intake_compression(const struct ctl_http_request *request)
+{
+	const char *coding = ctl_http_header(request, "Content-Encoding");
+
+	if (ctl_http_intake_of(request->route) != CTL_INTAKE_RECORDS)
+		return 0;
+	if (ctl_http_is_type(coding, "gzip") || ctl_http_is_type(coding, "x-gzip"))
+		return DP_GZIP_MEMBERS;
+	return ctl_http_is_type(coding, "zstd") ? DP_KAFKA_ZSTD : 0;
+}
+
+void ctl_http_intake_refuse_compressed(const struct ctl_http_request *request, enum qr_error error,
+				       struct ctl_http_answer *answer)
+{
+	const char *coding = ctl_http_header(request, "Content-Encoding");
+	bool has_records = ctl_http_intake_of(request->route) == CTL_INTAKE_RECORDS;
+
+	if (error == QR_TOO_LARGE) {
+		ctl_http_problem(answer, 413, "body-too-large",
+				 "send the records in several requests",
+				 "the request's body decompresses to more than %zu bytes",
+				 ctl_http_intake_max(request->route));
+	} else if (error == QR_MALFORMED) {
+		ctl_http_problem(answer, 400, "bad-record",
+				 "send the whole body, compressed as Content-Encoding says",
+				 "the request's body is not valid %.64s", coding);
+	} else {
+		ctl_http_problem(answer, 415, "not-json",
+				 has_records ? "use gzip, zstd or no compression"
+					     : "send it as it is, without Content-Encoding",
+				 "the request's body is encoded as '%.64s'", coding);
+		ctl_http_answer_header(answer, "Accept-Encoding",
+				       has_records ? "gzip, zstd" : "identity");
+	}
+}
+
 /*
  * What is wrong with a body before it is read. That it has to be JSON by name also keeps forms of
  * other sites out (authorize.c).
@@ -86,10 +118,9 @@ bool ctl_http_intake_check(const struct ctl_http_request *request, uint64_t leng
 		ctl_http_problem(answer, 415, "not-json", next,
 				 "the request's body is of the type '%.64s'",
 				 type == NULL ? "" : type);
-	} else if (length > 0 && coding != NULL && strcasecmp(coding, "identity") != 0) {
-		ctl_http_problem(answer, 415, "not-json",
-				 "send it as it is, without Content-Encoding",
-				 "the request's body is encoded as '%.64s'", coding);
+	} else if (length > 0 && coding != NULL && strcasecmp(coding, "identity") != 0 &&
+		   ctl_http_intake_compression(request) == 0) {
+		ctl_http_intake_refuse_compressed(request, QR_UNSUPPORTED, answer);
 	}
 	return answer->status == 0;
 }

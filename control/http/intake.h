@@ -12,6 +12,11 @@
 /** Before the body is read. @param length  UINT64_MAX: it comes in chunks. */
 bool ctl_http_intake_check(const struct ctl_http_request *request, uint64_t length,
 			   struct ctl_http_answer *answer);
+/** The format for dp_kafka_decompress that Content-Encoding names; 0: none that the route takes. */
+unsigned ctl_http_intake_compression(const struct ctl_http_request *request);
+/** @param error  of dp_kafka_decompress. */
+void ctl_http_intake_refuse_compressed(const struct ctl_http_request *request, enum qr_error error,
+				       struct ctl_http_answer *answer);
 /** The memory to reserve for parsing the body. The handlers of records reserve their own. */
 size_t ctl_http_intake_cost(const struct ctl_http_request *request);
 /** Make the request's `body` of its `raw`. */

@@ -12,6 +12,7 @@ ctl_http_sources = files(
   'intake.c',
   'link.c',
   'listen.c',
+  'media.c',
   'peer.c',
   'problem.c',
   'query.c',

@@ -7,13 +7,11 @@ ctl_oauth_sources = files(
   'endpoint.c',
   'form.c',
   'grants.c',
-  'guesses.c',
   'inquiry.c',
   'pace.c',
   'provider.c',
   'redirect.c',
   'routes.c',
   'signer.c',
-  'throttle.c',
 )
 ctl_oauth_libraries = []

@@ -5,17 +5,45 @@
 #include "consensus/base/assert.h"
 #include "control/api/records/body.h"
 #include "control/base/json_size.h"
+#include "control/base/surrogates.h"
+#include "control/http/media.h"
 #include "tests/fuzz/fuzz.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define FLAGS (JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL)
 #define INPUT_MAX 2000 /* too short to reach a limit, or jansson's depth */
 
+/* Replacing touches no text that jansson accepts, and leaves no lone surrogate. */
+static json_t *load(struct qr_span text)
+{
+	json_t *strict = json_loadb((const char *)text.data, text.size_bytes, FLAGS, NULL);
+	uint8_t *copy = ctl_json_replace_surrogates(&text);
+	json_error_t error;
+	json_t *value = json_loadb((const char *)text.data, text.size_bytes, FLAGS, &error);
+
+	QR_ASSERT(strict == NULL || copy == NULL);
+	QR_ASSERT(value != NULL || strstr(error.text, "invalid Unicode '") != error.text);
+	json_decref(strict);
+	free(copy);
+	return value;
+}
+
+static void as_media_type(struct qr_span bytes)
+{
+	char *header =
+		strndup(bytes.size_bytes != 0 ? (const char *)bytes.data : "", bytes.size_bytes);
+
+	QR_ASSERT(ctl_http_preference_for(header, "text/plain").position <= strlen(header));
+	QR_ASSERT(!ctl_http_is_json(header) || strcasestr(header, "json") != NULL);
+	free(header);
+}
+
 static void as_json(struct qr_span bytes)
 {
 	struct ctl_body body = {.type = CTL_BODY_JSON, .record_max_bytes = INPUT_MAX};
-	json_t *whole = json_loadb((const char *)bytes.data, bytes.size_bytes, FLAGS, NULL);
+	json_t *whole = load(bytes);
 	size_t count = json_is_array(whole) ? json_array_size(whole) : 1;
 	bool is_taken = ctl_body_parse(&body, bytes) == QR_OK;
 	size_t at = 0;
@@ -28,7 +56,7 @@ static void as_json(struct qr_span bytes)
 		QR_ASSERT(is_taken == (count > 0) && body.batch.count == count);
 	for (size_t i = 0; is_taken && i < body.batch.count; i++) {
 		const struct quorate_record *record = &body.batch.records[i];
-		json_t *value = json_loadb(record->value, record->value_bytes, FLAGS, NULL);
+		json_t *value = load((struct qr_span){record->value, record->value_bytes});
 
 		QR_ASSERT(value != NULL &&
 			  memchr(record->value, '\n', record->value_bytes) == NULL);
@@ -120,6 +148,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		as_json(bytes);
 		as_sparse(bytes);
 	}
+	as_media_type(bytes);
 	as_lines(bytes);
 	as_envelopes(bytes);
 	as_transaction(bytes);

@@ -127,12 +127,12 @@ def bad_credentials(site):
     shop = site.api(basic("shop", secret), 2)
     granted = shop.ask("post", "/v1/tickets")
     equal(granted.status, 200, "a ticket for a client's secret")
+    equal(shop.get("/v1/whoami")["subject"], "client:shop", "the secret at another route")
     own = site.key_pass()
     head, claims, _ = site.tokens["admin"].split(".")
     for what, header in {
             "no token": "Bearer x", "another scheme": "Digest x", "nothing": "Bearer",
             "another's signature": f"{head}.{claims}.{site.tokens['reader'].split('.')[2]}",
-            "a secret for anything but tickets": basic("shop", secret),
             "a ticket without its session key": f"Bearer qk.{(own[:4] + bytes(32) + own[36:]).hex()}",
             "a client's pass": f"Bearer qk.{granted.body.hex()}", "another key": external(key="t" * 40),
             "expired": external(exp=int(time.time()) - 60), "another audience": external(aud="shop"),

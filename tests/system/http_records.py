@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import contextlib
+import gzip
 import json
 import os
 import signal
@@ -16,6 +17,7 @@ import webdriver
 from cluster import wait_for
 from page import CONTRAST, WIDTHS
 from tap import check, equal
+from tokens import basic
 
 TEXT = {"Content-Type": "text/plain"}
 NDJSON = {"Content-Type": "application/x-ndjson"}
@@ -110,6 +112,52 @@ def bodies(site):
     equal([{name: value for name, value in record.items() if name not in ("partition", "offset", "append_time")}
            for record in log.get().json["records"]], wanted * 2, "the records and their copies")
     check("got no key" in log.post(b"{}", NDJSON, key_field="u").json["note"], "no note of a missing key")
+
+
+def shippers(site):
+    """Concatenated JSON, lone surrogates and +json types are stored as they came; Accept's weights count."""
+    log, cut = Log(site, "shippers"), r'{"k":"\udce9\ud83d\ude00","m":"cut \ud83d"}'
+    log.add(b'\xef\xbb\xbf{"a":"}{"}{}' + cut.encode(), {"Content-Type": "application/cloudevents+json"})
+    log.add(cut.encode(), NDJSON, key_field="k")
+    log.add(rb'{"data":"\ud83d"}', NDJSON, envelope=1)
+    equal(log.values(), ['{"a":"}{"}', "{}", cut, cut, "\ufffd"], "the values")
+    equal(log.values(key="\ufffd\U0001f600"), [cut], "the key")
+    for accept, kind in [("text/event-stream;q=0, application/json", "application/json"), ("application/json;q=0", "text/plain"),
+                         ("application/x-ndjson, text/plain", "application/x-ndjson")]:
+        equal(log.get({"Accept": accept}).headers["Content-Type"].split(";")[0], kind, accept)
+
+
+def zstd(data):
+    return subprocess.run(["zstd", "-c"], input=data, check=True, capture_output=True, timeout=60).stdout
+
+
+def compressed(site):
+    """Bodies in gzip and zstd may have several members, and the limit applies to their plain size."""
+    for coding, compress in [("gzip", gzip.compress), ("zstd", zstd)]:
+        log, headers = Log(site, coding), {**NDJSON, "Content-Encoding": coding}
+        full = compress(b"4\n".ljust(8 << 20))
+        log.add(compress(b"1\n2") + compress(b"") + compress(b"\n3"), headers)
+        log.add(full, headers)
+        for body, problem in [(full + compress(b" "), "body-too-large"), (full * 500, "body-too-large"), (b"5", "bad-record"),
+                              (compress(b"5")[:-1], "bad-record"), (compress(b"5") + b"x", "bad-record"), (compress(b""), "bad-record")]:
+            equal(log.post(body, headers).problem, problem, f"{len(body)} bytes of {coding}")
+        equal(log.values(), list("1234"), coding)
+    answer = log.post(b"a", {"Content-Encoding": "br"})
+    equal((answer.status, answer.headers["Accept-Encoding"]), (415, "gzip, zstd"), "another coding")
+
+
+def client_secret(site):
+    """Basic authentication has a client's rights until the client is deleted; wrong secrets do not lock it out."""
+    log = Log(site, "basic")
+    secret = site.client("shipper", "writer")
+    log.api = site.api(basic("shipper", "wrong"))
+    statuses = [log.post(b"a").status for _ in range(10)]
+    equal((statuses[0], set(statuses)), (401, {401, 429}), "a wrong secret")
+    log.api = site.api(basic("shipper", secret))
+    equal(log.add(b"a"), [(0, 0, 1)], "the right secret")
+    equal(log.api.ask("get", "/v1/users").problem, "forbidden", "a route beyond its role")
+    site.change("delete", "/v1/clients/shipper")
+    check(log.post(b"a").status in (401, 429), "a deleted client appends")
 
 
 def refusals(site):
@@ -401,5 +449,5 @@ def outage(site):
 
 
 if __name__ == "__main__":
-    tap.run([curl, bodies, refusals, pages, conditions, idempotency, created_again, waiting, groups,
+    tap.run([curl, bodies, shippers, compressed, client_secret, refusals, pages, conditions, idempotency, created_again, waiting, groups,
              more_partitions, lost_right, strangers, bounds, on_the_page, outage], lambda: callers.site("both"))

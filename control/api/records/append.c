@@ -7,6 +7,7 @@
 #include "control/api/records/records.h"
 
 #include "control/base/heap.h"
+#include "control/http/media.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -45,13 +46,16 @@ static bool take_type(const struct ctl_http_call *call, struct ctl_body *body)
 	} types[] = {
 		{"text/plain", CTL_BODY_LINES},
 		{"application/x-www-form-urlencoded", CTL_BODY_LINES}, /* curl's default */
-		{"application/json", CTL_BODY_JSON},
+		{"application/ndjson", CTL_BODY_NDJSON},
 		{"application/x-ndjson", CTL_BODY_NDJSON},
 		{"application/jsonl", CTL_BODY_NDJSON},
 		{"application/octet-stream", CTL_BODY_BINARY},
 	};
 	const char *type = ctl_http_header(call->request, "Content-Type");
 
+	body->type = CTL_BODY_JSON;
+	if (ctl_http_is_json(type))
+		return true;
 	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
 		body->type = types[i].type;
 		if (type == NULL || ctl_http_is_type(type, types[i].name))

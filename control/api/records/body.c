@@ -7,13 +7,16 @@
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/base/json_size.h"
+#include "control/base/surrogates.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define BATCH_MAX_BYTES ((size_t)16 << 20) /* with the query's key and headers in every record */
-#define COPIES 4 /* of a byte: in the lexer, in the tree, decoded, and in the batch */
+#define UTF8_MARK "\xef\xbb\xbf"	   /* which a reader of JSON may ignore: RFC 8259 8.1 */
+#define COPIES                                                                                     \
+	5 /* of a byte: with its surrogates replaced, in the lexer, in the tree, decoded, and in the batch */
 #define RECORD_BYTES (2 * sizeof(struct quorate_record) + 128) /* with its log and its result */
 
 static bool is_space(uint8_t byte)
@@ -42,7 +45,8 @@ static size_t copy_string(struct qr_span json, size_t at, uint8_t **to)
 /*
  * Write each element of an array, or else each value of a series, as one line without white space.
  * A space stays between two words, so what is not JSON remains so, and fails as a line.
- * @param lines  has room for the input. @return the bytes written; SIZE_MAX: the array is broken.
+ * @param lines  has room for one and a half times the input.
+ * @return the bytes written; SIZE_MAX: the array is broken.
  */
 static size_t flatten(struct qr_span json, uint8_t *lines)
 {
@@ -61,6 +65,7 @@ static size_t flatten(struct qr_span json, uint8_t *lines)
 		return SIZE_MAX;
 	for (at += is_array; at < json.size_bytes;) {
 		uint8_t byte = json.data[at];
+		bool closes = depth > 0 && (byte == '}' || byte == ']');
 
 		if (is_space(byte)) {
 			gap = depth == 0 && !is_array ? '\n' : ' ';
@@ -73,11 +78,14 @@ static size_t flatten(struct qr_span json, uint8_t *lines)
 		gap = 0;
 		if (byte == '"') {
 			at = copy_string(json, at, &to);
+			gap = depth == 0 && !is_array ? '\n' : 0;
 			continue;
 		}
 		depth += byte == '{' || byte == '[';
-		depth -= depth > 0 && (byte == '}' || byte == ']');
+		depth -= closes;
 		*to++ = byte == ',' && depth == 0 && is_array ? '\n' : byte;
+		if (closes && depth == 0 && !is_array)
+			gap = '\n';
 		at++;
 	}
 	return to > lines && to[-1] == '\n' ? SIZE_MAX : (size_t)(to - lines);
@@ -143,9 +151,11 @@ static bool fits(const struct quorate_record *record, uint32_t max_bytes)
 static enum qr_error check_json(struct ctl_input *input, struct qr_span line)
 {
 	json_error_t error;
+	uint8_t *copy = ctl_json_replace_surrogates(&line);
 	json_t *value = ctl_json_load_bounded(
 		line, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL, &error);
 
+	free(copy);
 	if (value != NULL) {
 		json_decref(value);
 		return QR_OK;
@@ -246,8 +256,11 @@ enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes)
 	enum qr_error error = QR_OK;
 	uint8_t *lines = NULL;
 
+	if ((body->type == CTL_BODY_JSON || body->type == CTL_BODY_NDJSON) &&
+	    bytes.size_bytes >= 3 && memcmp(bytes.data, UTF8_MARK, 3) == 0)
+		bytes = (struct qr_span){bytes.data + 3, bytes.size_bytes - 3};
 	if (body->type == CTL_BODY_JSON) {
-		lines = ctl_heap_take(bytes.size_bytes + 1, 1);
+		lines = ctl_heap_take(bytes.size_bytes + bytes.size_bytes / 2 + 1, 1);
 		bytes = (struct qr_span){lines, flatten(bytes, lines)};
 	}
 	if (bytes.size_bytes == SIZE_MAX) {

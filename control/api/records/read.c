@@ -16,6 +16,7 @@
 #include "control/cli/records/format.h"
 #include "control/cluster/positions.h"
 #include "control/gate/gate.h"
+#include "control/http/media.h"
 
 #include "consensus/base/assert.h"
 #include "dataplane/client/quorate_groups.h"
@@ -395,17 +396,18 @@ static void answer_page(const struct ctl_http_call *call, struct reading *readin
 
 /* ---- the request ---- */
 
-/* The first of our types that the header names. */
+/* The type that the header ranks highest. Among equals, the one that the header names first. */
 static enum form form_of(const char *accept)
 {
+	struct ctl_http_preference best = {0};
 	enum form form = FORM_LINES;
-	const char *first = NULL;
 
-	for (unsigned i = 0; accept != NULL && i < FORMS; i++) {
-		const char *found = strcasestr(accept, types[i]);
+	for (unsigned i = 0; i < FORMS; i++) {
+		struct ctl_http_preference next = ctl_http_preference_for(accept, types[i]);
 
-		if (found != NULL && (first == NULL || found < first)) {
-			first = found;
+		if (next.rank > best.rank ||
+		    (next.rank == best.rank && next.position < best.position)) {
+			best = next;
 			form = (enum form)i;
 		}
 	}

@@ -10,6 +10,7 @@
 
 #include "control/cluster/transactions.h"
 #include "control/gate/gate.h"
+#include "control/http/media.h"
 
 #define OPEN_NS (30 * CTL_API_SECOND) /* for a large body, which is streamed */
 #define SETTLE_MS 1000
@@ -165,8 +166,7 @@ void ctl_records_run_transaction(const struct ctl_http_call *call)
 {
 	const char *type = ctl_http_header(call->request, "Content-Type");
 	struct ctl_body body = {
-		.type = ctl_http_is_type(type, "application/json") ? CTL_BODY_JSON
-								   : CTL_BODY_NDJSON,
+		.type = ctl_http_is_json(type) ? CTL_BODY_JSON : CTL_BODY_NDJSON,
 		.record_max_bytes = call->daemon->config->record_max_bytes,
 		.choices = {.is_json = true, .names_logs = true},
 	};

@@ -5,6 +5,7 @@
 #include "control/cli/records/input.h"
 #include "control/base/heap.h"
 #include "control/base/json_size.h"
+#include "control/base/surrogates.h"
 #include "control/cli/records/base64.h"
 #include "control/cli/records/moment.h"
 
@@ -179,14 +180,17 @@ static const char *advise(struct qr_span line, const char *error)
 
 static bool load_object(struct ctl_input *input, struct qr_span line, size_t flags)
 {
+	struct qr_span text = line;
+	uint8_t *copy = ctl_json_replace_surrogates(&text);
 	json_error_t error;
 
 	json_decref(input->object);
 	flags |= JSON_ALLOW_NUL;
 	input->object =
 		input->choices->is_json
-			? json_loadb((const char *)line.data, line.size_bytes, flags, &error)
-			: ctl_json_load_bounded(line, flags, input->choices->key_field, &error);
+			? json_loadb((const char *)text.data, text.size_bytes, flags, &error)
+			: ctl_json_load_bounded(text, flags, input->choices->key_field, &error);
+	free(copy);
 	if (input->object == NULL)
 		return refuse(input, "is not JSON (%s): %s", error.text, advise(line, error.text));
 	return json_is_object(input->object) || refuse(input, "is an array: %s", advise(line, ""));

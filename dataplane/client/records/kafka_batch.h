@@ -88,6 +88,9 @@ QR_MUST_USE enum qr_error dp_kafka_records_next(struct dp_kafka_records *records
 QR_MUST_USE enum qr_error dp_kafka_expand(const struct dp_read_batch *chunk, qr_offset from,
 					  uint8_t **scratch, struct dp_read_batch *ret_native);
 
+/* A format for HTTP: gzip with any number of members. A batch must have exactly one. */
+#define DP_GZIP_MEMBERS (DP_KAFKA_COMPRESSION + 1u)
+
 /**
  * Decompress all of `input` to `output` (kafka_compression.c). Any thread.
  * Errors: QR_MALFORMED; QR_TOO_LARGE  the output has too little room; QR_NO_MEMORY;

@@ -37,6 +37,7 @@ enum qr_error dp_kafka_decompress(unsigned format, struct qr_span input, struct 
 #define FUNCTIONS(X)                                                                               \
 	X(GZIP, inflate_init, inflateInit2_)                                                       \
 	X(GZIP, inflate, inflate)                                                                  \
+	X(GZIP, inflate_reset, inflateReset)                                                       \
 	X(GZIP, inflate_end, inflateEnd)                                                           \
 	X(SNAPPY, snappy, snappy_uncompress)                                                       \
 	X(LZ4, lz4_create, LZ4F_createDecompressionContext)                                        \
@@ -53,7 +54,8 @@ static struct {
 #undef MEMBER
 } loaded;
 
-static enum qr_error gunzip(struct qr_span input, struct qr_writer *output)
+static enum qr_error inflate_members(struct qr_span input, struct qr_writer *output,
+				     bool takes_many)
 {
 	z_stream stream = {.next_in = input.data,
 			   .avail_in = (uInt)input.size_bytes,
@@ -63,12 +65,20 @@ static enum qr_error gunzip(struct qr_span input, struct qr_writer *output)
 
 	if (loaded.inflate_init(&stream, GZIP_WINDOW_BITS, ZLIB_VERSION, sizeof(stream)) != Z_OK)
 		return QR_NO_MEMORY;
-	result = loaded.inflate(&stream, Z_FINISH);
+	do {
+		result = loaded.inflate(&stream, Z_FINISH);
+	} while (takes_many && result == Z_STREAM_END && stream.avail_in != 0 &&
+		 loaded.inflate_reset(&stream) == Z_OK);
 	(void)loaded.inflate_end(&stream);
 	output->at = stream.next_out;
 	if (result == Z_STREAM_END && stream.avail_in == 0)
 		return QR_OK;
 	return stream.avail_out == 0 ? QR_TOO_LARGE : QR_MALFORMED;
+}
+
+static enum qr_error gunzip(struct qr_span input, struct qr_writer *output)
+{
+	return inflate_members(input, output, false);
 }
 
 static enum qr_error unsnap_block(struct qr_span input, struct qr_writer *output)
@@ -164,6 +174,8 @@ enum qr_error dp_kafka_decompress(unsigned format, struct qr_span input, struct 
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 
 	(void)pthread_once(&once, load);
+	if (format == DP_GZIP_MEMBERS && formats[DP_KAFKA_GZIP].library != NULL)
+		return inflate_members(input, output, true);
 	if (format > DP_KAFKA_COMPRESSION || formats[format].library == NULL)
 		return QR_UNSUPPORTED;
 	return formats[format].decompress(input, output);

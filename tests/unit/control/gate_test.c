@@ -222,7 +222,7 @@ static void an_admitted_caller_loses_its_rights_when_its_token_expires(void **st
 	apply(CTL_STATE_VERSION, "user.create", 1, json_pack("{s:s}", "name", "ada"));
 	header = sign_with_new_key(1);
 	header[strcspn(header, "\r")] = '\0';
-	assert_null(ctl_gate_identify(gate, strstr(header, "Bearer"), false, &caller));
+	assert_null(ctl_gate_identify(gate, strstr(header, "Bearer"), &caller));
 	assert_true(ctl_gate_still_permits(gate, &caller, CTL_RULE_SUBJECT));
 	caller.expires_ms = ctl_clock_wall_ms() - CTL_TOKEN_SKEW_MS - 1000;
 	assert_false(ctl_gate_still_permits(gate, &caller, CTL_RULE_SUBJECT));

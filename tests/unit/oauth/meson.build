@@ -1,5 +1,4 @@
 unit_tests += {
   'oauth/pace': {'deps': [ctl_oauth_dep]},
   'oauth/redirect': {'deps': [ctl_oauth_dep]},
-  'oauth/throttle': {'deps': [ctl_oauth_dep]},
 }

@@ -1,10 +1,10 @@
 /*
  * Owns the count of guesses at this daemon, which a restart forgets.
  */
-#include "control/oauth/guesses.h"
+#include "control/gate/guesses.h"
 
 #include "control/base/clock.h"
-#include "control/oauth/throttle.h"
+#include "control/gate/throttle.h"
 
 #include "dataplane/keys/keys.h"
 

@@ -1,4 +1,4 @@
-#include "control/oauth/throttle.h"
+#include "control/gate/throttle.h"
 
 #include "tests/unit/unit.h"
 

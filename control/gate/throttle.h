@@ -8,8 +8,8 @@
  * So one address cannot lock a user out who comes from another one. A name counts whether or not a
  * user has it. Pure but for memory; the caller locks.
  */
-#ifndef CTL_OAUTH_THROTTLE_H
-#define CTL_OAUTH_THROTTLE_H
+#ifndef CTL_GATE_THROTTLE_H
+#define CTL_GATE_THROTTLE_H
 
 #include "consensus/base/types.h"
 #include "consensus/seal/cipher.h"

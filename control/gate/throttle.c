@@ -2,7 +2,7 @@
  * A guess costs time, and a slot may be in debt by some guesses. Names and addresses that hash
  * alike share a slot, so nothing is ever evicted: a flood of names cannot make it forget one.
  */
-#include "control/oauth/throttle.h"
+#include "control/gate/throttle.h"
 
 #include "control/base/heap.h"
 #include "control/token/secret.h"
