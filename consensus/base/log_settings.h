@@ -49,10 +49,24 @@
 		 "how often new records are compacted at least; 0: only when the log has grown")   \
 	ANY_TIME(tombstone_age_ms, DURATION, NULL, QR_SPAN_MAX_MS, 5, "tombstone_age",             \
 		 "tombstone-age", "Keep tombstones for",                                           \
-		 "how long compaction keeps the record that deletes a key; 0: one day")
+		 "how long compaction keeps the record that deletes a key; 0: one day")            \
+	ANY_TIME(record_max_bytes, SIZE, NULL, INT32_MAX, 6, "record_max", "record-max",           \
+		 "Largest record",                                                                 \
+		 "the largest record, or batch of Kafka's, within record_max of [storage]; 0: "    \
+		 "that limit alone")                                                               \
+	ANY_TIME(kafka_time, WORD, QR_WORDS("producer", "append"), 0, 6, "kafka_time",             \
+		 "kafka-time", "Kafka's timestamps",                                               \
+		 "whose time the records of Kafka's producers get: producer or append")            \
+	ANY_TIME(kafka_behind_ms, DURATION, NULL, QR_CENTURY_MS, 6, "kafka_behind",                \
+		 "kafka-behind", "Kafka's timestamps may lag",                                     \
+		 "how far a Kafka producer's timestamp may be in the past; 0: no bound")           \
+	ANY_TIME(kafka_ahead_ms, DURATION, NULL, QR_CENTURY_MS, 6, "kafka_ahead", "kafka-ahead",   \
+		 "Kafka's timestamps may lead",                                                    \
+		 "how far a Kafka producer's timestamp may be in the future; 0: one hour")
 
 #define QR_NS_PER_MS 1000000u
 #define QR_SPAN_MAX_MS (UINT64_MAX / QR_NS_PER_MS)
+#define QR_CENTURY_MS (36500 * (uint64_t)86400000)
 #define QR_CREATED_FIRST 65536	    /* lower groups belong to logs of the configuration file */
 #define QR_AS_CONFIGURED UINT64_MAX /* a value of such a log that no command has changed */
 #define QR_WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})

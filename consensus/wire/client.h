@@ -22,6 +22,14 @@ struct wire_describe {
 	uint32_t first; /* paging: the first partition wanted, by position */
 };
 
+/** The settings of a log that clients apply before they append (log_settings.h). */
+struct wire_policy {
+	uint64_t kafka_behind_ms;
+	uint64_t kafka_ahead_ms;
+	uint32_t record_max_bytes;
+	bool has_append_time;
+};
+
 /** One partition of a log. Its group runs on core `group % cores` of each replica. */
 struct wire_partition {
 	qr_group group;
@@ -30,6 +38,7 @@ struct wire_partition {
 	qr_nodes replicas;
 	uint8_t durability; /* enum wire_durability */
 	char name[WIRE_NAME_MAX + 1];
+	struct wire_policy policy; /* travels only in rows (rows.h) */
 };
 
 enum wire_durability { WIRE_DURABLE_QUORUM = 0, WIRE_DURABLE_MEMORY = 1 };
@@ -86,6 +95,12 @@ struct wire_description {
 	struct qr_span
 		rows; /* instead of `partitions`, if `first` asks for them (rows.h); borrowed */
 };
+
+/** A digest is even if some log has a policy. Those of release 0.3.0 are all odd. */
+static inline bool wire_has_policies(const struct wire_description *description)
+{
+	return description->digest != 0 && description->digest % 2 == 0;
+}
 
 void wire_put_describe(struct qr_writer *writer, const struct wire_describe *describe);
 QR_MUST_USE enum qr_error wire_get_describe(const struct wire_message *message,

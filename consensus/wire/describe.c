@@ -11,6 +11,7 @@
 
 #define FIXED_BYTES (8 + 4 + 4 + 1 + 1 + 2)
 #define PARTITION_BYTES_MAX (4 + 4 + 8 + 1 + 1 + 1 + WIRE_NAME_MAX)
+#define ROW_BYTES_MAX (8 + 8 + 4 + 1 + PARTITION_BYTES_MAX) /* with the policy */
 #define NODE_BYTES (1 + 1 + 2 + 4)
 #define ADDRESS_BYTES (16 + 2)
 #define VERSION_BYTES (8 + 8)
@@ -25,7 +26,7 @@ _Static_assert(BYTES_WITHOUT_PARTITIONS(WIRE_DESCRIPTION_NODES, 0) +
 		       WIRE_DATAGRAM_MIN,
 	       "a full description and its addresses fit the smallest datagram");
 _Static_assert(BYTES_WITHOUT_PARTITIONS(WIRE_DESCRIPTION_NODES, WIRE_DESCRIPTION_NODES) +
-			       PARTITION_BYTES_MAX * 5 / 4 <=
+			       ROW_BYTES_MAX * 5 / 4 <=
 		       WIRE_DATAGRAM_MIN,
 	       "advertised addresses leave room for a partition, also as a row");
 
@@ -92,9 +93,13 @@ static void get_partition(struct qr_reader *reader, struct wire_partition *ret_p
 
 bool wire_put_partition_row(struct wire_rows *rows, const struct wire_partition *row)
 {
-	uint8_t bytes[PARTITION_BYTES_MAX];
+	uint8_t bytes[ROW_BYTES_MAX];
 	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
 
+	qr_write_u64(&writer, row->policy.kafka_behind_ms);
+	qr_write_u64(&writer, row->policy.kafka_ahead_ms);
+	qr_write_u32(&writer, row->policy.record_max_bytes);
+	qr_write_u8(&writer, row->policy.has_append_time);
 	put_partition(&writer, row);
 	return wire_rows_put(rows, &writer);
 }
@@ -102,8 +107,14 @@ bool wire_put_partition_row(struct wire_rows *rows, const struct wire_partition 
 bool wire_next_partition_row(struct wire_rows *rows, struct wire_partition *ret_row)
 {
 	struct qr_reader reader = wire_rows_next(rows);
+	struct wire_policy policy;
 
+	policy.kafka_behind_ms = qr_read_u64(&reader);
+	policy.kafka_ahead_ms = qr_read_u64(&reader);
+	policy.record_max_bytes = qr_read_u32(&reader);
+	policy.has_append_time = wire_read_at_most(&reader, 1) != 0;
 	get_partition(&reader, ret_row);
+	ret_row->policy = policy;
 	return !reader.failed;
 }
 

@@ -52,6 +52,12 @@ struct log_request {
 		  .words = (choices), .max = (limit), .typed = TYPED_##kind, .title = (label),     \
 		  .about = (help)),
 #define MEMBER(kind, name, ...) CTL_FIELD(kind, #name, struct log_request, name, ##__VA_ARGS__)
+#define PROPERTIES                                                                                 \
+	{                                                                                          \
+		"properties", CTL_FIELD_OBJECT, .unread = true,                                    \
+						.about = "Texts by name that only read back, 4 "   \
+							 "KiB in all; null removes one"            \
+	}
 const struct ctl_resource ctl_api_log_change = {
 	.name = "Retention",
 	.is_body = true,
@@ -62,7 +68,12 @@ const struct ctl_resource ctl_api_log_change = {
 		MEMBER(NODES, nodes, .typed = CTL_API_TYPED_NODES,
 		       .about = "Where the added partitions may be; default: any node. Each has as "
 				"many replicas as partition 0 has voters"),
-		QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, SETTING){0}}};
+		PROPERTIES, QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, SETTING){0}}};
+
+static bool is_internal(const char *log)
+{
+	return log[0] == '_' || wire_is_gateways_log(log) || strcmp(log, KAFKA_HOMES_LOG) == 0;
+}
 
 /* The nodes that may run 0.3.0. The last picture can predate a node's start, so look again. */
 static qr_nodes find_outdated(struct ctl_watch *watch)
@@ -126,6 +137,11 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 				 "the Kafka gateway needs all records of the log '%s'", log);
 		return false;
 	}
+	if (is_internal(log) && settings->record_max_bytes != 0) {
+		ctl_http_problem(call->answer, 400, "bad-argument", "give it no record_max",
+				 "Quorate itself writes the records of the log '%s'", log);
+		return false;
+	}
 	section.settings.durability = WIRE_DURABLE_QUORUM; /* the state refuses any other log */
 	(void)snprintf(section.name, sizeof(section.name), "%s", log);
 	if (dp_config_check_log(config, &section, &problem) == QR_OK &&
@@ -134,6 +150,34 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 	if (strstr(cause, "] ") != NULL) /* behind the section, which there is none of */
 		cause = strstr(cause, "] ") + 2;
 	ctl_api_refuse(call->answer, 400, "bad-argument", cause);
+	return false;
+}
+
+/*
+ * True if a record may have a member that release 0.3.0 lacks. Kafka's clients set properties without knowing it, so those must not end the way back that `pack = off` keeps open.
+ */
+static bool may_leave_0_3(const struct ctl_daemon *daemon, bool for_properties)
+{
+	int version = ctl_state_saved_version(ctl_ledger_lock(daemon->ledger));
+
+	ctl_ledger_unlock(daemon->ledger);
+	return version >= CTL_STATE_VERSION_PROPERTIES ||
+	       ((daemon->config->pack || !for_properties) && find_outdated(daemon->watch) == 0);
+}
+
+/* The gateway recognizes the refusal of 'properties' by that name. False: in the answer. */
+static bool spares_0_3(const struct ctl_http_call *call, const json_t *args)
+{
+	bool has_properties = json_object_get(args, "properties") != NULL;
+
+	if (ctl_state_version_of("log.alter", args) < CTL_STATE_VERSION_PROPERTIES ||
+	    may_leave_0_3(call->daemon, has_properties))
+		return true;
+	ctl_http_problem(call->answer, 409, "old-node",
+			 "upgrade and start quorated and quorate-controld on all machines",
+			 "%s a release after 0.3.0 on all nodes",
+			 has_properties ? "a log's 'properties' need 'pack = on', and"
+					: "a log's own limits for records and timestamps need");
 	return false;
 }
 
@@ -148,6 +192,8 @@ static bool spares_old_nodes(const struct ctl_http_call *call, const json_t *arg
 	qr_nodes old;
 	char *text;
 
+	if (!spares_0_3(call, args))
+		return false;
 	while (row < QR_SETTING_COUNT && (qr_settings[row].version == 1 ||
 					  json_object_get(args, qr_settings[row].name) == NULL))
 		row++;
@@ -186,6 +232,7 @@ static const struct ctl_field new_log[] = {
 	       .about = "Adopt, unchanged, a log that this daemon's node has and the control log "
 			"does not know, because the control log was lost or restored from an older "
 			"backup. Use it with 'log' only"),
+	PROPERTIES,
 	QR_LOG_SETTINGS(QR_SETTING_SKIP, SETTING, SETTING){0}};
 const struct ctl_resource ctl_api_new_log = {.name = "NewLog", .fields = new_log, .is_body = true};
 
@@ -650,6 +697,34 @@ static json_t *place(const struct ctl_http_call *call, struct log_request *reque
 	return NULL;
 }
 
+/* The log remembers its default as a property, so that a Kafka client can return to it. */
+static void take_default(const struct ctl_http_call *call, struct log_request *request,
+			 unsigned row, uint64_t value)
+{
+	json_t *body = call->request->body;
+	char name[WIRE_NAME_MAX + 1];
+
+	if (json_object_get(body, qr_settings[row].name) == NULL)
+		request->settings.values[row] = value;
+	if (value == 0 || !may_leave_0_3(call->daemon, true))
+		return;
+	if (json_object_get(body, "properties") == NULL)
+		ctl_json_set(body, "properties", json_object());
+	(void)snprintf(name, sizeof(name), "default.%s", qr_settings[row].name);
+	(void)json_object_set_new(json_object_get(body, "properties"), name,
+				  json_sprintf("%llu", (unsigned long long)value));
+}
+
+static void take_defaults(const struct ctl_http_call *call, struct log_request *request)
+{
+	const struct dp_config *config = call->daemon->config;
+
+	if (json_object_get(call->request->body, "partitions") == NULL)
+		request->partitions = config->default_partitions;
+	take_default(call, request, QR_ROW_retention_bytes, config->default_retention_bytes);
+	take_default(call, request, QR_ROW_retention_age_ms, config->default_retention_age_ms);
+}
+
 /* The arguments of the record; NULL: it cannot be; in the answer. */
 static json_t *make_arguments(const struct ctl_http_call *call, struct log_request *request)
 {
@@ -660,6 +735,8 @@ static json_t *make_arguments(const struct ctl_http_call *call, struct log_reque
 	json_t *placement;
 	json_t *args;
 
+	if (!is_internal(request->log))
+		take_defaults(call, request);
 	if (strcmp(request->log, KAFKA_GROUPS_LOG) == 0)
 		needed = KAFKA_GROUP_HOMES;
 	if (request->partitions < needed) {
@@ -674,9 +751,10 @@ static json_t *make_arguments(const struct ctl_http_call *call, struct log_reque
 	placement = place(call, request, &first);
 	if (placement == NULL)
 		return NULL;
-	args = json_pack("{s:s, s:I, s:I, s:n, s:o}", "name", request->log, "partitions",
+	args = json_pack("{s:s, s:I, s:I, s:n, s:o, s:O*}", "name", request->log, "partitions",
 			 (json_int_t)request->partitions, "group", (json_int_t)first, "durability",
-			 "placement", placement);
+			 "placement", placement, "properties",
+			 json_object_get(call->request->body, "properties"));
 	ctl_json_set_settings(args, &request->settings, first);
 	ctl_json_set(args, "durability", json_string(request->durability));
 	if (spares_old_nodes(call, args) && make_room(call, request))

@@ -182,6 +182,10 @@ json_t *ctl_api_rules_json(const struct ctl_http_call *call, const char *name,
 	X(OBJECT, rules, "What the settings mean for the partition with the fewest voters",        \
 	  rules_json(picture, section, made, &settings), .of = &ctl_rules, .none = true,           \
 	  .optional = true)                                                                        \
+	X(OBJECT, properties, "Texts that only read back, such as the settings of a Kafka topic",  \
+	  made != NULL && made->properties != NULL ? json_deep_copy(made->properties)              \
+						   : json_object(),                                \
+	  .optional = true)                                                                        \
 	X(LIST, partitions, "", partitions, .of = &partition_resource)
 #define SETTING(name, kind, choices, limit, version, key, option, label, help)                     \
 	CTL_ROW(kind, name, help, , .words = (choices), .optional = (version) > 1)

@@ -170,6 +170,11 @@ void ctl_state_log_add(struct ctl_state *state, struct ctl_state_log *log);
 /** Remember these groups as deleted. The oldest go for them if need be. */
 void ctl_state_note_deleted(struct ctl_state *state, struct deleted deleted);
 struct ctl_state_log *ctl_state_log_take(uint32_t partition_count);
+void ctl_state_log_free(struct ctl_state_log *log);
+/** True if a log can have these properties. In properties.c, like the next function. */
+bool ctl_state_are_properties(json_t *properties);
+/** Apply the record's `properties` as a merge patch. A refusal leaves the log unchanged. */
+bool ctl_state_patch_properties(const struct request *request, struct ctl_state_log *log);
 /** Whether a log can have it. Names that begin with '_' are for the project's own logs. */
 bool ctl_state_is_name(const char *name);
 

@@ -142,6 +142,12 @@ struct ctl_state_log *ctl_state_log_take(uint32_t partition_count)
 	return log;
 }
 
+void ctl_state_log_free(struct ctl_state_log *log)
+{
+	json_decref(log->properties);
+	free(log);
+}
+
 void ctl_state_log_add(struct ctl_state *state, struct ctl_state_log *log)
 {
 	qr_group end = ctl_state_last_group(log) + 1;
@@ -187,7 +193,7 @@ static void remove_log(struct ctl_state *state, struct ctl_state_log *log)
 	take_out(state->made, state->log_count, log);
 	state->log_count--;
 	state->group_count -= log->partition_count;
-	free(log);
+	ctl_state_log_free(log);
 }
 
 /* The only name that a record of this type can give; NULL: it makes logs of users. */
@@ -236,8 +242,10 @@ void ctl_state_assume_large(struct ctl_state *copy)
 
 uint32_t ctl_state_room(const struct ctl_state *state)
 {
-	uint32_t max =
-		ctl_state_version(state) == 1 ? STATE_GROUPS_MAX_1 : ctl_state_groups_max(state);
+	/* A state that is restored from a snapshot of version 6 is beyond version 1, and all daemons must agree. */
+	bool is_first = ctl_state_version(state) == 1 &&
+			ctl_state_saved_version(state) < CTL_STATE_VERSION_PROPERTIES;
+	uint32_t max = is_first ? STATE_GROUPS_MAX_1 : ctl_state_groups_max(state);
 
 	return max - state->group_count;
 }
@@ -355,7 +363,8 @@ static bool fill(const struct request *request, qr_group first, struct ctl_state
 {
 	return assign_groups(request, first, log, from) && groups_are_free(request, log, from) &&
 	       ctl_state_arguments(request, setting_fields, &log->settings) &&
-	       place(request, log, from) && read_hosts(request, log, from);
+	       place(request, log, from) && read_hosts(request, log, from) &&
+	       ctl_state_patch_properties(request, log);
 }
 
 /*
@@ -372,7 +381,7 @@ static struct ctl_state_log *make(const struct request *request, const char *nam
 		return NULL;
 	log = ctl_state_log_take((uint32_t)count);
 	if (!fill(request, (qr_group)first, log, 0)) {
-		free(log);
+		ctl_state_log_free(log);
 		return NULL;
 	}
 	memcpy(log->name, name, strlen(name) + 1);
@@ -395,8 +404,9 @@ static struct ctl_state_log *extend(const struct request *request, struct ctl_st
 	log = ctl_state_log_take(count);
 	memcpy(log, old, sizeof(*old) + from * sizeof(old->partitions[0]));
 	log->partition_count = count;
+	log->properties = json_incref(old->properties);
 	if (!fill(request, (qr_group)first, log, from)) {
-		free(log);
+		ctl_state_log_free(log);
 		return NULL;
 	}
 	remove_log(request->state, old);
@@ -557,7 +567,7 @@ void ctl_state_log_alter(struct request *request)
 {
 	struct ctl_state_log *log = named(request);
 	struct qr_log_settings settings;
-	bool changes = false;
+	bool changes = ctl_state_has(request, "properties");
 
 	if (log == NULL || is_control_log(request, log))
 		return;
@@ -569,7 +579,8 @@ void ctl_state_log_alter(struct request *request)
 				       "the request changes nothing: give %s",
 				       &QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP,
 							OR_NAME)[strlen(" or ")]);
-	} else if (ctl_state_arguments(request, setting_fields, &settings)) { /* all, or none */
+	} else if (ctl_state_arguments(request, setting_fields, &settings) &&
+		   ctl_state_patch_properties(request, log)) { /* all, or none */
 		log->settings = settings;
 	}
 }
@@ -599,7 +610,8 @@ void ctl_state_log_grow(struct request *request)
 		log = extend(request, log, count, first > least ? first : least);
 		if (log != NULL && log->adopted)
 			log->added_count += count - before;
-	} else if (ctl_state_arguments(request, setting_fields, &settings)) {
+	} else if (ctl_state_arguments(request, setting_fields, &settings) &&
+		   ctl_state_patch_properties(request, log)) {
 		log->settings = settings;
 	}
 }

@@ -10,6 +10,7 @@ ctl_state_sources = files(
   'nodes.c',
   'operations.c',
   'outcomes.c',
+  'properties.c',
   'record.c',
   'snapshot.c',
   'state.c',

@@ -55,6 +55,7 @@ static const struct ctl_field log_fields[] = {
 	SETTING(durability, WORD, QR_WORDS("quorum"), 0, 1)
 		QR_LOG_SETTINGS(QR_SETTING_SKIP, SETTING, SETTING) LOG(WHOLE, created),
 	LOG(FLAG, adopted),
+	LOG(OBJECT, properties, .optional = true),
 	LOG(WHOLE, added_count, .optional = true),
 	{0}};
 
@@ -184,6 +185,8 @@ static json_t *log_json(const struct ctl_state *state, uint32_t i)
 			      state->made[i]->partitions[0].group);
 	if (state->made[i]->added_count != 0)
 		ctl_json_set(object, "added_count", json_integer(state->made[i]->added_count));
+	if (state->made[i]->properties != NULL)
+		ctl_json_set(object, "properties", json_deep_copy(state->made[i]->properties));
 	partitions = json_array();
 	for (uint32_t p = 0; p < state->made[i]->partition_count; p++) {
 		ctl_json_append(partitions,
@@ -213,10 +216,11 @@ static bool add_log(struct ctl_state *state, const json_t *saved)
 	first = log->partitions[0].group;
 	log->settings = qr_settings_unset(log->settings, first);
 	if (!whole || !ctl_fields_read(log_fields, saved, 1, log) ||
+	    (log->properties != NULL && !ctl_state_are_properties(log->properties)) ||
 	    (!ctl_state_is_seed(first) && state->log_count != 0 &&
 	     first <= state->made[state->log_count - 1]->partitions[0].group) ||
 	    ctl_state_last_group(log) == UINT32_MAX) {
-		free(log);
+		ctl_state_log_free(log);
 		return false;
 	}
 	ctl_state_log_add(state, log);
@@ -362,20 +366,29 @@ int ctl_state_version(const struct ctl_state *state)
 											     : 1;
 }
 
-json_t *ctl_state_save(const struct ctl_state *state)
+int ctl_state_saved_version(const struct ctl_state *state)
 {
-	json_t *saved = ctl_fields_json(state_fields, state);
 	int version = ctl_state_version(state);
 
 	for (uint32_t i = 0; i < state->log_count; i++) {
 		const struct ctl_state_log *log = state->logs[i];
 
+		if (log->properties != NULL && version < CTL_STATE_VERSION_PROPERTIES)
+			version = CTL_STATE_VERSION_PROPERTIES;
 		for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
 			if (qr_settings[row].version > version &&
 			    !qr_settings_omit(&log->settings, row, log->partitions[0].group))
 				version = qr_settings[row].version;
 		}
 	}
+	return version;
+}
+
+json_t *ctl_state_save(const struct ctl_state *state)
+{
+	json_t *saved = ctl_fields_json(state_fields, state);
+	int version = ctl_state_saved_version(state);
+
 	if (state->large)
 		ctl_json_set(saved, "large", json_true());
 	ctl_json_set(saved, "v", json_integer(version));

@@ -107,7 +107,7 @@ void ctl_state_destroy(struct ctl_state *state)
 	if (state == NULL)
 		return;
 	for (uint32_t i = 0; i < state->log_count; i++)
-		free(state->logs[i]);
+		ctl_state_log_free(state->logs[i]);
 	for (uint32_t i = 0; i < state->operation_count; i++)
 		ctl_state_operation_free(state->operations[i]);
 	for (uint32_t i = 0; i < state->outcome_count; i++)
@@ -161,6 +161,8 @@ static int setting_version(const struct type *type, const char *name)
 	if ((type->apply == ctl_state_node_add || type->apply == ctl_state_node_admit) &&
 	    (strcmp(name, "reuse") == 0 || strcmp(name, "group") == 0))
 		return CTL_STATE_VERSION_REUSE;
+	if ((creates || alters) && strcmp(name, "properties") == 0)
+		return CTL_STATE_VERSION_PROPERTIES;
 	for (const struct qr_setting *row = qr_settings; row < qr_settings + QR_SETTING_COUNT;
 	     row++) {
 		if (strcmp(row->name, name) == 0 &&

@@ -32,6 +32,7 @@
 #define CTL_SINCE(name, kind, words, max, version, ...) char name[version];
 #define CTL_STATE_VERSION_LARGE 6		/* knows cluster.enlarge */
 #define CTL_STATE_VERSION_REUSE 6		/* reuses the numbers of nodes */
+#define CTL_STATE_VERSION_PROPERTIES 6		/* knows the properties of logs */
 #define CTL_STATE_RECORD_MAX ((size_t)64 << 10) /* bytes */
 #define CTL_STATE_GROUPS_MAX QR_PARTITIONS_MAX	/* of all logs, after cluster.enlarge */
 #define CTL_STATE_GROUPS_SMALL 4096		/* before that record, and of one log */
@@ -70,6 +71,7 @@ struct ctl_state_group {
 struct ctl_state_log {
 	char name[WIRE_NAME_MAX + 1];
 	struct qr_log_settings settings; /* a log of the file may have QR_AS_CONFIGURED */
+	json_t *properties;		 /* texts by name, which no node sees; NULL: none */
 	uint64_t created;		 /* offset of the record */
 	bool adopted;			 /* it was there before this control log knew of it */
 	uint32_t added_count;		 /* its last partitions, which came after the adoption */
@@ -149,6 +151,8 @@ int ctl_state_version_of(const char *type, const json_t *args);
  * it, and its limits hold, as long as it has to know no more.
  */
 int ctl_state_version(const struct ctl_state *state);
+/** The version of its snapshots, which also counts the settings and properties of logs. */
+int ctl_state_saved_version(const struct ctl_state *state);
 /** The number of partitions of all logs, and each by its position in the order of groups. */
 uint32_t ctl_state_group_count(const struct ctl_state *state);
 const struct ctl_state_owner *ctl_state_owner(const struct ctl_state *state, uint32_t position);

@@ -140,9 +140,12 @@ struct dp_config {
 	uint32_t scrub_bytes; /* a second */
 
 	/* [control] */
-	qr_nodes control_nodes;	      /* that hold the control log; 0: there is none */
-	uint32_t spare;		      /* partitions per core that can be made while running */
-	bool spare_is_set;	      /* else 8 with a control log, 0 without one */
+	qr_nodes control_nodes;	     /* that hold the control log; 0: there is none */
+	uint32_t spare;		     /* partitions per core that can be made while running */
+	bool spare_is_set;	     /* else 8 with a control log, 0 without one */
+	uint32_t default_partitions; /* of logs that users create */
+	uint64_t default_retention_bytes;
+	uint64_t default_retention_age_ms;
 	struct dp_log_config control; /* that log, group 0: one partition, or none at all */
 
 	/* [security] */

@@ -157,6 +157,15 @@ static const struct dp_config_key keys[] = {
 	 .help = "partitions per core that you expect to create while the nodes run: a hint, and "
 		 "no "
 		 "limit"},
+	{PROCESS("control", "default_partitions", NUMBER, default_partitions), .min = 1,
+	 .max = 1024, .fallback = "1",
+	 .help = "partitions of a new log whose creator names no number"},
+	{PROCESS("control", "default_retention_bytes", SIZE, default_retention_bytes),
+	 .max = 1024 * TIB, .multiple = 1, .fallback = "0",
+	 .help = "retention_bytes of a new log whose creator names none"},
+	{PROCESS("control", "default_retention_age", DURATION, default_retention_age_ms),
+	 .max = 36500 * DAY, .multiple = MS, .fallback = "0",
+	 .help = "retention_age of a new log whose creator names none"},
 
 	{PROCESS("security", "key", PATH, security_key_named), .fallback = "cluster.key",
 	 .help = "the file of the cluster's keys; a relative path begins at the configuration "

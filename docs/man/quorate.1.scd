@@ -169,6 +169,13 @@ The name then stays taken, and the same command continues. It warns if it delete
 	How old a record must be to be compacted; how often new records are compacted at least (default: when the log has grown by half); and how
 	long a tombstone stays (default: a day).
 
+*--record-max*=_SIZE_
+	The largest record that the log takes. The nodes' own _record_max_ applies too.
+
+*--kafka-time*=_producer_|_append_, *--kafka-behind*=_TIME_, *--kafka-ahead*=_TIME_
+	Whose time the records of Kafka's producers get, and how far a producer's timestamp may be in the past (default: no bound) and in the
+	future (default: an hour).
+
 *--engine*=_raft_|_paxos_, *--commit-quorum*=_N_
 	The consensus algorithm (default _raft_), and how many replicas must have a record before it is acknowledged: at least 2 and fewer than
 	the voters, or 0 for a majority (the default). Both can change while the log serves. The command prints

@@ -64,6 +64,36 @@ static void compare(const struct dp_kafka_batch *original, const struct dp_read_
 	kafka_buffer_fini(&bytes);
 }
 
+/** The batches of a topic with LogAppendTime have the same offsets and times. */
+static void compare_stamped(const struct dp_read_batch *native)
+{
+	struct qr_reader wanted = qr_reader_over(native->body.data, native->body.size_bytes);
+	static struct dp_kafka_records stamped;
+	qr_offset offset = native->offset;
+	struct kafka_buffer bytes = {0};
+	struct wire_record records[2];
+	struct dp_kafka_batch batch;
+
+	kafka_convert_stamped(&bytes, native);
+	for (size_t at = 0; at < bytes.size_bytes;) {
+		struct qr_reader length = qr_reader_over(bytes.data + at + 8, 4);
+		const struct qr_span one = {bytes.data + at,
+					    (size_t)dp_kafka_read(&length, 4) + 12};
+
+		QR_ASSERT(dp_kafka_batch_open(one, &batch) == QR_OK);
+		QR_ASSERT(batch.base_offset == (int64_t)offset);
+		QR_ASSERT(dp_kafka_records_open(&stamped, &batch, &scratch) == QR_OK);
+		for (; dp_kafka_records_next(&stamped, &records[1]) == QR_OK; offset++) {
+			QR_ASSERT(wire_record_next(&wanted, true, &records[0]) == QR_OK);
+			QR_ASSERT(kafka_record_time_ms(&records[0], APPEND_TIME_NS) ==
+				  kafka_record_time_ms(&records[1], 0));
+		}
+		at += one.size_bytes;
+	}
+	QR_ASSERT(offset == native->offset + native->count);
+	kafka_buffer_fini(&bytes);
+}
+
 /** A connection notes a batch before anything has checked it. */
 static void note_sequence(struct qr_span bytes)
 {
@@ -95,6 +125,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		if (dp_kafka_expand(&chunk, OFFSET + data[1] % chunk.count, &scratch, &native) ==
 		    QR_OK) {
 			compare(&batch, &native);
+			compare_stamped(&native);
 			free((void *)native.body.data);
 		}
 	}

@@ -167,9 +167,11 @@ def without_memory(site):
 
 def refused_settings(site):
   """A setting that Quorate cannot honour is refused by name, and creates nothing"""
-  for name, value in (("cleanup.policy", "comp"), ("cleanup.policy", "compact,remove"), ("cleanup.policy", ""), ("delete.retention.ms", "-1"),
+  for name, value in (("cleanup.policy", "comp"), ("cleanup.policy", "compact,remove"), ("cleanup.policy", ","), ("delete.retention.ms", "-1"),
                       ("cleanup.policy", "delete\0"), ("cleanup.policy", None),
-                      ("message.timestamp.type", "LogAppendTime"), ("max.message.bytes", "10000000"), ("min.insync.replicas", "3"),
+                      ("message.timestamp.type", "Now"), ("max.message.bytes", "2147483648"), ("compression.type", "ZSTD"), ("compression.gzip.level", "0"),
+                      ("min.cleanable.dirty.ratio", "nan"), ("leader.replication.throttled.replicas", "*,0:1"), ("preallocate", "1"),
+                      ("segment.ms", "0"), ("min.insync.replicas", "3"),
                       ("min.insync.replicas", "0"), ("remote.storage.enable", "true"), ("retention.ms", "soon"), ("retention.ms", "-2"),
                       ("retention.ms", "9" * 40), ("retention.bytes", "many"), ("quorate.engine", '"}'), ("retention.days", "1")):
     [(error, message)] = create(site, ("refused", 1, 3, [], [(name, value)]))
@@ -189,8 +191,10 @@ def settings(site):
   equal(create(site, new_topic("tuned", retention_ms="86400000", quorate_engine="paxos", min_insync_replicas="2", segment_bytes="52428800",
                                cleanup_policy="delete", retention_bytes=str(2**63 - 1))), [(0, None)], "the creation")
   values, changed = described()
-  equal((stored(), changed), ([86400000, 0, "paxos"], {"retention.ms", "quorate.engine"}), "the settings")
-  equal([values[name] for name in ("retention.ms", "retention.bytes", "min.insync.replicas", "max.message.bytes")], ["86400000", "-1", "2", "262144"], "values")
+  equal((stored(), changed), ([86400000, 0, "paxos"], {"retention.ms", "quorate.engine", "min.insync.replicas", "segment.bytes", "cleanup.policy",
+                                                       "retention.bytes"}), "the settings")
+  equal([values[name] for name in ("retention.ms", "retention.bytes", "min.insync.replicas", "max.message.bytes")],
+        ["86400000", str(2**63 - 1), "2", "262144"], "values")
   equal(results(site.admin.alter_configs([ConfigResource("topic", "tuned", values)])), [None], "writing back what was described")
   equal(results(site.admin.alter_configs([ConfigResource("topic", "tuned", {"retention.ms": "1"})], validate_only=True)), [None], "a trial")
   equal(described()[0], values, "the values after both")
@@ -200,7 +204,7 @@ def settings(site):
   for policy, word in (("compact", "on"), ("delete, compact", "with-retention")):
     equal(results(site.admin.alter_configs([ConfigResource("topic", "tuned", {"cleanup.policy": policy, **lags})])), [None], policy)
     equal([log_of(site, "tuned")[name] for name in ("compaction", "compact_after_ms", "compact_every_ms", "tombstone_age_ms")], [word, 5, 6, 7], policy)
-  check({"cleanup.policy": "compact,delete", **lags}.items() <= described()[0].items(), f"the description {described()}")
+  check({"cleanup.policy": "delete, compact", **lags}.items() <= described()[0].items(), f"the description {described()}")
   wrong = [(TOPIC, "tuned", [("retention.ms", "5"), ("cleanup.policy", "never")]), (TOPIC, "absent", []), (BROKER, "1", [("num.partitions", "3")])]
   equal([row[0] for row in ask(site, AlterConfigsRequest[1](wrong, False)).resources], [INVALID_CONFIG, UNKNOWN_TOPIC, INVALID_REQUEST], "wrong changes")
   equal(stored()[0], 0, "the age after a refused change")

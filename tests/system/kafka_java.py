@@ -68,7 +68,7 @@ def topics_and_configs(site):
   has(topics("--describe"), "PartitionCount: 3 ReplicationFactor: 2 Configs: retention.ms=3600000")
   configs("--alter", "--add-config", "quorate.engine=paxos,retention.bytes=1073741824", "--delete-config", "retention.ms")
   equal(sorted(line.split()[0] for line in configs("--describe").splitlines()[1:]), ["quorate.engine=paxos", "retention.bytes=1073741824"], "the settings")
-  has(configs("--alter", "--add-config", "message.timestamp.type=LogAppendTime", status=1), "message.timestamp.type=LogAppendTime")
+  has(configs("--alter", "--add-config", "message.timestamp.type=Never", status=1), "message.timestamp.type=Never")
   has(site.java.tool("configs", "--broker", 2, "--describe", "--all"), "broker.id=2", "auto.create.topics.enable=false")
   sizes = json.loads(site.java.tool("log-dirs", "--describe").splitlines()[-1])["brokers"]
   hosted = [one["partition"].partition("-")[0] for broker in sizes for one in broker["logDirs"][0]["partitions"]]

@@ -5,7 +5,8 @@ import time
 
 import gateways
 import tap
-from cluster import wait_for
+from cluster import Daemons, wait_for
+from kafka_admin import create, log_of, new_topic
 from tap import equal
 from upgrade import COMMIT_0_3_0, released_build
 
@@ -53,4 +54,17 @@ def search_without_an_index(site):
     equal([connection.search("demo", ahead_ms + more) for more in (0, 1)], [(0, ahead_ms, first + 1), (0, -1, -1)], "the searches")
 
 
-tap.run([there_and_back, search_without_an_index], lambda: gateways.running(("demo",), {"storage": {"sessions": "16"}}, nodes=1))
+def topic_settings(site):
+  """Settings that release 0.3.0 accepted work beside its node, with a daemon of either release, and do not stop its daemon"""
+  for name, build in (("new", tap.BUILD), ("old", released_build(COMMIT_0_3_0))):
+    site.nodes.build = build
+    with Daemons(site.nodes) as site.daemons:
+      site.daemons.start()
+      equal(create(site, new_topic(name, retention_ms="99000", segment_ms="5", max_message_bytes="262144", message_timestamp_type="CreateTime")),
+            [(0, None)], "the creation")
+      tap.check(create(site, new_topic("stamped", message_timestamp_type="LogAppendTime"))[0][0] != 0, "a new setting was accepted")
+      equal(log_of(site, name)["retention_age_ms"], 99000, "the retention")
+
+
+tap.run([there_and_back, search_without_an_index, topic_settings],
+        lambda: gateways.running(("demo",), {"storage": {"sessions": "16"}, "control": {"nodes": "1"}}, nodes=1))

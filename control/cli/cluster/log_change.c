@@ -540,7 +540,8 @@ static const struct ctl_usage_item alter_items[] = {
 	QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, OPTION){0}};
 static const struct ctl_usage_item create_items[] = {
 	{NULL, 0, "NAME", "the log needs a name", 0, read_new_name},
-	{"partitions", 0, "N", "how many; default 1", CTL_AT(body), read_partitions},
+	{"partitions", 0, "N", "how many; default 1, or the cluster's default_partitions",
+	 CTL_AT(body), read_partitions},
 	{"replicas", 0, "N", "of each partition; default 3, or all nodes if fewer", CTL_AT(body),
 	 read_replicas},
 	{"nodes", 0, "N,M,...",

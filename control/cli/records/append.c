@@ -85,7 +85,11 @@ static void complain_of_refusal(struct append *append, int error)
 	bool is_batch = append->arguments->appending.has_expected_offset;
 
 	append->refusal = error;
-	if (error == QUORATE_TOO_LARGE && is_batch) {
+	if (error == QUORATE_TOO_LARGE && strstr(quorate_reason(), "--record-max") != NULL) {
+		ctl_complain("%s", quorate_reason());
+		complain_of_line(append, is_batch ? append->batch.lines[0] : append->lines.count,
+				 "is not in the log");
+	} else if (error == QUORATE_TOO_LARGE && is_batch) {
 		ctl_complain("the input is larger than one batch can be (%u lines, or %u bytes "
 			     "with 5 more for each line): split it; nothing was sent",
 			     CTL_TRACKER_RECORDS, append->connection.record_max_bytes);

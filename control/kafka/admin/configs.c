@@ -2,13 +2,12 @@
  * Answers DescribeConfigs, AlterConfigs and IncrementalAlterConfigs. Owns no state.
  */
 #include "control/base/json.h"
-#include "control/kafka/admin/settings.h"
+#include "control/kafka/admin/topic_change.h"
 
 #define DESCRIBED_MAX 4096u /* resources in one request, unless the cluster has more topics */
 
 /* The protocol's own numbers. */
 enum resource { TOPIC = 2, BROKER = 4 };
-enum operation { SET = 0, DELETE = 1 };
 
 /* ---- describing ---- */
 
@@ -166,11 +165,10 @@ static void queue_change(struct kafka_task task, const void *wanted, int8_t type
 static void replace_settings(struct kafka_task *task)
 {
 	const struct kafka_config_values *wanted = task->in;
-	struct kafka_change change = {.task = task, .body = json_object()};
+	struct kafka_change change = kafka_change_begin(task, NULL);
 
-	if (kafka_change_replace(&change, &wanted->values))
-		json_decref(kafka_change_send(&change));
-	json_decref(change.body);
+	kafka_change_replace(&change, &wanted->values);
+	json_decref(kafka_change_finish(&change));
 }
 
 bool kafka_alter_configs(struct kafka_request *request, struct kafka_alter_configs_request *in,
@@ -190,27 +188,24 @@ bool kafka_alter_configs(struct kafka_request *request, struct kafka_alter_confi
 	return kafka_tasks_run(request);
 }
 
-static bool take_edit(struct kafka_change *change, const struct kafka_config_edit *edit)
-{
-	if (edit->operation == SET)
-		return kafka_change_set(change, edit->name, edit->value);
-	if (edit->operation == DELETE)
-		return kafka_change_reset(change, edit->name);
-	return kafka_task_fail(change->task, KAFKA_INVALID_CONFIG,
-			       "Quorate cannot append to or subtract from '%.*s': set its value",
-			       KAFKA_QUOTE(edit->name));
-}
-
 static void edit_settings(struct kafka_task *task)
 {
 	const struct kafka_config_edits *wanted = task->in;
-	struct kafka_change change = {.task = task, .body = json_object()};
+	struct kafka_change change = kafka_change_begin(task, NULL);
+
+	for (uint32_t e = 0; e < wanted->edits.count; e++)
+		kafka_change_edit(&change, &wanted->edits.at[e]);
+	json_decref(kafka_change_finish(&change));
+}
+
+/* Brokers have no dynamic settings, but the tool for reassignments always deletes its throttles. */
+static bool only_resets_broker(const struct kafka_config_edits *wanted)
+{
 	uint32_t e = 0;
 
-	while (e < wanted->edits.count && take_edit(&change, &wanted->edits.at[e]))
+	while (e < wanted->edits.count && wanted->edits.at[e].operation == KAFKA_EDIT_DELETE)
 		e++;
-	json_decref(kafka_change_send(&change));
-	json_decref(change.body);
+	return wanted->type == BROKER && e == wanted->edits.count;
 }
 
 bool kafka_incremental_alter_configs(struct kafka_request *request,
@@ -224,6 +219,11 @@ bool kafka_incremental_alter_configs(struct kafka_request *request,
 		for (uint32_t r = 0; r < in->resources.count; r++) {
 			const struct kafka_config_edits *wanted = &in->resources.at[r];
 
+			if (only_resets_broker(wanted)) {
+				out->resources.at[r].type = wanted->type;
+				out->resources.at[r].name = wanted->name;
+				continue;
+			}
 			queue_change(KAFKA_TASK(request, edit_settings, &out->resources.at[r]),
 				     wanted, wanted->type, wanted->name, in->validate_only != 0);
 		}

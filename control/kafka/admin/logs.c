@@ -2,7 +2,7 @@
  * Answers CreateTopics, CreatePartitions, DeleteTopics and DeleteRecords. Owns no state.
  */
 #include "control/base/json.h"
-#include "control/kafka/admin/settings.h"
+#include "control/kafka/admin/topic_change.h"
 
 #define DEFAULT (-1) /* partitions or replicas */
 #define END (-1)     /* an offset */
@@ -46,10 +46,10 @@ static bool take_nodes(struct kafka_task *task, const struct kafka_number_list *
 static void describe_created(struct kafka_task *task, const json_t *log)
 {
 	const struct kafka_config_entry_list entries = kafka_settings_of_log(task->request, log);
-	const struct kafka_new_topic *wanted = task->in;
 	struct kafka_created_topic *result = task->out;
 
-	result->partitions = wanted->partitions;
+	result->partitions = (int32_t)json_array_size(
+		json_object_get(log, task->is_dry_run ? "placement" : "partitions"));
 	result->replicas = (int16_t)ctl_json_number(json_object_get(log, "rules"), "voters");
 	KAFKA_LIST_TAKE(&task->request->pool, &result->entries, entries.count);
 	for (uint32_t e = 0; e < entries.count; e++) {
@@ -64,25 +64,25 @@ static void describe_created(struct kafka_task *task, const json_t *log)
 static void create_log(struct kafka_task *task)
 {
 	const struct kafka_new_topic *wanted = task->in;
-	struct kafka_change change = {
-		.task = task,
-		.body = json_pack("{s:s, s:i}", "log", task->log, "partitions", wanted->partitions),
-		.is_creation = true};
+	struct kafka_change change = kafka_change_begin(task, json_pack("{s:s}", "log", task->log));
 	json_t *answer;
 
+	if (wanted->partitions != DEFAULT)
+		ctl_json_set(change.body, "partitions", json_integer(wanted->partitions));
 	if (wanted->replicas != DEFAULT)
 		ctl_json_set(change.body, "replicas", json_integer(wanted->replicas));
 	if (task->nodes != 0)
 		ctl_json_set(change.body, "nodes", ctl_json_nodes(task->nodes));
-	answer = kafka_change_replace(&change, &wanted->values) ? kafka_change_send(&change) : NULL;
+	kafka_change_replace(&change, &wanted->values);
+	answer = kafka_change_finish(&change);
 	if (answer != NULL && !task->is_dry_run) {
 		task->group = (qr_group)ctl_json_number(first_partition(answer), "group");
-		task->awaited_partitions = (uint32_t)wanted->partitions;
+		task->awaited_partitions =
+			(uint32_t)json_array_size(json_object_get(answer, "partitions"));
 	}
-	if (answer != NULL && json_object_update(change.body, answer) == 0)
-		describe_created(task, change.body);
+	if (answer != NULL)
+		describe_created(task, answer);
 	json_decref(answer);
-	json_decref(change.body);
 }
 
 static bool take_assignments(struct kafka_task *task, struct kafka_new_topic *wanted)
@@ -140,9 +140,8 @@ static bool check_creation(struct kafka_task *task, struct kafka_new_topic *want
 	}
 	if (wanted->assignments.count != 0 && !take_assignments(task, wanted))
 		return false;
-	if (wanted->partitions == DEFAULT)
-		wanted->partitions = 1;
-	if (wanted->partitions < 1 || wanted->partitions > PARTITIONS_MAX) {
+	if (wanted->partitions < DEFAULT || wanted->partitions == 0 ||
+	    wanted->partitions > PARTITIONS_MAX) {
 		return kafka_task_fail(task, KAFKA_INVALID_PARTITIONS,
 				       "a log has 1 to %d partitions", PARTITIONS_MAX);
 	}
@@ -205,7 +204,7 @@ static void create_missing_log(struct kafka_task *task)
 
 void kafka_tasks_create_topic(struct kafka_request *request, struct qr_span name)
 {
-	static const struct kafka_new_topic defaults = {.partitions = 1, .replicas = DEFAULT};
+	static const struct kafka_new_topic defaults = {.partitions = DEFAULT, .replicas = DEFAULT};
 	struct kafka_created_topic *result;
 	struct kafka_task task;
 
@@ -225,14 +224,14 @@ void kafka_tasks_create_topic(struct kafka_request *request, struct qr_span name
 static void grow_log(struct kafka_task *task)
 {
 	const struct kafka_growing_topic *wanted = task->in;
-	const struct kafka_change change = {
-		.task = task, .body = json_pack("{s:i}", "partitions", wanted->partitions)};
+	json_t *body = json_pack("{s:i}", "partitions", wanted->partitions);
 
 	task->invalid = KAFKA_INVALID_PARTITIONS;
 	if (task->nodes != 0)
-		ctl_json_set(change.body, "nodes", ctl_json_nodes(task->nodes));
-	json_decref(kafka_change_send(&change));
-	json_decref(change.body);
+		ctl_json_set(body, "nodes", ctl_json_nodes(task->nodes));
+	json_decref(kafka_task_ask(task, "PATCH", body, "/v1/logs/%s%s", task->log,
+				   task->is_dry_run ? "?dry_run=1" : ""));
+	json_decref(body);
 	if (*task->error == KAFKA_OK && !task->is_dry_run)
 		task->awaited_partitions = (uint32_t)wanted->partitions;
 }

@@ -5,4 +5,5 @@ ctl_kafka_sources += files(
   'replicas.c',
   'settings.c',
   'tasks.c',
+  'topic_change.c',
 )

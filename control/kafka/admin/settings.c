@@ -1,80 +1,84 @@
 /*
  * The table of topic settings. Owns no state. A setting that is not in the table is refused.
+ *
+ * A log keeps each text that a client has set as a property. Other interfaces change the log's settings without those texts, so a text counts only while it translates to what the log does.
  */
 #include "control/kafka/admin/settings.h"
 
+#include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/base/units.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <strings.h>
 
-#define TEXT_BYTES 32
 #define REPLICAS 3 /* the daemon's default */
+#define POLICY "cleanup.policy"
+#define UNLIMITED "9223372036854775807"
+#define DIGITS "0123456789"
 
-/* The protocol's own numbers. */
-enum type { BOOLEAN = 1, STRING = 2, INT = 3, LONG = 5, LIST = 7 };
-enum source { OF_TOPIC = 1, OF_BROKER = 4, DEFAULT = 5 };
+enum source { OF_TOPIC = 1, OF_BROKER = 4, DEFAULT = 5 }; /* the protocol's own numbers */
 
-enum handling {
-	HARMLESS,   /* any value is accepted and dropped, because no record depends on it */
-	FIXED,	    /* only `value` is accepted */
-	RECORD_MAX, /* only the cluster's record_max is accepted */
-	QUORUM,	    /* accepted up to the log's commit quorum */
-	LIMIT,	    /* stored as `setting`, which has 0 where Kafka has `value` */
-	POLICY,	    /* stored as `setting`, which has other words */
-	OURS,	    /* stored as `setting` */
+#define INT(least, most) KAFKA_AS_INT, .min = (least), .max = (most)
+#define LONG(least) KAFKA_AS_LONG, .min = (least), .max = INT64_MAX
+#define WORD(...) KAFKA_AS_STRING, .words = QR_WORDS(__VA_ARGS__)
+#define BOOLEAN KAFKA_AS_BOOLEAN, .words = QR_WORDS("false", "true")
+
+static const struct kafka_setting settings[] = {
+	{POLICY, "delete", KAFKA_AS_LIST, QR_ROW_compaction,
+	 .words = QR_WORDS("delete", "compact", "compact,delete")},
+	{"retention.ms", "-1", LONG(-1), .row = QR_ROW_retention_age_ms},
+	{"retention.bytes", "-1", LONG(INT64_MIN), .row = QR_ROW_retention_bytes},
+	{"min.compaction.lag.ms", "0", LONG(0), .row = QR_ROW_compact_after_ms},
+	{"max.compaction.lag.ms", UNLIMITED, LONG(1), .row = QR_ROW_compact_every_ms},
+	{"delete.retention.ms", "86400000", LONG(0), .row = QR_ROW_tombstone_age_ms},
+	{"quorate.engine", "raft", WORD("raft", "paxos"), .row = QR_ROW_engine},
+	{"quorate.commit.quorum", "0", INT(0, QR_VOTERS_MAX - 1), .row = QR_ROW_commit_quorum},
+	{"max.message.bytes", NULL, INT(0, INT32_MAX), .row = QR_ROW_record_max_bytes},
+	{"message.timestamp.type", "CreateTime", WORD("CreateTime", "LogAppendTime"),
+	 .row = QR_ROW_kafka_time},
+	{"message.timestamp.after.max.ms", "3600000", LONG(0), .row = QR_ROW_kafka_ahead_ms},
+	{"message.timestamp.before.max.ms", UNLIMITED, LONG(0), .row = QR_ROW_kafka_behind_ms},
+	{KAFKA_MIN_IN_SYNC, NULL, INT(1, INT32_MAX)},
+	{"compression.type", "producer",
+	 WORD("producer", "uncompressed", "gzip", "snappy", "lz4", "zstd")},
+	{"compression.gzip.level", "-1", INT(1, 9)},
+	{"compression.lz4.level", "9", INT(1, 17)},
+	{"compression.zstd.level", "3", INT(-131072, 22)},
+	{"file.delete.delay.ms", "60000", LONG(0)},
+	{"flush.messages", "1", LONG(1)},
+	{"flush.ms", "0", LONG(0)},
+	{"follower.replication.throttled.replicas", "", .type = KAFKA_AS_LIST},
+	{"leader.replication.throttled.replicas", "", .type = KAFKA_AS_LIST},
+	{"index.interval.bytes", "4096", INT(0, INT32_MAX)},
+	{"min.cleanable.dirty.ratio", "0.5", .type = KAFKA_AS_DOUBLE},
+	{"preallocate", "false", BOOLEAN},
+	{"segment.bytes", "1073741824", INT(1, INT32_MAX)}, /* older topics have less than 1 MiB */
+	{"segment.index.bytes", "10485760", INT(4, INT32_MAX)},
+	{"segment.jitter.ms", "0", LONG(0)},
+	{"segment.ms", "604800000", LONG(1)},
+	{"unclean.leader.election.enable", "false", BOOLEAN},
+	/* No record depends on these only because remote storage is refused. */
+	{"remote.storage.enable", "false", KAFKA_AS_BOOLEAN, .words = QR_WORDS("false")},
+	{"local.retention.bytes", "-2", LONG(-2)},
+	{"local.retention.ms", "-2", LONG(-2)},
+	{"remote.log.copy.disable", "false", BOOLEAN},
+	{"remote.log.delete.on.disable", "false", BOOLEAN},
 };
+#define COUNT (sizeof(settings) / sizeof(settings[0]))
 
-static const struct row {
-	const char *name;
-	enum handling handling;
-	enum type type;	   /* 0: the row is not described */
-	const char *value; /* what Quorate does, unless it stores something else */
-	unsigned setting;
-} rows[] = {
-	{"cleanup.policy", POLICY, LIST, "delete", QR_ROW_compaction},
-	{"retention.ms", LIMIT, LONG, "-1", QR_ROW_retention_age_ms},
-	{"retention.bytes", LIMIT, LONG, "-1", QR_ROW_retention_bytes},
-	{"min.compaction.lag.ms", LIMIT, LONG, "0", QR_ROW_compact_after_ms},
-	{"max.compaction.lag.ms", LIMIT, LONG, "9223372036854775807", QR_ROW_compact_every_ms},
-	{"delete.retention.ms", LIMIT, LONG, "86400000", QR_ROW_tombstone_age_ms},
-	{"quorate.engine", OURS, STRING, NULL, QR_ROW_engine},
-	{"quorate.commit.quorum", OURS, INT, NULL, QR_ROW_commit_quorum},
-	{"min.insync.replicas", QUORUM, INT, NULL, 0},
-	{"max.message.bytes", RECORD_MAX, INT, NULL, 0},
-	{"message.timestamp.type", FIXED, STRING, "CreateTime", 0},
-	{"message.timestamp.after.max.ms", FIXED, LONG, "3600000", 0},
-	{"message.timestamp.before.max.ms", FIXED, LONG, "9223372036854775807", 0},
-	{"remote.storage.enable", FIXED, BOOLEAN, "false", 0},
-	{"compression.type", HARMLESS, STRING, "producer", 0},
-	{"flush.messages", HARMLESS, LONG, "1", 0},
-	{"unclean.leader.election.enable", HARMLESS, BOOLEAN, "false", 0},
-	{.name = "compression.gzip.level"},
-	{.name = "compression.lz4.level"},
-	{.name = "compression.zstd.level"},
-	{.name = "file.delete.delay.ms"},
-	{.name = "flush.ms"},
-	{.name = "follower.replication.throttled.replicas"},
-	{.name = "leader.replication.throttled.replicas"},
-	{.name = "index.interval.bytes"},
-	{.name = "min.cleanable.dirty.ratio"},
-	{.name = "preallocate"},
-	{.name = "segment.bytes"},
-	{.name = "segment.index.bytes"},
-	{.name = "segment.jitter.ms"},
-	{.name = "segment.ms"},
-	/* harmless only while remote storage is refused */
-	{.name = "local.retention.bytes"},
-	{.name = "local.retention.ms"},
-	{.name = "remote.log.copy.disable"},
-	{.name = "remote.log.delete.on.disable"},
-};
-#define ROW_COUNT (sizeof(rows) / sizeof(rows[0]))
-_Static_assert(ROW_COUNT <= 64, "`named` has a bit for each row");
+const struct kafka_setting *kafka_setting_find(struct qr_span name)
+{
+	for (size_t s = 0; s < COUNT; s++) {
+		if (kafka_is_same(name, kafka_text(settings[s].name)))
+			return &settings[s];
+	}
+	return NULL;
+}
 
-/* By enum qr_compaction. */
-static const char *const policies[] = {"delete", "compact", "compact,delete"};
+/* ---- values ---- */
 
 static struct ctl_text text_of(int64_t number)
 {
@@ -84,250 +88,317 @@ static struct ctl_text text_of(int64_t number)
 	return text;
 }
 
-static int64_t quorum_of(const json_t *log)
+/** Move to the start of a list's next element. Returns its length, or 0 at the end. */
+static size_t next_element(const char **list)
+{
+	*list += strspn(*list, ", ");
+	return strcspn(*list, ", ");
+}
+
+static bool has_element(const char *list, const char *element, size_t length)
+{
+	for (size_t own; (own = next_element(&list)) != 0; list += own) {
+		if (own == length && memcmp(list, element, length) == 0)
+			return true;
+	}
+	return false;
+}
+
+char *kafka_setting_edit_list(const char *list, const char *edit, bool appends)
+{
+	char *edited = ctl_heap_print("%s", appends ? list : "");
+	const char *at = appends ? edit : list;
+
+	for (size_t length; (length = next_element(&at)) != 0; at += length) {
+		if (!has_element(appends ? edited : edit, at, length))
+			ctl_heap_add(&edited, "%s%.*s", edited[0] != '\0' ? "," : "", (int)length,
+				     at);
+	}
+	return edited;
+}
+
+static bool is_list(const char *text, bool is_policy)
+{
+	bool is_valid = text[0] == '\0' || next_element(&text) != 0;
+
+	for (size_t length; (length = next_element(&text)) != 0; text += length) {
+		size_t colon = strspn(text, DIGITS);
+
+		is_valid &=
+			is_policy ? has_element("compact,delete", text, length)
+				  : colon != 0 && colon + 1 < length && text[colon] == ':' &&
+					    colon + 1 + strspn(text + colon + 1, DIGITS) == length;
+	}
+	return is_valid;
+}
+
+static char *check_word(const struct kafka_setting *setting, const char *text)
+{
+	char *wanted;
+
+	for (const char *const *word = setting->words; *word != NULL; word++) {
+		if ((setting->type == KAFKA_AS_BOOLEAN ? strcasecmp : strcmp)(*word, text) == 0)
+			return NULL;
+	}
+	wanted = ctl_heap_print("%s", setting->words[0]);
+	for (const char *const *word = setting->words + 1; *word != NULL; word++)
+		ctl_heap_add(&wanted, " or %s", *word);
+	return wanted;
+}
+
+char *kafka_setting_check(const struct kafka_setting *setting, const char *text)
+{
+	int64_t number;
+	char *end;
+
+	if (setting->fallback != NULL && strcmp(text, setting->fallback) == 0)
+		return NULL;
+	if (setting->row == QR_ROW_compaction)
+		return is_list(text, true) ? NULL
+					   : ctl_heap_print("delete, compact, both or empty");
+	if (setting->type == KAFKA_AS_LIST) {
+		return strcmp(text, "*") == 0 || is_list(text, false)
+			       ? NULL
+			       : ctl_heap_print("* or a list of PARTITION:BROKER");
+	}
+	if (setting->words != NULL)
+		return check_word(setting, text);
+	if (setting->type == KAFKA_AS_DOUBLE) {
+		double ratio = strtod(text, &end);
+
+		return end != text && *end == '\0' && ratio >= 0 && ratio <= 1
+			       ? NULL
+			       : ctl_heap_print("a number from 0 to 1");
+	}
+	errno = 0;
+	number = strtoll(text, &end, 10);
+	if (errno == 0 && end != text && *end == '\0' && number >= setting->min &&
+	    number <= setting->max)
+		return NULL;
+	return ctl_heap_print("a whole number from %" PRId64 " to %" PRId64, setting->min,
+			      setting->max);
+}
+
+/* ---- translating ---- */
+
+static const char *text_in(const json_t *texts, const char *name)
+{
+	return json_string_value(json_object_get(texts, name));
+}
+
+/** An unknown word counts as the first. */
+static uint64_t position_of(const char *const *words, const char *word)
+{
+	for (uint64_t w = 0; words[w] != NULL; w++) {
+		if (strcmp(words[w], word) == 0)
+			return w;
+	}
+	return 0;
+}
+
+static uint64_t current_value(const json_t *log, unsigned row)
+{
+	const struct qr_setting *setting = &qr_settings[row];
+
+	return setting->words != NULL
+		       ? position_of(setting->words, ctl_json_word(log, setting->name))
+		       : ctl_json_number(log, setting->name);
+}
+
+/** The cluster's default when the log was created. A later one must not delete the log's records. */
+static uint64_t default_value(const json_t *log, unsigned row)
+{
+	char name[QR_NAME_MAX + 1];
+	uint64_t value = 0;
+
+	(void)snprintf(name, sizeof(name), "default.%s", qr_settings[row].name);
+	(void)!ctl_units_parse_u64(ctl_json_word(json_object_get(log, "properties"), name),
+				   INT64_MAX, &value);
+	return value;
+}
+
+static bool is_retention(unsigned row)
+{
+	return row == QR_ROW_retention_age_ms || row == QR_ROW_retention_bytes;
+}
+
+/** An empty policy suspends retention. */
+static bool keeps_everything(const json_t *own)
+{
+	return text_in(own, POLICY) != NULL && ctl_json_word(own, POLICY)[0] == '\0';
+}
+
+static uint64_t wanted_value(const struct kafka_setting *setting, const json_t *own,
+			     const json_t *log)
+{
+	uint64_t max = qr_earlier(qr_settings[setting->row].max, INT64_MAX);
+	const char *text = text_in(own, setting->name);
+	int64_t number;
+
+	if (is_retention(setting->row) && keeps_everything(own))
+		return 0;
+	if (text == NULL)
+		return is_retention(setting->row) ? default_value(log, setting->row) : 0;
+	if (setting->row == QR_ROW_compaction && strstr(text, "compact") != NULL)
+		return strstr(text, "delete") != NULL ? QR_COMPACTION_WITH_RETENTION
+						      : QR_COMPACTION_ON;
+	if (setting->words != NULL)
+		return position_of(setting->words, text);
+	number = strtoll(text, NULL, 10);
+	/* Some clients write "no limit" as the largest number. */
+	if ((is_retention(setting->row) && (uint64_t)number >= max) ||
+	    (setting->fallback != NULL && number == strtoll(setting->fallback, NULL, 10)))
+		return 0;
+	return qr_earlier(qr_later((uint64_t)number, 1), max); /* a log's 0 means its default */
+}
+
+int64_t kafka_settings_quorum(const json_t *log)
 {
 	return (int64_t)ctl_json_number(json_object_get(log, "rules"), "commit_quorum");
 }
 
-/* ---- changing ---- */
-
-/** Returns NULL after it has failed the task. */
-static const struct row *take_row(struct kafka_change *change, struct qr_span name)
+/** Replace a text that no longer says what the log does. */
+static void correct(const struct kafka_setting *setting, const json_t *log, json_t *own)
 {
-	size_t r = 0;
+	uint64_t value = current_value(log, setting->row);
 
-	while (r < ROW_COUNT && !kafka_is_same(name, kafka_text(rows[r].name)))
-		r++;
-	if (r == ROW_COUNT) {
-		(void)kafka_task_fail(change->task, KAFKA_INVALID_CONFIG,
-				      "'%.*s' is not a setting of a topic", KAFKA_QUOTE(name));
-	} else if ((change->named >> r & 1) != 0) {
-		(void)kafka_task_fail(change->task, KAFKA_INVALID_REQUEST,
-				      "the request names %s twice", rows[r].name);
-	} else {
-		change->named |= (uint64_t)1 << r;
-		return &rows[r];
+	if (wanted_value(setting, own, log) != value)
+		(void)json_object_del(own, setting->name);
+	if (wanted_value(setting, own, log) == value)
+		return;
+	ctl_json_set(own, setting->name,
+		     json_string(setting->words != NULL
+					 ? setting->words[value]
+					 : text_of(value != 0 ? (int64_t)value : -1).text));
+}
+
+json_t *kafka_settings_own(const json_t *log)
+{
+	json_t *own = json_object();
+
+	for (size_t s = 0; s < COUNT; s++) { /* the API takes any text as a property */
+		const char *text = text_in(json_object_get(log, "properties"), settings[s].name);
+		char *wanted = text != NULL ? kafka_setting_check(&settings[s], text) : NULL;
+
+		if (text != NULL && wanted == NULL)
+			ctl_json_set(own, settings[s].name, json_string(text));
+		free(wanted);
 	}
-	return NULL;
+	if (strtoll(ctl_json_word(own, KAFKA_MIN_IN_SYNC), NULL, 10) > kafka_settings_quorum(log))
+		(void)json_object_del(own, KAFKA_MIN_IN_SYNC);
+	if (keeps_everything(own) && (current_value(log, QR_ROW_retention_age_ms) != 0 ||
+				      current_value(log, QR_ROW_retention_bytes) != 0))
+		(void)json_object_del(own, POLICY);
+	for (size_t s = 0; settings[s].row != 0; s++) /* the policy comes before the retention */
+		correct(&settings[s], log, own);
+	return own;
 }
 
-static void store(struct kafka_change *change, const struct row *row, json_t *value)
+void kafka_settings_translate(const json_t *own, const json_t *log, json_t *body)
 {
-	ctl_json_set(change->body, qr_settings[row->setting].name, value);
-}
+	struct qr_log_settings wanted = {0};
+	json_t *patch = json_object();
 
-bool kafka_change_reset(struct kafka_change *change, struct qr_span name)
-{
-	const struct row *row = take_row(change, name);
+	for (size_t s = 0; s < COUNT; s++) {
+		const json_t *old =
+			json_object_get(json_object_get(log, "properties"), settings[s].name);
+		json_t *text = json_object_get(own, settings[s].name);
 
-	if (row != NULL && row->handling >= LIMIT)
-		store(change, row, json_null());
-	return row != NULL;
-}
-
-/** Returns what the value must be instead, or NULL if it was taken. */
-static const char *take_policy(struct kafka_change *change, const struct row *row, const char *text)
-{
-	bool has[2] = {false, false}; /* "delete" and "compact" */
-
-	do {
-		size_t length = strcspn(text += strspn(text, ", "), ", ");
-		bool compacts = strncmp(text, policies[1], length) == 0;
-
-		if (length != strlen(policies[compacts]) ||
-		    strncmp(text, policies[compacts], length) != 0)
-			return "'delete', 'compact' or 'compact,delete'";
-		has[compacts] = true;
-		text += length;
-	} while (text[strspn(text, ", ")] != '\0');
-	store(change, row,
-	      ctl_json_string(qr_settings[row->setting].words[has[1] + (has[0] && has[1])]));
-	return NULL;
-}
-
-/** Likewise. */
-static const char *take_value(struct kafka_change *change, const struct row *row, const char *text)
-{
-	const struct qr_setting *setting = &qr_settings[row->setting];
-	uint64_t number = 0;
-	bool is_number = ctl_units_parse_u64(text, INT64_MAX, &number) == QR_OK;
-
-	if (row->handling == QUORUM) {
-		change->min_in_sync = (int64_t)number;
-		return number != 0 ? NULL : "a number from 1 on";
+		if (text != old && !json_equal(text, old))
+			ctl_json_set(patch, settings[s].name,
+				     text != NULL ? json_incref(text) : json_null());
 	}
-	if (row->handling == POLICY)
-		return take_policy(change, row, text);
-	if (row->handling == LIMIT) {
-		bool is_bound = row->value[0] == '-';
+	if (json_object_size(patch) != 0) /* first, so that an older daemon's refusal names it */
+		ctl_json_set(body, "properties", json_incref(patch));
+	json_decref(patch);
+	for (const struct kafka_setting *setting = settings; setting->row != 0; setting++) {
+		unsigned row = setting->row;
+		bool overrides_default =
+			log == NULL && is_retention(row) &&
+			(text_in(own, setting->name) != NULL || keeps_everything(own));
 
-		if (!is_number && strcmp(text, row->value) != 0)
-			return is_bound ? "a number from -1 on" : "a number from 0 on";
-		/* Kafka's 0 becomes our 1. Some clients write "no limit" as the largest number. */
-		if (strcmp(text, row->value) == 0 ||
-		    (is_bound && number >= qr_earlier(setting->max, INT64_MAX))) {
-			number = 0;
-		} else {
-			number = qr_earlier(number + (number == 0), setting->max);
-		}
-	} else if (!is_number) { /* the daemon checks the word */
-		store(change, row, ctl_json_string(text));
-		return NULL;
+		wanted.values[row] = wanted_value(setting, own, log);
+		if (overrides_default || wanted.values[row] != current_value(log, row))
+			ctl_json_set(body, qr_settings[row].name, ctl_json_setting(&wanted, row));
 	}
-	store(change, row, ctl_json_whole(number));
-	return NULL;
-}
-
-bool kafka_change_set(struct kafka_change *change, struct qr_span name, struct qr_span value)
-{
-	const struct ctl_text record_max =
-		text_of(change->task->request->gateway->config->record_max_bytes);
-	const struct row *row = take_row(change, name);
-	char text[TEXT_BYTES] = ""; /* stays empty, which no row accepts, unless the value fits */
-	const char *wanted;
-
-	if (row == NULL || row->handling == HARMLESS)
-		return row != NULL;
-	if (value.data != NULL && value.size_bytes < sizeof(text) &&
-	    memchr(value.data, '\0', value.size_bytes) == NULL)
-		memcpy(text, value.data, value.size_bytes);
-	if (row->handling >= QUORUM) {
-		wanted = take_value(change, row, text);
-	} else {
-		wanted = row->handling == FIXED ? row->value : record_max.text;
-		wanted = strcasecmp(text, wanted) != 0 ? wanted : NULL;
-	}
-	return wanted == NULL ||
-	       kafka_task_fail(change->task, KAFKA_INVALID_CONFIG,
-			       "Quorate does not support %s=%.*s: the value must be %s%s",
-			       row->name, KAFKA_QUOTE(value), wanted,
-			       row->handling == RECORD_MAX ? ", the record_max of [storage]" : "");
-}
-
-bool kafka_change_replace(struct kafka_change *change, const struct kafka_config_value_list *values)
-{
-	for (const struct row *row = rows; row < rows + ROW_COUNT; row++) {
-		if (row->handling == LIMIT || row->handling == POLICY)
-			store(change, row, json_null());
-	}
-	for (uint32_t v = 0; v < values->count; v++) {
-		if (!kafka_change_set(change, values->at[v].name, values->at[v].value))
-			return false;
-	}
-	return true;
-}
-
-static json_t *ask(const struct kafka_change *change, const char *query)
-{
-	struct kafka_task *task = change->task;
-
-	if (change->is_creation)
-		return kafka_task_ask(task, "POST", change->body, "/v1/logs%s", query);
-	if (json_object_size(change->body) == 0)
-		return kafka_task_ask(task, "GET", NULL, "/v1/logs/%s", task->log);
-	return kafka_task_ask(task, "PATCH", change->body, "/v1/logs/%s%s", task->log, query);
-}
-
-/* Only a dry run tells the commit quorum that the log would have. */
-json_t *kafka_change_send(const struct kafka_change *change)
-{
-	struct kafka_task *task = change->task;
-	json_t *plan = NULL;
-
-	if (*task->error == KAFKA_OK && (task->is_dry_run || change->min_in_sync > 1))
-		plan = ask(change, "?dry_run=1");
-	if (plan != NULL && quorum_of(plan) < change->min_in_sync) {
-		(void)kafka_task_fail(task, KAFKA_INVALID_CONFIG,
-				      "min.insync.replicas=%" PRId64 " exceeds the log's commit "
-				      "quorum of %" PRId64 ": lower it, or use more replicas",
-				      change->min_in_sync, quorum_of(plan));
-	}
-	if (*task->error == KAFKA_OK && task->is_dry_run)
-		return plan;
-	json_decref(plan);
-	return *task->error == KAFKA_OK ? ask(change, "") : NULL;
 }
 
 /* ---- describing ---- */
 
-static struct kafka_config_entry entry_of(struct kafka_request *request, const struct row *row,
-					  enum source source, const char *value)
+static struct kafka_config_entry entry_of(struct kafka_request *request,
+					  const struct kafka_setting *setting, enum source source,
+					  const char *value)
 {
 	return (struct kafka_config_entry){
-		.name = kafka_text(row->name),
-		.value = kafka_pool_copy(&request->pool, kafka_text(value)),
-		.is_read_only = (int8_t)(row->handling < LIMIT),
+		.name = kafka_text(setting->name),
+		.value = source == DEFAULT && value == setting->fallback
+				 ? kafka_text(value)
+				 : kafka_pool_copy(&request->pool, kafka_text(value)),
 		.source = (int8_t)source,
-		.type = (int8_t)row->type,
+		.type = (int8_t)setting->type,
 	};
 }
 
-static struct kafka_config_entry describe(struct kafka_request *request, const struct row *row,
+static struct kafka_config_entry describe(struct kafka_request *request,
+					  const struct kafka_setting *setting, const json_t *own,
 					  const json_t *log)
 {
-	const struct qr_setting *setting = &qr_settings[row->setting];
-	int64_t number = (int64_t)ctl_json_number(log, setting->name);
-	const char *word = ctl_json_word(log, setting->name);
+	int64_t number = is_retention(setting->row) ? (int64_t)default_value(log, setting->row) : 0;
 
-	for (unsigned p = QR_COMPACTION_ON;
-	     row->handling == POLICY && p <= QR_COMPACTION_WITH_RETENTION; p++) {
-		if (strcmp(word, setting->words[p]) == 0)
-			return entry_of(request, row, OF_TOPIC, policies[p]);
-	}
-	if (row->value != NULL && (row->handling != LIMIT || number == 0))
-		return entry_of(request, row, DEFAULT, row->value);
-	if (row->handling < LIMIT) {
-		number = row->handling == QUORUM ? quorum_of(log)
-						 : request->gateway->config->record_max_bytes;
-		return entry_of(request, row, DEFAULT, text_of(number).text);
-	}
-	if (setting->words == NULL) {
-		return entry_of(request, row, number != 0 ? OF_TOPIC : DEFAULT,
-				text_of(number).text);
-	}
-	if (word[0] == '\0' || strcmp(word, setting->words[0]) == 0)
-		return entry_of(request, row, DEFAULT, setting->words[0]);
-	return entry_of(request, row, OF_TOPIC, word);
+	if (text_in(own, setting->name) != NULL)
+		return entry_of(request, setting, OF_TOPIC, ctl_json_word(own, setting->name));
+	if (number != 0)
+		return entry_of(request, setting, OF_BROKER, text_of(number).text);
+	if (setting->fallback != NULL)
+		return entry_of(request, setting, DEFAULT, setting->fallback);
+	number = setting->row == QR_ROW_record_max_bytes
+			 ? request->gateway->config->record_max_bytes
+			 : kafka_settings_quorum(log);
+	return entry_of(request, setting, DEFAULT, text_of(number).text);
 }
 
 struct kafka_config_entry_list kafka_settings_of_log(struct kafka_request *request,
 						     const json_t *log)
 {
 	struct kafka_config_entry_list list = {0};
-	uint32_t count = 0;
+	json_t *own = kafka_settings_own(log);
 
-	while (rows[count].type != 0) /* the described rows come first */
-		count++;
-	KAFKA_LIST_TAKE(&request->pool, &list, count);
-	for (uint32_t r = 0; r < count; r++)
-		list.at[r] = describe(request, &rows[r], log);
+	KAFKA_LIST_TAKE(&request->pool, &list, COUNT);
+	for (size_t s = 0; s < COUNT; s++)
+		list.at[s] = describe(request, &settings[s], own, log);
+	json_decref(own);
 	return list;
 }
 
 struct kafka_config_entry_list kafka_settings_of_broker(struct kafka_request *request)
 {
 	const struct kafka_gateway *gateway = request->gateway;
+	const struct dp_config *config = gateway->config;
 	const struct ctl_text node = text_of(gateway->brokers.self);
-	const struct ctl_text record_max = text_of(gateway->config->record_max_bytes);
+	const struct ctl_text record_max = text_of(config->record_max_bytes);
+	const struct ctl_text partitions = text_of(config->default_partitions);
+	const struct ctl_text bytes = text_of((int64_t)config->default_retention_bytes);
+	const struct ctl_text age = text_of((int64_t)config->default_retention_age_ms);
 	const struct ctl_text replicas =
 		text_of((int64_t)qr_earlier(dp_admin_view(gateway->client).node_count, REPLICAS));
-	const struct row own[] = {
-		{"auto.create.topics.enable", FIXED, BOOLEAN,
-		 gateway->creates_topics ? "true" : "false", 0},
-		{"broker.id", FIXED, INT, node.text, 0},
-		{"default.replication.factor", FIXED, INT, replicas.text, 0},
-		{"delete.topic.enable", FIXED, BOOLEAN, "true", 0},
-		{"log.cleanup.policy", FIXED, LIST, "delete", 0},
-		{"log.retention.bytes", FIXED, LONG, "-1", 0},
-		{"log.retention.ms", FIXED, LONG, "-1", 0},
-		{"message.max.bytes", FIXED, INT, record_max.text, 0},
-		{"node.id", FIXED, INT, node.text, 0},
-		{"num.partitions", FIXED, INT, "1", 0},
+	const struct kafka_setting own[] = {
+		{"auto.create.topics.enable", gateway->creates_topics ? "true" : "false", BOOLEAN},
+		{"broker.id", node.text, .type = KAFKA_AS_INT},
+		{"default.replication.factor", replicas.text, .type = KAFKA_AS_INT},
+		{"delete.topic.enable", "true", BOOLEAN},
+		{"log.cleanup.policy", "delete", .type = KAFKA_AS_LIST},
+		{"log.retention.bytes", bytes.text[0] != '0' ? bytes.text : "-1", LONG(-1)},
+		{"log.retention.ms", age.text[0] != '0' ? age.text : "-1", LONG(-1)},
+		{"message.max.bytes", record_max.text, .type = KAFKA_AS_INT},
+		{"node.id", node.text, .type = KAFKA_AS_INT},
+		{"num.partitions", partitions.text, .type = KAFKA_AS_INT},
 	};
 	struct kafka_config_entry_list list = {0};
 
 	KAFKA_LIST_TAKE(&request->pool, &list, sizeof(own) / sizeof(own[0]));
-	for (uint32_t r = 0; r < list.count; r++)
-		list.at[r] = entry_of(request, &own[r], OF_BROKER, own[r].value);
+	for (uint32_t r = 0; r < list.count; r++) {
+		list.at[r] = entry_of(request, &own[r], OF_BROKER, own[r].fallback);
+		list.at[r].is_read_only = 1;
+	}
 	return list;
 }

@@ -1,30 +1,50 @@
 /*
- * Translates between the settings of Kafka's topics and those of logs, as the API has them.
+ * Translates between the settings of Kafka's topics and those of logs, as the API has them. A topic's *own* settings are a JSON object of texts by Kafka's names. `log` is NULL for a new topic.
  */
 #ifndef CTL_KAFKA_ADMIN_SETTINGS_H
 #define CTL_KAFKA_ADMIN_SETTINGS_H
 
-#include "control/kafka/admin/tasks.h"
+#include "control/kafka/server/request.h"
 
-/** A request to create or alter a log, which a worker builds and sends. */
-struct kafka_change {
-	struct kafka_task *task;
-	json_t *body;
-	bool is_creation;
-	int64_t min_in_sync;
-	uint64_t named; /* a bit for each setting that the client has named */
+#include <jansson.h>
+
+#define KAFKA_MIN_IN_SYNC "min.insync.replicas"
+
+/* The protocol's own numbers. */
+enum kafka_setting_type {
+	KAFKA_AS_BOOLEAN = 1,
+	KAFKA_AS_STRING = 2,
+	KAFKA_AS_INT = 3,
+	KAFKA_AS_LONG = 5,
+	KAFKA_AS_DOUBLE = 6,
+	KAFKA_AS_LIST = 7
 };
 
-/** Restore a setting's default. This and the next two return false after failing the task. */
-bool kafka_change_reset(struct kafka_change *change, struct qr_span name);
-bool kafka_change_set(struct kafka_change *change, struct qr_span name, struct qr_span value);
-/** Set these values, and restore the defaults of Kafka's other settings. */
-bool kafka_change_replace(struct kafka_change *change,
-			  const struct kafka_config_value_list *values);
-/** Send the change unless its task has failed. Returns what kafka_task_ask returns. */
-json_t *kafka_change_send(const struct kafka_change *change);
+struct kafka_setting {
+	const char *name;
+	const char *fallback; /* the default; NULL: it depends on the cluster */
+	enum kafka_setting_type type;
+	unsigned row; /* of QR_LOG_SETTINGS; 0: no record depends on this setting */
+	int64_t min;
+	int64_t max;
+	const char *const *words; /* in the order of that row's words */
+};
 
-/** The settings of a log of the API, in the request's pool. */
+/** Returns NULL for an unknown name. */
+const struct kafka_setting *kafka_setting_find(struct qr_span name);
+/** Returns NULL if the text is a valid value, and otherwise what it must be, to free. */
+char *kafka_setting_check(const struct kafka_setting *setting, const char *text);
+/** Append the elements of `edit` to a list, or subtract them. Returns the new list, to free. */
+char *kafka_setting_edit_list(const char *list, const char *edit, bool appends);
+
+/** The topic's own settings, which never contradict what the log does. A new reference. */
+json_t *kafka_settings_own(const json_t *log);
+/** Add the members to a request's body that give the log exactly these valid settings. */
+void kafka_settings_translate(const json_t *own, const json_t *log, json_t *body);
+/** The number of replicas that have each acknowledged record of the log. */
+int64_t kafka_settings_quorum(const json_t *log);
+
+/** All settings of a log, in the request's pool. */
 struct kafka_config_entry_list kafka_settings_of_log(struct kafka_request *request,
 						     const json_t *log);
 /** Likewise, the gateway's own. Only the loop's thread. */

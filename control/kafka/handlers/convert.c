@@ -3,7 +3,10 @@
  */
 #include "control/kafka/handlers/convert.h"
 
-#define VARINT_MAX_BYTES 5 /* of a record's length */
+#include <stdlib.h>
+
+#define STAMP_SLACK_MS 60000 /* between a gateway's stamp and the append */
+#define VARINT_MAX_BYTES 5   /* of a record's length */
 
 int64_t kafka_record_time_ms(const struct wire_record *record, uint64_t append_time_ns)
 {
@@ -123,6 +126,37 @@ void kafka_convert(struct kafka_buffer *buffer, const struct dp_read_batch *chun
 		kafka_buffer_add(buffer, chunk->body.data + 8, chunk->body.size_bytes - 8);
 	} else {
 		add_batch(buffer, chunk, 0);
+	}
+}
+
+/*
+ * Compaction turns batches into native records, which keep their timestamps but not the type. A timestamp far from the append time is a producer's, and keeps that type.
+ */
+void kafka_convert_stamped(struct kafka_buffer *buffer, const struct dp_read_batch *chunk)
+{
+	struct qr_reader reader = qr_reader_over(chunk->body.data, chunk->body.size_bytes);
+	bool is_attributed = chunk->kind == WIRE_CHUNK_ATTRIBUTED;
+	struct dp_read_batch run = *chunk; /* records with the same timestamp */
+	struct wire_record record;
+
+	if (chunk->kind == WIRE_CHUNK_OPAQUE) {
+		kafka_convert(buffer, chunk);
+		return;
+	}
+	for (bool has_more = wire_record_next(&reader, is_attributed, &record) == QR_OK;
+	     has_more;) {
+		int64_t time_ms = kafka_record_time_ms(&record, chunk->time_ns);
+		int64_t apart_ms = llabs(time_ms - (int64_t)(chunk->time_ns / DP_KAFKA_NS_PER_MS));
+
+		for (run.count = 0;
+		     has_more && kafka_record_time_ms(&record, chunk->time_ns) == time_ms;
+		     run.count++) {
+			run.body.size_bytes = (size_t)(reader.at - run.body.data);
+			has_more = wire_record_next(&reader, is_attributed, &record) == QR_OK;
+		}
+		add_batch(buffer, &run, apart_ms <= STAMP_SLACK_MS ? DP_KAFKA_APPEND_TIME : 0);
+		run.offset += run.count;
+		run.body.data += run.body.size_bytes;
 	}
 }
 

@@ -136,6 +136,9 @@ static void seek_topic(struct kafka_request *request, const struct kafka_fetch_t
 	const struct kafka_topic *topic = NULL;
 	struct kafka_prefetch *prefetch = NULL;
 	int16_t error = find_prefetch(request, wanted, &topic, &prefetch);
+	bool has_append_time = topic != NULL && dp_lookup_policy(request->gateway->client,
+								 topic->partitions[0].group)
+							.has_append_time;
 
 	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
 		const struct kafka_fetch_partition *partition = &wanted->partitions.at[p];
@@ -151,6 +154,8 @@ static void seek_topic(struct kafka_request *request, const struct kafka_fetch_t
 				? kafka_prefetch_seek(prefetch, (uint32_t)partition->index,
 						      (qr_offset)partition->offset)
 				: NULL;
+		if (parts[p].source != NULL)
+			parts[p].source->has_append_time = has_append_time;
 		available->is_urgent |= *own_error != KAFKA_OK;
 		available->is_starting |=
 			*own_error == KAFKA_OK && parts[p].source == NULL &&
@@ -172,7 +177,7 @@ static void drain(struct kafka_source *source, struct kafka_buffer *buffer, size
 		    (before + batch->body.size_bytes > limit ||
 		     (before != start && batch->offset < source->next)))
 			return;
-		kafka_convert(buffer, batch);
+		(source->has_append_time ? kafka_convert_stamped : kafka_convert)(buffer, batch);
 		if (before != 0 && buffer->size_bytes > limit) {
 			buffer->size_bytes = before;
 			return;

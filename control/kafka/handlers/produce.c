@@ -13,8 +13,8 @@
 #include "control/kafka/server/security/rights.h"
 #include "control/kafka/transactions/transaction.h"
 
-#define FUTURE_MAX_MS 3600000 /* as Kafka's message.timestamp.after.max.ms */
-#define ZSTD_VERSION 7	      /* of Produce */
+#define AHEAD_MS 3600000 /* the default of kafka_ahead */
+#define ZSTD_VERSION 7	 /* of Produce */
 #define BUMPING_VERSION 12
 #define QUEUE_NS (60 * KAFKA_SECOND) /* a batch waits for room in its sender at most this long */
 
@@ -35,7 +35,8 @@ static bool refuse(struct kafka_append *append, enum kafka_error error, const ch
 	return false;
 }
 
-static bool check_header(const struct kafka_request *request, struct kafka_append *append)
+static bool check_header(const struct kafka_request *request, const struct wire_policy *policy,
+			 struct kafka_append *append)
 {
 	const struct dp_kafka_batch *batch = &append->batch;
 	enum qr_error error = append->bytes.size_bytes != 0
@@ -44,6 +45,10 @@ static bool check_header(const struct kafka_request *request, struct kafka_appen
 
 	if (append->bytes.size_bytes > request->gateway->config->record_max_bytes)
 		return refuse(append, KAFKA_MESSAGE_TOO_LARGE, "the batch exceeds record_max");
+	if (policy->record_max_bytes != 0 && append->bytes.size_bytes > policy->record_max_bytes) {
+		return refuse(append, KAFKA_MESSAGE_TOO_LARGE,
+			      "the batch exceeds the topic's max.message.bytes");
+	}
 	if (error == QR_CHECKSUM)
 		return refuse(append, KAFKA_CORRUPT_MESSAGE, "the batch is cut off or damaged");
 	if (error != QR_OK || batch->base_offset != 0 ||
@@ -58,18 +63,50 @@ static bool check_header(const struct kafka_request *request, struct kafka_appen
 	return true;
 }
 
-static bool check_records(struct kafka_gateway *gateway, struct kafka_append *append)
+/**
+ * Give the batch the append time, or check the range of its producer's timestamps. The header then tells readers, the index and compaction which time counts, whatever the log's setting becomes.
+ */
+static bool stamp(const struct wire_policy *policy, int64_t min_ms, int64_t max_ms,
+		  struct kafka_append *append)
+{
+	uint64_t ahead_ms = policy->kafka_ahead_ms != 0 ? policy->kafka_ahead_ms : AHEAD_MS;
+	int64_t now_ms = (int64_t)ctl_clock_wall_ms();
+
+	if (policy->has_append_time) {
+		append->batch.attributes |= DP_KAFKA_APPEND_TIME;
+		append->result->log_append_time_ms = max_ms = now_ms;
+	} else if (ahead_ms < QR_CENTURY_MS && max_ms - now_ms > (int64_t)ahead_ms) {
+		return refuse(append, KAFKA_INVALID_TIMESTAMP,
+			      "a timestamp exceeds the topic's message.timestamp.after.max.ms");
+	} else if (policy->kafka_behind_ms != 0 &&
+		   now_ms - min_ms > (int64_t)policy->kafka_behind_ms) {
+		return refuse(append, KAFKA_INVALID_TIMESTAMP,
+			      "a timestamp exceeds the topic's message.timestamp.before.max.ms");
+	}
+	/* Some clients leave this field unset. The bytes are the request's own copy. */
+	append->batch.max_ms = max_ms;
+	dp_kafka_batch_seal((uint8_t *)append->bytes.data, &append->batch);
+	return true;
+}
+
+static bool check_records(struct kafka_gateway *gateway, const struct wire_policy *policy,
+			  struct kafka_append *append)
 {
 	struct dp_kafka_records records;
 	struct wire_record record;
 	bool is_compressed = (append->batch.attributes & DP_KAFKA_COMPRESSION) != 0;
+	int64_t min_ms = INT64_MAX;
 	int64_t max_ms = -1;
 	uint32_t size_bytes;
 	enum qr_error error = dp_kafka_records_open(&records, &append->batch, &gateway->scratch);
 
 	while (error == QR_OK && (error = dp_kafka_records_next(&records, &record)) == QR_OK) {
-		if (record.has_timestamp && record.timestamp_ns / DP_KAFKA_NS_PER_MS > max_ms)
-			max_ms = record.timestamp_ns / DP_KAFKA_NS_PER_MS;
+		int64_t time_ms = record.timestamp_ns / DP_KAFKA_NS_PER_MS;
+
+		if (record.has_timestamp) {
+			min_ms = time_ms < min_ms ? time_ms : min_ms;
+			max_ms = time_ms > max_ms ? time_ms : max_ms;
+		}
 		if (is_compressed && (wire_record_measure(&record, &size_bytes) != QR_OK ||
 				      size_bytes > gateway->config->record_max_bytes)) {
 			return refuse(append, KAFKA_MESSAGE_TOO_LARGE,
@@ -87,12 +124,7 @@ static bool check_records(struct kafka_gateway *gateway, struct kafka_append *ap
 			      "a record is malformed, or has a key of over 65535 bytes, over 256 "
 			      "headers, or a header's name of over 255 bytes");
 	}
-	if (max_ms > (int64_t)ctl_clock_wall_ms() + FUTURE_MAX_MS)
-		return refuse(append, KAFKA_INVALID_TIMESTAMP, "a timestamp is over an hour ahead");
-	/* Some clients leave this field unset. The bytes are the request's own copy. */
-	append->batch.max_ms = max_ms;
-	dp_kafka_batch_seal((uint8_t *)append->bytes.data, &append->batch);
-	return true;
+	return stamp(policy, min_ms, max_ms, append);
 }
 
 /** Make a transactional batch a part of the request's transaction. */
@@ -164,9 +196,12 @@ static bool check(struct kafka_request *request, const struct kafka_produce_topi
 	const struct progress *progress = request->state;
 	const struct quorate_partition *partition = kafka_topic_partition(
 		kafka_topics_find(&request->gateway->topics, topic->name), wanted->index);
+	struct wire_policy policy;
 
-	*append->result = (struct kafka_produced_partition){
-		.index = wanted->index, .base_offset = -1, .log_start_offset = -1};
+	*append->result = (struct kafka_produced_partition){.index = wanted->index,
+							    .base_offset = -1,
+							    .log_append_time_ms = -1,
+							    .log_start_offset = -1};
 	append->is_oldest =
 		kafka_sequences_arrive(&request->connection->sequences, topic->name, wanted);
 	if (in->acks < -1 || in->acks > 1)
@@ -185,8 +220,9 @@ static bool check(struct kafka_request *request, const struct kafka_produce_topi
 		return refuse(append, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "no such log or partition");
 	append->location = dp_location_of(partition);
 	append->bytes = wanted->records;
-	return check_leader(request, append) && check_header(request, append) &&
-	       check_records(request->gateway, append) &&
+	policy = dp_lookup_policy(request->gateway->client, partition->group);
+	return check_leader(request, append) && check_header(request, &policy, append) &&
+	       check_records(request->gateway, &policy, append) &&
 	       check_transaction(progress->transaction, append);
 }
 
@@ -256,6 +292,7 @@ static bool acknowledge(struct kafka_request *request, const struct kafka_produc
 
 		for (uint32_t p = 0; p < topic->partitions.count; p++) {
 			if (out->topics.at[t].partitions.at[p].error != KAFKA_OK) {
+				out->topics.at[t].partitions.at[p].log_append_time_ms = -1;
 				are_stored = false;
 				continue;
 			}

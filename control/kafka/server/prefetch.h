@@ -19,6 +19,7 @@ struct kafka_source {
 	TAILQ_ENTRY(kafka_source) link;
 	enum { KAFKA_QUESTION_NONE, KAFKA_QUESTION_QUEUED, KAFKA_QUESTION_SENT } question;
 	bool has_visible_end; /* the leader has told it since the source stopped */
+	bool has_append_time; /* the topic has LogAppendTime */
 };
 
 /** Find or open the connection's prefetch of a topic. Returns NULL if there is no room for it. */

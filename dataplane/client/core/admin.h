@@ -37,6 +37,8 @@ struct dp_cluster_view {
 };
 
 struct dp_cluster_view dp_admin_view(const struct quorate_client *client);
+/** The policy of a group's log, as it was last described. All zeros for an unknown group. */
+struct wire_policy dp_lookup_policy(const struct quorate_client *client, qr_group group);
 /** Fetch a new description. Zero `lookup`, and call again after each turn while this is AGAIN. */
 int dp_lookup_all(struct quorate_client *client, struct dp_lookup_state *lookup,
 		  enum dp_depth depth);

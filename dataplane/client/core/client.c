@@ -239,6 +239,8 @@ void quorate_close(struct quorate_client *client)
 	free(client->partitions);
 	free(client->metadata.by_name);
 	free(client->metadata.partitions);
+	free(client->metadata.policies);
+	free(client->metadata.next_policies);
 	explicit_bzero(client->ticket, sizeof(client->ticket));
 	free(client);
 }

@@ -73,8 +73,9 @@ struct dp_metadata {
 	/* the client's description */
 	uint64_t version;
 	uint64_t digest;
-	uint64_t edition;  /* counts the descriptions that were fetched */
-	uint32_t *by_name; /* a hash table of the partitions' positions, each plus 1 */
+	uint64_t edition;	      /* counts the descriptions that were fetched */
+	uint32_t *by_name;	      /* a hash table of the partitions' positions, each plus 1 */
+	struct wire_policy *policies; /* by position; NULL: no log has one */
 	qr_node source;
 	qr_nodes witnesses; /* the nodes that answered in the last successful round */
 
@@ -88,6 +89,7 @@ struct dp_metadata {
 	bool is_newest_direct;		/* it answered at the address that the nodes announce */
 	struct wire_description newest; /* its first page */
 	struct quorate_partition *partitions; /* NULL until the round fetches the other pages */
+	struct wire_policy *next_policies;
 	uint32_t count;
 	bool wants_rows;
 };

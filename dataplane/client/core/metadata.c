@@ -38,6 +38,15 @@ qr_nodes dp_metadata_locate(void *context, qr_group group)
 								   : 0;
 }
 
+struct wire_policy dp_lookup_policy(const struct quorate_client *client, qr_group group)
+{
+	uint32_t count = client->metadata.policies != NULL ? (uint32_t)client->partition_count : 0;
+	uint32_t at = QR_SEARCH(client->partitions, count, group, group);
+
+	return at < count && client->partitions[at].group == group ? client->metadata.policies[at]
+								   : (struct wire_policy){0};
+}
+
 /** Returns the slot of `by_name` that has the partition, or the empty one that would. */
 static uint32_t *find_slot(const struct quorate_client *client, const char *log, uint32_t partition)
 {
@@ -94,6 +103,9 @@ static enum qr_error publish(struct quorate_client *client)
 	memcpy(partitions, metadata->partitions, metadata->count * sizeof(*partitions));
 	client->partitions = partitions;
 	client->partition_count = metadata->count;
+	free(metadata->policies);
+	metadata->policies = metadata->next_policies;
+	metadata->next_policies = NULL;
 	free(metadata->by_name);
 	metadata->by_name = by_name;
 	for (uint32_t i = metadata->count; i-- > 0;)
@@ -123,6 +135,8 @@ static void reset_round(struct quorate_client *client)
 	dp_client_cancel(client->machine, metadata);
 	free(metadata->partitions);
 	metadata->partitions = NULL;
+	free(metadata->next_policies);
+	metadata->next_policies = NULL;
 	metadata->count = 0;
 	metadata->wants_rows = false;
 	metadata->asked = 0;
@@ -189,17 +203,22 @@ static void on_page(void *context, const struct dp_answer *answer);
 static void take_page(struct quorate_client *client, const struct wire_description *page)
 {
 	struct dp_metadata *metadata = &client->metadata;
+	bool is_first = page == &metadata->newest;
+	bool is_skipped = is_first && wire_has_policies(page); /* only rows have the policies */
 	uint32_t before = metadata->count;
 	struct wire_partition row;
 
 	QR_ASSERT((page->first & ~WIRE_ROWS) == metadata->count);
-	for (uint32_t i = 0; i < page->partition_count; i++)
+	for (uint32_t i = 0; i < page->partition_count && !is_skipped; i++)
 		metadata->partitions[metadata->count++] = partition_of(&page->partitions[i]);
 	for (struct wire_rows rows = wire_rows_over(page->rows);
-	     metadata->count < page->total && wire_next_partition_row(&rows, &row);)
+	     metadata->count < page->total && wire_next_partition_row(&rows, &row);) {
+		if (metadata->next_policies != NULL)
+			metadata->next_policies[metadata->count] = row.policy;
 		metadata->partitions[metadata->count++] = partition_of(&row);
+	}
 	/* An older node sends no rows, and is asked for plain pages from then on. */
-	metadata->wants_rows = before == 0 || (metadata->wants_rows && metadata->count != before);
+	metadata->wants_rows = is_first || (metadata->wants_rows && metadata->count != before);
 	if ((page->first < WIRE_ROWS && page->partition_count == 0) ||
 	    metadata->count == page->total) {
 		end_round(client, publish(client));
@@ -243,7 +262,12 @@ static void fetch_newest(struct quorate_client *client)
 		end_round(client, QR_MALFORMED);
 	} else {
 		metadata->partitions = calloc(newest->total + 1, sizeof(*metadata->partitions));
-		if (metadata->partitions != NULL) {
+		if (wire_has_policies(newest)) {
+			metadata->next_policies =
+				calloc(newest->total + 1, sizeof(*metadata->next_policies));
+		}
+		if (metadata->partitions != NULL &&
+		    (metadata->next_policies != NULL || !wire_has_policies(newest))) {
 			take_page(client, newest);
 		} else {
 			end_round(client, QR_NO_MEMORY);

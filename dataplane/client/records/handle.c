@@ -5,6 +5,7 @@
 
 #include "consensus/base/assert.h"
 
+#define POLICY_AGE_NS (1000 * DP_MS) /* an older description refuses no record */
 #define STRUCTURE_MAX_BYTES 4096u
 
 int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, const char *log,
@@ -46,6 +47,8 @@ bool dp_handle_find(struct dp_handle *handle)
 	if (error == QUORATE_OK) {
 		handle->partition_count = count;
 		handle->first_group = dp_lookup_known(handle->client, handle->log, 0)->group;
+		handle->record_max_bytes =
+			dp_lookup_policy(handle->client, handle->first_group).record_max_bytes;
 	} else if (error != QUORATE_AGAIN) {
 		dp_handle_end(handle, error);
 	}
@@ -88,6 +91,8 @@ uint32_t dp_handle_watch(struct dp_handle *handle)
 	if (handle->watched_edition != metadata->edition) {
 		handle->watched_edition = metadata->edition;
 		handle->known_count = count_described(handle);
+		handle->record_max_bytes =
+			dp_lookup_policy(handle->client, handle->first_group).record_max_bytes;
 	}
 	return handle->known_count > handle->partition_count ? handle->known_count
 							     : handle->partition_count;
@@ -103,6 +108,26 @@ int dp_handle_locate(const struct dp_handle *handle, uint32_t partition,
 		return dp_handle_explain(handle, partition, QUORATE_NOT_FOUND);
 	*ret_location = dp_location_of(found);
 	return QUORATE_OK;
+}
+
+int dp_handle_check_record(struct dp_handle *handle, uint32_t size_bytes)
+{
+	struct quorate_client *client = handle->client;
+
+	if (handle->record_max_bytes != 0 && size_bytes > handle->record_max_bytes) {
+		if (dp_time_now() > client->metadata.ended_ns + POLICY_AGE_NS) {
+			(void)dp_metadata_request(&client->metadata, DP_DEPTH_MAJORITY,
+						  dp_time_now() + client->timeout_ns);
+			return QUORATE_AGAIN;
+		}
+		(void)dp_handle_watch(handle);
+	}
+	if (handle->record_max_bytes == 0 || size_bytes <= handle->record_max_bytes)
+		return QUORATE_OK;
+	return DP_REFUSE(QR_TOO_LARGE,
+			 "the record with its key and headers is over the log's limit of %u bytes: "
+			 "shorten it, or use 'quorate log alter %s --record-max'",
+			 handle->record_max_bytes, handle->log);
 }
 
 void dp_handle_end(struct dp_handle *handle, int error)

@@ -15,13 +15,14 @@ struct dp_handle {
 	const char *verb; /* for reasons: "read", "append to" */
 	char log[WIRE_NAME_MAX + 1];
 	struct dp_lookup_state lookup;
-	qr_ns served_ns;	  /* when its task last ran */
-	uint32_t partition_count; /* 0 until the log is found */
-	qr_group first_group;	  /* of partition 0: a new log of the same name has another one */
-	uint32_t known_count;	  /* what dp_handle_watch has found, */
-	uint64_t watched_edition; /* in the description of this round */
-	int error;		  /* that has ended the whole handle */
-	struct dp_reason reason;  /* of that error */
+	qr_ns served_ns;	   /* when its task last ran */
+	uint32_t partition_count;  /* 0 until the log is found */
+	qr_group first_group;	   /* of partition 0: a new log of the same name has another one */
+	uint32_t known_count;	   /* what dp_handle_watch has found, */
+	uint64_t watched_edition;  /* in the description of this round */
+	uint32_t record_max_bytes; /* the log's own limit in that description; 0: none */
+	int error;		   /* that has ended the whole handle */
+	struct dp_reason reason;   /* of that error */
 };
 
 /** Errors: CONFIG: no log can have this name. */
@@ -43,6 +44,8 @@ uint32_t dp_handle_watch(struct dp_handle *handle);
 /** Errors: NOT_FOUND, with a reason. */
 int dp_handle_locate(const struct dp_handle *handle, uint32_t partition,
 		     struct dp_location *ret_location);
+/** Check a record against the log's own limit. Errors: TOO_LARGE; AGAIN after a turn. */
+int dp_handle_check_record(struct dp_handle *handle, uint32_t size_bytes);
 /** End the handle with `error` and this thread's reason, unless it has ended already. */
 void dp_handle_end(struct dp_handle *handle, int error);
 /** The error that ended it, with its reason restored; or QUORATE_OK. */

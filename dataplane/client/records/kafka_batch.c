@@ -140,6 +140,7 @@ enum qr_error dp_kafka_records_open(struct dp_kafka_records *records,
 
 	records->reader = qr_reader_over(batch->records.data, batch->records.size_bytes);
 	records->first_ms = batch->first_ms;
+	records->append_ms = (batch->attributes & DP_KAFKA_APPEND_TIME) != 0 ? batch->max_ms : -1;
 	records->taken = 0;
 	records->count = batch->count;
 	if (format == 0)
@@ -165,10 +166,13 @@ static struct qr_span read_field(struct qr_reader *reader)
 	return (struct qr_span){qr_read_bytes(reader, (size_t)size_bytes), (size_t)size_bytes};
 }
 
-static void read_timestamp(struct qr_reader *reader, int64_t first_ms, struct wire_record *record)
+static void read_timestamp(struct qr_reader *reader, const struct dp_kafka_records *records,
+			   struct wire_record *record)
 {
-	int64_t time_ms = (int64_t)((uint64_t)first_ms + (uint64_t)read_zigzag(reader));
+	int64_t time_ms = (int64_t)((uint64_t)records->first_ms + (uint64_t)read_zigzag(reader));
 
+	if (records->append_ms >= 0)
+		time_ms = records->append_ms;
 	record->has_timestamp = time_ms >= 0;
 	if (time_ms > TIMESTAMP_MAX_MS)
 		time_ms = TIMESTAMP_MAX_MS;
@@ -189,7 +193,7 @@ enum qr_error dp_kafka_records_next(struct dp_kafka_records *records,
 		return QR_MALFORMED;
 	reader = qr_reader_over(bytes.data, bytes.size_bytes);
 	(void)qr_read_u8(&reader); /* attributes, which no version uses */
-	read_timestamp(&reader, records->first_ms, &record);
+	read_timestamp(&reader, records, &record);
 	if (read_zigzag32(&reader) != records->taken++)
 		return QR_MALFORMED;
 	record.key = read_field(&reader);

@@ -41,6 +41,7 @@ struct dp_kafka_batch {
 struct dp_kafka_records {
 	struct qr_reader reader;
 	int64_t first_ms;
+	int64_t append_ms; /* replaces the timestamps of all records; -1: they keep their own */
 	int32_t taken;
 	int32_t count;
 	struct wire_record_header headers[WIRE_RECORD_HEADERS_MAX]; /* of the latest record */

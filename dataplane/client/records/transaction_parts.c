@@ -224,6 +224,8 @@ static int check_added(void *context)
 
 	if (error == QUORATE_OK)
 		error = dp_transaction_find_log(transactor, addition->log, &log);
+	if (error == QUORATE_OK && record != NULL)
+		error = dp_handle_check_record(&log->handle, addition->encoded.size_bytes);
 	if (error != QUORATE_OK)
 		return error;
 	QR_ASSERT(log != NULL);

@@ -144,8 +144,12 @@ int dp_record_encode(const struct quorate_record *record, size_t size, bool may_
 static int encode(const struct sending *sending, size_t index,
 		  struct dp_encoded_record *ret_encoded)
 {
-	return dp_record_encode(record_at(sending, index), sending->records->size, index == 0,
-				sending->writer->settings.record_max_bytes, ret_encoded);
+	int error = dp_record_encode(record_at(sending, index), sending->records->size, index == 0,
+				     sending->writer->settings.record_max_bytes, ret_encoded);
+
+	return error != QUORATE_OK
+		       ? error
+		       : dp_handle_check_record(&sending->writer->handle, ret_encoded->size_bytes);
 }
 
 /** Get the sink ready for `count` records that have `size_bytes` together. */

@@ -14,10 +14,11 @@
 #define LINGER_MAX_NS 1000000u
 
 /** Check that the body holds exactly `count` records within the size limit, unless it is opaque. */
-static enum qr_error check_records(const struct dp_core *core, const struct wire_chunk *chunk,
-				   const uint8_t *body)
+static enum qr_error check_records(const struct dp_core *core, const struct dp_group *group,
+				   const struct wire_chunk *chunk, const uint8_t *body)
 {
 	struct qr_reader reader = qr_reader_over(body, chunk->total_bytes);
+	uint64_t log_max_bytes = group->config.settings.record_max_bytes;
 	struct wire_part header;
 
 	if (chunk->kind == WIRE_CHUNK_RELAYED &&
@@ -34,6 +35,11 @@ static enum qr_error check_records(const struct dp_core *core, const struct wire
 		uint32_t size_bytes = qr_read_u32(&reader);
 
 		if (size_bytes > core->config.record_max_bytes)
+			return QR_TOO_LARGE;
+		/* The log's limit spares a transaction's header, and the byte of flags that a plain record gains among records with attributes. */
+		if (log_max_bytes != 0 &&
+		    size_bytes > log_max_bytes + (chunk->kind != WIRE_CHUNK_RECORDS) &&
+		    (chunk->kind != WIRE_CHUNK_PART || r != 0))
 			return QR_TOO_LARGE;
 		if (qr_read_bytes(&reader, size_bytes) == NULL)
 			return QR_MALFORMED;
@@ -68,8 +74,8 @@ static bool is_valid_piece(const struct wire_chunk *chunk, const uint8_t *body)
 		wire_survivors_are_valid(piece.survivors, piece.first, piece.end));
 }
 
-enum qr_error dp_chunks_check(const struct dp_core *core, const struct wire_chunk *chunk,
-			      const uint8_t *body)
+enum qr_error dp_chunks_check(const struct dp_core *core, const struct dp_group *group,
+			      const struct wire_chunk *chunk, const uint8_t *body)
 {
 	enum qr_error error;
 
@@ -78,7 +84,7 @@ enum qr_error dp_chunks_check(const struct dp_core *core, const struct wire_chun
 		return QR_CHECKSUM;
 	if (chunk->kind == WIRE_CHUNK_BASE)
 		return is_valid_piece(chunk, body) ? QR_OK : QR_MALFORMED;
-	error = check_records(core, chunk, body);
+	error = check_records(core, group, chunk, body);
 	if (error == QR_OK && chunk->kind >= WIRE_CHUNK_ATTRIBUTED &&
 	    chunk->kind <= WIRE_CHUNK_PART)
 		error = check_attributes(chunk, body);

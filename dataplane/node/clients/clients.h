@@ -23,7 +23,7 @@ void dp_intake_turn(struct dp_core *core);
 /* ---- chunks.c ---- */
 
 /** Check a chunk's whole body. Errors: QR_CHECKSUM, QR_MALFORMED, QR_TOO_LARGE. */
-QR_MUST_USE enum qr_error dp_chunks_check(const struct dp_core *core,
+QR_MUST_USE enum qr_error dp_chunks_check(const struct dp_core *core, const struct dp_group *group,
 					  const struct wire_chunk *chunk, const uint8_t *body);
 /**
  * Append a checked chunk that is next in its session, if its condition holds.

@@ -100,7 +100,7 @@ static bool append_part(struct dp_core *core, struct dp_group *group, struct dp_
 			: QR_AGAIN;
 
 	if (error == QR_OK && !part->is_waiting)
-		error = dp_chunks_check(core, chunk, part->body);
+		error = dp_chunks_check(core, group, chunk, part->body);
 	if (error == QR_OK) {
 		error = dp_chunks_append(core, group, chunk, part->body, &part->from);
 		if (error == QR_BUSY && chunk->is_numbered &&
@@ -213,7 +213,7 @@ static enum qr_error take_next(struct dp_core *core, struct dp_group *group,
 		return answer_query(core, group, part, from);
 	if (part != NULL || !is_whole)
 		return hold(core, group, chunk, from, false);
-	error = dp_chunks_check(core, chunk, chunk->bulk.data);
+	error = dp_chunks_check(core, group, chunk, chunk->bulk.data);
 	if (error == QR_OK)
 		error = dp_chunks_append(core, group, chunk, chunk->bulk.data, &from);
 	if (error == QR_OK)

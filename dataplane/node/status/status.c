@@ -468,6 +468,9 @@ static struct wire_partition describe_partition(struct dp_core *core,
 		.partition = config->partition,
 		.replicas = config->replicas,
 		.durability = (uint8_t)config->settings.durability,
+		.policy = {config->settings.kafka_behind_ms, config->settings.kafka_ahead_ms,
+			   (uint32_t)config->settings.record_max_bytes,
+			   config->settings.kafka_time != 0},
 	};
 
 	if (group != NULL && group->phase == DP_PHASE_RUNNING)

@@ -270,6 +270,16 @@ static void retention_bytes_has_no_minimum(void **state)
 	expect_problem("PATCH /v1/logs/a", "{\"retention_bytes\": 2}", 409, "old-node");
 }
 
+static void nothing_of_version_6_is_written_beside_an_old_node(void **state)
+{
+	(void)state;
+	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"a\"}"));
+	atomic_store(&fake.watch.old, qr_nodes_of(4));
+	expect_problem("PATCH /v1/logs/a", "{\"properties\": {\"x\": \"1\"}}", 409, "old-node");
+	expect_problem("POST /v1/logs", "{\"log\": \"b\", \"record_max_bytes\": 9}", 409,
+		       "old-node");
+}
+
 /* As the command line and the configuration take them. */
 static void quantities_are_taken_as_people_type_them(void **state)
 {
@@ -902,6 +912,7 @@ int main(void)
 		TEST(a_repeated_deletion_spares_a_new_log_of_that_name),
 		TEST(a_retention_that_nodes_refuse_is_refused_before_it_is_written),
 		TEST(retention_bytes_has_no_minimum),
+		TEST(nothing_of_version_6_is_written_beside_an_old_node),
 		TEST(quantities_are_taken_as_people_type_them),
 		TEST(a_name_that_is_none_is_refused_before_it_is_written),
 		TEST(a_new_log_has_no_name_like_an_option),

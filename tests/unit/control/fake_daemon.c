@@ -442,6 +442,8 @@ static void configure(struct dp_config *config)
 	memcpy(config->cluster, "demo", 5);
 	config->cores = 1;
 	config->spare = 4;
+	config->default_partitions = 1;
+	config->pack = true;
 	config->ready_bytes = (uint64_t)256 << 10;
 	config->segment_bytes = (uint64_t)64 << 20;
 	config->snapshot_bytes = (uint64_t)128 << 20;

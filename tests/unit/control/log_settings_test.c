@@ -192,12 +192,42 @@ static void a_record_has_no_setting_of_a_later_version(void **state)
 	}
 }
 
+static void properties_are_patched_whole_or_not_at_all(void **state)
+{
+	static const char *const wrong[] = {
+		"'name':'a','retention_bytes':1,'properties':{'x':null,'y':2}",
+		"'name':'a','retention_bytes':1,'properties':{'':''}",
+		"'name':'a','retention_bytes':1,'properties':[]",
+		"'name':'a','engine':'none','properties':{'x':null}",
+	};
+	uint32_t room;
+
+	(void)state;
+	assert_true(records_apply(&records, "log.create",
+				  "'name':'a','placement':[[1]],'properties':{'x':'1'}")
+			    .accepted);
+	assert_false(records_apply(&records, "log.grow",
+				   "'name':'a','partitions':2,'placement':[[1]],'properties':1")
+			     .accepted);
+	for (size_t w = 0; w < sizeof(wrong) / sizeof(wrong[0]); w++)
+		assert_false(records_apply(&records, "log.alter", "%s", wrong[w]).accepted);
+	room = ctl_state_room(records.state);
+	expect_settings("a", &(struct qr_log_settings){0});
+	assert_int_equal(ctl_state_room(records.state), room);
+	assert_string_equal(ctl_json_word(ctl_state_log(records.state, 0)->properties, "x"), "1");
+	assert_int_equal(snapshot_version(), CTL_STATE_VERSION_PROPERTIES);
+	assert_true(records_apply(&records, "log.alter", "'name':'a','properties':{'x':null}")
+			    .accepted);
+	assert_true(snapshot_version() < CTL_STATE_VERSION_PROPERTIES);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(rows_have_ascending_versions_and_their_names),
+		TEST(properties_are_patched_whole_or_not_at_all),
 		TEST(a_key_reads_what_it_prints),
 		TEST(a_line_carries_each_setting),
 		TEST(a_record_that_creates_a_log_carries_each_setting),

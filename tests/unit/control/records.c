@@ -42,6 +42,8 @@ struct ctl_outcome records_repeat(struct records *records, const char *id, const
 		version = 5;
 	if (strstr(args, "'reuse'") != NULL)
 		version = CTL_STATE_VERSION_REUSE;
+	if (strstr(args, "'properties'") != NULL)
+		version = CTL_STATE_VERSION_PROPERTIES;
 	return apply(records,
 		     ctl_heap_print("{'v':%d,'type':'%s','id':'%s','by':'operator',"
 				    "'at_ms':%llu,'args':{%s}}",

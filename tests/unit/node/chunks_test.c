@@ -4,6 +4,7 @@
 #include "tests/unit/unit.h"
 
 #include "consensus/base/crc.h"
+#include "dataplane/node/clients/clients.h"
 
 #define GROUP 0 /* by position: the one that waits for the disk */
 #define HERE ((struct dp_address){.ip = qr_ip_of_v4(0x7f000001), .udp = 9000})
@@ -189,11 +190,41 @@ static void an_opening_that_may_yet_be_lost_ends_nobodys_session(void **state)
 	expect_refusal(session, another, QR_NOT_LEADER);
 }
 
+/** Returns the verdict on a chunk with one record of zeros. */
+static enum qr_error check_record(enum wire_chunk_kind kind, uint32_t size_bytes)
+{
+	uint8_t body[WIRE_PART_HEADER_MAX + 32];
+	struct qr_writer writer = qr_writer_over(body, sizeof(body));
+	struct wire_chunk chunk = {.kind = kind, .count = kind == WIRE_CHUNK_PART ? 2 : 1};
+
+	if (kind == WIRE_CHUNK_PART)
+		wire_put_part(&writer,
+			      &(struct wire_part){.id.number = 1, .expected = WIRE_ANY_OFFSET});
+	qr_write_u32(&writer, size_bytes);
+	qr_write_zeros(&writer, size_bytes);
+	chunk.total_bytes = (uint32_t)qr_writer_size(&writer);
+	chunk.crc = qr_crc32c(0, body, chunk.total_bytes);
+	return dp_chunks_check(rig->core, group(), &chunk, body);
+}
+
+static void a_logs_own_limit_holds_for_clients_that_do_not_know_it(void **state)
+{
+	(void)state;
+	group()->config.settings.record_max_bytes = 8;
+	assert_int_equal(check_record(WIRE_CHUNK_RECORDS, 8), QR_OK);
+	assert_int_equal(check_record(WIRE_CHUNK_RECORDS, 9), QR_TOO_LARGE);
+	for (enum wire_chunk_kind kind = WIRE_CHUNK_ATTRIBUTED; kind <= WIRE_CHUNK_PART; kind++) {
+		assert_int_equal(check_record(kind, 9), QR_OK);
+		assert_int_equal(check_record(kind, 10), QR_TOO_LARGE);
+	}
+}
+
 #define STORY(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		STORY(a_logs_own_limit_holds_for_clients_that_do_not_know_it),
 		STORY(an_entry_never_holds_more_records_than_it_can_count),
 		STORY(a_client_with_anothers_number_is_told_that_its_session_is_gone),
 		STORY(a_copy_of_a_client_does_not_get_its_answers),
