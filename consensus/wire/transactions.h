@@ -17,7 +17,8 @@
 
 #define WIRE_PARTICIPANTS_MAX 256u
 #define WIRE_FORGETS_MAX 8u
-#define WIRE_PART_HEADER_MAX 1600u /* bytes, with its length */
+#define WIRE_PART_HEADER_MAX 1600u	  /* bytes, with its length */
+#define WIRE_PART_CHUNK_BYTES (64u << 10) /* as transactors cut them, unless one record is larger */
 #define WIRE_OPEN_MAX_MS 900000u
 #define WIRE_ANY_OFFSET UINT64_MAX
 /* The answer to a part has this bit beside its offset, or the next one beside an enum qr_error. */

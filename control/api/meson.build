@@ -31,6 +31,7 @@ ctl_api_sources = files(
   'records/append.c',
   'records/body.c',
   'records/clients.c',
+  'records/commit.c',
   'records/groups.c',
   'records/read.c',
   'records/receipts.c',

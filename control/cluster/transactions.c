@@ -174,10 +174,11 @@ int ctl_transactions_add(struct quorate_transactor *transactor, const char *log,
 static const struct ctl_resource appended_resource = CTL_RESOURCE("CommittedPart", APPENDED);
 
 #define COMMITTED(X)                                                                               \
-	X(TEXT, id, "", id)                                                                        \
+	X(TEXT, id, "Null: the request is a repeat, and its first answer is not known", id,        \
+	  .none = true)                                                                            \
 	X(TEXT, state, "Always committed", "committed")                                            \
-	X(LIST, parts, "The partitions that got records. Null: the first answer was in-doubt",     \
-	  parts, .of = &appended_resource, .none = true)
+	X(LIST, parts, "The partitions that got records. Null: as for id", parts,                  \
+	  .of = &appended_resource, .none = true)
 const struct ctl_resource ctl_transactions_committed =
 	CTL_RESOURCE("CommittedTransaction", COMMITTED);
 

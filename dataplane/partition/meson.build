@@ -8,6 +8,7 @@ qr_partition_sources = files(
   'evicted.c',
   'fence.c',
   'format.c',
+  'idempotency.c',
   'members.c',
   'outcomes.c',
   'partition.c',

@@ -4,9 +4,10 @@
 
 /* In the order of a snapshot. A new table goes last. */
 static const struct dp_table *const tables[] = {
-	&dp_terms_table,   &dp_sessions_table,	   &dp_members_table, &dp_format_table,
-	&dp_rules_table,   &dp_closure_table,	   &dp_trims_table,   &dp_fence_table,
-	&dp_cursors_table, &dp_transactions_table, &dp_aborts_table,  &dp_evicted_table,
+	&dp_terms_table,       &dp_sessions_table,     &dp_members_table, &dp_format_table,
+	&dp_rules_table,       &dp_closure_table,      &dp_trims_table,	  &dp_fence_table,
+	&dp_cursors_table,     &dp_transactions_table, &dp_aborts_table,  &dp_evicted_table,
+	&dp_idempotency_table,
 };
 
 #define TABLES (sizeof(tables) / sizeof(tables[0]))
@@ -46,12 +47,14 @@ void dp_partition_clear(struct dp_partition_state *state)
 				 .far_rows = state->transactions.far_rows,
 				 .capacity = state->transactions.capacity,
 				 .outcomes = state->transactions.outcomes,
+				 .keys = state->transactions.keys,
 				 .aborts.ranges = state->transactions.aborts.ranges,
 				 .aborts.capacity = state->transactions.aborts.capacity}};
 	state->terms->count = 0;
 	dp_sessions_clear(state->sessions);
 	dp_cursors_clear(&state->cursors);
 	dp_outcomes_clear(&state->transactions.outcomes);
+	dp_outcomes_clear(&state->transactions.keys);
 	dp_outcomes_clear(&state->evicted);
 }
 
@@ -115,6 +118,7 @@ void dp_partition_commit(struct dp_partition_state *state, const struct dp_commi
 void dp_partition_expire(struct dp_partition_state *state, const struct qr_guarded_clock *clock)
 {
 	dp_outcomes_expire(&state->transactions.outcomes, clock, 7 * DAY_NS);
+	dp_outcomes_expire(&state->transactions.keys, clock, DAY_NS);
 	dp_outcomes_expire(&state->evicted, clock, DAY_NS);
 }
 

@@ -41,5 +41,6 @@ extern const struct dp_table dp_cursors_table;
 extern const struct dp_table dp_transactions_table;
 extern const struct dp_table dp_aborts_table;
 extern const struct dp_table dp_evicted_table;
+extern const struct dp_table dp_idempotency_table;
 
 #endif

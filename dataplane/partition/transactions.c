@@ -24,6 +24,7 @@ struct dp_transactions dp_transactions_create(struct qr_arena *arena, struct qr_
 	table.far_rows = qr_arena_take(overflow, far_count * sizeof(*table.rows), 64);
 	table.outcomes = dp_outcomes_create(
 		arena, overflow, outcomes > DP_OUTCOMES_SMALL ? outcomes : DP_OUTCOMES_SMALL);
+	table.keys = dp_outcomes_create(overflow, overflow, outcomes);
 	table.aborts.capacity = limits->sessions < DP_ABORTS_MAX ? limits->sessions : DP_ABORTS_MAX;
 	table.aborts.ranges =
 		qr_arena_take(arena, table.aborts.capacity * sizeof(*table.aborts.ranges), 64);
@@ -99,6 +100,7 @@ static void retire(struct dp_transactions *table, qr_index index)
 		} else if (oldest->filled != 0) {
 			remember_abort(table, oldest);
 		}
+		dp_idempotency_remember(table, oldest);
 		table->retired = oldest->forgotten;
 		free_row(table, position);
 	}

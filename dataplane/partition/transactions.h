@@ -71,6 +71,7 @@ struct dp_transactions {
 
 	/* The latest commit of each transactor, or its memo at a relayed home. */
 	struct dp_outcomes outcomes;
+	struct dp_outcomes keys; /* idempotency.c */
 
 	struct dp_aborts aborts;
 };
@@ -116,6 +117,14 @@ static inline bool dp_index_is_within(qr_index index, qr_index applied)
 {
 	return index != 0 && index <= applied;
 }
+
+/* ---- idempotency.c ---- */
+
+/** The part retires. Remember its idempotency key, if it has committed with one. */
+void dp_idempotency_remember(struct dp_transactions *table, const struct dp_transaction *part);
+/** The vote on a first chunk with this key. Errors: those of consensus/wire/idempotency.h. */
+QR_MUST_USE enum qr_error dp_idempotency_check(const struct dp_transactions *table,
+					       const struct wire_claim *key);
 
 /* ---- votes.c: what a leader asks. Here a subject of 0 matches every other one. ---- */
 

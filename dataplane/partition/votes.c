@@ -2,6 +2,7 @@
  * What a leader asks of the table of transactions (transactions.h). It logs its decision in the
  * chunk, so followers evaluate no conditions, and a retry gets the same vote. Owns no state.
  */
+#include "consensus/wire/idempotency.h"
 #include "dataplane/partition/state.h"
 
 static bool has_owner(const struct dp_transaction_key *known, const struct dp_transaction_key *key)
@@ -71,6 +72,8 @@ static enum qr_error check_claim(const struct dp_partition_state *state,
 
 	if (claim->name[0] == '\0')
 		return QR_OK;
+	if (wire_claim_is_key(claim))
+		return dp_idempotency_check(table, claim);
 	cursor = dp_cursor_named(&state->cursors, claim->name);
 	if (cursor->name[0] == '\0' || cursor->member != claim->member)
 		return QR_FENCED;

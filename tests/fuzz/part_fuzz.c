@@ -34,8 +34,8 @@ static size_t copy_table(const uint8_t *image, size_t size_bytes, uint8_t ret_im
 	bool has_index;
 
 	qr_arena_init(&arena, memory, sizeof(memory));
-	state.transactions = dp_transactions_create(&arena, &arena,
-						    &(struct dp_partition_limits){.sessions = 4});
+	state.transactions = dp_transactions_create(
+		&arena, &arena, &(struct dp_partition_limits){4, QR_CURSORS_SMALL});
 	state.evicted = dp_outcomes_create(&arena, &arena, DP_OUTCOMES_SMALL);
 	if (!dp_transactions_table.restore(&state, &base, &reader) || reader.failed)
 		return 0;

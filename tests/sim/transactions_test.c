@@ -1,4 +1,5 @@
 /* One transaction over two logs, and one thing that goes wrong with it. Client 2 runs it. */
+#include "consensus/wire/idempotency.h"
 #include "tests/sim/story.h"
 #include "tests/sim/verdicts.h"
 
@@ -606,6 +607,99 @@ static void short_timeouts_do_not_tie_a_transactor_to_a_dead_node(void **state)
 	story_end(story);
 }
 
+/* ---- idempotency keys ---- */
+
+static uint32_t commit_with_key(struct story *story, uint64_t key, uint64_t fingerprint)
+{
+	uint32_t number = stage(story, OTHER);
+
+	transactor(story)->machine.key = wire_key_claim(key, fingerprint);
+	commit(story);
+	return number;
+}
+
+/** The home's refusal of a transaction with this key. Nothing may reach the other group. */
+static enum qr_error refusal_of(struct story *story, uint64_t key, uint64_t fingerprint)
+{
+	for (uint32_t attempt = 0; attempt < 20; attempt++) {
+		(void)commit_with_key(story, key, fingerprint);
+		assert_int_not_equal(result(story), QR_OK);
+		assert_false(transactor(story)->participants[OTHER]->has_chunks);
+		if (transactor(story)->machine.key_refusal != QR_OK)
+			break;
+	}
+	return transactor(story)->machine.key_refusal;
+}
+
+static void a_key_is_held_until_its_abort_or_beyond_its_records(void **state)
+{
+	struct story *story = begin_with_retention(31, STORY_SECOND);
+	const struct sim_log *log = &story->world.oracle.logs[HOME];
+	uint32_t number;
+	qr_offset end;
+
+	(void)state;
+	(void)commit_with_key(story, 1, 7);
+	assert_int_equal(result(story), QR_OK);
+	assert_int_equal(refusal_of(story, 1, 7), WIRE_KEY_REPEATED);
+	story_run(story, STORY_SECOND);
+	end = log->record_count;
+	STORY_AWAIT(story, log->start.offset > end);
+	restart_all(story);
+	assert_int_equal(refusal_of(story, 1, 7), WIRE_KEY_REPEATED);
+	assert_int_equal(refusal_of(story, 1, 8), WIRE_KEY_TAKEN);
+
+	pause_resolvers(story, true);
+	number = commit_with_key(story, 2, 7);
+	kill_client(story);
+	STORY_AWAIT(story, fate(story, number, HOME) == SIM_FATE_PREPARED);
+	assert_int_equal(refusal_of(story, 2, 7), WIRE_KEY_UNDECIDED);
+	pause_resolvers(story, false);
+	await_no_parts(story, 2 * STORY_SECOND);
+	(void)commit_with_key(story, 2, 8);
+	assert_int_equal(result(story), QR_OK);
+	story_end(story);
+}
+
+/** Lose the first attempt's client at a random moment, and repeat. Returns the commits. */
+static uint32_t repeat_through_faults(struct story *story, uint64_t key)
+{
+	struct sim_world *world = &story->world;
+	uint32_t first = commit_with_key(story, key, key);
+	uint32_t commits = 0;
+	uint32_t last;
+
+	story_run(story, sim_between(world, 1, (uint64_t)20000 << key % 10));
+	kill_client(story);
+	if (key % 3 == 0) {
+		(void)story_fault(story,
+				  (struct sim_fault){.kind = key % 2 == 0 ? SIM_FAULT_KILL
+									  : SIM_FAULT_POWER_ALL,
+						     .a = sim_oracle_leader(world, HOME)},
+				  100 * STORY_MS);
+	}
+	do {
+		story_run(story, sim_between(world, 1, 200) * STORY_MS);
+		last = commit_with_key(story, key, key);
+		assert_in_range(last - first, 1, 100);
+	} while (result(story) != QR_OK &&
+		 transactor(story)->machine.key_refusal != WIRE_KEY_REPEATED);
+	await_no_parts(story, 10 * STORY_SECOND);
+	for (uint32_t number = first; number <= last; number++)
+		commits += fate(story, number, OTHER) == SIM_FATE_COMMITTED;
+	return commits;
+}
+
+static void a_repeated_key_commits_exactly_once(void **state)
+{
+	struct story *story = begin(create(32));
+
+	(void)state;
+	for (uint64_t key = 1; key <= 40; key++)
+		assert_int_equal(repeat_through_faults(story, key), 1);
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -628,6 +722,8 @@ int main(void)
 		cmocka_unit_test(a_full_table_refuses_parts_and_recovers),
 		cmocka_unit_test(a_reader_passes_more_aborts_than_it_can_remember),
 		cmocka_unit_test(short_timeouts_do_not_tie_a_transactor_to_a_dead_node),
+		cmocka_unit_test(a_key_is_held_until_its_abort_or_beyond_its_records),
+		cmocka_unit_test(a_repeated_key_commits_exactly_once),
 	};
 
 	return cmocka_run_group_tests_name("sim/transactions", tests, NULL, NULL);

@@ -247,7 +247,8 @@ def conditions(site):
 def idempotency(site):
     """One daemon stores the records of a key once, and repeats its answer; a refusal leaves the key free."""
     log, key = Log(site, "once"), {"Idempotency-Key": "one"}
-    equal(log.post(b"a", key, expect_offset=9).problem, "conflict", "a refusal")
+    refusal = log.post(b"a", key, expect_offset=9)
+    equal((refusal.problem, refusal.json["end"]), ("conflict", 0), "a refusal")
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
         answers = list(pool.map(lambda _: log.post(b"a\nb", key), range(6)))
     check({answer.problem for answer in answers} in ({None}, {None, "undecided"}), repr(answers))
@@ -429,23 +430,31 @@ def on_the_page(site):
         equal(browser.messages(), [], "the browser's console")
 
 
-def outage(site):
-    """An append outlasts its leader. Without a quorum it is in doubt, and its key never stores it twice."""
-    log, key = Log(site, "outage"), {"Idempotency-Key": "doubt"}
+def append_without_quorum(site, name, headers):
+    log = Log(site, name)
     log.add(b"a")
-    first = site.nodes.leader("outage")
+    first = site.nodes.leader(name)
     site.nodes.kill(first)
-    equal(log.add(b"b"), [(0, 1, 1)], "after the leader's death")
+    equal(log.add(b"b", {header: "earlier" for header in headers}), [(0, 1, 1)], "after the leader's death")
     # The leader must survive: after a pause, the daemon sends only once a leader has confirmed its session.
-    second, = set(site.nodes.nodes) - {first, site.nodes.leader("outage")}
+    second, = set(site.nodes.nodes) - {first, site.nodes.leader(name)}
     site.nodes.signal(second, signal.SIGKILL)
-    answer = log.post(b"c\nd", key)
+    answer = log.post(b"c\nd", headers)
     site.nodes.kill(second)
     equal((answer.problem, answer.json["count"], answer.json["in_doubt"]), ("in-doubt", 0, 2), repr(answer))
     site.nodes.start(first, second)
     wait_for(lambda: log.post(b"e").status == 200, 60, "an append")
-    equal(log.post(b"c\nd", key).json, answer.json, "the repeat")
-    check(log.values().count("c") <= 1, "a duplicate")
+    site.wait_ready()
+    return log
+
+
+def outage(site):
+    """An append outlasts its leader. Without a quorum it is in doubt, and a repeat with its key stores it once."""
+    check(append_without_quorum(site, "outage", {}).values().count("c") <= 1, "a duplicate")
+    key = {"Idempotency-Key": "doubt"}
+    log = append_without_quorum(site, "repeated", key)
+    wait_for(lambda: log.post(b"c\nd", key).status == 200, 60, "the repeat")
+    equal([value for value in log.values() if value != "e"], list("abcd"), "the records")
 
 
 if __name__ == "__main__":

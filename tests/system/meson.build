@@ -85,6 +85,7 @@ cluster_tests = {
   'host_names': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'http_limits': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'http_records': {'timeout': 300, 'tools': ['browser'], 'needs': [quorate_controld_exe]},
+  'http_retries': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'identity': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'install_deps': {'timeout': 60},
   'reuse': {'timeout': 900, 'needs': [quorate_controld_exe]},
@@ -203,7 +204,8 @@ cluster_tests = {
 long_tests = [
   'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'bonds', 'cards', 'chaos', 'clock_steps', 'clocks', 'compaction',
   'compaction_faults', 'compaction_limits', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
-  'device_recovery', 'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'identity', 'ipv6', 'issuers', 'joining',
+  'device_recovery', 'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'http_retries',
+  'identity', 'ipv6', 'issuers', 'joining',
   'journal', 'kafka_applications', 'kafka_brokers', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_homes', 'kafka_java', 'kafka_names', 'kafka_oracle', 'kafka_own_logs',
   'kafka_offsets', 'kafka_partitions', 'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',
   'expiry', 'kafka_crowds', 'kafka_fetches', 'kafka_way_back', 'reuse',

@@ -243,7 +243,7 @@ def lone_partition(site, log):
 
 
 def doubt_over_http(site):
-    """after `in-doubt`, a repeat with the same key tells the outcome, and the records agree with it"""
+    """after `in-doubt`, a repeat with the same key stores the records once"""
     def post(value, **headers):
         return site.local().ask("post", PATH, lines({"log": "demo", "data": value}, {"log": "paused", "partition": away, "data": value}),
                                 {**NDJSON, **headers})
@@ -257,11 +257,11 @@ def doubt_over_http(site):
     finally:
         site.nodes.signal(node, signal.SIGCONT)
     equal(first.problem, "in-doubt", "the first answer")
-    (last,) = wait_for(lambda: (answer := post("doubted", **key)).problem != "in-doubt" and [answer], 60, "the outcome")
-    state = last.problem or last.json["state"]
+    state = ask(site, "resolve", first.json["id"])["state"]
     diag(state)
-    equal(ask(site, "resolve", first.json["id"])["state"], state, "the outcome in the CLI")
-    equal([read(site, log).count("doubted") for log in ("demo", "paused")], [int(state == "committed")] * 2, "the records")
+    (last,) = wait_for(lambda: (answer := post("doubted", **key)).status == 200 and [answer], 60, "the repeat")
+    equal(last.json["parts"] is None, state == "committed", "whether the repeat stored nothing")
+    equal([read(site, log).count("doubted") for log in ("demo", "paused")], [1, 1], "the records")
 
 
 def lost_partition(site):

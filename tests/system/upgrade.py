@@ -374,6 +374,33 @@ def nothing_waits_for_0_3_0():
         check_logs()
 
 
+def idempotency_keys_wait_for_the_upgrade():
+    """Beside an older node an Idempotency-Key holds at its daemon, whichever build leads; after the upgrade it holds at all"""
+    def post(api, key):
+        answer = api.ask("post", "/v1/logs/demo/records", key.encode(), {"Content-Type": "text/plain", "Idempotency-Key": key})
+        equal(answer.status, 200, repr(answer))
+        return answer.json
+
+    for released in (released_build(COMMIT_0_2_0), released_build(COMMIT_0_3_0)):
+        with tap.small_cluster(SETTINGS) as nodes, Daemons(nodes) as daemons:
+            for node, nodes.build in ((1, released), (2, tap.BUILD), (3, tap.BUILD)):
+                nodes.start(node)
+            daemons.start()
+            daemons.wait_ready()
+            for leader in (1, 2):
+                nodes.wait_caught_up(leader)
+                nodes.quorate("member", "transfer", "demo", str(leader))
+                for _ in range(2):
+                    check("only this daemon" in post(daemons.api(2), str(leader))["note"], "no note")
+            nodes.stop(1)
+            nodes.start(1)
+            nodes.quorate("append", "demo", input=b"3\n")
+            nodes.wait_converged()
+            for node in (2, 3):
+                check("note" not in post(daemons.api(node), "4"), "a note after the upgrade")
+            equal(nodes.quorate("read", "demo").stdout, b"1\n2\n3\n4\n", "the records")
+
+
 def journals_pass_between_builds():
     """After kill -9 of all nodes, this build replays the journals of 0.3.0, and 0.3.0 takes over after this build has replayed its own"""
     released = released_build(COMMIT_0_3_0)
@@ -512,4 +539,4 @@ if __name__ == "__main__":
     tap.run([rolling_upgrade, rolling_upgrade_from_0_2_0, rolling_upgrade_from_0_3_0, keys_wait_for_the_upgrade, many_partitions_are_followed,
              an_old_node_is_refused_as_a_member, halves_of_both_builds, files_are_zeroed_until_all_are_upgraded, fences_wait_for_the_upgrade,
              transactions_wait_for_the_upgrade, paxos_waits_for_the_upgrade, nothing_waits_for_0_3_0, journals_pass_between_builds,
-             an_upgraded_cluster_shrinks, a_small_retention_beside_a_dead_node])
+             an_upgraded_cluster_shrinks, a_small_retention_beside_a_dead_node, idempotency_keys_wait_for_the_upgrade])

@@ -1,12 +1,16 @@
 /*
  * POST /v1/logs/{log}/records. The handler checks the whole body, sends it, and waits for the
- * result of every record. It answers 200 only if it has an offset for each. A crash leaves the
+ * result of every record. It answers 200 only if all of them are durable. A crash leaves the
  * caller without an answer, and any of the records in the log.
+ *
+ * A request with an Idempotency-Key runs as a transaction, so a crash leaves all records or none.
  */
 #include "control/api/records/body.h"
 #include "control/api/records/records.h"
 
 #include "control/base/heap.h"
+
+#include "consensus/wire/transactions.h"
 #include "control/http/media.h"
 
 #include <stdlib.h>
@@ -34,6 +38,9 @@ struct appending {
 	uint64_t end; /* of the partition, after a conflict */
 	int error;    /* the first one */
 	char *reason;
+	bool has_used_writer;
+	bool has_conflict; /* a transaction has met one, and cannot tell where the partition ends */
+	bool lacks_offsets; /* the records are stored, but the runs do not cover them */
 };
 
 /* ---- the request ---- */
@@ -266,6 +273,8 @@ static void append(struct appending *appending, struct ctl_lease *lease)
 {
 	bool is_reused = lease->writer != NULL;
 
+	appending->has_used_writer = true;
+	appending->stored = appending->run_count = 0;
 	try_append(appending, lease);
 	if (is_reused && appending->error == QUORATE_FENCED &&
 	    appending->stored + appending->in_doubt == 0) {
@@ -274,6 +283,83 @@ static void append(struct appending *appending, struct ctl_lease *lease)
 		appending->reason = NULL;
 		try_append(appending, lease);
 	}
+}
+
+/* ---- with an Idempotency-Key ---- */
+
+static void note_chunk(void *context, uint32_t partition, uint64_t offset, uint32_t count)
+{
+	struct appending *appending = context;
+
+	appending->runs = ctl_heap_resize(appending->runs, appending->run_count + 1,
+					  sizeof(*appending->runs));
+	appending->runs[appending->run_count++] = (struct run){partition, offset, count};
+	appending->stored += count;
+}
+
+/* A conditional batch must also stay in one chunk, or other writers' records could split it. */
+static bool fits_transaction(const struct appending *appending, const struct ctl_lease *lease)
+{
+	const struct ctl_body *body = &appending->body;
+
+	if (appending->expected != UINT64_MAX &&
+	    body->encoded_bytes + WIRE_PART_HEADER_MAX >
+		    qr_earlier(WIRE_PART_CHUNK_BYTES, body->record_max_bytes))
+		return false;
+	return body->largest_bytes + WIRE_PART_HEADER_MAX <= body->record_max_bytes &&
+	       dp_transaction_count_partitions(lease->transactor, body->batch.records,
+					       body->batch.count) <=
+		       (appending->expected != UINT64_MAX ? 1 : WIRE_PARTICIPANTS_MAX);
+}
+
+/* Records that fit no transaction go through the writer, while the transaction holds their key. */
+static int fill(struct ctl_commit *commit)
+{
+	struct appending *appending = commit->key->context;
+	int error;
+
+	if (appending->has_used_writer)
+		return appending->error;
+	appending->stored = appending->run_count = 0;
+	if (!appending->has_conflict && fits_transaction(appending, commit->lease))
+		return ctl_commit_add_body(commit);
+	error = quorate_transaction_flush(commit->lease->transactor, -1);
+	if (error != QUORATE_OK)
+		return error;
+	append(appending, commit->lease);
+	return appending->error;
+}
+
+/* Returns false if the answer has a problem with the key. */
+static bool append_once(struct appending *appending, struct ctl_lease *lease,
+			struct dp_idempotency_key *key)
+{
+	struct ctl_commit commit = {appending->call, lease, &appending->body, key, .fill = fill};
+	size_t total = appending->body.batch.count;
+	int error = ctl_commit_run(&commit);
+
+	if (error == QUORATE_CONFLICT && !appending->has_used_writer) {
+		ctl_commit_settle(&commit, error);
+		appending->has_conflict = true;
+		error = ctl_commit_run(&commit);
+	}
+	if (appending->has_used_writer || commit.verdict == DP_KEY_UNSUPPORTED) {
+		if (!appending->has_used_writer)
+			append(appending, lease);
+		if (error != QUORATE_OK)
+			appending->body.note = "only this daemon remembers the Idempotency-Key";
+	} else if (ctl_receipts_answer(appending->call->answer, commit.verdict) ||
+		   error == QUORATE_OK) {
+		appending->lacks_offsets = appending->stored != total;
+		appending->stored = appending->call->answer->status == 0 ? total : 0;
+	} else {
+		/* Clients repeat a request after 503, but not after the 409 of an abort. */
+		note_error(appending, error == QUORATE_ABORTED ? QUORATE_BUSY : error);
+		appending->stored = appending->run_count = 0;
+		appending->in_doubt = error == QUORATE_IN_DOUBT ? total : 0;
+	}
+	ctl_commit_settle(&commit, error);
+	return appending->call->answer->status == 0;
 }
 
 /* ---- the answer ---- */
@@ -315,8 +401,10 @@ static json_t *runs_json(struct appending *appending)
 #define STORED(X)                                                                                  \
 	X(WHOLE, count, "Records that are durable", appending->stored)                             \
 	X(LIST, offsets,                                                                           \
-	  "Where they are. Each partition has its records in the order of the body",               \
-	  runs_json(appending), .of = &run_resource)
+	  "Where they are. Each partition has its records in the order of the body. "              \
+	  "Null: not known, which happens only with an Idempotency-Key",                           \
+	  appending->lacks_offsets ? json_null() : runs_json(appending), .of = &run_resource,      \
+	  .none = true)
 #define NOTE(X) X(TEXT, note, "A doubt about the input", appending->body.note, .optional = true)
 #define APPENDED(X) STORED(X) NOTE(X)
 const struct ctl_resource ctl_records_appended = CTL_RESOURCE("Appended", APPENDED);
@@ -337,12 +425,15 @@ static void answer(const struct ctl_http_call *call, struct appending *appending
 		if (appending->error == QUORATE_CONFLICT)
 			ctl_json_set(call->answer->json, "end", ctl_json_whole(appending->end));
 	} else {
-		ctl_http_problem(call->answer, 504, "in-doubt",
-				 "read the log to see what it has, or send the records again with "
-				 "another Idempotency-Key and accept duplicates",
-				 "of %zu records, %llu are stored and %llu more may be: %s", total,
-				 (unsigned long long)appending->stored,
-				 (unsigned long long)appending->in_doubt, appending->reason);
+		ctl_http_problem(
+			call->answer, 504, "in-doubt",
+			!appending->has_used_writer
+				? "repeat the request with its Idempotency-Key"
+				: "read the log to see what it has, or send the records again with "
+				  "another Idempotency-Key and accept duplicates",
+			"of %zu records, %llu are stored and %llu more may be: %s", total,
+			(unsigned long long)appending->stored,
+			(unsigned long long)appending->in_doubt, appending->reason);
 		object = call->answer->json;
 		STORED(CTL_SET);
 		ctl_json_set(object, "in_doubt", ctl_json_whole(appending->in_doubt));
@@ -357,21 +448,26 @@ void ctl_records_append(const struct ctl_http_call *call)
 		.partition = UINT64_MAX,
 		.expected = UINT64_MAX,
 	};
+	struct dp_idempotency_key key = {.on_stored = note_chunk, .context = &appending};
 	struct ctl_lease *lease;
 	char *claim;
 
 	if (!ctl_records_check_log(call) || !take_query(call, &appending) ||
-	    !ctl_receipts_claim(call, &claim))
+	    !ctl_receipts_claim(call, &claim, &key))
 		return;
 	lease = ctl_clients_take(call, CTL_LEASE_APPEND); /* first, because parsing takes memory */
 	if (lease != NULL && take_body(call, &appending)) {
-		append(&appending, lease);
-		answer(call, &appending);
+		if (claim == NULL)
+			append(&appending, lease);
+		if (claim == NULL || append_once(&appending, lease, &key))
+			answer(call, &appending);
 	}
 	ctl_batch_fini(&appending.body.batch);
 	if (lease != NULL)
 		ctl_clients_return(lease);
-	ctl_receipts_settle(call, claim, appending.stored + appending.in_doubt > 0);
+	ctl_receipts_settle(call, claim,
+			    appending.stored > 0 ||
+				    (appending.has_used_writer && appending.in_doubt > 0));
 	free(appending.runs);
 	free(appending.reason);
 }

@@ -121,7 +121,7 @@ static enum qr_error refuse(struct ctl_body *body, enum qr_error error, uint64_t
 	return error;
 }
 
-static bool fits(const struct quorate_record *record, uint32_t max_bytes)
+static size_t measure(const struct quorate_record *record)
 {
 	struct wire_record_header headers[WIRE_RECORD_HEADERS_MAX];
 	const struct wire_record encoded = {
@@ -136,7 +136,7 @@ static bool fits(const struct quorate_record *record, uint32_t max_bytes)
 	uint32_t size_bytes;
 
 	if (!wire_record_has_attributes(&encoded))
-		return record->value_bytes <= max_bytes;
+		return record->value_bytes;
 	for (size_t i = 0; i < record->header_count; i++) {
 		const struct quorate_header *header = &record->headers[i];
 
@@ -145,7 +145,7 @@ static bool fits(const struct quorate_record *record, uint32_t max_bytes)
 			{header->value, header->value_bytes},
 		};
 	}
-	return wire_record_measure(&encoded, &size_bytes) == QR_OK && size_bytes <= max_bytes;
+	return wire_record_measure(&encoded, &size_bytes) == QR_OK ? size_bytes : SIZE_MAX;
 }
 
 static enum qr_error check_json(struct ctl_input *input, struct qr_span line)
@@ -179,6 +179,7 @@ static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, st
 					"raise record_max in the nodes' configuration";
 	bool is_json = body->type == CTL_BODY_NDJSON || body->type == CTL_BODY_JSON;
 	enum qr_error error;
+	size_t size_bytes;
 
 	if (body->type == CTL_BODY_NDJSON && is_blank(line))
 		return QR_OK;
@@ -194,13 +195,16 @@ static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, st
 		error = check_json(input, line);
 	if (error != QR_OK)
 		return error == QR_AGAIN ? QR_OK : refuse(body, error, number, input->problem);
-	if (!fits(&input->record, body->record_max_bytes))
+	size_bytes = measure(&input->record);
+	if (size_bytes > body->record_max_bytes)
 		return refuse(body, QR_TOO_LARGE, number, too_large);
 	if (body->batch.count == CTL_BODY_RECORDS_MAX || body->batch.size_bytes > BATCH_MAX_BYTES) {
 		return refuse(body, QR_TOO_LARGE, number,
 			      "is beyond the 100000 records or 16 MiB of one request: send the "
 			      "records in several requests");
 	}
+	body->largest_bytes = qr_later(body->largest_bytes, size_bytes);
+	body->encoded_bytes += WIRE_RECORD_PREFIX_BYTES + 1 + size_bytes;
 	ctl_batch_add(&body->batch, &input->record, number);
 	if (body->choices.names_logs)
 		ctl_json_append(body->logs, json_incref(json_object_get(input->object, "log")));

@@ -19,9 +19,11 @@ struct ctl_body {
 	bool (*reserve)(const void *context, size_t size_bytes); /* grants the memory; or NULL */
 	const void *context;
 	struct ctl_batch batch; /* to ctl_batch_fini, also after an error */
-	json_t *logs;	   /* with names_logs: the caller's array, which gets each record's log */
-	const char *note;  /* a doubt about the input; or NULL */
-	char problem[512]; /* "cause: next step" */
+	json_t *logs; /* with names_logs: the caller's array, which gets each record's log */
+	size_t largest_bytes; /* of a record with its attributes */
+	size_t encoded_bytes; /* of all records in a chunk, at most */
+	const char *note;     /* a doubt about the input; or NULL */
+	char problem[512];    /* "cause: next step" */
 };
 
 /**

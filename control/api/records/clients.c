@@ -5,6 +5,9 @@
  * The leases bound the memory and the threads of these routes. One log gets half of those for
  * appends and reads, so a log without a quorum leaves room for the others.
  *
+ * Partitions remember the outcomes of a limited number of transactors. So a new transactor takes
+ * the identity of a closed one, and the daemon's requests push out no other program's outcome.
+ *
  * Nothing polls an idle client, and its writer has no pending record. A crash loses nothing.
  */
 #include "control/api/records/life.h"
@@ -12,6 +15,7 @@
 
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/cluster/transactions.h"
 
 #include "consensus/base/assert.h"
 
@@ -22,6 +26,10 @@
 #define IDLE_NS (30 * CTL_API_SECOND)
 #define IDLE_MAX 64u
 #define QUEUE_MAX 256u
+#define IDENTITIES_MAX 256u
+/* A large body is streamed, and readers wait for so long if the daemon dies meanwhile. */
+#define TRANSACTION_NS (30 * CTL_API_SECOND)
+#define APPEND_NS (10 * CTL_API_SECOND)
 
 static const struct {
 	unsigned all;
@@ -39,6 +47,8 @@ struct ctl_clients {
 	struct ctl_lease *busy[CTL_LEASE_USES];
 	struct ctl_lease *idle; /* the most recently used first */
 	unsigned queued;
+	unsigned identity_count;
+	struct dp_transactor_identity identities[IDENTITIES_MAX]; /* of closed transactors */
 };
 
 struct ctl_clients *ctl_clients_create(void)
@@ -50,11 +60,45 @@ struct ctl_clients *ctl_clients_create(void)
 	return pool;
 }
 
+int ctl_clients_open_transactor(struct ctl_lease *lease, uint32_t record_max_bytes)
+{
+	struct ctl_clients *pool = lease->pool;
+	int error;
+
+	if (lease->transactor != NULL)
+		return QUORATE_OK;
+	error = ctl_transactions_open(lease->client, record_max_bytes,
+				      lease->log[0] != '\0' ? APPEND_NS : TRANSACTION_NS,
+				      &lease->transactor);
+	(void)pthread_mutex_lock(&pool->lock);
+	if (error == QUORATE_OK && pool->identity_count != 0)
+		dp_transactor_set_identity(lease->transactor,
+					   pool->identities[--pool->identity_count]);
+	(void)pthread_mutex_unlock(&pool->lock);
+	return error;
+}
+
+void ctl_clients_close_transactor(struct ctl_lease *lease)
+{
+	struct ctl_clients *pool = lease->pool;
+	struct dp_transactor_identity identity = {0};
+	bool is_reusable = lease->transactor != NULL &&
+			   dp_transactor_get_identity(lease->transactor, &identity);
+
+	quorate_transactor_close(lease->transactor);
+	lease->transactor = NULL;
+	(void)pthread_mutex_lock(&pool->lock);
+	if (is_reusable && pool->identity_count < IDENTITIES_MAX)
+		pool->identities[pool->identity_count++] = identity;
+	(void)pthread_mutex_unlock(&pool->lock);
+}
+
 static void close_all(struct ctl_lease *lease)
 {
 	while (lease != NULL) {
 		struct ctl_lease *next = lease->next;
 
+		ctl_clients_close_transactor(lease);
 		quorate_close(lease->client);
 		free(lease);
 		lease = next;
@@ -189,8 +233,7 @@ struct ctl_lease *ctl_clients_take(const struct ctl_http_call *call, enum ctl_le
 	if (!is_same_log || shape != lease->shape) {
 		quorate_writer_close(lease->writer);
 		lease->writer = NULL;
-		quorate_transactor_close(lease->transactor);
-		lease->transactor = NULL;
+		ctl_clients_close_transactor(lease);
 		lease->shape = shape;
 	}
 	if (lease->client != NULL)

@@ -2,8 +2,8 @@
  * The answers to appends that had an Idempotency-Key. Owns one JSON object, whose members are in
  * the order of their claims. A member without a status belongs to a request that is still running.
  *
- * The receipts are in this daemon's memory alone. After a crash or a restart, and at another
- * daemon, a repeated request appends its records again.
+ * The receipts are in this daemon's memory alone. The partitions remember the keys (commit.c); a
+ * receipt adds the offsets of the first answer, and stands in for a partition that keeps no keys.
  */
 #include "control/api/records/life.h"
 #include "control/api/records/records.h"
@@ -88,27 +88,54 @@ static char *fingerprint(const struct ctl_http_call *call)
 	return digest;
 }
 
-static void repeat(struct ctl_http_answer *answer, const json_t *receipt, const char *request)
+bool ctl_receipts_answer(struct ctl_http_answer *answer, enum dp_key_verdict verdict)
 {
-	if (strcmp(ctl_json_word(receipt, "request"), request) != 0) {
+	if (verdict == DP_KEY_TAKEN) {
 		ctl_http_problem(answer, 409, "id-taken", "give each request a key of its own",
 				 "a request with another query or body had this Idempotency-Key");
-	} else if (ctl_json_number(receipt, "status") == 0) {
+	} else if (verdict == DP_KEY_UNDECIDED) {
 		ctl_http_problem(answer, 503, "undecided", "try again with the same key",
 				 "the first request with this Idempotency-Key is still running");
 		answer->retry_after_s = 1;
+	} else if (verdict == DP_KEY_REPEATED) {
+		ctl_http_answer_header(answer, "Idempotent-Replayed", "true");
+	}
+	return verdict != DP_KEY_NO_OBSTACLE && verdict != DP_KEY_UNSUPPORTED;
+}
+
+static void repeat(struct ctl_http_answer *answer, const json_t *receipt, const char *request)
+{
+	enum dp_key_verdict verdict = DP_KEY_REPEATED;
+
+	if (strcmp(ctl_json_word(receipt, "request"), request) != 0) {
+		verdict = DP_KEY_TAKEN;
+	} else if (ctl_json_number(receipt, "status") == 0) {
+		verdict = DP_KEY_UNDECIDED;
 	} else {
 		answer->status = (unsigned)ctl_json_number(receipt, "status");
 		answer->type = answer->status >= 400 ? "application/problem+json" : NULL;
 		answer->json = json_loads(ctl_json_word(receipt, "answer"), 0, NULL);
-		ctl_http_answer_header(answer, "Idempotent-Replayed", "true");
 	}
+	(void)ctl_receipts_answer(answer, verdict);
 }
 
-bool ctl_receipts_claim(const struct ctl_http_call *call, char **ret_claim)
+/* Partitions store these hashes, so every release must compute the same ones. */
+static uint64_t hash_of(const char *name, const char *request)
+{
+	char *text = ctl_heap_print("%s\n%s", name, request);
+	uint8_t hash[CTL_SECRET_HASH_BYTES] = {0};
+	struct qr_reader reader = qr_reader_over(hash, sizeof(hash));
+
+	ctl_secret_hash(text, strlen(text), hash);
+	free(text);
+	return qr_read_u64(&reader);
+}
+
+bool ctl_receipts_claim(const struct ctl_http_call *call, char **ret_claim,
+			struct dp_idempotency_key *key)
 {
 	struct ctl_receipts *receipts = call->daemon->receipts;
-	struct ctl_api_key key;
+	struct ctl_api_key given;
 	json_t *earlier;
 	char *request;
 	char *name;
@@ -117,9 +144,11 @@ bool ctl_receipts_claim(const struct ctl_http_call *call, char **ret_claim)
 		*ret_claim = NULL;
 		return true;
 	}
-	if (!ctl_api_take_key(call, &key) || (request = fingerprint(call)) == NULL)
+	if (!ctl_api_take_key(call, &given) || (request = fingerprint(call)) == NULL)
 		return false;
-	name = ctl_heap_print("%s %s", ctl_records_log(call), key.id);
+	name = ctl_heap_print("%s %s", ctl_records_log(call), given.id);
+	key->hash = hash_of(name, "");
+	key->fingerprint = hash_of(name, request);
 	(void)pthread_mutex_lock(&receipts->lock);
 	expire(receipts);
 	earlier = json_object_get(receipts->all, name);
@@ -135,7 +164,7 @@ bool ctl_receipts_claim(const struct ctl_http_call *call, char **ret_claim)
 	return earlier == NULL;
 }
 
-void ctl_receipts_settle(const struct ctl_http_call *call, char *claim, bool may_be_stored)
+void ctl_receipts_settle(const struct ctl_http_call *call, char *claim, bool is_final)
 {
 	struct ctl_receipts *receipts = call->daemon->receipts;
 	unsigned status = call->answer->status != 0 ? call->answer->status : 200;
@@ -147,7 +176,7 @@ void ctl_receipts_settle(const struct ctl_http_call *call, char *claim, bool may
 	text = json_dumps(call->answer->json, JSON_COMPACT);
 	(void)pthread_mutex_lock(&receipts->lock);
 	receipt = json_object_get(receipts->all, claim);
-	if (may_be_stored) {
+	if (is_final) {
 		ctl_json_set(receipt, "status", ctl_json_whole(status));
 		ctl_json_set(receipt, "answer", json_string(text));
 		ctl_json_set(receipt, "until", ctl_json_whole(ctl_clock_now() + LIFE_NS));

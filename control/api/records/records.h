@@ -9,7 +9,7 @@
 #include "control/api/api.h"
 #include "control/base/resource.h"
 
-#include "dataplane/client/quorate_transactions.h"
+#include "dataplane/client/records/idempotency.h"
 
 #define CTL_RECORDS_SLICE_MS 100 /* a write that waits looks this often for its client */
 
@@ -68,7 +68,7 @@ enum ctl_lease_use { CTL_LEASE_APPEND, CTL_LEASE_READ, CTL_LEASE_WAIT, CTL_LEASE
 struct ctl_lease {
 	struct quorate_client *client;
 	struct quorate_writer *writer; /* of `log`, and stays open between requests; or NULL */
-	struct quorate_transactor *transactor; /* likewise, if `log` is "" */
+	struct quorate_transactor *transactor; /* likewise */
 	char log[WIRE_NAME_MAX + 1];
 
 	/* The rest belongs to the pool. */
@@ -82,16 +82,43 @@ struct ctl_lease {
 /** Lease a client for the log in the path. Appends and reads may wait for their turn. */
 struct ctl_lease *ctl_clients_take(const struct ctl_http_call *call, enum ctl_lease_use use);
 void ctl_clients_return(struct ctl_lease *lease);
+/** Give the lease a transactor, unless it has one. Errors: those of quorate_transactor_open. */
+int ctl_clients_open_transactor(struct ctl_lease *lease, uint32_t record_max_bytes);
+void ctl_clients_close_transactor(struct ctl_lease *lease);
+
+/* ---- commit.c ---- */
+
+/** A request that runs as a transaction. Set the members before `verdict`, and zero the rest. */
+struct ctl_commit {
+	const struct ctl_http_call *call;
+	struct ctl_lease *lease;
+	const struct ctl_body *body;
+	struct dp_idempotency_key *key; /* NULL: none. The commit chooses its home */
+	/* Adds the records, once for each attempt. Returns an error of the library. */
+	int (*fill)(struct ctl_commit *commit);
+	enum dp_key_verdict verdict;
+	char id[QUORATE_TRANSACTION_ID_BYTES];
+};
+
+/** A `fill` that adds the whole body. */
+int ctl_commit_add_body(struct ctl_commit *commit);
+/** Returns an error of the library. Take the results, and then call ctl_commit_settle. */
+int ctl_commit_run(struct ctl_commit *commit);
+void ctl_commit_settle(const struct ctl_commit *commit, int error);
 
 /* ---- receipts.c ---- */
 
 /**
  * Reserve the request's Idempotency-Key.
  * @param ret_claim  for ctl_receipts_settle; NULL if the request has no key.
+ * @param key  gets its hash and its fingerprint, if the request has one.
  * @return false: do not append. The answer is a problem, or that of the first request with the key.
  */
-bool ctl_receipts_claim(const struct ctl_http_call *call, char **ret_claim);
-/** Remember the answer if records may be stored; else release the key. Frees the claim. */
-void ctl_receipts_settle(const struct ctl_http_call *call, char *claim, bool may_be_stored);
+bool ctl_receipts_claim(const struct ctl_http_call *call, char **ret_claim,
+			struct dp_idempotency_key *key);
+/** Answer a request whose key is undecided or taken, or mark a repeat. False: another verdict. */
+bool ctl_receipts_answer(struct ctl_http_answer *answer, enum dp_key_verdict verdict);
+/** Remember the answer if every repeat must get it; else release the key. Frees the claim. */
+void ctl_receipts_settle(const struct ctl_http_call *call, char *claim, bool is_final);
 
 #endif

@@ -59,7 +59,7 @@ static const struct ctl_http_route routes[] = {
 	{CTL_HTTP_POST, "/v1/transactions", ctl_records_run_transaction, CTL_RULE_LOG_APPEND, NULL, "",
 	 TEXT("runTransaction", "records", "Append records to several logs: all or none",
 	      ANSWERS(OBJECT(200, "All records are durable on a quorum", ctl_transactions_committed)),
-	      .about = "Each line, or each element of an application/json array, is an object with 'log' and 'data' or 'base64', and optionally 'key', 'headers', 'timestamp', 'partition' and 'expect_offset'. The caller needs the right to append to each log. After in-doubt, a repeat with the same Idempotency-Key at the same daemon asks for the outcome.",
+	      .about = "Each line, or each element of an application/json array, is an object with 'log' and 'data' or 'base64', and optionally 'key', 'headers', 'timestamp', 'partition' and 'expect_offset'. The caller needs the right to append to each log. After in-doubt, repeat the request with the same Idempotency-Key, at any daemon.",
 	      .problems = "aborted bad-argument bad-key bad-record conflict fenced id-taken in-doubt log-unavailable no-such-log no-such-partition record-too-large undecided unsupported",
 	      .header = "idempotency", .is_routine = true, .intake = CTL_INTAKE_RECORDS)},
 	{CTL_HTTP_GET, "/v1/transactions", ctl_records_get_transactions, CTL_RULE_NODES_READ, NULL, "",

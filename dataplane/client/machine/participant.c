@@ -9,8 +9,7 @@
 
 #include "dataplane/client/machine/internal.h"
 
-#define CHUNK_BYTES (64u << 10) /* of records, unless one record is larger */
-#define FORGET_NS 20000000u	/* for the next transaction to come and carry the news */
+#define FORGET_NS 20000000u /* for the next transaction to come and carry the news */
 #define NOT_SENT UINT64_MAX
 
 /* ---- the session ---- */
@@ -19,6 +18,13 @@ static bool is_of_transaction(const struct dp_participant *participant, uint64_t
 {
 	return participant->is_enlisted && participant->has_chunks &&
 	       sequence >= participant->first_sequence;
+}
+
+static bool keeps_key(const struct dp_participant *participant)
+{
+	const struct dp_transactor *transactor = participant->transactor;
+
+	return transactor->key.member != 0 && participant == transactor->participants[0];
 }
 
 static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
@@ -35,6 +41,8 @@ static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset 
 	offset &= ~WIRE_PART_ANSWER;
 	if ((offset & WIRE_PART_REFUSED) != 0) {
 		offset &= ~WIRE_PART_REFUSED;
+		if (keeps_key(participant) && sequence == participant->first_sequence)
+			participant->transactor->key_refusal = (enum qr_error)offset;
 		participant->has_refused = true;
 		dp_transactor_note_failure(participant, offset != QR_OK && offset != QR_AGAIN &&
 									offset < QR_ERROR_COUNT
@@ -42,6 +50,9 @@ static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset 
 								: QR_ABORTED);
 		return;
 	}
+	participant->has_joined = true;
+	if (count > 1 && participant->transactor->config.on_stored != NULL)
+		participant->transactor->config.on_stored(participant, offset, count - 1);
 	if (count > 1 && participant->first_offset == WIRE_ANY_OFFSET)
 		participant->first_offset = offset;
 	participant->has_voted = sequence + count == participant->prepare_end;
@@ -57,7 +68,7 @@ static struct dp_producer_config producer_config(const struct dp_transactor_conf
 						 const struct dp_participant_config *config)
 {
 	uint32_t chunk_max_bytes =
-		config->record_max_bytes + CHUNK_BYTES + WIRE_PART_HEADER_MAX + 8;
+		config->record_max_bytes + WIRE_PART_CHUNK_BYTES + WIRE_PART_HEADER_MAX + 8;
 
 	return (struct dp_producer_config){
 		.group = config->group,
@@ -156,7 +167,8 @@ void dp_participant_activate(struct dp_participant *participant)
 static bool may_be_guest(const struct dp_participant *participant)
 {
 	return participant->record_count == 0 && participant->expected == WIRE_ANY_OFFSET &&
-	       participant->fence_epoch == 0 && participant != participant->transactor->keeper;
+	       participant->fence_epoch == 0 && participant != participant->transactor->keeper &&
+	       !keeps_key(participant);
 }
 
 static bool suits(const struct dp_participant *participant)
@@ -293,7 +305,7 @@ static struct qr_span next_records(const struct dp_participant *participant, uin
 	struct qr_span records = {first, 0};
 
 	QR_ASSERT(participant->staged_at <= participant->staged_end);
-	room = room < CHUNK_BYTES ? room : CHUNK_BYTES;
+	room = room < WIRE_PART_CHUNK_BYTES ? room : WIRE_PART_CHUNK_BYTES;
 	*ret_count = 0;
 	while (qr_reader_left(&reader) != 0) {
 		(void)qr_read_bytes(&reader, qr_read_u32(&reader));
@@ -328,6 +340,8 @@ static bool queue_records(struct dp_participant *participant, bool prepares)
 	QR_ASSERT(records.size_bytes <= transactor->staged_bytes);
 	if (participant == transactor->keeper)
 		header.holder = transactor->holder;
+	if (header.is_first && keeps_key(participant))
+		header.holder = transactor->key;
 	if (is_last && participant == transactor->participants[0]) {
 		for (uint32_t p = 1; p < transactor->count; p++)
 			groups[p - 1] = htole32(transactor->participants[p]->config.group);
@@ -354,6 +368,9 @@ void dp_participant_send(struct dp_participant *participant, bool prepares)
 	 * session that a resolver expires when it finds another part and none at the home.
 	 */
 	if (!queue_mark(participant) || (participant != home && !home->has_chunks))
+		return;
+	/* A repeat must not even leave aborted records, which uncommitted readers would get. */
+	if (participant != home && keeps_key(home) && !home->has_joined)
 		return;
 	while (participant->prepare_end == 0 &&
 	       (prepares || participant->staged_at != participant->staged_end ||

@@ -268,6 +268,8 @@ void dp_transactor_begin(struct dp_transactor *transactor, uint64_t time_ns)
 	transactor->phase = DP_TRANSACTOR_OPEN;
 	transactor->error = QR_OK;
 	transactor->culprit = NULL;
+	transactor->key.member = 0;
+	transactor->key_refusal = QR_OK;
 	transactor->is_streaming = transactor->is_pinned = transactor->is_spent = false;
 	transactor->staged_bytes = transactor->count = 0;
 	if (transactor->keeper != NULL) {

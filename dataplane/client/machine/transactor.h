@@ -38,7 +38,8 @@ struct dp_participant {
 	bool is_enlisted;
 	bool is_bound; /* it has opened a session for this transaction */
 	bool has_chunks;
-	bool has_voted; /* yes */
+	bool has_joined; /* the partition has accepted the first chunk */
+	bool has_voted;	 /* yes */
 	bool has_refused;
 	uint64_t record_count;
 	qr_offset first_offset;	 /* of its records; WIRE_ANY_OFFSET until one is durable */
@@ -68,6 +69,9 @@ struct dp_transactor_config {
 	qr_ns timeout_ns;	  /* of each chunk and question */
 	uint32_t open_timeout_ms; /* 1 to WIRE_OPEN_MAX_MS */
 	uint32_t stream_bytes;	  /* a transaction with more staged records streams them */
+	/* NULL, or a function that learns the offsets of each acknowledged chunk with records. */
+	void (*on_stored)(const struct dp_participant *participant, qr_offset offset,
+			  uint32_t count);
 };
 
 enum dp_transactor_phase {
@@ -89,6 +93,9 @@ struct dp_transactor {
 	struct wire_obstacle obstacle;	      /* of QR_UNSUPPORTED */
 
 	struct wire_transaction_id id; /* of the present or latest transaction */
+	/* After the begin, an owner without a name may set an idempotency key: wire_key_claim. */
+	struct wire_claim key;
+	enum qr_error key_refusal; /* the home's vote on that key's chunk */
 	bool is_streaming;
 	bool is_pinned; /* the id is known outside, so the home must keep its session */
 	bool is_spent;	/* the outcome must stay known, so the next id has another transactor */

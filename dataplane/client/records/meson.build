@@ -6,6 +6,7 @@ qr_client_records_sources = files(
   'consumer_start.c',
   'groups.c',
   'handle.c',
+  'idempotency.c',
   'kafka_batch.c',
   'kafka_compression.c',
   'merge.c',

@@ -36,6 +36,7 @@ struct quorate_transactor {
 	bool is_running;	  /* from the caller's begin to its commit or abort */
 	struct dp_outcome result; /* of the latest transaction; AGAIN while the machine works */
 	uint64_t size_bytes;
+	const struct dp_idempotency_key *key; /* valid while the machine's transaction has a key */
 	struct dp_used_partition *parts[WIRE_PARTICIPANTS_MAX]; /* as the machine's participants */
 };
 
@@ -59,6 +60,11 @@ int dp_transaction_find_log(struct quorate_transactor *transactor, const char *n
 int dp_transaction_find_partition(struct quorate_transactor *transactor,
 				  struct dp_transaction_log *log, uint32_t partition,
 				  struct dp_used_partition **ret_partition);
+uint32_t dp_transaction_partition_of(const struct dp_transaction_log *log,
+				     const struct quorate_record *record);
+/** Add a partition without records or conditions. Blocks. */
+int dp_transaction_enlist(struct quorate_transactor *transactor, const char *log,
+			  uint32_t partition);
 /** Between transactions: free the partitions of deleted logs, or all but the name's if too many. */
 void dp_transaction_drop_partitions(struct quorate_transactor *transactor, bool drops_all);
 

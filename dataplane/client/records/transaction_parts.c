@@ -202,12 +202,11 @@ static int add_conditions(const struct addition *addition, struct dp_participant
 	return QUORATE_OK;
 }
 
-static uint32_t partition_of(const struct addition *addition, const struct dp_transaction_log *log)
+uint32_t dp_transaction_partition_of(const struct dp_transaction_log *log,
+				     const struct quorate_record *record)
 {
-	const struct quorate_record *record = addition->record;
-
-	if (record == NULL || (record->flags & QUORATE_RECORD_PARTITION) != 0)
-		return addition->partition;
+	if ((record->flags & QUORATE_RECORD_PARTITION) != 0)
+		return record->partition;
 	if (record->key == NULL)
 		return log->chosen;
 	return quorate_key_partition(record->key, record->key_bytes, log->handle.partition_count);
@@ -236,7 +235,10 @@ static int check_added(void *context)
 				 "belongs to",
 				 log->handle.partition_count);
 	}
-	error = enlist(transactor, log, partition_of(addition, log), &partition);
+	error = enlist(transactor, log,
+		       record != NULL ? dp_transaction_partition_of(log, record)
+				      : addition->partition,
+		       &partition);
 	if (error == QUORATE_OK && dp_participant_is_guest(partition->participant)) {
 		return DP_REFUSE(QR_CONFIG, "the record or condition comes too late: the partition "
 					    "has only offsets. Add a group's offsets last");
@@ -259,6 +261,14 @@ static int add(struct addition *addition, int timeout_ms)
 
 	return dp_transaction_conclude(
 		transactor, dp_wait(transactor->client, timeout_ms, check_added, addition));
+}
+
+int dp_transaction_enlist(struct quorate_transactor *transactor, const char *log,
+			  uint32_t partition)
+{
+	struct addition addition = {transactor, log, partition, .expected = WIRE_ANY_OFFSET};
+
+	return add(&addition, -1);
 }
 
 static int check_offset(struct quorate_transactor *transactor, uint64_t offset)

@@ -6,6 +6,7 @@
  * entry, it undoes that change; no client has had an answer by then.
  */
 #include "consensus/base/crc.h"
+#include "consensus/wire/idempotency.h"
 #include "consensus/wire/record.h"
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
@@ -199,7 +200,7 @@ static enum qr_error advance_cursor(struct dp_core *core, struct dp_group *group
 }
 
 /**
- * Only snapshots of format 4 keep the index of aborts, and large tables. A relayed claim switches
+ * Only snapshots of format 4 keep the index of aborts, keys and large tables. A relayed claim switches
  * the log now if its cursor needs that, because its commit must not wait for the gate.
  */
 static bool wants_packed(const struct dp_partition_state *state, const struct wire_part *header,
@@ -213,6 +214,8 @@ static bool wants_packed(const struct dp_partition_state *state, const struct wi
 	if (chunk->subject == WIRE_RELAYED_SUBJECT && header->holder.member != 0 &&
 	    header->is_first)
 		return true; /* Release 0.3.0 would restore the memo of the passed part. */
+	if (chunk->effect == STORE_EFFECT_JOIN && wire_claim_is_key(&header->holder))
+		return true;
 	return chunk->effect == STORE_EFFECT_ABORT || dp_partition_fills_format_3(state);
 }
 
@@ -291,6 +294,16 @@ static enum qr_error add_part(struct dp_core *core, struct dp_group *group,
 		return QR_DENIED; /* Only gateways may write as this subject. */
 	if (header.op <= WIRE_PART_PREPARE)
 		stored.refusal = (uint8_t)part_refusal(core, group, &header, from);
+	if (header.op <= WIRE_PART_PREPARE && stored.refusal == QR_OK &&
+	    wire_claim_is_key(&header.holder)) {
+		/* The daemons keep the subjects' idempotency keys apart, so only they send keys. */
+		error = dp_callers_hold_key(core, from)
+				? dp_format_refusal(core, group, STORE_FORMAT_PACKED)
+				: QR_DENIED;
+		if (error == QR_BUSY)
+			return error;
+		stored.refusal = (uint8_t)error;
+	}
 	return dp_chunks_append_part(core, group, &header, &stored, body);
 }
 

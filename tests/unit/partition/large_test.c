@@ -1,5 +1,6 @@
 /* The tables that clients fill, at the size that a node gives them. */
 #include "consensus/base/prng.h"
+#include "consensus/wire/idempotency.h"
 #include "tests/unit/partition/entries.h"
 
 #include <stdio.h>
@@ -277,6 +278,32 @@ static void format_3_saves_no_more_outcomes_than_it_did(void **state)
 	assert_int_equal(count_after(0, 0), DP_OUTCOMES_SMALL);
 }
 
+static enum qr_error vote_on(uint64_t hash)
+{
+	const struct wire_claim key = wire_key_claim(hash, hash);
+
+	return dp_idempotency_check(&partition->transactions, &key);
+}
+
+static void idempotency_keys_evict_only_each_other(void **state)
+{
+	struct dp_transaction part = {.is_committed = true, .time_ns = time_ns};
+
+	(void)state;
+	run_transaction(1);
+	for (uint64_t hash = 1; hash <= CROWD; hash++) {
+		part.holder = wire_key_claim(hash, hash);
+		dp_idempotency_remember(&partition->transactions, &part);
+	}
+	restart(0);
+	(void)count_after(DAY - DAY / 24, 0);
+	for (uint64_t hash = 1; hash <= CROWD; hash++)
+		assert_int_equal(vote_on(hash), hash > CROWD - KEPT ? WIRE_KEY_REPEATED : QR_OK);
+	(void)count_after(DAY, 0);
+	assert_int_equal(partition->transactions.keys.rows.count, DP_OUTCOMES_SMALL);
+	assert_true(has_memo(1));
+}
+
 /* ---- producers ---- */
 
 /** Open a relayed session as a leader does, and return its first chunk. */
@@ -457,6 +484,7 @@ int main(void)
 		CASE(an_id_in_use_outlasts_a_hundred_thousand_others),
 		CASE(ids_expire_after_a_week_but_not_by_a_step),
 		CASE(format_3_saves_no_more_outcomes_than_it_did),
+		CASE(idempotency_keys_evict_only_each_other),
 		CASE(an_evicted_producer_repeats_no_batch),
 		CASE(a_replica_with_more_sessions_remembers_an_eviction),
 		CASE(a_new_epoch_is_no_eviction),

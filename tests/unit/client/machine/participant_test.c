@@ -58,7 +58,7 @@ static void begin_with_both(void)
 /** Commit a transaction. Both marks are then queued, and neither is acknowledged. */
 static int begin(void **state)
 {
-	const struct dp_transactor_config config = {60000 * MS, 1000, 4096};
+	const struct dp_transactor_config config = {60000 * MS, 1000, 4096, NULL};
 	struct dp_participant_config partition = {
 		.group = 1, .replicas = 0xe, .leader = 1, .record_max_bytes = 100};
 	struct qr_arena arena;

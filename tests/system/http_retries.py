@@ -1,0 +1,103 @@
+#!/usr/bin/env python3
+"""An Idempotency-Key stores its records once, whichever daemons get the request and its repeats."""
+
+import concurrent.futures
+import contextlib
+import json
+import time
+
+import tap
+import callers
+from cluster import wait_for
+from http_records import NDJSON, RECORD_MAX, TEXT, Log
+from tap import check, equal
+
+
+def post(site, node, path, key, body):
+    """Repeat the request as a shipper does, until its answer is final."""
+    def attempt():
+        answer = site.local(node).ask("post", path, body, {**(NDJSON if body[:1] == b"{" else TEXT), "Idempotency-Key": key})
+        return answer.status < 500 and [answer]
+
+    return wait_for(attempt, 90, f"an answer to {key}")[0]
+
+
+def is_replay(answer):
+    equal(answer.status, 200, repr(answer))
+    return answer.headers.get("Idempotent-Replayed") == "true"
+
+
+def lines(name, count=12, width=1):
+    return "".join(f"{number}:{name}-{number:0{width}}\n" for number in range(count)).encode()
+
+
+def expect(site, log, *bodies):
+    stored = sorted(line.split(b":")[-1] for line in site.nodes.quorate("read", log).stdout.splitlines())
+    wanted = sorted(line.split(b":")[-1] for body in bodies for line in body.splitlines())
+    check(stored == wanted, f"{log} has {len(stored)} records that differ from the {len(wanted)} that were sent")
+
+
+def other_daemons(site):
+    """Other daemons recognize a repeat and refuse another body, also after the log has grown and all has restarted."""
+    log = Log(site, "spread", 2)
+    both = "\n".join(json.dumps({"log": name, "key": "k", "data": "both"}) for name in ("spread", "demo")).encode()
+    requests = [(log.url({"partition": 1, "expect_offset": 0}), "if", lines("if")), (log.path, "plain", lines("plain")),
+                (log.url({"key_separator": ":"}), "keys", lines("keys", 600, 1000)),
+                (log.path, "largest", b"x" * RECORD_MAX), ("/v1/transactions", "both", both)]
+    for request in requests:
+        equal(post(site, 1, *request).status, 200, request[1])
+        check(is_replay(post(site, 2, *request)), f"no replay of {request[1]}")
+        path, key, body = request
+        equal(post(site, 3, path, key, body + b"\n").problem, "id-taken", f"another body for {key}")
+    site.change("patch", "/v1/logs/spread", {"partitions": 3})
+    site.daemons.close()
+    site.nodes.kill_all()
+    site.nodes.start()
+    site.daemons.start()
+    site.wait_ready()
+    for request in requests:
+        check(is_replay(post(site, 1, *request)), f"no replay of {request[1]} after the restart")
+    expect(site, "spread", b"both", *(body for _, _, body in requests[:-1]))
+    expect(site, "demo", b"both")
+
+
+def concurrent_copies(site):
+    """Of copies that race at three daemons one is stored, at the offsets that its answer names."""
+    log = Log(site, "race", 3)
+    path, bodies = log.url({"key_separator": ":"}), [lines(number) for number in range(5)]
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        copies = [(body, pool.submit(post, site, node, path, str(key), body)) for key, body in enumerate(bodies) for node in (1, 2, 3)]
+    expect(site, "race", *bodies)
+    places = {(one["partition"], one["offset"]): f"{one['key']}:{one['data']}".encode() for one in log.get().json["records"]}
+    answers = [(body, copy.result().json["offsets"]) for body, copy in copies if copy.result().json["offsets"]]
+    check(0 < len(answers) <= len(bodies), f"{len(answers)} answers have offsets")
+    for body, ranges in answers:
+        equal({places[one["partition"], one["offset"] + i] for one in ranges for i in range(one["count"])}, set(body.split()), "the offsets")
+
+
+def killed_daemon(site):
+    """A daemon dies at various moments of a request, and the repeat at another one leaves each record once."""
+    path, bodies = Log(site, "killed", 3).url({"key_separator": ":"}), []
+    for key, (pause_s, count) in enumerate([(0.003, 12), (0.01, 12), (0.03, 12), (0.1, 4000)]):
+        bodies.append(lines(key, count, 1000))
+        with contextlib.closing(site.local(2).connect()) as connection:
+            connection.request("POST", path, bodies[-1], {**TEXT, "Idempotency-Key": str(key)})
+            time.sleep(pause_s)
+            site.daemons.kill(2)
+        tap.diag(f"replayed: {is_replay(post(site, 1, path, str(key), bodies[-1]))}")
+        site.daemons.start(2)
+        site.wait_ready(2)
+    expect(site, "killed", *bodies)
+
+
+def few_transactors(site):
+    """A daemon's new transactors continue under the ids of its closed ones, and so evict no outcomes."""
+    transactors = set()
+    for key in range(6):
+        transactors.add(post(site, 1, "/v1/transactions", str(key), b'{"log":"demo","data":""}').json["id"].split("-")[1])
+        equal(post(site, 1, "/v1/transactions", "bad", b'{"log":"demo","partition":9,"data":""}').status, 404, "an error that closes it")
+    check(len(transactors) < 6, "each request had a transactor of its own")
+
+
+if __name__ == "__main__":
+    tap.run([other_daemons, concurrent_copies, killed_daemon, few_transactors], callers.site)
