@@ -110,9 +110,10 @@ char *kafka_setting_edit_list(const char *list, const char *edit, bool appends)
 	const char *at = appends ? edit : list;
 
 	for (size_t length; (length = next_element(&at)) != 0; at += length) {
-		if (!has_element(appends ? edited : edit, at, length))
+		if (!has_element(appends ? edited : edit, at, length)) {
 			ctl_heap_add(&edited, "%s%.*s", edited[0] != '\0' ? "," : "", (int)length,
 				     at);
+		}
 	}
 	return edited;
 }
@@ -153,9 +154,10 @@ char *kafka_setting_check(const struct kafka_setting *setting, const char *text)
 
 	if (setting->fallback != NULL && strcmp(text, setting->fallback) == 0)
 		return NULL;
-	if (setting->row == QR_ROW_compaction)
+	if (setting->row == QR_ROW_compaction) {
 		return is_list(text, true) ? NULL
 					   : ctl_heap_print("delete, compact, both or empty");
+	}
 	if (setting->type == KAFKA_AS_LIST) {
 		return strcmp(text, "*") == 0 || is_list(text, false)
 			       ? NULL
@@ -239,9 +241,10 @@ static uint64_t wanted_value(const struct kafka_setting *setting, const json_t *
 		return 0;
 	if (text == NULL)
 		return is_retention(setting->row) ? default_value(log, setting->row) : 0;
-	if (setting->row == QR_ROW_compaction && strstr(text, "compact") != NULL)
+	if (setting->row == QR_ROW_compaction && strstr(text, "compact") != NULL) {
 		return strstr(text, "delete") != NULL ? QR_COMPACTION_WITH_RETENTION
 						      : QR_COMPACTION_ON;
+	}
 	if (setting->words != NULL)
 		return position_of(setting->words, text);
 	number = strtoll(text, NULL, 10);
@@ -304,9 +307,10 @@ void kafka_settings_translate(const json_t *own, const json_t *log, json_t *body
 			json_object_get(json_object_get(log, "properties"), settings[s].name);
 		json_t *text = json_object_get(own, settings[s].name);
 
-		if (text != old && !json_equal(text, old))
+		if (text != old && !json_equal(text, old)) {
 			ctl_json_set(patch, settings[s].name,
 				     text != NULL ? json_incref(text) : json_null());
+		}
 	}
 	if (json_object_size(patch) != 0) /* first, so that an older daemon's refusal names it */
 		ctl_json_set(body, "properties", json_incref(patch));

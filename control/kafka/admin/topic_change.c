@@ -155,9 +155,10 @@ static void check_lags(const struct kafka_change *change)
 
 	if ((json_object_get(change->named, min) != NULL ||
 	     json_object_get(change->named, max) != NULL) &&
-	    number_of(change, max) != 0 && number_of(change, min) > number_of(change, max))
+	    number_of(change, max) != 0 && number_of(change, min) > number_of(change, max)) {
 		(void)kafka_task_fail(change->task, KAFKA_INVALID_CONFIG, "%s exceeds %s", min,
 				      max);
+	}
 }
 
 json_t *kafka_change_finish(struct kafka_change *change)

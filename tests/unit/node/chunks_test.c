@@ -197,9 +197,10 @@ static enum qr_error check_record(enum wire_chunk_kind kind, uint32_t size_bytes
 	struct qr_writer writer = qr_writer_over(body, sizeof(body));
 	struct wire_chunk chunk = {.kind = kind, .count = kind == WIRE_CHUNK_PART ? 2 : 1};
 
-	if (kind == WIRE_CHUNK_PART)
+	if (kind == WIRE_CHUNK_PART) {
 		wire_put_part(&writer,
 			      &(struct wire_part){.id.number = 1, .expected = WIRE_ANY_OFFSET});
+	}
 	qr_write_u32(&writer, size_bytes);
 	qr_write_zeros(&writer, size_bytes);
 	chunk.total_bytes = (uint32_t)qr_writer_size(&writer);
