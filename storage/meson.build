@@ -9,7 +9,7 @@ foreach row : [
   ['qr_store_format', qr_store_format_sources, ['qr_base', 'isal', 'xxhash']],
   ['qr_store_engine', qr_store_engine_sources, ['qr_base', 'qr_store_format']],
   ['qr_store_journal', qr_store_journal_sources, ['qr_base', 'qr_store_format']],
-  ['qr_store_io', qr_store_io_sources, ['qr_base', 'qr_store_format', 'qr_store_engine', 'qr_store_journal', 'uring']],
+  ['qr_store_io', qr_store_io_sources, ['qr_base', 'qr_store_format', 'qr_store_engine', 'qr_store_journal', 'uring', 'threads']],
 ]
   uses = []
   foreach use : row[2]

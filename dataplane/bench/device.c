@@ -12,10 +12,11 @@
 #include "dataplane/bench/device.h"
 
 #include "storage/io/io.h"
+#include "storage/io/queue.h"
+#include "storage/io/uring.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <liburing.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,8 +37,9 @@
 #define MIB 1048576.0
 
 struct probe {
-	struct io_uring rings[FILES];
+	struct io_queue rings[FILES];
 	unsigned ring_count;
+	bool has_threads; /* instead of io_uring; each file has its own, as each node does */
 	int files[FILES];
 	uint64_t at[FILES];
 	uint8_t *data;
@@ -111,25 +113,29 @@ static enum qr_error open_file(struct probe *probe, const char *directory, int *
 static void close_rings(struct probe *probe)
 {
 	while (probe->ring_count > 0)
-		io_uring_queue_exit(&probe->rings[--probe->ring_count]);
+		io_queue_fini(&probe->rings[--probe->ring_count]);
 }
 
 static enum qr_error open_rings(struct probe *probe, unsigned count)
 {
 	while (probe->ring_count < count) {
-		int code = io_uring_queue_init(FILES * LARGE_DEPTH,
-					       &probe->rings[probe->ring_count], 0);
+		struct io_queue *queue = &probe->rings[probe->ring_count];
+		int code =
+			probe->has_threads
+				? io_threads_create(FILES * LARGE_DEPTH, 0, NULL, &queue->threads)
+				: io_uring_queue_init(FILES * LARGE_DEPTH, &queue->ring, 0);
 
 		if (code < 0)
-			return refuse(probe, "io_uring", -code);
+			return refuse(probe, "creating a ring", -code);
 		probe->ring_count++;
 	}
 	return QR_OK;
 }
 
-static void queue_write(struct probe *probe, struct io_uring *ring, unsigned file, uint32_t bytes)
+static void queue_write(struct probe *probe, unsigned file, uint32_t bytes)
 {
-	struct io_uring_sqe *sqe = io_uring_get_sqe(ring);
+	struct io_uring_sqe *sqe =
+		io_queue_sqe(&probe->rings[file % probe->ring_count], IO_LANE_LOG);
 
 	/* The ring has room for everything that is ever in flight. */
 	io_uring_prep_write(sqe, probe->files[file], probe->data, bytes, probe->at[file]);
@@ -146,12 +152,12 @@ static enum qr_error reap(struct probe *probe, uint32_t bytes, bool *ret_done, u
 	for (unsigned i = 0; i < probe->ring_count; i++) {
 		int result;
 
-		if (io_uring_peek_cqe(&probe->rings[i], &cqe) != 0)
+		if (io_queue_peek(&probe->rings[i], &cqe, 1) == 0)
 			continue;
 		result = cqe->res;
 		*ret_file = (unsigned)cqe->user_data;
 		*ret_done = true;
-		io_uring_cqe_seen(&probe->rings[i], cqe);
+		io_queue_advance(&probe->rings[i], 1);
 		if (result < 0)
 			return refuse(probe, "writing", -result);
 		if ((uint32_t)result != bytes)
@@ -170,8 +176,8 @@ static enum qr_error one_quorum(struct probe *probe, qr_ns *ret_took)
 	for (unsigned i = 0; i < FILES; i++) {
 		int code;
 
-		queue_write(probe, &probe->rings[i], i, SMALL_BYTES);
-		code = io_uring_submit(&probe->rings[i]);
+		queue_write(probe, i, SMALL_BYTES);
+		code = io_queue_submit(&probe->rings[i]);
 		if (code < 0)
 			return refuse(probe, "submitting", -code);
 	}
@@ -236,20 +242,28 @@ static enum qr_error drain(struct probe *probe, unsigned inflight)
 	return QR_OK;
 }
 
+static int submit_all(struct probe *probe)
+{
+	int code = 0;
+
+	for (unsigned i = 0; i < probe->ring_count && code >= 0; i++)
+		code = io_queue_submit(&probe->rings[i]);
+	return code;
+}
+
 static enum qr_error measure_throughput(struct probe *probe, struct dp_bench_device *device)
 {
-	struct io_uring *ring = &probe->rings[0];
 	qr_ns took = probe->time_max < LARGE_NS ? probe->time_max : LARGE_NS;
 	qr_ns start = now();
 	uint64_t written = 0;
 
 	for (unsigned i = 0; i < FILES * LARGE_DEPTH; i++)
-		queue_write(probe, ring, i % FILES, LARGE_BYTES);
+		queue_write(probe, i % FILES, LARGE_BYTES);
 	while (now() - start < took) {
 		unsigned file;
 		bool one;
 		enum qr_error error;
-		int code = io_uring_submit(ring);
+		int code = submit_all(probe);
 
 		if (code < 0)
 			return refuse(probe, "submitting", -code);
@@ -259,11 +273,11 @@ static enum qr_error measure_throughput(struct probe *probe, struct dp_bench_dev
 		if (!one)
 			continue;
 		written += LARGE_BYTES;
-		queue_write(probe, ring, file, LARGE_BYTES);
+		queue_write(probe, file, LARGE_BYTES);
 	}
 	device->write_256k_qd4_mib_per_s =
 		(double)written / FILES / MIB / ((double)(now() - start) / 1e9);
-	if (io_uring_submit(ring) < 0)
+	if (submit_all(probe) < 0)
 		return refuse(probe, "submitting", EIO);
 	return drain(probe, FILES * LARGE_DEPTH);
 }
@@ -281,7 +295,7 @@ static enum qr_error measure(struct probe *probe, const char *directory,
 		error = measure_latency(probe, device);
 	close_rings(probe);
 	if (error == QR_OK)
-		error = open_rings(probe, 1);
+		error = open_rings(probe, probe->has_threads ? FILES : 1);
 	if (error == QR_OK)
 		error = measure_throughput(probe, device);
 	close_rings(probe);
@@ -295,12 +309,17 @@ enum qr_error dp_bench_device_measure(const char *directory, double seconds_max,
 	struct probe probe = {
 		.files = {-1, -1, -1},
 		.time_max = (qr_ns)(seconds_max * 1e9),
+		.has_threads = store_uring_refusal() != 0,
 		.problem = ret_problem,
 	};
 	struct dp_bench_device device = {0};
 	struct store_device about;
 	enum qr_error error;
 
+	if (probe.has_threads) { /* On a terminal, this replaces the line of progress. */
+		(void)fprintf(stderr, "%squorate-bench: " STORE_THREADS_NOTICE "\n",
+			      isatty(STDERR_FILENO) ? "\r" : "");
+	}
 	probe.data = aligned_alloc(SMALL_BYTES, FILL_BYTES);
 	if (probe.data == NULL)
 		return refuse(&probe, "memory", ENOMEM);

@@ -104,6 +104,36 @@ void dp_cpus_isolated(struct dp_cpus *ret_cpus)
 	(void)fclose(file);
 }
 
+static cpu_set_t without(const struct dp_cpus *cpus, const struct dp_cpus *first,
+			 const struct dp_cpus *second)
+{
+	cpu_set_t set;
+
+	CPU_ZERO(&set);
+	for (uint32_t i = 0; i < cpus->count; i++) {
+		if (!dp_cpus_has(first, cpus->list[i]) && !dp_cpus_has(second, cpus->list[i]))
+			CPU_SET(cpus->list[i], &set);
+	}
+	return set;
+}
+
+cpu_set_t dp_cpus_spare(const struct dp_cpus *pinned, const struct dp_cpus *isolated)
+{
+	static const struct dp_cpus none;
+	struct dp_cpus cpus;
+	cpu_set_t set;
+
+	dp_cpus_allowed(&cpus);
+	set = without(&cpus, isolated, pinned);
+	if (CPU_COUNT(&set) == 0)
+		set = without(&cpus, isolated, &none);
+	if (CPU_COUNT(&set) == 0) { /* The whole process was started on isolated CPUs. */
+		dp_cpus_reachable(&cpus);
+		set = without(&cpus, isolated, &none);
+	}
+	return CPU_COUNT(&set) != 0 ? set : without(&cpus, &none, &none);
+}
+
 bool dp_cpus_print(const struct dp_cpus *cpus, char *text, size_t text_bytes)
 {
 	size_t used = 0;

@@ -4,6 +4,8 @@
 
 #include "consensus/base/types.h"
 
+#include <sched.h>
+
 #define DP_CPUS_MAX 1024
 
 struct dp_cpus {
@@ -24,6 +26,8 @@ void dp_cpus_reachable(struct dp_cpus *ret_cpus);
 QR_MUST_USE bool dp_cpus_refused(const struct dp_cpus *cpus, uint16_t *ret_cpu);
 /** CPUs that the kernel keeps everything else away from. */
 void dp_cpus_isolated(struct dp_cpus *ret_cpus);
+/** CPUs for threads that block: if possible, neither those of pinned lcores nor isolated ones. */
+cpu_set_t dp_cpus_spare(const struct dp_cpus *pinned, const struct dp_cpus *isolated);
 /** As text with ranges. @return false when it does not fit. */
 QR_MUST_USE bool dp_cpus_print(const struct dp_cpus *cpus, char *text, size_t text_bytes);
 

@@ -169,6 +169,7 @@ static enum qr_error map_lcores(const struct dp_plan *plan, struct arguments *ar
 		}
 	}
 	environment->lcore_count = plan->lcores;
+	environment->spare_cpus = dp_cpus_spare(&pinned, &isolated);
 	if (used < sizeof(arguments->lcores))
 		return QR_OK;
 	dp_complain(problem, "too many lcores for a machine of %u CPUs: lower [dataplane] lcores",

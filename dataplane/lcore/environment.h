@@ -7,6 +7,8 @@
 
 #include "dataplane/lcore/host.h"
 
+#include <sched.h>
+
 struct dp_plan;
 
 struct dp_environment {
@@ -16,6 +18,7 @@ struct dp_environment {
 	uint32_t lcore_count; /* polling threads */
 	unsigned lcores[64];  /* their EAL numbers */
 	bool isolated[64];    /* pinned to a CPU that serves nothing else */
+	cpu_set_t spare_cpus; /* for the threads that stand in for io_uring */
 };
 
 /**

@@ -319,7 +319,9 @@ void dp_runner_check_network(struct dp_runner *runner, qr_ns now_ns);
 /* ---- runner.c: one core in the loop ---- */
 
 /** The disk ring, in the thread that will use it. */
-QR_MUST_USE enum qr_error dp_runner_start(struct dp_runner *runner, struct store_problem *problem);
+QR_MUST_USE enum qr_error dp_runner_start(struct dp_runner *runner,
+					  const struct dp_process *process,
+					  struct store_problem *problem);
 void dp_runner_end(struct dp_runner *runner);
 /** Positions whose views say something; from any thread. */
 static inline uint32_t dp_runner_places(const struct dp_runner *runner)

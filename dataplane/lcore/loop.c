@@ -96,7 +96,8 @@ static enum qr_error start(struct dp_lcore *lcore)
 	(void)prctl(PR_SET_TIMERSLACK, TIMER_SLACK_NS);
 	dp_time_slice_shorten();
 	for (uint32_t r = 0; r < lcore->runner_count; r++) {
-		enum qr_error error = dp_runner_start(lcore->runners[r], &lcore->start_problem);
+		enum qr_error error =
+			dp_runner_start(lcore->runners[r], process, &lcore->start_problem);
 
 		if (error != QR_OK)
 			return error;

@@ -4,6 +4,7 @@
 #include "dataplane/config/text.h"
 #include "dataplane/lcore/internal.h"
 #include "dataplane/lcore/security.h"
+#include "storage/io/uring.h"
 
 #include <linux/magic.h>
 #include <stdio.h>
@@ -273,6 +274,8 @@ size_t dp_process_print(const struct dp_process *process, char *text, size_t tex
 	put_durability(&page, config);
 	dp_put(&page, "direct I/O   %s\n",
 	       config->direct_io ? "on" : "OFF: through the page cache");
+	if (store_uring_refusal() != 0)
+		dp_put(&page, "             " STORE_THREADS_NOTICE "\n");
 	for (uint32_t h = 0; h < process->host_count; h++) {
 		put_device(&page, &process->hosts[h]);
 		put_room(&page, process, &process->hosts[h]);

@@ -36,7 +36,8 @@ static void count(uint64_t *counter, uint64_t amount)
 
 /* ---- start and end ---- */
 
-enum qr_error dp_runner_start(struct dp_runner *runner, struct store_problem *problem)
+enum qr_error dp_runner_start(struct dp_runner *runner, const struct dp_process *process,
+			      struct store_problem *problem)
 {
 	/* Not the windows: what is registered is in memory whether it is used or not. */
 	uint32_t span_max = DP_PEERS_MAX + DP_DISK_BATCH;
@@ -47,6 +48,8 @@ enum qr_error dp_runner_start(struct dp_runner *runner, struct store_problem *pr
 		.depth = 2 * DP_DISK_BATCH,
 		.buffers = spans,
 		.places = places,
+		.other_rings = process->runner_count - 1,
+		.cpus = &process->environment.spare_cpus,
 	};
 	enum qr_error error = QR_NO_MEMORY;
 

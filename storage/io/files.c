@@ -1,6 +1,6 @@
 /*
  * The bounded cache of open files: segments, frames, snapshots and slots. The ring itself opens
- * them, into its own file table, so that no descriptor of the process is used and nobody waits.
+ * them, into its own file table, so that nobody waits. io_uring's table takes no descriptors.
  *
  * A slot with operations in flight is pinned. The clock algorithm replaces the others.
  */
@@ -94,15 +94,12 @@ void io_files_closed(struct store_io *io, uint32_t number)
 
 void io_files_drop(struct store_io *io, uint32_t group)
 {
-	const int none = -1;
-
 	for (uint32_t i = io->groups[group].files; i != IO_NONE; i = io->files[i].next) {
 		struct io_file *file = &io->files[i];
 
 		QR_ASSERT(file->state == IO_FILE_OPEN && file->pins == 0);
 		/* Else it is closed when the slot is used again. */
-		(void)io_uring_register_files_update(&io->ring, (unsigned)io_file_number(io, i),
-						     &none, 1);
+		io_queue_set_file(&io->queue, (uint32_t)io_file_number(io, i), -1);
 		file->state = IO_FILE_EMPTY;
 	}
 }

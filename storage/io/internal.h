@@ -10,6 +10,7 @@
  *   nodes.c      the list of nodes that came, moved or left since
  *   policy.c     the security mode and the revoked tickets
  *   ring.c       creation; operations from submission to completion
+ *   threads.c    the execution of those operations without io_uring
  *   journal.c    creating and opening a core's journal
  *   lag.c        how far a running node's files lag behind its journals
  *   replay.c     journals at a start, at a stop, and for tools
@@ -25,6 +26,7 @@
 
 #include "storage/format/slot.h"
 #include "storage/io/io.h"
+#include "storage/io/queue.h"
 #include "storage/journal/journal.h"
 
 #include <dirent.h>
@@ -209,7 +211,7 @@ struct io_buffer {
 };
 
 struct store_io {
-	struct io_uring ring;
+	struct io_queue queue;
 	bool ring_exists;
 	bool enabled; /* bound to its thread */
 	int event_fd; /* written by the kernel when there is something to reap; -1: none */

@@ -30,6 +30,8 @@
 #include "storage/format/slot.h"
 #include "storage/journal/replay.h"
 
+#include <sched.h>
+
 /* ---- a node's data directory ---- */
 
 struct store_identity {
@@ -232,9 +234,12 @@ struct store_io_parameters {
 	const struct qr_span *buffers;	   /* memory to register: windows, reader buffers */
 	uint32_t buffer_count;
 	uint32_t places; /* groups that can be attached at a time */
+	/* These two matter only where threads stand in for io_uring. */
+	uint32_t other_rings;  /* of the process, which share its limit of open files */
+	const cpu_set_t *cpus; /* where the threads run; NULL: where the caller does */
 };
 
-/** Errors: QR_UNSUPPORTED (no io_uring, or not permitted), QR_NO_MEMORY, QR_CONFIG, QR_IO. */
+/** Errors: QR_UNSUPPORTED (io_uring is too old), QR_NO_MEMORY, QR_CONFIG, QR_IO. */
 QR_MUST_USE enum qr_error store_io_create(const struct store_io_parameters *parameters,
 					  struct store_io **ret_io,
 					  struct store_problem *ret_problem);

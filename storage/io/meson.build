@@ -21,5 +21,6 @@ qr_store_io_sources = files(
   'segment.c',
   'starts.c',
   'support.c',
+  'threads.c',
   'written.c',
 )

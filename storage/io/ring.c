@@ -1,5 +1,6 @@
 /*
- * A core's io_uring: operations of the engine go in, completions come out.
+ * A core's io_uring: operations of the engine go in, completions come out. Where io_uring is
+ * refused, threads execute the same submission entries (threads.h).
  *
  * An operation takes a request. Reads, writes and syncs need their segment's file in the ring's
  * table (files.c), may wait for it to be opened, and then are one submission each: with the
@@ -20,9 +21,11 @@
 #include "consensus/base/assert.h"
 #include "consensus/base/search.h"
 #include "storage/format/slot.h"
+#include "storage/io/uring.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -37,6 +40,7 @@
 #define FILES_PER_GROUP 4
 #define FILES_MIN 64
 #define FILES_MAX 4096
+#define DESCRIPTORS_SPARE 128 /* for each ring: the sockets and other files of its process */
 #define REAP_BATCH 64
 #define QUEUE_SPARE 16 /* opens and steps of PREPARE, beside the requests */
 
@@ -74,13 +78,39 @@ uint32_t io_list_pop(struct store_io *io, struct io_list *list)
 
 /* ---- submission ---- */
 
+static bool is_write(enum store_op_kind kind)
+{
+	return kind == STORE_OP_WRITE || kind == STORE_OP_WRITE_LAZY ||
+	       kind == STORE_OP_WRITE_SLOT || kind == STORE_OP_WRITE_SNAPSHOT;
+}
+
+static enum io_lane lane_of(const struct store_io *io, enum io_user user, uint32_t number)
+{
+	const struct store_op *op;
+
+	if (io->queue.threads == NULL || user == IO_USER_JOURNAL || user == IO_USER_OPEN)
+		return IO_LANE_LOG;
+	if (user != IO_USER_REQUEST && user != IO_USER_FOLDER)
+		return IO_LANE_SPACE;
+	op = &io->requests[number].op;
+	if (op->kind == STORE_OP_PREPARE || op->kind == STORE_OP_FILL)
+		return IO_LANE_SPACE;
+	if (op->kind == STORE_OP_READ || op->kind == STORE_OP_READ_SLOTS ||
+	    op->kind == STORE_OP_READ_SNAPSHOT)
+		return IO_LANE_READ;
+	/* Frames, snapshots and the journal's writebacks repeat what is durable already. */
+	return is_write(op->kind) && !io_may_create(op) && number < io->depth ? IO_LANE_LOG
+									      : IO_LANE_BACKGROUND;
+}
+
 struct io_uring_sqe *io_sqe(struct store_io *io, enum io_user user, uint32_t number)
 {
-	struct io_uring_sqe *sqe = io_uring_get_sqe(&io->ring);
+	enum io_lane lane = lane_of(io, user, number);
+	struct io_uring_sqe *sqe = io_queue_sqe(&io->queue, lane);
 
 	if (sqe == NULL) {
-		(void)io_uring_submit(&io->ring);
-		sqe = io_uring_get_sqe(&io->ring);
+		(void)io_queue_submit(&io->queue);
+		sqe = io_queue_sqe(&io->queue, lane);
 	}
 	QR_ASSERT(sqe != NULL); /* the kernel consumes entries in the call */
 	io_uring_sqe_set_data64(sqe, io_user_data(user, number));
@@ -111,12 +141,6 @@ static int buffer_of(const struct store_io *io, const struct store_op *op)
 	if (op->data + op->size_bytes > buffer->start + buffer->size_bytes)
 		return -1;
 	return (int)buffer->number;
-}
-
-static bool is_write(enum store_op_kind kind)
-{
-	return kind == STORE_OP_WRITE || kind == STORE_OP_WRITE_LAZY ||
-	       kind == STORE_OP_WRITE_SLOT || kind == STORE_OP_WRITE_SNAPSHOT;
 }
 
 static bool is_sync(enum store_op_kind kind)
@@ -242,8 +266,8 @@ void io_enable(struct store_io *io)
 	if (io->enabled)
 		return;
 	/* liburing 2.3 declares io_uring_enable_rings but does not export it. */
-	result = io_uring_register((unsigned)io->ring.ring_fd, IORING_REGISTER_ENABLE_RINGS, NULL,
-				   0);
+	result = io_uring_register((unsigned)io->queue.ring.ring_fd, IORING_REGISTER_ENABLE_RINGS,
+				   NULL, 0);
 	QR_ASSERT(result == 0);
 	io->enabled = true;
 }
@@ -270,10 +294,7 @@ unsigned store_io_submit(struct store_io *io, const struct store_op *ops, unsign
 		taken++;
 	}
 	poll_journal(io, now_ns);
-	if (io_uring_sq_ready(&io->ring) > 0) {
-		(void)io_uring_submit(
-			&io->ring); /* what is not taken now is offered at the next reap */
-	}
+	(void)io_queue_submit(&io->queue); /* what is not taken now is offered at the next reap */
 	return taken;
 }
 
@@ -351,7 +372,7 @@ static void handle(struct store_io *io, uint64_t user_data, int result)
 
 static bool has_events(const struct store_io *io)
 {
-	return (IO_URING_READ_ONCE(*io->ring.sq.kflags) &
+	return (IO_URING_READ_ONCE(*io->queue.ring.sq.kflags) &
 		(IORING_SQ_TASKRUN | IORING_SQ_CQ_OVERFLOW)) != 0;
 }
 
@@ -361,16 +382,15 @@ static void drain(struct store_io *io)
 	struct io_uring_cqe *cqes[REAP_BATCH];
 	unsigned count;
 
-	if (has_events(io))
-		(void)io_uring_get_events(&io->ring);
-	while ((count = io_uring_peek_batch_cqe(&io->ring, cqes, REAP_BATCH)) > 0) {
+	if (io->queue.threads == NULL && has_events(io))
+		(void)io_uring_get_events(&io->queue.ring);
+	while ((count = io_queue_peek(&io->queue, cqes, REAP_BATCH)) > 0) {
 		for (unsigned i = 0; i < count; i++)
 			handle(io, cqes[i]->user_data, cqes[i]->res);
-		io_uring_cq_advance(&io->ring, count);
+		io_queue_advance(&io->queue, count);
 	}
 	poll_journal(io, journal_now(io));
-	if (io_uring_sq_ready(&io->ring) > 0)
-		(void)io_uring_submit(&io->ring);
+	(void)io_queue_submit(&io->queue);
 }
 
 unsigned store_io_reap(struct store_io *io, struct store_completion *completions, unsigned max)
@@ -378,7 +398,8 @@ unsigned store_io_reap(struct store_io *io, struct store_completion *completions
 	unsigned count = 0;
 	uint32_t number;
 
-	(void)io_uring_cq_eventfd_toggle(&io->ring, false);
+	if (io->queue.threads == NULL)
+		(void)io_uring_cq_eventfd_toggle(&io->queue.ring, false);
 	if (io->inflight == 0 && io->journal == NULL)
 		return 0;
 	io_enable(io);
@@ -411,19 +432,25 @@ unsigned store_io_inflight(const struct store_io *io)
 
 int store_io_event_fd(const struct store_io *io)
 {
-	return io->event_fd >= 0 ? io->event_fd : io->ring.ring_fd;
+	if (io->queue.threads != NULL)
+		return io_threads_event_fd(io->queue.threads);
+	return io->event_fd >= 0 ? io->event_fd : io->queue.ring.ring_fd;
 }
 
 bool store_io_await(struct store_io *io)
 {
 	uint64_t events;
 
+	if (io->queue.threads != NULL) {
+		return (io_threads_await(io->queue.threads) && io->finished.head == IO_NONE) ||
+		       io->inflight == 0;
+	}
 	if (io->event_fd >= 0)
 		(void)!read(io->event_fd, &events, sizeof(events));
-	(void)io_uring_cq_eventfd_toggle(&io->ring, true);
+	(void)io_uring_cq_eventfd_toggle(&io->queue.ring, true);
 	/* The kernel marks the ring and then looks at that flag: one of us sees the other. */
 	io_uring_smp_mb();
-	return io->inflight == 0 || (!has_events(io) && io_uring_cq_ready(&io->ring) == 0 &&
+	return io->inflight == 0 || (!has_events(io) && io_uring_cq_ready(&io->queue.ring) == 0 &&
 				     io->finished.head == IO_NONE);
 }
 
@@ -446,7 +473,7 @@ static const unsigned setups[] = {
 static void open_event(struct store_io *io)
 {
 	io->event_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-	if (io->event_fd >= 0 && io_uring_register_eventfd(&io->ring, io->event_fd) != 0) {
+	if (io->event_fd >= 0 && io_uring_register_eventfd(&io->queue.ring, io->event_fd) != 0) {
 		(void)close(io->event_fd);
 		io->event_fd = -1;
 	}
@@ -475,8 +502,13 @@ static void restrict_ring(struct store_io *io)
 		rules[4 + i] = (struct io_uring_restriction){.opcode = IORING_RESTRICTION_SQE_OP,
 							     .sqe_op = operations[i]};
 	}
-	(void)io_uring_register((unsigned)io->ring.ring_fd, IORING_REGISTER_RESTRICTIONS, rules,
-				sizeof(rules) / sizeof(rules[0]));
+	(void)io_uring_register((unsigned)io->queue.ring.ring_fd, IORING_REGISTER_RESTRICTIONS,
+				rules, sizeof(rules) / sizeof(rules[0]));
+}
+
+static uint32_t queue_entries(const struct store_io *io)
+{
+	return 2 * (io->depth + STORE_WRITEBACKS_MAX) + QUEUE_SPARE;
 }
 
 static enum qr_error create_ring(struct store_io *io, struct store_problem *problem)
@@ -486,8 +518,7 @@ static enum qr_error create_ring(struct store_io *io, struct store_problem *prob
 	for (unsigned i = 0; i < sizeof(setups) / sizeof(setups[0]) && result == -EINVAL; i++) {
 		struct io_uring_params params = {.flags = setups[i]};
 
-		result = io_uring_queue_init_params(
-			2 * (io->depth + STORE_WRITEBACKS_MAX) + QUEUE_SPARE, &io->ring, &params);
+		result = io_uring_queue_init_params(queue_entries(io), &io->queue.ring, &params);
 		io->features.deferred_taskrun =
 			result == 0 && (setups[i] & IORING_SETUP_DEFER_TASKRUN) != 0;
 	}
@@ -496,15 +527,6 @@ static enum qr_error create_ring(struct store_io *io, struct store_problem *prob
 	case 0:
 		open_event(io);
 		return QR_OK;
-	case EPERM:
-		return store_problem_set(problem, QR_UNSUPPORTED,
-					 "io_uring is not permitted here: set sysctl "
-					 "kernel.io_uring_disabled=0, or start the container with "
-					 "--security-opt seccomp=unconfined");
-	case ENOSYS: /* also the answer of Podman's seccomp profile */
-		return store_problem_set(problem, QR_UNSUPPORTED,
-					 "io_uring is missing: Linux 5.19 or later is needed, and "
-					 "a container needs --security-opt seccomp=unconfined");
 	case ENOMEM:
 		return store_problem_set(problem, QR_NO_MEMORY,
 					 "no memory for io_uring: raise the limit of locked memory "
@@ -518,20 +540,24 @@ static enum qr_error create_ring(struct store_io *io, struct store_problem *prob
 /** The ring holds the directory, and so its lock, as long as it may write (directory.c). */
 static void hold(struct store_io *io, int directory_fd)
 {
-	(void)io_uring_register_files_update(&io->ring, 0, &directory_fd, 1);
+	io_queue_set_file(&io->queue, 0, directory_fd);
+}
+
+static enum qr_error refuse_file_limit(struct store_problem *problem, uint32_t needed)
+{
+	return store_problem_set(problem, QR_CONFIG,
+				 "too many files: raise the limit of open files to %u at least "
+				 "(ulimit -n, LimitNOFILE)",
+				 needed);
 }
 
 static enum qr_error make_file_table(struct store_io *io, struct store_problem *problem)
 {
 	uint32_t count = (uint32_t)io_file_number(io, io->file_count);
-	int result = io_uring_register_files_sparse(&io->ring, count);
+	int result = io_uring_register_files_sparse(&io->queue.ring, count);
 
-	if (result == -EMFILE) {
-		return store_problem_set(problem, QR_CONFIG,
-					 "too many files: raise the limit of open files to %u at "
-					 "least (ulimit -n, LimitNOFILE)",
-					 count);
-	}
+	if (result == -EMFILE)
+		return refuse_file_limit(problem, count);
 	if (result != 0) {
 		return store_problem_set(problem, QR_UNSUPPORTED,
 					 "io_uring has no sparse file table (%s): Linux 5.19 "
@@ -568,7 +594,7 @@ static void register_buffers(struct store_io *io, const struct qr_span *spans)
 	}
 	if (io->buffer_count > 0) {
 		io->features.registered_buffers =
-			io_uring_register_buffers(&io->ring, vectors, io->buffer_count) == 0;
+			io_uring_register_buffers(&io->queue.ring, vectors, io->buffer_count) == 0;
 	}
 	sort_buffers(io);
 	free(vectors);
@@ -599,23 +625,72 @@ static void set_up_lists(struct store_io *io)
 	io->prepare.waiting = empty;
 }
 
-/** The kernel bounds the ring's file table by the process's limit of open files. */
-static uint32_t file_count_for(const struct store_io_parameters *parameters)
+/** The process's limit of open files. @param raises  first raise it to the hard limit. */
+static uint64_t open_files_max(bool raises)
+{
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
+		return UINT64_MAX;
+	if (raises &&
+	    setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max}) == 0)
+		return limit.rlim_max;
+	return limit.rlim_cur;
+}
+
+/** That limit bounds each table of io_uring alone, but the tables of all threads together. */
+static uint32_t file_count_for(const struct store_io_parameters *parameters, bool has_threads)
 {
 	/* Each request and writeback pins one file at most, and may be closing another. */
 	uint32_t least = 2 * parameters->depth + FILES_MIN;
 	uint64_t count = qr_earlier((uint64_t)parameters->places * FILES_PER_GROUP, FILES_MAX);
-	struct rlimit limit;
+	uint32_t sharers = has_threads ? 1 + parameters->other_rings : 1;
 
-	if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
-		count = qr_earlier(count, limit.rlim_cur / 2);
+	count = qr_earlier(count, open_files_max(has_threads) / 2 / sharers);
 	return (uint32_t)qr_later(count, least);
+}
+
+static enum qr_error use_threads(struct store_io *io, const struct store_io_parameters *parameters,
+				 struct store_problem *problem)
+{
+	uint32_t slots = (uint32_t)io_file_number(io, io->file_count);
+	uint32_t descriptors = (1 + parameters->other_rings) * (slots + DESCRIPTORS_SPARE);
+	int result;
+
+	if (descriptors > open_files_max(false))
+		return refuse_file_limit(problem, descriptors);
+	result = io_threads_create(queue_entries(io), slots, parameters->cpus, &io->queue.threads);
+	if (result != 0) {
+		return store_problem_set(problem, QR_NO_MEMORY,
+					 "the disk's threads cannot start (%s): raise the limit of "
+					 "tasks (ulimit -u, TasksMax, --pids-limit)",
+					 strerrordesc_np(-result));
+	}
+	io->ring_exists = io->enabled = true;
+	hold(io, io->directory_fd);
+	return QR_OK;
+}
+
+static enum qr_error use_uring(struct store_io *io, const struct store_io_parameters *parameters,
+			       struct store_problem *problem)
+{
+	enum qr_error error = create_ring(io, problem);
+
+	if (error == QR_OK)
+		error = make_file_table(io, problem);
+	if (error != QR_OK)
+		return error;
+	hold(io, io->directory_fd);
+	register_buffers(io, parameters->buffers);
+	restrict_ring(io);
+	return QR_OK;
 }
 
 enum qr_error store_io_create(const struct store_io_parameters *parameters,
 			      struct store_io **ret_io, struct store_problem *ret_problem)
 {
 	struct store_io *io = calloc(1, sizeof(*io));
+	bool has_threads = store_uring_refusal() != 0;
 	enum qr_error error;
 
 	QR_ASSERT(parameters->depth > 0);
@@ -626,20 +701,16 @@ enum qr_error store_io_create(const struct store_io_parameters *parameters,
 	io->depth = parameters->depth;
 	io->group_count = parameters->places;
 	io->buffer_count = parameters->buffer_count;
-	io->file_count = file_count_for(parameters);
+	io->file_count = file_count_for(parameters, has_threads);
 	io->reserve = parameters->directory->reserve;
 	io->features.direct = parameters->directory->direct;
 	if (!allocate(io))
 		goto no_memory;
 	set_up_lists(io);
-	error = create_ring(io, ret_problem);
-	if (error == QR_OK)
-		error = make_file_table(io, ret_problem);
+	error = has_threads ? use_threads(io, parameters, ret_problem)
+			    : use_uring(io, parameters, ret_problem);
 	if (error != QR_OK)
 		goto failed;
-	hold(io, parameters->directory->fd);
-	register_buffers(io, parameters->buffers);
-	restrict_ring(io);
 	*ret_io = io;
 	return QR_OK;
 
@@ -653,8 +724,13 @@ failed:
 static int wait_for_completion(struct store_io *io)
 {
 	struct io_uring_cqe *cqe;
-	int result = io_uring_wait_cqe(&io->ring, &cqe);
+	int result = 0;
 
+	if (io->queue.threads == NULL) {
+		result = io_uring_wait_cqe(&io->queue.ring, &cqe);
+	} else if (store_io_await(io)) {
+		(void)poll(&(struct pollfd){.fd = store_io_event_fd(io), .events = POLLIN}, 1, -1);
+	}
 	return result == -EINTR ? 0 : result;
 }
 
@@ -674,7 +750,7 @@ void store_io_destroy(struct store_io *io)
 	if (io->ring_exists && io->inflight == 0)
 		hold(io, -1);
 	if (io->ring_exists)
-		io_uring_queue_exit(&io->ring);
+		io_queue_fini(&io->queue);
 	if (io->event_fd >= 0)
 		(void)close(io->event_fd);
 	if (io->zeros != NULL)

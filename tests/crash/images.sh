@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # A fresh recording, and crash images of it: nothing lost, nothing invented. Prints TAP.
+# Usage: images.sh [PROGRAM [IMAGES]]
 # QUORATE_CRASH_ROUNDS and QUORATE_CRASH_IMAGES make it longer.
 set -euo pipefail
 
-tool=$QUORATE_BUILD/tests/crash/quorate-crash
+tool=$QUORATE_BUILD/tests/crash/${1:-quorate-crash}
 rounds=${QUORATE_CRASH_ROUNDS:-6}
-images=${QUORATE_CRASH_IMAGES:-10000}
+images=${QUORATE_CRASH_IMAGES:-${2:-10000}}
 work=$(mktemp -d "$QUORATE_BUILD/crash-images-XXXXXX")
 memory=$work # for images as real directories, thousands of them: in memory where that is possible
 [[ ! -w /dev/shm ]] || memory=$(mktemp -d /dev/shm/crash-images-XXXXXX)

@@ -7,6 +7,7 @@ crash_wrapped = []
 foreach call : [
   'close', 'fdatasync', 'fsync', 'mkdir', 'mkdirat', 'open64', 'openat64', 'pwrite64', 'renameat', 'unlinkat',
   'io_uring_peek_batch_cqe', 'io_uring_queue_init_params', 'io_uring_register_files_update', 'io_uring_submit',
+  'io_threads_create', 'io_threads_peek', 'io_threads_sqe', 'io_threads_submit',
 ]
   crash_wrapped += '-Wl,--wrap=' + call
 endforeach
@@ -47,8 +48,16 @@ quorate_crash_exe = executable('quorate-crash', 'main.c',
   dependencies: crash_dep,
 )
 
+quorate_crash_threads_exe = executable('quorate-crash-threads', store_no_uring,
+  objects: quorate_crash_exe.extract_objects('main.c'),
+  include_directories: qr_include,
+  implicit_include_directories: false,
+  dependencies: crash_dep,
+)
+
 sim_tests += {
   'crash/images': {'script': files('images.sh'), 'needs': [quorate_crash_exe], 'timeout': 180},
+  'crash/images_threads': {'script': files('images.sh'), 'args': ['quorate-crash-threads', '1000'], 'needs': [quorate_crash_threads_exe], 'timeout': 180},
   'crash/checker': {'main': false, 'sources': files('checker_test.c'), 'deps': [crash_dep], 'timeout': 180},
   'crash/media': {'main': false, 'sources': files('media_test.c'), 'deps': [crash_dep]},
 }

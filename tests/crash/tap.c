@@ -26,12 +26,14 @@ struct tap_fd {
 static struct {
 	struct tape *tape;
 	struct media *media;
-	qr_node node;
 	uint64_t count;
 	uint32_t next_id[TAPE_NODES + 1];
 	char roots[TAPE_NODES + 1][PATH_MAX];
 	struct tap_fd fds[FDS_MAX];
 } tap;
+
+/* The node that runs. It stays 0 in the threads of a ring, whose entries tap_ring.c records. */
+static _Thread_local qr_node entered;
 
 /* ---- from outside ---- */
 
@@ -58,14 +60,14 @@ void tap_set_root(qr_node node, const char *path)
 
 void tap_enter(qr_node node)
 {
-	QR_ASSERT(tap.tape != NULL && tap.node == 0);
-	tap.node = node;
+	QR_ASSERT(tap.tape != NULL && entered == 0);
+	entered = node;
 }
 
 void tap_leave(void)
 {
-	QR_ASSERT(tap.node != 0);
-	tap.node = 0;
+	QR_ASSERT(entered != 0);
+	entered = 0;
 }
 
 void tap_forget(qr_node node)
@@ -91,12 +93,12 @@ uint64_t tap_count(void)
 
 qr_node tap_node(void)
 {
-	return tap.node;
+	return entered;
 }
 
 uint32_t tap_file_of(int fd)
 {
-	if (fd < 0 || fd >= FDS_MAX || tap.fds[fd].node == 0 || tap.fds[fd].node != tap.node)
+	if (fd < 0 || fd >= FDS_MAX || entered == 0 || tap.fds[fd].node != entered)
 		return MEDIA_NONE;
 	return tap.fds[fd].file;
 }
@@ -106,28 +108,28 @@ static void set_fd(int fd, uint32_t file)
 	if (fd < 0)
 		return;
 	QR_ASSERT(fd < FDS_MAX);
-	tap.fds[fd] = (struct tap_fd){.node = file == MEDIA_NONE ? 0 : tap.node, .file = file};
+	tap.fds[fd] = (struct tap_fd){.node = file == MEDIA_NONE ? 0 : entered, .file = file};
 }
 
 uint32_t tap_begin(struct tape_op *op)
 {
-	struct tape_event event = {.kind = TAPE_BEGIN, .node = tap.node};
+	struct tape_event event = {.kind = TAPE_BEGIN, .node = entered};
 
-	QR_ASSERT(tap.node != 0);
-	op->id = ++tap.next_id[tap.node];
+	QR_ASSERT(entered != 0);
+	op->id = ++tap.next_id[entered];
 	event.op = *op;
 	tap.count++;
-	media_begin(&tap.media[tap.node], &tape_put(tap.tape, &event)->op);
+	media_begin(&tap.media[entered], &tape_put(tap.tape, &event)->op);
 	return op->id;
 }
 
 void tap_end(uint32_t id, bool failed)
 {
 	const struct tape_event event = {
-		.kind = TAPE_END, .node = tap.node, .end = {.id = id, .failed = failed}};
+		.kind = TAPE_END, .node = entered, .end = {.id = id, .failed = failed}};
 
 	(void)tape_put(tap.tape, &event);
-	media_end(&tap.media[tap.node], id, failed);
+	media_end(&tap.media[entered], id, failed);
 }
 
 static void set_name(char to[TAPE_NAME_BYTES], const char *name)
@@ -138,8 +140,7 @@ static void set_name(char to[TAPE_NAME_BYTES], const char *name)
 
 static struct tape_op op_make(enum tape_op_kind kind, uint32_t folder, const char *name)
 {
-	struct tape_op op = {
-		.kind = kind, .folder = folder, .file = tap.media[tap.node].file_count};
+	struct tape_op op = {.kind = kind, .folder = folder, .file = tap.media[entered].file_count};
 
 	set_name(op.name, name);
 	return op;
@@ -156,13 +157,13 @@ static uint32_t descend(uint32_t folder, const char **path)
 	QR_ASSERT(slash - *path < TAPE_NAME_BYTES);
 	memcpy(name, *path, (size_t)(slash - *path));
 	*path = slash + 1;
-	return media_find_visible(&tap.media[tap.node], folder, name);
+	return media_find_visible(&tap.media[entered], folder, name);
 }
 
 uint32_t tap_open(uint32_t folder, const char *name, int flags, uint32_t *ret_id)
 {
 	uint32_t parent = descend(folder, &name);
-	uint32_t file = media_find_visible(&tap.media[tap.node], parent, name);
+	uint32_t file = media_find_visible(&tap.media[entered], parent, name);
 	struct tape_op op;
 
 	*ret_id = 0;
@@ -183,7 +184,7 @@ struct tape_op tap_op_rename(uint32_t folder, const char *name, const char *new_
 	struct tape_op op = {.kind = TAPE_OP_RENAME, .folder = descend(folder, &name)};
 
 	(void)descend(folder, &new_name);
-	op.file = media_find_visible(&tap.media[tap.node], op.folder, name);
+	op.file = media_find_visible(&tap.media[entered], op.folder, name);
 	QR_ASSERT(op.file != MEDIA_NONE);
 	set_name(op.name, name);
 	set_name(op.new_name, new_name);
@@ -201,11 +202,11 @@ struct tape_op tap_op_unlink(uint32_t folder, const char *name)
 /** The folder that an absolute path means: the data directory or the one above it. */
 static uint32_t folder_of_path(const char *path)
 {
-	const char *root = tap.roots[tap.node];
+	const char *root = tap.roots[entered];
 	size_t above = (size_t)(strrchr(root, '/') - root);
 
 	if (strcmp(path, root) == 0)
-		return media_find_visible(&tap.media[tap.node], TAPE_TOP, ROOT_NAME);
+		return media_find_visible(&tap.media[entered], TAPE_TOP, ROOT_NAME);
 	if (strlen(path) == above && strncmp(path, root, above) == 0)
 		return TAPE_TOP;
 	return MEDIA_NONE;
@@ -214,7 +215,7 @@ static uint32_t folder_of_path(const char *path)
 /** Making what is there, or removing what is not, has no effect: nothing to take down. */
 static bool has_name(uint32_t folder, const char *name)
 {
-	return media_find_visible(&tap.media[tap.node], folder, name) != MEDIA_NONE;
+	return media_find_visible(&tap.media[entered], folder, name) != MEDIA_NONE;
 }
 
 /* ---- the calls; the linker puts these in the place of libc's ---- */
@@ -249,8 +250,7 @@ int __wrap_mkdir(const char *path, mode_t mode)
 	uint32_t id;
 	int result;
 
-	if (tap.node == 0 || strcmp(path, tap.roots[tap.node]) != 0 ||
-	    has_name(TAPE_TOP, ROOT_NAME))
+	if (entered == 0 || strcmp(path, tap.roots[entered]) != 0 || has_name(TAPE_TOP, ROOT_NAME))
 		return __real_mkdir(path, mode);
 	op = op_make(TAPE_OP_MKDIR, TAPE_TOP, ROOT_NAME);
 	id = tap_begin(&op);
@@ -287,7 +287,7 @@ int __wrap_open64(const char *path, int flags, ...)
 		va_end(arguments);
 	}
 	fd = __real_open64(path, flags, mode);
-	if (tap.node != 0)
+	if (entered != 0)
 		set_fd(fd, folder_of_path(path));
 	return fd;
 }
@@ -317,7 +317,7 @@ int __wrap_openat64(int at, const char *name, int flags, ...)
 
 int __wrap_close(int fd)
 {
-	if (fd >= 0 && fd < FDS_MAX && tap.node != 0)
+	if (fd >= 0 && fd < FDS_MAX && entered != 0)
 		tap.fds[fd].node = 0;
 	return __real_close(fd);
 }

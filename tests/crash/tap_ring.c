@@ -1,6 +1,7 @@
 /*
  * The io_uring calls of storage/io. Submission entries are taken down when the kernel gets them, in
- * their order, and completions when the program sees them.
+ * their order, and completions when the program sees them. The same goes for the threads that stand
+ * in for io_uring; their unit test checks which system call each entry becomes.
  *
  * The rings use a table of files instead of descriptors; which of the node's files is in which
  * place is followed here. Reads change nothing and are not taken down.
@@ -8,6 +9,7 @@
 #include "tests/crash/tap_internal.h"
 
 #include "consensus/base/assert.h"
+#include "storage/io/threads.h"
 
 #include <liburing.h>
 
@@ -24,7 +26,9 @@ struct ring_op {
 };
 
 struct tapped_ring {
-	const struct io_uring *ring; /* NULL: none */
+	const void *ring; /* an io_uring, or the threads in its place; NULL: none */
+	const struct io_uring_sqe *staged[WAITING_MAX]; /* for those threads */
+	uint32_t staged_count;
 	uint32_t waiting_count;
 	struct ring_op waiting[WAITING_MAX];
 	uint32_t slots[SLOTS_MAX];
@@ -37,11 +41,21 @@ void tap_ring_forget(qr_node node)
 	rings[node].ring = NULL;
 }
 
-static struct tapped_ring *find(const struct io_uring *ring)
+static struct tapped_ring *find(const void *ring)
 {
 	struct tapped_ring *tapped = &rings[tap_node()];
 
 	return tap_node() != 0 && tapped->ring == ring ? tapped : NULL;
+}
+
+static void follow(const void *ring)
+{
+	struct tapped_ring *tapped = &rings[tap_node()];
+
+	tapped->ring = ring;
+	tapped->waiting_count = tapped->staged_count = 0;
+	for (uint32_t s = 0; s < SLOTS_MAX; s++)
+		tapped->slots[s] = MEDIA_NONE;
 }
 
 /* ---- submission ---- */
@@ -191,14 +205,7 @@ unsigned __wrap_io_uring_peek_batch_cqe(struct io_uring *ring, struct io_uring_c
 int __wrap_io_uring_queue_init_params(unsigned entries, struct io_uring *ring,
 				      struct io_uring_params *params)
 {
-	struct tapped_ring *tapped = &rings[tap_node()];
-
-	if (tap_node() != 0) {
-		tapped->ring = ring;
-		tapped->waiting_count = 0;
-		for (uint32_t s = 0; s < SLOTS_MAX; s++)
-			tapped->slots[s] = MEDIA_NONE;
-	}
+	follow(ring);
 	return __real_io_uring_queue_init_params(entries, ring, params);
 }
 
@@ -228,6 +235,54 @@ unsigned __wrap_io_uring_peek_batch_cqe(struct io_uring *ring, struct io_uring_c
 {
 	struct tapped_ring *tapped = find(ring);
 	unsigned seen = __real_io_uring_peek_batch_cqe(ring, cqes, count);
+
+	for (unsigned i = 0; tapped != NULL && i < seen; i++)
+		take_completion(tapped, cqes[i]);
+	return seen;
+}
+
+__typeof__(io_threads_create) __real_io_threads_create, __wrap_io_threads_create;
+__typeof__(io_threads_sqe) __real_io_threads_sqe, __wrap_io_threads_sqe;
+__typeof__(io_threads_submit) __real_io_threads_submit, __wrap_io_threads_submit;
+__typeof__(io_threads_peek) __real_io_threads_peek, __wrap_io_threads_peek;
+
+int __wrap_io_threads_create(uint32_t entries, uint32_t slots, const cpu_set_t *cpus,
+			     struct io_threads **ret_threads)
+{
+	QR_ASSERT(__real_io_threads_create(entries, slots, cpus, ret_threads) == 0);
+	follow(*ret_threads);
+	return 0;
+}
+
+struct io_uring_sqe *__wrap_io_threads_sqe(struct io_threads *threads, enum io_lane lane)
+{
+	struct tapped_ring *tapped = find(threads);
+	struct io_uring_sqe *sqe = __real_io_threads_sqe(threads, lane);
+
+	if (tapped != NULL && sqe != NULL) {
+		QR_ASSERT(tapped->staged_count < WAITING_MAX);
+		tapped->staged[tapped->staged_count++] = sqe;
+	}
+	return sqe;
+}
+
+void __wrap_io_threads_submit(struct io_threads *threads)
+{
+	struct tapped_ring *tapped = find(threads);
+
+	if (tapped != NULL) {
+		for (uint32_t i = 0; i < tapped->staged_count; i++)
+			take_entry(tapped, tapped->staged[i]);
+		tapped->staged_count = 0;
+	}
+	__real_io_threads_submit(threads);
+}
+
+unsigned __wrap_io_threads_peek(struct io_threads *threads, struct io_uring_cqe **cqes,
+				unsigned max)
+{
+	struct tapped_ring *tapped = find(threads);
+	unsigned seen = __real_io_threads_peek(threads, cqes, max);
 
 	for (unsigned i = 0; tapped != NULL && i < seen; i++)
 		take_completion(tapped, cqes[i]);

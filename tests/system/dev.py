@@ -2,8 +2,6 @@
 """`quorate dev`, as a user without privileges runs it. A network namespace gives the test the default ports."""
 
 import contextlib
-import ctypes
-import errno
 import fcntl
 import json
 import os
@@ -17,6 +15,7 @@ import time
 import urllib.request
 from pathlib import Path
 
+import filters
 import tap
 from cluster import mortal, scratch, wait_for
 from tap import check, equal
@@ -184,17 +183,10 @@ def orphans(user):
 
 
 def without_io_uring(user):
-  """If a seccomp profile refuses io_uring as Docker's or Podman's does, the message names the option that helps"""
-  seccomp = ctypes.CDLL("libseccomp.so.2")
-  seccomp.seccomp_init.restype = ctypes.c_void_p
-  allow, refuse = 0x7fff0000, 0x50000
-  for code in (errno.EPERM, errno.ENOSYS):
-    profile = ctypes.c_void_p(seccomp.seccomp_init(allow))
-    seccomp.seccomp_rule_add(profile, refuse | code, seccomp.seccomp_syscall_resolve_name(b"io_uring_setup"), 0)
-    said = user.run("quorate", "dev", status=1, preexec_fn=lambda: seccomp.seccomp_load(profile))
-    check("--security-opt seccomp=unconfined" in said, said)
-    said = user.shell("quorate doctor || true", preexec_fn=lambda: seccomp.seccomp_load(profile))
-    check("--security-opt seccomp=unconfined" in said, said)
+  """Under Docker's seccomp profile the cluster serves, and the doctor says how"""
+  script = "echo threads | quorate append events; quorate read events; quorate doctor || true"
+  printed = user.run("quorate", "dev", "--temporary", "--", "sh", "-ec", script, outer=filters.DOCKER)
+  check("threads" in printed.splitlines() and "io_uring is not available" in printed, printed)
 
 
 def a_server_dies(user):

@@ -13,7 +13,9 @@ import socket
 import stat
 import subprocess
 import sys
+from pathlib import Path
 
+import filters
 import tap
 from cluster import wait_for
 from dynamic import tell
@@ -113,6 +115,25 @@ def nothing_is_left():
             telemetry.connect(os.path.join(nodes.directory, "run/dpdk/node1/dpdk_telemetry.v2"))
             equal(json.loads(telemetry.recv(65536))["pid"], nodes.processes[1].pid, "who answers")
         equal(nodes.stop(), [0, 0, 0], "exit statuses")
+
+
+def threads_replace_io_uring():
+    """if any call of io_uring is refused, confined threads write instead, away from the lcore's CPU"""
+    cpus = os.sched_getaffinity(0)
+    with tap.small_cluster(nodes=1) as nodes:
+        for call, code in zip(filters.IO_URING, (errno.ENOSYS, errno.EPERM, errno.EPERM)):
+            nodes.prefixes[1] = ["prlimit", "--nofile=256:", "env", f"QUORATE_DATAPLANE_LCORE_LIST={max(cpus)}", *filters.refusing(code, call)]
+            nodes.start()
+            nodes.quorate("append", "demo", input=f"{call}\n".encode())
+            equal(nodes.output(1).rpartition("direct I/O")[2].count("io_uring is not available"), 1, f"notices without {call}")
+            equal(privileges(nodes), {(0, 0, 0, 1, 2)}, "the threads' privileges")
+            tasks = Path(f"/proc/{nodes.processes[1].pid}/task").iterdir()
+            places = {frozenset(os.sched_getaffinity(int(task.name))) for task in tasks if (task / "comm").read_text() == "disk\n"}
+            equal(places, {frozenset(cpus - {max(cpus)} or cpus)}, "the threads' CPUs")
+            nodes.kill(1)
+        nodes.prefixes[1] = []
+        nodes.start()
+        equal(tuple(nodes.quorate("read", "demo").stdout.decode().split()), filters.IO_URING, "the records")
 
 
 def calls_are_refused():
@@ -262,6 +283,6 @@ def no_key_in_a_debuggers_dump():
 
 
 if __name__ == "__main__":
-    tap.run([nothing_is_left, calls_are_refused, a_service_drops_what_it_was_given, files_of_another_user,
+    tap.run([nothing_is_left, threads_replace_io_uring, calls_are_refused, a_service_drops_what_it_was_given, files_of_another_user,
              the_key_is_given_to_a_user, no_core_dump, no_key_in_a_debuggers_dump,
              others_reach_a_shared_socket_when_secured, modes_are_narrow])

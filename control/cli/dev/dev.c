@@ -12,6 +12,7 @@
 #include "control/cli/terminal/interrupt.h"
 
 #include "dataplane/config/keys.h"
+#include "storage/io/uring.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -196,6 +197,8 @@ static void print(json_t *facts, const char *config_path, const char *foreign)
 	       ctl_json_word(facts, "cluster"), ctl_json_word(facts, "endpoints"),
 	       ctl_json_word(facts, "page"), ctl_json_word(facts, "kafka"),
 	       ctl_json_word(facts, "password"), ctl_json_word(facts, "config"));
+	if (store_uring_refusal() != 0)
+		printf(STORE_THREADS_NOTICE ".\n\n");
 	if (strchr(program_invocation_name, '/') != NULL)
 		ctl_heap_add(&steps, ", add %s to PATH", folder);
 	if (foreign != NULL)

@@ -4,6 +4,8 @@
 #include "control/base/units.h"
 #include "control/cli/doctor/doctor.h"
 
+#include "storage/io/uring.h"
+
 #include <errno.h>
 #include <linux/io_uring.h>
 #include <linux/seccomp.h>
@@ -42,26 +44,31 @@ static void check_version(struct ctl_report *report)
 static void check_io_uring(struct ctl_report *report)
 {
 	struct io_uring_params parameters = {0};
-	long fd = syscall(SYS_io_uring_setup, 1, &parameters);
+	int refusal = store_uring_refusal();
+	long fd = refusal == 0 ? syscall(SYS_io_uring_setup, 1, &parameters) : -1;
 	int error = errno;
-	const char *cause = strerrordesc_np(error);
-	const char *fix = "in a container: start it with --security-opt seccomp=unconfined";
+	const char *fix = "allow io_uring_setup, _enter and _register in the seccomp profile";
 
 	if (fd >= 0) {
 		(void)close((int)fd);
 		ctl_report_ok(report, "io_uring", "permitted");
 		return;
 	}
+	if (refusal == 0) {
+		ctl_report_bad(report, CTL_PROFILES_ALL, "io_uring", "fails: %s\v%s",
+			       strerrordesc_np(error),
+			       error == ENOMEM
+				       ? "ulimit -l unlimited"
+				       : "sysctl -w kernel.io_uring_disabled=2   # use threads");
+		return;
+	}
 	if (strtoul(ctl_machine_read(report->root, "/proc/sys/kernel/io_uring_disabled").text, NULL,
 		    10) != 0) {
-		cause = "kernel.io_uring_disabled is set";
 		fix = "sysctl -w kernel.io_uring_disabled=0";
-	} else if (error == ENOSYS && prctl(PR_GET_SECCOMP) != SECCOMP_MODE_FILTER) {
+	} else if (refusal == ENOSYS && prctl(PR_GET_SECCOMP) != SECCOMP_MODE_FILTER) {
 		fix = "boot a kernel that has CONFIG_IO_URING=y";
-	} else if (error == ENOMEM) {
-		fix = "ulimit -l unlimited";
 	}
-	ctl_report_bad(report, CTL_PROFILES_ALL, "io_uring", "refused: %s\v%s", cause, fix);
+	ctl_report_bad(report, CTL_PROFILES_NONE, "io_uring", STORE_THREADS_NOTICE "\v%s", fix);
 }
 
 static void check_clock(struct ctl_report *report)

@@ -102,6 +102,24 @@ static void this_process_may_run_somewhere(void **state)
 	assert_true(cpus.count >= 1);
 }
 
+static void blocking_threads_avoid_pinned_and_isolated_cpus(void **state)
+{
+	static const struct dp_cpus none;
+	struct dp_cpus first;
+	struct dp_cpus all;
+	cpu_set_t spare;
+
+	(void)state;
+	dp_cpus_allowed(&all);
+	first = (struct dp_cpus){.count = 1, .list = {all.list[0]}};
+	spare = dp_cpus_spare(&first, &none);
+	assert_int_equal(CPU_ISSET(first.list[0], &spare), all.count == 1);
+	spare = dp_cpus_spare(&all, &first);
+	assert_true(all.count == 1 || !CPU_ISSET(first.list[0], &spare));
+	spare = dp_cpus_spare(&all, &all);
+	assert_true(CPU_COUNT(&spare) > 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -111,6 +129,7 @@ int main(void)
 		cmocka_unit_test(printing_makes_ranges),
 		cmocka_unit_test(where_this_process_may_not_run_is_found),
 		cmocka_unit_test(a_thread_can_go_back_to_where_it_left),
+		cmocka_unit_test(blocking_threads_avoid_pinned_and_isolated_cpus),
 		cmocka_unit_test(this_process_may_run_somewhere),
 	};
 

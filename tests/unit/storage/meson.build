@@ -3,6 +3,7 @@
 
 store_rig = files('disk.c', 'rig.c')
 store_files = files('io/files.c')
+store_no_uring = files('io/no_uring.c')
 store_logs = store_files + files('tool/logs.c')
 store_choice = files('../../../storage/tool/choice.c', '../../../storage/tool/input.c')
 
@@ -28,11 +29,25 @@ unit_tests += {
   'storage/io/fresh': {'deps': [qr_store_io_dep], 'sources': store_files},
   'storage/io/bulk': {'deps': [qr_store_io_dep], 'sources': store_files},
   'storage/io/space': {
-    'deps': [qr_store_io_dep, declare_dependency(link_args: '-Wl,--wrap=io_uring_submit')],
+    'deps': [qr_store_io_dep, declare_dependency(link_args: '-Wl,--wrap=io_uring_submit,--wrap=io_threads_sqe,--wrap=io_threads_submit')],
     'sources': store_files,
+  },
+  'storage/io/threads': {
+    'deps': [qr_store_io_dep, declare_dependency(link_args: '-Wl,--wrap=pwritev64v2,--wrap=pread64,--wrap=fsync,--wrap=fdatasync,--wrap=fallocate64')],
+    'sources': store_files + store_no_uring,
+    'tsan': true,
   },
   'storage/format/backup': {'deps': [qr_store_format_dep], 'sources': files('backup_sample.c')},
   'storage/tool/choice': {'deps': [qr_store_io_dep], 'sources': files('backup_sample.c') + store_choice},
   'storage/tool/backup': {'deps': [qr_store_io_dep], 'sources': store_logs, 'needs': [quorate_log_exe]},
   'storage/tool/tool': {'deps': [qr_store_io_dep], 'sources': store_logs, 'needs': [quorate_log_exe]},
 }
+
+# The same tests again, with threads in the place of io_uring.
+foreach name : ['journal', 'ring', 'space']
+  both = unit_tests['storage/io' / name] + {'main': false, 'sources': files('io' / name + '_test.c') + store_files}
+  unit_tests += {
+    'storage/io' / name: both,
+    'storage/io' / name + '_threads': both + {'sources': both['sources'] + store_no_uring, 'tsan': true},
+  }
+endforeach

@@ -315,7 +315,7 @@ static void cut_power(void)
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	uint64_t position = state.durable.end;
 
-	io_uring_queue_exit(&io->ring);
+	io_queue_fini(&io->queue);
 	io->ring_exists = false;
 	store_io_destroy(io);
 	io = NULL;

@@ -3,6 +3,7 @@
  * allocate: so what the ring asks of the kernel is changed on its way, to stand in for them.
  */
 #include "storage/io/space.h"
+#include "storage/io/threads.h"
 
 #include "tests/unit/storage/io/files.h"
 #include "tests/unit/unit.h"
@@ -18,30 +19,50 @@
 static char path[PATH_MAX];
 static struct files_log files;
 static enum store_space offered;
-static unsigned clears;		/* asked for */
-static uint64_t written_blocks; /* to segments */
+static unsigned clears;		    /* asked for */
+static uint64_t written_blocks;	    /* to segments */
+static struct io_uring_sqe *staged; /* for the threads; it is filled in by the next call */
+
+static void intercept(struct io_uring_sqe *sqe)
+{
+	if (sqe == NULL)
+		return;
+	if (sqe->opcode == IORING_OP_WRITE && sqe->rw_flags == 0)
+		written_blocks += sqe->len / QR_BLOCK_BYTES;
+	if (sqe->opcode != IORING_OP_FALLOCATE)
+		return;
+	if (sqe->len == FALLOC_FL_WRITE_ZEROES) { /* `len` is the mode */
+		clears++;
+		sqe->len = offered == STORE_SPACE_WRITE_ZEROES ? 0 : NO_SUCH_MODE;
+	} else if (offered == STORE_SPACE_ZEROS) {
+		sqe->len = NO_SUCH_MODE;
+	}
+}
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming): the linker's names */
-int __real_io_uring_submit(struct io_uring *ring);
-int __wrap_io_uring_submit(struct io_uring *ring);
+__typeof__(io_uring_submit) __real_io_uring_submit, __wrap_io_uring_submit;
+__typeof__(io_threads_sqe) __real_io_threads_sqe, __wrap_io_threads_sqe;
+__typeof__(io_threads_submit) __real_io_threads_submit, __wrap_io_threads_submit;
 
 int __wrap_io_uring_submit(struct io_uring *ring)
 {
-	for (unsigned at = ring->sq.sqe_head; at != ring->sq.sqe_tail; at++) {
-		struct io_uring_sqe *sqe = &ring->sq.sqes[at & *ring->sq.kring_mask];
-
-		if (sqe->opcode == IORING_OP_WRITE && sqe->rw_flags == 0)
-			written_blocks += sqe->len / QR_BLOCK_BYTES;
-		if (sqe->opcode != IORING_OP_FALLOCATE)
-			continue;
-		if (sqe->len == FALLOC_FL_WRITE_ZEROES) { /* `len` is the mode */
-			clears++;
-			sqe->len = offered == STORE_SPACE_WRITE_ZEROES ? 0 : NO_SUCH_MODE;
-		} else if (offered == STORE_SPACE_ZEROS) {
-			sqe->len = NO_SUCH_MODE;
-		}
-	}
+	for (unsigned at = ring->sq.sqe_head; at != ring->sq.sqe_tail; at++)
+		intercept(&ring->sq.sqes[at & *ring->sq.kring_mask]);
 	return __real_io_uring_submit(ring);
+}
+
+struct io_uring_sqe *__wrap_io_threads_sqe(struct io_threads *threads, enum io_lane lane)
+{
+	intercept(staged);
+	staged = __real_io_threads_sqe(threads, lane);
+	return staged;
+}
+
+void __wrap_io_threads_submit(struct io_threads *threads)
+{
+	intercept(staged);
+	staged = NULL;
+	__real_io_threads_submit(threads);
 }
 /* NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming) */
 
