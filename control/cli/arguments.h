@@ -87,6 +87,7 @@ struct ctl_arguments {
 	bool once;
 	bool is_fresh;
 	bool is_temporary;
+	bool is_open;
 	bool shows_head;
 	bool tests_network;
 	bool renews; /* a password, a secret or a key */

@@ -33,6 +33,7 @@
 #include "dataplane/admin/notify.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -208,7 +209,7 @@ static enum qr_error start(struct process *process)
 		.node = node->node,
 		.directory = process->claim.directory,
 	};
-	const struct ctl_http_options http = {
+	struct ctl_http_options http = {
 		.ip = node->control_ip,
 		.loopback = qr_ip_is_same(node->control_ip, node->host_ip) ? node->loopback
 									   : (struct qr_ip){{0}},
@@ -225,6 +226,10 @@ static enum qr_error start(struct process *process)
 	};
 	enum qr_error error;
 
+	if (process->options.is_behind_nat) {
+		http.ip = qr_ip_of_v4(INADDR_ANY);
+		http.loopback = (struct qr_ip){{0}};
+	}
 	daemon->started_ms = ctl_clock_wall_ms();
 	daemon->node = node->node;
 	daemon->config = process->target.config;

@@ -14,6 +14,7 @@ struct ctl_daemon_options {
 	const char *key;
 	const char *names; /* of this daemon, with commas between; or NULL */
 	bool insecure;
+	bool is_behind_nat;
 	bool check;
 	bool version;
 };

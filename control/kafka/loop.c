@@ -81,6 +81,7 @@ static enum qr_error listen_at(struct kafka_gateway *gateway, struct wire_addres
 
 enum qr_error kafka_loop_init(struct kafka_gateway *gateway, qr_node node)
 {
+	struct wire_address address = dp_config_node(gateway->config, node)->kafka;
 	struct epoll_event event = {.events = EPOLLIN}; /* without a watch: every turn polls */
 	enum qr_error error;
 
@@ -114,7 +115,9 @@ enum qr_error kafka_loop_init(struct kafka_gateway *gateway, qr_node node)
 	gateway->groups.find_topic = kafka_consumers_find_topic;
 	dp_keys_random(&gateway->groups.prng, sizeof(gateway->groups.prng));
 	gateway->store = kafka_store_create(gateway);
-	return listen_at(gateway, dp_config_node(gateway->config, node)->kafka);
+	if (gateway->policy.is_behind_nat)
+		address.ip = qr_ip_of_v4(INADDR_ANY);
+	return listen_at(gateway, address);
 }
 
 void kafka_loop_fini(struct kafka_gateway *gateway)

@@ -62,6 +62,9 @@ When the daemon serves its page, it prints:
 	Host names, besides the machine's own, under which a browser may use the page to make changes. The daemon refuses changes under any other name,
 	because another site could have pointed that name at the daemon's address.
 
+*--behind-nat*
+	Listen at all IPv4 addresses, on the port of _control_, so that a container's published port reaches the daemon.
+
 *--insecure*
 	Accept credentials from other machines without TLS. Unless the mode is _required_, any client that reaches the port may then also change everything
 	except identity. Without this option, other machines can make changes only over TLS with credentials, or through

@@ -946,13 +946,16 @@ sends to that peer nor receives from it.
 *--run-dir*=_DIR_
 	The directory of the sockets, instead of _run\_dir_ of the configuration.
 
-## dev [--data DIRECTORY | --temporary] [--fresh] [--port N] [--cluster NAME] [-- COMMAND...]
+## dev [--data DIRECTORY | --temporary] [--fresh] [--port N] [--cluster NAME] [--listen ADDRESS] [--advertise HOST:PORT] [--open] [-- COMMAND...]
 
 Runs a secured cluster of three nodes on 127.0.0.1, with the log _events_, control daemons and a Kafka gateway, until Ctrl-C. Once it is ready, it prints the
 addresses, and a user and password for the page and for Kafka; with *-o json*, as one line.
 
 The cluster stays in _DIRECTORY_, by default _~/.local/state/quorate/dev_. *--fresh* first deletes what earlier runs stored there. *--temporary* runs a new
 cluster on free ports, and deletes it at the end. *--port* is the port of node 1.
+
+With *--listen 0.0.0.0*, the page and the gateway also serve other hosts, without TLS. *--advertise* says where Kafka's clients reach a forwarded port.
+*--open* creates a cluster without security, which has no user and no password.
 
 With a _COMMAND_, the cluster runs until that ends, and the exit status is the command's. Its environment has _$QUORATE_CONFIG_, and each member of the JSON
 line, such as _$QUORATE_DEV_KAFKA_.

@@ -48,7 +48,8 @@ def build_image():
 
 
 class Container:
-  """A container of the image, with the user, environment and entry point that the image names, in this process's network."""
+  """A container of the image, with the user, environment and entry point that the image names, in this process's network.
+  dev.py tests published ports."""
 
   def __init__(self, name, directory):
     self.root, self.volume = output(*BUILDAH, "mount", name).strip(), Path(directory, "volume")
@@ -63,7 +64,8 @@ class Container:
   def running(self):
     """Gives the facts that it prints. SIGTERM to its first process then stops it."""
     command = ["prlimit", "--memlock=65536", "bwrap", "--bind", self.root, "/", "--bind", self.volume, self.mount_point, "--dev", "/dev", "--proc", "/proc",
-               "--ro-bind", "/sys", "/sys", "--unshare-pid", "--unshare-ipc", "--as-pid-1", "--die-with-parent", *self.as_user, *self.entry_point, "-o", "json"]
+               "--ro-bind", "/sys", "/sys", "--unshare-pid", "--unshare-ipc", "--as-pid-1", "--die-with-parent", *self.as_user, *self.entry_point,
+               "--listen", "127.0.0.1", "-o", "json"]
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
       try:
         line = process.stdout.readline()

@@ -5,12 +5,14 @@ import contextlib
 import fcntl
 import json
 import os
+import select
 import shutil
 import signal
 import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import urllib.request
 from pathlib import Path
@@ -189,6 +191,90 @@ def without_io_uring(user):
   check("threads" in printed.splitlines() and "io_uring is not available" in printed, printed)
 
 
+NETWORK = """
+  mkdir -p /run/netns; mount -t tmpfs none /run/netns
+  ip link add name engine up type bridge; ip address add 172.17.0.1/16 dev engine
+  for n in 2 3; do
+    ip netns add box$n; ip link add name to$n up master engine type veth peer name eth0 netns box$n
+    ip -n box$n address add 172.17.0.$n/16 dev eth0; ip -n box$n link set eth0 up; ip -n box$n link set lo up; ip -n box$n route add default via 172.17.0.1
+  done"""
+BROKER, NEIGHBOUR = ["nsenter", "--net=/run/netns/box2"], ["nsenter", "--net=/run/netns/box3"]
+
+
+@contextlib.contextmanager
+def published(port, inner_port):
+  """Forwards a port of the loopback interface into the container, as Docker's proxy does."""
+  def relay(client):
+    with contextlib.suppress(OSError), client, socket.create_connection(("172.17.0.2", inner_port), 60) as server:
+      while (ready := select.select([client, server], [], [], 120)[0]) and (data := ready[0].recv(65536)):
+        (server if ready[0] is client else client).sendall(data)
+
+  def accept():
+    with contextlib.suppress(OSError):
+      for _ in range(1000):
+        threading.Thread(target=relay, args=listener.accept()[:1], daemon=True).start()
+
+  with socket.create_server(("127.0.0.1", port)) as listener:
+    threading.Thread(target=accept, daemon=True).start()
+    try:
+      yield
+    finally:
+      listener.shutdown(socket.SHUT_RDWR)
+
+
+@contextlib.contextmanager
+def container(user, *words):
+  """Runs the image's command as the first process of its namespaces, on a bridge and under Docker's filter. Gives the printed facts."""
+  if "engine" not in dict(socket.if_nameindex()).values():
+    subprocess.run(["sh", "-ec", NETWORK], check=True)
+  entry_point = json.loads(Path(tap.SOURCE, "scripts/container/Containerfile").read_text().partition("\nENTRYPOINT")[2])
+  outer = [*BROKER, "unshare", "--pid", "--ipc", "--mount-proc", "--kill-child", "prlimit", "--memlock=65536", "--nofile=1024:", *filters.DOCKER]
+  with user.start(*entry_point, "-o", "json", *words, outer=mortal(outer)) as process:
+    try:
+      line = process.stdout.readline()
+      check(line, f"the container said: {line or process.stderr.read()}")
+      yield json.loads(line)
+      os.kill(int(Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text()), signal.SIGTERM)
+      equal((process.wait(60), process.stderr.read()), (0, ""), "the end after SIGTERM")
+    finally:
+      process.kill()
+
+
+def exchange(user, outside, login=""):
+  """The host and a second container each write a record, and read both in a group."""
+  sides = ((outside, ()), ("172.17.0.2:9092", NEIGHBOUR))
+  for n, (address, outer) in enumerate(sides):
+    listed = user.shell(f"kcat -b {address} {login} -L; echo {n} | kcat -b {address} {login} -P -t both", outer=outer)
+    check(f"broker 1 at {address}" in listed, listed)
+  for n, (address, outer) in enumerate(sides):
+    equal(user.shell(f"kcat -b {address} {login} -X auto.offset.reset=earliest -c 2 -G side{n} both", outer=outer), "0\n1\n", f"the records at {address}")
+
+
+def in_a_container(user):
+  """The image's command takes over an earlier cluster, and serves published ports and a second container, but only with credentials"""
+  user.shell("echo earlier | quorate dev --fresh -- quorate append events")
+  with container(user) as facts, published(9092, 9092), published(7180, 7180):
+    exchange(user, facts["kafka"], f"-X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN -X sasl.username=dev -X sasl.password={facts['password']}")
+    equal(user.shell("quorate read events", outer=BROKER), "earlier\n", "the log")
+    user.shell("quorate token create user:dev >token; quorate client create app --role admin --write app.credentials; "
+               f"QUORATE_CREDENTIALS=app.credentials append_and_read {facts['endpoints']} dev events 1", outer=BROKER)
+    for host, outer in (("127.0.0.1", ()), ("172.17.0.2", NEIGHBOUR)):
+      curl = f"curl -s -o /dev/null -w '%{{http_code}} ' http://{host}:7180"
+      statuses = user.shell(f'{curl}/; {curl}/v1/logs; {curl}/v1/logs/both -X DELETE; {curl}/v1/logs -H "Authorization: Bearer $(cat token)"', outer=outer)
+      equal(statuses, "200 401 401 200 ", f"the statuses at {host}")
+      user.shell(f"kcat -b {host}:9092 -L -m 2", outer=outer, status=1)
+  check("is secured" in user.run("quorate", "dev", "--open", "--", "true", status=1), "no cause for refusing --open")
+
+
+def an_open_container(user):
+  """With --open, clients need no settings; with --advertise, the published port may be another one"""
+  with container(user, "--data", "open", "--open", "--advertise", "localhost:19092") as facts, published(19092, 9092):
+    equal((facts["kafka"], facts.get("password")), ("localhost:19092", None), "the facts")
+    exchange(user, facts["kafka"])
+  check("is open" in user.run("quorate", "dev", "--data", "open", "--", "true", status=1), "no cause for refusing a start without --open")
+  equal(user.run("quorate", "dev", "--data", "open", "--open", "--", "quorate", "read", "both"), "0\n1\n", "the log after a restart")
+
+
 def a_server_dies(user):
   """If a server ends, the cluster stops and says which"""
   with user.dev() as dev:
@@ -226,4 +312,4 @@ if __name__ == "__main__":
   if "QUORATE_TEST_ISOLATED" not in os.environ and os.geteuid() == 0 and subprocess.run([*ISOLATE, "true"], check=False).returncode == 0:
     os.execvp(ISOLATE[0], [*ISOLATE, sys.executable, *sys.argv])
   tap.run([first_run, data_stays, after_a_kill, around_a_command, a_changed_password, the_hint, ctrl_c_in_a_command, an_early_stop, orphans,
-           without_io_uring, a_server_dies, refusals], unprivileged)
+           without_io_uring, in_a_container, an_open_container, a_server_dies, refusals], unprivileged)

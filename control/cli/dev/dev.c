@@ -77,8 +77,18 @@ static bool prepare_user(struct ctl_options *options, const char *password)
 	return result == CTL_EXIT_OK;
 }
 
-static bool start(struct ctl_dev_processes *processes, const char *config)
+static bool await_leader(struct ctl_options *options)
 {
+	const struct ctl_api_request request = {.timeout = START_NS};
+
+	return ctl_api_call(options, &request, NULL, "/v1/logs?fresh=1") == CTL_EXIT_OK;
+}
+
+static bool start(struct ctl_dev_processes *processes, const struct ctl_dev_home *home)
+{
+	const char *config = home->config_path;
+	/* The servers have no certificate. A NULL here ends their arguments early. */
+	const char *without_tls = home->is_exposed ? "--insecure" : NULL;
 	static const char *const numbers[CTL_DEV_NODES] = {"-n1", "-n2", "-n3"};
 	const char *const nodes[] = {"quorated", "-c", config, "-n1", "-n2", "-n3", NULL};
 	const char *const gateway[] = {"quorate-kafka",
@@ -88,12 +98,16 @@ static bool start(struct ctl_dev_processes *processes, const char *config)
 				       "--loops=1",
 				       "--auto-create",
 				       "--initial-rebalance-delay=0",
+				       without_tls,
+				       "--behind-nat",
 				       NULL};
 	bool is_started = ctl_dev_start_server(processes, "dataplane", nodes) &&
 			  ctl_dev_await_ready(processes);
 
 	for (uint32_t n = 0; is_started && n < CTL_DEV_NODES; n++) {
-		const char *const daemon[] = {"quorate-controld", "-c", config, numbers[n], NULL};
+		const char *const daemon[] = {
+			"quorate-controld",	     "-c",	     config, numbers[n],
+			n == 0 ? without_tls : NULL, "--behind-nat", NULL};
 
 		is_started = ctl_dev_start_server(processes, "control", daemon);
 	}
@@ -107,6 +121,7 @@ static json_t *describe(const struct ctl_dev_home *home, const struct dp_config 
 	const struct dp_node_config *first = &config->nodes[0];
 	char *page = ctl_heap_print("http://%s/",
 				    ctl_units_address(first->control_ip, first->control_port).text);
+	struct ctl_address_text kafka = ctl_units_address(first->kafka.ip, first->kafka.port);
 	char *endpoints = NULL;
 	json_t *facts;
 
@@ -116,10 +131,11 @@ static json_t *describe(const struct ctl_dev_home *home, const struct dp_config 
 		ctl_heap_add(&endpoints, "%s%s", n == 0 ? "" : ",",
 			     ctl_units_address(node->host_ip, node->host_port).text);
 	}
-	facts = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:o}", "cluster", config->cluster,
+	facts = json_pack("{s:s, s:s, s:s, s:s, s:s*, s:s*, s:o}", "cluster", config->cluster,
 			  "endpoints", endpoints, "page", page, "kafka",
-			  ctl_units_address(first->kafka.ip, first->kafka.port).text, "user", USER,
-			  "password", home->password, "config", ctl_json_string(home->config_path));
+			  first->advertise_kafka[0] != '\0' ? first->advertise_kafka : kafka.text,
+			  "user", home->password != NULL ? USER : NULL, "password", home->password,
+			  "config", ctl_json_string(home->config_path));
 	free(endpoints);
 	free(page);
 	return facts;
@@ -181,7 +197,7 @@ static bool is_found(const char *config_path)
 	return is_same;
 }
 
-static void print(json_t *facts, const char *config_path, const char *foreign)
+static void print(json_t *facts, const struct ctl_dev_home *home, const char *foreign)
 {
 	char *folder = ctl_launch_own_folder();
 	char *steps = NULL;
@@ -190,20 +206,27 @@ static void print(json_t *facts, const char *config_path, const char *foreign)
 	printf("The cluster '%s' is ready. Ctrl-C stops it.\n\n"
 	       "  nodes     %s\n"
 	       "  page      %s\n"
-	       "  Kafka     %s, with SASL_PLAINTEXT and PLAIN\n"
-	       "  user      " USER ", for the page and for Kafka\n"
-	       "  password  %s\n"
-	       "  config    %s\n\n",
+	       "  Kafka     %s",
 	       ctl_json_word(facts, "cluster"), ctl_json_word(facts, "endpoints"),
-	       ctl_json_word(facts, "page"), ctl_json_word(facts, "kafka"),
-	       ctl_json_word(facts, "password"), ctl_json_word(facts, "config"));
+	       ctl_json_word(facts, "page"), ctl_json_word(facts, "kafka"));
+	if (home->password != NULL) {
+		printf(", with SASL_PLAINTEXT and PLAIN\n"
+		       "  user      " USER ", for the page and for Kafka\n"
+		       "  password  %s\n",
+		       ctl_json_word(facts, "password"));
+	} else {
+		printf("\n  security  NONE: any client may read and change everything\n");
+	}
+	printf("  config    %s\n\n", ctl_json_word(facts, "config"));
+	if (home->is_exposed)
+		printf("The page and Kafka listen at all addresses, without TLS.\n\n");
 	if (store_uring_refusal() != 0)
 		printf(STORE_THREADS_NOTICE ".\n\n");
 	if (strchr(program_invocation_name, '/') != NULL)
 		ctl_heap_add(&steps, ", add %s to PATH", folder);
 	if (foreign != NULL)
 		ctl_heap_add(&steps, ", unset%s", foreign);
-	if (!is_found(config_path))
+	if (!is_found(home->config_path))
 		ctl_heap_add(&steps, ", set QUORATE_CONFIG to that file");
 	printf("In another terminal%s%s:\n\n"
 	       "  echo hello | quorate append events\n"
@@ -218,9 +241,9 @@ static enum ctl_exit serve(struct ctl_arguments *arguments, const struct ctl_dev
 {
 	struct ctl_dev_processes processes;
 	json_t *facts = describe(home, config);
-	bool is_well = ctl_dev_processes_init(&processes, home) &&
-		       start(&processes, home->config_path) &&
-		       prepare_user(arguments->options, home->password);
+	bool is_well = ctl_dev_processes_init(&processes, home) && start(&processes, home) &&
+		       (home->password == NULL ? await_leader(arguments->options)
+					       : prepare_user(arguments->options, home->password));
 
 	if (is_well && arguments->command != NULL) {
 		export_facts(facts, home->config_path);
@@ -228,7 +251,7 @@ static enum ctl_exit serve(struct ctl_arguments *arguments, const struct ctl_dev
 		(void)ctl_json_print(facts, stdout, JSON_COMPACT);
 		(void)putchar('\n');
 	} else if (is_well) {
-		print(facts, home->config_path, foreign);
+		print(facts, home, foreign);
 	}
 	(void)fflush(stdout);
 	is_well = is_well && ctl_dev_serve(&processes, arguments->command);
@@ -274,6 +297,15 @@ static void check(void *context, const struct argp_state *state)
 		ctl_usage_refuse(state, "--temporary and --data conflict: leave one out");
 	if (arguments->data != NULL && arguments->data[0] == '\0')
 		ctl_usage_refuse(state, "--data needs the name of a directory");
+	if (arguments->address != NULL && strcmp(arguments->address, CTL_DEV_LOOPBACK) != 0 &&
+	    strcmp(arguments->address, CTL_DEV_ANYWHERE) != 0) {
+		ctl_usage_refuse(state,
+				 "--listen must be " CTL_DEV_LOOPBACK " or " CTL_DEV_ANYWHERE);
+	}
+	/* The gateway checks the rest. */
+	if (arguments->advertise != NULL && (strchr(arguments->advertise, ':') == NULL ||
+					     strpbrk(arguments->advertise, " \n\"$/") != NULL))
+		ctl_usage_refuse(state, "--advertise needs HOST:PORT");
 	if (arguments->number != 0 &&
 	    (arguments->number < PORT_MIN || arguments->number > CTL_DEV_PORT_MAX))
 		ctl_usage_refuse(state, "--port must be from %u to %u", PORT_MIN, CTL_DEV_PORT_MAX);
@@ -288,6 +320,13 @@ static const struct ctl_usage_item items[] = {
 	 CTL_AT(is_temporary), NULL},
 	{"port", 0, "N", "of node 1; default 7100, or the next free one", CTL_AT(number),
 	 ctl_usage_number},
+	{"listen", 0, "ADDRESS",
+	 "0.0.0.0: serve the page and Kafka to other hosts too, without TLS; default 127.0.0.1",
+	 CTL_AT(address), NULL},
+	{"advertise", 0, "HOST:PORT", "where Kafka's clients reach a forwarded port",
+	 CTL_AT(advertise), NULL},
+	{"open", 0, NULL, "no security: any client may read and change everything", CTL_AT(is_open),
+	 NULL},
 	{0},
 };
 

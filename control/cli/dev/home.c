@@ -209,6 +209,27 @@ static bool forget(const struct ctl_dev_home *home)
 	return is_gone;
 }
 
+static bool has_file(const struct ctl_dev_home *home, const char *name)
+{
+	char *path = ctl_heap_print("%s/%s", home->directory, name);
+	bool exists = access(path, F_OK) == 0;
+
+	free(path);
+	return exists;
+}
+
+/** An existing cluster stays secured, or stays open. Returns false after printing the reason. */
+static bool keeps_security(const struct ctl_dev_home *home, bool is_open)
+{
+	bool was_open = !has_file(home, "cluster.key") && !has_file(home, "password");
+
+	if (is_open == was_open || (was_open && !has_file(home, "1")))
+		return true;
+	ctl_complain("the cluster in %s is %s --open, or delete the cluster with --fresh",
+		     home->directory, was_open ? "open: add" : "secured: leave out");
+	return false;
+}
+
 static bool has_direct_io(const struct ctl_dev_home *home)
 {
 	int fd = open(home->config_path, O_RDONLY | O_DIRECT | O_CLOEXEC);
@@ -217,15 +238,17 @@ static bool has_direct_io(const struct ctl_dev_home *home)
 }
 
 /* All three nodes share one thread, which sleeps while they are idle. */
-static bool write_config(const struct ctl_dev_home *home, const char *cluster, uint32_t port)
+static bool write_config(const struct ctl_dev_home *home, const struct ctl_arguments *arguments,
+			 const char *cluster, uint32_t port)
 {
 	char *text = ctl_heap_print(HEADING "[cluster]\nname = %s\n\n"
 					    "[dataplane]\nidle = thrifty\nlcores = 1\n\n"
 					    "[storage]\ndirect_io = %s\n\n"
-					    "[security]\n\n"
+					    "%s"
 					    "[control]\nnodes = 1,2,3\n\n"
 					    "[log events]\n",
-				    cluster, has_direct_io(home) ? "on" : "off");
+				    cluster, has_direct_io(home) ? "on" : "off",
+				    arguments->is_open ? "" : "[security]\n\n");
 	bool is_written;
 
 	for (uint32_t node = 1; node <= CTL_DEV_NODES; node++) {
@@ -233,6 +256,8 @@ static bool write_config(const struct ctl_dev_home *home, const char *cluster, u
 			     home->directory, node, port + (node - 1) * NODE_PORTS);
 		if (node == 1)
 			ctl_heap_add(&text, "kafka = 127.0.0.1:%u\n", kafka_port(port));
+		if (node == 1 && arguments->advertise != NULL)
+			ctl_heap_add(&text, "advertise_kafka = %s\n", arguments->advertise);
 	}
 	is_written = dprintf(home->config_fd, "%s", text) > 0 &&
 		     ftruncate(home->config_fd, (off_t)strlen(text)) == 0;
@@ -270,6 +295,8 @@ bool ctl_dev_home_open(struct ctl_dev_home *home, const struct ctl_arguments *ar
 	uint32_t port;
 
 	*home = (struct ctl_dev_home){.config_fd = -1, .output_fd = -1};
+	home->is_exposed =
+		arguments->address != NULL && strcmp(arguments->address, CTL_DEV_ANYWHERE) == 0;
 	if (!make_directory(home, arguments) || !fits_config(home->directory))
 		return false;
 	home->config_path = ctl_heap_print("%s/quorate.ini", home->directory);
@@ -280,11 +307,12 @@ bool ctl_dev_home_open(struct ctl_dev_home *home, const struct ctl_arguments *ar
 		ctl_complain("the ports are in use: choose others with --port");
 		return false;
 	}
-	if (arguments->is_fresh && !forget(home))
+	if ((arguments->is_fresh && !forget(home)) || !keeps_security(home, arguments->is_open))
 		return false;
 	if (cluster == NULL)
 		cluster = home->is_temporary ? temporary_name(home) : "dev";
-	if (write_config(home, cluster, port) && keep_password(home))
+	if (write_config(home, arguments, cluster, port) &&
+	    (arguments->is_open || keep_password(home)))
 		return true;
 	ctl_complain("%s cannot be written: %s", home->directory, strerrordesc_np(errno));
 	return false;

@@ -8,6 +8,8 @@
 
 #define CTL_DEV_NODES 3u
 #define CTL_DEV_PORT_MAX 65000u
+#define CTL_DEV_LOOPBACK "127.0.0.1"
+#define CTL_DEV_ANYWHERE "0.0.0.0"
 
 struct ctl_dev_home {
 	char *directory;
@@ -15,7 +17,8 @@ struct ctl_dev_home {
 	int config_fd;	   /* locked while the cluster runs */
 	char *output_path; /* of all servers */
 	int output_fd;
-	char *password;
+	char *password;	 /* NULL: the cluster is open */
+	bool is_exposed; /* the page and the gateway listen at all addresses */
 	bool is_temporary;
 };
 

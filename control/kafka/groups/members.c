@@ -4,6 +4,7 @@
  */
 #include "control/kafka/groups/store.h"
 #include "control/kafka/server/connection.h"
+#include "control/kafka/server/nat.h"
 #include "control/kafka/server/security/rights.h"
 
 #define KEY_TYPE_GROUP 0
@@ -48,7 +49,7 @@ static bool locate(struct kafka_request *request, struct qr_span key, int8_t key
 		found->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (found->error != KAFKA_OK)
 		return true;
-	broker = kafka_peers_find(request->gateway, node, &request->pool);
+	broker = kafka_nat_broker(request, node);
 	found->node = node;
 	found->host = broker.host;
 	found->port = broker.port;

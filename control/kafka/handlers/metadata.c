@@ -8,6 +8,7 @@
  */
 #include "control/kafka/admin/tasks.h"
 #include "control/kafka/server/connection.h"
+#include "control/kafka/server/nat.h"
 #include "control/kafka/transactions/home.h"
 
 #define FRESH_NS (200 * KAFKA_MS) /* a description is reused for so long */
@@ -122,10 +123,8 @@ static void list_brokers(struct kafka_request *request, qr_nodes nodes,
 			 struct kafka_metadata_broker_list *out)
 {
 	KAFKA_LIST_TAKE(&request->pool, out, qr_nodes_count(nodes));
-	for (uint32_t b = 0; b < out->count; b++) {
-		out->at[b] =
-			kafka_peers_find(request->gateway, qr_nodes_take(&nodes), &request->pool);
-	}
+	for (uint32_t b = 0; b < out->count; b++)
+		out->at[b] = kafka_nat_broker(request, qr_nodes_take(&nodes));
 }
 
 /*

@@ -42,8 +42,9 @@ struct kafka_prefetches {
 /** How the gateway admits clients. Workers may read `ca`. */
 struct kafka_policy {
 	bool is_secured; /* clients must authenticate. Only then has the gateway's client the key */
-	bool is_insecure; /* other machines may authenticate without TLS */
-	const char *ca;	  /* the file that vouches for other machines' daemons; or NULL */
+	bool is_insecure;   /* other machines may authenticate without TLS */
+	bool is_behind_nat; /* see nat.c */
+	const char *ca;	    /* the file that vouches for other machines' daemons; or NULL */
 	struct ctl_certificate *certificate; /* the first loop borrows it; NULL: no TLS */
 };
 

@@ -4,6 +4,7 @@ ctl_kafka_sources += files(
   'gateway.c',
   'greeting.c',
   'names.c',
+  'nat.c',
   'peers.c',
   'prefetch.c',
   'request.c',

@@ -1,0 +1,10 @@
+/* Which address a client is told for a broker, on either side of a NAT. */
+#ifndef CTL_KAFKA_SERVER_NAT_H
+#define CTL_KAFKA_SERVER_NAT_H
+
+#include "control/kafka/server/request.h"
+
+/** A broker that is alive or known, as the request's client reaches it. */
+struct kafka_metadata_broker kafka_nat_broker(struct kafka_request *request, qr_node node);
+
+#endif
