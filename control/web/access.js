@@ -4,8 +4,9 @@
  */
 import {get, Problem} from './api.js';
 import {byId, fill, h} from './dom.js';
+import {readAddress, route} from './route.js';
 import {arrive, isLoggedIn, logIn, logOut} from './session.js';
-import {list, sentence} from './units.js';
+import {either, list, sentence} from './units.js';
 
 const EVERY_MS = 5000;
 
@@ -14,8 +15,15 @@ let who = null;     // of /v1/whoami
 let failure = null; // why a login did not come about, or has ended
 let asked_at = -Infinity;
 
-/** What may be asked for. */
-export const may = {nodes: true, services: false, audit: false};
+const RESOURCES = ['nodes', 'services', 'audit', 'identity'];
+/* A view needs one of its rights. The views that are not named need `nodes`. */
+const NEEDS = {log: ['logs'], group: ['logs'], services: ['services'], access: ['identity', 'audit']};
+
+/** What may be asked for. With `logs`, the daemon still decides for each log. */
+export const may = {nodes: true, logs: true, services: false, audit: false, identity: false};
+
+const needs = () => NEEDS[route.view] ?? ['nodes'];
+export const maySeeView = () => needs().some(right => may[right]);
 
 const mayRead = async resource => (await get(`/v1/can-i?verb=read&resource=${resource}`)).allowed;
 
@@ -33,12 +41,16 @@ function person() {
 }
 
 function door() {
-	if (may.nodes)
+	if (maySeeView() || !login)
 		return null;
 	if (who) {
-		return [h('h1', {}, 'You may not see the cluster'),
-			h('p', {}, `No role of ${who.subject} allows reading nodes. `,
+		return [h('h1', {}, 'You may not see this view'),
+			h('p', {}, `No role of ${who.subject} allows reading ${either(needs())}. `,
 			  h('b', {}, 'Ask an administrator for one that does, such as operator.'))];
+	}
+	if (!login.secured) {
+		return [h('h1', {}, 'This cluster is not secured'),
+			h('p', {}, 'Users, roles and the audit log appear here after a login. To require one, run ', h('code', {}, 'quorate auth enable'), '.')];
 	}
 	return [h('h1', {}, `Log in to see ${login.cluster}`),
 		h('p', {class: 'ways'}, buttons(true)),
@@ -48,23 +60,29 @@ function door() {
 			  h('b', {}, 'See what quorate-controld printed.'))];
 }
 
-function show() {
+/** Show the parts that belong to the view (data-views), if the rights allow them (data-needs). */
+export function show() {
+	fill(byId('cluster'), login?.cluster);
 	fill(byId('who'), person());
 	fill(byId('failure'), failure && h('div', {class: 'problem', role: 'alert'},
 					   h('strong', {}, 'You are not logged in'), h('p', {}, sentence(failure))));
 	fill(byId('door'), door());
-	for (const id of ['cluster-parts', 'open', 'source'])
-		byId(id).hidden = !may.nodes;
-	byId('audit-part').hidden = !may.audit;
+	for (const part of document.querySelectorAll('[data-views]')) {
+		const {views, needs: right} = part.dataset;
+
+		part.hidden = !views.split(' ').includes(route.view) || !(right ? may[right] : maySeeView());
+	}
+	byId('views').hidden = !may.logs;
 	byId('metrics').hidden = login?.secured === true; // a link carries no token
 }
 
 async function ask() {
 	login = await get('/v1/login');
+	may.logs = isLoggedIn() || !login.secured;
 	if (isLoggedIn())
-		[who, may.nodes, may.services, may.audit] = await Promise.all([get('/v1/whoami'), ...['nodes', 'services', 'audit'].map(mayRead)]);
+		[who, may.nodes, may.services, may.audit, may.identity] = await Promise.all([get('/v1/whoami'), ...RESOURCES.map(mayRead)]);
 	else
-		[may.nodes, may.services, may.audit] = [!login.secured, !login.secured, false];
+		may.nodes = may.services = !login.secured;
 }
 
 /** Bring it up to date, if it is some seconds old or `now`. Of a daemon that does not answer the page tells. */
@@ -103,6 +121,7 @@ export async function begin() {
 		else if ('logOut' in target.dataset)
 			logOut();
 	});
-	await arrive().catch(fail);
+	await arrive().catch(error => (failure = error.message));
+	readAddress(); // a login returns to the view from which it began
 	await review(true);
 }

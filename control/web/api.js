@@ -80,6 +80,7 @@ export async function ask(method, path, body, key) {
 }
 
 export const get = path => ask('GET', path);
+export const logPath = log => `/v1/logs/${encodeURIComponent(log)}`;
 
 /** The checks of /readyz that fail, each with cause and next step. */
 export async function failedChecks() {
@@ -125,7 +126,7 @@ const pause = ms => new Promise(done => setTimeout(done, ms));
 /**
  * Follow a stream of records from an offset on, for ever: after a break it goes on behind the last one.
  * EventSource would do, but it hands over only types that are known beforehand, and carries no token.
- * @param isWanted  says whether to connect now.
+ * @param isWanted  says whether to be connected now.
  * @param take      is given each record.
  * @param tell      is given true when connected, false when not.
  */
@@ -134,10 +135,14 @@ export async function follow({path, from, isWanted}, take, tell) {
 
 	for (let wait_ms = 500;; wait_ms = Math.min(wait_ms * 2, 8000)) {
 		while (!isWanted())
-			await pause(1000);
+			await pause(250);
+		const leaving = new AbortController();
+		const timer = setInterval(() => isWanted() || leaving.abort(), 1000);
+
 		try {
 			const response = await send(`${path}?from=${last === null ? from : Number(last) + 1}`, {
 				headers: {Accept: 'text/event-stream', ...(last && {'Last-Event-ID': last})},
+				signal: leaving.signal,
 			});
 
 			if (!response.ok)
@@ -149,9 +154,10 @@ export async function follow({path, from, isWanted}, take, tell) {
 				take(JSON.parse(event.data));
 			});
 		} catch (error) {
-			if (!(error instanceof Problem || error instanceof TypeError))
+			if (!(error instanceof Problem || error instanceof TypeError || leaving.signal.aborted))
 				console.error(error);
 		}
+		clearInterval(timer);
 		tell(false);
 		await pause(wait_ms);
 	}

@@ -3,6 +3,7 @@
  */
 import {follow, get, Problem} from './api.js';
 import {byId, fill, h, kept} from './dom.js';
+import {route} from './route.js';
 import {clock, whole} from './units.js';
 
 const SHOWN = 200;
@@ -23,8 +24,11 @@ function row(record) {
 		 h('td', {class: 'quiet'}, [record.from, record.node && `at node ${record.node}`].filter(Boolean).join(' ')));
 }
 
-function show() {
-	const wanted = records.filter(record => !byId('audit-refused').checked || isRefusal(record));
+const isFound = ({subject, action, object, result}) =>
+	[subject, action, object, result].join(' ').toLowerCase().includes((route.find ?? '').trim().toLowerCase());
+
+export function show() {
+	const wanted = records.filter(record => !byId('audit-refused').checked || isRefusal(record)).filter(isFound);
 
 	fill(byId('audit'), wanted.length ? wanted.map(record => kept(`a${record.offset}`, 'made', () => row(record)))
 					  : h('tr', {}, h('td', {class: 'empty', colspan: 5}, 'No recent records.')));
@@ -39,8 +43,11 @@ function tell(text) {
 	byId('audit-state').textContent = text;
 }
 
-/** Show the newest records and those that come, while `isWanted()`. May be called again and again. */
-export async function watch(isWanted) {
+const isWanted = () => !byId('audit-part').hidden;
+
+/** Show the newest records and those that come, while they are visible. May be called again and again. */
+export async function look() {
+	show();
 	if (begun || !isWanted())
 		return;
 	begun = true;

@@ -85,6 +85,8 @@ export function note(rate) {
 	samples.bytes.push(rate && rate.bytes);
 	while (samples.times[0] < now_s - LONGEST_S - 5)
 		Object.values(samples).forEach(values => values.shift());
+	if (!byId('records-chart').clientWidth)
+		return; // another view is open
 	charts[0]?.setData([samples.times, samples.records]);
 	charts[1]?.setData([samples.times, samples.bytes]);
 	fill(byId('records-now'), 'Records a second', h('strong', {}, rate ? count(rate.records) : '–'));
@@ -97,7 +99,7 @@ export function begin() {
 	new ResizeObserver(() => charts.forEach(chart => {
 		const width = chart.root.parentElement.clientWidth;
 
-		if (width !== chart.width)
+		if (width && width !== chart.width)
 			chart.setSize({width, height: HEIGHT});
 	})).observe(byId('records-chart'));
 }

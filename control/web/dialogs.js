@@ -1,11 +1,13 @@
 /*
  * What buttons do: data-do names it.
  */
-import {ask, get, Problem} from './api.js';
+import {ask, get, logPath, Problem} from './api.js';
 import {choice, close, field, open, problemView} from './dialog.js';
 import {byId, fill, h} from './dom.js';
+import {resetForm} from './groups.js';
 import {memberForm} from './members.js';
 import {engineOf, survival} from './quorum.js';
+import {go} from './route.js';
 
 function notify(problem) {
 	fill(byId('notice'), problemView(problem), h('button', {type: 'button', 'data-do': 'dismiss'}, 'Close'));
@@ -13,25 +15,26 @@ function notify(problem) {
 
 /* ---- logs ---- */
 
-const UNITS = {bytes: [', GiB', 2 ** 30], ms: [', hours', 3600000]}; // by the end of a member's name
+/* By a member's name, or by its end. */
+const UNITS = {record_max_bytes: [', KiB', 1024], bytes: [', GiB', 2 ** 30], ms: [', hours', 3600000]};
 
 /* The settings of a log are the members with a title in a schema of the daemon's API. */
 async function settingsOf(schema) {
 	const members = Object.entries((await get('/openapi.json')).components.schemas[schema].properties);
 
 	return members.filter(([, {title}]) => title).map(([name, member]) =>
-		({name, ...member, unit: UNITS[name.split('_').pop()] ?? ['', 1]}));
+		({name, ...member, unit: UNITS[name] ?? UNITS[name.split('_').pop()] ?? ['', 1]}));
 }
 
 const settingFields = (settings, log) => settings.map(({name, title, description, enum: words, unit: [unit, scale]}) => words
 	? choice(title, name, 'radio', words.filter(Boolean).map(word => [word, word, {checked: word === (log?.[name] ?? words[0])}]))
-	: field(title + unit, name, {type: 'number', min: 0, step: 'any', inputmode: 'decimal', placeholder: 0,
+	: field(title + unit, name, {type: 'number', min: 0, step: 'any', inputmode: 'decimal', placeholder: log ? 0 : 'default',
 				     value: log?.[name] ? log[name] / scale : ''}, description));
 
-/* Only changed members are sent, because older daemons stop at a record with a newer setting. */
+/* Only changed members are sent, because older daemons stop at a record with a newer setting. A new log's empty fields get the defaults. */
 const changed = (settings, values, log) => Object.fromEntries(settings.map(({name, enum: words, unit: [, scale]}) =>
 	[name, words ? values[name]?.[0] : Math.round(Number(values[name]?.[0] || 0) * scale)]
-).filter(([name, value]) => value !== log?.[name]));
+).filter(([name, value]) => log ? value !== log[name] : values[name]?.[0]));
 
 /* A dry run says what another engine or commit quorum would survive. */
 const rulesPreview = (settings, log) => ({
@@ -54,7 +57,7 @@ function makeForm(view, settings) {
 		fields: () => [
 			field('Name', 'log', {required: true, pattern: NAME, maxlength: 63, spellcheck: 'false'},
 			      'letters, digits, dots, dashes, underscores'),
-			field('Partitions', 'partitions', {type: 'number', min: 1, max: 1024, value: 1, required: true},
+			field('Partitions', 'partitions', {type: 'number', min: 1, max: 1024, placeholder: 'default'},
 			      'each has an order of its own'),
 			choice('Replicas', 'replicas', 'radio', [1, 2, 3, 4, 5, 6, 7].filter(number => number <= most).map(number =>
 				[number, String(number), {checked: number === Math.min(3, most)}])),
@@ -62,15 +65,14 @@ function makeForm(view, settings) {
 		],
 		request: values => new RegExp(`^${NAME}$`).test(values.log?.[0]) ? {
 			method: 'POST', path: '/v1/logs',
-			body: {log: values.log[0], partitions: Number(values.partitions[0]),
+			body: {log: values.log[0], partitions: Number(values.partitions[0]) || undefined,
 			       replicas: Number(values.replicas[0]), ...changed(settings, values)},
 		} : null,
-		verb: values => values.log?.[0] ? `Make ${values.log[0]}` : 'Create the log',
+		verb: () => 'Create the log',
+		done: ({log}) => go({log}),
 		obstacle: log => log.partitions.find(partition => partition.obstacle)?.obstacle,
 	};
 }
-
-const pathOf = name => `/v1/logs/${encodeURIComponent(name)}`;
 
 function alterForm(log, settings) {
 	return {
@@ -80,7 +82,7 @@ function alterForm(log, settings) {
 			       log.managed && h('button', {type: 'button', class: 'danger', 'data-do': 'delete-log',
 							   'data-log': log.log}, 'Delete this log…')],
 		request: values => Object.keys(changed(settings, values, log)).length
-			? {method: 'PATCH', path: pathOf(log.log), body: changed(settings, values, log)} : null,
+			? {method: 'PATCH', path: logPath(log.log), body: changed(settings, values, log)} : null,
 		verb: () => 'Save',
 	};
 }
@@ -95,10 +97,13 @@ function deleteForm(name) {
 				      [['1', 'Delete anyway: its nodes may acknowledge appends that are lost']])],
 		request: values => values.confirm?.[0] === name
 			? {method: 'DELETE',
-			   path: `${pathOf(name)}?confirm=${encodeURIComponent(name)}${values.force ? '&force=1' : ''}`}
+			   path: `${logPath(name)}?confirm=${encodeURIComponent(name)}${values.force ? '&force=1' : ''}`}
 			: null,
-		done: ({warning}) => warning && notify(new Problem({title: `${name} was deleted, but that is not confirmed`,
-								    detail: warning})),
+		done({warning}) {
+			go({view: 'logs'});
+			if (warning)
+				notify(new Problem({title: `${name} was deleted, but that is not confirmed`, detail: warning}));
+		},
 		verb: () => `Delete ${name} for good`,
 	};
 }
@@ -120,7 +125,7 @@ function drainForm(node) {
 		fields: () => [],
 		request: () => ({method: 'POST', path: `/v1/nodes/${node}/drain`, body: {}}),
 		verb: () => `Drain node ${node}`,
-		preview: ({groups}) => h('ul', {class: 'plan'}, groups.length ? groups.map(drained) : h('li', {}, 'It hosts nothing.')),
+		preview: ({groups}) => h('ul', {class: 'plan moves'}, groups.length ? groups.map(drained) : h('li', {}, 'It hosts nothing.')),
 	};
 }
 
@@ -142,6 +147,7 @@ const ACTIONS = {
 	'alter-log': ({log}, view) => tell(settingsOf('Retention').then(settings =>
 		open(alterForm(view.logs.find(one => one.log === log), settings)))),
 	'delete-log': ({log}) => open(deleteForm(log)),
+	'reset-group': names => open(resetForm(names)),
 	'drain': ({node}) => open(drainForm(Number(node))),
 	'resume': ({node}) => tell(ask('POST', `/v1/nodes/${node}/resume`)),
 	'cancel': ({id}) => tell(ask('DELETE', `/v1/operations/${id}`)),

@@ -1,95 +1,80 @@
 /*
- * The consumer groups of the open log: a row for each, and for each partition of an opened group.
+ * Consumer groups: those of all logs, those of one log, one group's partitions, and its reset.
  */
-import {get, Problem} from './api.js';
-import {byId, fill, h} from './dom.js';
-import {sentence, span, whole} from './units.js';
+import {logPath} from './api.js';
+import {choice, field} from './dialog.js';
+import {h} from './dom.js';
+import {panel} from './panel.js';
+import {link, route} from './route.js';
+import {table} from './table.js';
+import {clock, many, span, whole} from './units.js';
 
-const GROUPS_MAX = 100; // shown: those with members, and then those with the most lag
-const PAUSE_MS = 2; // for each group beyond those, because a long list is work for the nodes
-const COLUMNS = ['Offset', 'Lag', 'Lag in time', 'Lost', 'Last commit'];
+const PAUSE_MS = 2; // for each group, because a long list is work for the cluster
 
-let view = null; // {log, opened: a group's name or null, isBusy, dueMs}; each click makes a new one
+const pauseMs = ({groups}) => groups.length * PAUSE_MS;
+const pathOf = ({log, group}) => `${logPath(log)}/consumer-groups/${encodeURIComponent(group)}`;
+const figure = (name, title, show = row => whole(row[name])) => ({name, title, isFigure: true, value: row => row[name], show});
 
-const figure = (text, style) => h('td', {class: `figure ${style ?? ''}`}, text);
+const GROUP = {name: 'name', title: 'Group', value: row => row.group, show: ({log, group}) => link({log, group}, group)};
+const LOG = {name: 'log', title: 'Log', value: row => row.log, show: ({log}) => link({log}, log)};
+const MEMBERS = figure('members', 'Members', ({members}) => members ? whole(members) : h('span', {class: 'quiet'}, 'none'));
+const LAG = [
+	figure('lag_records', 'Lag'),
+	figure('lag_ms', 'Lag in time', row => row.lag_records ? span(row.lag_ms / 1000) : '–'),
+	figure('lost_records', 'Lost', row => row.lost_records ? h('b', {class: 'bad'}, whole(row.lost_records)) : '–'),
+	figure('commit_ms', 'Last commit', row => `${span(Math.max(0, Date.now() - row.commit_ms) / 1000)} ago`),
+];
 
-/* What a group and a partition both have. */
-function figures({lag_records, lag_ms, lost_records, commit_ms}) {
-	return [figure(whole(lag_records)), figure(lag_records ? span(lag_ms / 1000) : '–'),
-		figure(lost_records ? whole(lost_records) : '–', lost_records ? 'bad' : ''),
-		figure(`${span(Math.max(0, Date.now() - commit_ms) / 1000)} ago`)];
+const groupTable = (names, groups, empty) =>
+	table({label: 'Consumer groups', columns: [...names, MEMBERS, ...LAG], keyOf: row => `${row.group}/${row.log}`, empty}, groups);
+
+export const ofCluster = panel('groups', () => '/v1/consumer-groups', ({groups, taken_ms, unanswered_logs, omitted_groups}) => [
+	taken_ms && h('p', {class: 'quiet'}, `As of ${clock(taken_ms)}. Open a group to see its current lag, or to reset it. `,
+		      unanswered_logs > 0 && h('b', {class: 'warn'}, `${many(unanswered_logs, 'log')} did not answer in full. `),
+		      omitted_groups > 0 && `Not listed: ${many(omitted_groups, 'group')}; each log's view has all of its groups.`),
+	groupTable([GROUP, LOG], groups, taken_ms ? 'No consumer group was found.' : 'Asking the cluster…')], pauseMs);
+
+export const ofLog = panel('log-groups', () => `${logPath(route.log)}/consumer-groups`,
+			   ({groups}) => groupTable([GROUP], groups, 'No consumer group reads this log.'), pauseMs);
+
+export const one = panel('group', () => pathOf(route), ({log, group, members, lag_records, partitions}) => [
+	h('div', {class: 'head'},
+	  h('p', {}, 'Reads ', link({log}, log), ` with ${many(members, 'live member')}. Lag in records: `, h('b', {}, whole(lag_records))),
+	  h('button', {type: 'button', 'data-do': 'reset-group', 'data-log': log, 'data-group': group}, 'Reset…')),
+	table({label: 'Partitions', keyOf: row => String(row.partition), columns: [
+		{name: 'partition', title: 'Partition', value: row => `partition ${row.partition}`},
+		{name: 'member', title: 'Member', value: row => row.member ?? '–'}, figure('offset', 'Offset'), ...LAG,
+	]}, partitions)]);
+
+/* ---- the reset ---- */
+
+function resetBody({to: [to] = [], time: [time] = [], offset: [offset] = [], partition: [partition] = []}) {
+	const target = to === 'time' ? time && {time: new Date(time).toISOString()}
+		     : to === 'offset' ? offset && {offset: Number(offset)} : to && {to};
+
+	return target && {...target, ...partition && {partition: Number(partition)}};
 }
 
-function partitionRow(group, partition) {
-	return h('tr', {class: 'instance', 'data-key': `${group}/${partition.partition}`},
-		 h('th', {scope: 'row'}, `partition ${partition.partition}`),
-		 h('td', {class: 'quiet'}, partition.member ?? '–'), figure(whole(partition.offset)), figures(partition));
+function moveText({old_offset, offset, start}) {
+	const skipped = offset - Math.max(old_offset, start); // retention may have passed the old offset
+
+	if (old_offset === null)
+		return `starts at ${whole(offset)}`;
+	return `from ${whole(old_offset)} to ${whole(offset)}` +
+	       (skipped ? `, which ${skipped > 0 ? 'skips' : 'repeats'} ${many(Math.abs(skipped), 'record')}` : '');
 }
 
-function groupRows(group) {
-	return [h('tr', {class: 'first', 'data-key': group.group},
-		  h('th', {scope: 'row'}, h('button', {type: 'button', class: 'fold', 'data-consumer-group': group.group,
-						       'aria-expanded': String(Boolean(group.partitions))}, group.group)),
-		  h('td', {class: group.members ? '' : 'quiet'}, group.members ? whole(group.members) : 'none'),
-		  figure(''), figures(group)),
-		group.partitions?.map(partition => partitionRow(group.group, partition))];
-}
-
-function table(groups) {
-	const worst = new Set(groups.toSorted((a, b) => Boolean(b.members) - Boolean(a.members) ||
-		b.lost_records - a.lost_records || b.lag_records - a.lag_records).slice(0, GROUPS_MAX));
-
-	if (!groups.length)
-		return h('p', {class: 'empty'}, 'No consumer group reads this log.');
-	return [h('div', {class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'Consumer groups'}, h('table', {class: 'services'},
-			h('thead', {}, h('tr', {}, h('th', {scope: 'col'}, 'Group'), h('th', {scope: 'col'}, 'Members'),
-					 COLUMNS.map(title => h('th', {scope: 'col', class: 'figure'}, title)))),
-			h('tbody', {}, groups.filter(group => worst.has(group)).map(groupRows)))),
-		groups.length > worst.size && h('p', {class: 'quiet'}, `${whole(groups.length - worst.size)} more: see `,
-						h('code', {}, 'quorate consumer-group list'))];
-}
-
-async function ask({log, opened}) {
-	const path = `/v1/logs/${encodeURIComponent(log)}/consumer-groups`;
-	const {groups} = await get(path);
-
-	return Promise.all(groups.map(group => group.group === opened ? get(`${path}/${encodeURIComponent(opened)}`) : group));
-}
-
-/** Bring the groups up to date, unless the previous request is still under way. */
-export async function look() {
-	const mine = view;
-	let content;
-
-	if (mine.isBusy || performance.now() < mine.dueMs)
-		return;
-	mine.isBusy = true;
-	try {
-		const groups = await ask(mine);
-
-		mine.dueMs = performance.now() + (groups.length - GROUPS_MAX) * PAUSE_MS;
-		content = table(groups);
-	} catch (error) {
-		if (!(error instanceof Problem))
-			throw error;
-		content = h('p', {class: 'warn'}, sentence(error.message));
-	} finally {
-		mine.isBusy = false;
-	}
-	if (mine === view)
-		fill(byId('log-groups'), h('h3', {}, 'Consumer groups'), content);
-}
-
-export function open(log) {
-	view = {log, opened: null};
-	fill(byId('log-groups'));
-}
-
-document.addEventListener('click', ({target}) => {
-	const name = target.closest('[data-consumer-group]')?.dataset.consumerGroup;
-
-	if (name) {
-		view = {log: view.log, opened: name === view.opened ? null : name};
-		look();
-	}
+export const resetForm = ({log, group}) => ({
+	title: `Reset ${group}`,
+	note: `This moves the group's offsets in ${log}. Stop its members first.`,
+	danger: true,
+	fields: ({to: [to] = []}) => [
+		choice('To', 'to', 'radio', [['start', 'the start'], ['end', 'the end'], ['time', 'a time'], ['offset', 'an offset']]),
+		to === 'time' && field('Append time', 'time', {type: 'datetime-local', step: 1, max: '9999-01-01T00:00'}, 'in your time zone'),
+		to === 'offset' && field('Offset', 'offset', {type: 'number', min: 0}),
+		field('Partition', 'partition', {type: 'number', min: 0, placeholder: 'all'})],
+	request: values => resetBody(values) ? {method: 'PUT', path: pathOf({log, group}), body: resetBody(values)} : null,
+	verb: () => 'Reset the offsets',
+	preview: ({partitions}) => h('ul', {class: 'moves'}, partitions.map(move =>
+		h('li', {}, h('b', {}, `Partition ${move.partition}`), `: ${moveText(move)}`))),
 });

@@ -1,17 +1,17 @@
 /*
- * Logs, their partitions, and what each node is to them: one row a partition, one column a node.
+ * The list of logs, and one log's partitions with a column for each node.
  *
- * A cluster may have a thousand partitions: a row is first put into words, and made of elements only
+ * A log may have a thousand partitions: a row is first put into words, and made of elements only
  * when the words have changed.
  */
-import {h, kept} from './dom.js';
-import {arrange} from './folds.js';
+import {byId, fill, h, kept} from './dom.js';
 import {isExpected, stateOf} from './nodes.js';
 import {engineOf, isOwn, isPlain, survival} from './quorum.js';
-import {bytes, count, list, many, size, span, whole} from './units.js';
+import {link} from './route.js';
+import {table} from './table.js';
+import {bytes, count, list, size, span, whole} from './units.js';
 
 const BEHIND_BYTES = 2 ** 20; // less is under way all the time, and no hindrance
-const LOGS_MAX = 200; // shown: the search finds the others
 const WORDS = {leader: 'leads', follower: 'follows', learner: 'learns', standby: 'waits'};
 
 function retention(log) {
@@ -97,52 +97,23 @@ function placesOf(partitions, node) {
 		remark: `of ${members}`};
 }
 
-/* A log of many partitions as one row: what its weakest partition may lose, and sums. */
-function foldOf(siblings, view, open) {
-	const [{log: name}] = siblings;
-	const log = view.logs.find(one => one.log === name);
-	const weakest = siblings.reduce((least, p) => p.survives < least.survives ? p : least);
-
-	return {
-		first: true, log: name, name, open,
-		note: [many(siblings.length, 'partition'), log && retention(log)].filter(Boolean).join(', '),
-		rules: rulesOf(log),
-		volatile: siblings.some(p => p.durability === 'memory'), quorum: quorumOf(weakest), term: '',
-		places: view.status.nodes.map(node => ({node: node.node, ...placesOf(siblings, node)})),
-		rate: count(view.pace.total(siblings)?.records ?? 0),
-		bytes: bytes(siblings.reduce((sum, p) => sum + p.log_bytes, 0)),
-		changes: Boolean(log),
-	};
-}
-
-/* What a log says of itself stands in the row of its first partition, or in that of them all. */
-function rowOf(partition, view, {siblings, folds}) {
+function rowOf(partition, view) {
 	const rate = view.pace.of(partition.group);
-	const log = view.logs.find(one => one.log === partition.log);
-	const first = partition === siblings[0] && !folds;
-	const own = isOwn(partition.log);
 
 	return {
-		first, log: partition.log, name: own ? `${partition.log.slice(1)} log` : partition.log,
-		number: siblings.length > 1 ? `/${partition.partition}` : '',
-		note: [`group ${partition.group}`, log && first && retention(log)].filter(Boolean).join(', '),
-		rules: first && rulesOf(log),
-		volatile: partition.durability === 'memory',
-		quorum: quorumOf(partition), term: whole(partition.term),
+		number: partition.partition, group: partition.group, quorum: quorumOf(partition), term: whole(partition.term),
 		places: view.status.nodes.map(node => ({node: node.node, ...placeOf(partition, node)})),
 		rate: rate ? count(rate.records) : '–', bytes: bytes(partition.log_bytes),
-		changes: Boolean(log) && first && !own,
 	};
 }
 
-/* ---- as elements ---- */
+export const titleOf = log => isOwn(log) ? `${log.slice(1)} log` : log;
 
-function buttons({log}) {
-	return [h('button', {type: 'button', 'data-open-log': log, 'aria-label': `Open ${log}`}, 'Open'),
-		h('button', {type: 'button', 'data-do': 'members', 'data-log': log,
-			     'aria-label': `Change members of ${log}`}, 'Members…'),
-		h('button', {type: 'button', 'data-do': 'alter-log', 'data-log': log,
-			     'aria-label': `Settings of ${log}`}, 'Settings…')];
+/* ---- one log ---- */
+
+function notes(log, partitions) {
+	return [log && retention(log), partitions.some(p => p.durability === 'memory') && h('b', {class: 'bad'}, ' not durable'),
+		rulesOf(log) && h('span', {class: 'rules'}, rulesOf(log))];
 }
 
 function placeCell({node, style, word, remark}) {
@@ -151,55 +122,79 @@ function placeCell({node, style, word, remark}) {
 		 remark && h('small', {}, remark));
 }
 
-function quorumCell({pips, spoken, word, level, changes}) {
-	return h('td', {class: `quorum ${level}`},
+function quorumView({pips, spoken, word, level, changes}) {
+	return h('span', {class: level},
 		 h('span', {class: 'pips', 'aria-hidden': 'true'}, pips.map(on => h('i', {class: on ? 'on' : 'off'}))),
 		 h('span', {class: 'unseen'}, spoken), word, changes && h('small', {}, 'members change'));
 }
 
-function nameOf({name, open, number}) {
-	return open === undefined ? [h('strong', {}, name), number]
-				  : h('button', {type: 'button', class: 'fold', 'data-do': 'fold', 'data-log': name,
-						 'aria-expanded': String(open)}, name);
-}
-
 function makeRow(row) {
-	return h('tr', {class: row.first ? 'first' : ''},
-		 h('th', {scope: 'row'}, nameOf(row),
-		   h('small', {}, row.note, row.volatile && h('b', {class: 'bad'}, ' not durable')),
-		   row.rules && h('small', {class: 'rules'}, row.rules)),
-		 quorumCell(row.quorum),
-		 h('td', {class: 'figure term'}, row.term && h('span', {class: 'label'}, 'term '), row.term),
+	return h('tr', {},
+		 h('th', {scope: 'row'}, h('span', {class: 'label'}, 'partition '), h('strong', {}, row.number), ' ', h('small', {}, `group ${row.group}`)),
+		 h('td', {class: 'quorum'}, quorumView(row.quorum)),
+		 h('td', {class: 'figure term'}, h('span', {class: 'label'}, 'term '), row.term),
 		 h('td', {class: 'figure rate'}, row.rate, h('span', {class: 'label'}, ' records/s')),
 		 h('td', {class: 'figure size'}, row.bytes),
-		 row.places.map(placeCell),
-		 h('td', {class: 'doing'}, row.changes && buttons(row)));
+		 row.places.map(placeCell));
 }
 
-export function logHead({nodes}) {
-	return h('tr', {}, h('th', {scope: 'col'}, 'Log'), h('th', {scope: 'col'}, 'Failures'),
+function partitionHead({nodes}) {
+	return h('tr', {}, h('th', {scope: 'col'}, 'Partition'), h('th', {scope: 'col'}, 'Failures'),
 		 h('th', {scope: 'col', class: 'figure'}, 'Term'),
 		 h('th', {scope: 'col', class: 'figure'}, 'Records/s'),
 		 h('th', {scope: 'col', class: 'figure'}, 'On disk'),
-		 nodes.map(node => h('th', {scope: 'col', class: `place ${stateOf(node).style}`}, `Node ${node.node}`)),
-		 h('th', {scope: 'col'}, h('span', {class: 'unseen'}, 'Change')));
+		 nodes.map(node => h('th', {scope: 'col', class: `place ${stateOf(node).style}`}, `Node ${node.node}`)));
 }
 
-/** @param view  {status, partitions, logs, pace}; `search` may be empty. */
-export function logRows(view, search) {
-	const logs = arrange(view.partitions, search);
-	const rows = logs.slice(0, LOGS_MAX).flatMap(log => {
-		const fold = log.folds && foldOf(log.siblings, view, log.open);
+/** @param view  {status, partitions, logs, pace} */
+export function showLog(view, name) {
+	const log = !isOwn(name) && view.logs.find(one => one.log === name);
+	const partitions = view.partitions.filter(p => p.log === name);
+	const button = (action, text) => h('button', {type: 'button', 'data-do': action, 'data-log': name}, text);
 
-		return [fold && kept(`log-${fold.name}`, JSON.stringify(fold), () => makeRow(fold)),
-			log.shown.map(partition => {
-				const row = rowOf(partition, view, log);
+	fill(byId('log-buttons'), log && partitions.length > 0 && [button('members', 'Members…'), button('alter-log', 'Settings…')]);
+	fill(byId('log-notes'), notes(log, partitions));
+	fill(byId('partitions-head'), partitionHead(view.status));
+	fill(byId('partitions'), partitions.map(p => rowOf(p, view)).map(row => kept(`g${row.group}`, JSON.stringify(row), () => makeRow(row))));
+}
 
-				return kept(`g${partition.group}`, JSON.stringify(row), () => makeRow(row));
-			})];
+/* ---- all logs ---- */
+
+function hostsOf({partitions}, nodes) {
+	return nodes.map(node => {
+		const {style, word, remark = ''} = placesOf(partitions, node);
+		const text = `node ${node.node}: ${word} ${remark}`.trim();
+
+		return style !== 'none' && h('span', {class: `role ${style}`, role: 'img', title: text, 'aria-label': text}, node.node);
 	});
+}
 
-	if (logs.length > LOGS_MAX)
-		rows.push(h('tr', {}, h('td', {class: 'empty', colspan: 99}, `Search to see ${many(logs.length - LOGS_MAX, 'more log')}.`)));
-	return rows.length || !search ? rows : h('tr', {}, h('td', {class: 'empty', colspan: 99}, `No log is called ‘${search}’.`));
+/* The cluster's own logs sort after the others. */
+const columnsOf = ({nodes}) => [
+	{name: 'name', title: 'Log', value: row => `${isOwn(row.name)} ${row.name}`,
+	 show: row => [link({log: row.name}, titleOf(row.name)), ' ', h('small', {}, notes(row.log, row.partitions))]},
+	{name: 'partitions', title: 'Partitions', isFigure: true, value: row => row.partitions.length},
+	{name: 'rate', title: 'Records/s', isFigure: true, value: row => row.rate ?? 0, show: row => row.rate === undefined ? '–' : count(row.rate)},
+	{name: 'size', title: 'On disk', isFigure: true, value: row => row.bytes, show: row => bytes(row.bytes)},
+	{name: 'failures', title: 'Failures', value: row => row.weakest.survives, show: row => quorumView(quorumOf(row.weakest))},
+	{name: 'hosts', title: 'Nodes', value: row => row.partitions[0].hosts.join(), show: row => hostsOf(row, nodes)},
+];
+
+/* "ord" finds orders, and so do "orders/1" and the number of that partition's group. A long topic name finds its alias. */
+const isFound = (row, wanted) => titleOf(row.name).toLowerCase().includes(wanted) || row.name.toLowerCase().startsWith(`${wanted.slice(0, 36)}.k-`) ||
+	row.partitions.some(p => p.name.toLowerCase() === wanted || String(p.group) === wanted);
+
+/** A row has a log's sums, and says what its weakest partition survives. */
+export function logTable(view) {
+	const logs = new Map(view.logs.map(log => [log.log, log]));
+	const siblings = new Map(view.partitions.map(p => [p.log, []]));
+
+	view.partitions.forEach(p => siblings.get(p.log).push(p));
+	const rows = [...siblings].map(([name, partitions]) => ({
+		name, partitions, log: !isOwn(name) && logs.get(name), rate: view.pace.total(partitions)?.records,
+		bytes: partitions.reduce((sum, p) => sum + p.log_bytes, 0),
+		weakest: partitions.reduce((least, p) => p.survives < least.survives ? p : least),
+	}));
+
+	return table({label: 'Logs', columns: columnsOf(view.status), keyOf: row => row.name, isFound, empty: 'There are no logs yet.'}, rows);
 }

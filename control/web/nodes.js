@@ -66,7 +66,7 @@ function row(node, view) {
 
 /** @param view  {status, nodes, operations} */
 export function nodes(view) {
-	return h('div', {class: 'scroll', tabindex: '0', role: 'region', 'aria-labelledby': 'nodes-title'},
+	return h('div', {class: 'scroll', tabindex: '0', role: 'region', 'aria-labelledby': 'title'},
 		 h('table', {class: 'nodes'}, h('tbody', {}, view.status.nodes.map(node => row(node, view)))));
 }
 

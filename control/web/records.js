@@ -2,16 +2,15 @@
  * One log, opened by the address #log=NAME: its counts, its offsets, and its records, oldest first.
  * A record's bytes only ever become text nodes.
  */
-import {get, Problem} from './api.js';
+import {get, logPath, Problem} from './api.js';
 import {byId, fill, h, kept} from './dom.js';
-import * as groups from './groups.js';
+import {amend, route} from './route.js';
 import {isLoggedIn} from './session.js';
 import {bytes, many, sentence, whole} from './units.js';
 
 const PAGE = 100;
 const SHOWN = 500;
 const LETTERS = 2000; // of one value
-const FEW_PARTITIONS = 8; // their offsets are shown without a click
 const WAIT_S = 5;
 const BREATH_MS = 250; // between two requests of a live tail
 const RETRY_MS = 2000;
@@ -21,7 +20,7 @@ let refused = ''; // the log whose counts the daemon has refused
 let list = null; // of the current search: {query, records, next, more, problem, isBusy, hasSkipped}
 
 const pause = ms => new Promise(done => setTimeout(done, ms));
-const path = () => `/v1/logs/${encodeURIComponent(log)}`;
+const path = () => logPath(log);
 const isLive = () => byId('records-live').checked;
 const isSearch = ({query}) => Object.keys(query).length > 0;
 
@@ -117,12 +116,14 @@ async function mayRead() {
 }
 
 async function search() {
-	const {key, since} = byId('records-search').elements;
+	const fields = byId('records-search').elements;
+	const query = {key: fields.key.value, contains: fields.contains.value, since: new Date(fields.since.value).toJSON()};
 	const mine = list = {
-		query: {...key.value && {key: key.value}, ...since.value && {since: new Date(since.value).toISOString()}},
+		query: Object.fromEntries(Object.entries(query).filter(([, value]) => value)),
 		records: [], next: null, more: false, problem: null,
 	};
 
+	amend(query);
 	show();
 	mine.isDenied = !await mayRead();
 	if (mine !== list)
@@ -141,7 +142,7 @@ function offsets({partitions}) {
 	const count = known.reduce((sum, one) => sum + one.end - one.start, 0);
 	const figures = one => one.end === null ? ['–', '–', '–', '–'] : [one.start, one.end, one.end - one.start].map(whole).concat(bytes(one.log_bytes));
 
-	return [h('summary', {}, known.length < partitions.length && 'At least ', h('strong', {}, `${whole(count)} record${count === 1 ? '' : 's'}`),
+	return [h('summary', {}, known.length < partitions.length && 'At least ', h('strong', {}, many(count, 'record')),
 		  ` in ${many(partitions.length, 'partition')}, ${bytes(known.reduce((sum, one) => sum + one.log_bytes, 0))} on disk`),
 		h('div', {class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'Offsets'}, h('table', {},
 		  h('thead', {}, h('tr', {}, h('th', {scope: 'col'}, 'Partition'),
@@ -150,61 +151,49 @@ function offsets({partitions}) {
 						       figures(one).map(text => h('td', {class: 'figure'}, text)))))))];
 }
 
-/** Bring the counts up to date. If that fails they stay, and the list of records names the problem. */
+/** Bring the counts up to date, and return the log. After a failure the counts stay, and the result is null. */
 export async function look() {
 	const name = log;
-	const details = byId('log-offsets');
 
-	if (!name || document.hidden || name === refused)
-		return;
-	groups.look(); // not awaited: a log without a quorum answers late
+	if (!name || name === refused)
+		return null;
 	try {
 		const found = await get(path());
 
-		if (name !== log)
-			return;
-		if (!details.firstChild)
-			details.open = found.partitions.length <= FEW_PARTITIONS;
-		fill(details, offsets(found));
+		if (name === log)
+			fill(byId('log-offsets'), offsets(found));
+		return found;
 	} catch (error) {
 		if (!(error instanceof Problem))
 			throw error;
-		if ([401, 403, 404].includes(error.status))
+		if (error.status === 403)
 			refused = name;
+		return null;
 	}
 }
 
 /* ---- opening ---- */
 
-function open() {
-	log = new URLSearchParams(location.hash.slice(1)).get('log') ?? '';
-	list = null;
-	byId('log-part').hidden = !log;
-	groups.open(log);
+/** Show a log's records, with the search that the address names. An empty name stops all reading. */
+export function open(name) {
+	const {key, contains, since} = byId('records-search').elements;
+
+	[log, list, refused] = [name, null, ''];
+	byId('log-contents').hidden = !log;
 	fill(byId('log-offsets'));
 	if (!log)
 		return;
-	fill(byId('log-title'), `Log ${log}`);
-	fill(byId('log-close'), h('a', {href: '#logs-title'}, 'Close'));
-	fill(byId('records-buttons'), h('button', {class: 'primary'}, 'Search'), h('button', {type: 'reset'}, 'Newest'));
-	byId('log-title').focus();
-	byId('records-search').reset(); // which searches
-	refused = '';
-	look();
+	key.value = route.key ?? '';
+	contains.value = route.contains ?? '';
+	since.value = Date.parse(route.since) ? new Date(route.since).toLocaleString('sv') : '';
+	byId('records-live').checked = false;
+	search();
 }
 
 export function begin() {
 	const form = byId('records-search');
 
-	addEventListener('hashchange', open);
-	document.addEventListener('click', ({target}) => {
-		if (target.dataset.openLog) {
-			location.hash = new URLSearchParams({log: target.dataset.openLog});
-			byId('log-title').focus();
-		} else if (target.id === 'records-more') {
-			readOn(list);
-		}
-	});
+	document.addEventListener('click', ({target}) => target.id === 'records-more' && readOn(list));
 	form.addEventListener('submit', submit => {
 		submit.preventDefault();
 		search();
@@ -215,5 +204,4 @@ export function begin() {
 		if (isLive())
 			readOn(list);
 	});
-	open();
 }

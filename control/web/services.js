@@ -5,6 +5,7 @@
  */
 import {get, Problem} from './api.js';
 import {byId, fill, h} from './dom.js';
+import {link} from './route.js';
 import {clock, count, many, micros, sentence, whole} from './units.js';
 
 const STYLES = {ok: '', empty: 'unused', degraded: 'partial', down: 'away'};
@@ -73,15 +74,14 @@ function more(key, what, command) {
 	return h('tr', {'data-key': key}, h('td', {colspan: 7, class: 'quiet'}, `${what}: see `, h('code', {}, command)));
 }
 
+const styleOf = report => ({degraded: 'warn', down: 'bad'}[report.state] ?? 'good');
+
 function show(report) {
 	const rest = report.service_count - services.length;
-	const style = {degraded: 'warn', down: 'bad'}[report.state] ?? 'good';
 
-	byId('services-part').hidden = report.service_count === 0;
+	byId('services-box').hidden = report.service_count === 0;
 	fill(byId('services-source'), `calls through node ${report.node}`);
-	fill(byId('services-summary'), h('li', {class: style}, report.summary));
-	fill(byId('services-alarm'), report.failing_count > 0 && h('li', {class: style},
-		h('a', {href: '#services-title'}, `${many(report.failing_count, 'service')} failing`)));
+	fill(byId('services-summary'), h('li', {class: styleOf(report)}, report.summary));
 	fill(byId('services'), services.map(serviceRows), rest > 0 && more('/', many(rest, 'more service'), 'quorate service top'));
 }
 
@@ -97,13 +97,18 @@ async function withInstances(service) {
 	}
 }
 
-/** Ask, and show what came. After a failure the last rows stay, and look old. */
-export async function look(may) {
-	if (!may) {
-		byId('services-part').hidden = true;
-		fill(byId('services-alarm'));
-		return;
+/** The overview's line about failing services. If the daemon does not answer, the verdict says so. */
+export async function alarm() {
+	const report = await get('/v1/service-monitor').catch(() => null);
+
+	if (report) {
+		fill(byId('services-alarm'), report.failing_count > 0 && h('li', {class: styleOf(report)},
+			link({view: 'services'}, `${many(report.failing_count, 'service')} failing`)));
 	}
+}
+
+/** Ask, and show what came. After a failure the last rows stay, and look old. */
+export async function look() {
 	try {
 		const report = await get('/v1/service-monitor');
 

@@ -65,7 +65,7 @@ export const isLoggedIn = () => session !== null;
 export async function logIn(provider, needs_iss) {
 	if (!isSecureContext)
 		throw new Error('a browser allows it only over https or at localhost; give the daemon a certificate, or use ssh -L');
-	const attempt = {provider, needs_iss, state: luck(), verifier: luck()};
+	const attempt = {provider, needs_iss, state: luck(), verifier: luck(), hash: location.hash};
 	const url = new URL(provider.authorization_endpoint);
 	const challenge = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(attempt.verifier));
 
@@ -87,7 +87,7 @@ export async function arrive() {
 		throw new Error(ended);
 	if (!back.has('code') && !back.has('error'))
 		return;
-	history.replaceState(null, '', HOME);
+	history.replaceState(null, '', HOME + (attempt?.hash ?? ''));
 	if (!attempt || back.get('state') !== attempt.state)
 		throw new Error('that login was not started in this tab');
 	if ((attempt.needs_iss || back.has('iss')) && back.get('iss') !== attempt.provider.issuer)

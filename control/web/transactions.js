@@ -4,6 +4,7 @@
  */
 import {get, Problem} from './api.js';
 import {byId, fill, h} from './dom.js';
+import {link} from './route.js';
 import {span, whole} from './units.js';
 
 const YOUNG_MS = 1000; // a busy cluster always has such transactions
@@ -17,7 +18,7 @@ const figure = (text, style) => h('td', {class: `figure ${style ?? ''}`}, text);
 function rows({id, name, parts}) {
 	return parts.map((part, index) => h('tr', {class: index ? '' : 'first', 'data-key': `${id}/${part.log}/${part.partition}`},
 		h('th', {scope: 'row'}, index ? h('span', {class: 'unseen'}, id) : [h('code', {}, id), name && h('small', {class: 'quiet'}, name)]),
-		h('td', {}, h('a', {href: `#${new URLSearchParams({log: part.log})}`}, part.log), `/${part.partition}`),
+		h('td', {}, link({log: part.log}, part.log), `/${part.partition}`),
 		h('td', {}, part.state), figure(span(part.age_ms / 1000), part.age_ms < LATE_MS ? '' : 'bad'),
 		figure(part.offset === null ? '–' : whole(part.offset)), figure(whole(part.held_records)),
 		h('td', {class: part.consumer_groups?.length ? '' : 'quiet'}, part.consumer_groups?.join(', ') || '–')));

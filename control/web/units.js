@@ -52,7 +52,7 @@ export const naming = names => names.length > 3 ? [...names.slice(0, 2), `${name
 /** Nodes: "1, 2 or 5". */
 export const either = items => new Intl.ListFormat('en-GB', {type: 'disjunction'}).format(items.map(String));
 /** (1, "node"): "1 node"; (2, "node"): "2 nodes". */
-export const many = (number, word) => `${number} ${word}${number === 1 ? '' : 's'}`;
+export const many = (number, word) => `${whole(number)} ${word}${number === 1 ? '' : 's'}`;
 /** "node 1 is away": "Node 1 is away."; for texts that other programs wrote. A name, such as "events/0" or "user:ada", stays as it is. */
 export function sentence(text) {
 	const begun = /^[a-z]+[,:]? /.test(text) ? text[0].toUpperCase() + text.slice(1) : text;

@@ -4,6 +4,7 @@
 import {h} from './dom.js';
 import {stateOf} from './nodes.js';
 import {isOwn} from './quorum.js';
+import {link} from './route.js';
 import {either, list, many, naming, sentence, span} from './units.js';
 
 const FINDINGS = 8; // of a kind; a node that is away takes hundreds of partitions with it
@@ -74,18 +75,27 @@ export function verdict(view) {
 		return silence(view);
 	const logs = partitions.filter(p => !isOwn(p.log));
 	const idle = logs.filter(p => p.leader === null);
+	const weakest = [' ', link({view: 'logs', sort: 'failures'}, 'See the logs.')];
 	const warnings = status.warnings.length + checks.length + isOld(view);
 
 	if (idle.length)
 		return [heading('bad', `${many(idle.length, 'partition')} cannot be appended to`),
 			h('p', {}, `${list(naming(idle.map(p => p.name)))} ${idle.length > 1 ? 'have' : 'has'} no leader. `,
-			  idle.length < logs.length ? 'The other logs take appends, but an undecided transaction may hold their readers back.' : 'No log is working.')];
+			  idle.length < logs.length ? 'The other logs take appends, but an undecided transaction may hold their readers back.' : 'No log is working.', weakest)];
 	if (!status.healthy)
 		return [heading('warn', `Every log works, with ${many(status.problems.length, 'problem')}`),
-			h('p', {}, endurance(logs))];
+			h('p', {}, endurance(logs), weakest)];
 	return [warnings ? heading('warn', `Every log works, with ${many(warnings, 'warning')}`)
 			 : heading('good', 'The cluster is healthy'),
 		h('p', {}, endurance(logs))];
+}
+
+/** One line for the other views, if the overview has bad news. */
+export function banner(view) {
+	const {status, problem, age_s} = view;
+	const text = problem?.title ?? (isOld(view) ? `The figures are ${span(age_s)} old` : status.problems[0]?.split('; ')[0]);
+
+	return text && h('li', {class: 'bad'}, sentence(text), ' ', link({view: 'overview'}, 'See the overview.'));
 }
 
 /** What is wrong, each with what to do about it. */

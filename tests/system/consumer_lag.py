@@ -13,7 +13,7 @@ import callers
 import controld
 import webdriver
 from cluster import wait_for, wait_for_data
-from page import CONTRAST, WIDTHS
+from page import CONTRAST, WIDTHS, look, visit
 from segments import Segments
 from tap import check, diag, equal
 
@@ -245,10 +245,10 @@ def backups(site):
 
 
 def on_the_page():
-    """the page of an open log shows its groups, their partitions after a click, and their lag as it changes"""
+    """the page lists the groups of a log and of the cluster, shows a group's partitions, and resets the group"""
     def wait_rows(*patterns):
         def rows():
-            return browser.run("return [...document.querySelectorAll('#log-groups tbody tr')].map(row => row.innerText)")
+            return browser.run("return [...document.querySelectorAll('.list tbody tr')].filter(row => row.checkVisibility()).map(row => row.innerText)")
         wait_for(lambda: len(found := rows()) == len(patterns) and all(map(re.match, patterns, found)), 60, f"{patterns}")
 
     if webdriver.missing():
@@ -263,9 +263,21 @@ def on_the_page():
         for name, target in [("billing", "--to-start"), ("export." + "x" * 56, "--to-end")]:
             nodes.quorate("consumer-group", "reset", "demo", name, target, "--yes")
         wait_rows(r"billing\s+none\s+3,000\s", r"export\S+\s+none\s+0\s")
-        browser.click("[data-consumer-group=billing]")
-        nodes.quorate("consumer-group", "reset", "demo/1", "billing", "--to-offset", "1200", "--yes")
-        wait_rows(r"billing\s+none\s+1,800\s", r"partition 0\s+–\s+0\s+1,500\s", r"partition 1\s+–\s+1,200\s+300\s", "export")
+        visit(browser, "view=groups")
+        wait_rows(r"billing\s+demo\s+none\s+3,000\s", r"export\S+\s+demo\s+none\s+0\s")
+        browser.click("#groups [data-key='billing/demo'] a")
+        look(browser, "3,000", "#group")
+        browser.click("[data-do=reset-group]")
+        browser.click("[name=to][value=end]")
+        look(browser, "Partition 0: from 0 to 1,500", "#foresight")
+        browser.click("[name=to][value=time]")
+        browser.run("const {time} = document.forms.form; time.value = '2001-01-01T00:00'; time.dispatchEvent(new Event('input', {bubbles: true}))")
+        look(browser, "Partition 0: from 0 to 0", "#foresight")
+        browser.click("[name=to][value=offset]")
+        browser.press("tab", "1200", "tab", "1")
+        look(browser, "^Partition 1: from 0 to 1,200, which skips 1,200 records$", "#foresight")
+        browser.click("#buttons .primary")
+        wait_rows(r"partition 0\s+–\s+0\s+1,500\s", r"partition 1\s+–\s+1,200\s+300\s")
         for width, scheme in [(min(WIDTHS), "light"), (max(WIDTHS), "dark")]:
             browser.size(width, 900)
             browser.prefer(color_scheme=scheme)

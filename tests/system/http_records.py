@@ -385,20 +385,21 @@ def on_the_page(site):
         browser.wait(f"document.querySelectorAll('#records tr').length === {count}", f"{count} records", 60)
         return browser.text("#records")
 
-    def search(key="", since=""):
-        browser.run("const {key, since} = document.getElementById('records-search').elements;"
-                    "[key.value, since.value] = arguments", key, since)
+    def search(key="", since="", contains=""):
+        browser.run("const {key, since, contains} = document.getElementById('records-search').elements;"
+                    "[key.value, since.value, contains.value] = arguments", key, since, contains)
         browser.click("#records-search .primary")
 
     with webdriver.Browser() as browser:
-        browser.open(f"http://{site.daemons.address(1)}/")
-        browser.wait("document.querySelector('[data-open-log=shop]') !== null", "the log's row")
-        browser.click("[data-open-log=shop]")
+        browser.open(f"http://{site.daemons.address(1)}/#view=logs")
+        browser.wait("document.querySelector('[data-key=shop] a') !== null", "the log's row")
+        browser.click("[data-key=shop] a")
         text = rows(100)
         equal((text.count(ODD), "base64 /w==" in text), (3, True), "odd records")
         check(browser.run("return document.getElementById('records-box').scrollTop > 0"), "the newest are out of sight")
         equal(browser.run("return document.querySelectorAll('#log-part img').length"), 0, "elements made of a record")
         browser.wait("document.getElementById('log-offsets').innerText.includes('602 records in 3 partitions')", "counts")
+        browser.click("#log-offsets summary")
         equal([line.split()[:4] for line in browser.text("#log-offsets tbody").splitlines()],
               [[str(one["partition"]), "0", str(one["end"]), str(one["end"])]
                for one in log.api.get("/v1/logs/shop?fresh=1")["partitions"]], "the offsets")
@@ -416,6 +417,8 @@ def on_the_page(site):
         rows(100)
         browser.click("#records-more")
         equal(rows(120).count('"u3"'), 120, "records of the key")
+        search(contains=ODD[1:])
+        check(ODD in rows(1), "the record with that value")
         search(since="2200-01-01T00:00")
         browser.wait("document.getElementById('records-state').innerText.startsWith('0 records')", "no record")
         search(since="2001-01-01T00:00")
@@ -425,7 +428,7 @@ def on_the_page(site):
         browser.click("#records-live")
         log.add(b"just now")
         check(rows(101).rstrip().endswith("just now"), "the tail")
-        browser.click("#log-close a")
+        browser.run("history.back()")
         browser.wait("document.getElementById('log-part').hidden", "the log to close")
         equal(browser.messages(), [], "the browser's console")
 

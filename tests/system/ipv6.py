@@ -15,6 +15,7 @@ import tap
 import webdriver
 from cluster import mortal
 from controld import Daemons
+from page import visit
 from tap import Skip, check, equal
 from traffic import Stream, verify
 
@@ -120,8 +121,10 @@ def page(daemons):
     with webdriver.Browser() as browser:
         browser.open(f"http://{daemons.address(2)}/")
         browser.wait("/The cluster is healthy/.test(document.querySelector('h1')?.innerText)", "the verdict", 60)
+        visit(browser, "view=nodes")
         links = browser.run("return [...document.querySelectorAll('#nodes a')].map(one => one.href)")
         check(f"http://{daemons.address(3)}/" in links, f"links to the other pages: {links}")
+        visit(browser, "view=logs")
         browser.click("[data-do=make-log]")
         browser.wait("document.querySelector('#dialog').open", "the dialog")
         browser.press(*"paged", "enter")

@@ -118,12 +118,12 @@ def page(on):
     on.provider.allow_redirects(home)
     with webdriver.Browser() as browser:
         browser.devtools("Security.setIgnoreCertificateErrors", ignore=True)
-        browser.open(home)
+        browser.open(f"{home}#view=logs")
         look(browser, "Log in with corp", "#door .primary")
         browser.click("#door .primary")
         type_password(browser, "grace", PASSWORD)
         look(browser, "corp:.* operator", "#who")
-        look(browser, "demo", "#logs-rows")
+        look(browser, "demo", "#logs")
         first = session_of(browser)["access"]
         browser.run(LATER)
         wait_for(lambda: session_of(browser)["access"] != first, PATIENCE_S, "another token")

@@ -56,7 +56,7 @@ def page(daemons):
   if webdriver.missing():
     raise tap.Skip(webdriver.missing())
   with webdriver.Browser() as browser:
-    browser.open(f"http://{daemons.address(1)}/")
+    browser.open(f"http://{daemons.address(1)}/#log=ledger")
     browser.wait("document.querySelector('.rules')?.innerText.startsWith('paxos, commit quorum 2 of 4: appends survive 2')", "the rules")
     browser.run("document.querySelector('[data-do=alter-log][data-log=ledger]').click()")
     browser.wait("document.querySelector('[name=commit_quorum]') !== null", "the form")

@@ -15,7 +15,7 @@ import provider
 import tap
 import webdriver
 from cluster import wait_for
-from page import CONTRAST, look
+from page import CONTRAST, look, visit
 from provider import PASSWORD
 from tap import check, equal
 from tokens import hs256
@@ -84,13 +84,18 @@ def way_in(on):
     browser.messages()
     browser.press(PASSWORD, "enter")
     look(browser, f"user:{user} admin", "#who")
-    look(browser, "demo", "#logs-rows")
-    look(browser, "audit log", "#logs-rows")
     look(browser, f"user {user} made", "#events")
-    look(browser, f"user:{user}.*wrong-password", "#audit")
     equal(browser.text("#open"), "", "the warning")
     equal(browser.run("return [location.href, sessionStorage.length, localStorage.length, document.cookie]"),
           [f"{on.url()}/", 0, 0, ""], "what the browser keeps")
+    is_legible(browser, "overview")
+    visit(browser, "view=logs")
+    look(browser, "demo", "#logs")
+    look(browser, "audit log", "#logs")
+    visit(browser, "view=access")
+    look(browser, f"user:{user}.*wrong-password", "#audit")
+    look(browser, f"{user}.admin.password", "#users")
+    look(browser, "reader.read on logs", "#roles")
     equal(browser.messages(), [], "the console")
     is_legible(browser, "admin")
 
@@ -108,12 +113,18 @@ def records(on):
 def acting(on):
     """what an operator does is done in that name, and shows in the audit log as it happens"""
     browser, user = log_in(on, "operator")
+    look(browser, "up", "#discs")
+    visit(browser, "view=access")
     look(browser, "live", "#audit-state")
-    look(browser, "demo", "#logs-rows")
+    check("Users" not in browser.text("main"), "an operator sees the users")
+    visit(browser, "view=logs")
     browser.click("[data-do=make-log]")
     browser.wait("document.querySelector('#dialog').open", "the dialog")
     browser.press(*"orders", "enter")
+    look(browser, "orders", "#title")
+    visit(browser, "view=overview")
     look(browser, f"log orders made.*by user:{user}", "#events")
+    visit(browser, "view=access")
     look(browser, f"user:{user}.createLog", "#audit")
     browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
     browser.click("#audit-refused")
@@ -127,8 +138,11 @@ def refusals(on):
     look(browser, "No role of", "#door")
     is_legible(browser, "writer")
     on.admin("patch", f"/v1/users/{user}", {"roles": ["looks"]})
-    browser.wait("document.querySelector('[data-do=drain]')?.checkVisibility()", "the nodes")
+    visit(browser, "view=nodes")
+    browser.click("[href='#view=access']")
+    look(browser, "allows reading identity or audit", "#door")
     check(not browser.run("return document.querySelector('#audit-part').checkVisibility()"), "the audit log shows")
+    visit(browser, "view=nodes")
     look(browser, "user changed", "#events")  # which one is not for this role to know
     browser.click("[data-do=drain]")
     look(browser, f"user:{user}.*nodes", "#foresight [role=alert]")
@@ -137,7 +151,7 @@ def refusals(on):
     browser.press("escape")
     on.admin("patch", f"/v1/users/{user}", {"roles": []})
     look(browser, "No role of", "#door")
-    check("demo" not in browser.text("body"), "the cluster still shows")
+    check("Node 1" not in browser.text("body"), "the cluster still shows")
 
 
 def staying(on):
@@ -218,11 +232,11 @@ def external(on):
                 ({"error": "access_denied", "error_description": "<b>not today</b>"}, "<b>not today", "#failure"),
                 ({"iss": "https://other.example"}, "does not say", "#failure"),
                 ({"iss": None}, "corp:grace operator", "#who")]:
-            browser = begin(on)
+            browser = begin(on, "#view=logs")
             equal(browser.text("#door .primary"), "Log in with corp", "the first way in")
             browser.click("#door .primary")
             look(browser, wanted, where)
-        look(browser, "demo", "#logs-rows")
+        look(browser, "demo", "#logs")  # the login has kept the address
         equal([server.asked[name] for name in ("realm", "client_id", "scope", "audience")], ["1", "q", "openid logs", "logs"], "what it was asked")
         on.admin("post", "/v1/issuers", {"name": "other", "url": f"{server.url}/other", "audience": "logs", "client_id": "q"})
         for server.back, wanted, where in [({"iss": None}, "does not say", "#failure"), ({}, "corp:grace", "#who")]:
@@ -237,8 +251,9 @@ def being_secured(on):
     with provider.running("key") as other:
         browser.open(f"{other.url()}/")
         look(browser, "NOT SECURED: every user.*quorate auth enable", "#open")
-        look(browser, "demo", "#logs-rows")
         is_legible(browser, "open")
+        visit(browser, "view=logs")
+        look(browser, "demo", "#logs")
         other.nodes.quorate("auth", "enable")
         look(browser, "Log in", "#door button")
         check("demo" not in browser.text("body"), "the cluster still shows")

@@ -8,6 +8,7 @@ test's word; the last part against real ones.
 import contextlib
 import json
 import os
+import urllib.parse
 
 import page_server
 import tap
@@ -17,6 +18,11 @@ from tap import check, equal
 from traffic import Stream, verify
 
 WIDTHS = (360, 768, 1280, 1920)
+LONG = "W" * 63
+ODD = "<img src=x>"
+VIEWS = ("view=overview", "view=logs", "view=groups", "log=events&group=billing", "view=nodes", "log=events")
+FILLED = """[...document.querySelectorAll('#discs li, #logs tr, #groups tr, #group tr, #nodes tr, #partitions tr, #services-summary li, #audit tr')]
+	.some(one => one.checkVisibility()) && !document.body.innerText.includes('Asking the cluster')"""
 CONTRAST = r"""
 const parse = text => (text.match(/[\d.]+/g) ?? []).map(Number);
 const over = ([r, g, b, a = 1], under) => [r, g, b].map((one, i) => one * a + under[i] * (1 - a));
@@ -49,17 +55,17 @@ class Stage:
     def __init__(self, browser):
         self.browser, self.server = browser, None
 
-    def open(self, width=1280, **preferences):
+    def open(self, address="", nodes=5, **preferences):
         """A new cluster, and its page, looked at."""
         self.close()
-        self.server = page_server.Server(page_server.World())
+        self.server = page_server.Server(page_server.World(nodes))
         self.browser.open("about:blank")
         self.browser.messages()
         self.browser.messages("performance")
-        self.browser.size(width, 900)
+        self.browser.size(1280, 900)
         self.browser.prefer(**{"color_scheme": "light", **preferences})
-        self.browser.open(self.server.url)
-        self.browser.wait("document.querySelector('.matrix tbody tr') !== null", "the page to fill")
+        self.browser.open(f"{self.server.url}/#{address}")
+        self.browser.wait(FILLED, "the page to fill")
         return self.browser, self.server.world
 
     def close(self):
@@ -85,6 +91,19 @@ def stage():
             made.close()
 
 
+def look(browser, pattern, where, timeout_s=60):
+    """Until what is shown there has the pattern."""
+    browser.wait(f"(one => one?.checkVisibility() && /{pattern}/.test(one.innerText))(document.querySelector({json.dumps(where)}))",
+                 f"'{pattern}' in {where}", timeout_s)
+
+
+def visit(browser, address):
+    """Go to another view without a reload. Until its next answer, a list may have the rows of an earlier visit."""
+    browser.run("return location.hash === arguments[0] || new Promise(done => {"
+                "addEventListener('hashchange', () => done(), {once: true}); location.hash = arguments[0]; })", f"#{address}")
+    browser.wait(FILLED, f"the view {address}")
+
+
 def place(browser, group, node):
     """What a node is to a group, as its cell says."""
     return browser.run("return document.querySelector(`[data-key=g${arguments[0]}] "
@@ -99,8 +118,10 @@ def at_a_glance(on):
     equal(browser.text("#verdict h1"), "The cluster is healthy", "the verdict")
     check("Any node can fail" in browser.text("#verdict"), "what may fail is not said")
     equal(browser.run("return document.querySelectorAll('#discs .up').length"), 5, "nodes up")
-    for _, _, partition in world.partitions():
+    for name, _, partition in world.partitions():
+        visit(browser, f"log={name}")
         equal(place(browser, partition.group, partition.leader), "leads", f"{partition.group}")
+    visit(browser, "log=events")
     equal(place(browser, 1, 1), "follows", "a follower")
     equal(place(browser, 1, 4), "waits", "a node on standby")
     check("core 1" in browser.text("[data-key=g1] [data-node='node 2']"), "no core is named")
@@ -121,14 +142,16 @@ def live(on):
     """figures come live: nothing is made anew, nothing jumps, the focus stays"""
     browser, world = on.open()
     browser.wait("document.querySelector('#records-now strong').innerText !== '–'", "a rate")
+    visit(browser, "log=orders")
+    look(browser, "0 records", "#records-state")
     browser.run("window.moved = []; new PerformanceObserver(list => moved.push(...list.getEntries()"
                 ".map(one => one.value))).observe({type: 'layout-shift'});"
                 "window.row = document.querySelector('[data-key=g4]'); "
-                "document.querySelector('[data-do=drain]').focus()")
+                "document.querySelector('[data-do=members]').focus()")
     with world.lock:
         world.logs["orders"]["partitions"][0].rate = 4_000_000
     browser.wait("/M/.test(document.querySelector('[data-key=g4] .rate').innerText)", "the new rate")
-    check(browser.run("return row.isConnected && document.activeElement.dataset.do === 'drain'"),
+    check(browser.run("return row.isConnected && document.activeElement.dataset.do === 'members'"),
           "the row was made anew, or the focus is lost")
     shifted = browser.run("return moved.reduce((sum, one) => sum + one, 0)")
     check(shifted < 0.0005, f"the layout shifts by {shifted}")  # figures that grow to the left
@@ -143,8 +166,12 @@ def away(on):
     check("Every log works" in browser.text("#verdict h1"), "the verdict")
     check("orders/0 would stop" in browser.text("#verdict"), "what may not fail is not said")
     check("Start its quorated" in browser.text("#findings"), "no next step")
+    visit(browser, "view=nodes")
     check("leads" not in browser.text("#nodes [data-key='5']"), "what it leads, as if it had said so")
+    visit(browser, "log=orders")
     equal(place(browser, 4, 5), "away", "its place")
+    look(browser, "Node 5 is unreachable", "#banner")
+    browser.click("#banner a")
     with world.lock:
         world.up[1] = False
     browser.wait("/cannot be appended to/.test(document.querySelector('#verdict').innerText)",
@@ -153,51 +180,68 @@ def away(on):
 
 def truth(on):
     """who does not follow, was never started, or has a clock or a disk that needs somebody, is marked as such"""
-    browser, world = on.open()
+    browser, world = on.open("view=nodes")
     check("1 TiB free" in browser.text("#nodes [data-key='2']").replace("\u202f", " "), "no free space")
     with world.lock:
         world.replica_facts[1, 3] = {"follows": False, "role": "pre-candidate"}
         world.node_facts[2] = {"disk_free_bytes": 9 << 30, "clock_offset_s": -5.2, "deletion_paused": True}
         world.up[5] = False
         world.node_facts[5] = {"in_use": False}
+    visit(browser, "view=overview")
     browser.wait("/not started/.test(document.querySelector('#discs').innerText)", "a node that no log uses")
     equal(browser.run("return document.querySelectorAll('#discs .away').length"), 0, "nodes that are missed")
+    visit(browser, "log=events")
     equal(place(browser, 1, 3), "does not follow", "a replica that does not follow")
     check("none may fail" in browser.text("[data-key=g1] .quorum"), "it counts for nothing while it does not")
+    visit(browser, "view=nodes")
+    look(browser, "paused", "#nodes")
     said = browser.text("#nodes [data-key='2']").replace("\u202f", " ")
     for expected in ("9 GiB free", "clock 5 s behind", "deletion by age paused"):
         check(expected in said, f"'{expected}' is not in '{said}'")
     with world.lock:
         world.up[1] = False
+    visit(browser, "log=events")
     browser.wait("/5.GiB behind/.test(document.querySelector(`[data-key=g1] [data-node='node 1']`).innerText)",
                  "how far a node that is unreachable is behind")
 
 
 def hundreds(on):
-    """hundreds of partitions: a log is a row until it is opened, and is found by its name"""
-    browser, world = on.open()
-    rows = "document.querySelectorAll('#logs-rows tr').length"
-    check(browser.run("return document.querySelector('#find').hidden"), "a search for four logs")
+    """hundreds of logs: one row each, sorted, paged and searched, and all of that survives back and reload"""
+    def names():
+        return browser.run("return [...document.querySelectorAll('#logs tbody a')].map(one => one.innerText)")
+
+    browser, world = on.open("view=logs")
     with world.lock:
         for number in range(300):
             voters = [1 + (number + more) % 5 for more in range(3)]
             world.logs.setdefault("clicks", {**world.logs["orders"], "partitions": []})["partitions"].append(
                 page_server.Partition(1000 + number, voters, []))
-        for number in range(20):
+        for number in range(500):
             world.add_log(f"tenant-{number}", [page_server.Partition(2000 + number, [1, 2, 3], [])])
-    browser.wait("!document.querySelector('#find').hidden", "the search")
-    equal(browser.run(f"return {rows}"), 26, "rows: five of those before, one of 300 partitions, 20 logs")
-    check("300 partitions" in browser.text("[data-key=log-clicks]"), "how many there are")
-    check("leads 60" in browser.text("[data-key=log-clicks] [data-node='node 4']"), "what a node leads")
-    browser.click("[data-do=fold]")
-    equal(browser.run(f"return {rows}"), 326, "rows of an opened log")
-    browser.click("[data-do=fold]")
-    browser.run("document.querySelector('#find').focus()")
-    browser.press(*"clicks/29")
-    equal(browser.run(f"return {rows}"), 12, "rows of clicks/29 and 290 to 299, and that of the log")
-    browser.run("document.querySelector('#find').select()")
-    browser.press(*"nothing")
-    check("No log is called" in browser.text("#logs-rows"), "nothing found, and nothing said")
+    look(browser, "1 to 100 of 505", "#logs .pager")
+    equal(names(), ["audit", "clicks", "events", "orders"] + [f"tenant-{number}" for number in range(96)], "the first page")
+    equal(browser.text("[data-key=clicks] .partitions"), "300", "how many partitions there are")
+    equal(browser.text("[data-key=clicks] [title='node 4: leads 60 of 180']"), "4", "the node that leads 60")
+    browser.click("[data-set=page][value='2']")
+    equal(names()[0], "tenant-96", "the second page")
+    browser.click("[data-set=sort][value='-partitions']")
+    equal(names()[:2], ["clicks", "audit"], "the logs with the most partitions")
+    browser.click("[data-key=tenant-80] a")
+    look(browser, "tenant-80", "#title")
+    browser.run("history.back()")
+    browser.wait("document.querySelector('#logs').checkVisibility() && scrollY > 1000", "the same place in the list")
+    for text, wanted in [("clicks/29", ["clicks"]), ("2007", ["tenant-7"]), (ODD, []), ("I", ["clicks", "audit"])]:
+        browser.run("document.querySelector('#find').select()")
+        browser.press(text)
+        wait_for(lambda wanted=wanted: names() == wanted, 60, f"{text} to find {wanted}")
+        check(wanted or f"Nothing matches ‘{ODD}’" in browser.text("#logs"), "nothing found, and nothing said")
+    address = browser.run("return location.href")
+    browser.open("about:blank")
+    browser.open(address)
+    wait_for(lambda: names() == ["clicks", "audit"], 60, "the same list in a new page")
+    visit(browser, "log=clicks")
+    equal(browser.run("return document.querySelectorAll('#partitions tr').length"), 300, "rows of an opened log")
+    visit(browser, "view=overview")
     with world.lock:
         world.up[3] = False
     browser.wait("/other partitions cannot spare a node/.test(document.querySelector('#verdict').innerText)",
@@ -206,6 +250,39 @@ def hundreds(on):
         world.up[1] = world.up[2] = False
     browser.wait("/lists them all/.test(document.querySelector('#findings').innerText)", "the rest of the findings")
     check(browser.run("return document.querySelectorAll('#findings li').length") < 12, "too many findings")
+
+
+def addresses(on):
+    """links and old bookmarks open their views, and an address only ever becomes text"""
+    browser, _ = on.open("logs-title")
+    for address, where, text in [
+            ("logs-title", "#title", "Logs"), ("services-title", "#title", "Services"), ("view=constructor", "#verdict", "healthy"),
+            ("view=logs&page=-7&sort=x", "#logs", "orders"), ("log=_control", "#partitions", "leads"), ("view=access", "#door", "not secured"),
+            (f"log={ODD}&since=x", "#title", ODD), (f"log=events&group={ODD}", "#group", "Not found")]:
+        browser.run("location.hash = arguments[0]", address)
+        look(browser, text, where)
+        equal(browser.run("return document.querySelectorAll('main img').length"), 0, "elements made of an address")
+    search = urllib.parse.urlencode({"key": "k", "contains": "a&b c", "since": "2026-01-02T03:04:05.000Z"})
+    visit(browser, f"log=orders&{search}")
+    wait_for(lambda: on.asked("GET", f"/v1/logs/orders/records?{search}"), 60, "the search of the address")
+    equal([one for one in browser.messages() if one["source"] != "network"], [], "the console")
+
+
+def polling(on):
+    """a view asks only for what it shows, and stops asking when it is left"""
+    browser, _ = on.open()
+    look(browser, "live", "#events-state")
+    browser.run("const real = fetch; window.paths = []; window.fetch = (path, options) => (paths.push(path), real(path, options))")
+    for address, wanted in [("log=orders", ["status?brief=1", "logs/orders", "logs/orders/consumer-groups", "operations"]),
+                            ("view=groups", ["consumer-groups"])]:
+        visit(browser, address)
+        browser.run("paths.length = 0")
+        for path in wanted:
+            browser.wait(f"paths.filter(path => path === '/v1/{path}').length > 1", f"two requests for {path}")
+        equal(set(browser.run("return paths")) - {"/v1/login"}, {f"/v1/{path}" for path in wanted}, f"the requests of {address}")
+    browser.wait("document.querySelector('#events-state').textContent === 'not connected'", "the end of the stream")
+    on.close()
+    look(browser, "These rows are old.*does not answer", "#groups")
 
 
 def silence(on):
@@ -254,7 +331,7 @@ def events(on):
 
 def replace(on):
     """a change of members, by keyboard alone: first what it means, then the button, then progress"""
-    browser, world = on.open()
+    browser, world = on.open("log=events")
     browser.run("document.querySelector('[data-do=members][data-log=events]').focus()")
     browser.press("enter")
     browser.wait("document.activeElement.name === 'verb'", "the dialog with the focus in it")
@@ -270,7 +347,7 @@ def replace(on):
     browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
     equal([request for request in on.asked("POST", "members") if "dry_run" not in request[0]][-1],
           ("/v1/logs/events/members", {"verb": "replace", "nodes": [4], "old": 1}), "the request")
-    browser.wait("document.querySelector('#operations .done') !== null", "the operation done")
+    browser.wait("document.querySelector('#log-operations .done') !== null", "the operation done")
     browser.wait("document.activeElement.dataset.do === 'members'", "the focus back")
     wait_for(lambda: place(browser, 1, 4) == "follows", 60, "node 4 among the members")
 
@@ -281,6 +358,7 @@ def refusal(on):
     with world.lock:
         world.up[4] = False
     browser.wait("document.querySelector('#discs .away') !== null", "the node away")
+    visit(browser, "log=events")
     browser.click("[data-do=members][data-log=events]")
     browser.run("document.querySelector('[value=add]').click()")
     browser.wait("document.querySelector('[type=checkbox][value=\"4\"]') !== null", "the nodes")
@@ -303,7 +381,7 @@ def refusal(on):
 
 def problem(on):
     """a problem document shows its cause and the next step"""
-    browser, _ = on.open()
+    browser, _ = on.open("view=logs")
     browser.click("[data-do=make-log]")
     browser.wait("document.querySelector('#dialog').open", "the dialog")
     browser.press(*"events", "enter")
@@ -317,11 +395,12 @@ def problem(on):
 
 def manage(on):
     """logs are made, altered and deleted; a node drained; an operation cancelled"""
-    browser, world = on.open()
+    browser, world = on.open("view=logs")
     browser.click("[data-do=make-log]")
     browser.wait("document.querySelector('#dialog').open", "the dialog")
     browser.press(*"new-log", "enter")
-    browser.wait("document.querySelector('[data-key=g65536] [data-do=alter-log]') !== null", "the log")
+    browser.wait("document.querySelector('[data-do=alter-log][data-log=new-log]') !== null", "the log")
+    equal(on.asked("POST", "/v1/logs")[0][1], {"log": "new-log", "replicas": 3}, "the request, without the empty fields")
     browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
     browser.click("[data-do=alter-log][data-log=new-log]")
     browser.wait("document.querySelector('#dialog').open", "the dialog")
@@ -339,6 +418,7 @@ def manage(on):
     wait_for(lambda: "new-log" not in world.logs, 60, "the log deleted")
     browser.wait("document.querySelector('#notice').textContent.includes('is <b>open</b>')", "the warning of a forced deletion")
     browser.click("[data-do=dismiss]")
+    visit(browser, "view=nodes")
     browser.click("[data-do=drain][data-node='2']")
     browser.wait("!document.querySelector('#buttons .primary').disabled", "what would move")
     check("events/0: another node leads, node " in browser.text("#foresight"), "no moves")
@@ -365,22 +445,26 @@ def trouble(world):
 
 
 def widths(on):
-    """from 360 to 1920 pixels nothing sticks out, also in trouble and in a dialog"""
-    browser, world = on.open()
+    """from 360 to 1920 pixels nothing sticks out, also with long names, in trouble and in a dialog"""
+    browser, world = on.open(nodes=7)
+    with world.lock:
+        world.add_log(LONG, [page_server.Partition(9, [1, 5, 7], [2, 3, 4, 6])])
     trouble(world)
     browser.wait("document.querySelector('#discs .away') !== null", "trouble")
-    for width in WIDTHS:
-        browser.size(width, 900)
-        browser.run("document.querySelector('[data-do=members]').click()")
-        sticks = browser.run("return [...document.querySelectorAll('body *')].filter(one => "
-                             "one.getBoundingClientRect().right > innerWidth + 1 && "
-                             "!one.closest('.scroll, .unseen')).map(one => one.outerHTML.slice(0, 90))")
-        equal(sticks, [], f"what sticks out at {width}")
-        equal(browser.run("return document.documentElement.scrollWidth"), width, "the page's width")
-        if width == min(WIDTHS):
-            equal(browser.run("return [...document.querySelectorAll('.scroll')].filter(one => "
-                              "one.scrollWidth > one.clientWidth).length"), 0, "what scrolls sideways")
-        browser.press("escape")
+    for address in VIEWS:
+        visit(browser, address.replace("events", LONG))
+        browser.run("document.querySelector('[data-do=members]')?.click()")
+        for width in WIDTHS:
+            browser.size(width, 900)
+            browser.wait("[...document.querySelectorAll('.uplot')].every(one => one.clientWidth <= one.parentElement.clientWidth)", "the charts' size")
+            sticks = browser.run("return [...document.querySelectorAll('body *')].filter(one => "
+                                 "one.getBoundingClientRect().right > innerWidth + 1 && "
+                                 "!one.closest('.scroll, .unseen')).map(one => one.outerHTML.slice(0, 90))")
+            equal(sticks, [], f"what sticks out of {address} at {width}")
+            equal(browser.run("return document.documentElement.scrollWidth"), width, "the page's width")
+            if width != 768:
+                equal(browser.run("return [...document.querySelectorAll('.scroll')].filter(one => one.checkVisibility() && "
+                                  "one.scrollWidth > one.clientWidth).length"), 0, f"what scrolls sideways in {address} at {width}")
 
 
 def contrast(on):
@@ -390,6 +474,9 @@ def contrast(on):
         equal(browser.run(CONTRAST), [], f"faint, {scheme}")
         trouble(world)
         browser.wait("document.querySelector('#findings .warn') !== null", "trouble")
+        for address in VIEWS:
+            visit(browser, address)
+            equal(browser.run(CONTRAST), [], f"faint in {address}, {scheme}")
         browser.click("[data-do=members]")
         browser.run("document.querySelector('[name=old]').click();"
                     "document.querySelector('[name=nodes]').click()")
@@ -399,8 +486,13 @@ def contrast(on):
 
 def keyboard(on):
     """every control is reached by Tab, has a name, and shows that it has the focus"""
-    browser, _ = on.open(reduced_motion="reduce")
-    wanted = browser.run("return document.querySelectorAll('button, select, a[href]').length")
+    for address in ("view=overview", "view=logs", "view=nodes", "log=events"):
+        tab_through(on.open(address, reduced_motion="reduce")[0])
+
+
+def tab_through(browser):
+    browser.run("document.querySelector('[name=since]').type = 'text'")  # a date has several stops of its own
+    wanted = browser.run("return [...document.querySelectorAll('button, select, input, a[href]')].filter(one => one.checkVisibility()).length")
     seen = set()
     while True:
         browser.press("tab")
@@ -426,21 +518,23 @@ def motion(on):
 def alone(on):
     """it asks nobody but its daemon, and the console has nothing to say"""
     browser, _ = on.open()
+    look(browser, "orders", "#events")
+    for address in VIEWS:
+        visit(browser, address)
     browser.click("[data-do=members]")
-    browser.wait("document.querySelectorAll('#events li').length > 0", "events")
     calls = [json.loads(entry["message"])["message"] for entry in browser.messages("performance")]
     urls = {call["params"]["request"]["url"] for call in calls
             if call["method"] == "Network.requestWillBeSent"}
     check(len(urls) > 15, f"only {urls} were seen")
-    equal([url for url in urls if not url.startswith(f"{on.server.url}/")], [], "other hosts")
+    equal([url for url in urls if not url.startswith((f"{on.server.url}/", "data:"))], [], "other hosts")  # the icon of a date field is data
     equal(browser.messages(), [], "the console")
 
 
 def clicks(on):
     """the tests' clicks hit a button on a page that keeps moving, but not a hidden or covered one"""
-    browser, _ = on.open()
+    browser, _ = on.open("log=events")
     button = "[data-do=members][data-log=events]"
-    browser.run("window.hits = 0; const {style} = document.querySelector('.glance');"
+    browser.run("window.hits = 0; const {style} = document.querySelector('.top');"
                 "addEventListener('click', click => { click.stopPropagation(); hits += click.target.matches(arguments[0]); }, true);"
                 "setInterval(() => style.paddingTop = style.paddingTop ? '' : '59px', 10)", button)
     for _ in range(20):
@@ -454,12 +548,6 @@ def clicks(on):
 # ---- the real thing ----
 
 REAL = {"control": {"nodes": "1,2,3"}, "log demo": {"replicas": "1,2,3", "standby": "4"}}
-
-
-def look(browser, pattern, where, timeout_s=60):
-    """Until what is shown there has the pattern."""
-    browser.wait(f"/{pattern}/.test(document.querySelector({json.dumps(where)})?.innerText)",
-                 f"'{pattern}' in {where}", timeout_s)
 
 
 @contextlib.contextmanager
@@ -484,14 +572,16 @@ def real_members(on):
     with real_cluster(browser) as nodes, Stream(nodes, "a") as stream:
         look(browser, "[1-9]", "#records-now strong")
         look(browser, "disk", ".time .bar")
+        visit(browser, "log=demo")
         browser.click("[data-do=members][data-log=demo]")
         browser.run("document.querySelector('[name=old][value=\"3\"]').click();"
                     "document.querySelector('[name=nodes][value=\"4\"]').click()")
         browser.wait("!document.querySelector('#buttons .primary').disabled", "the dry run")
         browser.click("#buttons .primary")
-        look(browser, "done", "#operations li", 120)
+        look(browser, "done", "#log-operations li", 120)
         look(browser, "follows|leads", "[data-key=g1] [data-node='node 4']")
         look(browser, "waits", "[data-key=g1] [data-node='node 3']")
+        visit(browser, "view=overview")
         look(browser, "done", "#events li")
         nodes.kill(3)
         look(browser, "Node 3 is unreachable", "#findings")
@@ -503,11 +593,11 @@ def real_logs(on):
     """real daemons: a log that is made on the page can be appended to, and is deleted there"""
     browser = on.browser
     with real_cluster(browser) as nodes:
+        visit(browser, "view=logs")
         browser.click("[data-do=make-log]")
         browser.wait("document.querySelector('#dialog').open", "the dialog")
         browser.press(*"orders", "enter")
-        browser.wait("/leads/.test(document.querySelector('[data-do=alter-log][data-log=orders]')?.closest('tr').innerText)",
-                     "a leader of it")
+        look(browser, "leads", "#partitions")
         browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
         nodes.quorate("append", "orders", input=b"one\ntwo\n")
         equal(nodes.quorate("read", "orders").stdout, b"one\ntwo\n", "what was read")
@@ -515,12 +605,14 @@ def real_logs(on):
         browser.wait("document.querySelector('#dialog').open", "the dialog")
         browser.click("[data-do=delete-log]")
         browser.press(*"orders", "enter")
-        browser.wait("document.querySelector('[data-do=alter-log][data-log=orders]') === null", "the log gone")
+        look(browser, "demo", "#logs")
+        browser.wait("document.querySelector('#logs [data-key=orders]') === null", "the log gone")
+        visit(browser, "log=demo")
         browser.click("[data-do=alter-log][data-log=demo]")
         browser.wait("document.querySelector('#dialog').open", "the settings of a log of the configuration")
         browser.wait("document.querySelector('[data-do=delete-log]') === null", "no way to delete that one")
 
 
 if __name__ == "__main__":
-    tap.run([at_a_glance, microseconds, live, away, truth, hundreds, silence, broken, events, replace, refusal, problem,
+    tap.run([at_a_glance, microseconds, live, away, truth, hundreds, addresses, polling, silence, broken, events, replace, refusal, problem,
              manage, widths, contrast, keyboard, motion, alone, clicks, real_members, real_logs], stage)

@@ -206,6 +206,8 @@ def nodes(world, _request):
 
 
 def log_of(world, name):
+    if name not in world.logs:
+        raise Refused(404, "no-such-log", f"there is no log '{name}'", "choose another one")
     log = world.logs[name]
     return {"log": name, "durability": "quorum", "managed": log["managed"],
             "retention_bytes": log["retention_bytes"], "retention_age_ms": log["retention_age_ms"],
@@ -214,6 +216,12 @@ def log_of(world, name):
                                         "learners": p.learners},
                             "start": 0, "end": p.end, "log_bytes": p.end * 66, "health": "ok"}
                            for number, p in enumerate(log["partitions"])]}
+
+
+def consumer_group(log):
+    """Every log has this one."""
+    lag = {"lag_records": 1200, "lag_ms": 4000, "lost_records": 3, "commit_ms": int(time.time() * 1000)}
+    return {"log": log, "group": "billing", "members": 1, **lag, "partitions": [{"partition": 0, "offset": 7, "member": "kafka", **lag}]}
 
 
 def control_members(world, _request):
@@ -367,7 +375,7 @@ ROUTES = [(method, re.compile(f"^{path}$"), handler) for method, path, handler i
     ("GET", "/v1/status", status),
     ("GET", "/v1/nodes", nodes),
     ("GET", "/v1/transactions", lambda world, _: {"transactions": []}),
-    ("GET", "/v1/login", lambda world, _: {"secured": False, "providers": []}),
+    ("GET", "/v1/login", lambda world, _: {"cluster": "warehouse", "secured": False, "providers": []}),
     ("GET", "/v1/logs", lambda world, _: {"logs": [log_of(world, name) for name in world.logs]}),
     ("GET", "/v1/operations",
      lambda world, _: {"operations": [shown(each) for each in world.operations]}),
@@ -375,6 +383,12 @@ ROUTES = [(method, re.compile(f"^{path}$"), handler) for method, path, handler i
     ("GET", "/readyz", ready),
     ("GET", "/openapi.json", lambda world, _: {"components": {"schemas": {"NewLog": SETTINGS, "Retention": SETTINGS}}}),
     ("GET", "/v1/logs/_control/members", control_members),
+    ("GET", "/v1/logs/([^/]+)", lambda world, request: log_of(world, request.parts[0])),
+    ("GET", "/v1/logs/([^/]+)/records", lambda world, _: {"records": [], "next": "0:0", "more": False}),
+    ("GET", "/v1/logs/([^/]+)/consumer-groups", lambda _, request: {"groups": [consumer_group(request.parts[0])]}),
+    ("GET", "/v1/logs/([^/]+)/consumer-groups/billing", lambda _, request: consumer_group(request.parts[0])),
+    ("GET", "/v1/consumer-groups", lambda world, _: {"taken_ms": world.taken_ms, "unanswered_logs": 0, "omitted_groups": 0,
+                                                     "groups": [consumer_group(log) for log in world.logs]}),
     ("POST", "/v1/logs/([^/]+)/members", change_members),
     ("POST", "/v1/nodes/([0-9]+)/drain", drain),
     ("POST", "/v1/nodes/([0-9]+)/resume", resume),

@@ -8,7 +8,7 @@ import re
 import services
 import tap
 import webdriver
-from page import CONTRAST, WIDTHS
+from page import CONTRAST, WIDTHS, look, visit
 from tap import check, equal
 
 ODD = "<img src=x onerror=alert(1)>注文 שלום"
@@ -31,8 +31,10 @@ def failing_instance(on):
     """the page names the instance that failed, when and why, and shows names as text"""
     api, browser, url = on
     browser.open(url)
-    browser.wait("document.querySelector('.matrix tbody tr') !== null", "the page to fill")
-    check(browser.run("return document.getElementById('services-part').hidden"), "services are shown, and there are none")
+    look(browser, "up", "#discs")
+    visit(browser, "view=services")
+    check(browser.run("return document.getElementById('services-box').hidden"), "services are shown, and there are none")
+    visit(browser, "view=overview")
     with services.Upstream("a") as one, services.Upstream("b") as other:
         services.register(api, "orders", "a", one.port, zone="east")
         services.register(api, "orders", "b", other.port)
@@ -40,6 +42,8 @@ def failing_instance(on):
         other.close()
         for _ in range(60):
             equal(api.send("get", "/v1/services/orders/call/").json["name"], "a", "who answers")
+        look(browser, "failing", "#services-alarm")
+        browser.click("#services-alarm a")
         browser.wait("document.querySelectorAll('#services .instance').length === 2", "both failures")
         text = row(browser, "orders/b")
         check(re.search(r"ejected.*Breaker \S+ since [\d/, ]*\d\d:\d\d:\d\d: .*refused", text, re.S), f"the row says {text!r}")
