@@ -154,7 +154,8 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 }
 
 /*
- * True if a record may have a member that release 0.3.0 lacks. Kafka's clients set properties without knowing it, so those must not end the way back that `pack = off` keeps open.
+ * True if a record may have a member that release 0.3.0 lacks. Kafka's clients set properties
+ * without knowing it, so those must not end the way back that `pack = off` keeps open.
  */
 static bool may_leave_0_3(const struct ctl_daemon *daemon, bool for_properties)
 {

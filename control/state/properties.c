@@ -1,5 +1,6 @@
 /*
- * The properties of a log: texts that its users want to read back, and on which no record depends. A change replaces the whole object, so two logs may share one.
+ * The properties of a log: texts that its users want to read back, and on which no record depends.
+ * A change replaces the whole object, so two logs may share one.
  */
 #include "control/state/internal.h"
 

@@ -440,11 +440,24 @@ static void answer(const struct ctl_http_call *call, struct appending *appending
 	}
 }
 
+static uint64_t find_log_max(const struct ctl_daemon *daemon, const char *name)
+{
+	const struct dp_log_config *section = dp_config_log(daemon->config, name);
+	const struct ctl_state_log *log = ctl_state_find_log(ctl_ledger_lock(daemon->ledger), name);
+	uint64_t max_bytes = section != NULL || log != NULL
+				     ? ctl_seed_settings(section, log).record_max_bytes
+				     : 0;
+
+	ctl_ledger_unlock(daemon->ledger);
+	return max_bytes;
+}
+
 void ctl_records_append(const struct ctl_http_call *call)
 {
 	struct appending appending = {
 		.call = call,
 		.body.record_max_bytes = call->daemon->config->record_max_bytes,
+		.body.log_max_bytes = find_log_max(call->daemon, call->request->parts[0]),
 		.partition = UINT64_MAX,
 		.expected = UINT64_MAX,
 	};

@@ -198,6 +198,11 @@ static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, st
 	size_bytes = measure(&input->record);
 	if (size_bytes > body->record_max_bytes)
 		return refuse(body, QR_TOO_LARGE, number, too_large);
+	if (body->log_max_bytes != 0 && size_bytes > body->log_max_bytes) {
+		return refuse(body, QR_TOO_LARGE, number,
+			      "is over the log's limit for a record: shorten it, or raise the "
+			      "log's record_max_bytes");
+	}
 	if (body->batch.count == CTL_BODY_RECORDS_MAX || body->batch.size_bytes > BATCH_MAX_BYTES) {
 		return refuse(body, QR_TOO_LARGE, number,
 			      "is beyond the 100000 records or 16 MiB of one request: send the "

@@ -15,6 +15,7 @@ enum ctl_body_type { CTL_BODY_LINES, CTL_BODY_NDJSON, CTL_BODY_JSON, CTL_BODY_BI
 struct ctl_body {
 	enum ctl_body_type type;
 	uint32_t record_max_bytes;
+	uint64_t log_max_bytes; /* the log's own limit for a record; 0: none */
 	struct ctl_append_choices choices;
 	bool (*reserve)(const void *context, size_t size_bytes); /* grants the memory; or NULL */
 	const void *context;

@@ -1,7 +1,8 @@
 /*
  * The table of topic settings. Owns no state. A setting that is not in the table is refused.
  *
- * A log keeps each text that a client has set as a property. Other interfaces change the log's settings without those texts, so a text counts only while it translates to what the log does.
+ * A log keeps each text that a client has set as a property. Other interfaces change the log's
+ * settings without those texts, so a text counts only while it translates to what the log does.
  */
 #include "control/kafka/admin/settings.h"
 
@@ -207,7 +208,7 @@ static uint64_t current_value(const json_t *log, unsigned row)
 		       : ctl_json_number(log, setting->name);
 }
 
-/** The cluster's default when the log was created. A later one must not delete the log's records. */
+/** The cluster's default when the log was created. A later one must not delete its records. */
 static uint64_t default_value(const json_t *log, unsigned row)
 {
 	char name[QR_NAME_MAX + 1];

@@ -1,5 +1,7 @@
 /*
- * Translates between the settings of Kafka's topics and those of logs, as the API has them. A topic's *own* settings are a JSON object of texts by Kafka's names. `log` is NULL for a new topic.
+ * Translates between the settings of Kafka's topics and those of logs, as the API has them. A
+ * topic's *own* settings are a JSON object of texts by Kafka's names. `log` is NULL for a new
+ * topic.
  */
 #ifndef CTL_KAFKA_ADMIN_SETTINGS_H
 #define CTL_KAFKA_ADMIN_SETTINGS_H

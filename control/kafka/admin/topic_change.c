@@ -1,5 +1,6 @@
 /*
- * Edits a topic's own settings, and sends the daemon only what differs, so concurrent changes of other settings survive. Owns no state. One record of the control log holds the whole change.
+ * Edits a topic's own settings, and sends the daemon only what differs, so concurrent changes of
+ * other settings survive. Owns no state. One record of the control log holds the whole change.
  */
 #include "control/kafka/admin/topic_change.h"
 

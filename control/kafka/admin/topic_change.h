@@ -1,5 +1,6 @@
 /*
- * A request to create or alter a log, which a worker builds and sends. A step that fails sets the task's error, and the later steps then do nothing.
+ * A request to create or alter a log, which a worker builds and sends. A step that fails sets the
+ * task's error, and the later steps then do nothing.
  */
 #ifndef CTL_KAFKA_ADMIN_TOPIC_CHANGE_H
 #define CTL_KAFKA_ADMIN_TOPIC_CHANGE_H
@@ -24,7 +25,7 @@ void kafka_change_edit(struct kafka_change *change, const struct kafka_config_ed
 /** Set these values, and restore the defaults of Kafka's other settings. */
 void kafka_change_replace(struct kafka_change *change,
 			  const struct kafka_config_value_list *values);
-/** Send the change, and free it. Returns the daemon's answer, with the body's other members, or NULL. */
+/** Send the change, and free it. Returns the answer merged with the body, or NULL. */
 json_t *kafka_change_finish(struct kafka_change *change);
 
 #endif

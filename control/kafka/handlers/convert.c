@@ -130,7 +130,8 @@ void kafka_convert(struct kafka_buffer *buffer, const struct dp_read_batch *chun
 }
 
 /*
- * Compaction turns batches into native records, which keep their timestamps but not the type. A timestamp far from the append time is a producer's, and keeps that type.
+ * Compaction turns batches into native records, which keep their timestamps but not the type. A
+ * timestamp far from the append time is a producer's, and keeps that type.
  */
 void kafka_convert_stamped(struct kafka_buffer *buffer, const struct dp_read_batch *chunk)
 {

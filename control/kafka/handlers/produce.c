@@ -64,7 +64,8 @@ static bool check_header(const struct kafka_request *request, const struct wire_
 }
 
 /**
- * Give the batch the append time, or check the range of its producer's timestamps. The header then tells readers, the index and compaction which time counts, whatever the log's setting becomes.
+ * Give the batch the append time, or check the range of its producer's timestamps. The header then
+ * tells readers, the index and compaction which time counts, whatever the log's setting becomes.
  */
 static bool stamp(const struct wire_policy *policy, int64_t min_ms, int64_t max_ms,
 		  struct kafka_append *append)

@@ -355,7 +355,7 @@ static int adopt_log(struct quorate_transactor *transactor, const struct quorate
 
 static int add_offsets(struct quorate_transactor *transactor, struct quorate_consumer *consumer)
 {
-	struct dp_transaction_log *log;
+	struct dp_transaction_log *log = NULL;
 	int error = adopt_log(transactor, consumer, &log);
 
 	for (uint32_t p = 0; error == QUORATE_OK && p < consumer->member->partitions; p++) {

@@ -37,7 +37,8 @@ static enum qr_error check_records(const struct dp_core *core, const struct dp_g
 
 		if (size_bytes > core->config.record_max_bytes)
 			return QR_TOO_LARGE;
-		/* The log's limit spares a transaction's header, and the byte of flags that a plain record gains among records with attributes. */
+		/* The log's limit spares a transaction's header, and the byte of flags that a plain
+		 * record gains among records with attributes. */
 		if (log_max_bytes != 0 &&
 		    size_bytes > log_max_bytes + (chunk->kind != WIRE_CHUNK_RECORDS) &&
 		    (chunk->kind != WIRE_CHUNK_PART || r != 0))
