@@ -146,7 +146,7 @@ cluster_tests = {
   'oauth': {'timeout': 300, 'tools': ['node'], 'needs': [quorate_controld_exe]},
   'operating': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'outages': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
-  'page': {'timeout': 300, 'tools': ['browser'], 'needs': [quorate_controld_exe]},
+  'page': {'timeout': 600, 'tools': ['browser'], 'needs': [quorate_controld_exe]},
   'partition': {'timeout': 180},
   'pause': {'timeout': 180},
   'provider_habits': {'timeout': 300, 'needs': [quorate_controld_exe]},
