@@ -137,7 +137,7 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 				 "the Kafka gateway needs all records of the log '%s'", log);
 		return false;
 	}
-	if (is_internal(log) && settings->record_max_bytes != 0) {
+	if (is_internal(log) && ctl_json_number(call->request->body, "record_max_bytes") != 0) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "give it no record_max",
 				 "Quorate itself writes the records of the log '%s'", log);
 		return false;
