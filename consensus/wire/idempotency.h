@@ -1,5 +1,5 @@
 /*
- * An idempotency key lets at most one of several transactions commit (docs/formats/transactions.md).
+ * At most one transaction commits with an idempotency key (docs/formats/transactions.md).
  * The home's first chunk carries it as a claim to the empty name of a transactor.
  */
 #ifndef QR_WIRE_IDEMPOTENCY_H

@@ -40,9 +40,10 @@ uint8_t *ctl_json_replace_surrogates(struct qr_span *text)
 		if (half == HIGH && half_at(escape + ESCAPE_BYTES, end) == LOW) {
 			at += ESCAPE_BYTES;
 		} else if (half != NONE) {
-			if (copy == NULL)
-				copy = memcpy(ctl_heap_take(json.size_bytes, 1), json.data,
-					      json.size_bytes);
+			if (copy == NULL) {
+				copy = ctl_heap_take(json.size_bytes, 1);
+				memcpy(copy, json.data, json.size_bytes);
+			}
 			memcpy(copy + at, replacement, sizeof(replacement));
 			text->data = copy;
 		}

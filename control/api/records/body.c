@@ -15,8 +15,8 @@
 
 #define BATCH_MAX_BYTES ((size_t)16 << 20) /* with the query's key and headers in every record */
 #define UTF8_MARK "\xef\xbb\xbf"	   /* which a reader of JSON may ignore: RFC 8259 8.1 */
-#define COPIES                                                                                     \
-	5 /* of a byte: with its surrogates replaced, in the lexer, in the tree, decoded, and in the batch */
+/* A byte is copied to replace surrogates, by the lexer, into the tree, to decode, and to store. */
+#define COPIES 5
 #define RECORD_BYTES (2 * sizeof(struct quorate_record) + 128) /* with its log and its result */
 
 static bool is_space(uint8_t byte)
@@ -27,6 +27,20 @@ static bool is_space(uint8_t byte)
 static bool is_punctuation(uint8_t byte)
 {
 	return byte != '\0' && strchr("{}[],:\"\n", byte) != NULL;
+}
+
+static bool ends_value(uint8_t byte)
+{
+	return byte == '}' || byte == ']' || byte == '"';
+}
+
+static struct qr_span trim(struct qr_span text)
+{
+	while (text.size_bytes > 0 && is_space(text.data[text.size_bytes - 1]))
+		text.size_bytes--;
+	while (text.size_bytes > 0 && is_space(text.data[0]))
+		text = (struct qr_span){text.data + 1, text.size_bytes - 1};
+	return text;
 }
 
 /* Copy the string that starts at `at`, with its quotes. Returns the place after it. */
@@ -45,7 +59,7 @@ static size_t copy_string(struct qr_span json, size_t at, uint8_t **to)
 /*
  * Write each element of an array, or else each value of a series, as one line without white space.
  * A space stays between two words, so what is not JSON remains so, and fails as a line.
- * @param lines  has room for one and a half times the input.
+ * @param lines  has room for twice the input.
  * @return the bytes written; SIZE_MAX: the array is broken.
  */
 static size_t flatten(struct qr_span json, uint8_t *lines)
@@ -56,16 +70,12 @@ static size_t flatten(struct qr_span json, uint8_t *lines)
 	size_t at = 0;
 	bool is_array;
 
-	while (at < json.size_bytes && is_space(json.data[at]))
-		at++;
-	while (json.size_bytes > at && is_space(json.data[json.size_bytes - 1]))
-		json.size_bytes--;
+	json = trim(json);
 	is_array = at < json.size_bytes && json.data[at] == '[';
 	if (is_array && json.data[--json.size_bytes] != ']')
 		return SIZE_MAX;
 	for (at += is_array; at < json.size_bytes;) {
 		uint8_t byte = json.data[at];
-		bool closes = depth > 0 && (byte == '}' || byte == ']');
 
 		if (is_space(byte)) {
 			gap = depth == 0 && !is_array ? '\n' : ' ';
@@ -78,15 +88,14 @@ static size_t flatten(struct qr_span json, uint8_t *lines)
 		gap = 0;
 		if (byte == '"') {
 			at = copy_string(json, at, &to);
-			gap = depth == 0 && !is_array ? '\n' : 0;
-			continue;
+		} else {
+			depth += byte == '{' || byte == '[';
+			depth -= depth > 0 && ends_value(byte);
+			*to++ = byte == ',' && depth == 0 && is_array ? '\n' : byte;
+			at++;
 		}
-		depth += byte == '{' || byte == '[';
-		depth -= closes;
-		*to++ = byte == ',' && depth == 0 && is_array ? '\n' : byte;
-		if (closes && depth == 0 && !is_array)
+		if (depth == 0 && !is_array && ends_value(byte))
 			gap = '\n';
-		at++;
 	}
 	return to > lines && to[-1] == '\n' ? SIZE_MAX : (size_t)(to - lines);
 }
@@ -165,13 +174,6 @@ static enum qr_error check_json(struct ctl_input *input, struct qr_span line)
 	return QR_MALFORMED;
 }
 
-static bool is_blank(struct qr_span line)
-{
-	while (line.size_bytes > 0 && is_space(line.data[line.size_bytes - 1]))
-		line.size_bytes--;
-	return line.size_bytes == 0;
-}
-
 static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, struct qr_span line,
 			      uint64_t number)
 {
@@ -181,7 +183,7 @@ static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, st
 	enum qr_error error;
 	size_t size_bytes;
 
-	if (body->type == CTL_BODY_NDJSON && is_blank(line))
+	if (body->type == CTL_BODY_NDJSON && trim(line).size_bytes == 0)
 		return QR_OK;
 	if (line.size_bytes > ctl_input_line_max(&body->choices, body->record_max_bytes))
 		return refuse(body, QR_TOO_LARGE, number, too_large);
@@ -269,7 +271,7 @@ enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes)
 	    bytes.size_bytes >= 3 && memcmp(bytes.data, UTF8_MARK, 3) == 0)
 		bytes = (struct qr_span){bytes.data + 3, bytes.size_bytes - 3};
 	if (body->type == CTL_BODY_JSON) {
-		lines = ctl_heap_take(bytes.size_bytes + bytes.size_bytes / 2 + 1, 1);
+		lines = ctl_heap_take(2 * bytes.size_bytes + 1, 1);
 		bytes = (struct qr_span){lines, flatten(bytes, lines)};
 	}
 	if (bytes.size_bytes == SIZE_MAX) {

@@ -71,9 +71,10 @@ int ctl_clients_open_transactor(struct ctl_lease *lease, uint32_t record_max_byt
 				      lease->log[0] != '\0' ? APPEND_NS : TRANSACTION_NS,
 				      &lease->transactor);
 	(void)pthread_mutex_lock(&pool->lock);
-	if (error == QUORATE_OK && pool->identity_count != 0)
+	if (error == QUORATE_OK && pool->identity_count != 0) {
 		dp_transactor_set_identity(lease->transactor,
 					   pool->identities[--pool->identity_count]);
+	}
 	(void)pthread_mutex_unlock(&pool->lock);
 	return error;
 }

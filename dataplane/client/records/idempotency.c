@@ -15,9 +15,10 @@ static void on_stored(const struct dp_participant *participant, qr_offset offset
 	const struct dp_idempotency_key *key = transactor->key;
 
 	for (uint32_t p = 0; machine->key.member != 0 && p < machine->count; p++) {
-		if (machine->participants[p] == participant)
+		if (machine->participants[p] == participant) {
 			key->on_stored(key->context, transactor->parts[p]->partition, offset,
 				       count);
+		}
 	}
 }
 

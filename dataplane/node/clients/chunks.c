@@ -201,8 +201,8 @@ static enum qr_error advance_cursor(struct dp_core *core, struct dp_group *group
 }
 
 /**
- * Only snapshots of format 4 keep the index of aborts, keys and large tables. A relayed claim switches
- * the log now if its cursor needs that, because its commit must not wait for the gate.
+ * Only snapshots of format 4 keep the index of aborts, idempotency keys and large tables. A relayed
+ * claim switches the log now if its cursor needs that: its commit must not wait for the gate.
  */
 static bool wants_packed(const struct dp_partition_state *state, const struct wire_part *header,
 			 const struct store_chunk *chunk)
