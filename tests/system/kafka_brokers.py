@@ -7,6 +7,7 @@ import re
 import shutil
 import signal
 import struct
+import subprocess
 import time
 
 import confluent_kafka
@@ -15,7 +16,7 @@ from kafka.protocol.metadata import MetadataRequest
 
 import tap
 import lab
-from chaos_faults import Faults
+from chaos_faults import Faults, nft
 from chaos_operator import address_of
 from chaos_protocols import MachineGateways
 from cluster import wait_for
@@ -109,6 +110,39 @@ def discovery(site):
   site.heal()
   wanted = [(node, site.host(node), site.port(node), f"rack{node}") for node in sorted(ALL)]
   wait_for(lambda: all(site.metadata(node).brokers == wanted for node in ALL), 60, "all addresses and racks")
+
+
+def racks(site):
+  """A consumer's records stay inside its rack, and it continues while the rack's replica lags or its machine is cut off"""
+  def round_trip():
+    value = os.urandom(100000)
+    producer.produce("events", value, partition=0)
+    wait_for(lambda: any(message.value() == value for message in consumer.consume(100, 0.05)), 90, "the record arrives")
+
+  def stays_in_rack():
+    """The gateway reads from its own node, and sends the record to the consumer."""
+    nft("add table racks", "add chain racks input { type filter hook input priority 1; }", "flush table racks",
+        *(f"add rule racks input ip saddr {site.host(near)} ip daddr 127.0.0.1 meta l4proto {kind} meta length > 1200 counter" for kind in ("udp", "tcp")))
+    round_trip()
+    return min(map(int, re.findall(r"bytes (\d+)", subprocess.check_output(["nft", "list", "table", "racks"], text=True, timeout=60)))) > 90000
+
+  site.heal()
+  leader = site.nodes.leader("events")
+  near, other = ALL - {leader}
+  settings = {"bootstrap.servers": f"{site.host(leader)}:{site.port(leader)}", "log_level": 0}
+  producer = confluent_kafka.Producer(settings)
+  with contextlib.closing(confluent_kafka.Consumer({**settings, "group.id": "unused", "enable.auto.commit": False, "client.rack": f"rack{near}"})) as consumer:
+    consumer.assign([confluent_kafka.TopicPartition("events", 0, 0)])
+    for offline, fault in ((None, lambda: site.faults._drop(f"ip saddr != 127.0.0.1 ip daddr {site.host(near)} meta length > 500")),
+                           ({near}, lambda: site.faults.isolate([near, leader, other]))):
+      wait_for(stays_in_rack, 60, "a read inside the rack")
+      fault()
+      began = time.monotonic()
+      check(not stays_in_rack() or site.nodes.leader("events") == near, "the fault has not kept the record from the replica")
+      diag(f"the consumer waited {time.monotonic() - began:.1f} s")
+      site.expect([other], ALL, offline=offline)
+      round_trip()
+      site.heal()
 
 
 def cut_off(site):
@@ -228,4 +262,4 @@ def secured(site):
 
 if __name__ == "__main__":
   lab.enter_network()
-  tap.run([discovery, cut_off, cut_link, firewall, paused, stopped, returned, no_coordinator, dead_nodes, secured], three_machines)
+  tap.run([discovery, cut_off, cut_link, firewall, paused, stopped, returned, racks, no_coordinator, dead_nodes, secured], three_machines)

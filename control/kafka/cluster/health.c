@@ -63,11 +63,14 @@ static void take_leader(struct kafka_partition_health *partition, qr_node node,
 		partition->marked_ns = now_ns;
 	}
 	partition->in_sync = partition->replicas = qr_configuration_members(&report->configuration);
+	partition->lagging = 0;
 	for (uint32_t p = 0; p < report->peer_count; p++) {
 		const struct wire_status_peer *peer = &report->peers[p];
 		qr_index needed = qr_nodes_has(was_in_sync, peer->node) ? partition->marks[0]
 									: partition->commit;
 
+		if (peer->match < partition->commit)
+			partition->lagging |= qr_nodes_of(peer->node);
 		if (!peer->connected || peer->match < needed)
 			partition->in_sync &= ~qr_nodes_of(peer->node);
 	}

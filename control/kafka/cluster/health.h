@@ -15,6 +15,7 @@ struct kafka_partition_health {
 	qr_term term;	   /* of the latest leader; 0: none has been seen */
 	qr_nodes replicas; /* once a leader has been seen, without the nodes on standby */
 	qr_nodes in_sync;  /* in the latest leader's view */
+	qr_nodes lagging;  /* the followers that lack the commit of the leader's previous report */
 	qr_nodes failed;   /* the replicas that are recovering or damaged */
 	qr_ns leaderless_ns;
 	qr_index commit;   /* a follower joins `in_sync` when it reaches this index */

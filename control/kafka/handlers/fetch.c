@@ -29,6 +29,7 @@ struct part {
 
 struct progress {
 	qr_ns linger_ns; /* the request's age at which lingering ends; 0: it has not begun */
+	qr_nodes rack;	 /* the brokers in the client's rack */
 	uint32_t count;
 	struct part parts[];
 };
@@ -104,6 +105,8 @@ static int16_t find_prefetch(struct kafka_request *request, const struct kafka_f
 			     struct kafka_prefetch **ret_prefetch)
 {
 	const struct kafka_topics *topics = &request->gateway->topics;
+	qr_nodes rack = ((const struct progress *)request->state)->rack;
+	bool is_near = qr_nodes_has(rack, request->gateway->brokers.self);
 	bool has_id = request->dialect.version >= KAFKA_FETCH_ID_VERSION;
 
 	*ret_topic = has_id ? kafka_topics_find_id(topics, &wanted->id)
@@ -114,7 +117,7 @@ static int16_t find_prefetch(struct kafka_request *request, const struct kafka_f
 		return KAFKA_TOPIC_AUTHORIZATION_FAILED;
 	if (*ret_topic == NULL)
 		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-	*ret_prefetch = kafka_prefetch_of(request->connection, *ret_topic);
+	*ret_prefetch = kafka_prefetch_of(request->connection, *ret_topic, is_near ? rack : 0);
 	return explain(*ret_prefetch != NULL ? QUORATE_OK : QUORATE_NO_MEMORY);
 }
 
@@ -127,6 +130,40 @@ static int16_t check_partition(const struct kafka_gateway *gateway,
 	    kafka_gateway_cannot_reach(gateway, partition->group))
 		return KAFKA_NOT_LEADER_OR_FOLLOWER;
 	return KAFKA_OK;
+}
+
+/**
+ * Name another broker for the partition, if the client should read there. A gateway in the client's
+ * rack keeps the client even while its replica lags, and reads from the leader meanwhile.
+ */
+static void redirect(const struct kafka_request *request, qr_group group,
+		     struct kafka_fetched_partition *result)
+{
+	const struct kafka_gateway *gateway = request->gateway;
+	const struct kafka_brokers *brokers = &gateway->brokers;
+	qr_nodes rack = ((const struct progress *)request->state)->rack;
+	bool is_near = qr_nodes_has(rack, brokers->self);
+	qr_node node = 0;
+
+	if (rack != 0 && !is_near && result->error == KAFKA_OK) {
+		qr_node leader = kafka_health_of(gateway->topics.health, group).leader;
+
+		node = kafka_prefetch_replica(
+			gateway, group,
+			rack & kafka_brokers_settled(brokers, gateway->now_ns) &
+				kafka_brokers_reaching(brokers, qr_nodes_of(leader)));
+	} else if (is_near && result->error != KAFKA_OK && request->connection->is_librdkafka) {
+		/* No error makes librdkafka leave a follower while the leader stays the same. */
+		qr_nodes others = brokers->known & brokers->alive;
+
+		if (others == 0)
+			others = brokers->known & ~brokers->refusing;
+		node = others != 0 ? qr_nodes_take(&others) : 0;
+	}
+	if (node != 0) {
+		result->error = KAFKA_OK;
+		result->preferred_read_replica = node;
+	}
 }
 
 /** Place the sources of one topic. */
@@ -142,23 +179,27 @@ static void seek_topic(struct kafka_request *request, const struct kafka_fetch_t
 
 	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
 		const struct kafka_fetch_partition *partition = &wanted->partitions.at[p];
-		int16_t *own_error = &parts[p].result->error;
+		const struct quorate_partition *found =
+			kafka_topic_partition(topic, partition->index);
+		struct kafka_fetched_partition *result = parts[p].result;
+		bool is_served;
 
-		*own_error = error;
-		if (error == KAFKA_OK) {
-			*own_error = check_partition(
-				request->gateway, kafka_topic_partition(topic, partition->index));
-		}
+		result->error = error;
+		result->preferred_read_replica = -1;
+		if (error == KAFKA_OK)
+			result->error = check_partition(request->gateway, found);
+		if (error == KAFKA_OK && found != NULL)
+			redirect(request, found->group, result);
+		is_served = result->error == KAFKA_OK && result->preferred_read_replica < 0;
 		parts[p].source =
-			*own_error == KAFKA_OK
-				? kafka_prefetch_seek(prefetch, (uint32_t)partition->index,
-						      (qr_offset)partition->offset)
-				: NULL;
+			is_served ? kafka_prefetch_seek(prefetch, (uint32_t)partition->index,
+							(qr_offset)partition->offset)
+				  : NULL;
 		if (parts[p].source != NULL)
 			parts[p].source->has_append_time = has_append_time;
-		available->is_urgent |= *own_error != KAFKA_OK;
+		available->is_urgent |= !is_served;
 		available->is_starting |=
-			*own_error == KAFKA_OK && parts[p].source == NULL &&
+			is_served && parts[p].source == NULL &&
 			kafka_prefetch_is_starting(prefetch, (uint32_t)partition->index);
 	}
 }
@@ -195,6 +236,8 @@ static void answer(struct kafka_request *request, const struct kafka_fetch_parti
 
 	result->index = wanted->index;
 	result->high_watermark = result->last_stable_offset = result->log_start_offset = -1;
+	if (result->preferred_read_replica > 0)
+		return;
 	/* A request that names a partition twice may have moved the source since. */
 	if (source == NULL || source->next != (qr_offset)wanted->offset) {
 		if (result->error == KAFKA_OK) /* the leader has not told the ends */
@@ -262,6 +305,7 @@ static void begin(struct kafka_request *request, const struct kafka_fetch_reques
 	for (uint32_t t = 0; t < in->topics.count; t++)
 		count += in->topics.at[t].partitions.count;
 	progress = kafka_request_state(request, sizeof(*progress) + count * sizeof(struct part));
+	progress->rack = kafka_peers_in_rack(request->gateway, in->rack);
 	KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
 	for (uint32_t t = 0; t < in->topics.count; t++) {
 		const struct kafka_fetch_topic *wanted = &in->topics.at[t];

@@ -184,7 +184,8 @@ static bool note_result(struct row *row, const struct kafka_fetched_partition *r
 	bool has_moved = memcmp(row->ends, ends, sizeof(ends)) != 0;
 
 	memcpy(row->ends, ends, sizeof(ends));
-	return has_moved || result->error != KAFKA_OK || result->records.size_bytes != 0;
+	return has_moved || result->error != KAFKA_OK || result->records.size_bytes != 0 ||
+	       result->preferred_read_replica > 0;
 }
 
 void kafka_fetch_session_reduce(struct kafka_fetch_session *session,

@@ -232,6 +232,21 @@ struct kafka_metadata_broker kafka_peers_find(const struct kafka_gateway *gatewa
 	return broker;
 }
 
+qr_nodes kafka_peers_in_rack(const struct kafka_gateway *gateway, struct qr_span rack)
+{
+	qr_nodes found = 0;
+
+	if (rack.size_bytes == 0)
+		return 0;
+	(void)pthread_mutex_lock(&lock);
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+		if (kafka_is_same(rack, kafka_text(gateway->loops->peers.all[node].address.rack)))
+			found |= qr_nodes_of(node);
+	}
+	(void)pthread_mutex_unlock(&lock);
+	return found;
+}
+
 static void take_hint(struct kafka_gateway *first, const struct kafka_greeting *greeting)
 {
 	struct kafka_peer *peer = &first->peers.all[greeting->node];

@@ -52,5 +52,7 @@ void kafka_peers_carry(struct kafka_gateway *gateway, bool is_carrying);
 /** Answer a client's id that is a greeting or CTL_GATEWAY_CENSUS. Returns null for other ids. */
 struct qr_span kafka_peers_greet(struct kafka_gateway *gateway, struct qr_span client,
 				 struct kafka_pool *pool);
+/** The brokers in a rack, alive or not. */
+qr_nodes kafka_peers_in_rack(const struct kafka_gateway *gateway, struct qr_span rack);
 
 #endif

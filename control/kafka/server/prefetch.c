@@ -24,7 +24,8 @@ struct kafka_prefetch {
 	struct kafka_gateway *gateway;
 	struct dp_prefetcher *prefetcher;
 	qr_ns used_ns;
-	qr_ns aimed_ns; /* when the sources last moved to their leaders */
+	qr_ns aimed_ns; /* when the sources last moved to their preferred replicas */
+	qr_nodes rack;
 	bool is_awaited;
 	uint32_t count;
 	struct kafka_source sources[]; /* with room for all that the topic may get */
@@ -66,8 +67,36 @@ static struct kafka_prefetch *create(struct kafka_connection *connection)
 	return prefetch;
 }
 
-/** A follower learns of a lone commit only with the next heartbeat, so reads follow the leader. */
-static void aim_at_leaders(struct kafka_prefetch *prefetch, const struct kafka_topic *topic)
+qr_node kafka_prefetch_replica(const struct kafka_gateway *gateway, qr_group group, qr_nodes nodes)
+{
+	struct kafka_partition_health health;
+
+	if (nodes == 0)
+		return 0;
+	health = kafka_health_of(gateway->topics.health, group);
+	nodes &= health.in_sync & ~health.lagging & ~health.failed & ~gateway->brokers.silent;
+	if (nodes == 0 || health.leader == 0)
+		return 0;
+	if (qr_nodes_has(nodes, gateway->brokers.self))
+		return gateway->brokers.self;
+	return qr_nodes_has(nodes, health.leader) ? health.leader : qr_nodes_take(&nodes);
+}
+
+/**
+ * A follower learns of a lone commit only with the next heartbeat. So reads follow the leader,
+ * unless the client's rack has a replica, which then gets the time for a heartbeat.
+ */
+static qr_node choose_replica(struct kafka_source *source, qr_node leader)
+{
+	const struct kafka_gateway *gateway = source->prefetch->gateway;
+	qr_node near =
+		kafka_prefetch_replica(gateway, source->at.location.group, source->prefetch->rack);
+
+	source->at.lag_ms = near != 0 ? gateway->config->election_timeout_ms / 2 : 0;
+	return near != 0 ? near : leader;
+}
+
+static void aim(struct kafka_prefetch *prefetch, const struct kafka_topic *topic)
 {
 	prefetch->aimed_ns = prefetch->used_ns;
 	for (uint32_t p = 0; p < topic->count; p++) {
@@ -75,14 +104,15 @@ static void aim_at_leaders(struct kafka_prefetch *prefetch, const struct kafka_t
 
 		if (prefetch->sources[p].at.until == 0)
 			continue;
-		location.node =
-			kafka_health_of(prefetch->gateway->topics.health, location.group).leader;
+		location.node = choose_replica(
+			&prefetch->sources[p],
+			kafka_health_of(prefetch->gateway->topics.health, location.group).leader);
 		dp_queue_prefer(prefetch->sources[p].queue, location);
 	}
 }
 
 struct kafka_prefetch *kafka_prefetch_of(struct kafka_connection *connection,
-					 const struct kafka_topic *topic)
+					 const struct kafka_topic *topic, qr_nodes rack)
 {
 	const struct row *rows = (const void *)connection->prefetches.data;
 	qr_group group = topic->partitions[0].group;
@@ -107,9 +137,10 @@ struct kafka_prefetch *kafka_prefetch_of(struct kafka_connection *connection,
 		source->at.location = dp_location_of(&topic->partitions[prefetch->count]);
 		source->queue = dp_prefetcher_add(prefetch->prefetcher, &source->at, connection);
 	}
+	prefetch->rack = rack;
 	prefetch->used_ns = connection->gateway->now_ns;
 	if (prefetch->used_ns >= prefetch->aimed_ns + AIM_NS)
-		aim_at_leaders(prefetch, topic);
+		aim(prefetch, topic);
 	return prefetch;
 }
 
@@ -185,6 +216,7 @@ static void on_range(void *context, const struct dp_answer *answer)
 		TAILQ_INSERT_HEAD(&shared->unasked, source, link);
 		return;
 	}
+	source->at.location.node = choose_replica(source, answer->from);
 	source->at.start = answer->tail.start;
 	source->at.end = answer->tail.end;
 	if (source->next < source->at.start || source->next > source->at.end)

@@ -22,9 +22,14 @@ struct kafka_source {
 	bool has_append_time; /* the topic has LogAppendTime */
 };
 
-/** Find or open the connection's prefetch of a topic. Returns NULL if there is no room for it. */
+/** A replica among `nodes` that is in sync: this node, else the leader, else any. 0: none is. */
+qr_node kafka_prefetch_replica(const struct kafka_gateway *gateway, qr_group group, qr_nodes nodes);
+/**
+ * Find or open the connection's prefetch of a topic. Returns NULL if there is no room for it.
+ * @param rack  the nodes that reads prefer to the leader.
+ */
 struct kafka_prefetch *kafka_prefetch_of(struct kafka_connection *connection,
-					 const struct kafka_topic *topic);
+					 const struct kafka_topic *topic, qr_nodes rack);
 /** Make a partition continue at `offset`. Returns NULL until the source has started or failed. */
 struct kafka_source *kafka_prefetch_seek(struct kafka_prefetch *prefetch, uint32_t partition,
 					 qr_offset offset);

@@ -385,6 +385,7 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 	if (queue->silent_ns < config.timeout_ns)
 		config.timeout_ns -= queue->silent_ns;
 	config.wait_ms = hold_ms(prefetcher);
+	config.lag_ms = queue->at->lag_ms;
 	config.context = fetch;
 	if (queue->is_probing) {
 		config.from = queue->probe;

@@ -24,6 +24,7 @@
 #include "dataplane/client/machine/internal.h"
 
 #define EMPTY_PAUSE_NS 1000000u /* after an answer without records that did not wait */
+#define LAG_RETRIES 16u		/* within config.lag_ms */
 #define SLICE_BYTES 512u	/* the average for which slices can be kept */
 #define TRICKLE_BYTES 1000u	/* of records, which fit WIRE_DATAGRAM_SMALL */
 #define TRICKLE_REQUESTS 64u	/* then a whole answer is tried again */
@@ -312,13 +313,21 @@ static void replica_lags(struct dp_fetcher *fetcher)
 		.on_answer = on_tail,
 		.context = fetcher,
 	};
+	qr_ns lag_ns = (qr_ns)fetcher->config.lag_ms * 1000000u;
+	qr_ns now_ns = fetcher->client->now_ns;
 
+	if (lag_ns != 0 && fetcher->route.target == fetcher->config.prefer &&
+	    now_ns < fetcher->heard_ns + lag_ns) {
+		fetcher->route.timer_at = 0;
+		fetcher->route.hold_until = now_ns + lag_ns / LAG_RETRIES;
+		return;
+	}
 	if (fetcher->has_met_lag && !fetcher->asks_tail) {
 		fetcher->asks_tail = dp_client_ask_tail(fetcher->client, &question) == QR_OK;
 		fetcher->tail_for = fetcher->next;
 	}
 	fetcher->has_met_lag = true;
-	dp_route_refused(fetcher->client, &fetcher->route, QR_NO_QUORUM, fetcher->client->now_ns);
+	dp_route_refused(fetcher->client, &fetcher->route, QR_NO_QUORUM, now_ns);
 }
 
 /** The target has all that the fetcher has, and cannot know whether there is more. */

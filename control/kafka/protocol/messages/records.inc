@@ -70,7 +70,7 @@ STRUCT(fetch_request)
 	INT(32, session_epoch, 7, ON, -1)
 	LIST(fetch_topic, topics, 0, ON, NEVER)
 	LIST(forgotten_topic, forgotten, 7, ON, NEVER)
-	FIXED(STRING, rack, 11, ON, NEVER)
+	STRING(rack, 11, ON, NEVER)
 END
 STRUCT(fetched_partition)
 	INT(32, index, 0, ON, 0)
@@ -79,7 +79,7 @@ STRUCT(fetched_partition)
 	INT(64, last_stable_offset, 4, ON, -1)
 	INT(64, log_start_offset, 5, ON, -1)
 	FIXED(LIST, aborted_transactions, 4, ON, NEVER)
-	FIXED(INT32, preferred_read_replica, 11, ON, -1)
+	INT(32, preferred_read_replica, 11, ON, -1)
 	BYTES(records, 0, ON, NEVER) /* librdkafka fails on null */
 END
 STRUCT(fetched_topic)
