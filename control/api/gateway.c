@@ -4,6 +4,7 @@
 #include "control/api/gateway.h"
 
 #include "control/api/api.h"
+#include "control/base/assignment.h"
 #include "control/base/clock.h"
 #include "control/gate/session.h"
 #include "control/http/text.h"
@@ -19,6 +20,7 @@ static const struct ctl_resource denial = CTL_RESOURCE("GatewayDenial", DENIAL);
 
 struct report {
 	qr_node node;
+	bool wants_assignments;
 };
 
 static const struct ctl_resource report = {
@@ -26,6 +28,7 @@ static const struct ctl_resource report = {
 	.is_body = true,
 	.fields = (const struct ctl_field[]){
 		CTL_FIELD(NODE, "node", struct report, node, .needed = true),
+		CTL_FIELD(FLAG, "wants_assignments", struct report, wants_assignments),
 		{"figures", CTL_FIELD_OBJECT, .about = "Metrics, by name", .unread = true},
 		{"denials", CTL_FIELD_LIST, .about = "To audit", .of = &denial, .unread = true},
 		{"sessions", CTL_FIELD_LIST,
@@ -35,9 +38,14 @@ static const struct ctl_resource report = {
 		{0}}};
 
 static const struct ctl_resource grants_resource = {.name = "GatewayGrants"};
+static const struct ctl_resource assignments = {.name = "Assignments"};
 
 #define REVIEW(X)                                                                                  \
 	X(WHOLE, position, "Of the control state. No grant changes while it stays", position)      \
+	X(WHOLE, edition, "Of the assignments", ctl_assignment_edition(table))                     \
+	X(OBJECT, assignments, "Empty unless wanted",                                              \
+	  from.wants_assignments &&table != NULL ? json_deep_copy(table) : json_object(),          \
+	  .of = &assignments)                                                                      \
 	X(LIST, grants, "Of each session; null: it has ended", grants, .of = &grants_resource)
 static const struct ctl_resource review = CTL_RESOURCE("GatewayReview", REVIEW);
 
@@ -58,6 +66,7 @@ static void post_report(const struct ctl_http_call *call)
 	struct report from = {0};
 	uint64_t position;
 	json_t *grants;
+	json_t *table;
 
 	if (!ctl_api_body(call, &report, &from))
 		return;
@@ -82,7 +91,10 @@ static void post_report(const struct ctl_http_call *call)
 
 		ctl_json_append(grants, own != NULL ? own : json_null());
 	}
+	table = json_incref(ctl_state_assignments(ctl_ledger_lock(daemon->ledger)));
+	ctl_ledger_unlock(daemon->ledger);
 	call->answer->json = CTL_OBJECT(REVIEW);
+	json_decref(table);
 }
 
 /* clang-format off */

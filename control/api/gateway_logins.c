@@ -125,9 +125,9 @@ static enum qr_error check(const struct ctl_http_call *call, struct login *login
 	bool is_right;
 
 	if (login->mechanism != PLAIN) {
-		login->reply = ctl_scram_conclude(ctl_json_word(holder, "scram"),
-						  login->mechanism == SCRAM_SHA_512, login->message,
-						  login->secret);
+		login->reply = ctl_scram_conclude(
+			ctl_scram_of(holder, login->mechanism == SCRAM_SHA_512),
+			login->mechanism == SCRAM_SHA_512, login->message, login->secret);
 		return login->reply != NULL ? QR_OK : QR_DENIED;
 	}
 	if (kind == CTL_IDENTITY_USER)
@@ -183,7 +183,8 @@ static void log_in(const struct ctl_http_call *call, struct login *login, const 
 	(void)pthread_mutex_unlock(lock);
 }
 
-static json_t *challenge(const struct ctl_http_call *call, const char *name, const json_t *holder)
+static json_t *challenge(const struct ctl_http_call *call, const char *name, const json_t *holder,
+			 bool is_sha512)
 {
 	uint8_t hash[CTL_SECRET_HASH_BYTES];
 	struct seal_secret decoy;
@@ -194,7 +195,7 @@ static json_t *challenge(const struct ctl_http_call *call, const char *name, con
 	decoy = seal_derive(&ring.keys[0].secret, "scram salt",
 			    (struct qr_span){hash, sizeof(hash)});
 	seal_wipe(&ring, sizeof(ring));
-	return ctl_scram_challenge(ctl_json_word(holder, "scram"), &decoy);
+	return ctl_scram_challenge(ctl_scram_of(holder, is_sha512), is_sha512, &decoy);
 }
 
 static void judge_name(const struct ctl_http_call *call, struct login *login)
@@ -204,7 +205,8 @@ static void judge_name(const struct ctl_http_call *call, struct login *login)
 
 	if (login->mechanism != PLAIN && login->message == NULL) {
 		login->reply = challenge(call, without_kind(login->name),
-					 json_object_get(client, "scram") != NULL ? client : user);
+					 json_object_get(client, "scram") != NULL ? client : user,
+					 login->mechanism == SCRAM_SHA_512);
 		login->result = NULL;
 	} else {
 		log_in(call, login, client, user);

@@ -5,6 +5,7 @@
 #include "control/api/identity.h"
 
 #include "consensus/base/assert.h"
+#include "control/gate/scram.h"
 #include "control/token/issuer.h"
 
 #include <string.h>
@@ -16,6 +17,11 @@ static json_t *kept(const json_t *thing, const char *member)
 	return value != NULL ? json_deep_copy(value) : json_null();
 }
 
+static json_t *own_grants(const json_t *thing)
+{
+	return json_object_get(thing, "grants") != NULL ? kept(thing, "grants") : json_array();
+}
+
 /* clang-format off */
 
 /* A member that requests give and answers show; `thing` is at hand. */
@@ -25,7 +31,8 @@ static json_t *kept(const json_t *thing, const char *member)
 #define HAS(name) (json_object_get(thing, #name) != NULL)
 #define NAME(X) BOTH(X, TEXT, name, "Up to 40 letters, digits, '.', '_', '-' and '@'", .needed = true)
 #define CREATED(X) X(WHOLE, created_ms, "Since 1970; null: it is built in", kept(thing, "created_ms"), .none = true)
-#define SCRAM(X) X(FLAG, scram, "Kafka's clients may use SCRAM. Switching it on needs a new password or secret", HAS(scram), .unread = true)
+#define ITERATIONS(is_sha512) ctl_scram_iterations(ctl_scram_of(thing, is_sha512), is_sha512)
+#define SCRAM(X) X(FLAG, scram, "Kafka's clients may use SCRAM. Switching it on needs a new password or secret", ITERATIONS(false) + ITERATIONS(true) != 0, .unread = true)
 #define BUILT_IN(X) X(FLAG, built_in, "It cannot be changed", HAS(built_in))
 
 #define LOSS(X) \
@@ -38,8 +45,23 @@ static const struct ctl_resource loss = CTL_RESOURCE("Loss", LOSS);
 #define GRANT(X) \
 	X(WORD, resource, "", NULL, .words = ctl_identity_resources) \
 	X(TEXT, pattern, "Of logs, consumer groups or services: a name, or its beginning and '*'", NULL, .optional = true) \
-	X(LIST, verbs, "append (logs only), read, admin (not the audit), register and call (services only), consume (consumer-groups only); none implies another", NULL)
+	X(LIST, verbs, "append and create (logs only), describe (logs and consumer-groups), read, admin (not the audit), register and call (services only), consume (consumer-groups only); none implies another", NULL)
 static const struct ctl_resource grant = CTL_RESOURCE("Grant", GRANT);
+
+#define OWN_GRANT(X) \
+	X(TEXT, label, "Names the grant, such as the ACL that it stands for. Alone it grants nothing", NULL) \
+	X(WORD, resource, "", NULL, .words = ctl_identity_resources, .optional = true) \
+	X(TEXT, pattern, "", NULL, .optional = true) \
+	X(LIST, verbs, "", NULL, .optional = true)
+static const struct ctl_resource own_grant = CTL_RESOURCE("OwnGrant", OWN_GRANT);
+
+#define HOLDER_TAKEN(X) \
+	TAKEN(X, LIST, grant, "Grants to add to its own role", .of = &own_grant) \
+	TAKEN(X, LIST, revoke, "The labels of grants to remove from its own role")
+#define HOLDER_SHOWN(X) \
+	X(LIST, grants, "Its own role, which holds its ACLs", own_grants(thing), .of = &own_grant) \
+	X(WHOLE, scram_sha_256_iterations, "0: it has no such credential", ITERATIONS(false)) \
+	X(WHOLE, scram_sha_512_iterations, "Likewise", ITERATIONS(true))
 
 #define MAPPING(X) \
 	X(TEXT, value, "The claim's value that grants the role", NULL) \
@@ -52,16 +74,19 @@ static const struct ctl_resource jwk = {.name = "PublicKey"};
 	BOTH(X, LIST, roles, "") \
 	BOTH(X, WHOLE, uid, "The local user that acts as this user on the Unix socket", .none = true) \
 	SCRAM(X)
-#define USER_TAKEN(X) TAKEN(X, TEXT, password, "8 to 1,024 bytes; a change ends the user's tokens", .none = true)
-#define USER_SHOWN(X) X(FLAG, has_password, "", HAS(password))
+#define USER_TAKEN(X) HOLDER_TAKEN(X) \
+	TAKEN(X, TEXT, scram_sha_256, "A credential to import, in hexadecimal: two bytes of iterations, SaltedPassword, and the salt", .none = true) \
+	TAKEN(X, TEXT, scram_sha_512, "Likewise", .none = true) \
+	TAKEN(X, TEXT, password, "8 to 1,024 bytes; a change ends the user's tokens", .none = true)
+#define USER_SHOWN(X) HOLDER_SHOWN(X) X(FLAG, has_password, "", HAS(password))
 
 #define CLIENT_BOTH(X, is_new) \
 	BOTH(X, LIST, roles, "Its roles when it authenticates with its own secret") \
 	BOTH(X, LIST, redirects, "Where a login may return to; they match exactly") \
 	BOTH(X, FLAG, public, "It has no secret and no roles, and only acts for users") \
 	SCRAM(X)
-#define CLIENT_TAKEN(X) TAKEN(X, FLAG, new_secret, "Generate a new secret, and end the client's tokens")
-#define CLIENT_SHOWN(X) BUILT_IN(X)
+#define CLIENT_TAKEN(X) HOLDER_TAKEN(X) TAKEN(X, FLAG, new_secret, "Generate a new secret, and end the client's tokens")
+#define CLIENT_SHOWN(X) HOLDER_SHOWN(X) BUILT_IN(X)
 
 #define ROLE_BOTH(X, is_new) BOTH(X, LIST, grants, "", .of = &grant)
 #define ROLE_TAKEN(X)

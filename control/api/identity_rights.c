@@ -39,7 +39,8 @@ static bool read_need(const struct ctl_http_call *call, struct ctl_identity_need
 	const char *wrong = NULL;
 
 	if (verb < 0) {
-		wrong = "'verb' has to be append, read, admin, register, call or consume";
+		wrong = "'verb' has to be append, read, admin, register, call, consume, describe "
+			"or create";
 	} else if (on < 0) {
 		wrong = "'resource' has to be logs, consumer-groups, nodes, services, identity or "
 			"audit";

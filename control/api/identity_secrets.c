@@ -40,10 +40,15 @@ static bool prepare_scram(const struct ctl_http_call *call, json_t *args, const 
 		.name = "scram", .kind = CTL_FIELD_FLAG, .size_bytes = sizeof(bool)};
 	json_t *holder =
 		ctl_oauth_find(call, ctl_api_kind_of(call)->kind, ctl_json_word(args, "name"));
-	bool has_verifier = json_object_get(holder, field.name) != NULL;
+	bool has_verifier = ctl_scram_iterations(ctl_scram_of(holder, false), false) != 0 ||
+			    ctl_scram_iterations(ctl_scram_of(holder, true), true) != 0;
 	bool is_wanted = has_verifier;
 	json_t *verifier;
 
+	for (unsigned i = 0; i < 2 && json_is_false(json_object_get(args, field.name)); i++) {
+		if (json_object_get(holder, CTL_IDENTITY_SCRAM(i)) != NULL)
+			ctl_json_set(args, CTL_IDENTITY_SCRAM(i), json_null());
+	}
 	json_decref(holder);
 	if (!ctl_api_member(call, &field, &is_wanted))
 		return false;
@@ -65,6 +70,28 @@ static bool prepare_scram(const struct ctl_http_call *call, json_t *args, const 
 	return true;
 }
 
+/* A deleted credential becomes "off", which also hides the verifier of the user's password. */
+static bool prepare_import(const struct ctl_http_call *call, json_t *args, bool is_sha512)
+{
+	const char *member = CTL_IDENTITY_SCRAM(is_sha512);
+	const json_t *given = json_object_get(args, member);
+	json_t *verifier;
+
+	if (given == NULL)
+		return true;
+	verifier = json_is_null(given) ? json_string("off")
+				       : ctl_scram_import(ctl_json_word(args, member), is_sha512);
+	if (verifier == NULL) {
+		ctl_http_problem(call->answer, 400, "bad-argument", "correct it",
+				 "'%s' needs 4096 to 16384 iterations, a salted password, and a "
+				 "salt of 1 to 96 bytes",
+				 member);
+		return false;
+	}
+	ctl_json_set(args, member, verifier);
+	return true;
+}
+
 bool ctl_api_prepare_user(const struct ctl_http_call *call, json_t *args, char **ret_secret)
 {
 	struct ctl_password_hash hash;
@@ -73,6 +100,7 @@ bool ctl_api_prepare_user(const struct ctl_http_call *call, json_t *args, char *
 
 	(void)ret_secret;
 	if (!take_text(call, "password", CTL_PASSWORD_MIN, &password) ||
+	    !prepare_import(call, args, false) || !prepare_import(call, args, true) ||
 	    !prepare_scram(call, args, password))
 		return false;
 	if (password == NULL)

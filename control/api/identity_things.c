@@ -141,6 +141,9 @@ static bool judge(const struct ctl_http_call *call, struct change *change)
 	const struct ctl_identity_outcome *outcome = &change->outcome;
 	char *problem = NULL;
 
+	if (ctl_state_version_of(change->type, change->args) >= 6 &&
+	    !ctl_api_allows_version_6(call))
+		return false;
 	/* What it names may have been made a moment ago, at another daemon. */
 	if (!rehearse(call, change) &&
 	    (ctl_ledger_catch_up(call->daemon->ledger, CTL_API_PATIENCE) != QR_OK ||

@@ -90,6 +90,22 @@ static qr_nodes find_outdated(struct ctl_watch *watch)
 	return outdated;
 }
 
+bool ctl_api_allows_version_6(const struct ctl_http_call *call)
+{
+	int version = ctl_state_version(ctl_ledger_lock(call->daemon->ledger));
+	qr_nodes old;
+
+	ctl_ledger_unlock(call->daemon->ledger);
+	old = version < 6 ? find_outdated(call->daemon->watch) : 0;
+	if (old != 0) {
+		ctl_http_problem(call->answer, 409, "old-node",
+				 "upgrade and start quorated and quorate-controld there",
+				 "this needs a release after 0.3.0 on node %s",
+				 ctl_units_nodes(old).text);
+	}
+	return old == 0;
+}
+
 /* Older nodes refuse a log that keeps less than they delete at a time. False: in the answer. */
 static bool suits_old_nodes(const struct ctl_http_call *call, uint64_t retention_bytes)
 {

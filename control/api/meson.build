@@ -1,12 +1,14 @@
 # The routes of the HTTP API, and their description.
 
 ctl_api_sources = files(
+  'assignments.c',
   'audit.c',
   'body.c',
   'call.c',
   'caller.c',
   'command.c',
   'describe.c',
+  'elections.c',
   'events.c',
   'feed.c',
   'files.c',

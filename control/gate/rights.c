@@ -52,6 +52,9 @@ static struct demand demand_of(enum ctl_http_rule rule)
 		return (struct demand){.is_waivable = true, .on_log = SEAL_READ};
 	case CTL_RULE_LOG_ADMIN:
 		return (struct demand){.is_waivable = true, .on_log = SEAL_ADMIN};
+	case CTL_RULE_LOG_CREATE:
+		return (struct demand){.is_waivable = true,
+				       .on_log = SEAL_ADMIN | CTL_RIGHT_CREATE};
 	case CTL_RULE_LAG_SEE:
 		return (struct demand){.is_waivable = true, .on_log = SEAL_READ, ON(NODES, READ)};
 	case CTL_RULE_CONSUME:
@@ -170,7 +173,7 @@ const char *ctl_gate_log_of(const struct ctl_http_call *call, char room[WIRE_NAM
 char *ctl_gate_need_text(enum ctl_http_rule rule, const char *log)
 {
 	struct demand demand = demand_of(rule);
-	const char *verb = __builtin_popcount(demand.on_log) == 1
+	const char *verb = __builtin_popcount(demand.on_log & ~(unsigned)CTL_RIGHT_CREATE) == 1
 				   ? ctl_identity_verbs[__builtin_ctz(demand.on_log)]
 				   : "any verb";
 	char *text = ctl_heap_print("%s", "");

@@ -1,13 +1,17 @@
 /*
- * A verifier is base64url of `struct verifier`, which has only bytes. Owns nothing.
+ * A verifier is base64url of `struct verifier`, which has only bytes. An imported one serves a
+ * single hash: it is '=', and base64url of the iterations, both keys and the salt. Owns nothing.
  */
 #include "control/gate/scram.h"
 
+#include "control/base/json.h"
+#include "control/identity/identity.h"
 #include "control/token/base64url.h"
 
 #include "dataplane/keys/keys.h"
 
 #include <gnutls/crypto.h>
+#include <nettle/base16.h>
 #include <nettle/base64.h>
 #include <nettle/memops.h>
 #include <stdlib.h>
@@ -15,6 +19,8 @@
 
 #define ITERATIONS 4096 /* Kafka's default. The client pays them for each connection */
 #define SALT_BYTES 16
+#define SALT_MAX_BYTES 96
+#define ITERATIONS_MAX 16384 /* as in Kafka */
 #define HASH_MAX_BYTES 64
 
 struct verifier {
@@ -22,6 +28,14 @@ struct verifier {
 	uint8_t salt[SALT_BYTES];
 	uint8_t sha256[2 * 32]; /* StoredKey, then ServerKey */
 	uint8_t sha512[2 * 64];
+};
+
+/** What a verifier says for one hash. */
+struct credential {
+	unsigned iterations; /* 0: there is no verifier */
+	size_t salt_bytes;
+	uint8_t salt[SALT_MAX_BYTES];
+	uint8_t keys[2 * HASH_MAX_BYTES];
 };
 
 static bool sign(gnutls_mac_algorithm_t hash, const uint8_t *key, const char *text,
@@ -37,21 +51,28 @@ static bool digest(gnutls_mac_algorithm_t hash, const uint8_t *key, uint8_t *ret
 				ret_digest) == 0;
 }
 
+static bool derive_keys(gnutls_mac_algorithm_t hash, const uint8_t *salted, uint8_t *ret_keys)
+{
+	uint8_t client_key[HASH_MAX_BYTES];
+	bool is_done = sign(hash, salted, "Client Key", client_key) &&
+		       digest(hash, client_key, ret_keys) &&
+		       sign(hash, salted, "Server Key", ret_keys + gnutls_hmac_get_len(hash));
+
+	seal_wipe(client_key, sizeof(client_key));
+	return is_done;
+}
+
 static bool derive(gnutls_mac_algorithm_t hash, const char *password, const uint8_t *salt,
 		   uint8_t *ret_keys)
 {
 	const gnutls_datum_t secret = {(uint8_t *)password, (unsigned)strlen(password)};
 	size_t size_bytes = gnutls_hmac_get_len(hash);
 	uint8_t salted[HASH_MAX_BYTES];
-	uint8_t client_key[HASH_MAX_BYTES];
 	bool is_done = gnutls_pbkdf2(hash, &secret, &(gnutls_datum_t){(uint8_t *)salt, SALT_BYTES},
 				     ITERATIONS, salted, size_bytes) == 0 &&
-		       sign(hash, salted, "Client Key", client_key) &&
-		       digest(hash, client_key, ret_keys) &&
-		       sign(hash, salted, "Server Key", ret_keys + size_bytes);
+		       derive_keys(hash, salted, ret_keys);
 
 	seal_wipe(salted, sizeof(salted));
-	seal_wipe(client_key, sizeof(client_key));
 	return is_done;
 }
 
@@ -71,29 +92,83 @@ json_t *ctl_scram_verifier(const char *password)
 	return value;
 }
 
-/* Returns false, and leaves `verifier` alone, if the text is none. */
-static bool read_verifier(const char *text, struct verifier *verifier)
+json_t *ctl_scram_import(const char *hex, bool is_sha512)
 {
+	gnutls_mac_algorithm_t hash = is_sha512 ? GNUTLS_MAC_SHA512 : GNUTLS_MAC_SHA256;
+	size_t key_bytes = gnutls_hmac_get_len(hash);
+	uint8_t given[2 + HASH_MAX_BYTES + SALT_MAX_BYTES] = {0};
+	uint8_t kept[sizeof(given) + HASH_MAX_BYTES];
+	struct base16_decode_ctx state;
 	size_t size_bytes = 0;
-	uint8_t *bytes = ctl_base64url_read(text, strlen(text), &size_bytes);
-	bool is_whole = bytes != NULL && size_bytes == sizeof(*verifier);
+	json_t *value = NULL;
 
-	if (is_whole)
-		memcpy(verifier, bytes, size_bytes);
-	free(bytes);
-	return is_whole;
+	base16_decode_init(&state);
+	if (strlen(hex) <= 2 * (2 + key_bytes + SALT_MAX_BYTES) &&
+	    base16_decode_update(&state, &size_bytes, given, strlen(hex), hex) &&
+	    base16_decode_final(&state) && size_bytes > 2 + key_bytes &&
+	    (given[0] << 8 | given[1]) >= ITERATIONS &&
+	    (given[0] << 8 | given[1]) <= ITERATIONS_MAX &&
+	    derive_keys(hash, given + 2, kept + 2)) {
+		char *text;
+
+		memcpy(kept, given, 2);
+		memcpy(kept + 2 + 2 * key_bytes, given + 2 + key_bytes, size_bytes - 2 - key_bytes);
+		text = ctl_base64url(kept, size_bytes + key_bytes);
+		value = json_sprintf("=%s", text);
+		free(text);
+	}
+	seal_wipe(given, sizeof(given));
+	return value;
 }
 
-json_t *ctl_scram_challenge(const char *text, const struct seal_secret *decoy)
+const char *ctl_scram_of(const json_t *holder, bool is_sha512)
 {
-	struct verifier verifier = {.iterations = {ITERATIONS >> 8, ITERATIONS & 0xff}};
-	char salt[BASE64_ENCODE_RAW_LENGTH(SALT_BYTES) + 1] = "";
+	const char *imported = ctl_json_word(holder, CTL_IDENTITY_SCRAM(is_sha512));
 
-	memcpy(verifier.salt, decoy->bytes, SALT_BYTES);
-	(void)read_verifier(text, &verifier);
-	base64_encode_raw(salt, SALT_BYTES, verifier.salt);
-	return json_sprintf("s=%s,i=%d", salt,
-			    verifier.iterations[0] << 8 | verifier.iterations[1]);
+	return imported[0] != '\0' ? imported : ctl_json_word(holder, "scram");
+}
+
+static struct credential read_verifier(const char *text, bool is_sha512)
+{
+	size_t keys_bytes = is_sha512 ? 2 * 64 : 2 * 32;
+	bool is_imported = text[0] == '=';
+	struct credential credential = {0};
+	size_t size_bytes = 0;
+	uint8_t *bytes =
+		ctl_base64url_read(text + is_imported, strlen(text + is_imported), &size_bytes);
+	size_t salt_bytes = is_imported ? size_bytes - 2 - keys_bytes : SALT_BYTES;
+	size_t keys_at =
+		is_sha512 ? offsetof(struct verifier, sha512) : offsetof(struct verifier, sha256);
+
+	if (bytes != NULL &&
+	    (is_imported ? size_bytes > 2 + keys_bytes && salt_bytes <= SALT_MAX_BYTES
+			 : size_bytes == sizeof(struct verifier))) {
+		credential.iterations = (unsigned)(bytes[0] << 8 | bytes[1]);
+		credential.salt_bytes = salt_bytes;
+		memcpy(credential.salt, bytes + 2 + (is_imported ? keys_bytes : 0), salt_bytes);
+		memcpy(credential.keys, bytes + (is_imported ? 2 : keys_at), keys_bytes);
+	}
+	free(bytes);
+	return credential;
+}
+
+unsigned ctl_scram_iterations(const char *text, bool is_sha512)
+{
+	return read_verifier(text, is_sha512).iterations;
+}
+
+json_t *ctl_scram_challenge(const char *text, bool is_sha512, const struct seal_secret *decoy)
+{
+	struct credential credential = read_verifier(text, is_sha512);
+	char salt[BASE64_ENCODE_RAW_LENGTH(SALT_MAX_BYTES) + 1] = "";
+
+	if (credential.iterations == 0) {
+		credential =
+			(struct credential){.iterations = ITERATIONS, .salt_bytes = SALT_BYTES};
+		memcpy(credential.salt, decoy->bytes, SALT_BYTES);
+	}
+	base64_encode_raw(salt, credential.salt_bytes, credential.salt);
+	return json_sprintf("s=%s,i=%u", salt, credential.iterations);
 }
 
 static bool read_proof(const char *text, size_t size_bytes, uint8_t *ret_proof)
@@ -111,9 +186,9 @@ json_t *ctl_scram_conclude(const char *text, bool is_sha512, const char *message
 {
 	gnutls_mac_algorithm_t hash = is_sha512 ? GNUTLS_MAC_SHA512 : GNUTLS_MAC_SHA256;
 	size_t size_bytes = gnutls_hmac_get_len(hash);
-	struct verifier verifier = {0};
-	bool is_known = read_verifier(text, &verifier);
-	const uint8_t *keys = is_sha512 ? verifier.sha512 : verifier.sha256;
+	const struct credential credential = read_verifier(text, is_sha512);
+	bool is_known = credential.iterations != 0;
+	const uint8_t *keys = credential.keys;
 	char signature[BASE64_ENCODE_RAW_LENGTH(HASH_MAX_BYTES) + 1] = "";
 	uint8_t client_key[BASE64_DECODE_LENGTH(sizeof(signature))];
 	uint8_t mac[HASH_MAX_BYTES];

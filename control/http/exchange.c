@@ -680,7 +680,7 @@ static bool admit_and_parse(struct exchange *exchange)
 {
 	struct ctl_http_request *request = &exchange->request;
 	const struct ctl_http_call call = call_of(exchange);
-	bool names_log = request->route->rule == CTL_RULE_LOG_ADMIN && request->parts[0] == NULL;
+	bool names_log = request->route->rule == CTL_RULE_LOG_CREATE;
 
 	if (!admit(exchange)) {
 		struct ctl_http_answer unused = {0};

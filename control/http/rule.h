@@ -19,7 +19,8 @@
 	X(LOG_SEE, "log:see")	    /* any verb on the log in the path, or nodes:read */           \
 	X(LOG_APPEND, "log:append") /* of the log in the path; without one, of any log */          \
 	X(LOG_READ, "log:read")	    /* of the log in the path */                                   \
-	X(LOG_ADMIN, "log:admin")   /* of the log in the path, else of `log` in the body */        \
+	X(LOG_ADMIN, "log:admin")   /* of the log in the path */                                   \
+	X(LOG_CREATE, "log:create") /* admin or create of `log` in the body */                     \
 	X(LAG_SEE, "lag:see")	    /* read of that log, or of nodes */                            \
 	X(CONSUME,                                                                                 \
 	  "consumer-group:consume") /* of the group in the path; the handler adds LOG_READ */      \

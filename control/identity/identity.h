@@ -13,6 +13,7 @@
 #define CTL_IDENTITY_IDENTITY_H
 
 #include "consensus/seal/policy.h"
+#include "control/base/rights.h"
 
 #include <jansson.h>
 
@@ -32,6 +33,9 @@ enum ctl_identity_kind {
 };
 
 struct ctl_identity;
+
+/** The members of a user for imported SCRAM credentials, of SHA-256 and SHA-512. */
+#define CTL_IDENTITY_SCRAM(is_sha512) ((is_sha512) ? "scram_sha_512" : "scram_sha_256")
 
 /* ---- looking ---- */
 
@@ -64,8 +68,8 @@ enum ctl_identity_resource {
 	CTL_IDENTITY_ON_CONSUMER_GROUPS,
 };
 
-/** The verbs on logs. They have the values of a ticket's rights (enum seal_right). */
-#define CTL_IDENTITY_LOG_VERBS (SEAL_APPEND | SEAL_READ | SEAL_ADMIN)
+/** The verbs that let a subject see a log. Only CTL_RIGHT_CREATE does not. */
+#define CTL_IDENTITY_LOG_VERBS (SEAL_APPEND | SEAL_READ | SEAL_ADMIN | CTL_RIGHT_DESCRIBE)
 /** The other verbs. In a ticket, CTL_IDENTITY_CONSUME becomes SEAL_GROUP. */
 enum { CTL_IDENTITY_REGISTER = 1 << 3, CTL_IDENTITY_CALL = 1 << 4, CTL_IDENTITY_CONSUME = 1 << 5 };
 
@@ -92,7 +96,10 @@ struct ctl_identity_need {
 const char *ctl_identity_may(const struct ctl_identity *identity,
 			     const struct ctl_identity_who *who,
 			     const struct ctl_identity_need *need);
-/** The names of all its roles that exist, each once; a new reference. */
+/**
+ * The names of all its roles that exist, each once; a new reference. The `grants` of a user or
+ * client are a role of its own, which is named like the subject.
+ */
 json_t *ctl_identity_roles(const struct ctl_identity *identity, const struct ctl_identity_who *who);
 /** Its rights on logs and consumer groups: {pattern: sum of enum seal_right}, a new reference. */
 json_t *ctl_identity_patterns(const struct ctl_identity *identity,

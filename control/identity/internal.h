@@ -49,6 +49,7 @@ enum trait {
 	SECRET = 2,
 	OWN = 4,     /* the state sets it: no record has it */
 	PASSING = 8, /* it says how a thing is created, and is not kept */
+	EDIT = 16,   /* it changes another member, and is not kept */
 };
 
 struct member {
@@ -60,7 +61,8 @@ struct member {
 extern const struct form ctl_form_name, ctl_form_names, ctl_form_subject, ctl_form_text,
 	ctl_form_long_text, ctl_form_hash, ctl_form_password, ctl_form_whole, ctl_form_uid,
 	ctl_form_flag, ctl_form_urls, ctl_form_long_line, ctl_form_grants, ctl_form_mappings,
-	ctl_form_public_keys, ctl_form_public_key, ctl_form_mode;
+	ctl_form_public_keys, ctl_form_public_key, ctl_form_mode, ctl_form_own_grants,
+	ctl_form_labels;
 
 /**
  * Whether an object has these members and no others; null counts as absent.
@@ -147,6 +149,8 @@ enum ctl_identity_kind ctl_identity_kind_of(const char *subject);
 
 /** The position of a word among words; that of their NULL if it is none of them. */
 unsigned ctl_identity_word(const char *const *words, const char *word);
+/** The holder of the `grants` behind a name of ctl_identity_roles; NULL: there is none. */
+const json_t *ctl_identity_role(const struct ctl_identity *identity, const char *name);
 /** The verbs of a grant, as rights. */
 unsigned ctl_grant_rights(const json_t *grant);
 

@@ -86,7 +86,8 @@ static bool client_agrees(const struct ctl_identity *identity, const json_t *cli
 							"a client that is not public needs a "
 							"secret: ask for a new one");
 	}
-	return (!has_secret && json_array_size(roles) == 0) ||
+	return (!has_secret && json_array_size(roles) == 0 &&
+		json_object_get(client, "grants") == NULL) ||
 	       ctl_identity_refuse(outcome, "bad-argument",
 				   "a public client only acts for the users who log in through "
 				   "it: give it no roles and no secret");
@@ -124,12 +125,24 @@ static bool login_agrees(const struct ctl_identity *identity, const json_t *logi
 
 /* ---- what follows ---- */
 
-static void drop_verifier(const struct deed *deed, const json_t *holder)
+/* Drop the SCRAM credentials that still verify the old password. */
+static void drop_verifiers(const struct deed *deed, const json_t *before, const json_t *after)
 {
-	json_t *changed = json_copy((json_t *)holder);
+	const char *const members[] = {"scram", CTL_IDENTITY_SCRAM(false),
+				       CTL_IDENTITY_SCRAM(true)};
+	json_t *changed = json_copy((json_t *)after);
 
-	(void)json_object_del(changed, "scram");
+	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+		if (!differ(before, after, members[i]))
+			(void)json_object_del(changed, members[i]);
+	}
 	ctl_thing_put(deed, deed->kind, changed);
+}
+
+static bool replaces_credential(const json_t *before, const json_t *after, const char *member)
+{
+	return differ(before, after, member) && (json_object_get(before, member) != NULL ||
+						 json_object_get(before, "scram") != NULL);
 }
 
 /* Of a user or a client. A name that is new begins without tokens, whoever had it before. */
@@ -137,7 +150,8 @@ static void settle_holder(const struct deed *deed, const json_t *before, const j
 {
 	const json_t *roles = json_object_get(before, "roles");
 	struct subject subject = ctl_identity_subject(deed->kind, before != NULL ? before : after);
-	bool loses = differ(before, after, "uid");
+	bool loses = differ(before, after, "uid") ||
+		     json_array_size(json_object_get(deed->args, "revoke")) != 0;
 
 	if (before == NULL) {
 		ctl_thing_set(deed, deed->kind, after, "since", ctl_json_whole(deed->offset));
@@ -148,8 +162,11 @@ static void settle_holder(const struct deed *deed, const json_t *before, const j
 					    role_of(json_array_get(roles, i)));
 	}
 	if (after == NULL || differ(before, after, "password") || differ(before, after, "secret")) {
-		if (after != NULL && !differ(before, after, "scram")) /* it verifies the old one */
-			drop_verifier(deed, after);
+		if (after != NULL)
+			drop_verifiers(deed, before, after);
+		ctl_revoke_all_of(deed, subject.text);
+	} else if (replaces_credential(before, after, CTL_IDENTITY_SCRAM(false)) ||
+		   replaces_credential(before, after, CTL_IDENTITY_SCRAM(true))) {
 		ctl_revoke_all_of(deed, subject.text);
 	} else if (loses) {
 		ctl_revoke_tickets(deed, subject.text);
@@ -251,14 +268,16 @@ static void settle_family(const struct deed *deed, const json_t *before, const j
 #define M(member, form, traits) {#member, &ctl_form_##form, traits}
 #define THING(form, ...) (const struct member[]){M(name, form, NEEDED), __VA_ARGS__, \
 	M(created, whole, OWN | NEEDED), M(created_ms, whole, OWN | NEEDED), {0}}
+#define OWN_ROLE M(grants, own_grants, OWN), M(grant, own_grants, EDIT), M(revoke, labels, EDIT)
 
 const struct kind ctl_identity_kinds[CTL_IDENTITY_KINDS] = {
 	[CTL_IDENTITY_USER] = {"user", "users",
 		THING(name, M(password, password, SECRET), M(roles, names, 0), M(uid, uid, 0),
+		      OWN_ROLE, M(scram_sha_256, text, SECRET), M(scram_sha_512, text, SECRET),
 		      M(scram, text, SECRET), M(since, whole, OWN | NEEDED)),
 		1024, user_agrees, settle_user},
 	[CTL_IDENTITY_CLIENT] = {"client", "clients",
-		THING(name, M(secret, hash, SECRET), M(roles, names, 0), M(redirects, urls, 0),
+		THING(name, M(secret, hash, SECRET), M(roles, names, 0), M(redirects, urls, 0), OWN_ROLE,
 		      M(public, flag, 0), M(scram, text, SECRET), M(since, whole, OWN | NEEDED)),
 		1024, client_agrees, settle_client},
 	[CTL_IDENTITY_ROLE] = {"role", "roles", THING(name, M(grants, grants, 0)), 256, NULL, settle_role},

@@ -89,11 +89,10 @@ static void compare(json_t *lost, const struct ctl_identity *before,
 
 	for (size_t i = 0; i < json_array_size(held); i++) {
 		const char *name = json_string_value(json_array_get(held, i));
-		const json_t *role = ctl_identity_find(before, CTL_IDENTITY_ROLE, name);
+		const json_t *role = ctl_identity_role(before, name);
 		const json_t *grants = json_object_get(role, "grants");
 
-		if (ctl_json_contains(kept, name) &&
-		    ctl_identity_find(after, CTL_IDENTITY_ROLE, name) == role)
+		if (ctl_json_contains(kept, name) && ctl_identity_role(after, name) == role)
 			continue;
 		for (size_t at = 0; at < json_array_size(grants); at++)
 			add_losses(lost, after, is, json_array_get(grants, at));

@@ -5,6 +5,8 @@
  *	user.create, .alter	name*, password (as ctl_password_hash gives it), roles, uid
  *	client.create, .alter	name*, secret (HASH; needed unless public), roles, redirects, public
  *				Both take `scram`, which a new secret without one removes.
+ *				Both take `grant` and `revoke`, which edit their own `grants`.
+ *				A user takes `scram_sha_256` and `scram_sha_512`.
  *	role.create, .alter	name*, grants: [{resource*, verbs*, pattern}]
  *	issuer.create, .alter	name*, url*, audience*, and the rest of control/token/issuer.h;
  *				`secret` is sealed

@@ -12,8 +12,8 @@
 
 const char *const ctl_identity_resources[] = {"logs",  "nodes",		  "services", "identity",
 					      "audit", "consumer-groups", NULL};
-const char *const ctl_identity_verbs[] = {"append", "read",    "admin", "register",
-					  "call",   "consume", NULL};
+const char *const ctl_identity_verbs[] = {"append",  "read",	 "admin",  "register", "call",
+					  "consume", "describe", "create", NULL};
 
 _Static_assert(SEAL_APPEND == 1 << 0 && SEAL_READ == 1 << 1 && SEAL_ADMIN == 1 << 2,
 	       "verbs are in the order of their rights");
@@ -91,13 +91,20 @@ json_t *ctl_identity_roles(const struct ctl_identity *identity, const struct ctl
 				ctl_json_append(names, json_string(name));
 		}
 	}
+	if (json_object_get(holder, "grants") != NULL)
+		ctl_json_append(names, json_string(who->subject));
 	return names;
+}
+
+const json_t *ctl_identity_role(const struct ctl_identity *identity, const char *name)
+{
+	return strchr(name, ':') != NULL ? ctl_identity_find_subject(identity, name)
+					 : ctl_identity_find(identity, CTL_IDENTITY_ROLE, name);
 }
 
 static const json_t *role_at(const struct ctl_identity *identity, const json_t *names, size_t at)
 {
-	return ctl_identity_find(identity, CTL_IDENTITY_ROLE,
-				 json_string_value(json_array_get(names, at)));
+	return ctl_identity_role(identity, json_string_value(json_array_get(names, at)));
 }
 
 const char *ctl_identity_may(const struct ctl_identity *identity,
@@ -112,12 +119,32 @@ const char *ctl_identity_may(const struct ctl_identity *identity,
 		const json_t *grants = json_object_get(role, "grants");
 
 		for (size_t at = 0; found == NULL && at < json_array_size(grants); at++) {
-			if (permits(json_array_get(grants, at), need))
-				found = ctl_json_word(role, "name");
+			if (permits(json_array_get(grants, at), need)) {
+				found = role == ctl_identity_find_subject(identity, who->subject)
+						? who->subject
+						: ctl_json_word(role, "name");
+			}
 		}
 	}
 	json_decref(names);
 	return found;
+}
+
+static bool needs_version_6(const json_t *thing)
+{
+	const json_t *grants = json_object_get(thing, "grants");
+
+	for (size_t i = 0; i < json_array_size(grants); i++) {
+		const json_t *grant = json_array_get(grants, i);
+
+		if (json_object_get(grant, "label") != NULL ||
+		    (ctl_grant_rights(grant) & (CTL_RIGHT_DESCRIBE | CTL_RIGHT_CREATE)) != 0)
+			return true;
+	}
+	return json_object_get(thing, "grant") != NULL ||
+	       json_object_get(thing, "revoke") != NULL ||
+	       json_object_get(thing, CTL_IDENTITY_SCRAM(false)) != NULL ||
+	       json_object_get(thing, CTL_IDENTITY_SCRAM(true)) != NULL;
 }
 
 int ctl_identity_thing_version(const json_t *thing)
@@ -125,6 +152,8 @@ int ctl_identity_thing_version(const json_t *thing)
 	const json_t *grants = json_object_get(thing, "grants");
 	int version = 3;
 
+	if (needs_version_6(thing))
+		return 6;
 	if (json_object_get(thing, "scram") != NULL)
 		return 5;
 	for (size_t i = 0; i < json_array_size(grants); i++) {
@@ -164,6 +193,11 @@ static void add_rights(json_t *patterns, const char *pattern, uint64_t rights)
 		     ctl_json_whole(ctl_json_number(patterns, pattern) | rights));
 }
 
+static unsigned group_rights(unsigned verbs)
+{
+	return (verbs & CTL_IDENTITY_CONSUME) != 0 ? SEAL_GROUP : CTL_RIGHT_DESCRIBE_GROUP;
+}
+
 /* The rights of all its roles, by pattern; a new reference. Only tickets cover members. */
 static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl_identity_who *who,
 			   bool covers_members)
@@ -185,7 +219,8 @@ static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl
 			} else if (is_on(grant, CTL_IDENTITY_ON_AUDIT)) {
 				add_rights(patterns, WIRE_AUDIT_LOG, rights);
 			} else if (is_on(grant, CTL_IDENTITY_ON_CONSUMER_GROUPS)) {
-				add_rights(patterns, ctl_json_word(grant, "pattern"), SEAL_GROUP);
+				add_rights(patterns, ctl_json_word(grant, "pattern"),
+					   group_rights(rights));
 			}
 		}
 	}
@@ -254,8 +289,8 @@ bool ctl_identity_grant(const struct ctl_identity *identity, const struct ctl_id
 	ticket->monitors = ctl_identity_may(identity, who, &watch) != NULL;
 	json_object_foreach(patterns, pattern, value)
 	{
-		unsigned rights =
-			(unsigned)json_integer_value(value) & ~rights_of_others(patterns, pattern);
+		unsigned rights = (unsigned)json_integer_value(value) & SEAL_ALL_RIGHTS &
+				  ~rights_of_others(patterns, pattern);
 
 		fits = fits && (rights == 0 || seal_ticket_grant(ticket, pattern, rights));
 	}

@@ -103,7 +103,8 @@ static const char *check_kind(const struct ctl_identity *identity, enum ctl_iden
 		return "the things of a kind are not too many";
 	json_object_foreach(identity->things[kind], name, thing)
 	{
-		if (!ctl_form_check(of->members, PASSING, thing, &outcome) || has_null(thing))
+		if (!ctl_form_check(of->members, PASSING | EDIT, thing, &outcome) ||
+		    has_null(thing))
 			return "a thing has the members of its kind";
 		if (strcmp(name, ctl_json_word(thing, "name")) != 0 ||
 		    ctl_identity_find(identity, kind, name) != thing)

@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define OWN_GRANTS_MAX 8192u /* of all users and clients; the roles have room for as many */
+
 json_t *ctl_thing_new(const struct deed *deed, const char *name)
 {
 	json_t *thing = json_object();
@@ -73,6 +75,64 @@ void ctl_thing_drop_all(const struct deed *deed, enum ctl_identity_kind kind, co
 	json_decref(things);
 }
 
+static size_t count_own_grants(const struct ctl_identity *identity)
+{
+	const char *name;
+	size_t count = 0;
+	json_t *holder;
+
+	for (unsigned kind = CTL_IDENTITY_USER; kind <= CTL_IDENTITY_CLIENT; kind++) {
+		json_object_foreach(identity->things[kind], name, holder)
+		{
+			count += json_array_size(json_object_get(holder, "grants"));
+		}
+	}
+	return count;
+}
+
+/* Records name only the grants that they change, so concurrent ones lose nothing. */
+static bool edit_grants(const struct deed *deed, json_t *holder)
+{
+	const json_t *added = json_object_get(deed->args, "grant");
+	const json_t *revoked = json_object_get(deed->args, "revoke");
+	const json_t *old = json_object_get(holder, "grants");
+	size_t other_count;
+	json_t *grants;
+	json_t *grant;
+	size_t i;
+
+	if (added == NULL && revoked == NULL)
+		return true;
+	other_count = count_own_grants(deed->identity) - json_array_size(old);
+	grants = json_array();
+	json_array_foreach(old, i, grant)
+	{
+		if (!ctl_json_contains(revoked, ctl_json_word(grant, "label")))
+			ctl_json_append(grants, json_incref(grant));
+	}
+	json_array_foreach(added, i, grant)
+	{
+		size_t at = 0;
+
+		while (at < json_array_size(grants) &&
+		       !json_equal(json_array_get(grants, at), grant))
+			at++;
+		if (at == json_array_size(grants))
+			ctl_json_append(grants, json_deep_copy(grant));
+	}
+	ctl_json_set(holder, "grants", grants);
+	if (json_array_size(grants) > ctl_form_own_grants.max ||
+	    other_count + json_array_size(grants) > OWN_GRANTS_MAX) {
+		return ctl_identity_refuse(deed->outcome, "too-many",
+					   "a subject has at most %u grants of its own, and all "
+					   "together %u: use prefixes or roles",
+					   (unsigned)ctl_form_own_grants.max, OWN_GRANTS_MAX);
+	}
+	if (json_array_size(grants) == 0)
+		(void)json_object_del(holder, "grants");
+	return true;
+}
+
 /* Give a thing the arguments of the record. False: it cannot be so, and the record is refused. */
 static bool fill(const struct deed *deed, json_t *thing)
 {
@@ -81,7 +141,7 @@ static bool fill(const struct deed *deed, json_t *thing)
 	for (const struct member *member = kind->members; member->name != NULL; member++) {
 		const json_t *given = json_object_get(deed->args, member->name);
 
-		if ((member->traits & (OWN | PASSING)) != 0)
+		if ((member->traits & (OWN | PASSING | EDIT)) != 0)
 			continue;
 		if (given != NULL && !json_is_null(given)) {
 			ctl_json_set(thing, member->name, json_deep_copy(given));
@@ -95,7 +155,8 @@ static bool fill(const struct deed *deed, json_t *thing)
 			(void)json_object_del(thing, member->name);
 		}
 	}
-	return kind->agrees == NULL || kind->agrees(deed->identity, thing, deed->outcome);
+	return edit_grants(deed, thing) &&
+	       (kind->agrees == NULL || kind->agrees(deed->identity, thing, deed->outcome));
 }
 
 /* The thing that the record would create; NULL: it is refused. A new reference. */

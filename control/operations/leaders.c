@@ -3,6 +3,7 @@
  * many partitions each, if that is wanted. Owns nothing: leaders are asked for a favour, and what
  * did not happen is asked for again.
  */
+#include "control/base/assignment.h"
 #include "control/base/heap.h"
 #include "control/operations/operations.h"
 #include "control/placement/placement.h"
@@ -31,9 +32,23 @@ static qr_nodes able_of(const struct ctl_member_view *view)
 	return able;
 }
 
-/* The partitions that have a leader and no change under way; to free(). */
-static struct ctl_led *look(const struct ctl_picture *picture, bool control, uint32_t *ret_count)
+/* The first of the replicas that a reassignment gave the partition, unless it is drained; or 0. */
+static qr_node preferred_of(const struct ctl_round *round, const struct ctl_member_view *view)
 {
+	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
+	const json_t *order = ctl_assignment_order(ctl_state_assignments(state), view->group,
+						   view->members.configuration.voters);
+	qr_node first = (qr_node)json_integer_value(json_array_get(order, 0));
+	bool is_drained = qr_nodes_has(ctl_state_draining(state), first);
+
+	ctl_ledger_unlock(round->daemon->ledger);
+	return is_drained ? 0 : first;
+}
+
+/* The partitions that have a leader and no change under way; to free(). Preferred leaders stay. */
+static struct ctl_led *look(const struct ctl_round *round, bool control, uint32_t *ret_count)
+{
+	const struct ctl_picture *picture = round->picture;
 	struct ctl_led *led = ctl_heap_take(picture->members.count, sizeof(*led));
 
 	*ret_count = 0;
@@ -46,7 +61,9 @@ static struct ctl_led *look(const struct ctl_picture *picture, bool control, uin
 		led[(*ret_count)++] = (struct ctl_led){
 			.group = view->group,
 			.leader = view->leader->node,
-			.able = able_of(view),
+			.able = !control && preferred_of(round, view) == view->leader->node
+					? qr_nodes_of(view->leader->node)
+					: able_of(view),
 		};
 	}
 	return led;
@@ -75,16 +92,16 @@ static void note(struct ctl_led *led, uint32_t count, const struct ctl_transfer 
  * @param control  whether the control log's leadership may move.
  * @return whether no more are needed.
  */
-static bool transfer_all(const struct ctl_picture *picture, bool control, qr_nodes draining,
+static bool transfer_all(const struct ctl_round *round, bool control, qr_nodes draining,
 			 struct ctl_transfer (*choose)(const struct ctl_led *, uint32_t, qr_nodes))
 {
 	uint32_t count;
-	struct ctl_led *led = look(picture, control, &count);
+	struct ctl_led *led = look(round, control, &count);
 	struct ctl_transfer next = choose(led, count, draining);
 	unsigned timeouts = 0;
 
 	for (unsigned i = 0; next.to != 0 && i < REQUESTS_MAX && timeouts < TIMEOUTS_MAX; i++) {
-		timeouts += request(picture, &next) == QR_TIMED_OUT;
+		timeouts += request(round->picture, &next) == QR_TIMED_OUT;
 		note(led, count, &next);
 		next = choose(led, count, draining);
 	}
@@ -95,14 +112,42 @@ static bool transfer_all(const struct ctl_picture *picture, bool control, qr_nod
 void ctl_leaders_advance(struct ctl_round *round, qr_nodes draining, bool balances)
 {
 	/* Balancing leaves the control log alone: the controller would move with its leader. */
-	if (transfer_all(round->picture, true, draining, ctl_placement_relieve) && balances)
-		(void)transfer_all(round->picture, false, draining, ctl_placement_even_out);
+	if (transfer_all(round, true, draining, ctl_placement_relieve) && balances)
+		(void)transfer_all(round, false, draining, ctl_placement_even_out);
+}
+
+void ctl_leaders_choose(const struct ctl_round *round, qr_node *to)
+{
+	const struct ctl_member_views *members = &round->picture->members;
+	struct ctl_led *led = ctl_heap_take(members->count, sizeof(*led));
+	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));
+	struct ctl_transfer next;
+
+	ctl_ledger_unlock(round->daemon->ledger);
+	for (uint32_t i = 0; i < members->count; i++) {
+		const struct ctl_member_view *view = &members->views[i];
+		qr_node preferred = preferred_of(round, view);
+
+		if (view->group == 0 || !ctl_member_view_is_led(view))
+			continue;
+		led[i] = (struct ctl_led){.group = view->group, .leader = view->leader->node};
+		if (to[i] != 0 && preferred != 0) {
+			led[i].leader = qr_nodes_has(able_of(view), preferred) ? preferred : 0;
+		} else if (to[i] != 0) {
+			led[i].able = able_of(view);
+		}
+	}
+	while ((next = ctl_placement_even_out(led, members->count, draining)).to != 0)
+		note(led, members->count, &next);
+	for (uint32_t i = 0; i < members->count; i++)
+		to[i] = to[i] != 0 ? led[i].leader : 0;
+	free(led);
 }
 
 bool ctl_leaders_are_even(const struct ctl_round *round, qr_nodes draining)
 {
 	uint32_t count;
-	struct ctl_led *led = look(round->picture, false, &count);
+	struct ctl_led *led = look(round, false, &count);
 	bool are_even = ctl_placement_even_out(led, count, draining).to == 0;
 
 	free(led);
@@ -113,7 +158,7 @@ bool ctl_leaders_can_rest(const struct ctl_round *round, qr_node node)
 {
 	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));
 	uint32_t count;
-	struct ctl_led *led = look(round->picture, true, &count);
+	struct ctl_led *led = look(round, true, &count);
 	bool can = false;
 
 	ctl_ledger_unlock(round->daemon->ledger);

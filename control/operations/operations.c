@@ -33,7 +33,7 @@ struct running {
 	qr_ns cancel_since;
 	struct ctl_task task;		/* MEMBERS */
 	struct ctl_drain drain;		/* DRAIN */
-	struct ctl_rebalance rebalance; /* REBALANCE */
+	struct ctl_rebalance rebalance; /* REBALANCE and REASSIGN */
 	const char *result;		/* how it has ended; NULL: it has not */
 	char *ending;			/* the text of it */
 	char *told;			/* the latest text that was recorded */
@@ -163,6 +163,7 @@ static void take(struct ctl_operations *all, const struct ctl_round *round,
 		one->drain.operation = operation->id;
 		one->drain.node = operation->node;
 		one->rebalance.operation = operation->id;
+		one->rebalance.is_reassignment = operation->kind == CTL_OPERATION_REASSIGN;
 		one->rebalance.replicas = (unsigned)ctl_json_number(operation->args, "replicas");
 		one->rebalance.awaited = (qr_node)ctl_json_number(operation->args, "awaits");
 		one->next = all->first;
@@ -247,7 +248,7 @@ static bool cancel(const struct ctl_round *round, struct running *one)
 
 	if (!one->cancel_wanted)
 		return false;
-	if (one->kind == CTL_OPERATION_REBALANCE) {
+	if (one->kind == CTL_OPERATION_REBALANCE || one->kind == CTL_OPERATION_REASSIGN) {
 		end(round, one, "cancelled",
 		    "stopped on request; the changes of members that have begun continue");
 		return true;
@@ -334,7 +335,8 @@ void ctl_operations_advance(struct ctl_operations *all, struct ctl_round *round)
 			continue;
 		} else if (one->kind == CTL_OPERATION_DRAIN) {
 			advance_drain(round, one);
-		} else if (one->kind == CTL_OPERATION_REBALANCE) {
+		} else if (one->kind == CTL_OPERATION_REBALANCE ||
+			   one->kind == CTL_OPERATION_REASSIGN) {
 			advance_rebalance(round, one);
 		} else {
 			advance_members(round, one);

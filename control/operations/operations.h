@@ -188,6 +188,12 @@ void ctl_drain_reserve(struct ctl_round *round, const struct ctl_member_view *vi
 
 /** Take leading from nodes that are drained, and even it out if that is wanted. */
 void ctl_leaders_advance(struct ctl_round *round, qr_nodes draining, bool balances);
+/**
+ * Choose the leaders for an election: the preferred one of a reassigned partition, and for the
+ * others an even spread. Any thread.
+ * @param to  for each view of the picture: nonzero if it takes part; then its new leader, or 0.
+ */
+void ctl_leaders_choose(const struct ctl_round *round, qr_node *to);
 /** Whether no transfer would even the leaders out further. */
 bool ctl_leaders_are_even(const struct ctl_round *round, qr_nodes draining);
 /** Whether the node leads something that another one could lead that is not drained itself. */

@@ -8,6 +8,7 @@
  */
 #include "control/operations/rebalance.h"
 
+#include "control/base/assignment.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/base/units.h"
@@ -16,7 +17,8 @@
 #include <string.h>
 
 #define WAVE_LOGS_MAX 16
-#define AWAIT_NS 600000000000ull /* for the first start of a new node */
+#define FAILURES_MAX (2 * WAVE_LOGS_MAX) /* failed changes that end a reassignment */
+#define AWAIT_NS 600000000000ull	 /* for the first start of a new node */
 
 /* ---- the plan ---- */
 
@@ -206,6 +208,17 @@ static void submit(struct ctl_rebalance *rebalance, const struct ctl_round *roun
 		rebalance->begun += count * qr_nodes_count(move->shift.in);
 }
 
+static void submit_wave(struct ctl_rebalance *rebalance, const struct ctl_round *round,
+			const struct wave *wave)
+{
+	for (uint32_t i = 0; i < wave->log_count; i++)
+		submit(rebalance, round, &wave->moves[i]);
+	if (wave->log_count != 0) {
+		ctl_heap_set(&rebalance->text, "replicas; changing the members of %s%s",
+			     wave->moves[0].log, wave->log_count > 1 ? " and other logs" : "");
+	}
+}
+
 /* @return false if nothing is left to change. */
 static bool begin_wave(struct ctl_rebalance *rebalance, const struct ctl_round *round)
 {
@@ -219,13 +232,76 @@ static bool begin_wave(struct ctl_rebalance *rebalance, const struct ctl_round *
 		    move.verb != CTL_CHANGE_REMOVE)
 			voters->now = (voters->now | move.shift.in) & ~qr_nodes_of(move.shift.out);
 	}
-	for (uint32_t i = 0; i < wave.log_count; i++)
-		submit(rebalance, round, &wave.moves[i]);
-	if (wave.log_count != 0) {
-		ctl_heap_set(&rebalance->text, "replicas; changing the members of %s%s",
-			     wave.moves[0].log, wave.log_count > 1 ? " and other logs" : "");
-	}
+	submit_wave(rebalance, round, &wave);
 	return wave.log_count != 0;
+}
+
+/* ---- a reassignment ---- */
+
+/* A voter leaves only for a new one, or when all new ones vote. A dead voter is replaced first. */
+static struct move move_towards(const struct ctl_member_view *view, qr_nodes target,
+				qr_nodes serving)
+{
+	const struct qr_configuration *now = &view->members.configuration;
+	qr_nodes coming = target & ~now->voters;
+	qr_nodes going = now->voters & ~target;
+
+	if ((now->learners & ~target) != 0) {
+		return (struct move){.verb = CTL_CHANGE_REMOVE,
+				     .shift.in = now->learners & ~target};
+	}
+	if (coming == 0)
+		return (struct move){.verb = CTL_CHANGE_REMOVE, .shift.in = going};
+	coming &= serving;
+	if (going == 0 || coming == 0)
+		return (struct move){.verb = CTL_CHANGE_ADD, .shift.in = coming};
+	if ((going & ~view->up) != 0)
+		going &= ~view->up;
+	return (struct move){
+		.verb = CTL_CHANGE_REPLACE,
+		.shift = {.in = qr_nodes_of(qr_nodes_take(&coming)), .out = qr_nodes_take(&going)}};
+}
+
+/* As in Kafka, a reassignment waits for absent nodes until somebody cancels it. */
+static enum ctl_operation_state reassign(struct ctl_rebalance *rebalance,
+					 const struct ctl_round *round)
+{
+	const struct ctl_picture *picture = round->picture;
+	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
+	json_t *table = json_incref(ctl_state_assignments(state));
+	qr_nodes serving = ctl_placement_now(round->daemon->config, picture->cluster, state).among;
+	uint32_t group_count = ctl_state_group_count(state);
+	qr_group newest = group_count != 0 ? ctl_state_owner(state, group_count - 1)->group : 0;
+	/* The picture may be older than a log that was created and reassigned just now. */
+	bool is_done = newest < CTL_STATE_GROUP_FIRST ||
+		       ctl_member_views_find(&picture->members, newest) != NULL;
+	struct wave wave = {0};
+
+	ctl_ledger_unlock(round->daemon->ledger);
+	rebalance->total = rebalance->moved = rebalance->begun;
+	for (uint32_t i = 0; i < picture->members.count; i++) {
+		const struct ctl_member_view *view = &picture->members.views[i];
+		const json_t *row = ctl_assignment_of(table, view->group);
+		qr_nodes target = ctl_assignment_nodes(row, "replicas");
+		bool is_certain = ctl_member_view_is_certain(picture->cluster, view);
+		struct move move = move_towards(view, target, serving);
+
+		if (row == NULL || ctl_json_number(row, "operation") != rebalance->operation ||
+		    !ctl_round_has_group(round, view->group))
+			continue;
+		is_done &= is_certain && move.shift.in == 0 &&
+			   view->members.configuration.voters == target;
+		rebalance->total += qr_nodes_count(target & ~view->members.configuration.voters);
+		if (is_certain && move.shift.in != 0)
+			(void)join_wave(&wave, round, view->group, &move);
+	}
+	json_decref(table);
+	ctl_heap_set(
+		&rebalance->text, "%s",
+		is_done ? "no partition is left to move"
+			: "replicas; waiting for a leader, or for a node that is down or drained");
+	submit_wave(rebalance, round, &wave);
+	return is_done ? CTL_OPERATION_DONE : CTL_OPERATION_RUNNING;
 }
 
 /* ---- all of it ---- */
@@ -239,6 +315,7 @@ static enum ctl_operation_state watch_others(struct ctl_rebalance *rebalance,
 {
 	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
 	enum ctl_operation_state found = CTL_OPERATION_DONE;
+	unsigned failure_count = 0;
 
 	for (uint32_t i = 0; i < ctl_state_operation_count(state) && found != CTL_OPERATION_FAILED;
 	     i++) {
@@ -249,6 +326,13 @@ static enum ctl_operation_state watch_others(struct ctl_rebalance *rebalance,
 
 		if (other->kind == CTL_OPERATION_REBALANCE || other->state == CTL_OPERATION_DONE)
 			continue;
+		/* A reassignment repeats a change that has stalled or was stopped. */
+		if (rebalance->is_reassignment &&
+		    (other->kind == CTL_OPERATION_REASSIGN ||
+		     other->state == CTL_OPERATION_CANCELLED ||
+		     (is_own && other->state == CTL_OPERATION_FAILED &&
+		      ++failure_count < FAILURES_MAX)))
+			continue;
 		if (other->state == CTL_OPERATION_RUNNING) {
 			found = CTL_OPERATION_RUNNING;
 			if (!is_own || rebalance->text == NULL) {
@@ -258,10 +342,12 @@ static enum ctl_operation_state watch_others(struct ctl_rebalance *rebalance,
 		} else if (is_own &&
 			   (other->state == CTL_OPERATION_FAILED || other->cancel_wanted)) {
 			found = CTL_OPERATION_FAILED;
-			ctl_heap_set(&rebalance->text,
-				     "'quorate cluster rebalance' continues it, once this is "
-				     "resolved: operation %llu %s: %s",
-				     id, ctl_operation_states[other->state], other->text);
+			ctl_heap_set(
+				&rebalance->text,
+				"%s continues it, once this is resolved: operation %llu %s: %s",
+				rebalance->is_reassignment ? "the same request"
+							   : "'quorate cluster rebalance'",
+				id, ctl_operation_states[other->state], other->text);
 		}
 	}
 	ctl_ledger_unlock(round->daemon->ledger);
@@ -320,8 +406,12 @@ enum ctl_operation_state ctl_rebalance_advance(struct ctl_rebalance *rebalance,
 		rebalance->progress = round->now;
 	if (others != CTL_OPERATION_DONE)
 		return others;
+	if (rebalance->text == NULL)
+		ctl_heap_set(&rebalance->text, "replicas; waiting for the nodes to answer");
 	if (round->picture->is_doubtful)
 		return CTL_OPERATION_RUNNING;
+	if (rebalance->is_reassignment)
+		return reassign(rebalance, round);
 	update_plan(rebalance, round);
 	if (rebalance->awaited != 0) {
 		if (!qr_nodes_has(rebalance->plan.placement.among, rebalance->awaited))

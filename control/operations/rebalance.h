@@ -1,6 +1,7 @@
 /*
  * A rebalance: it raises the logs' replicas, spreads them over racks and nodes, and then evens out
  * the leaders. It changes no members itself, but begins ordinary changes of members, in waves.
+ * A reassignment uses the same waves, towards the replicas that an operator has chosen.
  */
 #ifndef CTL_OPERATIONS_REBALANCE_H
 #define CTL_OPERATIONS_REBALANCE_H
@@ -19,9 +20,10 @@ struct ctl_rebalance_plan {
 /** Any thread. @param replicas  that each partition should have at least. */
 struct ctl_rebalance_plan ctl_rebalance_plan(const struct ctl_round *round, unsigned replicas);
 
-/** Begins as zeros but for the first three fields. */
+/** Begins as zeros but for the first four fields. */
 struct ctl_rebalance {
 	uint64_t operation;
+	bool is_reassignment;
 	unsigned replicas;
 	qr_node awaited; /* a new node that has not answered yet; or 0 */
 	struct ctl_rebalance_plan plan;

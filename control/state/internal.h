@@ -63,6 +63,7 @@ struct ctl_state {
 	uint32_t outcome_count;
 	struct outcome *outcomes[CTL_STATE_OUTCOMES_MAX]; /* by offset */
 	struct outcome *passing; /* the last one, when it is not remembered */
+	json_t *assignments;	 /* NULL until the first reassignment */
 	struct ctl_identity *identity;
 };
 
@@ -209,5 +210,11 @@ void ctl_state_node_drain(struct request *request);
 void ctl_state_node_resume(struct request *request);
 void ctl_state_balance(struct request *request);
 void ctl_state_rebalance(struct request *request);
+
+/* ---- assignments.c ---- */
+
+void ctl_state_reassign(struct request *request);
+/** The rows of a record have no operations, and those of a snapshot do. */
+bool ctl_state_are_assignments(json_t *table, bool have_operations);
 
 #endif

@@ -104,7 +104,8 @@ static const char *check_operations(const struct ctl_state *state)
 	for (uint32_t i = 0; i < state->operation_count; i++) {
 		const struct ctl_operation *operation = state->operations[i];
 		bool is_exclusive = operation->state == CTL_OPERATION_RUNNING &&
-				    operation->kind != CTL_OPERATION_REBALANCE;
+				    operation->kind != CTL_OPERATION_REBALANCE &&
+				    operation->kind != CTL_OPERATION_REASSIGN;
 
 		if (operation->id < next || operation->id >= state->next)
 			return "operations are in the order of their ids, which were applied";

@@ -3,6 +3,7 @@
 ctl_state_sources = files(
   'addresses.c',
   'arguments.c',
+  'assignments.c',
   'file.c',
   'invariants.c',
   'logs.c',

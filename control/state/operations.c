@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-const char *const ctl_operation_kinds[] = {"members", "drain", "rebalance", NULL};
+const char *const ctl_operation_kinds[] = {"members", "drain", "rebalance", "reassign", NULL};
 const char *const ctl_operation_states[] = {"running",	 "done",    "failed",
 					    "cancelled", "partial", NULL};
 

@@ -353,6 +353,8 @@ int ctl_state_version(const struct ctl_state *state)
 		if (needs_reuse(&state->nodes[i]))
 			return CTL_STATE_VERSION_REUSE;
 	}
+	if (of_identity == 6 || state->assignments != NULL)
+		return 6;
 	if (find_advertised(state, 0) != NULL || of_identity == 5 || has_grown_log(state) ||
 	    state->invitation_count != 0 || has_rebalance(state))
 		return 5;
@@ -402,6 +404,8 @@ json_t *ctl_state_save(const struct ctl_state *state)
 			ctl_json_set(saved, lists[i].name, json_incref(list));
 		json_decref(list);
 	}
+	if (state->assignments != NULL)
+		ctl_json_set(saved, "assignments", json_deep_copy(state->assignments));
 	if (version >= 3)
 		ctl_json_set(saved, "identity", ctl_identity_save(state->identity));
 	return saved;
@@ -433,6 +437,10 @@ static bool read_all(struct ctl_state *state, const json_t *saved)
 			return false;
 		others += list != NULL;
 	}
+	state->assignments = json_deep_copy(json_object_get(saved, "assignments"));
+	if (state->assignments != NULL && !ctl_state_are_assignments(state->assignments, true))
+		return false;
+	others += state->assignments != NULL;
 	least = state->group_next;
 	if (!ctl_fields_read(state_fields, saved, others, state))
 		return false;

@@ -63,6 +63,7 @@ static const struct type types[] = {
 	 {"link", "rack", "above", "rebalance"},
 	 5},
 	{"cluster.rebalance", ctl_state_rebalance, {"replicas"}, {NULL}, 5},
+	{"cluster.reassign", ctl_state_reassign, {"groups"}, {NULL}, 6},
 	{"member.rebalance",
 	 ctl_state_member_change,
 	 {"log", "verb", "parent"},
@@ -114,6 +115,7 @@ void ctl_state_destroy(struct ctl_state *state)
 		ctl_state_outcome_free(state->outcomes[i]);
 	ctl_state_outcome_free(state->passing);
 	ctl_identity_destroy(state->identity);
+	json_decref(state->assignments);
 	free(state);
 }
 

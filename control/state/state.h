@@ -79,7 +79,12 @@ struct ctl_state_log {
 	struct ctl_state_group partitions[]; /* their groups ascend */
 };
 
-enum ctl_operation_kind { CTL_OPERATION_MEMBERS, CTL_OPERATION_DRAIN, CTL_OPERATION_REBALANCE };
+enum ctl_operation_kind {
+	CTL_OPERATION_MEMBERS,
+	CTL_OPERATION_DRAIN,
+	CTL_OPERATION_REBALANCE,
+	CTL_OPERATION_REASSIGN
+};
 /** Their words, in this order; NULL at the end. */
 extern const char *const ctl_operation_kinds[];
 
@@ -213,6 +218,9 @@ bool ctl_state_deleted(const struct ctl_state *state, uint32_t position, qr_grou
 		       qr_group *ret_last);
 /** Above all groups that were ever given out here: a log that is made now gets no lower one. */
 qr_group ctl_state_group_next(const struct ctl_state *state);
+
+/** The table of control/base/assignment.h, or NULL. It never changes in place. */
+json_t *ctl_state_assignments(const struct ctl_state *state);
 
 uint32_t ctl_state_node_count(const struct ctl_state *state);
 /** Ascending. */

@@ -26,10 +26,11 @@ function change(args) {
 }
 
 const rebalance = args => args.replicas ? `Raise all logs to ${many(args.replicas, 'replica')}` : 'Spread replicas and leaders';
+const reassign = args => `Reassign ${many(Object.keys(args.groups).length || args.groups, 'partition')}`;
 
 function operation(one) {
 	const running = one.state === 'running';
-	const title = one.kind === 'drain' ? `Drain node ${one.node}` : (one.kind === 'rebalance' ? rebalance : change)(one.args);
+	const title = one.kind === 'drain' ? `Drain node ${one.node}` : ({rebalance, reassign}[one.kind] ?? change)(one.args);
 	const {where, amount} = stageOf(one);
 	const state = !running ? `${one.state} ${clock(one.ended_ms)}` : one.cancel_wanted ? 'stops at the next safe point'
 								      : amount || 'under way';
@@ -70,6 +71,7 @@ const SENTENCES = {
 	'member.rebalance': change,
 	'cluster.enlarge': () => 'the cluster may have up to 32,768 partitions',
 	'cluster.rebalance': rebalance,
+	'cluster.reassign': reassign,
 	'operation.step': args => `operation ${args.operation}: ${[stageOf(args).amount, stageOf(args).where].filter(Boolean).join(', ')}`,
 	'operation.end': args => `operation ${args.operation} ${args.result}${args.text ? `: ${args.text}` : ''}`,
 	'operation.cancel': args => `operation ${args.operation} will stop`,

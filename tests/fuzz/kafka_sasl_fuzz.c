@@ -32,6 +32,18 @@ static void expect_no_proof(struct qr_span proof)
 	free(text);
 }
 
+static void expect_import(struct qr_span bytes, bool is_sha512)
+{
+	char *text = ctl_heap_print("=%.*s", (int)bytes.size_bytes, (const char *)bytes.data);
+	json_t *verifier = ctl_scram_import(text + 1, is_sha512);
+
+	QR_ASSERT(verifier == NULL ||
+		  ctl_scram_iterations(json_string_value(verifier), is_sha512) >= 4096);
+	json_decref(ctl_scram_challenge(text, is_sha512, &(struct seal_secret){0}));
+	json_decref(verifier);
+	free(text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 {
 	static bool (*const readers[])(struct qr_span, struct kafka_sasl_text *) = {
@@ -39,6 +51,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		kafka_sasl_read_scram_final};
 	const struct qr_span message = {data, size_bytes};
 
+	if (size_bytes != 0)
+		expect_import(message, (size_bytes & 2) != 0);
 	for (size_t r = 0; r < sizeof(readers) / sizeof(readers[0]); r++) {
 		struct kafka_sasl_text text = {0};
 

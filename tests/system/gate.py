@@ -27,6 +27,7 @@ SEE = {"admin", "operator", "writer", "reader", "watcher", "owner"}
 PASS = {"public": SUBJECTS | {None}, "probe": SUBJECTS | {None}, "anybody": SUBJECTS, "subject": SUBJECTS,
         "ticket": SUBJECTS, "nodes:read": {"admin", "operator", "watcher"}, "nodes:admin": {"admin", "operator"},
         "log:see": SEE, "operation:see": SEE, "log:admin": {"admin", "operator", "owner"},
+        "log:create": {"admin", "operator", "owner"},
         "log:append": {"admin", "writer"}, "log:read": {"admin", "writer", "reader"},
         "lag:see": {"admin", "operator", "writer", "reader", "watcher"}, "consumer-group:consume": {"admin", "writer"},
         "members:admin": {"admin", "operator", "owner"}, "operation:admin": {"admin", "operator", "owner"},

@@ -44,6 +44,9 @@ struct ctl_outcome records_repeat(struct records *records, const char *id, const
 		version = CTL_STATE_VERSION_REUSE;
 	if (strstr(args, "'properties'") != NULL)
 		version = CTL_STATE_VERSION_PROPERTIES;
+	if (strstr(args, "'grant'") != NULL || strstr(args, "'revoke'") != NULL ||
+	    strstr(args, "'scram_sha_") != NULL)
+		version = 6;
 	return apply(records,
 		     ctl_heap_print("{'v':%d,'type':'%s','id':'%s','by':'operator',"
 				    "'at_ms':%llu,'args':{%s}}",

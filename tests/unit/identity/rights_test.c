@@ -41,7 +41,7 @@ static void the_built_in_roles(void **state)
 	expect_rights("[]", "0000000");
 }
 
-static const char *may(enum seal_right verb, const char *log)
+static const char *may(unsigned verb, const char *log)
 {
 	const struct ctl_identity_need need = {CTL_IDENTITY_ON_LOGS, verb, log};
 	const char *role = ctl_identity_may(rig_identity(), ADA, &need);
@@ -144,6 +144,44 @@ static void consumer_groups_are_granted_apart_from_logs(void **state)
 		"'name':'x','grants':[" GROUPS("_*", "'consume'") "]");
 	REFUSED("bad-argument", "role.create",
 		"'name':'x','grants':[{'resource':'consumer-groups','verbs':['consume']}]");
+}
+
+#define OWN(label, resource, verbs)                                                                \
+	"{'label':'" label "','resource':'" resource "','pattern':'a','verbs':[" verbs "]}"
+
+static void own_grants_change_one_by_one(void **state)
+{
+	struct seal_ticket ticket = seal_ticket_for("user:ada", 1);
+
+	(void)state;
+	ACCEPTED("user.create", "'name':'ada','grant':[" OWN("r", "logs", "'read'") "]");
+	assert_int_equal(ctl_identity_version(rig_identity()), 6);
+	ACCEPTED("user.alter", "'name':'ada','grant':[" OWN("c", "logs", "'create'") "]");
+	ACCEPTED("user.alter",
+		 "'name':'ada','grant':[" OWN("d", "consumer-groups", "'describe'") "]");
+	assert_string_equal(may(SEAL_READ, "a"), "user:ada");
+	assert_true(ctl_identity_grant(rig_identity(), ADA, NULL, &ticket));
+	assert_int_equal(seal_ticket_rights(&ticket, "a"), SEAL_READ);
+	assert_int_equal(ctl_identity_policy(rig_identity())->count, 0);
+	ACCEPTED("user.alter", "'name':'ada','revoke':['r']");
+	assert_int_equal(ctl_identity_policy(rig_identity())->count, 1);
+	assert_string_equal(may(CTL_IDENTITY_LOG_VERBS, "a"), "");
+	assert_string_equal(may(CTL_RIGHT_CREATE, "a"), "user:ada");
+	REFUSED("bad-argument", "user.alter",
+		"'name':'ada','grant':[{'label':'x','verbs':['read']}]");
+	REFUSED("bad-argument", "user.alter", "'name':'ada','grants':[]");
+	REFUSED("bad-argument", "client.create",
+		"'name':'p','public':true,'grant':[{'label':'x'}]");
+}
+
+static void a_replaced_credential_ends_the_logins(void **state)
+{
+	(void)state;
+	ACCEPTED("user.create", "'name':'ada','scram_sha_256':'=a'");
+	ACCEPTED("user.alter", "'name':'ada','scram_sha_256':'=a','scram_sha_512':'=b'");
+	assert_int_equal(ctl_identity_policy(rig_identity())->count, 0);
+	ACCEPTED("user.alter", "'name':'ada','scram_sha_512':'off'");
+	assert_int_equal(ctl_identity_policy(rig_identity())->count, 1);
 }
 
 static void an_admins_ticket_stays_out_of_the_control_log(void **state)
@@ -272,6 +310,8 @@ int main(void)
 		RIG_TEST(a_role_covers_its_patterns_and_verbs_only),
 		RIG_TEST(services_have_their_own_verbs_and_patterns),
 		RIG_TEST(consumer_groups_are_granted_apart_from_logs),
+		RIG_TEST(own_grants_change_one_by_one),
+		RIG_TEST(a_replaced_credential_ends_the_logins),
 		RIG_TEST(an_admins_ticket_stays_out_of_the_control_log),
 		RIG_TEST(the_right_to_watch_nodes_opens_no_log),
 		RIG_TEST(too_many_patterns_are_narrowed_or_covered),

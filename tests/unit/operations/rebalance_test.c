@@ -2,9 +2,11 @@
 #include "tests/unit/operations/stage.h"
 
 #include "consensus/base/prng.h"
+#include "control/base/json.h"
 #include "tests/unit/unit.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define LOGS 7	  /* besides "events" */
@@ -162,6 +164,76 @@ static void lost_messages_and_dying_daemons_do_not_stop_it(void **state)
 	}
 }
 
+static uint64_t reassign(const struct stage_group *group, qr_nodes target)
+{
+	json_t *nodes = ctl_json_nodes(target);
+	char *text = json_dumps(nodes, 0);
+	uint64_t id =
+		stage_ask("cluster.reassign", "'groups':{'%u':{'replicas':%s,'before':[1,2,3]}}",
+			  group->partition.group, text);
+
+	free(text);
+	json_decref(nodes);
+	return id;
+}
+
+static void a_reassignment_keeps_its_voters_until_it_is_undone(void **state)
+{
+	struct ctl_state *restored;
+	json_t *saved;
+	uint64_t id;
+
+	(void)state;
+	begin(4, 0xe);
+	id = reassign(&stage.groups[1], 0x1c);
+	(void)await_learner(4);
+	stage.up = 0xe;
+	for (unsigned look = 0; look < 400; look++)
+		stage_look();
+	assert_int_equal(stage.groups[1].now.voters, 0xe);
+	assert_int_equal(ctl_state_find_operation(stage.state, id)->state, CTL_OPERATION_RUNNING);
+	expect(reassign(&stage.groups[1], 0xe), CTL_OPERATION_DONE, "");
+	expect(id, CTL_OPERATION_DONE, "");
+	assert_int_equal(qr_configuration_members(&stage.groups[1].now), 0xe);
+	saved = ctl_state_save(stage.state);
+	assert_int_equal(ctl_json_number(saved, "v"), 6);
+	assert_int_equal(ctl_state_restore(saved, &restored), QR_OK);
+	assert_true(
+		json_equal(ctl_state_assignments(restored), ctl_state_assignments(stage.state)));
+	ctl_state_destroy(restored);
+	json_decref(saved);
+	stage_end();
+}
+
+static void the_latest_reassignment_wins_despite_faults(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 1; seed <= 20; seed++) {
+		struct qr_prng prng;
+		qr_nodes targets[3];
+		uint64_t ids[12];
+
+		qr_prng_init(&prng, seed);
+		begin(5, 0xe);
+		for (unsigned i = 0; i < 12; i++) {
+			targets[i % 3] = (1 + qr_prng_below(&prng, 31)) << 1;
+			ids[i] = reassign(&stage.groups[1 + i % 3], targets[i % 3]);
+			stage.lost_answers = (unsigned)qr_prng_below(&prng, 2);
+			stage.lost_outcomes = (unsigned)qr_prng_below(&prng, 2);
+			stage.dies_in = (unsigned)qr_prng_below(&prng, 6);
+			for (uint64_t left = qr_prng_below(&prng, 20); left != 0; left--)
+				stage_look();
+		}
+		for (unsigned i = 0; i < 12; i++)
+			expect(ids[i], CTL_OPERATION_DONE, "");
+		for (unsigned i = 0; i < 3; i++) {
+			assert_int_equal(stage.groups[1 + i].now.voters, targets[i]);
+			assert_int_equal(stage.groups[1 + i].now.learners, 0);
+		}
+		stage_end();
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -170,6 +242,8 @@ int main(void)
 		cmocka_unit_test(the_next_rebalance_removes_a_newcomer_that_died),
 		cmocka_unit_test(it_waits_ten_minutes_for_an_invited_node),
 		cmocka_unit_test(lost_messages_and_dying_daemons_do_not_stop_it),
+		cmocka_unit_test(a_reassignment_keeps_its_voters_until_it_is_undone),
+		cmocka_unit_test(the_latest_reassignment_wins_despite_faults),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
