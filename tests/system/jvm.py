@@ -17,7 +17,9 @@ QUICK_START = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"
 TOOLS = {"topics": "org.apache.kafka.tools.TopicCommand", "configs": "kafka.admin.ConfigCommand",
          "consumer-groups": "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
          "delete-records": "org.apache.kafka.tools.DeleteRecordsCommand", "log-dirs": "org.apache.kafka.tools.LogDirsCommand",
-         "transactions": "org.apache.kafka.tools.TransactionsCommand"}
+         "transactions": "org.apache.kafka.tools.TransactionsCommand", "acls": "org.apache.kafka.tools.AclCommand",
+         "reassign-partitions": "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
+         "leader-election": "org.apache.kafka.tools.LeaderElectionCommand"}
 
 
 def read(path):

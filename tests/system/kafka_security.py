@@ -29,7 +29,7 @@ from cluster import mortal, wait_for, wait_for_data
 from tap import check, equal
 from tokens import base64url, hs256
 
-UNKNOWN_TOPIC, TOPIC_REFUSED, GROUP_REFUSED, UNSUPPORTED_MECHANISM, ILLEGAL_STATE, SECURITY_DISABLED, FAILED = 3, 29, 30, 33, 34, 54, 58
+UNKNOWN_TOPIC, TOPIC_REFUSED, GROUP_REFUSED, UNSUPPORTED_MECHANISM, ILLEGAL_STATE, CLUSTER_REFUSED, FAILED = 3, 29, 30, 33, 34, 31, 58
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}}
 PASSWORD = "ada's pässword, =2C"
 ISSUER = {"name": "corp", "url": "https://id.example", "audience": "quorate", "secret": "s" * 40, "claim": "realm.roles",
@@ -252,7 +252,7 @@ def each_request_needs_its_right(site):
                     SyncGroupRequest[1]("theirs", 1, "a", []), HeartbeatRequest[1]("theirs", 1, "a"), LeaveGroupRequest[1]("theirs", "a")):
       equal(connection.ask(request).error_code, GROUP_REFUSED, f"the answer to {request}")
     equal(connection.ask(DescribeGroupsRequest[1](["theirs"])).groups[0][0], GROUP_REFUSED, "the description")
-    equal(connection.ask(DescribeAclsRequest[1](1, None, 1, None, None, 1, 1)).error_code, SECURITY_DISABLED, "DescribeAcls")
+    equal(connection.ask(DescribeAclsRequest[1](1, None, 1, None, None, 1, 1)).error_code, CLUSTER_REFUSED, "DescribeAcls")
   listed = []
   for node in site.nodes.nodes:
     with site.kafka.connect(node) as connection:

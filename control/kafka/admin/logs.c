@@ -122,7 +122,7 @@ static bool check_creation(struct kafka_task *task, struct kafka_new_topic *want
 			KAFKA_QUOTE(wanted->name));
 	}
 	memcpy(task->log, wanted->name.data, wanted->name.size_bytes);
-	if (!kafka_may(task->request, SEAL_ADMIN, wanted->name)) {
+	if (!kafka_may(task->request, KAFKA_CREATE, wanted->name)) {
 		return kafka_task_fail(task, KAFKA_TOPIC_AUTHORIZATION_FAILED,
 				       "no role of %s allows creating log '%s'",
 				       kafka_subject(task->request), task->log);
@@ -209,7 +209,7 @@ void kafka_tasks_create_topic(struct kafka_request *request, struct qr_span name
 	struct kafka_task task;
 
 	if (!qr_name_is_valid(name) || !kafka_names_have(&request->gateway->names, name) ||
-	    !kafka_may_quietly(request, SEAL_ADMIN, name))
+	    !kafka_may_quietly(request, KAFKA_CREATE, name))
 		return;
 	result = kafka_pool_take(&request->pool, 1, sizeof(*result));
 	task = KAFKA_TASK(request, create_missing_log, result);

@@ -1,8 +1,17 @@
 /*
- * Answers DescribeLogDirs and ListPartitionReassignments. Owns no state.
+ * Answers DescribeLogDirs and AlterReplicaLogDirs. Owns no state.
  */
 #include "control/base/json.h"
 #include "control/kafka/admin/tasks.h"
+
+#define DIRECTORY "data"
+
+void kafka_list_nodes(struct kafka_request *request, qr_nodes nodes, struct kafka_number_list *out)
+{
+	KAFKA_LIST_TAKE(&request->pool, out, qr_nodes_count(nodes));
+	for (uint32_t n = 0; n < out->count; n++)
+		out->at[n].value = qr_nodes_take(&nodes);
+}
 
 static bool is_member(const json_t *partition, qr_node node)
 {
@@ -78,7 +87,7 @@ bool kafka_describe_log_dirs(struct kafka_request *request,
 	if (request->state == NULL) {
 		(void)kafka_request_state(request, sizeof(struct kafka_tasks));
 		KAFKA_LIST_TAKE(&request->pool, &out->directories, 1);
-		out->directories.at->name = kafka_text("data");
+		out->directories.at->name = kafka_text(DIRECTORY);
 		kafka_task_queue(&(struct kafka_task){.request = request,
 						      .perform = describe_directory,
 						      .out = out->directories.at,
@@ -87,13 +96,33 @@ bool kafka_describe_log_dirs(struct kafka_request *request,
 	return kafka_tasks_run(request);
 }
 
-/* Kafka's tools ask this whenever they describe a topic. No client can start a reassignment. */
-bool kafka_list_partition_reassignments(struct kafka_request *request,
-					struct kafka_list_partition_reassignments_request *in,
-					struct kafka_list_partition_reassignments_response *out)
+/* The plan for a rollback names each replica's directory. A node has only one, so nothing moves. */
+bool kafka_alter_replica_log_dirs(struct kafka_request *request,
+				  struct kafka_alter_replica_log_dirs_request *in,
+				  struct kafka_alter_replica_log_dirs_response *out)
 {
-	(void)request;
-	(void)in;
-	out->error = KAFKA_OK;
+	uint32_t count = 0;
+
+	for (uint32_t d = 0; d < in->directories.count; d++)
+		count += in->directories.at[d].topics.count;
+	out->topics.at = kafka_pool_take(&request->pool, count, sizeof(*out->topics.at));
+	for (uint32_t d = 0; d < in->directories.count; d++) {
+		bool exists = kafka_is_same(in->directories.at[d].name, kafka_text(DIRECTORY));
+
+		for (uint32_t t = 0; t < in->directories.at[d].topics.count; t++) {
+			const struct kafka_named_partitions *wanted =
+				&in->directories.at[d].topics.at[t];
+			struct kafka_committed_topic *topic = &out->topics.at[out->topics.count++];
+
+			topic->name = wanted->name;
+			KAFKA_LIST_TAKE(&request->pool, &topic->partitions,
+					wanted->partitions.count);
+			for (uint32_t p = 0; p < wanted->partitions.count; p++) {
+				topic->partitions.at[p].index = wanted->partitions.at[p].value;
+				topic->partitions.at[p].error =
+					exists ? KAFKA_OK : KAFKA_LOG_DIR_NOT_FOUND;
+			}
+		}
+	}
 	return true;
 }

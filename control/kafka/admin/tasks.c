@@ -52,6 +52,8 @@ static int16_t explain(const struct kafka_task *task, const struct kafka_daemon_
 		{"log-exists", KAFKA_TOPIC_ALREADY_EXISTS},
 		{"no-such-log", KAFKA_UNKNOWN_TOPIC_OR_PARTITION},
 		{"no-such-partition", KAFKA_UNKNOWN_TOPIC_OR_PARTITION},
+		{"user-exists", KAFKA_DUPLICATE_RESOURCE},
+		{"body-too-large", KAFKA_POLICY_VIOLATION},
 		{"no-room", KAFKA_INVALID_REPLICATION_FACTOR},
 		{"too-many-partitions", KAFKA_INVALID_PARTITIONS},
 		{"not-closed", KAFKA_REQUEST_TIMED_OUT},
@@ -73,7 +75,8 @@ static int16_t explain(const struct kafka_task *task, const struct kafka_daemon_
 	case 400:
 		return (int16_t)(task->invalid != 0 ? task->invalid : KAFKA_INVALID_CONFIG);
 	case 403:
-		return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+		return task->is_of_cluster ? KAFKA_CLUSTER_AUTHORIZATION_FAILED
+					   : KAFKA_TOPIC_AUTHORIZATION_FAILED;
 	case 409:
 		return KAFKA_POLICY_VIOLATION;
 	default: /* clients may repeat the request, after 401 with a new login */
@@ -310,4 +313,17 @@ bool kafka_tasks_run(struct kafka_request *request)
 	}
 	kafka_gateway_wake_at(gateway, gateway->now_ns + LOOKUP_NS);
 	return false;
+}
+
+const struct kafka_outcome *kafka_tasks_run_one(struct kafka_request *request,
+						void (*perform)(struct kafka_task *task))
+{
+	struct kafka_tasks *tasks = kafka_request_state(request, sizeof(*tasks));
+	struct kafka_task task = KAFKA_TASK(request, perform, &tasks->outcome);
+
+	task.is_of_cluster = true;
+	task.invalid = KAFKA_INVALID_REQUEST;
+	if (tasks->count == 0)
+		kafka_task_queue(&task);
+	return kafka_tasks_run(request) ? &tasks->outcome : NULL;
 }

@@ -16,8 +16,9 @@ struct kafka_task {
 	struct kafka_request *request;
 	void (*perform)(struct kafka_task *task); /* runs in the worker */
 	bool is_dry_run;
-	int16_t invalid; /* the error if the daemon refuses an argument; 0: INVALID_CONFIG */
-	const void *in;	 /* the task's parts of the messages */
+	bool is_of_cluster; /* it concerns no single topic */
+	int16_t invalid;    /* the error if the daemon refuses an argument; 0: INVALID_CONFIG */
+	const void *in;	    /* the task's parts of the messages */
 	void *out;
 	int16_t *error;
 	struct qr_span *message; /* NULL: the response has none, so the gateway prints it */
@@ -53,9 +54,11 @@ struct kafka_tasks {
 	struct kafka_task *unstarted;
 	pthread_mutex_t lock; /* held by the thread that uses the request */
 	uint32_t count;
-	qr_ns start_ns;	    /* the request's age after which no task starts */
-	qr_ns performed_ns; /* 0: the worker has not ended */
-	qr_ns lookup_ns;    /* when the next lookup is due */
+	struct kafka_outcome outcome; /* of kafka_tasks_run_one */
+	void *context;		      /* what the handler has prepared for that task */
+	qr_ns start_ns;		      /* the request's age after which no task starts */
+	qr_ns performed_ns;	      /* 0: the worker has not ended */
+	qr_ns lookup_ns;	      /* when the next lookup is due */
 };
 
 /* ---- in the handler ---- */
@@ -69,11 +72,29 @@ const struct kafka_topic *kafka_task_find(struct kafka_task *task, enum seal_rig
 void kafka_task_queue(struct kafka_task *task);
 /** Returns true when all tasks have ended. */
 bool kafka_tasks_run(struct kafka_request *request);
+/** Run the whole request as one task. Returns NULL until that task has ended. */
+const struct kafka_outcome *kafka_tasks_run_one(struct kafka_request *request,
+						void (*perform)(struct kafka_task *task));
 /** Queue the creation of a topic with the defaults, if the subject may create it. In logs.c. */
 void kafka_tasks_create_topic(struct kafka_request *request, struct qr_span name);
 
 /* ---- in the handler or the worker ---- */
 
+/** A copy of a task that reports its failure in another `result`. */
+#define KAFKA_SUBTASK(task, result)                                                                \
+	((struct kafka_task){.request = (task)->request,                                           \
+			     .is_of_cluster = true,                                                \
+			     .invalid = (task)->invalid,                                           \
+			     .error = &(result)->error,                                            \
+			     .message = &(result)->message})
+/** Give a result the error and the message of `outcome`, unless it has an error of its own. */
+#define KAFKA_INHERIT(result, outcome)                                                             \
+	((result)->error == KAFKA_OK ? (void)((result)->error = (outcome)->error,                  \
+					      (result)->message = (outcome)->message)              \
+				     : (void)0)
+
+/** In ascending order. In replicas.c. */
+void kafka_list_nodes(struct kafka_request *request, qr_nodes nodes, struct kafka_number_list *out);
 /** Set the error and its message, which may quote a client's bytes. Returns false. */
 __attribute__((format(printf, 3, 4))) bool kafka_task_fail(struct kafka_task *task, int16_t error,
 							   const char *format, ...);

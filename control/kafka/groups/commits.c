@@ -454,7 +454,7 @@ static void want_all(struct kafka_request *request, struct kafka_wanted_topic_li
 	for (uint32_t t = 0; t < topics->count; t++) {
 		struct kafka_wanted_topic *wanted = &list->at[list->count];
 
-		if (!kafka_may_list(request, SEAL_READ, topics->all[t].name))
+		if (!kafka_may_list(request, KAFKA_SEE_OFFSETS, topics->all[t].name))
 			continue;
 		list->count++;
 		wanted->name = kafka_pool_copy(&request->pool, topics->all[t].name);
@@ -475,7 +475,7 @@ static void add_offsets(struct kafka_fanout *fanout, struct kafka_wanted_group *
 	if (refusal == KAFKA_OK)
 		refusal = kafka_consumer_validate_fetch(group, wanted->member, wanted->epoch);
 	result->group = wanted->group;
-	if (!kafka_may(request, SEAL_GROUP, wanted->group)) {
+	if (!kafka_may(request, KAFKA_SEE_GROUP, wanted->group)) {
 		result->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
 	} else if (refusal != KAFKA_OK) {
 		result->error = refusal;
@@ -493,7 +493,7 @@ static void add_offsets(struct kafka_fanout *fanout, struct kafka_wanted_group *
 		struct kafka_partition_offset_list *offsets = &result->topics.at[t].partitions;
 		int16_t error = result->error;
 
-		if (error == KAFKA_OK && !kafka_may(request, SEAL_READ, named->name))
+		if (error == KAFKA_OK && !kafka_may(request, KAFKA_SEE_OFFSETS, named->name))
 			error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
 		result->topics.at[t].name = named->name;
 		KAFKA_LIST_TAKE(&request->pool, offsets, named->partitions.count);

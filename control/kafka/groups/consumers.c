@@ -366,7 +366,7 @@ static int16_t describe_group(struct kafka_request *request,
 	struct kafka_group *group;
 	int16_t error = kafka_group_find(&request->gateway->groups, out->group, &group);
 
-	if (!kafka_may(request, SEAL_GROUP, out->group))
+	if (!kafka_may(request, KAFKA_SEE_GROUP, out->group))
 		return KAFKA_GROUP_AUTHORIZATION_FAILED;
 	if (error != KAFKA_OK)
 		return error;

@@ -84,7 +84,7 @@ bool kafka_describe_groups(struct kafka_request *request, struct kafka_describe_
 		described->group = in->groups.at[g].value;
 		described->error =
 			kafka_group_find(&request->gateway->groups, described->group, &group);
-		if (!kafka_may(request, SEAL_GROUP, described->group))
+		if (!kafka_may(request, KAFKA_SEE_GROUP, described->group))
 			described->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
 		if (request->pool.size_bytes > KAFKA_RESPONSE_MAX_BYTES)
 			described->error = KAFKA_INVALID_REQUEST;
@@ -135,7 +135,7 @@ static void note_name(struct kafka_request *request, const char name[NAME_BYTES]
 
 	if (error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
 		out->error = error;
-	if (error != KAFKA_OK || !kafka_may_quietly(request, SEAL_GROUP, kafka_text(name)))
+	if (error != KAFKA_OK || !kafka_may_quietly(request, KAFKA_SEE_GROUP, kafka_text(name)))
 		return;
 	if (listing->sorted_bytes > (size_t)KAFKA_GROUPS_MAX * NAME_BYTES) {
 		out->error = KAFKA_GROUP_MAX_SIZE_REACHED;

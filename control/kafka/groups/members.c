@@ -32,7 +32,9 @@ static bool locate(struct kafka_request *request, struct qr_span key, int8_t key
 	*found = (struct kafka_key_coordinator){.key = key, .node = -1, .port = -1};
 	if (key_type != KEY_TYPE_GROUP && key_type != KEY_TYPE_TRANSACTION)
 		found->error = KAFKA_INVALID_REQUEST;
-	if (key_type == KEY_TYPE_GROUP && !is_refused(request, key, &found->error) &&
+	if (key_type == KEY_TYPE_GROUP && !kafka_may(request, KAFKA_SEE_GROUP, key))
+		found->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
+	if (key_type == KEY_TYPE_GROUP && found->error == KAFKA_OK &&
 	    !kafka_store_locate(request, key, &node))
 		return false;
 	if (key_type == KEY_TYPE_TRANSACTION && request->gateway->brokers.fallback != 0)

@@ -6,6 +6,7 @@
  * A leader's epoch is its term, by which clients ignore a gateway whose view is older. Records and
  * offsets carry no epoch, so clients never check for truncation, which committed records rule out.
  */
+#include "control/base/assignment.h"
 #include "control/kafka/admin/tasks.h"
 #include "control/kafka/server/connection.h"
 #include "control/kafka/server/nat.h"
@@ -16,14 +17,7 @@
 #define BRIEF_NS (100 * KAFKA_MS) /* the patience for known topics while a node is silent */
 #define ENDPOINT_OF_BROKER 1
 
-static void list_nodes(struct kafka_request *request, qr_nodes nodes, struct kafka_number_list *out)
-{
-	KAFKA_LIST_TAKE(&request->pool, out, qr_nodes_count(nodes));
-	for (uint32_t n = 0; n < out->count; n++)
-		out->at[n].value = qr_nodes_take(&nodes);
-}
-
-static void describe_partition(struct kafka_request *request,
+static void describe_partition(struct kafka_request *request, const json_t *assignments,
 			       const struct quorate_partition *partition,
 			       struct kafka_metadata_partition *out)
 {
@@ -31,6 +25,7 @@ static void describe_partition(struct kafka_request *request,
 	struct kafka_partition_health health =
 		kafka_health_of(request->gateway->topics.health, partition->group);
 	qr_nodes settled = kafka_brokers_settled(brokers, request->gateway->now_ns);
+	const json_t *order;
 	qr_nodes reaching;
 	qr_nodes offline;
 
@@ -55,20 +50,28 @@ static void describe_partition(struct kafka_request *request,
 		out->error = KAFKA_LEADER_NOT_AVAILABLE;
 		out->leader = -1;
 	}
-	list_nodes(request, health.replicas, &out->replicas);
-	list_nodes(request, health.in_sync & ~offline, &out->in_sync_replicas);
-	list_nodes(request, offline, &out->offline_replicas);
+	kafka_list_nodes(request, health.replicas, &out->replicas);
+	order = ctl_assignment_order(assignments, partition->group, health.replicas);
+	for (size_t n = 0; n < json_array_size(order) && n < out->replicas.count; n++)
+		out->replicas.at[n].value = (int32_t)json_integer_value(json_array_get(order, n));
+	kafka_list_nodes(request, health.in_sync & ~offline, &out->in_sync_replicas);
+	kafka_list_nodes(request, offline, &out->offline_replicas);
 }
 
 static void describe_topic(struct kafka_request *request, const struct kafka_topic *topic,
 			   struct kafka_metadata_topic *out)
 {
+	json_t *assignments = kafka_sessions_assignments(request->gateway);
+
 	out->name = topic->name;
 	out->is_internal = (int8_t)kafka_topic_is_internal(topic);
 	out->id = kafka_topic_id(&request->gateway->topics, topic);
 	KAFKA_LIST_TAKE(&request->pool, &out->partitions, topic->count);
-	for (uint32_t p = 0; p < topic->count; p++)
-		describe_partition(request, &topic->partitions[p], &out->partitions.at[p]);
+	for (uint32_t p = 0; p < topic->count; p++) {
+		describe_partition(request, assignments, &topic->partitions[p],
+				   &out->partitions.at[p]);
+	}
+	json_decref(assignments);
 }
 
 static const struct kafka_topic *find(const struct kafka_topics *topics,

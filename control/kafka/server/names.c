@@ -181,9 +181,9 @@ static bool needs(const struct kafka_request *request, int16_t key, struct qr_sp
 		if (kafka_topics_find(&request->gateway->topics, alias) != NULL)
 			return kafka_may_quietly(request, KAFKA_DESCRIBE, alias);
 		return request->gateway->creates_topics && metadata->allows_creation != 0 &&
-		       kafka_may_quietly(request, SEAL_ADMIN, alias);
+		       kafka_may_quietly(request, KAFKA_CREATE, alias);
 	case KAFKA_KEY_create_topics:
-		return kafka_may_quietly(request, SEAL_ADMIN, alias);
+		return kafka_may_quietly(request, KAFKA_CREATE, alias);
 	case KAFKA_KEY_consumer_group_heartbeat: /* only its group has an alias */
 		return kafka_may_quietly(request, SEAL_GROUP, alias);
 	case KAFKA_KEY_join_group:

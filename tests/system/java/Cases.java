@@ -79,6 +79,20 @@ public class Cases {
     }
   }
 
+  /** Reads so many records of partition 0 with the settings of a file, and prints the replica that the consumer was sent to. */
+  static void readInRack(String topic, String count, String rack, String file) throws Exception {
+    var settings = org.apache.kafka.common.utils.Utils.loadProps(file);
+    settings.putAll(settings("client.rack", rack, "auto.offset.reset", "earliest"));
+    try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+      consumer.assign(List.of(new TopicPartition(topic, 0)));
+      poll(consumer, Integer.parseInt(count));
+      consumer.metrics().forEach((name, metric) -> {
+        if (name.name().equals("preferred-read-replica"))
+          System.out.println(metric.metricValue());
+      });
+    }
+  }
+
   /** Changes a running group to the consumer protocol and back. Prints the group's type and its members' protocols at each stage. */
   static void migrate(String topic, String group) throws Exception {
     try (var admin = Admin.create(settings()); var classic = consumer("group.id", group, "heartbeat.interval.ms", 300)) {

@@ -7,10 +7,13 @@
 	X(delete_records, 21, 0, 2, 2) \
 	X(describe_configs, 32, 1, 4, 4) \
 	X(alter_configs, 33, 0, 2, 2) \
+	X(alter_replica_log_dirs, 34, 1, 2, 2) \
 	X(describe_log_dirs, 35, 1, 4, 2) \
 	X(create_partitions, 37, 0, 3, 2) \
 	X(delete_groups, 42, 0, 2, 2) \
+	X(elect_leaders, 43, 0, 2, 2) \
 	X(incremental_alter_configs, 44, 0, 1, 1) \
+	X(alter_partition_reassignments, 45, 0, 1, 0) \
 	X(list_partition_reassignments, 46, 0, 0, 0) \
 	X(offset_delete, 47, 0, 0, INT8_MAX)
 
@@ -240,11 +243,74 @@ STRUCT(list_partition_reassignments_request)
 	FIXED(INT32, timeout_ms, 0, ON, 0)
 	LIST(named_partitions, topics, 0, ON, 0)
 END
+STRUCT(moving_partition)
+	INT(32, index, 0, ON, 0)
+	LIST(number, replicas, 0, ON, NEVER)
+	LIST(number, adding, 0, ON, NEVER)
+	LIST(number, removing, 0, ON, NEVER)
+END
+STRUCT(moving_topic)
+	TOPIC(name, 0, ON, NEVER)
+	LIST(moving_partition, partitions, 0, ON, NEVER)
+END
 STRUCT(list_partition_reassignments_response)
 	THROTTLE(0)
 	ERROR(0)
-	FIXED(STRING, message, 0, ON, 0)
-	FIXED(LIST, topics, 0, ON, NEVER)
+	STRING(message, 0, ON, 0)
+	LIST(moving_topic, topics, 0, ON, NEVER)
+END
+
+STRUCT(target_partition)
+	INT(32, index, 0, ON, 0)
+	LIST(number, replicas, 0, ON, 0)
+END
+STRUCT(target_topic)
+	TOPIC(name, 0, ON, NEVER)
+	LIST(target_partition, partitions, 0, ON, NEVER)
+END
+STRUCT(alter_partition_reassignments_request)
+	INT(32, timeout_ms, 0, ON, 0)
+	INT(8, may_resize, 1, ON, 1)
+	LIST(target_topic, topics, 0, ON, NEVER)
+END
+STRUCT(partition_outcome)
+	INT(32, index, 0, ON, 0)
+	ERROR(0)
+	STRING(message, 0, ON, 0)
+END
+STRUCT(topic_outcome)
+	TOPIC(name, 0, ON, NEVER)
+	LIST(partition_outcome, partitions, 0, ON, NEVER)
+END
+STRUCT(alter_partition_reassignments_response)
+	THROTTLE(0)
+	INT(8, may_resize, 1, ON, 1)
+	ERROR(0)
+	STRING(message, 0, ON, 0)
+	LIST(topic_outcome, topics, 0, ON, NEVER)
+END
+
+STRUCT(elect_leaders_request)
+	INT(8, is_unclean, 1, ON, 0)
+	LIST(named_partitions, topics, 0, ON, 0)
+	INT(32, timeout_ms, 0, ON, 0)
+END
+STRUCT(elect_leaders_response)
+	THROTTLE(0)
+	ERROR(1)
+	LIST(topic_outcome, topics, 0, ON, NEVER)
+END
+
+STRUCT(target_dir)
+	STRING(name, 0, ON, NEVER)
+	LIST(named_partitions, topics, 0, ON, NEVER)
+END
+STRUCT(alter_replica_log_dirs_request)
+	LIST(target_dir, directories, 0, ON, NEVER)
+END
+STRUCT(alter_replica_log_dirs_response)
+	THROTTLE(0)
+	LIST(committed_topic, topics, 0, ON, NEVER)
 END
 
 /* ---- groups ---- */

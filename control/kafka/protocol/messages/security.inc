@@ -1,10 +1,15 @@
 /*
- * The messages that authenticate a connection, and the question about access control lists.
+ * The messages that authenticate a connection, and those that administer ACLs and users.
  */
 #define KAFKA_SECURITY_APIS(X) \
 	X(sasl_handshake, 17, 0, 1, INT8_MAX) \
 	X(describe_acls, 29, 1, 3, 2) \
-	X(sasl_authenticate, 36, 0, 2, 2)
+	X(create_acls, 30, 1, 3, 2) \
+	X(delete_acls, 31, 1, 3, 2) \
+	X(sasl_authenticate, 36, 0, 2, 2) \
+	X(describe_client_quotas, 48, 0, 1, 1) \
+	X(describe_credentials, 50, 0, 0, 0) \
+	X(alter_credentials, 51, 0, 0, 0)
 
 STRUCT(sasl_handshake_request)
 	STRING(mechanism, 0, ON, NEVER)
@@ -25,17 +30,138 @@ STRUCT(sasl_authenticate_response)
 END
 
 STRUCT(describe_acls_request)
-	FIXED(INT8, resource_type, 0, ON, 0)
-	FIXED(STRING, resource_name, 0, ON, 0)
-	FIXED(INT8, pattern_type, 1, ON, 0)
-	FIXED(STRING, principal, 0, ON, 0)
-	FIXED(STRING, host, 0, ON, 0)
-	FIXED(INT8, operation, 0, ON, 0)
-	FIXED(INT8, permission_type, 0, ON, 0)
+	INT(8, type, 0, ON, 0)
+	STRING(name, 0, ON, 0)
+	INT(8, pattern, 0, ON, 0)
+	STRING(principal, 0, ON, 0)
+	STRING(host, 0, ON, 0)
+	INT(8, operation, 0, ON, 0)
+	INT(8, permission, 0, ON, 0)
+END
+STRUCT(acl_entry)
+	STRING(principal, 0, ON, NEVER)
+	STRING(host, 0, ON, NEVER)
+	INT(8, operation, 0, ON, 0)
+	INT(8, permission, 0, ON, 0)
+END
+STRUCT(acl_resource)
+	INT(8, type, 0, ON, 0)
+	STRING(name, 0, ON, NEVER)
+	INT(8, pattern, 0, ON, 0)
+	LIST(acl_entry, entries, 0, ON, NEVER)
 END
 STRUCT(describe_acls_response)
 	THROTTLE(0)
 	ERROR(0)
-	STRING(error_message, 0, ON, 0)
-	FIXED(LIST, resources, 0, ON, NEVER)
+	STRING(message, 0, ON, 0)
+	LIST(acl_resource, resources, 0, ON, NEVER)
+END
+
+STRUCT(acl)
+	INT(8, type, 0, ON, 0)
+	STRING(name, 0, ON, 0)
+	INT(8, pattern, 0, ON, 0)
+	STRING(principal, 0, ON, 0)
+	STRING(host, 0, ON, 0)
+	INT(8, operation, 0, ON, 0)
+	INT(8, permission, 0, ON, 0)
+END
+STRUCT(outcome)
+	ERROR(0)
+	STRING(message, 0, ON, 0)
+END
+STRUCT(create_acls_request)
+	LIST(acl, acls, 0, ON, NEVER)
+END
+STRUCT(create_acls_response)
+	THROTTLE(0)
+	LIST(outcome, results, 0, ON, NEVER)
+END
+
+STRUCT(delete_acls_request)
+	LIST(acl, filters, 0, ON, NEVER)
+END
+STRUCT(deleted_acl)
+	ERROR(0)
+	STRING(message, 0, ON, 0)
+	INT(8, type, 0, ON, 0)
+	STRING(name, 0, ON, NEVER)
+	INT(8, pattern, 0, ON, 0)
+	STRING(principal, 0, ON, NEVER)
+	STRING(host, 0, ON, NEVER)
+	INT(8, operation, 0, ON, 0)
+	INT(8, permission, 0, ON, 0)
+END
+STRUCT(deleted_acls)
+	ERROR(0)
+	STRING(message, 0, ON, 0)
+	LIST(deleted_acl, acls, 0, ON, NEVER)
+END
+STRUCT(delete_acls_response)
+	THROTTLE(0)
+	LIST(deleted_acls, results, 0, ON, NEVER)
+END
+
+STRUCT(quota_filter)
+	FIXED(STRING, entity_type, 0, ON, 0)
+	FIXED(INT8, match_type, 0, ON, 0)
+	FIXED(STRING, match, 0, ON, 0)
+END
+STRUCT(describe_client_quotas_request)
+	LIST(quota_filter, filters, 0, ON, NEVER)
+	FIXED(INT8, strict, 0, ON, 0)
+END
+STRUCT(describe_client_quotas_response)
+	THROTTLE(0)
+	ERROR(0)
+	STRING(message, 0, ON, 0)
+	FIXED(LIST, entries, 0, ON, NEVER)
+END
+
+STRUCT(user_name)
+	STRING(name, 0, ON, NEVER)
+END
+STRUCT(describe_credentials_request)
+	LIST(user_name, users, 0, ON, 0)
+END
+STRUCT(credential)
+	INT(8, mechanism, 0, ON, 0)
+	INT(32, iterations, 0, ON, 0)
+END
+STRUCT(described_user)
+	STRING(name, 0, ON, NEVER)
+	ERROR(0)
+	STRING(message, 0, ON, 0)
+	LIST(credential, credentials, 0, ON, NEVER)
+END
+STRUCT(describe_credentials_response)
+	THROTTLE(0)
+	ERROR(0)
+	STRING(message, 0, ON, 0)
+	LIST(described_user, users, 0, ON, NEVER)
+END
+
+STRUCT(old_credential)
+	STRING(name, 0, ON, NEVER)
+	INT(8, mechanism, 0, ON, 0)
+END
+STRUCT(new_credential)
+	STRING(name, 0, ON, NEVER)
+	INT(8, mechanism, 0, ON, 0)
+	INT(32, iterations, 0, ON, 0)
+	BYTES(salt, 0, ON, NEVER)
+	BYTES(salted_password, 0, ON, NEVER)
+END
+STRUCT(alter_credentials_request)
+	LIST(old_credential, deletions, 0, ON, NEVER)
+	LIST(new_credential, upsertions, 0, ON, NEVER)
+END
+STRUCT(altered_user)
+	STRING(name, 0, ON, NEVER)
+	ERROR(0)
+	STRING(message, 0, ON, 0)
+END
+STRUCT(alter_credentials_response)
+	THROTTLE(0)
+	LIST(altered_user, users, 0, ON, NEVER)
 END

@@ -1,5 +1,5 @@
 /*
- * Holds a request to the grants of its session, and answers DescribeAcls. Owns nothing.
+ * Holds a request to the grants of its session. Owns nothing.
  */
 #include "control/kafka/server/security/rights.h"
 
@@ -32,7 +32,7 @@ bool kafka_may_quietly(const struct kafka_request *request, enum seal_right righ
 
 static const char *verb_of(enum seal_right right)
 {
-	switch (right) {
+	switch (right & SEAL_ALL_RIGHTS) {
 	case SEAL_APPEND:
 		return "append";
 	case SEAL_READ:
@@ -41,8 +41,9 @@ static const char *verb_of(enum seal_right right)
 		return "admin";
 	case SEAL_GROUP:
 		return "consume";
+	default:
+		return "describe";
 	}
-	return "describe";
 }
 
 bool kafka_may(struct kafka_request *request, enum seal_right right, struct qr_span name)
@@ -62,16 +63,4 @@ const char *kafka_subject(const struct kafka_request *request)
 	const struct kafka_session *session = request->connection->sasl.session;
 
 	return session != NULL ? session->subject : "";
-}
-
-/* A broker without an authorizer gives this answer. An empty list would deny every right. */
-bool kafka_describe_acls(struct kafka_request *request, struct kafka_describe_acls_request *in,
-			 struct kafka_describe_acls_response *out)
-{
-	(void)request;
-	(void)in;
-	out->error = KAFKA_SECURITY_DISABLED;
-	out->error_message =
-		kafka_text("Quorate has roles instead of ACLs: see 'quorate role list'");
-	return true;
 }

@@ -8,12 +8,17 @@
 #ifndef CTL_KAFKA_SERVER_SECURITY_RIGHTS_H
 #define CTL_KAFKA_SERVER_SECURITY_RIGHTS_H
 
+#include "control/base/rights.h"
 #include "control/kafka/server/request.h"
 
 #include "consensus/seal/ticket.h"
 
-/** Any verb on a log allows describing it. */
-#define KAFKA_DESCRIBE ((enum seal_right)(SEAL_APPEND | SEAL_READ | SEAL_ADMIN))
+/** Any verb on a log but `create` allows describing it. */
+#define KAFKA_DESCRIBE                                                                             \
+	((enum seal_right)(SEAL_APPEND | SEAL_READ | SEAL_ADMIN | CTL_RIGHT_DESCRIBE))
+#define KAFKA_CREATE ((enum seal_right)(SEAL_ADMIN | CTL_RIGHT_CREATE))
+#define KAFKA_SEE_OFFSETS ((enum seal_right)(SEAL_READ | CTL_RIGHT_DESCRIBE))
+#define KAFKA_SEE_GROUP ((enum seal_right)(SEAL_GROUP | CTL_RIGHT_DESCRIBE_GROUP))
 
 /**
  * True if the subject has the right. A refusal is counted, and goes to the audit log.

@@ -148,6 +148,31 @@ void kafka_sessions_deny(struct kafka_sessions *sessions, const char *subject, s
 
 /* ---- the report ---- */
 
+json_t *kafka_sessions_assignments(const struct kafka_gateway *gateway)
+{
+	json_t *table;
+
+	(void)pthread_mutex_lock(&lock);
+	table = json_incref(gateway->loops->sessions.assignments);
+	(void)pthread_mutex_unlock(&lock);
+	return table;
+}
+
+static void take_assignments(struct kafka_sessions *sessions, const struct kafka_report *report)
+{
+	uint64_t edition = ctl_json_number(report->answer.json, "edition");
+
+	if (json_object_get(report->body, "wants_assignments") != NULL) {
+		json_decref(sessions->assignments);
+		sessions->assignments =
+			json_incref(json_object_get(report->answer.json, "assignments"));
+		sessions->edition = edition;
+	} else if (edition != sessions->edition && edition != 0) {
+		sessions->wants_assignments = true;
+		sessions->report_ns = sessions->figures_ns = 0;
+	}
+}
+
 static void *send_report(void *context)
 {
 	struct kafka_report *report = context;
@@ -223,6 +248,9 @@ static void start_report(struct kafka_gateway *gateway)
 		json_pack("{s:i, s:o, s:o*, s:o*}", "node", (int)gateway->brokers.self, "figures",
 			  figures_json(gateway), "denials", sessions->denials, "sessions",
 			  !TAILQ_EMPTY(&sessions->all) ? take_batch(sessions, report) : NULL);
+	if (sessions->wants_assignments) /* a daemon of 0.3.0 would refuse the member */
+		ctl_json_set(report->body, "wants_assignments", json_true());
+	sessions->wants_assignments = false;
 	sessions->denials = NULL;
 	sessions->report = report;
 	if (pthread_create(&report->thread, NULL, send_report, report) != 0)
@@ -286,6 +314,7 @@ void kafka_sessions_turn(struct kafka_gateway *gateway)
 		(void)pthread_join(report->thread, NULL);
 		if (report->answer.status == 200) {
 			take_review(gateway, report);
+			take_assignments(&gateway->sessions, report);
 		} else {
 			take_failure(gateway, report);
 		}
@@ -303,4 +332,5 @@ void kafka_sessions_fini(struct kafka_gateway *gateway)
 		free_report(gateway, gateway->sessions.report);
 	}
 	json_decref(gateway->sessions.denials);
+	json_decref(gateway->sessions.assignments);
 }

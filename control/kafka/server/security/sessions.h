@@ -35,7 +35,13 @@ struct kafka_sessions {
 	qr_ns figures_ns;	     /* when one is due that has nothing but figures */
 	struct kafka_report *report; /* under way; or NULL */
 	json_t *denials;	     /* for the next report; or NULL */
+	json_t *assignments;	     /* control/base/assignment.h; reports keep this copy current */
+	uint64_t edition;	     /* of that copy */
+	bool wants_assignments;
 };
+
+/** A reference to the gateway's copy of the reassignments, or NULL. */
+json_t *kafka_sessions_assignments(const struct kafka_gateway *gateway);
 
 /** A reference to the session that a daemon's verdict on a login names. */
 struct kafka_session *kafka_session_take(struct kafka_gateway *gateway, const json_t *verdict);
