@@ -5,6 +5,7 @@ import ctypes
 import gc
 import itertools
 import os
+import pathlib
 import pickle
 import random
 import signal
@@ -35,12 +36,23 @@ def python(code, **environment):
   return subprocess.run([sys.executable, "-c", code], env={**os.environ, **environment}, capture_output=True, text=True, timeout=60)
 
 
+def has_stopped(pid):
+  """SIGSTOP reaches one thread first, and the others run on meanwhile."""
+  with contextlib.suppress(OSError):  # a thread has just ended
+    return all(") T " in stat.read_text() for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat"))
+  return False
+
+
 @contextlib.contextmanager
 def frozen_nodes():
   pids = [int(pid) for pid in os.environ["QUORATE_TEST_PIDS"].split()]
   try:
     for pid in pids:
       os.kill(pid, signal.SIGSTOP)
+    deadline = time.monotonic() + 60
+    while not all(map(has_stopped, pids)):
+      assert time.monotonic() < deadline, "the nodes do not stop"
+      time.sleep(0.001)
     yield
   finally:
     for pid in pids:
