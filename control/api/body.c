@@ -144,7 +144,13 @@ bool ctl_api_body(const struct ctl_http_call *call, const struct ctl_resource *b
 	const struct ctl_field *field = body->fields;
 	bool read = has_members(call, field) && read_all_typed(call, field);
 
-	for (; read && field->name != NULL; field++)
+	for (; read && field->name != NULL; field++) {
+		const json_t *given = json_object_get(call->request->body, field->name);
+
+		if (field->kind == CTL_FIELD_OBJECT && given != NULL && !json_is_null(given) &&
+		    !json_is_object(given))
+			return refuse(call, field->name, "an object");
 		read = field->unread || ctl_api_member(call, field, (char *)to + field->offset);
+	}
 	return read;
 }

@@ -52,12 +52,8 @@ struct log_request {
 		  .words = (choices), .max = (limit), .typed = TYPED_##kind, .title = (label),     \
 		  .about = (help)),
 #define MEMBER(kind, name, ...) CTL_FIELD(kind, #name, struct log_request, name, ##__VA_ARGS__)
-#define PROPERTIES                                                                                 \
-	{                                                                                          \
-		"properties", CTL_FIELD_OBJECT, .unread = true,                                    \
-						.about = "Texts by name that only read back, 4 "   \
-							 "KiB in all; null removes one"            \
-	}
+#define PROPERTIES_ABOUT "Texts by name that only read back, 4 KiB in all; null removes one"
+#define PROPERTIES "properties", CTL_FIELD_OBJECT, .about = PROPERTIES_ABOUT, .unread = true
 const struct ctl_resource ctl_api_log_change = {
 	.name = "Retention",
 	.is_body = true,
@@ -68,7 +64,8 @@ const struct ctl_resource ctl_api_log_change = {
 		MEMBER(NODES, nodes, .typed = CTL_API_TYPED_NODES,
 		       .about = "Where the added partitions may be; default: any node. Each has as "
 				"many replicas as partition 0 has voters"),
-		PROPERTIES, QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, SETTING){0}}};
+		{PROPERTIES},
+		QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, SETTING){0}}};
 
 static bool is_internal(const char *log)
 {
@@ -249,7 +246,7 @@ static const struct ctl_field new_log[] = {
 	       .about = "Adopt, unchanged, a log that this daemon's node has and the control log "
 			"does not know, because the control log was lost or restored from an older "
 			"backup. Use it with 'log' only"),
-	PROPERTIES,
+	{PROPERTIES},
 	QR_LOG_SETTINGS(QR_SETTING_SKIP, SETTING, SETTING){0}};
 const struct ctl_resource ctl_api_new_log = {.name = "NewLog", .fields = new_log, .is_body = true};
 
