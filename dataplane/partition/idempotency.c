@@ -54,6 +54,8 @@ static bool restore(struct dp_partition_state *state, const struct store_prefix 
 		    struct qr_reader *reader)
 {
 	(void)base;
+	if (qr_reader_left(reader) == 0)
+		return true; /* The first snapshots of format 4 end before this table. */
 	return dp_outcomes_restore(&state->transactions.keys, NULL, reader);
 }
 

@@ -304,6 +304,27 @@ static void idempotency_keys_evict_only_each_other(void **state)
 	assert_true(has_memo(1));
 }
 
+static void a_snapshot_may_end_before_the_idempotency_keys(void **state)
+{
+	uint8_t bytes[4096];
+	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+	struct store_prefix base = {.term = 1};
+
+	(void)state;
+	run_transaction(1);
+	base.index = partition->applied;
+	base.offset = partition->committed_end;
+	dp_partition_save(partition, &writer);
+	assert_false(writer.failed);
+	for (size_t cut = 0; cut <= 4; cut++) { /* An empty table takes two bytes. */
+		const struct qr_span image = {bytes, qr_writer_size(&writer) - cut};
+
+		dp_partition_clear(partition);
+		assert_int_equal(dp_partition_restore(partition, &base, image),
+				 cut == 0 || cut == 2 ? QR_OK : QR_CORRUPT);
+	}
+}
+
 /* ---- producers ---- */
 
 /** Open a relayed session as a leader does, and return its first chunk. */
@@ -485,6 +506,7 @@ int main(void)
 		CASE(ids_expire_after_a_week_but_not_by_a_step),
 		CASE(format_3_saves_no_more_outcomes_than_it_did),
 		CASE(idempotency_keys_evict_only_each_other),
+		CASE(a_snapshot_may_end_before_the_idempotency_keys),
 		CASE(an_evicted_producer_repeats_no_batch),
 		CASE(a_replica_with_more_sessions_remembers_an_eviction),
 		CASE(a_new_epoch_is_no_eviction),
