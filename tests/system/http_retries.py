@@ -90,6 +90,25 @@ def killed_daemon(site):
     expect(site, "killed", *bodies)
 
 
+def fenced_home(site):
+    """A fence at the key's home stops only the requests that have records for that partition."""
+    log = Log(site, "fenced", 2)
+    path = log.url({"key_separator": ":"})
+    log.add(lines("probe"), key_separator=":")
+    keys = {one["partition"]: one["key"] for one in log.get().json["records"]}
+    home, small = (f"{keys[partition]}:small\n".encode() for partition in (0, 1))
+    streamed = f"{keys[1]}:{'x' * 1000}\n".encode() * 600
+    equal(post(site, 1, path, "before", small).status, 200, "before the fence")
+    site.nodes.quorate("append", "fenced", "--partition", "0", "--fence", input=b"")
+    for key, body in [("small", small), ("streamed", streamed)]:
+        equal(post(site, 1, path, key, body).status, 200, key)
+        equal(post(site, 1, path, "home", body + home).problem, "fenced", f"{key}, with a record for the home")
+        check(is_replay(post(site, 2, path, key, body)), f"no replay of {key}")
+    site.nodes.quorate("append", "fenced", "--partition", "0", "--lift-fence", input=b"")
+    equal(post(site, 2, path, "home", streamed + home).status, 200, "after the lift")
+    expect(site, "fenced", lines("probe"), small, small, streamed, streamed, home)
+
+
 def few_transactors(site):
     """A daemon's new transactors continue under the ids of its closed ones, and so evict no outcomes."""
     transactors = set()
@@ -100,4 +119,4 @@ def few_transactors(site):
 
 
 if __name__ == "__main__":
-    tap.run([other_daemons, concurrent_copies, killed_daemon, few_transactors], callers.site)
+    tap.run([other_daemons, concurrent_copies, killed_daemon, fenced_home, few_transactors], callers.site)

@@ -167,8 +167,14 @@ void dp_participant_activate(struct dp_participant *participant)
 static bool may_be_guest(const struct dp_participant *participant)
 {
 	return participant->record_count == 0 && participant->expected == WIRE_ANY_OFFSET &&
-	       participant->fence_epoch == 0 && participant != participant->transactor->keeper &&
-	       !keeps_key(participant);
+	       participant->fence_epoch == 0 && participant != participant->transactor->keeper;
+}
+
+/** A key's home may still get records, so it becomes a guest only after a fence has refused it. */
+static bool must_pass_fence(const struct dp_participant *participant, enum qr_error error)
+{
+	return error == QR_FENCED && keeps_key(participant) && may_be_guest(participant) &&
+	       !participant->producer->config.is_guest;
 }
 
 static bool suits(const struct dp_participant *participant)
@@ -181,7 +187,7 @@ static bool suits(const struct dp_participant *participant)
 	       (!config->is_guest || may_be_guest(participant));
 }
 
-static void open_session(struct dp_participant *participant)
+static void open_session(struct dp_participant *participant, bool is_guest)
 {
 	struct dp_transactor *transactor = participant->transactor;
 	struct dp_producer_config config =
@@ -190,7 +196,7 @@ static void open_session(struct dp_participant *participant)
 	QR_ASSERT(!participant->has_session);
 	config.context = participant;
 	config.transactor = transactor->id.transactor;
-	config.is_guest = may_be_guest(participant);
+	config.is_guest = is_guest;
 	if (participant->fence_epoch != 0)
 		config.fence = (struct dp_fence_claim){WIRE_FENCING_HOLD, participant->fence_epoch};
 	participant->has_session = dp_producer_init(participant->producer, participant->ring,
@@ -218,15 +224,17 @@ bool dp_participant_connect(struct dp_participant *participant)
 {
 	enum qr_error error =
 		participant->has_session ? dp_producer_error(participant->producer) : QR_OK;
+	bool passes_fence = must_pass_fence(participant, error);
 
 	if (participant->has_session && suits(participant))
 		return dp_producer_is_open(participant->producer);
-	if (is_fixed(participant) || (participant->is_bound && error != QR_OK)) {
+	if (is_fixed(participant) || (participant->is_bound && error != QR_OK && !passes_fence)) {
 		dp_transactor_note_failure(participant, error != QR_OK ? error : QR_ABORTED);
 		return false;
 	}
 	dp_participant_disconnect(participant);
-	open_session(participant);
+	open_session(participant,
+		     keeps_key(participant) ? passes_fence : may_be_guest(participant));
 	return false;
 }
 

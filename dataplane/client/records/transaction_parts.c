@@ -240,6 +240,10 @@ static int check_added(void *context)
 				      : addition->partition,
 		       &partition);
 	if (error == QUORATE_OK && dp_participant_is_guest(partition->participant)) {
+		if (transactor->machine.key.member != 0) { /* The key's home has met a fence. */
+			return dp_handle_explain(&log->handle, partition->partition,
+						 QUORATE_FENCED);
+		}
 		return DP_REFUSE(QR_CONFIG, "the record or condition comes too late: the partition "
 					    "has only offsets. Add a group's offsets last");
 	}
