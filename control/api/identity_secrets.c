@@ -42,11 +42,14 @@ static bool prepare_scram(const struct ctl_http_call *call, json_t *args, const 
 		ctl_oauth_find(call, ctl_api_kind_of(call)->kind, ctl_json_word(args, "name"));
 	bool has_verifier = ctl_scram_iterations(ctl_scram_of(holder, false), false) != 0 ||
 			    ctl_scram_iterations(ctl_scram_of(holder, true), true) != 0;
+	bool drops_imports = json_is_false(json_object_get(args, field.name)) ||
+			     json_is_null(json_object_get(args, "password"));
 	bool is_wanted = has_verifier;
 	json_t *verifier;
 
-	for (unsigned i = 0; i < 2 && json_is_false(json_object_get(args, field.name)); i++) {
-		if (json_object_get(holder, CTL_IDENTITY_SCRAM(i)) != NULL)
+	for (unsigned i = 0; i < 2 && drops_imports; i++) {
+		if (json_object_get(holder, CTL_IDENTITY_SCRAM(i)) != NULL &&
+		    !json_is_string(json_object_get(call->request->body, CTL_IDENTITY_SCRAM(i))))
 			ctl_json_set(args, CTL_IDENTITY_SCRAM(i), json_null());
 	}
 	json_decref(holder);

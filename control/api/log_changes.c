@@ -829,6 +829,10 @@ void ctl_api_create_log(const struct ctl_http_call *call)
 
 	if (!read_request(call, &request) || !ctl_api_find_repeated(call, &repeated))
 		return;
+	/* The verb `create` must not decide how the records of other subjects are kept. */
+	if ((request.adopt || is_internal(request.log)) &&
+	    !ctl_gate_require(call, CTL_RULE_LOG_ADMIN, request.log))
+		return;
 	request.reservation.log = request.log;
 	if (repeated) { /* the state answers with the first outcome */
 		args = json_pack("{s:s, s:[]}", "name", request.log, "placement");

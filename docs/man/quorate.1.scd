@@ -730,7 +730,7 @@ Options of *user*:
 
 *--password-file*=_FILE_, *--password*, *--no-password*
 	*create* reads the password from the first line of _FILE_, from standard input, or twice from a prompt. *alter* does so with *--password*. A user
-	without a password cannot log in.
+	without a password cannot log in, unless Kafka's tools then give it a SCRAM credential.
 
 *--uid*=_N_|*none*
 	The local user id that acts as this user on a daemon's Unix socket.

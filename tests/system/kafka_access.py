@@ -68,6 +68,7 @@ def refusals(site):
   site.client("twin")
   with as_admin(site) as admin, site.kafka.connect() as shop:
     for wrong in (acl("no", READ, "a", host="127.0.0.1"), acl("*", READ, "a"), acl("CN=no", READ, "a"), acl("no", DELETE, "a"), acl("twin", READ, "a"),
+                  acl("no", READ, "team_", GROUP, PREFIXED),
                   acl("no", ALTER, "kafka-cluster", CLUSTER), *(acl("no", READ, name, pattern=PREFIXED) for name in ("", "*", "k", "_a", "a" * 37))):
       equal(add(admin, wrong), [INVALID], f"the error for {wrong}")
     equal(add(admin, acl("no", READ, "*"), acl("no", READ, "secret", permission=DENY)), [INVALID] * 2, "the errors beside a denial")
@@ -92,6 +93,16 @@ def rights(site):
       equal(app.produce("orders", batch(b"x"))[0], 0, "the append")
       remove(admin, acl("app", WRITE, "orders"))
       wait_for(lambda: app.produce("orders", batch(b"x"))[0] == TOPIC_REFUSED, 60, "the right ends")
+
+
+def creation(site):
+  """Create allows neither adopting a log nor creating the logs that hold the gateways' state"""
+  api = site.api(site.user("maker"))
+  with as_admin(site) as admin:
+    equal(add(admin, acl("maker", CREATE, "kafka-cluster", CLUSTER)), [0], "the error")
+  wait_for(lambda: api.ask("post", "/v1/logs?dry_run=1", {"log": "made"}).status == 200, 60, "the right begins")
+  for body in ({"log": "kafka.transactions", "replicas": 1}, {"log": "kafka.names"}, {"log": "lost", "adopt": True}):
+    equal(api.ask("post", "/v1/logs", body).status, 403, f"the status for {body}")
 
 
 def concurrent_changes(site):
@@ -123,7 +134,7 @@ def set_scram(connection, name, bits, password=None, iterations=4096):
 def scram(site):
   """Each mechanism has its own credential, and a new password of the user ends both"""
   def mechanisms():
-    user = site.local().get("/v1/users/eve")
+    user = site.local().get("/v1/users/eve?fresh=1")
     return [bits for bits in (256, 512) if user[f"scram_sha_{bits}_iterations"]]
 
   def log_in_with(bits, password):
@@ -140,10 +151,13 @@ def scram(site):
     site.change("patch", "/v1/users/eve", {"password": "the third"})
     log_in_with(512, "the third")
     equal((set_scram(admin, "eve", 512), mechanisms()), (0, [256]), "the deletion of one mechanism")
-    equal((set_scram(admin, "eve", 512, "fourth"), mechanisms()), (0, [256, 512]), "its return")
-    site.change("patch", "/v1/users/eve", {"scram": False})
-    equal(mechanisms(), [], "the mechanisms without SCRAM")
+    equal((set_scram(admin, "eve", 512, "fourth"), mechanisms()), (UNACCEPTABLE, [256]), "a credential beside a password")
+    site.change("patch", "/v1/users/eve", {"password": None})
+    for change in ({"scram": False}, {"password": None}):
+      equal((set_scram(admin, "eve", 512, "fourth"), mechanisms()), (0, [512]), "the mechanism's return")
+      site.change("patch", "/v1/users/eve", change)
+      equal(mechanisms(), [], f"the mechanisms after {change}")
 
 
 if __name__ == "__main__":
-  tap.run([round_trip, refusals, rights, concurrent_changes, scram], lambda: running("required"))
+  tap.run([round_trip, refusals, rights, creation, concurrent_changes, scram], lambda: running("required"))

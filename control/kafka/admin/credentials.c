@@ -120,6 +120,11 @@ static bool add_change(struct kafka_task *task, const json_t *holder,
 		       kafka_task_fail(task, KAFKA_RESOURCE_NOT_FOUND,
 				       "the user has no such credential");
 	}
+	if (json_is_true(json_object_get(holder, "has_password"))) {
+		return kafka_task_fail(task, KAFKA_UNACCEPTABLE_CREDENTIAL,
+				       "the user's old password would stay valid: change or remove "
+				       "it with 'quorate user alter'");
+	}
 	if (change.salted_password.size_bytes != key_bytes ||
 	    change.salt.size_bytes > SALT_MAX_BYTES || (uint32_t)change.iterations > UINT16_MAX) {
 		return kafka_task_fail(
