@@ -99,9 +99,10 @@ static const char *find_refusal(const struct kafka_acl *acl, const struct row *r
 	if (acl->pattern == PREFIXED && row->verbs[0] != NULL && !is_exact_prefix(acl->name))
 		return "no pattern covers exactly the names with that prefix: use literal names";
 	if (acl->pattern == PREFIXED && acl->type == GROUP &&
-	    memchr(acl->name.data, '_', acl->name.size_bytes) != NULL)
+	    memchr(acl->name.data, '_', acl->name.size_bytes) != NULL) {
 		return "'_' in a group's prefix would also match ':' and other signs: use literal "
 		       "names, or a role";
+	}
 	return NULL;
 }
 
