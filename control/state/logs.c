@@ -242,8 +242,7 @@ void ctl_state_assume_large(struct ctl_state *copy)
 
 uint32_t ctl_state_room(const struct ctl_state *state)
 {
-	/* A state that is restored from a snapshot of version 6 is beyond version 1, and all
-	 * daemons must agree. */
+	/* Only a state that release 0.1.0 may have to read keeps the limit of that release. */
 	bool is_first = ctl_state_version(state) == 1 &&
 			ctl_state_saved_version(state) < CTL_STATE_VERSION_PROPERTIES;
 	uint32_t max = is_first ? STATE_GROUPS_MAX_1 : ctl_state_groups_max(state);

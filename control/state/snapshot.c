@@ -406,26 +406,31 @@ json_t *ctl_state_save(const struct ctl_state *state)
 	}
 	if (state->assignments != NULL)
 		ctl_json_set(saved, "assignments", json_deep_copy(state->assignments));
-	if (version >= 3)
+	/* A restored identity counts as used, which would lift a limit at only some daemons. */
+	if (version >= CTL_STATE_VERSION_PROPERTIES && ctl_state_version(state) < 3) {
+		ctl_json_set(saved, "identity", json_null());
+	} else if (version >= 3) {
 		ctl_json_set(saved, "identity", ctl_identity_save(state->identity));
+	}
 	return saved;
 }
 
 static bool read_all(struct ctl_state *state, const json_t *saved)
 {
 	const json_t *identity = json_object_get(saved, "identity");
-	size_t others = 1; /* "v" */
+	json_int_t version = json_integer_value(json_object_get(saved, "v"));
+	size_t others = 1u + (identity != NULL); /* and "v" */
 	qr_group least;
 
 	/* Without it the cluster would be open again. */
-	if ((identity != NULL) != (json_integer_value(json_object_get(saved, "v")) >= 3))
+	if ((identity != NULL) != (version >= 3))
 		return false;
-	if (identity != NULL) {
+	if (identity != NULL &&
+	    (!json_is_null(identity) || version < CTL_STATE_VERSION_PROPERTIES)) {
 		ctl_identity_destroy(state->identity);
 		state->identity = ctl_identity_restore(identity);
 		if (state->identity == NULL)
 			return false;
-		others++;
 	}
 	for (size_t i = 0; i < LIST_COUNT; i++) {
 		const json_t *list = json_object_get(saved, lists[i].name);

@@ -219,6 +219,7 @@ static void properties_are_patched_whole_or_not_at_all(void **state)
 	assert_true(records_apply(&records, "log.alter", "'name':'a','properties':{'x':null}")
 			    .accepted);
 	assert_true(snapshot_version() < CTL_STATE_VERSION_PROPERTIES);
+	assert_int_equal(ctl_state_version(records.state), 1); /* as if it was never restored */
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
