@@ -5,6 +5,7 @@
  */
 #include "control/api/api.h"
 #include "control/api/handlers.h"
+#include "control/api/old_nodes.h"
 #include "control/api/reservations.h"
 #include "control/base/json.h"
 #include "control/placement/placement.h"
@@ -72,58 +73,6 @@ static bool is_internal(const char *log)
 	return log[0] == '_' || wire_is_gateways_log(log) || strcmp(log, KAFKA_HOMES_LOG) == 0;
 }
 
-/* The nodes that may run 0.3.0. The last picture can predate a node's start, so look again. */
-static qr_nodes find_outdated(struct ctl_watch *watch)
-{
-	const struct ctl_picture *picture = ctl_watch_take(watch);
-	qr_nodes outdated;
-
-	if (picture->outdated != 0) {
-		ctl_watch_release(watch, picture);
-		picture = ctl_watch_settled(watch, CTL_API_PATIENCE);
-	}
-	outdated = picture->outdated;
-	ctl_watch_release(watch, picture);
-	return outdated;
-}
-
-bool ctl_api_allows_version_6(const struct ctl_http_call *call)
-{
-	int version = ctl_state_version(ctl_ledger_lock(call->daemon->ledger));
-	qr_nodes old;
-
-	ctl_ledger_unlock(call->daemon->ledger);
-	old = version < 6 ? find_outdated(call->daemon->watch) : 0;
-	if (old != 0) {
-		ctl_http_problem(call->answer, 409, "old-node",
-				 "upgrade and start quorated and quorate-controld there",
-				 "this needs a release after 0.3.0 on node %s",
-				 ctl_units_nodes(old).text);
-	}
-	return old == 0;
-}
-
-/* Older nodes refuse a log that keeps less than they delete at a time. False: in the answer. */
-static bool suits_old_nodes(const struct ctl_http_call *call, uint64_t retention_bytes)
-{
-	const struct dp_config *config = call->daemon->config;
-	uint64_t least_bytes =
-		((config->snapshot_bytes - 1) / config->segment_bytes + 1) * config->segment_bytes;
-	qr_nodes old;
-
-	if (retention_bytes == 0 || retention_bytes >= least_bytes)
-		return true;
-	old = find_outdated(call->daemon->watch);
-	if (old != 0) {
-		ctl_http_problem(call->answer, 409, "old-node",
-				 "upgrade and start quorated there, or keep more",
-				 "a retention below %s needs a release after 0.3.0 on node %s",
-				 ctl_units_bytes((double)least_bytes).text,
-				 ctl_units_nodes(old).text);
-	}
-	return old == 0;
-}
-
 /*
  * Whether nodes take it, by the rule that they judge by themselves: what they refuse would stand in
  * the control log, and nowhere else. The state does not ask, since it has no configuration, and
@@ -159,73 +108,10 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 	(void)snprintf(section.name, sizeof(section.name), "%s", log);
 	if (dp_config_check_log(config, &section, &problem) == QR_OK &&
 	    dp_config_check_rules(&section, voters, &problem) == QR_OK)
-		return suits_old_nodes(call, settings->retention_bytes);
+		return ctl_api_suits_old_nodes(call, settings->retention_bytes);
 	if (strstr(cause, "] ") != NULL) /* behind the section, which there is none of */
 		cause = strstr(cause, "] ") + 2;
 	ctl_api_refuse(call->answer, 400, "bad-argument", cause);
-	return false;
-}
-
-/*
- * True if a record may have a member that release 0.3.0 lacks. Kafka's clients set properties
- * without knowing it, so those must not end the way back that `pack = off` keeps open.
- */
-static bool may_leave_0_3(const struct ctl_daemon *daemon, bool for_properties)
-{
-	int version = ctl_state_saved_version(ctl_ledger_lock(daemon->ledger));
-
-	ctl_ledger_unlock(daemon->ledger);
-	return version >= CTL_STATE_VERSION_PROPERTIES ||
-	       ((daemon->config->pack || !for_properties) && find_outdated(daemon->watch) == 0);
-}
-
-/* The gateway recognizes the refusal of 'properties' by that name. False: in the answer. */
-static bool spares_0_3(const struct ctl_http_call *call, const json_t *args)
-{
-	bool has_properties = json_object_get(args, "properties") != NULL;
-
-	if (ctl_state_version_of("log.alter", args) < CTL_STATE_VERSION_PROPERTIES ||
-	    may_leave_0_3(call->daemon, has_properties))
-		return true;
-	ctl_http_problem(call->answer, 409, "old-node",
-			 "upgrade and start quorated and quorate-controld on all machines",
-			 "%s a release after 0.3.0 on all nodes",
-			 has_properties ? "a log's 'properties' need 'pack = on', and"
-					: "a log's own limits for records and timestamps need");
-	return false;
-}
-
-/*
- * Older daemons stop at a record that names a newer setting, and older nodes then get no new
- * logs. That harms every node, also those that do not host the log. False: in the answer.
- */
-static bool spares_old_nodes(const struct ctl_http_call *call, const json_t *args)
-{
-	const struct ctl_picture *picture;
-	unsigned row = 0;
-	qr_nodes old;
-	char *text;
-
-	if (!spares_0_3(call, args))
-		return false;
-	while (row < QR_SETTING_COUNT && (qr_settings[row].version == 1 ||
-					  json_object_get(args, qr_settings[row].name) == NULL))
-		row++;
-	if (row == QR_SETTING_COUNT)
-		return true;
-	picture = ctl_watch_take(call->daemon->watch);
-	old = ctl_rules_old_nodes(picture->cluster);
-	ctl_watch_release(call->daemon->watch, picture);
-	if (old == 0)
-		return true;
-	text = ctl_member_report_say(
-		old,
-		"a log's engine, commit quorum and compaction need release 0.3.0 on all nodes, "
-		"and [node|nodes] %s [runs|run] an older one: upgrade quorated and "
-		"quorate-controld there",
-		ctl_units_nodes(old).text);
-	ctl_api_refuse(call->answer, 409, "old-node", text);
-	free(text);
 	return false;
 }
 
@@ -671,7 +557,7 @@ static void raise_limit(const struct ctl_daemon *daemon, const struct log_reques
 static bool make_room(const struct ctl_http_call *call, const struct log_request *request)
 {
 	uint32_t limit = limit_needed(call->daemon->ledger, request);
-	qr_nodes outdated = limit != 0 ? find_outdated(call->daemon->watch) : 0;
+	qr_nodes outdated = limit != 0 ? ctl_api_find_outdated(call->daemon->watch) : 0;
 
 	if (!can_reach(call, limit, outdated))
 		return false;
@@ -720,7 +606,7 @@ static void take_default(const struct ctl_http_call *call, struct log_request *r
 
 	if (json_object_get(body, qr_settings[row].name) == NULL)
 		request->settings.values[row] = value;
-	if (value == 0 || !may_leave_0_3(call->daemon, true))
+	if (value == 0 || !ctl_api_may_leave_0_3(call->daemon, true))
 		return;
 	if (json_object_get(body, "properties") == NULL)
 		ctl_json_set(body, "properties", json_object());
@@ -771,7 +657,7 @@ static json_t *make_arguments(const struct ctl_http_call *call, struct log_reque
 			 json_object_get(call->request->body, "properties"));
 	ctl_json_set_settings(args, &request->settings, first);
 	ctl_json_set(args, "durability", json_string(request->durability));
-	if (spares_old_nodes(call, args) && make_room(call, request))
+	if (ctl_api_spares_old_nodes(call, args) && make_room(call, request))
 		return args;
 	json_decref(args);
 	return NULL;
@@ -891,7 +777,7 @@ static json_t *alter_arguments(const struct ctl_http_call *call, struct log_requ
 	if (!ctl_api_body(call, &ctl_api_log_change, request) ||
 	    (known &&
 	     !are_valid_settings(call, name, &request->settings, voters_to_suit(call, request))) ||
-	    !spares_old_nodes(call, call->request->body))
+	    !ctl_api_spares_old_nodes(call, call->request->body))
 		return NULL;
 	args = json_pack("{s:s}", "name", name);
 	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {

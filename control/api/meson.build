@@ -28,6 +28,7 @@ ctl_api_sources = files(
   'node_changes.c',
   'node_numbers.c',
   'nodes.c',
+  'old_nodes.c',
   'operations.c',
   'probes.c',
   'records/append.c',

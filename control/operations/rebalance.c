@@ -262,7 +262,7 @@ static struct move move_towards(const struct ctl_member_view *view, qr_nodes tar
 		.shift = {.in = qr_nodes_of(qr_nodes_take(&coming)), .out = qr_nodes_take(&going)}};
 }
 
-/* As in Kafka, a reassignment waits for absent nodes until somebody cancels it. */
+/* As in Kafka, a reassignment has no timeout while its new nodes are absent. */
 static enum ctl_operation_state reassign(struct ctl_rebalance *rebalance,
 					 const struct ctl_round *round)
 {

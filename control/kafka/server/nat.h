@@ -1,4 +1,4 @@
-/* Which address a client is told for a broker, on either side of a NAT. */
+/* Chooses the broker's address that a client receives, on either side of a NAT. */
 #ifndef CTL_KAFKA_SERVER_NAT_H
 #define CTL_KAFKA_SERVER_NAT_H
 
