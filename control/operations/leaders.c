@@ -32,17 +32,28 @@ static qr_nodes able_of(const struct ctl_member_view *view)
 	return able;
 }
 
-/* The first of the replicas that a reassignment gave the partition, unless it is drained; or 0. */
-static qr_node preferred_of(const struct ctl_round *round, const struct ctl_member_view *view)
+/*
+ * For each view, the first replica that a reassignment gave the partition, unless that node is
+ * drained; or 0. To free().
+ */
+static qr_node *list_preferred(const struct ctl_round *round)
 {
+	const struct ctl_member_views *members = &round->picture->members;
+	qr_node *preferred = ctl_heap_take(members->count, sizeof(*preferred));
 	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
-	const json_t *order = ctl_assignment_order(ctl_state_assignments(state), view->group,
-						   view->members.configuration.voters);
-	qr_node first = (qr_node)json_integer_value(json_array_get(order, 0));
-	bool is_drained = qr_nodes_has(ctl_state_draining(state), first);
+	const json_t *assignments = ctl_state_assignments(state);
+	qr_nodes draining = ctl_state_draining(state);
 
+	for (uint32_t i = 0; assignments != NULL && i < members->count; i++) {
+		const struct ctl_member_view *view = &members->views[i];
+		const json_t *order = ctl_assignment_order(assignments, view->group,
+							   view->members.configuration.voters);
+		qr_node first = (qr_node)json_integer_value(json_array_get(order, 0));
+
+		preferred[i] = qr_nodes_has(draining, first) ? 0 : first;
+	}
 	ctl_ledger_unlock(round->daemon->ledger);
-	return is_drained ? 0 : first;
+	return preferred;
 }
 
 /* The partitions that have a leader and no change under way; to free(). Preferred leaders stay. */
@@ -50,6 +61,7 @@ static struct ctl_led *look(const struct ctl_round *round, bool control, uint32_
 {
 	const struct ctl_picture *picture = round->picture;
 	struct ctl_led *led = ctl_heap_take(picture->members.count, sizeof(*led));
+	qr_node *preferred = list_preferred(round);
 
 	*ret_count = 0;
 	for (uint32_t i = 0; i < picture->members.count; i++) {
@@ -61,11 +73,12 @@ static struct ctl_led *look(const struct ctl_round *round, bool control, uint32_
 		led[(*ret_count)++] = (struct ctl_led){
 			.group = view->group,
 			.leader = view->leader->node,
-			.able = !control && preferred_of(round, view) == view->leader->node
+			.able = !control && preferred[i] == view->leader->node
 					? qr_nodes_of(view->leader->node)
 					: able_of(view),
 		};
 	}
+	free(preferred);
 	return led;
 }
 
@@ -120,19 +133,20 @@ void ctl_leaders_choose(const struct ctl_round *round, qr_node *to)
 {
 	const struct ctl_member_views *members = &round->picture->members;
 	struct ctl_led *led = ctl_heap_take(members->count, sizeof(*led));
+	qr_node *preferred = list_preferred(round);
 	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));
 	struct ctl_transfer next;
 
 	ctl_ledger_unlock(round->daemon->ledger);
 	for (uint32_t i = 0; i < members->count; i++) {
 		const struct ctl_member_view *view = &members->views[i];
-		qr_node preferred = preferred_of(round, view);
 
 		if (view->group == 0 || !ctl_member_view_is_led(view))
 			continue;
 		led[i] = (struct ctl_led){.group = view->group, .leader = view->leader->node};
-		if (to[i] != 0 && preferred != 0) {
-			led[i].leader = qr_nodes_has(able_of(view), preferred) ? preferred : 0;
+		if (to[i] != 0 && preferred[i] != 0) {
+			led[i].leader =
+				qr_nodes_has(able_of(view), preferred[i]) ? preferred[i] : 0;
 		} else if (to[i] != 0) {
 			led[i].able = able_of(view);
 		}
@@ -141,6 +155,7 @@ void ctl_leaders_choose(const struct ctl_round *round, qr_node *to)
 		note(led, members->count, &next);
 	for (uint32_t i = 0; i < members->count; i++)
 		to[i] = to[i] != 0 ? led[i].leader : 0;
+	free(preferred);
 	free(led);
 }
 
@@ -156,6 +171,7 @@ bool ctl_leaders_are_even(const struct ctl_round *round, qr_nodes draining)
 
 bool ctl_leaders_can_rest(const struct ctl_round *round, qr_node node)
 {
+	qr_node *preferred = list_preferred(round);
 	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));
 	uint32_t count;
 	struct ctl_led *led = look(round, true, &count);
