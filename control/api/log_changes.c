@@ -606,7 +606,7 @@ static void take_default(const struct ctl_http_call *call, struct log_request *r
 
 	if (json_object_get(body, qr_settings[row].name) == NULL)
 		request->settings.values[row] = value;
-	if (value == 0 || !ctl_api_may_leave_0_3(call->daemon, true))
+	if (value == 0 || !ctl_api_allows_properties(call->daemon))
 		return;
 	if (json_object_get(body, "properties") == NULL)
 		ctl_json_set(body, "properties", json_object());

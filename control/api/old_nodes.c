@@ -24,13 +24,24 @@ qr_nodes ctl_api_find_outdated(struct ctl_watch *watch)
 	return outdated;
 }
 
+static bool has_version_6(const struct ctl_daemon *daemon)
+{
+	int version = ctl_state_saved_version(ctl_ledger_lock(daemon->ledger));
+
+	ctl_ledger_unlock(daemon->ledger);
+	return version >= 6;
+}
+
+/* The nodes whose daemons would stop at the first record of version 6. */
+static qr_nodes find_blockers(const struct ctl_daemon *daemon)
+{
+	return has_version_6(daemon) ? 0 : ctl_api_find_outdated(daemon->watch);
+}
+
 bool ctl_api_allows_version_6(const struct ctl_http_call *call)
 {
-	int version = ctl_state_version(ctl_ledger_lock(call->daemon->ledger));
-	qr_nodes old;
+	qr_nodes old = find_blockers(call->daemon);
 
-	ctl_ledger_unlock(call->daemon->ledger);
-	old = version < 6 ? ctl_api_find_outdated(call->daemon->watch) : 0;
 	if (old != 0) {
 		ctl_http_problem(call->answer, 409, "old-node",
 				 "upgrade and start quorated and quorate-controld there",
@@ -62,32 +73,26 @@ bool ctl_api_suits_old_nodes(const struct ctl_http_call *call, uint64_t retentio
 }
 
 /*
- * True if a record may have a member that release 0.3.0 lacks. Kafka's clients set properties
- * without knowing it, so those must not end the way back that `pack = off` keeps open.
+ * True if Kafka's clients may cause a record of version 6. They set properties without knowing it,
+ * so those must not end the way back that `pack = off` keeps open.
  */
-bool ctl_api_may_leave_0_3(const struct ctl_daemon *daemon, bool for_properties)
+bool ctl_api_allows_properties(const struct ctl_daemon *daemon)
 {
-	int version = ctl_state_saved_version(ctl_ledger_lock(daemon->ledger));
-
-	ctl_ledger_unlock(daemon->ledger);
-	return version >= CTL_STATE_VERSION_PROPERTIES ||
-	       ((daemon->config->pack || !for_properties) &&
-		ctl_api_find_outdated(daemon->watch) == 0);
+	return daemon->config->pack ? find_blockers(daemon) == 0 : has_version_6(daemon);
 }
 
 /* The gateway recognizes the refusal of 'properties' by that name. False: in the answer. */
 static bool spares_0_3(const struct ctl_http_call *call, const json_t *args)
 {
-	bool has_properties = json_object_get(args, "properties") != NULL;
-
-	if (ctl_state_version_of("log.alter", args) < CTL_STATE_VERSION_PROPERTIES ||
-	    ctl_api_may_leave_0_3(call->daemon, has_properties))
+	if (json_object_get(args, "properties") == NULL)
+		return ctl_state_version_of("log.alter", args) < 6 ||
+		       ctl_api_allows_version_6(call);
+	if (ctl_api_allows_properties(call->daemon))
 		return true;
-	ctl_http_problem(call->answer, 409, "old-node",
-			 "upgrade and start quorated and quorate-controld on all machines",
-			 "%s a release after 0.3.0 on all nodes",
-			 has_properties ? "a log's 'properties' need 'pack = on', and"
-					: "a log's own limits for records and timestamps need");
+	ctl_http_problem(
+		call->answer, 409, "old-node",
+		"upgrade and start quorated and quorate-controld on all machines",
+		"a log's 'properties' need 'pack = on', and a release after 0.3.0 on all nodes");
 	return false;
 }
 

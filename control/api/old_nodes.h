@@ -6,7 +6,7 @@
 
 qr_nodes ctl_api_find_outdated(struct ctl_watch *watch);
 bool ctl_api_suits_old_nodes(const struct ctl_http_call *call, uint64_t retention_bytes);
-bool ctl_api_may_leave_0_3(const struct ctl_daemon *daemon, bool for_properties);
+bool ctl_api_allows_properties(const struct ctl_daemon *daemon);
 bool ctl_api_spares_old_nodes(const struct ctl_http_call *call, const json_t *args);
 
 #endif
