@@ -171,7 +171,6 @@ bool ctl_leaders_are_even(const struct ctl_round *round, qr_nodes draining)
 
 bool ctl_leaders_can_rest(const struct ctl_round *round, qr_node node)
 {
-	qr_node *preferred = list_preferred(round);
 	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));
 	uint32_t count;
 	struct ctl_led *led = look(round, true, &count);
