@@ -171,9 +171,9 @@ bool ctl_leaders_are_even(const struct ctl_round *round, qr_nodes draining)
 
 bool ctl_leaders_can_rest(const struct ctl_round *round, qr_node node)
 {
-	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));
 	uint32_t count;
 	struct ctl_led *led = look(round, true, &count);
+	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));
 	bool can = false;
 
 	ctl_ledger_unlock(round->daemon->ledger);
