@@ -2,7 +2,8 @@
  * The codec of records with attributes. Owns no state. The byte table is docs/formats/wire.md.
  *
  * A byte of flags says which attributes follow, and the value takes the rest. Lengths are varints
- * in their shortest form. Decoding takes time in proportion to the number of headers.
+ * in their shortest form. Decoding takes time in proportion to the number of headers. A wide record
+ * ends with the size of its value, so that a node can serve the value in pieces without that cost.
  */
 #include "consensus/wire/record.h"
 
@@ -12,7 +13,7 @@
 #define HAS_KEY 1u
 #define HAS_HEADERS 2u
 #define HAS_TIMESTAMP 4u
-#define FLAGS_MAX (HAS_KEY | HAS_HEADERS | HAS_TIMESTAMP)
+#define FLAGS_MAX (HAS_KEY | HAS_HEADERS | HAS_TIMESTAMP | WIRE_RECORD_WIDE)
 
 #define RECORD_MAX_BYTES (1u << 30)
 #define VARINT_MORE 0x80u
@@ -42,30 +43,56 @@ static void put_span(struct qr_writer *writer, struct qr_span span)
 	qr_write_bytes(writer, span.data, span.size_bytes);
 }
 
-/** With its length. One over `max_bytes` counts as more than any record, and overflows no sum. */
-static uint64_t span_bytes(struct qr_span span, uint32_t max_bytes)
+/** With its length. A huge span counts as more than any record, and overflows no sum. */
+static uint64_t span_bytes(struct qr_span span)
 {
-	return span.size_bytes > max_bytes ? RECORD_MAX_BYTES
-					   : varint_bytes(span.size_bytes) + span.size_bytes;
+	return varint_bytes(span.size_bytes) + qr_earlier(span.size_bytes, RECORD_MAX_BYTES);
+}
+
+static bool is_wide(const struct wire_record *record, size_t longest_name_bytes)
+{
+	return (record->has_key && record->key.size_bytes > WIRE_NARROW_KEY_BYTES) ||
+	       record->header_count > WIRE_NARROW_HEADERS ||
+	       longest_name_bytes > WIRE_NARROW_NAME_BYTES;
+}
+
+/** Write the headers, unless `writer` is NULL, and add up their bytes. Returns is_wide. */
+static bool put_headers(struct qr_writer *writer, const struct wire_record *record, uint64_t *bytes)
+{
+	struct qr_reader reader = {0};
+	size_t name_bytes = 0;
+
+	if (record->read_header != NULL && record->header_count != 0)
+		reader = qr_reader_over(record->header_bytes.data, record->header_bytes.size_bytes);
+	for (uint32_t h = 0; h < record->header_count; h++) {
+		struct wire_record_header header = record->read_header != NULL
+							   ? record->read_header(&reader)
+							   : record->headers[h];
+
+		name_bytes = qr_later(name_bytes, header.name.size_bytes);
+		*bytes += span_bytes(header.name) + span_bytes(header.value);
+		if (writer != NULL) {
+			put_span(writer, header.name);
+			put_span(writer, header.value);
+		}
+	}
+	return is_wide(record, name_bytes);
 }
 
 enum qr_error wire_record_measure(const struct wire_record *record, uint32_t *ret_size_bytes)
 {
 	uint64_t bytes = sizeof(uint8_t) + record->value.size_bytes;
 
-	if (record->value.size_bytes > RECORD_MAX_BYTES ||
-	    record->header_count > WIRE_RECORD_HEADERS_MAX)
+	if (record->value.size_bytes > RECORD_MAX_BYTES)
 		return QR_TOO_LARGE;
 	if (record->has_timestamp)
 		bytes += sizeof(uint64_t);
 	if (record->has_key)
-		bytes += span_bytes(record->key, WIRE_RECORD_KEY_MAX);
+		bytes += span_bytes(record->key);
 	if (record->header_count != 0)
 		bytes += varint_bytes(record->header_count);
-	for (uint32_t h = 0; h < record->header_count; h++) {
-		bytes += span_bytes(record->headers[h].name, WIRE_RECORD_HEADER_NAME_MAX) +
-			 span_bytes(record->headers[h].value, RECORD_MAX_BYTES);
-	}
+	if (put_headers(NULL, record, &bytes))
+		bytes += sizeof(uint32_t);
 	if (bytes > RECORD_MAX_BYTES)
 		return QR_TOO_LARGE;
 	*ret_size_bytes = (uint32_t)bytes;
@@ -76,6 +103,8 @@ void wire_put_record(struct qr_writer *writer, const struct wire_record *record,
 		     uint32_t size_bytes)
 {
 	size_t end = qr_writer_size(writer) + WIRE_RECORD_PREFIX_BYTES + size_bytes;
+	uint64_t header_bytes = 0;
+	bool has_trailer;
 
 	qr_write_u32(writer, size_bytes);
 	qr_write_u8(writer, (uint8_t)((record->has_key ? HAS_KEY : 0) |
@@ -87,18 +116,19 @@ void wire_put_record(struct qr_writer *writer, const struct wire_record *record,
 		put_span(writer, record->key);
 	if (record->header_count != 0)
 		put_varint(writer, record->header_count);
-	for (uint32_t h = 0; h < record->header_count; h++) {
-		put_span(writer, record->headers[h].name);
-		put_span(writer, record->headers[h].value);
-	}
+	has_trailer = put_headers(writer, record, &header_bytes);
 	qr_write_bytes(writer, record->value.data, record->value.size_bytes);
+	if (has_trailer && !writer->failed) {
+		writer->start[end - size_bytes] |= WIRE_RECORD_WIDE;
+		qr_write_u32(writer, (uint32_t)record->value.size_bytes);
+	}
 	QR_ASSERT(writer->failed || qr_writer_size(writer) == end);
 }
 
 /* ---- decoding ---- */
 
-/** Fails the reader unless the varint is in its shortest form and at most `max`. */
-static uint32_t read_varint(struct qr_reader *reader, uint32_t max)
+/** Fails the reader unless the varint is in its shortest form and within the size of a record. */
+static uint32_t read_varint(struct qr_reader *reader)
 {
 	uint64_t value = 0;
 
@@ -107,7 +137,8 @@ static uint32_t read_varint(struct qr_reader *reader, uint32_t max)
 
 		value |= (uint64_t)(byte & ~VARINT_MORE) << shift;
 		if (byte < VARINT_MORE) {
-			wire_require(reader, value <= max && (byte != 0 || shift == 0));
+			wire_require(reader,
+				     value <= RECORD_MAX_BYTES && (byte != 0 || shift == 0));
 			return reader->failed ? 0 : (uint32_t)value;
 		}
 	}
@@ -115,9 +146,9 @@ static uint32_t read_varint(struct qr_reader *reader, uint32_t max)
 	return 0;
 }
 
-static struct qr_span read_span(struct qr_reader *reader, uint32_t max_bytes)
+static struct qr_span read_span(struct qr_reader *reader)
 {
-	uint32_t size_bytes = read_varint(reader, max_bytes);
+	uint32_t size_bytes = read_varint(reader);
 
 	return (struct qr_span){qr_read_bytes(reader, size_bytes), size_bytes};
 }
@@ -126,9 +157,21 @@ static struct wire_record_header read_header(struct qr_reader *reader)
 {
 	struct wire_record_header header;
 
-	header.name = read_span(reader, WIRE_RECORD_HEADER_NAME_MAX);
-	header.value = read_span(reader, RECORD_MAX_BYTES);
+	header.name = read_span(reader);
+	header.value = read_span(reader);
 	return header;
+}
+
+/** The value of a wide record, given any tail of it that holds the value; or no pointer. */
+static struct qr_span wide_value(struct qr_span tail)
+{
+	size_t end = tail.size_bytes - qr_earlier(tail.size_bytes, sizeof(uint32_t));
+	struct qr_reader trailer = qr_reader_over(tail.data + end, tail.size_bytes - end);
+	uint32_t size_bytes = qr_read_u32(&trailer);
+
+	if (trailer.failed || size_bytes > end)
+		return (struct qr_span){0};
+	return (struct qr_span){tail.data + end - size_bytes, size_bytes};
 }
 
 enum qr_error wire_get_record(struct qr_span bytes, struct wire_record *ret_record)
@@ -139,22 +182,27 @@ enum qr_error wire_get_record(struct qr_span bytes, struct wire_record *ret_reco
 		.has_key = (flags & HAS_KEY) != 0,
 		.has_timestamp = (flags & HAS_TIMESTAMP) != 0,
 	};
+	size_t name_bytes = 0;
 
 	if (record.has_timestamp)
 		record.timestamp_ns = (int64_t)qr_read_u64(&reader);
 	if (record.has_key)
-		record.key = read_span(&reader, WIRE_RECORD_KEY_MAX);
+		record.key = read_span(&reader);
 	if ((flags & HAS_HEADERS) != 0) {
-		record.header_count = read_varint(&reader, WIRE_RECORD_HEADERS_MAX);
+		record.header_count = read_varint(&reader);
 		wire_require(&reader, record.header_count != 0);
 	}
 	record.header_bytes.data = reader.at;
 	for (uint32_t h = 0; h < record.header_count && !reader.failed; h++)
-		(void)read_header(&reader);
-	if (reader.failed)
+		name_bytes = qr_later(name_bytes, read_header(&reader).name.size_bytes);
+	if (reader.failed || is_wide(&record, name_bytes) != wire_record_is_wide(bytes))
 		return QR_MALFORMED;
 	record.header_bytes.size_bytes = (size_t)(reader.at - record.header_bytes.data);
 	record.value = (struct qr_span){reader.at, qr_reader_left(&reader)};
+	if (wire_record_is_wide(bytes))
+		record.value = wide_value(record.value);
+	if (record.value.data != reader.at)
+		return QR_MALFORMED;
 	*ret_record = record;
 	return QR_OK;
 }
@@ -174,6 +222,17 @@ enum qr_error wire_record_next(struct qr_reader *records, bool is_attributed,
 		return wire_get_record(bytes, ret_record);
 	*ret_record = (struct wire_record){.value = bytes, .header_bytes = {bytes.data, 0}};
 	return QR_OK;
+}
+
+struct qr_span wire_record_next_value(struct qr_reader *records)
+{
+	struct wire_record record;
+
+	if (wire_record_next(records, false, &record) != QR_OK)
+		return (struct qr_span){0};
+	if (wire_record_is_wide(record.value))
+		return wide_value(record.value);
+	return wire_get_record(record.value, &record) == QR_OK ? record.value : (struct qr_span){0};
 }
 
 /* Every replica runs this on the append path, so it decodes only the start of each record. */

@@ -14,9 +14,12 @@
 #include "consensus/base/error.h"
 
 #define WIRE_RECORD_PREFIX_BYTES 4 /* the length in front of every record */
-#define WIRE_RECORD_KEY_MAX 65535u /* bytes */
-#define WIRE_RECORD_HEADERS_MAX 256u
-#define WIRE_RECORD_HEADER_NAME_MAX 255u /* bytes */
+
+/* A record beyond one of these limits is *wide*. Release 0.3.0 cannot decode it. */
+#define WIRE_NARROW_KEY_BYTES 65535u
+#define WIRE_NARROW_HEADERS 256u
+#define WIRE_NARROW_NAME_BYTES 255u
+#define WIRE_RECORD_WIDE 8u /* in a record's flags */
 
 /* An empty value with a header of this name is Kafka's null value. It deletes a compacted key. */
 #define WIRE_TOMBSTONE "quorate.tombstone"
@@ -37,6 +40,8 @@ struct wire_record {
 	int64_t timestamp_ns;			  /* of the producer's choice, since 1970 */
 	const struct wire_record_header *headers; /* to encode; NULL in a decoded record */
 	struct qr_span header_bytes;		  /* of a decoded record: wire_record_next_header */
+	/* If set, the encoder calls this header_count times on header_bytes, and ignores `headers`. */
+	struct wire_record_header (*read_header)(struct qr_reader *header_bytes);
 };
 
 static inline bool wire_record_has_attributes(const struct wire_record *record)
@@ -46,8 +51,7 @@ static inline bool wire_record_has_attributes(const struct wire_record *record)
 
 /**
  * The bytes of the attributes and the value when encoded, without the length in front.
- * Errors: QR_TOO_LARGE  the key, a name or the number of headers is over its limit, or the sum is
- *                       over 1 GiB.
+ * Errors: QR_TOO_LARGE  the sum is over 1 GiB.
  */
 QR_MUST_USE enum qr_error wire_record_measure(const struct wire_record *record,
 					      uint32_t *ret_size_bytes);
@@ -73,6 +77,15 @@ QR_MUST_USE enum qr_error wire_record_next(struct qr_reader *records, bool is_at
  * @return false at the end.
  */
 bool wire_record_next_header(struct qr_reader *headers, struct wire_record_header *ret_header);
+
+/** @param bytes  what the length of a checked record with attributes counts. */
+static inline bool wire_record_is_wide(struct qr_span bytes)
+{
+	return bytes.size_bytes != 0 && (bytes.data[0] & WIRE_RECORD_WIDE) != 0;
+}
+
+/** The value of the next record with attributes; no pointer if there is none. Takes bounded time. */
+struct qr_span wire_record_next_value(struct qr_reader *records);
 
 /** The first whole millisecond after a time. */
 static inline uint64_t wire_end_ms(uint64_t time_ns)

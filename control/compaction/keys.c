@@ -9,12 +9,14 @@
 #include <xxhash.h>
 
 #define SLOTS_MIN 64
+#define SIZE_BITS 27 /* no configuration allows a record of 128 MiB */
+#define TAG_MASK (UINT32_MAX >> SIZE_BITS)
 
 struct ctl_key_slot {
 	qr_offset next; /* one past the key's newest offset; 0: the slot is free */
 	uint32_t at;	/* in `bytes` */
-	uint16_t size_bytes;
-	uint16_t tag; /* the top of the hash */
+	uint32_t size_bytes : SIZE_BITS;
+	uint32_t tag : 32 - SIZE_BITS; /* the top of the hash */
 };
 
 void ctl_keys_fini(struct ctl_keys *keys)
@@ -28,7 +30,7 @@ static struct ctl_key_slot *find(const struct ctl_keys *keys, struct qr_span key
 {
 	uint64_t hash = XXH3_64bits_withSeed(key.data, key.size_bytes, keys->seed);
 
-	*ret_tag = (uint16_t)(hash >> 48);
+	*ret_tag = (uint16_t)(hash >> (32 + SIZE_BITS));
 	for (;; hash++) {
 		struct ctl_key_slot *slot = &keys->slots[hash & (keys->slot_count - 1)];
 
@@ -81,7 +83,7 @@ bool ctl_keys_put(struct ctl_keys *keys, struct qr_span key, qr_offset offset, s
 		resize(keys, slot_count != 0 ? slot_count : SLOTS_MIN);
 	slot = find(keys, key, &tag);
 	*slot = (struct ctl_key_slot){offset + 1, (uint32_t)keys->used_bytes,
-				      (uint16_t)key.size_bytes, tag};
+				      key.size_bytes & ((1u << SIZE_BITS) - 1), tag & TAG_MASK};
 	memcpy(keys->bytes + keys->used_bytes, key.data, key.size_bytes);
 	keys->used_bytes = used_bytes;
 	keys->count++;

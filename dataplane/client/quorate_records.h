@@ -55,7 +55,7 @@ extern "C" {
 
 /* ---- records ---- */
 
-/** This structure never grows. Names may repeat, have at most 255 bytes and no final NUL. */
+/** This structure never grows. Names may repeat, and have no final NUL. */
 struct quorate_header {
 	const char *name;
 	size_t name_bytes;
@@ -77,10 +77,10 @@ struct quorate_record {
 	size_t size;
 	const void *value;
 	size_t value_bytes;
-	const void *key;  /* NULL: none, which differs from an empty key */
-	size_t key_bytes; /* at most 65535 */
+	const void *key; /* NULL: none, which differs from an empty key */
+	size_t key_bytes;
 	const struct quorate_header *headers;
-	size_t header_count;   /* at most 256 */
+	size_t header_count;
 	uint64_t timestamp_ns; /* of the producer's choice, since 1970; 0: none */
 	uint32_t flags;
 	uint32_t partition;

@@ -398,7 +398,7 @@ the CR of CR LF.
 	Append all records to this partition, whatever their keys are.
 
 *-k*, *--key*=_KEY_
-	Give every record this key, of at most 65535 bytes. An empty key is a key.
+	Give every record this key. An empty key is a key.
 
 *-K*, *--key-separator*=_TEXT_
 	Split each line at the first _TEXT_ into a key and a value. _TEXT_ has at most 16 bytes, and may hold the escapes *\\t*, *\\n*, *\\r*, *\\0*, *\\\\* and
@@ -410,13 +410,13 @@ the CR of CR LF.
 	else _b_ in the object _a_. A line without the member, or with null, gets no key. The command skips a byte order mark and blank lines.
 
 *-H*, *--header*=_NAME_=_VALUE_
-	Add this header to every record. Repeat the option for up to 64 headers. A name has at most 255 bytes, and may occur more than once.
+	Add this header to every record. Repeat the option for more headers. A name may occur more than once.
 
 *--timestamp*=_TIME_
 	Give every record this timestamp; see *TIMES*. It is the producer's own: *read --since* uses the time of the append instead.
 
 *-i*, *--input*=*lines*|*json*
-	With *json*, each line is an object as *read -o json* prints it, with up to 256 headers. Only _data_ or _base64_ is required. The command ignores _partition_,
+	With *json*, each line is an object as *read -o json* prints it. Only _data_ or _base64_ is required. The command ignores _partition_,
 	_offset_ and _append\_time_, and refuses unknown members. *--key* and *--timestamp* apply to objects that have none, and *--header* comes before an object's
 	own headers. A byte order mark, CR LF and blank lines are fine.
 

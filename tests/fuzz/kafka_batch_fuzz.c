@@ -25,9 +25,15 @@ static void mend(struct kafka_buffer *batch)
 
 static void expect_same(const struct wire_record *a, const struct wire_record *b)
 {
+	struct qr_reader of_a = qr_reader_over(a->header_bytes.data, a->header_bytes.size_bytes);
+	struct qr_reader of_b = qr_reader_over(b->header_bytes.data, b->header_bytes.size_bytes);
+	struct qr_reader own = of_a;
+
 	/* Only the header that stands for a null value keeps its place. */
 	for (uint32_t h = a->value.data == NULL; h < a->header_count; h++) {
-		if (wire_header_is_tombstone(&a->headers[h - (a->value.data == NULL)]))
+		struct wire_record_header header = a->read_header(&own);
+
+		if (wire_header_is_tombstone(&header))
 			return;
 	}
 	QR_ASSERT((a->value.data == NULL) == (b->value.data == NULL));
@@ -35,8 +41,11 @@ static void expect_same(const struct wire_record *a, const struct wire_record *b
 	QR_ASSERT(kafka_is_same(a->value, b->value) && a->header_count == b->header_count);
 	QR_ASSERT(kafka_record_time_ms(a, APPEND_TIME_NS) == kafka_record_time_ms(b, 0));
 	for (uint32_t h = 0; h < a->header_count; h++) {
-		QR_ASSERT(kafka_is_same(a->headers[h].name, b->headers[h].name));
-		QR_ASSERT(kafka_is_same(a->headers[h].value, b->headers[h].value));
+		struct wire_record_header one = a->read_header(&of_a);
+		struct wire_record_header other = b->read_header(&of_b);
+
+		QR_ASSERT(kafka_is_same(one.name, other.name));
+		QR_ASSERT(kafka_is_same(one.value, other.value));
 	}
 }
 

@@ -7,7 +7,7 @@
 
 static void check(struct wire_record *record, struct qr_span bytes)
 {
-	static struct wire_record_header headers[WIRE_RECORD_HEADERS_MAX + 1];
+	static struct wire_record_header headers[INPUT_MAX / 2 + 1];
 	static uint8_t again[WIRE_RECORD_PREFIX_BYTES + INPUT_MAX];
 	struct qr_reader reader =
 		qr_reader_over(record->header_bytes.data, record->header_bytes.size_bytes);
@@ -16,8 +16,7 @@ static void check(struct wire_record *record, struct qr_span bytes)
 	uint32_t count = 0;
 	enum qr_error error;
 
-	while (count <= WIRE_RECORD_HEADERS_MAX &&
-	       wire_record_next_header(&reader, &headers[count]))
+	while (count <= INPUT_MAX / 2 && wire_record_next_header(&reader, &headers[count]))
 		count++;
 	QR_ASSERT(count == record->header_count && !reader.failed);
 	record->headers = headers;
@@ -25,6 +24,8 @@ static void check(struct wire_record *record, struct qr_span bytes)
 	QR_ASSERT(error == QR_OK && size_bytes == bytes.size_bytes);
 	wire_put_record(&writer, record, size_bytes);
 	QR_ASSERT(memcmp(again + WIRE_RECORD_PREFIX_BYTES, bytes.data, size_bytes) == 0);
+	reader = qr_reader_over(again, qr_writer_size(&writer));
+	QR_ASSERT(wire_record_next_value(&reader).size_bytes == record->value.size_bytes);
 }
 
 /* NOLINTNEXTLINE(readability-identifier-naming) */
@@ -42,5 +43,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		at += WIRE_RECORD_PREFIX_BYTES;
 		check(&record, (struct qr_span){at, (size_t)(reader.at - at)});
 	}
+	reader = qr_reader_over(data, size_bytes);
+	while (wire_record_next_value(&reader).data != NULL)
+		continue;
 	return 0;
 }

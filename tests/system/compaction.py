@@ -230,4 +230,37 @@ def added_partitions(site):
   wait_for_data(lambda: sorted(table(0) + table(1)) == [(key, "new") for key in keys], 120, "only the new values are left")
 
 
-tap.run([survivors, kafka, gaps, ages, space, groups, added_partitions], running)
+def wide_records(site):
+  """Long keys, long names and many headers pass between all interfaces, before and after compaction"""
+  def post(path, record):
+    url, body = f"http://{site.daemons.address(1)}/v1/{path}", json.dumps(record).encode()
+    urllib.request.urlopen(urllib.request.Request(url, body, {"Content-Type": "application/json"}), timeout=60).close()
+
+  def pairs(record):
+    return [(one["name"], one["value"].encode()) for one in record["headers"]]
+
+  def compare(offsets):
+    wanted = [(offset, sent[offset]["key"].encode(), sent[offset]["data"].encode(), pairs(sent[offset])) for offset in offsets]
+    check([(one["offset"], one["key"].encode(), one["data"].encode(), pairs(one)) for one in read(site, "wide")] == wanted, "the CLI's records differ")
+    check(fetch_all(site, "wide", 0, len(sent)) == wanted, "Kafka's records differ")
+
+  create(site, "wide")
+  sent = [{"key": "k" * length + last, "data": last * 3000, "headers": [{"name": name, "value": str(number % 7)} for number in range(count)]}
+          for last in "abca" for length, name, count in ((70000, "n", 1), (1, "n" * 256, 1), (2, "", 3000), (3, "n", 9000))]
+  append(site, "wide", sent[:4])
+  post("logs/wide/records?envelope=true", sent[4:8])
+  post("transactions", [{"log": "wide", **record} for record in sent[8:12]])
+  with site.connect() as connection:
+    for record in sent[12:]:
+      data = gateways.batch(record["data"].encode(), key=record["key"].encode(), headers=pairs(record), compression=1)
+      wait_for(lambda: connection.fetch("wide", 0)[0] == 0, 60, "the gateway knows the topic")
+      equal(connection.produce("wide", data)[0], 0, "Kafka's error")
+  sent.append({"key": "o" * 70000, "data": "options", "headers": [{"name": "n" * 300, "value": "v"}] * 300})
+  site.nodes.quorate("append", "wide", "--key", sent[-1]["key"], *["--header", "n" * 300 + "=v"] * 300, input=b"options\n")
+  compare(range(17))
+  alter(site, "wide", "--compaction", "on", "--compact-every", "1s")
+  await_offsets(site, "wide", list(range(4, 17)))
+  compare(range(4, 17))
+
+
+tap.run([survivors, wide_records, kafka, gaps, ages, space, groups, added_partitions], running)

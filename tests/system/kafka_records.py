@@ -138,15 +138,13 @@ def wrong_batches_are_refused(site):
 
 
 def own_limits_are_refused(site):
-  """A batch that expands hugely, or that Quorate's own readers could not return, is refused"""
+  """A batch that expands hugely, or that its topic does not take, is refused"""
   header = batch(b"x")[:RECORDS_AT]
   bomb = header + gzip.compress(bytes(64 << 20), 9)
   bomb = patched(patched(bomb, 8, ">i", len(bomb) - 12), ATTRIBUTES_AT, ">h", 1)
   with site.connect() as connection:
     equal(connection.produce("wrong", bomb)[0], TOO_LARGE, "64 MiB of zeros")
     equal(connection.produce("wrong", patched(batch(b"x"), ATTRIBUTES_AT, ">h", 1))[0], INVALID_RECORD, "records that are not gzip")
-    equal(connection.produce("wrong", batch(b"x", key=bytes(65536)))[0], INVALID_RECORD, "a long key")
-    equal(connection.produce("wrong", batch(b"x", headers=[("h", b"")] * 257))[0], INVALID_RECORD, "many headers")
     equal(connection.produce("_control", batch(b"x"))[0], UNKNOWN_TOPIC, "the control log")
     site.nodes.quorate("append", "fenced", "--fence", input=b"owner\n")
     equal(connection.produce("fenced", batch(b"x"))[0], POLICY_VIOLATION, "a fenced partition")

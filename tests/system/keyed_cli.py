@@ -194,7 +194,7 @@ def refusals(nodes):
   refused(nodes, FAILED, "line 2 is not JSON", "append", "wide", "-i", "json", data=b'{"data": "2"}\n{"data":\n"x"}\n')
   for data, advice in ((b"[\n{}\n]\n", "jq -c '.[]'"), (b"// today\n", "remove comments"), (b'{"data": "x"}\r{"data": "y"}\r', "instead of CR")):
     refused(nodes, FAILED, advice, "append", "wide", "-i", "json", data=data)
-  refused(nodes, FAILED, "line 2 has a key of over", "append", "wide", "-K", ":", data=b"a:3\n" + b"k" * 65536 + b":x\na:x\n")
+  refused(nodes, FAILED, "line 2 is larger", "append", "wide", "-K", ":", data=b"a:3\n" + b"k" * 262144 + b":x\na:x\n")
   refused(nodes, FAILED, "line 2 is larger", "append", "wide", "-k", "a", data=b"4\n" + b"x" * 262144 + b"\nx\n")
   equal(sorted(nodes.quorate("read", "wide", *begin).stdout.split()), [b"1", b"2", b"3", b"4"], "records")
 

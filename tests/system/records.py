@@ -247,8 +247,8 @@ def created_again(nodes):
 def refusals(nodes):
   """A refused record or setting has its cause, and the writer continues"""
   refused = [("3 - 0 =v", keyed.NOT_FOUND, "has no partition 3: choose one from 0 to 2"), ("0 - 0 *300000", keyed.TOO_LARGE, "cluster's limit"),
-             ("0 - 0 *1048577", keyed.TOO_LARGE, "raise record_max_bytes"), ("0 *65536 0 =v", keyed.TOO_LARGE, "the key has 65536 bytes"),
-             ("0 - 0 =v *256 =v", keyed.TOO_LARGE, "name of header 0"), ("0 - 0 =v" + " =n =v" * 257, keyed.TOO_LARGE, "257 headers"),
+             ("0 - 0 *1048577", keyed.TOO_LARGE, "raise record_max_bytes"), ("0 *1048576 0 =v", keyed.TOO_LARGE, "raise record_max_bytes"),
+             ("0 - 0 =v *1048576 =v", keyed.TOO_LARGE, "raise record_max_bytes"),
              (f"0 - {1 << 63} =v", keyed.CONFIG, "timestamp_ns"), ("0 -null 0 =v", keyed.CONFIG, "NULL")]
   writer = Driver(nodes, "write", "sizes", results="all").tell(*(line for line, _, _ in refused), "0 - 0 =fine").finish()
   for number, (_, error, words) in enumerate(refused):

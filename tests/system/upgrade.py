@@ -178,11 +178,11 @@ def keys_wait_for_the_upgrade():
         equal(len(keyed.read(nodes, "pair", partitions=1, last=1)), 1, "the last record of one partition")
         for settings in ({"since_ns": 1}, {"last": 1}, {"order": "time"}):
             error, reason = keyed.Driver(nodes, "read", "pair", **settings).finish().said("ended")
-            check(error == keyed.UNSUPPORTED and "release 0.1.0" in reason, f"{settings} with released nodes: {error} {reason}")
+            check(error == keyed.UNSUPPORTED and "an older release" in reason, f"{settings} with released nodes: {error} {reason}")
         for node in nodes.nodes:
             writer = keyed.Driver(nodes, "write", "demo").tell("- =key 0 =early")
             error, reason = writer.flush()
-            check(error == keyed.UNSUPPORTED and "release 0.1.0" in reason, f"a key before node {node} is upgraded: {error} {reason}")
+            check(error == keyed.UNSUPPORTED and "an older release" in reason, f"a key before node {node} is upgraded: {error} {reason}")
             equal(writer.tell("resume", "- - 0 =plain").flush(), (keyed.OK, ""), "a plain record after the refusal")
             equal([(result.sequence, result.in_doubt) for result in writer.finish().results()], [(0, 1)], "the refused record")
             nodes.stop(node)
@@ -262,9 +262,9 @@ def fences_wait_for_the_upgrade():
         nodes.build = released
         nodes.start()
         nodes.build = tap.BUILD
-        append(1, "runs a release before 0.3.0", "--expect-offset", "0")
+        append(1, "runs an older release", "--expect-offset", "0")
         for node in nodes.nodes:
-            append(1, "runs a release before 0.3.0", "--fence")
+            append(1, "runs an older release", "--fence")
             nodes.stop(node)
             nodes.start(node)
             nodes.wait_caught_up(node)
@@ -399,6 +399,29 @@ def idempotency_keys_wait_for_the_upgrade():
             for node in (2, 3):
                 check("note" not in post(daemons.api(node), "4"), "a note after the upgrade")
             equal(nodes.quorate("read", "demo").stdout, b"1\n2\n3\n4\n", "the records")
+
+
+def wide_records_wait_for_the_upgrade():
+    """No node of 0.3.0 gets a wide record, whichever build leads; older readers stop before one, with an error"""
+    released, wide = released_build(COMMIT_0_3_0), ("append", "demo", "--header", "n" * 256 + "=v")
+    with tap.small_cluster(SETTINGS) as nodes:
+        for node, nodes.build in ((1, released), (2, tap.BUILD), (3, tap.BUILD)):
+            nodes.start(node)
+        for leader, cause in ((1, b"malformed"), (2, b"node 1 runs an older release")):
+            nodes.wait_caught_up(leader)
+            nodes.quorate("member", "transfer", "demo", str(leader))
+            done = nodes.quorate(*wide, input=b"early\n", check=False)
+            check(done.returncode == 1 and cause in done.stderr, f"with leader {leader}: {done}")
+        nodes.stop(1)
+        nodes.start(1)
+        nodes.quorate("append", "demo", input=b"narrow\n")
+        nodes.wait_converged()
+        nodes.quorate(*wide, input=b"wide\n")
+        nodes.wait_converged()
+        equal(nodes.quorate("read", "demo").stdout, b"narrow\nwide\n", "the records")
+        nodes.build = released
+        done = nodes.quorate("read", "demo", check=False)
+        check(done.returncode == 1 and done.stdout == b"narrow\n" and b"version" in done.stderr, f"the older reader: {done}")
 
 
 def journals_pass_between_builds():
@@ -539,4 +562,4 @@ if __name__ == "__main__":
     tap.run([rolling_upgrade, rolling_upgrade_from_0_2_0, rolling_upgrade_from_0_3_0, keys_wait_for_the_upgrade, many_partitions_are_followed,
              an_old_node_is_refused_as_a_member, halves_of_both_builds, files_are_zeroed_until_all_are_upgraded, fences_wait_for_the_upgrade,
              transactions_wait_for_the_upgrade, paxos_waits_for_the_upgrade, nothing_waits_for_0_3_0, journals_pass_between_builds,
-             an_upgraded_cluster_shrinks, a_small_retention_beside_a_dead_node, idempotency_keys_wait_for_the_upgrade])
+             an_upgraded_cluster_shrinks, a_small_retention_beside_a_dead_node, idempotency_keys_wait_for_the_upgrade, wide_records_wait_for_the_upgrade])

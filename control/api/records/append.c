@@ -81,24 +81,10 @@ static bool take_headers(const struct ctl_http_call *call, struct ctl_append_cho
 
 	while ((text = ctl_http_query_at(call->request, "header",
 					 (unsigned)choices->header_count)) != NULL) {
-		size_t name_bytes = strcspn(text, "=");
-
-		if (text[name_bytes] != '=' || name_bytes == 0 ||
-		    name_bytes > WIRE_RECORD_HEADER_NAME_MAX) {
+		if (!ctl_input_add_header(choices, text)) {
 			return ctl_records_refuse_argument(
-				call,
-				"'%.64s' is not a header: give header=NAME=VALUE, with a name of 1 "
-				"to %u bytes",
-				text, WIRE_RECORD_HEADER_NAME_MAX);
+				call, "'%.64s' is not a header: give header=NAME=VALUE", text);
 		}
-		if (choices->header_count == CTL_CHOICES_HEADERS_MAX) {
-			return ctl_records_refuse_argument(
-				call,
-				"the query has more than %d headers: put them into an envelope",
-				CTL_CHOICES_HEADERS_MAX);
-		}
-		choices->headers[choices->header_count++] = (struct quorate_header){
-			text, name_bytes, text + name_bytes + 1, strlen(text + name_bytes + 1)};
 	}
 	return true;
 }
@@ -466,8 +452,10 @@ void ctl_records_append(const struct ctl_http_call *call)
 	char *claim;
 
 	if (!ctl_records_check_log(call) || !take_query(call, &appending) ||
-	    !ctl_receipts_claim(call, &claim, &key))
+	    !ctl_receipts_claim(call, &claim, &key)) {
+		free(appending.body.choices.headers);
 		return;
+	}
 	lease = ctl_clients_take(call, CTL_LEASE_APPEND); /* first, because parsing takes memory */
 	if (lease != NULL && take_body(call, &appending)) {
 		if (claim == NULL)
@@ -481,6 +469,7 @@ void ctl_records_append(const struct ctl_http_call *call)
 	ctl_receipts_settle(call, claim,
 			    appending.stored > 0 ||
 				    (appending.has_used_writer && appending.in_doubt > 0));
+	free(appending.body.choices.headers);
 	free(appending.runs);
 	free(appending.reason);
 }

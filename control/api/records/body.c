@@ -8,6 +8,7 @@
 #include "control/base/json.h"
 #include "control/base/json_size.h"
 #include "control/base/surrogates.h"
+#include "dataplane/client/records/admin.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +18,7 @@
 #define UTF8_MARK "\xef\xbb\xbf"	   /* which a reader of JSON may ignore: RFC 8259 8.1 */
 /* A byte is copied to replace surrogates, by the lexer, into the tree, to decode, and to store. */
 #define COPIES 5
+#define ENVELOPE_TREE_BYTES ((size_t)64 << 20)		       /* room for about 87,000 headers */
 #define RECORD_BYTES (2 * sizeof(struct quorate_record) + 128) /* with its log and its result */
 
 static bool is_space(uint8_t byte)
@@ -130,33 +132,6 @@ static enum qr_error refuse(struct ctl_body *body, enum qr_error error, uint64_t
 	return error;
 }
 
-static size_t measure(const struct quorate_record *record)
-{
-	struct wire_record_header headers[WIRE_RECORD_HEADERS_MAX];
-	const struct wire_record encoded = {
-		.value = {record->value, record->value_bytes},
-		.key = {record->key, record->key_bytes},
-		.has_key = record->key != NULL,
-		.has_timestamp = record->timestamp_ns != 0,
-		.timestamp_ns = (int64_t)record->timestamp_ns,
-		.header_count = (uint32_t)record->header_count,
-		.headers = headers,
-	};
-	uint32_t size_bytes;
-
-	if (!wire_record_has_attributes(&encoded))
-		return record->value_bytes;
-	for (size_t i = 0; i < record->header_count; i++) {
-		const struct quorate_header *header = &record->headers[i];
-
-		headers[i] = (struct wire_record_header){
-			{(const uint8_t *)header->name, header->name_bytes},
-			{header->value, header->value_bytes},
-		};
-	}
-	return wire_record_measure(&encoded, &size_bytes) == QR_OK ? size_bytes : SIZE_MAX;
-}
-
 static enum qr_error check_json(struct ctl_input *input, struct qr_span line)
 {
 	json_error_t error;
@@ -187,7 +162,7 @@ static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, st
 		return QR_OK;
 	if (line.size_bytes > ctl_input_line_max(&body->choices, body->record_max_bytes))
 		return refuse(body, QR_TOO_LARGE, number, too_large);
-	if (body->choices.is_json && ctl_json_tree_bytes(line) > CTL_JSON_TREE_MAX_BYTES) {
+	if (body->choices.is_json && ctl_json_tree_bytes(line) > ENVELOPE_TREE_BYTES) {
 		return refuse(
 			body, QR_TOO_LARGE, number,
 			"has more values than an envelope can hold: send \"data\" as a string");
@@ -197,7 +172,7 @@ static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, st
 		error = check_json(input, line);
 	if (error != QR_OK)
 		return error == QR_AGAIN ? QR_OK : refuse(body, error, number, input->problem);
-	size_bytes = measure(&input->record);
+	size_bytes = dp_admin_record_bytes(&input->record);
 	if (size_bytes > body->record_max_bytes)
 		return refuse(body, QR_TOO_LARGE, number, too_large);
 	if (body->log_max_bytes != 0 && size_bytes > body->log_max_bytes) {
@@ -244,7 +219,26 @@ static size_t count_lines(const struct ctl_body *body, struct qr_span lines)
 	return qr_earlier(count, CTL_BODY_RECORDS_MAX);
 }
 
-/* The most memory that the lines take as records, beside the tree of one line. */
+/* The largest tree among the envelopes that add_line would parse. */
+static size_t largest_tree_bytes(const struct ctl_body *body, struct qr_span lines)
+{
+	size_t largest_bytes = 0;
+
+	for (size_t start = 0, at = 0; at <= lines.size_bytes; at++) {
+		if (at == lines.size_bytes ||
+		    (lines.data[at] == '\n' && body->type != CTL_BODY_BINARY)) {
+			size_t bytes = ctl_json_tree_bytes(
+				(struct qr_span){lines.data + start, at - start});
+
+			largest_bytes =
+				qr_later(largest_bytes, bytes <= ENVELOPE_TREE_BYTES ? bytes : 0);
+			start = at + 1;
+		}
+	}
+	return largest_bytes;
+}
+
+/* The most memory that the lines take as records. Only an envelope can have a large tree. */
 static size_t cost_of(const struct ctl_body *body, struct qr_span lines)
 {
 	const struct ctl_append_choices *choices = &body->choices;
@@ -256,6 +250,7 @@ static size_t cost_of(const struct ctl_body *body, struct qr_span lines)
 			       choices->headers[i].value_bytes;
 	}
 	return COPIES * lines.size_bytes + count * RECORD_BYTES +
+	       (choices->is_json ? largest_tree_bytes(body, lines) : 0) +
 	       qr_earlier(count * query_bytes, BATCH_MAX_BYTES);
 }
 

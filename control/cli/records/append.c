@@ -572,6 +572,7 @@ enum ctl_exit ctl_append_run(struct ctl_arguments *arguments)
 	ctl_connection_fini(&append.connection);
 	ctl_lines_fini(&append.lines);
 	ctl_input_fini(&append.input);
+	free(arguments->appending.headers);
 	ctl_batch_fini(&append.batch);
 	ctl_tracker_fini(&append.tracker);
 	if (append.file > STDIN_FILENO)

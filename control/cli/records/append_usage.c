@@ -61,21 +61,8 @@ static void read_separator(void *field, char *text, struct argp_state *state)
 
 static void read_header(void *field, char *text, struct argp_state *state)
 {
-	struct ctl_append_choices *choices = field;
-	size_t name_bytes = strcspn(text, "=");
-
-	if (text[name_bytes] != '=' || name_bytes == 0)
+	if (!ctl_input_add_header(field, text))
 		ctl_usage_refuse(state, "'%s' is not a header: give NAME=VALUE", text);
-	if (name_bytes > WIRE_RECORD_HEADER_NAME_MAX) {
-		ctl_usage_refuse(state, "a header's name is too long: give at most %u bytes",
-				 WIRE_RECORD_HEADER_NAME_MAX);
-	}
-	if (choices->header_count == CTL_CHOICES_HEADERS_MAX) {
-		ctl_usage_refuse(state, "too many headers: give at most %d, or use --input json",
-				 CTL_CHOICES_HEADERS_MAX);
-	}
-	choices->headers[choices->header_count++] = (struct quorate_header){
-		text, name_bytes, text + name_bytes + 1, strlen(text + name_bytes + 1)};
 }
 
 static void read_timestamp(void *field, char *text, struct argp_state *state)
@@ -130,10 +117,6 @@ static void check(void *context, const struct argp_state *state)
 	if (choices->has_expected_offset && arguments->window != 0) {
 		ctl_usage_refuse(state,
 				 "--expect-offset sends all lines at once: leave out --window");
-	}
-	if (choices->key != NULL && strlen(choices->key) > WIRE_RECORD_KEY_MAX) {
-		ctl_usage_refuse(state, "the key is too long: give at most %u bytes",
-				 WIRE_RECORD_KEY_MAX);
 	}
 }
 

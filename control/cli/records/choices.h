@@ -7,7 +7,6 @@
 #include "consensus/base/types.h"
 #include "dataplane/client/quorate_records.h"
 
-#define CTL_CHOICES_HEADERS_MAX 64
 #define CTL_CHOICES_RECORD_MAX_BYTES "67108864" /* the most that a configuration allows */
 
 /** What `read --show` can print before a value. */
@@ -35,7 +34,7 @@ struct ctl_append_choices {
 	const char *key;
 	const char *key_field; /* the member of each line of JSON that is its key; NULL: none */
 	qr_ns timestamp;       /* 0: none */
-	struct quorate_header headers[CTL_CHOICES_HEADERS_MAX];
+	struct quorate_header *headers; /* to free */
 	size_t header_count;
 	bool has_expected_offset; /* the whole input is one conditional batch */
 	uint64_t expected_offset;

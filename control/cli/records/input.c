@@ -19,8 +19,8 @@
 
 #define UTF8_MARK "\xef\xbb\xbf"
 #define CONVERT_UTF16 "convert the input with 'iconv -f UTF-16 -t UTF-8'"
-#define JSON_BYTES_PER_BYTE 6	     /* \u0000 */
-#define JSON_FRAME_BYTES (64u << 10) /* the members' names, of 256 headers too */
+#define JSON_BYTES_PER_BYTE 14	     /* an empty header takes 2 bytes, and 27 as JSON */
+#define JSON_FRAME_BYTES (64u << 10) /* the members' names */
 #define EXACT_MAX 0x1p53	     /* a double holds every integer below this */
 #define AS_IT_IS "to store each line as it is, leave out --input json"
 
@@ -102,10 +102,6 @@ static bool take_header(struct ctl_input *input, json_t *object)
 	struct quorate_header *header = &input->headers[input->record.header_count];
 	const void *name = NULL;
 
-	if (input->record.header_count == WIRE_RECORD_HEADERS_MAX) {
-		return refuse(input, "has more than %u headers: move some into the value",
-			      WIRE_RECORD_HEADERS_MAX);
-	}
 	*header = (struct quorate_header){.value = ""};
 	if (!check_members(input, object, members, advice) ||
 	    !take_bytes(input, object, members, &name, &header->name_bytes) ||
@@ -113,10 +109,6 @@ static bool take_header(struct ctl_input *input, json_t *object)
 		return false;
 	if (name == NULL)
 		return refuse(input, "has a header without a name: %s", advice);
-	if (header->name_bytes > WIRE_RECORD_HEADER_NAME_MAX) {
-		return refuse(input, "has a header whose name is over %u bytes: shorten it",
-			      WIRE_RECORD_HEADER_NAME_MAX);
-	}
 	header->name = name;
 	input->record.header_count++;
 	return true;
@@ -130,8 +122,11 @@ static bool take_headers(struct ctl_input *input, const json_t *headers)
 		return refuse(input, "has \"headers\" that are not an array: write "
 				     "[{\"name\": \"a\", \"value\": \"b\"}]");
 	}
-	memcpy(input->headers, input->choices->headers,
-	       input->choices->header_count * sizeof(*input->headers));
+	input->headers = ctl_heap_resize(
+		input->headers, input->choices->header_count + json_array_size(headers) + 1,
+		sizeof(*input->headers));
+	for (size_t i = 0; i < input->choices->header_count; i++)
+		input->headers[i] = input->choices->headers[i];
 	input->record.headers = input->headers;
 	for (size_t i = 0; i < json_array_size(headers); i++) {
 		if (!take_header(input, json_array_get(headers, i)))
@@ -365,12 +360,6 @@ static bool parse_text(struct ctl_input *input, struct qr_span line)
 						 : parse_keyed(input, line);
 }
 
-static bool check_key(struct ctl_input *input)
-{
-	return input->record.key_bytes <= WIRE_RECORD_KEY_MAX ||
-	       refuse(input, "has a key of over %u bytes: shorten it", WIRE_RECORD_KEY_MAX);
-}
-
 static bool starts_with(struct qr_span line, const char *mark)
 {
 	return line.size_bytes >= strlen(mark) && memcmp(line.data, mark, strlen(mark)) == 0;
@@ -449,7 +438,7 @@ enum qr_error ctl_input_parse_slowly(struct ctl_input *input, struct qr_span lin
 	if (is_first && starts_with(line, UTF8_MARK))
 		line = (struct qr_span){.data = line.data + 3, .size_bytes = line.size_bytes - 3};
 	if (parse_text(input, line))
-		return check_key(input) ? QR_OK : QR_MALFORMED;
+		return QR_OK;
 	return is_blank(line) ? QR_AGAIN : QR_MALFORMED;
 }
 
@@ -457,8 +446,23 @@ void ctl_input_fini(struct ctl_input *input)
 {
 	json_decref(input->object);
 	free(input->decoded);
+	free(input->headers);
+	input->headers = NULL;
 	input->object = NULL;
 	input->decoded = NULL;
+}
+
+bool ctl_input_add_header(struct ctl_append_choices *choices, const char *text)
+{
+	size_t name_bytes = strcspn(text, "=");
+
+	if (text[name_bytes] != '=' || name_bytes == 0)
+		return false;
+	choices->headers = ctl_heap_resize(choices->headers, choices->header_count + 1,
+					   sizeof(*choices->headers));
+	choices->headers[choices->header_count++] = (struct quorate_header){
+		text, name_bytes, text + name_bytes + 1, strlen(text + name_bytes + 1)};
+	return true;
 }
 
 size_t ctl_input_line_max(const struct ctl_append_choices *choices, size_t record_max_bytes)

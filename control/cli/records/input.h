@@ -30,10 +30,12 @@ struct ctl_input {
 	uint8_t *decoded; /* what the line has in base64 */
 	size_t decoded_bytes;
 	size_t decoded_max_bytes;
-	struct quorate_header headers[WIRE_RECORD_HEADERS_MAX];
+	struct quorate_header *headers;
 };
 
 void ctl_input_fini(struct ctl_input *input);
+/** Add a header that borrows from `text`. Returns false unless that is NAME=VALUE. */
+bool ctl_input_add_header(struct ctl_append_choices *choices, const char *text);
 
 /** The two halves of ctl_input_parse. */
 enum qr_error ctl_input_parse_slowly(struct ctl_input *input, struct qr_span line);

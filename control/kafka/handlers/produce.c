@@ -120,11 +120,8 @@ static bool check_records(struct kafka_gateway *gateway, const struct wire_polic
 		return refuse(append, KAFKA_UNSUPPORTED_COMPRESSION_TYPE,
 			      "the gateway has no library for this compression");
 	}
-	if (error != QR_AGAIN) {
-		return refuse(append, KAFKA_INVALID_RECORD,
-			      "a record is malformed, or has a key of over 65535 bytes, over 256 "
-			      "headers, or a header's name of over 255 bytes");
-	}
+	if (error != QR_AGAIN)
+		return refuse(append, KAFKA_INVALID_RECORD, "a record is malformed");
 	return stamp(policy, min_ms, max_ms, append);
 }
 

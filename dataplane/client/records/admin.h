@@ -7,4 +7,7 @@
 /** Whether the consumer waits for an undecided transaction. One that follows may not know. */
 bool dp_admin_is_held_back(struct quorate_consumer *consumer);
 
+/** The size that a log's limit applies to. SIZE_MAX: no writer takes the record. */
+size_t dp_admin_record_bytes(const struct quorate_record *record);
+
 #endif

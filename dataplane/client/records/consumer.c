@@ -16,9 +16,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define HEADERS_MAX 4096u /* of the records of one call */
-
-_Static_assert(HEADERS_MAX >= WIRE_RECORD_HEADERS_MAX, "the headers of one record fit");
+#define HEADERS_MIN 4096u /* that the records of one call have room for */
 
 /* ---- sources ---- */
 
@@ -161,8 +159,21 @@ static bool has_record(const struct quorate_consumer *consumer)
 		 !(consumer->settings.by_time && consumer->starved != 0)));
 }
 
-/** Take the batch's first record. @param headers  with room for those of any record. */
-static void decode(struct dp_read_batch *batch, struct quorate_header *headers,
+/** Growing moves the headers, so only a call's first record with headers may cause it. */
+static bool reserve_headers(struct quorate_consumer *consumer, size_t used, size_t count)
+{
+	if (used == 0 && count > consumer->header_room) {
+		size_t room = qr_later(count, HEADERS_MIN);
+
+		free(consumer->headers);
+		consumer->headers = malloc(room * sizeof(*consumer->headers));
+		consumer->header_room = consumer->headers != NULL ? room : 0;
+	}
+	return used + count <= consumer->header_room;
+}
+
+/** Take the batch's first record, unless its headers do not fit after the `used` ones. */
+static bool decode(struct quorate_consumer *consumer, struct dp_read_batch *batch, size_t used,
 		   struct quorate_record *record)
 {
 	struct qr_reader reader = qr_reader_over(batch->body.data, batch->body.size_bytes);
@@ -172,6 +183,8 @@ static void decode(struct dp_read_batch *batch, struct quorate_header *headers,
 		wire_record_next(&reader, batch->kind == WIRE_CHUNK_ATTRIBUTED, &decoded);
 
 	QR_ASSERT(error == QR_OK); /* the machine has checked the whole batch */
+	if (!reserve_headers(consumer, used, decoded.header_count))
+		return false;
 	batch->body = (struct qr_span){reader.at, qr_reader_left(&reader)};
 	record->value = decoded.value.data;
 	record->value_bytes = decoded.value.size_bytes;
@@ -182,18 +195,20 @@ static void decode(struct dp_read_batch *batch, struct quorate_header *headers,
 	if (decoded.has_timestamp && decoded.timestamp_ns > 0)
 		record->timestamp_ns = (uint64_t)decoded.timestamp_ns;
 	if (decoded.header_count == 0)
-		return;
-	record->headers = headers;
+		return true;
+	record->headers = consumer->headers + used;
 	reader = qr_reader_over(decoded.header_bytes.data, decoded.header_bytes.size_bytes);
 	while (wire_record_next_header(&reader, &header)) {
-		QR_ASSERT(record->header_count < WIRE_RECORD_HEADERS_MAX);
-		headers[record->header_count++] = (struct quorate_header){
+		QR_ASSERT(record->header_count < decoded.header_count);
+		consumer->headers[used + record->header_count++] = (struct quorate_header){
 			(const char *)header.name.data, header.name.size_bytes, header.value.data,
 			header.value.size_bytes};
 	}
+	return true;
 }
 
-static void take(struct quorate_consumer *consumer, struct quorate_header *headers,
+/** Returns false, and leaves the record for the next call, if its headers have no room. */
+static bool take(struct quorate_consumer *consumer, size_t used_headers,
 		 struct quorate_record *ret_record)
 {
 	struct dp_read_batch *batch = &consumer->rest;
@@ -216,19 +231,20 @@ static void take(struct quorate_consumer *consumer, struct quorate_header *heade
 		ret_record->value = batch->body.data;
 		ret_record->value_bytes = batch->body.size_bytes;
 		ret_record->count = batch->count;
-	} else {
-		decode(batch, headers, ret_record);
+	} else if (!decode(consumer, batch, used_headers, ret_record)) {
+		return false;
 	}
 	batch->offset += ret_record->count;
 	batch->count -= (uint32_t)ret_record->count;
 	source->next = source->taken = batch->offset;
 	note_unmarked(source);
 	if (batch->count != 0)
-		return;
+		return true;
 	dp_queue_pop(source->queue);
 	source->is_listed = false;
 	consumer->current = NULL;
 	dp_source_review(source);
+	return true;
 }
 
 static int check_ready(void *context)
@@ -290,7 +306,7 @@ int quorate_consumer_next(struct quorate_consumer *consumer, int timeout_ms,
 	if (has_notice(consumer)) {
 		dp_share_take_notice(consumer, &consumer->record);
 	} else if (has_record(consumer)) {
-		take(consumer, consumer->headers, &consumer->record);
+		return take(consumer, 0, &consumer->record) ? QUORATE_OK : dp_handle_lack_memory();
 	} else {
 		*ret_record = NULL;
 	}
@@ -315,14 +331,15 @@ int quorate_consumer_fetch(struct quorate_consumer *consumer, struct quorate_rec
 	if (error != QUORATE_OK)
 		return error;
 	is_notices = has_notice(consumer);
-	while (count < max && headers + WIRE_RECORD_HEADERS_MAX <= HEADERS_MAX &&
-	       (is_notices ? has_notice(consumer) : has_record(consumer))) {
+	while (count < max && (is_notices ? has_notice(consumer) : has_record(consumer))) {
 		struct quorate_record record;
 
 		if (is_notices) {
 			dp_share_take_notice(consumer, &record);
-		} else {
-			take(consumer, consumer->headers + headers, &record);
+		} else if (!take(consumer, headers, &record)) {
+			if (count == 0)
+				return dp_handle_lack_memory();
+			break;
 		}
 		headers += record.header_count;
 		dp_handle_put(ret_records, size, count++, &record, sizeof(record));
@@ -457,13 +474,9 @@ int quorate_consumer_open(struct quorate_client *client, const char *log,
 		error = (int)dp_consumer_settings_parse(settings, &consumer->settings,
 							quorate_own_reason());
 	}
-	if (error == QUORATE_OK) {
-		consumer->headers = malloc(HEADERS_MAX * sizeof(*consumer->headers));
-		error = consumer->headers != NULL ? create_prefetcher(consumer)
-						  : dp_handle_lack_memory();
-	}
+	if (error == QUORATE_OK)
+		error = create_prefetcher(consumer);
 	if (error != QUORATE_OK) {
-		free(consumer->headers);
 		free(consumer);
 		return error;
 	}

@@ -58,7 +58,8 @@ struct quorate_consumer {
 	struct dp_source *current;	/* the caller has taken a part of its first batch */
 	struct dp_read_batch rest;	/* of that batch */
 	struct quorate_header *headers; /* of the records that the caller borrows */
-	struct quorate_record record;	/* of quorate_consumer_next */
+	size_t header_room;
+	struct quorate_record record; /* of quorate_consumer_next */
 
 	/* in a group */
 	struct dp_member *member;   /* NULL: the consumer has no group, or has not found its log */

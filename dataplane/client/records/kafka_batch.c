@@ -179,10 +179,23 @@ static void read_timestamp(struct qr_reader *reader, const struct dp_kafka_recor
 	record->timestamp_ns = record->has_timestamp ? time_ms * DP_KAFKA_NS_PER_MS : 0;
 }
 
+/** After a record's own headers comes the one that stands for a null value. */
+static struct wire_record_header read_header(struct qr_reader *reader)
+{
+	struct wire_record_header header = {
+		.name = {(const uint8_t *)WIRE_TOMBSTONE, strlen(WIRE_TOMBSTONE)}};
+
+	if (qr_reader_left(reader) != 0) {
+		header.name = read_field(reader);
+		header.value = read_field(reader);
+	}
+	return header;
+}
+
 enum qr_error dp_kafka_records_next(struct dp_kafka_records *records,
 				    struct wire_record *ret_record)
 {
-	struct wire_record record = {.headers = records->headers};
+	struct wire_record record = {.read_header = read_header};
 	struct qr_reader reader;
 	struct qr_span bytes;
 
@@ -200,25 +213,14 @@ enum qr_error dp_kafka_records_next(struct dp_kafka_records *records,
 	record.has_key = record.key.data != NULL;
 	record.value = read_field(&reader);
 	record.header_count = (uint32_t)read_zigzag32(&reader);
-	if (record.key.size_bytes > WIRE_RECORD_KEY_MAX ||
-	    record.header_count > WIRE_RECORD_HEADERS_MAX)
-		return QR_MALFORMED;
-	for (uint32_t h = 0; h < record.header_count; h++) {
-		struct wire_record_header *header = &records->headers[h];
-
-		header->name = read_field(&reader);
-		header->value = read_field(&reader);
-		if (header->name.data == NULL ||
-		    header->name.size_bytes > WIRE_RECORD_HEADER_NAME_MAX)
+	record.header_bytes = (struct qr_span){reader.at, qr_reader_left(&reader)};
+	for (uint32_t h = 0; h < record.header_count && !reader.failed; h++) {
+		if (qr_reader_left(&reader) == 0 || read_header(&reader).name.data == NULL)
 			return QR_MALFORMED;
 	}
-	if (reader.failed || reader.at != reader.end ||
-	    (record.value.data == NULL && record.header_count == WIRE_RECORD_HEADERS_MAX))
+	if (reader.failed || reader.at != reader.end)
 		return QR_MALFORMED;
-	if (record.value.data == NULL) {
-		records->headers[record.header_count++] = (struct wire_record_header){
-			.name = {(const uint8_t *)WIRE_TOMBSTONE, strlen(WIRE_TOMBSTONE)}};
-	}
+	record.header_count += record.value.data == NULL;
 	*ret_record = record;
 	return QR_OK;
 }

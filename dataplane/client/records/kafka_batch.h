@@ -44,7 +44,6 @@ struct dp_kafka_records {
 	int64_t append_ms; /* replaces the timestamps of all records; -1: they keep their own */
 	int32_t taken;
 	int32_t count;
-	struct wire_record_header headers[WIRE_RECORD_HEADERS_MAX]; /* of the latest record */
 };
 
 /** Read a signed big-endian integer of 1 to 8 bytes. */
@@ -76,7 +75,7 @@ QR_MUST_USE enum qr_error dp_kafka_records_open(struct dp_kafka_records *records
 						uint8_t **scratch);
 /**
  * Decode the next record. A null value becomes a tombstone, and a header's null value an empty one.
- * Errors: QR_AGAIN  at the end; QR_MALFORMED, also for a record beyond the limits of record.h.
+ * Errors: QR_AGAIN  at the end; QR_MALFORMED.
  */
 QR_MUST_USE enum qr_error dp_kafka_records_next(struct dp_kafka_records *records,
 						struct wire_record *ret_record);

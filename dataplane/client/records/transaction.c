@@ -24,11 +24,12 @@ static int explain(const struct quorate_transactor *transactor,
 		struct wire_obstacle obstacle = transactor->machine.obstacle;
 
 		return DP_REFUSE(
-			error, "partition %u of '%s' takes no transactions yet, because node %u %s",
+			error,
+			"partition %u of '%s' takes no such transaction yet, because node %u %s",
 			culprit->partition, handle->log, obstacle.node,
 			obstacle.is_unreachable ? "does not answer, and may run an older release: "
 						  "start or replace that node"
-						: "runs a release before 0.3.0: upgrade all nodes");
+						: "runs an older release: upgrade all nodes");
 	}
 	if (error == QR_FENCED && participant->has_refused) {
 		cause = participant->claim.name[0] != '\0' &&

@@ -288,7 +288,7 @@ int quorate_transaction_send(struct quorate_transactor *transactor, const char *
 			     const struct quorate_record *record, int timeout_ms)
 {
 	int error = dp_handle_check_size(record->size, sizeof(*record));
-	struct addition addition; /* without an initializer, which would clear 8 KiB of headers */
+	struct addition addition = {transactor, log, .record = record};
 
 	if (error == QUORATE_OK) {
 		error = dp_record_encode(record, record->size, true,
@@ -301,13 +301,9 @@ int quorate_transaction_send(struct quorate_transactor *transactor, const char *
 		error = check_offset(transactor, record->offset);
 	if (error != QUORATE_OK)
 		return dp_transaction_conclude(transactor, error);
-	addition.transactor = transactor;
-	addition.log = log;
 	addition.partition = record->partition;
 	addition.expected =
 		(record->flags & QUORATE_RECORD_OFFSET) != 0 ? record->offset : WIRE_ANY_OFFSET;
-	addition.epoch = 0;
-	addition.record = record;
 	return add(&addition, timeout_ms);
 }
 

@@ -67,7 +67,6 @@ struct quorate_writer {
 struct dp_encoded_record {
 	struct wire_record record;
 	uint32_t size_bytes;
-	struct wire_record_header headers[WIRE_RECORD_HEADERS_MAX];
 };
 
 /* writer_send.c */

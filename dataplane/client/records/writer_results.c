@@ -185,8 +185,8 @@ static int explain_obstacle(const struct dp_sink *sink)
 	if (sink->has_conditions) {
 		return DP_REFUSE(
 			QR_UNSUPPORTED,
-			"partition %u takes no fences or conditions, because node %u runs a "
-			"release before 0.3.0: upgrade all nodes",
+			"partition %u takes no fences or conditions, or no such keys and headers, "
+			"because node %u runs an older release: upgrade all nodes",
 			partition, obstacle.node);
 	}
 	if (obstacle.is_unreachable) {
@@ -197,8 +197,8 @@ static int explain_obstacle(const struct dp_sink *sink)
 				 partition, obstacle.node);
 	}
 	return DP_REFUSE(QR_UNSUPPORTED,
-			 "partition %u takes no keys, headers or timestamps, because node %u runs "
-			 "release 0.1.0: upgrade all nodes, or send values alone",
+			 "partition %u takes no such keys, headers or timestamps, because node %u "
+			 "runs an older release: upgrade all nodes, or send values alone",
 			 partition, obstacle.node);
 }
 

@@ -3,6 +3,7 @@
  * partition's ring. A conditional batch is checked whole, so the ring takes all of it or nothing.
  */
 #include "consensus/base/assert.h"
+#include "dataplane/client/records/admin.h"
 #include "dataplane/client/records/writer.h"
 
 #include <inttypes.h>
@@ -43,20 +44,9 @@ static int check_record(const struct quorate_record *record, size_t size, uint32
 	}
 	if (record->timestamp_ns > INT64_MAX)
 		return DP_REFUSE(QR_CONFIG, "timestamp_ns: give a time from 1970 to 2262");
-	if (record->key_bytes > WIRE_RECORD_KEY_MAX) {
-		return DP_REFUSE(QR_TOO_LARGE, "the key has %zu bytes: shorten it to %u",
-				 record->key_bytes, WIRE_RECORD_KEY_MAX);
-	}
-	if (record->header_count > WIRE_RECORD_HEADERS_MAX) {
-		return DP_REFUSE(QR_TOO_LARGE, "the record has %zu headers: send at most %u",
-				 record->header_count, WIRE_RECORD_HEADERS_MAX);
-	}
-	return QUORATE_OK;
-}
-
-static int translate_headers(const struct quorate_record *record,
-			     struct wire_record_header *ret_headers)
-{
+	if (record->header_count > UINT32_MAX)
+		return DP_REFUSE(QR_TOO_LARGE,
+				 "header_count is beyond the size of any record: correct it");
 	for (size_t i = 0; i < record->header_count; i++) {
 		const struct quorate_header *header = &record->headers[i];
 
@@ -67,17 +57,17 @@ static int translate_headers(const struct quorate_record *record,
 				"the name or the value of header %zu is NULL: set its size to 0",
 				i);
 		}
-		if (header->name_bytes > WIRE_RECORD_HEADER_NAME_MAX) {
-			return DP_REFUSE(QR_TOO_LARGE,
-					 "the name of header %zu has %zu bytes: shorten it to %u",
-					 i, header->name_bytes, WIRE_RECORD_HEADER_NAME_MAX);
-		}
-		ret_headers[i] = (struct wire_record_header){
-			{(const uint8_t *)header->name, header->name_bytes},
-			{header->value, header->value_bytes},
-		};
 	}
 	return QUORATE_OK;
+}
+
+static struct wire_record_header read_header(struct qr_reader *headers)
+{
+	const struct quorate_header *header = (const void *)headers->at;
+
+	headers->at += sizeof(*header);
+	return (struct wire_record_header){{(const uint8_t *)header->name, header->name_bytes},
+					   {header->value, header->value_bytes}};
 }
 
 static int measure(uint64_t max_bytes, const struct wire_record *record, uint32_t *ret_size_bytes)
@@ -132,13 +122,21 @@ int dp_record_encode(const struct quorate_record *record, size_t size, bool may_
 		.has_timestamp = record->timestamp_ns != 0,
 		.timestamp_ns = (int64_t)record->timestamp_ns,
 		.header_count = (uint32_t)record->header_count,
-		.headers = ret_encoded->headers,
+		.header_bytes = {(const void *)record->headers,
+				 record->header_count * sizeof(*record->headers)},
+		.read_header = read_header,
 	};
-	if (error == QUORATE_OK)
-		error = translate_headers(record, ret_encoded->headers);
 	if (error == QUORATE_OK)
 		error = measure(max_bytes, &ret_encoded->record, &ret_encoded->size_bytes);
 	return error;
+}
+
+size_t dp_admin_record_bytes(const struct quorate_record *record)
+{
+	struct dp_encoded_record encoded;
+	int error = dp_record_encode(record, sizeof(*record), true, UINT32_MAX, &encoded);
+
+	return error == QUORATE_OK ? encoded.size_bytes : SIZE_MAX;
 }
 
 static int encode(const struct sending *sending, size_t index,

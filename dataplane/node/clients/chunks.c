@@ -341,12 +341,43 @@ static enum qr_error add_control_chunk(struct dp_core *core, struct dp_group *gr
 	return QR_OK;
 }
 
+/** True if a checked chunk has a record that a replica of release 0.3.0 could not serve. */
+static bool has_wide_record(const struct wire_chunk *chunk, const uint8_t *body)
+{
+	struct qr_reader reader = qr_reader_over(body, chunk->total_bytes);
+	struct wire_base_piece piece;
+	size_t gap_bytes = 0;
+
+	if (chunk->kind == WIRE_CHUNK_PART) {
+		(void)qr_read_bytes(&reader, qr_read_u32(&reader));
+	} else if (chunk->kind == WIRE_CHUNK_BASE &&
+		   wire_get_base_piece((struct qr_span){body, chunk->total_bytes}, &piece) ==
+			   QR_OK &&
+		   !piece.is_packed) {
+		reader.at = piece.survivors.data;
+		gap_bytes = WIRE_SURVIVOR_HEADER_BYTES;
+	} else if (chunk->kind != WIRE_CHUNK_ATTRIBUTED) {
+		return false;
+	}
+	while (qr_reader_left(&reader) != 0 && qr_read_bytes(&reader, gap_bytes) != NULL) {
+		struct qr_span record = {.size_bytes = qr_read_u32(&reader)};
+
+		record.data = qr_read_bytes(&reader, record.size_bytes);
+		if (record.data != NULL && wire_record_is_wide(record))
+			return true;
+	}
+	return false;
+}
+
 enum qr_error dp_chunks_append(struct dp_core *core, struct dp_group *group,
 			       const struct wire_chunk *chunk, const uint8_t *body,
 			       const struct dp_address *from)
 {
-	enum qr_error error;
+	bool is_wide = has_wide_record(chunk, body);
+	enum qr_error error = is_wide ? dp_format_refusal(core, group, STORE_FORMAT_PACKED) : QR_OK;
 
+	if (error != QR_OK)
+		return error;
 	if (chunk->kind == WIRE_CHUNK_BASE &&
 	    (dp_group_is_internal(group) || !dp_callers_hold_key(core, from))) {
 		error = QR_DENIED;
@@ -357,6 +388,8 @@ enum qr_error dp_chunks_append(struct dp_core *core, struct dp_group *group,
 	} else {
 		error = add_chunk(core, group, chunk, body, false);
 	}
+	if (error == QR_OK && is_wide)
+		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
 	if (error == QR_OK)
 		dp_group_touch(group);
 	return error;

@@ -286,8 +286,8 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 		return QR_OK;
 	}
 	if (slice.records.count == 0 && !read->time_only) {
-		/* The record is malformed: the leader that appended it did not check it. */
-		refuse(core, read, QR_CORRUPT);
+		/* A record is malformed only if the leader that appended it did not check it. */
+		refuse(core, read, slice.is_too_wide ? QR_VERSION : QR_CORRUPT);
 		return QR_NOT_FOUND;
 	}
 	do { /* The next call deals with whatever prevents a further slice. */

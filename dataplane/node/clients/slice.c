@@ -78,6 +78,12 @@ static inline bool count_record(struct dp_slice *slice, struct dp_read *read, si
 	return true;
 }
 
+/** A client of a release up to 0.3.0 would drop a wide record, and ask for it again for ever. */
+static bool is_too_wide(const struct dp_read *read, struct qr_span record)
+{
+	return !read->combines && wire_record_is_wide(record);
+}
+
 /** Copy as many records as fit, unchanged. */
 static void add_records(struct dp_slice *slice, struct dp_read *read, struct qr_reader reader)
 {
@@ -88,7 +94,11 @@ static void add_records(struct dp_slice *slice, struct dp_read *read, struct qr_
 		struct qr_span record = {.size_bytes = qr_read_u32(&reader)};
 
 		record.data = qr_read_bytes(&reader, record.size_bytes);
-		if (record.data == NULL || !count_record(slice, read, slice->bytes + bytes, record))
+		slice->is_too_wide = record.data != NULL &&
+				     slice->records.kind == WIRE_CHUNK_ATTRIBUTED &&
+				     is_too_wide(read, record);
+		if (record.data == NULL || slice->is_too_wide ||
+		    !count_record(slice, read, slice->bytes + bytes, record))
 			break;
 		bytes += LENGTH_BYTES + record.size_bytes;
 	}
@@ -98,12 +108,12 @@ static void add_records(struct dp_slice *slice, struct dp_read *read, struct qr_
 /** Copy as many records as fit, without their attributes. */
 static void add_values(struct dp_slice *slice, struct dp_read *read, struct qr_reader reader)
 {
-	struct wire_record record;
+	struct qr_span value;
 
-	while (wire_record_next(&reader, true, &record) == QR_OK &&
-	       count_record(slice, read, slice->bytes, record.value)) {
-		add_length(slice, record.value.size_bytes);
-		add_bytes(slice, record.value.data, (uint32_t)record.value.size_bytes);
+	while ((value = wire_record_next_value(&reader)).data != NULL &&
+	       count_record(slice, read, slice->bytes, value)) {
+		add_length(slice, value.size_bytes);
+		add_bytes(slice, value.data, (uint32_t)value.size_bytes);
 	}
 }
 
@@ -230,6 +240,9 @@ void dp_slice_fill_base(struct dp_slice *slice, struct dp_read *read,
 	while (wire_next_survivor(&reader, &survivor) && survivor.offset < end) {
 		uint32_t size_bytes =
 			WIRE_SURVIVOR_HEADER_BYTES + (uint32_t)survivor.record.size_bytes;
+		bool is_refused = is_too_wide(
+			read, (struct qr_span){survivor.record.data + LENGTH_BYTES,
+					       survivor.record.size_bytes - LENGTH_BYTES});
 
 		if (survivor.offset < read->next)
 			continue;
@@ -238,11 +251,12 @@ void dp_slice_fill_base(struct dp_slice *slice, struct dp_read *read,
 		if (read->time_only)
 			break;
 		if (survivor.offset == read->next &&
-		    (size_bytes > slice->room || read->piece_offset != 0)) {
+		    (is_refused || size_bytes > slice->room || read->piece_offset != 0)) {
 			add_large_survivor(slice, read, survivor.record);
 			return;
 		}
-		if (slice->bytes + size_bytes > (slice->bytes == 0 ? slice->room : slice->limit)) {
+		if (is_refused ||
+		    slice->bytes + size_bytes > (slice->bytes == 0 ? slice->room : slice->limit)) {
 			end = survivor.offset;
 			break;
 		}

@@ -13,6 +13,7 @@ struct dp_slice {
 	uint32_t limit;	 /* the client's limit on `bytes`; the first record may exceed it */
 	bool is_further; /* another slice precedes it in the datagram, so it takes no pieces */
 	bool full;
+	bool is_too_wide;   /* the client could not decode the next record */
 	bool lacks_verdict; /* on the next records, so the read must look ahead */
 	struct dp_lookaheads *lookaheads;
 };

@@ -90,7 +90,8 @@ static void options_fill_what_an_object_leaves_out(void **state)
 {
 	(void)state;
 	choices = (struct ctl_append_choices){.is_json = true, .key = "all", .timestamp = 7};
-	choices.headers[choices.header_count++] = (struct quorate_header){"h", 1, "1", 1};
+	choices.header_count = 1;
+	choices.headers = &(struct quorate_header){"h", 1, "1", 1};
 	assert_int_equal(
 		parse("\xef\xbb\xbf{\"key\": \"\", \"base64\": \"/w\", \"timestamp\": \"@1\","
 		      " \"headers\": [{\"name\": \"h\"}]}\r"),
@@ -129,12 +130,11 @@ static void an_object_that_would_lose_a_part_is_refused(void **state)
 	expect_refusal("{\"data\": \"\", \"timestamp\": \"@0\"}", "no timestamp");
 	expect_refusal("{\"data\": \"\", \"headers\": {}}", "not an array");
 	expect_refusal("{\"data\": \"\", \"headers\": [1]}", "without a name");
-	for (unsigned i = 1; i < WIRE_RECORD_HEADERS_MAX; i++)
+	for (unsigned i = 1; i < 1000; i++)
 		ctl_heap_add(&many, ", {\"name\": \"\"}");
 	line = ctl_heap_print("%s]}", many);
 	assert_int_equal(parse(line), QR_OK);
-	ctl_heap_add(&many, ", {\"name\": \"\"}]}");
-	expect_refusal(many, "more than 256 headers");
+	assert_int_equal(record->header_count, 1000);
 	free(line);
 	free(many);
 }

@@ -1,5 +1,6 @@
 /* What a node accepts and refuses around the base of a compacted partition. */
 #include "dataplane/node/clients/clients.h"
+#include "dataplane/node/clients/slice.h"
 #include "dataplane/node/group/life.h"
 #include "storage/engine/internal.h"
 #include "tests/fuzz/node_peer.h"
@@ -114,6 +115,72 @@ static void a_piece_takes_no_offsets_and_must_be_well_formed(void **state)
 	assert_int_equal(group()->partition->committed_end, END);
 }
 
+/** Write a narrow record and then a wide one, as in a chunk of this kind. */
+static struct qr_span put_narrow_and_wide(struct qr_writer *writer, enum wire_chunk_kind kind)
+{
+	static const struct wire_record_header headers[WIRE_NARROW_HEADERS + 1];
+
+	for (uint32_t r = 0; r < 2; r++) {
+		const struct wire_record record = {.headers = headers,
+						   .header_count = r * (WIRE_NARROW_HEADERS + 1)};
+		uint32_t size_bytes;
+
+		if (kind == WIRE_CHUNK_BASE) {
+			qr_write_u64(writer, r);
+			qr_write_u64(writer, 1);
+		}
+		assert_int_equal(wire_record_measure(&record, &size_bytes), QR_OK);
+		wire_put_record(writer, &record, size_bytes);
+	}
+	return (struct qr_span){writer->start, qr_writer_size(writer)};
+}
+
+static void a_wide_record_switches_the_log_to_format_4(void **state)
+{
+	const enum wire_chunk_kind kinds[] = {WIRE_CHUNK_BASE, WIRE_CHUNK_ATTRIBUTED,
+					      WIRE_CHUNK_PART};
+
+	for (uint32_t k = 0; k < 3; k++) {
+		uint8_t body[1024];
+		struct qr_writer writer = qr_writer_over(body, sizeof(body));
+
+		(void)set_up(state);
+		assert_int_equal(append_piece(0), QR_OK);
+		assert_int_equal(group()->partition->switched[STORE_FORMAT_PACKED], 0);
+		if (kinds[k] == WIRE_CHUNK_BASE)
+			wire_put_base_piece(&writer,
+					    &(struct wire_base_piece){.id = 7, .end = END});
+		if (kinds[k] == WIRE_CHUNK_PART) {
+			wire_put_part(&writer, &(struct wire_part){.id.number = 1,
+								   .is_first = true,
+								   .expected = WIRE_ANY_OFFSET});
+		}
+		assert_int_equal(append(kinds[k], k + 1, put_narrow_and_wide(&writer, kinds[k])),
+				 QR_OK);
+		assert_int_not_equal(group()->partition->switched[STORE_FORMAT_PACKED], 0);
+	}
+}
+
+static void an_older_reader_stops_before_a_wide_survivor(void **state)
+{
+	uint8_t body[1024];
+	uint8_t bulk[1024];
+	struct qr_writer writer = qr_writer_over(body, sizeof(body));
+	const struct wire_base_piece piece = {
+		.end = END, .survivors = put_narrow_and_wide(&writer, WIRE_CHUNK_BASE)};
+	struct dp_read read = {.attributes = true, .base.end = END};
+
+	(void)state;
+	for (uint32_t turn = 0; turn < 3; turn++) {
+		struct dp_slice slice = {.bulk = bulk, .room = sizeof(bulk), .limit = sizeof(bulk)};
+
+		read.combines = turn == 2;
+		dp_slice_fill_base(&slice, &read, &piece);
+		assert_int_equal(read.next, turn == 2 ? END : 1);
+		assert_int_equal(slice.is_too_wide, turn == 1);
+	}
+}
+
 static void a_base_needs_the_setting(void **state)
 {
 	(void)state;
@@ -161,6 +228,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(a_piece_takes_no_offsets_and_must_be_well_formed, set_up),
 		cmocka_unit_test_setup(a_base_needs_the_setting, set_up),
+		cmocka_unit_test_setup(a_wide_record_switches_the_log_to_format_4, set_up),
+		cmocka_unit_test_setup(an_older_reader_stops_before_a_wide_survivor, set_up),
 		cmocka_unit_test_setup(only_a_reader_that_knows_bases_gets_one, set_up),
 		cmocka_unit_test_setup(a_replica_behind_the_cleaner_serves_it_nothing, set_up),
 		cmocka_unit_test_setup(a_replica_without_the_base_names_only_the_cutoff, set_up),

@@ -6,7 +6,7 @@
 
 #define TEXT(literal) ((struct qr_span){(const uint8_t *)(literal), sizeof(literal) - 1})
 
-static uint8_t source[WIRE_RECORD_KEY_MAX + 1000];
+static uint8_t source[2 * WIRE_NARROW_KEY_BYTES + 1000];
 static uint8_t bytes[1 << 20];
 
 static struct qr_reader encode(const struct wire_record *record)
@@ -54,7 +54,7 @@ static void expect_same(struct qr_span got, struct qr_span wanted)
 
 static void any_record_comes_back(void **state)
 {
-	static struct wire_record_header headers[WIRE_RECORD_HEADERS_MAX];
+	static struct wire_record_header headers[2 * WIRE_NARROW_HEADERS];
 	struct qr_prng prng;
 
 	(void)state;
@@ -68,13 +68,14 @@ static void any_record_comes_back(void **state)
 		struct qr_reader reader;
 
 		record.has_key = (round & 1) != 0;
-		record.key = record.has_key ? some_bytes(&prng, WIRE_RECORD_KEY_MAX) : record.key;
+		record.key =
+			record.has_key ? some_bytes(&prng, 2 * WIRE_NARROW_KEY_BYTES) : record.key;
 		record.has_timestamp = (round & 2) != 0;
 		record.timestamp_ns = record.has_timestamp ? (int64_t)qr_prng_next(&prng) : 0;
 		record.header_count =
-			(uint32_t)some_bytes(&prng, WIRE_RECORD_HEADERS_MAX).size_bytes;
+			(uint32_t)some_bytes(&prng, 2 * WIRE_NARROW_HEADERS).size_bytes;
 		for (uint32_t h = 0; h < record.header_count; h++) {
-			headers[h].name = some_bytes(&prng, WIRE_RECORD_HEADER_NAME_MAX);
+			headers[h].name = some_bytes(&prng, WIRE_NARROW_NAME_BYTES + 20);
 			headers[h].value = some_bytes(&prng, 1000);
 		}
 		reader = encode(&record);
@@ -95,24 +96,40 @@ static void any_record_comes_back(void **state)
 	}
 }
 
-static void one_over_a_limit_is_too_large(void **state)
+static void one_over_a_narrow_limit_is_wide(void **state)
 {
-	static struct wire_record_header headers[WIRE_RECORD_HEADERS_MAX + 1];
-	struct wire_record record = {.has_key = true, .headers = headers};
-	size_t *const sizes[] = {&record.key.size_bytes, &headers[0].name.size_bytes};
-	const size_t limits[] = {WIRE_RECORD_KEY_MAX, WIRE_RECORD_HEADER_NAME_MAX};
+	static struct wire_record_header headers[WIRE_NARROW_HEADERS + 1];
+
+	(void)state;
+	for (unsigned over = 0; over < 8; over++) {
+		struct wire_record record = {.key = {source, WIRE_NARROW_KEY_BYTES + (over & 1)},
+					     .has_key = true,
+					     .value = TEXT("v"),
+					     .header_count = WIRE_NARROW_HEADERS + (over >> 1 & 1),
+					     .headers = headers};
+		struct qr_reader reader;
+		struct qr_span body;
+
+		headers[9].name = (struct qr_span){source, WIRE_NARROW_NAME_BYTES + (over >> 2)};
+		reader = encode(&record);
+		body = (struct qr_span){bytes + 4, qr_reader_left(&reader) - 4};
+		assert_int_equal(wire_record_is_wide(body), over != 0);
+		expect_same(wire_record_next_value(&reader), record.value);
+		bytes[4] ^= WIRE_RECORD_WIDE;
+		assert_int_equal(wire_get_record(body, &record), QR_MALFORMED);
+		bytes[4] ^= WIRE_RECORD_WIDE;
+		bytes[body.size_bytes] = 0; /* a wide record's size of its value */
+		assert_int_equal(wire_get_record(body, &record), over != 0 ? QR_MALFORMED : QR_OK);
+	}
+}
+
+static void no_size_overflows(void **state)
+{
+	struct wire_record_header headers[2] = {0};
+	struct wire_record record = {.headers = headers, .header_count = 2};
 	uint32_t size_bytes;
 
 	(void)state;
-	record.header_count = WIRE_RECORD_HEADERS_MAX + 1;
-	assert_int_equal(wire_record_measure(&record, &size_bytes), QR_TOO_LARGE);
-	record.header_count--;
-	for (size_t i = 0; i < 2; i++) {
-		*sizes[i] = limits[i] + 1;
-		assert_int_equal(wire_record_measure(&record, &size_bytes), QR_TOO_LARGE);
-		*sizes[i] = limits[i];
-		assert_int_equal(wire_record_measure(&record, &size_bytes), QR_OK);
-	}
 	headers[1].value.size_bytes = SIZE_MAX;
 	assert_int_equal(wire_record_measure(&record, &size_bytes), QR_TOO_LARGE);
 	record = (struct wire_record){.value.size_bytes = SIZE_MAX};
@@ -123,7 +140,7 @@ static void malformed_records_are_refused(void **state)
 {
 	const struct qr_span bad[] = {
 		TEXT(""),		       /* no flags */
-		TEXT("\10"),		       /* an unknown flag */
+		TEXT("\20"),		       /* an unknown flag */
 		TEXT("\4\0\0\0\0\0\0\0"),      /* a short timestamp */
 		TEXT("\1\2k"),		       /* a short key */
 		TEXT("\1\201\0k"),	       /* a length that is not in its shortest form */
@@ -143,7 +160,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_bytes_are_those_of_the_table),
 		cmocka_unit_test(any_record_comes_back),
-		cmocka_unit_test(one_over_a_limit_is_too_large),
+		cmocka_unit_test(one_over_a_narrow_limit_is_wide),
+		cmocka_unit_test(no_size_overflows),
 		cmocka_unit_test(malformed_records_are_refused),
 	};
 
