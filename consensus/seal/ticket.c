@@ -3,6 +3,7 @@
  * key at 2^32 (NIST SP 800-38D §8.3): a thousand a minute for eight years.
  */
 #include "consensus/seal/ticket.h"
+#include "consensus/seal/acl.h"
 
 #include "consensus/base/assert.h"
 
@@ -58,7 +59,7 @@ bool seal_ticket_grant(struct seal_ticket *ticket, const char *pattern, unsigned
 	size_t room_bytes = SEAL_GRANTS_MAX - strlen(ticket->subject) - ticket->grants_bytes;
 	uint8_t *at = ticket->grants + ticket->grants_bytes;
 
-	QR_ASSERT(rights <= SEAL_ALL_RIGHTS);
+	QR_ASSERT(rights <= UINT8_MAX);
 	if (size_bytes == 0 || rights == 0 || size_bytes + 2 > room_bytes)
 		return false;
 	at[0] = (uint8_t)rights;
@@ -69,7 +70,7 @@ bool seal_ticket_grant(struct seal_ticket *ticket, const char *pattern, unsigned
 	return true;
 }
 
-unsigned seal_ticket_rights(const struct seal_ticket *ticket, const char *log)
+static unsigned covering_rights(const struct seal_ticket *ticket, const char *log)
 {
 	struct qr_reader grants = qr_reader_over(ticket->grants, ticket->grants_bytes);
 	unsigned all = 0;
@@ -82,7 +83,19 @@ unsigned seal_ticket_rights(const struct seal_ticket *ticket, const char *log)
 		if (!grants.failed && seal_pattern_covers(pattern, log))
 			all |= rights;
 	}
-	return all & SEAL_ALL_RIGHTS;
+	return all;
+}
+
+unsigned seal_ticket_rights(const struct seal_ticket *ticket, const char *log)
+{
+	return covering_rights(ticket, log) & SEAL_ALL_RIGHTS;
+}
+
+unsigned seal_ticket_rights_with_acls(const struct seal_ticket *ticket, const char *name)
+{
+	unsigned all = covering_rights(ticket, name);
+
+	return (all | all >> SEAL_ACL_SHIFT) & SEAL_ALL_RIGHTS;
 }
 
 /** Of a ticket's bytes: what is hidden in them, bound to what stands in front. */

@@ -30,7 +30,7 @@ const struct ctl_picture *ctl_api_picture(const struct ctl_http_call *call);
 bool ctl_api_catch_up(const struct ctl_http_call *call);
 
 /** Of a list of things with a member `log`, those that the caller may see. Takes it over. */
-json_t *ctl_api_visible(const struct ctl_http_call *call, json_t *list);
+json_t *ctl_api_visible(const struct ctl_http_call *call, enum ctl_http_rule rule, json_t *list);
 
 /** A refusal as the state and the changes of members word them: "cause: next step". */
 void ctl_api_refuse(struct ctl_http_answer *answer, unsigned status, const char *code,

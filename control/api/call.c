@@ -183,14 +183,14 @@ const struct ctl_picture *ctl_api_picture(const struct ctl_http_call *call)
 	return NULL;
 }
 
-json_t *ctl_api_visible(const struct ctl_http_call *call, json_t *list)
+json_t *ctl_api_visible(const struct ctl_http_call *call, enum ctl_http_rule rule, json_t *list)
 {
 	if (ctl_gate_allows(call, CTL_RULE_NODES_READ, NULL))
 		return list;
 	for (size_t i = json_array_size(list); i-- > 0;) {
 		const json_t *log = json_object_get(json_array_get(list, i), "log");
 
-		if (!ctl_gate_allows(call, CTL_RULE_LOG_SEE, json_string_value(log)))
+		if (!ctl_gate_allows(call, rule, json_string_value(log)))
 			(void)json_array_remove(list, i);
 	}
 	return list;

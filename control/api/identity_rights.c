@@ -39,8 +39,8 @@ static bool read_need(const struct ctl_http_call *call, struct ctl_identity_need
 	const char *wrong = NULL;
 
 	if (verb < 0) {
-		wrong = "'verb' has to be append, read, admin, register, call, consume, describe "
-			"or create";
+		wrong = "'verb' has to be append, read, admin, register, call, consume, describe, "
+			"create, delete or transact";
 	} else if (on < 0) {
 		wrong = "'resource' has to be logs, consumer-groups, nodes, services, identity or "
 			"audit";

@@ -9,6 +9,7 @@
 #include "control/api/handlers.h"
 #include "control/base/heap.h"
 #include "control/base/units.h"
+#include "control/gate/gate.h"
 #include "control/membership/close.h"
 
 #include "dataplane/client/quorate_transactions.h"
@@ -287,6 +288,9 @@ void ctl_api_delete_log(const struct ctl_http_call *call)
 	bool repeated;
 	json_t *args;
 
+	if (ctl_http_flag(call->request, "force") &&
+	    !ctl_gate_require(call, CTL_RULE_LOG_ADMIN, deletion.name))
+		return;
 	if (!is_permitted(call, deletion.name) || !ctl_api_find_repeated(call, &repeated))
 		return;
 	args = json_pack("{s:s}", "name", deletion.name);

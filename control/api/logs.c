@@ -277,7 +277,8 @@ static json_t *logs_json(const struct ctl_daemon *daemon, const struct ctl_pictu
 }
 
 #define LOGS(X)                                                                                    \
-	X(LIST, logs, "", ctl_api_visible(call, logs_json(call->daemon, picture)),                 \
+	X(LIST, logs, "",                                                                          \
+	  ctl_api_visible(call, CTL_RULE_LOG_SEE, logs_json(call->daemon, picture)),               \
 	  .of = &ctl_api_log)
 const struct ctl_resource ctl_api_logs = CTL_RESOURCE("LogList", LOGS);
 

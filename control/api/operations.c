@@ -108,7 +108,9 @@ void ctl_api_began(const struct ctl_http_call *call, uint64_t operation)
 		       "/v1/operations/%llu", (unsigned long long)operation);
 }
 
-#define OPERATIONS(X) X(LIST, operations, "", ctl_api_visible(call, all), .of = &ctl_api_operation)
+#define OPERATIONS(X)                                                                              \
+	X(LIST, operations, "", ctl_api_visible(call, CTL_RULE_OPERATION_SEE, all),                \
+	  .of = &ctl_api_operation)
 const struct ctl_resource ctl_api_operations = CTL_RESOURCE("OperationList", OPERATIONS);
 
 void ctl_api_get_operations(const struct ctl_http_call *call)

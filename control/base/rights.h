@@ -1,10 +1,19 @@
 /*
  * The rights that a gateway's session has beyond those of a ticket (enum seal_right). Only daemons
- * and gateways check them. The first two are also verbs of roles, with the same values.
+ * and gateways check them. The first four are also verbs of roles, with the same values.
  */
 #ifndef CTL_BASE_RIGHTS_H
 #define CTL_BASE_RIGHTS_H
 
-enum { CTL_RIGHT_DESCRIBE = 1 << 6, CTL_RIGHT_CREATE = 1 << 7, CTL_RIGHT_DESCRIBE_GROUP = 1 << 8 };
+enum {
+	CTL_RIGHT_DESCRIBE = 1 << 6,
+	CTL_RIGHT_CREATE = 1 << 7,
+	CTL_RIGHT_DELETE = 1 << 8,
+	CTL_RIGHT_TRANSACT = 1 << 9,
+	CTL_RIGHT_DESCRIBE_GROUP = 1 << 10,
+	CTL_RIGHT_DELETE_GROUP = 1 << 11,
+};
+
+#define CTL_RIGHT_ACL_SHIFT 16 /* of the rights from ACLs (consensus/seal/acl.h) in a session */
 
 #endif

@@ -115,6 +115,7 @@ const struct ctl_command ctl_commands[] = {
 	{"role", "create", "name a set of rights", CTL_TO_PERMIT, &ctl_role_create},
 	{"role", "alter", "replace its grants", CTL_TO_PERMIT, &ctl_role_alter},
 	{"role", "delete", "delete a role", CTL_TO_PERMIT, &ctl_role_delete},
+	{"role", "acls", "the ACLs of users and clients", CTL_TO_PERMIT, &ctl_role_acls},
 	{"issuer", "list", "trusted identity providers", CTL_TO_PERMIT, &ctl_issuer_list},
 	{"issuer", "add", "trust an external provider", CTL_TO_PERMIT, &ctl_issuer_create},
 	{"issuer", "alter", "change its settings or roles", CTL_TO_PERMIT, &ctl_issuer_alter},

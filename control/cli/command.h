@@ -128,6 +128,7 @@ extern const struct ctl_verb ctl_operation_list;
 extern const struct ctl_verb ctl_operation_show;
 extern const struct ctl_verb ctl_operation_wait;
 extern const struct ctl_verb ctl_read;
+extern const struct ctl_verb ctl_role_acls;
 extern const struct ctl_verb ctl_role_alter;
 extern const struct ctl_verb ctl_role_create;
 extern const struct ctl_verb ctl_role_delete;

@@ -8,6 +8,7 @@
 
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/base/json.h"
 
 #include "consensus/base/address.h"
 #include "dataplane/keys/keys.h"
@@ -56,7 +57,10 @@ static void refuse_right(const struct ctl_http_call *call, enum ctl_http_rule ru
 		ctl_http_problem(call->answer, 403, "forbidden",
 				 "ask an admin for a role that grants it; 'quorate whoami' lists "
 				 "yours",
-				 "%s lacks the right: this needs %s", caller->subject, need);
+				 "%s lacks the right: this needs %s%s", caller->subject, need,
+				 ctl_json_contains(caller->roles, caller->subject)
+					 ? "; its ACLs allow only what they allow in Kafka"
+					 : "");
 		ctl_http_answer_header(call->answer, "WWW-Authenticate",
 				       CHALLENGE ", error=\"insufficient_scope\"");
 		free(need);

@@ -29,6 +29,30 @@ static struct demand on_service(unsigned verbs)
 		.is_waivable = true, .resource = CTL_IDENTITY_ON_SERVICES, .verb = verbs};
 }
 
+static struct demand on_group(unsigned verbs)
+{
+	return (struct demand){
+		.is_waivable = true, .resource = CTL_IDENTITY_ON_CONSUMER_GROUPS, .verb = verbs};
+}
+
+/* Which of a rule's verbs may come from an ACL. None, unless Kafka has the same operation. */
+static unsigned verbs_of_acls(enum ctl_http_rule rule)
+{
+	static const unsigned verbs[] = {
+		[CTL_RULE_LOG_SEE] = ~0u,
+		[CTL_RULE_LOG_APPEND] = ~0u,
+		[CTL_RULE_LOG_READ] = ~0u,
+		[CTL_RULE_LOG_ALTER] = ~0u,
+		[CTL_RULE_LOG_CREATE] = ~0u,
+		[CTL_RULE_LOG_DELETE] = ~0u,
+		[CTL_RULE_OFFSETS_SEE] = ~0u,
+		[CTL_RULE_CONSUME] = ~0u,
+		[CTL_RULE_GROUP_DELETE] = CTL_RIGHT_DELETE,
+	};
+
+	return rule < sizeof(verbs) / sizeof(verbs[0]) ? verbs[rule] : 0;
+}
+
 /* A rule without any verb asks for a subject only. */
 static struct demand demand_of(enum ctl_http_rule rule)
 {
@@ -47,20 +71,26 @@ static struct demand demand_of(enum ctl_http_rule rule)
 		return (struct demand){
 			.is_waivable = true, .on_log = CTL_IDENTITY_LOG_VERBS, ON(NODES, READ)};
 	case CTL_RULE_LOG_APPEND:
+	case CTL_RULE_TRANSACT:
 		return (struct demand){.is_waivable = true, .on_log = SEAL_APPEND};
 	case CTL_RULE_LOG_READ:
 		return (struct demand){.is_waivable = true, .on_log = SEAL_READ};
 	case CTL_RULE_LOG_ADMIN:
+	case CTL_RULE_LOG_ALTER:
 		return (struct demand){.is_waivable = true, .on_log = SEAL_ADMIN};
 	case CTL_RULE_LOG_CREATE:
 		return (struct demand){.is_waivable = true,
 				       .on_log = SEAL_ADMIN | CTL_RIGHT_CREATE};
+	case CTL_RULE_LOG_DELETE:
+		return (struct demand){.is_waivable = true,
+				       .on_log = SEAL_ADMIN | CTL_RIGHT_DELETE};
 	case CTL_RULE_LAG_SEE:
+	case CTL_RULE_OFFSETS_SEE:
 		return (struct demand){.is_waivable = true, .on_log = SEAL_READ, ON(NODES, READ)};
 	case CTL_RULE_CONSUME:
-		return (struct demand){.is_waivable = true,
-				       .resource = CTL_IDENTITY_ON_CONSUMER_GROUPS,
-				       .verb = CTL_IDENTITY_CONSUME};
+		return on_group(CTL_IDENTITY_CONSUME);
+	case CTL_RULE_GROUP_DELETE:
+		return on_group(CTL_IDENTITY_CONSUME | CTL_RIGHT_DELETE);
 	case CTL_RULE_MEMBERS:
 	case CTL_RULE_OPERATION_ADMIN:
 		return (struct demand){.is_waivable = true, .on_log = SEAL_ADMIN, ON(NODES, ADMIN)};
@@ -98,9 +128,21 @@ static bool is_of_operation(enum ctl_http_rule rule)
 	return rule == CTL_RULE_OPERATION_SEE || rule == CTL_RULE_OPERATION_ADMIN;
 }
 
-static bool has_right(const struct ctl_identity *identity, const struct ctl_http_caller *caller,
-		      struct demand demand, const char *log)
+static bool meets(const struct ctl_identity *identity, const struct ctl_identity_who *who,
+		  enum ctl_http_rule rule, struct ctl_identity_need need)
 {
+	struct ctl_identity_need by_role = need;
+
+	by_role.verb |= CTL_IDENTITY_NO_ACLS;
+	need.verb &= verbs_of_acls(rule);
+	return ctl_identity_may(identity, who, &by_role) != NULL ||
+	       (need.verb != 0 && ctl_identity_may(identity, who, &need) != NULL);
+}
+
+static bool has_right(const struct ctl_identity *identity, const struct ctl_http_caller *caller,
+		      enum ctl_http_rule rule, const char *log)
+{
+	const struct demand demand = demand_of(rule);
 	const struct ctl_identity_who who = {caller->subject, caller->roles};
 	const struct ctl_identity_need on_log = {CTL_IDENTITY_ON_LOGS, demand.on_log,
 						 log != any_log ? log : NULL};
@@ -108,9 +150,8 @@ static bool has_right(const struct ctl_identity *identity, const struct ctl_http
 
 	if (demand.on_log == 0 && demand.verb == 0)
 		return true;
-	return (demand.on_log != 0 && log != NULL &&
-		ctl_identity_may(identity, &who, &on_log) != NULL) ||
-	       (demand.verb != 0 && ctl_identity_may(identity, &who, &other) != NULL);
+	return (demand.on_log != 0 && log != NULL && meets(identity, &who, rule, on_log)) ||
+	       (demand.verb != 0 && meets(identity, &who, rule, other));
 }
 
 bool ctl_gate_permits(struct ctl_gate *gate, const struct ctl_http_caller *caller,
@@ -128,7 +169,7 @@ bool ctl_gate_permits(struct ctl_gate *gate, const struct ctl_http_caller *calle
 		return false;
 	if (demand.on_log != 0 && ctl_gate_holds_key(caller))
 		return true; /* also for the cluster's own logs, which no role covers */
-	allows = has_right(ctl_state_identity(ctl_ledger_lock(ledger)), caller, demand, log);
+	allows = has_right(ctl_state_identity(ctl_ledger_lock(ledger)), caller, rule, log);
 	ctl_ledger_unlock(ledger);
 	return allows;
 }
@@ -152,7 +193,7 @@ const char *ctl_gate_log_of(const struct ctl_http_call *call, char room[WIRE_NAM
 
 	if (demand_of(request->route->rule).resource == CTL_IDENTITY_ON_SERVICES)
 		return request->parts[0];
-	if (request->route->rule == CTL_RULE_CONSUME)
+	if (demand_of(request->route->rule).resource == CTL_IDENTITY_ON_CONSUMER_GROUPS)
 		return request->parts[1];
 	if (demand_of(request->route->rule).on_log == 0)
 		return NULL;
@@ -173,7 +214,7 @@ const char *ctl_gate_log_of(const struct ctl_http_call *call, char room[WIRE_NAM
 char *ctl_gate_need_text(enum ctl_http_rule rule, const char *log)
 {
 	struct demand demand = demand_of(rule);
-	const char *verb = __builtin_popcount(demand.on_log & ~(unsigned)CTL_RIGHT_CREATE) == 1
+	const char *verb = __builtin_popcount(demand.on_log & SEAL_ALL_RIGHTS) == 1
 				   ? ctl_identity_verbs[__builtin_ctz(demand.on_log)]
 				   : "any verb";
 	char *text = ctl_heap_print("%s", "");
@@ -195,7 +236,8 @@ char *ctl_gate_need_text(enum ctl_http_rule rule, const char *log)
 			     ctl_identity_verbs[31 - __builtin_clz(demand.verb)],
 			     ctl_identity_resources[demand.resource]);
 	}
-	if ((demand.resource == CTL_IDENTITY_ON_SERVICES || rule == CTL_RULE_CONSUME) &&
+	if ((demand.resource == CTL_IDENTITY_ON_SERVICES ||
+	     demand.resource == CTL_IDENTITY_ON_CONSUMER_GROUPS) &&
 	    log != NULL)
 		ctl_heap_add(&text, ":%s", log);
 	return text;

@@ -16,15 +16,20 @@
 	X(TICKET, "ticket")   /* likewise, also by a client's secret */                            \
 	X(NODES_READ, "nodes:read")                                                                \
 	X(NODES_ADMIN, "nodes:admin")                                                              \
-	X(LOG_SEE, "log:see")	    /* any verb on the log in the path, or nodes:read */           \
-	X(LOG_APPEND, "log:append") /* of the log in the path; without one, of any log */          \
-	X(LOG_READ, "log:read")	    /* of the log in the path */                                   \
-	X(LOG_ADMIN, "log:admin")   /* of the log in the path */                                   \
-	X(LOG_CREATE, "log:create") /* admin or create of `log` in the body */                     \
-	X(LAG_SEE, "lag:see")	    /* read of that log, or of nodes */                            \
+	X(LOG_SEE, "log:see")	      /* any verb on the log in the path, or nodes:read */         \
+	X(LOG_APPEND, "log:append")   /* of the log in the path */                                 \
+	X(TRANSACT, "log:transact")   /* append of any log, by a role; the handler asks again */   \
+	X(LOG_READ, "log:read")	      /* of the log in the path */                                 \
+	X(LOG_ADMIN, "log:admin")     /* of the log in the path */                                 \
+	X(LOG_ALTER, "log:alter")     /* likewise, also by an ACL */                               \
+	X(LOG_DELETE, "log:delete")   /* likewise, or delete */                                    \
+	X(LOG_CREATE, "log:create")   /* admin or create of `log` in the body */                   \
+	X(LAG_SEE, "lag:see")	      /* read of that log, or of nodes */                          \
+	X(OFFSETS_SEE, "offsets:see") /* likewise; for an ACL, the handler adds CONSUME */         \
 	X(CONSUME,                                                                                 \
 	  "consumer-group:consume") /* of the group in the path; the handler adds LOG_READ */      \
-	X(MEMBERS, "members:admin") /* admin of that log, or of nodes */                           \
+	X(GROUP_DELETE, "consumer-group:delete") /* likewise by a role, or delete */               \
+	X(MEMBERS, "members:admin")		 /* admin of that log, or of nodes */              \
 	X(OPERATION_SEE, "operation:see") /* as LOG_SEE for its log; nodes:read if it has none */  \
 	X(OPERATION_ADMIN, "operation:admin") /* as MEMBERS; likewise */                           \
 	X(IDENTITY_READ, "identity:read")                                                          \

@@ -74,13 +74,15 @@ static bool is_of_logs(const char *pattern)
 static bool is_grant(const json_t *grant)
 {
 	static const unsigned possible[] = {
-		[CTL_IDENTITY_ON_LOGS] = CTL_IDENTITY_LOG_VERBS | CTL_RIGHT_CREATE,
+		[CTL_IDENTITY_ON_LOGS] =
+			CTL_IDENTITY_LOG_VERBS | CTL_RIGHT_CREATE | CTL_RIGHT_TRANSACT,
 		[CTL_IDENTITY_ON_NODES] = SEAL_READ | SEAL_ADMIN,
 		[CTL_IDENTITY_ON_SERVICES] =
 			SEAL_READ | SEAL_ADMIN | CTL_IDENTITY_REGISTER | CTL_IDENTITY_CALL,
 		[CTL_IDENTITY_ON_IDENTITY] = SEAL_READ | SEAL_ADMIN,
 		[CTL_IDENTITY_ON_AUDIT] = SEAL_READ,
-		[CTL_IDENTITY_ON_CONSUMER_GROUPS] = CTL_IDENTITY_CONSUME | CTL_RIGHT_DESCRIBE,
+		[CTL_IDENTITY_ON_CONSUMER_GROUPS] =
+			CTL_IDENTITY_CONSUME | CTL_RIGHT_DESCRIBE | CTL_RIGHT_DELETE,
 	};
 	unsigned on = ctl_identity_word(ctl_identity_resources, ctl_json_word(grant, "resource"));
 	const char *pattern = json_string_value(json_object_get(grant, "pattern"));
@@ -95,8 +97,10 @@ static bool is_grant(const json_t *grant)
 /* A label alone stands for an ACL that needs no right here. */
 static bool is_own_grant(const json_t *grant)
 {
+	const char *on = ctl_json_word(grant, "resource");
+
 	return json_object_size(grant) == 1 ||
-	       (json_is_string(json_object_get(grant, "resource")) &&
+	       ((strcmp(on, "logs") == 0 || strcmp(on, "consumer-groups") == 0) &&
 		ctl_grant_rights(grant) != 0 && is_grant(grant));
 }
 
@@ -145,16 +149,16 @@ const struct form ctl_form_public_key = {JSON_OBJECT, "the public half of a JWK"
 const struct form ctl_form_public_keys = LIST(ctl_form_public_key, 0, 64, "a list of up to 64 JWKs, each once");
 
 static const struct form resource = WORD(ctl_identity_resources, "logs, consumer-groups, nodes, services, identity or audit");
-static const struct form verb = WORD(ctl_identity_verbs, "append, read, admin, register, call, consume, describe or create");
-static const struct form verbs = LIST(verb, 1, 5, "a list of one to five verbs, each once");
+static const struct form verb = WORD(ctl_identity_verbs, "append, read, admin, register, call, consume, describe, create, delete or transact");
+static const struct form verbs = LIST(verb, 1, 7, "a list of one to seven verbs, each once");
 static const struct form pattern = TEXT(1, 255,
 	"the name of a log, consumer group or service, or its beginning and '*'", .holds = is_pattern);
 static const struct form grant = {JSON_OBJECT,
-	"objects with 'resource' and 'verbs' (logs and consumer-groups need a 'pattern' of their names, not beginning with '_', and services may have one; only logs take 'append' and 'create', only services 'register' and 'call', consumer-groups take only 'consume' and 'describe', and the audit takes only 'read')",
+	"objects with 'resource' and 'verbs' (logs and consumer-groups need a 'pattern' of their names, not beginning with '_', and services may have one; only logs take 'append', 'create' and 'transact', only services 'register' and 'call', consumer-groups take only 'consume', 'describe' and 'delete', and the audit takes only 'read')",
 	.members = MEMBERS({"resource", &resource, NEEDED}, {"verbs", &verbs, NEEDED}, {"pattern", &pattern, 0}),
 	.holds = is_grant};
 const struct form ctl_form_grants = LIST(grant, 0, 32, "a list of up to 32 grants, each once");
-static const struct form own_grant = {JSON_OBJECT, "objects with a 'label', alone or with the members of a role's grant",
+static const struct form own_grant = {JSON_OBJECT, "objects with a 'label', alone or with the members of a role's grant on logs or consumer-groups",
 	.members = MEMBERS({"label", &ctl_form_long_line, NEEDED}, {"resource", &resource, 0}, {"verbs", &verbs, 0}, {"pattern", &pattern, 0}),
 	.holds = is_own_grant};
 const struct form ctl_form_own_grants = LIST(own_grant, 0, 512, "a list of up to 512 grants, each once");

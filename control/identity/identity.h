@@ -68,10 +68,13 @@ enum ctl_identity_resource {
 	CTL_IDENTITY_ON_CONSUMER_GROUPS,
 };
 
-/** The verbs that let a subject see a log. Only CTL_RIGHT_CREATE does not. */
-#define CTL_IDENTITY_LOG_VERBS (SEAL_APPEND | SEAL_READ | SEAL_ADMIN | CTL_RIGHT_DESCRIBE)
+/** The verbs that let a subject see a log. `create` and `transact` do not. */
+#define CTL_IDENTITY_LOG_VERBS                                                                     \
+	(SEAL_APPEND | SEAL_READ | SEAL_ADMIN | CTL_RIGHT_DESCRIBE | CTL_RIGHT_DELETE)
 /** The other verbs. In a ticket, CTL_IDENTITY_CONSUME becomes SEAL_GROUP. */
 enum { CTL_IDENTITY_REGISTER = 1 << 3, CTL_IDENTITY_CALL = 1 << 4, CTL_IDENTITY_CONSUME = 1 << 5 };
+/** Beside the verbs of a need: the grants that stand for ACLs do not count. */
+#define CTL_IDENTITY_NO_ACLS (1u << 15)
 
 /** Their words, in this order; NULL at the end. Verb i is the right 1 << i. */
 extern const char *const ctl_identity_resources[];

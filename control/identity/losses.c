@@ -61,10 +61,11 @@ static void add_losses(json_t *lost, const struct ctl_identity *after,
 	const char *pattern = json_string_value(json_object_get(grant, "pattern"));
 	char *resource = pattern != NULL ? ctl_heap_print("%s:%s", word, pattern)
 					 : ctl_heap_print("%s", word);
+	unsigned scope = json_object_get(grant, "label") == NULL ? CTL_IDENTITY_NO_ACLS : 0;
 
 	for (unsigned i = 0; ctl_identity_verbs[i] != NULL; i++) {
 		const struct ctl_identity_need need = {
-			ctl_identity_word(ctl_identity_resources, word), 1u << i,
+			ctl_identity_word(ctl_identity_resources, word), 1u << i | scope,
 			pattern != NULL ? pattern : "*"};
 		char *key;
 

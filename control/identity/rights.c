@@ -6,14 +6,15 @@
  */
 #include "control/identity/internal.h"
 
-#include "consensus/wire/known.h"
+#include "consensus/seal/acl.h"
 
 #include <string.h>
 
 const char *const ctl_identity_resources[] = {"logs",  "nodes",		  "services", "identity",
 					      "audit", "consumer-groups", NULL};
-const char *const ctl_identity_verbs[] = {"append",  "read",	 "admin",  "register", "call",
-					  "consume", "describe", "create", NULL};
+const char *const ctl_identity_verbs[] = {"append", "read",	"admin",    "register",
+					  "call",   "consume",	"describe", "create",
+					  "delete", "transact", NULL};
 
 _Static_assert(SEAL_APPEND == 1 << 0 && SEAL_READ == 1 << 1 && SEAL_ADMIN == 1 << 2,
 	       "verbs are in the order of their rights");
@@ -58,12 +59,22 @@ static bool covers_service(const json_t *grant, const char *service)
 				   (pattern[length] == '*' || service[length] == '\0'));
 }
 
+static bool is_acl(const json_t *grant)
+{
+	return json_object_get(grant, "label") != NULL;
+}
+
 static bool permits(const json_t *grant, const struct ctl_identity_need *need)
 {
 	bool fits = is_on(grant, need->resource);
 
+	if (is_acl(grant) && (need->verb & CTL_IDENTITY_NO_ACLS) != 0)
+		return false;
 	if (need->resource == CTL_IDENTITY_ON_LOGS && need->name != NULL) {
-		if (need->verb == SEAL_APPEND && wire_is_gateways_log(need->name))
+		if (is_acl(grant) && !seal_acl_may_cover(need->name))
+			return false;
+		if ((need->verb & ~CTL_IDENTITY_NO_ACLS) == SEAL_APPEND &&
+		    wire_is_gateways_log(need->name))
 			return false;
 		fits = strcmp(need->name, WIRE_AUDIT_LOG) == 0
 			       ? is_on(grant, CTL_IDENTITY_ON_AUDIT)
@@ -137,8 +148,7 @@ static bool needs_version_6(const json_t *thing)
 	for (size_t i = 0; i < json_array_size(grants); i++) {
 		const json_t *grant = json_array_get(grants, i);
 
-		if (json_object_get(grant, "label") != NULL ||
-		    (ctl_grant_rights(grant) & (CTL_RIGHT_DESCRIBE | CTL_RIGHT_CREATE)) != 0)
+		if (is_acl(grant) || ctl_grant_rights(grant) >= CTL_RIGHT_DESCRIBE)
 			return true;
 	}
 	return json_object_get(thing, "grant") != NULL ||
@@ -195,12 +205,21 @@ static void add_rights(json_t *patterns, const char *pattern, uint64_t rights)
 
 static unsigned group_rights(unsigned verbs)
 {
-	return (verbs & CTL_IDENTITY_CONSUME) != 0 ? SEAL_GROUP : CTL_RIGHT_DESCRIBE_GROUP;
+	return ((verbs & CTL_IDENTITY_CONSUME) != 0 ? SEAL_GROUP : CTL_RIGHT_DESCRIBE_GROUP) |
+	       ((verbs & CTL_RIGHT_DELETE) != 0 ? CTL_RIGHT_DELETE_GROUP : 0);
+}
+
+/* A grant's rights, at the bits that they have in a ticket or in a gateway's session. */
+static unsigned encode(const json_t *grant, unsigned rights, bool is_for_ticket)
+{
+	if (is_for_ticket)
+		return (rights & SEAL_ALL_RIGHTS) << (is_acl(grant) ? SEAL_ACL_SHIFT : 0);
+	return rights << (is_acl(grant) ? CTL_RIGHT_ACL_SHIFT : 0);
 }
 
 /* The rights of all its roles, by pattern; a new reference. Only tickets cover members. */
 static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl_identity_who *who,
-			   bool covers_members)
+			   bool is_for_ticket)
 {
 	json_t *names = ctl_identity_roles(identity, who);
 	json_t *patterns = json_object();
@@ -213,14 +232,15 @@ static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl
 			unsigned rights = ctl_grant_rights(grant);
 
 			if (is_on(grant, CTL_IDENTITY_ON_LOGS)) {
-				add_rights(patterns, ctl_json_word(grant, "pattern"), rights);
-			} else if (is_on(grant, CTL_IDENTITY_ON_NODES) && covers_members) {
+				add_rights(patterns, ctl_json_word(grant, "pattern"),
+					   encode(grant, rights, is_for_ticket));
+			} else if (is_on(grant, CTL_IDENTITY_ON_NODES) && is_for_ticket) {
 				add_rights(patterns, "*", rights & SEAL_ADMIN);
 			} else if (is_on(grant, CTL_IDENTITY_ON_AUDIT)) {
 				add_rights(patterns, WIRE_AUDIT_LOG, rights);
 			} else if (is_on(grant, CTL_IDENTITY_ON_CONSUMER_GROUPS)) {
 				add_rights(patterns, ctl_json_word(grant, "pattern"),
-					   group_rights(rights));
+					   encode(grant, group_rights(rights), is_for_ticket));
 			}
 		}
 	}
@@ -258,8 +278,9 @@ static json_t *narrow(json_t *patterns, const json_t *logs)
 
 	json_object_foreach(patterns, pattern, rights)
 	{
-		if ((json_integer_value(rights) & SEAL_GROUP) != 0)
-			add_rights(narrowed, pattern, SEAL_GROUP);
+		add_rights(narrowed, pattern,
+			   json_integer_value(rights) &
+				   (SEAL_GROUP | SEAL_GROUP << SEAL_ACL_SHIFT));
 	}
 	for (size_t i = 0; i < json_array_size(logs); i++) {
 		const char *log = json_string_value(json_array_get(logs, i));
@@ -289,8 +310,8 @@ bool ctl_identity_grant(const struct ctl_identity *identity, const struct ctl_id
 	ticket->monitors = ctl_identity_may(identity, who, &watch) != NULL;
 	json_object_foreach(patterns, pattern, value)
 	{
-		unsigned rights = (unsigned)json_integer_value(value) & SEAL_ALL_RIGHTS &
-				  ~rights_of_others(patterns, pattern);
+		unsigned rights =
+			(unsigned)json_integer_value(value) & ~rights_of_others(patterns, pattern);
 
 		fits = fits && (rights == 0 || seal_ticket_grant(ticket, pattern, rights));
 	}

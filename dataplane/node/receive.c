@@ -260,8 +260,11 @@ static bool is_permitted(struct dp_core *core, const struct dp_group *group,
 {
 	const struct wire_message tail = {.type = WIRE_TAIL, .group = message->group};
 	const struct wire_message reading = {.type = WIRE_READ, .group = message->group};
+	const struct wire_message fence = {.type = WIRE_FENCE, .group = message->group};
 	struct wire_read read;
 
+	if (trailer->fence.fencing != WIRE_FENCING_NONE) /* which an ACL does not allow */
+		message = &fence;
 	if (trailer->is_repeated && wire_get_read(message, &read) == QR_OK && read.max_bytes == 0)
 		message = &tail;
 	if (trailer->search.is_present) /* the reply reveals timestamps of records */

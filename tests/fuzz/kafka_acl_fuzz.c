@@ -44,7 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	if (grant != NULL) {
 		QR_ASSERT(kafka_acl_read(ctl_json_word(grant, "label"), &again));
 		QR_ASSERT(kafka_acl_matches(&acl, &again));
-		if (json_object_get(grant, "pattern") != NULL && acl.type != CLUSTER)
+		if (json_object_get(grant, "pattern") != NULL && acl.type < CLUSTER)
 			expect_same_topics(&acl, ctl_json_word(grant, "pattern"));
 	}
 	json_decref(grant);

@@ -26,7 +26,9 @@ SUBJECTS = {"admin", "operator", "writer", "reader", *ROLES}
 SEE = {"admin", "operator", "writer", "reader", "watcher", "owner"}
 PASS = {"public": SUBJECTS | {None}, "probe": SUBJECTS | {None}, "anybody": SUBJECTS, "subject": SUBJECTS,
         "ticket": SUBJECTS, "nodes:read": {"admin", "operator", "watcher"}, "nodes:admin": {"admin", "operator"},
-        "log:see": SEE, "operation:see": SEE, "log:admin": {"admin", "operator", "owner"},
+        "log:see": SEE, "operation:see": SEE, "log:alter": {"admin", "operator", "owner"},
+        "log:delete": {"admin", "operator", "owner"}, "log:transact": {"admin", "writer", "neighbour"},
+        "offsets:see": {"admin", "operator", "writer", "reader", "watcher"}, "consumer-group:delete": {"admin", "writer"},
         "log:create": {"admin", "operator", "owner"},
         "log:append": {"admin", "writer"}, "log:read": {"admin", "writer", "reader"},
         "lag:see": {"admin", "operator", "writer", "reader", "watcher"}, "consumer-group:consume": {"admin", "writer"},
@@ -91,7 +93,7 @@ def matrix(site):
             what = f"{name}: {route[1]} {route[0]} ({rule}): {answer}"
             # Without a service in the request, a right on any service passes the gate.
             unnamed = rule.startswith("service:") and "{service}" not in route[0] and route[0] not in contract.NEEDED
-            if name in PASS[rule] or (unnamed and name == "rival") or (rule, route[0], name) == ("log:append", "/v1/transactions", "neighbour"):
+            if name in PASS[rule] or (unnamed and name == "rival"):
                 check(answer.problem == "not-owner" or answer.status < 500 and answer.status not in (401, 403) or
                       answer.type == "text/xml", what)
             else:

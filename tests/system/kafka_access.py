@@ -67,7 +67,7 @@ def refusals(site):
   site.user("twin")
   site.client("twin")
   with as_admin(site) as admin, site.kafka.connect() as shop:
-    for wrong in (acl("no", READ, "a", host="127.0.0.1"), acl("*", READ, "a"), acl("CN=no", READ, "a"), acl("no", DELETE, "a"), acl("twin", READ, "a"),
+    for wrong in (acl("no", READ, "a", host="127.0.0.1"), acl("*", READ, "a"), acl("CN=no", READ, "a"), acl("no", ALTER, "a"), acl("twin", READ, "a"),
                   acl("no", READ, "team_", GROUP, PREFIXED),
                   acl("no", ALTER, "kafka-cluster", CLUSTER), *(acl("no", READ, name, pattern=PREFIXED) for name in ("", "*", "k", "_a", "a" * 37))):
       equal(add(admin, wrong), [INVALID], f"the error for {wrong}")

@@ -100,6 +100,7 @@ cluster_tests = {
   'doctor_network': {'timeout': 900, 'tools': ['nft']},
   'lab': {'timeout': 180, 'needs': [libquorate.get_shared_lib()]},
   'kafka_access': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'kafka_acl_table': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_admin': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_applications': {'timeout': 900, 'tools': ['kafka', 'java'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_brokers': {'timeout': 420, 'tools': ['nft', 'kafka'], 'needs': [quorate_kafka_exe, libquorate.get_shared_lib()]},
@@ -208,7 +209,7 @@ long_tests = [
   'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'bonds', 'cards', 'chaos', 'clock_steps', 'clocks', 'compaction',
   'compaction_faults', 'compaction_limits', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
   'device_recovery', 'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'http_retries',
-  'identity', 'ipv6', 'issuers', 'joining',
+  'identity', 'ipv6', 'issuers', 'joining', 'kafka_acl_table',
   'journal', 'kafka_applications', 'kafka_brokers', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_homes', 'kafka_java', 'kafka_names', 'kafka_oracle', 'kafka_own_logs',
   'kafka_offsets', 'kafka_partitions', 'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',
   'expiry', 'kafka_crowds', 'kafka_fetches', 'kafka_tools', 'kafka_way_back', 'reuse',
@@ -224,7 +225,7 @@ long_tests = [
 # and the metrics, which are long only because they install Prometheus.
 gate_tests = [
   'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults', 'compaction_limits',
-  'disk', 'engines', 'gate', 'journal', 'kafka_brokers', 'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets',
+  'disk', 'engines', 'gate', 'journal', 'kafka_acl_table', 'kafka_brokers', 'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets',
   'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'transaction_faults', 'transaction_resolver',
 ]
 

@@ -73,7 +73,11 @@ static int get(const struct ctl_http_call *call, struct ctl_groups_request *requ
 
 void ctl_records_get_groups(const struct ctl_http_call *call)
 {
-	serve(call, get, NULL);
+	const char *const *parts = call->request->parts;
+
+	if (parts[1] == NULL || ctl_gate_allows(call, CTL_RULE_LAG_SEE, parts[0]) ||
+	    ctl_gate_require(call, CTL_RULE_CONSUME, parts[1]))
+		serve(call, get, NULL);
 }
 
 #define SURVEY(X)                                                                                  \

@@ -44,7 +44,7 @@ static bool may_append(const struct ctl_http_call *call, const json_t *logs)
 		const char *log = json_string_value(json_array_get(logs, i));
 
 		if (json_object_get(checked, log) == NULL) {
-			is_allowed = ctl_gate_require(call, CTL_RULE_LOG_APPEND, log);
+			is_allowed = ctl_gate_require(call, CTL_RULE_TRANSACT, log);
 			ctl_json_set(checked, log, json_null());
 		}
 	}

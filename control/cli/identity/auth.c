@@ -35,9 +35,11 @@ static const char enable_doc[] =
 static const char can_doc[] =
 	"Say whether you, or another subject, may do something. Exits with 1 if not."
 	"\v"
-	"The verb is append, read, admin, register, call or consume. The resource is a log, or "
+	"The verb is append, read, admin, register, call, consume, describe, create, delete or "
+	"transact. The resource is a log, or "
 	"nodes, services, identity or audit; logs:NAME is always a log, and services:NAME a "
-	"service. With consume it is a consumer group. Without one, the question is about all "
+	"service. With consume, or as consumer-groups:NAME, it is a consumer group. Without one, "
+	"the question is about all "
 	"logs, services or consumer groups.\n"
 	"\n"
 	"Examples:\n"
@@ -286,6 +288,7 @@ static void print_verdict(const struct ctl_arguments *arguments, const json_t *a
 
 static enum ctl_exit can_i(struct ctl_arguments *arguments)
 {
+	static const char groups[] = "consumer-groups:";
 	const struct ctl_api_request request = {.shows = true};
 	bool is_of_services =
 		strcmp(arguments->right, "register") == 0 || strcmp(arguments->right, "call") == 0;
@@ -298,7 +301,9 @@ static enum ctl_exit can_i(struct ctl_arguments *arguments)
 	if (arguments->name == NULL)
 		arguments->name = is_of_groups ? "*" : is_of_services ? "services:*" : "logs:*";
 	ctl_curl_form_add(&query, "verb", arguments->right);
-	if (is_of_groups) {
+	if (strncmp(arguments->name, groups, strlen(groups)) == 0) {
+		ctl_curl_form_add(&query, "consumer_group", arguments->name + strlen(groups));
+	} else if (is_of_groups) {
 		ctl_curl_form_add(&query, "consumer_group", arguments->name);
 	} else {
 		add_resource(&query, arguments->name);
@@ -315,27 +320,26 @@ static enum ctl_exit can_i(struct ctl_arguments *arguments)
 	return result == CTL_EXIT_OK && !may ? CTL_EXIT_FAILED : result;
 }
 
+#define VERBS "append, read, admin, register, call, consume, describe, create, delete or transact"
+
 static void read_right(void *field, char *text, struct argp_state *state)
 {
-	static const char *const verbs[] = {"append", "read",	 "admin", "register",
-					    "call",   "consume", NULL};
+	static const char *const verbs[] = {"append", "read",	  "admin",    "register",
+					    "call",   "consume",  "describe", "create",
+					    "delete", "transact", NULL};
 	size_t at = 0;
 
 	while (verbs[at] != NULL && strcmp(verbs[at], text) != 0)
 		at++;
 	if (verbs[at] == NULL) {
-		ctl_usage_refuse(
-			state,
-			"'%s' is not a verb: give append, read, admin, register, call or consume",
-			text);
+		ctl_usage_refuse(state, "'%s' is not a verb: give " VERBS, text);
 	}
 	*(const char **)field = text;
 }
 
 static const struct ctl_usage_item can_items[] = {
-	{NULL, 0, "append|read|admin|register|call|consume",
-	 "which verb? give append, read, admin, register, call or consume", CTL_AT(right),
-	 read_right},
+	{NULL, 0, "append|read|admin|register|call|consume|describe|create|delete|transact",
+	 "which verb? give " VERBS, CTL_AT(right), read_right},
 	{NULL, 0, "[LOG|RESOURCE]", NULL, CTL_AT(name), NULL},
 	{"as", 0, "SUBJECT", "for another: user:NAME, client:NAME", CTL_AT(subject), NULL},
 	{0},

@@ -65,6 +65,10 @@ static void grant(void *field, const char *verb, const char *resource, const cha
 READER(append, "append", "logs")
 READER(read, "read", "logs")
 READER(admin, "admin", "logs")
+READER(describe, "describe", "logs")
+READER(create, "create", "logs")
+READER(delete, "delete", "logs")
+READER(describe_group, "describe", "consumer-groups")
 READER(consume, "consume", "consumer-groups")
 READER(register, "register", "services")
 READER(lookup, "read", "services")
@@ -93,10 +97,15 @@ static const struct ctl_usage_item items[] = {
 	{"read", 0, "LOGS", "read them" REPEATS, CTL_AT(body), read_read},
 	{"admin", 0, "LOGS", "create, alter and delete them, and change their members" REPEATS,
 	 CTL_AT(body), read_admin},
+	{"describe", 0, "LOGS", "only see them" REPEATS, CTL_AT(body), read_describe},
+	{"create", 0, "LOGS", "only create them" REPEATS, CTL_AT(body), read_create},
+	{"delete", 0, "LOGS", "only trim and delete them" REPEATS, CTL_AT(body), read_delete},
 	{"consume", 0, "GROUPS",
 	 "join, reset and delete the consumer groups of this pattern, on logs that it may "
 	 "read" REPEATS,
 	 CTL_AT(body), read_consume},
+	{"describe-group", 0, "GROUPS", "only see them, in Kafka's protocol" REPEATS, CTL_AT(body),
+	 read_describe_group},
 	{"register", 0, "SERVICES", "register instances of the services of this pattern" REPEATS,
 	 CTL_AT(body), read_register},
 	{"lookup", 0, "SERVICES", "look them up, and monitor them" REPEATS, CTL_AT(body),
@@ -140,3 +149,55 @@ const struct ctl_thing_kind ctl_roles = {
 	.noun = "role", .columns = columns, .add_rows = add_rows, .complete = complete};
 
 CTL_THING_VERBS(role, ctl_roles, items, NULL, NULL);
+
+static bool add_acls(json_t *rows, struct ctl_arguments *arguments,
+		     const struct ctl_thing_kind *kind)
+{
+	json_t *holders = ctl_thing_fetch(arguments->options, kind);
+	bool is_fetched = holders != NULL;
+
+	for (size_t h = 0; h < json_array_size(holders); h++) {
+		const json_t *grants = json_object_get(json_array_get(holders, h), "grants");
+		const char *name = ctl_json_word(json_array_get(holders, h), "name");
+		json_t *subject = json_sprintf("%s:%s", kind->noun, name);
+		bool is_wanted = arguments->name == NULL || strcmp(arguments->name, name) == 0 ||
+				 strcmp(arguments->name, json_string_value(subject)) == 0;
+
+		for (size_t g = 0; is_wanted && g < json_array_size(grants); g++) {
+			json_t *row = json_pack("{s:O}", "subject", subject);
+
+			(void)json_object_update(row, json_array_get(grants, g));
+			ctl_json_append(rows, row);
+		}
+		json_decref(subject);
+	}
+	json_decref(holders);
+	return is_fetched;
+}
+
+static enum ctl_exit list_acls(struct ctl_arguments *arguments)
+{
+	static const struct ctl_row_column shown[] = {{"SUBJECT", "subject", CTL_ROW_WORD, 0},
+						      {"MAY", "verbs", CTL_ROW_WORD, 1},
+						      {"ACL", "label", CTL_ROW_WORD, 0},
+						      {0}};
+	json_t *rows = json_array();
+
+	if (!add_acls(rows, arguments, &ctl_users) || !add_acls(rows, arguments, &ctl_clients)) {
+		json_decref(rows);
+		return CTL_EXIT_FAILED;
+	}
+	ctl_rows_print(shown, rows, arguments->options);
+	return CTL_EXIT_OK;
+}
+
+static const struct ctl_usage_item acls_items[] = {{NULL, 0, "[SUBJECT]", NULL, CTL_AT(name), NULL},
+						   {0}};
+
+const struct ctl_verb ctl_role_acls = {
+	.doc = "List the ACLs that Kafka's tools have given to users and clients.\v"
+	       "Example:\n"
+	       "  quorate role acls user:ada",
+	.items = {acls_items},
+	.run = list_acls,
+	.lists = true};

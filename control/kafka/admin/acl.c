@@ -21,6 +21,7 @@ enum operation {
 	READ,
 	WRITE,
 	CREATE,
+	DELETE,
 	DESCRIBE = 8,
 	DESCRIBE_CONFIGS = 10,
 	IDEMPOTENT_WRITE = 12
@@ -39,10 +40,10 @@ static const struct row {
 	const char *verbs[3];
 } rows[] = {
 	{TOPIC, ALL, {"append", "read", "admin"}}, {TOPIC, READ, {"read"}}, {TOPIC, WRITE, {"append"}},
-	{TOPIC, CREATE, {"create"}}, {TOPIC, DESCRIBE, {"describe"}}, {TOPIC, DESCRIBE_CONFIGS, {NULL}},
-	{GROUP, ALL, {"consume"}}, {GROUP, READ, {"consume"}}, {GROUP, DESCRIBE, {"describe"}},
+	{TOPIC, CREATE, {"create"}}, {TOPIC, DELETE, {"delete"}}, {TOPIC, DESCRIBE, {"describe"}}, {TOPIC, DESCRIBE_CONFIGS, {NULL}},
+	{GROUP, ALL, {"consume", "delete"}}, {GROUP, DELETE, {"delete"}}, {GROUP, READ, {"consume"}}, {GROUP, DESCRIBE, {"describe"}},
 	{CLUSTER, CREATE, {"create"}}, {CLUSTER, IDEMPOTENT_WRITE, {NULL}}, {CLUSTER, DESCRIBE_CONFIGS, {NULL}},
-	{TRANSACTIONAL_ID, ALL, {NULL}}, {TRANSACTIONAL_ID, WRITE, {NULL}}, {TRANSACTIONAL_ID, DESCRIBE, {NULL}},
+	{TRANSACTIONAL_ID, ALL, {"transact"}}, {TRANSACTIONAL_ID, WRITE, {"transact"}}, {TRANSACTIONAL_ID, DESCRIBE, {NULL}},
 };
 /* clang-format on */
 
@@ -96,7 +97,8 @@ static const char *find_refusal(const struct kafka_acl *acl, const struct row *r
 		return "the resource needs a literal name or a prefix, of 1 to 512 bytes";
 	if (acl->type == CLUSTER && !kafka_is_same(acl->name, kafka_text("kafka-cluster")))
 		return "the cluster's name must be kafka-cluster";
-	if (acl->pattern == PREFIXED && row->verbs[0] != NULL && !is_exact_prefix(acl->name))
+	if (acl->pattern == PREFIXED && row->verbs[0] != NULL && acl->type != TRANSACTIONAL_ID &&
+	    !is_exact_prefix(acl->name))
 		return "no pattern covers exactly the names with that prefix: use literal names";
 	if (acl->pattern == PREFIXED && acl->type == GROUP &&
 	    memchr(acl->name.data, '_', acl->name.size_bytes) != NULL) {
@@ -118,7 +120,7 @@ static json_t *pattern_of(const struct kafka_acl *acl)
 	char room[QR_NAME_MAX + 1];
 	struct qr_span alias = kafka_alias_of(acl->name, room);
 
-	if (acl->type == CLUSTER || is_star(acl->name))
+	if (acl->type == CLUSTER || acl->type == TRANSACTIONAL_ID || is_star(acl->name))
 		return json_string("*");
 	return json_sprintf("%.*s%s", TEXT(alias), acl->pattern == PREFIXED ? "*" : "");
 }

@@ -318,7 +318,7 @@ static bool check_deletion(struct kafka_task *task, struct kafka_deleted_topic *
 			return kafka_task_fail(task, KAFKA_UNKNOWN_TOPIC_ID, "no log has this id");
 		result->name = kafka_pool_copy(&task->request->pool, topic->name);
 	}
-	topic = kafka_task_find(task, SEAL_ADMIN, result->name);
+	topic = kafka_task_find(task, KAFKA_DELETE, result->name);
 	if (topic != NULL)
 		result->id = kafka_topic_id(topics, topic);
 	return topic != NULL;
@@ -388,7 +388,7 @@ static void queue_trims(struct kafka_request *request, const struct kafka_trim_t
 {
 	int16_t error = KAFKA_OK;
 	struct kafka_task task = {.request = request, .perform = trim_partition, .error = &error};
-	const struct kafka_topic *topic = kafka_task_find(&task, SEAL_ADMIN, wanted->name);
+	const struct kafka_topic *topic = kafka_task_find(&task, KAFKA_DELETE, wanted->name);
 
 	result->name = wanted->name;
 	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);

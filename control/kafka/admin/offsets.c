@@ -120,7 +120,7 @@ static int16_t check_group(struct kafka_request *request, struct qr_span name,
 
 	if (*ret_group != NULL && (*ret_group)->member_count == 0)
 		*ret_group = NULL;
-	if (!kafka_may(request, SEAL_GROUP, name))
+	if (!kafka_may(request, KAFKA_DELETE_GROUP, name))
 		return KAFKA_GROUP_AUTHORIZATION_FAILED;
 	if (error == KAFKA_OK && (!request->gateway->topics.is_known ||
 				  request->pool.size_bytes > KAFKA_RESPONSE_MAX_BYTES ||

@@ -19,14 +19,8 @@ static int16_t error_for(const struct kafka_transaction *transaction, int16_t fe
 	return transaction->error;
 }
 
-static int16_t check_init(struct kafka_request *request,
-			  const struct kafka_init_producer_id_request *in)
+static int16_t check_init(const struct kafka_init_producer_id_request *in)
 {
-	const struct kafka_session *session = request->connection->sasl.session;
-
-	/* Each id takes room in its home, so a mere reader gets none. */
-	if (session != NULL && !kafka_session_allows(session, SEAL_APPEND, NULL))
-		return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
 	if (in->timeout_ms <= 0 || (uint32_t)in->timeout_ms > WIRE_OPEN_MAX_MS)
 		return KAFKA_INVALID_TRANSACTION_TIMEOUT;
 	return (in->producer < 0) != (in->epoch < 0) ? KAFKA_INVALID_REQUEST : KAFKA_OK;
@@ -47,7 +41,7 @@ bool kafka_init_producer_id(struct kafka_request *request,
 	}
 	out->producer = out->epoch = -1;
 	if (transaction == NULL) {
-		out->error = check_init(request, in);
+		out->error = check_init(in);
 		if (out->error != KAFKA_OK)
 			return true;
 		request->state = transaction =

@@ -19,6 +19,7 @@
 #include "control/base/clock.h"
 #include "control/kafka/coordinator/positions.h"
 #include "control/kafka/server/connection.h"
+#include "control/kafka/server/security/rights.h"
 
 #include "dataplane/keys/keys.h"
 
@@ -341,6 +342,7 @@ struct kafka_transaction *kafka_transaction_create(struct kafka_request *request
 						   const struct kafka_producer *producer,
 						   enum kafka_goal goal)
 {
+	const struct kafka_session *session = request->connection->sasl.session;
 	struct kafka_transaction *transaction =
 		kafka_pool_take(&request->pool, 1, sizeof(*transaction));
 
@@ -355,6 +357,10 @@ struct kafka_transaction *kafka_transaction_create(struct kafka_request *request
 		decide(transaction, KAFKA_INVALID_PRODUCER_ID_MAPPING);
 	if (producer->name.size_bytes == 0)
 		decide(transaction, KAFKA_INVALID_REQUEST);
+	/* A subject that has lost the right may still end its transaction. */
+	if (goal < KAFKA_GOAL_COMMIT && session != NULL &&
+	    !kafka_session_allows(session, KAFKA_TRANSACT, NULL))
+		decide(transaction, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
 	kafka_request_on_abandon(request, cancel, transaction);
 	return transaction;
 }

@@ -7,6 +7,7 @@
  * recently used channel of a set. A replayed HELLO, from any number of addresses, takes only one
  * extra slot, and never evicts the original channel.
  */
+#include "consensus/seal/acl.h"
 #include "consensus/wire/base.h"
 #include "consensus/wire/known.h"
 #include "dataplane/node/lookup.h"
@@ -299,7 +300,8 @@ static bool is_for_gateways(const struct wire_message *message)
 	}
 	if (message->type == WIRE_HEARTBEAT)
 		return wire_get_heartbeat(message, &heartbeat) == QR_OK && heartbeat.member != 0;
-	return message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN;
+	return message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN ||
+	       message->type == WIRE_FENCE;
 }
 
 /** Unlisted message types need the admin right. `ret_denial` names the missing right. */
@@ -315,6 +317,8 @@ static bool is_permitted(const struct seal_ticket *ticket, const struct wire_mes
 	*ret_denial = DP_DENIAL_APPEND;
 	if (wire_is_gateways_log(log) && ticket->issued != SEAL_OF_KEY && is_for_gateways(message))
 		return false;
+	if (message->type == WIRE_FENCE)
+		return (rights & SEAL_APPEND) != 0;
 	if (message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN) {
 		return (rights & SEAL_APPEND) != 0 ||
 		       ((rights & SEAL_READ) != 0 && is_of_guest(message));
@@ -332,6 +336,34 @@ static bool is_permitted(const struct seal_ticket *ticket, const struct wire_mes
 	return (rights & SEAL_ADMIN) != 0;
 }
 
+/** ACLs allow plain appends, reads, and consuming in the groups that they name. */
+static bool is_permitted_by_acl(const struct seal_ticket *ticket,
+				const struct wire_message *message, const char *log)
+{
+	unsigned rights = seal_ticket_rights_with_acls(ticket, log);
+	struct wire_heartbeat heartbeat;
+	struct wire_cursor cursor;
+	struct wire_chunk chunk;
+	const char *group = "";
+
+	if (message->type == WIRE_SESSION_OPEN ||
+	    (message->type == WIRE_CHUNK && wire_get_chunk(message, &chunk) == QR_OK &&
+	     chunk.kind <= WIRE_CHUNK_ATTRIBUTED))
+		return (rights & SEAL_APPEND) != 0;
+	if (message->type == WIRE_READ)
+		return (rights & SEAL_READ) != 0;
+	if (is_metadata_query(message))
+		return (rights & ~(unsigned)SEAL_GROUP) != 0;
+	if (message->type == WIRE_HEARTBEAT && wire_get_heartbeat(message, &heartbeat) == QR_OK)
+		group = heartbeat.name;
+	if (message->type == WIRE_CURSOR && wire_get_cursor(message, &cursor) == QR_OK &&
+	    (cursor.op == WIRE_CURSOR_GET || cursor.op == WIRE_CURSOR_SET))
+		group = cursor.name;
+	return group[0] != '\0' && group[0] != QR_NAME_OF_TRANSACTOR &&
+	       !wire_is_base_cursor(group) && (rights & SEAL_READ) != 0 &&
+	       (seal_ticket_rights_with_acls(ticket, group) & SEAL_GROUP) != 0;
+}
+
 bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
 		       const struct wire_message *message, const char *log)
 {
@@ -343,7 +375,8 @@ bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
 		return true;
 	}
 	ticket = &core->guard.channels[from->channel & POSITION_MASK].guest.ticket;
-	if (is_permitted(ticket, message, log, &denial))
+	if (is_permitted(ticket, message, log, &denial) ||
+	    (log != NULL && seal_acl_may_cover(log) && is_permitted_by_acl(ticket, message, log)))
 		return true;
 	dp_denials_note(core, denial, from, ticket, log != NULL ? message->group : 0);
 	return false;

@@ -1,4 +1,5 @@
 /* What roles permit, what a ticket gets of that, and who loses what by a change. */
+#include "consensus/seal/acl.h"
 #include "tests/unit/identity/rig.h"
 
 #define ADA (&(struct ctl_identity_who){.subject = "user:ada"})
@@ -161,7 +162,9 @@ static void own_grants_change_one_by_one(void **state)
 		 "'name':'ada','grant':[" OWN("d", "consumer-groups", "'describe'") "]");
 	assert_string_equal(may(SEAL_READ, "a"), "user:ada");
 	assert_true(ctl_identity_grant(rig_identity(), ADA, NULL, &ticket));
-	assert_int_equal(seal_ticket_rights(&ticket, "a"), SEAL_READ);
+	assert_string_equal(may(SEAL_READ | CTL_IDENTITY_NO_ACLS, "a"), "");
+	assert_int_equal(seal_ticket_rights(&ticket, "a"), 0);
+	assert_int_equal(seal_ticket_rights_with_acls(&ticket, "a"), SEAL_READ);
 	assert_int_equal(ctl_identity_policy(rig_identity())->count, 0);
 	ACCEPTED("user.alter", "'name':'ada','revoke':['r']");
 	assert_int_equal(ctl_identity_policy(rig_identity())->count, 1);

@@ -1,6 +1,7 @@
 /*
  * Who gets into a node that requires sealed datagrams, and what they may do there.
  */
+#include "consensus/seal/acl.h"
 #include "tests/unit/node/door.h"
 #include "tests/unit/unit.h"
 
@@ -27,6 +28,12 @@ enum request {
 	TIME,
 	WAIT,
 	TAIL,
+	FENCE,
+	PART,
+	STEP,
+	LIST,
+	FORGET,
+	SPY, /* on another group */
 	LOOK,
 	COMMIT,
 	PUBLISH, /* a base, which needs the key */
@@ -53,6 +60,15 @@ static const struct dp_stats *stats(void)
 	return &door.rig->core->stats;
 }
 
+static const struct wire_cursor cursors[REQUESTS] = {
+	[LIST] = {.op = WIRE_CURSOR_LIST},
+	[FORGET] = {.op = WIRE_CURSOR_DELETE, .name = "loaders"},
+	[SPY] = {.op = WIRE_CURSOR_GET, .name = "others"},
+	[LOOK] = {.op = WIRE_CURSOR_GET, .name = "loaders"},
+	[COMMIT] = {.op = WIRE_CURSOR_SET, .name = "loaders"},
+	[PUBLISH] = {.op = WIRE_CURSOR_SET, .name = "@"},
+};
+
 /** Valid until the next call. */
 static struct qr_span message_of(enum request request)
 {
@@ -70,7 +86,21 @@ static struct qr_span message_of(enum request request)
 		wire_put_status(&writer, &(struct wire_status){.request = 1});
 	} else if (request == OPEN) {
 		wire_put_session_open(&writer, GROUP, &(struct wire_session_open){.nonce = {1, 2}});
-	} else if (request == CHUNK) {
+	} else if (request == FENCE) {
+		wire_put_session_open(
+			&writer, GROUP,
+			&(struct wire_session_open){
+				.nonce = {1, 2},
+				.fence = {.is_present = true, .fencing = WIRE_FENCING_TAKE}});
+	} else if (request == STEP) {
+		wire_put_step(
+			&writer, GROUP,
+			&(struct wire_step){.op = WIRE_STEP_ABORT,
+					    .id = {.home = GROUP, .transactor = 1, .number = 1}});
+	} else if (request == CHUNK || request == PART) {
+		chunk.kind = request == PART ? WIRE_CHUNK_PART : WIRE_CHUNK_RECORDS;
+		chunk.count += request == PART;
+		chunk.total_bytes += request == PART ? 100 : 0;
 		wire_put_chunk(&writer, GROUP, &chunk);
 		qr_write_bytes(&writer, record, sizeof(record));
 	} else if (request == READ) {
@@ -84,14 +114,8 @@ static struct qr_span message_of(enum request request)
 		wire_put_wait(&writer, &(struct wire_wait){1, 1, {{GROUP, 0}}});
 	} else if (request == TAIL) {
 		wire_put_tail(&writer, GROUP, &(struct wire_tail){.request = 1});
-	} else if (request == LOOK || request == COMMIT) {
-		wire_put_cursor(&writer, GROUP,
-				&(struct wire_cursor){.op = request == LOOK ? WIRE_CURSOR_GET
-									    : WIRE_CURSOR_SET,
-						      .name = "loaders"});
-	} else if (request == PUBLISH) {
-		wire_put_cursor(&writer, GROUP,
-				&(struct wire_cursor){.op = WIRE_CURSOR_SET, .name = "@"});
+	} else if (request >= LIST && request <= PUBLISH) {
+		wire_put_cursor(&writer, GROUP, &cursors[request]);
 	} else if (request == COUNT || request == JOIN) {
 		wire_put_heartbeat(
 			&writer, GROUP,
@@ -150,19 +174,29 @@ static bool should_pass(enum request request, unsigned rights, bool monitors)
 		[OPEN] = SEAL_APPEND,	  [CHUNK] = SEAL_APPEND, [READ] = SEAL_READ,
 		[TAIL] = ON_LOGS,	  [TELL] = ON_LOGS,	 [CHANGE] = SEAL_ADMIN,
 		[TRANSFER] = SEAL_ADMIN,  [WAIT] = SEAL_READ,	 [TIME] = ON_LOGS,
-		[READ_EMPTY] = SEAL_READ, [LOOK] = SEAL_READ,	 [COUNT] = SEAL_READ};
+		[READ_EMPTY] = SEAL_READ, [LOOK] = SEAL_READ,	 [COUNT] = SEAL_READ,
+		[FENCE] = SEAL_APPEND,	  [PART] = SEAL_APPEND,	 [STEP] = ON_LOGS,
+		[LIST] = SEAL_READ,	  [SPY] = SEAL_READ};
 
-	if (request == COMMIT || request == JOIN)
+	if (request == COMMIT || request == JOIN || request == FORGET)
 		return (rights & SEAL_READ) != 0 && (rights & SEAL_GROUP) != 0;
 	return request == DESCRIBE || (rights & needs[request]) != 0 ||
-	       (monitors && (request == STATUS || request == TAIL || request == TELL ||
-			     request == TIME || request == LOOK || request == COUNT));
+	       (monitors &&
+		(request == STATUS || request == TAIL || request == TELL || request == TIME ||
+		 request == LOOK || request == COUNT || request == LIST || request == SPY));
+}
+
+static bool should_pass_by_acl(enum request request, unsigned rights)
+{
+	if (request == LOOK || request == COUNT || request == COMMIT || request == JOIN)
+		return should_pass(JOIN, rights, false);
+	return (request <= TAIL || request == TELL) && should_pass(request, rights, false);
 }
 
 static void every_request_needs_its_right_on_its_log(void **state)
 {
 	(void)state;
-	for (unsigned n = 0; n < 2 * (SEAL_ALL_RIGHTS + 1) * REQUESTS; n++) {
+	for (unsigned n = 0; n < 2 * (UINT8_MAX + 1) * REQUESTS; n++) {
 		enum request request = (enum request)(n % REQUESTS);
 		unsigned rights = n / REQUESTS / 2;
 		struct seal_ticket ticket = seal_ticket_for("ann", 1);
@@ -175,8 +209,10 @@ static void every_request_needs_its_right_on_its_log(void **state)
 		assert_true(rights == 0 || seal_ticket_grant(&ticket, "lo*", rights));
 		client = enter(ticket);
 		answer = ask(&client, message_of(request));
-		assert_int_equal(stats()->refused_requests == refused,
-				 should_pass(request, rights, ticket.monitors));
+		assert_int_equal(
+			stats()->refused_requests == refused,
+			should_pass(request, rights, ticket.monitors) ||
+				should_pass_by_acl(request, rights | rights >> SEAL_ACL_SHIFT));
 		if (stats()->refused_requests != refused)
 			assert_int_equal(answer.size_bytes == 0, request == STATUS);
 		(void)door_turn(&door); /* a READ is answered a turn later */

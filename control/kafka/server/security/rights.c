@@ -42,7 +42,7 @@ static const char *verb_of(enum seal_right right)
 	case SEAL_GROUP:
 		return "consume";
 	default:
-		return "describe";
+		return right == KAFKA_DELETE_GROUP ? "delete" : "describe";
 	}
 }
 

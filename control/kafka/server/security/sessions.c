@@ -12,9 +12,11 @@
 #include "control/base/complain.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/rights.h"
 #include "control/kafka/server/security/daemon.h"
 
 #include "consensus/base/crc.h"
+#include "consensus/seal/acl.h"
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -92,6 +94,14 @@ void kafka_session_release(struct kafka_gateway *gateway, struct kafka_session *
 	(void)pthread_mutex_unlock(&lock);
 }
 
+/* In a role, `consume` and `append` include operations that need ACLs of their own. */
+static json_int_t effective_rights(json_int_t rights, const char *name)
+{
+	return rights | ((rights & SEAL_GROUP) != 0 ? CTL_RIGHT_DELETE_GROUP : 0) |
+	       ((rights & SEAL_APPEND) != 0 ? CTL_RIGHT_TRANSACT : 0) |
+	       (name == NULL || seal_acl_may_cover(name) ? rights >> CTL_RIGHT_ACL_SHIFT : 0);
+}
+
 bool kafka_session_allows(const struct kafka_session *session, enum seal_right right,
 			  const char *name)
 {
@@ -102,7 +112,7 @@ bool kafka_session_allows(const struct kafka_session *session, enum seal_right r
 	(void)pthread_mutex_lock(&lock);
 	json_object_foreach(session->grants, pattern, rights)
 	{
-		is_allowed = (json_integer_value(rights) & right) != 0 &&
+		is_allowed = (effective_rights(json_integer_value(rights), name) & right) != 0 &&
 			     (name == NULL || seal_pattern_covers(kafka_text(pattern), name));
 		if (is_allowed)
 			break;
