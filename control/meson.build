@@ -31,7 +31,7 @@ ctl_api_libraries = ctl_simple_libraries
 # that it alone uses in ARCHIVE_libraries.
 foreach row : [
   ['ctl_base', ctl_base_sources, ['qr_base', 'qr_wire', 'qr_seal', 'qr_client_socket', 'jansson', 'curl', 'threads']],
-  ['ctl_cluster', ctl_cluster_sources, ['ctl_base', 'qr_config', 'qr_keys'] + client_uses],
+  ['ctl_cluster', ctl_cluster_sources, ['ctl_base', 'qr_config', 'qr_keys'] + client_uses + ['qr_hosts']],
   ['ctl_record_forms', ctl_record_forms_sources, ['ctl_base', 'qr_config', 'nettle']],
   ['ctl_membership', ctl_membership_sources, ['ctl_base', 'ctl_cluster']],
   ['ctl_compaction', ctl_compaction_sources, ['ctl_base', 'qr_keys', 'xxhash', 'zstd'] + client_uses],

@@ -23,6 +23,7 @@ foreach row : [
   ['qr_node', qr_node_sources, node_uses + ['qr_partition', 'zstd']],
   ['qr_client', qr_client_sources, ['qr_base', 'qr_wire', 'qr_seal', 'qr_store_format', 'qr_transport']],
   ['qr_client_socket', qr_client_socket_sources, ['qr_base', 'qr_wire', 'qr_client', 'qr_keys', 'threads', 'curl', 'compression']],
+  ['qr_hosts', qr_hosts_sources, ['qr_config', 'qr_client_socket']],
   ['qr_packet', qr_packet_sources, ['qr_base', 'dpdk']],
   ['qr_port', qr_port_sources, ['qr_base', 'qr_wire', 'qr_transport', 'qr_packet', 'dpdk']],
   ['qr_lcore', qr_lcore_sources, node_uses + ['qr_config', 'qr_keys', 'qr_lines', 'qr_node', 'qr_port', 'qr_store_io', 'dpdk', 'urcu', 'threads']],
@@ -50,7 +51,7 @@ endforeach
 if quorated_sources.length() > 0
   quorated_exe = executable('quorated', quorated_sources,
     dependencies: [qr_admin_dep, qr_lcore_dep, qr_port_dep, qr_packet_dep, qr_node_dep, qr_store_io_dep, qr_base_dep,
-      qr_client_socket_dep, dpdk_dep, inih_dep, seccomp_dep, urcu_dep, threads_dep],
+      qr_client_socket_dep, qr_hosts_dep, dpdk_dep, inih_dep, seccomp_dep, urcu_dep, threads_dep],
     implicit_include_directories: false,
     install: true,
   )
@@ -59,7 +60,7 @@ endif
 if quorate_bench_sources.length() > 0
   quorate_bench_exe = executable('quorate-bench', quorate_bench_sources,
     dependencies: [qr_admin_dep, qr_lcore_dep, qr_port_dep, qr_packet_dep, qr_node_dep, qr_client_dep, qr_client_socket_dep,
-      qr_store_io_dep, qr_base_dep, dpdk_dep, urcu_dep, jansson_dep, threads_dep],
+      qr_hosts_dep, qr_store_io_dep, qr_base_dep, dpdk_dep, urcu_dep, jansson_dep, threads_dep],
     implicit_include_directories: false,
     install: true,
   )

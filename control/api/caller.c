@@ -27,7 +27,9 @@ static json_t *endpoints_json(const struct ctl_http_call *call)
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		const struct dp_node_config *node = &config->nodes[i];
 
-		ctl_heap_add(&text, "%s%s", i > 0 ? "," : "",
+		if (qr_ip_is_none(node->host_ip))
+			continue;
+		ctl_heap_add(&text, "%s%s", text[0] != '\0' ? "," : "",
 			     ctl_units_address(node->host_ip, node->host_port).text);
 	}
 	value = json_string(text);

@@ -8,6 +8,7 @@
 #include "control/base/heap.h"
 #include "control/base/units.h"
 #include "control/gate/gate.h"
+#include "dataplane/config/hosts.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -74,10 +75,29 @@ struct dp_config *ctl_api_config_now(const struct ctl_http_call *call)
 		}
 	}
 	ctl_ledger_unlock(call->daemon->ledger);
+	for (uint32_t i = 0; i < config->node_count; i++) {
+		struct dp_node_config *node = &config->nodes[i];
+
+		dp_config_set_named(node, dp_hosts_address(node, node->host_ip));
+	}
 	return config;
 }
 
 /* ---- asking ---- */
+
+/* A named node keeps its recorded address too, since the state knows a joining node by that. */
+static bool is_at(const struct ctl_http_call *call, const struct dp_node_config *node,
+		  const struct ctl_address *host)
+{
+	const struct ctl_state_node *recorded =
+		ctl_state_find_node(ctl_ledger_lock(call->daemon->ledger), node->node);
+	bool was_there =
+		node->named != 0 && recorded != NULL && qr_ip_is_same(recorded->host.ip, host->ip);
+
+	ctl_ledger_unlock(call->daemon->ledger);
+	return node->host_port == host->port &&
+	       (was_there || qr_ip_is_same(node->host_ip, host->ip));
+}
 
 bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_address *host,
 		       struct qr_ip link, qr_node moving)
@@ -95,10 +115,10 @@ bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_addres
 	fits = moving != 0 || config->node_count < DP_CONFIG_NODES_MAX;
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		const struct dp_node_config *node = &config->nodes[i];
-		bool is_at_host =
-			node->host_port == host->port && qr_ip_is_same(node->host_ip, host->ip);
+		bool is_at_host = is_at(call, node, host);
 
-		if (qr_ip_is_loopback(node->host_ip) != qr_ip_is_loopback(host->ip))
+		if (!qr_ip_is_none(node->host_ip) &&
+		    qr_ip_is_loopback(node->host_ip) != qr_ip_is_loopback(host->ip))
 			strange = node;
 		if (node->node != moving && !is_at_host && !qr_ip_is_none(link) &&
 		    qr_ip_is_same(node->ip, link))

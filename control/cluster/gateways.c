@@ -57,7 +57,8 @@ struct census {
 
 static void begin_probe(struct census *census, qr_node node, struct wire_address at)
 {
-	if (at.port == 0 || census->addresses[node].port != 0 || !qr_nodes_has(census->nodes, node))
+	if (at.port == 0 || qr_ip_is_none(at.ip) || census->addresses[node].port != 0 ||
+	    !qr_nodes_has(census->nodes, node))
 		return;
 	census->addresses[node] = at;
 	census->probes[node] = (struct pollfd){ctl_gateway_connect(at), POLLOUT, 0};

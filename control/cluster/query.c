@@ -564,8 +564,11 @@ enum qr_error ctl_query(const char *cluster, struct ctl_ask *asks, size_t ask_co
 	int family = AF_INET;
 	struct query *query;
 
-	for (size_t i = 0; i < ask_count; i++)
+	for (size_t i = 0; i < ask_count; i++) {
 		family = qr_ip_is_v4(asks[i].ip) ? family : AF_INET6;
+		/* The node's host name has not resolved. */
+		asks[i].refused |= asks[i].node != 0 && qr_ip_is_none(asks[i].ip);
+	}
 	query = take_idle(cluster, family);
 	if (query == NULL)
 		query = create(cluster, family);

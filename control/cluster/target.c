@@ -8,6 +8,7 @@
 
 #include "consensus/base/address.h"
 #include "dataplane/client/net/endpoints.h"
+#include "dataplane/config/hosts.h"
 #include "dataplane/config/text.h"
 
 #include <errno.h>
@@ -43,8 +44,10 @@ static struct dp_config *load(const char *path, enum qr_error *ret_error,
 		*ret_error = dp_config_environment(config, ret_problem);
 	if (*ret_error == QR_OK)
 		*ret_error = dp_config_finish(config, ret_problem);
-	if (*ret_error == QR_OK)
+	if (*ret_error == QR_OK) {
+		dp_hosts_resolve(config, 0);
 		return config;
+	}
 	free(config);
 	return NULL;
 }
@@ -86,6 +89,17 @@ struct dp_config *ctl_target_config(const struct ctl_target_choice *choice, bool
 		ctl_complain("%s: %s", path, qr_error_text(error));
 	}
 	return NULL;
+}
+
+bool ctl_target_resolve_own(struct dp_config *config, qr_node own)
+{
+	struct dp_config_problem problem;
+
+	dp_hosts_resolve(config, qr_nodes_of(own));
+	if (dp_hosts_check_own(config, qr_nodes_of(own), &problem) == QR_OK)
+		return true;
+	ctl_complain("%s", problem.text);
+	return false;
 }
 
 static enum ctl_exit complain_of_endpoint(const char *text)
@@ -176,7 +190,7 @@ static enum ctl_exit take_endpoints(struct ctl_target *target,
 
 	if (result != CTL_EXIT_OK)
 		return result;
-	target->discovered = false;
+	target->discovered = target->has_names = false;
 	target->endpoints = choice->endpoints;
 	ctl_target_resolve(target, choice->timeout != 0 ? choice->timeout : RESOLVE_TIMEOUT,
 			   &problem);
@@ -203,7 +217,11 @@ static void take_config(struct ctl_target *target, const struct dp_config *confi
 			.port = node->host_port,
 			.ip = node->host_ip,
 		};
+		target->has_names |= node->named != 0;
+		ctl_heap_add(&target->hosts, "%s%s", i != 0 ? "," : "",
+			     dp_config_endpoint(node, "host").text);
 	}
+	target->endpoints = target->has_names ? target->hosts : NULL;
 }
 
 enum ctl_exit ctl_target_init(struct ctl_target *ret_target, const struct ctl_target_choice *choice)
@@ -265,4 +283,6 @@ void ctl_target_fini(struct ctl_target *target)
 {
 	free(target->config);
 	target->config = NULL;
+	free(target->hosts);
+	target->hosts = NULL;
 }

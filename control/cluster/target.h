@@ -23,11 +23,12 @@ struct ctl_target_choice {
 struct ctl_target {
 	char cluster[WIRE_NAME_MAX + 1];
 	bool discovered;       /* nodes have numbers and cores; else only addresses are known */
-	const char *endpoints; /* as chosen, with their host names; NULL: from the configuration */
+	const char *endpoints; /* with their host names; NULL: the configuration has none */
 	bool has_names;	       /* among the endpoints, so their addresses may change */
 	uint32_t node_count;
 	struct wire_endpoint nodes[CTL_TARGET_NODES_MAX];
 	struct dp_config *config; /* NULL: none was read */
+	char *hosts;		  /* the configuration's endpoints; owned */
 };
 
 /** Fill `ret_target`, to be given to ctl_target_fini. What is wrong has been told when not OK. */
@@ -61,5 +62,7 @@ struct dp_config *ctl_target_config(const struct ctl_target_choice *choice, bool
 				    enum ctl_exit *ret_exit);
 /** The same if there is a sound one; nothing is told. */
 struct dp_config *ctl_target_peek_config(const struct ctl_target_choice *choice);
+/** Wait for the address of a server's own host name. Returns false after printing the reason. */
+bool ctl_target_resolve_own(struct dp_config *config, qr_node own);
 
 #endif

@@ -87,6 +87,11 @@ static enum qr_error take_named(const struct dp_config *config, qr_node number,
 	return error;
 }
 
+static bool is_here(const struct dp_node_config *node)
+{
+	return !qr_ip_is_none(node->host_ip) && dp_listener_is_local(node->host_ip);
+}
+
 enum qr_error ctl_claim_take(const struct dp_config *config, qr_node node, const char *directory,
 			     struct ctl_claim *ret_claim)
 {
@@ -97,7 +102,7 @@ enum qr_error ctl_claim_take(const struct dp_config *config, qr_node node, const
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		enum qr_error error;
 
-		if (!dp_listener_is_local(config->nodes[i].host_ip))
+		if (!is_here(&config->nodes[i]))
 			continue;
 		here++;
 		error = try_node(config, &config->nodes[i], directory, ret_claim);
@@ -118,7 +123,7 @@ enum qr_error ctl_claim_look(const struct dp_config *config, qr_node node, const
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		const struct dp_node_config *one = &config->nodes[i];
 
-		if (node == 0 ? !dp_listener_is_local(one->host_ip) : one->node != node)
+		if (node == 0 ? !is_here(one) : one->node != node)
 			continue;
 		name_paths(config, one, directory, ret_claim);
 		return QR_OK;

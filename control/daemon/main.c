@@ -31,6 +31,7 @@
 #include "control/services/proxy/proxy.h"
 
 #include "dataplane/admin/notify.h"
+#include "dataplane/config/hosts.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -141,6 +142,11 @@ static enum qr_error run(const struct process *process)
 	while (!handle_signals(process)) {
 		if (is_replaced(process))
 			return QR_CONFIG;
+		if (dp_hosts_has_moved(process->claim.node)) {
+			ctl_complain(DP_HOSTS_MOVED);
+			return QR_BUSY;
+		}
+		ctl_announce_names(&process->daemon);
 		ctl_expiry_watch(&expiry, &process->daemon);
 		has_announced = has_announced || ctl_announce_own_address(&process->daemon);
 		ctl_http_share_socket(process->daemon.server,
@@ -177,13 +183,14 @@ static void stop(struct process *process)
 	ctl_watch_stop(daemon->watch);
 }
 
-/* Those of --name, and the host of [security] url. To free(). */
+/* Those of --name, the node's, and the host of [security] url. To free(). */
 static char *names_of(const struct process *process)
 {
 	const char *scheme_end = strstr(process->target.config->security_url, "://");
 	const char *host = scheme_end != NULL ? scheme_end + strlen("://") : "";
 
-	return ctl_heap_print("%.*s,%s", (int)strcspn(host, ":/"), host,
+	return ctl_heap_print("%.*s,%s,%s", (int)strcspn(host, ":/"), host,
+			      process->claim.node->host_name,
 			      process->options.names != NULL ? process->options.names : "");
 }
 
@@ -279,6 +286,8 @@ static enum ctl_exit serve(struct process *process)
 		ctl_complain("signal handling cannot be set up: %s", strerrordesc_np(errno));
 		return CTL_EXIT_FAILED;
 	}
+	if (!ctl_target_resolve_own(process->target.config, process->claim.node->node))
+		return refuse(QR_NOT_FOUND);
 	process->names = names_of(process);
 	error = start(process);
 	if (error == QR_OK)

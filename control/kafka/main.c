@@ -14,6 +14,7 @@
 #include "dataplane/admin/notify.h"
 #include "dataplane/client/auth/access.h"
 #include "dataplane/client/base/time_slice.h"
+#include "dataplane/config/hosts.h"
 #include "dataplane/config/quantity.h"
 #include "dataplane/keys/keys.h"
 
@@ -175,11 +176,8 @@ static struct quorate_client *start_client(const struct dp_config *config, qr_no
 	char *endpoints = NULL;
 
 	for (uint32_t n = 0; n < config->node_count; n++) {
-		char text[QR_ADDRESS_BYTES];
-
 		ctl_heap_add(&endpoints, "%s%s", n != 0 ? "," : "",
-			     qr_address_print(config->nodes[n].host_ip, config->nodes[n].host_port,
-					      text));
+			     dp_config_endpoint(&config->nodes[n], "host").text);
 	}
 	options.endpoints = endpoints;
 	if (dp_connect_start(&options, is_secured ? &holder : &anonymous, &client) != QUORATE_OK)
@@ -280,7 +278,9 @@ static void *run_loop(void *loop)
 /** This thread runs the first loop. */
 static enum qr_error run_loops(struct kafka_gateway *loops, struct options *options)
 {
+	const struct dp_node_config *own = dp_config_node(loops->config, loops->brokers.self);
 	pthread_t threads[LOOPS_MAX];
+	qr_ns checked_ns = 0;
 	uint32_t count = 1;
 
 	dp_time_slice_shorten(); /* the other loops inherit the slice */
@@ -293,6 +293,13 @@ static enum qr_error run_loops(struct kafka_gateway *loops, struct options *opti
 		failure = QR_IO;
 	}
 	while (take_turn(loops)) {
+		if (loops->now_ns > checked_ns + KAFKA_SECOND) {
+			checked_ns = loops->now_ns;
+			if (dp_hosts_has_moved(own)) {
+				ctl_complain(DP_HOSTS_MOVED ": start the gateway again");
+				failure = QR_BUSY;
+			}
+		}
 		if (atomic_exchange(&must_reload, false)) {
 			reload_certificate(options);
 			loops->policy.certificate = options->policy.certificate;
@@ -345,11 +352,13 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 	return error;
 }
 
-static enum ctl_exit run(const struct dp_config *config, const struct dp_node_config *node,
+static enum ctl_exit run(struct dp_config *config, const struct dp_node_config *node,
 			 struct options *options)
 {
 	enum qr_error error = QR_OK;
 
+	if (!ctl_target_resolve_own(config, node->node))
+		return CTL_EXIT_FAILED;
 	prepare_process();
 	options->policy.is_secured = config->security_mode == SEAL_MODE_REQUIRED;
 	if (options->certificate != NULL) {

@@ -280,8 +280,12 @@ static char *endpoints_of(const struct ctl_target *target, qr_node own)
 
 	for (uint32_t i = 0; i < target->node_count; i++) {
 		const struct wire_endpoint *node = &target->nodes[i];
-		struct ctl_address_text address = ctl_units_address(node->ip, node->port);
+		const struct dp_node_config numeric = {.host_ip = node->ip,
+						       .host_port = node->port};
 		bool first = node->node == own && own != 0;
+		bool may_move = target->has_names && target->discovered;
+		struct dp_config_endpoint address =
+			dp_config_endpoint(may_move ? &target->config->nodes[i] : &numeric, "host");
 		const char *comma = text[0] == '\0' ? "" : ",";
 		char *more = first ? ctl_heap_print("%s%s%s", address.text, comma, text)
 				   : ctl_heap_print("%s%s%s", text, comma, address.text);

@@ -8,6 +8,7 @@
 #include "control/base/heap.h"
 #include "control/base/thread.h"
 #include "control/operations/operations.h"
+#include "dataplane/config/hosts.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -37,7 +38,8 @@ struct ctl_driver {
 /* What came, moved or went since the configuration was written, for the watch. */
 static void add_changes(void *context, struct ctl_cluster *cluster)
 {
-	struct ctl_ledger *ledger = context;
+	const struct ctl_daemon *daemon = context;
+	struct ctl_ledger *ledger = daemon->ledger;
 	const struct ctl_state *state = ctl_ledger_lock(ledger);
 
 	/* Nodes that left make room for those that came. */
@@ -54,6 +56,14 @@ static void add_changes(void *context, struct ctl_cluster *cluster)
 
 		if (!node->is_gone)
 			ctl_cluster_add_node(cluster, &endpoint);
+	}
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		struct wire_endpoint *member = &cluster->members[i].endpoint;
+		const struct dp_node_config *section = dp_config_node(daemon->config, member->node);
+
+		if (section != NULL &&
+		    section->generation >= ctl_state_generation(state, member->node))
+			member->ip = dp_hosts_address(section, member->ip);
 	}
 	for (uint32_t i = 0; i < ctl_state_group_count(state); i++) {
 		const struct ctl_state_owner *owner = ctl_state_owner(state, i);
@@ -217,7 +227,7 @@ enum qr_error ctl_driver_start(struct ctl_daemon *daemon, struct ctl_driver **re
 
 	driver->daemon = daemon;
 	driver->operations = ctl_operations_create();
-	ctl_watch_add_logs(daemon->watch, add_changes, daemon->ledger);
+	ctl_watch_add_logs(daemon->watch, add_changes, daemon);
 	if (!ctl_thread_start(&driver->thread, run, driver)) {
 		ctl_complain("no thread can be started: raise the limit of tasks (TasksMax)");
 		ctl_driver_stop(driver);

@@ -15,10 +15,12 @@
 
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/cluster/admin.h"
 #include "control/cluster/query.h"
 #include "control/ledger/seed.h"
 
 #include "consensus/base/address.h"
+#include "dataplane/config/hosts.h"
 #include "dataplane/lines/lines.h"
 
 #include <stdlib.h>
@@ -58,7 +60,7 @@ static void note(struct search *search, struct qr_ip ip, uint16_t port)
 	const struct dp_node_config *own = search->own;
 
 	search->answered = true;
-	if ((port != own->host_port || !qr_ip_is_same(ip, own->host_ip)) &&
+	if (!qr_ip_is_none(ip) && (port != own->host_port || !qr_ip_is_same(ip, own->host_ip)) &&
 	    qr_ip_is_loopback(ip) == qr_ip_is_loopback(own->host_ip))
 		search->elsewhere = (struct ctl_address){ip, port};
 }
@@ -283,6 +285,28 @@ bool ctl_announce_own_address(const struct ctl_daemon *daemon)
 	return true;
 }
 
+void ctl_announce_names(const struct ctl_daemon *daemon)
+{
+	for (uint32_t i = 0; i < daemon->config->node_count; i++) {
+		const struct dp_node_config *node = &daemon->config->nodes[i];
+		struct qr_ip ip = dp_hosts_address(node, node->host_ip);
+		char text[INET6_ADDRSTRLEN];
+		char *command;
+		char *answer;
+
+		/* The local node restarts only for an address that this daemon has moved to. */
+		if (node->named == 0 || qr_ip_is_none(ip) ||
+		    (node->node == daemon->node && !qr_ip_is_same(ip, node->host_ip)))
+			continue;
+		command = ctl_heap_print("node resolved %u %s", node->node, qr_ip_print(ip, text));
+		answer = ctl_admin_ask_node(daemon->config->run_dir, daemon->node, command, GLANCE);
+		free(command);
+		if (answer == NULL)
+			return;
+		free(answer);
+	}
+}
+
 /* ---- the peers, after a restore ---- */
 
 /* The peer as the local node knows it: from its list of nodes, or else from the configuration. */
@@ -334,7 +358,7 @@ bool ctl_announce_peer_addresses(struct ctl_ledger *ledger, const struct dp_conf
 		/* Beside a real address, a loopback address is only the file's default. */
 		if (known->node == own || known->is_gone ||
 		    !find_peer(config, listed, known->node, peer) ||
-		    peer->generation != known->generation ||
+		    peer->generation != known->generation || qr_ip_is_none(peer->host_ip) ||
 		    qr_ip_is_loopback(peer->host_ip) != qr_ip_is_loopback(section->host_ip) ||
 		    (peer->host_port == known->host.port &&
 		     qr_ip_is_same(peer->host_ip, known->host.ip)))

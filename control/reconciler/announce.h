@@ -15,6 +15,12 @@
 QR_MUST_USE bool ctl_announce_own_address(const struct ctl_daemon *daemon);
 
 /**
+ * Give the daemon's node the latest addresses of all host names, which its filter keeps it from
+ * resolving. Needs no quorum. Call it every second: the node may have restarted.
+ */
+void ctl_announce_names(const struct ctl_daemon *daemon);
+
+/**
  * Record the address at which node `own` reaches a peer, if the peer answers there and not at its
  * address in the state. Call this once, before the node first gets the state's addresses.
  * @param listed  the node's answer to `node list`.

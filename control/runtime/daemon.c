@@ -3,6 +3,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/placement/placement.h"
+#include "dataplane/config/hosts.h"
 
 #include <string.h>
 #include <sys/random.h>
@@ -23,9 +24,16 @@ struct ctl_address ctl_daemon_address_of(const struct ctl_daemon *daemon, qr_nod
 
 	if (recorded != NULL) {
 		address = recorded->control;
+		if (qr_ip_is_none(address.ip))
+			address.ip = recorded->host.ip;
 	} else if (configured != NULL) {
 		address = (struct ctl_address){.ip = configured->control_ip,
 					       .port = configured->control_port};
+	}
+	if (configured != NULL && (configured->named & DP_NAMED_CONTROL) != 0 &&
+	    (recorded == NULL || recorded->generation == configured->generation)) {
+		address.ip = dp_hosts_address(configured, address.ip);
+		address.port = qr_ip_is_none(address.ip) ? 0 : address.port;
 	}
 	ctl_ledger_unlock(daemon->ledger);
 	return address;

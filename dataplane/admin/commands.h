@@ -15,6 +15,7 @@
  *   node gone NODE         it left the cluster for good; for a later holder of the number, this
  *                          is `node set NODE gone generation GENERATION`
  *   node list              what was told so, in these words without `node set`, or "NODE gone"
+ *   node resolved NODE IP  the node's host name has this address now; that is not stored
  *   log open GROUP NAME PARTITION HOSTS FOUNDERS DURABILITY RETENTION_BYTES RETENTION_AGE_MS [old]
  *                          know this partition, and host it if the node is among HOSTS; more of
  *                          them follow in lines of their own, from GROUP on

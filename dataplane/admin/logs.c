@@ -6,6 +6,7 @@
  */
 #include "dataplane/admin/internal.h"
 
+#include "consensus/base/address.h"
 #include "consensus/wire/known.h"
 
 #include <stdlib.h>
@@ -186,6 +187,12 @@ static bool read_node(const char *verb, char *rest, struct store_node *node)
 	return strcmp(verb, "gone") == 0 && node->node != 0 && is_over(rest);
 }
 
+static bool read_resolved(char *rest, struct store_node *node)
+{
+	node->node = dp_node_of(dp_lines_word(&rest));
+	return node->node != 0 && qr_ip_read(dp_lines_word(&rest), &node->host_ip) && is_over(rest);
+}
+
 void dp_command_node(const struct dp_command_server *server, char *rest, char *answer)
 {
 	const char *verb = dp_lines_word(&rest);
@@ -200,6 +207,9 @@ void dp_command_node(const struct dp_command_server *server, char *rest, char *a
 		dp_say(answer, "ok\n");
 		for (uint32_t n = 0; dp_process_view_node(server->process, first, n, &node); n++)
 			dp_say(answer, "%s\n", dp_lines_print_node(&node).text);
+	} else if (strcmp(verb, "resolved") == 0 && read_resolved(rest, &node)) {
+		dp_process_set_resolved(server->process, node.node, node.host_ip);
+		dp_say(answer, "ok\n");
 	} else if (read_node(verb, rest, &node)) {
 		while (hosted != 0 && error == QR_OK) {
 			error = dp_process_set_node(server->process, qr_nodes_take(&hosted), &node,
@@ -208,6 +218,6 @@ void dp_command_node(const struct dp_command_server *server, char *rest, char *a
 		say_outcome(answer, error, &problem);
 	} else {
 		dp_say(answer, "error: not a command: node set NODE IP PORT LINK_IP|-, node gone "
-			       "NODE, node list\n");
+			       "NODE, node list, node resolved NODE IP\n");
 	}
 }

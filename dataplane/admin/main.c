@@ -20,6 +20,7 @@
 #include "dataplane/admin/sandbox.h"
 #include "dataplane/admin/telemetry.h"
 #include "dataplane/admin/witness.h"
+#include "dataplane/config/hosts.h"
 #include "dataplane/lcore/layout.h"
 #include "dataplane/lcore/observe.h"
 #include "dataplane/lcore/plan.h"
@@ -198,7 +199,7 @@ static void learn_layouts(const struct daemon *daemon)
 		(void)fprintf(stderr, "quorated: %s\n", news.text);
 }
 
-/** Serve until a signal comes. @return false if a device needs a new process first. */
+/** Serve until a signal comes. @return false if a device or address needs a new process. */
 static bool run(struct daemon *daemon)
 {
 	while (!dp_process_needs_successor(daemon->process, daemon->notify_socket != NULL)) {
@@ -307,7 +308,9 @@ static enum dp_exit serve(struct daemon *daemon)
 		is_final = run(daemon);
 		dp_keeper_fini(&daemon->keeper);
 		result = stop(daemon);
-		if (!is_final) {
+		if (!is_final && dp_process_has_moved(daemon->process)) {
+			result = refuse(DP_HOSTS_MOVED, QR_BUSY);
+		} else if (!is_final) {
 			result = complain("the device must be opened again: start the node again, "
 					  "as a service manager does automatically",
 					  QR_BUSY);
@@ -344,6 +347,10 @@ int main(int argc, char **argv)
 		return (int)check(&daemon);
 	if (daemon.options.key_for != NULL)
 		return (int)dp_owner_give_key(&daemon.options, &daemon.config);
+	/* No lookup may still run when the threads drop their capabilities. */
+	dp_hosts_resolve(&daemon.config, ~(qr_nodes)0);
+	if (dp_hosts_check_own(&daemon.config, daemon.options.nodes, &problem) != QR_OK)
+		return (int)refuse(problem.text, QR_NOT_FOUND);
 	if (!dp_witness_check(&daemon.config, daemon.options.nodes))
 		return DP_EXIT_USAGE;
 	dp_witness_record(&daemon.config, daemon.options.nodes);

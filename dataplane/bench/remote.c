@@ -4,6 +4,7 @@
 #include "dataplane/bench/remote.h"
 
 #include "dataplane/bench/socket.h"
+#include "dataplane/config/hosts.h"
 #include "dataplane/config/text.h"
 
 #include <sched.h>
@@ -49,6 +50,7 @@ static bool load_config(struct remote *remote)
 			       wrong.text);
 		return false;
 	}
+	dp_hosts_resolve(&remote->config, 0);
 	remote->cluster = remote->config.cluster;
 	remote->run->report.profile = dp_profile_name(remote->config.profile);
 	return true;
@@ -60,7 +62,8 @@ static void look_at_nodes(struct remote *remote)
 	for (uint32_t i = 0; i < remote->config.node_count; i++) {
 		const struct dp_node_config *node = &remote->config.nodes[i];
 
-		if (remote->seeds.seed_count < DP_CLIENT_SEEDS_MAX) {
+		if (remote->seeds.seed_count < DP_CLIENT_SEEDS_MAX &&
+		    !qr_ip_is_none(node->host_ip)) {
 			remote->seeds.seeds[remote->seeds.seed_count++] = (struct wire_endpoint){
 				.ip = node->host_ip, .port = node->host_port};
 		}

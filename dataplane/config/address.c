@@ -62,6 +62,44 @@ static bool read_ip(const char **text, bool in_brackets, struct qr_ip *ret_ip)
 	return *(*text)++ == '[' && read_ipv6(text, ret_ip) && *(*text)++ == ']';
 }
 
+/* ---- host names ---- */
+
+/* In the order of the bits DP_NAMED_*. */
+static const size_t named_fields[] = {
+	offsetof(struct dp_node_config, host_ip), offsetof(struct dp_node_config, control_ip),
+	offsetof(struct dp_node_config, dns_ip), offsetof(struct dp_node_config, kafka.ip)};
+
+/** Returns 0 if the key takes no host name. */
+static unsigned named_bit(const struct dp_config_key *key)
+{
+	for (unsigned i = 0; i < sizeof(named_fields) / sizeof(named_fields[0]); i++) {
+		if (key->scope == DP_SCOPE_NODE && key->field.offset == named_fields[i])
+			return 1u << i;
+	}
+	return 0;
+}
+
+void dp_config_set_named(struct dp_node_config *node, struct qr_ip ip)
+{
+	for (unsigned i = 0; i < sizeof(named_fields) / sizeof(named_fields[0]); i++) {
+		if ((node->named >> i & 1) != 0)
+			memcpy((uint8_t *)node + named_fields[i], &ip, sizeof(ip));
+	}
+}
+
+/** Read NAME:PORT. A mistyped address, such as 10.0.1 or 0x7f.1, is no name. */
+static bool read_name(const char *text, char *ret_name, unsigned long *ret_port)
+{
+	size_t length = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				     "0123456789.-_");
+	const char *at = text + length;
+
+	(void)snprintf(ret_name, DP_CONFIG_HOST_NAME_MAX + 1, "%.*s", (int)length, text);
+	return length <= DP_CONFIG_HOST_NAME_MAX && strspn(text, "0123456789.-") < length &&
+	       inet_aton(ret_name, &(struct in_addr){0}) == 0 && *at++ == ':' &&
+	       read_number(&at, PORT_MAX, ret_port) && *ret_port != 0 && *at == '\0';
+}
+
 /* ---- what is wrong ---- */
 
 /** "fd00::1:7100": whether all but the last part is an address. */
@@ -142,6 +180,32 @@ static void store(const struct dp_config_key *key, void *object, struct qr_ip ip
 	/* Little-endian, as everything that this runs on. */
 	memcpy((uint8_t *)object + key->field.offset, &ip, sizeof(ip));
 	memcpy((uint8_t *)object + key->second.offset, &number, key->second.size_bytes);
+	if (named_bit(key) != 0) {
+		struct dp_node_config *node = object;
+
+		node->named &= (uint8_t)~named_bit(key);
+		if (node->named == 0)
+			memset(node->host_name, 0, sizeof(node->host_name));
+	}
+}
+
+static enum qr_error parse_name(const struct dp_config_key *key, struct dp_node_config *node,
+				const char *text, struct dp_config_problem *problem)
+{
+	char name[sizeof(node->host_name)] = "";
+	unsigned long port;
+
+	if (!read_name(text, name, &port))
+		return complain(key, text, problem);
+	if ((node->named & ~named_bit(key)) != 0 && strcasecmp(name, node->host_name) != 0) {
+		return dp_config_complain(
+			problem, "%s = '%.80s': a node has one host name: use '%s', or an address",
+			key->name, text, node->host_name);
+	}
+	store(key, node, qr_ip_of_v4(0), port);
+	node->named |= (uint8_t)named_bit(key);
+	memcpy(node->host_name, name, sizeof(name));
+	return QR_OK;
 }
 
 enum qr_error dp_config_address_parse(const struct dp_config_key *key, void *object,
@@ -178,19 +242,24 @@ enum qr_error dp_config_address_parse(const struct dp_config_key *key, void *obj
 		store(key, object, ip, number);
 		return QR_OK;
 	}
-	return complain(key, text, problem);
+	return named_bit(key) != 0 ? parse_name(key, object, text, problem)
+				   : complain(key, text, problem);
 }
 
 void dp_config_address_format(const struct dp_config_key *key, const void *object, char *text,
 			      size_t text_bytes)
 {
-	char address[QR_ADDRESS_BYTES] = "";
+	char address[sizeof(struct dp_config_endpoint)] = "";
+	const struct dp_node_config *node = named_bit(key) != 0 ? object : NULL;
 	unsigned long number = 0;
 	struct qr_ip ip;
 
 	memcpy(&ip, (const uint8_t *)object + key->field.offset, sizeof(ip));
 	memcpy(&number, (const uint8_t *)object + key->second.offset, key->second.size_bytes);
-	if (!qr_ip_is_none(ip) && key->kind == DP_KIND_ENDPOINT) {
+	if (node != NULL && (node->named & named_bit(key)) != 0) {
+		(void)snprintf(address, sizeof(address), "%s:%u", node->host_name,
+			       (uint16_t)number);
+	} else if (!qr_ip_is_none(ip) && key->kind == DP_KIND_ENDPOINT) {
 		(void)qr_address_print(ip, (uint16_t)number, address);
 	} else if (!qr_ip_is_none(ip)) {
 		(void)qr_ip_print(ip, address);
@@ -198,6 +267,15 @@ void dp_config_address_format(const struct dp_config_key *key, const void *objec
 	(void)snprintf(text, text_bytes,
 		       number != 0 && key->kind == DP_KIND_NETWORK ? "%s/%lu" : "%s", address,
 		       number);
+}
+
+struct dp_config_endpoint dp_config_endpoint(const struct dp_node_config *node, const char *key)
+{
+	struct dp_config_endpoint endpoint;
+
+	dp_config_value_format(dp_config_key_find("node", key), node, endpoint.text,
+			       sizeof(endpoint.text));
+	return endpoint;
 }
 
 /* ---- lists of networks ---- */

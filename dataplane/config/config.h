@@ -57,6 +57,11 @@ struct dp_networks {
 	} list[DP_CONFIG_NETWORKS_MAX];
 };
 
+#define DP_CONFIG_HOST_NAME_MAX 160
+
+/* The addresses of a node that may be written with its host name. */
+enum { DP_NAMED_HOST = 1, DP_NAMED_CONTROL = 2, DP_NAMED_DNS = 4, DP_NAMED_KAFKA = 8 };
+
 /** [node N] */
 struct dp_node_config {
 	/* Of a start, not of the file: */
@@ -68,6 +73,8 @@ struct dp_node_config {
 	char data[DP_CONFIG_DIRECTORY_MAX]; /* data directory */
 	struct qr_ip host_ip; /* host = ADDRESS:PORT, for clients; core c at PORT + c */
 	uint16_t host_port;
+	char host_name[DP_CONFIG_HOST_NAME_MAX + 1]; /* empty: `host` is numeric */
+	uint8_t named; /* DP_NAMED_*: these addresses are 0.0.0.0 until hosts.h resolves them */
 	struct qr_ip loopback; /* the node and its daemon listen here too; none: they do not */
 	char device[DP_CONFIG_DEVICE_MAX]; /* interfaces or PCI addresses: see dp_config_devices */
 	enum dp_bond_mode bond;
@@ -241,7 +248,16 @@ qr_nodes dp_config_founders(const struct dp_config *config);
 /** The link when a process hosts `hosted`: rings, unless configured, when these are all nodes. */
 enum dp_link dp_config_link(const struct dp_config *config, qr_nodes hosted);
 
-/** Where the control daemons listen, as "ADDRESS:PORT," each; to free(). NULL: out of memory. */
+/** Set all addresses that the node's section gives by its host name. */
+void dp_config_set_named(struct dp_node_config *node, struct qr_ip ip);
+
+struct dp_config_endpoint {
+	char text[DP_CONFIG_HOST_NAME_MAX + sizeof(":65535")];
+};
+
+/** A key such as "host" as HOST:PORT, with the host name if the file has one. */
+struct dp_config_endpoint dp_config_endpoint(const struct dp_node_config *node, const char *key);
+/** Where the control daemons listen, as "HOST:PORT," each; to free(). NULL: out of memory. */
 char *dp_config_daemons(const struct dp_config *config);
 
 const char *dp_profile_name(enum dp_profile profile);

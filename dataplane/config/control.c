@@ -17,6 +17,8 @@ static void fill_endpoint(struct dp_node_config *node)
 	if (node->control_port != 0 || node->host_port + WIRE_DAEMON_DISTANCE > PORT_MAX)
 		return;
 	node->control_ip = node->host_ip;
+	if ((node->named & DP_NAMED_HOST) != 0)
+		node->named |= DP_NAMED_CONTROL;
 	node->control_port = wire_daemon_port(node->host_port);
 }
 
@@ -93,7 +95,8 @@ static enum qr_error check_endpoint(const struct dp_config *config,
 					  node->node, node->host_port);
 	}
 	for (uint32_t i = 0; i < config->node_count; i++) {
-		if (check_pair(config, node, &config->nodes[i], problem) != QR_OK)
+		if (strcasecmp(node->host_name, config->nodes[i].host_name) == 0 &&
+		    check_pair(config, node, &config->nodes[i], problem) != QR_OK)
 			return QR_CONFIG;
 	}
 	return QR_OK;

@@ -247,11 +247,15 @@ static enum qr_error check_storage(const struct dp_config *config,
 
 /* ---- [node N] ---- */
 
+static bool is_same_host(const struct dp_node_config *a, const struct dp_node_config *b)
+{
+	return qr_ip_is_same(a->host_ip, b->host_ip) && strcasecmp(a->host_name, b->host_name) == 0;
+}
+
 static bool ports_overlap(const struct dp_config *config, const struct dp_node_config *a,
 			  const struct dp_node_config *b)
 {
-	return qr_ip_is_same(a->host_ip, b->host_ip) &&
-	       a->host_port < b->host_port + config->cores &&
+	return is_same_host(a, b) && a->host_port < b->host_port + config->cores &&
 	       b->host_port < a->host_port + config->cores;
 }
 
@@ -272,7 +276,7 @@ static enum qr_error check_pair(const struct dp_config *config, const struct dp_
 				const struct dp_node_config *b, struct dp_config_problem *problem)
 {
 	/* At one host address they are on one machine. */
-	if (same_path(a->data, b->data) && qr_ip_is_same(a->host_ip, b->host_ip)) {
+	if (same_path(a->data, b->data) && is_same_host(a, b)) {
 		return dp_config_complain(problem,
 					  "[node %u] and [node %u] have the same data directory: "
 					  "give each its own, or, if they are on different "
@@ -364,6 +368,11 @@ static enum qr_error check_nodes(const struct dp_config *config, struct dp_confi
 		if (node->data[0] == '\0') {
 			return dp_config_complain(problem, "[node %u] needs data = DIRECTORY",
 						  node->node);
+		}
+		if (node->named != 0 && (node->named & DP_NAMED_HOST) == 0) {
+			return dp_config_complain(
+				problem, "[node %u] uses the name '%s', so host must use it too",
+				node->node, node->host_name);
 		}
 		if (!qr_ip_is_none(node->loopback) &&
 		    (!qr_ip_is_loopback(node->loopback) || qr_ip_is_loopback(node->host_ip))) {

@@ -18,3 +18,6 @@ qr_config_sources = files(
   'tree.c',
   'value.c',
 )
+
+# Apart from the rest, because it needs the library's resolver.
+qr_hosts_sources = files('hosts.c')

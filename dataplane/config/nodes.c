@@ -19,6 +19,7 @@ struct dp_node_config *dp_config_place(struct dp_config *config, qr_node node, s
 	}
 	config->removed &= ~qr_nodes_of(node);
 	known->host_ip = host_ip;
+	dp_config_set_named(known, host_ip);
 	known->host_port = host_port;
 	if (!qr_ip_is_none(link_ip))
 		known->ip = link_ip;

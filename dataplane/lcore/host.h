@@ -88,6 +88,12 @@ QR_MUST_USE enum qr_error dp_process_scrub(struct dp_process *process, qr_node n
 QR_MUST_USE enum qr_error dp_process_set_node(struct dp_process *process, qr_node hosted,
 					      const struct store_node *node,
 					      struct dp_problem *ret_problem);
+/**
+ * A node's host name has this address now. It moves the node like dp_process_set_node, but is not
+ * stored. If a hosted node has moved, the process needs a successor.
+ */
+void dp_process_set_resolved(struct dp_process *process, qr_node node, struct qr_ip ip);
+bool dp_process_has_moved(const struct dp_process *process);
 /** What it was told so. @return false beyond the last one. */
 QR_MUST_USE bool dp_process_view_node(const struct dp_process *process, qr_node hosted,
 				      uint32_t position, struct store_node *ret_node);

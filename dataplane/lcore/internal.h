@@ -186,6 +186,7 @@ struct dp_process_keys {
 };
 
 struct dp_process {
+	bool has_moved; /* a hosted node's name has another address than its sockets */
 	struct dp_plan plan;
 	struct dp_config config; /* a copy: the caller's may go */
 	struct dp_budget budget;

@@ -284,7 +284,7 @@ bool dp_process_needs_successor(const struct dp_process *process, bool is_superv
 		    (is_supervised || dp_port_state(port) >= DP_PORT_RESETTING))
 			return true;
 	}
-	return false;
+	return process->has_moved;
 }
 
 void dp_host_close_ports(struct dp_host *host)

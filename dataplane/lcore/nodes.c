@@ -90,10 +90,15 @@ enum qr_error dp_host_load_nodes(struct dp_process *process, struct dp_host *hos
 			(void)apply(&process->config, node);
 	}
 	for (uint32_t n = 0; n < host->nodes->known.count; n++) {
-		const struct store_node *node = &host->nodes->known.list[n];
+		struct store_node node = host->nodes->known.list[n];
+		const struct dp_node_config *section = dp_config_node(&process->config, node.node);
 
-		if (dp_process_host(process, node->node) == NULL &&
-		    !apply(&process->config, node)) {
+		/* A name that has just been resolved is newer than the stored address. */
+		if (section != NULL && section->named != 0 &&
+		    section->generation == node.generation && !qr_ip_is_none(section->host_ip))
+			node.host_ip = section->host_ip;
+		if (dp_process_host(process, node.node) == NULL &&
+		    !apply(&process->config, &node)) {
 			return dp_refuse(
 				problem, QR_CONFIG,
 				"node %u knows more than %u nodes: remove sections of nodes "
@@ -171,6 +176,30 @@ enum qr_error dp_process_set_node(struct dp_process *process, qr_node hosted,
 	dp_host_route(process, host, node->node);
 	publish(process, host);
 	return QR_OK;
+}
+
+void dp_process_set_resolved(struct dp_process *process, qr_node node, struct qr_ip ip)
+{
+	struct dp_node_config *section =
+		(struct dp_node_config *)dp_config_node(&process->config, node);
+
+	if (section == NULL || section->named == 0 || qr_ip_is_same(section->host_ip, ip))
+		return;
+	if (dp_process_host(process, node) != NULL) {
+		process->has_moved = true;
+		return;
+	}
+	dp_config_set_named(section, ip);
+	dp_plan_endpoints(&process->plan);
+	for (uint32_t h = 0; h < process->host_count; h++) {
+		dp_host_route(process, &process->hosts[h], node);
+		publish(process, &process->hosts[h]);
+	}
+}
+
+bool dp_process_has_moved(const struct dp_process *process)
+{
+	return process->has_moved;
 }
 
 bool dp_process_view_node(const struct dp_process *process, qr_node hosted, uint32_t position,

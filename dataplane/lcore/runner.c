@@ -246,6 +246,10 @@ static void route(struct dp_runner *runner, const struct dp_tx *tx)
 					    .udp = (uint16_t)(way->udp_base + tx->peer_core),
 					    .port = port};
 	}
+	if (port == DP_HOST_PORT_NUMBER && qr_ip_is_none(batch->to[batch->count].ip)) {
+		rte_pktmbuf_free(mbuf); /* the peer's name has not resolved yet */
+		return;
+	}
 	batch->mbufs[batch->count++] = mbuf;
 }
 

@@ -217,7 +217,7 @@ _CONFIG.disk-N_
 _RUN_DIR/admin-PREFIX.sock_
 	The administration socket (SOCK_SEQPACKET), for root and the user of the process. Each command and each answer is one packet.
 	*quorate*(1) and the control daemon send these commands: *links*, *link down*|*up* _NODE PEER_, *ports*, *scrub start* _NODE RATE_,
-	*scrub status* _NODE N_, *figures* _NODE N_, *node set*|*gone*|*list*, and those in the sections _LOGS AT RUN TIME_ and _SECURITY_.
+	*scrub status* _NODE N_, *figures* _NODE N_, *node set*|*gone*|*list*|*resolved*, and those in the sections _LOGS AT RUN TIME_ and _SECURITY_.
 
 _@quorate/HOST:PORT_
 	The local credential: an abstract Unix socket that is named after the node's _host_, and exists while the mode is above _off_. It gives programs of the node's

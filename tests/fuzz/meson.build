@@ -42,6 +42,7 @@ fuzz_targets = {
   'kafka_journal': {'deps': [ctl_kafka_dep], 'rounds': 20000},
   'kafka_regex': {'deps': [ctl_kafka_dep], 'rounds': 30000},
   'kafka_request': {'deps': [ctl_kafka_dep], 'rounds': 30000},
+  'kafka_routes': {'deps': [ctl_kafka_dep], 'rounds': 20000},
   'kafka_sasl': {'deps': [ctl_kafka_dep, ctl_gate_dep], 'rounds': 50000},
   'kafka_settings': {'deps': [ctl_kafka_dep], 'rounds': 3000},
   'keys': {'deps': [qr_seal_dep], 'rounds': 20000},

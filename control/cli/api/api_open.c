@@ -38,9 +38,8 @@ static void add_configured(json_t *addresses, const struct dp_config *config, co
 		const struct dp_node_config *node = &config->nodes[i];
 
 		if (node->control_port != 0) {
-			(void)ctl_addresses_add(
-				addresses,
-				ctl_units_address(node->control_ip, node->control_port).text, ca);
+			(void)ctl_addresses_add(addresses, dp_config_endpoint(node, "control").text,
+						ca);
 		}
 	}
 }
@@ -54,6 +53,12 @@ static void add_beside_nodes(json_t *addresses, const struct ctl_target *target,
 			(void)ctl_addresses_add(
 				addresses, ctl_units_address(target->nodes[i].ip, port).text, ca);
 		}
+	}
+	if (target->has_names) { /* the names follow daemons that move */
+		char *named = dp_credentials_default_api(target->endpoints);
+
+		(void)ctl_addresses_add_list(addresses, named, ca);
+		free(named);
 	}
 }
 

@@ -49,6 +49,8 @@ static void copy_kafka(char **text, const struct dp_node_config *own, struct dp_
 		model.kafka.port = (uint16_t)(model.kafka.port + own->host_port - model.host_port);
 	if (!qr_ip_is_loopback(model.kafka.ip) || qr_ip_is_loopback(own->host_ip))
 		model.kafka.ip = own->host_ip;
+	model.named = qr_ip_is_none(model.kafka.ip) ? DP_NAMED_KAFKA : 0;
+	memcpy(model.host_name, own->host_name, sizeof(model.host_name));
 	copy_key(text, own->node, "kafka", &model);
 }
 

@@ -4,6 +4,11 @@
 
 #include "control/kafka/server/request.h"
 
+#include <stdio.h>
+
+/** True if `routes`, as in /proc/net/route, have the address on a link, and not as a router. */
+bool kafka_nat_is_on_link(FILE *routes, struct qr_ip ip);
+
 /** A broker that is alive or known, as the request's client reaches it. */
 struct kafka_metadata_broker kafka_nat_broker(struct kafka_request *request, qr_node node);
 

@@ -10,6 +10,7 @@
 #include "control/kafka/server/gateway.h"
 
 #include "dataplane/client/net/endpoints.h"
+#include "dataplane/config/hosts.h"
 #include "dataplane/keys/keys.h"
 
 #include <errno.h>
@@ -47,12 +48,15 @@ static void write_greeting(const struct kafka_gateway *first, uint8_t *ret_bytes
 /** The hint and the known address take turns, so a replayed probe does no harm. */
 static struct wire_address next_address(struct kafka_gateway *gateway, qr_node node)
 {
+	const struct dp_node_config *section = dp_config_node(gateway->config, node);
 	struct kafka_peer *peer = &gateway->peers.all[node];
 
 	peer->tries_hint = !peer->tries_hint && peer->hint.port != 0 &&
 			   !qr_nodes_has(gateway->brokers.answering, node);
 	if (peer->tries_hint)
 		return peer->hint;
+	if (section != NULL && (section->named & DP_NAMED_KAFKA) != 0)
+		peer->address.listener.ip = dp_hosts_address(section, peer->address.listener.ip);
 	if (peer->address.port != 0)
 		return peer->address.listener;
 	return (struct wire_address){
@@ -92,6 +96,10 @@ static void step(struct kafka_gateway *gateway, qr_node node, enum kafka_probe_e
 		return;
 	peer->watch.on_event = on_event;
 	peer->dialed = next_address(gateway, node);
+	if (qr_ip_is_none(peer->dialed.ip)) { /* its name has not resolved */
+		(void)kafka_brokers_step(brokers, node, KAFKA_PROBE_REFUSED, gateway->now_ns);
+		return;
+	}
 	peer->watch.fd = ctl_gateway_connect(peer->dialed);
 	if (peer->watch.fd >= 0) {
 		kafka_gateway_watch(gateway, &peer->watch, EPOLLOUT);
@@ -300,6 +308,8 @@ static bool configure(struct kafka_address *address, const struct dp_node_config
 	memcpy(address->rack, node->rack, sizeof(address->rack));
 	if (text[0] == '\0') {
 		(void)qr_ip_print(address->listener.ip, address->host);
+		if ((node->named & DP_NAMED_KAFKA) != 0)
+			memcpy(address->host, node->host_name, sizeof(node->host_name));
 		address->port = node->kafka.port;
 		return true;
 	}

@@ -90,26 +90,12 @@ static void take_result(void *context, const struct ctl_probe *probe,
 /* To free(). NULL: the node was removed, or has no daemon. */
 static char *url_of_peer(const struct ctl_daemon *daemon, qr_node number)
 {
-	const struct dp_node_config *section = dp_config_node(daemon->config, number);
-	const struct ctl_state_node *node =
-		ctl_state_find_node(ctl_ledger_lock(daemon->ledger), number);
-	struct ctl_address control = {0};
-	struct qr_ip host = {{0}};
+	struct ctl_address control = ctl_daemon_address_of(daemon, number);
 
-	if (node != NULL) {
-		control = node->control;
-		host = node->host.ip;
-	} else if (section != NULL) {
-		control = (struct ctl_address){section->control_ip, section->control_port};
-		host = section->host_ip;
-	}
-	ctl_ledger_unlock(daemon->ledger);
 	if (control.port == 0)
 		return NULL;
-	return ctl_heap_print(
-		"%s://%s/readyz", daemon->has_tls ? "https" : "http",
-		ctl_units_address(qr_ip_is_none(control.ip) ? host : control.ip, control.port)
-			.text);
+	return ctl_heap_print("%s://%s/readyz", daemon->has_tls ? "https" : "http",
+			      ctl_units_address(control.ip, control.port).text);
 }
 
 /* Checks may take a quarter of the descriptors; one with a name lookup needs two. */

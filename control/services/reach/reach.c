@@ -4,6 +4,7 @@
 #include "control/services/reach/reach.h"
 
 #include "consensus/base/address.h"
+#include "dataplane/config/hosts.h"
 
 #define V4(a, b, bits)                                                                             \
 	{                                                                                          \
@@ -45,10 +46,11 @@ static bool is_of_daemon(const struct dp_config *config, const struct ctl_state 
 			 struct ctl_address address)
 {
 	for (uint32_t i = 0; i < config->node_count; i++) {
-		const struct dp_node_config *node = &config->nodes[i];
+		struct dp_node_config node = config->nodes[i];
 
-		if (is_at(address, node->control_ip, node->control_port) ||
-		    is_at(address, node->dns_ip, node->dns_port))
+		dp_config_set_named(&node, dp_hosts_address(&node, node.host_ip));
+		if (is_at(address, node.control_ip, node.control_port) ||
+		    is_at(address, node.dns_ip, node.dns_port))
 			return true;
 	}
 	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {

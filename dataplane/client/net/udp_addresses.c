@@ -99,7 +99,7 @@ static struct dp_place daemon_of(const struct dp_udp *udp, qr_node node)
 	if (known->daemon.port != 0 &&
 	    (udp->side == DP_SIDE_OUTSIDE || known->advertised.port == 0))
 		return (struct dp_place){known->daemon.ip, known->daemon.port};
-	at.port = known->cores != 0 ? wire_daemon_port(at.port) : 0;
+	at.port = known->cores != 0 && !qr_ip_is_none(at.ip) ? wire_daemon_port(at.port) : 0;
 	return at;
 }
 
@@ -143,7 +143,8 @@ struct dp_place dp_udp_destination(struct dp_udp *udp, const struct dp_client_tx
 	udp->unanswered[tx->node].last_ns = now_ns;
 	udp->awaited |= qr_nodes_of(tx->node);
 	to = dp_udp_node(udp, tx->node);
-	to.port += tx->core;
+	/* A node whose name has not resolved is described as 0.0.0.0. */
+	to.port = qr_ip_is_none(to.ip) ? 0 : (uint16_t)(to.port + tx->core);
 	return to;
 }
 
