@@ -50,6 +50,7 @@ struct ctl_arguments {
 	const char *code; /* of an invitation */
 	const char *data;
 	const char *run_dir;
+	const char *secrets;  /* a directory */
 	const char *instance; /* of the service `name`; NULL: all */
 	const char *method;
 	const char *path;

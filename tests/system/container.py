@@ -64,8 +64,7 @@ class Container:
   def running(self):
     """Gives the facts that it prints. SIGTERM to its first process then stops it."""
     command = ["prlimit", "--memlock=65536", "bwrap", "--bind", self.root, "/", "--bind", self.volume, self.mount_point, "--dev", "/dev", "--proc", "/proc",
-               "--ro-bind", "/sys", "/sys", "--unshare-pid", "--unshare-ipc", "--as-pid-1", "--die-with-parent", *self.as_user, *self.entry_point,
-               "--listen", "127.0.0.1", "-o", "json"]
+               "--ro-bind", "/sys", "/sys", "--unshare-pid", "--unshare-ipc", "--as-pid-1", "--die-with-parent", *self.as_user, *self.entry_point, "-o", "json"]
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
       try:
         line = process.stdout.readline()
@@ -106,6 +105,7 @@ def the_volume_keeps_records(container):
   with container.running():
     equal(container.execute("quorate read paid; quorate read events"), "by Kafka\nrecord 0\nrecord 1\n", "the logs")
   check((container.volume / "quorate/dev/cluster.key").exists(), "the cluster is not on the volume")
+  equal(Path(container.root, "secrets").stat().st_uid, 1000, "the owner that the Compose file's shared volume gets")
 
 
 @contextlib.contextmanager
@@ -113,6 +113,7 @@ def new_container():
   build_image()
   equal(ctypes.CDLL(None).unshare(CLONE_NEWNET), 0, "the result of unshare")
   output("ip", "link", "set", "lo", "up")
+  output("ip", "link", "add", "name", "docker0", "up", "type", "bridge")  # as with --network host
   name = output(*BUILDAH, "from", "--pull-never", "quorate-dev").strip()
   try:
     with tempfile.TemporaryDirectory(dir=CACHE) as directory:

@@ -191,21 +191,24 @@ def without_io_uring(user):
   check("threads" in printed.splitlines() and "io_uring is not available" in printed, printed)
 
 
-NETWORK = """
+def network(places):
+  return f"""
   mkdir -p /run/netns; mount -t tmpfs none /run/netns
   ip link add name engine up type bridge; ip address add 172.17.0.1/16 dev engine
-  for n in 2 3; do
+  for n in {' '.join(map(str, places))}; do
     ip netns add box$n; ip link add name to$n up master engine type veth peer name eth0 netns box$n
     ip -n box$n address add 172.17.0.$n/16 dev eth0; ip -n box$n link set eth0 up; ip -n box$n link set lo up; ip -n box$n route add default via 172.17.0.1
   done"""
+
+
 BROKER, NEIGHBOUR = ["nsenter", "--net=/run/netns/box2"], ["nsenter", "--net=/run/netns/box3"]
 
 
 @contextlib.contextmanager
-def published(port, inner_port):
+def published(port, inner_port, address="172.17.0.2"):
   """Forwards a port of the loopback interface into the container, as Docker's proxy does."""
   def relay(client):
-    with contextlib.suppress(OSError), client, socket.create_connection(("172.17.0.2", inner_port), 60) as server:
+    with contextlib.suppress(OSError), client, socket.create_connection((address, inner_port), 60) as server:
       while (ready := select.select([client, server], [], [], 120)[0]) and (data := ready[0].recv(65536)):
         (server if ready[0] is client else client).sendall(data)
 
@@ -222,12 +225,16 @@ def published(port, inner_port):
       listener.shutdown(socket.SHUT_RDWR)
 
 
+def instruction(name):
+  return Path(tap.SOURCE, "scripts/container/Containerfile").read_text().partition(f"\n{name} ")[2].splitlines()[0]
+
+
 @contextlib.contextmanager
 def container(user, *words):
   """Runs the image's command as the first process of its namespaces, on a bridge and under Docker's filter. Gives the printed facts."""
   if "engine" not in dict(socket.if_nameindex()).values():
-    subprocess.run(["sh", "-ec", NETWORK], check=True)
-  entry_point = json.loads(Path(tap.SOURCE, "scripts/container/Containerfile").read_text().partition("\nENTRYPOINT")[2])
+    subprocess.run(["sh", "-ec", network((2, 3))], check=True)
+  entry_point = json.loads(instruction("ENTRYPOINT"))
   outer = [*BROKER, "unshare", "--pid", "--ipc", "--mount-proc", "--kill-child", "prlimit", "--memlock=65536", "--nofile=1024:", *filters.DOCKER]
   with user.start(*entry_point, "-o", "json", *words, outer=mortal(outer)) as process:
     try:
@@ -275,6 +282,14 @@ def an_open_container(user):
   equal(user.run("quorate", "dev", "--data", "open", "--open", "--", "quorate", "read", "both"), "0\n1\n", "the log after a restart")
 
 
+def the_hosts_network(user):
+  """In the network that has the engine's bridge, the image's command listens only on loopback"""
+  entry_point = json.loads(instruction("ENTRYPOINT"))
+  listening = user.run(*entry_point, "--", "ss", "-Hltun", "sport < 32768")
+  equal({line.split()[4].rpartition(":")[0] for line in listening.splitlines()}, {"127.0.0.1"}, "addresses that listen")
+  check("own network" in user.run(*entry_point, "--node=1", "--hosts=quorate", "--secrets=/secrets", status=1), "no cause for refusing --node")
+
+
 def a_server_dies(user):
   """If a server ends, the cluster stops and says which"""
   with user.dev() as dev:
@@ -307,9 +322,13 @@ def unprivileged():
     yield User(directory)
 
 
+def isolate():
+  outer = ["unshare", "--net", "--mount", "env", "QUORATE_TEST_ISOLATED=1"]
+  if "QUORATE_TEST_ISOLATED" not in os.environ and os.geteuid() == 0 and subprocess.run([*outer, "true"], check=False).returncode == 0:
+    os.execvp(outer[0], [*outer, sys.executable, *sys.argv])
+
+
 if __name__ == "__main__":
-  ISOLATE = ["unshare", "--net", "--mount", "env", "QUORATE_TEST_ISOLATED=1"]
-  if "QUORATE_TEST_ISOLATED" not in os.environ and os.geteuid() == 0 and subprocess.run([*ISOLATE, "true"], check=False).returncode == 0:
-    os.execvp(ISOLATE[0], [*ISOLATE, sys.executable, *sys.argv])
+  isolate()
   tap.run([first_run, data_stays, after_a_kill, around_a_command, a_changed_password, the_hint, ctrl_c_in_a_command, an_early_stop, orphans,
-           without_io_uring, in_a_container, an_open_container, a_server_dies, refusals], unprivileged)
+           without_io_uring, in_a_container, an_open_container, the_hosts_network, a_server_dies, refusals], unprivileged)

@@ -90,11 +90,15 @@ static bool start(struct ctl_dev_processes *processes, const struct ctl_dev_home
 	/* The servers have no certificate. A NULL here ends their arguments early. */
 	const char *without_tls = home->is_exposed ? "--insecure" : NULL;
 	static const char *const numbers[CTL_DEV_NODES] = {"-n1", "-n2", "-n3"};
-	const char *const nodes[] = {"quorated", "-c", config, "-n1", "-n2", "-n3", NULL};
+	const uint32_t first = home->node != 0 ? home->node - 1u : 0;
+	const uint32_t end = home->node != 0 ? home->node : CTL_DEV_NODES;
+	const char *const nodes[] = {
+		"quorated", "-c", config, numbers[first], home->node != 0 ? NULL : "-n2",
+		"-n3",	    NULL};
 	const char *const gateway[] = {"quorate-kafka",
 				       "-c",
 				       config,
-				       "-n1",
+				       numbers[first],
 				       "--loops=1",
 				       "--auto-create",
 				       "--initial-rebalance-delay=0",
@@ -104,10 +108,14 @@ static bool start(struct ctl_dev_processes *processes, const struct ctl_dev_home
 	bool is_started = ctl_dev_start_server(processes, "dataplane", nodes) &&
 			  ctl_dev_await_ready(processes);
 
-	for (uint32_t n = 0; is_started && n < CTL_DEV_NODES; n++) {
-		const char *const daemon[] = {
-			"quorate-controld",	     "-c",	     config, numbers[n],
-			n == 0 ? without_tls : NULL, "--behind-nat", NULL};
+	for (uint32_t n = first; is_started && n < end; n++) {
+		const char *const daemon[] = {"quorate-controld",
+					      "-c",
+					      config,
+					      numbers[n],
+					      n == first ? without_tls : NULL,
+					      "--behind-nat",
+					      NULL};
 
 		is_started = ctl_dev_start_server(processes, "control", daemon);
 	}
@@ -118,9 +126,10 @@ static bool start(struct ctl_dev_processes *processes, const struct ctl_dev_home
 /** All that a client needs. */
 static json_t *describe(const struct ctl_dev_home *home, const struct dp_config *config)
 {
-	const struct dp_node_config *first = &config->nodes[0];
-	char *page = ctl_heap_print("http://%s/",
-				    ctl_units_address(first->control_ip, first->control_port).text);
+	const struct dp_node_config *first = &config->nodes[home->node != 0 ? home->node - 1 : 0];
+	char *page = ctl_heap_print("http://" CTL_DEV_LOOPBACK ":%u/",
+				    home->node != 0 ? wire_daemon_port(first->advertise.port)
+						    : first->control_port);
 	struct ctl_address_text kafka = ctl_units_address(first->kafka.ip, first->kafka.port);
 	char *endpoints = NULL;
 	json_t *facts;
@@ -129,7 +138,7 @@ static json_t *describe(const struct ctl_dev_home *home, const struct dp_config 
 		const struct dp_node_config *node = &config->nodes[n];
 
 		ctl_heap_add(&endpoints, "%s%s", n == 0 ? "" : ",",
-			     ctl_units_address(node->host_ip, node->host_port).text);
+			     dp_config_endpoint(node, "host").text);
 	}
 	facts = json_pack("{s:s, s:s, s:s, s:s, s:s*, s:s*, s:o}", "cluster", config->cluster,
 			  "endpoints", endpoints, "page", page, "kafka",
@@ -242,8 +251,9 @@ static enum ctl_exit serve(struct ctl_arguments *arguments, const struct ctl_dev
 	struct ctl_dev_processes processes;
 	json_t *facts = describe(home, config);
 	bool is_well = ctl_dev_processes_init(&processes, home) && start(&processes, home) &&
-		       (home->password == NULL ? await_leader(arguments->options)
-					       : prepare_user(arguments->options, home->password));
+		       (home->password == NULL || home->node > 1
+				? await_leader(arguments->options)
+				: prepare_user(arguments->options, home->password));
 
 	if (is_well && arguments->command != NULL) {
 		export_facts(facts, home->config_path);
@@ -283,6 +293,19 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	return result;
 }
 
+static void check_node(const struct ctl_arguments *arguments, const struct argp_state *state)
+{
+	if (arguments->node == 0 || arguments->node > CTL_DEV_NODES || arguments->host == NULL ||
+	    !dp_config_name_is_valid(arguments->host) || arguments->secrets == NULL ||
+	    arguments->secrets[0] != '/')
+		ctl_usage_refuse(
+			state,
+			"give all of --node 1, 2 or 3, --hosts NAME and --secrets /DIRECTORY");
+	/* A node must not forget what it has promised to the others. */
+	if (arguments->is_fresh || arguments->is_temporary || arguments->number != 0)
+		ctl_usage_refuse(state, "--node conflicts with --fresh, --temporary and --port");
+}
+
 static void check(void *context, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = context;
@@ -298,10 +321,13 @@ static void check(void *context, const struct argp_state *state)
 	if (arguments->data != NULL && arguments->data[0] == '\0')
 		ctl_usage_refuse(state, "--data needs the name of a directory");
 	if (arguments->address != NULL && strcmp(arguments->address, CTL_DEV_LOOPBACK) != 0 &&
-	    strcmp(arguments->address, CTL_DEV_ANYWHERE) != 0) {
-		ctl_usage_refuse(state,
-				 "--listen must be " CTL_DEV_LOOPBACK " or " CTL_DEV_ANYWHERE);
+	    strcmp(arguments->address, CTL_DEV_ANYWHERE) != 0 &&
+	    strcmp(arguments->address, CTL_DEV_AUTO) != 0) {
+		ctl_usage_refuse(state, "--listen must be " CTL_DEV_LOOPBACK ", " CTL_DEV_ANYWHERE
+					" or " CTL_DEV_AUTO);
 	}
+	if (arguments->node != 0 || arguments->host != NULL || arguments->secrets != NULL)
+		check_node(arguments, state);
 	/* The gateway checks the rest. */
 	if (arguments->advertise != NULL && (strchr(arguments->advertise, ':') == NULL ||
 					     strpbrk(arguments->advertise, " \n\"$/") != NULL))
@@ -321,10 +347,17 @@ static const struct ctl_usage_item items[] = {
 	{"port", 0, "N", "of node 1; default 7100, or the next free one", CTL_AT(number),
 	 ctl_usage_number},
 	{"listen", 0, "ADDRESS",
-	 "0.0.0.0: serve the page and Kafka to other hosts too, without TLS; default 127.0.0.1",
+	 "0.0.0.0: serve the page and Kafka to other hosts too, without TLS; auto: only in a "
+	 "container with its own network; default 127.0.0.1",
 	 CTL_AT(address), NULL},
 	{"advertise", 0, "HOST:PORT", "where Kafka's clients reach a forwarded port",
 	 CTL_AT(advertise), NULL},
+	{"node", 0, "N", "run only this node, as the Compose file does", CTL_AT(node),
+	 ctl_usage_node},
+	{"hosts", 0, "NAME", "with --node: the nodes' hosts are NAME1, NAME2 and NAME3",
+	 CTL_AT(host), NULL},
+	{"secrets", 0, "DIRECTORY", "with --node: where the nodes share their key and password",
+	 CTL_AT(secrets), NULL},
 	{"open", 0, NULL, "no security: any client may read and change everything", CTL_AT(is_open),
 	 NULL},
 	{0},

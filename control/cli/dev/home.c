@@ -14,13 +14,19 @@
 #include "control/token/secret.h"
 
 #include "dataplane/config/tree.h"
+#include "dataplane/keys/keys.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <ifaddrs.h>
+#include <linux/ethtool.h>
+#include <linux/sockios.h>
+#include <net/if.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #define HEADING "# 'quorate dev' writes this file at each start.\n"
@@ -81,12 +87,45 @@ static uint32_t choose_port(const struct ctl_arguments *arguments)
 	return 0;
 }
 
+/**
+ * True if every interface is of a kind that engines give to a container with its own network. The
+ * host's network has a card or a bridge. Rootless engines use a tap device.
+ */
+static bool has_private_network(void)
+{
+	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	struct ifaddrs *all = NULL;
+	bool is_private = getifaddrs(&all) == 0;
+	bool has_link = false;
+
+	for (const struct ifaddrs *at = all; at != NULL; at = at->ifa_next) {
+		struct ethtool_drvinfo info = {.cmd = ETHTOOL_GDRVINFO};
+		struct ifreq request = {.ifr_data = (char *)&info};
+
+		if ((at->ifa_flags & (IFF_UP | IFF_LOOPBACK)) != IFF_UP)
+			continue;
+		(void)snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", at->ifa_name);
+		(void)ioctl(fd, SIOCETHTOOL, &request);
+		is_private &= strcmp(info.driver, "veth") == 0 || strcmp(info.bus_info, "tap") == 0;
+		has_link = true;
+	}
+	freeifaddrs(all);
+	(void)close(fd);
+	return is_private && has_link;
+}
+
+static bool is_exposed(const char *listen)
+{
+	return listen != NULL && (strcmp(listen, CTL_DEV_ANYWHERE) == 0 ||
+				  (strcmp(listen, CTL_DEV_AUTO) == 0 && has_private_network()));
+}
+
 /* ---- files ---- */
 
 /** The first line of a file of the directory, with its end, to free. NULL: there is none. */
-static char *read_line(const struct ctl_dev_home *home, const char *name)
+static char *read_line(const char *directory, const char *name)
 {
-	char *path = ctl_heap_print("%s/%s", home->directory, name);
+	char *path = ctl_heap_print("%s/%s", directory, name);
 	FILE *stream = fopen(path, "re");
 	char line[sizeof(HEADING)];
 	bool has_line = stream != NULL && fgets(line, sizeof(line), stream) != NULL;
@@ -154,7 +193,7 @@ static bool is_unused(const struct ctl_dev_home *home)
 /* The directory must be empty or ours, because --fresh deletes its files. */
 static bool lock(struct ctl_dev_home *home)
 {
-	char *heading = read_line(home, "quorate.ini");
+	char *heading = read_line(home->directory, "quorate.ini");
 	bool is_ours = heading != NULL && strcmp(heading, HEADING) == 0;
 
 	free(heading);
@@ -209,9 +248,9 @@ static bool forget(const struct ctl_dev_home *home)
 	return is_gone;
 }
 
-static bool has_file(const struct ctl_dev_home *home, const char *name)
+static bool has_file(const char *directory, const char *name)
 {
-	char *path = ctl_heap_print("%s/%s", home->directory, name);
+	char *path = ctl_heap_print("%s/%s", directory, name);
 	bool exists = access(path, F_OK) == 0;
 
 	free(path);
@@ -221,9 +260,11 @@ static bool has_file(const struct ctl_dev_home *home, const char *name)
 /** An existing cluster stays secured, or stays open. Returns false after printing the reason. */
 static bool keeps_security(const struct ctl_dev_home *home, bool is_open)
 {
-	bool was_open = !has_file(home, "cluster.key") && !has_file(home, "password");
+	bool was_open =
+		!has_file(home->secrets, "cluster.key") && !has_file(home->secrets, "password");
+	const char data[] = {(char)('0' + (home->node != 0 ? home->node : 1)), '\0'};
 
-	if (is_open == was_open || (was_open && !has_file(home, "1")))
+	if (is_open == was_open || (was_open && !has_file(home->directory, data)))
 		return true;
 	ctl_complain("the cluster in %s is %s --open, or delete the cluster with --fresh",
 		     home->directory, was_open ? "open: add" : "secured: leave out");
@@ -237,23 +278,44 @@ static bool has_direct_io(const struct ctl_dev_home *home)
 	return fd >= 0 && close(fd) == 0;
 }
 
+/* Each node has the usual ports on its own host. The published ports count up from node 1's. */
+static void add_named_node(char **text, const struct ctl_arguments *arguments, uint32_t node)
+{
+	const char *outside =
+		arguments->advertise != NULL ? arguments->advertise : CTL_DEV_LOOPBACK ":9092";
+	const char *colon = strrchr(outside, ':');
+
+	ctl_heap_add(text, "host = %s%u:%u\nkafka = %s%u:%u\n", arguments->host, node, FIRST_PORT,
+		     arguments->host, node, KAFKA_PORT);
+	ctl_heap_add(text, "advertise = " CTL_DEV_LOOPBACK ":%u\nadvertise_kafka = %.*s:%lu\n",
+		     FIRST_PORT + (node - 1) * NODE_PORTS, (int)(colon - outside), outside,
+		     strtoul(colon + 1, NULL, 10) + node - 1);
+}
+
 /* All three nodes share one thread, which sleeps while they are idle. */
 static bool write_config(const struct ctl_dev_home *home, const struct ctl_arguments *arguments,
 			 const char *cluster, uint32_t port)
 {
 	char *text = ctl_heap_print(HEADING "[cluster]\nname = %s\n\n"
-					    "[dataplane]\nidle = thrifty\nlcores = 1\n\n"
+					    "[dataplane]\nidle = thrifty\nlcores = 1\n%s\n"
 					    "[storage]\ndirect_io = %s\n\n"
-					    "%s"
 					    "[control]\nnodes = 1,2,3\n\n"
 					    "[log events]\n",
-				    cluster, has_direct_io(home) ? "on" : "off",
-				    arguments->is_open ? "" : "[security]\n\n");
+				    cluster, home->node != 0 ? "link = host\n" : "",
+				    has_direct_io(home) ? "on" : "off");
 	bool is_written;
 
+	if (!arguments->is_open)
+		ctl_heap_add(&text, "\n[security]\n");
+	if (!arguments->is_open && home->node != 0)
+		ctl_heap_add(&text, "key = \"%s/cluster.key\"\n", home->secrets);
 	for (uint32_t node = 1; node <= CTL_DEV_NODES; node++) {
-		ctl_heap_add(&text, "\n[node %u]\ndata = \"%s/%u\"\nhost = 127.0.0.1:%u\n", node,
-			     home->directory, node, port + (node - 1) * NODE_PORTS);
+		ctl_heap_add(&text, "\n[node %u]\ndata = \"%s/%u\"\n", node, home->directory, node);
+		if (home->node != 0) {
+			add_named_node(&text, arguments, node);
+			continue;
+		}
+		ctl_heap_add(&text, "host = 127.0.0.1:%u\n", port + (node - 1) * NODE_PORTS);
 		if (node == 1)
 			ctl_heap_add(&text, "kafka = 127.0.0.1:%u\n", kafka_port(port));
 		if (node == 1 && arguments->advertise != NULL)
@@ -265,12 +327,15 @@ static bool write_config(const struct ctl_dev_home *home, const struct ctl_argum
 	return is_written;
 }
 
+/* Nodes that start together share the file, so the first one to lock it draws the password. */
 static bool keep_password(struct ctl_dev_home *home)
 {
-	char *path = ctl_heap_print("%s/password", home->directory);
+	char *path = ctl_heap_print("%s/password", home->secrets);
+	int lock_fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
 	bool is_kept = true;
 
-	home->password = read_line(home, "password");
+	(void)flock(lock_fd, LOCK_EX);
+	home->password = read_line(home->secrets, "password");
 	if (home->password == NULL) {
 		int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
@@ -278,9 +343,26 @@ static bool keep_password(struct ctl_dev_home *home)
 		is_kept = dprintf(fd, "%s\n", home->password) > 0 && fsync(fd) == 0;
 		(void)close(fd);
 	}
+	(void)close(lock_fd);
 	home->password[strcspn(home->password, "\r\n")] = '\0';
 	free(path);
 	return is_kept;
+}
+
+/* quorated creates no key for nodes on several hosts. Returns false after printing the reason. */
+static bool keep_key(const struct ctl_dev_home *home)
+{
+	char *path = ctl_heap_print("%s/cluster.key", home->secrets);
+	struct dp_keys_problem problem;
+	struct seal_keyring ring;
+	enum qr_error error = dp_keys_create(path, &ring, &problem);
+
+	seal_wipe(&ring, sizeof(ring));
+	free(path);
+	if (error == QR_OK || error == QR_STALE)
+		return true;
+	ctl_complain("%s", problem.text);
+	return false;
 }
 
 /* A cluster's sockets are in a directory of its name, so each temporary one needs its own. */
@@ -294,10 +376,17 @@ bool ctl_dev_home_open(struct ctl_dev_home *home, const struct ctl_arguments *ar
 	const char *cluster = arguments->options->target.cluster;
 	uint32_t port;
 
-	*home = (struct ctl_dev_home){.config_fd = -1, .output_fd = -1};
-	home->is_exposed =
-		arguments->address != NULL && strcmp(arguments->address, CTL_DEV_ANYWHERE) == 0;
-	if (!make_directory(home, arguments) || !fits_config(home->directory))
+	*home = (struct ctl_dev_home){.config_fd = -1, .output_fd = -1, .node = arguments->node};
+	home->is_exposed = is_exposed(arguments->address);
+	if (home->node != 0 && !home->is_exposed) {
+		ctl_complain("--node needs a container with its own network, or "
+			     "--listen " CTL_DEV_ANYWHERE);
+		return false;
+	}
+	if (!make_directory(home, arguments))
+		return false;
+	home->secrets = arguments->secrets != NULL ? arguments->secrets : home->directory;
+	if (!fits_config(home->directory) || !fits_config(home->secrets))
 		return false;
 	home->config_path = ctl_heap_print("%s/quorate.ini", home->directory);
 	if (!lock(home) || !open_output(home))
@@ -308,6 +397,8 @@ bool ctl_dev_home_open(struct ctl_dev_home *home, const struct ctl_arguments *ar
 		return false;
 	}
 	if ((arguments->is_fresh && !forget(home)) || !keeps_security(home, arguments->is_open))
+		return false;
+	if (home->node != 0 && !arguments->is_open && !keep_key(home))
 		return false;
 	if (cluster == NULL)
 		cluster = home->is_temporary ? temporary_name(home) : "dev";

@@ -10,9 +10,12 @@
 #define CTL_DEV_PORT_MAX 65000u
 #define CTL_DEV_LOOPBACK "127.0.0.1"
 #define CTL_DEV_ANYWHERE "0.0.0.0"
+#define CTL_DEV_AUTO "auto"
 
 struct ctl_dev_home {
 	char *directory;
+	const char *secrets; /* the directory of the key and the password */
+	qr_node node;	     /* the only one that runs here; 0: all do */
 	char *config_path;
 	int config_fd;	   /* locked while the cluster runs */
 	char *output_path; /* of all servers */
