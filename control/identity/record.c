@@ -132,6 +132,11 @@ bool ctl_identity_apply(struct ctl_identity *identity, const struct ctl_identity
 	return true;
 }
 
+void ctl_identity_use(struct ctl_identity *identity)
+{
+	identity->is_used = true;
+}
+
 void ctl_identity_hide(json_t *record)
 {
 	const struct type *type = find_type(ctl_json_word(record, "type"));

@@ -79,6 +79,7 @@ int ctl_identity_version(const struct ctl_identity *identity);
 
 /** Whether a record was ever accepted. */
 bool ctl_identity_is_used(const struct ctl_identity *identity);
+void ctl_identity_use(struct ctl_identity *identity);
 /** As one JSON object: a new reference. */
 json_t *ctl_identity_save(const struct ctl_identity *identity);
 /** NULL: not what save made. */

@@ -73,6 +73,9 @@ static inline bool ctl_state_is_seed(qr_group group)
 	return group < CTL_STATE_GROUP_FIRST;
 }
 
+/** As ctl_state_version, but the mere use of the identity does not count. */
+int ctl_state_content_version(const struct ctl_state *state);
+
 static inline uint32_t ctl_state_groups_max(const struct ctl_state *state)
 {
 	return state->large ? CTL_STATE_GROUPS_MAX : CTL_STATE_GROUPS_SMALL;

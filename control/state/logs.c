@@ -240,14 +240,20 @@ void ctl_state_assume_large(struct ctl_state *copy)
 	copy->large = true;
 }
 
+static uint32_t room_in(const struct ctl_state *state, int version)
+{
+	return (version == 1 ? STATE_GROUPS_MAX_1 : ctl_state_groups_max(state)) -
+	       state->group_count;
+}
+
+/* Daemons up to release 0.3.0 may differ on whether the identity is used, so do not rely on that. */
 uint32_t ctl_state_room(const struct ctl_state *state)
 {
-	/* Only a state that release 0.1.0 may have to read keeps the limit of that release. */
-	bool is_first = ctl_state_version(state) == 1 &&
-			ctl_state_saved_version(state) < CTL_STATE_VERSION_PROPERTIES;
-	uint32_t max = is_first ? STATE_GROUPS_MAX_1 : ctl_state_groups_max(state);
+	int version = ctl_state_saved_version(state);
 
-	return max - state->group_count;
+	return room_in(state, version < CTL_STATE_VERSION_PROPERTIES
+				      ? ctl_state_content_version(state)
+				      : version);
 }
 
 /*
@@ -459,7 +465,8 @@ void ctl_state_log_create(struct request *request)
 				       listed, (unsigned long long)partitions);
 		return;
 	}
-	log = make(request, name, first, ctl_state_room(request->state));
+	log = make(request, name, first,
+		   room_in(request->state, ctl_state_version(request->state)));
 	if (log != NULL)
 		give_groups(request, log);
 }
@@ -485,7 +492,8 @@ void ctl_state_log_adopt(struct request *request)
 	}
 	log = find(request->state, name);
 	if (from == 0) {
-		log = make(request, name, first, ctl_state_room(request->state));
+		log = make(request, name, first,
+			   room_in(request->state, ctl_state_version(request->state)));
 	} else if (log != NULL && log->partition_count == from) {
 		log = can_grow(request, log) ? extend(request, log, from + count, first) : NULL;
 	} else {

@@ -341,7 +341,7 @@ static bool has_rebalance(const struct ctl_state *state)
 	return false;
 }
 
-int ctl_state_version(const struct ctl_state *state)
+int ctl_state_content_version(const struct ctl_state *state)
 {
 	bool has_seed =
 		state->log_count != 0 && ctl_state_is_seed(state->made[0]->partitions[0].group);
@@ -360,12 +360,18 @@ int ctl_state_version(const struct ctl_state *state)
 		return 5;
 	if (ctl_state_find_log(state, WIRE_SERVICES_LOG) != NULL || of_identity == 4)
 		return 4;
-	if (ctl_identity_is_used(state->identity) ||
-	    ctl_state_find_log(state, WIRE_AUDIT_LOG) != NULL)
+	if (ctl_state_find_log(state, WIRE_AUDIT_LOG) != NULL)
 		return 3;
 	/* A log that has grown lifts the limit, and may be deleted since. */
 	return state->node_count != 0 || has_seed || state->group_count > STATE_GROUPS_MAX_1 ? 2
 											     : 1;
+}
+
+int ctl_state_version(const struct ctl_state *state)
+{
+	int version = ctl_state_content_version(state);
+
+	return version < 3 && ctl_identity_is_used(state->identity) ? 3 : version;
 }
 
 int ctl_state_saved_version(const struct ctl_state *state)
@@ -406,12 +412,8 @@ json_t *ctl_state_save(const struct ctl_state *state)
 	}
 	if (state->assignments != NULL)
 		ctl_json_set(saved, "assignments", json_deep_copy(state->assignments));
-	/* A restored identity counts as used, which would lift a limit at only some daemons. */
-	if (version >= CTL_STATE_VERSION_PROPERTIES && ctl_state_version(state) < 3) {
-		ctl_json_set(saved, "identity", json_null());
-	} else if (version >= 3) {
+	if (version >= 3)
 		ctl_json_set(saved, "identity", ctl_identity_save(state->identity));
-	}
 	return saved;
 }
 
@@ -425,8 +427,7 @@ static bool read_all(struct ctl_state *state, const json_t *saved)
 	/* Without it the cluster would be open again. */
 	if ((identity != NULL) != (version >= 3))
 		return false;
-	if (identity != NULL &&
-	    (!json_is_null(identity) || version < CTL_STATE_VERSION_PROPERTIES)) {
+	if (identity != NULL) {
 		ctl_identity_destroy(state->identity);
 		state->identity = ctl_identity_restore(identity);
 		if (state->identity == NULL)

@@ -266,6 +266,10 @@ static void carry_out(struct request *request, const struct type *type)
 
 	if (type == &identity_type || has_arguments(request, type))
 		type->apply(request);
+	/* A snapshot would now have the identity, and a daemon that restores it counts it as used. */
+	if (!ctl_identity_is_used(request->state->identity) && request->version >= 3 &&
+	    ctl_state_saved_version(request->state) >= 3)
+		ctl_identity_use(request->state->identity);
 	memcpy(outcome->id, request->id, strlen(request->id) + 1);
 	outcome->request = request_of(request, type);
 	outcome->step = type->apply == ctl_state_operation_step;

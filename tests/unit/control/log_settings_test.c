@@ -219,7 +219,35 @@ static void properties_are_patched_whole_or_not_at_all(void **state)
 	assert_true(records_apply(&records, "log.alter", "'name':'a','properties':{'x':null}")
 			    .accepted);
 	assert_true(snapshot_version() < CTL_STATE_VERSION_PROPERTIES);
-	assert_int_equal(ctl_state_version(records.state), 1); /* as if it was never restored */
+	assert_int_equal(ctl_state_version(records.state), 3); /* as if it was never restored */
+}
+
+static void a_restored_state_has_the_version_of_a_running_one(void **state)
+{
+	static const char *const settings[] = {"'compaction':'on'", "'record_max_bytes':2000",
+					       "'properties':{'x':'1'}"};
+
+	for (size_t s = 0; s < sizeof(settings) / sizeof(settings[0]); s++) {
+		struct ctl_state *restored;
+		char text[200];
+		json_t *saved;
+
+		(void)tear_down(state);
+		(void)set_up(state);
+		(void)snprintf(text, sizeof(text),
+			       "{'v':%d,'type':'log.create','id':'a','by':'','at_ms':1,'args':{'"
+			       "name':'a','placement':[[1]],%s}}",
+			       s == 0 ? 5 : 6, settings[s]);
+		assert_true(records_apply_raw(&records, text).accepted);
+		saved = ctl_state_save(records.state);
+		assert_int_equal(ctl_state_restore(saved, &restored), QR_OK);
+		assert_int_equal(ctl_state_version(restored), ctl_state_version(records.state));
+		/* A running daemon of release 0.3.0 still has the first limit. */
+		assert_int_equal(ctl_state_room(restored),
+				 s == 0 ? 1023 : CTL_STATE_GROUPS_SMALL - 1);
+		ctl_state_destroy(restored);
+		json_decref(saved);
+	}
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -234,6 +262,7 @@ int main(void)
 		TEST(a_record_that_creates_a_log_carries_each_setting),
 		TEST(a_change_of_a_configured_log_leaves_the_rest_to_the_file),
 		TEST(a_record_has_no_setting_of_a_later_version),
+		TEST(a_restored_state_has_the_version_of_a_running_one),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
