@@ -37,7 +37,7 @@ uint32_t dp_outcomes_find(const struct dp_outcomes *outcomes, const struct dp_tr
 	return row;
 }
 
-static void remove_row(struct dp_outcomes *outcomes, uint32_t row)
+void dp_outcomes_remove(struct dp_outcomes *outcomes, uint32_t row)
 {
 	const struct dp_outcome_row *outcome = dp_outcome_at(outcomes, row);
 
@@ -56,7 +56,7 @@ void dp_outcomes_trim(struct dp_outcomes *outcomes, uint32_t count)
 
 		if (outcomes->dropped_number < key.number && key.subject != WIRE_RELAYED_SUBJECT)
 			outcomes->dropped_number = key.number;
-		remove_row(outcomes, outcomes->oldest);
+		dp_outcomes_remove(outcomes, outcomes->oldest);
 	}
 }
 
@@ -69,7 +69,7 @@ void dp_outcomes_put(struct dp_outcomes *outcomes, struct dp_transaction_key key
 		if (dp_outcome_at(outcomes, row)->key.number > key.number &&
 		    key.subject != WIRE_RELAYED_SUBJECT)
 			return;
-		remove_row(outcomes, row);
+		dp_outcomes_remove(outcomes, row);
 	}
 	dp_outcomes_trim(outcomes, outcomes->rows.capacity - 1);
 	row = dp_rows_vacant(&outcomes->rows);

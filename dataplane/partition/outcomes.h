@@ -42,6 +42,8 @@ void dp_outcomes_clear(struct dp_outcomes *outcomes);
 uint32_t dp_outcomes_find(const struct dp_outcomes *outcomes, const struct dp_transaction_key *key);
 /** Remember the key, unless its row has a higher number. A relayed key always replaces its row. */
 void dp_outcomes_put(struct dp_outcomes *outcomes, struct dp_transaction_key key, uint64_t time_ns);
+/** Unlike dp_outcomes_trim, this leaves `dropped_number` as it is. */
+void dp_outcomes_remove(struct dp_outcomes *outcomes, uint32_t row);
 /** Drop the oldest outcomes until at most `count` are left. */
 void dp_outcomes_trim(struct dp_outcomes *outcomes, uint32_t count);
 void dp_outcomes_expire(struct dp_outcomes *outcomes, const struct qr_guarded_clock *clock,

@@ -143,6 +143,7 @@ static void print_transactions(const struct sim_transaction_count *count)
 	line("  open parts expired", count->expired);
 	line("  chunks refused", count->refusals);
 	line("  parts with a condition", count->conditions);
+	line("  idempotency keys repeated", count->repeats);
 	line("  names taken over", count->names);
 	line("  aborted records skipped", count->skipped);
 	line("  outcomes: committed", count->outcomes[WIRE_TRANSACTION_COMMITTED]);

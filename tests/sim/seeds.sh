@@ -41,7 +41,7 @@ result 'members have committed, handed over and taken over' has_shared
 transactions=${seeds%..*}..$((${seeds%..*} + count / 4))
 output=$("$sim" --seeds "$transactions" --transactions --jobs 2 2>&1)
 result "seeds $transactions find nothing with transactions" test $? == 0
-has_resolved() { [[ $(grep -cE '^ +(streamed first|parts (committed|aborted) by nodes|aborted records skipped|outcomes: (committed|aborted)) +[1-9]' <<<"$output") == 6 ]]; }
+has_resolved() { [[ $(grep -cE '^ +(streamed first|idempotency keys repeated|parts (committed|aborted) by nodes|aborted records skipped|outcomes: (committed|aborted)) +[1-9]' <<<"$output") == 7 ]]; }
 result 'nodes have decided transactions both ways, and readers have skipped aborted records' has_resolved
 
 output=$("$sim" --seeds "$transactions" --compaction --jobs 2 2>&1)

@@ -6,10 +6,12 @@
 #include "tests/sim/transactors.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/wire/idempotency.h"
 #include "tests/sim/attributes.h"
 #include "tests/sim/verdicts.h"
 
 #define MS ((qr_ns)1000000)
+#define KEYS 200u /* fewer than the smallest table keeps */
 #define QUESTION_NS (4000 * MS)
 
 void sim_transactor_begin(struct sim_world *world, struct sim_client *client,
@@ -128,6 +130,17 @@ static void consume(struct sim_world *world, struct sim_transactor *transactor)
 	transactor->groups &= sim_groups_of(world->plan->group_count + 1) - 1; /* none is deleted */
 }
 
+/** Most idempotency keys are in use at several clients at a time, and some are much older. */
+static void set_key(struct sim_world *world, struct sim_transactor *transactor)
+{
+	uint64_t newest = transactor->number / 16;
+	uint64_t hash = sim_percent(world, 70) ? newest : sim_between(world, 0, newest);
+
+	transactor->machine.key = wire_key_claim(1 + hash % KEYS, sim_percent(world, 20));
+	sim_verdicts_get(world, transactor->number)->key = transactor->machine.key;
+	(void)enlist(world, transactor, sim_groups_any(world, transactor->groups));
+}
+
 static void open_any(struct sim_world *world, struct sim_client *client)
 {
 	struct sim_transactor *transactor = &client->transactor;
@@ -136,6 +149,8 @@ static void open_any(struct sim_world *world, struct sim_client *client)
 	transactor->groups = client->groups;
 	transactor->steps_left = (uint32_t)sim_between(world, 1, 4);
 	transactor->is_slow = sim_percent(world, 15);
+	if (transactor->machine.keeper == NULL && sim_percent(world, 25))
+		set_key(world, transactor);
 	if (transactor->pipeline.is_held && sim_percent(world, 60))
 		consume(world, transactor);
 }

@@ -6,6 +6,7 @@
 #include "tests/sim/verdicts.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/wire/idempotency.h"
 #include "dataplane/node/state.h"
 #include "tests/sim/cuts.h"
 #include "tests/sim/memory.h"
@@ -212,6 +213,34 @@ static void forget(struct sim_world *world, qr_group group, uint64_t number, uin
 	drop_part(&world->oracle.logs[group], number);
 }
 
+/** A home must refuse an idempotency key exactly if its log has another part with that key. */
+static void check_key(struct sim_world *world, const struct sim_transaction *transaction,
+		      enum qr_error vote)
+{
+	qr_group home = transaction->id.home;
+	enum qr_error wanted = QR_OK;
+
+	if (vote != QR_OK && vote != WIRE_KEY_UNDECIDED && vote != WIRE_KEY_REPEATED &&
+	    vote != WIRE_KEY_TAKEN)
+		return;
+	for (uint32_t number = 1; number <= world->oracle.transaction_count; number++) {
+		const struct sim_transaction *other = sim_verdicts_get(world, number);
+		enum sim_fate fate = other->parts[home].fate;
+
+		if (other->key.member != transaction->key.member || other->id.home != home ||
+		    fate == SIM_FATE_NONE || fate == SIM_FATE_ABORTED)
+			continue;
+		wanted = other->key.until == transaction->key.until ? WIRE_KEY_REPEATED
+								    : WIRE_KEY_TAKEN;
+		wanted = fate == SIM_FATE_COMMITTED ? wanted : WIRE_KEY_UNDECIDED;
+	}
+	if (vote != wanted) {
+		sim_fail(world, 36, "the key of transaction %" PRIu64 " gets vote %u instead of %u",
+			 transaction->id.number, vote, wanted);
+	}
+	world->count.transactions.repeats += vote == WIRE_KEY_REPEATED || vote == WIRE_KEY_TAKEN;
+}
+
 void sim_verdicts_chunk(struct sim_world *world, qr_group group, const struct store_chunk *chunk,
 			struct qr_reader *body)
 {
@@ -226,6 +255,8 @@ void sim_verdicts_chunk(struct sim_world *world, qr_group group, const struct st
 		return; /* passing_test.c judges relayed transactions. */
 	transaction = sim_verdicts_get(world, header.id.number);
 	part = &transaction->parts[group];
+	if (transaction->key.member != 0 && wire_claim_is_key(&header.holder))
+		check_key(world, transaction, chunk->refusal);
 	count->refusals += chunk->refusal != QR_OK;
 	if (chunk->effect == STORE_EFFECT_JOIN) {
 		join(world, group, &header, chunk->count - 1);

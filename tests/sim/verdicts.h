@@ -41,7 +41,8 @@ struct sim_transaction {
 	struct wire_transaction_id id;
 	uint32_t client;
 	sim_groups groups;
-	bool is_known;	    /* others may ask for its outcome */
+	struct wire_claim key; /* of a random transaction; member 0: it has no idempotency key */
+	bool is_known;	       /* others may ask for its outcome */
 	enum sim_fate fate; /* NONE until all parts are prepared, or an abort is logged or told */
 	struct sim_part parts[SIM_GROUPS_MAX + 1];
 };

@@ -112,6 +112,7 @@ struct sim_transaction_count {
 	uint64_t refusals;
 	uint64_t conditions; /* parts with an expected offset */
 	uint64_t offsets;    /* commits that moved a cursor */
+	uint64_t repeats;    /* chunks that were refused for a committed idempotency key */
 	uint64_t names;	     /* taken from another holder */
 	uint64_t skipped;    /* aborted records that were read or served */
 };

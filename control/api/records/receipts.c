@@ -8,6 +8,7 @@
 #include "control/api/records/life.h"
 #include "control/api/records/records.h"
 
+#include "consensus/wire/idempotency.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/http/relay.h"
@@ -135,6 +136,9 @@ bool ctl_receipts_claim(const struct ctl_http_call *call, char **ret_claim,
 			struct dp_idempotency_key *key)
 {
 	struct ctl_receipts *receipts = call->daemon->receipts;
+	const char *caller = call->request->caller.via != CTL_VIA_NONE
+				     ? call->request->caller.subject
+				     : call->request->peer.name;
 	struct ctl_api_key given;
 	json_t *earlier;
 	char *request;
@@ -148,7 +152,7 @@ bool ctl_receipts_claim(const struct ctl_http_call *call, char **ret_claim,
 		return false;
 	name = ctl_heap_print("%s %s", ctl_records_log(call), given.id);
 	key->hash = hash_of(name, "");
-	key->fingerprint = hash_of(name, request);
+	key->fingerprint = wire_key_fingerprint(hash_of(name, request), hash_of(caller, ""));
 	(void)pthread_mutex_lock(&receipts->lock);
 	expire(receipts);
 	earlier = json_object_get(receipts->all, name);

@@ -288,6 +288,7 @@ static enum qr_error vote_on(uint64_t hash)
 static void idempotency_keys_evict_only_each_other(void **state)
 {
 	struct dp_transaction part = {.is_committed = true, .time_ns = time_ns};
+	const uint64_t kept = KEPT - 1024 + (CROWD - KEPT) % 1024; /* keys leave 1,024 at a time */
 
 	(void)state;
 	run_transaction(1);
@@ -298,10 +299,34 @@ static void idempotency_keys_evict_only_each_other(void **state)
 	restart(0);
 	(void)count_after(DAY - DAY / 24, 0);
 	for (uint64_t hash = 1; hash <= CROWD; hash++)
-		assert_int_equal(vote_on(hash), hash > CROWD - KEPT ? WIRE_KEY_REPEATED : QR_OK);
+		assert_int_equal(vote_on(hash), hash > CROWD - kept ? WIRE_KEY_REPEATED : QR_OK);
 	(void)count_after(DAY, 0);
 	assert_int_equal(partition->transactions.keys.rows.count, DP_OUTCOMES_SMALL);
 	assert_true(has_memo(1));
+}
+
+/* Callers 1 and 2 stay within their shares, and callers 3 and 4 then share the rest. */
+static void a_busy_caller_evicts_only_its_own_keys(void **state)
+{
+	struct dp_transaction part = {.is_committed = true, .time_ns = time_ns};
+	const uint64_t quiet = 10000;
+	const uint64_t last = (uint64_t)2 * CROWD;
+
+	(void)state;
+	run_transaction(1);
+	for (uint64_t hash = 1; hash <= last; hash++) {
+		uint64_t caller = hash > quiet ? 3 + hash % 2 : 1u + (hash > 1);
+
+		part.holder = wire_key_claim(hash, wire_key_fingerprint(hash, caller));
+		dp_idempotency_remember(&partition->transactions, &part);
+		if (hash == CROWD)
+			restart(0);
+	}
+	for (uint64_t hash = 1; hash <= last; hash++) {
+		if (hash <= quiet || hash > last - (KEPT - quiet - 1024))
+			assert_int_equal(vote_on(hash), WIRE_KEY_REPEATED);
+	}
+	assert_int_equal(vote_on(quiet + 1), QR_OK);
 }
 
 static void a_snapshot_may_end_before_the_idempotency_keys(void **state)
@@ -506,6 +531,7 @@ int main(void)
 		CASE(ids_expire_after_a_week_but_not_by_a_step),
 		CASE(format_3_saves_no_more_outcomes_than_it_did),
 		CASE(idempotency_keys_evict_only_each_other),
+		CASE(a_busy_caller_evicts_only_its_own_keys),
 		CASE(a_snapshot_may_end_before_the_idempotency_keys),
 		CASE(an_evicted_producer_repeats_no_batch),
 		CASE(a_replica_with_more_sessions_remembers_an_eviction),
