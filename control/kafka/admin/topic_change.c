@@ -69,7 +69,8 @@ void kafka_change_edit(struct kafka_change *change, const struct kafka_config_ed
 	const struct kafka_setting *setting = kafka_setting_find(edit->name);
 	struct kafka_task *task = change->task;
 
-	if (*task->error != KAFKA_OK)
+	/* MirrorMaker deletes every unset setting of its source, which may be an older Kafka. */
+	if (*task->error != KAFKA_OK || (setting == NULL && edit->operation == KAFKA_EDIT_DELETE))
 		return;
 	if (setting == NULL) {
 		(void)kafka_task_fail(task, KAFKA_INVALID_CONFIG,
