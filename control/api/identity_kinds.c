@@ -75,7 +75,7 @@ static const struct ctl_resource jwk = {.name = "PublicKey"};
 	BOTH(X, WHOLE, uid, "The local user that acts as this user on the Unix socket", .none = true) \
 	SCRAM(X)
 #define USER_TAKEN(X) HOLDER_TAKEN(X) \
-	TAKEN(X, TEXT, scram_sha_256, "A credential to import, in hexadecimal: two bytes of iterations, SaltedPassword, and the salt", .none = true) \
+	TAKEN(X, TEXT, scram_sha_256, "A credential to import, in hexadecimal: two bytes of iterations, SaltedPassword, and the salt. Or '=' and base64url of the iterations, StoredKey, ServerKey and the salt", .none = true) \
 	TAKEN(X, TEXT, scram_sha_512, "Likewise", .none = true) \
 	TAKEN(X, TEXT, password, "8 to 1,024 bytes; a change ends the user's tokens", .none = true)
 #define USER_SHOWN(X) HOLDER_SHOWN(X) X(FLAG, has_password, "", HAS(password))

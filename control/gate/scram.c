@@ -92,6 +92,11 @@ json_t *ctl_scram_verifier(const char *password)
 	return value;
 }
 
+static bool is_allowed(unsigned iterations)
+{
+	return iterations >= ITERATIONS && iterations <= ITERATIONS_MAX;
+}
+
 json_t *ctl_scram_import(const char *hex, bool is_sha512)
 {
 	gnutls_mac_algorithm_t hash = is_sha512 ? GNUTLS_MAC_SHA512 : GNUTLS_MAC_SHA256;
@@ -102,12 +107,13 @@ json_t *ctl_scram_import(const char *hex, bool is_sha512)
 	size_t size_bytes = 0;
 	json_t *value = NULL;
 
+	if (hex[0] == '=')
+		return is_allowed(ctl_scram_iterations(hex, is_sha512)) ? json_string(hex) : NULL;
 	base16_decode_init(&state);
 	if (strlen(hex) <= 2 * (2 + key_bytes + SALT_MAX_BYTES) &&
 	    base16_decode_update(&state, &size_bytes, given, strlen(hex), hex) &&
 	    base16_decode_final(&state) && size_bytes > 2 + key_bytes &&
-	    (given[0] << 8 | given[1]) >= ITERATIONS &&
-	    (given[0] << 8 | given[1]) <= ITERATIONS_MAX &&
+	    is_allowed((unsigned)(given[0] << 8 | given[1])) &&
 	    derive_keys(hash, given + 2, kept + 2)) {
 		char *text;
 

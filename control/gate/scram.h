@@ -15,7 +15,8 @@
 json_t *ctl_scram_verifier(const char *password);
 /**
  * A verifier for one hash; a new reference. NULL: the credential is malformed.
- * @param hex  two bytes of iterations, SaltedPassword, and the salt.
+ * @param hex  two bytes of iterations, SaltedPassword, and the salt. Or the stored form: "=" and
+ *             base64url of the iterations, StoredKey, ServerKey and the salt.
  */
 json_t *ctl_scram_import(const char *hex, bool is_sha512);
 /** The verifier of a user or client, which may be NULL. An imported one takes precedence. */

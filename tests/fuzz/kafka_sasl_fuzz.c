@@ -37,6 +37,8 @@ static void expect_import(struct qr_span bytes, bool is_sha512)
 	char *text = ctl_heap_print("=%.*s", (int)bytes.size_bytes, (const char *)bytes.data);
 	json_t *verifier = ctl_scram_import(text + 1, is_sha512);
 
+	if (verifier == NULL)
+		verifier = ctl_scram_import(text, is_sha512);
 	QR_ASSERT(verifier == NULL ||
 		  ctl_scram_iterations(json_string_value(verifier), is_sha512) >= 4096);
 	json_decref(ctl_scram_challenge(text, is_sha512, &(struct seal_secret){0}));

@@ -46,6 +46,26 @@ static void read_uid(void *body, char *text, struct argp_state *state)
 	ctl_thing_set(body, "uid", is_none ? json_null() : ctl_json_whole(uid), state);
 }
 
+static void read_scram_file(void *body, char *path, struct argp_state *state)
+{
+	json_error_t error;
+	json_t *keys = json_load_file(path, 0, &error);
+	const char *member;
+	json_t *value;
+
+	if (keys == NULL && json_error_code(&error) == json_error_cannot_open_file)
+		ctl_usage_refuse(state, "%s", error.text);
+	if (json_object_size(keys) == 0)
+		ctl_usage_refuse(state, "%s has no SCRAM keys: see docs/kafka/moving.md", path);
+	json_object_foreach(keys, member, value)
+	{
+		if (strcmp(member, "scram_sha_256") != 0 && strcmp(member, "scram_sha_512") != 0)
+			ctl_usage_refuse(state, "%s must hold only SCRAM keys", path);
+		ctl_thing_set(body, member, json_incref(value), state);
+	}
+	json_decref(keys);
+}
+
 static const struct ctl_usage_item items[] = {
 	{"role", 0, "ROLE,...", "all of its roles; can be repeated", CTL_AT(body),
 	 ctl_thing_read_roles},
@@ -54,6 +74,8 @@ static const struct ctl_usage_item items[] = {
 	{"password-file", 0, "FILE", "its first line is the password", CTL_AT(secret_file), NULL},
 	{"scram", 0, "on|off", "Kafka's clients may use SCRAM; 'on' needs a new password",
 	 CTL_AT(body), ctl_thing_read_scram},
+	{"scram-file", 0, "FILE", "its SCRAM keys, as Move.java exports them from Kafka",
+	 CTL_AT(body), read_scram_file},
 	{"no-password", 0, NULL, "it cannot log in", CTL_AT(no_secret), NULL},
 	{0},
 };
