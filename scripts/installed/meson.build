@@ -1,6 +1,6 @@
 # What a machine needs besides the programs, the units and the manual.
 
-install_data('quorate.ini', install_dir: get_option('datadir') / 'quorate')
+install_data('quorate.ini', 'Move.java', install_dir: get_option('datadir') / 'quorate')
 meson.add_install_script('first-configuration', files('quorate.ini'))
 install_data('tmpfiles.conf', rename: 'quorate.conf', install_dir: get_option('prefix') / 'lib/tmpfiles.d')
 

@@ -1,4 +1,4 @@
-<!-- Kafka's client, tools, Streams and Connect for jvm.py. The parent pins their version, and brings the broker's jar, which holds ConfigCommand. -->
+<!-- Kafka's client, tools, Streams, Connect and MirrorMaker for jvm.py. The parent pins their version, and brings the broker's jar, which holds ConfigCommand. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <parent>
@@ -30,6 +30,17 @@
       <groupId>org.apache.kafka</groupId>
       <artifactId>connect-runtime</artifactId>
       <version>${kafka.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>connect-mirror</artifactId>
+      <version>${kafka.version}</version>
+    </dependency>
+    <dependency>
+      <!-- Not every Maven mirror has 4.2.1 of this jar. -->
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>connect-mirror-client</artifactId>
+      <version>4.2.0</version>
     </dependency>
   </dependencies>
 </project>
