@@ -93,7 +93,7 @@ class Container:
 
   def execute(self, *words):
     check(self.process.poll() is None, f"the container has ended: {self.output.read_text()}")
-    return subprocess.run(["nsenter", "--target", str(children(self.process.pid)[0]), "--net", "--mount", "--pid", "--ipc", "--root", "--wd", *self.as_user, *words],
+    return subprocess.run(["nsenter", "--target", str(children(self.process.pid)[0]), "--net", "--mount", "--pid", "--ipc", "-r", "-w", *self.as_user, *words],
                           stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
 
   def shell(self, script):
@@ -175,8 +175,8 @@ class Engine:
 
     for node in wanted:
       wait_for(lambda: seen_by(node) == wanted, PATIENCE_S, f"daemon {node} sees {wanted}")
-      wait_for(lambda: brokers(f"127.0.0.1:{9091 + node}") == {f"127.0.0.1:{9091 + n}" for n in wanted}, PATIENCE_S, f"gateway {node} lists the published ports")
-      wait_for(lambda: brokers(f"quorate{node}:9092", outer=dev.NEIGHBOUR) == {f"quorate{n}:9092" for n in wanted}, PATIENCE_S, f"gateway {node} lists the names")
+      wait_for(lambda: brokers(f"127.0.0.1:{9091 + node}") == {f"127.0.0.1:{9091 + n}" for n in wanted}, PATIENCE_S, f"gateway {node} lists the ports")
+      wait_for(lambda: brokers(f"quorate{node}:9092", outer=dev.NEIGHBOUR) == {f"quorate{n}:9092" for n in wanted}, PATIENCE_S, f"gateway {node} lists names")
 
 
 def first_start(engine):
