@@ -8,6 +8,7 @@ qr_base_sources = files(
   'cursor.c',
   'error.c',
   'histogram.c',
+  'limiter.c',
   'log_settings.c',
   'prng.c',
   'terms.c',

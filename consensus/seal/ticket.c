@@ -12,6 +12,15 @@
 #define FIXED_BYTES (SEAL_SECRET_BYTES + 8 + 8 + 1 + 1) /* hidden, in front of the subject */
 #define TICKET_MIN (OPEN_BYTES + FIXED_BYTES + SEAL_TAG_BYTES)
 
+/*
+ * Rates take the top bits of `issued` and `expires_ms`, so a quota never crowds out a grant. A flag
+ * in the subject's length says so, and makes nodes up to 0.3.0 refuse the ticket.
+ */
+#define HAS_RATES 0x80u
+#define RATE_SHIFT 48
+#define BELOW_RATE (((uint64_t)1 << RATE_SHIFT) - 1)
+#define MANTISSA_BITS 11
+
 _Static_assert(TICKET_MIN + SEAL_GRANTS_MAX == SEAL_TICKET_MAX, "the grants take the rest");
 
 bool seal_pattern_covers(struct qr_span pattern, const char *log)
@@ -109,6 +118,25 @@ static struct seal_job job_of(struct qr_span bytes, uint8_t *out)
 	};
 }
 
+/** Put a rate, rounded down to a mantissa and an exponent, above a number. */
+static uint64_t add_rate(uint64_t number, uint64_t rate)
+{
+	uint64_t exponent = 0;
+
+	for (; rate >> MANTISSA_BITS != 0; rate >>= 1)
+		exponent++;
+	return qr_earlier(exponent << MANTISSA_BITS | rate, UINT16_MAX) << RATE_SHIFT |
+	       qr_earlier(number, BELOW_RATE);
+}
+
+static uint64_t take_rate(uint64_t *number)
+{
+	uint64_t packed = *number >> RATE_SHIFT;
+
+	*number &= BELOW_RATE;
+	return packed % (1u << MANTISSA_BITS) << (packed >> MANTISSA_BITS);
+}
+
 struct seal_pass seal_pass_make(const struct seal_keyring *ring, const struct seal_ticket *ticket,
 				uint64_t now_ms, const struct seal_luck *luck)
 {
@@ -117,6 +145,8 @@ struct seal_pass seal_pass_make(const struct seal_keyring *ring, const struct se
 				 .session = luck->session};
 	struct qr_writer writer = qr_writer_over(pass.ticket, sizeof(pass.ticket));
 	size_t subject_bytes = strlen(ticket->subject);
+	const uint64_t *rates = ticket->rates;
+	bool has_rates = rates[QR_APPENDS] != 0 || rates[QR_READS] != 0;
 	struct seal_job job;
 	uint8_t *tag;
 
@@ -125,10 +155,12 @@ struct seal_pass seal_pass_make(const struct seal_keyring *ring, const struct se
 	qr_write_u32(&writer, ring->keys[0].id);
 	qr_write_bytes(&writer, luck->nonce, sizeof(luck->nonce));
 	qr_write_bytes(&writer, luck->session.bytes, sizeof(luck->session.bytes));
-	qr_write_u64(&writer, ticket->issued);
-	qr_write_u64(&writer, ticket->expires_ms);
+	qr_write_u64(&writer,
+		     has_rates ? add_rate(ticket->issued, rates[QR_APPENDS]) : ticket->issued);
+	qr_write_u64(&writer, has_rates ? add_rate(ticket->expires_ms, rates[QR_READS])
+					: ticket->expires_ms);
 	qr_write_u8(&writer, ticket->monitors);
-	qr_write_u8(&writer, (uint8_t)subject_bytes);
+	qr_write_u8(&writer, (uint8_t)(subject_bytes | (has_rates ? HAS_RATES : 0)));
 	qr_write_bytes(&writer, ticket->subject, subject_bytes);
 	qr_write_bytes(&writer, ticket->grants, ticket->grants_bytes);
 	tag = qr_write_room(&writer, SEAL_TAG_BYTES);
@@ -161,6 +193,11 @@ static enum qr_error read_hidden(struct qr_reader reader, struct seal_ticket *re
 	ticket.expires_ms = qr_read_u64(&reader);
 	ticket.monitors = (qr_read_u8(&reader) & 1) != 0;
 	subject_bytes = qr_read_u8(&reader);
+	if ((subject_bytes & HAS_RATES) != 0) {
+		subject_bytes ^= HAS_RATES;
+		ticket.rates[QR_APPENDS] = take_rate(&ticket.issued);
+		ticket.rates[QR_READS] = take_rate(&ticket.expires_ms);
+	}
 	subject = qr_read_bytes(&reader, subject_bytes);
 	if (session == NULL || subject == NULL || subject_bytes > SEAL_SUBJECT_MAX)
 		return QR_MALFORMED;

@@ -9,6 +9,7 @@
 #ifndef QR_SEAL_TICKET_H
 #define QR_SEAL_TICKET_H
 
+#include "consensus/base/limiter.h"
 #include "consensus/seal/keyring.h"
 
 #define SEAL_TICKET_MAX 256
@@ -24,7 +25,8 @@ enum seal_right { SEAL_APPEND = 1, SEAL_READ = 2, SEAL_ADMIN = 4, SEAL_GROUP = 8
 struct seal_ticket {
 	uint64_t issued;     /* next offset of the control state that granted it; or SEAL_OF_KEY */
 	uint64_t expires_ms; /* since 1970 */
-	bool monitors;	     /* it may ask nodes for their status, and any log for its members */
+	uint64_t rates[QR_TRAFFIC_KINDS]; /* the quota, in bytes a second; 0: no limit */
+	bool monitors; /* it may ask nodes for their status, and any log for its members */
 	char subject[SEAL_SUBJECT_MAX + 1];
 	uint8_t grants_bytes;
 	uint8_t grants[SEAL_GRANTS_MAX]; /* rights, length, pattern; and so on */

@@ -6,6 +6,7 @@
 #include "control/api/api.h"
 #include "control/base/assignment.h"
 #include "control/base/clock.h"
+#include "control/base/quotas.h"
 #include "control/gate/session.h"
 #include "control/http/text.h"
 #include "control/oauth/provider.h"
@@ -39,10 +40,12 @@ static const struct ctl_resource report = {
 
 static const struct ctl_resource grants_resource = {.name = "GatewayGrants"};
 static const struct ctl_resource assignments = {.name = "Assignments"};
+static const struct ctl_resource quota_table = {.name = "QuotaTable"};
 
 #define REVIEW(X)                                                                                  \
 	X(WHOLE, position, "Of the control state. No grant changes while it stays", position)      \
-	X(WHOLE, edition, "Of the assignments", ctl_assignment_edition(table))                     \
+	X(WHOLE, edition, "Of the assignments and the quotas", edition)                            \
+	X(OBJECT, quotas, "Empty unless the assignments are wanted", quotas, .of = &quota_table)   \
 	X(OBJECT, assignments, "Empty unless wanted",                                              \
 	  from.wants_assignments &&table != NULL ? json_deep_copy(table) : json_object(),          \
 	  .of = &assignments)                                                                      \
@@ -64,6 +67,9 @@ static void post_report(const struct ctl_http_call *call)
 	const json_t *denials = json_object_get(body, "denials");
 	const json_t *sessions = json_object_get(body, "sessions");
 	struct report from = {0};
+	const struct ctl_state *state;
+	uint64_t edition;
+	json_t *quotas;
 	uint64_t position;
 	json_t *grants;
 	json_t *table;
@@ -91,7 +97,11 @@ static void post_report(const struct ctl_http_call *call)
 
 		ctl_json_append(grants, own != NULL ? own : json_null());
 	}
-	table = json_incref(ctl_state_assignments(ctl_ledger_lock(daemon->ledger)));
+	state = ctl_ledger_lock(daemon->ledger);
+	table = json_incref(ctl_state_assignments(state));
+	quotas = (json_t *)ctl_identity_quotas(ctl_state_identity(state));
+	edition = ctl_assignment_edition(table) ^ ctl_quotas_hash(quotas);
+	quotas = from.wants_assignments ? json_deep_copy(quotas) : json_object();
 	ctl_ledger_unlock(daemon->ledger);
 	call->answer->json = CTL_OBJECT(REVIEW);
 	json_decref(table);

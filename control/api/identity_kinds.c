@@ -136,6 +136,20 @@ DESCRIBE(client, "Client", CLIENT, SECRET)
 DESCRIBE(role, "Role", ROLE, NOTHING)
 DESCRIBE(issuer, "Issuer", ISSUER, NOTHING)
 
+#define RATES(X) \
+	BOTH(X, WHOLE, append_rate, "Bytes a second, at each server; null: the default applies", .none = true) \
+	BOTH(X, WHOLE, read_rate, "Likewise", .none = true)
+#define QUOTA(X) BOTH(X, TEXT, name, "A subject, default, client-id=ID or default-client-id") RATES(X)
+static const struct ctl_resource quota = CTL_RESOURCE("Quota", QUOTA);
+const struct ctl_resource ctl_api_quotas = {"Quotas", FIELDS(CTL_ROW(LIST, quotas, "By name", NULL, .of = &quota))};
+const struct ctl_resource ctl_api_quota_patch = {"QuotaPatch", .is_body = true, FIELDS(RATES(CTL_ROW))};
+const struct ctl_resource ctl_api_changed_quota = {"ChangedQuota", .base = &quota, FIELDS(LOSSES(CTL_ROW))};
+
+static json_t *show_quota(const json_t *thing)
+{
+	return CTL_OBJECT(QUOTA);
+}
+
 const struct ctl_resource ctl_api_deleted_thing = {"Deleted", FIELDS(NAME(CTL_ROW) LOSSES(CTL_ROW))};
 
 static const struct ctl_api_kind kinds[] = {
@@ -143,6 +157,7 @@ static const struct ctl_api_kind kinds[] = {
 	{CTL_IDENTITY_CLIENT, "client", "clients", show_client, ctl_api_prepare_client, NULL},
 	{CTL_IDENTITY_ROLE, "role", "roles", show_role, NULL, NULL},
 	{CTL_IDENTITY_ISSUER, "issuer", "issuers", show_issuer, ctl_api_prepare_issuer, ctl_issuer_problem},
+	{CTL_IDENTITY_QUOTA, "quota", "quotas", show_quota, NULL, NULL},
 };
 /* clang-format on */
 

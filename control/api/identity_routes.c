@@ -71,6 +71,12 @@ static const struct ctl_http_route routes[] = {
 	 TEXT("deleteIssuer", "identity", "Delete an issuer", DELETED, .problems = "bad-argument no-such-issuer",
 	      .about = "The tokens that it has issued end, and do not come back with its name.")},
 
+	{CTL_HTTP_GET, "/v1/quotas", ctl_api_get_things, CTL_RULE_NODES_READ, NULL, "fresh?",
+	 TEXT("getQuotas", "identity", "All quotas", LISTED(ctl_api_quotas))},
+	{CTL_HTTP_PATCH, "/v1/quotas/{quota}", ctl_api_change_thing, CTL_RULE_NODES_ADMIN, &ctl_api_quota_patch, "dry_run?",
+	 TEXT("alterQuota", "identity", "Set or remove a quota's rates", ALTERED(ctl_api_changed_quota),
+	      .problems = "too-many old-node", .about = "An omitted rate stays, and null removes one. A quota exists while it has a rate.")},
+
 	{CTL_HTTP_GET, "/v1/can-i", ctl_api_can_i, CTL_RULE_SUBJECT, NULL, "verb resource log service consumer_group as fresh?",
 	 TEXT("canI", "identity", "Whether the roles of a subject permit something",
 	      ANSWERS(OBJECT(200, "Yes or no", ctl_api_permission)),

@@ -169,6 +169,8 @@ static void answer(const struct ctl_http_call *call, const struct change *change
 
 	if (call->request->method == CTL_HTTP_DELETE) {
 		to->json = json_pack("{s:s}", "name", name);
+	} else if (change->thing == NULL && ctl_api_kind_of(call)->kind == CTL_IDENTITY_QUOTA) {
+		(void)show(call, name, change->args); /* it has lost its last rate */
 	} else if (!show(call, name, change->thing)) {
 		return;
 	}

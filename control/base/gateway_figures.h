@@ -16,6 +16,7 @@
 	X(sent_bytes, COUNTER, "Bytes of responses.")                                              \
 	X(buffered_bytes, GAUGE, "Memory of requests, responses and records read ahead.")          \
 	X(denials, COUNTER, "Uses of a topic or a group that were refused for lack of a right.")   \
+	X(throttled_requests, COUNTER, "Responses that told a client to wait for its quota.")      \
 	X(groups, GAUGE, "Consumer groups with members that this gateway coordinates.")            \
 	X(producers, GAUGE, "Pairs of producer and partition.")                                    \
 	X(gateways, GAUGE, "Gateways that this one names to clients, with itself.")                \

@@ -12,6 +12,7 @@ ctl_base_sources = files(
   'memo.c',
   'percent.c',
   'plain.c',
+  'quotas.c',
   'suggest.c',
   'surrogates.c',
   'terminal.c',

@@ -120,6 +120,8 @@ const struct ctl_command ctl_commands[] = {
 	{"issuer", "add", "trust an external provider", CTL_TO_PERMIT, &ctl_issuer_create},
 	{"issuer", "alter", "change its settings or roles", CTL_TO_PERMIT, &ctl_issuer_alter},
 	{"issuer", "remove", "stop trusting it", CTL_TO_PERMIT, &ctl_issuer_delete},
+	{"quota", "list", "limits of bytes a second", CTL_TO_PERMIT, &ctl_quota_list},
+	{"quota", "set", "set or remove a client's limits", CTL_TO_PERMIT, &ctl_quota_set},
 	{"token", "create", "print an access token", CTL_TO_PERMIT, &ctl_token_create},
 	{"token", "inspect", "show a token's claims", CTL_TO_PERMIT, &ctl_token_inspect},
 	{"token", "revoke", "revoke a token, or all of a subject", CTL_TO_PERMIT,

@@ -127,6 +127,8 @@ extern const struct ctl_verb ctl_operation_cancel;
 extern const struct ctl_verb ctl_operation_list;
 extern const struct ctl_verb ctl_operation_show;
 extern const struct ctl_verb ctl_operation_wait;
+extern const struct ctl_verb ctl_quota_list;
+extern const struct ctl_verb ctl_quota_set;
 extern const struct ctl_verb ctl_read;
 extern const struct ctl_verb ctl_role_acls;
 extern const struct ctl_verb ctl_role_alter;

@@ -34,6 +34,7 @@ static const struct {
 	{"member", "of a log"},
 	{"node", "nodes"},
 	{"operation", "long-running changes"},
+	{"quota", "bytes a second"},
 	{"role", "sets of rights"},
 	{"token", "access tokens"},
 	{"user", "people"},

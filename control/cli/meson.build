@@ -79,6 +79,7 @@ ctl_cli_sources = ctl_cli_records_sources + files(
   'identity/thing.c',
   'identity/thing_client.c',
   'identity/thing_issuer.c',
+  'identity/thing_quota.c',
   'identity/thing_role.c',
   'identity/thing_user.c',
   'identity/token.c',

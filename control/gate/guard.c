@@ -9,6 +9,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/gate/quota.h"
 
 #include "consensus/base/address.h"
 #include "dataplane/keys/keys.h"
@@ -244,7 +245,15 @@ static bool admit(const struct ctl_http_call *call, struct ctl_http_caller *call
 	return judge(call, caller);
 }
 
-const struct ctl_http_guard ctl_gate_guard = {.admit = admit, .finish = ctl_gate_finish};
+static void finish(const struct ctl_http_call *call, bool handled)
+{
+	if (handled)
+		ctl_quota_finish(call);
+	ctl_gate_finish(call, handled);
+}
+
+const struct ctl_http_guard ctl_gate_guard = {
+	.admit = admit, .finish = finish, .throttle = ctl_quota_throttle};
 
 /* ---- later ---- */
 
@@ -288,6 +297,8 @@ static bool grant(const struct ctl_http_call *call, const json_t *logs,
 	bool fits;
 
 	*ret_ticket = seal_ticket_for(caller.subject, ctl_state_next(state));
+	for (enum qr_traffic traffic = 0; traffic < QR_TRAFFIC_KINDS; traffic++)
+		ret_ticket->rates[traffic] = ctl_quota_in(state, &caller, traffic).rate;
 	fits = why == NULL && ctl_identity_grant(ctl_state_identity(state), &who, logs, ret_ticket);
 	ctl_ledger_unlock(call->daemon->ledger);
 	if (why != NULL) {

@@ -9,6 +9,7 @@ ctl_gate_sources = files(
   'guard.c',
   'guesses.c',
   'header.c',
+  'quota.c',
   'reseal.c',
   'rights.c',
   'scram.c',

@@ -53,6 +53,7 @@ struct exchange {
 	bool is_unknown; /* a method that no route has */
 	bool head;
 	bool handled;	  /* its handler ran */
+	bool is_paced;	  /* it has waited for its caller's quota, if that was necessary */
 	bool is_finished; /* the guard has seen its answer */
 	char *authority;  /* of the target "http://AUTHORITY/PATH"; NULL: it is a path alone */
 	char *path;
@@ -221,6 +222,22 @@ static bool turn(struct exchange *exchange, enum ctl_http_load load)
 bool ctl_http_begin_wait(const struct ctl_http_call *call)
 {
 	return turn(call->request->connection, CTL_LOAD_STREAM);
+}
+
+bool ctl_http_pause(const struct ctl_http_call *call, uint64_t account, bool (*nap)(void *context),
+		    void *context)
+{
+	struct exchange *exchange = call->request->connection;
+	bool is_over = false;
+
+	if (ctl_http_link_pause(&exchange->port->links, exchange->link, account) == QR_OK) {
+		while (!is_over && !ctl_http_is_ending(call->request))
+			is_over = !nap(context);
+		ctl_http_link_resume(&exchange->port->links, exchange->link);
+	}
+	if (!is_over)
+		refuse_busy(exchange, "requests that wait for this quota");
+	return is_over;
 }
 
 bool ctl_http_begin_call(const struct ctl_http_call *call, const char *service)
@@ -672,7 +689,10 @@ static bool admit(struct exchange *exchange)
 	}
 	is_admitted = guard == NULL || guard->admit(&call, &exchange->request.caller);
 	ctl_http_budget_return(&exchange->server->trees, token_bytes);
-	return is_admitted;
+	if (!is_admitted || guard == NULL || guard->throttle == NULL || exchange->is_paced)
+		return is_admitted;
+	exchange->is_paced = true;
+	return guard->throttle(&call, &exchange->request.caller);
 }
 
 /* If the body names the log, the caller needs the right on any log first, and then on that one. */

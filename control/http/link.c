@@ -32,7 +32,8 @@ struct ctl_http_link {
 	int descriptor;
 	struct ctl_certificate *certificate; /* NULL: no TLS */
 	enum ctl_http_load load;
-	uint16_t *share; /* that counts its call; or NULL */
+	enum ctl_http_load resumed_load; /* after a pause */
+	uint16_t *share;		 /* that counts its call or pause; or NULL */
 	bool cut;
 	qr_ns begun;	/* when its request was complete */
 	qr_ns deadline; /* 0: none */
@@ -205,7 +206,8 @@ static bool has_room(const struct ctl_http_links *links, enum ctl_http_load load
 	if (load == CTL_LOAD_REQUEST)
 		return loads[load] < REQUESTS_MAX;
 	return loads[load] < half(links) &&
-	       loads[CTL_LOAD_STREAM] + loads[CTL_LOAD_CALL] < links->max - links->max / 4;
+	       loads[CTL_LOAD_STREAM] + loads[CTL_LOAD_CALL] + loads[CTL_LOAD_PAUSE] <
+		       links->max - links->max / 4;
 }
 
 /* Under the lock. */
@@ -284,6 +286,35 @@ enum qr_error ctl_http_link_share(struct ctl_http_links *links, struct ctl_http_
 	}
 	(void)pthread_mutex_unlock(&links->lock);
 	return link->share != NULL ? QR_OK : QR_BUSY;
+}
+
+enum qr_error ctl_http_link_pause(struct ctl_http_links *links, struct ctl_http_link *link,
+				  uint64_t account)
+{
+	uint16_t *share = &links->pauses[account % CTL_HTTP_SHARES];
+
+	QR_ASSERT(link->share == NULL);
+	(void)pthread_mutex_lock(&links->lock);
+	if (*share + links->loads[CTL_LOAD_PAUSE] < links->max / 4 &&
+	    has_room(links, CTL_LOAD_PAUSE)) {
+		++*share;
+		link->share = share;
+		link->resumed_load = link->load;
+		link->deadline = 0;
+		set_load(links, link, CTL_LOAD_PAUSE);
+	}
+	(void)pthread_mutex_unlock(&links->lock);
+	return link->share != NULL ? QR_OK : QR_BUSY;
+}
+
+void ctl_http_link_resume(struct ctl_http_links *links, struct ctl_http_link *link)
+{
+	(void)pthread_mutex_lock(&links->lock);
+	end(links, link);
+	set_load(links, link, link->resumed_load);
+	if (link->load != CTL_LOAD_NONE) /* else the body is still to come, within the deadline */
+		link->deadline = 0;
+	(void)pthread_mutex_unlock(&links->lock);
 }
 
 void ctl_http_link_cut(struct ctl_http_links *links, struct ctl_http_link *link)

@@ -10,6 +10,7 @@
  * Streams and calls last long. Each kind may have half of the connections and both together three
  * quarters, so neither keeps out the other, or an operator's request. A service may have three
  * calls for each one that stays free, so a slow service leaves room for the others.
+ * Paused requests may have one of those quarters, and an account as many places as stay free there.
  *
  * Threads: every call may come from any thread; a link belongs to its connection.
  */
@@ -33,6 +34,7 @@ enum ctl_http_load {
 	CTL_LOAD_REQUEST,
 	CTL_LOAD_STREAM, /* an answer without an end, or a long poll */
 	CTL_LOAD_CALL,	 /* to a service */
+	CTL_LOAD_PAUSE,	 /* a request that waits for its caller's quota */
 	CTL_LOADS
 };
 
@@ -47,6 +49,7 @@ struct ctl_http_links {
 	_Atomic unsigned count;		  /* written under the lock, read for metrics without it */
 	unsigned loads[CTL_LOADS];	  /* links by their load */
 	uint16_t shares[CTL_HTTP_SHARES]; /* calls by the hash of their service's name */
+	uint16_t pauses[CTL_HTTP_SHARES]; /* paused requests by their account */
 };
 
 /** Errors: QR_NO_MEMORY: no thread. */
@@ -79,6 +82,10 @@ QR_MUST_USE enum qr_error ctl_http_link_turn(struct ctl_http_links *links,
 /** A call turns out to be for this service. Errors: QR_BUSY: the service has its share. */
 QR_MUST_USE enum qr_error ctl_http_link_share(struct ctl_http_links *links,
 					      struct ctl_http_link *link, const char *service);
+/** Stop a request's deadline, and free its place. Errors: QR_BUSY: the account has its share. */
+QR_MUST_USE enum qr_error ctl_http_link_pause(struct ctl_http_links *links,
+					      struct ctl_http_link *link, uint64_t account);
+void ctl_http_link_resume(struct ctl_http_links *links, struct ctl_http_link *link);
 /** End the connection now. */
 void ctl_http_link_cut(struct ctl_http_links *links, struct ctl_http_link *link);
 /** Bytes are on their way to the client; from now on it has to take them. */

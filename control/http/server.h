@@ -182,12 +182,22 @@ struct ctl_http_table {
 		(rows), sizeof(rows) / sizeof((rows)[0])                                           \
 	}
 
+/**
+ * Let a request wait for its caller's quota, outside the limits that other requests share.
+ * @param nap  sleeps briefly; returns false when the wait is over.
+ * @return false: too many wait, the client has left, or the server ends; in the answer.
+ */
+bool ctl_http_pause(const struct ctl_http_call *call, uint64_t account, bool (*nap)(void *context),
+		    void *context);
+
 /** What stands between the server and the handlers. */
 struct ctl_http_guard {
 	/** Fills the caller, which is the request's. False: it is refused; in the answer. */
 	bool (*admit)(const struct ctl_http_call *call, struct ctl_http_caller *caller);
 	/** Sees every answer to a request that has a route. @param handled  its handler ran. */
 	void (*finish)(const struct ctl_http_call *call, bool handled);
+	/** Waits for an admitted caller's quota; or NULL. False: in the answer. */
+	bool (*throttle)(const struct ctl_http_call *call, struct ctl_http_caller *caller);
 };
 
 /**

@@ -2,6 +2,7 @@
  * What the members of records and things may be, and the one check of them. Owns nothing. Anybody
  * who can append to the control log can have written a record, and a snapshot is believed no more.
  */
+#include "control/base/quotas.h"
 #include "control/identity/internal.h"
 
 #include <string.h>
@@ -31,6 +32,19 @@ static bool is_subject(const json_t *value)
 	const char *text = json_string_value(value);
 
 	return is_line(value) && text[0] != ':' && strchr(text, ':') != NULL;
+}
+
+static bool is_quota_name(const json_t *value)
+{
+	const char *text = json_string_value(value);
+
+	return is_subject(value) || (is_line(value) && ctl_quotas_client_id(text) != NULL) ||
+	       strcmp(text, CTL_QUOTA_DEFAULT) == 0 || strcmp(text, CTL_QUOTA_DEFAULT_ID) == 0;
+}
+
+static bool is_positive(const json_t *value)
+{
+	return json_integer_value(value) > 0;
 }
 
 static bool is_argon2id(const json_t *value)
@@ -140,6 +154,9 @@ const struct form ctl_form_password = TEXT(16, 127, "a hash of argon2id",
 	.alphabet = ALNUM "$=,+/", .holds = is_argon2id);
 const struct form ctl_form_whole = {JSON_INTEGER, "a whole number from 0", .max = INT64_MAX};
 const struct form ctl_form_uid = {JSON_INTEGER, "a whole number from 0 to 4294967294", .max = UINT32_MAX - 1};
+const struct form ctl_form_rate = {JSON_INTEGER, "a whole number of bytes a second, from 1", .max = INT64_MAX, .holds = is_positive};
+const struct form ctl_form_quota_name = TEXT(2, CTL_QUOTA_NAME_MAX,
+	"a subject such as user:NAME or client:NAME, default, client-id=ID or default-client-id", .holds = is_quota_name);
 const struct form ctl_form_flag = {JSON_TRUE, .what = "true or false"};
 static const struct form url = TEXT(1, 512, URL_IS ", of up to 512 bytes", .alphabet = URL, .holds = is_url);
 const struct form ctl_form_urls = LIST(url, 0, 8, "a list of up to 8 URLs, each once");

@@ -56,6 +56,11 @@ const struct seal_policy *ctl_identity_policy(const struct ctl_identity *identit
 	return &identity->policy;
 }
 
+const json_t *ctl_identity_quotas(const struct ctl_identity *identity)
+{
+	return identity->things[CTL_IDENTITY_QUOTA];
+}
+
 const json_t *ctl_identity_find(const struct ctl_identity *identity, enum ctl_identity_kind kind,
 				const char *name)
 {

@@ -29,6 +29,7 @@ enum ctl_identity_kind {
 	CTL_IDENTITY_CODE,   /* its name is the code's hash */
 	CTL_IDENTITY_FAMILY, /* of refresh tokens: one login */
 	CTL_IDENTITY_REVOCATION,
+	CTL_IDENTITY_QUOTA,
 	CTL_IDENTITY_KINDS
 };
 
@@ -54,6 +55,8 @@ const json_t *ctl_identity_find_uid(const struct ctl_identity *identity, uint32_
 const json_t *ctl_identity_find_issuer(const struct ctl_identity *identity, const char *url);
 /** The key that signs: the newest. NULL: there is none yet. */
 const json_t *ctl_identity_signing_key(const struct ctl_identity *identity);
+/** The table of control/base/quotas.h, which does change in place. */
+const json_t *ctl_identity_quotas(const struct ctl_identity *identity);
 /** The mode, and the tickets that are void: what nodes are told. */
 const struct seal_policy *ctl_identity_policy(const struct ctl_identity *identity);
 

@@ -2,6 +2,7 @@
  * The kinds of things: their members, how many there may be, what has to hold among them, and what
  * follows when one changes. Owns nothing. Whatever can take a right away voids tickets here.
  */
+#include "control/base/quotas.h"
 #include "control/identity/internal.h"
 
 #include "consensus/base/assert.h"
@@ -262,6 +263,16 @@ static void settle_family(const struct deed *deed, const json_t *before, const j
 	ctl_revoke_tickets(deed, ctl_json_word(before, "subject"));
 }
 
+/* Tickets carry their subject's rates. */
+static void settle_quota(const struct deed *deed, const json_t *before, const json_t *after)
+{
+	const char *name = ctl_json_word(deed->args, "name");
+
+	if (!json_equal(before, after) && ctl_quotas_client_id(name) == NULL &&
+	    strcmp(name, CTL_QUOTA_DEFAULT_ID) != 0)
+		ctl_revoke_tickets(deed, strcmp(name, CTL_QUOTA_DEFAULT) != 0 ? name : NULL);
+}
+
 /* ---- the table ---- */
 
 /* clang-format off */
@@ -302,6 +313,8 @@ const struct kind ctl_identity_kinds[CTL_IDENTITY_KINDS] = {
 	[CTL_IDENTITY_REVOCATION] = {"revocation", "revocations",
 		THING(long_line, M(subject, subject, 0), M(expires_ms, whole, 0)),
 		4096, NULL, NULL},
+	[CTL_IDENTITY_QUOTA] = {"quota", "quotas",
+		THING(quota_name, M(append_rate, rate, 0), M(read_rate, rate, 0)), 2048, NULL, settle_quota},
 };
 
 #define BUILT_IN(name, rest) "\"" #name "\":{\"name\":\"" #name "\",\"built_in\":true," rest "}"

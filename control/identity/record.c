@@ -71,6 +71,7 @@ static const struct type types[] = {
 	THING("role", CTL_IDENTITY_ROLE, ctl_thing_create),
 	THING("issuer", CTL_IDENTITY_ISSUER, ctl_thing_create),
 	THING("key", CTL_IDENTITY_KEY, ctl_thing_create_key),
+	{"quota.alter", ctl_thing_set_quota, .kind = CTL_IDENTITY_QUOTA},
 	{"security.mode", raise_mode, TAKES(M(mode, mode, NEEDED))},
 	{"code.issue", ctl_login_issue,
 	 TAKES(M(code, hash, NEEDED | SECRET), M(client, name, NEEDED), M(subject, subject, NEEDED),

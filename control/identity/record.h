@@ -14,6 +14,7 @@
  *				cluster's key); first (only if there is none: "key-exists"), alone
  *				(all others go). The key before gets `retired_ms`.
  *	KIND.delete		name*
+ *	quota.alter		name*, append_rate, read_rate; it also creates and deletes
  *	security.mode		mode*: it only rises
  *	code.issue		code* (HASH), client*, subject*, redirect*, challenge*, scope,
  *				issued (ctl_state_next when the password was looked up)

@@ -182,7 +182,7 @@ int ctl_identity_thing_version(const json_t *thing)
 int ctl_identity_version(const struct ctl_identity *identity)
 {
 	const char *name;
-	int version = 3;
+	int version = json_object_size(ctl_identity_quotas(identity)) != 0 ? 6 : 3;
 	json_t *thing;
 
 	for (unsigned kind = CTL_IDENTITY_USER; kind <= CTL_IDENTITY_ROLE; kind++) {

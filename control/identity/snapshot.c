@@ -21,6 +21,8 @@ json_t *ctl_identity_save(const struct ctl_identity *identity)
 		ctl_json_set(saved, ctl_identity_kinds[kind].plural,
 			     json_deep_copy(identity->things[kind]));
 	}
+	if (json_object_size(ctl_identity_quotas(identity)) == 0)
+		(void)json_object_del(saved, "quotas"); /* as older daemons expect it */
 	for (uint32_t i = 0; i < policy->count; i++) {
 		char hash[HASH_LENGTH + 1];
 
@@ -60,11 +62,14 @@ static bool read_policy(const json_t *saved, struct seal_policy *policy)
 struct ctl_identity *ctl_identity_restore(const json_t *saved)
 {
 	struct ctl_identity *identity = ctl_identity_create();
-	bool whole = json_object_size(saved) == CTL_IDENTITY_KINDS + 3 &&
+	bool has_quotas = json_object_size(json_object_get(saved, "quotas")) != 0;
+	bool whole = json_object_size(saved) == CTL_IDENTITY_KINDS + 2u + has_quotas &&
 		     read_policy(saved, &identity->policy);
 
 	identity->is_used = true;
 	for (enum ctl_identity_kind kind = 0; whole && kind < CTL_IDENTITY_KINDS; kind++) {
+		if (kind == CTL_IDENTITY_QUOTA && !has_quotas)
+			continue;
 		json_decref(identity->things[kind]);
 		identity->things[kind] =
 			json_deep_copy(json_object_get(saved, ctl_identity_kinds[kind].plural));

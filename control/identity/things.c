@@ -2,6 +2,7 @@
  * Creating, altering and deleting, for every kind. Owns nothing. A record is checked in full before
  * anything changes, and a thing is replaced, never changed: copies of an identity share them.
  */
+#include "control/base/quotas.h"
 #include "control/identity/internal.h"
 
 #include "consensus/base/assert.h"
@@ -300,6 +301,29 @@ bool ctl_thing_alter(const struct deed *deed)
 		replace(deed, before, after);
 	json_decref(after);
 	return fits;
+}
+
+static bool has_rate(const json_t *quota)
+{
+	return ctl_json_number(quota, CTL_QUOTA_RATE(QR_APPENDS)) != 0 ||
+	       ctl_json_number(quota, CTL_QUOTA_RATE(QR_READS)) != 0;
+}
+
+/* A quota exists while it has a rate. */
+bool ctl_thing_set_quota(const struct deed *deed)
+{
+	const json_t *quotas = deed->identity->things[deed->kind];
+	const char *name = ctl_json_word(deed->args, "name");
+
+	if (!ctl_form_check(ctl_identity_kinds[deed->kind].members, OWN, deed->args, deed->outcome))
+		return false;
+	if (json_object_get(quotas, name) == NULL)
+		return !has_rate(deed->args) || ctl_thing_create(deed);
+	if (!ctl_thing_alter(deed))
+		return false;
+	if (!has_rate(json_object_get(quotas, name)))
+		replace(deed, json_object_get(quotas, name), NULL);
+	return true;
 }
 
 bool ctl_thing_delete(const struct deed *deed)

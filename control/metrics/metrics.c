@@ -70,6 +70,7 @@ static void look_at_tally(const struct ctl_tally *tally, struct ctl_metrics_self
 	self->audit_waiting = atomic_load_explicit(&tally->audit_waiting, memory_order_relaxed);
 	self->audit_lost = atomic_load_explicit(&tally->audit_lost, memory_order_relaxed);
 	self->compactions = atomic_load_explicit(&tally->compactions, memory_order_relaxed);
+	self->throttled_ns = atomic_load_explicit(&tally->throttled_ns, memory_order_relaxed);
 	self->failed_compactions =
 		atomic_load_explicit(&tally->failed_compactions, memory_order_relaxed);
 }

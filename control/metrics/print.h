@@ -30,6 +30,7 @@ struct ctl_metrics_self {
 	uint64_t audit_lost;
 	uint64_t compactions;
 	uint64_t failed_compactions;
+	uint64_t throttled_ns;
 	uint32_t operations_running;
 	uint32_t logs; /* made through the control plane */
 	uint64_t skipped_records;

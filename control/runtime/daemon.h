@@ -33,6 +33,7 @@ struct ctl_tally {
 	_Atomic uint64_t audit_lost;
 	_Atomic uint64_t compactions;
 	_Atomic uint64_t failed_compactions;
+	_Atomic uint64_t throttled_ns;
 	struct ctl_gateway_figures gateway; /* as the node's Kafka gateway has reported them, */
 	_Atomic qr_ns gateway_heard_ns;	    /* at this time; 0: never */
 };

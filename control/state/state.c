@@ -182,7 +182,7 @@ int ctl_state_version_of(const char *type, const json_t *args)
 	json_t *value;
 
 	if (known == &identity_type)
-		return ctl_identity_thing_version(args);
+		return strcmp(type, "quota.alter") == 0 ? 6 : ctl_identity_thing_version(args);
 	json_object_foreach((json_t *)args, name, value)
 	{
 		if (known != NULL && setting_version(known, name) > version)

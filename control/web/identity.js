@@ -1,8 +1,9 @@
 /*
- * Who has which rights: users, clients, roles and issuers. The page only shows them.
+ * Who has which rights: users, clients, roles, issuers and quotas. The page only shows them.
  */
 import {panel} from './panel.js';
 import {table} from './table.js';
+import {size} from './units.js';
 
 const PAUSE_MS = 4000;
 
@@ -20,7 +21,11 @@ const COLUMNS = {
 		  column('credentials', 'Address', issuer => issuer.url)],
 };
 
-export const panels = Object.entries(COLUMNS).map(([kind, columns]) => panel(kind, () => `/v1/${kind}`, answer => table({
+const panelOf = ([kind, columns]) => panel(kind, () => `/v1/${kind}`, answer => table({
 	label: kind, prefix: `${kind}-`, keyOf: one => one.name, empty: `There are no ${kind}.`,
 	columns: [column('name', 'Name', one => one.name), ...columns],
-}, answer[kind]), () => PAUSE_MS));
+}, answer[kind]), () => PAUSE_MS);
+const rate = (name, title) => ({name, title, isFigure: true, value: quota => quota[name], show: quota => quota[name] ? `${size(quota[name])}/s` : '–'});
+
+export const panels = Object.entries(COLUMNS).map(panelOf);
+export const quotas = panelOf(['quotas', [rate('append_rate', 'Appends'), rate('read_rate', 'Reads')]]);

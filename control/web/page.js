@@ -124,7 +124,7 @@ const VIEWS = {
 	group: {title: () => route.group, tab: 'groups', panels: () => [groups.one]},
 	nodes: {title: () => 'Nodes', asks: [askNodes, askOperations], draw: drawNodes},
 	services: {title: () => 'Services', look: services.look},
-	access: {title: () => 'Access', panels: () => [...access.may.identity ? identity.panels : [], audit]},
+	access: {title: () => 'Access', panels: () => [...access.may.identity ? identity.panels : [], ...access.may.nodes ? [identity.quotas] : [], audit]},
 };
 
 /* ---- polling ---- */

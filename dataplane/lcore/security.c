@@ -24,6 +24,7 @@ struct dp_host_security {
 	struct seal_policy told;       /* the same, unless the disk has failed */
 	uint64_t certificate_expiry_s;
 	uint64_t version;
+	struct qr_limiter limiter;
 	struct dp_security published[2]; /* the one in force, and room for the next */
 };
 
@@ -81,6 +82,7 @@ static const struct dp_security *next_version(const struct dp_process *process,
 
 	next->version = host->security->version;
 	next->ring = process->keys.ring;
+	next->limiter = &host->security->limiter;
 	next->policy = host->security->told;
 	next->certificate_expiry_s = host->security->certificate_expiry_s;
 	next->policy.mode = dp_host_mode(process, host);

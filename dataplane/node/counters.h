@@ -71,6 +71,8 @@
 	     "Datagrams whose ticket had expired or was revoked.") \
 	CORE(refused_requests, "refused_requests", 1, \
 	     "Requests of clients whose ticket lacks the right.") \
+	CORE(throttled_requests, "throttled_requests", 1, \
+	     "Datagrams of appends and reads that were put off because of a quota.") \
 	VIEW(dropped_segments, "dropped_segments", 1, \
 	     "Segment files that retention deleted or recycled.") \
 	LOOP(disk_submitted, "disk_operations", 1, "Operations that were submitted to the disk.") \

@@ -36,6 +36,7 @@ qr_node_sources = files(
   'edge/denials.c',
   'edge/greetings.c',
   'edge/guard.c',
+  'edge/quota.c',
   'edge/send.c',
   'group/apply.c',
   'group/group.c',

@@ -771,6 +771,13 @@ Options of *role*, which can all be repeated:
 *--allow*=_VERB_:_RESOURCE_
 	Grant *read* or *admin* on *nodes*, *services* or *identity*, or *read* on *audit*.
 
+## quota list|set NAME
+
+List or change the limits on bytes a second, which hold at each server. _NAME_ is a subject, *default*, *client-id=*_ID_ or *default-client-id*. *set* takes *--dry-run*.
+
+*--append*=_SIZE_|*none*, *--read*=_SIZE_|*none*
+	Set or remove a rate. Without a rate of its own, a subject has that of *default*.
+
 ## issuer list|add|alter|remove NAME
 
 Manage the external identity providers whose tokens the cluster accepts. Their subjects are _NAME:SUB_. These commands work like the *user* commands. With *alter*, an

@@ -45,7 +45,7 @@ KAFKA = table([
   ("delete_groups", (G, DELETE)), ("offset_delete", (G, DELETE), (T, READ)), ("init_producer_id", (X, WRITE)),
   ("add_partitions", (X, WRITE), (T, WRITE)), ("add_offsets", (X, WRITE), (G, READ)), ("commit_in_transaction", (X, WRITE), (G, READ), (T, READ))])
 # Logins, and lists that are empty here. Their contents come from HTTP routes, with the rights of those.
-UNTRIED = {"sasl_handshake", "sasl_authenticate", "list_partition_reassignments", "describe_client_quotas"}
+UNTRIED = {"sasl_handshake", "sasl_authenticate", "list_partition_reassignments"}
 HTTP = table([
   ("getLog getMembers", (T, DESCRIBE)), ("appendRecords", (T, WRITE)), ("readRecords", (T, READ)), ("createLog", (T, CREATE)),
   ("deleteLog trimLog", (T, DELETE)), ("alterLog", (T, ALL)), ("getConsumerGroup setConsumerGroup", (G, READ), (T, READ)),
@@ -56,7 +56,8 @@ for macro, expansion in re.findall(r"#define (\w+)\(first\) (.*)", SOURCE):
   SOURCE = re.sub(macro + r"\((\d+)\)", expansion.replace("first", r"\1"), SOURCE)
 SOURCE = re.sub(r"FIXED\(INT(\d+)", r"INT(\1", re.sub(r"LIST_AS\(\w+, ", "LIST(", SOURCE)).replace("FIXED(STRING, ", "STRING(").replace("FIXED(LIST", "LIST(")
 SHAPES = {name: (kind, re.findall(r"([A-Z]+)\((.*?)\)", body)) for kind, name, body in re.findall(r"^(STRUCT|BARE)\((\w+)\)(.*?)\bEND\b", SOURCE, re.S | re.M)}
-NUMBERS = {"acks": -1, "type": TOPIC, "timeout_ms": 30000, "validate_only": 1, "time_ms": -1, "generation": -1}
+NUMBERS = {"acks": -1, "type": TOPIC, "timeout_ms": 30000, "validate_only": 1, "time_ms": -1, "generation": -1, "removes": 1}
+TEXTS = {"member": b"", "quota_entity.type": b"client-id", "quota_operation.key": b"producer_byte_rate"}
 
 
 class Request:
@@ -85,7 +86,7 @@ class Request:
       elif (self.name, kind) == ("produce", "STRING"):
         count, data = -1, b""
       else:
-        data = {"TOPIC": self.topic.encode(), "GROUP": b"billing", "BYTES": batch(b"x")}.get(kind, b"" if name == "member" else b"x")
+        data = {"TOPIC": self.topic.encode(), "GROUP": b"billing", "BYTES": batch(b"x")}.get(kind, TEXTS.get(name, TEXTS.get(f"{shape}.{name}", b"x")))
         count = len(data)
       yield (varint(count + 1) if self.is_flexible else struct.pack(">i" if kind in ("LIST", "BYTES") else ">h", count)) + data
 

@@ -97,6 +97,25 @@ def users(site):
   tool(site, "topics", "--list", login(site, "ada", "two", 512))
 
 
+def quotas(site):
+  """kafka-configs sets, describes and deletes quotas, and names those that it cannot have"""
+  entities = {"--user root": "client:root", "--user new": "user:new", "--user corp:kim": "corp:kim", "--user-defaults": "default",
+              "--client a/b:c": "client-id=a/b:c", "--client-defaults": "default-client-id"}
+  for rate, entity in enumerate(entities, 1000):
+    tool(site, "configs", f"--alter {entity} --add-config producer_byte_rate={rate},consumer_byte_rate=7")
+  equal({one["name"]: one["append_rate"] for one in site.change("get", "/v1/quotas?fresh=1")["quotas"]},
+        {name: rate for rate, name in enumerate(entities.values(), 1000)}, "the quotas")
+  equal(len(re.findall("consumer_byte_rate=7", tool(site, "configs", "--describe --entity-type users"))), 4, "the quotas of users")
+  for rate, entity in enumerate(entities, 1000):
+    equal(re.findall(r"producer_byte_rate=(\d+)", tool(site, "configs", f"--describe {entity}")), [str(rate)], f"the rates of {entity}")
+    tool(site, "configs", f"--alter {entity} --delete-config producer_byte_rate,consumer_byte_rate")
+  for words, reason in (("--user a --add-config request_percentage=5", "'request_percentage' is not"),
+                        ("--user a --add-config producer_byte_rate=1.5", "whole number"), ("--user a --client b --add-config producer_byte_rate=5", "either"),
+                        ("--ip-defaults --add-config connection_creation_rate=5", "'ip' are not")):
+    expect(tool(site, "configs", f"--alter {words}", status=1), reason)
+  equal(site.change("get", "/v1/quotas?fresh=1")["quotas"], [], "the remaining quotas")
+
+
 def acls(site):
   """kafka-acls adds, lists and removes the ACLs of a producer and a consumer, and names the ACL that it cannot have"""
   producer = "--allow-principal User:bob --producer --idempotent --topic pay --transactional-id tx"
@@ -171,4 +190,4 @@ def dead_node(site):
 
 
 if __name__ == "__main__":
-  tap.run([users, acls, reassignment, replication_factor, elections, racks, dead_node], running)
+  tap.run([users, quotas, acls, reassignment, replication_factor, elections, racks, dead_node], running)

@@ -16,6 +16,7 @@
 #include "control/cli/records/format.h"
 #include "control/cluster/positions.h"
 #include "control/gate/gate.h"
+#include "control/gate/quota.h"
 #include "control/http/media.h"
 
 #include "consensus/base/assert.h"
@@ -45,13 +46,14 @@ struct reading {
 	enum form form;
 	char *partitions;
 	char *deleted;
-	char *key;	   /* NULL: any */
-	char *contains;	   /* a part of each wanted value; empty: any value */
-	qr_ns since_ns;	   /* may still be to come, so both consumers need the filter */
-	uint64_t limit;	   /* of `count` */
-	uint64_t count;	   /* records in this page or burst */
-	size_t size_bytes; /* likewise */
-	bool has_moved;	   /* since the last id of a stream */
+	char *key;		    /* NULL: any */
+	char *contains;		    /* a part of each wanted value; empty: any value */
+	qr_ns since_ns;		    /* may still be to come, so both consumers need the filter */
+	uint64_t limit;		    /* of `count` */
+	uint64_t count;		    /* records in this page or burst */
+	size_t size_bytes;	    /* likewise */
+	bool has_moved;		    /* since the last id of a stream */
+	struct ctl_quota_wait wait; /* before the next burst of a stream */
 	bool may_follow;
 	bool is_following;
 	bool uncommitted;
@@ -308,9 +310,12 @@ static bool print_events(struct ctl_api_feed *feed, FILE *out)
 
 	reading->count = 0;
 	reading->size_bytes = 0;
-	if (error == QUORATE_OK && !reading->has_moved) {
-		error = print_records(reading, out, BURST_BYTES,
+	if (error == QUORATE_OK && !reading->has_moved && !ctl_quota_nap(&reading->wait)) {
+		error = print_records(reading, out,
+				      qr_quota_portion(reading->wait.quota, BURST_BYTES),
 				      ctl_clock_now() + CTL_API_FEED_WAIT);
+		reading->wait = ctl_quota_charge(feed->daemon->gate, &feed->caller, QR_READS,
+						 reading->size_bytes);
 	}
 	if (reading->has_moved && !reading->is_opaque) { /* an id without data is no event */
 		print_id(reading, out);
@@ -336,7 +341,9 @@ static bool fill_page(const struct ctl_http_call *call, struct reading *reading,
 	int error;
 
 	do {
-		error = print_records(reading, out, PAGE_BYTES, ctl_clock_now() + SEARCH_NS);
+		error = print_records(reading, out,
+				      qr_quota_portion(reading->wait.quota, PAGE_BYTES),
+				      ctl_clock_now() + SEARCH_NS);
 	} while (error == QUORATE_OK && reading->count == 0 &&
 		 (ctl_clock_now() < deadline || (is_stalled(reading) && !reading->is_following)) &&
 		 !ctl_http_is_ending(call->request));
@@ -510,6 +517,8 @@ void ctl_records_read(const struct ctl_http_call *call)
 	struct reading *reading = ctl_heap_take(1, sizeof(*reading));
 	uint64_t wait_s = 0;
 
+	reading->wait.quota =
+		ctl_quota_charge(call->daemon->gate, &call->request->caller, QR_READS, 0).quota;
 	if (ctl_records_check_log(call) && take_query(call, reading, &wait_s) &&
 	    (!reading->may_follow || ctl_http_begin_wait(call))) {
 		reading->lease = ctl_clients_take(call, reading->may_follow ? CTL_LEASE_WAIT

@@ -80,17 +80,6 @@ bool kafka_describe_credentials(struct kafka_request *request,
 	return outcome != NULL;
 }
 
-/* kafka-configs asks for a user's quotas before it shows the credentials. There are no quotas. */
-bool kafka_describe_client_quotas(struct kafka_request *request,
-				  struct kafka_describe_client_quotas_request *in,
-				  struct kafka_describe_client_quotas_response *out)
-{
-	(void)request;
-	(void)in;
-	out->error = KAFKA_OK;
-	return true;
-}
-
 /* ---- altering ---- */
 
 /** The deletions come first, and have no salt. */

@@ -6,6 +6,7 @@ ctl_kafka_sources += files(
   'logs.c',
   'offsets.c',
   'principals.c',
+  'quotas.c',
   'reassignments.c',
   'replicas.c',
   'settings.c',

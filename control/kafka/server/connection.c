@@ -9,7 +9,7 @@
  * acks=0 does not wait for its requests. Other requests are then abandoned (request.h).
  *
  * A connection with requests is busy, or else it sleeps: while its Fetch waits for records, or for
- * room in the socket.
+ * room in the socket. It also sleeps while its next request waits for a quota.
  *
  * Before its first request that needs the groups, a connection moves to the first loop, and stays.
  */
@@ -278,6 +278,12 @@ static bool start_request(struct kafka_connection *connection)
 	}
 	if (frame.data == NULL || !may_start(connection, frame))
 		return false;
+	connection->muted_ns = kafka_throttle_check(connection, frame);
+	if (connection->muted_ns != 0) { /* the delay is not the client's */
+		connection->active_ns = connection->gateway->now_ns;
+		kafka_gateway_wake_at(connection->gateway, connection->muted_ns);
+		return false;
+	}
 	request =
 		kafka_sasl_is_over(connection) ? NULL : create_request(connection, frame, &problem);
 	if (request == NULL) {
@@ -289,6 +295,7 @@ static bool start_request(struct kafka_connection *connection)
 	request->connection = connection;
 	request->received_ns = connection->received_ns;
 	STAILQ_INSERT_TAIL(&connection->requests, request, link);
+	kafka_throttle_begin(request, frame.size_bytes);
 	kafka_request_advance(request);
 	return true;
 }
@@ -416,6 +423,7 @@ void kafka_connection_advance(struct kafka_connection *connection)
 			connection->active_ns = connection->gateway->now_ns;
 		kafka_request_advance(request);
 	}
+	connection->muted_ns = 0;
 	while (end_request(connection) ||
 	       (start_request(connection) && !kafka_gateway_must_yield(connection->gateway)))
 		continue;
@@ -424,7 +432,11 @@ void kafka_connection_advance(struct kafka_connection *connection)
 	request = STAILQ_FIRST(&connection->requests);
 	count_bytes(connection);
 	has_frame = next_frame(connection).data != NULL;
-	if (has_frame && request == NULL) { /* nothing else keeps a request from starting */
+	if (has_frame && request == NULL && connection->muted_ns != 0) {
+		if (connection->watch.fd >= 0)
+			kafka_gateway_watch(connection->gateway, &connection->watch, EPOLLRDHUP);
+		sleep_until(connection, connection->muted_ns);
+	} else if (has_frame && request == NULL) { /* nothing else keeps a request from starting */
 		move_to_first_loop(connection);
 	} else if (connection->watch.fd >= 0) {
 		kafka_gateway_watch(connection->gateway, &connection->watch,

@@ -8,6 +8,7 @@
 #include "control/kafka/server/request.h"
 #include "control/kafka/server/security/sasl.h"
 #include "control/kafka/server/security/tls.h"
+#include "control/kafka/server/throttle.h"
 
 #define KAFKA_BINDINGS 16u /* for producers that share a connection */
 
@@ -39,6 +40,8 @@ struct kafka_connection {
 	uint32_t doubtful_count; /* responses in a row that another gateway may know better */
 	struct kafka_tls tls;
 	struct kafka_sasl sasl;
+	struct kafka_throttle throttles[QR_TRAFFIC_KINDS];
+	qr_ns muted_ns; /* the next frame waits for a quota until then; 0: it does not */
 
 	struct kafka_buffer input;
 	size_t taken_bytes; /* of the input, by requests */

@@ -8,5 +8,6 @@ ctl_kafka_sources += files(
   'peers.c',
   'prefetch.c',
   'request.c',
+  'throttle.c',
   'worker.c',
 )

@@ -304,6 +304,7 @@ void kafka_request_advance(struct kafka_request *request)
 		return;
 	QR_ASSERT(request->pending_batches == 0);
 	request->is_done = true;
+	kafka_throttle_finish(request);
 	if (kafka_needs_groups(request->key))
 		kafka_names_give_groups(request);
 	if (!request->is_silent)

@@ -21,6 +21,7 @@
  * large ones. A stalled fetcher asks for small datagrams. Nodes of 0.1.0 and 0.2.0 ignore that, so
  * if it stalls again, it asks for one small slice at a time.
  */
+#include "consensus/wire/throttle.h"
 #include "dataplane/client/machine/internal.h"
 
 #define EMPTY_PAUSE_NS 1000000u /* after an answer without records that did not wait */
@@ -370,6 +371,9 @@ static void refused(struct dp_fetcher *fetcher, const struct wire_records *recor
 		replica_has_no_leader(fetcher);
 	} else if (status == QR_OUT_OF_RANGE || status == QR_NO_QUORUM || status == QR_OK) {
 		replica_lags(fetcher);
+	} else if (status == QR_BUSY && wire_is_throttled(records->slice)) {
+		fetcher->heard_ns = client->now_ns;
+		dp_route_later(client, &fetcher->route, QR_OK, records->slice, client->now_ns);
 	} else if (status == QR_BUSY || status == QR_UNKNOWN_GROUP) {
 		dp_route_refused(client, &fetcher->route, status, client->now_ns);
 	} else {

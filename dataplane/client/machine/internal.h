@@ -117,6 +117,7 @@ struct dp_producer {
 	struct dp_flow *flow;	/* to the target; NULL: none */
 	uint64_t charged_bytes; /* its part of the flow's unanswered_bytes */
 	bool wants_query;	/* about chunk `first` */
+	qr_ns throttled_ns;	/* a quota last put it off; the timeout counts from then */
 	qr_ns held_ns;		/* the leader last said that it holds that chunk */
 	struct dp_chunk chunks[DP_CHUNK_SLOTS];
 };

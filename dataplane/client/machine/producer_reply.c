@@ -8,6 +8,7 @@
  *
  * `expected` says what a leader has: it places the window after a probe, and shows a loss.
  */
+#include "consensus/wire/throttle.h"
 #include "dataplane/client/machine/internal.h"
 
 static qr_ns now_of(const struct dp_producer *producer)
@@ -67,7 +68,7 @@ static void opened(struct dp_producer *producer, qr_node from,
 	producer->session = reply->session;
 	producer->state = DP_PRODUCER_OPEN;
 	producer->heard_ns = now_of(producer);
-	if (reply->window_chunks < producer->window_chunks)
+	if (reply->window_chunks < producer->window_chunks && !wire_is_throttled(reply->retry_us))
 		producer->window_chunks = reply->window_chunks;
 	if (reply->record_max_bytes < producer->config.record_max_bytes)
 		producer->config.record_max_bytes = reply->record_max_bytes;
@@ -251,6 +252,8 @@ static void hold(struct dp_producer *producer, const struct wire_chunk_reply *re
 
 	if (number > producer->next || number == producer->closed)
 		return; /* one before it was refused already */
+	if (wire_is_throttled(reply->refusal.retry_us))
+		producer->throttled_ns = now_of(producer);
 	dp_producer_rewind(producer, number, false);
 	dp_route_later(producer->client, &producer->route, reply->status, reply->refusal.retry_us,
 		       now_of(producer));

@@ -337,6 +337,8 @@ static qr_ns expires_at(const struct dp_producer *producer)
 	} else if (producer->state == DP_PRODUCER_OPENING && producer->created_ns != 0) {
 		since = producer->created_ns;
 	}
+	if (since < producer->throttled_ns)
+		since = producer->throttled_ns;
 	return since == DP_NEVER ? DP_NEVER : since + producer->config.timeout_ns;
 }
 

@@ -11,6 +11,7 @@
  *
  * Pure. Nothing here can fail.
  */
+#include "consensus/wire/throttle.h"
 #include "dataplane/client/machine/internal.h"
 
 #define REDIRECTS_MAX 3	    /* hints followed at once */
@@ -280,7 +281,11 @@ void dp_route_later(struct dp_client *client, struct dp_leader_route *route, enu
 	QR_ASSERT(route->busy_count <= BUSY_DOUBLINGS_MAX);
 	route->trouble = why;
 	route->timer_at = 0;
-	route->denied = 0; /* it leads */
+	route->denied = 0;		   /* it leads */
+	if (wire_is_throttled(retry_us)) { /* the node knows when the debt is paid */
+		retry_us *= WIRE_THROTTLE_UNIT_US;
+		route->busy_count = route->timeouts = 0;
+	}
 	if (retry_us == 0) {
 		back_off(client, route, now_ns);
 	} else {

@@ -9,6 +9,7 @@
 #include "consensus/wire/idempotency.h"
 #include "consensus/wire/record.h"
 #include "dataplane/node/clients/clients.h"
+#include "dataplane/node/edge/quota.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
@@ -388,6 +389,8 @@ enum qr_error dp_chunks_append(struct dp_core *core, struct dp_group *group,
 	} else {
 		error = add_chunk(core, group, chunk, body, false);
 	}
+	if (error == QR_OK && core->guard.has_quotas)
+		dp_quota_charge(core, from, QR_APPENDS, chunk->total_bytes);
 	if (error == QR_OK && is_wide)
 		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
 	if (error == QR_OK)

@@ -11,6 +11,7 @@
  * query about its oldest unanswered chunk.
  */
 #include "dataplane/node/clients/clients.h"
+#include "dataplane/node/edge/quota.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
@@ -222,6 +223,26 @@ static enum qr_error take_next(struct dp_core *core, struct dp_group *group,
 						      : error;
 }
 
+/** Put off a new chunk of a client in debt. A begun chunk passes, and so does a bare decision. */
+static bool throttle(struct dp_core *core, const struct dp_group *group,
+		     const struct wire_chunk *chunk, struct dp_address from)
+{
+	struct dp_reply *reply;
+	uint32_t retry_us;
+
+	if (!core->guard.has_quotas || (chunk->kind == WIRE_CHUNK_PART && chunk->count == 1) ||
+	    dp_parts_find(&core->parts, group->config.group, chunk->session, chunk->sequence) !=
+		    NULL)
+		return false;
+	retry_us = dp_quota_retry_us(core, &from, QR_APPENDS);
+	reply = retry_us != 0 ? refuse(core, group, chunk, QR_BUSY, from) : NULL;
+	if (reply != NULL) {
+		reply->chunk.refusal.retry_us = retry_us;
+		core->stats.busy_replies--; /* the node is not overloaded */
+	}
+	return retry_us != 0;
+}
+
 void dp_intake_chunk(struct dp_core *core, struct dp_group *group, const struct wire_chunk *chunk,
 		     struct dp_address from)
 {
@@ -232,7 +253,10 @@ void dp_intake_chunk(struct dp_core *core, struct dp_group *group, const struct 
 		return;
 	}
 	error = check(core, group, chunk, from);
-	if (error == QR_OK) {
+	if ((error == QR_OK || (error == QR_GAP && chunk->is_numbered)) &&
+	    throttle(core, group, chunk, from)) {
+		error = QR_AGAIN;
+	} else if (error == QR_OK) {
 		error = take_next(core, group, chunk, from);
 	} else if (error == QR_GAP && chunk->is_numbered && !chunk->is_query) {
 		error = hold(core, group, chunk, from, true);

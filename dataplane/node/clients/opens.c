@@ -1,5 +1,6 @@
 /* Clients that wait until the entry that opens their session is committed. */
 #include "dataplane/node/clients/clients.h"
+#include "dataplane/node/edge/quota.h"
 
 static struct wire_fence fence_of(const struct dp_group *group, enum qr_error status)
 {
@@ -35,6 +36,7 @@ void dp_opens_reply(struct dp_core *core, const struct dp_open *open, enum qr_er
 		.record_max_bytes = core->config.record_max_bytes,
 		.chunk_max_bytes = core->config.entry_max_bytes,
 	};
+	dp_quota_limit_session(core, &open->to, &reply->session);
 	if (open->wants_fence)
 		reply->session.fence = fence_of(group, status);
 }

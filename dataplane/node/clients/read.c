@@ -14,6 +14,7 @@
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/clients/slice.h"
 #include "dataplane/node/clients/unpack.h"
+#include "dataplane/node/edge/quota.h"
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/repairs.h"
@@ -299,6 +300,7 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 		slice = fill_slice(core, read, &source, &writer);
 	} while (slice.records.count != 0);
 	dp_send_finish(core, tx, &writer);
+	dp_quota_charge(core, &read->to, QR_READS, sent_bytes);
 	if (read->pause_ns != 0)
 		pace(core, read, sent_bytes);
 	return slice.records.last ? QR_NOT_FOUND : QR_OK;
@@ -548,6 +550,25 @@ static enum qr_error place(const struct dp_core *core, struct dp_read *read,
 	return QR_OK;
 }
 
+/** Put off the read of a client in debt, or else cut it to a portion of the client's quota. */
+static bool throttle(struct dp_core *core, struct dp_read *read)
+{
+	uint32_t retry_us = read->time_only ? 0 : dp_quota_retry_us(core, &read->to, QR_READS);
+	struct dp_reply *reply = retry_us != 0 ? dp_reply_post(core, DP_REPLY_RECORDS,
+							       read->group->config.group, read->to)
+					       : NULL;
+
+	if (reply != NULL) {
+		reply->records = (struct wire_records){.request = read->request,
+						       .has_time = read->attributes,
+						       .status = QR_BUSY,
+						       .slice = retry_us,
+						       .last = true};
+	}
+	read->left_bytes = dp_quota_portion(core, &read->to, QR_READS, read->left_bytes);
+	return retry_us != 0;
+}
+
 void dp_read_request(struct dp_core *core, struct dp_group *group, const struct wire_read *request,
 		     struct dp_address from)
 {
@@ -590,6 +611,8 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 			return;		 /* a duplicate of a read in progress */
 		}
 	}
+	if (throttle(core, &wanted))
+		return;
 	dp_backlog_begin(core, &wanted);
 	admit(core, &wanted);
 }

@@ -10,6 +10,7 @@
  */
 #include "consensus/base/crc.h"
 #include "dataplane/node/clients/clients.h"
+#include "dataplane/node/edge/quota.h"
 #include "dataplane/node/edge/send.h"
 
 #define WAYS 4 /* the associativity of the cache */
@@ -92,7 +93,8 @@ void dp_receipts_flush(struct dp_core *core)
 		if (tx == NULL)
 			return;
 		count_active(receipts, sender, core->now_ns);
-		sender->receipt.credit_bytes = credit_of(core);
+		sender->receipt.credit_bytes =
+			dp_quota_portion(core, &sender->address, QR_APPENDS, credit_of(core));
 		sender->receipt.core = core->config.core;
 		sender->is_due = false;
 		wire_put_receipt(&writer, &sender->receipt);

@@ -91,6 +91,7 @@ static void create_channel(struct dp_core *core, uint32_t position, const struct
 	guard->places[position] = (struct dp_caller_place){.number = number,
 							   .mark = seal_handshake_mark(handshake),
 							   .use_tick = ++guard->use_tick};
+	guard->has_quotas |= (guest->ticket.rates[QR_APPENDS] | guest->ticket.rates[QR_READS]) != 0;
 	core->stats.channels_opened++;
 }
 

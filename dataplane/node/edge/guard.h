@@ -55,6 +55,7 @@ struct dp_guard {
 	struct dp_link_flow from_peers[DP_PEERS_MAX]; /* by peer position */
 	struct dp_link_flow to_peers[DP_PEERS_MAX];
 
+	bool has_quotas; /* some ticket since the start has had one */
 	uint32_t channel_count;
 	uint64_t channels_created;
 	uint64_t use_tick; /* counts HELLOs and datagrams of channels, for LRU eviction */

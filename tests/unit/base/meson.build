@@ -8,6 +8,7 @@ unit_tests += {
   'base/error': {'deps': [qr_base_dep]},
   'base/histogram': {'deps': [qr_base_dep]},
   'base/ip': {'deps': [qr_base_dep]},
+  'base/limiter': {'deps': [qr_base_dep]},
   'base/prng': {'deps': [qr_base_dep]},
   'base/search': {'deps': [qr_base_dep]},
 }

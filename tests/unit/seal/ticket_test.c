@@ -1,4 +1,5 @@
 /* Tickets: their bytes, their limits, and which logs their patterns cover. */
+#include "consensus/base/prng.h"
 #include "consensus/seal/ticket.h"
 #include "tests/unit/seal/sample.h"
 
@@ -98,11 +99,41 @@ static void a_long_subject_is_cut_between_characters(void **state)
 	assert_int_equal(strlen(ticket.subject), SEAL_SUBJECT_MAX - 1);
 }
 
+static void rates_fit_a_full_ticket_within_a_thousandth(void **state)
+{
+	struct seal_ticket ticket = seal_ticket_for("ann", 17);
+	struct qr_prng prng;
+
+	(void)state;
+	qr_prng_init(&prng, 1);
+	ticket.expires_ms = 1800000000000;
+	while (seal_ticket_grant(&ticket, "abc", SEAL_READ))
+		continue;
+	for (unsigned i = 0; i < 64 * 64; i++) {
+		struct seal_ticket opened;
+		struct seal_pass pass;
+
+		ticket.rates[QR_APPENDS] = qr_prng_next(&prng) >> i % 64;
+		ticket.rates[QR_READS] = qr_prng_next(&prng) >> i / 64;
+		pass = pass_of(&ticket);
+		assert_int_equal(open_pass(&pass, &opened), QR_OK);
+		assert_int_equal(opened.issued, ticket.issued);
+		assert_int_equal(opened.expires_ms, ticket.expires_ms);
+		assert_string_equal(opened.subject, "ann");
+		for (unsigned t = 0; t < QR_TRAFFIC_KINDS; t++) {
+			uint64_t rate = qr_earlier(ticket.rates[t], (uint64_t)1 << 42);
+
+			assert_in_range(opened.rates[t], rate - rate / 1000, rate);
+		}
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(its_bytes_are_those_of_the_format_and_none_can_change),
 		cmocka_unit_test(a_full_ticket_has_256_bytes),
+		cmocka_unit_test(rates_fit_a_full_ticket_within_a_thousandth),
 		cmocka_unit_test(patterns_cover_names_and_a_star_spares_the_clusters_own),
 		cmocka_unit_test(a_long_subject_is_cut_between_characters),
 	};

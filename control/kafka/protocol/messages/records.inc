@@ -37,7 +37,7 @@ STRUCT(produced_topic)
 END
 STRUCT(produce_response)
 	LIST(produced_topic, topics, 0, ON, NEVER)
-	THROTTLE(1)
+	INT(32, throttle_time_ms, 1, ON, 0)
 END
 
 /* ---- consuming ---- */
@@ -88,7 +88,7 @@ STRUCT(fetched_topic)
 	LIST(fetched_partition, partitions, 0, ON, NEVER)
 END
 STRUCT(fetch_response)
-	THROTTLE(1)
+	INT(32, throttle_time_ms, 1, ON, 0)
 	ERROR(7)
 	INT(32, session, 7, ON, 0)
 	LIST(fetched_topic, topics, 0, ON, NEVER)

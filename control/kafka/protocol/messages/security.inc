@@ -8,6 +8,7 @@
 	X(delete_acls, 31, 1, 3, 2) \
 	X(sasl_authenticate, 36, 0, 2, 2) \
 	X(describe_client_quotas, 48, 0, 1, 1) \
+	X(alter_client_quotas, 49, 0, 1, 1) \
 	X(describe_credentials, 50, 0, 0, 0) \
 	X(alter_credentials, 51, 0, 0, 0)
 
@@ -103,19 +104,54 @@ STRUCT(delete_acls_response)
 END
 
 STRUCT(quota_filter)
-	FIXED(STRING, entity_type, 0, ON, 0)
-	FIXED(INT8, match_type, 0, ON, 0)
-	FIXED(STRING, match, 0, ON, 0)
+	STRING(type, 0, ON, NEVER)
+	INT(8, match, 0, ON, 0)
+	STRING(name, 0, ON, 0)
+END
+STRUCT(quota_entity)
+	STRING(type, 0, ON, NEVER)
+	STRING(name, 0, ON, 0)
+END
+STRUCT(quota_value)
+	STRING(key, 0, ON, NEVER)
+	INT(64, double_bits, 0, ON, 0)
+END
+STRUCT(described_quota)
+	LIST(quota_entity, entity, 0, ON, NEVER)
+	LIST(quota_value, values, 0, ON, NEVER)
 END
 STRUCT(describe_client_quotas_request)
 	LIST(quota_filter, filters, 0, ON, NEVER)
-	FIXED(INT8, strict, 0, ON, 0)
+	INT(8, is_strict, 0, ON, 0)
 END
 STRUCT(describe_client_quotas_response)
 	THROTTLE(0)
 	ERROR(0)
 	STRING(message, 0, ON, 0)
-	FIXED(LIST, entries, 0, ON, NEVER)
+	LIST(described_quota, entries, 0, ON, 0)
+END
+
+STRUCT(quota_operation)
+	STRING(key, 0, ON, NEVER)
+	INT(64, double_bits, 0, ON, 0)
+	INT(8, removes, 0, ON, 0)
+END
+STRUCT(quota_change)
+	LIST(quota_entity, entity, 0, ON, NEVER)
+	LIST(quota_operation, operations, 0, ON, NEVER)
+END
+STRUCT(alter_client_quotas_request)
+	LIST(quota_change, entries, 0, ON, NEVER)
+	INT(8, validate_only, 0, ON, 0)
+END
+STRUCT(altered_quota)
+	ERROR(0)
+	STRING(message, 0, ON, 0)
+	LIST(quota_entity, entity, 0, ON, NEVER)
+END
+STRUCT(alter_client_quotas_response)
+	THROTTLE(0)
+	LIST(altered_quota, entries, 0, ON, NEVER)
 END
 
 STRUCT(user_name)

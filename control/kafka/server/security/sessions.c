@@ -14,6 +14,7 @@
 #include "control/base/json.h"
 #include "control/base/rights.h"
 #include "control/kafka/server/security/daemon.h"
+#include "control/kafka/server/throttle.h"
 
 #include "consensus/base/crc.h"
 #include "consensus/seal/acl.h"
@@ -176,8 +177,10 @@ static void take_assignments(struct kafka_sessions *sessions, const struct kafka
 		json_decref(sessions->assignments);
 		sessions->assignments =
 			json_incref(json_object_get(report->answer.json, "assignments"));
+		kafka_throttle_set_quotas(json_object_get(report->answer.json, "quotas"));
 		sessions->edition = edition;
-	} else if (edition != sessions->edition && edition != 0) {
+	} else if (edition != sessions->edition &&
+		   json_object_get(report->answer.json, "edition") != NULL) {
 		sessions->wants_assignments = true;
 		sessions->report_ns = sessions->figures_ns = 0;
 	}

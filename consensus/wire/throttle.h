@@ -1,0 +1,19 @@
+/*
+ * How a node says that a client's quota is the reason for a reply: its `retry_us` is odd, and
+ * counts units of WIRE_THROTTLE_UNIT_US. Libraries up to 0.3.0 see an ordinary BUSY. They double
+ * the time with each refusal, seven times at most, and so never wait too long.
+ */
+#ifndef QR_WIRE_THROTTLE_H
+#define QR_WIRE_THROTTLE_H
+
+#include "consensus/base/types.h"
+
+#define WIRE_THROTTLED 1u
+#define WIRE_THROTTLE_UNIT_US 128u
+
+static inline bool wire_is_throttled(uint32_t retry_us)
+{
+	return (retry_us & WIRE_THROTTLED) != 0;
+}
+
+#endif
