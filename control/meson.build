@@ -60,12 +60,12 @@ foreach row : [
   ['ctl_files', ctl_files_sources, ['ctl_folder', 'ctl_catalog', 'ctl_reach', 'ctl_gate']],
   ['ctl_metrics', ctl_metrics_sources,
    ['ctl_gate', 'ctl_monitor', 'ctl_dns', 'ctl_files', 'jemalloc']],
-  ['ctl_api', ctl_api_sources + ctl_routes_sources + ctl_simple_sources,
-   ['ctl_operations', 'ctl_oauth', 'ctl_metrics', 'ctl_web', 'ctl_proxy', 'ctl_dns', 'ctl_files', 'ctl_record_forms']],
-  ['ctl_daemon', ctl_daemon_sources, ['ctl_api', 'ctl_compaction']],
-  ['ctl_cli', ctl_cli_sources, cluster_uses + client_uses + ['ctl_token', 'ctl_folder', 'ctl_record_forms']],
   ['ctl_kafka_coordinator', ctl_kafka_coordinator_sources, ['qr_base', 'jansson']],
   ['ctl_kafka', ctl_kafka_sources, ['ctl_kafka_coordinator', 'ctl_base', 'ctl_cluster', 'ctl_http', 'qr_config', 'qr_keys', 'threads'] + client_uses],
+  ['ctl_api', ctl_api_sources + ctl_routes_sources + ctl_simple_sources,
+   ['ctl_operations', 'ctl_oauth', 'ctl_metrics', 'ctl_web', 'ctl_proxy', 'ctl_dns', 'ctl_files', 'ctl_record_forms', 'ctl_kafka']],
+  ['ctl_daemon', ctl_daemon_sources, ['ctl_api', 'ctl_compaction']],
+  ['ctl_cli', ctl_cli_sources, cluster_uses + client_uses + ['ctl_token', 'ctl_folder', 'ctl_record_forms']],
 ]
   uses = get_variable(row[0] + '_libraries', [])
   foreach use : row[2]

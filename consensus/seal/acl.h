@@ -9,6 +9,7 @@
 #include "consensus/wire/known.h"
 
 #define SEAL_ACL_SHIFT 4 /* in the rights of a ticket's grant; older nodes ignore these bits */
+#define SEAL_GROUP_RIGHTS ((unsigned)(SEAL_GROUP | SEAL_GROUP << SEAL_ACL_SHIFT))
 
 /** False for the logs that hold the state of all Kafka clients. */
 static inline bool seal_acl_may_cover(const char *log)

@@ -1,6 +1,7 @@
 # Keys, tickets and the envelope around a datagram. Pure.
 
 qr_seal_sources = files(
+  'alias.c',
   'cipher.c',
   'envelope.c',
   is_x86 ? 'gcm_x86.c' : 'gcm_portable.c',

@@ -4,6 +4,7 @@
  */
 #include "consensus/seal/ticket.h"
 #include "consensus/seal/acl.h"
+#include "consensus/seal/alias.h"
 
 #include "consensus/base/assert.h"
 
@@ -25,16 +26,7 @@ _Static_assert(TICKET_MIN + SEAL_GRANTS_MAX == SEAL_TICKET_MAX, "the grants take
 
 bool seal_pattern_covers(struct qr_span pattern, const char *log)
 {
-	size_t name_bytes = strlen(log);
-	size_t fixed_bytes = pattern.size_bytes - 1;
-
-	if (pattern.size_bytes == 0)
-		return false;
-	if (pattern.data[fixed_bytes] != '*')
-		return name_bytes == fixed_bytes + 1 && memcmp(log, pattern.data, name_bytes) == 0;
-	if (fixed_bytes == 0)
-		return log[0] != '_';
-	return name_bytes >= fixed_bytes && memcmp(log, pattern.data, fixed_bytes) == 0;
+	return seal_pattern_covers_stored(pattern, log, false);
 }
 
 struct seal_ticket seal_ticket_for(const char *subject, uint64_t issued)
@@ -89,8 +81,12 @@ static unsigned covering_rights(const struct seal_ticket *ticket, const char *lo
 		struct qr_span pattern = {.size_bytes = qr_read_u8(&grants)};
 
 		pattern.data = qr_read_bytes(&grants, pattern.size_bytes);
-		if (!grants.failed && seal_pattern_covers(pattern, log))
-			all |= rights;
+		if (grants.failed || !seal_pattern_covers(pattern, log))
+			continue;
+		if ((rights & SEAL_GROUP_RIGHTS) != 0 &&
+		    !seal_pattern_covers_stored(pattern, log, true))
+			rights &= ~SEAL_GROUP_RIGHTS;
+		all |= rights;
 	}
 	return all;
 }

@@ -5,6 +5,7 @@
 #include "control/api/handlers.h"
 
 #include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/gate/gate.h"
 
 #include "dataplane/config/keys.h"
@@ -65,7 +66,7 @@ static json_t *read_logs(const struct ctl_http_call *call, const char *list)
 	json_t *logs = json_array();
 
 	for (char *rest = text; rest != NULL && logs != NULL;) {
-		const char *name = strsep(&rest, ",");
+		const char *name = ctl_names_enter(strsep(&rest, ","), (char[QR_NAME_MAX + 1]){0});
 
 		if (dp_config_name_is_valid(name)) {
 			ctl_json_append(logs, json_string(name));

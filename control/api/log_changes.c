@@ -12,6 +12,7 @@
 
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/base/units.h"
 #include "control/cluster/rules.h"
 #include "control/gate/gate.h"
@@ -41,6 +42,7 @@ struct log_request {
 	struct qr_log_settings settings;
 	bool starts_degraded; /* a replica has been placed on a node that does not answer */
 	struct ctl_reservation reservation;
+	char alias[QR_NAME_MAX + 1]; /* `log` points here if the body has a full name */
 };
 
 #define TYPED_WORD NULL
@@ -158,8 +160,8 @@ static bool can_be_new(const struct ctl_http_call *call, const char *name)
 {
 	if (!dp_config_name_is_valid(name) || name[0] == '_') {
 		ctl_http_problem(call->answer, 400, "bad-name",
-				 "use 1 to 63 letters, digits, '.', '_' and '-', beginning with a "
-				 "letter or a digit",
+				 "use 1 to 249 letters, digits, '.', '_' and '-', and no name of "
+				 "the cluster's own logs",
 				 "'%.64s' cannot be the name of a log", name);
 		return false;
 	}
@@ -177,6 +179,7 @@ static bool read_request(const struct ctl_http_call *call, struct log_request *r
 {
 	if (!ctl_api_body(call, &ctl_api_new_log, request))
 		return false;
+	request->log = ctl_names_enter(request->log, request->alias);
 	if (request->adopt && json_object_size(call->request->body) > 2) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "give 'log' and 'adopt' only",
 				 "an adopted log keeps its settings");
@@ -597,6 +600,13 @@ static json_t *place(const struct ctl_http_call *call, struct log_request *reque
 	return NULL;
 }
 
+static void set_property(json_t *body, const char *name, json_t *value)
+{
+	if (json_object_get(body, "properties") == NULL)
+		ctl_json_set(body, "properties", json_object());
+	(void)json_object_set_new(json_object_get(body, "properties"), name, value);
+}
+
 /* The log remembers its default as a property, so that a Kafka client can return to it. */
 static void take_default(const struct ctl_http_call *call, struct log_request *request,
 			 unsigned row, uint64_t value)
@@ -608,17 +618,19 @@ static void take_default(const struct ctl_http_call *call, struct log_request *r
 		request->settings.values[row] = value;
 	if (value == 0 || !ctl_api_allows_properties(call->daemon))
 		return;
-	if (json_object_get(body, "properties") == NULL)
-		ctl_json_set(body, "properties", json_object());
 	(void)snprintf(name, sizeof(name), "default.%s", qr_settings[row].name);
-	(void)json_object_set_new(json_object_get(body, "properties"), name,
-				  json_sprintf("%llu", (unsigned long long)value));
+	set_property(body, name, json_sprintf("%llu", (unsigned long long)value));
 }
 
 static void take_defaults(const struct ctl_http_call *call, struct log_request *request)
 {
 	const struct dp_config *config = call->daemon->config;
+	const struct ctl_name full = ctl_names_find(request->log);
 
+	/* A gateway sends the alias. It has stored the name itself, so the property can wait. */
+	if (request->log == request->alias ||
+	    (full.text[0] != '\0' && ctl_api_allows_properties(call->daemon)))
+		set_property(call->request->body, CTL_NAME_PROPERTY, json_string(full.text));
 	if (json_object_get(call->request->body, "partitions") == NULL)
 		request->partitions = config->default_partitions;
 	take_default(call, request, QR_ROW_retention_bytes, config->default_retention_bytes);

@@ -8,6 +8,7 @@
 #include "control/api/api.h"
 #include "control/api/handlers.h"
 #include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/base/units.h"
 #include "control/gate/gate.h"
 #include "control/membership/close.h"
@@ -194,7 +195,7 @@ static bool is_permitted(const struct ctl_http_call *call, const char *name)
 		return false;
 	}
 	if (!ctl_http_flag(call->request, "dry_run") &&
-	    (confirmed == NULL || strcmp(confirmed, name) != 0)) {
+	    (confirmed == NULL || strcmp(SEAL_LOG_NAME(confirmed), name) != 0)) {
 		ctl_http_problem(
 			call->answer, 400, "not-confirmed", "add ?confirm= and the log's name",
 			"deleting log '%.64s' deletes its records on all nodes, for good", name);

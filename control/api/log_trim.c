@@ -8,6 +8,7 @@
 #include "control/api/api.h"
 #include "control/api/handlers.h"
 #include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/cluster/positions.h"
 #include "control/gate/gate.h"
 #include "control/membership/close.h"
@@ -75,7 +76,7 @@ static bool read_request(const struct ctl_http_call *call, struct trim *trim)
 	    trim->before_ns / CTL_API_SECOND > (uint64_t)time(NULL) + SKEW_S)
 		return refuse(call, "that time is in the future: give one that has passed");
 	if (!ctl_http_flag(call->request, "dry_run") &&
-	    (confirmed == NULL || strcmp(confirmed, trim->log) != 0)) {
+	    (confirmed == NULL || strcmp(SEAL_LOG_NAME(confirmed), trim->log) != 0)) {
 		ctl_http_problem(
 			call->answer, 400, "not-confirmed", "add ?confirm= and the log's name",
 			"trimming log '%s' deletes records on all nodes, for good", trim->log);

@@ -8,6 +8,7 @@
 #include "control/base/json.h"
 
 #include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/base/units.h"
 #include "control/cluster/rules.h"
 #include "control/membership/report.h"
@@ -72,7 +73,7 @@ static void add_cause(char **text, const char *cause, qr_nodes nodes, const char
 static json_t *obstacle_json(const struct ctl_cluster *cluster, const char *log, uint32_t partition,
 			     qr_nodes missing)
 {
-	char *text = ctl_heap_print("%s/%u has no leader", log, partition);
+	char *text = ctl_heap_print("%s/%u has no leader", ctl_names_show(log).text, partition);
 	qr_nodes silent = 0;
 	json_t *value;
 
@@ -191,8 +192,8 @@ json_t *ctl_api_rules_json(const struct ctl_http_call *call, const char *name,
 	CTL_ROW(kind, name, help, , .words = (choices), .optional = (version) > 1)
 const struct ctl_resource ctl_api_log = {
 	.name = "Log",
-	.fields = (const struct ctl_field[]){LOG(CTL_ROW) QR_LOG_SETTINGS(SETTING, SETTING, SETTING)
-						     PARTITIONS(CTL_ROW){0}}};
+	.fields = (const struct ctl_field[]){LOG(CTL_ROW) CTL_NAME_ROW(log) QR_LOG_SETTINGS(
+		SETTING, SETTING, SETTING) PARTITIONS(CTL_ROW){0}}};
 
 /*
  * @param section  of the configuration file; NULL: it was made while the cluster ran.
@@ -217,6 +218,7 @@ static json_t *log_json(const struct ctl_picture *picture, const struct dp_log_c
 							 made->partitions[i].hosts));
 	}
 	LOG(CTL_SET);
+	(void)ctl_names_annotate(object);
 	for (unsigned row = 0; row < QR_SETTING_COUNT; row++)
 		ctl_json_set(object, qr_settings[row].name, ctl_json_setting(&settings, row));
 	PARTITIONS(CTL_SET);

@@ -25,6 +25,7 @@ ctl_api_sources = files(
   'log_trim.c',
   'logs.c',
   'members.c',
+  'mirror.c',
   'node_changes.c',
   'node_numbers.c',
   'nodes.c',

@@ -4,17 +4,19 @@
  */
 #include "control/base/complain.h"
 #include "control/base/clock.h"
+#include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/base/plain.h"
 #include "control/base/terminal.h"
 
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define TOLD_MAX 32
 #define TOLD_BYTES 512
-#define MESSAGE_BYTES 4096 /* of a command; names of files may be long */
 #define SILENCE 60000000000ull
 
 struct told {
@@ -82,8 +84,8 @@ static void tell_as_daemon(const char *format, va_list arguments)
 
 void ctl_complain(const char *format, ...)
 {
-	char text[MESSAGE_BYTES];
 	va_list arguments;
+	char *text;
 
 	va_start(arguments, format);
 	if (daemon_name != NULL) {
@@ -91,16 +93,17 @@ void ctl_complain(const char *format, ...)
 		va_end(arguments);
 		return;
 	}
+	text = ctl_names_expand(ctl_heap_vprint(format, arguments));
+	va_end(arguments);
 	if (ctl_terminal_is(stderr))
 		fputs("\r\033[K", stderr);
 	fprintf(stderr, "%squorate:%s ", ctl_terminal_style(stderr, CTL_STYLE_BAD),
 		ctl_terminal_style(stderr, CTL_STYLE_NONE));
-	(void)vsnprintf(text, sizeof(text), format, arguments);
-	va_end(arguments);
 	if (ctl_terminal_is(stderr)) {
 		ctl_plain_print(stderr, text);
 	} else {
 		fputs(text, stderr);
 	}
 	fputc('\n', stderr);
+	free(text);
 }

@@ -10,6 +10,7 @@ ctl_base_sources = files(
   'json.c',
   'json_size.c',
   'memo.c',
+  'names.c',
   'percent.c',
   'plain.c',
   'quotas.c',

@@ -4,8 +4,10 @@
 #include "control/cli/command.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/base/suggest.h"
 #include "control/base/terminal.h"
+#include "control/cli/api/api.h"
 #include "control/cli/setup/setup.h"
 #include "control/cli/terminal/interrupt.h"
 
@@ -273,6 +275,23 @@ static enum ctl_exit repeat(const struct ctl_verb *verb, struct ctl_arguments *a
 	return result;
 }
 
+/* This can happen in the middle of the command's own request, so it uses another connection. */
+static void load_names(void *context)
+{
+	const struct ctl_api_request quietly = {
+		.timeout = ctl_options_timeout(context, 2 * SECOND), .quiet = true, .mute = true};
+	struct ctl_options options = *(const struct ctl_options *)context;
+	json_t *answer = NULL;
+
+	options.daemons = NULL;
+	options.destroys = false;
+	if (options.chosen_by != NULL &&
+	    ctl_api_call(&options, &quietly, &answer, "/v1/names") == CTL_EXIT_OK)
+		ctl_names_keep(json_incref(json_object_get(answer, "names")));
+	json_decref(answer);
+	ctl_api_close(options.daemons);
+}
+
 enum ctl_exit ctl_command_run(const struct ctl_command *command, int argc, char **argv,
 			      struct ctl_options *options)
 {
@@ -287,6 +306,7 @@ enum ctl_exit ctl_command_run(const struct ctl_command *command, int argc, char 
 		.count = UINT64_MAX,
 	};
 	struct ctl_usage usage = ctl_command_usage(verb);
+	char alias[QR_NAME_MAX + 1];
 	enum ctl_exit result;
 
 	if (verb->doc != NULL)
@@ -300,7 +320,10 @@ enum ctl_exit ctl_command_run(const struct ctl_command *command, int argc, char 
 	if (verb->is_live && !arguments.once && !options->json && !options->csv)
 		options->watch = options->watch || ctl_terminal_is(stdout);
 	options->destroys = verb->destroys && !arguments.dry_run;
+	arguments.log.log = ctl_names_enter(arguments.log.log, alias);
+	ctl_names_set_loader(load_names, options);
 	result = repeat(verb, &arguments);
+	ctl_names_set_loader(NULL, NULL);
 	json_decref(arguments.body);
 	return result;
 }

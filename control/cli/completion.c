@@ -5,6 +5,7 @@
  */
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/cli/identity/thing.h"
 #include "control/cli/services/service.h"
 
@@ -220,9 +221,10 @@ static void print_names(struct ctl_options *options, bool nodes, bool groups)
 		const struct wire_partition *partition = &cluster->partitions[i];
 
 		if (groups) {
-			printf("%s/%u\n", partition->name, partition->partition);
+			printf("%s/%u\n", ctl_names_show(partition->name).text,
+			       partition->partition);
 		} else if (partition->partition == 0) {
-			puts(partition->name);
+			puts(ctl_names_show(partition->name).text);
 		}
 	}
 }

@@ -7,6 +7,7 @@
 
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/cluster/positions.h"
 
 #include "dataplane/client/quorate_groups.h"
@@ -75,7 +76,8 @@ static const struct ctl_resource partition_resource = CTL_RESOURCE("ConsumerPart
 	X(WHOLE, lag_ms, "The maximum over its partitions", 0)                                     \
 	X(WHOLE, lost_records, "The sum over its partitions", 0)                                   \
 	X(WHOLE, commit_ms, "The latest of its partitions", 0)
-const struct ctl_resource ctl_groups_summary = CTL_RESOURCE("ConsumerGroupSummary", SUMMARY);
+#define NAMED(X) SUMMARY(X) CTL_NAME_ROW(log) CTL_NAME_ROW(group)
+const struct ctl_resource ctl_groups_summary = CTL_RESOURCE("ConsumerGroupSummary", NAMED);
 
 #define GROUP(X)                                                                                   \
 	X(TEXT, position, "Its offsets, as 'from' of a read takes them: 0:15,1:40", "")            \
@@ -99,7 +101,7 @@ static void add_group(struct listing *listing, const struct quorate_group_offset
 	if (listing->with_partitions) {
 		GROUP(CTL_SET);
 	}
-	ctl_json_append(listing->groups, object);
+	ctl_json_append(listing->groups, ctl_names_annotate(object));
 	listing->last = object;
 }
 

@@ -3,6 +3,7 @@
  */
 #include "control/cluster/health.h"
 #include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/base/units.h"
 
 #include <errno.h>
@@ -21,7 +22,7 @@ void ctl_findings_add(struct ctl_findings *findings, const char *format, ...)
 	findings->texts =
 		ctl_heap_resize(findings->texts, findings->count + 1, sizeof(*findings->texts));
 	va_start(arguments, format);
-	findings->texts[findings->count++] = ctl_heap_vprint(format, arguments);
+	findings->texts[findings->count++] = ctl_names_expand(ctl_heap_vprint(format, arguments));
 	va_end(arguments);
 }
 

@@ -4,6 +4,7 @@
  */
 #include "control/cluster/status_json.h"
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/base/units.h"
 #include "control/cluster/exposure.h"
 #include "control/cluster/rules.h"
@@ -267,7 +268,7 @@ static json_t *followers_array(const struct ctl_replica *leader)
 	  "Those that it follows now; null: not known. A brief answer may leave out Raft with "    \
 	  "majorities",                                                                            \
 	  json_incref(rules), .of = &ctl_rules, .none = true, .optional = true)
-#define GROUP(X) NUMBER(X) PARTITION(X) REPLICAS(X) STEADY(X) RULES(X)
+#define GROUP(X) NUMBER(X) PARTITION(X) CTL_NAME_ROW(log) REPLICAS(X) STEADY(X) RULES(X)
 const struct ctl_resource ctl_status_group = CTL_RESOURCE(
 	"Group", GROUP, .about = "A consensus group: a partition of a log, or the control log");
 
@@ -318,6 +319,7 @@ json_t *ctl_status_group_json(const struct ctl_cluster *cluster, qr_group group,
 	NUMBER(CTL_SET);
 	if (partition != NULL) {
 		PARTITION(CTL_SET);
+		(void)ctl_names_annotate(object);
 	}
 	REPLICAS(CTL_SET);
 	if (steady) {

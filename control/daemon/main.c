@@ -7,6 +7,7 @@
  * page's matter. SIGTERM and SIGINT: requests are answered, a snapshot is written, exit 0. SIGHUP
  * reloads the certificate. A crash loses nothing: see ledger.h and driver.h.
  */
+#include "control/api/mirror.h"
 #include "control/api/records/life.h"
 #include "control/api/routes.h"
 #include "control/base/clock.h"
@@ -177,6 +178,7 @@ static void stop(struct process *process)
 	ctl_gate_destroy(daemon->gate);
 	ctl_cleaner_stop(daemon->cleaner);
 	ctl_lag_stop(daemon->lag);
+	ctl_mirror_stop();
 	ctl_driver_stop(process->driver);
 	ctl_reconciler_stop(daemon->reconciler);
 	ctl_ledger_stop(daemon->ledger);
@@ -259,6 +261,8 @@ static enum qr_error start(struct process *process)
 		error = ctl_gate_start(daemon->gate);
 	if (error == QR_OK)
 		error = ctl_lag_start(daemon);
+	if (error == QR_OK)
+		error = ctl_mirror_start(daemon);
 	if (error == QR_OK)
 		error = ctl_cleaner_start(daemon);
 	if (error == QR_OK)

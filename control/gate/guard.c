@@ -9,6 +9,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/gate/quota.h"
 
 #include "consensus/base/address.h"
@@ -187,6 +188,9 @@ static bool judge(const struct ctl_http_call *call, struct ctl_http_caller *call
 		ctl_gate_refuse_keyless(call);
 		return false;
 	}
+	/* A gateway creates a log by its alias, which older daemons need, and adds the name. */
+	if (rule == CTL_RULE_LOG_CREATE && ctl_http_header(call->request, "Quorate-Name") != NULL)
+		ctl_names_learn(seal_text(ctl_http_header(call->request, "Quorate-Name")));
 	return ctl_gate_require(call, rule, ctl_gate_log_of(call, room)) &&
 	       (caller->via != CTL_VIA_NONE || ctl_http_admit_anonymous(call));
 }
@@ -286,6 +290,19 @@ bool ctl_gate_still_permits(struct ctl_gate *gate, struct ctl_http_caller *calle
 
 /* ---- tickets ---- */
 
+static void grant_aliases(const struct ctl_state *state, const struct ctl_identity_who *who,
+			  struct seal_ticket *ticket)
+{
+	json_t *aliases = json_array();
+
+	for (uint32_t i = 0; i < ctl_state_log_count(state); i++) {
+		if (seal_is_alias(seal_text(ctl_state_log(state, i)->name)))
+			ctl_json_append(aliases, json_string(ctl_state_log(state, i)->name));
+	}
+	ctl_identity_grant_aliases(ctl_state_identity(state), who, aliases, ticket);
+	json_decref(aliases);
+}
+
 /* Rights and `issued` come from one state, so every later revocation voids the ticket. */
 static bool grant(const struct ctl_http_call *call, const json_t *logs,
 		  struct seal_ticket *ret_ticket)
@@ -300,6 +317,8 @@ static bool grant(const struct ctl_http_call *call, const json_t *logs,
 	for (enum qr_traffic traffic = 0; traffic < QR_TRAFFIC_KINDS; traffic++)
 		ret_ticket->rates[traffic] = ctl_quota_in(state, &caller, traffic).rate;
 	fits = why == NULL && ctl_identity_grant(ctl_state_identity(state), &who, logs, ret_ticket);
+	if (fits && logs == NULL)
+		grant_aliases(state, &who, ret_ticket);
 	ctl_ledger_unlock(call->daemon->ledger);
 	if (why != NULL) {
 		refuse_credentials(call, why);

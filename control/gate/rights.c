@@ -229,7 +229,7 @@ char *ctl_gate_need_text(enum ctl_http_rule rule, const char *log)
 	} else if (log == any_log) {
 		ctl_heap_add(&text, "%s on the log that the body names", verb);
 	} else if (demand.on_log != 0) {
-		ctl_heap_add(&text, "%s on log '%.64s'", verb, log != NULL ? log : "");
+		ctl_heap_add(&text, "%s on log '%.249s'", verb, log != NULL ? log : "");
 	}
 	if (demand.verb != 0) {
 		ctl_heap_add(&text, "%s%s on %s", demand.on_log != 0 ? ", or " : "",

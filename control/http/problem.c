@@ -5,6 +5,7 @@
 #include "control/http/answer.h"
 
 #include "control/base/heap.h"
+#include "control/base/names.h"
 
 #include "consensus/base/assert.h"
 
@@ -61,20 +62,22 @@ void ctl_http_problem(struct ctl_http_answer *answer, unsigned status, const cha
 		      const char *next, const char *detail, ...)
 {
 	char *type = ctl_heap_print("https://quorate.invalid/problems/%s", code);
+	char *step = ctl_names_expand(ctl_heap_print("%s", next));
 	va_list arguments;
 	char *text;
 
 	va_start(arguments, detail);
-	text = ctl_heap_vprint(detail, arguments);
+	text = ctl_names_expand(ctl_heap_vprint(detail, arguments));
 	va_end(arguments);
 	ctl_http_answer_fini(answer);
 	answer->status = status;
 	answer->type = "application/problem+json";
 	answer->json = json_pack("{s:s, s:o, s:i, s:o, s:o}", "type", type, "title",
 				 title_json(code), "status", (int)status, "detail", text_json(text),
-				 "next", text_json(next));
+				 "next", text_json(step));
 	QR_ASSERT(answer->json != NULL);
 	free(text);
+	free(step);
 	free(type);
 }
 

@@ -120,6 +120,10 @@ static void search(const struct ctl_http_table *table, enum ctl_http_method meth
 		if (match->route == NULL && route->method == method) {
 			match->route = route;
 			match->prefix_bytes = measure(segments->path, count);
+			if (strstr(route->path, "/{log}") != NULL)
+				parts[0] = ctl_names_enter(parts[0], match->aliases[0]);
+			if (strstr(route->path, "/{consumer_group}") != NULL)
+				parts[1] = ctl_names_enter_group(parts[1], match->aliases[1]);
 			memcpy(match->parts, parts, sizeof(parts));
 		}
 	}

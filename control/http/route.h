@@ -6,15 +6,18 @@
 
 #include "control/http/server.h"
 
+#include "control/base/names.h"
+
 #define CTL_HTTP_PATH_MAX 2048 /* bytes, as sent; of a relay, before its rest */
 
-/** What a path gave. `parts` borrow from `text`. */
+/** What a path gave. `parts` borrow from `text` and `aliases`. */
 struct ctl_http_match {
 	const struct ctl_http_route *route; /* NULL: none for this method */
 	unsigned methods;		    /* 1 << method: those that the path has */
 	size_t prefix_bytes;		    /* of the path, without the rest of a relay */
 	const char *parts[CTL_HTTP_PARTS_MAX];
 	char text[CTL_HTTP_PATH_MAX];
+	char aliases[2][QR_NAME_MAX + 1]; /* replace the full names of a log and a group */
 };
 
 /**

@@ -5,6 +5,8 @@
 #include "control/base/quotas.h"
 #include "control/identity/internal.h"
 
+#include "control/base/names.h"
+
 #include <string.h>
 
 #define ALNUM "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -78,11 +80,12 @@ static bool is_pattern(const json_t *value)
 	return is_line(value) && (star == NULL || star[1] == '\0');
 }
 
-/* None begins with '_': no role can cover the cluster's own logs. */
+/* No pattern covers the cluster's own logs, so their names would only mislead. */
 static bool is_of_logs(const char *pattern)
 {
-	return pattern != NULL && pattern[0] != '_' && strlen(pattern) <= 63 &&
-	       pattern[strspn(pattern, ALNUM "._-*")] == '\0';
+	return pattern != NULL && strcspn(pattern, "*") <= KAFKA_TOPIC_MAX_BYTES &&
+	       pattern[strspn(pattern, ALNUM "._-*")] == '\0' &&
+	       (SEAL_LOG_NAME(pattern)[0] != '_' || strchr(pattern, '*') != NULL);
 }
 
 static bool is_grant(const json_t *grant)
@@ -103,7 +106,9 @@ static bool is_grant(const json_t *grant)
 
 	if ((ctl_grant_rights(grant) & ~possible[on]) != 0)
 		return false;
-	if (on == CTL_IDENTITY_ON_LOGS || on == CTL_IDENTITY_ON_CONSUMER_GROUPS)
+	if (on == CTL_IDENTITY_ON_CONSUMER_GROUPS)
+		return pattern != NULL;
+	if (on == CTL_IDENTITY_ON_LOGS)
 		return is_of_logs(pattern);
 	return pattern == NULL || on == CTL_IDENTITY_ON_SERVICES;
 }
@@ -171,7 +176,7 @@ static const struct form verbs = LIST(verb, 1, 7, "a list of one to seven verbs,
 static const struct form pattern = TEXT(1, 255,
 	"the name of a log, consumer group or service, or its beginning and '*'", .holds = is_pattern);
 static const struct form grant = {JSON_OBJECT,
-	"objects with 'resource' and 'verbs' (logs and consumer-groups need a 'pattern' of their names, not beginning with '_', and services may have one; only logs take 'append', 'create' and 'transact', only services 'register' and 'call', consumer-groups take only 'consume', 'describe' and 'delete', and the audit takes only 'read')",
+	"objects with 'resource' and 'verbs' (logs and consumer-groups need a 'pattern' of their names, other than the cluster's own logs, and services may have one; only logs take 'append', 'create' and 'transact', only services 'register' and 'call', consumer-groups take only 'consume', 'describe' and 'delete', and the audit takes only 'read')",
 	.members = MEMBERS({"resource", &resource, NEEDED}, {"verbs", &verbs, NEEDED}, {"pattern", &pattern, 0}),
 	.holds = is_grant};
 const struct form ctl_form_grants = LIST(grant, 0, 32, "a list of up to 32 grants, each once");

@@ -78,6 +78,8 @@ enum ctl_identity_resource {
 enum { CTL_IDENTITY_REGISTER = 1 << 3, CTL_IDENTITY_CALL = 1 << 4, CTL_IDENTITY_CONSUME = 1 << 5 };
 /** Beside the verbs of a need: the grants that stand for ACLs do not count. */
 #define CTL_IDENTITY_NO_ACLS (1u << 15)
+/** Likewise: the name is a pattern. The answer then does not depend on control/base/names.h. */
+#define CTL_IDENTITY_OF_PATTERN (1u << 14)
 
 /** Their words, in this order; NULL at the end. Verb i is the right 1 << i. */
 extern const char *const ctl_identity_resources[];
@@ -120,6 +122,13 @@ json_t *ctl_identity_patterns(const struct ctl_identity *identity,
 QR_MUST_USE bool ctl_identity_grant(const struct ctl_identity *identity,
 				    const struct ctl_identity_who *who, const json_t *logs,
 				    struct seal_ticket *ticket);
+/**
+ * Nodes cannot match every prefix against an alias. Add each of these logs that only such a prefix
+ * covers, as far as the ticket has room.
+ */
+void ctl_identity_grant_aliases(const struct ctl_identity *identity,
+				const struct ctl_identity_who *who, const json_t *aliases,
+				struct seal_ticket *ticket);
 /**
  * Who could do what before and cannot after: [{subject, verb, resource}], a new reference. The
  * resource is "nodes", say, or "logs:PATTERN"; an issuer's people are "ISSUER:CLAIM=VALUE".

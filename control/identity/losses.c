@@ -65,8 +65,8 @@ static void add_losses(json_t *lost, const struct ctl_identity *after,
 
 	for (unsigned i = 0; ctl_identity_verbs[i] != NULL; i++) {
 		const struct ctl_identity_need need = {
-			ctl_identity_word(ctl_identity_resources, word), 1u << i | scope,
-			pattern != NULL ? pattern : "*"};
+			ctl_identity_word(ctl_identity_resources, word),
+			1u << i | scope | CTL_IDENTITY_OF_PATTERN, pattern != NULL ? pattern : "*"};
 		char *key;
 
 		if ((ctl_grant_rights(grant) & need.verb) == 0 ||

@@ -7,8 +7,11 @@
 #include "control/identity/internal.h"
 
 #include "consensus/seal/acl.h"
+#include "control/base/names.h"
 
 #include <string.h>
+
+#define PATTERN_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-*"
 
 const char *const ctl_identity_resources[] = {"logs",  "nodes",		  "services", "identity",
 					      "audit", "consumer-groups", NULL};
@@ -43,10 +46,43 @@ static bool is_on(const json_t *grant, enum ctl_identity_resource resource)
 	return strcmp(ctl_json_word(grant, "resource"), ctl_identity_resources[resource]) == 0;
 }
 
-static bool covers(const char *pattern, const char *log)
+static bool is_prefix(const char *pattern)
 {
-	return seal_pattern_covers((struct qr_span){(const uint8_t *)pattern, strlen(pattern)},
-				   log);
+	return pattern[0] != '\0' && pattern[strlen(pattern) - 1] == '*';
+}
+
+/* True for the patterns that release 0.3.0 allows. Only those go into tickets as they are. */
+static bool suits_nodes(const char *pattern)
+{
+	return pattern[0] != '_' && strlen(pattern) <= QR_NAME_MAX &&
+	       pattern[strspn(pattern, PATTERN_BYTES)] == '\0';
+}
+
+/* The pattern, with an alias in place of a whole name that nodes cannot hold. */
+static const char *stored_form(const char *pattern, char room[QR_NAME_MAX + 1])
+{
+	if (is_prefix(pattern) || (suits_nodes(pattern) && pattern[0] != '.'))
+		return pattern;
+	return (const char *)kafka_alias_of(seal_text(pattern), room).data;
+}
+
+static bool covers(const char *pattern, const struct ctl_identity_need *need)
+{
+	bool is_group = need->resource == CTL_IDENTITY_ON_CONSUMER_GROUPS;
+	bool is_pattern = (need->verb & CTL_IDENTITY_OF_PATTERN) != 0;
+	const char *stored = need->name;
+	char room[QR_NAME_MAX + 1];
+
+	if (is_pattern || (is_group && !qr_name_is_valid(seal_text(stored)))) {
+		stored = stored_form(stored, room);
+	} else if (!is_group) {
+		stored = seal_log_name(stored, room);
+	}
+	if (stored == room)
+		return seal_role_covers(pattern, stored, seal_text(need->name), is_group);
+	return seal_role_covers(pattern, stored,
+				seal_text(ctl_names_find(is_pattern ? NULL : stored).text),
+				is_group);
 }
 
 /* A grant on services without a pattern covers all of them. */
@@ -73,17 +109,18 @@ static bool permits(const json_t *grant, const struct ctl_identity_need *need)
 	if (need->resource == CTL_IDENTITY_ON_LOGS && need->name != NULL) {
 		if (is_acl(grant) && !seal_acl_may_cover(need->name))
 			return false;
-		if ((need->verb & ~CTL_IDENTITY_NO_ACLS) == SEAL_APPEND &&
+		if ((need->verb & ~(CTL_IDENTITY_NO_ACLS | CTL_IDENTITY_OF_PATTERN)) ==
+			    SEAL_APPEND &&
 		    wire_is_gateways_log(need->name))
 			return false;
 		fits = strcmp(need->name, WIRE_AUDIT_LOG) == 0
 			       ? is_on(grant, CTL_IDENTITY_ON_AUDIT)
-			       : fits && covers(ctl_json_word(grant, "pattern"), need->name);
+			       : fits && covers(ctl_json_word(grant, "pattern"), need);
 	}
 	if (need->resource == CTL_IDENTITY_ON_SERVICES && need->name != NULL)
 		fits = fits && covers_service(grant, need->name);
 	if (need->resource == CTL_IDENTITY_ON_CONSUMER_GROUPS && need->name != NULL)
-		fits = fits && covers(ctl_json_word(grant, "pattern"), need->name);
+		fits = fits && covers(ctl_json_word(grant, "pattern"), need);
 	return fits && (ctl_grant_rights(grant) & need->verb) != 0;
 }
 
@@ -148,7 +185,9 @@ static bool needs_version_6(const json_t *thing)
 	for (size_t i = 0; i < json_array_size(grants); i++) {
 		const json_t *grant = json_array_get(grants, i);
 
-		if (is_acl(grant) || ctl_grant_rights(grant) >= CTL_RIGHT_DESCRIBE)
+		if (is_acl(grant) || ctl_grant_rights(grant) >= CTL_RIGHT_DESCRIBE ||
+		    (!is_on(grant, CTL_IDENTITY_ON_SERVICES) &&
+		     !suits_nodes(ctl_json_word(grant, "pattern"))))
 			return true;
 	}
 	return json_object_get(thing, "grant") != NULL ||
@@ -230,16 +269,17 @@ static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl
 		for (size_t at = 0; at < json_array_size(grants); at++) {
 			const json_t *grant = json_array_get(grants, at);
 			unsigned rights = ctl_grant_rights(grant);
+			char room[QR_NAME_MAX + 1];
+			const char *pattern = stored_form(ctl_json_word(grant, "pattern"), room);
 
 			if (is_on(grant, CTL_IDENTITY_ON_LOGS)) {
-				add_rights(patterns, ctl_json_word(grant, "pattern"),
-					   encode(grant, rights, is_for_ticket));
+				add_rights(patterns, pattern, encode(grant, rights, is_for_ticket));
 			} else if (is_on(grant, CTL_IDENTITY_ON_NODES) && is_for_ticket) {
 				add_rights(patterns, "*", rights & SEAL_ADMIN);
 			} else if (is_on(grant, CTL_IDENTITY_ON_AUDIT)) {
 				add_rights(patterns, WIRE_AUDIT_LOG, rights);
 			} else if (is_on(grant, CTL_IDENTITY_ON_CONSUMER_GROUPS)) {
-				add_rights(patterns, ctl_json_word(grant, "pattern"),
+				add_rights(patterns, pattern,
 					   encode(grant, group_rights(rights), is_for_ticket));
 			}
 		}
@@ -255,7 +295,8 @@ json_t *ctl_identity_patterns(const struct ctl_identity *identity,
 }
 
 /* What the patterns give to a name or a pattern, other than one that is spelled the same. */
-static unsigned rights_of_others(json_t *patterns, const char *name)
+static unsigned rights_of_others(json_t *patterns, const char *name, const char *full,
+				 bool may_be_group)
 {
 	unsigned all = 0;
 	const char *pattern;
@@ -263,13 +304,20 @@ static unsigned rights_of_others(json_t *patterns, const char *name)
 
 	json_object_foreach(patterns, pattern, rights)
 	{
-		if (strcmp(pattern, name) != 0 && covers(pattern, name))
+		if (strcmp(pattern, name) != 0 && strcmp(pattern, WIRE_AUDIT_LOG) != 0 &&
+		    seal_role_covers(pattern, name, seal_text(full), may_be_group))
 			all |= (unsigned)json_integer_value(rights);
 	}
 	return all;
 }
 
-/* The same for these logs only, and for all consumer groups. Takes `patterns` over. */
+static unsigned rights_on_log(json_t *patterns, const char *log)
+{
+	return rights_of_others(patterns, log, ctl_names_find(log).text, false) &
+	       ~SEAL_GROUP_RIGHTS;
+}
+
+/* The patterns for these logs only, and for all consumer groups. Takes `patterns` over. */
 static json_t *narrow(json_t *patterns, const json_t *logs)
 {
 	json_t *narrowed = json_object();
@@ -278,17 +326,14 @@ static json_t *narrow(json_t *patterns, const json_t *logs)
 
 	json_object_foreach(patterns, pattern, rights)
 	{
-		add_rights(narrowed, pattern,
-			   json_integer_value(rights) &
-				   (SEAL_GROUP | SEAL_GROUP << SEAL_ACL_SHIFT));
+		add_rights(narrowed, pattern, json_integer_value(rights) & SEAL_GROUP_RIGHTS);
 	}
 	for (size_t i = 0; i < json_array_size(logs); i++) {
 		const char *log = json_string_value(json_array_get(logs, i));
 
 		if (log != NULL) {
 			add_rights(narrowed, log,
-				   ctl_json_number(patterns, log) |
-					   rights_of_others(patterns, log));
+				   ctl_json_number(patterns, log) | rights_on_log(patterns, log));
 		}
 	}
 	json_decref(patterns);
@@ -310,11 +355,30 @@ bool ctl_identity_grant(const struct ctl_identity *identity, const struct ctl_id
 	ticket->monitors = ctl_identity_may(identity, who, &watch) != NULL;
 	json_object_foreach(patterns, pattern, value)
 	{
-		unsigned rights =
-			(unsigned)json_integer_value(value) & ~rights_of_others(patterns, pattern);
+		unsigned rights = (unsigned)json_integer_value(value) &
+				  ~rights_of_others(patterns, pattern, "", true);
 
+		/* At a node, "_*" would cover the cluster's own logs. */
+		if (is_prefix(pattern) && (pattern[0] == '_' || strlen(pattern) > QR_NAME_MAX + 1))
+			continue;
 		fits = fits && (rights == 0 || seal_ticket_grant(ticket, pattern, rights));
 	}
 	json_decref(patterns);
 	return fits;
+}
+
+void ctl_identity_grant_aliases(const struct ctl_identity *identity,
+				const struct ctl_identity_who *who, const json_t *aliases,
+				struct seal_ticket *ticket)
+{
+	json_t *patterns = patterns_of(identity, who, true);
+
+	for (size_t i = 0; i < json_array_size(aliases); i++) {
+		const char *log = json_string_value(json_array_get(aliases, i));
+		unsigned held = seal_ticket_rights(ticket, log) |
+				seal_ticket_rights_with_acls(ticket, log) << SEAL_ACL_SHIFT;
+
+		(void)!seal_ticket_grant(ticket, log, rights_on_log(patterns, log) & ~held);
+	}
+	json_decref(patterns);
 }

@@ -4,6 +4,7 @@
  * lowest over them.
  */
 #include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/membership/plan.h"
 #include "control/metrics/print.h"
 
@@ -30,7 +31,7 @@ struct ctl_labels ctl_metrics_group_labels(const struct ctl_metrics_input *input
 
 	ctl_labels_add_number(&labels, "group", group);
 	if (partition != NULL) {
-		ctl_labels_add(&labels, "log", partition->name);
+		ctl_labels_add(&labels, "log", ctl_names_show(partition->name).text);
 		ctl_labels_add_number(&labels, "partition", partition->partition);
 	} else if (group == 0) {
 		ctl_labels_add(&labels, "log", "_control");

@@ -3,6 +3,7 @@
  * survey. Owns nothing.
  */
 #include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/metrics/lag.h"
 #include "control/metrics/print.h"
 
@@ -50,7 +51,7 @@ static void print_holds(struct ctl_page *page, const struct ctl_metrics_input *i
 		rows[i] = (struct ctl_row){ctl_metrics_labels(input, 0),
 					   {(double)hold->transactions, (double)hold->age_ns / 1e9,
 					    (double)hold->held_records}};
-		ctl_labels_add(&rows[i].labels, "log", hold->log);
+		ctl_labels_add(&rows[i].labels, "log", ctl_names_show(hold->log).text);
 		ctl_labels_add_number(&rows[i].labels, "partition", hold->partition);
 	}
 	ctl_page_rows(page, of_holds, sizeof(of_holds) / sizeof(of_holds[0]), rows,
@@ -66,13 +67,15 @@ void ctl_metrics_consumer_groups(struct ctl_page *page, const struct ctl_metrics
 
 	for (uint32_t i = 0; i < survey.count; i++) {
 		const struct ctl_lag_group *group = &survey.groups[i];
+		const struct ctl_name name = ctl_names_show(group->group);
 
 		rows[i] = (struct ctl_row){ctl_metrics_labels(input, 0),
 					   {(double)group->members, (double)group->lag_records,
 					    (double)group->lag_ms / 1e3,
 					    (double)group->lost_records, group->retention_used}};
-		ctl_labels_add(&rows[i].labels, "log", group->log);
-		ctl_labels_add(&rows[i].labels, "consumer_group", group->group);
+		ctl_labels_add(&rows[i].labels, "log", ctl_names_show(group->log).text);
+		ctl_labels_add(&rows[i].labels, "consumer_group",
+			       qr_name_is_valid(seal_text(name.text)) ? group->group : name.text);
 	}
 	ctl_page_rows(page, of_groups, sizeof(of_groups) / sizeof(of_groups[0]), rows,
 		      survey.count);

@@ -92,7 +92,7 @@ char *ctl_labels_with(const char *labels, const char *name, const char *value)
 void ctl_labels_add(struct ctl_labels *labels, const char *name, const char *value)
 {
 	size_t used = strlen(labels->text);
-	char escaped[2 * 64 + 1];
+	char escaped[2 * 256 + 1];
 	size_t length = escape(value, escaped, sizeof(escaped));
 
 	if (used + length + strlen(name) + sizeof(",=\"\"") > sizeof(labels->text))

@@ -26,7 +26,7 @@ struct ctl_family {
 
 /** Labels as they stand between the braces: cluster="demo",node="1" */
 struct ctl_labels {
-	char text[384];
+	char text[1024];
 };
 
 /** The value may be anything; one that does not fit any more is left out. */

@@ -14,6 +14,7 @@
 #include "consensus/base/configuration.h"
 #include "consensus/base/search.h"
 #include "control/base/heap.h"
+#include "control/base/names.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -163,6 +164,7 @@ void ctl_state_log_add(struct ctl_state *state, struct ctl_state_log *log)
 	memmove(state->logs + place + 1, state->logs + place,
 		(state->log_count - place) * sizeof(struct ctl_state_log *));
 	state->logs[place] = log;
+	ctl_names_learn(seal_text(ctl_json_word(log->properties, CTL_NAME_PROPERTY)));
 	for (; last > 0 && state->made[last - 1]->partitions[0].group > log->partitions[0].group;
 	     last--)
 		state->made[last] = state->made[last - 1];

@@ -54,6 +54,19 @@ async function send(path, options) {
 /** A name for a request: asked again with the same one, it is carried out once. */
 export const newKey = () => [...crypto.getRandomValues(new Uint8Array(16))].map(byte => byte.toString(16).padStart(2, '0')).join('');
 
+/* The API takes full names everywhere, so the page replaces aliases as answers arrive. */
+const full_names = new Map();
+export const withFullNames = text => text.includes('.k-') ? text.replace(/[\w.-]+/g, word => full_names.get(word) ?? word) : text;
+
+function parseNamed(text) {
+	if (!text.includes('.k-'))
+		return JSON.parse(text);
+	JSON.parse(text, (key, value) => (value?.log_name && key !== 'properties' && full_names.set(value.log, value.log_name), value));
+	return JSON.parse(text, function (key, value) {
+		return typeof value !== 'string' ? value : key === 'group' ? this.group_name ?? value : withFullNames(value);
+	});
+}
+
 /** `path` to JSON. Throws Problem; its status is 0 when no whole answer came. */
 export async function ask(method, path, body, key) {
 	let response, text;
@@ -76,7 +89,7 @@ export async function ask(method, path, body, key) {
 	}
 	if (!response.ok)
 		throw problemOf(response.status, text);
-	return response.status === 204 ? null : JSON.parse(text);
+	return response.status === 204 ? null : /^\/v1\/(service|logs\/[^/]+\/records)/.test(path) ? JSON.parse(text) : parseNamed(text);
 }
 
 export const get = path => ask('GET', path);
@@ -131,6 +144,7 @@ const pause = ms => new Promise(done => setTimeout(done, ms));
  * @param tell      is given true when connected, false when not.
  */
 export async function follow({path, from, isWanted}, take, tell) {
+	const created = new Map(); // the full names of logs that the status lacks, by alias
 	let last = null;
 
 	for (let wait_ms = 500;; wait_ms = Math.min(wait_ms * 2, 8000)) {
@@ -151,7 +165,14 @@ export async function follow({path, from, isWanted}, take, tell) {
 			wait_ms = 250;
 			await readStream(response, event => {
 				last = event.id ?? last;
-				take(JSON.parse(event.data));
+				const record = parseNamed(event.data);
+				const {name, properties} = record.args ?? {};
+
+				if (record.type === 'log.create' && name?.includes?.('.k-') && properties?.name)
+					created.set(name, properties.name);
+				if (created.has(name))
+					record.args.name = created.get(name);
+				take(record);
 			});
 		} catch (error) {
 			if (!(error instanceof Problem || error instanceof TypeError || leaving.signal.aborted))

@@ -46,7 +46,7 @@ const rulesPreview = (settings, log) => ({
 	preview: ({rules}) => rules && h('p', {}, `With ${engineOf(rules)}, ${survival(rules)}.`),
 });
 
-const NAME = '[A-Za-z0-9][A-Za-z0-9._\\-]{0,62}';
+const NAME = '[A-Za-z0-9._][A-Za-z0-9._\\-]{0,248}';
 
 function makeForm(view, settings) {
 	const most = view.status.nodes.length;
@@ -55,7 +55,7 @@ function makeForm(view, settings) {
 		title: 'Create a log',
 		...rulesPreview(settings),
 		fields: () => [
-			field('Name', 'log', {required: true, pattern: NAME, maxlength: 63, spellcheck: 'false'},
+			field('Name', 'log', {required: true, pattern: NAME, maxlength: 249, spellcheck: 'false'},
 			      'letters, digits, dots, dashes, underscores'),
 			field('Partitions', 'partitions', {type: 'number', min: 1, max: 1024, placeholder: 'default'},
 			      'each has an order of its own'),

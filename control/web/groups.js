@@ -37,13 +37,22 @@ export const ofCluster = panel('groups', () => '/v1/consumer-groups', ({groups, 
 export const ofLog = panel('log-groups', () => `${logPath(route.log)}/consumer-groups`,
 			   ({groups}) => groupTable([GROUP], groups, 'No consumer group reads this log.'), pauseMs);
 
-export const one = panel('group', () => pathOf(route), ({log, group, members, lag_records, partitions}) => [
+const memberTable = members => table({label: 'Members', prefix: 'members-', keyOf: row => row.member, columns: [
+	{name: 'member', title: 'Member', value: row => row.member},
+	{name: 'client', title: 'Client', value: row => row.client + (row.instance && ` (instance ${row.instance})`)},
+	{name: 'host', title: 'Host', value: row => row.host},
+	{name: 'assigned', title: 'Partitions', value: row => row.partitions.join(', ') || 'none'},
+]}, members);
+const holderOf = (row, members) => members?.find(one => one.partitions.includes(row.partition))?.member ?? row.member ?? '–';
+
+export const one = panel('group', () => pathOf(route), ({log, group, members, lag_records, partitions, kafka_members}) => [
 	h('div', {class: 'head'},
 	  h('p', {}, 'Reads ', link({log}, log), ` with ${many(members, 'live member')}. Lag in records: `, h('b', {}, whole(lag_records))),
 	  h('button', {type: 'button', 'data-do': 'reset-group', 'data-log': log, 'data-group': group}, 'Reset…')),
+	kafka_members && [h('h2', {}, 'Members'), memberTable(kafka_members), h('h2', {}, 'Partitions')],
 	table({label: 'Partitions', keyOf: row => String(row.partition), columns: [
 		{name: 'partition', title: 'Partition', value: row => `partition ${row.partition}`},
-		{name: 'member', title: 'Member', value: row => row.member ?? '–'}, figure('offset', 'Offset'), ...LAG,
+		{name: 'member', title: 'Member', value: row => holderOf(row, kafka_members)}, figure('offset', 'Offset'), ...LAG,
 	]}, partitions)]);
 
 /* ---- the reset ---- */

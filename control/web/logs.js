@@ -180,8 +180,8 @@ const columnsOf = ({nodes}) => [
 	{name: 'hosts', title: 'Nodes', value: row => row.partitions[0].hosts.join(), show: row => hostsOf(row, nodes)},
 ];
 
-/* "ord" finds orders, and so do "orders/1" and the number of that partition's group. A long topic name finds its alias. */
-const isFound = (row, wanted) => titleOf(row.name).toLowerCase().includes(wanted) || row.name.toLowerCase().startsWith(`${wanted.slice(0, 36)}.k-`) ||
+/* "ord" finds orders, and so do "orders/1" and the number of that partition's group. */
+const isFound = (row, wanted) => titleOf(row.name).toLowerCase().includes(wanted) ||
 	row.partitions.some(p => p.name.toLowerCase() === wanted || String(p.group) === wanted);
 
 /** A row has a log's sums, and says what its weakest partition survives. */

@@ -3,7 +3,7 @@
  * says so when nothing came. What the operator does begins in dialogs.js.
  */
 import * as access from './access.js';
-import {failedChecks, follow, get, Problem} from './api.js';
+import {failedChecks, follow, get, Problem, withFullNames} from './api.js';
 import * as audit from './audit.js';
 import * as charts from './charts.js';
 import {close} from './dialog.js';
@@ -136,6 +136,8 @@ async function look(visit) {
 
 		if (visit !== route)
 			return;
+		if (route.log && withFullNames(route.log) !== route.log) // a bookmark with an alias
+			location.replace(withFullNames(location.hash));
 		Object.assign(view, ...parts, {route});
 		if (status.taken_ms !== view.status?.taken_ms)
 			fresh_at = performance.now();

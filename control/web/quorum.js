@@ -8,7 +8,7 @@ const WINDOW_MS = 2000; // that a rate is taken over: calm enough to read
 const NOT_VOTING = new Set(['learner', 'standby']);
 
 /** The control plane's own log: nobody appends to it, and its members are not changed here. */
-export const isOwn = log => log.startsWith('_');
+export const isOwn = log => ['_control', '_audit', '_services'].includes(log);
 
 /* Whether a replica's word counts for a quorum. */
 const counts = replica => replica !== undefined && replica.condition === 'OK' && replica.role !== 'non-voter' &&

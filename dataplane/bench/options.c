@@ -5,6 +5,7 @@
 #include "dataplane/bench/options.h"
 
 #include "consensus/base/option.h"
+#include "consensus/seal/alias.h"
 #include "dataplane/bench/content.h"
 #include "dataplane/bench/schedule.h"
 #include "dataplane/client/machine/machine.h"
@@ -213,9 +214,12 @@ static bool parse_where(struct dp_bench_options *options, int key, char *text)
 	case KEY_CLUSTER:
 		options->cluster = text;
 		return true;
-	case KEY_LOG:
-		options->log = text;
+	case KEY_LOG: {
+		static char alias[QR_NAME_MAX + 1];
+
+		options->log = seal_log_name(text, alias);
 		return true;
+	}
 	default:
 		return false;
 	}

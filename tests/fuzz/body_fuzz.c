@@ -3,6 +3,7 @@
  * that jansson finds in the whole body, and a broken array gives none. As lines, they add up to it.
  */
 #include "consensus/base/assert.h"
+#include "consensus/seal/alias.h"
 #include "control/api/records/body.h"
 #include "control/base/json_size.h"
 #include "control/base/surrogates.h"
@@ -131,7 +132,8 @@ static void as_transaction(struct qr_span bytes)
 		const json_t *log = json_array_get(body.logs, i);
 
 		QR_ASSERT(strlen(json_string_value(log)) == json_string_length(log));
-		QR_ASSERT(json_string_value(log)[0] != '_' && record->offset <= INT64_MAX);
+		QR_ASSERT(SEAL_LOG_NAME(json_string_value(log))[0] != '_' &&
+			  record->offset <= INT64_MAX);
 		QR_ASSERT(record->value != NULL ||
 			  record->flags == (QUORATE_RECORD_PARTITION | QUORATE_RECORD_OFFSET));
 	}

@@ -17,7 +17,11 @@
 static void expect_same_topics(const struct kafka_acl *acl, const char *pattern)
 {
 	static const char *const topics[] = {
-		"orders", "orders2", "_orders", "kafka.orders",
+		"orders",
+		"orders2",
+		"_orders",
+		"_control",
+		"kafka.orders",
 		"orders-with-a-name-that-is-too-long-for-a-log-and-so-gets-an-alias"};
 
 	for (size_t t = 0; t < sizeof(topics) / sizeof(topics[0]); t++) {
@@ -27,7 +31,7 @@ static void expect_same_topics(const struct kafka_acl *acl, const char *pattern)
 
 		filter.name = kafka_text(topics[t]);
 		filter.pattern = MATCH;
-		QR_ASSERT(seal_pattern_covers(kafka_text(pattern), (const char *)alias.data) ==
+		QR_ASSERT(seal_role_covers(pattern, (const char *)alias.data, filter.name, false) ==
 			  kafka_acl_matches(&filter, acl));
 	}
 }

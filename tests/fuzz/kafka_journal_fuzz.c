@@ -3,6 +3,7 @@
  * and loaded again, its members can join again, and all memory returns.
  */
 #include "consensus/base/assert.h"
+#include "control/kafka/coordinator/migration.h"
 #include "control/kafka/groups/image.h"
 #include "control/kafka/groups/journal.h"
 #include "tests/fuzz/fuzz.h"
@@ -47,6 +48,25 @@ static void join(const struct kafka_group *group)
 	kafka_pool_fini(&pool);
 }
 
+static void count_bytes(void *context, uint32_t partition)
+{
+	*(size_t *)context += sizeof(partition);
+}
+
+/* An image holds a classic assignment as the group's leader has sent it. */
+static void read_as_assignment(const uint8_t *data, size_t size_bytes)
+{
+	uint8_t bytes[64] = {0, 0, 0, 0, 0, 3, 0, 1, 't'};
+	size_t tail_bytes = size_bytes % (sizeof(bytes) - 9);
+	size_t read_bytes = 0;
+
+	if (tail_bytes != 0)
+		memcpy(bytes + 9, data + size_bytes - tail_bytes, tail_bytes);
+	kafka_read_assigned((struct qr_span){bytes, 9 + tail_bytes}, kafka_text("t"), count_bytes,
+			    &read_bytes);
+	QR_ASSERT(read_bytes <= tail_bytes);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 {
 	static const struct kafka_brokers brokers = {.self = 1};
@@ -80,5 +100,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	}
 	kafka_journal_fini(&journal);
 	kafka_coordinator_fini(&coordinator);
+	read_as_assignment(data, size_bytes);
 	return 0;
 }

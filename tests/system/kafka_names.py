@@ -111,12 +111,13 @@ def restart(site):
 
 
 def deletion(site):
-  """Such topics and groups can be deleted. After the log of names was deleted, their use stores them again"""
+  """Such topics and groups can be deleted. After the log of names was deleted, the daemons still know the names"""
   equal(ask(site, DeleteGroupsRequest[1]([GROUP]), site.coordinator(GROUP)).results, [(GROUP, 0)], "the group")
   deleted = ask(site, DeleteTopicsRequest[3]([STREAMS, "_absent", NAMES], 30000))
   equal(deleted.topic_error_codes, [(STREAMS, 0), ("_absent", UNKNOWN_TOPIC), (NAMES, 0)], "the topics")
-  wait_for(lambda: topics(site) == {"plain"}, 60, "the names are gone")
-  wait_for(lambda: ask(site, MetadataRequest[1](TOPICS)) and topics(site) == {"plain", *TOPICS[1:]}, 60, "the names are back")
+  site.stop()
+  site.start()
+  wait_for(lambda: topics(site) == {"plain", CONFIGURED, *TOPICS[1:]}, 60, "the names are back")
 
 
 tap.run([without_a_daemon, clients, restart, deletion], running)

@@ -100,7 +100,8 @@ def clients_find_their_data(nodes):
     check_clients(nodes)
     values = [f"{compression} {number}" for compression in ("gzip", "snappy", "lz4", "zstd") for number in range(1, 501)]
     values += map(str, range(1, 51))
-    read = nodes.quorate("--credentials", credentials(daemons), "read", ALIAS).stdout
+    read = nodes.quorate("--credentials", credentials(daemons), "read", "_kafka").stdout
+    wait_for_data(lambda: b"\n_kafka " in nodes.quorate("log", "list").stdout, 60, "the topic's full name")
     check(read.decode().splitlines() == values, "the library reads other values than kcat wrote")
     equal(json.loads(nodes.quorate("transaction", "list", "-o", "json").stdout), [], "undecided transactions")
 

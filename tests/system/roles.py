@@ -81,7 +81,7 @@ def refusals(site):
             ("post", "/v1/users", {"name": "wrong", "roles": ["none"]}, "no-such-role", "'none'"),
             ("post", "/v1/clients", {"name": "wrong", "secret": "a" * 43}, "bad-argument", "'secret'"),
             ("post", "/v1/clients", {"name": "wrong", "redirects": ["http://a.example"]}, "bad-argument", "https"),
-            ("post", "/v1/roles", {"name": "wrong", "grants": [{**ORDERS, "pattern": "_*"}]}, "bad-argument", "'_'"),
+            ("post", "/v1/roles", {"name": "wrong", "grants": [{**ORDERS, "pattern": "_control"}]}, "bad-argument", "own logs"),
             ("post", "/v1/roles", {"name": "admin"}, "role-exists", "exists"),
             ("delete", "/v1/roles/admin", None, "built-in", "built in"),
             ("patch", "/v1/users/wrong", {"uid": 1}, "no-such-user", "'wrong'"),

@@ -6,6 +6,8 @@
  */
 #include "control/api/records/records.h"
 
+#include "control/api/mirror.h"
+#include "control/base/names.h"
 #include "control/cli/records/moment.h"
 #include "control/cluster/consumer_groups.h"
 #include "control/gate/gate.h"
@@ -78,6 +80,11 @@ void ctl_records_get_groups(const struct ctl_http_call *call)
 	if (parts[1] == NULL || ctl_gate_allows(call, CTL_RULE_LAG_SEE, parts[0]) ||
 	    ctl_gate_require(call, CTL_RULE_CONSUME, parts[1]))
 		serve(call, get, NULL);
+	/* A right on the log alone does not reveal who else reads it. */
+	if (call->answer->status == 0 && call->request->parts[1] != NULL &&
+	    (ctl_gate_allows(call, CTL_RULE_NODES_READ, NULL) ||
+	     ctl_gate_allows(call, CTL_RULE_CONSUME, call->request->parts[1])))
+		ctl_mirror_add_members(call->answer->json);
 }
 
 #define SURVEY(X)                                                                                  \
@@ -106,7 +113,7 @@ void ctl_records_get_survey(const struct ctl_http_call *call)
 		ctl_json_set(row, "lag_ms", ctl_json_whole(group->lag_ms));
 		ctl_json_set(row, "lost_records", ctl_json_whole(group->lost_records));
 		ctl_json_set(row, "commit_ms", ctl_json_whole(group->commit_ms));
-		ctl_json_append(groups, row);
+		ctl_json_append(groups, ctl_names_annotate(row));
 	}
 	call->answer->json = CTL_OBJECT(SURVEY);
 	free(survey.groups);

@@ -3,6 +3,7 @@
  */
 #include "control/api/records/records.h"
 
+#include "control/api/mirror.h"
 #include "control/base/heap.h"
 #include "control/cli/records/moment.h"
 #include "control/cluster/consumer_groups.h"
@@ -35,6 +36,9 @@ static const struct ctl_http_route routes[] = {
 	      .problems = "bad-argument held-back log-of-the-cluster log-unavailable no-such-partition out-of-range record-too-large unsupported",
 	      .header = "resume")},
 
+	{CTL_HTTP_GET, "/v1/names", ctl_mirror_get_names, CTL_RULE_ANYBODY, NULL, "",
+	 TEXT("getNames", "logs", "The full names of logs and consumer groups that have aliases",
+	      ANSWERS(OBJECT(200, "Those that the caller may see", ctl_mirror_names)))},
 	{CTL_HTTP_GET, "/v1/consumer-groups", ctl_records_get_survey, CTL_RULE_NODES_READ, NULL, "",
 	 TEXT("getAllConsumerGroups", "records", "The consumer groups of all logs, and their lag",
 	      ANSWERS(OBJECT(200, "The daemon's latest survey", ctl_records_survey)),
@@ -44,7 +48,7 @@ static const struct ctl_http_route routes[] = {
 	      ANSWERS(OBJECT(200, "As the nodes have them now", ctl_records_groups)), .problems = GROUP_PROBLEMS)},
 	{CTL_HTTP_GET, "/v1/logs/{log}/consumer-groups/{consumer_group}", ctl_records_get_groups, CTL_RULE_OFFSETS_SEE, NULL, "",
 	 TEXT("getConsumerGroup", "records", "A consumer group's offsets and lag in each partition",
-	      ANSWERS(OBJECT(200, "As the nodes have them now", ctl_groups_group)),
+	      ANSWERS(OBJECT(200, "As the nodes have them now", ctl_mirror_group)),
 	      .problems = GROUP_PROBLEMS " no-such-consumer-group")},
 	{CTL_HTTP_PUT, "/v1/logs/{log}/consumer-groups/{consumer_group}", ctl_records_put_group, CTL_RULE_CONSUME, &ctl_records_group_change, "dry_run?",
 	 TEXT("setConsumerGroup", "records", "Commit or reset a consumer group's offsets",

@@ -4,6 +4,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
@@ -91,7 +92,7 @@ static void tell_of_rules(const struct ctl_arguments *arguments, const json_t *l
 	if (!sets_rules(arguments) || !json_is_object(rules))
 		return;
 	text = ctl_rules_text(rules);
-	printf("log '%s' %s %s\n", arguments->log.log,
+	printf("log '%s' %s %s\n", ctl_names_show(arguments->log.log).text,
 	       arguments->dry_run ? "would use"
 	       : is_pending(log)  ? "will use"
 				  : "uses",
@@ -251,7 +252,8 @@ static enum ctl_exit wait_until_led(const struct ctl_arguments *arguments, qr_ns
 
 static enum ctl_exit create(struct ctl_arguments *arguments)
 {
-	const char *name = arguments->log.log;
+	const struct ctl_name shown = ctl_names_show(arguments->log.log);
+	const char *name = shown.text;
 	struct ctl_api_request request = {.method = "POST",
 					  .body = arguments->body,
 					  .wait_s = FIRST_WAIT_S,
@@ -319,7 +321,8 @@ static size_t count_partitions(const json_t *log)
 
 static void tell_of_growth(const struct ctl_arguments *arguments, size_t before, size_t after)
 {
-	const char *name = arguments->log.log;
+	const struct ctl_name shown = ctl_names_show(arguments->log.log);
+	const char *name = shown.text;
 
 	if (after == before) {
 		printf("log '%s' has %zu %s already\n", name, after,
@@ -363,7 +366,8 @@ static enum ctl_exit alter(struct ctl_arguments *arguments)
 		if (arguments->dry_run) {
 			printf("this was a dry run: nothing has changed\n");
 		} else {
-			printf("log '%s' keeps %s\n", arguments->log.log, kept);
+			printf("log '%s' keeps %s\n", ctl_names_show(arguments->log.log).text,
+			       kept);
 		}
 	}
 	if (result == CTL_EXIT_OK && obstacle != NULL && !arguments->dry_run) {
@@ -428,7 +432,8 @@ static enum ctl_exit erase(struct ctl_arguments *arguments)
 				      arguments->force ? "&force=1" : "");
 	}
 	if (result == CTL_EXIT_OK && !arguments->options->json)
-		printf("log '%s' was deleted; its nodes are removing it\n", arguments->log.log);
+		printf("log '%s' was deleted; its nodes are removing it\n",
+		       ctl_names_show(arguments->log.log).text);
 	warning = json_string_value(json_object_get(answer, "warning"));
 	if (result == CTL_EXIT_OK && warning != NULL)
 		ctl_complain("the deletion is not confirmed: %s", warning);

@@ -3,6 +3,7 @@
  */
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
@@ -117,7 +118,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	if (result == CTL_EXIT_OK && !arguments->options->json) {
 		char *records = count_records(answer);
 
-		printf("log '%s' %s %s\n", arguments->log.log,
+		printf("log '%s' %s %s\n", ctl_names_show(arguments->log.log).text,
 		       arguments->dry_run ? "would be trimmed by" : "was trimmed by", records);
 		ctl_rows_print(columns, json_incref(json_object_get(answer, "partitions")),
 			       arguments->options);

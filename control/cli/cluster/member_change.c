@@ -10,6 +10,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/base/plain.h"
 #include "control/base/units.h"
 #include "control/cli/cluster/member.h"
@@ -72,7 +73,7 @@ static void tell(void *context, const struct ctl_member_work *work, bool failed,
 			fputs("\r\033[K", command->progress.stream);
 			(void)fflush(command->progress.stream);
 		}
-		line = ctl_heap_print("%s: %s", work->name, text);
+		line = ctl_names_expand(ctl_heap_print("%s: %s", work->name, text));
 		shown = ctl_plain_for(stdout, line);
 		printf("%s\n", shown);
 		(void)fflush(stdout);

@@ -2,7 +2,9 @@
  * `quorate operation list|show|wait|cancel`.
  */
 #include "control/cli/cluster/operation.h"
+#include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/base/units.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/rows.h"
@@ -89,6 +91,14 @@ const struct ctl_verb ctl_operation_list = {
 
 /* ---- one of them ---- */
 
+static void print_text(const char *title, const char *text)
+{
+	char *expanded = ctl_names_expand(ctl_heap_print("%s", text));
+
+	printf("%-10s%s\n", title, expanded);
+	free(expanded);
+}
+
 static void print_time(const char *title, const json_t *at_ms)
 {
 	if (json_is_integer(at_ms))
@@ -104,14 +114,14 @@ static void print_one(json_t *operation)
 	printf("%-10s%lld, %s\n", "operation",
 	       (long long)json_integer_value(json_object_get(operation, "id")),
 	       ctl_json_word(operation, "kind"));
-	printf("%-10s%s\n", "wanted", wanted != NULL ? wanted : "?");
+	print_text("wanted", wanted != NULL ? wanted : "?");
 	printf("%-10s%s%s\n", "state", ctl_json_word(operation, "state"),
 	       json_is_true(json_object_get(operation, "cancel_wanted")) ? ", to be cancelled"
 									 : "");
 	printf("%-10s%lld of %lld\n", "steps",
 	       (long long)json_integer_value(json_object_get(operation, "done")),
 	       (long long)json_integer_value(json_object_get(operation, "total")));
-	printf("%-10s%s\n", "text", ctl_json_word(operation, "text"));
+	print_text("text", ctl_json_word(operation, "text"));
 	print_time("begun", json_object_get(operation, "begun_ms"));
 	print_time("ended", json_object_get(operation, "ended_ms"));
 	printf("%-10s%s\n", "by", ctl_json_word(operation, "by"));

@@ -5,6 +5,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/base/plain.h"
 #include "control/base/terminal.h"
 #include "control/base/units.h"
@@ -91,6 +92,7 @@ static void show(const json_t *operation, struct shown *shown)
 	*shown = (struct shown){text, same ? shown->since : now, now};
 	line = same ? ctl_heap_print("%s (for %s)", text, ctl_units_span(now - shown->since).text)
 		    : ctl_heap_print("%s", text);
+	line = ctl_names_expand(line);
 	plain = ctl_plain_for(stderr, line);
 	if (columns > 0) {
 		fprintf(stderr, "\r\033[K%.*s", (int)ctl_terminal_fit(plain, columns - 1), plain);
@@ -170,7 +172,8 @@ enum ctl_exit ctl_operation_follow(json_t *operation, const struct ctl_arguments
 		       "end\n",
 		       id, id);
 	} else if (!options->json && result == CTL_EXIT_OK) {
-		char *text = ctl_api_as_commands(ctl_json_word(operation, "text"));
+		char *text =
+			ctl_names_expand(ctl_api_as_commands(ctl_json_word(operation, "text")));
 		char *plain = ctl_plain_for(stdout, text);
 
 		printf("%s%s\n", strstr(text, "done: ") != NULL ? "" : "done: ", plain);

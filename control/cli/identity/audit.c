@@ -1,7 +1,9 @@
 /*
  * `quorate audit`: who did what, when, from where, and with what result.
  */
+#include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/base/plain.h"
 #include "control/base/terminal.h"
 #include "control/cli/api/api.h"
@@ -57,10 +59,12 @@ static const struct ctl_row_column columns[] = {
 static void print_word(const json_t *record, const char *key, int width)
 {
 	const char *word = ctl_json_word(record, key);
-	char *plain = ctl_plain_line(word[0] != '\0' ? word : "-");
+	char *expanded = ctl_names_expand(ctl_heap_print("%s", word[0] != '\0' ? word : "-"));
+	char *plain = ctl_plain_line(expanded);
 
 	printf("%-*s", width, plain);
 	free(plain);
+	free(expanded);
 }
 
 /* Nothing is cut: a line that is too long for the terminal goes on in the next. */

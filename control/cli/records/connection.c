@@ -4,6 +4,7 @@
 #include "control/cli/records/connection.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/base/suggest.h"
 #include "control/base/units.h"
 #include "control/cli/api/credentials.h"
@@ -271,6 +272,9 @@ enum ctl_exit ctl_connection_init(struct ctl_connection *connection,
 	*connection = (struct ctl_connection){.log = arguments->log.log,
 					      .partition = arguments->log.partition};
 	result = ctl_options_target(arguments->options, &connection->target);
+	/* A ticket may have to list aliases one by one, and has room for few. */
+	if (connection->log != NULL && seal_is_alias(seal_text(connection->log)))
+		(void)ctl_access_set("logs", connection->log);
 	connection->record_max_bytes = connection->target.config != NULL
 					       ? connection->target.config->record_max_bytes
 					       : RECORD_MAX_BYTES;

@@ -3,6 +3,7 @@
  * The commands ask the nodes, and need no control daemon.
  */
 #include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/cli/command.h"
 #include "control/cli/records/connection.h"
 #include "control/cli/records/moment.h"
@@ -46,9 +47,11 @@ static enum ctl_exit run(struct ctl_arguments *arguments, action *act)
 {
 	struct ctl_groups_request request = {.log = arguments->log.log, .group = arguments->name};
 	struct ctl_connection connection;
+	char alias[QR_NAME_MAX + 1];
 	enum ctl_exit result = ctl_connection_init(&connection, arguments);
 
 	request.client = connection.client;
+	request.group = ctl_names_enter_group(request.group, alias);
 	if (result == CTL_EXIT_OK)
 		result = act(arguments, &request);
 	ctl_connection_fini(&connection);
@@ -156,9 +159,9 @@ static enum ctl_exit print_group(struct ctl_arguments *arguments,
 		uint64_t members = ctl_json_number(group, "members");
 		uint64_t lag = ctl_json_number(group, "lag_records");
 
-		printf("group '%s' of log '%s': %s member%s, lag %s record%s\n\n", request->group,
-		       request->log, ctl_units_count(members).text, plural(members),
-		       ctl_units_count(lag).text, plural(lag));
+		printf("group '%s' of log '%s': %s member%s, lag %s record%s\n\n", arguments->name,
+		       ctl_names_show(request->log).text, ctl_units_count(members).text,
+		       plural(members), ctl_units_count(lag).text, plural(lag));
 	}
 	ctl_rows_print_of(columns, group, "partitions", arguments->options);
 	return CTL_EXIT_OK;
@@ -215,7 +218,7 @@ static enum ctl_exit reset_group(struct ctl_arguments *arguments,
 		result = exit_of(request, ctl_groups_apply(request, plan));
 	}
 	if (result == CTL_EXIT_OK && is_table(options)) {
-		printf("consumer group '%s' %s reset\n", request->group,
+		printf("consumer group '%s' %s reset\n", arguments->name,
 		       arguments->dry_run ? "would be" : "was");
 	} else if (result == CTL_EXIT_OK) {
 		ctl_rows_print_of(columns, json_incref(plan), "partitions", options);
@@ -240,7 +243,7 @@ static enum ctl_exit delete_group(struct ctl_arguments *arguments,
 	if (result == CTL_EXIT_OK && arguments->options->json) {
 		ctl_rows_print_json(group, arguments->options);
 	} else if (result == CTL_EXIT_OK) {
-		printf("consumer group '%s' %s deleted\n", request->group,
+		printf("consumer group '%s' %s deleted\n", arguments->name,
 		       arguments->dry_run ? "would be" : "was");
 	}
 	json_decref(group);

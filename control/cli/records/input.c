@@ -5,6 +5,7 @@
 #include "control/cli/records/input.h"
 #include "control/base/heap.h"
 #include "control/base/json_size.h"
+#include "control/base/names.h"
 #include "control/base/surrogates.h"
 #include "control/cli/records/base64.h"
 #include "control/cli/records/moment.h"
@@ -267,8 +268,8 @@ static bool take_destination(struct ctl_input *input)
 	input->log = json_string_value(log);
 	if (input->log == NULL)
 		return refuse(input, "names no log: add a string such as \"log\": \"orders\"");
-	if (strlen(input->log) != json_string_length(log) || input->log[0] == '_' ||
-	    !dp_config_name_is_valid(input->log)) {
+	if (strlen(input->log) != json_string_length(log) || SEAL_LOG_NAME(input->log)[0] == '_' ||
+	    !dp_config_name_is_valid(SEAL_LOG_NAME(input->log))) {
 		return refuse(input,
 			      "has a \"log\" that cannot be the name of your log: write one such "
 			      "as \"orders\", and a partition as \"partition\": 2");

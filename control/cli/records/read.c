@@ -9,6 +9,7 @@
  */
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/base/units.h"
 #include "control/cli/records/commands.h"
 #include "control/cli/records/connection.h"
@@ -82,8 +83,9 @@ static void print_positions(const struct reading *reading)
 
 	if (list != NULL && ctl_connection_is_whole(&reading->connection) && !is_member(reading)) {
 		fprintf(stderr, "to continue: quorate read %s%s%s --from %s@%" PRIu64 "\n",
-			reading->connection.log, partitions != NULL ? " -p " : "",
-			partitions != NULL ? partitions : "", list, reading->output.log_id);
+			ctl_names_show(reading->connection.log).text,
+			partitions != NULL ? " -p " : "", partitions != NULL ? partitions : "",
+			list, reading->output.log_id);
 	}
 	free(list);
 }

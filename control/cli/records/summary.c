@@ -4,6 +4,7 @@
  */
 #include "control/cli/records/summary.h"
 #include "control/base/complain.h"
+#include "control/base/names.h"
 #include "control/base/terminal.h"
 #include "control/base/units.h"
 
@@ -153,7 +154,8 @@ void ctl_summary_complain(const struct ctl_summary *summary)
 
 		if (partition->in_doubt == 0)
 			continue;
-		fprintf(stderr, "  to check them: quorate read %s", summary->connection->log);
+		fprintf(stderr, "  to check them: quorate read %s",
+			ctl_names_show(summary->connection->log).text);
 		if (tracker->partition_count > 1)
 			fprintf(stderr, "/%u", i);
 		if (partition->acked > 0) {

@@ -3,6 +3,8 @@
  */
 #include "control/cli/terminal/confirm.h"
 #include "control/base/complain.h"
+#include "control/base/heap.h"
+#include "control/base/names.h"
 #include "control/base/plain.h"
 #include "control/base/terminal.h"
 
@@ -17,17 +19,20 @@ bool ctl_confirm_can(void)
 
 bool ctl_confirm(const char *question, const char *name)
 {
-	char *plain = ctl_plain_for(stderr, question);
-	char answer[128] = "";
+	char *expanded = ctl_names_expand(ctl_heap_print("%s", question));
+	char *plain = ctl_plain_for(stderr, expanded);
+	char answer[256] = "";
 	bool agrees;
 
 	(void)fflush(stdout);
 	(void)fputs(plain, stderr);
 	(void)fflush(stderr);
 	free(plain);
+	free(expanded);
 	if (fgets(answer, sizeof(answer), stdin) != NULL)
 		answer[strcspn(answer, "\r\n")] = '\0';
-	agrees = name != NULL ? strcmp(answer, name) == 0 : answer[0] == 'y' || answer[0] == 'Y';
+	agrees = name != NULL ? strcmp(SEAL_LOG_NAME(answer), SEAL_LOG_NAME(name)) == 0
+			      : answer[0] == 'y' || answer[0] == 'Y';
 	if (!agrees)
 		ctl_complain("%snothing was changed", name != NULL ? "that is not its name: " : "");
 	return agrees;

@@ -6,6 +6,7 @@
 #include "control/cli/terminal/rows.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/base/plain.h"
 #include "control/base/terminal.h"
 
@@ -16,6 +17,7 @@
 #include <time.h>
 
 #define GAP 2
+#define NAME_CELLS 40 /* that a long name keeps before columns are left out */
 #define LAG_CONSPICUOUS (1u << 20)
 
 /* ---- cells ---- */
@@ -57,7 +59,11 @@ struct cell {
 /* A newline would tear the table, like what a terminal obeys. */
 static struct cell make(enum ctl_style style, const char *text)
 {
-	return (struct cell){ctl_plain_line(text), style};
+	char *expanded = ctl_names_expand(ctl_heap_print("%s", text));
+	struct cell cell = {ctl_plain_line(expanded), style};
+
+	free(expanded);
+	return cell;
 }
 
 static struct cell word_cell(enum ctl_row_kind kind, const char *text)
@@ -220,6 +226,22 @@ static bool drop_column(struct table *table)
 	return most != 0;
 }
 
+static bool has_names(const struct ctl_row_column *column)
+{
+	return strcmp(column->key, "log") == 0 || strcmp(column->key, "group") == 0;
+}
+
+/* Narrow the columns of names, the wider one first, until the table fits. */
+static void narrow_names(struct table *table, size_t cells, size_t least)
+{
+	for (size_t most = cells; most >= least && total_of(table) > cells; most--) {
+		for (unsigned i = 0; i < table->column_count; i++) {
+			if (has_names(&table->columns[i]) && table->widths[i] > most)
+				table->widths[i] = most;
+		}
+	}
+}
+
 static void lay_out(struct table *table, size_t cells)
 {
 	unsigned widest = table->column_count;
@@ -232,8 +254,10 @@ static void lay_out(struct table *table, size_t cells)
 
 		*column = width > *column ? width : *column;
 	}
+	narrow_names(table, cells, NAME_CELLS);
 	while (cells != 0 && total_of(table) > cells && drop_column(table))
 		;
+	narrow_names(table, cells, NAME_CELLS / 3);
 	if (cells == 0 || total_of(table) <= cells)
 		return;
 	over = total_of(table) - cells;
@@ -246,20 +270,27 @@ static void lay_out(struct table *table, size_t cells)
 		table->widths[widest] -= over;
 }
 
-static void print_cell(FILE *stream, const struct cell *cell, bool left, size_t width, bool last)
+static void print_cell(FILE *stream, const struct cell *cell, const struct ctl_row_column *column,
+		       size_t width, bool last)
 {
+	bool left = is_left(column);
 	size_t bytes = strlen(cell->text);
 	size_t taken = ctl_terminal_cells(cell->text, bytes);
+	const char *tail = "";
 	const char *end = "";
 
 	if (taken > width) {
-		bytes = ctl_terminal_fit(cell->text, width - 1);
+		/* Long names often differ only at their ends. */
+		if (has_names(column))
+			tail = cell->text + ctl_terminal_fit(cell->text, taken - (width - 1) / 2);
+		taken = ctl_terminal_cells(tail, strlen(tail)) + 1;
+		bytes = ctl_terminal_fit(cell->text, width - taken);
 		end = "…";
-		taken = ctl_terminal_cells(cell->text, bytes) + 1;
+		taken += ctl_terminal_cells(cell->text, bytes);
 	}
-	fprintf(stream, "%*s%s%.*s%s%s%*s", left ? 0 : (int)(width - taken), "",
+	fprintf(stream, "%*s%s%.*s%s%s%s%*s", left ? 0 : (int)(width - taken), "",
 		cell->style != CTL_STYLE_NONE ? ctl_terminal_style(stream, cell->style) : "",
-		(int)bytes, cell->text, end,
+		(int)bytes, cell->text, end, tail,
 		cell->style != CTL_STYLE_NONE ? ctl_terminal_style(stream, CTL_STYLE_NONE) : "",
 		left && !last ? (int)(width - taken) : 0, "");
 }
@@ -275,8 +306,7 @@ static void print_row(const struct table *table, FILE *stream, const struct cell
 		if (table->widths[i] == 0)
 			continue;
 		fputs(gap, stream);
-		print_cell(stream, &row[i], is_left(&table->columns[i]), table->widths[i],
-			   i == last);
+		print_cell(stream, &row[i], &table->columns[i], table->widths[i], i == last);
 		gap = "  ";
 	}
 	fputc('\n', stream);
@@ -418,8 +448,10 @@ static int compare_rows(const void *left, const void *right, void *context)
 	int order = 0;
 
 	for (unsigned c = 0; c < 2 && order == 0; c++) {
-		order = strverscmp(ctl_json_word(*(json_t *const *)left, columns[c].key),
-				   ctl_json_word(*(json_t *const *)right, columns[c].key));
+		order = strverscmp(
+			ctl_names_show(ctl_json_word(*(json_t *const *)left, columns[c].key)).text,
+			ctl_names_show(ctl_json_word(*(json_t *const *)right, columns[c].key))
+				.text);
 	}
 	return order;
 }
@@ -441,6 +473,8 @@ void ctl_rows_print(const struct ctl_row_column *columns, json_t *rows,
 		    const struct ctl_options *options)
 {
 	if (options->json) {
+		for (size_t r = 0; r < json_array_size(rows); r++)
+			(void)ctl_names_annotate(json_array_get(rows, r));
 		ctl_rows_print_json(rows, options);
 	} else if (options->csv) {
 		ctl_rows_print_csv(columns, rows, stdout);
@@ -454,7 +488,7 @@ void ctl_rows_print_of(const struct ctl_row_column *columns, json_t *object, con
 		       const struct ctl_options *options)
 {
 	if (options->json) {
-		ctl_rows_print_json(object, options);
+		ctl_rows_print_json(ctl_names_annotate(object), options);
 	} else {
 		ctl_rows_print(columns, json_incref(json_object_get(object, key)), options);
 	}

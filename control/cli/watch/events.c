@@ -3,6 +3,7 @@
  */
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/base/terminal.h"
 #include "control/base/units.h"
 #include "control/cli/api/api.h"
@@ -133,6 +134,10 @@ static bool show(void *context, const json_t *event)
 		return fflush(stdout) == 0;
 	}
 	text = arguments_text(json_object_get(event, "args"));
+	ctl_names_learn(seal_text(ctl_json_word(
+		json_object_get(json_object_get(event, "args"), "properties"), CTL_NAME_PROPERTY)));
+	if (!arguments->options->csv)
+		text = ctl_names_expand(text);
 	row = json_copy((json_t *)event);
 	(void)json_object_set_new(row, "arguments", json_string(text));
 	(void)json_object_set_new(row, "outcome", json_string(outcome));

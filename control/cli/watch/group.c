@@ -4,6 +4,7 @@
  */
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/base/units.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/rows.h"
@@ -96,6 +97,9 @@ static bool is_news(const struct ctl_cluster *cluster, uint32_t replica)
 /* The group of that number, or LOG/PARTITION, or LOG when it has one partition. */
 static bool find_group(const struct ctl_cluster *cluster, const char *text, qr_group *ret_group)
 {
+	size_t length = strcspn(text, "/");
+	char *log = ctl_heap_print("%.*s", (int)length, text);
+	char *wanted = ctl_heap_print("%s%s", SEAL_LOG_NAME(log), text + length);
 	uint32_t found = 0;
 	uint64_t number;
 
@@ -103,12 +107,14 @@ static bool find_group(const struct ctl_cluster *cluster, const char *text, qr_g
 		const struct wire_partition *partition = &cluster->partitions[i];
 		char *name = ctl_heap_print("%s/%u", partition->name, partition->partition);
 
-		if (strcmp(name, text) == 0 || strcmp(partition->name, text) == 0) {
+		if (strcmp(name, wanted) == 0 || strcmp(partition->name, wanted) == 0) {
 			*ret_group = partition->group;
 			found++;
 		}
 		free(name);
 	}
+	free(wanted);
+	free(log);
 	if (found == 1)
 		return true;
 	if (found == 0 && ctl_units_parse_u64(text, UINT32_MAX, &number) == QR_OK) {

@@ -5,11 +5,9 @@
 
 #include "control/base/heap.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 
 #define NAME_MAX_BYTES 512
-#define PREFIX_MAX_BYTES 36 /* that an alias keeps of its name */
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 /* The protocol's own numbers. */
@@ -72,14 +70,14 @@ static bool is_text(struct qr_span text, uint8_t lowest)
 	return text.size_bytes != 0 && text.size_bytes <= NAME_MAX_BYTES;
 }
 
-/* Patterns apply to aliases. Those of names such as "_schemas" begin with "kafka." and a sign. */
-static bool is_exact_prefix(struct qr_span prefix)
+static bool is_exact_prefix(const struct kafka_acl *acl)
 {
-	struct qr_span lead = kafka_text("kafka.");
-
-	return prefix.size_bytes <= PREFIX_MAX_BYTES && !kafka_needs_alias(prefix) &&
-	       !begins_with(lead, prefix) &&
-	       (!begins_with(prefix, lead) || isalnum(prefix.data[lead.size_bytes]));
+	if (seal_prefix_names_aliases(acl->name))
+		return false;
+	if (acl->type == GROUP)
+		return acl->name.size_bytes <= KAFKA_TOPIC_MAX_BYTES &&
+		       memchr(acl->name.data, '*', acl->name.size_bytes) == NULL;
+	return kafka_is_topic_name(acl->name) || begins_with(kafka_text(".."), acl->name);
 }
 
 static const char *find_refusal(const struct kafka_acl *acl, const struct row *row)
@@ -98,13 +96,8 @@ static const char *find_refusal(const struct kafka_acl *acl, const struct row *r
 	if (acl->type == CLUSTER && !kafka_is_same(acl->name, kafka_text("kafka-cluster")))
 		return "the cluster's name must be kafka-cluster";
 	if (acl->pattern == PREFIXED && row->verbs[0] != NULL && acl->type != TRANSACTIONAL_ID &&
-	    !is_exact_prefix(acl->name))
+	    !is_exact_prefix(acl))
 		return "no pattern covers exactly the names with that prefix: use literal names";
-	if (acl->pattern == PREFIXED && acl->type == GROUP &&
-	    memchr(acl->name.data, '_', acl->name.size_bytes) != NULL) {
-		return "'_' in a group's prefix would also match ':' and other signs: use literal "
-		       "names, or a role";
-	}
 	return NULL;
 }
 
@@ -122,7 +115,9 @@ static json_t *pattern_of(const struct kafka_acl *acl)
 
 	if (acl->type == CLUSTER || acl->type == TRANSACTIONAL_ID || is_star(acl->name))
 		return json_string("*");
-	return json_sprintf("%.*s%s", TEXT(alias), acl->pattern == PREFIXED ? "*" : "");
+	if (acl->pattern == PREFIXED)
+		return json_sprintf("%.*s*", TEXT(acl->name));
+	return json_sprintf("%.*s", TEXT(alias));
 }
 
 json_t *kafka_acl_grant(const struct kafka_acl *acl, const char **ret_refusal)

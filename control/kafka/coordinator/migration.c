@@ -72,6 +72,26 @@ struct kafka_topic_size kafka_read_topic(const struct kafka_coordinator *coordin
 	return coordinator->find_topic(coordinator, reader->name);
 }
 
+void kafka_read_assigned(struct qr_span assignment, struct qr_span topic,
+			 void (*take)(void *context, uint32_t partition), void *context)
+{
+	if (assignment.size_bytes == 0)
+		return;
+	for (struct kafka_topic_reader list = open_message(assignment); list.left != 0;
+	     list.left--) {
+		bool is_wanted = kafka_is_same(read_name(&list.bytes), topic);
+
+		for (uint32_t left = read_int32(&list.bytes); left != 0; left--) {
+			uint32_t partition = read_int32(&list.bytes);
+
+			if (list.bytes.failed)
+				return;
+			if (is_wanted)
+				take(context, partition);
+		}
+	}
+}
+
 /** Mark the partitions in a list. Returns false if the group has no row for one of them. */
 static bool mark_partitions(struct kafka_group *group, struct kafka_topic_reader *reader)
 {

@@ -1,6 +1,6 @@
 /*
  * Classic members in a consumer group, and the conversion of a running group in both directions.
- * Only this folder and the images use this header.
+ * Only this folder, the images and the daemon's mirror use this header.
  */
 #ifndef CTL_KAFKA_COORDINATOR_MIGRATION_H
 #define CTL_KAFKA_COORDINATOR_MIGRATION_H
@@ -18,6 +18,10 @@ struct kafka_topic_reader {
 struct kafka_topic_reader kafka_subscribed_names(const struct kafka_member *member);
 struct kafka_topic_size kafka_read_topic(const struct kafka_coordinator *coordinator,
 					 struct kafka_topic_reader *reader);
+
+/** Call `take` for each of the topic's partitions in a classic assignment, which may be any bytes. */
+void kafka_read_assigned(struct qr_span assignment, struct qr_span topic,
+			 void (*take)(void *context, uint32_t partition), void *context);
 
 /**
  * Convert a classic group. Its members keep their partitions.

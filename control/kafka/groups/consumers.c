@@ -5,6 +5,7 @@
  */
 #include "control/kafka/groups/consumers.h"
 
+#include "control/base/names.h"
 #include "control/kafka/groups/regex.h"
 #include "control/kafka/server/connection.h"
 #include "control/kafka/server/security/rights.h"
@@ -173,6 +174,7 @@ static int16_t check(struct kafka_request *request,
 	if (in->epoch < 0)
 		return KAFKA_OK;
 	for (uint32_t n = 0; n < in->names.count; n++) {
+		ctl_names_learn(in->names.at[n].value); /* the topic may not exist yet */
 		if (!kafka_may(request, KAFKA_DESCRIBE,
 			       kafka_alias_of(in->names.at[n].value, alias)))
 			return KAFKA_TOPIC_AUTHORIZATION_FAILED;

@@ -135,6 +135,8 @@ static void note_name(struct kafka_request *request, const char name[NAME_BYTES]
 
 	if (error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
 		out->error = error;
+	if (group != NULL && kafka_needs_alias(group->full_name))
+		(void)kafka_aliases_add(&request->aliases, group->full_name);
 	if (error != KAFKA_OK || !kafka_may_quietly(request, KAFKA_SEE_GROUP, kafka_text(name)))
 		return;
 	if (listing->sorted_bytes > (size_t)KAFKA_GROUPS_MAX * NAME_BYTES) {
@@ -217,8 +219,6 @@ static void list(struct kafka_request *request, const struct kafka_list_groups_r
 
 		if (kafka_group_find(&request->gateway->groups, name, &group) != KAFKA_OK)
 			continue;
-		if (group != NULL && kafka_needs_alias(group->full_name))
-			(void)kafka_aliases_add(&request->aliases, group->full_name);
 		if (kafka_aliases_find(&request->aliases, name).data != NULL &&
 		    is_wanted(&in->states, state_of(group)) &&
 		    is_wanted(&in->types, type_of(group))) {

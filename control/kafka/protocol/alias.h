@@ -1,16 +1,13 @@
 /*
- * Kafka allows names that Quorate cannot hold. Such a topic or group goes by an alias: a readable
- * prefix, ".k-", and 96 bits of the name's SHA-256. The codec translates in both directions, so
- * handlers, rights and the cluster see only aliases.
- *
- * A name that looks like an alias gets one too, so no two names lead to the same log or group.
+ * The codec translates between full names and aliases (consensus/seal/alias.h) in both directions,
+ * so handlers and the cluster see only aliases.
  */
 #ifndef CTL_KAFKA_PROTOCOL_ALIAS_H
 #define CTL_KAFKA_PROTOCOL_ALIAS_H
 
 #include "control/kafka/protocol/memory.h"
 
-#include "consensus/base/cursor.h"
+#include "consensus/seal/alias.h"
 
 #include <jansson.h>
 
@@ -20,12 +17,6 @@ struct kafka_aliases {
 	size_t size_bytes;		      /* an estimate */
 	const struct kafka_aliases *fallback; /* for the aliases that this table lacks; or NULL */
 };
-
-/** True if Kafka allows a topic of this name. */
-bool kafka_is_topic_name(struct qr_span name);
-bool kafka_needs_alias(struct qr_span name);
-/** The name in Quorate: `name` itself, or else its alias, which is written to `room`. */
-struct qr_span kafka_alias_of(struct qr_span name, char room[QR_NAME_MAX + 1]);
 
 /** Remember a name that needs an alias. Returns the alias, which lasts as long as its row. */
 struct qr_span kafka_aliases_add(struct kafka_aliases *aliases, struct qr_span name);

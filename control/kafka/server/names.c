@@ -8,6 +8,7 @@
 #include "control/kafka/server/names.h"
 
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/kafka/server/security/daemon.h"
 #include "control/kafka/server/security/rights.h"
 #include "control/kafka/server/worker.h"
@@ -78,6 +79,26 @@ static void begin_reading(struct kafka_gateway *gateway)
 	}
 }
 
+/** Only the daemons know the name of a log that was created without a gateway. */
+static void adopt_names(struct kafka_gateway *gateway)
+{
+	gateway->names.adopt_ns = gateway->now_ns + KAFKA_SECOND;
+	for (uint32_t t = 0; t < gateway->topics.count; t++) {
+		struct qr_span alias = gateway->topics.all[t].name;
+		struct ctl_name name = {""};
+
+		if (!seal_is_alias(alias) || kafka_names_have(&gateway->names, alias))
+			continue;
+		memcpy(name.text, alias.data, alias.size_bytes);
+		name = ctl_names_find(name.text);
+		if (kafka_needs_alias(kafka_text(name.text))) {
+			(void)kafka_aliases_add(&gateway->names.known, kafka_text(name.text));
+		} else {
+			gateway->loops->sessions.wants_names = true;
+		}
+	}
+}
+
 void kafka_names_follow(struct kafka_gateway *gateway)
 {
 	const struct kafka_topic *topic =
@@ -93,6 +114,8 @@ void kafka_names_follow(struct kafka_gateway *gateway)
 		*names = (struct kafka_names){
 			.log = log, .loading_ns = log != 0 ? gateway->now_ns + LOAD_NS : 0};
 	}
+	if (gateway->now_ns >= names->adopt_ns)
+		adopt_names(gateway);
 	if (log != 0 && names->reader == NULL && gateway->now_ns >= names->retry_ns)
 		begin_reading(gateway);
 	if (names->reader == NULL)

@@ -20,6 +20,7 @@ struct kafka_names {
 	qr_group log;	  /* that is followed; 0: there is none */
 	qr_ns loading_ns; /* until then lists wait for `known`; 0: it has reached `end` */
 	qr_ns retry_ns;	  /* no reading begins earlier */
+	qr_ns adopt_ns;	  /* when to look for topics without a name again */
 	qr_offset next;	  /* to read */
 	qr_offset end;	  /* of the log, when reading began */
 	struct quorate_query *tail;

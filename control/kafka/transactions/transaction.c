@@ -359,7 +359,7 @@ struct kafka_transaction *kafka_transaction_create(struct kafka_request *request
 		decide(transaction, KAFKA_INVALID_REQUEST);
 	/* A subject that has lost the right may still end its transaction. */
 	if (goal < KAFKA_GOAL_COMMIT && session != NULL &&
-	    !kafka_session_allows(session, KAFKA_TRANSACT, NULL))
+	    !kafka_session_allows(session, KAFKA_TRANSACT, NULL, kafka_text("")))
 		decide(transaction, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
 	kafka_request_on_abandon(request, cancel, transaction);
 	return transaction;

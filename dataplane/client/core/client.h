@@ -4,6 +4,7 @@
 #ifndef DP_CLIENT_CORE_CLIENT_H
 #define DP_CLIENT_CORE_CLIENT_H
 
+#include "consensus/seal/alias.h"
 #include "dataplane/client/core/admin.h"
 #include "dataplane/client/core/batches.h"
 #include "dataplane/client/net/udp.h"
@@ -12,7 +13,7 @@
 /* While the machine has no room for a question. A cancelled question makes room silently. */
 #define DP_RETRY_NS 10000000u
 #define DP_RECORD_MAX (UINT32_MAX / 4)
-#define DP_LOG_BYTES (WIRE_NAME_MAX + 2) /* a name that is too long stays too long when it is cut */
+#define DP_LOG_BYTES (KAFKA_TOPIC_MAX_BYTES + 2) /* a name that is cut stays too long */
 
 /** The settings producer.* and reader.*. */
 struct dp_defaults {

@@ -42,13 +42,14 @@ struct quorate_layout *dp_layout_create(const struct quorate_client *client)
 size_t dp_count_partitions(const struct quorate_partition *partitions, size_t count,
 			   const char *log)
 {
+	const char *name = SEAL_LOG_NAME(log);
 	uint32_t base = 0;
 	size_t found = 0;
 
 	for (size_t i = 0; i < count; i++) {
 		const struct quorate_partition *one = &partitions[i];
 
-		if (one->partition < found || strcmp(one->log, log) != 0)
+		if (one->partition < found || strcmp(one->log, name) != 0)
 			continue;
 		if (found == 0 || one->partition == found || one->group - one->partition == base) {
 			found = (size_t)one->partition + 1;

@@ -68,14 +68,14 @@ static int explain_miss(struct quorate_client *client, struct dp_lookup_state *l
 	if (2 * witnesses > client->node_count) {
 		return DP_REFUSE(QR_NOT_FOUND,
 				 "log '%.*s' does not exist: 'quorate log list' shows the logs",
-				 WIRE_NAME_MAX + 1, log);
+				 DP_LOG_BYTES, log);
 	}
 	if (dp_time_now() < lookup->until_ns)
 		return request(client, lookup, DP_DEPTH_ALL);
 	return DP_REFUSE(QR_NO_QUORUM,
 			 "cannot tell whether log '%.*s' exists, because only %zu of %zu "
 			 "nodes answered: find the missing nodes with 'quorate status'",
-			 WIRE_NAME_MAX + 1, log, witnesses, client->node_count);
+			 DP_LOG_BYTES, log, witnesses, client->node_count);
 }
 
 int dp_lookup_partition(struct quorate_client *client, struct dp_lookup_state *lookup,

@@ -62,7 +62,9 @@ static uint32_t *find_slot(const struct quorate_client *client, const char *log,
 const struct quorate_partition *dp_lookup_known(const struct quorate_client *client,
 						const char *log, uint32_t partition)
 {
-	uint32_t slot = client->partition_count != 0 ? *find_slot(client, log, partition) : 0;
+	uint32_t slot = client->partition_count != 0
+				? *find_slot(client, SEAL_LOG_NAME(log), partition)
+				: 0;
 	const struct quorate_partition *found = slot != 0 ? &client->partitions[slot - 1] : NULL;
 
 	return found != NULL && (found->replicas & ~(uint64_t)1) != 0 ? found : NULL;

@@ -67,7 +67,7 @@ int dp_handle_explain_group(const struct dp_handle *handle, const char *group, u
 			"release 0.3.0), and a group 1024 members; delete unused groups",
 			group, QR_CURSORS_MAX, QR_CURSORS_SMALL);
 	}
-	if (error == QUORATE_DENIED && handle->log[0] == '_')
+	if (error == QUORATE_DENIED && handle->stored[0] == '_')
 		return DP_REFUSE(QR_DENIED, "the cluster's own logs take no consumer groups");
 	if (error == QUORATE_DENIED && group[0] != '\0') {
 		char verb[DP_SHOWN_BYTES + 32];

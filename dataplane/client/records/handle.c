@@ -12,11 +12,14 @@ int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, cons
 		   const char *verb)
 {
 	size_t length = log != NULL ? strnlen(log, sizeof(handle->log)) : 0;
+	const char *stored = SEAL_LOG_NAME(length != 0 ? log : "");
 
-	if (length == 0 || length == sizeof(handle->log))
-		return DP_REFUSE(QR_CONFIG, "log: give a name of 1 to %d bytes", WIRE_NAME_MAX);
+	if (length == 0 || strlen(stored) > WIRE_NAME_MAX)
+		return DP_REFUSE(QR_CONFIG, "log: give a name of 1 to %d bytes",
+				 KAFKA_TOPIC_MAX_BYTES);
 	*handle = (struct dp_handle){.client = client, .verb = verb};
 	memcpy(handle->log, log, length);
+	memcpy(handle->stored, stored, strlen(stored) + 1);
 	return QUORATE_OK;
 }
 
@@ -46,7 +49,7 @@ bool dp_handle_find(struct dp_handle *handle)
 	}
 	if (error == QUORATE_OK) {
 		handle->partition_count = count;
-		handle->first_group = dp_lookup_known(handle->client, handle->log, 0)->group;
+		handle->first_group = dp_lookup_known(handle->client, handle->stored, 0)->group;
 		handle->record_max_bytes =
 			dp_lookup_policy(handle->client, handle->first_group).record_max_bytes;
 	} else if (error != QUORATE_AGAIN) {
@@ -68,14 +71,14 @@ int dp_handle_check_found(void *context)
 static uint32_t count_described(const struct dp_handle *handle)
 {
 	const struct quorate_client *client = handle->client;
-	const struct quorate_partition *first = dp_lookup_known(client, handle->log, 0);
+	const struct quorate_partition *first = dp_lookup_known(client, handle->stored, 0);
 	size_t count =
 		dp_count_partitions(client->partitions, client->partition_count, handle->log);
 
 	if (first == NULL || first->group != handle->first_group || count > DP_LOG_PARTITIONS_MAX)
 		return 0;
 	for (uint32_t p = handle->partition_count; p < count; p++) {
-		if (dp_lookup_known(client, handle->log, p) == NULL)
+		if (dp_lookup_known(client, handle->stored, p) == NULL)
 			return 0;
 	}
 	return (uint32_t)count;
@@ -102,7 +105,7 @@ int dp_handle_locate(const struct dp_handle *handle, uint32_t partition,
 		     struct dp_location *ret_location)
 {
 	const struct quorate_partition *found =
-		dp_lookup_known(handle->client, handle->log, partition);
+		dp_lookup_known(handle->client, handle->stored, partition);
 
 	if (found == NULL)
 		return dp_handle_explain(handle, partition, QUORATE_NOT_FOUND);

@@ -12,8 +12,9 @@
 struct dp_handle {
 	struct quorate_client *client;
 	struct dp_task task;
-	const char *verb; /* for reasons: "read", "append to" */
-	char log[WIRE_NAME_MAX + 1];
+	const char *verb;		     /* for reasons: "read", "append to" */
+	char log[KAFKA_TOPIC_MAX_BYTES + 1]; /* as the caller has named it */
+	char stored[WIRE_NAME_MAX + 1];	     /* as the nodes name it */
 	struct dp_lookup_state lookup;
 	qr_ns served_ns;	   /* when its task last ran */
 	uint32_t partition_count;  /* 0 until the log is found */

@@ -3,6 +3,7 @@
  */
 #include "dataplane/client/records/settings.h"
 
+#include "consensus/seal/alias.h"
 #include "consensus/wire/client.h"
 #include "consensus/wire/transactions.h"
 
@@ -392,8 +393,12 @@ static enum qr_error take_for_transactor(const struct pair *pair, void *context)
 		return take_number(pair, 1, RECORD_MAX_BYTES, &settings->record_max_bytes);
 	if (sets(pair, "name", &is_known))
 		return take_name(pair, QR_NAME_MAX - 1, settings->name);
-	if (sets(pair, "name_log", &is_known))
-		return take_name(pair, QR_NAME_MAX, settings->name_log);
+	if (sets(pair, "name_log", &is_known)) {
+		struct pair stored = *pair;
+
+		stored.value = SEAL_LOG_NAME(pair->value);
+		return take_name(&stored, QR_NAME_MAX, settings->name_log);
+	}
 	return is_known ? QR_OK
 			: refuse_name(pair, "timeout_ms, name, name_log or record_max_bytes");
 }

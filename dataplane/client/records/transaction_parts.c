@@ -18,11 +18,12 @@
 int dp_transaction_find_log(struct quorate_transactor *transactor, const char *name,
 			    struct dp_transaction_log **ret_log)
 {
+	const char *stored = SEAL_LOG_NAME(name != NULL ? name : "");
 	struct dp_transaction_log *log = transactor->logs;
 	uint32_t count;
 	int error;
 
-	while (log != NULL && (name == NULL || log->is_gone || strcmp(log->handle.log, name) != 0))
+	while (log != NULL && (log->is_gone || strcmp(log->handle.stored, stored) != 0))
 		log = log->next;
 	if (log == NULL) {
 		log = calloc(1, sizeof(*log));
@@ -340,7 +341,7 @@ static int adopt_log(struct quorate_transactor *transactor, const struct quorate
 
 	if (error != QUORATE_OK && error != QUORATE_AGAIN)
 		return error;
-	while (log->is_gone || strcmp(log->handle.log, known->log) != 0)
+	while (log->is_gone || strcmp(log->handle.stored, known->stored) != 0)
 		log = log->next;
 	if (error == QUORATE_AGAIN)
 		log->handle.first_group = known->first_group;

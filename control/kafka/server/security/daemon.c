@@ -10,6 +10,7 @@
 #include "control/base/complain.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/names.h"
 #include "control/kafka/server/connection.h"
 
 #include "dataplane/client/http/daemons.h"
@@ -148,7 +149,9 @@ struct kafka_daemon_answer kafka_daemon_ask(const struct kafka_request *request,
 		ctl_heap_print("Quorate-Session: %s", session != NULL ? session->text : "none");
 	char *from = from_header(request);
 	char key[sizeof("Idempotency-Key: ") + 32];
-	const char *headers[] = {JSON_HEADER, key, from, subject, NULL};
+	const char *full = ctl_json_word(request->aliases.names, ctl_json_word(body, "log"));
+	char *name = full[0] != '\0' ? ctl_heap_print("Quorate-Name: %s", full) : NULL;
+	const char *headers[] = {JSON_HEADER, key, from, subject, name, NULL};
 	struct kafka_daemon_answer answer;
 	uint64_t random[2];
 
@@ -164,6 +167,7 @@ struct kafka_daemon_answer kafka_daemon_ask(const struct kafka_request *request,
 		     path, body);
 	free(from);
 	free(subject);
+	free(name);
 	return answer;
 }
 
@@ -178,6 +182,15 @@ struct kafka_daemon_answer kafka_daemon_post(const struct kafka_request *request
 
 	free(from);
 	return answer;
+}
+
+void kafka_daemon_load_names(const struct kafka_gateway *gateway)
+{
+	const struct dp_request get = {.method = "GET", .until_ns = ctl_clock_now() + KAFKA_SECOND};
+	json_t *answer = run(gateway, get, "/v1/names", NULL).json;
+
+	ctl_names_keep(json_incref(json_object_get(answer, "names")));
+	json_decref(answer);
 }
 
 struct kafka_daemon_answer kafka_daemon_call(const struct kafka_gateway *gateway, const char *path,

@@ -40,6 +40,8 @@ struct kafka_daemon_answer kafka_daemon_call(const struct kafka_gateway *gateway
  */
 bool kafka_daemon_create_log(const struct kafka_gateway *gateway, const char *log,
 			     uint32_t partitions, uint64_t retention_bytes, const char *need);
+/** Fill the table of control/base/names.h. Any thread. */
+void kafka_daemon_load_names(const struct kafka_gateway *gateway);
 /** Send the gateway's report. Any thread. */
 struct kafka_daemon_answer kafka_daemon_report(const struct kafka_gateway *gateway,
 					       const json_t *report);

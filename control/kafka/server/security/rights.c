@@ -3,6 +3,7 @@
  */
 #include "control/kafka/server/security/rights.h"
 
+#include "control/base/names.h"
 #include "control/kafka/server/connection.h"
 
 /* One byte more than any pattern has, so that a cut name cannot equal a pattern. */
@@ -25,9 +26,17 @@ bool kafka_may_quietly(const struct kafka_request *request, enum seal_right righ
 		       struct qr_span name)
 {
 	const struct kafka_session *session = request->connection->sasl.session;
+	struct ctl_name learned;
+	struct qr_span full;
 
-	return session != NULL ? kafka_session_allows(session, right, printable(name).text)
-			       : !request->gateway->policy.is_secured;
+	if (session == NULL)
+		return !request->gateway->policy.is_secured;
+	full = kafka_aliases_find(&request->aliases, name);
+	if (full.data == NULL) {
+		learned = ctl_names_find(printable(name).text);
+		full = kafka_text(learned.text);
+	}
+	return kafka_session_allows(session, right, printable(name).text, full);
 }
 
 static const char *verb_of(enum seal_right right)

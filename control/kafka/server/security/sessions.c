@@ -104,8 +104,10 @@ static json_int_t effective_rights(json_int_t rights, const char *name)
 }
 
 bool kafka_session_allows(const struct kafka_session *session, enum seal_right right,
-			  const char *name)
+			  const char *name, struct qr_span full_name)
 {
+	bool is_group =
+		(right & (SEAL_GROUP | CTL_RIGHT_DESCRIBE_GROUP | CTL_RIGHT_DELETE_GROUP)) != 0;
 	bool is_allowed = false;
 	const char *pattern;
 	json_t *rights;
@@ -113,8 +115,10 @@ bool kafka_session_allows(const struct kafka_session *session, enum seal_right r
 	(void)pthread_mutex_lock(&lock);
 	json_object_foreach(session->grants, pattern, rights)
 	{
-		is_allowed = (effective_rights(json_integer_value(rights), name) & right) != 0 &&
-			     (name == NULL || seal_pattern_covers(kafka_text(pattern), name));
+		is_allowed =
+			(effective_rights(json_integer_value(rights), name) & right) != 0 &&
+			(name == NULL || (strcmp(pattern, WIRE_AUDIT_LOG) != 0 &&
+					  seal_role_covers(pattern, name, full_name, is_group)));
 		if (is_allowed)
 			break;
 	}
@@ -191,6 +195,9 @@ static void *send_report(void *context)
 	struct kafka_report *report = context;
 
 	report->answer = kafka_daemon_report(report->gateway, report->body);
+	if (report->answer.status == 200 &&
+	    atomic_exchange(&report->gateway->loops->sessions.wants_names, false))
+		kafka_daemon_load_names(report->gateway);
 	atomic_store(&report->has_ended, true);
 	(void)eventfd_write(report->gateway->workers.fd, 1);
 	return NULL;

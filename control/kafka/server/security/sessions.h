@@ -38,6 +38,7 @@ struct kafka_sessions {
 	json_t *assignments;	     /* control/base/assignment.h; reports keep this copy current */
 	uint64_t edition;	     /* of that copy */
 	bool wants_assignments;
+	_Atomic bool wants_names; /* a loop has a topic whose full name it does not know */
 };
 
 /** A reference to the gateway's copy of the reassignments, or NULL. */
@@ -54,7 +55,7 @@ static inline bool kafka_session_has_ended(const struct kafka_session *session)
 }
 /** True if a grant gives the right to this name, or with NULL to any name. */
 bool kafka_session_allows(const struct kafka_session *session, enum seal_right right,
-			  const char *name);
+			  const char *name, struct qr_span full_name);
 /** Note a refusal for the audit log. */
 void kafka_sessions_deny(struct kafka_sessions *sessions, const char *subject, struct qr_ip from,
 			 const char *action, const char *object);
