@@ -18,7 +18,8 @@ from .command import Arguments, Parser
 
 CASES = {"64 B, one in flight": ONE, "64 B, 1,024 in flight": SOME, "1 KiB, one group": LARGE}
 FIGURES = {"records/s": "throughput_per_s", "p50 us": "latency_us.p50", "p99 us": "latency_us.p99"}
-PREFIXES = {"io_uring": [], "threads": [sys.executable, os.path.join(ROOT, "tests/system/filters.py"), str(errno.EPERM), "io_uring_setup"]}
+PREFIXES: dict[str, list[str]] = {
+  "io_uring": [], "threads": [sys.executable, os.path.join(ROOT, "tests/system/filters.py"), str(errno.EPERM), "io_uring_setup"]}
 
 
 def measure(backend: str, load: list[str], arguments: Arguments) -> dict[str, Any]:

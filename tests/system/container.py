@@ -114,6 +114,7 @@ def new_container():
   equal(ctypes.CDLL(None).unshare(CLONE_NEWNET), 0, "the result of unshare")
   output("ip", "link", "set", "lo", "up")
   output("ip", "link", "add", "name", "docker0", "up", "type", "bridge")  # as with --network host
+  output("ip", "address", "add", "172.17.0.1/16", "dev", "docker0")
   name = output(*BUILDAH, "from", "--pull-never", "quorate-dev").strip()
   try:
     with tempfile.TemporaryDirectory(dir=CACHE) as directory:
