@@ -11,7 +11,7 @@
 #define WAYS 8u
 #define SECOND_NS ((qr_ns)1000000000)
 #define DEBT_MAX_NS (86400 * SECOND_NS)
-#define PORTIONS_PER_SECOND 20u
+#define PORTIONS_PER_SECOND 5u /* enough for the full rate over a round trip of 200 ms */
 
 struct qr_quota qr_quota_of(uint64_t owner_hash, enum qr_traffic traffic, uint64_t rate)
 {

@@ -134,6 +134,7 @@ class Api:
 
 
 def fill(path, values):
+    values = {"quota": "default", **values}
     return re.sub(r"\{(\w+)\}", lambda part: urllib.parse.quote(str(values[part.group(1)]), safe=""), path)
 
 

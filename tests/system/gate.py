@@ -63,7 +63,7 @@ def furnished():
         other = site.nodes.leader("orders") % 3 + 1
         operation = site.change("post", "/v1/logs/orders/members", {"verb": "transfer", "nodes": [other]})["id"]
         site.values = {**contract.assets(site.api()), "group": 1, "node": 2, "log": "orders", "operation": operation,
-                       "user": "idle", "client": "spare", "role": "idle", "issuer": "corp", "quota": "default", "consumer_group": "billing",
+                       "user": "idle", "client": "spare", "role": "idle", "issuer": "corp", "consumer_group": "billing",
                        **services.contract_values(site.local(), upstream)}
         yield site
 

@@ -96,8 +96,6 @@ def way_in(on):
     look(browser, f"user:{user}.*wrong-password", "#audit")
     look(browser, f"{user}.admin.password", "#users")
     look(browser, "reader.read on logs", "#roles")
-    on.admin("patch", "/v1/quotas/user:slow", {"read_rate": 1 << 20})
-    look(browser, "user:slow.–.1.MiB/s", "#quotas")
     equal(browser.messages(), [], "the console")
     is_legible(browser, "admin")
 

@@ -374,6 +374,7 @@ def ready(world, _request):
 ROUTES = [(method, re.compile(f"^{path}$"), handler) for method, path, handler in [
     ("GET", "/v1/status", status),
     ("GET", "/v1/nodes", nodes),
+    ("GET", "/v1/quotas", lambda *_: {"quotas": [{"name": "client-id=etl", "append_rate": None, "read_rate": 1 << 20}]}),
     ("GET", "/v1/transactions", lambda world, _: {"transactions": []}),
     ("GET", "/v1/login", lambda world, _: {"cluster": "warehouse", "secured": False, "providers": []}),
     ("GET", "/v1/logs", lambda world, _: {"logs": [log_of(world, name) for name in world.logs]}),

@@ -1,5 +1,5 @@
 /*
- * A client in debt is told to come back later, so it occupies nothing in the node meanwhile. Owns
+ * A client in debt must come back later, so it occupies nothing in the node meanwhile. Owns
  * no state. A crash forgives all debts.
  */
 #include "dataplane/node/edge/quota.h"
@@ -49,7 +49,13 @@ void dp_quota_charge(struct dp_core *core, const struct dp_address *client, enum
 uint32_t dp_quota_portion(struct dp_core *core, const struct dp_address *client,
 			  enum qr_traffic traffic, uint32_t wanted_bytes)
 {
-	return (uint32_t)qr_quota_portion(quota_of(core, client, traffic), wanted_bytes);
+	struct qr_quota quota = quota_of(core, client, traffic);
+	qr_ns recent_ns = core->now_ns - qr_earlier(core->now_ns, QR_LIMITER_CREDIT_NS / 2);
+
+	/* A client that uses up its rate needs less in flight, and must resend what is refused. */
+	if (qr_limiter_wait(core->guard.security.limiter, quota, recent_ns) != 0)
+		quota.rate = quota.rate / 8 + 1;
+	return (uint32_t)qr_quota_portion(quota, wanted_bytes);
 }
 
 void dp_quota_limit_session(struct dp_core *core, const struct dp_address *client,

@@ -11,7 +11,7 @@ uint32_t dp_quota_retry_us(struct dp_core *core, const struct dp_address *client
 			   enum qr_traffic traffic);
 void dp_quota_charge(struct dp_core *core, const struct dp_address *client, enum qr_traffic traffic,
 		     uint32_t size_bytes);
-/** As qr_quota_portion. */
+/** How many of `wanted_bytes` the client may have in flight. */
 uint32_t dp_quota_portion(struct dp_core *core, const struct dp_address *client,
 			  enum qr_traffic traffic, uint32_t wanted_bytes);
 /** Narrow a new session's window, so that an older library's backlog stays within its timeout. */

@@ -53,7 +53,7 @@ static int start(void **state)
 	static struct ctl_http_guard guard;
 
 	(void)state;
-	guard = (struct ctl_http_guard){admit, ctl_gate_guard.finish};
+	guard = (struct ctl_http_guard){admit, ctl_gate_guard.finish, ctl_gate_guard.throttle};
 	fake_daemon_start(&fake);
 	(void)snprintf(directory, sizeof(directory), "/tmp/quorate-gate-XXXXXX");
 	assert_non_null(mkdtemp(directory));

@@ -283,19 +283,19 @@ static void a_quota_exists_while_it_has_a_rate(void **state)
 	const json_t *quotas = ctl_identity_quotas(rig_identity());
 
 	(void)state;
-	ACCEPTED("quota.alter", "{'name':'user:ada','append_rate':5}");
-	ACCEPTED("quota.alter", "{'name':'default-client-id','read_rate':9}");
+	ACCEPTED("quota.alter", "'name':'user:ada','append_rate':5");
+	ACCEPTED("quota.alter", "'name':'default-client-id','read_rate':9");
 	assert_true(rig_is_void(ada));
 	assert_false(rig_is_void(bob));
-	ACCEPTED("quota.alter", "{'name':'default','append_rate':6,'read_rate':7}");
+	ACCEPTED("quota.alter", "'name':'default','append_rate':6,'read_rate':7");
 	assert_true(rig_is_void(bob));
 	assert_int_equal(ctl_quotas_find(quotas, "user:ada", QR_APPENDS).rate, 5);
 	assert_int_equal(ctl_quotas_find(quotas, "user:ada", QR_READS).rate, 7);
 	assert_int_equal(ctl_quotas_find(quotas, "client-id=", QR_READS).rate, 9);
 	assert_int_equal(ctl_quotas_find(quotas, "", QR_READS).rate, 0);
-	REFUSED("bad-argument", "quota.alter", "{'name':'user:ada','append_rate':0}");
-	ACCEPTED("quota.alter", "{'name':'user:ada','append_rate':null}");
-	ACCEPTED("quota.alter", "{'name':'user:bob','append_rate':null}");
+	REFUSED("bad-argument", "quota.alter", "'name':'user:ada','append_rate':0");
+	ACCEPTED("quota.alter", "'name':'user:ada','append_rate':null");
+	ACCEPTED("quota.alter", "'name':'user:bob','append_rate':null");
 	assert_int_equal(json_object_size(quotas), 2);
 	assert_int_equal(ctl_identity_version(rig_identity()), 6);
 }
