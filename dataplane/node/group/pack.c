@@ -54,8 +54,9 @@ void dp_pack_offer(struct dp_core *core, struct dp_group *group)
 	qr_nodes unsure =
 		group->config.replicas & ~core->formats.support.nodes[STORE_FORMAT_PACKED];
 
-	/* An upgraded log switches only after all its old entries, by the same rule as here. */
-	if (group->phase == DP_PHASE_RUNNING && unsure == 0 && is_filling(core, group) &&
+	/* The switch may lie beyond what the disk can hold unpacked. The leader has the same rule. */
+	if (group->phase == DP_PHASE_RUNNING && unsure == 0 &&
+	    (is_filling(core, group) || store_log_condition(group->log) == QR_NO_SPACE) &&
 	    dp_pack_wants_switch(core, group))
 		store_pack_allow(group->log);
 	if (core->config.pack_delay_ns == 0 || group->packing.goal != 0 ||
