@@ -12,8 +12,9 @@ enum qr_entry_kind {
 	QR_ENTRY_TRIM = 5,   /* the log begins at a later segment */
 	QR_ENTRY_CLOSE = 6,  /* the log is being deleted, and takes no more records */
 	QR_ENTRY_CURSOR = 7, /* a consumer group claims the partition or commits an offset */
+	QR_ENTRY_SPILL = 8,  /* bytes of a record that is too large for one entry */
 };
-#define QR_ENTRY_KIND_MAX QR_ENTRY_CURSOR
+#define QR_ENTRY_KIND_MAX QR_ENTRY_SPILL
 
 /** The last entry of a log. */
 struct qr_log_end {

@@ -52,8 +52,8 @@
 		 "how long compaction keeps the record that deletes a key; 0: one day")            \
 	ANY_TIME(record_max_bytes, SIZE, NULL, INT32_MAX, 6, "record_max", "record-max",           \
 		 "Largest record",                                                                 \
-		 "the largest record, or batch of Kafka's, within record_max of [storage]; 0: "    \
-		 "that limit alone")                                                               \
+		 "the largest record, or batch of Kafka's, up to 32M; 0: record_max of "           \
+		 "[storage]")                                                                      \
 	ANY_TIME(kafka_time, WORD, QR_WORDS("producer", "append"), 0, 6, "kafka_time",             \
 		 "kafka-time", "Kafka's timestamps",                                               \
 		 "whose time the records of Kafka's producers get: producer or append")            \
@@ -64,6 +64,8 @@
 		 "Kafka's timestamps may lead",                                                    \
 		 "how far a Kafka producer's timestamp may be in the future; 0: one hour")
 
+/* No log takes a larger record: 32 MiB, and room for a key, headers and Kafka's framing. */
+#define QR_RECORD_MAX_BYTES ((32u << 20) + (64u << 10))
 #define QR_NS_PER_MS 1000000u
 #define QR_SPAN_MAX_MS (UINT64_MAX / QR_NS_PER_MS)
 #define QR_CENTURY_MS (36500 * (uint64_t)86400000)
@@ -99,6 +101,12 @@ struct qr_setting {
 };
 
 extern const struct qr_setting qr_settings[QR_SETTING_COUNT];
+
+/** A log's largest record, from its own setting and the `record_max` of the nodes. */
+static inline uint32_t qr_record_limit(uint64_t log_bytes, uint32_t nodes_bytes)
+{
+	return log_bytes != 0 ? (uint32_t)qr_earlier(log_bytes, QR_RECORD_MAX_BYTES) : nodes_bytes;
+}
 
 /** The `when` bits of the rows in which the two differ; 0 if they are equal. */
 unsigned qr_settings_diff(const struct qr_log_settings *a, const struct qr_log_settings *b);

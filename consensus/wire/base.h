@@ -49,6 +49,7 @@ struct wire_base_piece {
 	uint64_t time_ns; /* stands in for the append times after the last survivor */
 	struct qr_span survivors;
 	bool is_packed;	 /* `survivors` is a zstd frame of the result of wire_survivors_subtract */
+	bool is_spilled; /* set by a node: the only survivor is a reference */
 	uint64_t end_ms; /* of a packed piece: wire_survivors_end_ms */
 };
 

@@ -361,6 +361,7 @@ struct wire_read {
 	bool combines;	    /* several slices may share a datagram; only with `attributes` */
 	/* A replica that has yet to apply this entry answers BUSY. With 0, a base gets VERSION. */
 	qr_index applied;
+	uint32_t resume_offset; /* within a spilled record, in which the last answer has ended */
 };
 
 /* As `applied`, asks for `after_base`. Every log with a base has this entry; 0.3.0 sends 1. */

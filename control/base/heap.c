@@ -35,11 +35,11 @@ void *ctl_heap_resize(void *memory, size_t count, size_t size_bytes)
 
 void *ctl_heap_arena(struct qr_arena *arena)
 {
-	void *memory;
+	uint8_t *memory =
+		ctl_heap_take(arena->used_bytes + 64, 1); /* calloc touches no new pages */
 
-	if (posix_memalign(&memory, 64, arena->used_bytes) != 0)
-		give_up();
-	qr_arena_init(arena, memory, arena->used_bytes);
+	qr_arena_init(arena, memory + -(uintptr_t)memory % 64, arena->used_bytes);
+	arena->fresh = true;
 	return memory;
 }
 

@@ -881,7 +881,7 @@ char *ctl_health_compaction_cause(enum qr_error error, qr_offset obstacle)
 			"it stops at offset %llu, %s, or trim the log",
 			(unsigned long long)obstacle,
 			error == QR_TOO_LARGE
-				? "whose record exceeds record_max; raise that"
+				? "whose record exceeds record_max; upgrade the node"
 				: "whose batch cannot be decoded; install its compression library");
 	}
 	if (error == QR_AGAIN) {

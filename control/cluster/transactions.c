@@ -141,18 +141,15 @@ void ctl_transactions_add_readers(struct quorate_client *client, json_t *transac
 
 /* ---- running one ---- */
 
-int ctl_transactions_open(struct quorate_client *client, uint32_t record_max_bytes, qr_ns timeout,
+int ctl_transactions_open(struct quorate_client *client, qr_ns timeout,
 			  struct quorate_transactor **ret_transactor)
 {
-	char record_max[16];
 	char timeout_ms[24];
 
-	(void)snprintf(record_max, sizeof(record_max), "%u", record_max_bytes);
 	(void)snprintf(timeout_ms, sizeof(timeout_ms), "%" PRIu64,
 		       (uint64_t)(timeout / QR_NS_PER_MS));
-	return quorate_transactor_open(
-		client, QUORATE_LIST("record_max_bytes", record_max, "timeout_ms", timeout_ms),
-		ret_transactor);
+	return quorate_transactor_open(client, QUORATE_LIST("timeout_ms", timeout_ms),
+				       ret_transactor);
 }
 
 int ctl_transactions_add(struct quorate_transactor *transactor, const char *log,

@@ -21,8 +21,7 @@ int ctl_transactions_list(struct quorate_client *client, const char *id, json_t 
 /** Fill in the consumer groups that read behind the listed transactions, as far as nodes answer. */
 void ctl_transactions_add_readers(struct quorate_client *client, json_t *transactions);
 
-/** Open a transactor for records that the cluster's `record_max` allows. */
-int ctl_transactions_open(struct quorate_client *client, uint32_t record_max_bytes, qr_ns timeout,
+int ctl_transactions_open(struct quorate_client *client, qr_ns timeout,
 			  struct quorate_transactor **ret_transactor);
 /** Add a record to the transaction. A record without a value is only an expected offset. */
 int ctl_transactions_add(struct quorate_transactor *transactor, const char *log,

@@ -142,7 +142,7 @@ struct qr_span ctl_pieces_cut(struct ctl_pieces *pieces, enum ctl_packing packin
 			      struct wire_base_piece *rest)
 {
 	size_t body_max_bytes = pieces->record_max_bytes + CTL_PIECE_EXTRA_BYTES;
-	struct qr_writer writer = qr_writer_over(pieces->body, body_max_bytes);
+	struct qr_writer writer = qr_writer_over(pieces->body, pieces->room_bytes);
 	size_t limit_bytes = qr_earlier(packings[packing].survivor_bytes, 64 * body_max_bytes);
 	struct wire_base_piece piece = {0};
 	size_t frame_bytes = 0;
@@ -154,6 +154,11 @@ struct qr_span ctl_pieces_cut(struct ctl_pieces *pieces, enum ctl_packing packin
 		frame_bytes = compress(pieces, piece.survivors, packings[packing].level);
 		if (frame_bytes == 0 || WIRE_PACKED_HEADER_BYTES + frame_bytes <= body_max_bytes)
 			break;
+		if (piece.survivors.size_bytes >
+		    limit_bytes) { /* The leader spills no packed piece. */
+			frame_bytes = 0;
+			break;
+		}
 		limit_bytes =
 			piece.survivors.size_bytes * pieces->record_max_bytes / frame_bytes * 7 / 8;
 	}

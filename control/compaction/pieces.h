@@ -4,7 +4,7 @@
 
 #include "consensus/wire/base.h"
 
-/* A piece exceeds record_max by at most this much. */
+/* A piece exceeds record_max, or else its only record, by at most this much. */
 #define CTL_PIECE_EXTRA_BYTES                                                                      \
 	(WIRE_PIECE_HEADER_BYTES + WIRE_SURVIVOR_HEADER_BYTES + WIRE_RECORD_PREFIX_BYTES + 1)
 
@@ -13,7 +13,7 @@ enum ctl_packing { CTL_PACKING_NONE, CTL_PACKING_FAST, CTL_PACKING_THOROUGH };
 /** The record's bytes in a plain piece. The arguments are those of ctl_visit_fn. */
 size_t ctl_survivor_bytes(const struct wire_survivor *stored, const struct wire_record *record);
 
-/** @param stretch_bytes  the caller adds survivors only while fewer bytes await their pieces. */
+/** @param stretch_bytes  of the survivors that await their pieces, besides one of record_max. */
 struct ctl_pieces *ctl_pieces_create(size_t stretch_bytes, uint32_t record_max_bytes);
 void ctl_pieces_destroy(struct ctl_pieces *pieces);
 /** The size of the survivors that are in no piece yet. */

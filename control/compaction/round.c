@@ -178,7 +178,7 @@ static void begin_pass(struct ctl_cleaner_round *round, enum phase phase, ctl_vi
 static bool check_size(struct ctl_cleaner_round *round, size_t size_bytes)
 {
 	if (WIRE_PIECE_HEADER_BYTES + size_bytes >
-	    round->job.record_max_bytes + CTL_PIECE_EXTRA_BYTES)
+	    round->host.stored_max_bytes + CTL_PIECE_EXTRA_BYTES)
 		round->scan.obstacle = QR_TOO_LARGE;
 	return round->scan.obstacle == QR_OK;
 }
@@ -252,8 +252,9 @@ static void read_stretch(struct ctl_cleaner_round *round, enum phase phase)
 static void read_from_start(struct ctl_cleaner_round *round, enum phase phase)
 {
 	if (round->pieces == NULL) {
-		round->pieces =
-			ctl_pieces_create(round->host.stretch_bytes, round->job.record_max_bytes);
+		round->pieces = ctl_pieces_create((size_t)round->host.stretch_bytes +
+							  round->host.stored_max_bytes,
+						  round->job.record_max_bytes);
 	}
 	round->estimate.count = round->estimate.charged_count = 0;
 	round->base.size_bytes = round->base.tombstones = round->base.oldest_ns = 0;
@@ -445,9 +446,9 @@ static void open_producer(struct ctl_cleaner_round *round)
 	config.leader = job->leader;
 	config.is_guest = config.shares_path = true;
 	config.record_max_bytes = job->record_max_bytes;
-	config.buffer_bytes =
-		(2 * job->record_max_bytes + WIRE_DATAGRAM_MAX + round->host.stretch_bytes / 2) /
-		8 * 8;
+	config.buffer_bytes = (2 * round->host.stored_max_bytes + WIRE_DATAGRAM_MAX +
+			       round->host.stretch_bytes / 2) /
+			      8 * 8;
 	config.timeout_ns = round->host.timeout_ns;
 	config.on_done = on_done;
 	(void)dp_producer_create(&arena, round->host.client, &config);

@@ -26,7 +26,7 @@ struct ctl_round_host {
 	qr_ns timeout_ns;
 	uint64_t random[2];
 	uint32_t stretch_bytes;	   /* of records, which the round reads between two writes */
-	uint32_t stored_max_bytes; /* of a record or batch; record_max may once have been higher */
+	uint32_t stored_max_bytes; /* of a record or batch; the leader spills large survivors */
 	/** Send the datagram of dp_producer_leave. */
 	void (*leave)(void *context, struct dp_producer *producer);
 	void *context;

@@ -22,7 +22,7 @@ enum qr_error ctl_compact(struct quorate_client *client, const atomic_bool *is_s
 	struct ctl_round_host host = {.client = client->machine,
 				      .timeout_ns = client->timeout_ns,
 				      .stretch_bytes = STRETCH_BYTES,
-				      .stored_max_bytes = DP_CONFIG_ENTRY_MAX_BYTES,
+				      .stored_max_bytes = QR_RECORD_MAX_BYTES,
 				      .leave = leave,
 				      .context = &client->udp};
 	struct ctl_cleaner_round *round;

@@ -35,7 +35,7 @@
 #define PORTS 3
 #define TIMEOUT_S 15
 #define CONNECTION_BYTES ((size_t)64 << 10)
-#define RECORDS_BYTES ((size_t)256 << 20)
+#define RECORDS_BYTES ((size_t)384 << 20)
 #define TREES_BYTES ((size_t)64 << 20)
 #define SHORTAGE_MS 100 /* between two looks whether a descriptor is free again */
 

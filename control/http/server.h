@@ -21,7 +21,7 @@
 #define CTL_HTTP_PARTS_MAX 4
 #define CTL_HTTP_SUBJECT_MAX 300
 #define CTL_HTTP_BODY_MAX ((size_t)64 << 10)
-#define CTL_HTTP_RECORDS_MAX ((size_t)8 << 20) /* the body of CTL_INTAKE_RECORDS */
+#define CTL_HTTP_RECORDS_MAX ((size_t)44 << 20) /* a body of records: holds the largest in base64 */
 
 enum ctl_http_method { CTL_HTTP_GET, CTL_HTTP_POST, CTL_HTTP_PUT, CTL_HTTP_PATCH, CTL_HTTP_DELETE };
 

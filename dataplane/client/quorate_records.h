@@ -115,7 +115,7 @@ struct quorate_result {
  *   results           which results wait for quorate_writer_results: "errors" (default) or "all"
  *   buffer_bytes      for unanswered records of all partitions together; 33554432
  *   pending_records   unanswered records and waiting results together; 262144
- *   record_max_bytes  key, headers and value together; 1048576. The cluster's limit applies too
+ *   record_max_bytes  key, headers and value together; 33619968. The log's limit applies too
  *   window_chunks, window_bytes
  *                     for each partition, as in struct quorate_producer_options
  *
@@ -237,7 +237,7 @@ struct quorate_consumer;
  *   isolation         "committed" (default): skip aborted records, and wait for undecided
  *                     transactions; "uncommitted": return their records, too
  *   buffer_bytes      for records read ahead, of all partitions together; 33554432
- *   record_max_bytes  the largest record that it can read; 1048576
+ *   record_max_bytes  the largest record that it can read; 33619968
  *
  * Only one of from, since_ns and last may be set. Nodes of release 0.1.0 do not report append
  * times, so that since_ns, and last and order=time over several partitions, fail with UNSUPPORTED.

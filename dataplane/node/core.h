@@ -118,8 +118,9 @@ struct dp_core_config {
 	uint32_t snapshot_blocks; /* of log from one snapshot of a group to the next; 0: none */
 	uint32_t entry_max_bytes; /* an entry closes at this; one record more may go in */
 	uint32_t record_max_bytes;
-	uint32_t sessions_max; /* per group */
-	uint32_t table_rows;   /* sizes the large tables: QR_CURSORS_MAX, or less to save memory */
+	uint32_t spill_max_bytes; /* the largest record, for logs whose setting allows more */
+	uint32_t sessions_max;	  /* per group */
+	uint32_t table_rows; /* sizes the large tables: QR_CURSORS_MAX, or less to save memory */
 	/* Of log that a leader may have on its way here. An entry that ends further away waits
 	 * for a timeout: best twice the largest one, since as much may be skipped before it. */
 	uint32_t inflight_bytes;

@@ -9,6 +9,9 @@
 #include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
 
+#define HELD_CHUNKS 8u
+#define LARGE_CHUNKS 4u
+
 struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *core_config,
 						   const struct dp_group_config *config)
 {
@@ -139,7 +142,10 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	dp_coordinator_create(core, sparse, config);
 	dp_windows_create(core, arena, config);
 	dp_reader_create(core, arena, config);
-	dp_parts_create(core != NULL ? &core->parts : NULL, arena, dp_chunk_max_bytes(config));
+	dp_parts_create(core != NULL ? &core->parts : NULL, arena, HELD_CHUNKS,
+			dp_chunk_max_bytes(config));
+	dp_parts_create(core != NULL ? &core->large_parts : NULL, sparse, LARGE_CHUNKS,
+			config->spill_max_bytes + DP_SPILL_HEAD_MAX_BYTES);
 	dp_snapshot_create(core, arena, config);
 	dp_repair_create(core, arena, config);
 	store_packer_init(core != NULL ? &core->pack.packer : NULL, arena,

@@ -19,6 +19,8 @@ qr_node_sources = files(
   'clients/reply.c',
   'clients/reply_queue.c',
   'clients/slice.c',
+  'clients/spill.c',
+  'clients/spill_read.c',
   'clients/steps.c',
   'clients/tail.c',
   'clients/unpack.c',

@@ -146,6 +146,11 @@ struct dp_leader {
 	struct dp_expiry expiry;
 	qr_ns cut_ns;	  /* when this leader last raised the cutoff */
 	qr_ns trimmed_ns; /* when it last moved the start */
+
+	/* clients/spill.c */
+	struct dp_part *spilling; /* is set only during dp_spill_append */
+	qr_ns held_until_ns;	  /* only the running spill may open an entry */
+	qr_ns next_spill_ns;
 };
 
 /** Retention keeps the records from `offset` on. An `until_ns` of 0 means that there is no hold. */
@@ -446,6 +451,9 @@ struct dp_core {
 	struct dp_tail tails[DP_TAILS_MAX];
 	struct dp_paths paths;
 	struct dp_parts parts;
+	struct dp_parts large_parts;		 /* the chunks that must be spilled */
+	struct dp_spilled spilled[DP_READS_MAX]; /* the latest ones that reads have begun */
+	uint32_t spilled_cursor;
 	struct dp_receipts receipts;
 
 	/* the buffers of this turn */

@@ -357,6 +357,8 @@ qr_ns dp_core_next_deadline(const struct dp_core *core)
 		deadline_ns = qr_earlier(deadline_ns, core->pace.next_ns);
 	if (core->parts.retry_at_ns != 0)
 		deadline_ns = qr_earlier(deadline_ns, core->parts.retry_at_ns);
+	if (core->large_parts.retry_at_ns != 0)
+		deadline_ns = qr_earlier(deadline_ns, core->large_parts.retry_at_ns);
 	deadline_ns = qr_earlier(deadline_ns, core->coordinator.due_ns);
 	deadline_ns = qr_earlier(deadline_ns, core->undecided_at_ns);
 	deadline_ns = qr_earlier(deadline_ns, dp_repair_deadline(core));
@@ -377,12 +379,15 @@ void dp_core_set_wall_clock(struct dp_core *core, uint64_t time_ns, qr_ns now_ns
 
 /* ---- stopping ---- */
 
+#define HANDOVER_MAX_NS ((qr_ns)2000 * QR_NS_PER_MS) /* quorated allows five seconds for a stop */
+
 void dp_core_stop(struct dp_core *core)
 {
 	if (core->stopping)
 		return;
 	core->stopping = true;
-	core->stop_at_ns = core->now_ns + 2 * core->config.election_timeout_ns;
+	core->stop_at_ns =
+		core->now_ns + qr_earlier(2 * core->config.election_timeout_ns, HANDOVER_MAX_NS);
 	for (uint32_t g = 0; g < core->group_count; g++) {
 		struct dp_group *group = &core->groups[g];
 		struct qr_event event = {.kind = QR_EVENT_TRANSFER, .peer = 0};

@@ -170,7 +170,7 @@ The name then stays taken, and the same command continues. It warns if it delete
 	long a tombstone stays (default: a day).
 
 *--record-max*=_SIZE_
-	The largest record that the log takes. The nodes' own _record_max_ applies too.
+	The largest record that the log takes, up to 32 MiB. With 0, the nodes' _record_max_ applies.
 
 *--kafka-time*=_producer_|_append_, *--kafka-behind*=_TIME_, *--kafka-ahead*=_TIME_
 	Whose time the records of Kafka's producers get, and how far a producer's timestamp may be in the past (default: no bound) and in the

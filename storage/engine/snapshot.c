@@ -88,10 +88,30 @@ qr_block store_snapshot_boundary(const struct store_log *log)
 	qr_block block = 0;
 
 	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
-		if (store_snapshot_can_begin(&log->snapshots.files[n], STORE_FORMAT_FIRST))
-			block = qr_later(block, log->snapshots.files[n].base.block);
+		const struct store_snapshot *file = &log->snapshots.files[n];
+
+		if (file->serial != 0 && !store_snapshot_is_inner(file))
+			block = qr_later(block, file->base.block);
 	}
 	return block;
+}
+
+/** A log must never begin between the entries of a spilled record. */
+static bool may_split_record(const struct store_log *log, qr_index index)
+{
+	const struct store_index_entry *entry = store_index_at(log, index);
+
+	return entry != NULL ? entry->kind == QR_ENTRY_SPILL
+			     : log->slots.current.format >= STORE_FORMAT_PACKED;
+}
+
+/** Among spilled records, hardly any segment begins with a record. */
+static bool precedes_spill(const struct store_log *log, qr_index index)
+{
+	const struct store_index_entry *next = store_index_at(log, index + 1);
+
+	return next != NULL && next->kind == QR_ENTRY_SPILL &&
+	       log->slots.current.format >= STORE_FORMAT_PACKED;
 }
 
 static bool can_take(const struct store_log *log, qr_index index)
@@ -100,14 +120,15 @@ static bool can_take(const struct store_log *log, qr_index index)
 
 	return log->parameters.snapshot_blocks != 0 && !log->parameters.lazy &&
 	       (log->condition == QR_OK || log->condition == QR_NO_SPACE) &&
-	       index > (newest == NULL ? 0 : newest->base.index) && store_index_knows(log, index);
+	       index > (newest == NULL ? 0 : newest->base.index) && store_index_knows(log, index) &&
+	       !may_split_record(log, index);
 }
 
 bool store_snapshot_is_due(const struct store_log *log, qr_index index)
 {
 	/* Asked before every entry that is applied: nearly all are in the middle of a segment. */
-	return segment_behind(log, index) != 0 && log->snapshots.phase == STORE_SNAPSHOT_IDLE &&
-	       can_take(log, index) &&
+	return (segment_behind(log, index) != 0 || precedes_spill(log, index)) &&
+	       log->snapshots.phase == STORE_SNAPSHOT_IDLE && can_take(log, index) &&
 	       store_index_prefix(log, index).block >=
 		       store_snapshot_boundary(log) + log->parameters.snapshot_blocks;
 }
@@ -152,7 +173,8 @@ static qr_block gap_without(const struct store_snapshots *snapshots, uint32_t nu
 		qr_block other = snapshots->files[n].base.block;
 
 		if (n == number || snapshots->files[n].serial == 0 ||
-		    (snapshots->files[n].segment == 0 && snapshots->files[number].segment != 0))
+		    (store_snapshot_is_inner(&snapshots->files[n]) &&
+		     !store_snapshot_is_inner(&snapshots->files[number])))
 			continue;
 		if (other <= block && other > before)
 			before = other;
@@ -174,7 +196,8 @@ static qr_block worth(const struct store_log *log, uint32_t number)
 		return UINT64_MAX;
 	if (file->base.index < log->origin.base.index)
 		return 0;
-	return gap_without(&log->snapshots, number) + (file->segment != 0 ? STORE_COUNT_MAX : 0);
+	return gap_without(&log->snapshots, number) +
+	       (store_snapshot_is_inner(file) ? 0 : STORE_COUNT_MAX);
 }
 
 /** One that nobody needs: older than where the log begins, empty, or the most dispensable. */
@@ -245,6 +268,7 @@ void store_snapshot_take(struct store_log *log, qr_index index, uint64_t time_ns
 		.is_wide = log->slots.current.format >= STORE_FORMAT_PACKED,
 		.time_ns = time_ns,
 		.segment = segment_behind(log, index),
+		.precedes_spill = precedes_spill(log, index),
 	};
 	store_snapshot_stamp(log, &taken);
 	QR_ASSERT(store_snapshot_file_bytes(&taken) <= buffer.size_bytes);

@@ -94,7 +94,7 @@ uint64_t store_log_padding(const struct store_log *log, qr_block block)
 static bool is_progress(const struct store_log *log, const struct store_retention *retention,
 			const struct store_snapshot *file)
 {
-	bool is_inner = file->segment == 0;
+	bool is_inner = store_snapshot_is_inner(file);
 
 	if (is_inner && file->base.offset >= retention->inner_limit)
 		return false;

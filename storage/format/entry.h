@@ -136,7 +136,7 @@ struct store_chunk {
 	uint32_t body_bytes; /* without padding */
 	uint32_t crc;	     /* CRC32C of the body, the producer's own */
 	uint8_t kind;	     /* enum wire_chunk_kind */
-	uint8_t codec;	     /* 0: none */
+	uint8_t codec;	     /* 0, or STORE_CODEC_SPILLED */
 	uint32_t epoch;	     /* of the producer; 0 for now */
 	union {
 		uint64_t time_ns; /* the producer's wall clock */

@@ -15,4 +15,5 @@ qr_store_format_sources = files(
   'trim.c',
   'slot.c',
   'snapshot.c',
+  'spill.c',
 )

@@ -36,6 +36,7 @@
 #define FLAGS_AT 112
 #define FLAG_GIVEN 1u
 #define FLAG_WIDE 2u
+#define FLAG_SPILL 4u
 #define RETAINED_RECORDS_AT 116
 #define STORED_BYTES_AT 124
 #define USED_BYTES (STORED_BYTES_AT + 8)
@@ -69,8 +70,9 @@ void store_snapshot_encode(uint8_t bytes[STORE_SNAPSHOT_HEADER_BYTES],
 	store_put_u32(bytes + BODY_CRC_AT, snapshot->body_crc);
 	store_put_u64(bytes + TIME_AT, snapshot->time_ns);
 	store_put_u64(bytes + SEGMENT_AT, snapshot->segment);
-	store_put_u32(bytes + FLAGS_AT,
-		      (snapshot->given ? FLAG_GIVEN : 0) | (snapshot->is_wide ? FLAG_WIDE : 0));
+	store_put_u32(bytes + FLAGS_AT, (snapshot->given ? FLAG_GIVEN : 0) |
+						(snapshot->is_wide ? FLAG_WIDE : 0) |
+						(snapshot->precedes_spill ? FLAG_SPILL : 0));
 	store_put_u64(bytes + RETAINED_RECORDS_AT, is_first ? 0 : snapshot->retained_records);
 	store_put_u64(bytes + STORED_BYTES_AT, snapshot->is_wide ? snapshot->stored_bytes : 0);
 	store_put_u32(bytes + CRC_AT, qr_crc32c(0, bytes, STORE_SNAPSHOT_HEADER_BYTES));
@@ -102,7 +104,7 @@ static bool is_well_formed(const struct store_snapshot *snapshot)
 	    (snapshot->format == STORE_FORMAT_FIRST ? 0 : base->offset))
 		return false;
 	if (snapshot->is_wide ? snapshot->format < STORE_FORMAT_PACKED
-			      : snapshot->stored_bytes != 0)
+			      : snapshot->stored_bytes != 0 || snapshot->precedes_spill)
 		return false;
 	return store_geometry_is_sound(&snapshot->geometry) && is_segment_sound(snapshot);
 }
@@ -147,9 +149,10 @@ enum qr_error store_snapshot_decode(const uint8_t bytes[STORE_SNAPSHOT_HEADER_BY
 	snapshot.given = (flags & FLAG_GIVEN) != 0;
 	snapshot.retained_records = qr_read_u64(&reader);
 	snapshot.is_wide = (flags & FLAG_WIDE) != 0;
+	snapshot.precedes_spill = (flags & FLAG_SPILL) != 0;
 	snapshot.stored_bytes = qr_read_u64(&reader);
 	QR_ASSERT(!reader.failed && reader.at == bytes + USED_BYTES);
-	if (reserved != 0 || (flags & ~(FLAG_GIVEN | FLAG_WIDE)) != 0 ||
+	if (reserved != 0 || (flags & ~(FLAG_GIVEN | FLAG_WIDE | FLAG_SPILL)) != 0 ||
 	    !store_is_zero(reader.at, qr_reader_left(&reader)) || !is_well_formed(&snapshot))
 		return QR_MALFORMED;
 	if (!snapshot.is_wide)

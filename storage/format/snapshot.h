@@ -35,8 +35,9 @@ struct store_snapshot {
 	uint64_t segment;	   /* that begins right behind the base; 0: none does */
 	uint64_t retained_records; /* before the base, from the agreed start on; 0 in format 1 */
 	uint64_t stored_bytes;	   /* up to the base, as in a checkpoint */
-	bool is_wide; /* the file has `stored_bytes`, and all columns of its checkpoints */
-	bool given;   /* by a peer: counts once the slots name its base, and not before */
+	bool is_wide;	     /* the file has `stored_bytes`, and all columns of its checkpoints */
+	bool precedes_spill; /* stands in for a snapshot before a segment */
+	bool given;	     /* by a peer: counts once the slots name its base, and not before */
 	enum store_format format; /* of the slots when taken or given; 2 is stored as 1 */
 };
 
@@ -81,6 +82,12 @@ static inline struct store_start store_snapshot_start(const struct store_snapsho
 	return (struct store_start){.segment = snapshot->segment != 0 ? snapshot->segment : inner,
 				    .before = snapshot->base.index,
 				    .offset = snapshot->base.offset};
+}
+
+/** False for the snapshots at which retention cuts a busy log. */
+static inline bool store_snapshot_is_inner(const struct store_snapshot *snapshot)
+{
+	return snapshot->segment == 0 && !snapshot->precedes_spill;
 }
 
 static inline bool store_snapshot_can_begin(const struct store_snapshot *snapshot,

@@ -23,7 +23,7 @@
 	X(FIRST, STORE_FIRST_KINDS)                                                                \
 	X(ATTRIBUTED, STORE_KIND(DATA))	  /* release 0.2.0 */                                      \
 	X(CLOSABLE, STORE_CLOSABLE_KINDS) /* release 0.3.0 */                                      \
-	X(PACKED, STORE_CLOSABLE_KINDS)
+	X(PACKED, STORE_CLOSABLE_KINDS | STORE_KIND(SPILL))
 
 enum store_format {
 	STORE_FORMAT_UNSET, /* is encoded as STORE_FORMAT_FIRST */

@@ -22,6 +22,8 @@ static const char *kind_name(enum qr_entry_kind kind)
 		return "close";
 	case QR_ENTRY_CURSOR:
 		return "cursor";
+	case QR_ENTRY_SPILL:
+		return "spill";
 	default:
 		return "unknown";
 	}

@@ -39,9 +39,9 @@ static uint64_t source_bytes(const struct sim_log *log, qr_offset from, qr_offse
 
 	for (qr_index e = 0; e < log->count; e++) {
 		const struct sim_entry *entry = &log->entries[e];
+		uint32_t count = entry->is_spill ? 1 : entry->record_count;
 
-		if (entry->record_count != 0 && entry->first_offset < end &&
-		    entry->first_offset + entry->record_count > from)
+		if (count != 0 && entry->first_offset < end && entry->first_offset + count > from)
 			blocks += entry->blocks;
 	}
 	return blocks * QR_BLOCK_BYTES;

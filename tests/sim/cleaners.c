@@ -58,6 +58,8 @@ void sim_cleaners_plan(struct sim_plan *plan)
 	plan->tombstone_percent = between(&prng, 0, 30);
 	plan->trim_percent = one_in(&prng, 3) ? 10 : 0;
 	plan->upgrade_at_ns = one_in(&prng, 3) ? plan->calm_at_ns / 4 * between(&prng, 1, 4) : 0;
+	if (plan->upgrade_at_ns != 0)
+		plan->inline_max_bytes = 0;
 	if (one_in(&prng, 3)) {
 		plan->step_at_ns = plan->calm_at_ns / 8 * between(&prng, 2, 5);
 		plan->step_back_at_ns =
@@ -68,6 +70,7 @@ void sim_cleaners_plan(struct sim_plan *plan)
 		plan->key_count = SIM_KEYS_MAX - 1;
 		plan->entry_max_bytes = 32768;
 		plan->record_max_bytes = 1024;
+		plan->inline_max_bytes = 0;
 		plan->turn_ns = MS / 2;
 		plan->datagram_max = SIM_DATAGRAM_MAX;
 		plan->burst = 1000;
@@ -127,14 +130,14 @@ static void begin_round(struct sim_world *world, struct sim_client *client)
 	struct ctl_compaction job = {.group = sim_groups_any(world, client->groups),
 				     .replicas = sim_all_nodes(world),
 				     .settings = world->plan->compacted,
-				     .record_max_bytes = world->plan->record_max_bytes,
+				     .record_max_bytes = sim_plan_inline_max(world->plan),
 				     .least_bytes = 1u << 18,
 				     .keys_bytes = SIZE_MAX,
 				     .room_bytes = UINT64_MAX};
 	struct ctl_round_host host = {.client = client->machine,
 				      .timeout_ns = TIMEOUT_NS,
 				      .stretch_bytes = 4096u << sim_between(world, 0, 5),
-				      .stored_max_bytes = job.record_max_bytes + 1,
+				      .stored_max_bytes = world->plan->record_max_bytes + 1,
 				      .leave = leave,
 				      .context = client};
 

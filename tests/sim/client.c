@@ -328,7 +328,8 @@ static bool append_one(struct sim_world *world, struct sim_producer *producer)
 
 	if (producer->is_conditional)
 		return sim_rivals_append(world, producer);
-	if (sim_percent(world, 1))
+	dp_producer_allow(producer->machine, sim_plan_log_max(world->plan));
+	if (sim_percent(world, world->plan->inline_max_bytes != 0 ? 5 : 1))
 		most = world->plan->record_max_bytes;
 	size_bytes = (uint32_t)sim_between(world, SIM_RECORD_MIN_BYTES, most);
 	(void)sim_oracle_append(world, producer->group, bytes, size_bytes);

@@ -9,6 +9,7 @@
 #include "tests/sim/bases.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/rivals.h"
+#include "tests/sim/spills.h"
 #include "tests/sim/verdicts.h"
 #include "tests/sim/workers.h"
 #include "tests/sim/world.h"
@@ -394,6 +395,8 @@ static void add_trim(struct sim_world *world, struct sim_log *log, const struct 
 		sim_fail(world, 33, "a trim passes the undecided record %lu",
 			 (unsigned long)log->visible_end);
 	}
+	if (before->is_spill)
+		sim_fail(world, 9, "the log would begin inside a spilled record");
 	log->start = start;
 	world->count.trims++;
 }
@@ -416,6 +419,7 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 			 (unsigned long)log->count + 1, (unsigned long)log->record_count);
 	}
 	payload = qr_reader_over(bytes + STORE_ENTRY_HEADER_BYTES, decoded.payload_bytes);
+	payload = sim_spills_entry(world, log, &decoded, payload);
 	if (decoded.kind == QR_ENTRY_SESSION)
 		add_session_changes(world, log, payload);
 	if (!sim_bases_entry(world, group, &decoded, payload) && decoded.kind == QR_ENTRY_CURSOR &&
@@ -432,6 +436,7 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 			 (unsigned long)decoded.index, decoded.record_count,
 			 (unsigned long)(log->record_count - decoded.first_offset));
 	}
+	entry->is_spill = decoded.kind == QR_ENTRY_SPILL;
 	log->has_format_4 |= decoded.format >= STORE_FORMAT_PACKED;
 	log->has_switched |= decoded.format >= STORE_FORMAT_HASHED;
 	if (!log->has_switched)

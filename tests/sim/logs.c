@@ -258,6 +258,8 @@ static void publish(struct sim_world *world, struct sim_node *node)
 			settings->engine = node->keeper.rules[group].engine;
 			settings->commit_quorum = node->keeper.rules[group].commit_quorum;
 		}
+		node->partitions[count - 1].config.settings.record_max_bytes =
+			sim_plan_log_max(plan);
 	}
 	node->roster = (struct dp_roster){.version = node->roster.version + 1,
 					  .count = count,

@@ -40,6 +40,7 @@ sim_sources = files(
   'rivals.c',
   'runner.c',
   'security.c',
+  'spills.c',
   'transactors.c',
   'verdicts.c',
   'workers.c',

@@ -71,6 +71,7 @@ struct sim_entry {
 	qr_offset visible_end; /* after this entry: verdicts.c */
 	qr_offset aborted_end;
 	uint64_t parts_digest;
+	bool is_spill;
 };
 
 struct sim_session {
@@ -130,6 +131,8 @@ struct sim_log {
 	qr_offset deleted_before; /* the highest start that the log has had */
 	uint8_t *pieces;	  /* since the last base: the index, size and body of each */
 	size_t pieces_bytes;
+	uint8_t *spilled; /* the payloads of the spill entries at the end of the log */
+	size_t spilled_bytes;
 };
 
 struct sim_oracle {

@@ -457,6 +457,17 @@ static void choose_packing(struct sim_plan *plan)
 	plan->cannot_punch = one_in(&prng, 8) ? qr_nodes_of(1) : 0;
 }
 
+static void choose_spills(struct sim_plan *plan)
+{
+	struct qr_prng prng;
+
+	qr_prng_init(&prng, plan->seed ^ 0x5b1115b111u);
+	if (!one_in(&prng, 4) || plan->record_bytes > 2000)
+		return;
+	plan->inline_max_bytes = 2048;
+	plan->entry_max_bytes = (uint32_t)between(&prng, 2048, 8192);
+}
+
 void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds, bool has_transactions)
 {
 	struct qr_prng prng;
@@ -509,4 +520,5 @@ void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds, bool 
 		choose_transactions(plan, &prng);
 	if (plan->has_rules)
 		choose_rules(plan, &rules);
+	choose_spills(plan);
 }

@@ -115,6 +115,7 @@ struct sim_plan {
 	uint32_t ready_blocks;
 	uint32_t entry_max_bytes;
 	uint32_t record_max_bytes;
+	uint32_t inline_max_bytes; /* the nodes' own limit, beyond which they spill; 0: no spills */
 	uint32_t sessions_max;
 	uint32_t table_rows;
 	bool has_gateways; /* The clients also relay opaque batches: relayed_test.c. */
@@ -210,5 +211,16 @@ struct qr_rules sim_plan_rules(const struct sim_plan *plan, uint32_t dice);
 
 /** @param seconds  how long faults last; 0: decided by the seed. */
 void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds, bool has_transactions);
+
+static inline uint32_t sim_plan_inline_max(const struct sim_plan *plan)
+{
+	return plan->inline_max_bytes != 0 ? plan->inline_max_bytes : plan->record_max_bytes;
+}
+
+/** The logs' own limit for records. */
+static inline uint32_t sim_plan_log_max(const struct sim_plan *plan)
+{
+	return plan->inline_max_bytes != 0 ? plan->record_max_bytes : 0;
+}
 
 #endif

@@ -27,7 +27,7 @@ bool sim_rivals_append(struct sim_world *world, struct sim_producer *producer)
 {
 	const struct sim_log *log = &world->oracle.logs[producer->group];
 	uint32_t count = (uint32_t)sim_between(world, 1, BATCH_MAX);
-	uint32_t most = world->plan->record_max_bytes / BATCH_MAX - WIRE_RECORD_PREFIX_BYTES;
+	uint32_t most = sim_plan_inline_max(world->plan) / BATCH_MAX - WIRE_RECORD_PREFIX_BYTES;
 	uint32_t size_bytes = (uint32_t)sim_between(world, SIM_RECORD_MIN_BYTES,
 						    sim_percent(world, 3) ? most : 100);
 	bool is_idle = producer->answered == producer->appended;

@@ -164,6 +164,7 @@ struct sim_count {
 	struct sim_journal_count journal;
 	struct sim_frames_count frames;
 	uint64_t trims;
+	uint64_t spills;
 	struct sim_changes changes;
 	struct sim_log_count logs;
 	struct sim_transaction_count transactions;

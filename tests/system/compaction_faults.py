@@ -12,6 +12,7 @@ import subprocess
 import tap
 from cluster import mortal, wait_for, wait_for_data
 from segments import wait_settled
+from producer import Producer
 from tap import check, equal
 
 ROUNDS = int(os.environ.get("QUORATE_FAULT_ROUNDS", "1"))
@@ -107,14 +108,16 @@ def faults(nodes):
 
 
 def obstacle(nodes):
-  """The base ends before a record that exceeds the cleaner's record_max"""
-  nodes.quorate("append", "bulky", "--key", "k", input=b"1\n2\n" + b"3" * 2000 + b"\n4\n")
+  """The base ends before a batch that the cleaner cannot decode"""
+  nodes.quorate("append", "bulky", "--key", "k", input=b"1\n" + b"2" * 2000)
+  Producer(nodes, log="bulky").append_opaque()
+  nodes.quorate("append", "bulky", "--key", "k", input=b"4")
   with start_cleaner(nodes, "bulky", 1000) as cleaner:
     try:
-      wait_for(lambda: rounds(nodes, "bulky")["TOO_LARGE"], 120, "the round's result")
+      wait_for(lambda: rounds(nodes, "bulky")["MALFORMED"], 120, "the round's result")
     finally:
       cleaner.kill()
-  equal(nodes.quorate("read", "bulky").stdout.split(), [b"2", b"3" * 2000, b"4"], "the records")
+  equal([nodes.quorate("read", "bulky", option, "1").stdout.strip() for option in ("--count", "--last")], [b"2" * 2000, b"4"], "the records")
 
 
 @contextlib.contextmanager

@@ -4,7 +4,6 @@
 import contextlib
 import json
 import os
-import pathlib
 import subprocess
 import sys
 import urllib.request
@@ -12,6 +11,7 @@ import urllib.request
 import gateways
 import tap
 from cluster import Daemons, wait_for, wait_for_data
+from producer import Producer
 from tap import check, equal
 
 os.environ["QUORATE_LIBRARY"] = f"{tap.BUILD}/dataplane/client/libquorate.so.0"
@@ -89,16 +89,11 @@ def a_failure(site):
   """A record that no base can hold makes the status, the API and the metrics unhealthy until it is trimmed"""
   nodes = site.nodes
   nodes.quorate("log", "create", "bulky")
-  nodes.quorate("append", "bulky", input=b"x" * 200000)
-  for node in nodes.nodes:
-    site.daemons.stop(node)
-  config = pathlib.Path(nodes.config)
-  config.write_text(config.read_text().replace("record_max = 256K", "record_max = 128K"))
-  site.daemons.start()
+  Producer(nodes, log="bulky").append_opaque()
   nodes.quorate("log", "alter", "bulky", *COMPACTED)
   wait_for(lambda: b"compaction of bulky/0" in nodes.quorate("status", check=False).stderr, 60, "the status names the partition")
   done = nodes.quorate("status", "-o", "json", check=False)
-  check(done.returncode == 3 and "offset 0, whose record exceeds record_max" in str(json.loads(done.stdout)["problems"]), f"the status: {done}")
+  check(done.returncode == 3 and "offset 0, whose batch cannot be decoded" in str(json.loads(done.stdout)["problems"]), f"the status: {done}")
   wait_for(lambda: b"compaction of bulky/0" in get(site, 1, "/v1/status").read(), 60, "the API names the partition")
   wait_for(lambda: b"quorate_replica_compaction_fails{" in get(site, nodes.leader("bulky"), "/metrics").read(), 60, "the metric")
   nodes.quorate("log", "trim", "bulky", "--before", "1", "--yes")

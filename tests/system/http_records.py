@@ -135,10 +135,10 @@ def compressed(site):
     """Bodies in gzip and zstd may have several members, and the limit applies to their plain size."""
     for coding, compress in [("gzip", gzip.compress), ("zstd", zstd)]:
         log, headers = Log(site, coding), {**NDJSON, "Content-Encoding": coding}
-        full = compress(b"4\n".ljust(8 << 20))
+        full = compress(b"4\n".ljust(44 << 20))
         log.add(compress(b"1\n2") + compress(b"") + compress(b"\n3"), headers)
         log.add(full, headers)
-        for body, problem in [(full + compress(b" "), "body-too-large"), (full * 500, "body-too-large"), (b"5", "bad-record"),
+        for body, problem in [(full + compress(b" "), "body-too-large"), (full * 100, "body-too-large"), (b"5", "bad-record"),
                               (compress(b"5")[:-1], "bad-record"), (compress(b"5") + b"x", "bad-record"), (compress(b""), "bad-record")]:
             equal(log.post(body, headers).problem, problem, f"{len(body)} bytes of {coding}")
         equal(log.values(), list("1234"), coding)
@@ -178,7 +178,7 @@ def refusals(site):
             (b"a\n" * (RECORD_MAX // 4), TEXT, {"partition": 0, "expect_offset": 0}, "record-too-large", "batch"),
             (b"\n" * 100001, TEXT, {}, "record-too-large", "100000"),
             (b"\n" * 5000, TEXT, {"key": "k" * 8000}, "record-too-large", "16 MiB"),
-            (b"a" * ((8 << 20) + 1), TEXT, {}, "body-too-large", "several requests")]:
+            (b"a" * ((44 << 20) + 1), TEXT, {}, "body-too-large", "several requests")]:
         answer = log.post(body, headers, **query)
         check(answer.problem == problem and words in answer.body.decode(), f"{body[:20]} {query!r:.60}: {answer}")
     equal(log.values(), [], "the log")

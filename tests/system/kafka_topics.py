@@ -121,7 +121,7 @@ def sizes(site):
     equal(connection.produce("small", batch(b"x" * 9000, compression=1))[0], 0, "a batch that is small when compressed")
     equal(edit(site, "small", ("max.message.bytes", SET, "50000000")), 0, "a limit above the nodes' own")
     wait_for(lambda: connection.produce("small", batch(b"x" * 9000))[0] == 0, 60, "the higher limit")
-    equal(connection.produce("small", batch(b"x" * 300000))[0], TOO_LARGE, "a batch above the nodes' limit")
+    equal(connection.produce("small", batch(b"x" * 300000))[0], 0, "a batch above the nodes' limit")
   wait_for(lambda: post(site, "small", 2000) == 200, 60, "the higher limit in the daemon's writer")
 
 

@@ -49,7 +49,7 @@ def full_disk_is_packed(kind):
   with mounted(kind, ("demo",)) as (nodes, disk):
     nodes.start(flags=("--set", "storage.pack=off"))
     nodes.quorate("append", "demo", "--window", "1", input=lines(2000))
-    nodes.stop()
+    equal(nodes.stop(), [0], "the exit status of a leader without a successor")
     nodes.start()
     disk.fill(MIB)
     disk.fill_to_the_last_byte()

@@ -47,6 +47,13 @@ class Producer:
         self.answer = self.chunk()
         equal(self.answer[0], wire.STATUS_OK, "status of the chunk")
 
+    def append_opaque(self):
+        """A batch that no reader can decode."""
+        session = self.open()
+        status, _ = self._ask(wire.CHUNK_REPLY, lambda group: wire.batch(session, self.nonce, 0, 1, b"opaque", group, is_opaque=True),
+                              lambda body: wire.chunk_reply(body)[3:])
+        equal(status, wire.STATUS_OK, "status of the batch")
+
     def repeat(self):
         """It is known, and nothing is appended twice."""
         equal(self.open(), self.session, "the session of a repeated opening")

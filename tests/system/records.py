@@ -250,7 +250,7 @@ def refusals(nodes):
              ("0 - 0 *1048577", keyed.TOO_LARGE, "raise record_max_bytes"), ("0 *1048576 0 =v", keyed.TOO_LARGE, "raise record_max_bytes"),
              ("0 - 0 =v *1048576 =v", keyed.TOO_LARGE, "raise record_max_bytes"),
              (f"0 - {1 << 63} =v", keyed.CONFIG, "timestamp_ns"), ("0 -null 0 =v", keyed.CONFIG, "NULL")]
-  writer = Driver(nodes, "write", "sizes", results="all").tell(*(line for line, _, _ in refused), "0 - 0 =fine").finish()
+  writer = Driver(nodes, "write", "sizes", results="all", record_max_bytes=1 << 20).tell(*(line for line, _, _ in refused), "0 - 0 =fine").finish()
   for number, (_, error, words) in enumerate(refused):
     refusal(writer, "refused", error, words, number)
   equal([(result.sequence, result.error) for result in writer.results()], [(0, OK)], "results")

@@ -116,7 +116,7 @@ def limits(nodes):
   """A transaction beyond a limit, or with a log in memory, fails with a reason and leaves no record."""
   transactor = Transactor(nodes.client)
   for error, words, place, value in (("CONFIG", "durability = memory", "volatile", "x"), ("TOO_LARGE", "limited", "limited", "x" * (300 << 10)),
-                                     ("TOO_LARGE", "record_max_bytes", "limited", "x" * (2 << 20)), ("NOT_FOUND", "missing", "missing", "x"),
+                                     ("TOO_LARGE", "record_max_bytes", "limited", "x" * (33 << 20)), ("NOT_FOUND", "missing", "missing", "x"),
                                      ("NOT_FOUND", "partition 1", ("limited", 1), "x"), ("DENIED", "_control", "_control", "x")):
     transactor.begin("refused", "limited")
     with contextlib.suppress(Refused):

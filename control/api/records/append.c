@@ -232,17 +232,12 @@ static void send_all(struct appending *appending, struct quorate_writer *writer)
 
 static void try_append(struct appending *appending, struct ctl_lease *lease)
 {
-	char record_max[16];
-
 	if (lease->writer == NULL) {
-		(void)snprintf(record_max, sizeof(record_max), "%u",
-			       appending->body.record_max_bytes);
 		note_error(appending,
-			   quorate_writer_open(lease->client, lease->log,
-					       QUORATE_LIST("results", "all", "buffer_bytes",
-							    BUFFER_BYTES, "record_max_bytes",
-							    record_max),
-					       &lease->writer));
+			   quorate_writer_open(
+				   lease->client, lease->log,
+				   QUORATE_LIST("results", "all", "buffer_bytes", BUFFER_BYTES),
+				   &lease->writer));
 	}
 	if (appending->error == QUORATE_OK)
 		send_all(appending, lease->writer);
@@ -292,7 +287,8 @@ static bool fits_transaction(const struct appending *appending, const struct ctl
 	    body->encoded_bytes + WIRE_PART_HEADER_MAX >
 		    qr_earlier(WIRE_PART_CHUNK_BYTES, body->record_max_bytes))
 		return false;
-	return body->largest_bytes + WIRE_PART_HEADER_MAX <= body->record_max_bytes &&
+	return (body->log_max_bytes != 0 ||
+		body->largest_bytes + WIRE_PART_HEADER_MAX <= body->record_max_bytes) &&
 	       dp_transaction_count_partitions(lease->transactor, body->batch.records,
 					       body->batch.count) <=
 		       (appending->expected != UINT64_MAX ? 1 : WIRE_PARTICIPANTS_MAX);

@@ -152,15 +152,17 @@ static enum qr_error check_json(struct ctl_input *input, struct qr_span line)
 static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, struct qr_span line,
 			      uint64_t number)
 {
-	static const char too_large[] = "is over the cluster's limit for a record: shorten it, or "
-					"raise record_max in the nodes' configuration";
+	static const char too_large[] =
+		"is over the log's limit for a record: shorten it, or raise "
+		"the log's record_max_bytes, to at most 32 MiB";
+	uint32_t max_bytes = qr_record_limit(body->log_max_bytes, body->record_max_bytes);
 	bool is_json = body->type == CTL_BODY_NDJSON || body->type == CTL_BODY_JSON;
 	enum qr_error error;
 	size_t size_bytes;
 
 	if (body->type == CTL_BODY_NDJSON && trim(line).size_bytes == 0)
 		return QR_OK;
-	if (line.size_bytes > ctl_input_line_max(&body->choices, body->record_max_bytes))
+	if (line.size_bytes > ctl_input_line_max(&body->choices, max_bytes))
 		return refuse(body, QR_TOO_LARGE, number, too_large);
 	if (body->choices.is_json && ctl_json_tree_bytes(line) > ENVELOPE_TREE_BYTES) {
 		return refuse(
@@ -173,14 +175,10 @@ static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, st
 	if (error != QR_OK)
 		return error == QR_AGAIN ? QR_OK : refuse(body, error, number, input->problem);
 	size_bytes = dp_admin_record_bytes(&input->record);
-	if (size_bytes > body->record_max_bytes)
+	if (size_bytes > max_bytes)
 		return refuse(body, QR_TOO_LARGE, number, too_large);
-	if (body->log_max_bytes != 0 && size_bytes > body->log_max_bytes) {
-		return refuse(body, QR_TOO_LARGE, number,
-			      "is over the log's limit for a record: shorten it, or raise the "
-			      "log's record_max_bytes");
-	}
-	if (body->batch.count == CTL_BODY_RECORDS_MAX || body->batch.size_bytes > BATCH_MAX_BYTES) {
+	if (body->batch.count == CTL_BODY_RECORDS_MAX ||
+	    body->batch.size_bytes > BATCH_MAX_BYTES + body->largest_bytes) {
 		return refuse(body, QR_TOO_LARGE, number,
 			      "is beyond the 100000 records or 16 MiB of one request: send the "
 			      "records in several requests");

@@ -60,14 +60,14 @@ struct ctl_clients *ctl_clients_create(void)
 	return pool;
 }
 
-int ctl_clients_open_transactor(struct ctl_lease *lease, uint32_t record_max_bytes)
+int ctl_clients_open_transactor(struct ctl_lease *lease)
 {
 	struct ctl_clients *pool = lease->pool;
 	int error;
 
 	if (lease->transactor != NULL)
 		return QUORATE_OK;
-	error = ctl_transactions_open(lease->client, record_max_bytes,
+	error = ctl_transactions_open(lease->client,
 				      lease->log[0] != '\0' ? APPEND_NS : TRANSACTION_NS,
 				      &lease->transactor);
 	(void)pthread_mutex_lock(&pool->lock);

@@ -60,7 +60,7 @@ static int finish(struct ctl_commit *commit)
 static int attempt(struct ctl_commit *commit)
 {
 	struct ctl_lease *lease = commit->lease;
-	int error = ctl_clients_open_transactor(lease, commit->body->record_max_bytes);
+	int error = ctl_clients_open_transactor(lease);
 
 	commit->verdict = DP_KEY_NO_OBSTACLE;
 	if (error == QUORATE_OK)

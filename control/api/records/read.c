@@ -58,7 +58,6 @@ struct reading {
 	bool is_following;
 	bool uncommitted;
 	bool is_opaque; /* it has met a batch that it cannot print */
-	char record_max[16];
 };
 
 /* ---- positions ---- */
@@ -120,8 +119,7 @@ static int open_consumer(struct reading *reading, const char *position, const ch
 		reading->lease->client, reading->lease->log,
 		QUORATE_LIST("partitions", reading->partitions, "deleted", reading->deleted,
 			     "isolation", reading->uncommitted ? "uncommitted" : "committed",
-			     "buffer_bytes", "2097152", "record_max_bytes", reading->record_max,
-			     reading->is_following ? "follow" : "order",
+			     "buffer_bytes", "2097152", reading->is_following ? "follow" : "order",
 			     reading->is_following ? "yes" : "time", "log_id", log_id, "offsets",
 			     value == offsets ? "" : offsets, start, value),
 		&consumer);
@@ -443,8 +441,6 @@ static bool take_query(const struct ctl_http_call *call, struct reading *reading
 	reading->contains = copy_query(request, "contains", "");
 	reading->uncommitted = ctl_http_flag(request, "uncommitted");
 	reading->limit = UINT64_MAX;
-	(void)snprintf(reading->record_max, sizeof(reading->record_max), "%u",
-		       call->daemon->config->record_max_bytes);
 	if (!ctl_api_query_number(call, "limit", INT64_MAX, &reading->limit) ||
 	    !ctl_api_query_number(call, "last", INT64_MAX, &last) ||
 	    !ctl_api_query_number(call, "wait", WAIT_MAX_S, wait_s) ||

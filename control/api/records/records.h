@@ -83,7 +83,7 @@ struct ctl_lease {
 struct ctl_lease *ctl_clients_take(const struct ctl_http_call *call, enum ctl_lease_use use);
 void ctl_clients_return(struct ctl_lease *lease);
 /** Give the lease a transactor, unless it has one. Errors: those of quorate_transactor_open. */
-int ctl_clients_open_transactor(struct ctl_lease *lease, uint32_t record_max_bytes);
+int ctl_clients_open_transactor(struct ctl_lease *lease);
 void ctl_clients_close_transactor(struct ctl_lease *lease);
 
 /* ---- commit.c ---- */

@@ -30,7 +30,7 @@
 
 #define SECOND 1000000000ull
 #define REDRAW_MS 100
-#define SPLIT_IT "split it, or raise '[storage] record_max'"
+#define SPLIT_IT "split it, or use 'quorate log alter --record-max'"
 #define BUFFER_BYTES (32u << 20) /* for unanswered records, besides two of the largest size */
 
 struct append {
@@ -72,12 +72,8 @@ static void complain_of_line(struct append *append, uint64_t line, const char *p
 
 static void complain_of_size(struct append *append, uint64_t line)
 {
-	char problem[128];
-
-	(void)snprintf(problem, sizeof(problem),
-		       "is larger than a record can be (at most %u bytes): " SPLIT_IT,
-		       append->connection.record_max_bytes);
-	complain_of_line(append, line, problem);
+	complain_of_line(append, line,
+			 "is larger than a record can be in any log (32 MiB): split it");
 }
 
 static void complain_of_refusal(struct append *append, int error)
@@ -180,7 +176,7 @@ static void hold(struct append *append, struct qr_span line)
 		append->has_return = line.size_bytes > 0 && line.data[line.size_bytes - 1] == '\r';
 	if (error == QR_MALFORMED) {
 		complain_of_line(append, append->lines.count, append->input.problem);
-	} else if (error == QR_OK && record->value_bytes > append->connection.record_max_bytes) {
+	} else if (error == QR_OK && record->value_bytes > QR_RECORD_MAX_BYTES) {
 		complain_of_size(append, append->lines.count);
 	}
 }
@@ -488,7 +484,6 @@ static enum ctl_exit open_writer(struct append *append)
 {
 	const struct ctl_append_choices *choices = &append->arguments->appending;
 	const struct ctl_connection *connection = &append->connection;
-	char record_max[16];
 	char buffer[16];
 	int error;
 
@@ -508,13 +503,10 @@ static enum ctl_exit open_writer(struct append *append)
 			     connection->partition_count - 1);
 		return CTL_EXIT_USAGE;
 	}
-	(void)snprintf(record_max, sizeof(record_max), "%u", connection->record_max_bytes);
 	(void)snprintf(buffer, sizeof(buffer), "%u",
 		       2 * connection->record_max_bytes + BUFFER_BYTES);
-	error = quorate_writer_open(
-		connection->client, connection->log,
-		QUORATE_LIST("record_max_bytes", record_max, "buffer_bytes", buffer),
-		&append->writer);
+	error = quorate_writer_open(connection->client, connection->log,
+				    QUORATE_LIST("buffer_bytes", buffer), &append->writer);
 	if (error != QUORATE_OK) {
 		ctl_connection_complain(connection, connection->partition, (enum qr_error)error);
 		return CTL_EXIT_FAILED;
@@ -537,10 +529,9 @@ static enum ctl_exit append_all(struct append *append)
 	append->tracker.is_json = arguments->options->json;
 	append->tracker.is_whole = ctl_connection_is_whole(&append->connection);
 	ctl_tracker_init(&append->tracker, append->connection.partition_count);
-	ctl_lines_init(
-		&append->lines,
-		ctl_input_line_max(&arguments->appending, append->connection.record_max_bytes),
-		arguments->null ? '\0' : '\n', arguments->raw);
+	ctl_lines_init(&append->lines,
+		       ctl_input_line_max(&arguments->appending, QR_RECORD_MAX_BYTES),
+		       arguments->null ? '\0' : '\n', arguments->raw);
 	ctl_interrupt_catch();
 	if (probes_first && !(changes_fence ? change_fence(append) : probe(append)))
 		return failure_of(append);

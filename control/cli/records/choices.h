@@ -7,8 +7,6 @@
 #include "consensus/base/types.h"
 #include "dataplane/client/quorate_records.h"
 
-#define CTL_CHOICES_RECORD_MAX_BYTES "67108864" /* the most that a configuration allows */
-
 /** What `read --show` can print before a value. */
 enum ctl_column {
 	CTL_COLUMN_PARTITION,

@@ -49,7 +49,7 @@ static const char *advice(const struct ctl_connection *connection, enum qr_error
 	if (error == QR_LOCKED)
 		return "'quorate transaction list' shows it, and --uncommitted reads past it";
 	if (error == QR_TOO_LARGE)
-		return "raise '[storage] record_max'";
+		return "raise the log's record_max";
 	return "see the nodes' logs, and 'quorate status'";
 }
 

@@ -36,14 +36,14 @@ uint8_t *ctl_lines_room(struct ctl_lines *lines, size_t *ret_bytes)
 {
 	if (lines->start == lines->end) {
 		lines->start = lines->scanned = lines->end = 0;
-	} else if (lines->buffer_bytes - lines->end < READ_BYTES) {
+	} else if (lines->start != 0) { /* Only a long line touches more of the buffer. */
 		memmove(lines->buffer, lines->buffer + lines->start, lines->end - lines->start);
 		lines->scanned -= lines->start;
 		lines->end -= lines->start;
 		lines->start = 0;
 	}
 	QR_ASSERT(lines->end < lines->buffer_bytes);
-	*ret_bytes = lines->buffer_bytes - lines->end;
+	*ret_bytes = qr_earlier(lines->buffer_bytes - lines->end, READ_BYTES);
 	return lines->buffer + lines->end;
 }
 

@@ -175,7 +175,7 @@ static int open_consumer(struct reading *reading, const char *setting, const cha
 		reading->connection.client, reading->connection.log,
 		QUORATE_LIST("partitions", partitions != NULL ? partitions : partition, "follow",
 			     follows ? "yes" : "no", "order", merges ? "time" : "partition",
-			     "record_max_bytes", CTL_CHOICES_RECORD_MAX_BYTES, "log_id", log_id,
+			      "log_id", log_id,
 			     "isolation", ctl_choices_isolation(&reading->arguments->reading),
 			     setting, value),
 		&reading->consumer);

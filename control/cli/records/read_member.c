@@ -96,13 +96,13 @@ int ctl_read_member_join(struct ctl_read_member *member, const struct ctl_connec
 			       (uint64_t)(choices->lease / QR_NS_PER_MS));
 	}
 	(void)snprintf(log_id, sizeof(log_id), "%" PRIu64, choices->log_id);
-	return quorate_consumer_open(
-		connection->client, connection->log,
-		QUORATE_LIST("group", choices->group, "commit", "explicit", "notices", "yes",
-			     "lease_ms", lease_ms, "follow", arguments->follow ? "yes" : "no",
-			     "record_max_bytes", CTL_CHOICES_RECORD_MAX_BYTES, "isolation",
-			     ctl_choices_isolation(choices), "log_id", log_id, setting, value),
-		&member->consumer);
+	return quorate_consumer_open(connection->client, connection->log,
+				     QUORATE_LIST("group", choices->group, "commit", "explicit",
+						  "notices", "yes", "lease_ms", lease_ms, "follow",
+						  arguments->follow ? "yes" : "no", "isolation",
+						  ctl_choices_isolation(choices), "log_id", log_id,
+						  setting, value),
+				     &member->consumer);
 }
 
 bool ctl_read_member_print(struct ctl_read_member *member, const struct quorate_record *records,

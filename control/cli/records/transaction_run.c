@@ -72,7 +72,7 @@ static enum ctl_exit complain(int error, uint64_t line)
 		if (line != 0)
 			(void)snprintf(subject, sizeof(subject), "line %" PRIu64, line);
 		ctl_complain("%s is larger than a record can be, with its key and headers: split "
-			     "it, or raise '[storage] record_max'" NOTHING,
+			     "it, or raise the log's record_max" NOTHING,
 			     subject);
 	} else if (line != 0 && (error == QUORATE_CONFIG || error == QUORATE_NOT_FOUND ||
 				 error == QUORATE_TOO_LARGE)) {
@@ -146,8 +146,7 @@ static enum ctl_exit add_all(struct running *running)
 		if (error == QR_TOO_LARGE) {
 			ctl_complain("line %" PRIu64 " is larger than a record can be (at most %u "
 				     "bytes): split it" NOTHING,
-				     running->lines.count + 1,
-				     running->connection.record_max_bytes);
+				     running->lines.count + 1, QR_RECORD_MAX_BYTES);
 			return CTL_EXIT_FAILED;
 		}
 		if (error != QR_OK && running->lines.finished)
@@ -211,7 +210,7 @@ static enum ctl_exit transact(struct running *running, const struct ctl_argument
 {
 	const struct ctl_connection *connection = &running->connection;
 	enum ctl_exit result;
-	int error = ctl_transactions_open(connection->client, connection->record_max_bytes,
+	int error = ctl_transactions_open(connection->client,
 					  arguments->max_open != 0 ? arguments->max_open : OPEN_NS,
 					  &running->transactor);
 
@@ -220,8 +219,8 @@ static enum ctl_exit transact(struct running *running, const struct ctl_argument
 	if (error != QUORATE_OK)
 		return complain(error, 0);
 	ctl_lines_init(&running->lines,
-		       ctl_input_line_max(running->input.choices, connection->record_max_bytes),
-		       '\n', false);
+		       ctl_input_line_max(running->input.choices, QR_RECORD_MAX_BYTES), '\n',
+		       false);
 	ctl_interrupt_catch();
 	ctl_interrupt_catch_hangup();
 	result = add_all(running);

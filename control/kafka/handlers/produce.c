@@ -43,11 +43,11 @@ static bool check_header(const struct kafka_request *request, const struct wire_
 				      ? dp_kafka_batch_open(append->bytes, &append->batch)
 				      : QR_MALFORMED;
 
-	if (append->bytes.size_bytes > request->gateway->config->record_max_bytes)
-		return refuse(append, KAFKA_MESSAGE_TOO_LARGE, "the batch exceeds record_max");
-	if (policy->record_max_bytes != 0 && append->bytes.size_bytes > policy->record_max_bytes) {
+	append->log_max_bytes = policy->record_max_bytes;
+	if (append->bytes.size_bytes >
+	    qr_record_limit(policy->record_max_bytes, request->gateway->config->record_max_bytes)) {
 		return refuse(append, KAFKA_MESSAGE_TOO_LARGE,
-			      "the batch exceeds the topic's max.message.bytes");
+			      "the batch exceeds the topic's max.message.bytes, or 32 MiB");
 	}
 	if (error == QR_CHECKSUM)
 		return refuse(append, KAFKA_CORRUPT_MESSAGE, "the batch is cut off or damaged");
@@ -109,13 +109,14 @@ static bool check_records(struct kafka_gateway *gateway, const struct wire_polic
 			max_ms = time_ms > max_ms ? time_ms : max_ms;
 		}
 		if (is_compressed && (wire_record_measure(&record, &size_bytes) != QR_OK ||
-				      size_bytes > gateway->config->record_max_bytes)) {
+				      size_bytes > qr_later(policy->record_max_bytes,
+							    gateway->config->record_max_bytes))) {
 			return refuse(append, KAFKA_MESSAGE_TOO_LARGE,
 				      "a record expands beyond record_max");
 		}
 	}
 	if (error == QR_TOO_LARGE)
-		return refuse(append, KAFKA_MESSAGE_TOO_LARGE, "the batch expands to over 16 MiB");
+		return refuse(append, KAFKA_MESSAGE_TOO_LARGE, "the batch expands to over 33 MiB");
 	if (error == QR_UNSUPPORTED) {
 		return refuse(append, KAFKA_UNSUPPORTED_COMPRESSION_TYPE,
 			      "the gateway has no library for this compression");

@@ -56,6 +56,7 @@ struct kafka_sender {
 	int64_t producer;
 	int16_t epoch;
 	struct dp_producer *machine; /* NULL: none */
+	uint32_t log_max_bytes;	     /* for which the machine has room */
 	qr_ns used_ns;
 	size_t queued_bytes; /* since the machine was last idle */
 	bool is_large;	     /* queued_bytes has exceeded SMALL_BYTES */
@@ -222,9 +223,12 @@ static void start_machine(struct kafka_sender *sender)
 {
 	struct dp_producer_config config = dp_producer_config_default();
 	uint32_t owner = (uint32_t)sender->producer << 16 | (uint16_t)sender->epoch;
+	uint32_t allowed_bytes =
+		sender->log_max_bytes != 0 ? sender->log_max_bytes + WIRE_PART_HEADER_MAX : 0;
 	int error;
 
-	config.record_max_bytes = sender->gateway->config->record_max_bytes;
+	config.record_max_bytes =
+		(uint32_t)qr_later(sender->gateway->config->record_max_bytes, allowed_bytes);
 	config.buffer_bytes = (config.record_max_bytes + RING_EXTRA_BYTES) & ~63u;
 	config.on_done = on_done;
 	config.context = sender;
@@ -242,6 +246,7 @@ static void start_machine(struct kafka_sender *sender)
 		_Exit(CTL_EXIT_FAILED);
 	}
 	QR_ASSERT(error == QUORATE_OK); /* the client has room for one in every sender */
+	dp_producer_allow(sender->machine, allowed_bytes);
 }
 
 static enum qr_error send_batch(struct kafka_sender *sender, const struct pending_batch *batch)
@@ -396,9 +401,12 @@ static struct kafka_sender *find(struct kafka_gateway *gateway, qr_group group, 
 	return sender;
 }
 
-static bool continues(const struct kafka_sender *sender, const struct dp_kafka_batch *batch)
+static bool continues(const struct kafka_sender *sender, const struct kafka_append *append)
 {
-	return sender->machine != NULL && dp_producer_error(sender->machine) == QR_OK &&
+	const struct dp_kafka_batch *batch = &append->batch;
+
+	return sender->machine != NULL && append->log_max_bytes <= sender->log_max_bytes &&
+	       dp_producer_error(sender->machine) == QR_OK &&
 	       (sender->producer < 0 ||
 		(batch->epoch == sender->epoch &&
 		 (uint64_t)batch->sequence == sender->next % KAFKA_SEQUENCES));
@@ -415,6 +423,7 @@ static void restart(struct kafka_sender *sender, const struct kafka_append *appe
 		sender->next = nearest(sender->next, (uint64_t)append->batch.sequence);
 	}
 	sender->location = append->location;
+	sender->log_max_bytes = append->log_max_bytes;
 	start_machine(sender);
 }
 
@@ -432,7 +441,7 @@ bool kafka_senders_append(struct kafka_gateway *gateway, const struct kafka_appe
 		find(gateway, append->location.group, batch->producer >= 0 ? batch->producer : -1);
 	enum qr_error error;
 
-	if (sender == NULL || (sender->count != 0 && !continues(sender, batch)))
+	if (sender == NULL || (sender->count != 0 && !continues(sender, append)))
 		return false;
 	sender->used_ns = gateway->now_ns;
 	move_to(sender, &gateway->senders->active);
@@ -440,7 +449,7 @@ bool kafka_senders_append(struct kafka_gateway *gateway, const struct kafka_appe
 		append->result->error = KAFKA_INVALID_PRODUCER_EPOCH;
 		return true;
 	}
-	if (!continues(sender, batch))
+	if (!continues(sender, append))
 		restart(sender, append);
 	if (sender->count == 0)
 		sender->queued_bytes = 0;

@@ -29,7 +29,7 @@
 #include <unistd.h>
 
 #define SIZE_BYTES 4u
-#define REQUEST_MAX_BYTES (32u << 20)
+#define REQUEST_MAX_BYTES (100u << 20) /* as in Kafka */
 #define READ_BYTES (128u << 10)
 #define DOUBTFUL_MAX 3u
 #define TOOL_NS KAFKA_SECOND /* for any number of doubtful responses on a new connection */

@@ -43,7 +43,7 @@ static const struct {
 			     "open a new producer, and read the log to see which records arrived"},
 	[QUORATE_DENIED] = {"not permitted", NULL},
 	[QUORATE_TOO_LARGE] = {"the size exceeds the limit",
-			       "raise record_max_bytes here, or record_max on the nodes"},
+			       "raise the log's record_max, or record_max_bytes here"},
 	[QUORATE_OUT_OF_RANGE] = {"the offset is outside the log",
 				  "quorate_tail returns the offsets that exist"},
 	[QUORATE_CONFIG] = {"an option or setting is invalid", "quorate.h lists the valid values"},

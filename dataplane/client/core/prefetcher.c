@@ -25,6 +25,7 @@
 #define FETCH_BYTES (256u << 10)  /* the estimated memory of one fetch */
 #define SHARE_MIN_BYTES 4096u
 #define SHARE_MAX_BYTES (16u << 20)
+#define USUAL_RECORD_BYTES ((1u << 20) + 1024) /* a fetch has more room only on demand */
 
 /* in a pool */
 #define TURN_BYTES (1u << 20) /* the least share, so that a turn takes whole entries */
@@ -52,6 +53,7 @@ struct dp_queue {
 	struct fetch *fetch; /* NULL: none */
 	bool is_waiting;     /* it is in the wait set */
 	bool is_probing;     /* it needs the append time of the record at `probe` */
+	bool has_large;	     /* a record has exceeded USUAL_RECORD_BYTES */
 	qr_offset probe;
 	qr_ns silent_ns; /* its node has left the wait unanswered for this long */
 	qr_ns retry_ns;	 /* no replica heard a leader: no fetch before this time */
@@ -69,6 +71,7 @@ struct fetch {
 	qr_ns progress_ns;
 	bool is_paused;
 	bool is_large;	  /* in a pool, the fetch ends to free the pages of a large batch */
+	bool lacks_room;  /* for the largest record that the configuration allows */
 	bool has_dropped; /* a batch, and so must drop the rest */
 };
 
@@ -274,7 +277,7 @@ static void take_batch(struct fetch *fetch, const struct dp_read_batch *batch)
 		fetch->is_large |= !fetch->takes_turns && batch->body.size_bytes > FETCH_BYTES;
 		pool->batch_bytes -= pool->batch_bytes / 64;
 		if (pool->batch_bytes < batch->body.size_bytes)
-			pool->batch_bytes = batch->body.size_bytes;
+			pool->batch_bytes = qr_earlier(batch->body.size_bytes, USUAL_RECORD_BYTES);
 	}
 	if (fetch->has_dropped)
 		return;
@@ -380,6 +383,13 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 	/* A probe delivers only a time, so it need not wait for a transaction. */
 	config.uncommitted = prefetcher->config.uncommitted || queue->is_probing;
 	config.record_max_bytes = prefetcher->config.record_max_bytes;
+	/* In a pool, the slots bound the memory for large records that are still arriving. */
+	fetch->lacks_room =
+		config.record_max_bytes > USUAL_RECORD_BYTES &&
+		(prefetcher->config.pool != NULL && !queue->is_probing ? !fetch->has_slot
+								       : !queue->has_large);
+	if (fetch->lacks_room)
+		config.record_max_bytes = USUAL_RECORD_BYTES;
 	config.known_end = queue->at->end;
 	config.timeout_ns = prefetcher->client->timeout_ns;
 	if (queue->silent_ns < config.timeout_ns)
@@ -411,7 +421,8 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 		config.on_activity = on_activity;
 		config.aligns_waits = true;
 	}
-	config.reorder_bytes = prefetcher->share_bytes + config.record_max_bytes;
+	config.reorder_bytes = prefetcher->share_bytes +
+			       (uint32_t)qr_earlier(config.record_max_bytes, SHARE_MAX_BYTES / 4);
 	config.on_batch = on_batch;
 	return config;
 }
@@ -568,7 +579,9 @@ static void conclude(struct fetch *fetch, qr_ns now_ns)
 
 	if (is_deleted)
 		queue->at->start = dp_fetcher_start(fetch->fetcher);
-	if (queue->is_probing) {
+	if (error == QR_TOO_LARGE && fetch->lacks_room) {
+		queue->has_large = true;
+	} else if (queue->is_probing) {
 		if (is_deleted || (error == QR_OK && fetch->probe_ns != 0)) {
 			queue->is_probing = false;
 			prefetcher->config.on_probe(queue->context, fetch->probe_ns);

@@ -27,8 +27,9 @@
 #define EMPTY_PAUSE_NS 1000000u /* after an answer without records that did not wait */
 #define LAG_RETRIES 16u		/* within config.lag_ms */
 #define SLICE_BYTES 512u	/* the average for which slices can be kept */
-#define TRICKLE_BYTES 1000u	/* of records, which fit WIRE_DATAGRAM_SMALL */
-#define TRICKLE_REQUESTS 64u	/* then a whole answer is tried again */
+#define RESUME_MIN_BYTES (32u << 10)
+#define TRICKLE_BYTES 1000u  /* of records, which fit WIRE_DATAGRAM_SMALL */
+#define TRICKLE_REQUESTS 64u /* then a whole answer is tried again */
 
 struct dp_fetcher_config dp_fetcher_config_default(void)
 {
@@ -187,6 +188,8 @@ static void size_request(struct dp_fetcher *fetcher, struct wire_read *read)
 		fetcher->trickle--;
 		read->max_bytes = read->max_bytes < TRICKLE_BYTES ? read->max_bytes : TRICKLE_BYTES;
 	}
+	if (read->resume_offset != 0 && read->max_bytes < RESUME_MIN_BYTES)
+		read->max_bytes = RESUME_MIN_BYTES;
 	units = dp_read_window_pause(&fetcher->window, read->max_bytes) / WIRE_READ_PAUSE_UNIT_NS;
 	units = units < WIRE_READ_PAUSE_MASK ? units : WIRE_READ_PAUSE_MASK;
 	fetcher->pause_ns = units * WIRE_READ_PAUSE_UNIT_NS;
@@ -207,6 +210,7 @@ static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 		.attributes = fetcher->config.attributes,
 		.combines = fetcher->config.attributes,
 		.applied = fetcher->config.applied,
+		.resume_offset = fetcher->can_resume ? fetcher->piece_filled : 0,
 	};
 
 	QR_ASSERT(fetcher->route.timer_at == 0);
@@ -383,15 +387,23 @@ static void refused(struct dp_fetcher *fetcher, const struct wire_records *recor
 
 /* ---- answers ---- */
 
+static bool has_whole_answer(const struct dp_fetcher *fetcher)
+{
+	return fetcher->next >= fetcher->last_end ||
+	       (fetcher->last_piece_end != 0 && fetcher->next >= fetcher->last_offset &&
+		fetcher->piece_filled >= fetcher->last_piece_end);
+}
+
 /** The current answer is complete: whether to go on, and when. */
 static void finished(struct dp_fetcher *fetcher, bool empty)
 {
 	struct dp_client *client = fetcher->client;
 
-	QR_ASSERT(fetcher->next >= fetcher->last_end);
+	QR_ASSERT(has_whole_answer(fetcher));
 	fetcher->route.timer_at = 0;
 	fetcher->last_known = false;
-	if (!fetcher->is_repair && !empty && fetcher->last_end < fetcher->committed)
+	if (!fetcher->is_repair && !empty &&
+	    (fetcher->last_end < fetcher->committed || fetcher->last_piece_end != 0))
 		dp_read_window_grow(&fetcher->window, client->now_ns - fetcher->asked_ns);
 	if (!waits_at_the_end(fetcher) && fetcher->next >= fetcher->base_end)
 		fetcher->done = fetcher->next >= fetcher->known_end || fetcher->is_blocked;
@@ -434,7 +446,12 @@ static void note_current(struct dp_fetcher *fetcher, const struct wire_records *
 	fetcher->first_slice = false;
 	fetcher->route.timer_at = client->now_ns + answer_time_ns(fetcher) + fetcher->pause_ns;
 	if (records->last) {
+		uint32_t piece_end = records->piece_offset + (uint32_t)records->bulk.size_bytes;
+
 		fetcher->last_known = true;
+		fetcher->last_offset = records->offset;
+		fetcher->last_piece_end = piece_end < records->piece_total ? piece_end : 0;
+		fetcher->can_resume |= fetcher->last_piece_end != 0;
 		fetcher->last_end = records->offset + records->count;
 	}
 }
@@ -505,7 +522,7 @@ void dp_fetcher_received(struct dp_fetcher *fetcher, qr_node from,
 	}
 	if (fetcher->done || !fetcher->last_known || fetcher->route.timer_at == 0)
 		return;
-	if (fetcher->next >= fetcher->last_end) {
+	if (has_whole_answer(fetcher)) {
 		finished(fetcher, is_end);
 	} else if (fetcher->progressed) { /* what is not merely overtaken is lost */
 		fetcher->route.timer_at = client->now_ns + fetcher->window.rtt_ns / 4;

@@ -92,7 +92,7 @@ static enum verdict take_piece(struct dp_fetcher *fetcher, const struct wire_rec
 	}
 	if (fetcher->piece_filled != 0 && (records->piece_total != fetcher->piece_total ||
 					   records->kind != fetcher->piece_kind)) {
-		if (records->piece_offset != 0)
+		if (records->piece_offset != 0 && !fetcher->can_resume)
 			return USELESS;
 		fetcher->piece_filled = 0; /* compaction has replaced a batch by its records */
 	}

@@ -106,6 +106,9 @@ struct dp_producer {
 	uint64_t batch_lead; /* the latest batch's offset less its sequence; wraps */
 	qr_offset known_end;
 	uint32_t window_chunks;
+	uint32_t record_room_bytes; /* of the ring; config.record_max_bytes is the limit in force */
+	uint32_t node_max_bytes;    /* the leader's limit for records; UINT32_MAX: not known yet */
+	uint32_t log_max_bytes;	    /* dp_producer_allow */
 	uint32_t chunk_max_bytes; /* what the buffer has room for beside a record, and nodes take */
 	uint32_t allowed_bytes;	  /* in flight without receipts; adapts */
 	uint32_t piece_at;	  /* of chunk `next`: bytes that have been sent */
@@ -147,6 +150,9 @@ struct dp_fetcher {
 	bool progressed;  /* the current request has brought something new */
 	bool last_known;  /* where the current answer ends */
 	qr_offset last_end;
+	qr_offset last_offset;	 /* of the answer's last slice */
+	uint32_t last_piece_end; /* if that slice ends inside a spilled record; otherwise 0 */
+	bool can_resume;	 /* an answer has ended there, so no replica is too old for that */
 
 	struct dp_read_window window;
 	qr_node window_node; /* whose round trip the window knows */

@@ -183,6 +183,8 @@ struct dp_producer *dp_producer_create(struct qr_arena *arena, struct dp_client 
 bool dp_producer_leave(struct dp_producer *producer, qr_ns now_ns, struct dp_client_tx *tx);
 /** Forget it: what is unanswered is not completed. Its memory is the arena's. */
 void dp_producer_remove(struct dp_producer *producer);
+/** Take single records up to the log's own limit, where that exceeds the limit of the nodes. */
+void dp_producer_allow(struct dp_producer *producer, uint32_t log_max_bytes);
 
 /**
  * Append a record, copied before return.

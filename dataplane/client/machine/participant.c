@@ -273,6 +273,11 @@ static bool queue(struct dp_participant *participant, struct wire_part *header,
 		header->forgets[f] = participant->kept[f].number;
 	wire_put_part(&writer, header);
 	QR_ASSERT(!writer.failed);
+	if (participant->config.log_max_bytes != 0) {
+		dp_producer_allow(participant->producer, participant->config.log_max_bytes +
+								 (uint32_t)qr_writer_size(&writer) +
+								 DP_PREFIX_BYTES + 1);
+	}
 	error = dp_producer_append_part(participant->producer,
 					(struct qr_span){bytes, qr_writer_size(&writer)}, records,
 					count);

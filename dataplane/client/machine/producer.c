@@ -72,6 +72,8 @@ bool dp_producer_init(struct dp_producer *producer, uint8_t *ring, struct dp_cli
 	producer->config.ticket.data = producer->ticket;
 	producer->ring = ring;
 	producer->ring_bytes = config->buffer_bytes;
+	producer->record_room_bytes = config->record_max_bytes;
+	producer->node_max_bytes = UINT32_MAX;
 	producer->refused = DP_NEVER;
 	producer->next_sequence = producer->completed_sequence = config->first_sequence;
 	producer->window_chunks = config->window_chunks;
@@ -221,6 +223,13 @@ static enum qr_error open_chunk(struct dp_producer *producer, uint32_t need_byte
 }
 
 /* ---- appending ---- */
+
+void dp_producer_allow(struct dp_producer *producer, uint32_t log_max_bytes)
+{
+	producer->log_max_bytes = log_max_bytes;
+	producer->config.record_max_bytes = (uint32_t)qr_earlier(
+		producer->record_room_bytes, qr_later(producer->node_max_bytes, log_max_bytes));
+}
 
 /** The record does not fit the open chunk, or there is none. */
 static enum qr_error make_room(struct dp_producer *producer, uint32_t size_bytes)

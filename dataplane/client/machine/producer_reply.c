@@ -70,8 +70,9 @@ static void opened(struct dp_producer *producer, qr_node from,
 	producer->heard_ns = now_of(producer);
 	if (reply->window_chunks < producer->window_chunks && !wire_is_throttled(reply->retry_us))
 		producer->window_chunks = reply->window_chunks;
-	if (reply->record_max_bytes < producer->config.record_max_bytes)
-		producer->config.record_max_bytes = reply->record_max_bytes;
+	if (reply->record_max_bytes < producer->node_max_bytes)
+		producer->node_max_bytes = reply->record_max_bytes;
+	dp_producer_allow(producer, producer->log_max_bytes);
 	if (reply->chunk_max_bytes < producer->chunk_max_bytes && reply->chunk_max_bytes >= 64)
 		producer->chunk_max_bytes = reply->chunk_max_bytes;
 	if (qr_nodes_has(producer->route.replicas, from))

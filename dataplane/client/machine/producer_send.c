@@ -67,6 +67,18 @@ static uint64_t inflight_bytes(struct dp_producer *producer)
 	       (first->bytes_until - first->body_bytes);
 }
 
+/**
+ * True if the leader may have to spill the chunk. Such a chunk travels alone. It needs no credit,
+ * because the leader holds it apart, so the client's other partitions do not wait for it.
+ */
+static bool is_large(struct dp_producer *producer, uint64_t number)
+{
+	return number < producer->closed &&
+	       dp_producer_chunk(producer, number)->body_bytes >
+		       qr_later((uint64_t)producer->node_max_bytes + DP_PREFIX_BYTES,
+				producer->chunk_max_bytes);
+}
+
 void dp_producer_charge(struct dp_producer *producer)
 {
 	struct dp_flow *flow = producer->flow;
@@ -89,7 +101,8 @@ void dp_producer_charge(struct dp_producer *producer)
 	producer->flow = flow;
 	if (flow == NULL)
 		return;
-	producer->charged_bytes = inflight_bytes(producer);
+	producer->charged_bytes =
+		is_large(producer, producer->first) ? 0 : inflight_bytes(producer);
 	flow->unanswered_bytes += producer->charged_bytes;
 }
 
@@ -154,7 +167,9 @@ static bool has_next(struct dp_producer *producer, qr_ns now_ns)
 	}
 	if (producer->next == producer->closed && !dp_producer_close_chunk(producer))
 		return false;
-	return producer->piece_at != 0 || producer->next == producer->first ||
+	if (producer->piece_at != 0 || producer->next == producer->first)
+		return true;
+	return !is_large(producer, producer->first) && !is_large(producer, producer->next) &&
 	       inflight_bytes(producer) + dp_producer_chunk(producer, producer->next)->body_bytes <=
 		       allowed_bytes;
 }

@@ -15,8 +15,9 @@ struct dp_participant_config {
 	qr_nodes replicas;
 	qr_node leader;
 	uint32_t record_max_bytes;
-	bool shares_path;      /* as in struct dp_producer_config */
-	struct qr_span ticket; /* borrowed */
+	uint32_t log_max_bytes; /* as for dp_producer_allow; the owner keeps it current */
+	bool shares_path;	/* as in struct dp_producer_config */
+	struct qr_span ticket;	/* borrowed */
 };
 
 /** A committed part that its participant must keep until all participants have their marks. */

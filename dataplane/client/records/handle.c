@@ -4,8 +4,10 @@
 #include "dataplane/client/records/handle.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/base/log_settings.h"
 
 #define POLICY_AGE_NS (1000 * DP_MS) /* an older description refuses no record */
+#define USUAL_MAX_BYTES (1u << 20)   /* of a record, unless the log or the nodes set a limit */
 #define STRUCTURE_MAX_BYTES 4096u
 
 int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, const char *log,
@@ -117,7 +119,7 @@ int dp_handle_check_record(struct dp_handle *handle, uint32_t size_bytes)
 {
 	struct quorate_client *client = handle->client;
 
-	if (handle->record_max_bytes != 0 && size_bytes > handle->record_max_bytes) {
+	if (size_bytes > qr_record_limit(handle->record_max_bytes, USUAL_MAX_BYTES)) {
 		if (dp_time_now() > client->metadata.ended_ns + POLICY_AGE_NS) {
 			(void)dp_metadata_request(&client->metadata, DP_DEPTH_MAJORITY,
 						  dp_time_now() + client->timeout_ns);

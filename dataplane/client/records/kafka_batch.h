@@ -10,7 +10,7 @@
 #include "dataplane/client/machine/machine.h"
 
 #define DP_KAFKA_HEADER_BYTES 61u
-#define DP_KAFKA_EXPANDED_MAX_BYTES (16u << 20) /* of one batch's records, once decompressed */
+#define DP_KAFKA_EXPANDED_MAX_BYTES (33u << 20) /* of one batch's records, once decompressed */
 #define DP_KAFKA_NS_PER_MS 1000000
 
 enum dp_kafka_attributes {

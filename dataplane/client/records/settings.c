@@ -3,6 +3,7 @@
  */
 #include "dataplane/client/records/settings.h"
 
+#include "consensus/base/log_settings.h"
 #include "consensus/seal/alias.h"
 #include "consensus/wire/client.h"
 #include "consensus/wire/transactions.h"
@@ -13,7 +14,6 @@
 #define BUFFER_DEFAULT_BYTES (32u << 20)
 #define BUFFER_MIN_BYTES (64u << 10)
 #define BUFFER_MAX_BYTES (1ull << 40)
-#define RECORD_DEFAULT_BYTES (1u << 20)
 #define RECORD_MAX_BYTES (1u << 28)
 #define PENDING_MAX (1u << 28)
 #define OFFSET_MAX ((uint64_t)INT64_MAX)
@@ -180,7 +180,7 @@ enum qr_error dp_writer_settings_parse(const char *const *list,
 	*ret_settings = (struct dp_writer_settings){
 		.buffer_bytes = BUFFER_DEFAULT_BYTES,
 		.pending_records = 1u << 18,
-		.record_max_bytes = RECORD_DEFAULT_BYTES,
+		.record_max_bytes = QR_RECORD_MAX_BYTES,
 		.window_chunks = WIRE_WINDOW_CHUNKS,
 	};
 	return take_list(list, take_for_writer, ret_settings, ret_reason);
@@ -364,7 +364,7 @@ enum qr_error dp_consumer_settings_parse(const char *const *list,
 	ret_settings->lease_ms = 10000;
 	ret_settings->commit_interval_ms = 1000;
 	ret_settings->buffer_bytes = BUFFER_DEFAULT_BYTES;
-	ret_settings->record_max_bytes = RECORD_DEFAULT_BYTES;
+	ret_settings->record_max_bytes = QR_RECORD_MAX_BYTES;
 	error = take_list(list, take_for_consumer, &parse, ret_reason);
 	return error == QR_OK ? check_together(ret_settings, ret_reason) : error;
 }
@@ -410,7 +410,7 @@ enum qr_error dp_transactor_settings_parse(const char *const *list,
 	enum qr_error error;
 
 	*ret_settings = (struct dp_transactor_settings){.timeout_ms = 10000,
-							.record_max_bytes = RECORD_DEFAULT_BYTES};
+							.record_max_bytes = QR_RECORD_MAX_BYTES};
 	error = take_list(list, take_for_transactor, ret_settings, ret_reason);
 	if (error != QR_OK ||
 	    (ret_settings->name[0] == '\0') == (ret_settings->name_log[0] == '\0'))

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define PARTITIONS_KEPT_MAX 1024u
+#define NODES_RECORD_MAX_BYTES (4u << 20) /* the most that a log without its own limit takes */
 
 /* ---- logs and partitions ---- */
 
@@ -54,6 +55,40 @@ int dp_transaction_find_log(struct quorate_transactor *transactor, const char *n
 	return QUORATE_OK;
 }
 
+static uint32_t record_room_bytes(const struct quorate_transactor *transactor,
+				  const struct dp_transaction_log *log)
+{
+	return (uint32_t)qr_earlier(transactor->settings.record_max_bytes,
+				    qr_later(log->handle.record_max_bytes, NODES_RECORD_MAX_BYTES));
+}
+
+static void drop_partition(struct quorate_transactor *transactor,
+			   struct dp_used_partition *partition)
+{
+	struct quorate_client *client = transactor->client;
+
+	/* Ending the session would make the leader drop the marks that are on their way. */
+	if (partition->participant->has_session && client->process == getpid() &&
+	    dp_producer_pending(partition->participant->producer) == 0)
+		dp_udp_leave(&client->udp, partition->participant->producer);
+	dp_participant_remove(partition->participant);
+	dp_arena_unmap(partition->participant);
+	partition->log->partitions[partition->partition] = NULL;
+	free(partition);
+	transactor->partition_count--;
+}
+
+/** True if the log's limit has outgrown a participant that the transactor can replace. */
+static bool is_outgrown(const struct quorate_transactor *transactor,
+			const struct dp_used_partition *partition)
+{
+	const struct dp_participant *participant = partition->participant;
+
+	return participant->config.record_max_bytes <
+		       record_room_bytes(transactor, partition->log) &&
+	       !participant->is_enlisted && participant != transactor->machine.keeper;
+}
+
 static int create_participant(struct quorate_transactor *transactor, const struct dp_location *at,
 			      struct dp_used_partition *partition)
 {
@@ -61,7 +96,7 @@ static int create_participant(struct quorate_transactor *transactor, const struc
 		.group = at->group,
 		.replicas = at->replicas,
 		.leader = at->node,
-		.record_max_bytes = (uint32_t)transactor->settings.record_max_bytes,
+		.record_max_bytes = record_room_bytes(transactor, partition->log),
 		.shares_path = true,
 		.ticket = {transactor->client->ticket, transactor->client->ticket_bytes},
 	};
@@ -84,6 +119,9 @@ int dp_transaction_find_partition(struct quorate_transactor *transactor,
 
 	if (partition >= log->handle.partition_count)
 		return dp_handle_explain(&log->handle, partition, QUORATE_NOT_FOUND);
+	if (log->partitions[partition] != NULL &&
+	    is_outgrown(transactor, log->partitions[partition]))
+		drop_partition(transactor, log->partitions[partition]);
 	if (log->partitions[partition] == NULL) {
 		const struct quorate_partition *first =
 			dp_lookup_known(transactor->client, log->handle.log, 0);
@@ -94,6 +132,8 @@ int dp_transaction_find_partition(struct quorate_transactor *transactor,
 		created = calloc(1, sizeof(*created));
 		if (created == NULL)
 			return dp_explain(QUORATE_NO_MEMORY);
+		created->log = log;
+		created->partition = partition;
 		error = dp_handle_locate(&log->handle, partition, &at);
 		if (error == QUORATE_OK)
 			error = create_participant(transactor, &at, created);
@@ -101,8 +141,6 @@ int dp_transaction_find_partition(struct quorate_transactor *transactor,
 			free(created);
 			return error;
 		}
-		created->log = log;
-		created->partition = partition;
 		log->partitions[partition] = created;
 		transactor->partition_count++;
 	}
@@ -114,22 +152,11 @@ int dp_transaction_find_partition(struct quorate_transactor *transactor,
 static bool drop_partitions(struct quorate_transactor *transactor, struct dp_transaction_log *log,
 			    const struct dp_participant *spared)
 {
-	struct quorate_client *client = transactor->client;
-
 	for (uint32_t p = 0; p < log->handle.partition_count; p++) {
 		struct dp_used_partition *partition = log->partitions[p];
 
-		if (partition == NULL || partition->participant == spared)
-			continue;
-		/* Ending the session would make the leader drop the marks that are on their way. */
-		if (partition->participant->has_session && client->process == getpid() &&
-		    dp_producer_pending(partition->participant->producer) == 0)
-			dp_udp_leave(&client->udp, partition->participant->producer);
-		dp_participant_remove(partition->participant);
-		dp_arena_unmap(partition->participant);
-		free(partition);
-		log->partitions[p] = NULL;
-		transactor->partition_count--;
+		if (partition != NULL && partition->participant != spared)
+			drop_partition(transactor, partition);
 	}
 	return log->partitions[0] == NULL;
 }
@@ -252,6 +279,7 @@ static int check_added(void *context)
 		error = add_conditions(addition, partition->participant);
 	if (error != QUORATE_OK || record == NULL)
 		return error;
+	partition->participant->config.log_max_bytes = log->handle.record_max_bytes;
 	error = (int)dp_transactor_add(&transactor->machine, partition->participant,
 				       &addition->encoded.record);
 	if (error == QUORATE_AGAIN)

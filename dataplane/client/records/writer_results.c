@@ -216,8 +216,7 @@ int dp_writer_explain(const struct quorate_writer *writer, uint32_t partition, i
 	if (error == QUORATE_TOO_LARGE) {
 		return DP_REFUSE(QR_TOO_LARGE,
 				 "a record with its key and headers is over the "
-				 "cluster's limit: shorten it, or raise record_max in the "
-				 "nodes' configuration");
+				 "cluster's limit: shorten it, or raise the log's record_max");
 	}
 	return dp_handle_explain(&writer->handle, partition, error);
 }

@@ -163,9 +163,11 @@ static int prepare(struct dp_sink *sink, size_t count, uint32_t size_bytes)
 		error = dp_sink_open(sink, size_bytes);
 	if (error != QUORATE_OK)
 		return error;
+	dp_producer_allow(sink->machine, count == 1 ? writer->handle.record_max_bytes : 0);
 	/* An open session knows the cluster's limit, and refuses the record without failing. */
-	if (size_bytes > writer->proven_bytes && !dp_producer_is_open(sink->machine) &&
-	    dp_producer_error(sink->machine) == QR_OK)
+	if ((size_bytes > writer->proven_bytes ||
+	     (count > 1 && writer->handle.record_max_bytes != 0)) &&
+	    !dp_producer_is_open(sink->machine) && dp_producer_error(sink->machine) == QR_OK)
 		return QUORATE_AGAIN;
 	return QUORATE_OK;
 }

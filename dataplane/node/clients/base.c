@@ -9,7 +9,6 @@
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/clients/unpack.h"
 #include "dataplane/node/group/life.h"
-#include "dataplane/node/repair/repairs.h"
 
 #define ENTRIES_PER_TURN 64
 
@@ -32,6 +31,7 @@ static bool find_nearest(const struct dp_read *read, const struct store_location
 		    piece.id != read->base.id)
 			continue;
 		is_found = true;
+		piece.is_spilled = chunk.codec == STORE_CODEC_SPILLED;
 		*ret_piece = piece;
 		if (read->next < piece.end)
 			break;
@@ -73,33 +73,6 @@ void dp_base_begin(const struct dp_core *core, struct dp_read *read, const struc
 	}
 }
 
-/** Errors: QR_AGAIN  not yet; those of dp_reader_next. */
-static enum qr_error read_entry(struct dp_core *core, struct dp_read *read, qr_index index,
-				struct store_location *ret_at, struct qr_span *ret_bytes)
-{
-	enum qr_error error = QR_OK;
-
-	if (store_window_entry(read->group->log, index, ret_at, ret_bytes) == QR_OK)
-		return QR_OK;
-	if (index <= store_log_origin(read->group->log).index)
-		return QR_NOT_FOUND;
-	if (dp_damage_is_repairing(core, read->group))
-		return QR_BUSY;
-	if (read->reader == NULL)
-		read->reader = dp_reader_acquire_at(core, read->group, index);
-	if (read->reader == NULL)
-		read->reader = dp_reader_acquire_for(core, read);
-	if (read->reader == NULL)
-		return QR_AGAIN;
-	if (!read->reader->has_entry || read->reader->location.index != index) {
-		store_reader_seek(read->reader->reader, index);
-		error = dp_reader_next(core, read->reader);
-	}
-	*ret_at = read->reader->location;
-	*ret_bytes = read->reader->bytes;
-	return error;
-}
-
 enum qr_error dp_base_find_piece(struct dp_core *core, struct dp_read *read,
 				 struct wire_base_piece *ret_piece)
 {
@@ -117,7 +90,7 @@ enum qr_error dp_base_find_piece(struct dp_core *core, struct dp_read *read,
 			bisect(search);
 			continue;
 		}
-		error = read_entry(core, read, search->index, &at, &entry);
+		error = dp_reader_entry_for(core, read, search->index, &at, &entry);
 		if (error != QR_OK) /* a newer base may have replaced this one */
 			return error == QR_OUT_OF_RANGE ? QR_NOT_FOUND : error;
 		if (!find_nearest(read, &at, entry, ret_piece)) {

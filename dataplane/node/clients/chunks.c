@@ -36,7 +36,7 @@ static enum qr_error check_records(const struct dp_core *core, const struct dp_g
 	for (uint32_t r = 0; r < chunk->count; r++) {
 		uint32_t size_bytes = qr_read_u32(&reader);
 
-		if (size_bytes > core->config.record_max_bytes)
+		if (log_max_bytes == 0 && size_bytes > core->config.record_max_bytes)
 			return QR_TOO_LARGE;
 		/* The log's limit spares a transaction's header, and the byte of flags that a plain
 		 * record gains among records with attributes. */
@@ -83,7 +83,9 @@ enum qr_error dp_chunks_check(const struct dp_core *core, const struct dp_group 
 	enum qr_error error;
 
 	QR_ASSERT(chunk->count != 0);
-	if (qr_crc32c(0, body, chunk->total_bytes) != chunk->crc)
+	/* A spill computes the checksum as it goes, so that no turn takes long. */
+	if (!dp_chunk_must_spill(core, chunk) &&
+	    qr_crc32c(0, body, chunk->total_bytes) != chunk->crc)
 		return QR_CHECKSUM;
 	if (chunk->kind == WIRE_CHUNK_BASE)
 		return is_valid_piece(chunk, body) ? QR_OK : QR_MALFORMED;
@@ -100,6 +102,8 @@ static enum qr_error ensure_entry_room(struct dp_core *core, struct dp_group *gr
 {
 	uint32_t need_bytes = store_chunk_bytes(chunk->body_bytes);
 
+	if (chunk->codec == STORE_CODEC_SPILLED)
+		return dp_spill_continue(core, group, need_bytes);
 	if (store_entry_is_open(group->log)) {
 		uint64_t used_bytes = (uint64_t)store_entry_used(group->log) + need_bytes;
 		qr_block blocks = qr_blocks_for(STORE_ENTRY_HEADER_BYTES + used_bytes);
@@ -121,7 +125,7 @@ static qr_offset next_offset(const struct dp_group *group)
 	return store_log_end(group->log) + group->leader.open_records;
 }
 
-static struct store_chunk stored_form(const struct wire_chunk *chunk)
+static struct store_chunk stored_form(const struct dp_group *group, const struct wire_chunk *chunk)
 {
 	return (struct store_chunk){
 		.session = chunk->session,
@@ -130,6 +134,7 @@ static struct store_chunk stored_form(const struct wire_chunk *chunk)
 		.body_bytes = chunk->total_bytes,
 		.crc = chunk->crc,
 		.kind = (uint8_t)chunk->kind,
+		.codec = group->leader.spilling != NULL ? STORE_CODEC_SPILLED : 0,
 		.time_ns = chunk->time_ns,
 	};
 }
@@ -159,7 +164,7 @@ static inline void copy_chunk(struct dp_group *group, const struct store_chunk *
 static enum qr_error add_chunk(struct dp_core *core, struct dp_group *group,
 			       const struct wire_chunk *chunk, const uint8_t *body, bool is_urgent)
 {
-	const struct store_chunk stored = stored_form(chunk);
+	const struct store_chunk stored = stored_form(group, chunk);
 	bool is_packed = chunk->kind == WIRE_CHUNK_BASE &&
 			 wire_piece_is_packed((struct qr_span){body, chunk->total_bytes});
 	enum qr_error error =
@@ -282,7 +287,7 @@ static enum qr_error add_part(struct dp_core *core, struct dp_group *group,
 			      const struct dp_address *from)
 {
 	struct qr_reader reader = qr_reader_over(body, chunk->total_bytes);
-	struct store_chunk stored = stored_form(chunk);
+	struct store_chunk stored = stored_form(group, chunk);
 	struct wire_part header;
 	enum qr_error error = wire_next_part(&reader, &header);
 
@@ -374,7 +379,7 @@ enum qr_error dp_chunks_append(struct dp_core *core, struct dp_group *group,
 			       const struct wire_chunk *chunk, const uint8_t *body,
 			       const struct dp_address *from)
 {
-	bool is_wide = has_wide_record(chunk, body);
+	bool is_wide = group->leader.spilling == NULL && has_wide_record(chunk, body);
 	enum qr_error error = is_wide ? dp_format_refusal(core, group, STORE_FORMAT_PACKED) : QR_OK;
 
 	if (error != QR_OK)

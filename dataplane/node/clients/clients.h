@@ -15,6 +15,10 @@ static inline uint32_t dp_chunk_max_bytes(const struct dp_core_config *config)
 								   : config->record_max_bytes) +
 	       WIRE_PIECE_HEADER_BYTES + WIRE_SURVIVOR_HEADER_BYTES + WIRE_RECORD_PREFIX_BYTES + 1;
 }
+static inline bool dp_chunk_must_spill(const struct dp_core *core, const struct wire_chunk *chunk)
+{
+	return chunk->total_bytes > dp_chunk_max_bytes(&core->config);
+}
 void dp_intake_chunk(struct dp_core *core, struct dp_group *group, const struct wire_chunk *chunk,
 		     struct dp_address from);
 /** Retry the held chunks that wait for room in their log. */
@@ -40,6 +44,31 @@ QR_MUST_USE enum qr_error dp_chunks_append(struct dp_core *core, struct dp_group
 QR_MUST_USE enum qr_error dp_chunks_append_part(struct dp_core *core, struct dp_group *group,
 						const struct wire_part *header,
 						struct store_chunk *chunk, const uint8_t *body);
+
+/* ---- spill.c ---- */
+
+/* The most that precedes a spilled record in its chunk: a transaction's header, and a length. */
+#define DP_SPILL_HEAD_MAX_BYTES (WIRE_PART_HEADER_MAX + 8)
+
+/** Prepare a checked part. Errors: QR_TOO_LARGE, also if it has several records; QR_MALFORMED. */
+QR_MUST_USE enum qr_error dp_spill_plan(const struct dp_core *core, struct dp_part *part);
+/** As dp_chunks_append. Errors: also QR_BUSY while entries remain to be written; QR_CHECKSUM. */
+QR_MUST_USE enum qr_error dp_spill_append(struct dp_core *core, struct dp_group *group,
+					  struct dp_part *part);
+/** Write the next spill entry and return QR_BUSY, or else open the entry for the chunk. */
+QR_MUST_USE enum qr_error dp_spill_continue(struct dp_core *core, struct dp_group *group,
+					    uint32_t room_bytes);
+
+/* ---- spill_read.c ---- */
+
+/** The read's next record is spilled, and the entry at `index` has its chunk. */
+void dp_spilled_begin(struct dp_core *core, struct dp_read *read, struct dp_spilled spilled,
+		      qr_index index);
+/** Let a new read continue inside a record, if the core remembers where that record is. */
+void dp_spilled_resume(const struct dp_core *core, struct dp_read *read);
+/** Borrow the record's next bytes for this turn. Errors: those of dp_reader_entry_for. */
+QR_MUST_USE enum qr_error dp_spilled_find(struct dp_core *core, struct dp_read *read,
+					  struct qr_span *ret_bytes);
 
 /* ---- steps.c ---- */
 

@@ -16,6 +16,7 @@
 #include "dataplane/node/leader/leader.h"
 
 #define RETRIES_PER_TURN 64
+#define LARGE_RETRY_US 20000u
 #define RETRY_NS ((qr_ns)DP_BUSY_RETRY_US * 1000)
 
 /* ---- refusals ---- */
@@ -61,6 +62,8 @@ static struct dp_reply *refuse(struct dp_core *core, const struct dp_group *grou
 	reply->chunk.sequence = chunk->sequence;
 	reply->chunk.status = status;
 	reply->chunk.refusal = refusal_details(core, group, status);
+	if (status == QR_BUSY && dp_chunk_must_spill(core, chunk))
+		reply->chunk.refusal.retry_us = LARGE_RETRY_US;
 	reply->chunk.expected =
 		row == DP_SESSION_NONE ? 0 : dp_sessions_expected(group->sessions, row);
 	core->stats.busy_replies += status == QR_BUSY;
@@ -69,6 +72,20 @@ static struct dp_reply *refuse(struct dp_core *core, const struct dp_group *grou
 
 /* ---- checks ---- */
 
+/** A base must keep its records even if the log's limit has been lowered since. */
+static enum qr_error spill_refusal(struct dp_core *core, struct dp_group *group,
+				   const struct wire_chunk *chunk)
+{
+	uint64_t max_bytes = core->config.spill_max_bytes;
+
+	if (chunk->kind != WIRE_CHUNK_BASE)
+		max_bytes = qr_earlier(max_bytes, group->config.settings.record_max_bytes);
+	if (max_bytes == 0 || chunk->total_bytes > max_bytes + DP_SPILL_HEAD_MAX_BYTES ||
+	    dp_group_is_internal(group))
+		return QR_TOO_LARGE;
+	return dp_format_refusal(core, group, STORE_FORMAT_PACKED);
+}
+
 /** Check all but the body. QR_OK: the chunk is next. Errors: as dp_partition_check_chunk. */
 static enum qr_error check(struct dp_core *core, struct dp_group *group,
 			   const struct wire_chunk *chunk, struct dp_address from)
@@ -76,12 +93,12 @@ static enum qr_error check(struct dp_core *core, struct dp_group *group,
 	/* Only the whole body shows whether a chunk of the control log is urgent (chunks.c). */
 	enum qr_error error = dp_append_refusal(core, group, dp_group_is_control(group));
 
-	if (error == QR_OK && chunk->total_bytes > dp_chunk_max_bytes(&core->config))
-		error = QR_TOO_LARGE;
 	if (error == QR_OK)
 		error = dp_partition_check_chunk(group->partition, chunk, from, core->now_ns);
 	if (error == QR_AGAIN && dp_sessions_has_reply(group->sessions))
 		dp_group_touch(group);
+	if (error == QR_OK && dp_chunk_must_spill(core, chunk))
+		error = spill_refusal(core, group, chunk);
 	if (error == QR_OK && chunk->kind == WIRE_CHUNK_ATTRIBUTED)
 		error = dp_format_refusal(core, group, STORE_FORMAT_ATTRIBUTED);
 	if (error == QR_OK && chunk->kind >= WIRE_CHUNK_PART)
@@ -91,10 +108,18 @@ static enum qr_error check(struct dp_core *core, struct dp_group *group,
 
 /* ---- held chunks ---- */
 
+/** Large chunks have a pool of their own, so that they take no room from other logs. */
+static struct dp_parts *pool_of(struct dp_core *core, const struct wire_chunk *chunk)
+{
+	return dp_chunk_must_spill(core, chunk) ? &core->large_parts : &core->parts;
+}
+
 /** Append a complete part that is next in its session. Returns false if it waits or was dropped. */
 static bool append_part(struct dp_core *core, struct dp_group *group, struct dp_part *part)
 {
 	const struct wire_chunk *chunk = &part->chunk;
+	struct dp_parts *parts = pool_of(core, chunk);
+	bool spills = dp_chunk_must_spill(core, chunk);
 	enum qr_error error =
 		dp_guard_reaches(core, &part->from) && !dp_partition_is_closed(group->partition)
 			? check(core, group, chunk, part->from)
@@ -102,20 +127,24 @@ static bool append_part(struct dp_core *core, struct dp_group *group, struct dp_
 
 	if (error == QR_OK && !part->is_waiting)
 		error = dp_chunks_check(core, group, chunk, part->body);
+	if (error == QR_OK && !part->is_waiting && spills)
+		error = dp_spill_plan(core, part);
 	if (error == QR_OK) {
-		error = dp_chunks_append(core, group, chunk, part->body, &part->from);
-		if (error == QR_BUSY && chunk->is_numbered &&
-		    (part->is_waiting || dp_parts_may_wait(&core->parts, part))) {
-			core->stats.busy_replies += !part->is_waiting; /* counts as overload */
+		error = spills ? dp_spill_append(core, group, part)
+			       : dp_chunks_append(core, group, chunk, part->body, &part->from);
+		if (error == QR_BUSY &&
+		    (spills || (chunk->is_numbered &&
+				(part->is_waiting || dp_parts_may_wait(parts, part))))) {
+			core->stats.busy_replies += !part->is_waiting && !spills; /* overload */
 			part->is_waiting = true;
-			if (core->parts.retry_at_ns == 0)
-				core->parts.retry_at_ns = core->now_ns + RETRY_NS;
+			if (parts->retry_at_ns == 0)
+				parts->retry_at_ns = core->now_ns + RETRY_NS;
 			return false;
 		}
 	}
 	if (error != QR_OK && error != QR_AGAIN)
 		(void)refuse(core, group, chunk, error, part->from);
-	dp_parts_release(&core->parts, part);
+	dp_parts_release(parts, part);
 	return error == QR_OK;
 }
 
@@ -140,15 +169,16 @@ static void drain(struct dp_core *core, struct dp_group *group, struct dp_part *
 static enum qr_error hold(struct dp_core *core, struct dp_group *group,
 			  const struct wire_chunk *piece, struct dp_address from, bool is_early)
 {
+	struct dp_parts *parts = pool_of(core, piece);
 	struct dp_part *part;
 
-	dp_parts_expire(&core->parts, core->now_ns);
-	part = dp_parts_claim(&core->parts, group->config.group, piece, is_early);
+	dp_parts_expire(parts, core->now_ns);
+	part = dp_parts_claim(parts, group->config.group, piece, is_early);
 	if (part == NULL)
 		return QR_BUSY;
 	part->chunk.is_numbered = piece->is_numbered;
 	part->from = from;
-	part->heard_ns = core->now_ns;
+	part->heard_ns = parts->used_ns = core->now_ns;
 	if (!dp_part_add(part, piece))
 		return QR_NOT_FOUND;
 	if (!is_early)
@@ -156,9 +186,8 @@ static enum qr_error hold(struct dp_core *core, struct dp_group *group,
 	return QR_OK;
 }
 
-void dp_intake_turn(struct dp_core *core)
+static void retry(struct dp_core *core, struct dp_parts *parts)
 {
-	struct dp_parts *parts = &core->parts;
 	uint32_t retries = 0;
 
 	if (parts->retry_at_ns == 0 || core->now_ns < parts->retry_at_ns)
@@ -183,6 +212,12 @@ void dp_intake_turn(struct dp_core *core)
 	parts->retry_at_ns = retries != 0 ? core->now_ns + RETRY_NS : 0;
 }
 
+void dp_intake_turn(struct dp_core *core)
+{
+	retry(core, &core->parts);
+	retry(core, &core->large_parts);
+}
+
 /* ---- arrivals ---- */
 
 /** Answer a query about the session's next chunk. Errors: QR_GAP  the client must resend it. */
@@ -205,14 +240,14 @@ static enum qr_error answer_query(struct dp_core *core, const struct dp_group *g
 static enum qr_error take_next(struct dp_core *core, struct dp_group *group,
 			       const struct wire_chunk *chunk, struct dp_address from)
 {
-	struct dp_part *part =
-		dp_parts_find(&core->parts, group->config.group, chunk->session, chunk->sequence);
+	struct dp_part *part = dp_parts_find(pool_of(core, chunk), group->config.group,
+					     chunk->session, chunk->sequence);
 	bool is_whole = chunk->bulk.size_bytes == chunk->total_bytes;
 	enum qr_error error;
 
 	if (chunk->is_query && (!is_whole || (part != NULL && part->is_waiting)))
 		return answer_query(core, group, part, from);
-	if (part != NULL || !is_whole)
+	if (part != NULL || !is_whole || dp_chunk_must_spill(core, chunk))
 		return hold(core, group, chunk, from, false);
 	error = dp_chunks_check(core, group, chunk, chunk->bulk.data);
 	if (error == QR_OK)
@@ -231,8 +266,8 @@ static bool throttle(struct dp_core *core, const struct dp_group *group,
 	uint32_t retry_us;
 
 	if (!core->guard.has_quotas || (chunk->kind == WIRE_CHUNK_PART && chunk->count == 1) ||
-	    dp_parts_find(&core->parts, group->config.group, chunk->session, chunk->sequence) !=
-		    NULL)
+	    dp_parts_find(pool_of(core, chunk), group->config.group, chunk->session,
+			  chunk->sequence) != NULL)
 		return false;
 	retry_us = dp_quota_retry_us(core, &from, QR_APPENDS);
 	reply = retry_us != 0 ? refuse(core, group, chunk, QR_BUSY, from) : NULL;
@@ -258,7 +293,8 @@ void dp_intake_chunk(struct dp_core *core, struct dp_group *group, const struct 
 		error = QR_AGAIN;
 	} else if (error == QR_OK) {
 		error = take_next(core, group, chunk, from);
-	} else if (error == QR_GAP && chunk->is_numbered && !chunk->is_query) {
+	} else if (error == QR_GAP && chunk->is_numbered && !chunk->is_query &&
+		   !dp_chunk_must_spill(core, chunk)) {
 		error = hold(core, group, chunk, from, true);
 	}
 	if (error == QR_NOT_FOUND)

@@ -12,7 +12,7 @@
 
 #include "consensus/base/assert.h"
 
-#define POOL_CHUNKS 8 /* the pool holds this many chunks of the maximum size */
+#define SHRINK_BYTES ((size_t)1 << 20) /* at a time, because freeing pages stalls the core */
 #define ALIGN_BYTES 64u
 
 static size_t room_for(uint64_t body_bytes)
@@ -20,9 +20,10 @@ static size_t room_for(uint64_t body_bytes)
 	return (sizeof(struct dp_part) + body_bytes + ALIGN_BYTES - 1) & ~(size_t)(ALIGN_BYTES - 1);
 }
 
-void dp_parts_create(struct dp_parts *parts, struct qr_arena *arena, uint32_t body_max_bytes)
+void dp_parts_create(struct dp_parts *parts, struct qr_arena *arena, uint32_t count,
+		     uint32_t body_max_bytes)
 {
-	size_t size_bytes = POOL_CHUNKS * room_for(body_max_bytes);
+	size_t size_bytes = count * room_for(body_max_bytes);
 	uint8_t *pool = qr_arena_take(arena, size_bytes, ALIGN_BYTES);
 
 	if (parts != NULL) {
@@ -73,6 +74,17 @@ void dp_parts_expire(struct dp_parts *parts, qr_ns now_ns)
 	}
 }
 
+struct qr_span dp_parts_shrink(struct dp_parts *parts, qr_ns now_ns)
+{
+	size_t size_bytes = qr_earlier(parts->touched_bytes, SHRINK_BYTES);
+
+	dp_parts_expire(parts, now_ns);
+	if (parts->count != 0 || now_ns < parts->used_ns + DP_PART_LIFE_NS)
+		return (struct qr_span){0};
+	parts->touched_bytes -= size_bytes;
+	return (struct qr_span){parts->pool + parts->touched_bytes, size_bytes};
+}
+
 /** Allocate a part in the first gap that is large enough. Returns NULL if there is none. */
 static struct dp_part *allocate(struct dp_parts *parts, qr_group group,
 				const struct wire_chunk *chunk, bool is_early)
@@ -91,6 +103,8 @@ static struct dp_part *allocate(struct dp_parts *parts, qr_group group,
 		return NULL;
 	memmove(&parts->keys[p + 1], &parts->keys[p], (parts->count - p) * sizeof(parts->keys[0]));
 	parts->count++;
+	parts->touched_bytes =
+		qr_later(parts->touched_bytes, (size_t)(start - parts->pool) + room_bytes);
 	parts->keys[p] = (struct dp_part_key){.session = chunk->session,
 					      .sequence = chunk->sequence,
 					      .group = group,

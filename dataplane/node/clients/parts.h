@@ -4,10 +4,20 @@
 
 #include "consensus/base/arena.h"
 #include "dataplane/transport/address.h"
+#include "storage/format/spill.h"
 
 #define DP_PARTS_MAX 1024
 #define DP_PART_RANGES_MAX 32		    /* separate byte ranges received of one chunk */
 #define DP_PART_LIFE_NS ((qr_ns)2000000000) /* after the last datagram about the chunk */
+
+/** How far a chunk is spilled: spill.c. */
+struct dp_spill_progress {
+	struct store_spill reference;
+	struct qr_log_end last; /* the spill continues only if the log still ends here */
+	qr_ns begun_ns;
+	uint32_t written_bytes;
+	uint32_t crc; /* of the body up to there */
+};
 
 /** A chunk in the pool. */
 struct dp_part {
@@ -15,6 +25,7 @@ struct dp_part {
 	struct dp_address from;
 	qr_ns heard_ns;
 	bool is_waiting; /* complete, checked and next in its session, but the log has no room */
+	struct dp_spill_progress spill;
 	uint32_t range_count;
 	struct {
 		uint32_t from;
@@ -35,15 +46,18 @@ struct dp_part_key {
 struct dp_parts {
 	uint8_t *pool;
 	size_t pool_bytes;
+	size_t touched_bytes; /* no part has reached beyond these */
 	qr_ns expire_at_ns;
+	qr_ns used_ns;
 	qr_ns retry_at_ns; /* when to retry the waiting parts; 0: none waits */
 	uint32_t retry_cursor;
 	uint32_t count;
 	struct dp_part_key keys[DP_PARTS_MAX]; /* sorted by the address of the part */
 };
 
-/** `parts` is NULL while the arena only measures the memory needed. */
-void dp_parts_create(struct dp_parts *parts, struct qr_arena *arena, uint32_t body_max_bytes);
+/** The pool holds `count` of the largest chunks. `parts` is NULL while the arena measures. */
+void dp_parts_create(struct dp_parts *parts, struct qr_arena *arena, uint32_t count,
+		     uint32_t body_max_bytes);
 struct dp_part *dp_parts_find(const struct dp_parts *parts, qr_group group, uint64_t session,
 			      uint64_t sequence);
 /**
@@ -61,6 +75,8 @@ void dp_parts_release(struct dp_parts *parts, const struct dp_part *part);
 void dp_parts_forget(struct dp_parts *parts, qr_group group);
 /** Release the parts that have outlived DP_PART_LIFE_NS. Most calls return at once. */
 void dp_parts_expire(struct dp_parts *parts, qr_ns now_ns);
+/** Some touched memory that the pool has not needed lately; empty if there is none. */
+struct qr_span dp_parts_shrink(struct dp_parts *parts, qr_ns now_ns);
 
 /** Copy a piece of the part's chunk. Returns false if the part has too many holes to keep it. */
 bool dp_part_add(struct dp_part *part, const struct wire_chunk *piece);

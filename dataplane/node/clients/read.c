@@ -90,7 +90,9 @@ static struct dp_slice fill_slice(struct dp_core *core, struct dp_read *read,
 		.lookaheads = &core->lookaheads,
 	};
 
-	if (read->base.end != 0) {
+	if (read->spilled.count != 0) {
+		dp_slice_fill_spilled(&slice, read, source->bytes);
+	} else if (read->base.end != 0) {
 		dp_slice_fill_base(&slice, read, &source->piece);
 	} else {
 		dp_slice_fill(&slice, read, source->at.first_offset, source->bytes);
@@ -117,8 +119,8 @@ static void put_slice(struct dp_read *read, struct dp_slice *slice, struct qr_wr
 		slice->records.after_base =
 			(uint32_t)qr_earlier(end_of(read) - read->base.end, UINT32_MAX);
 	}
-	slice->records.last =
-		read->piece_offset == 0 && (read->left_bytes == 0 || read->next >= end_of(read));
+	slice->records.last = (read->piece_offset == 0 || read->spilled.count != 0) &&
+			      (read->left_bytes == 0 || read->next >= end_of(read));
 	slice->records.bulk.size_bytes = slice->bytes;
 	wire_put_records(writer, group->config.group, &slice->records);
 	bulk = qr_write_room(writer, slice->bytes);
@@ -232,12 +234,13 @@ static enum qr_error find_record(struct dp_core *core, struct dp_read *read, str
 	/* After a restart, a replica may not know yet that an operator's trim is committed. */
 	if (read->next < read->group->partition->cutoff.offset)
 		return QR_BUSY;
-	if (read->base.end == 0) {
+	if (read->base.end == 0 && read->spilled.count == 0) {
 		return read->next < store_log_start(read->group->log).offset
 			       ? QR_NOT_FOUND
 			       : find_entry(core, read, source);
 	}
-	error = dp_base_find_piece(core, read, &source->piece);
+	error = read->spilled.count != 0 ? dp_spilled_find(core, read, &source->bytes)
+					 : dp_base_find_piece(core, read, &source->piece);
 	if (error == QR_BUSY)
 		dp_reader_release(&read->reader);
 	return error == QR_BUSY ? QR_AGAIN : error;
@@ -248,6 +251,7 @@ static bool can_combine(const struct dp_read *read, const struct dp_slice *slice
 			const struct qr_writer *writer)
 {
 	return read->combines && read->base.end == 0 && !slice->records.last &&
+	       read->spilled.count == 0 &&
 	       (!slice->full || slice->records.kind == WIRE_CHUNK_OPAQUE) &&
 	       qr_writer_left(writer) >= SLICE_MIN_BYTES;
 }
@@ -284,6 +288,11 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 	slice = fill_slice(core, read, &source, &writer);
 	if (slice.records.count == 0 && slice.lacks_verdict) {
 		dp_lookahead_begin(&core->lookaheads, read, source.at.index);
+		return QR_OK;
+	}
+	if (slice.spilled.count != 0) {
+		dp_spilled_begin(core, read, slice.spilled,
+				 read->base.end != 0 ? read->base.index : source.at.index);
 		return QR_OK;
 	}
 	if (slice.records.count == 0 && !read->time_only) {
@@ -327,7 +336,7 @@ static qr_ns pump_one(struct dp_core *core, struct dp_read *read, uint64_t until
 		return read->until_ns;
 	}
 	if (error == QR_AGAIN && read->base.end == 0 && read->ahead == NULL &&
-	    core->load_count != 0)
+	    read->spilled.count == 0 && core->load_count != 0)
 		return core->now_ns + LOAD_LOOK_NS; /* any progress of a load ends this wait */
 	return core->now_ns;
 }
@@ -584,6 +593,7 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 		.is_small = (request->request & WIRE_REQUEST_SMALL) != 0,
 		.wants_base_end = request->applied == WIRE_READ_BASE_END,
 		.next = request->offset,
+		.resume_offset = request->resume_offset,
 		.left_bytes =
 			request->max_bytes == 0 && !request->attributes ? 1 : request->max_bytes,
 		.attributes = request->attributes,
@@ -614,5 +624,6 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 	if (throttle(core, &wanted))
 		return;
 	dp_backlog_begin(core, &wanted);
+	dp_spilled_resume(core, &wanted);
 	admit(core, &wanted);
 }

@@ -138,6 +138,21 @@ struct dp_load {
 	qr_offset next;
 };
 
+/** A spilled record or batch, as a read has found it: spill_read.c. */
+struct dp_spilled {
+	struct store_spill reference;
+	enum wire_chunk_kind kind; /* RECORDS, OPAQUE or ATTRIBUTED */
+	uint32_t count;
+	qr_offset offset;
+	uint64_t time_ns;
+	qr_index first_index; /* of its spill entries */
+
+	/* Only reads that agree in these would find the same. */
+	const struct dp_group *group;
+	uint64_t base_id;
+	bool uncommitted;
+};
+
 /** A client's read. The reply is a series of slices. */
 struct dp_read {
 	bool used;
@@ -161,9 +176,11 @@ struct dp_read {
 	uint32_t burst_bytes;  /* sent so far in the current burst */
 	qr_ns burst_ns;	       /* when the current burst may begin */
 	struct dp_backlog backlog;
-	struct dp_cold_reader *reader; /* for a base or a lookahead */
+	struct dp_cold_reader *reader; /* for a base, a spilled record or a lookahead */
 	struct dp_lookahead *ahead;    /* that the read waits for; NULL: none */
 	struct dp_base_search base;
+	struct dp_spilled spilled; /* the next record, unless its count is 0 */
+	uint32_t resume_offset;	   /* as in the request */
 };
 
 /** Held reads that gave their slot in dp_core.reads to newer ones: read.c. */

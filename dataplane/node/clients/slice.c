@@ -166,6 +166,16 @@ static void add_aborted(struct dp_slice *slice, struct dp_read *read, qr_offset 
 	read->next = end;
 }
 
+/** The slice stays empty. A client of a release up to 0.3.0 cannot resume inside a record. */
+static void note_spilled(struct dp_slice *slice, const struct dp_read *read,
+			 struct dp_spilled spilled, struct qr_span body)
+{
+	slice->is_too_wide = read->attributes && !read->combines;
+	if (slice->records.count == 0 && !slice->is_too_wide &&
+	    store_spill_get(body, &spilled.reference))
+		slice->spilled = spilled;
+}
+
 /** Make a transaction's chunk an ordinary one. Returns false if no chunk may follow. */
 static bool unwrap(struct dp_slice *slice, struct dp_read *read, struct store_chunk *chunk,
 		   struct qr_span *body, qr_offset end)
@@ -183,6 +193,7 @@ static bool unwrap(struct dp_slice *slice, struct dp_read *read, struct store_ch
 	*body = (struct qr_span){reader.at, qr_reader_left(&reader)};
 	*chunk = (struct store_chunk){
 		.count = store_chunk_offsets(chunk),
+		.codec = chunk->codec,
 		.kind = chunk->kind == WIRE_CHUNK_RELAYED ? WIRE_CHUNK_OPAQUE
 							  : WIRE_CHUNK_ATTRIBUTED,
 	};
@@ -208,6 +219,15 @@ void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first
 			continue; /* as for every chunk that takes no offsets */
 		if (chunk.effect != STORE_EFFECT_PLAIN && !unwrap(slice, read, &chunk, &body, end))
 			return;
+		if (chunk.codec == STORE_CODEC_SPILLED) {
+			note_spilled(slice, read,
+				     (struct dp_spilled){.kind = chunk.kind,
+							 .count = chunk.count,
+							 .offset = first,
+							 .time_ns = store_entry_time(entry.data)},
+				     body);
+			return;
+		}
 		kind = kind_for(read, &chunk);
 		if (slice->records.count != 0 && kind != slice->records.kind)
 			return;
@@ -240,9 +260,11 @@ void dp_slice_fill_base(struct dp_slice *slice, struct dp_read *read,
 	while (wire_next_survivor(&reader, &survivor) && survivor.offset < end) {
 		uint32_t size_bytes =
 			WIRE_SURVIVOR_HEADER_BYTES + (uint32_t)survivor.record.size_bytes;
-		bool is_refused = is_too_wide(
-			read, (struct qr_span){survivor.record.data + LENGTH_BYTES,
-					       survivor.record.size_bytes - LENGTH_BYTES});
+		bool goes_alone =
+			piece->is_spilled ||
+			is_too_wide(read,
+				    (struct qr_span){survivor.record.data + LENGTH_BYTES,
+						     survivor.record.size_bytes - LENGTH_BYTES});
 
 		if (survivor.offset < read->next)
 			continue;
@@ -250,12 +272,21 @@ void dp_slice_fill_base(struct dp_slice *slice, struct dp_read *read,
 			slice->records.time_ns = survivor.time_ns;
 		if (read->time_only)
 			break;
+		if (survivor.offset == read->next && piece->is_spilled) {
+			note_spilled(slice, read,
+				     (struct dp_spilled){.kind = WIRE_CHUNK_ATTRIBUTED,
+							 .count = 1,
+							 .offset = survivor.offset,
+							 .time_ns = survivor.time_ns},
+				     survivor.record);
+			return;
+		}
 		if (survivor.offset == read->next &&
-		    (is_refused || size_bytes > slice->room || read->piece_offset != 0)) {
+		    (goes_alone || size_bytes > slice->room || read->piece_offset != 0)) {
 			add_large_survivor(slice, read, survivor.record);
 			return;
 		}
-		if (is_refused ||
+		if (goes_alone ||
 		    slice->bytes + size_bytes > (slice->bytes == 0 ? slice->room : slice->limit)) {
 			end = survivor.offset;
 			break;

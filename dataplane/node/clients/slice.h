@@ -15,6 +15,8 @@ struct dp_slice {
 	bool full;
 	bool is_too_wide;   /* the client could not decode the next record */
 	bool lacks_verdict; /* on the next records, so the read must look ahead */
+	struct dp_spilled
+		spilled; /* the next record, unless its count is 0; the slice is then empty */
 	struct dp_lookaheads *lookaheads;
 };
 
@@ -27,5 +29,7 @@ void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first
 /** Likewise from the piece of a base that holds read->next. */
 void dp_slice_fill_base(struct dp_slice *slice, struct dp_read *read,
 			const struct wire_base_piece *piece);
+/** Likewise the next piece of a spilled record. @param bytes  from dp_spilled_find. */
+void dp_slice_fill_spilled(struct dp_slice *slice, struct dp_read *read, struct qr_span bytes);
 
 #endif

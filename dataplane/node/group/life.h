@@ -197,6 +197,13 @@ void dp_reader_create(struct dp_core *core, struct qr_arena *arena,
 struct dp_cold_reader *dp_reader_acquire(struct dp_core *core, struct dp_group *group);
 /** A reader for a base: one at the read's offset, or a restarted one; NULL if none is free. */
 struct dp_cold_reader *dp_reader_acquire_for(struct dp_core *core, const struct dp_read *read);
+/**
+ * Borrow an entry from the window, or through the read's cold reader.
+ * Errors: QR_AGAIN  not yet; QR_NOT_FOUND  the entry is deleted; those of dp_reader_next.
+ */
+QR_MUST_USE enum qr_error dp_reader_entry_for(struct dp_core *core, struct dp_read *read,
+					      qr_index index, struct store_location *ret_at,
+					      struct qr_span *ret_bytes);
 /** A free reader that is already positioned at this entry; NULL if there is none. */
 struct dp_cold_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *group,
 					    qr_index index);

@@ -116,6 +116,10 @@ void dp_reader_end_load(struct dp_core *core, struct dp_cold_reader *reader)
 static void forget_cached(struct dp_core *core, struct dp_group *group)
 {
 	group->cached = (struct dp_cached_log){0};
+	for (uint32_t s = 0; s < DP_READS_MAX; s++) {
+		if (core->spilled[s].group == group)
+			core->spilled[s].group = NULL;
+	}
 	for (uint32_t r = 0; r < core->reader_count; r++) {
 		if (core->readers[r].group == group && core->readers[r].load.is_running)
 			dp_reader_end_load(core, &core->readers[r]);
@@ -226,7 +230,8 @@ struct dp_cold_reader *dp_reader_acquire_for(struct dp_core *core, const struct 
 {
 	struct dp_cold_reader *reader;
 
-	for (uint32_t r = 0; r < core->reader_count; r++) {
+	/* All entries of a spilled record have the same offset, which then says too little. */
+	for (uint32_t r = 0; r < core->reader_count && read->spilled.count == 0; r++) {
 		reader = &core->readers[r];
 		if (!reader->busy && is_at_offset(reader, read->group, read->next)) {
 			take(core, reader);
@@ -243,4 +248,32 @@ struct dp_cold_reader *dp_reader_acquire_for(struct dp_core *core, const struct 
 					  dp_reader_tag(core, reader));
 	}
 	return reader;
+}
+
+enum qr_error dp_reader_entry_for(struct dp_core *core, struct dp_read *read, qr_index index,
+				  struct store_location *ret_at, struct qr_span *ret_bytes)
+{
+	enum qr_error error = QR_OK;
+
+	if (store_window_entry(read->group->log, index, ret_at, ret_bytes) == QR_OK)
+		return QR_OK;
+	if (index <= store_log_origin(read->group->log).index)
+		return QR_NOT_FOUND;
+	if (dp_damage_is_repairing(core, read->group))
+		return QR_BUSY;
+	if (read->reader == NULL)
+		read->reader = dp_reader_acquire_at(core, read->group, index);
+	if (read->reader == NULL)
+		read->reader = dp_reader_acquire_at(core, read->group, index - 1);
+	if (read->reader == NULL)
+		read->reader = dp_reader_acquire_for(core, read);
+	if (read->reader == NULL)
+		return QR_AGAIN;
+	if (!read->reader->has_entry || read->reader->location.index != index) {
+		store_reader_seek(read->reader->reader, index);
+		error = dp_reader_next(core, read->reader);
+	}
+	*ret_at = read->reader->location;
+	*ret_bytes = read->reader->bytes;
+	return error;
 }

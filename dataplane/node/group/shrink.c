@@ -40,10 +40,12 @@ bool dp_core_shrink(struct dp_core *core, struct qr_span ret_unused[DP_UNUSED_SP
 	struct dp_group *group = &core->groups[position];
 	qr_index first;
 
-	if (position == core->group_count)
-		return false;
-	*group->marks &= (uint8_t)~DP_MARK_SHRINKS;
 	memset(ret_unused, 0, DP_UNUSED_SPANS * sizeof(*ret_unused));
+	if (position == core->group_count) {
+		ret_unused[0] = dp_parts_shrink(&core->large_parts, core->now_ns);
+		return ret_unused[0].size_bytes != 0;
+	}
+	*group->marks &= (uint8_t)~DP_MARK_SHRINKS;
 	if (group->phase != DP_PHASE_RUNNING || group->window != NULL)
 		return true;
 	if (core->now_ns >= quiet_at_ns(core, group) && dp_assembly_is_empty(group->assembly) &&

@@ -25,23 +25,44 @@ static uint32_t batch_word(struct qr_span batch, size_t at)
 	return __builtin_bswap32(qr_read_u32(&reader));
 }
 
-/** The gateway has set a batch's latest timestamp. Any other opaque body has its append time. */
-static uint64_t opaque_end_ms(struct qr_span body, uint32_t count, uint64_t time_ns)
+uint64_t dp_timestamps_of_batch(struct qr_span body, uint32_t count, uint64_t other_ms)
 {
 	uint64_t max_ms;
 
 	if (body.size_bytes < BATCH_HEADER_BYTES || body.data[BATCH_MAGIC_AT] != 2 ||
 	    batch_word(body, BATCH_LENGTH_AT) != body.size_bytes - BATCH_LENGTH_END ||
 	    batch_word(body, BATCH_COUNT_AT) != count)
-		return wire_end_ms(time_ns);
+		return other_ms;
 	max_ms = (uint64_t)batch_word(body, BATCH_MAX_TIMESTAMP_AT) << 32 |
 		 batch_word(body, BATCH_MAX_TIMESTAMP_AT + 4);
 	return max_ms <= INT64_MAX ? max_ms + 1 : 0;
 }
 
+static uint64_t spilled_end_ms(struct qr_span body, uint64_t time_ns)
+{
+	struct store_spill spill;
+
+	return store_spill_get(body, &spill) && spill.end_ms != STORE_SPILL_UNTIMED
+		       ? spill.end_ms
+		       : wire_end_ms(time_ns);
+}
+
+static uint64_t piece_end_ms(const struct store_chunk *chunk, const struct wire_base_piece *piece)
+{
+	struct qr_reader reader =
+		qr_reader_over(piece->survivors.data, piece->survivors.size_bytes);
+	struct wire_survivor survivor;
+
+	if (chunk->codec == STORE_CODEC_SPILLED && wire_next_survivor(&reader, &survivor))
+		return spilled_end_ms(survivor.record, survivor.time_ns);
+	return piece->is_packed ? piece->end_ms : wire_survivors_end_ms(piece->survivors);
+}
+
 static uint64_t records_end_ms(const struct store_chunk *chunk, struct qr_span body,
 			       uint64_t time_ns)
 {
+	if (chunk->codec == STORE_CODEC_SPILLED)
+		return spilled_end_ms(body, time_ns);
 	if (chunk->effect != STORE_EFFECT_PLAIN) { /* skip the transaction's header */
 		struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
 
@@ -51,7 +72,7 @@ static uint64_t records_end_ms(const struct store_chunk *chunk, struct qr_span b
 	if (chunk->kind == WIRE_CHUNK_RECORDS)
 		return wire_end_ms(time_ns);
 	if (chunk->kind == WIRE_CHUNK_OPAQUE || chunk->kind == WIRE_CHUNK_RELAYED)
-		return opaque_end_ms(body, chunk->count, time_ns);
+		return dp_timestamps_of_batch(body, chunk->count, wire_end_ms(time_ns));
 	return wire_records_end_ms(body, time_ns);
 }
 
@@ -73,10 +94,8 @@ static void examine(struct store_log *log, qr_index index, enum qr_entry_kind ki
 			one.records_end_ms = records_end_ms(&chunk, body, time_ns);
 		} else if (chunk.kind == WIRE_CHUNK_BASE &&
 			   wire_get_base_piece(body, &piece) == QR_OK) {
-			one.pieces = (struct store_pieces){
-				piece.id, piece.first, piece.end,
-				piece.is_packed ? piece.end_ms
-						: wire_survivors_end_ms(piece.survivors)};
+			one.pieces = (struct store_pieces){piece.id, piece.first, piece.end,
+							   piece_end_ms(&chunk, &piece)};
 		}
 		store_timestamps_merge(&all, &one);
 	}

@@ -4,6 +4,8 @@
 
 #include "dataplane/node/state.h"
 
+/** The latest timestamp of a Kafka batch in ms, plus 1; `other_ms` for any other opaque body. */
+uint64_t dp_timestamps_of_batch(struct qr_span body, uint32_t count, uint64_t other_ms);
 /** Give the index the timestamps of a verified entry, unless the index has them. */
 void dp_timestamps_examine(struct store_log *log, const struct store_location *at,
 			   struct qr_span entry);

@@ -132,6 +132,8 @@ enum qr_error dp_append_open(struct dp_core *core, struct dp_group *group, enum 
 	qr_block blocks = qr_blocks_for((uint64_t)STORE_ENTRY_HEADER_BYTES + room_bytes);
 	enum qr_error error = QR_BUSY;
 
+	if (core->now_ns < group->leader.held_until_ns)
+		return QR_BUSY;
 	dp_rest_wake(core, group);
 	/* The entry may have to skip the rest of a stride, which is then shorter than the entry. */
 	if (dp_window_claim(core, group, store_log_tail(group->log) + 2 * blocks - 1)) {
@@ -252,6 +254,8 @@ void dp_append_lost(struct dp_core *core, struct dp_group *group)
 	group->leader.open_records = 0;
 	dp_sessions_drop_replies(group->sessions);
 	dp_parts_forget(&core->parts, group->config.group);
+	dp_parts_forget(&core->large_parts, group->config.group);
+	group->leader.held_until_ns = 0;
 	dp_opens_end(core, group);
 	dp_cursors_answer(core, group, QR_NOT_LEADER);
 	dp_coordinator_resign(core, group);

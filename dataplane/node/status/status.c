@@ -469,7 +469,7 @@ static struct wire_partition describe_partition(struct dp_core *core,
 		.replicas = config->replicas,
 		.durability = (uint8_t)config->settings.durability,
 		.policy = {config->settings.kafka_behind_ms, config->settings.kafka_ahead_ms,
-			   (uint32_t)config->settings.record_max_bytes,
+			   qr_record_limit(config->settings.record_max_bytes, 0),
 			   config->settings.kafka_time != 0},
 	};
 

@@ -1,0 +1,161 @@
+/*
+ * The leader spills a chunk that is too large for an entry (storage/format/spill.h). It writes one
+ * spill entry each time that intake.c retries the chunk, so the core's other groups keep running.
+ *
+ * A spill's entries must be consecutive, so the group meanwhile opens no other entry. That hold
+ * lapses unless a retry renews it, and a spill that finds another entry after its own starts again.
+ *
+ * Only the final chunk takes offsets and sequences. So a crash, an election or a refusal leaves
+ * spill entries to which nothing refers, and retention deletes them like any others.
+ */
+#include "consensus/base/crc.h"
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/edge/quota.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/group/timestamps.h"
+#include "dataplane/node/leader/leader.h"
+
+#define ENTRY_BYTES ((256u << 10) - STORE_ENTRY_HEADER_BYTES)
+#define HOLD_NS ((qr_ns)100 * QR_NS_PER_MS)
+#define GAP_PART 4u /* of a spill's duration, for which the group then serves other requests */
+
+static bool is_opaque(const struct wire_chunk *chunk)
+{
+	return chunk->kind == WIRE_CHUNK_OPAQUE || chunk->kind == WIRE_CHUNK_RELAYED;
+}
+
+/** The bytes of the part that stay in its chunk. */
+static uint32_t head_bytes(const struct dp_part *part)
+{
+	return part->chunk.total_bytes - part->spill.reference.size_bytes;
+}
+
+enum qr_error dp_spill_plan(const struct dp_core *core, struct dp_part *part)
+{
+	const struct wire_chunk *chunk = &part->chunk;
+	const struct qr_span body = {part->body, chunk->total_bytes};
+	struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
+	struct store_spill *reference = &part->spill.reference;
+	struct wire_record record = {0};
+	struct qr_span spilled;
+
+	if (chunk->kind == WIRE_CHUNK_PART || chunk->kind == WIRE_CHUNK_RELAYED)
+		(void)qr_read_bytes(&reader, qr_read_u32(&reader));
+	if (chunk->kind == WIRE_CHUNK_BASE) {
+		if (wire_piece_is_packed(body))
+			return QR_TOO_LARGE;
+		(void)qr_read_bytes(&reader, WIRE_PIECE_HEADER_BYTES + WIRE_SURVIVOR_HEADER_BYTES);
+	}
+	spilled.size_bytes = is_opaque(chunk) ? qr_reader_left(&reader) : qr_read_u32(&reader);
+	spilled.data = qr_read_bytes(&reader, spilled.size_bytes);
+	/* A plain record gains a byte of flags in a transaction or a base. */
+	if (reader.failed || qr_reader_left(&reader) != 0 ||
+	    spilled.size_bytes <= STORE_SPILL_BYTES ||
+	    spilled.size_bytes > core->config.spill_max_bytes + 1 ||
+	    body.size_bytes - spilled.size_bytes > DP_SPILL_HEAD_MAX_BYTES)
+		return QR_TOO_LARGE;
+	record.value = spilled;
+	if (!is_opaque(chunk) && chunk->kind != WIRE_CHUNK_RECORDS &&
+	    wire_get_record(spilled, &record) != QR_OK)
+		return QR_MALFORMED;
+	*reference = (struct store_spill){
+		.size_bytes = (uint32_t)spilled.size_bytes,
+		.entry_bytes = (uint32_t)qr_earlier(core->config.entry_max_bytes, ENTRY_BYTES),
+		.attribute_bytes = (uint32_t)(spilled.size_bytes - record.value.size_bytes),
+		.end_ms = STORE_SPILL_UNTIMED,
+	};
+	if (is_opaque(chunk)) {
+		reference->end_ms =
+			dp_timestamps_of_batch(spilled, chunk->count, STORE_SPILL_UNTIMED);
+	} else if (record.has_timestamp && record.timestamp_ns >= 0) {
+		reference->end_ms = wire_end_ms((uint64_t)record.timestamp_ns);
+	}
+	return QR_OK;
+}
+
+enum qr_error dp_spill_append(struct dp_core *core, struct dp_group *group, struct dp_part *part)
+{
+	uint8_t body[DP_SPILL_HEAD_MAX_BYTES + STORE_SPILL_BYTES];
+	struct qr_writer writer = qr_writer_over(body, sizeof(body));
+	struct wire_chunk chunk = part->chunk;
+	enum qr_error error;
+
+	if (is_opaque(&chunk)) {
+		qr_write_bytes(&writer, part->body, head_bytes(part));
+	} else {
+		qr_write_bytes(&writer, part->body, head_bytes(part) - WIRE_RECORD_PREFIX_BYTES);
+		qr_write_u32(&writer, STORE_SPILL_BYTES);
+	}
+	store_spill_put(&writer, &part->spill.reference);
+	QR_ASSERT(!writer.failed);
+	chunk.total_bytes = (uint32_t)qr_writer_size(&writer);
+	group->leader.spilling = part;
+	error = dp_chunks_append(core, group, &chunk, body, &part->from);
+	group->leader.spilling = NULL;
+	if (error != QR_OK)
+		return error;
+	if (core->guard.has_quotas)
+		dp_quota_charge(core, &part->from, QR_APPENDS, part->spill.reference.size_bytes);
+	dp_retain_tick(core,
+		       group); /* Under steady spills, the timer may always find the log held. */
+	return QR_OK;
+}
+
+static void write_entry(struct dp_core *core, struct dp_group *group, struct dp_part *part,
+			uint32_t size_bytes)
+{
+	struct dp_spill_progress *spill = &part->spill;
+	const uint8_t *from = part->body + head_bytes(part) + spill->written_bytes;
+
+	memcpy(store_entry_take(group->log, size_bytes), from, size_bytes);
+	spill->crc = qr_crc32c(spill->crc, from, size_bytes);
+	spill->written_bytes += size_bytes;
+	spill->last = (struct qr_log_end){group->status->term, store_log_last(group->log) + 1};
+	dp_append_propose(core, group);
+}
+
+enum qr_error dp_spill_continue(struct dp_core *core, struct dp_group *group, uint32_t room_bytes)
+{
+	struct dp_leader *leader = &group->leader;
+	struct dp_part *part = leader->spilling;
+	struct dp_spill_progress *spill = &part->spill;
+	enum qr_error error = QR_BUSY;
+	uint32_t size_bytes;
+
+	if (spill->last.term != group->status->term ||
+	    spill->last.index != store_log_last(group->log) || store_entry_is_open(group->log)) {
+		if (core->now_ns < qr_later(leader->held_until_ns, leader->next_spill_ns))
+			return QR_BUSY;
+		dp_append_flush(core, group);
+		*spill = (struct dp_spill_progress){
+			.reference = spill->reference,
+			.last = {group->status->term, store_log_last(group->log)},
+			.begun_ns = core->now_ns,
+			.crc = qr_crc32c(0, part->body, head_bytes(part)),
+		};
+	}
+	size_bytes = (uint32_t)qr_earlier(spill->reference.size_bytes - spill->written_bytes,
+					  spill->reference.entry_bytes);
+	leader->held_until_ns = 0;
+	if (size_bytes == 0) {
+		error = spill->crc == part->chunk.crc
+				? dp_append_open(core, group, QR_ENTRY_DATA, room_bytes, false)
+				: QR_CHECKSUM;
+	} else if (store_log_can_write(group->log)) {
+		error = dp_append_open(core, group, QR_ENTRY_SPILL, size_bytes, false);
+	}
+	if (error == QR_OK)
+		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
+	if (error == QR_OK && size_bytes != 0) {
+		write_entry(core, group, part, size_bytes);
+		error = QR_BUSY;
+	}
+	if (error == QR_BUSY) {
+		leader->held_until_ns = core->now_ns + HOLD_NS;
+	} else {
+		leader->next_spill_ns =
+			core->now_ns +
+			qr_earlier((core->now_ns - spill->begun_ns) / GAP_PART, HOLD_NS);
+	}
+	return error;
+}
