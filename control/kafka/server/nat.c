@@ -1,8 +1,9 @@
 /*
  * With --behind-nat, one port serves both a container's neighbours and its published port. A
- * neighbour is told a gateway's host name, or the address that it has connected to, and every other client the advertised
- * one. A forwarded connection comes from a router, from beyond one, or from a proxy at the
- * gateway's own address. This file owns no state, and decides no rights.
+ * neighbour is told a gateway's host name, or else the address that it has connected to. Every
+ * other client gets the advertised address. A forwarded connection comes from a router, from beyond
+ * one, or from a proxy at the gateway's own address. This file owns no state, and decides no
+ * rights.
  */
 #include "control/kafka/server/nat.h"
 
@@ -48,7 +49,8 @@ struct kafka_metadata_broker kafka_nat_broker(struct kafka_request *request, qr_
 {
 	const struct kafka_gateway *gateway = request->gateway;
 	struct kafka_metadata_broker broker = kafka_peers_find(gateway, node, &request->pool);
-	const struct dp_node_config *section = dp_config_node(gateway->config, node);
+	const struct dp_node_config *section =
+		gateway->policy.is_behind_nat ? dp_config_node(gateway->config, node) : NULL;
 	bool is_named = section != NULL && (section->named & DP_NAMED_KAFKA) != 0;
 	union qr_socket_address address = {0};
 	socklen_t size_bytes = sizeof(address);
