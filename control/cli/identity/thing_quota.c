@@ -30,9 +30,10 @@ static json_t *rate_of(const char *text, const struct argp_state *state)
 
 	if (strcmp(text, "none") == 0)
 		return json_null();
-	if (!dp_config_size(text, &rate) || rate == 0 || rate > INT64_MAX)
+	if (!dp_config_size(text, &rate) || rate == 0 || rate > INT64_MAX) {
 		ctl_usage_refuse(state, "'%s' is not a rate: give a size such as 10M, or 'none'",
 				 text);
+	}
 	return ctl_json_whole(rate);
 }
 

@@ -56,9 +56,10 @@ static bool matches(const struct kafka_describe_client_quotas_request *in, const
 		return in->filters.count == 0 && !in->is_strict;
 	if (!kafka_is_same(filter->type, entity->type))
 		return false;
-	if (filter->match != MATCH_NAME || entity->name.data == NULL)
+	if (filter->match != MATCH_NAME || entity->name.data == NULL) {
 		return filter->match == MATCH_ANY ||
 		       (filter->match == MATCH_DEFAULT && entity->name.data == NULL);
+	}
 	if (is(filter->type, "user") && is(filter->name, name))
 		entity->name = filter->name;
 	return kafka_is_same(filter->name, entity->name);
@@ -127,9 +128,10 @@ static bool add_rate(struct kafka_task *task, const struct kafka_quota_operation
 				       KAFKA_QUOTE(operation->key), keys[QR_APPENDS],
 				       keys[QR_READS]);
 	}
-	if (!operation->removes && (rate == 0 || (double)rate < value))
+	if (!operation->removes && (rate == 0 || (double)rate < value)) {
 		return kafka_task_fail(task, task->invalid, "%s takes a whole number from 1",
 				       keys[traffic]);
+	}
 	ctl_json_set(body, CTL_QUOTA_RATE(traffic),
 		     operation->removes ? json_null()
 					: ctl_json_whole(qr_earlier(rate, INT64_MAX)));
@@ -181,9 +183,10 @@ static void alter_entity(struct kafka_task *task, const struct kafka_quota_chang
 		(void)add_rate(task, &change->operations.at[o], body);
 	if (*task->error == KAFKA_OK && json_object_size(body) != 0)
 		name = name_of(task, entity);
-	if (name != NULL)
+	if (name != NULL) {
 		json_decref(kafka_task_ask(task, "PATCH", body, "/v1/quotas/%s%s", name,
 					   is_dry_run ? "?dry_run=1" : ""));
+	}
 	free(name);
 	json_decref(body);
 }

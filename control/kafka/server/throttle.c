@@ -82,9 +82,10 @@ void kafka_throttle_begin(struct kafka_request *request, size_t frame_bytes)
 
 	if (request->key == KAFKA_KEY_produce && !kafka_request_is_abandoned(request))
 		charge(&throttles[QR_APPENDS], frame_bytes, request->gateway->now_ns);
-	if (request->key == KAFKA_KEY_fetch && fetch->max_bytes > 0)
+	if (request->key == KAFKA_KEY_fetch && fetch->max_bytes > 0) {
 		fetch->max_bytes = (int32_t)qr_quota_portion(throttles[QR_READS].quota,
 							     (uint64_t)fetch->max_bytes);
+	}
 }
 
 static int32_t report_ms(struct kafka_gateway *gateway, const struct kafka_throttle *throttle)
