@@ -227,7 +227,8 @@ class Shop:
     self.sent, self.received = [], []
 
   def start(self, producer, consumer):
-    self.plain, self.paying = Producer({**producer, "enable.idempotence": True}), Producer({**producer, "transactional.id": "pay", "transaction.timeout.ms": 900000})
+    self.plain = Producer({**producer, "enable.idempotence": True})
+    self.paying = Producer({**producer, "transactional.id": "pay", "transaction.timeout.ms": 900000})
     self.paying.init_transactions(120)
     self.consumer = Consumer({**consumer, "group.id": "billing", "max.poll.interval.ms": 1800000})
     self.consumer.subscribe(["orders", "ledger"])
@@ -263,7 +264,8 @@ def fill(site):
   varied = [{"key": key, "value": value, "headers": [("h", b"\0\xff"), ("h", b"again"), ("empty", b"")], "timestamp": past_ms}
             for key in (None, b"", b"\t\n") for value in (None, b"", noise(2000))]
   profiles = [{"key": b"%d" % (number % 5), "value": b"%d" % number if number < 48 else None, "timestamp": past_ms} for number in range(50)]
-  for topic, records in {"trimmed": varied, "stamped": varied, "strict": varied, LONG: varied * 30, "large": [{"value": noise(LARGE_BYTES)}], "_profiles": profiles}.items():
+  for topic, records in {"trimmed": varied, "stamped": varied, "strict": varied, LONG: varied * 30,
+                         "large": [{"value": noise(LARGE_BYTES)}], "_profiles": profiles}.items():
     equal(send(producer, topic, *records), [], f"the errors of {topic}")
   send(producer, "_profiles", {"key": b"starts a segment", "value": b""})
   wait_for(lambda: len(read(site.old, ["_profiles"])["_profiles", 0]) == 6, 180, "Kafka compacts")
@@ -278,7 +280,7 @@ def access(site):
   """Users and ACLs arrive, and those ACLs that would change their meaning are named"""
   for words in ("shop --add-config SCRAM-SHA-512=[password=outdated]", "gone --add-config SCRAM-SHA-512=[password=gone]",
                 "billing --add-config SCRAM-SHA-256=[iterations=8192,password=bills]", "shop --add-config SCRAM-SHA-512=[password=sells]",
-                "gone --delete-config SCRAM-SHA-512"):
+                "gone --delete-config SCRAM-SHA-512", "shop --add-config producer_byte_rate=5000000"):
     site.java.tool("configs", "--alter", "--user", *words.split())
   for words in (*ACLS, *INEXPRESSIBLE):
     site.java.tool("acls", "--add", *words.split())
@@ -357,12 +359,21 @@ def groups(site):
     check(old[topic, 0] and new[topic, 0][-len(old[topic, 0]):] == old[topic, 0], f"the group skips records of {topic}")
 
 
+def late_record(site):
+  """The copy is not complete while a record is missing"""
+  site.shell.run("move wait mm2.properties >wait.log 2>&1 & touch wait.log")
+  found = site.shell.wait(lambda: re.search("^(waiting|the copy).*\n", (site.folder / "wait.log").read_text(), re.M), "the verdict")
+  equal(found[0], "waiting for the records of empty-0 from offset 0 to 1\n", "the verdict")
+  site.shell.run("kill $!")
+
+
 def settings(site):
-  """Topics have their own and their inherited settings, and MirrorMaker's state is removed"""
+  """Topics have their own and their inherited settings, users their quotas, and MirrorMaker's state is removed"""
   for topic, own in TOPICS.items():
     names = (*own, *STRICT, "retention.ms", "delete.retention.ms", "message.timestamp.type", "message.timestamp.after.max.ms")
     old, new = settings_of(site.old, topic), settings_of(site.new, topic)
     equal({name: new[name] for name in names}, {name: old[name] for name in names}, f"the settings of {topic}")
+  check("producer_byte_rate=5000000" in in_both(site, "configs", "--describe", "--user", "shop")[1], "the quota is missing")
   site.shell.run(CLEAN_UP)
   equal(set(site.java.tool("topics", "--list", "--exclude-internal").split()), set(TOPICS), "Kafka's topics")
   equal(re.findall(r"[\w.-]+\.internal", json.dumps(site.local().get("/v1/logs?fresh=1"))), [], "MirrorMaker's topics")
@@ -398,4 +409,4 @@ def every_setting(site):
 
 
 if __name__ == "__main__":
-  tap.run([access, wrong_keys, records, groups, settings, every_setting, defaults], running)
+  tap.run([access, wrong_keys, records, groups, late_record, settings, every_setting, defaults], running)
