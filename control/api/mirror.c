@@ -130,9 +130,10 @@ static void rebuild_table(void)
 	json_t *table = json_object();
 
 	mirror.position = ctl_state_next(state);
-	for (uint32_t i = 0; i < ctl_state_log_count(state); i++)
+	for (uint32_t i = 0; i < ctl_state_log_count(state); i++) {
 		add_log(table, unnamed, ctl_state_log(state, i)->name,
 			ctl_state_log(state, i)->properties);
+	}
 	ctl_ledger_unlock(mirror.daemon->ledger);
 	for (uint32_t i = 0; i < config->log_count; i++)
 		add_log(table, unnamed, config->logs[i].name, NULL);
@@ -232,10 +233,11 @@ void ctl_mirror_get_names(const struct ctl_http_call *call)
 	json_t *name;
 	void *next;
 
-	for (uint32_t i = 0; i < ctl_state_log_count(state);
-	     i++) /* the table may lack the newest */
+	for (uint32_t i = 0; i < ctl_state_log_count(state); i++) {
+		/* The table may lack the newest logs. */
 		ctl_names_add(visible,
 			      seal_text(ctl_names_find(ctl_state_log(state, i)->name).text));
+	}
 	ctl_ledger_unlock(call->daemon->ledger);
 	(void)json_object_update_new(visible, ctl_names_kept());
 	json_object_foreach_safe(visible, next, alias, name)

@@ -32,9 +32,10 @@ void ctl_names_add(json_t *table, struct qr_span name)
 	if (name.size_bytes >= sizeof(copy.text) || !kafka_needs_alias(name))
 		return;
 	memcpy(copy.text, name.data, name.size_bytes);
-	if (strlen(copy.text) == name.size_bytes && ctl_json_is_clean(copy.text))
+	if (strlen(copy.text) == name.size_bytes && ctl_json_is_clean(copy.text)) {
 		ctl_json_set(table, (const char *)kafka_alias_of(name, alias).data,
 			     json_string(copy.text));
+	}
 }
 
 void ctl_names_keep(json_t *table)

@@ -74,9 +74,10 @@ static bool is_exact_prefix(const struct kafka_acl *acl)
 {
 	if (seal_prefix_names_aliases(acl->name))
 		return false;
-	if (acl->type == GROUP)
+	if (acl->type == GROUP) {
 		return acl->name.size_bytes <= KAFKA_TOPIC_MAX_BYTES &&
 		       memchr(acl->name.data, '*', acl->name.size_bytes) == NULL;
+	}
 	return kafka_is_topic_name(acl->name) || begins_with(kafka_text(".."), acl->name);
 }
 

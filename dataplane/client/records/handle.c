@@ -16,9 +16,10 @@ int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, cons
 	size_t length = log != NULL ? strnlen(log, sizeof(handle->log)) : 0;
 	const char *stored = SEAL_LOG_NAME(length != 0 ? log : "");
 
-	if (length == 0 || strlen(stored) > WIRE_NAME_MAX)
+	if (length == 0 || strlen(stored) > WIRE_NAME_MAX) {
 		return DP_REFUSE(QR_CONFIG, "log: give a name of 1 to %d bytes",
 				 KAFKA_TOPIC_MAX_BYTES);
+	}
 	*handle = (struct dp_handle){.client = client, .verb = verb};
 	memcpy(handle->log, log, length);
 	memcpy(handle->stored, stored, strlen(stored) + 1);

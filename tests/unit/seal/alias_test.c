@@ -27,9 +27,10 @@ static void patterns_of_aliases_hold_and_none_covers_the_clusters_logs(void **st
 	assert_true(seal_role_covers("kafka._schemas*", SCHEMAS, seal_text(""), false));
 	assert_true(seal_role_covers(SCHEMAS, SCHEMAS, seal_text(""), false));
 	assert_false(seal_role_covers("kafka*", "kafka._schemas*", seal_text(""), false));
-	for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++)
+	for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++) {
 		assert_false(
 			seal_role_covers(patterns[i], "_control", seal_text("_control"), false));
+	}
 }
 
 static void draw(struct qr_prng *prng, bool is_group, char *ret_name)
