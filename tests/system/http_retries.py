@@ -4,6 +4,7 @@
 import concurrent.futures
 import contextlib
 import json
+import shutil
 import time
 
 import tap
@@ -92,7 +93,9 @@ def killed_daemon(site):
 
 def fenced_home(site):
     """A fence at the key's home stops only the requests that have records for that partition."""
-    log = Log(site, "fenced", 2)
+    log = Log(site, "fenced")  # so every key has its home in partition 0
+    site.change("patch", "/v1/logs/fenced", {"partitions": 2})
+    site.nodes.leader("fenced", partition=1)
     path = log.url({"key_separator": ":"})
     log.add(lines("probe"), key_separator=":")
     keys = {one["partition"]: one["key"] for one in log.get().json["records"]}
@@ -109,6 +112,66 @@ def fenced_home(site):
     expect(site, "fenced", lines("probe"), small, small, streamed, streamed, home)
 
 
+def later_fence(site):
+    """A repeat of a stored request is a replay, even if a fence has since closed one of its partitions."""
+    log = Log(site, "later", 2)
+    both = "\n".join(json.dumps({"log": "later", "partition": number, "expect_offset": 0, "data": "both"}) for number in (0, 1)).encode()
+    requests = [("/v1/transactions", "later", both), (log.url({"partition": 1}), "one", lines("one")), (log.url({"key_separator": ":"}), "all", lines("all"))]
+    for request in requests:
+        equal(post(site, 1, *request).status, 200, request[1])
+    site.nodes.quorate("append", "later", "--partition", "1", "--fence", input=b"")
+    for path, key, body in requests:
+        equal(post(site, 2, path, key, body + b"\n").problem, "id-taken", f"another body for {key}")
+        check(is_replay(post(site, 2, path, key, body)), f"no replay of {key}")
+        equal(post(site, 2, path, "new", body).problem, "fenced", f"a new request like {key}")
+    expect(site, "later", b"both", b"both", lines("one"), lines("all"))
+
+
+def offline_partition(site):
+    """A request needs only the partitions that get its records."""
+    site.change("post", "/v1/logs", {"log": "single", "partitions": 3, "replicas": 1})
+    path = "/v1/logs/single/records?key_separator=:"
+    equal(post(site, 1, path, "probe", lines("probe")).status, 200, "the probe")
+    keys = {one["partition"]: one["key"] for one in map(json.loads, site.nodes.quorate("read", "single", "-o", "json").stdout.splitlines())}
+    hosts = [site.nodes.leader("single", partition=partition) for partition in range(3)]
+    body = "".join(f"{keys[partition]}:up\n" for partition in (1, 2) if hosts[partition] != hosts[0]).encode()
+    first, second = {1, 2, 3} - {hosts[0]}
+    site.nodes.stop(hosts[0])
+    try:
+        equal(post(site, first, path, "up", body).status, 200, "without partition 0")
+        check(is_replay(post(site, second, path, "up", body)), "no replay")
+    finally:
+        site.nodes.start(hosts[0])
+    site.wait_ready()
+    expect(site, "single", lines("probe"), body)
+
+
+def compacted_and_restored(site):
+    """A key outlives the compaction of its records, and a restore keeps exactly the keys of the requests in the backup."""
+    nodes, path = site.nodes, Log(site, "table").url({"key": "k"})
+    requests = [(path, name, (name.encode() * 5000 + b"\n") * 100) for name in ("first", "second")] + [(path, "last", b"last")]
+    for request in requests:
+        equal(post(site, 1, *request).status, 200, request[1])
+    nodes.quorate("log", "alter", "table", "--compaction", "on", "--compact-every", "1s")
+    wait_for(lambda: nodes.quorate("read", "table").stdout == b"last\n", 120, "the compaction")
+    check(all(is_replay(post(site, 2, *request)) for request in requests), "no replay after the compaction")
+    backup = f"{nodes.directory}/backup"
+    nodes.quorate_log("backup", nodes.data(nodes.leader("table")), "-o", backup)
+    equal(post(site, 1, path, "lost", b"lost").status, 200, "after the backup")
+    site.daemons.close()
+    nodes.kill_all()
+    for node in nodes.nodes:
+        shutil.rmtree(nodes.data(node))
+        nodes.quorate_log("restore", backup, nodes.data(node), "--node", str(node))
+    nodes.start()
+    site.daemons.start()
+    site.wait_ready()
+    check(all(is_replay(post(site, 3, *request)) for request in requests), "no replay after the restore")
+    expect(site, "table", b"last")
+    equal(post(site, 3, path, "lost", b"lost").status, 200, "the request that the backup lacks")
+    equal(nodes.quorate("read", "table", "--last", "1").stdout, b"lost\n", "its record")
+
+
 def few_transactors(site):
     """A daemon's new transactors continue under the ids of its closed ones, and so evict no outcomes."""
     transactors = set()
@@ -119,4 +182,5 @@ def few_transactors(site):
 
 
 if __name__ == "__main__":
-    tap.run([other_daemons, concurrent_copies, killed_daemon, fenced_home, few_transactors], callers.site)
+    tap.run([other_daemons, concurrent_copies, killed_daemon, fenced_home, few_transactors, later_fence, compacted_and_restored, offline_partition],
+            callers.site)

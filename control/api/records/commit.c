@@ -30,17 +30,6 @@ int ctl_commit_add_body(struct ctl_commit *commit)
 	return error;
 }
 
-/* The home follows from the request alone, so a repeat finds it after the log has grown. */
-static int set_key(const struct ctl_commit *commit)
-{
-	const struct quorate_record *first = &commit->body->batch.records[0];
-
-	commit->key->log = log_of(commit, 0);
-	commit->key->partition =
-		(first->flags & QUORATE_RECORD_PARTITION) != 0 ? first->partition : 0;
-	return dp_transaction_set_key(commit->lease->transactor, commit->key);
-}
-
 static int finish(struct ctl_commit *commit)
 {
 	struct quorate_transactor *transactor = commit->lease->transactor;
@@ -57,7 +46,8 @@ static int finish(struct ctl_commit *commit)
 	return error;
 }
 
-static int attempt(struct ctl_commit *commit)
+/* A probe only asks the home about the key, and leaves its transaction open. */
+static int attempt(struct ctl_commit *commit, bool is_probe)
 {
 	struct ctl_lease *lease = commit->lease;
 	int error = ctl_clients_open_transactor(lease);
@@ -67,11 +57,14 @@ static int attempt(struct ctl_commit *commit)
 		error = quorate_transaction_begin(lease->transactor, -1);
 	if (error != QUORATE_OK)
 		return error;
-	if (commit->key != NULL)
-		error = set_key(commit);
+	if (commit->key != NULL) {
+		error = dp_transaction_set_key(lease->transactor, commit->key, log_of(commit, 0),
+					       commit->body->batch.records);
+	}
 	if (error == QUORATE_OK)
-		error = commit->fill(commit);
-	if (error == QUORATE_OK)
+		error = is_probe ? quorate_transaction_flush(lease->transactor, -1)
+				 : commit->fill(commit);
+	if (error == QUORATE_OK && !is_probe)
 		error = finish(commit);
 	if (commit->key != NULL)
 		commit->verdict = dp_transaction_key_verdict(lease->transactor);
@@ -95,14 +88,24 @@ void ctl_commit_settle(const struct ctl_commit *commit, int error)
 int ctl_commit_run(struct ctl_commit *commit)
 {
 	bool is_reused = commit->lease->transactor != NULL;
-	int error = attempt(commit);
+	int error = attempt(commit, false);
 
 	/* An old transactor's session may be over, or its log may have been replaced or grown. */
 	if (is_reused && commit->verdict == DP_KEY_NO_OBSTACLE &&
 	    (error == QUORATE_ABORTED || error == QUORATE_FENCED ||
 	     error == QUORATE_UNKNOWN_GROUP || error == QUORATE_NOT_FOUND)) {
 		ctl_commit_settle(commit, error);
-		error = attempt(commit);
+		error = attempt(commit, false);
+	}
+	/* A fence refuses a session before the home sees the key, which may predate the fence. */
+	if (error == QUORATE_FENCED && commit->key != NULL &&
+	    commit->verdict == DP_KEY_NO_OBSTACLE) {
+		ctl_commit_settle(commit, error);
+		error = attempt(commit, true);
+		if (error == QUORATE_OK) {
+			ctl_commit_settle(commit, error);
+			error = attempt(commit, false);
+		}
 	}
 	return error;
 }

@@ -22,8 +22,61 @@ static void on_stored(const struct dp_participant *participant, qr_offset offset
 	}
 }
 
+struct search {
+	struct quorate_transactor *transactor;
+	const char *name;
+	struct dp_transaction_log *log;
+};
+
+static int check_found(void *context)
+{
+	struct search *search = context;
+
+	return dp_transaction_find_log(search->transactor, search->name, &search->log);
+}
+
+/* The partitions that a log was created with: growth leaves a gap in its groups. 0: unknown. */
+static uint32_t count_original(const struct dp_handle *handle)
+{
+	uint32_t count = handle->partition_count;
+
+	for (; count != 0; count--) {
+		const struct quorate_partition *last =
+			dp_lookup_known(handle->client, handle->log, count - 1);
+
+		if (last == NULL)
+			return 0;
+		if (last->group == handle->first_group + count - 1)
+			break;
+	}
+	return count;
+}
+
+/* The home is the first record's partition in the original log, so that growth never moves it. */
+static int enlist_home(struct search *search, uint64_t hash, const struct quorate_record *first)
+{
+	int error = dp_wait(search->transactor->client, -1, check_found, search);
+	struct dp_transaction_log *log = search->log;
+	uint32_t home = first->partition;
+	uint32_t count;
+
+	if (error != QUORATE_OK)
+		return error;
+	log->chosen = (uint32_t)(hash % log->handle.partition_count);
+	if ((first->flags & QUORATE_RECORD_PARTITION) == 0) {
+		count = count_original(&log->handle);
+		if (count == 0)
+			return dp_handle_explain(&log->handle, 0, QUORATE_UNKNOWN_GROUP);
+		home = first->key != NULL
+			       ? quorate_key_partition(first->key, first->key_bytes, count)
+			       : (uint32_t)(hash % count);
+	}
+	return dp_transaction_enlist(search->transactor, search->name, home);
+}
+
 int dp_transaction_set_key(struct quorate_transactor *transactor,
-			   const struct dp_idempotency_key *key)
+			   const struct dp_idempotency_key *key, const char *log,
+			   const struct quorate_record *first)
 {
 	struct dp_transactor *machine = &transactor->machine;
 
@@ -31,7 +84,7 @@ int dp_transaction_set_key(struct quorate_transactor *transactor,
 	transactor->key = key;
 	machine->key = wire_key_claim(key->hash, key->fingerprint);
 	machine->config.on_stored = key->on_stored != NULL ? on_stored : NULL;
-	return dp_transaction_enlist(transactor, key->log, key->partition);
+	return enlist_home(&(struct search){transactor, log, NULL}, key->hash, first);
 }
 
 uint32_t dp_transaction_count_partitions(const struct quorate_transactor *transactor,
@@ -41,6 +94,8 @@ uint32_t dp_transaction_count_partitions(const struct quorate_transactor *transa
 	bool is_used[DP_LOG_PARTITIONS_MAX] = {false};
 	uint32_t used = 1;
 
+	if (records->flags == QUORATE_RECORD_OFFSET) /* The condition could mean any partition. */
+		return home->log->handle.partition_count;
 	is_used[home->partition] = true;
 	for (size_t i = 0; i < count; i++) {
 		uint32_t partition =

@@ -9,8 +9,6 @@
 struct dp_idempotency_key {
 	uint64_t hash;
 	uint64_t fingerprint; /* of the request */
-	const char *log;      /* with `partition`: the home, which every repeat must choose too */
-	uint32_t partition;
 	/* NULL, or a function that learns ranges of consecutive offsets. They may still abort. */
 	void (*on_stored)(void *context, uint32_t partition, uint64_t offset, uint32_t count);
 	void *context;
@@ -32,10 +30,12 @@ struct dp_transactor_identity {
 
 /**
  * The first call after the begin. Blocks, and borrows the key until the transaction has ended.
+ * The home follows from the key, and from the first record and its log.
  * Errors: those of quorate_transaction_expect.
  */
 int dp_transaction_set_key(struct quorate_transactor *transactor,
-			   const struct dp_idempotency_key *key);
+			   const struct dp_idempotency_key *key, const char *log,
+			   const struct quorate_record *first);
 /** The number of partitions that the key and these records of its log need together. */
 uint32_t dp_transaction_count_partitions(const struct quorate_transactor *transactor,
 					 const struct quorate_record *records, size_t count);
