@@ -207,7 +207,7 @@ async function watch(visit) {
 		const begun = performance.now();
 
 		access.review();
-		if (access.maySeeView()) {
+		if (access.maySeeView() || visit.view === 'access') { // each panel of that view checks its own right
 			panels?.().forEach(panel => panel.look()); // not awaited: a log without a quorum answers late
 			await Promise.all([asks && access.may.nodes && look(visit).then(show), lookAlone?.()]);
 		}

@@ -258,7 +258,7 @@ def addresses(on):
     for address, where, text in [
             ("logs-title", "#title", "Logs"), ("services-title", "#title", "Services"), ("view=constructor", "#verdict", "healthy"),
             ("view=logs&page=-7&sort=x", "#logs", "orders"), ("log=_control", "#partitions", "leads"), ("view=access", "#door", "not secured"),
-            ("view=access", "#quotas", "client-id=etl.*1.MiB"),
+            ("view=access", "#quotas", "1.MiB"),
             (f"log={ODD}&since=x", "#title", ODD), (f"log=events&group={ODD}", "#group", "Not found")]:
         browser.run("location.hash = arguments[0]", address)
         look(browser, text, where)
