@@ -102,7 +102,7 @@ def refusals(site):
                               (1, "line 2: ", lines({"log": "order", "data": ""})),
                               (1, "has no partition 3", lines({"log": "orders", "data": "", "partition": 3})),
                               (1, "line 2 is larger", lines({"log": "demo", "data": "x" * 300_000})),
-                              (1, "line 2 is larger", b"x" * 2_000_000),
+                              (1, "line 2 is not JSON", b"x" * 2_000_000),
                               (4, "expected offset", lines({"log": "orders", "partition": 2, "expect_offset": 0})),
                               (1, f"line {STREAMED + 2} is", filler("demo") + b"[]")]:
         done = refused(site, status, says, "transaction", "run", input=good + bad)
