@@ -14,9 +14,14 @@
 #include <string.h>
 
 static const char *const vias[] = {
-	[CTL_VIA_NONE] = "none",     [CTL_VIA_SOCKET] = "socket", [CTL_VIA_KEY] = "key",
-	[CTL_VIA_TOKEN] = "token",   [CTL_VIA_ISSUER] = "issuer", [CTL_VIA_SECRET] = "secret",
-	[CTL_VIA_SECRET + 1] = NULL,
+	[CTL_VIA_NONE] = "none",
+	[CTL_VIA_SOCKET] = "socket",
+	[CTL_VIA_KEY] = "key",
+	[CTL_VIA_TOKEN] = "token",
+	[CTL_VIA_ISSUER] = "issuer",
+	[CTL_VIA_SECRET] = "secret",
+	[CTL_VIA_CERTIFICATE] = "certificate",
+	[CTL_VIA_CERTIFICATE + 1] = NULL,
 };
 
 static json_t *endpoints_json(const struct ctl_http_call *call)

@@ -32,9 +32,9 @@
 static pthread_mutex_t name_locks[NAME_LOCKS] = {[0 ... NAME_LOCKS - 1] =
 							 PTHREAD_MUTEX_INITIALIZER};
 
-enum mechanism { PLAIN, SCRAM_SHA_256, SCRAM_SHA_512, OAUTHBEARER };
-static const char *const mechanisms[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER",
-					 NULL};
+enum mechanism { PLAIN, SCRAM_SHA_256, SCRAM_SHA_512, OAUTHBEARER, SSL };
+static const char *const mechanisms[] = {"PLAIN",	"SCRAM-SHA-256", "SCRAM-SHA-512",
+					 "OAUTHBEARER", "SSL",		 NULL};
 
 struct login {
 	enum mechanism mechanism;
@@ -56,9 +56,9 @@ const struct ctl_resource ctl_api_gateway_credentials = {
 	.is_body = true,
 	.fields = (const struct ctl_field[]){
 		CTL_FIELD(WORD, "mechanism", struct login, mechanism, .needed = true, .words = mechanisms),
-		CTL_FIELD(TEXT, "name", struct login, name, .about = "NAME, user:NAME or client:NAME"),
+		CTL_FIELD(TEXT, "name", struct login, name, .about = "NAME, user:NAME or client:NAME; with SSL, a certificate's name"),
 		CTL_FIELD(TEXT, "secret", struct login, secret, .about = "A password, a secret, a token, or SCRAM's proof"),
-		CTL_FIELD(TEXT, "message", struct login, message, .about = "SCRAM's AuthMessage; without it, the reply is the challenge"),
+		CTL_FIELD(TEXT, "message", struct login, message, .about = "SCRAM's AuthMessage; without it, the reply is the challenge. With SSL, why the gateway refuses the certificate"),
 		{0}}};
 
 #define VERDICT(X) \
@@ -227,6 +227,19 @@ static void judge_token(const struct ctl_http_call *call, struct login *login)
 	}
 }
 
+static void judge_certificate(const struct ctl_http_call *call, struct login *login)
+{
+	json_t *verdict = json_pack("{s:s, s:s*}", "name", login->name, "refusal", login->message);
+	const char *why =
+		ctl_gate_caller_of_certificate(call->daemon->gate, verdict, &login->caller);
+
+	if (why != NULL) {
+		refuse(login, "bad-credentials", login->message != NULL ? login->message : why,
+		       false);
+	}
+	json_decref(verdict);
+}
+
 static json_t *verdict_json(const struct ctl_http_call *call, struct login *login)
 {
 	uint64_t position = ctl_oauth_position(call);
@@ -262,6 +275,8 @@ void ctl_api_gateway_login(const struct ctl_http_call *call)
 	ctl_oauth_try_to_catch_up(call); /* another daemon may have set the password just now */
 	if (login.mechanism == OAUTHBEARER) {
 		judge_token(call, &login);
+	} else if (login.mechanism == SSL) {
+		judge_certificate(call, &login);
 	} else {
 		judge_name(call, &login);
 	}

@@ -33,6 +33,7 @@ static json_t *own_grants(const json_t *thing)
 #define CREATED(X) X(WHOLE, created_ms, "Since 1970; null: it is built in", kept(thing, "created_ms"), .none = true)
 #define ITERATIONS(is_sha512) ctl_scram_iterations(ctl_scram_of(thing, is_sha512), is_sha512)
 #define SCRAM(X) X(FLAG, scram, "Kafka's clients may use SCRAM. Switching it on needs a new password or secret", ITERATIONS(false) + ITERATIONS(true) != 0, .unread = true)
+#define CERTIFICATE(X) BOTH(X, TEXT, certificate, "The name of the client certificates that identify it, such as CN=app,O=Acme", .none = true)
 #define BUILT_IN(X) X(FLAG, built_in, "It cannot be changed", HAS(built_in))
 
 #define LOSS(X) \
@@ -73,7 +74,7 @@ static const struct ctl_resource jwk = {.name = "PublicKey"};
 #define USER_BOTH(X, is_new) \
 	BOTH(X, LIST, roles, "") \
 	BOTH(X, WHOLE, uid, "The local user that acts as this user on the Unix socket", .none = true) \
-	SCRAM(X)
+	CERTIFICATE(X) SCRAM(X)
 #define USER_TAKEN(X) HOLDER_TAKEN(X) \
 	TAKEN(X, TEXT, scram_sha_256, "A credential to import, in hexadecimal: two bytes of iterations, SaltedPassword, and the salt. Or '=' and base64url of the iterations, StoredKey, ServerKey and the salt", .none = true) \
 	TAKEN(X, TEXT, scram_sha_512, "Likewise", .none = true) \
@@ -84,7 +85,7 @@ static const struct ctl_resource jwk = {.name = "PublicKey"};
 	BOTH(X, LIST, roles, "Its roles when it authenticates with its own secret") \
 	BOTH(X, LIST, redirects, "Where a login may return to; they match exactly") \
 	BOTH(X, FLAG, public, "It has no secret and no roles, and only acts for users") \
-	SCRAM(X)
+	CERTIFICATE(X) SCRAM(X)
 #define CLIENT_TAKEN(X) HOLDER_TAKEN(X) TAKEN(X, FLAG, new_secret, "Generate a new secret, and end the client's tokens")
 #define CLIENT_SHOWN(X) HOLDER_SHOWN(X) BUILT_IN(X)
 

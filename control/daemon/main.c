@@ -19,6 +19,7 @@
 #include "control/daemon/expiry.h"
 #include "control/daemon/options.h"
 #include "control/gate/life.h"
+#include "control/http/client_ca.h"
 #include "control/metrics/lag.h"
 #include "control/operations/driver.h"
 #include "control/reconciler/announce.h"
@@ -350,6 +351,8 @@ int main(int argc, char **argv)
 		dp_notify_unblock_output();
 	(void)setvbuf(stderr, NULL, _IOLBF, BUFSIZ);
 	ctl_complain_as_daemon("quorate-controld");
+	if (!ctl_client_ca_load(process.options.client_ca))
+		return process.options.check ? CTL_EXIT_USAGE : CTL_EXIT_FAILED;
 	process.notify_socket = secure_getenv("NOTIFY_SOCKET");
 	process.watchdog = secure_getenv("WATCHDOG_USEC") != NULL;
 	result = ctl_target_init(&process.target,

@@ -12,6 +12,7 @@ struct ctl_daemon_options {
 	const char *directory;
 	const char *certificate; /* PEM files; both or none */
 	const char *key;
+	const char *client_ca;
 	const char *names; /* of this daemon, with commas between; or NULL */
 	bool insecure;
 	bool is_behind_nat;

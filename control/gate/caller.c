@@ -5,7 +5,8 @@
  *
  * A caller's `claims` are those of its token. For other credentials they are what a review needs:
  * `uid`, `key`, or the hash of the `secret` that was shown, or for a gateway's session the `since`
- * that its user or client had.
+ * that its user or client had. A certificate has that `since`, its name as `certificate`, and at a
+ * daemon its `chain`.
  */
 #include "control/gate/internal.h"
 #include "control/gate/session.h"
@@ -14,11 +15,14 @@
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/base/memo.h"
+#include "control/http/client_ca.h"
 #include "control/identity/record.h"
 #include "control/token/base64url.h"
 #include "control/token/issuer.h"
 #include "control/token/issuers.h"
 #include "control/token/secret.h"
+
+#include "consensus/base/text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -140,6 +144,21 @@ static const char *review_secret(const struct ctl_identity *identity,
 		       : wrong_secret;
 }
 
+static const char *review_certificate(const struct ctl_identity *identity,
+				      const struct ctl_http_caller *caller)
+{
+	const json_t *holder = ctl_identity_find_subject(identity, caller->subject);
+	const char *chain = text_of(caller->claims, "chain");
+	json_t *verdict = chain != NULL ? ctl_client_ca_judge(chain) : NULL;
+	bool holds = text_of(verdict, "refusal") == NULL &&
+		     review_secret(identity, caller) == NULL &&
+		     json_equal(json_object_get(holder, "certificate"),
+				json_object_get(caller->claims, "certificate"));
+
+	json_decref(verdict);
+	return holds ? NULL : "the certificate no longer identifies its subject";
+}
+
 const char *ctl_gate_review(const struct ctl_state *state, struct ctl_http_caller *caller)
 {
 	const struct ctl_identity *identity = ctl_state_identity(state);
@@ -160,6 +179,9 @@ const char *ctl_gate_review(const struct ctl_state *state, struct ctl_http_calle
 	case CTL_VIA_TOKEN:
 	case CTL_VIA_ISSUER:
 		why = review_token(identity, caller, &given);
+		break;
+	case CTL_VIA_CERTIFICATE:
+		why = review_certificate(identity, caller);
 		break;
 	case CTL_VIA_SECRET:
 		why = review_secret(identity, caller);
@@ -435,6 +457,32 @@ const char *ctl_gate_caller_of_token(struct ctl_gate *gate, const char *token,
 				     struct ctl_http_caller *caller)
 {
 	return conclude(gate, identify_bearer(gate, token, caller), caller);
+}
+
+const char *ctl_gate_caller_of_certificate(struct ctl_gate *gate, const json_t *verdict,
+					   struct ctl_http_caller *caller)
+{
+	const struct ctl_state *state = ctl_ledger_lock(gate->daemon->ledger);
+	json_t *name = json_object_get(verdict, "name");
+	const char *why = text_of(verdict, "refusal");
+	enum ctl_identity_kind kind;
+	const json_t *holder =
+		ctl_identity_find_certificate(ctl_state_identity(state), name, &kind);
+
+	if (why == NULL && holder == NULL)
+		why = "no user or client has this name as its --certificate";
+	if (why == NULL) {
+		*caller = ctl_gate_caller_of(kind, holder);
+		caller->via = CTL_VIA_CERTIFICATE;
+		caller->expires_ms = number_of(verdict, "expires_ms");
+		ctl_json_set(caller->claims, "certificate", json_incref(name));
+		(void)json_object_set(caller->claims, "chain", json_object_get(verdict, "chain"));
+	} else {
+		qr_text_copy(caller->subject, sizeof(caller->subject),
+			     ctl_json_word(verdict, "name"));
+	}
+	ctl_ledger_unlock(gate->daemon->ledger);
+	return conclude(gate, why, caller);
 }
 
 const char *ctl_gate_identify(struct ctl_gate *gate, const char *header,

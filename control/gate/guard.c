@@ -5,6 +5,7 @@
 #include "control/gate/guesses.h"
 #include "control/gate/internal.h"
 #include "control/gate/life.h"
+#include "control/gate/session.h"
 
 #include "control/base/clock.h"
 #include "control/base/heap.h"
@@ -101,6 +102,41 @@ bool ctl_gate_require(const struct ctl_http_call *call, enum ctl_http_rule rule,
 
 /* ---- admitting ---- */
 
+/*
+ * A browser shows its certificate for any site's page, and a proxy for anybody behind it. So theirs
+ * do not count. Older browsers send neither of the two headers, but all of them mention Gecko.
+ */
+static bool acts_for_others(const struct ctl_http_request *request)
+{
+	const char *agent = ctl_http_header(request, "User-Agent");
+
+	return ctl_http_is_proxied(request) || ctl_http_header(request, "Origin") != NULL ||
+	       ctl_http_header(request, "Sec-Fetch-Site") != NULL ||
+	       (agent != NULL && strstr(agent, "Gecko") != NULL);
+}
+
+/* True also for a request without a certificate, which stays anonymous. */
+static bool authenticate_certificate(const struct ctl_http_call *call,
+				     struct ctl_http_caller *caller)
+{
+	json_t *verdict = ctl_http_client_certificate(call->request);
+	const char *why = verdict != NULL ? ctl_gate_caller_of_certificate(call->daemon->gate,
+									   verdict, caller)
+					  : NULL;
+	bool is_refused = why != NULL;
+
+	if (is_refused) {
+		ctl_http_problem(call->answer, 401, "bad-credentials",
+				 "show a valid certificate with a name from 'quorate client list' "
+				 "or 'quorate user list'",
+				 "the certificate '%s' is refused: %s",
+				 ctl_json_word(verdict, "name"), why);
+		ctl_http_answer_header(call->answer, "WWW-Authenticate", CHALLENGE);
+	}
+	json_decref(verdict);
+	return !is_refused;
+}
+
 /* A daemon without a key has no use for the header, which may be meant for a proxy. */
 static bool authenticate(const struct ctl_http_call *call, struct ctl_gate_standing standing,
 			 struct ctl_http_caller *caller)
@@ -109,6 +145,8 @@ static bool authenticate(const struct ctl_http_call *call, struct ctl_gate_stand
 	const char *header = standing.has_key ? ctl_http_header(request, "Authorization") : NULL;
 	const char *why;
 
+	if (header == NULL && standing.has_key && request->peer.tls && !acts_for_others(request))
+		return authenticate_certificate(call, caller);
 	if (header == NULL) {
 		/* The user that a proxy runs as is not who is behind it. */
 		if (request->peer.unix_socket && !ctl_http_is_proxied(request) &&

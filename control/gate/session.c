@@ -43,7 +43,7 @@ static json_t *digest_of(const json_t *issuer)
 /* Of an issuer's role claim, only the values that gave the caller a role remain. */
 static json_t *needed_claims(const struct ctl_http_caller *caller)
 {
-	static const char *const names[] = {"jti", "fam", "ctl", "iat", "since"};
+	static const char *const names[] = {"jti", "fam", "ctl", "iat", "since", "certificate"};
 	const char *role_claim = ctl_json_word(caller->signer, "claim");
 	json_t *claims = json_object();
 
@@ -82,7 +82,7 @@ static bool resume(const struct ctl_state *state, const json_t *object,
 {
 	const char *signer = ctl_json_word(object, "signer");
 	uint64_t via = ctl_json_number(object, "via");
-	bool is_known = via == CTL_VIA_TOKEN || via == CTL_VIA_SECRET;
+	bool is_known = via == CTL_VIA_TOKEN || via == CTL_VIA_SECRET || via == CTL_VIA_CERTIFICATE;
 
 	if (via == CTL_VIA_ISSUER) {
 		json_t *digest;

@@ -18,6 +18,12 @@ struct ctl_http_caller ctl_gate_caller_of(enum ctl_identity_kind kind, const jso
  */
 const char *ctl_gate_caller_of_token(struct ctl_gate *gate, const char *token,
 				     struct ctl_http_caller *caller);
+/**
+ * The caller of a certificate. Returns the refusal or NULL; after one, the subject is the name.
+ * @param verdict  of ctl_client_ca_judge. One without a chain is a gateway's, which reviews it.
+ */
+const char *ctl_gate_caller_of_certificate(struct ctl_gate *gate, const json_t *verdict,
+					   struct ctl_http_caller *caller);
 
 /** The session of such a caller, to free(). NULL: its token's claims are too long. */
 char *ctl_gate_session_of(const struct ctl_http_caller *caller);

@@ -8,6 +8,7 @@
 #include "control/base/complain.h"
 #include "control/base/heap.h"
 #include "control/base/units.h"
+#include "control/http/client_ca.h"
 
 #include <errno.h>
 #include <gnutls/x509.h>
@@ -80,6 +81,7 @@ enum qr_error ctl_certificate_load(const char *chain_path, const char *key_path,
 		ctl_certificate_release(certificate);
 		return QR_IO; /* not QR_CONFIG: the files may be in the middle of a renewal */
 	}
+	ctl_client_ca_announce(certificate->credentials);
 	*ret_certificate = certificate;
 	return QR_OK;
 }
@@ -93,6 +95,7 @@ struct ctl_certificate *ctl_certificate_reload(const char *chain_path, const cha
 {
 	struct ctl_certificate *loaded;
 
+	ctl_client_ca_reload();
 	if (ctl_certificate_load(chain_path, key_path, &loaded) != QR_OK) {
 		ctl_complain("the daemon keeps its old certificate");
 		return NULL;

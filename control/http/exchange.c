@@ -19,6 +19,7 @@
 #include "control/base/json.h"
 #include "control/http/answer.h"
 #include "control/http/authorize.h"
+#include "control/http/client_ca.h"
 #include "control/http/duplex.h"
 #include "control/http/intake.h"
 #include "control/http/peer.h"
@@ -80,6 +81,18 @@ const char *ctl_http_header(const struct ctl_http_request *request, const char *
 	const struct exchange *exchange = request->connection;
 
 	return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
+}
+
+json_t *ctl_http_client_certificate(const struct ctl_http_request *request)
+{
+	const struct exchange *exchange = request->connection;
+	const union MHD_ConnectionInfo *info =
+		MHD_get_connection_info(exchange->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+	char *chain = request->peer.tls ? ctl_client_ca_chain(info->tls_session) : NULL;
+	json_t *verdict = chain != NULL ? ctl_client_ca_judge(chain) : NULL;
+
+	free(chain);
+	return verdict;
 }
 
 const char *ctl_http_query(const struct ctl_http_request *request, const char *name)

@@ -6,6 +6,7 @@ ctl_http_sources = files(
   'budget.c',
   'certificate.c',
   'channel.c',
+  'client_ca.c',
   'duplex.c',
   'exchange.c',
   'field.c',

@@ -10,6 +10,7 @@
 #include "control/base/complain.h"
 #include "control/base/heap.h"
 #include "control/base/units.h"
+#include "control/http/client_ca.h"
 
 #include "consensus/base/assert.h"
 
@@ -85,6 +86,7 @@ static void give_certificate(struct ctl_http_server *server, struct MHD_Connecti
 	(void)pthread_mutex_unlock(&server->certificate_lock);
 	ctl_http_link_keep(link, certificate);
 	(void)gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, certificate->credentials);
+	ctl_client_ca_request(session);
 }
 
 /* libmicrohttpd needs a source of certificates. Only a session that got none asks it, and fails. */

@@ -42,6 +42,7 @@ enum ctl_http_via {
 	CTL_VIA_TOKEN,	/* one of ours */
 	CTL_VIA_ISSUER, /* a token of an external one */
 	CTL_VIA_SECRET, /* of a client; at a gateway also a user's password */
+	CTL_VIA_CERTIFICATE,
 };
 
 /** Who asks, as the guard has found out. Zeros: nobody. */
@@ -217,6 +218,9 @@ void ctl_http_problem(struct ctl_http_answer *answer, unsigned status, const cha
 	__attribute__((format(printf, 5, 6)));
 /** The code of the problem that an answer is; "": it is none. */
 const char *ctl_http_problem_code(const struct ctl_http_answer *answer);
+
+/** The verdict of ctl_client_ca_judge on the peer's certificate; NULL: it has sent none. */
+json_t *ctl_http_client_certificate(const struct ctl_http_request *request);
 
 struct ctl_http_options {
 	struct qr_ip ip;

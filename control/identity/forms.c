@@ -5,6 +5,7 @@
 #include "control/base/quotas.h"
 #include "control/identity/internal.h"
 
+#include "control/base/distinguished.h"
 #include "control/base/names.h"
 
 #include <string.h>
@@ -47,6 +48,12 @@ static bool is_quota_name(const json_t *value)
 static bool is_positive(const json_t *value)
 {
 	return json_integer_value(value) > 0;
+}
+
+static bool is_distinguished(const json_t *value)
+{
+	return ctl_distinguished_is_valid((struct qr_span){
+		(const uint8_t *)json_string_value(value), json_string_length(value)});
 }
 
 static bool is_argon2id(const json_t *value)
@@ -152,6 +159,7 @@ const struct form ctl_form_name = TEXT(1, CTL_IDENTITY_NAME_MAX,
 const struct form ctl_form_names = LIST(ctl_form_name, 0, 32, "a list of up to 32 names, each once");
 const struct form ctl_form_subject = TEXT(2, CTL_IDENTITY_SUBJECT_MAX,
 	"a subject, such as user:NAME or client:NAME", .holds = is_subject);
+const struct form ctl_form_distinguished = TEXT(1, CTL_DISTINGUISHED_MAX, CTL_DISTINGUISHED_FORM, .holds = is_distinguished);
 const struct form ctl_form_text = TEXT(1, 320, "a line of 1 to 320 bytes", .holds = is_line);
 const struct form ctl_form_long_text = TEXT(1, 16384, "a text of 1 to 16,384 bytes");
 const struct form ctl_form_hash = TEXT(16, 128, "16 to 128 characters of base64url", .alphabet = ALNUM "-_");

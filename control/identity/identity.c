@@ -134,6 +134,25 @@ const json_t *ctl_identity_find_uid(const struct ctl_identity *identity, uint32_
 	return NULL;
 }
 
+const json_t *ctl_identity_find_certificate(const struct ctl_identity *identity, const json_t *name,
+					    enum ctl_identity_kind *ret_kind)
+{
+	const char *key;
+	json_t *holder;
+
+	for (unsigned kind = CTL_IDENTITY_USER; name != NULL && kind <= CTL_IDENTITY_CLIENT;
+	     kind++) {
+		json_object_foreach(identity->things[kind], key, holder)
+		{
+			if (json_equal(json_object_get(holder, "certificate"), name)) {
+				*ret_kind = (enum ctl_identity_kind)kind;
+				return holder;
+			}
+		}
+	}
+	return NULL;
+}
+
 const json_t *ctl_identity_find_issuer(const struct ctl_identity *identity, const char *url)
 {
 	const char *name;

@@ -51,6 +51,9 @@ const json_t *ctl_identity_find_subject(const struct ctl_identity *identity, con
 bool ctl_identity_has_uids(const struct ctl_identity *identity);
 /** The user that a local user is; NULL: none. */
 const json_t *ctl_identity_find_uid(const struct ctl_identity *identity, uint32_t uid);
+/** The user or client whose `certificate` is this name; or NULL. `name` may be NULL. */
+const json_t *ctl_identity_find_certificate(const struct ctl_identity *identity, const json_t *name,
+					    enum ctl_identity_kind *ret_kind);
 /** The issuer with this `url`; NULL: none. No two have the same. */
 const json_t *ctl_identity_find_issuer(const struct ctl_identity *identity, const char *url);
 /** The key that signs: the newest. NULL: there is none yet. */

@@ -62,7 +62,7 @@ extern const struct form ctl_form_name, ctl_form_names, ctl_form_subject, ctl_fo
 	ctl_form_long_text, ctl_form_hash, ctl_form_password, ctl_form_whole, ctl_form_uid,
 	ctl_form_flag, ctl_form_urls, ctl_form_long_line, ctl_form_grants, ctl_form_mappings,
 	ctl_form_public_keys, ctl_form_public_key, ctl_form_mode, ctl_form_own_grants,
-	ctl_form_labels, ctl_form_quota_name, ctl_form_rate;
+	ctl_form_labels, ctl_form_quota_name, ctl_form_rate, ctl_form_distinguished;
 
 /**
  * Whether an object has these members and no others; null counts as absent.

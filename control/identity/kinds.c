@@ -68,10 +68,25 @@ static bool is_alone(const struct ctl_identity *identity, enum ctl_identity_kind
 	return true;
 }
 
+/* A certificate identifies one subject, among users and clients together. */
+static bool owns_certificate(const struct ctl_identity *identity, enum ctl_identity_kind kind,
+			     const json_t *holder, struct ctl_identity_outcome *outcome)
+{
+	enum ctl_identity_kind owner_kind;
+	const json_t *owner = ctl_identity_find_certificate(
+		identity, json_object_get(holder, "certificate"), &owner_kind);
+
+	return owner == NULL || (owner_kind == kind && !differ(owner, holder, "name")) ||
+	       ctl_identity_refuse(outcome, "in-use",
+				   "%s has this certificate: change that one first",
+				   ctl_identity_subject(owner_kind, owner).text);
+}
+
 static bool user_agrees(const struct ctl_identity *identity, const json_t *user,
 			struct ctl_identity_outcome *outcome)
 {
 	return has_roles(identity, json_object_get(user, "roles"), outcome) &&
+	       owns_certificate(identity, CTL_IDENTITY_USER, user, outcome) &&
 	       is_alone(identity, CTL_IDENTITY_USER, user, "uid", outcome);
 }
 
@@ -81,6 +96,8 @@ static bool client_agrees(const struct ctl_identity *identity, const json_t *cli
 	const json_t *roles = json_object_get(client, "roles");
 	bool has_secret = json_object_get(client, "secret") != NULL;
 
+	if (!owns_certificate(identity, CTL_IDENTITY_CLIENT, client, outcome))
+		return false;
 	if (!json_is_true(json_object_get(client, "public"))) {
 		return has_secret ? has_roles(identity, roles, outcome)
 				  : ctl_identity_refuse(outcome, "bad-argument",
@@ -88,10 +105,11 @@ static bool client_agrees(const struct ctl_identity *identity, const json_t *cli
 							"secret: ask for a new one");
 	}
 	return (!has_secret && json_array_size(roles) == 0 &&
-		json_object_get(client, "grants") == NULL) ||
+		json_object_get(client, "grants") == NULL &&
+		json_object_get(client, "certificate") == NULL) ||
 	       ctl_identity_refuse(outcome, "bad-argument",
 				   "a public client only acts for the users who log in through "
-				   "it: give it no roles and no secret");
+				   "it: give it no roles, no certificate and no secret");
 }
 
 static bool issuer_agrees(const struct ctl_identity *identity, const json_t *issuer,
@@ -151,7 +169,7 @@ static void settle_holder(const struct deed *deed, const json_t *before, const j
 {
 	const json_t *roles = json_object_get(before, "roles");
 	struct subject subject = ctl_identity_subject(deed->kind, before != NULL ? before : after);
-	bool loses = differ(before, after, "uid") ||
+	bool loses = differ(before, after, "uid") || differ(before, after, "certificate") ||
 		     json_array_size(json_object_get(deed->args, "revoke")) != 0;
 
 	if (before == NULL) {
@@ -283,13 +301,13 @@ static void settle_quota(const struct deed *deed, const json_t *before, const js
 
 const struct kind ctl_identity_kinds[CTL_IDENTITY_KINDS] = {
 	[CTL_IDENTITY_USER] = {"user", "users",
-		THING(name, M(password, password, SECRET), M(roles, names, 0), M(uid, uid, 0),
+		THING(name, M(password, password, SECRET), M(roles, names, 0), M(uid, uid, 0), M(certificate, distinguished, 0),
 		      OWN_ROLE, M(scram_sha_256, text, SECRET), M(scram_sha_512, text, SECRET),
 		      M(scram, text, SECRET), M(since, whole, OWN | NEEDED)),
 		1024, user_agrees, settle_user},
 	[CTL_IDENTITY_CLIENT] = {"client", "clients",
 		THING(name, M(secret, hash, SECRET), M(roles, names, 0), M(redirects, urls, 0), OWN_ROLE,
-		      M(public, flag, 0), M(scram, text, SECRET), M(since, whole, OWN | NEEDED)),
+		      M(certificate, distinguished, 0), M(public, flag, 0), M(scram, text, SECRET), M(since, whole, OWN | NEEDED)),
 		1024, client_agrees, settle_client},
 	[CTL_IDENTITY_ROLE] = {"role", "roles", THING(name, M(grants, grants, 0)), 256, NULL, settle_role},
 	[CTL_IDENTITY_ISSUER] = {"issuer", "issuers",

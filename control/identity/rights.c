@@ -192,6 +192,7 @@ static bool needs_version_6(const json_t *thing)
 	}
 	return json_object_get(thing, "grant") != NULL ||
 	       json_object_get(thing, "revoke") != NULL ||
+	       json_object_get(thing, "certificate") != NULL ||
 	       json_object_get(thing, CTL_IDENTITY_SCRAM(false)) != NULL ||
 	       json_object_get(thing, CTL_IDENTITY_SCRAM(true)) != NULL;
 }

@@ -9,6 +9,7 @@
 #include "control/base/units.h"
 #include "control/base/usage.h"
 #include "control/cluster/target.h"
+#include "control/http/client_ca.h"
 #include "control/kafka/loop.h"
 
 #include "dataplane/admin/notify.h"
@@ -37,6 +38,7 @@ struct options {
 	qr_ns retention_ns;
 	const char *certificate;
 	const char *key;
+	const char *client_ca;
 	struct kafka_policy policy;
 	bool version;
 };
@@ -84,6 +86,8 @@ static void check_options(void *fields, const struct argp_state *state)
 
 	if ((options->certificate == NULL) != (options->key == NULL))
 		ctl_usage_refuse(state, "--certificate and --key belong together");
+	if (options->client_ca != NULL && options->certificate == NULL)
+		ctl_usage_refuse(state, "--client-ca needs TLS: add --certificate and --key");
 }
 
 static void read_options(int argc, char **argv, struct options *options)
@@ -112,6 +116,9 @@ static void read_options(int argc, char **argv, struct options *options)
 		 offsetof(struct options, certificate), NULL},
 		{"key", 0, "FILE", "PEM: the certificate's private key",
 		 offsetof(struct options, key), NULL},
+		{"client-ca", 0, "FILE",
+		 "PEM: the authorities of clients' certificates, and their revocation lists",
+		 offsetof(struct options, client_ca), NULL},
 		{"ca", 0, "FILE",
 		 "PEM: also ask other machines' control daemons, by HTTPS, if this signs their "
 		 "certificates",
@@ -360,6 +367,8 @@ static enum ctl_exit run(struct dp_config *config, const struct dp_node_config *
 	if (!ctl_target_resolve_own(config, node->node))
 		return CTL_EXIT_FAILED;
 	prepare_process();
+	if (!ctl_client_ca_load(options->client_ca))
+		return CTL_EXIT_FAILED;
 	options->policy.is_secured = config->security_mode == SEAL_MODE_REQUIRED;
 	if (options->certificate != NULL) {
 		error = ctl_certificate_load(options->certificate, options->key,

@@ -58,6 +58,10 @@ When the daemon serves its page, it prints:
 	Serve HTTPS (TLS 1.3) with this certificate and its private key, both in PEM. Send the daemon *SIGHUP* after you renew them. It
 	warns once a day during the last 14 days of the certificate, or during the last quarter of its lifetime if that is shorter.
 
+*--client-ca* _FILE_
+	Let clients authenticate with certificates. _FILE_ has the certificates of their authorities in PEM, and optionally revocation lists. *SIGHUP* reads it
+	again, also for open connections. A certificate identifies the user or client that has its name as *--certificate*; see *quorate*(1).
+
 *--name* _NAME_[,...]
 	Host names, besides the machine's own, under which a browser may use the page to make changes. The daemon refuses changes under any other name,
 	because another site could have pointed that name at the daemon's address.

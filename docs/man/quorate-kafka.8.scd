@@ -13,7 +13,7 @@ quorate-kafka - serve Quorate's logs to Kafka's clients
 One *quorate-kafka* runs beside each node, with the same configuration, and listens at the address that _kafka_ names in the node's section. Kafka's clients see
 each gateway as a broker, and each log as a topic. A gateway stores nothing, so the others continue for one that dies.
 
-In a secured cluster, clients must authenticate with SASL. The gateway then needs the cluster's key and the node's control daemon, so run it as the node's user.
+In a secured cluster, clients must authenticate with SASL or a certificate. The gateway then needs the cluster's key and the node's control daemon, so run it as the node's user.
 In _/usr/share/doc/quorate/kafka_, _clients.md_ says what works and what differs from Kafka, and _security.md_ describes credentials and rights.
 
 When it accepts connections, it prints:
@@ -43,6 +43,10 @@ When it accepts connections, it prints:
 *--certificate* _FILE_, *--key* _FILE_
 	Offer TLS with this certificate and its private key, both in PEM. *SIGHUP* reads them again, for new connections. The gateway keeps the old ones if the
 	new ones are unusable or outside their dates.
+
+*--client-ca* _FILE_
+	Let clients authenticate with certificates. _FILE_ has the certificates of their authorities in PEM, and optionally revocation lists. *SIGHUP* reads it
+	again, also for open connections. A certificate identifies the user or client that has its name as *--certificate*; see *quorate*(1).
 
 *--ca* _FILE_
 	When the daemons of this machine do not answer, ask those of the other machines by HTTPS. _FILE_ holds the authority that signed their certificates.

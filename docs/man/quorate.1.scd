@@ -732,6 +732,9 @@ Options of *user*:
 *--role*=_ROLE_[,...]
 	All of its roles. *admin*, *operator*, *writer* and *reader* are built in.
 
+*--certificate*=_NAME_|*none*
+	Client certificates with this distinguished name, such as _CN=app,O=Acme_, identify the user or client to servers that have *--client-ca*.
+
 *--password-file*=_FILE_, *--password*, *--no-password*
 	*create* reads the password from the first line of _FILE_, from standard input, or twice from a prompt. *alter* does so with *--password*. A user
 	without a password cannot log in, unless Kafka's tools then give it a SCRAM credential.

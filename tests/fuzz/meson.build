@@ -36,6 +36,7 @@ fuzz_targets = {
   'input': {'deps': [ctl_cli_dep], 'rounds': 30000},
   'invitation': {'deps': [ctl_cli_dep], 'rounds': 10000},
   'issuer': {'deps': [ctl_token_dep, dependency('libcurl')], 'rounds': 50000},
+  'certificate_name': {'deps': [ctl_kafka_dep], 'rounds': 10000},
   'kafka_acl': {'deps': [ctl_kafka_dep], 'rounds': 20000},
   'kafka_batch': {'deps': [ctl_kafka_dep], 'rounds': 50000},
   'kafka_greeting': {'deps': [ctl_kafka_dep], 'rounds': 20000},

@@ -67,9 +67,10 @@ def refusals(site):
   site.user("twin")
   site.client("twin")
   with as_admin(site) as admin, site.kafka.connect() as shop:
-    for wrong in (acl("no", READ, "a", host="127.0.0.1"), acl("*", READ, "a"), acl("CN=no", READ, "a"), acl("no", ALTER, "a"), acl("twin", READ, "a"),
+    for wrong in (acl("no", READ, "a", host="127.0.0.1"), acl("*", READ, "a"), acl("cn=no", READ, "a"), acl("no", ALTER, "a"), acl("twin", READ, "a"),
                   acl("no", READ, "team*", GROUP, PREFIXED),
-                  acl("no", ALTER, "kafka-cluster", CLUSTER), *(acl("no", READ, name, pattern=PREFIXED) for name in ("", "*", "kafka._", "a.k-", "a b", "a" * 250))):
+                  acl("no", ALTER, "kafka-cluster", CLUSTER),
+                  *(acl("no", READ, name, pattern=PREFIXED) for name in ("", "*", "kafka._", "a.k-", "a b", "a" * 250))):
       equal(add(admin, wrong), [INVALID], f"the error for {wrong}")
     equal(add(admin, acl("no", READ, "*"), acl("no", READ, "secret", permission=DENY)), [INVALID] * 2, "the errors beside a denial")
     equal(add(admin, acl("client:twin", READ, "a")), [0], "the error for the long form")

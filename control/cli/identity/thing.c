@@ -54,6 +54,12 @@ void ctl_thing_read_scram(void *body, char *text, struct argp_state *state)
 	ctl_thing_set(body, "scram", json_boolean(strcmp(text, "on") == 0), state);
 }
 
+void ctl_thing_read_certificate(void *body, char *text, struct argp_state *state)
+{
+	ctl_thing_set(body, "certificate",
+		      strcmp(text, "none") == 0 ? json_null() : json_string(text), state);
+}
+
 void ctl_thing_read_roles(void *field, char *text, struct argp_state *state)
 {
 	const char *role;

@@ -43,6 +43,8 @@ void ctl_thing_add(void *body, const char *key, json_t *value, const struct argp
 ctl_usage_reader ctl_thing_read_roles;
 /** Reads "on" or "off" into `scram`. */
 ctl_usage_reader ctl_thing_read_scram;
+/** Reads a distinguished name, or "none", into `certificate`. */
+ctl_usage_reader ctl_thing_read_certificate;
 
 extern const struct ctl_usage_item ctl_takes_name[];
 

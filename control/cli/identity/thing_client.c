@@ -48,6 +48,9 @@ static const struct ctl_usage_item items[] = {
 	 ctl_thing_read_roles},
 	{"redirect", 0, "URI", "a redirect address for logins; can be repeated", CTL_AT(body),
 	 read_redirect},
+	{"certificate", 0, "NAME|none",
+	 "client certificates with this name identify it, such as CN=app,O=Acme", CTL_AT(body),
+	 ctl_thing_read_certificate},
 	{"scram", 0, "on|off", "Kafka's clients may use SCRAM; 'on' needs a new secret",
 	 CTL_AT(body), ctl_thing_read_scram},
 	{"write", 0, "FILE", "put its credentials there, with mode 0600", CTL_AT(file), NULL},
@@ -142,6 +145,7 @@ static const struct ctl_row_column columns[] = {
 	{"BUILT IN", "built_in", CTL_ROW_SWITCH, 3},
 	{"REDIRECTS", "redirects", CTL_ROW_WORD, 1},
 	{"CREATED", "created_ms", CTL_ROW_TIME, 2},
+	{"CERTIFICATE", "certificate", CTL_ROW_WORD, 1},
 	{0},
 };
 

@@ -72,6 +72,9 @@ static const struct ctl_usage_item items[] = {
 	{"uid", 0, "N|none", "the local user that acts as this user on a daemon's Unix socket",
 	 CTL_AT(body), read_uid},
 	{"password-file", 0, "FILE", "its first line is the password", CTL_AT(secret_file), NULL},
+	{"certificate", 0, "NAME|none",
+	 "client certificates with this name identify it, such as CN=app,O=Acme", CTL_AT(body),
+	 ctl_thing_read_certificate},
 	{"scram", 0, "on|off", "Kafka's clients may use SCRAM; 'on' needs a new password",
 	 CTL_AT(body), ctl_thing_read_scram},
 	{"scram-file", 0, "FILE", "its SCRAM keys, as Move.java exports them from Kafka",
@@ -117,6 +120,7 @@ static const struct ctl_row_column columns[] = {
 	{"PASSWORD", "has_password", CTL_ROW_SWITCH, 0},
 	{"UID", "uid", CTL_ROW_WORD, 0},
 	{"CREATED", "created_ms", CTL_ROW_TIME, 1},
+	{"CERTIFICATE", "certificate", CTL_ROW_WORD, 1},
 	{0},
 };
 

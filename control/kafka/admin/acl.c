@@ -3,6 +3,7 @@
  */
 #include "control/kafka/admin/acl.h"
 
+#include "control/base/distinguished.h"
 #include "control/base/heap.h"
 
 #include <stdlib.h>
@@ -81,15 +82,23 @@ static bool is_exact_prefix(const struct kafka_acl *acl)
 	return kafka_is_topic_name(acl->name) || begins_with(kafka_text(".."), acl->name);
 }
 
+static bool is_principal(struct qr_span text)
+{
+	const size_t skipped = strlen(KAFKA_PRINCIPAL);
+
+	return begins_with(text, kafka_text(KAFKA_PRINCIPAL)) &&
+	       (is_text(text, '!') || ctl_distinguished_is_valid((struct qr_span){
+					      text.data + skipped, text.size_bytes - skipped}));
+}
+
 static const char *find_refusal(const struct kafka_acl *acl, const struct row *row)
 {
 	if (acl->permission != KAFKA_ALLOW)
 		return "roles cannot deny: allow only what is needed";
 	if (!is_star(acl->host))
 		return "roles apply to all hosts: use the host '*'";
-	if (!begins_with(acl->principal, kafka_text(KAFKA_PRINCIPAL)) ||
-	    !is_text(acl->principal, '!'))
-		return "the principal must be User:NAME";
+	if (!is_principal(acl->principal))
+		return "the principal must be User:NAME, where NAME may be " CTL_DISTINGUISHED_FORM;
 	if (row == rows + COUNT(rows))
 		return "no verb allows just that operation: use All on a topic or group, or a role";
 	if ((acl->pattern != LITERAL && acl->pattern != PREFIXED) || !is_text(acl->name, ' '))
@@ -104,9 +113,11 @@ static const char *find_refusal(const struct kafka_acl *acl, const struct row *r
 
 char *kafka_acl_label(const struct kafka_acl *acl)
 {
-	return ctl_heap_print("%.*s %s %s %s %.*s", TEXT(acl->principal), WORD(types, acl->type),
-			      WORD(operations, acl->operation), WORD(patterns, acl->pattern),
-			      TEXT(acl->name));
+	const char *quote = is_text(acl->principal, '!') ? "" : "\"";
+
+	return ctl_heap_print("%s%.*s%s %s %s %s %.*s", quote, TEXT(acl->principal), quote,
+			      WORD(types, acl->type), WORD(operations, acl->operation),
+			      WORD(patterns, acl->pattern), TEXT(acl->name));
 }
 
 static json_t *pattern_of(const struct kafka_acl *acl)
@@ -154,6 +165,21 @@ static struct qr_span take_word(const char **rest)
 	return word;
 }
 
+/* A certificate's name has a backslash before each of its own quotes. */
+static struct qr_span take_principal(const char **rest)
+{
+	const char *start = *rest + 1;
+	const char *end = start;
+
+	if (**rest != '"')
+		return take_word(rest);
+	while (*end != '\0' && *end != '"')
+		end += end[0] == '\\' && end[1] != '\0' ? 2 : 1;
+	*rest = end;
+	(void)take_word(rest);
+	return (struct qr_span){(const uint8_t *)start, (size_t)(end - start)};
+}
+
 static int8_t take_number(const char **rest, const char *const *words, size_t count)
 {
 	struct qr_span word = take_word(rest);
@@ -165,8 +191,9 @@ static int8_t take_number(const char **rest, const char *const *words, size_t co
 
 bool kafka_acl_read(const char *label, struct kafka_acl *ret_acl)
 {
-	struct kafka_acl acl = {
-		.principal = take_word(&label), .host = kafka_text("*"), .permission = KAFKA_ALLOW};
+	struct kafka_acl acl = {.principal = take_principal(&label),
+				.host = kafka_text("*"),
+				.permission = KAFKA_ALLOW};
 
 	acl.type = take_number(&label, types, COUNT(types));
 	acl.operation = take_number(&label, operations, COUNT(operations));

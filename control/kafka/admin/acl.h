@@ -1,6 +1,6 @@
 /*
  * An ACL as a grant of its principal's own role. The grant's label keeps the ACL as it was set,
- * such as "User:ada Topic Read prefixed orders".
+ * such as "User:ada Topic Read prefixed orders". A principal with spaces stands in quotes.
  */
 #ifndef CTL_KAFKA_ADMIN_ACL_H
 #define CTL_KAFKA_ADMIN_ACL_H

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-#define BATCH_MAX 48u /* grants in one call; so many of the longest fit a record */
+#define BATCH_MAX 24u /* grants in one call; so many of the longest fit a record */
 #define MEMBERS_OF(acl)                                                                            \
 	.type = (acl).type, .name = (acl).name, .pattern = (acl).pattern,                          \
 	.principal = (acl).principal, .host = (acl).host, .operation = (acl).operation,            \
@@ -117,6 +117,19 @@ static void add_edit(json_t *edits, const char *subject, const char *label, json
 	ctl_json_set(json_object_get(edits, subject), label, item);
 }
 
+/* If the grant's principal names a certificate, a new user gets that name. Otherwise NULL. */
+static json_t *certificate_of(const json_t *grant)
+{
+	const size_t skipped = strlen(KAFKA_PRINCIPAL);
+	struct kafka_acl acl;
+
+	if (!kafka_acl_read(ctl_json_word(grant, "label"), &acl) ||
+	    !kafka_principal_is_certificate(acl.principal))
+		return NULL;
+	return json_stringn((const char *)acl.principal.data + skipped,
+			    acl.principal.size_bytes - skipped);
+}
+
 /** The first failure ends the task. Releases `all` and `edits`. */
 static void send_edits(struct kafka_task *task, json_t *all, json_t *edits, const char *member)
 {
@@ -131,8 +144,12 @@ static void send_edits(struct kafka_task *task, json_t *all, json_t *edits, cons
 			for (; at != NULL && json_array_size(batch) < BATCH_MAX;
 			     at = json_object_iter_next(items, at))
 				ctl_json_append(batch, json_incref(json_object_iter_value(at)));
-			kafka_principals_change(task, all, subject,
-						json_pack("{s:o}", member, batch));
+			kafka_principals_change(
+				task, all, subject,
+				json_pack("{s:o, s:o*}", member, batch, "certificate",
+					  json_object_get(all, subject) == NULL
+						  ? certificate_of(json_array_get(batch, 0))
+						  : NULL));
 		}
 	}
 	json_decref(edits);

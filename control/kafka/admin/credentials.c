@@ -134,8 +134,10 @@ static void alter_user(struct kafka_task *task, const json_t *all, struct qr_spa
 	json_t *body = json_object();
 
 	/* Guesses at a client's secret are not limited, so that secret must be random. */
-	if (kafka_principals_find(task, all, name, subject) &&
-	    strncmp(subject, "user:", strlen("user:")) != 0) {
+	if (kafka_principal_is_certificate(name)) {
+		(void)kafka_task_fail(task, task->invalid, "a SCRAM user's name cannot have '='");
+	} else if (kafka_principals_find(task, all, name, subject) &&
+		   strncmp(subject, "user:", strlen("user:")) != 0) {
 		(void)kafka_task_fail(
 			task, task->invalid,
 			"the cluster draws the secret of %s: see 'quorate client alter'", subject);

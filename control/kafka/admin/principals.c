@@ -3,12 +3,16 @@
  */
 #include "control/kafka/admin/principals.h"
 
+#include "control/base/distinguished.h"
 #include "control/base/json.h"
 
 #include <ctype.h>
+#include <gnutls/crypto.h>
 
 #define ITEMS_MAX 8192u
 #define NAME_MAX_BYTES 40
+#define HASH_DIGITS 20
+#define STEM_BYTES (NAME_MAX_BYTES - 1 - HASH_DIGITS)
 
 static bool add_kind(struct kafka_task *task, json_t *all, const char *kind, const char *plural)
 {
@@ -56,6 +60,48 @@ static bool skip(struct qr_span *name, const char *prefix)
 	return true;
 }
 
+/*
+ * The subject that has this certificate; otherwise a new user, named after the first value and a
+ * hash. Its 100 bits keep two new names of one request apart.
+ */
+static bool find_certificate(struct kafka_task *task, const json_t *all, struct qr_span name,
+			     char ret_subject[KAFKA_SUBJECT_BYTES])
+{
+	char stem[STEM_BYTES + 1] = "";
+	char digits[HASH_DIGITS + 1] = "";
+	const char *subject;
+	uint8_t hash[32];
+	json_t *holder;
+	size_t size_bytes = 0;
+
+	if (!ctl_distinguished_is_valid(name) ||
+	    gnutls_hash_fast(GNUTLS_DIG_SHA256, name.data, name.size_bytes, hash) < 0) {
+		return kafka_task_fail(task, task->invalid,
+				       "'%.*s' must be " CTL_DISTINGUISHED_FORM, KAFKA_QUOTE(name));
+	}
+	json_object_foreach((json_t *)all, subject, holder)
+	{
+		if (kafka_is_same(name, kafka_text(ctl_json_word(holder, "certificate")))) {
+			(void)snprintf(ret_subject, KAFKA_SUBJECT_BYTES, "%s", subject);
+			return true;
+		}
+	}
+	for (const uint8_t *at = memchr(name.data, '=', name.size_bytes);
+	     at < name.data + name.size_bytes && *at != ',' && size_bytes < STEM_BYTES; at++) {
+		if (isalnum(*at) || (size_bytes != 0 && strchr("._-", *at) != NULL))
+			stem[size_bytes++] = (char)*at;
+	}
+	for (size_t i = 0; i < HASH_DIGITS; i++)
+		digits[i] = "0123456789abcdefghijklmnopqrstuv"[hash[i] % 32];
+	(void)snprintf(ret_subject, KAFKA_SUBJECT_BYTES, "user:%s-%s",
+		       size_bytes != 0 ? stem : "certificate", digits);
+	return json_object_get(all, ret_subject) == NULL ||
+	       kafka_task_fail(
+		       task, task->invalid,
+		       "%s exists without this certificate: see 'quorate user alter --certificate'",
+		       ret_subject);
+}
+
 bool kafka_principals_find(struct kafka_task *task, const json_t *all, struct qr_span name,
 			   char ret_subject[KAFKA_SUBJECT_BYTES])
 {
@@ -66,6 +112,8 @@ bool kafka_principals_find(struct kafka_task *task, const json_t *all, struct qr
 	char client[KAFKA_SUBJECT_BYTES] = "client:";
 	char user[KAFKA_SUBJECT_BYTES] = "user:";
 
+	if (!is_user && !is_client && kafka_principal_is_certificate(name))
+		return find_certificate(task, all, name, ret_subject);
 	for (size_t i = 0; is_valid && i < name.size_bytes; i++) {
 		is_valid = isalnum(name.data[i]) ||
 			   (name.data[i] != 0 && strchr("._-@", name.data[i]) != NULL);

@@ -13,6 +13,10 @@
  * @param item_count  of the request, which is refused if it has too many.
  */
 json_t *kafka_principals_list(struct kafka_task *task, uint32_t item_count);
+static inline bool kafka_principal_is_certificate(struct qr_span name)
+{
+	return name.size_bytes != 0 && memchr(name.data, '=', name.size_bytes) != NULL;
+}
 /** The subject that logs in as `name`; by default a user. False after failing the task. */
 bool kafka_principals_find(struct kafka_task *task, const json_t *all, struct qr_span name,
 			   char ret_subject[KAFKA_SUBJECT_BYTES]);

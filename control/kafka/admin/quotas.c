@@ -3,6 +3,7 @@
  * client id, and without a name it is the default. Each changed entity is one record.
  */
 #include "control/base/quotas.h"
+#include "control/base/distinguished.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/kafka/admin/principals.h"
@@ -65,20 +66,40 @@ static bool matches(const struct kafka_describe_client_quotas_request *in, const
 	return kafka_is_same(filter->name, entity->name);
 }
 
+/** A filter that names a certificate matches the quota of the certificate's subject. */
+static void resolve_filter(struct kafka_task *task, char ret_subject[KAFKA_SUBJECT_BYTES])
+{
+	const struct kafka_describe_client_quotas_request *in = task->request->in;
+	json_t *all;
+
+	if (in->filters.count != 1 || !is(in->filters.at->type, "user") ||
+	    !ctl_distinguished_is_valid(in->filters.at->name))
+		return;
+	all = kafka_principals_list(task, 1);
+	if (all != NULL)
+		(void)kafka_principals_find(task, all, in->filters.at->name, ret_subject);
+	json_decref(all);
+}
+
 static void describe(struct kafka_task *task)
 {
+	const struct kafka_describe_client_quotas_request *in = task->request->in;
+	char subject[KAFKA_SUBJECT_BYTES] = "";
 	struct kafka_describe_client_quotas_response *out = task->request->out;
 	json_t *answer = kafka_task_ask(task, "GET", NULL, "/v1/quotas?fresh=1");
 	const json_t *quotas = json_object_get(answer, "quotas");
 	struct kafka_pool *pool = &task->request->pool;
 
+	resolve_filter(task, subject);
 	out->entries.at = kafka_pool_take(pool, json_array_size(quotas), sizeof(*out->entries.at));
 	for (size_t q = 0; q < json_array_size(quotas); q++) {
 		const json_t *quota = json_array_get(quotas, q);
 		struct kafka_quota_entity entity = entity_of(quotas, ctl_json_word(quota, "name"));
 		struct kafka_described_quota *entry = &out->entries.at[out->entries.count];
 
-		if (!matches(task->request->in, ctl_json_word(quota, "name"), &entity))
+		if (strcmp(ctl_json_word(quota, "name"), subject) == 0)
+			entity.name = in->filters.at->name;
+		if (!matches(in, ctl_json_word(quota, "name"), &entity))
 			continue;
 		out->entries.count++;
 		if (entity.name.data != NULL)
@@ -148,7 +169,8 @@ static char *name_of(struct kafka_task *task, const struct kafka_quota_entity *e
 
 	if (name.data == NULL)
 		return ctl_heap_print("%s", is_id ? CTL_QUOTA_DEFAULT_ID : CTL_QUOTA_DEFAULT);
-	if (!is_id && memchr(name.data, ':', name.size_bytes) == NULL) {
+	if (!is_id &&
+	    (memchr(name.data, ':', name.size_bytes) == NULL || ctl_distinguished_is_valid(name))) {
 		json_t *all = kafka_principals_list(task, 1);
 		bool is_found = all != NULL && kafka_principals_find(task, all, name, subject);
 

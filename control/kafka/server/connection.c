@@ -193,6 +193,7 @@ static ssize_t read_socket(struct kafka_connection *connection, uint8_t *room, s
 static void receive(struct kafka_connection *connection)
 {
 	struct kafka_buffer *input = &connection->input;
+	bool was_established = connection->tls.is_established;
 	ssize_t result;
 	uint8_t *room;
 
@@ -216,6 +217,8 @@ static void receive(struct kafka_connection *connection)
 	} else if (result == 0 || (errno != EAGAIN && errno != EINTR)) {
 		close_socket(connection);
 	}
+	if (connection->tls.is_established && !was_established)
+		kafka_certificate_notice(connection);
 }
 
 static bool may_start(const struct kafka_connection *connection, struct qr_span frame)
@@ -278,6 +281,8 @@ static bool start_request(struct kafka_connection *connection)
 	}
 	if (frame.data == NULL || !may_start(connection, frame))
 		return false;
+	if (kafka_certificate_begin(connection, frame))
+		return true;
 	connection->muted_ns = kafka_throttle_check(connection, frame);
 	if (connection->muted_ns != 0) { /* the delay is not the client's */
 		connection->active_ns = connection->gateway->now_ns;
@@ -534,6 +539,7 @@ void kafka_connection_tick(struct kafka_connection *connection)
 		   may_hang(connection, now_ns)) {
 		kafka_connection_close(connection, NULL);
 	}
+	kafka_certificate_review(connection);
 	kafka_prefetches_prune(connection, now_ns);
 	count_bytes(connection);
 }

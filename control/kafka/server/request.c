@@ -224,7 +224,7 @@ bool kafka_request_is_abandoned(const struct kafka_request *request)
 	const struct kafka_produce_request *produce = request->in;
 	const struct kafka_consumer_group_heartbeat_request *heartbeat = request->in;
 
-	if (request->key == KAFKA_KEY_leave_group ||
+	if (request->key == KAFKA_KEY_leave_group || request->connection->sasl.is_by_certificate ||
 	    (request->key == KAFKA_KEY_consumer_group_heartbeat && heartbeat->epoch < 0) ||
 	    (request->key == KAFKA_KEY_produce && produce->acks == 0))
 		return false;

@@ -1,1 +1,1 @@
-ctl_kafka_sources += files('daemon.c', 'rights.c', 'sasl.c', 'sasl_text.c', 'sessions.c', 'tls.c')
+ctl_kafka_sources += files('certificates.c', 'daemon.c', 'rights.c', 'sasl.c', 'sasl_text.c', 'sessions.c', 'tls.c')

@@ -48,7 +48,9 @@ static void end_exchange(struct kafka_sasl *sasl)
 	free(sasl->name);
 	free(sasl->nonce);
 	free(sasl->transcript);
-	*sasl = (struct kafka_sasl){.session = sasl->session, .expires_ns = sasl->expires_ns};
+	*sasl = (struct kafka_sasl){.session = sasl->session,
+				    .expires_ns = sasl->expires_ns,
+				    .certificate = sasl->certificate};
 }
 
 void kafka_sasl_init(struct kafka_connection *connection)
@@ -62,12 +64,14 @@ void kafka_sasl_init(struct kafka_connection *connection)
 void kafka_sasl_fini(struct kafka_connection *connection)
 {
 	end_exchange(&connection->sasl);
+	kafka_certificate_discard(&connection->sasl);
 	kafka_session_release(connection->gateway, connection->sasl.session);
 }
 
 bool kafka_sasl_is_stranger(const struct kafka_connection *connection)
 {
-	return connection->gateway->policy.is_secured && connection->sasl.session == NULL;
+	return connection->gateway->policy.is_secured && connection->sasl.session == NULL &&
+	       !kafka_certificate_is_verified(connection->sasl.certificate);
 }
 
 bool kafka_sasl_is_over(const struct kafka_connection *connection)
@@ -78,13 +82,21 @@ bool kafka_sasl_is_over(const struct kafka_connection *connection)
 	       kafka_session_has_ended(sasl->session);
 }
 
+bool kafka_sasl_needs_subject(int64_t key)
+{
+	return key != KAFKA_KEY_sasl_handshake && key != KAFKA_KEY_sasl_authenticate &&
+	       key != KAFKA_KEY_api_versions;
+}
+
 const char *kafka_sasl_forbids(const struct kafka_connection *connection, int64_t key)
 {
-	if (key == KAFKA_KEY_sasl_handshake || key == KAFKA_KEY_sasl_authenticate ||
-	    key == KAFKA_KEY_api_versions)
+	if (!kafka_sasl_needs_subject(key))
 		return NULL;
-	if (kafka_sasl_is_stranger(connection) || connection->sasl.mechanism != NULL)
-		return "a request before authentication: give the client a SASL mechanism";
+	if ((connection->gateway->policy.is_secured && connection->sasl.session == NULL) ||
+	    connection->sasl.mechanism != NULL) {
+		return "a request before authentication: give the client a SASL mechanism, or a "
+		       "certificate that --client-ca signs";
+	}
 	if (connection->gateway->now_ns >= connection->sasl.expires_ns)
 		return "a request after its token has expired";
 	return NULL;
@@ -99,6 +111,8 @@ bool kafka_sasl_handshake(struct kafka_request *request, struct kafka_sasl_hands
 	struct kafka_sasl *sasl = &connection->sasl;
 	const struct kafka_mechanism *chosen = NULL;
 
+	if (sasl->session == NULL)
+		kafka_certificate_discard(sasl);
 	if (kafka_connection_is_confidential(connection)) {
 		KAFKA_LIST_TAKE(&request->pool, &out->mechanisms, MECHANISM_COUNT);
 	} else { /* so the client sends no secret */
@@ -266,6 +280,8 @@ bool kafka_sasl_authenticate(struct kafka_request *request,
 	bool is_first = request->state == NULL;
 	struct round *round = kafka_request_state(request, sizeof(*round));
 
+	if (sasl->is_by_certificate)
+		return kafka_certificate_log_in(request);
 	if (sasl->mechanism == NULL) {
 		fail(request, KAFKA_ILLEGAL_SASL_STATE, "SaslHandshake must come first");
 		return true;

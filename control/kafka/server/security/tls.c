@@ -4,6 +4,8 @@
  */
 #include "control/kafka/server/security/tls.h"
 
+#include "control/http/client_ca.h"
+
 #include <errno.h>
 #include <pthread.h>
 
@@ -27,6 +29,7 @@ bool kafka_tls_init(struct kafka_tls *tls, int fd)
 	    gnutls_init(&tls->session,
 			GNUTLS_SERVER | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL | GNUTLS_NO_TICKETS) < 0)
 		return false;
+	ctl_client_ca_request(tls->session);
 	gnutls_transport_set_int(tls->session, fd);
 	gnutls_handshake_set_max_packet_length(tls->session, KAFKA_TLS_RECORD_BYTES);
 	return gnutls_priority_set(tls->session, priorities) >= 0 &&
