@@ -57,10 +57,10 @@ static struct ctl_quota_wait charge_call(const struct ctl_http_call *call, size_
 {
 	enum ctl_http_rule rule = call->request->route->rule;
 
-	if (rule != CTL_RULE_LOG_APPEND && rule != CTL_RULE_LOG_READ)
+	if (rule != CTL_RULE_LOG_APPEND && rule != CTL_RULE_TRANSACT && rule != CTL_RULE_LOG_READ)
 		return (struct ctl_quota_wait){0};
 	return ctl_quota_charge(call->daemon->gate, &call->request->caller,
-				rule == CTL_RULE_LOG_APPEND ? QR_APPENDS : QR_READS, size_bytes);
+				rule == CTL_RULE_LOG_READ ? QR_READS : QR_APPENDS, size_bytes);
 }
 
 bool ctl_quota_throttle(const struct ctl_http_call *call, struct ctl_http_caller *caller)

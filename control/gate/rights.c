@@ -223,6 +223,7 @@ char *ctl_gate_need_text(enum ctl_http_rule rule, const char *log)
 		ctl_heap_add(&text, "the cluster's key");
 		return text;
 	}
+	demand.verb &= ~(unsigned)CTL_RIGHT_DELETE; /* roles have `consume` for that */
 	/* Which log an operation is of is not for everybody to know. */
 	if (demand.on_log != 0 && is_of_operation(rule)) {
 		ctl_heap_add(&text, "%s on the operation's log", verb);

@@ -256,6 +256,24 @@ def acls(site):
       equal([topic for topic, error in topics(connection, ["t0", "t1", "t2", "t3"]).items() if error != 29], [f"t{at}"], f"the topics of {name}")
 
 
+def quotas(site):
+  """The subject's quota applies to a connection's first request, and to transactions over HTTP"""
+  def is_throttled():
+    with connect(site, site.shop) as connection:
+      connection.send_produce("orders", gateways.batch(b"x" * 1000))
+      return connection.receive().throttle_time_ms > 0
+
+  site.change("patch", "/v1/quotas/client:shop", {"append_rate": 1000})
+  wait_for(is_throttled, 60, "a first request is throttled")
+  with https(site, site.shop) as connection:
+    def has_waited():
+      connection.request("POST", "/v1/transactions", json.dumps([{"log": "orders", "data": "x" * 2000}]), {"Content-Type": "application/json"})
+      connection.getresponse().read()
+      return site.metric("quorate_control_http_throttled_seconds_total") > 0
+
+    wait_for(has_waited, 60, "a transaction waits")
+
+
 def java(site):
   """Java's tools and clients work with security.protocol=SSL"""
   def settings(identity):
@@ -297,4 +315,4 @@ def principals(site):
 
 
 if __name__ == "__main__":
-  tap.run([clients, first_requests, other_credentials, refusals, endings, acls, java, principals], running)
+  tap.run([clients, first_requests, other_credentials, refusals, endings, acls, quotas, java, principals], running)
