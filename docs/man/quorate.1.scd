@@ -739,6 +739,9 @@ Options of *user*:
 	*create* reads the password from the first line of _FILE_, from standard input, or twice from a prompt. *alter* does so with *--password*. A user
 	without a password cannot log in, unless Kafka's tools then give it a SCRAM credential.
 
+*--scram-file*=_FILE_
+	Its SCRAM keys, as _/usr/share/quorate/Move.java_ exports them from Kafka. Use it with *--no-password*.
+
 *--uid*=_N_|*none*
 	The local user id that acts as this user on a daemon's Unix socket.
 
