@@ -110,6 +110,7 @@ sim_tests = {
   'windows': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'long': true},
   'rest': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'security': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
+  'spills': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'tables': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'transactions': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'seeds': {'script': files('seeds.sh'), 'needs': [quorate_sim_exe], 'args': [sim_seeds], 'timeout': 900},

@@ -1,0 +1,79 @@
+/* Stories of logs in which most records are spilled. */
+#include "tests/sim/story.h"
+
+static struct story *create(uint64_t seed)
+{
+	struct story *story = story_create(seed, 3);
+
+	story->plan.inline_max_bytes = story->plan.entry_max_bytes = 2048;
+	story->plan.record_bytes = story->plan.record_max_bytes;
+	story->plan.attributed_percent = 50;
+	story->plan.uses_receipts = true;
+	story->plan.snapshot_blocks = 32;
+	story->plan.retention_blocks = 128;
+	return story;
+}
+
+static void retention_keeps_up_with_steady_spills(void **state)
+{
+	struct story *story = create(1);
+
+	(void)state;
+	story->plan.geometry.segment_blocks *= 8; /* Few segments then begin with a record. */
+	story_begin(story);
+	for (unsigned step = 0; step < 20; step++) {
+		const struct store_log *log = story_group(story, story_leader(story))->log;
+
+		story_run_acked(story, 20);
+		assert_in_range(store_log_last(log) - store_log_start(log).before, 0, 400);
+	}
+	story_end(story);
+}
+
+static bool has_half_a_spill(const struct story *story)
+{
+	return story->world.oracle.logs[1].spilled_bytes != 0 &&
+	       story_group(story, story_leader(story))->leader.held_until_ns != 0;
+}
+
+static void a_leader_loses_power_inside_a_spill(void **state)
+{
+	struct story *story = create(2);
+
+	(void)state;
+	story->plan.write_depth = 1;
+	story_begin(story);
+	for (unsigned cut = 0; cut < 4; cut++) {
+		STORY_AWAIT_IN(story, STORY_MS / 10, 60 * STORY_SECOND, has_half_a_spill(story));
+		assert_true(sim_node_crash(&story->world, story_leader(story), true,
+					   story->world.now_ns + STORY_MS));
+		story_run(story, 4 * STORY_ELECTION_NS);
+		story_run_acked(story, 10);
+	}
+	story_end(story);
+}
+
+static void spills_continue_after_full_disks(void **state)
+{
+	struct story *story = create(3);
+
+	(void)state;
+	story_begin(story);
+	story_run_acked(story, 50);
+	story_fill_disks(story, qr_nodes_of(1) | qr_nodes_of(2) | qr_nodes_of(3));
+	story_run(story, 5 * STORY_SECOND);
+	story_fill_disks(story, 0);
+	story_run_acked(story, 50);
+	story_end(story);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(retention_keeps_up_with_steady_spills),
+		cmocka_unit_test(a_leader_loses_power_inside_a_spill),
+		cmocka_unit_test(spills_continue_after_full_disks),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
