@@ -1,7 +1,7 @@
 /* Any bytes as an entry where one is expected, and its payload as chunks and session changes. */
 #include "consensus/base/assert.h"
 #include "consensus/wire/record.h"
-#include "storage/format/entry.h"
+#include "storage/format/spill.h"
 #include "tests/fuzz/fuzz.h"
 
 #define BLOCKS 4
@@ -20,6 +20,7 @@ static void walk_records(struct qr_span body)
 static void walk_chunks(const uint8_t *data, size_t size_bytes)
 {
 	struct qr_reader reader = qr_reader_over(data, size_bytes);
+	struct store_spill spill;
 	struct store_chunk chunk;
 	struct qr_span body;
 	size_t seen = 0;
@@ -27,6 +28,8 @@ static void walk_chunks(const uint8_t *data, size_t size_bytes)
 	while (store_chunk_next(&reader, &chunk, &body) == QR_OK) {
 		QR_ASSERT(body.data >= data && body.data + body.size_bytes <= data + size_bytes);
 		walk_records(body);
+		QR_ASSERT(!store_spill_get(body, &spill) ||
+			  store_spill_entries(&spill) <= spill.size_bytes);
 		seen += store_chunk_bytes(chunk.body_bytes);
 		QR_ASSERT(seen <= size_bytes);
 	}

@@ -25,7 +25,7 @@ HTTP_METRIC = "quorate_control_http_throttled_seconds_total"
 
 @contextlib.contextmanager
 def running():
-  with tap.small_cluster(callers.SETTINGS, security="required", logs=("demo", "wide:partitions=4", *floods.PROTOCOLS)) as nodes, floods.serving(nodes) as site:
+  with tap.small_cluster(callers.SETTINGS, security="required", logs=("demo", "wide:partitions=4", "large:record_max=2M", *floods.PROTOCOLS)) as nodes, floods.serving(nodes) as site:
     yield site
 
 
@@ -95,6 +95,16 @@ def rates(site):
   set_quota(site, "default", append=None, read=None)
 
 
+def large_records(site):
+  """A spilled record counts with its whole size, and passes a quota that is smaller"""
+  data = (b"x" * (3 * MIB // 2) + b"\n") * 2
+  began = time.monotonic()
+  with open(floods.save(site, "large.lines", data), "rb") as source:
+    equal(floods.native(site, "append", "large", stdin=source, stdout=subprocess.DEVNULL).wait(120), 0, "the writer's status")
+  check(time.monotonic() - began > 1, "the second record did not wait")
+  check(floods.native(site, "read", "large", stdout=subprocess.PIPE).communicate(timeout=120)[0] == data, "the reader got other records")
+
+
 def native_debt(site):
   """A writer and a reader in debt outlast their timeout, and continue when the quota is lifted"""
   data = floods.lines(1024)
@@ -153,4 +163,4 @@ def kafka_debt(site):
 
 
 if __name__ == "__main__":
-  tap.run([administration, rates, native_debt, kafka_debt, http_debt], running)
+  tap.run([administration, rates, large_records, native_debt, kafka_debt, http_debt], running)
