@@ -30,7 +30,7 @@ void sim_transactor_begin(struct sim_world *world, struct sim_client *client,
 			.group = group,
 			.replicas = sim_all_nodes(world),
 			.record_max_bytes = plan->record_max_bytes - 1,
-.log_max_bytes = sim_plan_log_max(plan),
+			.log_max_bytes = sim_plan_log_max(plan),
 			.shares_path = plan->uses_receipts};
 
 		transactor->participants[group] =

@@ -88,7 +88,8 @@ void ctl_records_run_transaction(const struct ctl_http_call *call)
 	const char *type = ctl_http_header(call->request, "Content-Type");
 	struct ctl_body body = {
 		.type = ctl_http_is_json(type) ? CTL_BODY_JSON : CTL_BODY_NDJSON,
-		.record_max_bytes = QR_RECORD_MAX_BYTES, /* The transactor checks each log's limit. */
+		.record_max_bytes =
+			QR_RECORD_MAX_BYTES, /* The transactor checks each log's limit. */
 		.choices = {.is_json = true, .names_logs = true},
 	};
 	struct dp_idempotency_key key = {0};

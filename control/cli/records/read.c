@@ -175,9 +175,8 @@ static int open_consumer(struct reading *reading, const char *setting, const cha
 		reading->connection.client, reading->connection.log,
 		QUORATE_LIST("partitions", partitions != NULL ? partitions : partition, "follow",
 			     follows ? "yes" : "no", "order", merges ? "time" : "partition",
-			      "log_id", log_id,
-			     "isolation", ctl_choices_isolation(&reading->arguments->reading),
-			     setting, value),
+			     "log_id", log_id, "isolation",
+			     ctl_choices_isolation(&reading->arguments->reading), setting, value),
 		&reading->consumer);
 }
 
