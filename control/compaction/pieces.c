@@ -154,9 +154,8 @@ struct qr_span ctl_pieces_cut(struct ctl_pieces *pieces, enum ctl_packing packin
 		frame_bytes = compress(pieces, piece.survivors, packings[packing].level);
 		if (frame_bytes == 0 || WIRE_PACKED_HEADER_BYTES + frame_bytes <= body_max_bytes)
 			break;
-		if (piece.survivors.size_bytes >
-		    limit_bytes) { /* The leader spills no packed piece. */
-			frame_bytes = 0;
+		if (piece.survivors.size_bytes > limit_bytes) {
+			frame_bytes = 0; /* The leader spills no packed piece. */
 			break;
 		}
 		limit_bytes =

@@ -10,15 +10,14 @@
 
 #define STORE_CODEC_SPILLED 1 /* the chunk's body ends with a reference */
 #define STORE_SPILL_BYTES 20u
-#define STORE_SPILL_UNTIMED UINT64_MAX
+#define STORE_SPILL_UNTIMED UINT64_MAX /* the append time stands in */
 
 /** The reference. */
 struct store_spill {
 	uint32_t size_bytes;	  /* of the batch, or of the record without its length */
 	uint32_t entry_bytes;	  /* the payload of every spill entry but the last */
 	uint32_t attribute_bytes; /* that precede the record's value */
-	uint64_t
-		end_ms; /* the latest timestamp plus 1; STORE_SPILL_UNTIMED: the append time counts */
+	uint64_t end_ms;	  /* the latest timestamp plus 1, or STORE_SPILL_UNTIMED */
 };
 
 static inline uint32_t store_spill_entries(const struct store_spill *spill)

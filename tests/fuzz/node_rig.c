@@ -34,6 +34,7 @@ static void configure(struct rig *rig)
 					  : qr_nodes_of(1) | qr_nodes_of(2) | qr_nodes_of(3);
 		group->settings.durability = g == 1 ? WIRE_DURABLE_MEMORY : WIRE_DURABLE_QUORUM;
 		group->priority = 100;
+		group->settings.record_max_bytes = g == 0 ? 4 * RIG_RECORD_MAX : 0;
 		group->settings.retention_bytes = (uint64_t)RIG_KEEP_BLOCKS * QR_BLOCK_BYTES;
 		group->settings.retention_age_ms = RIG_TIMEOUT_NS / QR_NS_PER_MS;
 		memcpy(group->name, "log", sizeof("log"));
@@ -59,6 +60,7 @@ static void configure(struct rig *rig)
 		.snapshot_blocks = RIG_STRIDE_BLOCKS,
 		.entry_max_bytes = RIG_ENTRY_MAX,
 		.record_max_bytes = RIG_RECORD_MAX,
+		.spill_max_bytes = 4 * RIG_RECORD_MAX,
 		.sessions_max = RIG_SESSIONS,
 		.inflight_bytes = 6 * QR_BLOCK_BYTES,
 		.readers = 4,

@@ -53,6 +53,23 @@ static void a_leader_loses_power_inside_a_spill(void **state)
 	story_end(story);
 }
 
+static void an_abandoned_spill_does_not_stay_last(void **state)
+{
+	struct story *story = create(4);
+
+	(void)state;
+	story->plan.write_depth = 1;
+	story_begin(story);
+	STORY_AWAIT_IN(story, STORY_MS / 10, 60 * STORY_SECOND, has_half_a_spill(story));
+	story_group(story, story_leader(story))->leader.next_spill_ns = UINT64_MAX;
+	dp_parts_forget(&story->world.nodes[story_leader(story)].core->large_parts, 1);
+	story->world.quiet = true;
+	story_run(story, 2 * STORY_SECOND);
+	assert_int_equal(story->world.oracle.logs[1].spilled_bytes, 0);
+	story_group(story, story_leader(story))->leader.next_spill_ns = 0;
+	story_end(story);
+}
+
 static void spills_continue_after_full_disks(void **state)
 {
 	struct story *story = create(3);
@@ -72,6 +89,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(retention_keeps_up_with_steady_spills),
 		cmocka_unit_test(a_leader_loses_power_inside_a_spill),
+		cmocka_unit_test(an_abandoned_spill_does_not_stay_last),
 		cmocka_unit_test(spills_continue_after_full_disks),
 	};
 

@@ -77,6 +77,7 @@ def interfaces(site):
   equal(producer.flush(120), 0, "unacknowledged records")
   equal(read(site, "huge"), digests(values), "what the CLI reads")
   equal(consume(site, "huge", 4), digests(values), "what librdkafka reads")
+  equal(read(site, "huge", "--since", "1h", "--count", "1"), digests(values[:1]), "a read by time")
   check(values[3] in http(site, "logs/huge/records?last=1")[1], "HTTP returns another record")
   check(b"32 MiB" in site.nodes.quorate("append", "huge", input=value(0, 33 * MIB), check=False).stderr, "the CLI names no limit")
   equal(http(site, "logs/huge/records", value(0, 33 * MIB))[0], 413, "the status for 33 MiB")

@@ -132,7 +132,7 @@ static bool read_from(struct kafka_tenure *tenure, qr_offset from)
 
 	config.from = from > tenure->start ? from : tenure->start;
 	config.until = config.known_end = tenure->journal.end;
-	config.record_max_bytes = KAFKA_STORED_MAX_BYTES;
+	config.record_max_bytes = QR_RECORD_MAX_BYTES;
 	config.on_batch = on_batch;
 	config.context = tenure;
 	if (config.from >= config.until)

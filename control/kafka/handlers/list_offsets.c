@@ -85,7 +85,7 @@ static void start_scan(struct kafka_query *query)
 	config.until = query->scan->search.until;
 	config.known_end = query->scan->search.end;
 	config.attributes = true;
-	config.record_max_bytes = KAFKA_STORED_MAX_BYTES;
+	config.record_max_bytes = QR_RECORD_MAX_BYTES;
 	config.on_batch = on_batch;
 	config.context = query;
 	/* If the client has no room for a fetcher, the next step tries again. */

@@ -43,7 +43,10 @@ static bool check_header(const struct kafka_request *request, const struct wire_
 				      ? dp_kafka_batch_open(append->bytes, &append->batch)
 				      : QR_MALFORMED;
 
-	append->log_max_bytes = policy->record_max_bytes;
+	append->log_max_bytes = 0;
+	if (append->bytes.size_bytes + WIRE_PART_HEADER_MAX >
+	    request->gateway->config->record_max_bytes)
+		append->log_max_bytes = policy->record_max_bytes;
 	if (append->bytes.size_bytes >
 	    qr_record_limit(policy->record_max_bytes, request->gateway->config->record_max_bytes)) {
 		return refuse(append, KAFKA_MESSAGE_TOO_LARGE,

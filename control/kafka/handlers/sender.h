@@ -15,7 +15,7 @@ struct kafka_append {
 	struct dp_kafka_batch batch;
 	struct dp_location location;
 	struct wire_transaction_id transaction; /* all zeros: the batch belongs to none */
-	uint32_t log_max_bytes;			/* the log's own limit; 0: none */
+	uint32_t log_max_bytes;			/* the log's own limit, if the batch needs it */
 	bool is_oldest; /* its producer owes no earlier batch (sequences.h) */
 	struct kafka_produced_partition *result;
 	struct kafka_request *request; /* counts the batch while it has no result */

@@ -26,9 +26,7 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
-#define KAFKA_TIMEOUT_MS 10000 /* of the gateway's client */
-/* A log may hold records from a time when record_max was higher. */
-#define KAFKA_STORED_MAX_BYTES QR_RECORD_MAX_BYTES
+#define KAFKA_TIMEOUT_MS 10000		       /* of the gateway's client */
 #define KAFKA_BUDGET_BYTES ((size_t)512 << 20) /* for the connections of all loops */
 #define KAFKA_WHEEL_MS 1024u		       /* longer than any connection sleeps */
 

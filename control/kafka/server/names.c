@@ -57,7 +57,7 @@ static void begin_reading(struct kafka_gateway *gateway)
 {
 	struct kafka_names *names = &gateway->names;
 	struct quorate_reader_options options = {.follow = true,
-						 .record_max_bytes = KAFKA_STORED_MAX_BYTES,
+						 .record_max_bytes = QR_RECORD_MAX_BYTES,
 						 .on_batch = on_batch,
 						 .user = gateway};
 	int error = QUORATE_OK;

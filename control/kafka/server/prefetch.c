@@ -50,7 +50,7 @@ static void on_change(void *context)
 static struct kafka_prefetch *create(struct kafka_connection *connection)
 {
 	const struct dp_prefetch_config config = {.buffer_bytes = BUFFER_BYTES,
-						  .record_max_bytes = KAFKA_STORED_MAX_BYTES,
+						  .record_max_bytes = QR_RECORD_MAX_BYTES,
 						  .pool = &connection->gateway->prefetches.pool,
 						  .on_change = on_change};
 	struct kafka_gateway *gateway = connection->gateway;

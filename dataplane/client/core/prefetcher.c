@@ -386,8 +386,7 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 	/* In a pool, the slots bound the memory for large records that are still arriving. */
 	fetch->lacks_room =
 		config.record_max_bytes > USUAL_RECORD_BYTES &&
-		(prefetcher->config.pool != NULL && !queue->is_probing ? !fetch->has_slot
-								       : !queue->has_large);
+		(prefetcher->config.pool != NULL ? !fetch->has_slot : !queue->has_large);
 	if (fetch->lacks_room)
 		config.record_max_bytes = USUAL_RECORD_BYTES;
 	config.known_end = queue->at->end;
@@ -401,6 +400,7 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 		config.from = queue->probe;
 		config.until = config.from + 1;
 		config.read_bytes = 1;
+		config.record_max_bytes = 0; /* The first piece has the time. */
 		config.on_batch = on_probe;
 		return config;
 	}

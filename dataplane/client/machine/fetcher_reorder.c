@@ -161,6 +161,8 @@ static enum verdict take_one(struct dp_fetcher *fetcher, const struct wire_recor
 	if (records->offset != fetcher->next && fetcher->next != fetcher->config.from &&
 	    !fetcher->config.attributes)
 		return USELESS;
+	if (records->piece_total != 0 && fetcher->config.record_max_bytes == 0)
+		return take_gap(fetcher, records->offset + records->count, records->time_ns);
 	if (records->piece_total != 0)
 		return take_piece(fetcher, records);
 	deliver(fetcher, records->offset, records->count, records, records->bulk);

@@ -300,7 +300,7 @@ struct dp_fetcher_config {
 	uint32_t wait_ms;     /* how long a replica may hold a request at the end of the log */
 	bool aligns_waits;    /* the waits of many fetchers end together, up to a quarter early */
 	uint32_t lag_ms;      /* how long `prefer` may lack records before the fetcher leaves it */
-	uint32_t record_max_bytes; /* memory for one record in pieces */
+	uint32_t record_max_bytes; /* memory for one record in pieces; 0: such records are gaps */
 	uint32_t reorder_bytes;	   /* memory for slices that follow a lost one */
 	qr_ns timeout_ns;	   /* without progress */
 	dp_batch_fn on_batch;

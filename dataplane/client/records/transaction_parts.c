@@ -58,6 +58,9 @@ int dp_transaction_find_log(struct quorate_transactor *transactor, const char *n
 static uint32_t record_room_bytes(const struct quorate_transactor *transactor,
 				  const struct dp_transaction_log *log)
 {
+	/* The participant that keeps the transactor's name cannot be replaced later. */
+	if (strcmp(log->handle.log, SEAL_LOG_NAME(transactor->settings.name_log)) == 0)
+		return (uint32_t)transactor->settings.record_max_bytes;
 	return (uint32_t)qr_earlier(transactor->settings.record_max_bytes,
 				    qr_later(log->handle.record_max_bytes, NODES_RECORD_MAX_BYTES));
 }
@@ -86,7 +89,7 @@ static bool is_outgrown(const struct quorate_transactor *transactor,
 
 	return participant->config.record_max_bytes <
 		       record_room_bytes(transactor, partition->log) &&
-	       !participant->is_enlisted && participant != transactor->machine.keeper;
+	       !participant->is_enlisted;
 }
 
 static int create_participant(struct quorate_transactor *transactor, const struct dp_location *at,

@@ -314,8 +314,10 @@ static int send_batch(struct sending *sending)
 	}
 	for (; error == QUORATE_OK && sending->taken < sending->count; sending->taken++) {
 		struct dp_encoded_record encoded;
-		bool is_taken = encode(sending, sending->taken, &encoded) == QUORATE_OK &&
-				append(sink, &encoded) == QR_OK;
+		bool is_taken =
+			dp_record_encode(record_at(sending, sending->taken), sending->records->size,
+					 true, batch.size_bytes, &encoded) == QUORATE_OK &&
+			append(sink, &encoded) == QR_OK;
 
 		QR_ASSERT(is_taken);
 	}

@@ -83,7 +83,7 @@ enum qr_error dp_chunks_check(const struct dp_core *core, const struct dp_group 
 	enum qr_error error;
 
 	QR_ASSERT(chunk->count != 0);
-	/* A spill computes the checksum as it goes, so that no turn takes long. */
+	/* A spill computes the checksum in steps, so that no turn takes long. */
 	if (!dp_chunk_must_spill(core, chunk) &&
 	    qr_crc32c(0, body, chunk->total_bytes) != chunk->crc)
 		return QR_CHECKSUM;

@@ -16,7 +16,8 @@ struct dp_spill_progress {
 	struct qr_log_end last; /* the spill continues only if the log still ends here */
 	qr_ns begun_ns;
 	uint32_t written_bytes;
-	uint32_t crc; /* of the body up to there */
+	uint32_t checked_bytes;
+	uint32_t crc; /* of those */
 };
 
 /** A chunk in the pool. */

@@ -147,7 +147,7 @@ struct dp_spilled {
 	uint64_t time_ns;
 	qr_index first_index; /* of its spill entries */
 
-	/* Only reads that agree in these would find the same. */
+	/* With the offset, these are the key in the core's cache. */
 	const struct dp_group *group;
 	uint64_t base_id;
 	bool uncommitted;

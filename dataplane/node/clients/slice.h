@@ -13,10 +13,9 @@ struct dp_slice {
 	uint32_t limit;	 /* the client's limit on `bytes`; the first record may exceed it */
 	bool is_further; /* another slice precedes it in the datagram, so it takes no pieces */
 	bool full;
-	bool is_too_wide;   /* the client could not decode the next record */
-	bool lacks_verdict; /* on the next records, so the read must look ahead */
-	struct dp_spilled
-		spilled; /* the next record, unless its count is 0; the slice is then empty */
+	bool is_too_wide;	   /* the client could not decode the next record */
+	bool lacks_verdict;	   /* on the next records, so the read must look ahead */
+	struct dp_spilled spilled; /* the next record, unless its count is 0 */
 	struct dp_lookaheads *lookaheads;
 };
 

@@ -16,6 +16,7 @@
 #include "dataplane/node/leader/leader.h"
 
 #define ENTRY_BYTES ((256u << 10) - STORE_ENTRY_HEADER_BYTES)
+#define CHECK_BYTES (2u << 20)
 #define HOLD_NS ((qr_ns)100 * QR_NS_PER_MS)
 #define GAP_PART 4u /* of a spill's duration, for which the group then serves other requests */
 
@@ -73,13 +74,29 @@ enum qr_error dp_spill_plan(const struct dp_core *core, struct dp_part *part)
 	return QR_OK;
 }
 
+/** Extend the checksum by one step. Errors: QR_BUSY  steps remain; QR_CHECKSUM. */
+static enum qr_error verify(struct dp_part *part)
+{
+	struct dp_spill_progress *spill = &part->spill;
+	uint32_t size_bytes =
+		(uint32_t)qr_earlier(part->chunk.total_bytes - spill->checked_bytes, CHECK_BYTES);
+
+	spill->crc = qr_crc32c(spill->crc, part->body + spill->checked_bytes, size_bytes);
+	spill->checked_bytes += size_bytes;
+	if (spill->checked_bytes != part->chunk.total_bytes)
+		return QR_BUSY;
+	return spill->crc == part->chunk.crc ? QR_OK : QR_CHECKSUM;
+}
+
 enum qr_error dp_spill_append(struct dp_core *core, struct dp_group *group, struct dp_part *part)
 {
 	uint8_t body[DP_SPILL_HEAD_MAX_BYTES + STORE_SPILL_BYTES];
 	struct qr_writer writer = qr_writer_over(body, sizeof(body));
 	struct wire_chunk chunk = part->chunk;
-	enum qr_error error;
+	enum qr_error error = verify(part);
 
+	if (error != QR_OK)
+		return error;
 	if (is_opaque(&chunk)) {
 		qr_write_bytes(&writer, part->body, head_bytes(part));
 	} else {
@@ -92,13 +109,10 @@ enum qr_error dp_spill_append(struct dp_core *core, struct dp_group *group, stru
 	group->leader.spilling = part;
 	error = dp_chunks_append(core, group, &chunk, body, &part->from);
 	group->leader.spilling = NULL;
-	if (error != QR_OK)
-		return error;
-	if (core->guard.has_quotas)
-		dp_quota_charge(core, &part->from, QR_APPENDS, part->spill.reference.size_bytes);
-	dp_retain_tick(core,
-		       group); /* Under steady spills, the timer may always find the log held. */
-	return QR_OK;
+	/* Under steady spills, the group's timer may always find the log held. */
+	if (error == QR_OK)
+		dp_retain_tick(core, group);
+	return error;
 }
 
 static void write_entry(struct dp_core *core, struct dp_group *group, struct dp_part *part,
@@ -108,7 +122,8 @@ static void write_entry(struct dp_core *core, struct dp_group *group, struct dp_
 	const uint8_t *from = part->body + head_bytes(part) + spill->written_bytes;
 
 	memcpy(store_entry_take(group->log, size_bytes), from, size_bytes);
-	spill->crc = qr_crc32c(spill->crc, from, size_bytes);
+	if (core->guard.has_quotas)
+		dp_quota_charge(core, &part->from, QR_APPENDS, size_bytes);
 	spill->written_bytes += size_bytes;
 	spill->last = (struct qr_log_end){group->status->term, store_log_last(group->log) + 1};
 	dp_append_propose(core, group);
@@ -126,21 +141,20 @@ enum qr_error dp_spill_continue(struct dp_core *core, struct dp_group *group, ui
 	    spill->last.index != store_log_last(group->log) || store_entry_is_open(group->log)) {
 		if (core->now_ns < qr_later(leader->held_until_ns, leader->next_spill_ns))
 			return QR_BUSY;
+		/* Half a record would take the last space from the records that still fit. */
+		if (core->disk_total_bytes != 0 &&
+		    core->disk_free_bytes < spill->reference.size_bytes)
+			return QR_NO_SPACE;
 		dp_append_flush(core, group);
-		*spill = (struct dp_spill_progress){
-			.reference = spill->reference,
-			.last = {group->status->term, store_log_last(group->log)},
-			.begun_ns = core->now_ns,
-			.crc = qr_crc32c(0, part->body, head_bytes(part)),
-		};
+		spill->last = (struct qr_log_end){group->status->term, store_log_last(group->log)};
+		spill->begun_ns = core->now_ns;
+		spill->written_bytes = 0;
 	}
 	size_bytes = (uint32_t)qr_earlier(spill->reference.size_bytes - spill->written_bytes,
 					  spill->reference.entry_bytes);
 	leader->held_until_ns = 0;
 	if (size_bytes == 0) {
-		error = spill->crc == part->chunk.crc
-				? dp_append_open(core, group, QR_ENTRY_DATA, room_bytes, false)
-				: QR_CHECKSUM;
+		error = dp_append_open(core, group, QR_ENTRY_DATA, room_bytes, false);
 	} else if (store_log_can_write(group->log)) {
 		error = dp_append_open(core, group, QR_ENTRY_SPILL, size_bytes, false);
 	}
@@ -152,6 +166,8 @@ enum qr_error dp_spill_continue(struct dp_core *core, struct dp_group *group, ui
 	}
 	if (error == QR_BUSY) {
 		leader->held_until_ns = core->now_ns + HOLD_NS;
+	} else if (error != QR_OK) {
+		leader->held_until_ns = spill->written_bytes != 0 ? core->now_ns : 0;
 	} else {
 		leader->next_spill_ns =
 			core->now_ns +

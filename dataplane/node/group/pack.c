@@ -54,7 +54,7 @@ void dp_pack_offer(struct dp_core *core, struct dp_group *group)
 	qr_nodes unsure =
 		group->config.replicas & ~core->formats.support.nodes[STORE_FORMAT_PACKED];
 
-	/* The switch may lie beyond what the disk can hold unpacked. The leader has the same rule. */
+	/* The switch may lie beyond what the disk holds unpacked. Leaders have the same rule. */
 	if (group->phase == DP_PHASE_RUNNING && unsure == 0 &&
 	    (is_filling(core, group) || store_log_condition(group->log) == QR_NO_SPACE) &&
 	    dp_pack_wants_switch(core, group))

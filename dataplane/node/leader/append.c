@@ -140,6 +140,8 @@ enum qr_error dp_append_open(struct dp_core *core, struct dp_group *group, enum 
 		error = is_urgent ? store_entry_open_urgent(group->log, term, kind, room_bytes)
 				  : store_entry_open(group->log, term, kind, room_bytes);
 	}
+	if (error == QR_OK)
+		group->leader.held_until_ns = 0;
 	group->leader.opened_ns = core->now_ns;
 	group->leader.linger_until_ns = 0;
 	group->leader.open_records = 0;

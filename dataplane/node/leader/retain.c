@@ -217,6 +217,9 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 		dp_expire_pause(group);
 		return;
 	}
+	/* No snapshot can follow an abandoned spill until another entry does. */
+	if (group->leader.held_until_ns != 0)
+		dp_append_switch(core, group, STORE_FORMAT_PACKED);
 	if ((wants_format_4(core, group) || dp_pack_wants_switch(core, group)) &&
 	    dp_format_is_ready(core, group, STORE_FORMAT_PACKED))
 		dp_append_switch(core, group, STORE_FORMAT_PACKED);

@@ -119,7 +119,7 @@ static void take_answers(uint32_t number, const struct wire_chunk_reply *reply)
 void clients_receive(uint32_t number, struct qr_span datagram)
 {
 	struct client *client = &all.clients[number];
-	uint8_t opened[CLIENT_DATAGRAM_MAX];
+	static uint8_t opened[CLIENT_DATAGRAM_MAX];
 	struct qr_reader messages = qr_reader_over(opened, datagram.size_bytes - WIRE_HEADER_BYTES);
 	struct wire_session_reply session;
 	struct wire_chunk_reply reply;
