@@ -40,7 +40,7 @@ struct wire_record {
 	int64_t timestamp_ns;			  /* of the producer's choice, since 1970 */
 	const struct wire_record_header *headers; /* to encode; NULL in a decoded record */
 	struct qr_span header_bytes;		  /* of a decoded record: wire_record_next_header */
-	/* If set, the encoder calls this header_count times on header_bytes, and ignores `headers`. */
+	/* If set, the encoder calls this header_count times on header_bytes, not `headers`. */
 	struct wire_record_header (*read_header)(struct qr_reader *header_bytes);
 };
 
@@ -84,7 +84,7 @@ static inline bool wire_record_is_wide(struct qr_span bytes)
 	return bytes.size_bytes != 0 && (bytes.data[0] & WIRE_RECORD_WIDE) != 0;
 }
 
-/** The value of the next record with attributes; no pointer if there is none. Takes bounded time. */
+/** The value of the next record with attributes, in bounded time; NULL data at the end. */
 struct qr_span wire_record_next_value(struct qr_reader *records);
 
 /** The first whole millisecond after a time. */

@@ -248,7 +248,7 @@ static uint32_t room_in(const struct ctl_state *state, int version)
 	       state->group_count;
 }
 
-/* Daemons up to release 0.3.0 may differ on whether the identity is used, so do not rely on that. */
+/* Daemons up to 0.3.0 may differ on whether the identity is used, so do not rely on that. */
 uint32_t ctl_state_room(const struct ctl_state *state)
 {
 	int version = ctl_state_saved_version(state);

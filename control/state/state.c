@@ -266,7 +266,7 @@ static void carry_out(struct request *request, const struct type *type)
 
 	if (type == &identity_type || has_arguments(request, type))
 		type->apply(request);
-	/* A snapshot would now have the identity, and a daemon that restores it counts it as used. */
+	/* A snapshot would now have the identity, which a restoring daemon counts as used. */
 	if (!ctl_identity_is_used(request->state->identity) && request->version >= 3 &&
 	    ctl_state_saved_version(request->state) >= 3)
 		ctl_identity_use(request->state->identity);

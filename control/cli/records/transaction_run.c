@@ -11,6 +11,7 @@
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
 #include "control/cluster/transactions.h"
+#include "dataplane/client/records/idempotency.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -218,6 +219,8 @@ static enum ctl_exit transact(struct running *running, const struct ctl_argument
 		error = quorate_transaction_begin(running->transactor, -1);
 	if (error != QUORATE_OK)
 		return complain(error, 0);
+	if (connection->target.config != NULL)
+		dp_transactor_set_nodes_max(running->transactor, connection->record_max_bytes);
 	ctl_lines_init(&running->lines,
 		       ctl_input_line_max(running->input.choices, QR_RECORD_MAX_BYTES), '\n',
 		       false);

@@ -19,7 +19,7 @@ struct kafka_topic_reader kafka_subscribed_names(const struct kafka_member *memb
 struct kafka_topic_size kafka_read_topic(const struct kafka_coordinator *coordinator,
 					 struct kafka_topic_reader *reader);
 
-/** Call `take` for each of the topic's partitions in a classic assignment, which may be any bytes. */
+/** Call `take` for each of the topic's partitions in a classic assignment. Accepts any bytes. */
 void kafka_read_assigned(struct qr_span assignment, struct qr_span topic,
 			 void (*take)(void *context, uint32_t partition), void *context);
 

@@ -113,7 +113,7 @@ static int16_t find_prefetch(struct kafka_request *request, const struct kafka_f
 			    : kafka_topics_find(topics, wanted->name);
 	if (*ret_topic == NULL && has_id)
 		return KAFKA_UNKNOWN_TOPIC_ID;
-	/* A refusal is fatal to a client, and the name that a pattern needs may still be loading. */
+	/* A refusal is fatal to a client, and the name that a pattern needs may not be loaded. */
 	if (has_id && !kafka_names_have(&request->gateway->names, (*ret_topic)->name) &&
 	    !kafka_may_quietly(request, SEAL_READ, (*ret_topic)->name))
 		return KAFKA_UNKNOWN_TOPIC_ID;

@@ -28,6 +28,7 @@ struct quorate_transactor {
 	struct quorate_client *client;
 	struct dp_task task;
 	struct dp_transactor_settings settings;
+	uint32_t nodes_max_bytes; /* 0: not known */
 	struct dp_transactor machine;
 	struct dp_transaction_log *logs;
 	uint32_t partition_count; /* in use, of all logs */

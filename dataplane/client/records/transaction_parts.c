@@ -4,6 +4,7 @@
  */
 #include "dataplane/client/records/transaction.h"
 
+#include "dataplane/client/records/idempotency.h"
 #include "dataplane/client/records/writer.h"
 
 #include "consensus/base/assert.h"
@@ -55,6 +56,11 @@ int dp_transaction_find_log(struct quorate_transactor *transactor, const char *n
 	return QUORATE_OK;
 }
 
+void dp_transactor_set_nodes_max(struct quorate_transactor *transactor, uint32_t max_bytes)
+{
+	transactor->nodes_max_bytes = max_bytes;
+}
+
 static uint32_t record_room_bytes(const struct quorate_transactor *transactor,
 				  const struct dp_transaction_log *log)
 {
@@ -62,7 +68,9 @@ static uint32_t record_room_bytes(const struct quorate_transactor *transactor,
 	if (strcmp(log->handle.log, SEAL_LOG_NAME(transactor->settings.name_log)) == 0)
 		return (uint32_t)transactor->settings.record_max_bytes;
 	return (uint32_t)qr_earlier(transactor->settings.record_max_bytes,
-				    qr_later(log->handle.record_max_bytes, NODES_RECORD_MAX_BYTES));
+				    dp_first_set(log->handle.record_max_bytes,
+						 transactor->nodes_max_bytes,
+						 NODES_RECORD_MAX_BYTES));
 }
 
 static void drop_partition(struct quorate_transactor *transactor,
