@@ -74,7 +74,7 @@ USUAL = {"cleanup.policy": "compact compact,delete", "compression.type": "uncomp
          "retention.bytes": "1099511627776 9223372036854775807", "delete.retention.ms": "100 9223372036854775807", "min.compaction.lag.ms": "3600000",
          "max.compaction.lag.ms": "604800000", "segment.bytes": "1048576", "flush.messages": "1", "leader.replication.throttled.replicas": "*"}
 LONG = "a-long-name." * 20
-LARGE_BYTES = 900_000
+LARGE_BYTES = 5_000_000
 TOPICS = {"orders": {}, "empty": {}, "trimmed": {"retention.bytes": "1000000000"}, "ledger": {"min.insync.replicas": "1"},
           "_profiles": {"cleanup.policy": "compact", "segment.ms": "1000", "min.cleanable.dirty.ratio": "0"},
           "stamped": {"message.timestamp.type": "LogAppendTime"}, LONG: {"compression.type": "gzip", "retention.ms": "-1"},
