@@ -11,7 +11,7 @@
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
 #include "control/cluster/transactions.h"
-#include "dataplane/client/records/idempotency.h"
+#include "dataplane/client/records/admin.h"
 
 #include <errno.h>
 #include <fcntl.h>

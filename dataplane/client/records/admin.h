@@ -10,4 +10,9 @@ bool dp_admin_is_held_back(struct quorate_consumer *consumer);
 /** The size that a log's limit applies to. SIZE_MAX: no writer takes the record. */
 size_t dp_admin_record_bytes(const struct quorate_record *record);
 
+struct quorate_transactor;
+
+/** Tell the transactor the nodes' `record_max`, so that it refuses a record before the commit. */
+void dp_transactor_set_nodes_max(struct quorate_transactor *transactor, uint32_t max_bytes);
+
 #endif

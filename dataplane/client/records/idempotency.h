@@ -49,7 +49,4 @@ bool dp_transactor_get_identity(const struct quorate_transactor *transactor,
 void dp_transactor_set_identity(struct quorate_transactor *transactor,
 				struct dp_transactor_identity identity);
 
-/** Tell the transactor the nodes' `record_max`, so that it refuses a record before the commit. */
-void dp_transactor_set_nodes_max(struct quorate_transactor *transactor, uint32_t max_bytes);
-
 #endif
