@@ -26,6 +26,8 @@ def serving(nodes):
     nodes.wait_healthy()
     site.secrets = {name: site.client(name, "writer") for name in (*PROTOCOLS, "other")}
     site.kafka.credentials = ("other", site.secrets["other"])
+    credentials = f"api = http://{site.daemons.address(1)}\nclient_id = native\nclient_secret = {site.secrets['native']}\n"
+    site.credentials_file = save(site, "credentials", credentials.encode())
     with site.kafka:
       yield site
 
@@ -38,13 +40,13 @@ def save(site, name, data):
   path = os.path.join(site.nodes.directory, name)
   with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as out:
     out.write(data)
+    out.flush()
     os.fsync(out.fileno())
   return path
 
 
 def native(site, *words, **options):
-  credentials = f"api = http://{site.daemons.address(1)}\nclient_id = native\nclient_secret = {site.secrets['native']}\n"
-  return site.nodes.popen(*words, env={**os.environ, "QUORATE_CREDENTIALS": save(site, "credentials", credentials.encode())}, **options)
+  return site.nodes.popen(*words, env={**os.environ, "QUORATE_CREDENTIALS": site.credentials_file}, **options)
 
 
 def curl(site, query, *words, **options):

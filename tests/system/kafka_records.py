@@ -256,7 +256,7 @@ def wrong_frames(site):
     with site.connect() as connection:
       connection.socket.sendall(data)
       equal(connection.receive_frame(), None, f"the answer to {data[:20]}")
-  check("closed a connection from 127.0.0.1 because of a request of over 32 MiB" in site.output(1), site.output(1))
+  check("closed a connection from 127.0.0.1 because of a request of over 100 MiB" in site.output(1), site.output(1))
   equal(site.brokers(1), {1, 2, 3}, "the brokers")
 
 

@@ -3,7 +3,6 @@
 
 import base64
 import glob
-import json
 import os
 import random
 import shutil
@@ -133,7 +132,8 @@ def kafka_batches(site):
 def compaction(site):
   """Compaction keeps large values and large keys, also after the limit was lowered"""
   create(site, "table")
-  rows = [(b"a", value(0, 3 * MIB)), (value(1, 2 * MIB), b"old"), (b"b", b"small"), (b"a", value(2, 5 * MIB)), (value(1, 2 * MIB), b""), (b"c", value(3, 600000))]
+  rows = [(b"a", value(0, 3 * MIB)), (value(1, 2 * MIB), b"old"), (b"b", b"small"), (b"a", value(2, 5 * MIB)), (value(1, 2 * MIB), b""),
+          (b"c", value(3, 600000))]
   site.nodes.quorate("append", "table", "--key-separator", " ", input=b"\n".join(b" ".join(row) for row in rows))
   site.nodes.quorate("log", "alter", "table", "--record-max", "0", "--compaction", "on", "--compact-every", "1s")
   survivors = digests(one for _, one in rows[2:])

@@ -25,7 +25,8 @@ HTTP_METRIC = "quorate_control_http_throttled_seconds_total"
 
 @contextlib.contextmanager
 def running():
-  with tap.small_cluster(callers.SETTINGS, security="required", logs=("demo", "wide:partitions=4", "large:record_max=2M", *floods.PROTOCOLS)) as nodes, floods.serving(nodes) as site:
+  logs = ("demo", "wide:partitions=4", "large:record_max=2M", *floods.PROTOCOLS)
+  with tap.small_cluster(callers.SETTINGS, security="required", logs=logs) as nodes, floods.serving(nodes) as site:
     yield site
 
 
@@ -92,7 +93,6 @@ def rates(site):
   with callers.stream(site.api(site.token("client:other")), "/v1/logs/http/records?from=start") as response:
     equal(len(list(itertools.islice(callers.events_of(response), 1024))), 1024, "the events")
   check(time.monotonic() - began >= 0.7, "a stream exceeds its quota")
-  set_quota(site, "default", append=None, read=None)
 
 
 def large_records(site):
@@ -103,6 +103,7 @@ def large_records(site):
     equal(floods.native(site, "append", "large", stdin=source, stdout=subprocess.DEVNULL).wait(120), 0, "the writer's status")
   check(time.monotonic() - began > 1, "the second record did not wait")
   check(floods.native(site, "read", "large", stdout=subprocess.PIPE).communicate(timeout=120)[0] == data, "the reader got other records")
+  set_quota(site, "default", append=None, read=None)
 
 
 def native_debt(site):
@@ -156,6 +157,12 @@ def kafka_debt(site):
     check(error == 0 and is_silent([first.socket, second.socket]), "the wrong connections are muted")
     equal(user.search("demo", -1)[2], offset + 1, "the end")
     wait_for(lambda: site.metric("quorate_kafka_throttled_requests_total"), 60, "the metric")
+    for _ in range(40):
+      with site.kafka.connect() as impatient:
+        impatient.send_produce("demo", batch(b"abandoned"))
+    asked = site.metric("quorate_kafka_requests_total")
+    wait_for(lambda: user.search("demo", -1) and site.metric("quorate_kafka_requests_total") > asked, 60, "newer figures")
+    wait_for(lambda: site.metric("quorate_kafka_buffered_bytes") < 2 * MIB, 60, "closed connections free their buffers")
     set_quota(site, "client:kafka", append=None)
     set_quota(site, "client-id=test", append=None)
     equal([connection.receive_produce()[0] for connection in (first, second)], [0, 0], "the errors")

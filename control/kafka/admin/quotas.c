@@ -174,6 +174,13 @@ static char *name_of(struct kafka_task *task, const struct kafka_quota_entity *e
 		json_t *all = kafka_principals_list(task, 1);
 		bool is_found = all != NULL && kafka_principals_find(task, all, name, subject);
 
+		if (is_found && kafka_principal_is_certificate(name) &&
+		    json_object_get(all, subject) == NULL) {
+			is_found = kafka_task_fail(task, task->invalid,
+						   "nobody has the certificate '%.*s': give it to "
+						   "a user, or add an ACL for it",
+						   KAFKA_QUOTE(name));
+		}
 		json_decref(all);
 		if (!is_found)
 			return NULL;

@@ -270,7 +270,7 @@ static bool start_request(struct kafka_connection *connection)
 	const char *problem = NULL;
 
 	if (frame.size_bytes > REQUEST_MAX_BYTES) {
-		kafka_connection_close(connection, "a request of over 32 MiB, or another protocol "
+		kafka_connection_close(connection, "a request of over 100 MiB, or another protocol "
 						   "such as TLS, which needs --certificate");
 		return false;
 	}

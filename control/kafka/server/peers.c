@@ -55,7 +55,8 @@ static struct wire_address next_address(struct kafka_gateway *gateway, qr_node n
 			   !qr_nodes_has(gateway->brokers.answering, node);
 	if (peer->tries_hint)
 		return peer->hint;
-	if (section != NULL && (section->named & DP_NAMED_KAFKA) != 0)
+	if (section != NULL && (section->named & DP_NAMED_KAFKA) != 0 &&
+	    !qr_nodes_has(gateway->brokers.answering, node))
 		peer->address.listener.ip = dp_hosts_address(section, peer->address.listener.ip);
 	if (peer->address.port != 0)
 		return peer->address.listener;

@@ -51,6 +51,14 @@ static void charge(struct kafka_throttle *throttle, size_t size_bytes, qr_ns now
 	throttle->until_ns = now_ns + qr_limiter_wait(&limiter, throttle->quota, now_ns);
 }
 
+/** True if a Produce continues after its client id with no tags, no transactional id and acks=0. */
+static bool wants_no_acks(struct qr_reader *reader)
+{
+	uint32_t word = (uint32_t)dp_kafka_read(reader, 4);
+
+	return word == 0 || word == 0xffff0000u; /* in flexible versions, and in older ones */
+}
+
 qr_ns kafka_throttle_check(struct kafka_connection *connection, struct qr_span frame)
 {
 	struct qr_reader reader = qr_reader_over(frame.data, frame.size_bytes);
@@ -68,6 +76,9 @@ qr_ns kafka_throttle_check(struct kafka_connection *connection, struct qr_span f
 		throttle->quota = quota;
 		charge(throttle, 0, gateway->now_ns);
 	}
+	/* An abandoned request will be dropped, and must not hold its buffer until then. */
+	if (connection->is_deserted && (key == KAFKA_KEY_fetch || !wants_no_acks(&reader)))
+		return 0;
 	/* A gateway that has withdrawn sends its clients away without delay. */
 	if (quota.rate == 0 || throttle->until_ns <= gateway->now_ns ||
 	    gateway->brokers.is_withdrawn)

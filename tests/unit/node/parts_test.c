@@ -18,11 +18,11 @@ static int set_up(void **state)
 	(void)state;
 	parts = (struct dp_parts){0};
 	qr_arena_init(&arena, NULL, 0);
-	dp_parts_create(NULL, &arena, BODY_MAX);
+	dp_parts_create(NULL, &arena, 8, BODY_MAX);
 	memory = aligned_alloc(64, arena.used_bytes);
 	assert_non_null(memory);
 	qr_arena_init(&arena, memory, arena.used_bytes);
-	dp_parts_create(&parts, &arena, BODY_MAX);
+	dp_parts_create(&parts, &arena, 8, BODY_MAX);
 	return 0;
 }
 
