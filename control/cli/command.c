@@ -32,6 +32,8 @@ const struct ctl_command ctl_commands[] = {
 	 &ctl_read},
 	{"log", "list", "the logs of the cluster", CTL_TO_USE, &ctl_log_list},
 	{"log", "describe", "one log: partitions, leaders, offsets", CTL_TO_USE, &ctl_log_describe},
+	{"log", "settings", "its retention, compaction and limits", CTL_TO_USE,
+	 &ctl_log_show_settings},
 	{"log", "create", "create a log while the cluster runs", CTL_TO_USE, &ctl_log_create},
 	{"log", "alter", "change a log's settings, or add partitions", CTL_TO_USE, &ctl_log_alter},
 	{"log", "trim", "delete the records before an offset or a time", CTL_TO_USE, &ctl_log_trim},

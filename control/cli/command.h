@@ -103,6 +103,7 @@ extern const struct ctl_verb ctl_log_create;
 extern const struct ctl_verb ctl_log_delete;
 extern const struct ctl_verb ctl_log_trim;
 extern const struct ctl_verb ctl_log_describe;
+extern const struct ctl_verb ctl_log_show_settings;
 extern const struct ctl_verb ctl_log_list;
 extern const struct ctl_verb ctl_log_tool;
 extern const struct ctl_verb ctl_login;

@@ -129,10 +129,11 @@ Lists the records of the control log: each change, the subject that requested it
 *group list* shows the consensus groups, one for each partition: *ok*, *degraded* while a member is unreachable or damaged, or *no leader*. _LAG_ is how
 far the slowest member is behind the leader. *group describe* shows the replicas of one group.
 
-## log list; log describe LOG[/PARTITION]
+## log list; log describe LOG[/PARTITION]; log settings LOG
 
 *log list* shows the logs of the cluster. *log describe* shows the partitions of one log, or only the one you name, such as _events/0_: which
-node leads each, and which offsets it holds, from _START_, the first record, to _END_, one past the last.
+node leads each, and which offsets it holds, from _START_, the first record, to _END_, one past the last. *log settings* shows a log's
+retention, compaction and limits, and needs a control daemon.
 
 ## log create NAME; log alter LOG; log delete LOG
 

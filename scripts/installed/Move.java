@@ -130,15 +130,28 @@ public class Move {
         .collect(Collectors.toMap(ConfigEntry::name, ConfigEntry::value));
   }
 
+  boolean hasRecords(String topic) throws Exception {
+    var partitions = partitionsOf(target.describeTopics(List.of(topic)).allTopicNames().get());
+    return offsets(target, partitions, OffsetSpec.latest()).values().stream().anyMatch(end -> end > 0);
+  }
+
   void createTopics() throws Exception {
     var replicas = Optional.ofNullable((String) file.get("replication.factor")).map(text -> Short.valueOf(text.trim()));
     var topics = topics();
     source.listTopics().names().get().stream().filter(name -> !topics.containsKey(name)).forEach(name -> print("MirrorMaker excludes the topic " + name));
+    var existing = target.listTopics().names().get();
+    var copying = copied().keySet().stream().map(TopicPartition::topic).collect(Collectors.toSet());
     for (var topic : topics.values()) {
+      if (existing.contains(topic.name()) && !copying.contains(topic.name()) && hasRecords(topic.name())) {
+        fail("topic " + topic.name(), "Quorate has other records under this name; delete that log, or leave the topic out of 'topics'");
+        continue;
+      }
       var settings = settingsOf(topic.name());
       settings.putAll(WHILE_COPYING);
-      settings.remove(MIN_IN_SYNC);
+      var minInSync = settings.remove(MIN_IN_SYNC); // its refusal must not hold back the topic
       check("topic " + topic.name(), target.createTopics(List.of(new NewTopic(topic.name(), Optional.of(topic.partitions().size()), replicas).configs(settings))).all());
+      if (minInSync != null)
+        alter(topic.name(), Map.of(MIN_IN_SYNC, minInSync));
     }
   }
 
@@ -181,6 +194,8 @@ public class Move {
 
   /** Returns the old offset after the last record that Quorate has acknowledged to MirrorMaker, by partition. */
   Map<TopicPartition, Long> copied() throws Exception {
+    if (!target.listTopics().names().get().contains(MIRROR_OFFSETS))
+      return Map.of();
     var partitions = partitionsOf(target.describeTopics(List.of(MIRROR_OFFSETS)).allTopicNames().get());
     var copied = new HashMap<TopicPartition, Long>();
     try (var consumer = consumer("new", partitions)) {

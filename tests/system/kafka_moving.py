@@ -322,6 +322,12 @@ def records(site):
   shop = site.shop = Shop()
   shop.start(site.old, {**site.old, "auto.offset.reset": "earliest"})
   shop.work()
+  site.nodes.quorate("log", "create", "empty")
+  site.nodes.quorate("append", "empty", input=b"unrelated")
+  wait_for(lambda: "empty" in AdminClient(site.new).list_topics(timeout=120).topics, 60, "the gateways know the log")
+  check("topic empty: Quorate has other records" in site.shell.run(COPY_RECORDS, status=1), site.shell.output())
+  site.nodes.quorate("log", "delete", "empty", "--yes")
+  wait_for(lambda: "empty" not in AdminClient(site.new).list_topics(timeout=120).topics, 60, "the gateways forget the log")
   check("not copied" not in site.shell.run(COPY_RECORDS), site.shell.output())
   site.shell.wait(lambda: shop.work() or read(site.new, ["orders"]), "the first copies")
   for node in site.nodes.nodes:

@@ -97,6 +97,7 @@ def a_raised_limit(site):
       check(not send(large), "a log without its own limit took 5 MiB")
       wait_for(lambda send=send: send(b"small"), 60, "a small record")
     site.nodes.quorate("log", "alter", "raised", "--record-max", "6M")
+    check(b"record_max_bytes,6291456" in site.nodes.quorate("log", "settings", "raised", "-o", "csv").stdout, "the settings lack the limit")
     for send in sends:
       wait_for(lambda send=send: send(large), 60, "a large record")
   equal(read(site, "raised"), digests([b"small"] * 3 + [large] * 3), "the records")

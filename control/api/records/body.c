@@ -154,7 +154,7 @@ static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, st
 {
 	static const char too_large[] =
 		"is over the log's limit for a record: shorten it, or raise "
-		"the log's record_max_bytes, to at most 32 MiB";
+		"the log's record_max_bytes; no log takes over 32 MiB";
 	uint32_t max_bytes = qr_record_limit(body->log_max_bytes, body->record_max_bytes);
 	bool is_json = body->type == CTL_BODY_NDJSON || body->type == CTL_BODY_JSON;
 	enum qr_error error;

@@ -1,5 +1,5 @@
 /*
- * `quorate log list` and `quorate log describe NAME`: the logs as the nodes tell of them.
+ * `quorate log list`, `describe` and `settings`: the commands that show logs.
  */
 #include "control/base/json.h"
 #include "control/cli/api/api.h"
@@ -289,3 +289,43 @@ const struct ctl_verb ctl_log_describe = {.doc = describe_doc,
 					  .run = describe,
 					  .lists = true,
 					  .watches = true};
+
+/* ---- its settings ---- */
+
+static const char settings_doc[] = "Show the settings of a log, such as its retention and its "
+				   "largest record. 0 stands for the default.\v"
+				   "Example:\n"
+				   "  quorate log settings events";
+
+static enum ctl_exit show_settings(struct ctl_arguments *arguments)
+{
+	static const struct ctl_row_column columns[] = {
+		{"SETTING", "setting", CTL_ROW_WORD, 0},
+		{"VALUE", "value", CTL_ROW_WORD, 0},
+		{0},
+	};
+	json_t *rows;
+	json_t *log;
+	enum ctl_exit result = ctl_api_call(arguments->options, NULL, &log, "/v1/logs/%s?fresh=1",
+					    ctl_api_quote(arguments->log.log).text);
+
+	if (result != CTL_EXIT_OK)
+		return result;
+	rows = json_array();
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
+		const char *name = qr_settings[row].name;
+		json_t *value =
+			qr_settings[row].words != NULL
+				? json_string(ctl_json_word(log, name))
+				: json_sprintf("%llu",
+					       (unsigned long long)ctl_json_number(log, name));
+
+		ctl_json_append(rows, json_pack("{s:s, s:o}", "setting", name, "value", value));
+	}
+	ctl_rows_print(columns, rows, arguments->options);
+	json_decref(log);
+	return CTL_EXIT_OK;
+}
+
+const struct ctl_verb ctl_log_show_settings = {
+	.doc = settings_doc, .items = {ctl_takes_log}, .run = show_settings, .lists = true};

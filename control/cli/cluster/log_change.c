@@ -336,6 +336,15 @@ static void tell_of_growth(const struct ctl_arguments *arguments, size_t before,
 	       "readers follow within seconds.\n");
 }
 
+static void tell_of_record_limit(const struct ctl_arguments *arguments)
+{
+	uint32_t max_bytes =
+		qr_record_limit(ctl_json_number(arguments->body, "record_max_bytes"), 0);
+
+	if (max_bytes != 0)
+		printf("largest record: %s\n", ctl_units_bytes(max_bytes).text);
+}
+
 static enum ctl_exit alter(struct ctl_arguments *arguments)
 {
 	const struct ctl_api_request request = {
@@ -363,6 +372,7 @@ static enum ctl_exit alter(struct ctl_arguments *arguments)
 		if (wanted != 0)
 			tell_of_growth(arguments, count_partitions(before), wanted);
 		tell_of_rules(arguments, log);
+		tell_of_record_limit(arguments);
 		if (arguments->dry_run) {
 			printf("this was a dry run: nothing has changed\n");
 		} else {

@@ -134,7 +134,10 @@ static void print_outcome(const struct ctl_arguments *arguments, const struct ch
 
 	printf("%s '%s' %s %s%s\n", arguments->kind->noun, name, dry_run ? "would be" : "was",
 	       change->done,
-	       is_harmless && change != &creation ? "; no subject loses a right" : "");
+	       is_harmless && change != &creation &&
+			       json_object_get(arguments->body, "certificate") == NULL
+		       ? "; no subject loses a right"
+		       : "");
 	if (!is_harmless)
 		ctl_rows_print(columns, json_incref(losses), arguments->options);
 	free(name);

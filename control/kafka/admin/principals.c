@@ -112,6 +112,8 @@ bool kafka_principals_find(struct kafka_task *task, const json_t *all, struct qr
 	char client[KAFKA_SUBJECT_BYTES] = "client:";
 	char user[KAFKA_SUBJECT_BYTES] = "user:";
 
+	if (kafka_is_same(name, kafka_text("*")))
+		return kafka_task_fail(task, task->invalid, "'*' is not supported: name each user");
 	if (!is_user && !is_client && kafka_principal_is_certificate(name))
 		return find_certificate(task, all, name, ret_subject);
 	for (size_t i = 0; is_valid && i < name.size_bytes; i++) {
