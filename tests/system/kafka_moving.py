@@ -358,8 +358,9 @@ def groups(site):
   site.shop.consumer.close()
   equal(sorted(site.shop.received), sorted(site.shop.sent), "the records that the group has read")
   equal(send(Producer(login(site, "shop", "sells")), "empty", {"value": b"x"}), [KafkaError.TOPIC_AUTHORIZATION_FAILED], "the errors without an ACL")
+  now_ms = int(time.time() * 1000)  # Kafka's next check of retention would delete an old record.
   for cluster in (site.old, site.new):
-    send(Producer(cluster), "empty", {"value": b"first", "timestamp": 1})
+    send(Producer(cluster), "empty", {"value": b"first", "timestamp": now_ms})
   old, new = (read(cluster, BEHIND, "connect-sink", OFFSET_STORED) for cluster in (site.old, site.new))
   for topic in BEHIND:
     check(old[topic, 0] and new[topic, 0][-len(old[topic, 0]):] == old[topic, 0], f"the group skips records of {topic}")

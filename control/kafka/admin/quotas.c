@@ -176,10 +176,11 @@ static char *name_of(struct kafka_task *task, const struct kafka_quota_entity *e
 
 		if (is_found && kafka_principal_is_certificate(name) &&
 		    json_object_get(all, subject) == NULL) {
-			is_found = kafka_task_fail(task, task->invalid,
-						   "nobody has the certificate '%.*s': give it to "
-						   "a user, or add an ACL for it",
-						   KAFKA_QUOTE(name));
+			is_found =
+				kafka_task_fail(task, task->invalid,
+						"no subject has the certificate '%.*s': give it to "
+						"a user, or add an ACL for it",
+						KAFKA_QUOTE(name));
 		}
 		json_decref(all);
 		if (!is_found)
