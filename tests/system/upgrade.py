@@ -178,7 +178,7 @@ def keys_wait_for_the_upgrade():
         equal(len(keyed.read(nodes, "pair", partitions=1, last=1)), 1, "the last record of one partition")
         for settings in ({"since_ns": 1}, {"last": 1}, {"order": "time"}):
             error, reason = keyed.Driver(nodes, "read", "pair", **settings).finish().said("ended")
-            check(error == keyed.UNSUPPORTED and "an older release" in reason, f"{settings} with released nodes: {error} {reason}")
+            check(error == keyed.UNSUPPORTED and "release 0.1.0" in reason, f"{settings} with released nodes: {error} {reason}")
         for node in nodes.nodes:
             writer = keyed.Driver(nodes, "write", "demo").tell("- =key 0 =early")
             error, reason = writer.flush()
