@@ -20,7 +20,7 @@ static void put_read(struct qr_writer *writer, qr_group group, const struct wire
 	qr_write_u64(writer, read->offset);
 	qr_write_u32(writer, read->max_bytes);
 	qr_write_u32(writer, read->wait_ms);
-	if (read->applied != 0)
+	if (read->applied != 0 || read->resume_offset != 0)
 		qr_write_u64(writer, read->applied);
 	if (read->resume_offset != 0)
 		qr_write_u32(writer, read->resume_offset);
@@ -60,9 +60,9 @@ enum qr_error wire_get_read(const struct wire_message *message, struct wire_read
 	read.offset = qr_read_u64(&reader);
 	read.max_bytes = qr_read_u32(&reader);
 	read.wait_ms = qr_read_u32(&reader);
-	if (qr_reader_left(&reader) >= sizeof(read.applied)) {
+	if (qr_reader_left(&reader) != 0) {
 		read.applied = qr_read_u64(&reader);
-		wire_require(&reader, read.applied != 0);
+		wire_require(&reader, read.applied != 0 || qr_reader_left(&reader) != 0);
 	}
 	if (qr_reader_left(&reader) != 0) {
 		read.resume_offset = qr_read_u32(&reader);

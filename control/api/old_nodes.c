@@ -84,9 +84,10 @@ bool ctl_api_allows_properties(const struct ctl_daemon *daemon)
 /* The gateway recognizes the refusal of 'properties' by that name. False: in the answer. */
 static bool spares_0_3(const struct ctl_http_call *call, const json_t *args)
 {
-	if (json_object_get(args, "properties") == NULL)
+	if (json_object_get(args, "properties") == NULL) {
 		return ctl_state_version_of("log.alter", args) < 6 ||
 		       ctl_api_allows_version_6(call);
+	}
 	if (ctl_api_allows_properties(call->daemon))
 		return true;
 	ctl_http_problem(

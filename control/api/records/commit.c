@@ -61,9 +61,10 @@ static int attempt(struct ctl_commit *commit, bool is_probe)
 		error = dp_transaction_set_key(lease->transactor, commit->key, log_of(commit, 0),
 					       commit->body->batch.records);
 	}
-	if (error == QUORATE_OK)
+	if (error == QUORATE_OK) {
 		error = is_probe ? quorate_transaction_flush(lease->transactor, -1)
 				 : commit->fill(commit);
+	}
 	if (error == QUORATE_OK && !is_probe)
 		error = finish(commit);
 	if (commit->key != NULL)

@@ -441,9 +441,10 @@ static enum ctl_exit erase(struct ctl_arguments *arguments)
 				      "/v1/logs/%s?confirm=%s%s", name.text, name.text,
 				      arguments->force ? "&force=1" : "");
 	}
-	if (result == CTL_EXIT_OK && !arguments->options->json)
+	if (result == CTL_EXIT_OK && !arguments->options->json) {
 		printf("log '%s' was deleted; its nodes are removing it\n",
 		       ctl_names_show(arguments->log.log).text);
+	}
 	warning = json_string_value(json_object_get(answer, "warning"));
 	if (result == CTL_EXIT_OK && warning != NULL)
 		ctl_complain("the deletion is not confirmed: %s", warning);

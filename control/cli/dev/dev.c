@@ -297,10 +297,11 @@ static void check_node(const struct ctl_arguments *arguments, const struct argp_
 {
 	if (arguments->node == 0 || arguments->node > CTL_DEV_NODES || arguments->host == NULL ||
 	    !dp_config_name_is_valid(arguments->host) || arguments->secrets == NULL ||
-	    arguments->secrets[0] != '/')
+	    arguments->secrets[0] != '/') {
 		ctl_usage_refuse(
 			state,
 			"give all of --node 1, 2 or 3, --hosts NAME and --secrets /DIRECTORY");
+	}
 	/* A node must not forget what it has promised to the others. */
 	if (arguments->is_fresh || arguments->is_temporary || arguments->number != 0)
 		ctl_usage_refuse(state, "--node conflicts with --fresh, --temporary and --port");

@@ -312,6 +312,8 @@ static int send_batch(struct sending *sending)
 			dp_producer_begin_batch(sink->machine, sending->records->offset, batch.kind,
 						batch.size_bytes + WIRE_RECORD_PREFIX_BYTES));
 	}
+	if (error == QUORATE_TOO_LARGE && sending->count > 1 && sink->error == QUORATE_OK)
+		return DP_REFUSE(QR_TOO_LARGE, "the batch is over the cluster's limit: split it");
 	for (; error == QUORATE_OK && sending->taken < sending->count; sending->taken++) {
 		struct dp_encoded_record encoded;
 		bool is_taken =

@@ -32,7 +32,7 @@ expect '--version' 0 'quorate 0.' --version
 expect 'an unknown command suggests the nearest' 2 "did you mean 'status'?" stauts
 expect 'a noun is suggested, too' 2 "did you mean 'member'?" membre list
 expect 'a stranger points at the help' 2 "'quorate help' lists all" frobnicate
-expect 'a noun without its verb lists the verbs' 2 "'log' needs one of: list, describe, create, alter, trim, delete" log
+expect 'a noun without its verb lists the verbs' 2 "'log' needs one of: list, describe, settings, create, alter, trim, delete" log
 expect 'a wrong verb suggests the nearest' 2 "did you mean 'log list'?" log lits
 expect 'an unknown option' 2 "unrecognized option '--nonsense'" status --nonsense
 expect 'a surplus argument' 2 'Too many arguments' status surplus

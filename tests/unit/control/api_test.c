@@ -311,10 +311,10 @@ static void quantities_are_taken_as_people_type_them(void **state)
 static void a_name_that_is_none_is_refused_before_it_is_written(void **state)
 {
 	static const char *const bodies[] = {
-		"{\"log\": \"_x\"}",
+		"{\"log\": \"_control\"}",
 		"{\"log\": \"a b\"}",
 		"{\"log\": \"\"}",
-		"{\"log\": \".a\"}",
+		"{\"log\": \"..\"}",
 	};
 
 	(void)state;
@@ -469,7 +469,7 @@ static void a_dry_run_says_what_would_be_and_changes_nothing(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++)
 		json_decref(ask(200, lines[i][0], lines[i][1] != NULL ? JSON : "", lines[i][1]));
-	expect_problem("POST /v1/logs?dry_run", "{\"log\": \".x\"}", 400, "bad-name");
+	expect_problem("POST /v1/logs?dry_run", "{\"log\": \"..\"}", 400, "bad-name");
 	assert_int_equal(json_array_size(fake.ledger.events), 0);
 }
 

@@ -77,7 +77,9 @@ static void every_truncated_body_is_malformed(void **state)
 			message.body.size_bytes = cut;
 			/* Bulk may be any length: there the datagram's own length decides. */
 			if (cut <= fixed_bytes(message.type) && cut != WIRE_RECORDS_BYTES &&
-			    !(message.type == WIRE_READ && cut == SHORT_READ_BYTES)) {
+			    !(message.type == WIRE_READ &&
+			      (cut == SHORT_READ_BYTES ||
+			       cut == SHORT_READ_BYTES + sizeof(qr_index)))) {
 				assert_int_equal(reencode(&message, &body_bytes), QR_MALFORMED);
 			} else {
 				(void)reencode(&message, &body_bytes);
