@@ -74,10 +74,11 @@ static int create_machine(struct quorate_producer *producer, const struct quorat
 	producer->config.context = producer;
 	error = dp_producer_open(producer->client, dp_location_of(found), producer->config,
 				 &producer->machine);
-	if (error == QUORATE_OK)
+	if (error == QUORATE_OK) {
 		dp_producer_allow(
 			producer->machine,
 			dp_lookup_policy(producer->client, found->group).record_max_bytes);
+	}
 	if (error != QUORATE_CONFIG)
 		return explain(producer, (enum qr_error)error);
 	return DP_REFUSE(QR_CONFIG,

@@ -73,9 +73,9 @@ static uint32_t record_room_bytes(const struct quorate_transactor *transactor,
 						 NODES_RECORD_MAX_BYTES));
 }
 
-static void drop_partition(struct quorate_transactor *transactor,
-			   struct dp_used_partition *partition)
+static void drop_partition(struct quorate_transactor *transactor, struct dp_used_partition **place)
 {
+	struct dp_used_partition *partition = *place;
 	struct quorate_client *client = transactor->client;
 
 	/* Ending the session would make the leader drop the marks that are on their way. */
@@ -84,7 +84,7 @@ static void drop_partition(struct quorate_transactor *transactor,
 		dp_udp_leave(&client->udp, partition->participant->producer);
 	dp_participant_remove(partition->participant);
 	dp_arena_unmap(partition->participant);
-	partition->log->partitions[partition->partition] = NULL;
+	*place = NULL;
 	free(partition);
 	transactor->partition_count--;
 }
@@ -132,7 +132,7 @@ int dp_transaction_find_partition(struct quorate_transactor *transactor,
 		return dp_handle_explain(&log->handle, partition, QUORATE_NOT_FOUND);
 	if (log->partitions[partition] != NULL &&
 	    is_outgrown(transactor, log->partitions[partition]))
-		drop_partition(transactor, log->partitions[partition]);
+		drop_partition(transactor, &log->partitions[partition]);
 	if (log->partitions[partition] == NULL) {
 		const struct quorate_partition *first =
 			dp_lookup_known(transactor->client, log->handle.log, 0);
@@ -167,7 +167,7 @@ static bool drop_partitions(struct quorate_transactor *transactor, struct dp_tra
 		struct dp_used_partition *partition = log->partitions[p];
 
 		if (partition != NULL && partition->participant != spared)
-			drop_partition(transactor, partition);
+			drop_partition(transactor, &log->partitions[p]);
 	}
 	return log->partitions[0] == NULL;
 }

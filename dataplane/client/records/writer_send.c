@@ -44,9 +44,10 @@ static int check_record(const struct quorate_record *record, size_t size, uint32
 	}
 	if (record->timestamp_ns > INT64_MAX)
 		return DP_REFUSE(QR_CONFIG, "timestamp_ns: give a time from 1970 to 2262");
-	if (record->header_count > UINT32_MAX)
+	if (record->header_count > UINT32_MAX) {
 		return DP_REFUSE(QR_TOO_LARGE,
 				 "header_count is beyond the size of any record: correct it");
+	}
 	for (size_t i = 0; i < record->header_count; i++) {
 		const struct quorate_header *header = &record->headers[i];
 

@@ -147,9 +147,10 @@ static void a_wide_record_switches_the_log_to_format_4(void **state)
 		(void)set_up(state);
 		assert_int_equal(append_piece(0), QR_OK);
 		assert_int_equal(group()->partition->switched[STORE_FORMAT_PACKED], 0);
-		if (kinds[k] == WIRE_CHUNK_BASE)
+		if (kinds[k] == WIRE_CHUNK_BASE) {
 			wire_put_base_piece(&writer,
 					    &(struct wire_base_piece){.id = 7, .end = END});
+		}
 		if (kinds[k] == WIRE_CHUNK_PART) {
 			wire_put_part(&writer, &(struct wire_part){.id.number = 1,
 								   .is_first = true,

@@ -323,7 +323,7 @@ static void a_busy_caller_evicts_only_its_own_keys(void **state)
 			restart(0);
 	}
 	for (uint64_t hash = 1; hash <= last; hash++) {
-		if (hash <= quiet || hash > last - (KEPT - quiet - 1024))
+		if (hash <= quiet || hash > last - ((uint64_t)KEPT - quiet - 1024))
 			assert_int_equal(vote_on(hash), WIRE_KEY_REPEATED);
 	}
 	assert_int_equal(vote_on(quiet + 1), QR_OK);
