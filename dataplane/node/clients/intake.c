@@ -145,6 +145,9 @@ static bool append_part(struct dp_core *core, struct dp_group *group, struct dp_
 	if (error != QR_OK && error != QR_AGAIN)
 		(void)refuse(core, group, chunk, error, part->from);
 	dp_parts_release(parts, part);
+	/* Under steady spills, the group's timer may always find the log held. */
+	if (error == QR_OK && spills)
+		dp_retain_tick(core, group);
 	return error == QR_OK;
 }
 

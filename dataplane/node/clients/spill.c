@@ -109,9 +109,6 @@ enum qr_error dp_spill_append(struct dp_core *core, struct dp_group *group, stru
 	group->leader.spilling = part;
 	error = dp_chunks_append(core, group, &chunk, body, &part->from);
 	group->leader.spilling = NULL;
-	/* Under steady spills, the group's timer may always find the log held. */
-	if (error == QR_OK)
-		dp_retain_tick(core, group);
 	return error;
 }
 
