@@ -103,7 +103,7 @@ static enum qr_error ensure_entry_room(struct dp_core *core, struct dp_group *gr
 	uint32_t need_bytes = store_chunk_bytes(chunk->body_bytes);
 
 	if (chunk->codec == STORE_CODEC_SPILLED)
-		return dp_spill_continue(core, group, need_bytes);
+		return dp_append_spill(core, group, need_bytes);
 	if (store_entry_is_open(group->log)) {
 		uint64_t used_bytes = (uint64_t)store_entry_used(group->log) + need_bytes;
 		qr_block blocks = qr_blocks_for(STORE_ENTRY_HEADER_BYTES + used_bytes);

@@ -55,9 +55,6 @@ QR_MUST_USE enum qr_error dp_spill_plan(const struct dp_core *core, struct dp_pa
 /** As dp_chunks_append. Errors: also QR_BUSY while entries remain to be written; QR_CHECKSUM. */
 QR_MUST_USE enum qr_error dp_spill_append(struct dp_core *core, struct dp_group *group,
 					  struct dp_part *part);
-/** Write the next spill entry and return QR_BUSY, or else open the entry for the chunk. */
-QR_MUST_USE enum qr_error dp_spill_continue(struct dp_core *core, struct dp_group *group,
-					    uint32_t room_bytes);
 
 /* ---- spill_read.c ---- */
 

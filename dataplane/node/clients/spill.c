@@ -10,15 +10,12 @@
  */
 #include "consensus/base/crc.h"
 #include "dataplane/node/clients/clients.h"
-#include "dataplane/node/edge/quota.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/group/timestamps.h"
 #include "dataplane/node/leader/leader.h"
 
 #define ENTRY_BYTES ((256u << 10) - STORE_ENTRY_HEADER_BYTES)
 #define CHECK_BYTES (2u << 20)
-#define HOLD_NS ((qr_ns)100 * QR_NS_PER_MS)
-#define GAP_PART 4u /* of a spill's duration, for which the group then serves other requests */
 
 static bool is_opaque(const struct wire_chunk *chunk)
 {
@@ -109,66 +106,5 @@ enum qr_error dp_spill_append(struct dp_core *core, struct dp_group *group, stru
 	group->leader.spilling = part;
 	error = dp_chunks_append(core, group, &chunk, body, &part->from);
 	group->leader.spilling = NULL;
-	return error;
-}
-
-static void write_entry(struct dp_core *core, struct dp_group *group, struct dp_part *part,
-			uint32_t size_bytes)
-{
-	struct dp_spill_progress *spill = &part->spill;
-	const uint8_t *from = part->body + head_bytes(part) + spill->written_bytes;
-
-	memcpy(store_entry_take(group->log, size_bytes), from, size_bytes);
-	if (core->guard.has_quotas)
-		dp_quota_charge(core, &part->from, QR_APPENDS, size_bytes);
-	spill->written_bytes += size_bytes;
-	spill->last = (struct qr_log_end){group->status->term, store_log_last(group->log) + 1};
-	dp_append_propose(core, group);
-}
-
-enum qr_error dp_spill_continue(struct dp_core *core, struct dp_group *group, uint32_t room_bytes)
-{
-	struct dp_leader *leader = &group->leader;
-	struct dp_part *part = leader->spilling;
-	struct dp_spill_progress *spill = &part->spill;
-	enum qr_error error = QR_BUSY;
-	uint32_t size_bytes;
-
-	if (spill->last.term != group->status->term ||
-	    spill->last.index != store_log_last(group->log) || store_entry_is_open(group->log)) {
-		if (core->now_ns < qr_later(leader->held_until_ns, leader->next_spill_ns))
-			return QR_BUSY;
-		/* Half a record would take the last space from the records that still fit. */
-		if (core->disk_total_bytes != 0 &&
-		    core->disk_free_bytes < spill->reference.size_bytes)
-			return QR_NO_SPACE;
-		dp_append_flush(core, group);
-		spill->last = (struct qr_log_end){group->status->term, store_log_last(group->log)};
-		spill->begun_ns = core->now_ns;
-		spill->written_bytes = 0;
-	}
-	size_bytes = (uint32_t)qr_earlier(spill->reference.size_bytes - spill->written_bytes,
-					  spill->reference.entry_bytes);
-	leader->held_until_ns = 0;
-	if (size_bytes == 0) {
-		error = dp_append_open(core, group, QR_ENTRY_DATA, room_bytes, false);
-	} else if (store_log_can_write(group->log)) {
-		error = dp_append_open(core, group, QR_ENTRY_SPILL, size_bytes, false);
-	}
-	if (error == QR_OK)
-		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
-	if (error == QR_OK && size_bytes != 0) {
-		write_entry(core, group, part, size_bytes);
-		error = QR_BUSY;
-	}
-	if (error == QR_BUSY) {
-		leader->held_until_ns = core->now_ns + HOLD_NS;
-	} else if (error != QR_OK) {
-		leader->held_until_ns = spill->written_bytes != 0 ? core->now_ns : 0;
-	} else {
-		leader->next_spill_ns =
-			core->now_ns +
-			qr_earlier((core->now_ns - spill->begun_ns) / GAP_PART, HOLD_NS);
-	}
 	return error;
 }

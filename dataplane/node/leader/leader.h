@@ -14,6 +14,9 @@ enum qr_error dp_append_refusal(const struct dp_core *core, const struct dp_grou
 				bool is_urgent);
 /** Why the group cannot speak for its committed state; QR_BUSY before its no-op is applied. */
 enum qr_error dp_leader_readiness(const struct dp_group *group);
+/** Write the next spill entry and return QR_BUSY, or else open the entry for the chunk. */
+QR_MUST_USE enum qr_error dp_append_spill(struct dp_core *core, struct dp_group *group,
+					  uint32_t room_bytes);
 /** Open an entry with room for `room_bytes`. Errors: QR_BUSY, QR_NO_SPACE, QR_POISONED. */
 QR_MUST_USE enum qr_error dp_append_open(struct dp_core *core, struct dp_group *group,
 					 enum qr_entry_kind kind, uint32_t room_bytes,
