@@ -65,7 +65,7 @@ static uint32_t record_room_bytes(const struct quorate_transactor *transactor,
 				  const struct dp_transaction_log *log)
 {
 	/* The participant that keeps the transactor's name cannot be replaced later. */
-	if (strcmp(log->handle.log, SEAL_LOG_NAME(transactor->settings.name_log)) == 0)
+	if (strcmp(log->handle.stored, SEAL_LOG_NAME(transactor->settings.name_log)) == 0)
 		return (uint32_t)transactor->settings.record_max_bytes;
 	return (uint32_t)qr_earlier(transactor->settings.record_max_bytes,
 				    dp_first_set(log->handle.record_max_bytes,
@@ -95,9 +95,8 @@ static bool is_outgrown(const struct quorate_transactor *transactor,
 {
 	const struct dp_participant *participant = partition->participant;
 
-	return participant->config.record_max_bytes <
-		       record_room_bytes(transactor, partition->log) &&
-	       !participant->is_enlisted;
+	return !participant->is_enlisted &&
+	       participant->config.record_max_bytes < record_room_bytes(transactor, partition->log);
 }
 
 static int create_participant(struct quorate_transactor *transactor, const struct dp_location *at,
