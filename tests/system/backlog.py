@@ -21,7 +21,8 @@ FRAME_BYTES = 1500
 def make():
     settings = {f"node {node}": {"host": f"{host}:{lab.PORT}"} for node, host in HOSTS.items()}
     settings |= {f"log on{node}": {"replicas": str(node)} for node in (1, 2)}
-    settings |= {"dataplane": {"link": "host"}, "storage": {"scrub": "0", "windows": "2", "sessions": "64"},
+    # The scrubber and the packer read too, and a log that will be packed reports its size without padding.
+    settings |= {"dataplane": {"link": "host"}, "storage": {"scrub": "0", "pack": "off", "windows": "2", "sessions": "64"},
                  "log wide": {"replicas": "3", "partitions": "40"}}
     with lab.bridges(), lab.lab(settings) as (nodes, places):
         places[2].inside("addr", "add", f"{HOSTS[2]}/24", "dev", "eth1")
