@@ -4,6 +4,7 @@
  */
 #include "consensus/seal/alias.h"
 
+#include "consensus/seal/ticket.h"
 #include "consensus/wire/known.h"
 
 #include <nettle/base16.h>
@@ -114,17 +115,24 @@ bool seal_prefix_names_aliases(struct qr_span prefix)
 	return has_lead(prefix);
 }
 
+bool seal_pattern_covers(struct qr_span pattern, const char *log)
+{
+	struct qr_span prefix = {pattern.data, pattern.size_bytes - 1};
+
+	if (pattern.size_bytes == 0 || pattern.data[prefix.size_bytes] != '*')
+		return strlen(log) == pattern.size_bytes && begins_with(seal_text(log), pattern);
+	return prefix.size_bytes == 0 ? log[0] != '_' : begins_with(seal_text(log), prefix);
+}
+
 bool seal_pattern_covers_stored(struct qr_span pattern, const char *name, bool is_group)
 {
 	struct qr_span prefix = {pattern.data, pattern.size_bytes - 1};
 	struct qr_span text = seal_text(name);
 
-	if (pattern.size_bytes == 0 || pattern.data[prefix.size_bytes] != '*')
-		return text.size_bytes == pattern.size_bytes && begins_with(text, pattern);
-	if (prefix.size_bytes == 0)
-		return name[0] != '_';
-	if (!begins_with(text, prefix))
+	if (!seal_pattern_covers(pattern, name))
 		return false;
+	if (prefix.size_bytes == 0 || pattern.data[prefix.size_bytes] != '*')
+		return true;
 	if (name[text.size_bytes - 1] == '*')
 		return !seal_prefix_names_aliases(text) || seal_prefix_names_aliases(prefix);
 	if (!seal_is_alias(text) || seal_prefix_names_aliases(prefix))
@@ -134,7 +142,7 @@ bool seal_pattern_covers_stored(struct qr_span pattern, const char *name, bool i
 	       !(is_group && memchr(prefix.data, '_', prefix.size_bytes) != NULL);
 }
 
-bool seal_role_covers(const char *pattern, const char *name, struct qr_span full, bool is_group)
+bool seal_acl_covers(const char *pattern, const char *name, struct qr_span full, bool is_group)
 {
 	struct qr_span text = seal_text(pattern);
 	struct qr_span prefix = {text.data, text.size_bytes - 1};
@@ -151,4 +159,10 @@ bool seal_role_covers(const char *pattern, const char *name, struct qr_span full
 		return name[strlen(name) - 1] == '*' && begins_with(seal_text(name), prefix);
 	return seal_pattern_covers_stored(text, name, is_group) ||
 	       (seal_is_alias(seal_text(name)) && begins_with(full, prefix));
+}
+
+bool seal_role_covers(const char *pattern, const char *name, struct qr_span full)
+{
+	return seal_acl_covers(pattern, name, full, false) ||
+	       (name[0] != '_' && seal_pattern_covers(seal_text(pattern), name));
 }

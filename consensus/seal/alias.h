@@ -41,10 +41,12 @@ bool seal_prefix_names_aliases(struct qr_span prefix);
  */
 bool seal_pattern_covers_stored(struct qr_span pattern, const char *name, bool is_group);
 /**
- * True if a role's pattern covers a log or group. None covers the cluster's own logs.
+ * True if an ACL's pattern covers a log or group. None covers the cluster's own logs.
  * @param name  as the nodes have it; or a pattern.
  * @param full  the name behind an alias; empty if it is not known.
  */
-bool seal_role_covers(const char *pattern, const char *name, struct qr_span full, bool is_group);
+bool seal_acl_covers(const char *pattern, const char *name, struct qr_span full, bool is_group);
+/** The same for a role's pattern, which may match either the full name or the alias. */
+bool seal_role_covers(const char *pattern, const char *name, struct qr_span full);
 
 #endif

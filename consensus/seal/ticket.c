@@ -24,11 +24,6 @@
 
 _Static_assert(TICKET_MIN + SEAL_GRANTS_MAX == SEAL_TICKET_MAX, "the grants take the rest");
 
-bool seal_pattern_covers(struct qr_span pattern, const char *log)
-{
-	return seal_pattern_covers_stored(pattern, log, false);
-}
-
 struct seal_ticket seal_ticket_for(const char *subject, uint64_t issued)
 {
 	struct seal_ticket ticket = {.issued = issued};
@@ -83,9 +78,10 @@ static unsigned covering_rights(const struct seal_ticket *ticket, const char *lo
 		pattern.data = qr_read_bytes(&grants, pattern.size_bytes);
 		if (grants.failed || !seal_pattern_covers(pattern, log))
 			continue;
-		if ((rights & SEAL_GROUP_RIGHTS) != 0 &&
-		    !seal_pattern_covers_stored(pattern, log, true))
-			rights &= ~SEAL_GROUP_RIGHTS;
+		if (rights > SEAL_ALL_RIGHTS && !seal_pattern_covers_stored(pattern, log, false))
+			rights &= SEAL_ALL_RIGHTS;
+		if (rights > SEAL_ALL_RIGHTS && !seal_pattern_covers_stored(pattern, log, true))
+			rights &= SEAL_ALL_RIGHTS | ~SEAL_GROUP_RIGHTS;
 		all |= rights;
 	}
 	return all;

@@ -66,11 +66,19 @@ static const char *stored_form(const char *pattern, char room[QR_NAME_MAX + 1])
 	return (const char *)kafka_alias_of(seal_text(pattern), room).data;
 }
 
-static bool covers(const char *pattern, const struct ctl_identity_need *need)
+static bool is_acl(const json_t *grant)
 {
+	return json_object_get(grant, "label") != NULL;
+}
+
+static bool covers(const json_t *grant, const struct ctl_identity_need *need)
+{
+	const char *pattern = ctl_json_word(grant, "pattern");
 	bool is_group = need->resource == CTL_IDENTITY_ON_CONSUMER_GROUPS;
 	bool is_pattern = (need->verb & CTL_IDENTITY_OF_PATTERN) != 0;
 	const char *stored = need->name;
+	struct ctl_name known;
+	struct qr_span full;
 	char room[QR_NAME_MAX + 1];
 
 	if (is_pattern || (is_group && !qr_name_is_valid(seal_text(stored)))) {
@@ -78,11 +86,10 @@ static bool covers(const char *pattern, const struct ctl_identity_need *need)
 	} else if (!is_group) {
 		stored = seal_log_name(stored, room);
 	}
-	if (stored == room)
-		return seal_role_covers(pattern, stored, seal_text(need->name), is_group);
-	return seal_role_covers(pattern, stored,
-				seal_text(ctl_names_find(is_pattern ? NULL : stored).text),
-				is_group);
+	known = ctl_names_find(is_pattern ? NULL : stored);
+	full = seal_text(stored == room ? need->name : known.text);
+	return is_acl(grant) ? seal_acl_covers(pattern, stored, full, is_group)
+			     : seal_role_covers(pattern, stored, full);
 }
 
 /* A grant on services without a pattern covers all of them. */
@@ -93,11 +100,6 @@ static bool covers_service(const json_t *grant, const char *service)
 
 	return pattern == NULL || (strncmp(pattern, service, length) == 0 &&
 				   (pattern[length] == '*' || service[length] == '\0'));
-}
-
-static bool is_acl(const json_t *grant)
-{
-	return json_object_get(grant, "label") != NULL;
 }
 
 static bool permits(const json_t *grant, const struct ctl_identity_need *need)
@@ -113,14 +115,13 @@ static bool permits(const json_t *grant, const struct ctl_identity_need *need)
 			    SEAL_APPEND &&
 		    wire_is_gateways_log(need->name))
 			return false;
-		fits = strcmp(need->name, WIRE_AUDIT_LOG) == 0
-			       ? is_on(grant, CTL_IDENTITY_ON_AUDIT)
-			       : fits && covers(ctl_json_word(grant, "pattern"), need);
+		fits = strcmp(need->name, WIRE_AUDIT_LOG) == 0 ? is_on(grant, CTL_IDENTITY_ON_AUDIT)
+							       : fits && covers(grant, need);
 	}
 	if (need->resource == CTL_IDENTITY_ON_SERVICES && need->name != NULL)
 		fits = fits && covers_service(grant, need->name);
 	if (need->resource == CTL_IDENTITY_ON_CONSUMER_GROUPS && need->name != NULL)
-		fits = fits && covers(ctl_json_word(grant, "pattern"), need);
+		fits = fits && covers(grant, need);
 	return fits && (ctl_grant_rights(grant) & need->verb) != 0;
 }
 
@@ -305,9 +306,12 @@ static unsigned rights_of_others(json_t *patterns, const char *name, const char 
 
 	json_object_foreach(patterns, pattern, rights)
 	{
-		if (strcmp(pattern, name) != 0 && strcmp(pattern, WIRE_AUDIT_LOG) != 0 &&
-		    seal_role_covers(pattern, name, seal_text(full), may_be_group))
+		if (strcmp(pattern, name) == 0 || strcmp(pattern, WIRE_AUDIT_LOG) == 0)
+			continue;
+		if (seal_acl_covers(pattern, name, seal_text(full), may_be_group))
 			all |= (unsigned)json_integer_value(rights);
+		if (seal_role_covers(pattern, name, seal_text(full)))
+			all |= (unsigned)json_integer_value(rights) & SEAL_ALL_RIGHTS;
 	}
 	return all;
 }

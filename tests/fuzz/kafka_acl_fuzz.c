@@ -31,7 +31,7 @@ static void expect_same_topics(const struct kafka_acl *acl, const char *pattern)
 
 		filter.name = kafka_text(topics[t]);
 		filter.pattern = MATCH;
-		QR_ASSERT(seal_role_covers(pattern, (const char *)alias.data, filter.name, false) ==
+		QR_ASSERT(seal_acl_covers(pattern, (const char *)alias.data, filter.name, false) ==
 			  kafka_acl_matches(&filter, acl));
 	}
 }

@@ -96,11 +96,10 @@ void kafka_session_release(struct kafka_gateway *gateway, struct kafka_session *
 }
 
 /* In a role, `consume` and `append` include operations that need ACLs of their own. */
-static json_int_t effective_rights(json_int_t rights, const char *name)
+static json_int_t role_rights(json_int_t rights)
 {
 	return rights | ((rights & SEAL_GROUP) != 0 ? CTL_RIGHT_DELETE_GROUP : 0) |
-	       ((rights & SEAL_APPEND) != 0 ? CTL_RIGHT_TRANSACT : 0) |
-	       (name == NULL || seal_acl_may_cover(name) ? rights >> CTL_RIGHT_ACL_SHIFT : 0);
+	       ((rights & SEAL_APPEND) != 0 ? CTL_RIGHT_TRANSACT : 0);
 }
 
 bool kafka_session_allows(const struct kafka_session *session, enum seal_right right,
@@ -115,10 +114,16 @@ bool kafka_session_allows(const struct kafka_session *session, enum seal_right r
 	(void)pthread_mutex_lock(&lock);
 	json_object_foreach(session->grants, pattern, rights)
 	{
-		is_allowed =
-			(effective_rights(json_integer_value(rights), name) & right) != 0 &&
-			(name == NULL || (strcmp(pattern, WIRE_AUDIT_LOG) != 0 &&
-					  seal_role_covers(pattern, name, full_name, is_group)));
+		bool by_role = (role_rights(json_integer_value(rights)) & right) != 0;
+		bool by_acl = (json_integer_value(rights) >> CTL_RIGHT_ACL_SHIFT & right) != 0;
+
+		if (name == NULL) {
+			is_allowed = by_role || by_acl;
+		} else if (strcmp(pattern, WIRE_AUDIT_LOG) != 0) {
+			is_allowed = (by_role && seal_role_covers(pattern, name, full_name)) ||
+				     (by_acl && seal_acl_may_cover(name) &&
+				      seal_acl_covers(pattern, name, full_name, is_group));
+		}
 		if (is_allowed)
 			break;
 	}
