@@ -75,4 +75,7 @@ def run(arguments: Arguments) -> None:
       for name, start in ((f"{protocol}, appends", lambda: floods.append(site, protocol, count)),
                           (f"{protocol}, reads", lambda: floods.read(site, protocol, count, subprocess.DEVNULL))):
         rows.append([name, *rounds.measure(name, lambda: measure(start, append, arguments.seconds), repeatable=False)])
+    name = "kafka, appends in 64 KiB"
+    rows.append([name, *rounds.measure(name, lambda: measure(lambda: floods.append(site, "kafka", count, "-Xbatch.size=65536"), append, arguments.seconds),
+                                       repeatable=False)])
   print(report.table(rows, 1))
