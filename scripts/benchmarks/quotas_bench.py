@@ -5,6 +5,7 @@ can, and read it back. A rate includes the program's start. Meanwhile a client w
 same protocol and at the same daemon or gateway. Its p99 is compared with that of the seconds before and after the flood.
 """
 import base64
+import functools
 import os
 import statistics
 import subprocess
@@ -76,6 +77,6 @@ def run(arguments: Arguments) -> None:
                           (f"{protocol}, reads", lambda: floods.read(site, protocol, count, subprocess.DEVNULL))):
         rows.append([name, *rounds.measure(name, lambda: measure(start, append, arguments.seconds), repeatable=False)])
     name = "kafka, appends in 64 KiB"
-    rows.append([name, *rounds.measure(name, lambda: measure(lambda: floods.append(site, "kafka", count, "-Xbatch.size=65536"), append, arguments.seconds),
-                                       repeatable=False)])
+    small = functools.partial(floods.append, site, "kafka", count, "-Xbatch.size=65536")
+    rows.append([name, *rounds.measure(name, lambda: measure(small, append, arguments.seconds), repeatable=False)])
   print(report.table(rows, 1))
