@@ -94,7 +94,8 @@ dpdk_dep = declare_dependency(
 )
 
 subdir('consensus')
-subdir('dataplane/partition') # quorate-log needs these two lists of sources
+subdir('dataplane/partition') # quorate-log needs these three lists of sources
+subdir('dataplane/keys')
 subdir('dataplane/cut')
 subdir('storage')
 subdir('dataplane')

@@ -1,5 +1,4 @@
 subdir('config')
-subdir('keys')
 subdir('lines')
 subdir('transport')
 subdir('node')

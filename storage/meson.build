@@ -2,6 +2,7 @@ subdir('format')
 subdir('engine')
 subdir('journal')
 subdir('io')
+subdir('archive')
 subdir('tool')
 
 # [archive, sources, what it may use]: one row per folder. The child's meson.build lists the sources.
@@ -10,6 +11,7 @@ foreach row : [
   ['qr_store_engine', qr_store_engine_sources, ['qr_base', 'qr_store_format']],
   ['qr_store_journal', qr_store_journal_sources, ['qr_base', 'qr_store_format']],
   ['qr_store_io', qr_store_io_sources, ['qr_base', 'qr_store_format', 'qr_store_engine', 'qr_store_journal', 'uring', 'threads']],
+  ['qr_archive', qr_archive_sources + qr_keys_sources, ['qr_base', 'qr_seal', 'qr_store_format', 'qr_store_io', 'zstd']],
 ]
   uses = []
   foreach use : row[2]
@@ -28,7 +30,7 @@ endforeach
 if quorate_log_sources.length() > 0
   quorate_log_exe = executable('quorate-log', quorate_log_sources,
     dependencies: [qr_base_dep, qr_wire_dep, qr_store_format_dep, qr_store_engine_dep, qr_store_io_dep,
-      threads_dep],
+      qr_archive_dep, jansson_dep, threads_dep],
     implicit_include_directories: false,
     install: true,
   )
