@@ -16,11 +16,15 @@
 #include "consensus/base/search.h"
 #include "consensus/wire/wire.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
+
+#define MARK_NAME "restored"
 
 /** One group, as far as the input has brought it. */
 struct copy {
@@ -321,6 +325,24 @@ static int check(struct restore *restore)
 	return TOOL_OK;
 }
 
+/** The control daemon begins a new timeline of the archive when it finds a new mark. */
+static enum qr_error write_mark(struct restore *restore, int folder)
+{
+	int fd = openat(folder, MARK_NAME, O_WRONLY | O_CREAT | O_SYNC | O_CLOEXEC, 0640);
+	enum qr_error error = QR_OK;
+	unsigned long long mark = 0;
+
+	for (uint32_t c = 0; c < restore->count; c++)
+		mark += restore->copies[c].restored.chain;
+	if (fd < 0 || dprintf(fd, "%016llx\n", mark | 1) < 0) {
+		error = store_problem_set(&restore->problem, QR_IO, "the file '" MARK_NAME "': %s",
+					  strerrordesc_np(errno));
+	}
+	if (fd >= 0)
+		(void)close(fd);
+	return error;
+}
+
 /** Into a directory that is there for it. */
 static enum qr_error fill(struct restore *restore, struct store_directory *directory,
 			  const char *path)
@@ -339,6 +361,8 @@ static enum qr_error fill(struct restore *restore, struct store_directory *direc
 			       identity.node);
 		error = QR_CONFIG;
 	}
+	if (error == QR_OK)
+		error = write_mark(restore, directory->fd);
 	if (error == QR_OK)
 		error = store_directory_seal(directory, &identity, &restore->problem);
 	return error;
@@ -363,6 +387,7 @@ static int restore_into(struct restore *restore, const char *path)
 	if (error == QR_OK) {
 		error = fill(restore, &directory, path);
 		if (error != QR_OK) {
+			(void)unlinkat(directory.fd, MARK_NAME, 0);
 			store_directory_discard(&directory);
 			if (!was_there)
 				(void)rmdir(path);

@@ -147,6 +147,7 @@ def under_load(sources, settings):
     said = [restore(nodes, *paths[::1 if node == 1 else -1], node=node) for node in nodes.nodes]
     check("the cut leaves out" in said[0], said[0])
     equal(len({re.search(r"fingerprint \w+", text)[0] for text in said}), 1, "different fingerprints")
+    equal([len(mark) for mark in {open(f"{nodes.data(node)}/restored").read() for node in nodes.nodes}], [17], "the marks of the restore")
     nodes.start()
     site.start()
     with working(run_pipeline, site):
