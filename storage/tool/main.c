@@ -26,6 +26,7 @@
 #define OPTION_MEMBERS 259
 #define OPTION_UP_TO_DAMAGE 260
 #define OPTION_CUT 261
+#define OPTION_ARCHIVE_KEY 262
 
 static const char doc[] =
 	"Look into data directories, back them up, and restore them.\v"
@@ -47,7 +48,8 @@ static const char doc[] =
 	"backups (FILE FILE "
 	"DIR), each log comes from the one that reaches furthest. The command cuts the ends of the "
 	"logs so that every transaction is whole.\n"
-	"  restore --check FILE       only check the backup, and list its contents\n\n"
+	"  restore --check FILE       only check the backup, and list its contents\n"
+	"  create-key FILE            create a key file for --archive-key\n\n"
 	"Exit status: 0 all is well, 1 damage, a difference or a failure, 2 wrong usage.";
 
 static const struct argp_option options_known[] = {
@@ -77,6 +79,8 @@ static const struct argp_option options_known[] = {
 	 "that stay torn, and 'none' keeps every entry",
 	 0},
 	{"check", OPTION_CHECK, NULL, 0, "restore: check the backup, write nothing", 0},
+	{"archive-key", OPTION_ARCHIVE_KEY, "FILE", 0,
+	 "backup: encrypt with the first key of this file; restore: decrypt with any of its keys", 0},
 	{0},
 };
 
@@ -157,6 +161,10 @@ static error_t parse_backup_option(int key, char *argument, struct argp_state *s
 	case OPTION_CUT:
 		options->cut = parse_cut(argument, state);
 		return 0;
+	case OPTION_ARCHIVE_KEY:
+		if (!tool_keys_load(argument, &options->keys))
+			exit(TOOL_FAILED);
+		return 0;
 	case OPTION_CHECK:
 		options->check = true;
 		return 0;
@@ -220,6 +228,7 @@ static const struct command commands[] = {
 	{"dump", 1, 1, tool_dump},
 	{"backup", 1, TOOL_DIRECTORIES_MAX, tool_backup},
 	{"restore", 1, TOOL_DIRECTORIES_MAX, tool_restore},
+	{"create-key", 1, 1, tool_create_key},
 };
 
 void tool_complain(const char *text)

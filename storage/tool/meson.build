@@ -9,6 +9,7 @@ quorate_log_sources = qr_partition_sources + qr_cut_sources + files(
   'diff.c',
   'dump.c',
   'input.c',
+  'keys.c',
   'main.c',
   'output.c',
   'reads.c',

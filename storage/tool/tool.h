@@ -2,6 +2,7 @@
 #ifndef QR_STORE_TOOL_TOOL_H
 #define QR_STORE_TOOL_TOOL_H
 
+#include "consensus/seal/keyring.h"
 #include "storage/tool/replica.h"
 
 #define TOOL_DIRECTORIES_MAX 16
@@ -36,6 +37,7 @@ struct tool_options {
 	const char *cluster; /* restore: NULL: that of the backup */
 	bool check;	     /* restore: write nothing */
 	enum tool_cut cut;
+	struct seal_keyring keys; /* from --archive-key; empty without it */
 };
 
 /* Exit statuses of a command. */
@@ -48,6 +50,10 @@ int tool_diff(const struct tool_options *options);
 int tool_dump(const struct tool_options *options);
 int tool_backup(const struct tool_options *options);
 int tool_restore(const struct tool_options *options);
+
+/** Load an archive key file. Returns false after printing the reason. */
+bool tool_keys_load(const char *path, struct seal_keyring *ret_ring);
+int tool_create_key(const struct tool_options *options);
 
 /** What the snapshot files of a group are worth to a start. */
 struct tool_snapshots {
