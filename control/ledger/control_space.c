@@ -5,6 +5,7 @@
 #include "control/base/json.h"
 #include "control/ledger/control_codec.h"
 #include "control/ledger/internal.h"
+#include "control/state/archive.h"
 #include "control/watch/watch.h"
 
 #include <string.h>
@@ -29,6 +30,8 @@ bool ctl_control_is_urgent(const void *state, const struct ctl_ledger_record *re
 	const char *name = ctl_json_word(record->args, "name");
 	const struct ctl_state_log *log = ctl_state_find_log(state, name);
 
+	if (strcmp(record->type, "archive.disable") == 0)
+		return ctl_state_archive(state) != NULL;
 	if (log == NULL) /* a configured log must be seeded before it can be altered */
 		return strcmp(record->type, "log.seed") == 0;
 	if (log->partitions[0].group == WIRE_CONTROL_GROUP)

@@ -5,6 +5,7 @@
 #include "consensus/base/assert.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/base/json.h"
 #include "control/identity/record.h"
 #include "control/ledger/internal.h"
 
@@ -83,6 +84,8 @@ static json_t *event_json(uint64_t offset, const void *record, size_t record_byt
 		object = json_object();
 	}
 	ctl_identity_hide(object);
+	if (strncmp(ctl_json_word(object, "type"), "archive.", strlen("archive.")) == 0)
+		(void)json_object_del(json_object_get(object, "args"), "key");
 	(void)json_object_del(object, "urgent");
 	(void)json_object_set_new(object, "offset", json_integer((json_int_t)offset));
 	(void)json_object_set_new(object, "outcome",

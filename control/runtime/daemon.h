@@ -45,6 +45,8 @@ struct ctl_daemon {
 	struct ctl_watch *watch;
 	struct ctl_lag *lag;
 	struct ctl_cleaner *cleaner;
+	struct ctl_archiver *archiver;
+	atomic_bool lacks_points; /* the archive works here, but the controller writes no points */
 	struct ctl_ledger *ledger;
 	struct ctl_reconciler *reconciler; /* NULL: there is no control log */
 	struct ctl_gate *gate;

@@ -65,6 +65,7 @@ struct ctl_state {
 	struct outcome *passing; /* the last one, when it is not remembered */
 	json_t *assignments;	 /* NULL until the first reassignment */
 	struct ctl_identity *identity;
+	struct ctl_state_archive *archive; /* NULL: off */
 };
 
 /** Whether a group is of a log of the configuration. */
@@ -213,6 +214,17 @@ void ctl_state_node_drain(struct request *request);
 void ctl_state_node_resume(struct request *request);
 void ctl_state_balance(struct request *request);
 void ctl_state_rebalance(struct request *request);
+
+/* ---- archive.c ---- */
+
+void ctl_state_archive_enable(struct request *request);
+void ctl_state_archive_disable(struct request *request);
+void ctl_state_archive_restart(struct request *request);
+void ctl_state_archive_reseal(struct request *request);
+void ctl_state_archive_report(struct request *request);
+json_t *ctl_state_archive_save(const struct ctl_state_archive *archive);
+/** `saved` may be NULL. Returns false if it is damaged. */
+bool ctl_state_archive_restore(struct ctl_state *state, const json_t *saved);
 
 /* ---- assignments.c ---- */
 

@@ -2,6 +2,7 @@
 
 ctl_state_sources = files(
   'addresses.c',
+  'archive.c',
   'arguments.c',
   'assignments.c',
   'file.c',

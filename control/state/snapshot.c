@@ -353,7 +353,7 @@ int ctl_state_content_version(const struct ctl_state *state)
 		if (needs_reuse(&state->nodes[i]))
 			return CTL_STATE_VERSION_REUSE;
 	}
-	if (of_identity == 6 || state->assignments != NULL)
+	if (of_identity == 6 || state->assignments != NULL || state->archive != NULL)
 		return 6;
 	if (find_advertised(state, 0) != NULL || of_identity == 5 || has_grown_log(state) ||
 	    state->invitation_count != 0 || has_rebalance(state))
@@ -412,6 +412,8 @@ json_t *ctl_state_save(const struct ctl_state *state)
 	}
 	if (state->assignments != NULL)
 		ctl_json_set(saved, "assignments", json_deep_copy(state->assignments));
+	if (state->archive != NULL)
+		ctl_json_set(saved, "archive", ctl_state_archive_save(state->archive));
 	if (version >= 3)
 		ctl_json_set(saved, "identity", ctl_identity_save(state->identity));
 	return saved;
@@ -447,6 +449,9 @@ static bool read_all(struct ctl_state *state, const json_t *saved)
 	if (state->assignments != NULL && !ctl_state_are_assignments(state->assignments, true))
 		return false;
 	others += state->assignments != NULL;
+	if (!ctl_state_archive_restore(state, json_object_get(saved, "archive")))
+		return false;
+	others += state->archive != NULL;
 	least = state->group_next;
 	if (!ctl_fields_read(state_fields, saved, others, state))
 		return false;

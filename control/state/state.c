@@ -82,6 +82,19 @@ static const struct type types[] = {
 	 {"node", "generation"},
 	 {"host", "link"},
 	 CTL_STATE_VERSION_REUSE},
+	{"archive.enable",
+	 ctl_state_archive_enable,
+	 {"url", "cluster", "timeline"},
+	 {"key", "key_id", "interval_ms", "window_ms", "new_timeline"},
+	 6},
+	{"archive.disable", ctl_state_archive_disable, {NULL}, {"timeline"}, 6},
+	{"archive.restart", ctl_state_archive_restart, {"restored", "timeline"}, {NULL}, 6},
+	{"archive.reseal", ctl_state_archive_reseal, {"timeline", "key"}, {NULL}, 6},
+	{"archive.report",
+	 ctl_state_archive_report,
+	 {"node", "timeline", "directory"},
+	 {"problem", "newest_ms"},
+	 6},
 	{"audit.create", ctl_state_log_create, {"name", "placement"}, {"partitions", "group"}, 3},
 	{"audit.adopt", ctl_state_log_adopt, {"name", "group", "placement"}, {"hosts"}, 3},
 	{"services.create",
@@ -116,6 +129,7 @@ void ctl_state_destroy(struct ctl_state *state)
 	ctl_state_outcome_free(state->passing);
 	ctl_identity_destroy(state->identity);
 	json_decref(state->assignments);
+	free(state->archive);
 	free(state);
 }
 

@@ -154,6 +154,7 @@ struct dp_config {
 	uint64_t default_retention_bytes;
 	uint64_t default_retention_age_ms;
 	struct dp_log_config control; /* that log, group 0: one partition, or none at all */
+	char archive_credentials[DP_CONFIG_DIRECTORY_MAX]; /* as the file has it; may be empty */
 
 	/* [security] */
 	bool has_security; /* there is such a section, or one of its keys is set */

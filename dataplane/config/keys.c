@@ -166,6 +166,9 @@ static const struct dp_config_key keys[] = {
 	{PROCESS("control", "default_retention_age", DURATION, default_retention_age_ms),
 	 .max = 36500 * DAY, .multiple = MS, .fallback = "0",
 	 .help = "retention_age of a new log whose creator names none"},
+	{PROCESS("control", "archive_credentials", PATH, archive_credentials), .fallback = "",
+	 .help = "the file with the credentials of the archive's bucket; by default "
+		 "archive.credentials beside the configuration file, if that exists"},
 
 	{PROCESS("security", "key", PATH, security_key_named), .fallback = "cluster.key",
 	 .help = "the file of the cluster's keys; a relative path begins at the configuration "
