@@ -17,7 +17,7 @@
 	X(64, volumes.index) X(64, volumes.term) X(64, volumes.block) X(64, volumes.offset) \
 	X(64, volumes.chain) \
 	X(64, end.index) X(64, end.term) X(64, end.block) X(64, end.offset) X(64, end.chain) \
-	X(64, bundled_ns) X(64, confirmed_ns) X(64, deleted_ns) X(64, swept)
+	X(64, bundled_ns) X(64, confirmed_ns) X(64, tried_ns) X(64, deleted_ns) X(64, swept)
 /* clang-format on */
 #define WRITE_POINT(bits, field) qr_write_u##bits(&writer, point->field);
 #define WRITE_ROW(bits, field) qr_write_u##bits(&writer, row->field);
@@ -82,6 +82,7 @@ static void merge_row(struct archive_row *row, const struct archive_row *other)
 	row->term = qr_later(row->term, other->term);
 	row->format = (uint32_t)qr_later(row->format, other->format);
 	row->confirmed_ns = qr_later(row->confirmed_ns, other->confirmed_ns);
+	row->tried_ns = qr_later(row->tried_ns, other->tried_ns);
 }
 
 void archive_point_merge(struct archive_point *point, const struct archive_point *report)

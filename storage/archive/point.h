@@ -33,6 +33,7 @@ struct archive_row {
 	struct store_prefix end;
 	uint64_t bundled_ns;   /* no older bundle is needed; 0: none is */
 	uint64_t confirmed_ns; /* `end` includes all that was committed before this time */
+	uint64_t tried_ns;     /* when a node last served the partition without a failure */
 
 	/* Only the writer of points changes these. */
 	uint64_t deleted_ns; /* when the partition was first missing; 0: it exists */

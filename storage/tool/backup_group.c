@@ -15,14 +15,9 @@
 #include "storage/tool/run.h"
 #include "storage/tool/tool.h"
 
-#include "consensus/base/crc.h"
-
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define HELD_BYTES_MIN ((size_t)1 << 20)
 
@@ -45,27 +40,6 @@ static enum qr_error complain(struct tool_backup *backup, enum qr_error error, c
 }
 
 /* ---- where it begins ---- */
-
-/** The latest place at or below the start; NULL: the first block. */
-static const struct tool_snapshot *find_beginning(const struct tool_replica *replica,
-						  const struct tool_snapshot *files)
-{
-	const struct tool_snapshot *best = NULL;
-
-	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
-		const struct tool_snapshot *file = &files[n];
-
-		if (file->state != TOOL_SNAPSHOT_SOUND ||
-		    !store_snapshot_can_begin(&file->header, replica->slot.format) ||
-		    !store_snapshot_precedes(&file->header, &replica->slot.start) ||
-		    !store_snapshot_is_followed(&file->header, &replica->slot,
-						replica->segments.first))
-			continue;
-		if (best == NULL || file->header.base.index > best->header.base.index)
-			best = file;
-	}
-	return best;
-}
 
 static int by_base(const void *left, const void *right)
 {
@@ -107,7 +81,7 @@ static enum qr_error begin(struct tool_backup *backup, const struct tool_source 
 				"it is being filled from another node: back up that one");
 	}
 	tool_snapshots_read(replica, slot->cluster, files, &ignored);
-	beginning = find_beginning(replica, files);
+	beginning = tool_snapshots_find_beginning(replica, files);
 	backup->begin = (struct store_backup_group){
 		.cluster = slot->cluster,
 		.group = backup->group,
@@ -135,54 +109,20 @@ static enum qr_error begin(struct tool_backup *backup, const struct tool_source 
 
 /* ---- snapshots ---- */
 
-static bool read_whole(int fd, uint8_t *bytes, size_t size_bytes)
-{
-	size_t done = 0;
-
-	while (done < size_bytes) {
-		ssize_t got = pread(fd, bytes + done, size_bytes - done, (off_t)done);
-
-		if (got <= 0)
-			return false;
-		done += (size_t)got;
-	}
-	return true;
-}
-
-/** Whether it still is what it was when it was chosen; the padding need not be there. */
-static bool is_unchanged(uint8_t *bytes, const struct store_snapshot *chosen)
-{
-	uint64_t body_bytes = store_snapshot_body_bytes(chosen);
-	uint8_t *body = bytes + STORE_SNAPSHOT_HEADER_BYTES;
-	struct store_snapshot found;
-
-	memset(body + body_bytes, 0,
-	       store_snapshot_file_bytes(chosen) - STORE_SNAPSHOT_HEADER_BYTES - body_bytes);
-	return store_snapshot_decode(bytes, &found) == QR_OK && found.serial == chosen->serial &&
-	       qr_crc32c(0, body, body_bytes) == chosen->body_crc;
-}
-
 /** Errors: QR_AGAIN  it was written over since. */
 static enum qr_error write_snapshot(struct tool_backup *backup, const struct tool_replica *replica,
 				    const struct tool_snapshot *file)
 {
 	size_t size_bytes = store_snapshot_file_bytes(&file->header);
-	size_t used_bytes = STORE_SNAPSHOT_HEADER_BYTES + store_snapshot_body_bytes(&file->header);
 	uint8_t *bytes = malloc(size_bytes);
 	enum qr_error error = QR_AGAIN;
-	char name[STORE_NAME_BYTES];
-	int fd;
 
 	if (bytes == NULL)
 		return complain(backup, QR_NO_MEMORY, qr_error_text(QR_NO_MEMORY));
-	store_snapshot_name(name, file->number);
-	fd = openat(replica->folder, name, O_RDONLY | O_CLOEXEC);
-	if (fd >= 0 && read_whole(fd, bytes, used_bytes) && is_unchanged(bytes, &file->header)) {
+	if (tool_snapshot_load(replica, file, bytes)) {
 		tool_output_write(backup->output, (struct qr_span){bytes, size_bytes});
 		error = QR_OK;
 	}
-	if (fd >= 0)
-		(void)close(fd);
 	free(bytes);
 	return error;
 }

@@ -6,6 +6,7 @@
 #include "storage/tool/tool.h"
 
 #include "consensus/base/option.h"
+#include "storage/tool/archive/round.h"
 
 #include <argp.h>
 #include <errno.h>
@@ -80,7 +81,8 @@ static const struct argp_option options_known[] = {
 	 0},
 	{"check", OPTION_CHECK, NULL, 0, "restore: check the backup, write nothing", 0},
 	{"archive-key", OPTION_ARCHIVE_KEY, "FILE", 0,
-	 "backup: encrypt with the first key of this file; restore: decrypt with any of its keys", 0},
+	 "backup: encrypt with the first key of this file; restore: decrypt with any of its keys",
+	 0},
 	{0},
 };
 
@@ -101,6 +103,11 @@ static error_t take_argument(struct tool_options *options, char *argument, struc
 {
 	if (options->command == NULL) {
 		options->command = argument;
+	} else if (strcmp(options->command, "archive") == 0) {
+		static char both[32];
+
+		(void)snprintf(both, sizeof(both), "archive %s", argument);
+		options->command = both;
 	} else if (options->operand_count < TOOL_DIRECTORIES_MAX) {
 		options->operands[options->operand_count++] = argument;
 	} else {
@@ -228,6 +235,8 @@ static const struct command commands[] = {
 	{"dump", 1, 1, tool_dump},
 	{"backup", 1, TOOL_DIRECTORIES_MAX, tool_backup},
 	{"restore", 1, TOOL_DIRECTORIES_MAX, tool_restore},
+	{"archive round", 0, 0, tool_archive_round},
+	{"archive check", 0, 0, tool_archive_check},
 	{"create-key", 1, 1, tool_create_key},
 };
 

@@ -1,6 +1,12 @@
 # quorate-log: look into, verify, compare, back up and restore data directories.
 
 quorate_log_sources = qr_partition_sources + qr_cut_sources + files(
+  'archive/order.c',
+  'archive/round.c',
+  'archive/scan.c',
+  'archive/sweep.c',
+  'archive/upload.c',
+  'archive/writer.c',
   'backup.c',
   'backup_group.c',
   'backup_print.c',

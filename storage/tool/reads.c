@@ -60,7 +60,7 @@ enum qr_error tool_read_at(int fd, const struct store_op *op)
 	return QR_OK;
 }
 
-static int open_segment(int folder, const struct store_op *op)
+int tool_open_segment(int folder, const struct store_op *op)
 {
 	char name[STORE_NAME_BYTES];
 	int fd;
@@ -76,7 +76,7 @@ static enum qr_error read_segment(struct tool_reads *reads, const struct store_o
 	    reads->is_frame != op->is_frame) {
 		if (reads->segment_fd >= 0)
 			(void)close(reads->segment_fd);
-		reads->segment_fd = open_segment(reads->folder, op);
+		reads->segment_fd = tool_open_segment(reads->folder, op);
 		reads->is_frame = op->is_frame;
 		reads->segment_open = op->segment;
 		if (reads->segment_fd < 0)

@@ -22,5 +22,7 @@ bool tool_reads_reap(struct tool_reads *reads, bool waits, struct store_completi
 
 /** All that the op wants of an open file. Errors: QR_NOT_FOUND  it ends before; QR_IO. */
 QR_MUST_USE enum qr_error tool_read_at(int fd, const struct store_op *op);
+/** Open the op's segment or file of frames for reading. Returns -1 and sets errno on failure. */
+int tool_open_segment(int folder, const struct store_op *op);
 
 #endif

@@ -234,3 +234,46 @@ void tool_snapshots_examine(const struct tool_replica *replica, uint64_t cluster
 	judge(replica, files, ret_snapshots);
 	find_gap(files, ret_snapshots);
 }
+
+const struct tool_snapshot *tool_snapshots_find_beginning(const struct tool_replica *replica,
+							  const struct tool_snapshot *files)
+{
+	const struct tool_snapshot *best = NULL;
+
+	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
+		const struct tool_snapshot *file = &files[n];
+
+		if (file->state != TOOL_SNAPSHOT_SOUND ||
+		    !store_snapshot_can_begin(&file->header, replica->slot.format) ||
+		    !store_snapshot_precedes(&file->header, &replica->slot.start) ||
+		    !store_snapshot_is_followed(&file->header, &replica->slot,
+						replica->segments.first))
+			continue;
+		if (best == NULL || file->header.base.index > best->header.base.index)
+			best = file;
+	}
+	return best;
+}
+
+bool tool_snapshot_load(const struct tool_replica *replica, const struct tool_snapshot *file,
+			uint8_t *bytes)
+{
+	uint64_t body_bytes = store_snapshot_body_bytes(&file->header);
+	size_t used_bytes = STORE_SNAPSHOT_HEADER_BYTES + body_bytes;
+	char name[STORE_NAME_BYTES];
+	struct store_snapshot found;
+	size_t got_bytes = 0;
+	int fd;
+
+	store_snapshot_name(name, file->number);
+	fd = openat(replica->folder, name, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	(void)read_some(fd, bytes, 0, used_bytes, &got_bytes);
+	(void)close(fd);
+	memset(bytes + used_bytes, 0, store_snapshot_file_bytes(&file->header) - used_bytes);
+	return got_bytes == used_bytes && store_snapshot_decode(bytes, &found) == QR_OK &&
+	       found.serial == file->header.serial &&
+	       qr_crc32c(0, bytes + STORE_SNAPSHOT_HEADER_BYTES, body_bytes) ==
+		       file->header.body_crc;
+}

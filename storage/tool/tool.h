@@ -86,6 +86,13 @@ void tool_snapshots_read(const struct tool_replica *replica, uint64_t cluster,
 void tool_snapshots_examine(const struct tool_replica *replica, uint64_t cluster,
 			    struct tool_snapshots *ret_snapshots);
 
+/** The latest snapshot at or below the log's start; NULL: the log begins with its first block. */
+const struct tool_snapshot *tool_snapshots_find_beginning(const struct tool_replica *replica,
+							  const struct tool_snapshot *files);
+/** Read a sound snapshot's whole blocks. Returns false if the node has overwritten it meanwhile. */
+bool tool_snapshot_load(const struct tool_replica *replica, const struct tool_snapshot *file,
+			uint8_t *bytes);
+
 /** A string of JSON with its quotes. */
 void tool_print_string(const char *text);
 /** "error: ..." on standard error. */

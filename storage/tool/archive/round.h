@@ -1,0 +1,59 @@
+/* One round of archiving beside one node (docs/formats/archive.md). */
+#ifndef QR_STORE_TOOL_ARCHIVE_ROUND_H
+#define QR_STORE_TOOL_ARCHIVE_ROUND_H
+
+#include "storage/tool/archive/writer.h"
+#include "storage/tool/tool.h"
+
+#define TOOL_MARKER "quorate-archive"
+
+/** What the control daemon knows of a partition. */
+struct tool_partition {
+	qr_group group;
+	const char *name;
+	uint32_t number;
+	uint32_t rank;	/* 0: this node leads */
+	qr_index local; /* this replica is durable and committed up to here */
+	/* Of the leader; all 0 if there is none: */
+	qr_term term;
+	qr_index commit;
+	qr_index wanted; /* it would trim up to here but for its mark; INT64_MAX: that is urgent */
+};
+
+/** The caller zeroes this, and sets the fields before `problem`. */
+struct tool_round {
+	struct archive_timeline timeline;
+	const char *path; /* of the node's directory */
+	uint64_t time_ns;
+	qr_ns interval_ns;
+	qr_ns window_ns;
+	bool is_controller;
+	const struct tool_partition *partitions; /* ascending by group */
+	uint32_t partition_count;
+
+	struct store_problem problem; /* the first one */
+	bool is_behind;
+	struct archive_point point; /* the newest in the bucket; empty if there is none */
+	struct archive_point table; /* that point with this node's uploads */
+	struct tool_writer writer;
+	struct tool_directory directory;
+	qr_ns deadline_ns; /* of the current step, by the monotonic clock */
+};
+
+void tool_round_run(struct tool_round *round);
+/** Keep the round's first problem. Returns true if `error` is QR_OK. */
+bool tool_round_note(struct tool_round *round, enum qr_error error,
+		     const struct store_problem *problem);
+/** True if the current step has time left, and no write has failed. */
+bool tool_round_may_continue(const struct tool_round *round);
+
+/** Upload new entries, and note them in the table. The table holds once the writer is flushed. */
+void tool_round_upload(struct tool_round *round);
+/** Delete what has left the restore window. Returns true if that has changed the table. */
+bool tool_round_sweep(struct tool_round *round);
+
+/** `quorate-log archive round` and `check`, which a control daemon runs. */
+int tool_archive_round(const struct tool_options *options);
+int tool_archive_check(const struct tool_options *options);
+
+#endif

@@ -1,0 +1,114 @@
+/*
+ * Deletes the objects that no time in the restore window needs. The window's start is published
+ * first. Bases and volumes only advance, so what the anchor does not need, no later point needs.
+ *
+ * The points before the anchor go last. They make the next round continue an unfinished sweep.
+ */
+#include "storage/tool/archive/round.h"
+
+#define OLD_POINTS_MIN 8u /* before a sweep is worth its requests */
+
+/** Delete a folder's objects from `from` on, up to the volume or snapshot of rank `end`. */
+static bool delete_range(struct tool_round *round, struct archive_object from, uint64_t end)
+{
+	struct archive_walk walk = {&round->timeline, .from = from};
+	struct archive_object object;
+	struct store_problem problem;
+
+	while (tool_round_may_continue(round)) {
+		enum qr_error error = archive_walk_next(&walk, &object, &problem);
+
+		if (error != QR_OK)
+			return error == QR_NOT_FOUND || tool_round_note(round, error, &problem);
+		if (object.rank > end || (object.rank == end && archive_is_snapshot(&object)))
+			return true;
+		tool_writer_delete(&round->writer, object);
+	}
+	return false;
+}
+
+/** A restore cuts back for whole transactions, so it needs a little more than the window. */
+static uint64_t with_margin(const struct tool_round *round, uint64_t time_ns)
+{
+	return time_ns - qr_earlier(time_ns, qr_earlier(round->window_ns, TOOL_RECENT_NS));
+}
+
+/** Returns false if no sweep is due. */
+static bool load_anchor(struct tool_round *round, struct archive_point *anchor)
+{
+	struct archive_walk walk = {
+		&round->timeline,
+		{ARCHIVE_POINTS, .rank = ~with_margin(round, round->table.oldest_ns)},
+		.page_objects = OLD_POINTS_MIN};
+	struct archive_object objects[OLD_POINTS_MIN];
+	struct store_problem problem;
+	enum qr_error error = QR_OK;
+
+	for (uint32_t o = 0; o < OLD_POINTS_MIN && error == QR_OK; o++)
+		error = archive_walk_next(&walk, &objects[o], &problem);
+	if (error == QR_OK)
+		error = archive_get_point(&round->timeline, &objects[0], anchor, &problem);
+	return error != QR_NOT_FOUND && tool_round_note(round, error, &problem);
+}
+
+/** Also drops the rows of deleted partitions. Returns true if the table has changed. */
+static bool sweep_logs(struct tool_round *round, const struct archive_point *anchor)
+{
+	struct archive_row *rows = archive_point_rows(&round->table);
+	bool has_changed = false;
+	uint32_t kept = 0;
+
+	for (uint32_t r = 0; r < archive_point_count(&round->table); r++) {
+		const struct archive_row *old = archive_point_find(anchor, rows[r].group);
+		qr_index end = old != NULL ? qr_earlier(old->base.index, rows[r].base.index) : 0;
+
+		if (rows[r].deleted_ns != 0 && rows[r].deleted_ns <= anchor->listed_ns)
+			end = UINT64_MAX;
+		if (end > rows[r].swept &&
+		    delete_range(round,
+				 (struct archive_object){ARCHIVE_LOGS, .group = rows[r].group},
+				 end)) {
+			rows[r].swept = end;
+			has_changed = true;
+		}
+		if (rows[r].swept != UINT64_MAX)
+			rows[kept++] = rows[r];
+	}
+	round->table.rows.size_bytes = kept * sizeof(*rows);
+	return has_changed;
+}
+
+/** No bundle before this time holds an entry that the point needs, or that follows its ends. */
+static uint64_t first_bundle_ns(const struct archive_point *point)
+{
+	uint64_t first_ns = archive_point_time(point);
+
+	for (uint32_t r = 0; r < archive_point_count(point); r++) {
+		const struct archive_row *row = &archive_point_rows(point)[r];
+
+		if (row->deleted_ns == 0 && row->bundled_ns != 0)
+			first_ns = qr_earlier(first_ns, row->bundled_ns);
+	}
+	return first_ns;
+}
+
+bool tool_round_sweep(struct tool_round *round)
+{
+	struct archive_point anchor = {0};
+	bool has_changed = false;
+
+	if (load_anchor(round, &anchor)) {
+		uint64_t needed_ns =
+			qr_earlier(first_bundle_ns(&anchor), first_bundle_ns(&round->table));
+
+		has_changed = sweep_logs(round, &anchor);
+		if (delete_range(round, (struct archive_object){.folder = ARCHIVE_BUNDLES},
+				 with_margin(round, needed_ns)))
+			(void)delete_range(round,
+					   (struct archive_object){ARCHIVE_POINTS,
+								   .rank = ~anchor.listed_ns + 1},
+					   UINT64_MAX);
+	}
+	archive_buffer_fini(&anchor.rows);
+	return has_changed;
+}
