@@ -133,8 +133,9 @@ static json_t *describe(const struct archive_point *point)
 		(void)json_array_append_new(marks, json_pack("[I, I]", (json_int_t)row->group,
 							     (json_int_t)row->volumes.index));
 	}
-	return json_pack("{s:I, s:I, s:I, s:o}", "oldest_ns", (json_int_t)point->oldest_ns,
-			 "newest_ns", (json_int_t)archive_point_time(point), "slowest",
+	return json_pack("{s:I, s:I, s:I, s:I, s:o}", "listed_ns", (json_int_t)point->listed_ns,
+			 "oldest_ns", (json_int_t)point->oldest_ns, "newest_ns",
+			 (json_int_t)archive_point_time(point), "slowest",
 			 (json_int_t)slowest->group, "marks", marks);
 }
 
