@@ -119,12 +119,13 @@ enum qr_error archive_unseal_begin(struct archive_stream *stream, const struct s
 size_t archive_section_bytes(const uint8_t header[ARCHIVE_SECTION_HEADER_BYTES])
 {
 	struct qr_reader reader = qr_reader_over(header, ARCHIVE_SECTION_HEADER_BYTES);
-	size_t body_bytes = qr_read_u32(&reader);
+	size_t size_bytes =
+		ARCHIVE_SECTION_HEADER_BYTES + (size_t)qr_read_u32(&reader) + SEAL_TAG_BYTES;
 	size_t plain_bytes = qr_read_u32(&reader) & ~IS_LAST;
 
-	if (body_bytes > 2 * ARCHIVE_SECTION_BYTES || plain_bytes > ARCHIVE_SECTION_BYTES)
+	if (size_bytes > ARCHIVE_SECTION_STORED_MAX || plain_bytes > ARCHIVE_SECTION_BYTES)
 		return 0;
-	return ARCHIVE_SECTION_HEADER_BYTES + body_bytes + SEAL_TAG_BYTES;
+	return size_bytes;
 }
 
 enum qr_error archive_unseal(struct archive_stream *stream, uint8_t *section,

@@ -13,6 +13,7 @@
 #define ARCHIVE_HEADER_BYTES 44
 #define ARCHIVE_SECTION_HEADER_BYTES 8
 #define ARCHIVE_SECTION_BYTES ((size_t)1 << 20) /* the most plain bytes of a section */
+#define ARCHIVE_SECTION_STORED_MAX (2 * ARCHIVE_SECTION_BYTES) /* bounds archive_section_bytes */
 
 struct archive_stream {
 	struct seal_cipher cipher;

@@ -336,7 +336,7 @@ static int back_up(const struct tool_options *options)
 			      running);
 		return TOOL_FAILED;
 	}
-	if (tool_output_open(&output, options->output, &problem) != QR_OK) {
+	if (tool_output_open(&output, options->output, &options->keys, &problem) != QR_OK) {
 		tool_complain(problem.text);
 		return TOOL_FAILED;
 	}

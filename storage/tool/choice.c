@@ -216,12 +216,13 @@ static enum qr_error read_one(struct tool_choice *choice, uint32_t backup, struc
 }
 
 enum qr_error tool_choice_make(const char *const *paths, uint32_t count,
-			       struct tool_choice *ret_choice, struct store_problem *ret_problem)
+			       const struct seal_keyring *keys, struct tool_choice *ret_choice,
+			       struct store_problem *ret_problem)
 {
 	memset(ret_choice, 0, sizeof(*ret_choice));
 	for (uint32_t backup = 0; backup < count; backup++) {
 		struct tool_input input;
-		enum qr_error error = tool_input_open(&input, paths[backup], ret_problem);
+		enum qr_error error = tool_input_open(&input, paths[backup], keys, ret_problem);
 
 		if (error != QR_OK)
 			return error;

@@ -6,6 +6,7 @@
 #ifndef QR_STORE_TOOL_CHOICE_H
 #define QR_STORE_TOOL_CHOICE_H
 
+#include "consensus/seal/keyring.h"
 #include "storage/tool/input.h"
 #include "storage/tool/replica.h"
 
@@ -34,6 +35,7 @@ struct tool_choice {
  *         cause and the next step.
  */
 QR_MUST_USE enum qr_error tool_choice_make(const char *const *paths, uint32_t count,
+					   const struct seal_keyring *keys,
 					   struct tool_choice *ret_choice,
 					   struct store_problem *ret_problem);
 /** The one that has a group; NULL: none. */

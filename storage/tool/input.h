@@ -2,9 +2,12 @@
 #ifndef QR_STORE_TOOL_INPUT_H
 #define QR_STORE_TOOL_INPUT_H
 
+#include "storage/archive/sealed.h"
 #include "storage/format/backup.h"
 #include "storage/format/frame.h"
 #include "storage/io/io.h"
+
+#define TOOL_SEALED_NAME "backup" /* the name of an encrypted backup's stream */
 
 struct tool_input {
 	int fd;
@@ -17,10 +20,20 @@ struct tool_input {
 	struct store_backup_parser parser;
 	uint8_t *unpacked; /* the entries of a frame that have not been taken yet */
 	uint32_t unpacked_blocks;
+	bool is_sealed;
+	struct archive_stream stream;
+	struct archive_buffer plain; /* the last section, decrypted */
+	size_t plain_at_bytes;	     /* how much of it has moved to `buffer` */
+	uint64_t section_at_bytes;   /* the next section's position in the file */
 };
 
-/** @param path  "-": standard input. Errors: QR_IO, QR_NO_MEMORY, with the cause. */
+/**
+ * @param path  "-": standard input.
+ * @param keys  one of them must have encrypted the backup; NULL or empty: it must be plain.
+ * Errors: ret_problem has the cause.
+ */
 QR_MUST_USE enum qr_error tool_input_open(struct tool_input *ret_input, const char *path,
+					  const struct seal_keyring *keys,
 					  struct store_problem *ret_problem);
 void tool_input_close(struct tool_input *input);
 /**

@@ -10,6 +10,7 @@
 #include "storage/tool/output.h"
 
 #include "consensus/base/crc.h"
+#include "storage/tool/input.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -90,6 +91,9 @@ static void *run(void *argument)
 		}
 		data = output->buffers[1 - output->filling];
 		(void)pthread_mutex_unlock(&output->lock);
+		/* An encrypted backup ends inside a block, which O_DIRECT cannot write. */
+		if (output->path != NULL && output->pending_bytes % QR_BLOCK_BYTES != 0)
+			(void)fcntl(output->fd, F_SETFL, 0);
 		if (failed == 0)
 			failed = write_out(output->fd, data, output->pending_bytes);
 		(void)pthread_mutex_lock(&output->lock);
@@ -116,12 +120,13 @@ static int start_thread(struct tool_output *output)
 }
 
 enum qr_error tool_output_open(struct tool_output *ret_output, const char *path,
-			       struct store_problem *ret_problem)
+			       const struct seal_keyring *keys, struct store_problem *ret_problem)
 {
 	struct tool_output *output = ret_output;
 	int failed = 0;
 
-	*output = (struct tool_output){.fd = STDOUT_FILENO, .path = path};
+	*output = (struct tool_output){
+		.fd = STDOUT_FILENO, .path = path, .is_sealed = keys->count != 0};
 	if (path == NULL && isatty(STDOUT_FILENO)) {
 		(void)snprintf(ret_problem->text, sizeof(ret_problem->text),
 			       "a backup is binary: send it to a file with -o FILE or > FILE");
@@ -132,6 +137,9 @@ enum qr_error tool_output_open(struct tool_output *ret_output, const char *path,
 	if (failed != 0)
 		return told(ret_problem, path, failed);
 	failed = start_thread(output);
+	if (failed == 0 && output->is_sealed)
+		archive_seal_begin(&output->stream, &keys->keys[0], TOOL_SEALED_NAME,
+				   &output->sealed);
 	if (failed == 0)
 		return QR_OK;
 	free(output->memory);
@@ -191,13 +199,11 @@ void tool_output_write(struct tool_output *output, struct qr_span bytes)
 	tool_output_write_as(output, bytes, bytes);
 }
 
-void tool_output_write_as(struct tool_output *output, struct qr_span bytes, struct qr_span stored)
+static void put(struct tool_output *output, struct qr_span stored)
 {
 	const uint8_t *data = stored.data;
 	size_t left_bytes = stored.size_bytes;
 
-	output->crc = qr_crc32c(output->crc, bytes.data, bytes.size_bytes);
-	output->size_bytes += bytes.size_bytes;
 	while (left_bytes > 0) {
 		size_t room_bytes = BUFFER_BYTES - output->used_bytes;
 		size_t piece_bytes = left_bytes < room_bytes ? left_bytes : room_bytes;
@@ -209,6 +215,28 @@ void tool_output_write_as(struct tool_output *output, struct qr_span bytes, stru
 		if (output->used_bytes == BUFFER_BYTES)
 			flush_buffer(output);
 	}
+}
+
+static void put_sealed(struct tool_output *output, bool is_last)
+{
+	archive_seal(&output->stream, archive_buffer_span(&output->plain), is_last,
+		     &output->sealed);
+	put(output, archive_buffer_span(&output->sealed));
+	output->plain.size_bytes = 0;
+	output->sealed.size_bytes = 0;
+}
+
+void tool_output_write_as(struct tool_output *output, struct qr_span bytes, struct qr_span stored)
+{
+	output->crc = qr_crc32c(output->crc, bytes.data, bytes.size_bytes);
+	output->size_bytes += bytes.size_bytes;
+	if (!output->is_sealed) {
+		put(output, stored);
+		return;
+	}
+	if (output->plain.size_bytes + stored.size_bytes > ARCHIVE_SECTION_BYTES)
+		put_sealed(output, false);
+	archive_buffer_add(&output->plain, stored.data, stored.size_bytes);
 }
 
 /** The file's name is durable. @return 0 or errno. */
@@ -235,6 +263,10 @@ enum qr_error tool_output_close(struct tool_output *output, bool whole,
 {
 	int failed;
 
+	if (output->is_sealed)
+		put_sealed(output, whole);
+	archive_buffer_fini(&output->plain);
+	archive_buffer_fini(&output->sealed);
 	stop_thread(output);
 	failed = output->failed;
 	if (output->path != NULL) {

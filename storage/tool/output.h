@@ -4,6 +4,7 @@
 
 #include "consensus/base/codec.h"
 #include "consensus/base/error.h"
+#include "storage/archive/sealed.h"
 #include "storage/io/io.h"
 
 #include <limits.h>
@@ -26,6 +27,11 @@ struct tool_output {
 	uint64_t size_bytes;		       /* of all that was given */
 	uint32_t crc;			       /* CRC32C of that */
 
+	bool is_sealed;
+	struct archive_stream stream;
+	struct archive_buffer plain;  /* collects the next section */
+	struct archive_buffer sealed; /* on its way to `buffers` */
+
 	pthread_t thread;
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
@@ -34,8 +40,12 @@ struct tool_output {
 	int failed; /* errno of the first write that failed; 0 */
 };
 
-/** Errors: QR_CONFIG, QR_NO_SPACE, QR_IO, with the cause and the next step. */
+/**
+ * @param keys  the first one encrypts the backup; an empty ring leaves it plain.
+ * Errors: QR_CONFIG, QR_NO_SPACE, QR_IO, with the cause and the next step.
+ */
 QR_MUST_USE enum qr_error tool_output_open(struct tool_output *ret_output, const char *path,
+					   const struct seal_keyring *keys,
 					   struct store_problem *ret_problem);
 /** Whether a write has failed: then nothing more is written, and tool_output_close tells it. */
 bool tool_output_has_failed(struct tool_output *output);

@@ -197,8 +197,9 @@ static enum qr_error take_all(struct restore *restore)
 	const struct tool_options *options = restore->options;
 
 	for (restore->backup = 0; restore->backup < restore->backup_count; restore->backup++) {
-		enum qr_error error = tool_input_open(
-			&restore->input, options->operands[restore->backup], &restore->problem);
+		enum qr_error error =
+			tool_input_open(&restore->input, options->operands[restore->backup],
+					&options->keys, &restore->problem);
 
 		if (error != QR_OK)
 			return error;
@@ -421,8 +422,9 @@ static bool choose(struct restore *restore)
 			      "comes from standard input into a file");
 		return false;
 	}
-	if (!restore->chooses || tool_choice_make(options->operands, restore->backup_count,
-						  &restore->choice, &restore->problem) == QR_OK)
+	if (!restore->chooses ||
+	    tool_choice_make(options->operands, restore->backup_count, &options->keys,
+			     &restore->choice, &restore->problem) == QR_OK)
 		return true;
 	tool_complain(restore->problem.text);
 	return false;

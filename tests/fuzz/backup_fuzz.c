@@ -232,7 +232,10 @@ static bool read_packed(void)
 
 	QR_ASSERT(write(fd, sample.bytes, size_bytes) == (ssize_t)size_bytes);
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	QR_ASSERT(tool_input_open(&input, path, &problem) == QR_OK);
+	error = tool_input_open(&input, path, NULL, &problem);
+	(void)close(fd);
+	if (error != QR_OK)
+		return false;
 	while ((error = tool_input_next(&input, &item, &bytes, &problem)) == QR_OK) {
 		size_t at = (input.parser.blocks - item.blocks) * STORE_BACKUP_BLOCK_BYTES;
 
@@ -245,7 +248,6 @@ static bool read_packed(void)
 		}
 	}
 	tool_input_close(&input);
-	(void)close(fd);
 	if (error != QR_NOT_FOUND)
 		return false;
 	QR_ASSERT(is_original && input.parser.blocks == plain.blocks);

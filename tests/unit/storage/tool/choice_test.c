@@ -27,7 +27,7 @@ static const struct tool_chosen *choose(void)
 	assert_true(fd >= 0);
 	assert_int_equal(write(fd, sample.bytes, size_bytes), size_bytes);
 	(void)close(fd);
-	error = tool_choice_make(paths, 1, &choice, &problem);
+	error = tool_choice_make(paths, 1, NULL, &choice, &problem);
 	(void)unlink(path);
 	assert_string_equal(problem.text, "");
 	assert_int_equal(error, QR_OK);
