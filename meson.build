@@ -75,6 +75,7 @@ xxhash_dep = dependency('libxxhash', version: '>=0.8.0').partial_dependency(comp
 zstd_dep = dependency('libzstd', version: '>=1.5')
 urcu_dep = dependency('liburcu-qsbr', version: '>=0.13')
 jemalloc_dep = dependency('jemalloc', version: '>=5.3')
+expat_dep = dependency('expat', version: '>=2.4')
 inih_dep = dependency('inih', version: '>=55')
 microhttpd_dep = dependency('libmicrohttpd', version: '>=0.9.75')
 cmocka_dep = dependency('cmocka', version: '>=1.1.5', required: get_option('tests').disable_auto_if(meson.is_subproject()))

@@ -11,7 +11,7 @@ foreach row : [
   ['qr_store_engine', qr_store_engine_sources, ['qr_base', 'qr_store_format']],
   ['qr_store_journal', qr_store_journal_sources, ['qr_base', 'qr_store_format']],
   ['qr_store_io', qr_store_io_sources, ['qr_base', 'qr_store_format', 'qr_store_engine', 'qr_store_journal', 'uring', 'threads']],
-  ['qr_archive', qr_archive_sources + qr_keys_sources, ['qr_base', 'qr_seal', 'qr_store_format', 'qr_store_io', 'zstd']],
+  ['qr_archive', qr_archive_sources + qr_keys_sources, ['qr_base', 'qr_seal', 'qr_store_format', 'qr_store_io', 'curl', 'expat', 'jansson', 'nettle', 'zstd']],
 ]
   uses = []
   foreach use : row[2]

@@ -6,6 +6,7 @@
 
 #define ARCHIVE_LIST_ITEMS 1000 /* S3's largest page */
 #define ARCHIVE_TOKEN_BYTES 2048
+#define ARCHIVE_PLAIN "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ._-"
 
 struct archive_item {
 	char name[ARCHIVE_NAME_BYTES];
@@ -41,5 +42,9 @@ void archive_page_sort(struct archive_page *page);
 void *archive_allocate(size_t size_bytes);
 
 struct archive_bucket *archive_directory_create(const char *path);
+/** @param credentials  a file; empty: those of the environment. */
+QR_MUST_USE enum qr_error archive_s3_create(const char *url, const char *credentials,
+					    struct archive_bucket **ret_bucket,
+					    struct store_problem *ret_problem);
 
 #endif

@@ -11,8 +11,7 @@ bool archive_name_is_valid(const char *name)
 	if (strlen(name) >= ARCHIVE_NAME_BYTES)
 		return false;
 	while (*name != '\0') {
-		size_t length = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789._-"
-					     "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+		size_t length = strspn(name, ARCHIVE_PLAIN);
 
 		if (strspn(name, ".") == length)
 			return false;
@@ -43,9 +42,9 @@ enum qr_error archive_bucket_create(const char *url, const char *credentials,
 {
 	if (strncmp(url, "file:///", strlen("file:///")) == 0)
 		url += strlen("file://");
-	(void)credentials;
 	if (url[0] != '/')
-		return store_problem_set(ret_problem, QR_CONFIG, "the URL is no absolute path");
+		return archive_s3_create(url, credentials != NULL ? credentials : "", ret_bucket,
+					 ret_problem);
 	*ret_bucket = archive_directory_create(url);
 	return QR_OK;
 }

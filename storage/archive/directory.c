@@ -45,7 +45,7 @@ static enum qr_error finish(struct archive_bucket *bucket, int root, int number,
 		return QR_OK;
 	if (number == EACCES || number == EPERM || number == EROFS) {
 		error = QR_DENIED;
-		advice = "check its owner, its mount, and a service's ReadWritePaths";
+		advice = "check its owner and its mount";
 	} else if (number == ENOSPC || number == EDQUOT) {
 		error = QR_NO_SPACE;
 		advice = "free some space";
@@ -168,7 +168,7 @@ static enum qr_error get(struct archive_bucket *bucket, const char *name,
 	int root = open_root(bucket);
 	int fd = root < 0 ? -1 : openat(root, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	int number = fd < 0 ? errno : read_and_close(fd, bytes);
-	enum qr_error error = finish(bucket, root, number, problem);
+	enum qr_error error = finish(bucket, root, is_missing(root, number) ? 0 : number, problem);
 
 	return is_missing(root, number) ? QR_NOT_FOUND : error;
 }

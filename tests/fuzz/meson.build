@@ -66,6 +66,7 @@ fuzz_targets = {
     'rounds': 20000,
     'long': true,
   },
+  's3': {'deps': [qr_archive_dep], 'rounds': 30000},
   'sealed': {'deps': [qr_node_dep], 'sources': node_door, 'rounds': 3000},
   'sessions': {'deps': [qr_node_dep], 'rounds': 50000},
   'settings': {'deps': [qr_client_socket_dep], 'rounds': 50000},

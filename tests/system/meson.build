@@ -14,6 +14,11 @@ records_driver_exe = executable('records-driver', 'records_driver.c',
   link_with: libquorate.get_shared_lib(),
 )
 
+bucket_calls_exe = executable('bucket-calls', 'bucket_calls.c',
+  implicit_include_directories: false,
+  dependencies: qr_archive_dep,
+)
+
 cleaner_driver_exe = executable('cleaner-driver', 'cleaner_driver.c',
   implicit_include_directories: false,
   dependencies: ctl_compaction_dep,
@@ -44,6 +49,7 @@ cluster_tests = {
   'bench_peers': {'timeout': 120},
   'bindings': {'timeout': 600, 'tools': ['go', 'pip', 'postgres'], 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'boot': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'bucket_contract': {'timeout': 300, 'needs': [bucket_calls_exe]},
   'cards': {'timeout': 240, 'needs': [quorate_bench_exe]},
   'certificates': {'timeout': 240, 'needs': [quorate_controld_exe]},
   'chaos': {'timeout': 720, 'tools': ['nft', 'kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe, libquorate.get_shared_lib()]},
@@ -180,6 +186,7 @@ cluster_tests = {
   'packed_disks': {'timeout': 1200, 'tools': ['xfs']},
   'packing': {'timeout': 240},
   'scrub': {'timeout': 240},
+  'seaweedfs': {'timeout': 900, 'needs': [bucket_calls_exe, quorate_controld_exe]},
   'service_api': {'timeout': 300, 'tools': ['prometheus'], 'needs': [quorate_controld_exe]},
   'service_call': {'timeout': 300, 'tools': ['websockets'], 'needs': [quorate_controld_exe]},
   'service_cli': {'timeout': 300, 'tools': ['busybox'], 'needs': [quorate_controld_exe, greeter_exe, libquorate.get_shared_lib()]},
@@ -224,7 +231,7 @@ long_tests = [
   'log_rules', 'login', 'lost_control', 'majority', 'many', 'many_groups', 'members', 'metrics', 'moving', 'oauth', 'operating', 'page', 'partition_costs', 'pause', 'records', 'repair',
   'bench_packets', 'large_records', 'month', 'packed_disks',
   'card_faults', 'compose', 'doctor_network', 'named_nodes',
-  'packing', 'resizing', 'retention', 'scrub', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files',
+  'packing', 'resizing', 'retention', 'scrub', 'seaweedfs', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files',
   'service_health', 'service_library', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'transaction_cli', 'transaction_faults', 'transaction_outcomes', 'transaction_resolver', 'truth', 'tutorial', 'upgrade',
 ]

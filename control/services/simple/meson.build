@@ -5,4 +5,4 @@ ctl_simple_sources = files(
   'soap_write.c',
   'url.c',
 )
-ctl_simple_libraries = [dependency('expat'), dependency('nettle')]
+ctl_simple_libraries = [expat_dep, dependency('nettle')]

@@ -14,6 +14,7 @@ foreach name : ['compare', 'index', 'layout', 'pack', 'place', 'reader', 'recove
   unit_tests += {'storage/engine' / name: {'deps': [qr_store_engine_dep], 'sources': store_rig}}
 endforeach
 unit_tests += {
+  'storage/archive/s3_parse': {'deps': [qr_archive_dep]},
   'storage/engine/crash': {'deps': [qr_store_engine_dep], 'sources': store_rig, 'timeout': 300},
   'storage/engine/timestamps': {'deps': [qr_store_engine_dep], 'sources': store_rig},
   'storage/journal/cost': {'deps': [qr_store_journal_dep]},
