@@ -11,6 +11,7 @@ service_fields = {'deps': [ctl_api_dep], 'sources': files('../unit/control/fake_
 fuzz_targets = {
   'assembly': {'deps': [qr_transport_dep], 'long': true},
   'authorization': {'deps': [ctl_gate_dep], 'rounds': 100000},
+  'archive_point': {'deps': [qr_archive_dep]},
   'backup': {
     'deps': [qr_archive_dep, qr_wire_dep],
     'sources': files('../unit/storage/backup_sample.c', '../../storage/tool/input.c', '../../storage/tool/run.c'),
