@@ -41,7 +41,6 @@ unit_tests += {
   'storage/format/backup': {'deps': [qr_store_format_dep], 'sources': files('backup_sample.c')},
   'storage/tool/choice': {'deps': [qr_archive_dep], 'sources': files('backup_sample.c') + store_choice},
   'storage/archive/point': {'deps': [qr_archive_dep]},
-  'storage/tool/choice': {'deps': [qr_store_io_dep], 'sources': files('backup_sample.c') + store_choice},
   'storage/tool/backup': {'deps': [qr_store_io_dep], 'sources': store_logs, 'needs': [quorate_log_exe]},
   'storage/tool/tool': {'deps': [qr_store_io_dep], 'sources': store_logs, 'needs': [quorate_log_exe]},
 }
