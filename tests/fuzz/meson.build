@@ -69,6 +69,11 @@ fuzz_targets = {
   },
   's3': {'deps': [qr_archive_dep], 'rounds': 30000},
   'sealed': {'deps': [qr_node_dep], 'sources': node_door, 'rounds': 3000},
+  'sealed_stream': {
+    'deps': [qr_archive_dep],
+    'sources': files('../unit/storage/backup_sample.c', '../../storage/tool/input.c'),
+    'rounds': 2000,
+  },
   'sessions': {'deps': [qr_node_dep], 'rounds': 50000},
   'settings': {'deps': [qr_client_socket_dep], 'rounds': 50000},
   'pack': {'deps': [qr_store_format_dep, qr_wire_dep], 'rounds': 30000},

@@ -17,6 +17,7 @@ unit_tests += {
   'storage/archive/s3_parse': {'deps': [qr_archive_dep]},
   'storage/engine/crash': {'deps': [qr_store_engine_dep], 'sources': store_rig, 'timeout': 300},
   'storage/engine/timestamps': {'deps': [qr_store_engine_dep], 'sources': store_rig},
+  'storage/archive/sealed': {'deps': [qr_archive_dep]},
   'storage/journal/cost': {'deps': [qr_store_journal_dep]},
   'storage/journal/replay': {'deps': [qr_store_journal_dep], 'timeout': 300},
   'storage/io/copies': {'deps': [qr_store_io_dep], 'sources': store_files},
