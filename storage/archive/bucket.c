@@ -42,9 +42,10 @@ enum qr_error archive_bucket_create(const char *url, const char *credentials,
 {
 	if (strncmp(url, "file:///", strlen("file:///")) == 0)
 		url += strlen("file://");
-	if (url[0] != '/')
+	if (url[0] != '/') {
 		return archive_s3_create(url, credentials != NULL ? credentials : "", ret_bucket,
 					 ret_problem);
+	}
 	*ret_bucket = archive_directory_create(url);
 	return QR_OK;
 }
@@ -123,9 +124,10 @@ enum qr_error archive_bucket_list(struct archive_bucket *bucket,
 
 		page->wanted = is_short ? (uint32_t)left : ARCHIVE_LIST_ITEMS;
 		error = bucket->list(bucket, page, ret_problem);
-		if (++empty_pages > EMPTY_PAGES_MAX)
+		if (++empty_pages > EMPTY_PAGES_MAX) {
 			error = store_problem_set(ret_problem, QR_IO,
 						  "the bucket's listing does not end");
+		}
 		for (uint32_t i = 0; error == QR_OK && i < page->count && left > 0; i++) {
 			const struct archive_item *item = &page->items[i];
 

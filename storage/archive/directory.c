@@ -67,6 +67,7 @@ static void sweep(const char *path, int fresh)
 
 	if (folder == NULL)
 		return;
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
 	for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
 		if (strncmp(entry->d_name, TEMPORARY, strlen(TEMPORARY)) == 0 &&
 		    fstatat(dirfd(folder), entry->d_name, &status, 0) == 0 &&
@@ -196,6 +197,7 @@ static int scan(DIR *folder, struct archive_page *page)
 	const struct archive_item *last = &page->items[page->wanted - 1];
 	struct stat status;
 
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
 	for (const struct dirent *entry; errno = 0, (entry = readdir(folder)) != NULL;) {
 		struct archive_item *item = &page->items[page->count];
 		const char *name = entry->d_name;

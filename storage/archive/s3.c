@@ -1,8 +1,8 @@
 /*
  * A bucket on an S3 server. Every request is idempotent, so any may be repeated.
  *
- * libcurl signs the requests. Version 7.88 signs the query as it is, so the query must be sorted and
- * escaped here. It also signs wrongly if one header's name begins with another's.
+ * This file signs requests itself, because libcurl 8.14 miscalculates the signature of a query with
+ * an escaped '+', which Amazon's continuation tokens contain.
  */
 #include "storage/archive/s3.h"
 
@@ -10,12 +10,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include <nettle/base16.h>
 #include <nettle/base64.h>
+#include <nettle/hmac.h>
 #include <nettle/md5.h>
 #include <nettle/sha2.h>
 
@@ -29,6 +31,7 @@
 #define PAUSE_DOUBLINGS 5U
 #define STALL_BYTES_PER_S 1024L
 #define REQUEST_MAX_S 3600L
+#define HEX_BYTES (2 * SHA256_DIGEST_SIZE + 1)
 #define REGION_HEADER "x-amz-bucket-region:"
 
 struct s3 {
@@ -147,16 +150,18 @@ static enum qr_error read_credentials(const struct s3 *s3, char text[CREDENTIALS
 		if (fd >= 0)
 			(void)close(fd);
 		if (size_bytes < 0 || size_bytes == CREDENTIALS_BYTES ||
-		    memchr(text, 0, (size_t)size_bytes))
+		    memchr(text, 0, (size_t)size_bytes)) {
 			return store_problem_set(problem, QR_DENIED,
 						 "cannot read the credentials %.150s: %s", path,
 						 why);
+		}
 		text[size_bytes] = '\0';
 		line = archive_s3_parse_credentials(text, s3->place.profile, values);
-		if (line != 0)
+		if (line != 0) {
 			return store_problem_set(problem, QR_DENIED,
 						 "%.150s:%u: expected [PROFILE] or KEY = VALUE",
 						 path, line);
+		}
 	}
 	for (unsigned i = 0; i < ARCHIVE_CREDENTIALS; i++) {
 		const char *name = archive_s3_credentials[i];
@@ -167,10 +172,11 @@ static enum qr_error read_credentials(const struct s3 *s3, char text[CREDENTIALS
 			end++;
 		if (*end == '\0' && (end != values[i] || i == ARCHIVE_SESSION))
 			continue;
-		if (path[0] == '\0')
+		if (path[0] == '\0') {
 			return store_problem_set(problem, QR_DENIED,
 						 "no credentials: name a file, or set a valid %s",
 						 name);
+		}
 		return store_problem_set(problem, QR_DENIED,
 					 "the credentials %.120s need a valid %s in [%s]", path,
 					 name, s3->place.profile);
@@ -199,65 +205,123 @@ static size_t take_header(const char *data, size_t size, size_t count, void *reg
 	return size * count;
 }
 
-static bool add_header(struct curl_slist **headers, const char *name, const char *value)
+/** Append to a string, whose final NUL does not count in `size_bytes`. Returns the whole string. */
+__attribute__((format(printf, 2, 3))) static char *print(struct archive_buffer *text,
+							 const char *format, ...)
 {
-	struct curl_slist *longer;
-	char *line;
+	va_list arguments;
+	size_t length;
 
-	if (asprintf(&line, "%s: %s", name, value) < 0)
-		return false;
-	longer = dp_curl.slist_append(*headers, line);
-	free(line);
-	*headers = longer != NULL ? longer : *headers;
-	return longer != NULL;
+	va_start(arguments, format);
+	length = (size_t)vsnprintf(NULL, 0, format, arguments);
+	va_end(arguments);
+	va_start(arguments, format);
+	(void)vsnprintf((char *)archive_buffer_reserve(text, length + 1), length + 1, format,
+			arguments);
+	va_end(arguments);
+	text->size_bytes += length;
+	return (char *)text->data;
 }
 
-/** The signature needs the SHA-256, but some servers check a body only against its MD5. */
-static bool set_body(CURL *handle, const struct request *request, struct curl_slist **headers)
+static const char *hash(struct qr_span bytes, char hex[HEX_BYTES])
 {
-	size_t size_bytes = request->body.size_bytes;
-	const uint8_t *data = size_bytes != 0 ? request->body.data : (const uint8_t *)"";
 	uint8_t digest[SHA256_DIGEST_SIZE];
-	char hex[2 * SHA256_DIGEST_SIZE + 1] = "";
-	char base64[2 * MD5_DIGEST_SIZE] = "";
 	struct sha256_ctx sha256;
-	struct md5_ctx md5;
 
 	sha256_init(&sha256);
-	sha256_update(&sha256, size_bytes, data);
-	sha256_digest(&sha256, SHA256_DIGEST_SIZE, digest);
-	base16_encode_update(hex, SHA256_DIGEST_SIZE, digest);
-	md5_init(&md5);
-	md5_update(&md5, size_bytes, data);
-	md5_digest(&md5, MD5_DIGEST_SIZE, digest);
-	base64_encode_raw(base64, MD5_DIGEST_SIZE, digest);
-	return add_header(headers, "x-amz-content-sha256", hex) &&
-	       (strcmp(request->method, "PUT") != 0 ||
-		(add_header(headers, "content-md5", base64) &&
-		 add_header(headers, "content-type", "application/octet-stream") &&
-		 DP_CURL_SET(handle, POSTFIELDSIZE_LARGE, (curl_off_t)size_bytes) &&
-		 DP_CURL_SET(handle, POSTFIELDS, data)));
+	sha256_update(&sha256, bytes.size_bytes, bytes.data);
+	sha256_digest(&sha256, sizeof(digest), digest);
+	base16_encode_update(hex, sizeof(digest), digest);
+	return hex;
+}
+
+/** Chain HMACs over `parts`, which spaces separate. */
+static void sign(const char *secret, char *parts, char hex[HEX_BYTES])
+{
+	struct archive_buffer key = {0};
+	struct hmac_sha256_ctx hmac;
+	uint8_t digest[SHA256_DIGEST_SIZE];
+
+	print(&key, "AWS4%s", secret);
+	hmac_sha256_set_key(&hmac, key.size_bytes, key.data);
+	for (const char *part; (part = strsep(&parts, " ")) != NULL;) {
+		hmac_sha256_update(&hmac, strlen(part), (const uint8_t *)part);
+		hmac_sha256_digest(&hmac, sizeof(digest), digest);
+		hmac_sha256_set_key(&hmac, sizeof(digest), digest);
+	}
+	base16_encode_update(hex, sizeof(digest), digest);
+	explicit_bzero(key.data, key.size_bytes);
+	archive_buffer_fini(&key);
+}
+
+/** The headers of AWS Signature Version 4, one on each line. The caller frees them. */
+static char *print_headers(const struct request *request, const char *region,
+			   const char **credentials)
+{
+	const char *host = strchr((const char *)request->url.data, '/') + 2;
+	const char *path = strchr(host, '/');
+	const char *query = strchrnul(path, '?');
+	const char *session = credentials[ARCHIVE_SESSION];
+	bool is_put = strcmp(request->method, "PUT") == 0;
+	struct archive_buffer lines = {0}, text = {0};
+	char names[128], date[32], hex[HEX_BYTES] = "";
+
+	if (is_put) { /* some servers check a body only against its MD5 */
+		uint8_t digest[MD5_DIGEST_SIZE];
+		char base64[2 * MD5_DIGEST_SIZE] = "";
+		struct md5_ctx md5;
+
+		md5_init(&md5);
+		md5_update(&md5, request->body.size_bytes, request->body.data);
+		md5_digest(&md5, sizeof(digest), digest);
+		base64_encode_raw(base64, sizeof(digest), digest);
+		print(&lines, "content-md5:%s\ncontent-type:application/octet-stream\n", base64);
+	}
+	(void)strftime(date, sizeof(date), "%Y%m%dT%H%M%SZ",
+		       gmtime_r(&(time_t){time(NULL)}, &(struct tm){0}));
+	print(&lines, "host:%.*s\nx-amz-content-sha256:%s\nx-amz-date:%s\n", (int)(path - host),
+	      host, hash(request->body, hex), date);
+	if (session[0] != '\0')
+		print(&lines, "x-amz-security-token:%s\n", session);
+	(void)snprintf(names, sizeof(names), "%shost;x-amz-content-sha256;x-amz-date%s",
+		       is_put ? "content-md5;content-type;" : "",
+		       session[0] != '\0' ? ";x-amz-security-token" : "");
+	print(&text, "%s\n%.*s\n%s\n%s\n%s\n%s", request->method, (int)(query - path), path,
+	      query + (*query == '?'), (const char *)lines.data, names, hex);
+	hash(archive_buffer_span(&text), hex);
+	text.size_bytes = 0;
+	print(&text, "%.8s %s s3 aws4_request AWS4-HMAC-SHA256\n%s\n%.8s/%s/s3/aws4_request\n%s",
+	      date, region, date, date, region, hex);
+	sign(credentials[ARCHIVE_SECRET], (char *)text.data, hex);
+	archive_buffer_fini(&text);
+	return print(&lines,
+		     "authorization:AWS4-HMAC-SHA256 Credential=%s/%.8s/%s/s3/aws4_request, "
+		     "SignedHeaders=%s, Signature=%s",
+		     credentials[ARCHIVE_KEY_ID], date, region, names, hex);
 }
 
 static CURLcode transfer(const struct archive_s3_place *place, CURL *handle,
 			 struct request *request, const char **credentials)
 {
-	const char *session = credentials[ARCHIVE_SESSION];
-	struct curl_slist *headers = NULL;
-	char scope[2 * ARCHIVE_WORD_BYTES];
+	char *lines = print_headers(request, place->region, credentials);
+	char *rest = lines;
+	struct curl_slist *headers = dp_curl.slist_append(NULL, strsep(&rest, "\n"));
+	bool has_headers = headers != NULL;
 	CURLcode result = CURLE_FAILED_INIT;
 
-	(void)snprintf(scope, sizeof(scope), "aws:amz:%s:s3", place->region);
+	while (has_headers && rest != NULL)
+		has_headers = dp_curl.slist_append(headers, strsep(&rest, "\n")) != NULL;
+	free(lines);
 	if (place->ca[0] != '\0')
 		(void)DP_CURL_SET(handle, CAPATH, NULL);
-	if (set_body(handle, request, &headers) &&
-	    (session[0] == '\0' || add_header(&headers, "x-amz-security-token", session)) &&
+	if (has_headers &&
+	    (strcmp(request->method, "PUT") != 0 ||
+	     (DP_CURL_SET(handle, POSTFIELDSIZE_LARGE, (curl_off_t)request->body.size_bytes) &&
+	      DP_CURL_SET(handle, POSTFIELDS, request->body.data))) &&
 	    (place->ca[0] == '\0' || DP_CURL_SET(handle, CAINFO, place->ca)) &&
 	    DP_CURL_SET(handle, URL, request->url.data) &&
 	    DP_CURL_SET(handle, CUSTOMREQUEST, request->method) &&
-	    DP_CURL_SET(handle, HTTPHEADER, headers) && DP_CURL_SET(handle, AWS_SIGV4, scope) &&
-	    DP_CURL_SET(handle, USERNAME, credentials[ARCHIVE_KEY_ID]) &&
-	    DP_CURL_SET(handle, PASSWORD, credentials[ARCHIVE_SECRET]) &&
+	    DP_CURL_SET(handle, HTTPHEADER, headers) &&
 	    DP_CURL_SET(handle, USERAGENT, "quorate/" QUORATE_VERSION) &&
 	    DP_CURL_SET(handle, HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) &&
 	    DP_CURL_SET(handle, PROXY, "") && DP_CURL_SET(handle, NOSIGNAL, 1L) &&
@@ -314,42 +378,33 @@ static enum qr_error attempt(struct s3 *s3, struct request *request, const char 
 	return error;
 }
 
-/** Append `plain` as it is, and `value` escaped. */
-static void add_to_url(struct archive_buffer *url, const char *plain, const char *value)
+static void escape(struct archive_buffer *url, const char *plain, const char *value)
 {
-	archive_buffer_add(url, plain, strlen(plain));
-	for (; *value != '\0'; value++) {
-		url->size_bytes += (size_t)snprintf(
-			(char *)archive_buffer_reserve(url, 4), 4,
-			strchr(ARCHIVE_PLAIN "~", *value) != NULL ? "%c" : "%%%02X",
-			(uint8_t)*value);
-	}
+	print(url, "%s", plain);
+	for (; *value != '\0'; value++)
+		print(url, strchr(ARCHIVE_PLAIN "~", *value) ? "%c" : "%%%02X", (uint8_t)*value);
 }
 
+/** The query has the form that is signed: sorted and escaped. */
 static void build_url(const struct archive_s3_place *place, struct request *request)
 {
 	const struct archive_page *page = request->page;
 	struct archive_buffer *url = &request->url;
-	char query[ARCHIVE_WORD_BYTES];
 
 	(void)snprintf(request->key, sizeof(request->key), "%s%s", place->prefix, request->name);
-	add_to_url(url, place->base, "");
-	add_to_url(url, "/", "");
-	add_to_url(url, page != NULL ? "?" : request->key, "");
-	if (page != NULL) {
-		bool is_first = page->token[0] == '\0';
-
-		(void)snprintf(query, sizeof(query),
-			       "%sdelimiter=%%2F&list-type=2&max-keys=%u&prefix=",
-			       is_first ? "" : "&", page->wanted);
-		add_to_url(url, is_first ? "" : "continuation-token=", page->token);
-		add_to_url(url, query, request->key);
-		if (is_first && page->after[0] != '\0') {
-			add_to_url(url, "&start-after=", request->key);
-			add_to_url(url, "", page->after);
-		}
+	print(url, "%s/%s", place->base, page != NULL ? "?" : request->key);
+	if (page == NULL)
+		return;
+	if (page->token[0] != '\0') {
+		escape(url, "continuation-token=", page->token);
+		print(url, "&");
 	}
-	archive_buffer_add(url, "", 1);
+	print(url, "delimiter=%%2F&list-type=2&max-keys=%u", page->wanted);
+	escape(url, "&prefix=", request->key);
+	if (page->token[0] == '\0' && page->after[0] != '\0') {
+		escape(url, "&start-after=", request->key);
+		escape(url, "", page->after);
+	}
 }
 
 static enum qr_error perform(struct archive_bucket *bucket, struct request *request,
@@ -361,9 +416,11 @@ static enum qr_error perform(struct archive_bucket *bucket, struct request *requ
 	qr_ns until_ns = 0;
 	enum qr_error error;
 
+	if (request->body.data == NULL) /* libcurl would read standard input */
+		request->body.data = (const uint8_t *)"";
 	build_url(&s3->place, request);
 	for (unsigned repeats = 0;; repeats++) {
-		const char *credentials[ARCHIVE_CREDENTIALS] = {0};
+		const char *credentials[ARCHIVE_CREDENTIALS] = {"", "", ""};
 		qr_ns pause_ns = PAUSE_FIRST_NS
 				 << (repeats < PAUSE_DOUBLINGS ? repeats : PAUSE_DOUBLINGS);
 		qr_ns now_ns;
@@ -382,10 +439,11 @@ static enum qr_error perform(struct archive_bucket *bucket, struct request *requ
 	}
 	explicit_bzero(text, sizeof(text));
 	archive_buffer_fini(&request->url);
-	if (request->object != NULL)
+	if (request->object != NULL) {
 		*request->object = request->answer;
-	else
+	} else {
 		archive_buffer_fini(&request->answer);
+	}
 	if (error != QR_OK && error != QR_NOT_FOUND)
 		*ret_problem = problem;
 	return error;
@@ -434,9 +492,10 @@ enum qr_error archive_s3_create(const char *url, const char *credentials,
 	const char *advice = archive_s3_parse_url(url, &place);
 	struct s3 *s3;
 
-	if (advice != NULL)
+	if (advice != NULL) {
 		return store_problem_set(ret_problem, QR_CONFIG, "the archive's URL is invalid: %s",
 					 advice);
+	}
 	if (!dp_loaded_curl())
 		return store_problem_set(ret_problem, QR_CONFIG, "S3 needs libcurl; install it");
 	s3 = archive_allocate(sizeof(*s3) + strlen(credentials) + 1);

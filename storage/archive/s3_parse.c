@@ -65,15 +65,17 @@ const char *archive_s3_parse_url(const char *url, struct archive_s3_place *place
 	if (strchr(rest, '@') != NULL)
 		return "put credentials into a file, not into the URL";
 	while (options != NULL) {
-		if (!parse_option(strsep(&options, "&"), place))
+		if (!parse_option(strsep(&options, "&"), place)) {
 			return "its options are region=NAME, profile=NAME, ca=/FILE and "
 			       "timeout=SECONDS";
+		}
 	}
 	host = is_amazon ? "s3" : strsep(&rest, "/");
 	if (!consists_of(host, ARCHIVE_PLAIN "[]:") || rest == NULL || rest[0] == '\0' ||
-	    !archive_name_is_valid(rest))
+	    !archive_name_is_valid(rest)) {
 		return "name a bucket, and use only letters, digits, '.', '_', '-' and single "
 		       "slashes";
+	}
 	if (place->ca[0] != '\0' && strcmp(scheme, "http") == 0)
 		return "the option ca needs https://";
 	bucket = strsep(&rest, "/");
@@ -228,10 +230,11 @@ static void on_text(void *context, const char *text, int size_bytes)
 	struct reader *reader = context;
 	size_t length = strlen(reader->text);
 
-	if (length + (size_t)size_bytes < sizeof(reader->text))
+	if (length + (size_t)size_bytes < sizeof(reader->text)) {
 		*(char *)mempcpy(reader->text + length, text, (size_t)size_bytes) = '\0';
-	else
+	} else {
 		(void)XML_StopParser(reader->parser, XML_FALSE);
+	}
 }
 
 static void on_end(void *context, const char *name)

@@ -65,7 +65,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     headers = {name: self.headers[name] for name in ["host", *names.split(";")]}
     if key_id != KEY_ID:
       return refusal(403, "InvalidAccessKeyId")
-    if scope.split("/")[1:3] != [self.server.region, "s3"]:
+    if scope.split("/") != [headers["x-amz-date"][:8], self.server.region, "s3", "aws4_request"]:
       return refusal(400, "AuthorizationHeaderMalformed", f"<Region>{self.server.region}</Region>")
     if signed != signature(SECRET, scope, self.command, self.path, headers):
       return refusal(403, "SignatureDoesNotMatch")

@@ -48,7 +48,7 @@ def running():
     identity = {"name": "test", "credentials": [{"accessKey": buckets.KEY_ID, "secretKey": buckets.SECRET}], "actions": ["Admin"]}
     Path(directory, "s3.json").write_text(json.dumps({"identities": [identity]}))
     Path(directory, "credentials").write_text(buckets.CREDENTIALS)
-    # It creates sockets with fixed names in /tmp.
+    # It creates sockets with fixed names in /tmp, so it gets its own. That mount may hide the program.
     command = ["unshare", "-m", "sh", "-c", 'exec 3<"$0" && mount --no-canonicalize --bind . /tmp && cd /tmp && exec /proc/self/fd/3 "$@"', str(WEED),
                "server", "-dir=/tmp", "-ip=127.0.0.1", "-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=64",
                "-volume.max=32", "-volume.minFreeSpace=0", "-s3", "-s3.config=s3.json", "-s3.port.iceberg=0"]
