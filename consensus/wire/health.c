@@ -74,6 +74,7 @@ static void put_upkeep(struct qr_writer *writer, const struct wire_health_group 
 	qr_write_u8(writer, group->compaction_error);
 	qr_write_u64(writer, group->obstacle);
 	qr_write_bytes(writer, group->used_percent, WIRE_TABLES);
+	qr_write_u64(writer, group->archive_wanted);
 }
 
 static void get_upkeep(struct qr_reader *reader, struct wire_health_group *ret_group)
@@ -82,6 +83,7 @@ static void get_upkeep(struct qr_reader *reader, struct wire_health_group *ret_g
 	ret_group->obstacle = qr_read_u64(reader);
 	for (uint32_t t = 0; t < WIRE_TABLES; t++)
 		ret_group->used_percent[t] = qr_read_u8(reader);
+	ret_group->archive_wanted = qr_read_u64(reader);
 }
 
 void wire_put_health(struct qr_writer *writer, const struct wire_health *health)

@@ -20,6 +20,7 @@
 #define WIRE_HEALTH_GROUPS 8 /* in one reply */
 #define WIRE_HEALTH_PEERS (QR_MEMBERS_MAX - 1)
 #define WIRE_LAG_UNKNOWN UINT64_MAX
+#define WIRE_ARCHIVE_ALL INT64_MAX /* the mark that a closed log wants before its deletion */
 
 enum wire_health_stage {
 	WIRE_HEALTH_NORMAL,
@@ -55,7 +56,8 @@ struct wire_health_group {
 	qr_offset differs_offset; /* the first record of it */
 	/* why it keeps failing, as a qr_error; QR_AGAIN: no cleaner runs */
 	uint8_t compaction_error;
-	qr_offset obstacle; /* with that error: the record at which it stops, or UINT64_MAX */
+	qr_offset obstacle;	 /* with that error: the record at which it stops, or UINT64_MAX */
+	qr_index archive_wanted; /* the mark for which a leader's trim waits; 0: none */
 	uint8_t used_percent[WIRE_TABLES]; /* 0 unless it leads */
 	uint32_t peer_count;		   /* 0 unless it leads */
 	struct wire_health_peer peers[WIRE_HEALTH_PEERS];
@@ -84,11 +86,11 @@ struct wire_health {
 };
 
 /* As for STATUS_REPLY: add groups while they fit, and let the asker page. */
-#define WIRE_HEALTH_REPLY_BYTES 72			 /* without the groups */
-#define WIRE_HEALTH_SPACE_BYTES 16			 /* more with has_space_fields */
-#define WIRE_HEALTH_UPKEEP_BYTES 17			 /* more with has_upkeep_fields, */
-#define WIRE_HEALTH_GROUP_UPKEEP_BYTES (9 + WIRE_TABLES) /* and then for each group */
-#define WIRE_HEALTH_GROUP_BYTES 40			 /* without the peers */
+#define WIRE_HEALTH_REPLY_BYTES 72			  /* without the groups */
+#define WIRE_HEALTH_SPACE_BYTES 16			  /* more with has_space_fields */
+#define WIRE_HEALTH_UPKEEP_BYTES 17			  /* more with has_upkeep_fields, */
+#define WIRE_HEALTH_GROUP_UPKEEP_BYTES (17 + WIRE_TABLES) /* and then for each group */
+#define WIRE_HEALTH_GROUP_BYTES 40			  /* without the peers */
 #define WIRE_HEALTH_PEER_BYTES 10
 
 /** What follows the total and the position of the first group: for the codec of STATUS_REPLY. */

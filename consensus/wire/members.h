@@ -20,6 +20,7 @@ enum wire_members_op {
 	WIRE_MEMBERS_TRANSFER = 2, /* leadership to `to`: thesis §3.10 */
 	WIRE_MEMBERS_CLOSE = 3,	   /* the log, for good; OK: that is committed */
 	WIRE_MEMBERS_TRIM = 4,	   /* the records before offset `known`; OK: that is committed */
+	WIRE_MEMBERS_MARK = 5,	   /* the archive of `timeline` has the entries up to `known` */
 };
 
 struct wire_members {
@@ -31,7 +32,10 @@ struct wire_members {
 	 * whether the log can take entries of that format. TRIM: an offset.
 	 */
 	qr_index known;
-	qr_nodes voters;
+	union {
+		qr_nodes voters;
+		uint64_t timeline;
+	};
 	qr_nodes learners;
 };
 

@@ -45,7 +45,8 @@ static void warn_of_clock(const struct ctl_member *member, struct ctl_findings *
 	}
 }
 
-static void warn_of_disk(const struct ctl_member *member, struct ctl_findings *findings)
+/* Returns true if it has warned. */
+static bool warn_of_disk(const struct ctl_member *member, struct ctl_findings *findings)
 {
 	const struct wire_health *health = &member->health;
 	bool is_low = health->disk_free_bytes < health->disk_total_bytes / DISK_FREE_SHARE;
@@ -54,7 +55,7 @@ static void warn_of_disk(const struct ctl_member *member, struct ctl_findings *f
 			  health->disk_full_in_s < (is_half_full ? DISK_SOON_S : DISK_IMMINENT_S);
 
 	if (!is_low && !is_filling)
-		return;
+		return false;
 	ctl_findings_add(findings,
 			 "DISK %s: node %u has %s left of %s%s%s; free space there, or let logs "
 			 "keep less (quorate log alter)",
@@ -63,6 +64,33 @@ static void warn_of_disk(const struct ctl_member *member, struct ctl_findings *f
 			 ctl_units_bytes((double)health->disk_total_bytes).text,
 			 is_filling ? ", which at the recent rate lasts " : "",
 			 is_filling ? ctl_units_span(health->disk_full_in_s * SECOND_NS).text : "");
+	return true;
+}
+
+/* For a node that is short of space. */
+static void warn_of_hold(const struct ctl_cluster *cluster, qr_node node,
+			 struct ctl_findings *findings)
+{
+	uint32_t count = 0;
+	char *name = NULL;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *leader = &cluster->replicas[i];
+
+		if (leader->health.archive_wanted != 0 &&
+		    ctl_cluster_replica(cluster, leader->group.group, node) != NULL && count++ == 0)
+			name = ctl_health_group_name(cluster, leader->group.group);
+	}
+	if (count == 0)
+		return;
+	if (count > 1)
+		ctl_heap_add(&name, " (and %u more)", count - 1);
+	ctl_findings_add(findings,
+			 "ARCHIVE HOLDS SPACE: node %u keeps old records of %s until they are "
+			 "archived; if that lasts, repair the archive (quorate archive status), or "
+			 "turn it off (quorate archive disable)",
+			 node, name);
+	free(name);
 }
 
 /* One warning for each node, however many of its partitions lag. */
@@ -188,7 +216,8 @@ void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings 
 		}
 		if (member->has_health) {
 			warn_of_clock(member, ret_findings);
-			warn_of_disk(member, ret_findings);
+			if (warn_of_disk(member, ret_findings))
+				warn_of_hold(cluster, member->endpoint.node, ret_findings);
 		}
 		warn_of_retention(cluster, member->endpoint.node, ret_findings);
 	}

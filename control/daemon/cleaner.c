@@ -10,6 +10,7 @@
 #include "control/base/thread.h"
 #include "control/compaction/run.h"
 #include "control/ledger/seed.h"
+#include "control/membership/marks.h"
 
 #include <stdlib.h>
 #include <sys/statvfs.h>
@@ -155,10 +156,20 @@ static uint64_t room_bytes(const struct ctl_daemon *daemon, qr_nodes replicas)
 	return free_bytes / 4 * 3 + daemon->config->segment_bytes / 4;
 }
 
+/** While the archive holds a log, each periodic round would add a whole base, and free nothing. */
+static void defer_if_held(const struct ctl_daemon *daemon, struct ctl_compaction *compaction)
+{
+	const struct ctl_picture *picture = ctl_watch_peek(daemon->watch);
+
+	if (ctl_marks_wanted(picture->cluster, compaction->group) != 0)
+		compaction->settings.compact_every_ms = 0;
+	ctl_watch_release(daemon->watch, picture);
+}
+
 static void compact(struct ctl_cleaner *cleaner, const struct wire_partition *partition)
 {
 	struct ctl_daemon *daemon = cleaner->daemon;
-	const struct ctl_compaction compaction = {
+	struct ctl_compaction compaction = {
 		.group = partition->group,
 		.replicas = partition->replicas,
 		.leader = daemon->node,
@@ -170,9 +181,10 @@ static void compact(struct ctl_cleaner *cleaner, const struct wire_partition *pa
 			      (size_t)sysconf(_SC_PAGESIZE),
 	};
 	qr_offset obstacle;
-	enum qr_error error =
-		ctl_compact(cleaner->client, &cleaner->thread.is_stopping, &compaction, &obstacle);
+	enum qr_error error;
 
+	defer_if_held(daemon, &compaction);
+	error = ctl_compact(cleaner->client, &cleaner->thread.is_stopping, &compaction, &obstacle);
 	report(cleaner, partition, error, obstacle);
 	if (error == QR_DENIED || error == QR_IO) { /* the cluster's security may have changed */
 		quorate_close(cleaner->client);

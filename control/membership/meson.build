@@ -5,6 +5,7 @@ ctl_membership_sources = files(
   'change_prepare.c',
   'change_rehearse.c',
   'close.c',
+  'marks.c',
   'plan.c',
   'report.c',
   'report_plan.c',

@@ -30,6 +30,8 @@
  *   layout set SEEN VERSION
  *                          they are now those of VERSION; lines of "deleted FIRST LAST" follow.
  *                          Refused if the version is no longer SEEN: a peer's layout has come since
+ *   layout archive [TIMELINE]
+ *                          get or set the archive for which the node keeps entries; 0: none
  *   policy set MODE FLOOR [HASH:OFFSET ...]
  *                          how strict the hosted nodes are, and which tickets are void; they
  *                          remember it. The configuration's mode holds where it is higher

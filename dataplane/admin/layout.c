@@ -36,6 +36,26 @@ static void set_layout(const struct dp_command_server *server, uint64_t version,
 	free(layout);
 }
 
+static void run_archive(const struct dp_command_server *server, const char *word, char *answer)
+{
+	struct dp_problem problem = {"expected: layout archive [TIMELINE]"};
+	qr_nodes left = server->hosted;
+	uint64_t timeline = 0;
+	bool is_ok = dp_lines_number(word, UINT64_MAX, &timeline);
+
+	while (is_ok && left != 0) {
+		is_ok = dp_process_set_timeline(server->process, qr_nodes_take(&left), timeline,
+						&problem) == QR_OK;
+	}
+	if (word[0] == '\0')
+		timeline = dp_process_timeline(server->process, qr_nodes_take(&left));
+	if (is_ok || word[0] == '\0') {
+		dp_say(answer, "ok\n%llu\n", (unsigned long long)timeline);
+	} else {
+		dp_say(answer, "error: %s\n", problem.text);
+	}
+}
+
 void dp_command_layout(const struct dp_command_server *server, char *rest, char *answer)
 {
 	qr_nodes hosted = server->hosted;
@@ -46,6 +66,8 @@ void dp_command_layout(const struct dp_command_server *server, char *rest, char 
 
 	if (verb[0] == '\0') {
 		dp_say(answer, "ok\n%llu\n", (unsigned long long)current);
+	} else if (strcmp(verb, "archive") == 0) {
+		run_archive(server, dp_lines_word(&rest), answer);
 	} else if (strcmp(verb, "set") != 0 ||
 		   !dp_lines_number(dp_lines_word(&rest), STORE_ROSTER_VERSION_MAX, &seen) ||
 		   !dp_lines_number(dp_lines_word(&rest), STORE_ROSTER_VERSION_MAX, &version)) {

@@ -41,6 +41,8 @@ static char *print_layout(const struct dp_process *process, const struct dp_host
 
 	if (stream == NULL)
 		return NULL;
+	if (saved->timeline != 0)
+		(void)fprintf(stream, "archive %llu\n", (unsigned long long)saved->timeline);
 	for (uint32_t n = 0; dp_process_view_node(process, host->node, n, &node); n++) {
 		if (node.node != host->node || node.is_gone) /* Its own entry misses its moves. */
 			(void)fprintf(stream, "node %s\n", dp_lines_print_node(&node).text);
@@ -138,28 +140,50 @@ qr_nodes dp_process_hosts_of(const struct dp_process *process, qr_node node, qr_
 	return log != NULL ? log->hosts : 0;
 }
 
+static enum qr_error republish(const struct dp_process *process, struct dp_host *host,
+			       struct dp_problem *problem)
+{
+	struct dp_layout *next = next_layout(host);
+	char *text = fill(process, host, next);
+
+	if (text == NULL)
+		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
+	publish(host, next);
+	free(host->layout->text);
+	host->layout->text = text;
+	return QR_OK;
+}
+
 enum qr_error dp_process_set_layout(struct dp_process *process, qr_node node, uint64_t version,
 				    const struct store_roster_ranges *deleted,
 				    struct dp_problem *ret_problem)
 {
 	struct dp_host *host = dp_process_host(process, node);
-	struct dp_layout *next;
 	enum qr_error error;
-	char *text;
 
 	if (host == NULL)
 		return dp_refuse(ret_problem, QR_NOT_FOUND, "node %u is not hosted here", node);
 	error = dp_roster_close_ranges(host, deleted, version, ret_problem);
 	if (error != QR_OK || version <= host->published->layout->version)
 		return error;
-	next = next_layout(host);
-	text = fill(process, host, next);
-	if (text == NULL)
-		return dp_refuse(ret_problem, QR_NO_MEMORY, "out of memory");
-	publish(host, next);
-	free(host->layout->text);
-	host->layout->text = text;
-	return QR_OK;
+	return republish(process, host, ret_problem);
+}
+
+uint64_t dp_process_timeline(const struct dp_process *process, qr_node node)
+{
+	return dp_process_host(process, node)->published->timeline;
+}
+
+enum qr_error dp_process_set_timeline(struct dp_process *process, qr_node node, uint64_t timeline,
+				      struct dp_problem *ret_problem)
+{
+	struct dp_host *host = dp_process_host(process, node);
+	enum qr_error error;
+
+	if (timeline == host->published->timeline)
+		return QR_OK;
+	error = dp_roster_set_timeline(host, timeline, ret_problem);
+	return error == QR_OK ? republish(process, host, ret_problem) : error;
 }
 
 /* ---- learning from a peer ---- */
@@ -272,6 +296,9 @@ static enum qr_error apply(struct dp_process *process, const struct dp_host *hos
 	const struct store_roster_ranges deleted = {layout->deleted, layout->deleted_count};
 	enum qr_error error = dp_process_set_layout(process, host->node, 0, &deleted, problem);
 
+	/* A hold for the archive begins even if the node refuses the rest, and ends last. */
+	if (error == QR_OK && layout->timeline != 0)
+		error = dp_process_set_timeline(process, host->node, layout->timeline, problem);
 	/* Nodes that left make room for those that came. */
 	for (int is_gone = 1; is_gone >= 0; is_gone--) {
 		for (uint32_t n = 0; n < layout->node_count && error == QR_OK; n++) {
@@ -288,6 +315,8 @@ static enum qr_error apply(struct dp_process *process, const struct dp_host *hos
 	}
 	if (error == QR_OK)
 		error = open_logs(process, host, layout, problem);
+	if (error == QR_OK)
+		error = dp_process_set_timeline(process, host->node, layout->timeline, problem);
 	return error == QR_OK
 		       ? dp_process_set_layout(process, host->node, version, &deleted, problem)
 		       : error;

@@ -23,6 +23,13 @@ QR_MUST_USE enum qr_error dp_process_set_layout(struct dp_process *process, qr_n
 						const struct store_roster_ranges *deleted,
 						struct dp_problem *ret_problem);
 
+/** The timeline of the archive for which a hosted node keeps entries; 0: the archive is off. */
+uint64_t dp_process_timeline(const struct dp_process *process, qr_node node);
+/** Change it durably. The node must be hosted. Errors: QR_NO_SPACE, QR_IO, QR_NO_MEMORY. */
+QR_MUST_USE enum qr_error dp_process_set_timeline(struct dp_process *process, qr_node node,
+						  uint64_t timeline,
+						  struct dp_problem *ret_problem);
+
 /** The replicas of a group, as a hosted node knows them; 0 if it knows no such group. */
 qr_nodes dp_process_hosts_of(const struct dp_process *process, qr_node node, qr_group group);
 

@@ -262,6 +262,7 @@ static void publish(struct dp_host *host)
 	struct dp_published next = *host->published;
 
 	next.roster = make_roster(host);
+	next.timeline = host->roster->saved.timeline;
 	dp_host_publish(host, next);
 }
 
@@ -427,6 +428,7 @@ enum qr_error dp_host_open_replicas(struct dp_process *process, struct dp_host *
 		dp_replicas_share_flush(count) && store_directory_sync(&host->directory);
 	error = open_all(process, host, problem);
 	host->published->roster = make_roster(host);
+	host->published->timeline = roster->saved.timeline;
 	return error;
 }
 
@@ -670,6 +672,19 @@ enum qr_error dp_roster_close_ranges(struct dp_host *host,
 	}
 	publish(host);
 	return QR_OK;
+}
+
+enum qr_error dp_roster_set_timeline(struct dp_host *host, uint64_t timeline,
+				     struct dp_problem *problem)
+{
+	enum qr_error error;
+
+	store_roster_copy(&host->roster->next, &host->roster->saved);
+	host->roster->next.timeline = timeline;
+	error = save(host, problem);
+	if (error == QR_OK)
+		publish(host);
+	return error;
 }
 
 enum qr_error dp_process_end_loss(struct dp_process *process, qr_node node, qr_group group,

@@ -62,6 +62,9 @@ const struct store_roster_log *dp_roster_known(const struct dp_host_roster *rost
 enum qr_error dp_roster_close_ranges(struct dp_host *host,
 				     const struct store_roster_ranges *deleted, uint64_t version,
 				     struct dp_problem *problem);
+/** Save and publish the timeline of the archive. Errors: QR_NO_SPACE, QR_IO. */
+enum qr_error dp_roster_set_timeline(struct dp_host *host, uint64_t timeline,
+				     struct dp_problem *problem);
 
 /* ---- roster_check.c: errors are told in `problem`, with the next step ---- */
 

@@ -368,6 +368,7 @@ bool dp_lines_read_layout(char *text, struct dp_lines_layout *layout)
 {
 	bool is_valid = true;
 
+	layout->timeline = 0;
 	layout->node_count = layout->deleted_count = layout->log_count = 0;
 	for (char *line; is_valid && (line = dp_lines_line(&text)) != NULL;) {
 		const char *kind = dp_lines_word(&line);
@@ -377,6 +378,9 @@ bool dp_lines_read_layout(char *text, struct dp_lines_layout *layout)
 		} else if (strcmp(kind, "node") == 0) {
 			is_valid = layout->node_count < QR_NODE_MAX &&
 				   dp_lines_read_node(line, &layout->nodes[layout->node_count++]);
+		} else if (strcmp(kind, "archive") == 0) {
+			is_valid = dp_lines_number(dp_lines_word(&line), UINT64_MAX,
+						   &layout->timeline);
 		} else if (strcmp(kind, "deleted") == 0) {
 			is_valid = layout->deleted_count < STORE_ROSTER_CLOSED_MAX &&
 				   read_deleted(line, &layout->deleted[layout->deleted_count++]);

@@ -8,7 +8,8 @@
  *   spare   spare 7 of 8 [lost 65538]
  *   node    4 10.0.0.4 7100 fd01::4|-, or: 4 gone
  *   deleted deleted 65536 65539
- *   layout  many lines: "log" and a log, "node" and a node, or a deleted range
+ *   layout  many lines: "log" and a log, "node" and a node, a deleted range, or
+ *           "archive" and a timeline
  *
  * "-" is QR_AS_CONFIGURED. Settings of a version above 1 follow the others as NAME=VALUE, if set.
  * A printed line has no line end. A reader takes its line apart in place, and writes its record
@@ -41,6 +42,7 @@ struct dp_spare_view {
 
 /** What a node tells its peers. It is too large for a stack. */
 struct dp_lines_layout {
+	uint64_t timeline; /* of the archive; 0: that is off */
 	uint32_t node_count;
 	uint32_t deleted_count;
 	uint32_t log_count;

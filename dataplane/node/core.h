@@ -193,6 +193,7 @@ struct dp_published {
 	uint32_t incarnation; /* the node goes on with it, if it is higher */
 	enum dp_doubt doubt;
 	struct store_support support; /* what the node remembers of the others' log formats */
+	uint64_t timeline; /* of the cluster's archive (leader/archive.c); 0: that is off */
 };
 
 /** Other members of a group: joint consensus, one change at a time (Raft §6). */

@@ -55,6 +55,7 @@ qr_node_sources = files(
   'group/window.c',
   'hosted.c',
   'leader/append.c',
+  'leader/archive.c',
   'leader/cleaning.c',
   'leader/close.c',
   'leader/expire.c',

@@ -144,8 +144,9 @@ struct dp_leader {
 		*time_reader; /* reads that time from the disk; NULL: no read is pending */
 	struct dp_format_gate gate;
 	struct dp_expiry expiry;
-	qr_ns cut_ns;	  /* when this leader last raised the cutoff */
-	qr_ns trimmed_ns; /* when it last moved the start */
+	qr_ns cut_ns;		 /* when this leader last raised the cutoff */
+	qr_ns trimmed_ns;	 /* when it last moved the start */
+	qr_index archive_wanted; /* the trim that waits for the archive; 0: none */
 
 	/* clients/spill.c */
 	struct dp_part *spilling; /* is set only during dp_spill_append */
@@ -263,6 +264,8 @@ struct dp_group {
 
 	struct dp_cached_log cached;
 	struct dp_cleaning cleaning;
+	qr_index archived;			 /* the archive's mark, */
+	uint64_t archived_timeline;		 /* which counts only in this timeline */
 	struct dp_peer_link links[DP_PEERS_MAX]; /* by the core's peer position */
 	struct qr_message held[DP_HELD_MAX];	 /* messages that wait for the disk */
 	uint32_t held_count;

@@ -128,6 +128,10 @@ To do the same by hand, send the commands to every node.
 *layout*
 	Print the version of the node's logs and nodes. A node fetches them from a peer that has a higher version.
 
+*layout archive* [_TIMELINE_]
+	Print or set the timeline of the archive, in decimal. Unless it is 0, the
+	node frees only archived entries. The control daemon sets it.
+
 *layout set* _SEEN_ _VERSION_
 	Declare that the node's logs and nodes are those of _VERSION_. Lines of the form *deleted* _FIRST_ _LAST_ may follow; they delete those groups. The node
 	refuses the command if its version is no longer _SEEN_.

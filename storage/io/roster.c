@@ -7,6 +7,8 @@
  *            40 durability u8, 41 waits u8, 42 left u8, 43 zero, 48 name with zeros
  *   range    0 first, 4 last
  *   setting  0 group, 4 row (consensus/base/log_settings.h), 8 value
+ *
+ * The archive's timeline is a setting of no group. Releases that would ignore it refuse the file.
  */
 #include "storage/io/roster.h"
 
@@ -24,10 +26,11 @@
 #define LOG_BYTES 112
 #define RANGE_BYTES 8
 #define SETTING_BYTES 16
+#define NO_GROUP UINT32_MAX
 #define ROWS_IN_LOG 3	 /* settings with a fixed place in a log's bytes */
 #define VERSION_SHIFT 16 /* the bits of the serial below it count the saves of one version */
 #define BYTES_MAX                                                                                  \
-	(HEADER_BYTES +                                                                            \
+	(HEADER_BYTES + SETTING_BYTES +                                                            \
 	 STORE_ROSTER_LOGS_MAX * (LOG_BYTES + (QR_SETTING_COUNT - ROWS_IN_LOG) * SETTING_BYTES) +  \
 	 STORE_ROSTER_CLOSED_MAX * RANGE_BYTES)
 
@@ -76,6 +79,7 @@ void store_roster_copy(struct store_roster *to, const struct store_roster *from)
 {
 	to->serial = from->serial;
 	to->lost_below = from->lost_below;
+	to->timeline = from->timeline;
 	to->log_count = from->log_count;
 	to->closed_count = from->closed_count;
 	memcpy(to->logs, from->logs, from->log_count * sizeof(from->logs[0]));
@@ -187,6 +191,12 @@ static size_t encode(const struct store_roster *roster, uint8_t *bytes)
 			at += SETTING_BYTES;
 		}
 	}
+	if (roster->timeline != 0) {
+		store_put_u32(at, NO_GROUP);
+		store_put_u32(at + 4, 0);
+		store_put_u64(at + 8, roster->timeline);
+		at += SETTING_BYTES;
+	}
 	return (size_t)(at - bytes);
 }
 
@@ -233,10 +243,16 @@ static bool decode(const struct io_copy *copy, struct store_roster *roster)
 		roster->closed[r].first = qr_read_u32(&reader);
 		roster->closed[r].last = qr_read_u32(&reader);
 	}
+	roster->timeline = 0;
 	while (!reader.failed && qr_reader_left(&reader) >= SETTING_BYTES) {
-		struct store_roster_log *log = store_roster_log_of(roster, qr_read_u32(&reader));
+		qr_group group = qr_read_u32(&reader);
+		struct store_roster_log *log = store_roster_log_of(roster, group);
 		uint32_t row = qr_read_u32(&reader);
 
+		if (group == NO_GROUP && row == 0) {
+			roster->timeline = qr_read_u64(&reader);
+			continue;
+		}
 		if (log == NULL || row < ROWS_IN_LOG || row >= QR_SETTING_COUNT)
 			return false;
 		log->settings.values[row] = qr_read_u64(&reader);
@@ -250,6 +266,7 @@ static void empty(struct store_roster *roster)
 {
 	roster->serial = 0;
 	roster->lost_below = 0;
+	roster->timeline = 0;
 	roster->log_count = 0;
 	roster->closed_count = 0;
 }

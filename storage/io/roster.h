@@ -16,6 +16,7 @@
 struct store_roster {
 	uint64_t serial;     /* of the latest store_roster_save; 0: none yet */
 	qr_group lost_below; /* what is missing of these was lost with the node's data */
+	uint64_t timeline;   /* of the cluster's archive; 0: that is off */
 	uint32_t log_count;
 	uint32_t closed_count;
 	struct store_roster_log *logs;	   /* ascending; room for STORE_ROSTER_LOGS_MAX */

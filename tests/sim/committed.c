@@ -397,6 +397,9 @@ static void add_trim(struct sim_world *world, struct sim_log *log, const struct 
 	}
 	if (before->is_spill)
 		sim_fail(world, 9, "the log would begin inside a spilled record");
+	if (world->plan->archive_ns != 0 && start.before > log->archived)
+		sim_fail(world, 42, "a trim passes the archive's mark %lu",
+			 (unsigned long)log->archived);
 	log->start = start;
 	world->count.trims++;
 }

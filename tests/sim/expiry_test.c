@@ -338,6 +338,79 @@ static void an_uncommitted_entry_does_not_end_a_segment_for_a_snapshot(void **st
 	story_end(story);
 }
 
+/** The archive is on, and uploads nothing. */
+static struct story *begin_unarchived(uint64_t seed)
+{
+	struct story *story = create(seed);
+
+	story->plan.geometry.segment_blocks = 128;
+	story->plan.snapshot_blocks = 128;
+	story->plan.archive_ns = STORY_SECOND;
+	story_begin(story);
+	story->world.archive_at_ns = UINT64_MAX;
+	append(story, 100);
+	return story;
+}
+
+static enum qr_error give_mark(struct story *story, qr_index mark)
+{
+	qr_node leader = story_leader(story);
+
+	return dp_archive_mark(story->world.nodes[leader].core, story_group(story, leader),
+			       SIM_TIMELINE, mark);
+}
+
+static void expired_records_are_hidden_but_stay_until_they_are_archived(void **state)
+{
+	struct story *story = begin_unarchived(71);
+	struct sim_log *log = &story->world.oracle.logs[1];
+	qr_index mark;
+
+	(void)state;
+	expect_punctual_cutoffs(story);
+	story_run(story, 3 * RECLAIM_NS);
+	mark = log->count;
+	restart(story, story_leader(story));
+	append(story, 100);
+	story_run(story, KEPT_NS + 3 * RECLAIM_NS);
+	assert_int_equal(log->cutoff, log->record_count);
+	assert_int_equal(give_mark(story, log->count + 1), QR_OUT_OF_RANGE);
+	assert_int_equal(give_mark(story, 0), QR_OK);
+	story_run(story, STORY_MS);
+	assert_true(story_group(story, story_leader(story))->rests);
+	assert_int_equal(log->start.before, 0);
+
+	log->archived = mark;
+	assert_int_equal(give_mark(story, mark), QR_OK);
+	story_run(story, 3 * RECLAIM_NS);
+	assert_in_range(log->start.offset, 100, log->record_count - 100);
+
+	story->world.archive_at_ns = 0;
+	for (qr_node node = 1; node <= 3; node++)
+		await_empty(story, node);
+	story_end(story);
+}
+
+static void full_disks_wait_until_the_archive_returns_or_is_disabled(void **state)
+{
+	(void)state;
+	for (int returns = 0; returns <= 1; returns++) {
+		struct story *story = begin_unarchived(72);
+
+		story_run(story, RECLAIM_NS);
+		story_fill_disks(story, sim_all_nodes(&story->world));
+		story->world.quiet = false;
+		story_run(story, 3 * KEPT_NS);
+		assert_int_equal(store_log_condition(story_group(story, 1)->log), QR_NO_SPACE);
+		assert_int_equal(log_of(story)->start.before, 0);
+		story->world.archive_at_ns = 0;
+		story->plan.archive_ns = returns ? STORY_SECOND : 0;
+		story_run_acked(story, 20);
+		assert_int_not_equal(log_of(story)->start.before, 0);
+		story_end(story);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -352,6 +425,8 @@ int main(void)
 		cmocka_unit_test(a_long_retention_is_punctual_after_a_rolling_restart),
 		cmocka_unit_test(most_of_a_burst_returns_its_space),
 		cmocka_unit_test(an_uncommitted_entry_does_not_end_a_segment_for_a_snapshot),
+		cmocka_unit_test(expired_records_are_hidden_but_stay_until_they_are_archived),
+		cmocka_unit_test(full_disks_wait_until_the_archive_returns_or_is_disabled),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,6 +4,7 @@
 # name: {deps: [...]}; the fields are described in tests/meson.build.
 
 sim_sources = files(
+  'archiver.c',
   'attributes.c',
   'audit.c',
   'bases.c',

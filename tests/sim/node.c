@@ -449,6 +449,7 @@ void sim_node_turn(struct sim_world *world, qr_node id)
 	sim_joins_tell(world, node);
 	sim_security_tell(world, node);
 	sim_cleaners_tend(world, id);
+	sim_archiver_tend(world, node);
 	dp_core_set_wall_clock(
 		node->core,
 		(uint64_t)((int64_t)(SIM_WALL_START_NS + world->now_ns) + node->wall_offset_ns),

@@ -97,6 +97,7 @@ struct sim_log {
 	struct qr_cursor cursor;  /* of the workers */
 	qr_offset processed_end;  /* a worker has processed every record before it */
 	struct store_start start; /* as agreed in the log */
+	qr_index archived;	  /* the archive's mark */
 	qr_offset unswitched_end; /* the records before it precede the switch to format 3 */
 	bool has_switched;
 	struct qr_configuration configuration; /* the latest */

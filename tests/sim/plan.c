@@ -521,4 +521,6 @@ void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds, bool 
 	if (plan->has_rules)
 		choose_rules(plan, &rules);
 	choose_spills(plan);
+	if (seed % 7 == 3)
+		plan->archive_ns = (1 + seed % 9) * 500 * MS;
 }

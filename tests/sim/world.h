@@ -208,6 +208,7 @@ struct sim_world {
 	bool has_stepped;    /* a wall clock */
 	bool has_lost_time;  /* a node could not know true ages: cleaners.c */
 	sim_groups finished; /* logs that were compacted to their ends, and then read */
+	qr_ns archive_at_ns; /* the archiver's next round */
 	struct sim_queue queue;
 	struct sim_net net;
 	struct sim_node nodes[SIM_NODES_MAX + 1];
@@ -285,6 +286,13 @@ bool sim_members_change(struct sim_world *world, uint32_t number);
 bool sim_members_drain(struct sim_world *world, uint32_t number);
 /** No faults: every node becomes a member of every group. */
 void sim_members_restore(struct sim_world *world);
+
+/* archiver.c */
+
+#define SIM_TIMELINE 0xa7c41fe
+
+/** Before a node's turn: check what it has freed, and run the archiver's round if that is due. */
+void sim_archiver_tend(struct sim_world *world, struct sim_node *node);
 
 /* changes.c */
 

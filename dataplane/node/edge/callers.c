@@ -269,6 +269,14 @@ static bool is_metadata_query(const struct wire_message *message)
 		members.op == WIRE_MEMBERS_TELL);
 }
 
+static bool is_archive_mark(const struct wire_message *message)
+{
+	struct wire_members members;
+
+	return message->type == WIRE_MEMBERS && wire_get_members(message, &members) == QR_OK &&
+	       members.op == WIRE_MEMBERS_MARK;
+}
+
 /** Whether the ticket allows a CURSOR or a HEARTBEAT. `rights` are those to the log. */
 static bool may_use_group(const struct seal_ticket *ticket, const struct wire_message *message,
 			  unsigned rights)
@@ -334,6 +342,8 @@ static bool is_permitted(const struct seal_ticket *ticket, const struct wire_mes
 	if (is_metadata_query(message))
 		return (rights & ~(unsigned)SEAL_GROUP) != 0 || ticket->monitors;
 	*ret_denial = DP_DENIAL_ADMIN;
+	if (is_archive_mark(message))
+		return ticket->issued == SEAL_OF_KEY;
 	return (rights & SEAL_ADMIN) != 0;
 }
 
@@ -373,7 +383,8 @@ bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
 
 	if (from->channel == 0) {
 		QR_ASSERT(core->guard.security.policy.mode != SEAL_MODE_REQUIRED);
-		return true;
+		return core->guard.security.policy.mode == SEAL_MODE_OFF ||
+		       !is_archive_mark(message);
 	}
 	ticket = &core->guard.channels[from->channel & POSITION_MASK].guest.ticket;
 	if (is_permitted(ticket, message, log, &denial) ||

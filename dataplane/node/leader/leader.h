@@ -64,6 +64,20 @@ void dp_expire_pause(struct dp_group *group);
 /** Raise the cutoff over the expired records. Returns true if that has appended an entry. */
 bool dp_expire_tick(struct dp_core *core, struct dp_group *group, bool is_full);
 
+/* ---- archive.c ---- */
+
+/** As store_trim_wanted, but not beyond the mark. Raises `leader.archive_wanted` to the rest. */
+bool dp_archive_find_trim(const struct dp_core *core, struct dp_group *group,
+			  struct store_retention retention, struct store_start *ret_start);
+/** The mark that a leader waits for, as in struct wire_health_group. */
+qr_index dp_archive_wanted(const struct dp_core *core, const struct dp_group *group);
+/**
+ * Raise the mark. Errors: QR_STALE  the node has another timeline, or none; QR_OUT_OF_RANGE  the
+ * log has no such entry; those of dp_group_leader_refusal.
+ */
+QR_MUST_USE enum qr_error dp_archive_mark(const struct dp_core *core, struct dp_group *group,
+					  uint64_t timeline, qr_index mark);
+
 /* ---- retain.c ---- */
 
 /** Append a trim entry if this replica leads and retention asks for one. Part of housekeeping. */

@@ -139,6 +139,8 @@ static enum qr_error execute_request(struct dp_core *core, struct dp_group *grou
 		return dp_close_request(core, group);
 	case WIRE_MEMBERS_TRIM:
 		return dp_retain_request(core, group, request->known);
+	case WIRE_MEMBERS_MARK:
+		return dp_archive_mark(core, group, request->timeline, request->known);
 	}
 	return QR_MALFORMED;
 }

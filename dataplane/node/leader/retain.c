@@ -20,6 +20,8 @@
  * After a transaction has stalled readers, they get as long again to catch up, unless disks are
  * full.
  *
+ * No trim passes what the archive lacks, not even on full disks (archive.c).
+ *
  * The leader delays a deletion for a follower that still needs the entries and makes progress.
  * Otherwise that follower would restart from a later snapshot again and again. The delay ends when
  * the log has doubled, or when disks are full, so a slow follower cannot fill the other disks.
@@ -115,7 +117,7 @@ static bool find_retained_start(struct dp_core *core, struct dp_group *group, qr
 		.start_limit = dp_cleaning_first_unread(group) + 1};
 
 	if (settings->compaction == QR_COMPACTION_ON || (is_compacted && !is_full(core, group)) ||
-	    !store_trim_wanted(group->log, &retention, ret_start) ||
+	    !dp_archive_find_trim(core, group, retention, ret_start) ||
 	    ret_start->before < dp_group_base(group).last)
 		return false;
 	return dp_cursors_delete(core, group, WIRE_BASE_CURSOR);
@@ -151,10 +153,11 @@ static bool find_new_start(struct dp_core *core, struct dp_group *group, qr_offs
 	};
 	struct store_start start;
 
+	group->leader.archive_wanted = 0;
 	if (!find_retained_start(core, group, inner_limit, ret_start))
 		*ret_start = (struct store_start){0};
 	for (size_t r = 0; r < sizeof(unneeded) / sizeof(unneeded[0]); r++) {
-		if (store_trim_wanted(group->log, &unneeded[r], &start) &&
+		if (dp_archive_find_trim(core, group, unneeded[r], &start) &&
 		    start.before > ret_start->before)
 			*ret_start = start;
 	}

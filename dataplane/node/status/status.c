@@ -5,6 +5,7 @@
 #include "dataplane/node/cluster/support.h"
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
 #include "dataplane/node/repair/founding.h"
 #include "dataplane/node/replication/replication.h"
 
@@ -305,6 +306,7 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 		fill_peer_health(core, group, ret_health);
 		fill_table_use(core, group, ret_health->used_percent);
 		dp_cleaning_describe(core, group, ret_health);
+		ret_health->archive_wanted = dp_archive_wanted(core, group);
 	}
 }
 

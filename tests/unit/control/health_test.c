@@ -368,6 +368,21 @@ static void a_follower_that_delays_retention_is_warned_of(void **state)
 	expect_warning("/0 on node 3 lags so far");
 }
 
+static void a_full_disk_names_the_archive_that_holds_it(void **state)
+{
+	struct ctl_findings warnings = {0};
+
+	(void)state;
+	cluster.replicas[0].health.archive_wanted = 7;
+	cluster.members[2].has_health = true;
+	expect_warning("");
+	cluster.members[2].health.disk_total_bytes = 100ull << 30;
+	ctl_health_warnings(&cluster, &warnings);
+	assert_int_equal(warnings.count, 2);
+	assert_non_null(strstr(warnings.texts[1], "ARCHIVE HOLDS SPACE: node 3"));
+	ctl_findings_fini(&warnings);
+}
+
 static void clocks_and_disks_are_warned_of(void **state)
 {
 	struct wire_health *health = &cluster.members[2].health;
@@ -698,6 +713,7 @@ int main(void)
 		cmocka_unit_test_setup(a_log_that_waits_for_founders_says_for_whom, set_up),
 		cmocka_unit_test_setup(a_log_of_one_node_waits_for_whom_its_other_logs_wait,
 				       set_up),
+		cmocka_unit_test_setup(a_full_disk_names_the_archive_that_holds_it, set_up),
 		cmocka_unit_test_setup(clocks_and_disks_are_warned_of, set_up),
 		cmocka_unit_test_setup(a_follower_that_delays_retention_is_warned_of, set_up),
 		cmocka_unit_test_setup(a_leader_that_few_follow_is_none, set_up),

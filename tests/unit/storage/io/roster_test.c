@@ -140,10 +140,12 @@ static void what_was_saved_is_loaded(void **state)
 	add(FIRST + 2);
 	store_roster_close(&roster, FIRST + 1);
 	roster.lost_below = FIRST + 4;
+	roster.timeline = UINT64_MAX - 1;
 	assert_int_equal(store_roster_save(&directory, &roster, &problem), QR_OK);
 	assert_int_equal(store_roster_load(&directory, &other, &problem), QR_OK);
 	assert_same();
 	assert_int_equal(other.logs[1].group, FIRST + 2);
+	assert_int_equal(other.timeline, UINT64_MAX - 1);
 }
 
 static void damage_to_one_copy_costs_nothing(void **state)
