@@ -36,9 +36,10 @@ struct log_request {
 	const char *log;
 	const char *durability; /* the state judges it */
 	uint64_t partitions;
-	uint64_t replicas; /* 0: not given */
-	qr_nodes nodes;	   /* likewise */
-	bool adopt;	   /* the nodes have it, and the control log does not know it */
+	uint64_t replicas;    /* 0: not given */
+	qr_nodes nodes;	      /* likewise */
+	uint64_t first_group; /* likewise */
+	bool adopt;	      /* the nodes have it, and the control log does not know it */
 	struct qr_log_settings settings;
 	bool starts_degraded; /* a replica has been placed on a node that does not answer */
 	struct ctl_reservation reservation;
@@ -134,6 +135,8 @@ static const struct ctl_field new_log[] = {
 	       .about = "Adopt, unchanged, a log that this daemon's node has and the control log "
 			"does not know, because the control log was lost or restored from an older "
 			"backup. Use it with 'log' only"),
+	MEMBER(WHOLE, first_group, .max = INT32_MAX,
+	       .about = "Use the files that 'quorate restore --log' has made for all of 'nodes'"),
 	{PROPERTIES},
 	QR_LOG_SETTINGS(QR_SETTING_SKIP, SETTING, SETTING){0}};
 const struct ctl_resource ctl_api_new_log = {.name = "NewLog", .fields = new_log, .is_body = true};
@@ -189,6 +192,14 @@ static bool read_request(const struct ctl_http_call *call, struct log_request *r
 	    (json_object_get(call->request->body, "replicas") != NULL && request->replicas == 0)) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "give at least 1",
 				 "a log needs at least one partition and one replica");
+		return false;
+	}
+	if (request->first_group != 0 &&
+	    (request->nodes == 0 || request->replicas != 0 ||
+	     json_object_get(call->request->body, "partitions") == NULL)) {
+		ctl_http_problem(call->answer, 400, "bad-argument",
+				 "give 'partitions' and 'nodes', and no 'replicas'",
+				 "a restored log must match its files");
 		return false;
 	}
 	if (!request->adopt && !can_be_new(call, request->log))
@@ -669,6 +680,10 @@ static json_t *make_arguments(const struct ctl_http_call *call, struct log_reque
 			 json_object_get(call->request->body, "properties"));
 	ctl_json_set_settings(args, &request->settings, first);
 	ctl_json_set(args, "durability", json_string(request->durability));
+	if (request->first_group != 0) { /* the arguments of log.adopt */
+		ctl_json_set(args, "group", json_integer((json_int_t)request->first_group));
+		(void)json_object_del(args, "partitions");
+	}
 	if (ctl_api_spares_old_nodes(call, args) && make_room(call, request))
 		return args;
 	json_decref(args);
@@ -724,11 +739,13 @@ void ctl_api_create_log(const struct ctl_http_call *call)
 	bool repeated = false;
 	json_t *placement;
 	json_t *args;
+	bool adopts;
 
 	if (!read_request(call, &request) || !ctl_api_find_repeated(call, &repeated))
 		return;
+	adopts = request.adopt || request.first_group != 0;
 	/* The verb `create` must not decide how the records of other subjects are kept. */
-	if ((request.adopt || is_internal(request.log)) &&
+	if ((adopts || is_internal(request.log)) &&
 	    !ctl_gate_require(call, CTL_RULE_LOG_ADMIN, request.log))
 		return;
 	request.reservation.log = request.log;
@@ -740,7 +757,7 @@ void ctl_api_create_log(const struct ctl_http_call *call)
 	}
 	placement = json_incref(json_object_get(args, "placement"));
 	if (args != NULL &&
-	    ctl_api_command(call, request.adopt ? "log.adopt" : "log.create", args, NULL)) {
+	    ctl_api_command(call, adopts ? "log.adopt" : "log.create", args, NULL)) {
 		if (ctl_http_flag(call->request, "dry_run")) {
 			call->answer->json = CTL_OBJECT(PLACEMENT);
 		} else {

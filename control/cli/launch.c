@@ -9,6 +9,7 @@
 #include "control/base/heap.h"
 #include "control/cli/api/credentials.h"
 #include "control/cli/command.h"
+#include "control/cli/records/moment.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -124,11 +125,38 @@ static void hand_names_on(const struct ctl_options *options)
 	free(config);
 }
 
+/* quorate-log takes --at in nanoseconds. Returns false after printing why a time is wrong. */
+static bool convert_times(char **words)
+{
+	static char converted[32];
+
+	for (; *words != NULL && strcmp(*words, "--") != 0; words++) {
+		size_t skip = strncmp(*words, "--at=", 5) == 0 ? 5 : 0;
+		const char *problem;
+		qr_ns moment;
+
+		if (skip == 0 && (strcmp(*words, "--at") != 0 || words[1] == NULL))
+			continue;
+		words += skip == 0;
+		problem = ctl_moment_parse(*words + skip, ctl_moment_now(), &moment);
+		if (problem != NULL) {
+			ctl_complain("--at '%s' %s", *words + skip, problem);
+			return false;
+		}
+		(void)snprintf(converted, sizeof(converted), "--at=%llu",
+			       (unsigned long long)moment);
+		*words = converted + 5 - skip;
+	}
+	return true;
+}
+
 /* It works on directories: of the words in front it needs no more than how to print. */
 static enum ctl_exit run_log_tool(struct ctl_arguments *arguments)
 {
 	struct words words = {0};
 
+	if (!convert_times(arguments->words))
+		return CTL_EXIT_USAGE;
 	if (strcmp(arguments->verb, "backup") == 0)
 		hand_names_on(arguments->options);
 	add(&words, "quorate-log");

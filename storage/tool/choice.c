@@ -148,6 +148,19 @@ static void note_entry(struct reading *reading, const struct store_entry *entry,
 		note_changes(reading, payload);
 }
 
+qr_nodes tool_choice_members(const struct store_backup_item *item, const uint8_t *bytes)
+{
+	struct reading reading = {0};
+
+	if (item->kind == STORE_BACKUP_SNAPSHOT) {
+		reading.group.before = item->snapshot.base;
+		note_snapshot(&reading, &item->snapshot, bytes);
+	} else if (item->kind == STORE_BACKUP_ENTRY) {
+		note_entry(&reading, &item->entry, bytes);
+	}
+	return qr_configuration_members(&reading.configuration);
+}
+
 /* ---- reading ---- */
 
 static void begin_group(const struct tool_choice *choice, struct reading *reading,

@@ -6,6 +6,7 @@
 #include "storage/tool/tool.h"
 
 #include "consensus/base/option.h"
+#include "storage/tool/archive/plan.h"
 #include "storage/tool/archive/round.h"
 
 #include <argp.h>
@@ -28,6 +29,13 @@
 #define OPTION_UP_TO_DAMAGE 260
 #define OPTION_CUT 261
 #define OPTION_ARCHIVE_KEY 262
+#define OPTION_ARCHIVE 263
+#define OPTION_CREDENTIALS 264
+#define OPTION_TIMELINE 265
+#define OPTION_AT 266
+#define OPTION_INCOMPLETE 267
+#define OPTION_LOG 268
+#define OPTION_FIRST_GROUP 269
 
 static const char doc[] =
 	"Look into data directories, back them up, and restore them.\v"
@@ -51,6 +59,10 @@ static const char doc[] =
 	"logs so that every transaction is whole.\n"
 	"  restore --check FILE       only check the backup, and list its contents\n"
 	"  create-key FILE            create a key file for --archive-key\n\n"
+	"For an archive, with --archive-key:\n"
+	"  restore --archive URL DIR --node N  create a data directory\n"
+	"  archive list URL    print the timelines, their times and their logs\n"
+	"  archive verify URL  read and check all that those times need\n\n"
 	"Exit status: 0 all is well, 1 damage, a difference or a failure, 2 wrong usage.";
 
 static const struct argp_option options_known[] = {
@@ -80,6 +92,17 @@ static const struct argp_option options_known[] = {
 	 "that stay torn, and 'none' keeps every entry",
 	 0},
 	{"check", OPTION_CHECK, NULL, 0, "restore: check the backup, write nothing", 0},
+	{"dry-run", 0, NULL, OPTION_ALIAS, NULL, 0},
+	{"archive", OPTION_ARCHIVE, "URL", 0, "restore: from this archive instead of a backup", 0},
+	{"credentials", OPTION_CREDENTIALS, "FILE", 0, "for the archive's bucket", 0},
+	{"timeline", OPTION_TIMELINE, "ID", 0, "only this timeline of the archive", 0},
+	{"at", OPTION_AT, "TIME", 0, "restore --archive: to this time instead of the newest", 0},
+	{"incomplete", OPTION_INCOMPLETE, NULL, 0,
+	 "restore --archive: accept partitions that end before the time, and name them", 0},
+	{"log", OPTION_LOG, "NAME", 0,
+	 "restore --archive: only this log, for the --members of a running cluster", 0},
+	{"first-group", OPTION_FIRST_GROUP, "N", 0, "restore --log: the new group of partition 0",
+	 0},
 	{"archive-key", OPTION_ARCHIVE_KEY, "FILE", 0,
 	 "backup: encrypt with the first key of this file; restore: decrypt with any of its keys",
 	 0},
@@ -148,6 +171,51 @@ static enum tool_cut parse_cut(const char *text, struct argp_state *state)
 	return TOOL_CUT_NONE;
 }
 
+/** `quorate restore` knows the forms that people write, and passes nanoseconds. */
+static uint64_t parse_time(const char *text, struct argp_state *state)
+{
+	if (text[strspn(text, "0123456789")] != '\0')
+		argp_error(state,
+			   "--at takes nanoseconds here: use 'quorate restore' for other forms");
+	return qr_later(parse_number(text, state), 1);
+}
+
+static error_t parse_archive_option(int key, const char *argument, struct argp_state *state)
+{
+	struct tool_options *options = state->input;
+	uint64_t group;
+
+	switch (key) {
+	case OPTION_ARCHIVE:
+		options->archive = argument;
+		return 0;
+	case OPTION_CREDENTIALS:
+		options->credentials = argument;
+		return 0;
+	case OPTION_TIMELINE:
+		options->timeline = argument;
+		return 0;
+	case OPTION_LOG:
+		options->log = argument;
+		return 0;
+	case OPTION_AT:
+		options->at_ns = parse_time(argument, state);
+		return 0;
+	case OPTION_INCOMPLETE:
+		options->incomplete = true;
+		return 0;
+	case OPTION_FIRST_GROUP:
+		group = parse_number(argument, state);
+		if (group < TOOL_CREATED_FIRST || group > INT32_MAX)
+			argp_error(state, "--first-group takes %d to %d", TOOL_CREATED_FIRST,
+				   INT32_MAX);
+		options->first_group = (qr_group)group;
+		return 0;
+	default:
+		return ARGP_ERR_UNKNOWN;
+	}
+}
+
 /** Of `backup` and `restore`. */
 static error_t parse_backup_option(int key, char *argument, struct argp_state *state)
 {
@@ -185,7 +253,7 @@ static error_t parse_backup_option(int key, char *argument, struct argp_state *s
 		options->members = parse_nodes(argument, state);
 		return 0;
 	default:
-		return ARGP_ERR_UNKNOWN;
+		return parse_archive_option(key, argument, state);
 	}
 }
 
@@ -234,7 +302,9 @@ static const struct command commands[] = {
 	{"diff", 2, TOOL_DIRECTORIES_MAX, tool_diff},
 	{"dump", 1, 1, tool_dump},
 	{"backup", 1, TOOL_DIRECTORIES_MAX, tool_backup},
-	{"restore", 1, TOOL_DIRECTORIES_MAX, tool_restore},
+	{"restore", 0, TOOL_DIRECTORIES_MAX, tool_restore},
+	{"archive list", 1, 1, tool_archive_list},
+	{"archive verify", 1, 1, tool_archive_verify},
 	{"archive round", 0, 0, tool_archive_round},
 	{"archive check", 0, 0, tool_archive_check},
 	{"create-key", 1, 1, tool_create_key},

@@ -1,13 +1,15 @@
 /*
  * quorate-log restore: a backup becomes a node's data directory, or is only checked. Of several
  * backups each group comes from the one that has the most of it (choice.c). The logs are then
- * cut so that every transaction is whole (whole.c).
+ * cut so that every transaction is whole (whole.c). An archive supplies the same items as a backup
+ * (archive/replay.c).
  *
  * Nothing of the input is trusted before its trailer has been read: the directory gets its identity
  * then, and no node opens it before. On any failure everything is removed again. A crash leaves a
  * directory without an identity, which nodes refuse and which a second restore refuses, too.
  */
 #include "storage/tool/restore.h"
+#include "storage/tool/archive/plan.h"
 #include "storage/tool/backup.h"
 #include "storage/tool/decree.h"
 #include "storage/tool/whole.h"
@@ -34,6 +36,8 @@ struct copy {
 	struct store_backup_group begin;
 	struct store_backup_end end; /* with the blocks of all rounds */
 	struct tool_restored restored;
+	qr_nodes members;  /* from an archive: all that its restored part names */
+	bool is_discarded; /* from an archive: this node needs no files of it */
 };
 
 struct restore {
@@ -43,6 +47,7 @@ struct restore {
 	uint64_t begun_ns[TOOL_DIRECTORIES_MAX]; /* from each backup's header */
 	uint64_t point_ns[TOOL_DIRECTORIES_MAX]; /* from its trailer */
 	struct tool_input input;
+	struct tool_plan plan;
 	struct store_directory *directory; /* NULL: nothing is written */
 	uint64_t cluster;		   /* that the directory will belong to */
 	bool chooses;			   /* `choice` is made */
@@ -51,8 +56,9 @@ struct restore {
 	struct tool_whole whole;
 	struct copy copies[TOOL_GROUPS_MAX]; /* ascending, like the logs of `whole` */
 	uint32_t count;
-	struct copy *copy;    /* the one under way; NULL: the group is not wanted */
-	uint32_t fingerprint; /* of where the logs end: the same on all nodes that are alike */
+	struct copy *copy;	 /* the one under way; NULL: the group is not wanted */
+	unsigned long long mark; /* a longer fingerprint, for the file MARK_NAME */
+	uint32_t fingerprint;	 /* of where the logs end: the same on all nodes that are alike */
 	struct store_problem problem;
 };
 
@@ -89,8 +95,13 @@ static enum qr_error begin_group(struct restore *restore, struct store_backup_gr
 			.group = group->group, .backup = restore->backup, .chosen = chosen};
 		tool_restored_init(&copy->restored, restore->directory, options->node,
 				   restore->cluster);
-		if (options->members != 0)
+		if (restore->decree.nodes != 0)
 			copy->restored.decree = &restore->decree;
+		if (options->log != NULL) {
+			copy->restored.renumbered = restore->plan.first_group + at;
+			restore->choice.groups[restore->choice.group_count++].group =
+				copy->restored.renumbered;
+		}
 	}
 	if (chosen != NULL)
 		group->term = chosen->term;
@@ -216,6 +227,96 @@ static enum qr_error take_all(struct restore *restore)
 	return QR_OK;
 }
 
+/* ---- from an archive ---- */
+
+/** A founder needs the log even if it has left, or it might found the log again. */
+static bool is_needed(const struct restore *restore, const struct copy *copy)
+{
+	qr_nodes founders = copy->begin.configuration.voters;
+
+	return copy->group == 0 || restore->options->log != NULL ||
+	       (founders == 0 && copy->group < TOOL_CREATED_FIRST) ||
+	       qr_nodes_has(founders | copy->members, restore->options->node);
+}
+
+/** Set the starting cut. The entries after it only show how transactions have ended. */
+static enum qr_error end_archived(struct restore *restore, struct copy *copy)
+{
+	const struct tool_planned *planned = tool_plan_find(&restore->plan, copy->group);
+	const struct archive_row *row = &planned->row;
+	struct dp_cut_log *log = restore->whole.log;
+
+	if (planned->kept.index != 0) /* one entry stays */
+		log->floor = MAX(log->floor, copy->begin.start.before + 1);
+	log->last = MAX(planned->kept.index, log->floor);
+	log->last_ns = log->copied_ns = row->confirmed_ns;
+	log->is_complete = planned->is_closed;
+	if (restore->options->log != NULL && log->last == 0) {
+		return store_problem_set(&restore->problem, QR_CONFIG,
+					 "the archive has nothing of %s/%u: choose another time",
+					 row->name, row->partition);
+	}
+	copy->is_discarded = log->last == 0 || !is_needed(restore, copy);
+	if (copy->is_discarded && restore->directory != NULL)
+		store_directory_discard_group(restore->directory, copy->group);
+	return QR_OK;
+}
+
+static enum qr_error take_archived(void *context, struct store_backup_item *item, uint8_t *bytes)
+{
+	struct restore *restore = context;
+	struct copy *copy = restore->copy;
+	enum qr_error error = take(restore, item, bytes);
+
+	if (error != QR_OK || copy == NULL)
+		return error;
+	copy->members |= tool_choice_members(item, bytes);
+	return item->kind == STORE_BACKUP_END ? end_archived(restore, copy) : QR_OK;
+}
+
+static enum qr_error take_archive(struct restore *restore, const char *folder)
+{
+	struct store_backup_item header = {.kind = STORE_BACKUP_HEADER};
+	struct tool_plan *plan = &restore->plan;
+	enum qr_error error;
+
+	*plan = (struct tool_plan){restore->options, folder, take_archived, restore,
+				   .problem = &restore->problem};
+	restore->input.name = "the archive";
+	error = tool_plan_choose(plan);
+	header.header = (struct store_backup_header){plan->point.cluster, .time_ns = plan->time_ns};
+	restore->input.parser.cluster = plan->point.cluster;
+	if (error == QR_OK)
+		error = take(restore, &header, NULL);
+	return error == QR_OK ? tool_replay(plan) : error;
+}
+
+static enum qr_error cut_archived(struct restore *restore, struct copy *copy,
+				  const struct dp_cut_log *log)
+{
+	const struct tool_planned *planned = tool_plan_find(&restore->plan, copy->group);
+	uint64_t digest = planned->kept.chain + log->last;
+
+	/* A partition that began after the time is only in some points. */
+	if (log->last == 0)
+		return QR_OK;
+	restore->mark += digest;
+	restore->fingerprint ^= qr_crc32c(copy->group + copy->restored.renumbered,
+					  (const uint8_t *)&digest, sizeof(digest));
+	(void)printf("group %u: %s/%u, offsets %llu to %llu%s\n", copy->group, planned->row.name,
+		     planned->row.partition, (unsigned long long)copy->begin.start.offset,
+		     (unsigned long long)planned->kept.offset,
+		     copy->is_discarded && restore->options->node != 0 ? ", not on this node" : "");
+	if (log->cut.cause != DP_CUT_NONE)
+		tool_whole_print_cut(log, &(struct store_backup_end){.last = planned->kept}, NULL);
+	if (log->last > planned->kept.index)
+		(void)printf("group %u: ENDS LATER: it was trimmed before it was archived\n",
+			     copy->group);
+	if (restore->directory == NULL || copy->is_discarded || log->last == copy->end.last.index)
+		return QR_OK;
+	return wrote(restore, copy, tool_restored_cut(&copy->restored, log->last, &copy->end));
+}
+
 /* ---- the ends of the logs ---- */
 
 /** Tell the cut what the backups say about their ends. The order of the files must not matter. */
@@ -256,6 +357,8 @@ static enum qr_error cut_group(struct restore *restore, struct copy *copy,
 	const struct store_backup_end end = copy->end;
 	enum qr_error error = QR_OK;
 
+	if (restore->options->archive != NULL)
+		return cut_archived(restore, copy, log);
 	if (copy->chosen != NULL && end.last.index < copy->chosen->settled)
 		return contradict(restore, copy);
 	tool_backup_print(stdout, &copy->begin, &end);
@@ -278,6 +381,9 @@ static enum qr_error end_group(struct restore *restore, struct copy *copy,
 	struct tool_restored *restored = &copy->restored;
 	enum qr_error error = tool_restored_end(restored, &copy->end);
 
+	if (restore->options->archive != NULL)
+		return wrote(restore, copy, error);
+	restore->mark += restored->chain;
 	if (error == QR_OK && restored->decree != NULL)
 		tool_decree_print(restored->decree, copy->group, log->cut.cause != DP_CUT_NONE);
 	restore->fingerprint ^=
@@ -289,21 +395,25 @@ static enum qr_error end_group(struct restore *restore, struct copy *copy,
 static enum qr_error run(struct restore *restore, const char *folder)
 {
 	struct tool_whole *whole = &restore->whole;
+	bool is_archive = restore->options->archive != NULL;
 	enum qr_error error;
 
 	tool_whole_init(whole, restore->options, folder);
-	error = take_all(restore);
-	if (error == QR_OK) {
+	error = is_archive ? take_archive(restore, folder) : take_all(restore);
+	if (error == QR_OK && !is_archive)
 		describe_ends(restore);
+	if (error == QR_OK)
 		tool_whole_solve(whole);
-	}
 	tool_whole_fini(whole);
 	for (uint32_t c = 0; error == QR_OK && c < restore->count; c++)
 		error = cut_group(restore, &restore->copies[c], &whole->logs[c]);
+	if (error == QR_OK && is_archive)
+		tool_plan_print(&restore->plan);
 	if (error == QR_OK)
 		error = tool_whole_judge(whole, &restore->problem);
 	for (uint32_t c = 0; c < restore->count; c++) {
-		if (error == QR_OK && restore->directory != NULL)
+		if (error == QR_OK && restore->directory != NULL &&
+		    !restore->copies[c].is_discarded)
 			error = end_group(restore, &restore->copies[c], &whole->logs[c]);
 		tool_restored_fini(&restore->copies[c].restored);
 	}
@@ -315,9 +425,7 @@ static enum qr_error run(struct restore *restore, const char *folder)
 
 static int check(struct restore *restore)
 {
-	const char *folder = secure_getenv("TMPDIR");
-
-	if (run(restore, folder != NULL ? folder : "/var/tmp") != QR_OK) {
+	if (run(restore, tool_temporary_folder()) != QR_OK) {
 		tool_complain(restore->problem.text);
 		return TOOL_FAILED;
 	}
@@ -331,11 +439,8 @@ static enum qr_error write_mark(struct restore *restore, int folder)
 {
 	int fd = openat(folder, MARK_NAME, O_WRONLY | O_CREAT | O_SYNC | O_CLOEXEC, 0640);
 	enum qr_error error = QR_OK;
-	unsigned long long mark = 0;
 
-	for (uint32_t c = 0; c < restore->count; c++)
-		mark += restore->copies[c].restored.chain;
-	if (fd < 0 || dprintf(fd, "%016llx\n", mark | 1) < 0) {
+	if (fd < 0 || dprintf(fd, "%016llx\n", restore->mark | 1) < 0) {
 		error = store_problem_set(&restore->problem, QR_IO, "the file '" MARK_NAME "': %s",
 					  strerrordesc_np(errno));
 	}
@@ -399,6 +504,14 @@ static int restore_into(struct restore *restore, const char *path)
 		tool_complain(restore->problem.text);
 		return TOOL_FAILED;
 	}
+	if (restore->options->log != NULL) {
+		(void)printf("fingerprint %08x. On each member, move %s/group-* into the data "
+			     "directory. Then run:\n"
+			     "  quorate log create NAME --first-group %u --partitions %u --nodes "
+			     "MEMBERS\n",
+			     restore->fingerprint, path, restore->plan.first_group, restore->count);
+		return TOOL_OK;
+	}
 	(void)printf("%s is node %u's directory, fingerprint %08x. Start no node before all of "
 		     "them were "
 		     "restored and have printed the same fingerprint\n",
@@ -413,7 +526,8 @@ static bool choose(struct restore *restore)
 {
 	const struct tool_options *options = restore->options;
 
-	restore->chooses = restore->backup_count > 1 || options->members != 0;
+	restore->chooses =
+		options->archive == NULL && (restore->backup_count > 1 || options->members != 0);
 	restore->decree = (struct tool_decree){options->members, &restore->choice};
 	for (uint32_t i = 0; restore->chooses && i < restore->backup_count; i++) {
 		if (strcmp(options->operands[i], "-") != 0)
@@ -430,18 +544,43 @@ static bool choose(struct restore *restore)
 	return false;
 }
 
+/** Returns what is wrong with the command line, or NULL. */
+static const char *find_misuse(const struct tool_options *options)
+{
+	uint32_t directories = options->check ? 0 : 1;
+
+	if (options->archive == NULL && options->operand_count <= directories)
+		return "restore takes a backup, or several, and a directory";
+	if (!options->check && options->node == 0)
+		return "restore needs --node N, the node that will use the directory";
+	if (options->log == NULL && options->first_group != 0)
+		return "--first-group needs --log";
+	if (options->archive == NULL) {
+		return options->at_ns != 0 || options->timeline != NULL || options->log != NULL ||
+				       options->incomplete
+			       ? "--at, --timeline, --incomplete and --log need --archive"
+			       : NULL;
+	}
+	if (options->operand_count < directories || options->operand_count > 1)
+		return "restore --archive takes one directory, and no backup";
+	if (options->log == NULL)
+		return options->members != 0 ? "with --archive, --members needs --log" : NULL;
+	if (options->group_given || options->log[0] == '_')
+		return "--log restores a whole log, and none of the cluster's own";
+	return options->check || qr_nodes_has(options->members, options->node)
+		       ? NULL
+		       : "--log needs --members: the nodes that get the log, including this one";
+}
+
 int tool_restore(const struct tool_options *options)
 {
 	static struct restore restore;
+	const char *misuse = find_misuse(options);
 
 	restore.options = options;
 	restore.backup_count = options->operand_count - (options->check ? 0 : 1);
-	if (restore.backup_count == 0) {
-		tool_complain("restore takes a backup, or several, and a directory");
-		return TOOL_USAGE;
-	}
-	if (!options->check && options->node == 0) {
-		tool_complain("restore needs --node N, the node that will use the directory");
+	if (misuse != NULL) {
+		tool_complain(misuse);
 		return TOOL_USAGE;
 	}
 	if (!choose(&restore))

@@ -21,6 +21,7 @@ struct tool_restored {
 	qr_node node;
 	uint64_t cluster; /* that it is to belong to: what carries another one is written anew */
 	const struct tool_decree *decree; /* what follows the end of the backup; NULL: nothing */
+	qr_group renumbered;		  /* the group's new number; 0: it keeps its own */
 
 	int folder; /* -1: the group is paused */
 	struct store_backup_group group;

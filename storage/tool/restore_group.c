@@ -8,7 +8,7 @@
  * the original. The log's last entry stays in its segment, as on a node. Writeback begins piece by
  * piece, and a segment is synced when the next one has been written, so that the disk stays busy.
  *
- * For another cluster the headers of entries are written anew, and with them the chain: header and
+ * For another cluster or group the entries' headers are rewritten, and with them the chain: header and
  * digest of each, the bases of the snapshots, the settled prefix. Payloads and positions stay.
  *
  * Where a log ends is known only after the whole input, which may be a pipe. So all entries are
@@ -251,9 +251,11 @@ enum qr_error tool_restored_group(struct tool_restored *restored,
 	}
 	if (restored->segment_blocks != 0) { /* once more, from the beginning */
 		close_files(restored);
-		store_directory_discard_group(restored->directory, group->group);
+		store_directory_discard_group(restored->directory, restored->group.group);
 	}
 	restored->group = *group;
+	if (restored->renumbered != 0)
+		restored->group.group = restored->renumbered;
 	restored->segment.is_begun = false;
 	restored->segment_blocks = group->geometry.segment_blocks;
 	restored->chain = group->before.chain;
@@ -261,7 +263,8 @@ enum qr_error tool_restored_group(struct tool_restored *restored,
 	restored->format = group->is_packed ? STORE_FORMAT_PACKED : STORE_FORMAT_FIRST;
 	restored->packed_end = 0;
 	run.size_bytes = 0;
-	error = store_directory_group(restored->directory, group->group, &none, &restored->problem);
+	error = store_directory_group(restored->directory, restored->group.group, &none,
+				      &restored->problem);
 	return error == QR_OK ? resume(restored) : error;
 }
 
@@ -299,6 +302,7 @@ static void adopt_entry(struct tool_restored *restored, const struct store_entry
 	struct store_entry adopted = *entry;
 
 	adopted.cluster = restored->cluster;
+	adopted.group = restored->group.group;
 	adopted.chain = restored->chain;
 	store_entry_encode(bytes, &adopted);
 }
@@ -314,7 +318,7 @@ enum qr_error tool_restored_entry(struct tool_restored *restored, const struct s
 
 	if (error != QR_OK)
 		return error;
-	if (entry->cluster != restored->cluster)
+	if (entry->cluster != restored->cluster || entry->group != restored->group.group)
 		adopt_entry(restored, entry, bytes);
 	restored->chain = store_entry_digest(bytes);
 	if (entry->format > restored->format)
@@ -461,6 +465,7 @@ static enum qr_error adopt_snapshots(struct tool_restored *restored)
 		struct store_snapshot *snapshot = &restored->snapshots[n];
 
 		snapshot->cluster = restored->cluster;
+		snapshot->group = restored->group.group;
 		snapshot->retained_records = 0; /* no replica has more than the backup */
 		store_snapshot_encode(block, snapshot);
 		store_snapshot_name(name, n);

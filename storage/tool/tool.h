@@ -38,6 +38,15 @@ struct tool_options {
 	bool check;	     /* restore: write nothing */
 	enum tool_cut cut;
 	struct seal_keyring keys; /* from --archive-key; empty without it */
+
+	/* For reading an archive; NULL or 0: not given. */
+	const char *archive;
+	const char *credentials;
+	const char *timeline;
+	uint64_t at_ns;
+	bool incomplete; /* partitions may end before that time */
+	const char *log; /* restore only this log, under new group numbers */
+	qr_group first_group;
 };
 
 /* Exit statuses of a command. */
@@ -92,6 +101,11 @@ const struct tool_snapshot *tool_snapshots_find_beginning(const struct tool_repl
 /** Read a sound snapshot's whole blocks. Returns false if the node has overwritten it meanwhile. */
 bool tool_snapshot_load(const struct tool_replica *replica, const struct tool_snapshot *file,
 			uint8_t *bytes);
+
+/** TMPDIR, or else /var/tmp. */
+const char *tool_temporary_folder(void);
+/** Open a new file without a name. Returns -1 and sets errno if that fails. */
+int tool_temporary_file(const char *folder);
 
 /** A string of JSON with its quotes. */
 void tool_print_string(const char *text);

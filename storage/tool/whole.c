@@ -29,18 +29,32 @@ void tool_whole_fini(struct tool_whole *whole)
 		(void)munmap(whole->arena.base, whole->arena.size_bytes);
 }
 
+const char *tool_temporary_folder(void)
+{
+	const char *folder = secure_getenv("TMPDIR");
+
+	return folder != NULL ? folder : "/var/tmp";
+}
+
+int tool_temporary_file(const char *folder)
+{
+	char path[PATH_MAX];
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "%s/quorate-XXXXXX", folder);
+	fd = mkostemp(path, O_CLOEXEC);
+	if (fd >= 0)
+		(void)unlink(path);
+	return fd;
+}
+
 static void *grow(void *context, size_t *size_bytes)
 {
 	struct tool_whole *whole = context;
-	char path[PATH_MAX];
 	void *rows;
 
-	if (whole->fd < 0) {
-		(void)snprintf(path, sizeof(path), "%s/quorate-cut-XXXXXX", whole->folder);
-		whole->fd = mkostemp(path, O_CLOEXEC);
-		if (whole->fd >= 0)
-			(void)unlink(path);
-	}
+	if (whole->fd < 0)
+		whole->fd = tool_temporary_file(whole->folder);
 	*size_bytes += *size_bytes / 8;
 	/* Without its blocks, a write to the mapping would end with SIGBUS on a full disk. */
 	whole->failed = whole->fd < 0 ? errno : posix_fallocate(whole->fd, 0, (off_t)*size_bytes);
@@ -109,7 +123,8 @@ enum qr_error tool_whole_take(struct tool_whole *whole, const struct store_backu
 		whole->log = item->group.continues ? dp_cut_find_log(cut, item->group.group)
 						   : dp_cut_add_log(cut, item->group.group,
 								    item->group.start.before);
-	} else if (whole->options->cut == TOOL_CUT_NONE || whole->options->group_given) {
+	} else if (whole->options->cut == TOOL_CUT_NONE || whole->options->group_given ||
+		   whole->options->log != NULL) {
 		return QR_OK;
 	} else if (item->kind == STORE_BACKUP_SNAPSHOT) {
 		error = take_snapshot(whole, &item->snapshot, bytes);
@@ -175,7 +190,7 @@ void tool_whole_print_cut(const struct dp_cut_log *log, const struct store_backu
 /** Returns true if the absent log was probably not deleted. Backups do not record deletions. */
 static bool print_absent(const struct tool_whole *whole, const struct dp_cut_log *log)
 {
-	if (log->absent.cause == DP_CUT_NONE)
+	if (log->absent.cause == DP_CUT_NONE || whole->options->archive != NULL)
 		return false;
 	(void)printf("group %u: shared transactions with group %u until %.0f s before the backup; "
 		     "that group was deleted, or is in another node's backup\n",
@@ -214,13 +229,17 @@ enum qr_error tool_whole_judge(const struct tool_whole *whole, struct store_prob
 		has[DP_CUT_ABSENT] |= print_absent(whole, log);
 		is_cut |= log->cut.cause != DP_CUT_NONE;
 	}
-	if (is_cut)
+	if (is_cut && options->archive == NULL)
 		(void)printf("committed transactions left out: %" PRIu64 "\n", whole->cut.left_out);
 	if (whole->cut.torn_before != 0) {
 		(void)printf("transactions that were torn before the backup: %" PRIu64 "\n",
 			     whole->cut.torn_before);
 	}
-	if (has[DP_CUT_FLOOR]) {
+	if (options->archive != NULL && (has[DP_CUT_FLOOR] || has[DP_CUT_OLD])) {
+		refusal =
+			"transactions would be torn: choose another time, allow a cut of more than "
+			"5 minutes with --cut=whole, or accept the torn ones with --cut=partial";
+	} else if (has[DP_CUT_FLOOR]) {
 		refusal = "no cut makes all transactions whole: use backups that end closer "
 			  "together, or accept the torn ones with --cut=partial";
 	} else if (has[DP_CUT_OLD]) {

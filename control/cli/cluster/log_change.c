@@ -504,6 +504,11 @@ static void read_partitions(void *field, char *text, struct argp_state *state)
 	read_count(field, "partitions", dp_config_key_find("log", "partitions")->max, text, state);
 }
 
+static void read_first_group(void *field, char *text, struct argp_state *state)
+{
+	read_count(field, "first_group", INT32_MAX, text, state);
+}
+
 static void read_replicas(void *field, char *text, struct argp_state *state)
 {
 	read_count(field, "replicas", DP_CONFIG_VOTERS_MAX, text, state);
@@ -565,6 +570,8 @@ static const struct ctl_usage_item create_items[] = {
 	 read_nodes},
 	{"adopt", 0, NULL, "adopt a log that nodes have and the control log does not know",
 	 CTL_AT(body), read_adopt},
+	{"first-group", 0, "N", "use the files that 'quorate restore --log' has made for --nodes",
+	 CTL_AT(body), read_first_group},
 	QR_LOG_SETTINGS(QR_SETTING_SKIP, OPTION, OPTION){0},
 };
 
