@@ -3,78 +3,26 @@
 
 import contextlib
 import glob
-import multiprocessing
 import os
 import re
 import shutil
 import subprocess
-import sys
-
-import confluent_kafka
 
 import gateways
 import tap
 from cluster import Daemons, wait_for, wait_for_data
+from restoring import BANK, LOGS, TRANSFERS_MAX, connect, pad, read, restore, run_bank, run_pipeline, transfer, wait_shortened, wipe, working
 from smalldisk import SmallDisk, unavailable
 from tap import Skip, check, equal
 
-os.environ["QUORATE_LIBRARY"] = os.path.join(tap.BUILD, "dataplane/client/libquorate.so.0")
-sys.path.insert(0, os.path.join(tap.SOURCE, "dataplane/client/python"))
-
-import quorate  # noqa: E402
-
-BANK = ("debits", "credits")
-LOGS = [f"{log}:partitions=4" for log in (*BANK, "output", "kafka.transactions")]
 SNAPSHOTS = {"storage": {"snapshot": "2M"}}
 CONTROLLED = {**SNAPSHOTS, "control": {"nodes": "1", "spare": "8"}}
-PADDING_MIB = 12
-TRANSFERS_MAX = 100000
-
-
-def connect(nodes):
-  return quorate.Client(nodes.endpoints(), nodes.name, timeout=60)
-
-
-def transfer(nodes, numbers):
-  """Each transfer has a record in both logs of the bank. Two transfers in a row often share no partition."""
-  with connect(nodes) as client, client.transactor() as transactor:
-    for number in numbers:
-      with transactor.transaction() as transaction:
-        for log in BANK:
-          transaction.send(log, str(number), key=f"{log}{number}")
-
-
-def read(nodes, log):
-  with connect(nodes) as client:
-    return sorted(int(record.value) for record in client.consumer(log) if record.value.isdigit())
-
-
-def pad(nodes, log, mib=PADDING_MIB):
-  nodes.quorate("append", log, "--key", "padding", input=(b"x" * 32767 + b"\n") * 32 * mib)
-
-
-def wait_shortened(nodes, log):
-  wait_for(lambda: 0 < nodes.replicas(log).get(1, {}).get("log_bytes", 0) < PADDING_MIB << 20, 120, f"the first segments of {log} are deleted")
 
 
 def trim(nodes, log, before):
   with Daemons(nodes) as daemons:
     daemons.start()
     nodes.quorate("log", "trim", log, "--before", str(before), "--yes")
-
-
-def wipe(nodes, node):
-  for suffix in ("", "-control"):
-    shutil.rmtree(nodes.data(node) + suffix, ignore_errors=True)
-
-
-def restore(nodes, *arguments, status=0, node=1):
-  wipe(nodes, node)
-  said = nodes.quorate_log("restore", *arguments, nodes.data(node), "--node", str(node), status=status)
-  if status == 0:
-    nodes.quorate_log("verify", nodes.data(node))
-  equal(os.path.exists(nodes.data(node)), status == 0, "whether there is a directory")
-  return said
 
 
 def start(nodes):
@@ -88,45 +36,6 @@ def start(nodes):
 
 
 # ---- under load ----
-
-def run_bank(site, count):
-  def numbers():
-    for count.value in range(TRANSFERS_MAX):
-      yield count.value
-  transfer(site.nodes, numbers())
-
-
-def run_pipeline(site, count):
-  """A Kafka client copies the bank's credits exactly once, so the cut also shortens its input."""
-  common = {"bootstrap.servers": site.bootstrap(), "log_level": 0}
-  producer = confluent_kafka.Producer({**common, "transactional.id": "copier", "linger.ms": 1})
-  producer.init_transactions(60)
-  producer.list_topics("output", 60)
-  consumer = confluent_kafka.Consumer({**common, "group.id": "copier", "auto.offset.reset": "earliest", "enable.auto.commit": False,
-                                       "fetch.wait.max.ms": 50})
-  consumer.subscribe(["credits"])
-  for _ in range(TRANSFERS_MAX):
-    if messages := [message for message in consumer.consume(500, 0.01) if not message.error()]:
-      producer.begin_transaction()
-      for message in messages:
-        producer.produce("output", message.value(), partition=int(message.value()) % 3)
-      ends = {message.partition(): message.offset() + 1 for message in messages}
-      producer.send_offsets_to_transaction([confluent_kafka.TopicPartition("credits", *end) for end in ends.items()], consumer.consumer_group_metadata(), 60)
-      producer.commit_transaction(60)
-      count.value += 1
-
-
-@contextlib.contextmanager
-def working(work, site):
-  count = multiprocessing.Value("q", 0, lock=False)
-  process = multiprocessing.Process(target=work, args=(site, count), daemon=True)
-  process.start()
-  try:
-    yield count
-  finally:
-    process.kill()
-    process.join(60)
-
 
 def under_load(sources, settings):
   with gateways.running(LOGS, settings) as site:
