@@ -69,6 +69,7 @@ struct ctl_arguments {
 	const char *verdict; /* to force on a transaction: "commit" or "abort"; or NULL */
 	bool from_end;	     /* the newest record, and not the first one */
 	bool no_iommu;
+	bool encrypts;
 	bool follow;
 	bool offsets;
 	bool null;

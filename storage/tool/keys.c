@@ -4,6 +4,21 @@
 
 #include <stdio.h>
 
+#define PATH_SHOWN_BYTES 300 /* in a dp_keys_problem */
+
+/* Print the cause, without advice that is meant for the cluster's key. */
+static void complain(const char *path, struct dp_keys_problem *problem)
+{
+	char *cause = problem->text + strlen("key file ") + strnlen(path, PATH_SHOWN_BYTES);
+	char *advice = strchr(cause, strchr(cause, ';') != NULL ? ';' : ':');
+
+	if (advice != NULL &&
+	    (strstr(advice, "cluster") != NULL || strstr(advice, "node") != NULL ||
+	     strstr(advice, "[security]") != NULL))
+		*advice = '\0';
+	tool_complain(problem->text);
+}
+
 bool tool_keys_load(const char *path, struct seal_keyring *ret_ring)
 {
 	struct dp_keys_problem problem;
@@ -11,7 +26,7 @@ bool tool_keys_load(const char *path, struct seal_keyring *ret_ring)
 	dp_keys_hide();
 	if (dp_keys_load(path, ret_ring, &problem) == QR_OK)
 		return true;
-	tool_complain(problem.text);
+	complain(path, &problem);
 	return false;
 }
 
@@ -21,7 +36,7 @@ int tool_create_key(const struct tool_options *options)
 	struct seal_keyring ring;
 
 	if (dp_keys_create(options->operands[0], &ring, &problem) != QR_OK) {
-		tool_complain(problem.text);
+		complain(options->operands[0], &problem);
 		return TOOL_FAILED;
 	}
 	(void)printf("created key %08x in %s\n"

@@ -9,9 +9,11 @@ backup leaves nothing.
 
 import glob
 import os
+import random
 import re
 import subprocess
 import time
+from pathlib import Path
 
 import tap
 from cluster import mortal, wait_for
@@ -231,6 +233,55 @@ def _refused(nodes, path, data, target):
     return said
 
 
+def create_key(nodes, path):
+    return subprocess.run([f"{nodes.build}/storage/quorate-log", "create-key", path],
+                          stdout=subprocess.DEVNULL, check=False, timeout=60).returncode
+
+
+def encrypted():
+    """an encrypted backup needs its key and all its bytes, also in a pipe and beside another"""
+    with tap.small_cluster() as nodes:
+        key, other, path, second, target = (os.path.join(nodes.directory, name) for name in
+                                            ("key", "other", "backup", "second", "target"))
+        records = [random.Random(seed).randbytes(1000).hex().encode() for seed in range(2000)]
+        nodes.start()
+        nodes.quorate("append", "demo", input=b"\n".join(records) + b"\n")
+        wait_settled(nodes, 1)
+        command = ["backup", nodes.data(1), "--archive-key"]
+        said = tool(nodes, *command, key, "-o", path, status=1)
+        check(said.endswith("does not exist\n") and not os.path.exists(path), said)
+        equal([create_key(nodes, name) for name in (key, other, key)], [0, 0, 1], "create-key")
+        tool(nodes, *command, key, "-o", path)
+        sealed = Path(path).read_bytes()
+        plain = Path(back_up(nodes, 1, "plain")[0]).read_bytes()
+        check(records[0][:32] in plain and records[0][:32] not in sealed, "a readable record")
+        right = ["--archive-key", key]
+        for content, options, cause in (
+                (sealed, [], "is encrypted with key"),
+                (sealed, ["--archive-key", other], "this key file lacks"),
+                (plain, right, "not an encrypted backup"),
+                (sealed[:20], right, "ends too soon"),
+                (sealed[:-1], right, "ends too soon"),
+                (sealed + b"\n", right, "damaged"),
+                (sealed[:MIB] + bytes(16) + sealed[MIB + 16:], right, "damaged")):
+            said = tool(nodes, "restore", "-", target, "--node=1", *options, status=1,
+                        stdin=None, input=content)
+            check(cause in said and not os.path.exists(target), said)
+        Path(other).write_bytes(Path(other).read_bytes() + Path(key).read_bytes())
+        Path(second).write_bytes(subprocess.check_output(
+            [nodes.binary("quorate"), *command, other], timeout=120))
+        tool(nodes, "restore", "--check", second, *right, status=1)
+        tool(nodes, "restore", "--check", "-", *right, stdin=None, input=sealed)
+        nodes.stop()
+        put_away(nodes)
+        for node in nodes.nodes:
+            tool(nodes, "restore", path, second, nodes.data(node), f"--node={node}",
+                 "--archive-key", other)
+        nodes.start()
+        nodes.wait_converged()
+        check(read_lines(nodes) == records, "the restored records differ")
+
+
 def full_disks():
     """a full disk ends a backup and a restore with the reason, and nothing is left on it"""
     if unavailable():
@@ -256,4 +307,4 @@ def full_disks():
 if __name__ == "__main__":
     tap.keep_mounts_private()
     tap.run([of_a_running_node, of_nodes_that_were_killed, of_a_log_that_begins_later,
-             no_whole_backup, full_disks])
+             no_whole_backup, encrypted, full_disks])

@@ -8,9 +8,11 @@ is this machine's, read-only. wipefs and mkfs.ext4 are real; the programs that n
 import contextlib
 import os
 import pty
+import re
 import shutil
 import subprocess
 import tempfile
+import uuid
 from pathlib import Path
 
 import tap
@@ -48,6 +50,24 @@ PROGRAMS = {
     disable-*.mount) sed -i /quorate/d /proc/self/mountinfo ;;
     esac""",
 }
+# The header has what wipefs reads. The slots for the passphrase and the TPM are files. A command fails if /played/fails names it.
+LUKS_PROGRAMS = {
+  "cryptsetup": r"""put() { printf "$2" | dd of=/dev/sdb bs=1 seek="$1" conv=notrunc status=none; }
+    ! grep -qsxe "$1" /played/fails || exit 1
+    for word; do
+      case $1$word in
+      *--label=*) put 0 'LUKS\272\276\0\2'; put 24 "${word#*=}\0" ;;
+      *--uuid=*) put 168 "${word#*=}"; cat >/played/passphrase ;;
+      open--key-file=/dev/stdin) exec cmp -s - /played/passphrase ;;
+      open--key-file=*) exec cmp -s "${word#*=}" /played/passphrase ;;
+      open--token-only) exec cmp -s /dev/tpmrm0 /played/token ;;
+      esac
+    done""",
+  "systemd-cryptenroll": "case $2 in --wipe*) rm -f /played/token ;; --tpm2*) [ -e /played/token ] || cp /dev/tpmrm0 /played/token ;; esac",
+  "install": 'mkdir -p "${4%/*}" && cat >"$4"',
+  "sync": "true",
+}
+ENCRYPT = "--disk /dev/sdb --encrypt"
 
 
 class Played:
@@ -292,6 +312,87 @@ def disks():
     check(b"quorate" in machine.state()[1], "the label")
 
 
+@contextlib.contextmanager
+def played_with_luks():
+  with played() as machine:
+    for name, script in LUKS_PROGRAMS.items():
+      machine.program(name, script)
+    os.truncate(machine.write("dev/mapper/quorate-unfinished", ""), 16 << 20)
+    yield machine
+
+
+def unmount(machine):
+  machine.write("proc/self/mountinfo", ROOT_MOUNT)
+  machine.write("proc/sys/kernel/random/uuid", f"{uuid.uuid4()}\n")
+
+
+def encryption_keeps_data_and_keys():
+  """--encrypt prints the key once; no repeat formats the disk, and neither --undo nor a new disk removes a key file"""
+  with played_with_luks() as machine:
+    machine.unchanged(f"{ENCRYPT} --dry-run", "print  the recovery key", 0)
+    said, key = machine.setup(f"{ENCRYPT} --yes"), machine.read("played/passphrase")
+    check(re.fullmatch(r"(\w{8}-){7}\w{8}", key) and said.count(key) == 1, said)
+    [file] = [path for path, content in machine.state()[0].items() if key.encode() in content]
+    machine.write("sys/class/block/sdb/holders/dm-0/dm/name", file.stem)
+    machine.write("sys/class/block/sdb/holders/dm-0/dev", "254:0")
+    machine.write("proc/self/mountinfo", "30 20 254:0 / /var/lib/quorate rw - ext4 /dev/dm-0 rw\n")
+    machine.write("dev/tpmrm0", "added later")
+    for options in (ENCRYPT, f"{ENCRYPT} --erase /dev/sdb", "--disk /dev/sdb"):
+      machine.unchanged(f"{options} --yes", "Nothing to change.", 0)
+    machine.refuses(f"{ENCRYPT} --unlock tpm", "would still unlock")
+    for _ in ("unlocked", "locked"):
+      unmount(machine)
+      machine.unchanged(f"{ENCRYPT} --erase /dev/sdb --yes", "keep its data", 0)
+      shutil.rmtree(machine.root / "sys/class/block/sdb/holders", ignore_errors=True)
+    unmount(machine)
+    os.truncate(machine.write("dev/sdb", ""), 16 << 20)
+    machine.refuses("--disk /dev/sdb", "the previous data disk is encrypted")
+    check(key not in machine.setup(f"{ENCRYPT} --unlock file --yes"), "the new disk has the old key")
+    machine.setup("--undo --yes")
+    equal([path.name for path in (machine.root / UNITS).rglob("*quorate*")], [], "the units")
+    equal({path.read_text() for path in file.parent.iterdir()}, {key, machine.read("played/passphrase")}, "the key files")
+
+
+def encryption_recovers():
+  """With a TPM no file has the key, and only the recovery key enrolls another TPM"""
+  with played_with_luks() as machine:
+    machine.refuses(f"{ENCRYPT} --unlock tpm", "no TPM is usable")
+    machine.refuses(f"{ENCRYPT} --recovery-key /key", "no encrypted data disk")
+    machine.write("dev/tpmrm0", "first")
+    machine.setup(f"{ENCRYPT} --yes")
+    key = machine.read("played/passphrase")
+    unmount(machine)
+    machine.write("dev/tpmrm0", "second")
+    machine.refuses(f"{ENCRYPT} --erase /dev/sdb", "the TPM does not unlock it")
+    machine.refuses(f"{ENCRYPT} --recovery-key /key", "/key is missing")
+    machine.write("key", key[1:])
+    machine.refuses(f"{ENCRYPT} --recovery-key /key", "does not hold the recovery key")
+    machine.write("key", f" {key}\r\n")
+    machine.unchanged(f"{ENCRYPT} --recovery-key /key --yes", "keep its data", 0)
+    equal(machine.read("played/token"), "second", "the enrolled TPM")
+    check(not any(key.encode() in content for content in machine.state()[0].values()), "a file has the key")
+
+
+def encryption_refuses():
+  """It takes neither a plain data disk nor a half-formatted one for an encrypted data disk"""
+  with played_with_luks() as machine:
+    machine.setup("--disk /dev/sdb --yes")
+    machine.refuses(f"{ENCRYPT} --erase /dev/sdb", "records that are not encrypted")
+    machine.setup("--undo --yes")
+    machine.refuses(ENCRYPT, "records that are not encrypted")
+    machine.write("played/fails", "--version\n")
+    machine.refuses(f"{ENCRYPT} --erase /dev/sdb", "cryptsetup-bin")
+    machine.write("played/fails", "close\n")
+    check("not done: print the recovery key" in (said := machine.setup(f"{ENCRYPT} --erase /dev/sdb --yes", 1)), said)
+    machine.refuses(ENCRYPT, "with the label quorate-unfinished")
+    machine.write("sys/class/block/sdb/holders/dm-0/dm/name", "quorate-unfinished")
+    machine.write("sys/class/block/sdb/holders/dm-0/dev", "254:0")
+    machine.refuses(ENCRYPT, "first run 'cryptsetup close quorate-unfinished'")
+    for options, reason in (("--encrypt", "need --disk"), ("--disk /dev/sdb --unlock tpm", "needs --encrypt"), (f"{ENCRYPT} --unlock usb", "tpm or file"),
+                            (f"{ENCRYPT} --erase /dev/sdb --recovery-key /key", "leave out --erase")):
+      machine.unchanged(options, reason, 2)
+
+
 def operators_files():
   """It neither replaces nor removes a file that it did not write"""
   with played() as machine:
@@ -335,4 +436,4 @@ def mistakes():
 
 if __name__ == "__main__":
   tap.run([asks_first, repeats_and_undoes, parts_are_independent, cards_in_use, other_cards, boots, bonds, clouds, disks, operators_files,
-           configuration, mistakes])
+           encryption_keeps_data_and_keys, encryption_recovers, encryption_refuses, configuration, mistakes])

@@ -25,7 +25,7 @@ from debian import output
 from tap import BUILD, SOURCE, Skip, check, equal
 
 CACHE = Path(BUILD, "setup-machine")
-SYSTEM = CACHE / "system"
+SYSTEM = CACHE / "system-2"  # count up when its contents change
 BOOT_S = 600
 ADDRESS, CARD_ADDRESS = f"{lab.CLIENTS}.1", f"{lab.DATA}.1"
 DISK, SWAP = "/dev/disk/by-id/virtio-data", "/dev/disk/by-id/virtio-swap"
@@ -36,7 +36,7 @@ DRIVER = f"basename $(readlink /sys/bus/pci/devices/{metal.NIC}/driver)"
 LOGIN, SPARE = "ls /sys/bus/pci/devices/0000:00:03.0/virtio*/net", f"ls /sys/bus/pci/devices/{metal.NIC}/net"  # print the interfaces
 FILES = "find /etc -type f -o -type l | sort"
 
-PACKAGES = "linux-image-cloud-amd64 initramfs-tools grub2-common grub-pc-bin systemd-sysv udev kmod busybox e2fsprogs"
+PACKAGES = "linux-image-cloud-amd64 initramfs-tools grub2-common grub-pc-bin systemd-sysv udev kmod busybox e2fsprogs cryptsetup-bin tpm2-tools"
 # GRUB's first menu is written by hand, because update-grub needs the real disk.
 INSTALL = f"""
 mkdir -p /boot/grub; cp -r /usr/lib/grub/i386-pc /boot/grub/
@@ -90,7 +90,7 @@ def fetch_system():
   debian.bootstrap(CACHE, platform.freedesktop_os_release().get("VERSION_CODENAME", "bookworm"))
   with debian.Machine(CACHE) as container:
     container.apt("update")
-    container.apt(f"install {PACKAGES}")
+    container.apt(f"install {PACKAGES} '?exact-name(systemd-cryptsetup)'")  # part of systemd before Debian 13
     container.run(INSTALL)
     output("cp", "-ax", f"/proc/{container.init}/root/.", container.directory / "copy")
     (container.directory / "copy").rename(SYSTEM)
@@ -251,7 +251,7 @@ def purge(guest):
 
 
 @contextlib.contextmanager
-def new_machine():
+def new_machine(*more_devices):
   if not os.environ.get(lab.INSIDE) or not SYSTEM.exists():
     raise Skip("needs root, QEMU, debootstrap and a mirror of Debian")
   metal.make_networks()
@@ -260,8 +260,9 @@ def new_machine():
     devices = ["-cpu", "Westmere,+rdrand", "-device", "intel-iommu,intremap=on",
                *metal.plug_in("client", "qclients", "virtio-net-pci,addr=0x3"),
                *metal.plug_in("card", "qdata", f"vmxnet3,addr={metal.NIC[8:10]}"), *spare_disk(large, "data", 6), *spare_disk(large, "swap", 7)]
-    guest = machine.Machine("machine", directory, ADDRESS, devices)
+    guest = machine.Machine("machine", directory, ADDRESS, [*devices, *more_devices])
     guest.disk = f"{large}/system"
+    guest.data_disk = f"{large}/data"
     write_disk(guest.disk, Path(large, "root"))
     try:
       guest.power_on()
@@ -271,10 +272,14 @@ def new_machine():
       guest.kill()
 
 
-if __name__ == "__main__":
+def prepare():
   if not os.environ.get(lab.INSIDE):
     with contextlib.suppress(Skip):
       machine.check_possible()
       fetch_system()
   lab.enter_network()
+
+
+if __name__ == "__main__":
+  prepare()
   tap.run([refusals, first_boot, node, second_boot, undo, again, purge], new_machine)

@@ -82,6 +82,7 @@ uint64_t ctl_doctor_memory_kib(const char *root, const char *key);
 
 void ctl_doctor_kernel(struct ctl_report *report);
 void ctl_doctor_memory(struct ctl_report *report);
+void ctl_doctor_swap(struct ctl_report *report);
 void ctl_doctor_cpu(struct ctl_report *report);
 void ctl_doctor_network(struct ctl_report *report);
 /** The cards that nodes are configured to drive, as far as they are in this machine. */

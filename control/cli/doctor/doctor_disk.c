@@ -161,6 +161,69 @@ static void check_new_space(struct ctl_report *report, const char *existing)
 	}
 }
 
+/* ---- encryption ---- */
+
+/* The folder in /sys of a block device, or of the one that holds a file. */
+static struct ctl_machine_text device_of(const char *path)
+{
+	struct stat info = {0};
+	dev_t number;
+
+	(void)stat(path, &info);
+	number = S_ISBLK(info.st_mode) ? info.st_rdev : info.st_dev;
+	return ctl_machine_path("", "/sys/dev/block/%u:%u", major(number), minor(number));
+}
+
+/* True if dm-crypt lies on every path from this device to a disk. */
+/* NOLINTNEXTLINE(misc-no-recursion): devices stack without cycles */
+static bool is_encrypted(const char *root, const char *device)
+{
+	struct ctl_machine_text uuid = ctl_machine_read(root, "%s/dm/uuid", device);
+	glob_t lower = ctl_machine_list(root, "%s/slaves/*", device);
+	bool all = lower.gl_pathc > 0;
+
+	for (size_t i = 0; i < lower.gl_pathc; i++)
+		all = all && is_encrypted("", lower.gl_pathv[i]);
+	globfree(&lower);
+	return all || strstr(uuid.text, "CRYPT-LUKS") != NULL ||
+	       strstr(uuid.text, "CRYPT-PLAIN") != NULL;
+}
+
+void ctl_doctor_swap(struct ctl_report *report)
+{
+	struct ctl_machine_text swaps = ctl_machine_read(report->root, "/proc/swaps");
+	const char *verdict = "none on a disk";
+
+	for (char *line = strchr(swaps.text, '\n'); line != NULL; line = strchr(line + 1, '\n')) {
+		struct ctl_machine_text path = ctl_machine_path(
+			report->root, "%.*s", (int)strcspn(line + 1, " \t"), line + 1);
+
+		if (strstr(path.text, "/dev/zram") != NULL)
+			continue;
+		if (!is_encrypted(report->root, device_of(path.text).text)) {
+			verdict = "not encrypted by dm-crypt: records and keys can reach it";
+			break;
+		}
+		verdict = "encrypted";
+	}
+	ctl_report_ok(report, "swap", "%s", verdict);
+}
+
+/* Returns the disk under an encrypted device, because it has the scheduler and the interrupts. */
+static struct ctl_machine_text check_encryption(struct ctl_report *report, const char *existing)
+{
+	struct ctl_machine_text device = device_of(existing);
+	glob_t lower = ctl_machine_list(report->root, "%s/slaves/*", device.text);
+	bool encrypted = is_encrypted(report->root, device.text);
+
+	ctl_report_ok(report, "encryption", "%s",
+		      encrypted ? "dm-crypt" : "none found; 'quorate setup --encrypt' adds it");
+	if (encrypted && lower.gl_pathc == 1)
+		device = ctl_machine_path("", "%s", lower.gl_pathv[0] + strlen(report->root));
+	globfree(&lower);
+	return device;
+}
+
 /* ---- the device ---- */
 
 /* A partition has no queue of its own. */
@@ -228,15 +291,9 @@ static void check_scheduler(struct ctl_report *report, const char *device, const
 
 static void check_device(struct ctl_report *report, const char *existing)
 {
-	struct ctl_machine_text device;
-	struct ctl_machine_text name;
-	struct stat info = {0};
+	struct ctl_machine_text device = check_encryption(report, existing);
+	struct ctl_machine_text name = ctl_machine_link(report->root, "%s", device.text);
 
-	if (stat(existing, &info) != 0)
-		return;
-	device = ctl_machine_path("", "/sys/dev/block/%u:%u", major(info.st_dev),
-				  minor(info.st_dev));
-	name = ctl_machine_link(report->root, "%s", device.text);
 	if (name.text[0] == '\0') {
 		ctl_report_bad(report, CTL_PROFILES_NONE, "device",
 			       "none known: the device under this file system cannot be checked\v"
@@ -273,6 +330,14 @@ void ctl_doctor_disk(struct ctl_report *report, const char *directory)
 {
 	char *existing;
 
+	if (lacks_data_disk(report, directory) &&
+	    ctl_machine_has(report->root, CTL_SETUP_UNITS CTL_SETUP_LUKS_UNIT)) {
+		ctl_report_bad(report, CTL_PROFILES_ALL, "data disk",
+			       "locked or missing: 'journalctl -u " CTL_SETUP_LUKS_UNIT
+			       "' says which\v"
+			       "if it is locked: quorate setup --disk DISK --recovery-key FILE");
+		return;
+	}
 	if (lacks_data_disk(report, directory)) {
 		ctl_report_bad(report, CTL_PROFILES_ALL, "data disk",
 			       "missing: nothing is mounted at " CTL_SETUP_DATA "\v"

@@ -82,4 +82,5 @@ void ctl_doctor_memory(struct ctl_report *report)
 	check_hugepages(report);
 	check_available(report);
 	check_numa(report);
+	ctl_doctor_swap(report);
 }

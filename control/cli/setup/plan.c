@@ -33,8 +33,10 @@
 		va_end(arguments);                                                                 \
 	} while (0)
 
-static const char *const verbs[] = {
-	[CTL_PLAN_WRITE] = "write", [CTL_PLAN_REMOVE] = "remove", [CTL_PLAN_RUN] = "run"};
+static const char *const verbs[] = {[CTL_PLAN_WRITE] = "write",
+				    [CTL_PLAN_REMOVE] = "remove",
+				    [CTL_PLAN_RUN] = "run",
+				    [CTL_PLAN_REVEAL] = "print"};
 
 /* ---- programs ---- */
 
@@ -57,8 +59,10 @@ static struct ctl_machine_text find_program(const char *command)
 }
 
 /* Returns true if the command exits with 0. */
-static bool execute(const char *command, int output_fd)
+static bool execute(const struct ctl_plan *plan, const char *command, int output_fd)
 {
+	int input_fd = memfd_create("input", MFD_CLOEXEC);
+	const char *input = plan->secret != NULL ? plan->secret : "";
 	char *words[WORDS_MAX + 1] = {NULL};
 	char *copy = ctl_heap_print("%s", command);
 	posix_spawn_file_actions_t actions;
@@ -68,13 +72,17 @@ static bool execute(const char *command, int output_fd)
 
 	for (size_t i = 0; i < WORDS_MAX; i++)
 		words[i] = strsep(&rest, " ");
-	if (posix_spawn_file_actions_init(&actions) == 0) {
+	if (fchmod(input_fd, 0600) == 0 &&
+	    pwrite(input_fd, input, strlen(input), 0) == (ssize_t)strlen(input) &&
+	    posix_spawn_file_actions_init(&actions) == 0) {
+		(void)posix_spawn_file_actions_adddup2(&actions, input_fd, STDIN_FILENO);
 		(void)posix_spawn_file_actions_adddup2(&actions, output_fd, STDOUT_FILENO);
 		if (posix_spawn(&child, find_program(command).text, &actions, NULL, words,
 				environ) == 0)
 			(void)waitpid(child, &status, 0);
 		(void)posix_spawn_file_actions_destroy(&actions);
 	}
+	(void)close(input_fd);
 	free(copy);
 	return status == 0;
 }
@@ -95,7 +103,7 @@ char *ctl_plan_query(struct ctl_plan *plan, const char *format, ...)
 
 	PRINT(format, command);
 	if (has_program(plan, command)) {
-		if (fd >= 0 && execute(command, fd) && fstat(fd, &info) == 0)
+		if (fd >= 0 && execute(plan, command, fd) && fstat(fd, &info) == 0)
 			output = ctl_heap_take((size_t)info.st_size + 1, 1);
 		if (output == NULL || pread(fd, output, (size_t)info.st_size, 0) != info.st_size)
 			(void)ctl_plan_refuse(plan, "'%s' failed: run it to see why", command);
@@ -104,6 +112,19 @@ char *ctl_plan_query(struct ctl_plan *plan, const char *format, ...)
 		(void)close(fd);
 	free(command);
 	return output;
+}
+
+bool ctl_plan_test(const struct ctl_plan *plan, const char *format, ...)
+{
+	int fd = memfd_create("output", MFD_CLOEXEC);
+	bool succeeded;
+	char *command;
+
+	PRINT(format, command);
+	succeeded = execute(plan, command, fd);
+	(void)close(fd);
+	free(command);
+	return succeeded;
 }
 
 /* ---- files ---- */
@@ -198,10 +219,20 @@ void ctl_plan_run(struct ctl_plan *plan, const char *format, ...)
 	add(plan, (struct ctl_plan_step){CTL_PLAN_RUN, command, NULL});
 }
 
-static bool take(const struct ctl_plan_step *step)
+void ctl_plan_reveal(struct ctl_plan *plan, const char *name)
 {
+	add(plan, (struct ctl_plan_step){CTL_PLAN_REVEAL, ctl_heap_print("%s", name), NULL});
+}
+
+static bool take(const struct ctl_plan *plan, const struct ctl_plan_step *step)
+{
+	if (step->action == CTL_PLAN_REVEAL) {
+		return dprintf(STDOUT_FILENO,
+			       "Keep %s away from this machine. It is printed only once:\n%s\n",
+			       step->subject, plan->secret) > 0;
+	}
 	if (step->action == CTL_PLAN_RUN)
-		return execute(step->subject, STDERR_FILENO);
+		return execute(plan, step->subject, STDERR_FILENO);
 	if (step->action == CTL_PLAN_WRITE ? write_file(step->subject, step->content)
 					   : unlink(step->subject) == 0)
 		return true;
@@ -214,7 +245,7 @@ bool ctl_plan_apply(const struct ctl_plan *plan)
 	size_t done = 0;
 
 	(void)umask(022);
-	while (done < plan->count && take(&plan->steps[done]))
+	while (done < plan->count && take(plan, &plan->steps[done]))
 		done++;
 	for (size_t i = done; i < plan->count; i++) {
 		ctl_complain("%s: %s %s", i == done ? "failed" : "not done",
@@ -230,6 +261,7 @@ void ctl_plan_fini(struct ctl_plan *plan)
 		free(plan->steps[i].content);
 	}
 	free(plan->steps);
+	free(plan->secret);
 	free(plan->text);
 	*plan = (struct ctl_plan){0};
 }

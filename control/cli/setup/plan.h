@@ -9,8 +9,8 @@
 #include <stddef.h>
 
 struct ctl_plan_step {
-	enum { CTL_PLAN_WRITE, CTL_PLAN_REMOVE, CTL_PLAN_RUN } action;
-	char *subject; /* a path, or a command whose words are separated by spaces */
+	enum { CTL_PLAN_WRITE, CTL_PLAN_REMOVE, CTL_PLAN_RUN, CTL_PLAN_REVEAL } action;
+	char *subject; /* a path, a command with spaces between its words, or the secret's name */
 	char *content; /* of a file to write; otherwise NULL */
 };
 
@@ -18,6 +18,7 @@ struct ctl_plan {
 	struct ctl_plan_step *steps;
 	size_t count;
 	char *text;	  /* the plan as it is printed; NULL: empty */
+	char *secret;	  /* the standard input of every command, or NULL; the plan frees it */
 	bool is_refused;  /* a reason was printed, and the plan must not be applied */
 	bool needs_grub;  /* a drop-in of GRUB is not in its menu */
 	bool lacks_words; /* there is no GRUB, so the operator edits the kernel's command line */
@@ -43,6 +44,8 @@ bool ctl_plan_remove(struct ctl_plan *plan, const char *path);
 /** Plan a command, which no shell will see. A missing program refuses the plan. */
 void ctl_plan_run(struct ctl_plan *plan, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
+/** Plan to print the secret under this name. The step fails if standard output does. */
+void ctl_plan_reveal(struct ctl_plan *plan, const char *name);
 
 /** Take the steps in order. After a failure, prints the steps that remain and returns false. */
 bool ctl_plan_apply(const struct ctl_plan *plan);
@@ -54,6 +57,9 @@ bool ctl_plan_owns(const char *path);
  * plan and returns NULL.
  */
 char *ctl_plan_query(struct ctl_plan *plan, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+/** Run a command that changes nothing, now. Returns true if it succeeds. */
+bool ctl_plan_test(const struct ctl_plan *plan, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
 #endif

@@ -48,6 +48,13 @@ static const struct ctl_usage_item items[] = {
 	 CTL_AT(path), NULL},
 	{"erase", 0, "DISK", "format the disk of --disk even if it is not empty", CTL_AT(name),
 	 NULL},
+	{"encrypt", 0, NULL, "put that disk on LUKS2, and print its recovery key", CTL_AT(encrypts),
+	 NULL},
+	{"unlock", 0, "HOW",
+	 "unlock it at each boot by 'tpm' or 'file'; default: tpm if there is one", CTL_AT(method),
+	 NULL},
+	{"recovery-key", 0, "FILE", "let this machine unlock an encrypted disk again",
+	 CTL_AT(secret_file), NULL},
 	{"undo", 0, NULL, "remove all that setup has added; the data stays on its disk",
 	 CTL_AT(drops), NULL},
 	{0},
@@ -66,6 +73,15 @@ static void check(void *context, const struct argp_state *state)
 
 	if (arguments->name != NULL && arguments->path == NULL)
 		ctl_usage_refuse(state, "--erase needs --disk, with the same disk");
+	if ((arguments->encrypts || arguments->secret_file != NULL) && arguments->path == NULL)
+		ctl_usage_refuse(state, "--encrypt and --recovery-key need --disk");
+	if (arguments->secret_file != NULL && arguments->name != NULL)
+		ctl_usage_refuse(state, "--recovery-key keeps the disk's data: leave out --erase");
+	if (arguments->method != NULL && !arguments->encrypts && arguments->secret_file == NULL)
+		ctl_usage_refuse(state, "--unlock needs --encrypt or --recovery-key");
+	if (arguments->method != NULL && strcmp(arguments->method, "tpm") != 0 &&
+	    strcmp(arguments->method, "file") != 0)
+		ctl_usage_refuse(state, "--unlock takes tpm or file");
 	if (arguments->no_iommu && arguments->device == NULL)
 		ctl_usage_refuse(state, "--no-iommu needs --device");
 	if (arguments->drops && names_a_part(arguments))
@@ -109,7 +125,7 @@ void ctl_setup_require_no_node(struct ctl_plan *plan, bool at_boot_too)
 static void plan_undo(struct ctl_plan *plan)
 {
 	static const char *const units[] = {CTL_SETUP_CARD_UNIT, CTL_SETUP_CARD2_UNIT,
-					    CTL_SETUP_DISK_UNIT};
+					    CTL_SETUP_DISK_UNIT, CTL_SETUP_LUKS_UNIT};
 
 	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
 		struct ctl_machine_text path = ctl_machine_path("", CTL_SETUP_UNITS "%s", units[i]);
@@ -174,6 +190,8 @@ static void plan_parts(struct ctl_plan *plan, const struct ctl_arguments *argume
 {
 	const char *card = config != NULL ? configured_card(plan, config) : arguments->device;
 	const char *cpus = arguments->subject;
+	const struct ctl_setup_disk_options disk = {arguments->name, arguments->encrypts,
+						    arguments->method, arguments->secret_file};
 
 	if (config != NULL && config->lcore_list[0] != '\0')
 		cpus = config->lcore_list;
@@ -184,7 +202,7 @@ static void plan_parts(struct ctl_plan *plan, const struct ctl_arguments *argume
 	if (card != NULL || arguments->count != CTL_SETUP_PAGES_DEFAULT)
 		ctl_setup_pages(plan, arguments->count);
 	if (arguments->path != NULL)
-		ctl_setup_disk(plan, arguments->path, arguments->name);
+		ctl_setup_disk(plan, arguments->path, &disk);
 }
 
 static enum ctl_exit apply(struct ctl_plan *plan, const struct ctl_arguments *arguments)

@@ -21,8 +21,9 @@
 #define BLOCKS "/sys/class/block/"
 #define MOUNTS "/proc/self/mountinfo"
 #define UNIT CTL_SETUP_UNITS CTL_SETUP_DISK_UNIT
-#define LABEL "quorate"
-#define OWN_SIGNATURE "ext4," LABEL ","
+#define OWN_SIGNATURE "ext4," CTL_SETUP_LABEL ","
+#define LUKS_SIGNATURE "crypto_LUKS," CTL_SETUP_LABEL ","
+#define NEEDS_LUKS "Requires=" CTL_SETUP_LUKS_UNIT "\nAfter=" CTL_SETUP_LUKS_UNIT "\n"
 #define UUID_LENGTH 36
 #define PROBE_BYTES (1u << 20)
 
@@ -30,9 +31,9 @@
 	"[Unit]\n"                                                                                 \
 	"Description=Quorate, its data disk\n"                                                     \
 	"Documentation=man:quorate(1)\n"                                                           \
-	"\n"                                                                                       \
+	"%s\n"                                                                                     \
 	"[Mount]\n"                                                                                \
-	"What=/dev/disk/by-uuid/%s\n"                                                              \
+	"What=%s\n"                                                                                \
 	"Where=" DATA "\n"                                                                         \
 	"Type=ext4\n"                                                                              \
 	"# Without the disk, the machine boots and the node does not start.\n"                     \
@@ -46,6 +47,7 @@ struct disk {
 	const char *name;	    /* in /sys */
 	char *signatures;	    /* a line "TYPE,LABEL,UUID" for each */
 	char uuid[UUID_LENGTH + 1]; /* "" unless it is a data disk */
+	bool is_encrypted;
 };
 
 static bool has_match(glob_t found)
@@ -56,13 +58,51 @@ static bool has_match(glob_t found)
 	return any;
 }
 
-/* True if the whole file system of this disk is mounted at DATA. */
+/* Note the UUID of a data disk. LUKS2 has a second signature, in the copy of its header. */
+static void recognize(struct disk *disk)
+{
+	bool is_luks = strncmp(disk->signatures, LUKS_SIGNATURE, strlen(LUKS_SIGNATURE)) == 0;
+	const char *uuid;
+
+	if (!is_luks && strncmp(disk->signatures, OWN_SIGNATURE, strlen(OWN_SIGNATURE)) != 0)
+		return;
+	uuid = disk->signatures + strlen(is_luks ? LUKS_SIGNATURE : OWN_SIGNATURE);
+	if (strspn(uuid, "0123456789abcdef-") == UUID_LENGTH &&
+	    (is_luks || strlen(uuid) == UUID_LENGTH + 1)) {
+		memcpy(disk->uuid, uuid, UUID_LENGTH);
+		disk->is_encrypted = is_luks;
+	}
+}
+
+/* The number of the device that maps this disk under that name, or "". */
+static struct ctl_machine_text find_mapping(const struct disk *disk, const char *name)
+{
+	glob_t holders = ctl_machine_list("", BLOCKS "%s/holders/*", disk->name);
+	struct ctl_machine_text number = {""};
+
+	if (holders.gl_pathc == 1 &&
+	    strcmp(ctl_machine_read(holders.gl_pathv[0], "/dm/name").text, name) == 0)
+		number = ctl_machine_read(holders.gl_pathv[0], "/dev");
+	globfree(&holders);
+	return number;
+}
+
+/* The number of the device with the disk's file system; "" while the disk is locked. */
+static struct ctl_machine_text data_device(const struct disk *disk)
+{
+	return disk->is_encrypted
+		       ? find_mapping(disk,
+				      ctl_machine_path("", CTL_SETUP_MAPPING, disk->uuid).text)
+		       : ctl_machine_read("", BLOCKS "%s/dev", disk->name);
+}
+
+/* True if this is a data disk, and its whole file system is mounted at DATA. */
 static bool is_mounted_as_data(const struct disk *disk)
 {
-	struct ctl_machine_text number = ctl_machine_read("", BLOCKS "%s/dev", disk->name);
-
-	return ctl_machine_file_has(MOUNTS,
-				    ctl_machine_path("", " %s / " DATA " ", number.text).text);
+	return disk->uuid[0] != '\0' &&
+	       ctl_machine_file_has(
+		       MOUNTS,
+		       ctl_machine_path("", " %s / " DATA " ", data_device(disk).text).text);
 }
 
 static bool check_directory(struct ctl_plan *plan)
@@ -114,6 +154,12 @@ static bool check_unused(struct ctl_plan *plan, const struct disk *disk, bool *r
 	free(start);
 	if (fd >= 0)
 		(void)close(fd);
+	if (find_mapping(disk, CTL_SETUP_UNFINISHED).text[0] != '\0') {
+		return ctl_plan_refuse(plan,
+				       "an interrupted setup left %s open: first run 'cryptsetup "
+				       "close " CTL_SETUP_UNFINISHED "'",
+				       disk->path);
+	}
 	if (error == EBUSY || is_in_use(disk)) {
 		return ctl_plan_refuse(plan,
 				       "%s is in use: 'lsblk' shows by what; choose another disk",
@@ -158,38 +204,75 @@ static bool plan_format(struct ctl_plan *plan, struct disk *disk, bool is_zeroed
 		       ctl_machine_read("", "/proc/sys/kernel/random/uuid").text);
 	if (!is_empty)
 		ctl_plan_run(plan, "wipefs --quiet --all %s", disk->path);
-	ctl_plan_run(plan, "mkfs.ext4 -q -F -m 0 -L " LABEL " -U %s %s", disk->uuid, disk->path);
+	if (!disk->is_encrypted)
+		ctl_plan_run(plan, CTL_SETUP_MKFS " -U %s %s", disk->uuid, disk->path);
 	return true;
 }
 
-static void plan_disk(struct ctl_plan *plan, struct disk *disk, bool may_erase)
+static void plan_units(struct ctl_plan *plan, const struct disk *disk,
+		       const struct ctl_setup_disk_options *options, bool is_new)
 {
+	struct ctl_machine_text device = ctl_machine_path(
+		"", disk->is_encrypted ? "/dev/mapper/" CTL_SETUP_MAPPING : "/dev/disk/by-uuid/%s",
+		disk->uuid);
+	bool was_encrypted = ctl_plan_owns(CTL_SETUP_UNITS CTL_SETUP_LUKS_UNIT);
 	bool is_mounted = is_mounted_as_data(disk);
-	bool is_zeroed = false;
-	bool changed;
+	bool changed = false;
 
-	if (strncmp(disk->signatures, OWN_SIGNATURE, strlen(OWN_SIGNATURE)) == 0 &&
-	    strlen(disk->signatures) == strlen(OWN_SIGNATURE "\n") + UUID_LENGTH)
-		memcpy(disk->uuid, disk->signatures + strlen(OWN_SIGNATURE), UUID_LENGTH);
-	is_mounted = is_mounted && disk->uuid[0] != '\0';
-	if (!is_mounted && !(check_unused(plan, disk, &is_zeroed) && check_directory(plan)))
-		return;
-	if (!is_mounted)
-		ctl_setup_require_no_node(plan, false);
-	if (disk->uuid[0] != '\0' &&
-	    (is_mounted || !may_erase || ctl_machine_file_has(UNIT, disk->uuid))) {
-		ctl_plan_say(plan, "Disk %s: keep its data, and mount it at " DATA, disk->path);
-	} else if (!plan_format(plan, disk, is_zeroed, may_erase)) {
-		return;
+	if (disk->is_encrypted) {
+		/* The unit may still be active for a previous disk. */
+		if (was_encrypted && !is_mounted)
+			ctl_plan_run(plan, "systemctl stop " CTL_SETUP_LUKS_UNIT);
+		changed = ctl_setup_luks(plan, options, disk->path, disk->uuid, is_new);
+	} else if (options->encrypts) {
+		(void)ctl_plan_refuse(plan,
+				      "%s holds records that are not encrypted: " QUORATE_DOCDIR
+				      "/operations/encryption.md says how to move them",
+				      disk->path);
+	} else if (was_encrypted) {
+		(void)ctl_plan_refuse(plan, "the previous data disk is encrypted: add --encrypt, "
+					    "or first run 'quorate setup --undo'");
 	}
-	changed = ctl_plan_write(plan, UNIT, UNIT_TEXT, disk->uuid);
+	changed |= ctl_plan_write(plan, UNIT, UNIT_TEXT, disk->is_encrypted ? NEEDS_LUKS : "",
+				  device.text);
 	if (changed || !is_mounted ||
 	    !ctl_machine_has("", CTL_SETUP_UNITS "local-fs.target.wants/" CTL_SETUP_DISK_UNIT))
 		ctl_plan_run(plan, "systemctl enable --quiet --now " CTL_SETUP_DISK_UNIT);
 }
 
-void ctl_setup_disk(struct ctl_plan *plan, const char *path, const char *erase)
+static void plan_disk(struct ctl_plan *plan, struct disk *disk,
+		      const struct ctl_setup_disk_options *options)
 {
+	bool is_mounted = is_mounted_as_data(disk);
+	bool is_open = is_mounted || (disk->is_encrypted && data_device(disk).text[0] != '\0');
+	bool is_zeroed = false;
+
+	if (options->recovery_file != NULL && !disk->is_encrypted) {
+		(void)ctl_plan_refuse(plan,
+				      "%s is no encrypted data disk: 'lsblk --fs' shows which is",
+				      disk->path);
+		return;
+	}
+	if ((!is_open && !check_unused(plan, disk, &is_zeroed)) ||
+	    (!is_mounted && !check_directory(plan)))
+		return;
+	if (!is_mounted)
+		ctl_setup_require_no_node(plan, false);
+	if (disk->uuid[0] != '\0' &&
+	    (is_open || options->erase == NULL || ctl_machine_file_has(UNIT, disk->uuid))) {
+		ctl_plan_say(plan, "Disk %s: keep its data, and mount it at " DATA, disk->path);
+		plan_units(plan, disk, options, false);
+		return;
+	}
+	disk->is_encrypted = options->encrypts;
+	if (plan_format(plan, disk, is_zeroed, options->erase != NULL))
+		plan_units(plan, disk, options, true);
+}
+
+void ctl_setup_disk(struct ctl_plan *plan, const char *path,
+		    const struct ctl_setup_disk_options *options)
+{
+	const char *erase = options->erase;
 	struct disk disk = {.path = realpath(path, NULL)};
 	char *erased = erase != NULL ? realpath(erase, NULL) : NULL;
 
@@ -204,9 +287,13 @@ void ctl_setup_disk(struct ctl_plan *plan, const char *path, const char *erase)
 			plan, "wipefs --no-act --noheadings --parsable --output TYPE,LABEL,UUID %s",
 			disk.path);
 	}
-	if (disk.signatures != NULL)
-		plan_disk(plan, &disk, erase != NULL);
+	if (disk.signatures != NULL) {
+		recognize(&disk);
+		plan_disk(plan, &disk, options);
+	}
 	free(disk.signatures);
 	free(disk.path);
 	free(erased);
 }
+#undef UNIT_TEXT //TEMP
+#include "control/cli/setup/setup_luks.c" //TEMP

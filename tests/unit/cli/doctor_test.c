@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 /* A machine made of files below a temporary directory. */
@@ -104,6 +105,36 @@ static void a_missing_data_disk_is_named(void **state)
 	file("/proc/self/mountinfo", "30 20 8:16 / /var/lib/quorate rw - ext4 /dev/sdb rw\n");
 	ctl_doctor_disk(&report, "/var/lib/quorate/1");
 	assert_non_null(find("file system"));
+}
+
+static void expect_encryption(const char *data, const char *swap)
+{
+	begin();
+	ctl_doctor_disk(&report, root);
+	ctl_doctor_swap(&report);
+	assert_true(find("encryption")->well && find("swap")->well);
+	assert_int_equal(strncmp(find("encryption")->value, data, strlen(data)), 0);
+	assert_int_equal(strncmp(find("swap")->value, swap, strlen(swap)), 0);
+}
+
+static void encryption_must_cover_every_disk_and_is_never_a_failure(void **state)
+{
+	struct ctl_machine_text lower;
+	struct stat info;
+
+	(void)state;
+	assert_int_equal(stat(root, &info), 0);
+	lower = ctl_machine_path("", "/sys/dev/block/%u:%u/slaves", major(info.st_dev),
+				 minor(info.st_dev));
+	file("/proc/swaps", "Filename Type\n/dev/zram0 partition\n");
+	expect_encryption("none", "none");
+	file("/swap", "");
+	file("/proc/swaps", "Filename Type\n/dev/zram0 partition\n/swap file\n");
+	expect_encryption("none", "not encrypted");
+	file(ctl_machine_path(lower.text, "/dm-0/dm/uuid").text, "CRYPT-LUKS2-1-a\n");
+	expect_encryption("dm-crypt", "encrypted");
+	file(ctl_machine_path(lower.text, "/dm-1/dm/uuid").text, "CRYPT-INTEGRITY-b\n");
+	expect_encryption("none", "not encrypted");
 }
 
 static void free_hugepages_are_counted(void **state)
@@ -343,6 +374,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(hugepages_make_bare_metal_faster, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(a_missing_data_disk_is_named, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(
+			encryption_must_cover_every_disk_and_is_never_a_failure, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(free_hugepages_are_counted, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(an_old_kernel_runs_nothing, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(the_first_kernel_that_serves_is_5_19, set_up,
