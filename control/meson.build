@@ -14,6 +14,7 @@ subdir('runtime')
 subdir('reconciler')
 subdir('operations')
 subdir('gate')
+subdir('archive')
 subdir('oauth')
 subdir('services')
 subdir('metrics')
@@ -48,6 +49,7 @@ foreach row : [
   ['ctl_reconciler', ctl_reconciler_sources, ['ctl_runtime', 'qr_lines']],
   ['ctl_operations', ctl_operations_sources, ['ctl_runtime']],
   ['ctl_gate', ctl_gate_sources, ['ctl_reconciler', 'ctl_token']],
+  ['ctl_archive', ctl_archive_sources, ['ctl_gate']],
   ['ctl_oauth', ctl_oauth_sources, ['ctl_gate']],
   ['ctl_reach', ctl_reach_sources, ['ctl_runtime']],
   ['ctl_catalog', ctl_catalog_sources, ['ctl_reconciler', 'ctl_registry']],
@@ -59,7 +61,7 @@ foreach row : [
   ['ctl_folder', ctl_folder_sources, ['ctl_registry']],
   ['ctl_files', ctl_files_sources, ['ctl_folder', 'ctl_catalog', 'ctl_reach', 'ctl_gate']],
   ['ctl_metrics', ctl_metrics_sources,
-   ['ctl_gate', 'ctl_monitor', 'ctl_dns', 'ctl_files', 'jemalloc']],
+   ['ctl_archive', 'ctl_monitor', 'ctl_dns', 'ctl_files', 'jemalloc']],
   ['ctl_kafka_coordinator', ctl_kafka_coordinator_sources, ['qr_base', 'jansson']],
   ['ctl_kafka', ctl_kafka_sources, ['ctl_kafka_coordinator', 'ctl_base', 'ctl_cluster', 'ctl_http', 'qr_config', 'qr_keys', 'threads'] + client_uses],
   ['ctl_api', ctl_api_sources + ctl_routes_sources + ctl_simple_sources,

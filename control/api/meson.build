@@ -1,6 +1,7 @@
 # The routes of the HTTP API, and their description.
 
 ctl_api_sources = files(
+  'archive.c',
   'assignments.c',
   'audit.c',
   'body.c',

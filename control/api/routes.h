@@ -9,6 +9,7 @@
 
 /** Those of the cluster, its nodes and its logs. */
 extern const struct ctl_http_table ctl_api_routes;
+extern const struct ctl_http_table ctl_api_archive_routes;
 /** Of tokens, and the keys that sign them. */
 extern const struct ctl_http_table ctl_api_token_routes;
 /** Of services: in control/services. */

@@ -15,13 +15,12 @@
 /* A signing key needs none: the daemons make another when they cannot open it. */
 static json_t *needed_json(struct ctl_ledger *ledger)
 {
-	json_t *issuers =
-		ctl_identity_list(ctl_state_identity(ctl_ledger_lock(ledger)), CTL_IDENTITY_ISSUER);
+	json_t *owners = ctl_gate_list_secrets(ctl_ledger_lock(ledger));
 	json_t *ids = json_array();
 
-	for (size_t i = 0; i < json_array_size(issuers); i++) {
+	for (size_t i = 0; i < json_array_size(owners); i++) {
 		uint32_t id =
-			ctl_gate_sealed_key(ctl_json_word(json_array_get(issuers, i), "secret"));
+			ctl_gate_sealed_key(ctl_json_word(json_array_get(owners, i), "secret"));
 		json_t *text = json_sprintf("%08x", id);
 		bool is_new = id != 0;
 
@@ -31,7 +30,7 @@ static json_t *needed_json(struct ctl_ledger *ledger)
 			(void)json_array_append(ids, text);
 		json_decref(text);
 	}
-	json_decref(issuers);
+	json_decref(owners);
 	ctl_ledger_unlock(ledger);
 	return ids;
 }
@@ -40,7 +39,7 @@ static json_t *needed_json(struct ctl_ledger *ledger)
 	X(WORD, mode, "Of this daemon: the higher of its file's and the control log's",            \
 	  seal_mode_name(mode), .words = ctl_status_modes)                                         \
 	X(LIST, nodes, "", ctl_status_security_json(picture->cluster), .of = &ctl_status_security) \
-	X(LIST, keys_needed, "Ids of the keys that the secrets of issuers are sealed with",        \
+	X(LIST, keys_needed, "Ids of the keys that seal issuers' secrets and the archive key",     \
 	  needed_json(call->daemon->ledger))
 const struct ctl_resource ctl_api_security = CTL_RESOURCE("Security", SECURITY);
 

@@ -5,6 +5,7 @@
 #include "control/api/api.h"
 #include "control/api/handlers.h"
 
+#include "control/archive/archiver.h"
 #include "control/base/json.h"
 #include "control/base/units.h"
 #include "control/cluster/status_json.h"
@@ -67,6 +68,7 @@ static json_t *control_json(const struct ctl_http_call *call, const struct ctl_p
 #define STATUS(X)                                                                                  \
 	X(OBJECT, control, "", control_json(call, picture, json_object_get(object, "nodes")),      \
 	  .of = &control_resource)                                                                 \
+	X(OBJECT, archive, "", ctl_archive_status_json(call->daemon), .of = &ctl_archive_resource) \
 	X(WHOLE, taken_ms, "Since 1970", picture->taken_ms)
 const struct ctl_resource ctl_api_status =
 	CTL_RESOURCE("Status", STATUS, .about = "What 'quorate status -o json' prints, and more",
@@ -82,6 +84,8 @@ void ctl_api_get_status(const struct ctl_http_call *call)
 	object = ctl_status_json(picture->cluster, &picture->problems, &picture->warnings,
 				 ctl_http_flag(call->request, "brief"));
 	STATUS(CTL_SET);
+	(void)json_array_extend(json_object_get(object, "warnings"),
+				json_object_get(json_object_get(object, "archive"), "problems"));
 	ctl_watch_release(call->daemon->watch, picture);
 	call->answer->json = object;
 }

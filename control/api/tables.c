@@ -10,6 +10,7 @@
 
 const struct ctl_http_table *const ctl_api_tables[] = {
 	&ctl_api_routes,
+	&ctl_api_archive_routes,
 	&ctl_records_routes,
 	&ctl_api_identity_routes,
 	&ctl_api_token_routes,

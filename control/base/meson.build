@@ -13,6 +13,7 @@ ctl_base_sources = files(
   'names.c',
   'percent.c',
   'plain.c',
+  'programs.c',
   'quotas.c',
   'suggest.c',
   'surrogates.c',

@@ -8,6 +8,7 @@
 #include "control/base/suggest.h"
 #include "control/base/terminal.h"
 #include "control/cli/api/api.h"
+#include "control/cli/cluster/archive.h"
 #include "control/cli/setup/setup.h"
 #include "control/cli/terminal/interrupt.h"
 
@@ -138,6 +139,14 @@ const struct ctl_command ctl_commands[] = {
 	 &ctl_doctor},
 	{"scrub", NULL, "read all logs of the nodes here, and repair them", CTL_TO_KEEP,
 	 &ctl_scrub},
+	{"archive", "enable", "copy all logs continuously to a bucket", CTL_TO_KEEP,
+	 &ctl_archive_enable},
+	{"archive", "disable", "stop archiving", CTL_TO_KEEP, &ctl_archive_disable},
+	{"archive", "status", "the times that the archive can restore", CTL_TO_KEEP,
+	 &ctl_archive_status},
+	{"archive", "list", "the contents of an archive", CTL_TO_KEEP, &ctl_archive_tool},
+	{"archive", "verify", "check an archive without restoring it", CTL_TO_KEEP,
+	 &ctl_archive_tool},
 	{"backup", NULL, "the committed logs of a data directory, as a file", CTL_TO_KEEP,
 	 &ctl_log_tool},
 	{"restore", NULL, "restore a backup to a data directory, or check one", CTL_TO_KEEP,

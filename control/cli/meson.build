@@ -33,6 +33,7 @@ ctl_cli_sources = ctl_cli_records_sources + files(
   'api/credentials.c',
   'api/provider.c',
   'cluster/admin.c',
+  'cluster/archive.c',
   'cluster/growth.c',
   'cluster/link.c',
   'cluster/log.c',

@@ -10,6 +10,7 @@
 #include "control/api/mirror.h"
 #include "control/api/records/life.h"
 #include "control/api/routes.h"
+#include "control/archive/archiver.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/units.h"
@@ -176,6 +177,7 @@ static void stop(struct process *process)
 	ctl_balance_stop(daemon->balance);
 	ctl_health_stop(daemon->health);
 	ctl_catalog_stop(daemon->catalog);
+	ctl_archiver_stop(daemon->archiver);
 	ctl_gate_destroy(daemon->gate);
 	ctl_cleaner_stop(daemon->cleaner);
 	ctl_lag_stop(daemon->lag);
@@ -266,6 +268,8 @@ static enum qr_error start(struct process *process)
 		error = ctl_mirror_start(daemon);
 	if (error == QR_OK)
 		error = ctl_cleaner_start(daemon);
+	if (error == QR_OK)
+		error = ctl_archiver_start(daemon);
 	if (error == QR_OK)
 		error = start_services(daemon);
 	if (error == QR_OK)

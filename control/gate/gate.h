@@ -42,6 +42,8 @@ char *ctl_gate_seal(struct ctl_gate *gate, const char *purpose, const char *text
 char *ctl_gate_unseal(struct ctl_gate *gate, const char *purpose, const char *sealed);
 /** The id of the key that it is under; 0: it is nothing of ctl_gate_seal. */
 uint32_t ctl_gate_sealed_key(const char *sealed);
+/** The issuers and the archive, each with its sealed `secret` if it has one; a new array. */
+json_t *ctl_gate_list_secrets(const struct ctl_state *state);
 
 /* ---- credentials ---- */
 

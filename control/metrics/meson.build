@@ -1,6 +1,7 @@
 # What Prometheus is told.
 
 ctl_metrics_sources = files(
+  'archive.c',
   'ask.c',
   'cluster.c',
   'consumer_groups.c',

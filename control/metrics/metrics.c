@@ -8,6 +8,7 @@
  * the page is there all the same, and says so.
  */
 #include "control/metrics/metrics.h"
+#include "control/archive/archiver.h"
 #include "control/base/clock.h"
 #include "control/metrics/print.h"
 #include "control/metrics/services.h"
@@ -125,6 +126,7 @@ char *ctl_metrics_render(const struct ctl_http_call *call, bool open_metrics)
 	struct ctl_labels labels = ctl_metrics_labels(&input, call->daemon->node);
 	struct ctl_page page = {.open_metrics = open_metrics};
 	struct kept *common = &kept[open_metrics];
+	json_t *archive = ctl_archive_status_json(call->daemon);
 
 	(void)pthread_mutex_lock(&lock); /* who comes while it is made waits for it */
 	if (common->text == NULL || ctl_clock_now() - common->made_ns >= SHARED) {
@@ -138,6 +140,8 @@ char *ctl_metrics_render(const struct ctl_http_call *call, bool open_metrics)
 	ctl_metrics_services(&page, labels.text, call);
 	ctl_metrics_consumer_groups(&page, &input, call->daemon->lag);
 	ctl_metrics_gateway(&page, &input, &call->daemon->tally);
+	ctl_metrics_archive(&page, &input, archive);
+	json_decref(archive);
 	ctl_page_end(&page);
 	return page.text;
 }

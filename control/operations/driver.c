@@ -8,6 +8,7 @@
 #include "control/base/heap.h"
 #include "control/base/thread.h"
 #include "control/operations/operations.h"
+#include "control/state/archive.h"
 #include "dataplane/config/hosts.h"
 
 #include <stdlib.h>
@@ -86,6 +87,7 @@ struct work {
 	bool runs;  /* an operation */
 	qr_nodes draining;
 	bool balances;
+	bool archives;
 };
 
 static struct work read_work(struct ctl_ledger *ledger)
@@ -95,6 +97,7 @@ static struct work read_work(struct ctl_ledger *ledger)
 		.known = true,
 		.draining = ctl_state_draining(state),
 		.balances = ctl_state_balances(state),
+		.archives = ctl_state_archive(state) != NULL,
 	};
 
 	for (uint32_t i = 0; i < ctl_state_operation_count(state) && !work.runs; i++)
@@ -163,7 +166,7 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 	if (controls != current)
 		return SECOND;
 	if (!controls)
-		ctl_failover_advance(&round, &driver->failover, wanted);
+		ctl_failover_advance(&round, &driver->failover, wanted || work.archives);
 	if (!controls || !wanted)
 		return SECOND;
 	if (work.runs)

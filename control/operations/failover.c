@@ -5,7 +5,8 @@
  * There are two signs of a dead controller. The first is a port that refuses connections after it
  * has accepted one, which shows within seconds. A port that has always refused proves nothing: it
  * may be behind a firewall, or open only to its own machine. The second sign is that no operation
- * has reported progress for a long time, which also finds a hung or firewalled controller.
+ * has reported progress for a long time, or that the archive gets no points. That also finds a hung
+ * or firewalled controller.
  *
  * Either sign can be wrong. A needless failover costs little, because the new controller continues.
  * But the leadership must not circulate for ever, so each daemon backs off exponentially.
@@ -155,7 +156,7 @@ static void request_transfer(const struct ctl_round *round, struct ctl_failover 
 void ctl_failover_advance(const struct ctl_round *round, struct ctl_failover *failover, bool wanted)
 {
 	const struct ctl_member_view *view = ctl_member_views_find(&round->picture->members, 0);
-	bool silent = is_silent(round, failover);
+	bool silent = is_silent(round, failover) || round->daemon->lacks_points;
 	bool gone;
 	qr_node to;
 

@@ -25,7 +25,7 @@
 static const struct ctl_field archive_fields[] = {
 	ARCHIVE(CHARS, url),	     ARCHIVE(CHARS, cluster),	ARCHIVE(CHARS, timeline),
 	ARCHIVE(CHARS, restored),    ARCHIVE(CHARS, key),	ARCHIVE(WHOLE, key_id),
-	ARCHIVE(WHOLE, interval_ms), ARCHIVE(WHOLE, window_ms), ARCHIVE(WHOLE, begun),
+	ARCHIVE(WHOLE, interval_ms), ARCHIVE(WHOLE, window_ms), ARCHIVE(WHOLE, changed),
 	ARCHIVE(WHOLE, begun_ms),    ARCHIVE(WHOLE, newest_ms), {0}};
 
 #define NODE(kind, name) CTL_FIELD(kind, #name, struct ctl_archive_node, name)
@@ -82,8 +82,8 @@ static struct ctl_state_archive *draft(const struct request *request)
 
 static void install(const struct request *request, struct ctl_state_archive *next, bool begins)
 {
+	next->changed = request->offset + 1;
 	if (begins) {
-		next->begun = request->offset;
 		next->begun_ms = request->at_ms;
 		next->newest_ms = 0;
 		memset(next->nodes, 0, sizeof(next->nodes));

@@ -27,8 +27,8 @@ struct ctl_state_archive {
 	uint32_t key_id;
 	uint64_t interval_ms;
 	uint64_t window_ms;
-	uint64_t begun;	    /* the offset of the record that began the timeline */
-	uint64_t begun_ms;  /* and its time */
+	uint64_t changed;   /* one past the last record that set the fields above */
+	uint64_t begun_ms;  /* when the timeline began */
 	uint64_t newest_ms; /* the latest restorable time in any report */
 	struct ctl_archive_node nodes[QR_NODE_MAX + 1]; /* by number */
 };

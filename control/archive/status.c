@@ -1,0 +1,132 @@
+/* The archive's status, from the control state and this daemon's last round. Owns nothing. */
+#include "control/archive/archiver.h"
+
+#include "control/base/clock.h"
+#include "control/base/heap.h"
+
+#include <stdlib.h>
+
+#define LATE_INTERVALS 3
+#define LATE_GRACE_MS 30000
+
+static const char *state_of(const struct ctl_member *member, const struct ctl_archive_node *row)
+{
+	if (ctl_cluster_present(member) == 0)
+		return "away";
+	if (!row->has_result)
+		return row->node != 0 && !row->is_admitted ? "waiting" : "starting";
+	return row->problem[0] != '\0' ? "failed" : "ok";
+}
+
+#define NODE(X)                                                                                    \
+	X(NODE, node, "", member->endpoint.node)                                                   \
+	X(WORD, state, "As its daemon has last reported", state_of(member, row),                   \
+	  .words = CTL_WORDS("ok", "failed", "starting", "waiting", "away"))
+static const struct ctl_resource node_resource = CTL_RESOURCE("ArchiveNode", NODE);
+
+static json_t *nodes_json(const struct ctl_state_archive *archive,
+			  const struct ctl_cluster *cluster, json_t *problems)
+{
+	json_t *nodes = json_array();
+
+	for (uint32_t m = 0; m < cluster->member_count; m++) {
+		const struct ctl_member *member = &cluster->members[m];
+		const struct ctl_archive_node *row = &archive->nodes[member->endpoint.node];
+
+		ctl_json_append(nodes, CTL_OBJECT(NODE));
+		if (row->problem[0] != '\0')
+			ctl_json_append(problems, json_sprintf("ARCHIVE FAILS on node %u: %s",
+							       row->node, row->problem));
+	}
+	return nodes;
+}
+
+static json_t *explain_delay(const struct ctl_daemon *daemon, const struct ctl_archive_node *own,
+			     const struct ctl_cluster *cluster,
+			     const struct ctl_archive_progress *progress)
+{
+	char *name = ctl_health_group_name(cluster, progress->slowest);
+	const struct ctl_replica *leader = ctl_cluster_leader(cluster, progress->slowest);
+	char *text = ctl_heap_print("ARCHIVE BEHIND: ");
+	json_t *problem;
+
+	if (own->node != 0 && !own->is_admitted) {
+		ctl_heap_add(
+			&text,
+			"node %u has a new data directory, and waits for another node's daemon; "
+			"start that, or run 'quorate archive enable URL --new-timeline'",
+			daemon->node);
+	} else if (!progress->is_current || daemon->lacks_points) {
+		ctl_heap_add(&text,
+			     "the daemon of node %u sees no new points; check its node, and the "
+			     "daemon beside the control log's leader",
+			     daemon->node);
+	} else if (leader == NULL) {
+		ctl_heap_add(&text, "%s has no leader; start its nodes, or delete the log", name);
+	} else {
+		ctl_heap_add(&text,
+			     "%s is not uploaded yet; if that lasts, check the daemon of node %u "
+			     "and its bandwidth",
+			     name, leader->node);
+	}
+	problem = ctl_json_string(text);
+	free(text);
+	free(name);
+	return problem;
+}
+
+#define ALWAYS(X)                                                                                  \
+	X(FLAG, enabled, "If false, only 'problems' follows", archive != NULL)                     \
+	X(LIST, problems, "Each names the cause and the next step", json_array())
+#define ENABLED(X)                                                                                 \
+	X(TEXT, url, "", archive->url, .optional = true)                                           \
+	X(TEXT, timeline, "", archive->timeline, .optional = true)                                 \
+	X(TEXT, key_id, "Of the archive key", json_sprintf("%08x", archive->key_id),               \
+	  .optional = true)                                                                        \
+	X(WHOLE, interval_ms, "", archive->interval_ms, .optional = true)                          \
+	X(WHOLE, window_ms, "", archive->window_ms, .optional = true)                              \
+	X(WHOLE, oldest_ms, "The oldest restorable time, since 1970; 0: none is known",            \
+	  progress.oldest_ms, .optional = true)                                                    \
+	X(WHOLE, newest_ms, "The newest, as far as this daemon knows", newest_ms,                  \
+	  .optional = true)                                                                        \
+	X(WHOLE, lag_ms, "Since then, or else since the timeline began", lag_ms, .optional = true) \
+	X(WHOLE, requests, "Of this daemon's rounds", progress.requests, .optional = true)         \
+	X(WHOLE, uploaded_bytes, "Likewise", progress.uploaded_bytes, .optional = true)            \
+	X(LIST, nodes, "", nodes_json(archive, cluster, problems), .of = &node_resource,           \
+	  .optional = true)
+#define STATUS(X) ALWAYS(X) ENABLED(X)
+const struct ctl_resource ctl_archive_resource = CTL_RESOURCE("Archive", STATUS);
+
+static void describe(const struct ctl_daemon *daemon, const struct ctl_state_archive *archive,
+		     const struct ctl_cluster *cluster, json_t *object)
+{
+	const struct ctl_archive_progress progress =
+		ctl_archiver_progress(daemon->archiver, archive->timeline);
+	const struct ctl_archive_node *own = &archive->nodes[daemon->node];
+	uint64_t newest_ms = qr_later(progress.newest_ms, archive->newest_ms);
+	uint64_t now_ms = ctl_clock_wall_ms() - ctl_clock_ahead_ms(ctl_clock_wall_ms());
+	uint64_t lag_ms =
+		now_ms - qr_earlier(now_ms, newest_ms != 0 ? newest_ms : archive->begun_ms);
+	json_t *problems = json_object_get(object, "problems");
+	bool has_just_started =
+		progress.newest_ms == 0 && ctl_clock_wall_ms() - daemon->started_ms < LATE_GRACE_MS;
+
+	ENABLED(CTL_SET);
+	if (lag_ms > LATE_INTERVALS * archive->interval_ms + LATE_GRACE_MS &&
+	    own->problem[0] == '\0' && !has_just_started)
+		ctl_json_append(problems, explain_delay(daemon, own, cluster, &progress));
+}
+
+json_t *ctl_archive_status_json(const struct ctl_daemon *daemon)
+{
+	const struct ctl_picture *picture = ctl_watch_peek(daemon->watch);
+	const struct ctl_state_archive *archive =
+		ctl_state_archive(ctl_ledger_lock(daemon->ledger));
+	json_t *status = CTL_OBJECT(ALWAYS);
+
+	if (archive != NULL)
+		describe(daemon, archive, picture->cluster, status);
+	ctl_ledger_unlock(daemon->ledger);
+	ctl_watch_release(daemon->watch, picture);
+	return status;
+}

@@ -1,0 +1,13 @@
+/* `quorate archive`, and the archive's line in `quorate status`. */
+#ifndef CTL_CLI_ARCHIVE_H
+#define CTL_CLI_ARCHIVE_H
+
+#include "control/cli/command.h"
+
+extern const struct ctl_verb ctl_archive_enable, ctl_archive_disable, ctl_archive_status,
+	ctl_archive_tool;
+
+/** Print the newest restorable time from an answer of GET /v1/archive. */
+void ctl_archive_print_line(const json_t *status);
+
+#endif
