@@ -62,7 +62,15 @@
 		 "how far a Kafka producer's timestamp may be in the past; 0: no bound")           \
 	ANY_TIME(kafka_ahead_ms, DURATION, NULL, QR_CENTURY_MS, 6, "kafka_ahead", "kafka-ahead",   \
 		 "Kafka's timestamps may lead",                                                    \
-		 "how far a Kafka producer's timestamp may be in the future; 0: one hour")
+		 "how far a Kafka producer's timestamp may be in the future; 0: one hour")         \
+	ANY_TIME(local_bytes, SIZE, NULL, 0, 6, "local_bytes", "local-bytes",                      \
+		 "On the nodes, keep the newest",                                                  \
+		 "how much of each partition stays on the nodes; older records are only in the "   \
+		 "archive; 0: no bound")                                                           \
+	ANY_TIME(local_age_ms, DURATION, NULL, QR_SPAN_MAX_MS, 6, "local_age", "local-age",        \
+		 "On the nodes, keep for",                                                         \
+		 "how long records stay on the nodes; older ones are only in the archive; 0: no "  \
+		 "bound")
 
 /* No log takes a larger record: 32 MiB, and room for a key, headers and Kafka's framing. */
 #define QR_RECORD_MAX_BYTES ((32u << 20) + (64u << 10))
@@ -106,6 +114,13 @@ extern const struct qr_setting qr_settings[QR_SETTING_COUNT];
 static inline uint32_t qr_record_limit(uint64_t log_bytes, uint32_t nodes_bytes)
 {
 	return log_bytes != 0 ? (uint32_t)qr_earlier(log_bytes, QR_RECORD_MAX_BYTES) : nodes_bytes;
+}
+
+/** True if the log leaves its older records to the archive. A compacted log never does. */
+static inline bool qr_settings_offload(const struct qr_log_settings *settings)
+{
+	return (settings->local_bytes != 0 || settings->local_age_ms != 0) &&
+	       settings->compaction == QR_COMPACTION_OFF && settings->durability == 0;
 }
 
 /** The `when` bits of the rows in which the two differ; 0 if they are equal. */

@@ -75,6 +75,8 @@ static void put_upkeep(struct qr_writer *writer, const struct wire_health_group 
 	qr_write_u64(writer, group->obstacle);
 	qr_write_bytes(writer, group->used_percent, WIRE_TABLES);
 	qr_write_u64(writer, group->archive_wanted);
+	qr_write_u64(writer, group->kept_offset);
+	qr_write_u64(writer, group->offloaded);
 }
 
 static void get_upkeep(struct qr_reader *reader, struct wire_health_group *ret_group)
@@ -84,6 +86,8 @@ static void get_upkeep(struct qr_reader *reader, struct wire_health_group *ret_g
 	for (uint32_t t = 0; t < WIRE_TABLES; t++)
 		ret_group->used_percent[t] = qr_read_u8(reader);
 	ret_group->archive_wanted = qr_read_u64(reader);
+	ret_group->kept_offset = qr_read_u64(reader);
+	ret_group->offloaded = qr_read_u64(reader);
 }
 
 void wire_put_health(struct qr_writer *writer, const struct wire_health *health)
@@ -112,6 +116,7 @@ void wire_put_health(struct qr_writer *writer, const struct wire_health *health)
 	qr_write_u64(writer, health->settled_ns);
 	qr_write_u64(writer, health->upgraded);
 	qr_write_u8(writer, health->network);
+	qr_write_u8(writer, health->uses_archive);
 	for (uint32_t i = 0; i < health->group_count; i++)
 		put_upkeep(writer, &health->groups[i]);
 }
@@ -141,6 +146,7 @@ void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health)
 	ret_health->settled_ns = qr_read_u64(reader);
 	ret_health->upgraded = qr_read_u64(reader);
 	ret_health->network = wire_read_at_most(reader, WIRE_NETWORK_STATES - 1);
+	ret_health->uses_archive = wire_read_bool(reader);
 	for (uint32_t i = 0; !reader->failed && i < ret_health->group_count; i++)
 		get_upkeep(reader, &ret_health->groups[i]);
 }

@@ -58,6 +58,8 @@ struct wire_health_group {
 	uint8_t compaction_error;
 	qr_offset obstacle;	 /* with that error: the record at which it stops, or UINT64_MAX */
 	qr_index archive_wanted; /* the mark for which a leader's trim waits; 0: none */
+	qr_offset kept_offset;	 /* the log needs no entry whose records lie before it */
+	uint64_t offloaded;	 /* the records from there on that this replica lacks */
 	uint8_t used_percent[WIRE_TABLES]; /* 0 unless it leads */
 	uint32_t peer_count;		   /* 0 unless it leads */
 	struct wire_health_peer peers[WIRE_HEALTH_PEERS];
@@ -79,6 +81,7 @@ struct wire_health {
 	uint32_t key_sum;	       /* seal_keyring_sum */
 	bool has_upkeep_fields; /* the reply has the next three, and the groups' fields of form 3 */
 	uint64_t settled_ns;	/* the agreed time without a leap of the last hour; 0: not known */
+	bool uses_archive;	/* the archive is on, or a log has a local retention */
 	qr_nodes upgraded;	/* the nodes that this node knows to support log format 4 */
 	uint8_t network;	/* enum wire_network, of the core that answers */
 	uint32_t group_count;
@@ -88,8 +91,8 @@ struct wire_health {
 /* As for STATUS_REPLY: add groups while they fit, and let the asker page. */
 #define WIRE_HEALTH_REPLY_BYTES 72			  /* without the groups */
 #define WIRE_HEALTH_SPACE_BYTES 16			  /* more with has_space_fields */
-#define WIRE_HEALTH_UPKEEP_BYTES 17			  /* more with has_upkeep_fields, */
-#define WIRE_HEALTH_GROUP_UPKEEP_BYTES (17 + WIRE_TABLES) /* and then for each group */
+#define WIRE_HEALTH_UPKEEP_BYTES 18			  /* more with has_upkeep_fields, */
+#define WIRE_HEALTH_GROUP_UPKEEP_BYTES (33 + WIRE_TABLES) /* and then for each group */
 #define WIRE_HEALTH_GROUP_BYTES 40			  /* without the peers */
 #define WIRE_HEALTH_PEER_BYTES 10
 

@@ -9,7 +9,7 @@
 
 #define WIRE_ROWS 0x10000000u /* added to the first position; releases up to 0.3.0 send no rows */
 #define WIRE_REPLICA_ROWS (WIRE_HEALTH_FLAGS | WIRE_ROWS)
-#define WIRE_ROW_BYTES_MAX 488
+#define WIRE_ROW_BYTES_MAX 504
 
 /** What STATUS, HEALTH and MEMBERS tell of one replica. */
 struct wire_replica_row {

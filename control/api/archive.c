@@ -4,6 +4,7 @@
 #include "control/api/routes.h"
 
 #include "control/archive/archiver.h"
+#include "control/archive/survey.h"
 #include "control/archive/tool.h"
 #include "control/gate/gate.h"
 #include "control/http/text.h"
@@ -44,7 +45,7 @@ static void get_archive(const struct ctl_http_call *call)
 		call->answer->json = ctl_archive_status_json(call->daemon);
 }
 
-/* These three return false after putting the reason into the answer. */
+/* The checks return false after putting the reason into the answer. */
 static bool check_url(const struct ctl_http_call *call, const char *url)
 {
 	if (url[0] != '\0' && strlen(url) < CTL_ARCHIVE_URL_BYTES && ctl_json_is_clean(url))
@@ -89,6 +90,46 @@ static bool check_bucket(const struct ctl_http_call *call, const char *url)
 	return is_usable;
 }
 
+/* `args` are the new settings, or NULL to disable the archive. */
+static bool check_offloaded(const struct ctl_http_call *call, const json_t *args)
+{
+	const struct ctl_picture *picture = ctl_watch_take(call->daemon->watch);
+	const struct ctl_state_archive *old =
+		ctl_state_archive(ctl_ledger_lock(call->daemon->ledger));
+	bool leaves = old != NULL && (strcmp(old->url, ctl_json_word(args, "url")) != 0 ||
+				      (json_object_get(args, "key_id") != NULL &&
+				       ctl_json_number(args, "key_id") != old->key_id));
+	uint64_t records = ctl_survey_offloaded(picture->cluster, NULL);
+
+	ctl_ledger_unlock(call->daemon->ledger);
+	ctl_watch_release(call->daemon->watch, picture);
+	if (!leaves || records == 0 || ctl_http_flag(call->request, "force"))
+		return true;
+	ctl_http_problem(call->answer, 409, "archive-needed",
+			 "keep its URL and key; --force (?force=1) overrides this, for example if "
+			 "a new URL has the same objects",
+			 "only the current archive has %llu of the logs' records, which would "
+			 "become unreadable",
+			 (unsigned long long)records);
+	return false;
+}
+
+bool ctl_api_may_compact(const struct ctl_http_call *call, const char *log)
+{
+	const struct ctl_picture *picture = ctl_watch_peek(call->daemon->watch);
+	bool is_on = ctl_state_archive(ctl_ledger_lock(call->daemon->ledger)) != NULL;
+	bool is_local = !is_on || ctl_survey_offloaded(picture->cluster, log) == 0;
+
+	ctl_ledger_unlock(call->daemon->ledger);
+	ctl_watch_release(call->daemon->watch, picture);
+	if (!is_local) {
+		ctl_api_refuse(call->answer, 400, "bad-argument",
+			       "a log with offloaded records cannot be compacted: copy it to a "
+			       "compacted log");
+	}
+	return is_local;
+}
+
 static void put_archive(const struct ctl_http_call *call)
 {
 	struct settings settings = {0};
@@ -102,6 +143,7 @@ static void put_archive(const struct ctl_http_call *call)
 	ctl_json_set(args, "cluster", json_string(call->daemon->config->cluster));
 	ctl_json_set(args, "timeline", json_string(ctl_archive_draw_id().text));
 	if ((settings.key == NULL || seal_key(call, settings.key, args)) &&
+	    check_offloaded(call, args) &&
 	    (is_repeated || ctl_http_flag(call->request, "dry_run") ||
 	     (ctl_api_would_accept(call, "archive.enable", args) &&
 	      check_bucket(call, settings.url))) &&
@@ -119,7 +161,8 @@ static void delete_archive(const struct ctl_http_call *call)
 		return;
 	is_on = ctl_state_archive(ctl_ledger_lock(call->daemon->ledger)) != NULL;
 	ctl_ledger_unlock(call->daemon->ledger);
-	if (!is_on || ctl_api_command(call, "archive.disable", json_object(), NULL))
+	if (!is_on || (check_offloaded(call, NULL) &&
+		       ctl_api_command(call, "archive.disable", json_object(), NULL)))
 		call->answer->json = ctl_archive_status_json(call->daemon);
 }
 
@@ -129,12 +172,12 @@ static const struct ctl_http_route routes[] = {
 	{CTL_HTTP_GET, "/v1/archive", get_archive, CTL_RULE_NODES_READ, NULL, "fresh?",
 	 TEXT("getArchive", "cluster", "The archive, and the times that it can restore",
 	      ANSWERS(OBJECT(200, "As of this daemon's last round", ctl_archive_resource)))},
-	{CTL_HTTP_PUT, "/v1/archive", put_archive, CTL_RULE_IDENTITY_ADMIN, &settings_body, "dry_run?",
+	{CTL_HTTP_PUT, "/v1/archive", put_archive, CTL_RULE_IDENTITY_ADMIN, &settings_body, "force? dry_run?",
 	 TEXT("enableArchive", "cluster", "Enable the archive, or change its settings", CHANGED,
 	      .about = "The daemon first writes a test object to the URL, except in a dry run.",
-	      .problems = "archive-unusable old-node")},
-	{CTL_HTTP_DELETE, "/v1/archive", delete_archive, CTL_RULE_NODES_ADMIN, NULL, "dry_run?",
-	 TEXT("disableArchive", "cluster", "Stop archiving, and keep the objects", CHANGED)},
+	      .problems = "archive-needed archive-unusable old-node")},
+	{CTL_HTTP_DELETE, "/v1/archive", delete_archive, CTL_RULE_NODES_ADMIN, NULL, "force? dry_run?",
+	 TEXT("disableArchive", "cluster", "Stop archiving, and keep the objects", CHANGED, .problems = "archive-needed")},
 };
 /* clang-format on */
 

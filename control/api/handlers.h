@@ -92,5 +92,7 @@ extern const struct ctl_resource ctl_api_audit, ctl_api_deleted_log, ctl_api_des
 	ctl_api_node, ctl_api_node_config, ctl_api_node_number, ctl_api_nodes, ctl_api_operation,
 	ctl_api_operations, ctl_api_placement, ctl_api_removed_node, ctl_api_resumed,
 	ctl_api_security, ctl_api_status, ctl_api_whoami;
+/** A base of offloaded records might fill the disks. Returns false after answering so. */
+bool ctl_api_may_compact(const struct ctl_http_call *call, const char *log);
 
 #endif

@@ -135,7 +135,7 @@ static const struct ctl_field new_log[] = {
 	       .about = "Adopt, unchanged, a log that this daemon's node has and the control log "
 			"does not know, because the control log was lost or restored from an older "
 			"backup. Use it with 'log' only"),
-	MEMBER(WHOLE, first_group, .max = INT32_MAX,
+	MEMBER(WHOLE, first_group, .max = UINT32_MAX,
 	       .about = "Use the files that 'quorate restore --log' has made for all of 'nodes'"),
 	{PROPERTIES},
 	QR_LOG_SETTINGS(QR_SETTING_SKIP, SETTING, SETTING){0}};
@@ -915,7 +915,10 @@ void ctl_api_alter_log(const struct ctl_http_call *call)
 
 	if (args == NULL)
 		return;
-	if (json_object_get(args, "partitions") != NULL) {
+	if (json_object_get(args, "compaction") != NULL &&
+	    request.settings.compaction != QR_COMPACTION_OFF && !ctl_api_may_compact(call, name)) {
+		json_decref(args);
+	} else if (json_object_get(args, "partitions") != NULL) {
 		grow(call, &request, args);
 	} else {
 		change_settings(call, name, args);

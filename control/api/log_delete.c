@@ -7,18 +7,24 @@
  */
 #include "control/api/api.h"
 #include "control/api/handlers.h"
+#include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/names.h"
 #include "control/base/units.h"
 #include "control/gate/gate.h"
 #include "control/membership/close.h"
+#include "control/membership/marks.h"
+#include "control/state/archive.h"
 
 #include "dataplane/client/quorate_transactions.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define PATIENCE (3 * CTL_API_SECOND) /* without progress, beyond two election timeouts */
+#define UPLOAD_NS (8 * CTL_API_SECOND)
+#define UPLOAD_POLL_MS 200
 #define RISK                                                                                       \
 	"until a node learns of the deletion, it may still acknowledge appends to the old log, "   \
 	"and those records are lost"
@@ -27,6 +33,7 @@ struct deletion {
 	const char *name;
 	uint32_t count; /* 0: there is nothing to close */
 	struct ctl_closing *partitions;
+	bool is_unarchived; /* the archive is on, and may lack the last records */
 };
 
 /* ---- closing ---- */
@@ -68,6 +75,31 @@ static uint32_t count_in(const struct deletion *deletion, enum ctl_close_state s
 	for (uint32_t i = 0; i < deletion->count; i++)
 		count += deletion->partitions[i].state == state;
 	return count;
+}
+
+/* A log that is deleted by mistake should come back whole. A failing archive delays nothing. */
+static void await_archive(const struct ctl_daemon *daemon, struct deletion *deletion)
+{
+	const struct ctl_state_archive *archive =
+		ctl_state_archive(ctl_ledger_lock(daemon->ledger));
+	bool waits = archive != NULL && archive->nodes[daemon->node].problem[0] == '\0';
+	qr_ns until_ns = ctl_clock_now() + UPLOAD_NS;
+	const struct ctl_picture *picture;
+
+	deletion->is_unarchived = archive != NULL;
+	ctl_ledger_unlock(daemon->ledger);
+	while (waits && ctl_clock_now() < until_ns &&
+	       (picture = ctl_watch_next(daemon->watch, PATIENCE)) != NULL) {
+		waits = false;
+		for (uint32_t i = 0; i < deletion->count; i++) {
+			waits |=
+				ctl_marks_wanted(picture->cluster, deletion->partitions[i].group) ==
+				WIRE_ARCHIVE_ALL;
+		}
+		ctl_watch_release(daemon->watch, picture);
+		deletion->is_unarchived = waits;
+		(void)poll(NULL, 0, waits ? UPLOAD_POLL_MS : 0);
+	}
 }
 
 /* ---- messages ---- */
@@ -253,8 +285,10 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 	    !ctl_http_may_change(call))
 		return false;
 	if ((force || count_in(deletion, CTL_CLOSE_FAILED) == 0) &&
-	    !ctl_http_flag(call->request, "dry_run"))
+	    !ctl_http_flag(call->request, "dry_run")) {
 		advance(call, deletion, CTL_CLOSE_READY);
+		await_archive(call->daemon, deletion);
+	}
 	listed = count_listed(call, deletion);
 	if (listed == 0)
 		return was_overtaken_by_itself(call, deletion);
@@ -279,6 +313,8 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 	  "All partitions are closed, or would be: no node can acknowledge another append. Null: " \
 	  "the request was repeated, or the log was one of the configuration file",                \
 	  deletion.count == 0 ? json_null() : json_boolean(warning == NULL), .none = true)         \
+	X(FLAG, unarchived, "The archive is on, and may lack the log's last records",              \
+	  deletion.is_unarchived, .optional = true)                                                \
 	X(TEXT, warning, "Why the deletion is not confirmed, and what that risks",                 \
 	  warning == NULL ? json_null() : json_string(warning), .none = true)
 const struct ctl_resource ctl_api_deleted_log = CTL_RESOURCE("DeletedLog", DELETED);
@@ -301,6 +337,8 @@ void ctl_api_delete_log(const struct ctl_http_call *call)
 		char *warning = warning_of(&deletion);
 
 		call->answer->json = CTL_OBJECT(DELETED);
+		if (!deletion.is_unarchived)
+			(void)json_object_del(call->answer->json, "unarchived");
 		free(warning);
 	}
 	json_decref(args);

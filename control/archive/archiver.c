@@ -4,12 +4,14 @@
  */
 #include "control/archive/archiver.h"
 
+#include "control/archive/server.h"
 #include "control/archive/survey.h"
 #include "control/archive/tool.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/thread.h"
 #include "control/gate/gate.h"
+#include "control/membership/marks.h"
 #include "control/token/secret.h"
 
 #include "consensus/base/text.h"
@@ -25,9 +27,11 @@
 #define PATIENCE_NS (2 * SECOND_NS)
 #define MARGIN_NS (SECOND_NS / 10)   /* the nodes' readings of their agreed time differ slightly */
 #define CATCH_UP_NS (SECOND_NS / 10) /* for a replica to reach a commit index */
-#define REWORD_NS (600 * SECOND_NS)  /* between reports of a problem whose text changes */
+#define REWORD_NS (60 * SECOND_NS)   /* between reports of a problem whose text changes */
+#define UNREADABLE_NS (120 * SECOND_NS) /* so long a failed read shows in the status */
 #define HANG_NS (1800 * SECOND_NS)
 #define POINT_GRACE_NS (15 * SECOND_NS)
+#define EXTRA_ROUNDS_MAX 20 /* in an interval, for logs that are being deleted */
 
 struct ctl_archiver {
 	struct ctl_daemon *daemon;
@@ -37,11 +41,15 @@ struct ctl_archiver {
 	struct ctl_state_archive archive; /* a copy; all zeros while the archive is off */
 	struct ctl_cluster *previous;	  /* for ctl_survey_list */
 	qr_ns due_ns;
+	uint32_t extra_rounds;
+	struct ctl_archive_server server;
 	qr_ns reported_ns;
 	uint64_t listed_ns;  /* of the newest point, */
 	qr_ns point_seen_ns; /* and when that last changed, or a round failed */
 	struct ctl_thread thread;
-	struct ctl_archive_progress progress; /* written under the thread's lock */
+	struct ctl_archive_progress progress;	    /* written under the thread's lock */
+	char unreadable[CTL_ARCHIVE_PROBLEM_BYTES]; /* likewise */
+	_Atomic qr_ns unreadable_until_ns;
 };
 
 /* ---- ids ---- */
@@ -75,9 +83,10 @@ static bool create_id(const char *path, struct ctl_text *id)
 
 	*id = ctl_archive_draw_id();
 	is_written = fd >= 0 && dprintf(fd, "%s\n", id->text) > 0;
-	if (!is_written)
+	if (!is_written) {
 		ctl_complain("cannot archive: %s cannot be written: %s", path,
 			     strerrordesc_np(errno));
+	}
 	if (fd >= 0)
 		(void)close(fd);
 	return is_written;
@@ -97,14 +106,18 @@ static bool load(struct ctl_archiver *archiver)
 		ctl_state_archive(ctl_ledger_lock(archiver->daemon->ledger));
 
 	if (archive != NULL) {
-		if (archive->changed != archiver->archive.changed)
+		if (archive->changed != archiver->archive.changed) {
 			archiver->due_ns = 0;
+			archiver->unreadable_until_ns = 0;
+		}
 		archiver->archive = *archive;
 	} else if (archiver->archive.timeline[0] != '\0') {
 		memset(&archiver->archive, 0, sizeof(archiver->archive));
 		archiver->daemon->lacks_points = false;
 	}
 	ctl_ledger_unlock(archiver->daemon->ledger);
+	if (archive == NULL || is_restored(archiver))
+		ctl_archive_server_stop(&archiver->server);
 	return archive != NULL;
 }
 
@@ -146,14 +159,17 @@ static void admit_others(struct ctl_archiver *archiver)
 	const struct ctl_archive_node *own = own_row(archiver);
 	bool is_awaited = false;
 
-	for (qr_node node = 1; node <= QR_NODE_MAX; node++)
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
 		is_awaited |= archiver->archive.nodes[node].node != 0 &&
 			      !archiver->archive.nodes[node].is_admitted;
+	}
 	if (is_awaited && own->is_admitted && ctl_clock_now() - archiver->reported_ns >= POLL_NS)
 		report(archiver, own->has_result ? own->problem : NULL);
 }
 
-/** True if the node may write to the current timeline. Otherwise take the next step towards that. */
+/**
+ * True if the node may write to the current timeline. Otherwise take the next step towards that.
+ */
 static bool join_timeline(struct ctl_archiver *archiver, bool was_restored)
 {
 	const struct ctl_state_archive *archive = &archiver->archive;
@@ -174,9 +190,10 @@ static bool join_timeline(struct ctl_archiver *archiver, bool was_restored)
 		     submit(archiver, "archive.restart",
 			    json_pack("{s:s, s:s}", "restored", id.text, "timeline",
 				      ctl_archive_draw_id().text))) &&
-		    unlink(archiver->restored_path) != 0)
+		    unlink(archiver->restored_path) != 0) {
 			ctl_complain("cannot remove %s: %s", archiver->restored_path,
 				     strerrordesc_np(errno));
+		}
 		return false;
 	}
 	if (!is_on || is_restored(archiver) ||
@@ -222,17 +239,41 @@ static json_t *list_partitions(struct ctl_archiver *archiver, const struct ctl_p
 	return rows;
 }
 
+/** The members that all orders share. Returns NULL if this machine cannot unseal the key. */
+static json_t *name_archive(const struct ctl_archiver *archiver)
+{
+	const struct ctl_state_archive *archive = &archiver->archive;
+	char *key = ctl_gate_unseal(archiver->daemon->gate, CTL_ARCHIVE_KEY_PURPOSE, archive->key);
+	json_t *order = json_pack("{s:s, s:s, s:s++}", "url", archive->url, "key", key, "timeline",
+				  archive->cluster, "/", archive->timeline);
+
+	ctl_secret_free(key);
+	return order;
+}
+
+/** Serving needs no quorum: a timeline that has admitted this data directory has its history. */
+static void serve(struct ctl_archiver *archiver)
+{
+	json_t *order = name_archive(archiver);
+	struct ctl_text id;
+
+	if (order != NULL && own_row(archiver)->is_admitted && read_id(archiver->id_path, &id) &&
+	    strcmp(own_row(archiver)->directory, id.text) == 0)
+		ctl_archive_server_run(&archiver->server, archiver->daemon, order);
+	json_decref(order);
+}
+
 static json_t *run_tool(struct ctl_archiver *archiver, const struct ctl_picture *picture,
 			uint64_t time_ns)
 {
 	const struct ctl_state_archive *archive = &archiver->archive;
-	char *key = ctl_gate_unseal(archiver->daemon->gate, CTL_ARCHIVE_KEY_PURPOSE, archive->key);
 	struct ctl_archive_job job = {.verb = "round",
+				      .input = name_archive(archiver),
 				      .timeout_ns = HANG_NS + archive->interval_ms * QR_NS_PER_MS,
 				      .is_wanted = is_round_wanted,
 				      .context = archiver};
 
-	if (key == NULL) {
+	if (job.input == NULL) {
 		return json_pack("{s:o}", "problem",
 				 json_sprintf("the archive key is sealed under the cluster's key "
 					      "%08x, which this machine lacks: "
@@ -240,14 +281,15 @@ static json_t *run_tool(struct ctl_archiver *archiver, const struct ctl_picture 
 					      "'quorate archive enable' with --archive-key",
 					      ctl_gate_sealed_key(archive->key)));
 	}
-	job.input = json_pack(
-		"{s:s, s:s, s:s++, s:o, s:I, s:I, s:I, s:b, s:o}", "url", archive->url, "key", key,
-		"timeline", archive->cluster, "/", archive->timeline, "directory",
-		ctl_json_string(archiver->data), "time_ns", (json_int_t)time_ns, "interval_ms",
-		(json_int_t)archive->interval_ms, "window_ms", (json_int_t)archive->window_ms,
-		"is_controller", ctl_daemon_is_controller(archiver->daemon, picture), "partitions",
-		list_partitions(archiver, picture));
-	ctl_secret_free(key);
+	serve(archiver);
+	(void)json_object_update_new(job.input,
+				     json_pack("{s:o, s:I, s:I, s:I, s:b, s:o}", "directory",
+					       ctl_json_string(archiver->data), "time_ns",
+					       (json_int_t)time_ns, "interval_ms",
+					       (json_int_t)archive->interval_ms, "window_ms",
+					       (json_int_t)archive->window_ms, "is_controller",
+					       ctl_daemon_is_controller(archiver->daemon, picture),
+					       "partitions", list_partitions(archiver, picture)));
 	return ctl_archive_run(archiver->daemon->config, &job);
 }
 
@@ -296,7 +338,10 @@ static void take_answer(struct ctl_archiver *archiver, const json_t *answer, qr_
 		report(archiver, problem);
 }
 
-/* The picture's time was read by `taken_ns`, so subtracting the whole survey errs on the early side. */
+/*
+ * The picture's time was read by `taken_ns`, so subtracting the whole survey errs on the early
+ * side.
+ */
 static void run_round(struct ctl_archiver *archiver, const struct ctl_picture *picture,
 		      qr_ns started_ns)
 {
@@ -316,8 +361,13 @@ static void run_round(struct ctl_archiver *archiver, const struct ctl_picture *p
 	archiver->due_ns =
 		taken_ns + slack_ns + interval_ns - (agreed_ns + slack_ns - phase_ns) % interval_ns;
 	answer = run_tool(archiver, picture, agreed_ns - (taken_ns - started_ns) - MARGIN_NS);
-	if (is_round_wanted(archiver))
+	if (is_round_wanted(archiver)) {
+		ctl_marks_deliver(picture->cluster, strtoull(archiver->archive.timeline, NULL, 16),
+				  json_object_get(answer, "marks"),
+				  phase_ns != 0 ? ~(qr_nodes)0
+						: qr_nodes_of(archiver->daemon->node));
 		take_answer(archiver, answer, started_ns);
+	}
 	if (json_is_true(json_object_get(answer, "is_behind")) &&
 	    json_object_get(answer, "problem") == NULL)
 		archiver->due_ns = 0;
@@ -355,6 +405,20 @@ static qr_ns try_round(struct ctl_archiver *archiver)
 
 /* ---- the thread ---- */
 
+static bool is_due(struct ctl_archiver *archiver, qr_ns now_ns)
+{
+	const struct ctl_picture *picture = ctl_watch_peek(archiver->daemon->watch);
+	bool is_awaited =
+		ctl_survey_has_closed(picture->cluster) && own_row(archiver)->problem[0] == '\0';
+
+	ctl_watch_release(archiver->daemon->watch, picture);
+	if (now_ns >= archiver->due_ns || !is_awaited)
+		archiver->extra_rounds = 0;
+	return now_ns >= archiver->due_ns ||
+	       (is_awaited && archiver->extra_rounds++ < EXTRA_ROUNDS_MAX &&
+		ctl_thread_sleep(&archiver->thread, POLL_NS / 2));
+}
+
 static void *run(void *context)
 {
 	struct ctl_archiver *archiver = context;
@@ -366,10 +430,12 @@ static void *run(void *context)
 		qr_ns now = ctl_clock_now();
 
 		admit_others(archiver);
-		if (!is_restored(archiver) && (!is_on || now < archiver->due_ns)) {
+		if (!is_restored(archiver) && (!is_on || !is_due(archiver, now))) {
 			pause_ns = is_on ? qr_earlier(POLL_NS, archiver->due_ns - now) : POLL_NS;
 			continue;
 		}
+		if (is_on)
+			serve(archiver);
 		pause_ns = try_round(archiver);
 		if (pause_ns != 0) {
 			archiver->daemon->lacks_points = false;
@@ -380,6 +446,7 @@ static void *run(void *context)
 			(void)pthread_mutex_unlock(&archiver->thread.lock);
 		}
 	} while (ctl_thread_sleep(&archiver->thread, pause_ns));
+	ctl_archive_server_stop(&archiver->server);
 	return NULL;
 }
 
@@ -393,6 +460,28 @@ struct ctl_archive_progress ctl_archiver_progress(struct ctl_archiver *archiver,
 		progress = archiver->progress;
 	(void)pthread_mutex_unlock(&archiver->thread.lock);
 	return progress;
+}
+
+void ctl_archiver_note_unreadable(struct ctl_archiver *archiver, const char *cause)
+{
+	ctl_complain("cannot read from the archive: %s", cause);
+	(void)pthread_mutex_lock(&archiver->thread.lock);
+	qr_text_copy(archiver->unreadable, sizeof(archiver->unreadable), cause);
+	archiver->unreadable_until_ns = ctl_clock_now() + UNREADABLE_NS;
+	(void)pthread_mutex_unlock(&archiver->thread.lock);
+}
+
+json_t *ctl_archiver_unreadable(struct ctl_archiver *archiver)
+{
+	json_t *warning = NULL;
+
+	(void)pthread_mutex_lock(&archiver->thread.lock);
+	if (ctl_clock_now() < archiver->unreadable_until_ns) {
+		warning = json_sprintf("ARCHIVE UNREADABLE on node %u, a moment ago: %s",
+				       archiver->daemon->node, archiver->unreadable);
+	}
+	(void)pthread_mutex_unlock(&archiver->thread.lock);
+	return warning;
 }
 
 enum qr_error ctl_archiver_start(struct ctl_daemon *daemon)

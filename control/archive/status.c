@@ -1,6 +1,7 @@
 /* The archive's status, from the control state and this daemon's last round. Owns nothing. */
 #include "control/archive/archiver.h"
 
+#include "control/archive/survey.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 
@@ -34,9 +35,10 @@ static json_t *nodes_json(const struct ctl_state_archive *archive,
 		const struct ctl_archive_node *row = &archive->nodes[member->endpoint.node];
 
 		ctl_json_append(nodes, CTL_OBJECT(NODE));
-		if (row->problem[0] != '\0')
+		if (row->problem[0] != '\0') {
 			ctl_json_append(problems, json_sprintf("ARCHIVE FAILS on node %u: %s",
 							       row->node, row->problem));
+		}
 	}
 	return nodes;
 }
@@ -76,7 +78,9 @@ static json_t *explain_delay(const struct ctl_daemon *daemon, const struct ctl_a
 }
 
 #define ALWAYS(X)                                                                                  \
-	X(FLAG, enabled, "If false, only 'problems' follows", archive != NULL)                     \
+	X(FLAG, enabled, "If false, the optional members are absent", archive != NULL)             \
+	X(WHOLE, offloaded_records, "Only the archive has them",                                   \
+	  ctl_survey_offloaded(picture->cluster, NULL))                                            \
 	X(LIST, problems, "Each names the cause and the next step", json_array())
 #define ENABLED(X)                                                                                 \
 	X(TEXT, url, "", archive->url, .optional = true)                                           \
@@ -112,20 +116,41 @@ static void describe(const struct ctl_daemon *daemon, const struct ctl_state_arc
 		progress.newest_ms == 0 && ctl_clock_wall_ms() - daemon->started_ms < LATE_GRACE_MS;
 
 	ENABLED(CTL_SET);
+	(void)json_array_append_new(problems, ctl_archiver_unreadable(daemon->archiver));
 	if (lag_ms > LATE_INTERVALS * archive->interval_ms + LATE_GRACE_MS &&
 	    own->problem[0] == '\0' && !has_just_started)
 		ctl_json_append(problems, explain_delay(daemon, own, cluster, &progress));
 }
 
+static void warn_of_local_retention(const struct ctl_state *state, json_t *problems)
+{
+	for (uint32_t l = 0; l < ctl_state_log_count(state); l++) {
+		const struct ctl_state_log *log = ctl_state_log(state, l);
+		const struct qr_log_settings settings =
+			qr_settings_resolve(log->settings, &(struct qr_log_settings){0});
+
+		if (qr_settings_offload(&settings)) {
+			ctl_json_append(problems,
+					json_sprintf("NO ARCHIVE: the local retention of log '%s' "
+						     "has no effect; run 'quorate archive enable'",
+						     log->name));
+			return;
+		}
+	}
+}
+
 json_t *ctl_archive_status_json(const struct ctl_daemon *daemon)
 {
 	const struct ctl_picture *picture = ctl_watch_peek(daemon->watch);
-	const struct ctl_state_archive *archive =
-		ctl_state_archive(ctl_ledger_lock(daemon->ledger));
+	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
+	const struct ctl_state_archive *archive = ctl_state_archive(state);
 	json_t *status = CTL_OBJECT(ALWAYS);
 
-	if (archive != NULL)
+	if (archive != NULL) {
 		describe(daemon, archive, picture->cluster, status);
+	} else {
+		warn_of_local_retention(state, json_object_get(status, "problems"));
+	}
 	ctl_ledger_unlock(daemon->ledger);
 	ctl_watch_release(daemon->watch, picture);
 	return status;

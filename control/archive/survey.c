@@ -73,15 +73,21 @@ static json_t *row_of(const struct wire_partition *partition, const struct ctl_c
 	static const struct ctl_replica none;
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, partition->group);
 	int rank = 1;
+	bool is_offloaded = leader != NULL;
 
 	if (leader == NULL)
 		leader = &none;
-	CTL_FOR_REPLICAS (replica, cluster, partition->group)
+	CTL_FOR_REPLICAS (replica, cluster, partition->group) {
 		rank += replica != leader && replica->node < node && replica->group.commit != 0;
-	return json_pack("[I, o, I, i, I, I, I]", (json_int_t)partition->group,
+		is_offloaded &= replica->health.offloaded != 0 ||
+				replica->group.commit < leader->group.commit;
+	}
+	return json_pack("[I, o, I, i, I, I, I, I, I, b]", (json_int_t)partition->group,
 			 ctl_json_string(partition->name), (json_int_t)partition->partition,
 			 leader->node == node ? 0 : rank, (json_int_t)local,
-			 (json_int_t)leader->group.term, (json_int_t)leader->group.commit);
+			 (json_int_t)leader->group.term, (json_int_t)leader->group.commit,
+			 (json_int_t)leader->health.archive_wanted,
+			 (json_int_t)leader->health.kept_offset, is_offloaded);
 }
 
 json_t *ctl_survey_rows(const struct ctl_cluster *list, const struct ctl_cluster *cluster,
@@ -94,4 +100,30 @@ json_t *ctl_survey_rows(const struct ctl_cluster *list, const struct ctl_cluster
 					     local_index(later, list->partitions[p].group, node)));
 	}
 	return rows;
+}
+
+bool ctl_survey_has_closed(const struct ctl_cluster *cluster)
+{
+	for (uint32_t r = 0; r < cluster->replica_count; r++) {
+		if (cluster->replicas[r].health.archive_wanted == WIRE_ARCHIVE_ALL)
+			return true;
+	}
+	return false;
+}
+
+uint64_t ctl_survey_offloaded(const struct ctl_cluster *cluster, const char *log)
+{
+	uint64_t records = 0;
+
+	for (uint32_t p = 0; p < cluster->partition_count; p++) {
+		const struct ctl_replica *leader =
+			ctl_cluster_leader(cluster, cluster->partitions[p].group);
+		uint64_t most = 0;
+
+		CTL_FOR_REPLICAS (replica, cluster, cluster->partitions[p].group)
+			most = qr_later(most, replica->health.offloaded);
+		if (log == NULL || strcmp(log, cluster->partitions[p].name) == 0)
+			records += leader != NULL ? leader->health.offloaded : most;
+	}
+	return records;
 }

@@ -18,5 +18,9 @@ bool ctl_survey_lags(const struct ctl_cluster *cluster, qr_node node);
 /** The round's `partitions`. The node's own progress comes from `later`, which may be `cluster`. */
 json_t *ctl_survey_rows(const struct ctl_cluster *list, const struct ctl_cluster *cluster,
 			const struct ctl_cluster *later, qr_node node);
+/** True if the deletion of a log waits for the upload of its last entries. */
+bool ctl_survey_has_closed(const struct ctl_cluster *cluster);
+/** How many records only the archive has, of one log or, with NULL, of all. */
+uint64_t ctl_survey_offloaded(const struct ctl_cluster *cluster, const char *log);
 
 #endif

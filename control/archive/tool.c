@@ -23,6 +23,9 @@
 #define REAP_TRIES 2000 /* a millisecond apart */
 #define EXIT_NOT_RUN 127
 
+/*
+ * The default file may be created at any time, so only credentials in the environment replace it.
+ */
 static void add_credentials(const struct dp_config *config, json_t *input)
 {
 	bool is_named = config->archive_credentials[0] != '\0';
@@ -31,7 +34,7 @@ static void add_credentials(const struct dp_config *config, json_t *input)
 	int beside = name[0] != '/' && slash != NULL ? (int)(slash - config->source) + 1 : 0;
 	char *path = ctl_heap_print("%.*s%s", beside, config->source, name);
 
-	if (is_named || access(path, F_OK) == 0)
+	if (is_named || access(path, F_OK) == 0 || secure_getenv("AWS_ACCESS_KEY_ID") == NULL)
 		ctl_json_set(input, "credentials", ctl_json_string(path));
 	free(path);
 }
@@ -82,6 +85,13 @@ static json_t *collect(const struct ctl_archive_job *job, pid_t child, int outpu
 		text = ctl_heap_resize(text, size_bytes + READ_BYTES, 1);
 		got = read(output, text + size_bytes, READ_BYTES);
 		size_bytes += got > 0 ? (size_t)got : 0;
+		for (char *end;
+		     job->on_line != NULL && (end = memchr(text, '\n', size_bytes)) != NULL;) {
+			*end++ = '\0';
+			job->on_line(job->context, text);
+			size_bytes -= (size_t)(end - text);
+			memmove(text, end, size_bytes);
+		}
 	}
 	status = reap(child);
 	answer = json_loadb(text, size_bytes, 0, NULL);

@@ -12,6 +12,8 @@ struct ctl_archive_job {
 	qr_ns timeout_ns;
 	bool (*is_wanted)(void *context); /* polled, unless NULL; false kills the program */
 	void *context;
+	void (*on_line)(void *context,
+			const char *line); /* for output before the answer, or NULL */
 };
 
 /** Returns the program's answer, or an object with a `problem`. Blocks; any thread may call. */

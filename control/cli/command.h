@@ -163,8 +163,6 @@ extern const struct ctl_verb ctl_whoami;
 /** The address of a running node's control daemon, to free. NULL: why not has been told. */
 char *ctl_node_find_seed(struct ctl_options *options);
 
-/** The folder of this binary, to free. */
-char *ctl_launch_own_folder(void);
 /** Become one of Quorate's programs. `words` begin with its name, and end with NULL. */
 enum ctl_exit ctl_launch_program(const char *build_folder, const char *const *words);
 /** Become quorated, with a control daemon beside it that ends with it. */

@@ -7,6 +7,7 @@
  * installed.
  */
 #include "control/base/heap.h"
+#include "control/base/programs.h"
 #include "control/cli/api/credentials.h"
 #include "control/cli/command.h"
 #include "control/cli/records/moment.h"
@@ -20,42 +21,6 @@
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
-
-#ifndef QUORATE_BINDIR
-#define QUORATE_BINDIR "/usr/local/bin"
-#endif
-
-char *ctl_launch_own_folder(void)
-{
-	char *self = realpath("/proc/self/exe", NULL);
-
-	if (self == NULL)
-		return ctl_heap_print("%s", QUORATE_BINDIR);
-	*strrchr(self, '/') = '\0';
-	return self;
-}
-
-/* Where `program` is, to free; NULL: nowhere. */
-static char *find_program(const char *program, const char *build_folder)
-{
-	char *folder = ctl_launch_own_folder();
-	char *places[] = {
-		ctl_heap_print("%s/%s", folder, program),
-		ctl_heap_print("%s/../%s/%s", folder, build_folder, program),
-		ctl_heap_print("%s/%s", QUORATE_BINDIR, program),
-	};
-	char *found = NULL;
-
-	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
-		if (found == NULL && access(places[i], X_OK) == 0) {
-			found = places[i];
-		} else {
-			free(places[i]);
-		}
-	}
-	free(folder);
-	return found;
-}
 
 /* Words, one after the other; the array ends with NULL. */
 struct words {
@@ -82,7 +47,7 @@ static void add_option(struct words *words, const char *option, const char *valu
 static enum ctl_exit launch(const char *build_folder, struct words *words, char **rest)
 {
 	const char *program = words->all[0];
-	char *path = find_program(program, build_folder);
+	char *path = ctl_programs_find(program, build_folder);
 
 	while (*rest != NULL)
 		add(words, *rest++);

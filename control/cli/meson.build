@@ -98,6 +98,7 @@ ctl_cli_sources = ctl_cli_records_sources + files(
   'setup/setup_card.c',
   'setup/setup_disk.c',
   'setup/setup_kernel.c',
+  'setup/setup_luks.c',
   'terminal/confirm.c',
   'terminal/interrupt.c',
   'terminal/progress.c',

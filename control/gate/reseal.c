@@ -1,7 +1,7 @@
 /*
- * Secrets of issuers and the archive key follow the key in use, so that an old key can be removed. The controller does
- * it, once every node that answers uses the new key: all daemons can open them then. Owns nothing;
- * what a crash leaves undone is found at the next look.
+ * Secrets of issuers and the archive key follow the key in use, so that an old key can be removed.
+ * The controller does it, once every node that answers uses the new key: all daemons can open them
+ * then. Owns nothing; what a crash leaves undone is found at the next look.
  */
 #include "control/gate/internal.h"
 #include "control/gate/life.h"
@@ -18,9 +18,10 @@ json_t *ctl_gate_list_secrets(const struct ctl_state *state)
 	const struct ctl_state_archive *archive = ctl_state_archive(state);
 	json_t *owners = ctl_identity_list(ctl_state_identity(state), CTL_IDENTITY_ISSUER);
 
-	if (archive != NULL)
+	if (archive != NULL) {
 		ctl_json_append(owners, json_pack("{s:s, s:s}", "timeline", archive->timeline,
 						  "secret", archive->key));
+	}
 	return owners;
 }
 

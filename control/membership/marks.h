@@ -1,4 +1,6 @@
-/* The archive's marks, on their way to the leaders (dataplane/node/leader/archive.c). Any thread. */
+/*
+ * The archive's marks, on their way to the leaders (dataplane/node/leader/archive.c). Any thread.
+ */
 #ifndef CTL_MEMBERSHIP_MARKS_H
 #define CTL_MEMBERSHIP_MARKS_H
 

@@ -28,6 +28,5 @@ void ctl_metrics_archive(struct ctl_page *page, const struct ctl_metrics_input *
 					       (double)ctl_json_number(status, "requests"),
 					       (double)ctl_json_number(status, "uploaded_bytes")}};
 
-	if (own != NULL)
-		ctl_page_rows(page, families, sizeof(families) / sizeof(families[0]), &row, 1);
+	ctl_page_rows(page, families, sizeof(families) / sizeof(families[0]), &row, own != NULL);
 }

@@ -62,9 +62,9 @@ void ctl_metrics_node(struct ctl_page *page, const struct ctl_metrics_input *inp
 /** The lag of consumer groups. It also keeps the daemon's poll of them running. */
 void ctl_metrics_consumer_groups(struct ctl_page *page, const struct ctl_metrics_input *input,
 				 struct ctl_lag *lag);
-/** The Kafka gateway of the own node, if it has one. */
 void ctl_metrics_archive(struct ctl_page *page, const struct ctl_metrics_input *input,
 			 const json_t *status);
+/** The Kafka gateway of the own node, if it has one. */
 void ctl_metrics_gateway(struct ctl_page *page, const struct ctl_metrics_input *input,
 			 const struct ctl_tally *tally);
 /** The daemon itself. */

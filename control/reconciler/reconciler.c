@@ -10,6 +10,7 @@
 #include "control/cluster/admin.h"
 #include "control/reconciler/announce.h"
 #include "control/reconciler/diff.h"
+#include "control/state/archive.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -394,6 +395,21 @@ static void reconcile_nodes(struct ctl_reconciler *reconciler, struct ctl_reconc
 	free(reply.answer);
 }
 
+/* Tell the node whether to keep entries for the archive. Older releases refuse the question. */
+static void reconcile_archive(struct ctl_reconciler *reconciler, qr_ns since,
+			      struct ctl_reconciler_health *health)
+{
+	struct reply reply = ask(reconciler, "layout archive");
+	uint64_t wanted = ctl_state_archive_timeline(ctl_ledger_lock(reconciler->daemon->ledger));
+	char command[64];
+
+	ctl_ledger_unlock(reconciler->daemon->ledger);
+	(void)snprintf(command, sizeof(command), "layout archive %llu", (unsigned long long)wanted);
+	if (reply.text != NULL && strtoull(reply.text, NULL, 10) != wanted)
+		send_command(reconciler, command, since, health);
+	free(reply.answer);
+}
+
 /* Send the diff's commands while the diff is fresh. Returns false if some are left. */
 static bool apply_diff(struct ctl_reconciler *reconciler, const struct ctl_diff *diff, qr_ns since,
 		       struct ctl_reconciler_health *health)
@@ -431,6 +447,8 @@ static qr_ns reconcile(struct ctl_reconciler *reconciler, const struct baseline 
 		health.is_in_sync = false;
 		(void)snprintf(health.problem, sizeof(health.problem),
 			       "the control log is being read from its beginning");
+	} else {
+		reconcile_archive(reconciler, since, &health);
 	}
 	note_unknown(reconciler, &diff, &health);
 	is_applied = apply_diff(reconciler, &diff, since, &health);

@@ -21,7 +21,7 @@ import * as services from './services.js';
 import {cores, picker, time} from './time.js';
 import * as transactions from './transactions.js';
 import {clock} from './units.js';
-import {banner, discs, exposure, findings, isOld, pauseMs, verdict} from './verdict.js';
+import {banner, discs, exposure, findings, isOld, pauseMs, restorable, verdict} from './verdict.js';
 
 const EVERY_MS = 1000;
 const HIDDEN_MS = 5000; // between looks when nobody sees them
@@ -93,6 +93,8 @@ function drawOverview() {
 	const core = cores(view.status, view.pace, chosen_core);
 
 	fill(byId('discs'), discs(view.status));
+	fill(byId('archive'), restorable(view.status));
+	byId('archive').hidden = !view.status.archive?.enabled;
 	fill(byId('time-core'), picker(core, chosen_core));
 	fill(byId('time'), time(core));
 	fill(byId('operations'), operationList(view.operations));

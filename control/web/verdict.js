@@ -111,6 +111,13 @@ export function findings({status, problem, age_s, checks, partitions}) {
 	];
 }
 
+/** How much a disaster would lose. */
+export function restorable({archive}) {
+	if (!archive?.newest_ms)
+		return archive?.enabled ? 'The archive is on, but no restorable time is known yet.' : '';
+	return `The archive can restore up to ${new Date(archive.newest_ms).toLocaleString()}, ${span(archive.lag_ms / 1000)} ago.`;
+}
+
 /** Who could control the cluster, and what is wrong with its keys. */
 export const exposure = status => several(status.security ?? [], 'warn');
 

@@ -75,7 +75,7 @@ struct quorate_group_offset {
 	uint64_t start;		 /* the partition's first kept offset; may lie beyond `offset` */
 	uint64_t end;		 /* one past its last committed record */
 	uint64_t commit_time_ns; /* of the last commit or claim, since 1970 */
-	uint64_t next_time_ns; /* append time of the oldest unprocessed record; 0: there is none */
+	uint64_t next_time_ns; /* append time of the oldest unprocessed record; 0: none is known */
 };
 
 /** The `member` of a partition while Kafka's clients are the group's members. */

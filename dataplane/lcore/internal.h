@@ -29,6 +29,7 @@
 #include "dataplane/lcore/memory.h"
 #include "dataplane/lcore/observe.h"
 #include "dataplane/lcore/plan.h"
+#include "dataplane/lcore/recalls.h"
 #include "dataplane/lcore/seqlock.h"
 #include "dataplane/port/port.h"
 #include "dataplane/port/vdev.h"
@@ -137,6 +138,7 @@ struct dp_runner {
 	uint64_t attached_version; /* of the roster that the disk ring knows */
 	uint32_t attached_count;
 	qr_group *attached; /* groups that it knows; as many as the core has places */
+	struct dp_recall_sockets recalls;
 
 	/* Read by other threads. */
 	struct dp_runner_counters counters;

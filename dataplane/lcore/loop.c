@@ -149,7 +149,8 @@ static qr_ns next_deadline(const struct dp_lcore *lcore)
 	qr_ns earliest = UINT64_MAX;
 
 	for (uint32_t r = 0; r < lcore->runner_count; r++) {
-		qr_ns deadline = dp_core_next_deadline(lcore->runners[r]->core);
+		qr_ns deadline = qr_earlier(dp_core_next_deadline(lcore->runners[r]->core),
+					    lcore->runners[r]->recalls.due_ns);
 
 		earliest = deadline < earliest ? deadline : earliest;
 	}

@@ -20,6 +20,7 @@ qr_lcore_sources = files(
   'observe.c',
   'plan.c',
   'process.c',
+  'recalls.c',
   'replicas.c',
   'roster.c',
   'roster_check.c',

@@ -254,6 +254,10 @@ static const struct dp_roster *make_roster(struct dp_host *host)
 		.digest = digest_of(roster, partitions),
 		.deleted = {roster->deleted[which], roster->saved.closed_count},
 	};
+	for (uint32_t k = 0; k < roster->known_count; k++) {
+		roster->published[which].has_local_retention |=
+			qr_settings_offload(&partitions[k].config.settings);
+	}
 	return &roster->published[which];
 }
 

@@ -53,6 +53,8 @@ enum qr_error dp_runner_start(struct dp_runner *runner, const struct dp_process 
 	};
 	enum qr_error error = QR_NO_MEMORY;
 
+	dp_recall_sockets_init(&runner->recalls, process->config.run_dir, runner->host->node,
+			       process->config.stride_bytes);
 	if (spans != NULL) {
 		parameters.buffer_count = dp_core_buffers(runner->core, spans, span_max);
 		error = store_io_create(&parameters, &runner->io, problem);
@@ -65,6 +67,7 @@ void dp_runner_end(struct dp_runner *runner)
 {
 	store_io_destroy(runner->io);
 	runner->io = NULL;
+	dp_recall_sockets_fini(&runner->recalls);
 	for (unsigned i = 0; i < runner->armed; i++)
 		rte_pktmbuf_free(runner->tx[i].handle);
 	runner->armed = 0;
@@ -446,6 +449,7 @@ static bool decide(struct dp_runner *runner, qr_ns now_ns, uint32_t random)
 	if (runner->settled != runner->attached_version)
 		dp_runner_settle(runner);
 	busy = submit(runner, now_ns) || busy;
+	busy = dp_recall_sockets_poll(&runner->recalls, runner->core, now_ns) || busy;
 	if (now_ns >= runner->tick_at_ns)
 		tick(runner, now_ns);
 	return dp_runner_tell_gone(runner, now_ns) || busy;

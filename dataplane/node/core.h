@@ -29,6 +29,7 @@
 #include "dataplane/node/stats.h"
 #include "dataplane/transport/address.h"
 #include "storage/engine/log.h"
+#include "storage/format/recall.h"
 #include "storage/format/roster.h"
 
 struct dp_core;
@@ -167,6 +168,7 @@ struct dp_roster {
 	const struct dp_partition *partitions; /* ascending by group */
 	uint64_t digest;		       /* of the partitions, for descriptions */
 	struct store_roster_ranges deleted;
+	bool has_local_retention; /* in any partition */
 };
 
 /** NULL: no log has it. */
@@ -261,6 +263,13 @@ struct dp_turn {
 unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct dp_tx *tx,
 		      unsigned max);
 unsigned dp_core_poll_disk(struct dp_core *core, struct store_op *ops, unsigned max);
+
+#define DP_RECALLS_MAX 64
+/** The next read from the archive, or NULL. The caller must complete each one in bounded time. */
+const struct store_recall *dp_core_poll_recall(struct dp_core *core, uint32_t *ret_slot);
+/** @param entries  empty after a failure; borrowed until the slot's next recall. */
+void dp_core_complete_recall(struct dp_core *core, uint32_t slot, struct qr_span entries,
+			     qr_ns now_ns);
 
 /** When the next turn has something to do if nothing arrives; lets an idle loop sleep. */
 qr_ns dp_core_next_deadline(const struct dp_core *core);

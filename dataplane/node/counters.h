@@ -45,6 +45,10 @@
 	     "Attempts to hand leadership to a node whose disk has room.") \
 	CORE(damaged_entries, "damaged_entries", 1, \
 	     "Entries that the disk had lost or altered, and that were asked of other nodes.") \
+	CORE(recalled_bytes, "recalled_bytes", 1, \
+	     "Bytes of offloaded entries that were read from the archive.") \
+	CORE(failed_recalls, "failed_recalls", 1, \
+	     "Reads from the archive that failed.") \
 	CORE(repaired_entries, "repaired_entries", 1, \
 	     "Damaged entries that came back from another node.") \
 	CORE(lost_entries, "lost_entries", 1, \

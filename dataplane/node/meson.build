@@ -14,6 +14,7 @@ qr_node_sources = files(
   'clients/parts.c',
   'clients/producers.c',
   'clients/read.c',
+  'clients/recall.c',
   'clients/receipts.c',
   'clients/relayed.c',
   'clients/reply.c',

@@ -3,6 +3,7 @@
 #define DP_NODE_STATE_H
 
 #include "dataplane/node/clients/cache.h"
+#include "dataplane/node/clients/recall.h"
 #include "dataplane/node/clients/requests.h"
 #include "dataplane/node/cluster/clock.h"
 #include "dataplane/node/cluster/contact.h"
@@ -144,6 +145,12 @@ struct dp_leader {
 		*time_reader; /* reads that time from the disk; NULL: no read is pending */
 	struct dp_format_gate gate;
 	struct dp_expiry expiry;
+	struct dp_offloaded_expiry {
+		qr_offset next; /* to read */
+		qr_offset end;	/* this field and the next two are as in struct dp_expiry */
+		uint64_t old_ns;
+		uint64_t young_ns;
+	} offloaded_expiry;
 	qr_ns cut_ns;		 /* when this leader last raised the cutoff */
 	qr_ns trimmed_ns;	 /* when it last moved the start */
 	qr_index archive_wanted; /* the trim that waits for the archive; 0: none */
@@ -445,6 +452,7 @@ struct dp_core {
 	struct dp_parked parked;
 	struct dp_unpacker *unpacker;
 	struct dp_lookaheads lookaheads;
+	struct dp_recalls recalls;
 	struct dp_waits waits;
 	qr_ns undecided_at_ns; /* the next look at the parts of transactions */
 	struct dp_coordinator coordinator;

@@ -28,6 +28,7 @@
 struct dp_trim {
 	qr_index index; /* 0: none */
 	struct store_start start;
+	qr_offset kept; /* `start.offset`, or less if the trim offloads */
 };
 
 /** The first offset that expiry and an operator's trims have kept. All zeros: all records. */
@@ -158,8 +159,8 @@ enum store_format dp_partition_format(const struct dp_partition_state *state, qr
 const struct dp_fence *dp_partition_applied_fence(const struct dp_partition_state *state);
 /** The records before this offset are expired or trimmed. At most `committed_end`. */
 qr_offset dp_partition_cutoff(const struct dp_partition_state *state);
-/** Take one trim that is committed. Returns false if none is left. */
-bool dp_partition_take_trim(struct dp_partition_state *state, struct store_start *ret_start);
+/** Take the oldest trim that is committed. Returns false if none is left. */
+bool dp_partition_take_trim(struct dp_partition_state *state, struct dp_trim *ret_trim);
 
 /** True once the entry that closes the log is committed. */
 static inline bool dp_partition_is_closed(const struct dp_partition_state *state)

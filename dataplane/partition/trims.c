@@ -26,19 +26,21 @@ static bool append(struct dp_partition_state *state, const struct store_entry *e
 {
 	struct dp_trim *oldest = &state->trims[0];
 	struct store_start start;
+	enum qr_error error;
 	qr_offset offset;
 
 	if (entry->kind != QR_ENTRY_TRIM)
 		return true;
 	if (store_cutoff_decode(payload, &offset) == QR_OK)
 		return append_cutoff(state, entry, offset);
-	if (store_trim_decode(payload, &start) != QR_OK)
-		return false;
+	error = store_offload_decode(entry, payload, &start, &offset);
+	if (error != QR_OK)
+		return error == QR_FOREIGN;
 	for (uint32_t t = 1; t < DP_TRIMS_MAX; t++) {
 		if (state->trims[t].index < oldest->index)
 			oldest = &state->trims[t];
 	}
-	*oldest = (struct dp_trim){.index = entry->index, .start = start};
+	*oldest = (struct dp_trim){entry->index, start, offset};
 	return true;
 }
 
@@ -52,19 +54,20 @@ static void undo(struct dp_partition_state *state, qr_index to)
 		state->cutoff = state->previous_cutoff;
 }
 
-bool dp_partition_take_trim(struct dp_partition_state *state, struct store_start *ret_start)
+bool dp_partition_take_trim(struct dp_partition_state *state, struct dp_trim *ret_trim)
 {
-	for (uint32_t t = 0; t < DP_TRIMS_MAX; t++) {
-		struct dp_trim *trim = &state->trims[t];
+	struct dp_trim *oldest = NULL;
 
-		if (trim->index != 0 && trim->index <= state->applied) {
-			*ret_start = trim->start;
-			trim->index = 0;
-			dp_aborts_trim(&state->transactions.aborts, trim->start.offset);
-			return true;
-		}
+	for (struct dp_trim *trim = state->trims; trim < state->trims + DP_TRIMS_MAX; trim++) {
+		if (trim->index != 0 && (oldest == NULL || trim->index < oldest->index))
+			oldest = trim;
 	}
-	return false;
+	if (oldest == NULL || oldest->index > state->applied)
+		return false;
+	*ret_trim = *oldest;
+	oldest->index = 0;
+	dp_aborts_trim(&state->transactions.aborts, oldest->kept);
+	return true;
 }
 
 /** The latest cutoff that is known to be committed. It may be later than `applied`. */

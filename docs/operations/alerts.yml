@@ -299,6 +299,36 @@ groups:
             The other replicas keep up to twice as much for it. Then it must restart from a snapshot, so it may never catch up. Look at
             its disk (QuorateDiskSlow) and its network, or replace it ('quorate member replace').
 
+      - alert: QuorateArchiveBehind
+        expr: min by (cluster) (quorate_archive_lag_seconds) > 60 + 4 * max by (cluster) (quorate_archive_interval_seconds)
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "a disaster would lose the last {{ $value | humanizeDuration }}"
+          description: >-
+            The nodes free nothing that is not archived. 'quorate archive status' names the cause. See "When it fails" in archive.md.
+
+      - alert: QuorateArchiveFails
+        expr: quorate_archive_fails == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "node {{ $labels.node }} cannot upload to the archive"
+          description: >-
+            'quorate archive status' names the cause. See "When it fails" in archive.md.
+
+      - alert: QuorateArchiveUnreadable
+        expr: sum by (cluster, node) (rate(quorate_failed_recalls_total[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "node {{ $labels.node }} cannot read offloaded records"
+          description: >-
+            Their readers wait. Start the node's daemon, or find the cause in its log. See "When it fails" in archive.md.
+
       - alert: QuorateCompactionFails
         expr: quorate_replica_compaction_fails == 1
         for: 5m

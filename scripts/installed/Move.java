@@ -124,7 +124,7 @@ public class Move {
   Map<String, String> settingsOf(String topic) throws Exception {
     var resource = new ConfigResource(ConfigResource.Type.TOPIC, topic);
     return source.describeConfigs(List.of(resource)).all().get().get(resource).entries().stream()
-        .filter(entry -> LogConfig.configNames().contains(entry.name()) && !entry.name().matches("remote.*|.*throttled.*"))
+        .filter(entry -> LogConfig.configNames().contains(entry.name()) && !entry.name().contains("throttled"))
         .filter(entry -> entry.source() == ConfigEntry.ConfigSource.DYNAMIC_TOPIC_CONFIG || entry.name().matches("retention.*|max.message.bytes")
                          || !entry.isDefault() && entry.name().matches("cleanup.*|delete.*|.*compaction.*|message.*"))
         .collect(Collectors.toMap(ConfigEntry::name, ConfigEntry::value));

@@ -26,7 +26,7 @@ struct archive_page {
 /** The first member of a backend's own struct, which comes from malloc. */
 struct archive_bucket {
 	__typeof__(archive_bucket_put) *put;
-	__typeof__(archive_bucket_get) *get;
+	__typeof__(archive_bucket_get_range) *get;
 	__typeof__(archive_bucket_delete) *remove;
 	/** Set `items` in ascending order, `count` and `has_more`. */
 	enum qr_error (*list)(struct archive_bucket *bucket, struct archive_page *page,

@@ -85,11 +85,19 @@ enum qr_error archive_bucket_put(struct archive_bucket *bucket, const char *name
 enum qr_error archive_bucket_get(struct archive_bucket *bucket, const char *name,
 				 struct archive_buffer *bytes, struct store_problem *ret_problem)
 {
+	return archive_bucket_get_range(bucket, name, (struct archive_range){0}, bytes,
+					ret_problem);
+}
+
+enum qr_error archive_bucket_get_range(struct archive_bucket *bucket, const char *name,
+				       struct archive_range range, struct archive_buffer *bytes,
+				       struct store_problem *ret_problem)
+{
 	enum qr_error error = check_name(name, false, ret_problem);
 
 	bytes->size_bytes = 0;
 	if (error == QR_OK)
-		error = bucket->get(bucket, name, bytes, ret_problem);
+		error = bucket->get(bucket, name, range, bytes, ret_problem);
 	if (error != QR_OK)
 		bytes->size_bytes = 0;
 	if (error == QR_NOT_FOUND)

@@ -21,11 +21,19 @@
 
 struct archive_bucket;
 
+/** All zeros: a whole object. */
+struct archive_range {
+	uint64_t at_bytes;
+	uint64_t size_bytes;
+};
+
 struct archive_listing {
 	const char *folder; /* "" or "a/b/". The listing has its objects, and its folders as "c/" */
 	const char *after;  /* only later names, without the folder; NULL: all */
 	uint32_t limit;	    /* 0: none */
-	/** Gets names without the folder, in strcmp's order, and may use the bucket. False: stop. */
+	/**
+	 * Gets names without the folder, in strcmp's order, and may use the bucket. False: stop.
+	 */
 	bool (*visit)(void *context, const char *name, uint64_t size_bytes);
 	void *context;
 };
@@ -46,6 +54,11 @@ QR_MUST_USE enum qr_error archive_bucket_put(struct archive_bucket *bucket, cons
 QR_MUST_USE enum qr_error archive_bucket_get(struct archive_bucket *bucket, const char *name,
 					     struct archive_buffer *bytes,
 					     struct store_problem *ret_problem);
+/** The same for a part, which is shorter where the object ends. */
+QR_MUST_USE enum qr_error archive_bucket_get_range(struct archive_bucket *bucket, const char *name,
+						   struct archive_range range,
+						   struct archive_buffer *bytes,
+						   struct store_problem *ret_problem);
 /** A missing object is no error. */
 QR_MUST_USE enum qr_error archive_bucket_delete(struct archive_bucket *bucket, const char *name,
 						struct store_problem *ret_problem);

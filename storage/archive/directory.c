@@ -142,15 +142,18 @@ static enum qr_error put(struct archive_bucket *bucket, const char *name, struct
 	return finish(bucket, root, number, problem);
 }
 
-static int read_and_close(int fd, struct archive_buffer *bytes)
+static int read_and_close(int fd, struct archive_range range, struct archive_buffer *bytes)
 {
-	const size_t step_bytes = 1 << 16;
 	ssize_t step;
 	int number;
 
 	do {
-		step = TEMP_FAILURE_RETRY(
-			read(fd, archive_buffer_reserve(bytes, step_bytes), step_bytes));
+		size_t step_bytes =
+			range.size_bytes != 0 ? range.size_bytes - bytes->size_bytes : 1 << 16;
+
+		step = TEMP_FAILURE_RETRY(pread(fd, archive_buffer_reserve(bytes, step_bytes),
+						step_bytes,
+						(off_t)(range.at_bytes + bytes->size_bytes)));
 		number = step < 0 ? errno : 0;
 		bytes->size_bytes += step < 0 ? 0 : (size_t)step;
 	} while (step > 0 && bytes->size_bytes <= ARCHIVE_OBJECT_MAX_BYTES);
@@ -164,11 +167,12 @@ static bool is_missing(int root, int number)
 }
 
 static enum qr_error get(struct archive_bucket *bucket, const char *name,
-			 struct archive_buffer *bytes, struct store_problem *problem)
+			 struct archive_range range, struct archive_buffer *bytes,
+			 struct store_problem *problem)
 {
 	int root = open_root(bucket);
 	int fd = root < 0 ? -1 : openat(root, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	int number = fd < 0 ? errno : read_and_close(fd, bytes);
+	int number = fd < 0 ? errno : read_and_close(fd, range, bytes);
 	enum qr_error error = finish(bucket, root, is_missing(root, number) ? 0 : number, problem);
 
 	return is_missing(root, number) ? QR_NOT_FOUND : error;

@@ -10,4 +10,5 @@ qr_archive_sources = files(
   's3_parse.c',
   'sealed.c',
   'timeline.c',
+  'volume.c',
 )

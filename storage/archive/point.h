@@ -27,17 +27,22 @@ struct archive_row {
 	qr_term term;
 	uint32_t format;
 
-	/* Volumes hold the entries after `base` up to `volumes`, and bundles the rest up to `end`. */
+	/*
+	 * Volumes hold the entries after `base` up to `volumes`, and bundles the rest up to `end`.
+	 */
 	struct archive_base base;
 	struct store_prefix volumes;
 	struct store_prefix end;
-	uint64_t bundled_ns;   /* no older bundle is needed; 0: none is */
+	qr_offset kept;	     /* the first record for readers; it may lie before the base */
+	qr_offset linked;    /* the records before this one are in another timeline; 0: none are */
+	uint64_t bundled_ns; /* no older bundle is needed; 0: none is */
 	uint64_t confirmed_ns; /* `end` includes all that was committed before this time */
 	uint64_t tried_ns;     /* when a node last served the partition without a failure */
 
 	/* Only the writer of points changes these. */
-	uint64_t deleted_ns; /* when the partition was first missing; 0: it exists */
-	qr_index swept;	     /* the objects before this snapshot are deleted */
+	uint64_t deleted_ns;  /* when the partition was first missing; 0: it exists */
+	qr_index swept;	      /* the objects before this snapshot are deleted, */
+	qr_offset swept_kept; /* or only those that this value of `kept` does not need */
 };
 
 /** Zeroed memory is an empty point. */

@@ -9,6 +9,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -48,6 +49,7 @@ struct request {
 	const char *name;
 	struct qr_span body;
 	struct archive_buffer *object; /* only of a get */
+	struct archive_range range;    /* likewise */
 	struct archive_page *page;     /* only of a listing */
 	char key[2 * ARCHIVE_NAME_BYTES];
 	struct archive_buffer url;
@@ -80,6 +82,7 @@ static const struct cause {
 	{" InternalError OperationAborted 500 502 503 504 ", QR_IO,
 	 "the server has failed; try again later"},
 	{" 200 204 206 ", QR_IO, "the answer is damaged or unsorted; check the server"},
+	{" 416 ", QR_CHECKSUM, "the object is truncated; put an intact copy back"},
 	{" 401 403 ", QR_DENIED, "access is denied; check the credentials and their policy"},
 	{" 301 302 303 307 308 ", QR_CONFIG, "redirects are not followed; correct the URL"},
 	{NULL, QR_CONFIG, "check that the URL names a bucket on an S3 server"},
@@ -91,7 +94,8 @@ static enum qr_error judge(const struct s3 *s3, struct request *request,
 	struct archive_s3_refusal *refusal = &request->refusal;
 	struct qr_span answer = archive_buffer_span(&request->answer);
 	bool is_delete = strcmp(request->method, "DELETE") == 0;
-	bool is_ok = request->status == 200 || (is_delete && request->status == 204);
+	bool is_ok = request->status == (request->range.size_bytes != 0 ? 206 : 200) ||
+		     (is_delete && request->status == 204);
 	const struct cause *cause = causes;
 	char code[ARCHIVE_WORD_BYTES + 2];
 	char status[ARCHIVE_WORD_BYTES];
@@ -308,7 +312,10 @@ static CURLcode transfer(const struct archive_s3_place *place, CURL *handle,
 	struct curl_slist *headers = dp_curl.slist_append(NULL, strsep(&rest, "\n"));
 	bool has_headers = headers != NULL;
 	CURLcode result = CURLE_FAILED_INIT;
+	char range[48];
 
+	(void)snprintf(range, sizeof(range), "%" PRIu64 "-%" PRIu64, request->range.at_bytes,
+		       request->range.at_bytes + request->range.size_bytes - 1);
 	while (has_headers && rest != NULL)
 		has_headers = dp_curl.slist_append(headers, strsep(&rest, "\n")) != NULL;
 	free(lines);
@@ -319,6 +326,7 @@ static CURLcode transfer(const struct archive_s3_place *place, CURL *handle,
 	     (DP_CURL_SET(handle, POSTFIELDSIZE_LARGE, (curl_off_t)request->body.size_bytes) &&
 	      DP_CURL_SET(handle, POSTFIELDS, request->body.data))) &&
 	    (place->ca[0] == '\0' || DP_CURL_SET(handle, CAINFO, place->ca)) &&
+	    (request->range.size_bytes == 0 || DP_CURL_SET(handle, RANGE, range)) &&
 	    DP_CURL_SET(handle, URL, request->url.data) &&
 	    DP_CURL_SET(handle, CUSTOMREQUEST, request->method) &&
 	    DP_CURL_SET(handle, HTTPHEADER, headers) &&
@@ -456,10 +464,13 @@ static enum qr_error put(struct archive_bucket *bucket, const char *name, struct
 }
 
 static enum qr_error get(struct archive_bucket *bucket, const char *name,
-			 struct archive_buffer *bytes, struct store_problem *problem)
+			 struct archive_range range, struct archive_buffer *bytes,
+			 struct store_problem *problem)
 {
-	return perform(bucket, &(struct request){"GET", name, .object = bytes, .answer = *bytes},
-		       problem);
+	return perform(
+		bucket,
+		&(struct request){"GET", name, .object = bytes, .range = range, .answer = *bytes},
+		problem);
 }
 
 static enum qr_error remove_object(struct archive_bucket *bucket, const char *name,

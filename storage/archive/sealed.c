@@ -148,6 +148,21 @@ enum qr_error archive_unseal(struct archive_stream *stream, uint8_t *section,
 	return QR_OK;
 }
 
+enum qr_error archive_unseal_next(struct archive_stream *stream, struct archive_buffer *sealed,
+				  size_t *at_bytes, struct archive_buffer *out)
+{
+	size_t left_bytes = sealed->size_bytes - *at_bytes;
+	uint8_t *section;
+
+	if (left_bytes < ARCHIVE_SECTION_HEADER_BYTES)
+		return QR_CHECKSUM;
+	section = sealed->data + *at_bytes;
+	if (archive_section_bytes(section) > left_bytes)
+		return QR_CHECKSUM;
+	*at_bytes += archive_section_bytes(section);
+	return archive_unseal(stream, section, out);
+}
+
 enum qr_error archive_unseal_all(struct archive_stream *stream, const struct seal_keyring *ring,
 				 const char *name, struct archive_buffer *sealed,
 				 struct archive_buffer *out)
@@ -157,14 +172,7 @@ enum qr_error archive_unseal_all(struct archive_stream *stream, const struct sea
 				      ? QR_CHECKSUM
 				      : archive_unseal_begin(stream, ring, name, sealed->data);
 
-	while (error == QR_OK && (at < sealed->size_bytes || !stream->has_ended)) {
-		size_t left_bytes = sealed->size_bytes - at;
-
-		if (left_bytes < ARCHIVE_SECTION_HEADER_BYTES ||
-		    archive_section_bytes(sealed->data + at) > left_bytes)
-			return QR_CHECKSUM;
-		error = archive_unseal(stream, sealed->data + at, out);
-		at += archive_section_bytes(sealed->data + at);
-	}
+	while (error == QR_OK && (at < sealed->size_bytes || !stream->has_ended))
+		error = archive_unseal_next(stream, sealed, &at, out);
 	return error;
 }

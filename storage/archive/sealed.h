@@ -38,6 +38,10 @@ size_t archive_section_bytes(const uint8_t header[ARCHIVE_SECTION_HEADER_BYTES])
 /** Add a whole section's plain bytes to `out`. Overwrites the section. Errors: QR_CHECKSUM. */
 QR_MUST_USE enum qr_error archive_unseal(struct archive_stream *stream, uint8_t *section,
 					 struct archive_buffer *out);
+/** The same for the section at `*at_bytes`, which may be cut short. Moves that position on. */
+QR_MUST_USE enum qr_error archive_unseal_next(struct archive_stream *stream,
+					      struct archive_buffer *sealed, size_t *at_bytes,
+					      struct archive_buffer *out);
 /** The same for a whole stream, from its header to its last section. */
 QR_MUST_USE enum qr_error archive_unseal_all(struct archive_stream *stream,
 					     const struct seal_keyring *ring, const char *name,

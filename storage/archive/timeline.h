@@ -8,6 +8,7 @@
 #include "consensus/seal/keyring.h"
 #include "storage/archive/bucket.h"
 #include "storage/archive/point.h"
+#include "storage/archive/volume.h"
 
 struct archive_timeline {
 	struct archive_bucket *bucket;
@@ -29,13 +30,31 @@ struct archive_object {
 	uint64_t rank;
 	uint64_t detail;
 	uint64_t digest;
+	qr_offset first; /* in ARCHIVE_LOGS: of its records, or ARCHIVE_LINK */
+	qr_offset end;
 	uint64_t size_bytes; /* as stored; only a listing sets it */
+
+	/* Set by archive_list: */
+	uint64_t owner;	     /* the id of the timeline that has the object; 0: this one */
+	qr_index valid_last; /* later entries may belong to another history */
+	qr_offset valid_end;
 };
+
+/*
+ * A link is named like a volume of all entries up to its rank. Its digest is their timeline's id.
+ */
+#define ARCHIVE_LINK UINT64_MAX
 
 /** A snapshot is named like a volume without entries. */
 static inline bool archive_is_snapshot(const struct archive_object *object)
 {
 	return object->folder == ARCHIVE_LOGS && object->rank == object->detail;
+}
+
+static inline bool archive_is_volume(const struct archive_object *object)
+{
+	return object->folder == ARCHIVE_LOGS && object->rank != object->detail &&
+	       object->first != ARCHIVE_LINK;
 }
 
 /** Returns `room`. */
@@ -59,6 +78,18 @@ QR_MUST_USE enum qr_error archive_get_point(const struct archive_timeline *timel
 					    struct archive_point *point,
 					    struct store_problem *ret_problem);
 
+/** Replace the content of `table` by the volume's; see volume.h. Errors: as archive_get. */
+QR_MUST_USE enum qr_error archive_get_table(const struct archive_timeline *timeline,
+					    const struct archive_object *volume,
+					    struct archive_table *table,
+					    struct store_problem *ret_problem);
+/** Likewise the entries of one part. */
+QR_MUST_USE enum qr_error archive_get_part(const struct archive_timeline *timeline,
+					   const struct archive_object *volume,
+					   const struct archive_part *part,
+					   struct archive_buffer *plain,
+					   struct store_problem *ret_problem);
+
 #define ARCHIVE_PAGE_OBJECTS 1000
 
 /** Walks through a folder, a page at a time. The caller zeroes this, and sets the first fields. */
@@ -79,5 +110,13 @@ struct archive_walk {
 QR_MUST_USE enum qr_error archive_walk_next(struct archive_walk *walk,
 					    struct archive_object *ret_object,
 					    struct store_problem *ret_problem);
+/**
+ * Add a folder's objects from the rank of `from` on to `objects`, until that has `limit` of them.
+ * The objects that a link stands for take its place.
+ */
+QR_MUST_USE enum qr_error archive_list(const struct archive_timeline *timeline,
+				       struct archive_object from, size_t limit,
+				       struct archive_buffer *objects,
+				       struct store_problem *ret_problem);
 
 #endif

@@ -8,6 +8,7 @@
  *                that is constant.
  *
  * The first checkpoint may lie before the log's origin, because it describes its whole interval.
+ * So do the checkpoints of offloaded entries, which take at most half of the array.
  *
  * A snapshot carries the checkpoints; recovery appends every entry behind it again. `base` is where
  * that began: nothing at or below it is in `entries`.
@@ -296,6 +297,26 @@ struct store_checkpoint store_index_before_offset(const struct store_log *log, q
 	return checkpoint_below(log, low);
 }
 
+/** Of the first `count` checkpoints, drop those of deleted records, and thin the others out. */
+static void keep_offloaded(struct store_index *index, uint32_t count, qr_offset kept_offset)
+{
+	struct store_checkpoint *all = index->checkpoints;
+	uint32_t first = QR_BISECT(i, count - 1, all[i + 1].first_offset <= kept_offset);
+	qr_block spacing_blocks =
+		(all[count - 1].block - all[first].block) / (index->checkpoint_max / 2);
+	uint32_t kept = 0;
+
+	for (uint32_t c = first; c < index->checkpoint_count; c++) {
+		if (kept != 0 && c < count &&
+		    all[c].block - all[kept - 1].block <= spacing_blocks) {
+			merge(&all[kept - 1], &all[c]);
+		} else {
+			all[kept++] = all[c];
+		}
+	}
+	index->checkpoint_count = kept;
+}
+
 void store_index_drop(struct store_log *log)
 {
 	struct store_index *index = &log->index;
@@ -304,6 +325,10 @@ void store_index_drop(struct store_log *log)
 
 	if (gone == 0)
 		return;
+	if (log->agreed_offset < log->origin.base.offset) {
+		keep_offloaded(index, gone, log->agreed_offset);
+		return;
+	}
 	gone--;
 	index->checkpoints[gone].unexamined = qr_later(index->checkpoints[gone].unexamined, first);
 	index->checkpoint_count -= gone;

@@ -61,7 +61,9 @@ enum qr_error store_install_begin(struct store_log *log, struct store_snapshot_b
 	if (error != QR_OK)
 		return error;
 	given.given = true;
-	given.checkpoint_count = 0; /* of entries that are not here */
+	if (!given.is_wide ||
+	    given.retained_records == 0) /* otherwise they index offloaded entries */
+		given.checkpoint_count = 0;
 	store_snapshot_lend(log, &given, buffer);
 	return QR_OK;
 }

@@ -139,6 +139,12 @@ struct store_prefix store_log_origin(const struct store_log *log);
  * @return false: it begins there or later already, or that cannot be.
  */
 bool store_trim(struct store_log *log, const struct store_start *start);
+/** As store_trim, but the records from `kept` on still count as part of the log. */
+void store_offload(struct store_log *log, const struct store_start *start, qr_offset kept);
+/** The last checkpoint at or before the record, also before the origin; all zeros if none is. */
+struct store_checkpoint store_log_checkpoint_at(const struct store_log *log, qr_offset offset);
+/** Likewise the last one whose time is unknown or before `time_ns`. */
+struct store_checkpoint store_log_checkpoint_before(const struct store_log *log, uint64_t time_ns);
 
 /**
  * The entry at `index` has a payload hash, so all later entries must have one (reuse.c). The log

@@ -14,7 +14,8 @@
  *
  * A replica that a peer's snapshot has filled starts at that snapshot, which may be later than what
  * was agreed (give.c). Snapshots therefore carry the agreed offset, so that such a replica never
- * calls a record deleted that others still have.
+ * calls a record deleted that others still have. An offloading trim leaves the agreed offset before
+ * the start on all replicas, and the index keeps describing the entries in between.
  *
  * From format 4 on, both may lie inside a segment, whose earlier blocks are then freed. The files
  * no longer show what is gone, so the slots name the origin before anything is removed.
@@ -53,6 +54,35 @@ bool store_trim(struct store_log *log, const struct store_start *start)
 	return true;
 }
 
+void store_offload(struct store_log *log, const struct store_start *start, qr_offset kept)
+{
+	(void)store_trim(log, start);
+	if (kept < start->offset)
+		log->agreed_offset = kept;
+	store_index_drop(log);
+}
+
+static struct store_checkpoint last_of(const struct store_index *index, uint32_t count)
+{
+	return count != 0 ? index->checkpoints[count - 1] : (struct store_checkpoint){0};
+}
+
+struct store_checkpoint store_log_checkpoint_at(const struct store_log *log, qr_offset offset)
+{
+	const struct store_index *index = &log->index;
+
+	return last_of(index, QR_BISECT(i, index->checkpoint_count,
+					index->checkpoints[i].first_offset <= offset));
+}
+
+struct store_checkpoint store_log_checkpoint_before(const struct store_log *log, uint64_t time_ns)
+{
+	const struct store_index *index = &log->index;
+
+	return last_of(index, QR_BISECT(i, index->checkpoint_count,
+					index->checkpoints[i].time_ns < time_ns));
+}
+
 struct store_checkpoint store_log_locate(const struct store_log *log, qr_index index)
 {
 	const struct store_index_entry *entry = store_index_at(log, index);
@@ -76,7 +106,13 @@ struct store_checkpoint store_log_locate_last(const struct store_log *log, uint6
 	first += QR_BISECT(i, qr_later(log->released, first) - first,
 			   total_bytes - store_log_locate(log, first + 1 + i).stored_bytes >=
 				   size_bytes);
-	return store_log_locate(log, first);
+	if (log->agreed_offset >= log->origin.base.offset ||
+	    store_log_locate(log, first).index > log->origin.base.index + 1)
+		return store_log_locate(log, first);
+	return last_of(
+		&log->index,
+		QR_BISECT(i, store_index_checkpoints_upto(log, first),
+			  total_bytes - log->index.checkpoints[i].stored_bytes >= size_bytes));
 }
 
 uint64_t store_log_padding(const struct store_log *log, qr_block block)

@@ -188,6 +188,23 @@ void store_trim_encode(uint8_t bytes[STORE_TRIM_BYTES], const struct store_start
 /** Errors: QR_MALFORMED  another length. Whether the log can begin there is another question. */
 QR_MUST_USE enum qr_error store_trim_decode(struct qr_span payload, struct store_start *ret_start);
 
+/* From format 4 on, a trim may *offload*: the archive still serves records before the start. */
+#define STORE_OFFLOAD_BYTES 44
+
+struct store_offload {
+	qr_offset kept; /* the first of those records */
+	/* Whose archive that is. A copy of the log under another identity ignores the trim. */
+	uint64_t cluster;
+	qr_group group;
+};
+
+/** Add the fields that follow those of store_trim_encode. */
+void store_offload_encode(uint8_t bytes[STORE_OFFLOAD_BYTES], const struct store_offload *offload);
+/** Decode either form. Errors: QR_MALFORMED; QR_FOREIGN  ignore the trim. */
+QR_MUST_USE enum qr_error store_offload_decode(const struct store_entry *entry,
+					       struct qr_span payload,
+					       struct store_start *ret_start, qr_offset *ret_kept);
+
 /* From format 3 on, a trim entry may instead hold an offset, before which no record is served. */
 #define STORE_CUTOFF_BYTES 8
 

@@ -22,7 +22,8 @@ struct tool_backup {
 	bool continues; /* `begin` and `end` come from an earlier round: add only newer entries */
 	struct store_backup_group begin; /* of the group as a whole */
 	struct store_backup_end end;	 /* of this round */
-	bool has_transactions;		 /* an entry that was written has a transaction's chunk */
+	bool has_offloaded;
+	bool has_transactions; /* an entry that was written has a transaction's chunk */
 	struct store_problem problem;
 };
 

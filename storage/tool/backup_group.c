@@ -205,6 +205,12 @@ static void write_entry(struct tool_backup *backup, const struct store_entry *en
 		write_run(backup);
 	if (!backup->begin.is_packed || !tool_run_add(&run, stride_blocks, entry, bytes))
 		tool_output_write(backup->output, (struct qr_span){bytes, size_bytes});
+	if (entry->kind == QR_ENTRY_TRIM && entry->payload_bytes == STORE_OFFLOAD_BYTES &&
+	    !backup->has_offloaded) {
+		backup->has_offloaded = true;
+		tool_complain(
+			"this backup lacks the records that logs have offloaded: keep the archive");
+	}
 	end->last = (struct store_prefix){
 		.index = entry->index,
 		.term = entry->term,

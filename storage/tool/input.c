@@ -59,9 +59,10 @@ static enum qr_error begin(struct tool_input *input, const struct seal_keyring *
 	enum qr_error error = read_exactly(input->fd, input->buffer, ARCHIVE_HEADER_BYTES);
 	bool has_keys = keys != NULL && keys->count != 0;
 
-	if (error == QR_OK)
+	if (error == QR_OK) {
 		error = archive_unseal_begin(&input->stream, has_keys ? keys : &none,
 					     TOOL_SEALED_NAME, input->buffer);
+	}
 	if (error == QR_CHECKSUM) {
 		input->end_bytes = ARCHIVE_HEADER_BYTES;
 		return has_keys ? told(input, QR_CONFIG,

@@ -174,9 +174,10 @@ static enum tool_cut parse_cut(const char *text, struct argp_state *state)
 /** `quorate restore` knows the forms that people write, and passes nanoseconds. */
 static uint64_t parse_time(const char *text, struct argp_state *state)
 {
-	if (text[strspn(text, "0123456789")] != '\0')
+	if (text[strspn(text, "0123456789")] != '\0') {
 		argp_error(state,
 			   "--at takes nanoseconds here: use 'quorate restore' for other forms");
+	}
 	return qr_later(parse_number(text, state), 1);
 }
 
@@ -206,9 +207,10 @@ static error_t parse_archive_option(int key, const char *argument, struct argp_s
 		return 0;
 	case OPTION_FIRST_GROUP:
 		group = parse_number(argument, state);
-		if (group < TOOL_CREATED_FIRST || group > INT32_MAX)
-			argp_error(state, "--first-group takes %d to %d", TOOL_CREATED_FIRST,
-				   INT32_MAX);
+		if (group < TOOL_CREATED_FIRST || group > UINT32_MAX - TOOL_GROUPS_MAX) {
+			argp_error(state, "--first-group takes %d to %u", TOOL_CREATED_FIRST,
+				   UINT32_MAX - TOOL_GROUPS_MAX);
+		}
 		options->first_group = (qr_group)group;
 		return 0;
 	default:
@@ -307,6 +309,7 @@ static const struct command commands[] = {
 	{"archive verify", 1, 1, tool_archive_verify},
 	{"archive round", 0, 0, tool_archive_round},
 	{"archive check", 0, 0, tool_archive_check},
+	{"archive serve", 0, 0, tool_archive_serve},
 	{"create-key", 1, 1, tool_create_key},
 };
 

@@ -1,13 +1,16 @@
 # quorate-log: look into, verify, compare, back up and restore data directories.
 
 quorate_log_sources = qr_partition_sources + qr_cut_sources + files(
+  'archive/cache.c',
   'archive/catalog.c',
   'archive/order.c',
+  'archive/owner.c',
   'archive/plan.c',
   'archive/prefetch.c',
   'archive/replay.c',
   'archive/round.c',
   'archive/scan.c',
+  'archive/serve.c',
   'archive/spool.c',
   'archive/sweep.c',
   'archive/upload.c',

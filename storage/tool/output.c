@@ -137,9 +137,10 @@ enum qr_error tool_output_open(struct tool_output *ret_output, const char *path,
 	if (failed != 0)
 		return told(ret_problem, path, failed);
 	failed = start_thread(output);
-	if (failed == 0 && output->is_sealed)
+	if (failed == 0 && output->is_sealed) {
 		archive_seal_begin(&output->stream, &keys->keys[0], TOOL_SEALED_NAME,
 				   &output->sealed);
+	}
 	if (failed == 0)
 		return QR_OK;
 	free(output->memory);

@@ -16,6 +16,7 @@
 
 #include "consensus/base/crc.h"
 #include "consensus/base/search.h"
+#include "consensus/seal/alias.h"
 #include "consensus/wire/wire.h"
 
 #include <errno.h>
@@ -246,6 +247,8 @@ static enum qr_error end_archived(struct restore *restore, struct copy *copy)
 	const struct archive_row *row = &planned->row;
 	struct dp_cut_log *log = restore->whole.log;
 
+	if (!copy->restored.has_first_trim && !restore->plan.is_copy)
+		copy->restored.kept = qr_earlier(row->kept, copy->begin.start.offset);
 	if (planned->kept.index != 0) /* one entry stays */
 		log->floor = MAX(log->floor, copy->begin.start.before + 1);
 	log->last = MAX(planned->kept.index, log->floor);
@@ -288,6 +291,7 @@ static enum qr_error take_archive(struct restore *restore, const char *folder)
 	restore->input.parser.cluster = plan->point.cluster;
 	if (error == QR_OK)
 		error = take(restore, &header, NULL);
+	plan->is_copy = restore->options->log != NULL || restore->cluster != plan->point.cluster;
 	return error == QR_OK ? tool_replay(plan) : error;
 }
 
@@ -307,11 +311,17 @@ static enum qr_error cut_archived(struct restore *restore, struct copy *copy,
 		     planned->row.partition, (unsigned long long)copy->begin.start.offset,
 		     (unsigned long long)planned->kept.offset,
 		     copy->is_discarded && restore->options->node != 0 ? ", not on this node" : "");
+	if (restore->directory == NULL && planned->row.kept < copy->begin.start.offset) {
+		(void)printf("group %u: its earlier records stay in the archive; only 'quorate "
+			     "archive verify' checks them\n",
+			     copy->group);
+	}
 	if (log->cut.cause != DP_CUT_NONE)
 		tool_whole_print_cut(log, &(struct store_backup_end){.last = planned->kept}, NULL);
-	if (log->last > planned->kept.index)
+	if (log->last > planned->kept.index) {
 		(void)printf("group %u: ENDS LATER: it was trimmed before it was archived\n",
 			     copy->group);
+	}
 	if (restore->directory == NULL || copy->is_discarded || log->last == copy->end.last.index)
 		return QR_OK;
 	return wrote(restore, copy, tool_restored_cut(&copy->restored, log->last, &copy->end));
@@ -381,6 +391,14 @@ static enum qr_error end_group(struct restore *restore, struct copy *copy,
 	struct tool_restored *restored = &copy->restored;
 	enum qr_error error = tool_restored_end(restored, &copy->end);
 
+	if ((restored->lacks_offloaded && restore->options->archive == NULL) ||
+	    restored->kept < copy->begin.start.offset) {
+		(void)printf("group %u: the records before offset %llu %s\n", copy->group,
+			     (unsigned long long)copy->begin.start.offset,
+			     restored->lacks_offloaded ? "ARE MISSING: only a restore from the "
+							 "archive brings them to another cluster"
+						       : "stay in the archive");
+	}
 	if (restore->options->archive != NULL)
 		return wrote(restore, copy, error);
 	restore->mark += restored->chain;
@@ -565,7 +583,7 @@ static const char *find_misuse(const struct tool_options *options)
 		return "restore --archive takes one directory, and no backup";
 	if (options->log == NULL)
 		return options->members != 0 ? "with --archive, --members needs --log" : NULL;
-	if (options->group_given || options->log[0] == '_')
+	if (options->group_given || SEAL_LOG_NAME(options->log)[0] == '_')
 		return "--log restores a whole log, and none of the cluster's own";
 	return options->check || qr_nodes_has(options->members, options->node)
 		       ? NULL

@@ -30,6 +30,9 @@ struct tool_restored {
 	int unsynced; /* the segment before it, whose bytes are on their way; -1 */
 	int frames;   /* the segment's file of frames; -1: it is not open */
 	qr_block packed_end;
+	qr_offset kept;	      /* the log's first record; those before `group.start` are offloaded */
+	bool lacks_offloaded; /* it has another identity now, and so no archive */
+	bool has_first_trim;  /* the entry that named that start has come */
 	uint64_t chain;
 	enum store_format format; /* the highest of its entries and snapshots */
 	struct store_snapshot snapshots[STORE_SNAPSHOTS];

@@ -8,8 +8,8 @@
  * the original. The log's last entry stays in its segment, as on a node. Writeback begins piece by
  * piece, and a segment is synced when the next one has been written, so that the disk stays busy.
  *
- * For another cluster or group the entries' headers are rewritten, and with them the chain: header and
- * digest of each, the bases of the snapshots, the settled prefix. Payloads and positions stay.
+ * For another cluster or group the entries' headers are rewritten, and with them the chain: header
+ * and digest of each, the bases of the snapshots, the settled prefix. Payloads and positions stay.
  *
  * Where a log ends is known only after the whole input, which may be a pipe. So all entries are
  * written, and those beyond the cut are taken back before the slots are written.
@@ -260,6 +260,8 @@ enum qr_error tool_restored_group(struct tool_restored *restored,
 	restored->segment_blocks = group->geometry.segment_blocks;
 	restored->chain = group->before.chain;
 	restored->snapshot_count = 0;
+	restored->kept = group->start.offset;
+	restored->has_first_trim = false;
 	restored->format = group->is_packed ? STORE_FORMAT_PACKED : STORE_FORMAT_FIRST;
 	restored->packed_end = 0;
 	run.size_bytes = 0;
@@ -307,6 +309,23 @@ static void adopt_entry(struct tool_restored *restored, const struct store_entry
 	store_entry_encode(bytes, &adopted);
 }
 
+static void note_trim(struct tool_restored *restored, struct store_entry entry,
+		      const uint8_t *bytes)
+{
+	const struct qr_span payload = {bytes + STORE_ENTRY_HEADER_BYTES, entry.payload_bytes};
+	struct store_start start;
+	qr_offset kept;
+
+	if (store_offload_decode(&entry, payload, &start, &kept) != QR_OK ||
+	    start.before < restored->group.start.before)
+		return;
+	restored->has_first_trim = true;
+	restored->lacks_offloaded = kept < restored->kept && (entry.cluster != restored->cluster ||
+							      entry.group != restored->group.group);
+	if (!restored->lacks_offloaded)
+		restored->kept = qr_earlier(kept, restored->kept);
+}
+
 enum qr_error tool_restored_entry(struct tool_restored *restored, const struct store_entry *entry,
 				  uint8_t *bytes)
 {
@@ -318,6 +337,8 @@ enum qr_error tool_restored_entry(struct tool_restored *restored, const struct s
 
 	if (error != QR_OK)
 		return error;
+	if (entry->kind == QR_ENTRY_TRIM && !restored->has_first_trim)
+		note_trim(restored, *entry, bytes);
 	if (entry->cluster != restored->cluster || entry->group != restored->group.group)
 		adopt_entry(restored, entry, bytes);
 	restored->chain = store_entry_digest(bytes);
@@ -466,7 +487,8 @@ static enum qr_error adopt_snapshots(struct tool_restored *restored)
 
 		snapshot->cluster = restored->cluster;
 		snapshot->group = restored->group.group;
-		snapshot->retained_records = 0; /* no replica has more than the backup */
+		snapshot->retained_records =
+			snapshot->base.offset - qr_earlier(restored->kept, snapshot->base.offset);
 		store_snapshot_encode(block, snapshot);
 		store_snapshot_name(name, n);
 		error = write_file(restored, name, (struct qr_span){block, sizeof(block)});
@@ -482,7 +504,8 @@ static struct qr_configuration first_configuration(const struct tool_restored *r
 {
 	const struct qr_configuration *first = &restored->group.configuration;
 
-	if (first->voters != 0 && qr_nodes_has(qr_configuration_members(first), restored->node))
+	if (restored->renumbered == 0 && first->voters != 0 &&
+	    qr_nodes_has(qr_configuration_members(first), restored->node))
 		return *first;
 	return (struct qr_configuration){.learners = qr_nodes_of(restored->node)};
 }

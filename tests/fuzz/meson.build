@@ -12,6 +12,7 @@ fuzz_targets = {
   'assembly': {'deps': [qr_transport_dep], 'long': true},
   'authorization': {'deps': [ctl_gate_dep], 'rounds': 100000},
   'archive_point': {'deps': [qr_archive_dep]},
+  'volume': {'deps': [qr_archive_dep], 'rounds': 3000},
   'backup': {
     'deps': [qr_archive_dep, qr_wire_dep],
     'sources': files('../unit/storage/backup_sample.c', '../../storage/tool/input.c', '../../storage/tool/run.c'),

@@ -1,9 +1,12 @@
 /*
  * A model of the uploaders and of the daemons that deliver marks. It archives only what leaders ask
  * for, and until the calm only a part of that. Leaders also get marks of another timeline.
+ * Until the calm, some recalls fail, or return damaged, truncated or other entries.
  */
+#include "consensus/base/search.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
+#include "tests/sim/memory.h"
 #include "tests/sim/world.h"
 
 static void serve(struct sim_world *world, struct sim_node *node, qr_group number)
@@ -15,9 +18,10 @@ static void serve(struct sim_world *world, struct sim_node *node, qr_group numbe
 	if (group == NULL || !dp_group_is_leader(group))
 		return;
 	wanted = qr_earlier(dp_archive_wanted(node->core, group), log->count);
-	if (wanted > log->archived)
+	if (wanted > log->archived) {
 		log->archived =
 			sim_between(world, world->calm ? wanted : log->archived, log->count);
+	}
 	if (wanted != 0)
 		(void)!dp_archive_mark(node->core, group, SIM_TIMELINE, log->archived);
 	if (dp_archive_mark(node->core, group, SIM_TIMELINE + 1, log->count) == QR_OK)
@@ -33,9 +37,10 @@ static void check_origins(struct sim_world *world, const struct sim_node *node)
 		    store_log_origin(group->log).index <= world->oracle.logs[number].archived)
 			continue;
 		/* A leader whose first snapshot is damaged fills its followers from a later one. */
-		if (world->mended_ns == 0 && !sim_world_had_damage(world))
+		if (world->mended_ns == 0 && !sim_world_had_damage(world)) {
 			sim_fail(world, 42, "node %u lacks entries that are not archived",
 				 node->id);
+		}
 	}
 }
 
@@ -51,5 +56,113 @@ void sim_archiver_tend(struct sim_world *world, struct sim_node *node)
 	for (qr_node id = 1; id <= world->plan->node_count; id++) {
 		for (qr_group number = 0; sim_groups_next(world->nodes[id].keeper.hosts, &number);)
 			serve(world, &world->nodes[id], number);
+	}
+}
+
+/* ---- offloaded entries ---- */
+
+void sim_archiver_add(const struct sim_world *world, struct sim_log *log, struct sim_entry *entry,
+		      const uint8_t *bytes)
+{
+	const size_t step_bytes = 1 << 20;
+
+	if (world->plan->local_blocks == 0)
+		return;
+	entry->archive_at = log->archive_bytes;
+	log->archive_bytes += entry->bytes;
+	if (log->archive == NULL ||
+	    entry->archive_at / step_bytes != log->archive_bytes / step_bytes) {
+		log->archive = sim_resize(log->archive,
+					  (log->archive_bytes / step_bytes + 1) * step_bytes);
+	}
+	memcpy(log->archive + entry->archive_at, bytes, entry->bytes);
+}
+
+void sim_archiver_check_trim(struct sim_world *world, const struct sim_log *log,
+			     const struct store_start *start, qr_offset kept)
+{
+	const struct sim_plan *plan = world->plan;
+	const struct sim_entry *before = &log->entries[start->before - 1];
+	const struct sim_entry *last = &log->entries[log->count - 1];
+	bool has_expired = plan->retention_ns != 0 ||
+			   (plan->retention_blocks != 0 &&
+			    last->block + last->blocks - before->block >= plan->retention_blocks);
+
+	if (plan->archive_ns != 0 && start->before > log->archived) {
+		sim_fail(world, 42, "a trim passes the archive's mark %lu",
+			 (unsigned long)log->archived);
+	}
+	world->count.offloads += kept < start->offset;
+	if (plan->local_blocks == 0 || sim_plan_compacts(plan))
+		return;
+	if (kept < log->kept ||
+	    (kept > qr_later(log->kept, log->cutoff) && (kept < start->offset || !has_expired))) {
+		sim_fail(world, 43, "a trim moves the first record from %lu to %lu",
+			 (unsigned long)log->kept, (unsigned long)kept);
+	}
+}
+
+static struct qr_span answer(struct sim_world *world, const struct store_recall *wanted,
+			     struct sim_recall *recall)
+{
+	const struct sim_log *log = &world->oracle.logs[wanted->group];
+	uint64_t fault = world->calm ? 0 : sim_between(world, 0, 40);
+	qr_index first = QR_BISECT(
+		i, log->count,
+		store_recall_is_after(wanted, i + 1,
+				      log->entries[i].first_offset + log->entries[i].record_count));
+	const struct sim_entry *last;
+	size_t size_bytes;
+
+	if (log->archive == NULL)
+		return (struct qr_span){0};
+	if (wanted->index > first + 1)
+		sim_fail(world, 43, "a recall's hint lies after its entry");
+	first += fault == 1;
+	if (first >= log->archived || world->is_archive_down)
+		return (struct qr_span){0};
+	last = &log->entries[qr_earlier(first + sim_between(world, 0, 60), log->archived - 1)];
+	size_bytes = last->archive_at + last->bytes - log->entries[first].archive_at;
+	recall->answer = memcpy(sim_resize(NULL, size_bytes),
+				log->archive + log->entries[first].archive_at, size_bytes);
+	if (fault == 2)
+		recall->answer[sim_between(world, 0, size_bytes - 1)] ^= 4;
+	world->count.recalls++;
+	return (struct qr_span){recall->answer,
+				fault == 3 ? sim_between(world, 0, size_bytes) : size_bytes};
+}
+
+qr_ns sim_archiver_recall(struct sim_world *world, struct sim_node *node)
+{
+	qr_ns next_ns = UINT64_MAX;
+	uint32_t slot;
+
+	while (dp_core_poll_recall(node->core, &slot) != NULL) {
+		sim_free(node->recalls[slot].answer);
+		node->recalls[slot] = (struct sim_recall){
+			.due_ns = world->now_ns + (50000u << sim_between(world, 0, 10))};
+	}
+	for (slot = 0;
+	     slot < DP_RECALLS_MAX && node->core->recalls.slots[slot].state != DP_RECALL_FREE;
+	     slot++) {
+		const struct dp_recall *pending = &node->core->recalls.slots[slot];
+		struct sim_recall *recall = &node->recalls[slot];
+
+		if (pending->state == DP_RECALL_PENDING && recall->due_ns <= world->now_ns) {
+			dp_core_complete_recall(node->core, slot,
+						answer(world, &pending->request, recall),
+						node->core->now_ns);
+		}
+		if (pending->state == DP_RECALL_PENDING)
+			next_ns = qr_earlier(next_ns, recall->due_ns);
+	}
+	return next_ns;
+}
+
+void sim_archiver_fini(struct sim_world *world)
+{
+	for (qr_node id = 1; id <= SIM_NODES_MAX; id++) {
+		for (uint32_t slot = 0; slot < DP_RECALLS_MAX; slot++)
+			sim_free(world->nodes[id].recalls[slot].answer);
 	}
 }

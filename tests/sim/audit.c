@@ -168,7 +168,8 @@ static void audit_index(struct sim_world *world, qr_node node, qr_group number)
 			bytes = sim_media_promised(
 				media, sim_media_place(media, number, checkpoint->block));
 		}
-		if (c == 0 && checkpoint->index <= log->origin.base.index)
+		if (checkpoint->index <= log->origin.base.index &&
+		    (c == 0 || checkpoint->first_offset > world->oracle.logs[number].kept))
 			continue; /* a reader begins at the origin instead */
 		if (bytes == NULL || store_entry_decode(bytes, &entry) != QR_OK ||
 		    entry.index != checkpoint->index) {

@@ -51,7 +51,7 @@ static uint64_t source_bytes(const struct sim_log *log, qr_offset from, qr_offse
 
 qr_offset sim_bases_start(const struct sim_log *log)
 {
-	qr_offset start = log->base.id != 0 ? log->base.start : log->start.offset;
+	qr_offset start = log->base.id != 0 ? log->base.start : log->kept;
 
 	return start > log->cutoff ? start : log->cutoff;
 }

@@ -364,10 +364,11 @@ static void add_trim(struct sim_world *world, struct sim_log *log, const struct 
 {
 	uint32_t segment_blocks = world->plan->geometry.segment_blocks;
 	struct store_start start = {0};
+	qr_offset kept = 0;
 	const struct sim_entry *before;
 	qr_block next;
-	enum qr_error error =
-		store_trim_decode((struct qr_span){payload.at, qr_reader_left(&payload)}, &start);
+	enum qr_error error = store_offload_decode(
+		trim, (struct qr_span){payload.at, qr_reader_left(&payload)}, &start, &kept);
 
 	if (store_cutoff_decode((struct qr_span){payload.at, qr_reader_left(&payload)},
 				&log->cutoff) == QR_OK) {
@@ -377,7 +378,8 @@ static void add_trim(struct sim_world *world, struct sim_log *log, const struct 
 		check_kept_bytes(world, log);
 		return;
 	}
-	if (error != QR_OK || start.before > log->count || start.before <= log->start.before) {
+	if (error != QR_OK || start.before > log->count ||
+	    start.before < log->start.before + (kept <= log->kept)) {
 		sim_fail(world, 9, "the log is to begin at segment %lu, behind entry %lu",
 			 (unsigned long)start.segment, (unsigned long)start.before);
 	}
@@ -397,10 +399,9 @@ static void add_trim(struct sim_world *world, struct sim_log *log, const struct 
 	}
 	if (before->is_spill)
 		sim_fail(world, 9, "the log would begin inside a spilled record");
-	if (world->plan->archive_ns != 0 && start.before > log->archived)
-		sim_fail(world, 42, "a trim passes the archive's mark %lu",
-			 (unsigned long)log->archived);
+	sim_archiver_check_trim(world, log, &start, kept);
 	log->start = start;
+	log->kept = kept;
 	world->count.trims++;
 }
 
@@ -447,6 +448,7 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 	sim_bases_check_start(world, group);
 	sim_verdicts_entry(world, group, entry);
 	entry->bytes = store_entry_bytes(&decoded);
+	sim_archiver_add(world, log, entry, bytes);
 	entry->term = decoded.term;
 	entry->time_ns = decoded.time_ns;
 	entry->committed_in = sim_node_group(&world->nodes[node], group)->status->term;

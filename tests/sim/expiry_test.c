@@ -411,6 +411,85 @@ static void full_disks_wait_until_the_archive_returns_or_is_disabled(void **stat
 	}
 }
 
+static void offload(struct story *story)
+{
+	story->plan.geometry.segment_blocks = 128;
+	story->plan.snapshot_blocks = 128;
+	story->plan.archive_ns = STORY_SECOND;
+	story->plan.local_blocks = 1;
+	story_begin(story);
+	append(story, 500);
+	STORY_AWAIT(story, log_of(story)->start.offset >= 250);
+}
+
+static void a_new_replica_serves_offloaded_records_and_an_outage_skips_none(void **state)
+{
+	struct story *story = create(73);
+	const struct sim_consumer *reader = &story->world.clients[1].consumers[1];
+
+	(void)state;
+	story->plan.retention_ns = 0;
+	story->plan.retention_blocks = 1000000; /* a limit that is far away deletes nothing */
+	offload(story);
+	assert_true(
+		sim_node_crash(&story->world, 2, true, story->world.now_ns + 90 * STORY_SECOND));
+	append(story, 1000);
+	STORY_AWAIT_IN(story, 100 * STORY_MS, 100 * STORY_SECOND,
+		       story->world.count.installs != 0 && story_all_run(story));
+	for (qr_node node = 1; node <= 3; node++) {
+		restart(story, node);
+		assert_int_equal(dp_group_start(story_group(story, node)), 0);
+		assert_true(dp_group_offloaded(story_group(story, node)) >= 500);
+		assert_int_not_equal(
+			store_log_checkpoint_at(story_group(story, node)->log, 0).index, 0);
+	}
+	story->world.is_archive_down = story->world.rereads = true;
+	sim_client_end(&story->world, 1);
+	story_run(story, 5 * STORY_SECOND);
+	assert_int_equal(reader->next, 0);
+	assert_int_equal(dp_fetcher_error(reader->machine), QR_OK);
+	story->world.is_archive_down = false;
+	STORY_AWAIT(story, reader->next == log_of(story)->record_count);
+	assert_int_not_equal(story->world.nodes[2].core->stats.failed_recalls, 0);
+	story_end(story);
+}
+
+static void offloaded_records_expire_on_time(void **state)
+{
+	struct story *story = create(74);
+
+	(void)state;
+	story->plan.retention_ns = 2 * KEPT_NS;
+	offload(story);
+	assert_int_equal(log_of(story)->cutoff, 0);
+	expect_punctual_cutoffs(story);
+	assert_int_not_equal(story->world.count.recalls, 0);
+	story_end(story);
+}
+
+static void retention_bytes_counts_offloaded_records(void **state)
+{
+	struct story *story = create(75);
+	const struct sim_log *log = log_of(story);
+	uint64_t kept_bytes = 0;
+
+	(void)state;
+	story->plan.retention_ns = 0;
+	story->plan.retention_blocks = 40;
+	offload(story);
+	append(story, 750);
+	append(story, 750);
+	story_run(story, 3 * RECLAIM_NS);
+	for (qr_index i = 0; i < log->count; i++) {
+		kept_bytes += log->entries[i].first_offset >= log->deleted_before
+				      ? log->entries[i].bytes
+				      : 0;
+	}
+	assert_in_range(log->deleted_before, 1, log->start.offset - 1);
+	assert_in_range(kept_bytes / QR_BLOCK_BYTES, 40, 52);
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -427,6 +506,9 @@ int main(void)
 		cmocka_unit_test(an_uncommitted_entry_does_not_end_a_segment_for_a_snapshot),
 		cmocka_unit_test(expired_records_are_hidden_but_stay_until_they_are_archived),
 		cmocka_unit_test(full_disks_wait_until_the_archive_returns_or_is_disabled),
+		cmocka_unit_test(a_new_replica_serves_offloaded_records_and_an_outage_skips_none),
+		cmocka_unit_test(offloaded_records_expire_on_time),
+		cmocka_unit_test(retention_bytes_counts_offloaded_records),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

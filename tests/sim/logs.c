@@ -245,6 +245,8 @@ static void publish(struct sim_world *world, struct sim_node *node)
 					   node->keeper.rules[group].commit_quorum,
 				   .settings.retention_bytes =
 					   (uint64_t)plan->retention_blocks * QR_BLOCK_BYTES,
+				   .settings.local_bytes =
+					   (uint64_t)plan->local_blocks * QR_BLOCK_BYTES,
 				   .settings.retention_age_ms = plan->retention_ns / QR_NS_PER_MS},
 			.here = true,
 			.segments = segments,

@@ -467,6 +467,9 @@ void sim_node_turn(struct sim_world *world, qr_node id)
 	if (!node->up)
 		return;
 	sim_resolver_tend(world, id);
+	next_ns = sim_archiver_recall(world, node);
+	if (next_ns != UINT64_MAX)
+		turn_at(world, node, next_ns);
 	next_ns = sim_journal_poll(world, id);
 	if (node->disk.done_count != 0)
 		sim_node_wake(world, id);

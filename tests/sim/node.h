@@ -64,7 +64,11 @@ struct sim_node {
 	int64_t wall_offset_ns;
 
 	struct dp_published published; /* of this life */
-	qr_nodes known;		       /* that it was told of; 0: of none yet in this life */
+	struct sim_recall {
+		qr_ns due_ns;
+		uint8_t *answer;
+	} recalls[DP_RECALLS_MAX];
+	qr_nodes known;	     /* that it was told of; 0: of none yet in this life */
 	qr_group generation; /* of the number's latest holder; `config` has the running one's */
 	uint64_t tellings;
 	struct dp_nodes told[2]; /* the newest, and the one before */

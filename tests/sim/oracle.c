@@ -27,6 +27,7 @@ void sim_oracle_fini(struct sim_oracle *oracle)
 		sim_free(oracle->logs[g].told);
 		sim_free(oracle->logs[g].pieces);
 		sim_free(oracle->logs[g].spilled);
+		sim_free(oracle->logs[g].archive);
 		sim_free(oracle->logs[g].leaders);
 	}
 	sim_free(oracle->records);

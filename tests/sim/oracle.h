@@ -72,6 +72,7 @@ struct sim_entry {
 	qr_offset aborted_end;
 	uint64_t parts_digest;
 	bool is_spill;
+	size_t archive_at;
 };
 
 struct sim_session {
@@ -98,6 +99,9 @@ struct sim_log {
 	qr_offset processed_end;  /* a worker has processed every record before it */
 	struct store_start start; /* as agreed in the log */
 	qr_index archived;	  /* the archive's mark */
+	qr_offset kept;		  /* `start.offset`, or less after an offloading trim */
+	uint8_t *archive;	  /* with a local retention: all entries, without padding */
+	size_t archive_bytes;
 	qr_offset unswitched_end; /* the records before it precede the switch to format 3 */
 	bool has_switched;
 	struct qr_configuration configuration; /* the latest */

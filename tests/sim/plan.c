@@ -523,4 +523,6 @@ void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds, bool 
 	choose_spills(plan);
 	if (seed % 7 == 3)
 		plan->archive_ns = (1 + seed % 9) * 500 * MS;
+	if (seed % 7 == 3 && seed % 3 != 0)
+		plan->local_blocks = plan->geometry.segment_blocks / 2;
 }

@@ -124,8 +124,9 @@ struct sim_plan {
 	qr_ns retention_ns;
 	qr_ns reclaim_ns;
 	qr_ns retention_hold_ns;
-	qr_ns archive_ns; /* between two rounds of the archiver; 0: the archive is off */
-	qr_nodes erasing; /* nodes with erase_expired; as leaders they do not switch a log */
+	qr_ns archive_ns;      /* between two rounds of the archiver; 0: the archive is off */
+	uint32_t local_blocks; /* with an archive: the local retention; 0: none */
+	qr_nodes erasing;      /* nodes with erase_expired; as leaders they do not switch a log */
 	uint32_t scrub_bytes_per_second;
 	qr_ns pack_delay_ns;
 	uint32_t reserve_blocks;      /* of each node, for a full disk */

@@ -266,7 +266,10 @@ static void check_not_given_up(struct sim_world *world, qr_node node, qr_group g
 	const struct dp_group *serving = sim_node_group(&world->nodes[node], group);
 
 	check_hosted(world, node, group);
-	if (serving != NULL && records->offset < store_log_start(serving->log).offset &&
+	if (serving != NULL &&
+	    records->offset < (world->plan->local_blocks != 0
+				       ? store_log_agreed_offset(serving->log)
+				       : store_log_start(serving->log).offset) &&
 	    !sim_plan_compacts(world->plan)) {
 		sim_fail(world, 9, "node %u serves record %lu of group %u, and begins at %lu", node,
 			 (unsigned long)records->offset, group,

@@ -203,6 +203,8 @@ void sim_report_print(const struct sim_count *count, double wall_seconds, double
 	line("segments refused, disk full", count->no_space);
 	print_journal(&count->journal);
 	line("logs begin later", count->trims);
+	line("  but keep records in the archive", count->offloads);
+	line("reads from the archive", count->recalls);
 	line("records spilled", count->spills);
 	line("logs replaced by a snapshot", count->installs);
 	line("groups went to rest", count->rests);

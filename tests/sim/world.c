@@ -133,6 +133,7 @@ void sim_world_init(struct sim_world *world, const struct sim_plan *plan, bool t
 
 void sim_world_fini(struct sim_world *world)
 {
+	sim_archiver_fini(world);
 	while (world->queue.count > 0) {
 		struct sim_event event = sim_queue_take(&world->queue);
 

@@ -163,6 +163,8 @@ struct sim_count {
 	uint64_t no_space;
 	struct sim_journal_count journal;
 	struct sim_frames_count frames;
+	uint64_t offloads;
+	uint64_t recalls;
 	uint64_t trims;
 	uint64_t spills;
 	struct sim_changes changes;
@@ -203,12 +205,13 @@ struct sim_world {
 	qr_ns mended_ns; /* when damage was last there and went */
 	bool in_force[SIM_FAULTS_MAX];
 	struct sim_deposed deposed[SIM_FAULTS_MAX];
-	bool keeps_packets;  /* the plan has replays */
-	bool corrupts;	     /* there have been wrong bytes in datagrams */
-	bool has_stepped;    /* a wall clock */
-	bool has_lost_time;  /* a node could not know true ages: cleaners.c */
-	sim_groups finished; /* logs that were compacted to their ends, and then read */
-	qr_ns archive_at_ns; /* the archiver's next round */
+	bool keeps_packets;   /* the plan has replays */
+	bool corrupts;	      /* there have been wrong bytes in datagrams */
+	bool has_stepped;     /* a wall clock */
+	bool has_lost_time;   /* a node could not know true ages: cleaners.c */
+	sim_groups finished;  /* logs that were compacted to their ends, and then read */
+	qr_ns archive_at_ns;  /* the archiver's next round */
+	bool is_archive_down; /* all recalls fail */
 	struct sim_queue queue;
 	struct sim_net net;
 	struct sim_node nodes[SIM_NODES_MAX + 1];
@@ -293,6 +296,13 @@ void sim_members_restore(struct sim_world *world);
 
 /** Before a node's turn: check what it has freed, and run the archiver's round if that is due. */
 void sim_archiver_tend(struct sim_world *world, struct sim_node *node);
+/** After a node's turn: take and answer its recalls. Returns when to call again, or UINT64_MAX. */
+qr_ns sim_archiver_recall(struct sim_world *world, struct sim_node *node);
+void sim_archiver_add(const struct sim_world *world, struct sim_log *log, struct sim_entry *entry,
+		      const uint8_t *bytes);
+void sim_archiver_check_trim(struct sim_world *world, const struct sim_log *log,
+			     const struct store_start *start, qr_offset kept);
+void sim_archiver_fini(struct sim_world *world);
 
 /* changes.c */
 

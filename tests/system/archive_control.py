@@ -69,7 +69,7 @@ def timelines(context):
     archive.enable("--new-timeline")
     third = archive.status()
     archive.disable()
-    equal(archive.status(), {"enabled": False, "problems": []}, "disabled")
+    equal(archive.status(), {"enabled": False, "offloaded_records": 0, "problems": []}, "disabled")
     archive.enable()
     equal(len({status["timeline"] for status in (first, third, archive.status())}), 3, "timelines")
     archive.wait_restorable()

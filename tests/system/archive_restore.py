@@ -9,7 +9,7 @@ import time
 
 import archiving
 import tap
-from cluster import wait_for, wait_for_data
+from cluster import new_key, wait_for, wait_for_data
 from restoring import BANK, connect, read, rebuild, restore, source, transfer
 from tap import check, equal
 
@@ -34,7 +34,7 @@ def before_mistakes():
     nodes.quorate("log", "delete", "credits", "--yes")
     wait_for(lambda: re.search("credits/1.*deleted", nodes.quorate_log("archive", "list", archive.url, *key)), 60, "the list shows the deletion")
     nodes.quorate_log("archive", "verify", archive.url, *key)
-    nodes.quorate_log("create-key", f"{archive.key_file}.other")
+    nodes.write_keys(new_key(), path=f"{archive.key_file}.other")
     for status, text, *options in ((1, "no timeline covers", "--at=1h"), (1, "no timeline covers", "--at", "2200-01-01"), (2, "is not a time", "--at", "noon"),
                                    (1, "wrong archive key", "--archive-key", f"{archive.key_file}.other"), (1, "no such timeline", "--timeline", "x"),
                                    (1, "no such log", "--log", "x"), (2, "needs --log", "--members", "1"), (0, "debits/0, offsets 0 to 20")):

@@ -5,9 +5,9 @@ import json
 import os
 import time
 
+import tap  # first: it makes scripts/ importable
 import cluster
 import controld
-import tap
 
 
 class Archive:

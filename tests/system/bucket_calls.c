@@ -1,7 +1,8 @@
 /*
  * bucket_calls URL [CREDENTIALS]: calls storage/archive/bucket.h for each line of standard input.
  *
- *   put NAME SIZE; get NAME; delete NAME; list /FOLDER LIMIT [AFTER]; race FOLDER ROUNDS; requests -
+ *   put NAME SIZE; get NAME; delete NAME; list /FOLDER LIMIT [AFTER];
+ *   race FOLDER ROUNDS; requests -
  *
  * It answers each with one line: the result, a tab, the error's name, a tab, and the problem.
  */

@@ -20,7 +20,8 @@ class Bucket(subprocess.Popen):
 
   def __init__(self, *arguments, **variables):
     environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
-    super().__init__([f"{tap.BUILD}/tests/system/bucket-calls", *arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment | variables)
+    super().__init__([f"{tap.BUILD}/tests/system/bucket-calls", *arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                     env=environment | variables)
 
   def __call__(self, line, error="OK", words=""):
     print(line, file=self.stdin, flush=True)
@@ -59,7 +60,8 @@ def contract(bucket):
     else:
       model.pop(name, None)
       bucket(f"delete m/{name}")
-    equal(bucket(f"list /m/ {limit} {after}").split(), [f"{key}={model[key]}" for key in sorted(model) if key > after][:limit or None], f"{limit} after {after}")
+    equal(bucket(f"list /m/ {limit} {after}").split(), [f"{key}={model[key]}" for key in sorted(model) if key > after][:limit or None],
+          f"{limit} after {after}")
   bucket("race r 10")
   equal(bucket("list /r/a/b/"), "", "what the threads have left")
 
@@ -203,7 +205,8 @@ def test_credentials():
         (buckets.CREDENTIALS, "DENIED", "expired"), (good, "OK", ""), (good.replace("[default]", ""), "OK", ""),
         ("\ufeff" + good.replace("\n", " # note\r\n") + "[other]\naws_access_key_id = x", "OK", ""),
         (good.replace("0123", ""), "DENIED", "wrong"), (good.replace("QUORATE", ""), "DENIED", "wrong"), (good + "oops", "DENIED", ":5: expected"),
-        (good.replace("=t/", "=t\rx:"), "DENIED", "AWS_SESSION_TOKEN"), (good * 20, "DENIED", "64 KiB"), (good.replace("default", "backup"), "DENIED", "[default]")):
+        (good.replace("=t/", "=t\rx:"), "DENIED", "AWS_SESSION_TOKEN"), (good * 20, "DENIED", "64 KiB"), (good.replace("default", "backup"), "DENIED",
+                                                                                                          "[default]")):
       file.write_bytes(text.encode())
       bucket("put a 1", error, words)
     variables = {"AWS_ACCESS_KEY_ID": buckets.KEY_ID, "AWS_SECRET_ACCESS_KEY": buckets.SECRET, "AWS_SESSION_TOKEN": server.token}
@@ -216,4 +219,5 @@ def test_credentials():
 
 if __name__ == "__main__":
   tap.keep_mounts_private()
-  tap.run([test_directory, test_root, test_full_directory, test_signature, test_http, test_https, test_repeats, test_lasting_faults, test_refusals, test_credentials])
+  tap.run([test_directory, test_root, test_full_directory, test_signature, test_http, test_https, test_repeats, test_lasting_faults, test_refusals,
+           test_credentials])

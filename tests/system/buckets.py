@@ -61,7 +61,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
       super().handle()
 
   def check(self, body):
-    key_id, scope, names, signed = re.fullmatch(r"AWS4-HMAC-SHA256 Credential=(.*?)/(.*), ?SignedHeaders=(.*), ?Signature=(.*)", self.headers["authorization"]).groups()
+    key_id, scope, names, signed = re.fullmatch(r"AWS4-HMAC-SHA256 Credential=(.*?)/(.*), ?SignedHeaders=(.*), ?Signature=(.*)",
+                                                self.headers["authorization"]).groups()
     headers = {name: self.headers[name] for name in ["host", *names.split(";")]}
     if key_id != KEY_ID:
       return refusal(403, "InvalidAccessKeyId")
@@ -101,7 +102,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
     if verb == "DELETE":
       objects.pop(key, None)
       return Answer(204)
-    return refusal(404, "NoSuchKey") if (body := objects.get(key)) is None else Answer(200, body)
+    if (body := objects.get(key)) is None:
+      return refusal(404, "NoSuchKey")
+    if "range" not in self.headers:
+      return Answer(200, body)
+    first, last = map(int, self.headers["range"].removeprefix("bytes=").split("-"))
+    return Answer(206, memoryview(body)[first:last + 1]) if first < len(body) else refusal(416, "InvalidRange")
 
   def serve(self):
     server, verb = self.server, "LIST" if "list-type=2" in self.path else self.command
@@ -131,7 +137,7 @@ class Server(http.server.ThreadingHTTPServer):
   def __init__(self, is_secure=False):
     super().__init__(("127.0.0.1", 0), Handler)
     self.objects, self.requests, self.connections = {}, collections.Counter(), 0
-    self.delay_s, self.fault, self.faults = 0, None, []
+    self.delay_s, self.fault, self.faults = 0.0, None, []
     self.region, self.token, self.page_keys = "us-east-1", None, 1000
     self.lock, self.has_ended = threading.Lock(), threading.Event()
     self.directory = tempfile.TemporaryDirectory(prefix="quorate-bucket-")

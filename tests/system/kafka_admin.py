@@ -172,7 +172,7 @@ def refused_settings(site):
                       ("message.timestamp.type", "Now"), ("max.message.bytes", "2147483648"), ("compression.type", "ZSTD"), ("compression.gzip.level", "0"),
                       ("min.cleanable.dirty.ratio", "nan"), ("leader.replication.throttled.replicas", "*,0:1"), ("preallocate", "1"),
                       ("segment.ms", "0"), ("min.insync.replicas", "3"),
-                      ("min.insync.replicas", "0"), ("remote.storage.enable", "true"), ("retention.ms", "soon"), ("retention.ms", "-2"),
+                      ("min.insync.replicas", "0"), ("remote.storage.enable", "yes"), ("retention.ms", "soon"), ("retention.ms", "-2"),
                       ("retention.ms", "9" * 40), ("retention.bytes", "many"), ("quorate.engine", '"}'), ("retention.days", "1")):
     [(error, message)] = create(site, ("refused", 1, 3, [], [(name, value)]))
     check(error == INVALID_CONFIG and name.removeprefix("quorate.") in message.replace("_", "."), f"{name}={value}: {error}, {message}")

@@ -61,7 +61,7 @@ def topics_and_configs(site):
   def configs(*arguments, **options):
     return site.java.tool("configs", "--topic", "audit", *arguments, **options)
 
-  has(topics("--create", "--config", "remote.storage.enable=true", status=1), "remote.storage.enable=true")
+  has(topics("--create", "--config", "min.insync.replicas=9", status=1), "min.insync.replicas=9")
   topics("--create", "--partitions", 2, "--replication-factor", 2, "--config", "retention.ms=3600000")
   topics("--create", "--if-not-exists")
   topics("--alter", "--partitions", 3)

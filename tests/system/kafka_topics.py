@@ -27,10 +27,10 @@ SETTINGS = {"control": {"nodes": "1,2,3", "default_partitions": "2", "default_re
 EVERY = dict(pair.split("=") for pair in """
   cleanup.policy=delete,compact compression.gzip.level=-1 compression.lz4.level=17 compression.type=zstd compression.zstd.level=-5 delete.retention.ms=0
   file.delete.delay.ms=0 flush.messages=9223372036854775807 flush.ms=1000 follower.replication.throttled.replicas= index.interval.bytes=4096
-  leader.replication.throttled.replicas=0:1,1:2 local.retention.bytes=-2 local.retention.ms=-2 max.compaction.lag.ms=9223372036854775807
+  leader.replication.throttled.replicas=0:1,1:2 local.retention.bytes=-2 local.retention.ms=60000 max.compaction.lag.ms=9223372036854775807
   max.message.bytes=2147483647 message.timestamp.after.max.ms=9223372036854775807 message.timestamp.before.max.ms=86400000
   message.timestamp.type=CreateTime min.cleanable.dirty.ratio=0.01 min.compaction.lag.ms=0 min.insync.replicas=1 preallocate=true
-  remote.log.copy.disable=false remote.log.delete.on.disable=false remote.storage.enable=false retention.bytes=1000000 retention.ms=-1
+  remote.log.copy.disable=false remote.log.delete.on.disable=false remote.storage.enable=true retention.bytes=1000000 retention.ms=-1
   segment.bytes=1073741824 segment.index.bytes=10485760 segment.jitter.ms=0 segment.ms=600000 unclean.leader.election.enable=true""".split())
 EditRequest = request_type(44, [Array(("type", Int8), ("name", TEXT), ("edits", Array(("name", TEXT), ("operation", Int8), ("value", TEXT)))), Boolean],
                            [Int32, Array(("error", Int16), ("message", TEXT), ("type", Int8), ("name", TEXT))])

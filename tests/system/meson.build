@@ -38,6 +38,11 @@ cluster_programs = [quorated_exe, quorate_exe, quorate_log_exe, quorate_check_ex
 cluster_tests = {
   'advertised': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'api': {'timeout': 300, 'needs': quorate_controld_exe},
+  'archive_control': {'timeout': 420, 'needs': [quorate_controld_exe]},
+  'archive_disaster': {'timeout': 1500, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe, libquorate.get_shared_lib()]},
+  'archive_reads': {'timeout': 900, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe, libquorate.get_shared_lib()]},
+  'archive_restore': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
+  'archive_rounds': {'timeout': 600},
   'audit': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'backlog': {'timeout': 300},
   'backup': {'timeout': 300},
@@ -186,7 +191,7 @@ cluster_tests = {
   'packed_disks': {'timeout': 1200, 'tools': ['xfs']},
   'packing': {'timeout': 240},
   'scrub': {'timeout': 240},
-  'seaweedfs': {'timeout': 900, 'needs': [bucket_calls_exe, quorate_controld_exe]},
+  'seaweedfs': {'timeout': 900, 'needs': [bucket_calls_exe, quorate_controld_exe, libquorate.get_shared_lib()]},
   'service_api': {'timeout': 300, 'tools': ['prometheus'], 'needs': [quorate_controld_exe]},
   'service_call': {'timeout': 300, 'tools': ['websockets'], 'needs': [quorate_controld_exe]},
   'service_cli': {'timeout': 300, 'tools': ['busybox'], 'needs': [quorate_controld_exe, greeter_exe, libquorate.get_shared_lib()]},
@@ -220,6 +225,7 @@ cluster_tests = {
 
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
+  'archive_control', 'archive_disaster', 'archive_reads', 'archive_restore', 'archive_rounds',
   'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'bonds', 'cards', 'chaos', 'clock_steps', 'clocks', 'compaction',
   'compaction_faults', 'compaction_limits', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
   'device_recovery', 'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'http_retries',
@@ -239,7 +245,7 @@ long_tests = [
 # Of those, CI runs the short fault tests of clusters, the journal, transactions, compaction and Kafka, every route with every role,
 # and the metrics, which are long only because they install Prometheus.
 gate_tests = [
-  'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults', 'compaction_limits',
+  'archive_restore', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults', 'compaction_limits',
   'disk', 'engines', 'gate', 'journal', 'kafka_acl_table', 'kafka_brokers', 'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets',
   'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'transaction_faults', 'transaction_resolver',
 ]

@@ -9,13 +9,15 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+import archiving
 import buckets
 import lab
 import tap
 from bucket_contract import Bucket, check_pages, contract
 from cluster import mortal, wait_for
 from ledger import cache_folder
-from tap import equal
+from restoring import rebuild, source
+from tap import check, equal
 
 HOME = cache_folder("seaweedfs-4.18")
 WEED = HOME / "bin/weed"
@@ -81,6 +83,20 @@ def test_refusals(credentials):
         bucket(line, "DENIED", "credentials are wrong")
 
 
+def test_disaster(credentials):
+  """a cluster offloads a log, loses its disk, and reads every record after the restore"""
+  os.environ.update(AWS_ACCESS_KEY_ID=buckets.KEY_ID, AWS_SECRET_ACCESS_KEY=buckets.SECRET)
+  with archiving.running({"storage": {"snapshot": "2M"}}, f"{URL}/cluster", nodes=1, logs=("demo:local_bytes=1M",)) as (nodes, daemons, archive):
+    lines = b"".join(os.urandom(5000).hex().encode() + b"\n" for _ in range(2000))
+    archive.enable()
+    nodes.quorate("append", "demo", input=lines)
+    archive.wait_restorable()
+    rebuild(nodes, daemons, *source(archive), "--credentials", credentials)
+    daemons.start()
+    wait_for(lambda: archive.status().get("offloaded_records", 0) > 1000, 120, "records are offloaded")
+    check(nodes.quorate("read", "demo").stdout == lines, "the records differ")
+
+
 install()
 lab.enter_network()
-tap.run([test_contract, test_refusals], running)
+tap.run([test_contract, test_refusals, test_disaster], running)

@@ -1,4 +1,7 @@
-/* `quorate archive enable`, `disable` and `status`. A new key is on disk before the cluster gets it. */
+/*
+ * `quorate archive enable`, `disable` and `status`. A new key is on disk before the cluster gets
+ * it.
+ */
 #include "control/cli/cluster/archive.h"
 
 #include "control/base/clock.h"
@@ -49,7 +52,7 @@ void ctl_archive_print_line(const json_t *status)
 	json_int_t newest_ms = (json_int_t)ctl_json_number(status, "newest_ms");
 
 	if (newest_ms == 0) {
-		puts(is_enabled(status) ? "Archive:  on, with no restorable time yet"
+		puts(is_enabled(status) ? "Archive:  on; no restorable time is known yet"
 					: "Archive:  off");
 	} else {
 		printf("Archive:  restorable up to %s (%s ago)\n", ctl_rows_time(newest_ms).text,
@@ -69,6 +72,10 @@ static void print_table(json_t *status)
 	ctl_json_make_plain(status, stdout);
 	if (oldest_ms != 0) /* rounded up, so that the printed second can be restored */
 		printf("Oldest:   %s\n", ctl_rows_time(oldest_ms + 999).text);
+	if (ctl_json_number(status, "offloaded_records") != 0) {
+		printf("Records:  %s only in the archive\n",
+		       ctl_units_count(ctl_json_number(status, "offloaded_records")).text);
+	}
 	printf("URL:      %s\nTimeline: %s\nKey:      %s\nInterval: %s\nWindow:   %s\n\n",
 	       ctl_json_word(status, "url"), ctl_json_word(status, "timeline"),
 	       ctl_json_word(status, "key_id"), span_of(status, "interval_ms").text,
@@ -108,10 +115,11 @@ static bool add_key(const char *path, json_t *body)
 		ctl_complain("%s", problem.text);
 		return false;
 	}
-	if (is_new)
+	if (is_new) {
 		ctl_complain("created the archive key in %s: keep a copy of it and of the "
 			     "cluster's key away from these machines, because a restore needs both",
 			     path);
+	}
 	for (size_t i = 0; i < sizeof(struct seal_secret); i++)
 		(void)snprintf(digits + 2 * i, 3, "%02x", ring.keys[0].secret.bytes[i]);
 	ctl_json_set(body, "key", json_string(digits));
@@ -151,7 +159,8 @@ static enum ctl_exit enable(struct ctl_arguments *arguments)
 	if (file != NULL && !add_key(file, arguments->body))
 		return CTL_EXIT_FAILED;
 	ctl_json_set(arguments->body, "new_timeline", json_boolean(arguments->renews));
-	result = ctl_api_call(options, &put, &status, "/v1/archive");
+	result = ctl_api_call(options, &put, &status, "/v1/archive%s",
+			      arguments->force ? "?force=1" : "");
 	until = ctl_clock_now() +
 		(arguments->no_wait ? 0 : ctl_options_timeout(options, FIRST_ROUNDS_NS));
 	while (result == CTL_EXIT_OK && is_starting(status) && ctl_clock_now() < until &&
@@ -159,17 +168,18 @@ static enum ctl_exit enable(struct ctl_arguments *arguments)
 		json_decref(status);
 		result = ctl_api_call(options, NULL, &status, "/v1/archive?fresh=1");
 	}
-	if (is_starting(status))
+	if (is_starting(status)) {
 		ctl_complain("not every node has finished a round yet: check later with 'quorate "
 			     "archive status'");
+	}
 	return show(options, result, status);
 }
 
-static enum ctl_exit ask(struct ctl_options *options, const char *method)
+static enum ctl_exit ask(struct ctl_options *options, const char *method, bool force)
 {
 	json_t *status = NULL;
 	enum ctl_exit result = ctl_api_call(options, &(struct ctl_api_request){.method = method},
-					    &status, "/v1/archive");
+					    &status, "/v1/archive%s", force ? "?force=1" : "");
 
 	return show(options, result, status);
 }
@@ -180,12 +190,12 @@ static enum ctl_exit disable(struct ctl_arguments *arguments)
 	    !ctl_confirm("Enabling the archive again will upload everything anew. Stop archiving?",
 			 NULL))
 		return CTL_EXIT_FAILED;
-	return ask(arguments->options, "DELETE");
+	return ask(arguments->options, "DELETE", arguments->force);
 }
 
 static enum ctl_exit get_status(struct ctl_arguments *arguments)
 {
-	return ask(arguments->options, NULL);
+	return ask(arguments->options, NULL, false);
 }
 
 /* The verb takes the place of the command's name, which precedes the words. */
@@ -234,8 +244,15 @@ static const struct ctl_usage_item items[] = {
 	{"no-wait", 0, NULL, "do not wait for the first rounds", CTL_AT(no_wait), NULL},
 	{0}};
 
+static const struct ctl_usage_item takes_force[] = {
+	{"force", 0, NULL, "even if records are only in the current archive", CTL_AT(force), NULL},
+	{0}};
+
 const struct ctl_verb ctl_archive_tool = {.run = run_tool};
-const struct ctl_verb ctl_archive_enable = {.doc = enable_doc, .items = {items}, .run = enable};
-const struct ctl_verb ctl_archive_disable = {
-	.doc = disable_doc, .items = {ctl_takes_yes}, .run = disable, .destroys = true};
+const struct ctl_verb ctl_archive_enable = {
+	.doc = enable_doc, .items = {items, takes_force}, .run = enable};
+const struct ctl_verb ctl_archive_disable = {.doc = disable_doc,
+					     .items = {ctl_takes_yes, takes_force},
+					     .run = disable,
+					     .destroys = true};
 const struct ctl_verb ctl_archive_status = {.doc = status_doc, .run = get_status, .watches = true};

@@ -448,6 +448,10 @@ static enum ctl_exit erase(struct ctl_arguments *arguments)
 	warning = json_string_value(json_object_get(answer, "warning"));
 	if (result == CTL_EXIT_OK && warning != NULL)
 		ctl_complain("the deletion is not confirmed: %s", warning);
+	if (json_is_true(json_object_get(answer, "unarchived"))) {
+		ctl_complain("the archive fails or is slow, so a restore of this log may lack its "
+			     "last records");
+	}
 	json_decref(answer);
 	return result;
 }
@@ -506,7 +510,7 @@ static void read_partitions(void *field, char *text, struct argp_state *state)
 
 static void read_first_group(void *field, char *text, struct argp_state *state)
 {
-	read_count(field, "first_group", INT32_MAX, text, state);
+	read_count(field, "first_group", UINT32_MAX, text, state);
 }
 
 static void read_replicas(void *field, char *text, struct argp_state *state)

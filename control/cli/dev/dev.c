@@ -4,6 +4,7 @@
  */
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/programs.h"
 #include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
@@ -153,7 +154,7 @@ static json_t *describe(const struct ctl_dev_home *home, const struct dp_config 
 static void export_facts(json_t *facts, const char *config_path)
 {
 	const char *inherited = ctl_options_environment("PATH");
-	char *folder = ctl_launch_own_folder();
+	char *folder = ctl_programs_own_folder();
 	char *path = ctl_heap_print("%s:%s", inherited != NULL ? inherited : _PATH_DEFPATH, folder);
 	const char *key;
 	const json_t *value;
@@ -208,7 +209,7 @@ static bool is_found(const char *config_path)
 
 static void print(json_t *facts, const struct ctl_dev_home *home, const char *foreign)
 {
-	char *folder = ctl_launch_own_folder();
+	char *folder = ctl_programs_own_folder();
 	char *steps = NULL;
 
 	ctl_json_make_plain(facts, stdout);

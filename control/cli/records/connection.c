@@ -36,8 +36,10 @@ static const char *advice(const struct ctl_connection *connection, enum qr_error
 		return outage;
 	if (error == QR_NO_QUORUM || error == QR_TIMED_OUT || error == QR_NOT_LEADER)
 		return "'quorate status' shows which nodes are unreachable";
-	if (error == QR_BUSY)
-		return "the cluster has more than it can write; try again later";
+	if (error == QR_BUSY) {
+		return "the cluster has more than it can write, or cannot read its archive: see "
+		       "'quorate status'";
+	}
 	if (error == QR_NO_SPACE)
 		return "free space on the nodes' devices";
 	if (error == QR_UNKNOWN_GROUP)

@@ -45,7 +45,9 @@ extern const struct ctl_verb ctl_setup;
 void ctl_setup_cards(struct ctl_plan *plan, const char *names, bool no_iommu);
 void ctl_setup_disk(struct ctl_plan *plan, const char *path,
 		    const struct ctl_setup_disk_options *options);
-/** Plan to unlock a disk at each boot, and to format a new one. Returns true if the unit changes. */
+/**
+ * Plan to unlock a disk at each boot, and to format a new one. Returns true if the unit changes.
+ */
 bool ctl_setup_luks(struct ctl_plan *plan, const struct ctl_setup_disk_options *options,
 		    const char *path, const char *uuid, bool is_new);
 void ctl_setup_cpus(struct ctl_plan *plan, const char *list);

@@ -295,5 +295,3 @@ void ctl_setup_disk(struct ctl_plan *plan, const char *path,
 	free(disk.path);
 	free(erased);
 }
-#undef UNIT_TEXT //TEMP
-#include "control/cli/setup/setup_luks.c" //TEMP

@@ -4,6 +4,8 @@
  */
 #include "control/base/terminal.h"
 #include "control/base/units.h"
+#include "control/cli/api/api.h"
+#include "control/cli/cluster/archive.h"
 #include "control/cli/command.h"
 #include "control/cli/identity/cluster_key.h"
 #include "control/cli/terminal/rows.h"
@@ -48,23 +50,50 @@ static json_t *probe_gateways(const struct ctl_options *options, struct ctl_find
 	return gateways;
 }
 
+/* Only daemons know the archive's times. Returns NULL if no node uses it, or no daemon answers. */
+static json_t *ask_archive(struct ctl_options *options, struct ctl_findings *warnings)
+{
+	const struct ctl_api_request quietly = {
+		.timeout = 2000000000u, .quiet = true, .mute = true};
+	bool is_used = false;
+	json_t *status = NULL;
+	const json_t *problems;
+
+	for (uint32_t m = 0; m < options->cluster->member_count; m++)
+		is_used |= options->cluster->members[m].health.uses_archive;
+	if (is_used && ctl_api_call(options, &quietly, &status, "/v1/archive") != CTL_EXIT_OK) {
+		ctl_findings_add(warnings, "ARCHIVE UNKNOWN: no control daemon reports on it; run "
+					   "'quorate archive status'");
+		json_decref(status);
+		return NULL;
+	}
+	problems = json_object_get(status, "problems");
+	for (size_t i = 0; json_is_string(json_array_get(problems, i)); i++)
+		ctl_findings_add(warnings, "%s", json_string_value(json_array_get(problems, i)));
+	return status;
+}
+
 /* Print one picture. Problems of a table go to stderr, or to the screen when it is redrawn. */
-static enum ctl_exit print(const struct ctl_cluster *cluster, const struct ctl_options *options)
+static enum ctl_exit print(const struct ctl_cluster *cluster, struct ctl_options *options)
 {
 	struct ctl_findings problems;
 	struct ctl_findings warnings;
 	enum ctl_exit result;
 	json_t *gateways;
+	json_t *archive;
 
 	ctl_health_problems(cluster, &problems);
 	ctl_health_warnings(cluster, &warnings);
 	gateways = probe_gateways(options, &warnings);
+	archive = ask_archive(options, &warnings);
 	result = problems.count == 0 ? CTL_EXIT_OK : CTL_EXIT_UNHEALTHY;
 	if (options->json) {
 		json_t *object = ctl_status_json(cluster, &problems, &warnings, false);
 
 		if (gateways != NULL)
 			ctl_json_set(object, "gateways", json_incref(gateways));
+		if (archive != NULL)
+			ctl_json_set(object, "archive", json_incref(archive));
 		ctl_rows_print_json(object, options);
 		json_decref(object);
 	} else {
@@ -75,6 +104,10 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, const struct ctl_o
 		ctl_cluster_key_warn(options);
 		ctl_status_table_print(cluster, stdout, ctl_terminal_columns(stdout));
 		print_gateways(gateways);
+		if (archive != NULL) {
+			putchar('\n');
+			ctl_archive_print_line(archive);
+		}
 		(void)fflush(stdout);
 		if (problems.count != 0)
 			fputc('\n', options->watch ? stdout : stderr);
@@ -82,6 +115,7 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, const struct ctl_o
 					  CTL_STYLE_BAD);
 	}
 	json_decref(gateways);
+	json_decref(archive);
 	ctl_findings_fini(&problems);
 	ctl_findings_fini(&warnings);
 	return result;
@@ -95,7 +129,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 
 	if (result != CTL_EXIT_OK)
 		return result;
-	result = print(options->cluster, options);
+	result = print(options->cluster, arguments->options);
 	arguments->count = 0;
 	for (uint32_t i = 0; i < options->cluster->member_count; i++)
 		arguments->count += ctl_status_traffic(&options->cluster->members[i]).acked;

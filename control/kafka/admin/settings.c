@@ -17,6 +17,7 @@
 
 #define REPLICAS 3 /* the daemon's default */
 #define POLICY "cleanup.policy"
+#define REMOTE "remote.storage.enable"
 #define UNLIMITED "9223372036854775807"
 #define DIGITS "0123456789"
 
@@ -42,6 +43,8 @@ static const struct kafka_setting settings[] = {
 	 .row = QR_ROW_kafka_time},
 	{"message.timestamp.after.max.ms", "3600000", LONG(0), .row = QR_ROW_kafka_ahead_ms},
 	{"message.timestamp.before.max.ms", UNLIMITED, LONG(0), .row = QR_ROW_kafka_behind_ms},
+	{"local.retention.bytes", "-2", LONG(-2), .row = QR_ROW_local_bytes},
+	{"local.retention.ms", "-2", LONG(-2), .row = QR_ROW_local_age_ms},
 	{KAFKA_MIN_IN_SYNC, NULL, INT(1, INT32_MAX)},
 	{"compression.type", "producer",
 	 WORD("producer", "uncompressed", "gzip", "snappy", "lz4", "zstd")},
@@ -61,10 +64,7 @@ static const struct kafka_setting settings[] = {
 	{"segment.jitter.ms", "0", LONG(0)},
 	{"segment.ms", "604800000", LONG(1)},
 	{"unclean.leader.election.enable", "false", BOOLEAN},
-	/* No record depends on these only because remote storage is refused. */
-	{"remote.storage.enable", "false", KAFKA_AS_BOOLEAN, .words = QR_WORDS("false")},
-	{"local.retention.bytes", "-2", LONG(-2)},
-	{"local.retention.ms", "-2", LONG(-2)},
+	{REMOTE, "false", BOOLEAN},
 	{"remote.log.copy.disable", "false", BOOLEAN},
 	{"remote.log.delete.on.disable", "false", BOOLEAN},
 };
@@ -225,6 +225,16 @@ static bool is_retention(unsigned row)
 	return row == QR_ROW_retention_age_ms || row == QR_ROW_retention_bytes;
 }
 
+static bool is_local(unsigned row)
+{
+	return row == QR_ROW_local_age_ms || row == QR_ROW_local_bytes;
+}
+
+static bool is_remote(const json_t *own)
+{
+	return strcasecmp(ctl_json_word(own, REMOTE), "true") == 0;
+}
+
 /** An empty policy suspends retention. */
 static bool keeps_everything(const json_t *own)
 {
@@ -238,7 +248,8 @@ static uint64_t wanted_value(const struct kafka_setting *setting, const json_t *
 	const char *text = text_in(own, setting->name);
 	int64_t number;
 
-	if (is_retention(setting->row) && keeps_everything(own))
+	if ((is_retention(setting->row) && keeps_everything(own)) ||
+	    (is_local(setting->row) && !is_remote(own)))
 		return 0;
 	if (text == NULL)
 		return is_retention(setting->row) ? default_value(log, setting->row) : 0;
@@ -250,7 +261,7 @@ static uint64_t wanted_value(const struct kafka_setting *setting, const json_t *
 		return position_of(setting->words, text);
 	number = strtoll(text, NULL, 10);
 	/* Some clients write "no limit" as the largest number. */
-	if ((is_retention(setting->row) && (uint64_t)number >= max) ||
+	if (((is_retention(setting->row) || is_local(setting->row)) && (uint64_t)number >= max) ||
 	    (setting->fallback != NULL && number == strtoll(setting->fallback, NULL, 10)))
 		return 0;
 	return qr_earlier(qr_later((uint64_t)number, 1), max); /* a log's 0 means its default */
@@ -293,6 +304,9 @@ json_t *kafka_settings_own(const json_t *log)
 	if (keeps_everything(own) && (current_value(log, QR_ROW_retention_age_ms) != 0 ||
 				      current_value(log, QR_ROW_retention_bytes) != 0))
 		(void)json_object_del(own, POLICY);
+	if (!is_remote(own) && (current_value(log, QR_ROW_local_age_ms) != 0 ||
+				current_value(log, QR_ROW_local_bytes) != 0))
+		ctl_json_set(own, REMOTE, json_string("true"));
 	for (size_t s = 0; settings[s].row != 0; s++) /* the policy comes before the retention */
 		correct(&settings[s], log, own);
 	return own;

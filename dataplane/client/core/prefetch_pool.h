@@ -33,7 +33,10 @@ struct dp_prefetch_pool {
 	uint32_t fetch_count;
 	uint32_t follow_count; /* fetches that stay at the end of their partitions */
 	uint32_t slot_count;   /* fetches that have a slot */
-	uint32_t stalled_counts[DP_POOL_BUCKETS]; /* by group: fetches that gave up their slots */
+	/*
+	 * Fetches that gave up their slots, by group. Those that wait for the archive count apart.
+	 */
+	uint32_t stalled_counts[2][DP_POOL_BUCKETS];
 
 	TAILQ_HEAD(, dp_pool_member) due;  /* prefetchers that have a deadline */
 	TAILQ_HEAD(, dp_pool_member) line; /* prefetchers that wait for a slot */

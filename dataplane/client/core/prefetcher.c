@@ -54,6 +54,7 @@ struct dp_queue {
 	bool is_waiting;     /* it is in the wait set */
 	bool is_probing;     /* it needs the append time of the record at `probe` */
 	bool has_large;	     /* a record has exceeded USUAL_RECORD_BYTES */
+	bool was_refused;    /* its last fetch stalled on BUSY, as one of offloaded records does */
 	qr_offset probe;
 	qr_ns silent_ns; /* its node has left the wait unanswered for this long */
 	qr_ns retry_ns;	 /* no replica heard a leader: no fetch before this time */
@@ -168,7 +169,8 @@ static bool needs_slot(const struct dp_queue *queue)
 static uint32_t *stalled_count(const struct dp_queue *queue)
 {
 	return &queue->prefetcher->config.pool
-			->stalled_counts[queue->at->location.group % DP_POOL_BUCKETS];
+			->stalled_counts[queue->was_refused]
+					[queue->at->location.group % DP_POOL_BUCKETS];
 }
 
 /** Add a fetch to the counts, with a `step` of 1, or take it out with -1. */
@@ -449,6 +451,7 @@ static int start(struct dp_queue *queue, qr_ns now_ns)
 	}
 	queue->fetch = fetch;
 	queue->silent_ns = 0;
+	queue->was_refused = false;
 	count_fetch(fetch, 1);
 	return QUORATE_OK;
 }
@@ -620,6 +623,7 @@ static void collect_pooled(struct fetch *fetch, bool is_lost, qr_ns now_ns)
 		   dp_fetcher_trouble(fetch->fetcher) != QR_OK) {
 		count_fetch(fetch, -1);
 		fetch->has_stalled = true;
+		fetch->queue->was_refused = dp_fetcher_trouble(fetch->fetcher) == QR_BUSY;
 		count_fetch(fetch, 1);
 	}
 }

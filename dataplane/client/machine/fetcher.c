@@ -378,6 +378,9 @@ static void refused(struct dp_fetcher *fetcher, const struct wire_records *recor
 	} else if (status == QR_BUSY && wire_is_throttled(records->slice)) {
 		fetcher->heard_ns = client->now_ns;
 		dp_route_later(client, &fetcher->route, QR_OK, records->slice, client->now_ns);
+	} else if (status == QR_BUSY && records->slice != 0) {
+		fetcher->can_resume |= fetcher->piece_filled != 0;
+		dp_route_await_recall(client, &fetcher->route, records->slice);
 	} else if (status == QR_BUSY || status == QR_UNKNOWN_GROUP) {
 		dp_route_refused(client, &fetcher->route, status, client->now_ns);
 	} else {

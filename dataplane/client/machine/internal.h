@@ -195,7 +195,10 @@ struct dp_search {
 	qr_offset end;
 	qr_offset low;
 	qr_offset high;
-	uint64_t time_ns;     /* of the latest probe */
+	uint64_t time_ns;	 /* of the latest probe */
+	qr_offset offloaded_end; /* the records before it are known to be only in the archive */
+	qr_ns recalled_ns;	 /* when that last rose */
+	bool may_lack_time;   /* the question is for one record, and does not outwait the archive */
 	uint32_t old_answers; /* to this step, from nodes of release 0.1.0 */
 };
 

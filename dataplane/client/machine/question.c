@@ -73,7 +73,8 @@ enum qr_error dp_client_ask_time_of(struct dp_client *client, const struct dp_qu
 
 	if (pending == NULL)
 		return QR_AGAIN;
-	pending->search = (struct dp_search){.low = offset, .high = offset + 1};
+	pending->search =
+		(struct dp_search){.low = offset, .high = offset + 1, .may_lack_time = true};
 	return QR_OK;
 }
 

@@ -320,3 +320,10 @@ uint8_t dp_route_core(const struct dp_client *client, const struct dp_leader_rou
 
 	return (uint8_t)(cores == 0 ? 0 : route->group % cores);
 }
+
+void dp_route_await_recall(struct dp_client *client, struct dp_leader_route *route,
+			   uint32_t retry_us)
+{
+	route->busy_count = route->timeouts = 0;
+	dp_route_later(client, route, QR_BUSY, retry_us, client->now_ns);
+}

@@ -86,5 +86,8 @@ static inline bool dp_route_is_late(const struct dp_leader_route *route, qr_ns n
 {
 	return route->timer_at != 0 && now_ns >= route->timer_at;
 }
+/** The target is reading from the archive, so another replica would only begin the same again. */
+void dp_route_await_recall(struct dp_client *client, struct dp_leader_route *route,
+			   uint32_t retry_us);
 
 #endif

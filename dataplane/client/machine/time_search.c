@@ -5,12 +5,20 @@
  * Invariant: kept records below `low` are older than the time, and those from `high` on are not.
  * Committed records never change, so any replica may answer any step. Retention can only raise
  * `low`.
+ *
+ * Offloaded records are probed last, so a recent time is found even while the archive is down.
  */
 #include "dataplane/client/machine/internal.h"
 
+#define RECALL_PATIENCE_NS 1000000000u
+
 static qr_offset middle(const struct dp_search *search)
 {
-	return search->low + (search->high - search->low) / 2;
+	qr_offset low = search->offloaded_end < search->high
+				? qr_later(search->low, search->offloaded_end)
+				: search->low;
+
+	return low + (search->high - low) / 2;
 }
 
 void dp_search_put(struct qr_writer *writer, const struct dp_pending *pending)
@@ -65,6 +73,10 @@ static void ask_another(struct dp_client *client, struct dp_pending *pending,
 	bool lags = records->status == QR_OK || records->status == QR_OUT_OF_RANGE;
 	enum qr_error why = lags ? QR_BUSY : records->status;
 
+	if (records->status == QR_BUSY && records->slice != 0) {
+		dp_route_await_recall(client, &pending->route, records->slice);
+		return;
+	}
 	if (is_old && ++pending->search.old_answers >= qr_nodes_count(pending->route.replicas)) {
 		dp_pending_end(client, pending, QR_UNSUPPORTED);
 		return;
@@ -91,6 +103,15 @@ void dp_search_received(struct dp_client *client, struct dp_pending *pending, qr
 		step(client, pending);
 	} else if (records->status == QR_OUT_OF_RANGE && records->offset > probe) {
 		search->start = search->low = records->offset; /* retention has deleted the probe */
+		step(client, pending);
+	} else if (records->status == QR_BUSY && records->slice != 0 &&
+		   probe >= search->offloaded_end) {
+		search->offloaded_end = probe + 1;
+		search->recalled_ns = client->now_ns;
+		step(client, pending);
+	} else if (search->may_lack_time && search->recalled_ns != 0 &&
+		   client->now_ns > search->recalled_ns + RECALL_PATIENCE_NS) {
+		search->high = search->low;
 		step(client, pending);
 	} else if (records->status == QR_DENIED) {
 		dp_pending_end(client, pending, QR_DENIED);

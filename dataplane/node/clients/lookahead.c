@@ -230,6 +230,13 @@ enum qr_error dp_lookahead_continue(struct dp_core *core, struct dp_read *read)
 		if (has_result &&
 		    (ahead->read_blocks >= wanted_blocks || ahead->until == ahead->limit))
 			return QR_OK;
+		if (ahead->index <= store_log_origin(read->group->log).index) {
+			error = dp_recall_for(core, read, ahead->index, &at, &bytes);
+			if (error != QR_OK)
+				return error;
+			take_entry(ahead, &at, bytes);
+			continue;
+		}
 		if (store_window_entry(read->group->log, ahead->index, &at, &bytes) == QR_OK) {
 			take_entry(ahead, &at, bytes);
 			continue;

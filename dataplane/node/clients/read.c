@@ -1,7 +1,8 @@
 /*
  * Serves READ requests: from the log window for recent records, otherwise from the cache
  * (backlog.c). Only committed records are served, and by default only those before the visible
- * end: the first record of an undecided transaction. Compacted records come from the base (base.c).
+ * end: the first record of an undecided transaction. Compacted records come from the base (base.c),
+ * and offloaded ones from the archive (recall.c).
  *
  * The reply is a series of slices, which share datagrams if the client accepts that. Reads use the
  * buffers that the turn has left, up to DP_READ_TURN_BYTES, so they never hold up appends. At the
@@ -59,6 +60,8 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_read *read, stru
 		dp_lookahead_end(&core->lookaheads, read);
 	}
 	source->cached = NULL;
+	if (read->next < store_log_start(read->group->log).offset)
+		return dp_recall_for(core, read, 0, &source->at, &source->bytes);
 	if (store_window_find(read->group->log, read->next, &source->at, &source->bytes) == QR_OK) {
 		if (read->group->window != NULL)
 			read->group->window->used_ns = core->now_ns;
@@ -173,6 +176,7 @@ static void refuse(struct dp_core *core, const struct dp_read *read, enum qr_err
 		.request = read->request,
 		.has_time = read->attributes,
 		.status = status,
+		.slice = status == QR_BUSY ? read->retry_us : 0,
 		.last = true,
 		.kind = is_blocked ? WIRE_CHUNK_OPAQUE : WIRE_CHUNK_RECORDS,
 		.offset = status == QR_OUT_OF_RANGE ? certain_start(group) : end,
@@ -234,11 +238,8 @@ static enum qr_error find_record(struct dp_core *core, struct dp_read *read, str
 	/* After a restart, a replica may not know yet that an operator's trim is committed. */
 	if (read->next < read->group->partition->cutoff.offset)
 		return QR_BUSY;
-	if (read->base.end == 0 && read->spilled.count == 0) {
-		return read->next < store_log_start(read->group->log).offset
-			       ? QR_NOT_FOUND
-			       : find_entry(core, read, source);
-	}
+	if (read->base.end == 0 && read->spilled.count == 0)
+		return find_entry(core, read, source);
 	error = read->spilled.count != 0 ? dp_spilled_find(core, read, &source->bytes)
 					 : dp_base_find_piece(core, read, &source->piece);
 	if (error == QR_BUSY)
@@ -335,6 +336,8 @@ static qr_ns pump_one(struct dp_core *core, struct dp_read *read, uint64_t until
 		read->group->has_held_read = true;
 		return read->until_ns;
 	}
+	if (error == QR_AGAIN && read->awaits_recall)
+		return core->now_ns + DP_RECALL_HOLD_NS;
 	if (error == QR_AGAIN && read->base.end == 0 && read->ahead == NULL &&
 	    read->spilled.count == 0 && core->load_count != 0)
 		return core->now_ns + LOAD_LOOK_NS; /* any progress of a load ends this wait */

@@ -175,6 +175,8 @@ struct dp_read {
 	uint32_t pause_ns;     /* from the start of one burst to the next: WIRE_REQUEST_PACED */
 	uint32_t burst_bytes;  /* sent so far in the current burst */
 	qr_ns burst_ns;	       /* when the current burst may begin */
+	bool awaits_recall;
+	uint32_t retry_us; /* for a refusal, while a recall is under way */
 	struct dp_backlog backlog;
 	struct dp_cold_reader *reader; /* for a base, a spilled record or a lookahead */
 	struct dp_lookahead *ahead;    /* that the read waits for; NULL: none */

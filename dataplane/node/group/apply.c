@@ -15,7 +15,7 @@ static void apply(struct dp_core *core, struct dp_group *group, const struct dp_
 	struct dp_partition_state *partition = group->partition;
 	uint64_t records = commit->end - partition->committed_end;
 	uint64_t chunks_before = partition->committed_chunks;
-	struct store_start start;
+	struct dp_trim trim;
 
 	dp_partition_commit(partition, commit);
 	if (dp_group_is_leader(group)) {
@@ -28,8 +28,10 @@ static void apply(struct dp_core *core, struct dp_group *group, const struct dp_
 		return;
 	dp_opens_committed(core, group);
 	dp_cursors_answer(core, group, QR_OK);
-	while (dp_partition_take_trim(partition, &start))
-		(void)store_trim(group->log, &start); /* the store keeps the latest start */
+	while (dp_partition_take_trim(partition, &trim)) {
+		store_offload(group->log, &trim.start,
+			      trim.kept); /* the store keeps the latest start */
+	}
 }
 
 /** Apply the next entry from the window. Returns false if only the disk has it. */

@@ -60,6 +60,17 @@ qr_offset dp_group_start(const struct dp_group *group)
 	return cutoff > start ? cutoff : start;
 }
 
+qr_offset dp_group_kept(const struct dp_group *group)
+{
+	return qr_later(store_log_agreed_offset(group->log), dp_partition_cutoff(group->partition));
+}
+
+uint64_t dp_group_offloaded(const struct dp_group *group)
+{
+	return qr_later(store_log_start(group->log).offset, dp_group_kept(group)) -
+	       dp_group_kept(group);
+}
+
 bool dp_group_has_deleted(const struct dp_group *group, qr_offset offset)
 {
 	const struct dp_partition_state *partition = group->partition;

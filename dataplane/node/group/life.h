@@ -68,6 +68,17 @@ struct wire_base dp_group_base(const struct dp_group *group);
  * because it has yet to apply the base that holds it.
  */
 bool dp_group_has_deleted(const struct dp_group *group, qr_offset offset);
+/** Like dp_group_start, but without the records that a base has replaced. */
+qr_offset dp_group_kept(const struct dp_group *group);
+/** How many records from there on this replica can read only from the archive. */
+uint64_t dp_group_offloaded(const struct dp_group *group);
+
+/** Of the cluster's archive; 0: that is off. */
+static inline uint64_t dp_core_timeline(const struct dp_core *core)
+{
+	return core->published != NULL ? core->published->timeline : 0;
+}
+
 /** Tell a recovering group that lacks an entry that (index, term) is committed. */
 void dp_group_note_committed(struct dp_group *group, qr_index index, qr_term term);
 /** Why a group cannot serve now; QR_OK if it can. */

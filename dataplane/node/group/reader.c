@@ -258,7 +258,7 @@ enum qr_error dp_reader_entry_for(struct dp_core *core, struct dp_read *read, qr
 	if (store_window_entry(read->group->log, index, ret_at, ret_bytes) == QR_OK)
 		return QR_OK;
 	if (index <= store_log_origin(read->group->log).index)
-		return QR_NOT_FOUND;
+		return dp_recall_for(core, read, index, ret_at, ret_bytes);
 	if (dp_damage_is_repairing(core, read->group))
 		return QR_BUSY;
 	if (read->reader == NULL)

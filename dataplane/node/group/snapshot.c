@@ -96,7 +96,10 @@ static bool ends_period(const struct dp_core *core, const struct dp_group *group
 /** Without these snapshots, a burst would stay on the disk until its last record has expired. */
 static bool ends_share(const struct dp_core *core, const struct dp_group *group)
 {
-	uint64_t limit_bytes = group->config.settings.retention_bytes;
+	const struct qr_log_settings *settings = &group->config.settings;
+	/* The lower of the two limits, where 0 means none. */
+	uint64_t limit_bytes =
+		1 + qr_earlier(settings->retention_bytes - 1, settings->local_bytes - 1);
 	uint64_t blocks = 1 + qr_later(limit_bytes / SHARES / QR_BLOCK_BYTES,
 				       core->config.snapshot_blocks / SHARE_MIN_PART);
 	qr_index applied = group->partition->applied;

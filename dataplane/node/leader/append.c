@@ -179,13 +179,21 @@ void dp_append_switch(struct dp_core *core, struct dp_group *group, enum store_f
 }
 
 enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
-			     const struct store_start *start)
+			     const struct store_start *start, qr_offset kept)
 {
-	enum qr_error error = open_entry(core, group, QR_ENTRY_TRIM, STORE_TRIM_BYTES);
+	const struct store_offload offload = {kept, core->config.cluster, group->config.group};
+	uint32_t size_bytes = kept < start->offset ? STORE_OFFLOAD_BYTES : STORE_TRIM_BYTES;
+	enum qr_error error = open_entry(core, group, QR_ENTRY_TRIM, size_bytes);
+	uint8_t *payload;
 
 	if (error != QR_OK)
 		return error;
-	store_trim_encode(store_entry_take(group->log, STORE_TRIM_BYTES), start);
+	payload = store_entry_take(group->log, size_bytes);
+	store_trim_encode(payload, start);
+	if (kept < start->offset) {
+		store_offload_encode(payload, &offload);
+		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
+	}
 	store_entry_raise_format(group->log, dp_format_of_trim(core, group));
 	group->leader.trimmed_ns = core->now_ns;
 	dp_append_propose(core, group);

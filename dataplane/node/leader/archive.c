@@ -7,20 +7,22 @@
  * entries, and a control daemon delivers the new mark. Other partitions cost nothing.
  *
  * Marks are not stored, so they also arrive on full disks. After a crash, the mark is 0.
+ *
+ * With a local retention, the leader also trims records that have not expired. Such a trim
+ * *offloads* them: they remain part of the log, and replicas recall them (clients/recall.c).
  */
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-static uint64_t timeline_of(const struct dp_core *core)
-{
-	return core->published != NULL ? core->published->timeline : 0;
-}
+#define LATE_PART 100u /* of the retention age: offloaded records may expire so much later */
+#define ENTRIES_PER_TICK 256u
+#define RECALL_PAUSE_NS ((qr_ns)8 * QR_NS_PER_MS)
 
 static qr_index mark_of(const struct dp_core *core, const struct dp_group *group)
 {
-	if (timeline_of(core) == 0)
+	if (dp_core_timeline(core) == 0)
 		return UINT64_MAX;
-	return group->archived_timeline == timeline_of(core) ? group->archived : 0;
+	return group->archived_timeline == dp_core_timeline(core) ? group->archived : 0;
 }
 
 bool dp_archive_find_trim(const struct dp_core *core, struct dp_group *group,
@@ -35,6 +37,78 @@ bool dp_archive_find_trim(const struct dp_core *core, struct dp_group *group,
 	group->leader.archive_wanted = qr_later(group->leader.archive_wanted, ret_start->before);
 	retention.last = mark;
 	return mark != 0 && store_trim_wanted(group->log, &retention, ret_start);
+}
+
+bool dp_archive_find_offload(const struct dp_core *core, struct dp_group *group, bool may_be_inner,
+			     struct store_start *ret_start)
+{
+	const struct qr_log_settings *settings = &group->config.settings;
+	const struct qr_guarded_clock clock = dp_clock_guarded(core, group);
+	struct store_retention local = {.inner_limit = may_be_inner ? UINT64_MAX : 0,
+					.start_limit = dp_cleaning_first_unread(group) + 1};
+
+	if (!qr_settings_offload(settings) || dp_core_timeline(core) == 0 ||
+	    !dp_group_reclaims(core, group) ||
+	    group->partition->switched[STORE_FORMAT_PACKED] == 0 || dp_group_base(group).id != 0)
+		return false;
+	local.keep_blocks = dp_expire_kept_blocks(core, group, settings->local_bytes);
+	if (settings->local_age_ms != 0)
+		local.before_ns = qr_age_limit(&clock, settings->local_age_ms * QR_NS_PER_MS);
+	return dp_archive_find_trim(core, group, local, ret_start) &&
+	       ret_start->offset > store_log_start(group->log).offset;
+}
+
+/** Read the times of offloaded entries from the record `from` on, until one has not expired. */
+static void scan_expired(struct dp_core *core, struct dp_group *group, qr_offset from,
+			 uint64_t limit_ns)
+{
+	struct dp_offloaded_expiry *scan = &group->leader.offloaded_expiry;
+
+	for (uint32_t n = 0; n < ENTRIES_PER_TICK; n++) {
+		struct dp_recalled found = {0};
+		enum qr_error error =
+			dp_recall_record(core, group, qr_later(scan->next, from), &found);
+		uint64_t time_ns = error == QR_OK ? store_entry_time(found.bytes.data) : limit_ns;
+
+		if (error == QR_AGAIN)
+			break;
+		if (time_ns >= limit_ns) {
+			scan->young_ns = time_ns;
+			return;
+		}
+		scan->next = found.at.first_offset + found.at.record_count;
+		if (time_ns != 0) { /* an entry without a time expires with a later one */
+			scan->end = scan->next;
+			scan->old_ns = time_ns;
+		}
+	}
+	(void)dp_group_await(core, group, core->now_ns + RECALL_PAUSE_NS);
+}
+
+/* The index in memory usually knows enough. Only a log with long pauses needs the archive. */
+qr_offset dp_archive_expired_end(struct dp_core *core, struct dp_group *group)
+{
+	const struct dp_offloaded_expiry *scan = &group->leader.offloaded_expiry;
+	qr_ns late_ns = group->config.settings.retention_age_ms * QR_NS_PER_MS / LATE_PART;
+	uint64_t limit_ns = dp_clock_age_limit(core, group);
+	struct store_checkpoint old;
+	uint64_t old_ns; /* by the index, no record after `end` is older */
+	qr_offset end;
+
+	if (limit_ns == 0 || dp_group_offloaded(group) == 0)
+		return 0;
+	old = store_log_checkpoint_before(group->log, limit_ns);
+	end = old.time_ns != 0 ? old.first_offset : 0;
+	old_ns = qr_later(old.time_ns,
+			  store_log_checkpoint_at(group->log, dp_group_kept(group)).time_ns);
+	if (qr_later(old_ns, scan->young_ns) + late_ns < limit_ns)
+		scan_expired(core, group, qr_later(end, dp_group_kept(group)), limit_ns);
+	(void)dp_group_await(
+		core, group,
+		core->now_ns + qr_later(qr_later(old_ns, scan->young_ns) + late_ns + 1, limit_ns) -
+			limit_ns);
+	/* The retention may have been raised since the scan. */
+	return qr_later(end, scan->old_ns < limit_ns ? scan->end : 0);
 }
 
 qr_index dp_archive_wanted(const struct dp_core *core, const struct dp_group *group)
@@ -55,7 +129,7 @@ enum qr_error dp_archive_mark(const struct dp_core *core, struct dp_group *group
 
 	if (error != QR_OK)
 		return error;
-	if (timeline == 0 || timeline != timeline_of(core))
+	if (timeline == 0 || timeline != dp_core_timeline(core))
 		return QR_STALE;
 	if (mark > group->status->last)
 		return QR_OUT_OF_RANGE;

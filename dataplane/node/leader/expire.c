@@ -53,9 +53,9 @@ static bool counts_padding(const struct dp_core *core, const struct dp_group *gr
 		(members & ~dp_formats_supporting(core, STORE_FORMAT_PACKED)) != 0);
 }
 
-uint64_t dp_expire_kept_blocks(const struct dp_core *core, const struct dp_group *group)
+uint64_t dp_expire_kept_blocks(const struct dp_core *core, const struct dp_group *group,
+			       uint64_t limit_bytes)
 {
-	uint64_t limit_bytes = group->config.settings.retention_bytes;
 	qr_block tail = store_log_tail(group->log);
 
 	if (limit_bytes == 0 || counts_padding(core, group))
@@ -68,7 +68,7 @@ static qr_offset excess_end(const struct dp_group *group)
 {
 	uint64_t limit_bytes = qr_earlier(group->config.settings.retention_bytes, STORE_COUNT_MAX);
 	uint64_t most_bytes = limit_bytes + limit_bytes / EXCESS_PART + QR_BLOCK_BYTES;
-	qr_offset first = qr_later(dp_group_start(group), store_log_start(group->log).offset);
+	qr_offset first = dp_group_kept(group);
 	struct store_checkpoint kept;
 
 	if (limit_bytes == 0 || store_log_locate_last(group->log, most_bytes).first_offset <= first)
@@ -199,6 +199,7 @@ bool dp_expire_tick(struct dp_core *core, struct dp_group *group, bool is_full)
 		return false;
 	}
 	end = qr_later(aged_end(core, group), dp_cleaning_expired_end(core, group));
+	end = qr_later(end, dp_archive_expired_end(core, group));
 	if (dp_group_base(group).id == 0) /* a base from earlier compaction goes as a whole */
 		end = qr_later(end, excess_end(group));
 	end = qr_earlier(end, dp_cleaning_first_unread(group));

@@ -38,7 +38,7 @@ void dp_append_leave(struct dp_core *core, struct dp_group *group);
 QR_MUST_USE enum qr_error dp_append_configuration(struct dp_core *core, struct dp_group *group,
 						  const struct qr_configuration *configuration);
 QR_MUST_USE enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
-					 const struct store_start *start);
+					 const struct store_start *start, qr_offset kept);
 /** Switch the log to `format` with an empty entry, if there is room for one. */
 void dp_append_switch(struct dp_core *core, struct dp_group *group, enum store_format format);
 QR_MUST_USE enum qr_error dp_append_cutoff(struct dp_core *core, struct dp_group *group,
@@ -57,8 +57,9 @@ void dp_membership_request(struct dp_core *core, struct dp_group *group,
 
 /* ---- expire.c ---- */
 
-/** The blocks that hold the log's newest retention_bytes; 0 if there is no such limit. */
-uint64_t dp_expire_kept_blocks(const struct dp_core *core, const struct dp_group *group);
+/** The blocks that hold the log's newest `limit_bytes`; 0 for a limit of 0. */
+uint64_t dp_expire_kept_blocks(const struct dp_core *core, const struct dp_group *group,
+			       uint64_t limit_bytes);
 /** Return the search's reader, because dp_expire_tick may not run for a while. */
 void dp_expire_pause(struct dp_group *group);
 /** Raise the cutoff over the expired records. Returns true if that has appended an entry. */
@@ -69,6 +70,11 @@ bool dp_expire_tick(struct dp_core *core, struct dp_group *group, bool is_full);
 /** As store_trim_wanted, but not beyond the mark. Raises `leader.archive_wanted` to the rest. */
 bool dp_archive_find_trim(const struct dp_core *core, struct dp_group *group,
 			  struct store_retention retention, struct store_start *ret_start);
+/** Where the local retention would begin the log. Returns false if it offloads nothing more. */
+bool dp_archive_find_offload(const struct dp_core *core, struct dp_group *group, bool may_be_inner,
+			     struct store_start *ret_start);
+/** The offloaded records before the returned offset have passed the retention age. */
+qr_offset dp_archive_expired_end(struct dp_core *core, struct dp_group *group);
 /** The mark that a leader waits for, as in struct wire_health_group. */
 qr_index dp_archive_wanted(const struct dp_core *core, const struct dp_group *group);
 /**

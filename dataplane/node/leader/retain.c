@@ -110,7 +110,9 @@ static bool find_retained_start(struct dp_core *core, struct dp_group *group, qr
 	const struct qr_log_settings *settings = &group->config.settings;
 	bool is_compacted = settings->compaction != QR_COMPACTION_OFF;
 	const struct store_retention retention = {
-		.keep_blocks = is_compacted ? 0 : dp_expire_kept_blocks(core, group),
+		.keep_blocks = is_compacted ? 0
+					    : dp_expire_kept_blocks(core, group,
+								    settings->retention_bytes),
 		.inner_limit = inner_limit,
 		.before_offset = dp_cleaning_expired_end(core, group),
 		.before_ns = dp_clock_age_limit(core, group),
@@ -201,15 +203,29 @@ static bool wants_format_4(const struct dp_core *core, struct dp_group *group)
 	    group->config.settings.durability == WIRE_DURABLE_MEMORY)
 		return false;
 	return dp_group_start(group) != 0 || dp_group_base(group).id != 0 ||
+	       qr_settings_offload(&group->config.settings) ||
 	       (core->config.pack_delay_ns != 0 && store_snapshot_boundary(group->log) != 0) ||
 	       (limit_bytes != 0 && limit_bytes / QR_BLOCK_BYTES < core->config.snapshot_blocks &&
 		store_log_tail(group->log) >= STORE_WORTHWHILE_BLOCKS);
 }
 
+/** Deleting goes before offloading. */
+static void move_start(struct dp_core *core, struct dp_group *group)
+{
+	qr_offset inner_limit = find_inner_limit(core, group);
+	struct store_start start;
+	bool deletes = find_new_start(core, group, inner_limit, &start);
+
+	if (!(deletes || dp_archive_find_offload(core, group, inner_limit != 0, &start)) ||
+	    is_held(core, group, &start))
+		return;
+	if (dp_append_trim(core, group, &start, deletes ? start.offset : dp_group_kept(group)) ==
+	    QR_OK)
+		group->leader.trim_index = group->status->last;
+}
+
 void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 {
-	struct store_start start;
-
 	watch_stalls(&group->stalls, group->partition, core->now_ns);
 	if (dp_group_is_leader(group) && is_full(core, group))
 		group->stalls.hold = group->stalls.next = (struct dp_hold){0};
@@ -228,11 +244,7 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 		dp_append_switch(core, group, STORE_FORMAT_PACKED);
 	if (dp_expire_tick(core, group, is_full(core, group)))
 		group->leader.trim_index = group->status->last;
-	if (!find_new_start(core, group, find_inner_limit(core, group), &start) ||
-	    is_held(core, group, &start))
-		return;
-	if (dp_append_trim(core, group, &start) == QR_OK)
-		group->leader.trim_index = group->status->last;
+	move_start(core, group);
 }
 
 enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group, qr_offset before)

@@ -302,6 +302,10 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 		ret_health->differs_index = divergence.index;
 		ret_health->differs_offset = divergence.offset;
 	}
+	if (group->phase == DP_PHASE_RUNNING) {
+		ret_health->kept_offset = dp_core_timeline(core) != 0 ? dp_group_kept(group) : 0;
+		ret_health->offloaded = dp_group_offloaded(group);
+	}
 	if (dp_group_is_leader(group)) {
 		fill_peer_health(core, group, ret_health);
 		fill_table_use(core, group, ret_health->used_percent);
@@ -340,6 +344,9 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 	health->has_upkeep_fields = health->has_space_fields && (first & WIRE_HEALTH_UPKEEP) != 0;
 	health->settled_ns = clock.settled_ns;
 	health->network = (uint8_t)dp_core_network(core);
+	health->uses_archive = dp_core_timeline(core) != 0 ||
+			       (core->published != NULL && core->published->roster != NULL &&
+				core->published->roster->has_local_retention);
 	health->upgraded = dp_formats_supporting(core, STORE_FORMAT_PACKED);
 	health->disk_full_in_s = dp_forecast_full_in_s(&core->forecast, core->disk_free_bytes);
 	for (uint32_t i = 0; i < count; i++) {

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 #define PATH_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
@@ -18,18 +19,6 @@ struct tool_time_text tool_time_text(uint64_t time_ns)
 	(void)snprintf(shown.text + used, sizeof(shown.text) - used, ".%09uZ",
 		       (unsigned)(time_ns % TOOL_NS_PER_S));
 	return shown;
-}
-
-enum qr_error tool_list_objects(const struct archive_timeline *timeline, struct archive_object from,
-				struct archive_buffer *objects, struct store_problem *ret_problem)
-{
-	struct archive_walk walk = {.timeline = timeline, .from = from};
-	struct archive_object object;
-	enum qr_error error;
-
-	while ((error = archive_walk_next(&walk, &object, ret_problem)) == QR_OK)
-		archive_buffer_add(objects, &object, sizeof(object));
-	return error == QR_NOT_FOUND ? QR_OK : error;
 }
 
 struct search {
@@ -68,17 +57,18 @@ static bool visit_folder(void *context, const char *name, uint64_t size_bytes)
 
 static enum qr_error load_history(struct tool_history *history, struct store_problem *problem)
 {
-	enum qr_error error = tool_list_objects(&history->timeline,
-						(struct archive_object){.folder = ARCHIVE_POINTS},
-						&history->points, problem);
+	enum qr_error error =
+		archive_list(&history->timeline, (struct archive_object){.folder = ARCHIVE_POINTS},
+			     SIZE_MAX, &history->points, problem);
 	unsigned foreign = 0; /* a single wrong key id may be damage */
 
 	if (error != QR_OK)
 		return error;
 	TOOL_EACH (const struct archive_object, point, history->points) {
-		if (history->newest.listed_ns == 0)
+		if (history->newest.listed_ns == 0) {
 			error = archive_get_point(&history->timeline, point, &history->newest,
 						  problem);
+		}
 		if (error == QR_OK) {
 			history->newest_ns = qr_later(history->newest_ns, point->detail);
 			continue;
@@ -91,6 +81,13 @@ static enum qr_error load_history(struct tool_history *history, struct store_pro
 		tool_complain(problem->text);
 	}
 	return QR_OK;
+}
+
+static int by_time(const void *left, const void *right)
+{
+	const struct tool_history *a = left, *b = right;
+
+	return (a->newest_ns > b->newest_ns) - (a->newest_ns < b->newest_ns);
 }
 
 enum qr_error tool_catalog_load(struct tool_catalog *catalog, const char *url,
@@ -116,6 +113,13 @@ enum qr_error tool_catalog_load(struct tool_catalog *catalog, const char *url,
 		if (error == QR_OK)
 			error = load_history(history, ret_problem);
 	}
+	if (catalog->histories.size_bytes != 0) {
+		qsort(catalog->histories.data,
+		      catalog->histories.size_bytes / sizeof(struct tool_history),
+		      sizeof(struct tool_history), by_time);
+	}
+	TOOL_EACH (struct tool_history, history, catalog->histories)
+		history->timeline.path = history->path; /* the sort has moved it */
 	if (error != QR_OK || catalog->histories.size_bytes != 0)
 		return error;
 	return store_problem_set(ret_problem, QR_CONFIG, "%s",
@@ -152,10 +156,12 @@ int tool_archive_list(const struct tool_options *options)
 			bool is_deleted = row->deleted_ns != 0;
 			uint64_t time_ns = is_deleted ? row->deleted_ns : row->confirmed_ns;
 
-			(void)printf("  %s/%u: group %u, end offset %" PRIu64 ", %s %s\n",
+			(void)printf("  %s/%u: group %u, end offset %" PRIu64 ", %s %s%s\n",
 				     row->name, row->partition, row->group, row->end.offset,
 				     is_deleted ? "deleted before" : "complete until",
-				     time_ns != 0 ? tool_time_text(time_ns).text : "-");
+				     time_ns != 0 ? tool_time_text(time_ns).text : "-",
+				     row->swept_kept < row->linked ? ", NEEDS EARLIER TIMELINES"
+								   : "");
 			status = TOOL_OK;
 		}
 	}

@@ -31,11 +31,6 @@ QR_MUST_USE enum qr_error tool_catalog_load(struct tool_catalog *catalog, const 
 					    struct store_problem *ret_problem);
 /** One line with the timeline's name and times. */
 void tool_history_print(const struct tool_history *history);
-/** Add a folder's objects from the rank of `from` on to `objects`. */
-QR_MUST_USE enum qr_error tool_list_objects(const struct archive_timeline *timeline,
-					    struct archive_object from,
-					    struct archive_buffer *objects,
-					    struct store_problem *ret_problem);
 
 /** True if the error concerns only one object, so that another one may serve. */
 static inline bool tool_is_damage(enum qr_error error)

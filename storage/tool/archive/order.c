@@ -3,6 +3,7 @@
 
 #include "consensus/base/log_settings.h"
 #include "dataplane/keys/keys.h"
+#include "storage/tool/archive/serve.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -89,6 +90,8 @@ static bool read_partitions(const json_t *list, struct tool_round *round)
 			.term = number_of(json_array_get(row, 5)),
 			.commit = number_of(json_array_get(row, 6)),
 			.wanted = number_of(json_array_get(row, 7)),
+			.kept = number_of(json_array_get(row, 8)),
+			.is_offloaded = json_is_true(json_array_get(row, 9)),
 		};
 		if (all[p].name == NULL || (p != 0 && all[p].group <= all[p - 1].group))
 			return false;
@@ -163,6 +166,31 @@ int tool_archive_round(const struct tool_options *options)
 	return answer(result, round->timeline.bucket, &round->problem);
 }
 
+/* ---- serve ---- */
+
+int tool_archive_serve(const struct tool_options *options)
+{
+	static struct seal_keyring ring;
+	static struct archive_timeline timeline = {.ring = &ring};
+	struct store_problem problem;
+	const char *run_dir;
+	json_t *order;
+
+	(void)options;
+	dp_keys_hide();
+	order = json_loadf(stdin, 0, NULL);
+	run_dir = json_string_value(json_object_get(order, "run_dir"));
+	timeline.path = json_string_value(json_object_get(order, "timeline"));
+	if (run_dir == NULL || timeline.path == NULL ||
+	    !read_key(json_string_value(json_object_get(order, "key")), &ring)) {
+		(void)refuse_order(&problem);
+	} else if (open_bucket(order, &timeline.bucket, &problem) == QR_OK) {
+		tool_serve(&timeline, run_dir, (qr_node)number_of(json_object_get(order, "node")),
+			   &problem);
+	}
+	return answer(json_object(), NULL, &problem); /* threads may still use the bucket */
+}
+
 /* ---- check ---- */
 
 static bool count_object(void *context, const char *name, uint64_t size_bytes)
@@ -197,10 +225,11 @@ static enum qr_error probe(struct archive_bucket *bucket, struct store_problem *
 		error = archive_bucket_delete(bucket, name, problem);
 	if (error == QR_OK &&
 	    (listed_bytes != bytes.size_bytes || found.size_bytes != bytes.size_bytes ||
-	     memcmp(found.data, text, bytes.size_bytes) != 0))
+	     memcmp(found.data, text, bytes.size_bytes) != 0)) {
 		error = store_problem_set(
 			problem, QR_CORRUPT,
 			"the bucket does not list or return an object as it was just written");
+	}
 	archive_buffer_fini(&found);
 	return error == QR_OK ? archive_bucket_put(bucket, TOOL_MARKER, bytes, problem) : error;
 }

@@ -6,10 +6,11 @@
 #include "storage/tool/archive/plan.h"
 
 #include "consensus/base/search.h"
+#include "consensus/seal/alias.h"
 
 #include <stdlib.h>
 
-#define GROUP_GAP 10000 /* the cluster may create so many partitions while --log runs */
+#define GROUP_GAP 100000 /* leaves numbers for the logs that the cluster creates while --log runs */
 
 struct tool_planned *tool_plan_find(const struct tool_plan *plan, qr_group group)
 {
@@ -90,7 +91,7 @@ static uint64_t find_deletion(const struct tool_plan *plan)
 	uint64_t deleted_ns = 0;
 
 	TOOL_EACH (const struct archive_row, row, plan->point.rows) {
-		if (strcmp(row->name, plan->options->log) == 0 &&
+		if (strcmp(row->name, SEAL_LOG_NAME(plan->options->log)) == 0 &&
 		    row->deleted_ns > plan->options->at_ns &&
 		    (deleted_ns == 0 || plan->options->at_ns == 0))
 			deleted_ns = row->deleted_ns;
@@ -109,9 +110,10 @@ static void add_logs(struct tool_plan *plan, const struct archive_point *point)
 		const struct tool_planned log = {.row = *row};
 		bool is_wanted = row->deleted_ns == 0 || row->deleted_ns > gone_ns;
 
-		if (options->log != NULL)
-			is_wanted = strcmp(row->name, options->log) == 0 &&
+		if (options->log != NULL) {
+			is_wanted = strcmp(row->name, SEAL_LOG_NAME(options->log)) == 0 &&
 				    row->deleted_ns == deleted_ns;
+		}
 		if (is_wanted && (!options->group_given || options->group == row->group))
 			archive_buffer_add(&plan->logs, &log, sizeof(log));
 	}
@@ -125,6 +127,8 @@ static void note_bases(struct tool_plan *plan, const struct archive_point *point
 
 		if (log == NULL || row->end.index == 0)
 			continue;
+		if (chooses || plan->take == NULL)
+			log->row.kept = row->kept;
 		if (chooses) {
 			log->row.base = row->base;
 			if (row->configuration.voters != 0) /* only founders know the founders */
@@ -259,6 +263,7 @@ int tool_archive_verify(const struct tool_options *options)
 {
 	static struct store_problem problem;
 	static struct tool_plan plan = {.problem = &problem};
+	bool is_restorable = false;
 	enum qr_error error =
 		tool_catalog_load(&plan.catalog, options->operands[0], options, &problem);
 
@@ -269,16 +274,19 @@ int tool_archive_verify(const struct tool_options *options)
 			break;
 		tool_history_print(history);
 		(void)fflush(stdout);
-		plan.faults += history->newest_ns == 0;
+		/* A timeline may have been left before its first complete point. */
+		plan.faults += history->newest.listed_ns == 0 && history->points.size_bytes != 0;
+		is_restorable |= history->newest_ns != 0;
 		if (history->newest.listed_ns != 0)
 			error = verify_history(&plan, history);
 	}
-	if (error == QR_OK && plan.faults == 0) {
+	if (error == QR_OK && plan.faults == 0 && is_restorable) {
 		(void)printf("sound: the archive has every entry of those times\n");
 		return TOOL_OK;
 	}
-	tool_complain(error != QR_OK ? problem.text
-				     : "the archive is damaged or incomplete: 'quorate restore "
-				       "--dry-run' shows whether a time can still be restored");
+	tool_complain(error != QR_OK   ? problem.text
+		      : !is_restorable ? "this key can restore nothing here"
+				       : "the archive is damaged or incomplete: 'quorate restore "
+					 "--dry-run' shows whether a time can still be restored");
 	return TOOL_FAILED;
 }

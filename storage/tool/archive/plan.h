@@ -3,6 +3,7 @@
 #define QR_STORE_TOOL_ARCHIVE_PLAN_H
 
 #include "storage/format/backup.h"
+#include "storage/format/recall.h"
 #include "storage/tool/archive/prefetch.h"
 
 #include <stdio.h>
@@ -18,6 +19,7 @@ struct tool_planned {
 	struct archive_buffer bases; /* of all points, descending, after tool_plan_load_bases */
 	struct tool_spooled
 		spooled;     /* the last run; each run is followed by the previous one's place */
+	bool recalls;	     /* the base has moved back, to include the offloaded records */
 	size_t first_object; /* its snapshots and volumes in the plan's `objects` */
 	size_t end_object;
 
@@ -43,7 +45,8 @@ struct tool_plan {
 	struct archive_buffer logs; /* of struct tool_planned, ascending by group */
 	qr_group first_group;	    /* with --log: the new number of partition 0 */
 	struct tool_prefetch objects;
-	FILE *spool;	  /* a file without a name, for the entries of bundles */
+	FILE *spool;  /* a file without a name, for the entries of bundles */
+	bool is_copy; /* the logs get another identity, under which they cannot read this archive */
 	bool has_bases;	  /* of all points */
 	bool has_bundles; /* the spool also has the entries that volumes should hold */
 	uint32_t faults;  /* damaged or missing objects; each was printed */
@@ -69,8 +72,6 @@ QR_MUST_USE enum qr_error tool_spool_fill(struct tool_plan *plan);
 QR_MUST_USE enum qr_error
 tool_spool_read(struct tool_plan *plan, const struct tool_planned *log,
 		enum qr_error (*take)(void *context, struct qr_span entries), void *context);
-/** Take the next entry of a volume or bundle. Returns its bytes; NULL if no whole one follows. */
-const uint8_t *tool_next_entry(struct qr_span *entries, struct store_entry *ret_entry);
 
 int tool_archive_verify(const struct tool_options *options);
 

@@ -12,8 +12,8 @@ static void *run_download(void *context)
 
 	download->bytes.size_bytes = 0;
 	download->error = download->prefetch->lists
-				  ? tool_list_objects(timeline, download->object, &download->bytes,
-						      &download->problem)
+				  ? archive_list(timeline, download->object, SIZE_MAX,
+						 &download->bytes, &download->problem)
 				  : archive_get(timeline, &download->object, &download->bytes,
 						&download->problem);
 	return NULL;

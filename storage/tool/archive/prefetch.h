@@ -22,7 +22,7 @@ struct tool_download {
 struct tool_prefetch {
 	const struct archive_timeline *timeline;
 	const char *label;	       /* for the progress on standard error */
-	bool lists;		       /* download tool_list_objects from each object instead */
+	bool lists;		       /* download archive_list from each object instead */
 	struct archive_buffer objects; /* of struct archive_object; it may grow at any time */
 
 	size_t next; /* the position after the one that was returned last */

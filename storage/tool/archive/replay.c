@@ -1,6 +1,7 @@
 /*
- * Turns each planned log into the items of a backup: its snapshots, and an unbroken chain of entries
- * from its base to its end. Objects may overlap, so only the successor of the last entry counts.
+ * Turns each planned log into the items of a backup: its snapshots, and an unbroken chain of
+ * entries from its base to its end. Objects may overlap, so only the successor of the last entry
+ * counts.
  *
  * If the chain has a gap, the log begins again: with later volumes, then with all bundles, and then
  * at other bases. It ends early only with --incomplete.
@@ -15,6 +16,7 @@ struct replay {
 	struct tool_planned *log;
 	struct store_backup_end end; /* so far */
 	uint32_t snapshots;	     /* that were passed on */
+	qr_index valid_last;	     /* of the entries that are being taken */
 };
 
 static struct archive_buffer padded; /* the item that is being passed on */
@@ -40,7 +42,8 @@ static void queue_objects(struct tool_plan *plan, struct tool_planned *log,
 	TOOL_EACH (const struct archive_object, object, *listed)
 		count += is_later_snapshot(row, object);
 	TOOL_EACH (const struct archive_object, object, *listed) {
-		bool is_wanted = plan->take == NULL || object->rank == row->base.index;
+		bool is_wanted = plan->take == NULL ? object->rank >= row->base.index
+						    : object->rank == row->base.index;
 
 		if (count != 0 && is_later_snapshot(row, object))
 			is_wanted |= ++seen * room % count < room;
@@ -57,7 +60,21 @@ static void queue_objects(struct tool_plan *plan, struct tool_planned *log,
 
 static struct archive_object folder_of(const struct tool_planned *log)
 {
-	return (struct archive_object){ARCHIVE_LOGS, log->row.group, .rank = log->row.base.index};
+	return (struct archive_object){ARCHIVE_LOGS, log->row.group,
+				       .rank = log->recalls ? 0 : log->row.base.index};
+}
+
+/** Move the base back to the latest snapshot that has no record which readers may still want. */
+static void include_offloaded(struct archive_row *row, const struct archive_buffer *listed)
+{
+	qr_index local = row->base.index;
+
+	row->base = (struct archive_base){0};
+	TOOL_EACH (const struct archive_object, object, *listed) {
+		if (archive_is_snapshot(object) && object->end <= row->kept &&
+		    object->rank <= local)
+			row->base.index = qr_later(row->base.index, object->rank);
+	}
 }
 
 /* ---- one attempt ---- */
@@ -111,6 +128,8 @@ static enum qr_error take_snapshot(struct replay *replay, struct qr_span bytes)
 	    store_snapshot_file_bytes(snapshot) !=
 		    (uint64_t)qr_blocks_for(bytes.size_bytes) * QR_BLOCK_BYTES)
 		return QR_OK; /* as if it were missing */
+	if (snapshot->base.index == base && replay->log->recalls)
+		replay->log->row.base.start = store_snapshot_start(snapshot);
 	if (snapshot->base.index == base)
 		error = begin(replay, snapshot->base);
 	if (error != QR_OK || replay->end.last.index < base)
@@ -159,10 +178,11 @@ static enum qr_error take_entry(struct replay *replay, struct store_entry entry,
 	replay->end.blocks += entry.blocks;
 	replay->end.time_ns = entry.time_ns;
 	log->is_closed |= entry.kind == QR_ENTRY_CLOSE;
-	if (log->kept.index + 1 == entry.index && is_in_time(replay, &entry))
+	if (log->kept.index + 1 == entry.index && is_in_time(replay, &entry)) {
 		log->kept = *last;
-	else if (entry.kind == QR_ENTRY_CLOSE) /* it is cut off, and must not bar the cut */
+	} else if (entry.kind == QR_ENTRY_CLOSE) { /* it is cut off, and must not bar the cut */
 		item.entry.kind = QR_ENTRY_NOOP;
+	}
 	return pass_on(replay, &item, bytes);
 }
 
@@ -174,9 +194,9 @@ static enum qr_error take_entries(void *context, struct qr_span entries)
 	struct store_entry entry;
 	const uint8_t *bytes;
 
-	while (error == QR_OK && (bytes = tool_next_entry(&entries, &entry)) != NULL) {
+	while (error == QR_OK && (bytes = store_next_unpadded(&entries, &entry)) != NULL) {
 		if (entry.index != replay->end.last.index + 1 || entry.index <= row->base.index ||
-		    entry.index > row->end.index)
+		    entry.index > replay->valid_last)
 			continue;
 		error = take_entry(replay, entry,
 				   pad((struct qr_span){bytes, store_entry_bytes(&entry)},
@@ -193,7 +213,8 @@ static enum qr_error attempt(struct replay *replay)
 	const struct store_prefix *last = &replay->end.last;
 	enum qr_error error = QR_OK;
 
-	*replay = (struct replay){plan, log, .end.group = log->row.group};
+	*replay = (struct replay){plan, log, .end.group = log->row.group,
+				  .valid_last = log->row.end.index};
 	if (log->row.base.index == 0)
 		error = begin(replay, *last);
 	for (size_t o = log->first_object; error == QR_OK && o < log->end_object; o++) {
@@ -206,7 +227,10 @@ static enum qr_error attempt(struct replay *replay)
 			error = take_snapshot(replay, bytes);
 		} else if (download->object.detail <= last->index ||
 			   (error = tool_spool_read(plan, log, take_entries, replay)) == QR_OK) {
+			replay->valid_last =
+				qr_earlier(download->object.valid_last, log->row.end.index);
 			error = take_entries(replay, bytes);
+			replay->valid_last = log->row.end.index;
 		}
 	}
 	if (error == QR_OK)
@@ -229,15 +253,16 @@ static enum qr_error attempt_from(struct replay *replay, struct archive_base bas
 	enum qr_error error;
 
 	replay->log->row.base = base;
-	error = tool_list_objects(&plan->history->timeline, folder_of(replay->log), &listed,
-				  plan->problem);
+	error = archive_list(&plan->history->timeline, folder_of(replay->log), SIZE_MAX, &listed,
+			     plan->problem);
 	queue_objects(plan, replay->log, &listed, replay->log->row.end.index);
 	archive_buffer_fini(&listed);
 	return error == QR_OK ? attempt(replay) : error;
 }
 
 /** True if the cluster has deleted this index as too old, since the command began. */
-static bool has_expired(const struct tool_plan *plan, qr_group group, qr_index index)
+static bool has_expired(const struct tool_plan *plan, const struct archive_row *planned,
+			qr_index index)
 {
 	struct archive_walk walk = {&plan->history->timeline, .from.folder = ARCHIVE_POINTS};
 	struct archive_point oldest = {0};
@@ -249,8 +274,11 @@ static bool has_expired(const struct tool_plan *plan, qr_group group, qr_index i
 		continue;
 	if (walk.has_ended &&
 	    archive_get_point(walk.timeline, &object, &oldest, plan->problem) == QR_OK)
-		row = archive_point_find(&oldest, group);
-	is_expired = row != NULL && (row->base.index > index || row->deleted_ns != 0);
+		row = archive_point_find(&oldest, planned->group);
+	is_expired = row != NULL &&
+		     (row->deleted_ns != planned->deleted_ns ||
+		      (row->base.index > index &&
+		       (row->kept >= row->base.start.offset || row->kept > planned->kept)));
 	archive_buffer_fini(&oldest.rows);
 	return is_expired;
 }
@@ -259,9 +287,9 @@ static bool has_expired(const struct tool_plan *plan, qr_group group, qr_index i
 static void report_gap(struct tool_plan *plan, const struct archive_row *row, qr_index index,
 		       bool is_snapshot)
 {
-	const char *path = plan->history->path;
+	const char *path = row->kept < row->linked ? "CLUSTER/ANY-TIMELINE" : plan->history->path;
 
-	if (plan->take == NULL && has_expired(plan, row->group, index))
+	if (plan->take == NULL && has_expired(plan, row, index))
 		return;
 	plan->faults++;
 	(void)fprintf(stderr, "quorate-log: %s/%u: missing or damaged: ", row->name,
@@ -299,6 +327,8 @@ static enum qr_error try_bases(struct replay *replay)
 	const struct archive_row *row = &replay->log->row;
 	qr_index lowest = row->base.index;
 	qr_index highest = 0;
+	const struct archive_row *newest = archive_point_find(&plan->point, row->group);
+	qr_offset kept = newest->kept; /* a later base must not skip offloaded records */
 	enum qr_error error;
 
 	do {
@@ -314,7 +344,8 @@ static enum qr_error try_bases(struct replay *replay)
 				    : next == NULL && lacks_snapshot && base->index < lowest)
 				next = base;
 		}
-		if (next == NULL)
+		if (next == NULL || (next->index > row->base.index && next->start.offset > kept &&
+				     plan->take != NULL && !plan->options->incomplete))
 			return QR_GAP;
 		lowest = qr_earlier(lowest, next->index);
 		error = attempt_from(replay, *next);
@@ -364,9 +395,12 @@ static enum qr_error queue_all(struct tool_plan *plan)
 	struct tool_prefetch folders = {&plan->history->timeline, "listings", .lists = true};
 	enum qr_error error = QR_OK;
 
-	TOOL_EACH (const struct tool_planned, log, plan->logs) {
-		const struct archive_object from = folder_of(log);
+	TOOL_EACH (struct tool_planned, log, plan->logs) {
+		struct archive_object from;
 
+		log->recalls = (plan->take == NULL || plan->is_copy) &&
+			       log->row.kept < log->row.base.start.offset;
+		from = folder_of(log);
 		archive_buffer_add(&folders.objects, &from, sizeof(from));
 	}
 	TOOL_EACH (struct tool_planned, log, plan->logs) {
@@ -375,6 +409,8 @@ static enum qr_error queue_all(struct tool_plan *plan)
 		error = tool_plan_judge(plan, listing);
 		if (error != QR_OK)
 			break;
+		if (log->recalls)
+			include_offloaded(&log->row, &listing->bytes);
 		queue_objects(plan, log, &listing->bytes, log->row.volumes.index);
 		verify_bases(plan, log, &listing->bytes);
 	}

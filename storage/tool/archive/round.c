@@ -5,33 +5,30 @@
 #include "storage/tool/archive/round.h"
 
 #include "consensus/base/search.h"
+#include "dataplane/client/base/clock.h"
 
 #include <stdio.h>
-#include <time.h>
 
 #define POINTS_TRIED 4u	 /* if the newer ones are damaged */
 #define WINDOW_SPEED 10u /* the window's start moves at most so many intervals in a round */
 #define STEP_MIN_NS TOOL_NS_PER_S
 
-static qr_ns now_ns(void)
-{
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return (qr_ns)now.tv_sec * TOOL_NS_PER_S + (qr_ns)now.tv_nsec;
-}
-
 bool tool_round_note(struct tool_round *round, enum qr_error error,
 		     const struct store_problem *problem)
 {
-	if (error != QR_OK && round->problem.text[0] == '\0')
+	if (error != QR_OK && error != QR_AGAIN && round->problem.text[0] == '\0')
 		round->problem = *problem;
 	return error == QR_OK;
 }
 
+void tool_round_begin_step(struct tool_round *round, qr_ns duration_ns)
+{
+	round->deadline_ns = dp_time_now() + qr_later(duration_ns, STEP_MIN_NS);
+}
+
 bool tool_round_may_continue(const struct tool_round *round)
 {
-	return round->writer.error == QR_OK && now_ns() < round->deadline_ns;
+	return round->writer.error == QR_OK && dp_time_now() < round->deadline_ns;
 }
 
 static bool flush(struct tool_round *round)
@@ -121,6 +118,7 @@ static void list_partitions(struct tool_round *round)
 		}
 		(void)snprintf(row->name, sizeof(row->name), "%s", partition->name);
 		row->partition = partition->number;
+		row->kept = qr_later(row->kept, partition->kept);
 	}
 	for (uint32_t r = 0; r < archive_point_count(table); r++) {
 		struct archive_row *row = &archive_point_rows(table)[r];
@@ -183,7 +181,6 @@ static void publish_point(struct tool_round *round)
 	if (!put_table(round, object))
 		return;
 	copy_point(&round->point, &round->table);
-	round->deadline_ns = now_ns() + qr_later(round->interval_ns / 2, STEP_MIN_NS);
 	if (tool_round_sweep(round))
 		(void)put_table(round, object);
 }
@@ -204,7 +201,7 @@ static void run_steps(struct tool_round *round)
 	copy_point(&round->point, &round->table);
 	list_partitions(round);
 	merge_report(round, report);
-	round->deadline_ns = now_ns() + qr_later(round->interval_ns, STEP_MIN_NS);
+	tool_round_begin_step(round, round->interval_ns);
 	tool_round_upload(round);
 	if (!put_table(round, report) || !round->is_controller)
 		return;

@@ -18,6 +18,8 @@ struct tool_partition {
 	qr_term term;
 	qr_index commit;
 	qr_index wanted; /* it would trim up to here but for its mark; INT64_MAX: that is urgent */
+	qr_offset kept;	 /* the first record that readers may want from the log's entries */
+	bool is_offloaded; /* that record lies before the files of all current replicas */
 };
 
 /** The caller zeroes this, and sets the fields before `problem`. */
@@ -41,19 +43,29 @@ struct tool_round {
 };
 
 void tool_round_run(struct tool_round *round);
-/** Keep the round's first problem. Returns true if `error` is QR_OK. */
+/** Keep the round's first problem; QR_AGAIN is none. Returns true if `error` is QR_OK. */
 bool tool_round_note(struct tool_round *round, enum qr_error error,
 		     const struct store_problem *problem);
+void tool_round_begin_step(struct tool_round *round, qr_ns duration_ns);
 /** True if the current step has time left, and no write has failed. */
 bool tool_round_may_continue(const struct tool_round *round);
 
 /** Upload new entries, and note them in the table. The table holds once the writer is flushed. */
 void tool_round_upload(struct tool_round *round);
+/**
+ * Find the timeline that has the row's kept entries up to `prefix`. Errors: QR_NOT_FOUND, and
+ * others.
+ */
+QR_MUST_USE enum qr_error tool_find_owner(const struct archive_timeline *timeline,
+					  const struct archive_row *row,
+					  const struct store_prefix *prefix, uint64_t *ret_owner,
+					  struct store_problem *ret_problem);
 /** Delete what has left the restore window. Returns true if that has changed the table. */
 bool tool_round_sweep(struct tool_round *round);
 
-/** `quorate-log archive round` and `check`, which a control daemon runs. */
+/** `quorate-log archive round`, `check` and `serve`, which a control daemon runs. */
 int tool_archive_round(const struct tool_options *options);
 int tool_archive_check(const struct tool_options *options);
+int tool_archive_serve(const struct tool_options *options);
 
 #endif

@@ -8,19 +8,6 @@
 #include <errno.h>
 #include <unistd.h>
 
-const uint8_t *tool_next_entry(struct qr_span *entries, struct store_entry *ret_entry)
-{
-	const uint8_t *bytes = entries->data;
-
-	if (entries->size_bytes < STORE_ENTRY_HEADER_BYTES ||
-	    store_entry_decode(bytes, ret_entry) != QR_OK ||
-	    ret_entry->payload_bytes > entries->size_bytes - STORE_ENTRY_HEADER_BYTES)
-		return NULL;
-	entries->data += store_entry_bytes(ret_entry);
-	entries->size_bytes -= store_entry_bytes(ret_entry);
-	return bytes;
-}
-
 static enum qr_error fail(const struct tool_plan *plan)
 {
 	return store_problem_set(plan->problem, QR_IO, "a temporary file in %s: %s", plan->folder,
@@ -30,7 +17,7 @@ static enum qr_error fail(const struct tool_plan *plan)
 static enum qr_error add_bundle(struct tool_plan *plan, struct qr_span entries, uint64_t *at_bytes)
 {
 	struct store_entry entry;
-	const uint8_t *next = tool_next_entry(&entries, &entry);
+	const uint8_t *next = store_next_unpadded(&entries, &entry);
 
 	while (next != NULL) {
 		const uint8_t *run = next;
@@ -40,7 +27,7 @@ static enum qr_error add_bundle(struct tool_plan *plan, struct qr_span entries, 
 		qr_index last = 0;
 
 		for (; next != NULL && entry.group == group;
-		     next = tool_next_entry(&entries, &entry)) {
+		     next = store_next_unpadded(&entries, &entry)) {
 			size_bytes += store_entry_bytes(&entry);
 			last = entry.index;
 		}
@@ -77,11 +64,12 @@ enum qr_error tool_spool_fill(struct tool_plan *plan)
 	}
 	if (plan->has_bundles || plan->take == NULL)
 		from.rank = 0;
-	error = tool_list_objects(bundles.timeline, from, &bundles.objects, plan->problem);
+	error = archive_list(bundles.timeline, from, SIZE_MAX, &bundles.objects, plan->problem);
 	TOOL_EACH (const struct archive_object, bundle, bundles.objects) {
-		if (bundle->rank > plan->point.bundle_ns)
+		if (bundle->rank > plan->point.bundle_ns) {
 			bundles.objects.size_bytes =
 				(size_t)((const uint8_t *)bundle - bundles.objects.data);
+		}
 	}
 	for (size_t b = 0; error == QR_OK && b < tool_prefetch_count(&bundles); b++) {
 		const struct tool_download *bundle = tool_prefetch_get(&bundles, b);

@@ -2,7 +2,8 @@
  * Deletes the objects that no time in the restore window needs. The window's start is published
  * first. Bases and volumes only advance, so what the anchor does not need, no later point needs.
  *
- * The points before the anchor go last. They make the next round continue an unfinished sweep.
+ * The points before the anchor go last. Some stay after an unfinished sweep, so that the next round
+ * continues it.
  */
 #include "storage/tool/archive/round.h"
 
@@ -51,26 +52,58 @@ static bool load_anchor(struct tool_round *round, struct archive_point *anchor)
 	return error != QR_NOT_FOUND && tool_round_note(round, error, &problem);
 }
 
+/** Delete up to the latest snapshot before the offloaded records. Returns true if that is done. */
+static bool sweep_offloaded(struct tool_round *round, struct archive_object from, qr_offset kept,
+			    qr_index base)
+{
+	struct archive_walk walk = {&round->timeline, .from = from};
+	struct archive_object object;
+	struct store_problem problem;
+	enum qr_error error;
+	qr_index end = 0;
+
+	while ((error = archive_walk_next(&walk, &object, &problem)) == QR_OK &&
+	       object.end <= kept && object.rank <= base)
+		end = archive_is_snapshot(&object) ? object.rank : end;
+	return (error == QR_NOT_FOUND || tool_round_note(round, error, &problem)) &&
+	       (end == 0 || delete_range(round, from, end));
+}
+
+/** Returns true if the row has changed. */
+static bool sweep_log(struct tool_round *round, const struct archive_point *anchor,
+		      struct archive_row *row)
+{
+	const struct archive_row *old = archive_point_find(anchor, row->group);
+	const struct archive_object from = {ARCHIVE_LOGS, .group = row->group};
+	qr_index end = old != NULL ? qr_earlier(old->base.index, row->base.index) : 0;
+	qr_offset kept = old != NULL ? old->kept : 0;
+
+	if (row->deleted_ns != 0 && row->deleted_ns <= anchor->listed_ns)
+		end = kept = UINT64_MAX;
+	if (old != NULL && kept < old->base.start.offset) {
+		if (kept <= row->swept_kept || !tool_round_may_continue(round) ||
+		    !sweep_offloaded(round, from, kept, end))
+			return false;
+	} else if (end > row->swept && delete_range(round, from, end)) {
+		row->swept = end;
+	} else {
+		return false;
+	}
+	row->swept_kept = kept;
+	return true;
+}
+
 /** Also drops the rows of deleted partitions. Returns true if the table has changed. */
 static bool sweep_logs(struct tool_round *round, const struct archive_point *anchor)
 {
 	struct archive_row *rows = archive_point_rows(&round->table);
 	bool has_changed = false;
+	uint32_t count = archive_point_count(&round->table);
 	uint32_t kept = 0;
 
-	for (uint32_t r = 0; r < archive_point_count(&round->table); r++) {
-		const struct archive_row *old = archive_point_find(anchor, rows[r].group);
-		qr_index end = old != NULL ? qr_earlier(old->base.index, rows[r].base.index) : 0;
-
-		if (rows[r].deleted_ns != 0 && rows[r].deleted_ns <= anchor->listed_ns)
-			end = UINT64_MAX;
-		if (end > rows[r].swept &&
-		    delete_range(round,
-				 (struct archive_object){ARCHIVE_LOGS, .group = rows[r].group},
-				 end)) {
-			rows[r].swept = end;
-			has_changed = true;
-		}
+	for (uint32_t r = 0; r < count; r++) /* time may run out, so each sweep begins elsewhere */
+		has_changed |= sweep_log(round, anchor, &rows[(round->time_ns + r) % count]);
+	for (uint32_t r = 0; r < count; r++) {
 		if (rows[r].swept != UINT64_MAX)
 			rows[kept++] = rows[r];
 	}
@@ -97,17 +130,28 @@ bool tool_round_sweep(struct tool_round *round)
 	struct archive_point anchor = {0};
 	bool has_changed = false;
 
+	tool_round_begin_step(round, round->interval_ns / 2);
 	if (load_anchor(round, &anchor)) {
+		bool is_done;
 		uint64_t needed_ns =
 			qr_earlier(first_bundle_ns(&anchor), first_bundle_ns(&round->table));
 
 		has_changed = sweep_logs(round, &anchor);
+		is_done = tool_round_may_continue(round);
+		tool_round_begin_step(round, round->interval_ns / 4);
 		if (delete_range(round, (struct archive_object){.folder = ARCHIVE_BUNDLES},
-				 with_margin(round, needed_ns)))
-			(void)delete_range(round,
-					   (struct archive_object){ARCHIVE_POINTS,
-								   .rank = ~anchor.listed_ns + 1},
-					   UINT64_MAX);
+				 with_margin(round, needed_ns))) {
+			(void)delete_range(
+				round,
+				(struct archive_object){
+					ARCHIVE_POINTS,
+					.rank = ~(anchor.listed_ns -
+						  (is_done ? 0
+							   : (uint64_t)2 * OLD_POINTS_MIN *
+								     round->interval_ns)) +
+						1},
+				UINT64_MAX);
+		}
 	}
 	archive_buffer_fini(&anchor.rows);
 	return has_changed;

@@ -129,17 +129,54 @@ static bool put_snapshot(struct upload *upload, const struct tool_snapshot *file
 	upload->object.size_bytes = size_bytes;
 	tool_writer_put(&upload->round->writer,
 			(struct archive_object){ARCHIVE_LOGS, upload->replica.group, base->index,
-						base->index, .digest = base->chain},
+						base->index, base->chain, base->offset,
+						.end = base->offset},
 			&upload->object);
 	return true;
+}
+
+/**
+ * The replica begins after this timeline's volumes. If readers need the records in between, link to
+ * the timeline that has them. Errors: QR_AGAIN  the order is out of date.
+ */
+static enum qr_error link_offloaded(struct upload *upload, const struct job *job,
+				    const struct store_prefix *first)
+{
+	struct archive_row *row = job->row;
+	struct archive_object link = {ARCHIVE_LOGS, row->group, first->index, .first = ARCHIVE_LINK,
+				      .end = first->offset};
+	enum qr_error error;
+
+	if (row->kept >= first->offset)
+		return QR_OK;
+	if (!job->partition->is_offloaded)
+		return QR_AGAIN;
+	error = tool_find_owner(&upload->round->timeline, row, first, &link.digest,
+				&upload->problem);
+	if (error == QR_NOT_FOUND) {
+		return store_problem_set(&upload->problem, error,
+					 "%s/%u: the records before offset %" PRIu64
+					 " are neither on this node nor in this archive: check its "
+					 "mount, enable the previous URL "
+					 "and key, or trim the log to give them up",
+					 row->name, row->partition, first->offset);
+	}
+	if (error == QR_OK) {
+		archive_buffer_add(&upload->object, "link", strlen("link"));
+		tool_writer_put(&upload->round->writer, link, &upload->object);
+		row->linked = first->offset;
+	}
+	return error;
 }
 
 /**
  * Move the row's base to where the replica begins. Also upload the snapshots after the index
  * `before`, at which a restored log can later be trimmed.
  */
-static void put_snapshots(struct upload *upload, struct archive_row *row, qr_index before)
+static enum qr_error put_snapshots(struct upload *upload, const struct job *job, qr_index before)
 {
+	struct archive_row *row = job->row;
+	enum qr_error error = QR_OK;
 	const struct tool_replica *replica = &upload->replica;
 	struct tool_snapshot files[STORE_SNAPSHOTS] = {0};
 	const struct tool_snapshot *first;
@@ -154,13 +191,17 @@ static void put_snapshots(struct upload *upload, struct archive_row *row, qr_ind
 			(void)put_snapshot(upload, file);
 	}
 	first = tool_snapshots_find_beginning(replica, files);
-	if (first == NULL || first->header.base.index <= row->base.index ||
-	    !put_snapshot(upload, first))
-		return;
+	if (first == NULL || first->header.base.index <= row->base.index)
+		return QR_OK;
+	if (first->header.base.index > row->volumes.index)
+		error = link_offloaded(upload, job, &first->header.base);
+	if (error != QR_OK || !put_snapshot(upload, first))
+		return error;
 	row->base = (struct archive_base){first->header.base.index, replica->slot.start,
 					  upload->round->time_ns};
 	if (row->volumes.index < row->base.index) /* the log was trimmed before it was archived */
 		row->volumes = first->header.base;
+	return QR_OK;
 }
 
 /* ---- entries ---- */
@@ -190,15 +231,16 @@ static enum qr_error put_volume(struct upload *upload, const struct job *job)
 {
 	struct archive_row *row = job->row;
 	qr_index before = row->volumes.index;
+	qr_offset first = row->volumes.offset;
 	enum qr_error error = read_entries(upload, job, &row->volumes, &upload->object);
 
 	if (row->volumes.index != before) {
 		tool_writer_put(&upload->round->writer,
-				(struct archive_object){ARCHIVE_LOGS, row->group,
-							row->volumes.index, before,
-							.digest = row->volumes.chain},
+				(struct archive_object){
+					ARCHIVE_LOGS, row->group, row->volumes.index, before,
+					row->volumes.chain, first, .end = row->volumes.offset},
 				&upload->object);
-		put_snapshots(upload, row, before);
+		(void)put_snapshots(upload, job, before); /* the next turn meets the same gap */
 	}
 	return error;
 }
@@ -249,11 +291,14 @@ static enum qr_error take_turn(struct upload *upload, struct job *job)
 	if (error != QR_OK)
 		return error;
 	if (slot->start.before > row->volumes.index)
-		put_snapshots(upload, row, row->volumes.index);
+		error = put_snapshots(upload, job, row->volumes.index);
 	release_bundles(row);
+	/* Recalls read only volumes, and the base may lie before the start. */
+	job->wants_volume |= slot->start.before > row->volumes.index;
 	job->wants_volume |= qr_later(slot->settled.block, row->end.block) >=
 			     row->volumes.block + OBJECT_BYTES / QR_BLOCK_BYTES;
-	error = job->wants_volume ? put_volume(upload, job) : add_to_bundle(upload, job);
+	if (error == QR_OK)
+		error = job->wants_volume ? put_volume(upload, job) : add_to_bundle(upload, job);
 	release_bundles(row);
 	row->geometry = slot->geometry;
 	row->configuration = slot->configuration;

@@ -1,4 +1,6 @@
-/* Uploads and deletes several objects at once, so that a distant bucket's latency does not add up. */
+/*
+ * Uploads and deletes several objects at once, so that a distant bucket's latency does not add up.
+ */
 #ifndef QR_STORE_TOOL_ARCHIVE_WRITER_H
 #define QR_STORE_TOOL_ARCHIVE_WRITER_H
 

@@ -230,7 +230,7 @@ for command in status top events 'node list' 'node drain' 'node resume' 'node ba
 	'context use' 'context remove' 'log list' 'log describe' 'member list' 'member add' 'member promote' 'member remove' \
 	'member replace' 'member transfer' append read doctor scrub 'link list' 'link down' 'link up' completion \
 	login logout whoami audit 'auth enable' 'auth can-i' 'cluster key' 'config init' {user,client,role}' '{list,create,alter,delete} \
-	'transaction '{run,list,describe,resolve} \
+	'transaction '{run,list,describe,resolve} 'archive '{enable,disable,status} \
 	'consumer-group '{list,describe,reset,delete} 'issuer '{list,add,alter,remove} 'token '{create,inspect,revoke} 'key '{list,rotate}; do
 	# shellcheck disable=SC2086 # two words
 	expect "help of '$command' has an example" 0 "quorate $command" help $command

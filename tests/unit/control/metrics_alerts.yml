@@ -412,3 +412,21 @@ tests:
         eval_time: 4m
         exp_samples:
           - {labels: '{alertname="QuorateTransactionUndecided"}', value: 1}
+
+  - name: the bucket of the archive fails after ten minutes
+    interval: 30s
+    input_series:
+      - {series: 'quorate_archive_interval_seconds{cluster="c",node="1"}', values: '30x40'}
+      - {series: 'quorate_archive_lag_seconds{cluster="c",node="1"}', values: '60x20 90+30x20'}
+      - {series: 'quorate_archive_fails{cluster="c",node="1"}', values: '0x20 1x20'}
+      - {series: 'quorate_failed_recalls_total{cluster="c",node="1",core="0"}', values: '0 1x19 5+5x20'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="QuorateArchiveBehind"}', value: 1}
+          - {labels: '{alertname="QuorateArchiveFails"}', value: 1}
+          - {labels: '{alertname="QuorateArchiveUnreadable"}', value: 1}

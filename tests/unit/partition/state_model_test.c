@@ -134,15 +134,16 @@ static void cut(void)
 static void apply(qr_index index, bool with_payload)
 {
 	struct dp_commit commit = {.index = index, .end = count_records(0, index)};
-	struct store_start start;
+	struct dp_trim trim;
 
 	if (with_payload) {
 		commit.kind = model.log[index].header.kind;
 		commit.payload = entry_payload(&model.log[index]);
 	}
 	dp_partition_commit(model.state, &commit);
-	while (dp_partition_take_trim(model.state, &start)) {
-		model.segment = start.segment > model.segment ? start.segment : model.segment;
+	while (dp_partition_take_trim(model.state, &trim)) {
+		model.segment =
+			trim.start.segment > model.segment ? trim.start.segment : model.segment;
 		seen.trims++;
 	}
 }

@@ -157,7 +157,7 @@ static struct entry cutoff_at(qr_index index, qr_offset offset, qr_index commit)
 
 static void a_cutoff_counts_once_it_is_committed_and_outlasts_a_snapshot(void **state)
 {
-	struct store_start start;
+	struct dp_trim trim;
 
 	(void)state;
 	assert_int_equal(state_append(partition, cutoff_at(3, 1, 2)), QR_OK);
@@ -169,7 +169,7 @@ static void a_cutoff_counts_once_it_is_committed_and_outlasts_a_snapshot(void **
 	assert_int_equal(partition->cutoff.offset, 1);
 	commit_all();
 	assert_int_equal(dp_partition_cutoff(partition), 1);
-	assert_false(dp_partition_take_trim(partition, &start));
+	assert_false(dp_partition_take_trim(partition, &trim));
 	assert_int_equal(state_append(partition, cutoff_at(4, 5, 3)), QR_OK);
 	assert_int_equal(restore(3, save()), QR_OK);
 	commit_all();

@@ -51,6 +51,8 @@ static void sample_health(struct wire_status_reply *ret_reply)
 		group->used_percent[any() % WIRE_TABLES] = health->has_upkeep_fields ? 75 : 0;
 		group->compaction_error = health->has_upkeep_fields ? (uint8_t)any() : 0;
 		group->archive_wanted = health->has_upkeep_fields ? any() : 0;
+		group->kept_offset = health->has_upkeep_fields ? any() : 0;
+		group->offloaded = health->has_upkeep_fields ? any() : 0;
 		group->obstacle = health->has_upkeep_fields ? any() : 0;
 		group->peer_count = (uint32_t)(any() % (WIRE_HEALTH_PEERS + 1));
 		for (uint32_t p = 0; p < group->peer_count; p++) {
@@ -76,6 +78,8 @@ static void same_group(const struct wire_health_group *put, const struct wire_he
 	assert_memory_equal(put->used_percent, got->used_percent, WIRE_TABLES);
 	SAME(*put, *got, obstacle);
 	SAME(*put, *got, archive_wanted);
+	SAME(*put, *got, kept_offset);
+	SAME(*put, *got, offloaded);
 	SAME(*put, *got, peer_count);
 	for (uint32_t p = 0; p < put->peer_count; p++) {
 		SAME(*put, *got, peers[p].node);

@@ -1,0 +1,20 @@
+/* Keeps `quorate-log archive serve` running, through which the node reads offloaded records. */
+#ifndef CTL_ARCHIVE_SERVER_H
+#define CTL_ARCHIVE_SERVER_H
+
+#include "control/base/thread.h"
+#include "control/runtime/daemon.h"
+
+/** Starts as zeros. */
+struct ctl_archive_server {
+	const struct ctl_daemon *daemon;
+	json_t *order;
+	struct ctl_thread thread;
+};
+
+/** Start the program, or restart it if `order` has another URL, key or timeline. */
+void ctl_archive_server_run(struct ctl_archive_server *server, const struct ctl_daemon *daemon,
+			    const json_t *order);
+void ctl_archive_server_stop(struct ctl_archive_server *server);
+
+#endif

@@ -1,0 +1,184 @@
+#!/usr/bin/python3
+"""Logs with a local retention: clients read the offloaded records from a bucket, also under faults and after restores."""
+
+import contextlib
+import glob
+import os
+import re
+import shutil
+import subprocess
+import time
+
+import archiving
+import buckets
+import gateways
+import tap
+from cluster import wait_for, wait_for_data
+from confluent_kafka.admin import AdminClient, NewTopic
+from restoring import connect, rebuild, source
+from tap import check, equal
+
+LOG = "long"
+SETTINGS = {"storage": {"snapshot": "2M"}}
+os.environ.update(AWS_ACCESS_KEY_ID=buckets.KEY_ID, AWS_SECRET_ACCESS_KEY=buckets.SECRET)
+
+
+@contextlib.contextmanager
+def running():
+  with buckets.Server() as server, archiving.running(SETTINGS, server.url(timeout=1)) as (nodes, daemons, archive), gateways.Gateways(nodes) as site:
+    site.server, site.daemons, site.archive, site.values = server, daemons, archive, []
+    yield site
+
+
+def append(site, count, size):
+  values = [os.urandom(size // 2).hex().encode() for _ in range(count)]
+  site.nodes.quorate("append", LOG, input=b"\n".join(values) + b"\n")
+  site.values += values
+
+
+def push_out(site):
+  """Append until all that the log has now is offloaded."""
+  def is_offloaded():
+    append(site, 100, 10000)
+    time.sleep(0.5)
+    return site.archive.status().get("offloaded_records", 0) >= end
+
+  end = site.nodes.end(LOG)
+  wait_for(is_offloaded, 120, "records are offloaded")
+
+
+def expect_all(site):
+  check(site.nodes.quorate("read", LOG, "--timeout", "60").stdout.split() == site.values, "the records differ")
+
+
+def volumes(site):
+  """Those of the log, by their first offsets."""
+  folder = f"/logs/{site.nodes.group(LOG)['group']:08x}/"
+  names = [(name, name.split("/")[-1].split("-")) for name in list(site.server.objects) if folder in name]
+  return {int(numbers[3], 16): name for name, numbers in sorted(names) if numbers[3] < numbers[4]}
+
+
+def offloading(site):
+  """A topic with remote storage keeps everything until it is archived, and then leaves the nodes' disks"""
+  nodes, admin = site.nodes, AdminClient({"bootstrap.servers": site.bootstrap(), "log_level": 0})
+  config = {"remote.storage.enable": "true", "local.retention.bytes": "1000000", "max.message.bytes": "4000000"}
+  wait_for(lambda: not admin.create_topics([NewTopic(LOG, 1, 3, config=config)])[LOG].exception(60), 60, "the topic")
+  append(site, 2000, 100)
+  with connect(nodes) as client, client.transactor() as transactor, contextlib.suppress(KeyError), transactor.transaction() as transaction:
+    for _ in range(100):
+      transaction.send(LOG, "aborted" * 1000)
+    wait_for(lambda: nodes.end(LOG) > 2000, 60, "the log has uncommitted records")
+    raise KeyError
+  append(site, 1, 3000000)
+  site.moment_s, site.moment_offset = time.time(), nodes.end(LOG)
+  append(site, 2000, 10000)
+  wait_for(lambda: b"NO ARCHIVE" in nodes.quorate("status", check=False).stdout, 60, "the warning")
+  site.archive.enable("--window", "1h", interval="1s")
+  push_out(site)
+  folder = f"group-{nodes.group(LOG)['group']:08x}"
+  nodes.wait_everywhere(lambda node: not os.path.exists(f"{nodes.data(node)}/{folder}/{8:016x}.seg"), "old segments are gone")
+  check(b"restorable up to" in nodes.quorate("status", check=False).stdout, "the status lacks the archive")
+  for words in (["disable", "--yes"], ["enable", site.server.url("bucket/other")]):
+    check(b"only the current archive" in nodes.quorate("archive", *words, check=False).stderr, f"{words} is not refused")
+  check(b"cannot be compacted" in nodes.quorate("log", "alter", LOG, "--compaction", "on", check=False).stderr, "compaction is not refused")
+
+
+def faults(site):
+  """A bucket that is down, or has a damaged or missing volume, delays readers and makes them skip nothing"""
+  objects, name = site.server.objects, volumes(site)[0]
+  intact = objects[name]
+  for fault, stored in ((buckets.SLOW_DOWN, intact), (None, intact[:5000] + bytes([intact[5000] ^ 1]) + intact[5001:]), (None, None)):
+    objects.pop(name)
+    objects.update({name: stored} if stored else {})
+    site.server.fault = fault
+    done = site.nodes.quorate("read", LOG, "--timeout", "2", check=False)
+    check(done.returncode == 1 and not done.stdout, f"the read gave {done.returncode}: {done.stderr}")
+    with site.connect() as kafka:
+      kafka.send_fetch(LOG, {0: 0}, wait_ms=500)
+      error, _, data = kafka.receive_fetch()[0]
+      check(error in (0, gateways.NOT_LEADER) and not data, f"Kafka's error is {error}")
+    moment_s = time.time()
+    append(site, 1, 10)
+    equal(site.nodes.quorate("read", LOG, "--since", f"@{moment_s:.6f}").stdout.split(), site.values[-1:], "a search for a recent time")
+  check("missing" in site.nodes.quorate_log("archive", "verify", *source(site.archive)[1:], status=1), "verify names no volume")
+  check(any("ARCHIVE UNREADABLE" in str(site.daemons.api(node).get("/v1/archive")) for node in site.nodes.nodes), "no daemon says why")
+  objects[name] = intact
+
+
+def reading(site):
+  """The library, HTTP and Kafka read the same records, also by time, and without the aborted ones"""
+  site.server.delay_s = 0.03
+  first = site.nodes.quorate("read", LOG, "--since", f"@{site.moment_s:.6f}", "--count", "1").stdout
+  equal(first.strip(), site.values[2001], "the first record after the moment")
+  with site.connect(2) as kafka:
+    equal(wait_for_data(lambda: [found for found in [kafka.search(LOG, int(site.moment_s * 1000))] if not found[0]], 60, "a search")[0][2], site.moment_offset,
+          "Kafka's offset")
+  expect_all(site)
+  kcat = subprocess.run(["kcat", "-Ceq", "-b", site.bootstrap(), "-t", LOG], capture_output=True, check=True, timeout=120)
+  check(kcat.stdout.split() == site.values, "Kafka's records differ")
+  http = subprocess.run(["curl", "-qs", "--unix-socket", glob.glob(f"{site.nodes.directory}/**/control-1.sock", recursive=True)[0],
+                         f"http://localhost/v1/logs/{LOG}/records?from=0&limit=1"], capture_output=True, check=True, timeout=120)
+  check(site.values[0] in http.stdout, http.stdout)
+  site.server.delay_s = 0
+
+
+def restores(site):
+  """A restore takes only the local part, and its cluster reads none of the entries that it has cut off; also twice"""
+  site.kill_all()
+  for _ in range(2):
+    count, moment_s, timeline = len(site.values), time.time(), site.archive.status()["timeline"]
+    push_out(site)
+    site.archive.wait_restorable()
+    said = rebuild(site.nodes, site.daemons, *source(site.archive, moment_s), "--timeline", timeline)
+    del site.values[count:]
+    site.daemons.start()
+    site.archive.wait_restorable()
+    site.archive.enable("--new-timeline", interval="1s")
+    push_out(site)
+    expect_all(site)
+  check("stay in the archive" in said, said)
+  site.timeline = ("--timeline", site.archive.status()["timeline"])
+  check("NEEDS EARLIER" in site.nodes.quorate_log("archive", "list", *source(site.archive)[1:], *site.timeline), "the list")
+  site.nodes.quorate_log("archive", "verify", *source(site.archive)[1:], *site.timeline)
+
+
+def backup(site):
+  """A cluster that is restored from a backup finds its offloaded records too"""
+  file = f"{site.nodes.directory}/backup"
+  site.nodes.wait_converged(LOG)
+  check("offloaded" in site.nodes.quorate_log("backup", site.nodes.data(1), "-o", file), "the backup does not say what it lacks")
+  rebuild(site.nodes, site.daemons, file)
+  site.daemons.start()
+  site.archive.wait_restorable()
+  expect_all(site)
+
+
+def deleted(site):
+  """A log that is deleted between two rounds comes back whole, with its offloaded records"""
+  nodes, folder = site.nodes, f"{site.nodes.directory}/rescued"
+  site.archive.enable(interval="1h")
+  append(site, 1, 10)
+  nodes.quorate("log", "delete", LOG, "--yes")
+  site.archive.enable(interval="1s")
+  site.archive.wait_restorable()
+  said = nodes.quorate_log("restore", *source(site.archive), "--timeline", site.archive.status()["timeline"], "--log", LOG, "--members", "1", folder, "--node",
+                           "1")
+  shutil.move(glob.glob(f"{folder}/group-*")[0], nodes.data(1))
+  nodes.quorate(*re.search("quorate (log create .*)", said)[1].replace("NAME", LOG).replace("MEMBERS", "1").split(), "--local-bytes", "1M")
+  expect_all(site)
+
+
+def trimming(site):
+  """A trim in the offloaded part deletes the volumes before it once the window has passed, and no others"""
+  push_out(site)
+  before, count = site.nodes.end(LOG) + 5, len(site.values) + 5
+  push_out(site)
+  push_out(site)
+  site.archive.enable("--window", "2s", interval="500ms")
+  site.nodes.quorate("log", "trim", LOG, "--before", str(before), "--yes")
+  wait_for(lambda: time.sleep(0.5) or 0 not in volumes(site), 120, "the first volume is deleted")
+  del site.values[:count]
+  expect_all(site)
+
+
+tap.run([offloading, faults, reading, restores, backup, deleted, trimming], running)
