@@ -41,7 +41,28 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 	Create a data directory from a backup; *-* is standard input. With several backups, each log comes from the one that holds most of it.
 	*Restore the same backup for every node before you start any.* A node with an empty directory does not vote until a leader has filled it.
 
+*restore --archive* _URL_ _DIR_
+	The same from an archive (_/usr/share/doc/quorate/operations/archive-restore.md_).
+
+*archive list* _URL_, *archive verify* _URL_
+	Print the timelines, their times and their logs; read and check all that those times need.
+
+*create-key* _FILE_
+	Create a key file for *--archive-key*.
+
 # OPTIONS
+
+*--archive-key*=_FILE_
+	The key of an archive, or of an encrypted backup.
+
+*--credentials*=_FILE_, *--timeline*=_ID_
+	The credentials of the archive's bucket, instead of those in the environment; the only timeline to use.
+
+*--at*=_TIME_, *--incomplete*, *--dry-run*
+	With *--archive*: restore this time instead of the newest; accept partitions that end earlier; write nothing.
+
+*--log*=_NAME_, *--first-group*=_N_
+	With *--archive*: restore one log for the *--members* of a running cluster, under new group numbers.
 
 *--group*=_N_
 	Work on this group only. *dump* requires it.

@@ -173,6 +173,9 @@ The name then stays taken, and the same command continues. It warns if it delete
 *--record-max*=_SIZE_
 	The largest record that the log takes, up to 32 MiB. With 0, the nodes' _record_max_ applies.
 
+*--local-bytes*=_SIZE_, *--local-age*=_TIME_
+	How much of each partition stays on the nodes. Older records are only in the archive, where all clients can read them.
+
 *--kafka-time*=_producer_|_append_, *--kafka-behind*=_TIME_, *--kafka-ahead*=_TIME_
 	Whose time the records of Kafka's producers get, and how far a producer's timestamp may be in the past (default: no bound) and in the
 	future (default: an hour).
@@ -866,6 +869,23 @@ there is nothing to compare, and the command exits with 1.
 *-j*, *--json*
 	Print JSON.
 
+## archive enable URL [--archive-key FILE] [--interval TIME] [--window TIME] [--new-timeline] [--no-wait] [--force]
+
+Copies all logs continuously to an S3 bucket or a directory, or changes the settings (_/usr/share/doc/quorate/operations/archive.md_). It creates a missing key
+file, checks the URL, and waits for each node's first round. While records are only in the archive, another URL or key needs *--force*.
+
+## archive status
+
+Shows the settings, the times that can be restored, and each node's last round. It exits with 3 if a node cannot upload, or the archive is behind.
+
+## archive disable [--yes] [--force]
+
+Stops the uploads, and deletes nothing. While records are only in the archive, it needs *--force*.
+
+## archive list URL, archive verify URL
+
+These run *quorate-log*(1), which also describes *restore --archive*, and *--archive-key* for backups. They need no cluster.
+
 ## backup DIR [DIR...] [-o FILE]
 
 Runs *quorate-log backup*. It writes the logs of a node's data directory to one file or to standard output, up to the last entry that the
@@ -995,6 +1015,9 @@ Name two cards for a bond. *--no-iommu* binds them even on a machine without an 
 
 *--disk* formats an empty disk, and mounts it at _/var/lib/quorate_, which must be empty. The data disk of an earlier setup keeps its data. A disk that holds
 anything else is formatted only if *--erase* names it too, and a disk in use never is.
+
+*--encrypt* puts that disk on LUKS2, and prints its recovery key once. *--unlock* _tpm_|_file_ chooses what unlocks it at each boot. *--recovery-key* _FILE_ lets
+this machine unlock an encrypted disk again (_/usr/share/doc/quorate/operations/encryption.md_).
 
 *--undo* removes all that *setup* has added, and erases no data. Disable and stop the node first.
 
