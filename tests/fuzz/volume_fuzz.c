@@ -9,6 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	struct archive_stream stream;
 	struct archive_table table;
 
+	QR_ASSERT(seal_start() == QR_OK);
 	archive_seal_begin(&stream, &(struct seal_key){0}, "volume", &bytes);
 	archive_seal(&stream, (struct qr_span){data, size_bytes}, false, &bytes);
 	stream.section = 0;

@@ -92,7 +92,7 @@ def listed():
 def refusals(directory):
   """a wrong subject or option ends with status 2, and a failure with status 1, each with its reason"""
   for words, status, reason in (
-      ("pigeon", 2, "unknown subject 'pigeon': choose among appends, backup"), ("--runs 0", 2, "must be at least 1"),
+      ("pigeon", 2, "unknown subject 'pigeon': choose among appends, archive, backup"), ("--runs 0", 2, "must be at least 1"),
       ("http --seconds inf", 2, "must be above 0"), ("follow --partitions 1,x", 2, "--partitions"), ("quorum --delay-ms 101", 2, "from 1 to 100"),
       ("failover --stale 5", 2, "needs --engine paxos"), ("--only pigeon", 1, "bench: no case has 'pigeon'"), ("start", 1, "run scripts/build")):
     said = run("bench", *words.split(), "--build", directory, status=status)

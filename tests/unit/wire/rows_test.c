@@ -54,7 +54,7 @@ static void the_largest_replica_fits_a_row(void **state)
 
 static void a_row_that_is_too_long_or_cut_off_is_refused(void **state)
 {
-	uint8_t page[17] = {0};
+	uint8_t page[WIRE_ROW_BYTES_MAX / 31 + 2] = {0}; /* each step keeps 31 bytes */
 	struct wire_rows rows = wire_rows_over((struct qr_span){page, sizeof(page)});
 
 	(void)state;
