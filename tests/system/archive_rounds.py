@@ -30,11 +30,11 @@ class Site:
     self.access = ("--archive-key", self.key_file, "--credentials", server.credentials)
     self.server.objects["prefix/quorate-archive"] = b""
 
-  def start(self, node=1, rank=0, wanted=0, has_leader=True, **order):
+  def start(self, node=1, rank=0, wanted=0, has_leader=True, kept=0, **order):
     def row(group):
       own = next(replica for replica in group["replicas"] if replica["node"] == node)
       term, commit = (max(replica[key] for replica in group["replicas"]) * has_leader for key in ("term", "commit"))
-      return [group["group"], group["log"], group["partition"], rank, min(own["commit"], own["durable"]), term, commit, wanted, own["start"], False]
+      return [group["group"], group["log"], group["partition"], rank, min(own["commit"], own["durable"]), term, commit, wanted, max(own["start"], kept), False]
 
     self.now_s += INTERVAL_S
     order = {"url": self.server.url(), "credentials": self.server.credentials, "key": self.key, "timeline": f"{self.nodes.name}/{1:016x}",
@@ -190,5 +190,11 @@ def emptied(site):
   site.expect_whole()
 
 
+def late_trim(site):
+  """a partition whose slot lacks a trim begins with a volume, because no mark can hold that trim back"""
+  site.server.objects, site.deleted = {"prefix/quorate-archive": b""}, None
+  check(dict(site.round(kept=1)["marks"])[2] != 0, "the partition is only in a bundle")
+
+
 if __name__ == "__main__":
-  tap.run([packed, killed, refused, damaged_objects, stand_in, window, emptied], make)
+  tap.run([packed, killed, refused, damaged_objects, stand_in, window, emptied, late_trim], make)

@@ -7,6 +7,7 @@ import os
 import shutil
 import subprocess
 import tempfile
+import time
 from pathlib import Path
 
 import archiving
@@ -87,14 +88,20 @@ def test_disaster(credentials):
   """a cluster offloads a log, loses its disk, and reads every record after the restore"""
   os.environ.update(AWS_ACCESS_KEY_ID=buckets.KEY_ID, AWS_SECRET_ACCESS_KEY=buckets.SECRET)
   with archiving.running({"storage": {"snapshot": "2M"}}, f"{URL}/cluster", nodes=1, logs=("demo:local_bytes=1M",)) as (nodes, daemons, archive):
-    lines = b"".join(os.urandom(5000).hex().encode() + b"\n" for _ in range(2000))
+    def is_offloaded():
+      lines.append(os.urandom(100000).hex().encode() + b"\n")
+      nodes.quorate("append", "demo", input=lines[-1])
+      time.sleep(0.1)
+      return archive.status().get("offloaded_records", 0) > 20
+
+    lines = []
     archive.enable()
-    nodes.quorate("append", "demo", input=lines)
+    wait_for(is_offloaded, 120, "records are offloaded")
     archive.wait_restorable()
     rebuild(nodes, daemons, *source(archive), "--credentials", credentials)
     daemons.start()
-    wait_for(lambda: archive.status().get("offloaded_records", 0) > 1000, 120, "records are offloaded")
-    check(nodes.quorate("read", "demo").stdout == lines, "the records differ")
+    wait_for(is_offloaded, 120, "the restored log is offloaded")
+    check(nodes.quorate("read", "demo").stdout == b"".join(lines), "the records differ")
 
 
 install()

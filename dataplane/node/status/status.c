@@ -303,7 +303,7 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 		ret_health->differs_offset = divergence.offset;
 	}
 	if (group->phase == DP_PHASE_RUNNING) {
-		ret_health->kept_offset = dp_core_timeline(core) != 0 ? dp_group_kept(group) : 0;
+		ret_health->kept_offset = dp_group_is_leader(group) ? dp_group_kept(group) : 0;
 		ret_health->offloaded = dp_group_offloaded(group);
 	}
 	if (dp_group_is_leader(group)) {

@@ -290,6 +290,8 @@ static enum qr_error take_turn(struct upload *upload, struct job *job)
 
 	if (error != QR_OK)
 		return error;
+	/* A trim from before the archive may still be on its way to the slot. */
+	job->wants_volume |= row->end.index == 0 && row->kept > slot->start.offset;
 	if (slot->start.before > row->volumes.index)
 		error = put_snapshots(upload, job, row->volumes.index);
 	release_bundles(row);
