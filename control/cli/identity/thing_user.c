@@ -55,8 +55,11 @@ static void read_scram_file(void *body, char *path, struct argp_state *state)
 
 	if (keys == NULL && json_error_code(&error) == json_error_cannot_open_file)
 		ctl_usage_refuse(state, "%s", error.text);
-	if (json_object_size(keys) == 0)
-		ctl_usage_refuse(state, "%s has no SCRAM keys: see docs/kafka/moving.md", path);
+	if (json_object_size(keys) == 0) {
+		ctl_usage_refuse(state,
+				 "%s has no SCRAM keys: see " QUORATE_DOCDIR "/kafka/moving.md",
+				 path);
+	}
 	json_object_foreach(keys, member, value)
 	{
 		if (strcmp(member, "scram_sha_256") != 0 && strcmp(member, "scram_sha_512") != 0)
