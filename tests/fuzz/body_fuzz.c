@@ -9,6 +9,7 @@
 #include "control/base/surrogates.h"
 #include "control/http/media.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/fuzz/text.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -33,8 +34,7 @@ static json_t *load(struct qr_span text)
 
 static void as_media_type(struct qr_span bytes)
 {
-	char *header =
-		strndup(bytes.size_bytes != 0 ? (const char *)bytes.data : "", bytes.size_bytes);
+	char *header = fuzz_text(bytes);
 
 	QR_ASSERT(ctl_http_preference_for(header, "text/plain").position <= strlen(header));
 	QR_ASSERT(!ctl_http_is_json(header) || strcasestr(header, "json") != NULL);

@@ -2,6 +2,7 @@
 #include "consensus/base/assert.h"
 #include "storage/archive/s3.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/fuzz/text.h"
 
 #include <stdlib.h>
 
@@ -10,7 +11,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	static struct archive_page page;
 	const struct qr_span xml = {data, size_bytes};
 	const char *values[ARCHIVE_CREDENTIALS] = {0};
-	char *text = strndup(size_bytes != 0 ? (const char *)data : "", size_bytes);
+	char *text = fuzz_text(xml);
 	struct archive_s3_refusal refusal = {0};
 	struct archive_s3_place place;
 
