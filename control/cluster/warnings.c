@@ -67,7 +67,7 @@ static bool warn_of_disk(const struct ctl_member *member, struct ctl_findings *f
 	return true;
 }
 
-/* For a node that is short of space. */
+/* Name the partitions that a node, which is short of space, keeps for the archive. */
 static void warn_of_hold(const struct ctl_cluster *cluster, qr_node node,
 			 struct ctl_findings *findings)
 {

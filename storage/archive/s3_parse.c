@@ -167,7 +167,7 @@ static bool add_item(struct reader *reader, const char *key, long size_bytes, bo
 	    strncmp(key, reader->prefix, strlen(reader->prefix)) != 0)
 		return false;
 	if (name[0] == '\0' || !archive_name_is_valid(name))
-		return true; /* a console's marker of the folder, or somebody else's object */
+		return true; /* Skip folder markers and other programs' objects. */
 	/* Callers continue after the last name, so an unsorted listing would lose names. */
 	if (strcmp(strchrnul(name, '/'), is_folder ? "/" : "") != 0 ||
 	    (page->token[0] != '\0' && strcmp(name, page->after) < 0) ||

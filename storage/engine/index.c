@@ -297,7 +297,7 @@ struct store_checkpoint store_index_before_offset(const struct store_log *log, q
 	return checkpoint_below(log, low);
 }
 
-/** Of the first `count` checkpoints, drop those of deleted records, and thin the others out. */
+/** Thin out the first `count` checkpoints, and drop the checkpoints of deleted records. */
 static void keep_offloaded(struct store_index *index, uint32_t count, qr_offset kept_offset)
 {
 	struct store_checkpoint *all = index->checkpoints;

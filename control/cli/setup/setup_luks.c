@@ -77,7 +77,7 @@ static void plan_new(struct ctl_plan *plan, const struct luks *luks)
 	dp_keys_random(random, sizeof(random));
 	for (size_t i = 0; i < sizeof(random) / sizeof(random[0]); i++)
 		ctl_heap_add(&plan->secret, "%s%08x", i == 0 ? "" : "-", random[i]);
-	/* Nobody can guess 256 random bits, so a slow hash would only delay each boot. */
+	/* The key has 256 random bits, so a slow hash would only delay each boot. */
 	ctl_plan_run(plan,
 		     "cryptsetup luksFormat --batch-mode --type=luks2 --pbkdf=pbkdf2 "
 		     "--pbkdf-force-iterations=1000 --label=" CTL_SETUP_UNFINISHED

@@ -73,7 +73,7 @@ qr_offset dp_group_kept(const struct dp_group *group);
 /** How many records from there on this replica can read only from the archive. */
 uint64_t dp_group_offloaded(const struct dp_group *group);
 
-/** Of the cluster's archive; 0: that is off. */
+/** Returns the timeline of the cluster's archive, or 0 while the archive is off. */
 static inline uint64_t dp_core_timeline(const struct dp_core *core)
 {
 	return core->published != NULL ? core->published->timeline : 0;

@@ -14,7 +14,7 @@
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-#define LATE_PART 100u /* of the retention age: offloaded records may expire so much later */
+#define LATE_PART 100u /* Offloaded records may outlive the retention age by this fraction. */
 #define ENTRIES_PER_TICK 256u
 #define RECALL_PAUSE_NS ((qr_ns)8 * QR_NS_PER_MS)
 

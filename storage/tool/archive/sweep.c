@@ -132,26 +132,17 @@ bool tool_round_sweep(struct tool_round *round)
 
 	tool_round_begin_step(round, round->interval_ns / 2);
 	if (load_anchor(round, &anchor)) {
-		bool is_done;
+		struct archive_object old_points = {ARCHIVE_POINTS, .rank = ~anchor.listed_ns + 1};
 		uint64_t needed_ns =
 			qr_earlier(first_bundle_ns(&anchor), first_bundle_ns(&round->table));
 
 		has_changed = sweep_logs(round, &anchor);
-		is_done = tool_round_may_continue(round);
+		if (!tool_round_may_continue(round))
+			old_points.rank += round->interval_ns * 2 * OLD_POINTS_MIN;
 		tool_round_begin_step(round, round->interval_ns / 4);
 		if (delete_range(round, (struct archive_object){.folder = ARCHIVE_BUNDLES},
-				 with_margin(round, needed_ns))) {
-			(void)delete_range(
-				round,
-				(struct archive_object){
-					ARCHIVE_POINTS,
-					.rank = ~(anchor.listed_ns -
-						  (is_done ? 0
-							   : (uint64_t)2 * OLD_POINTS_MIN *
-								     round->interval_ns)) +
-						1},
-				UINT64_MAX);
-		}
+				 with_margin(round, needed_ns)))
+			(void)delete_range(round, old_points, UINT64_MAX);
 	}
 	archive_buffer_fini(&anchor.rows);
 	return has_changed;
