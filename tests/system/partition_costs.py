@@ -74,6 +74,8 @@ def creating(nodes):
   tell(nodes, "log open " + "\n".join(f"{group} wide {group - FIRST} 1 1 quorum 0 0" for group in GROUPS))
   nodes.leader("wide", partition=COUNT - 1)
   nodes.wait_healthy(120)
+  # A partition is healthy as soon as it has a leader, which may still be creating the first segment.
+  wait_for(lambda: all(replica["commit"] for group in nodes.status()["groups"] for replica in group["replicas"]), 120, "the first entries")
   for group in GROUPS:
     files = list(os.scandir(folder(nodes, 1, group)))
     equal(sorted(file.name for file in files), ["0000000000000000.seg", "state"], "the files")
