@@ -9,6 +9,7 @@ const SHORTEST_S = 60;
 const HEIGHT = 140;
 const AXIS = 62;
 const BINARY = Array.from({length: 50}, (_, power) => 2 ** power); // steps of an axis of bytes
+const DECIMAL = Array.from({length: 30}, (_, step) => [1, 2, 5][step % 3] * 10 ** Math.floor(step / 3)); // and of whole records
 
 const samples = {times: [], records: [], bytes: []};
 let charts = [];
@@ -67,7 +68,7 @@ function options(target, {format, base, incrs}, series) {
 export function draw() {
 	charts.forEach(chart => chart.destroy());
 	charts = Object.entries({
-		records: {format: value => short(count(value)), base: 10},
+		records: {format: value => short(count(value)), base: 10, incrs: DECIMAL},
 		bytes: {format: size, base: 2, incrs: BINARY},
 	}).map(([name, axis]) => {
 		const target = byId(`${name}-chart`);
