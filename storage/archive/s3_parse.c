@@ -116,12 +116,13 @@ static char *trim(char *text)
 unsigned archive_s3_parse_credentials(char *text, const char *profile,
 				      const char *values[ARCHIVE_CREDENTIALS])
 {
+	const char *line_end = strchr(text, '\n') != NULL ? "\n" : "\r";
 	const char *section = "default";
 
 	if (strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
 		text += strlen(BYTE_ORDER_MARK);
 	for (unsigned number = 1; text != NULL; number++) {
-		char *line = trim(strsep(&text, "\n"));
+		char *line = trim(strsep(&text, line_end));
 		bool is_section = line[0] == '[';
 		const char *name;
 
