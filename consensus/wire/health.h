@@ -56,10 +56,14 @@ struct wire_health_group {
 	qr_offset differs_offset; /* the first record of it */
 	/* why it keeps failing, as a qr_error; QR_AGAIN: no cleaner runs */
 	uint8_t compaction_error;
-	qr_offset obstacle;	 /* with that error: the record at which it stops, or UINT64_MAX */
-	qr_index archive_wanted; /* the mark for which a leader's trim waits; 0: none */
-	qr_offset kept_offset;	 /* the log needs no entry whose records lie before it */
-	uint64_t offloaded;	 /* the records from there on that this replica lacks */
+	/*
+	 * With that error: the record at which compaction stops, or UINT64_MAX. Without one: the
+	 * end of a base that prevents offloading, or 0.
+	 */
+	qr_offset obstacle;
+	qr_index archive_wanted;	   /* the mark for which a leader's trim waits; 0: none */
+	qr_offset kept_offset;		   /* the log needs no entry whose records lie before it */
+	uint64_t offloaded;		   /* the records from there on that this replica lacks */
 	uint8_t used_percent[WIRE_TABLES]; /* 0 unless it leads */
 	uint32_t peer_count;		   /* 0 unless it leads */
 	struct wire_health_peer peers[WIRE_HEALTH_PEERS];

@@ -93,6 +93,25 @@ static void warn_of_hold(const struct ctl_cluster *cluster, qr_node node,
 	free(name);
 }
 
+static void warn_of_base(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct wire_health_group *health = &cluster->replicas[i].health;
+		char *name;
+
+		if (health->compaction_error != QR_OK || health->obstacle == 0)
+			continue;
+		name = ctl_health_group_name(cluster, health->group);
+		ctl_findings_add(findings,
+				 "NOT OFFLOADING: %s stays on the nodes while it has compacted "
+				 "records, before offset %llu; trim those, let them expire, or "
+				 "remove the log's local limits",
+				 name, (unsigned long long)health->obstacle);
+		free(name);
+		return;
+	}
+}
+
 /* One warning for each node, however many of its partitions lag. */
 static void warn_of_retention(const struct ctl_cluster *cluster, qr_node node,
 			      struct ctl_findings *findings)
@@ -197,6 +216,7 @@ void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings 
 		}
 	}
 	warn_of_rules(cluster, ret_findings);
+	warn_of_base(cluster, ret_findings);
 	for (enum wire_table table = 0; table < WIRE_TABLES; table++)
 		warn_of_table(cluster, table, ret_findings);
 	for (uint32_t i = 0; i < cluster->member_count; i++) {

@@ -2,6 +2,7 @@
  * Stories of compaction where it meets a closed format gate, clock steps, transactions and full
  * disks.
  */
+#include "dataplane/node/leader/leader.h"
 #include "tests/sim/bases.h"
 #include "tests/sim/story.h"
 
@@ -158,6 +159,43 @@ static void retention_by_age_frees_full_disks(void **state)
 	story_end(story);
 }
 
+static void trim(struct story *story, qr_offset before)
+{
+	qr_node leader = story_leader(story);
+
+	STORY_AWAIT(story, dp_retain_request(story->world.nodes[leader].core,
+					     story_group(story, leader), before) == QR_OK);
+}
+
+static void a_former_base_prevents_offloading_until_all_of_it_is_trimmed(void **state)
+{
+	struct story *story = create((struct qr_log_settings){.local_bytes = QR_BLOCK_BYTES});
+	const struct sim_log *log = &story->world.oracle.logs[1];
+	qr_offset end;
+
+	(void)state;
+	story->plan.archive_ns = story->plan.reclaim_ns = STORY_SECOND;
+	story->plan.local_blocks = 1;
+	story_begin(story);
+	STORY_AWAIT(story, log->base.end > 100);
+	for (qr_node node = 1; node <= 3; node++)
+		story_group(story, node)->config.settings.compaction = QR_COMPACTION_OFF;
+	story_run(story, 3 * STORY_SECOND);
+	end = log->base.end;
+	trim(story, end - 1);
+	story_run_acked(story, 1000);
+	assert_int_equal(log->base.end, end);
+	assert_int_equal(story->world.count.offloads, 0);
+	trim(story, end);
+	STORY_AWAIT(story, story->world.count.offloads != 0);
+	assert_int_equal(log->base.id, 0);
+	assert_int_equal(sim_bases_start(log), end);
+	trim(story, log->record_count); /* the calm compacts again */
+	for (qr_node node = 1; node <= 3; node++)
+		story_group(story, node)->config.settings.compaction = QR_COMPACTION_WITH_RETENTION;
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -167,6 +205,7 @@ int main(void)
 		cmocka_unit_test(a_step_of_all_clocks_expires_nothing),
 		cmocka_unit_test(retention_waits_for_a_transaction_and_its_readers),
 		cmocka_unit_test(retention_by_age_frees_full_disks),
+		cmocka_unit_test(a_former_base_prevents_offloading_until_all_of_it_is_trimmed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,6 +11,7 @@
  * With a local retention, the leader also trims records that have not expired. Such a trim
  * *offloads* them: they remain part of the log, and replicas recall them (clients/recall.c).
  */
+#include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
@@ -39,7 +40,14 @@ bool dp_archive_find_trim(const struct dp_core *core, struct dp_group *group,
 	return mark != 0 && store_trim_wanted(group->log, &retention, ret_start);
 }
 
-bool dp_archive_find_offload(const struct dp_core *core, struct dp_group *group, bool may_be_inner,
+qr_offset dp_archive_obstacle(const struct dp_group *group)
+{
+	qr_offset end = qr_settings_offload(&group->config.settings) ? dp_group_base(group).end : 0;
+
+	return end > dp_partition_cutoff(group->partition) ? end : 0;
+}
+
+bool dp_archive_find_offload(struct dp_core *core, struct dp_group *group, bool may_be_inner,
 			     struct store_start *ret_start)
 {
 	const struct qr_log_settings *settings = &group->config.settings;
@@ -49,8 +57,12 @@ bool dp_archive_find_offload(const struct dp_core *core, struct dp_group *group,
 
 	if (!qr_settings_offload(settings) || dp_core_timeline(core) == 0 ||
 	    !dp_group_reclaims(core, group) ||
-	    group->partition->switched[STORE_FORMAT_PACKED] == 0 || dp_group_base(group).id != 0)
+	    group->partition->switched[STORE_FORMAT_PACKED] == 0 || dp_archive_obstacle(group) != 0)
 		return false;
+	if (dp_group_base(group).id != 0) { /* all its records are deleted */
+		(void)dp_cursors_delete(core, group, WIRE_BASE_CURSOR);
+		return false;
+	}
 	local.keep_blocks = dp_expire_kept_blocks(core, group, settings->local_bytes);
 	if (settings->local_age_ms != 0)
 		local.before_ns = qr_age_limit(&clock, settings->local_age_ms * QR_NS_PER_MS);

@@ -309,6 +309,7 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 	if (dp_group_is_leader(group)) {
 		fill_peer_health(core, group, ret_health);
 		fill_table_use(core, group, ret_health->used_percent);
+		ret_health->obstacle = dp_archive_obstacle(group);
 		dp_cleaning_describe(core, group, ret_health);
 		ret_health->archive_wanted = dp_archive_wanted(core, group);
 	}
