@@ -6,6 +6,7 @@
 #include "control/archive/archiver.h"
 #include "control/archive/survey.h"
 #include "control/archive/tool.h"
+#include "control/base/heap.h"
 #include "control/gate/gate.h"
 #include "control/http/text.h"
 
@@ -90,44 +91,84 @@ static bool check_bucket(const struct ctl_http_call *call, const char *url)
 	return is_usable;
 }
 
+static bool lacks_leader(const struct ctl_state_log *log, const struct ctl_cluster *cluster)
+{
+	for (uint32_t p = 0; p < log->partition_count; p++) {
+		if (ctl_cluster_leader(cluster, log->partitions[p].group) == NULL)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Say what only the archive may have of the named log, or of all logs if `name` is NULL. Returns a text to free(), or NULL if there is nothing.
+ */
+static char *describe_offloaded(const struct ctl_state *state, const struct ctl_cluster *cluster,
+				const char *name)
+{
+	unsigned long long records = ctl_survey_offloaded(cluster, name);
+
+	if (records != 0)
+		return ctl_heap_print("only the current archive has %llu of the records", records);
+	for (uint32_t l = 0; l < ctl_state_log_count(state); l++) {
+		const struct ctl_state_log *log = ctl_state_log(state, l);
+		const struct qr_log_settings settings =
+			qr_settings_resolve(log->settings, &(struct qr_log_settings){0});
+
+		/* Tools alter a new log before it has leaders, so a named one needs a local limit. */
+		if ((name == NULL ||
+		     (strcmp(name, log->name) == 0 && qr_settings_offload(&settings))) &&
+		    lacks_leader(log, cluster)) {
+			return ctl_heap_print("log '%s' lacks a leader, and may have records that "
+					      "only the current archive has",
+					      log->name);
+		}
+	}
+	return NULL;
+}
+
 /* `args` are the new settings, or NULL to disable the archive. */
 static bool check_offloaded(const struct ctl_http_call *call, const json_t *args)
 {
 	const struct ctl_picture *picture = ctl_watch_take(call->daemon->watch);
-	const struct ctl_state_archive *old =
-		ctl_state_archive(ctl_ledger_lock(call->daemon->ledger));
+	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
+	const struct ctl_state_archive *old = ctl_state_archive(state);
 	bool leaves = old != NULL && (strcmp(old->url, ctl_json_word(args, "url")) != 0 ||
 				      (json_object_get(args, "key_id") != NULL &&
 				       ctl_json_number(args, "key_id") != old->key_id));
-	uint64_t records = ctl_survey_offloaded(picture->cluster, NULL);
+	char *offloaded = leaves && !ctl_http_flag(call->request, "force")
+				  ? describe_offloaded(state, picture->cluster, NULL)
+				  : NULL;
 
 	ctl_ledger_unlock(call->daemon->ledger);
 	ctl_watch_release(call->daemon->watch, picture);
-	if (!leaves || records == 0 || ctl_http_flag(call->request, "force"))
+	if (offloaded == NULL)
 		return true;
 	ctl_http_problem(call->answer, 409, "archive-needed",
 			 "keep its URL and key; --force (?force=1) overrides this, for example if "
 			 "a new URL has the same objects",
-			 "only the current archive has %llu of the logs' records, which would "
-			 "become unreadable",
-			 (unsigned long long)records);
+			 "%s, which would become unreadable", offloaded);
+	free(offloaded);
 	return false;
 }
 
 bool ctl_api_may_compact(const struct ctl_http_call *call, const char *log)
 {
 	const struct ctl_picture *picture = ctl_watch_peek(call->daemon->watch);
-	bool is_on = ctl_state_archive(ctl_ledger_lock(call->daemon->ledger)) != NULL;
-	bool is_local = !is_on || ctl_survey_offloaded(picture->cluster, log) == 0;
+	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
+	char *offloaded = ctl_state_archive(state) != NULL
+				  ? describe_offloaded(state, picture->cluster, log)
+				  : NULL;
 
 	ctl_ledger_unlock(call->daemon->ledger);
 	ctl_watch_release(call->daemon->watch, picture);
-	if (!is_local) {
-		ctl_api_refuse(call->answer, 400, "bad-argument",
-			       "a log with offloaded records cannot be compacted: copy it to a "
-			       "compacted log");
-	}
-	return is_local;
+	if (offloaded == NULL)
+		return true;
+	ctl_http_problem(call->answer, 400, "bad-argument",
+			 "if it has offloaded records, copy it to a compacted log",
+			 "the log cannot be compacted: %s", offloaded);
+	free(offloaded);
+	return false;
 }
 
 static void put_archive(const struct ctl_http_call *call)

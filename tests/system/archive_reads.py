@@ -181,4 +181,33 @@ def trimming(site):
   expect_all(site)
 
 
-tap.run([offloading, faults, reading, restores, backup, deleted, trimming], running)
+def compacted(site):
+  """A log that was compacted says why it stays local, and offloads once its base is trimmed"""
+  nodes = site.nodes
+  nodes.quorate("log", "delete", LOG, "--yes")
+  nodes.quorate("log", "create", LOG, "--nodes", "3", "--compaction", "on", "--compact-every", "1s")
+  nodes.quorate("append", LOG, "--key", "k", input=b"%010000d\n" % 0 * 50 + b"last\n")
+  wait_for_data(lambda: nodes.quorate("read", LOG).stdout == b"last\n", 120, "the compaction")
+  nodes.quorate("log", "alter", LOG, "--compaction", "off", "--local-bytes", "1M")
+  wait_for(lambda: re.search("NOT OFFLOADING: long/0 .* offset 51;", str(nodes.quorate("status", check=False))), 60, "the warning")
+  nodes.quorate("log", "trim", LOG, "--before", "51", "--yes")
+  site.values.clear()
+  push_out(site)
+  expect_all(site)
+
+
+def outage(site):
+  """A deletion warns of a failing archive before it asks, and a partition that is down keeps the archive on"""
+  site.server.fault = buckets.EXPIRED
+  site.nodes.wait_everywhere(lambda node: site.daemons.api(node).get("/v1/archive")["problems"], "the failure")
+  keyboard, terminal = os.openpty()
+  os.write(keyboard, b"no\n")
+  equal(site.nodes.popen("log", "delete", LOG, stdin=terminal, stderr=terminal).wait(60), 1, "the exit status")
+  check(re.search(b"(?s)the archive fails.*Type its name", said := os.read(keyboard, 4096)), said)
+  site.nodes.kill(3)
+  wait_for(lambda: site.archive.status().get("offloaded_records") == 0, 60, "no node knows of offloaded records")
+  check(b"only the current archive" in site.nodes.quorate("archive", "disable", "--yes", check=False).stderr, "disabling is not refused")
+
+
+if __name__ == "__main__":
+  tap.run([offloading, faults, reading, restores, backup, deleted, trimming, compacted, outage], running)

@@ -392,6 +392,20 @@ static enum ctl_exit alter(struct ctl_arguments *arguments)
 	return result;
 }
 
+static void warn_of_archive(struct ctl_options *options)
+{
+	const struct ctl_api_request request = {.may_lack = true, .quiet = true, .mute = true};
+	json_t *status = NULL;
+
+	if (ctl_api_call(options, &request, &status, "/v1/archive") == CTL_EXIT_OK &&
+	    json_is_true(json_object_get(status, "enabled")) &&
+	    json_array_size(json_object_get(status, "problems")) != 0) {
+		ctl_complain("the archive fails or is behind, so it may not restore all of this "
+			     "log: see 'quorate archive status'");
+	}
+	json_decref(status);
+}
+
 /* What would be lost, and whether the person types its name. */
 static enum ctl_exit ask_for_name(const struct ctl_arguments *arguments)
 {
@@ -410,6 +424,7 @@ static enum ctl_exit ask_for_name(const struct ctl_arguments *arguments)
 		records += json_integer_value(json_object_get(partition, "end")) -
 			   json_integer_value(json_object_get(partition, "start"));
 	}
+	warn_of_archive(arguments->options);
 	question = ctl_heap_print("log '%s' has %s records, which will be gone for good. Type its "
 				  "name to delete it: ",
 				  arguments->log.log, ctl_units_count((uint64_t)records).text);
