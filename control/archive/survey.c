@@ -73,21 +73,22 @@ static json_t *row_of(const struct wire_partition *partition, const struct ctl_c
 	static const struct ctl_replica none;
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, partition->group);
 	int rank = 1;
-	bool is_offloaded = leader != NULL;
+	uint64_t offloaded = leader != NULL ? leader->health.offloaded : 0;
 
 	if (leader == NULL)
 		leader = &none;
 	CTL_FOR_REPLICAS (replica, cluster, partition->group) {
 		rank += replica != leader && replica->node < node && replica->group.commit != 0;
-		is_offloaded &= replica->health.offloaded != 0 ||
-				replica->group.commit < leader->group.commit;
+		if (replica->group.commit >= leader->group.commit)
+			offloaded = qr_earlier(offloaded, replica->health.offloaded);
 	}
-	return json_pack("[I, o, I, i, I, I, I, I, I, b]", (json_int_t)partition->group,
+	return json_pack("[I, o, I, i, I, I, I, I, I, I]", (json_int_t)partition->group,
 			 ctl_json_string(partition->name), (json_int_t)partition->partition,
 			 leader->node == node ? 0 : rank, (json_int_t)local,
 			 (json_int_t)leader->group.term, (json_int_t)leader->group.commit,
 			 (json_int_t)leader->health.archive_wanted,
-			 (json_int_t)leader->health.kept_offset, is_offloaded);
+			 (json_int_t)leader->health.kept_offset,
+			 (json_int_t)(offloaded != 0 ? leader->health.kept_offset + offloaded : 0));
 }
 
 json_t *ctl_survey_rows(const struct ctl_cluster *list, const struct ctl_cluster *cluster,

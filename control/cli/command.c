@@ -147,6 +147,7 @@ const struct ctl_command ctl_commands[] = {
 	{"archive", "list", "the contents of an archive", CTL_TO_KEEP, &ctl_archive_tool},
 	{"archive", "verify", "check an archive without restoring it", CTL_TO_KEEP,
 	 &ctl_archive_tool},
+	{"archive", "retire", "delete a timeline that has ended", CTL_TO_KEEP, &ctl_archive_tool},
 	{"backup", NULL, "the committed logs of a data directory, as a file", CTL_TO_KEEP,
 	 &ctl_log_tool},
 	{"restore", NULL, "restore a backup to a data directory, or check one", CTL_TO_KEEP,

@@ -47,6 +47,9 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 *archive list* _URL_, *archive verify* _URL_
 	Print the timelines, their times and their logs; read and check all that those times need.
 
+*archive retire* _URL_ *--timeline* _ID_ *--yes*
+	Delete a timeline that has ended, except for the offloaded records that other timelines read. Without *--yes*, only check that it has ended. *--force* skips that check.
+
 *create-key* _FILE_
 	Create a key file for *--archive-key*.
 

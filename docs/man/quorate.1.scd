@@ -882,7 +882,7 @@ Shows the settings, the times that can be restored, and each node's last round. 
 
 Stops the uploads, and deletes nothing. While records are only in the archive, it needs *--force*.
 
-## archive list URL, archive verify URL
+## archive list URL, archive verify URL, archive retire URL
 
 These run *quorate-log*(1), which also describes *restore --archive*, and *--archive-key* for backups. They need no cluster.
 

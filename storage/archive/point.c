@@ -18,7 +18,7 @@
 	X(64, volumes.chain) \
 	X(64, end.index) X(64, end.term) X(64, end.block) X(64, end.offset) X(64, end.chain) \
 	X(64, bundled_ns) X(64, confirmed_ns) X(64, tried_ns) X(64, deleted_ns) X(64, swept) \
-	X(64, swept_kept) X(64, kept) X(64, linked)
+	X(64, swept_kept) X(64, kept) X(64, oldest_kept) X(64, linked)
 /* clang-format on */
 #define WRITE_POINT(bits, field) qr_write_u##bits(&writer, point->field);
 #define WRITE_ROW(bits, field) qr_write_u##bits(&writer, row->field);
@@ -81,6 +81,7 @@ static void merge_row(struct archive_row *row, const struct archive_row *other)
 	if (row->volumes.index == row->end.index)
 		row->bundled_ns = 0;
 	row->kept = qr_later(row->kept, other->kept);
+	row->oldest_kept = qr_later(row->oldest_kept, other->oldest_kept);
 	row->linked = qr_later(row->linked, other->linked);
 	row->term = qr_later(row->term, other->term);
 	row->format = (uint32_t)qr_later(row->format, other->format);

@@ -33,7 +33,8 @@ struct archive_row {
 	struct archive_base base;
 	struct store_prefix volumes;
 	struct store_prefix end;
-	qr_offset kept;	     /* the first record for readers; it may lie before the base */
+	qr_offset kept;	       /* the first record for readers; it may lie before the base */
+	qr_offset oldest_kept; /* with a link: the window needs no earlier record */
 	qr_offset linked;    /* the records before this one are in another timeline; 0: none are */
 	uint64_t bundled_ns; /* no older bundle is needed; 0: none is */
 	uint64_t confirmed_ns; /* `end` includes all that was committed before this time */
@@ -44,6 +45,11 @@ struct archive_row {
 	qr_index swept;	      /* the objects before this snapshot are deleted, */
 	qr_offset swept_kept; /* or only those that this value of `kept` does not need */
 };
+
+static inline bool archive_row_needs_link(const struct archive_row *row)
+{
+	return row->oldest_kept < row->linked;
+}
 
 /** Zeroed memory is an empty point. */
 struct archive_point {

@@ -11,14 +11,22 @@
 #define DIGITS 16
 #define NUMBER "%016" PRIx64
 
+int archive_print_path(const struct archive_timeline *timeline, uint64_t owner,
+		       char room[ARCHIVE_NAME_BYTES])
+{
+	int used = snprintf(room, ARCHIVE_NAME_BYTES, "%.128s", timeline->path);
+
+	if (owner != 0 && used >= DIGITS)
+		(void)snprintf(room + used - DIGITS, DIGITS + 1, NUMBER, owner);
+	return used;
+}
+
 static size_t print_folder(const struct archive_timeline *timeline,
 			   const struct archive_object *object, char room[ARCHIVE_NAME_BYTES])
 {
 	static const char *const folders[] = {"logs", "bundles", "reports", "points"};
-	int used = snprintf(room, ARCHIVE_NAME_BYTES, "%.128s", timeline->path);
+	int used = archive_print_path(timeline, object->owner, room);
 
-	if (object->owner != 0 && used >= DIGITS)
-		(void)snprintf(room + used - DIGITS, DIGITS + 1, NUMBER, object->owner);
 	used += snprintf(room + used, DIGITS, "/%s/", folders[object->folder]);
 	if (object->folder == ARCHIVE_LOGS)
 		used += snprintf(room + used, DIGITS, "%08x/", object->group);
@@ -271,4 +279,34 @@ enum qr_error archive_list(const struct archive_timeline *timeline, struct archi
 
 	walk.from.valid_last = walk.from.valid_end = UINT64_MAX;
 	return list_linked(&walk, 0, limit, objects, ret_problem);
+}
+
+struct siblings {
+	const char *own_id;
+	struct archive_buffer *ids;
+};
+
+static bool add_sibling(void *context, const char *name, uint64_t size_bytes)
+{
+	const struct siblings *siblings = context;
+	uint64_t id;
+
+	(void)size_bytes;
+	if (strncmp(name, siblings->own_id, DIGITS) != 0 && read_number(&name, '/', &id) && id != 0)
+		archive_buffer_add(siblings->ids, &id, sizeof(id));
+	return true;
+}
+
+enum qr_error archive_list_siblings(const struct archive_timeline *timeline,
+				    struct archive_buffer *ids, struct store_problem *ret_problem)
+{
+	const char *slash = strrchr(timeline->path, '/');
+	struct siblings siblings = {slash != NULL ? slash + 1 : timeline->path, ids};
+	char cluster[ARCHIVE_NAME_BYTES];
+	const struct archive_listing listing = {cluster, .visit = add_sibling,
+						.context = &siblings};
+
+	(void)snprintf(cluster, sizeof(cluster), "%.*s", (int)(siblings.own_id - timeline->path),
+		       timeline->path);
+	return archive_bucket_list(timeline->bucket, &listing, ret_problem);
 }

@@ -45,6 +45,9 @@ struct archive_object {
  */
 #define ARCHIVE_LINK UINT64_MAX
 
+/** The rank of a retired timeline's tombstone, which is listed before all points. */
+#define ARCHIVE_TOMBSTONE 0
+
 /** A snapshot is named like a volume without entries. */
 static inline bool archive_is_snapshot(const struct archive_object *object)
 {
@@ -57,6 +60,9 @@ static inline bool archive_is_volume(const struct archive_object *object)
 	       object->first != ARCHIVE_LINK;
 }
 
+/** Write the path of the timeline, or of its sibling `owner` unless that is 0. Returns the length. */
+int archive_print_path(const struct archive_timeline *timeline, uint64_t owner,
+		       char room[ARCHIVE_NAME_BYTES]);
 /** Returns `room`. */
 const char *archive_name(const struct archive_timeline *timeline,
 			 const struct archive_object *object, char room[ARCHIVE_NAME_BYTES]);
@@ -118,5 +124,9 @@ QR_MUST_USE enum qr_error archive_list(const struct archive_timeline *timeline,
 				       struct archive_object from, size_t limit,
 				       struct archive_buffer *objects,
 				       struct store_problem *ret_problem);
+/** Add the ids of the other timelines in the cluster's folder to `ids`, an array of uint64_t. */
+QR_MUST_USE enum qr_error archive_list_siblings(const struct archive_timeline *timeline,
+						struct archive_buffer *ids,
+						struct store_problem *ret_problem);
 
 #endif

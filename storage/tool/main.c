@@ -36,6 +36,8 @@
 #define OPTION_INCOMPLETE 267
 #define OPTION_LOG 268
 #define OPTION_FIRST_GROUP 269
+#define OPTION_FORCE 270
+#define OPTION_YES 'y'
 
 static const char doc[] =
 	"Look into data directories, back them up, and restore them.\v"
@@ -62,7 +64,8 @@ static const char doc[] =
 	"For an archive, with --archive-key:\n"
 	"  restore --archive URL DIR --node N  create a data directory\n"
 	"  archive list URL    print the timelines, their times and their logs\n"
-	"  archive verify URL  read and check all that those times need\n\n"
+	"  archive verify URL  read and check all that those times need\n"
+	"  archive retire URL --timeline ID  delete what no other timeline needs\n\n"
 	"Exit status: 0 all is well, 1 damage, a difference or a failure, 2 wrong usage.";
 
 static const struct argp_option options_known[] = {
@@ -103,6 +106,8 @@ static const struct argp_option options_known[] = {
 	 "restore --archive: only this log, for the --members of a running cluster", 0},
 	{"first-group", OPTION_FIRST_GROUP, "N", 0, "restore --log: the new group of partition 0",
 	 0},
+	{"yes", OPTION_YES, NULL, 0, "archive retire: confirm the deletion", 0},
+	{"force", OPTION_FORCE, NULL, 0, "archive retire: even without a newer timeline", 0},
 	{"archive-key", OPTION_ARCHIVE_KEY, "FILE", 0,
 	 "backup: encrypt with the first key of this file; restore: decrypt with any of its keys",
 	 0},
@@ -204,6 +209,12 @@ static error_t parse_archive_option(int key, const char *argument, struct argp_s
 		return 0;
 	case OPTION_INCOMPLETE:
 		options->incomplete = true;
+		return 0;
+	case OPTION_YES:
+		options->yes = true;
+		return 0;
+	case OPTION_FORCE:
+		options->force = true;
 		return 0;
 	case OPTION_FIRST_GROUP:
 		group = parse_number(argument, state);
@@ -307,6 +318,7 @@ static const struct command commands[] = {
 	{"restore", 0, TOOL_DIRECTORIES_MAX, tool_restore},
 	{"archive list", 1, 1, tool_archive_list},
 	{"archive verify", 1, 1, tool_archive_verify},
+	{"archive retire", 1, 1, tool_archive_retire},
 	{"archive round", 0, 0, tool_archive_round},
 	{"archive check", 0, 0, tool_archive_check},
 	{"archive serve", 0, 0, tool_archive_serve},

@@ -47,6 +47,8 @@ struct tool_options {
 	bool incomplete; /* partitions may end before that time */
 	const char *log; /* restore only this log, under new group numbers */
 	qr_group first_group;
+	bool yes;   /* archive retire: really delete */
+	bool force; /* archive retire: even if the timeline may be in use */
 };
 
 /* Exit statuses of a command. */

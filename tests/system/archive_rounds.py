@@ -30,11 +30,11 @@ class Site:
     self.access = ("--archive-key", self.key_file, "--credentials", server.credentials)
     self.server.objects["prefix/quorate-archive"] = b""
 
-  def start(self, node=1, rank=0, wanted=0, has_leader=True, kept=0, **order):
+  def start(self, node=1, rank=0, wanted=0, has_leader=True, kept=0, gone=0, **order):
     def row(group):
       own = next(replica for replica in group["replicas"] if replica["node"] == node)
       term, commit = (max(replica[key] for replica in group["replicas"]) * has_leader for key in ("term", "commit"))
-      return [group["group"], group["log"], group["partition"], rank, min(own["commit"], own["durable"]), term, commit, wanted, max(own["start"], kept), False]
+      return [group["group"], group["log"], group["partition"], rank, min(own["commit"], own["durable"]), term, commit, wanted, max(own["start"], kept), gone]
 
     self.now_s += INTERVAL_S
     order = {"url": self.server.url(), "credentials": self.server.credentials, "key": self.key, "timeline": f"{self.nodes.name}/{1:016x}",
@@ -196,5 +196,11 @@ def late_trim(site):
   check(dict(site.round(kept=1)["marks"])[2] != 0, "the partition is only in a bundle")
 
 
+def late_offload(site):
+  """a quiet partition gets a volume at once if a mark of the previous timeline has let its nodes offload"""
+  site.server.objects = {"prefix/quorate-archive": b""}
+  equal([dict(site.round(gone=gone)["marks"])[2] != 0 for gone in (0, 1)], [False, True], "whether the partition has a volume")
+
+
 if __name__ == "__main__":
-  tap.run([packed, killed, refused, damaged_objects, stand_in, window, emptied, late_trim], make)
+  tap.run([packed, killed, refused, damaged_objects, stand_in, window, emptied, late_trim, late_offload], make)

@@ -43,6 +43,7 @@ cluster_tests = {
   'archive_reads': {'timeout': 900, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe, libquorate.get_shared_lib()]},
   'archive_restore': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'archive_rounds': {'timeout': 600},
+  'archive_timelines': {'timeout': 900, 'tools': ['kafka'], 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'audit': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'backlog': {'timeout': 300},
   'backup': {'timeout': 300},
@@ -225,7 +226,7 @@ cluster_tests = {
 
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
-  'archive_control', 'archive_disaster', 'archive_reads', 'archive_restore', 'archive_rounds',
+  'archive_control', 'archive_disaster', 'archive_reads', 'archive_restore', 'archive_rounds', 'archive_timelines',
   'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'bonds', 'cards', 'chaos', 'clock_steps', 'clocks', 'compaction',
   'compaction_faults', 'compaction_limits', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
   'device_recovery', 'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'http_retries',

@@ -69,6 +69,11 @@ static enum qr_error load_history(struct tool_history *history, struct store_pro
 			error = archive_get_point(&history->timeline, point, &history->newest,
 						  problem);
 		}
+		if (error == QR_OK && point->rank == ARCHIVE_TOMBSTONE) {
+			history->is_retired = true;
+			history->points.size_bytes = 0;
+			break;
+		}
 		if (error == QR_OK) {
 			history->newest_ns = qr_later(history->newest_ns, point->detail);
 			continue;
@@ -131,8 +136,9 @@ enum qr_error tool_catalog_load(struct tool_catalog *catalog, const char *url,
 void tool_history_print(const struct tool_history *history)
 {
 	if (history->newest_ns == 0) {
-		(void)printf("timeline %s: no complete point that this key can read\n",
-			     history->path);
+		(void)printf("timeline %s: %s\n", history->path,
+			     history->is_retired ? "retired; it keeps only what others read"
+						 : "no complete point that this key can read");
 		return;
 	}
 	(void)printf("timeline %s: from %s to %s\n", history->path,
@@ -160,8 +166,8 @@ int tool_archive_list(const struct tool_options *options)
 				     row->name, row->partition, row->group, row->end.offset,
 				     is_deleted ? "deleted before" : "complete until",
 				     time_ns != 0 ? tool_time_text(time_ns).text : "-",
-				     row->swept_kept < row->linked ? ", NEEDS EARLIER TIMELINES"
-								   : "");
+				     archive_row_needs_link(row) ? ", NEEDS EARLIER TIMELINES"
+								 : "");
 			status = TOOL_OK;
 		}
 	}

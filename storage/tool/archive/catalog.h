@@ -12,12 +12,15 @@
 	     (uintptr_t)item < (uintptr_t)(buffer).data + (buffer).size_bytes; item++)
 /* NOLINTEND(bugprone-macro-parentheses) */
 
+#define TOOL_POINTS_TRIED 4u /* Older points stand in for damaged ones. */
+
 struct tool_history {
 	char path[129];
 	struct archive_timeline timeline;
 	struct archive_buffer points; /* of struct archive_object, the newest first */
 	struct archive_point newest;  /* of the readable points; empty if there is none */
 	uint64_t newest_ns;	      /* the newest time that can be restored; 0: none */
+	bool is_retired;	      /* then it counts as having no points */
 };
 
 struct tool_catalog {
@@ -47,5 +50,6 @@ struct tool_time_text {
 struct tool_time_text tool_time_text(uint64_t time_ns);
 
 int tool_archive_list(const struct tool_options *options);
+int tool_archive_retire(const struct tool_options *options);
 
 #endif

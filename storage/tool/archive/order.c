@@ -91,7 +91,7 @@ static bool read_partitions(const json_t *list, struct tool_round *round)
 			.commit = number_of(json_array_get(row, 6)),
 			.wanted = number_of(json_array_get(row, 7)),
 			.kept = number_of(json_array_get(row, 8)),
-			.is_offloaded = json_is_true(json_array_get(row, 9)),
+			.offloaded_end = number_of(json_array_get(row, 9)),
 		};
 		if (all[p].name == NULL || (p != 0 && all[p].group <= all[p - 1].group))
 			return false;

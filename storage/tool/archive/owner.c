@@ -7,9 +7,6 @@
 #include "storage/format/recall.h"
 #include "storage/tool/archive/catalog.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
 #define OBJECTS_TRIED 8u /* in each timeline, because volumes may overlap */
 
 struct search {
@@ -17,21 +14,28 @@ struct search {
 	struct archive_object from;
 	uint64_t chain;
 	qr_offset kept;
-	enum qr_error error;
 	struct store_problem *problem;
 };
 
-static const char *id_of(const struct archive_timeline *timeline)
+/** Download only the part that has the entry. */
+static enum qr_error get_part(const struct search *search, const struct archive_object *volume,
+			      struct archive_buffer *plain)
 {
-	const char *slash = strrchr(timeline->path, '/');
+	struct archive_table table;
+	enum qr_error error = archive_get_table(search->timeline, volume, &table, search->problem);
+	uint32_t p = 0;
 
-	return slash != NULL ? slash + 1 : timeline->path;
+	if (error != QR_OK)
+		return error;
+	while (p + 1 < table.count && table.parts[p].last < search->from.rank)
+		p++;
+	return archive_get_part(search->timeline, volume, &table.parts[p], plain, search->problem);
 }
 
 static enum qr_error match(const struct search *search, const struct archive_object *volume)
 {
 	struct archive_buffer plain = {0};
-	enum qr_error error = archive_get(search->timeline, volume, &plain, search->problem);
+	enum qr_error error = get_part(search, volume, &plain);
 	struct qr_span entries = archive_buffer_span(&plain);
 	bool is_same = false;
 	struct store_entry entry;
@@ -60,45 +64,47 @@ static enum qr_error check_start(const struct search *search)
 	return error == QR_OK && !has_start ? QR_NOT_FOUND : error;
 }
 
-static bool try_timeline(void *context, const char *name, uint64_t size_bytes)
+static enum qr_error try_timeline(const struct search *search)
 {
-	struct search *search = context;
 	struct archive_walk walk = {search->timeline, search->from, .page_objects = OBJECTS_TRIED};
 	struct archive_object object;
 
-	(void)size_bytes;
-	search->from.owner = walk.from.owner = strtoull(name, NULL, 16);
-	if (walk.from.owner == 0 || walk.from.owner == strtoull(id_of(search->timeline), NULL, 16))
-		return true;
-	for (uint32_t o = 0; o < OBJECTS_TRIED && search->error == QR_NOT_FOUND; o++) {
-		search->error = archive_walk_next(&walk, &object, search->problem);
-		if (search->error == QR_OK) {
-			search->error = archive_is_volume(&object) && object.detail < walk.from.rank
-						? match(search, &object)
-						: QR_NOT_FOUND;
-		}
-		if (search->error == QR_OK)
-			search->error = check_start(search);
-		if (tool_is_damage(search->error))
-			search->error = QR_NOT_FOUND;
+	for (uint32_t o = 0; o < OBJECTS_TRIED; o++) {
+		enum qr_error error = archive_walk_next(&walk, &object, search->problem);
+
+		if (error != QR_OK)
+			return error;
+		if (!archive_is_volume(&object) || object.detail >= walk.from.rank)
+			continue;
+		error = match(search, &object);
+		if (error == QR_OK)
+			error = check_start(search);
+		if (!tool_is_damage(error))
+			return error;
 	}
-	return search->error == QR_NOT_FOUND;
+	return QR_NOT_FOUND;
 }
 
 enum qr_error tool_find_owner(const struct archive_timeline *timeline,
 			      const struct archive_row *row, const struct store_prefix *prefix,
 			      uint64_t *ret_owner, struct store_problem *ret_problem)
 {
-	struct search search = {timeline,      {ARCHIVE_LOGS, row->group, .rank = prefix->index},
-				prefix->chain, row->kept,
-				QR_NOT_FOUND,  ret_problem};
-	char cluster[ARCHIVE_NAME_BYTES];
-	const struct archive_listing listing = {cluster, .visit = try_timeline, .context = &search};
-	enum qr_error error;
+	struct search search = {timeline,
+				{ARCHIVE_LOGS, row->group, .rank = prefix->index},
+				prefix->chain,
+				row->kept,
+				ret_problem};
+	struct archive_buffer ids = {0};
+	enum qr_error error = archive_list_siblings(timeline, &ids, ret_problem);
 
-	(void)snprintf(cluster, sizeof(cluster), "%.*s", (int)(id_of(timeline) - timeline->path),
-		       timeline->path);
-	error = archive_bucket_list(timeline->bucket, &listing, ret_problem);
-	*ret_owner = search.from.owner;
-	return error != QR_OK ? error : search.error;
+	if (error == QR_OK)
+		error = QR_NOT_FOUND;
+	TOOL_EACH (const uint64_t, id, ids) {
+		if (error != QR_NOT_FOUND)
+			break;
+		*ret_owner = search.from.owner = *id;
+		error = try_timeline(&search);
+	}
+	archive_buffer_fini(&ids);
+	return error;
 }

@@ -6,10 +6,10 @@
 
 #include "consensus/base/search.h"
 #include "dataplane/client/base/clock.h"
+#include "storage/tool/archive/catalog.h"
 
 #include <stdio.h>
 
-#define POINTS_TRIED 4u	 /* if the newer ones are damaged */
 #define WINDOW_SPEED 10u /* the window's start moves at most so many intervals in a round */
 #define STEP_MIN_NS TOOL_NS_PER_S
 
@@ -31,7 +31,7 @@ bool tool_round_may_continue(const struct tool_round *round)
 	return round->writer.error == QR_OK && dp_time_now() < round->deadline_ns;
 }
 
-static bool flush(struct tool_round *round)
+bool tool_round_flush(struct tool_round *round)
 {
 	return tool_round_note(round, tool_writer_flush(&round->writer), &round->writer.problem);
 }
@@ -68,15 +68,20 @@ static bool has_marker(struct tool_round *round)
 static bool load_point(struct tool_round *round)
 {
 	struct archive_walk walk = {
-		&round->timeline, {.folder = ARCHIVE_POINTS}, .page_objects = POINTS_TRIED};
+		&round->timeline, {.folder = ARCHIVE_POINTS}, .page_objects = TOOL_POINTS_TRIED};
 	struct archive_object object;
 	struct store_problem problem;
 
-	for (uint32_t tried = 0; tried < POINTS_TRIED; tried++) {
+	for (uint32_t tried = 0; tried < TOOL_POINTS_TRIED; tried++) {
 		enum qr_error error = archive_walk_next(&walk, &object, &problem);
 
 		if (error == QR_NOT_FOUND)
 			return tried == 0 && has_marker(round);
+		if (error == QR_OK && object.rank == ARCHIVE_TOMBSTONE) {
+			error = store_problem_set(&problem, QR_STALE,
+						  "this timeline was retired: repeat 'quorate "
+						  "archive enable' with --new-timeline");
+		}
 		if (!tool_round_note(round, error, &problem))
 			return false;
 		error = archive_get_point(&round->timeline, &object, &round->table, &problem);
@@ -141,12 +146,12 @@ static bool put_table(struct tool_round *round, struct archive_object object)
 {
 	struct archive_buffer bytes = {0};
 
-	if (!flush(round))
+	if (!tool_round_flush(round))
 		return false;
 	archive_point_encode(&round->table, &bytes);
 	tool_writer_put(&round->writer, object, &bytes);
 	archive_buffer_fini(&bytes);
-	return flush(round);
+	return tool_round_flush(round);
 }
 
 /** The window follows the newest restorable time slowly, so that a leap of all clocks spares it. */
@@ -224,6 +229,6 @@ void tool_round_run(struct tool_round *round)
 			     &problem))
 		return;
 	run_steps(round);
-	(void)flush(round);
+	(void)tool_round_flush(round);
 	tool_directory_close(&round->directory);
 }

@@ -19,7 +19,7 @@ struct tool_partition {
 	qr_index commit;
 	qr_index wanted; /* it would trim up to here but for its mark; INT64_MAX: that is urgent */
 	qr_offset kept;	 /* the first record that readers may want from the log's entries */
-	bool is_offloaded; /* that record lies before the files of all current replicas */
+	qr_offset offloaded_end; /* no current replica has the records from `kept` up to here */
 };
 
 /** The caller zeroes this, and sets the fields before `problem`. */
@@ -46,6 +46,8 @@ void tool_round_run(struct tool_round *round);
 /** Keep the round's first problem; QR_AGAIN is none. Returns true if `error` is QR_OK. */
 bool tool_round_note(struct tool_round *round, enum qr_error error,
 		     const struct store_problem *problem);
+/** Wait for the writer. Returns false after noting its problem. */
+bool tool_round_flush(struct tool_round *round);
 void tool_round_begin_step(struct tool_round *round, qr_ns duration_ns);
 /** True if the current step has time left, and no write has failed. */
 bool tool_round_may_continue(const struct tool_round *round);
@@ -62,6 +64,9 @@ QR_MUST_USE enum qr_error tool_find_owner(const struct archive_timeline *timelin
 					  struct store_problem *ret_problem);
 /** Delete what has left the restore window. Returns true if that has changed the table. */
 bool tool_round_sweep(struct tool_round *round);
+/** Delete a folder's objects before the pin, or all if that is NULL. Returns true if done. */
+bool tool_round_prune(struct tool_round *round, struct archive_object from,
+		      const struct archive_row *pin);
 
 /** `quorate-log archive round`, `check` and `serve`, which a control daemon runs. */
 int tool_archive_round(const struct tool_options *options);

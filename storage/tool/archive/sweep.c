@@ -7,7 +7,11 @@
  */
 #include "storage/tool/archive/round.h"
 
-#define OLD_POINTS_MIN 8u /* before a sweep is worth its requests */
+#include "storage/tool/archive/catalog.h"
+#include "storage/tool/archive/pins.h"
+
+#define PIN_MIN_NS (TOOL_NS_PER_S * 86400 * 7) /* Pins outlast an outage of this length. */
+#define OLD_POINTS_MIN 8u		       /* before a sweep is worth its requests */
 
 /** Delete a folder's objects from `from` on, up to the volume or snapshot of rank `end`. */
 static bool delete_range(struct tool_round *round, struct archive_object from, uint64_t end)
@@ -69,40 +73,114 @@ static bool sweep_offloaded(struct tool_round *round, struct archive_object from
 	       (end == 0 || delete_range(round, from, end));
 }
 
+bool tool_round_prune(struct tool_round *round, struct archive_object from,
+		      const struct archive_row *pin)
+{
+	return pin != NULL ? sweep_offloaded(round, from, pin->oldest_kept, UINT64_MAX)
+			   : delete_range(round, from, UINT64_MAX);
+}
+
+/** A retired timeline has no cluster, so those that link to it apply their retention there. */
+static bool prune_retired(struct tool_round *round, const struct tool_pins *pins, qr_group group)
+{
+	TOOL_EACH (const uint64_t, id, pins->retired) {
+		if (!tool_round_prune(round,
+				      (struct archive_object){ARCHIVE_LOGS, group, .owner = *id},
+				      archive_point_find(&pins->all, group)))
+			return false;
+	}
+	return true;
+}
+
+/** True if the partition was deleted before the window. */
+static bool is_gone(const struct archive_row *row, const struct archive_point *anchor)
+{
+	return row->deleted_ns != 0 && row->deleted_ns <= anchor->listed_ns;
+}
+
 /** Returns true if the row has changed. */
 static bool sweep_log(struct tool_round *round, const struct archive_point *anchor,
-		      struct archive_row *row)
+		      const struct tool_pins *pins, struct archive_row *row)
 {
 	const struct archive_row *old = archive_point_find(anchor, row->group);
+	const struct archive_row *pin = archive_point_find(&pins->live, row->group);
 	const struct archive_object from = {ARCHIVE_LOGS, .group = row->group};
 	qr_index end = old != NULL ? qr_earlier(old->base.index, row->base.index) : 0;
 	qr_offset kept = old != NULL ? old->kept : 0;
+	bool keeps_more; /* Records before the snapshot `end` are still needed. */
 
-	if (row->deleted_ns != 0 && row->deleted_ns <= anchor->listed_ns)
+	if (is_gone(row, anchor))
 		end = kept = UINT64_MAX;
-	if (old != NULL && kept < old->base.start.offset) {
-		if (kept <= row->swept_kept || !tool_round_may_continue(round) ||
-		    !sweep_offloaded(round, from, kept, end))
-			return false;
-	} else if (end > row->swept && delete_range(round, from, end)) {
-		row->swept = end;
-	} else {
-		return false;
+	keeps_more = old != NULL && kept < old->base.start.offset;
+	if (pin != NULL && pin->oldest_kept < kept) {
+		kept = pin->oldest_kept;
+		keeps_more = true;
 	}
+	if ((keeps_more ? kept <= row->swept_kept : end <= row->swept) ||
+	    !tool_round_may_continue(round))
+		return false;
+	if (!(keeps_more ? sweep_offloaded(round, from, kept, end)
+			 : delete_range(round, from, end)))
+		return false;
+	if (row->swept_kept < row->linked && !prune_retired(round, pins, row->group))
+		return false;
+	row->swept = keeps_more ? row->swept : end;
 	row->swept_kept = kept;
 	return true;
+}
+
+/** Narrow this timeline's own pins to what the window needs. Returns true if one has changed. */
+static bool release_pins(struct archive_point *table, const struct archive_point *anchor)
+{
+	bool has_changed = false;
+
+	TOOL_EACH (struct archive_row, row, table->rows) {
+		const struct archive_row *old = archive_point_find(anchor, row->group);
+		qr_offset kept = old != NULL ? old->kept : 0;
+
+		if (archive_row_needs_link(row) &&
+		    (kept > row->oldest_kept || is_gone(row, anchor))) {
+			row->oldest_kept = is_gone(row, anchor) ? row->linked : kept;
+			has_changed = true;
+		}
+	}
+	return has_changed;
+}
+
+static bool load_pins(struct tool_round *round, struct tool_pins *pins)
+{
+	qr_ns extra_ns = qr_later(PIN_MIN_NS, round->window_ns) - round->window_ns;
+	struct store_problem problem;
+
+	pins->live_since_ns = qr_later(round->table.oldest_ns, extra_ns) - extra_ns;
+	TOOL_EACH (const struct archive_row, row, round->table.rows)
+		pins->includes_ended |= row->swept_kept < row->linked;
+	tool_pins_add(&pins->all, &round->table);
+	if (tool_round_note(round, tool_pins_load(pins, &round->timeline, &problem), &problem))
+		return true;
+	/* Damage in an ended timeline must not stop the deletions in this one. */
+	pins->includes_ended = false;
+	pins->retired.size_bytes = 0;
+	return tool_pins_load(pins, &round->timeline, &problem) == QR_OK;
 }
 
 /** Also drops the rows of deleted partitions. Returns true if the table has changed. */
 static bool sweep_logs(struct tool_round *round, const struct archive_point *anchor)
 {
 	struct archive_row *rows = archive_point_rows(&round->table);
-	bool has_changed = false;
+	bool has_changed = release_pins(&round->table, anchor);
 	uint32_t count = archive_point_count(&round->table);
+	struct tool_pins pins = {0};
 	uint32_t kept = 0;
 
-	for (uint32_t r = 0; r < count; r++) /* time may run out, so each sweep begins elsewhere */
-		has_changed |= sweep_log(round, anchor, &rows[(round->time_ns + r) % count]);
+	if (load_pins(round, &pins)) {
+		/* Time may run out, so each sweep begins elsewhere. */
+		tool_round_begin_step(round, round->interval_ns / 2);
+		for (uint32_t r = 0; r < count; r++)
+			has_changed |= sweep_log(round, anchor, &pins,
+						 &rows[(round->time_ns + r) % count]);
+	}
+	tool_pins_fini(&pins);
 	for (uint32_t r = 0; r < count; r++) {
 		if (rows[r].swept != UINT64_MAX)
 			rows[kept++] = rows[r];
@@ -130,7 +208,6 @@ bool tool_round_sweep(struct tool_round *round)
 	struct archive_point anchor = {0};
 	bool has_changed = false;
 
-	tool_round_begin_step(round, round->interval_ns / 2);
 	if (load_anchor(round, &anchor)) {
 		struct archive_object old_points = {ARCHIVE_POINTS, .rank = ~anchor.listed_ns + 1};
 		uint64_t needed_ns =

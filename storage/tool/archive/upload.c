@@ -103,6 +103,9 @@ static size_t list_jobs(struct upload *upload)
 		confirm(round, &jobs[count]);
 		if (!is_responsible(round, &jobs[count]))
 			continue;
+		/* A mark of the previous timeline may have let the nodes offload more. */
+		jobs[count].wants_volume |=
+			round->partitions[p].offloaded_end > row->volumes.offset;
 		jobs[count].wants_volume |= round->partitions[p].wanted == INT64_MAX ||
 					    held_blocks(&jobs[count]) >= HELD_BLOCKS_MAX;
 		if (held_blocks(&jobs[count]) > held_blocks(&jobs[most_held]))
@@ -149,7 +152,7 @@ static enum qr_error link_offloaded(struct upload *upload, const struct job *job
 
 	if (row->kept >= first->offset)
 		return QR_OK;
-	if (!job->partition->is_offloaded)
+	if (job->partition->offloaded_end == 0)
 		return QR_AGAIN;
 	error = tool_find_owner(&upload->round->timeline, row, first, &link.digest,
 				&upload->problem);
@@ -164,6 +167,8 @@ static enum qr_error link_offloaded(struct upload *upload, const struct job *job
 	if (error == QR_OK) {
 		archive_buffer_add(&upload->object, "link", strlen("link"));
 		tool_writer_put(&upload->round->writer, link, &upload->object);
+		if (row->linked == 0)
+			row->oldest_kept = row->kept;
 		row->linked = first->offset;
 	}
 	return error;

@@ -1,0 +1,98 @@
+/*
+ * Derives pins from each timeline's newest point, so that no cluster writes into another's folder.
+ * A pin names no timeline, because a link may lead through several.
+ */
+#include "storage/tool/archive/pins.h"
+
+#include "storage/tool/archive/catalog.h"
+#include "storage/tool/backup.h"
+
+/* A partition that is not uploaded yet may still get a link, of unknown length. */
+void tool_pins_add(struct archive_point *pins, const struct archive_point *point)
+{
+	TOOL_EACH (const struct archive_row, row, point->rows) {
+		bool may_link = row->end.index == 0 && row->deleted_ns == 0;
+		qr_offset first = may_link ? row->kept : row->oldest_kept;
+		struct archive_row *pin;
+
+		if (!may_link && !archive_row_needs_link(row))
+			continue;
+		pin = archive_point_add(pins, row->group);
+		pin->oldest_kept = pin->linked != 0 ? qr_earlier(pin->oldest_kept, first) : first;
+		pin->linked = may_link ? UINT64_MAX : qr_later(pin->linked, row->linked);
+	}
+}
+
+/** A tombstone is an empty point, so only a holder of the key can retire a timeline. */
+static enum qr_error read_point(struct tool_pins *pins, const struct archive_timeline *timeline,
+				const struct archive_object *object, struct store_problem *problem)
+{
+	bool is_live = object->rank != ARCHIVE_TOMBSTONE && ~object->rank >= pins->live_since_ns;
+	struct archive_point point = {0};
+	enum qr_error error;
+
+	if (!is_live && !pins->includes_ended)
+		return QR_OK;
+	error = archive_get_point(timeline, object, &point, problem);
+	if (error == QR_OK) {
+		archive_buffer_add(object->rank == ARCHIVE_TOMBSTONE ? &pins->retired
+								     : &pins->unretired,
+				   &object->owner, sizeof(object->owner));
+		if (object->detail <= tool_wall_ns())
+			pins->newest_ns = qr_later(pins->newest_ns, object->detail);
+		if (is_live)
+			tool_pins_add(&pins->live, &point);
+		tool_pins_add(&pins->all, &point);
+	}
+	archive_buffer_fini(&point.rows);
+	return error;
+}
+
+/** A timeline under another key cannot read these records, so it pins nothing. */
+static enum qr_error read_timeline(struct tool_pins *pins, const struct archive_timeline *timeline,
+				   uint64_t id, struct store_problem *problem)
+{
+	struct archive_walk walk = {
+		timeline, {ARCHIVE_POINTS, .owner = id}, .page_objects = TOOL_POINTS_TRIED};
+	struct archive_object object;
+	enum qr_error damage = QR_OK;
+
+	for (uint32_t tried = 0; tried < TOOL_POINTS_TRIED; tried++) {
+		enum qr_error error = archive_walk_next(&walk, &object, problem);
+
+		if (error == QR_NOT_FOUND && tried == 0) /* It may already have links. */
+			archive_buffer_add(&pins->unretired, &id, sizeof(id));
+		if (error == QR_NOT_FOUND)
+			break;
+		if (error != QR_OK)
+			return error;
+		error = read_point(pins, timeline, &object, problem);
+		if (!tool_is_damage(error))
+			return error;
+		if (error != QR_FOREIGN && object.rank != ARCHIVE_TOMBSTONE)
+			damage = error;
+	}
+	return damage;
+}
+
+enum qr_error tool_pins_load(struct tool_pins *pins, const struct archive_timeline *timeline,
+			     struct store_problem *ret_problem)
+{
+	struct archive_buffer ids = {0};
+	enum qr_error error = archive_list_siblings(timeline, &ids, ret_problem);
+
+	TOOL_EACH (const uint64_t, id, ids) {
+		if (error == QR_OK)
+			error = read_timeline(pins, timeline, *id, ret_problem);
+	}
+	archive_buffer_fini(&ids);
+	return error;
+}
+
+void tool_pins_fini(struct tool_pins *pins)
+{
+	archive_buffer_fini(&pins->live.rows);
+	archive_buffer_fini(&pins->all.rows);
+	archive_buffer_fini(&pins->retired);
+	archive_buffer_fini(&pins->unretired);
+}

@@ -1,0 +1,32 @@
+/*
+ * A *pin* is a range of a partition's records that a timeline reads through its link, and that the
+ * other timelines must therefore keep (docs/formats/archive.md).
+ */
+#ifndef QR_STORE_TOOL_ARCHIVE_PINS_H
+#define QR_STORE_TOOL_ARCHIVE_PINS_H
+
+#include "storage/archive/timeline.h"
+
+/** The caller zeroes this, and sets the first two fields. */
+struct tool_pins {
+	uint64_t live_since_ns; /* a timeline without a later point has ended */
+	bool includes_ended;
+
+	/* Each row pins the records from its `oldest_kept` up to its `linked`. */
+	struct archive_point live;
+	struct archive_point all; /* complete only with `includes_ended` */
+	/* The ids of the timelines under this key, likewise: */
+	struct archive_buffer retired;
+	struct archive_buffer unretired;
+	uint64_t newest_ns; /* the newest past time that one of the points can restore */
+};
+
+/** Read the pins of all other timelines that have the same cluster name and key. */
+QR_MUST_USE enum qr_error tool_pins_load(struct tool_pins *pins,
+					 const struct archive_timeline *timeline,
+					 struct store_problem *ret_problem);
+/** Widen the pins by those of a point. */
+void tool_pins_add(struct archive_point *pins, const struct archive_point *point);
+void tool_pins_fini(struct tool_pins *pins);
+
+#endif

@@ -1,0 +1,185 @@
+#!/usr/bin/python3
+"""Timelines that share offloaded records: a trial restore beside its source, retirement, and a move to another URL."""
+
+import contextlib
+import itertools
+import shutil
+import subprocess
+import time
+import types
+
+import archiving
+import buckets
+import controld
+import tap
+from archive_reads import LOG, SETTINGS, append, expect_all, push_out
+from cluster import new_key, wait_for
+from restoring import restore, source
+from tap import check, equal
+
+SWEEP_S = 8  # two windows, and the points that make a sweep due
+
+
+@contextlib.contextmanager
+def running():
+  with buckets.Server() as server, archiving.running(SETTINGS, server.url(timeout=1), nodes=1) as (nodes, daemons, archive):
+    site = types.SimpleNamespace(nodes=nodes, daemons=daemons, archive=archive, server=server, values=[])
+    nodes.quorate("log", "create", LOG, "--nodes", "1", "--local-bytes", "1M")
+    archive.enable(interval="300ms")
+    append(site, 1, 10)
+    site.ends = []
+    for _ in range(5):
+      push_out(site)
+      site.ends.append(nodes.end(LOG))
+    archive.wait_restorable()
+    site.first, site.folder = archive.status()["timeline"], f"/logs/{nodes.group(LOG)['group']:08x}/"
+    yield site
+
+
+def names(site, part):
+  return {name for name in list(site.server.objects) if part in name}
+
+
+def first_offset(site, timeline):
+  return min((int(name.split("-")[-2], 16) for name in names(site, timeline + site.folder)), default=None)
+
+
+def tool(site, verb, *words, **options):
+  return site.nodes.quorate_log("archive", verb, *source(site.archive)[1:], *words, **options)
+
+
+def await_end(site, timeline):
+  wait_for(lambda: time.sleep(1) or "add --yes" in tool(site, "retire", "--timeline", timeline, status=1), 180, "the timeline counts as ended")
+
+
+def retire(site, timeline):
+  await_end(site, timeline)
+  return tool(site, "retire", "--timeline", timeline, "--yes")
+
+
+def trim(site, before):
+  site.nodes.quorate("log", "trim", LOG, "--before", str(before), "--yes")
+  del site.values[:before - site.nodes.end(LOG)]
+
+
+def expect_all_from_bucket(site):
+  """A restart empties the caches."""
+  site.daemons.stop(1)
+  site.nodes.stop()
+  site.nodes.start()
+  site.daemons.start()
+  site.daemons.wait_ready()
+  expect_all(site)
+
+
+def trial(site):
+  """A cluster keeps trimmed records while a trial restore reads them, and deletes them once that is retired"""
+  settings = {"cluster": {"name": site.nodes.name}, "control": {"nodes": "1"}, **SETTINGS}
+  with tap.small_cluster(settings, nodes=1, security="key") as nodes, controld.Daemons(nodes) as daemons:
+    nodes.name = site.nodes.name
+    shutil.copy(site.nodes.key_file, nodes.key_file)
+    copy = types.SimpleNamespace(nodes=nodes, daemons=daemons, archive=archiving.Archive(nodes), values=list(site.values))
+    restore(nodes, *source(site.archive))
+    nodes.start()
+    daemons.start()
+    copy.archive.wait_restorable()
+    timeline = copy.archive.status()["timeline"]
+    site.archive.enable("--window", "1s", interval="300ms")
+    trim(site, site.ends[1])
+    moment_ms = (time.time() + SWEEP_S) * 1000
+    wait_for(lambda: time.sleep(1) or site.archive.status()["oldest_ms"] > moment_ms, 120, "the trim has left the window")
+    expect_all(copy)
+    for live in site.first, timeline:
+      check("may still be in use" in tool(site, "retire", "--timeline", live, status=1), "a live timeline can be retired")
+  check("was deleted" in retire(site, timeline), "the trial's timeline stays")
+  equal(names(site, timeline), set(), "the trial's objects")
+  wait_for(lambda: first_offset(site, site.first) != 0, 120, "the trimmed volumes are deleted")
+  expect_all(site)
+
+
+def retirement(site):
+  """Retired timelines keep only what a chain of links needs, also if the command is killed at any request"""
+  site.archive.enable("--new-timeline", interval="300ms")
+  site.second = site.archive.status()["timeline"]
+  push_out(site)
+  site.archive.enable("--new-timeline", interval="300ms")
+  site.archive.wait_restorable()
+  site.third, before = site.archive.status()["timeline"], names(site, site.first)
+  await_end(site, site.first)
+  tool(site, "retire", "--yes", status=2)
+  tool(site, "retire", "--timeline", site.first, "--yes", "--dry-run", status=2)
+  for keys, status in ([new_key()], 1), ([new_key(), new_key()], 2):
+    site.nodes.write_keys(*keys, path=f"{site.nodes.directory}/other.key")
+    tool(site, "retire", "--timeline", site.first, "--yes", "--force", "--archive-key", f"{site.nodes.directory}/other.key", status=status)
+  equal(names(site, site.first), before, "the objects after refusals")
+  retire(site, site.second)
+  site.daemons.stop(1)
+  for step in itertools.count():
+    check(step < 200, "the command does not finish")
+    site.server.faults = [None] * step + [buckets.STALL]
+    with site.nodes.popen("archive", "retire", *source(site.archive)[1:], "--timeline", site.first, "--yes", stdout=subprocess.DEVNULL) as process:
+      wait_for(lambda: not site.server.faults or process.poll() is not None, 60, "the stalled request")
+      process.kill()
+    if process.returncode == 0:
+      break
+  site.server.faults = []
+  equal(len(names(site, site.first) - names(site, site.folder)), 1, "other objects than the log's: the tombstone")
+  equal(tool(site, "verify").count(": retired"), 2, "retired timelines")
+  site.nodes.quorate_log("restore", *source(site.archive), "--dry-run", "--timeline", site.first, status=1)
+  site.nodes.quorate_log("restore", *source(site.archive), "--dry-run", "--cluster", "other")
+  site.daemons.start()
+  site.daemons.wait_ready()
+  expect_all_from_bucket(site)
+
+
+def unused(site):
+  """A timeline to which no link leads goes completely, although it has links itself"""
+  site.archive.enable("--new-timeline", interval="300ms")
+  site.archive.wait_restorable()
+  timeline = site.archive.status()["timeline"]
+  site.archive.enable("--new-timeline", interval="300ms")
+  retire(site, timeline)
+  equal(names(site, timeline), set(), "its objects")
+  retire(site, site.third)
+
+
+def retention(site):
+  """A trim reaches the retired timelines"""
+  before = first_offset(site, site.first)
+  trim(site, site.ends[3] + 5)
+  wait_for(lambda: first_offset(site, site.first) > before, 120, "the trimmed volumes are deleted")
+  expect_all_from_bucket(site)
+
+
+def moving(site):
+  """The archive moves to another URL by the manual's steps, while the nodes offload"""
+  def copy():
+    site.server.objects.update({name.replace("prefix/", "moved/", 1): data for name, data in dict(site.server.objects).items() if name.startswith("prefix/")})
+
+  old = site.archive.status()["timeline"]
+  copy()
+  push_out(site)
+  site.archive.url = site.server.url("bucket/moved", timeout=1)
+  site.archive.enable("--force", interval="300ms", check=False)
+  wait_for(lambda: "neither on this node nor in this archive" in str(site.archive.status()), 60, "the missing records are named")
+  copy()
+  site.archive.wait_restorable()
+  for name in names(site, "prefix/"):
+    del site.server.objects[name]
+  tool(site, "retire", "--timeline", old, "--yes", "--force")  # with so short a window, the copied points have a long pause
+  tool(site, "verify")
+  expect_all_from_bucket(site)
+
+
+def deletion(site):
+  """A deleted log leaves all timelines, and --force retires the last one"""
+  site.nodes.quorate("log", "delete", LOG, "--yes")
+  wait_for(lambda: not names(site, site.folder), 120, "the log's objects are deleted")
+  last = site.archive.status()["timeline"]
+  site.daemons.stop(1)
+  tool(site, "retire", "--timeline", last, "--yes", status=1)
+  tool(site, "retire", "--timeline", last, "--yes", "--force")
+  equal(set(site.server.objects), {"moved/quorate-archive"}, "what is left")
+
+
+tap.run([trial, retirement, unused, retention, moving, deletion], running)
