@@ -14,6 +14,7 @@ import shutil
 
 import tap
 import lab
+from archiving import Archive
 from chaos_clients import ABSENT, IN_DOUBT, Reader, Writer, judge
 from chaos_faults import Faults, Run
 from chaos_members import LOG, Group, judge_group
@@ -44,6 +45,9 @@ class Chaos(Run):
   def begin(self):
     self.tasks = [self.operator.furnish()]
     self.run_until(lambda: not self.tasks)
+    if OPTIONS.archive:
+      Archive(self.nodes).enable("--window", "1m", interval="2s")
+      self.nodes.quorate("log", "alter", "wide", "--local-bytes", "1M")
     connect = self.operator.connect
     self.writers = [Writer("steady", connect(), "wide"), Writer("keyholder", connect(by_key=True), "kept", pause_s=0.01),
                     Writer("rare", connect(), "idle", pause_s=2), Writer("impatient", connect(timeout_s=2), "wide", may_fail=True)]
@@ -73,6 +77,15 @@ class Chaos(Run):
       absent, in_doubt = writer.results.count(ABSENT), writer.results.count(IN_DOUBT)
       diag(f"{writer.name}: {len(writer.results) - absent - in_doubt} records acknowledged, {absent} absent, {in_doubt} in doubt")
       check(len(writer.results) > absent + in_doubt, f"{writer.name} got nothing acknowledged")
+    if OPTIONS.archive:
+      self.check_archive(Archive(self.nodes))
+
+  def check_archive(self, archive):
+    archive.wait_restorable(timeout_s=PATIENCE_S)
+    diag(f"{(offloaded := archive.status()['offloaded_records'])} records were read from the archive")
+    check(offloaded, "nothing was offloaded")
+    for command in ("archive", "verify"), ("restore", "--dry-run", "--archive"):
+      self.nodes.quorate_log(*command, archive.url, "--archive-key", archive.key_file)
 
 
 def the_judge_notices():
@@ -139,6 +152,7 @@ if __name__ == "__main__":
   parser.add_argument("--seed", type=int, default=1, help="default: %(default)s")
   RUNS = {"secured": nothing_is_lost, "protocols": nothing_is_torn}
   parser.add_argument("--only", choices=RUNS, help="default: both runs")
+  parser.add_argument("--archive", action="store_true", help="the secured cluster has an archive, and offloads one log")
   OPTIONS = parser.parse_args()
   os.environ.setdefault("QUORATE_TEST_IDLE", "")  # the profile's default must meet faults too
   lab.enter_network()
