@@ -102,6 +102,7 @@ def retirement(site):
   site.archive.enable("--new-timeline", interval="300ms")
   site.second = site.archive.status()["timeline"]
   push_out(site)
+  push_out(site)
   site.archive.enable("--new-timeline", interval="300ms")
   site.archive.wait_restorable()
   site.third, before = site.archive.status()["timeline"], names(site, site.first)
@@ -148,6 +149,11 @@ def retention(site):
   before = first_offset(site, site.first)
   trim(site, site.ends[3] + 5)
   wait_for(lambda: first_offset(site, site.first) > before, 120, "the trimmed volumes are deleted")
+  expect_all_from_bucket(site)
+  trim(site, site.ends[4] + 1)
+  wait_for(lambda: not names(site, site.first + site.folder), 120, "the first timeline is empty")
+  check(names(site, site.second + site.folder), "the second timeline is empty")
+  tool(site, "verify")
   expect_all_from_bucket(site)
 
 

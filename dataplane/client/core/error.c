@@ -21,7 +21,8 @@ static const struct {
 	const char *step; /* NULL: report it */
 } errors[] = {
 	[QUORATE_OK] = {"success", NULL},
-	[QUORATE_BUSY] = {"the cluster is overloaded", "try again later"},
+	[QUORATE_BUSY] = {"the cluster is overloaded", "try again later; if that lasts, 'quorate "
+						       "status' shows whether its archive fails"},
 	[QUORATE_NOT_LEADER] = {"the node does not lead the partition", "try again"},
 	[QUORATE_NO_QUORUM] = {"no quorum of replicas answers",
 			       "find the missing nodes with 'quorate status'"},

@@ -59,7 +59,8 @@ static enum qr_error choose_history(struct tool_plan *plan)
 	return store_problem_set(
 		plan->problem, QR_CONFIG, "%s",
 		count != 0 ? "several timelines fit: choose one with --timeline"
-			   : "no timeline covers the time: check --at and --archive-key. If some "
+			   : "no timeline covers the time: check --at, --timeline and "
+			     "--archive-key. If some "
 			     "partitions held the archive back, --incomplete reaches further");
 }
 

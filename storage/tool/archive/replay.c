@@ -287,7 +287,7 @@ static bool has_expired(const struct tool_plan *plan, const struct archive_row *
 static void report_gap(struct tool_plan *plan, const struct archive_row *row, qr_index index,
 		       bool is_snapshot)
 {
-	const char *path = row->kept < row->linked ? "CLUSTER/ANY-TIMELINE" : plan->history->path;
+	const char *path = row->kept < row->linked ? "*/*" : plan->history->path;
 
 	if (plan->take == NULL && has_expired(plan, row, index))
 		return;

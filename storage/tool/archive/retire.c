@@ -38,8 +38,6 @@ static enum qr_error check_ended(const struct retirement *retirement,
 				 const struct tool_history *history,
 				 const struct tool_options *options, struct store_problem *problem)
 {
-	unsigned long long offloaded = 0;
-
 	if (history->newest.listed_ns == 0 && history->points.size_bytes != 0) {
 		return store_problem_set(problem, QR_FOREIGN,
 					 "give this timeline's own --archive-key; if all its "
@@ -47,22 +45,18 @@ static enum qr_error check_ended(const struct retirement *retirement,
 	}
 	if (!options->force &&
 	    (history->newest.listed_ns == 0 || retirement->pins.newest_ns < overdue_ns(history))) {
-		return store_problem_set(problem, QR_BUSY,
-					 "this timeline may still be in use, because no other one "
-					 "with its cluster's name and key has continued for long "
-					 "without it: wait a few rounds, or add --force");
+		return store_problem_set(
+			problem, QR_BUSY,
+			"this timeline may still be in use: compare its id with 'quorate archive "
+			"status', and wait until a newer one has run for a few rounds. With "
+			"--force, a cluster that still uses it loses its offloaded records");
 	}
 	if (options->yes)
 		return QR_OK;
-	TOOL_EACH (const struct archive_row, row, history->newest.rows) {
-		if (row->deleted_ns == 0 && row->kept < row->base.start.offset)
-			offloaded += row->base.start.offset - row->kept;
-	}
-	return store_problem_set(problem, QR_CONFIG,
-				 "nothing was deleted: add --yes if no restore and no cluster will "
-				 "use this timeline again. A cluster that is still on it would "
-				 "lose its offloaded records (%llu)",
-				 offloaded);
+	return store_problem_set(
+		problem, QR_CONFIG,
+		"nothing was deleted. The timeline seems to have ended: add --yes if no restore "
+		"and no cluster will use it again. Records that other timelines read will stay");
 }
 
 static enum qr_error put_tombstone(const struct archive_timeline *timeline,

@@ -64,11 +64,17 @@ static bool sweep_offloaded(struct tool_round *round, struct archive_object from
 	struct archive_object object;
 	struct store_problem problem;
 	enum qr_error error;
+	bool has_expired = false; /* The last object lies wholly before `kept`. */
 	qr_index end = 0;
 
 	while ((error = archive_walk_next(&walk, &object, &problem)) == QR_OK &&
-	       object.end <= kept && object.rank <= base)
+	       object.end <= kept && object.rank <= base) {
 		end = archive_is_snapshot(&object) ? object.rank : end;
+		has_expired = object.end < kept;
+	}
+	/* Without a base, the log continues in another timeline, which has a later snapshot. */
+	if (error == QR_NOT_FOUND && base == UINT64_MAX && has_expired)
+		end = UINT64_MAX;
 	return (error == QR_NOT_FOUND || tool_round_note(round, error, &problem)) &&
 	       (end == 0 || delete_range(round, from, end));
 }

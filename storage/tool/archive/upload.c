@@ -157,12 +157,12 @@ static enum qr_error link_offloaded(struct upload *upload, const struct job *job
 	error = tool_find_owner(&upload->round->timeline, row, first, &link.digest,
 				&upload->problem);
 	if (error == QR_NOT_FOUND) {
-		return store_problem_set(&upload->problem, error,
-					 "%s/%u: the records before offset %" PRIu64
-					 " are neither on this node nor in this archive: check its "
-					 "mount, enable the previous URL "
-					 "and key, or trim the log to give them up",
-					 row->name, row->partition, first->offset);
+		return store_problem_set(
+			&upload->problem, error,
+			"%s/%u: the records before offset %" PRIu64
+			" are neither on this node nor in this archive: check its mount, finish "
+			"copying it, or enable the previous URL and key",
+			row->name, row->partition, first->offset);
 	}
 	if (error == QR_OK) {
 		archive_buffer_add(&upload->object, "link", strlen("link"));
