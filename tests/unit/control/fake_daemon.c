@@ -249,6 +249,15 @@ void ctl_catalog_look(struct ctl_catalog *catalog, struct ctl_ledger_health *ret
 
 /* ---- the watch ---- */
 
+static int by_group_and_node(const void *left, const void *right)
+{
+	const struct ctl_replica *a = left, *b = right;
+
+	if (a->group.group == b->group.group)
+		return a->node - b->node;
+	return a->group.group < b->group.group ? -1 : 1;
+}
+
 static void add_replicas(struct ctl_cluster *cluster, qr_group group,
 			 const struct qr_configuration *members, qr_nodes up)
 {
@@ -363,10 +372,11 @@ static void see(struct ctl_watch *watch, struct ctl_picture *picture)
 	for (uint32_t i = 0; i < count; i++) {
 		const struct qr_configuration members = {.voters = seen[i].group.founders};
 
-		cluster->in_order &= i == 0 || seen[i - 1].group.group < seen[i].group.group;
 		add_partition(cluster, seen[i].name, seen[i].number, &seen[i].group);
 		add_replicas(cluster, seen[i].group.group, &members, up);
 	}
+	qsort(cluster->replicas, cluster->replica_count, sizeof(*cluster->replicas),
+	      by_group_and_node);
 	for (uint32_t i = 0; i < cluster->replica_count; i++)
 		cluster->members[cluster->replicas[i].node - 1].cores[0].status.total++;
 	for (uint32_t i = 0; i < count; i++) /* the replicas stay where they are now */
