@@ -84,6 +84,44 @@ static void spills_continue_after_full_disks(void **state)
 	story_end(story);
 }
 
+static struct dp_read *read_inside_a_spill(const struct story *story, struct dp_core **ret_core)
+{
+	for (qr_node node = 1; node <= 3; node++) {
+		struct dp_read *reads = story->world.nodes[node].core->reads;
+
+		*ret_core = story->world.nodes[node].core;
+		for (struct dp_read *read = reads; read < reads + DP_READS_MAX; read++) {
+			if (read->used && read->spilled.count != 0)
+				return read;
+		}
+	}
+	return NULL;
+}
+
+static void a_trim_ends_a_read_inside_a_spill(void **state)
+{
+	struct story *story = create(5);
+	struct dp_core *core;
+	struct dp_read *read;
+
+	(void)state;
+	story_begin(story);
+	story_run_acked(story, 100);
+	story->world.rereads = true;
+	sim_client_end(&story->world, 1);
+	STORY_AWAIT_IN(story, STORY_MS / 50, 60 * STORY_SECOND,
+		       (read = read_inside_a_spill(story, &core)) != NULL);
+	read->burst_ns =
+		story->world.now_ns + 60 * STORY_SECOND; /* a long pause of a paced reply */
+	STORY_AWAIT_IN(story, STORY_MS / 50, 60 * STORY_SECOND,
+		       store_log_start(read->group->log).offset > read->next);
+	assert_true(read->used);
+	read->burst_ns = core->slots_due_ns = 0;
+	sim_node_turn(&story->world, core->config.node);
+	assert_false(read->used);
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -91,6 +129,7 @@ int main(void)
 		cmocka_unit_test(a_leader_loses_power_inside_a_spill),
 		cmocka_unit_test(an_abandoned_spill_does_not_stay_last),
 		cmocka_unit_test(spills_continue_after_full_disks),
+		cmocka_unit_test(a_trim_ends_a_read_inside_a_spill),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

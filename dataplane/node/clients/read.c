@@ -240,6 +240,8 @@ static enum qr_error find_record(struct dp_core *core, struct dp_read *read, str
 		return QR_BUSY;
 	if (read->base.end == 0 && read->spilled.count == 0)
 		return find_entry(core, read, source);
+	if (read->base.end == 0 && read->next < dp_group_kept(read->group))
+		return QR_BUSY; /* Retention has overtaken the read inside a spilled record. */
 	error = read->spilled.count != 0 ? dp_spilled_find(core, read, &source->bytes)
 					 : dp_base_find_piece(core, read, &source->piece);
 	if (error == QR_BUSY)
