@@ -101,7 +101,8 @@ static bool lacks_leader(const struct ctl_state_log *log, const struct ctl_clust
 }
 
 /*
- * Say what only the archive may have of the named log, or of all logs if `name` is NULL. Returns a text to free(), or NULL if there is nothing.
+ * Say what only the archive may have of the named log, or of all logs if `name` is NULL.
+ * Returns a text to free(), or NULL if there is nothing.
  */
 static char *describe_offloaded(const struct ctl_state *state, const struct ctl_cluster *cluster,
 				const char *name)
@@ -115,7 +116,7 @@ static char *describe_offloaded(const struct ctl_state *state, const struct ctl_
 		const struct qr_log_settings settings =
 			qr_settings_resolve(log->settings, &(struct qr_log_settings){0});
 
-		/* Tools alter a new log before it has leaders, so a named one needs a local limit. */
+		/* Tools alter new logs that lack leaders, so a named log needs a local limit. */
 		if ((name == NULL ||
 		     (strcmp(name, log->name) == 0 && qr_settings_offload(&settings))) &&
 		    lacks_leader(log, cluster)) {

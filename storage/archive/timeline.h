@@ -60,7 +60,7 @@ static inline bool archive_is_volume(const struct archive_object *object)
 	       object->first != ARCHIVE_LINK;
 }
 
-/** Write the path of the timeline, or of its sibling `owner` unless that is 0. Returns the length. */
+/** Write the path of the timeline `owner`, where 0 means this one. Returns the length. */
 int archive_print_path(const struct archive_timeline *timeline, uint64_t owner,
 		       char room[ARCHIVE_NAME_BYTES]);
 /** Returns `room`. */

@@ -75,7 +75,7 @@ bool dp_archive_find_offload(struct dp_core *core, struct dp_group *group, bool 
 			     struct store_start *ret_start);
 /** The offloaded records before the returned offset have passed the retention age. */
 qr_offset dp_archive_expired_end(struct dp_core *core, struct dp_group *group);
-/** The end of a compacted base that keeps the log from offloading, or 0. Bases cannot be recalled. */
+/** The end of a compacted base that prevents offloading, or 0. Bases cannot be recalled. */
 qr_offset dp_archive_obstacle(const struct dp_group *group);
 /** The mark that a leader waits for, as in struct wire_health_group. */
 qr_index dp_archive_wanted(const struct dp_core *core, const struct dp_group *group);
