@@ -149,10 +149,11 @@ static bool prune_timeline(struct retirement *retirement, uint64_t owner)
 	(void)snprintf(logs, sizeof(logs), "%.128s/logs/", path);
 	for (size_t f = 0; is_done && f < sizeof(unpinned) / sizeof(unpinned[0]); f++)
 		is_done = tool_round_prune(round, unpinned[f], NULL);
-	if (is_done)
+	if (is_done) {
 		(void)tool_round_note(
 			round, archive_bucket_list(round->timeline.bucket, &listing, &problem),
 			&problem);
+	}
 	if (!tool_round_flush(round) || round->problem.text[0] != '\0')
 		return false;
 	if (retirement->kept_bytes != 0) {

@@ -182,9 +182,10 @@ static bool sweep_logs(struct tool_round *round, const struct archive_point *anc
 	if (load_pins(round, &pins)) {
 		/* Time may run out, so each sweep begins elsewhere. */
 		tool_round_begin_step(round, round->interval_ns / 2);
-		for (uint32_t r = 0; r < count; r++)
+		for (uint32_t r = 0; r < count; r++) {
 			has_changed |= sweep_log(round, anchor, &pins,
 						 &rows[(round->time_ns + r) % count]);
+		}
 	}
 	tool_pins_fini(&pins);
 	for (uint32_t r = 0; r < count; r++) {
