@@ -59,7 +59,7 @@ bool dp_archive_find_offload(struct dp_core *core, struct dp_group *group, bool 
 	    !dp_group_reclaims(core, group) ||
 	    group->partition->switched[STORE_FORMAT_PACKED] == 0 || dp_archive_obstacle(group) != 0)
 		return false;
-	if (dp_group_base(group).id != 0) { /* all its records are deleted */
+	if (dp_group_base(group).id != 0) { /* All records of the base are deleted. */
 		(void)dp_cursors_delete(core, group, WIRE_BASE_CURSOR);
 		return false;
 	}

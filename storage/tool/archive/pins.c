@@ -60,7 +60,7 @@ static enum qr_error read_timeline(struct tool_pins *pins, const struct archive_
 	for (uint32_t tried = 0; tried < TOOL_POINTS_TRIED; tried++) {
 		enum qr_error error = archive_walk_next(&walk, &object, problem);
 
-		if (error == QR_NOT_FOUND && tried == 0) /* It may already have links. */
+		if (error == QR_NOT_FOUND && tried == 0) /* Links precede the first point. */
 			archive_buffer_add(&pins->unretired, &id, sizeof(id));
 		if (error == QR_NOT_FOUND)
 			break;

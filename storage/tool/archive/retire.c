@@ -205,7 +205,7 @@ int tool_archive_retire(const struct tool_options *options)
 			      "--yes: remove the other options");
 		return TOOL_USAGE;
 	}
-	/* Whoever can read the tombstone must also be able to read the pins. */
+	/* The tombstone needs the timeline's own key, because another key hides the pins. */
 	if (options->keys.count > 1) {
 		tool_complain(
 			"the key file has several keys: give a file with only this timeline's");

@@ -86,7 +86,7 @@ bool tool_round_prune(struct tool_round *round, struct archive_object from,
 			   : delete_range(round, from, UINT64_MAX);
 }
 
-/** A retired timeline has no cluster, so those that link to it apply their retention there. */
+/** A retired timeline has no cluster, so the linking clusters apply their retention there. */
 static bool prune_retired(struct tool_round *round, const struct tool_pins *pins, qr_group group)
 {
 	TOOL_EACH (const uint64_t, id, pins->retired) {
