@@ -302,8 +302,10 @@ static void publish(struct ctl_archiver *archiver, const json_t *answer)
 	next.requests += ctl_json_number(answer, "requests");
 	next.uploaded_bytes += ctl_json_number(answer, "uploaded_bytes");
 	next.is_current = json_object_get(answer, "newest_ns") != NULL;
-	if (next.is_current)
+	if (next.is_current) {
 		next.slowest = (qr_group)ctl_json_number(answer, "slowest");
+		next.silent = strtoull(ctl_json_word(answer, "silent"), NULL, 16);
+	}
 	if (ctl_json_number(answer, "newest_ns") != 0) {
 		next.oldest_ms =
 			(ctl_json_number(answer, "oldest_ns") + QR_NS_PER_MS - 1) / QR_NS_PER_MS;
@@ -471,17 +473,15 @@ void ctl_archiver_note_unreadable(struct ctl_archiver *archiver, const char *cau
 	(void)pthread_mutex_unlock(&archiver->thread.lock);
 }
 
-json_t *ctl_archiver_unreadable(struct ctl_archiver *archiver)
+char *ctl_archiver_unreadable(struct ctl_archiver *archiver)
 {
-	json_t *warning = NULL;
+	char *failure = NULL;
 
 	(void)pthread_mutex_lock(&archiver->thread.lock);
-	if (ctl_clock_now() < archiver->unreadable_until_ns) {
-		warning = json_sprintf("ARCHIVE UNREADABLE on node %u, a moment ago: %s",
-				       archiver->daemon->node, archiver->unreadable);
-	}
+	if (ctl_clock_now() < archiver->unreadable_until_ns)
+		failure = ctl_heap_print("%s", archiver->unreadable);
 	(void)pthread_mutex_unlock(&archiver->thread.lock);
-	return warning;
+	return failure;
 }
 
 enum qr_error ctl_archiver_start(struct ctl_daemon *daemon)

@@ -13,6 +13,7 @@ struct ctl_archive_progress {
 	uint64_t oldest_ms;
 	uint64_t newest_ms;
 	qr_group slowest;
+	uint64_t silent; /* a silent timeline whose pins hold back deletions, or 0 */
 	uint64_t requests;
 	uint64_t uploaded_bytes;
 };
@@ -26,8 +27,8 @@ struct ctl_archive_progress ctl_archiver_progress(struct ctl_archiver *archiver,
 						  const char *timeline);
 /** Log why offloaded records cannot be read. The status shows that for a while. Any thread. */
 void ctl_archiver_note_unreadable(struct ctl_archiver *archiver, const char *cause);
-/** That warning, as a new string; NULL if there is none. */
-json_t *ctl_archiver_unreadable(struct ctl_archiver *archiver);
+/** The failure of a recent recall, which the caller frees, or NULL. */
+char *ctl_archiver_unreadable(struct ctl_archiver *archiver);
 /** A new random id. */
 struct ctl_text ctl_archive_draw_id(void);
 

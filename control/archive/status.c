@@ -5,6 +5,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #define LATE_INTERVALS 3
@@ -77,6 +78,28 @@ static json_t *explain_delay(const struct ctl_daemon *daemon, const struct ctl_a
 	return problem;
 }
 
+/** The failure names an object, whose folder gives the partition. */
+static void warn_of_recall(const struct ctl_daemon *daemon, const struct ctl_cluster *cluster,
+			   json_t *problems)
+{
+	char *failure = ctl_archiver_unreadable(daemon->archiver);
+	char *name = NULL;
+
+	if (failure == NULL)
+		return;
+	for (const char *at = failure; name == NULL && (at = strstr(at, "logs/")) != NULL;) {
+		at += strlen("logs/");
+		if (strspn(at, "0123456789abcdef") == 2 * sizeof(qr_group))
+			name = ctl_health_group_name(cluster, (qr_group)strtoul(at, NULL, 16));
+	}
+	(void)json_array_append_new(
+		problems,
+		json_sprintf("ARCHIVE UNREADABLE on node %u, a moment ago: %s%s%s", daemon->node,
+			     name != NULL ? name : "", name != NULL ? ": " : "", failure));
+	free(name);
+	free(failure);
+}
+
 #define ALWAYS(X)                                                                                  \
 	X(FLAG, enabled, "If false, the optional members are absent", archive != NULL)             \
 	X(WHOLE, offloaded_records, "Only the archive has them",                                   \
@@ -94,6 +117,8 @@ static json_t *explain_delay(const struct ctl_daemon *daemon, const struct ctl_a
 	X(WHOLE, newest_ms, "The newest, as far as this daemon knows", newest_ms,                  \
 	  .optional = true)                                                                        \
 	X(WHOLE, lag_ms, "Since then, or else since the timeline began", lag_ms, .optional = true) \
+	X(FLAG, pinned, "A silent timeline keeps expired records", progress.silent != 0,           \
+	  .optional = true)                                                                        \
 	X(WHOLE, requests, "Of this daemon's rounds", progress.requests, .optional = true)         \
 	X(WHOLE, uploaded_bytes, "Likewise", progress.uploaded_bytes, .optional = true)            \
 	X(LIST, nodes, "", nodes_json(archive, cluster, problems), .of = &node_resource,           \
@@ -116,7 +141,14 @@ static void describe(const struct ctl_daemon *daemon, const struct ctl_state_arc
 		progress.newest_ms == 0 && ctl_clock_wall_ms() - daemon->started_ms < LATE_GRACE_MS;
 
 	ENABLED(CTL_SET);
-	(void)json_array_append_new(problems, ctl_archiver_unreadable(daemon->archiver));
+	warn_of_recall(daemon, cluster, problems);
+	if (progress.silent != 0) {
+		ctl_json_append(problems,
+				json_sprintf("ARCHIVE PINNED: timeline %016" PRIx64
+					     " is silent, and keeps expired records in the bucket; "
+					     "if it has ended, run 'quorate archive retire'",
+					     progress.silent));
+	}
 	if (lag_ms > LATE_INTERVALS * archive->interval_ms + LATE_GRACE_MS &&
 	    own->problem[0] == '\0' && !has_just_started)
 		ctl_json_append(problems, explain_delay(daemon, own, cluster, &progress));

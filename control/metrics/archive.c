@@ -11,6 +11,8 @@ static const struct ctl_family families[] = {
 	 "The age of that time, or else of the timeline."},
 	{"quorate_archive_interval_seconds", CTL_FAMILY_GAUGE, "The time between rounds."},
 	{"quorate_archive_fails", CTL_FAMILY_GAUGE, "1 if this node's last round failed."},
+	{"quorate_archive_pinned", CTL_FAMILY_GAUGE,
+	 "1 if a silent timeline keeps expired records in the bucket."},
 	{"quorate_archive_requests", CTL_FAMILY_COUNTER, "Requests of this node to the bucket."},
 	{"quorate_archive_uploaded_bytes", CTL_FAMILY_COUNTER,
 	 "Bytes that this node has uploaded."},
@@ -25,6 +27,7 @@ void ctl_metrics_archive(struct ctl_page *page, const struct ctl_metrics_input *
 					       (double)ctl_json_number(status, "lag_ms") / 1e3,
 					       (double)ctl_json_number(status, "interval_ms") / 1e3,
 					       strcmp(ctl_json_word(own, "state"), "failed") == 0,
+					       json_is_true(json_object_get(status, "pinned")),
 					       (double)ctl_json_number(status, "requests"),
 					       (double)ctl_json_number(status, "uploaded_bytes")}};
 

@@ -319,6 +319,16 @@ groups:
           description: >-
             'quorate archive status' names the cause. See "When it fails" in archive.md.
 
+      - alert: QuorateArchivePinned
+        expr: max by (cluster) (quorate_archive_pinned) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "a silent timeline keeps expired records in the bucket"
+          description: >-
+            'quorate archive status' names the timeline. Retire it if it has ended. See "Timelines" in archive.md.
+
       - alert: QuorateArchiveUnreadable
         expr: sum by (cluster, node) (rate(quorate_failed_recalls_total[2m])) > 0
         for: 5m

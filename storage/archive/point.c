@@ -7,7 +7,8 @@
 #include "consensus/base/search.h"
 
 /* clang-format off */
-#define POINT_FIELDS(X) X(64, cluster) X(64, listed_ns) X(64, bundle_ns) X(64, oldest_ns)
+#define POINT_FIELDS(X) \
+	X(64, cluster) X(64, listed_ns) X(64, bundle_ns) X(64, oldest_ns) X(64, silent)
 #define ROW_FIELDS(X) \
 	X(32, group) X(32, partition) X(32, geometry.segment_blocks) X(32, geometry.stride_blocks) \
 	X(64, configuration.voters) X(64, configuration.voters_outgoing) \

@@ -57,6 +57,7 @@ struct archive_point {
 	uint64_t listed_ns;	    /* the rows include all partitions of this time */
 	uint64_t bundle_ns;	    /* of the newest bundle */
 	uint64_t oldest_ns;	    /* earlier times have left the restore window */
+	uint64_t silent;	    /* a silent timeline whose pins hold back deletions, or 0 */
 	struct archive_buffer rows; /* of struct archive_row, ascending by group */
 };
 

@@ -107,7 +107,7 @@ static const struct argp_option options_known[] = {
 	{"first-group", OPTION_FIRST_GROUP, "N", 0, "restore --log: the new group of partition 0",
 	 0},
 	{"yes", OPTION_YES, NULL, 0, "archive retire: confirm the deletion", 0},
-	{"force", OPTION_FORCE, NULL, 0, "archive retire: even without a newer timeline", 0},
+	{"force", OPTION_FORCE, NULL, 0, "archive retire: even if the timeline may be in use", 0},
 	{"archive-key", OPTION_ARCHIVE_KEY, "FILE", 0,
 	 "backup: encrypt with the first key of this file; restore: decrypt with any of its keys",
 	 0},

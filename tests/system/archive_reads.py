@@ -36,6 +36,16 @@ def append(site, count, size):
   site.values += values
 
 
+def abort(site):
+  """Append a transaction's records, and abort it."""
+  end = site.nodes.end(LOG)
+  with connect(site.nodes) as client, client.transactor() as transactor, contextlib.suppress(KeyError), transactor.transaction() as transaction:
+    for _ in range(100):
+      transaction.send(LOG, "aborted" * 1000)
+    wait_for(lambda: site.nodes.end(LOG) > end, 60, "the log has uncommitted records")
+    raise KeyError
+
+
 def push_out(site):
   """Append until all that the log has now is offloaded."""
   def is_offloaded():
@@ -64,11 +74,7 @@ def offloading(site):
   config = {"remote.storage.enable": "true", "local.retention.bytes": "1000000", "max.message.bytes": "4000000"}
   wait_for(lambda: not admin.create_topics([NewTopic(LOG, 1, 3, config=config)])[LOG].exception(60), 60, "the topic")
   append(site, 2000, 100)
-  with connect(nodes) as client, client.transactor() as transactor, contextlib.suppress(KeyError), transactor.transaction() as transaction:
-    for _ in range(100):
-      transaction.send(LOG, "aborted" * 1000)
-    wait_for(lambda: nodes.end(LOG) > 2000, 60, "the log has uncommitted records")
-    raise KeyError
+  abort(site)
   append(site, 1, 3000000)
   site.moment_s, site.moment_offset = time.time(), nodes.end(LOG)
   append(site, 2000, 10000)
@@ -101,7 +107,9 @@ def faults(site):
     append(site, 1, 10)
     equal(site.nodes.quorate("read", LOG, "--since", f"@{moment_s:.6f}").stdout.split(), site.values[-1:], "a search for a recent time")
   check("missing" in site.nodes.quorate_log("archive", "verify", *source(site.archive)[1:], status=1), "verify names no volume")
-  check(any("ARCHIVE UNREADABLE" in str(site.daemons.api(node).get("/v1/archive")) for node in site.nodes.nodes), "no daemon says why")
+  advice = f"ARCHIVE UNREADABLE on node ., a moment ago: {LOG}/0: .* continues at offset {min(volumes(site))}:"
+  wait_for(lambda: site.nodes.quorate("read", LOG, "--timeout", "1", check=False) and
+           any(re.search(advice, str(site.daemons.api(node).get("/v1/archive"))) for node in site.nodes.nodes), 60, "a daemon says why")
   objects[name] = intact
 
 

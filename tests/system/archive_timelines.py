@@ -3,6 +3,7 @@
 
 import contextlib
 import itertools
+import re
 import shutil
 import subprocess
 import time
@@ -12,7 +13,7 @@ import archiving
 import buckets
 import controld
 import tap
-from archive_reads import LOG, SETTINGS, append, expect_all, push_out
+from archive_reads import LOG, SETTINGS, abort, append, expect_all, push_out
 from cluster import new_key, wait_for
 from restoring import restore, source
 from tap import check, equal
@@ -27,6 +28,7 @@ def running():
     nodes.quorate("log", "create", LOG, "--nodes", "1", "--local-bytes", "1M")
     archive.enable(interval="300ms")
     append(site, 1, 10)
+    abort(site)
     site.ends = []
     for _ in range(5):
       push_out(site)
@@ -72,18 +74,39 @@ def expect_all_from_bucket(site):
   expect_all(site)
 
 
-def trial(site):
-  """A cluster keeps trimmed records while a trial restore reads them, and deletes them once that is retired"""
+@contextlib.contextmanager
+def restored(site, *origin):
+  """A second cluster with the site's name and key."""
   settings = {"cluster": {"name": site.nodes.name}, "control": {"nodes": "1"}, **SETTINGS}
   with tap.small_cluster(settings, nodes=1, security="key") as nodes, controld.Daemons(nodes) as daemons:
     nodes.name = site.nodes.name
     shutil.copy(site.nodes.key_file, nodes.key_file)
-    copy = types.SimpleNamespace(nodes=nodes, daemons=daemons, archive=archiving.Archive(nodes), values=list(site.values))
-    restore(nodes, *source(site.archive))
+    restore(nodes, *origin)
     nodes.start()
     daemons.start()
+    yield types.SimpleNamespace(nodes=nodes, daemons=daemons, archive=archiving.Archive(nodes), values=list(site.values))
+
+
+def await_warning(site, pattern):
+  return wait_for(lambda: re.search(pattern, str(site.archive.status())), 120, pattern)
+
+
+def expect_stall_protected(site):
+  status = site.archive.status()
+  site.daemons.stop(1)
+  await_end(site, site.first)
+  check(time.time() * 1000 - status["newest_ms"] > status["newest_ms"] - status["oldest_ms"], "a short stall counts as the timeline's end")
+  site.daemons.start()
+  site.daemons.wait_ready()
+
+
+def trial(site):
+  """A cluster keeps trimmed records for a trial restore, warns once that is silent, and deletes them once it is retired"""
+  with restored(site, *source(site.archive)) as copy:
     copy.archive.wait_restorable()
     timeline = copy.archive.status()["timeline"]
+    expect_stall_protected(site)
+    site.nodes.quorate_log("backup", site.nodes.data(1), "-o", f"{site.nodes.directory}/backup")
     site.archive.enable("--window", "1s", interval="300ms")
     trim(site, site.ends[1])
     moment_ms = (time.time() + SWEEP_S) * 1000
@@ -91,10 +114,24 @@ def trial(site):
     expect_all(copy)
     for live in site.first, timeline:
       check("may still be in use" in tool(site, "retire", "--timeline", live, status=1), "a live timeline can be retired")
+  await_warning(site, f"ARCHIVE PINNED: timeline {timeline}")
+  equal(first_offset(site, site.first), 0, "the first archived offset while the trial is silent")
   check("was deleted" in retire(site, timeline), "the trial's timeline stays")
   equal(names(site, timeline), set(), "the trial's objects")
-  wait_for(lambda: first_offset(site, site.first) != 0, 120, "the trimmed volumes are deleted")
+  wait_for(lambda: first_offset(site, site.first) != 0 and not site.archive.status()["problems"], 120, "the trimmed volumes are deleted")
   expect_all(site)
+
+
+def old_backup(site):
+  """A backup from before a trim gives up only the offloaded records that its source has deleted since"""
+  with restored(site, f"{site.nodes.directory}/backup") as copy:
+    first = int(await_warning(copy, r"before offset (\d+) are neither")[1])
+    equal(first, first_offset(site, site.first), "the named offset")
+    copy.nodes.quorate("log", "trim", LOG, "--before", str(first), "--yes")
+    copy.archive.wait_restorable()
+    check(copy.nodes.quorate("read", LOG, "--timeout", "60").stdout.split()[-len(site.values):] == site.values, "the records differ")
+    timeline = copy.archive.status()["timeline"]
+  retire(site, timeline)
 
 
 def retirement(site):
@@ -165,9 +202,10 @@ def moving(site):
   old = site.archive.status()["timeline"]
   copy()
   push_out(site)
+  push_out(site)
   site.archive.url = site.server.url("bucket/moved", timeout=1)
   site.archive.enable("--force", interval="300ms", check=False)
-  wait_for(lambda: "neither on this node nor in this archive" in str(site.archive.status()), 60, "the missing records are named")
+  await_warning(site, "neither on this node nor in this archive")
   copy()
   site.archive.wait_restorable()
   for name in names(site, "prefix/"):
@@ -188,4 +226,4 @@ def deletion(site):
   equal(set(site.server.objects), {"moved/quorate-archive"}, "what is left")
 
 
-tap.run([trial, retirement, unused, retention, moving, deletion], running)
+tap.run([trial, old_backup, retirement, unused, retention, moving, deletion], running)

@@ -136,10 +136,11 @@ static json_t *describe(const struct archive_point *point)
 		(void)json_array_append_new(marks, json_pack("[I, I]", (json_int_t)row->group,
 							     (json_int_t)row->volumes.index));
 	}
-	return json_pack("{s:I, s:I, s:I, s:I, s:o}", "listed_ns", (json_int_t)point->listed_ns,
-			 "oldest_ns", (json_int_t)point->oldest_ns, "newest_ns",
-			 (json_int_t)archive_point_time(point), "slowest",
-			 (json_int_t)slowest->group, "marks", marks);
+	return json_pack("{s:I, s:I, s:I, s:I, s:o, s:o}", "listed_ns",
+			 (json_int_t)point->listed_ns, "oldest_ns", (json_int_t)point->oldest_ns,
+			 "newest_ns", (json_int_t)archive_point_time(point), "slowest",
+			 (json_int_t)slowest->group, "marks", marks, "silent",
+			 json_sprintf("%016" PRIx64, point->silent));
 }
 
 int tool_archive_round(const struct tool_options *options)

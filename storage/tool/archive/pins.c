@@ -8,8 +8,10 @@
 #include "storage/tool/backup.h"
 
 /* A partition that is not uploaded yet may still get a link, of unknown length. */
-void tool_pins_add(struct archive_point *pins, const struct archive_point *point)
+bool tool_pins_add(struct archive_point *pins, const struct archive_point *point)
 {
+	bool has_pins = false;
+
 	TOOL_EACH (const struct archive_row, row, point->rows) {
 		bool may_link = row->end.index == 0 && row->deleted_ns == 0;
 		qr_offset first = may_link ? row->kept : row->oldest_kept;
@@ -20,29 +22,26 @@ void tool_pins_add(struct archive_point *pins, const struct archive_point *point
 		pin = archive_point_add(pins, row->group);
 		pin->oldest_kept = pin->linked != 0 ? qr_earlier(pin->oldest_kept, first) : first;
 		pin->linked = may_link ? UINT64_MAX : qr_later(pin->linked, row->linked);
+		has_pins = true;
 	}
+	return has_pins;
 }
 
 /** A tombstone is an empty point, so only a holder of the key can retire a timeline. */
 static enum qr_error read_point(struct tool_pins *pins, const struct archive_timeline *timeline,
 				const struct archive_object *object, struct store_problem *problem)
 {
-	bool is_live = object->rank != ARCHIVE_TOMBSTONE && ~object->rank >= pins->live_since_ns;
 	struct archive_point point = {0};
-	enum qr_error error;
+	enum qr_error error = archive_get_point(timeline, object, &point, problem);
 
-	if (!is_live && !pins->includes_ended)
-		return QR_OK;
-	error = archive_get_point(timeline, object, &point, problem);
 	if (error == QR_OK) {
 		archive_buffer_add(object->rank == ARCHIVE_TOMBSTONE ? &pins->retired
 								     : &pins->unretired,
 				   &object->owner, sizeof(object->owner));
 		if (object->detail <= tool_wall_ns())
 			pins->newest_ns = qr_later(pins->newest_ns, object->detail);
-		if (is_live)
-			tool_pins_add(&pins->live, &point);
-		tool_pins_add(&pins->all, &point);
+		if (tool_pins_add(&pins->all, &point) && point.listed_ns < pins->live_since_ns)
+			pins->silent = object->owner;
 	}
 	archive_buffer_fini(&point.rows);
 	return error;
@@ -91,7 +90,6 @@ enum qr_error tool_pins_load(struct tool_pins *pins, const struct archive_timeli
 
 void tool_pins_fini(struct tool_pins *pins)
 {
-	archive_buffer_fini(&pins->live.rows);
 	archive_buffer_fini(&pins->all.rows);
 	archive_buffer_fini(&pins->retired);
 	archive_buffer_fini(&pins->unretired);

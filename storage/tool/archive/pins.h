@@ -7,15 +7,13 @@
 
 #include "storage/archive/timeline.h"
 
-/** The caller zeroes this, and sets the first two fields. */
+/** The caller zeroes this, and may set the first field. */
 struct tool_pins {
-	uint64_t live_since_ns; /* a timeline without a later point has ended */
-	bool includes_ended;
+	uint64_t live_since_ns; /* a timeline without a later point is silent */
 
-	/* Each row pins the records from its `oldest_kept` up to its `linked`. */
-	struct archive_point live;
-	struct archive_point all; /* complete only with `includes_ended` */
-	/* The ids of the timelines under this key, likewise: */
+	struct archive_point all; /* each row pins from its `oldest_kept` up to its `linked` */
+	uint64_t silent;	  /* the id of a silent timeline that has pins, or 0 */
+	/* The ids of the timelines under this key: */
 	struct archive_buffer retired;
 	struct archive_buffer unretired;
 	uint64_t newest_ns; /* the newest past time that one of the points can restore */
@@ -25,8 +23,8 @@ struct tool_pins {
 QR_MUST_USE enum qr_error tool_pins_load(struct tool_pins *pins,
 					 const struct archive_timeline *timeline,
 					 struct store_problem *ret_problem);
-/** Widen the pins by those of a point. */
-void tool_pins_add(struct archive_point *pins, const struct archive_point *point);
+/** Widen the pins by those of a point. Returns false if the point has none. */
+bool tool_pins_add(struct archive_point *pins, const struct archive_point *point);
 void tool_pins_fini(struct tool_pins *pins);
 
 #endif

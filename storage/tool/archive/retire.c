@@ -22,16 +22,34 @@ struct retirement {
 	uint64_t kept_bytes;
 };
 
-/** The time by which a running cluster would have written another point. */
+/** True if the timeline's own volumes hold offloaded records. */
+static bool has_offloaded(const struct archive_point *point)
+{
+	TOOL_EACH (const struct archive_row, row, point->rows) {
+		if (row->deleted_ns == 0 &&
+		    qr_later(row->kept, row->linked) < row->base.start.offset)
+			return true;
+	}
+	return false;
+}
+
+/**
+ * The time by which a running cluster would have written another point. Stalled uploads look like
+ * an end, so a timeline with the only copy of records gets as long as its window.
+ */
 static uint64_t overdue_ns(const struct tool_history *history)
 {
 	const struct archive_object *points = (void *)history->points.data;
+	const struct archive_point *newest = &history->newest;
 	size_t count = qr_earlier(history->points.size_bytes / sizeof(*points), PAUSES_SAMPLED);
 	qr_ns pause_ns = count > 1 ? 0 : TOOL_RECENT_NS;
 
 	for (size_t p = 1; p < count; p++)
 		pause_ns = qr_later(pause_ns, points[p].rank - points[p - 1].rank);
-	return history->newest.listed_ns + PAUSES_AWAITED * qr_earlier(pause_ns, PAUSE_MAX_NS);
+	pause_ns = PAUSES_AWAITED * qr_earlier(pause_ns, PAUSE_MAX_NS);
+	if (has_offloaded(newest) && newest->oldest_ns != 0)
+		pause_ns = qr_later(pause_ns, newest->listed_ns - newest->oldest_ns);
+	return newest->listed_ns + pause_ns;
 }
 
 static enum qr_error check_ended(const struct retirement *retirement,
@@ -48,8 +66,10 @@ static enum qr_error check_ended(const struct retirement *retirement,
 		return store_problem_set(
 			problem, QR_BUSY,
 			"this timeline may still be in use: compare its id with 'quorate archive "
-			"status', and wait until a newer one has run for a few rounds. With "
-			"--force, a cluster that still uses it loses its offloaded records");
+			"status', and wait until another one reaches %s. With "
+			"--force, a cluster that still uses it loses its offloaded records",
+			history->newest.listed_ns != 0 ? tool_time_text(overdue_ns(history)).text
+						       : "beyond its first point");
 	}
 	if (options->yes)
 		return QR_OK;
@@ -196,7 +216,7 @@ static bool retire(struct retirement *retirement, const struct tool_history *his
 
 int tool_archive_retire(const struct tool_options *options)
 {
-	static struct retirement retirement = {.pins.includes_ended = true};
+	static struct retirement retirement;
 	static struct tool_catalog catalog;
 	struct store_problem problem;
 

@@ -5,6 +5,7 @@
 #include "storage/tool/archive/serve.h"
 
 #include "storage/tool/archive/cache.h"
+#include "storage/tool/archive/catalog.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -24,35 +25,50 @@
 
 static _Atomic uint32_t connections;
 
+/** The first offset of the listing's first volume after the wanted entry, or 0. */
+static qr_offset find_sequel(const struct store_recall *wanted, const struct tool_cached *listing)
+{
+	TOOL_EACH (const struct archive_object, object, listing->bytes) {
+		if (archive_is_volume(object) &&
+		    !store_recall_is_after(wanted, object->valid_last, object->valid_end))
+			return object->first;
+	}
+	return 0;
+}
+
+static void complain_of_gap(qr_group group, qr_offset sequel)
+{
+	char extent[48] = "has no later one";
+	struct store_problem problem;
+
+	if (sequel != 0)
+		(void)snprintf(extent, sizeof(extent), "continues at offset %" PRIu64, sequel);
+	(void)store_problem_set(&problem, QR_NOT_FOUND,
+				"logs/%08x lacks a volume, and %s: run 'quorate archive verify'",
+				group, extent);
+	tool_cache_complain(&problem);
+}
+
 static bool find_volume(const struct store_recall *wanted, struct archive_object *ret_volume)
 {
 	struct tool_cache_key key = {
 		TOOL_CACHE_LISTING, .object = {ARCHIVE_LOGS, wanted->group, .rank = wanted->index}};
-	struct store_problem problem;
+	qr_offset sequel = 0;
 
 	for (bool has_more = true; !tool_cache_find_volume(wanted, ret_volume);) {
 		struct tool_cached *listing = has_more ? tool_cache_take(&key) : NULL;
 		const struct archive_object *last;
 
-		if (!has_more) {
-			(void)store_problem_set(
-				&problem, QR_NOT_FOUND,
-				"logs/%08x lacks the volume with %s %" PRIu64
-				": run 'quorate archive verify'",
-				wanted->group,
-				wanted->offset == STORE_RECALL_BY_INDEX ? "entry" : "offset",
-				wanted->offset == STORE_RECALL_BY_INDEX ? wanted->index
-									: wanted->offset);
-			tool_cache_complain(&problem);
-		}
+		if (!has_more)
+			complain_of_gap(wanted->group, sequel);
 		if (listing == NULL)
 			return false;
+		sequel = find_sequel(wanted, listing);
 		has_more = listing->bytes.size_bytes == TOOL_LISTED_OBJECTS * sizeof(*last);
 		if (has_more) {
 			last = (const struct archive_object *)(void *)listing->bytes.data +
 			       TOOL_LISTED_OBJECTS - 1;
-			has_more = last->valid_last >= key.object.rank &&
-				   store_recall_is_after(wanted, last->valid_last, last->valid_end);
+			has_more = last->valid_last >= key.object.rank && sequel == 0;
 			key.object.rank = last->valid_last + 1;
 		}
 		tool_cache_release(listing);

@@ -10,8 +10,7 @@
 #include "storage/tool/archive/catalog.h"
 #include "storage/tool/archive/pins.h"
 
-#define PIN_MIN_NS (TOOL_NS_PER_S * 86400 * 7) /* Pins outlast an outage of this length. */
-#define OLD_POINTS_MIN 8u		       /* before a sweep is worth its requests */
+#define OLD_POINTS_MIN 8u /* before a sweep is worth its requests */
 
 /** Delete a folder's objects from `from` on, up to the volume or snapshot of rank `end`. */
 static bool delete_range(struct tool_round *round, struct archive_object from, uint64_t end)
@@ -109,7 +108,7 @@ static bool sweep_log(struct tool_round *round, const struct archive_point *anch
 		      const struct tool_pins *pins, struct archive_row *row)
 {
 	const struct archive_row *old = archive_point_find(anchor, row->group);
-	const struct archive_row *pin = archive_point_find(&pins->live, row->group);
+	const struct archive_row *pin = archive_point_find(&pins->all, row->group);
 	const struct archive_object from = {ARCHIVE_LOGS, .group = row->group};
 	qr_index end = old != NULL ? qr_earlier(old->base.index, row->base.index) : 0;
 	qr_offset kept = old != NULL ? old->kept : 0;
@@ -121,6 +120,7 @@ static bool sweep_log(struct tool_round *round, const struct archive_point *anch
 	if (pin != NULL && pin->oldest_kept < kept) {
 		kept = pin->oldest_kept;
 		keeps_more = true;
+		round->table.silent = pins->silent;
 	}
 	if ((keeps_more ? kept <= row->swept_kept : end <= row->swept) ||
 	    !tool_round_may_continue(round))
@@ -153,33 +153,20 @@ static bool release_pins(struct archive_point *table, const struct archive_point
 	return has_changed;
 }
 
-static bool load_pins(struct tool_round *round, struct tool_pins *pins)
-{
-	qr_ns extra_ns = qr_later(PIN_MIN_NS, round->window_ns) - round->window_ns;
-	struct store_problem problem;
-
-	pins->live_since_ns = qr_later(round->table.oldest_ns, extra_ns) - extra_ns;
-	TOOL_EACH (const struct archive_row, row, round->table.rows)
-		pins->includes_ended |= row->swept_kept < row->linked;
-	tool_pins_add(&pins->all, &round->table);
-	if (tool_round_note(round, tool_pins_load(pins, &round->timeline, &problem), &problem))
-		return true;
-	/* Damage in an ended timeline must not stop the deletions in this one. */
-	pins->includes_ended = false;
-	pins->retired.size_bytes = 0;
-	return tool_pins_load(pins, &round->timeline, &problem) == QR_OK;
-}
-
 /** Also drops the rows of deleted partitions. Returns true if the table has changed. */
 static bool sweep_logs(struct tool_round *round, const struct archive_point *anchor)
 {
 	struct archive_row *rows = archive_point_rows(&round->table);
 	bool has_changed = release_pins(&round->table, anchor);
 	uint32_t count = archive_point_count(&round->table);
-	struct tool_pins pins = {0};
+	struct tool_pins pins = {.live_since_ns = anchor->listed_ns};
+	uint64_t silent = round->table.silent;
+	struct store_problem problem;
 	uint32_t kept = 0;
 
-	if (load_pins(round, &pins)) {
+	(void)tool_pins_add(&pins.all, &round->table);
+	if (tool_round_note(round, tool_pins_load(&pins, &round->timeline, &problem), &problem)) {
+		round->table.silent = 0;
 		/* Time may run out, so each sweep begins elsewhere. */
 		tool_round_begin_step(round, round->interval_ns / 2);
 		for (uint32_t r = 0; r < count; r++) {
@@ -193,7 +180,7 @@ static bool sweep_logs(struct tool_round *round, const struct archive_point *anc
 			rows[kept++] = rows[r];
 	}
 	round->table.rows.size_bytes = kept * sizeof(*rows);
-	return has_changed;
+	return has_changed || silent != round->table.silent;
 }
 
 /** No bundle before this time holds an entry that the point needs, or that follows its ends. */

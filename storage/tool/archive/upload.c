@@ -148,21 +148,23 @@ static enum qr_error link_offloaded(struct upload *upload, const struct job *job
 	struct archive_row *row = job->row;
 	struct archive_object link = {ARCHIVE_LOGS, row->group, first->index, .first = ARCHIVE_LINK,
 				      .end = first->offset};
+	qr_offset available;
 	enum qr_error error;
 
 	if (row->kept >= first->offset)
 		return QR_OK;
 	if (job->partition->offloaded_end == 0)
 		return QR_AGAIN;
-	error = tool_find_owner(&upload->round->timeline, row, first, &link.digest,
+	error = tool_find_owner(&upload->round->timeline, row, first, &link.digest, &available,
 				&upload->problem);
 	if (error == QR_NOT_FOUND) {
 		return store_problem_set(
 			&upload->problem, error,
 			"%s/%u: the records before offset %" PRIu64
 			" are neither on this node nor in this archive: check its mount, finish "
-			"copying it, or enable the previous URL and key",
-			row->name, row->partition, first->offset);
+			"copying it, or enable the previous URL and key. If they have expired, "
+			"trim them",
+			row->name, row->partition, available);
 	}
 	if (error == QR_OK) {
 		archive_buffer_add(&upload->object, "link", strlen("link"));

@@ -16,9 +16,9 @@ static void a_point_has_the_documented_bytes(void **state)
 	*archive_point_add(&point, 9) = (struct archive_row){9, 2, "orders", .confirmed_ns = 40};
 	*archive_point_add(&point, 4) = (struct archive_row){4, .confirmed_ns = 7, .deleted_ns = 8};
 	archive_point_encode(&point, &bytes);
-	assert_int_equal(bytes.size_bytes, 32 + 2 * 307);
-	assert_int_equal(bytes.data[32 + 307 + 180], 40);
-	assert_string_equal((char *)bytes.data + 32 + 307 + 244, "orders");
+	assert_int_equal(bytes.size_bytes, 40 + 2 * 307);
+	assert_int_equal(bytes.data[40 + 307 + 180], 40);
+	assert_string_equal((char *)bytes.data + 40 + 307 + 244, "orders");
 	assert_int_equal(archive_point_decode(archive_buffer_span(&bytes), &point), QR_OK);
 	assert_int_equal(archive_point_time(&point), 40);
 	bytes.size_bytes--;
