@@ -11,7 +11,8 @@ void archive_volume_seal(struct archive_stream *stream, struct qr_span entries,
 {
 	uint8_t table[1 + ARCHIVE_PARTS_MAX * ROW_BYTES] = {0};
 	struct qr_writer rows = qr_writer_over(table + 1, sizeof(table) - 1);
-	struct archive_buffer parts = {0};
+	struct archive_buffer sealed_table = {0};
+	const size_t start_bytes = out->size_bytes;
 
 	/* The table has the stored sizes, so it is sealed last. */
 	for (stream->section = 1; entries.size_bytes != 0; table[0]++) {
@@ -28,16 +29,21 @@ void archive_volume_seal(struct archive_stream *stream, struct qr_span entries,
 		}
 		QR_ASSERT(part.size_bytes != 0);
 		qr_write_u32(&rows, (uint32_t)stream->section);
-		archive_seal(stream, part, entries.size_bytes == 0, &parts);
-		qr_write_u32(&rows, (uint32_t)parts.size_bytes);
+		archive_seal(stream, part, entries.size_bytes == 0, out);
+		qr_write_u32(&rows, (uint32_t)(out->size_bytes - start_bytes));
 		qr_write_u64(&rows, last.index);
 		qr_write_u64(&rows, last.first_offset + last.record_count);
 	}
 	stream->section = 0;
 	stream->has_ended = false;
-	archive_seal(stream, (struct qr_span){table, 1 + qr_writer_size(&rows)}, false, out);
-	archive_buffer_add(out, parts.data, parts.size_bytes);
-	archive_buffer_fini(&parts);
+	archive_seal(stream, (struct qr_span){table, 1 + qr_writer_size(&rows)}, false,
+		     &sealed_table);
+	(void)archive_buffer_reserve(out, sealed_table.size_bytes);
+	memmove(out->data + start_bytes + sealed_table.size_bytes, out->data + start_bytes,
+		out->size_bytes - start_bytes);
+	memcpy(out->data + start_bytes, sealed_table.data, sealed_table.size_bytes);
+	out->size_bytes += sealed_table.size_bytes;
+	archive_buffer_fini(&sealed_table);
 	stream->has_ended = true;
 }
 
