@@ -876,7 +876,7 @@ file, checks the URL, and waits for each node's first round. While records are o
 
 ## archive status
 
-Shows the settings, the times that can be restored, and each node's last round. It exits with 3 if a node cannot upload, or the archive is behind.
+Shows the settings, the times that can be restored, and each node's last round. It exits with 3 if it names a problem, such as a node that cannot upload.
 
 ## archive disable [--yes] [--force]
 

@@ -16,6 +16,7 @@ struct store_recall {
 	qr_index index;	  /* of the first wanted entry; with an offset, a lower bound of it */
 	qr_offset offset; /* of a record in that entry, or STORE_RECALL_BY_INDEX */
 	qr_index last;	  /* the node has the entries after this one */
+	qr_offset end;	  /* and the records from this one on */
 	qr_group group;
 	uint32_t is_ahead; /* the reader has got the preceding entries, and will want more */
 };

@@ -51,12 +51,11 @@ def tool(site, verb, *words, **options):
 
 
 def await_end(site, timeline):
-  wait_for(lambda: time.sleep(1) or "add --yes" in tool(site, "retire", "--timeline", timeline, status=1), 180, "the timeline counts as ended")
+  wait_for(lambda: time.sleep(1) or "add --yes" in tool(site, "retire", "--timeline", timeline, status=1), 600, "the timeline counts as ended")
 
 
 def retire(site, timeline):
-  await_end(site, timeline)
-  return tool(site, "retire", "--timeline", timeline, "--yes")
+  return tool(site, "retire", "--timeline", timeline, "--yes", "--force")
 
 
 def trim(site, before):
@@ -92,7 +91,7 @@ def await_warning(site, pattern):
 
 
 def expect_stall_protected(site):
-  status = site.archive.status()
+  status = wait_for(site.archive.status, 60, "the status")
   site.daemons.stop(1)
   await_end(site, site.first)
   check(time.time() * 1000 - status["newest_ms"] > status["newest_ms"] - status["oldest_ms"], "a short stall counts as the timeline's end")
@@ -100,25 +99,35 @@ def expect_stall_protected(site):
   site.daemons.wait_ready()
 
 
+def expect_damage_reported(site, timeline):
+  points = {name: site.server.objects[name] for name in names(site, f"{timeline}/points/")}
+  site.server.objects.update({name: data[:-1] for name, data in points.items()})
+  await_warning(site, f"ARCHIVE FAILS.*{timeline}/points/")
+  equal(first_offset(site, site.first), 0, "the first archived offset while the pins are unknown")
+  site.server.objects.update(points)
+
+
 def trial(site):
   """A cluster keeps trimmed records for a trial restore, warns once that is silent, and deletes them once it is retired"""
   with restored(site, *source(site.archive)) as copy:
     copy.archive.wait_restorable()
     timeline = copy.archive.status()["timeline"]
+    check("may still be in use" in tool(site, "retire", "--timeline", site.first, status=1), "a live timeline can be retired")
     expect_stall_protected(site)
     site.nodes.quorate_log("backup", site.nodes.data(1), "-o", f"{site.nodes.directory}/backup")
     site.archive.enable("--window", "1s", interval="300ms")
+    site.untrimmed = list(site.values)
     trim(site, site.ends[1])
     moment_ms = (time.time() + SWEEP_S) * 1000
     wait_for(lambda: time.sleep(1) or site.archive.status()["oldest_ms"] > moment_ms, 120, "the trim has left the window")
     expect_all(copy)
-    for live in site.first, timeline:
-      check("may still be in use" in tool(site, "retire", "--timeline", live, status=1), "a live timeline can be retired")
+    check("may still be in use" in tool(site, "retire", "--timeline", timeline, status=1), "a live trial can be retired")
   await_warning(site, f"ARCHIVE PINNED: timeline {timeline}")
   equal(first_offset(site, site.first), 0, "the first archived offset while the trial is silent")
+  expect_damage_reported(site, timeline)
   check("was deleted" in retire(site, timeline), "the trial's timeline stays")
   equal(names(site, timeline), set(), "the trial's objects")
-  wait_for(lambda: first_offset(site, site.first) != 0 and not site.archive.status()["problems"], 120, "the trimmed volumes are deleted")
+  wait_for(lambda: first_offset(site, site.first) != 0 and site.archive.status().get("problems") == [], 120, "the trimmed volumes are deleted")
   expect_all(site)
 
 
@@ -129,7 +138,8 @@ def old_backup(site):
     equal(first, first_offset(site, site.first), "the named offset")
     copy.nodes.quorate("log", "trim", LOG, "--before", str(first), "--yes")
     copy.archive.wait_restorable()
-    check(copy.nodes.quorate("read", LOG, "--timeout", "60").stdout.split()[-len(site.values):] == site.values, "the records differ")
+    copy.values = site.untrimmed[first - site.ends[-1]:]
+    expect_all(copy)
     timeline = copy.archive.status()["timeline"]
   retire(site, timeline)
 
@@ -176,6 +186,7 @@ def unused(site):
   site.archive.wait_restorable()
   timeline = site.archive.status()["timeline"]
   site.archive.enable("--new-timeline", interval="300ms")
+  site.archive.wait_restorable()
   retire(site, timeline)
   equal(names(site, timeline), set(), "its objects")
   retire(site, site.third)
@@ -210,7 +221,7 @@ def moving(site):
   site.archive.wait_restorable()
   for name in names(site, "prefix/"):
     del site.server.objects[name]
-  tool(site, "retire", "--timeline", old, "--yes", "--force")  # with so short a window, the copied points have a long pause
+  retire(site, old)
   tool(site, "verify")
   expect_all_from_bucket(site)
 

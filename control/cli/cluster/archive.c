@@ -22,7 +22,7 @@
 
 static const char enable_doc[] =
 	"Copy all logs continuously to a bucket or a directory, or change the archive's settings.\v"
-	"It checks the URL, and waits for each node's first round. It exits with 3 if one fails. "
+	"It checks the URL, and waits for each node's first round. It exits with 3 on a problem. "
 	"A new URL or key begins a new timeline, which uploads everything again.\n\n"
 	"Example:\n"
 	"  quorate archive enable /mnt/archive --archive-key archive.key --window 30d";
@@ -31,7 +31,7 @@ static const char disable_doc[] = "Stop archiving. The objects stay, and can sti
 				  "  quorate archive disable --yes";
 static const char status_doc[] =
 	"Show the archive's settings, and the times that it can restore.\v"
-	"Exits with 3 if a node cannot upload, or the archive is behind.\n\n"
+	"Exits with 3 if it names a problem, such as a node that cannot upload.\n\n"
 	"Example:\n"
 	"  quorate archive status";
 

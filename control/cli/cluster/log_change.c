@@ -399,7 +399,8 @@ static void warn_of_archive(struct ctl_options *options)
 
 	if (ctl_api_call(options, &request, &status, "/v1/archive") == CTL_EXIT_OK &&
 	    json_is_true(json_object_get(status, "enabled")) &&
-	    json_array_size(json_object_get(status, "problems")) != 0) {
+	    json_array_size(json_object_get(status, "problems")) >
+		    (json_is_true(json_object_get(status, "pinned")) ? 1u : 0u)) {
 		ctl_complain("the archive fails or is behind, so it may not restore all of this "
 			     "log: see 'quorate archive status'");
 	}

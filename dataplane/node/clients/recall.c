@@ -62,6 +62,7 @@ static struct dp_recall *request(struct dp_core *core, const struct dp_group *gr
 	if (wanted.index == 0)
 		wanted.index = store_log_checkpoint_at(group->log, wanted.offset).index;
 	wanted.last = store_log_start(group->log).before;
+	wanted.end = store_log_start(group->log).offset;
 	*oldest = (struct dp_recall){DP_RECALL_PENDING, wanted, .changed_ns = core->now_ns};
 	core->recalls.unsent |= (uint64_t)1 << (oldest - slots);
 	return oldest;

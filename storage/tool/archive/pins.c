@@ -8,10 +8,8 @@
 #include "storage/tool/backup.h"
 
 /* A partition that is not uploaded yet may still get a link, of unknown length. */
-bool tool_pins_add(struct archive_point *pins, const struct archive_point *point)
+void tool_pins_add(struct archive_point *pins, const struct archive_point *point)
 {
-	bool has_pins = false;
-
 	TOOL_EACH (const struct archive_row, row, point->rows) {
 		bool may_link = row->end.index == 0 && row->deleted_ns == 0;
 		qr_offset first = may_link ? row->kept : row->oldest_kept;
@@ -22,9 +20,24 @@ bool tool_pins_add(struct archive_point *pins, const struct archive_point *point
 		pin = archive_point_add(pins, row->group);
 		pin->oldest_kept = pin->linked != 0 ? qr_earlier(pin->oldest_kept, first) : first;
 		pin->linked = may_link ? UINT64_MAX : qr_later(pin->linked, row->linked);
-		has_pins = true;
 	}
-	return has_pins;
+}
+
+static bool pins_expired_records(const struct archive_point *point,
+				 const struct archive_point *anchor)
+{
+	struct archive_point pins = {0};
+	bool has_expired = false;
+
+	tool_pins_add(&pins, point);
+	TOOL_EACH (const struct archive_row, pin, pins.rows) {
+		const struct archive_row *row = archive_point_find(anchor, pin->group);
+
+		has_expired |=
+			row != NULL && (row->deleted_ns != 0 || pin->oldest_kept < row->kept);
+	}
+	archive_buffer_fini(&pins.rows);
+	return has_expired;
 }
 
 /** A tombstone is an empty point, so only a holder of the key can retire a timeline. */
@@ -40,7 +53,9 @@ static enum qr_error read_point(struct tool_pins *pins, const struct archive_tim
 				   &object->owner, sizeof(object->owner));
 		if (object->detail <= tool_wall_ns())
 			pins->newest_ns = qr_later(pins->newest_ns, object->detail);
-		if (tool_pins_add(&pins->all, &point) && point.listed_ns < pins->live_since_ns)
+		tool_pins_add(&pins->all, &point);
+		if (pins->anchor != NULL && point.listed_ns < pins->anchor->listed_ns &&
+		    pins_expired_records(&point, pins->anchor))
 			pins->silent = object->owner;
 	}
 	archive_buffer_fini(&point.rows);

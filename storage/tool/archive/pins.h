@@ -9,10 +9,10 @@
 
 /** The caller zeroes this, and may set the first field. */
 struct tool_pins {
-	uint64_t live_since_ns; /* a timeline without a later point is silent */
+	const struct archive_point *anchor; /* a timeline without a later point is silent */
 
 	struct archive_point all; /* each row pins from its `oldest_kept` up to its `linked` */
-	uint64_t silent;	  /* the id of a silent timeline that has pins, or 0 */
+	uint64_t silent;	  /* a silent timeline that pins more than the anchor, or 0 */
 	/* The ids of the timelines under this key: */
 	struct archive_buffer retired;
 	struct archive_buffer unretired;
@@ -23,8 +23,8 @@ struct tool_pins {
 QR_MUST_USE enum qr_error tool_pins_load(struct tool_pins *pins,
 					 const struct archive_timeline *timeline,
 					 struct store_problem *ret_problem);
-/** Widen the pins by those of a point. Returns false if the point has none. */
-bool tool_pins_add(struct archive_point *pins, const struct archive_point *point);
+/** Widen the pins by those of a point. */
+void tool_pins_add(struct archive_point *pins, const struct archive_point *point);
 void tool_pins_fini(struct tool_pins *pins);
 
 #endif

@@ -22,12 +22,10 @@ struct retirement {
 	uint64_t kept_bytes;
 };
 
-/** True if the timeline's own volumes hold offloaded records. */
 static bool has_offloaded(const struct archive_point *point)
 {
 	TOOL_EACH (const struct archive_row, row, point->rows) {
-		if (row->deleted_ns == 0 &&
-		    qr_later(row->kept, row->linked) < row->base.start.offset)
+		if (row->deleted_ns == 0 && row->kept < row->base.start.offset)
 			return true;
 	}
 	return false;
@@ -35,7 +33,7 @@ static bool has_offloaded(const struct archive_point *point)
 
 /**
  * The time by which a running cluster would have written another point. Stalled uploads look like
- * an end, so a timeline with the only copy of records gets as long as its window.
+ * an end, so a timeline with offloaded records must be silent for as long as it reaches back.
  */
 static uint64_t overdue_ns(const struct tool_history *history)
 {

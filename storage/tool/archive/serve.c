@@ -25,24 +25,27 @@
 
 static _Atomic uint32_t connections;
 
-/** The first offset of the listing's first volume after the wanted entry, or 0. */
+/** Where the volumes or the node's own records continue after a gap. 0: no volume follows. */
 static qr_offset find_sequel(const struct store_recall *wanted, const struct tool_cached *listing)
 {
+	qr_offset first = UINT64_MAX;
+
 	TOOL_EACH (const struct archive_object, object, listing->bytes) {
 		if (archive_is_volume(object) &&
 		    !store_recall_is_after(wanted, object->valid_last, object->valid_end))
-			return object->first;
+			first = qr_earlier(first, object->first);
 	}
-	return 0;
+	return first != UINT64_MAX ? qr_earlier(first, wanted->end) : 0;
 }
 
 static void complain_of_gap(qr_group group, qr_offset sequel)
 {
-	char extent[48] = "has no later one";
+	char extent[64] = "has no later one";
 	struct store_problem problem;
 
 	if (sequel != 0)
-		(void)snprintf(extent, sizeof(extent), "continues at offset %" PRIu64, sequel);
+		(void)snprintf(extent, sizeof(extent), "the log continues at offset %" PRIu64,
+			       sequel);
 	(void)store_problem_set(&problem, QR_NOT_FOUND,
 				"logs/%08x lacks a volume, and %s: run 'quorate archive verify'",
 				group, extent);

@@ -37,18 +37,19 @@ static uint64_t with_margin(const struct tool_round *round, uint64_t time_ns)
 	return time_ns - qr_earlier(time_ns, qr_earlier(round->window_ns, TOOL_RECENT_NS));
 }
 
-/** Returns false if no sweep is due. */
+/** Returns false if no sweep is due. Only a sweep ends the warning of a silent timeline. */
 static bool load_anchor(struct tool_round *round, struct archive_point *anchor)
 {
 	struct archive_walk walk = {
 		&round->timeline,
 		{ARCHIVE_POINTS, .rank = ~with_margin(round, round->table.oldest_ns)},
 		.page_objects = OLD_POINTS_MIN};
+	uint32_t count = round->table.silent != 0 ? 1 : OLD_POINTS_MIN;
 	struct archive_object objects[OLD_POINTS_MIN];
 	struct store_problem problem;
 	enum qr_error error = QR_OK;
 
-	for (uint32_t o = 0; o < OLD_POINTS_MIN && error == QR_OK; o++)
+	for (uint32_t o = 0; o < count && error == QR_OK; o++)
 		error = archive_walk_next(&walk, &objects[o], &problem);
 	if (error == QR_OK)
 		error = archive_get_point(&round->timeline, &objects[0], anchor, &problem);
@@ -120,7 +121,6 @@ static bool sweep_log(struct tool_round *round, const struct archive_point *anch
 	if (pin != NULL && pin->oldest_kept < kept) {
 		kept = pin->oldest_kept;
 		keeps_more = true;
-		round->table.silent = pins->silent;
 	}
 	if ((keeps_more ? kept <= row->swept_kept : end <= row->swept) ||
 	    !tool_round_may_continue(round))
@@ -159,20 +159,22 @@ static bool sweep_logs(struct tool_round *round, const struct archive_point *anc
 	struct archive_row *rows = archive_point_rows(&round->table);
 	bool has_changed = release_pins(&round->table, anchor);
 	uint32_t count = archive_point_count(&round->table);
-	struct tool_pins pins = {.live_since_ns = anchor->listed_ns};
-	uint64_t silent = round->table.silent;
+	struct tool_pins pins = {.anchor = anchor};
 	struct store_problem problem;
 	uint32_t kept = 0;
 
-	(void)tool_pins_add(&pins.all, &round->table);
+	tool_pins_add(&pins.all, &round->table);
 	if (tool_round_note(round, tool_pins_load(&pins, &round->timeline, &problem), &problem)) {
-		round->table.silent = 0;
+		has_changed |= round->table.silent != pins.silent;
+		round->table.silent = pins.silent;
 		/* Time may run out, so each sweep begins elsewhere. */
 		tool_round_begin_step(round, round->interval_ns / 2);
 		for (uint32_t r = 0; r < count; r++) {
 			has_changed |= sweep_log(round, anchor, &pins,
 						 &rows[(round->time_ns + r) % count]);
 		}
+	} else {
+		round->deadline_ns = 0; /* The sweep is unfinished, so each round fails. */
 	}
 	tool_pins_fini(&pins);
 	for (uint32_t r = 0; r < count; r++) {
@@ -180,7 +182,7 @@ static bool sweep_logs(struct tool_round *round, const struct archive_point *anc
 			rows[kept++] = rows[r];
 	}
 	round->table.rows.size_bytes = kept * sizeof(*rows);
-	return has_changed || silent != round->table.silent;
+	return has_changed;
 }
 
 /** No bundle before this time holds an entry that the point needs, or that follows its ends. */
