@@ -246,6 +246,7 @@ struct dp_group {
 	bool rests;	  /* the group gets no ticks */
 	bool may_rest;	  /* the leader's heartbeats say so */
 	qr_nodes resting; /* followers that have said that they rest */
+	qr_nodes awake;	  /* and those that have denied it since the last offer */
 	struct dp_rest_share rest_share;
 	qr_ns rested_ns; /* when the rest began */
 

@@ -192,6 +192,30 @@ static void who_rests_by_mistake_is_woken(void **state)
 	end(story);
 }
 
+/* A follower accepts an offer and wakes at once, and the network swaps its two replies. */
+static void an_overtaken_reply_does_not_end_the_heartbeats(void **state)
+{
+	struct story *story = begin_at_rest(55, 2);
+	qr_node leader = story_leader(story);
+	struct dp_core *core = story->world.nodes[leader].core;
+	struct dp_group *group = story_group(story, leader);
+	struct qr_message reply = {.kind = QR_MESSAGE_HEARTBEAT_REPLY,
+				   .from = story_next(story, leader, 1),
+				   .term = group->status->term};
+
+	(void)state;
+	dp_rest_wake(core, group);
+	dp_rest_consider(core, group);
+	assert_true(group->may_rest);
+	dp_rest_hear(core, group, &reply);
+	reply.rests = true;
+	dp_rest_hear(core, group, &reply);
+	dp_rest_consider(core, group);
+	assert_false(group->rests);
+	STORY_AWAIT(story, all_rest(story));
+	end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -202,6 +226,7 @@ int main(void)
 		cmocka_unit_test(a_follower_that_starts_again_finds_its_leader),
 		cmocka_unit_test(logs_that_start_with_one_window_come_to_rest),
 		cmocka_unit_test(who_rests_by_mistake_is_woken),
+		cmocka_unit_test(an_overtaken_reply_does_not_end_the_heartbeats),
 	};
 
 	return cmocka_run_group_tests_name("sim/rest", tests, NULL, NULL);

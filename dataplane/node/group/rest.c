@@ -311,6 +311,7 @@ void dp_rest_consider(struct dp_core *core, struct dp_group *group)
 		return;
 	}
 	group->may_rest = true;
+	group->awake = 0;
 	if ((followers & ~group->resting) == 0)
 		begin_rest(core, group);
 }
@@ -335,8 +336,10 @@ void dp_rest_hear(struct dp_core *core, struct dp_group *group, const struct qr_
 			begin_rest(core, group);
 	} else if (message->kind == QR_MESSAGE_HEARTBEAT_REPLY && dp_group_is_leader(group) &&
 		   message->term == group->status->term) {
+		/* The reply of a follower that wakes may overtake the one with which it agreed. */
+		group->awake |= message->rests ? 0 : from;
 		group->resting =
-			message->rests && group->may_rest ? resting | from : resting & ~from;
+			group->may_rest ? (resting | from) & ~group->awake : resting & ~from;
 		if (group->resting != resting)
 			update_checksums(core, group);
 	}
