@@ -14,7 +14,7 @@ struct search {
 	struct archive_object from;
 	uint64_t chain;
 	qr_offset kept;
-	qr_offset *first; /* the earliest offset from which one of the timelines has the records */
+	struct tool_owner *owner;
 	struct store_problem *problem;
 };
 
@@ -59,9 +59,9 @@ static enum qr_error check_start(const struct search *search)
 		archive_list(search->timeline, from, OBJECTS_TRIED, &listed, search->problem);
 
 	TOOL_EACH (const struct archive_object, object, listed)
-		*search->first = qr_earlier(*search->first, object->first);
+		search->owner->first = qr_earlier(search->owner->first, object->first);
 	archive_buffer_fini(&listed);
-	return error == QR_OK && *search->first > search->kept ? QR_NOT_FOUND : error;
+	return error == QR_OK && search->owner->first > search->kept ? QR_NOT_FOUND : error;
 }
 
 static enum qr_error try_timeline(const struct search *search)
@@ -87,22 +87,21 @@ static enum qr_error try_timeline(const struct search *search)
 
 enum qr_error tool_find_owner(const struct archive_timeline *timeline,
 			      const struct archive_row *row, const struct store_prefix *prefix,
-			      uint64_t *ret_owner, qr_offset *ret_first,
-			      struct store_problem *ret_problem)
+			      struct tool_owner *ret_owner, struct store_problem *ret_problem)
 {
 	struct search search = {timeline,      {ARCHIVE_LOGS, row->group, .rank = prefix->index},
 				prefix->chain, row->kept,
-				ret_first,     ret_problem};
+				ret_owner,     ret_problem};
 	struct archive_buffer ids = {0};
 	enum qr_error error = archive_list_siblings(timeline, &ids, ret_problem);
 
-	*ret_first = prefix->offset;
+	ret_owner->first = prefix->offset;
 	if (error == QR_OK)
 		error = QR_NOT_FOUND;
 	TOOL_EACH (const uint64_t, id, ids) {
 		if (error != QR_NOT_FOUND)
 			break;
-		*ret_owner = search.from.owner = *id;
+		ret_owner->id = search.from.owner = *id;
 		error = try_timeline(&search);
 	}
 	archive_buffer_fini(&ids);

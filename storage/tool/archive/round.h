@@ -54,14 +54,21 @@ bool tool_round_may_continue(const struct tool_round *round);
 
 /** Upload new entries, and note them in the table. The table holds once the writer is flushed. */
 void tool_round_upload(struct tool_round *round);
+
+struct tool_owner {
+	uint64_t id;
+	qr_offset first; /* the earliest offset from which a timeline has the records */
+};
+
 /**
  * Find the timeline that has the row's kept entries up to `prefix`.
- * Errors: QR_NOT_FOUND  no timeline has the records before `ret_first`; others.
+ * Errors: QR_NOT_FOUND  no timeline has the records before the owner's `first`; others.
  */
 QR_MUST_USE enum qr_error tool_find_owner(const struct archive_timeline *timeline,
 					  const struct archive_row *row,
-					  const struct store_prefix *prefix, uint64_t *ret_owner,
-					  qr_offset *ret_first, struct store_problem *ret_problem);
+					  const struct store_prefix *prefix,
+					  struct tool_owner *ret_owner,
+					  struct store_problem *ret_problem);
 /** Delete what has left the restore window. Returns true if that has changed the table. */
 bool tool_round_sweep(struct tool_round *round);
 /** Delete a folder's objects before the pin, or all if that is NULL. Returns true if done. */

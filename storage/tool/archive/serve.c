@@ -43,9 +43,10 @@ static void complain_of_gap(qr_group group, qr_offset sequel)
 	char extent[64] = "has no later one";
 	struct store_problem problem;
 
-	if (sequel != 0)
+	if (sequel != 0) {
 		(void)snprintf(extent, sizeof(extent), "the log continues at offset %" PRIu64,
 			       sequel);
+	}
 	(void)store_problem_set(&problem, QR_NOT_FOUND,
 				"logs/%08x lacks a volume, and %s: run 'quorate archive verify'",
 				group, extent);

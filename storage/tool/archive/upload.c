@@ -148,15 +148,14 @@ static enum qr_error link_offloaded(struct upload *upload, const struct job *job
 	struct archive_row *row = job->row;
 	struct archive_object link = {ARCHIVE_LOGS, row->group, first->index, .first = ARCHIVE_LINK,
 				      .end = first->offset};
-	qr_offset available;
+	struct tool_owner owner = {0};
 	enum qr_error error;
 
 	if (row->kept >= first->offset)
 		return QR_OK;
 	if (job->partition->offloaded_end == 0)
 		return QR_AGAIN;
-	error = tool_find_owner(&upload->round->timeline, row, first, &link.digest, &available,
-				&upload->problem);
+	error = tool_find_owner(&upload->round->timeline, row, first, &owner, &upload->problem);
 	if (error == QR_NOT_FOUND) {
 		return store_problem_set(
 			&upload->problem, error,
@@ -164,9 +163,10 @@ static enum qr_error link_offloaded(struct upload *upload, const struct job *job
 			" are neither on this node nor in this archive: check its mount, finish "
 			"copying it, or enable the previous URL and key. If they have expired, "
 			"trim them",
-			row->name, row->partition, available);
+			row->name, row->partition, owner.first);
 	}
 	if (error == QR_OK) {
+		link.digest = owner.id;
 		archive_buffer_add(&upload->object, "link", strlen("link"));
 		tool_writer_put(&upload->round->writer, link, &upload->object);
 		if (row->linked == 0)
