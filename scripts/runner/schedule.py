@@ -196,11 +196,13 @@ class Scheduler:
         if outcomes:
           self.start_jobs()
         tick(self.running)
+      # SIGTERM also ends a test's servers, so only earlier failures count.
+      failed = {process.job for process in self.running if re.search(b"^not ok", process.stdout.read_bytes(), re.M)}
     finally:
       stopped = self.stop_jobs()
     unfinished = self.queue if stopped else []
     for outcome in stopped:
-      if outcome.reports_crash() or re.search("^not ok", outcome.output()[0], re.M):
+      if outcome.reports_crash() or outcome.job in failed:
         report(outcome)
       else:
         unfinished.append(outcome.job)
