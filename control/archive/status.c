@@ -145,8 +145,9 @@ static void describe(const struct ctl_daemon *daemon, const struct ctl_state_arc
 	if (progress.silent != 0) {
 		ctl_json_append(problems,
 				json_sprintf("ARCHIVE PINNED: timeline %016" PRIx64
-					     " is silent, and keeps expired records in the bucket; "
-					     "if it has ended, run 'quorate archive retire'",
+					     " is silent or damaged, and keeps expired records in "
+					     "the bucket; if it has ended, run 'quorate archive "
+					     "retire'",
 					     progress.silent));
 	}
 	if (lag_ms > LATE_INTERVALS * archive->interval_ms + LATE_GRACE_MS &&

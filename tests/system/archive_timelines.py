@@ -90,6 +90,11 @@ def await_warning(site, pattern):
   return wait_for(lambda: re.search(pattern, str(site.archive.status())), 120, pattern)
 
 
+def await_sweep(site):
+  moment_ms = (time.time() + SWEEP_S) * 1000
+  wait_for(lambda: time.sleep(1) or site.archive.status()["oldest_ms"] > moment_ms, 120, "the present has left the window")
+
+
 def expect_stall_protected(site):
   status = wait_for(site.archive.status, 60, "the status")
   site.daemons.stop(1)
@@ -100,9 +105,13 @@ def expect_stall_protected(site):
 
 
 def expect_damage_reported(site, timeline):
+  """The timeline's cluster is stopped, and it pins no expired record yet."""
   points = {name: site.server.objects[name] for name in names(site, f"{timeline}/points/")}
   site.server.objects.update({name: data[:-1] for name, data in points.items()})
-  await_warning(site, f"ARCHIVE FAILS.*{timeline}/points/")
+  await_warning(site, f"ARCHIVE PINNED: timeline {timeline}")
+  trim(site, site.ends[1])
+  await_sweep(site)
+  equal(len(site.archive.status()["problems"]), 1, "the warnings")
   equal(first_offset(site, site.first), 0, "the first archived offset while the pins are unknown")
   site.server.objects.update(points)
 
@@ -117,14 +126,15 @@ def trial(site):
     site.nodes.quorate_log("backup", site.nodes.data(1), "-o", f"{site.nodes.directory}/backup")
     site.archive.enable("--window", "1s", interval="300ms")
     site.untrimmed = list(site.values)
-    trim(site, site.ends[1])
-    moment_ms = (time.time() + SWEEP_S) * 1000
-    wait_for(lambda: time.sleep(1) or site.archive.status()["oldest_ms"] > moment_ms, 120, "the trim has left the window")
+    copy.daemons.stop(1)
+    expect_damage_reported(site, timeline)
+    copy.daemons.start()
+    copy.daemons.wait_ready()
+    await_sweep(site)
     expect_all(copy)
     check("may still be in use" in tool(site, "retire", "--timeline", timeline, status=1), "a live trial can be retired")
   await_warning(site, f"ARCHIVE PINNED: timeline {timeline}")
   equal(first_offset(site, site.first), 0, "the first archived offset while the trial is silent")
-  expect_damage_reported(site, timeline)
   check("was deleted" in retire(site, timeline), "the trial's timeline stays")
   equal(names(site, timeline), set(), "the trial's objects")
   wait_for(lambda: first_offset(site, site.first) != 0 and site.archive.status().get("problems") == [], 120, "the trimmed volumes are deleted")

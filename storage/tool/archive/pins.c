@@ -86,6 +86,8 @@ static enum qr_error read_timeline(struct tool_pins *pins, const struct archive_
 		if (error != QR_FOREIGN && object.rank != ARCHIVE_TOMBSTONE)
 			damage = error;
 	}
+	if (damage != QR_OK)
+		pins->damaged = id;
 	return damage;
 }
 

@@ -13,6 +13,7 @@ struct tool_pins {
 
 	struct archive_point all; /* each row pins from its `oldest_kept` up to its `linked` */
 	uint64_t silent;	  /* a silent timeline that pins more than the anchor, or 0 */
+	uint64_t damaged;	  /* the timeline whose damaged points failed the load, or 0 */
 	/* The ids of the timelines under this key: */
 	struct archive_buffer retired;
 	struct archive_buffer unretired;

@@ -160,12 +160,14 @@ static bool sweep_logs(struct tool_round *round, const struct archive_point *anc
 	bool has_changed = release_pins(&round->table, anchor);
 	uint32_t count = archive_point_count(&round->table);
 	struct tool_pins pins = {.anchor = anchor};
+	uint64_t last_silent = round->table.silent;
 	struct store_problem problem;
+	enum qr_error error;
 	uint32_t kept = 0;
 
 	tool_pins_add(&pins.all, &round->table);
-	if (tool_round_note(round, tool_pins_load(&pins, &round->timeline, &problem), &problem)) {
-		has_changed |= round->table.silent != pins.silent;
+	error = tool_pins_load(&pins, &round->timeline, &problem);
+	if (error == QR_OK) {
 		round->table.silent = pins.silent;
 		/* Time may run out, so each sweep begins elsewhere. */
 		tool_round_begin_step(round, round->interval_ns / 2);
@@ -174,7 +176,11 @@ static bool sweep_logs(struct tool_round *round, const struct archive_point *anc
 						 &rows[(round->time_ns + r) % count]);
 		}
 	} else {
-		round->deadline_ns = 0; /* The sweep is unfinished, so each round fails. */
+		round->deadline_ns = 0; /* The sweep is unfinished, so the next round repeats it. */
+		if (pins.damaged != 0)
+			round->table.silent = pins.damaged;
+		else
+			(void)tool_round_note(round, error, &problem);
 	}
 	tool_pins_fini(&pins);
 	for (uint32_t r = 0; r < count; r++) {
@@ -182,7 +188,7 @@ static bool sweep_logs(struct tool_round *round, const struct archive_point *anc
 			rows[kept++] = rows[r];
 	}
 	round->table.rows.size_bytes = kept * sizeof(*rows);
-	return has_changed;
+	return has_changed || round->table.silent != last_silent;
 }
 
 /** No bundle before this time holds an entry that the point needs, or that follows its ends. */
