@@ -204,14 +204,19 @@ def compacted(site):
   expect_all(site)
 
 
+def decline_deletion(site):
+  """Returns what the terminal shows."""
+  keyboard, terminal = os.openpty()
+  os.write(keyboard, b"no\n")
+  equal(site.nodes.popen("log", "delete", LOG, stdin=terminal, stderr=terminal).wait(60), 1, "the exit status")
+  return os.read(keyboard, 4096)
+
+
 def outage(site):
   """A deletion warns of a failing archive before it asks, and a partition that is down keeps the archive on"""
   site.server.fault = buckets.EXPIRED
   site.nodes.wait_everywhere(lambda node: site.daemons.api(node).get("/v1/archive")["problems"], "the failure")
-  keyboard, terminal = os.openpty()
-  os.write(keyboard, b"no\n")
-  equal(site.nodes.popen("log", "delete", LOG, stdin=terminal, stderr=terminal).wait(60), 1, "the exit status")
-  check(re.search(b"(?s)the archive fails.*Type its name", said := os.read(keyboard, 4096)), said)
+  check(re.search(b"(?s)the archive fails.*Type its name", said := decline_deletion(site)), said)
   site.nodes.kill(3)
   wait_for(lambda: site.archive.status().get("offloaded_records") == 0, 60, "no node knows of offloaded records")
   check(b"only the current archive" in site.nodes.quorate("archive", "disable", "--yes", check=False).stderr, "disabling is not refused")

@@ -13,7 +13,7 @@ import archiving
 import buckets
 import controld
 import tap
-from archive_reads import LOG, SETTINGS, abort, append, expect_all, push_out
+from archive_reads import LOG, SETTINGS, abort, append, decline_deletion, expect_all, push_out, volumes
 from cluster import new_key, wait_for
 from restoring import restore, source
 from tap import check, equal
@@ -112,6 +112,7 @@ def expect_damage_reported(site, timeline):
   trim(site, site.ends[1])
   await_sweep(site)
   equal(len(site.archive.status()["problems"]), 1, "the warnings")
+  check(b"Type its name" in (said := decline_deletion(site)) and b"archive" not in said, said)
   equal(first_offset(site, site.first), 0, "the first archived offset while the pins are unknown")
   site.server.objects.update(points)
 
@@ -236,6 +237,24 @@ def moving(site):
   expect_all_from_bucket(site)
 
 
+def loss(site):
+  """If the lost volumes reach into the node's own records, the advised trim keeps those"""
+  site.nodes.quorate("log", "alter", LOG, "--local-bytes", "1G")
+  end = site.nodes.end(LOG)
+  wait_for(lambda: append(site, 100, 10000) or time.sleep(0.5) or max(volumes(site)) > end, 120, "a volume of local records")
+  local = site.nodes.end(LOG) - len(site.values) + site.archive.status()["offloaded_records"]
+  site.daemons.stop(1)
+  while (first := min(volumes(site))) <= local:
+    del site.server.objects[volumes(site)[first]]
+  site.daemons.start()
+  site.daemons.wait_ready()
+  advice = wait_for(lambda: site.nodes.quorate("read", LOG, "--timeout", "1", check=False) and
+                    re.search(r"continues at offset (\d+)", str(site.archive.status())), 60, "the advice")
+  equal(int(advice[1]), local, "the advised offset")
+  trim(site, local)
+  expect_all(site)
+
+
 def deletion(site):
   """A deleted log leaves all timelines, and --force retires the last one"""
   site.nodes.quorate("log", "delete", LOG, "--yes")
@@ -247,4 +266,4 @@ def deletion(site):
   equal(set(site.server.objects), {"moved/quorate-archive"}, "what is left")
 
 
-tap.run([trial, old_backup, retirement, unused, retention, moving, deletion], running)
+tap.run([trial, old_backup, retirement, unused, retention, moving, loss, deletion], running)
