@@ -143,12 +143,13 @@ static void describe(const struct ctl_daemon *daemon, const struct ctl_state_arc
 	ENABLED(CTL_SET);
 	warn_of_recall(daemon, cluster, problems);
 	if (progress.silent != 0) {
-		ctl_json_append(problems,
-				json_sprintf("ARCHIVE PINNED: timeline %016" PRIx64
-					     " is silent or damaged, and keeps expired records in "
-					     "the bucket; if it has ended, run 'quorate archive "
-					     "retire'",
-					     progress.silent));
+		ctl_json_append(
+			problems,
+			json_sprintf("ARCHIVE PINNED: timeline %016" PRIx64
+				     " is silent or damaged, and keeps expired records in "
+				     "the bucket: run 'quorate archive verify', and 'quorate "
+				     "archive retire' if the timeline has ended",
+				     progress.silent));
 	}
 	if (lag_ms > LATE_INTERVALS * archive->interval_ms + LATE_GRACE_MS &&
 	    own->problem[0] == '\0' && !has_just_started)

@@ -203,6 +203,24 @@ def unused(site):
   retire(site, site.third)
 
 
+def damaged(site):
+  """A cluster whose points are all damaged begins a new timeline, and only --force with the right key retires the old one"""
+  push_out(site)
+  timeline = site.archive.status()["timeline"]
+  site.daemons.stop(1)
+  site.server.objects.update(dict.fromkeys(names(site, f"{timeline}/points/"), b""))
+  site.daemons.start()
+  site.daemons.wait_ready()
+  site.archive.enable("--new-timeline", interval="300ms", check=False)
+  site.archive.wait_restorable()
+  site.server.objects.update(dict.fromkeys(names(site, f"{timeline}/points/"), b""))
+  check("may still be in use" in tool(site, "retire", "--timeline", timeline, "--yes", status=1), "the refusal has no warning")
+  site.nodes.write_keys(new_key(), path=f"{site.nodes.directory}/other.key")
+  tool(site, "retire", "--timeline", timeline, "--yes", "--force", "--archive-key", f"{site.nodes.directory}/other.key", status=1)
+  check("is retired, and keeps" in retire(site, timeline), "the offloaded records are gone")
+  expect_all_from_bucket(site)
+
+
 def retention(site):
   """A trim reaches the retired timelines"""
   before = first_offset(site, site.first)
@@ -266,4 +284,4 @@ def deletion(site):
   equal(set(site.server.objects), {"moved/quorate-archive"}, "what is left")
 
 
-tap.run([trial, old_backup, retirement, unused, retention, moving, loss, deletion], running)
+tap.run([trial, old_backup, retirement, unused, damaged, retention, moving, loss, deletion], running)

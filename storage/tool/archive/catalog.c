@@ -60,7 +60,6 @@ static enum qr_error load_history(struct tool_history *history, struct store_pro
 	enum qr_error error =
 		archive_list(&history->timeline, (struct archive_object){.folder = ARCHIVE_POINTS},
 			     SIZE_MAX, &history->points, problem);
-	unsigned foreign = 0; /* a single wrong key id may be damage */
 
 	if (error != QR_OK)
 		return error;
@@ -81,7 +80,7 @@ static enum qr_error load_history(struct tool_history *history, struct store_pro
 		if (!tool_is_damage(error))
 			return error;
 		history->newest.listed_ns = history->newest.rows.size_bytes = 0;
-		if (error == QR_FOREIGN && ++foreign == 2)
+		if (error == QR_FOREIGN && ++history->foreign == 2)
 			break;
 		tool_complain(problem->text);
 	}

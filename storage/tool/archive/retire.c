@@ -54,20 +54,23 @@ static enum qr_error check_ended(const struct retirement *retirement,
 				 const struct tool_history *history,
 				 const struct tool_options *options, struct store_problem *problem)
 {
-	if (history->newest.listed_ns == 0 && history->points.size_bytes != 0) {
+	bool has_point = history->newest.listed_ns != 0;
+
+	/* Damage can hide a wrong key, so the key must then open another timeline. */
+	if (!has_point && history->points.size_bytes != 0 &&
+	    (history->foreign != 0 || retirement->pins.newest_ns == 0)) {
 		return store_problem_set(problem, QR_FOREIGN,
-					 "give this timeline's own --archive-key; if all its "
-					 "points are damaged, delete its folder 'points' first");
+					 "give this timeline's own --archive-key; if its points "
+					 "are damaged, begin a new timeline with that key first");
 	}
-	if (!options->force &&
-	    (history->newest.listed_ns == 0 || retirement->pins.newest_ns < overdue_ns(history))) {
+	if (!options->force && (!has_point || retirement->pins.newest_ns < overdue_ns(history))) {
 		return store_problem_set(
 			problem, QR_BUSY,
 			"this timeline may still be in use: compare its id with 'quorate archive "
-			"status', and wait until another one reaches %s. With "
+			"status'%s%s. With "
 			"--force, a cluster that still uses it loses its offloaded records",
-			history->newest.listed_ns != 0 ? tool_time_text(overdue_ns(history)).text
-						       : "beyond its first point");
+			has_point ? ", and wait until another one reaches " : "",
+			has_point ? tool_time_text(overdue_ns(history)).text : "");
 	}
 	if (options->yes)
 		return QR_OK;

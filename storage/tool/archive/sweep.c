@@ -177,10 +177,11 @@ static bool sweep_logs(struct tool_round *round, const struct archive_point *anc
 		}
 	} else {
 		round->deadline_ns = 0; /* The sweep is unfinished, so the next round repeats it. */
-		if (pins.damaged != 0)
+		if (pins.damaged != 0) {
 			round->table.silent = pins.damaged;
-		else
+		} else {
 			(void)tool_round_note(round, error, &problem);
+		}
 	}
 	tool_pins_fini(&pins);
 	for (uint32_t r = 0; r < count; r++) {
