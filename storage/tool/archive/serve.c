@@ -31,7 +31,7 @@ static qr_offset find_sequel(const struct store_recall *wanted, const struct too
 	qr_offset first = UINT64_MAX;
 
 	TOOL_EACH (const struct archive_object, object, listing->bytes) {
-		if (archive_is_volume(object) &&
+		if (archive_is_volume(object) && object->first < object->valid_end &&
 		    !store_recall_is_after(wanted, object->valid_last, object->valid_end))
 			first = qr_earlier(first, object->first);
 	}
