@@ -215,7 +215,7 @@ def decline_deletion(site):
 def outage(site):
   """A deletion warns of a failing archive before it asks, and a partition that is down keeps the archive on"""
   site.server.fault = buckets.EXPIRED
-  site.nodes.wait_everywhere(lambda node: site.daemons.api(node).get("/v1/archive")["problems"], "the failure")
+  site.nodes.wait_everywhere(lambda node: "ARCHIVE FAILS" in str(site.daemons.api(node).get("/v1/archive")), "the failure")
   check(re.search(b"(?s)the archive fails.*Type its name", said := decline_deletion(site)), said)
   site.nodes.kill(3)
   wait_for(lambda: site.archive.status().get("offloaded_records") == 0, 60, "no node knows of offloaded records")
