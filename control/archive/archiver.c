@@ -259,7 +259,7 @@ static void serve(struct ctl_archiver *archiver)
 
 	if (order != NULL && own_row(archiver)->is_admitted && read_id(archiver->id_path, &id) &&
 	    strcmp(own_row(archiver)->directory, id.text) == 0)
-		ctl_archive_server_run(&archiver->server, archiver->daemon, order);
+		ctl_archive_server_run(&archiver->server, order);
 	json_decref(order);
 }
 
@@ -464,7 +464,8 @@ struct ctl_archive_progress ctl_archiver_progress(struct ctl_archiver *archiver,
 	return progress;
 }
 
-void ctl_archiver_note_unreadable(struct ctl_archiver *archiver, const char *cause)
+/** Log why offloaded records cannot be read. The status shows that for a while. */
+static void note_unreadable(struct ctl_archiver *archiver, const char *cause)
 {
 	ctl_complain("cannot read from the archive: %s", cause);
 	(void)pthread_mutex_lock(&archiver->thread.lock);
@@ -489,6 +490,7 @@ enum qr_error ctl_archiver_start(struct ctl_daemon *daemon)
 	struct ctl_archiver *archiver = ctl_heap_take(1, sizeof(*archiver));
 
 	archiver->daemon = daemon;
+	archiver->server = (struct ctl_archive_server){daemon, .on_failure = note_unreadable};
 	archiver->data = dp_config_node(daemon->config, daemon->node)->data;
 	archiver->id_path = ctl_heap_print("%s/archiver", archiver->data);
 	archiver->restored_path = ctl_heap_print("%s/restored", archiver->data);

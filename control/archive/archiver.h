@@ -25,8 +25,6 @@ void ctl_archiver_stop(struct ctl_archiver *archiver);
 /** All zeros if no round has run in this timeline. Any thread may call. */
 struct ctl_archive_progress ctl_archiver_progress(struct ctl_archiver *archiver,
 						  const char *timeline);
-/** Log why offloaded records cannot be read. The status shows that for a while. Any thread. */
-void ctl_archiver_note_unreadable(struct ctl_archiver *archiver, const char *cause);
 /** The failure of a recent recall, which the caller frees, or NULL. */
 char *ctl_archiver_unreadable(struct ctl_archiver *archiver);
 /** A new random id. */

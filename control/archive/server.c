@@ -1,7 +1,6 @@
 /* Owns a thread, which waits for the program and restarts it. */
 #include "control/archive/server.h"
 
-#include "control/archive/archiver.h"
 #include "control/archive/tool.h"
 #include "control/base/json.h"
 
@@ -14,8 +13,9 @@ static bool is_wanted(void *context)
 
 static void take_failure(void *context, const char *line)
 {
-	ctl_archiver_note_unreadable(((struct ctl_archive_server *)context)->daemon->archiver,
-				     line);
+	const struct ctl_archive_server *server = context;
+
+	server->on_failure(server->daemon->archiver, line);
 }
 
 static void *run(void *context)
@@ -39,13 +39,11 @@ static void *run(void *context)
 	return NULL;
 }
 
-void ctl_archive_server_run(struct ctl_archive_server *server, const struct ctl_daemon *daemon,
-			    const json_t *order)
+void ctl_archive_server_run(struct ctl_archive_server *server, const json_t *order)
 {
 	if (server->thread.is_started && json_equal(order, server->order))
 		return;
 	ctl_archive_server_stop(server);
-	server->daemon = daemon;
 	server->order = json_deep_copy(order);
 	(void)ctl_thread_start(&server->thread, run, server); /* the next round tries again */
 }
@@ -54,5 +52,5 @@ void ctl_archive_server_stop(struct ctl_archive_server *server)
 {
 	ctl_thread_stop(&server->thread);
 	json_decref(server->order);
-	*server = (struct ctl_archive_server){0};
+	*server = (struct ctl_archive_server){server->daemon, .on_failure = server->on_failure};
 }

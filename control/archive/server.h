@@ -5,16 +5,17 @@
 #include "control/base/thread.h"
 #include "control/runtime/daemon.h"
 
-/** Starts as zeros. */
+/** The owner zeroes this, and sets the first two fields. */
 struct ctl_archive_server {
 	const struct ctl_daemon *daemon;
+	void (*on_failure)(struct ctl_archiver *archiver, const char *cause); /* on `thread` */
+
 	json_t *order;
 	struct ctl_thread thread;
 };
 
 /** Start the program, or restart it if `order` has another URL, key or timeline. */
-void ctl_archive_server_run(struct ctl_archive_server *server, const struct ctl_daemon *daemon,
-			    const json_t *order);
+void ctl_archive_server_run(struct ctl_archive_server *server, const json_t *order);
 void ctl_archive_server_stop(struct ctl_archive_server *server);
 
 #endif
