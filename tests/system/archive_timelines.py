@@ -203,6 +203,22 @@ def unused(site):
   retire(site, site.third)
 
 
+def archive_namesake(site):
+  """Another cluster with the site's name archives to the same URL. Returns its timeline, and a file with its key."""
+  settings = {"cluster": {"name": site.nodes.name}, "control": {"nodes": "1"}}
+  with tap.small_cluster(settings, nodes=1, security="key") as nodes, controld.Daemons(nodes) as daemons:
+    nodes.name = site.nodes.name
+    nodes.start()
+    daemons.start()
+    daemons.wait_ready()
+    archive = archiving.Archive(nodes, site.archive.url)
+    archive.enable("--window", "1s")
+    timeline = archive.status()["timeline"]
+    archive.wait_restorable()
+    wait_for(lambda: names(site, f"{timeline}/logs/"), 60, "a volume")
+    return timeline, shutil.copy(archive.key_file, f"{site.nodes.directory}/namesake.key")
+
+
 def damaged(site):
   """A cluster whose points are all damaged begins a new timeline, and only --force with the right key retires the old one"""
   push_out(site)
@@ -215,9 +231,24 @@ def damaged(site):
   site.archive.wait_restorable()
   site.server.objects.update(dict.fromkeys(names(site, f"{timeline}/points/"), b""))
   check("may still be in use" in tool(site, "retire", "--timeline", timeline, "--yes", status=1), "the refusal has no warning")
-  site.nodes.write_keys(new_key(), path=f"{site.nodes.directory}/other.key")
-  tool(site, "retire", "--timeline", timeline, "--yes", "--force", "--archive-key", f"{site.nodes.directory}/other.key", status=1)
+  equal(tool(site, "list").count("is damaged"), 4, "the damaged points that are named")
+  namesake, key_file = archive_namesake(site)
+  forced = ("--yes", "--force", "--archive-key", key_file)
+  for folder in "points", "reports", "bundles":
+    site.server.objects.update(dict.fromkeys(names(site, f"{timeline}/{folder}/"), b""))
+    check("own --archive-key" in tool(site, "retire", "--timeline", timeline, *forced, status=1), f"the refusal with damaged {folder}")
+  for name in (points := names(site, f"{timeline}/points/")):
+    del site.server.objects[name]
+  tool(site, "retire", "--timeline", timeline, *forced, status=1)
+  # Damage can also look like another key.
+  site.server.objects.update(dict.fromkeys(points, site.server.objects[min(names(site, f"{namesake}/points/"))]))
+  # Two damaged timelines must not wait for each other.
+  site.server.objects.update(dict.fromkeys(names(site, f"{namesake}/points/"), b""))
+  logs = names(site, f"{namesake}/logs/")
+  check(f"{timeline} has damaged points" in tool(site, "retire", "--timeline", namesake, *forced, status=1), "the obstacle is not named")
+  check(logs and logs == names(site, f"{namesake}/logs/"), "records were deleted while the pins were unknown")
   check("is retired, and keeps" in retire(site, timeline), "the offloaded records are gone")
+  check("was deleted" in tool(site, "retire", "--timeline", namesake, *forced), "the repeated command deletes nothing")
   expect_all_from_bucket(site)
 
 

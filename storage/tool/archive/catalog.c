@@ -60,6 +60,7 @@ static enum qr_error load_history(struct tool_history *history, struct store_pro
 	enum qr_error error =
 		archive_list(&history->timeline, (struct archive_object){.folder = ARCHIVE_POINTS},
 			     SIZE_MAX, &history->points, problem);
+	unsigned unreadable = 0;
 
 	if (error != QR_OK)
 		return error;
@@ -82,7 +83,8 @@ static enum qr_error load_history(struct tool_history *history, struct store_pro
 		history->newest.listed_ns = history->newest.rows.size_bytes = 0;
 		if (error == QR_FOREIGN && ++history->foreign == 2)
 			break;
-		tool_complain(problem->text);
+		if (++unreadable <= TOOL_POINTS_TRIED)
+			tool_complain(problem->text);
 	}
 	return QR_OK;
 }

@@ -29,7 +29,7 @@ struct tool_catalog {
 	struct archive_buffer histories; /* of struct tool_history; those that --timeline allows */
 };
 
-/** Prints the points that it cannot read. @param catalog  all zeros. */
+/** Prints the first few points that it cannot read. @param catalog  all zeros. */
 QR_MUST_USE enum qr_error tool_catalog_load(struct tool_catalog *catalog, const char *url,
 					    const struct tool_options *options,
 					    struct store_problem *ret_problem);

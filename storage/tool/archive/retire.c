@@ -8,12 +8,14 @@
 #include "storage/tool/archive/pins.h"
 #include "storage/tool/archive/round.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define PAUSES_SAMPLED 32u
 #define PAUSE_MAX_NS (3600 * TOOL_NS_PER_S) /* the longest interval */
 #define PAUSES_AWAITED 4u
+#define FOREIGN_MAX 8u /* Fewer objects that name another key may just be damaged. */
 
 struct retirement {
 	struct tool_round round; /* for its writer and its problem */
@@ -21,6 +23,68 @@ struct retirement {
 	uint64_t owner; /* the timeline that is being pruned */
 	uint64_t kept_bytes;
 };
+
+/* ---- the key ---- */
+
+struct key_check {
+	const struct archive_timeline *timeline;
+	struct store_problem *problem;
+	enum qr_error error; /* QR_NOT_FOUND until the key opens an object, or a request fails */
+	unsigned foreign;    /* objects under another key, or of a newer release */
+};
+
+/** Returns true if the folder leaves the check undecided. */
+static bool try_folder(struct key_check *check, struct archive_object from)
+{
+	struct archive_walk walk = {check->timeline, .from = from};
+	struct archive_object object;
+
+	while (check->foreign < FOREIGN_MAX &&
+	       (check->error = archive_walk_next(&walk, &object, check->problem)) == QR_OK) {
+		struct archive_buffer plain = {0};
+
+		check->error = archive_get(check->timeline, &object, &plain, check->problem);
+		archive_buffer_fini(&plain);
+		if (!tool_is_damage(check->error))
+			return false;
+		check->foreign += check->error == QR_FOREIGN || check->error == QR_VERSION;
+		check->error = QR_NOT_FOUND;
+	}
+	return check->error == QR_NOT_FOUND && check->foreign < FOREIGN_MAX;
+}
+
+static bool try_log(void *context, const char *name, uint64_t size_bytes)
+{
+	(void)size_bytes;
+	return try_folder(context, (struct archive_object){ARCHIVE_LOGS, .group = (qr_group)strtoul(
+										 name, NULL, 16)});
+}
+
+/**
+ * A wrong key hides the pins. So without a readable point the key must open another object, unless
+ * all of them are damaged.
+ */
+static enum qr_error check_key(const struct tool_history *history, struct store_problem *problem)
+{
+	struct key_check check = {&history->timeline, problem, QR_NOT_FOUND, history->foreign};
+	char logs[ARCHIVE_NAME_BYTES];
+	const struct archive_listing listing = {logs, .visit = try_log, .context = &check};
+	enum qr_error error = QR_OK;
+
+	(void)snprintf(logs, sizeof(logs), "%s/logs/", history->path);
+	if (try_folder(&check, (struct archive_object){.folder = ARCHIVE_REPORTS}) &&
+	    try_folder(&check, (struct archive_object){.folder = ARCHIVE_BUNDLES}))
+		error = archive_bucket_list(history->timeline.bucket, &listing, problem);
+	if (check.error != QR_NOT_FOUND)
+		return check.error;
+	if (error != QR_OK || check.foreign == 0)
+		return error;
+	return store_problem_set(
+		problem, QR_FOREIGN,
+		"give this timeline's own --archive-key, and use the release that wrote it");
+}
+
+/* ---- the end ---- */
 
 static bool has_offloaded(const struct archive_point *point)
 {
@@ -56,13 +120,6 @@ static enum qr_error check_ended(const struct retirement *retirement,
 {
 	bool has_point = history->newest.listed_ns != 0;
 
-	/* Damage can hide a wrong key, so the key must then open another timeline. */
-	if (!has_point && history->points.size_bytes != 0 &&
-	    (history->foreign != 0 || retirement->pins.newest_ns == 0)) {
-		return store_problem_set(problem, QR_FOREIGN,
-					 "give this timeline's own --archive-key; if its points "
-					 "are damaged, begin a new timeline with that key first");
-	}
 	if (!options->force && (!has_point || retirement->pins.newest_ns < overdue_ns(history))) {
 		return store_problem_set(
 			problem, QR_BUSY,
@@ -79,6 +136,8 @@ static enum qr_error check_ended(const struct retirement *retirement,
 		"nothing was deleted. The timeline seems to have ended: add --yes if no restore "
 		"and no cluster will use it again. Records that other timelines read will stay");
 }
+
+/* ---- deleting ---- */
 
 static enum qr_error put_tombstone(const struct archive_timeline *timeline,
 				   struct store_problem *problem)
@@ -170,7 +229,13 @@ static bool prune_timeline(struct retirement *retirement, uint64_t owner)
 	(void)snprintf(logs, sizeof(logs), "%.128s/logs/", path);
 	for (size_t f = 0; is_done && f < sizeof(unpinned) / sizeof(unpinned[0]); f++)
 		is_done = tool_round_prune(round, unpinned[f], NULL);
-	if (is_done) {
+	if (is_done && retirement->pins.damaged != 0) {
+		(void)store_problem_set(
+			&round->problem, QR_CORRUPT,
+			"%.128s is retired, but keeps all its records while timeline %016" PRIx64
+			" has damaged points. Repeat this command once that is retired too",
+			path, retirement->pins.damaged);
+	} else if (is_done) {
 		(void)tool_round_note(
 			round, archive_bucket_list(round->timeline.bucket, &listing, &problem),
 			&problem);
@@ -200,6 +265,11 @@ static bool retire(struct retirement *retirement, const struct tool_history *his
 	round->timeline = history->timeline;
 	round->writer.timeline = &round->timeline;
 	round->deadline_ns = UINT64_MAX;
+	/* Unknown pins protect only logs, so two damaged timelines do not block each other. */
+	if (retirement->pins.damaged != 0)
+		error = QR_OK;
+	if (error == QR_OK && !history->is_retired && history->newest.listed_ns == 0)
+		error = check_key(history, &problem);
 	if (error == QR_OK && !history->is_retired)
 		error = check_ended(retirement, history, options, &problem);
 	if (error == QR_OK && !history->is_retired)
