@@ -279,6 +279,33 @@ static void a_deletion_waits_for_the_parts_of_its_log(void **state)
 	story_end(story);
 }
 
+static void a_node_that_lacks_a_new_log_does_not_prove_its_deletion(void **state)
+{
+	(void)state;
+	for (qr_node late = 1; late <= 3; late++) {
+		struct story *story = create(12);
+		struct sim_keeper *keeper = &story->world.nodes[late].keeper;
+		const qr_group made = OTHER + 1;
+		uint32_t number;
+
+		story->plan.spare_places = 1;
+		story->plan.closes_logs = true;
+		story_begin(story);
+		(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_LOG}, STORY_FOR_EVER);
+		keeper->looks_at_ns = UINT64_MAX;
+		STORY_AWAIT(story, story->world.count.logs.acked >= 300);
+		warm_up(story, made);
+		number = stage(story, made);
+		commit(story);
+		kill_client(story);
+		STORY_AWAIT(story, fate(story, number, HOME) > SIM_FATE_PREPARED);
+		assert_int_equal(fate(story, number, HOME), SIM_FATE_COMMITTED);
+		assert_false(sim_groups_has(keeper->hosts, made));
+		keeper->looks_at_ns = story->world.now_ns;
+		story_end(story);
+	}
+}
+
 static const struct dp_resolution *ask(struct story *story, uint32_t id, uint32_t number)
 {
 	struct sim_client *client = &story->world.clients[id];
@@ -721,6 +748,7 @@ int main(void)
 		cmocka_unit_test(only_a_home_that_streams_without_records_stays_a_guest),
 		cmocka_unit_test(full_disks_hold_no_verdict_up),
 		cmocka_unit_test(a_deletion_waits_for_the_parts_of_its_log),
+		cmocka_unit_test(a_node_that_lacks_a_new_log_does_not_prove_its_deletion),
 		cmocka_unit_test(an_outcome_stays_right_when_the_cluster_becomes_secured),
 		cmocka_unit_test(a_deposed_leader_tells_no_outcome),
 		cmocka_unit_test(retention_waits_for_an_undecided_part_across_a_restart),
