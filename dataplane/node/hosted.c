@@ -126,7 +126,7 @@ static void leave_shared(struct dp_core *core, struct dp_group *group)
 	dp_read_end(core, group);
 	dp_tail_end(core, group);
 	dp_fetch_forget(core, group);
-	if (core->repair.group == group)
+	if (core->repair.group == group && !core->repair.writing) /* A write needs the buffer. */
 		core->repair.group = NULL;
 	if (core->install.group == group) /* the group keeps the buffer until the disk is done */
 		core->install = (struct dp_install){0};
@@ -159,6 +159,8 @@ static void vacate(struct dp_core *core, struct dp_group *group)
 		if (core->readers[r].group == group)
 			core->readers[r].group = NULL;
 	}
+	if (core->repair.group == group)
+		core->repair.group = NULL;
 	dp_snapshot_release(core, group);
 	dp_pack_forget(core, group);
 	index_remove(core, group->config.group);

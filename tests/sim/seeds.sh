@@ -48,6 +48,8 @@ result 'nodes have decided transactions both ways, and readers have skipped abor
 
 output=$("$sim" --seed 565 --transactions 2>&1)
 result 'input may be consumed again after a forced deletion has torn its transaction' test $? == 0
+output=$("$sim" --seed 872 --transactions 2>&1)
+result 'a deleted log keeps the repair buffer until its write has ended' test $? == 0
 
 output=$("$sim" --seeds "$transactions" --compaction --jobs 2 2>&1)
 result "seeds $transactions find nothing with compaction" test $? == 0

@@ -220,7 +220,7 @@ void dp_repair_fetched(struct dp_core *core, struct dp_group *group, const struc
 
 void dp_repair_pump(struct dp_core *core)
 {
-	if (core->repair.group != NULL)
+	if (core->repair.group != NULL && core->repair.group->phase != DP_PHASE_CLOSING)
 		dp_group_touch(core->repair.group); /* so that the turn submits its writes */
 	pump_repair(core);
 	dp_scrub_pump(core);
