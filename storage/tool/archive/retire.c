@@ -232,7 +232,7 @@ static bool prune_timeline(struct retirement *retirement, uint64_t owner)
 	if (is_done && retirement->pins.damaged != 0) {
 		(void)store_problem_set(
 			&round->problem, QR_CORRUPT,
-			"%.128s is retired, but keeps all its records while timeline %016" PRIx64
+			"%.128s is retired, but keeps all its volumes while timeline %016" PRIx64
 			" has damaged points. Repeat this command once that is retired too",
 			path, retirement->pins.damaged);
 	} else if (is_done) {
