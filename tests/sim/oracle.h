@@ -123,7 +123,6 @@ struct sim_log {
 	qr_offset aborted_end; /* after the last aborted record */
 	struct qr_cursor pipeline;
 	qr_offset consumed_end; /* committed transactions have consumed the records before it */
-	uint64_t consumer;	/* the number of the last such transaction */
 	uint64_t name_holder;
 
 	/* bases.c */

@@ -46,8 +46,6 @@ result "seeds $transactions find nothing with transactions" test $? == 0
 has_resolved() { [[ $(grep -cE '^ +(streamed first|idempotency keys repeated|parts (committed|aborted) by nodes|aborted records skipped|outcomes: (committed|aborted)) +[1-9]' <<<"$output") == 7 ]]; }
 result 'nodes have decided transactions both ways, and readers have skipped aborted records' has_resolved
 
-output=$("$sim" --seed 565 --transactions 2>&1)
-result 'input may be consumed again after a forced deletion has torn its transaction' test $? == 0
 output=$("$sim" --seed 872 --transactions 2>&1)
 result 'a deleted log keeps the repair buffer until its write has ended' test $? == 0
 

@@ -86,7 +86,6 @@ static void seal_commit(struct sim_world *world, struct sim_transaction *transac
 				 transaction->id.number, claim->from, log->consumed_end);
 		}
 		log->consumed_end = claim->until;
-		log->consumer = transaction->id.number;
 		world->count.transactions.offsets++;
 	}
 }
@@ -270,10 +269,6 @@ void sim_verdicts_chunk(struct sim_world *world, qr_group group, const struct st
 		seal_abort(world, transaction, 31);
 		count->resolved_aborts += chunk->session == 0 && part->fate == SIM_FATE_PREPARED;
 		count->expired += chunk->session == 0 && part->fate == SIM_FATE_OPEN;
-		/* A forced deletion can tear a transaction, whose input is then free again. */
-		if (log->consumer == header.id.number && part->fate == SIM_FATE_PREPARED &&
-		    is_exempt(world, transaction))
-			log->consumed_end = part->claim.from;
 		part->fate = SIM_FATE_ABORTED;
 		if (part->end > log->aborted_end)
 			log->aborted_end = part->end;
