@@ -25,15 +25,13 @@
 #define PATIENCE (3 * CTL_API_SECOND) /* without progress, beyond two election timeouts */
 #define UPLOAD_NS (8 * CTL_API_SECOND)
 #define UPLOAD_POLL_MS 200
-#define RISK                                                                                       \
-	"until a node learns of the deletion, it may still acknowledge appends to the old log, "   \
-	"and those records are lost"
 
 struct deletion {
 	const char *name;
 	uint32_t count; /* 0: there is nothing to close */
 	struct ctl_closing *partitions;
 	bool is_unarchived; /* the archive is on, and may lack the last records */
+	char *leaderless;   /* the first leaderless partition of another log, or NULL */
 };
 
 /* ---- closing ---- */
@@ -66,6 +64,23 @@ static void advance(const struct ctl_http_call *call, struct deletion *deletion,
 	ctl_close_advance(picture->cluster, deletion->partitions, deletion->count, from,
 			  PATIENCE + 2 * (qr_ns)daemon->config->election_timeout_ms * 1000000);
 	ctl_watch_release(daemon->watch, picture);
+}
+
+static char *find_leaderless(const struct ctl_daemon *daemon, const char *except_log)
+{
+	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
+	const struct ctl_cluster *cluster = picture->cluster;
+	char *name = NULL;
+
+	for (uint32_t i = 0; name == NULL && i < cluster->partition_count; i++) {
+		const struct wire_partition *partition = &cluster->partitions[i];
+
+		if (strcmp(partition->name, except_log) != 0 &&
+		    ctl_cluster_leader(cluster, partition->group) == NULL)
+			name = ctl_heap_print("%s/%u", partition->name, partition->partition);
+	}
+	ctl_watch_release(daemon->watch, picture);
+	return name;
 }
 
 static uint32_t count_in(const struct deletion *deletion, enum ctl_close_state state)
@@ -148,16 +163,31 @@ static char *describe(const struct deletion *deletion, enum ctl_close_state stat
 	return text;
 }
 
+static void add_risks(char **text, const struct deletion *deletion)
+{
+	ctl_heap_add(text, "; until a node learns of the deletion, it may still acknowledge "
+			   "appends to the old log, and those records are lost");
+	if (deletion->leaderless != NULL) {
+		ctl_heap_add(text,
+			     ". Also, %s has no leader: such a partition aborts its undecided "
+			     "transactions with this log, even acknowledged ones",
+			     deletion->leaderless);
+	}
+}
+
 static void refuse_open(const struct ctl_http_call *call, const struct deletion *deletion)
 {
 	char *text = describe(deletion, CTL_CLOSE_FAILED);
+	char *advice = ctl_heap_print(
+		"start or repair its nodes, and repeat the deletion. If they are gone for good, "
+		"'quorate log delete --force' (?force=1) deletes it anyway");
 
-	ctl_http_problem(call->answer, 409, "not-closed",
-			 "start or repair its nodes, and repeat the deletion. If they are gone for "
-			 "good, 'quorate log delete --force' (?force=1) deletes it anyway; " RISK,
+	add_risks(&advice, deletion);
+	ctl_http_problem(call->answer, 409, "not-closed", advice,
 			 "log '%s' was not deleted, and its name stays taken: %s. Partitions known "
 			 "to be closed: %u of %u",
 			 deletion->name, text, count_in(deletion, CTL_CLOSE_DONE), deletion->count);
+	free(advice);
 	free(text);
 }
 
@@ -171,7 +201,7 @@ static char *warning_of(const struct deletion *deletion)
 	if (text == NULL)
 		text = describe(deletion, CTL_CLOSE_ABSENT);
 	if (text != NULL)
-		ctl_heap_add(&text, "; " RISK);
+		add_risks(&text, deletion);
 	return text;
 }
 
@@ -207,6 +237,24 @@ static bool check_no_stuck_transaction(const struct ctl_http_call *call, const c
 			 "undecided and may have been acknowledged",
 			 name, id);
 	free(advice);
+	return false;
+}
+
+/*
+ * A log that has all its leaders but does not close may hold a verdict that a leaderless partition
+ * has yet to learn. No list shows such a transaction. False: in the answer.
+ */
+static bool check_no_awaited_verdict(const struct ctl_http_call *call,
+				     const struct deletion *deletion)
+{
+	if (deletion->leaderless == NULL)
+		return true;
+	ctl_http_problem(
+		call->answer, 409, "not-closed",
+		"start that partition's nodes, or delete its log first, and repeat the deletion",
+		"log '%s' was not deleted: it does not close, and may hold the outcome of a "
+		"transaction with %s, which has no leader",
+		deletion->name, deletion->leaderless);
 	return false;
 }
 
@@ -273,6 +321,7 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 			     struct deletion *deletion)
 {
 	bool force = ctl_http_flag(call->request, "force");
+	uint32_t unready;
 	uint32_t listed;
 
 	if (!ctl_api_would_accept(call, "log.delete", args))
@@ -284,11 +333,18 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 	if ((force && !check_no_stuck_transaction(call, deletion->name)) ||
 	    !ctl_http_may_change(call))
 		return false;
-	if ((force || count_in(deletion, CTL_CLOSE_FAILED) == 0) &&
-	    !ctl_http_flag(call->request, "dry_run")) {
+	unready = count_in(deletion, CTL_CLOSE_FAILED);
+	if ((force || unready == 0) && !ctl_http_flag(call->request, "dry_run")) {
 		advance(call, deletion, CTL_CLOSE_READY);
 		await_archive(call->daemon, deletion);
 	}
+	if (count_in(deletion, CTL_CLOSE_DONE) != deletion->count)
+		deletion->leaderless = find_leaderless(call->daemon, deletion->name);
+	/* A transaction that was too young for the first check may have kept a partition open. */
+	if (force && count_in(deletion, CTL_CLOSE_FAILED) > unready &&
+	    (!check_no_stuck_transaction(call, deletion->name) ||
+	     (unready == 0 && !check_no_awaited_verdict(call, deletion))))
+		return false;
 	listed = count_listed(call, deletion);
 	if (listed == 0)
 		return was_overtaken_by_itself(call, deletion);
@@ -342,5 +398,6 @@ void ctl_api_delete_log(const struct ctl_http_call *call)
 		free(warning);
 	}
 	json_decref(args);
+	free(deletion.leaderless);
 	free(deletion.partitions);
 }

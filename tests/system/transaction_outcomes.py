@@ -214,14 +214,20 @@ def forced_deletion(nodes):
     transactor.commit("first", "waiting", "lost")
     name = transactor.begin("stuck", "waiting", "lost")
     nodes.kill(3)
+    nodes.leader("_control")  # The control log has a leader again, so nothing delays the first deletion.
     transactor.prepare()
-    wait_for(lambda: call("poll", dead.handle, 0) or nodes.client.undecided(), 60, "a part")  # Node 3 cannot vote, so no mark follows.
+    wait_for(lambda: call("poll", dead.handle, 0) or nodes.client.end("waiting") == 2, 60, "a part")  # Node 3 cannot vote, so no mark follows.
+    said = nodes.quorate("log", "delete", "waiting", "--yes", "--force", check=False).stderr.decode()  # The part is still young.
+    check("was not deleted" in said and f"transaction resolve {name} --force" in said, said)
     said = nodes.quorate("log", "delete", "waiting", "--yes", check=False).stderr.decode()
     check("was not deleted" in said and "transaction" in said, said)
     said = nodes.quorate("log", "delete", "lost", "--yes", "--force", check=False).stderr.decode()
     check("was not deleted" in said and f"transaction resolve {name} --force" in said, said)
     nodes.quorate("transaction", "resolve", name, "--force", "commit", "--yes", "--timeout", "1")
-    nodes.quorate("log", "delete", "lost", "--yes", "--force")
+    said = nodes.quorate("log", "delete", "lost", "--yes", check=False).stderr.decode()
+    check("was not deleted" in said and "/0 has no leader: such a partition aborts" in said, said)
+    said = nodes.quorate("log", "delete", "lost", "--yes", "--force").stderr.decode()
+    check("not confirmed" in said and "/0 has no leader: such a partition aborts" in said, said)
     equal(nodes.client.values("waiting"), ["first", "stuck"], "the records")
   nodes.start(3)
 

@@ -203,6 +203,18 @@ static void create_spread_log(void)
 		    "{\"log\": \"a\", \"partitions\": 3, \"replicas\": 1, \"nodes\": [1, 2, 3]}"));
 }
 
+static void force_spares_a_log_whose_verdicts_a_leaderless_partition_may_need(void **state)
+{
+	(void)state;
+	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"a\", \"nodes\": [1]}"));
+	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"b\", \"nodes\": [2]}"));
+	atomic_store(&fake.watch.busy, qr_nodes_of(1));
+	atomic_store(&fake.watch.away, qr_nodes_of(2));
+	expect_problem("DELETE /v1/logs/a?confirm=a&force=1", NULL, 409, "not-closed");
+	expect_deletion("DELETE /v1/logs/b?confirm=b&force=1", "", "false", 0);
+	expect_deletion("DELETE /v1/logs/a?confirm=a&force=1", "", "false", 0);
+}
+
 static void a_deletion_closes_all_partitions_or_keeps_the_name(void **state)
 {
 	(void)state;
@@ -909,6 +921,7 @@ int main(void)
 		TEST(users_cannot_spoil_the_logs_of_the_gateway),
 		TEST(users_cannot_take_the_last_partitions),
 		TEST(a_deletion_closes_all_partitions_or_keeps_the_name),
+		TEST(force_spares_a_log_whose_verdicts_a_leaderless_partition_may_need),
 		TEST(a_repeated_deletion_spares_a_new_log_of_that_name),
 		TEST(a_retention_that_nodes_refuse_is_refused_before_it_is_written),
 		TEST(retention_bytes_has_no_minimum),

@@ -154,6 +154,10 @@ void ctl_close_advance(const struct ctl_cluster *cluster, struct ctl_closing *pa
 		if (ctl_cluster_leader(cluster, partition->group) == NULL) {
 			partition->state = CTL_CLOSE_FAILED;
 			partition->status = QR_NOT_LEADER;
+		} else if (from == CTL_CLOSE_READY &&
+			   (partition->hosts & atomic_load(&running_watch->busy)) != 0) {
+			partition->state = CTL_CLOSE_FAILED;
+			partition->status = QR_BUSY;
 		} else if (old != 0) {
 			partition->state = CTL_CLOSE_OLD;
 			partition->node = qr_nodes_take(&old);
