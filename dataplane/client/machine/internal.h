@@ -267,7 +267,7 @@ struct dp_client {
 	uint64_t nudges;     /* counts the coordinators' requests for a heartbeat */
 	dp_locate_fn locate; /* NULL: routes keep the replicas that they began with */
 	void *locate_context;
-	qr_node step_leaders[DP_BUCKETS]; /* by group: the node that last answered a STEP */
+	qr_node step_leaders[DP_BUCKETS]; /* by group: the node that gets the next STEP */
 
 	/* decoded messages: too large for every stack */
 	struct wire_chunk_reply chunk_reply;

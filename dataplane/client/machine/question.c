@@ -269,6 +269,13 @@ void dp_pending_poll(struct dp_pending *pending, struct dp_client_turn *turn)
 	if (pending->deadline_ns == 0)
 		pending->deadline_ns = turn->now_ns + pending->question.timeout_ns;
 	if (turn->now_ns >= pending->deadline_ns) {
+		/* Steps that end before their routes leave a silent node would ask it for ever. */
+		if (pending->type == WIRE_STEP) {
+			turn->client->step_leaders[pending->route.group % DP_BUCKETS] =
+				pending->route.timer_at != 0
+					? dp_route_next_replica(&pending->route)
+					: pending->route.target;
+		}
 		dp_pending_end(turn->client, pending,
 			       dp_route_verdict(turn->client, &pending->route));
 		return;

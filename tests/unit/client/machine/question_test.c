@@ -254,6 +254,24 @@ static void a_step_goes_to_the_node_that_answered_the_last_one(void **state)
 	assert_int_equal(pending->route.target, 3);
 }
 
+static void steps_that_time_out_try_one_node_after_another(void **state)
+{
+	const struct dp_pending *pending = &fake->client->pending[0];
+	struct dp_question ask = question();
+	const struct wire_step step = {0};
+
+	(void)state;
+	fake->loss_percent = 100;
+	ask.timeout_ns = fake->client->config.retransmit_min_ns;
+	for (qr_node node = 1; node <= 3; node++) {
+		assert_int_equal(dp_client_ask_step(fake->client, &ask, &step), QR_OK);
+		assert_int_equal(pending->route.target, node);
+		fake_run(fake, SECOND);
+		assert_int_equal(answers, node);
+		assert_int_equal(answered.error, QR_TIMED_OUT);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -271,6 +289,8 @@ int main(void)
 						finish),
 		cmocka_unit_test_setup_teardown(the_status_is_asked_of_one_core, start, finish),
 		cmocka_unit_test_setup_teardown(a_step_goes_to_the_node_that_answered_the_last_one,
+						start, finish),
+		cmocka_unit_test_setup_teardown(steps_that_time_out_try_one_node_after_another,
 						start, finish),
 		cmocka_unit_test_setup_teardown(silence_has_an_end, start, finish),
 		cmocka_unit_test_setup_teardown(so_many_questions_and_no_more, start, finish),
