@@ -115,12 +115,16 @@ void sim_transactor_add(struct sim_world *world, struct sim_client *client, qr_g
 	}
 }
 
-/** The transaction consumes some of the pipeline's next input. */
+/** The transaction consumes some of the pipeline's next input, and uses no log that is deleted. */
 static void consume(struct sim_world *world, struct sim_transactor *transactor)
 {
 	const struct sim_pipeline *pipeline = &transactor->pipeline;
-	struct sim_part *part = enlist(world, transactor, pipeline->group);
+	const sim_groups lasting = sim_groups_of(world->plan->group_count + 1) - 1;
+	struct sim_part *part;
 
+	if ((sim_verdicts_get(world, transactor->number)->groups & ~lasting) != 0)
+		return; /* An idempotency key has chosen the home. */
+	part = enlist(world, transactor, pipeline->group);
 	part->claim = (struct wire_claim){
 		.name = SIM_PIPELINE,
 		.member = pipeline->member,
@@ -128,7 +132,7 @@ static void consume(struct sim_world *world, struct sim_transactor *transactor)
 		.until = sim_between(world, pipeline->offset,
 				     world->oracle.logs[pipeline->group].record_count)};
 	transactor->participants[pipeline->group]->claim = part->claim;
-	transactor->groups &= sim_groups_of(world->plan->group_count + 1) - 1; /* none is deleted */
+	transactor->groups &= lasting;
 }
 
 /** Most idempotency keys are in use at several clients at a time, and some are much older. */
