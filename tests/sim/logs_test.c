@@ -127,6 +127,30 @@ static void a_log_goes_while_an_entry_is_repaired(void **state)
 	replace_while(story, fault, SIM_DOING_REPAIR);
 }
 
+static void a_log_that_goes_keeps_the_repair_buffer_until_its_write_ends(void **state)
+{
+	struct story *story = create(76);
+	const uint8_t noise[QR_BLOCK_BYTES] = {1};
+	struct sim_node *node;
+	uint32_t fault;
+
+	(void)state;
+	story_begin(story);
+	fault = make(story);
+	node = &story->world.nodes[follower(story)];
+	STORY_AWAIT(story, sim_disk_settled(&node->disk, MADE) > story->plan.window_blocks);
+	sim_media_damage(&node->disk.media, sim_media_place(&node->disk.media, MADE, 1), noise);
+	STORY_AWAIT_IN(story, STORY_MS / 100, 60 * STORY_SECOND, node->core->repair.writing);
+	story_heal(story, fault);
+	node->keeper.looks_at_ns = story->world.now_ns;
+	sim_node_wake(&story->world, node->id);
+	STORY_AWAIT_IN(story, STORY_MS / 100, STORY_SECOND, node->keeper.closing != 0);
+	assert_non_null(node->core->repair.group);
+	assert_int_equal(node->core->repair.group->phase, DP_PHASE_CLOSING);
+	STORY_AWAIT(story, node->core->repair.group == NULL);
+	story_end(story);
+}
+
 static void a_log_goes_while_it_recovers(void **state)
 {
 	struct story *story = create(77);
@@ -302,6 +326,7 @@ int main(void)
 		cmocka_unit_test(a_log_goes_while_a_follower_is_filled),
 		cmocka_unit_test(a_log_goes_while_a_follower_fetches_its_snapshot),
 		cmocka_unit_test(a_log_goes_while_an_entry_is_repaired),
+		cmocka_unit_test(a_log_that_goes_keeps_the_repair_buffer_until_its_write_ends),
 		cmocka_unit_test(a_log_goes_while_it_recovers),
 		cmocka_unit_test(no_stale_node_acknowledges_after_a_confirmed_deletion),
 		cmocka_unit_test(a_close_entry_that_is_cut_off_closes_nothing),
