@@ -55,9 +55,10 @@ static bool try_folder(struct key_check *check, struct archive_object from)
 
 static bool try_log(void *context, const char *name, uint64_t size_bytes)
 {
+	qr_group group = (qr_group)strtoul(name, NULL, 16);
+
 	(void)size_bytes;
-	return try_folder(context, (struct archive_object){ARCHIVE_LOGS, .group = (qr_group)strtoul(
-										 name, NULL, 16)});
+	return try_folder(context, (struct archive_object){ARCHIVE_LOGS, .group = group});
 }
 
 /**
