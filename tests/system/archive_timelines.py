@@ -191,6 +191,26 @@ def retirement(site):
   expect_all_from_bucket(site)
 
 
+def missing(site):
+  """A missing link, missing points and points that seem to have another key do not release a timeline's records"""
+  site.daemons.stop(1)
+  intact, kept = dict(site.server.objects), names(site, site.folder)
+  points = names(site, f"{site.third}/points/")
+  links = [{name: None for name in names(site, timeline + site.folder) if "-ffffffffffffffff-" in name} for timeline in (site.second, site.third)]
+  for damage in *links, dict.fromkeys(points), {name: intact[name][:8] + b"XXXX" + intact[name][12:] for name in points}:
+    check(damage, "there is nothing to damage")
+    for name, data in damage.items():
+      del site.server.objects[name]
+      site.server.objects.update({name: data} if data else {})
+    retire(site, site.first)
+    site.server.objects.update({name: intact[name] for name in damage})
+    equal(kept - names(site, site.folder), set(), f"what was deleted without {min(damage)}")
+  site.daemons.start()
+  site.daemons.wait_ready()
+  check("loses its offloaded records" in tool(site, "retire", "--timeline", site.third, "--force", status=1), "--force hides the risk")
+  expect_all_from_bucket(site)
+
+
 def unused(site):
   """A timeline to which no link leads goes completely, although it has links itself"""
   site.archive.enable("--new-timeline", interval="300ms")
@@ -315,4 +335,4 @@ def deletion(site):
   equal(set(site.server.objects), {"moved/quorate-archive"}, "what is left")
 
 
-tap.run([trial, old_backup, retirement, unused, damaged, retention, moving, loss, deletion], running)
+tap.run([trial, old_backup, retirement, missing, unused, damaged, retention, moving, loss, deletion], running)

@@ -47,10 +47,13 @@ static enum qr_error read_point(struct tool_pins *pins, const struct archive_tim
 	struct archive_point point = {0};
 	enum qr_error error = archive_get_point(timeline, object, &point, problem);
 
-	if (error == QR_OK) {
-		archive_buffer_add(object->rank == ARCHIVE_TOMBSTONE ? &pins->retired
-								     : &pins->unretired,
-				   &object->owner, sizeof(object->owner));
+	if (error == QR_OK && object->rank == ARCHIVE_TOMBSTONE) {
+		archive_buffer_add(&pins->retired, &object->owner, sizeof(object->owner));
+	} else if (error == QR_OK) {
+		struct tool_pinner pinner = {.id = object->owner};
+
+		tool_pins_add(&pinner.pins, &point);
+		archive_buffer_add(&pins->pinners, &pinner, sizeof(pinner));
 		if (object->detail <= tool_wall_ns())
 			pins->newest_ns = qr_later(pins->newest_ns, object->detail);
 		tool_pins_add(&pins->all, &point);
@@ -62,6 +65,22 @@ static enum qr_error read_point(struct tool_pins *pins, const struct archive_tim
 	return error;
 }
 
+/** Each report includes the latest point, so the reports stand in for points that are gone. */
+static enum qr_error read_reports(struct tool_pins *pins, const struct archive_timeline *timeline,
+				  uint64_t id, struct store_problem *problem)
+{
+	struct archive_walk walk = {timeline, .from = {ARCHIVE_REPORTS, .owner = id}};
+	struct archive_object object;
+	enum qr_error error;
+
+	while ((error = archive_walk_next(&walk, &object, problem)) == QR_OK) {
+		error = read_point(pins, timeline, &object, problem);
+		if (error != QR_OK && !tool_is_damage(error))
+			return error;
+	}
+	return error == QR_NOT_FOUND ? QR_OK : error;
+}
+
 /** A timeline under another key cannot read these records, so it pins nothing. */
 static enum qr_error read_timeline(struct tool_pins *pins, const struct archive_timeline *timeline,
 				   uint64_t id, struct store_problem *problem)
@@ -69,13 +88,14 @@ static enum qr_error read_timeline(struct tool_pins *pins, const struct archive_
 	struct archive_walk walk = {
 		timeline, {ARCHIVE_POINTS, .owner = id}, .page_objects = TOOL_POINTS_TRIED};
 	struct archive_object object;
+	const struct tool_pinner pinner = {.id = id};
 	enum qr_error damage = QR_OK;
 
 	for (uint32_t tried = 0; tried < TOOL_POINTS_TRIED; tried++) {
 		enum qr_error error = archive_walk_next(&walk, &object, problem);
 
 		if (error == QR_NOT_FOUND && tried == 0) /* Links precede the first point. */
-			archive_buffer_add(&pins->unretired, &id, sizeof(id));
+			archive_buffer_add(&pins->pinners, &pinner, sizeof(pinner));
 		if (error == QR_NOT_FOUND)
 			break;
 		if (error != QR_OK)
@@ -86,8 +106,9 @@ static enum qr_error read_timeline(struct tool_pins *pins, const struct archive_
 		if (error != QR_FOREIGN && object.rank != ARCHIVE_TOMBSTONE)
 			damage = error;
 	}
-	if (damage != QR_OK)
-		pins->damaged = id;
+	if (damage == QR_OK)
+		return read_reports(pins, timeline, id, problem);
+	pins->damaged = id;
 	return damage;
 }
 
@@ -109,5 +130,7 @@ void tool_pins_fini(struct tool_pins *pins)
 {
 	archive_buffer_fini(&pins->all.rows);
 	archive_buffer_fini(&pins->retired);
-	archive_buffer_fini(&pins->unretired);
+	TOOL_EACH (struct tool_pinner, pinner, pins->pinners)
+		archive_buffer_fini(&pinner->pins.rows);
+	archive_buffer_fini(&pins->pinners);
 }

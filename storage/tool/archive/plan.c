@@ -277,6 +277,10 @@ int tool_archive_verify(const struct tool_options *options)
 		(void)fflush(stdout);
 		/* A timeline may have been left before its first complete point. */
 		plan.faults += history->newest.listed_ns == 0 && history->points.size_bytes != 0;
+		if (history->newest.listed_ns == 0 && history->foreign != 0) {
+			tool_complain("this timeline counts as damaged: if it has another key, add "
+				      "that to the key file, or choose a --timeline");
+		}
 		is_restorable |= history->newest_ns != 0;
 		if (history->newest.listed_ns != 0)
 			error = verify_history(&plan, history);

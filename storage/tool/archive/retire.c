@@ -121,14 +121,17 @@ static enum qr_error check_ended(const struct retirement *retirement,
 {
 	bool has_point = history->newest.listed_ns != 0;
 
-	if (!options->force && (!has_point || retirement->pins.newest_ns < overdue_ns(history))) {
-		return store_problem_set(
-			problem, QR_BUSY,
-			"this timeline may still be in use: compare its id with 'quorate archive "
-			"status'%s%s. With "
-			"--force, a cluster that still uses it loses its offloaded records",
-			has_point ? ", and wait until another one reaches " : "",
-			has_point ? tool_time_text(overdue_ns(history)).text : "");
+	if (options->force && options->yes)
+		return QR_OK;
+	if (!has_point || retirement->pins.newest_ns < overdue_ns(history)) {
+		return store_problem_set(problem, QR_BUSY,
+					 "this timeline may still be in use: compare its id with "
+					 "'quorate archive status'%s%s. With --force --yes, a "
+					 "cluster that still uses it loses its offloaded records",
+					 has_point ? ", and wait until another one of this cluster "
+						     "name and key reaches "
+						   : "",
+					 has_point ? tool_time_text(overdue_ns(history)).text : "");
 	}
 	if (options->yes)
 		return QR_OK;
@@ -153,23 +156,32 @@ static enum qr_error put_tombstone(const struct archive_timeline *timeline,
 	return error;
 }
 
-/** True if another timeline's links lead to the partition's folder, or if a request fails. */
+/**
+ * True if another timeline's links lead to the partition's folder, or if a request fails. Also true
+ * if the links do not cover their timeline's pin, because a missing link may lead here.
+ */
 static bool may_be_linked(struct retirement *retirement, qr_group group)
 {
 	struct tool_round *round = &retirement->round;
 	struct archive_buffer listed = {0};
 	bool is_linked = false;
 
-	TOOL_EACH (const uint64_t, id, retirement->pins.unretired) {
+	TOOL_EACH (const struct tool_pinner, pinner, retirement->pins.pinners) {
+		const struct archive_row *pin = archive_point_find(&pinner->pins, group);
+		qr_offset covered = pin != NULL ? pin->oldest_kept : 0;
 		struct store_problem problem;
-		enum qr_error error =
-			archive_list(&round->timeline,
-				     (struct archive_object){ARCHIVE_LOGS, group, .owner = *id},
-				     SIZE_MAX, &listed, &problem);
+		enum qr_error error = archive_list(
+			&round->timeline,
+			(struct archive_object){ARCHIVE_LOGS, group, .owner = pinner->id}, SIZE_MAX,
+			&listed, &problem);
 
 		is_linked |= !tool_round_note(round, error, &problem);
-		TOOL_EACH (const struct archive_object, object, listed)
+		TOOL_EACH (const struct archive_object, object, listed) {
 			is_linked |= object->owner == retirement->owner;
+			if (object->first <= covered)
+				covered = qr_later(covered, object->valid_end);
+		}
+		is_linked |= pin != NULL && covered < pin->linked;
 		archive_buffer_fini(&listed);
 	}
 	return is_linked;
@@ -233,9 +245,10 @@ static bool prune_timeline(struct retirement *retirement, uint64_t owner)
 	if (is_done && retirement->pins.damaged != 0) {
 		(void)store_problem_set(
 			&round->problem, QR_CORRUPT,
-			"%.128s is retired, but keeps all its volumes while timeline %016" PRIx64
-			" has damaged points. Repeat this command once that is retired too",
-			path, retirement->pins.damaged);
+			"this timeline is retired, but keeps all its volumes while %016" PRIx64
+			" has damaged points. Leave that one with 'quorate archive enable "
+			"--new-timeline', retire it too, and repeat this command",
+			retirement->pins.damaged);
 	} else if (is_done) {
 		(void)tool_round_note(
 			round, archive_bucket_list(round->timeline.bucket, &listing, &problem),
