@@ -134,10 +134,11 @@ char *ctl_api_close_cause(const struct ctl_closing *partition)
 				      partition->node);
 	}
 	if (partition->status == QR_BUSY) {
-		return ctl_heap_print("its leader, node %u, has not committed that in time (most "
-				      "replicas may be down or behind on full disks, or a "
-				      "transaction may be undecided)",
-				      partition->node);
+		return ctl_heap_print(
+			"its leader, node %u, has not committed that in time (most "
+			"replicas may be down or behind on full disks, or a "
+			"transaction may be undecided: see 'quorate transaction list')",
+			partition->node);
 	}
 	return ctl_heap_print("its leader, node %u, refuses (%s)", partition->node,
 			      qr_error_text(partition->status));
@@ -169,8 +170,8 @@ static void add_risks(char **text, const struct deletion *deletion)
 			   "appends to the old log, and those records are lost");
 	if (deletion->leaderless != NULL) {
 		ctl_heap_add(text,
-			     ". Also, %s has no leader: such a partition aborts its undecided "
-			     "transactions with this log, even acknowledged ones",
+			     ". Also, partitions of other logs without a leader, such as %s, abort "
+			     "their undecided transactions with this log, even acknowledged ones",
 			     deletion->leaderless);
 	}
 }
@@ -229,8 +230,9 @@ static bool check_no_stuck_transaction(const struct ctl_http_call *call, const c
 	}
 	if (id[0] == '\0')
 		return true;
-	advice = ctl_heap_print("decide it with 'quorate transaction resolve %s --force commit' or "
-				"'--force abort', and repeat the deletion",
+	advice = ctl_heap_print("start its partitions' nodes, and repeat the deletion. If they are "
+				"gone for good, decide it with 'quorate transaction resolve %s "
+				"--force commit' or '--force abort', which is not atomic",
 				id);
 	ctl_http_problem(call->answer, 409, "not-closed", advice,
 			 "log '%s' was not deleted: that might abort transaction %s, which is "
@@ -330,7 +332,10 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 	if (deletion->count == 0)
 		return true;
 	advance(call, deletion, CTL_CLOSE_UNCHECKED);
-	if ((force && !check_no_stuck_transaction(call, deletion->name)) ||
+	if ((force &&
+	     count_in(deletion, CTL_CLOSE_READY) + count_in(deletion, CTL_CLOSE_DONE) !=
+		     deletion->count &&
+	     !check_no_stuck_transaction(call, deletion->name)) ||
 	    !ctl_http_may_change(call))
 		return false;
 	unready = count_in(deletion, CTL_CLOSE_FAILED);
@@ -340,7 +345,7 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 	}
 	if (count_in(deletion, CTL_CLOSE_DONE) != deletion->count)
 		deletion->leaderless = find_leaderless(call->daemon, deletion->name);
-	/* A transaction that was too young for the first check may have kept a partition open. */
+	/* A transaction may have kept a partition open that was ready. */
 	if (force && count_in(deletion, CTL_CLOSE_FAILED) > unready &&
 	    (!check_no_stuck_transaction(call, deletion->name) ||
 	     (unready == 0 && !check_no_awaited_verdict(call, deletion))))

@@ -207,7 +207,7 @@ def lost_participant(nodes):
 
 def forced_deletion(nodes):
   """A stuck transaction delays the deletion of its logs, and even a forced deletion waits for an operator's verdict."""
-  for log, node in (("waiting", "1"), ("lost", "3")):
+  for log, node in (("waiting", "1"), ("lost", "3"), ("unrelated", "1")):
     nodes.quorate("log", "create", log, "--nodes", node)
   with connect(nodes) as dead:
     transactor = Transactor(dead)
@@ -223,11 +223,12 @@ def forced_deletion(nodes):
     check("was not deleted" in said and "transaction" in said, said)
     said = nodes.quorate("log", "delete", "lost", "--yes", "--force", check=False).stderr.decode()
     check("was not deleted" in said and f"transaction resolve {name} --force" in said, said)
+    nodes.quorate("log", "delete", "unrelated", "--yes", "--force")
     nodes.quorate("transaction", "resolve", name, "--force", "commit", "--yes", "--timeout", "1")
     said = nodes.quorate("log", "delete", "lost", "--yes", check=False).stderr.decode()
-    check("was not deleted" in said and "/0 has no leader: such a partition aborts" in said, said)
+    check("was not deleted" in said and "partitions of other logs without a leader" in said, said)
     said = nodes.quorate("log", "delete", "lost", "--yes", "--force").stderr.decode()
-    check("not confirmed" in said and "/0 has no leader: such a partition aborts" in said, said)
+    check("not confirmed" in said and "partitions of other logs without a leader" in said, said)
     equal(nodes.client.values("waiting"), ["first", "stuck"], "the records")
   nodes.start(3)
 

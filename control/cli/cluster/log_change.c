@@ -603,7 +603,7 @@ static const struct ctl_usage_item log_item[] = {
 static const struct ctl_usage_item force_item[] = {
 	{"force", 0, NULL,
 	 "delete it even if partitions cannot be closed; their nodes may then acknowledge appends "
-	 "that are lost",
+	 "that are lost, and its undecided transactions may tear",
 	 CTL_AT(force), NULL},
 	{0},
 };
