@@ -57,6 +57,11 @@ def push_out(site):
   wait_for(is_offloaded, 120, "records are offloaded")
 
 
+def await_old_segments_gone(nodes):
+  folder = f"group-{nodes.group(LOG)['group']:08x}"
+  nodes.wait_everywhere(lambda node: not os.path.exists(f"{nodes.data(node)}/{folder}/{8:016x}.seg"), "old segments are gone")
+
+
 def expect_all(site):
   check(site.nodes.quorate("read", LOG, "--timeout", "60").stdout.split() == site.values, "the records differ")
 
@@ -81,8 +86,7 @@ def offloading(site):
   wait_for(lambda: b"NO ARCHIVE" in nodes.quorate("status", check=False).stdout, 60, "the warning")
   site.archive.enable("--window", "1h", interval="1s")
   push_out(site)
-  folder = f"group-{nodes.group(LOG)['group']:08x}"
-  nodes.wait_everywhere(lambda node: not os.path.exists(f"{nodes.data(node)}/{folder}/{8:016x}.seg"), "old segments are gone")
+  await_old_segments_gone(nodes)
   check(b"restorable up to" in nodes.quorate("status", check=False).stdout, "the status lacks the archive")
   for words in (["disable", "--yes"], ["enable", site.server.url("bucket/other")]):
     check(b"only the current archive" in nodes.quorate("archive", *words, check=False).stderr, f"{words} is not refused")
@@ -141,6 +145,7 @@ def restores(site):
     del site.values[count:]
     site.daemons.start()
     site.archive.wait_restorable()
+    await_old_segments_gone(site.nodes)  # A young timeline restores all that was local at its start.
     site.archive.enable("--new-timeline", interval="1s")
     push_out(site)
     expect_all(site)
