@@ -92,6 +92,12 @@ static uint32_t count_in(const struct deletion *deletion, enum ctl_close_state s
 	return count;
 }
 
+static uint32_t count_unclosable(const struct deletion *deletion)
+{
+	return deletion->count - count_in(deletion, CTL_CLOSE_READY) -
+	       count_in(deletion, CTL_CLOSE_DONE);
+}
+
 /* A log that is deleted by mistake should come back whole. A failing archive delays nothing. */
 static void await_archive(const struct ctl_daemon *daemon, struct deletion *deletion)
 {
@@ -234,10 +240,11 @@ static bool check_no_stuck_transaction(const struct ctl_http_call *call, const c
 				"gone for good, decide it with 'quorate transaction resolve %s "
 				"--force commit' or '--force abort', which is not atomic",
 				id);
-	ctl_http_problem(call->answer, 409, "not-closed", advice,
-			 "log '%s' was not deleted: that might abort transaction %s, which is "
-			 "undecided and may have been acknowledged",
-			 name, id);
+	ctl_http_problem(
+		call->answer, 409, "not-closed", advice,
+		"log '%s' was not deleted: that might abort transaction %s, which is "
+		"undecided and may have been acknowledged. Some partitions may be closed already",
+		name, id);
 	free(advice);
 	return false;
 }
@@ -255,7 +262,7 @@ static bool check_no_awaited_verdict(const struct ctl_http_call *call,
 		call->answer, 409, "not-closed",
 		"start that partition's nodes, or delete its log first, and repeat the deletion",
 		"log '%s' was not deleted: it does not close, and may hold the outcome of a "
-		"transaction with %s, which has no leader",
+		"transaction with %s, which has no leader. Some partitions may be closed already",
 		deletion->name, deletion->leaderless);
 	return false;
 }
@@ -323,6 +330,7 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 			     struct deletion *deletion)
 {
 	bool force = ctl_http_flag(call->request, "force");
+	bool had_leaders;
 	uint32_t unready;
 	uint32_t listed;
 
@@ -332,23 +340,21 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 	if (deletion->count == 0)
 		return true;
 	advance(call, deletion, CTL_CLOSE_UNCHECKED);
-	if ((force &&
-	     count_in(deletion, CTL_CLOSE_READY) + count_in(deletion, CTL_CLOSE_DONE) !=
-		     deletion->count &&
-	     !check_no_stuck_transaction(call, deletion->name)) ||
+	unready = count_unclosable(deletion);
+	had_leaders = count_in(deletion, CTL_CLOSE_FAILED) == 0;
+	if ((force && unready != 0 && !check_no_stuck_transaction(call, deletion->name)) ||
 	    !ctl_http_may_change(call))
 		return false;
-	unready = count_in(deletion, CTL_CLOSE_FAILED);
-	if ((force || unready == 0) && !ctl_http_flag(call->request, "dry_run")) {
+	if ((force || had_leaders) && !ctl_http_flag(call->request, "dry_run")) {
 		advance(call, deletion, CTL_CLOSE_READY);
 		await_archive(call->daemon, deletion);
 	}
-	if (count_in(deletion, CTL_CLOSE_DONE) != deletion->count)
+	if (count_unclosable(deletion) != 0)
 		deletion->leaderless = find_leaderless(call->daemon, deletion->name);
 	/* A transaction may have kept a partition open that was ready. */
-	if (force && count_in(deletion, CTL_CLOSE_FAILED) > unready &&
+	if (force && count_unclosable(deletion) > unready &&
 	    (!check_no_stuck_transaction(call, deletion->name) ||
-	     (unready == 0 && !check_no_awaited_verdict(call, deletion))))
+	     (had_leaders && !check_no_awaited_verdict(call, deletion))))
 		return false;
 	listed = count_listed(call, deletion);
 	if (listed == 0)
