@@ -95,12 +95,9 @@ dpdk_dep = declare_dependency(
 )
 
 subdir('consensus')
-subdir('dataplane/partition') # quorate-log needs these three lists of sources
-subdir('dataplane/keys')
-subdir('dataplane/cut')
-subdir('storage')
-subdir('dataplane')
-subdir('control')
+foreach folder : ['storage/format', 'storage/engine', 'storage/journal', 'storage/io', 'dataplane', 'control', 'storage']
+  subdir(folder)
+endforeach
 if with_tests
   subdir('tests')
 endif

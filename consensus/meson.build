@@ -15,12 +15,8 @@ foreach row : [
   foreach use : row[2]
     uses += get_variable(use + '_dep')
   endforeach
-  if row[1].length() > 0
-    archive = static_library(row[0], row[1], include_directories: qr_include, dependencies: uses,
-      implicit_include_directories: false)
-    set_variable(row[0] + '_dep', declare_dependency(link_with: archive,
-      include_directories: qr_include, dependencies: uses))
-  else
-    set_variable(row[0] + '_dep', declare_dependency(include_directories: qr_include, dependencies: uses))
-  endif
+  archive = static_library(row[0], row[1], include_directories: qr_include, dependencies: uses,
+    implicit_include_directories: false)
+  set_variable(row[0] + '_dep', declare_dependency(link_with: archive,
+    include_directories: qr_include, dependencies: uses))
 endforeach

@@ -1,27 +1,8 @@
-subdir('base')
-subdir('cluster')
-subdir('membership')
-subdir('compaction')
-subdir('token')
-subdir('identity')
-subdir('state')
-subdir('http')
-subdir('web')
-subdir('watch')
-subdir('placement')
-subdir('ledger')
-subdir('runtime')
-subdir('reconciler')
-subdir('operations')
-subdir('gate')
-subdir('archive')
-subdir('oauth')
-subdir('services')
-subdir('metrics')
-subdir('api')
+subdir('shared')
 subdir('daemon')
 subdir('cli')
-subdir('kafka')
+subdir('gateway')
+subdir('recovery')
 
 cluster_uses = ['ctl_base', 'ctl_cluster', 'ctl_membership']
 client_uses = ['qr_client', 'qr_client_socket']
@@ -33,15 +14,20 @@ ctl_api_libraries = ctl_simple_libraries
 foreach row : [
   ['ctl_base', ctl_base_sources, ['qr_base', 'qr_wire', 'qr_seal', 'qr_client_socket', 'jansson', 'curl', 'threads']],
   ['ctl_cluster', ctl_cluster_sources, ['ctl_base', 'qr_config', 'qr_keys'] + client_uses + ['qr_hosts']],
-  ['ctl_record_forms', ctl_record_forms_sources, ['ctl_base', 'qr_config', 'nettle']],
   ['ctl_membership', ctl_membership_sources, ['ctl_base', 'ctl_cluster']],
-  ['ctl_compaction', ctl_compaction_sources, ['ctl_base', 'qr_keys', 'xxhash', 'zstd'] + client_uses],
   ['ctl_token', ctl_token_sources, ['ctl_base', 'threads']],
+  ['ctl_tls', ctl_tls_sources, ['ctl_base', 'threads']],
+  ['ctl_record_forms', ctl_record_forms_sources, ['ctl_base', 'qr_config', 'nettle']],
+  ['ctl_registry', ctl_registry_sources, ['ctl_base']],
+  ['ctl_folder', ctl_folder_sources, ['ctl_registry']],
+  ['ctl_kafka_coordinator', ctl_kafka_coordinator_sources, ['qr_base', 'jansson']],
+  ['ctl_kafka', ctl_kafka_sources, ['ctl_kafka_coordinator', 'ctl_base']],
+
+  ['ctl_compaction', ctl_compaction_sources, ['ctl_base', 'qr_keys', 'xxhash', 'zstd'] + client_uses],
   ['ctl_identity', ctl_identity_sources, ['ctl_base']],
   ['ctl_state', ctl_state_sources, ['ctl_base', 'ctl_identity']],
-  ['ctl_registry', ctl_registry_sources, ['ctl_base']],
   ['ctl_web', ctl_web_sources, []],
-  ['ctl_http', ctl_http_sources, ['ctl_base', 'microhttpd', 'threads']],
+  ['ctl_http', ctl_http_sources, ['ctl_tls', 'microhttpd']],
   ['ctl_watch', ctl_watch_sources, cluster_uses + ['ctl_state', 'threads']],
   ['ctl_placement', ctl_placement_sources, ['ctl_cluster', 'ctl_state']],
   ['ctl_ledger', ctl_ledger_sources, ['ctl_watch'] + client_uses],
@@ -49,7 +35,7 @@ foreach row : [
   ['ctl_reconciler', ctl_reconciler_sources, ['ctl_runtime', 'qr_lines']],
   ['ctl_operations', ctl_operations_sources, ['ctl_runtime']],
   ['ctl_gate', ctl_gate_sources, ['ctl_reconciler', 'ctl_token']],
-  ['ctl_archive', ctl_archive_sources, ['ctl_gate']],
+  ['ctl_archiver', ctl_archiver_sources, ['ctl_gate']],
   ['ctl_oauth', ctl_oauth_sources, ['ctl_gate']],
   ['ctl_reach', ctl_reach_sources, ['ctl_runtime']],
   ['ctl_catalog', ctl_catalog_sources, ['ctl_reconciler', 'ctl_registry']],
@@ -58,16 +44,17 @@ foreach row : [
   ['ctl_proxy', ctl_proxy_sources, ['ctl_balance', 'ctl_reach', 'ctl_oauth']],
   ['ctl_monitor', ctl_monitor_sources, ['ctl_balance', 'ctl_health']],
   ['ctl_dns', ctl_dns_sources, ['ctl_catalog', 'ctl_gate', 'ctl_reach']],
-  ['ctl_folder', ctl_folder_sources, ['ctl_registry']],
   ['ctl_files', ctl_files_sources, ['ctl_folder', 'ctl_catalog', 'ctl_reach', 'ctl_gate']],
   ['ctl_metrics', ctl_metrics_sources,
-   ['ctl_archive', 'ctl_monitor', 'ctl_dns', 'ctl_files', 'jemalloc']],
-  ['ctl_kafka_coordinator', ctl_kafka_coordinator_sources, ['qr_base', 'jansson']],
-  ['ctl_kafka', ctl_kafka_sources, ['ctl_kafka_coordinator', 'ctl_base', 'ctl_cluster', 'ctl_http', 'qr_config', 'qr_keys', 'threads'] + client_uses],
+   ['ctl_archiver', 'ctl_monitor', 'ctl_dns', 'ctl_files', 'jemalloc']],
   ['ctl_api', ctl_api_sources + ctl_routes_sources + ctl_simple_sources,
    ['ctl_operations', 'ctl_oauth', 'ctl_metrics', 'ctl_web', 'ctl_proxy', 'ctl_dns', 'ctl_files', 'ctl_record_forms', 'ctl_kafka']],
   ['ctl_daemon', ctl_daemon_sources, ['ctl_api', 'ctl_compaction']],
+
   ['ctl_cli', ctl_cli_sources, cluster_uses + client_uses + ['ctl_token', 'ctl_folder', 'ctl_record_forms']],
+  ['ctl_gateway', ctl_gateway_sources, ['ctl_kafka', 'ctl_cluster', 'ctl_tls']],
+  ['ctl_cut', ctl_cut_sources, ['qr_partition']],
+  ['ctl_recovery', ctl_recovery_sources, ['ctl_cut']],
 ]
   uses = get_variable(row[0] + '_libraries', [])
   foreach use : row[2]
@@ -96,7 +83,7 @@ quorate_controld_exe = executable('quorate-controld', quorate_controld_sources,
 )
 
 quorate_kafka_exe = executable('quorate-kafka', quorate_kafka_sources,
-  dependencies: [ctl_kafka_dep, ctl_cluster_dep, qr_notify_dep, jemalloc_dep],
+  dependencies: [ctl_gateway_dep, qr_notify_dep, jemalloc_dep],
   implicit_include_directories: false,
   install: true,
 )

@@ -1,11 +1,14 @@
 subdir('config')
+subdir('keys')
 subdir('lines')
 subdir('transport')
+subdir('partition')
 subdir('node')
 subdir('client')
 subdir('packet')
 subdir('port')
 subdir('lcore')
+subdir('notify')
 subdir('admin')
 subdir('bench')
 
@@ -18,7 +21,6 @@ foreach row : [
   ['qr_lines', qr_lines_sources, ['qr_base', 'qr_seal', 'qr_config']],
   ['qr_transport', qr_transport_sources, ['qr_base', 'qr_wire']],
   ['qr_partition', qr_partition_sources, ['qr_base', 'qr_wire', 'qr_store_format']],
-  ['qr_cut', qr_cut_sources, ['qr_partition']],
   ['qr_node', qr_node_sources, node_uses + ['qr_partition', 'zstd']],
   ['qr_client', qr_client_sources, ['qr_base', 'qr_wire', 'qr_seal', 'qr_store_format', 'qr_transport']],
   ['qr_client_socket', qr_client_socket_sources, ['qr_base', 'qr_wire', 'qr_client', 'qr_keys', 'threads', 'curl', 'compression']],
@@ -33,34 +35,26 @@ foreach row : [
   foreach use : row[2]
     uses += get_variable(use + '_dep')
   endforeach
-  if row[1].length() > 0
-    if row[0].startswith('qr_client') # libquorate has already compiled these sources
-      archive = static_library(row[0], objects: libquorate_parts.extract_objects(row[1]), dependencies: uses)
-    else
-      archive = static_library(row[0], row[1], include_directories: qr_include, dependencies: uses,
-        implicit_include_directories: false)
-    endif
-    set_variable(row[0] + '_dep', declare_dependency(link_with: archive,
-      include_directories: qr_include, dependencies: uses))
+  if row[0].startswith('qr_client') # libquorate has already compiled these sources
+    archive = static_library(row[0], objects: libquorate_parts.extract_objects(row[1]), dependencies: uses)
   else
-    set_variable(row[0] + '_dep', declare_dependency(include_directories: qr_include, dependencies: uses))
+    archive = static_library(row[0], row[1], include_directories: qr_include, dependencies: uses,
+      implicit_include_directories: false)
   endif
+  set_variable(row[0] + '_dep', declare_dependency(link_with: archive,
+    include_directories: qr_include, dependencies: uses))
 endforeach
 
-if quorated_sources.length() > 0
-  quorated_exe = executable('quorated', quorated_sources,
-    dependencies: [qr_admin_dep, qr_lcore_dep, qr_port_dep, qr_packet_dep, qr_node_dep, qr_store_io_dep, qr_base_dep,
-      qr_client_socket_dep, qr_hosts_dep, dpdk_dep, inih_dep, seccomp_dep, urcu_dep, threads_dep],
-    implicit_include_directories: false,
-    install: true,
-  )
-endif
+quorated_exe = executable('quorated', quorated_sources,
+  dependencies: [qr_admin_dep, qr_lcore_dep, qr_port_dep, qr_packet_dep, qr_node_dep, qr_store_io_dep, qr_base_dep,
+    qr_client_socket_dep, qr_hosts_dep, dpdk_dep, inih_dep, seccomp_dep, urcu_dep, threads_dep],
+  implicit_include_directories: false,
+  install: true,
+)
 
-if quorate_bench_sources.length() > 0
-  quorate_bench_exe = executable('quorate-bench', quorate_bench_sources,
-    dependencies: [qr_admin_dep, qr_lcore_dep, qr_port_dep, qr_packet_dep, qr_node_dep, qr_client_dep, qr_client_socket_dep,
-      qr_hosts_dep, qr_store_io_dep, qr_base_dep, dpdk_dep, urcu_dep, jansson_dep, threads_dep],
-    implicit_include_directories: false,
-    install: true,
-  )
-endif
+quorate_bench_exe = executable('quorate-bench', quorate_bench_sources,
+  dependencies: [qr_admin_dep, qr_lcore_dep, qr_port_dep, qr_packet_dep, qr_node_dep, qr_client_dep, qr_client_socket_dep,
+    qr_hosts_dep, qr_store_io_dep, qr_base_dep, dpdk_dep, urcu_dep, jansson_dep, threads_dep],
+  implicit_include_directories: false,
+  install: true,
+)

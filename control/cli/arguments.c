@@ -2,8 +2,8 @@
  * What several commands take, described once.
  */
 #include "control/cli/arguments.h"
-#include "control/base/heap.h"
-#include "control/base/units.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/units.h"
 
 #include "dataplane/config/quantity.h"
 #include "dataplane/config/text.h"

@@ -5,10 +5,10 @@
 #ifndef CTL_CLI_ARGUMENTS_H
 #define CTL_CLI_ARGUMENTS_H
 
-#include "control/base/change.h"
 #include "control/cli/options.h"
-#include "control/cli/records/choices.h"
-#include "control/cluster/consumer_groups.h"
+#include "control/shared/base/change.h"
+#include "control/shared/cluster/consumer_groups.h"
+#include "control/shared/records/choices.h"
 
 #include <jansson.h>
 

@@ -2,15 +2,15 @@
  * The table of commands, and finding one by its words.
  */
 #include "control/cli/command.h"
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/names.h"
-#include "control/base/suggest.h"
-#include "control/base/terminal.h"
 #include "control/cli/api/api.h"
 #include "control/cli/cluster/archive.h"
 #include "control/cli/setup/setup.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/suggest.h"
+#include "control/shared/base/terminal.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,8 +4,8 @@
 #ifndef CTL_CLI_COMMAND_H
 #define CTL_CLI_COMMAND_H
 
-#include "control/base/complain.h"
 #include "control/cli/arguments.h"
+#include "control/shared/base/complain.h"
 
 /** What a person wants to do: the headings of the help. */
 enum ctl_purpose {

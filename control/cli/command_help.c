@@ -1,8 +1,8 @@
 /*
  * The help on commands: all of them on one screen, ordered by what a person wants to do.
  */
-#include "control/base/heap.h"
 #include "control/cli/command.h"
+#include "control/shared/base/heap.h"
 
 #include <stdlib.h>
 #include <string.h>

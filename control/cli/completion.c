@@ -3,11 +3,11 @@
  * (`completion next -- WORD...`), so that commands, options and the names in a running cluster are
  * always those of today. The nodes are given TIMEOUT to tell of logs that were made while they ran.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/names.h"
 #include "control/cli/identity/thing.h"
 #include "control/cli/services/service.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/names.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,11 +6,11 @@
  * It is looked for next to this binary, then where the build tree has it, then where it is
  * installed.
  */
-#include "control/base/heap.h"
-#include "control/base/programs.h"
 #include "control/cli/api/credentials.h"
 #include "control/cli/command.h"
-#include "control/cli/records/moment.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/programs.h"
+#include "control/shared/records/moment.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -1,8 +1,8 @@
 /*
  * quorate: the command line. Reads the words up to the command's name, and hands the rest to it.
  */
-#include "control/base/heap.h"
 #include "control/cli/command.h"
+#include "control/shared/base/heap.h"
 
 #include <stdio.h>
 #include <stdlib.h>

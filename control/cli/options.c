@@ -2,10 +2,10 @@
  * The options of every command, and what follows from them: which cluster is meant.
  */
 #include "control/cli/options.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/units.h"
 #include "control/cli/api/credentials.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/units.h"
 
 #include "dataplane/config/quantity.h"
 #include "dataplane/config/text.h"

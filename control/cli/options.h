@@ -4,9 +4,9 @@
 #ifndef CTL_CLI_OPTIONS_H
 #define CTL_CLI_OPTIONS_H
 
-#include "control/base/usage.h"
 #include "control/cli/config/context.h"
-#include "control/cluster/cluster.h"
+#include "control/shared/base/usage.h"
+#include "control/shared/cluster/cluster.h"
 
 struct ctl_api;
 

@@ -2,12 +2,12 @@
  * From resolved options to the cluster: its nodes, the identity of the process, and its state. Owns
  * `daemons`, `found` and `cluster` of the options.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/api/api.h"
 #include "control/cli/api/credentials.h"
 #include "control/cli/options.h"
-#include "control/cluster/access.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/cluster/access.h"
 
 #include "dataplane/client/auth/daemon_address.h"
 

@@ -3,7 +3,7 @@
  * without it. A crash leaves the file and the Unix socket's; the next start uses both again.
  */
 #include "control/daemon/claim.h"
-#include "control/base/complain.h"
+#include "control/shared/base/complain.h"
 
 #include "consensus/base/address.h"
 #include "dataplane/client/base/listener.h"

@@ -5,12 +5,12 @@
 #include "control/daemon/cleaner.h"
 
 #include "consensus/wire/base.h"
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/thread.h"
-#include "control/compaction/run.h"
-#include "control/ledger/seed.h"
-#include "control/membership/marks.h"
+#include "control/daemon/compaction/run.h"
+#include "control/daemon/ledger/seed.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/thread.h"
+#include "control/shared/membership/marks.h"
 
 #include <stdlib.h>
 #include <sys/statvfs.h>

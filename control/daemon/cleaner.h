@@ -2,7 +2,7 @@
 #ifndef CTL_DAEMON_CLEANER_H
 #define CTL_DAEMON_CLEANER_H
 
-#include "control/runtime/daemon.h"
+#include "control/daemon/runtime/daemon.h"
 
 /** Sets daemon->cleaner. Errors, already printed: QR_NO_MEMORY. */
 QR_MUST_USE enum qr_error ctl_cleaner_start(struct ctl_daemon *daemon);

@@ -3,10 +3,10 @@
  */
 #include "control/daemon/expiry.h"
 
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/units.h"
-#include "control/cluster/admin.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/units.h"
+#include "control/shared/cluster/admin.h"
 
 #include <stdlib.h>
 

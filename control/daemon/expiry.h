@@ -5,7 +5,7 @@
 #ifndef CTL_DAEMON_EXPIRY_H
 #define CTL_DAEMON_EXPIRY_H
 
-#include "control/runtime/daemon.h"
+#include "control/daemon/runtime/daemon.h"
 
 /** The last warning. Start with zeros. */
 struct ctl_expiry {

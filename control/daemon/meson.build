@@ -1,4 +1,9 @@
-# quorate-controld: starts and stops the parts in the other folders, none of which includes this one.
+# quorate-controld: the files here start and stop the parts in the folders below, which do not include them.
+
+foreach folder : ['compaction', 'identity', 'state', 'http', 'web', 'watch', 'placement', 'ledger', 'runtime', 'reconciler', 'operations', 'gate',
+                  'archiver', 'oauth', 'services', 'metrics', 'api']
+  subdir(folder)
+endforeach
 
 ctl_daemon_sources = files(
   'claim.c',

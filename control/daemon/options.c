@@ -1,6 +1,6 @@
 /* Reading the command line. Owns no state; argp prints and exits where people expect it to. */
 #include "control/daemon/options.h"
-#include "control/base/usage.h"
+#include "control/shared/base/usage.h"
 
 #define AT(field) offsetof(struct ctl_daemon_options, field)
 

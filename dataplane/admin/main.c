@@ -13,7 +13,6 @@
 #include "dataplane/admin/commands.h"
 #include "dataplane/admin/join.h"
 #include "dataplane/admin/keeper.h"
-#include "dataplane/admin/notify.h"
 #include "dataplane/admin/options.h"
 #include "dataplane/admin/owner.h"
 #include "dataplane/admin/resolving.h"
@@ -24,6 +23,7 @@
 #include "dataplane/lcore/layout.h"
 #include "dataplane/lcore/observe.h"
 #include "dataplane/lcore/plan.h"
+#include "dataplane/notify/notify.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -1,8 +1,5 @@
 # The admin socket, statistics; and the main of quorated.
 
-# By itself, since the control daemon tells its service manager the same.
-qr_notify_sources = files('notify.c')
-
 qr_admin_sources = files(
   'commands.c',
   'figures.c',

@@ -28,3 +28,6 @@ qr_store_engine_sources = files(
   'write.c',
   'zeros.c',
 )
+uses = [qr_store_format_dep]
+qr_store_engine_dep = declare_dependency(dependencies: uses,
+  link_with: static_library('qr_store_engine', qr_store_engine_sources, dependencies: uses, implicit_include_directories: false))

@@ -17,3 +17,6 @@ qr_store_format_sources = files(
   'snapshot.c',
   'spill.c',
 )
+uses = [qr_base_dep, isal_dep, xxhash_dep]
+qr_store_format_dep = declare_dependency(dependencies: uses,
+  link_with: static_library('qr_store_format', qr_store_format_sources, dependencies: uses, implicit_include_directories: false))

@@ -24,3 +24,6 @@ qr_store_io_sources = files(
   'threads.c',
   'written.c',
 )
+uses = [qr_store_engine_dep, qr_store_journal_dep, uring_dep, threads_dep]
+qr_store_io_dep = declare_dependency(dependencies: uses,
+  link_with: static_library('qr_store_io', qr_store_io_sources, dependencies: uses, implicit_include_directories: false))

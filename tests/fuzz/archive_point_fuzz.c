@@ -1,6 +1,6 @@
 /* Any bytes as a point. An accepted point has the same bytes when it is written again. */
 #include "consensus/base/assert.h"
-#include "storage/archive/point.h"
+#include "control/recovery/archive/point.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)

@@ -3,10 +3,10 @@
  * fits its place.
  */
 #include "consensus/base/assert.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/percent.h"
-#include "control/gate/header.h"
+#include "control/daemon/gate/header.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/percent.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

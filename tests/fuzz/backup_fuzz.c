@@ -6,9 +6,9 @@
  * The same steps change a backup with frames. The tool's reader must yield the original, or fail.
  */
 #include "consensus/base/assert.h"
+#include "control/recovery/backup/input.h"
+#include "control/recovery/backup/run.h"
 #include "storage/format/put.h"
-#include "storage/tool/input.h"
-#include "storage/tool/run.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/storage/backup_sample.h"
 

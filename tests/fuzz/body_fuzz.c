@@ -4,10 +4,10 @@
  */
 #include "consensus/base/assert.h"
 #include "consensus/seal/alias.h"
-#include "control/api/records/body.h"
-#include "control/base/json_size.h"
-#include "control/base/surrogates.h"
-#include "control/http/media.h"
+#include "control/daemon/api/records/body.h"
+#include "control/daemon/http/media.h"
+#include "control/shared/base/json_size.h"
+#include "control/shared/base/surrogates.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/text.h"
 

@@ -3,10 +3,10 @@
  * reads back from that ACL's label.
  */
 #include "consensus/base/assert.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/http/client_ca.h"
-#include "control/kafka/admin/acl.h"
+#include "control/gateway/admin/acl.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/tls/client_ca.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

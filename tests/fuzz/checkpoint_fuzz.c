@@ -3,10 +3,10 @@
  * beyond the log, and a copy that was put together is sound. The same lines also go to the codec
  * of the control state.
  */
-#include "control/services/catalog/checkpoint.h"
+#include "control/daemon/services/catalog/checkpoint.h"
 
 #include "consensus/base/assert.h"
-#include "control/ledger/control_codec.h"
+#include "control/daemon/ledger/control_codec.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

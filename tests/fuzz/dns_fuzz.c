@@ -2,7 +2,7 @@
  * Any bytes as a DNS query; the first byte chooses the transport. A reply is well-formed, repeats
  * the query's id, fits its transport, and is no larger than the query unless it has records.
  */
-#include "control/base/heap.h"
+#include "control/shared/base/heap.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/services/dns/rig.h"
 

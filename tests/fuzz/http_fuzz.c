@@ -6,8 +6,8 @@
  * What is answered is HTTP, and JSON where it says so; and the daemon lives.
  */
 #include "consensus/base/assert.h"
-#include "control/api/routes.h"
-#include "control/gate/life.h"
+#include "control/daemon/api/routes.h"
+#include "control/daemon/gate/life.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/control/fake_daemon.h"
 

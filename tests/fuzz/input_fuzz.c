@@ -4,10 +4,10 @@
  * With a key among its members, the line is the value.
  */
 #include "consensus/base/assert.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/cli/records/format.h"
-#include "control/cli/records/input.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/records/format.h"
+#include "control/shared/records/input.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

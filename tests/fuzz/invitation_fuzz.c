@@ -3,9 +3,9 @@
  * configuration to edit. Nothing passes without the code, and an edit is complete at once.
  */
 #include "consensus/base/assert.h"
-#include "control/base/heap.h"
 #include "control/cli/config/own.h"
-#include "control/token/invitation.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/token/invitation.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

@@ -5,12 +5,12 @@
  * every key that is kept is good and public; every role is one that a mapping names.
  */
 #include "consensus/base/assert.h"
-#include "control/base/curl.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/token/discovery.h"
-#include "control/token/issuer.h"
-#include "control/token/key.h"
+#include "control/shared/base/curl.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/token/discovery.h"
+#include "control/shared/token/issuer.h"
+#include "control/shared/token/key.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <arpa/inet.h>
@@ -35,7 +35,7 @@ static void check_address(const char *url)
 	curl_url_cleanup(parsed);
 }
 
-/** In the place of control/base/curl.c. */
+/** In the place of control/shared/base/curl.c. */
 bool ctl_curl_ask(const struct ctl_curl_request *request, struct ctl_curl_answer *ret_answer)
 {
 	const char *line = strsep(&rest, "\n");

@@ -4,9 +4,9 @@
  */
 #include "consensus/base/assert.h"
 #include "consensus/seal/ticket.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/kafka/admin/acl.h"
+#include "control/gateway/admin/acl.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

@@ -3,8 +3,8 @@
  * accepted read the same after they have become native records, and those a Kafka batch again.
  */
 #include "consensus/base/assert.h"
-#include "control/kafka/handlers/convert.h"
-#include "control/kafka/handlers/sequences.h"
+#include "control/gateway/handlers/convert.h"
+#include "control/gateway/handlers/sequences.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * A change to its address, or another key, voids the signature.
  */
 #include "consensus/base/assert.h"
-#include "control/kafka/server/greeting.h"
+#include "control/gateway/server/greeting.h"
 #include "tests/fuzz/fuzz.h"
 
 #define HOST_AT 35

@@ -3,9 +3,9 @@
  * and loaded again, its members can join again, and all memory returns.
  */
 #include "consensus/base/assert.h"
-#include "control/kafka/coordinator/migration.h"
-#include "control/kafka/groups/image.h"
-#include "control/kafka/groups/journal.h"
+#include "control/shared/kafka/coordinator/migration.h"
+#include "control/shared/kafka/journal/image.h"
+#include "control/shared/kafka/journal/journal.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * expression in the syntax that POSIX shares matches what the C library says.
  */
 #include "consensus/base/assert.h"
-#include "control/kafka/groups/regex.h"
+#include "control/gateway/groups/regex.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <regex.h>

@@ -4,8 +4,8 @@
  * run, and the groups stay sound. The member id "0" stands for a group's oldest member, and so on.
  */
 #include "consensus/base/assert.h"
-#include "control/kafka/groups/consumers.h"
-#include "control/kafka/server/connection.h"
+#include "control/gateway/groups/consumers.h"
+#include "control/gateway/server/connection.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

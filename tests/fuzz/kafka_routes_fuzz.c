@@ -1,6 +1,6 @@
 /* Any bytes as /proc/net/route. Whatever they are, a sound line after them still counts. */
 #include "consensus/base/assert.h"
-#include "control/kafka/server/nat.h"
+#include "control/gateway/server/nat.h"
 #include "tests/fuzz/fuzz.h"
 
 #define TEXT_MAX 4096

@@ -3,9 +3,9 @@
  * and have no NUL, and no proof passes without the password.
  */
 #include "consensus/base/assert.h"
-#include "control/base/heap.h"
-#include "control/gate/scram.h"
-#include "control/kafka/server/security/sasl_text.h"
+#include "control/daemon/gate/scram.h"
+#include "control/gateway/server/security/sasl_text.h"
+#include "control/shared/base/heap.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

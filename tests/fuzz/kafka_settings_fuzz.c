@@ -3,9 +3,9 @@
  * NAME:NUMBER as `quorate log alter` does. What a client has set must read back, and what reads
  * back must describe the log.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/kafka/admin/settings.h"
+#include "control/gateway/admin/settings.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * accepts is printed as a line that reads the same.
  */
 #include "consensus/base/assert.h"
-#include "control/reconciler/diff.h"
+#include "control/daemon/reconciler/diff.h"
 #include "dataplane/lines/security.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -4,9 +4,9 @@
  * Every instance gives Prometheus labels with legal names.
  */
 #include "consensus/base/assert.h"
-#include "control/base/heap.h"
-#include "control/base/percent.h"
-#include "control/services/routes/internal.h"
+#include "control/daemon/services/routes/internal.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/percent.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

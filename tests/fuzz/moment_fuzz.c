@@ -2,8 +2,8 @@
  * Any bytes as a time. One that is accepted lies in range, and reads the same after it was printed.
  */
 #include "consensus/base/assert.h"
-#include "control/base/heap.h"
-#include "control/cli/records/moment.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/records/moment.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

@@ -4,9 +4,9 @@
  */
 #include "tests/fuzz/fuzz.h"
 
-#include "control/base/heap.h"
-#include "control/oauth/form.h"
-#include "control/oauth/redirect.h"
+#include "control/daemon/oauth/form.h"
+#include "control/daemon/oauth/redirect.h"
+#include "control/shared/base/heap.h"
 
 #include "consensus/base/assert.h"
 

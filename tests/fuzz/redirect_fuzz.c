@@ -3,9 +3,9 @@
  * are texts, and read the same after they were escaped anew.
  */
 #include "consensus/base/assert.h"
-#include "control/base/curl.h"
-#include "control/base/heap.h"
 #include "control/cli/identity/redirect.h"
+#include "control/shared/base/curl.h"
+#include "control/shared/base/heap.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

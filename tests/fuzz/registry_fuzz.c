@@ -6,8 +6,8 @@
  * Whatever comes, the invariants hold, and a snapshot of the registry gives the same one again.
  */
 #include "consensus/base/assert.h"
-#include "control/base/json.h"
-#include "control/services/registry/registry.h"
+#include "control/shared/base/json.h"
+#include "control/shared/registry/registry.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Each input as a bucket's URL, a file of credentials, a refusal and a listing. Nothing is sent. */
 #include "consensus/base/assert.h"
-#include "storage/archive/s3.h"
+#include "control/recovery/bucket/s3.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/text.h"
 

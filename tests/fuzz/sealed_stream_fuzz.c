@@ -3,7 +3,7 @@
  * It also serves as a section's body under a valid tag, which reaches the decompressor.
  */
 #include "consensus/base/assert.h"
-#include "storage/tool/input.h"
+#include "control/recovery/backup/input.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/storage/backup_sample.h"
 

@@ -3,7 +3,7 @@
  * instances that a file would give again unchanged.
  */
 #include "consensus/base/assert.h"
-#include "control/services/files/document.h"
+#include "control/shared/services/document.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

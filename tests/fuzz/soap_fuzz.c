@@ -3,8 +3,8 @@
  * anew, and so does a `service_url`. A refusal has a cause.
  */
 #include "consensus/base/assert.h"
-#include "control/services/simple/soap.h"
-#include "control/services/simple/url.h"
+#include "control/daemon/services/simple/soap.h"
+#include "control/daemon/services/simple/url.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

@@ -9,8 +9,8 @@
 #include "consensus/base/assert.h"
 #include "control/cli/cluster/admin.h"
 #include "control/cli/watch/status_table.h"
-#include "control/cluster/query.h"
-#include "control/cluster/status_json.h"
+#include "control/shared/cluster/query.h"
+#include "control/shared/cluster/status_json.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdarg.h>
@@ -55,7 +55,7 @@ static bool decode(const struct ctl_ask *ask, struct wire_message *message,
 	return wire_get_status_reply(message, &ret_answer->status) == QR_OK;
 }
 
-/** In the place of control/cluster/query.c: the answers of the input to the questions of the
+/** In the place of control/shared/cluster/query.c: the answers of the input to the questions of the
  * command.
  */
 enum qr_error ctl_query(const char *cluster, struct ctl_ask *asks, size_t ask_count, qr_ns timeout,

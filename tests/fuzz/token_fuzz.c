@@ -5,11 +5,11 @@
  * there keeps every rule. The key of the third line is shown signatures of the length it wants.
  */
 #include "consensus/base/assert.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/token/base64url.h"
-#include "control/token/key.h"
-#include "control/token/token.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/token/base64url.h"
+#include "control/shared/token/key.h"
+#include "control/shared/token/token.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <nettle/hmac.h>

@@ -3,8 +3,8 @@
  * random bytes of a new trace, which is always valid.
  */
 #include "consensus/base/assert.h"
-#include "control/base/heap.h"
-#include "control/services/proxy/trace.h"
+#include "control/daemon/services/proxy/trace.h"
+#include "control/shared/base/heap.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <regex.h>

@@ -6,9 +6,9 @@
  * which frames a body or sets a cookie, and a Location on the daemon stays below the prefix.
  */
 #include "consensus/base/assert.h"
-#include "control/services/proxy/headers.h"
-#include "control/services/proxy/reply.h"
-#include "control/services/proxy/target.h"
+#include "control/daemon/services/proxy/headers.h"
+#include "control/daemon/services/proxy/reply.h"
+#include "control/daemon/services/proxy/target.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

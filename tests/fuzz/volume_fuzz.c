@@ -1,6 +1,6 @@
 /* Any bytes as the table of a volume. The parts of an accepted table follow each other. */
 #include "consensus/base/assert.h"
-#include "storage/archive/volume.h"
+#include "control/recovery/archive/volume.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)

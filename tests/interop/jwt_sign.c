@@ -2,9 +2,9 @@
  * jwt-sign: reads lines of claims, signs each with a new key as the daemon does, and prints
  * {"key": public JWK, "token": "..."}, for other implementations to verify.
  */
-#include "control/base/json.h"
-#include "control/token/key.h"
-#include "control/token/token.h"
+#include "control/shared/base/json.h"
+#include "control/shared/token/key.h"
+#include "control/shared/token/token.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * It judges form, key, algorithm and signature as the daemon does, and not the claims. The key may
  * be a set, {"keys": [...]}. With --why, the reason follows `invalid`.
  */
-#include "control/token/token.h"
+#include "control/shared/token/token.h"
 
 #include <stdio.h>
 #include <stdlib.h>

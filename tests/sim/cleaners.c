@@ -5,8 +5,8 @@
  */
 #include "tests/sim/cleaners.h"
 
-#include "control/base/heap.h"
-#include "control/compaction/round.h"
+#include "control/daemon/compaction/round.h"
+#include "control/shared/base/heap.h"
 #include "dataplane/node/leader/leader.h"
 #include "tests/sim/bases.h"
 #include "tests/sim/memory.h"

@@ -2,7 +2,7 @@
 #include "tests/sim/cuts.h"
 
 #include "consensus/base/assert.h"
-#include "tests/unit/cut/rig.h"
+#include "tests/unit/recovery/cut/rig.h"
 
 #define TRIALS 12
 

@@ -59,10 +59,10 @@ sim_git_source = vcs_tag(
 sim_world = static_library('sim-world', sim_sources, files('../unit/control/requests.c'), registry_rig, cut_rig,
   include_directories: qr_include,
   implicit_include_directories: false,
-  dependencies: [qr_node_dep, qr_store_journal_dep, qr_client_dep, qr_cut_dep, check_models_dep, ctl_compaction_dep, ctl_state_dep, ctl_registry_dep],
+  dependencies: [qr_node_dep, qr_store_journal_dep, qr_client_dep, ctl_cut_dep, check_models_dep, ctl_compaction_dep, ctl_state_dep, ctl_registry_dep],
 )
 sim_world_dep = declare_dependency(link_with: sim_world,
-  dependencies: [qr_node_dep, qr_store_journal_dep, qr_client_dep, qr_cut_dep, check_models_dep, ctl_compaction_dep, ctl_state_dep, ctl_registry_dep])
+  dependencies: [qr_node_dep, qr_store_journal_dep, qr_client_dep, ctl_cut_dep, check_models_dep, ctl_compaction_dep, ctl_state_dep, ctl_registry_dep])
 
 quorate_sim_exe = executable('quorate-sim', files('main.c'), sim_git_source,
   include_directories: qr_include,
@@ -104,7 +104,7 @@ sim_tests = {
   },
   'paxos': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'registry': {'deps': [ctl_registry_dep], 'sources': files('registry.c', 'registry_judge.c') + registry_rig, 'timeout': 300},
-  'relayed': {'deps': [sim_world_dep, ctl_kafka_dep, declare_dependency(link_args: sim_wrapped)], 'sources': files('story.c'), 'timeout': 300},
+  'relayed': {'deps': [sim_world_dep, ctl_gateway_dep, declare_dependency(link_args: sim_wrapped)], 'sources': files('story.c'), 'timeout': 300},
   'repair': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'long': true},
   'scrub': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
   'retention': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'long': true},

@@ -8,7 +8,7 @@
 #include "tests/sim/registry.h"
 
 #include "consensus/base/prng.h"
-#include "control/base/json.h"
+#include "control/shared/base/json.h"
 #include "tests/sim/memory.h"
 #include "tests/unit/services/registry/rig.h"
 

@@ -6,7 +6,7 @@
 #ifndef QR_TEST_SIM_REGISTRY_H
 #define QR_TEST_SIM_REGISTRY_H
 
-#include "control/services/registry/registry.h"
+#include "control/shared/registry/registry.h"
 
 #define SIM_REGISTRY_DAEMONS 3
 

@@ -10,8 +10,8 @@
  */
 #include "tests/sim/registry.h"
 
-#include "control/base/heap.h"
-#include "control/base/json.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -269,7 +269,7 @@ class Round:
                 raise Finding("stuck", f"{what}: not within {self.options.bound + 30} s")
             time.sleep(0.01)
         hear()
-        if child.status() != 0:
+        if child.status() != 0 or child.errors():  # its timeout outlasts every fault, so no error is explained
             raise Finding("died", f"{what}: exit {child.status()}: {child.errors()}")
         setattr(self, name, None)
 
@@ -335,6 +335,14 @@ class Round:
 
     def _check_history(self):
         """The sampled history is linearizable, when the checker was built."""
+        checker = os.path.join(self.options.build, "tests", "check", "quorate-check")
+        if not os.path.exists(checker):
+            return
+        done = subprocess.run([checker, "--model", "log", "-o", "json", os.path.join(self.directory, "history")],
+                              check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=READ_S)
+        if done.returncode != 0:
+            raise Finding("history", f"exit {done.returncode}: {done.stdout[:2000]}")
+        self.soak.counts["history"] += json.loads(done.stdout)["operations"]
 
     def describe(self):
         """For a person who looks at what is left of it."""

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What storage/archive/bucket.h promises, in a directory and on the S3 server of buckets.py."""
+"""What control/recovery/bucket/bucket.h promises, in a directory and on the S3 server of buckets.py."""
 
 import contextlib
 import os

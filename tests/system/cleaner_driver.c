@@ -4,7 +4,7 @@
  *
  * Usage: cleaner-driver CLUSTER ENDPOINTS LOG RECORD_MAX
  */
-#include "control/compaction/run.h"
+#include "control/daemon/compaction/run.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -51,7 +51,7 @@ HTTP = table([
   ("deleteLog trimLog", (T, DELETE)), ("alterLog", (T, ALL)), ("getConsumerGroup setConsumerGroup", (G, READ), (T, READ)),
   ("deleteConsumerGroup", (G, DELETE), (T, READ))])
 
-SOURCE = "".join(file.read_text() for file in (pathlib.Path(__file__).resolve().parents[2] / "control/kafka/protocol").rglob("*.inc"))
+SOURCE = "".join(file.read_text() for file in (pathlib.Path(__file__).resolve().parents[2] / "control/shared/kafka/protocol").rglob("*.inc"))
 for macro, expansion in re.findall(r"#define (\w+)\(first\) (.*)", SOURCE):
   SOURCE = re.sub(macro + r"\((\d+)\)", expansion.replace("first", r"\1"), SOURCE)
 SOURCE = re.sub(r"FIXED\(INT(\d+)", r"INT(\1", re.sub(r"LIST_AS\(\w+, ", "LIST(", SOURCE)).replace("FIXED(STRING, ", "STRING(").replace("FIXED(LIST", "LIST(")

@@ -16,7 +16,7 @@ records_driver_exe = executable('records-driver', 'records_driver.c',
 
 bucket_calls_exe = executable('bucket-calls', 'bucket_calls.c',
   implicit_include_directories: false,
-  dependencies: qr_archive_dep,
+  dependencies: ctl_recovery_dep,
 )
 
 cleaner_driver_exe = executable('cleaner-driver', 'cleaner_driver.c',

@@ -18,7 +18,7 @@ from transactional import Response, varint
 
 INTEGERS = {"bool": ">?", "int8": ">b", "int16": ">h", "int32": ">i", "int64": ">q"}
 ERRORS = {78: "OFFSET_NOT_AVAILABLE"} | {
-    int(code): name for name, code in re.findall(r"KAFKA_(\w+) = (-?\d+),", jvm.read(f"{tap.SOURCE}/control/kafka/protocol/messages.h"))}
+    int(code): name for name, code in re.findall(r"KAFKA_(\w+) = (-?\d+),", jvm.read(f"{tap.SOURCE}/control/shared/kafka/protocol/messages.h"))}
 TRANSIENT = re.compile("LEADER_NOT_AVAILABLE|NOT_LEADER_OR_FOLLOWER|COORDINATOR_(LOAD|NOT)|NOT_COORDINATOR|CONCURRENT_TRANSACTIONS|OFFSET_NOT_AVAILABLE")
 UNCOMPARED = {"ErrorMessage", "ClusterId", "TransactionStartTimeMs"}
 RANDOM = {"MemberId": "member", "Leader": "member", "TopicId": "topic"}  # fields whose values each side draws for itself

@@ -15,7 +15,7 @@ import threading
 import time
 import urllib.parse
 
-WEB = os.path.abspath(f"{os.path.dirname(__file__)}/../../control/web")
+WEB = os.path.abspath(f"{os.path.dirname(__file__)}/../../control/daemon/web")
 TYPES = {".css": "text/css", ".html": "text/html", ".js": "text/javascript",
          ".svg": "image/svg+xml", ".LICENSE": "text/plain"}
 POLICY = ("default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "

@@ -2,9 +2,9 @@
  * Lists of addresses. The library parses each address, and decides whether it is private.
  */
 #include "control/cli/api/addresses.h"
-#include "control/base/complain.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
+#include "control/shared/base/complain.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 
 #include "dataplane/client/auth/daemon_address.h"
 

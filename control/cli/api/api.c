@@ -5,14 +5,14 @@
  * its answer, the next daemon gives that answer.
  */
 #include "control/cli/api/api.h"
-#include "control/base/clock.h"
-#include "control/base/curl.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/api/api_internal.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
-#include "control/token/secret.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/curl.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/token/secret.h"
 
 #include "dataplane/keys/keys.h"
 

@@ -2,12 +2,12 @@
  * Turns the result of a request into a document for the command, or into a message with cause and
  * next step. Owns nothing.
  */
-#include "control/base/curl.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/api/api_internal.h"
 #include "control/cli/api/credentials.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/curl.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,11 +2,11 @@
  * Records of the control log, the audit or the registry, in pages and as a stream of events. Owns
  * the event that is not whole yet. A stream that ends goes on at any daemon, from the next offset.
  */
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/api/api_internal.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -8,13 +8,13 @@
  *   the local credential  of a node in --endpoints, for the daemon beside that node
  *   none                  on a Unix socket, the kernel identifies the caller
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/units.h"
 #include "control/cli/api/addresses.h"
 #include "control/cli/api/api_internal.h"
 #include "control/cli/api/credentials.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/units.h"
 
 #include <glob.h>
 #include <stdlib.h>

@@ -6,10 +6,10 @@
  * must answer /livez before it gets the call, unless it is the last one.
  */
 #include "control/cli/api/api_relay.h"
-#include "control/base/clock.h"
-#include "control/base/heap.h"
 #include "control/cli/api/api_internal.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
 
 #include "dataplane/client/http/call.h"
 

@@ -1,10 +1,10 @@
 /*
  * One transfer of libcurl, which the library has prepared. Its connection ends with it.
  */
-#include "control/base/clock.h"
-#include "control/base/units.h"
 #include "control/cli/api/api_internal.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/units.h"
 
 #include <poll.h>
 

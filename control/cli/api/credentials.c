@@ -6,15 +6,15 @@
  * rename it costs the login.
  */
 #include "control/cli/api/credentials.h"
-#include "control/base/clock.h"
-#include "control/base/complain.h"
-#include "control/base/curl.h"
-#include "control/base/folders.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/api/provider.h"
-#include "control/token/secret.h"
-#include "control/token/token.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/complain.h"
+#include "control/shared/base/curl.h"
+#include "control/shared/base/folders.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/token/secret.h"
+#include "control/shared/token/token.h"
 
 #include <errno.h>
 #include <fcntl.h>

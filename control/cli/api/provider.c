@@ -3,12 +3,12 @@
  * daemon only if the one before has certainly done nothing with it.
  */
 #include "control/cli/api/provider.h"
-#include "control/base/curl.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/api/addresses.h"
-#include "control/token/issuer.h"
-#include "control/token/secret.h"
+#include "control/shared/base/curl.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/token/issuer.h"
+#include "control/shared/token/secret.h"
 
 #include "dataplane/client/auth/daemon_address.h"
 

@@ -2,9 +2,9 @@
  * Asking all administration sockets of this machine which nodes are behind them. Owns nothing.
  */
 #include "control/cli/cluster/admin.h"
-#include "control/base/complain.h"
-#include "control/base/heap.h"
-#include "control/cluster/admin.h"
+#include "control/shared/base/complain.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/cluster/admin.h"
 
 #include <errno.h>
 #include <stdio.h>

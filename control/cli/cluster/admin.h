@@ -6,7 +6,7 @@
 #define CTL_CLI_ADMIN_H
 
 #include "control/cli/options.h"
-#include "control/cluster/admin.h"
+#include "control/shared/cluster/admin.h"
 
 /** What a node says of its links. */
 struct ctl_links {

@@ -4,12 +4,12 @@
  */
 #include "control/cli/cluster/archive.h"
 
-#include "control/base/clock.h"
-#include "control/base/json.h"
 #include "control/cli/api/api.h"
 #include "control/cli/identity/thing.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/json.h"
 
 #include "dataplane/config/quantity.h"
 #include "dataplane/keys/keys.h"

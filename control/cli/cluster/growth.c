@@ -2,16 +2,16 @@
  * `quorate node expose`, `node invite` and `cluster rebalance`: from one machine to several.
  * node_join.c is the new machine's side. Owns nothing.
  */
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/units.h"
 #include "control/cli/cluster/operation.h"
 #include "control/cli/command.h"
 #include "control/cli/config/own.h"
 #include "control/cli/terminal/rows.h"
-#include "control/token/invitation.h"
-#include "control/token/secret.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/units.h"
+#include "control/shared/token/invitation.h"
+#include "control/shared/token/secret.h"
 
 #include "consensus/base/address.h"
 #include "dataplane/client/base/listener.h"

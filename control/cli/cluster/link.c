@@ -2,12 +2,12 @@
  * `quorate link list|down|up`: maintenance of the links between nodes, through the administration
  * sockets of this machine's processes.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/cluster/admin.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/rows.h"
-#include "control/cluster/admin.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/cluster/admin.h"
 
 #include <jansson.h>
 #include <stdio.h>

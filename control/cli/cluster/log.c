@@ -1,12 +1,12 @@
 /*
  * `quorate log list`, `describe` and `settings`: the commands that show logs.
  */
-#include "control/base/json.h"
 #include "control/cli/api/api.h"
 #include "control/cli/cluster/member.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/rows.h"
-#include "control/cluster/rules.h"
+#include "control/shared/base/json.h"
+#include "control/shared/cluster/rules.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,17 +1,17 @@
 /*
  * `quorate log create|alter|delete`: changing logs while the cluster runs.
  */
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/names.h"
-#include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
-#include "control/cluster/rules.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/units.h"
+#include "control/shared/cluster/rules.h"
 
 #include "dataplane/config/keys.h"
 

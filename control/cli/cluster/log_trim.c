@@ -1,15 +1,15 @@
 /*
  * `quorate log trim`: deleting the records before an offset or a time.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/names.h"
-#include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
-#include "control/cli/records/moment.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/units.h"
+#include "control/shared/records/moment.h"
 
 #include <stdlib.h>
 #include <string.h>

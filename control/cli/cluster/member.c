@@ -2,10 +2,10 @@
  * `quorate member list|add|promote|remove|replace|transfer`: reading the line, and whom to talk to.
  */
 #include "control/cli/cluster/member.h"
-#include "control/base/heap.h"
-#include "control/base/units.h"
 #include "control/cli/command.h"
-#include "control/membership/plan.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/units.h"
+#include "control/shared/membership/plan.h"
 
 #include <stdio.h>
 #include <stdlib.h>

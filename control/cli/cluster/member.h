@@ -5,7 +5,7 @@
 #define CTL_CLI_MEMBER_H
 
 #include "control/cli/arguments.h"
-#include "control/cluster/cluster.h"
+#include "control/shared/cluster/cluster.h"
 
 /** List the members, once the cluster was discovered. What went wrong has been told when not OK. */
 enum ctl_exit ctl_member_show(const struct ctl_arguments *arguments, struct ctl_cluster *cluster);

@@ -2,25 +2,25 @@
  * `quorate member add|promote|remove|replace|transfer`. What is asked for is looked at first:
  * whether it can be made, what it takes, what it means for the quorum; all that is wrong with any
  * group is told before any of them is changed. Then the control daemons carry it out, and this
- * command follows; where none takes it, it does so itself, by the same control/membership/change.c.
+ * command follows; where none takes it, it does so itself, by the same control/shared/membership/change.c.
  *
  * A crash of this command, wherever, leaves a group with one of the plan's steps, and a request
  * that the leader may still carry out. The same command goes on from there.
  */
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/names.h"
-#include "control/base/plain.h"
-#include "control/base/units.h"
 #include "control/cli/cluster/member.h"
 #include "control/cli/cluster/operation.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/progress.h"
 #include "control/cli/terminal/rows.h"
-#include "control/membership/change.h"
-#include "control/membership/report.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/base/units.h"
+#include "control/shared/membership/change.h"
+#include "control/shared/membership/report.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
  */
 #include "control/cli/cluster/member.h"
 #include "control/cli/terminal/rows.h"
-#include "control/cluster/health.h"
-#include "control/membership/report.h"
+#include "control/shared/cluster/health.h"
+#include "control/shared/membership/report.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,11 +2,11 @@
  * `quorate node list|drain|resume|balance`. The list comes from a control daemon, and from the
  * nodes themselves where none answers: then nobody knows who is being drained.
  */
-#include "control/base/units.h"
 #include "control/cli/cluster/operation.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/units.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,13 +2,13 @@
  * `quorate node add|move|remove`: which nodes there are, and where. The control log has them; every
  * control daemon tells its node.
  */
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/units.h"
 
 #include <stdio.h>
 #include <string.h>

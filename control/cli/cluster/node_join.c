@@ -10,17 +10,17 @@
  * After a crash at any line, the same command continues. JOIN_SECRET lets it repeat its request,
  * which then gets the first outcome. The key waits in JOIN_KEY until the configuration is durable.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
 #include "control/cli/config/config_problems.h"
 #include "control/cli/config/inherit.h"
 #include "control/cli/config/own.h"
 #include "control/cli/terminal/secrets.h"
-#include "control/token/invitation.h"
-#include "control/token/secret.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/units.h"
+#include "control/shared/token/invitation.h"
+#include "control/shared/token/secret.h"
 
 #include "consensus/base/address.h"
 #include "dataplane/client/base/listener.h"

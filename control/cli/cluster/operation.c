@@ -2,12 +2,12 @@
  * `quorate operation list|show|wait|cancel`.
  */
 #include "control/cli/cluster/operation.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/names.h"
-#include "control/base/units.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/units.h"
 
 #include <stdio.h>
 #include <stdlib.h>

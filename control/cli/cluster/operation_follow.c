@@ -2,16 +2,16 @@
  * Waiting for an operation. The daemon that is asked holds the answer back until the operation has
  * ended or LOOK_S have passed, so a person sees steps as they come, and nobody is asked in vain.
  */
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/names.h"
-#include "control/base/plain.h"
-#include "control/base/terminal.h"
-#include "control/base/units.h"
 #include "control/cli/cluster/operation.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/base/terminal.h"
+#include "control/shared/base/units.h"
 
 #include <stdio.h>
 #include <stdlib.h>

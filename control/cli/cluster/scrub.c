@@ -3,15 +3,15 @@
  * back from the other nodes. The nodes do it by themselves: this starts them, through their
  * administration sockets, and watches. Ending it ends nothing.
  */
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/units.h"
 #include "control/cli/cluster/admin.h"
 #include "control/cli/cluster/scrub_state.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/progress.h"
-#include "control/cluster/admin.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/units.h"
+#include "control/shared/cluster/admin.h"
 
 #include "dataplane/config/keys.h"
 

@@ -1,10 +1,10 @@
 /*
  * The result of a pass: a table for people, with what they can do about it, or JSON.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/cluster/scrub_state.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,9 +2,9 @@
  * Reading answers, line by line. What is not known is passed over, so that a node may say more.
  */
 #include "control/cli/cluster/scrub_state.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/units.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/units.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,12 +2,12 @@
  * `quorate config check` and `quorate config show`: what is wrong with a configuration, and what it
  * amounts to with all defaults.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/terminal.h"
 #include "control/cli/command.h"
 #include "control/cli/config/config_problems.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/terminal.h"
 
 #include "dataplane/config/text.h"
 

@@ -2,9 +2,9 @@
  * `quorate config init`: a first configuration, of a cluster on this machine that is secured from
  * its first start on.
  */
-#include "control/base/heap.h"
 #include "control/cli/command.h"
 #include "control/cli/config/own.h"
+#include "control/shared/base/heap.h"
 
 #include "dataplane/config/keys.h"
 

@@ -4,13 +4,13 @@
  * since its keys would be taken for those of the section before.
  */
 #include "control/cli/config/config_problems.h"
-#include "control/base/complain.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/terminal.h"
-#include "control/base/units.h"
-#include "control/services/files/folder.h"
-#include "control/services/files/plan.h"
+#include "control/shared/base/complain.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/terminal.h"
+#include "control/shared/base/units.h"
+#include "control/shared/services/folder.h"
+#include "control/shared/services/plan.h"
 
 #include "consensus/base/address.h"
 #include "dataplane/config/text.h"

@@ -8,9 +8,9 @@
  *     cluster = prod
  */
 #include "control/cli/config/context.h"
-#include "control/base/folders.h"
-#include "control/base/heap.h"
-#include "control/base/suggest.h"
+#include "control/shared/base/folders.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/suggest.h"
 
 #include "dataplane/config/keys.h"
 #include "dataplane/config/text.h"

@@ -5,7 +5,7 @@
 #ifndef CTL_CLI_CONTEXT_H
 #define CTL_CLI_CONTEXT_H
 
-#include "control/base/complain.h"
+#include "control/shared/base/complain.h"
 
 #include <jansson.h>
 

@@ -1,10 +1,10 @@
 /*
  * `quorate context list|add|use|remove`.
  */
-#include "control/base/heap.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/heap.h"
 
 #include "dataplane/config/keys.h"
 

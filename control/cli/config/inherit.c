@@ -1,8 +1,8 @@
 /* Completes a joining node's section from the other sections. Owns nothing. */
 #include "control/cli/config/inherit.h"
 
-#include "control/base/heap.h"
 #include "control/cli/config/own.h"
+#include "control/shared/base/heap.h"
 
 #include "dataplane/config/keys.h"
 

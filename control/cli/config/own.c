@@ -4,10 +4,10 @@
  */
 #include "control/cli/config/own.h"
 
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/units.h"
 #include "control/cli/config/config_problems.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/units.h"
 
 #include "consensus/base/address.h"
 #include "dataplane/config/keys.h"

@@ -2,15 +2,15 @@
  * `quorate dev`: a secured cluster on this machine, with control daemons and a Kafka gateway, for
  * as long as the command runs. Its directory is home.c's, and its processes are processes.c's.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/programs.h"
-#include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
 #include "control/cli/dev/home.h"
 #include "control/cli/dev/processes.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/programs.h"
+#include "control/shared/base/units.h"
 
 #include "dataplane/config/keys.h"
 #include "storage/io/uring.h"

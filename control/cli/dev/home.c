@@ -7,11 +7,11 @@
  */
 #include "control/cli/dev/home.h"
 
-#include "control/base/clock.h"
-#include "control/base/folders.h"
-#include "control/base/heap.h"
 #include "control/cli/terminal/interrupt.h"
-#include "control/token/secret.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/folders.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/token/secret.h"
 
 #include "dataplane/config/tree.h"
 #include "dataplane/keys/keys.h"

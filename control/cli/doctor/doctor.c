@@ -3,12 +3,12 @@
  * that mends it, and the profiles that are possible here come last.
  */
 #include "control/cli/doctor/doctor.h"
-#include "control/base/heap.h"
-#include "control/base/terminal.h"
 #include "control/cli/command.h"
 #include "control/cli/doctor/paths.h"
 #include "control/cli/identity/cluster_key.h"
 #include "control/cli/watch/status_table.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/terminal.h"
 
 #include <stdlib.h>
 #include <string.h>

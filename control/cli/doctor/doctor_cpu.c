@@ -3,8 +3,8 @@
  * loop on a CPU that also serves the disk's interrupt delays the disk by whole ticks unless it
  * yields.
  */
-#include "control/base/heap.h"
 #include "control/cli/doctor/doctor.h"
+#include "control/shared/base/heap.h"
 
 #include <stdlib.h>
 #include <string.h>

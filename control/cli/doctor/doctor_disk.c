@@ -2,10 +2,10 @@
  * Disks: whether a data directory takes direct I/O, and what the device under it does with a write.
  * Looks only: the files that are opened have no name and are gone when they are closed.
  */
-#include "control/base/heap.h"
-#include "control/base/units.h"
 #include "control/cli/doctor/doctor.h"
 #include "control/cli/setup/setup.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/units.h"
 #include "storage/io/space.h"
 
 #include <errno.h>

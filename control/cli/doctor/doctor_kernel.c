@@ -1,8 +1,8 @@
 /*
  * The kernel: its version, io_uring, clock and timer, locked memory.
  */
-#include "control/base/units.h"
 #include "control/cli/doctor/doctor.h"
+#include "control/shared/base/units.h"
 
 #include "storage/io/uring.h"
 

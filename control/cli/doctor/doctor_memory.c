@@ -1,8 +1,8 @@
 /*
  * Memory: hugepages, what is available, NUMA nodes.
  */
-#include "control/base/units.h"
 #include "control/cli/doctor/doctor.h"
+#include "control/shared/base/units.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,8 +2,8 @@
  * Networks: which NICs there are, what drives them here and under DPDK, and what the profiles `lab`
  * (raw packets) and `bare-metal` (vfio) need besides.
  */
-#include "control/base/heap.h"
 #include "control/cli/doctor/doctor.h"
+#include "control/shared/base/heap.h"
 
 #include <ctype.h>
 #include <errno.h>

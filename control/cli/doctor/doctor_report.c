@@ -2,10 +2,10 @@
  * The report itself: collecting checks, judging them by profile, printing. A fix stands on a line
  * of its own and is never wrapped, so that it can be copied.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/terminal.h"
 #include "control/cli/doctor/doctor.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/terminal.h"
 
 #include "consensus/base/assert.h"
 

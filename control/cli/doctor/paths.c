@@ -1,9 +1,9 @@
 /* Runs `quorate doctor --network`, and prints its table and findings. */
 #include "control/cli/doctor/paths.h"
 
-#include "control/base/json.h"
-#include "control/base/terminal.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/terminal.h"
 
 #include <stdlib.h>
 #include <string.h>

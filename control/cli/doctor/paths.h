@@ -3,7 +3,7 @@
 #define CTL_CLI_DOCTOR_PATHS_H
 
 #include "control/cli/options.h"
-#include "control/cluster/health.h"
+#include "control/shared/cluster/health.h"
 
 struct ctl_path {
 	const struct wire_endpoint *from;

@@ -1,8 +1,8 @@
 /* Names the likeliest cause of each fault that the probes have shown, and its fix. Owns nothing. */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/units.h"
 #include "control/cli/doctor/paths.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/units.h"
 
 #include "consensus/base/address.h"
 

@@ -3,9 +3,9 @@
  * in between where no full one passes. The receivers count them, so each direction is measured by
  * itself. A node sends a path's next probe only when it is asked again, which paces the test.
  */
-#include "control/base/heap.h"
 #include "control/cli/doctor/paths.h"
-#include "control/cluster/query.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/cluster/query.h"
 
 #include "dataplane/keys/keys.h"
 

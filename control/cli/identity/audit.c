@@ -1,16 +1,16 @@
 /*
  * `quorate audit`: who did what, when, from where, and with what result.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/names.h"
-#include "control/base/plain.h"
-#include "control/base/terminal.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
-#include "control/cli/records/moment.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/base/terminal.h"
+#include "control/shared/records/moment.h"
 
 #include <stdlib.h>
 #include <string.h>

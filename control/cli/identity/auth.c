@@ -4,16 +4,16 @@
  * Securing a cluster is a sequence of states that the cluster itself remembers: no key, a key
  * everywhere, `both`, `required`. The command finds out where it is, so it can be given again.
  */
-#include "control/base/clock.h"
-#include "control/base/curl.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/plain.h"
 #include "control/cli/api/api.h"
 #include "control/cli/identity/cluster_key.h"
 #include "control/cli/identity/thing.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/curl.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/plain.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -7,15 +7,15 @@
  * (RFC 1982). So a crash loses nothing, and any machine can go on.
  */
 #include "control/cli/identity/cluster_key.h"
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
 #include "control/cli/watch/status_table.h"
-#include "control/cluster/status_json.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/cluster/status_json.h"
 
 #include "dataplane/keys/keys.h"
 

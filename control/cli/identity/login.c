@@ -3,12 +3,6 @@
  * (RFC 7636) in a browser, so no password passes through here. A login takes the place of the one
  * before only when it has worked.
  */
-#include "control/base/clock.h"
-#include "control/base/curl.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/plain.h"
-#include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/api/credentials.h"
 #include "control/cli/api/provider.h"
@@ -17,8 +11,14 @@
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
 #include "control/cli/terminal/secrets.h"
-#include "control/token/issuer.h"
-#include "control/token/secret.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/curl.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/base/units.h"
+#include "control/shared/token/issuer.h"
+#include "control/shared/token/secret.h"
 
 #include "dataplane/config/keys.h"
 

@@ -3,13 +3,13 @@
  * can connect, so several are read side by side and a new one takes the place of the oldest.
  */
 #include "control/cli/identity/redirect.h"
-#include "control/base/clock.h"
-#include "control/base/complain.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/percent.h"
 #include "control/cli/terminal/interrupt.h"
-#include "control/token/secret.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/complain.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/percent.h"
+#include "control/shared/token/secret.h"
 
 #include <errno.h>
 #include <netinet/in.h>

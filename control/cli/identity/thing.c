@@ -3,11 +3,11 @@
  * with who loses what by it.
  */
 #include "control/cli/identity/thing.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/plain.h"
 #include "control/cli/api/api.h"
 #include "control/cli/terminal/confirm.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/plain.h"
 
 #include <stdlib.h>
 #include <string.h>

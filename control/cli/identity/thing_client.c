@@ -2,12 +2,12 @@
  * `quorate client`: programs, which prove themselves with a secret. The daemon shows a secret once,
  * and keeps its hash.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/plain.h"
 #include "control/cli/api/api.h"
 #include "control/cli/api/credentials.h"
 #include "control/cli/identity/thing.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/plain.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 /*
  * `quorate issuer`: external identity providers whose tokens the cluster accepts.
  */
-#include "control/base/json.h"
 #include "control/cli/identity/thing.h"
 #include "control/cli/terminal/secrets.h"
-#include "control/token/secret.h"
+#include "control/shared/base/json.h"
+#include "control/shared/token/secret.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
 /*
  * `quorate quota`: bytes a second for a subject or a Kafka client id.
  */
-#include "control/base/json.h"
-#include "control/base/quotas.h"
 #include "control/cli/identity/thing.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/quotas.h"
 
 #include "dataplane/config/quantity.h"
 

@@ -1,8 +1,8 @@
 /*
  * `quorate role`: what may be done, under a name that users, clients and issuers give out.
  */
-#include "control/base/json.h"
 #include "control/cli/identity/thing.h"
+#include "control/shared/base/json.h"
 
 #include <string.h>
 

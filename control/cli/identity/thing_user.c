@@ -1,11 +1,11 @@
 /*
  * `quorate user`: people, who log in with a password or are known by their uid.
  */
-#include "control/base/json.h"
-#include "control/base/units.h"
 #include "control/cli/identity/thing.h"
 #include "control/cli/terminal/secrets.h"
-#include "control/token/secret.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/units.h"
+#include "control/shared/token/secret.h"
 
 #include <string.h>
 

@@ -2,14 +2,14 @@
  * `quorate token create|inspect|revoke` and `quorate key list|rotate`: the access tokens of the
  * built-in provider, and the keys that sign them.
  */
-#include "control/token/token.h"
-#include "control/base/clock.h"
-#include "control/base/json.h"
-#include "control/base/plain.h"
+#include "control/shared/token/token.h"
 #include "control/cli/api/api.h"
 #include "control/cli/identity/thing.h"
 #include "control/cli/terminal/secrets.h"
-#include "control/token/secret.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/token/secret.h"
 
 #include "dataplane/config/quantity.h"
 

@@ -7,17 +7,17 @@
  * stops the sending in all. However the loop ends, the command waits for the records in flight, up
  * to the timeout, before it reports.
  */
-#include "control/base/clock.h"
-#include "control/base/units.h"
-#include "control/cli/records/batch.h"
 #include "control/cli/records/commands.h"
 #include "control/cli/records/connection.h"
-#include "control/cli/records/input.h"
 #include "control/cli/records/lines.h"
 #include "control/cli/records/summary.h"
 #include "control/cli/records/tracker.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/progress.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/units.h"
+#include "control/shared/records/batch.h"
+#include "control/shared/records/input.h"
 
 #include <errno.h>
 #include <fcntl.h>

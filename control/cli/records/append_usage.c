@@ -1,8 +1,8 @@
 /* The command line and the help of `quorate append`. */
 #include "control/cli/records/commands.h"
 #include "control/cli/records/connection.h"
-#include "control/cli/records/input.h"
-#include "control/cli/records/moment.h"
+#include "control/shared/records/input.h"
+#include "control/shared/records/moment.h"
 
 #include <string.h>
 

@@ -2,13 +2,13 @@
  * Connects `append` and `read` to their log, and words the errors of libquorate. Owns the client.
  */
 #include "control/cli/records/connection.h"
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/names.h"
-#include "control/base/suggest.h"
-#include "control/base/units.h"
 #include "control/cli/api/credentials.h"
-#include "control/cluster/access.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/suggest.h"
+#include "control/shared/base/units.h"
+#include "control/shared/cluster/access.h"
 
 #include "dataplane/client/core/admin.h"
 #include "dataplane/client/quorate.h"

@@ -4,8 +4,8 @@
 #ifndef CTL_CLI_CONNECTION_H
 #define CTL_CLI_CONNECTION_H
 
-#include "control/base/units.h"
 #include "control/cli/arguments.h"
+#include "control/shared/base/units.h"
 
 #include "consensus/base/error.h"
 #include "dataplane/client/quorate.h"

@@ -2,13 +2,13 @@
  * `quorate consumer-group`: the groups that read a log, their lag, and resets of their offsets.
  * The commands ask the nodes, and need no control daemon.
  */
-#include "control/base/heap.h"
-#include "control/base/names.h"
 #include "control/cli/command.h"
 #include "control/cli/records/connection.h"
-#include "control/cli/records/moment.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/names.h"
+#include "control/shared/records/moment.h"
 
 #include <stdlib.h>
 

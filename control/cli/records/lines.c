@@ -6,7 +6,7 @@
  * buffer without room and without a delimiter holds a record that is too large.
  */
 #include "control/cli/records/lines.h"
-#include "control/base/heap.h"
+#include "control/shared/base/heap.h"
 
 #include "consensus/base/assert.h"
 

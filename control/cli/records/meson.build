@@ -1,12 +1,3 @@
-# Records as text and JSON. The HTTP API uses these too.
-ctl_record_forms_sources = files(
-  'base64.c',
-  'batch.c',
-  'format.c',
-  'input.c',
-  'moment.c',
-)
-
 ctl_cli_records_sources = files(
   'append.c',
   'append_usage.c',

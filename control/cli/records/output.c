@@ -4,13 +4,14 @@
  * `read` reports after Ctrl-C have to match what it printed.
  */
 #include "control/cli/records/output.h"
-#include "control/base/complain.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/plain.h"
-#include "control/base/terminal.h"
-#include "control/cli/records/format.h"
-#include "control/cli/records/moment.h"
+#include "control/cli/terminal/rows.h"
+#include "control/shared/base/complain.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/base/terminal.h"
+#include "control/shared/records/format.h"
+#include "control/shared/records/moment.h"
 
 #include "consensus/base/assert.h"
 
@@ -136,6 +137,14 @@ static void put_json(struct ctl_output *output, const struct quorate_record *rec
 	json_decref(object);
 }
 
+static const struct ctl_row_column csv_columns[] = {
+	{"", "partition", CTL_ROW_NUMBER, 0}, {"", "offset", CTL_ROW_NUMBER, 0},
+	{"", "append_time", CTL_ROW_WORD, 0}, {"", "timestamp", CTL_ROW_WORD, 0},
+	{"", "key", CTL_ROW_WORD, 0},	      {"", "data", CTL_ROW_WORD, 0},
+	{"", "headers", CTL_ROW_WORD, 0},     {"", "key_base64", CTL_ROW_WORD, 0},
+	{"", "base64", CTL_ROW_WORD, 0},      {0},
+};
+
 /* @param record  NULL: the names of the columns. */
 static void put_csv(struct ctl_output *output, const struct quorate_record *record)
 {
@@ -145,7 +154,7 @@ static void put_csv(struct ctl_output *output, const struct quorate_record *reco
 	FILE *line = open_memstream(&text, &size_bytes);
 
 	QR_ASSERT(line != NULL);
-	ctl_rows_print_csv_line(ctl_format_columns, row, line);
+	ctl_rows_print_csv_line(csv_columns, row, line);
 	(void)fclose(line);
 	put_bytes(output, text, size_bytes);
 	free(text);

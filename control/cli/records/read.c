@@ -7,16 +7,16 @@
  * --last, --since and --until merge several partitions by append time. That needs an end, so with
  * --follow a second consumer continues where the first one ended.
  */
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/names.h"
-#include "control/base/units.h"
 #include "control/cli/records/commands.h"
 #include "control/cli/records/connection.h"
-#include "control/cli/records/moment.h"
 #include "control/cli/records/output.h"
 #include "control/cli/records/read_member.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/units.h"
+#include "control/shared/records/moment.h"
 
 #include "dataplane/client/core/admin.h"
 #include "dataplane/client/records/admin.h"

@@ -8,9 +8,9 @@
  * that share a pipe do not mix their short lines.
  */
 #include "control/cli/records/read_member.h"
-#include "control/base/clock.h"
-#include "control/base/complain.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/complain.h"
 
 #include "consensus/base/assert.h"
 #include "dataplane/client/quorate_groups.h"

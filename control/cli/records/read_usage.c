@@ -1,10 +1,10 @@
 /* The command line and the help of `quorate read`. */
-#include "control/base/heap.h"
 #include "control/cli/records/commands.h"
 #include "control/cli/records/connection.h"
-#include "control/cli/records/moment.h"
 #include "control/cli/records/output.h"
-#include "control/cluster/positions.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/cluster/positions.h"
+#include "control/shared/records/moment.h"
 
 #include "consensus/wire/groups.h"
 #include "dataplane/config/quantity.h"

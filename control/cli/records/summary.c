@@ -3,10 +3,10 @@
  * lines are a list of ranges. A terminal shows the start of that list; a file or a pipe gets all.
  */
 #include "control/cli/records/summary.h"
-#include "control/base/complain.h"
-#include "control/base/names.h"
-#include "control/base/terminal.h"
-#include "control/base/units.h"
+#include "control/shared/base/complain.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/terminal.h"
+#include "control/shared/base/units.h"
 
 #include <inttypes.h>
 

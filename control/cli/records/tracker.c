@@ -7,8 +7,8 @@
  * the instant at which the records took effect.
  */
 #include "control/cli/records/tracker.h"
-#include "control/base/clock.h"
-#include "control/base/heap.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
 
 #include "consensus/base/assert.h"
 

@@ -3,12 +3,12 @@
  * control daemon. A crash during a forced verdict leaves some parts undecided, and the same command
  * can be repeated.
  */
-#include "control/base/heap.h"
 #include "control/cli/command.h"
 #include "control/cli/records/connection.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/rows.h"
-#include "control/cluster/transactions.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/cluster/transactions.h"
 
 #include <stdlib.h>
 #include <string.h>

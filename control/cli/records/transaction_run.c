@@ -6,11 +6,11 @@
  */
 #include "control/cli/command.h"
 #include "control/cli/records/connection.h"
-#include "control/cli/records/input.h"
 #include "control/cli/records/lines.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
-#include "control/cluster/transactions.h"
+#include "control/shared/cluster/transactions.h"
+#include "control/shared/records/input.h"
 #include "dataplane/client/records/admin.h"
 
 #include <errno.h>

@@ -2,14 +2,14 @@
  * `quorate service call`: a request to a healthy instance. Its answer goes to stdout byte for byte;
  * a terminal gets it as plain text.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/plain.h"
-#include "control/base/terminal.h"
 #include "control/cli/api/api.h"
 #include "control/cli/api/api_relay.h"
 #include "control/cli/services/service.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/base/terminal.h"
 
 #include "dataplane/client/http/call.h"
 

@@ -1,12 +1,12 @@
 /*
  * `quorate service describe`: one service with what went wrong at its instances, or one instance.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/api/api.h"
 #include "control/cli/services/figures.h"
 #include "control/cli/services/service.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,13 +3,13 @@
  * their sentences the worst one counts. Owns nothing.
  */
 #include "control/cli/services/figures.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/plain.h"
-#include "control/base/terminal.h"
 #include "control/cli/api/api.h"
 #include "control/cli/services/service.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/base/terminal.h"
 
 #include <stdlib.h>
 #include <string.h>

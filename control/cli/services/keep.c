@@ -4,11 +4,11 @@
  * instance's check fails.
  */
 #include "control/cli/services/keep.h"
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/api/api.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -1,13 +1,13 @@
 /*
  * `quorate service register`, `deregister` and `delete`.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/api/api.h"
 #include "control/cli/services/keep.h"
 #include "control/cli/services/service.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 
 #include "dataplane/config/quantity.h"
 

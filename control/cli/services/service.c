@@ -3,11 +3,11 @@
  * command line refuses only what it could not send.
  */
 #include "control/cli/services/service.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/plain.h"
-#include "control/base/units.h"
 #include "control/cli/api/api.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/base/units.h"
 
 #include <stdlib.h>
 #include <string.h>

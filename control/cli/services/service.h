@@ -4,8 +4,8 @@
 #ifndef CTL_CLI_SERVICES_SERVICE_H
 #define CTL_CLI_SERVICES_SERVICE_H
 
-#include "control/base/units.h"
 #include "control/cli/command.h"
+#include "control/shared/base/units.h"
 
 extern const struct ctl_usage_item ctl_takes_service[];
 extern const struct ctl_usage_item ctl_takes_any_service[]; /* it may be missing */

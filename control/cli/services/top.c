@@ -1,11 +1,11 @@
 /*
  * `quorate service top`: what is failing, and the calls of all daemons, by service or by instance.
  */
-#include "control/base/json.h"
-#include "control/base/terminal.h"
 #include "control/cli/services/figures.h"
 #include "control/cli/services/service.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/terminal.h"
 
 #include <string.h>
 #include <sys/ioctl.h>

@@ -2,12 +2,12 @@
  * `quorate service watch`: the changes of the registry, in their order. Any daemon continues the
  * stream of another, by the index of the last change.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/api/api.h"
 #include "control/cli/services/service.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,9 +5,9 @@
  */
 #include "control/cli/setup/plan.h"
 
-#include "control/base/complain.h"
-#include "control/base/heap.h"
 #include "control/cli/doctor/machine.h"
+#include "control/shared/base/complain.h"
+#include "control/shared/base/heap.h"
 
 #include <errno.h>
 #include <fcntl.h>

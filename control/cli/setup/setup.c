@@ -4,10 +4,10 @@
  */
 #include "control/cli/setup/setup.h"
 
-#include "control/base/heap.h"
 #include "control/cli/command.h"
 #include "control/cli/doctor/doctor.h"
 #include "control/cli/terminal/confirm.h"
+#include "control/shared/base/heap.h"
 
 #include "dataplane/config/quantity.h"
 

@@ -4,10 +4,10 @@
  * Setup recognizes a data disk by its label, and mounts it without formatting it. It never formats
  * the disk that its mount unit names, so a script that repeats --erase loses no records.
  */
-#include "control/base/heap.h"
-#include "control/base/units.h"
 #include "control/cli/doctor/machine.h"
 #include "control/cli/setup/setup.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/units.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,9 +2,9 @@
  * The parts of `quorate setup` that are settings of the kernel: huge pages, isolated CPUs and the
  * command line. This file only plans.
  */
-#include "control/base/units.h"
 #include "control/cli/doctor/doctor.h"
 #include "control/cli/setup/setup.h"
+#include "control/shared/base/units.h"
 
 #include <stdlib.h>
 #include <string.h>

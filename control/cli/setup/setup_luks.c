@@ -6,9 +6,9 @@
  * after their disks and never removed. A new disk gets the data disk's label last, so one with that
  * label has a file system, and its recovery key has been printed.
  */
-#include "control/base/heap.h"
 #include "control/cli/doctor/machine.h"
 #include "control/cli/setup/setup.h"
+#include "control/shared/base/heap.h"
 
 #include "dataplane/keys/keys.h"
 

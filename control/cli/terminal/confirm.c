@@ -2,11 +2,11 @@
  * Questions go to stderr, so that what a program reads from stdout stays clean.
  */
 #include "control/cli/terminal/confirm.h"
-#include "control/base/complain.h"
-#include "control/base/heap.h"
-#include "control/base/names.h"
-#include "control/base/plain.h"
-#include "control/base/terminal.h"
+#include "control/shared/base/complain.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/base/terminal.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * handler writes to, so that a loop waiting in poll(2) wakes whenever the signal came.
  */
 #include "control/cli/terminal/interrupt.h"
-#include "control/base/clock.h"
+#include "control/shared/base/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>

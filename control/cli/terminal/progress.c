@@ -3,7 +3,7 @@
  * over about two seconds, so that the time left does not jump.
  */
 #include "control/cli/terminal/progress.h"
-#include "control/base/units.h"
+#include "control/shared/base/units.h"
 
 #include "consensus/base/assert.h"
 

@@ -4,7 +4,7 @@
 #ifndef CTL_CLI_PROGRESS_H
 #define CTL_CLI_PROGRESS_H
 
-#include "control/base/terminal.h"
+#include "control/shared/base/terminal.h"
 
 struct ctl_progress {
 	FILE *stream; /* NULL: not shown */

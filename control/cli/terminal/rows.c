@@ -4,11 +4,11 @@
  * front of it.
  */
 #include "control/cli/terminal/rows.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/names.h"
-#include "control/base/plain.h"
-#include "control/base/terminal.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/base/terminal.h"
 
 #include "consensus/base/assert.h"
 

@@ -5,8 +5,8 @@
 #ifndef CTL_CLI_ROWS_H
 #define CTL_CLI_ROWS_H
 
-#include "control/base/units.h"
 #include "control/cli/options.h"
+#include "control/shared/base/units.h"
 
 #include <jansson.h>
 #include <stdio.h>

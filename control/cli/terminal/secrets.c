@@ -3,10 +3,10 @@
  * terminal is as it was.
  */
 #include "control/cli/terminal/secrets.h"
-#include "control/base/complain.h"
-#include "control/base/heap.h"
 #include "control/cli/terminal/interrupt.h"
-#include "control/token/secret.h"
+#include "control/shared/base/complain.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/token/secret.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,15 +1,15 @@
 /*
  * `quorate events`: the control log as a person reads it: who asked for what, and what came of it.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/names.h"
-#include "control/base/terminal.h"
-#include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/terminal.h"
+#include "control/shared/base/units.h"
 
 #include <stdio.h>
 #include <stdlib.h>

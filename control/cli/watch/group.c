@@ -2,13 +2,13 @@
  * `quorate group list` and `quorate group describe`: the consensus groups, one for each partition,
  * as their leaders and replicas tell of them. No control daemon is needed.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/names.h"
-#include "control/base/units.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/rows.h"
-#include "control/cluster/status_json.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/units.h"
+#include "control/shared/cluster/status_json.h"
 
 #include <stdio.h>
 #include <stdlib.h>

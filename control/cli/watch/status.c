@@ -2,16 +2,16 @@
  * `quorate status`: asks every core of every node how it is, prints it, and says by its exit code
  * whether all is well.
  */
-#include "control/base/terminal.h"
-#include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/cluster/archive.h"
 #include "control/cli/command.h"
 #include "control/cli/identity/cluster_key.h"
 #include "control/cli/terminal/rows.h"
 #include "control/cli/watch/status_table.h"
-#include "control/cluster/gateways.h"
-#include "control/cluster/status_json.h"
+#include "control/shared/base/terminal.h"
+#include "control/shared/base/units.h"
+#include "control/shared/cluster/gateways.h"
+#include "control/shared/cluster/status_json.h"
 
 #include <stdio.h>
 #include <stdlib.h>

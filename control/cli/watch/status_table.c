@@ -2,12 +2,12 @@
  * Status as tables: nodes, groups, the latency of each stage, drops where there were any.
  */
 #include "control/cli/watch/status_table.h"
-#include "control/base/plain.h"
-#include "control/base/units.h"
 #include "control/cli/terminal/rows.h"
-#include "control/cluster/exposure.h"
-#include "control/cluster/rules.h"
-#include "control/cluster/status_json.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/base/units.h"
+#include "control/shared/cluster/exposure.h"
+#include "control/shared/cluster/rules.h"
+#include "control/shared/cluster/status_json.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,8 +4,8 @@
 #ifndef CTL_CLI_STATUS_TABLE_H
 #define CTL_CLI_STATUS_TABLE_H
 
-#include "control/base/terminal.h"
-#include "control/cluster/health.h"
+#include "control/shared/base/terminal.h"
+#include "control/shared/cluster/health.h"
 
 #include <jansson.h>
 

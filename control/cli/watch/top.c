@@ -2,11 +2,11 @@
  * `quorate top`: the cluster live, on the whole screen. Owns the terminal while it runs: the second
  * screen, no cursor, keys without Enter; all of it is given back at the end, also after a signal.
  */
-#include "control/base/clock.h"
-#include "control/base/terminal.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/watch/top_view.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/terminal.h"
 
 #include <poll.h>
 #include <stdio.h>

@@ -3,12 +3,12 @@
  * that began anew meanwhile shows none for a second instead of a nonsensical one.
  */
 #include "control/cli/watch/top_view.h"
-#include "control/base/heap.h"
-#include "control/base/plain.h"
-#include "control/base/units.h"
 #include "control/cli/terminal/rows.h"
 #include "control/cli/watch/status_table.h"
-#include "control/cluster/health.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/base/units.h"
+#include "control/shared/cluster/health.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #ifndef CTL_CLI_TOP_VIEW_H
 #define CTL_CLI_TOP_VIEW_H
 
-#include "control/cluster/cluster.h"
+#include "control/shared/cluster/cluster.h"
 
 #include <stdio.h>
 

@@ -1,4 +1,4 @@
-#include "control/cli/records/base64.h"
+#include "control/shared/records/base64.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,5 +1,5 @@
-#include "control/base/json.h"
 #include "control/cli/config/config_problems.h"
+#include "control/shared/base/json.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,6 +1,6 @@
 /* Adding up the monitors of several daemons. */
-#include "control/base/json.h"
 #include "control/cli/services/figures.h"
+#include "control/shared/base/json.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,7 +1,7 @@
 /* What a joining node takes over from the other sections. */
 #include "control/cli/config/inherit.h"
 
-#include "control/base/heap.h"
+#include "control/shared/base/heap.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>

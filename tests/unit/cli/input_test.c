@@ -1,12 +1,12 @@
 /*
  * Lines into records: separators, JSON, and the round trip from what `read -o json` prints.
  */
-#include "control/cli/records/input.h"
+#include "control/shared/records/input.h"
 
 #include "consensus/base/prng.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/cli/records/format.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/records/format.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>

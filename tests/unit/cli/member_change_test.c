@@ -1,7 +1,7 @@
 /* Changes of members and transfers, with fake nodes: 1 leads, 2 hosts the log, 3 does not answer.
  */
-#include "control/base/clock.h"
 #include "control/cli/cluster/member.h"
+#include "control/shared/base/clock.h"
 
 #include "tests/unit/control/fake_node.h"
 #include "tests/unit/unit.h"

@@ -1,7 +1,7 @@
 /*
  * Times as people type them, in a zone whose clocks change. The expected values are GNU date's.
  */
-#include "control/cli/records/moment.h"
+#include "control/shared/records/moment.h"
 
 #include "consensus/base/prng.h"
 #include "tests/unit/unit.h"

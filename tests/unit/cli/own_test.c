@@ -1,5 +1,5 @@
-#include "control/base/heap.h"
 #include "control/cli/config/own.h"
+#include "control/shared/base/heap.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,5 +1,5 @@
-#include "control/base/json.h"
-#include "control/base/plain.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/plain.h"
 
 #include "tests/unit/unit.h"
 

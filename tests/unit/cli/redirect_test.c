@@ -1,6 +1,6 @@
-#include "control/base/clock.h"
-#include "control/base/json.h"
 #include "control/cli/identity/redirect.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/json.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,5 +1,5 @@
-#include "control/base/terminal.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/terminal.h"
 
 #include "tests/unit/unit.h"
 

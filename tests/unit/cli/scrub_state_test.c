@@ -1,6 +1,6 @@
 /* What nodes answer of a pass of their scrub. */
-#include "control/base/json.h"
 #include "control/cli/cluster/scrub_state.h"
+#include "control/shared/base/json.h"
 
 #include "tests/unit/unit.h"
 

@@ -4,7 +4,7 @@
 #include "control/cli/records/tracker.h"
 
 #include "consensus/base/prng.h"
-#include "control/base/clock.h"
+#include "control/shared/base/clock.h"
 #include "tests/unit/unit.h"
 
 #include <jansson.h>

@@ -1,5 +1,5 @@
 /* Talking to a process that hangs: whoever asks it gets away again. */
-#include "control/cluster/admin.h"
+#include "control/shared/cluster/admin.h"
 
 #include "tests/unit/unit.h"
 

@@ -53,13 +53,13 @@ def told_problems():
     codes = set(re.findall(r'ctl_http_problem\(\s*[^"]*?\s*\d{3},\s*"([a-z-]+)"', text))
     codes |= set(re.findall(r'(?:ctl_api_refuse|ctl_records_problem)\(\s*[^"]*?\s*\d{3},\s*"([a-z-]+)"', text))
     codes |= set(re.findall(r'QR_TOO_LARGE \? "([a-z-]+)" : "([a-z-]+)"', text)[0])
-    for kind in ("user", "client", "role", "issuer"):  # control/identity makes them of the kind's name
+    for kind in ("user", "client", "role", "issuer"):  # control/daemon/identity makes them of the kind's name
         codes |= {f"no-such-{kind}", f"{kind}-exists"}
     codes |= set(re.findall(r'\{\d{3},\s*"([a-z-]+)"', sources("services/proxy")))
     codes |= set(re.findall(r'\{QUORATE_\w+, \d{3}, "([a-z-]+)"', text))
     codes |= set(re.findall(r'ctl_registry_refuse\(\s*[\w>-]+,\s*"([a-z-]+)"', text)) - {"stale-report"}  # of daemons
     codes |= {"services-unavailable", "built-in", "in-use", "mode-only-rises", "too-many"}
-    state = "".join(read(path) for path in glob.glob(f"{SOURCE}/control/state/*.c"))
+    state = "".join(read(path) for path in glob.glob(f"{SOURCE}/control/daemon/state/*.c"))
     return codes | set(re.findall(r'ctl_state_refuse\(\s*[\w>-]+,\s*"([a-z-]+)"', state))
 
 

@@ -1,6 +1,6 @@
 /* The API over a fake cluster, for api_contract.py: serves until its standard input ends. */
-#include "control/api/routes.h"
-#include "control/gate/life.h"
+#include "control/daemon/api/routes.h"
+#include "control/daemon/gate/life.h"
 
 #include "tests/unit/control/fake_daemon.h"
 

@@ -1,9 +1,9 @@
 /* The routes over a fake cluster (fake_daemon.h): what clients rely on, beyond the form of
  * answers, which api_contract.py looks at. */
-#include "control/api/api.h"
-#include "control/api/reservations.h"
-#include "control/api/routes.h"
-#include "control/base/json.h"
+#include "control/daemon/api/api.h"
+#include "control/daemon/api/reservations.h"
+#include "control/daemon/api/routes.h"
+#include "control/shared/base/json.h"
 
 #include "tests/unit/control/fake_daemon.h"
 #include "tests/unit/control/http_client.h"

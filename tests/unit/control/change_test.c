@@ -1,7 +1,7 @@
 /* A change of members, as the control daemon makes it: dry runs, and one look after the other. */
-#include "control/base/clock.h"
-#include "control/base/json.h"
-#include "control/membership/change.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/json.h"
+#include "control/shared/membership/change.h"
 
 #include "tests/unit/control/fake_node.h"
 #include "tests/unit/unit.h"

@@ -1,6 +1,6 @@
-#include "control/base/clock.h"
-#include "control/cluster/cluster.h"
-#include "control/cluster/query.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/cluster/cluster.h"
+#include "control/shared/cluster/query.h"
 
 #include "tests/unit/control/fake_node.h"
 #include "tests/unit/unit.h"

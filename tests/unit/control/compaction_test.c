@@ -2,11 +2,11 @@
  * The table of keys and the pieces against models, the charges of retention, and the times at which
  * a partition is due.
  */
-#include "control/base/heap.h"
-#include "control/compaction/estimate.h"
-#include "control/compaction/keys.h"
-#include "control/compaction/pieces.h"
-#include "control/compaction/policy.h"
+#include "control/daemon/compaction/estimate.h"
+#include "control/daemon/compaction/keys.h"
+#include "control/daemon/compaction/pieces.h"
+#include "control/daemon/compaction/policy.h"
+#include "control/shared/base/heap.h"
 #include "dataplane/node/clients/unpack.h"
 #include "tests/unit/unit.h"
 

@@ -4,7 +4,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/crc.h"
-#include "control/state/state.h"
+#include "control/daemon/state/state.h"
 
 #include <stdlib.h>
 #include <string.h>

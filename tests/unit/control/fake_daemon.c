@@ -1,14 +1,14 @@
 #include "tests/unit/control/fake_daemon.h"
 
-#include "control/api/records/life.h"
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/gate/life.h"
-#include "control/membership/close.h"
-#include "control/metrics/lag.h"
-#include "control/metrics/metrics.h"
-#include "control/services/catalog/catalog.h"
-#include "control/services/registry/registry.h"
+#include "control/daemon/api/records/life.h"
+#include "control/daemon/gate/life.h"
+#include "control/daemon/metrics/lag.h"
+#include "control/daemon/metrics/metrics.h"
+#include "control/daemon/services/catalog/catalog.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/membership/close.h"
+#include "control/shared/registry/registry.h"
 
 #include "consensus/base/assert.h"
 

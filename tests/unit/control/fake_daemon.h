@@ -8,7 +8,7 @@
 #ifndef TESTS_UNIT_CONTROL_FAKE_DAEMON_H
 #define TESTS_UNIT_CONTROL_FAKE_DAEMON_H
 
-#include "control/runtime/daemon.h"
+#include "control/daemon/runtime/daemon.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

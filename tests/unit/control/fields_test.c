@@ -1,7 +1,7 @@
 /* Objects by their descriptions: what is written is read again, and nothing else is. */
-#include "control/base/fields.h"
-#include "control/base/json.h"
-#include "control/base/units.h"
+#include "control/shared/base/fields.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/units.h"
 
 #include "consensus/base/prng.h"
 #include "tests/unit/unit.h"

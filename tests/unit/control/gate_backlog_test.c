@@ -1,7 +1,7 @@
-#include "control/gate/backlog.h"
+#include "control/daemon/gate/backlog.h"
 
 #include "consensus/base/prng.h"
-#include "control/base/json.h"
+#include "control/shared/base/json.h"
 
 #include "tests/unit/unit.h"
 

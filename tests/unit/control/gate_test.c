@@ -2,15 +2,15 @@
  * The gate over a fake cluster: what real daemons on one machine do not show
  * (tests/system/gate.py).
  */
-#include "control/api/routes.h"
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/percent.h"
-#include "control/gate/internal.h"
-#include "control/gate/life.h"
-#include "control/identity/record.h"
-#include "control/token/key.h"
-#include "control/token/token.h"
+#include "control/daemon/api/routes.h"
+#include "control/daemon/gate/internal.h"
+#include "control/daemon/gate/life.h"
+#include "control/daemon/identity/record.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/percent.h"
+#include "control/shared/token/key.h"
+#include "control/shared/token/token.h"
 
 #include "dataplane/keys/keys.h"
 

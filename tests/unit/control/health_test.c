@@ -1,8 +1,8 @@
 #include "consensus/contract/replica.h"
-#include "control/base/terminal.h"
 #include "control/cli/watch/status_table.h"
-#include "control/cluster/health.h"
-#include "control/cluster/status_json.h"
+#include "control/shared/base/terminal.h"
+#include "control/shared/cluster/health.h"
+#include "control/shared/cluster/status_json.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,4 +1,4 @@
-#include "control/http/media.h"
+#include "control/daemon/http/media.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* Routes that pass requests on: their paths, both directions at once, and their share. */
-#include "control/http/relay.h"
-#include "control/http/route.h"
-#include "control/http/text.h"
+#include "control/daemon/http/relay.h"
+#include "control/daemon/http/route.h"
+#include "control/daemon/http/text.h"
 
 #include "tests/unit/control/http_client.h"
 #include "tests/unit/control/http_rig.h"

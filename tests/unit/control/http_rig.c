@@ -1,8 +1,8 @@
 #include "tests/unit/control/http_rig.h"
 #include "tests/unit/control/http_client.h"
 
-#include "control/base/clock.h"
-#include "control/base/resource.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/resource.h"
 
 #include "tests/unit/unit.h"
 

@@ -4,7 +4,7 @@
 #ifndef TESTS_UNIT_CONTROL_HTTP_RIG_H
 #define TESTS_UNIT_CONTROL_HTTP_RIG_H
 
-#include "control/http/server.h"
+#include "control/daemon/http/server.h"
 
 #include <stdatomic.h>
 

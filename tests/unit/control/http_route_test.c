@@ -1,4 +1,4 @@
-#include "control/http/route.h"
+#include "control/daemon/http/route.h"
 
 #include "tests/unit/unit.h"
 

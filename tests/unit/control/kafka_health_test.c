@@ -1,8 +1,8 @@
 /*
  * What the replicas' reports say about a partition's leader and its in-sync replicas.
  */
-#include "control/kafka/cluster/health.h"
-#include "control/kafka/protocol/messages.h"
+#include "control/gateway/cluster/health.h"
+#include "control/shared/kafka/protocol/messages.h"
 
 #include "consensus/contract/replica.h"
 #include "tests/unit/unit.h"

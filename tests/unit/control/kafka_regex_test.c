@@ -1,8 +1,8 @@
 /*
  * The syntax and the limits of regular expressions in subscriptions.
  */
-#include "control/kafka/groups/regex.h"
-#include "control/kafka/protocol/memory.h"
+#include "control/gateway/groups/regex.h"
+#include "control/shared/kafka/protocol/memory.h"
 #include "tests/unit/unit.h"
 
 static struct kafka_regex regex;

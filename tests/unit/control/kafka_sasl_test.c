@@ -1,7 +1,7 @@
 /*
  * SASL from another machine, which the system tests cannot produce.
  */
-#include "control/kafka/server/connection.h"
+#include "control/gateway/server/connection.h"
 #include "tests/unit/unit.h"
 
 static int16_t shake_hands(bool is_insecure, bool has_tls)

@@ -1,7 +1,7 @@
 /*
  * The order in which the poller asks a node's cores. The linker replaces the client.
  */
-#include "control/kafka/cluster/status_poller.h"
+#include "control/gateway/cluster/status_poller.h"
 
 #include "consensus/wire/rows.h"
 #include "dataplane/client/machine/machine.h"

@@ -2,9 +2,9 @@
  * Every row of consensus/base/log_settings.h in each of its forms, so a new row is tested without a
  * change here. api_test.c does the same for the API, and storage/io/roster_test.c for the roster.
  */
-#include "control/base/json.h"
-#include "control/ledger/ledger.h"
-#include "control/reconciler/diff.h"
+#include "control/daemon/ledger/ledger.h"
+#include "control/daemon/reconciler/diff.h"
+#include "control/shared/base/json.h"
 #include "dataplane/config/keys.h"
 #include "tests/unit/control/records.h"
 #include "tests/unit/settings.h"

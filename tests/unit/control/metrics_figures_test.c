@@ -1,5 +1,5 @@
 /* The answer of quorated to `figures`, taken apart, also when it is none. */
-#include "control/metrics/figures.h"
+#include "control/daemon/metrics/figures.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,5 +1,5 @@
 /* Prometheus' text format and OpenMetrics, letter by letter. */
-#include "control/metrics/page.h"
+#include "control/daemon/metrics/page.h"
 
 #include "tests/unit/unit.h"
 

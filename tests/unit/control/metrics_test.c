@@ -1,5 +1,5 @@
 /* What the page says of hand-made pictures: of a cluster that is well, and of one that is not. */
-#include "control/metrics/print.h"
+#include "control/daemon/metrics/print.h"
 
 #include "tests/unit/unit.h"
 

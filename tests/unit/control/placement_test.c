@@ -1,4 +1,4 @@
-#include "control/placement/placement.h"
+#include "control/daemon/placement/placement.h"
 
 #include "tests/unit/unit.h"
 

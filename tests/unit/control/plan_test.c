@@ -1,5 +1,5 @@
 /* What a change of members is made of, without a cluster. Nodes are bits: 0xe is 1,2,3. */
-#include "control/membership/plan.h"
+#include "control/shared/membership/plan.h"
 
 #include "tests/unit/unit.h"
 

@@ -2,7 +2,7 @@
 #include "tests/unit/control/digest.h"
 
 #include "consensus/base/assert.h"
-#include "control/base/heap.h"
+#include "control/shared/base/heap.h"
 
 #include <stdio.h>
 #include <stdlib.h>

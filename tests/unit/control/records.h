@@ -5,7 +5,7 @@
 #ifndef TESTS_CONTROL_RECORDS_H
 #define TESTS_CONTROL_RECORDS_H
 
-#include "control/state/state.h"
+#include "control/daemon/state/state.h"
 
 struct records {
 	struct ctl_state *state;

@@ -1,5 +1,5 @@
 /* The plan of a change of members, as a person sees it. */
-#include "control/membership/change.h"
+#include "control/shared/membership/change.h"
 
 #include "tests/unit/unit.h"
 

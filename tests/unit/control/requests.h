@@ -8,7 +8,7 @@
 
 #include "consensus/base/codec.h"
 #include "consensus/base/prng.h"
-#include "control/state/state.h"
+#include "control/daemon/state/state.h"
 
 enum control_request_type {
 	CONTROL_LOG_CREATE,
@@ -55,7 +55,7 @@ struct control_request control_request_draw(struct control_choices *choices,
 char *control_request_text(const struct control_request *request, const char *by, uint64_t at_ms);
 
 /**
- * A record of control/identity, as text; to free(). Users and clients are "a" to "c", issuers
+ * A record of control/daemon/identity, as text; to free(). Users and clients are "a" to "c", issuers
  * "idp-a" to "idp-c" with the values "a" to "c", roles "role-a" to "role-c", tokens "a" to "c";
  * codes and families are CONTROL_HASH and one of these letters.
  */

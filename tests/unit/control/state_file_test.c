@@ -1,7 +1,7 @@
 /* A state on disk: whatever is damaged, cut off or left behind, the newest whole one is read. */
 #include "tests/unit/control/records.h"
 
-#include "control/base/heap.h"
+#include "control/shared/base/heap.h"
 #include "tests/unit/control/digest.h"
 #include "tests/unit/unit.h"
 

@@ -5,7 +5,7 @@
  */
 #include "tests/unit/control/requests.h"
 
-#include "control/base/heap.h"
+#include "control/shared/base/heap.h"
 #include "tests/unit/control/digest.h"
 #include "tests/unit/unit.h"
 

@@ -1,4 +1,4 @@
-#include "control/base/suggest.h"
+#include "control/shared/base/suggest.h"
 
 #include "consensus/base/text.h"
 #include "tests/unit/unit.h"

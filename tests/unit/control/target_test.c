@@ -1,5 +1,5 @@
 /* Whom --endpoints means. */
-#include "control/cluster/target.h"
+#include "control/shared/cluster/target.h"
 
 #include "consensus/base/address.h"
 #include "tests/unit/unit.h"

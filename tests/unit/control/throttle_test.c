@@ -1,4 +1,4 @@
-#include "control/gate/throttle.h"
+#include "control/daemon/gate/throttle.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,4 +1,4 @@
-#include "control/base/units.h"
+#include "control/shared/base/units.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,6 +1,6 @@
 /* Command lines that are in order. What is refused ends the process: tests/unit/cli/usage.sh. */
 #include "consensus/base/types.h"
-#include "control/base/usage.h"
+#include "control/shared/base/usage.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,7 +1,7 @@
 /* Pictures of a cluster of one fake node that hosts 20 groups, and of a node that is away. */
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/watch/watch.h"
+#include "control/daemon/watch/watch.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
 
 #include "tests/unit/control/fake_node.h"
 #include "tests/unit/unit.h"

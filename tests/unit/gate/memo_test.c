@@ -1,5 +1,5 @@
 /* The memo of tokens: it may forget, but never gives another key's value, or a late one. */
-#include "control/base/memo.h"
+#include "control/shared/base/memo.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Passwords by argon2id. */
-#include "control/identity/password.h"
+#include "control/daemon/identity/password.h"
 
 #include "tests/unit/unit.h"
 

@@ -6,9 +6,9 @@
  *   - a token that was revoked stays so;
  *   - a refusal has changed nothing, unless it is one of reuse.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/identity/record.h"
+#include "control/daemon/identity/record.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 #include "tests/unit/control/digest.h"
 #include "tests/unit/control/requests.h"
 #include "tests/unit/unit.h"

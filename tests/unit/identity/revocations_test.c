@@ -1,8 +1,8 @@
 /* Tokens that no longer count, also when their table is full. */
 #include "tests/unit/identity/rig.h"
 
-#include "control/base/heap.h"
-#include "control/base/json.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "tests/unit/identity/rig.h"
 
-#include "control/base/heap.h"
+#include "control/shared/base/heap.h"
 
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
 #ifndef TESTS_IDENTITY_RIG_H
 #define TESTS_IDENTITY_RIG_H
 
-#include "control/identity/record.h"
+#include "control/daemon/identity/record.h"
 #include "tests/unit/control/records.h"
 #include "tests/unit/unit.h"
 

@@ -1,8 +1,8 @@
 /* Users, clients, roles, issuers and keys: what records do to them, and what they refuse. */
 #include "tests/unit/identity/rig.h"
 
-#include "control/base/json.h"
-#include "control/base/quotas.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/quotas.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
 /* The control state as pieces, and which records may use the control log's reserve. */
-#include "control/ledger/control_codec.h"
+#include "control/daemon/ledger/control_codec.h"
 
 #include "consensus/base/prng.h"
-#include "control/base/heap.h"
-#include "control/ledger/internal.h"
+#include "control/daemon/ledger/internal.h"
+#include "control/shared/base/heap.h"
 #include "tests/unit/control/digest.h"
 #include "tests/unit/unit.h"
 

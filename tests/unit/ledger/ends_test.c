@@ -1,4 +1,4 @@
-#include "control/ledger/ends.h"
+#include "control/daemon/ledger/ends.h"
 
 #include "tests/unit/unit.h"
 

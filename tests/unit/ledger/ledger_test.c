@@ -1,6 +1,6 @@
 /* The ledger over a fake node that keeps the control log in memory. */
-#include "control/base/clock.h"
-#include "control/ledger/ledger.h"
+#include "control/daemon/ledger/ledger.h"
+#include "control/shared/base/clock.h"
 
 #include "dataplane/client/quorate.h"
 

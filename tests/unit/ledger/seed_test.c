@@ -1,5 +1,5 @@
 /* Where a configuration disagrees with the control state, and what ends that. */
-#include "control/ledger/seed.h"
+#include "control/daemon/ledger/seed.h"
 
 #include "tests/unit/control/records.h"
 #include "tests/unit/unit.h"

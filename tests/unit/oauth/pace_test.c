@@ -1,4 +1,4 @@
-#include "control/oauth/pace.h"
+#include "control/daemon/oauth/pace.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,4 +1,4 @@
-#include "control/oauth/redirect.h"
+#include "control/daemon/oauth/redirect.h"
 
 #include "tests/unit/unit.h"
 

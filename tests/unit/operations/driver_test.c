@@ -2,7 +2,7 @@
  * When a daemon acts at all. Its driver's thread is real; it gets a picture of a small cluster
  * (stage.h) when a test says so, and the test goes on when the thread asks for the next one.
  */
-#include "control/operations/driver.h"
+#include "control/daemon/operations/driver.h"
 #include "tests/unit/operations/stage.h"
 
 #include "tests/unit/unit.h"

@@ -2,7 +2,7 @@
 #include "tests/unit/operations/stage.h"
 
 #include "consensus/base/prng.h"
-#include "control/base/json.h"
+#include "control/shared/base/json.h"
 #include "tests/unit/unit.h"
 
 #include <stdio.h>

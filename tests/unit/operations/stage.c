@@ -1,6 +1,6 @@
 #include "tests/unit/operations/stage.h"
 
-#include "control/base/heap.h"
+#include "control/shared/base/heap.h"
 
 #include "consensus/base/assert.h"
 

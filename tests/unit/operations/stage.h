@@ -1,7 +1,7 @@
 /*
  * A cluster to operate on, without sockets, threads and time: nodes with one core each, groups
  * whose leaders take changes of members as quorated does, and the real state machine of the control
- * log. Stands in for control/ledger/ledger.h and control/membership/request.c, so operations are
+ * log. Stands in for control/daemon/ledger/ledger.h and control/shared/membership/request.c, so operations are
  * carried out on it one look at a time, and whatever can be lost on the way is lost when a test
  * says so.
  *
@@ -11,8 +11,8 @@
 #ifndef TESTS_UNIT_OPERATIONS_STAGE_H
 #define TESTS_UNIT_OPERATIONS_STAGE_H
 
-#include "control/ledger/ends.h"
-#include "control/operations/operations.h"
+#include "control/daemon/ledger/ends.h"
+#include "control/daemon/operations/operations.h"
 
 #define STAGE_GROUPS 320
 #define STAGE_LOOK 500000000ull /* from one to the next */

@@ -1,6 +1,6 @@
 /* What a node is told to open and close. */
-#include "control/base/heap.h"
-#include "control/reconciler/diff.h"
+#include "control/daemon/reconciler/diff.h"
+#include "control/shared/base/heap.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,11 +1,8 @@
-# The storage tests share a simulated disk (disk.c), a log over it (rig.c), a log over real files (io/files.c), and
-# directories for the tool (tool/logs.c).
+# The storage tests share a simulated disk (disk.c), a log over it (rig.c), and a log over real files (io/files.c).
 
 store_rig = files('disk.c', 'rig.c')
 store_files = files('io/files.c')
 store_no_uring = files('io/no_uring.c')
-store_logs = store_files + files('tool/logs.c')
-store_choice = files('../../../storage/tool/choice.c', '../../../storage/tool/input.c')
 
 foreach name : ['chunk', 'configuration', 'entry', 'frame', 'session', 'slot', 'snapshot']
   unit_tests += {'storage/format' / name: {'deps': [qr_store_format_dep]}}
@@ -14,10 +11,8 @@ foreach name : ['compare', 'index', 'layout', 'pack', 'place', 'reader', 'recove
   unit_tests += {'storage/engine' / name: {'deps': [qr_store_engine_dep], 'sources': store_rig}}
 endforeach
 unit_tests += {
-  'storage/archive/s3_parse': {'deps': [qr_archive_dep]},
   'storage/engine/crash': {'deps': [qr_store_engine_dep], 'sources': store_rig, 'timeout': 300},
   'storage/engine/timestamps': {'deps': [qr_store_engine_dep], 'sources': store_rig},
-  'storage/archive/sealed': {'deps': [qr_archive_dep]},
   'storage/journal/cost': {'deps': [qr_store_journal_dep]},
   'storage/journal/replay': {'deps': [qr_store_journal_dep], 'timeout': 300},
   'storage/io/copies': {'deps': [qr_store_io_dep], 'sources': store_files},
@@ -40,10 +35,6 @@ unit_tests += {
     'tsan': true,
   },
   'storage/format/backup': {'deps': [qr_store_format_dep], 'sources': files('backup_sample.c')},
-  'storage/tool/choice': {'deps': [qr_archive_dep], 'sources': files('backup_sample.c') + store_choice},
-  'storage/archive/point': {'deps': [qr_archive_dep]},
-  'storage/tool/backup': {'deps': [qr_store_io_dep], 'sources': store_logs, 'needs': [quorate_log_exe]},
-  'storage/tool/tool': {'deps': [qr_store_io_dep], 'sources': store_logs, 'needs': [quorate_log_exe]},
 }
 
 # The same tests again, with threads in the place of io_uring.

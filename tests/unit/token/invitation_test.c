@@ -1,5 +1,5 @@
-#include "control/token/invitation.h"
-#include "control/token/secret.h"
+#include "control/shared/token/invitation.h"
+#include "control/shared/token/secret.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,9 +1,9 @@
 /*
  * Descriptions of issuers, and the roles that follow from claims. No address here is asked.
  */
-#include "control/base/json.h"
-#include "control/token/issuer.h"
-#include "control/token/key.h"
+#include "control/shared/base/json.h"
+#include "control/shared/token/issuer.h"
+#include "control/shared/token/key.h"
 #include "tests/unit/token/quoted.h"
 
 #include <setjmp.h>

@@ -1,13 +1,13 @@
 /*
  * The cache of issuers before providers on loopback, with a clock that the test moves.
  */
-#include "control/base/clock.h"
-#include "control/base/complain.h"
-#include "control/base/json.h"
-#include "control/token/discovery.h"
-#include "control/token/issuer.h"
-#include "control/token/issuers.h"
-#include "control/token/key.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/complain.h"
+#include "control/shared/base/json.h"
+#include "control/shared/token/discovery.h"
+#include "control/shared/token/issuer.h"
+#include "control/shared/token/issuers.h"
+#include "control/shared/token/key.h"
 #include "tests/unit/token/provider.h"
 #include "tests/unit/token/quoted.h"
 

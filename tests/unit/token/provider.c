@@ -3,8 +3,8 @@
  */
 #include "tests/unit/token/provider.h"
 #include "consensus/base/assert.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 
 #include <arpa/inet.h>
 #include <poll.h>

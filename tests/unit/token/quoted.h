@@ -5,7 +5,7 @@
 #define QR_TESTS_TOKEN_QUOTED_H
 
 #include "consensus/base/assert.h"
-#include "control/base/heap.h"
+#include "control/shared/base/heap.h"
 
 #include <jansson.h>
 #include <stdlib.h>

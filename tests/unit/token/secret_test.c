@@ -1,9 +1,9 @@
 /*
  * Secrets, base64url, and forms.
  */
-#include "control/base/curl.h"
-#include "control/token/base64url.h"
-#include "control/token/secret.h"
+#include "control/shared/base/curl.h"
+#include "control/shared/token/base64url.h"
+#include "control/shared/token/secret.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /*
  * Claims, and tokens of our own. Forms, keys and signatures are in tests/interop.
  */
-#include "control/token/key.h"
-#include "control/token/token.h"
+#include "control/shared/token/key.h"
+#include "control/shared/token/token.h"
 #include "tests/unit/token/quoted.h"
 
 #include <setjmp.h>

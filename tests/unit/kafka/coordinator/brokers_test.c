@@ -1,7 +1,7 @@
 /*
  * Which brokers count as alive and which are named: single rules, and seeded clusters with faults.
  */
-#include "control/kafka/coordinator/brokers.h"
+#include "control/shared/kafka/coordinator/brokers.h"
 
 #include "consensus/base/prng.h"
 #include "tests/unit/unit.h"

@@ -7,7 +7,7 @@
  * No two processes ever hold one partition, no running member loses its partitions by force, and
  * no commit from before a handover is accepted. Once the faults end, the group converges.
  */
-#include "control/kafka/groups/image.h"
+#include "control/shared/kafka/journal/image.h"
 #include "tests/unit/kafka/coordinator/consumer_rig.h"
 
 #include <stdio.h>

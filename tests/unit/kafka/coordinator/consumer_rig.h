@@ -5,7 +5,7 @@
 #ifndef QR_TESTS_KAFKA_COORDINATOR_CONSUMER_RIG_H
 #define QR_TESTS_KAFKA_COORDINATOR_CONSUMER_RIG_H
 
-#include "control/kafka/coordinator/consumer.h"
+#include "control/shared/kafka/coordinator/consumer.h"
 #include "tests/unit/kafka/coordinator/rig.h"
 
 #define TOPICS 3u

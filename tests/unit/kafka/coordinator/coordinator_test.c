@@ -2,7 +2,7 @@
  * The coordinator's limits, and the positions that it keeps for each group.
  */
 #include "consensus/wire/transactions.h"
-#include "control/kafka/coordinator/positions.h"
+#include "control/shared/kafka/coordinator/positions.h"
 #include "tests/unit/kafka/coordinator/rig.h"
 
 #include <stdio.h>

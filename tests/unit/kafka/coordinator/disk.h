@@ -4,7 +4,7 @@
 #ifndef QR_TESTS_KAFKA_COORDINATOR_DISK_H
 #define QR_TESTS_KAFKA_COORDINATOR_DISK_H
 
-#include "control/kafka/groups/journal.h"
+#include "control/shared/kafka/journal/journal.h"
 #include "tests/unit/kafka/coordinator/rig.h"
 
 struct disk {

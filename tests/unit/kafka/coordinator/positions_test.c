@@ -1,8 +1,8 @@
 /*
  * One row beside a model of its cursor: outages, long metadata, and expiry.
  */
-#include "control/kafka/coordinator/positions.h"
-#include "control/kafka/groups/image.h"
+#include "control/shared/kafka/coordinator/positions.h"
+#include "control/shared/kafka/journal/image.h"
 #include "tests/unit/kafka/coordinator/rig.h"
 
 #define DAY_NS (KAFKA_SECOND * 3600 * 24)

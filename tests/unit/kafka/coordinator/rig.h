@@ -4,7 +4,7 @@
 #ifndef QR_TESTS_KAFKA_COORDINATOR_RIG_H
 #define QR_TESTS_KAFKA_COORDINATOR_RIG_H
 
-#include "control/kafka/coordinator/classic.h"
+#include "control/shared/kafka/coordinator/classic.h"
 #include "tests/unit/unit.h"
 
 #define SESSION_MS 10000

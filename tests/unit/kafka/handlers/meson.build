@@ -1,2 +1,2 @@
-unit_tests += {'kafka/handlers/sequences': {'deps': [ctl_kafka_dep]}}
-unit_tests += {'kafka/handlers/time_search': {'deps': [ctl_kafka_dep]}}
+unit_tests += {'kafka/handlers/sequences': {'deps': [ctl_gateway_dep]}}
+unit_tests += {'kafka/handlers/time_search': {'deps': [ctl_gateway_dep]}}

@@ -2,7 +2,7 @@
  * Seeded producers lose batches and connections. No batch counts as the oldest while an earlier one
  * is unacknowledged, and a retry on the same connection always does.
  */
-#include "control/kafka/handlers/sequences.h"
+#include "control/gateway/handlers/sequences.h"
 
 #include "consensus/base/prng.h"
 #include "dataplane/client/records/kafka_batch.h"

@@ -1,5 +1,5 @@
 /* Searches by timestamp against a model of a leader, whose bounds include aborted records. */
-#include "control/kafka/handlers/time_search.h"
+#include "control/gateway/handlers/time_search.h"
 
 #include "consensus/base/prng.h"
 #include "tests/unit/unit.h"

@@ -2,7 +2,7 @@
  * A model client sends only its changes. The expanded request must name exactly the client's
  * partitions, and the reduced response exactly those that have news.
  */
-#include "control/kafka/protocol/fetch_session.h"
+#include "control/shared/kafka/protocol/fetch_session.h"
 
 #include "consensus/base/prng.h"
 #include "tests/unit/unit.h"

@@ -1,5 +1,5 @@
 /* Drawing by weight, while tickets come and go. */
-#include "control/services/balance/lottery.h"
+#include "control/daemon/services/balance/lottery.h"
 
 #include "tests/unit/unit.h"
 

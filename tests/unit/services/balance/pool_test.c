@@ -1,5 +1,5 @@
 /* Calls through a pool, on a clock of the test's own. Instance i has the port i. */
-#include "control/services/balance/pool.h"
+#include "control/daemon/services/balance/pool.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,5 +1,5 @@
 /* The figures of calls. */
-#include "control/services/balance/usage.h"
+#include "control/daemon/services/balance/usage.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,7 +1,7 @@
 /* Checkpoints and snapshot files, over a log in memory. */
 #include "consensus/base/prng.h"
-#include "control/base/heap.h"
-#include "control/services/catalog/internal.h"
+#include "control/daemon/services/catalog/internal.h"
+#include "control/shared/base/heap.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,7 +1,7 @@
 /* The cache of host names over a resolver that the test plays, with a clock that the test moves. */
-#include "control/services/dns/hosts.h"
+#include "control/daemon/services/dns/hosts.h"
 
-#include "control/base/clock.h"
+#include "control/shared/base/clock.h"
 #include "tests/unit/unit.h"
 
 #include <arpa/inet.h>

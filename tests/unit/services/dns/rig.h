@@ -5,8 +5,8 @@
 #define QR_TESTS_UNIT_SERVICES_DNS_RIG_H
 
 #include "consensus/base/assert.h"
-#include "control/services/dns/zone.h"
-#include "control/services/registry/registry.h"
+#include "control/daemon/services/dns/zone.h"
+#include "control/shared/registry/registry.h"
 
 #include <stdlib.h>
 

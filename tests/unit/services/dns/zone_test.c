@@ -1,8 +1,8 @@
 /* The zone over a real registry. ldns makes each query and reads each reply. */
 #include "tests/unit/services/dns/rig.h"
 
-#include "control/base/heap.h"
-#include "control/base/json.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

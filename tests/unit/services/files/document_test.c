@@ -1,9 +1,9 @@
 /*
  * Files as people save them: each gives the same instances, or a message with its line and cause.
  */
-#include "control/services/files/document.h"
+#include "control/shared/services/document.h"
 
-#include "control/base/json.h"
+#include "control/shared/base/json.h"
 
 #include <iconv.h>
 #include <setjmp.h>

@@ -1,9 +1,9 @@
 /* Real directories, scanned step by step, against a real registry. */
-#include "control/services/files/plan.h"
+#include "control/shared/services/plan.h"
 
-#include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/services/files/folder.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/services/folder.h"
 #include "tests/unit/services/dns/rig.h"
 
 #include <fcntl.h>

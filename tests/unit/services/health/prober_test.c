@@ -2,7 +2,7 @@
  * The prober against sockets on loopback that this test serves by hand. getaddrinfo(3) is replaced,
  * so no name server is asked.
  */
-#include "control/services/health/prober.h"
+#include "control/daemon/services/health/prober.h"
 
 #include <netdb.h>
 #include <poll.h>
@@ -15,8 +15,8 @@
 #include <cmocka.h>
 
 #include "consensus/base/address.h"
-#include "control/base/clock.h"
-#include "control/base/heap.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
 
 #define MS 1000000ull
 #define LONG (60000 * MS)

@@ -1,7 +1,7 @@
 /*
  * The threads of health.c over a catalog in memory, whose log can be late.
  */
-#include "control/services/health/health.h"
+#include "control/daemon/services/health/health.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,11 +12,11 @@
 
 #include <cmocka.h>
 
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/runtime/daemon.h"
-#include "control/services/catalog/catalog.h"
-#include "control/services/registry/registry.h"
+#include "control/daemon/runtime/daemon.h"
+#include "control/daemon/services/catalog/catalog.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/registry/registry.h"
 
 #define OWNER "alice"
 #define PATIENCE 20000000000ull

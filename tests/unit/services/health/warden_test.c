@@ -4,7 +4,7 @@
  */
 #include "tests/unit/services/health/world.h"
 
-#include "control/base/heap.h"
+#include "control/shared/base/heap.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /*
- * Each daemon does here what the threads of control/services/health/health.c do.
+ * Each daemon does here what the threads of control/daemon/services/health/health.c do.
  */
 #include "tests/unit/services/health/world.h"
 
@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "control/base/heap.h"
+#include "control/shared/base/heap.h"
 
 #define STEP (20 * MS)
 #define PATIENCE (200 * MS) /* of a client with one daemon */

@@ -6,7 +6,7 @@
 #define TESTS_UNIT_SERVICES_HEALTH_WORLD_H
 
 #include "consensus/base/prng.h"
-#include "control/services/health/warden.h"
+#include "control/daemon/services/health/warden.h"
 
 #define MS CTL_WARDEN_MS
 #define SECOND (1000 * MS)

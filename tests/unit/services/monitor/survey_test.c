@@ -1,10 +1,10 @@
 /* The balancer beside a real registry, and what the monitor says of both. */
-#include "control/services/monitor/survey.h"
+#include "control/daemon/services/monitor/survey.h"
 
-#include "control/runtime/daemon.h"
-#include "control/services/balance/balance.h"
-#include "control/services/catalog/catalog.h"
-#include "control/services/monitor/sentence.h"
+#include "control/daemon/runtime/daemon.h"
+#include "control/daemon/services/balance/balance.h"
+#include "control/daemon/services/catalog/catalog.h"
+#include "control/daemon/services/monitor/sentence.h"
 #include "tests/unit/unit.h"
 
 #include <pthread.h>

@@ -1,4 +1,4 @@
-#include "control/services/proxy/headers.h"
+#include "control/daemon/services/proxy/headers.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,4 +1,4 @@
-#include "control/services/proxy/reply.h"
+#include "control/daemon/services/proxy/reply.h"
 
 #include "consensus/base/prng.h"
 #include "tests/unit/unit.h"

@@ -1,4 +1,4 @@
-#include "control/services/proxy/target.h"
+#include "control/daemon/services/proxy/target.h"
 
 #include "tests/unit/unit.h"
 

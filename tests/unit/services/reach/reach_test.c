@@ -1,5 +1,5 @@
 /* Where a daemon may connect for a service. Nothing here opens a socket. */
-#include "control/services/reach/reach.h"
+#include "control/daemon/services/reach/reach.h"
 
 #include "consensus/base/address.h"
 

@@ -1,9 +1,9 @@
 /*
  * The registry at each of its limits. It prints what a large registry costs, and judges no time.
  */
-#include "control/base/clock.h"
-#include "control/base/heap.h"
-#include "control/base/json.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 #include "tests/unit/services/registry/rig.h"
 #include "tests/unit/unit.h"
 

@@ -1,7 +1,7 @@
 /*
  * The ordered set against an array that has a place for every key.
  */
-#include "control/services/registry/order.h"
+#include "control/shared/registry/order.h"
 
 #include "consensus/base/prng.h"
 #include "tests/unit/unit.h"

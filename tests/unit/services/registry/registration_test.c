@@ -2,7 +2,7 @@
  * What a client may register, the refusals, and how instances are spread over daemons.
  */
 #include "consensus/base/prng.h"
-#include "control/base/json.h"
+#include "control/shared/base/json.h"
 #include "tests/unit/services/registry/rig.h"
 #include "tests/unit/unit.h"
 

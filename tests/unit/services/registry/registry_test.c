@@ -1,8 +1,8 @@
 /*
  * The registry, record by record: owners, repeated requests, health, and the daemons.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 #include "tests/unit/services/registry/rig.h"
 #include "tests/unit/unit.h"
 

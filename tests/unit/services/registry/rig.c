@@ -4,7 +4,7 @@
 #include "tests/unit/services/registry/rig.h"
 
 #include "consensus/base/assert.h"
-#include "control/base/heap.h"
+#include "control/shared/base/heap.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #ifndef TESTS_SERVICES_REGISTRY_RIG_H
 #define TESTS_SERVICES_REGISTRY_RIG_H
 
-#include "control/services/registry/registry.h"
+#include "control/shared/registry/registry.h"
 
 /** JSON in which ' stands for ". A new reference. */
 json_t *registry_rig_json(const char *format, ...) __attribute__((format(printf, 1, 2)));

@@ -1,8 +1,8 @@
 /*
  * Snapshots: while the registry changes, when they are damaged, and as the format's page shows one.
  */
-#include "control/base/heap.h"
-#include "control/base/json.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 #include "tests/unit/services/registry/rig.h"
 #include "tests/unit/unit.h"
 

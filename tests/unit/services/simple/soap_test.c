@@ -1,8 +1,8 @@
 /* The SOAP codec. tests/system/service_simple.py holds the WSDL against a real client. */
-#include "control/services/simple/soap.h"
+#include "control/daemon/services/simple/soap.h"
 
 #include "consensus/base/prng.h"
-#include "control/base/heap.h"
+#include "control/shared/base/heap.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

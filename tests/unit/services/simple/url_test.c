@@ -1,4 +1,4 @@
-#include "control/services/simple/url.h"
+#include "control/daemon/services/simple/url.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,3 +1,0 @@
-# Runs the archive's rounds, and reports on them.
-
-ctl_archive_sources = files('archiver.c', 'server.c', 'status.c', 'survey.c', 'tool.c')

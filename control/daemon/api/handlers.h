@@ -1,0 +1,98 @@
+/*
+ * The handlers of the routes, one each. Their context is the struct ctl_daemon.
+ */
+#ifndef CTL_API_HANDLERS_H
+#define CTL_API_HANDLERS_H
+
+#include "control/daemon/http/server.h"
+#include "control/shared/base/resource.h"
+
+typedef void ctl_api_handler(const struct ctl_http_call *call);
+
+/* status.c */
+ctl_api_handler ctl_api_get_status;
+ctl_api_handler ctl_api_get_groups;
+ctl_api_handler ctl_api_get_group;
+
+/* nodes.c */
+ctl_api_handler ctl_api_get_nodes;
+ctl_api_handler ctl_api_get_node;
+ctl_api_handler ctl_api_drain_node;
+ctl_api_handler ctl_api_resume_node;
+ctl_api_handler ctl_api_put_balance;
+
+/* node_changes.c */
+ctl_api_handler ctl_api_add_node;
+ctl_api_handler ctl_api_move_node;
+ctl_api_handler ctl_api_remove_node;
+ctl_api_handler ctl_api_get_node_config;
+
+/* growth.c */
+ctl_api_handler ctl_api_join;
+ctl_api_handler ctl_api_post_rebalance;
+extern const struct ctl_resource ctl_api_application, ctl_api_welcome, ctl_api_rebalance,
+	ctl_api_rebalance_plan;
+
+/** Daemons of 0.3.0 stop at a record of version 6. False: in the answer. In old_nodes.c. */
+bool ctl_api_allows_version_6(const struct ctl_http_call *call);
+
+/* assignments.c and elections.c */
+ctl_api_handler ctl_api_get_reassignments;
+ctl_api_handler ctl_api_reassign;
+ctl_api_handler ctl_api_elect;
+extern const struct ctl_resource ctl_api_reassignments, ctl_api_reassignment, ctl_api_election,
+	ctl_api_elected;
+
+/* logs.c, log_changes.c */
+ctl_api_handler ctl_api_get_logs;
+ctl_api_handler ctl_api_get_log;
+ctl_api_handler ctl_api_create_log;
+ctl_api_handler ctl_api_alter_log;
+ctl_api_handler ctl_api_delete_log;
+
+/* log_trim.c */
+ctl_api_handler ctl_api_trim_log;
+extern const struct ctl_resource ctl_api_trim, ctl_api_trimmed_log;
+
+/* members.c */
+ctl_api_handler ctl_api_get_members;
+ctl_api_handler ctl_api_change_members;
+
+/* operations.c */
+ctl_api_handler ctl_api_get_operations;
+ctl_api_handler ctl_api_get_operation;
+ctl_api_handler ctl_api_cancel_operation;
+
+/* events.c */
+ctl_api_handler ctl_api_get_events;
+
+/* caller.c, security.c, audit.c */
+ctl_api_handler ctl_api_get_whoami;
+ctl_api_handler ctl_api_post_ticket;
+ctl_api_handler ctl_api_get_security;
+ctl_api_handler ctl_api_put_security;
+ctl_api_handler ctl_api_get_audit;
+
+/* probes.c */
+ctl_api_handler ctl_api_get_livez;
+ctl_api_handler ctl_api_get_readyz;
+ctl_api_handler ctl_api_get_metrics;
+
+/* files.c */
+ctl_api_handler ctl_api_get_description;
+ctl_api_handler ctl_api_get_file;
+
+/* What they take, */
+extern const struct ctl_resource ctl_api_addresses, ctl_api_balance, ctl_api_change, ctl_api_mode,
+	ctl_api_new_log, ctl_api_log_change;
+
+/* and what they answer with. */
+extern const struct ctl_resource ctl_api_audit, ctl_api_deleted_log, ctl_api_description,
+	ctl_api_drain, ctl_api_events, ctl_api_groups, ctl_api_log, ctl_api_logs, ctl_api_members,
+	ctl_api_node, ctl_api_node_config, ctl_api_node_number, ctl_api_nodes, ctl_api_operation,
+	ctl_api_operations, ctl_api_placement, ctl_api_removed_node, ctl_api_resumed,
+	ctl_api_security, ctl_api_status, ctl_api_whoami;
+/** A base of offloaded records might fill the disks. Returns false after answering so. */
+bool ctl_api_may_compact(const struct ctl_http_call *call, const char *log);
+
+#endif

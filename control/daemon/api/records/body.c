@@ -1,0 +1,288 @@
+/*
+ * Cuts a body into lines, and parses each as `quorate append` does. JSON becomes lines first. It
+ * is never printed anew, so numbers, escapes and the order of members stay as they were sent.
+ */
+#include "control/daemon/api/records/body.h"
+
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/json_size.h"
+#include "control/shared/base/surrogates.h"
+#include "dataplane/client/records/admin.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define BATCH_MAX_BYTES ((size_t)16 << 20) /* with the query's key and headers in every record */
+#define UTF8_MARK "\xef\xbb\xbf"	   /* which a reader of JSON may ignore: RFC 8259 8.1 */
+/* A byte is copied to replace surrogates, by the lexer, into the tree, to decode, and to store. */
+#define COPIES 5
+#define ENVELOPE_TREE_BYTES ((size_t)64 << 20)		       /* room for about 87,000 headers */
+#define RECORD_BYTES (2 * sizeof(struct quorate_record) + 128) /* with its log and its result */
+
+static bool is_space(uint8_t byte)
+{
+	return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
+}
+
+static bool is_punctuation(uint8_t byte)
+{
+	return byte != '\0' && strchr("{}[],:\"\n", byte) != NULL;
+}
+
+static bool ends_value(uint8_t byte)
+{
+	return byte == '}' || byte == ']' || byte == '"';
+}
+
+static struct qr_span trim(struct qr_span text)
+{
+	while (text.size_bytes > 0 && is_space(text.data[text.size_bytes - 1]))
+		text.size_bytes--;
+	while (text.size_bytes > 0 && is_space(text.data[0]))
+		text = (struct qr_span){text.data + 1, text.size_bytes - 1};
+	return text;
+}
+
+/* Copy the string that starts at `at`, with its quotes. Returns the place after it. */
+static size_t copy_string(struct qr_span json, size_t at, uint8_t **to)
+{
+	size_t end = at + 1;
+
+	while (end < json.size_bytes && json.data[end] != '"')
+		end += json.data[end] == '\\' ? 2 : 1;
+	end = end < json.size_bytes ? end + 1 : json.size_bytes;
+	memcpy(*to, json.data + at, end - at);
+	*to += end - at;
+	return end;
+}
+
+/*
+ * Write each element of an array, or else each value of a series, as one line without white space.
+ * A space stays between two words, so what is not JSON remains so, and fails as a line.
+ * @param lines  has room for twice the input.
+ * @return the bytes written; SIZE_MAX: the array is broken.
+ */
+static size_t flatten(struct qr_span json, uint8_t *lines)
+{
+	uint8_t *to = lines;
+	uint8_t gap = 0; /* what stands for the white space that was skipped */
+	size_t depth = 0;
+	size_t at = 0;
+	bool is_array;
+
+	json = trim(json);
+	is_array = at < json.size_bytes && json.data[at] == '[';
+	if (is_array && json.data[--json.size_bytes] != ']')
+		return SIZE_MAX;
+	for (at += is_array; at < json.size_bytes;) {
+		uint8_t byte = json.data[at];
+
+		if (is_space(byte)) {
+			gap = depth == 0 && !is_array ? '\n' : ' ';
+			at++;
+			continue;
+		}
+		if (gap == '\n' ||
+		    (gap != 0 && to > lines && !is_punctuation(to[-1]) && !is_punctuation(byte)))
+			*to++ = gap;
+		gap = 0;
+		if (byte == '"') {
+			at = copy_string(json, at, &to);
+		} else {
+			depth += byte == '{' || byte == '[';
+			depth -= depth > 0 && ends_value(byte);
+			*to++ = byte == ',' && depth == 0 && is_array ? '\n' : byte;
+			at++;
+		}
+		if (depth == 0 && !is_array && ends_value(byte))
+			gap = '\n';
+	}
+	return to > lines && to[-1] == '\n' ? SIZE_MAX : (size_t)(to - lines);
+}
+
+/* The parser's advice names options of the command line, which have other names here. */
+static enum qr_error refuse(struct ctl_body *body, enum qr_error error, uint64_t line,
+			    const char *problem)
+{
+	static const char *const names[][2] = {
+		{"--input json", "'envelope'"},
+		{"--key-field", "'key_field'"},
+		{"--key-separator", "'key_separator'"},
+		{"--raw", "application/octet-stream"},
+	};
+	const char *option = problem + strlen(problem);
+	const char *name = "";
+	const char *rest = "";
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		const char *found = strstr(problem, names[i][0]);
+
+		if (found != NULL) {
+			option = found;
+			name = names[i][1];
+			rest = found + strlen(names[i][0]);
+		}
+	}
+	(void)snprintf(body->problem, sizeof(body->problem), "%s %llu %.*s%s%s",
+		       body->type == CTL_BODY_LINES || body->type == CTL_BODY_NDJSON ? "line"
+										     : "record",
+		       (unsigned long long)line, (int)(option - problem), problem, name, rest);
+	return error;
+}
+
+static enum qr_error check_json(struct ctl_input *input, struct qr_span line)
+{
+	json_error_t error;
+	uint8_t *copy = ctl_json_replace_surrogates(&line);
+	json_t *value = ctl_json_load_bounded(
+		line, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL, &error);
+
+	free(copy);
+	if (value != NULL) {
+		json_decref(value);
+		return QR_OK;
+	}
+	(void)snprintf(input->problem, sizeof(input->problem),
+		       "is not JSON (%s): correct it, or send lines as text/plain", error.text);
+	return QR_MALFORMED;
+}
+
+static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, struct qr_span line,
+			      uint64_t number)
+{
+	static const char too_large[] =
+		"is over the log's limit for a record: shorten it, or raise "
+		"the log's record_max_bytes; no log takes over 32 MiB";
+	uint32_t max_bytes = qr_record_limit(body->log_max_bytes, body->record_max_bytes);
+	bool is_json = body->type == CTL_BODY_NDJSON || body->type == CTL_BODY_JSON;
+	enum qr_error error;
+	size_t size_bytes;
+
+	if (body->type == CTL_BODY_NDJSON && trim(line).size_bytes == 0)
+		return QR_OK;
+	if (line.size_bytes > ctl_input_line_max(&body->choices, max_bytes))
+		return refuse(body, QR_TOO_LARGE, number, too_large);
+	if (body->choices.is_json && ctl_json_tree_bytes(line) > ENVELOPE_TREE_BYTES) {
+		return refuse(
+			body, QR_TOO_LARGE, number,
+			"has more values than an envelope can hold: send \"data\" as a string");
+	}
+	error = ctl_input_parse(input, line);
+	if (is_json && (error == QR_AGAIN || (error == QR_OK && input->is_plain)))
+		error = check_json(input, line);
+	if (error != QR_OK)
+		return error == QR_AGAIN ? QR_OK : refuse(body, error, number, input->problem);
+	size_bytes = dp_admin_record_bytes(&input->record);
+	if (size_bytes > max_bytes)
+		return refuse(body, QR_TOO_LARGE, number, too_large);
+	if (body->batch.count == CTL_BODY_RECORDS_MAX ||
+	    body->batch.size_bytes > BATCH_MAX_BYTES + body->largest_bytes) {
+		return refuse(body, QR_TOO_LARGE, number,
+			      "is beyond the 100000 records or 16 MiB of one request: send the "
+			      "records in several requests");
+	}
+	body->largest_bytes = qr_later(body->largest_bytes, size_bytes);
+	body->encoded_bytes += WIRE_RECORD_PREFIX_BYTES + 1 + size_bytes;
+	ctl_batch_add(&body->batch, &input->record, number);
+	if (body->choices.names_logs)
+		ctl_json_append(body->logs, json_incref(json_object_get(input->object, "log")));
+	body->batch.size_bytes += input->record.header_count * sizeof(struct quorate_header);
+	return QR_OK;
+}
+
+static enum qr_error add_lines(struct ctl_body *body, struct ctl_input *input, struct qr_span bytes)
+{
+	enum qr_error error = QR_OK;
+	uint64_t number = 0;
+
+	for (size_t at = 0; at < bytes.size_bytes && error == QR_OK;) {
+		const uint8_t *start = bytes.data + at;
+		const uint8_t *end = memchr(start, '\n', bytes.size_bytes - at);
+		size_t size_bytes = end != NULL ? (size_t)(end - start) : bytes.size_bytes - at;
+
+		error = add_line(body, input, (struct qr_span){start, size_bytes}, ++number);
+		at += size_bytes + 1;
+	}
+	return error;
+}
+
+static size_t count_lines(const struct ctl_body *body, struct qr_span lines)
+{
+	size_t count = 1;
+
+	for (size_t at = 0; body->type != CTL_BODY_BINARY && at < lines.size_bytes; at++)
+		count += lines.data[at] == '\n';
+	return qr_earlier(count, CTL_BODY_RECORDS_MAX);
+}
+
+/* The largest tree among the envelopes that add_line would parse. */
+static size_t largest_tree_bytes(const struct ctl_body *body, struct qr_span lines)
+{
+	size_t largest_bytes = 0;
+
+	for (size_t start = 0, at = 0; at <= lines.size_bytes; at++) {
+		if (at == lines.size_bytes ||
+		    (lines.data[at] == '\n' && body->type != CTL_BODY_BINARY)) {
+			size_t bytes = ctl_json_tree_bytes(
+				(struct qr_span){lines.data + start, at - start});
+
+			largest_bytes =
+				qr_later(largest_bytes, bytes <= ENVELOPE_TREE_BYTES ? bytes : 0);
+			start = at + 1;
+		}
+	}
+	return largest_bytes;
+}
+
+/* The most memory that the lines take as records. Only an envelope can have a large tree. */
+static size_t cost_of(const struct ctl_body *body, struct qr_span lines)
+{
+	const struct ctl_append_choices *choices = &body->choices;
+	size_t query_bytes = choices->key != NULL ? strlen(choices->key) : 0;
+	size_t count = count_lines(body, lines);
+
+	for (size_t i = 0; i < choices->header_count; i++) {
+		query_bytes += sizeof(struct quorate_header) + choices->headers[i].name_bytes +
+			       choices->headers[i].value_bytes;
+	}
+	return COPIES * lines.size_bytes + count * RECORD_BYTES +
+	       (choices->is_json ? largest_tree_bytes(body, lines) : 0) +
+	       qr_earlier(count * query_bytes, BATCH_MAX_BYTES);
+}
+
+enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes)
+{
+	struct ctl_input input = {.choices = &body->choices,
+				  .is_raw = body->type == CTL_BODY_BINARY};
+	const char *problem = "the body has no record: send at least one";
+	enum qr_error error = QR_OK;
+	uint8_t *lines = NULL;
+
+	if ((body->type == CTL_BODY_JSON || body->type == CTL_BODY_NDJSON) &&
+	    bytes.size_bytes >= 3 && memcmp(bytes.data, UTF8_MARK, 3) == 0)
+		bytes = (struct qr_span){bytes.data + 3, bytes.size_bytes - 3};
+	if (body->type == CTL_BODY_JSON) {
+		lines = ctl_heap_take(2 * bytes.size_bytes + 1, 1);
+		bytes = (struct qr_span){lines, flatten(bytes, lines)};
+	}
+	if (bytes.size_bytes == SIZE_MAX) {
+		problem = "the body is not one JSON array: end it with ']', after no comma";
+	} else if (body->reserve != NULL && !body->reserve(body->context, cost_of(body, bytes))) {
+		error = QR_BUSY;
+	} else {
+		ctl_batch_reserve(&body->batch, count_lines(body, bytes));
+		error = input.is_raw ? add_line(body, &input, bytes, 1)
+				     : add_lines(body, &input, bytes);
+	}
+	if (error == QR_OK && body->batch.count == 0) {
+		(void)snprintf(body->problem, sizeof(body->problem), "%s", problem);
+		error = QR_MALFORMED;
+	}
+	if (body->choices.key_field != NULL && input.note != NULL)
+		body->note = "records without the member of 'key_field' got no key";
+	ctl_input_fini(&input);
+	free(lines);
+	return error;
+}

@@ -1,0 +1,534 @@
+/*
+ * GET /v1/logs/{log}/records. Owns a reading until its page is made or its stream is closed.
+ *
+ * The first consumer merges the partitions by append time, up to their ends. A long poll or a
+ * stream then continues with a second consumer, which follows the log. Records are taken one by
+ * one, so the consumer's position is always just after what was printed or filtered out.
+ *
+ * An undecided transaction in one partition stops the merge of all. So the second consumer takes
+ * over then too, and returns the other partitions' records without an order between them.
+ */
+#include "control/daemon/api/feed.h"
+#include "control/daemon/api/records/records.h"
+
+#include "control/daemon/gate/gate.h"
+#include "control/daemon/gate/quota.h"
+#include "control/daemon/http/media.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/cluster/positions.h"
+#include "control/shared/records/format.h"
+
+#include "consensus/base/assert.h"
+#include "dataplane/client/quorate_groups.h"
+#include "dataplane/client/records/admin.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PAGE_BYTES ((size_t)1 << 20)
+#define BURST_BYTES ((size_t)64 << 10) /* of a stream, between two checks of the caller's rights */
+#define SEARCH_NS (2 * CTL_API_SECOND) /* then a page ends, though its filter has found little */
+#define WAIT_MAX_S 300
+#define CONTAINS_MAX_BYTES 256
+#define TURN_MS 250
+#define EXACT_PARTITIONS 64 /* with more, the position is too long to send with every event */
+
+enum form { FORM_LINES, FORM_JSON, FORM_NDJSON, FORM_EVENTS, FORMS };
+
+static const char *const types[FORMS] = {"text/plain", "application/json", "application/x-ndjson",
+					 "text/event-stream"};
+
+struct reading {
+	struct ctl_lease *lease;
+	struct quorate_consumer *consumer;
+	enum form form;
+	char *partitions;
+	char *deleted;
+	char *key;		    /* NULL: any */
+	char *contains;		    /* a part of each wanted value; empty: any value */
+	qr_ns since_ns;		    /* may still be to come, so both consumers need the filter */
+	uint64_t limit;		    /* of `count` */
+	uint64_t count;		    /* records in this page or burst */
+	size_t size_bytes;	    /* likewise */
+	bool has_moved;		    /* since the last id of a stream */
+	struct ctl_quota_wait wait; /* before the next burst of a stream */
+	bool may_follow;
+	bool is_following;
+	bool uncommitted;
+	bool is_opaque; /* it has met a batch that it cannot print */
+};
+
+/* ---- positions ---- */
+
+static struct quorate_position position_at(const struct reading *reading, size_t index)
+{
+	struct quorate_position position = {.size = sizeof(position)};
+	int error = quorate_consumer_position(reading->consumer, index, &position);
+
+	QR_ASSERT(error == QUORATE_OK);
+	return position;
+}
+
+/* "0:15,1:40@7", as `quorate read --from` takes it; to free. */
+static char *position_text(const struct reading *reading)
+{
+	size_t size_bytes;
+	char *text;
+	FILE *out = ctl_api_text_open(&text, &size_bytes);
+
+	for (size_t i = 0; i < quorate_consumer_partitions(reading->consumer); i++) {
+		struct quorate_position at = position_at(reading, i);
+
+		(void)fprintf(out, "%s%u:%" PRIu64, i > 0 ? "," : "", at.partition, at.next);
+	}
+	(void)fprintf(out, "@%" PRIu64, quorate_consumer_log_id(reading->consumer));
+	ctl_api_text_close(out);
+	return text;
+}
+
+static bool has_more(const struct reading *reading)
+{
+	for (size_t i = 0; i < quorate_consumer_partitions(reading->consumer); i++) {
+		struct quorate_position at = position_at(reading, i);
+
+		if (at.next < at.end)
+			return true;
+	}
+	return false;
+}
+
+/* ---- consumers ---- */
+
+/* Replace the consumer, unless the new one fails. @param start  "from", "last" or "since_ns". */
+static int open_consumer(struct reading *reading, const char *position, const char *start,
+			 const char *value)
+{
+	char *offsets = ctl_heap_print("%s", position);
+	struct quorate_consumer *consumer = NULL;
+	char log_id[24];
+	int error;
+
+	(void)snprintf(log_id, sizeof(log_id), "%" PRIu64, ctl_positions_cut_id(offsets));
+	if (offsets[0] != '\0' && strchr(offsets, ':') == NULL) { /* a word, or a single offset */
+		start = "from";
+		value = offsets;
+	}
+	error = quorate_consumer_open(
+		reading->lease->client, reading->lease->log,
+		QUORATE_LIST("partitions", reading->partitions, "deleted", reading->deleted,
+			     "isolation", reading->uncommitted ? "uncommitted" : "committed",
+			     "buffer_bytes", "2097152", reading->is_following ? "follow" : "order",
+			     reading->is_following ? "yes" : "time", "log_id", log_id, "offsets",
+			     value == offsets ? "" : offsets, start, value),
+		&consumer);
+	free(offsets);
+	while (error == QUORATE_OK &&
+	       (error = quorate_consumer_ready(consumer, -1)) == QUORATE_INTERRUPTED)
+		error = QUORATE_OK;
+	quorate_consumer_close(error == QUORATE_OK ? reading->consumer : consumer);
+	if (error == QUORATE_OK)
+		reading->consumer = consumer;
+	return error;
+}
+
+static int follow(struct reading *reading)
+{
+	char *position = position_text(reading);
+	int error;
+
+	reading->is_following = true;
+	error = open_consumer(reading, position, "from", "start");
+	reading->is_following = error == QUORATE_OK;
+	free(position);
+	return error;
+}
+
+/** A reading's positions, by partition. */
+struct places {
+	uint64_t *offsets;
+	size_t count;
+};
+
+static void take_committed(void *user, const struct quorate_group_offset *committed)
+{
+	struct places *places = user;
+
+	if (committed->partition < places->count)
+		places->offsets[committed->partition] = committed->offset;
+}
+
+/* Partitions in which the group has no offset keep the start that the consumer has found. */
+static int move_to_group(struct reading *reading, const char *group)
+{
+	size_t count = quorate_consumer_partitions(reading->consumer);
+	struct places places = {.count = position_at(reading, count - 1).partition + 1};
+	char *position = NULL;
+	int error;
+
+	places.offsets = ctl_heap_take(places.count, sizeof(*places.offsets));
+	for (size_t i = 0; i < count; i++)
+		places.offsets[position_at(reading, i).partition] = position_at(reading, i).next;
+	error = quorate_group_offsets(reading->lease->client, reading->lease->log, group,
+				      take_committed, &places);
+	for (size_t i = 0; i < count; i++) {
+		uint32_t partition = position_at(reading, i).partition;
+
+		ctl_heap_add(&position, "%s%u:%" PRIu64, i > 0 ? "," : "", partition,
+			     places.offsets[partition]);
+	}
+	ctl_heap_add(&position, "@%" PRIu64, quorate_consumer_log_id(reading->consumer));
+	if (error == QUORATE_OK)
+		error = open_consumer(reading, position, "from", "start");
+	free(position);
+	free(places.offsets);
+	return error;
+}
+
+static void close_reading(void *source)
+{
+	struct reading *reading = source;
+
+	quorate_consumer_close(reading->consumer);
+	if (reading->lease != NULL)
+		ctl_clients_return(reading->lease);
+	free(reading->partitions);
+	free(reading->deleted);
+	free(reading->key);
+	free(reading->contains);
+	free(reading);
+}
+
+/* ---- records ---- */
+
+static void print_id(struct reading *reading, FILE *out)
+{
+	char *position = position_text(reading);
+
+	(void)fprintf(out, "id: %s\n", position);
+	reading->size_bytes += strlen(position);
+	reading->has_moved = false;
+	free(position);
+}
+
+static void print_record(struct reading *reading, const struct quorate_record *record, FILE *out)
+{
+	json_t *object;
+	char *text;
+
+	reading->count++;
+	if (reading->form == FORM_LINES) {
+		if (record->value_bytes > 0)
+			(void)fwrite_unlocked(record->value, 1, record->value_bytes, out);
+		(void)fputc_unlocked('\n', out);
+		reading->size_bytes += record->value_bytes + 1;
+		return;
+	}
+	object = ctl_format_object(record, true, true);
+	text = ctl_json_text(object, JSON_COMPACT);
+	QR_ASSERT(text != NULL);
+	if (reading->form == FORM_EVENTS) {
+		if (quorate_consumer_partitions(reading->consumer) <= EXACT_PARTITIONS)
+			print_id(reading, out);
+		(void)fprintf(out, "data: %s\n\n", text);
+	} else if (reading->form == FORM_JSON) {
+		(void)fprintf(out, "%s%s", reading->count > 1 ? "," : "", text);
+	} else {
+		(void)fprintf(out, "%s\n", text);
+	}
+	reading->size_bytes += strlen(text) + 1;
+	free(text);
+	json_decref(object);
+}
+
+static bool value_contains(const struct quorate_record *record, const char *text)
+{
+	return text[0] == '\0' ||
+	       (record->value_bytes > 0 &&
+		memmem(record->value, record->value_bytes, text, strlen(text)) != NULL);
+}
+
+static bool is_wanted(const struct reading *reading, const struct quorate_record *record)
+{
+	return record->append_time_ns >= reading->since_ns &&
+	       (reading->key == NULL ||
+		(record->key != NULL && record->key_bytes == strlen(reading->key) &&
+		 memcmp(record->key, reading->key, record->key_bytes) == 0)) &&
+	       value_contains(record, reading->contains);
+}
+
+/* Print up to `max_bytes` and one record. At the end of the log, wait only while there is none. */
+static int print_records(struct reading *reading, FILE *out, size_t max_bytes, qr_ns until)
+{
+	while (reading->count < reading->limit && reading->size_bytes < max_bytes &&
+	       ctl_clock_now() < until) {
+		bool is_done = reading->is_following && reading->count > 0;
+		const struct quorate_record *record = NULL;
+		int error =
+			quorate_consumer_next(reading->consumer, is_done ? 0 : TURN_MS, &record);
+
+		if (error == QUORATE_AGAIN || error == QUORATE_INTERRUPTED) {
+			if (reading->is_following)
+				break;
+			error = dp_admin_is_held_back(reading->consumer) ? follow(reading)
+									 : QUORATE_OK;
+		} else if (error == QUORATE_OK && record == NULL) {
+			if (!reading->may_follow || reading->count > 0)
+				break;
+			error = follow(reading);
+		}
+		if (error != QUORATE_OK)
+			return error;
+		if (record == NULL)
+			continue;
+		reading->is_opaque = (record->flags & QUORATE_RECORD_OPAQUE) != 0;
+		if (reading->is_opaque)
+			return QUORATE_UNSUPPORTED;
+		reading->has_moved = true;
+		if (is_wanted(reading, record))
+			print_record(reading, record, out);
+	}
+	return QUORATE_OK;
+}
+
+static bool may_still_read(struct ctl_gate *gate, struct ctl_http_caller *caller, const char *log)
+{
+	return ctl_gate_still_permits(gate, caller, CTL_RULE_ANYBODY) &&
+	       ctl_gate_permits(gate, caller, CTL_RULE_LOG_READ, log);
+}
+
+/* ---- a stream ---- */
+
+/* After an error the stream just ends. The client connects again, and then gets the problem. */
+static bool print_events(struct ctl_api_feed *feed, FILE *out)
+{
+	struct reading *reading = feed->source;
+	int error = reading->is_opaque ? QUORATE_UNSUPPORTED : QUORATE_OK;
+
+	reading->count = 0;
+	reading->size_bytes = 0;
+	if (error == QUORATE_OK && !reading->has_moved && !ctl_quota_nap(&reading->wait)) {
+		error = print_records(reading, out,
+				      qr_quota_portion(reading->wait.quota, BURST_BYTES),
+				      ctl_clock_now() + CTL_API_FEED_WAIT);
+		reading->wait = ctl_quota_charge(feed->daemon->gate, &feed->caller, QR_READS,
+						 reading->size_bytes);
+	}
+	if (reading->has_moved && !reading->is_opaque) { /* an id without data is no event */
+		print_id(reading, out);
+		(void)fputc('\n', out);
+	}
+	return (error == QUORATE_OK || reading->count > 0) &&
+	       may_still_read(feed->daemon->gate, &feed->caller, reading->lease->log);
+}
+
+/* ---- a page ---- */
+
+static bool is_stalled(const struct reading *reading)
+{
+	return !reading->has_moved && has_more(reading);
+}
+
+static bool fill_page(const struct ctl_http_call *call, struct reading *reading, FILE *out,
+		      uint64_t wait_s)
+{
+	qr_ns deadline = ctl_clock_now() + wait_s * CTL_API_SECOND;
+	struct ctl_http_caller caller;
+	bool may_read;
+	int error;
+
+	do {
+		error = print_records(reading, out,
+				      qr_quota_portion(reading->wait.quota, PAGE_BYTES),
+				      ctl_clock_now() + SEARCH_NS);
+	} while (error == QUORATE_OK && reading->count == 0 &&
+		 (ctl_clock_now() < deadline || (is_stalled(reading) && !reading->is_following)) &&
+		 !ctl_http_is_ending(call->request));
+	if (error == QUORATE_OK && wait_s == 0 && reading->is_following && is_stalled(reading)) {
+		ctl_records_refuse(call, QUORATE_LOCKED,
+				   "an undecided transaction holds the next records back: wait for "
+				   "its outcome, or add 'uncommitted'");
+		return false;
+	}
+	if (error != QUORATE_OK) {
+		ctl_records_refuse(call, error,
+				   reading->is_opaque ? "the log holds batches in another "
+							"producer's format: read it with libquorate"
+						      : quorate_reason());
+		return false;
+	}
+	if (wait_s == 0)
+		return true;
+	caller = ctl_gate_caller_copy(&call->request->caller);
+	may_read = may_still_read(call->daemon->gate, &caller, reading->lease->log);
+	ctl_http_caller_fini(&caller);
+	if (!may_read) {
+		ctl_http_problem(call->answer, 403, "forbidden", "ask again to learn the cause",
+				 "the caller's right to read ended while the request waited");
+	}
+	return may_read;
+}
+
+static void answer_page(const struct ctl_http_call *call, struct reading *reading, uint64_t wait_s)
+{
+	struct ctl_http_answer *answer = call->answer;
+	size_t size_bytes;
+	char *text;
+	FILE *out = ctl_api_text_open(&text, &size_bytes);
+
+	(void)fputs(reading->form == FORM_JSON ? "{\"records\":[" : "", out);
+	if (fill_page(call, reading, out, wait_s)) {
+		const char *more = has_more(reading) ? "true" : "false";
+		char *next = position_text(reading);
+
+		if (reading->form == FORM_JSON)
+			(void)fprintf(out, "],\"next\":\"%s\",\"more\":%s}\n", next, more);
+		ctl_http_answer_header(answer, "Quorate-Next", next);
+		ctl_http_answer_header(answer, "Quorate-More", more);
+		answer->type = reading->form == FORM_LINES ? "text/plain; charset=utf-8"
+							   : types[reading->form];
+		free(next);
+	}
+	ctl_api_text_close(out);
+	if (answer->status != 0) {
+		free(text);
+		return;
+	}
+	answer->text = text;
+	answer->text_bytes = size_bytes;
+}
+
+/* ---- the request ---- */
+
+/* The type that the header ranks highest. Among equals, the one that the header names first. */
+static enum form form_of(const char *accept)
+{
+	struct ctl_http_preference best = {0};
+	enum form form = FORM_LINES;
+
+	for (unsigned i = 0; i < FORMS; i++) {
+		struct ctl_http_preference next = ctl_http_preference_for(accept, types[i]);
+
+		if (next.rank > best.rank ||
+		    (next.rank == best.rank && next.position < best.position)) {
+			best = next;
+			form = (enum form)i;
+		}
+	}
+	return form;
+}
+
+static char *copy_query(const struct ctl_http_request *request, const char *name,
+			const char *otherwise)
+{
+	const char *text = ctl_http_query(request, name);
+
+	return text != NULL || otherwise != NULL
+		       ? ctl_heap_print("%s", text != NULL ? text : otherwise)
+		       : NULL;
+}
+
+static bool take_query(const struct ctl_http_call *call, struct reading *reading, uint64_t *wait_s)
+{
+	const struct ctl_http_request *request = call->request;
+	uint64_t last = 0;
+
+	reading->form = form_of(ctl_http_header(request, "Accept"));
+	reading->partitions = copy_query(request, "partition", "");
+	reading->deleted = copy_query(request, "deleted", "");
+	reading->key = copy_query(request, "key", NULL);
+	reading->contains = copy_query(request, "contains", "");
+	reading->uncommitted = ctl_http_flag(request, "uncommitted");
+	reading->limit = UINT64_MAX;
+	if (!ctl_api_query_number(call, "limit", INT64_MAX, &reading->limit) ||
+	    !ctl_api_query_number(call, "last", INT64_MAX, &last) ||
+	    !ctl_api_query_number(call, "wait", WAIT_MAX_S, wait_s) ||
+	    !ctl_records_query_moment(call, "since", &reading->since_ns))
+		return false;
+	if (ctl_http_query_count(request, "from") + ctl_http_query_count(request, "since") +
+		    ctl_http_query_count(request, "last") >
+	    1) {
+		return ctl_records_refuse_argument(
+			call, "the query has two starts: give only one of from, since and last");
+	}
+	if (reading->limit == 0 || (reading->form == FORM_EVENTS && reading->limit != UINT64_MAX)) {
+		return ctl_records_refuse_argument(
+			call,
+			"'limit' is the size of a page: give 1 or more, and none for a stream");
+	}
+	if (strlen(reading->contains) > CONTAINS_MAX_BYTES) {
+		return ctl_records_refuse_argument(
+			call, "'contains' is too long: give at most %d bytes", CONTAINS_MAX_BYTES);
+	}
+	reading->may_follow = reading->form == FORM_EVENTS || *wait_s > 0;
+	return true;
+}
+
+static bool start(const struct ctl_http_call *call, struct reading *reading)
+{
+	const char *resume = ctl_http_header(call->request, "Last-Event-ID");
+	const char *from = ctl_http_query(call->request, "from");
+	const char *last = ctl_http_query(call->request, "last");
+	const char *group = ctl_http_query(call->request, "group");
+	bool resumes = resume != NULL && resume[0] != '\0';
+	char since[24] = "";
+	int error;
+
+	if (group != NULL && (last != NULL || (from != NULL && strcmp(from, "start") != 0 &&
+					       strcmp(from, "end") != 0))) {
+		return ctl_records_refuse_argument(
+			call,
+			"a group has its own position: leave out 'group', or 'from' and 'last'");
+	}
+	if (reading->since_ns != 0)
+		(void)snprintf(since, sizeof(since), "%" PRIu64, reading->since_ns);
+	if (group != NULL)
+		reading->since_ns = 0; /* committed offsets may lie before it */
+	if (resumes)
+		from = resume;
+	if (from != NULL) {
+		error = open_consumer(reading, from, "from", "");
+	} else {
+		error = open_consumer(reading, "", last != NULL ? "last" : "since_ns",
+				      last != NULL ? last : since);
+	}
+	if (error == QUORATE_OK && group != NULL && !resumes)
+		error = move_to_group(reading, group);
+	if (error != QUORATE_OK) {
+		ctl_records_refuse(call, error, quorate_reason());
+		return false;
+	}
+	if (from != NULL && strchr(from, ':') == NULL && strtoull(from, NULL, 10) != 0 &&
+	    quorate_consumer_partitions(reading->consumer) > 1) {
+		return ctl_records_refuse_argument(
+			call, "each partition has its own offsets: add 'partition', or give a list "
+			      "such as from=0:15,1:40");
+	}
+	return true;
+}
+
+void ctl_records_read(const struct ctl_http_call *call)
+{
+	struct reading *reading = ctl_heap_take(1, sizeof(*reading));
+	uint64_t wait_s = 0;
+
+	reading->wait.quota =
+		ctl_quota_charge(call->daemon->gate, &call->request->caller, QR_READS, 0).quota;
+	if (ctl_records_check_log(call) && take_query(call, reading, &wait_s) &&
+	    (!reading->may_follow || ctl_http_begin_wait(call))) {
+		reading->lease = ctl_clients_take(call, reading->may_follow ? CTL_LEASE_WAIT
+									    : CTL_LEASE_READ);
+	}
+	if (reading->lease != NULL && start(call, reading)) {
+		if (reading->form == FORM_EVENTS) {
+			reading->has_moved = true; /* the first id says where the stream starts */
+			ctl_api_feed_answer(call, &(struct ctl_api_feed){.print = print_events,
+									 .source = reading,
+									 .close = close_reading});
+			return;
+		}
+		answer_page(call, reading, wait_s);
+	}
+	close_reading(reading);
+}

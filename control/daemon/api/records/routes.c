@@ -1,0 +1,174 @@
+/*
+ * The routes of records, consumer groups and transactions, and their problems. Owns nothing.
+ */
+#include "control/daemon/api/records/records.h"
+
+#include "control/daemon/api/mirror.h"
+#include "control/daemon/http/text.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/cluster/consumer_groups.h"
+#include "control/shared/cluster/transactions.h"
+#include "control/shared/records/moment.h"
+
+#include "dataplane/config/keys.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const struct ctl_resource page_resource = {.name = "RecordPage"};
+
+#define GROUP_PROBLEMS "bad-argument log-of-the-cluster log-unavailable"
+
+/* clang-format off */
+static const struct ctl_http_route routes[] = {
+	{CTL_HTTP_POST, "/v1/logs/{log}/records", ctl_records_append, CTL_RULE_LOG_APPEND, NULL,
+	 "key key_field key_separator envelope? header* timestamp partition expect_offset",
+	 TEXT("appendRecords", "records", "Append records",
+	      ANSWERS(OBJECT(200, "All records are durable on a quorum", ctl_records_appended)),
+	      .about = "Each line of text or NDJSON is a record, and so is each element of a JSON array. A body of application/octet-stream is one record. A form, which is curl's default type, counts as text.",
+	      .problems = "bad-argument bad-key bad-number bad-record conflict fenced id-taken in-doubt log-of-the-cluster log-unavailable no-such-partition record-too-large type-unknown undecided unsupported",
+	      .header = "idempotency", .is_routine = true, .intake = CTL_INTAKE_RECORDS)},
+	{CTL_HTTP_GET, "/v1/logs/{log}/records", ctl_records_read, CTL_RULE_LOG_READ, NULL,
+	 "from since last group partition key contains limit wait deleted uncommitted?",
+	 TEXT("readRecords", "records", "Read records",
+	      ANSWERS(OBJECT(200, "By Accept: the values as lines (the default), a page of JSON, a Record on each line, or a stream in which id is the position and data a Record. The header Quorate-Next is 'from' of the next page, and Quorate-More says whether the log has more", page_resource),
+		      FILE(200, NULL, "text/plain"), FILE(200, NULL, "application/x-ndjson"), FILE(200, NULL, "text/event-stream")),
+	      .problems = "bad-argument held-back log-of-the-cluster log-unavailable no-such-partition out-of-range record-too-large unsupported",
+	      .header = "resume")},
+
+	{CTL_HTTP_GET, "/v1/names", ctl_mirror_get_names, CTL_RULE_ANYBODY, NULL, "",
+	 TEXT("getNames", "logs", "The full names of logs and consumer groups that have aliases",
+	      ANSWERS(OBJECT(200, "Those that the caller may see", ctl_mirror_names)))},
+	{CTL_HTTP_GET, "/v1/consumer-groups", ctl_records_get_survey, CTL_RULE_NODES_READ, NULL, "",
+	 TEXT("getAllConsumerGroups", "records", "The consumer groups of all logs, and their lag",
+	      ANSWERS(OBJECT(200, "The daemon's latest survey", ctl_records_survey)),
+	      .about = "The daemon surveys the nodes in the background, for ten minutes after each request. If taken_ms is null, ask again.")},
+	{CTL_HTTP_GET, "/v1/logs/{log}/consumer-groups", ctl_records_get_groups, CTL_RULE_LAG_SEE, NULL, "",
+	 TEXT("getConsumerGroups", "records", "The consumer groups of a log, and their lag",
+	      ANSWERS(OBJECT(200, "As the nodes have them now", ctl_records_groups)), .problems = GROUP_PROBLEMS)},
+	{CTL_HTTP_GET, "/v1/logs/{log}/consumer-groups/{consumer_group}", ctl_records_get_groups, CTL_RULE_OFFSETS_SEE, NULL, "",
+	 TEXT("getConsumerGroup", "records", "A consumer group's offsets and lag in each partition",
+	      ANSWERS(OBJECT(200, "As the nodes have them now", ctl_mirror_group)),
+	      .problems = GROUP_PROBLEMS " no-such-consumer-group")},
+	{CTL_HTTP_PUT, "/v1/logs/{log}/consumer-groups/{consumer_group}", ctl_records_put_group, CTL_RULE_CONSUME, &ctl_records_group_change, "dry_run?",
+	 TEXT("setConsumerGroup", "records", "Commit or reset a consumer group's offsets",
+	      ANSWERS(OBJECT(200, "The offsets are durable; or a dry run", ctl_groups_reset)),
+	      .about = "It creates a group that does not exist. After log-unavailable some partitions may have changed: repeat the request.",
+	      .problems = GROUP_PROBLEMS " group-active no-such-partition out-of-range too-many unsupported", .is_routine = true)},
+	{CTL_HTTP_DELETE, "/v1/logs/{log}/consumer-groups/{consumer_group}", ctl_records_delete_group, CTL_RULE_GROUP_DELETE, NULL, "dry_run?",
+	 TEXT("deleteConsumerGroup", "records", "Delete a consumer group's offsets",
+	      ANSWERS(OBJECT(200, "The group as it was; or a dry run", ctl_groups_group)),
+	      .problems = GROUP_PROBLEMS " group-active no-such-consumer-group unsupported", .is_routine = true)},
+
+	{CTL_HTTP_POST, "/v1/transactions", ctl_records_run_transaction, CTL_RULE_TRANSACT, NULL, "",
+	 TEXT("runTransaction", "records", "Append records to several logs: all or none",
+	      ANSWERS(OBJECT(200, "All records are durable on a quorum", ctl_transactions_committed)),
+	      .about = "Each line, or each element of an application/json array, is an object with 'log' and 'data' or 'base64', and optionally 'key', 'headers', 'timestamp', 'partition' and 'expect_offset'. The caller needs the right to append to each log. After in-doubt, repeat the request with the same Idempotency-Key, at any daemon.",
+	      .problems = "aborted bad-argument bad-key bad-record conflict fenced id-taken in-doubt log-unavailable no-such-log no-such-partition record-too-large undecided unsupported",
+	      .header = "idempotency", .is_routine = true, .intake = CTL_INTAKE_RECORDS)},
+	{CTL_HTTP_GET, "/v1/transactions", ctl_records_get_transactions, CTL_RULE_NODES_READ, NULL, "",
+	 TEXT("getTransactions", "records", "The undecided transactions, and the readers that wait for them",
+	      ANSWERS(OBJECT(200, "As the partitions' leaders have them now", ctl_records_transactions)),
+	      .problems = "log-unavailable")},
+};
+/* clang-format on */
+
+const struct ctl_http_table ctl_records_routes = CTL_HTTP_TABLE(routes);
+
+const char *ctl_records_log(const struct ctl_http_call *call)
+{
+	return call->request->parts[0] != NULL ? call->request->parts[0] : "";
+}
+
+/* The cluster's own logs hold secrets, and an open cluster asks for no role. */
+bool ctl_records_check_log(const struct ctl_http_call *call)
+{
+	const char *log = call->request->parts[0];
+
+	if (!dp_config_name_is_valid(log) && log[0] != '_') {
+		ctl_api_no_log(call->answer, log);
+	} else if (log[0] == '_') {
+		ctl_http_problem(call->answer, 409, "log-of-the-cluster",
+				 "use /v1/events, /v1/audit or /v1/service-events",
+				 "log '%.64s' belongs to the cluster itself", log);
+	}
+	return call->answer->status == 0;
+}
+
+/* A repeat with the same Idempotency-Key asks for the result, so such a request must get one. */
+bool ctl_records_keeps_waiting(const struct ctl_http_call *call, int error)
+{
+	return (error == QUORATE_AGAIN || error == QUORATE_INTERRUPTED) &&
+	       (ctl_http_header(call->request, "Idempotency-Key") != NULL ||
+		!ctl_http_is_abandoned(call->request));
+}
+
+void ctl_records_problem(const struct ctl_http_call *call, unsigned status, const char *code,
+			 const char *reason)
+{
+	ctl_http_problem(
+		call->answer, status, code,
+		status == 503
+			? "try again after the time in Retry-After"
+			: "follow the advice in 'detail'; /openapi.json describes the request",
+		"%s", reason);
+	if (status == 503)
+		call->answer->retry_after_s = 1;
+}
+
+void ctl_records_refuse(const struct ctl_http_call *call, int error, const char *reason)
+{
+	static const struct {
+		int error;
+		unsigned status;
+		const char *code;
+	} problems[] = {
+		{QUORATE_CONFIG, 400, "bad-argument"},
+		{QUORATE_NOT_FOUND, 404, "no-such-log"},
+		{QUORATE_UNKNOWN_GROUP, 404, "no-such-log"},
+		{QUORATE_ABORTED, 409, "aborted"},
+		{QUORATE_CONFLICT, 409, "conflict"},
+		{QUORATE_FENCED, 409, "fenced"},
+		{QUORATE_UNSUPPORTED, 409, "unsupported"},
+		{QUORATE_TOO_LARGE, 413, "record-too-large"},
+		{QUORATE_OUT_OF_RANGE, 416, "out-of-range"},
+		{QUORATE_LOCKED, 503, "held-back"},
+	};
+
+	/* The library has one error for both, and only its words tell them apart. */
+	if (error == QUORATE_NOT_FOUND && strstr(reason, "has no partition") != NULL) {
+		ctl_records_problem(call, 404, "no-such-partition", reason);
+		return;
+	}
+	for (size_t i = 0; i < sizeof(problems) / sizeof(problems[0]); i++) {
+		if (problems[i].error == error) {
+			ctl_records_problem(call, problems[i].status, problems[i].code, reason);
+			return;
+		}
+	}
+	ctl_records_problem(call, 503, "log-unavailable", reason);
+}
+
+bool ctl_records_refuse_argument(const struct ctl_http_call *call, const char *format, ...)
+{
+	va_list arguments;
+	char *text;
+
+	va_start(arguments, format);
+	text = ctl_heap_vprint(format, arguments);
+	va_end(arguments);
+	ctl_records_refuse(call, QUORATE_CONFIG, text);
+	free(text);
+	return false;
+}
+
+bool ctl_records_query_moment(const struct ctl_http_call *call, const char *name, qr_ns *moment)
+{
+	const char *text = ctl_http_query(call->request, name);
+	const char *problem =
+		text != NULL ? ctl_moment_parse(text, ctl_moment_now(), moment) : NULL;
+
+	return problem == NULL ||
+	       ctl_records_refuse_argument(call, "'%s' in the query is '%.64s', which %s", name,
+					   text, problem);
+}

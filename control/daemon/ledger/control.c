@@ -1,0 +1,113 @@
+/* The control state as a ledger's machine. Owns nothing. */
+#include "consensus/base/assert.h"
+#include "control/daemon/ledger/control_codec.h"
+#include "control/daemon/ledger/internal.h"
+#include "control/shared/cluster/access.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define SECOND 1000000000ull
+
+static void *create(void)
+{
+	return ctl_state_create();
+}
+
+static void destroy(void *state)
+{
+	ctl_state_destroy(state);
+}
+
+static void apply(void *state, uint64_t offset, const void *record, size_t size_bytes,
+		  struct ctl_outcome *ret_outcome)
+{
+	ctl_state_apply(state, offset, record, size_bytes, ret_outcome);
+}
+
+static uint64_t next(const void *state)
+{
+	return ctl_state_next(state);
+}
+
+static bool was_last(const void *state, const void *record, size_t size_bytes)
+{
+	return ctl_state_was_last(state, record, size_bytes);
+}
+
+static enum qr_error write_state(void *state, const char *path)
+{
+	return ctl_state_write(state, path);
+}
+
+static enum qr_error read_state(const char *path, void **ret_state)
+{
+	struct ctl_state *state;
+	enum qr_error error = ctl_state_read(path, &state);
+
+	if (error == QR_OK)
+		*ret_state = state;
+	return error;
+}
+
+static const struct ctl_ledger_machine machine = {
+	.log = DP_CONFIG_CONTROL_LOG,
+	.title = "control log",
+	.file = "state",
+	.if_unhosted = "no node hosts the control log yet: restart quorated, so that it reads "
+		       "[control] in the configuration",
+	.if_trimmed =
+		"the control log no longer has the records that this daemon lacks, so the "
+		"daemon looks for a checkpoint: if this lasts, update quorate on this machine",
+	.record_max_bytes = CTL_STATE_RECORD_MAX,
+	.snapshot_records = 1000,
+	.snapshot_age = 60 * SECOND,
+	.poll_interval = SECOND,
+	.stall_timeout = 3 * SECOND,
+	.keeps_events = true,
+	.version_of = ctl_state_version_of,
+	.create = create,
+	.destroy = destroy,
+	.apply = apply,
+	.next = next,
+	.was_last = was_last,
+	.write = write_state,
+	.read = read_state,
+	.unlink = ctl_state_unlink,
+	.codec = &ctl_control_codec,
+	.checkpoint_is_due = ctl_control_checkpoint_is_due,
+	.begin_checkpoint = ctl_control_begin_checkpoint,
+	.is_urgent = ctl_control_is_urgent,
+	.is_full = ctl_control_is_full,
+};
+
+const struct ctl_state *ctl_ledger_lock(struct ctl_ledger *ledger)
+{
+	QR_ASSERT(ledger->machine == &machine);
+	return ctl_ledger_hold(ledger);
+}
+
+enum qr_error ctl_ledger_start(const struct ctl_ledger_options *options,
+			       struct ctl_ledger **ret_ledger)
+{
+	const struct dp_config *config = options->target->config;
+	struct ctl_ledger *ledger;
+
+	if (mkdir(options->directory, 0700) != 0 && errno != EEXIST) {
+		ctl_complain("%s: %s: give a directory that can be written with --state DIR",
+			     options->directory, strerrordesc_np(errno));
+		return QR_IO;
+	}
+	ledger = ctl_ledger_create(&machine, options);
+	/* before its first datagram: the node may have lost what it was told */
+	ctl_access_raise_mode(
+		ctl_identity_policy(ctl_state_identity(ctl_ledger_lock(ledger)))->mode);
+	ctl_ledger_unlock(ledger);
+	if ((config == NULL || config->control_nodes != 0) && ctl_ledger_open(ledger) != QR_OK) {
+		ctl_ledger_stop(ledger);
+		return QR_NO_MEMORY;
+	}
+	*ret_ledger = ledger;
+	return QR_OK;
+}

@@ -1,0 +1,219 @@
+/*
+ * Writing the exposition formats. They differ in little: OpenMetrics names a counter without _total
+ * where it announces it, and ends with a mark.
+ */
+#include "control/daemon/metrics/page.h"
+#include "control/shared/base/heap.h"
+
+#include "consensus/base/assert.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define START_BYTES ((size_t)512 << 10) /* 200 partitions; what is not touched costs nothing */
+#define END_MARK "# EOF\n"
+#define PUT_MAX 1024
+#define EXACT_MAX 9007199254740992.0 /* 2^53: whole numbers up to it are exact */
+#define BOUND_FIRST_BITS 12u
+#define BOUND_LAST_BITS 32u
+
+/** Room for `size_bytes` more, and a 0. Doubles, since a large cluster's page is half a megabyte.
+ */
+static char *reserve(struct ctl_page *page, size_t size_bytes)
+{
+	size_t wanted_bytes = page->used_bytes + size_bytes + 1;
+
+	if (wanted_bytes > page->size_bytes) {
+		page->size_bytes = page->size_bytes == 0 ? START_BYTES : 2 * page->size_bytes;
+		if (page->size_bytes < wanted_bytes)
+			page->size_bytes = wanted_bytes;
+		page->text = ctl_heap_resize(page->text, page->size_bytes, 1);
+	}
+	return page->text + page->used_bytes;
+}
+
+static void put_text(struct ctl_page *page, const char *text)
+{
+	size_t length = strlen(text);
+
+	memcpy(reserve(page, length), text, length + 1);
+	page->used_bytes += length;
+}
+
+static void put(struct ctl_page *page, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+
+/** At most PUT_MAX bytes; texts of any length go by put_text. */
+static void put(struct ctl_page *page, const char *format, ...)
+{
+	char *at = reserve(page, PUT_MAX);
+	va_list arguments;
+	int written;
+
+	va_start(arguments, format);
+	written = vsnprintf(at, PUT_MAX, format, arguments);
+	va_end(arguments);
+	QR_ASSERT(written >= 0 && written < PUT_MAX);
+	page->used_bytes += (size_t)written;
+}
+
+/* ---- labels ---- */
+
+/* As much as fits. @return its length. */
+static size_t escape(const char *value, char *escaped, size_t size_bytes)
+{
+	size_t length = 0;
+
+	for (; *value != '\0' && length + 2 < size_bytes; value++) {
+		if (strchr("\\\"\n", *value) != NULL)
+			escaped[length++] = '\\';
+		escaped[length++] = *value;
+		if (*value == '\n')
+			escaped[length - 1] = 'n';
+	}
+	escaped[length] = '\0';
+	return length;
+}
+
+char *ctl_labels_with(const char *labels, const char *name, const char *value)
+{
+	size_t size_bytes = 2 * strlen(value) + 1;
+	char *escaped = ctl_heap_take(size_bytes, 1);
+	char *all;
+
+	(void)escape(value, escaped, size_bytes);
+	all = ctl_heap_print("%s%s%s=\"%s\"", labels, labels[0] != '\0' ? "," : "", name, escaped);
+	free(escaped);
+	return all;
+}
+
+void ctl_labels_add(struct ctl_labels *labels, const char *name, const char *value)
+{
+	size_t used = strlen(labels->text);
+	char escaped[2 * 256 + 1];
+	size_t length = escape(value, escaped, sizeof(escaped));
+
+	if (used + length + strlen(name) + sizeof(",=\"\"") > sizeof(labels->text))
+		return;
+	(void)snprintf(labels->text + used, sizeof(labels->text) - used, "%s%s=\"%s\"",
+		       used > 0 ? "," : "", name, escaped);
+}
+
+void ctl_labels_add_number(struct ctl_labels *labels, const char *name, uint64_t value)
+{
+	char text[24];
+
+	(void)snprintf(text, sizeof(text), "%llu", (unsigned long long)value);
+	ctl_labels_add(labels, name, text);
+}
+
+/* ---- samples ---- */
+
+void ctl_page_family(struct ctl_page *page, const struct ctl_family *family)
+{
+	static const char *const types[] = {
+		[CTL_FAMILY_GAUGE] = "gauge",
+		[CTL_FAMILY_COUNTER] = "counter",
+		[CTL_FAMILY_HISTOGRAM] = "histogram",
+	};
+	const char *suffix = family->type == CTL_FAMILY_COUNTER ? "_total" : "";
+	const char *announced = page->open_metrics ? "" : suffix;
+
+	page->family = family->name;
+	page->suffix = suffix;
+	put(page, "# HELP %s%s %s\n# TYPE %s%s %s\n", family->name, announced, family->help,
+	    family->name, announced, types[family->type]);
+}
+
+static void put_number(struct ctl_page *page, double value)
+{
+	if (fabs(value) < EXACT_MAX && value == (double)(long long)value) {
+		put(page, " %lld\n", (long long)value);
+	} else {
+		put(page, " %.12g\n", value);
+	}
+}
+
+void ctl_page_sample(struct ctl_page *page, const char *labels, double value)
+{
+	if (isnan(value))
+		return;
+	put_text(page, page->family);
+	put_text(page, page->suffix);
+	if (labels[0] != '\0') {
+		put_text(page, "{");
+		put_text(page, labels);
+		put_text(page, "}");
+	}
+	put_number(page, value);
+}
+
+static void put_bucket(struct ctl_page *page, const char *labels, uint64_t bound_ns, uint64_t count)
+{
+	put(page, "%s_bucket{%s%sle=\"%.10g\"} %llu\n", page->family, labels,
+	    labels[0] == '\0' ? "" : ",", (double)bound_ns / 1e9, (unsigned long long)count);
+}
+
+static void put_totals(struct ctl_page *page, const char *labels, double sum_s, uint64_t count)
+{
+	put(page, "%s_bucket{%s%sle=\"+Inf\"} %llu\n", page->family, labels,
+	    labels[0] == '\0' ? "" : ",", (unsigned long long)count);
+	put(page, "%s_sum{%s} %.12g\n", page->family, labels, sum_s);
+	put(page, "%s_count{%s} %llu\n", page->family, labels, (unsigned long long)count);
+}
+
+void ctl_page_times(struct ctl_page *page, const char *labels, const struct ctl_times *times)
+{
+	uint64_t count = 0;
+	uint32_t step = 0;
+
+	for (unsigned half = 2 * BOUND_FIRST_BITS; half <= 2 * BOUND_LAST_BITS; half++) {
+		uint64_t bound_ns = (2ull + half % 2) << (half / 2 - 1);
+
+		while (step < times->step_count && times->steps[step].bound_ns <= bound_ns)
+			count += times->steps[step++].count;
+		put_bucket(page, labels, bound_ns, count);
+	}
+	while (step < times->step_count)
+		count += times->steps[step++].count;
+	put_totals(page, labels, times->sum_s, count);
+}
+
+void ctl_page_steps(struct ctl_page *page, const char *labels, const struct ctl_times *times)
+{
+	uint64_t count = 0;
+
+	for (uint32_t step = 0; step < times->step_count; step++) {
+		count += times->steps[step].count;
+		if (times->steps[step].bound_ns != UINT64_MAX)
+			put_bucket(page, labels, times->steps[step].bound_ns, count);
+	}
+	put_totals(page, labels, times->sum_s, count);
+}
+
+void ctl_page_rows(struct ctl_page *page, const struct ctl_family *families, unsigned family_count,
+		   const struct ctl_row *rows, uint32_t row_count)
+{
+	QR_ASSERT(family_count <= CTL_ROW_VALUES_MAX);
+
+	for (unsigned f = 0; f < family_count; f++) {
+		ctl_page_family(page, &families[f]);
+		for (uint32_t r = 0; r < row_count; r++)
+			ctl_page_sample(page, rows[r].labels.text, rows[r].values[f]);
+	}
+}
+
+void ctl_page_resume(struct ctl_page *page, const char *text)
+{
+	put_text(page, text);
+	if (page->open_metrics)
+		page->used_bytes -= strlen(END_MARK);
+	page->text[page->used_bytes] = '\0';
+}
+
+void ctl_page_end(struct ctl_page *page)
+{
+	put_text(page, page->open_metrics ? END_MARK : "");
+}

@@ -1,0 +1,564 @@
+/*
+ * The reconciler's thread keeps no state that matters: quorated stores its logs and nodes, and
+ * commands can be repeated. After a crash, the node may host too little or too much until the next
+ * daemon has compared.
+ */
+#include "control/daemon/reconciler/reconciler.h"
+#include "control/daemon/reconciler/announce.h"
+#include "control/daemon/reconciler/diff.h"
+#include "control/daemon/state/archive.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/thread.h"
+#include "control/shared/cluster/admin.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SECOND 1000000000ull
+#define ADMIN_TIMEOUT (5 * SECOND) /* for an answer: opening a log makes files */
+#define TURN (SECOND / 2)	   /* the longest delay before the thread stops */
+#define LOOK_AGAIN (5 * SECOND)
+#define TRY_AGAIN SECOND
+#define FRESH SECOND	   /* so long a comparison holds */
+#define NEWER (2 * SECOND) /* for a picture, behind one that waits for a node that is away */
+#define PAGES_MAX QR_PARTITIONS_MAX
+#define NO_LAYOUT UINT64_MAX /* the node does not run, or its release has no layout versions */
+
+struct ctl_reconciler {
+	const struct ctl_daemon *daemon;
+	struct ctl_listing listing; /* the thread's own, as is the next */
+	char version[64];	    /* `log version` before that listing; "": the node told none */
+	bool is_refused; /* services.adopt: each further try would be a record, and cause a look */
+	bool has_corrected_peers;
+	bool has_changed_node; /* since the node last got a layout version */
+	char *deleted;	   /* the deleted logs that came with that version; NULL before the first */
+	uint64_t capacity; /* for ctl_reconciler_lacks_room; 0: the release does not tell */
+	char *refusal;	   /* of so many more partitions, by `log room`; or NULL */
+	unsigned refused_count;
+	qr_ns capacity_until_ns;
+	struct ctl_thread thread; /* its lock guards the fields below */
+	struct ctl_reconciler_health health;
+	uint32_t unknown_count;
+	struct store_roster_log *unknown; /* of logs that the control log does not have */
+};
+
+/* ---- talking to the local quorated ---- */
+
+struct reply {
+	char *answer;	   /* to free(); NULL: none came */
+	char *text;	   /* behind its "ok"; NULL: there is none, */
+	const char *error; /* and this is why */
+};
+
+static struct reply ask(const struct ctl_reconciler *reconciler, const char *command)
+{
+	struct reply reply = {
+		.answer = ctl_admin_ask_node(reconciler->daemon->config->run_dir,
+					     reconciler->daemon->node, command, ADMIN_TIMEOUT),
+		.error = "no answer",
+	};
+
+	if (reply.answer != NULL)
+		reply.text = ctl_admin_accepted(reply.answer, &reply.error);
+	return reply;
+}
+
+static void report(struct ctl_reconciler *reconciler, const struct ctl_reconciler_health *health)
+{
+	(void)pthread_mutex_lock(&reconciler->thread.lock);
+	reconciler->health = *health;
+	(void)pthread_mutex_unlock(&reconciler->thread.lock);
+}
+
+/* All pages of `log list`. False: no answer, or none that helps; the reason is in `health`. */
+static bool fetch_listing(struct ctl_reconciler *reconciler, struct ctl_reconciler_health *health)
+{
+	uint64_t next = 0;
+	bool whole = true;
+
+	free(reconciler->listing.logs);
+	reconciler->listing = (struct ctl_listing){0};
+	for (unsigned page = 0; whole && (page == 0 || next != 0); page++) {
+		char *command = ctl_heap_print("log list %llu", (unsigned long long)next);
+		struct reply reply = ask(reconciler, command);
+
+		whole = reply.text != NULL && page < PAGES_MAX &&
+			ctl_listing_take(&reconciler->listing, reply.text, &next);
+		if (!whole) {
+			(void)snprintf(health->problem, sizeof(health->problem),
+				       "quorated does not report its logs (%s): is it the same "
+				       "version as this daemon?",
+				       reply.text == NULL ? reply.error : "its list is malformed");
+		}
+		free(command);
+		free(reply.answer);
+	}
+	return whole;
+}
+
+/*
+ * Bring the listing up to date. The version comes first, so a change between two pages shows at the
+ * next look. False: as above.
+ */
+static bool list(struct ctl_reconciler *reconciler, struct ctl_reconciler_health *health)
+{
+	struct reply reply = ask(reconciler, "log version");
+	const char *version = reply.text != NULL ? reply.text : "";
+	bool is_same = version[0] != '\0' && strcmp(version, reconciler->version) == 0;
+	bool whole = reply.answer != NULL && (is_same || fetch_listing(reconciler, health));
+
+	health->reached = reply.answer != NULL;
+	if (!health->reached) {
+		(void)snprintf(health->problem, sizeof(health->problem),
+			       "node %u does not run here: start its quorated",
+			       reconciler->daemon->node);
+	}
+	(void)snprintf(reconciler->version, sizeof(reconciler->version), "%s",
+		       whole ? version : "");
+	free(reply.answer);
+	return whole;
+}
+
+/* The command gets a deadline, because it may be outdated by the time a busy quorated reads it. */
+static void send_command(struct ctl_reconciler *reconciler, const char *command, qr_ns since,
+			 struct ctl_reconciler_health *health)
+{
+	char *timely =
+		ctl_heap_print("before %llu %s", (unsigned long long)(since + 2 * FRESH), command);
+	struct reply reply = ask(reconciler, timely);
+
+	reconciler->has_changed_node = true;
+	if (reply.text == NULL) {
+		int length = (int)strcspn(command, "\n");
+
+		if (strstr(reply.error, WIRE_SERVICES_LOG ": names of users' logs") != NULL) {
+			reply.error = "this version of quorated has no services: restart it with "
+				      "the new version";
+		}
+		health->is_in_sync = false;
+		(void)snprintf(health->problem, sizeof(health->problem), "'%.*s': %s", length,
+			       command, reply.error);
+		ctl_complain("node %u: '%.*s': %s; it is tried again", reconciler->daemon->node,
+			     length, command, reply.error);
+	}
+	free(timely);
+	free(reply.answer);
+}
+
+static uint64_t ask_layout(const struct ctl_reconciler *reconciler)
+{
+	struct reply reply = ask(reconciler, "layout");
+	uint64_t version = NO_LAYOUT;
+
+	if (reply.text != NULL)
+		(void)!dp_lines_number(dp_lines_word(&reply.text), UINT64_MAX, &version);
+	free(reply.answer);
+	return version;
+}
+
+/* What a comparison starts from. */
+struct baseline {
+	uint64_t layout; /* the node's version, before the state caught up with the control log */
+	uint64_t next;	 /* of the state after that */
+};
+
+/*
+ * The node matches the state: give its layout a version, so that its peers and clients prefer it.
+ * Records that change no log and no node cause no new version. Returns false to be called again.
+ */
+static bool set_layout(struct ctl_reconciler *reconciler, const struct baseline *baseline)
+{
+	char *deleted = ctl_diff_print_deleted(ctl_ledger_lock(reconciler->daemon->ledger));
+	struct reply reply = {0};
+	char *command;
+
+	ctl_ledger_unlock(reconciler->daemon->ledger);
+	if (baseline->layout == NO_LAYOUT || baseline->next == 0 ||
+	    (baseline->layout != 0 && !reconciler->has_changed_node &&
+	     reconciler->deleted != NULL && strcmp(deleted, reconciler->deleted) == 0)) {
+		free(deleted);
+		return true;
+	}
+	command = ctl_heap_print(
+		"layout set %llu %llu%s", (unsigned long long)baseline->layout,
+		(unsigned long long)ctl_diff_layout_version(baseline->layout, baseline->next),
+		deleted);
+	reply = ask(reconciler, command);
+	reconciler->has_changed_node = reply.text == NULL;
+	free(reconciler->deleted);
+	reconciler->deleted = deleted;
+	free(command);
+	free(reply.answer);
+	return !reconciler->has_changed_node;
+}
+
+/* ---- reconciling ---- */
+
+/* False: the state is being made anew. */
+static bool compare(const struct ctl_reconciler *reconciler, const struct ctl_picture *picture,
+		    uint64_t least, struct ctl_diff *diff)
+{
+	const struct ctl_state *state = ctl_ledger_lock(reconciler->daemon->ledger);
+	bool whole = ctl_state_next(state) >= least;
+
+	ctl_diff_fini(diff);
+	if (whole)
+		ctl_diff_find(state, picture, &reconciler->listing, diff);
+	ctl_ledger_unlock(reconciler->daemon->ledger);
+	return whole;
+}
+
+/*
+ * Whether a comparison still holds. There may be hundreds of commands, and this process may have
+ * been paused: a node that has come back to a log meanwhile would be told to give it up.
+ */
+static bool is_fresh(const struct ctl_reconciler *reconciler, const struct ctl_diff *diff,
+		     qr_ns since)
+{
+	return ctl_ledger_applied(reconciler->daemon->ledger) == diff->next &&
+	       ctl_clock_now() - since < FRESH;
+}
+
+/*
+ * With the newest picture. Where that says whether a replica goes, with a newer one: who has just
+ * been removed from a log may be a member in the first, and who has just come back may be none.
+ * @param ret_since  what was compared may be wrong since then.
+ */
+static bool compare_now(const struct ctl_reconciler *reconciler, uint64_t least,
+			struct ctl_diff *diff, qr_ns *ret_since)
+{
+	const struct ctl_picture *picture = ctl_watch_peek(reconciler->daemon->watch);
+	const struct ctl_picture *newer = NULL;
+	bool whole;
+
+	*ret_since = ctl_clock_now();
+	whole = compare(reconciler, picture, least, diff);
+	if (whole && diff->leaving > 0) {
+		*ret_since = picture->taken_ns;
+		newer = ctl_watch_next(reconciler->daemon->watch, NEWER);
+	}
+	ctl_watch_release(reconciler->daemon->watch, picture);
+	if (newer != NULL) {
+		*ret_since = newer->taken_ns;
+		whole = compare(reconciler, newer, least, diff);
+		ctl_watch_release(reconciler->daemon->watch, newer);
+	}
+	return whole;
+}
+
+/* A log that is missing from the control log keeps its records, but no daemon manages it. */
+static void note_unknown(struct ctl_reconciler *reconciler, struct ctl_diff *diff,
+			 struct ctl_reconciler_health *health)
+{
+	const char *name = NULL;
+	char *text = NULL;
+	bool news;
+
+	for (uint32_t i = 0; name == NULL && i < diff->unknown_count; i++) {
+		if (strcmp(diff->unknown[i].name, WIRE_SERVICES_LOG) != 0) /* see adopt_services */
+			name = diff->unknown[i].name;
+	}
+	if (name != NULL) {
+		text = ctl_heap_print("node %u has log '%s', which the control log does not know "
+				      "(was that lost, or restored from an older backup?): adopt "
+				      "it with 'quorate log create %s --adopt'",
+				      reconciler->daemon->node, name, name);
+	} else if (diff->altered[0] != '\0') {
+		text = ctl_heap_print("node %u keeps log '%s' by a retention that neither the file "
+				      "nor the control log has: set it with 'quorate log alter %s'",
+				      reconciler->daemon->node, diff->altered, diff->altered);
+	}
+	(void)snprintf(health->unknown, sizeof(health->unknown), "%s", text != NULL ? text : "");
+	free(text);
+	(void)pthread_mutex_lock(&reconciler->thread.lock);
+	news = health->unknown[0] != '\0' &&
+	       strcmp(health->unknown, reconciler->health.unknown) != 0;
+	free(reconciler->unknown);
+	reconciler->unknown = diff->unknown;
+	reconciler->unknown_count = diff->unknown_count;
+	(void)pthread_mutex_unlock(&reconciler->thread.lock);
+	diff->unknown = NULL;
+	diff->unknown_count = 0;
+	if (news)
+		ctl_complain("%s", health->unknown);
+}
+
+static char *ask_room(const struct ctl_reconciler *reconciler, unsigned more)
+{
+	char *command = ctl_heap_print("log room %u", more);
+	struct reply reply = ask(reconciler, command);
+	bool known = reply.answer != NULL && reply.text == NULL &&
+		     strstr(reply.error, "not a command") == NULL; /* of an older release */
+	char *lacks = known ? ctl_heap_print("%s", reply.error) : NULL;
+
+	free(command);
+	free(reply.answer);
+	return lacks;
+}
+
+/* A node that is opening replicas answers slowly, so a burst of requests shares one answer. */
+char *ctl_reconciler_lacks_room(struct ctl_reconciler *reconciler, unsigned more, unsigned total)
+{
+	if (ctl_clock_now() >= reconciler->capacity_until_ns) {
+		struct reply reply = ask(reconciler, "log capacity");
+
+		reconciler->capacity = reply.answer == NULL ? UINT64_MAX : 0;
+		if (reply.text != NULL) {
+			(void)!dp_lines_number(dp_lines_word(&reply.text), UINT64_MAX,
+					       &reconciler->capacity);
+		}
+		reconciler->refused_count = 0;
+		reconciler->capacity_until_ns = ctl_clock_now() + FRESH;
+		free(reply.answer);
+	}
+	if (total <= reconciler->capacity)
+		return NULL;
+	if (reconciler->refused_count != more) {
+		free(reconciler->refusal);
+		reconciler->refusal = ask_room(reconciler, more);
+		reconciler->refused_count = more;
+	}
+	if (reconciler->refusal != NULL)
+		return ctl_heap_print("%s", reconciler->refusal);
+	if (reconciler->capacity == 0)
+		return NULL;
+	return ctl_heap_print("node %u would have %u partitions, and has the memory for %llu",
+			      reconciler->daemon->node, total,
+			      (unsigned long long)reconciler->capacity);
+}
+
+json_t *ctl_reconciler_find_unknown(struct ctl_reconciler *reconciler, const char *name)
+{
+	const struct ctl_state_log *log =
+		ctl_state_find_log(ctl_ledger_lock(reconciler->daemon->ledger), name);
+	uint32_t from = log != NULL ? log->partition_count : 0;
+	json_t *args;
+
+	ctl_ledger_unlock(reconciler->daemon->ledger);
+	(void)pthread_mutex_lock(&reconciler->thread.lock);
+	args = ctl_diff_find_unknown(reconciler->unknown, reconciler->unknown_count, name, from);
+	(void)pthread_mutex_unlock(&reconciler->thread.lock);
+	return args;
+}
+
+/* Lookups would miss what is registered in it, so it does not wait for an operator. */
+static void adopt_services(struct ctl_reconciler *reconciler)
+{
+	json_t *args = reconciler->is_refused
+			       ? NULL
+			       : ctl_reconciler_find_unknown(reconciler, WIRE_SERVICES_LOG);
+	char *refusal = NULL;
+
+	if (args != NULL) {
+		(void)ctl_daemon_submit(reconciler->daemon, "services.adopt", args, SECOND,
+					&refusal);
+	}
+	if (refusal != NULL) {
+		ctl_complain("the services log cannot be adopted (%s), so lookups fail: restore a "
+			     "control log that has it, and start the daemons again",
+			     refusal);
+		reconciler->is_refused = true;
+	}
+	free(refusal);
+}
+
+/* Give the node its peers' addresses before any log that those peers host. */
+static void reconcile_nodes(struct ctl_reconciler *reconciler, struct ctl_reconciler_health *health)
+{
+	struct store_node nodes[QR_NODE_MAX];
+	struct reply reply = ask(reconciler, "node list");
+	uint32_t count = 0;
+
+	if (reply.text != NULL)
+		ctl_announce_generations(reconciler->daemon, reply.text);
+	if (reply.text != NULL && !reconciler->has_corrected_peers) {
+		reconciler->has_corrected_peers = ctl_announce_peer_addresses(
+			reconciler->daemon->ledger, reconciler->daemon->config,
+			reconciler->daemon->node, reply.text);
+	}
+	if (reply.text != NULL && reconciler->has_corrected_peers) {
+		count = ctl_diff_find_nodes(ctl_ledger_lock(reconciler->daemon->ledger),
+					    reconciler->daemon->node, reply.text, nodes);
+		ctl_ledger_unlock(reconciler->daemon->ledger);
+	}
+	for (uint32_t i = 0; i < count; i++) {
+		char *command = nodes[i].is_gone && nodes[i].generation == 0
+					? ctl_heap_print("node gone %u", nodes[i].node)
+					: ctl_heap_print("node set %s",
+							 dp_lines_print_node(&nodes[i]).text);
+
+		send_command(reconciler, command, ctl_clock_now(), health);
+		free(command);
+	}
+	free(reply.answer);
+}
+
+/* Tell the node whether to keep entries for the archive. Older releases refuse the question. */
+static void reconcile_archive(struct ctl_reconciler *reconciler, qr_ns since,
+			      struct ctl_reconciler_health *health)
+{
+	struct reply reply = ask(reconciler, "layout archive");
+	uint64_t wanted = ctl_state_archive_timeline(ctl_ledger_lock(reconciler->daemon->ledger));
+	char command[64];
+
+	ctl_ledger_unlock(reconciler->daemon->ledger);
+	(void)snprintf(command, sizeof(command), "layout archive %llu", (unsigned long long)wanted);
+	if (reply.text != NULL && strtoull(reply.text, NULL, 10) != wanted)
+		send_command(reconciler, command, since, health);
+	free(reply.answer);
+}
+
+/* Send the diff's commands while the diff is fresh. Returns false if some are left. */
+static bool apply_diff(struct ctl_reconciler *reconciler, const struct ctl_diff *diff, qr_ns since,
+		       struct ctl_reconciler_health *health)
+{
+	bool many = reconciler->version[0] != '\0';
+	uint32_t done = 0;
+
+	while (done < ctl_diff_size(diff) && (done == 0 || is_fresh(reconciler, diff, since))) {
+		char *command = ctl_diff_command(diff, many, &done);
+
+		send_command(reconciler, command, since, health);
+		free(command);
+	}
+	return done == ctl_diff_size(diff);
+}
+
+/*
+ * Have the node host what it should, as far as is known.
+ * @return when to look again, from now.
+ */
+static qr_ns reconcile(struct ctl_reconciler *reconciler, const struct baseline *baseline)
+{
+	struct ctl_reconciler_health health = {.is_in_sync = true};
+	struct ctl_diff diff = {0};
+	qr_ns again = LOOK_AGAIN;
+	qr_ns since = 0;
+	bool is_applied;
+
+	reconcile_nodes(reconciler, &health);
+	if (!list(reconciler, &health)) {
+		health.is_in_sync = false;
+	} else if (ask_layout(reconciler) != baseline->layout) {
+		return 0; /* a peer's layout has come, which may be newer than the state */
+	} else if (!compare_now(reconciler, baseline->next, &diff, &since)) {
+		health.is_in_sync = false;
+		(void)snprintf(health.problem, sizeof(health.problem),
+			       "the control log is being read from its beginning");
+	} else {
+		reconcile_archive(reconciler, since, &health);
+	}
+	note_unknown(reconciler, &diff, &health);
+	is_applied = apply_diff(reconciler, &diff, since, &health);
+	if (health.is_in_sync && is_applied && !set_layout(reconciler, baseline))
+		again = TRY_AGAIN;
+	/* The node may have changes that are newer than its version. */
+	reconciler->has_changed_node = reconciler->has_changed_node || diff.next != baseline->next;
+	if (!health.is_in_sync) {
+		again = TRY_AGAIN;
+	} else if (!is_applied) {
+		health.is_in_sync = false;
+		(void)snprintf(health.problem, sizeof(health.problem),
+			       "the daemon is sending node %u its logs", reconciler->daemon->node);
+		again = 0;
+	} else if (diff.failed > 0) {
+		health.is_in_sync = false;
+		again = TRY_AGAIN;
+		memcpy(health.problem, diff.problem, sizeof(health.problem));
+		ctl_complain("%s", diff.problem);
+	}
+	ctl_diff_fini(&diff);
+	report(reconciler, &health);
+	adopt_services(reconciler);
+	return again;
+}
+
+/* Whether the state can be acted by: it has all that is committed now, up to *ret_next. Asked each
+ * time: a control log that was restored older is read from its beginning. */
+static bool is_current(struct ctl_reconciler *reconciler, uint64_t *ret_next)
+{
+	struct ctl_reconciler_health health = {.is_in_sync = false};
+	bool caught_up = ctl_ledger_catch_up(reconciler->daemon->ledger, SECOND) == QR_OK;
+	const struct ctl_state *state = ctl_ledger_lock(reconciler->daemon->ledger);
+	uint32_t later = ctl_state_later(state);
+
+	*ret_next = ctl_state_next(state);
+	ctl_ledger_unlock(reconciler->daemon->ledger);
+	if (caught_up && later == 0)
+		return true;
+	if (later != 0) {
+		(void)snprintf(health.problem, sizeof(health.problem),
+			       "the control log has records of version %u, which this daemon does "
+			       "not know: update quorate on this machine",
+			       later);
+		ctl_complain("%s", health.problem);
+	} else {
+		(void)snprintf(health.problem, sizeof(health.problem),
+			       "the daemon cannot tell which logs node %u should host: the control "
+			       "log does not answer",
+			       reconciler->daemon->node);
+	}
+	report(reconciler, &health);
+	return false;
+}
+
+static void *run(void *context)
+{
+	struct ctl_reconciler *reconciler = context;
+	struct baseline baseline = {0};
+	uint64_t seen = 0;
+	qr_ns next = 0;
+
+	while (!reconciler->thread.is_stopping) {
+		uint64_t applied = ctl_ledger_applied(reconciler->daemon->ledger);
+
+		if (applied == seen && ctl_clock_now() < next) {
+			/* until another record was applied */
+			(void)!ctl_ledger_wait(reconciler->daemon->ledger, applied, TURN);
+			continue;
+		}
+		seen = applied;
+		baseline.layout = ask_layout(reconciler);
+		next = is_current(reconciler, &baseline.next) ? reconcile(reconciler, &baseline)
+							      : TRY_AGAIN;
+		next += ctl_clock_now();
+	}
+	return NULL;
+}
+
+void ctl_reconciler_get_health(struct ctl_reconciler *reconciler,
+			       struct ctl_reconciler_health *ret_health)
+{
+	(void)pthread_mutex_lock(&reconciler->thread.lock);
+	*ret_health = reconciler->health;
+	(void)pthread_mutex_unlock(&reconciler->thread.lock);
+}
+
+enum qr_error ctl_reconciler_start(const struct ctl_daemon *daemon,
+				   struct ctl_reconciler **ret_reconciler)
+{
+	struct ctl_reconciler *reconciler = ctl_heap_take(1, sizeof(*reconciler));
+
+	reconciler->daemon = daemon;
+	if (!ctl_thread_start(&reconciler->thread, run, reconciler)) {
+		ctl_complain("no thread can be started: raise the limit of tasks (TasksMax)");
+		free(reconciler);
+		return QR_NO_MEMORY;
+	}
+	*ret_reconciler = reconciler;
+	return QR_OK;
+}
+
+void ctl_reconciler_stop(struct ctl_reconciler *reconciler)
+{
+	if (reconciler == NULL)
+		return;
+	ctl_thread_stop(&reconciler->thread);
+	free(reconciler->listing.logs);
+	free(reconciler->unknown);
+	free(reconciler->deleted);
+	free(reconciler->refusal);
+	free(reconciler);
+}

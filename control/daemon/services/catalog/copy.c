@@ -1,0 +1,180 @@
+/*
+ * The registry as a ledger's machine, and its snapshot file: the pieces of a checkpoint, one a
+ * line.
+ *
+ * The file is written as PATH.tmp, synced and renamed, so a crash leaves the old or the new one.
+ * A file that is lost or damaged costs only time: the log has a checkpoint.
+ */
+#include "control/daemon/services/catalog/internal.h"
+
+#include "control/shared/base/heap.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* ---- the file ---- */
+
+static enum qr_error write_error(void)
+{
+	return errno == ENOSPC || errno == EDQUOT ? QR_NO_SPACE : QR_IO;
+}
+
+static enum qr_error write_lines(struct ctl_checkpoint *checkpoint, const char *path)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	enum qr_error error = QR_OK;
+	char *line;
+
+	if (fd < 0)
+		return write_error();
+	while (error == QR_OK && (line = ctl_checkpoint_next(checkpoint)) != NULL) {
+		if (dprintf(fd, "%s\n", line) < 0)
+			error = write_error();
+		free(line);
+	}
+	if (error == QR_OK && fsync(fd) != 0)
+		error = write_error();
+	if (close(fd) != 0 && error == QR_OK)
+		error = write_error();
+	return error;
+}
+
+static enum qr_error write_file(void *image, const char *path)
+{
+	char *fresh = ctl_heap_print("%s.tmp", path);
+	enum qr_error error = write_lines(image, fresh);
+
+	if (error == QR_OK && rename(fresh, path) != 0)
+		error = write_error();
+	if (error != QR_OK)
+		(void)unlink(fresh);
+	ctl_checkpoint_end(image);
+	free(fresh);
+	return error;
+}
+
+static enum qr_error read_file(const char *path, void **ret_copy)
+{
+	FILE *file = fopen(path, "re");
+	struct ctl_assembly assembly = {.codec = &ctl_copy_codec};
+	char *line;
+
+	if (file == NULL)
+		return errno == ENOENT ? QR_NOT_FOUND : QR_IO;
+	line = ctl_heap_take(CTL_REGISTRY_RECORD_MAX, 1);
+	while (assembly.error == QR_OK && fgets(line, (int)CTL_REGISTRY_RECORD_MAX, file) != NULL) {
+		struct wire_piece piece;
+
+		if (wire_piece_parse(line, strcspn(line, "\n"), &piece)) {
+			ctl_assembly_add(&assembly, &piece);
+		} else {
+			assembly.error = QR_CORRUPT;
+		}
+	}
+	free(line);
+	(void)fclose(file);
+	return ctl_assembly_finish(&assembly, ret_copy);
+}
+
+static void unlink_file(const char *path)
+{
+	(void)unlink(path);
+}
+
+/* ---- the machine ---- */
+
+static int version_of(const char *type, const json_t *args)
+{
+	(void)type;
+	(void)args;
+	return CTL_REGISTRY_VERSION;
+}
+
+static void *create(void)
+{
+	return ctl_copy_create();
+}
+
+static void destroy(void *copy)
+{
+	ctl_copy_destroy(copy);
+}
+
+static void apply(void *copy, uint64_t offset, const void *record, size_t size_bytes,
+		  struct ctl_outcome *ret_outcome)
+{
+	struct ctl_registry_outcome outcome;
+
+	if (!ctl_copy_apply(copy, offset, record, size_bytes, &outcome))
+		return;
+	*ret_outcome = (struct ctl_outcome){
+		.accepted = outcome.accepted,
+		.repeated = outcome.repeated,
+		.offset = outcome.offset,
+		.problem = outcome.problem,
+		.detail = outcome.detail,
+		.values = outcome.values,
+	};
+}
+
+static uint64_t next(const void *state)
+{
+	const struct ctl_copy *copy = state;
+
+	return ctl_registry_next(copy->registry);
+}
+
+static bool was_last(const void *state, const void *record, size_t size_bytes)
+{
+	const struct ctl_copy *copy = state;
+
+	return ctl_registry_was_last(copy->registry, record, size_bytes);
+}
+
+static void *freeze(const void *copy)
+{
+	return ctl_copy_freeze(copy, ctl_ledger_make_checkpoint_id());
+}
+
+static struct ctl_checkpoint *begin_checkpoint(struct ctl_ledger *ledger)
+{
+	struct ctl_checkpoint *checkpoint = freeze(ctl_ledger_hold(ledger));
+
+	ctl_ledger_unlock(ledger);
+	return checkpoint;
+}
+
+const struct ctl_ledger_machine ctl_catalog_machine = {
+	.log = WIRE_SERVICES_LOG,
+	.title = "services log",
+	.file = "services",
+	.if_unhosted = "no node hosts the services log yet: update quorated and start "
+		       "quorate-controld on the nodes of the control log",
+	.if_trimmed = "the services log has no checkpoint that this daemon can use: start a daemon "
+		      "that has the registry, which writes a new one",
+	.record_max_bytes = CTL_REGISTRY_RECORD_MAX,
+	.snapshot_records = 100000,
+	.snapshot_age = 600 * CTL_CATALOG_SECOND,
+	.poll_interval = CTL_CATALOG_SECOND * 2 / 5,
+	.stall_timeout = CTL_CATALOG_SECOND,
+	.has_asker = true,
+	.skips_history = true,
+	.version_of = version_of,
+	.create = create,
+	.destroy = destroy,
+	.apply = apply,
+	.next = next,
+	.was_last = was_last,
+	.freeze = freeze,
+	.write = write_file,
+	.read = read_file,
+	.unlink = unlink_file,
+	.codec = &ctl_copy_codec,
+	.checkpoint_is_due = ctl_catalog_checkpoint_is_due,
+	.begin_checkpoint = begin_checkpoint,
+	.make_room = ctl_catalog_make_room,
+};

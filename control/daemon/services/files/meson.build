@@ -1,0 +1,1 @@
+ctl_files_sources = files('files.c')

@@ -1,0 +1,380 @@
+/*
+ * The state machine itself: a record comes in, the table below says whose it is and what it has to
+ * say, and what came of it is remembered. Nothing here looks at anything but the state and the
+ * record, so every daemon comes to the same.
+ *
+ * A record either has all of its effect or none: whoever carries it out checks everything first.
+ */
+#include "control/daemon/state/internal.h"
+
+#include "consensus/base/assert.h"
+#include "consensus/base/crc.h"
+#include "consensus/wire/control.h"
+#include "control/shared/base/heap.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define NEEDS_MAX 3
+#define MAY_MAX 9
+
+struct type {
+	const char *name;
+	void (*apply)(struct request *request);
+	const char *needs[NEEDS_MAX]; /* arguments; the first says what the record is about */
+	const char *may[MAY_MAX];     /* besides the settings of a log */
+	int version;		      /* that knows it first */
+};
+
+static const struct type types[] = {
+	{"log.create", ctl_state_log_create, {"name", "placement"}, {"partitions", "group"}, 1},
+	{"log.adopt", ctl_state_log_adopt, {"name", "group", "placement"}, {"hosts"}, 1},
+	{"log.alter", ctl_state_log_alter, {"name"}, {NULL}, 1},
+	{"log.delete", ctl_state_log_delete, {"name"}, {NULL}, 1},
+	{"group.host", ctl_state_group_host, {"group", "nodes"}, {"known", "since"}, 1},
+	{"node.drain", ctl_state_node_drain, {"node"}, {NULL}, 1},
+	{"node.resume", ctl_state_node_resume, {"node"}, {NULL}, 1},
+	{"member.change",
+	 ctl_state_member_change,
+	 {"log", "verb"},
+	 {"partition", "nodes", "old", "leader", "learner", "kept_up_ms", "force"},
+	 1},
+	{"operation.step",
+	 ctl_state_operation_step,
+	 {"operation"},
+	 {"done", "total", "text", "notes"},
+	 1},
+	{"operation.end", ctl_state_operation_end, {"operation", "result"}, {"text"}, 1},
+	{"operation.cancel", ctl_state_operation_cancel, {"operation"}, {NULL}, 1},
+	{"balance", ctl_state_balance, {"on"}, {NULL}, 1},
+	/* Only an event. It has version 1, because older daemons may safely skip it. */
+	{"node.network", NULL, {NULL}, {NULL}, 1},
+	{"log.seed", ctl_state_log_seed, {"name", "group", "placement"}, {"hosts"}, 2},
+	{"node.add", ctl_state_node_add, {"host"}, {"control", "link", "above"}, 2},
+	{"node.move", ctl_state_node_move, {"node", "host"}, {"control", "link"}, 2},
+	{"node.advertise",
+	 ctl_state_node_advertise,
+	 {"node", "host"},
+	 {"control", "link", "advertise", "advertise_control", "rack"},
+	 5},
+	{"node.admit",
+	 ctl_state_node_admit,
+	 {"host", "invitation", "public_key"},
+	 {"link", "rack", "above", "rebalance"},
+	 5},
+	{"cluster.rebalance", ctl_state_rebalance, {"replicas"}, {NULL}, 5},
+	{"cluster.reassign", ctl_state_reassign, {"groups"}, {NULL}, 6},
+	{"member.rebalance",
+	 ctl_state_member_change,
+	 {"log", "verb", "parent"},
+	 {"partitions", "nodes", "old"},
+	 5},
+	{"log.grow", ctl_state_log_grow, {"name", "partitions", "placement"}, {"group"}, 5},
+	{"cluster.enlarge", ctl_state_enlarge, {NULL}, {NULL}, CTL_STATE_VERSION_LARGE},
+	{"node.remove", ctl_state_node_remove, {"node"}, {NULL}, 2},
+	{"node.release",
+	 ctl_state_node_release,
+	 {"nodes", "group"},
+	 {NULL},
+	 CTL_STATE_VERSION_REUSE},
+	{"node.adopt",
+	 ctl_state_node_adopt,
+	 {"node", "generation"},
+	 {"host", "link"},
+	 CTL_STATE_VERSION_REUSE},
+	{"archive.enable",
+	 ctl_state_archive_enable,
+	 {"url", "cluster", "timeline"},
+	 {"key", "key_id", "interval_ms", "window_ms", "new_timeline"},
+	 6},
+	{"archive.disable", ctl_state_archive_disable, {NULL}, {"timeline"}, 6},
+	{"archive.restart", ctl_state_archive_restart, {"restored", "timeline"}, {NULL}, 6},
+	{"archive.reseal", ctl_state_archive_reseal, {"timeline", "key"}, {NULL}, 6},
+	{"archive.report",
+	 ctl_state_archive_report,
+	 {"node", "timeline", "directory"},
+	 {"problem", "newest_ms"},
+	 6},
+	{"audit.create", ctl_state_log_create, {"name", "placement"}, {"partitions", "group"}, 3},
+	{"audit.adopt", ctl_state_log_adopt, {"name", "group", "placement"}, {"hosts"}, 3},
+	{"services.create",
+	 ctl_state_log_create,
+	 {"name", "placement"},
+	 {"partitions", "group"},
+	 4},
+	{"services.adopt", ctl_state_log_adopt, {"name", "group", "placement"}, {"hosts"}, 4},
+};
+
+#define TYPE_COUNT (sizeof(types) / sizeof(types[0]))
+
+struct ctl_state *ctl_state_create(void)
+{
+	struct ctl_state *state = ctl_heap_take(1, sizeof(*state));
+
+	state->group_next = CTL_STATE_GROUP_FIRST;
+	state->identity = ctl_identity_create();
+	return state;
+}
+
+void ctl_state_destroy(struct ctl_state *state)
+{
+	if (state == NULL)
+		return;
+	for (uint32_t i = 0; i < state->log_count; i++)
+		ctl_state_log_free(state->logs[i]);
+	for (uint32_t i = 0; i < state->operation_count; i++)
+		ctl_state_operation_free(state->operations[i]);
+	for (uint32_t i = 0; i < state->outcome_count; i++)
+		ctl_state_outcome_free(state->outcomes[i]);
+	ctl_state_outcome_free(state->passing);
+	ctl_identity_destroy(state->identity);
+	json_decref(state->assignments);
+	free(state->archive);
+	free(state);
+}
+
+/* ---- what a record has to say ---- */
+
+static void apply_identity(struct request *request)
+{
+	const struct ctl_identity_record record = {
+		request->type, request->args, request->offset, request->at_ms,
+		(uint64_t)json_integer_value(json_object_get(request->root, "ahead_ms"))};
+	struct ctl_identity_outcome outcome = {.values = request->outcome->values};
+
+	/* An older daemon has refused it, and may have done so long ago. */
+	if (request->version < ctl_state_version_of(request->type, request->args)) {
+		(void)ctl_state_refuse(request->outcome, "bad-argument",
+				       "this change needs a record of version %d: update "
+				       "quorate-controld, and repeat the request",
+				       ctl_state_version_of(request->type, request->args));
+	} else if (!ctl_identity_apply(request->state->identity, &record, &outcome)) {
+		(void)ctl_state_refuse(request->outcome, outcome.problem, "%s", outcome.detail);
+	}
+}
+
+/* It stands for all types of control/daemon/identity, which checks their arguments itself. */
+static const struct type identity_type = {.apply = apply_identity, .version = 3};
+
+static const struct type *find_type(const char *name)
+{
+	for (size_t i = 0; i < TYPE_COUNT; i++) {
+		if (strcmp(types[i].name, name) == 0)
+			return &types[i];
+	}
+	return ctl_identity_about(name) != NULL ? &identity_type : NULL;
+}
+
+/* The version from which records of this type have `name` beyond their row; 0 if they never do. */
+static int setting_version(const struct type *type, const char *name)
+{
+	bool creates = type->apply == ctl_state_log_create || type->apply == ctl_state_log_adopt;
+	bool alters = type->apply == ctl_state_log_alter || type->apply == ctl_state_log_grow;
+
+	if (type->apply == ctl_state_log_adopt &&
+	    (strcmp(name, "groups") == 0 || strcmp(name, "from") == 0))
+		return STATE_VERSION_GROWN;
+	if ((type->apply == ctl_state_node_add || type->apply == ctl_state_node_admit) &&
+	    (strcmp(name, "reuse") == 0 || strcmp(name, "group") == 0))
+		return CTL_STATE_VERSION_REUSE;
+	if ((creates || alters) && strcmp(name, "properties") == 0)
+		return CTL_STATE_VERSION_PROPERTIES;
+	for (const struct qr_setting *row = qr_settings; row < qr_settings + QR_SETTING_COUNT;
+	     row++) {
+		if (strcmp(row->name, name) == 0 &&
+		    (creates || (alters && row->when == QR_SET_ANY_TIME)))
+			return row->version;
+	}
+	return 0;
+}
+
+int ctl_state_version_of(const char *type, const json_t *args)
+{
+	const struct type *known = find_type(type);
+	int version = known != NULL ? known->version : 1;
+	const char *name;
+	json_t *value;
+
+	if (known == &identity_type)
+		return strcmp(type, "quota.alter") == 0 ? 6 : ctl_identity_thing_version(args);
+	json_object_foreach((json_t *)args, name, value)
+	{
+		if (known != NULL && setting_version(known, name) > version)
+			version = setting_version(known, name);
+	}
+	return version;
+}
+
+static bool is_among(const char *name, const char *const *names, size_t max)
+{
+	for (size_t i = 0; i < max && names[i] != NULL; i++) {
+		if (strcmp(names[i], name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Whether the arguments are those of the type. Of several strange ones the first by name is told:
+ * the order in which they come says nothing. */
+static bool has_arguments(const struct request *request, const struct type *type)
+{
+	const char *strange = NULL;
+	const char *name;
+	json_t *value;
+
+	for (size_t i = 0; i < NEEDS_MAX && type->needs[i] != NULL; i++) {
+		if (!ctl_state_has(request, type->needs[i])) {
+			return ctl_state_refuse(request->outcome, "bad-argument",
+						"'%s' is missing: '%s' needs it", type->needs[i],
+						type->name);
+		}
+	}
+	json_object_foreach((json_t *)request->args, name, value)
+	{
+		int since = setting_version(type, name);
+
+		if ((since == 0 || since > request->version) &&
+		    !is_among(name, type->needs, NEEDS_MAX) &&
+		    !is_among(name, type->may, MAY_MAX) &&
+		    (strange == NULL || strcmp(name, strange) < 0))
+			strange = name;
+	}
+	if (strange == NULL)
+		return true;
+	return ctl_state_refuse(request->outcome, "bad-argument",
+				"'%s' has no argument '%s': leave it out", type->name,
+				ctl_state_quote(strange).text);
+}
+
+/* What tells a repeated request from another one that took the same id: its type, and what it is
+ * about. The rest may differ: a daemon that is asked again places a log anew. */
+static uint32_t request_of(const struct request *request, const struct type *type)
+{
+	const char *about =
+		type == &identity_type ? ctl_identity_about(request->type) : type->needs[0];
+	const json_t *subject = about != NULL ? json_object_get(request->args, about) : NULL;
+	char *text = subject != NULL
+			     ? json_dumps(subject, JSON_ENCODE_ANY | JSON_COMPACT | JSON_SORT_KEYS)
+			     : ctl_heap_print("%s", "");
+	uint32_t crc;
+
+	QR_ASSERT(text != NULL);
+	crc = qr_crc32c(0, request->type, strlen(request->type) + 1);
+	crc = qr_crc32c(crc, text, strlen(text));
+	free(text);
+	return crc;
+}
+
+/* ---- applying ---- */
+
+/* What came of it is shown, and lives until the next record. */
+static void pass(const struct request *request, struct ctl_outcome *ret_outcome)
+{
+	request->state->passing = request->outcome;
+	ctl_state_outcome_show(request->outcome, false, ret_outcome);
+}
+
+static void carry_out(struct request *request, const struct type *type)
+{
+	struct outcome *outcome = request->outcome;
+
+	if (type == &identity_type || has_arguments(request, type))
+		type->apply(request);
+	/* A snapshot would now have the identity, which a restoring daemon counts as used. */
+	if (!ctl_identity_is_used(request->state->identity) && request->version >= 3 &&
+	    ctl_state_saved_version(request->state) >= 3)
+		ctl_identity_use(request->state->identity);
+	memcpy(outcome->id, request->id, strlen(request->id) + 1);
+	outcome->request = request_of(request, type);
+	outcome->step = type->apply == ctl_state_operation_step;
+	ctl_state_outcome_remember(request->state, outcome);
+}
+
+static void apply(struct request *request, struct ctl_outcome *ret_outcome)
+{
+	const struct type *type = find_type(request->type);
+	const struct outcome *earlier = ctl_state_outcome_find(request->state, request->id);
+
+	/* An older daemon would not have known it by this version. */
+	if (type == NULL || request->version < type->version) {
+		(void)ctl_state_refuse(request->outcome, "unknown-type",
+				       "no record has the type '%s': correct it",
+				       ctl_state_quote(request->type).text);
+		request->state->skipped++;
+		pass(request, ret_outcome);
+	} else if (type->apply == NULL) {
+		pass(request, ret_outcome); /* so it evicts no outcome that an older daemon keeps */
+	} else if (earlier == NULL) {
+		carry_out(request, type);
+		ctl_state_outcome_show(request->outcome, false, ret_outcome);
+	} else if (earlier->request == request_of(request, type)) {
+		ctl_state_outcome_free(request->outcome);
+		ctl_state_outcome_show(earlier, true, ret_outcome);
+	} else {
+		(void)ctl_state_refuse(request->outcome, "id-taken",
+				       "another request had the id '%s' already (record %llu): "
+				       "repeat this one with an id of its own",
+				       request->id, (unsigned long long)earlier->offset);
+		pass(request, ret_outcome);
+	}
+}
+
+void ctl_state_apply(struct ctl_state *state, uint64_t offset, const void *record,
+		     size_t size_bytes, struct ctl_outcome *ret_outcome)
+{
+	struct request request = {
+		.state = state, .offset = offset, .outcome = ctl_state_outcome_take(offset)};
+	struct wire_piece piece;
+
+	QR_ASSERT(offset >= state->next && offset < INT64_MAX);
+	ctl_state_outcome_free(state->passing);
+	state->passing = NULL;
+	state->next = offset + 1;
+	state->last = qr_crc32c(0, record, size_bytes);
+	if (wire_piece_parse(record, size_bytes, &piece)) { /* a checkpoint changes nothing */
+		pass(&request, ret_outcome);
+	} else if (ctl_state_record_read(record, size_bytes, &request)) {
+		apply(&request, ret_outcome);
+	} else {
+		state->skipped++;
+		pass(&request, ret_outcome);
+	}
+	json_decref(request.root);
+}
+
+/* ---- looking ---- */
+
+uint64_t ctl_state_next(const struct ctl_state *state)
+{
+	return state->next;
+}
+
+bool ctl_state_was_last(const struct ctl_state *state, const void *record, size_t size_bytes)
+{
+	return qr_crc32c(0, record, size_bytes) == state->last;
+}
+
+uint64_t ctl_state_skipped(const struct ctl_state *state)
+{
+	return state->skipped;
+}
+
+uint32_t ctl_state_later(const struct ctl_state *state)
+{
+	return state->later;
+}
+
+qr_nodes ctl_state_draining(const struct ctl_state *state)
+{
+	return state->draining;
+}
+
+const struct ctl_identity *ctl_state_identity(const struct ctl_state *state)
+{
+	return state->identity;
+}
+
+bool ctl_state_balances(const struct ctl_state *state)
+{
+	return state->balance;
+}

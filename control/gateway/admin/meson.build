@@ -1,0 +1,15 @@
+ctl_gateway_sources += files(
+  'acl.c',
+  'acls.c',
+  'configs.c',
+  'credentials.c',
+  'logs.c',
+  'offsets.c',
+  'principals.c',
+  'quotas.c',
+  'reassignments.c',
+  'replicas.c',
+  'settings.c',
+  'tasks.c',
+  'topic_change.c',
+)

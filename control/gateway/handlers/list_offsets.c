@@ -1,0 +1,242 @@
+/*
+ * Answers ListOffsets. Owns the fetchers that scan partitions.
+ *
+ * A search by timestamp reads only the intervals that the leader names (time_search.c).
+ */
+#include "control/gateway/handlers/convert.h"
+#include "control/gateway/handlers/time_search.h"
+#include "control/gateway/server/fanout.h"
+#include "control/gateway/server/security/rights.h"
+
+#define LATEST (-1)
+#define EARLIEST (-2)
+#define MAX_TIMESTAMP_VERSION 7
+#define TIMEOUT_NS (20 * KAFKA_SECOND)
+
+struct kafka_scan {
+	struct dp_fetcher *fetcher;
+	struct kafka_time_search search;
+	bool is_unreadable;
+};
+
+/* ---- scanning ---- */
+
+static void scan_kafka(struct kafka_query *query, const struct dp_kafka_batch *batch,
+		       qr_offset offset)
+{
+	struct kafka_time_search *search = &query->scan->search;
+	struct dp_kafka_records records;
+	struct wire_record record;
+	enum qr_error error;
+
+	if (!kafka_time_search_wants(search, offset, batch->max_ms))
+		return;
+	error = dp_kafka_records_open(&records, batch, &query->fanout->request->gateway->scratch);
+	for (; error == QR_OK && (error = dp_kafka_records_next(&records, &record)) == QR_OK;
+	     offset++) {
+		if (record.has_timestamp) {
+			kafka_time_search_record(search, offset,
+						 record.timestamp_ns / DP_KAFKA_NS_PER_MS);
+		}
+	}
+	query->scan->is_unreadable |= error != QR_AGAIN;
+}
+
+static void on_batch(void *context, const struct dp_read_batch *chunk)
+{
+	struct kafka_query *query = context;
+	struct kafka_time_search *search = &query->scan->search;
+	struct wire_record record = {0};
+	qr_offset offset = chunk->offset;
+	struct dp_kafka_batch batch;
+	struct qr_reader reader;
+
+	if (search->is_done || chunk->kind == WIRE_CHUNK_GAP)
+		return;
+	if (dp_kafka_batch_of(chunk, &batch)) {
+		scan_kafka(query, &batch, offset);
+	} else if (chunk->kind == WIRE_CHUNK_OPAQUE) {
+		kafka_time_search_record(search, qr_later(offset, search->from),
+					 kafka_record_time_ms(&record, chunk->time_ns));
+	} else {
+		reader = qr_reader_over(chunk->body.data, chunk->body.size_bytes);
+		while (wire_record_next(&reader, chunk->kind == WIRE_CHUNK_ATTRIBUTED, &record) ==
+		       QR_OK) {
+			kafka_time_search_record(search, offset++,
+						 kafka_record_time_ms(&record, chunk->time_ns));
+		}
+	}
+}
+
+static void stop_scan(void *context)
+{
+	struct kafka_scan *scan = context;
+
+	dp_fetcher_close(scan->fetcher);
+	scan->fetcher = NULL;
+}
+
+static void start_scan(struct kafka_query *query)
+{
+	struct kafka_request *request = query->fanout->request;
+	struct dp_fetcher_config config = dp_fetcher_config_default();
+
+	config.from = query->scan->search.from;
+	config.until = query->scan->search.until;
+	config.known_end = query->scan->search.end;
+	config.attributes = true;
+	config.record_max_bytes = QR_RECORD_MAX_BYTES;
+	config.on_batch = on_batch;
+	config.context = query;
+	/* If the client has no room for a fetcher, the next step tries again. */
+	(void)!dp_fetcher_open(request->gateway->client, query->item->location, config,
+			       &query->scan->fetcher);
+}
+
+/** Read the search's interval. Returns false while that goes on. A failure is in the result. */
+static bool scan_interval(struct kafka_query *query)
+{
+	struct kafka_found_partition *result = query->item->out;
+	struct kafka_request *request = query->fanout->request;
+	struct kafka_scan *scan = query->scan;
+	enum qr_error error = scan->search.is_done ? QR_OK : QR_AGAIN;
+
+	if (scan->fetcher == NULL)
+		start_scan(query);
+	if (error == QR_AGAIN && scan->fetcher != NULL && dp_fetcher_is_done(scan->fetcher))
+		error = dp_fetcher_error(scan->fetcher);
+	if (error == QR_AGAIN &&
+	    !kafka_gateway_cannot_reach(request->gateway, query->item->location.group) &&
+	    kafka_request_may_wait(request, TIMEOUT_NS))
+		return false;
+	if (scan->is_unreadable) {
+		result->error = KAFKA_CORRUPT_MESSAGE;
+	} else if (error == QR_OK) {
+		kafka_time_search_advance(&scan->search, scan->search.until);
+	} else if (error == QR_OUT_OF_RANGE && dp_fetcher_start(scan->fetcher) != 0) {
+		kafka_time_search_advance(&scan->search, dp_fetcher_start(scan->fetcher));
+	} else {
+		result->error = KAFKA_LEADER_NOT_AVAILABLE;
+	}
+	stop_scan(scan);
+	return true;
+}
+
+static enum kafka_step continue_search(struct kafka_query *query, struct dp_question question)
+{
+	const struct kafka_search_partition *wanted = query->item->in;
+	struct kafka_found_partition *result = query->item->out;
+	struct kafka_request *request = query->fanout->request;
+	const struct kafka_time_search *search;
+
+	if (query->scan == NULL) {
+		query->scan = kafka_pool_take(&request->pool, 1, sizeof(*query->scan));
+		query->scan->search = kafka_time_search_begin(wanted->time_ms);
+		kafka_request_on_abandon(request, stop_scan, query->scan);
+	}
+	search = &query->scan->search;
+	if (search->from < search->until && !scan_interval(query))
+		return KAFKA_LATER;
+	if (result->error != KAFKA_OK)
+		return KAFKA_FINISHED;
+	if (search->is_done) {
+		result->offset = search->offset;
+		result->time_ms = search->time_ms;
+		return KAFKA_FINISHED;
+	}
+	question.search = kafka_time_search_question(search);
+	return dp_client_ask_tail(request->gateway->machine, &question) == QR_OK ? KAFKA_ASKED
+										 : KAFKA_LATER;
+}
+
+/* ---- the fanout ---- */
+
+static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
+{
+	const struct kafka_list_offsets_request *in = query->fanout->request->in;
+	const struct kafka_search_partition *wanted = query->item->in;
+	struct dp_client *machine = query->fanout->request->gateway->machine;
+	enum qr_error error;
+
+	if (wanted->time_ms != LATEST && wanted->time_ms != EARLIEST)
+		return continue_search(query, *question);
+	if (wanted->time_ms == LATEST &&
+	    in->is_committed_only != 0) { /* any step tells the visible end */
+		error = dp_client_ask_step(machine, question,
+					   &(struct wire_step){.id.number = WIRE_ANY_NUMBER,
+							       .subject = WIRE_RELAYED_SUBJECT});
+	} else {
+		error = dp_client_ask_tail(machine, question);
+	}
+	return error == QR_OK ? KAFKA_ASKED : KAFKA_LATER;
+}
+
+static bool take(struct kafka_query *query, const struct dp_answer *answer)
+{
+	const struct kafka_search_partition *wanted = query->item->in;
+	struct kafka_found_partition *result = query->item->out;
+
+	if (answer->error != QR_OK) {
+		result->error = answer->error == QR_UNKNOWN_GROUP ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
+								  : KAFKA_LEADER_NOT_AVAILABLE;
+	} else if (query->scan != NULL) {
+		kafka_time_search_answer(&query->scan->search, &answer->tail);
+		return false;
+	} else if (answer->type == WIRE_STEP_REPLY) {
+		result->offset = (int64_t)answer->step.visible_end;
+	} else {
+		result->offset = (int64_t)(wanted->time_ms == LATEST ? answer->tail.end
+								     : answer->tail.start);
+	}
+	return true;
+}
+
+static void add_topic(struct kafka_fanout *fanout, const struct kafka_search_topic *wanted,
+		      struct kafka_found_topic *result)
+{
+	struct kafka_request *request = fanout->request;
+	const struct kafka_topic *topic =
+		kafka_topics_find(&request->gateway->topics, wanted->name);
+	int64_t lowest =
+		request->dialect.version >= MAX_TIMESTAMP_VERSION ? KAFKA_MAX_TIMESTAMP : EARLIEST;
+
+	result->name = wanted->name;
+	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
+	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
+		const struct kafka_search_partition *search = &wanted->partitions.at[p];
+		const struct quorate_partition *partition =
+			kafka_topic_partition(topic, search->index);
+		struct kafka_found_partition *found = &result->partitions.at[p];
+		bool is_bound = search->time_ms == LATEST || search->time_ms == EARLIEST;
+
+		*found = (struct kafka_found_partition){
+			.index = search->index, .time_ms = -1, .offset = -1};
+		/* Any verb shows a partition's bounds, but a search reads records. */
+		if (!kafka_may(request, is_bound ? KAFKA_DESCRIBE : SEAL_READ, wanted->name)) {
+			found->error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+		} else if (partition == NULL) {
+			found->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+		} else if (search->time_ms < lowest) {
+			found->error = KAFKA_UNSUPPORTED_VERSION;
+		} else if (request->gateway->brokers.refuses_records) {
+			found->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+		} else {
+			kafka_fanout_add(fanout, partition, search, found);
+		}
+	}
+}
+
+bool kafka_list_offsets(struct kafka_request *request, struct kafka_list_offsets_request *in,
+			struct kafka_list_offsets_response *out)
+{
+	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask, take};
+
+	if (request->state == NULL) {
+		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);
+
+		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
+		for (uint32_t t = 0; t < in->topics.count; t++)
+			add_topic(fanout, &in->topics.at[t], &out->topics.at[t]);
+	}
+	return kafka_fanout_run(request->state);
+}

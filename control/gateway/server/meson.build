@@ -1,0 +1,13 @@
+ctl_gateway_sources += files(
+  'connection.c',
+  'fanout.c',
+  'gateway.c',
+  'greeting.c',
+  'names.c',
+  'nat.c',
+  'peers.c',
+  'prefetch.c',
+  'request.c',
+  'throttle.c',
+  'worker.c',
+)

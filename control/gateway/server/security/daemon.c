@@ -1,0 +1,233 @@
+/*
+ * Each call has a client of its own, and so shares nothing with other threads.
+ *
+ * A call may carry a password, and its answer grants rights. So it goes only to this user's Unix
+ * sockets, the own node's first, and over TLS to the daemons that `ca` vouches for.
+ */
+#include "control/gateway/server/security/daemon.h"
+
+#include "control/gateway/server/connection.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/complain.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/names.h"
+
+#include "dataplane/client/http/daemons.h"
+#include "dataplane/keys/keys.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* The first daemon gets half of each. */
+#define ASK_NS (30 * KAFKA_SECOND)
+#define POST_NS (8 * KAFKA_SECOND)
+#define REPORT_NS (5 * KAFKA_SECOND)
+#define JSON_HEADER "Content-Type: application/json"
+
+static int check_stop(void *is_stopped, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
+{
+	(void)a, (void)b, (void)c, (void)d; /* the progress */
+	return atomic_load((const atomic_bool *)is_stopped);
+}
+
+static CURLcode perform(CURL *handle, struct dp_attempt *attempt)
+{
+	(void)dp_curl.easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, check_stop);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_XFERINFODATA, attempt->request->is_stopped);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
+	return dp_curl.easy_perform(handle);
+}
+
+static bool never_interrupt(qr_ns until_ns)
+{
+	(void)until_ns;
+	return false;
+}
+
+static void add_socket(struct dp_daemons *daemons, const struct dp_config *config, qr_node node)
+{
+	char *path = ctl_heap_print("unix:%s/control-%u.sock", config->run_dir, node);
+	struct dp_reason unused;
+	struct stat info;
+
+	if (lstat(path + strlen("unix:"), &info) == 0 && info.st_uid == geteuid())
+		(void)!dp_daemons_add(daemons, path, true, &unused);
+	free(path);
+}
+
+static void add_daemons(struct dp_daemons *daemons, const struct kafka_gateway *gateway)
+{
+	const struct dp_config *config = gateway->config;
+	char *list = gateway->policy.ca != NULL ? dp_config_daemons(config) : NULL;
+	struct dp_reason unused;
+
+	add_socket(daemons, config, gateway->brokers.self);
+	for (uint32_t n = 0; n < config->node_count; n++) {
+		if (config->nodes[n].node != gateway->brokers.self)
+			add_socket(daemons, config, config->nodes[n].node);
+	}
+	for (char *rest = list; rest != NULL && rest[0] != '\0';) {
+		char *url = ctl_heap_print("https://%s", strsep(&rest, ","));
+
+		(void)!dp_daemons_add(daemons, url, true, &unused);
+		free(url);
+	}
+	free(list);
+}
+
+static void take_result(struct dp_daemons_result *result, struct kafka_daemon_answer *answer)
+{
+	const struct dp_bytes *body = &result->response.body;
+	const char *slash;
+
+	answer->status = result->response.status;
+	answer->json =
+		body->data != NULL ? json_loadb(body->data, body->size_bytes, 0, NULL) : NULL;
+	if (result->error != QR_OK) {
+		slash = strrchr(ctl_json_word(answer->json, "type"), '/');
+		(void)snprintf(answer->problem, sizeof(answer->problem), "%s",
+			       slash != NULL ? slash + 1 : "");
+		if (answer->status != 0 || result->verdict != DP_DAEMONS_ABSENT)
+			answer->refusal = result->reason;
+		return;
+	}
+	answer->refusal.text[0] = '\0';
+}
+
+static struct kafka_daemon_answer run(const struct kafka_gateway *gateway,
+				      struct dp_request request, const char *path,
+				      const json_t *body)
+{
+	const struct dp_identity identity = {.key_file = gateway->config->security_key,
+					     .credentials.ca = (char *)gateway->policy.ca};
+	struct dp_daemons_cli hooks = {.perform = perform, .wait_until = never_interrupt};
+	struct kafka_daemon_answer answer = {
+		.refusal = {"no control daemon answers: start quorate-controld beside the gateway, "
+			    "as the same user"}};
+	struct dp_daemons *daemons = ctl_heap_take(1, sizeof(*daemons));
+	char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : NULL;
+
+	request.path = &(struct dp_bytes){.data = (char *)path, .size_bytes = strlen(path)};
+	request.body = text;
+	request.body_bytes = text != NULL ? strlen(text) : 0;
+	if (request.is_stopped == NULL)
+		request.is_stopped = &gateway->is_stopped;
+	if (dp_daemons_init(daemons, &identity, gateway->config->cluster, &answer.refusal) ==
+	    QR_OK) {
+		struct dp_daemons_result result;
+
+		daemons->cli = &hooks;
+		add_daemons(daemons, gateway);
+		result = dp_daemons_run(daemons, &request);
+		take_result(&result, &answer);
+		dp_response_fini(&result.response);
+	}
+	dp_daemons_fini(daemons);
+	free(daemons);
+	if (text != NULL)
+		explicit_bzero(text, request.body_bytes);
+	free(text);
+	return answer;
+}
+
+static char *from_header(const struct kafka_request *request)
+{
+	char address[INET6_ADDRSTRLEN];
+
+	return ctl_heap_print("Quorate-From: %s", qr_ip_print(request->connection->ip, address));
+}
+
+/* Without a session the request is anonymous, so it fails as soon as the cluster is secured. */
+struct kafka_daemon_answer kafka_daemon_ask(const struct kafka_request *request, const char *method,
+					    const char *path, const json_t *body)
+{
+	const struct kafka_session *session = request->connection->sasl.session;
+	char *subject =
+		ctl_heap_print("Quorate-Session: %s", session != NULL ? session->text : "none");
+	char *from = from_header(request);
+	char key[sizeof("Idempotency-Key: ") + 32];
+	const char *full = ctl_json_word(request->aliases.names, ctl_json_word(body, "log"));
+	char *name = full[0] != '\0' ? ctl_heap_print("Quorate-Name: %s", full) : NULL;
+	const char *headers[] = {JSON_HEADER, key, from, subject, name, NULL};
+	struct kafka_daemon_answer answer;
+	uint64_t random[2];
+
+	dp_keys_random(random, sizeof(random));
+	(void)snprintf(key, sizeof(key), "Idempotency-Key: %016" PRIx64 "%016" PRIx64, random[0],
+		       random[1]);
+	answer = run(request->gateway,
+		     (struct dp_request){.method = method,
+					 .headers = headers,
+					 .is_stopped = &request->connection->is_deserted,
+					 .until_ns = ctl_clock_now() +
+						     qr_earlier(ASK_NS, request->timeout_ns)},
+		     path, body);
+	free(from);
+	free(subject);
+	free(name);
+	return answer;
+}
+
+struct kafka_daemon_answer kafka_daemon_post(const struct kafka_request *request, const char *path,
+					     const json_t *body)
+{
+	char *from = from_header(request);
+	const struct dp_request post = {.method = "POST",
+					.headers = (const char *[]){JSON_HEADER, from, NULL},
+					.until_ns = ctl_clock_now() + POST_NS};
+	struct kafka_daemon_answer answer = run(request->gateway, post, path, body);
+
+	free(from);
+	return answer;
+}
+
+void kafka_daemon_load_names(const struct kafka_gateway *gateway)
+{
+	const struct dp_request get = {.method = "GET", .until_ns = ctl_clock_now() + KAFKA_SECOND};
+	json_t *answer = run(gateway, get, "/v1/names", NULL).json;
+
+	ctl_names_keep(json_incref(json_object_get(answer, "names")));
+	json_decref(answer);
+}
+
+struct kafka_daemon_answer kafka_daemon_call(const struct kafka_gateway *gateway, const char *path,
+					     const json_t *body)
+{
+	const struct dp_request post = {.method = "POST",
+					.headers = (const char *[]){JSON_HEADER, NULL},
+					.until_ns = ctl_clock_now() + POST_NS};
+
+	return run(gateway, post, path, body);
+}
+
+bool kafka_daemon_create_log(const struct kafka_gateway *gateway, const char *log,
+			     uint32_t partitions, uint64_t retention_bytes, const char *need)
+{
+	json_t *body = json_pack("{s:s,s:i,s:o*}", "log", log, "partitions", (int)partitions,
+				 "retention_bytes",
+				 retention_bytes != 0 ? ctl_json_whole(retention_bytes) : NULL);
+	struct kafka_daemon_answer answer = kafka_daemon_call(gateway, "/v1/logs", body);
+	bool exists = answer.status / 100 == 2 || strcmp(answer.problem, "log-exists") == 0;
+
+	if (!exists && need != NULL) {
+		ctl_complain(
+			"%s the log '%s' with %u partition%s, and the gateway cannot create it: %s",
+			need, log, partitions, partitions == 1 ? "" : "s", answer.refusal.text);
+	}
+	json_decref(answer.json);
+	json_decref(body);
+	return exists;
+}
+
+struct kafka_daemon_answer kafka_daemon_report(const struct kafka_gateway *gateway,
+					       const json_t *report)
+{
+	const struct dp_request post = {.method = "POST",
+					.headers = (const char *[]){JSON_HEADER, NULL},
+					.until_ns = ctl_clock_now() + REPORT_NS};
+
+	return run(gateway, post, "/v1/gateway/reports", report);
+}

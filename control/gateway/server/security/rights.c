@@ -1,0 +1,75 @@
+/*
+ * Holds a request to the grants of its session. Owns nothing.
+ */
+#include "control/gateway/server/security/rights.h"
+
+#include "control/gateway/server/connection.h"
+#include "control/shared/base/names.h"
+
+/* One byte more than any pattern has, so that a cut name cannot equal a pattern. */
+struct name {
+	char text[WIRE_NAME_MAX + 2];
+};
+
+static struct name printable(struct qr_span bytes)
+{
+	struct name name = {""};
+
+	for (size_t i = 0; i < bytes.size_bytes && i < sizeof(name.text) - 1; i++) {
+		name.text[i] =
+			(char)(bytes.data[i] >= ' ' && bytes.data[i] < 0x7f ? bytes.data[i] : '?');
+	}
+	return name;
+}
+
+bool kafka_may_quietly(const struct kafka_request *request, enum seal_right right,
+		       struct qr_span name)
+{
+	const struct kafka_session *session = request->connection->sasl.session;
+	struct ctl_name learned;
+	struct qr_span full;
+
+	if (session == NULL)
+		return !request->gateway->policy.is_secured;
+	full = kafka_aliases_find(&request->aliases, name);
+	if (full.data == NULL) {
+		learned = ctl_names_find(printable(name).text);
+		full = kafka_text(learned.text);
+	}
+	return kafka_session_allows(session, right, printable(name).text, full);
+}
+
+static const char *verb_of(enum seal_right right)
+{
+	switch (right & SEAL_ALL_RIGHTS) {
+	case SEAL_APPEND:
+		return "append";
+	case SEAL_READ:
+		return "read";
+	case SEAL_ADMIN:
+		return "admin";
+	case SEAL_GROUP:
+		return "consume";
+	default:
+		return right == KAFKA_DELETE_GROUP ? "delete" : "describe";
+	}
+}
+
+bool kafka_may(struct kafka_request *request, enum seal_right right, struct qr_span name)
+{
+	if (kafka_may_quietly(request, right, name))
+		return true;
+	if (kafka_session_has_ended(request->connection->sasl.session))
+		return false; /* the connection closes without a response */
+	request->gateway->figures.denials++;
+	kafka_sessions_deny(&request->gateway->loops->sessions, kafka_subject(request),
+			    request->connection->ip, verb_of(right), printable(name).text);
+	return false;
+}
+
+const char *kafka_subject(const struct kafka_request *request)
+{
+	const struct kafka_session *session = request->connection->sasl.session;
+
+	return session != NULL ? session->subject : "";
+}

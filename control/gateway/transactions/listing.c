@@ -1,0 +1,196 @@
+/*
+ * Answers DescribeTransactions and ListTransactions from the homes. A home knows an id's name only
+ * while a transaction is under way, so only those are listed. Tools ask every gateway, and each
+ * lists the ids that FindCoordinator gives it.
+ */
+#include "control/gateway/server/fanout.h"
+#include "control/gateway/transactions/transaction.h"
+#include "control/shared/base/clock.h"
+
+#define TIMEOUT_NS (10 * KAFKA_SECOND)
+#define LISTED_MAX 16384u /* as many transactions as the homes can have open */
+
+static enum kafka_step ask_home(struct kafka_query *query, const struct dp_question *question,
+				struct wire_step step)
+{
+	step.subject = WIRE_RELAYED_SUBJECT;
+	return dp_client_ask_step(query->fanout->request->gateway->machine, question, &step) ==
+			       QR_OK
+		       ? KAFKA_ASKED
+		       : KAFKA_LATER;
+}
+
+static struct qr_span state_of(const struct wire_step_reply *home)
+{
+	if (home->number != 0) {
+		return kafka_text(home->state == WIRE_TRANSACTION_OPEN ? "Ongoing"
+								       : "PrepareCommit");
+	}
+	return kafka_text(kafka_memo_ending(home->memo) == WIRE_ENDING_COMMITTED ? "CompleteCommit"
+										 : "CompleteAbort");
+}
+
+/* ---- describing ---- */
+
+static enum kafka_step ask_one(struct kafka_query *query, const struct dp_question *question)
+{
+	const struct wire_transaction_id *id = query->item->in;
+
+	return ask_home(query, question, (struct wire_step){.op = WIRE_STEP_LOOK, .id = *id});
+}
+
+static void describe_participants(struct kafka_request *request, struct qr_span participants,
+				  struct kafka_wanted_topic_list *list)
+{
+	const struct kafka_topics *topics = &request->gateway->topics;
+	size_t count = participants.size_bytes / sizeof(qr_group);
+	struct kafka_number *numbers = kafka_pool_take(&request->pool, count, sizeof(*numbers));
+
+	list->at = kafka_pool_take(&request->pool, count, sizeof(*list->at));
+	for (const struct kafka_topic *topic = topics->all; topic < topics->all + topics->count;
+	     topic++) {
+		struct kafka_number *first = numbers;
+
+		for (uint32_t p = 0; p < topic->count; p++) {
+			if (wire_is_participant(participants, topic->partitions[p].group))
+				numbers++->value = (int32_t)p;
+		}
+		if (numbers != first) {
+			list->at[list->count++] = (struct kafka_wanted_topic){
+				.name = kafka_pool_copy(&request->pool, topic->name),
+				.partitions = {first, (uint32_t)(numbers - first), false},
+			};
+		}
+	}
+}
+
+static bool take_one(struct kafka_query *query, const struct dp_answer *answer)
+{
+	struct kafka_described_transaction *result = query->item->out;
+	const struct wire_step_reply *home = &answer->step;
+	struct kafka_producer producer;
+
+	if (answer->error != QR_OK)
+		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	if (answer->error != QR_OK || home->memo == 0)
+		return true;
+	producer = kafka_memo_producer(home->memo);
+	result->error = KAFKA_OK;
+	result->state = state_of(home);
+	result->timeout_ms = producer.timeout_ms;
+	result->start_ms = home->number != 0 ? (int64_t)(home->time_ns / KAFKA_MS) : -1;
+	result->producer = producer.id;
+	result->epoch = producer.epoch;
+	if (home->participants.size_bytes != 0)
+		describe_participants(query->fanout->request, home->participants, &result->topics);
+	return true;
+}
+
+static void add_description(struct kafka_fanout *fanout, struct kafka_described_transaction *result)
+{
+	struct kafka_request *request = fanout->request;
+	const struct kafka_topic *homes = kafka_homes(&request->gateway->topics);
+	struct wire_transaction_id *id;
+
+	result->error = KAFKA_TRANSACTIONAL_ID_NOT_FOUND;
+	if (homes == NULL)
+		return;
+	id = kafka_pool_take(&request->pool, 1, sizeof(*id));
+	*id = kafka_home_of(request, homes, result->name);
+	id->number = WIRE_ANY_NUMBER;
+	kafka_fanout_add(fanout, &(struct quorate_partition){.group = id->home}, id, result);
+}
+
+bool kafka_describe_transactions(struct kafka_request *request,
+				 struct kafka_describe_transactions_request *in,
+				 struct kafka_describe_transactions_response *out)
+{
+	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask_one, take_one};
+
+	if (request->state == NULL) {
+		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);
+
+		KAFKA_LIST_TAKE(&request->pool, &out->transactions, in->names.count);
+		for (uint32_t n = 0; n < in->names.count; n++) {
+			out->transactions.at[n].name = in->names.at[n].value;
+			add_description(fanout, &out->transactions.at[n]);
+		}
+	}
+	return kafka_fanout_run(request->state);
+}
+
+/* ---- listing ---- */
+
+static enum kafka_step ask_next(struct kafka_query *query, const struct dp_question *question)
+{
+	const uint64_t *latest = query->item->out;
+
+	return ask_home(
+		query, question,
+		(struct wire_step){.op = WIRE_STEP_LIST, .id = {question->group, 0, *latest + 1}});
+}
+
+static bool is_wanted(const struct kafka_list_transactions_request *in,
+		      const struct kafka_listed_transaction *listed, int64_t age_ms)
+{
+	bool has_state = in->states.count == 0;
+	bool has_producer = in->producers.count == 0;
+
+	for (uint32_t s = 0; s < in->states.count; s++)
+		has_state |= kafka_is_same(in->states.at[s].value, listed->state);
+	for (uint32_t p = 0; p < in->producers.count; p++)
+		has_producer |= in->producers.at[p].value == listed->producer;
+	return has_state && has_producer && (in->age_ms < 0 || age_ms > in->age_ms);
+}
+
+static bool take_next(struct kafka_query *query, const struct dp_answer *answer)
+{
+	struct kafka_request *request = query->fanout->request;
+	const struct kafka_brokers *brokers = &request->gateway->brokers;
+	struct kafka_list_transactions_response *out = request->out;
+	const struct wire_step_reply *home = &answer->step;
+	const struct kafka_topic *homes = kafka_homes(&request->gateway->topics);
+	struct kafka_listed_transaction listed = {
+		.name = {home->note.bytes, home->note.size_bytes}};
+	char alias[QR_NAME_MAX + 1]; /* FindCoordinator translates every key */
+	struct kafka_producer producer;
+
+	if (answer->error != QR_OK)
+		out->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	if (answer->error != QR_OK || home->number == 0 || homes == NULL ||
+	    out->transactions.count == LISTED_MAX)
+		return true;
+	*(uint64_t *)query->item->out = home->number;
+	producer = kafka_memo_producer(home->memo);
+	listed.producer = producer.id;
+	listed.state = state_of(home);
+	if (kafka_home_of(request, homes, listed.name).transactor == home->transactor &&
+	    kafka_brokers_coordinator(brokers, kafka_alias_of(listed.name, alias)) ==
+		    brokers->self &&
+	    is_wanted(request->in, &listed,
+		      (int64_t)(ctl_clock_wall_ms() - home->time_ns / KAFKA_MS))) {
+		listed.name = kafka_pool_copy(&request->pool, listed.name);
+		out->transactions.at[out->transactions.count++] = listed;
+	}
+	return false;
+}
+
+bool kafka_list_transactions(struct kafka_request *request,
+			     struct kafka_list_transactions_request *in,
+			     struct kafka_list_transactions_response *out)
+{
+	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask_next, take_next};
+	const struct kafka_topic *homes = kafka_homes(&request->gateway->topics);
+
+	(void)in;
+	if (request->state == NULL) {
+		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);
+		uint64_t *latest = kafka_pool_take(&request->pool, KAFKA_HOMES, sizeof(*latest));
+
+		out->transactions.at =
+			kafka_pool_take(&request->pool, LISTED_MAX, sizeof(*out->transactions.at));
+		for (uint32_t h = 0; homes != NULL && h < KAFKA_HOMES; h++)
+			kafka_fanout_add(fanout, &homes->partitions[h], NULL, &latest[h]);
+	}
+	return kafka_fanout_run(request->state);
+}

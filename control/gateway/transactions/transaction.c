@@ -1,0 +1,454 @@
+/*
+ * Asks the home for one step after another, until its answer settles the request. A crash leaves
+ * at most an open or a committed part there, which the next request or the nodes finish.
+ *
+ * A token is a producer's id and epoch as one number, and its top bits are the producer's timeout.
+ * The home's memo is the token of the latest transaction, and how that has ended. A producer may
+ * begin after a transaction of the token before its own. Without KIP-890 it may also begin after
+ * one of its own token. A transaction that has expired allows neither.
+ *
+ * InitProducerId runs an empty transaction under a later token, and hands out the one after it.
+ *
+ * Without KIP-890 a request does not say which transaction it means, and its client may have moved
+ * on without the gateway seeing the connection close. So a connection is bound to the transaction
+ * that it last saw. A request that finds another one gets a retriable error, and binds the
+ * connection anew. Only a client that still waits repeats the request, and it means that one.
+ */
+#include "control/gateway/transactions/transaction.h"
+
+#include "control/gateway/server/connection.h"
+#include "control/gateway/server/security/rights.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/kafka/coordinator/positions.h"
+
+#include "dataplane/keys/keys.h"
+
+#define ENDING_BITS 2
+#define EPOCH_BITS 14
+#define SERIAL_BITS 42 /* of a token, below the timeout */
+#define SERIAL_MASK (((uint64_t)1 << SERIAL_BITS) - 1)
+#define NO_TOKEN (UINT64_MAX >> 1)
+#define NO_MEMO UINT64_MAX
+
+/* A producer that renews its own epoch must recognize its earlier attempt, and no other's. */
+#define OWN_JUMP 2
+#define FOREIGN_JUMP 4
+
+#define STEP_PARTICIPANTS 128u /* so that a step fits any datagram */
+#define TIMEOUT_NS (10 * KAFKA_SECOND)
+#define MARK_TIMEOUT_NS (2 * KAFKA_SECOND) /* then the nodes' resolvers continue */
+#define EMPTY_TIMEOUT_MS 10000
+#define FRESH_NS (500 * KAFKA_MS) /* no client gives a request up, and moves on, so soon */
+
+/* ---- tokens ---- */
+
+static uint64_t token_of(const struct kafka_producer *producer)
+{
+	uint64_t timeout_ms = (uint64_t)producer->id >> (SERIAL_BITS - EPOCH_BITS);
+
+	if (timeout_ms == 0 || timeout_ms > WIRE_OPEN_MAX_MS ||
+	    (uint16_t)producer->epoch >> EPOCH_BITS != 0)
+		return NO_TOKEN;
+	return (uint64_t)producer->id << EPOCH_BITS | (uint16_t)producer->epoch;
+}
+
+struct kafka_producer kafka_memo_producer(uint64_t memo)
+{
+	uint64_t token = memo >> ENDING_BITS;
+
+	return (struct kafka_producer){.id = (int64_t)(token >> EPOCH_BITS),
+				       .epoch = (int16_t)(token % (1u << EPOCH_BITS)),
+				       .timeout_ms = (int32_t)(token >> SERIAL_BITS)};
+}
+
+enum wire_ending kafka_memo_ending(uint64_t memo)
+{
+	return (enum wire_ending)(memo % (1u << ENDING_BITS));
+}
+
+static uint64_t memo_of(uint64_t token, enum wire_ending ending)
+{
+	return token << ENDING_BITS | ending;
+}
+
+/* ---- the next step ---- */
+
+static void decide(struct kafka_transaction *transaction, int16_t error)
+{
+	const struct kafka_producer next =
+		kafka_memo_producer((transaction->token + 1) << ENDING_BITS);
+
+	transaction->next_id = error == KAFKA_OK ? next.id : -1;
+	transaction->next_epoch = (int16_t)(error == KAFKA_OK ? next.epoch : -1);
+	transaction->error = error;
+	transaction->is_decided = true;
+}
+
+static void plan(struct kafka_transaction *transaction, enum wire_step_op op)
+{
+	transaction->step = (struct wire_step){.op = op, .subject = WIRE_RELAYED_SUBJECT};
+}
+
+/** The wanted participants that the home's part lacks, as many as fit a step. */
+static struct qr_span find_missing(const struct kafka_transaction *transaction,
+				   uint8_t ret_list[STEP_PARTICIPANTS * sizeof(qr_group)])
+{
+	struct qr_writer writer = qr_writer_over(ret_list, STEP_PARTICIPANTS * sizeof(qr_group));
+	size_t known_bytes =
+		transaction->home.number != 0 ? transaction->home.participants.size_bytes : 0;
+
+	for (uint32_t w = 0; w < transaction->wanted_count &&
+			     qr_writer_size(&writer) < STEP_PARTICIPANTS * sizeof(qr_group);
+	     w++) {
+		if (!wire_is_participant((struct qr_span){transaction->participants, known_bytes},
+					 transaction->wanted[w]))
+			qr_write_u32(&writer, transaction->wanted[w]);
+	}
+	return (struct qr_span){ret_list, qr_writer_size(&writer)};
+}
+
+/** Open a part if the home remembers `memo`, and add the missing participants to the part. */
+static void plan_join(struct kafka_transaction *transaction, uint64_t memo)
+{
+	struct qr_writer writer = qr_writer_over(transaction->header, sizeof(transaction->header));
+	struct qr_span name = transaction->producer.name;
+	uint8_t missing[STEP_PARTICIPANTS * sizeof(qr_group)];
+	struct wire_part header = {
+		.id.number = WIRE_ANY_NUMBER,
+		.is_first = transaction->may_pass,
+		.timeout_ms = transaction->goal == KAFKA_GOAL_INIT
+				      ? EMPTY_TIMEOUT_MS
+				      : (uint32_t)(transaction->token >> SERIAL_BITS),
+		.expected = WIRE_ANY_OFFSET,
+		.holder = {"@kafka", memo_of(transaction->token, WIRE_ENDING_EXPIRED),
+			   transaction->tag, transaction->tag, kafka_note_of(name)},
+		.participants = find_missing(transaction, missing),
+	};
+
+	if (name.size_bytes < QR_NAME_MAX && qr_name_is_valid(name)) {
+		memset(header.holder.name + 1, 0, QR_NAME_MAX);
+		memcpy(header.holder.name + 1, name.data, name.size_bytes);
+	}
+	wire_put_part(&writer, &header);
+	plan(transaction, WIRE_STEP_JOIN);
+	transaction->step.memo = memo;
+	transaction->step.header = (struct qr_span){transaction->header, qr_writer_size(&writer)};
+}
+
+/* ---- late requests ---- */
+
+/** Bind the connection to the home's state. Returns false if the request may mean an older one. */
+static bool bind_connection(const struct kafka_transaction *transaction, uint64_t state)
+{
+	const struct kafka_request *request = transaction->request;
+	struct kafka_connection *connection = request->connection;
+	uint64_t transactor = transaction->id.transactor;
+	struct kafka_binding *binding = &connection->bindings[(transactor >> 1) % KAFKA_BINDINGS];
+	bool is_bound = binding->transactor == transactor;
+	bool is_meant =
+		transaction->goal == KAFKA_GOAL_BEGIN || (is_bound && binding->state == state);
+	qr_ns now_ns = ctl_clock_now();
+
+	/* TCP may have delayed an EndTxn, so only the age of its connection limits its own age. */
+	if (transaction->goal >= KAFKA_GOAL_COMMIT) {
+		is_meant |= !is_bound && now_ns < connection->accepted_ns + FRESH_NS;
+	} else {
+		is_meant |= now_ns < request->received_ns + FRESH_NS;
+	}
+	/* A repeat that has arrived before the error does not show that the client still waits. */
+	if (is_meant || !kafka_connection_has_input(connection))
+		*binding = (struct kafka_binding){transactor, state};
+	return is_meant;
+}
+
+/** True if the request may act on the open transaction. A batch's sequence protects a Produce. */
+static bool means_open(const struct kafka_transaction *transaction)
+{
+	return transaction->producer.is_bumping || transaction->request->key == KAFKA_KEY_produce ||
+	       (transaction->tag != 0 && transaction->home.tag == transaction->tag) ||
+	       bind_connection(transaction, transaction->home.number);
+}
+
+/* ---- what the home's answer means ---- */
+
+/** The token of the empty transaction that follows the home's memo. */
+static uint64_t choose_token(const struct kafka_transaction *transaction)
+{
+	uint64_t memo = transaction->home.memo;
+	uint64_t serial = (memo >> ENDING_BITS) + FOREIGN_JUMP;
+
+	if (memo == 0) { /* a producer whose id the home has forgotten must not guess the new one */
+		dp_keys_random(&serial, sizeof(serial));
+		serial =
+			(serial & SERIAL_MASK >> 1) | ((1u << EPOCH_BITS) - 1); /* before epoch 0 */
+	} else if (transaction->producer.id >= 0) {
+		return token_of(&transaction->producer) + OWN_JUMP;
+	}
+	return (uint64_t)transaction->producer.timeout_ms << SERIAL_BITS | (serial & SERIAL_MASK);
+}
+
+static void continue_init(struct kafka_transaction *transaction)
+{
+	const struct wire_step_reply *home = &transaction->home;
+	uint64_t own = token_of(&transaction->producer);
+	uint64_t token = home->memo >> ENDING_BITS;
+	bool is_own = home->number != 0 && home->tag == transaction->tag;
+
+	transaction->has_opened |= is_own;
+	if (is_own) {
+		plan(transaction, WIRE_STEP_WITHDRAW);
+	} else if (transaction->has_opened &&
+		   home->memo == memo_of(transaction->token, WIRE_ENDING_WITHDRAWN)) {
+		decide(transaction, KAFKA_OK);
+	} else if (transaction->producer.id >= 0 && home->memo != 0 && token != own &&
+		   token != own - 1 && token != own + OWN_JUMP) {
+		decide(transaction, KAFKA_PRODUCER_FENCED);
+	} else if (home->memo != 0 && !bind_connection(transaction, token)) {
+		decide(transaction, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+	} else if (home->number != 0) {
+		plan(transaction,
+		     home->state == WIRE_TRANSACTION_OPEN ? WIRE_STEP_ABORT : WIRE_STEP_LOOK);
+	} else {
+		transaction->token = choose_token(transaction);
+		transaction->has_opened = false;
+		plan_join(transaction, home->memo);
+	}
+}
+
+/** The producer's transaction is open. */
+static void continue_open(struct kafka_transaction *transaction)
+{
+	uint8_t missing[STEP_PARTICIPANTS * sizeof(qr_group)];
+
+	if (!means_open(transaction)) {
+		decide(transaction, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+	} else if (transaction->goal >= KAFKA_GOAL_COMMIT) {
+		plan(transaction, transaction->goal == KAFKA_GOAL_COMMIT ? WIRE_STEP_COMMIT
+									 : WIRE_STEP_WITHDRAW);
+	} else if (find_missing(transaction, missing).size_bytes != 0) {
+		plan_join(transaction, NO_MEMO);
+	} else {
+		decide(transaction, KAFKA_OK);
+	}
+}
+
+/** The latest transaction has ended, in the way that `memo` says. */
+static void continue_ended(struct kafka_transaction *transaction, uint64_t memo)
+{
+	enum wire_ending ending = kafka_memo_ending(memo);
+	bool is_own = memo >> ENDING_BITS == transaction->token;
+	bool ends = transaction->goal >= KAFKA_GOAL_COMMIT;
+	bool is_before = is_own ? !transaction->producer.is_bumping
+				: memo >> ENDING_BITS == transaction->token - 1;
+	bool may_begin = is_before && ending != WIRE_ENDING_EXPIRED;
+	/* With KIP-890, a producer continues by aborting a transaction that has timed out. */
+	bool may_recover = is_own && ending == WIRE_ENDING_EXPIRED &&
+			   transaction->producer.is_bumping &&
+			   transaction->goal == KAFKA_GOAL_ABORT;
+
+	if (memo == 0) {
+		decide(transaction, KAFKA_INVALID_PRODUCER_ID_MAPPING);
+	} else if (is_own && ends && ending != WIRE_ENDING_EXPIRED) {
+		bool is_same = (transaction->goal == KAFKA_GOAL_COMMIT) ==
+			       (ending == WIRE_ENDING_COMMITTED);
+
+		decide(transaction, is_same ? KAFKA_OK : KAFKA_INVALID_TXN_STATE);
+	} else if (!may_begin && !may_recover) {
+		decide(transaction, KAFKA_PRODUCER_FENCED);
+	} else if (transaction->goal == KAFKA_GOAL_CONTINUE) {
+		decide(transaction, KAFKA_INVALID_TXN_STATE);
+	} else { /* EndTxn begins one too, and ending it keeps late requests out */
+		plan_join(transaction, memo);
+	}
+}
+
+static void continue_work(struct kafka_transaction *transaction)
+{
+	const struct wire_step_reply *home = &transaction->home;
+
+	if (transaction->goal == KAFKA_GOAL_INIT) {
+		continue_init(transaction);
+	} else if (home->number == 0 || home->state == WIRE_TRANSACTION_COMMITTED) {
+		continue_ended(transaction, home->memo);
+	} else if (home->memo >> ENDING_BITS == transaction->token) {
+		continue_open(transaction);
+	} else {
+		decide(transaction, KAFKA_PRODUCER_FENCED);
+	}
+}
+
+static bool has_offline_participant(const struct kafka_transaction *transaction)
+{
+	struct qr_reader reader = qr_reader_over(transaction->participants,
+						 transaction->home.participants.size_bytes);
+
+	while (qr_reader_left(&reader) != 0) {
+		if (kafka_topics_is_offline(&transaction->request->gateway->topics,
+					    qr_read_u32(&reader)))
+			return true;
+	}
+	return false;
+}
+
+static void on_answer(void *context, const struct dp_answer *answer)
+{
+	struct kafka_transaction *transaction = context;
+	struct wire_step_reply *home = &transaction->home;
+	size_t listed_bytes = home->participants.size_bytes;
+	bool has_aborted = transaction->step.op == WIRE_STEP_ABORT ||
+			   transaction->step.op == WIRE_STEP_WITHDRAW;
+
+	transaction->is_asked = false;
+	if (answer->error != QR_OK) {
+		decide(transaction, answer->error == QR_TOO_LARGE
+					    ? KAFKA_POLICY_VIOLATION
+					    : KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+		return;
+	}
+	*home = answer->step;
+	if (home->number != 0) {
+		transaction->id.number = home->number;
+		listed_bytes = home->participants.size_bytes;
+		memcpy(transaction->participants, home->participants.data, listed_bytes);
+	}
+	home->participants = (struct qr_span){transaction->participants, listed_bytes};
+	if (home->number != 0 && home->state == WIRE_TRANSACTION_COMMITTED) {
+		home->memo += WIRE_ENDING_COMMITTED;
+		transaction->may_pass = has_offline_participant(transaction);
+		if (transaction->may_pass) /* The nodes' resolvers finish that transaction. */
+			home->number = 0;
+	}
+	continue_work(transaction);
+	if (transaction->error == KAFKA_OK &&
+	    (home->number != 0 ? home->state == WIRE_TRANSACTION_COMMITTED : has_aborted)) {
+		dp_resolution_finish(&transaction->marks, transaction->request->gateway->machine,
+				     &transaction->id, home, MARK_TIMEOUT_NS);
+	}
+}
+
+/* ---- running ---- */
+
+/* The nodes' resolvers write the marks that are left. */
+static void cancel(void *context)
+{
+	struct kafka_transaction *transaction = context;
+
+	dp_client_cancel(transaction->request->gateway->machine, transaction);
+	dp_resolution_cancel(&transaction->marks);
+	transaction->is_asked = false;
+}
+
+struct kafka_transaction *kafka_transaction_create(struct kafka_request *request,
+						   const struct kafka_producer *producer,
+						   enum kafka_goal goal)
+{
+	const struct kafka_session *session = request->connection->sasl.session;
+	struct kafka_transaction *transaction =
+		kafka_pool_take(&request->pool, 1, sizeof(*transaction));
+
+	transaction->request = request;
+	transaction->producer = *producer;
+	transaction->goal = goal;
+	transaction->token = token_of(producer);
+	plan(transaction, WIRE_STEP_LOOK);
+	if (goal == KAFKA_GOAL_INIT || goal >= KAFKA_GOAL_COMMIT)
+		dp_keys_random(&transaction->tag, sizeof(transaction->tag));
+	if (goal != KAFKA_GOAL_INIT && transaction->token == NO_TOKEN)
+		decide(transaction, KAFKA_INVALID_PRODUCER_ID_MAPPING);
+	if (producer->name.size_bytes == 0)
+		decide(transaction, KAFKA_INVALID_REQUEST);
+	/* A subject that has lost the right may still end its transaction. */
+	if (goal < KAFKA_GOAL_COMMIT && session != NULL &&
+	    !kafka_session_allows(session, KAFKA_TRANSACT, NULL, kafka_text("")))
+		decide(transaction, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+	kafka_request_on_abandon(request, cancel, transaction);
+	return transaction;
+}
+
+void kafka_transaction_add(struct kafka_transaction *transaction, qr_group group)
+{
+	uint32_t w = 0;
+
+	while (w < transaction->wanted_count && transaction->wanted[w] != group)
+		w++;
+	if (w == WIRE_PARTICIPANTS_MAX - 1) {
+		decide(transaction, KAFKA_POLICY_VIOLATION);
+	} else if (w == transaction->wanted_count) {
+		transaction->wanted[transaction->wanted_count++] = group;
+	}
+}
+
+/** Returns false while the home is not known. */
+static bool find_home(struct kafka_transaction *transaction)
+{
+	struct kafka_request *request = transaction->request;
+	const struct kafka_topic *homes = kafka_homes_find(request, &transaction->search,
+							   transaction->goal == KAFKA_GOAL_INIT);
+
+	if (homes == NULL)
+		return false;
+	transaction->id = kafka_home_of(request, homes, transaction->producer.name);
+	for (uint32_t w = 0; w < transaction->wanted_count; w++) {
+		if (transaction->wanted[w] == transaction->id.home)
+			decide(transaction, KAFKA_POLICY_VIOLATION);
+	}
+	if (transaction->goal == KAFKA_GOAL_BEGIN) { /* guess the memo, which saves a round */
+		plan_join(transaction,
+			  memo_of(transaction->token - transaction->producer.is_bumping,
+				  WIRE_ENDING_COMMITTED));
+	}
+	return true;
+}
+
+static void ask(struct kafka_transaction *transaction)
+{
+	const struct kafka_request *request = transaction->request;
+	const struct dp_question question = {
+		.group = transaction->id.home,
+		.timeout_ns = dp_time_left(request->started_ns + TIMEOUT_NS),
+		.on_answer = on_answer,
+		.context = transaction,
+	};
+	struct wire_step *step = &transaction->step;
+
+	step->id = transaction->id;
+	if (step->op == WIRE_STEP_LOOK || step->op == WIRE_STEP_JOIN)
+		step->id.number = WIRE_ANY_NUMBER;
+	transaction->is_asked =
+		dp_client_ask_step(request->gateway->machine, &question, step) == QR_OK;
+}
+
+/** The error with which the request stops waiting for the home; KAFKA_OK: it may go on. */
+static int16_t find_obstacle(const struct kafka_transaction *transaction)
+{
+	const struct kafka_gateway *gateway = transaction->request->gateway;
+	bool has_begun = transaction->id.transactor != 0;
+
+	if (gateway->brokers.is_withdrawn && !(has_begun && gateway->brokers.is_stopping))
+		return KAFKA_NOT_COORDINATOR;
+	if ((has_begun && kafka_topics_is_offline(&gateway->topics, transaction->id.home)) ||
+	    !kafka_request_may_wait(transaction->request, TIMEOUT_NS))
+		return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	return KAFKA_OK;
+}
+
+bool kafka_transaction_run(struct kafka_transaction *transaction)
+{
+	int16_t obstacle = find_obstacle(transaction);
+
+	if (obstacle != KAFKA_OK) {
+		cancel(transaction);
+		if (!transaction->is_decided)
+			decide(transaction, obstacle);
+	}
+	if (transaction->is_asked)
+		return false;
+	dp_resolution_turn(&transaction->marks);
+	if (transaction->marks.phase != DP_RESOLUTION_DONE)
+		return false;
+	if (!transaction->is_decided && transaction->id.transactor == 0 && !find_home(transaction))
+		return false;
+	if (!transaction->is_decided)
+		ask(transaction);
+	return transaction->is_decided;
+}

@@ -1,1 +1,0 @@
-ctl_kafka_sources += files('health.c', 'status_poller.c', 'topics.c')

@@ -1,1 +1,0 @@
-ctl_kafka_sources += files('certificates.c', 'daemon.c', 'rights.c', 'sasl.c', 'sasl_text.c', 'sessions.c', 'tls.c')

@@ -1,1 +1,0 @@
-ctl_kafka_sources += files('home.c', 'listing.c', 'offsets.c', 'requests.c', 'transaction.c')

@@ -1,0 +1,396 @@
+/*
+ * quorate-log backup: the logs of one node, as far as its directory proves that they are committed,
+ * as one stream (docs/formats/backup.md). The node may run: nothing is written, and nothing locked.
+ *
+ * What an entry needs to be taken is that it is settled, or that a sound entry behind it, in the
+ * same chain, says that it was committed. What is above may still lose an election, and nobody was
+ * told of it: it is held back until a header behind it speaks for it, and left out if none does.
+ *
+ * A group begins where the log does, with the snapshot that stands for what was in front of it. If
+ * retention moves on and takes what was to be read, the group begins again, in the same stream; a
+ * reader forgets what it had of it (a pipe cannot be taken back).
+ *
+ * A restore cuts logs with transactions back to the earliest of their ends, and by then retention
+ * or compaction may have passed that moment in a log that was read later. So further rounds add
+ * what a running node has committed meanwhile, until the ends lie close together.
+ *
+ * When the majority is lost for good, it is the logs of all that are left: each from where it goes
+ * on furthest (survivors.c).
+ *
+ * A crash leaves a file under its temporary name, or a stream without its trailer: no backup.
+ */
+#include "storage/format/backup.h"
+#include "control/recovery/backup/backup.h"
+#include "control/recovery/tool.h"
+#include "storage/journal/journal.h"
+
+#include "consensus/base/search.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#define ATTEMPTS_MAX 5
+#define ROUNDS_MAX 5
+
+/** What the stream has of one group. */
+struct copy {
+	qr_group group;
+	struct store_backup_group begin;
+	struct store_backup_end end; /* with the blocks of all rounds */
+	const char *survivor;	     /* the directory that had its last entries */
+};
+
+static struct {
+	struct copy copies[TOOL_GROUPS_MAX]; /* ascending */
+	uint32_t count;
+	uint32_t ends; /* of all rounds */
+	uint32_t round;
+	uint64_t newest_ns; /* the latest append time */
+	uint64_t point_ns;
+	bool has_transactions;
+	bool has_new_start; /* this round has copied a log whose beginning is deleted */
+} stream;
+
+static struct tool_directory directories[TOOL_DIRECTORIES_MAX];
+static struct tool_names names; /* of the first one's groups */
+
+static void write_header(struct tool_output *output, const struct store_identity *identity)
+{
+	uint8_t block[STORE_BACKUP_BLOCK_BYTES];
+	const struct store_backup_header header = {
+		.cluster = identity->cluster, .node = identity->node, .time_ns = tool_wall_ns()};
+
+	store_backup_header_encode(block, &header);
+	tool_output_write(output, (struct qr_span){block, sizeof(block)});
+}
+
+static void write_trailer(struct tool_output *output, uint64_t cluster)
+{
+	uint8_t block[STORE_BACKUP_BLOCK_BYTES];
+	const struct store_backup_trailer trailer = {
+		.cluster = cluster,
+		.group_count = stream.ends,
+		.point_ns = stream.point_ns,
+		.crc = output->crc,
+		.blocks = output->size_bytes / STORE_BACKUP_BLOCK_BYTES,
+	};
+
+	store_backup_trailer_encode(block, &trailer);
+	tool_output_write(output, (struct qr_span){block, sizeof(block)});
+}
+
+/* ---- groups ---- */
+
+/** What to do about damage when there are no other nodes to turn to. */
+static void advise(const struct tool_options *options)
+{
+	tool_complain("nothing was written. If another directory or a copy of it is left, name it "
+		      "as well: it may have what is damaged here");
+	tool_complain(options->up_to_damage ? "if none is, this log is lost: back up the others "
+					      "one by one (--group), and restore them together"
+					    : "if none is, --up-to-damage keeps the entries before "
+					      "the damage, and abandons the rest");
+}
+
+/** Nothing of the group can be read, and that was to be no hindrance. */
+static bool is_left_out(const struct tool_options *options, const struct tool_output *output,
+			uint64_t before_bytes, enum qr_error error)
+{
+	return options->majority_lost && options->up_to_damage &&
+	       output->size_bytes == before_bytes && error != QR_NO_MEMORY;
+}
+
+/** Write the group, or what is new of it. Errors: those of tool_backup_group. */
+static enum qr_error copy_group(struct tool_backup *backup)
+{
+	uint32_t at = QR_SEARCH(stream.copies, stream.count, group, backup->group);
+	struct copy *copy = &stream.copies[at];
+	bool is_known = at < stream.count && copy->group == backup->group;
+	enum qr_error error = QR_AGAIN;
+
+	if (is_known) {
+		backup->begin = copy->begin;
+		backup->end = copy->end;
+	} else if (stream.count == TOOL_GROUPS_MAX) {
+		return store_problem_set(&backup->problem, QR_TOO_LARGE,
+					 "more than %d groups: back up single ones (--group)",
+					 TOOL_GROUPS_MAX);
+	}
+	for (unsigned attempt = 0; error == QR_AGAIN && attempt < ATTEMPTS_MAX; attempt++) {
+		backup->continues = is_known && attempt == 0;
+		error = tool_backup_group(backup);
+	}
+	if (error != QR_OK)
+		return error;
+	if (!is_known)
+		memmove(copy + 1, copy, (stream.count++ - at) * sizeof(*copy));
+	if (backup->continues)
+		backup->end.blocks += copy->end.blocks;
+	*copy = (struct copy){backup->group, backup->begin, backup->end,
+			      directories[backup->survivors.best].path};
+	stream.ends++;
+	stream.has_transactions |= backup->has_transactions;
+	stream.has_new_start |= !backup->continues && backup->begin.start.before != 0;
+	if (stream.newest_ns < backup->end.time_ns)
+		stream.newest_ns = backup->end.time_ns;
+	return QR_OK;
+}
+
+/** True if the running node has removed the group since the round began. */
+static bool is_removed(qr_group group)
+{
+	tool_directory_list(&directories[0]);
+	return !tool_directory_has(&directories[0], group);
+}
+
+/** Returns true if the backup can go on: the group is in it, was never used, or is given up. */
+static bool back_up_group(const struct tool_options *options, struct tool_output *output,
+			  qr_group group)
+{
+	struct tool_backup backup = {
+		.output = output,
+		.directories = directories,
+		.count = options->operand_count,
+		.group = group,
+		.majority_lost = options->majority_lost,
+		.up_to_damage = options->up_to_damage,
+		.round = stream.round,
+	};
+	uint64_t before_bytes = output->size_bytes;
+	enum qr_error error = copy_group(&backup);
+	char name[TOOL_NAME_BYTES];
+
+	if (error == QR_OK || (error == QR_NOT_FOUND && stream.round != 0))
+		return true;
+	if (error == QR_NOT_FOUND) {
+		tool_names_find(&names, group, name);
+		(void)fprintf(stderr, "group %u: %snever used\n", group, name);
+	} else if (!options->majority_lost && output->size_bytes == before_bytes &&
+		   is_removed(group)) {
+		(void)fprintf(stderr, "group %u: the node has removed it meanwhile\n", group);
+		error = QR_NOT_FOUND;
+	} else if (error == QR_AGAIN) {
+		(void)fprintf(stderr,
+			      "quorate-log: group %u: its oldest segments were deleted while they "
+			      "were read, %d times: back up a node that is stopped, or keep more "
+			      "(retention)\n",
+			      group, ATTEMPTS_MAX);
+	} else if (is_left_out(options, output, before_bytes, error)) {
+		(void)fprintf(stderr,
+			      "quorate-log: %s: GROUP %u IS LOST: the backup contains none of it\n",
+			      backup.problem.text, group);
+		error = QR_NOT_FOUND;
+	} else if (!tool_output_has_failed(output)) { /* else closing it tells */
+		tool_complain(backup.problem.text);
+		if (options->majority_lost)
+			advise(options);
+	}
+	return error == QR_NOT_FOUND;
+}
+
+/** Directories whose groups are taken. In the others is looked for what is damaged in the first. */
+static uint32_t count_whole(const struct tool_options *options)
+{
+	return options->majority_lost ? options->operand_count : 1;
+}
+
+/** The lowest group from `least` on. @return false: there is none. */
+static bool next_group(const struct tool_options *options, uint64_t least, qr_group *ret_group)
+{
+	bool found = false;
+
+	for (uint32_t d = 0; d < count_whole(options); d++) {
+		const struct tool_directory *directory = &directories[d];
+		uint32_t i = 0;
+
+		while (i < directory->group_count && directory->groups[i] < least)
+			i++;
+		if (i == directory->group_count || (found && directory->groups[i] >= *ret_group))
+			continue;
+		*ret_group = directory->groups[i];
+		found = true;
+	}
+	return found;
+}
+
+static bool back_up_round(const struct tool_options *options, struct tool_output *output)
+{
+	qr_group group = 0;
+
+	stream.has_new_start = false;
+	tool_directory_list(&directories[0]);
+	for (uint64_t least = 0; next_group(options, least, &group); least = (uint64_t)group + 1) {
+		if ((!options->group_given || options->group == group) &&
+		    !back_up_group(options, output, group))
+			return false;
+	}
+	stream.round++;
+	return true;
+}
+
+/** Returns false if the first directory's files may lack the records of its journals. */
+static bool await_files(const struct tool_options *options)
+{
+	for (uint32_t d = 1; d < options->operand_count; d++)
+		(void)store_directory_await_files(&directories[d].directory);
+	if (store_directory_await_files(&directories[0].directory))
+		return true;
+	tool_complain("the node has ended, or its disk hangs: repeat the backup while the node is "
+		      "stopped");
+	return false;
+}
+
+/** Choose the backup's point in time, and wait until the node's files show all earlier commits. */
+static void await_point(void)
+{
+	/* A node of release 0.3.0 writes its journals back at this pace, and cannot be asked. */
+	uint64_t lag_ns = TOOL_LAG_NS + qr_earlier(stream.count, 4096) * STORE_WRITEBACK_PAUSE_NS;
+	struct timespec lag = {(time_t)(lag_ns / TOOL_NS_PER_S), (long)(lag_ns % TOOL_NS_PER_S)};
+
+	stream.point_ns = tool_wall_ns();
+	if (stream.newest_ns > stream.point_ns + TOOL_NS_PER_S)
+		stream.point_ns = 0; /* this machine's clock says nothing about append times */
+	(void)nanosleep(&lag, NULL);
+}
+
+static void print_copies(const struct tool_options *options)
+{
+	for (const struct copy *copy = stream.copies; copy != stream.copies + stream.count;
+	     copy++) {
+		char name[TOOL_NAME_BYTES];
+
+		tool_names_find(&names, copy->group, name);
+		tool_backup_print_named(stderr, name, &copy->begin, &copy->end);
+		if (options->majority_lost && options->operand_count > 1) {
+			(void)fprintf(stderr, "group %u: its last entries are from %s\n",
+				      copy->group, copy->survivor);
+		}
+	}
+}
+
+static bool back_up_all(const struct tool_options *options, struct tool_output *output)
+{
+	const struct store_identity *identity = &directories[0].identity;
+	bool is_running = store_directory_is_in_use(&directories[0].directory);
+	bool sound;
+
+	write_header(output, identity);
+	if (is_running && !await_files(options))
+		return false;
+	sound = back_up_round(options, output);
+	/* The point must lie after the start of every log. */
+	while (sound && is_running && stream.has_transactions && !options->group_given &&
+	       (stream.round == 1 || stream.has_new_start) && stream.round < ROUNDS_MAX) {
+		await_point();
+		sound = await_files(options) && back_up_round(options, output);
+	}
+	if (stream.round == ROUNDS_MAX && stream.has_new_start) {
+		tool_complain(
+			"retention or compaction kept overtaking the backup: see with `quorate "
+			"restore --check` whether its transactions can be made whole");
+		stream.point_ns = 0;
+	}
+	write_trailer(output, identity->cluster);
+	print_copies(options);
+	if (sound && stream.count == 0 && options->up_to_damage) {
+		tool_complain("nothing of any log is left here: there is no backup");
+		sound = false;
+	}
+	return sound;
+}
+
+static bool has_group(const struct tool_options *options)
+{
+	qr_group group = 0;
+
+	return next_group(options, options->group, &group) && group == options->group;
+}
+
+/** A directory whose log may still change; NULL: none does. */
+static const char *find_running(const struct tool_options *options)
+{
+	for (uint32_t d = 0; d < options->operand_count; d++) {
+		if (store_directory_is_in_use(&directories[d].directory))
+			return directories[d].path;
+	}
+	return NULL;
+}
+
+static int back_up(const struct tool_options *options)
+{
+	const char *running = options->majority_lost ? find_running(options) : NULL;
+	struct store_problem problem = {""};
+	struct tool_output output;
+	bool whole;
+
+	if (options->group_given && !has_group(options)) {
+		tool_complain("no such group in this directory");
+		return TOOL_FAILED;
+	}
+	if (running != NULL) {
+		(void)fprintf(stderr,
+			      "quorate-log: a node runs on %s, and its log may still change: stop "
+			      "all that are left, then take the backup with --majority-lost\n",
+			      running);
+		return TOOL_FAILED;
+	}
+	if (tool_output_open(&output, options->output, &options->keys, &problem) != QR_OK) {
+		tool_complain(problem.text);
+		return TOOL_FAILED;
+	}
+	whole = back_up_all(options, &output);
+	if (tool_output_close(&output, whole, &problem) != QR_OK) {
+		tool_complain(problem.text);
+		return TOOL_FAILED;
+	}
+	return whole ? TOOL_OK : TOOL_FAILED;
+}
+
+/** All of one cluster. */
+static bool open_directories(const struct tool_options *options, uint32_t *ret_opened)
+{
+	struct store_problem problem = {""};
+
+	for (*ret_opened = 0; *ret_opened < options->operand_count; (*ret_opened)++) {
+		struct tool_directory *directory = &directories[*ret_opened];
+
+		if (tool_directory_open(options->operands[*ret_opened], true, directory,
+					&problem) != QR_OK) {
+			tool_complain(problem.text);
+			return false;
+		}
+		if (directory->directory.has_damaged_journal && !options->up_to_damage) {
+			tool_complain("leave that directory out, or save what is left of it with "
+				      "--majority-lost --up-to-damage");
+			(*ret_opened)++;
+			return false;
+		}
+		if (directory->identity.cluster != directories[0].identity.cluster) {
+			(void)fprintf(stderr,
+				      "quorate-log: %s belongs to another cluster than %s\n",
+				      directory->path, directories[0].path);
+			(*ret_opened)++;
+			return false;
+		}
+	}
+	return true;
+}
+
+int tool_backup(const struct tool_options *options)
+{
+	uint32_t opened = 0;
+	int status = TOOL_FAILED;
+
+	(void)signal(SIGPIPE, SIG_IGN); /* the failed write tells */
+	if (open_directories(options, &opened)) {
+		/* `quorate` has read the configuration, which the storage code knows nothing of */
+		tool_names_init(&names, &directories[0], secure_getenv("QUORATE_NAMES"));
+		status = back_up(options);
+		tool_names_fini(&names);
+	}
+	while (opened > 0)
+		tool_directory_close(&directories[--opened]);
+	return status;
+}

@@ -1,0 +1,68 @@
+/* One group on its way into a backup. */
+#ifndef CTL_RECOVERY_BACKUP_BACKUP_H
+#define CTL_RECOVERY_BACKUP_BACKUP_H
+
+#include "control/recovery/backup/output.h"
+#include "control/recovery/backup/survivors.h"
+#include "storage/format/backup.h"
+#include "storage/io/roster.h"
+
+#include <stdio.h>
+
+struct tool_backup {
+	struct tool_output *output;
+	const struct tool_directory
+		*directories; /* the first one's logs; others where it is damaged */
+	uint32_t count;
+	qr_group group;
+	bool majority_lost; /* nobody is left to say what else was committed: all of it is taken */
+	bool up_to_damage;  /* then, too: a log that nobody can mend ends in front of the damage */
+	struct tool_survivors survivors; /* likewise */
+	uint32_t round;
+	bool continues; /* `begin` and `end` come from an earlier round: add only newer entries */
+	struct store_backup_group begin; /* of the group as a whole */
+	struct store_backup_end end;	 /* of this round */
+	bool has_offloaded;
+	bool has_transactions; /* an entry that was written has a transaction's chunk */
+	struct store_problem problem;
+};
+
+/**
+ * Write the group: its beginning, snapshots, committed entries, its end.
+ * Errors: QR_NOT_FOUND  never used, or nothing is new: nothing was written;
+ *         QR_AGAIN      its beginning was given up meanwhile; once more supersedes what was
+ *                       written;
+ *         others        backup->problem says what; a failed write is the output's to tell.
+ */
+QR_MUST_USE enum qr_error tool_backup_group(struct tool_backup *backup);
+
+/** What the groups of a directory are called. */
+struct tool_names {
+	uint8_t *roster; /* of logs that were made while the node ran; NULL: none */
+	size_t roster_count;
+	const char *configured; /* borrowed; NULL: not known */
+};
+
+#define TOOL_NAME_BYTES (STORE_ROSTER_NAME_MAX + 16)
+
+/**
+ * @param configured  "CLUSTER:LOG=FIRST+PARTITIONS,...": the logs of a configuration with their
+ * first groups; NULL: none is known. Borrowed.
+ */
+void tool_names_init(struct tool_names *ret_names, const struct tool_directory *directory,
+		     const char *configured);
+void tool_names_fini(struct tool_names *names);
+/** "events/0, " for a message; empty where the name is not known. */
+void tool_names_find(const struct tool_names *names, qr_group group,
+		     char ret_text[TOOL_NAME_BYTES]);
+
+/** One line of what a backup has of a group; `name` of tool_names_find. */
+void tool_backup_print_named(FILE *stream, const char *name, const struct store_backup_group *begin,
+			     const struct store_backup_end *end);
+/** The same where no name is known. */
+void tool_backup_print(FILE *stream, const struct store_backup_group *begin,
+		       const struct store_backup_end *end);
+/** The wall clock. */
+uint64_t tool_wall_ns(void);
+
+#endif

@@ -1,0 +1,249 @@
+/* The commands that a control daemon runs: each reads its order as JSON, and prints its result. */
+#include "control/recovery/upload/round.h"
+
+#include "consensus/base/log_settings.h"
+#include "control/recovery/serve/serve.h"
+#include "dataplane/keys/keys.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <nettle/base16.h>
+#include <stdio.h>
+#include <sys/resource.h>
+
+#define NICENESS 10
+
+static struct tool_round this_round;
+
+static enum qr_error refuse_order(struct store_problem *ret_problem)
+{
+	return store_problem_set(ret_problem, QR_MALFORMED,
+				 "standard input has no order of this release's quorate-controld");
+}
+
+static enum qr_error open_bucket(const json_t *order, struct archive_bucket **ret_bucket,
+				 struct store_problem *ret_problem)
+{
+	const char *url = json_string_value(json_object_get(order, "url"));
+
+	if (url == NULL)
+		return refuse_order(ret_problem);
+	return archive_bucket_create(url, json_string_value(json_object_get(order, "credentials")),
+				     ret_bucket, ret_problem);
+}
+
+/** Takes the result and the bucket over. */
+static int answer(json_t *result, struct archive_bucket *bucket, struct store_problem *problem)
+{
+	json_t *text = json_string(problem->text);
+
+	for (char *at = problem->text; text == NULL && *at != '\0'; at++) { /* it is not UTF-8 */
+		if ((*at & 0x80) != 0)
+			*at = '?';
+	}
+	json_decref(text);
+	if (problem->text[0] != '\0')
+		(void)json_object_set_new(result, "problem", json_string(problem->text));
+	(void)json_object_set_new(
+		result, "requests",
+		json_integer(bucket != NULL ? (json_int_t)archive_bucket_requests(bucket) : 0));
+	(void)json_dumpf(result, stdout, JSON_COMPACT);
+	json_decref(result);
+	archive_bucket_destroy(bucket);
+	return problem->text[0] == '\0' ? TOOL_OK : TOOL_FAILED;
+}
+
+/* ---- round ---- */
+
+static uint64_t number_of(const json_t *value)
+{
+	return (uint64_t)json_integer_value(value);
+}
+
+static bool read_key(const char *text, struct seal_keyring *ring)
+{
+	struct base16_decode_ctx decoder;
+	struct seal_secret secret;
+	size_t size_bytes;
+
+	base16_decode_init(&decoder);
+	return text != NULL && strlen(text) == 2 * sizeof(secret) &&
+	       base16_decode_update(&decoder, &size_bytes, secret.bytes, strlen(text), text) != 0 &&
+	       size_bytes == sizeof(secret) && seal_keyring_add(ring, &secret) == QR_OK;
+}
+
+static bool read_partitions(const json_t *list, struct tool_round *round)
+{
+	static struct archive_buffer memory;
+	struct tool_partition *all =
+		(void *)archive_buffer_reserve(&memory, json_array_size(list) * sizeof(*all));
+
+	for (size_t p = 0; p < json_array_size(list); p++) {
+		const json_t *row = json_array_get(list, p);
+
+		all[p] = (struct tool_partition){
+			.group = (qr_group)number_of(json_array_get(row, 0)),
+			.name = json_string_value(json_array_get(row, 1)),
+			.number = (uint32_t)number_of(json_array_get(row, 2)),
+			.rank = (uint32_t)number_of(json_array_get(row, 3)),
+			.local = number_of(json_array_get(row, 4)),
+			.term = number_of(json_array_get(row, 5)),
+			.commit = number_of(json_array_get(row, 6)),
+			.wanted = number_of(json_array_get(row, 7)),
+			.kept = number_of(json_array_get(row, 8)),
+			.offloaded_end = number_of(json_array_get(row, 9)),
+		};
+		if (all[p].name == NULL || (p != 0 && all[p].group <= all[p - 1].group))
+			return false;
+	}
+	round->partitions = all;
+	round->partition_count = (uint32_t)json_array_size(list);
+	return round->partition_count != 0;
+}
+
+static bool read_order(const json_t *order, struct tool_round *round)
+{
+	static struct seal_keyring ring;
+
+	round->timeline.ring = &ring;
+	round->timeline.path = json_string_value(json_object_get(order, "timeline"));
+	round->path = json_string_value(json_object_get(order, "directory"));
+	round->time_ns = number_of(json_object_get(order, "time_ns"));
+	round->interval_ns = number_of(json_object_get(order, "interval_ms")) * QR_NS_PER_MS;
+	round->window_ns = number_of(json_object_get(order, "window_ms")) * QR_NS_PER_MS;
+	round->is_controller = json_is_true(json_object_get(order, "is_controller"));
+	return round->timeline.path != NULL && round->path != NULL && round->time_ns != 0 &&
+	       round->window_ns != 0 &&
+	       read_key(json_string_value(json_object_get(order, "key")), &ring) &&
+	       read_partitions(json_object_get(order, "partitions"), round);
+}
+
+static json_t *describe(const struct archive_point *point)
+{
+	const struct archive_row *slowest = archive_point_rows(point);
+	json_t *marks;
+
+	if (archive_point_count(point) == 0)
+		return json_object();
+	marks = json_array();
+	for (uint32_t r = 0; r < archive_point_count(point); r++) {
+		const struct archive_row *row = &archive_point_rows(point)[r];
+
+		if (row->deleted_ns != 0)
+			continue;
+		if (row->confirmed_ns < slowest->confirmed_ns)
+			slowest = row;
+		(void)json_array_append_new(marks, json_pack("[I, I]", (json_int_t)row->group,
+							     (json_int_t)row->volumes.index));
+	}
+	return json_pack("{s:I, s:I, s:I, s:I, s:o, s:o}", "listed_ns",
+			 (json_int_t)point->listed_ns, "oldest_ns", (json_int_t)point->oldest_ns,
+			 "newest_ns", (json_int_t)archive_point_time(point), "slowest",
+			 (json_int_t)slowest->group, "marks", marks, "silent",
+			 json_sprintf("%016" PRIx64, point->silent));
+}
+
+int tool_archive_round(const struct tool_options *options)
+{
+	struct tool_round *round = &this_round;
+	json_t *result;
+	json_t *order;
+
+	(void)options;
+	dp_keys_hide();
+	(void)setpriority(PRIO_PROCESS, 0, NICENESS);
+	order = json_loadf(stdin, 0, NULL);
+	if (!read_order(order, round)) {
+		(void)refuse_order(&round->problem);
+	} else if (open_bucket(order, &round->timeline.bucket, &round->problem) == QR_OK) {
+		tool_round_run(round);
+	}
+	result = describe(&round->point);
+	(void)json_object_set_new(result, "is_behind",
+				  json_boolean(round->is_behind && round->writer.error == QR_OK));
+	(void)json_object_set_new(result, "uploaded_bytes",
+				  json_integer((json_int_t)round->writer.uploaded_bytes));
+	json_decref(order);
+	return answer(result, round->timeline.bucket, &round->problem);
+}
+
+/* ---- serve ---- */
+
+int tool_archive_serve(const struct tool_options *options)
+{
+	static struct seal_keyring ring;
+	static struct archive_timeline timeline = {.ring = &ring};
+	struct store_problem problem;
+	const char *run_dir;
+	json_t *order;
+
+	(void)options;
+	dp_keys_hide();
+	order = json_loadf(stdin, 0, NULL);
+	run_dir = json_string_value(json_object_get(order, "run_dir"));
+	timeline.path = json_string_value(json_object_get(order, "timeline"));
+	if (run_dir == NULL || timeline.path == NULL ||
+	    !read_key(json_string_value(json_object_get(order, "key")), &ring)) {
+		(void)refuse_order(&problem);
+	} else if (open_bucket(order, &timeline.bucket, &problem) == QR_OK) {
+		tool_serve(&timeline, run_dir, (qr_node)number_of(json_object_get(order, "node")),
+			   &problem);
+	}
+	return answer(json_object(), NULL, &problem); /* threads may still use the bucket */
+}
+
+/* ---- check ---- */
+
+static bool count_object(void *context, const char *name, uint64_t size_bytes)
+{
+	(void)name;
+	*(uint64_t *)context += size_bytes;
+	return true;
+}
+
+static enum qr_error probe(struct archive_bucket *bucket, struct store_problem *problem)
+{
+	static const uint8_t text[] = "Quorate keeps an archive here. Do not expire its objects.\n";
+	const struct qr_span bytes = {text, sizeof(text) - 1};
+	char folder[ARCHIVE_NAME_BYTES / 2];
+	char name[ARCHIVE_NAME_BYTES];
+	uint64_t listed_bytes = 0;
+	const struct archive_listing listing = {folder, .visit = count_object,
+						.context = &listed_bytes};
+	struct archive_buffer found = {0};
+	enum qr_error error;
+	uint64_t id;
+
+	dp_keys_random(&id, sizeof(id));
+	(void)snprintf(folder, sizeof(folder), "_check-%016" PRIx64 "/", id);
+	(void)snprintf(name, sizeof(name), "%sprobe", folder);
+	error = archive_bucket_put(bucket, name, bytes, problem);
+	if (error == QR_OK)
+		error = archive_bucket_get(bucket, name, &found, problem);
+	if (error == QR_OK)
+		error = archive_bucket_list(bucket, &listing, problem);
+	if (error == QR_OK)
+		error = archive_bucket_delete(bucket, name, problem);
+	if (error == QR_OK &&
+	    (listed_bytes != bytes.size_bytes || found.size_bytes != bytes.size_bytes ||
+	     memcmp(found.data, text, bytes.size_bytes) != 0)) {
+		error = store_problem_set(
+			problem, QR_CORRUPT,
+			"the bucket does not list or return an object as it was just written");
+	}
+	archive_buffer_fini(&found);
+	return error == QR_OK ? archive_bucket_put(bucket, TOOL_MARKER, bytes, problem) : error;
+}
+
+int tool_archive_check(const struct tool_options *options)
+{
+	json_t *order = json_loadf(stdin, 0, NULL);
+	struct archive_bucket *bucket = NULL;
+	struct store_problem problem;
+
+	(void)options;
+	if (open_bucket(order, &bucket, &problem) == QR_OK && probe(bucket, &problem) == QR_OK)
+		problem.text[0] = '\0';
+	json_decref(order);
+	return answer(json_object(), bucket, &problem);
+}

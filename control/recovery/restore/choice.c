@@ -1,0 +1,248 @@
+/*
+ * All backups are read once before anything is written: only their ends say how far they go, and
+ * what is not whole is found while there is nothing to take back.
+ */
+#include "control/recovery/restore/choice.h"
+
+#include "consensus/base/configuration.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* Of a snapshot's state: docs/formats/snapshot.md. */
+#define TERM_RUN_BYTES 16
+#define SESSION_REST_BYTES 32 /* between the id and the number of chunks */
+#define CHUNK_BYTES 28
+
+/** The backup that is being read. */
+struct reading {
+	uint32_t backup;
+	struct store_backup_group group;       /* the one under way */
+	struct qr_configuration configuration; /* the latest that came of it */
+	uint64_t session;		       /* likewise: see note_changes */
+};
+
+/** Where the group is, or belongs. */
+static uint32_t place_of(const struct tool_choice *choice, qr_group group)
+{
+	uint32_t place = 0;
+
+	while (place < choice->group_count && choice->groups[place].group < group)
+		place++;
+	return place;
+}
+
+const struct tool_chosen *tool_choice_find(const struct tool_choice *choice, qr_group group)
+{
+	uint32_t place = place_of(choice, group);
+
+	return place < choice->group_count && choice->groups[place].group == group
+		       ? &choice->groups[place]
+		       : NULL;
+}
+
+static bool is_further(const struct store_prefix *end, const struct store_prefix *best)
+{
+	return end->term != best->term ? end->term > best->term : end->index > best->index;
+}
+
+/** What one backup has of a group. Errors: QR_TOO_LARGE. */
+static enum qr_error weigh(struct tool_choice *choice, const struct reading *reading,
+			   const struct store_backup_end *end)
+{
+	uint32_t place = place_of(choice, end->group);
+	struct tool_chosen *chosen = &choice->groups[place];
+
+	if (tool_choice_find(choice, end->group) == NULL) {
+		if (choice->group_count == TOOL_GROUPS_MAX)
+			return QR_TOO_LARGE;
+		memmove(chosen + 1, chosen, (choice->group_count - place) * sizeof(*chosen));
+		choice->group_count++;
+		*chosen = (struct tool_chosen){.group = end->group, .best = reading->backup};
+	}
+	/* Of two copies with the same end, the longer one allows more cuts. */
+	if (is_further(&end->last, &chosen->end) ||
+	    (!is_further(&chosen->end, &end->last) &&
+	     reading->group.start.before < chosen->trimmed)) {
+		chosen->trimmed = reading->group.start.before;
+		chosen->best = reading->backup;
+		chosen->end = end->last;
+		chosen->configuration = reading->configuration;
+		chosen->session = reading->session;
+	}
+	if (end->settled > chosen->settled) {
+		chosen->settled = end->settled;
+		chosen->settled_chain = end->settled_chain;
+	}
+	if (chosen->term < reading->group.term)
+		chosen->term = reading->group.term;
+	chosen->nodes |= end->nodes;
+	return QR_OK;
+}
+
+/* ---- a session that is open ---- */
+
+/** Read a snapshot's state to the end of its producer table. Returns any session in it; 0: none. */
+static uint64_t read_sessions(struct qr_reader *state)
+{
+	uint64_t first = 0;
+
+	(void)qr_read_bytes(state, (size_t)qr_read_u32(state) * TERM_RUN_BYTES);
+	for (uint32_t left = qr_read_u32(state); left != 0 && !state->failed; left--) {
+		uint64_t session = qr_read_u64(state);
+
+		first = first != 0 ? first : session;
+		(void)qr_read_bytes(state, SESSION_REST_BYTES);
+		(void)qr_read_bytes(state, (size_t)qr_read_u32(state) * CHUNK_BYTES);
+	}
+	return first;
+}
+
+/** What was opened last is open. Behind an expiry there is room, until something is opened. */
+static void note_changes(struct reading *reading, struct qr_span payload)
+{
+	struct qr_reader changes = qr_reader_over(payload.data, payload.size_bytes);
+	struct store_session_change change;
+
+	while (store_session_change_next(&changes, &change) == QR_OK)
+		reading->session = change.op == STORE_SESSION_OPEN ? change.session : 0;
+}
+
+/* ---- who belongs to a group ---- */
+
+/**
+ * Where the log begins, the snapshot knows who belonged to the group then. A snapshot whose state
+ * ends with the producer table is older than any change of members.
+ */
+static void note_snapshot(struct reading *reading, const struct store_snapshot *snapshot,
+			  const uint8_t *bytes)
+{
+	struct qr_reader state =
+		qr_reader_over(bytes + STORE_SNAPSHOT_HEADER_BYTES, snapshot->state_bytes);
+	struct qr_span members = {.size_bytes = STORE_CONFIGURATION_BYTES};
+	struct qr_configuration found;
+
+	if (snapshot->base.index != reading->group.before.index)
+		return;
+	reading->session = read_sessions(&state);
+	(void)qr_read_u64(&state); /* the configuration's index */
+	members.data = qr_read_bytes(&state, members.size_bytes);
+	if (state.failed || store_configuration_decode(members, &found) != QR_OK)
+		return;
+	if (qr_read_u32(&state) >= STORE_FORMAT_CLOSABLE)
+		found.rules = store_rules_get(&state);
+	if (qr_configuration_is_valid(&found))
+		reading->configuration = found;
+}
+
+static void note_entry(struct reading *reading, const struct store_entry *entry,
+		       const uint8_t *bytes)
+{
+	const struct qr_span payload = {bytes + STORE_ENTRY_HEADER_BYTES, entry->payload_bytes};
+	struct qr_configuration found;
+
+	if (entry->kind == QR_ENTRY_CONFIGURATION &&
+	    store_configuration_decode(payload, &found) == QR_OK)
+		reading->configuration = found;
+	if (entry->kind == QR_ENTRY_SESSION)
+		note_changes(reading, payload);
+}
+
+qr_nodes tool_choice_members(const struct store_backup_item *item, const uint8_t *bytes)
+{
+	struct reading reading = {0};
+
+	if (item->kind == STORE_BACKUP_SNAPSHOT) {
+		reading.group.before = item->snapshot.base;
+		note_snapshot(&reading, &item->snapshot, bytes);
+	} else if (item->kind == STORE_BACKUP_ENTRY) {
+		note_entry(&reading, &item->entry, bytes);
+	}
+	return qr_configuration_members(&reading.configuration);
+}
+
+/* ---- reading ---- */
+
+static void begin_group(const struct tool_choice *choice, struct reading *reading,
+			const struct store_backup_group *group)
+{
+	const struct tool_chosen *known =
+		group->continues ? tool_choice_find(choice, group->group) : NULL;
+
+	reading->group = *group;
+	reading->configuration = known != NULL ? known->configuration : group->configuration;
+	reading->session = known != NULL ? known->session : 0;
+}
+
+/** Errors: QR_FOREIGN, QR_TOO_LARGE. */
+static enum qr_error take(struct tool_choice *choice, struct reading *reading,
+			  const struct store_backup_item *item, const uint8_t *bytes)
+{
+	switch (item->kind) {
+	case STORE_BACKUP_HEADER:
+		if (reading->backup > 0 && item->header.cluster != choice->cluster)
+			return QR_FOREIGN;
+		choice->cluster = item->header.cluster;
+		return QR_OK;
+	case STORE_BACKUP_GROUP:
+		begin_group(choice, reading, &item->group);
+		return QR_OK;
+	case STORE_BACKUP_SNAPSHOT:
+		note_snapshot(reading, &item->snapshot, bytes);
+		return QR_OK;
+	case STORE_BACKUP_ENTRY:
+		note_entry(reading, &item->entry, bytes);
+		return QR_OK;
+	case STORE_BACKUP_END:
+		return weigh(choice, reading, &item->end);
+	case STORE_BACKUP_TRAILER:
+	default:
+		return QR_OK;
+	}
+}
+
+static enum qr_error read_one(struct tool_choice *choice, uint32_t backup, struct tool_input *input,
+			      struct store_problem *problem)
+{
+	struct reading reading = {.backup = backup};
+	struct store_backup_item item;
+	enum qr_error error;
+	uint8_t *bytes;
+
+	while ((error = tool_input_next(input, &item, &bytes, problem)) == QR_OK) {
+		error = take(choice, &reading, &item, bytes);
+		if (error == QR_FOREIGN) {
+			(void)snprintf(problem->text, sizeof(problem->text),
+				       "%.120s belongs to a different cluster than the backups "
+				       "before it: leave it out",
+				       input->name);
+		} else if (error != QR_OK) {
+			(void)snprintf(problem->text, sizeof(problem->text),
+				       "more than %d groups in all, which no node can serve: take "
+				       "backups of single ones (backup --group), and restore those",
+				       TOOL_GROUPS_MAX);
+		}
+		if (error != QR_OK)
+			return error;
+	}
+	return error == QR_NOT_FOUND ? QR_OK : error;
+}
+
+enum qr_error tool_choice_make(const char *const *paths, uint32_t count,
+			       const struct seal_keyring *keys, struct tool_choice *ret_choice,
+			       struct store_problem *ret_problem)
+{
+	memset(ret_choice, 0, sizeof(*ret_choice));
+	for (uint32_t backup = 0; backup < count; backup++) {
+		struct tool_input input;
+		enum qr_error error = tool_input_open(&input, paths[backup], keys, ret_problem);
+
+		if (error != QR_OK)
+			return error;
+		error = read_one(ret_choice, backup, &input, ret_problem);
+		tool_input_close(&input);
+		if (error != QR_OK)
+			return error;
+	}
+	return QR_OK;
+}

@@ -1,0 +1,46 @@
+/*
+ * Several backups of one cluster: which of them has the most of each group. Backups of what is left
+ * when a majority is lost differ at their ends, in another way for each group; the rule is that of
+ * an election (survivors.h).
+ */
+#ifndef CTL_RECOVERY_RESTORE_CHOICE_H
+#define CTL_RECOVERY_RESTORE_CHOICE_H
+
+#include "consensus/seal/keyring.h"
+#include "control/recovery/backup/input.h"
+#include "control/recovery/replica/replica.h"
+
+struct tool_chosen {
+	qr_group group;
+	uint32_t best;	  /* of the backups */
+	qr_index trimmed; /* the entry before its start */
+	struct store_prefix end;
+	qr_term term;		/* the highest that any of them knew */
+	qr_nodes nodes;		/* nothing that one of these had is missing */
+	qr_index settled;	/* committed for certain up to here, as one of them knows, */
+	uint64_t settled_chain; /* and this is the digest of that entry */
+	struct qr_configuration configuration; /* who belonged to it at its end */
+	uint64_t session; /* one of its producers' at its end; 0: there is room for another one */
+};
+
+struct tool_choice {
+	uint64_t cluster;
+	uint32_t group_count;
+	struct tool_chosen groups[TOOL_GROUPS_MAX]; /* ascending */
+};
+
+/**
+ * Read all of them, to their ends.
+ * Errors: those of a backup that is not whole; QR_FOREIGN  they are of different clusters; with the
+ *         cause and the next step.
+ */
+QR_MUST_USE enum qr_error tool_choice_make(const char *const *paths, uint32_t count,
+					   const struct seal_keyring *keys,
+					   struct tool_choice *ret_choice,
+					   struct store_problem *ret_problem);
+/** The members that a snapshot or an entry names, if any. */
+qr_nodes tool_choice_members(const struct store_backup_item *item, const uint8_t *bytes);
+/** The one that has a group; NULL: none. */
+const struct tool_chosen *tool_choice_find(const struct tool_choice *choice, qr_group group);
+
+#endif

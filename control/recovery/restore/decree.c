@@ -1,0 +1,234 @@
+/*
+ * Every group gets an entry that says who counts from here on, whoever did before. Who belonged to
+ * it already hosts it, whatever the configuration file says of the others: so these become its
+ * voters, and it can elect a leader at once. Where none is left that did, all nodes become voters.
+ *
+ * The control log gets records, too: which nodes host the logs that were made while the cluster
+ * ran. It names the lost ones. Only the voters host such a log: a node has so many places for them.
+ *
+ * The entries are the same on every node that is restored so, and settled like the rest: nobody
+ * votes on them, for who could is lost. So nothing in them may depend on when or where they are
+ * written.
+ */
+#include "control/recovery/restore/decree.h"
+
+#include "consensus/base/assert.h"
+#include "consensus/base/configuration.h"
+#include "consensus/base/crc.h"
+#include "control/recovery/tool.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define CONTROL_GROUP 0
+#define NS_PER_MS 1000000u
+#define PAYLOAD_MAX (QR_BLOCK_BYTES - STORE_ENTRY_HEADER_BYTES)
+#define NODES_TEXT_BYTES 256
+
+/** An entry that is written here, and the log that it goes to. */
+struct appending {
+	struct tool_restored *restored;
+	uint64_t time_ns;
+	struct store_prefix *last;
+};
+
+static qr_nodes voters_of(const struct tool_decree *decree, const struct tool_chosen *chosen)
+{
+	qr_nodes left = decree->nodes & qr_configuration_members(&chosen->configuration);
+
+	return left != 0 ? left : decree->nodes;
+}
+
+/** Right behind the last one; but not in a segment that the log has given up. */
+static qr_block next_block(const struct appending *appending)
+{
+	const struct store_backup_group *group = &appending->restored->group;
+	qr_block start = group->start.segment * group->geometry.segment_blocks;
+
+	return appending->last->block < start ? start : appending->last->block;
+}
+
+/** @param payload  of at most PAYLOAD_MAX. */
+static enum qr_error append(const struct appending *appending, enum qr_entry_kind kind,
+			    struct qr_span payload, uint32_t record_count)
+{
+	struct tool_restored *restored = appending->restored;
+	struct store_prefix *last = appending->last;
+	uint8_t block[QR_BLOCK_BYTES] = {0};
+	struct store_entry entry = {
+		.kind = kind,
+		.cluster = restored->cluster,
+		.group = restored->group.group,
+		.index = last->index + 1,
+		.term = restored->group.term,
+		.block = next_block(appending),
+		.blocks = 1,
+		.payload_bytes = (uint32_t)payload.size_bytes,
+		.payload_crc = qr_crc32c(0, payload.data, payload.size_bytes),
+		.first_offset = last->offset,
+		.record_count = record_count,
+		.chain = restored->chain,
+		.commit = last->index,
+		.time_ns = appending->time_ns,
+	};
+	enum qr_error error;
+
+	QR_ASSERT(payload.size_bytes <= PAYLOAD_MAX);
+	if (restored->format >= STORE_FORMAT_HASHED)
+		entry.format = restored->format;
+	entry.payload_hash = store_entry_hash(&entry, payload.data);
+	memcpy(block + STORE_ENTRY_HEADER_BYTES, payload.data, payload.size_bytes);
+	store_entry_encode(block, &entry);
+	error = tool_restored_entry(restored, &entry, block);
+	last->index = entry.index;
+	last->term = entry.term;
+	last->block = entry.block + 1;
+	last->offset += record_count;
+	return error;
+}
+
+static enum qr_error append_voters(const struct appending *appending, qr_nodes voters)
+{
+	const struct qr_configuration configuration = {.voters = voters};
+	uint8_t payload[STORE_CONFIGURATION_BYTES];
+
+	store_configuration_encode(payload, &configuration);
+	return append(appending, QR_ENTRY_CONFIGURATION, (struct qr_span){payload, sizeof(payload)},
+		      0);
+}
+
+/* ---- records of the control log ---- */
+
+/**
+ * A producer for the records. The table of producers may be full, so another one goes for it, as a
+ * leader would have it: its client hears so, and knows that what was not answered may be lost. To
+ * go on in its place would not do: a record that it sends again would be taken for one of these.
+ */
+static enum qr_error append_session(const struct appending *appending, uint64_t gone,
+				    uint64_t *ret_session)
+{
+	uint64_t index = appending->last->index + 1;
+	const struct store_session_change expire = {.op = STORE_SESSION_EXPIRE, .session = gone};
+	const struct store_session_change open = {
+		.op = STORE_SESSION_OPEN,
+		/* Leaders give the number 0: one of them may have opened a session in the entry of
+		 * this index that is lost, and its client may come back. */
+		.session = index << STORE_SESSION_NUMBER_BITS | 1,
+		.nonce = {appending->restored->chain, index},
+	};
+	uint8_t payload[2 * STORE_SESSION_CHANGE_BYTES];
+	size_t size_bytes = 0;
+
+	if (gone != 0) {
+		store_session_change_encode(payload, &expire);
+		size_bytes = STORE_SESSION_CHANGE_BYTES;
+	}
+	store_session_change_encode(payload + size_bytes, &open);
+	size_bytes += STORE_SESSION_CHANGE_BYTES;
+	*ret_session = open.session;
+	return append(appending, QR_ENTRY_SESSION, (struct qr_span){payload, size_bytes}, 0);
+}
+
+static void print_nodes(char text[NODES_TEXT_BYTES], qr_nodes nodes, const char *between)
+{
+	size_t at = 0;
+
+	text[0] = '\0';
+	while (nodes != 0) {
+		at += (size_t)snprintf(text + at, NODES_TEXT_BYTES - at, "%s%u",
+				       at == 0 ? "" : between, qr_nodes_take(&nodes));
+	}
+}
+
+/** docs/formats/control.md, group.host */
+static enum qr_error append_hosts(const struct appending *appending, qr_nodes hosts, qr_group group,
+				  const struct store_chunk *like)
+{
+	uint8_t payload[PAYLOAD_MAX] = {0};
+	uint8_t *body = payload + STORE_CHUNK_HEADER_BYTES;
+	struct store_chunk chunk = *like;
+	char nodes[NODES_TEXT_BYTES];
+	uint32_t length;
+
+	print_nodes(nodes, hosts, ",");
+	length = (uint32_t)snprintf((char *)body + sizeof(length), PAYLOAD_MAX / 2,
+				    "{\"v\":1,\"type\":\"group.host\",\"id\":\"decree-%u-%llu\","
+				    "\"by\":\"quorate restore --members\",\"at_ms\":%llu,"
+				    "\"args\":{\"group\":%u,\"nodes\":[%s]}}",
+				    group, (unsigned long long)appending->last->index + 1,
+				    (unsigned long long)(appending->time_ns / NS_PER_MS), group,
+				    nodes);
+	for (unsigned i = 0; i < sizeof(length); i++) /* little-endian */
+		body[i] = (uint8_t)(length >> 8 * i);
+	chunk.body_bytes = (uint32_t)sizeof(length) + length;
+	chunk.crc = qr_crc32c(0, body, chunk.body_bytes);
+	store_chunk_encode(payload, &chunk);
+	return append(appending, QR_ENTRY_DATA,
+		      (struct qr_span){payload, store_chunk_bytes(chunk.body_bytes)}, 1);
+}
+
+static enum qr_error append_records(const struct appending *appending,
+				    const struct tool_decree *decree)
+{
+	const struct tool_choice *choice = decree->choice;
+	struct store_chunk chunk = {.count = 1, .time_ns = appending->time_ns};
+	uint64_t gone = tool_choice_find(choice, CONTROL_GROUP)->session;
+	enum qr_error error = append_session(appending, gone, &chunk.session);
+
+	for (uint32_t i = 0; i < choice->group_count && error == QR_OK; i++) {
+		const struct tool_chosen *chosen = &choice->groups[i];
+
+		if (chosen->group < TOOL_CREATED_FIRST)
+			continue;
+		error = append_hosts(appending, voters_of(decree, chosen), chosen->group, &chunk);
+		chunk.sequence++;
+	}
+	return error;
+}
+
+enum qr_error tool_decree_write(const struct tool_decree *decree, struct tool_restored *restored,
+				uint64_t time_ns, struct store_prefix *last)
+{
+	const struct appending appending = {restored, time_ns, last};
+	const struct tool_chosen *chosen = tool_choice_find(decree->choice, restored->group.group);
+	enum qr_error error = append_voters(&appending, voters_of(decree, chosen));
+
+	if (error == QR_OK && restored->group.group == CONTROL_GROUP)
+		error = append_records(&appending, decree);
+	return error;
+}
+
+/* ---- for a person ---- */
+
+void tool_decree_print(const struct tool_decree *decree, qr_group group, bool is_cut)
+{
+	const struct tool_chosen *chosen = tool_choice_find(decree->choice, group);
+	const struct qr_configuration *before = &chosen->configuration;
+	qr_nodes missing = (before->voters | before->voters_outgoing) & ~chosen->nodes;
+	char text[NODES_TEXT_BYTES];
+
+	if (chosen->end.index == 0) {
+		(void)printf("group %u: NO ENTRY OF IT IS LEFT: its records were lost with the "
+			     "nodes. It starts empty with its original replicas, and gets no "
+			     "leader while most of them are gone: %s\n",
+			     group,
+			     group < TOOL_CREATED_FIRST
+				     ? "name others in the configuration before the nodes start"
+				     : "then delete it, and create it again");
+		return;
+	}
+	print_nodes(text, voters_of(decree, chosen), " ");
+	(void)printf("group %u: WITHOUT A VOTE, ITS VOTERS ARE NOW %s; ", group, text);
+	print_nodes(text, missing, " ");
+	if (qr_configuration_has_quorum(before, chosen->nodes)) {
+		(void)printf(
+			"enough previous voters for an election are here: nothing acknowledged "
+			"is lost%s\n",
+			is_cut ? ", except by the cut" : "");
+	} else if (chosen->nodes == 0) {
+		(void)printf("the newest records may be missing: its replicas were damaged or "
+			     "incomplete, or were backed up without --majority-lost\n");
+	} else {
+		(void)printf("what only %s had is lost, acknowledged or not\n", text);
+	}
+}

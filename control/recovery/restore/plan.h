@@ -1,0 +1,78 @@
+/* What a restore or a verification reads of one timeline (docs/formats/archive.md#a-restore). */
+#ifndef CTL_RECOVERY_RESTORE_PLAN_H
+#define CTL_RECOVERY_RESTORE_PLAN_H
+
+#include "control/recovery/restore/prefetch.h"
+#include "storage/format/backup.h"
+#include "storage/format/recall.h"
+
+#include <stdio.h>
+
+/** Consecutive entries of one partition in the spool. */
+struct tool_spooled {
+	uint64_t at_bytes;
+	uint64_t size_bytes; /* 0: there are none */
+};
+
+struct tool_planned {
+	struct archive_row row;	     /* with the base of an older point */
+	struct archive_buffer bases; /* of all points, descending, after tool_plan_load_bases */
+	struct tool_spooled
+		spooled;     /* the last run; each run is followed by the previous one's place */
+	bool recalls;	     /* the base has moved back, to include the offloaded records */
+	size_t first_object; /* its snapshots and volumes in the plan's `objects` */
+	size_t end_object;
+
+	/* Of the entries that were replayed: */
+	struct store_prefix kept; /* those up to the plan's time */
+	bool is_closed;
+	bool has_false_times;
+};
+
+/** The caller zeroes this, and sets the first fields. Its memory lasts until the program ends. */
+struct tool_plan {
+	const struct tool_options *options;
+	const char *folder; /* for the spool */
+	/** Gets the items of a backup for each log. A log may begin again. NULL: only verify. */
+	enum qr_error (*take)(void *context, struct store_backup_item *item, uint8_t *bytes);
+	void *context;
+	struct store_problem *problem; /* the cause of any error below */
+
+	struct tool_catalog catalog;
+	const struct tool_history *history;
+	uint64_t time_ns;
+	struct archive_point point; /* that gives the logs' ends */
+	struct archive_buffer logs; /* of struct tool_planned, ascending by group */
+	qr_group first_group;	    /* with --log: the new number of partition 0 */
+	struct tool_prefetch objects;
+	FILE *spool;  /* a file without a name, for the entries of bundles */
+	bool is_copy; /* the logs get another identity, under which they cannot read this archive */
+	bool has_bases;	  /* of all points */
+	bool has_bundles; /* the spool also has the entries that volumes should hold */
+	uint32_t faults;  /* damaged or missing objects; each was printed */
+};
+
+/** Choose the timeline, the time and the logs of a restore. */
+QR_MUST_USE enum qr_error tool_plan_choose(struct tool_plan *plan);
+QR_MUST_USE enum qr_error tool_plan_load_bases(struct tool_plan *plan);
+/** Returns NULL if the plan lacks the group. */
+struct tool_planned *tool_plan_find(const struct tool_plan *plan, qr_group group);
+/** Print a download's damage. Returns only those errors that end the command. */
+QR_MUST_USE enum qr_error tool_plan_judge(struct tool_plan *plan,
+					  const struct tool_download *download);
+/** Print the exceptions and the options for the other nodes. */
+void tool_plan_print(const struct tool_plan *plan);
+
+/** Pass all logs to `take`. */
+QR_MUST_USE enum qr_error tool_replay(struct tool_plan *plan);
+
+/** Read the bundles into a new spool. */
+QR_MUST_USE enum qr_error tool_spool_fill(struct tool_plan *plan);
+/** Pass the log's runs to `take`, the oldest first. */
+QR_MUST_USE enum qr_error
+tool_spool_read(struct tool_plan *plan, const struct tool_planned *log,
+		enum qr_error (*take)(void *context, struct qr_span entries), void *context);
+
+int tool_archive_verify(const struct tool_options *options);
+
+#endif

@@ -1,0 +1,117 @@
+/* The commands of quorate-log, and what they print with. */
+#ifndef CTL_RECOVERY_TOOL_H
+#define CTL_RECOVERY_TOOL_H
+
+#include "consensus/seal/keyring.h"
+#include "control/recovery/replica/replica.h"
+
+#define TOOL_DIRECTORIES_MAX 16
+#define TOOL_CREATED_FIRST 65536 /* groups of logs that were created while the cluster ran */
+#define TOOL_NS_PER_S UINT64_C(1000000000)
+/* A running node notes a commit in its slots within a second, and the journal adds another. */
+#define TOOL_LAG_NS (3 * TOOL_NS_PER_S)
+#define TOOL_RECENT_NS (300 * TOOL_NS_PER_S) /* a restore asks before it cuts further back */
+
+/** What a restore does for whole transactions. */
+enum tool_cut {
+	TOOL_CUT_DEFAULT,
+	TOOL_CUT_WHOLE,	  /* cut as far back as necessary */
+	TOOL_CUT_PARTIAL, /* cut as by default, and accept what stays torn */
+	TOOL_CUT_NONE,
+};
+
+struct tool_options {
+	const char *command;
+	uint32_t operand_count;
+	const char *operands[TOOL_DIRECTORIES_MAX]; /* directories; of `restore` files and one */
+	bool group_given;
+	qr_group group;
+	qr_index from;
+	uint64_t count; /* dump: at most that many; 0: all */
+	bool json;
+	const char *output;  /* backup: NULL: standard output */
+	bool majority_lost;  /* backup: take what nobody can say was committed, too */
+	bool up_to_damage;   /* backup: likewise, and a log that nobody can mend ends there */
+	qr_nodes members;    /* restore: the only voters from now on; none: those of the backup */
+	qr_node node;	     /* restore: 0: not given */
+	const char *cluster; /* restore: NULL: that of the backup */
+	bool check;	     /* restore: write nothing */
+	enum tool_cut cut;
+	struct seal_keyring keys; /* from --archive-key; empty without it */
+
+	/* For reading an archive; NULL or 0: not given. */
+	const char *archive;
+	const char *credentials;
+	const char *timeline;
+	uint64_t at_ns;
+	bool incomplete; /* partitions may end before that time */
+	const char *log; /* restore only this log, under new group numbers */
+	qr_group first_group;
+	bool yes;   /* archive retire: really delete */
+	bool force; /* archive retire: even if the timeline may be in use */
+};
+
+/* Exit statuses of a command. */
+#define TOOL_OK 0
+#define TOOL_FAILED 1
+#define TOOL_USAGE 2
+
+int tool_verify(const struct tool_options *options);
+int tool_diff(const struct tool_options *options);
+int tool_dump(const struct tool_options *options);
+int tool_backup(const struct tool_options *options);
+int tool_restore(const struct tool_options *options);
+
+/** Load an archive key file. Returns false after printing the reason. */
+bool tool_keys_load(const char *path, struct seal_keyring *ret_ring);
+int tool_create_key(const struct tool_options *options);
+
+/** What the snapshot files of a group are worth to a start. */
+struct tool_snapshots {
+	uint32_t sound;
+	uint32_t unfinished; /* what a crash leaves of a write, and a start does without */
+	enum qr_error error; /* QR_OK: none is damaged */
+	struct store_problem problem;
+};
+
+enum tool_snapshot_state {
+	TOOL_SNAPSHOT_UNUSED,
+	TOOL_SNAPSHOT_UNFINISHED,
+	TOOL_SNAPSHOT_HEADER_ONLY,
+	TOOL_SNAPSHOT_SOUND,
+};
+
+/** One of the files. */
+struct tool_snapshot {
+	enum tool_snapshot_state state;
+	uint32_t number;	      /* of the file */
+	struct store_snapshot header; /* HEADER_ONLY, SOUND */
+};
+
+/** What each file is by itself. Of a node that runs, an error may be a file that was being written.
+ */
+void tool_snapshots_read(const struct tool_replica *replica, uint64_t cluster,
+			 struct tool_snapshot ret_files[STORE_SNAPSHOTS],
+			 struct tool_snapshots *ret_snapshots);
+/** @param replica  open; its slots and segments are known. */
+void tool_snapshots_examine(const struct tool_replica *replica, uint64_t cluster,
+			    struct tool_snapshots *ret_snapshots);
+
+/** The latest snapshot at or below the log's start; NULL: the log begins with its first block. */
+const struct tool_snapshot *tool_snapshots_find_beginning(const struct tool_replica *replica,
+							  const struct tool_snapshot *files);
+/** Read a sound snapshot's whole blocks. Returns false if the node has overwritten it meanwhile. */
+bool tool_snapshot_load(const struct tool_replica *replica, const struct tool_snapshot *file,
+			uint8_t *bytes);
+
+/** TMPDIR, or else /var/tmp. */
+const char *tool_temporary_folder(void);
+/** Open a new file without a name. Returns -1 and sets errno if that fails. */
+int tool_temporary_file(const char *folder);
+
+/** A string of JSON with its quotes. */
+void tool_print_string(const char *text);
+/** "error: ..." on standard error. */
+void tool_complain(const char *text);
+
+#endif

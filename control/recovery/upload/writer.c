@@ -1,0 +1,82 @@
+/* Each write has a thread, which owns its `struct tool_write` until it is joined. */
+#include "control/recovery/upload/writer.h"
+
+#include "consensus/base/assert.h"
+
+static void *run(void *argument)
+{
+	struct tool_write *write = argument;
+	char name[ARCHIVE_NAME_BYTES];
+
+	write->object.size_bytes = 0;
+	if (write->plain.size_bytes != 0) {
+		write->error = archive_put(write->timeline, &write->object,
+					   archive_buffer_span(&write->plain), &write->problem);
+	} else {
+		write->error = archive_bucket_delete(
+			write->timeline->bucket,
+			archive_name(write->timeline, &write->object, name), &write->problem);
+	}
+	return NULL;
+}
+
+static void join(struct tool_writer *writer, struct tool_write *write)
+{
+	if (write->timeline == NULL)
+		return;
+	(void)pthread_join(write->thread, NULL);
+	write->timeline = NULL;
+	if (write->error == QR_OK) {
+		writer->uploaded_bytes += write->object.size_bytes;
+	} else if (writer->error == QR_OK) {
+		writer->error = write->error;
+		writer->problem = write->problem;
+	}
+}
+
+static struct tool_write *take_oldest(struct tool_writer *writer)
+{
+	struct tool_write *write = &writer->writes[writer->next++ % TOOL_WRITES_MAX];
+
+	join(writer, write);
+	write->plain.size_bytes = 0;
+	return write;
+}
+
+static void start(struct tool_writer *writer, struct tool_write *write,
+		  struct archive_object object)
+{
+	if (writer->error != QR_OK)
+		return;
+	write->object = object;
+	write->timeline = writer->timeline;
+	if (pthread_create(&write->thread, NULL, run, write) != 0) {
+		write->timeline = NULL;
+		writer->error =
+			store_problem_set(&writer->problem, QR_NO_MEMORY, "cannot start a thread");
+	}
+}
+
+void tool_writer_put(struct tool_writer *writer, struct archive_object object,
+		     struct archive_buffer *plain)
+{
+	struct tool_write *write = take_oldest(writer);
+	const struct archive_buffer spare = write->plain;
+
+	QR_ASSERT(plain->size_bytes != 0);
+	write->plain = *plain;
+	*plain = spare;
+	start(writer, write, object);
+}
+
+void tool_writer_delete(struct tool_writer *writer, struct archive_object object)
+{
+	start(writer, take_oldest(writer), object);
+}
+
+enum qr_error tool_writer_flush(struct tool_writer *writer)
+{
+	for (uint32_t w = 0; w < TOOL_WRITES_MAX; w++)
+		archive_buffer_fini(&take_oldest(writer)->plain);
+	return writer->error;
+}

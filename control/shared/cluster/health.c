@@ -1,0 +1,942 @@
+/*
+ * Judging a picture of the cluster. Every finding says what is wrong and what to do next.
+ */
+#include "control/shared/cluster/health.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/names.h"
+#include "control/shared/base/units.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define LONG_START_NS 60000000000u
+#define MEETING_NS 5000000000u /* nodes find each other within that after a start */
+#define RECOVERY_PAGE QUORATE_DOCDIR "/operations/recovery.md"
+
+void ctl_findings_add(struct ctl_findings *findings, const char *format, ...)
+{
+	va_list arguments;
+
+	findings->texts =
+		ctl_heap_resize(findings->texts, findings->count + 1, sizeof(*findings->texts));
+	va_start(arguments, format);
+	findings->texts[findings->count++] = ctl_names_expand(ctl_heap_vprint(format, arguments));
+	va_end(arguments);
+}
+
+void ctl_findings_fini(struct ctl_findings *findings)
+{
+	for (uint32_t i = 0; i < findings->count; i++)
+		free(findings->texts[i]);
+	free(findings->texts);
+	*findings = (struct ctl_findings){0};
+}
+
+char *ctl_health_group_name(const struct ctl_cluster *cluster, qr_group group)
+{
+	const struct wire_partition *partition = ctl_cluster_partition(cluster, group);
+
+	if (partition != NULL)
+		return ctl_heap_print("%s/%u", partition->name, partition->partition);
+	return group == 0 ? ctl_heap_print("control") : ctl_heap_print("group %u", group);
+}
+
+/* Who is there runs, and cannot serve us. */
+static void find_strange(const struct ctl_member *member, struct ctl_findings *findings)
+{
+	struct ctl_address_text address =
+		ctl_units_address(member->endpoint.ip, member->endpoint.port);
+
+	if (member->cores[0].strange == QR_DENIED) {
+		ctl_findings_add(
+			findings,
+			"node %u runs at %s, and refuses to report its status; log in ('quorate "
+			"login') with a role that may read nodes ('quorate auth can-i read nodes')",
+			member->endpoint.node, address.text);
+	} else if (member->cores[0].strange == QR_TIMED_OUT) {
+		ctl_findings_add(findings,
+				 "the state of node %u at %s is not known: this command got no "
+				 "ticket in time; start a control daemon, or use the cluster's key",
+				 member->endpoint.node, address.text);
+	} else if (member->cores[0].strange == QR_STALE ||
+		   member->cores[0].strange == QR_NOT_FOUND) {
+		ctl_findings_add(findings,
+				 "node %u runs at %s, and has %s; copy the cluster's key file "
+				 "there, for the "
+				 "node's user and with mode 0600",
+				 member->endpoint.node, address.text,
+				 member->cores[0].strange == QR_STALE ? "another key" : "no key");
+	} else if (member->cores[0].strange == QR_VERSION) {
+		ctl_findings_add(findings,
+				 "node %u is unreachable: the process at %s speaks another version "
+				 "of the protocol; use the same release of Quorate there and here",
+				 member->endpoint.node, address.text);
+	} else {
+		ctl_findings_add(findings,
+				 "node %u is unreachable: a node of another cluster answers at %s; "
+				 "check the address, and the cluster's name",
+				 member->endpoint.node, address.text);
+	}
+}
+
+static qr_nodes strangers(const struct ctl_cluster *cluster)
+{
+	qr_nodes nodes = 0;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		if (cluster->members[i].cores[0].strange != QR_OK)
+			nodes |= qr_nodes_of(cluster->members[i].endpoint.node);
+	}
+	return nodes;
+}
+
+/* Whether a node that does not answer us led, or followed, one that does, a moment ago. */
+static bool is_heard(const struct ctl_cluster *cluster, qr_node node)
+{
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *replica = &cluster->replicas[i];
+		const struct wire_health_peer *follower = ctl_cluster_follower(replica, node);
+
+		if (replica->node != node &&
+		    (replica->group.leader == node || (follower != NULL && follower->follows)))
+			return true;
+	}
+	return false;
+}
+
+static void find_away(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		const struct ctl_member *member = &cluster->members[i];
+		uint32_t present = ctl_cluster_present(member);
+		struct ctl_address_text address =
+			ctl_units_address(member->endpoint.ip, member->endpoint.port);
+
+		if (present == member->endpoint.cores ||
+		    (present == 0 && !ctl_cluster_uses(cluster, member->endpoint.node)))
+			continue; /* nothing is missing where no log is: it was not started yet */
+		if (present > 0) {
+			ctl_findings_add(
+				findings,
+				"node %u answers on %u of %u cores: see its log for the others",
+				member->endpoint.node, present, member->endpoint.cores);
+		} else if (member->cores[0].strange != QR_OK) {
+			find_strange(member, findings);
+		} else if (qr_ip_is_loopback(member->endpoint.ip) &&
+			   is_heard(cluster, member->endpoint.node)) {
+			ctl_findings_add(findings,
+					 "node %u is unreachable: nothing listens at %s; start its "
+					 "quorated, or, if it runs on another machine, set its "
+					 "'host' to an address that others reach",
+					 member->endpoint.node, address.text);
+		} else if (member->cores[0].refused) {
+			ctl_findings_add(
+				findings,
+				"node %u is unreachable: nothing listens at %s; start its quorated",
+				member->endpoint.node, address.text);
+		} else {
+			ctl_findings_add(findings,
+					 "node %u is unreachable: no answer from %s; is the "
+					 "machine up, quorated running, the network open?",
+					 member->endpoint.node, address.text);
+		}
+	}
+}
+
+static void find_cut_off(const struct ctl_member *member, struct ctl_findings *findings)
+{
+	unsigned cores = 0;
+
+	for (uint8_t core = 0; core < member->endpoint.cores; core++)
+		cores += member->cores[core].network >= WIRE_NETWORK_CUT_OFF;
+	if (!ctl_cluster_is_cut_off(member))
+		return;
+	ctl_findings_add(findings, "node %u %s%s; run 'quorate doctor --network'",
+			 member->endpoint.node, wire_network_texts[ctl_cluster_network(member)],
+			 cores < member->endpoint.cores ? " (on some of its cores)" : "");
+}
+
+/* The word in front of the numbers of these nodes. */
+static const char *some(qr_nodes nodes)
+{
+	return qr_nodes_count(nodes) == 1 ? "node" : "the nodes";
+}
+
+/* A group without a leader, of which nobody who answers knows the members. */
+static void find_unknown(const struct wire_partition *partition, qr_nodes present, qr_nodes lost,
+			 struct ctl_findings *findings)
+{
+	struct ctl_nodes_text away = ctl_units_nodes(partition->replicas & ~present);
+
+	if ((partition->replicas & ~present) == 0 && lost != 0) {
+		ctl_findings_add(findings,
+				 "%s/%u has no leader: it was lost on node %s, and no other node "
+				 "has it; mount "
+				 "the disk there, or restore the log from a backup",
+				 partition->name, partition->partition, ctl_units_nodes(lost).text);
+		return;
+	}
+	if ((partition->replicas & ~present) == 0) {
+		ctl_findings_add(findings,
+				 "%s/%u has no leader: its nodes answer, and have not opened it "
+				 "yet; try again",
+				 partition->name, partition->partition);
+		return;
+	}
+	ctl_findings_add(findings, "%s/%u has no leader: none of its members answers; start %s %s",
+			 partition->name, partition->partition,
+			 some(partition->replicas & ~present), away.text);
+}
+
+/**
+ * @param keeps    one without its hard state has its log still, and may be the only one.
+ * @param strange  one that is away runs, and cannot serve us.
+ */
+static const char *what_helps(bool can_elect, bool all_answer, bool keeps, bool strange)
+{
+	if (can_elect)
+		return "; an election may be under way: try again";
+	if (strange)
+		return "; see the problems of the unreachable nodes";
+	if (!all_answer)
+		return "; start the unreachable nodes";
+	if (keeps) {
+		return "; the others have lost their hard state, and keep their logs: see 'Without "
+		       "hard state' in " QUORATE_DOCDIR "/operations/lost-majority.md";
+	}
+	return "; the others have lost their data: see 'The majority is lost' in " RECOVERY_PAGE;
+}
+
+static bool is_founding(const struct ctl_replica *replica)
+{
+	return replica->has_health && replica->health.stage == WIRE_HEALTH_FOUNDING;
+}
+
+/* Whom replicas that have nothing ask whether the log is new. */
+static qr_nodes awaited_founders(const struct ctl_cluster *cluster, qr_group group)
+{
+	qr_nodes nodes = 0;
+
+	CTL_FOR_REPLICAS (replica, cluster, group) {
+		if (is_founding(replica))
+			nodes |= replica->health.waits_for;
+	}
+	return nodes;
+}
+
+/* Whom a node asks whether its directory is new. Each of its cores knows that of its own logs. */
+static qr_nodes awaited_by(const struct ctl_cluster *cluster, qr_node node)
+{
+	qr_nodes nodes = 0;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *replica = &cluster->replicas[i];
+
+		if (replica->node == node && is_founding(replica))
+			nodes |= replica->health.waits_for;
+	}
+	return nodes;
+}
+
+/* A log that only one node has: that one cannot tell whether it has lost it. False: it can. */
+static bool find_lone_founder(const struct ctl_cluster *cluster,
+			      const struct wire_partition *partition, struct ctl_findings *findings)
+{
+	const struct ctl_replica *replica;
+	qr_nodes hosts = partition->replicas;
+	struct ctl_nodes_text nodes;
+	qr_nodes awaited;
+	qr_node node;
+
+	if (qr_nodes_count(hosts) != 1)
+		return false;
+	node = qr_nodes_take(&hosts);
+	replica = ctl_cluster_replica(cluster, partition->group, node);
+	if (replica == NULL || !is_founding(replica))
+		return false;
+	awaited = awaited_by(cluster, node);
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		if (ctl_cluster_present(&cluster->members[i]) > 0)
+			awaited &= ~qr_nodes_of(cluster->members[i].endpoint.node);
+	}
+	if (awaited == 0) {
+		ctl_findings_add(findings,
+				 "%s/%u is new: its node is contacting the others; try again",
+				 partition->name, partition->partition);
+		return true;
+	}
+	nodes = ctl_units_nodes(awaited);
+	ctl_findings_add(
+		findings,
+		"%s/%u is on node %u alone, whose directory is empty: whether it was lost is known "
+		"when node %u has heard from %s %s; start quorated there, or, if no node of this "
+		"cluster has ever served, restart node %u with --new-cluster",
+		partition->name, partition->partition, node, node, some(awaited), nodes.text, node);
+	return true;
+}
+
+/* It has no leader yet, for a reason. False: for another one. */
+static bool find_founding(const struct ctl_cluster *cluster, const struct wire_partition *partition,
+			  struct ctl_findings *findings)
+{
+	qr_nodes awaited = awaited_founders(cluster, partition->group);
+	struct ctl_nodes_text nodes;
+
+	if (awaited == 0)
+		return false;
+	CTL_FOR_REPLICAS (replica, cluster, partition->group)
+		awaited &= ~qr_nodes_of(replica->node);
+	if (awaited == 0) {
+		ctl_findings_add(findings,
+				 "%s/%u is new: its nodes are finding each other; try again",
+				 partition->name, partition->partition);
+		return true;
+	}
+	nodes = ctl_units_nodes(awaited);
+	ctl_findings_add(
+		findings,
+		"%s/%u has no leader: it is new where it was started, and it is not known whether "
+		"%s "
+		"%s had it before; start quorated there, or, if no node of this cluster has ever "
+		"served, restart one of the others with --new-cluster",
+		partition->name, partition->partition, some(awaited), nodes.text);
+	return true;
+}
+
+static void report_lone_loss(const struct wire_partition *partition, qr_node node,
+			     struct ctl_findings *findings)
+{
+	ctl_findings_add(findings,
+			 "%s/%u has no leader: node %u, its only voter, may have lost "
+			 "acknowledged records: see 'A journal is damaged' in " RECOVERY_PAGE,
+			 partition->name, partition->partition, node);
+}
+
+/* Report a replica that withholds its vote (consensus/raft/doubt.c). False: there is none. */
+static bool find_doubt(const struct ctl_cluster *cluster, const struct wire_partition *partition,
+		       struct ctl_findings *findings)
+{
+	CTL_FOR_REPLICAS (replica, cluster, partition->group) {
+		qr_nodes awaited = replica->health.waits_for;
+
+		if (!replica->has_health || replica->health.stage != WIRE_HEALTH_NORMAL ||
+		    awaited == 0)
+			continue;
+		if (awaited == qr_nodes_of(replica->node)) {
+			report_lone_loss(partition, replica->node, findings);
+			return true;
+		}
+		ctl_findings_add(
+			findings,
+			"%s/%u has no leader: node %u has cut off entries that it may have "
+			"acknowledged, and waits for %s %s, which may have them; start quorated "
+			"there, with an empty directory if the data is lost: see 'A log waits "
+			"after a crash' in " RECOVERY_PAGE,
+			partition->name, partition->partition, replica->node, some(awaited),
+			ctl_units_nodes(awaited).text);
+		return true;
+	}
+	return false;
+}
+
+/* A node cannot open it: find_conditions() says why. */
+static bool is_refused(const struct ctl_cluster *cluster, qr_group group)
+{
+	CTL_FOR_REPLICAS (replica, cluster, group) {
+		if (replica->group.condition != QR_OK && replica->group.condition != QR_BUSY)
+			return true;
+	}
+	return false;
+}
+
+static unsigned election_quorum(const struct qr_configuration *members)
+{
+	return qr_quorums_of(qr_nodes_count(members->voters), members->rules.commit_quorum)
+		.election;
+}
+
+static void report_quorum(const struct wire_partition *partition,
+			  const struct qr_configuration *members, unsigned able,
+			  const char *next_step, struct ctl_findings *findings)
+{
+	unsigned voters = qr_nodes_count(members->voters);
+	unsigned needed = election_quorum(members);
+
+	if (voters == 1) {
+		ctl_findings_add(findings, "%s/%u has no leader: its only voter %s%s",
+				 partition->name, partition->partition,
+				 able == 1 ? "answers" : "is unavailable", next_step);
+		return;
+	}
+	ctl_findings_add(findings,
+			 "%s/%u has no leader: %u of its %u voters answer, %u %s needed%s",
+			 partition->name, partition->partition, able, voters, needed,
+			 needed == 1 ? "is" : "are", next_step);
+}
+
+/* Groups that somebody hosts or the logs name, each once, in order. */
+static void find_leaderless(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	qr_nodes strange = strangers(cluster);
+
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		const struct wire_partition *partition = &cluster->partitions[i];
+		const struct qr_configuration *members =
+			ctl_cluster_members(cluster, partition->group);
+		qr_nodes present = 0;
+		qr_nodes lost = 0;
+		unsigned voters;
+		unsigned needed;
+		unsigned able;
+		bool keeps = false;
+
+		if (ctl_cluster_leader(cluster, partition->group) != NULL ||
+		    find_lone_founder(cluster, partition, findings) ||
+		    find_founding(cluster, partition, findings))
+			continue;
+		CTL_FOR_REPLICAS (replica, cluster, partition->group) {
+			present |= qr_nodes_of(replica->node);
+			if (replica->group.role != WIRE_ROLE_NON_VOTER)
+				continue;
+			lost |= qr_nodes_of(replica->node);
+			keeps = keeps || replica->group.condition != QR_OK;
+		}
+		if (members == NULL) {
+			/* of a log of strangers nothing is known, and why has been said */
+			if ((partition->replicas & strange) == 0 &&
+			    !is_refused(cluster, partition->group))
+				find_unknown(partition, present, lost, findings);
+			continue;
+		}
+		present &= members->voters;
+		voters = qr_nodes_count(members->voters);
+		needed = election_quorum(members);
+		able = qr_nodes_count(present & ~lost);
+		if (able >= needed && find_doubt(cluster, partition, findings))
+			continue;
+		if (voters == 1 && (present & lost) != 0 && !keeps) {
+			report_lone_loss(partition, qr_nodes_take(&present), findings);
+			continue;
+		}
+		report_quorum(partition, members, able,
+			      what_helps(able >= needed, present == members->voters, keeps,
+					 (members->voters & strange) != 0),
+			      findings);
+	}
+}
+
+/* Whether the node's core of the group has told of all that it has, and this is not among it. */
+static bool lacks(const struct ctl_cluster *cluster, const struct ctl_member *member,
+		  qr_group group)
+{
+	const struct ctl_core *core = &member->cores[group % member->endpoint.cores];
+
+	return core->answered &&
+	       core->status.first + core->status.group_count >= core->status.total &&
+	       ctl_cluster_replica(cluster, group, member->endpoint.node) == NULL;
+}
+
+/* Voters that count, and hold nothing: a node cannot open a log that was made, and is well else. */
+static void find_missing(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		const struct wire_partition *partition = &cluster->partitions[i];
+		const struct qr_configuration *members =
+			ctl_cluster_members(cluster, partition->group);
+
+		for (uint32_t m = 0; members != NULL && m < cluster->member_count; m++) {
+			const struct ctl_member *member = &cluster->members[m];
+
+			if (!qr_nodes_has(members->voters, member->endpoint.node) ||
+			    !lacks(cluster, member, partition->group))
+				continue;
+			ctl_findings_add(findings,
+					 "%s/%u on node %u is missing, though it is a voter: a new "
+					 "log appears within seconds; otherwise the log of its "
+					 "quorate-controld says why",
+					 partition->name, partition->partition,
+					 member->endpoint.node);
+		}
+	}
+}
+
+/* Of the core that has the group. */
+static qr_ns uptime_of(const struct ctl_cluster *cluster, const struct ctl_replica *replica)
+{
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		const struct ctl_member *member = &cluster->members[i];
+
+		if (member->endpoint.node == replica->node) {
+			return member->cores[replica->group.group % member->endpoint.cores]
+				.status.uptime_ns;
+		}
+	}
+	return 0;
+}
+
+/* It reads its log, as after each start; that ends, unless the disk does not answer. */
+static void find_starting(const struct ctl_cluster *cluster, const struct ctl_replica *replica,
+			  struct ctl_findings *findings)
+{
+	char *name = ctl_health_group_name(cluster, replica->group.group);
+	qr_ns uptime_ns = uptime_of(cluster, replica);
+
+	if (uptime_ns < LONG_START_NS) {
+		ctl_findings_add(findings, "%s on node %u is starting: it reads its log; try again",
+				 name, replica->node);
+	} else {
+		ctl_findings_add(findings,
+				 "%s on node %u has been reading its log for %s; unless the log is "
+				 "large, look "
+				 "at its disk (dmesg)",
+				 name, replica->node, ctl_units_span(uptime_ns).text);
+	}
+	free(name);
+}
+
+static const char *advice(enum qr_error condition)
+{
+	if (condition == QR_NO_SPACE)
+		return "free space on its device; it resumes automatically";
+	if (condition == QR_CORRUPT) {
+		return "stop that node and run 'quorate verify' on its data directory; then see "
+		       "'A damaged entry stops a log' in " RECOVERY_PAGE;
+	}
+	if (condition == QR_CONFIG) {
+		return "its log was created with other replicas, segments or strides, or has more "
+		       "sessions, than its configuration says: put those back";
+	}
+	return "restart that node, and look at its disk (dmesg) if it happens again";
+}
+
+static void find_conditions(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *replica = &cluster->replicas[i];
+		enum qr_error condition = (enum qr_error)replica->group.condition;
+		char *name;
+
+		if (condition == QR_OK || replica->group.role == WIRE_ROLE_NON_VOTER)
+			continue;
+		if (condition == QR_BUSY && is_founding(replica))
+			continue; /* it has been said for whom it waits */
+		if (condition == QR_BUSY) {
+			find_starting(cluster, replica, findings);
+			continue;
+		}
+		name = ctl_health_group_name(cluster, replica->group.group);
+		ctl_findings_add(findings, "%s on node %u: %s; %s", name, replica->node,
+				 qr_error_text(condition), advice(condition));
+		free(name);
+	}
+}
+
+/* The replicas that `replica` waits for, and that have lost their own hard state. */
+static qr_nodes awaited_non_voters(const struct ctl_cluster *cluster,
+				   const struct ctl_replica *replica)
+{
+	qr_nodes nodes = 0;
+
+	CTL_FOR_REPLICAS (other, cluster, replica->group.group) {
+		if (other->group.role == WIRE_ROLE_NON_VOTER)
+			nodes |= qr_nodes_of(other->node);
+	}
+	return nodes & replica->health.waits_for;
+}
+
+/* True if the group has no leader, and too few voters have kept their data to elect one. */
+static bool is_majority_lost(const struct ctl_cluster *cluster, qr_group group,
+			     const struct qr_configuration *members)
+{
+	qr_nodes intact = members->voters;
+
+	CTL_FOR_REPLICAS (replica, cluster, group) {
+		if (replica->group.role == WIRE_ROLE_NON_VOTER && replica->group.condition == QR_OK)
+			intact &= ~qr_nodes_of(replica->node);
+	}
+	return ctl_cluster_leader(cluster, group) == NULL &&
+	       qr_nodes_count(intact) < election_quorum(members);
+}
+
+/* What it waits for, besides being filled; where that is known. */
+static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_replica *replica,
+			   struct ctl_findings *findings)
+{
+	char *name = ctl_health_group_name(cluster, replica->group.group);
+	struct ctl_nodes_text nodes = ctl_units_nodes(replica->health.waits_for);
+	const struct qr_configuration *members = ctl_cluster_members(cluster, replica->group.group);
+	qr_nodes lost = awaited_non_voters(cluster, replica);
+	const char *cause = members != NULL && qr_nodes_has(members->learners, replica->node)
+				    ? "started as an empty learner"
+				    : "has lost its hard state";
+	const char *kept = replica->group.condition == QR_OK
+				   ? ""
+				   : "; it keeps its data until another node leads";
+
+	if (members != NULL && is_majority_lost(cluster, replica->group.group, members)) {
+		/* find_leaderless() reports the loss of an only voter. */
+		if (qr_nodes_count(members->voters) > 1) {
+			ctl_findings_add(findings,
+					 "%s on node %u %s and cannot be filled, because the "
+					 "majority's data is lost: see 'The majority is lost' "
+					 "in " RECOVERY_PAGE,
+					 name, replica->node, cause);
+		}
+	} else if (!replica->has_health) {
+		ctl_findings_add(
+			findings,
+			"%s on node %u %s and does not vote until it is filled and has heard from "
+			"all other nodes: check that they run%s",
+			name, replica->node, cause, kept);
+	} else if (lost != 0 && ctl_cluster_leader(cluster, replica->group.group) != NULL) {
+		ctl_findings_add(
+			findings,
+			"%s on node %u has lost its hard state and does not vote, because it "
+			"cannot ask %s %s, which lost it too: take all but one of them out with "
+			"'quorate member remove', and add them again when that one votes",
+			name, replica->node, some(lost), ctl_units_nodes(lost).text);
+	} else if (replica->health.waits_for != 0) {
+		ctl_findings_add(
+			findings,
+			"%s on node %u %s and does not vote until it is filled and has heard from "
+			"%s %s: check that quorated runs there%s",
+			name, replica->node, cause, some(replica->health.waits_for), nodes.text,
+			kept);
+	} else {
+		ctl_findings_add(findings,
+				 "%s on node %u %s and does not vote until it is filled: that is "
+				 "under way%s",
+				 name, replica->node, cause, kept);
+	}
+	free(name);
+}
+
+static bool is_learning(const struct ctl_cluster *cluster, const struct ctl_replica *replica)
+{
+	const struct ctl_replica *leader = ctl_cluster_leader(cluster, replica->group.group);
+	const struct wire_health_peer *peer =
+		leader != NULL ? ctl_cluster_follower(leader, replica->node) : NULL;
+
+	return peer != NULL && peer->follows && replica->group.commit < leader->group.commit &&
+	       qr_nodes_has(leader->group.configuration.learners, replica->node);
+}
+
+static void find_non_voters(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *replica = &cluster->replicas[i];
+
+		/* Who was removed and hosts it again belongs to nobody yet: nothing is wrong. */
+		if (replica->group.role == WIRE_ROLE_NON_VOTER && !is_learning(cluster, replica) &&
+		    !qr_configuration_is_waiting(&replica->group.configuration))
+			find_non_voter(cluster, replica, findings);
+	}
+}
+
+/* ---- replicas that do not follow ---- */
+
+enum failing {
+	FAILING_NOT, /* it follows, or another finding says why it does not */
+	FAILING_DEAF,
+	FAILING_STUCK,
+};
+
+/* By its own word. */
+static bool hears(const struct ctl_replica *replica, const struct ctl_replica *leader)
+{
+	return replica->group.leader == leader->node && replica->group.term == leader->group.term;
+}
+
+/* Where the leader tells of it. */
+static bool is_connected(const struct ctl_replica *leader, qr_node node)
+{
+	for (uint32_t i = 0; i < leader->group.peer_count; i++) {
+		if (leader->group.peers[i].node == node)
+			return leader->group.peers[i].connected;
+	}
+	return true;
+}
+
+static enum failing judge(const struct ctl_replica *leader, const struct ctl_replica *replica)
+{
+	const struct wire_health_peer *follower = ctl_cluster_follower(leader, replica->node);
+	bool heard = is_connected(leader, replica->node);
+
+	if (leader == replica || replica->group.condition != QR_OK ||
+	    replica->group.role == WIRE_ROLE_NON_VOTER ||
+	    !qr_nodes_has(qr_configuration_members(&leader->group.configuration), replica->node))
+		return FAILING_NOT;
+	if (follower == NULL)
+		return heard || hears(replica, leader) ? FAILING_NOT : FAILING_DEAF;
+	if (follower->follows)
+		return FAILING_NOT;
+	return heard && hears(replica, leader) ? FAILING_STUCK : FAILING_DEAF;
+}
+
+/** Partitions of a node that fail alike: a cut cable is one problem. */
+struct failure {
+	const struct ctl_replica *replica; /* the first of them */
+	const struct ctl_replica *leader;
+	uint32_t count;
+	char *what;
+};
+
+/*
+ * Nodes of a machine meet at a socket of the one with the lower number, in run_dir. Who cleans up
+ * there does not disturb them, but the next one that starts finds nobody.
+ */
+static bool find_socketless(const struct ctl_cluster *cluster, const struct failure *failure,
+			    struct ctl_findings *findings)
+{
+	qr_node node = failure->replica->node;
+	qr_node leader = failure->leader->node;
+	qr_node low = node < leader ? node : leader;
+	char *path;
+	bool gone;
+
+	if (cluster->run_dir[0] == '\0')
+		return false;
+	path = ctl_heap_print("%s/memif-%u-%u.sock", cluster->run_dir, low,
+			      node < leader ? leader : node);
+	gone = access(path, F_OK) != 0 && errno == ENOENT;
+	if (gone) {
+		ctl_findings_add(findings,
+				 "%s on node %u does not follow node %u, which leads: they meet at "
+				 "%s, and that socket was removed; restart quorated of node %u "
+				 "(systemctl restart quorated@%u)",
+				 failure->what, node, leader, path, low, low);
+	}
+	free(path);
+	return gone;
+}
+
+static void find_deaf(const struct ctl_cluster *cluster, const struct failure *failure,
+		      struct ctl_findings *findings)
+{
+	qr_node node = failure->replica->node;
+	qr_node leader = failure->leader->node;
+
+	if (find_socketless(cluster, failure, findings))
+		return;
+	if (uptime_of(cluster, failure->replica) < MEETING_NS ||
+	    uptime_of(cluster, failure->leader) < MEETING_NS) {
+		ctl_findings_add(findings,
+				 "%s on node %u does not hear node %u yet, as one of them has just "
+				 "started; try again",
+				 failure->what, node, leader);
+		return;
+	}
+	ctl_findings_add(findings,
+			 "%s on node %u does not follow node %u, which leads: both run, but what "
+			 "one sends does not reach the other; check whether the link was closed "
+			 "(quorate link list), and look at the network between them "
+			 "(quorate doctor --network)",
+			 failure->what, node, leader);
+}
+
+static void find_stuck(const struct failure *failure, struct ctl_findings *findings)
+{
+	qr_node node = failure->replica->node;
+	uint64_t lag_bytes = ctl_cluster_lag(failure->leader, node);
+
+	ctl_findings_add(findings,
+			 "%s on node %u does not follow node %u, which leads: it has made no "
+			 "progress for a while, %s behind; run 'quorate doctor' there, and restart "
+			 "its quorated (systemctl restart quorated@%u)",
+			 failure->what, node, failure->leader->node,
+			 lag_bytes == WIRE_LAG_UNKNOWN ? "an unknown amount"
+						       : ctl_units_bytes((double)lag_bytes).text,
+			 node);
+}
+
+static void tell_failure(const struct ctl_cluster *cluster, struct failure *failure, bool is_deaf,
+			 struct ctl_findings *findings)
+{
+	char *name = ctl_health_group_name(cluster, failure->replica->group.group);
+
+	failure->what = failure->count == 1
+				? ctl_heap_print("%s", name)
+				: ctl_heap_print("%s (and %u more)", name, failure->count - 1);
+	if (is_deaf) {
+		find_deaf(cluster, failure, findings);
+	} else {
+		find_stuck(failure, findings);
+	}
+	free(failure->what);
+	free(name);
+}
+
+static void find_followers(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	struct failure failures[QR_NODE_MAX + 1][FAILING_STUCK + 1] = {0};
+	const struct ctl_replica *leader = NULL;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *replica = &cluster->replicas[i];
+		struct failure *failure;
+
+		if (i == 0 || replica[-1].group.group != replica->group.group)
+			leader = ctl_cluster_leader(cluster, replica->group.group);
+		if (leader == NULL)
+			continue;
+		failure = &failures[replica->node][judge(leader, replica)];
+		if (failure->count++ == 0) {
+			failure->replica = replica;
+			failure->leader = leader;
+		}
+	}
+	for (unsigned node = 1; node <= QR_NODE_MAX; node++) {
+		for (unsigned failing = FAILING_DEAF; failing <= FAILING_STUCK; failing++) {
+			if (failures[node][failing].count != 0) {
+				tell_failure(cluster, &failures[node][failing],
+					     failing == FAILING_DEAF, findings);
+			}
+		}
+	}
+}
+
+/* The voters that follow the leader and may vote, and the leader itself. */
+static qr_nodes electors_of(const struct ctl_cluster *cluster, const struct ctl_replica *leader)
+{
+	qr_nodes nodes = qr_nodes_of(leader->node);
+
+	for (uint32_t i = 0; leader->has_health && i < leader->health.peer_count; i++) {
+		if (leader->health.peers[i].follows)
+			nodes |= qr_nodes_of(leader->health.peers[i].node);
+	}
+	CTL_FOR_REPLICAS (replica, cluster, leader->group.group) {
+		if (!leader->has_health && hears(replica, leader))
+			nodes |= qr_nodes_of(replica->node);
+		if (replica->group.role == WIRE_ROLE_NON_VOTER)
+			nodes &= ~qr_nodes_of(replica->node);
+	}
+	return nodes;
+}
+
+/* A small commit quorum lets a leader serve with fewer voters than an election needs. */
+static void find_irreplaceable(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		const struct wire_partition *partition = &cluster->partitions[i];
+		const struct ctl_replica *leader = ctl_cluster_leader(cluster, partition->group);
+		const struct qr_configuration *members;
+		qr_nodes able;
+		qr_nodes away;
+
+		if (leader == NULL)
+			continue;
+		members = &leader->group.configuration;
+		able = electors_of(cluster, leader);
+		away = (members->voters | members->voters_outgoing) & ~able;
+		if (!qr_configuration_can_commit(members, able) ||
+		    qr_configuration_has_quorum(members, able))
+			continue;
+		ctl_findings_add(
+			findings,
+			"%s/%u accepts appends, but too few voters are left to elect another "
+			"leader; do not restart node %u, and bring back %s %s",
+			partition->name, partition->partition, leader->node, some(away),
+			ctl_units_nodes(away).text);
+	}
+}
+
+/* ---- what replicas say of themselves ---- */
+
+/* All replicas tell the same of it, as soon as they know: the first that does is enough. */
+static void find_diverged(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	qr_group told = UINT32_MAX;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *replica = &cluster->replicas[i];
+		const struct wire_health_group *health = &replica->health;
+		struct ctl_nodes_text nodes = ctl_units_nodes(health->diverged);
+		char *name;
+
+		if (!replica->has_health || health->diverged == 0 || told == health->group)
+			continue;
+		told = health->group;
+		name = ctl_health_group_name(cluster, health->group);
+		ctl_findings_add(
+			findings,
+			"%s HAS DIVERGED on %s %s: what was committed there is not what the other "
+			"replicas have, from record %llu (entry %llu) on or earlier; keep a copy "
+			"of its data, find the correct replica with 'quorate diff', and replace "
+			"the wrong replica ('quorate member replace')",
+			name, some(health->diverged), nodes.text,
+			(unsigned long long)health->differs_offset,
+			(unsigned long long)health->differs_index);
+		free(name);
+	}
+}
+
+char *ctl_health_compaction_cause(enum qr_error error, qr_offset obstacle)
+{
+	const char *step = "check the partition's replicas and the daemon's memory";
+
+	if (obstacle != UINT64_MAX) {
+		return ctl_heap_print(
+			"it stops at offset %llu, %s, or trim the log",
+			(unsigned long long)obstacle,
+			error == QR_TOO_LARGE
+				? "whose record exceeds record_max; upgrade the node"
+				: "whose batch cannot be decoded; install its compression library");
+	}
+	if (error == QR_AGAIN) {
+		return ctl_heap_print("no control daemon has looked at it for 10 minutes; start "
+				      "quorate-controld there, or check its load");
+	}
+	if (error == QR_NO_SPACE)
+		step = "free space for one more copy of the live data";
+	if (error == QR_UNSUPPORTED)
+		step = "upgrade and start all nodes of the log";
+	return ctl_heap_print("%s; %s", qr_error_text(error), step);
+}
+
+/* One finding for each node and cause, however many partitions share them. */
+static void find_compactions(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	qr_nodes told[UINT8_MAX + 1] = {0};
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *leader = &cluster->replicas[i];
+		uint8_t error = leader->health.compaction_error;
+		uint32_t more = 0;
+		char *cause;
+		char *name;
+
+		if (error == QR_OK || qr_nodes_has(told[error], leader->node))
+			continue;
+		told[error] |= qr_nodes_of(leader->node);
+		for (uint32_t j = i + 1; j < cluster->replica_count; j++) {
+			more += cluster->replicas[j].node == leader->node &&
+				cluster->replicas[j].health.compaction_error == error;
+		}
+		name = ctl_health_group_name(cluster, leader->group.group);
+		if (more != 0)
+			ctl_heap_add(&name, " (and %u more)", more);
+		cause = ctl_health_compaction_cause((enum qr_error)error, leader->health.obstacle);
+		ctl_findings_add(findings, "the compaction of %s fails on node %u: %s", name,
+				 leader->node, cause);
+		free(cause);
+		free(name);
+	}
+}
+
+void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings)
+{
+	*ret_findings = (struct ctl_findings){0};
+	find_away(cluster, ret_findings);
+	for (uint32_t i = 0; i < cluster->member_count; i++)
+		find_cut_off(&cluster->members[i], ret_findings);
+	find_leaderless(cluster, ret_findings);
+	find_irreplaceable(cluster, ret_findings);
+	find_missing(cluster, ret_findings);
+	find_conditions(cluster, ret_findings);
+	find_non_voters(cluster, ret_findings);
+	find_followers(cluster, ret_findings);
+	find_diverged(cluster, ret_findings);
+	find_compactions(cluster, ret_findings);
+}

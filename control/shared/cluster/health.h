@@ -1,0 +1,28 @@
+/*
+ * Whether a cluster is well, and in words why not. The judgement behind exit code 3.
+ */
+#ifndef CTL_CLUSTER_HEALTH_H
+#define CTL_CLUSTER_HEALTH_H
+
+#include "control/shared/cluster/cluster.h"
+
+struct ctl_findings {
+	uint32_t count;
+	char **texts;
+};
+
+/** Why the cluster is unhealthy: nodes away, groups without a leader, damaged stores. Empty: well.
+ */
+void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings);
+/** What weakens its promises though it works: durability and direct I/O switched off. */
+void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings);
+void ctl_findings_add(struct ctl_findings *findings, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+void ctl_findings_fini(struct ctl_findings *findings);
+
+/** "demo/0" for a person; "group 7" where the log is not known; to free(). */
+char *ctl_health_group_name(const struct ctl_cluster *cluster, qr_group group);
+/** Why a compaction fails, and what to do, from the fields of wire_health_group; to free(). */
+char *ctl_health_compaction_cause(enum qr_error error, qr_offset obstacle);
+
+#endif

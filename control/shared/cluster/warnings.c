@@ -1,0 +1,244 @@
+/* Finds what weakens a working cluster's promises (health.h). Owns nothing. */
+#include "control/shared/base/heap.h"
+#include "control/shared/base/units.h"
+#include "control/shared/cluster/health.h"
+#include "control/shared/cluster/rules.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define MINUTE_NS 60000000000u
+#define CLOCK_OFFSET_NS 1000000000 /* clocks that are further apart deserve a word */
+#define SECOND_NS 1000000000ull
+#define DISK_SOON_S 86400     /* likewise a half-full disk that will be full within a day, */
+#define DISK_IMMINENT_S 3600  /* any disk that will be full within an hour, */
+#define DISK_FREE_SHARE 10    /* and a disk of which less than a tenth is free */
+#define TABLE_FULL_PERCENT 75 /* below the quota of one subject */
+
+/* True if the previous partition belongs to the same log. */
+static bool is_repeated(const struct ctl_cluster *cluster, uint32_t partition)
+{
+	return partition > 0 && strcmp(cluster->partitions[partition].name,
+				       cluster->partitions[partition - 1].name) == 0;
+}
+
+static void warn_of_clock(const struct ctl_member *member, struct ctl_findings *findings)
+{
+	int64_t offset_ns = member->health.clock_offset_ns;
+	qr_ns apart_ns = offset_ns < 0 ? 0 - (uint64_t)offset_ns : (uint64_t)offset_ns;
+
+	if (member->health.clock_offset_known && apart_ns >= CLOCK_OFFSET_NS) {
+		ctl_findings_add(findings,
+				 "CLOCK: the clock of node %u is %s %s the others; set it (chronyc "
+				 "makestep), and see that a time service runs there",
+				 member->endpoint.node,
+				 apart_ns < MINUTE_NS ? ctl_units_duration(apart_ns).text
+						      : ctl_units_span(apart_ns).text,
+				 offset_ns < 0 ? "behind" : "ahead of");
+	}
+	if (member->health.deletion_paused) {
+		ctl_findings_add(
+			findings,
+			"DELETION PAUSED: node %u deletes no records by age, because clocks "
+			"differ; set the clocks, and deletion resumes automatically",
+			member->endpoint.node);
+	}
+}
+
+/* Returns true if it has warned. */
+static bool warn_of_disk(const struct ctl_member *member, struct ctl_findings *findings)
+{
+	const struct wire_health *health = &member->health;
+	bool is_low = health->disk_free_bytes < health->disk_total_bytes / DISK_FREE_SHARE;
+	bool is_half_full = health->disk_free_bytes < health->disk_total_bytes / 2;
+	bool is_filling = health->disk_full_in_s != 0 &&
+			  health->disk_full_in_s < (is_half_full ? DISK_SOON_S : DISK_IMMINENT_S);
+
+	if (!is_low && !is_filling)
+		return false;
+	ctl_findings_add(findings,
+			 "DISK %s: node %u has %s left of %s%s%s; free space there, or let logs "
+			 "keep less (quorate log alter)",
+			 is_low ? "NEARLY FULL" : "FILLING", member->endpoint.node,
+			 ctl_units_bytes((double)health->disk_free_bytes).text,
+			 ctl_units_bytes((double)health->disk_total_bytes).text,
+			 is_filling ? ", which at the recent rate lasts " : "",
+			 is_filling ? ctl_units_span(health->disk_full_in_s * SECOND_NS).text : "");
+	return true;
+}
+
+/* Name the partitions that a node, which is short of space, keeps for the archive. */
+static void warn_of_hold(const struct ctl_cluster *cluster, qr_node node,
+			 struct ctl_findings *findings)
+{
+	uint32_t count = 0;
+	char *name = NULL;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *leader = &cluster->replicas[i];
+
+		if (leader->health.archive_wanted != 0 &&
+		    ctl_cluster_replica(cluster, leader->group.group, node) != NULL && count++ == 0)
+			name = ctl_health_group_name(cluster, leader->group.group);
+	}
+	if (count == 0)
+		return;
+	if (count > 1)
+		ctl_heap_add(&name, " (and %u more)", count - 1);
+	ctl_findings_add(findings,
+			 "ARCHIVE HOLDS SPACE: node %u keeps old records of %s until they are "
+			 "archived; if that lasts, repair the archive (quorate archive status), or "
+			 "turn it off (quorate archive disable)",
+			 node, name);
+	free(name);
+}
+
+static void warn_of_base(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct wire_health_group *health = &cluster->replicas[i].health;
+		char *name;
+
+		if (health->compaction_error != QR_OK || health->obstacle == 0)
+			continue;
+		name = ctl_health_group_name(cluster, health->group);
+		ctl_findings_add(findings,
+				 "NOT OFFLOADING: %s stays on the nodes while it has compacted "
+				 "records, before offset %llu; trim those, let them expire, or "
+				 "remove the log's local limits",
+				 name, (unsigned long long)health->obstacle);
+		free(name);
+		return;
+	}
+}
+
+/* One warning for each node, however many of its partitions lag. */
+static void warn_of_retention(const struct ctl_cluster *cluster, qr_node node,
+			      struct ctl_findings *findings)
+{
+	uint32_t count = 0;
+	char *name = NULL;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *leader = &cluster->replicas[i];
+		const struct wire_health_peer *follower = ctl_cluster_follower(leader, node);
+
+		if (follower != NULL && follower->lags_retention && count++ == 0)
+			name = ctl_health_group_name(cluster, leader->group.group);
+	}
+	if (count == 0)
+		return;
+	if (count > 1)
+		ctl_heap_add(&name, " (and %u more)", count - 1);
+	ctl_findings_add(
+		findings,
+		"RETENTION DELAYED: %s on node %u lags so far that the other replicas keep "
+		"up to twice as much for it; unless it is just being filled, look at its "
+		"disk and its network",
+		name, node);
+	free(name);
+}
+
+/* One warning for each log, however many of its partitions follow other rules. */
+static void warn_of_rules(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	const char *told = "";
+
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		const struct wire_partition *partition = &cluster->partitions[i];
+		qr_nodes nodes = ctl_rules_dissenters(cluster, partition->group);
+		qr_nodes old = ctl_rules_old_nodes(cluster) & partition->replicas;
+
+		if (nodes == 0 || strcmp(told, partition->name) == 0)
+			continue;
+		told = partition->name;
+		ctl_findings_add(
+			findings,
+			"SETTING NOT IN FORCE: %s/%u does not use the engine or commit quorum "
+			"that is set on %s %s; %s%s",
+			told, partition->partition,
+			qr_nodes_count(nodes) == 1 ? "node" : "the nodes",
+			ctl_units_nodes(nodes).text,
+			old != 0 ? "upgrade to release 0.3.0 or later on node "
+				 : "if that lasts, start all its members, and check that "
+				   "their configuration files agree",
+			old != 0 ? ctl_units_nodes(old).text : "");
+	}
+}
+
+/* One warning for each kind of table, which names the fullest one. */
+static void warn_of_table(const struct ctl_cluster *cluster, enum wire_table table,
+			  struct ctl_findings *findings)
+{
+	static const char *const texts[WIRE_TABLES] = {
+		[WIRE_TABLE_CURSORS] =
+			"consumer groups; delete unused ones (quorate consumer-group delete), and "
+			"upgrade any node of release 0.3.0",
+		[WIRE_TABLE_LEASES] = "members of consumer groups on its core; stop unused "
+				      "consumers, or move leaders to other nodes",
+		[WIRE_TABLE_PARTS] =
+			"unfinished transactions; look for stalled ones (quorate transaction list)",
+		[WIRE_TABLE_SESSIONS] = "active producers; spread them over more partitions, or "
+					"raise [storage] sessions",
+		[WIRE_TABLE_OUTCOMES] = "a week's transactors and transactional ids, beyond which "
+					"it forgets the longest idle; reuse them",
+		[WIRE_TABLE_EVICTED] = "a day's Kafka producers, beyond which it may store a late "
+				       "retry twice; reuse producers",
+	};
+	uint8_t percent = 0;
+	qr_group group = 0;
+	char *name;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		if (cluster->replicas[i].health.used_percent[table] > percent) {
+			percent = cluster->replicas[i].health.used_percent[table];
+			group = cluster->replicas[i].group.group;
+		}
+	}
+	if (percent < TABLE_FULL_PERCENT)
+		return;
+	name = ctl_health_group_name(cluster, group);
+	ctl_findings_add(findings, "TABLE NEARLY FULL: %s has reached %u%% of the limit for %s",
+			 name, percent, texts[table]);
+	free(name);
+}
+
+void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings)
+{
+	*ret_findings = (struct ctl_findings){0};
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		if (cluster->partitions[i].durability == WIRE_DURABLE_MEMORY &&
+		    !is_repeated(cluster, i)) {
+			ctl_findings_add(ret_findings,
+					 "DURABILITY OFF: log '%s' is acknowledged from memory "
+					 "(durability = memory); a power failure loses records",
+					 cluster->partitions[i].name);
+		}
+	}
+	warn_of_rules(cluster, ret_findings);
+	warn_of_base(cluster, ret_findings);
+	for (enum wire_table table = 0; table < WIRE_TABLES; table++)
+		warn_of_table(cluster, table, ret_findings);
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		const struct ctl_member *member = &cluster->members[i];
+
+		if (member->cores[0].answered && !member->cores[0].status.direct_io) {
+			ctl_findings_add(ret_findings,
+					 "DIRECT I/O OFF: node %u writes through the page cache "
+					 "(direct_io = off); latency is not that of the device",
+					 member->endpoint.node);
+		}
+		if (ctl_cluster_network(member) == WIRE_NETWORK_DEGRADED) {
+			ctl_findings_add(ret_findings,
+					 "BOND DEGRADED: node %u has lost a port of its bond; "
+					 "check its cables and the switch",
+					 member->endpoint.node);
+		}
+		if (member->has_health) {
+			warn_of_clock(member, ret_findings);
+			if (warn_of_disk(member, ret_findings))
+				warn_of_hold(cluster, member->endpoint.node, ret_findings);
+		}
+		warn_of_retention(cluster, member->endpoint.node, ret_findings);
+	}
+}

@@ -1,0 +1,281 @@
+/*
+ * Looking at the members of groups. A look is two rounds, STATUS of every core and then MEMBERS of
+ * the older nodes that answered: a node that is away is waited for once.
+ */
+#include "control/shared/membership/view.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/cluster/query.h"
+
+#include "consensus/base/assert.h"
+#include "consensus/base/search.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- whom to ask ---- */
+
+static bool is_wanted(const struct wire_partition *partition, const char *log, uint64_t number)
+{
+	return (log == NULL || strcmp(partition->name, log) == 0) &&
+	       (number == CTL_CHANGE_ALL || partition->partition == number);
+}
+
+bool ctl_member_view_address(const struct ctl_cluster *cluster, qr_group group, qr_node node,
+			     struct ctl_ask *ret_ask)
+{
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		const struct wire_endpoint *endpoint = &cluster->members[i].endpoint;
+
+		if (endpoint->node != node || endpoint->cores == 0)
+			continue;
+		*ret_ask = (struct ctl_ask){
+			.ip = endpoint->ip,
+			.port = (uint16_t)(endpoint->port + group % endpoint->cores),
+			.node = node,
+			.type = WIRE_MEMBERS,
+			.group = group,
+		};
+		return true;
+	}
+	return false;
+}
+
+/* ---- what they say ---- */
+
+static bool is_leader(const struct ctl_member_view *view, qr_node node)
+{
+	return view->leader != NULL && view->leader->node == node;
+}
+
+/* MEMBERS does not tell the rules, so they come from the STATUS of the same replica. */
+static void find_rules(const struct ctl_cluster *cluster, struct ctl_member_view *view)
+{
+	const struct ctl_replica *source = ctl_cluster_replica(cluster, view->group, view->source);
+	struct qr_configuration *members = &view->members.configuration;
+
+	if (source == NULL)
+		return;
+	members->rules = source->group.configuration.rules;
+	/* A change may have begun or ended between the two answers. */
+	if (!qr_configuration_is_joint(members)) {
+		members->rules.commit_quorum_outgoing = 0;
+	} else if (!qr_configuration_is_joint(&source->group.configuration)) {
+		members->rules.commit_quorum_outgoing = members->rules.commit_quorum;
+	}
+}
+
+/* The leader is believed; without its word, who has the latest entry. */
+static void believe(struct ctl_member_view *view, qr_node node,
+		    const struct wire_members_reply *members)
+{
+	bool better = view->source == 0 || is_leader(view, node) ||
+		      (!is_leader(view, view->source) && members->index > view->members.index);
+
+	if (members->status != QR_OK || qr_configuration_members(&members->configuration) == 0 ||
+	    qr_configuration_is_waiting(&members->configuration) || !better)
+		return;
+	view->source = node;
+	view->members = *members;
+}
+
+static void take_members(struct ctl_ask *ask, const struct ctl_answer *answer)
+{
+	ask->done = true;
+	believe(ask->context, ask->node, &answer->members);
+}
+
+static void take_row(struct ctl_member_view *view, const struct ctl_replica *replica)
+{
+	const struct wire_members_reply members = {
+		.leader = replica->group.leader,
+		.committed = replica->members_index <= replica->group.commit,
+		.index = replica->members_index,
+		.configuration = replica->group.configuration,
+	};
+
+	believe(view, replica->node, &members);
+}
+
+static void find_leader(const struct ctl_cluster *cluster, struct ctl_member_view *view)
+{
+	CTL_FOR_REPLICAS (replica, cluster, view->group) {
+		if (replica->group.role == CTL_ROLE_LEADER &&
+		    (view->leader == NULL || replica->group.term > view->leader->group.term))
+			view->leader = replica;
+	}
+}
+
+/* By its own word. */
+static bool follows_leader(const struct ctl_member_view *view, const struct ctl_replica *replica)
+{
+	return replica->group.leader == view->leader->node &&
+	       replica->group.term == view->leader->group.term;
+}
+
+/*
+ * Whether the leader hears it. A leader that tells of fewer than it could tells of all that it
+ * knows: who is not among them is not in the configuration that it was started with.
+ */
+static bool is_heard(const struct ctl_member_view *view, const struct ctl_replica *replica)
+{
+	const struct wire_status_peer *peer = ctl_member_view_peer(view, replica->node);
+
+	if (view->leader == NULL || view->leader->node == replica->node)
+		return true;
+	if (peer != NULL)
+		return peer->connected;
+	return view->leader->group.peer_count >= WIRE_STATUS_PEERS && follows_leader(view, replica);
+}
+
+static void find_up(const struct ctl_cluster *cluster, struct ctl_member_view *view)
+{
+	qr_nodes members = qr_configuration_members(&view->members.configuration);
+
+	CTL_FOR_REPLICAS (replica, cluster, view->group) {
+		view->present |= qr_nodes_of(replica->node);
+		/* One that comes back as a member gets its vote again by being filled. */
+		if (replica->group.condition != QR_OK ||
+		    (replica->group.role == WIRE_ROLE_NON_VOTER &&
+		     qr_configuration_is_voter(&view->members.configuration, replica->node)))
+			continue;
+		if (!qr_nodes_has(members, replica->node) || is_heard(view, replica))
+			view->up |= qr_nodes_of(replica->node);
+	}
+}
+
+/* ---- a look ---- */
+
+const struct ctl_member_view *ctl_member_views_find(const struct ctl_member_views *views,
+						    qr_group group)
+{
+	uint32_t at = QR_SEARCH(views->views, views->count, group, group);
+
+	return at < views->count && views->views[at].group == group ? &views->views[at] : NULL;
+}
+
+static void start_views(const struct ctl_cluster *cluster, const char *log, uint64_t partition,
+			struct ctl_member_views *views)
+{
+	views->count = 0;
+	views->views =
+		ctl_heap_resize(views->views, cluster->partition_count + 1, sizeof(*views->views));
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		const struct wire_partition *from = &cluster->partitions[i];
+
+		/* what nodes describe may name a group twice */
+		if (!is_wanted(from, log, partition) ||
+		    ctl_member_views_find(views, from->group) != NULL)
+			continue;
+		views->views[views->count] = (struct ctl_member_view){
+			.group = from->group,
+			.hosts = from->replicas,
+		};
+		find_leader(cluster, &views->views[views->count++]);
+	}
+}
+
+/** Its leader leads since then, with the same members, which were settled. */
+static bool take_from(const struct ctl_member_views *before, struct ctl_member_view *view)
+{
+	const struct ctl_member_view *then =
+		before != NULL ? ctl_member_views_find(before, view->group) : NULL;
+
+	if (then == NULL || view->leader == NULL || !ctl_member_view_is_led(then) ||
+	    !ctl_member_view_is_settled(then) || then->leader->node != view->leader->node ||
+	    then->leader->group.term != view->leader->group.term ||
+	    !qr_configuration_equal(&then->members.configuration,
+				    &view->leader->group.configuration))
+		return false;
+	view->source = then->source;
+	view->members = then->members;
+	return true;
+}
+
+static enum ctl_exit ask_members(const struct ctl_cluster *cluster, qr_ns timeout,
+				 struct ctl_member_views *views)
+{
+	/* a leader is believed, so nobody else is asked; at most one a replica, since no two views
+	 * are of one group */
+	struct ctl_ask *asks = ctl_heap_take(cluster->replica_count + 1, sizeof(*asks));
+	size_t ask_count = 0;
+	enum qr_error error;
+
+	for (uint32_t i = 0; i < views->count; i++) {
+		struct ctl_member_view *view = &views->views[i];
+
+		if (take_from(views->before, view))
+			continue;
+		CTL_FOR_REPLICAS (replica, cluster, view->group) {
+			if (view->leader != NULL && view->leader != replica)
+				continue;
+			if (replica->knows_members)
+				take_row(view, replica);
+			if (replica->is_row ||
+			    !ctl_member_view_address(cluster, view->group, replica->node,
+						     &asks[ask_count]))
+				continue;
+			QR_ASSERT(ask_count < cluster->replica_count);
+			asks[ask_count++].context = view;
+		}
+	}
+	error = ctl_query(cluster->name, asks, ask_count, timeout, take_members);
+	free(asks);
+	return error == QR_OK ? CTL_EXIT_OK : CTL_EXIT_FAILED;
+}
+
+enum ctl_exit ctl_member_view_look(struct ctl_cluster *cluster, const char *log, uint64_t partition,
+				   qr_ns timeout, struct ctl_member_views *views)
+{
+	enum ctl_exit result = ctl_cluster_ask(cluster, timeout);
+
+	if (result != CTL_EXIT_OK)
+		return result;
+	start_views(cluster, log, partition, views);
+	result = ask_members(cluster, timeout, views);
+	views->before = NULL;
+	for (uint32_t i = 0; i < views->count; i++) {
+		find_rules(cluster, &views->views[i]);
+		find_up(cluster, &views->views[i]);
+	}
+	return result;
+}
+
+void ctl_member_views_fini(struct ctl_member_views *views)
+{
+	free(views->views);
+	*views = (struct ctl_member_views){0};
+}
+
+bool ctl_member_view_is_certain(const struct ctl_cluster *cluster,
+				const struct ctl_member_view *view)
+{
+	return ctl_member_view_is_led(view) && ctl_member_view_is_settled(view) &&
+	       ctl_cluster_leader(cluster, view->group) == view->leader;
+}
+
+/* ---- of one member ---- */
+
+const struct wire_status_peer *ctl_member_view_peer(const struct ctl_member_view *view,
+						    qr_node node)
+{
+	for (uint32_t i = 0; view->leader != NULL && i < view->leader->group.peer_count; i++) {
+		if (view->leader->group.peers[i].node == node)
+			return &view->leader->group.peers[i];
+	}
+	return NULL;
+}
+
+qr_index ctl_member_view_match(const struct ctl_cluster *cluster,
+			       const struct ctl_member_view *view, qr_node node)
+{
+	const struct wire_status_peer *peer = ctl_member_view_peer(view, node);
+	const struct ctl_replica *replica = ctl_cluster_replica(cluster, view->group, node);
+
+	if (view->leader == NULL)
+		return 0;
+	if (view->leader->node == node)
+		return view->leader->group.durable;
+	if (peer != NULL)
+		return peer->connected ? peer->match : 0;
+	return replica != NULL && follows_leader(view, replica) ? replica->group.durable : 0;
+}

@@ -1,0 +1,14 @@
+# logs.c writes data directories for quorate-log. The simulator uses the cut's rig too.
+
+cut_rig = files('cut/rig.c')
+recovery_command_test = {'deps': [qr_store_io_dep], 'sources': store_files + files('logs.c'), 'needs': [quorate_log_exe]}
+
+unit_tests += {
+  'recovery/backup': recovery_command_test,
+  'recovery/choice': {'deps': [ctl_recovery_dep], 'sources': files('../storage/backup_sample.c')},
+  'recovery/cut/cut': {'deps': [ctl_cut_dep], 'sources': cut_rig},
+  'recovery/point': {'deps': [ctl_recovery_dep]},
+  'recovery/s3_parse': {'deps': [ctl_recovery_dep]},
+  'recovery/sealed': {'deps': [ctl_recovery_dep]},
+  'recovery/tool': recovery_command_test,
+}
