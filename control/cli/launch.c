@@ -124,6 +124,7 @@ static enum ctl_exit run_log_tool(struct ctl_arguments *arguments)
 		return CTL_EXIT_USAGE;
 	if (strcmp(arguments->verb, "backup") == 0)
 		hand_names_on(arguments->options);
+	(void)setenv("QUORATE_PROGRAM", "quorate", 1); // NOLINT(concurrency-mt-unsafe)
 	add(&words, "quorate-log");
 	add(&words, arguments->verb);
 	if (arguments->options->json)

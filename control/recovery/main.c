@@ -1,7 +1,6 @@
 /*
- * quorate-log: look into, verify and compare the logs of nodes that are not running, back up those
- * of a node that may run, and make data directories of backups. Data directories are only read, but
- * for the one that `restore` makes.
+ * The command line of quorate-log: its commands, their options, and their help. Every command
+ * accepts every option, as released scripts may expect, but its help lists only those that it uses.
  */
 #include "control/recovery/tool.h"
 
@@ -15,104 +14,172 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define OPTION_FROM 'f'
-#define OPTION_GROUP 'g'
-#define OPTION_COUNT 'n'
-#define OPTION_JSON 'j'
+/* The names of the options that every command for an archive uses. */
+#define ARCHIVE_OPTIONS " archive-key credentials timeline "
 
-#define OPTION_NODE 'N'
-#define OPTION_OUTPUT 'o'
-#define OPTION_CLUSTER 256
-#define OPTION_CHECK 257
-#define OPTION_MAJORITY_LOST 258
-#define OPTION_MEMBERS 259
-#define OPTION_UP_TO_DAMAGE 260
-#define OPTION_CUT 261
-#define OPTION_ARCHIVE_KEY 262
-#define OPTION_ARCHIVE 263
-#define OPTION_CREDENTIALS 264
-#define OPTION_TIMELINE 265
-#define OPTION_AT 266
-#define OPTION_INCOMPLETE 267
-#define OPTION_LOG 268
-#define OPTION_FIRST_GROUP 269
-#define OPTION_FORCE 270
-#define OPTION_YES 'y'
-
-static const char doc[] =
-	"Look into data directories, back them up, and restore them.\v"
-	"For a stopped node; these commands write nothing:\n"
-	"  verify DIR        check every block and the chain of each group\n"
-	"  diff DIR DIR...   compare replicas block by block, as far as all of them reach\n"
-	"  dump DIR          print the entries of one group (--group), one line each\n\n"
-	"For a running or stopped node:\n"
-	"  backup DIR [DIR...]  write the entries that the directory proves committed to -o FILE "
-	"or to standard output. The backup of a running node lacks about the last second, and more "
-	"if the node lags: a line per group says how old the newest entry is. Entries that are "
-	"damaged in the first directory come from the others, which are its replicas.\n"
-	"  backup --majority-lost DIR [DIR...]  save what is left of logs whose majority is lost "
-	"for good. Each log comes from the directory that reaches furthest.\n\n"
-	"For a backup (FILE, or - for standard input):\n"
-	"  restore FILE DIR --node N  create a data directory. Restore the same backup for every "
-	"node before you start the first. A node with an empty directory does not vote until a "
-	"leader has filled it, so a log needs enough restored nodes for an election. With several "
-	"backups (FILE FILE "
-	"DIR), each log comes from the one that reaches furthest. The command cuts the ends of the "
-	"logs so that every transaction is whole.\n"
-	"  restore --check FILE       only check the backup, and list its contents\n"
-	"  create-key FILE            create a key file for --archive-key\n\n"
-	"For an archive, with --archive-key:\n"
-	"  restore --archive URL DIR --node N  create a data directory\n"
-	"  archive list URL    print the timelines, their times and their logs\n"
-	"  archive verify URL  read and check all that those times need\n"
-	"  archive retire URL --timeline ID  delete what no other timeline needs\n\n"
-	"Exit status: 0 all is well, 1 damage, a difference or a failure, 2 wrong usage.";
+enum {
+	OPTION_HELP = '?',
+	OPTION_FROM = 'f',
+	OPTION_GROUP = 'g',
+	OPTION_JSON = 'j',
+	OPTION_COUNT = 'n',
+	OPTION_OUTPUT = 'o',
+	OPTION_YES = 'y',
+	OPTION_NODE = 'N',
+	OPTION_USAGE = 256,
+	OPTION_CLUSTER,
+	OPTION_CHECK,
+	OPTION_MAJORITY_LOST,
+	OPTION_MEMBERS,
+	OPTION_UP_TO_DAMAGE,
+	OPTION_CUT,
+	OPTION_ARCHIVE_KEY,
+	OPTION_ARCHIVE,
+	OPTION_CREDENTIALS,
+	OPTION_TIMELINE,
+	OPTION_AT,
+	OPTION_INCOMPLETE,
+	OPTION_LOG,
+	OPTION_FIRST_GROUP,
+	OPTION_FORCE,
+};
 
 static const struct argp_option options_known[] = {
-	{"group", OPTION_GROUP, "N", 0, "only this group (dump: required)", 0},
-	{"from", OPTION_FROM, "INDEX", 0, "dump: the first entry to print", 0},
-	{"count", OPTION_COUNT, "N", 0, "dump: print at most N entries", 0},
-	{"json", OPTION_JSON, NULL, 0, "verify, diff, dump: print JSON", 0},
-	{"output", OPTION_OUTPUT, "FILE", 0,
-	 "backup: into this file, which is replaced when the backup is complete", 0},
-	{"node", OPTION_NODE, "N", 0, "restore: the node that will use the directory", 0},
-	{"cluster", OPTION_CLUSTER, "NAME", 0,
-	 "restore: as logs of this cluster instead of the backup's", 0},
+	{"group", OPTION_GROUP, "N", 0, "only this group", 0},
+	{"from", OPTION_FROM, "INDEX", 0, "the first entry to print", 0},
+	{"count", OPTION_COUNT, "N", 0, "print at most N entries", 0},
+	{"json", OPTION_JSON, NULL, 0, "print JSON", 0},
+	{"output", OPTION_OUTPUT, "FILE", 0, "replace this file when the backup is complete", 0},
+	{"node", OPTION_NODE, "N", 0, "the node that will use the directory", 0},
+	{"cluster", OPTION_CLUSTER, "NAME", 0, "restore into a cluster with this name", 0},
 	{"majority-lost", OPTION_MAJORITY_LOST, NULL, 0,
-	 "backup: include entries that this directory cannot prove committed, because no other "
-	 "node is left to prove it",
+	 "include entries that no remaining node can prove committed, and take each log from the "
+	 "directory that reaches furthest",
 	 0},
 	{"up-to-damage", OPTION_UP_TO_DAMAGE, NULL, 0,
-	 "backup --majority-lost: if no directory has an intact copy of an entry, end the log "
-	 "before it and abandon the rest",
-	 0},
+	 "with --majority-lost: end a log before an entry that is damaged in every directory", 0},
 	{"members", OPTION_MEMBERS, "N,N,...", 0,
-	 "restore: these nodes continue without the others, regardless of the previous voters: for "
-	 "logs that have lost their majority",
-	 0},
+	 "make these nodes the only voters, after a lost majority or with --log", 0},
 	{"cut", OPTION_CUT, "MODE", 0,
-	 "restore: 'whole' discards whatever whole transactions require, 'partial' accepts those "
-	 "that stay torn, and 'none' keeps every entry",
+	 "'whole' discards whatever whole transactions require, 'partial' accepts those that stay "
+	 "torn, and 'none' keeps every entry",
 	 0},
-	{"check", OPTION_CHECK, NULL, 0, "restore: check the backup, write nothing", 0},
+	{"check", OPTION_CHECK, NULL, 0, "check and list the contents, but write nothing", 0},
 	{"dry-run", 0, NULL, OPTION_ALIAS, NULL, 0},
-	{"archive", OPTION_ARCHIVE, "URL", 0, "restore: from this archive instead of a backup", 0},
+	{"archive", OPTION_ARCHIVE, "URL", 0, "read this archive instead of a backup", 0},
+	{"archive-key", OPTION_ARCHIVE_KEY, "FILE", 0,
+	 "the keys of an archive or an encrypted backup; the first one encrypts", 0},
 	{"credentials", OPTION_CREDENTIALS, "FILE", 0, "for the archive's bucket", 0},
 	{"timeline", OPTION_TIMELINE, "ID", 0, "only this timeline of the archive", 0},
-	{"at", OPTION_AT, "TIME", 0, "restore --archive: to this time instead of the newest", 0},
+	{"at", OPTION_AT, "TIME", 0, "this time of the archive instead of the newest", 0},
 	{"incomplete", OPTION_INCOMPLETE, NULL, 0,
-	 "restore --archive: accept partitions that end before the time, and name them", 0},
-	{"log", OPTION_LOG, "NAME", 0,
-	 "restore --archive: only this log, for the --members of a running cluster", 0},
-	{"first-group", OPTION_FIRST_GROUP, "N", 0, "restore --log: the new group of partition 0",
-	 0},
-	{"yes", OPTION_YES, NULL, 0, "archive retire: confirm the deletion", 0},
-	{"force", OPTION_FORCE, NULL, 0, "archive retire: even if the timeline may be in use", 0},
-	{"archive-key", OPTION_ARCHIVE_KEY, "FILE", 0,
-	 "backup: encrypt with the first key of this file; restore: decrypt with any of its keys",
-	 0},
+	 "accept archived partitions that end before the time, and name them", 0},
+	{"log", OPTION_LOG, "NAME", 0, "only this log of the archive, for a running cluster", 0},
+	{"first-group", OPTION_FIRST_GROUP, "N", 0, "with --log: the new group of partition 0", 0},
+	{"yes", OPTION_YES, NULL, 0, "confirm the deletion", 0},
+	{"force", OPTION_FORCE, NULL, 0, "delete even if the timeline may be in use", 0},
+	{"help", OPTION_HELP, NULL, 0, "print this help", -1},
+	{"usage", OPTION_USAGE, NULL, 0, "print a short usage message", -1},
 	{0},
 };
+
+struct command {
+	const char *name;
+	uint32_t operands_min;
+	uint32_t operands_max;
+	int (*run)(const struct tool_options *options);
+	const char *operands; /* as the help shows them, a line for each form */
+	const char *options;  /* their names, each between two blanks */
+	const char *doc;      /* NULL if only the control daemon runs the command */
+};
+
+static const struct command commands[] = {
+	{"verify", 1, 1, tool_verify, "DIR", " group json ",
+	 "Check every block in the data directory of a stopped node.\v"
+	 "It writes nothing, and exits with 1 if it finds damage.\n\n"
+	 "Example:\n  quorate verify /var/lib/quorate/1"},
+	{"diff", 2, TOOL_DIRECTORIES_MAX, tool_diff, "DIR DIR...", " group json ",
+	 "Compare the logs of stopped nodes, block by block.\v"
+	 "It compares as far as all replicas reach, and exits with 1 if they differ.\n\n"
+	 "Example:\n  quorate diff /var/lib/quorate/1 /mnt/copy-of-2"},
+	{"dump", 1, 1, tool_dump, "DIR --group N", " group from count json ",
+	 "Print the entries of one group of a stopped node.\v"
+	 "Example:\n  quorate dump /var/lib/quorate/1 --group 1 --from 100 --count 10"},
+	{"backup", 1, TOOL_DIRECTORIES_MAX, tool_backup, "DIR [DIR...]",
+	 " group output majority-lost up-to-damage archive-key ",
+	 "Write a node's committed logs to standard output, or to a file.\v"
+	 "The backup of a running node lacks about the last second, and more if the node lags. "
+	 "Further directories are replicas, which supply what is damaged in the first.\n\n"
+	 "Example:\n  quorate backup /var/lib/quorate/1 -o events.backup"},
+	{"restore", 0, TOOL_DIRECTORIES_MAX, tool_restore,
+	 "FILE... DIR --node N\n--archive URL DIR --node N\n--check FILE...",
+	 " group node cluster members cut check dry-run archive at incomplete log "
+	 "first-group" ARCHIVE_OPTIONS,
+	 "Create a data directory from backups or from an archive.\v"
+	 "Restore the same data for every node before you start the first. A node with an empty "
+	 "directory does not vote until a leader has filled it. With several backups, each log "
+	 "comes from the one that reaches furthest; the FILE - is standard input. The command cuts "
+	 "the ends of the logs so that every transaction is whole.\n\n"
+	 "Example:\n  quorate restore events.backup /var/lib/quorate/1 --node 1"},
+	{"archive list", 1, 1, tool_archive_list, "URL", ARCHIVE_OPTIONS,
+	 "Print an archive's timelines, their times and their logs.\v"
+	 "Example:\n  quorate archive list /mnt/archive --archive-key archive.key"},
+	{"archive verify", 1, 1, tool_archive_verify, "URL", ARCHIVE_OPTIONS,
+	 "Read and check every object that a restore may need.\v"
+	 "It exits with 1, and names the objects, if any are damaged or missing.\n\n"
+	 "Example:\n  quorate archive verify /mnt/archive --archive-key archive.key"},
+	{"archive retire", 1, 1, tool_archive_retire, "URL --timeline ID",
+	 " yes force" ARCHIVE_OPTIONS,
+	 "Delete a timeline that has ended.\v"
+	 "Offloaded records that other timelines read are kept. Without --yes, the command only "
+	 "checks that the timeline has ended.\n\n"
+	 "Example:\n  quorate archive retire URL --archive-key archive.key --timeline ID --yes"},
+	{"create-key", 1, 1, tool_create_key, "FILE", "",
+	 "Create a key file for --archive-key.\vExample:\n  quorate-log create-key archive.key"},
+	{.name = "archive round", .run = tool_archive_round},
+	{.name = "archive check", .run = tool_archive_check},
+	{.name = "archive serve", .run = tool_archive_serve},
+	{0},
+};
+
+static const struct command *find_command(const char *name)
+{
+	for (const struct command *command = commands; command->name != NULL; command++) {
+		if (name != NULL && strcmp(command->name, name) == 0)
+			return command;
+	}
+	return NULL;
+}
+
+static void print_commands(void)
+{
+	(void)puts("Usage: quorate-log COMMAND [OPTION...] ARGUMENT...\n"
+		   "Check, back up and restore the data of Quorate's nodes.\n");
+	for (const struct command *command = commands; command->doc != NULL; command++)
+		(void)printf("  %-15s%.*s\n", command->name, (int)strcspn(command->doc, "\v"),
+			     command->doc);
+	(void)puts("\n'quorate-log COMMAND --help' explains a command.\n"
+		   "Exit status: 0 done, 1 damage, a difference or a failure, 2 wrong usage.");
+}
+
+/** `quorate` sets QUORATE_PROGRAM, so that the help shows the words that the user typed. */
+static void print_help(const struct command *command, unsigned flags)
+{
+	const char *program = secure_getenv("QUORATE_PROGRAM");
+	struct argp_option used[sizeof(options_known) / sizeof(options_known[0])] = {0};
+	const struct argp argp = {used, .args_doc = command->operands, .doc = command->doc};
+	size_t count = 0;
+	char text[64];
+
+	for (const struct argp_option *option = options_known; option->name != NULL; option++) {
+		(void)snprintf(text, sizeof(text), " %s ", option->name);
+		if (option->group < 0 || strstr(command->options, text) != NULL)
+			used[count++] = *option;
+	}
+	(void)snprintf(text, sizeof(text), "%s %s", program != NULL ? program : "quorate-log",
+		       command->name);
+	argp_help(&argp, stdout, flags, text); /* NOLINT(concurrency-mt-unsafe): one thread */
+}
 
 /* NOLINTBEGIN(concurrency-mt-unsafe): argp may exit; there is one thread */
 static uint64_t parse_number(const char *text, struct argp_state *state)
@@ -290,10 +357,14 @@ static error_t parse_option(int key, char *argument, struct argp_state *state)
 	case OPTION_JSON:
 		options->json = true;
 		return 0;
+	case OPTION_HELP:
+	case OPTION_USAGE:
+		options->help = key == OPTION_HELP ? ARGP_HELP_STD_HELP : ARGP_HELP_USAGE;
+		return 0;
 	case ARGP_KEY_ARG:
 		return take_argument(options, argument, state);
 	case ARGP_KEY_END:
-		if (options->command == NULL)
+		if (options->command == NULL && options->help == 0)
 			argp_error(state, "which command?");
 		return 0;
 	default:
@@ -302,28 +373,6 @@ static error_t parse_option(int key, char *argument, struct argp_state *state)
 }
 
 /* NOLINTEND(concurrency-mt-unsafe) */
-
-struct command {
-	const char *name;
-	uint32_t operands_min;
-	uint32_t operands_max;
-	int (*run)(const struct tool_options *options);
-};
-
-static const struct command commands[] = {
-	{"verify", 1, 1, tool_verify},
-	{"diff", 2, TOOL_DIRECTORIES_MAX, tool_diff},
-	{"dump", 1, 1, tool_dump},
-	{"backup", 1, TOOL_DIRECTORIES_MAX, tool_backup},
-	{"restore", 0, TOOL_DIRECTORIES_MAX, tool_restore},
-	{"archive list", 1, 1, tool_archive_list},
-	{"archive verify", 1, 1, tool_archive_verify},
-	{"archive retire", 1, 1, tool_archive_retire},
-	{"archive round", 0, 0, tool_archive_round},
-	{"archive check", 0, 0, tool_archive_check},
-	{"archive serve", 0, 0, tool_archive_serve},
-	{"create-key", 1, 1, tool_create_key},
-};
 
 void tool_complain(const char *text)
 {
@@ -355,32 +404,34 @@ void tool_print_string(const char *text)
 
 static int run(const struct tool_options *options)
 {
-	for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
-		const struct command *command = &commands[i];
+	const struct command *command = find_command(options->command);
 
-		if (strcmp(command->name, options->command) != 0)
-			continue;
-		if (options->operand_count < command->operands_min ||
-		    options->operand_count > command->operands_max) {
-			tool_complain("wrong number of directories: see quorate-log --help");
-			return TOOL_USAGE;
-		}
+	if (options->help != 0 && command != NULL && command->doc != NULL) {
+		print_help(command, options->help);
+	} else if (options->help != 0) {
+		print_commands();
+	} else if (command == NULL) {
+		tool_complain("unknown command: see quorate-log --help");
+		return TOOL_USAGE;
+	} else if (options->operand_count < command->operands_min ||
+		   options->operand_count > command->operands_max) {
+		tool_complain("wrong number of arguments: add --help to see them");
+		return TOOL_USAGE;
+	} else {
 		return command->run(options);
 	}
-	tool_complain("unknown command: see quorate-log --help");
-	return TOOL_USAGE;
+	return TOOL_OK;
 }
 
 int main(int argc, char **argv)
 {
-	static const struct argp argp = {options_known, parse_option, "COMMAND DIR...", doc, NULL,
-					 NULL,		NULL};
+	static const struct argp argp = {.options = options_known, .parser = parse_option};
 	struct tool_options options = {0};
 	int status;
 
 	argp_err_exit_status = TOOL_USAGE;
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
-	if (argp_parse(&argp, argc, argv, 0, NULL, &options) != 0)
+	if (argp_parse(&argp, argc, argv, ARGP_NO_HELP, NULL, &options) != 0)
 		return TOOL_USAGE;
 	status = run(&options);
 	return fflush(stdout) == 0 ? status : TOOL_FAILED;

@@ -22,6 +22,7 @@ enum tool_cut {
 
 struct tool_options {
 	const char *command;
+	unsigned help; /* the flags of argp_help; 0 unless the user asks for help */
 	uint32_t operand_count;
 	const char *operands[TOOL_DIRECTORIES_MAX]; /* directories; of `restore` files and one */
 	bool group_given;
