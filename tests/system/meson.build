@@ -174,6 +174,7 @@ cluster_tests = {
   'provider_habits': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'records': {'timeout': 300, 'needs': [records_driver_exe, keyed_exe, quorate_controld_exe]},
   'released': {'timeout': 180, 'needs': [quorate_controld_exe]},
+  'released_archive': {'timeout': 240, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'released_journal': {'timeout': 180, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'released_secured': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'repair': {'timeout': 300},

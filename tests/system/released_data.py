@@ -67,11 +67,11 @@ def credentials(daemons):
   return str(path)
 
 
-def restore(nodes, backup):
-  """Stop the nodes, and replace their data and their daemons' state with a backup."""
+def restore(nodes, *source):
+  """Stop the nodes, and replace their data and their daemons' state. `source` is a backup, or the options that name an archive."""
   nodes.stop()
   for node in nodes.nodes:
     shutil.rmtree(nodes.data(node))
     with contextlib.suppress(FileNotFoundError):
       shutil.rmtree(f"{nodes.data(node)}-control")
-    nodes.quorate_log("restore", str(backup), nodes.data(node), "--node", str(node))
+    nodes.quorate_log("restore", *map(str, source), nodes.data(node), "--node", str(node))

@@ -30,8 +30,9 @@ PARTITIONS = {"events": 1, "ledger": 2, "users": 1, "wal": 1, "wide": 16, ALIAS:
 
 
 @contextlib.contextmanager
-def make():
-  with unpacked("b23d503a", tools=["kcat"]) as nodes:
+def with_gateways(commit):
+  """Yield the stopped cluster of this commit's archive, with gateways that the client `shop` logs in to."""
+  with unpacked(commit, tools=["kcat"]) as nodes:
     nodes.gateways = Gateways(nodes, loops=1)
     nodes.gateways.credentials = "shop", re.search(r"client_secret *= *(\S+)", fixture(nodes, "shop.credentials").read_text(encoding="ascii"))[1]
     yield nodes
@@ -98,21 +99,28 @@ def clients_find_their_data(nodes):
   """The client logs in with both protocols and reads Kafka's compressed batches, and the groups have their offsets"""
   with serving(nodes) as daemons:
     check_clients(nodes)
-    values = [f"{compression} {number}" for compression in ("gzip", "snappy", "lz4", "zstd") for number in range(1, 501)]
-    values += map(str, range(1, 51))
+    written = [f"{compression} {number}" for compression in ("gzip", "snappy", "lz4", "zstd") for number in range(1, 501)]
+    written += map(str, range(1, 51))
     read = nodes.quorate("--credentials", credentials(daemons), "read", "_kafka").stdout
     wait_for_data(lambda: b"\n_kafka " in nodes.quorate("log", "list").stdout, 60, "the topic's full name")
-    check(read.decode().splitlines() == values, "the library reads other values than kcat wrote")
+    check(read.decode().splitlines() == written, "the library reads other values than kcat wrote")
     equal(json.loads(nodes.quorate("transaction", "list", "-o", "json").stdout), [], "undecided transactions")
+
+
+def values(nodes, log):
+  return nodes.quorate("read", log, "--show", "key").stdout.splitlines()
+
+
+def restart(nodes, partitions):
+  """Stop the nodes, compare their files, and start them. `partitions` has each log's number of partitions."""
+  stop_and_compare(nodes, [(log, partition) for log, count in partitions.items() for partition in range(count)])
+  nodes.start()
+  nodes.wait_healthy()
 
 
 def logs_continue(nodes):
   """Writers, transactions, groups and compaction continue, and their results survive a restart"""
-
-  def values(log):
-    return nodes.quorate("read", log, "--show", "key").stdout.splitlines()
-
-  expected = {log: [*values(log), b"u1\tnew"] for log in PARTITIONS}
+  expected = {log: [*values(nodes, log), b"u1\tnew"] for log in PARTITIONS}
   expected["users"].remove(b"u1\tversion 2801")
   with serving(nodes):
     for log, *options in (["users"], ["wide"], ["wal", "--fence"]):
@@ -121,13 +129,11 @@ def logs_continue(nodes):
     kcat(nodes, "-P", "-t", "_kafka", "-K", ":", "-Xtransactional.id=payments", lines=b"u1:new\n")
     equal(nodes.quorate("read", "events", "--consumer-group", "billing", "--count", "1").stdout, b"801\n", "the next record of billing")
     equal(kcat(nodes, "-C", "-t", "events", "-p", "0", "-o", "stored", "-Xgroup.id=audit", "-c", "1"), b"401\n", "the next record of audit")
-    wait_for_data(lambda: values("users") == expected["users"], 60, "compaction drops the record that the release wrote for u1")
+    wait_for_data(lambda: values(nodes, "users") == expected["users"], 60, "compaction drops the record that the release wrote for u1")
   before = {log: records(nodes, log) for log in PARTITIONS}
-  stop_and_compare(nodes, [(log, partition) for log, count in PARTITIONS.items() for partition in range(count)])
-  nodes.start()
-  nodes.wait_healthy()
+  restart(nodes, PARTITIONS)
   for log in PARTITIONS:
-    check(sorted(values(log)) == sorted(expected[log]), f"{log} does not have exactly its old records and the new one")
+    check(sorted(values(nodes, log)) == sorted(expected[log]), f"{log} does not have exactly its old records and the new one")
     check(records(nodes, log) == before[log], f"the restart has changed {log}")
   equal(offset_of(nodes, "billing"), 801, "the offset of billing")
 
@@ -147,4 +153,4 @@ def a_backup_is_restored(nodes):
 
 
 if __name__ == "__main__":
-  tap.run([journals_are_replayed, logs_keep_their_state, clients_find_their_data, logs_continue, a_backup_is_restored], make)
+  tap.run([journals_are_replayed, logs_keep_their_state, clients_find_their_data, logs_continue, a_backup_is_restored], lambda: with_gateways("b23d503a"))
