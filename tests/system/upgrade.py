@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A rolling upgrade from releases 0.1.0, 0.2.0 and 0.3.0, under load.
+"""A rolling upgrade from releases 0.1.0, 0.2.0, 0.3.0 and 0.4.0, under load.
 
 Three nodes and their control daemons run the released binaries, and serve a producer, a reader and a witness. One
 after the other is stopped and started with this build; no client may see more than a wait. A node can go back to the
@@ -20,6 +20,7 @@ import subprocess
 import tempfile
 import time
 
+import archiving
 import journal
 import keyed
 import retention
@@ -37,7 +38,9 @@ from transacting import Transactor, connect, refusal
 COMMIT = "84e00ded5b23140d452071b9a1df16ff91851e85"
 COMMIT_0_2_0 = "21848784378a771c4401cdd8b89d6097c561990b"
 COMMIT_0_3_0 = "b23d503ab5f7929d44b13c124fb2b9546e476577"
+COMMIT_0_4_0 = "8fe7e741a64e9d08e14085430512240060114a4c"
 TARGETS = ("dataplane/quorated", "control/quorate", "control/quorate-controld")
+ARCHIVE_TARGET = "storage/quorate-log"  # from 0.4.0 on, daemons run it to write and read the archive
 OPTIONS = ("-Dtests=disabled", "-Dman=disabled", "-Dwerror=false", "-Ddebug=false", "-Doptimization=0")
 BUILD_S = 600
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "4"}}
@@ -51,8 +54,8 @@ def run(*command):
     return said
 
 
-def build_release(commit, destination):
-    """Compile the commit's TARGETS, and put them below `destination`. Each program appears there complete or not at all."""
+def build_release(commit, targets, destination):
+    """Compile the commit's targets, and put them below `destination`. Each program appears there complete or not at all."""
     start = time.monotonic()
     with tempfile.TemporaryDirectory(prefix="quorate-", dir=scratch()) as directory:
         source, build = f"{directory}/{commit[:7]}", f"{directory}/build"
@@ -63,8 +66,8 @@ def build_release(commit, destination):
         os.mkdir(source)
         run("tar", "-C", source, "-xf", f"{source}.tar")
         run("meson", "setup", build, source, *OPTIONS)
-        run("ninja", "-C", build, *TARGETS)
-        for target in TARGETS:
+        run("ninja", "-C", build, *targets)
+        for target in targets:
             program = destination / target
             program.parent.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(dir=destination) as staging:
@@ -77,11 +80,12 @@ def released_build(commit=COMMIT):
     """A directory with the release's programs, at their places in a build directory."""
     recipe = (OPTIONS, run("pkg-config", "--modversion", "libdpdk"), [os.environ.get(name) for name in ("CC", "CFLAGS", "LDFLAGS")])
     directory = cache_folder("released") / f"{commit}-{hashlib.sha256(repr(recipe).encode()).hexdigest()[:8]}"
+    targets = TARGETS if commit in (COMMIT, COMMIT_0_2_0, COMMIT_0_3_0) else (*TARGETS, ARCHIVE_TARGET)
     try:
-        for target in TARGETS:
-            run(str(directory / target), "--version")
+        for target in targets:
+            run(str(directory / target), "--help" if target == ARCHIVE_TARGET else "--version")
     except (Failure, OSError):  # a program is missing, or one of its shared libraries
-        build_release(commit, directory)
+        build_release(commit, targets, directory)
     return str(directory)
 
 
@@ -528,7 +532,7 @@ def roll(commit, log_format):
         steps = [*((node, tap.BUILD) for node in nodes.nodes), (2, released), (2, tap.BUILD)]
         old = set(nodes.nodes)
         for node, build in steps:
-            way_back = ["--set", "storage.pack=off"] if build == tap.BUILD else []
+            way_back = ["--set", "storage.pack=off"] if build == tap.BUILD and log_format < 4 else []
             change(nodes, daemons, node, build, may_crash=commit == COMMIT and node in old, flags=way_back)
             old = old - {node} if build == tap.BUILD else old | {node}
             operate(nodes, daemons, node, old if log_format < 3 else set())
@@ -556,10 +560,55 @@ def rolling_upgrade_from_0_3_0():
     roll(COMMIT_0_3_0, log_format=3)
 
 
+def rolling_upgrade_from_0_4_0():
+    """The same from release 0.4.0, with packing on"""
+    roll(COMMIT_0_4_0, log_format=4)
+
+
+def the_archive_passes_between_builds():
+    """During an upgrade from 0.4.0, leaders of both builds offload records to one timeline, and readers get all of them"""
+    released = released_build(COMMIT_0_4_0)
+    with tap.small_cluster({**SETTINGS, "storage": {"snapshot": "2M"}}, security="key") as nodes, Daemons(nodes) as daemons:
+        archive, values = archiving.Archive(nodes), []
+
+        def offload_through(leader):
+            def is_offloaded():
+                values.extend(os.urandom(5000).hex().encode() for _ in range(100))
+                nodes.quorate("append", "long", input=b"\n".join(values[-100:]) + b"\n")
+                archive.wait_restorable()
+                return archive.status()["offloaded_records"] > before
+
+            before = len(values)
+            nodes.wait_caught_up(leader, "long")
+            nodes.quorate("member", "transfer", "long", str(leader))
+            wait_for(is_offloaded, 120, f"records are offloaded while node {leader} leads")
+            check(nodes.quorate("read", "long", "--timeout", "60").stdout.split() == values, f"other records while node {leader} leads")
+
+        nodes.build = released
+        nodes.start()
+        daemons.start()
+        daemons.wait_ready()
+        archive.enable()
+        nodes.quorate("log", "create", "long", "--local-bytes", "1M")
+        timeline = archive.status()["timeline"]
+        offload_through(1)
+        with Stream(nodes, "one", rate=100) as stream:
+            for node, leaders in ((1, (1, 2)), (2, ()), (3, (3,))):
+                change(nodes, daemons, node, tap.BUILD, may_crash=False)
+                for leader in leaders:
+                    offload_through(leader)
+            stream.finish()
+        verify(nodes, [stream])
+        equal(archive.status()["timeline"], timeline, "the timeline")
+        for nodes.build in (released, tap.BUILD):
+            nodes.quorate_log("archive", "verify", archive.url, "--archive-key", archive.key_file)
+
+
 if __name__ == "__main__":
     os.environ.pop("QUORATE_TEST_ENGINE", None)  # 0.1.0 and 0.2.0 do not know the setting
     os.environ["QUORATE_TEST_IDLE"] = ""  # nor `idle = thrifty`
-    tap.run([rolling_upgrade, rolling_upgrade_from_0_2_0, rolling_upgrade_from_0_3_0, keys_wait_for_the_upgrade, many_partitions_are_followed,
+    tap.run([rolling_upgrade, rolling_upgrade_from_0_2_0, rolling_upgrade_from_0_3_0, rolling_upgrade_from_0_4_0,
+             the_archive_passes_between_builds, keys_wait_for_the_upgrade, many_partitions_are_followed,
              an_old_node_is_refused_as_a_member, halves_of_both_builds, files_are_zeroed_until_all_are_upgraded, fences_wait_for_the_upgrade,
              transactions_wait_for_the_upgrade, paxos_waits_for_the_upgrade, nothing_waits_for_0_3_0, journals_pass_between_builds,
              an_upgraded_cluster_shrinks, a_small_retention_beside_a_dead_node, idempotency_keys_wait_for_the_upgrade, wide_records_wait_for_the_upgrade])
