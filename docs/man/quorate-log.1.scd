@@ -103,7 +103,7 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 	*restore*: check the backup and list its contents, but write nothing.
 
 *-?*, *--help*; *--usage*
-	Print a summary of the options.
+	List the commands. After a command, print its arguments and options.
 
 # EXIT STATUS
 

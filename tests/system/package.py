@@ -157,7 +157,10 @@ def the_manual_is_installed(rig):
   machine = rig.machine
   for program in machine.run("dpkg -L quorate | sed -n 's|^/usr/bin/||p'").split():
     page = machine.run(f"MANWIDTH=500 LC_ALL=C man {program}")
-    options = set(re.findall(r"^ +(?:-., )?(--[a-z-]+)", machine.run(f"{program} --help"), re.M)) - {"--usage"}
+    helps = machine.run(f"{program} --help")
+    if program == "quorate-log":
+      helps = "\n".join(machine.run(f"{program} {command} --help") for command in re.findall(r"^  ([a-z -]+?) +[A-Z]", helps, re.M))
+    options = set(re.findall(r"^ +(?:-., )?(--[a-z-]+)", helps, re.M)) - {"--usage"}
     equal({option for option in options if option not in page}, set(), f"options that the page of {program} lacks")
   keys = set(re.findall(r"^[#; ]*(\w+) *=", machine.run("quorate config show"), re.M))
   described = set(re.findall(r"^ +(\w+) = ", machine.run("MANWIDTH=500 man 5 quorate.ini"), re.M))

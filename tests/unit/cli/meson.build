@@ -22,5 +22,5 @@ unit_tests += {
   'cli/scrub_state': {'deps': [ctl_cli_dep]},
   'cli/top_view': {'deps': [ctl_cli_dep]},
   'cli/tracker': {'deps': [ctl_cli_dep]},
-  'cli/usage': {'script': files('usage.sh'), 'needs': [quorate_exe]},
+  'cli/usage': {'script': files('usage.sh'), 'needs': [quorate_exe, quorate_log_exe]},
 }

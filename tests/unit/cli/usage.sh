@@ -230,10 +230,11 @@ for command in status top events 'node list' 'node drain' 'node resume' 'node ba
 	'context use' 'context remove' 'log list' 'log describe' 'member list' 'member add' 'member promote' 'member remove' \
 	'member replace' 'member transfer' append read doctor scrub 'link list' 'link down' 'link up' completion \
 	login logout whoami audit 'auth enable' 'auth can-i' 'cluster key' 'config init' {user,client,role}' '{list,create,alter,delete} \
-	'transaction '{run,list,describe,resolve} 'archive '{enable,disable,status} \
+	'transaction '{run,list,describe,resolve} 'archive '{enable,disable,status,list,verify,retire} backup restore verify diff dump \
 	'consumer-group '{list,describe,reset,delete} 'issuer '{list,add,alter,remove} 'token '{create,inspect,revoke} 'key '{list,rotate}; do
 	# shellcheck disable=SC2086 # two words
 	expect "help of '$command' has an example" 0 "quorate $command" help $command
+	expect "help of '$command' is its own" 0 "Usage: quorate $command " help $command
 done
 
 # Without a terminal there are no escapes, and the doctor's object is JSON.
