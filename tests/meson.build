@@ -11,6 +11,7 @@
 #   gate     true: scripts/test --gate runs it although it is long
 #   tools    the groups of scripts/packages.txt that scripts/test installs for it
 #   asan     false: it only tests sizes, which takes too long under ASan
+#   asan_by_name  true: it takes minutes under ASan, so it runs there only if it is named
 #   tsan     true: also run under ThreadSanitizer
 #   all_drivers  true: scripts/test does not hide DPDK's unused drivers from this system test
 # Every test prints TAP, so that results are counted by test function and not by binary. With cmocka 1.1.5
@@ -101,7 +102,7 @@ foreach suite, tests : suites
       benchmark(name, program, args: fields.get('args', []), env: env, timeout: fields.get('timeout', 300))
     elif fields.get('asan', true) or not get_option('b_sanitize').startswith('address')
       marks = []
-      foreach mark : ['tsan', 'long', 'gate', 'heavy', 'all_drivers']
+      foreach mark : ['tsan', 'long', 'gate', 'heavy', 'all_drivers', 'asan_by_name']
         marks += fields.get(mark, false) ? [mark] : []
       endforeach
       foreach tool : fields.get('tools', []) + (suite in ['system', 'package'] ? ['system'] : [])

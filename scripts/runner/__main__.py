@@ -11,6 +11,7 @@ import sys
 sys.path.append(os.path.dirname(sys.path[0]))
 
 import changes  # noqa: E402
+import durations  # noqa: E402
 import plan  # noqa: E402
 from ledger import Ledger  # noqa: E402
 from run import FirstFailure, Run  # noqa: E402
@@ -27,12 +28,12 @@ ENVIRONMENT = f"""environment:
   SIM_SEEDS             the simulator's seeds, such as 1..2000
 """
 SLOW = {"package", "debug", "asan", "tsan", "libfuzzer"}
-GATE_DEADLINE_S = 27 * 60  # for the changed tests, so that the gate ends within 30 minutes
+GATE_DEADLINE_S = 27 * 60  # for the further tests, so that the gate ends within 30 minutes
 
 
 def parse(cores: int) -> argparse.Namespace:
   parser = argparse.ArgumentParser("scripts/test", description=HELP, epilog=ENVIRONMENT, formatter_class=argparse.RawDescriptionHelpFormatter)
-  parser.add_argument("--gate", action="store_true", help="run what CI runs: also the short fault tests, changed tests, linters, and some tests under ASan")
+  parser.add_argument("--gate", action="store_true", help="run what CI runs: also the fault tests, linters, some tests under ASan, and tests of what changed")
   parser.add_argument("--base", metavar="COMMIT", help="with --gate: look for changes since this commit (the last that passed here, or the last release)")
   parser.add_argument("--all", action="store_true", help="run every suite, except the tests that have already passed with the same sources")
   parser.add_argument("--fresh", action="store_true", help="with --all: also run what has already passed")
@@ -67,19 +68,24 @@ def choose(arguments: argparse.Namespace) -> plan.Choice:
 
 
 def gate(run: Run, plain: plan.Choice, base: str | None) -> None:
-  """The changed tests come last, because only their duration has no bound."""
+  """The further tests come last, because only their duration has no bound. Those that have changed themselves go first."""
   changed = changes.since(base)
   run.tally.say(f"Files changed since {base[:12]}: {len(changed)}." if base else "The base commit is unknown, so every file counts as changed.")
-  tidy = ("",) if any(path.endswith(".clang-tidy") for path in changed) else tuple(sorted(path for path in changed if path.endswith((".c", ".h", ".inc"))))
+  tidy = ("",) if any(path.endswith(".clang-tidy") for path in changed) else tuple(sorted(changes.with_new_code(base, changed)))
   choice = dataclasses.replace(plain, suites=plain.suites | {"asan"}, gate=True, tidy=tidy, strict=True)
   builds = run.configure(choice)
   jobs = plan.jobs(choice, builds)
   run.execute(jobs)
   if run.tally.failures:
     return
-  if names := changes.affected(builds["main"].own_files(), {job.title for job in jobs}, changed):
-    run.tally.say(f"Changed tests: {' '.join(sorted(names))}")
-    run.execute(plan.main_jobs(plan.Choice(frozenset(), names), builds["main"]), run.tally.started + GATE_DEADLINE_S)
+  own_files, done = builds["main"].own_files(), {job.title for job in jobs}
+  edited = changes.affected(own_files, done, changed)
+  others = (changes.covering(own_files, changed) | changes.skipped_at(base)) & own_files.keys() - done
+  if edited or others:
+    further = plan.main_jobs(plan.Choice(frozenset(), edited | others), builds["main"])
+    further.sort(key=lambda job: (job.tap, job.title not in edited, durations.estimate_s(job)))
+    run.tally.say(f"Further tests: {' '.join(job.title for job in further if job.tap)}")
+    run.execute(further, run.tally.started + GATE_DEADLINE_S)
 
 
 def run_chosen(run: Run, choice: plan.Choice) -> None:
@@ -114,9 +120,10 @@ def main() -> int:
     return 130
   finally:
     (logs / "times.txt").write_text("".join(f"{line}\n" for line in run.tally.times()), encoding="utf-8")
-  is_partial = arguments.names or arguments.quick or arguments.base or run.tally.postponed
+    durations.remember(run.tally.outcomes)
+  is_partial = arguments.names or arguments.quick or arguments.base
   if ledger and ledger.is_current() and (run.tally.failures or not is_partial):
-    changes.mark_head(is_good=not run.tally.failures)
+    changes.mark_head(not run.tally.failures, run.tally.postponed)
   run.tally.finish("" if ledger or arguments.names else "`scripts/test --gate` runs what CI runs, and `--all` runs everything.")
   return 1 if run.tally.failures else 0
 

@@ -1,13 +1,17 @@
 """Finds the files that have changed since a base commit, and the tests that they belong to."""
 
 import contextlib
+import fnmatch
 import pathlib
 import re
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 from ledger import cache_folder, git
+from plan import SUITES
 
 HERE = pathlib.Path()  # the runner starts at the top of the repository
+SUBJECTS = pathlib.Path("tests/subjects.txt")
+MOVE_LINES = "^\n|^#(include |(ifndef|define) [A-Z0-9_]+_H$)"  # what changes in a C file when files move
 
 
 def resolve(revision: str) -> list[str]:
@@ -23,15 +27,23 @@ def find_base() -> str | None:
   return next((commit for commit in git(HERE, "rev-list", "--topo-order", "HEAD") if commit in good), None)
 
 
-def mark_head(is_good: bool) -> None:
-  """Note whether HEAD may be the base of later runs, unless the working tree differs from it."""
+def skipped_at(base: str | None) -> set[str]:
+  """The tests that the gate still owed when the base passed."""
+  with contextlib.suppress(OSError):
+    for commit in resolve(base) if base else ():
+      return set((cache_folder("good-commits") / commit).read_text(encoding="utf-8", errors="replace").split())
+  return set()
+
+
+def mark_head(is_good: bool, skipped: Iterable[str] = ()) -> None:
+  """Note whether HEAD may be the base of later runs, and which tests those inherit, unless the working tree differs from HEAD."""
   for commit in resolve("HEAD"):
     if not since(commit):
       mark = cache_folder("good-commits") / commit
       with contextlib.suppress(OSError):
         mark.parent.mkdir(parents=True, exist_ok=True)
         if is_good:
-          mark.touch()
+          mark.write_text("\n".join(skipped), encoding="utf-8")
         else:
           mark.unlink()
 
@@ -41,6 +53,32 @@ def since(base: str | None) -> frozenset[str]:
   if base is None or not git(HERE, "ls-files"):  # with a damaged index, git would seem to find no change
     return frozenset([".clang-tidy", *map(str, pathlib.Path("tests").rglob("*"))])
   return frozenset(git(HERE, "diff", "-z", "--name-only", "--no-renames", base, "--") + git(HERE, "ls-files", "-z", "--others", "--exclude-standard"))
+
+
+def with_new_code(base: str | None, changed: frozenset[str]) -> set[str]:
+  """The changed C files, except those in which only the path, the includes or the include guard have changed."""
+  if base is not None and git(HERE, "ls-files"):
+    fields = iter(git(HERE, "diff", "-z", "--numstat", "--find-renames", "-I", MOVE_LINES, base, "--"))
+    changed = frozenset(git(HERE, "ls-files", "-z", "--others", "--exclude-standard"))
+    for added, removed, path in (field.split("\t", 2) for field in fields):
+      if not path:  # the old and the new path follow
+        _, path = next(fields), next(fields)
+      if (added, removed) != ("0", "0"):
+        changed |= {path}
+  return {path for path in changed if path.endswith((".c", ".h", ".inc"))}
+
+
+def subjects() -> list[tuple[str, str]]:
+  """Each folder of the table with each of its patterns of tests."""
+  rows = (line.partition(":") for line in SUBJECTS.read_text(encoding="utf-8").splitlines() if not line.startswith("#"))
+  return [(folder, test if "/" in test and test.partition("/")[0] in SUITES else f"system/{test}")
+          for folders, _, tests in rows for folder in folders.split() for test in tests.split()]
+
+
+def covering(tests: Collection[str], changed: Iterable[str]) -> set[str]:
+  """The tests that the table of subjects names for the changed files."""
+  touched = {str(folder) for path in map(pathlib.Path, changed) for folder in (path, *path.parents)}
+  return {test for folder, pattern in subjects() if folder in touched for test in fnmatch.filter(tests, pattern)}
 
 
 def inputs_of(files: Iterable[str]) -> set[str]:

@@ -184,8 +184,7 @@ def sanitizer_jobs(choice: Choice, build: Build, suites: tuple[str, ...]) -> lis
   named = {f"{suite_of(test)}/{test['name']}": test for suite in suites for test in build.tests(suite)}
 
   def is_chosen(name: str, test: Test) -> bool:
-    # A long test takes minutes under a sanitizer, so it runs there only by name.
-    is_default = name.startswith(("sim/seeds", "fuzz/")) or not (choice.gate or "long" in marks_of(test))
+    is_default = name.startswith(("sim/seeds", "fuzz/")) or not (choice.gate or "asan_by_name" in marks_of(test))
     return f"{build.stage}/{name}" in choice.names or (build.stage in choice.suites and is_default)
 
   named = {name: test for name, test in named.items() if is_chosen(name, test)}

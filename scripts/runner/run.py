@@ -12,6 +12,8 @@ from ledger import Ledger
 from schedule import Job, Outcome, Scheduler
 from tally import Tally
 
+INSTALL_S = 5 * 60  # enough to install the packages of all tests
+
 
 class FirstFailure(Exception):
   """Ends a run with --fail-fast."""
@@ -35,6 +37,7 @@ class Run:
   fresh: bool = False
   fail_fast: bool = False
   tally: Tally = dataclasses.field(default_factory=Tally)
+  tools: set[str] = dataclasses.field(default_factory=set)  # the groups of packages that this run has installed
 
   def configure(self, choice: plan.Choice) -> dict[str, plan.Build]:
     """Configure the builds that the choice needs, and return those that succeeded."""
@@ -76,9 +79,12 @@ class Run:
       raise FirstFailure
 
   def execute(self, jobs: list[Job], deadline: float = math.inf) -> None:
-    if time.monotonic() < deadline:
-      install({f"test:{tool}" for job in jobs for tool in job.tools})
+    """Nothing may interrupt apt, so shortly before the deadline, a job that needs further packages is postponed."""
+    if time.monotonic() + INSTALL_S < deadline:
+      self.tools.update(tool for job in jobs for tool in job.tools)
+      install({f"test:{tool}" for tool in self.tools})
     self.note_earlier_failures(jobs)
     self.tally.expect(jobs)
-    for job in self.scheduler.run(jobs, self.record, self.tally.show_progress, deadline):
+    lacking = [job for job in jobs if not self.tools.issuperset(job.tools)]
+    for job in lacking + self.scheduler.run([job for job in jobs if job not in lacking], self.record, self.tally.show_progress, deadline):
       self.tally.postpone(job)

@@ -163,7 +163,7 @@ class Tally:
       self.say(skip)
     if self.recalled:
       self.say(f"{self.recalled} of the passed tests ran earlier, with the same sources.")
-    for label, titles in (("Skipped for lack of time, so run them by name", self.postponed), ("Repeated after a wait timed out", self.repeated),
+    for label, titles in (("Skipped for lack of time, and left to the next gate", self.postponed), ("Repeated after a wait timed out", self.repeated),
                           ("Failed earlier with the same sources", sorted(self.failed_earlier)), ("Failed", self.failures)):
       if titles:
         self.say(f"{label}: {' '.join(titles)}")

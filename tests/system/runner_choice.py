@@ -2,13 +2,17 @@
 """Which tests scripts/test runs: those of the gate, those that have changed, and those that have not yet passed."""
 
 import contextlib
+import fnmatch
 import io
 import os
 import random
+import re
+import runpy
 import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 from unittest import mock
 
@@ -17,9 +21,11 @@ from runner import Scheduler, job
 from tap import check, equal
 
 import changes
+import durations
 import plan
 from ledger import CODE, Ledger
 from run import Run
+from schedule import Job, Outcome
 
 SIMULATOR = """#!/bin/sh
 echo $2 >>../ran
@@ -176,6 +182,71 @@ def changed_tests():
       equal(changes.affected(own_files, {"short"}, frozenset(changed.split())), set(wanted.split()), changed)
 
 
+def moved_files():
+  """clang-tidy gets new and edited C files, but none that has only moved"""
+  with repository():
+    body = {name: "".join(f"int {name}{number};\n" for number in range(20)) for name in "abc"}
+    old = commit({f"old/{name}.c": f'#include "old/x.h"\n{text}' for name, text in body.items()} | {"same.c": "1\n", "edited.h": "1\n"})
+    shutil.rmtree("old")
+    commit({"new/a.c": f'#include "new/x.h"\n\n{body["a"]}', "new/b.c": f'#include "new/x.h"\n{body["b"]}int more;\n', "new ä.c": "2\n"})
+    write({"edited.h": "#define LIMIT 2\n1\n", "untracked.c": "", "notes.md": ""})
+    equal(changes.with_new_code(old, changes.since(old)) - {"old/c.c"}, {"new/b.c", "new ä.c", "edited.h", "untracked.c"}, "files")
+
+
+def gate_of(tests, deadline_s=200):
+  """Run the real gate in this repository, on long tests that need these packages. Returns the tests that it planned, and those that it skipped."""
+  def main_jobs(choice, _):
+    return [Job(*title.split("/"), ["echo", "ok"], tap=True, tools=tests[title]) for title in sorted(choice.names)]
+
+  main = runpy.run_path(f"{tap.SOURCE}/scripts/runner/__main__.py")["main"]
+  build = mock.Mock(own_files=lambda: {title: [f"tests/{title}"] for title in tests})
+  with (mock.patch.multiple(plan, jobs=lambda *_: [], main_jobs=main_jobs), mock.patch.object(Run, "configure", return_value={"main": build}),
+        mock.patch.dict(main.__globals__, GATE_DEADLINE_S=deadline_s, Ledger=lambda run: Ledger(run, top=Path.cwd())),
+        mock.patch("sys.argv", ["test", "--gate"]), mock.patch("signal.signal"), contextlib.redirect_stdout(io.StringIO()) as printed):
+    equal(main(), 0, "the exit status")
+  return [" ".join(re.findall(f"{label}: (.*)", printed.getvalue())).replace("system/", "") for label in ("Further tests", "next gate")]
+
+
+def further_tests():
+  """a changed folder selects its tests, changed and short tests start first, and the next gate inherits only those that were skipped"""
+  with repository():
+    commit({".gitignore": "build-logs", "tests/subjects.txt": "# a: other\nstore x/y: disk_*\nstore/io: full\nweb: other\n"})
+    changes.mark_head(is_good=True)
+    tests = dict.fromkeys(("system/disk_a", "system/disk_b", "system/full", "system/other"), ())
+    durations.remember(Outcome(Job("system", name, [], tap=True), 0, False, 0, seconds, 0, None, None)
+                       for name, seconds in (("disk_a", 300), ("disk_b", 100), ("full", 200), ("other", 900)))
+    commit({"store/io/a.py": "", "webs": "", "tests/system/other": ""})
+    equal(gate_of(tests, deadline_s=0)[0], "other disk_b full disk_a", "the order")
+    equal(gate_of(tests | {"system/disk_b": ("large",)}), ["disk_b full disk_a other", "disk_b"], "after all were skipped")
+    commit({"web/a.py": ""})
+    equal(gate_of(tests), ["other disk_b", ""], "after another change")
+    equal(gate_of(tests), ["", ""], "after all have passed")
+
+
+def late_packages():
+  """shortly before the deadline, a test that needs further packages is skipped, and apt does not start"""
+  with repository(), mock.patch("run.install") as install, contextlib.redirect_stdout(io.StringIO()):
+    run = Run(Scheduler(2, 2, Path.cwd().parent))
+    run.execute([job("early", "true", tools=("small",))])
+    run.execute([job("large", "true", tools=("small", "large")), job("small", "true", tools=("small",))], time.monotonic() + 100)
+  equal((install.call_args_list, run.tally.postponed, run.tally.total().passed), ([mock.call({"test:small"})], ["stage/large"], 2), "the run")
+
+
+def real_subjects():
+  """the gate always runs a test of each planted bug; each file of the product selects long tests, and each long test has a subject"""
+  build = plan.Build("main", tap.BUILD)
+  gate, whole = ({job.title for job in plan.main_jobs(plan.Choice(frozenset(plan.PLAIN), frozenset(), **{field: True}), build) if job.tap}
+                 for field in ("gate", "long"))
+  with contextlib.chdir(tap.SOURCE):
+    named = {patch.name: re.findall(r"^Tests: (.*(?:\n  .*)*)", patch.read_text(), re.M) for patch in Path("tests/sim/mutants").glob("*.patch")}
+    equal([name for name, tests in named.items() if tests and gate.isdisjoint(tests[0].split())], [], "planted bugs that the gate may miss")
+    subjects = changes.subjects()
+    equal([row for row in subjects if not (Path(row[0]).exists() and fnmatch.filter(whole, row[1]))], [], "stale subjects")
+    equal(whole - gate - changes.covering(whole, {folder for folder, _ in subjects}), set(), "long tests without a subject")
+    folders = {path.parent for top in ("consensus", "storage", "dataplane", "control") for path in Path(top).rglob("*.c")}
+    equal([folder for folder in folders if not changes.covering(whole, [folder])], [], "folders without tests")
+
+
 def real_tables():
   """the gate adds fault tests and linters to the plain tests, which need no large package; every group of packages has a user"""
   def planned(*suites, **fields):
@@ -197,4 +268,5 @@ def real_tables():
 
 
 if __name__ == "__main__":
-  tap.run([continuing, same_sources, edit_during_a_run, distrust, seeds_continue, base, changed_tests, real_tables])
+  tap.run([continuing, same_sources, edit_during_a_run, distrust, seeds_continue, base, changed_tests, moved_files, further_tests, late_packages,
+           real_subjects, real_tables])

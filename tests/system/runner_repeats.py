@@ -93,7 +93,7 @@ def deadline():
   slow = job("slow", "trap 'echo not ok' TERM; sleep 600", tap=True)
   jobs = [slow, job("next", "true", after=slow), job("wrong", "echo not ok; sleep 600", tap=True), job("late", f"exit {os.EX_TEMPFAIL}", tap=True)]
   _, printed = run(jobs, deadline=time.monotonic() + 3)
-  for words in ("by name: stage/next stage/slow\n", "Failed: stage/wrong stage/late\n", "\n0 passed, 2 failed, 2 skipped\n"):
+  for words in ("next gate: stage/next stage/slow\n", "Failed: stage/wrong stage/late\n", "\n0 passed, 2 failed, 2 skipped\n"):
     check(words in printed, f"{words!r} is not in:\n{printed}")
 
 
