@@ -1,9 +1,9 @@
 /*
  * A control log in the simulated world. Some seeds have one: a few of the records that clients
- * append to group 1 stand for commands to the control state machine (control/daemon/state), by their
- * number, so that no datagram and no event is another one than without it. Daemons follow what is
- * committed, apply it to states of their own and start again from snapshots; who has lost an answer
- * asks again, with the same id.
+ * append to group 1 stand for commands to the control state machine (control/daemon/state), by
+ * their number, so that no datagram and no event is another one than without it. Daemons follow
+ * what is committed, apply it to states of their own and start again from snapshots; who has lost
+ * an answer asks again, with the same id.
  */
 #ifndef QR_TEST_SIM_CONTROL_H
 #define QR_TEST_SIM_CONTROL_H

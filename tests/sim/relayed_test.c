@@ -1,10 +1,10 @@
 /*
  * Kafka's idempotent producers in the simulator's random worlds, with too few sessions for them.
  *
- * Each simulated client is also a gateway with the real senders (control/gateway/handlers). Producers
- * abandon their connections, stay away until they are evicted, and repeat their batches elsewhere.
- * An abandoned connection keeps sending. The oracle fails a record that is stored twice, and this
- * file checks that every batch is acknowledged in the end, stored by then, and in order.
+ * Each simulated client is also a gateway with the real senders (control/gateway/handlers).
+ * Producers abandon their connections, stay away until they are evicted, and repeat their batches
+ * elsewhere. An abandoned connection keeps sending. The oracle fails a record that is stored twice,
+ * and this file checks that every batch is acknowledged in the end, stored by then, and in order.
  *
  * Usage: sim-relayed [FIRST_SEED COUNT]
  */

@@ -1,5 +1,5 @@
 /*
- * bucket_calls URL [CREDENTIALS]: calls control/recovery/bucket/bucket.h for each line of standard input.
+ * bucket_calls URL [CREDENTIALS]: calls recovery/bucket/bucket.h for each line of standard input.
  *
  *   put NAME SIZE; get NAME; delete NAME; list /FOLDER LIMIT [AFTER];
  *   race FOLDER ROUNDS; requests -
@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #include "consensus/base/assert.h"
-#include "control/recovery/bucket/bucket.h"
+#include "recovery/bucket/bucket.h"
 
 #define THREADS 4
 

@@ -2,7 +2,7 @@
  * `quorate member add|promote|remove|replace|transfer`. What is asked for is looked at first:
  * whether it can be made, what it takes, what it means for the quorum; all that is wrong with any
  * group is told before any of them is changed. Then the control daemons carry it out, and this
- * command follows; where none takes it, it does so itself, by the same control/shared/membership/change.c.
+ * command follows; where none takes it, it does so itself, by the same shared/membership/change.c.
  *
  * A crash of this command, wherever, leaves a group with one of the plan's steps, and a request
  * that the leader may still carry out. The same command goes on from there.

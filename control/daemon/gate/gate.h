@@ -1,7 +1,7 @@
 /*
  * The gate of a control daemon: the cluster's keys, who a caller is, what it may do, and the audit
- * of it. Every request has passed its route's rule (control/daemon/http/rule.h) before its handler runs;
- * what is here is for handlers that need more.
+ * of it. Every request has passed its route's rule (control/daemon/http/rule.h) before its handler
+ * runs; what is here is for handlers that need more.
  *
  * Any thread. No call may be made under the ledger's lock, unless it takes the state.
  */

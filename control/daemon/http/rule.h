@@ -1,6 +1,6 @@
 /*
- * Who may ask a route. Every route names one of these, or it does not compile; control/daemon/gate holds
- * each request to it.
+ * Who may ask a route. Every route names one of these, or it does not compile; control/daemon/gate
+ * holds each request to it.
  */
 #ifndef CTL_HTTP_RULE_H
 #define CTL_HTTP_RULE_H

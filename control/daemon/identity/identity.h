@@ -81,7 +81,7 @@ enum ctl_identity_resource {
 enum { CTL_IDENTITY_REGISTER = 1 << 3, CTL_IDENTITY_CALL = 1 << 4, CTL_IDENTITY_CONSUME = 1 << 5 };
 /** Beside the verbs of a need: the grants that stand for ACLs do not count. */
 #define CTL_IDENTITY_NO_ACLS (1u << 15)
-/** Likewise: the name is a pattern. The answer then does not depend on control/shared/base/names.h. */
+/** Likewise: the name is a pattern. The answer then does not depend on shared/base/names.h. */
 #define CTL_IDENTITY_OF_PATTERN (1u << 14)
 
 /** Their words, in this order; NULL at the end. Verb i is the right 1 << i. */

@@ -8,7 +8,7 @@
  *				Both take `grant` and `revoke`, which edit their own `grants`.
  *				A user takes `scram_sha_256` and `scram_sha_512`.
  *	role.create, .alter	name*, grants: [{resource*, verbs*, pattern}]
- *	issuer.create, .alter	name*, url*, audience*, and the rest of control/shared/token/issuer.h;
+ *	issuer.create, .alter	name*, url*, audience*, and the rest of shared/token/issuer.h;
  *				`secret` is sealed
  *	key.create, .alter	name* (`kid`), public* (JWK), sealed* (text), under (number of the
  *				cluster's key); first (only if there is none: "key-exists"), alone

@@ -95,8 +95,8 @@ static void end(const struct ctl_round *round, struct running *one, const char *
 /*
  * Whether it is worth a record: each stays in the control log for ever. Another text is; numbers
  * are when they have grown by a part of the whole: who watches a fill is shown what the nodes say
- * now (control/daemon/api/operations.c). And from time to time all is told again: then the other daemons
- * know that somebody carries it out (failover.c).
+ * now (control/daemon/api/operations.c). And from time to time all is told again: then the other
+ * daemons know that somebody carries it out (failover.c).
  */
 static bool is_news(const struct running *one, const char *text, uint64_t done, uint64_t total,
 		    qr_ns now)

@@ -1,8 +1,8 @@
 /*
  * A change of members that nobody waits for at a terminal. The change itself is computed from what
- * is in force (control/shared/membership/change.h), so a daemon that takes it over goes on. What is added
- * here is hosting: a partition that was made while running is opened on nodes that come in before
- * they are made members. hosts.c closes it on those that are none any more.
+ * is in force (control/shared/membership/change.h), so a daemon that takes it over goes on. What is
+ * added here is hosting: a partition that was made while running is opened on nodes that come in
+ * before they are made members. hosts.c closes it on those that are none any more.
  */
 #include "control/daemon/ledger/seed.h"
 #include "control/daemon/operations/operations.h"

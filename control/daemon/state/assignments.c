@@ -1,6 +1,6 @@
 /*
- * The latest reassignment of each group (control/shared/base/assignment.h). A record replaces the whole
- * table, so readers may keep a reference. A group belongs to only one operation at a time.
+ * The latest reassignment of each group (control/shared/base/assignment.h). A record replaces the
+ * whole table, so readers may keep a reference. A group belongs to only one operation at a time.
  */
 #include "control/daemon/state/internal.h"
 

@@ -3,8 +3,8 @@
  * kind of thing does it, outcomes.c remembers what came of it, snapshot.c takes all of it to JSON
  * and back.
  *
- * Whatever does not fit into memory ends the process (control/shared/base/heap.h): a state that went on
- * without it would be another one than that of its neighbours.
+ * Whatever does not fit into memory ends the process (control/shared/base/heap.h): a state that
+ * went on without it would be another one than that of its neighbours.
  */
 #ifndef CTL_STATE_INTERNAL_H
 #define CTL_STATE_INTERNAL_H

@@ -55,9 +55,9 @@ struct control_request control_request_draw(struct control_choices *choices,
 char *control_request_text(const struct control_request *request, const char *by, uint64_t at_ms);
 
 /**
- * A record of control/daemon/identity, as text; to free(). Users and clients are "a" to "c", issuers
- * "idp-a" to "idp-c" with the values "a" to "c", roles "role-a" to "role-c", tokens "a" to "c";
- * codes and families are CONTROL_HASH and one of these letters.
+ * A record of control/daemon/identity, as text; to free(). Users and clients are "a" to "c",
+ * issuers "idp-a" to "idp-c" with the values "a" to "c", roles "role-a" to "role-c", tokens "a" to
+ * "c"; codes and families are CONTROL_HASH and one of these letters.
  */
 char *control_identity_text(struct control_choices *choices, const char *id, uint64_t at_ms);
 #define CONTROL_HASH "0123456789abcdef-"

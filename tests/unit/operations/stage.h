@@ -1,9 +1,9 @@
 /*
  * A cluster to operate on, without sockets, threads and time: nodes with one core each, groups
  * whose leaders take changes of members as quorated does, and the real state machine of the control
- * log. Stands in for control/daemon/ledger/ledger.h and control/shared/membership/request.c, so operations are
- * carried out on it one look at a time, and whatever can be lost on the way is lost when a test
- * says so.
+ * log. Stands in for control/daemon/ledger/ledger.h and control/shared/membership/request.c, so
+ * operations are carried out on it one look at a time, and whatever can be lost on the way is lost
+ * when a test says so.
  *
  * There is one, `stage`. It asserts what must hold whatever happens: nobody gives up the replica of
  * a member.

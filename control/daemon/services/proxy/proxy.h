@@ -10,7 +10,7 @@
 
 #define CTL_PROXY_REPLY_MAX ((size_t)1 << 20) /* bytes of the body of a buffered reply */
 
-/** The handler of a relay (control/daemon/http/relay.h) whose first part is the name of a service. */
+/** The handler of a relay (daemon/http/relay.h) whose first part is the name of a service. */
 void ctl_proxy_relay(const struct ctl_http_call *call);
 
 /** A request with its whole body. All of it is borrowed, and checked by ctl_proxy_fetch. */
