@@ -252,8 +252,9 @@ def restarted_daemon():
         nodes.signal(1, signal.SIGSTOP)
         daemons.start()
         api, began = daemons.api(1), time.monotonic()
-        threading.Timer(0.2, nodes.signal, (1, signal.SIGCONT)).start()
+        (timer := threading.Timer(0.2, nodes.signal, (1, signal.SIGCONT))).start()
         check(api.get("/v1/operations")["operations"] or time.monotonic() - began >= 1, "it has forgotten the rebalance")
+        timer.join()
 
 
 def dead_quorum(daemons):

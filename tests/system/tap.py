@@ -7,7 +7,8 @@ what was started is ended.
 
 If the first failure is a wait that timed out, and no process has crashed, the program stops there
 and exits with EX_TEMPFAIL. scripts/test then runs it once more, alone. A crash of one of Quorate's
-programs fails the run even if all tests pass.
+programs fails the run even if all tests pass. So does an uncaught exception in a thread or in a
+children.Worker.
 """
 
 import contextlib
@@ -56,6 +57,11 @@ def check(condition, what):
 def equal(got, wanted, what):
     if got != wanted:
         raise Failure(f"{what}: {got!r}, expected {wanted!r}")
+
+
+def check_children():
+    """Fail now if a program has crashed, or a thread or a Worker has failed. run() prints the details."""
+    check(not any(death.is_fault for death in children.deaths()), "a child process or a thread has failed")
 
 
 def diag(text):

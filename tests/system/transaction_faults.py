@@ -10,12 +10,12 @@ import collections
 import contextlib
 import ctypes
 import itertools
-import multiprocessing
 import os
 import random
 import signal
 
 import tap
+from children import Worker
 from cluster import wait_for, wait_for_data
 from tap import check, diag, equal
 from transacting import Refused, Transactor, call, connect, fetch
@@ -24,7 +24,7 @@ LOGS = ("demo:partitions=3", "savings:partitions=2,engine=paxos", "input:partiti
 ACCOUNTS = (("demo", 0), ("demo", 1), ("demo", 2), ("savings", 0), ("savings", 1))
 OPENING = 1000
 ROUNDS = int(os.environ.get("QUORATE_FAULT_ROUNDS", "1"))
-EXPECTED = {"CONFLICT", "ABORTED", "FENCED", "IN_DOUBT"}
+EXPECTED = {"CONFLICT", "ABORTED", "FENCED", "IN_DOUBT"}  # a rival teller; a timeout; a lost lease; a commit during an outage
 PR_SET_PDEATHSIG = 1
 
 
@@ -50,8 +50,11 @@ def end(nodes, transactor, kind, name):
   if 0.19 < chance < 0.22:
     note(nodes, "abandoned", transactor.id(), name)
     if chance > 0.195:
-      with contextlib.suppress(tap.Failure):
-        transactor.prepare()
+      try:
+        call("transaction_commit", transactor.handle, 0)
+      except Refused as refused:
+        check(refused.name in {"AGAIN", *EXPECTED}, str(refused))
+      call("poll", transactor.client.handle, 0)  # sends PREPARE
     os.kill(os.getpid(), signal.SIGKILL)
   try:
     transactor.do("commit")
@@ -107,18 +110,15 @@ def copier(nodes, client, transactor):
 def work(nodes, role):
   ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
   random.seed()
-  try:
-    client = connect(nodes)
-    transactor = Transactor(client, timeout_ms=500)
-    step = role(nodes, client, transactor)
-    for number in range(1000000):
-      try:
-        step(f"{os.getpid()}.{number}")
-      except Refused as refused:
-        check(refused.name in EXPECTED, str(refused))
-        call("transaction_abort", transactor.handle)
-  except Exception as error:  # pylint: disable=broad-except
-    note(nodes, "error", role.__name__, repr(error))
+  client = connect(nodes)
+  transactor = Transactor(client, timeout_ms=500)
+  step = role(nodes, client, transactor)
+  for number in range(1000000):
+    try:
+      step(f"{os.getpid()}.{number}")
+    except Refused as refused:
+      check(refused.name in EXPECTED, str(refused))
+      call("transaction_abort", transactor.handle)
 
 
 class Workers(contextlib.AbstractContextManager):
@@ -131,15 +131,13 @@ class Workers(contextlib.AbstractContextManager):
 
   def __exit__(self, *_):
     for process in filter(None, self.processes):
-      process.kill()
-      process.join(60)
+      process.stop()
 
   def tend(self):
-    equal(notes(self.nodes, "error"), [], "errors of the workers")
+    tap.check_children()
     for number, process in enumerate(self.processes):
       if process is None or not process.is_alive():
-        self.processes[number] = multiprocessing.get_context("fork").Process(target=work, args=(self.nodes, self.ROLES[number]))
-        self.processes[number].start()
+        self.processes[number] = Worker(work, self.nodes, self.ROLES[number])
 
   def feed(self):
     """More inputs, behind aborted ones."""
@@ -227,7 +225,6 @@ def after_faults():
 def nothing_undecided(nodes):
   """Nothing stays undecided, although all clients are dead."""
   wait_for_data(lambda: not nodes.client.undecided(), 60, "nothing undecided")
-  equal(notes(nodes, "error"), [], "errors of the workers")
 
 
 def bank(nodes):
