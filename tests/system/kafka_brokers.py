@@ -16,6 +16,7 @@ from kafka.protocol.metadata import MetadataRequest
 
 import tap
 import lab
+import rdkafka
 from chaos_faults import Faults, nft
 from chaos_operator import address_of
 from chaos_protocols import MachineGateways
@@ -95,7 +96,7 @@ def clients_continue(site):
   def round_trip():
     began, value = time.monotonic(), os.urandom(8)
     producer.produce("events", value, partition=0)
-    wait_for(lambda: any(message.value() == value for message in consumer.consume(100, 0.05)), 60, "the record arrives")
+    wait_for(lambda: any(message.value() == value for message in rdkafka.records(consumer.consume(100, 0.05))), 60, "the record arrives")
     return time.monotonic() - began
 
   with contextlib.closing(consumer):
@@ -117,7 +118,7 @@ def racks(site):
   def round_trip():
     value = os.urandom(100000)
     producer.produce("events", value, partition=0)
-    wait_for(lambda: any(message.value() == value for message in consumer.consume(100, 0.05)), 90, "the record arrives")
+    wait_for(lambda: any(message.value() == value for message in rdkafka.records(consumer.consume(100, 0.05))), 90, "the record arrives")
 
   def stays_in_rack():
     """The gateway reads from its own node, and sends the record to the consumer."""

@@ -10,6 +10,7 @@ import confluent_kafka
 import kafka
 
 import gateways
+import rdkafka
 import tap
 from cluster import mortal, wait_for, wait_for_data
 from tap import check, equal
@@ -90,7 +91,7 @@ class Member:
 
   def poll(self):
     while not self.is_stopped:
-      self.values += [message.value() for message in self.consumer.consume(1000, 0.1) if not message.error()]
+      self.values += [message.value() for message in rdkafka.records(self.consumer.consume(1000, 0.1))]
 
   def partitions(self):
     return sorted(place.partition for place in self.consumer.assignment())

@@ -1,5 +1,8 @@
 #!/usr/bin/python3
-"""A pipeline of librdkafka copies records exactly once, while gateways, nodes and the pipeline itself are killed."""
+"""A pipeline of librdkafka copies records exactly once, while gateways, nodes and the pipeline itself are killed.
+
+Transactions and the group's generation survive each of these kills, so any error that ends the pipeline fails the test.
+"""
 
 import json
 import multiprocessing
@@ -8,11 +11,13 @@ import os
 import confluent_kafka
 
 import gateways
+import rdkafka
 import tap
+from children import Worker
 from cluster import wait_for, wait_for_data
 from tap import check
 
-LOGS = ("input:partitions=3", "output:partitions=3", "kafka.transactions:partitions=4")
+LOGS = ("input:partitions=3", "output:partitions=3", "kafka.groups:partitions=3", "kafka.transactions:partitions=4")
 ROUNDS = int(os.environ.get("QUORATE_FAULT_ROUNDS", "1"))
 QUICK = {"log_level": 0, "topic.metadata.refresh.interval.ms": 1000, "reconnect.backoff.max.ms": 500}
 
@@ -25,7 +30,7 @@ def copy(bootstrap, copied):
                                        "enable.auto.commit": False, "heartbeat.interval.ms": 200, "fetch.wait.max.ms": 50})
   consumer.subscribe(["input"])
   while True:
-    messages = [message for message in consumer.consume(50, 0.02) if not message.error()]
+    messages = rdkafka.records(consumer.consume(50, 0.02))
     if not messages:
       continue
     producer.begin_transaction()
@@ -37,29 +42,14 @@ def copy(bootstrap, copied):
     copied.value += 1
 
 
-def run_copy(*arguments):
-  """Any error ends the process, and the test starts the next one."""
-  try:
-    copy(*arguments)
-  except confluent_kafka.KafkaException as error:
-    tap.diag(f"the pipeline has ended: {error}")
-
-
 class Pipeline:
   def __init__(self, site):
-    self.site, self.process, self.starts = site, None, 0
+    self.site, self.sent = site, 0
     self.commits = multiprocessing.Value("q", 0, lock=False)
-    self.sent = 0
+    self.start()
 
-  def tend(self):
-    if self.process is None or not self.process.is_alive():
-      self.process = multiprocessing.Process(target=run_copy, args=(self.site.bootstrap(), self.commits), daemon=True)
-      self.process.start()
-      self.starts += 1
-
-  def kill(self):
-    self.process.kill()
-    self.process.join(60)
+  def start(self):
+    self.process = Worker(copy, self.site.bootstrap(), self.commits)
 
   def flow(self):
     """Return in the middle of the work: after a few commits, with many records left."""
@@ -67,7 +57,7 @@ class Pipeline:
     for partition in range(3):
       self.site.nodes.quorate("append", "input", "--partition", str(partition), input=b"".join(b"%d\n" % number for number in numbers[partition * 200:][:200]))
     self.sent = numbers.stop
-    wait_for(lambda: self.tend() or self.commits.value >= goal, 180, "three more commits")
+    wait_for(lambda: tap.check_children() or self.commits.value >= goal, 180, "three more commits")
 
   def lag(self):
     return json.loads(self.site.nodes.quorate("consumer-group", "describe", "input", "copier", "--output", "json").stdout)["lag_records"]
@@ -84,12 +74,13 @@ def exactly_once(site):
         pipeline.flow()
         victim.start(node)
       pipeline.flow()
-      pipeline.kill()
-    wait_for_data(lambda: pipeline.tend() or pipeline.lag() == 0, 180, "the group has reached the end")
+      pipeline.process.stop()
+      pipeline.start()
+    wait_for_data(lambda: tap.check_children() or pipeline.lag() == 0, 180, "the group has reached the end")
   finally:
-    pipeline.kill()
+    pipeline.process.stop()
   output = sorted(map(int, site.nodes.quorate("read", "output").stdout.split()))
-  tap.diag(f"{len(output)} records in {pipeline.commits.value} acknowledged transactions of {pipeline.starts} processes")
+  tap.diag(f"{len(output)} records in {pipeline.commits.value} acknowledged transactions")
   check(output == list(range(pipeline.sent)), f"{len(output)} records, {len(set(output))} of them different, instead of {pipeline.sent}")
 
 

@@ -10,6 +10,7 @@ from kafka.protocol.commit import OffsetCommitRequest, OffsetFetchRequest
 from kafka.protocol.group import LeaveGroupRequest
 
 import gateways
+import rdkafka
 import tap
 from cluster import wait_for, wait_for_data
 from gateways import batch
@@ -186,7 +187,7 @@ def transactions_go_on_without_their_input(site):
 def a_real_consumer_skips_nothing(site):
   """librdkafka reads its healthy partitions during an outage, and the other one afterwards from its true offset"""
   def has_read(topic):
-    read.extend((record.topic(), record.offset()) for record in consumer.consume(10, 0.1) if not record.error())
+    read.extend((record.topic(), record.offset()) for record in rdkafka.records(consumer.consume(10, 0.1)))
     return {offset for name, offset in read if name == topic} == set(range(4, 10))
 
   for log in ("events/0", "lone"):

@@ -6,7 +6,9 @@ import os
 import shutil
 import sys
 
+import rdkafka
 import tap
+from children import Worker
 from cluster import wait_for
 from tap import equal
 
@@ -79,7 +81,7 @@ def run_pipeline(site, count):
                                        "fetch.wait.max.ms": 50})
   consumer.subscribe(["credits"])
   for _ in range(TRANSFERS_MAX):
-    if messages := [message for message in consumer.consume(500, 0.01) if not message.error()]:
+    if messages := rdkafka.records(consumer.consume(500, 0.01)):
       producer.begin_transaction()
       for message in messages:
         producer.produce("output", message.value(), partition=int(message.value()) % 3)
@@ -92,13 +94,11 @@ def run_pipeline(site, count):
 @contextlib.contextmanager
 def working(work, site):
   count = multiprocessing.Value("q", 0, lock=False)
-  process = multiprocessing.Process(target=work, args=(site, count), daemon=True)
-  process.start()
+  process = Worker(work, site, count)
   try:
     yield count
   finally:
-    process.kill()
-    process.join(60)
+    process.stop()
 
 
 def source(archive, moment_s=None):
