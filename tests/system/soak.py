@@ -57,6 +57,7 @@ def kills():
     check(result["seen"] >= result["acked"], "the reader saw less than was acknowledged")
     equal({key: result[key] for key in ("lost", "duplicated", "reordered")},
           {"lost": 0, "duplicated": 0, "reordered": 0}, "counts")
+    check(result["history"], "the history was not judged")
     equal(result["clean"], True, "clean")
 
 
