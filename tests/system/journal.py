@@ -79,8 +79,10 @@ def a_backup_has_what_the_journal_holds(_):
             nodes.quorate("append", "quiet", input=b"a lone record")
             write_for(3)
             with concurrent.futures.ThreadPoolExecutor() as pool:
-                pool.submit(write_for, 2)
+                writing = pool.submit(write_for, 2)
                 nodes.quorate_log("backup", nodes.data(1), "-o", backup := os.path.join(nodes.directory, "busy.backup"))
+                writing.result()
+        equal(busy.returncode, 0, "the writer's exit status")
         with open(backup, "rb") as file:
             check(b"a lone record" in file.read(), "the backup lacks the record")
 

@@ -99,7 +99,7 @@ class Load(threading.Thread):
         super().__init__(daemon=True)
         self.nodes, self.settings = nodes, settings
         self.acked, self.longest_s, self.ended, self.stops = 0, 0.0, None, False
-        self.first = nodes.end()
+        self.first, self.may_end = nodes.end(), False
 
     def run(self):
         try:
@@ -124,6 +124,11 @@ class Load(threading.Thread):
         wait_for(lambda: self.ended or self.acked >= goal, PATIENCE_S, "records acknowledged")
         check(not self.ended, f"the producer ended: {self.ended}")
 
+    def wait_ended(self):
+        """Wait for the refusal that the test has provoked. Any other one fails the test."""
+        self.may_end = True
+        wait_for(lambda: self.ended, PATIENCE_S, "the producer's end")
+
     def __enter__(self):
         self.start()
         self.goes_on()
@@ -132,8 +137,9 @@ class Load(threading.Thread):
     def __exit__(self, kind, *_):
         self.stops = True
         self.join(PATIENCE_S)
-        if kind or self.ended:
+        if kind or self.may_end:
             return
+        check(not self.ended, f"the producer ended: {self.ended}")
         self.nodes.wait_converged()
         read = self.nodes.quorate("read", "demo", "--from", str(self.first)).stdout.split()
         check(read == [b"%09d" % number for number in range(self.acked)], f"{len(read)} of {self.acked} records")
@@ -264,7 +270,7 @@ def token_file(nodes):
         nodes.quorate("token", "revoke", "--id", first["id"])
         load.goes_on(LIFE_S)
         nodes.quorate("token", "revoke", "--id", second["id"])
-        wait_for(lambda: load.ended, PATIENCE_S, "the producer's end")
+        load.wait_ended()
         check(load.ended.error == DENIED and "(401)" in str(load.ended), str(load.ended))
 
 
@@ -366,7 +372,7 @@ def securing():
             nodes.daemons.start()
             nodes.quorate("client", "delete", "hourly")
             start = time.monotonic()
-            wait_for(lambda: load.ended, PATIENCE_S, "the producer's end")
+            load.wait_ended()
             diag(f"{time.monotonic() - start:.2f} s after the revocation: {load.ended}")
             equal(load.ended.error, DENIED, "its error")
         nodes.daemons.close()

@@ -68,9 +68,8 @@ class Stream:
         try:
             self.process.wait(timeout_s)
         finally:
-            self.abort()
-        with open(self.errors, encoding="utf-8", errors="replace") as errors:
-            said = errors.read().strip()
+            self._kill()
+        said = self._said()
         try:
             self.summary = self._output()[-1]
             self.acked = self.summary["records"]
@@ -111,6 +110,15 @@ class Stream:
                                          history.identity(line_of(self.name, line)))
 
     def abort(self):
+        """Kill the producer, which must not have ended by itself."""
+        check(self.is_running(), f"append {self.name}: exit {self.process.returncode}: {self._said()}")
+        self._kill()
+
+    def _said(self):
+        with open(self.errors, encoding="utf-8", errors="replace") as errors:
+            return errors.read().strip()
+
+    def _kill(self):
         self.stopping.set()
         if self.process.poll() is None:
             self.process.kill()
@@ -122,10 +130,9 @@ class Stream:
 
     def __exit__(self, kind, error, _):
         status = self.process.poll()
-        self.abort()
+        self._kill()
         if kind is cluster.Timeout and status:  # the failed producer may be the cause, so the test must not be repeated
-            with open(self.errors, encoding="utf-8", errors="replace") as errors:
-                raise Failure(f"{error}; append {self.name}: exit {status}: {errors.read().strip()}")
+            raise Failure(f"{error}; append {self.name}: exit {status}: {self._said()}")
 
 
 def read_lines(nodes, log="demo", partition=0):
