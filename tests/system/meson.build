@@ -44,6 +44,7 @@ cluster_tests = {
   'archive_restore': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'archive_rounds': {'timeout': 600},
   'archive_timelines': {'timeout': 900, 'tools': ['kafka'], 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
+  'archive_sweep': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'audit': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'backlog': {'timeout': 300},
   'backup': {'timeout': 300},
@@ -227,7 +228,7 @@ cluster_tests = {
 
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
-  'archive_control', 'archive_disaster', 'archive_reads', 'archive_restore', 'archive_rounds', 'archive_timelines',
+  'archive_control', 'archive_disaster', 'archive_reads', 'archive_restore', 'archive_rounds', 'archive_sweep', 'archive_timelines',
   'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'bonds', 'cards', 'chaos', 'clock_steps', 'clocks', 'compaction',
   'compaction_faults', 'compaction_limits', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
   'device_recovery', 'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'http_retries',
@@ -247,7 +248,7 @@ long_tests = [
 # Of those, CI runs the short fault tests of clusters, the journal, transactions, compaction and Kafka, every route with every role,
 # and the metrics, which are long only because they install Prometheus.
 gate_tests = [
-  'archive_restore', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults', 'compaction_limits',
+  'archive_restore', 'archive_sweep', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults', 'compaction_limits',
   'disk', 'engines', 'gate', 'journal', 'kafka_acl_table', 'kafka_brokers', 'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets',
   'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'transaction_faults', 'transaction_resolver',
 ]
