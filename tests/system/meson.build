@@ -217,6 +217,7 @@ cluster_tests = {
   'transaction_faults': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
   'transaction_outcomes': {'timeout': 420, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'transaction_resolver': {'timeout': 300, 'needs': [libquorate.get_shared_lib()]},
+  'trimming': {'timeout': 240, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'truth': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'tutorial': {'timeout': 300, 'all_drivers': true, 'needs': [quorate_controld_exe, quorate_kafka_exe, libquorate.get_shared_lib()]},
   'typed': {'timeout': 300, 'needs': [quorate_controld_exe]},

@@ -15,7 +15,7 @@ from transacting import Refused, Transactor, call, connect, fetch, refusal
 LONG = {"timeout_ms": 900000}  # an open transaction that outlasts the test
 SETTINGS = {"storage": retention.KEPT["storage"], "control": {"nodes": "1,2,3", "spare": "8"}, "log moved": {"replicas": "1", "standby": "2,3"},
             "log apart": {"replicas": "3"}}
-LOGS = ("demo:retention_bytes=8M", "other", "trimmed", "limited", "volatile:durability=memory", "moved:retention_bytes=8M", "apart")
+LOGS = ("demo:retention_bytes=8M", "other", "limited", "volatile:durability=memory", "moved:retention_bytes=8M", "apart")
 
 
 @contextlib.contextmanager
@@ -75,21 +75,6 @@ def retention_waits(nodes):
     dropped.abort()
     equal((short(first, "demo")[-1], first.values("other")), ("late", ["early"]), "the other records")
     wait_for_data(lambda: short(first, "demo") == ["late"], 120, "retention after the commit")
-
-
-def trim_waits(nodes):
-  """A trim refuses to pass an undecided record, and says so."""
-  client = nodes.client
-  transactor = Transactor(client, **LONG)
-  transactor.commit("old", "trimmed")
-  transactor.stream("new", "trimmed", "trimmed")
-  nodes.quorate("log", "trim", "trimmed", "--before", "1", "--yes")
-  refused = nodes.quorate("log", "trim", "trimmed", "--before", "2", "--yes", check=False)
-  check(refused.returncode != 0 and b"an undecided transaction" in refused.stderr, refused)
-  transactor.do("commit")
-  equal(client.values("trimmed"), ["new"] * 2, "the records")
-  nodes.quorate("log", "trim", "trimmed", "--before", "2", "--yes")
-  equal(client.values("trimmed"), ["new"], "the records after the trim")
 
 
 def deletion(nodes):
@@ -303,5 +288,5 @@ def restart_and_restore():
 
 
 tap.keep_mounts_private()
-tap.run([retention_waits, trim_waits, deletion, limits, rights, members_change, lost_participant, forced_deletion, too_wide,
+tap.run([retention_waits, deletion, limits, rights, members_change, lost_participant, forced_deletion, too_wide,
          full_disk, restart_and_restore], secured)

@@ -1,0 +1,88 @@
+#!/usr/bin/env python3
+"""Trims and the control log's checkpoints delete no more than they may. One node is enough to show that."""
+
+import contextlib
+import shutil
+import time
+
+import tap
+from cluster import wait_for
+from control_space import add_interval, directory, start_of, state_at
+from controld import Daemons
+from tap import check, equal
+from transacting import Transactor, connect
+
+SETTINGS = {"control": {"nodes": "1"}, "storage": {"segment": "1M", "snapshot": "1M"}}
+
+
+@contextlib.contextmanager
+def make():
+  with tap.small_cluster(SETTINGS, nodes=1, logs=("demo:partitions=2", "trimmed")) as nodes, Daemons(nodes) as daemons:
+    nodes.start()
+    daemons.start()
+    daemons.wait_ready()
+    yield daemons
+
+
+def exact(daemons):
+  """A trim needs a confirmation, and takes exactly the records before its offset or time, in the partitions that it names"""
+  nodes = daemons.cluster
+
+  def append(lines):
+    for partition in "01":
+      nodes.quorate("append", "demo", "-p", partition, input=lines)
+
+  def records():
+    return [b"".join(nodes.quorate("read", f"demo/{partition}").stdout.split()) for partition in "01"]
+
+  append(b"a\nb\nc\n")
+  time.sleep(0.1)  # The nodes' agreed time differs slightly from the wall clock.
+  moment = f"@{time.time():.6f}"
+  time.sleep(0.1)
+  append(b"d\n")
+  nodes.quorate("log", "trim", "demo", "--before", moment, "--dry-run")
+  for words in (["demo/0", "--before", "1"], ["demo", "--before", "1", "--yes"], ["demo/0", "--before", "5", "--yes"]):
+    check(nodes.quorate("log", "trim", *words, input=b"", check=False).returncode != 0, f"{words} is not refused")
+  for query in ("", "?confirm=trimmed"):
+    equal(daemons.api(1).ask("post", f"/v1/logs/demo/trim{query}", {"partition": 0, "before_offset": 1}).status, 400, f"the status for '{query}'")
+  equal(records(), [b"abcd", b"abcd"], "the records after a dry run and the refusals")
+  nodes.quorate("log", "trim", "demo/1", "--before", "2", "--yes")
+  equal(records(), [b"abcd", b"cd"], "the records after a trim by offset")
+  nodes.quorate("log", "trim", "demo", "--before", moment, "--yes")
+  equal(records(), [b"d", b"d"], "the records after a trim by time")
+
+
+def undecided(daemons):
+  """A trim refuses to pass an undecided record, and says so"""
+  nodes = daemons.cluster
+  with connect(nodes) as client:
+    transactor = Transactor(client, timeout_ms=900000)
+    transactor.commit("old", "trimmed")
+    transactor.stream("new", "trimmed", "trimmed")
+    nodes.quorate("log", "trim", "trimmed", "--before", "1", "--yes")
+    refused = nodes.quorate("log", "trim", "trimmed", "--before", "2", "--yes", check=False)
+    check(refused.returncode != 0 and b"an undecided transaction" in refused.stderr, refused)
+    transactor.do("commit")
+    equal(client.values("trimmed"), ["new"] * 2, "the records")
+    nodes.quorate("log", "trim", "trimmed", "--before", "2", "--yes")
+    equal(client.values("trimmed"), ["new"], "the records after the trim")
+
+
+def checkpoints(daemons):
+  """A daemon without its files gets the whole state from what is left of the control log"""
+  nodes = daemons.cluster
+  nodes.quorate("log", "create", "orders", "--retention-bytes", "7M")
+  for _ in range(2):
+    add_interval(daemons, 1)
+  daemons.stop(1)
+  for _ in range(3):  # Snapshots after the last checkpoint let a wrong trim pass it.
+    nodes.quorate("append", "_control", input=(b"x" * 2000 + b"\n") * 600)
+  wait_for(lambda: start_of(nodes) > 0, 60, "the node deletes the control log's first records")
+  time.sleep(2)  # Retention has a turn each second.
+  shutil.rmtree(directory(daemons, 1))
+  daemons.start()
+  equal(state_at(daemons, 1).get("orders"), 7 << 20, "the log's retention")
+
+
+if __name__ == "__main__":
+  tap.run([exact, undecided, checkpoints], make)
