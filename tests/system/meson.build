@@ -104,6 +104,7 @@ cluster_tests = {
   'identity': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'install_deps': {'timeout': 60},
   'reuse': {'timeout': 900, 'needs': [quorate_controld_exe]},
+  'reuse_guards': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'growth': {'timeout': 600, 'needs': [quorate_controld_exe]},
   'ipv6': {'timeout': 300, 'tools': ['browser'], 'needs': [quorate_controld_exe, quorate_bench_exe, append_and_read_exe]},
   'issuers': {'timeout': 300, 'tools': ['browser', 'glewlwyd'], 'needs': [quorate_controld_exe]},
@@ -237,7 +238,7 @@ long_tests = [
   'full_names',
   'journal', 'kafka_applications', 'kafka_brokers', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_homes', 'kafka_java', 'kafka_moving', 'kafka_names', 'kafka_oracle', 'kafka_own_logs',
   'kafka_offsets', 'kafka_partitions', 'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',
-  'expiry', 'kafka_crowds', 'kafka_fetches', 'kafka_tools', 'kafka_way_back', 'quotas', 'reuse',
+  'expiry', 'kafka_crowds', 'kafka_fetches', 'kafka_tools', 'kafka_way_back', 'quotas', 'reuse', 'reuse_guards',
   'log_rules', 'login', 'lost_control', 'majority', 'many', 'many_groups', 'members', 'metrics', 'moving', 'oauth', 'operating', 'page', 'partition_costs', 'pause', 'records', 'repair',
   'bench_packets', 'large_records', 'month', 'packed_disks',
   'card_faults', 'compose', 'doctor_network', 'named_nodes',
@@ -251,7 +252,7 @@ long_tests = [
 gate_tests = [
   'archive_restore', 'archive_sweep', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults', 'compaction_limits',
   'disk', 'engines', 'gate', 'journal', 'kafka_acl_table', 'kafka_brokers', 'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets',
-  'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'transaction_faults', 'transaction_resolver',
+  'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'reuse_guards', 'transaction_faults', 'transaction_resolver',
 ]
 
 system_tests = {

@@ -183,25 +183,6 @@ def the_founders_leave(site):
   equal({gateway["node"] for gateway in site.nodes.status()["gateways"]} & {2, 3}, set(), "the gateways of removed nodes")
 
 
-def a_lost_disk_reuses_no_offset(site):
-  """A node that has joined notices an empty directory, so a log that it alone had stays closed; its other logs are filled"""
-  site.nodes.quorate("log", "create", "lone", "--nodes", "5")
-  site.nodes.quorate("append", "lone", input=b"lost\n")
-  site.daemons.stop(5)
-  site.nodes.kill(5)
-  folder = Path(site.file(5)).parent
-  old = folder.rename(folder.with_name("old"))
-  folder.mkdir()
-  for name in ("quorate.ini", "cluster.key"):
-    shutil.copy(old / name, folder)
-  site.start(5, 5)
-  wait_for(lambda: site.nodes.replicas("lone").get(5, {}).get("condition") == "CORRUPT", PATIENCE_S, "a closed replica")
-  site.nodes.quorate("log", "delete", "lone", "--force", "--yes")
-  site.nodes.quorate("log", "create", "lone", "--nodes", "5")
-  site.nodes.quorate("append", "lone", input=b"new\n")
-  site.nodes.wait_healthy()
-
-
 def the_control_log_learns_from_the_nodes(site):
   """A generation that only a node knows, as after a restore of the control log, is recorded, and the next one is higher"""
   tell(site.nodes, "node set 60 gone generation 3000000000", to=[5])
@@ -212,4 +193,4 @@ def the_control_log_learns_from_the_nodes(site):
 if __name__ == "__main__":
   lab.enter_network()
   tap.run([reuse_needs_every_node, a_dead_machine_is_replaced, a_join_continues, the_earlier_holder_stays_out, the_founders_leave,
-           a_lost_disk_reuses_no_offset, the_control_log_learns_from_the_nodes], make_site)
+           the_control_log_learns_from_the_nodes], make_site)
