@@ -1,17 +1,21 @@
 #!/usr/bin/env python3
-"""A deletion closes the log first, and nodes remember which log formats the others support."""
+"""A deletion closes the log first and takes nothing else with it, and nodes remember which log formats the others support."""
 
 import contextlib
 import json
 import os
 import shutil
+import subprocess
 
 import tap
 import wire
-from cluster import Daemons, wait_for
+from cluster import wait_for
+from controld import Daemons
+from dynamic import folder, tell
 from tap import check, equal
+from transacting import Transactor, call, connect
 
-DENIED = 14
+DENIED, UNKNOWN_GROUP = 14, 10
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "8"}}
 
 
@@ -25,6 +29,12 @@ def names(nodes):
   return {log["log"] for log in json.loads(nodes.quorate("log", "list", "-o", "json").stdout)}
 
 
+def is_closed(nodes, node, group):
+  host, port = nodes.host(node).split(":")
+  with contextlib.closing(wire.Client((host, int(port)), nodes.name, timeout_s=1)) as client:
+    return wire.records(client.ask(wire.read_request(1, 0, 100, group), wire.RECORDS))[4] == UNKNOWN_GROUP
+
+
 def confirmed(daemons):
   """A deletion is confirmed although the log's only node has no daemon, and that node takes no more appends"""
   nodes = daemons.cluster
@@ -35,6 +45,23 @@ def confirmed(daemons):
   equal(answer, {"log": "single", "deleted": True, "confirmed": True, "warning": None}, "the answer")
   refusal(nodes, "--endpoints", nodes.host(3), "--cluster", nodes.name, "--timeout", "2", "append", "single", input=b"lost\n")
   daemons.start(3)
+
+
+def neighbours(daemons):
+  """Only a confirmed deletion removes a log's files, and a move removes only those of the old replica"""
+  nodes = daemons.cluster
+  for log in ("kept", "doomed"):
+    nodes.quorate("log", "create", log, "--nodes", "1")
+    nodes.quorate("append", log, input=b"record\n")
+  kept, doomed = (folder(nodes, 1, nodes.group(log)["group"]) for log in ("kept", "doomed"))
+  equal(nodes.quorate("log", "delete", "kept", input=b"", check=False).returncode, 2, "the exit status without --yes")
+  equal([daemons.api(1).ask("delete", f"/v1/logs/kept{query}").status for query in ("", "?confirm=doomed", "?dry_run=1")], [400, 400, 200], "the statuses")
+  nodes.quorate("log", "delete", "doomed", "--yes")
+  wait_for(lambda: not os.path.exists(doomed), 60, "the deleted log's files are gone")
+  nodes.quorate("append", "kept", input=b"still open\n")
+  nodes.quorate("member", "replace", "kept", "1", "2", "--kept-up", "0.1")
+  wait_for(lambda: not os.path.exists(kept), 60, "the old replica's files are gone")
+  equal(nodes.quorate("read", "kept").stdout, b"record\nstill open\n", "the records")
 
 
 def interrupted(daemons):
@@ -69,6 +96,32 @@ def interrupted(daemons):
   check(b"not confirmed" not in nodes.quorate("log", "delete", "half", "--yes").stderr, "the deletion is not confirmed")
 
 
+def stuck_transaction(daemons):
+  """No forced deletion aborts a transaction that may be acknowledged, even if a partition vanishes between its check and its close"""
+  nodes = daemons.cluster
+  nodes.quorate("log", "create", "waiting", "--nodes", "1", "--partitions", "2")
+  nodes.quorate("log", "create", "lost", "--nodes", "3")
+  group, other = (nodes.group("waiting", partition)["group"] for partition in (0, 1))
+  with connect(nodes) as dead, connect(nodes) as reader:
+    transactor = Transactor(dead)
+    transactor.commit("first", "waiting", "lost")
+    name = transactor.begin("stuck", "waiting", "lost")
+    nodes.kill(3)
+    nodes.leader("_control")
+    transactor.prepare()
+    wait_for(lambda: call("poll", dead.handle, 0) or reader.end("waiting") == 2, 60, "a prepared part")
+  said = refusal(nodes, "log", "delete", "lost", "--yes", "--force")
+  check(f"transaction resolve {name} --force" in said, said)
+  with nodes.popen("log", "delete", "waiting", "--yes", "--force", stderr=subprocess.PIPE) as deletion:
+    # Once waiting/1 is closed, the daemon has checked both partitions, and only the transaction keeps waiting/0 open.
+    wait_for(lambda: is_closed(nodes, 1, other), 60, "waiting/1 is closed")
+    tell(nodes, f"log close {group}", to=[1])
+    said = deletion.communicate(timeout=120)[1].decode()
+  check(deletion.returncode == 1 and "was not deleted" in said and "transaction" in said, said)
+  nodes.start(3)
+  nodes.leader("lost")
+
+
 def without_a_leader(daemons):
   """A log with a leaderless partition keeps its name and all its partitions, unless the deletion is forced"""
   nodes = daemons.cluster
@@ -90,6 +143,7 @@ def restart_without_a_node(daemons):
   nodes.kill(2)
   nodes.start(1, 2)
   nodes.leader("_control")
+  equal(nodes.quorate("read", "kept").stdout, b"record\nstill open\n", "the records after the start has removed unused folders")
   nodes.quorate("log", "create", "keyed", "--nodes", "1,2,3")
   nodes.quorate("append", "keyed", "--key", "k", input=b"value\n")
   equal(nodes.quorate("log", "delete", "keyed", "--yes").stderr.count(b"not confirmed"), 0, "warnings")
@@ -104,4 +158,4 @@ def make():
 
 
 if __name__ == "__main__":
-  tap.run([confirmed, interrupted, without_a_leader, restart_without_a_node], make)
+  tap.run([confirmed, neighbours, interrupted, stuck_transaction, without_a_leader, restart_without_a_node], make)

@@ -81,7 +81,7 @@ cluster_tests = {
   'control_space': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cores': {'timeout': 240},
   'datagrams': {'timeout': 120},
-  'deletion': {'timeout': 180, 'needs': [quorate_controld_exe]},
+  'deletion': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'compose': {'timeout': 600, 'tools': ['kafka', 'compose'], 'needs': [quorate_controld_exe, quorate_kafka_exe, append_and_read_exe]},
   'dev': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe, append_and_read_exe]},
   'directory': {'timeout': 300, 'needs': [quorate_controld_exe]},
@@ -232,7 +232,7 @@ cluster_tests = {
 long_tests = [
   'archive_control', 'archive_disaster', 'archive_reads', 'archive_restore', 'archive_rounds', 'archive_sweep', 'archive_timelines',
   'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'bonds', 'cards', 'chaos', 'clock_steps', 'clocks', 'compaction',
-  'compaction_faults', 'compaction_limits', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
+  'compaction_faults', 'compaction_limits', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'deletion', 'dev', 'directory', 'disk', 'divergence',
   'device_recovery', 'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'http_retries',
   'identity', 'ipv6', 'issuers', 'joining', 'kafka_acl_table', 'client_certificates',
   'full_names',
@@ -251,7 +251,7 @@ long_tests = [
 # and the metrics, which are long only because they install Prometheus.
 gate_tests = [
   'archive_restore', 'archive_sweep', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults', 'compaction_limits',
-  'disk', 'engines', 'gate', 'journal', 'kafka_acl_table', 'kafka_brokers', 'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets',
+  'deletion', 'disk', 'engines', 'gate', 'journal', 'kafka_acl_table', 'kafka_brokers', 'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets',
   'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'reuse_guards', 'transaction_faults', 'transaction_resolver',
 ]
 
