@@ -9,6 +9,7 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/percent.h"
+#include "control/shared/token/invitation.h"
 #include "control/shared/token/key.h"
 #include "control/shared/token/token.h"
 
@@ -19,10 +20,12 @@
 #include "tests/unit/unit.h"
 
 #include <netinet/in.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 static struct fake_daemon fake;
@@ -247,6 +250,74 @@ static void a_record_of_a_later_version_is_named_and_keeps_the_mode_from_rising(
 	free(header);
 }
 
+static void a_client_that_keeps_sending_a_wrong_secret_must_wait(void **state)
+{
+	int status = 401;
+
+	(void)state;
+	for (unsigned tries = 0; status == 401 && tries < 12; tries++) {
+		struct http_reply reply = http_ask(http_connect(options.port), "GET /v1/whoami",
+						   "Authorization: Basic YTpiYw==\r\n", NULL);
+
+		status = reply.status;
+		http_reply_fini(&reply);
+	}
+	assert_int_equal(status, 429);
+}
+
+static void expect_join(struct ctl_invitation invitation, int status)
+{
+	json_t *request = json_pack("{s:s}", "host", "127.0.0.1:1");
+	struct seal_secret private_key;
+	struct http_reply reply;
+	char *body;
+
+	ctl_invitation_sign(&invitation, request, &(struct seal_secret){{1}}, &private_key);
+	body = json_dumps(request, 0);
+	reply = http_ask(http_connect(options.port), "POST /v1/join",
+			 "Content-Type: application/json\r\n", body);
+	assert_int_equal(reply.status, status);
+	http_reply_fini(&reply);
+	free(body);
+	json_decref(request);
+}
+
+static void a_machine_joins_only_with_a_current_code_of_the_key(void **state)
+{
+	uint64_t now_s = ctl_clock_wall_ms() / 1000;
+	struct ctl_invitation mistyped = ctl_invitation_issue(&ring.keys[0], now_s + 600);
+
+	(void)state;
+	mistyped.secret.bytes[0] ^= 1;
+	expect_join(mistyped, 400);
+	expect_join(ctl_invitation_issue(&ring.keys[0], now_s - 1), 400);
+	expect_join(ctl_invitation_issue(&ring.keys[0], now_s + 600), 201);
+}
+
+/* The request waits for the ledger's lock. A second after its half-close, it is abandoned. */
+static void a_change_does_not_begin_after_its_client_has_left(void **state)
+{
+	char *header = holder(0);
+	char *request = ctl_heap_print("POST /v1/users HTTP/1.0\r\n%sContent-Length: 12\r\n"
+				       "Content-Type: application/json\r\n\r\n{\"name\":\"a\"}",
+				       header);
+	int connection = http_connect(options.port);
+	struct http_reply reply;
+
+	(void)state;
+	(void)ctl_ledger_lock(&fake.ledger);
+	http_send(connection, request);
+	(void)shutdown(connection, SHUT_WR);
+	(void)poll(NULL, 0, 1500);
+	ctl_ledger_unlock(&fake.ledger);
+	reply = http_receive(connection);
+	assert_true(http_is_problem(&reply, 503, "abandoned"));
+	expect("GET /v1/users/a", header, 404, "no-such-user");
+	http_reply_fini(&reply);
+	free(request);
+	free(header);
+}
+
 static void a_key_file_that_is_gone_leaves_the_keys_and_no_core_dump(void **state)
 {
 	struct seal_keyring held;
@@ -339,6 +410,9 @@ int main(void)
 		TEST(a_retired_key_verifies_only_as_long_as_its_tokens_can_live),
 		TEST(an_admitted_caller_loses_its_rights_when_its_token_expires),
 		TEST(a_record_of_a_later_version_is_named_and_keeps_the_mode_from_rising),
+		TEST(a_client_that_keeps_sending_a_wrong_secret_must_wait),
+		TEST(a_machine_joins_only_with_a_current_code_of_the_key),
+		TEST(a_change_does_not_begin_after_its_client_has_left),
 		TEST(a_key_file_that_is_gone_leaves_the_keys_and_no_core_dump),
 		TEST(a_sealed_secret_opens_for_its_purpose_while_its_key_is_there),
 		cmocka_unit_test(basic_credentials_are_read_as_oauth_encodes_them),

@@ -244,6 +244,17 @@ static void a_node_that_is_away_is_told(void **state)
 	fake_node_start(&fake, 0); /* for tear_down */
 }
 
+/* The fake node does not answer HEALTH, so nothing tells its release. */
+static void a_node_counts_as_outdated_until_its_release_is_known(void **state)
+{
+	const struct ctl_picture *picture = ctl_watch_take(watch);
+	qr_nodes outdated = picture->outdated;
+
+	(void)state;
+	ctl_watch_release(watch, picture);
+	assert_int_equal(outdated, qr_nodes_of(1));
+}
+
 /* The node misses as many pictures as the context says. */
 static void stall(void *context, struct ctl_cluster *cluster)
 {
@@ -283,6 +294,7 @@ int main(void)
 		TEST(many_partitions_are_looked_at_when_somebody_asks),
 		TEST(many_look_at_once),
 		TEST(a_node_that_is_away_is_told),
+		TEST(a_node_counts_as_outdated_until_its_release_is_known),
 		TEST(a_decision_waits_for_a_slow_node_but_not_for_ever),
 	};
 

@@ -214,6 +214,26 @@ static void no_pass_is_taken_from_another_user(void **state)
 	assert_int_equal(close(fd), 0);
 }
 
+static void no_pass_is_given_to_another_user(void **state)
+{
+	uint8_t byte;
+	enum qr_error error;
+	int listener;
+	int fd = -1;
+
+	(void)state;
+	if (geteuid() != 0)
+		return; /* only root can act as another user */
+	assert_int_equal(dp_keys_create(path, &ring, &problem), QR_OK);
+	assert_int_equal(dp_keys_local_listen(own_ip(), 3, &listener), QR_OK);
+	assert_int_equal(seteuid(SOMEBODY), 0);
+	error = dp_keys_local_connect(own_ip(), 3, &fd);
+	assert_true(seteuid(0) == 0 && error == QR_OK);
+	assert_true(dp_keys_local_serve(listener, &ring, 5000));
+	assert_int_equal(recv(fd, &byte, 1, 0), 0);
+	assert_true(close(fd) == 0 && close(listener) == 0);
+}
+
 static void the_name_is_the_address(void **state)
 {
 	static const char name[] = "\0quorate/[::1]:7100";
@@ -235,6 +255,7 @@ int main(void)
 		TEST(what_is_no_key_file_is_told_without_its_text),
 		TEST(the_own_user_gets_a_key_holders_pass),
 		TEST(no_pass_is_taken_from_another_user),
+		TEST(no_pass_is_given_to_another_user),
 		TEST(the_name_is_the_address),
 	};
 

@@ -5,6 +5,7 @@
 #include "tests/unit/node/door.h"
 #include "tests/unit/unit.h"
 
+#include "consensus/wire/known.h"
 #include "consensus/wire/members.h"
 #include "consensus/wire/wait.h"
 
@@ -42,6 +43,9 @@ enum request {
 	TELL,
 	CHANGE,
 	TRANSFER,
+	CLOSE,
+	TRIM,
+	MARK, /* of the archive, which needs the key */
 	REQUESTS
 };
 
@@ -176,7 +180,8 @@ static bool should_pass(enum request request, unsigned rights, bool monitors)
 		[TRANSFER] = SEAL_ADMIN,  [WAIT] = SEAL_READ,	 [TIME] = ON_LOGS,
 		[READ_EMPTY] = SEAL_READ, [LOOK] = SEAL_READ,	 [COUNT] = SEAL_READ,
 		[FENCE] = SEAL_APPEND,	  [PART] = SEAL_APPEND,	 [STEP] = ON_LOGS,
-		[LIST] = SEAL_READ,	  [SPY] = SEAL_READ};
+		[LIST] = SEAL_READ,	  [SPY] = SEAL_READ,	 [CLOSE] = SEAL_ADMIN,
+		[TRIM] = SEAL_ADMIN};
 
 	if (request == COMMIT || request == JOIN || request == FORGET)
 		return (rights & SEAL_READ) != 0 && (rights & SEAL_GROUP) != 0;
@@ -218,6 +223,49 @@ static void every_request_needs_its_right_on_its_log(void **state)
 		(void)door_turn(&door); /* a READ is answered a turn later */
 	}
 	assert_int_equal(stats()->drops[WIRE_DROP_MALFORMED], 0);
+}
+
+static bool passes(struct seal_ticket ticket, struct qr_span message)
+{
+	uint64_t refused = stats()->refused_requests;
+	struct door_client client = enter(ticket);
+
+	(void)ask(&client, message);
+	(void)door_turn(&door); /* a READ is answered a turn later */
+	return stats()->refused_requests == refused;
+}
+
+static void only_a_holder_of_the_key_writes_a_log_of_the_gateways(void **state)
+{
+	static const enum request writes[] = {OPEN, CHUNK, FENCE, PART, JOIN, TRIM};
+	struct seal_ticket ticket = seal_ticket_for("ann", 1);
+
+	(void)state;
+	memcpy(rig_group(door.rig, 0)->config.name, KAFKA_GROUPS_LOG, sizeof(KAFKA_GROUPS_LOG));
+	assert_true(seal_ticket_grant(&ticket, "*", SEAL_ALL_RIGHTS));
+	assert_true(passes(ticket, message_of(READ)));
+	for (size_t w = 0; w < sizeof(writes) / sizeof(writes[0]); w++) {
+		assert_false(passes(ticket, message_of(writes[w])));
+		assert_true(passes(seal_ticket_of_key("gateway"), message_of(writes[w])));
+	}
+}
+
+static void only_a_holder_of_the_key_lists_overdue_transactions(void **state)
+{
+	struct seal_ticket ticket = seal_ticket_for("ann", 1);
+
+	(void)state;
+	ticket.monitors = true;
+	for (int is_overdue = 0; is_overdue <= 1; is_overdue++) {
+		uint8_t bytes[64];
+		struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+		struct qr_span message = {bytes, 0};
+
+		wire_put_undecided(&writer, &(struct wire_undecided){1, is_overdue, 0});
+		message.size_bytes = qr_writer_size(&writer);
+		assert_int_equal(passes(ticket, message), !is_overdue);
+		assert_true(passes(seal_ticket_of_key("resolver"), message));
+	}
 }
 
 static void a_request_without_the_right_is_denied_and_audited(void **state)
@@ -529,6 +577,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(every_request_needs_its_right_on_its_log, set_up),
+		cmocka_unit_test_setup(only_a_holder_of_the_key_writes_a_log_of_the_gateways,
+				       set_up),
+		cmocka_unit_test_setup(only_a_holder_of_the_key_lists_overdue_transactions, set_up),
 		cmocka_unit_test_setup(a_request_without_the_right_is_denied_and_audited, set_up),
 		cmocka_unit_test_setup(strangers_get_a_bare_header_and_hide_nobody_from_the_audit,
 				       set_up),

@@ -19,6 +19,7 @@ unit_tests += {
   'node/chunks': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/cleaning': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/relayed': {'deps': [qr_node_dep], 'sources': node_rig},
+  'node/rights': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/crowd': {'deps': [qr_node_dep], 'sources': files('../storage/disk.c')},
   'node/pace': {'deps': [qr_node_dep], 'sources': files('../storage/disk.c')},
   'node/deadline': {'deps': [qr_node_dep], 'sources': node_rig},

@@ -11,4 +11,9 @@ unit_tests += {
   'kafka/coordinator/coordinator': kafka_coordinator_test,
   'kafka/coordinator/journal': kafka_journal_test,
   'kafka/coordinator/positions': kafka_journal_test,
+  'kafka/coordinator/tenure': {
+    'deps': [ctl_gateway_dep, declare_dependency(
+      link_args: '-Wl,--wrap=dp_producer_error,--wrap=dp_producer_pending,--wrap=dp_producer_trouble,--wrap=dp_producer_append')],
+    'sources': files('rig.c'),
+  },
 }
