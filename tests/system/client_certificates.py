@@ -62,8 +62,9 @@ def revocation(issuer, revoked):
 
 
 @contextlib.contextmanager
-def running():
-  with tap.small_cluster(SETTINGS, security="required", logs=("orders", "secret")) as nodes, controld.Daemons(nodes) as daemons:
+def running(count=3):
+  settings = {"control": {**SETTINGS["control"], "nodes": ",".join("123"[:count])}}
+  with tap.small_cluster(settings, nodes=count, security="required", logs=("orders", "secret")) as nodes, controld.Daemons(nodes) as daemons:
     site = callers.Site(nodes, daemons)
     new_certificate(site)
     site.ca = issue(site, "CN=root", None, AUTHORITY)

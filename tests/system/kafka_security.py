@@ -47,8 +47,8 @@ def new_certificate(site):
 
 
 @contextlib.contextmanager
-def running(security):
-  with tap.small_cluster(SETTINGS, security=security, logs=("orders", "secret")) as nodes, controld.Daemons(nodes) as daemons:
+def running(security, settings=None, logs=(), **options):
+  with tap.small_cluster(settings or SETTINGS, security=security, logs=("orders", "secret", *logs), **options) as nodes, controld.Daemons(nodes) as daemons:
     site = callers.Site(nodes, daemons)
     site.kafka = gateways.Gateways(nodes, ("--certificate", path(site, "tls.pem"), "--key", path(site, "tls.key")))
     new_certificate(site)

@@ -116,6 +116,7 @@ cluster_tests = {
   'doctor_network': {'timeout': 900, 'tools': ['nft']},
   'lab': {'timeout': 180, 'needs': [libquorate.get_shared_lib()]},
   'quotas': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'certificate_rights': {'timeout': 300, 'tools': ['kafka', 'jose'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'client_certificates': {'timeout': 600, 'tools': ['kafka', 'java', 'jose'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_access': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_acl_table': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
@@ -168,6 +169,7 @@ cluster_tests = {
   'moving': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'next_daemon': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'oauth': {'timeout': 300, 'tools': ['node'], 'needs': [quorate_controld_exe]},
+  'oauth_rights': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'operating': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'outages': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'page': {'timeout': 600, 'tools': ['browser'], 'needs': [quorate_controld_exe]},
@@ -190,6 +192,7 @@ cluster_tests = {
   'runner_repeats': {'timeout': 60},
   'rotten_tail': {'timeout': 240},
   'sandbox': {'timeout': 240, 'tools': ['gdb'], 'all_drivers': true},
+  'rights': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'roles': {'timeout': 240, 'needs': [quorate_controld_exe]},
   'month': {'timeout': 1800, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'packed_disks': {'timeout': 1200, 'tools': ['xfs']},
@@ -238,7 +241,7 @@ long_tests = [
   'full_names',
   'journal', 'kafka_applications', 'kafka_brokers', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_homes', 'kafka_java', 'kafka_moving', 'kafka_names', 'kafka_oracle', 'kafka_own_logs',
   'kafka_offsets', 'kafka_partitions', 'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',
-  'expiry', 'kafka_crowds', 'kafka_fetches', 'kafka_tools', 'kafka_way_back', 'quotas', 'reuse', 'reuse_guards',
+  'expiry', 'kafka_crowds', 'kafka_fetches', 'kafka_tools', 'kafka_way_back', 'quotas', 'reuse', 'reuse_guards', 'rights',
   'log_rules', 'login', 'lost_control', 'majority', 'many', 'many_groups', 'members', 'metrics', 'moving', 'oauth', 'operating', 'page', 'partition_costs', 'pause', 'records', 'repair',
   'bench_packets', 'large_records', 'month', 'packed_disks',
   'card_faults', 'compose', 'doctor_network', 'named_nodes',
@@ -252,7 +255,7 @@ long_tests = [
 gate_tests = [
   'archive_restore', 'archive_sweep', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults', 'compaction_limits',
   'deletion', 'disk', 'engines', 'gate', 'journal', 'kafka_acl_table', 'kafka_brokers', 'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets',
-  'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'reuse_guards', 'transaction_faults', 'transaction_resolver',
+  'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'reuse_guards', 'rights', 'transaction_faults', 'transaction_resolver',
 ]
 
 system_tests = {

@@ -1,0 +1,157 @@
+#!/usr/bin/python3
+"""A short case for each check of a right that otherwise only long tests reach, on one machine: Kafka's logins and sessions,
+quotas, the allow-list of services, and the administration socket."""
+
+import base64
+import contextlib
+import os
+import select
+import shutil
+import subprocess
+import sys
+
+from kafka.protocol.admin import ListGroupsRequest, SaslAuthenticateRequest, SaslHandShakeRequest
+from kafka.protocol.metadata import MetadataRequest
+
+import tap
+import callers
+import kafka_security
+import quotas
+import services
+from cluster import wait_for
+from gateways import batch
+from kafka_security import FAILED, PASSWORD, bearer, log_in, plain, refusal, stranger, topics
+from tap import check, equal
+
+SETTINGS = {"control": {"nodes": "1", "spare": "16"}, "services": {"allow": "127.0.0.2/32"}}
+ASK_NODE = """import contextlib, socket
+with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as node:
+  node.connect("admin-node1.sock")
+  with contextlib.suppress(ConnectionError):
+    node.send(b"policy get")
+    print(node.recv(1000).decode(), end="")
+"""
+
+
+@contextlib.contextmanager
+def running():
+  with kafka_security.running("required", SETTINGS, logs=("kafka.groups:partitions=3",), nodes=1) as site:
+    with site.kafka.connect() as connection:
+      wait_for(lambda: connection.ask(ListGroupsRequest[1]()).error_code == 0, 60, "the gateway coordinates all groups")
+    yield site
+
+
+def wrong_credentials(site):
+  """PLAIN, SCRAM and OAUTHBEARER refuse wrong credentials, and guesses are limited"""
+  site.change("post", "/v1/users", {"name": "ada", "password": PASSWORD, "roles": ["shop"], "scram": True})
+  head, claims, _ = site.token("user:ada").split(".")
+  for credentials in (plain("shop", site.secret[:-1]), plain("ada", "wrong password"), bearer(f"{head}.{claims}.{site.token('client:shop').split('.')[2]}")):
+    refusal(site, *credentials)
+  with stranger(site) as connection:
+    nonce = connection.authenticate("SCRAM-SHA-256", b"n,,n=ada,r=abc").sasl_auth_bytes.split(b",")[0]
+    equal(connection.ask(SaslAuthenticateRequest[1](b"c=biws,%s,p=%s" % (nonce, base64.b64encode(bytes(32))))).error_code, FAILED, "a wrong proof")
+
+  def is_judged():
+    with stranger(site) as connection:
+      connection.ask(SaslHandShakeRequest[1]("PLAIN"))
+      connection.send(SaslAuthenticateRequest[1](plain("nobody", "guess")[1]))
+      return connection.receive_frame() is not None
+
+  check(not all(is_judged() for _ in range(12)), "twelve guesses in a row were judged")
+
+
+def sessions_end(site):
+  """A session keeps its subject, and ends with its revocation or its token"""
+  with log_in(site, *plain("ada", PASSWORD)) as switched, log_in(site, *plain("gone", site.client("gone", "shop"))) as revoked:
+    equal(switched.authenticate(*plain("shop", site.secret)).error_code, FAILED, "a change of the subject")
+    equal(topics(revoked), {"orders": 0}, "the topics before the revocation")
+    site.change("delete", "/v1/clients/gone")
+    equal(revoked.receive_frame(), None, "the end of the connection")
+  with contextlib.ExitStack() as stack:
+    def log_in_briefly():
+      connection = stack.enter_context(stranger(site))
+      return connection.authenticate(*bearer(site.token("user:ada", 2))).error_code == 0 and connection
+
+    def is_closed():
+      expiring.send(MetadataRequest[1]([]))
+      return expiring.receive_frame() is None
+
+    expiring = wait_for(log_in_briefly, 60, "a login within the token's life")
+    wait_for(is_closed, 20, "the token's end")  # a daemon would end the session only after 30 s
+
+
+def other_logs_over_http(site):
+  """A transaction needs the right for each of its logs, and a stream of records ends with its right"""
+  api = site.api(site.user("bob", "shop"))
+  equal([api.ask("post", "/v1/transactions", [{"log": log, "data": "x"} for log in ("orders", second)]).status for second in ("orders", "secret")],
+        [200, 403], "the transactions")
+  with callers.stream(api, "/v1/logs/orders/records?from=end") as response:
+    equal(response.status, 200, "the stream")
+    site.change("patch", "/v1/users/bob", {"roles": []})
+    wait_for(lambda: not response.read1(), 60, "the stream's end")
+
+
+def native_quotas(site):
+  """A node holds back a writer and a reader that have exceeded their quotas"""
+  def await_throttling(process, step):
+    before = site.metric(quotas.NODE_METRIC)
+    with process:
+      try:
+        wait_for(lambda: step() and site.metric(quotas.NODE_METRIC) > before, 60, f"the throttling of {process.args}")
+      finally:
+        process.kill()
+
+  secret = site.client("slow", "shop")
+  quotas.set_quota(site, "client:slow", append=1, read=1)
+  writer = site.append_as("slow", secret, "orders")
+  await_throttling(writer, lambda: writer.stdin.write(b"a record\n"))
+  environment = {**os.environ, "QUORATE_CREDENTIALS": kafka_security.path(site, "slow.credentials")}
+  await_throttling(site.nodes.popen("read", "orders", "--follow", env=environment, stdout=subprocess.DEVNULL), lambda: True)
+
+
+def http_and_kafka_quotas(site):
+  """A daemon and a gateway hold back a subject that has exceeded its quota, until the quota is lifted"""
+  api = site.api(site.token("client:shop"))
+  quotas.set_quota(site, "client:shop", append=1)
+  with site.kafka.connect() as producer, contextlib.closing(api.connect()) as poster:
+    def is_in_debt():
+      producer.send_produce("orders", batch(b"x" * 1000))
+      return producer.receive().throttle_time_ms > 0
+
+    wait_for(is_in_debt, 60, "the gateway has the quota")
+    equal(api.ask("post", "/v1/logs/orders/records", "x" * 1000).status, 200, "the first request")
+    producer.send_produce("orders", batch(b"late"))
+    poster.request("POST", "/v1/logs/orders/records", b"late", api.credentials)
+    equal(select.select([producer.socket, poster.sock], [], [], 1)[0], [], "the connections with an answer")
+    quotas.set_quota(site, "client:shop", append=None)
+    equal((producer.receive_produce()[0], poster.getresponse().status), (0, 200), "the late answers")
+
+
+def allow_list(site):
+  """An address outside the allow-list cannot be registered, and gets neither a call nor a check by its name"""
+  api = site.local()
+  with services.Upstream() as upstream:
+    equal(api.ask("put", services.path("outside", "a"), {"address": "127.0.0.1", "port": upstream.port}).problem, "address-not-allowed", "the address")
+    services.register(api, "called", "a", upstream.port, "localhost", check={"kind": "ttl", "ttl_ms": 600000})
+    equal(api.send("get", "/v1/services/called/call/").problem, "instance-forbidden", "the call")
+    services.register(api, "checked", "a", upstream.port, "localhost", check={"kind": "http", "path": "/"})
+    wait_for(lambda: upstream.requests or "does not connect to" in str(api.get(services.path("checked", "a"))), 60, "the first check")
+    equal(upstream.requests, [], "the instance's requests")
+
+
+def administration_socket(site):
+  """A node does not answer another user, even if the socket's mode admits that user"""
+  if os.geteuid() != 0:
+    raise tap.Skip("only root can act as another user")
+  folder = os.path.dirname(site.socket_path())
+  os.chmod(folder, 0o711)
+  os.chmod(os.path.join(folder, "admin-node1.sock"), 0o666)
+  answers = [subprocess.run([shutil.which("python3", path=os.defpath) or sys.executable, "-c", ASK_NODE], user=uid, cwd=folder, check=True,
+                            stdout=subprocess.PIPE, timeout=60).stdout for uid in (0, 60001)]
+  equal([bool(answer) for answer in answers], [True, False], "whether root and the other user get an answer")
+
+
+if __name__ == "__main__":
+  tap.run([wrong_credentials, kafka_security.strangers, kafka_security.each_request_needs_its_right, kafka_security.verbs_differ, kafka_security.aliases,
+           kafka_security.own_logs, kafka_security.consumer_protocol, kafka_security.transactions, kafka_security.daemons_act_for_sessions, sessions_end,
+           other_logs_over_http, native_quotas, http_and_kafka_quotas, allow_list, administration_socket], running)
