@@ -33,7 +33,7 @@ def walk(thing, where="#"):
 
 
 def sources(*folders):
-    return "".join(read(path) for folder in folders for path in glob.glob(f"{SOURCE}/control/{folder}/*.c"))
+    return "".join(read(path) for folder in folders for path in glob.glob(f"{SOURCE}/control/daemon/{folder}/*.c"))
 
 
 def routes():
@@ -49,7 +49,7 @@ def routes():
 
 def told_problems():
     """Codes that the sources put into problem documents."""
-    text = sources("http", "gate", "oauth", "api", "api/records", "services/*")
+    text = sources("http", "gate", "oauth", "api", "api/records", "services/*", "../shared/registry", "../shared/services")
     codes = set(re.findall(r'ctl_http_problem\(\s*[^"]*?\s*\d{3},\s*"([a-z-]+)"', text))
     codes |= set(re.findall(r'(?:ctl_api_refuse|ctl_records_problem)\(\s*[^"]*?\s*\d{3},\s*"([a-z-]+)"', text))
     codes |= set(re.findall(r'QR_TOO_LARGE \? "([a-z-]+)" : "([a-z-]+)"', text)[0])
