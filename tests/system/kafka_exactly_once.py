@@ -59,8 +59,10 @@ class Pipeline:
     self.sent = numbers.stop
     wait_for(lambda: tap.check_children() or self.commits.value >= goal, 180, "three more commits")
 
-  def lag(self):
-    return json.loads(self.site.nodes.quorate("consumer-group", "describe", "input", "copier", "--output", "json").stdout)["lag_records"]
+  def is_done(self):
+    """The group's lag covers only the partitions in which it has committed."""
+    group = json.loads(self.site.nodes.quorate("consumer-group", "describe", "input", "copier", "--output", "json").stdout)
+    return sum(partition.get("offset") or 0 for partition in group["partitions"]) == self.sent
 
 
 def exactly_once(site):
@@ -76,7 +78,7 @@ def exactly_once(site):
       pipeline.flow()
       pipeline.process.stop()
       pipeline.start()
-    wait_for_data(lambda: tap.check_children() or pipeline.lag() == 0, 180, "the group has reached the end")
+    wait_for_data(lambda: tap.check_children() or pipeline.is_done(), 180, "the group has reached the end")
   finally:
     pipeline.process.stop()
   output = sorted(map(int, site.nodes.quorate("read", "output").stdout.split()))
