@@ -46,7 +46,7 @@ class Operator:
       out.seek(0)
       errors.seek(0)
       said = out.read(), errors.read()
-    check(process.returncode >= 0, f"quorate {words} has crashed: {said[1]}")
+    check(process.returncode in (0, 1, 3), f"quorate {words}: exit {process.returncode}, which no fault explains: {said[1]}")
     return process.returncode, *said
 
   @staticmethod

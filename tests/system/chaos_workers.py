@@ -1,8 +1,10 @@
 """The programs of both protocols that chaos_protocols.py runs. Each is a process, which appends the events of chaos_history.py to its stdout.
 
 A record's id is in a header, and determines every byte of its value. SIGTERM ends a program after its present operation.
+An error that no fault explains ends the program, which fails the test.
 """
 
+import collections
 import contextlib
 import itertools
 import json
@@ -15,13 +17,18 @@ import time
 import confluent_kafka
 from confluent_kafka import KafkaException, TopicPartition
 
+import rdkafka
 from chaos_clients import quorate
 from chaos_history import COPIES, LOGS, PARTITIONS, PLAIN, TABLE
 from chaos_operator import PATIENCE_S
-from tap import equal
+from tap import check, equal
 
 KEYS, PAUSE_S, TRANSACTION_S = 40, 0.1, 10
-FENCED = ("_FENCED", "PRODUCER_FENCED", "INVALID_PRODUCER_EPOCH")
+# The errors of librdkafka that faults explain, besides rdkafka.OUTAGES:
+REBALANCED = {"ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID", "REBALANCE_IN_PROGRESS"}  # a member of the copiers' group was killed or paused
+EXPIRED = {"_FENCED", "INVALID_PRODUCER_EPOCH", "_TIMED_OUT", "_MSG_TIMED_OUT", "_STATE", "_FATAL"}  # produce() reports an earlier error as the last two
+PURGED = {"_PURGE_QUEUE", "_PURGE_INFLIGHT"}  # the records of a transaction that has failed, or is being aborted
+LEADERLESS = {"_ALL_BROKERS_DOWN", "_UNKNOWN_PARTITION", "LEADER_NOT_AVAILABLE", "NOT_LEADER_FOR_PARTITION"}  # a query for offsets is not retried
 # Shorter than the longest fault, so that clients give requests up, and repeat them at another gateway.
 HASTY = {"socket.timeout.ms": 1500, "reconnect.backoff.max.ms": 500, "topic.metadata.refresh.interval.ms": 1000, "log_level": 0}
 
@@ -107,8 +114,11 @@ class Native(Worker):
           outcome = "done"
     except quorate.InDoubt:
       outcome = "in doubt"
-    except (quorate.Aborted, quorate.Conflict, quorate.Fenced):
+    except quorate.Aborted:
       pass
+    except (quorate.Conflict, quorate.Fenced):  # another member has taken a partition over
+      if not member:
+        raise
     note(outcome, operation)
 
   def transact(self):
@@ -145,6 +155,7 @@ class Kafka(Worker):
   def __init__(self, slot, name, brokers):
     super().__init__(slot, name)
     self.settings = {"bootstrap.servers": brokers, **HASTY}
+    self.begun = collections.deque(maxlen=2)  # when the last two transactions began; a late request of the first can open the second
 
   def producer(self, **settings):
     return confluent_kafka.Producer({**self.settings, "enable.idempotence": True, "compression.type": "lz4", **settings})
@@ -153,22 +164,23 @@ class Kafka(Worker):
     return confluent_kafka.Consumer({**self.settings, "group.id": group, "enable.auto.commit": False, "auto.offset.reset": "earliest",
                                      "fetch.wait.max.ms": 200, "session.timeout.ms": 6000, "heartbeat.interval.ms": 500, **settings})
 
-  @staticmethod
-  def send(producer, id, log, partition, key, operation=None):
+  def send(self, producer, id, log, partition, key, operation=None):
+    """`operation` is for a record outside of a transaction. Its timeout outlasts every fault, so it must not fail."""
     def delivered(error, message):
-      if not error and message.offset() is not None:
+      if error:
+        check(not operation and self.is_explained(error, PURGED), f"no fault explains the error of {id}: {error}")
+      elif message.offset() is not None:
         note("placed", id, message.offset())
       if operation:
-        note("in doubt" if error else "done", operation)
+        note("done", operation)
 
     producer.produce(log, value_of(id) or None, key, partition, headers={"id": id}, on_delivery=delivered)
 
-  def note_restart(self, error):
-    """Only a transaction's timeout may end a producer, by fencing it. A fatal error can arrive as the cause of a SystemError."""
-    cause = (error.__cause__ or error).args[0]
-    if (cause.fatal() or cause.name() == "_FATAL") and cause.name() not in FENCED and "fenced" not in cause.str():
-      raise error
-    note("restart", self.name, str(error.__cause__ or error).partition(",")[0].rpartition("=")[2])
+  def is_explained(self, error, permitted):
+    """No producer has a live rival, so only a transaction's timeout explains that it is fenced."""
+    if error.name() in EXPIRED and self.begun and time.monotonic() > self.begun[0] + TRANSACTION_S:
+      return True
+    return not error.fatal() and error.name() in {*rdkafka.OUTAGES, *permitted}
 
   @staticmethod
   def insist(call, *arguments):
@@ -188,17 +200,21 @@ class Kafka(Worker):
       producer.poll(0)
     equal(producer.flush(PATIENCE_S), 0, "the records without a result")
 
-  def with_transactions(self, work):
-    """After an error a new producer takes the id, as a restarted application does. Outages can outlast a transaction's timeout."""
+  def with_transactions(self, work, permitted=()):
+    """After an explained error a new producer takes the id, as a restarted application does. Outages can outlast a transaction's timeout."""
     for _ in self.rounds():
       try:
         producer = self.producer(**{"transactional.id": self.slot, "transaction.timeout.ms": 1000 * TRANSACTION_S})
         self.insist(producer.init_transactions)
         work(producer)
       except (KafkaException, SystemError) as error:
-        self.note_restart(error)
+        cause = (error.__cause__ or error).args[0]  # a fatal error can arrive as the cause of a SystemError
+        if not self.is_explained(cause, permitted):
+          raise
+        note("restart", self.name, cause.name())
 
   def run_transaction(self, producer, operation, records, offsets=()):
+    self.begun.append(time.monotonic())
     producer.begin_transaction()
     for record in records:
       self.send(producer, *record)
@@ -228,7 +244,7 @@ class Kafka(Worker):
         consumer.subscribe([COPIES[log]], on_revoke=lambda *_: taken.clear())
         for _ in self.rounds():
           while (message := consumer.poll(0)) is not None:
-            if not error_in(message):
+            if rdkafka.records([message]):
               member = consumer.consumer_group_metadata() if not taken else taken[0][1]
               taken.append((message, member))
           if taken:
@@ -237,30 +253,26 @@ class Kafka(Worker):
             self.run_transaction(producer, *self.begin_copies(log, [message.headers() for message, _ in taken]), offsets)
             taken.clear()
 
-    self.with_transactions(work)
+    self.with_transactions(work, REBALANCED)
 
   def follow(self):
     consumer = self.consumer(self.name)
     consumer.assign([TopicPartition(log, partition, 0) for log in LOGS for partition in range(PARTITIONS)])
     for _ in self.rounds():
-      for message in consumer.consume(10000, 0.05):
-        if not error_in(message):
-          note_read(self.name, message.topic(), message.partition(), message.offset(), message.headers(), message.value())
+      for message in rdkafka.records(consumer.consume(10000, 0.05)):
+        note_read(self.name, message.topic(), message.partition(), message.offset(), message.headers(), message.value())
 
   def scan(self):
     consumer = self.consumer(self.name, **{"isolation.level": "read_uncommitted"})
     for _ in self.rounds(0.3):
       note("ask", self.name)
       place = self.draw.choice(PLAIN), self.draw.randrange(PARTITIONS)
-      with contextlib.suppress(KafkaException):
+      try:
         if ends := consumer.get_watermark_offsets(TopicPartition(*place), 2):
           note("end", self.name, *place, ends[1])
-
-
-def error_in(message):
-  if message.error():
-    note("consumer error", message.error().name())
-  return message.error()
+      except KafkaException as error:
+        if not self.is_explained(error.args[0], LEADERLESS):
+          raise
 
 
 if __name__ == "__main__":
