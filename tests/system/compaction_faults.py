@@ -7,6 +7,7 @@ import json
 import os
 import random
 import shutil
+import signal
 import subprocess
 
 import tap
@@ -19,6 +20,8 @@ ROUNDS = int(os.environ.get("QUORATE_FAULT_ROUNDS", "1"))
 DRIVER = os.path.join(tap.BUILD, "tests", "system", "cleaner-driver")
 SETTINGS = {"storage": {"snapshot": "2M"}}
 KEYS = 4000  # the cleaners have memory for a third of them, and their records exceed the log's window
+# The other cleaner can take a round over, and delete the records that it reads. A round can also time out while a node is down.
+EXPECTED = {"OK", "CONFLICT", "OUT_OF_RANGE", "BUSY", "NO_QUORUM", "TIMED_OUT"}
 
 
 def start_cleaner(nodes, log="demo", record_max=256 << 10):
@@ -40,7 +43,7 @@ class Table:
   def stop_cleaner(self):
     cleaner = self.cleaners.pop(0)
     cleaner.kill()
-    cleaner.wait(60)
+    equal(cleaner.wait(60), -signal.SIGKILL, "a cleaner's exit status")
 
   def write(self, count):
     lines = []
@@ -79,6 +82,8 @@ def faults(nodes):
     table.write(6000)
     for node in nodes.nodes * ROUNDS:
       table.work()
+      if node == 1:  # node 3 cannot vote until it has been refilled
+        nodes.wait_healthy()
       nodes.kill(node)
       table.work()
       if node == 3:
@@ -92,6 +97,7 @@ def faults(nodes):
     while table.cleaners:
       table.stop_cleaner()
   tap.diag(f"{len(table.history)} records; rounds: {dict(rounds(nodes))}")
+  equal(set(rounds(nodes)) - EXPECTED, set(), "results of rounds that no fault explains")
   nodes.wait_converged()
   check(not os.path.exists(os.path.join(nodes.data(3), "group-00000001", f"{0:016x}.seg")), "the log's first segment is still there")
   wait_settled(nodes, 3)  # or the backup could lack the entry that publishes the last base
