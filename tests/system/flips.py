@@ -31,12 +31,14 @@ def flips(*arguments):
 
 
 def all_come_back():
-    """wrong bits in all sorts of entries, beside kill -9: found to the entry, every byte comes back"""
+    """wrong bits in frames and all sorts of entries, beside kill -9: all is found, every byte comes back"""
     status, sums = flips("--flips", str(FLIPS), "--mib", "12", "--seed", "11")
     equal(status, 0, "exit status")
     equal(sums["flips"], FLIPS, "flips")
     check(sums["rounds"] >= 5, "not every kind of round was done")  # with few large entries there are more
-    equal(sums["at_start"] + sums["in_pass"], sums["copies"], "damaged copies that were found")
+    check(sums["copies"] / 2 <= sums["at_start"] + sums["in_pass"] <= sums["copies"], f"the starts and passes have miscounted: {sums}")
+    check(sums["at_start"] and sums["in_pass"], f"only starts or only passes have found damage: {sums}")
+    check(min(sums["packed"], sums["copies"] - sums["packed"]) > 200, f"too few packed or unpacked entries were damaged: {sums}")
     check(sums["copies"] > FLIPS / 20, f"only {sums['copies']} copies of entries")
 
 

@@ -11,7 +11,7 @@ nobody reads, is damaged by the first test and looked at by the last one.
 
 import concurrent.futures
 import contextlib
-import json
+import glob
 import os
 import random
 import shutil
@@ -22,14 +22,13 @@ import time
 import tap
 import wire
 from cluster import wait_for, wait_for_data
-from rot import LOGS, append_records, damage, record_of, settled_entries, verify, wrong_bits
+from rot import LOGS, append_records, counted, damage, on_disk_only, record_of, remove_snapshots, settled_pieces, verify, wait_repacked, wrong_bits
 from segments import BLOCK, Segments, pread, pwrite
 from tap import Skip, check, diag, equal
 from traffic import Stream, line_of, numbers_of, stop_and_compare
 
-SCRUBBED = {"storage": {"pack": "off", "scrub": "512M"}}
+SCRUBBED = {"storage": {"scrub": "512M"}}
 RECORDS = 6000
-WINDOW_BLOCKS = (4 << 20) // BLOCK  # of SMALL: what is newer is read from memory
 READ_BYTES = 16 << 10
 ANSWER_S = 2
 READ_S = 300  # all of a replica, while all of it is being repaired
@@ -45,7 +44,7 @@ BULK_RECORD_BYTES = 100000
 BULK_S = 300
 ROOM_BYTES = 4 * BULK_BYTES
 # Segments for that much; and nobody reads but the starts.
-LARGE = {"storage": {"pack": "off", "segment": "8M", "stride": "2M", "window": "8M", "snapshot": "64M", "scrub": "0",
+LARGE = {"storage": {"segment": "8M", "stride": "2M", "window": "8M", "snapshot": "64M", "scrub": "0",
                      "segments_ahead": "2"}}
 
 
@@ -135,12 +134,6 @@ def check_replicas(nodes, log, records):
 # ---- repairs ----
 
 
-def repaired(nodes):
-    """How many entries each node has repaired."""
-    return {member["node"]: sum(core["repaired_entries"] for core in member["cores"])
-            for member in nodes.status()["nodes"]}
-
-
 def wait_repaired(nodes, goal, timeout_s):
     """
     Each node has repaired so many entries. It may count one twice: a reader that read ahead before
@@ -149,13 +142,13 @@ def wait_repaired(nodes, goal, timeout_s):
     start = time.monotonic()
 
     def reached():
-        now = repaired(nodes)
+        now = counted(nodes, "repaired_entries")
         return all(now.get(node, 0) >= count for node, count in goal.items()) and now
 
     try:
         wait_for_data(reached, timeout_s, f"entries repaired: {goal}")
     finally:
-        diag(f"after {time.monotonic() - start:.1f} s repaired: {repaired(nodes)}, wanted {goal}")
+        diag(f"after {time.monotonic() - start:.1f} s repaired: {counted(nodes, 'repaired_entries')}, wanted {goal}")
 
 
 @contextlib.contextmanager
@@ -164,7 +157,7 @@ def scrubbed_cluster():
     with tap.small_cluster(SCRUBBED, logs=LOGS) as nodes, contextlib.ExitStack() as stack:
         nodes.start()
         nodes.leader()
-        nodes.damaged, nodes.stream = {}, None
+        nodes.pieces, nodes.cold_bytes, nodes.damaged, nodes.stream = {}, {}, {}, None
         nodes.start_stream = lambda: stack.enter_context(Stream(nodes, "one", rate=500))
         yield nodes
 
@@ -174,28 +167,32 @@ def readers(nodes):
     chance = random.Random(2)
     for log in LOGS:
         append_records(nodes, log, range(RECORDS))
-    entries = {log: settled_entries(nodes, log) for log in LOGS}
-    below = entries["demo"][-1].block - WINDOW_BLOCKS  # what readers find on the disk only
+    pieces = nodes.pieces = {log: settled_pieces(nodes, log) for log in LOGS}
     # A reader that seeks by offset may pass over an entry without records. The scrub covers those.
-    entries["demo"] = [entry for entry in entries["demo"]
-                       if entry.block + entry.blocks <= below and entry.end > entry.first]
+    pieces["demo"] = {piece: entries for piece, entries in on_disk_only(pieces["demo"]).items() if entries[-1].end > entries[0].first}
+    nodes.cold_bytes = {piece: Segments(nodes.data(1), LOGS["cold"]).read(piece) for piece in pieces["cold"]}
     nodes.stream = nodes.start_stream()
     for log in LOGS:
-        nodes.damaged[log] = damage(nodes, log, entries[log], chance)
+        nodes.damaged[log] = damage(nodes, log, pieces[log], chance)
     nodes.wait_progress()
     start = time.monotonic()
     check_replicas(nodes, "demo", [record_of(number) for number in range(RECORDS)])
     diag(f"read from all replicas within {time.monotonic() - start:.1f} s")
-    wait_repaired(nodes, nodes.damaged["demo"], 5)
+    wait_repaired(nodes, {node: sum(entry.end > entry.first for entry in entries) for node, entries in nodes.damaged["demo"].items()}, 5)
     nodes.wait_progress()
 
 
 def scrub(nodes):
     """what nobody reads is found and repaired, under load: files and replicas are equal again"""
     check(nodes.stream, "nothing was damaged")
-    goal = {node: sum(damaged[node] for damaged in nodes.damaged.values()) for node in nodes.nodes}
+    goal = {node: sum(len(damaged[node]) for damaged in nodes.damaged.values()) for node in nodes.nodes}
     nodes.wait_progress()
     wait_repaired(nodes, goal, SCRUB_S)
+    for files in (Segments(nodes.data(node), LOGS["cold"]) for node in nodes.nodes):  # before a reader can cause a repair
+        for piece, sound in nodes.cold_bytes.items():
+            wait_for_data(lambda files=files, piece=piece, sound=sound: files.read(piece) == sound, 90, f"{piece} is restored in {files.folder}")
+    for log in LOGS:
+        wait_repacked(nodes, log, nodes.pieces[log])
     nodes.wait_progress()
     nodes.stream.finish()
     records = [record_of(number) for number in range(RECORDS)]
@@ -210,18 +207,21 @@ def scrub(nodes):
 def at_rest():
     """wrong bits on all replicas while nobody runs: the starts repair them, and then all is there"""
     chance = random.Random(5)
-    with tap.small_cluster(SCRUBBED) as nodes:
+    with tap.small_cluster({"storage": {"scrub": "0"}}) as nodes:  # so that only the starts can find the damage
         nodes.start()
         nodes.leader()
         append_records(nodes, "demo", range(RECORDS))
-        entries = settled_entries(nodes, "demo")
+        pieces = settled_pieces(nodes, "demo")
         nodes.kill_all()
-        goal = damage(nodes, "demo", entries, chance)
+        goal = {node: len(entries) for node, entries in damage(nodes, "demo", pieces, chance).items()}
+        for node in nodes.nodes:
+            remove_snapshots(Segments(nodes.data(node)))
         nodes.start()
         nodes.leader(timeout_s=READ_S)
         wait_repaired(nodes, goal, READ_S)
         append_records(nodes, "demo", range(RECORDS, RECORDS + 100))
         check_replicas(nodes, "demo", [record_of(number) for number in range(RECORDS + 100)])
+        wait_repacked(nodes, "demo", pieces)
         stop_and_compare(nodes)
         for node in nodes.nodes:
             equal(verify(nodes, node), (0, [""]), f"what is wrong with node {node}")
@@ -232,69 +232,80 @@ def at_rest():
 CHECKPOINT_BLOCKS = 64
 
 
-def in_front_of_checkpoint(entries):
+def in_front_of_checkpoint(pieces, is_packed):
     """
-    An entry from the middle, and the one behind it, which the sparse index knows: readers can begin
-    there. What lies between a lost entry and the next one that is known, they cannot reach.
+    A frame or an entry from the middle, its first entry, and the next entry after it that the sparse index knows: readers
+    can begin there. What lies between a lost entry and the next one that is known, they cannot reach.
     """
-    known = 0
-    for entry, behind in zip(entries, entries[1:]):
-        if behind.block - known < CHECKPOINT_BLOCKS:
-            continue
-        known = behind.block
-        if entry.index > len(entries) // 2 and entry.first < entry.end:
-            return entry, behind
+    entries = [entry for each in pieces.values() for entry in each]
+    known = entries[:1]
+    for entry in entries:
+        if entry.block - known[-1].block >= CHECKPOINT_BLOCKS:
+            known.append(entry)
+    for piece, (lost, *_) in pieces.items():
+        if lost.block > entries[-1].block // 4 and lost.first < lost.end and bool(lost.frame) == is_packed:
+            behind = next(entry for entry in known if entry.index > pieces[piece][-1].index)
+            if is_packed or behind.index == lost.index + 1:
+                return piece, lost, behind
     raise tap.Failure("no such entry")
 
 
 def check_around(nodes, node, lost, behind):
     """This replica gives what is in front of the lost entry, and what is behind it."""
-    records = [record_of(number) for number in range(RECORDS)]
-    status, data, end = read_replica(nodes, node, "demo", 0, RECORDS)
+    records = [record_of(number) for number in range(nodes.end())]
+    status, data, end = read_replica(nodes, node, "demo", 0, len(records))
     equal((status, end), (wire.STATUS_CORRUPT, lost.first), f"where a read from node {node} ended")
     check(data == framed(records[:end]), f"node {node} gave other records in front of it")
-    status, data, end = read_replica(nodes, node, "demo", behind.first, RECORDS)
-    equal((status, end), (wire.STATUS_OK, RECORDS), f"where a read from node {node} ended")
+    status, data, end = read_replica(nodes, node, "demo", behind.first, len(records))
+    equal((status, end), (wire.STATUS_OK, len(records)), f"where a read from node {node} ended")
     check(data == framed(records[behind.first:]), f"node {node} gave other records behind it")
 
 
 def nobody_has_it():
-    """wrong bits in an entry on all three: an error names the cause, and nothing else is lost"""
-    chance = random.Random(3)
+    """wrong bits in an entry, and then in a frame, on all three: an error names the cause, and nothing else is lost"""
     with tap.small_cluster(SCRUBBED) as nodes:
         nodes.start()
         nodes.leader()
         append_records(nodes, "demo", range(RECORDS))
-        lost, behind = in_front_of_checkpoint(settled_entries(nodes, "demo"))
-        bits = {node: wrong_bits(chance, lost) for node in nodes.nodes}
-        for node in nodes.nodes:
-            Segments(nodes.data(node)).flip(lost, bits[node])
-        for node in nodes.nodes:
-            check_around(nodes, node, lost, behind)
-        done = nodes.quorate("read", "demo", "--timeout", "2", check=False)
-        said = done.stderr.decode(errors="replace").strip()
-        equal(done.returncode, 1, "exit status of read")
-        check("damaged" in said, f"the cause is not told: {said}")
-        wanted = b"".join(record_of(number) + b"\n" for number in range(lost.first))
-        check(done.stdout == wanted, "other records in front of it")
-        append_records(nodes, "demo", range(RECORDS, 2 * RECORDS))
-        equal(nodes.end(), 2 * RECORDS, "records")
+        pieces = settled_pieces(nodes, "demo")
+        check_loss(nodes, *in_front_of_checkpoint(pieces, is_packed=False))
+        nodes.start()
         nodes.wait_converged()
-        equal(nodes.stop(), [0] * 3, "exit statuses after SIGTERM")
-        for node in nodes.nodes:
-            check_damage(nodes, node, lost, bits[node])
-        identical, said = nodes.replicas_identical()
-        check(identical, f"the replicas differ:\n{said}")
+        check_loss(nodes, *in_front_of_checkpoint(pieces, is_packed=True))
 
 
-def check_damage(nodes, node, lost, bits):
+def check_loss(nodes, piece, lost, behind):
+    """Damage the piece on all nodes, and use the log. Leaves the nodes stopped, and their files sound."""
+    chance, end = random.Random(3), nodes.end()
+    bits = {node: wrong_bits(chance, piece) for node in nodes.nodes}
+    for node in nodes.nodes:
+        Segments(nodes.data(node)).flip(piece, bits[node])
+    for node in nodes.nodes:
+        check_around(nodes, node, lost, behind)
+    done = nodes.quorate("read", "demo", "--timeout", "2", check=False)
+    said = done.stderr.decode(errors="replace").strip()
+    equal(done.returncode, 1, "exit status of read")
+    check("damaged" in said, f"the cause is not told: {said}")
+    wanted = b"".join(record_of(number) + b"\n" for number in range(lost.first))
+    check(done.stdout == wanted, "other records in front of it")
+    append_records(nodes, "demo", range(end, end + RECORDS // 2))
+    equal(nodes.end(), end + RECORDS // 2, "records")
+    nodes.wait_converged()
+    equal(nodes.stop(), [0] * 3, "exit statuses after SIGTERM")
+    for node in nodes.nodes:
+        check_damage(nodes, node, piece, lost, bits[node])
+    identical, said = nodes.replicas_identical()
+    check(identical, f"the replicas differ:\n{said}")
+
+
+def check_damage(nodes, node, piece, lost, bits):
     """A stopped node's files have this damage, and no other: they are sound without it."""
     files = Segments(nodes.data(node))
     where = "entry %d, segment %d, byte %d:" % (lost.index, *files.place(lost))
     status, problems = verify(nodes, node)
     check(status == 1 and len(problems) == 1 and problems[0].startswith(where),
           f"verify of node {node}: exit {status}, {problems}, expected {where}")
-    files.flip(lost, bits)
+    files.flip(piece, bits)
     equal(verify(nodes, node), (0, [""]), f"what else is wrong with node {node}")
 
 
@@ -412,7 +423,7 @@ def starts():
         bulk.append(nodes, range(bulk.count // 2, bulk.count))
         wait_snapshot(nodes, 2 * SNAPSHOT_BLOCKS)
         with Stream(nodes, "one") as one:
-            nodes.wait_progress()
+            nodes.wait_everywhere(lambda node: glob.glob(f"{Segments(nodes.data(node)).folder}/*.pack"), "the stream's entries are packed")
             _, most = start_after_kill(nodes, bulk)
             check(most < BULK_BYTES // 2, "a start read more than what is behind the newest one")
             least, most = start_after_kill(nodes, bulk, damaged=1)

@@ -2,7 +2,7 @@
 """`quorate scrub`: all damage of all logs is found now, and repaired from whoever has it whole.
 
 Nothing is scrubbed in the background, and nobody reads, so that what a pass counts is what was
-damaged, to the entry.
+damaged, to the entry. Only the packer competes: it follows the repairs, and can meet a damaged entry before the pass does.
 """
 
 import contextlib
@@ -13,14 +13,14 @@ import subprocess
 
 import tap
 from cluster import wait_for
-from rot import LOGS, append_records, damage, settled_entries, verify, wrong_bits
-from segments import Segments
+from rot import LOGS, append_records, before, counted, damage, on_disk_only, settled_pieces, verify, wait_repacked, wrong_bits
+from segments import Entry, Frame, Segments
 from tap import check, equal
 from traffic import Stream, stop_and_compare
 
 RECORDS = 6000
 SCRUB_S = 600
-QUIET = {"storage": {"pack": "off", "scrub": "0"}, "dataplane": {"cores": "2", "lcores": "1"}}
+QUIET = {"storage": {"scrub": "0"}, "dataplane": {"cores": "2", "lcores": "1"}}
 
 
 @contextlib.contextmanager
@@ -31,7 +31,7 @@ def filled_cluster():
         nodes.leader()
         for log in LOGS:
             append_records(nodes, log, range(RECORDS))
-        nodes.entries = {log: settled_entries(nodes, log) for log in LOGS}
+        nodes.pieces = {log: settled_pieces(nodes, log) for log in LOGS}
         yield nodes
 
 
@@ -67,20 +67,38 @@ def nothing(nodes):
 
 
 def everywhere(nodes):
-    """wrong bits in all entries, on two replicas each, under load: all is found and repaired"""
+    """wrong bits in all frames and entries, on two replicas each, under load: all is found, repaired and packed again"""
     chance = random.Random(7)
-    wanted = {}
+    nodes.stop(3)
+    nodes.start(3, flags=("--set", "storage.pack=off"))  # It keeps its frames, and without a packer its pass must count every entry.
+    for log in LOGS:
+        nodes.wait_caught_up(3, log)
+    wanted, met_before = {}, counted(nodes, "damaged_entries")
+    # The stream completes the last span of demo, so the packer may move that span's entries at any time.
+    pieces = {**nodes.pieces, "demo": before(nodes.pieces["demo"], Segments(nodes.data(1)).slot().packed_end)}
     with Stream(nodes, "one", rate=200) as one:
         nodes.wait_progress()
-        for log, entries in nodes.entries.items():
-            for node, count in damage(nodes, log, entries, chance).items():
-                wanted[node, f"{log}/0"] = count
+        for log in LOGS:
+            for node, entries in damage(nodes, log, pieces[log], chance).items():
+                wanted[node, f"{log}/0"] = len(entries)
         status, seen, said = scrub(nodes)
+        met = counted(nodes, "damaged_entries")
         equal((status, said), (0, ""), "exit status and complaints")
         nodes.wait_progress()
         one.finish()
+    for node in (1, 2):
+        keys = [(node, f"{log}/0") for log in LOGS]
+        check(met[node] - met_before[node] >= sum(map(wanted.get, keys)), f"node {node} has met too few damaged entries: {met}, of {wanted}")
+        for key in keys:
+            check(wanted[key] // 2 <= seen[key]["damaged"] <= wanted[key], f"{key} had {wanted[key]} damaged entries: {seen[key]}")
+            wanted[key] = seen[key]["damaged"]
     expect_sound(nodes, seen, wanted)
     expect_sound(nodes, scrub(nodes)[1], {})
+    equal(counted(nodes, "damaged_entries"), met, "damaged entries that the nodes have met, after the pass")
+    for log in LOGS:
+        wait_repacked(nodes, log, pieces[log], (1, 2))
+    nodes.stop(3)
+    nodes.start(3)
 
 
 def join(nodes):
@@ -114,26 +132,45 @@ def scrub_state(nodes):
     return json.loads(done.stdout)[0]["logs"][0]
 
 
-def nobody_has_it(nodes):
-    """wrong bits in an entry on all three: exit 1 names the log and the entry, the rest is mended"""
-    chance = random.Random(8)
-    entries = nodes.entries["cold"]
-    lost = entries[len(entries) // 2]
+def lose_and_find(nodes, lost):
+    """
+    Damage this piece of cold on all nodes, and another entry on each. Then restore the piece on node 3.
+    Returns how many entries the next pass repairs on nodes 1 and 2.
+    """
+    chance, entries = random.Random(8), nodes.pieces["cold"][lost]
     bits = {node: wrong_bits(chance, lost) for node in nodes.nodes}
     for node in nodes.nodes:
         Segments(nodes.data(node), LOGS["cold"]).flip(lost, bits[node])
-        Segments(nodes.data(node), LOGS["cold"]).flip(entries[5 * node], [77])
+        Segments(nodes.data(node), LOGS["cold"]).flip(cold_pieces(nodes, Entry)[node], [77])
     status, seen, said = scrub(nodes)
     equal(status, 1, "exit status")
     for node in nodes.nodes:
         log = seen[node, "cold/0"]
-        equal((log["damaged"], log["repaired"], log["lost"]), (2, 1, 1), f"entries of node {node}")
-        equal(log["first_lost"][0]["index"], lost.index, f"what node {node} has lost")
-        check(f"node {node}, log cold/0 (group 2): no intact copy of entry {lost.index}" in said, said)
+        equal((log["damaged"], log["repaired"], log["lost"]), (len(entries) + 1, 1, len(entries)), f"entries of node {node}")
+        equal(log["first_lost"][0]["index"], entries[0].index, f"what node {node} has lost")
+        check(f"node {node}, log cold/0 (group 2): no intact copy of {'entries' if entries[1:] else 'entry'} {entries[0].index}" in said, said)
     Segments(nodes.data(3), LOGS["cold"]).flip(lost, bits[3])
     status, seen, said = scrub(nodes)
     equal((status, said), (0, ""), "exit status and complaints, once one has it again")
-    equal([seen[node, "cold/0"]["repaired"] for node in (1, 2)], [1, 1], "repaired")
+    return [seen[node, "cold/0"]["repaired"] for node in (1, 2)]
+
+
+def cold_pieces(nodes, kind):
+    return [piece for piece in on_disk_only(nodes.pieces["cold"]) if isinstance(piece, kind)]
+
+
+def nobody_has_it(nodes):
+    """wrong bits in an entry on all three: exit 1 names the log and the entry, the rest is mended"""
+    equal(lose_and_find(nodes, cold_pieces(nodes, Entry)[-1]), [1, 1], "repaired")
+
+
+def nobody_has_the_frame(nodes):
+    """the same for a frame, which is packed again once a node has it"""
+    frame = cold_pieces(nodes, Frame)[-1]
+    sound = Segments(nodes.data(1), LOGS["cold"]).read(frame)
+    check(all(lose_and_find(nodes, frame)), "a node has repaired nothing")
+    wait_repacked(nodes, "cold", nodes.pieces["cold"])
+    check(all(Segments(nodes.data(node), LOGS["cold"]).read(frame) == sound for node in nodes.nodes), "the frame has changed")
 
 
 def ended(nodes):
@@ -161,4 +198,4 @@ def files(nodes):
 
 
 if __name__ == "__main__":
-    tap.run([nothing, everywhere, joined, nobody_has_it, ended, files], filled_cluster)
+    tap.run([nothing, nobody_has_it, nobody_has_the_frame, joined, everywhere, ended, files], filled_cluster)

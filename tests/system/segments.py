@@ -1,26 +1,31 @@
-"""A replica's log as it lies on its disk (docs/formats/log.md): its entries, wrong bits in them.
+"""A replica's log as it lies on its disk (docs/formats/log.md, frames.md): its entries and frames, wrong bits in them.
 
 Everything goes past the page cache, as the nodes' own reads and writes do: what is written here is
 there for a running node at once, and no stale page is ever written back over what it wrote.
 """
 
 import collections
+import io
 import mmap
 import os
 import struct
 
 import wire
 from cluster import wait_for
-from tap import check
+from tap import check, equal
 
 BLOCK = 4096
 HEADER_BYTES = 128
 MAGIC = b"QRE1"
 SLOT_MAGIC, SLOT_CRC_AT = b"QRS1", 8
+SPAN_BLOCKS = 128
+FRAME_MAGIC, FRAME_HEADER_BYTES = b"QRK1", 80
+CHUNK_HEADER_BYTES = 48
 
-# `size` is of the entry in bytes, without its padding; the last of its records is `end` - 1.
-Entry = collections.namedtuple("Entry", "index block blocks size first end")
-Slot = collections.namedtuple("Slot", "serial segment_blocks stride_blocks settled")
+# `size` is in bytes, without padding. An entry's last record is `end` - 1. Its `frame` is None if the segment holds it.
+Entry = collections.namedtuple("Entry", "index block blocks size first end frame", defaults=[None])
+Frame = collections.namedtuple("Frame", "block blocks size")
+Slot = collections.namedtuple("Slot", "serial segment_blocks stride_blocks settled settled_block packed_end")
 
 
 def pread(path, offset, size):
@@ -44,6 +49,39 @@ def pwrite(path, offset, data):
             os.close(file)
 
 
+def _read_fields(body, fields):
+    """Add the next seven differences of a frame's body to `fields`."""
+    changed = body.read(1)[0]
+    for number in range(len(fields)):
+        value, shift, more = 0, 0, changed >> number & 1
+        while more:
+            more, bits = divmod(body.read(1)[0], 128)
+            value, shift = value | bits << shift, shift + 7
+        fields[number] += value >> 1 ^ -(value & 1)
+
+
+def _unpack(data, span):
+    """Yield the entries of the frame at the start of `data`, if there is one. `span` is the first block of its span."""
+    if data[:4] != FRAME_MAGIC:
+        return
+    total_blocks, block, index, first, size = struct.unpack_from("<IQQQ16xI", data, 20)
+    frame, end = Frame(span, -(-size // BLOCK), size), block + total_blocks
+    body, fields, chunk = io.BytesIO(data[FRAME_HEADER_BYTES:size]), [0] * 7, [0] * 7
+    while block < end:
+        _read_fields(body, fields)
+        _, kind, _, payload, count, *_ = fields
+        left = 0 if kind else payload  # kind 0 has chunks, and the others have a plain payload
+        body.seek(payload - left, io.SEEK_CUR)
+        while left > 0:
+            _read_fields(body, chunk)
+            body.seek(4 + chunk[3], io.SEEK_CUR)
+            left -= CHUNK_HEADER_BYTES + (chunk[3] + 7) // 8 * 8
+        entry = Entry(index, block, -(-(HEADER_BYTES + payload) // BLOCK), HEADER_BYTES + payload, first, first + count, frame)
+        yield entry
+        index, block, first = index + 1, block + entry.blocks, entry.end
+    equal(FRAME_HEADER_BYTES + body.tell(), size, f"the size of the frame at block {span}")
+
+
 class Segments:
     """The files of one group of one node; it may run."""
 
@@ -63,13 +101,14 @@ class Segments:
             return None
         serial, = struct.unpack_from("<Q", block, 24)
         segment_blocks, stride_blocks = struct.unpack_from("<II", block, 48)
-        settled, = struct.unpack_from("<Q", block, 80)
-        return Slot(serial, segment_blocks, stride_blocks, settled)
+        settled, settled_block = struct.unpack_from("<Q8xQ", block, 80)
+        packed_end, = struct.unpack_from("<Q", block, 224)
+        return Slot(serial, segment_blocks, stride_blocks, settled, settled_block, packed_end)
 
     def entries(self, until):
-        """The entries up to this index, one after the other."""
+        """The entries up to this index, one after the other, from the segments or from frames."""
         slot = self.slot()
-        block, number, data = 0, None, b""
+        block, number, data, packed = 0, None, b"", {}
         for index in range(1, until + 1):
             while True:
                 if block // slot.segment_blocks != number:
@@ -77,6 +116,10 @@ class Segments:
                     data = pread(self._path(number), 0, slot.segment_blocks * BLOCK)
                 at = block % slot.segment_blocks * BLOCK
                 entry = self._entry(data[at:at + HEADER_BYTES])
+                if not entry and index not in packed:
+                    span = block - block % slot.stride_blocks % SPAN_BLOCKS
+                    packed = {each.index: each for each in _unpack(self.read(Frame(span, SPAN_BLOCKS, 0)), span)}
+                entry = entry or packed.get(index)
                 if entry and (entry.index, entry.block) == (index, block):
                     break
                 # It did not fit the rest of that stride.
@@ -92,8 +135,8 @@ class Segments:
         payload, index, block, blocks, count, first = struct.unpack_from("<IQ8xQIIQ", header, 28)
         return Entry(index, block, blocks, HEADER_BYTES + payload, first, first + count)
 
-    def _path(self, number):
-        return os.path.join(self.folder, f"{number:016x}.seg")
+    def _path(self, number, piece=None):
+        return os.path.join(self.folder, f"{number:016x}.{'pack' if isinstance(piece, Frame) else 'seg'}")
 
     def headers(self):
         """(block, header) for every block that begins like a header. The node must be stopped."""
@@ -112,18 +155,25 @@ class Segments:
         end = max(at + entry.blocks for at, entry in found if entry.block == at)
         return [entry for at, entry in found if at >= end]
 
-    def place(self, entry):
-        """(segment, byte) where an entry begins."""
+    def place(self, piece):
+        """(segment, byte) where an entry or a frame begins."""
         segment_blocks = self.slot().segment_blocks
-        return entry.block // segment_blocks, entry.block % segment_blocks * BLOCK
+        return piece.block // segment_blocks, piece.block % segment_blocks * BLOCK
 
-    def flip(self, entry, bits):
-        """Turn these bits of an entry over. A second time makes them good again."""
-        number, at = self.place(entry)
-        data = bytearray(pread(self._path(number), at, entry.blocks * BLOCK))
+    def read(self, piece):
+        """The blocks of a frame, or those of an entry in its segment, which are zeros if it is packed. Empty without the file."""
+        number, at = self.place(piece)
+        path = self._path(number, piece)
+        return pread(path, at, piece.blocks * BLOCK) if os.path.exists(path) else b""
+
+    def flip(self, piece, bits):
+        """Turn over these bits of a frame, or of an entry that is not packed. A second time makes them good again."""
+        number, at = self.place(piece)
+        data = bytearray(self.read(piece))
+        check(any(data), f"{self.folder} has a hole in place of {piece}")
         for bit in bits:
             data[bit // 8] ^= 1 << bit % 8
-        pwrite(self._path(number), at, data)
+        pwrite(self._path(number, piece), at, data)
 
 
 def wait_settled(nodes, node, log="demo"):
