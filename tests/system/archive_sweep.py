@@ -21,8 +21,8 @@ from tap import check, equal
 
 SETTINGS = {"control": {"nodes": "1"}, "storage": {"segment": "1M", "snapshot": "1M", "scrub": "0"}}
 LOGS = ("plain", "long:local_bytes=1M", "doomed")
-INTERVAL_S, STEP_S, WINDOW_S = 30, 100, 900
-WINDOW_ROUNDS = 21  # the window, the margin of five minutes, and the eight points that make a sweep due
+INTERVAL_S, STEP_S, WINDOW_S = 300, 1000, 9000
+WINDOW_ROUNDS = 19  # the window, its margin, and the eight points that make a sweep due
 VOLUME = 2**63 - 1  # as `wanted`, it demands a volume
 TRIM = 4  # an operation of wire.MEMBERS
 STALE, TRIAL, SUCCESSOR = (f"{number:016x}" for number in (1, 2, 3))  # timelines
@@ -37,6 +37,7 @@ class Site:
     self.starts = dict.fromkeys(self.values, 0)
     self.history = {}  # (timeline, time of a round): the records of each log
     self.timeline, self.now_s = None, 0
+    self.unserved = None  # a log of which the rounds upload nothing, as if its nodes' daemons were down
     self.cut = self.offloaded_end = 0  # offsets of the log `long`: whole volumes lie before the first, and between the two
 
   def append(self, log, count=1, size=10):
@@ -88,7 +89,8 @@ class Site:
     def row(log, replica):
       kept = self.starts.get(log, 0)
       offloaded_end = self.offloaded_end if log == "long" and kept < self.offloaded_end else 0
-      return [self.groups[log], log, 0, 0, min(replica["commit"], replica["durable"]), replica["term"], replica["commit"], wanted, kept, offloaded_end]
+      local = 0 if log == self.unserved else min(replica["commit"], replica["durable"])
+      return [self.groups[log], log, 0, 0, local, replica["term"], replica["commit"], wanted, kept, offloaded_end]
 
     return sorted(row(group["log"], group["replicas"][0]) for group in self.nodes.status()["groups"] if group["log"] in ("_control", *self.starts))
 
@@ -180,7 +182,8 @@ def retiring(site):
 
 def window(site):
   """After each sweep, the oldest time of the window restores; trimmed records, a deleted log, old bundles and old points then go"""
-  timeline, site.now_s = site.timeline, int(time.time())
+  timeline = site.timeline
+  site.now_s = (int(time.time()) // WINDOW_S + 1) * WINDOW_S  # Volumes then come in the same rounds in every run.
   site.append("doomed")
   for _ in range(4):
     site.append("plain", 10, 100000)
@@ -189,6 +192,9 @@ def window(site):
   site.append("plain")
   site.round(timeline)
   expiring = site.objects(timeline, "bundles") | site.objects(timeline, "points") | site.objects(timeline, log="doomed")
+  site.append("long")
+  site.round(timeline)
+  site.unserved = "long"  # Its last record stays in a bundle, for longer than the window.
   site.trim("plain", 35)
   wait_for(lambda: site.nodes.replicas("plain")[1]["log_bytes"] < 3 << 20, 60, "the node deletes a segment")
   del site.starts["doomed"]
@@ -205,6 +211,7 @@ def window(site):
 
 def pins(site):
   """Trimmed records stay while another timeline reads them, also if its points are damaged or gone, and go once it is retired"""
+  site.unserved = None
   site.round(TRIAL)
   site.trim("long", site.cut)
   site.round(site.timeline, WINDOW_ROUNDS)
@@ -228,6 +235,7 @@ def succession(site):
   site.round(SUCCESSOR, WINDOW_ROUNDS)
   site.trim("long", len(site.values["long"]))
   site.round(SUCCESSOR, WINDOW_S // STEP_S)  # One of these rounds sweeps.
+  site.retire(site.timeline)  # A repeated command deletes what is no longer pinned.
   site.expect_restorable(SUCCESSOR, site.now_s - WINDOW_S)
   site.round_until(SUCCESSOR, lambda: not site.objects(site.timeline, log="long"), "the retired timeline's volumes go")
   site.expect_restorable(SUCCESSOR)
