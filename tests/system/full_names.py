@@ -13,6 +13,7 @@ import confluent_kafka
 from kafka.protocol.admin import CreateTopicsRequest, ListGroupsRequest
 from kafka.protocol.commit import GroupCoordinatorRequest
 
+import rdkafka
 import tap
 import webdriver
 from cluster import wait_for
@@ -113,7 +114,7 @@ def consuming(site):
               "sasl.username": "app", "sasl.password": site.app, "group.id": READERS, "client.id": "<i>worker", "auto.offset.reset": "earliest"}
   with contextlib.closing(confluent_kafka.Consumer(settings)) as consumer:
     consumer.subscribe([LONG])
-    wait_for(lambda: (message := consumer.poll(1)) is not None and not message.error(), 60, "a record")
+    wait_for(lambda: rdkafka.records(consumer.consume(1, 1)), 60, "a record")
     consumer.commit(asynchronous=False)
     yield
 

@@ -17,6 +17,7 @@ import time
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+import rdkafka
 import tap
 from cluster import Cluster, Daemons, wait_for, wait_for_data
 from fast_clock import FastClock
@@ -114,7 +115,7 @@ class Month:
     settings = {"group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False, "session.timeout.ms": 10000}
     with contextlib.closing(Consumer({**self.common, **settings})) as consumer:
       consumer.subscribe(["events"])
-      wait_for_data(lambda: (message := consumer.poll(0.1)) is not None and not message.error(), 120, f"a record for {group}")
+      wait_for_data(lambda: rdkafka.records(consumer.consume(1, 0.1)), 120, f"a record for {group}")
       consumer.commit(offsets=[TopicPartition("events", 0, self.acknowledged["events"][-1][0])], asynchronous=False)
     self.groups.append(group)
     # A consumer tries only once to leave. If its coordinator has just changed, the session must end in real time: each move of the clock renews it.

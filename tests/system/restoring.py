@@ -18,7 +18,7 @@ sys.path.insert(0, os.path.join(tap.SOURCE, "dataplane/client/python"))
 import quorate  # noqa: E402
 
 BANK = ("debits", "credits")
-LOGS = [f"{log}:partitions=4" for log in (*BANK, "output", "kafka.transactions")]
+LOGS = [f"{log}:partitions=4" for log in (*BANK, "output", "kafka.transactions")] + ["kafka.groups:partitions=3"]
 PADDING_MIB = 12
 TRANSFERS_MAX = 100000
 

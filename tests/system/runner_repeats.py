@@ -12,7 +12,7 @@ from schedule import REPEATS_MAX
 from tap import check, equal
 
 PROGRAM = """
-import contextlib, os, resource, subprocess, sys, types, tap, traffic
+import contextlib, os, resource, subprocess, sys, threading, types, children, tap, traffic
 from cluster import wait_for, wait_for_data
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 is_first_run = not os.path.exists("ran")
@@ -77,6 +77,8 @@ def real_faults():
       "[lambda: end_unnoticed('kill -KILL $$', '/bin/quorated'), time_out]",
       "[lambda: end_unnoticed('kill -ABRT $$', tap.BUILD + '/quorated')]",
       "[time_out_beside_failed_producer]",
+      "[lambda: (thread := threading.Thread(target=find_wrong_record), thread.start(), thread.join())]",
+      "[lambda: children.Worker(os.abort).join()]",
       "[lambda: os.abort()]"]:
     _, printed = run_program(arguments)
     check("REPEAT" not in printed and "Failed: stage/program" in printed and "Error:" not in printed, f"{arguments}:\n{printed}")
