@@ -7,8 +7,8 @@
 #   args, env, timeout (seconds, default 60)
 #   parallel false: it measures time or polls, so nothing runs beside it
 #   heavy    true: it needs both cores, so only background jobs of scripts/test run beside it
-#   long     true: a plain scripts/test has no time for it; it runs with --all, or when its suite is named
-#   gate     true: scripts/test --gate runs it although it is long
+#   long     true: it runs with --all, when it or its suite is named, and in the gate if tests/subjects.txt selects it
+#   gate     true: it is long, but scripts/test --gate always runs it
 #   tools    the groups of scripts/packages.txt that scripts/test installs for it
 #   asan     false: it only tests sizes, which takes too long under ASan
 #   asan_by_name  true: it takes minutes under ASan, so it runs there only if it is named
@@ -101,8 +101,8 @@ foreach suite, tests : suites
     if suite == 'bench'
       benchmark(name, program, args: fields.get('args', []), env: env, timeout: fields.get('timeout', 300))
     elif fields.get('asan', true) or not get_option('b_sanitize').startswith('address')
-      marks = []
-      foreach mark : ['tsan', 'long', 'gate', 'heavy', 'all_drivers', 'asan_by_name']
+      marks = fields.get('long', false) or fields.get('gate', false) ? ['long'] : []
+      foreach mark : ['tsan', 'gate', 'heavy', 'all_drivers', 'asan_by_name']
         marks += fields.get(mark, false) ? [mark] : []
       endforeach
       foreach tool : fields.get('tools', []) + (suite in ['system', 'package'] ? ['system'] : [])

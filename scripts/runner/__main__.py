@@ -28,7 +28,7 @@ ENVIRONMENT = f"""environment:
   SIM_SEEDS             the simulator's seeds, such as 1..2000
 """
 SLOW = {"package", "debug", "asan", "tsan", "libfuzzer"}
-GATE_DEADLINE_S = 27 * 60  # for the further tests, so that the gate ends within 30 minutes
+GATE_DEADLINE_S = 27 * 60  # for ASan and the further tests, so that the gate ends within 30 minutes
 
 
 def parse(cores: int) -> argparse.Namespace:
@@ -68,14 +68,17 @@ def choose(arguments: argparse.Namespace) -> plan.Choice:
 
 
 def gate(run: Run, plain: plan.Choice, base: str | None) -> None:
-  """The further tests come last, because only their duration has no bound. Those that have changed themselves go first."""
+  """The tests that always run come first. ASan, whose build is slow without a cache, and the further tests share the remaining time."""
   changed = changes.since(base)
   run.tally.say(f"Files changed since {base[:12]}: {len(changed)}." if base else "The base commit is unknown, so every file counts as changed.")
   tidy = ("",) if any(path.endswith(".clang-tidy") for path in changed) else tuple(sorted(changes.with_new_code(base, changed)))
   choice = dataclasses.replace(plain, suites=plain.suites | {"asan"}, gate=True, tidy=tidy, strict=True)
   builds = run.configure(choice)
   jobs = plan.jobs(choice, builds)
-  run.execute(jobs)
+  deadline = run.tally.started + GATE_DEADLINE_S
+  run.execute([job for job in jobs if not job.stage.startswith("asan")])
+  if not run.tally.failures:
+    run.execute([job for job in jobs if job.stage.startswith("asan")], deadline)
   if run.tally.failures:
     return
   own_files, done = builds["main"].own_files(), {job.title for job in jobs}
@@ -85,7 +88,7 @@ def gate(run: Run, plain: plan.Choice, base: str | None) -> None:
     further = plan.main_jobs(plan.Choice(frozenset(), edited | others), builds["main"])
     further.sort(key=lambda job: (job.tap, job.title not in edited, durations.estimate_s(job)))
     run.tally.say(f"Further tests: {' '.join(job.title for job in further if job.tap)}")
-    run.execute(further, run.tally.started + GATE_DEADLINE_S)
+    run.execute(further, deadline)
 
 
 def run_chosen(run: Run, choice: plan.Choice) -> None:

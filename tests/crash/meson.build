@@ -56,8 +56,8 @@ quorate_crash_threads_exe = executable('quorate-crash-threads', store_no_uring,
 )
 
 sim_tests += {
-  'crash/images': {'script': files('images.sh'), 'needs': [quorate_crash_exe], 'timeout': 180},
-  'crash/images_threads': {'script': files('images.sh'), 'args': ['quorate-crash-threads', '1000'], 'needs': [quorate_crash_threads_exe], 'timeout': 180},
+  'crash/images': {'script': files('images.sh'), 'needs': [quorate_crash_exe], 'timeout': 180, 'gate': true},
+  'crash/images_threads': {'script': files('images.sh'), 'args': ['quorate-crash-threads', '1000'], 'needs': [quorate_crash_threads_exe], 'timeout': 180, 'gate': true},
   'crash/checker': {'main': false, 'sources': files('checker_test.c'), 'deps': [crash_dep], 'timeout': 180},
   'crash/media': {'main': false, 'sources': files('media_test.c'), 'deps': [crash_dep]},
 }

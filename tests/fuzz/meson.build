@@ -3,7 +3,7 @@
 #   with -Dfuzzers=true, with libFuzzer itself: scripts/fuzz makes that build and runs it
 #
 # name: {deps: [...], sources: [...] beside NAME_fuzz.c, rounds: how many mutations replay.c tries,
-#        long: as in tests/meson.build}
+#        long, gate: as in tests/meson.build}
 
 image_sources = node_rig + files('image.c', 'image_log.c')
 service_fields = {'deps': [ctl_api_dep], 'sources': files('../unit/control/fake_daemon.c'), 'rounds': 20000}
@@ -17,6 +17,7 @@ fuzz_targets = {
     'deps': [ctl_recovery_dep, qr_wire_dep],
     'sources': files('../unit/storage/backup_sample.c'),
     'rounds': 100000,
+    'gate': true,
   },
   'base': {'deps': [qr_node_dep], 'rounds': 50000},
   'body': {'deps': [ctl_api_dep], 'rounds': 30000},
@@ -53,7 +54,7 @@ fuzz_targets = {
   'moment': {'deps': [ctl_cli_dep], 'rounds': 30000},
   'node': {'deps': [qr_node_dep], 'sources': node_rig + files('image.c'), 'rounds': 5000, 'long': true},
   'oauth': {'deps': [ctl_oauth_dep], 'rounds': 20000},
-  'part': {'deps': [qr_partition_dep]},
+  'part': {'deps': [qr_partition_dep], 'gate': true},
   'raft': {'deps': [qr_raft_dep, qr_wire_dep], 'sources': files('members.c', 'raft_oracle.c'), 'rounds': 50000},
   'reader': {
     'deps': [qr_store_engine_dep, qr_wire_dep],
@@ -120,6 +121,7 @@ foreach name, fields : fuzz_targets
       'args': [fuzz_corpus / name, (fields.get('rounds', 200000) / rounds_divisor).to_string()],
       'timeout': 240,
       'long': fields.get('long', false),
+      'gate': fields.get('gate', false),
     },
   }
   if get_option('fuzzers')

@@ -57,8 +57,7 @@ if cmocka_dep.found()
     'script': files('etcd_replay.py'),
     'needs': [etcd_replay_exe],
     'tools': ['etcd'],
-    'long': true, # etcd's scenarios bring more than a hundred packages
-    'gate': true,
+    'gate': true, # etcd's scenarios bring more than a hundred packages
     'env': {'PYTHONDONTWRITEBYTECODE': '1'},
     'timeout': 120,
   }}

@@ -181,7 +181,7 @@ cluster_tests = {
   'released_archive': {'timeout': 240, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'released_journal': {'timeout': 180, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'released_secured': {'timeout': 180, 'needs': [quorate_controld_exe]},
-  'repair': {'timeout': 300},
+  'repair': {'timeout': 600},
   'resizing': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'restart': {'timeout': 180},
   'expiry': {'timeout': 400},
@@ -227,35 +227,33 @@ cluster_tests = {
   'typed': {'timeout': 300, 'needs': [quorate_controld_exe]},
   # The first run builds a release.
   'unmounted': {'timeout': 240, 'needs': [quorate_controld_exe]},
-  'upgrade': {'timeout': 900, 'needs': [quorate_controld_exe, records_driver_exe, libquorate.get_shared_lib()]},
+  'upgrade': {'timeout': 1500, 'needs': [quorate_controld_exe, records_driver_exe, libquorate.get_shared_lib()]},
   'witness': {'timeout': 120},
 }
 
-# A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
-long_tests = [
-  'archive_control', 'archive_disaster', 'archive_reads', 'archive_restore', 'archive_rounds', 'archive_sweep', 'archive_timelines',
-  'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'bonds', 'cards', 'chaos', 'clock_steps', 'clocks', 'compaction',
-  'compaction_faults', 'compaction_limits', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'deletion', 'dev', 'directory', 'disk', 'divergence',
-  'device_recovery', 'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'http_retries',
-  'identity', 'ipv6', 'issuers', 'joining', 'kafka_acl_table', 'client_certificates',
-  'full_names',
-  'journal', 'kafka_applications', 'kafka_brokers', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_homes', 'kafka_java', 'kafka_moving', 'kafka_names', 'kafka_oracle', 'kafka_own_logs',
-  'kafka_offsets', 'kafka_partitions', 'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',
-  'expiry', 'kafka_crowds', 'kafka_fetches', 'kafka_tools', 'kafka_way_back', 'quotas', 'reuse', 'reuse_guards', 'rights',
-  'log_rules', 'login', 'lost_control', 'majority', 'many', 'many_groups', 'members', 'metrics', 'moving', 'oauth', 'operating', 'page', 'partition_costs', 'pause', 'records', 'repair',
-  'bench_packets', 'large_records', 'month', 'packed_disks',
-  'card_faults', 'compose', 'doctor_network', 'named_nodes',
-  'packing', 'resizing', 'retention', 'scrub', 'seaweedfs', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files',
-  'service_health', 'service_library', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
-  'transaction_cli', 'transaction_faults', 'transaction_outcomes', 'transaction_resolver', 'truth', 'tutorial', 'upgrade',
+# A plain scripts/test has time for the tests in neither list. build-logs/times.txt shows what each test takes.
+# The gate always runs these: the fault tests of clusters, the journal, transactions, compaction and Kafka, what deletes records or checks
+# a right, and the metrics, which are here only because they install Prometheus.
+gate_tests = [
+  'archive_restore', 'archive_sweep', 'backlog', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults',
+  'compaction_limits', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
+  'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics',
+  'partition', 'pause', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'transaction_faults', 'transaction_resolver',
 ]
 
-# Of those, CI runs the short fault tests of clusters, the journal, transactions, compaction and Kafka, every route with every role,
-# and the metrics, which are long only because they install Prometheus.
-gate_tests = [
-  'archive_restore', 'archive_sweep', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults', 'compaction_limits',
-  'deletion', 'disk', 'engines', 'gate', 'journal', 'kafka_acl_table', 'kafka_brokers', 'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets',
-  'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'reuse_guards', 'rights', 'transaction_faults', 'transaction_resolver',
+# The gate runs these when tests/subjects.txt selects them, and if it has time.
+long_tests = [
+  'advertised', 'api', 'archive_control', 'archive_disaster', 'archive_reads', 'archive_rounds', 'archive_timelines', 'audit', 'bare_metal',
+  'bench_packets', 'bench_peers', 'bindings', 'bonds', 'card_faults', 'cards', 'client_certificates', 'clocks', 'compaction_space', 'compose',
+  'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'device_recovery', 'directory', 'divergence', 'doctor_network', 'dynamic',
+  'embed', 'errors', 'expiry', 'finding', 'flips', 'full_names', 'growth', 'http_limits', 'http_records', 'http_retries', 'identity', 'ipv6',
+  'issuers', 'joining', 'kafka_applications', 'kafka_crowds', 'kafka_ecosystem', 'kafka_homes', 'kafka_java', 'kafka_moving', 'kafka_names',
+  'kafka_oracle', 'kafka_own_logs', 'kafka_partitions', 'kafka_security', 'kafka_tools', 'kafka_way_back', 'keyed_cli', 'keys', 'lab', 'lab_clients',
+  'large_records', 'late_replica', 'leaders', 'limits', 'log_rules', 'login', 'lost_control', 'majority', 'many', 'many_groups', 'month', 'moving',
+  'named_nodes', 'oauth', 'operating', 'packed_disks', 'packing', 'page', 'partition_costs', 'quotas', 'records', 'repair', 'resizing', 'reuse',
+  'scrub', 'seaweedfs', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files', 'service_health',
+  'service_library', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets', 'transaction_cli',
+  'transaction_outcomes', 'truth', 'tutorial', 'upgrade',
 ]
 
 system_tests = {

@@ -6,7 +6,7 @@ unit_tests += {
   'client/machine/channels': {'deps': [qr_client_dep], 'sources': files('machine/echo.c')},
   'client/machine/datagram': {'deps': [qr_client_dep], 'sources': client_fake},
   'client/machine/fetcher': {'deps': [qr_client_dep], 'sources': client_fake},
-  'client/machine/flow': {'deps': [qr_client_dep, qr_node_dep], 'sources': files('machine/link.c', '../storage/disk.c')},
+  'client/machine/flow': {'deps': [qr_client_dep, qr_node_dep], 'sources': files('machine/link.c', '../storage/disk.c'), 'gate': true},
   'client/machine/member': {'deps': [qr_client_dep]},
   'client/machine/participant': {'deps': [qr_client_dep], 'sources': client_fake},
   'client/machine/producer': {'deps': [qr_client_dep], 'sources': client_fake},

@@ -12,7 +12,7 @@ node_door = node_rig + files('door.c')
 
 unit_tests += {
   'node/assign': {'deps': [qr_node_dep]},
-  'node/backlog': {'deps': [qr_node_dep], 'sources': files('../storage/disk.c')},
+  'node/backlog': {'deps': [qr_node_dep], 'sources': files('../storage/disk.c'), 'gate': true},
   'node/cache': {'deps': [qr_node_dep]},
   'node/base': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/formats': {'deps': [qr_node_dep], 'sources': node_rig},
@@ -26,7 +26,7 @@ unit_tests += {
   'node/forecast': {'deps': [qr_node_dep]},
   'node/forget': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/founding': {'deps': [qr_node_dep], 'sources': node_rig},
-  'node/guard': {'deps': [qr_node_dep], 'sources': node_door},
+  'node/guard': {'deps': [qr_node_dep], 'sources': node_door, 'gate': true},
   'node/hostile': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/install': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/layout': {'deps': [qr_node_dep], 'sources': node_rig},

@@ -11,14 +11,14 @@ foreach name : ['compare', 'index', 'layout', 'pack', 'place', 'reader', 'recove
   unit_tests += {'storage/engine' / name: {'deps': [qr_store_engine_dep], 'sources': store_rig}}
 endforeach
 unit_tests += {
-  'storage/engine/crash': {'deps': [qr_store_engine_dep], 'sources': store_rig, 'timeout': 300},
+  'storage/engine/crash': {'deps': [qr_store_engine_dep], 'sources': store_rig, 'timeout': 300, 'gate': true},
   'storage/engine/timestamps': {'deps': [qr_store_engine_dep], 'sources': store_rig},
   'storage/journal/cost': {'deps': [qr_store_journal_dep]},
   'storage/journal/replay': {'deps': [qr_store_journal_dep], 'timeout': 300},
   'storage/io/copies': {'deps': [qr_store_io_dep], 'sources': store_files},
   'storage/io/device': {'deps': [qr_store_io_dep]},
   'storage/io/directory': {'deps': [qr_store_io_dep], 'sources': store_files},
-  'storage/io/journal': {'deps': [qr_store_io_dep], 'sources': store_files, 'timeout': 300},
+  'storage/io/journal': {'deps': [qr_store_io_dep], 'sources': store_files, 'timeout': 300, 'gate': true},
   'storage/io/nodes': {'deps': [qr_store_io_dep], 'sources': store_files},
   'storage/io/roster': {'deps': [qr_store_io_dep], 'sources': store_files, 'timeout': 120},
   'storage/io/starts': {'deps': [qr_store_io_dep], 'sources': store_files},

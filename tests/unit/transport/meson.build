@@ -2,7 +2,7 @@
 
 unit_tests += {
   'transport/assembly': {'deps': [qr_transport_dep]},
-  'transport/channel': {'deps': [qr_transport_dep]},
+  'transport/channel': {'deps': [qr_transport_dep], 'gate': true},
   'transport/replay': {'deps': [qr_transport_dep]},
   'transport/stream': {'deps': [qr_transport_dep]},
 }
