@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #include "consensus/base/assert.h"
-#include "recovery/bucket/bucket.h"
+#include "control/recovery/bucket/bucket.h"
 
 #define THREADS 4
 

@@ -234,6 +234,7 @@ for command in status top events 'node list' 'node drain' 'node resume' 'node ba
 	'consumer-group '{list,describe,reset,delete} 'issuer '{list,add,alter,remove} 'token '{create,inspect,revoke} 'key '{list,rotate}; do
 	# shellcheck disable=SC2086 # two words
 	expect "help of '$command' has an example" 0 "quorate $command" help $command
+	# shellcheck disable=SC2086 # likewise
 	expect "help of '$command' is its own" 0 "Usage: quorate $command " help $command
 done
 
