@@ -6,7 +6,6 @@ subdir('recovery')
 
 cluster_uses = ['ctl_base', 'ctl_cluster', 'ctl_membership']
 client_uses = ['qr_client', 'qr_client_socket']
-
 ctl_api_libraries = ctl_simple_libraries
 
 # [archive, sources, what it may use]: one row per folder, as in dataplane/. A folder names the libraries

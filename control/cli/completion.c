@@ -172,7 +172,7 @@ static void print_options(const struct ctl_command *command, struct ctl_options 
 		const char *option = strstr(line, "--");
 
 		if (option != NULL && strspn(line, " ") >= 2 && option - line <= 6)
-			printf("%.*s\n", (int)strcspn(option, "=[ \n"), option);
+			printf("%.*s\n", (int)strcspn(option, ",=[ \n"), option);
 	}
 	if (text != NULL)
 		(void)fclose(text);

@@ -13,9 +13,7 @@
 #   terminal  lists, questions, progress and signals
 #   watch     status, top, groups and events
 
-subdir('records')
-
-ctl_cli_sources = ctl_cli_records_sources + files(
+ctl_cli_sources = files(
   'arguments.c',
   'command.c',
   'command_help.c',
@@ -84,6 +82,19 @@ ctl_cli_sources = ctl_cli_records_sources + files(
   'identity/thing_role.c',
   'identity/thing_user.c',
   'identity/token.c',
+  'records/append.c',
+  'records/append_usage.c',
+  'records/connection.c',
+  'records/consumer_group.c',
+  'records/lines.c',
+  'records/output.c',
+  'records/read.c',
+  'records/read_member.c',
+  'records/read_usage.c',
+  'records/summary.c',
+  'records/tracker.c',
+  'records/transaction.c',
+  'records/transaction_run.c',
   'services/call.c',
   'services/describe.c',
   'services/figures.c',

@@ -71,10 +71,10 @@ static const struct argp_option options_known[] = {
 	 "the keys of an archive or an encrypted backup; the first one encrypts", 0},
 	{"credentials", OPTION_CREDENTIALS, "FILE", 0, "for the archive's bucket", 0},
 	{"timeline", OPTION_TIMELINE, "ID", 0, "only this timeline of the archive", 0},
-	{"at", OPTION_AT, "TIME", 0, "this time of the archive instead of the newest", 0},
+	{"at", OPTION_AT, "TIME", 0, "with --archive: this time instead of the newest", 0},
 	{"incomplete", OPTION_INCOMPLETE, NULL, 0,
-	 "accept archived partitions that end before the time, and name them", 0},
-	{"log", OPTION_LOG, "NAME", 0, "only this log of the archive, for a running cluster", 0},
+	 "with --archive: accept partitions that end before the time", 0},
+	{"log", OPTION_LOG, "NAME", 0, "only this log of the archive", 0},
 	{"first-group", OPTION_FIRST_GROUP, "N", 0, "with --log: the new group of partition 0", 0},
 	{"yes", OPTION_YES, NULL, 0, "confirm the deletion", 0},
 	{"force", OPTION_FORCE, NULL, 0, "delete even if the timeline may be in use", 0},
@@ -123,8 +123,9 @@ static const struct command commands[] = {
 	 "Example:\n  quorate restore events.backup /var/lib/quorate/1 --node 1"},
 	{"archive list", 1, 1, tool_archive_list, "URL", ARCHIVE_OPTIONS,
 	 "Print an archive's timelines, their times and their logs.\v"
+	 "A URL is s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX or an absolute path.\n\n"
 	 "Example:\n  quorate archive list /mnt/archive --archive-key archive.key"},
-	{"archive verify", 1, 1, tool_archive_verify, "URL", ARCHIVE_OPTIONS,
+	{"archive verify", 1, 1, tool_archive_verify, "URL", " group log" ARCHIVE_OPTIONS,
 	 "Read and check every object that a restore may need.\v"
 	 "It exits with 1, and names the objects, if any are damaged or missing.\n\n"
 	 "Example:\n  quorate archive verify /mnt/archive --archive-key archive.key"},
@@ -141,6 +142,9 @@ static const struct command commands[] = {
 	{.name = "archive serve", .run = tool_archive_serve},
 	{0},
 };
+
+/* The words that the user typed, such as "quorate backup". The CLI sets QUORATE_PROGRAM. */
+static char typed[64];
 
 static const struct command *find_command(const char *name)
 {
@@ -162,10 +166,8 @@ static void print_commands(void)
 		   "Exit status: 0 done, 1 damage, a difference or a failure, 2 wrong usage.");
 }
 
-/** `quorate` sets QUORATE_PROGRAM, so that the help shows the words that the user typed. */
 static void print_help(const struct command *command, unsigned flags)
 {
-	const char *program = secure_getenv("QUORATE_PROGRAM");
 	struct argp_option used[sizeof(options_known) / sizeof(options_known[0])] = {0};
 	const struct argp argp = {used, .args_doc = command->operands, .doc = command->doc};
 	size_t count = 0;
@@ -176,9 +178,7 @@ static void print_help(const struct command *command, unsigned flags)
 		if (option->group < 0 || strstr(command->options, text) != NULL)
 			used[count++] = *option;
 	}
-	(void)snprintf(text, sizeof(text), "%s %s", program != NULL ? program : "quorate-log",
-		       command->name);
-	argp_help(&argp, stdout, flags, text); /* NOLINT(concurrency-mt-unsafe): one thread */
+	argp_help(&argp, stdout, flags, typed); /* NOLINT(concurrency-mt-unsafe): one thread */
 }
 
 /* NOLINTBEGIN(concurrency-mt-unsafe): argp may exit; there is one thread */
@@ -196,6 +196,8 @@ static uint64_t parse_number(const char *text, struct argp_state *state)
 
 static error_t take_argument(struct tool_options *options, char *argument, struct argp_state *state)
 {
+	const char *program = secure_getenv("QUORATE_PROGRAM");
+
 	if (options->command == NULL) {
 		options->command = argument;
 	} else if (strcmp(options->command, "archive") == 0) {
@@ -208,6 +210,9 @@ static error_t take_argument(struct tool_options *options, char *argument, struc
 	} else {
 		argp_error(state, "at most %d directories", TOOL_DIRECTORIES_MAX);
 	}
+	(void)snprintf(typed, sizeof(typed), "%s %s", program != NULL ? program : "quorate-log",
+		       options->command);
+	state->name = typed;
 	return 0;
 }
 
@@ -360,6 +365,7 @@ static error_t parse_option(int key, char *argument, struct argp_state *state)
 	case OPTION_HELP:
 	case OPTION_USAGE:
 		options->help = key == OPTION_HELP ? ARGP_HELP_STD_HELP : ARGP_HELP_USAGE;
+		state->next = find_command(options->command) != NULL ? state->argc : state->next;
 		return 0;
 	case ARGP_KEY_ARG:
 		return take_argument(options, argument, state);
@@ -431,7 +437,7 @@ int main(int argc, char **argv)
 
 	argp_err_exit_status = TOOL_USAGE;
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
-	if (argp_parse(&argp, argc, argv, ARGP_NO_HELP, NULL, &options) != 0)
+	if (argp_parse(&argp, argc, argv, ARGP_NO_HELP | ARGP_IN_ORDER, NULL, &options) != 0)
 		return TOOL_USAGE;
 	status = run(&options);
 	return fflush(stdout) == 0 ? status : TOOL_FAILED;

@@ -1,5 +1,4 @@
 # What several programs of the control plane use. Nothing here includes a program.
-
 foreach folder : ['base', 'cluster', 'membership', 'token', 'tls', 'records', 'registry', 'services', 'kafka']
   subdir(folder)
 endforeach

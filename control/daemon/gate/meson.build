@@ -18,4 +18,3 @@ ctl_gate_sources = files(
   'session.c',
   'throttle.c',
 )
-ctl_gate_libraries = []

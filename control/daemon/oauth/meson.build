@@ -14,4 +14,3 @@ ctl_oauth_sources = files(
   'routes.c',
   'signer.c',
 )
-ctl_oauth_libraries = []

@@ -224,6 +224,9 @@ expect 'a reset that names partitions twice' 2 'give the log alone' consumer-gro
 expect 'a verdict that is none' 2 'give commit or abort' transaction resolve 1-2-3 --force yes
 expect 'a transaction that may stay open too long' 2 'give 1ms to 15m' transaction run --max-open 1h
 
+expect 'wrong usage of a command of quorate-log names its own help' 2 'quorate archive retire --help' archive retire --bogus
+expect 'its help ends the parsing' 0 'Usage: quorate verify' verify --help --bogus
+
 # Every command explains itself, with an example.
 for command in status top events 'node list' 'node drain' 'node resume' 'node balance' 'operation list' \
 	'operation show' 'operation wait' 'operation cancel' 'log create' 'log alter' 'log trim' 'log delete' 'group list' 'group describe' 'config check' 'config show' 'context list' 'context add' \
