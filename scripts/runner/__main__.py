@@ -2,16 +2,18 @@
 
 import argparse
 import dataclasses
+import math
 import os
 import pathlib
 import re
 import signal
 import sys
+from collections.abc import Set
 
 sys.path.append(os.path.dirname(sys.path[0]))
 
 import changes  # noqa: E402
-import durations  # noqa: E402
+import history  # noqa: E402
 import plan  # noqa: E402
 from ledger import Ledger  # noqa: E402
 from run import FirstFailure, Run  # noqa: E402
@@ -67,6 +69,13 @@ def choose(arguments: argparse.Namespace) -> plan.Choice:
   return plan.Choice(suites, names - suites, long=whole, tidy=("",) if whole and not arguments.quick else (), strict=arguments.all)
 
 
+def run_further(run: Run, build: plan.Build, names: Set[str], deadline: float) -> None:
+  if names and not run.tally.failures:
+    jobs = sorted(plan.main_jobs(plan.Choice(frozenset(), frozenset(names)), build), key=lambda job: (job.tap, history.estimate_s(job)))
+    run.tally.say(f"Further tests: {' '.join(job.title for job in jobs if job.tap)}")
+    run.execute(jobs, deadline)
+
+
 def gate(run: Run, plain: plan.Choice, base: str | None) -> None:
   """The tests that always run come first. ASan, whose build is slow without a cache, and the further tests share the remaining time."""
   changed = changes.since(base)
@@ -75,20 +84,19 @@ def gate(run: Run, plain: plan.Choice, base: str | None) -> None:
   choice = dataclasses.replace(plain, suites=plain.suites | {"asan"}, gate=True, tidy=tidy, strict=True)
   builds = run.configure(choice)
   jobs = plan.jobs(choice, builds)
-  deadline = run.tally.started + GATE_DEADLINE_S
   run.execute([job for job in jobs if not job.stage.startswith("asan")])
-  if not run.tally.failures:
-    run.execute([job for job in jobs if job.stage.startswith("asan")], deadline)
   if run.tally.failures:
     return
   own_files, done = builds["main"].own_files(), {job.title for job in jobs}
   edited = changes.affected(own_files, done, changed)
-  others = (changes.covering(own_files, changed) | changes.skipped_at(base)) & own_files.keys() - done
-  if edited or others:
-    further = plan.main_jobs(plan.Choice(frozenset(), edited | others), builds["main"])
-    further.sort(key=lambda job: (job.tap, job.title not in edited, durations.estimate_s(job)))
-    run.tally.say(f"Further tests: {' '.join(job.title for job in further if job.tap)}")
-    run.execute(further, deadline)
+  further = (changes.covering(own_files, changed) | changes.skipped_at(base) | edited) & (own_files.keys() - done)
+  failing = set(filter(history.has_failed, further))
+  deadline = run.tally.started + GATE_DEADLINE_S
+  run_further(run, builds["main"], failing, math.inf)
+  if not run.tally.failures:
+    run.execute([job for job in jobs if job.stage.startswith("asan")], deadline)
+  for names in (edited - failing, further - edited - failing):
+    run_further(run, builds["main"], names, deadline)
 
 
 def run_chosen(run: Run, choice: plan.Choice) -> None:
@@ -123,10 +131,10 @@ def main() -> int:
     return 130
   finally:
     (logs / "times.txt").write_text("".join(f"{line}\n" for line in run.tally.times()), encoding="utf-8")
-    durations.remember(run.tally.outcomes)
+    history.remember(run.tally.outcomes, run.tally.failures)
   is_partial = arguments.names or arguments.quick or arguments.base
   if ledger and ledger.is_current() and (run.tally.failures or not is_partial):
-    changes.mark_head(not run.tally.failures, run.tally.postponed)
+    changes.mark_head(not run.tally.failures, run.tally.postponed + run.tally.unable)
   run.tally.finish("" if ledger or arguments.names else "`scripts/test --gate` runs what CI runs, and `--all` runs everything.")
   return 1 if run.tally.failures else 0
 

@@ -2,6 +2,7 @@
 
 import contextlib
 import fnmatch
+import json
 import pathlib
 import re
 from collections.abc import Collection, Iterable
@@ -19,20 +20,24 @@ def resolve(revision: str) -> list[str]:
   return git(HERE, "rev-parse", "--verify", "--end-of-options", f"{revision}^{{commit}}")
 
 
+def read_mark(commit: str) -> set[str] | None:
+  """The tests that the gate still owed when the commit passed. None if the commit has not passed, or its mark is damaged."""
+  try:
+    return set(json.loads((cache_folder("good-commits") / commit).read_bytes())["skipped"])
+  except (OSError, ValueError, LookupError, TypeError):
+    return None
+
+
 def find_base() -> str | None:
   """The newest ancestor that has passed on this machine, or that is a release. Each release has an archive of its data."""
-  good = {path.name for path in cache_folder("good-commits").glob("*")}
+  good = {path.name for path in cache_folder("good-commits").glob("*") if read_mark(path.name) is not None}
   for archive in pathlib.Path("tests/system/released").glob("data-*.tar.zst"):
     good.update(resolve(archive.name.removeprefix("data-").removesuffix(".tar.zst")))
   return next((commit for commit in git(HERE, "rev-list", "--topo-order", "HEAD") if commit in good), None)
 
 
 def skipped_at(base: str | None) -> set[str]:
-  """The tests that the gate still owed when the base passed."""
-  with contextlib.suppress(OSError):
-    for commit in resolve(base) if base else ():
-      return set((cache_folder("good-commits") / commit).read_text(encoding="utf-8", errors="replace").split())
-  return set()
+  return {test for commit in (resolve(base) if base else ()) for test in read_mark(commit) or ()}
 
 
 def mark_head(is_good: bool, skipped: Iterable[str] = ()) -> None:
@@ -43,7 +48,7 @@ def mark_head(is_good: bool, skipped: Iterable[str] = ()) -> None:
       with contextlib.suppress(OSError):
         mark.parent.mkdir(parents=True, exist_ok=True)
         if is_good:
-          mark.write_text("\n".join(skipped), encoding="utf-8")
+          mark.write_text(json.dumps({"skipped": list(skipped)}), encoding="utf-8")
         else:
           mark.unlink()
 

@@ -77,6 +77,7 @@ class Tally:
     self.failures: list[str] = []
     self.repeated: list[str] = []
     self.postponed: list[str] = []
+    self.unable: list[str] = []  # programs that skipped all their tests
     self.failed_earlier: set[str] = set()
     self.skips: list[str] = []
     self.recalled = 0  # tests that passed in an earlier run
@@ -119,6 +120,8 @@ class Tally:
     stdout, _ = outcome.output()
     count = count_tap(stdout, succeeded) if job.tap else Count(passed=int(succeeded), failed=int(not succeeded))
     self.counts[job.stage] += count
+    if count.skipped and not count.passed:
+      self.unable.append(job.title)
     if count.skipped:
       self.skips += (f"Skipped in {job.title}: {reason}" for reason in dict.fromkeys(re.findall("# SKIP (.*)", stdout)))
     if count.failed:

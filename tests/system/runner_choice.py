@@ -21,9 +21,9 @@ from runner import Scheduler, job
 from tap import check, equal
 
 import changes
-import durations
+import history
 import plan
-from ledger import CODE, Ledger
+from ledger import CODE, Ledger, cache_folder
 from run import Run
 from schedule import Job, Outcome
 
@@ -193,34 +193,56 @@ def moved_files():
     equal(changes.with_new_code(old, changes.since(old)) - {"old/c.c"}, {"new/b.c", "new ä.c", "edited.h", "untracked.c"}, "files")
 
 
-def gate_of(tests, deadline_s=200):
-  """Run the real gate in this repository, on long tests that need these packages. Returns the tests that it planned, and those that it skipped."""
+def gate_of(scripts, deadline_s=200, status=0):
+  """Run the real gate in this repository, on long tests with these scripts; None stands for a test whose packages would take too long.
+
+  Returns the batches of tests that it planned, and the tests that it postponed.
+  """
   def main_jobs(choice, _):
-    return [Job(*title.split("/"), ["echo", "ok"], tap=True, tools=tests[title]) for title in sorted(choice.names)]
+    return [Job(*title.split("/"), ["sh", "-c", scripts[title] or ""], tap=True, tools=() if scripts[title] else ("large",)) for title in sorted(choice.names)]
 
   main = runpy.run_path(f"{tap.SOURCE}/scripts/runner/__main__.py")["main"]
-  build = mock.Mock(own_files=lambda: {title: [f"tests/{title}"] for title in tests})
+  build = mock.Mock(own_files=lambda: {title: [f"tests/{title}"] for title in scripts})
   with (mock.patch.multiple(plan, jobs=lambda *_: [], main_jobs=main_jobs), mock.patch.object(Run, "configure", return_value={"main": build}),
-        mock.patch.dict(main.__globals__, GATE_DEADLINE_S=deadline_s, Ledger=lambda run: Ledger(run, top=Path.cwd())),
+        mock.patch.dict(main.__globals__, GATE_DEADLINE_S=deadline_s, Ledger=lambda run: Ledger(run, top=Path.cwd())), mock.patch("run.install"),
         mock.patch("sys.argv", ["test", "--gate"]), mock.patch("signal.signal"), contextlib.redirect_stdout(io.StringIO()) as printed):
-    equal(main(), 0, "the exit status")
-  return [" ".join(re.findall(f"{label}: (.*)", printed.getvalue())).replace("system/", "") for label in ("Further tests", "next gate")]
+    equal(main(), status, "the exit status")
+  return [", ".join(re.findall(f"{label}: (.*)", printed.getvalue())).replace("system/", "") for label in ("Further tests", "next gate")]
+
+
+@contextlib.contextmanager
+def gated_repository():
+  with repository():
+    commit({".gitignore": "build-logs", "tests/subjects.txt": "# a: other\nstore x/y: disk_*\nstore/io: full\nweb: other\n"})
+    changes.mark_head(is_good=True)
+    history.remember((Outcome(Job("system", name, [], tap=True), 0, False, 0, seconds, 0, None, None)
+                      for name, seconds in (("disk_a", 300), ("disk_b", 100), ("full", 200), ("other", 900))), ())
+    yield dict.fromkeys(("system/disk_a", "system/disk_b", "system/full", "system/other"), "echo ok")
 
 
 def further_tests():
   """a changed folder selects its tests, changed and short tests start first, and the next gate inherits only those that were skipped"""
-  with repository():
-    commit({".gitignore": "build-logs", "tests/subjects.txt": "# a: other\nstore x/y: disk_*\nstore/io: full\nweb: other\n"})
-    changes.mark_head(is_good=True)
-    tests = dict.fromkeys(("system/disk_a", "system/disk_b", "system/full", "system/other"), ())
-    durations.remember(Outcome(Job("system", name, [], tap=True), 0, False, 0, seconds, 0, None, None)
-                       for name, seconds in (("disk_a", 300), ("disk_b", 100), ("full", 200), ("other", 900)))
+  with gated_repository() as tests:
     commit({"store/io/a.py": "", "webs": "", "tests/system/other": ""})
-    equal(gate_of(tests, deadline_s=0)[0], "other disk_b full disk_a", "the order")
-    equal(gate_of(tests | {"system/disk_b": ("large",)}), ["disk_b full disk_a other", "disk_b"], "after all were skipped")
+    equal(gate_of(tests, deadline_s=0)[0], "other, disk_b full disk_a", "the order")
+    equal(gate_of(tests | {"system/disk_b": None}), ["disk_b full disk_a other", "disk_b"], "after all were skipped")
     commit({"web/a.py": ""})
-    equal(gate_of(tests), ["other disk_b", ""], "after another change")
-    equal(gate_of(tests), ["", ""], "after all have passed")
+    equal(gate_of(tests | {"system/other": "echo '1..0 # SKIP why'"}), ["other disk_b", ""], "after another change")
+    equal([gate_of(tests), gate_of(tests)], [["other", ""], ["", ""]], "after a test has skipped itself, and after all have passed")
+
+
+def nothing_is_forgotten():
+  """a test that has failed runs whatever the deadline says, and a damaged mark names no base"""
+  with gated_repository() as tests:
+    commit({"store/a.py": ""})
+    failing = tests | {"system/disk_a": "echo not ok"}
+    gate_of(failing, status=1)
+    head = commit({"notes.md": ""})
+    equal(gate_of(failing, deadline_s=0, status=1), ["disk_a", ""], "after a failure")
+    equal(gate_of(tests, deadline_s=0), ["disk_a, disk_b", "disk_b"], "after its repair")
+    for text in ("", "\0\0", "[]"):
+      (cache_folder("good-commits") / head).write_text(text)
+      check(changes.find_base() != head, f"the mark {text!r} counts")
 
 
 def late_packages():
@@ -235,8 +257,8 @@ def late_packages():
 def real_subjects():
   """the gate always runs a test of each planted bug; each file of the product selects long tests, and each long test has a subject"""
   build = plan.Build("main", tap.BUILD)
-  gate, whole = ({job.title for job in plan.main_jobs(plan.Choice(frozenset(plan.PLAIN), frozenset(), **{field: True}), build) if job.tap}
-                 for field in ("gate", "long"))
+  gate, whole = ({job.title for job in plan.main_jobs(plan.Choice(frozenset({*plan.PLAIN, *more}), frozenset(), **{field: True}), build) if job.tap}
+                 for field, *more in (("gate",), ("long", "package")))
   with contextlib.chdir(tap.SOURCE):
     named = {patch.name: re.findall(r"^Tests: (.*(?:\n  .*)*)", patch.read_text(), re.M) for patch in Path("tests/sim/mutants").glob("*.patch")}
     equal([name for name, tests in named.items() if tests and gate.isdisjoint(tests[0].split())], [], "planted bugs that the gate may miss")
@@ -268,5 +290,5 @@ def real_tables():
 
 
 if __name__ == "__main__":
-  tap.run([continuing, same_sources, edit_during_a_run, distrust, seeds_continue, base, changed_tests, moved_files, further_tests, late_packages,
-           real_subjects, real_tables])
+  tap.run([continuing, same_sources, edit_during_a_run, distrust, seeds_continue, base, changed_tests, moved_files, further_tests,
+           nothing_is_forgotten, late_packages, real_subjects, real_tables])
