@@ -159,9 +159,10 @@ static void print_commands(void)
 {
 	(void)puts("Usage: quorate-log COMMAND [OPTION...] ARGUMENT...\n"
 		   "Check, back up and restore the data of Quorate's nodes.\n");
-	for (const struct command *command = commands; command->doc != NULL; command++)
+	for (const struct command *command = commands; command->doc != NULL; command++) {
 		(void)printf("  %-15s%.*s\n", command->name, (int)strcspn(command->doc, "\v"),
 			     command->doc);
+	}
 	(void)puts("\n'quorate-log COMMAND --help' explains a command.\n"
 		   "Exit status: 0 done, 1 damage, a difference or a failure, 2 wrong usage.");
 }

@@ -67,7 +67,9 @@ static int set_up(void **state)
 		.until_ns = gateway.now_ns + LEASE_NS,
 		.has_fence = true,
 		.producer = (struct dp_producer *)&producer,
-		.journal = {groups, &groups->homes[lease.home], KAFKA_JOURNAL_RECORD_MAX_BYTES}};
+		.journal = {.coordinator = groups,
+			    .home = &groups->homes[lease.home],
+			    .record_max_bytes = KAFKA_JOURNAL_RECORD_MAX_BYTES}};
 	kafka_home_enter(groups, tenure.journal.home, KAFKA_HOME_LOADING);
 	return 0;
 }
