@@ -216,6 +216,34 @@ static void an_overtaken_reply_does_not_end_the_heartbeats(void **state)
 	end(story);
 }
 
+/* A crowded leader rests without a silent follower, whose reply to an earlier offer comes late. */
+static void a_late_reply_does_not_let_a_lagging_follower_rest(void **state)
+{
+	struct story *story = story_create(57, 3);
+	struct qr_message reply = {.kind = QR_MESSAGE_HEARTBEAT_REPLY, .rests = true};
+	struct dp_group *group;
+	qr_node leader;
+	uint32_t cut;
+
+	(void)state;
+	story->plan.crowded_groups = 1;
+	leader = story_leader(rest(story));
+	group = story_group(story, leader);
+	reply.from = story_next(story, leader, 1);
+	cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = reply.from},
+			  STORY_FOR_EVER);
+	story->world.quiet = false;
+	STORY_AWAIT(story, group->status->commit > story_group(story, reply.from)->status->last);
+	story->world.quiet = true;
+	STORY_AWAIT(story, group->rests);
+	reply.term = group->status->term;
+	dp_rest_hear(story->world.nodes[leader].core, group, &reply);
+	assert_false(qr_nodes_has(group->resting, reply.from));
+	story_heal(story, cut);
+	STORY_AWAIT(story, story_group(story, reply.from)->status->last == group->status->last);
+	end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -227,6 +255,7 @@ int main(void)
 		cmocka_unit_test(logs_that_start_with_one_window_come_to_rest),
 		cmocka_unit_test(who_rests_by_mistake_is_woken),
 		cmocka_unit_test(an_overtaken_reply_does_not_end_the_heartbeats),
+		cmocka_unit_test(a_late_reply_does_not_let_a_lagging_follower_rest),
 	};
 
 	return cmocka_run_group_tests_name("sim/rest", tests, NULL, NULL);

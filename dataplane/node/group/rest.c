@@ -338,6 +338,9 @@ void dp_rest_hear(struct dp_core *core, struct dp_group *group, const struct qr_
 		   message->term == group->status->term) {
 		/* The reply of a follower that wakes may overtake the one with which it agreed. */
 		group->awake |= message->rests ? 0 : from;
+		/* A silent follower's reply may be older than the last entries. */
+		if (qr_replica_follower(group->replica, message->from).match != group->status->last)
+			group->awake |= from;
 		group->resting =
 			group->may_rest ? (resting | from) & ~group->awake : resting & ~from;
 		if (group->resting != resting)
