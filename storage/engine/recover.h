@@ -32,7 +32,6 @@ void store_recover_behind(struct store_log *log, const struct store_prefix *befo
 /** What the newest sound snapshot says: the state is that after `base`. */
 struct store_recovered_state {
 	struct store_prefix base;
-	uint64_t time_ns;     /* the append time of the base; 0: unknown */
 	struct qr_span state; /* lies in the buffer */
 };
 

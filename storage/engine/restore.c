@@ -259,7 +259,6 @@ enum qr_error store_recover_state(struct store_log *log, struct store_recovered_
 		return QR_NOT_FOUND;
 	*ret_state = (struct store_recovered_state){
 		.base = log->index.base,
-		.time_ns = chosen_of(log)->time_ns,
 		.state = {state_of(restore), chosen_of(log)->state_bytes},
 	};
 	return QR_OK;

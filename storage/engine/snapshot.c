@@ -279,6 +279,13 @@ void store_snapshot_take(struct store_log *log, qr_index index, uint64_t time_ns
 	store_snapshot_lend(log, &taken, buffer);
 }
 
+uint64_t store_snapshot_time(const struct store_log *log, qr_index index)
+{
+	const struct store_snapshot *newest = store_snapshot_newest(log);
+
+	return newest != NULL && newest->base.index == index ? newest->time_ns : 0;
+}
+
 bool store_snapshot_is_busy(const struct store_log *log)
 {
 	const struct store_snapshots *snapshots = &log->snapshots;

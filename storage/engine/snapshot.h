@@ -51,6 +51,8 @@ qr_block store_snapshot_boundary(const struct store_log *log);
 void store_snapshot_take(struct store_log *log, qr_index index, uint64_t time_ns,
 			 struct store_snapshot_buffer buffer, size_t state_bytes);
 bool store_snapshot_is_busy(const struct store_log *log);
+/** The append time of entry `index` if the newest snapshot ends there, and otherwise 0. */
+uint64_t store_snapshot_time(const struct store_log *log, qr_index index);
 
 /* ---- for a peer: give.c ---- */
 

@@ -113,6 +113,34 @@ static void a_resting_log_expires_shrinks_and_then_writes_nothing(void **state)
 	story_end(story);
 }
 
+/* Only the snapshot and the entry itself have that time, and the entry may be damaged. */
+static void a_snapshot_of_the_last_entry_keeps_its_append_time(void **state)
+{
+	struct story *story = create(20);
+	const struct dp_group *group;
+	uint64_t time_ns;
+	qr_node node;
+
+	(void)state;
+	story->plan.retention_ns = 0;
+	story_start(story);
+	append(story, 1);
+	node = story_next(story, story_leader(story), 1);
+	group = story_group(story, node);
+	for (unsigned round = 0;
+	     store_snapshot_newest(group->log) == NULL ||
+	     store_snapshot_newest(group->log)->base.index != store_log_last(group->log);
+	     round++) {
+		assert_true(round < 20);
+		append(story, 100);
+		story_run(story, RECLAIM_NS);
+	}
+	time_ns = group->partition->applied_time_ns;
+	restart(story, node);
+	assert_int_equal(story_group(story, node)->partition->applied_time_ns, time_ns);
+	story_end(story);
+}
+
 static void a_restart_reads_no_entries_and_expiry_finds_their_times(void **state)
 {
 	struct story *story = create(2);
@@ -494,6 +522,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_resting_log_expires_shrinks_and_then_writes_nothing),
+		cmocka_unit_test(a_snapshot_of_the_last_entry_keeps_its_append_time),
 		cmocka_unit_test(a_restart_reads_no_entries_and_expiry_finds_their_times),
 		cmocka_unit_test(a_formerly_busy_log_returns_its_spare_space),
 		cmocka_unit_test(the_limit_counts_bytes_without_padding),

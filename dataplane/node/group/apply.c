@@ -53,8 +53,12 @@ static bool apply_next(struct dp_core *core, struct dp_group *group)
 
 void dp_apply_prefix(struct dp_core *core, struct dp_group *group, qr_index index, qr_offset end)
 {
+	uint64_t time_ns = store_log_time(group->log, index);
 	const struct dp_commit commit = {
-		.index = index, .end = end, .time_ns = store_log_time(group->log, index)};
+		.index = index,
+		.end = end,
+		.time_ns = time_ns != 0 ? time_ns : store_snapshot_time(group->log, index),
+	};
 
 	apply(core, group, &commit);
 }

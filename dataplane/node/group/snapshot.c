@@ -171,7 +171,6 @@ enum qr_error dp_snapshot_restore(struct dp_core *core, struct dp_group *group)
 		return error;
 	if (dp_partition_format(group->partition, found.base.index) >= STORE_FORMAT_HASHED)
 		store_require_hash(group->log, found.base.index);
-	group->partition->applied_time_ns = found.time_ns;
 	group->commit_hint = found.base.index;
 	return QR_OK;
 }
