@@ -194,44 +194,17 @@ int tool_archive_serve(const struct tool_options *options)
 
 /* ---- check ---- */
 
-static bool count_object(void *context, const char *name, uint64_t size_bytes)
-{
-	(void)name;
-	*(uint64_t *)context += size_bytes;
-	return true;
-}
-
 static enum qr_error probe(struct archive_bucket *bucket, struct store_problem *problem)
 {
 	static const uint8_t text[] = "Quorate keeps an archive here. Do not expire its objects.\n";
 	const struct qr_span bytes = {text, sizeof(text) - 1};
 	char folder[ARCHIVE_NAME_BYTES / 2];
-	char name[ARCHIVE_NAME_BYTES];
-	uint64_t listed_bytes = 0;
-	const struct archive_listing listing = {folder, .visit = count_object,
-						.context = &listed_bytes};
-	struct archive_buffer found = {0};
 	enum qr_error error;
 	uint64_t id;
 
 	dp_keys_random(&id, sizeof(id));
 	(void)snprintf(folder, sizeof(folder), "_check-%016" PRIx64 "/", id);
-	(void)snprintf(name, sizeof(name), "%sprobe", folder);
-	error = archive_bucket_put(bucket, name, bytes, problem);
-	if (error == QR_OK)
-		error = archive_bucket_get(bucket, name, &found, problem);
-	if (error == QR_OK)
-		error = archive_bucket_list(bucket, &listing, problem);
-	if (error == QR_OK)
-		error = archive_bucket_delete(bucket, name, problem);
-	if (error == QR_OK &&
-	    (listed_bytes != bytes.size_bytes || found.size_bytes != bytes.size_bytes ||
-	     memcmp(found.data, text, bytes.size_bytes) != 0)) {
-		error = store_problem_set(
-			problem, QR_CORRUPT,
-			"the bucket does not list or return an object as it was just written");
-	}
-	archive_buffer_fini(&found);
+	error = archive_bucket_probe(bucket, folder, problem);
 	return error == QR_OK ? archive_bucket_put(bucket, TOOL_MARKER, bytes, problem) : error;
 }
 

@@ -1,4 +1,4 @@
-/* Each input as a bucket's URL, a file of credentials, a refusal and a listing. Nothing is sent. */
+/* Each input as a bucket's URL, credentials in both forms, a refusal and a listing. */
 #include "consensus/base/assert.h"
 #include "control/recovery/bucket/s3.h"
 #include "tests/fuzz/fuzz.h"
@@ -14,6 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	char *text = fuzz_text(xml);
 	struct archive_s3_refusal refusal = {0};
 	struct archive_s3_place place;
+	time_t expiry;
 
 	QR_ASSERT(text != NULL);
 	if (archive_s3_parse_url(text, &place) == NULL) {
@@ -24,6 +25,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	QR_ASSERT(archive_s3_parse_credentials(text, "default", values) <= size_bytes);
 	for (unsigned i = 0; i < ARCHIVE_CREDENTIALS; i++)
 		QR_ASSERT(values[i] == NULL || strchr(values[i], '\n') == NULL);
+	free(text);
+
+	text = fuzz_text(xml);
+	if (archive_s3_parse_process(text, values, &expiry))
+		QR_ASSERT(expiry >= 0 && strchr(values[ARCHIVE_SESSION], '\0') < text + size_bytes);
 	free(text);
 
 	archive_s3_parse_refusal(xml, &refusal);

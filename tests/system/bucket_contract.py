@@ -2,12 +2,16 @@
 """What control/recovery/bucket/bucket.h promises, in a directory and on the S3 server of buckets.py."""
 
 import contextlib
+import datetime
+import json
 import os
 import random
 import socket
 import subprocess
 import tempfile
+import time
 from pathlib import Path
+from unittest import mock
 
 import buckets
 import tap
@@ -151,7 +155,8 @@ def test_repeats():
   with served() as (server, bucket):
     server.page_keys = 1
     bucket("put b 1")
-    for fault in (buckets.SLOW_DOWN, buckets.DOWN, buckets.LOST, buckets.CUT, Answer(502, b"<html>"), refusal(400, "RequestTimeout")):
+    for fault in (buckets.SLOW_DOWN, buckets.DOWN, buckets.LOST, buckets.CUT, Answer(502, b"<html>"), refusal(400, "RequestTimeout"),
+                  refusal(400, "ThrottlingException"), Answer(524)):
       for line, result in (("put a 900", ""), ("get a", "900"), ("list /", "a=900 b=1"), ("delete a", "")):
         server.faults = [None, fault] if line == "list /" else [fault]
         equal((bucket(line), server.faults), (result, []), f"{line} after {fault}")
@@ -179,6 +184,7 @@ def test_refusals():
     for server.fault, error, words in (
         (buckets.EXPIRED, "DENIED", "expired"), (buckets.FULL, "NO_SPACE", "quota"), (Answer(507), "NO_SPACE", "full"),
         (refusal(403, "RequestTimeTooSkewed"), "DENIED", "clock"), (refusal(403, "AccessDenied"), "DENIED", "policy"),
+        (Answer(501), "CONFIG", "lacks a part"), (Answer(413), "CONFIG", "large objects"),
         (refusal(404, "NoSuchBucket"), "CONFIG", "does not exist"), (Answer(404, b"\x1b[2J"), "CONFIG", "S3 server"),
         (refusal(400, "a&#10;&#155;b"), "CONFIG", "HTTP 400 for"), (refusal(400, "Novel"), "CONFIG", "HTTP 400 Novel for"),
         (Answer(301, b"", {"X-Amz-Bucket-Region": "eu-west-3\x1b"}), "CONFIG", "?region=eu-west-3 "),
@@ -217,7 +223,81 @@ def test_credentials():
       named("get a", "DENIED", "No such file")
 
 
+def test_credential_process():
+  """a credential process runs once for many requests, again before its credentials expire or after a refusal, and never for long"""
+  def printing(life_s=None, **members):
+    expiry = life_s and datetime.datetime.fromtimestamp(time.time() + life_s, datetime.timezone(datetime.timedelta(hours=5))).isoformat()
+    output.write_text(json.dumps({"Version": 1, "AccessKeyId": buckets.KEY_ID, "SecretAccessKey": buckets.SECRET, "SessionToken": server.token,
+                                  "Expiration": expiry, **members}))
+
+  def count_runs():
+    return len(runs.read_text())
+
+  with served(profile="sso") as (server, bucket):
+    file, output, runs = (Path(server.directory.name, name) for name in ("credentials", "the output", "runs"))
+    file.write_text(f'[default]\ncredential_process = false\n[profile sso]\r\ncredential_process = printf x >>{runs}; cat "{output}"\r\n')
+    file.chmod(0o620)
+    bucket("put a 1", "DENIED", "chmod go-w")
+    file.chmod(0o600)
+    for members in ({"Version": 2}, {"AccessKeyId": None}, {"Expiration": "tomorrow"}, {"Expiration": 7}):
+      printing(**members)
+      bucket("put a 1", "DENIED", "must print JSON")
+    printing(SessionToken="a\r\nb: c")
+    bucket("put a 1", "DENIED", "AWS_SESSION_TOKEN")
+    for server.token in ("first", "second"):
+      printing(life_s=1)
+      bucket("put a 1")
+    printing(life_s=3600)
+    before = count_runs()
+    bucket("race r 10")
+    equal(count_runs() - before, 1, "the runs for many requests")
+    server.token = None
+    printing()
+    bucket("put a 1", "DENIED", "expired")
+    bucket("put a 1")
+    for command, words in (("exit 3", "exited with 3"), ("sleep 600", "too slow")):
+      file.write_text(f"credential_process = {command}")
+      with Bucket(server.url(timeout=1), file) as failing:
+        failing("get a", "IO", words)
+    file.write_text(buckets.CREDENTIALS + "credential_process = false")
+    with Bucket(server.url(), file) as static:
+      static("get a")
+
+
+def test_encryption():
+  """uploads, and nothing else, carry the headers that a policy of server-side encryption demands"""
+  with served() as (server, bucket):
+    key = "arn:aws:kms:eu-west-1:111122223333:key/1234"
+    server.encryption = {"x-amz-server-side-encryption": "aws:kms", "x-amz-server-side-encryption-aws-kms-key-id": key}
+    bucket("put a 1", "DENIED", "server_side_encryption")
+    server.token = "token"
+    Path(server.credentials).write_text(f"{buckets.CREDENTIALS}aws_session_token = token\nserver_side_encryption = aws:kms\nsse_kms_key_id = {key}\n")
+    equal([bucket(line) for line in ("put a 1", "get a", "list /", "delete a")], ["", "1", "a=1", ""], "the results")
+
+
+def test_probe():
+  """the check before an archive begins accepts a server without ranges, names what any other server lacks, and leaves only its marker"""
+  usual = buckets.Handler.apply
+
+  def problem_of(behave):
+    with buckets.Server() as server, mock.patch.object(buckets.Handler, "apply", lambda *call: behave(*call) or usual(*call)):
+      done = subprocess.run([f"{tap.BUILD}/storage/quorate-log", "archive", "check"], capture_output=True, text=True, timeout=120, check=False,
+                            input=json.dumps({"url": server.url(), "credentials": server.credentials}))
+    return json.loads(done.stdout).get("problem", ""), [name for name in server.objects if "_check" not in name], len(server.objects)
+
+  for has_ranges in (True, False):
+    equal(problem_of(lambda request, *_: setattr(request.server, "has_ranges", has_ranges)), ("", ["prefix/quorate-archive"], 1), "a good server")
+  for words, left, behave in (
+      ("large objects", 0, lambda request, verb, body: len(body) > 500000 and Answer(413)),
+      ("a range of a new", 0, lambda request, *_: "range" in request.headers and Answer(206, bytes(200))),
+      ("newest version", 0, lambda request, verb, body: verb == "PUT" and request.path.removeprefix("/bucket/") in request.server.objects and Answer(200)),
+      ("list new objects", 0, lambda request, verb, _: verb == "LIST" and Answer(200, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")),
+      ("delete an object", 2, lambda request, verb, _: verb == "DELETE" and Answer(204))):
+    problem, *objects = problem_of(behave)
+    check(words in problem and objects == [[], left], f"{words}: {problem!r}, and the objects {objects}")
+
+
 if __name__ == "__main__":
   tap.keep_mounts_private()
   tap.run([test_directory, test_root, test_full_directory, test_signature, test_http, test_https, test_repeats, test_lasting_faults, test_refusals,
-           test_credentials])
+           test_credentials, test_credential_process, test_encryption, test_probe])

@@ -76,6 +76,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
       return refusal(400, "XAmzContentSHA256Mismatch")
     if self.command == "PUT" and base64.b64decode(headers["content-md5"]) != hashlib.md5(body).digest():
       return refusal(400, "BadDigest")
+    encryption = {name: value for name, value in headers.items() if "encryption" in name}
+    if encryption != (self.server.encryption if self.command == "PUT" else {}):
+      return refusal(403, "AccessDenied")
     return None if self.path.startswith("/bucket/") else refusal(404, "NoSuchBucket")
 
   def listing(self):
@@ -104,7 +107,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
       return Answer(204)
     if (body := objects.get(key)) is None:
       return refusal(404, "NoSuchKey")
-    if "range" not in self.headers:
+    if "range" not in self.headers or not self.server.has_ranges:
       return Answer(200, body)
     first, last = map(int, self.headers["range"].removeprefix("bytes=").split("-"))
     return Answer(206, memoryview(body)[first:last + 1]) if first < len(body) else refusal(416, "InvalidRange")
@@ -139,6 +142,7 @@ class Server(http.server.ThreadingHTTPServer):
     self.objects, self.requests, self.connections = {}, collections.Counter(), 0
     self.delay_s, self.fault, self.faults = 0.0, None, []
     self.region, self.token, self.page_keys = "us-east-1", None, 1000
+    self.has_ranges, self.encryption = True, {}  # the headers that the bucket's policy demands of an upload
     self.lock, self.has_ended = threading.Lock(), threading.Event()
     self.directory = tempfile.TemporaryDirectory(prefix="quorate-bucket-")
     self.credentials, self.ca = f"{self.directory.name}/credentials", None

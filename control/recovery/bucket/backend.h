@@ -33,6 +33,7 @@ struct archive_bucket {
 			      struct store_problem *ret_problem);
 	void (*fini)(struct archive_bucket *bucket); /* may be NULL */
 	_Atomic uint64_t requests;
+	bool is_server;
 };
 
 /** True for a name of bucket.h's characters, without an empty part, "." or "..". */

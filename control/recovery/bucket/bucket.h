@@ -46,6 +46,10 @@ void archive_bucket_destroy(struct archive_bucket *bucket);
 /** The requests so far, including repeats. */
 uint64_t archive_bucket_requests(const struct archive_bucket *bucket);
 
+/** Try every call that the archive relies on, with objects in the new folder `folder` ("a/"). */
+QR_MUST_USE enum qr_error archive_bucket_probe(struct archive_bucket *bucket, const char *folder,
+					       struct store_problem *ret_problem);
+
 /** Create or replace an object in one step. Durability: the object is durable on QR_OK. */
 QR_MUST_USE enum qr_error archive_bucket_put(struct archive_bucket *bucket, const char *name,
 					     struct qr_span bytes,

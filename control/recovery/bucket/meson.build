@@ -1,3 +1,3 @@
 # Objects by name, in a directory or on an S3 server.
 
-ctl_recovery_sources += files('bucket.c', 'buffer.c', 'directory.c', 's3.c', 's3_parse.c')
+ctl_recovery_sources += files('bucket.c', 'buffer.c', 'credentials.c', 'directory.c', 'probe.c', 's3.c', 's3_parse.c')

@@ -6,9 +6,6 @@
  */
 #include "control/recovery/bucket/s3.h"
 
-#include <ctype.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdarg.h>
@@ -22,10 +19,10 @@
 #include <nettle/md5.h>
 #include <nettle/sha2.h>
 
+#include "control/recovery/bucket/credentials.h"
 #include "dataplane/client/base/clock.h"
 #include "dataplane/client/base/loaded.h"
 
-#define CREDENTIALS_BYTES 65536
 #define XML_MAX_BYTES ((size_t)16 << 20)
 #define FIRST_TRIES 4 /* until a request has succeeded, so that a wrong URL fails quickly */
 #define PAUSE_FIRST_NS (50 * DP_MS)
@@ -41,7 +38,8 @@ struct s3 {
 	_Atomic bool has_worked;
 	pthread_mutex_t lock;	    /* of `idle` */
 	struct archive_buffer idle; /* libcurl's handles, each with its connection */
-	char credentials[];	    /* a path, or empty */
+	struct archive_credential_source source;
+	char credentials_path[];
 };
 
 struct request {
@@ -58,7 +56,7 @@ struct request {
 	long status;
 };
 
-/* The first row that has the answer's code or status counts. Only QR_IO is repeated. */
+/* The first row that has the answer's code, status or class counts. Only QR_IO is repeated. */
 static const struct cause {
 	const char *words;
 	enum qr_error error;
@@ -76,14 +74,23 @@ static const struct cause {
 	{" QuotaExceeded XMinioAdminBucketQuotaExceeded 507 ", QR_NO_SPACE,
 	 "the bucket is full; raise its quota, or free some space"},
 	{" InvalidObjectState ", QR_DENIED, "the object is in cold storage; restore it there"},
-	{" SlowDown 429 ", QR_IO, "the server is throttling requests; try again later"},
-	{" RequestTimeout BadDigest XAmzContentSHA256Mismatch IncompleteBody 408 ", QR_IO,
-	 "the upload was damaged or too slow; check the network"},
-	{" InternalError OperationAborted 500 502 503 504 ", QR_IO,
-	 "the server has failed; try again later"},
+	{" SlowDown Throttling ThrottlingException ThrottledException KMS.ThrottlingException "
+	 "RequestThrottled RequestThrottledException RequestLimitExceeded BandwidthLimitExceeded "
+	 "TooManyRequestsException 429 ",
+	 QR_IO, "the server is throttling requests; try again later"},
+	{" RequestTimeout RequestTimeoutException BadDigest XAmzContentSHA256Mismatch "
+	 "IncompleteBody 408 ",
+	 QR_IO, "the upload was damaged or too slow; check the network"},
+	{" EntityTooLarge 413 ", QR_CONFIG,
+	 "the server or a proxy refuses large objects; let it accept 64 MiB"},
+	{" 501 505 ", QR_CONFIG, "the server lacks a part of S3's protocol; use another server"},
+	{" InternalError OperationAborted ConditionalRequestConflict PriorRequestNotComplete 5xx ",
+	 QR_IO, "the server has failed; try again later"},
 	{" 200 204 206 ", QR_IO, "the answer is damaged or unsorted; check the server"},
 	{" 416 ", QR_CHECKSUM, "the object is truncated; put an intact copy back"},
-	{" 401 403 ", QR_DENIED, "access is denied; check the credentials and their policy"},
+	{" 401 403 ", QR_DENIED,
+	 "access is denied; check the credentials, the policy, and any server_side_encryption that "
+	 "it demands"},
 	{" 301 302 303 307 308 ", QR_CONFIG, "redirects are not followed; correct the URL"},
 	{NULL, QR_CONFIG, "check that the URL names a bucket on an S3 server"},
 };
@@ -94,7 +101,8 @@ static enum qr_error judge(const struct s3 *s3, struct request *request,
 	struct archive_s3_refusal *refusal = &request->refusal;
 	struct qr_span answer = archive_buffer_span(&request->answer);
 	bool is_delete = strcmp(request->method, "DELETE") == 0;
-	bool is_ok = request->status == (request->range.size_bytes != 0 ? 206 : 200) ||
+	bool is_ok = request->status == 200 ||
+		     (request->range.size_bytes != 0 && request->status == 206) ||
 		     (is_delete && request->status == 204);
 	const struct cause *cause = causes;
 	char code[ARCHIVE_WORD_BYTES + 2];
@@ -110,7 +118,9 @@ static enum qr_error judge(const struct s3 *s3, struct request *request,
 		return QR_NOT_FOUND;
 	(void)snprintf(code, sizeof(code), " %s ", refusal->code);
 	(void)snprintf(status, sizeof(status), " %ld ", request->status);
-	while (cause->words != NULL && !strstr(cause->words, code) && !strstr(cause->words, status))
+	while (cause->words != NULL && !strstr(cause->words, code) &&
+	       !strstr(cause->words, status) &&
+	       !(request->status / 100 == 5 && strstr(cause->words, " 5xx ")))
 		cause++;
 	if ((request->status == 301 || request->status == 400) && cause->error == QR_CONFIG &&
 	    refusal->region[0] != '\0' && strcmp(refusal->region, s3->place.region) != 0) {
@@ -136,56 +146,6 @@ static enum qr_error explain(const struct s3 *s3, CURLcode result, struct store_
 					    : dp_curl.easy_strerror(result),
 		is_trust ? "the server's certificate, and the URL's option ca=/FILE"
 			 : "the URL, the server and the network");
-}
-
-/** Every request reads the file again, so that a long restore outlives a session token. */
-static enum qr_error read_credentials(const struct s3 *s3, char text[CREDENTIALS_BYTES],
-				      const char **values, struct store_problem *problem)
-{
-	const char *path = s3->credentials;
-
-	if (path[0] != '\0') {
-		int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-		ssize_t size_bytes = fd < 0 ? -1 : pread(fd, text, CREDENTIALS_BYTES, 0);
-		const char *why = size_bytes < 0 ? strerrordesc_np(errno)
-						 : "it is not UTF-8 text below 64 KiB";
-		unsigned line;
-
-		if (fd >= 0)
-			(void)close(fd);
-		if (size_bytes < 0 || size_bytes == CREDENTIALS_BYTES ||
-		    memchr(text, 0, (size_t)size_bytes)) {
-			return store_problem_set(problem, QR_DENIED,
-						 "cannot read the credentials %.150s: %s", path,
-						 why);
-		}
-		text[size_bytes] = '\0';
-		line = archive_s3_parse_credentials(text, s3->place.profile, values);
-		if (line != 0) {
-			return store_problem_set(problem, QR_DENIED,
-						 "%.150s:%u: expected [PROFILE] or KEY = VALUE",
-						 path, line);
-		}
-	}
-	for (unsigned i = 0; i < ARCHIVE_CREDENTIALS; i++) {
-		const char *name = archive_s3_credentials[i];
-		const char *end = path[0] != '\0' ? values[i] : secure_getenv(name);
-
-		values[i] = end = end != NULL ? end : "";
-		while (isgraph((unsigned char)*end))
-			end++;
-		if (*end == '\0' && (end != values[i] || i == ARCHIVE_SESSION))
-			continue;
-		if (path[0] == '\0') {
-			return store_problem_set(problem, QR_DENIED,
-						 "no credentials: name a file, or set a valid %s",
-						 name);
-		}
-		return store_problem_set(problem, QR_DENIED,
-					 "the credentials %.120s need a valid %s in [%s]", path,
-					 name, s3->place.profile);
-	}
-	return QR_OK;
 }
 
 static size_t take_body(const char *data, size_t size, size_t count, void *context)
@@ -265,10 +225,15 @@ static char *print_headers(const struct request *request, const char *region,
 	const char *host = strchr((const char *)request->url.data, '/') + 2;
 	const char *path = strchr(host, '/');
 	const char *query = strchrnul(path, '?');
-	const char *session = credentials[ARCHIVE_SESSION];
+	static const char *const optional[] = {
+		[ARCHIVE_SESSION] = "x-amz-security-token",
+		[ARCHIVE_ENCRYPTION] = "x-amz-server-side-encryption",
+		[ARCHIVE_KMS_KEY] = "x-amz-server-side-encryption-aws-kms-key-id",
+	};
 	bool is_put = strcmp(request->method, "PUT") == 0;
 	struct archive_buffer lines = {0}, text = {0};
-	char names[128], date[32], hex[HEX_BYTES] = "";
+	char names[256], date[32], hex[HEX_BYTES] = "";
+	char *end;
 
 	if (is_put) { /* some servers check a body only against its MD5 */
 		uint8_t digest[MD5_DIGEST_SIZE];
@@ -285,11 +250,15 @@ static char *print_headers(const struct request *request, const char *region,
 		       gmtime_r(&(time_t){time(NULL)}, &(struct tm){0}));
 	print(&lines, "host:%.*s\nx-amz-content-sha256:%s\nx-amz-date:%s\n", (int)(path - host),
 	      host, hash(request->body, hex), date);
-	if (session[0] != '\0')
-		print(&lines, "x-amz-security-token:%s\n", session);
-	(void)snprintf(names, sizeof(names), "%shost;x-amz-content-sha256;x-amz-date%s",
-		       is_put ? "content-md5;content-type;" : "",
-		       session[0] != '\0' ? ";x-amz-security-token" : "");
+	end = stpcpy(stpcpy(names, is_put ? "content-md5;content-type;" : ""),
+		     "host;x-amz-content-sha256;x-amz-date");
+	/* S3 accepts the headers for encryption only with an upload. */
+	for (unsigned i = ARCHIVE_SESSION; i <= (is_put ? ARCHIVE_KMS_KEY : ARCHIVE_SESSION); i++) {
+		if (credentials[i][0] != '\0') {
+			print(&lines, "%s:%s\n", optional[i], credentials[i]);
+			end = stpcpy(stpcpy(end, ";"), optional[i]);
+		}
+	}
 	print(&text, "%s\n%.*s\n%s\n%s\n%s\n%s", request->method, (int)(query - path), path,
 	      query + (*query == '?'), (const char *)lines.data, names, hex);
 	hash(archive_buffer_span(&text), hex);
@@ -419,7 +388,7 @@ static enum qr_error perform(struct archive_bucket *bucket, struct request *requ
 			     struct store_problem *ret_problem)
 {
 	struct s3 *s3 = (struct s3 *)bucket;
-	char text[CREDENTIALS_BYTES];
+	struct archive_credentials credentials;
 	struct store_problem problem = {""};
 	qr_ns until_ns = 0;
 	enum qr_error error;
@@ -428,14 +397,13 @@ static enum qr_error perform(struct archive_bucket *bucket, struct request *requ
 		request->body.data = (const uint8_t *)"";
 	build_url(&s3->place, request);
 	for (unsigned repeats = 0;; repeats++) {
-		const char *credentials[ARCHIVE_CREDENTIALS] = {"", "", ""};
 		qr_ns pause_ns = PAUSE_FIRST_NS
 				 << (repeats < PAUSE_DOUBLINGS ? repeats : PAUSE_DOUBLINGS);
 		qr_ns now_ns;
 
-		error = read_credentials(s3, text, credentials, &problem);
+		error = archive_credentials_read(&s3->source, &credentials, &problem);
 		if (error == QR_OK)
-			error = attempt(s3, request, credentials, &problem);
+			error = attempt(s3, request, credentials.values, &problem);
 		now_ns = dp_time_now();
 		if (repeats == 0)
 			until_ns = now_ns + (qr_ns)s3->place.timeout_s * DP_SECOND;
@@ -445,7 +413,9 @@ static enum qr_error perform(struct archive_bucket *bucket, struct request *requ
 		/* The clock's last digits are the jitter: up to twice the pause. */
 		(void)usleep((useconds_t)((pause_ns + pause_ns * (now_ns % 997) / 997) / 1000));
 	}
-	explicit_bzero(text, sizeof(text));
+	explicit_bzero(&credentials, sizeof(credentials));
+	if (error == QR_DENIED)
+		s3->source.fresh_until_ns = 0;
 	archive_buffer_fini(&request->url);
 	if (request->object != NULL) {
 		*request->object = request->answer;
@@ -467,10 +437,18 @@ static enum qr_error get(struct archive_bucket *bucket, const char *name,
 			 struct archive_range range, struct archive_buffer *bytes,
 			 struct store_problem *problem)
 {
-	return perform(
-		bucket,
-		&(struct request){"GET", name, .object = bytes, .range = range, .answer = *bytes},
-		problem);
+	struct request request = {"GET", name, .object = bytes, .range = range, .answer = *bytes};
+	enum qr_error error = perform(bucket, &request, problem);
+
+	/* HTTP lets a server ignore the range, and send the whole object. */
+	if (error == QR_OK && request.status == 200 && range.size_bytes != 0 &&
+	    bytes->size_bytes != 0) {
+		size_t at_bytes = qr_earlier(range.at_bytes, bytes->size_bytes);
+
+		bytes->size_bytes = qr_earlier(range.size_bytes, bytes->size_bytes - at_bytes);
+		memmove(bytes->data, bytes->data + at_bytes, bytes->size_bytes);
+	}
+	return error;
 }
 
 static enum qr_error remove_object(struct archive_bucket *bucket, const char *name,
@@ -493,6 +471,8 @@ static void fini(struct archive_bucket *bucket)
 		dp_curl.easy_cleanup(take_handle(s3));
 	archive_buffer_fini(&s3->idle);
 	(void)pthread_mutex_destroy(&s3->lock);
+	(void)pthread_mutex_destroy(&s3->source.lock);
+	explicit_bzero(s3->source.output, sizeof(s3->source.output));
 }
 
 enum qr_error archive_s3_create(const char *url, const char *credentials,
@@ -510,10 +490,13 @@ enum qr_error archive_s3_create(const char *url, const char *credentials,
 	if (!dp_loaded_curl())
 		return store_problem_set(ret_problem, QR_CONFIG, "S3 needs libcurl; install it");
 	s3 = archive_allocate(sizeof(*s3) + strlen(credentials) + 1);
-	s3->bucket = (struct archive_bucket){put, get, remove_object, list, fini, 0};
+	s3->bucket =
+		(struct archive_bucket){put, get, remove_object, list, fini, .is_server = true};
 	s3->place = place;
 	(void)pthread_mutex_init(&s3->lock, NULL);
-	memcpy(s3->credentials, credentials, strlen(credentials) + 1);
+	(void)pthread_mutex_init(&s3->source.lock, NULL);
+	s3->source.path = memcpy(s3->credentials_path, credentials, strlen(credentials) + 1);
+	s3->source.place = &s3->place;
 	*ret_bucket = &s3->bucket;
 	return QR_OK;
 }

@@ -6,14 +6,17 @@
 #include <stdlib.h>
 
 #include <expat.h>
+#include <jansson.h>
 
 #define TIMEOUT_S 15
 #define TIMEOUT_MAX_S 3600
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define PROFILE "profile "
 #define LIST "/ListBucketResult"
 
 const char *const archive_s3_credentials[] = {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY",
-					      "AWS_SESSION_TOKEN"};
+					      "AWS_SESSION_TOKEN", "server_side_encryption",
+					      "sse_kms_key_id",	   "credential_process"};
 
 static bool consists_of(const char *text, const char *characters)
 {
@@ -112,6 +115,22 @@ static char *trim(char *text)
 	return text;
 }
 
+/** Returns the command if the line names a credential process. A shell reads its quotes. */
+static char *find_command(char *line)
+{
+	const char *key = archive_s3_credentials[ARCHIVE_PROCESS];
+
+	line += strspn(line, " \t");
+	if (strncasecmp(line, key, strlen(key)) != 0)
+		return NULL;
+	line += strlen(key);
+	line += strspn(line, " \t");
+	if (*line != '=' && *line != ':')
+		return NULL;
+	line[strcspn(line, "\r")] = '\0';
+	return line + 1 + strspn(line + 1, " \t");
+}
+
 /* This does without inih, whose lines end after 200 bytes: a session token is longer. */
 unsigned archive_s3_parse_credentials(char *text, const char *profile,
 				      const char *values[ARCHIVE_CREDENTIALS])
@@ -122,24 +141,69 @@ unsigned archive_s3_parse_credentials(char *text, const char *profile,
 	if (strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
 		text += strlen(BYTE_ORDER_MARK);
 	for (unsigned number = 1; text != NULL; number++) {
-		char *line = trim(strsep(&text, line_end));
-		bool is_section = line[0] == '[';
+		char *line = strsep(&text, line_end);
+		const char *command = find_command(line);
+		bool is_section;
 		const char *name;
 
+		if (command != NULL) {
+			if (strcmp(section, profile) == 0)
+				values[ARCHIVE_PROCESS] = command;
+			continue;
+		}
+		line = trim(line);
+		is_section = line[0] == '[';
 		if (line[0] == '\0' || line[0] == '#' || line[0] == ';')
 			continue;
 		name = trim(strsep(&line, is_section ? "]" : "=:") + is_section);
 		if (line == NULL)
 			return number;
-		if (is_section)
-			section = name;
-		for (unsigned i = 0; i < ARCHIVE_CREDENTIALS; i++) {
+		if (is_section) /* AWS's file `config` writes [profile NAME] */
+			section = strncmp(name, PROFILE, strlen(PROFILE)) == 0
+					  ? name + strlen(PROFILE)
+					  : name;
+		for (unsigned i = 0; i < ARCHIVE_PROCESS; i++) {
 			if (strcmp(section, profile) == 0 &&
 			    strcasecmp(name, archive_s3_credentials[i]) == 0)
 				values[i] = trim(line);
 		}
 	}
 	return 0;
+}
+
+/** Returns -1 unless the text is a time of RFC 3339. */
+static time_t parse_time(const char *text)
+{
+	struct tm time = {0};
+	long offset_s;
+
+	text = text != NULL ? strptime(text, "%Y-%m-%dT%H:%M:%S", &time) : NULL;
+	if (text != NULL)
+		text = strptime(text + strspn(text, ".0123456789"), "%z", &time);
+	offset_s = time.tm_gmtoff; /* timegm resets the field */
+	return text != NULL && *text == '\0' ? timegm(&time) - offset_s : -1;
+}
+
+bool archive_s3_parse_process(char *text, const char *values[ARCHIVE_CREDENTIALS],
+			      time_t *ret_expiry)
+{
+	static const char *const names[] = {"AccessKeyId", "SecretAccessKey", "SessionToken"};
+	json_t *output = json_loads(text, 0, NULL);
+	const json_t *expiry = json_object_get(output, "Expiration");
+	bool is_valid = json_integer_value(json_object_get(output, "Version")) == 1;
+
+	*ret_expiry =
+		expiry == NULL || json_is_null(expiry) ? 0 : parse_time(json_string_value(expiry));
+	/* The values are shorter than their JSON, so they fit in its place. */
+	for (unsigned i = 0; is_valid && i <= ARCHIVE_SESSION; i++) {
+		const char *value = json_string_value(json_object_get(output, names[i]));
+
+		is_valid = value != NULL || i == ARCHIVE_SESSION;
+		values[i] = text;
+		text = stpcpy(text, value != NULL ? value : "") + 1;
+	}
+	json_decref(output);
+	return is_valid && *ret_expiry >= 0;
 }
 
 struct reader {

@@ -1,0 +1,181 @@
+/*
+ * Finds the credentials for a request; see credentials.h. No message quotes a value or the output
+ * of a credential process. timeout(1) ends such a process, even if this program is killed first.
+ */
+#include "control/recovery/bucket/credentials.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "dataplane/client/base/clock.h"
+
+#define REUSE_MAX_S 300 /* after this long, the credential process runs again */
+
+static enum qr_error read_file(const struct archive_credential_source *source,
+			       struct archive_credentials *credentials,
+			       struct store_problem *problem)
+{
+	char *text = credentials->file;
+	int fd = open(source->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	struct stat status = {0};
+	ssize_t size_bytes = fd < 0 || fstat(fd, &status) != 0
+				     ? -1
+				     : pread(fd, text, ARCHIVE_CREDENTIALS_BYTES, 0);
+	const char *why =
+		size_bytes < 0 ? strerrordesc_np(errno) : "it is not UTF-8 text below 64 KiB";
+	unsigned line;
+
+	if (fd >= 0)
+		(void)close(fd);
+	if (size_bytes < 0 || size_bytes == ARCHIVE_CREDENTIALS_BYTES ||
+	    memchr(text, 0, (size_t)size_bytes)) {
+		return store_problem_set(problem, QR_DENIED,
+					 "cannot read the credentials %.150s: %s", source->path,
+					 why);
+	}
+	text[size_bytes] = '\0';
+	line = archive_s3_parse_credentials(text, source->place->profile, credentials->values);
+	if (line != 0) {
+		return store_problem_set(problem, QR_DENIED,
+					 "%.150s:%u: expected [PROFILE] or KEY = VALUE",
+					 source->path, line);
+	}
+	if (credentials->values[ARCHIVE_KEY_ID][0] != '\0') /* as in AWS's tools, keys come first */
+		credentials->values[ARCHIVE_PROCESS] = "";
+	if (credentials->values[ARCHIVE_PROCESS][0] != '\0' &&
+	    (status.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
+		return store_problem_set(problem, QR_DENIED,
+					 "other users could change the credential_process of "
+					 "%.120s: run 'chmod go-w' on that file",
+					 source->path);
+	}
+	return QR_OK;
+}
+
+/** Returns the status of wait(2), or -1. A pipe holds all valid output, so it is read afterwards. */
+static int run(const char *command, long timeout_s, char output[ARCHIVE_CREDENTIALS_BYTES])
+{
+	char seconds[24];
+	const char *const words[] = {"timeout", "-sKILL", seconds, "sh", "-c", command, NULL};
+	posix_spawn_file_actions_t actions;
+	int status = -1;
+	int ends[2];
+	pid_t child;
+
+	explicit_bzero(output, ARCHIVE_CREDENTIALS_BYTES);
+	if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0)
+		return -1;
+	(void)snprintf(seconds, sizeof(seconds), "%ld", timeout_s);
+	(void)posix_spawn_file_actions_init(&actions);
+	if (posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0) ==
+		    0 &&
+	    posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO) == 0 &&
+	    posix_spawnp(&child, words[0], &actions, NULL, (char *const *)words, environ) == 0)
+		(void)TEMP_FAILURE_RETRY(waitpid(child, &status, 0));
+	if (read(ends[0], output, ARCHIVE_CREDENTIALS_BYTES - 1) < 0)
+		output[0] = '\0';
+	(void)posix_spawn_file_actions_destroy(&actions);
+	(void)close(ends[0]);
+	(void)close(ends[1]);
+	return status;
+}
+
+static enum qr_error explain_status(int status, struct store_problem *problem)
+{
+	if (status < 0)
+		return store_problem_set(problem, QR_IO, "cannot run the credential_process");
+	if (!WIFEXITED(status)) {
+		return store_problem_set(problem, QR_IO,
+					 "the credential_process was too slow, or was killed; run "
+					 "it by hand, or raise the URL's option timeout");
+	}
+	return store_problem_set(
+		problem, QR_IO,
+		"the credential_process exited with %d; run it by hand as this user",
+		WEXITSTATUS(status));
+}
+
+/** Reuses an output for half of its remaining life. The caller holds the lock. */
+static enum qr_error ask_process(struct archive_credential_source *source,
+				 struct archive_credentials *credentials,
+				 struct store_problem *problem)
+{
+	bool is_stale = dp_time_now() >= source->fresh_until_ns;
+	int status = is_stale ? run(credentials->values[ARCHIVE_PROCESS], source->place->timeout_s,
+				    source->output)
+			      : 0;
+	time_t expiry;
+
+	if (status != 0)
+		return explain_status(status, problem);
+	memcpy(credentials->output, source->output, sizeof(source->output));
+	if (!archive_s3_parse_process(credentials->output, credentials->values, &expiry)) {
+		return store_problem_set(
+			problem, QR_DENIED,
+			"the credential_process must print JSON with Version 1, "
+			"AccessKeyId, SecretAccessKey, and any Expiration as in RFC 3339");
+	}
+	if (is_stale) {
+		time_t reuse_s = expiry == 0 ? REUSE_MAX_S : (expiry - time(NULL)) / 2;
+
+		if (reuse_s > 0) {
+			source->fresh_until_ns =
+				dp_time_now() + qr_earlier((qr_ns)reuse_s, REUSE_MAX_S) * DP_SECOND;
+		}
+	}
+	return QR_OK;
+}
+
+/** Each value goes into a header, so it must be one word. */
+static enum qr_error check_values(const struct archive_credential_source *source,
+				  const char *const *values, struct store_problem *problem)
+{
+	for (unsigned i = 0; i < ARCHIVE_PROCESS; i++) {
+		const char *name = archive_s3_credentials[i];
+		const char *end = values[i];
+
+		while (isgraph((unsigned char)*end))
+			end++;
+		if (*end == '\0' && (end != values[i] || i >= ARCHIVE_SESSION))
+			continue;
+		if (source->path[0] == '\0') {
+			return store_problem_set(problem, QR_DENIED,
+						 "no credentials: name a file, or set a valid %s",
+						 name);
+		}
+		return store_problem_set(problem, QR_DENIED,
+					 "the credentials %.120s need a valid %s in [%s]",
+					 source->path, name, source->place->profile);
+	}
+	return QR_OK;
+}
+
+enum qr_error archive_credentials_read(struct archive_credential_source *source,
+				       struct archive_credentials *credentials,
+				       struct store_problem *ret_problem)
+{
+	bool has_file = source->path[0] != '\0';
+	enum qr_error error;
+
+	for (unsigned i = 0; i < ARCHIVE_CREDENTIALS; i++) {
+		const char *value = has_file || i > ARCHIVE_SESSION
+					    ? NULL
+					    : secure_getenv(archive_s3_credentials[i]);
+
+		credentials->values[i] = value != NULL ? value : "";
+	}
+	error = has_file ? read_file(source, credentials, ret_problem) : QR_OK;
+	if (error == QR_OK && credentials->values[ARCHIVE_PROCESS][0] != '\0') {
+		(void)pthread_mutex_lock(&source->lock);
+		error = ask_process(source, credentials, ret_problem);
+		(void)pthread_mutex_unlock(&source->lock);
+	}
+	return error != QR_OK ? error : check_values(source, credentials->values, ret_problem);
+}
