@@ -91,6 +91,15 @@ def other_logs_over_http(site):
     wait_for(lambda: not response.read1(), 60, "the stream's end")
 
 
+def group_numbers(site):
+  """Only an administrator of the nodes chooses a log's group numbers, and cannot use them all up"""
+  site.change("post", "/v1/roles", {"name": "team", "grants": [{"resource": "logs", "pattern": "team*", "verbs": ["admin"]}]})
+  tenant, admin = (site.api(site.user(name, role)) for name, role in (("tina", "team"), ("adam", "admin")))
+  body = {"log": "team.a", "partitions": 1, "nodes": [1]}
+  equal([api.ask("post", "/v1/logs?dry_run=1", body | more).status for api in (tenant, admin)
+         for more in ({}, {"first_group": 3_000_000_000}, {"first_group": 2**32 - 2})], [200, 403, 400, 200, 200, 400], "the answers")
+
+
 def native_quotas(site):
   """A node holds back a writer and a reader that have exceeded their quotas"""
   def await_throttling(process, step):
@@ -154,4 +163,4 @@ def administration_socket(site):
 if __name__ == "__main__":
   tap.run([wrong_credentials, kafka_security.strangers, kafka_security.each_request_needs_its_right, kafka_security.verbs_differ, kafka_security.aliases,
            kafka_security.own_logs, kafka_security.consumer_protocol, kafka_security.transactions, kafka_security.daemons_act_for_sessions, sessions_end,
-           other_logs_over_http, native_quotas, http_and_kafka_quotas, allow_list, administration_socket], running)
+           other_logs_over_http, group_numbers, native_quotas, http_and_kafka_quotas, allow_list, administration_socket], running)

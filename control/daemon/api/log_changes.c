@@ -32,6 +32,9 @@
 
 /* ---- what is asked for ---- */
 
+/* Every later log gets higher group numbers, so a chosen number must leave enough of them. */
+#define FIRST_GROUP_MAX 4000000000u
+
 struct log_request {
 	const char *log;
 	const char *durability; /* the state judges it */
@@ -135,8 +138,9 @@ static const struct ctl_field new_log[] = {
 	       .about = "Adopt, unchanged, a log that this daemon's node has and the control log "
 			"does not know, because the control log was lost or restored from an older "
 			"backup. Use it with 'log' only"),
-	MEMBER(WHOLE, first_group, .max = UINT32_MAX,
-	       .about = "Use the files that 'quorate restore --log' has made for all of 'nodes'"),
+	MEMBER(WHOLE, first_group, .max = FIRST_GROUP_MAX,
+	       .about = "Use the files that 'quorate restore --log' has made for all of 'nodes'. "
+			"It needs the right to administer nodes"),
 	{PROPERTIES},
 	QR_LOG_SETTINGS(QR_SETTING_SKIP, SETTING, SETTING){0}};
 const struct ctl_resource ctl_api_new_log = {.name = "NewLog", .fields = new_log, .is_body = true};
@@ -747,6 +751,8 @@ void ctl_api_create_log(const struct ctl_http_call *call)
 	/* The verb `create` must not decide how the records of other subjects are kept. */
 	if ((adopts || is_internal(request.log)) &&
 	    !ctl_gate_require(call, CTL_RULE_LOG_ADMIN, request.log))
+		return;
+	if (request.first_group != 0 && !ctl_gate_require(call, CTL_RULE_NODES_ADMIN, NULL))
 		return;
 	request.reservation.log = request.log;
 	if (repeated) { /* the state answers with the first outcome */
