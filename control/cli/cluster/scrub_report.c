@@ -93,15 +93,16 @@ static void complain_of_lost(qr_node node, const json_t *log)
 				     figure_of(lost, "next") - 1);
 		}
 	}
-	ctl_complain("node %u, log %s (group %lld): no intact copy of %s %s%s%s: %s, and scrub "
-		     "again; otherwise put the segment of a backup in its place: 'quorate verify' "
-		     "of a stopped node names it",
-		     node, ctl_json_word(log, "log"), figure_of(log, "group"),
-		     count == 1 ? "entry" : "entries", text != NULL ? text : "",
-		     count > (long long)json_array_size(all) ? ", ..." : "",
-		     unheard ? ", and a replica did not answer" : "",
-		     unheard ? "start the unreachable replica"
-			     : "if there is another replica, bring it back");
+	ctl_complain(
+		"node %u, log %s (group %lld): no intact copy of %s %s%s%s: %s, and scrub "
+		"again; otherwise copy a backup's segment, with any .pack file: 'quorate verify' "
+		"of a stopped node names it",
+		node, ctl_json_word(log, "log"), figure_of(log, "group"),
+		count == 1 ? "entry" : "entries", text != NULL ? text : "",
+		count > (long long)json_array_size(all) ? ", ..." : "",
+		unheard ? ", and a replica did not answer" : "",
+		unheard ? "start the unreachable replica"
+			: "if there is another replica, bring it back");
 	free(text);
 }
 
