@@ -29,7 +29,7 @@ from schedule import Job, Outcome
 
 SIMULATOR = """#!/bin/sh
 echo $2 >>../ran
-[ $2 != "$FAILING" ] || exit 1
+case $2 in $FAILING) exit 1; esac
 echo sum of the trace hashes f000000000000001
 echo $((${2#*..} - ${2%..*} + 1)) seeds, nothing found
 """
@@ -135,12 +135,13 @@ def distrust():
 
 
 def seeds_continue():
-  """scripts/prove continues at the part that failed, and sums the hashes of all parts"""
-  def prove(*arguments, failing=""):
+  """scripts/prove continues at the part that failed, sums the hashes of all parts, and begins each new search elsewhere"""
+  def prove(*arguments, failing="", seeds=("1..1001",)):
     write({"../ran": ""})
-    done = subprocess.run([sys.executable, "-B", "scripts/prove", "1..1001", *arguments], env={**os.environ, "FAILING": failing}, capture_output=True,
+    done = subprocess.run([sys.executable, "-B", "scripts/prove", *seeds, *arguments], env={**os.environ, "FAILING": failing}, capture_output=True,
                           text=True, timeout=60, check=False)
-    equal((done.returncode, done.stdout.endswith("d000000000000003\n1001 seeds, nothing found\n")), (int(bool(failing)), not failing), done)
+    ending = "d000000000000003\n1001 seeds, nothing found\n" if seeds else "\n20000 seeds, nothing found\n"
+    equal((done.returncode, done.stdout.endswith(ending)), (int(bool(failing)), not failing), done)
     return Path("../ran").read_text().split()
 
   with repository():
@@ -148,6 +149,8 @@ def seeds_continue():
             **{name: Path(tap.SOURCE, name).read_text() for name in ("scripts/prove", "scripts/ledger.py")}})
     parts = ["1..500", "501..1000", "1001..1001"]
     equal([prove(failing=parts[1]), prove(), prove(), prove("--transactions"), prove("--fresh")], [parts[:2], parts[1:], [], parts, parts], "the parts")
+    failed, continued, new = prove(failing="*", seeds=()), prove(seeds=()), prove(seeds=())
+    equal((len(continued), continued[:1], continued[0] == new[0]), (40, failed, False), "searches without a range")
 
 
 def base():
