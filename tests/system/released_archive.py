@@ -160,6 +160,8 @@ def the_archive_is_restored(nodes):
   """The archive is sound, and becomes directories that this build serves"""
   archive = str(fixture(nodes, "archive"))
   nodes.quorate_log("archive", "verify", archive, *archive_key(nodes))
+  for selection in ("--log=nosuch", "--group=999"):
+    nodes.quorate_log("archive", "verify", archive, selection, *archive_key(nodes), status=1)
   check_restore(nodes, "--archive", archive)
 
 

@@ -265,6 +265,7 @@ int tool_archive_verify(const struct tool_options *options)
 	static struct store_problem problem;
 	static struct tool_plan plan = {.problem = &problem};
 	bool is_restorable = false;
+	bool has_logs = false;
 	enum qr_error error =
 		tool_catalog_load(&plan.catalog, options->operands[0], options, &problem);
 
@@ -284,6 +285,12 @@ int tool_archive_verify(const struct tool_options *options)
 		is_restorable |= history->newest_ns != 0;
 		if (history->newest.listed_ns != 0)
 			error = verify_history(&plan, history);
+		has_logs |= plan.logs.size_bytes != 0;
+	}
+	if (error == QR_OK && is_restorable && !has_logs) {
+		error = store_problem_set(
+			&problem, QR_CONFIG,
+			"the archive has no such log or group: see the list above");
 	}
 	if (error == QR_OK && plan.faults == 0 && is_restorable) {
 		(void)printf("sound: the archive has every entry of those times\n");
