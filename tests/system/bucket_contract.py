@@ -16,6 +16,7 @@ from unittest import mock
 import buckets
 import tap
 from buckets import Answer, refusal
+from cluster import wait_for
 from tap import check, equal
 
 
@@ -156,7 +157,7 @@ def test_repeats():
     server.page_keys = 1
     bucket("put b 1")
     for fault in (buckets.SLOW_DOWN, buckets.DOWN, buckets.LOST, buckets.CUT, Answer(502, b"<html>"), refusal(400, "RequestTimeout"),
-                  refusal(400, "ThrottlingException"), Answer(524)):
+                  refusal(400, "ThrottlingException"), Answer(524), refusal(200, "InternalError")):
       for line, result in (("put a 900", ""), ("get a", "900"), ("list /", "a=900 b=1"), ("delete a", "")):
         server.faults = [None, fault] if line == "list /" else [fault]
         equal((bucket(line), server.faults), (result, []), f"{line} after {fault}")
@@ -239,22 +240,35 @@ def test_credential_process():
     file.chmod(0o620)
     bucket("put a 1", "DENIED", "chmod go-w")
     file.chmod(0o600)
+    if os.geteuid() == 0:
+      os.chown(file, 65534, -1)
+      bucket("put a 1", "DENIED", "another user")
+      os.chown(file, 0, -1)
+    printing(life_s=-60)
+    bucket("put a 1", "DENIED", "printed expired")
     for members in ({"Version": 2}, {"AccessKeyId": None}, {"Expiration": "tomorrow"}, {"Expiration": 7}):
       printing(**members)
       bucket("put a 1", "DENIED", "must print JSON")
     printing(SessionToken="a\r\nb: c")
     bucket("put a 1", "DENIED", "AWS_SESSION_TOKEN")
     for server.token in ("first", "second"):
-      printing(life_s=1)
+      printing(life_s=3600)
       bucket("put a 1")
-    printing(life_s=3600)
     before = count_runs()
     bucket("race r 10")
-    equal(count_runs() - before, 1, "the runs for many requests")
+    equal(count_runs() - before, 0, "the runs for many requests")
+    printing(life_s=8)
+    server.faults = [buckets.EXPIRED]
+    bucket("put a 1")
+    before = count_runs()
+    printing(life_s=3600)
+    wait_for(lambda: bucket("get a") and count_runs() > before, 60, "a run before the expiry")
     server.token = None
     printing()
-    bucket("put a 1", "DENIED", "expired")
     bucket("put a 1")
+    server.token = "another"
+    bucket("put a 1", "DENIED", "have expired")
+    server.token = None
     for command, words in (("exit 3", "exited with 3"), ("sleep 600", "too slow")):
       file.write_text(f"credential_process = {command}")
       with Bucket(server.url(timeout=1), file) as failing:
@@ -282,13 +296,14 @@ def test_probe():
   def problem_of(behave):
     with buckets.Server() as server, mock.patch.object(buckets.Handler, "apply", lambda *call: behave(*call) or usual(*call)):
       done = subprocess.run([f"{tap.BUILD}/storage/quorate-log", "archive", "check"], capture_output=True, text=True, timeout=120, check=False,
-                            input=json.dumps({"url": server.url(), "credentials": server.credentials}))
+                            input=json.dumps({"url": server.url(timeout=2), "credentials": server.credentials}))
     return json.loads(done.stdout).get("problem", ""), [name for name in server.objects if "_check" not in name], len(server.objects)
 
   for has_ranges in (True, False):
     equal(problem_of(lambda request, *_: setattr(request.server, "has_ranges", has_ranges)), ("", ["prefix/quorate-archive"], 1), "a good server")
   for words, left, behave in (
       ("large objects", 0, lambda request, verb, body: len(body) > 500000 and Answer(413)),
+      ("throttling", 0, lambda request, verb, _: verb == "LIST" and buckets.SLOW_DOWN),
       ("a range of a new", 0, lambda request, *_: "range" in request.headers and Answer(206, bytes(200))),
       ("newest version", 0, lambda request, verb, body: verb == "PUT" and request.path.removeprefix("/bucket/") in request.server.objects and Answer(200)),
       ("list new objects", 0, lambda request, verb, _: verb == "LIST" and Answer(200, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")),

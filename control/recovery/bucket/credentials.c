@@ -50,11 +50,13 @@ static enum qr_error read_file(const struct archive_credential_source *source,
 	if (credentials->values[ARCHIVE_KEY_ID][0] != '\0') /* as in AWS's tools, keys come first */
 		credentials->values[ARCHIVE_PROCESS] = "";
 	if (credentials->values[ARCHIVE_PROCESS][0] != '\0' &&
-	    (status.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
-		return store_problem_set(problem, QR_DENIED,
-					 "other users could change the credential_process of "
-					 "%.120s: run 'chmod go-w' on that file",
-					 source->path);
+	    ((status.st_mode & (S_IWGRP | S_IWOTH)) != 0 ||
+	     (status.st_uid != 0 && status.st_uid != geteuid()))) {
+		return store_problem_set(
+			problem, QR_DENIED,
+			"another user could change the credential_process of "
+			"%.100s: give the file to root or to this user, and run 'chmod go-w'",
+			source->path);
 	}
 	return QR_OK;
 }
@@ -96,10 +98,10 @@ static enum qr_error explain_status(int status, struct store_problem *problem)
 					 "the credential_process was too slow, or was killed; run "
 					 "it by hand, or raise the URL's option timeout");
 	}
-	return store_problem_set(
-		problem, QR_IO,
-		"the credential_process exited with %d; run it by hand as this user",
-		WEXITSTATUS(status));
+	return store_problem_set(problem, QR_IO,
+				 "the credential_process exited with %d; its messages are on "
+				 "standard error, or in the daemon's log",
+				 WEXITSTATUS(status));
 }
 
 /** Reuses an output for half of its remaining life. The caller holds the lock. */
@@ -121,6 +123,11 @@ static enum qr_error ask_process(struct archive_credential_source *source,
 			problem, QR_DENIED,
 			"the credential_process must print JSON with Version 1, "
 			"AccessKeyId, SecretAccessKey, and any Expiration as in RFC 3339");
+	}
+	if (expiry != 0 && expiry < time(NULL)) {
+		return store_problem_set(problem, QR_DENIED,
+					 "the credential_process printed expired credentials; "
+					 "renew its login, or set the clock");
 	}
 	if (is_stale) {
 		time_t reuse_s = expiry == 0 ? REUSE_MAX_S : (expiry - time(NULL)) / 2;

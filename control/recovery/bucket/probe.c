@@ -90,18 +90,17 @@ static bool lists(struct probe *probe, const char *after, const char *expected)
 	return strcmp(probe->listed, expected) == 0;
 }
 
-/** Also cleans up after a failure, unless the server has stopped answering. */
-static void delete_object(struct probe *probe, const char *object)
+/** Also cleans up after a failure. Returns false if the object may still exist. */
+static bool delete_object(struct probe *probe, const char *object)
 {
 	struct store_problem later;
-	enum qr_error error;
-
-	if (probe->error == QR_IO)
-		return;
-	error = archive_bucket_delete(probe->bucket, name_of(probe, object),
+	enum qr_error error =
+		archive_bucket_delete(probe->bucket, name_of(probe, object),
 				      probe->error == QR_OK ? probe->problem : &later);
+
 	if (probe->error == QR_OK)
 		probe->error = error;
+	return error == QR_OK;
 }
 
 enum qr_error archive_bucket_probe(struct archive_bucket *bucket, const char *folder,
@@ -109,11 +108,13 @@ enum qr_error archive_bucket_probe(struct archive_bucket *bucket, const char *fo
 {
 	struct probe probe = {bucket, folder, ret_problem, .bytes = archive_allocate(LARGE_BYTES)};
 	const struct archive_range whole = {0};
+	bool has_objects;
 	qr_ns started_ns;
 
 	for (size_t i = 0; i < MEDIUM_BYTES; i++)
 		probe.bytes[i] = (uint8_t)(i % 251);
 	put(&probe, "b/c", 1);
+	has_objects = probe.error == QR_OK;
 	started_ns = dp_time_now();
 	put(&probe, "a", MEDIUM_BYTES);
 	/* Proxies often limit an upload's size. On a slow link, a large one would take too long. */
@@ -128,8 +129,8 @@ enum qr_error archive_bucket_probe(struct archive_bucket *bucket, const char *fo
 		"return a range up to an object's end");
 	require(&probe, lists(&probe, NULL, "a=1000 b/=0 ") && lists(&probe, "a", "b/=0 "),
 		"list new objects and folders at once");
-	delete_object(&probe, "a");
-	delete_object(&probe, "b/c");
+	if (has_objects && delete_object(&probe, "a"))
+		(void)delete_object(&probe, "b/c");
 	require(&probe, reads(&probe, whole, 0), "delete an object at once");
 	free(probe.bytes);
 	return probe.error;

@@ -81,6 +81,9 @@ static const struct cause {
 	{" RequestTimeout RequestTimeoutException BadDigest XAmzContentSHA256Mismatch "
 	 "IncompleteBody 408 ",
 	 QR_IO, "the upload was damaged or too slow; check the network"},
+	{" KMS.NotFoundException KMS.DisabledException KMS.KMSInvalidStateException "
+	 "InvalidEncryptionAlgorithmError ",
+	 QR_DENIED, "the encryption is refused; check server_side_encryption and its key"},
 	{" EntityTooLarge 413 ", QR_CONFIG,
 	 "the server or a proxy refuses large objects; let it accept 64 MiB"},
 	{" 501 505 ", QR_CONFIG, "the server lacks a part of S3's protocol; use another server"},
@@ -108,11 +111,13 @@ static enum qr_error judge(const struct s3 *s3, struct request *request,
 	char code[ARCHIVE_WORD_BYTES + 2];
 	char status[ARCHIVE_WORD_BYTES];
 
-	if (is_ok &&
+	/* S3 may report a late failure with the status 200. No object begins like such a report. */
+	if (!is_ok || (request->page == NULL && answer.size_bytes != 0 && answer.data[0] == '<'))
+		archive_s3_parse_refusal(answer, refusal);
+	if (is_ok && refusal->code[0] == '\0' &&
 	    (request->page != NULL ? archive_s3_parse_page(answer, request->key, request->page)
 				   : request->object != NULL || answer.size_bytes == 0))
 		return QR_OK;
-	archive_s3_parse_refusal(answer, refusal);
 	if (request->status == 404 && strcmp(refusal->code, "NoSuchKey") == 0 &&
 	    (is_delete || request->object != NULL))
 		return QR_NOT_FOUND;
@@ -390,6 +395,7 @@ static enum qr_error perform(struct archive_bucket *bucket, struct request *requ
 	struct s3 *s3 = (struct s3 *)bucket;
 	struct archive_credentials credentials;
 	struct store_problem problem = {""};
+	bool may_renew = true;
 	qr_ns until_ns = 0;
 	enum qr_error error;
 
@@ -407,15 +413,19 @@ static enum qr_error perform(struct archive_bucket *bucket, struct request *requ
 		now_ns = dp_time_now();
 		if (repeats == 0)
 			until_ns = now_ns + (qr_ns)s3->place.timeout_s * DP_SECOND;
+		if (error == QR_DENIED && may_renew &&
+		    credentials.values[ARCHIVE_PROCESS][0] != '\0') {
+			s3->source.fresh_until_ns = 0; /* the process may have newer credentials */
+			may_renew = false;
+			continue;
+		}
 		if (error != QR_IO || now_ns >= until_ns ||
-		    (!s3->has_worked && repeats + 1 == FIRST_TRIES))
+		    (!s3->has_worked && repeats + 1 >= FIRST_TRIES))
 			break;
 		/* The clock's last digits are the jitter: up to twice the pause. */
 		(void)usleep((useconds_t)((pause_ns + pause_ns * (now_ns % 997) / 997) / 1000));
 	}
 	explicit_bzero(&credentials, sizeof(credentials));
-	if (error == QR_DENIED)
-		s3->source.fresh_until_ns = 0;
 	archive_buffer_fini(&request->url);
 	if (request->object != NULL) {
 		*request->object = request->answer;
