@@ -291,7 +291,7 @@ def test_encryption():
 
 def test_probe():
   """the check before an archive begins accepts a server without ranges, names what any other server lacks, and leaves only its marker"""
-  usual = buckets.Handler.apply
+  usual, empty = buckets.Handler.apply, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"
 
   def problem_of(behave):
     with buckets.Server() as server, mock.patch.object(buckets.Handler, "apply", lambda *call: behave(*call) or usual(*call)):
@@ -306,7 +306,7 @@ def test_probe():
       ("throttling", 0, lambda request, verb, _: verb == "LIST" and buckets.SLOW_DOWN),
       ("a range of a new", 0, lambda request, *_: "range" in request.headers and Answer(206, bytes(200))),
       ("newest version", 0, lambda request, verb, body: verb == "PUT" and request.path.removeprefix("/bucket/") in request.server.objects and Answer(200)),
-      ("list new objects", 0, lambda request, verb, _: verb == "LIST" and Answer(200, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")),
+      ("list new objects", 0, lambda request, verb, _: verb == "LIST" and Answer(200, empty)),
       ("delete an object", 2, lambda request, verb, _: verb == "DELETE" and Answer(204))):
     problem, *objects = problem_of(behave)
     check(words in problem and objects == [[], left], f"{words}: {problem!r}, and the objects {objects}")

@@ -61,7 +61,7 @@ static enum qr_error read_file(const struct archive_credential_source *source,
 	return QR_OK;
 }
 
-/** Returns the status of wait(2), or -1. A pipe holds all valid output, so it is read afterwards. */
+/** Returns the status of wait(2), or -1. The pipe can hold any valid output until the exit. */
 static int run(const char *command, long timeout_s, char output[ARCHIVE_CREDENTIALS_BYTES])
 {
 	char seconds[24];

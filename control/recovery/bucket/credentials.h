@@ -1,4 +1,4 @@
-/* The credentials for S3: from a file in AWS's format, its credential_process, or the environment. */
+/* Credentials for S3: from a file in AWS's format, its credential_process, or the environment. */
 #ifndef CTL_RECOVERY_BUCKET_CREDENTIALS_H
 #define CTL_RECOVERY_BUCKET_CREDENTIALS_H
 

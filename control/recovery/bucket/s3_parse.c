@@ -158,10 +158,10 @@ unsigned archive_s3_parse_credentials(char *text, const char *profile,
 		name = trim(strsep(&line, is_section ? "]" : "=:") + is_section);
 		if (line == NULL)
 			return number;
-		if (is_section) /* AWS's file `config` writes [profile NAME] */
-			section = strncmp(name, PROFILE, strlen(PROFILE)) == 0
-					  ? name + strlen(PROFILE)
-					  : name;
+		if (is_section && strncmp(name, PROFILE, strlen(PROFILE)) == 0)
+			name += strlen(PROFILE); /* the form in AWS's file `config` */
+		if (is_section)
+			section = name;
 		for (unsigned i = 0; i < ARCHIVE_PROCESS; i++) {
 			if (strcmp(section, profile) == 0 &&
 			    strcasecmp(name, archive_s3_credentials[i]) == 0)
