@@ -227,6 +227,9 @@ expect 'a transaction that may stay open too long' 2 'give 1ms to 15m' transacti
 expect 'wrong usage of a command of quorate-log names its own help' 2 'quorate archive retire --help' archive retire --bogus
 expect 'its help ends the parsing' 0 'Usage: quorate verify' verify --help --bogus
 
+mkdir foreign && touch foreign/notes
+expect 'dev --fresh deletes nothing in a directory with other files' 1 'has other files' dev --data foreign --fresh -- true
+
 # Every command explains itself, with an example.
 for command in status top events 'node list' 'node drain' 'node resume' 'node balance' 'operation list' \
 	'operation show' 'operation wait' 'operation cancel' 'log create' 'log alter' 'log trim' 'log delete' 'group list' 'group describe' 'config check' 'config show' 'context list' 'context add' \
