@@ -111,9 +111,10 @@ def life_of_a_topic(site):
     for node in site.nodes.nodes:
       with site.connect(node) as connection:
         equal(connection.produce("orders", batch(b"first"), partition=2), (0, node - 1), f"a record at gateway {node}")
-    equal(ask(site, DeleteTopicsRequest[3](["orders", "events", "_control", "a/b?c"], 30000)).topic_error_codes,
-          [("orders", 0), ("events", POLICY), ("_control", UNKNOWN_TOPIC), ("a/b?c", UNKNOWN_TOPIC)], "the deletions")
-    equal((replicas_of(site, "orders"), log_of(site, "orders")), (None, None), "the deleted topic")
+    with site.connect() as connection:  # another connection may reach a loop that learns of the deletion a moment later
+      equal(connection.ask(DeleteTopicsRequest[3](["orders", "events", "_control", "a/b?c"], 30000)).topic_error_codes,
+            [("orders", 0), ("events", POLICY), ("_control", UNKNOWN_TOPIC), ("a/b?c", UNKNOWN_TOPIC)], "the deletions")
+      equal((connection.ask(MetadataRequest[4](["orders"], False)).topics[0][3], log_of(site, "orders")), ([], None), "the deleted topic")
     # Consecutive connections reach each loop of a gateway. A probe may take one turn, hence the factor.
     site.nodes.wait_everywhere(lambda node: all(replicas_of(site, "orders", node) is None for _ in range(2 * site.loops)), "every loop knows of the deletion")
 
