@@ -5,6 +5,7 @@
  */
 #include "consensus/base/assert.h"
 #include "consensus/contract/message.h"
+#include "consensus/wire/history.h"
 #include "consensus/wire/message.h"
 
 #define MISSING_BYTES 16
@@ -373,5 +374,36 @@ enum qr_error wire_get_watch(const struct qr_reader *messages, struct wire_watch
 		return QR_MALFORMED;
 
 	*ret_watch = watch;
+	return QR_OK;
+}
+
+void wire_put_history(struct qr_writer *writer, const struct wire_history *message)
+{
+	uint8_t *header = wire_message_begin(writer, (enum wire_type)WIRE_HISTORY, 0);
+
+	qr_history_write(writer, &message->history);
+	qr_write_u64(writer, message->nodes);
+	qr_write_u64(writer, message->foreign);
+	qr_write_u8(writer, message->wants_reply);
+	wire_message_end(writer, header, 0);
+}
+
+enum qr_error wire_get_history(const struct qr_reader *messages, struct wire_history *ret_message)
+{
+	struct qr_reader reader = *messages;
+	struct wire_history message;
+	uint8_t wants_reply;
+
+	if (!begin_alone(&reader, WIRE_HISTORY, WIRE_HISTORY_BYTES))
+		return QR_NOT_FOUND;
+	message.history = qr_history_read(&reader);
+	message.nodes = qr_read_u64(&reader);
+	message.foreign = qr_read_u64(&reader);
+	wants_reply = qr_read_u8(&reader);
+	message.wants_reply = wants_reply != 0;
+	if (reader.failed || qr_reader_left(&reader) != 0 || wants_reply > 1 ||
+	    qr_nodes_has(message.nodes | message.foreign, 0))
+		return QR_MALFORMED;
+	*ret_message = message;
 	return QR_OK;
 }

@@ -65,6 +65,7 @@ enum wire_type {
 	/* 6 is WIRE_DIGEST, 7 WIRE_CLOCK, 8 WIRE_WATCH: between peers as well, in datagrams of
 	 * their own */
 	WIRE_PROBE = 10,
+	/* 11 is WIRE_HISTORY */
 	/* client to node, and the answers */
 	WIRE_DESCRIBE = 16,
 	WIRE_DESCRIPTION = 17,

@@ -31,6 +31,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/access.h"
+#include "control/shared/cluster/history.h"
 #include "control/shared/tls/client_ca.h"
 
 #include "dataplane/config/hosts.h"
@@ -149,6 +150,8 @@ static enum qr_error run(const struct process *process)
 			ctl_complain(DP_HOSTS_MOVED);
 			return QR_BUSY;
 		}
+		ctl_history_follow(process->daemon.config, process->daemon.node);
+		ctl_announce_restore(&process->daemon);
 		ctl_announce_names(&process->daemon);
 		ctl_expiry_watch(&expiry, &process->daemon);
 		has_announced = has_announced || ctl_announce_own_address(&process->daemon);
@@ -251,6 +254,7 @@ static enum qr_error start(struct process *process)
 	daemon->gate = ctl_gate_create(daemon);
 	daemon->clients = ctl_clients_create();
 	daemon->receipts = ctl_receipts_create();
+	ctl_history_follow(daemon->config, node->node);
 	ctl_access_init(&process->target, node->node);
 	error = ctl_watch_start(&process->target, &daemon->watch);
 	ledger.watch = daemon->watch;

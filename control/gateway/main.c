@@ -9,6 +9,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/units.h"
 #include "control/shared/base/usage.h"
+#include "control/shared/cluster/history.h"
 #include "control/shared/cluster/target.h"
 #include "control/shared/tls/client_ca.h"
 
@@ -175,8 +176,10 @@ static struct quorate_client *start_client(const struct dp_config *config, qr_no
 {
 	const struct dp_identity holder = {.key_file = config->security_key,
 					   .daemon_of = node,
+					   .history_tag = ctl_history_tag(),
 					   .life_ms = (uint32_t)config->ticket_life_ms};
-	const struct dp_identity anonymous = {.is_anonymous = true};
+	const struct dp_identity anonymous = {.history_tag = ctl_history_tag(),
+					      .is_anonymous = true};
 	struct quorate_options options = {.cluster = config->cluster,
 					  .timeout_ms = KAFKA_TIMEOUT_MS};
 	struct quorate_client *client = NULL;
@@ -302,6 +305,7 @@ static enum qr_error run_loops(struct kafka_gateway *loops, struct options *opti
 	while (take_turn(loops)) {
 		if (loops->now_ns > checked_ns + KAFKA_SECOND) {
 			checked_ns = loops->now_ns;
+			ctl_history_follow(loops->config, own->node);
 			if (dp_hosts_has_moved(own)) {
 				ctl_complain(DP_HOSTS_MOVED ": start the gateway again");
 				failure = QR_BUSY;
@@ -367,6 +371,7 @@ static enum ctl_exit run(struct dp_config *config, const struct dp_node_config *
 	if (!ctl_target_resolve_own(config, node->node))
 		return CTL_EXIT_FAILED;
 	prepare_process();
+	ctl_history_follow(config, node->node);
 	if (!ctl_client_ca_load(options->client_ca))
 		return CTL_EXIT_FAILED;
 	options->policy.is_secured = config->security_mode == SEAL_MODE_REQUIRED;

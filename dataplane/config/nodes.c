@@ -18,6 +18,8 @@ struct dp_node_config *dp_config_place(struct dp_config *config, qr_node node, s
 		*known = (struct dp_node_config){.node = node, .has_joined = true};
 	}
 	config->removed &= ~qr_nodes_of(node);
+	if (qr_ip_is_none(host_ip) && known->host_port != 0)
+		return known; /* A restore has voided the recorded address. */
 	known->host_ip = host_ip;
 	dp_config_set_named(known, host_ip);
 	known->host_port = host_port;

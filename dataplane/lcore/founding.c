@@ -11,6 +11,7 @@
  *
  * What a crash leaves: doubt, at the worst. The next start asks again.
  */
+#include "dataplane/lcore/history.h"
 #include "dataplane/lcore/roster.h"
 #include "dataplane/lcore/support.h"
 
@@ -269,9 +270,10 @@ bool dp_process_watch_founding(struct dp_process *process, struct dp_problem *re
 		struct dp_founding founding;
 
 		dp_host_watch_support(process, host);
+		again |= dp_host_watch_history(process, host, ret_news);
 		if (host->heard != 0 || host->directory.is_first || host->directory.unproven)
 			be_heard(process, host, ret_news);
-		if (!host->directory.unproven || host->founding.over)
+		if (!host->directory.unproven || host->founding.over || ret_news->text[0] != '\0')
 			continue;
 		founding = judge(process, host);
 		if (founding.proof == DP_PROOF_OPEN) {

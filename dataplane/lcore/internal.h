@@ -69,6 +69,10 @@ struct dp_host {
 		qr_nodes told; /* who was said to be waited for */
 		qr_ns last_ns; /* when that was said */
 	} founding;	       /* founding.c */
+	struct {
+		qr_ns eager_until_ns;
+		qr_nodes told; /* the foreign peers that the operator knows of */
+	} history;	       /* history.c */
 	uint32_t incarnation;
 	bool support_is_unsaved; /* support.c */
 

@@ -8,6 +8,7 @@ qr_lcore_sources = files(
   'environment.c',
   'founding.c',
   'handover.c',
+  'history.c',
   'idle.c',
   'keys.c',
   'layout.c',

@@ -8,6 +8,7 @@
 #include "dataplane/lcore/internal.h"
 
 #include "dataplane/keys/keys.h"
+#include "dataplane/lcore/history.h"
 #include "storage/io/support.h"
 
 #include <rte_errno.h>
@@ -99,6 +100,7 @@ static enum qr_error build_core(struct dp_process *process, struct dp_host *host
 	size_t bytes;
 
 	dp_plan_core(plan, host->node, runner->number, &config);
+	config.history = host->published->history;
 	config.incarnation = host->incarnation;
 	config.direct_io = host->directory.direct;
 	config.unproven = host->directory.unproven;
@@ -176,11 +178,13 @@ enum qr_error dp_host_build(struct dp_process *process, struct dp_host *host,
 	const struct dp_plan *plan = &process->plan;
 	enum qr_error begun = dp_host_begin(host, 0, problem);
 
+	host->published = &host->versions[0];
+	if (begun == QR_OK)
+		begun = dp_host_load_history(process, host, problem);
 	if (begun == QR_OK)
 		begun = dp_host_load_roster(process, host, problem);
 	if (begun != QR_OK)
 		return begun;
-	host->published = &host->versions[0];
 	host->published->support = store_support_load(&host->directory);
 	dp_host_begin_security(process, host);
 	for (uint8_t c = 0; c < process->config.cores; c++) {

@@ -20,6 +20,7 @@
 
 #include "consensus/base/arena.h"
 #include "consensus/base/codec.h"
+#include "consensus/base/history.h"
 #include "consensus/base/log_settings.h"
 #include "consensus/contract/replica.h"
 #include "consensus/wire/client.h"
@@ -90,6 +91,7 @@ struct dp_nodes {
 
 struct dp_core_config {
 	uint64_t cluster;
+	struct qr_history history; /* at the start; dp_published has the later ones */
 	qr_node node;
 	qr_group generation; /* tells the holders of one number apart; 0 for the first */
 	uint8_t core;
@@ -194,6 +196,8 @@ struct dp_published {
 	bool proven; /* what is not here never was, whatever dp_core_config.unproven says */
 	uint32_t incarnation; /* the node goes on with it, if it is higher */
 	enum dp_doubt doubt;
+	struct qr_history history;    /* as the data directory has it */
+	bool is_replaced;	      /* by a later history, so the node serves nobody */
 	struct store_support support; /* what the node remembers of the others' log formats */
 	uint64_t timeline; /* of the cluster's archive (leader/archive.c); 0: that is off */
 };

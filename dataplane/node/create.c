@@ -121,6 +121,7 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	QR_ASSERT(config->nodes.peer_count <= DP_PEERS_MAX && config->core < config->cores);
 	if (core != NULL) {
 		core->config = *config;
+		core->history.own = config->history;
 		core->config.sparse = NULL;
 		core->groups = groups;
 		core->tables = tables;

@@ -29,6 +29,7 @@ qr_node_sources = files(
   'cluster/clock.c',
   'cluster/contact.c',
   'cluster/gone.c',
+  'cluster/history.c',
   'cluster/layout.c',
   'cluster/paths.c',
   'cluster/peers.c',

@@ -7,6 +7,7 @@
 #include "dataplane/node/clients/requests.h"
 #include "dataplane/node/cluster/clock.h"
 #include "dataplane/node/cluster/contact.h"
+#include "dataplane/node/cluster/history.h"
 #include "dataplane/node/cluster/layout.h"
 #include "dataplane/node/cluster/paths.h"
 #include "dataplane/node/cluster/support.h"
@@ -365,6 +366,7 @@ struct dp_core {
 	struct dp_forecast forecast;
 	struct dp_clock clock;
 	struct dp_formats formats;
+	struct dp_history history;
 	struct dp_layout_exchange layout;
 	struct dp_contact contact;
 	qr_ns rest_at_ns;			      /* the next WATCH */

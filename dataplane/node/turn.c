@@ -183,6 +183,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_guard_follow(core);
 	if (dp_peers_are_due(core))
 		dp_peers_follow(core);
+	dp_history_turn(core);
 	dp_founding_turn(core);
 	if (dp_hosted_is_due(core))
 		dp_hosted_follow(core);
@@ -343,7 +344,7 @@ qr_ns dp_core_next_deadline(const struct dp_core *core)
 
 	if (core->recovering > core->awaiting_repair || core->reply_count != 0 ||
 	    core->receipts.due_count != 0 || core->guard.greeting_count != 0 ||
-	    core->hosted.applying != core->hosted.version)
+	    core->history.owed != 0 || core->hosted.applying != core->hosted.version)
 		return core->now_ns;
 	if (core->fetching) {
 		deadline_ns =

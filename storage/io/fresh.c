@@ -10,6 +10,7 @@
 #include "storage/io/internal.h"
 
 #include "consensus/base/assert.h"
+#include "storage/format/history.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -167,6 +168,8 @@ void store_directory_discard(struct store_directory *directory)
 	if (stream != NULL)
 		(void)closedir(stream);
 	(void)unlinkat(directory->fd, "node.tmp", 0);
+	(void)unlinkat(directory->fd, STORE_HISTORY_FILE, 0);
+	(void)unlinkat(directory->fd, STORE_HISTORY_FILE "-2", 0);
 	(void)unlinkat(directory->fd, IO_LOCK_NAME, 0);
 	(void)unlinkat(directory->fd, MARK_NAME, AT_REMOVEDIR);
 }

@@ -9,6 +9,7 @@ qr_store_io_sources = files(
   'directory.c',
   'files.c',
   'fresh.c',
+  'history.c',
   'journal.c',
   'lag.c',
   'lost.c',

@@ -63,6 +63,8 @@ struct dp_config *ctl_api_config_now(const struct ctl_http_call *call)
 		if (placed == NULL)
 			continue;
 		placed->generation = node->generation;
+		if (node->host.port == 0)
+			continue;
 		placed->control_ip = node->control.ip;
 		placed->control_port = node->control.port;
 		placed->advertise = (struct wire_address){node->advertise.ip, node->advertise.port};

@@ -3,6 +3,7 @@
 #include "control/daemon/ledger/control_codec.h"
 #include "control/daemon/ledger/internal.h"
 #include "control/shared/cluster/access.h"
+#include "control/shared/cluster/history.h"
 
 #include <errno.h>
 #include <string.h>
@@ -34,6 +35,12 @@ static uint64_t next(const void *state)
 static bool was_last(const void *state, const void *record, size_t size_bytes)
 {
 	return ctl_state_was_last(state, record, size_bytes);
+}
+
+/** A restored state is its source's until cluster.restore, and an old node's daemon has no say. */
+static bool is_own(const void *state)
+{
+	return ctl_history_includes(ctl_state_origin(state));
 }
 
 static enum qr_error write_state(void *state, const char *path)
@@ -72,6 +79,7 @@ static const struct ctl_ledger_machine machine = {
 	.apply = apply,
 	.next = next,
 	.was_last = was_last,
+	.is_own = is_own,
 	.write = write_state,
 	.read = read_state,
 	.unlink = ctl_state_unlink,

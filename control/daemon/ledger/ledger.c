@@ -82,6 +82,12 @@ enum qr_error ctl_ledger_wait(struct ctl_ledger *ledger, uint64_t offset, qr_ns 
 	return applied ? QR_OK : QR_TIMED_OUT;
 }
 
+static bool is_own(const struct ctl_ledger *ledger)
+{
+	return !ledger->is_foreign &&
+	       (ledger->machine->is_own == NULL || ledger->machine->is_own(ledger->state));
+}
+
 enum qr_error ctl_ledger_catch_up(struct ctl_ledger *ledger, qr_ns timeout)
 {
 	qr_ns until = ctl_clock_now() + timeout;
@@ -104,7 +110,7 @@ enum qr_error ctl_ledger_catch_up(struct ctl_ledger *ledger, qr_ns timeout)
 	end = ledger->end;
 	if (ledger->tails_done < mine)
 		result = timeout_cause(ledger);
-	while (result == QR_OK && (ledger->is_foreign || ctl_ledger_next(ledger) < end)) {
+	while (result == QR_OK && (!is_own(ledger) || ctl_ledger_next(ledger) < end)) {
 		if (!ctl_ledger_await(ledger, until))
 			result = QR_TIMED_OUT;
 	}
@@ -227,6 +233,10 @@ static void describe(const struct ctl_ledger *ledger, struct ctl_ledger_health *
 	} else if (error == QR_DENIED) {
 		text = "the nodes do not accept this daemon's key, or it has none: copy the key "
 		       "file from another machine of the cluster";
+	} else if (error == QR_OK && !ledger->is_foreign && !is_own(ledger)) {
+		text = "the control log belongs to another history than this machine's node: if "
+		       "the cluster was restored without this node, start it with an empty "
+		       "directory";
 	} else if (error == QR_OK) {
 		return;
 	}
@@ -236,7 +246,7 @@ static void describe(const struct ctl_ledger *ledger, struct ctl_ledger_health *
 
 qr_ns ctl_ledger_confirmed(const struct ctl_ledger *ledger)
 {
-	if (ledger->is_foreign)
+	if (!is_own(ledger))
 		return 0;
 	return ctl_ledger_next(ledger) >= ledger->end ? ledger->asked : ledger->confirmed;
 }

@@ -31,6 +31,8 @@ struct ctl_ledger_machine {
 		      struct ctl_outcome *ret_outcome);
 	uint64_t (*next)(const void *state);
 	bool (*was_last)(const void *state, const void *record, size_t size_bytes);
+	/** Optional. Nobody catches up with a state for which this is false. */
+	bool (*is_own)(const void *state);
 
 	/**
 	 * An image of the state, taken under the lock. `write` then runs in a thread of its own,

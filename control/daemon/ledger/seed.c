@@ -174,8 +174,9 @@ static void compare_node(char **lines, const struct dp_config *config,
 			"node %u was removed from the cluster: delete [node %u], and add %u to "
 			"'removed' in [cluster]\n",
 			known->node, known->node, known->node);
-	} else if (section->host_port != known->host.port ||
-		   (section->named == 0 && !qr_ip_is_same(section->host_ip, known->host.ip))) {
+	} else if (known->host.port != 0 &&
+		   (section->host_port != known->host.port ||
+		    (section->named == 0 && !qr_ip_is_same(section->host_ip, known->host.ip)))) {
 		ctl_heap_add(lines,
 			     "[node %u] has host = %s, but the cluster uses %s: write that into "
 			     "the file, or run 'quorate node move %u %s'\n",

@@ -55,7 +55,9 @@ static void add_changes(void *context, struct ctl_cluster *cluster)
 						       .ip = node->host.ip,
 						       .port = node->host.port};
 
-		if (!node->is_gone)
+		/* After a restore, the file stands in until the node has announced its address. */
+		if (!node->is_gone &&
+		    (node->host.port != 0 || dp_config_node(daemon->config, node->node) == NULL))
 			ctl_cluster_add_node(cluster, &endpoint);
 	}
 	for (uint32_t i = 0; i < cluster->member_count; i++) {

@@ -17,6 +17,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/cluster/admin.h"
+#include "control/shared/cluster/history.h"
 #include "control/shared/cluster/query.h"
 
 #include "consensus/base/address.h"
@@ -249,13 +250,14 @@ static bool announce(const struct ctl_daemon *daemon)
 	bool has_new_card = known != NULL && daemon->config->profile != DP_PROFILE_DEV &&
 			    qr_ip_is_same(known->host.ip, search.own->host_ip) &&
 			    !qr_ip_is_same(known->link, search.own->ip);
+	bool was_restored = known != NULL && known->host.port == 0;
 
 	if (known != NULL)
 		note(&search, known->host.ip, known->host.port);
 	ctl_ledger_unlock(daemon->ledger);
 	if (is_out)
 		return true; /* the keeper says so */
-	if (is_exposed) {
+	if (is_exposed || was_restored) {
 		return submit(daemon->ledger, daemon->node, search.own) &&
 		       advertise(daemon, search.own);
 	}
@@ -307,7 +309,20 @@ void ctl_announce_names(const struct ctl_daemon *daemon)
 	}
 }
 
-/* ---- the peers, after a restore ---- */
+/* ---- after a restore ---- */
+
+void ctl_announce_restore(const struct ctl_daemon *daemon)
+{
+	uint64_t origin = ctl_history_origin();
+	bool is_recorded = ctl_state_origin(ctl_ledger_lock(daemon->ledger)) == origin;
+
+	ctl_ledger_unlock(daemon->ledger);
+	if (origin == 0 || is_recorded)
+		return;
+	(void)write_record(
+		daemon->ledger, daemon->node, "cluster.restore",
+		json_pack("{s:o}", "origin", json_sprintf("%016llx", (unsigned long long)origin)));
+}
 
 /* The peer as the local node knows it: from its list of nodes, or else from the configuration. */
 static bool find_peer(const struct dp_config *config, const char *listed, qr_node number,

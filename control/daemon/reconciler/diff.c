@@ -323,6 +323,9 @@ uint32_t ctl_diff_find_nodes(const struct ctl_state *state, qr_node own, char *l
 					    .advertise = {node->advertise.ip, node->advertise.port},
 					    .advertise_control = {node->advertise_control.ip,
 								  node->advertise_control.port}};
+		/* A restore has voided the address, but a line needs a port. */
+		if (!node->is_gone && record.host_port == 0)
+			record.host_port = 1;
 		if ((node->node != own || node->is_gone ||
 		     node->generation > known[own].generation) &&
 		    !dp_lines_is_same_node(&known[node->node], &record))

@@ -22,7 +22,7 @@ struct ctl_address ctl_daemon_address_of(const struct ctl_daemon *daemon, qr_nod
 		ctl_state_find_node(ctl_ledger_lock(daemon->ledger), node);
 	struct ctl_address address = {0};
 
-	if (recorded != NULL) {
+	if (recorded != NULL && (recorded->is_gone || recorded->host.port != 0)) {
 		address = recorded->control;
 		if (qr_ip_is_none(address.ip))
 			address.ip = recorded->host.ip;

@@ -44,7 +44,8 @@ struct ctl_state {
 	uint64_t skipped;
 	uint32_t later;
 	bool balance;
-	bool large; /* cluster.enlarge was applied */
+	bool large;				 /* cluster.enlarge was applied */
+	char origin[sizeof("0123456789abcdef")]; /* of the latest restore; "": there was none */
 	qr_nodes draining;
 	qr_group group_next; /* the first that was not given out */
 	uint32_t group_count;
@@ -225,6 +226,10 @@ void ctl_state_archive_report(struct request *request);
 json_t *ctl_state_archive_save(const struct ctl_state_archive *archive);
 /** `saved` may be NULL. Returns false if it is damaged. */
 bool ctl_state_archive_restore(struct ctl_state *state, const json_t *saved);
+
+/* ---- restore.c ---- */
+
+void ctl_state_cluster_restore(struct request *request);
 
 /* ---- assignments.c ---- */
 

@@ -14,6 +14,7 @@ ctl_state_sources = files(
   'outcomes.c',
   'properties.c',
   'record.c',
+  'restore.c',
   'snapshot.c',
   'state.c',
   'text.c',

@@ -22,6 +22,7 @@ static const struct ctl_field state_fields[] = {
 	STATE(NODES, draining, .none = true),
 	STATE(WHOLE, group_next),
 	CTL_FIELD(FLAG, "large", struct ctl_state, large, .optional = true),
+	STATE(CHARS, origin, .optional = true),
 	{0}};
 
 #define NODE(kind, name, member, ...)                                                              \
@@ -347,6 +348,8 @@ int ctl_state_content_version(const struct ctl_state *state)
 		state->log_count != 0 && ctl_state_is_seed(state->made[0]->partitions[0].group);
 	int of_identity = ctl_identity_version(state->identity);
 
+	if (state->origin[0] != '\0')
+		return 7;
 	if (state->large)
 		return CTL_STATE_VERSION_LARGE;
 	for (uint32_t i = 0; i < state->node_count; i++) {
@@ -399,6 +402,8 @@ json_t *ctl_state_save(const struct ctl_state *state)
 
 	if (state->large)
 		ctl_json_set(saved, "large", json_true());
+	if (state->origin[0] != '\0')
+		ctl_json_set(saved, "origin", json_string(state->origin));
 	ctl_json_set(saved, "v", json_integer(version));
 	for (size_t i = 0; i < LIST_COUNT; i++) {
 		json_t *list = json_array();

@@ -23,10 +23,10 @@
 
 #include <jansson.h>
 
-/* 6, or the highest version of a setting: a union is as large as its largest member. */
+/* 7, or the highest version of a setting: a union is as large as its largest member. */
 #define CTL_STATE_VERSION                                                                          \
 	((int)sizeof(union {                                                                       \
-		char records[6];                                                                   \
+		char records[7];                                                                   \
 		QR_LOG_SETTINGS(CTL_SINCE, CTL_SINCE, CTL_SINCE)                                   \
 	}))
 #define CTL_SINCE(name, kind, words, max, version, ...) char name[version];
@@ -179,6 +179,8 @@ void ctl_state_apply(struct ctl_state *state, uint64_t offset, const void *recor
 		     size_t size_bytes, struct ctl_outcome *ret_outcome);
 /** One past the last record that was applied. */
 uint64_t ctl_state_next(const struct ctl_state *state);
+/** The origin of the history that the latest restore began; 0: there was none. */
+uint64_t ctl_state_origin(const struct ctl_state *state);
 /** Whether a record can be the last one that was applied: by its checksum. */
 bool ctl_state_was_last(const struct ctl_state *state, const void *record, size_t size_bytes);
 /** Records that were none. */

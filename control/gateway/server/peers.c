@@ -9,6 +9,7 @@
 #include "control/shared/base/complain.h"
 #include "control/shared/cluster/gateways.h"
 
+#include "control/shared/cluster/history.h"
 #include "dataplane/client/net/endpoints.h"
 #include "dataplane/config/hosts.h"
 #include "dataplane/keys/keys.h"
@@ -33,10 +34,16 @@ static void close_socket(struct kafka_peer *peer)
 	kafka_buffer_fini(&peer->input);
 }
 
+/** A restored copy has the name of its source, but its gateways are no peers of the source's. */
+static uint64_t cluster_of(const struct kafka_gateway *gateway)
+{
+	return gateway->topics.cluster ^ ctl_history_origin();
+}
+
 static void write_greeting(const struct kafka_gateway *first, uint8_t *ret_bytes)
 {
 	const struct kafka_greeting greeting = {
-		.cluster = first->topics.cluster,
+		.cluster = cluster_of(first),
 		.node = first->brokers.self,
 		.address = first->peers.all[first->brokers.self].address,
 		.state = kafka_brokers_state(&first->brokers),
@@ -116,7 +123,7 @@ static bool take_answer(struct kafka_gateway *gateway, qr_node node, struct qr_s
 	struct kafka_peer *peer = &gateway->peers.all[node];
 
 	if (kafka_greeting_read(bytes, &gateway->peers.ring, &greeting) &&
-	    (greeting.cluster != gateway->topics.cluster || greeting.node != node))
+	    (greeting.cluster != cluster_of(gateway) || greeting.node != node))
 		return false;
 	greeting.address.listener = peer->dialed; /* the way there may lead through a NAT */
 	if (greeting.is_authentic)
@@ -284,7 +291,7 @@ struct qr_span kafka_peers_greet(struct kafka_gateway *gateway, struct qr_span c
 
 	(void)pthread_mutex_lock(&lock);
 	if (kafka_greeting_read(client, &gateway->loops->peers.ring, &greeting)) {
-		if (greeting.is_authentic && greeting.cluster == gateway->topics.cluster)
+		if (greeting.is_authentic && greeting.cluster == cluster_of(gateway))
 			take_hint(gateway->loops, &greeting);
 		answer = kafka_pool_take(pool, KAFKA_GREETING_BYTES, 1);
 		size_bytes = KAFKA_GREETING_BYTES;

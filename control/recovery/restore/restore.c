@@ -18,6 +18,7 @@
 #include "consensus/base/search.h"
 #include "consensus/seal/alias.h"
 #include "consensus/wire/wire.h"
+#include "storage/io/history.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -467,6 +468,25 @@ static enum qr_error write_mark(struct restore *restore, int folder)
 	return error;
 }
 
+/** The fingerprint makes nodes that were restored alike one history, which excludes all others. */
+static enum qr_error write_history(struct restore *restore, struct store_directory *directory)
+{
+	const struct copy *first = restore->copies;
+	struct qr_history history = {restore->mark | 1, .begun_ns = tool_wall_ns(),
+				     .flags = QR_HISTORY_OPEN};
+
+	if (restore->options->log != NULL)
+		return QR_OK; /* The groups move into a directory that has a history. */
+	if (restore->options->group_given && restore->decree.nodes == 0)
+		history.origin = 0; /* One log does not make a cluster. */
+	if (restore->decree.nodes != 0)
+		history.flags |= QR_HISTORY_REPLACES;
+	if (history.origin != 0 && restore->count != 0 && first->group == 0 &&
+	    first->end.last.offset != 0)
+		history.flags |= QR_HISTORY_GOVERNED;
+	return store_history_save(directory, &history, &restore->problem);
+}
+
 /** Into a directory that is there for it. */
 static enum qr_error fill(struct restore *restore, struct store_directory *directory,
 			  const char *path)
@@ -487,6 +507,8 @@ static enum qr_error fill(struct restore *restore, struct store_directory *direc
 	}
 	if (error == QR_OK)
 		error = write_mark(restore, directory->fd);
+	if (error == QR_OK)
+		error = write_history(restore, directory);
 	if (error == QR_OK)
 		error = store_directory_seal(directory, &identity, &restore->problem);
 	return error;

@@ -5,6 +5,7 @@
 #include "control/shared/cluster/access.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/history.h"
 
 #include "dataplane/client/auth/access.h"
 #include "dataplane/client/core/admin.h"
@@ -94,6 +95,7 @@ void ctl_access_init(const struct ctl_target *target, qr_node daemon_of)
 	identity.daemon_of = daemon_of;
 	identity.prefers_login = true;
 	identity.mode = &strictest;
+	identity.history_tag = ctl_history_tag();
 	node_count = target->node_count;
 	memcpy(nodes, target->nodes, sizeof(nodes));
 	(void)pthread_mutex_unlock(&lock);

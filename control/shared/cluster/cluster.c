@@ -557,6 +557,7 @@ static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
 
 	if (member == NULL || status->node != ask->node || status->first != ask->first)
 		return;
+	member->foreign |= answer->foreign;
 	if (ask->first >= WIRE_REPLICA_ROWS) {
 		take_rows(ask, member, status);
 		return;
@@ -607,6 +608,7 @@ static void forget(struct ctl_cluster *cluster)
 	cluster->in_order = false;
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		cluster->members[i].has_health = false;
+		cluster->members[i].foreign = 0;
 		for (uint32_t j = 0; j < CTL_CLUSTER_CORES_MAX; j++) {
 			cluster->members[i].cores[j].answered =
 				cluster->members[i].cores[j].refused = false;

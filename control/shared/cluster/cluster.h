@@ -24,6 +24,7 @@ struct ctl_member {
 	struct wire_endpoint endpoint;
 	bool has_health;	   /* else it did not say, or is of an earlier version */
 	bool is_old;		   /* it ran a release before 0.3.0 when it last answered */
+	qr_nodes foreign;	   /* its peers that belong to another history */
 	struct wire_health health; /* of the node; that of its groups is in the replicas */
 	struct ctl_core cores[CTL_CLUSTER_CORES_MAX];
 };

@@ -925,9 +925,33 @@ static void find_compactions(const struct ctl_cluster *cluster, struct ctl_findi
 	}
 }
 
+/** The node that has the fewest foreign peers speaks for the cluster. */
+static void find_foreign(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	const struct ctl_member *witness = NULL;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		const struct ctl_member *member = &cluster->members[i];
+
+		if (member->foreign != 0 &&
+		    (witness == NULL ||
+		     qr_nodes_count(member->foreign) < qr_nodes_count(witness->foreign)))
+			witness = member;
+	}
+	for (qr_nodes left = witness != NULL ? witness->foreign : 0; left != 0;) {
+		ctl_findings_add(
+			findings,
+			"node %u belongs to ANOTHER HISTORY than node %u, and is locked out: it "
+			"was restored from other data, or is older than a restore. Recover it with "
+			"the same options as the others, or start it with an empty directory",
+			qr_nodes_take(&left), witness->endpoint.node);
+	}
+}
+
 void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings)
 {
 	*ret_findings = (struct ctl_findings){0};
+	find_foreign(cluster, ret_findings);
 	find_away(cluster, ret_findings);
 	for (uint32_t i = 0; i < cluster->member_count; i++)
 		find_cut_off(&cluster->members[i], ret_findings);

@@ -8,6 +8,7 @@ ctl_cluster_sources = files(
   'exposure.c',
   'gateways.c',
   'health.c',
+  'history.c',
   'positions.c',
   'query.c',
   'rules.c',

@@ -54,6 +54,7 @@ void dp_identity_fini(struct dp_identity *identity)
 static struct dp_channels *create_channels(const struct dp_access_config *config)
 {
 	struct dp_channels_config own = {.cluster = wire_cluster_id(config->cluster),
+					 .history_tag = config->identity->history_tag,
 					 .incarnation = config->incarnation,
 					 .places = DP_CHANNELS_PLACES_ALL};
 	struct dp_channels *channels;

@@ -44,8 +44,9 @@ struct dp_identity {
 	 * required.
 	 */
 	const enum seal_mode *mode;
-	bool is_anonymous; /* it takes no pass, so a secured cluster refuses it */
-	bool never_waits;  /* for a node of this machine: later turns collect its pass */
+	const uint64_t *history_tag; /* as in struct dp_channels_config */
+	bool is_anonymous;	     /* it takes no pass, so a secured cluster refuses it */
+	bool never_waits;	     /* for a node of this machine: later turns collect its pass */
 };
 
 /** Make a deep copy. Returns false without memory; call dp_identity_fini in either case. */

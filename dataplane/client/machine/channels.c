@@ -279,13 +279,17 @@ static size_t release(struct dp_channels *channels, qr_ns now_ns, uint8_t *ret_d
 /* ---- out ---- */
 
 size_t dp_channels_finish(struct dp_channels *channels, const struct dp_place *to,
-			  struct qr_writer *writer, const struct wire_header *header, qr_ns now_ns)
+			  struct qr_writer *writer, const struct wire_header *by_name, qr_ns now_ns)
 {
 	size_t size_bytes = qr_writer_size(writer);
+	struct wire_header tagged = *by_name;
+	const struct wire_header *header = &tagged;
 	struct dp_destination *destination;
 	bool is_sound;
 
 	QR_ASSERT(!writer->failed && size_bytes <= WIRE_DATAGRAM_MAX);
+	if (channels->config.history_tag != NULL)
+		tagged.cluster ^= __atomic_load_n(channels->config.history_tag, __ATOMIC_RELAXED);
 	if (!channels->has_pass && channels->allows_open)
 		return wire_finish(writer, header);
 	destination = find(channels, to);

@@ -29,6 +29,8 @@ struct dp_place {
 
 struct dp_channels_config {
 	uint64_t cluster;
+	/* Read atomically. Only nodes with this tag accept the caller. NULL: all do. */
+	const uint64_t *history_tag;
 	uint32_t incarnation;	    /* of the caller's datagrams, which a refusal repeats */
 	uint32_t places;	    /* at a time; the one that was used longest ago makes room */
 	struct seal_secret entropy; /* from the kernel's generator, or the simulator's */
@@ -76,7 +78,8 @@ bool dp_channels_are_refused(const struct dp_channels *channels, qr_ns now_ns);
  * @return its size; 0: nothing is to be sent now, and dp_channels_next has it later or never.
  */
 size_t dp_channels_finish(struct dp_channels *channels, const struct dp_place *to,
-			  struct qr_writer *writer, const struct wire_header *header, qr_ns now_ns);
+			  struct qr_writer *writer, const struct wire_header *by_name,
+			  qr_ns now_ns);
 /**
  * A datagram that is due: a HELLO, or one that was held.
  * @param ret_datagram  has room for the largest that was given to dp_channels_finish, and for

@@ -66,23 +66,57 @@ static bool note_heard(struct dp_core *core, struct dp_peer *peer, const struct 
 	return true;
 }
 
-/** Another holder of the sender's number, or of this node's, is as foreign as another cluster. */
-static uint64_t expected_cluster(struct dp_core *core, const struct wire_header *header)
+/**
+ * The tag of the sender's history. It is garbage for another cluster's name, and for another holder
+ * of the sender's number or of this node's.
+ */
+static uint64_t tag_of(struct dp_core *core, const struct wire_header *header)
 {
 	const struct dp_peer *peer =
 		header->source == WIRE_FROM_PEER ? dp_core_find_peer(core, header->from) : NULL;
 
 	if (peer == NULL)
-		return core->config.cluster;
-	return wire_link_id(core->config.cluster, peer->config.generation, core->config.generation);
+		return header->cluster ^ core->config.cluster;
+	return header->cluster ^
+	       wire_link_id(core->config.cluster, peer->config.generation, core->config.generation);
+}
+
+/** Two histories count their datagrams independently, so this leaves the replay windows alone. */
+static void take_foreign(struct dp_core *core, const struct dp_peer *peer, uint64_t tag,
+			 struct qr_span datagram, const struct dp_address *from)
+{
+	struct seal_header header;
+	struct qr_reader messages =
+		qr_reader_over(core->guard.messages, datagram.size_bytes - WIRE_HEADER_BYTES);
+
+	if (tag != WIRE_INTRODUCTION_TAG) {
+		dp_core_drop(core, WIRE_DROP_FOREIGN);
+		dp_history_doubt(core, peer);
+	} else if (seal_is_envelope(datagram)
+			   ? seal_header_read(datagram, &header) == QR_OK &&
+				     header.kind == SEAL_LINK &&
+				     dp_guard_open_link(core, peer, &header, datagram, from)
+			   : core->guard.security.policy.mode != SEAL_MODE_REQUIRED &&
+				     wire_open(datagram, &header.wire, &messages) == QR_OK) {
+		dp_history_receive(core, peer, &messages);
+	}
 }
 
 static bool is_for_us(struct dp_core *core, const struct wire_header *header,
 		      struct qr_span datagram, const struct dp_address *from)
 {
-	if (header->cluster == expected_cluster(core, header) &&
-	    (header->to == 0 || header->to == core->config.node))
+	uint64_t tag = tag_of(core, header);
+	bool is_addressed = header->to == 0 || header->to == core->config.node;
+	const struct dp_peer *peer;
+
+	if (is_addressed && dp_history_admits(core, tag, header->source))
 		return true;
+	peer = header->source == WIRE_FROM_PEER ? dp_core_find_peer(core, header->from) : NULL;
+	if (is_addressed && peer != NULL && is_peer_address(core, peer, from) &&
+	    !dp_core_link_is_down(core, header->from)) {
+		take_foreign(core, peer, tag, datagram, from);
+		return false;
+	}
 	dp_core_drop(core, WIRE_DROP_FOREIGN);
 	if (header->cluster != core->config.cluster)
 		dp_reply_foreign(core, datagram, *from);

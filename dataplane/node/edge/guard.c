@@ -136,27 +136,44 @@ bool dp_guard_reaches(struct dp_core *core, const struct dp_address *to)
 				: core->guard.security.policy.mode != SEAL_MODE_REQUIRED;
 }
 
-size_t dp_guard_finish(struct dp_core *core, const struct dp_tx *tx, struct qr_writer *writer)
+static struct wire_header next_header(struct dp_core *core, qr_node peer)
 {
-	struct wire_header header = {
-		.source = tx->peer != 0 ? WIRE_FROM_PEER : WIRE_FROM_CLIENT,
+	return (struct wire_header){
+		.source = peer != 0 ? WIRE_FROM_PEER : WIRE_FROM_CLIENT,
 		.from = core->config.node,
-		.to = tx->peer,
+		.to = peer,
 		.cluster = core->config.cluster,
 		.incarnation = core->incarnation,
 		.counter = ++core->counter,
 	};
+}
 
-	QR_ASSERT(!writer->failed);
+size_t dp_guard_finish_for_peer(struct dp_core *core, const struct dp_peer *peer, uint64_t tag,
+				struct qr_writer *writer)
+{
+	struct wire_header header;
+
+	QR_ASSERT(peer != NULL && !writer->failed);
+	header = next_header(core, peer->config.node);
+	header.cluster =
+		wire_link_id(header.cluster, core->config.generation, peer->config.generation) ^
+		tag;
+	return core->guard.security.policy.mode != SEAL_MODE_OFF
+		       ? encrypt_for_peer(core, peer, &header, writer)
+		       : wire_finish(writer, &header);
+}
+
+size_t dp_guard_finish(struct dp_core *core, const struct dp_tx *tx, struct qr_writer *writer)
+{
+	struct wire_header header;
+
 	if (tx->peer != 0) {
-		const struct dp_peer *peer = dp_core_find_peer(core, tx->peer);
-
-		QR_ASSERT(peer != NULL);
-		header.cluster = wire_link_id(header.cluster, core->config.generation,
-					      peer->config.generation);
-		if (core->guard.security.policy.mode != SEAL_MODE_OFF)
-			return encrypt_for_peer(core, peer, &header, writer);
-	} else if (tx->to.channel != 0) {
+		return dp_guard_finish_for_peer(core, dp_core_find_peer(core, tx->peer),
+						qr_history_tag(&core->history.own), writer);
+	}
+	QR_ASSERT(!writer->failed);
+	header = next_header(core, 0);
+	if (tx->to.channel != 0) {
 		struct dp_caller *channel = dp_callers_find(core, &tx->to);
 
 		return channel != NULL ? encrypt_for_client(channel, &header, writer) : 0;

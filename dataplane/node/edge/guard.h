@@ -99,6 +99,9 @@ QR_MUST_USE bool dp_guard_open_link(struct dp_core *core, const struct dp_peer *
  * @return its size, or 0 if it must not be sent because the client has lost its access.
  */
 size_t dp_guard_finish(struct dp_core *core, const struct dp_tx *tx, struct qr_writer *writer);
+/** The same for a peer, under the tag of a history. */
+size_t dp_guard_finish_for_peer(struct dp_core *core, const struct dp_peer *peer, uint64_t tag,
+				struct qr_writer *writer);
 /** Whether anything may be sent to this client now. */
 bool dp_guard_reaches(struct dp_core *core, const struct dp_address *to);
 

@@ -232,7 +232,8 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 	/* Wait until the trims of earlier leaders, and this leader's latest trim, are applied. */
 	if (!dp_group_is_leader(group) || !qr_replica_can_propose(group->replica) ||
 	    group->partition->applied < group->status->term_start ||
-	    group->partition->applied < group->leader.trim_index) {
+	    group->partition->applied < group->leader.trim_index ||
+	    dp_history_awaits_settings(core)) {
 		dp_expire_pause(group);
 		return;
 	}

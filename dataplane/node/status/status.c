@@ -467,6 +467,7 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 	reply.role_changes = core->role_changes;
 	reply.rows = wire_rows_written(&rows);
 	wire_put_status_reply(writer, &reply);
+	dp_history_put_status(core, writer);
 }
 
 static struct wire_partition describe_partition(struct dp_core *core,
@@ -499,9 +500,16 @@ static void describe_nodes(struct dp_core *core, const struct dp_address *client
 		nodes->count < WIRE_DESCRIPTION_NODES ? nodes->count : WIRE_DESCRIPTION_NODES;
 	memcpy(ret_description->nodes, nodes->endpoints[entrance - core->config.entrances],
 	       ret_description->node_count * sizeof(ret_description->nodes[0]));
-	for (uint32_t n = 0; client->is_local && n < ret_description->node_count; n++) {
-		if (ret_description->nodes[n].node == core->config.node)
-			ret_description->nodes[n].datagram_max = (uint16_t)entrance->local_max;
+	for (uint32_t n = 0; n < ret_description->node_count; n++) {
+		struct wire_endpoint *node = &ret_description->nodes[n];
+
+		if (client->is_local && node->node == core->config.node)
+			node->datagram_max = (uint16_t)entrance->local_max;
+		/* A client that knows only the cluster's name would use a foreign node. */
+		if (qr_nodes_has(core->history.news.foreign, node->node)) {
+			node->ip = (struct qr_ip){{0}};
+			node->advertised = node->daemon = (struct wire_address){0};
+		}
 	}
 }
 

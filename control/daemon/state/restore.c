@@ -1,0 +1,42 @@
+/*
+ * A restored control log describes its source. The first record of the new history voids what was
+ * true only there: where the nodes were, and which operations ran.
+ */
+#include "control/daemon/state/internal.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+uint64_t ctl_state_origin(const struct ctl_state *state)
+{
+	return strtoull(state->origin, NULL, 16);
+}
+
+void ctl_state_cluster_restore(struct request *request)
+{
+	struct ctl_state *state = request->state;
+	char origin[sizeof(state->origin)] = "";
+
+	if (!READ(request, CHARS, "origin", &origin) || strcmp(origin, state->origin) == 0)
+		return;
+	memcpy(state->origin, origin, sizeof(origin));
+	for (uint32_t i = 0; i < state->node_count; i++) {
+		struct ctl_state_node *node = &state->nodes[i];
+
+		node->host = node->control = (struct ctl_address){0};
+		node->advertise = node->advertise_control = (struct ctl_address){0};
+		node->link = (struct qr_ip){{0}};
+	}
+	for (uint32_t i = 0; i < state->operation_count; i++) {
+		struct ctl_operation *operation = state->operations[i];
+
+		if (operation->state != CTL_OPERATION_RUNNING)
+			continue;
+		operation->state = CTL_OPERATION_FAILED;
+		operation->ended_ms = request->at_ms;
+		(void)snprintf(
+			operation->text, sizeof(operation->text),
+			"the cluster was restored: repeat the command if it is still needed");
+	}
+}

@@ -1,0 +1,20 @@
+/*
+ * The history that this process belongs to, if it serves beside a node. Its clients of the cluster
+ * reach only the nodes of that history, whatever addresses they are given.
+ */
+#ifndef CTL_CLUSTER_HISTORY_H
+#define CTL_CLUSTER_HISTORY_H
+
+#include "consensus/base/history.h"
+#include "dataplane/config/config.h"
+
+/** Read the node's history anew, or keep the last one if that fails. One thread, now and then. */
+void ctl_history_follow(const struct dp_config *config, qr_node node);
+/** For struct dp_identity. The tag is 0 until a history is known. */
+const uint64_t *ctl_history_tag(void);
+/** Any thread, like the next function. */
+uint64_t ctl_history_origin(void);
+/** True if the process may act on a control state that the restore `origin` has continued. */
+bool ctl_history_includes(uint64_t origin);
+
+#endif

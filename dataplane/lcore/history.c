@@ -1,0 +1,122 @@
+/*
+ * Decides which history a node belongs to, from what core 0 has heard
+ * (dataplane/node/cluster/history.c). Only an open history changes:
+ *
+ *   - it gets an id, which this node draws or a peer has introduced;
+ *   - in a directory without entries, a peer's history replaces it.
+ *
+ * A change is durable before the cores see it. After a crash, the node decides again.
+ */
+#include "dataplane/lcore/history.h"
+
+#include "dataplane/keys/keys.h"
+#include "dataplane/node/cluster/history.h"
+#include "storage/io/history.h"
+
+#include <time.h>
+
+#define EAGER_NS ((qr_ns)10000000000u) /* so long after its start a node expects news soon */
+
+enum qr_error dp_host_load_history(const struct dp_process *process, struct dp_host *host,
+				   struct dp_problem *problem)
+{
+	struct store_problem store = {""};
+	enum qr_error error =
+		store_history_load(&host->directory, &host->published->history, &store);
+
+	if (error != QR_OK)
+		return dp_refuse(problem, error, "node %u: %s", host->node, store.text);
+	store_history_share(process->config.run_dir, host->node, &host->published->history);
+	host->history.eager_until_ns = dp_clock_now() + EAGER_NS;
+	return QR_OK;
+}
+
+/** Every core hears the same peers, but each has groups of its own. */
+static struct dp_history_news take_news(const struct dp_process *process,
+					const struct dp_host *host)
+{
+	struct dp_history_news news = dp_core_take_history_news(host->runners[0].core);
+
+	for (uint8_t c = 1; c < process->config.cores; c++) {
+		const struct dp_history_news more =
+			dp_core_take_history_news(host->runners[c].core);
+
+		news.is_empty &= more.is_empty;
+		news.has_entries |= more.has_entries;
+	}
+	return news;
+}
+
+static struct qr_history with_new_id(struct qr_history history)
+{
+	struct timespec wall;
+
+	(void)clock_gettime(CLOCK_REALTIME, &wall);
+	dp_keys_random(&history.id, sizeof(history.id));
+	history.id |= 1;
+	history.flags &= ~(uint32_t)QR_HISTORY_OPEN;
+	if (history.origin == 0)
+		history.begun_ns = (uint64_t)wall.tv_sec * 1000000000u;
+	return history;
+}
+
+/** Returns false if the node's open history stays as it is. */
+static bool choose(const struct dp_host *host, const struct dp_history_news *heard,
+		   struct qr_history *history)
+{
+	QR_ASSERT(qr_history_is_open(history));
+	if (!heard->has_offer) {
+		/* A node that has lost its data has belonged to a history, which it must find. */
+		if (!heard->may_close || (host->config->lost_data && history->origin == 0))
+			return false;
+		*history = with_new_id(*history);
+		return true;
+	}
+	if (heard->offer.origin != history->origin && (history->origin != 0 || !heard->is_empty))
+		return false;
+	*history = heard->offer;
+	return true;
+}
+
+static void report_foreign(struct dp_host *host, qr_nodes foreign, struct dp_problem *news)
+{
+	qr_nodes untold = foreign & ~host->history.told;
+
+	host->history.told = foreign;
+	if (untold == 0)
+		return;
+	dp_complain(news,
+		    "nodes %u and %u ignore each other, because they belong to different histories "
+		    "of this cluster: they were restored from different data, or one of them is "
+		    "older than a restore. Restore that node like the others, or start it with an "
+		    "empty directory",
+		    host->node, qr_nodes_take(&untold));
+}
+
+bool dp_host_watch_history(const struct dp_process *process, struct dp_host *host,
+			   struct dp_problem *news)
+{
+	struct dp_published next = *host->published;
+	struct store_problem store = {""};
+	struct dp_history_news heard = take_news(process, host);
+	bool is_open = qr_history_is_open(&next.history);
+
+	if (is_open && choose(host, &heard, &next.history)) {
+		if (store_history_save(&host->directory, &next.history, &store) != QR_OK)
+			return false; /* The logs report a full or failing disk. */
+		dp_host_publish(host, next);
+		store_history_share(process->config.run_dir, host->node, &next.history);
+	} else if (is_open && next.history.origin == 0 && !heard.has_entries) {
+		/* The node joins the next history that is offered. */
+	} else if (heard.successors != 0 && !next.is_replaced) {
+		next.is_replaced = true;
+		dp_host_publish(host, next);
+		dp_complain(news,
+			    "node %u serves nobody: it was given up as lost when node %u was "
+			    "recovered. Stop it, move %s aside, and start it again",
+			    host->node, qr_nodes_take(&heard.successors), host->config->data);
+	} else if (!next.is_replaced) {
+		report_foreign(host, heard.foreign, news);
+	}
+	return dp_clock_now() < host->history.eager_until_ns;
+}
