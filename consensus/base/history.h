@@ -11,7 +11,8 @@ enum qr_history_flag {
 	QR_HISTORY_OPEN = 1,	 /* the nodes have not agreed on `id` yet */
 	QR_HISTORY_REPLACES = 2, /* an operator has declared the majority of its source lost */
 	QR_HISTORY_GOVERNED = 4, /* its restored control log may override the file's settings */
-	QR_HISTORY_FLAGS = 7,
+	QR_HISTORY_TRIAL = 8,	 /* it must not use its source's archive */
+	QR_HISTORY_FLAGS = 15,
 };
 
 /** Zeroed memory is the history of every cluster that a release up to 0.4.0 has founded. */

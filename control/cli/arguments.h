@@ -22,6 +22,19 @@ struct ctl_log_name {
 
 #define CTL_DIRECTORIES_MAX (DP_CONFIG_NODES_MAX + 1)
 
+/** Of `quorate recover`. */
+struct ctl_recover_choices {
+	const char *archive;
+	const char *key;
+	const char *timeline;
+	const char *cut;
+	uint64_t at_ns; /* 0: the newest time */
+	qr_nodes survivors;
+	bool is_incomplete;
+	bool is_trial;
+	bool accepts_damage;
+};
+
 struct ctl_thing_kind;
 
 struct ctl_arguments {
@@ -95,6 +108,7 @@ struct ctl_arguments {
 	bool renews; /* a password, a secret or a key */
 	struct ctl_append_choices appending;
 	struct ctl_read_choices reading;
+	struct ctl_recover_choices recovering;
 	struct ctl_groups_target reset;
 	struct ctl_change change; /* but for its partition */
 };

@@ -150,6 +150,8 @@ const struct ctl_command ctl_commands[] = {
 	{"archive", "retire", "delete a timeline that has ended", CTL_TO_KEEP, &ctl_archive_tool},
 	{"backup", NULL, "the committed logs of a data directory, as a file", CTL_TO_KEEP,
 	 &ctl_log_tool},
+	{"recover", NULL, "rebuild this machine's node after a disaster", CTL_TO_KEEP,
+	 &ctl_recover},
 	{"restore", NULL, "restore a backup to a data directory, or check one", CTL_TO_KEEP,
 	 &ctl_log_tool},
 	{"verify", NULL, "check every block of a data directory, offline", CTL_TO_KEEP,

@@ -131,6 +131,7 @@ extern const struct ctl_verb ctl_operation_wait;
 extern const struct ctl_verb ctl_quota_list;
 extern const struct ctl_verb ctl_quota_set;
 extern const struct ctl_verb ctl_read;
+extern const struct ctl_verb ctl_recover;
 extern const struct ctl_verb ctl_role_acls;
 extern const struct ctl_verb ctl_role_alter;
 extern const struct ctl_verb ctl_role_create;

@@ -8,6 +8,7 @@
 #   doctor    what this machine can do
 #   identity  commands for logins, users, clients, roles, tokens, keys and the audit
 #   records   append and read
+#   recover   rebuilds this machine's node after a disaster
 #   services  commands for services
 #   setup     prepares this machine for a node
 #   terminal  lists, questions, progress and signals
@@ -95,6 +96,9 @@ ctl_cli_sources = files(
   'records/tracker.c',
   'records/transaction.c',
   'records/transaction_run.c',
+  'recover/exchange.c',
+  'recover/place.c',
+  'recover/recover.c',
   'services/call.c',
   'services/describe.c',
   'services/figures.c',

@@ -42,6 +42,7 @@ enum {
 	OPTION_LOG,
 	OPTION_FIRST_GROUP,
 	OPTION_FORCE,
+	OPTION_TRIAL,
 };
 
 static const struct argp_option options_known[] = {
@@ -76,6 +77,7 @@ static const struct argp_option options_known[] = {
 	 "with --archive: accept partitions that end before the time", 0},
 	{"log", OPTION_LOG, "NAME", 0, "only this log of the archive", 0},
 	{"first-group", OPTION_FIRST_GROUP, "N", 0, "with --log: the new group of partition 0", 0},
+	{"trial", OPTION_TRIAL, NULL, 0, "restore a copy that never uses the archive", 0},
 	{"yes", OPTION_YES, NULL, 0, "confirm the deletion", 0},
 	{"force", OPTION_FORCE, NULL, 0, "delete even if the timeline may be in use", 0},
 	{"help", OPTION_HELP, NULL, 0, "print this help", -1},
@@ -114,7 +116,7 @@ static const struct command commands[] = {
 	{"restore", 0, TOOL_DIRECTORIES_MAX, tool_restore,
 	 "FILE... DIR --node N\n--archive URL DIR --node N\n--check FILE...",
 	 " group node cluster members cut check dry-run archive at incomplete log "
-	 "first-group" ARCHIVE_OPTIONS,
+	 "trial first-group" ARCHIVE_OPTIONS,
 	 "Create a data directory from backups or from an archive.\v"
 	 "Restore the same data for every node before you start the first. A node with an empty "
 	 "directory does not vote until a leader has filled it. With several backups, each log "
@@ -328,6 +330,9 @@ static error_t parse_backup_option(int key, char *argument, struct argp_state *s
 		return 0;
 	case OPTION_CHECK:
 		options->check = true;
+		return 0;
+	case OPTION_TRIAL:
+		options->trial = true;
 		return 0;
 	case OPTION_MAJORITY_LOST:
 		options->majority_lost = true;

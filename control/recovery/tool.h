@@ -37,6 +37,7 @@ struct tool_options {
 	qr_node node;	     /* restore: 0: not given */
 	const char *cluster; /* restore: NULL: that of the backup */
 	bool check;	     /* restore: write nothing */
+	bool trial;	     /* restore: the cluster will not use the archive */
 	enum tool_cut cut;
 	struct seal_keyring keys; /* from --archive-key; empty without it */
 

@@ -176,6 +176,7 @@ cluster_tests = {
   'partition': {'timeout': 180},
   'pause': {'timeout': 180},
   'provider_habits': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'recover': {'timeout': 420, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'records': {'timeout': 300, 'needs': [records_driver_exe, keyed_exe, quorate_controld_exe]},
   'released': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'released_archive': {'timeout': 240, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
@@ -238,7 +239,7 @@ gate_tests = [
   'archive_restore', 'archive_sweep', 'backlog', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults',
   'compaction_limits', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
   'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics',
-  'partition', 'pause', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'transaction_faults', 'transaction_resolver',
+  'partition', 'pause', 'recover', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'transaction_faults', 'transaction_resolver',
 ]
 
 # The gate runs these when tests/subjects.txt selects them, and if it has time.

@@ -5,6 +5,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/base/programs.h"
+#include "control/shared/cluster/target.h"
 #include "control/shared/base/units.h"
 
 #include <errno.h>
@@ -23,18 +24,11 @@
 #define REAP_TRIES 2000 /* a millisecond apart */
 #define EXIT_NOT_RUN 127
 
-/*
- * The default file may be created at any time, so only credentials in the environment replace it.
- */
 static void add_credentials(const struct dp_config *config, json_t *input)
 {
-	bool is_named = config->archive_credentials[0] != '\0';
-	const char *name = is_named ? config->archive_credentials : "archive.credentials";
-	const char *slash = strrchr(config->source, '/');
-	int beside = name[0] != '/' && slash != NULL ? (int)(slash - config->source) + 1 : 0;
-	char *path = ctl_heap_print("%.*s%s", beside, config->source, name);
+	char *path = ctl_target_bucket_credentials(config);
 
-	if (is_named || access(path, F_OK) == 0 || secure_getenv("AWS_ACCESS_KEY_ID") == NULL)
+	if (path != NULL)
 		ctl_json_set(input, "credentials", ctl_json_string(path));
 	free(path);
 }

@@ -1,6 +1,7 @@
 /*
  * A restored control log describes its source. The first record of the new history voids what was
- * true only there: where the nodes were, and which operations ran.
+ * true only there: where the nodes were, and which operations ran. A trial copy also leaves the
+ * archive to its source.
  */
 #include "control/daemon/state/internal.h"
 
@@ -17,10 +18,14 @@ void ctl_state_cluster_restore(struct request *request)
 {
 	struct ctl_state *state = request->state;
 	char origin[sizeof(state->origin)] = "";
+	bool is_trial = false;
 
-	if (!READ(request, CHARS, "origin", &origin) || strcmp(origin, state->origin) == 0)
+	if (!READ(request, CHARS, "origin", &origin) || !READ(request, FLAG, "trial", &is_trial) ||
+	    strcmp(origin, state->origin) == 0)
 		return;
 	memcpy(state->origin, origin, sizeof(origin));
+	if (is_trial)
+		ctl_state_archive_disable(request);
 	for (uint32_t i = 0; i < state->node_count; i++) {
 		struct ctl_state_node *node = &state->nodes[i];
 

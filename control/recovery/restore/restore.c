@@ -292,7 +292,8 @@ static enum qr_error take_archive(struct restore *restore, const char *folder)
 	restore->input.parser.cluster = plan->point.cluster;
 	if (error == QR_OK)
 		error = take(restore, &header, NULL);
-	plan->is_copy = restore->options->log != NULL || restore->cluster != plan->point.cluster;
+	plan->is_copy = restore->options->log != NULL || restore->options->trial ||
+			restore->cluster != plan->point.cluster;
 	return error == QR_OK ? tool_replay(plan) : error;
 }
 
@@ -479,8 +480,12 @@ static enum qr_error write_history(struct restore *restore, struct store_directo
 		return QR_OK; /* The groups move into a directory that has a history. */
 	if (restore->options->group_given && restore->decree.nodes == 0)
 		history.origin = 0; /* One log does not make a cluster. */
-	if (restore->decree.nodes != 0)
+	if (restore->options->trial) {
+		history.origin = ~history.origin | 1;
+		history.flags |= QR_HISTORY_TRIAL;
+	} else if (restore->decree.nodes != 0) {
 		history.flags |= QR_HISTORY_REPLACES;
+	}
 	if (history.origin != 0 && restore->count != 0 && first->group == 0 &&
 	    first->end.last.offset != 0)
 		history.flags |= QR_HISTORY_GOVERNED;
@@ -514,16 +519,6 @@ static enum qr_error fill(struct restore *restore, struct store_directory *direc
 	return error;
 }
 
-/** What a new majority by decree means. */
-static void warn(const struct restore *restore)
-{
-	(void)printf(
-		"The directories of the nodes that are lost must never be started again%s\n",
-		restore->options->cluster != NULL
-			? ": they belong to another cluster now, and the restored nodes ignore them"
-			: ": nothing enforces this (--cluster NAME would)");
-}
-
 static int restore_into(struct restore *restore, const char *path)
 {
 	bool was_there = access(path, F_OK) == 0;
@@ -552,12 +547,10 @@ static int restore_into(struct restore *restore, const char *path)
 			     restore->fingerprint, path, restore->plan.first_group, restore->count);
 		return TOOL_OK;
 	}
-	(void)printf("%s is node %u's directory, fingerprint %08x. Start no node before all of "
-		     "them were "
-		     "restored and have printed the same fingerprint\n",
-		     path, restore->options->node, restore->fingerprint);
-	if (restore->decree.nodes != 0)
-		warn(restore);
+	(void)printf(
+		"node %u is restored, fingerprint %08x. It works only with nodes that have the "
+		"same fingerprint, or an empty directory\n",
+		restore->options->node, restore->fingerprint);
 	return TOOL_OK;
 }
 

@@ -11,6 +11,7 @@
 
 static uint64_t tag;
 static _Atomic uint64_t own_origin;
+static atomic_bool is_trial;
 static atomic_bool is_blank; /* the node began empty, and has met no history yet */
 
 /** Frees the path. */
@@ -31,6 +32,7 @@ static bool load(char *path)
 		return false;
 	/* The tag comes first, so that whoever sees the origin talks only to that history. */
 	__atomic_store_n(&tag, qr_history_tag(&history), __ATOMIC_RELAXED);
+	is_trial = (history.flags & QR_HISTORY_TRIAL) != 0;
 	own_origin = history.origin;
 	is_blank = qr_history_is_open(&history) && history.origin == 0;
 	return true;
@@ -53,6 +55,11 @@ const uint64_t *ctl_history_tag(void)
 uint64_t ctl_history_origin(void)
 {
 	return own_origin;
+}
+
+bool ctl_history_is_trial(void)
+{
+	return is_trial;
 }
 
 bool ctl_history_includes(uint64_t origin)

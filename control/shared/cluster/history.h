@@ -12,8 +12,9 @@
 void ctl_history_follow(const struct dp_config *config, qr_node node);
 /** For struct dp_identity. The tag is 0 until a history is known. */
 const uint64_t *ctl_history_tag(void);
-/** Any thread, like the next function. */
+/** Any thread, like the next functions. */
 uint64_t ctl_history_origin(void);
+bool ctl_history_is_trial(void);
 /** True if the process may act on a control state that the restore `origin` has continued. */
 bool ctl_history_includes(uint64_t origin);
 

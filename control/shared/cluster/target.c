@@ -286,3 +286,18 @@ void ctl_target_fini(struct ctl_target *target)
 	free(target->hosts);
 	target->hosts = NULL;
 }
+
+/* The default file may be created later, so only credentials in the environment replace it. */
+char *ctl_target_bucket_credentials(const struct dp_config *config)
+{
+	bool is_named = config->archive_credentials[0] != '\0';
+	const char *name = is_named ? config->archive_credentials : "archive.credentials";
+	const char *slash = strrchr(config->source, '/');
+	int beside = name[0] != '/' && slash != NULL ? (int)(slash - config->source) + 1 : 0;
+	char *path = ctl_heap_print("%.*s%s", beside, config->source, name);
+
+	if (is_named || access(path, F_OK) == 0 || secure_getenv("AWS_ACCESS_KEY_ID") == NULL)
+		return path;
+	free(path);
+	return NULL;
+}

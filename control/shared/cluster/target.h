@@ -64,5 +64,7 @@ struct dp_config *ctl_target_config(const struct ctl_target_choice *choice, bool
 struct dp_config *ctl_target_peek_config(const struct ctl_target_choice *choice);
 /** Wait for the address of a server's own host name. Returns false after printing the reason. */
 bool ctl_target_resolve_own(struct dp_config *config, qr_node own);
+/** The file with the archive's credentials, to free(). NULL: the environment has them. */
+char *ctl_target_bucket_credentials(const struct dp_config *config);
 
 #endif

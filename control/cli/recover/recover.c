@@ -1,0 +1,443 @@
+/*
+ * `quorate recover`: all that one machine needs after a disaster. quorate-log restores into a work
+ * folder, whose contents then replace the node's (place.c). The same command continues after an
+ * interruption.
+ */
+#include "control/cli/command.h"
+#include "control/cli/recover/exchange.h"
+#include "control/cli/recover/place.h"
+#include "control/cli/terminal/confirm.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/units.h"
+#include "control/shared/cluster/access.h"
+#include "control/shared/cluster/history.h"
+#include "control/shared/cluster/query.h"
+#include "control/shared/records/moment.h"
+
+#include "consensus/base/assert.h"
+#include "dataplane/client/base/listener.h"
+#include "dataplane/config/hosts.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define PATIENCE_NS 1000000000u
+#define WORDS_MAX 40
+
+static const char doc[] =
+	"Rebuild this machine's node from an archive, from backups, or from the survivors of a "
+	"lost "
+	"majority. Run the same command on each machine, and then start the services in any "
+	"order.\v"
+	"The node and its control daemon must be stopped. Their old files are moved aside, and "
+	"nothing is deleted. If the command is interrupted, repeat it. Nodes that were recovered "
+	"from different data lock each other out, and 'quorate status' says so.\n\n"
+	"The command finds a bucket's credentials as the control daemon does.\n\n"
+	"Examples:\n"
+	"  quorate recover --archive URL --archive-key archive.key --at '2027-01-31 12:00'\n"
+	"  quorate recover prod.backup --trial\n"
+	"  quorate recover --survivors 1,2";
+
+struct recovery {
+	const struct ctl_arguments *arguments;
+	const struct ctl_recover_choices *choices;
+	const struct ctl_target *target;
+	const struct dp_node_config *node;
+	struct ctl_place place;
+	size_t word_count; /* of the next command line of quorate-log */
+	char *words[WORDS_MAX + 1];
+};
+
+/* ---- quorate-log ---- */
+
+static void add(struct recovery *recovery, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+
+static void add(struct recovery *recovery, const char *format, ...)
+{
+	va_list values;
+	int length;
+
+	QR_ASSERT(recovery->word_count < WORDS_MAX);
+	va_start(values, format);
+	length = vasprintf(&recovery->words[recovery->word_count++], format, values);
+	va_end(values);
+	QR_ASSERT(length >= 0);
+}
+
+static void add_option(struct recovery *recovery, const char *name, const char *value)
+{
+	if (value != NULL)
+		add(recovery, "--%s=%s", name, value);
+}
+
+static void add_flag(struct recovery *recovery, const char *name, bool is_set)
+{
+	if (is_set)
+		add(recovery, "--%s", name);
+}
+
+static void begin_command(struct recovery *recovery, const char *verb)
+{
+	add(recovery, "quorate-log");
+	add(recovery, "%s", verb);
+}
+
+static bool run_command(struct recovery *recovery)
+{
+	int status = -1;
+	pid_t child;
+
+	recovery->words[recovery->word_count] = NULL;
+	(void)fflush(stdout);
+	child = fork();
+	if (child == 0) {
+		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+		_exit((int)ctl_launch_program("storage", (const char *const *)recovery->words));
+	}
+	if (child < 0 || waitpid(child, &status, 0) < 0)
+		ctl_complain("quorate-log cannot be run: %s", strerrordesc_np(errno));
+	while (recovery->word_count != 0)
+		free(recovery->words[--recovery->word_count]);
+	return status == 0;
+}
+
+/** The cluster's key encrypts what survivors exchange. Returns NULL if it has none. */
+static const char *cluster_key(const struct recovery *recovery)
+{
+	const char *path = recovery->target->config->security_key;
+
+	return access(path, F_OK) == 0 ? path : NULL;
+}
+
+/** The caller adds the source. */
+static void begin_restore(struct recovery *recovery, bool only_checks)
+{
+	const struct ctl_recover_choices *choices = recovery->choices;
+
+	begin_command(recovery, "restore");
+	add(recovery, "--node=%u", recovery->node->node);
+	add_option(recovery, "cluster", recovery->target->config->cluster);
+	add_option(recovery, "cut", choices->cut);
+	add_flag(recovery, "trial", choices->is_trial);
+	add_flag(recovery, "check", only_checks);
+}
+
+static bool restore(struct recovery *recovery)
+{
+	const struct ctl_arguments *arguments = recovery->arguments;
+	const struct ctl_recover_choices *choices = recovery->choices;
+	char *credentials = ctl_target_bucket_credentials(recovery->target->config);
+
+	begin_restore(recovery, arguments->dry_run);
+	add_option(recovery, "archive", choices->archive);
+	add_option(recovery, "archive-key", choices->key);
+	add_option(recovery, "timeline", choices->timeline);
+	add_flag(recovery, "incomplete", choices->is_incomplete);
+	if (choices->at_ns != 0)
+		add(recovery, "--at=%llu", (unsigned long long)choices->at_ns);
+	add_option(recovery, "credentials", credentials);
+	free(credentials);
+	add(recovery, "--");
+	for (size_t i = 0; i < arguments->directory_count; i++)
+		add(recovery, "%s", arguments->directories[i]);
+	if (!arguments->dry_run)
+		add(recovery, "%s", recovery->place.fresh);
+	return run_command(recovery);
+}
+
+/* ---- a lost majority ---- */
+
+static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
+{
+	ask->done = answer->status.node == ask->node;
+}
+
+/** A node that answers is not lost, and its cluster may be serving. */
+static bool are_others_silent(const struct recovery *recovery)
+{
+	const struct ctl_target *target = recovery->target;
+	struct ctl_ask asks[CTL_TARGET_NODES_MAX];
+
+	for (uint32_t i = 0; i < target->node_count; i++) {
+		asks[i] = (struct ctl_ask){
+			target->nodes[i].ip, target->nodes[i].port, target->nodes[i].node,
+			WIRE_STATUS,
+			.done = qr_nodes_has(recovery->choices->survivors, target->nodes[i].node)};
+	}
+	ctl_history_follow(target->config, recovery->node->node);
+	ctl_access_init(target, 0);
+	if (ctl_query(target->cluster, asks, target->node_count, PATIENCE_NS, take_status) != QR_OK)
+		return false;
+	for (uint32_t i = 0; i < target->node_count; i++) {
+		if (asks[i].done && !qr_nodes_has(recovery->choices->survivors, asks[i].node)) {
+			ctl_complain(
+				"node %u runs: name it among the survivors if it has its data, "
+				"and stop it in either case",
+				asks[i].node);
+			return false;
+		}
+	}
+	return true;
+}
+
+static bool back_up(struct recovery *recovery, const struct ctl_exchange *exchange)
+{
+	char *path = ctl_exchange_path(exchange, exchange->own);
+	bool is_done = access(path, F_OK) == 0;
+
+	if (!is_done) {
+		begin_command(recovery, "backup");
+		add_flag(recovery, "majority-lost", true);
+		add_flag(recovery, "up-to-damage", recovery->choices->accepts_damage);
+		add_option(recovery, "archive-key", cluster_key(recovery));
+		add_option(recovery, "output", path);
+		add(recovery, "--");
+		add(recovery, "%s", recovery->place.data);
+		is_done = run_command(recovery);
+	}
+	free(path);
+	return is_done;
+}
+
+/** Even a dry run restores, because only that shows what each log loses. */
+static bool restore_survivors(struct recovery *recovery)
+{
+	const struct ctl_exchange exchange = {recovery->target->config, recovery->node->node,
+					      recovery->choices->survivors, recovery->place.work};
+	char *members = NULL;
+
+	if (!back_up(recovery, &exchange) || !ctl_exchange_run(&exchange))
+		return false;
+	begin_restore(recovery, false);
+	add_option(recovery, "archive-key", cluster_key(recovery));
+	for (qr_nodes left = exchange.survivors; left != 0;)
+		ctl_heap_add(&members, "%s%u", members != NULL ? "," : "", qr_nodes_take(&left));
+	add_option(recovery, "members", members);
+	free(members);
+	add(recovery, "--");
+	for (qr_nodes left = exchange.survivors; left != 0;)
+		recovery->words[recovery->word_count++] =
+			ctl_exchange_path(&exchange, qr_nodes_take(&left));
+	add(recovery, "%s", recovery->place.fresh);
+	return run_command(recovery);
+}
+
+/* ---- all of it ---- */
+
+static bool is_survivor(const struct recovery *recovery)
+{
+	return qr_nodes_has(recovery->choices->survivors, recovery->node->node);
+}
+
+static bool may_begin(const struct recovery *recovery)
+{
+	const struct dp_config *config = recovery->target->config;
+	const struct ctl_place *place = &recovery->place;
+
+	for (qr_nodes left = recovery->choices->survivors; left != 0;) {
+		qr_node node = qr_nodes_take(&left);
+
+		if (dp_config_node(config, node) == NULL) {
+			ctl_complain(
+				"%s lacks [node %u]: copy that section from the node's own file",
+				config->source, node);
+			return false;
+		}
+	}
+	if (config->security_mode != SEAL_MODE_OFF && cluster_key(recovery) == NULL) {
+		ctl_complain("%s is missing: put your copy of the cluster's key file there",
+			     config->security_key);
+		return false;
+	}
+	if (is_survivor(recovery) && !place->has_logs) {
+		ctl_complain("%s has no logs: mount its disk, or leave node %u out of --survivors",
+			     place->data, recovery->node->node);
+		return false;
+	}
+	return !is_survivor(recovery) || are_others_silent(recovery);
+}
+
+static bool is_confirmed(const struct recovery *recovery)
+{
+	const struct ctl_arguments *arguments = recovery->arguments;
+	char *question;
+	bool agrees;
+
+	if (arguments->yes || arguments->dry_run || !recovery->place.has_logs)
+		return true;
+	if (!ctl_confirm_can()) {
+		ctl_complain("%s has logs: use --yes to move them aside", recovery->place.data);
+		return false;
+	}
+	question = ctl_heap_print("%s has logs, which will be moved aside. Continue? [y/N] ",
+				  recovery->place.data);
+	agrees = ctl_confirm(question, NULL);
+	free(question);
+	return agrees;
+}
+
+static bool prepare(struct recovery *recovery)
+{
+	if (!may_begin(recovery) || !is_confirmed(recovery))
+		return false;
+	if ((!recovery->arguments->dry_run || is_survivor(recovery)) &&
+	    !ctl_place_begin(&recovery->place))
+		return false;
+	if (is_survivor(recovery))
+		return restore_survivors(recovery);
+	return recovery->choices->survivors != 0 || restore(recovery);
+}
+
+static void print_next_steps(const struct recovery *recovery)
+{
+	qr_node node = recovery->node->node;
+
+	if (recovery->arguments->dry_run) {
+		(void)printf("Dry run: node %u is unchanged.\n", node);
+		if (is_survivor(recovery))
+			(void)printf("%s has files for the real run.\n", recovery->place.work);
+		return;
+	}
+	if (recovery->place.aside != NULL)
+		(void)printf("The old files are in %s.\n", recovery->place.aside);
+	(void)printf("Node %u is %s. Start it now or later:\n"
+		     "  systemctl start quorated@%u quorate-controld@%u\n",
+		     node,
+		     recovery->choices->survivors != 0 && !is_survivor(recovery) ? "empty"
+										 : "recovered",
+		     node, node);
+	if (recovery->choices->survivors != 0) {
+		(void)printf("Once all nodes run, add replicas again: quorate cluster rebalance "
+			     "--replicas 3\n");
+	}
+}
+
+static const struct dp_node_config *choose_node(const struct dp_config *config, qr_node wanted)
+{
+	const struct dp_node_config *chosen = wanted != 0 ? dp_config_node(config, wanted) : NULL;
+	uint32_t count = chosen != NULL;
+
+	for (uint32_t i = 0; wanted == 0 && i < config->node_count; i++) {
+		struct qr_ip ip = dp_hosts_address(&config->nodes[i], config->nodes[i].host_ip);
+
+		if (!qr_ip_is_none(ip) && dp_listener_is_local(ip)) {
+			chosen = &config->nodes[i];
+			count++;
+		}
+	}
+	if (count == 1)
+		return chosen;
+	if (wanted != 0) {
+		ctl_complain("%s lacks [node %u]", config->source, wanted);
+	} else {
+		ctl_complain(
+			"%s has %u nodes with this machine's addresses: correct the addresses, "
+			"or choose a node with --node",
+			config->source, count);
+	}
+	return NULL;
+}
+
+static enum ctl_exit run(struct ctl_arguments *arguments)
+{
+	struct ctl_target target;
+	struct recovery recovery = {arguments, &arguments->recovering, .target = &target};
+	enum ctl_exit result = ctl_target_init(
+		&target, &(struct ctl_target_choice){.config = arguments->options->target.config});
+
+	if (result != CTL_EXIT_OK)
+		return result;
+	recovery.node = choose_node(target.config, arguments->node);
+	result = CTL_EXIT_USAGE;
+	if (recovery.node != NULL) {
+		bool is_done =
+			ctl_place_open(&recovery.place, recovery.node) &&
+			(ctl_place_is_half_replaced(&recovery.place) || prepare(&recovery)) &&
+			(arguments->dry_run || ctl_place_replace(&recovery.place));
+
+		if (is_done)
+			print_next_steps(&recovery);
+		ctl_place_close(&recovery.place);
+		result = is_done ? CTL_EXIT_OK : CTL_EXIT_FAILED;
+	}
+	ctl_target_fini(&target);
+	return result;
+}
+
+/* ---- the command line ---- */
+
+static void read_backup(void *field, char *text, struct argp_state *state)
+{
+	struct ctl_arguments *arguments = field;
+
+	if (arguments->directory_count == DP_CONFIG_NODES_MAX - 1)
+		ctl_usage_refuse(state, "more than %d backups", DP_CONFIG_NODES_MAX - 1);
+	arguments->directories[arguments->directory_count++] = text;
+}
+
+static void read_time(void *field, char *text, struct argp_state *state)
+{
+	const char *problem = ctl_moment_parse(text, ctl_moment_now(), field);
+
+	if (problem != NULL)
+		ctl_usage_refuse(state, "--at '%s' %s", text, problem);
+}
+
+static void read_survivors(void *field, char *text, struct argp_state *state)
+{
+	qr_node nodes[QR_NODE_MAX];
+	qr_nodes *survivors = field;
+
+	for (unsigned left = ctl_read_nodes(text, state, nodes); left != 0;)
+		*survivors |= qr_nodes_of(nodes[--left]);
+	if (qr_nodes_count(*survivors) > QR_VOTERS_MAX)
+		ctl_usage_refuse(state, "at most %d nodes can be survivors", QR_VOTERS_MAX);
+}
+
+static void check(void *context, const struct argp_state *state)
+{
+	const struct ctl_arguments *arguments = context;
+	const struct ctl_recover_choices *choices = &arguments->recovering;
+	bool has_source = choices->archive != NULL || arguments->directory_count != 0;
+
+	if (has_source == (choices->survivors != 0))
+		ctl_usage_refuse(state, "name one source: --archive, backups or --survivors");
+	if (!has_source && (choices->is_trial || choices->at_ns != 0))
+		ctl_usage_refuse(state, "--trial and --at do not go with --survivors");
+	if (has_source && choices->accepts_damage)
+		ctl_usage_refuse(state, "--up-to-damage needs --survivors");
+}
+
+static const struct ctl_usage_item items[] = {
+	{NULL, 0, "BACKUP...", NULL, 0, read_backup},
+	{"archive", 0, "URL", "restore this archive", CTL_AT(recovering.archive), NULL},
+	{"archive-key", 0, "FILE", "the key of the archive, or of encrypted backups",
+	 CTL_AT(recovering.key), NULL},
+	{"at", 0, "TIME", "the archive's state at this time; default: the newest",
+	 CTL_AT(recovering.at_ns), read_time},
+	{"timeline", 0, "ID", "this timeline of the archive, if several fit",
+	 CTL_AT(recovering.timeline), NULL},
+	{"incomplete", 0, NULL, "accept partitions that end before the time",
+	 CTL_AT(recovering.is_incomplete), NULL},
+	{"trial", 0, NULL, "make a copy that leaves its source and the bucket alone",
+	 CTL_AT(recovering.is_trial), NULL},
+	{"survivors", 0, "NODES", "the majority is lost: continue with the data of these nodes",
+	 CTL_AT(recovering.survivors), read_survivors},
+	{"up-to-damage", 0, NULL, "with --survivors: end a log before a damaged entry",
+	 CTL_AT(recovering.accepts_damage), NULL},
+	{"cut", 0, "MODE", "whole, partial or none: what to do about torn transactions",
+	 CTL_AT(recovering.cut), NULL},
+	{"node", 0, "N", "the node to rebuild; default: the one with this machine's address",
+	 CTL_AT(node), ctl_usage_node},
+	{0},
+};
+
+const struct ctl_verb ctl_recover = {
+	.doc = doc, .items = {items, ctl_takes_dry_run, ctl_takes_yes}, .check = check, .run = run};

@@ -1,0 +1,197 @@
+#!/usr/bin/env python3
+"""`quorate recover`, and the histories that keep a recovered cluster apart from its source and from old machines."""
+
+import contextlib
+import glob
+import itertools
+import os
+import shutil
+import subprocess
+import time
+
+import tap  # first: it makes scripts/ importable
+import archiving
+import controld
+import restoring
+from cluster import wait_for
+from tap import check, equal
+
+# A rack makes each daemon record its node's address in the control log.
+SETTINGS = {"dataplane": {"link": "host"}, "control": {"nodes": "1,2,3"}, **{f"node {node}": {"rack": f"r{node}"} for node in (1, 2, 3)}}
+LOGS = ("demo:retention_bytes=1M",)
+
+
+def append(nodes, log, *words):
+  nodes.quorate("append", log, "--timeout", "60", input="".join(f"{word}\n" for word in words).encode())
+
+
+def read(nodes, log):
+  return [line[:16].strip() for line in nodes.quorate("read", log, "--timeout", "60").stdout.decode().splitlines()]
+
+
+def recover(nodes, node, *options, status=0):
+  done = nodes.quorate("recover", "--node", str(node), *options, check=False, stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT)
+  equal(done.returncode, status, f"the status after {done.stdout.decode()}")
+  return done.stdout.decode()
+
+
+def halt(nodes, daemons, *numbers):
+  for node in numbers:
+    daemons.kill(node)
+    nodes.kill(node)
+
+
+def wait_locked_out(nodes, node):
+  wait_for(lambda: f"node {node} belongs to ANOTHER HISTORY" in nodes.quorate("status", "--timeout", "2", check=False, stderr=subprocess.STDOUT).stdout.decode(),
+           60, f"the status names node {node}")
+
+
+@contextlib.contextmanager
+def production():
+  with archiving.running(SETTINGS, logs=LOGS, security="required") as (nodes, daemons, archive):
+    nodes.quorate("log", "create", "orders")
+    nodes.quorate("log", "alter", "demo", "--retention-bytes", "1G")
+    archive.enable()
+    append(nodes, "orders", "early")
+    nodes.daemons, nodes.archive, nodes.early_s = daemons, archive, archive.wait_restorable()
+    append(nodes, "orders", "late")
+    append(nodes, "demo", *(str(number).ljust(30000) for number in range(300)))
+    nodes.late_s = archive.wait_restorable()
+    yield nodes
+
+
+def test_trial(live):
+  """A trial copy changes neither its source nor the bucket, even if its file names a machine of the source"""
+  settings = {**SETTINGS, "cluster": {"name": live.name}, "node 3": {"rack": "r3", "host": live.host(3)}}
+  timelines = glob.glob(f"{live.archive.directory}/*/*")
+  with tap.small_cluster(settings, logs=LOGS, security="required") as trial, controld.Daemons(trial) as daemons:
+    trial.write_keys(*live.keys())
+    live.quorate("member", "transfer", "orders", "3")
+    for node in (1, 2):
+      recover(trial, node, *restoring.source(live.archive, live.late_s), "--trial")
+    trial.start(1, 2)
+    daemons.start(1, 2)
+    daemons.wait_ready(1, 2)
+    api = ("--api", f"{trial.directory}/run/control-1.sock")
+    wait_for(lambda: b"orders" in trial.quorate(*api, "log", "list").stdout, 60, "the trial has its logs")
+    trial.quorate(*api, "log", "delete", "orders", "--yes", "--force")
+    check(b'"enabled": false' in trial.quorate(*api, "archive", "status", "-o", "json").stdout, "the trial has an archive")
+    for address in (live.host(1), live.host(2)):
+      check(address not in trial.quorate(*api, "node", "list").stdout.decode(), f"the trial knows {address}")
+  equal(read(live, "orders"), ["early", "late"], "the source's log")
+  equal(glob.glob(f"{live.archive.directory}/*/*"), timelines, "the timelines")
+
+
+def test_everything_lost(nodes):
+  """After one command on each machine the services start in any order, and a node from another time is locked out"""
+  daemons, source = nodes.daemons, restoring.source(nodes.archive, nodes.late_s)
+  check("still runs" in recover(nodes, 1, *source, "--yes", status=1), "a running node was not noticed")
+  halt(nodes, daemons, 1, 2, 3)
+  check("--yes" in recover(nodes, 1, *source, status=1), "logs are replaced unasked")
+  check("unchanged" in recover(nodes, 1, *source, "--dry-run"), "the dry run says nothing")
+  check("before-recovery-" in recover(nodes, 1, *source, "--yes"), "the old files are not named")
+  check(glob.glob(f"{nodes.data(1)}/before-recovery-*/group-00000001/*.seg"), "the old files are gone")
+  restoring.wipe(nodes, 2)
+  recover(nodes, 2, *source)
+  recover(nodes, 3, *restoring.source(nodes.archive, nodes.early_s), "--yes")
+  nodes.start(1, 2)
+  nodes.leader()
+  time.sleep(3)  # The file's retention would delete most of the log.
+  daemons.start(3, 1, 2)
+  nodes.start(3)
+  wait_locked_out(nodes, 3)
+  halt(nodes, daemons, 3)
+  recover(nodes, 3, *source, "--yes")
+  daemons.start(3)
+  nodes.start(3)
+  nodes.wait_healthy()
+  equal(len(read(nodes, "demo")), 300, "the records of the log whose retention was raised")
+  equal(read(nodes, "orders"), ["early", "late"], "the created log")
+
+
+def test_interrupted(nodes):
+  """A node does not start on a directory that is half replaced, and the same command completes it"""
+  halt(nodes, nodes.daemons, 3)
+  data = nodes.data(3)
+  os.makedirs(f"{data}/recovery-cleared/new")
+  os.mkdir(f"{data}/group-unfinished")
+  for name in ("node", "history", "history-2", "group-00000001"):
+    os.rename(f"{data}/{name}", f"{data}/recovery-cleared/new/{name}")
+  done = subprocess.run([nodes.binary("quorated"), "--config", nodes.config, "--node", "3"], capture_output=True, timeout=60, check=False)
+  check(done.returncode != 0, "the node has started")
+  recover(nodes, 3, "no-such-backup")
+  nodes.start(3)
+  nodes.daemons.start(3)
+  nodes.wait_healthy()
+
+
+def test_two_survivors(nodes):
+  """Survivors exchange their data, and continue with every record that one of them has"""
+  daemons = nodes.daemons
+  halt(nodes, daemons, 1)
+  append(nodes, "orders", "without 1")
+  halt(nodes, daemons, 2)
+  check("node 3 runs" in recover(nodes, 1, "--survivors", "1,2", "--yes", status=1), "a node that runs was given up")
+  halt(nodes, daemons, 3)
+  with nodes.popen("recover", "--node", "1", "--survivors", "1,2", "--yes", stderr=subprocess.PIPE, stdout=subprocess.DEVNULL) as first:
+    said = b"".join(itertools.takewhile(lambda line: b"waiting for node 2" not in line, first.stderr))
+    equal(first.poll(), None, f"the status of node 1's command after {said.decode()}")
+    first.kill()
+  with nodes.popen("recover", "--node", "1", "--survivors", "1,2", "--yes", stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as again:
+    try:
+      recover(nodes, 2, "--survivors", "1,2", "--yes")
+      equal(again.wait(60), 0, "the repeated command")
+    finally:
+      again.kill()
+  nodes.start(1, 2)
+  daemons.start(1, 2)
+  daemons.wait_ready(1, 2)
+  equal(read(nodes, "orders"), ["early", "late", "without 1"], "the created log")
+
+
+def test_old_machine(nodes):
+  """A machine that was given up serves nobody when it returns, and joins again with an empty directory"""
+  nodes.start(3)
+  nodes.daemons.start(3)
+  wait_for(lambda: "serves nobody" in nodes.output(3), 60, "node 3 withdraws")
+  wait_locked_out(nodes, 3)
+  append(nodes, "orders", "recovered")
+  halt(nodes, nodes.daemons, 3)
+  check("is empty" in recover(nodes, 3, "--survivors", "1,2", "--yes"), "node 3 keeps its data")
+  nodes.start(3)
+  nodes.daemons.start(3)
+  nodes.daemons.wait_ready()
+  nodes.quorate("cluster", "rebalance", "--replicas", "3")
+  for log in ("_control", "demo", "orders"):
+    nodes.wait_voter(3, log)
+  nodes.wait_healthy()
+  equal(read(nodes, "orders"), ["early", "late", "without 1", "recovered"], "the created log")
+  nodes.archive.wait_restorable()
+
+
+def test_founded_again():
+  """A machine of an earlier cluster with the same name and addresses does not disturb a new one"""
+  with tap.small_cluster() as nodes:
+    def found(*words):
+      nodes.start()
+      append(nodes, "demo", *words)
+      wait_for(lambda: len({open(f"{nodes.data(node)}/history", "rb").read()[24:] for node in nodes.nodes}) == 1 and
+               open(f"{nodes.data(1)}/history", "rb").read()[32:40] != bytes(8), 60, "the nodes agree on an id")
+    found("old", "older", "oldest")
+    nodes.stop()
+    os.rename(nodes.data(3), nodes.data(3) + ".old")
+    for node in (1, 2):
+      shutil.rmtree(nodes.data(node))
+    found("new")
+    nodes.stop()
+    shutil.rmtree(nodes.data(3))
+    os.rename(nodes.data(3) + ".old", nodes.data(3))
+    nodes.start()
+    wait_locked_out(nodes, 3)
+    append(nodes, "demo", "newer")
+    done = subprocess.run([nodes.binary("quorate"), "--endpoints", nodes.host(1), "--cluster", nodes.name, "read", "demo"], capture_output=True, timeout=120, check=True)
+    equal(done.stdout.split(), [b"new", b"newer"], "the new cluster's log")
+
+
+if __name__ == "__main__":
+  tap.run([test_trial, test_everything_lost, test_interrupted, test_two_survivors, test_old_machine, test_founded_again], production)
