@@ -22,4 +22,9 @@ void wire_put_history(struct qr_writer *writer, const struct wire_history *messa
 QR_MUST_USE enum qr_error wire_get_history(const struct qr_reader *messages,
 					   struct wire_history *ret_message);
 
+struct wire_status_reply;
+
+/** Complete a status with the HISTORY that may follow it, and move past that message. */
+void wire_next_history(struct qr_reader *rest, struct wire_status_reply *status);
+
 #endif

@@ -7,6 +7,7 @@
 #include "consensus/contract/message.h"
 #include "consensus/wire/history.h"
 #include "consensus/wire/message.h"
+#include "consensus/wire/status.h"
 
 #define MISSING_BYTES 16
 #define CLOCK_BYTES 24
@@ -406,4 +407,14 @@ enum qr_error wire_get_history(const struct qr_reader *messages, struct wire_his
 		return QR_MALFORMED;
 	*ret_message = message;
 	return QR_OK;
+}
+
+void wire_next_history(struct qr_reader *rest, struct wire_status_reply *status)
+{
+	struct wire_history message = {0};
+
+	if (wire_get_history(rest, &message) == QR_OK)
+		rest->at = rest->end;
+	status->origin = message.history.origin;
+	status->foreign = message.foreign;
 }

@@ -100,7 +100,10 @@ struct wire_status_reply {
 		qr_ns p50_ns;
 		qr_ns p99_ns;
 	} stages[WIRE_STAGES];
-	uint32_t total; /* groups on this core */
+	/* Both are 0 unless a HISTORY follows the reply. */
+	uint64_t origin;  /* of the node's history */
+	qr_nodes foreign; /* its peers that belong to another history */
+	uint32_t total;	  /* groups on this core */
 	uint32_t first;
 	bool is_health;	       /* it answers HEALTH: no counters, no groups, but `health` */
 	bool has_rows;	       /* `first` asks for them (rows.h), and the reply has the next two */

@@ -911,15 +911,40 @@ such a directory, it names the damaged entry and exits with 1.
 	With *--majority-lost*: if no directory has an intact copy of an entry, end that log before the entry, and abandon the rest. Omit a log
 	that cannot be read at all.
 
+## recover --archive URL | BACKUP... | --survivors NODES
+
+Rebuilds this machine's node after a disaster (_/usr/share/doc/quorate/operations/recovery.md_). Run the same command on each machine, and then start the services in any order.
+The node and its control daemon must be stopped. Their old files move to _before-recovery-TIME_ in the data directory. If the command is interrupted, repeat it.
+
+*--archive*=_URL_, *--archive-key*=_FILE_, *--at*=_TIME_, *--timeline*=_ID_, *--incomplete*, *--cut*=_MODE_
+	As for *quorate-log restore*. The bucket's credentials are those of the control daemon.
+
+*--trial*
+	Make a copy that has its offloaded records on its own disks, and no archive.
+
+*--survivors*=_NODES_
+	The majority is lost: these nodes exchange their data, and become the only voters. On any other node, the command only moves the old files aside.
+
+*--up-to-damage*
+	With *--survivors*: abandon a damaged entry and the later ones of its replica.
+
+*--node*=_N_
+	The node to rebuild. The default is the one that has this machine's address.
+
+*--dry-run*
+	Show what the node would have, and leave it unchanged.
+
+*-y*, *--yes*
+	Do not ask before moving logs aside.
+
 ## restore FILE [FILE...] DIR --node N; restore --check FILE [FILE...]
 
 Runs *quorate-log restore*. It creates the data directory of node _N_ from a backup; *-* is standard input. _DIR_ must be empty or absent.
 No node can open the directory until the command has read and verified the whole backup. If the backup is damaged, the command removes what it wrote.
 With several backups, each group comes from the one that has the most of it.
 
-Restore the same backup on every node, or on enough for an election, before you start any of them. Nodes with empty directories do not vote, so
-one restored node out of three elects no leader. The command prints a fingerprint, which is the same on all nodes that were restored the same way. Do
-not replace a single lost node from a backup. Start it with an empty directory, and the other nodes fill it.
+Restore the same backup on every node, or on enough for an election. The command prints a fingerprint, and nodes with different fingerprints ignore each other.
+So a backup cannot replace a single lost node: start that node with an empty directory, and the other nodes fill it.
 
 *-N*, *--node*=_N_
 	The node that the directory is for. The command omits groups of which this node has no replica.

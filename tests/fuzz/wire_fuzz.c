@@ -4,22 +4,26 @@
  */
 #include "consensus/base/assert.h"
 #include "consensus/base/crc.h"
+#include "consensus/wire/history.h"
 #include "consensus/wire/layout.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/wire/sample.h"
 
 #include <stdlib.h>
 
-/** LAYOUT and DELETED, which fill their datagrams. */
+/** LAYOUT, HISTORY and DELETED, which fill their datagrams. */
 static void check_layout(const struct qr_reader *messages)
 {
 	static uint8_t again[WIRE_DATAGRAM_MAX];
 	struct qr_writer writer = qr_writer_over(again, sizeof(again));
+	struct wire_history history;
 	struct wire_layout layout;
 	qr_group group;
 
 	if (wire_get_layout(messages, &layout) == QR_OK) {
 		wire_put_layout(&writer, &layout);
+	} else if (wire_get_history(messages, &history) == QR_OK) {
+		wire_put_history(&writer, &history);
 	} else if (wire_get_deleted(messages, &group) == QR_OK) {
 		wire_put_deleted(&writer, group);
 	} else {

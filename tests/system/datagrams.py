@@ -159,8 +159,8 @@ def forged_peers(nodes):
         for peer in [node for node in nodes.nodes if node != leader]:
             for counter in range(1, 4):
                 scene.client.send_messages(vote(1000), source=wire.PEER, sender=peer, to=leader,
-                                           incarnation=4242, counter=counter)
-        scene.client.send_messages(vote(1000), source=wire.PEER, sender=9, to=leader)
+                                           incarnation=4242, counter=counter, cluster=wire.link_id(nodes))
+        scene.client.send_messages(vote(1000), source=wire.PEER, sender=9, to=leader, cluster=wire.link_id(nodes))
         scene.client.send_messages(vote(1000))
         scene.expect(not_peer=8)
         sound(nodes)

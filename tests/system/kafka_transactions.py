@@ -21,7 +21,8 @@ from gateways import batch
 from tap import check, equal
 from transactional import INIT, Producer
 
-LOGS = ("plain", "fenced", "late", "input", "crowded", "model:partitions=3", "wide:partitions=140", "crash:partitions=2", "volatile:durability=memory")
+LOGS = ("plain", "fenced", "late", "input", "crowded", "model:partitions=3", "wide:partitions=140", "crash:partitions=2",
+        "restored:partitions=2", "volatile:durability=memory")
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}}
 HOMES, RELAYED_SUBJECT, STEP_LOOK, STEP_COMMIT, COMMITTED, FORGOTTEN = "kafka.transactions", 1, 0, 2, 2, 4
 UNKNOWN_TOPIC, TIMED_OUT, METADATA_TOO_LARGE, LOADING, ILLEGAL_GENERATION, UNKNOWN_MEMBER = 3, 7, 12, 14, 22, 25
@@ -247,4 +248,29 @@ def restarts(site):
   wait_for_data(lambda: producer.fetch_offset("crash", "input") == (0, 3, "note"), 60, "the group's offset")
 
 
-tap.run([commit_and_abort, fencing, rivals, late_requests, offsets, last_place, members, limits, model, abandoned_commit, deserted_init, restarts], running)
+def restored(site):
+  """A producer from before a restore cannot commit a transaction whose first records the restore has lost"""
+  nodes, backup = site.nodes, f"{site.nodes.directory}/backup"
+  producers = [started(site, f"restored {bumping}", bumping) for bumping in (False, True)]
+  nodes.quorate_log("backup", nodes.data(1), "-o", backup)
+  for producer in producers:
+    equal(producer.send("restored", b"lost", 0), 0, "the batch after the backup")
+  for node in nodes.nodes:
+    site.daemons.kill(node)
+  nodes.kill_all()
+  for node in nodes.nodes:
+    nodes.quorate("recover", backup, "--node", str(node), "--yes", "--cut", "partial")
+  nodes.start()
+  site.daemons.start()
+  nodes.wait_healthy()
+  started(site, "waits for the homes")
+  for producer in producers:
+    check(producer.send("restored", b"torn", 1) != 0, "the old producer goes on")
+    equal(patiently(lambda old=producer: old.end(True)), FENCED, "the old producer's commit")
+    heir = started(site, producer.name, producer.bumping)
+    equal((heir.send("restored", b"new", 1), heir.end(True)), (0, 0), "a new producer's transaction")
+  equal(visible(site, "restored", 1), [b"new", b"new"], "the records")
+
+
+tap.run([restored, commit_and_abort, fencing, rivals, late_requests, offsets, last_place, members, limits, model, abandoned_commit, deserted_init,
+         restarts], running)

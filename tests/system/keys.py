@@ -201,7 +201,7 @@ def a_flood_elects_nobody():
         cluster = wire.cluster_id(nodes.name)
         kinds = [luck.randbytes(size) for size in (1, 63, 64, 200, 1400)]
         kinds.append(wire.datagram(cluster, wire.session_open(7, 1)))
-        kinds += [wire.datagram(cluster, wire.message(wire.RAFT, luck.randbytes(80), 1), source=source, sender=source * sender,
+        kinds += [wire.datagram(wire.link_id(nodes), wire.message(wire.RAFT, luck.randbytes(80), 1), source=source, sender=source * sender,
                                 to=before[0], version=version, incarnation=2**32 - 1)
                   for source in (wire.CLIENT, wire.PEER) for sender in nodes.nodes for version in (1, 2)]
         addresses = [address_of(nodes, node) for node in nodes.nodes]

@@ -5,6 +5,7 @@ import contextlib
 import glob
 import itertools
 import os
+import pathlib
 import shutil
 import subprocess
 import time
@@ -13,6 +14,7 @@ import tap  # first: it makes scripts/ importable
 import archiving
 import controld
 import restoring
+import wire
 from cluster import wait_for
 from tap import check, equal
 
@@ -175,8 +177,8 @@ def test_founded_again():
     def found(*words):
       nodes.start()
       append(nodes, "demo", *words)
-      wait_for(lambda: len({open(f"{nodes.data(node)}/history", "rb").read()[24:] for node in nodes.nodes}) == 1 and
-               open(f"{nodes.data(1)}/history", "rb").read()[32:40] != bytes(8), 60, "the nodes agree on an id")
+      wire.link_id(nodes)
+      wait_for(lambda: len({pathlib.Path(nodes.data(node), "history").read_bytes()[24:] for node in nodes.nodes}) == 1, 60, "all nodes have stored the id")
     found("old", "older", "oldest")
     nodes.stop()
     os.rename(nodes.data(3), nodes.data(3) + ".old")

@@ -5,6 +5,7 @@ import ctypes
 import socket
 import struct
 import time
+import time
 
 CLIENT, PEER = 0, 1
 SESSION_OPEN, SESSION_REPLY, CHUNK, CHUNK_REPLY, TAIL, TAIL_REPLY = 18, 19, 20, 21, 24, 25
@@ -40,6 +41,17 @@ def cluster_id(name):
     for byte in name.encode():
         crc = crc >> 8 ^ _CRC64[(crc ^ byte) & 255]
     return crc ^ 2**64 - 1 or 1
+
+
+def link_id(nodes):
+    """What the nodes of a test's cluster put in place of its id, once they have agreed on their history."""
+    for _ in range(600):
+        with open(f"{nodes.data(1)}/history", "rb") as file:
+            origin, drawn = struct.unpack_from("<QQ", file.read(), 24)
+        if drawn:
+            return cluster_id(nodes.name) ^ origin ^ drawn
+        time.sleep(0.1)
+    raise TimeoutError("the nodes agree on no history")
 
 
 def message(kind, body, group=0, flags=0, length=None):
@@ -146,7 +158,7 @@ class Client:
 
     def send_messages(self, *messages, **fields):
         self.counter += 1
-        data = datagram(self.cluster, *messages, **{"counter": self.counter, **fields})
+        data = datagram(fields.pop("cluster", self.cluster), *messages, **{"counter": self.counter, **fields})
         self.send(data)
         return data
 

@@ -313,6 +313,8 @@ static void print_next_steps(const struct recovery *recovery)
 		     recovery->choices->survivors != 0 && !is_survivor(recovery) ? "empty"
 										 : "recovered",
 		     node, node);
+	(void)printf("Offsets and fencing epochs beyond the restored ends will be given out again: "
+		     "reset what other systems have stored of them.\n");
 	if (recovery->choices->survivors != 0) {
 		(void)printf("Once all nodes run, add replicas again: quorate cluster rebalance "
 			     "--replicas 3\n");

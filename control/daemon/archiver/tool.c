@@ -5,8 +5,8 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/base/programs.h"
-#include "control/shared/cluster/target.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/target.h"
 
 #include <errno.h>
 #include <fcntl.h>

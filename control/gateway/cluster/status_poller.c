@@ -3,6 +3,7 @@
  * however many partitions it has. After any change, the poller reads all pages without a pause.
  */
 #include "control/gateway/cluster/status_poller.h"
+#include "control/shared/cluster/history.h"
 
 #include "consensus/wire/rows.h"
 #include "dataplane/client/base/clock.h"
@@ -76,6 +77,7 @@ static bool take_page(struct kafka_node_poll *poll, const struct wire_status_rep
 	poll->core_count = page->cores;
 	poll->due_ns = now_ns + PAUSE_NS;
 	poller->heard |= qr_nodes_of(poll->node);
+	ctl_history_hear(page->origin);
 	if (page->first >= WIRE_REPLICA_ROWS && !page->has_rows) {
 		poll->is_plain = true;
 		return true;

@@ -19,6 +19,7 @@
 #include "control/gateway/server/connection.h"
 #include "control/gateway/server/security/rights.h"
 #include "control/shared/base/clock.h"
+#include "control/shared/cluster/history.h"
 #include "control/shared/kafka/coordinator/positions.h"
 
 #include "dataplane/keys/keys.h"
@@ -42,6 +43,18 @@
 
 /* ---- tokens ---- */
 
+/**
+ * A restore loses records of transactions that their producers believe in. So each restored history
+ * shows the same tokens under other ids, which fences all producers from before.
+ */
+static uint64_t id_mask(void)
+{
+	uint64_t origin = ctl_history_origin();
+	uint64_t top = (uint64_t)1 << (SERIAL_BITS - EPOCH_BITS - 1);
+
+	return origin != 0 ? top | (origin >> 1) % top : 0;
+}
+
 static uint64_t token_of(const struct kafka_producer *producer)
 {
 	uint64_t timeout_ms = (uint64_t)producer->id >> (SERIAL_BITS - EPOCH_BITS);
@@ -49,14 +62,14 @@ static uint64_t token_of(const struct kafka_producer *producer)
 	if (timeout_ms == 0 || timeout_ms > WIRE_OPEN_MAX_MS ||
 	    (uint16_t)producer->epoch >> EPOCH_BITS != 0)
 		return NO_TOKEN;
-	return (uint64_t)producer->id << EPOCH_BITS | (uint16_t)producer->epoch;
+	return ((uint64_t)producer->id ^ id_mask()) << EPOCH_BITS | (uint16_t)producer->epoch;
 }
 
 struct kafka_producer kafka_memo_producer(uint64_t memo)
 {
 	uint64_t token = memo >> ENDING_BITS;
 
-	return (struct kafka_producer){.id = (int64_t)(token >> EPOCH_BITS),
+	return (struct kafka_producer){.id = (int64_t)(token >> EPOCH_BITS ^ id_mask()),
 				       .epoch = (int16_t)(token % (1u << EPOCH_BITS)),
 				       .timeout_ms = (int32_t)(token >> SERIAL_BITS)};
 }
@@ -355,6 +368,8 @@ struct kafka_transaction *kafka_transaction_create(struct kafka_request *request
 		dp_keys_random(&transaction->tag, sizeof(transaction->tag));
 	if (goal != KAFKA_GOAL_INIT && transaction->token == NO_TOKEN)
 		decide(transaction, KAFKA_INVALID_PRODUCER_ID_MAPPING);
+	if (!ctl_history_is_known())
+		decide(transaction, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
 	if (producer->name.size_bytes == 0)
 		decide(transaction, KAFKA_INVALID_REQUEST);
 	/* A subject that has lost the right may still end its transaction. */

@@ -557,7 +557,7 @@ static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
 
 	if (member == NULL || status->node != ask->node || status->first != ask->first)
 		return;
-	member->foreign |= answer->foreign;
+	member->foreign |= status->foreign;
 	if (ask->first >= WIRE_REPLICA_ROWS) {
 		take_rows(ask, member, status);
 		return;

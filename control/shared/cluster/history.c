@@ -11,6 +11,9 @@
 
 static uint64_t tag;
 static _Atomic uint64_t own_origin;
+static _Atomic uint64_t heard_origin;
+static atomic_bool has_heard;
+static atomic_bool has_own;
 static atomic_bool is_trial;
 static atomic_bool is_blank; /* the node began empty, and has met no history yet */
 
@@ -35,6 +38,7 @@ static bool load(char *path)
 	is_trial = (history.flags & QR_HISTORY_TRIAL) != 0;
 	own_origin = history.origin;
 	is_blank = qr_history_is_open(&history) && history.origin == 0;
+	has_own = !is_blank;
 	return true;
 }
 
@@ -47,6 +51,18 @@ void ctl_history_follow(const struct dp_config *config, qr_node node)
 		(void)load(ctl_heap_print(STORE_HISTORY_COPY, config->run_dir, node));
 }
 
+void ctl_history_hear(uint64_t origin)
+{
+	if (origin != 0) /* A full page of a status does not tell. */
+		heard_origin = origin;
+	has_heard = true;
+}
+
+bool ctl_history_is_known(void)
+{
+	return has_own || has_heard;
+}
+
 const uint64_t *ctl_history_tag(void)
 {
 	return &tag;
@@ -54,7 +70,7 @@ const uint64_t *ctl_history_tag(void)
 
 uint64_t ctl_history_origin(void)
 {
-	return own_origin;
+	return has_own ? own_origin : heard_origin;
 }
 
 bool ctl_history_is_trial(void)

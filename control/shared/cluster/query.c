@@ -214,7 +214,6 @@ static bool decode(struct query *query, const struct wire_message *message, stru
 		   uint64_t *ret_request)
 {
 	struct ctl_answer *answer = &query->answer;
-	struct wire_history history;
 
 	if (message->type == WIRE_DESCRIPTION) {
 		answer->type = WIRE_DESCRIBE;
@@ -226,7 +225,7 @@ static bool decode(struct query *query, const struct wire_message *message, stru
 		answer->type = WIRE_STATUS;
 		if (wire_get_status_reply(message, &answer->status) != QR_OK)
 			return false;
-		answer->foreign = wire_get_history(rest, &history) == QR_OK ? history.foreign : 0;
+		wire_next_history(rest, &answer->status);
 		*ret_request = answer->status.request;
 	} else if (message->type == WIRE_TAIL_REPLY) {
 		answer->type = WIRE_TAIL;

@@ -42,7 +42,6 @@ struct ctl_ask {
 /** An answer in the form of the question's type; everything borrows until the taker returns. */
 struct ctl_answer {
 	enum wire_type type;
-	qr_nodes foreign; /* with a status: the node's peers that belong to another history */
 	union {
 		struct wire_description description;
 		struct wire_status_reply status;

@@ -404,6 +404,6 @@ enum qr_error dp_client_described(struct dp_client *client, qr_node from,
 				  const struct wire_message *message, struct qr_reader *rest);
 /** Another message that answers a question, or claims to. */
 enum qr_error dp_client_answered(struct dp_client *client, qr_node from,
-				 const struct wire_message *message);
+				 const struct wire_message *message, struct qr_reader *rest);
 
 #endif

@@ -3,6 +3,7 @@
  * seed or known node, STATUS and UNDECIDED to one core of one node, and the others to a leader.
  * A search for a time (time_search.c) is a question, too.
  */
+#include "consensus/wire/history.h"
 #include "dataplane/client/machine/internal.h"
 
 #define REFUSED_NS 1000000000u /* when a seed has refused, the others have so long */
@@ -460,7 +461,8 @@ static enum qr_error receive_group_reply(struct dp_client *client, qr_node from,
 	return QR_OK;
 }
 
-static enum qr_error receive_status(struct dp_client *client, const struct wire_message *message)
+static enum qr_error receive_status(struct dp_client *client, const struct wire_message *message,
+				    struct qr_reader *rest)
 {
 	struct wire_status_reply *status = &client->answer.status;
 	enum qr_error error = wire_get_status_reply(message, status);
@@ -468,6 +470,7 @@ static enum qr_error receive_status(struct dp_client *client, const struct wire_
 
 	if (error != QR_OK)
 		return error;
+	wire_next_history(rest, status);
 	pending = dp_pending_find(client, WIRE_STATUS, status->request);
 	if (pending == NULL || pending->question.node != status->node)
 		return QR_STALE;
@@ -512,14 +515,14 @@ static enum qr_error receive_undecided(struct dp_client *client, const struct wi
 }
 
 enum qr_error dp_client_answered(struct dp_client *client, qr_node from,
-				 const struct wire_message *message)
+				 const struct wire_message *message, struct qr_reader *rest)
 {
 	client->answer.type = message->type;
 	client->answer.from = from;
 	if (message->type == WIRE_TAIL_REPLY)
 		return receive_tail(client, from, message);
 	if (message->type == WIRE_STATUS_REPLY)
-		return receive_status(client, message);
+		return receive_status(client, message, rest);
 	if (message->type == WIRE_STEP_REPLY)
 		return receive_step(client, from, message);
 	if (message->type == WIRE_UNDECIDED_REPLY)

@@ -171,7 +171,7 @@ void dp_history_put_status(const struct dp_core *core, struct qr_writer *writer)
 {
 	struct wire_history message;
 
-	if (core->history.news.foreign == 0 ||
+	if ((core->history.own.origin == 0 && core->history.news.foreign == 0) ||
 	    qr_writer_left(writer) < WIRE_MESSAGE_HEADER_BYTES + WIRE_HISTORY_BYTES)
 		return;
 	message = describe(core);

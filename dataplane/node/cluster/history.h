@@ -46,7 +46,7 @@ void dp_history_doubt(struct dp_core *core, const struct dp_peer *peer);
 /** Take the messages of an authentic datagram that has WIRE_INTRODUCTION_TAG. */
 void dp_history_receive(struct dp_core *core, const struct dp_peer *peer,
 			const struct qr_reader *messages);
-/** Complete a STATUS_REPLY if a peer is foreign, and the datagram has room. */
+/** Complete a STATUS_REPLY after a restore or beside a foreign peer, if there is room. */
 void dp_history_put_status(const struct dp_core *core, struct qr_writer *writer);
 /** True if the file's retention may be outdated, so that it must delete nothing. */
 bool dp_history_awaits_settings(const struct dp_core *core);

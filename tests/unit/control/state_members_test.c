@@ -384,10 +384,36 @@ static void rebalances_run_side_by_side_and_change_chosen_partitions(void **stat
 	}
 }
 
+static void a_restore_voids_addresses_and_operations_once(void **state)
+{
+	const char *const restore = "'origin':'00000000000000ab'";
+	uint64_t drain;
+
+	(void)state;
+	assert_true(records_apply(&records, "node.advertise",
+				  "'node':2,'host':'10.0.0.2:7100','advertise':'10.9.0.1:7200'")
+			    .accepted);
+	drain = records_apply(&records, "node.drain", "'node':2").offset;
+	assert_true(records_apply(&records, "cluster.restore", "%s", restore).accepted);
+	records_restart(&records);
+	assert_int_equal(ctl_state_origin(records.state), 0xab);
+	assert_int_equal(ctl_state_version(records.state), 7);
+	assert_int_equal(ctl_state_find_operation(records.state, drain)->state,
+			 CTL_OPERATION_FAILED);
+	assert_int_equal(ctl_state_find_node(records.state, 2)->host.port, 0);
+	assert_int_equal(ctl_state_find_node(records.state, 2)->advertise.port, 0);
+
+	assert_true(
+		records_apply(&records, "node.move", "'node':2,'host':'10.0.1.2:7100'").accepted);
+	assert_true(records_apply(&records, "cluster.restore", "%s", restore).accepted);
+	assert_int_equal(ctl_state_find_node(records.state, 2)->host.port, 7100);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(advertised_addresses_last_until_they_are_withdrawn),
+		TEST(a_restore_voids_addresses_and_operations_once),
 		TEST(released_numbers_are_reused_in_turn),
 		TEST(only_a_later_holder_is_adopted),
 		TEST(a_node_comes_moves_and_leaves_for_good),

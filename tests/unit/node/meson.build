@@ -27,6 +27,7 @@ unit_tests += {
   'node/forget': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/founding': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/guard': {'deps': [qr_node_dep], 'sources': node_door, 'gate': true},
+  'node/history': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/hostile': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/install': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/layout': {'deps': [qr_node_dep], 'sources': node_rig},
