@@ -32,7 +32,7 @@ uint32_t qr_crc32c_around(const void *data, size_t size_bytes, size_t crc_at)
 }
 
 /* A CRC is linear: running its register backwards turns the difference into the wrong bits. */
-bool qr_crc32c_is_byte_error(uint32_t difference, size_t size_bytes)
+uint8_t qr_crc32c_byte_error(uint32_t difference, size_t size_bytes)
 {
 	const uint32_t polynomial = 0x82f63b78u;
 
@@ -40,9 +40,9 @@ bool qr_crc32c_is_byte_error(uint32_t difference, size_t size_bytes)
 		for (unsigned bit = 0; bit < CHAR_BIT; bit++)
 			difference = difference << 1 ^ (difference >> 31) * (polynomial << 1 | 1);
 		if (difference <= UINT8_MAX)
-			return true;
+			return (uint8_t)difference;
 	}
-	return false;
+	return 0;
 }
 
 uint64_t qr_crc64(uint64_t seed, const void *data, size_t size_bytes)

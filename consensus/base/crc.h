@@ -11,8 +11,11 @@
 uint32_t qr_crc32c(uint32_t seed, const void *data, size_t size_bytes);
 /** Of bytes that hold it themselves, at `crc_at`: those four count as zero. */
 uint32_t qr_crc32c_around(const void *data, size_t size_bytes, size_t crc_at);
-/** True if one wrong byte among `size_bytes` can change their CRC32C by `difference`, an XOR. */
-bool qr_crc32c_is_byte_error(uint32_t difference, size_t size_bytes);
+/**
+ * The wrong bits of one byte among `size_bytes` that would change their CRC32C by `difference`, an
+ * XOR. Returns 0 if no single byte explains the difference.
+ */
+uint8_t qr_crc32c_byte_error(uint32_t difference, size_t size_bytes);
 uint64_t qr_crc64(uint64_t seed, const void *data, size_t size_bytes);
 
 #endif

@@ -144,6 +144,8 @@ void store_origin_restore(struct store_log *log);
 void store_reuse_forbid(struct store_log *log, qr_block end);
 /** Called for every entry that joins the log, while it is in the window. */
 void store_reuse_examine(struct store_log *log, const struct store_entry *entry);
+/** True if unused blocks may hold old content instead of zeros. */
+bool store_reuse_has_begun(const struct store_log *log);
 /** Whether the file of an expired segment may keep its content when it is reused. */
 bool store_reuse_keeps(const struct store_log *log, uint64_t segment);
 /** How many blocks recovery must zero, from this block after the end of the log on. */
@@ -157,7 +159,9 @@ struct store_tail {
 	bool has_bad_header;	 /* the next entry's header may have been written, and damaged */
 	uint32_t unknown_blocks; /* used blocks from that header on; each may be an entry */
 	bool is_torn;		 /* the next entry was never durable */
+	bool is_damaged;	 /* no torn write explains one of these entries */
 	qr_index commit;	 /* the highest commit index in the tail's headers */
+	enum store_tail_verdict verdict; /* of the whole tail, once it is examined */
 };
 
 /** True if the tail so far proves that the missing entry was durable here. */
@@ -223,8 +227,10 @@ struct store_recovery {
 	struct store_recovery_read reads[STORE_RECOVERY_AHEAD_MAX + 1];
 	struct store_unpack unpack;
 	bool unpack_inflight;
-	qr_block unpack_next; /* no frame is looked for again below this block */
-	qr_block framed_end;  /* a frame proves that the log was settled up to here */
+	qr_block unpack_next;	  /* no frame is looked for again below this block */
+	qr_block framed_end;	  /* a frame proves that the log was settled up to here */
+	qr_block bad_frame;	  /* the span of the latest damaged frame, */
+	qr_index bad_frame_index; /* and the entry that was sought there; 0: none */
 	struct store_tail tail;
 	qr_nodes voters; /* after the last entry; 0: those of the slots */
 	struct store_damage damage;

@@ -98,11 +98,15 @@ static enum qr_error miss(struct store_log *log, enum qr_error error)
 void store_recovery_note_damage(struct store_log *log, qr_block block, enum qr_error reason)
 {
 	uint32_t segment_blocks = log->parameters.geometry.segment_blocks;
+	bool is_frame = log->recovery.bad_frame_index == log->last.index + 1;
 
+	if (is_frame)
+		block = log->recovery.bad_frame;
 	log->recovery.damage = (struct store_damage){
 		.index = log->last.index + 1,
 		.segment = block / segment_blocks,
 		.offset_bytes = block % segment_blocks * QR_BLOCK_BYTES,
+		.is_frame = is_frame,
 		.reason = reason,
 	};
 }

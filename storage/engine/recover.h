@@ -93,10 +93,19 @@ struct store_damage {
 	qr_index index; /* the first entry that is missing */
 	uint64_t segment;
 	uint64_t offset_bytes;
+	bool is_frame; /* the offset is that of a damaged frame, in the segment's file of frames */
 	enum qr_error reason;
 };
 struct store_damage store_log_damage(const struct store_log *log);
 /** While a torn tail is being zeroed: how many blocks behind the last entry still are to be. */
 uint32_t store_log_torn_blocks(const struct store_log *log);
+
+/** What recovery has found after the last valid entry. */
+enum store_tail_verdict {
+	STORE_TAIL_TORN,    /* nothing, or writes that were never acknowledged */
+	STORE_TAIL_SUSPECT, /* a torn write or damage: both would look like this */
+	STORE_TAIL_DAMAGED, /* no torn write explains it */
+};
+enum store_tail_verdict store_log_tail_verdict(const struct store_log *log);
 
 #endif

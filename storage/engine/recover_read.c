@@ -3,6 +3,7 @@
  */
 #include "consensus/base/assert.h"
 #include "storage/engine/internal.h"
+#include "storage/format/zero.h"
 
 #include <string.h>
 
@@ -79,13 +80,28 @@ bool store_recovery_unpack(struct store_log *log, qr_block block)
 	return true;
 }
 
+static bool is_bad_header(const uint8_t *bytes)
+{
+	struct store_frame frame;
+
+	return !store_is_zero(bytes, STORE_FRAME_HEADER_BYTES) &&
+	       store_frame_decode(bytes, &frame) != QR_OK;
+}
+
 static void complete_unpack(struct store_log *log, enum qr_error result)
 {
 	struct store_recovery *recovery = &log->recovery;
 	const struct store_frame *frame = &recovery->unpack.frame;
+	enum qr_error error = store_unpack_complete(log, &recovery->unpack, result);
 
 	recovery->unpack_inflight = false;
-	if (store_unpack_complete(log, &recovery->unpack, result) == QR_NOT_FOUND)
+	if (error == QR_NOT_FOUND ? result == QR_OK && is_bad_header(recovery->unpack.scratch)
+				  : error != QR_OK && error != QR_AGAIN) {
+		recovery->bad_frame =
+			store_span_of(log->stride_blocks, recovery->unpack.block).first;
+		recovery->bad_frame_index = log->last.index + 1;
+	}
+	if (error == QR_NOT_FOUND)
 		return;
 	recovery->framed_end = frame->block + frame->blocks;
 	log->intact = recovery->read_again = log->last.block;

@@ -9,6 +9,10 @@
  * Of old content, only headers are recognizable. A sector that the device has acknowledged, and
  * then reset to zeros or to its old content, passes for unwritten. So an entry that a later header
  * names as committed is in doubt in any case.
+ *
+ * A sole voter has nobody to ask. It waits for an operator if no torn write explains the tail. In a
+ * reused file, most torn writes cannot be recognized, so there only a flipped bit or a damaged
+ * header makes it wait.
  */
 #include "consensus/base/crc.h"
 #include "storage/engine/internal.h"
@@ -33,21 +37,32 @@ static bool is_unwritten(const struct store_log *log, const uint8_t *sector)
 		old.block < store_segment_block(log, log->segments.first));
 }
 
-static bool is_torn(const struct store_log *log, const uint8_t *bytes,
-		    const struct store_entry *entry)
+static bool has_unwritten_sector(const struct store_log *log, const uint8_t *bytes,
+				 const struct store_entry *entry)
 {
-	uint32_t crc = qr_crc32c(0, bytes + STORE_ENTRY_HEADER_BYTES, entry->payload_bytes);
-
-	if (crc == entry->payload_crc)
-		return false;
 	for (uint32_t at = SECTOR_BYTES; at < store_entry_bytes(entry); at += SECTOR_BYTES) {
-		/* Records may hold zeros too, so prefer rot if it explains the checksum. */
-		if (is_unwritten(log, bytes + at)) {
-			return !qr_crc32c_is_byte_error(crc ^ entry->payload_crc,
-							entry->payload_bytes);
-		}
+		if (is_unwritten(log, bytes + at))
+			return true;
 	}
 	return false;
+}
+
+/** Judge an entry of the tail that has a valid header. A valid entry is only suspect. */
+static enum store_tail_verdict judge(const struct store_log *log, const uint8_t *bytes,
+				     const struct store_entry *entry)
+{
+	uint32_t difference = entry->payload_crc ^
+			      qr_crc32c(0, bytes + STORE_ENTRY_HEADER_BYTES, entry->payload_bytes);
+	uint8_t wrong_bits = qr_crc32c_byte_error(difference, entry->payload_bytes);
+	bool is_invalid = difference != 0 || entry->index == log->last.index + 1;
+
+	/* A torn entry of 1 MiB passes for one wrong bit in 0.2 % of cases, for one byte in 6 %. */
+	if (__builtin_popcount(wrong_bits) == 1)
+		return STORE_TAIL_DAMAGED;
+	/* Records may hold zeros too, so prefer rot if it explains the checksum. */
+	if (difference != 0 && has_unwritten_sector(log, bytes, entry))
+		return wrong_bits == 0 ? STORE_TAIL_TORN : STORE_TAIL_SUSPECT;
+	return is_invalid && !store_reuse_has_begun(log) ? STORE_TAIL_DAMAGED : STORE_TAIL_SUSPECT;
 }
 
 /*
@@ -59,6 +74,33 @@ static bool is_adopted(const struct store_log *log, const struct store_entry *en
 	const struct store_slot *slot = &log->slots.current;
 
 	return slot->state.vote == slot->node && entry->term < slot->state.term;
+}
+
+/** The block begins with no header of a later entry. */
+static void examine_other(struct store_log *log, const uint8_t *bytes, qr_block block)
+{
+	struct store_tail *tail = &log->recovery.tail;
+	bool is_used = store_reuse_remains(log, bytes, block) != 0;
+
+	if ((block == tail->next || block == store_stride_end(log, tail->next)) &&
+	    !is_unwritten(log, bytes)) {
+		tail->has_bad_header = true;
+		tail->is_damaged |= is_used;
+	}
+	tail->unknown_blocks += tail->has_bad_header && is_used;
+}
+
+static void examine_entry(struct store_log *log, const uint8_t *bytes,
+			  const struct store_entry *entry)
+{
+	struct store_tail *tail = &log->recovery.tail;
+	enum store_tail_verdict verdict = judge(log, bytes, entry);
+
+	*tail = (struct store_tail){.index = entry->index - (verdict == STORE_TAIL_TORN),
+				    .next = entry->block + entry->blocks,
+				    .is_torn = verdict == STORE_TAIL_TORN,
+				    .is_damaged = tail->is_damaged || verdict == STORE_TAIL_DAMAGED,
+				    .commit = tail->commit};
 }
 
 void store_tail_examine(struct store_log *log, const uint8_t *bytes, qr_block block)
@@ -76,20 +118,11 @@ void store_tail_examine(struct store_log *log, const uint8_t *bytes, qr_block bl
 	if (tail->is_torn)
 		return;
 	if (!is_header) {
-		if (block == tail->next || block == store_stride_end(log, tail->next))
-			tail->has_bad_header = tail->has_bad_header || !is_unwritten(log, bytes);
-		if (tail->has_bad_header && store_reuse_remains(log, bytes, block) != 0)
-			tail->unknown_blocks++;
+		examine_other(log, bytes, block);
 	} else if (entry.index > tail->index + 1 && !tail->has_bad_header) {
 		tail->is_torn = true; /* an earlier header was never written */
-	} else if (is_torn(log, bytes, &entry)) {
-		*tail = (struct store_tail){.index = entry.index - 1,
-					    .next = block + entry.blocks,
-					    .is_torn = true,
-					    .commit = tail->commit};
 	} else {
-		*tail = (struct store_tail){
-			.index = entry.index, .next = block + entry.blocks, .commit = tail->commit};
+		examine_entry(log, bytes, &entry);
 	}
 }
 
@@ -98,26 +131,41 @@ void store_recover_set_voters(struct store_log *log, qr_nodes voters)
 	log->recovery.voters = voters;
 }
 
-/* A sole voter commits only what is durable on its own disk. */
-bool store_tail_is_damage(const struct store_log *log)
+static bool is_sole_voter(const struct store_log *log)
 {
 	const struct store_slot *slot = &log->slots.current;
 	qr_nodes founders = slot->configuration.voters | slot->configuration.voters_outgoing;
 	qr_nodes voters = log->recovery.voters != 0 ? log->recovery.voters : founders;
 
+	return voters == qr_nodes_of(slot->node);
+}
+
+/* A sole voter commits only what is durable on its own disk. */
+bool store_tail_is_damage(const struct store_log *log)
+{
+	const struct store_slot *slot = &log->slots.current;
+
 	return log->recovery.tail.commit > log->last.index && !slot->lazy && !slot->state.amnesia &&
-	       slot->state.vote == slot->node && voters == qr_nodes_of(slot->node);
+	       slot->state.vote == slot->node && is_sole_voter(log);
 }
 
 void store_tail_record_doubt(struct store_log *log)
 {
-	const struct store_tail *tail = &log->recovery.tail;
+	struct store_tail *tail = &log->recovery.tail;
 	qr_index index = tail->index + tail->unknown_blocks;
 
 	if (index < tail->commit)
 		index = tail->commit;
 	if (index <= log->last.index || log->slots.current.lazy)
 		return;
+	tail->verdict = tail->is_damaged ? STORE_TAIL_DAMAGED : STORE_TAIL_SUSPECT;
+	if (tail->is_damaged && is_sole_voter(log))
+		index = QR_INDEX_UNKNOWN;
 	store_slot_doubt_tail(&log->slots.current, index);
 	log->slots.dirty = true;
+}
+
+enum store_tail_verdict store_log_tail_verdict(const struct store_log *log)
+{
+	return log->recovery.tail.verdict;
 }

@@ -38,6 +38,11 @@ static bool allows_old_content(const struct store_log *log)
 	return log->hashed_from != 0 && log->hashed_from <= log->slots.current.settled.index;
 }
 
+bool store_reuse_has_begun(const struct store_log *log)
+{
+	return log->segments.first != 0 && allows_old_content(log);
+}
+
 void store_reuse_forbid(struct store_log *log, qr_block end)
 {
 	uint32_t segment_blocks = log->parameters.geometry.segment_blocks;
@@ -75,7 +80,7 @@ uint32_t store_reuse_remains(const struct store_log *log, const uint8_t *bytes, 
 	struct store_entry entry;
 	enum qr_error error;
 
-	if (log->segments.first == 0 || !allows_old_content(log))
+	if (!store_reuse_has_begun(log))
 		return store_is_zero(bytes, QR_BLOCK_BYTES) ? 0 : 1;
 	error = store_entry_decode(bytes, &entry);
 	if (!is_sound(error)) {

@@ -49,6 +49,8 @@ static void add_counts(struct judge_counts *to, const struct judge_counts *from)
 	to->logs += from->logs;
 	to->restored += from->restored;
 	to->packed += from->packed;
+	to->suspect += from->suspect;
+	to->damaged += from->damaged;
 	to->trimmed += from->trimmed;
 	to->exchanged += from->exchanged;
 	to->replayed += from->replayed;

@@ -145,6 +145,8 @@ static bool check_log(struct judge *judge, qr_node node, qr_group group,
 	judge->counts.logs++;
 	judge->counts.restored += revived->base != 0;
 	judge->counts.packed += revived->packed;
+	judge->counts.suspect += revived->tail == STORE_TAIL_SUSPECT;
+	judge->counts.damaged += revived->tail == STORE_TAIL_DAMAGED;
 	judge->counts.trimmed += revived->trimmed;
 	judge->counts.exchanged += log->named != TRUTH_NONE || log->given.serial != 0;
 	judge->counts.entries += revived->last;

@@ -32,6 +32,8 @@ struct judge_counts {
 	uint64_t logs;	    /* of one group of one node */
 	uint64_t restored;  /* of these, from a snapshot */
 	uint64_t packed;    /* with frames */
+	uint64_t suspect;   /* with a tail that may be torn or damaged */
+	uint64_t damaged;   /* with a tail for which a single node would wait */
 	uint64_t trimmed;   /* and without their first segments */
 	uint64_t exchanged; /* and cut while a peer's snapshot took their place */
 	uint64_t replayed;  /* records of journals */

@@ -247,6 +247,8 @@ static int check(const struct arguments *arguments)
 	       counts->images, counts->disks, counts->again, counts->folders, counts->logs,
 	       counts->restored, counts->trimmed, counts->exchanged);
 	printf("%" PRIu64 " logs had frames\n", counts->packed);
+	printf("%" PRIu64 " torn tails were suspect, %" PRIu64 " passed for damage\n",
+	       counts->suspect, counts->damaged);
 	printf("%" PRIu64 " records replayed from journals\n", counts->replayed);
 	printf("%" PRIu64 " entries compared, answered records looked for %" PRIu64 " times\n",
 	       counts->entries, counts->promises);

@@ -222,6 +222,7 @@ static bool ask(struct revive *revive, qr_group group, struct revived *revived)
 		return false;
 	error = store_recover_next(revive->log, &found);
 	revived->result = error;
+	revived->tail = store_log_tail_verdict(revive->log);
 	if (error == QR_OK)
 		note_entry(revive, revived, &found);
 	if (error == QR_OK || error == QR_NOT_FOUND)

@@ -18,8 +18,9 @@
 struct revived {
 	enum qr_error result; /* QR_NOT_FOUND: the log is open; QR_AGAIN: power was cut before */
 	struct store_damage damage;
-	bool invented;	   /* it gave an entry that was not written there, or not like that */
-	bool packed;	   /* it has frames */
+	bool invented; /* it gave an entry that was not written there, or not like that */
+	bool packed;   /* it has frames */
+	enum store_tail_verdict tail;
 	bool trimmed;	   /* its first segments are gone */
 	bool remains;	   /* it opened the log, and a valid entry lies behind its end */
 	qr_index base;	   /* of the snapshot that it began with; 0: with none */

@@ -64,11 +64,17 @@ def backup(nodes):
 
 
 def restart(nodes):
-  """after kill -9, the tools and clients read the original entries"""
+  """after kill -9, the tools and clients read the original entries, and verify names a damaged frame"""
   nodes.kill_all()
   nodes.quorate_log("verify", nodes.data(1))
   nodes.quorate_log("diff", nodes.data(1) + ".plain", nodes.data(1))
   check(len(nodes.quorate_log("dump", nodes.data(1), "--group", "1").splitlines()) > RECORDS, "dump leaves entries out")
+  frames = path_of(nodes, 1, f"{1:016x}.pack")
+  sound = pread(frames, 0, BLOCK)
+  for at in 0, 200:  # the frame's header, and its body
+    pwrite(frames, 0, sound[:at] + bytes([sound[at] ^ 1]) + sound[at + 1:])
+    check("a frame in the .pack file of segment 1, byte 0" in (said := nodes.quorate_log("verify", nodes.data(1), status=1)), said)
+  pwrite(frames, 0, sound)
   start(nodes)
   check(nodes.quorate("read", "demo").stdout == LINES, "the records differ")
 

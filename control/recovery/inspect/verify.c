@@ -10,6 +10,7 @@ struct verdict {
 	struct store_damage damage;
 	struct tool_replica replica; /* closed; its numbers */
 	uint64_t records;
+	enum store_tail_verdict tail;
 	struct tool_snapshots snapshots;
 	struct store_problem problem;
 };
@@ -34,13 +35,25 @@ static void examine_files(const struct tool_directory *directory, struct verdict
 		verdict->error = error;
 		verdict->damage = store_log_damage(replica->log);
 		(void)snprintf(verdict->problem.text, sizeof(verdict->problem.text),
-			       "entry %llu, segment %llu, byte %llu: %s",
+			       "entry %llu, %s %llu, byte %llu: %s",
 			       (unsigned long long)verdict->damage.index,
+			       verdict->damage.is_frame ? "a frame in the .pack file of segment"
+							: "segment",
 			       (unsigned long long)verdict->damage.segment,
 			       (unsigned long long)verdict->damage.offset_bytes,
 			       qr_error_text(verdict->damage.reason == QR_NOT_FOUND
 						     ? QR_CORRUPT
 						     : verdict->damage.reason));
+	}
+	verdict->tail = store_log_tail_verdict(replica->log);
+	if (verdict->error == QR_OK && verdict->tail == STORE_TAIL_DAMAGED) {
+		verdict->error = QR_CORRUPT;
+		(void)snprintf(
+			verdict->problem.text, sizeof(verdict->problem.text),
+			"the end of the log, from entry %llu (record %llu) on, is damaged and "
+			"may have been acknowledged; a restart cuts it off",
+			(unsigned long long)replica->last.index + 1,
+			(unsigned long long)replica->last.offset);
 	}
 	tool_snapshots_examine(replica, directory->identity.cluster, &verdict->snapshots);
 	if (verdict->error == QR_OK && verdict->snapshots.error != QR_OK) {
@@ -57,8 +70,8 @@ static void examine(const struct tool_directory *directory, struct verdict *verd
 	    verdict->replica.slot.state.doubt.index != QR_INDEX_UNKNOWN)
 		return;
 	verdict->error = QR_CORRUPT;
-	verdict->problem =
-		(struct store_problem){"the journal may have lost records of this group"};
+	verdict->problem = (struct store_problem){
+		"the journal may have lost records of this group, or its damaged end was cut off"};
 }
 
 /** The first entry that is there; of an empty log that which would be next. */
@@ -117,6 +130,9 @@ static void print_text(const struct verdict *verdict)
 	(void)printf(": ");
 	if (verdict->error != QR_OK) {
 		(void)printf("DAMAGED: %s\n", verdict->problem.text);
+	} else if (verdict->tail == STORE_TAIL_SUSPECT) {
+		(void)printf("sound; a tail of %u blocks, torn or damaged, which a restart cuts\n",
+			     replica->torn_blocks);
 	} else if (replica->torn_blocks > 0) {
 		(void)printf("sound; a torn tail of %u blocks, which a restart cuts\n",
 			     replica->torn_blocks);
@@ -185,7 +201,8 @@ int tool_verify(const struct tool_options *options)
 	if (status != TOOL_OK && !options->json) {
 		(void)printf(
 			"If no other replica has a sound copy, 'quorate backup --majority-lost "
-			"--up-to-damage' saves what is left: see " QUORATE_DOCDIR
+			"--up-to-damage' saves what is left. After a damaged end or journal, start "
+			"the node and run 'quorate log continue': see " QUORATE_DOCDIR
 			"/operations/recovery.md\n");
 	}
 	if (first && options->group_given) {

@@ -539,6 +539,29 @@ static void crash_images_over_old_and_crafted_content(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void old_payload_is_only_suspect_and_a_flipped_bit_is_damage(void **state)
+{
+	uint8_t *block;
+
+	(void)state;
+	append_upto(8 * SEGMENT, ONE_BLOCK);
+	block = disk_block(&rig.disk, 8 * SEGMENT);
+	for (unsigned rots = 0; rots <= 1; rots++) {
+		assert_int_equal(rig_append(&rig, TWO_BLOCKS), QR_OK);
+		rig_drain(&rig);
+		if (rots) {
+			block[512] ^= 1;
+		} else {
+			memset(block + 512, 'o', 512);
+		}
+		assert_int_equal(rig_open(&rig), QR_NOT_FOUND);
+		assert_int_equal(store_log_tail_verdict(rig.log),
+				 rots ? STORE_TAIL_DAMAGED : STORE_TAIL_SUSPECT);
+		store_release(rig.log, store_log_last(rig.log));
+		rig_drain(&rig);
+	}
+}
+
 static void an_old_header_proves_a_tear_and_a_flipped_bit_does_not(void **state)
 {
 	uint8_t old[QR_BLOCK_BYTES];
@@ -569,6 +592,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(old_entries_stay_and_are_no_torn_tail),
+		TEST(old_payload_is_only_suspect_and_a_flipped_bit_is_damage),
 		TEST(a_log_that_erases_keeps_no_old_content),
 		TEST(old_content_stays_only_after_the_switch_is_settled),
 		TEST(a_switch_lasts_until_it_is_cut_off),

@@ -70,6 +70,8 @@ static void any_flipped_bit_puts_all_durable_entries_in_doubt(void **state)
 			assert_in_range(reopen(), ENTRIES,
 					victim == ENTRIES ? ENTRIES + 3 : ENTRIES);
 			assert_int_equal(store_log_last(rig.log), victim - 1);
+			assert_int_equal(store_log_tail_verdict(rig.log),
+					 start == 0 ? STORE_TAIL_DAMAGED : STORE_TAIL_TORN);
 		}
 		rig_fini(&rig);
 	}
