@@ -28,6 +28,11 @@ enum qr_event_kind {
 	 * truncates this log. That lets a replica with a shorter log win.
 	 */
 	QR_EVENT_ABSTAIN,
+	/*
+	 * An operator gives up the entries that only `nodes` may have, so a replica in doubt stops
+	 * waiting for them. A sole voter that has lost entries or its hard state names itself.
+	 */
+	QR_EVENT_GIVE_UP,
 };
 
 struct qr_event {
@@ -46,6 +51,7 @@ struct qr_event {
 		uint64_t state_generation;
 		uint64_t context;
 		qr_node peer;
+		qr_nodes nodes;
 		qr_ns until_ns;
 	};
 };

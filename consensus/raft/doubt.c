@@ -23,8 +23,12 @@
  *
  * The lost entries may have changed the members, so the voters are those of the highest log.
  *
- * No power cut leaves a bound of QR_INDEX_UNKNOWN. A sole voter with that bound would reuse
+ * Only damage leaves a bound of QR_INDEX_UNKNOWN. A sole voter with that bound would reuse
  * acknowledged offsets, so it waits for an operator.
+ *
+ * An operator may give up the logs of absent voters, and rule 3 then holds without them. That can
+ * lose committed entries. A voter that returns with such entries accepts nothing after them, and
+ * acknowledges nothing (accept.c).
  *
  * Candidates need not know of any of this, so the rules hold beside older releases. A crash keeps
  * the bound, and the replica asks again.
@@ -143,7 +147,7 @@ static bool are_enough(const struct raft_group *group, qr_nodes answered)
 	if (qr_configuration_is_waiting(configuration))
 		return false;
 	return !qr_configuration_can_commit(configuration, ~intact) ||
-	       (other_voters(group) & ~answered) == 0;
+	       (other_voters(group) & ~answered & ~group->doubt.given_up) == 0;
 }
 
 /* A new term deposes the leader. That is needed only if its release does not know rule 1. */
@@ -162,8 +166,9 @@ qr_nodes raft_doubt_tick(struct raft_group *group, struct qr_effects *effects)
 	/* If this log is far behind, only a candidate may know today's voters. */
 	qr_nodes asked = other_voters(group) | doubt->candidate;
 
-	doubt->awaits = other_voters(group) & ~survey->answered;
-	if (other_voters(group) == 0 && group->state.doubt.index == QR_INDEX_UNKNOWN) {
+	doubt->awaits = other_voters(group) & ~survey->answered & ~doubt->given_up;
+	if (other_voters(group) == 0 && group->state.doubt.index == QR_INDEX_UNKNOWN &&
+	    !qr_nodes_has(doubt->given_up, group->parameters.self)) {
 		doubt->awaits = qr_nodes_of(group->parameters.self);
 	} else if (are_enough(group, survey->fenced)) {
 		lower_bound(group, survey->bound, effects);
@@ -176,6 +181,20 @@ qr_nodes raft_doubt_tick(struct raft_group *group, struct qr_effects *effects)
 			.ends_ns = group->now_ns + 2 * group->parameters.election_timeout_ns};
 	}
 	return raft_is_in_doubt(group) ? asked & ~survey->fenced : 0;
+}
+
+/* GIVE_UP. The next tick acts on it. After a crash, the operator may have to repeat it. */
+void raft_doubt_give_up(struct raft_group *group, qr_nodes nodes, struct qr_effects *effects)
+{
+	qr_nodes self = qr_nodes_of(group->parameters.self);
+
+	if (raft_is_in_doubt(group)) {
+		group->doubt.given_up |= nodes & group->doubt.awaits;
+		group->doubt.awaits &= ~nodes;
+	} else if (group->state.amnesia && nodes == self && group->configuration.voters == self &&
+		   group->configuration.voters_outgoing == 0) {
+		raft_role_remember(group, effects);
+	}
 }
 
 /* After every step in doubt. */

@@ -112,6 +112,7 @@ void raft_doubt_tell(const struct raft_group *group, struct qr_message *reply);
 void raft_doubt_reply(struct raft_group *group, const struct qr_message *reply,
 		      struct qr_effects *effects);
 qr_nodes raft_doubt_tick(struct raft_group *group, struct qr_effects *effects);
+void raft_doubt_give_up(struct raft_group *group, qr_nodes nodes, struct qr_effects *effects);
 void raft_doubt_try(struct raft_group *group, struct qr_effects *effects);
 
 static inline bool raft_is_in_doubt(const struct raft_group *group)

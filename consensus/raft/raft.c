@@ -289,6 +289,9 @@ void raft_step(struct raft_group *group, const struct qr_event *event, struct qr
 	case QR_EVENT_ABSTAIN:
 		raft_vote_abstain(group, event->until_ns, effects);
 		break;
+	case QR_EVENT_GIVE_UP:
+		raft_doubt_give_up(group, event->nodes, effects);
+		break;
 	case QR_EVENT_STORAGE_FAILED:
 		raft_role_fail(group, effects);
 		break;

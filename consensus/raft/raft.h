@@ -59,6 +59,7 @@ struct raft_doubt {
 	struct raft_survey survey;
 	qr_nodes candidate; /* the last node that asked for a vote */
 	qr_nodes awaits;    /* the voters that had not answered at the last tick */
+	qr_nodes given_up;  /* the voters whose logs an operator has given up */
 };
 
 struct raft_read {

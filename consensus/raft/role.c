@@ -174,8 +174,9 @@ void raft_role_record_vote(struct raft_group *group, qr_node candidate, struct q
  */
 void raft_role_remember(struct raft_group *group, struct qr_effects *effects)
 {
-	QR_ASSERT(group->role == QR_ROLE_FOLLOWER && group->leader != 0);
-	QR_ASSERT(group->state.amnesia);
+	QR_ASSERT(group->role == QR_ROLE_FOLLOWER && group->state.amnesia);
+	QR_ASSERT(group->leader != 0 ||
+		  group->configuration.voters == qr_nodes_of(group->parameters.self));
 	group->state.amnesia = false;
 	group->state.life = group->recall_round;
 	save_state(group, group->state.term, group->leader, effects);

@@ -49,8 +49,12 @@ struct wire_health_peer {
 
 struct wire_health_group {
 	qr_group group;
-	uint8_t stage;		  /* enum wire_health_stage */
-	qr_nodes waits_for;	  /* nodes that have to answer before the stage ends */
+	uint8_t stage; /* enum wire_health_stage */
+	/*
+	 * The nodes that have to answer before the stage ends. A replica that names itself waits
+	 * for an operator: a leader for a transaction's verdict, any other after damage.
+	 */
+	qr_nodes waits_for;
 	qr_nodes diverged;	  /* members whose log is known to differ from this one */
 	qr_index differs_index;	  /* the first entry known to differ; 0: none */
 	qr_offset differs_offset; /* the first record of it */

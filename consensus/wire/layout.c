@@ -1,5 +1,5 @@
 /*
- * LAYOUT and DELETED. Owns no state. The byte tables are in docs/formats/wire.md.
+ * LAYOUT, DELETED and CLOSED. Owns no state. The byte tables are in docs/formats/wire.md.
  */
 #include "consensus/wire/layout.h"
 
@@ -52,16 +52,31 @@ void wire_put_deleted(struct qr_writer *writer, qr_group group)
 			 0);
 }
 
-enum qr_error wire_get_deleted(const struct qr_reader *messages, qr_group *ret_group)
+void wire_put_closed(struct qr_writer *writer, qr_group group)
+{
+	wire_message_end(writer, wire_message_begin(writer, (enum wire_type)WIRE_CLOSED, group), 0);
+}
+
+static enum qr_error get_empty(const struct qr_reader *messages, uint8_t type, qr_group *ret_group)
 {
 	struct qr_reader reader = *messages;
 	qr_group group;
 
-	if (!wire_enter_last(&reader, WIRE_DELETED, &group))
+	if (!wire_enter_last(&reader, type, &group))
 		return QR_NOT_FOUND;
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 
 	*ret_group = group;
 	return QR_OK;
+}
+
+enum qr_error wire_get_deleted(const struct qr_reader *messages, qr_group *ret_group)
+{
+	return get_empty(messages, WIRE_DELETED, ret_group);
+}
+
+enum qr_error wire_get_closed(const struct qr_reader *messages, qr_group *ret_group)
+{
+	return get_empty(messages, WIRE_CLOSED, ret_group);
 }

@@ -51,4 +51,16 @@ void wire_put_deleted(struct qr_writer *writer, qr_group group);
 /** As wire_get_layout. */
 QR_MUST_USE enum qr_error wire_get_deleted(const struct qr_reader *messages, qr_group *ret_group);
 
+/*
+ * ---- CLOSED: from a node to a client ----
+ *
+ * Answers a transaction's probe of a deleted partition, if the node has seen the close entry
+ * committed. That proves that the partition ended without parts, which DELETED does not.
+ */
+#define WIRE_CLOSED 52
+
+void wire_put_closed(struct qr_writer *writer, qr_group group);
+/** As wire_get_layout. */
+QR_MUST_USE enum qr_error wire_get_closed(const struct qr_reader *messages, qr_group *ret_group);
+
 #endif

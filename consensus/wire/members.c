@@ -28,7 +28,7 @@ enum qr_error wire_get_members(const struct wire_message *message, struct wire_m
 	QR_ASSERT(message->type == WIRE_MEMBERS);
 
 	members.request = qr_read_u64(&reader);
-	members.op = (enum wire_members_op)wire_read_at_most(&reader, WIRE_MEMBERS_MARK);
+	members.op = (enum wire_members_op)wire_read_at_most(&reader, WIRE_MEMBERS_CONTINUE);
 	members.to = wire_read_node(&reader);
 	wire_read_zeros(&reader, 6);
 	members.known = qr_read_u64(&reader);

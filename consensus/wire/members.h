@@ -21,6 +21,13 @@ enum wire_members_op {
 	WIRE_MEMBERS_CLOSE = 3,	   /* the log, for good; OK: that is committed */
 	WIRE_MEMBERS_TRIM = 4,	   /* the records before offset `known`; OK: that is committed */
 	WIRE_MEMBERS_MARK = 5,	   /* the archive of `timeline` has the entries up to `known` */
+	WIRE_MEMBERS_ARCHIVE = 6,  /* the leader shall ask the archive of `timeline` for its end */
+	/*
+	 * A replica that waits after a crash, and whose last entry is `known`, gives up what only
+	 * `voters` may have. Without voters, nothing changes. The reply's `index` is the first
+	 * offset that may be lost.
+	 */
+	WIRE_MEMBERS_CONTINUE = 7,
 };
 
 struct wire_members {

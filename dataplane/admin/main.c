@@ -215,6 +215,7 @@ static bool run(struct daemon *daemon)
 		count = commands + dp_keeper_descriptors(&daemon->keeper, fds + commands);
 		announce(daemon);
 		watch_network(daemon);
+		dp_process_print_notices(daemon->process);
 		timeout_ms = give_sign(daemon);
 		if (dp_process_tend(daemon->process))
 			timeout_ms = TEND_MS;

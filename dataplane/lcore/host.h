@@ -145,6 +145,8 @@ bool dp_process_tend(struct dp_process *process);
 bool dp_process_watch_founding(struct dp_process *process, struct dp_problem *ret_news);
 /** Word the next change in a core's connection to its peers. Returns false if there is none. */
 bool dp_process_watch_network(struct dp_process *process, struct dp_problem *ret_news);
+/** Print what the cores have to tell the operator. */
+void dp_process_print_notices(struct dp_process *process);
 
 /** @return false beyond the last one that the node knows. */
 QR_MUST_USE bool dp_process_view_log(struct dp_process *process, qr_node node, uint32_t position,

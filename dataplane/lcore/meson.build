@@ -15,6 +15,7 @@ qr_lcore_sources = files(
   'loop.c',
   'memory.c',
   'network.c',
+  'notices.c',
   'node.c',
   'nodes.c',
   'observe.c',

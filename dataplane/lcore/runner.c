@@ -7,6 +7,7 @@
  * survive is the core's to order and the disk ring's to write.
  */
 #include "dataplane/lcore/internal.h"
+#include "dataplane/node/notices.h"
 
 #include <rte_mbuf.h>
 #include <urcu-qsbr.h>
@@ -407,9 +408,12 @@ static void count_segments(struct dp_runner *runner, qr_ns now_ns)
 			 __ATOMIC_RELAXED);
 }
 
-static void wake_resolver(struct dp_runner *runner, qr_ns now_ns)
+/** The main thread runs the resolver, and prints notices. */
+static void wake_main(struct dp_runner *runner, qr_ns now_ns)
 {
-	if (dp_core_stats(runner->core)->overdue_transactions == 0 || now_ns < runner->wake_at_ns)
+	if (now_ns < runner->wake_at_ns ||
+	    (dp_core_stats(runner->core)->overdue_transactions == 0 &&
+	     !dp_notices_are_pending(runner->core)))
 		return;
 	runner->wake_at_ns = now_ns + WAKE_NS;
 	(void)eventfd_write(runner->wake_fd, 1);
@@ -436,7 +440,7 @@ static void tick(struct dp_runner *runner, qr_ns now_ns)
 	count_segments(runner, now_ns);
 	dp_runner_pass_denials(runner, now_ns);
 	dp_runner_pass_layout(runner);
-	wake_resolver(runner, now_ns);
+	wake_main(runner, now_ns);
 	/* L0: release; who sees it sees what recovery wrote. Pairs with L1 in process.c. */
 	__atomic_store_n(&runner->recovered, dp_core_is_recovered(runner->core), __ATOMIC_RELEASE);
 }

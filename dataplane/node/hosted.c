@@ -135,8 +135,21 @@ static void leave_shared(struct dp_core *core, struct dp_group *group)
 	dp_reader_forget(core, group);
 }
 
+/** Keep the proof that a partition was closed, or report that it may have served until now. */
+static void note_ending(struct dp_core *core, const struct dp_group *group)
+{
+	struct dp_hosted *hosted = &core->hosted;
+
+	if (dp_partition_is_closed(group->partition)) {
+		hosted->closed[hosted->closed_count++ % DP_CLOSED_MAX] = group->config.group;
+	} else if (dp_group_is_leader(group) && dp_core_is_deleted(core, group->config.group)) {
+		dp_notices_add(core, group, DP_NOTICE_NOT_CLOSED);
+	}
+}
+
 static void close_group(struct dp_core *core, struct dp_group *group)
 {
+	note_ending(core, group);
 	if (group->phase <= DP_PHASE_RECOVERING)
 		core->recovering--;
 	if (group->awaits_repair)

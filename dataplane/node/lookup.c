@@ -103,6 +103,33 @@ bool dp_core_link_is_down(const struct dp_core *core, qr_node node)
 	       (core->published != NULL && qr_nodes_has(core->published->links_down, node));
 }
 
+bool dp_core_is_deleted(const struct dp_core *core, qr_group group)
+{
+	const struct dp_roster *roster = core->published != NULL ? core->published->roster : NULL;
+
+	return roster != NULL && store_roster_ranges_have(&roster->deleted, group);
+}
+
+bool dp_core_is_any_deleted(const struct dp_core *core, qr_group home, struct qr_span participants)
+{
+	for (size_t at = 0; at < participants.size_bytes; at += sizeof(qr_group)) {
+		struct qr_reader reader = qr_reader_over(participants.data + at, sizeof(qr_group));
+
+		if (dp_core_is_deleted(core, qr_read_u32(&reader)))
+			return true;
+	}
+	return dp_core_is_deleted(core, home);
+}
+
+bool dp_core_saw_close(const struct dp_core *core, qr_group group)
+{
+	for (uint32_t c = 0; c < qr_earlier(core->hosted.closed_count, DP_CLOSED_MAX); c++) {
+		if (core->hosted.closed[c] == group)
+			return true;
+	}
+	return false;
+}
+
 struct dp_partition_limits dp_core_limits(const struct dp_core_config *config)
 {
 	uint32_t rows = config->table_rows;

@@ -16,6 +16,12 @@ void dp_core_drop(struct dp_core *core, enum wire_drop drop);
 /** The wall clock in ns since 1970; 0 if it is unknown. */
 uint64_t dp_core_wall_clock(const struct dp_core *core);
 bool dp_core_link_is_down(const struct dp_core *core, qr_node node);
+/** True if the node knows that the group's log was deleted. */
+bool dp_core_is_deleted(const struct dp_core *core, qr_group group);
+/** The same for a transaction's home, or one of its `participants` (struct wire_part). */
+bool dp_core_is_any_deleted(const struct dp_core *core, qr_group home, struct qr_span participants);
+/** True if the core remembers that the deleted group was closed, and so ended without parts. */
+bool dp_core_saw_close(const struct dp_core *core, qr_group group);
 
 /** True if the group is hosted, even if it is recovering or damaged; false once it closes. */
 static inline bool dp_group_is_here(const struct dp_group *group)

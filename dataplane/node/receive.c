@@ -240,16 +240,29 @@ static enum qr_error receive_node_request(struct dp_core *core, const struct wir
 	return error;
 }
 
+static bool is_probe(const struct wire_message *message)
+{
+	struct wire_step step;
+
+	return message->type == WIRE_STEP && wire_get_step(message, &step) == QR_OK &&
+	       step.op == WIRE_STEP_PROBE;
+}
+
 /** Refuse a request for a group that is closed, or not here (NULL). */
 static enum qr_error decline_absent(struct dp_core *core, const struct dp_group *closed,
 				    const struct wire_message *message, struct dp_address from)
 {
-	const struct dp_roster *roster = core->published != NULL ? core->published->roster : NULL;
 	enum qr_error error = dp_reply_decline(core, message, QR_UNKNOWN_GROUP, from);
 
-	if (closed != NULL ||
-	    (roster != NULL && store_roster_ranges_have(&roster->deleted, message->group)))
-		(void)dp_reply_post(core, DP_REPLY_DELETED, message->group, from);
+	if (closed == NULL && !dp_core_is_deleted(core, message->group))
+		return error;
+	if (is_probe(message)) {
+		/* Releases up to 0.4.0 take DELETED as proof that there was no part. */
+		if (closed == NULL && !dp_core_saw_close(core, message->group))
+			return error;
+		(void)dp_reply_post(core, DP_REPLY_CLOSED, message->group, from);
+	}
+	(void)dp_reply_post(core, DP_REPLY_DELETED, message->group, from);
 	return error;
 }
 

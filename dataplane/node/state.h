@@ -15,6 +15,7 @@
 #include "dataplane/node/group/pace.h"
 #include "dataplane/node/group/pack.h"
 #include "dataplane/node/leader/cleaning.h"
+#include "dataplane/node/notices.h"
 #include "dataplane/node/repair/digest.h"
 #include "dataplane/node/repair/transfers.h"
 #include "dataplane/node/status/forecast.h"
@@ -154,6 +155,7 @@ struct dp_leader {
 	qr_ns cut_ns;		 /* when this leader last raised the cutoff */
 	qr_ns trimmed_ns;	 /* when it last moved the start */
 	qr_index archive_wanted; /* the trim that waits for the archive; 0: none */
+	qr_index deletion_index; /* a deletion waits until the archive has this entry */
 
 	/* clients/spill.c */
 	struct dp_part *spilling; /* is set only during dp_spill_append */
@@ -329,6 +331,8 @@ struct dp_hosted_place {
 	uint32_t position;
 };
 
+#define DP_CLOSED_MAX 4096u
+
 /** The groups that this core hosts: hosted.c. */
 struct dp_hosted {
 	uint64_t version; /* of the roster that was applied last; 0: none */
@@ -338,6 +342,9 @@ struct dp_hosted {
 	uint32_t next;	       /* and its next partition */
 	uint32_t count;
 	struct dp_hosted_place *places; /* ascending by group; as many as the core has */
+	/* A ring of the latest deleted groups whose close entry was committed here. */
+	qr_group closed[DP_CLOSED_MAX];
+	uint64_t closed_count;
 };
 
 /** A pending refusal for a client that this node cannot serve; one at a time: reply.c. */
@@ -394,6 +401,7 @@ struct dp_core {
 	uint32_t timer_line;	  /* the line whose timers ran last */
 	uint64_t dropped_segments;
 	struct dp_hosted hosted;
+	struct dp_notices notices;
 	qr_ns deadline_ns; /* the earliest of the groups' */
 	qr_ns quiet_at_ns; /* when idle groups are next polled for disk work */
 	uint32_t quiet_first;

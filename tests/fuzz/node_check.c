@@ -400,7 +400,8 @@ bool rig_check_datagram(struct rig *rig, const struct dp_tx *tx)
 	if (tx->peer != 0 && (check_clock(&messages) || check_watch(rig, tx->peer, &messages) ||
 			      check_digests(rig, &messages)))
 		return false;
-	if (wire_get_deleted(&messages, &message.group) == QR_OK) {
+	if (wire_get_deleted(&messages, &message.group) == QR_OK ||
+	    wire_get_closed(&messages, &message.group) == QR_OK) {
 		QR_ASSERT(tx->peer == 0);
 		QR_ASSERT(dp_partition_is_closed(
 			dp_core_find_group(rig->core, message.group)->partition));

@@ -306,6 +306,7 @@ static void note_event(struct oracle *oracle, const struct raft_group *before,
 	case QR_EVENT_STORAGE_FAILED:
 	case QR_EVENT_PEER_GONE:
 	case QR_EVENT_ABSTAIN:
+	case QR_EVENT_GIVE_UP:
 		break;
 	}
 }

@@ -10,7 +10,7 @@
 
 #include <stdlib.h>
 
-/** LAYOUT and DELETED, which fill their datagrams. */
+/** LAYOUT, DELETED and CLOSED, which fill their datagrams. */
 static void check_layout(const struct qr_reader *messages)
 {
 	static uint8_t again[WIRE_DATAGRAM_MAX];
@@ -22,6 +22,8 @@ static void check_layout(const struct qr_reader *messages)
 		wire_put_layout(&writer, &layout);
 	} else if (wire_get_deleted(messages, &group) == QR_OK) {
 		wire_put_deleted(&writer, group);
+	} else if (wire_get_closed(messages, &group) == QR_OK) {
+		wire_put_closed(&writer, group);
 	} else {
 		return;
 	}

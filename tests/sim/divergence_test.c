@@ -3,7 +3,8 @@
  * logs part, as long as they do, and nobody loses anything by it.
  *
  * Such a start breaks what the oracle stands for, so it does not watch: two stories make the
- * histories, and then the nodes of the first go on by themselves, without clients.
+ * histories, and then the nodes of the first go on by themselves, without clients. The same holds
+ * for an operator who gives up acknowledged records.
  */
 #include "dataplane/node/repair/repairs.h"
 #include "tests/sim/memory.h"
@@ -333,9 +334,142 @@ static void a_digest_has_one_encoding(void **state)
 	}
 }
 
+/* ---- records that an operator gives up ---- */
+
+#define GO_ON_UNTIL(world, condition)                                                              \
+	for (qr_ns until_ns = (world)->now_ns + 30 * STORY_SECOND; !(condition); go_on(world)) {   \
+		assert_true((world)->now_ns < until_ns);                                           \
+	}
+
+/** The node crashes, and a bit flips in its last entry, which is committed but not settled. */
+static struct store_prefix lose_last_entry(struct story *story, qr_node node)
+{
+	const struct store_log *log = story_group(story, node)->log;
+	const struct sim_log *truth = &story->world.oracle.logs[1];
+	struct sim_media *media = &story->world.nodes[node].disk.media;
+	uint8_t bytes[QR_BLOCK_BYTES];
+	struct store_prefix last;
+	struct sim_place place;
+
+	STORY_AWAIT_IN(story, STORY_MS / 10, 60 * STORY_SECOND,
+		       log->last.index == truth->count &&
+			       log->last.index > log->slots.current.settled.index);
+	last = log->last;
+	assert_true(sim_node_crash(&story->world, node, true, UINT64_MAX));
+	place = sim_media_place(media, 1, truth->entries[last.index - 1].block);
+	memcpy(bytes, sim_media_at(media, place), sizeof(bytes));
+	bytes[STORE_ENTRY_HEADER_BYTES] ^= 1;
+	sim_media_write(media, place, bytes, UINT8_MAX, true);
+	return last;
+}
+
+/** Returns the group of a node that has started, and has had the time for many elections. */
+static struct dp_group *start_and_wait(struct story *story, qr_node node)
+{
+	qr_ns end_ns = story->world.now_ns + 6 * STORY_ELECTION_NS;
+
+	sim_node_start(&story->world, node);
+	GO_ON_UNTIL(&story->world, story->world.now_ns >= end_ns);
+	return story_group(story, node);
+}
+
+static bool has_notice(struct dp_core *core, enum dp_notice_kind kind)
+{
+	struct dp_notice notice;
+
+	while (dp_notices_take(core, &notice)) {
+		if (notice.kind == kind)
+			return true;
+	}
+	return false;
+}
+
+static void a_single_node_waits_for_an_operator_after_damage(void **state)
+{
+	struct story *story = story_create(5, 1);
+	struct sim_world *world = &story->world;
+	struct history history;
+	struct dp_group *group;
+	qr_index lost;
+
+	(void)state;
+	story_begin(story);
+	lost = lose_last_entry(story, 1).index;
+	history = forget(story);
+	assert_int_equal(start_and_wait(story, 1)->status->leader, 0);
+	assert_true(has_notice(world->nodes[1].core, DP_NOTICE_TAIL_DAMAGED));
+	stop(world, 1);
+	group = start_and_wait(story, 1);
+	assert_int_equal(group->status->leader, 0);
+	assert_true(has_notice(world->nodes[1].core, DP_NOTICE_WAITS));
+	assert_int_equal(dp_give_up(world->nodes[1].core, group, qr_nodes_of(1), lost - 1), QR_OK);
+	GO_ON_UNTIL(world, group->status->commit >= lost);
+	finish(story, &history);
+}
+
+/** Returns the first entry that was given up. Only `holder`, which is down, still has it. */
+static qr_index give_up_on(struct story *story, qr_node holder, qr_node damaged, qr_node behind)
+{
+	struct dp_group *group = start_and_wait(story, damaged);
+	struct dp_core *core = story->world.nodes[damaged].core;
+	qr_nodes both = qr_nodes_of(holder) | qr_nodes_of(behind);
+	qr_index last = group->status->last;
+
+	assert_int_equal(dp_give_up(core, group, both, last), QR_NO_QUORUM);
+	(void)start_and_wait(story, behind);
+	assert_int_equal(dp_give_up(core, group, 0, last), QR_OK);
+	assert_int_equal(dp_give_up(core, group, qr_nodes_of(behind), last), QR_STALE);
+	assert_int_equal(dp_give_up(core, group, qr_nodes_of(holder), last + 1), QR_STALE);
+	assert_int_equal(dp_give_up_awaited(core, group), qr_nodes_of(holder));
+	assert_int_equal(dp_give_up(core, group, qr_nodes_of(holder), last), QR_OK);
+	GO_ON_UNTIL(&story->world, group->status->commit > last);
+	return last + 1;
+}
+
+/* The holder reports a divergence if it knows that the records were committed. */
+static void a_node_returns_with_records_that_were_given_up(void **state)
+{
+	(void)state;
+	for (unsigned n = 0; n < 4; n++) {
+		struct story *story = story_create(6 + n, NODES);
+		struct sim_world *world = &story->world;
+		bool knows_commit = n % 2 == 0;
+		const struct dp_group *group;
+		struct history history;
+		qr_node holder;
+		qr_index lost;
+
+		story->plan.rules[1].engine = (uint8_t)(n / 2);
+		story_begin(story);
+		story_run_acked(story, 500);
+		holder = story_leader(story);
+		assert_true(sim_node_crash(world, story_next(story, holder, 2), true, UINT64_MAX));
+		story_run_acked(story, 100);
+		(void)lose_last_entry(story, story_next(story, holder, 1));
+		if (knows_commit)
+			story_run(story, 2 * STORY_SECOND);
+		assert_true(sim_node_crash(world, holder, true, UINT64_MAX));
+		history = forget(story);
+		lost = give_up_on(story, holder, story_next(story, holder, 1),
+				  story_next(story, holder, 2));
+		group = start_and_wait(story, holder);
+		assert_true(group->status->leader != 0 && group->status->leader != holder);
+		if (knows_commit) {
+			await(world, qr_nodes_of(holder), lost);
+		} else {
+			assert_true(has_notice(world->nodes[holder].core, DP_NOTICE_OVERRULED));
+			assert_true(group->status->commit >= lost);
+			assert_int_equal(said(world, holder).nodes, 0);
+		}
+		finish(story, &history);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_single_node_waits_for_an_operator_after_damage),
+		cmocka_unit_test(a_node_returns_with_records_that_were_given_up),
 		cmocka_unit_test(a_wrong_disk_is_told_until_it_is_replaced),
 		cmocka_unit_test(a_log_that_differs_is_not_replaced),
 		cmocka_unit_test(logs_that_begin_behind_the_difference_still_differ),

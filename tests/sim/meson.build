@@ -44,6 +44,7 @@ sim_sources = files(
   'spills.c',
   'transactors.c',
   'verdicts.c',
+  'waiting.c',
   'workers.c',
   'world.c',
 )

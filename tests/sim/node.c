@@ -12,6 +12,7 @@
 #include "tests/sim/cleaners.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/memory.h"
+#include "tests/sim/waiting.h"
 #include "tests/sim/world.h"
 
 #include <string.h>
@@ -457,6 +458,7 @@ void sim_node_turn(struct sim_world *world, qr_node id)
 	take_datagrams(world, node, clock_ns);
 	take_completions(world, node, clock_ns);
 	sim_keeper_look(world, node);
+	sim_waiting_tend(world, node);
 	if (!poll_datagrams(world, node, &turn, &sent) || !poll_disk(world, node, &started))
 		return;
 	sim_trace(world, SIM_TRACE_TURN, id, sent, started, 0);

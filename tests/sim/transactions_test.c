@@ -1,11 +1,13 @@
 /* One transaction over two logs, and one thing that goes wrong with it. Client 2 runs it. */
 #include "consensus/wire/idempotency.h"
+#include "dataplane/node/leader/leader.h"
 #include "tests/sim/story.h"
 #include "tests/sim/verdicts.h"
 
 #define CLIENT 2
 #define HOME 1
 #define OTHER 2
+#define DOOMED 3 /* a log that is created and deleted */
 
 static struct story *create(uint64_t seed)
 {
@@ -251,22 +253,43 @@ static void full_disks_hold_no_verdict_up(void **state)
 	}
 }
 
-static void a_deletion_waits_for_the_parts_of_its_log(void **state)
+/** The client has sessions with HOME and DOOMED. Returns the fault whose end deletes DOOMED. */
+static uint32_t begin_with_doomed_log(struct story *story, bool closes)
 {
-	struct story *story = create(12);
-	const qr_group made = OTHER + 1;
 	uint32_t fault;
-	uint32_t number;
 
-	(void)state;
 	story->plan.spare_places = 1;
-	story->plan.closes_logs = true;
+	story->plan.closes_logs = closes;
 	story_begin(story);
 	fault = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_LOG}, STORY_FOR_EVER);
 	STORY_AWAIT(story, story->world.count.logs.acked >= 300);
-	warm_up(story, made);
+	warm_up(story, DOOMED);
+	return fault;
+}
+
+static void delete_everywhere(struct story *story, uint32_t fault)
+{
+	story_heal(story, fault);
+	STORY_AWAIT(story, sim_logs_are_settled(&story->world));
+}
+
+static bool is_blocked(const struct story *story, qr_group group)
+{
+	const struct sim_node *leader =
+		&story->world.nodes[sim_oracle_leader(&story->world, group)];
+
+	return dp_undecided_find_blocked(leader->core, sim_node_group(leader, group)) != NULL;
+}
+
+static void a_deletion_waits_for_the_parts_of_its_log(void **state)
+{
+	struct story *story = create(12);
+	uint32_t fault = begin_with_doomed_log(story, true);
+	uint32_t number;
+
+	(void)state;
 	pause_resolvers(story, true);
-	number = stage(story, made);
+	number = stage(story, DOOMED);
 	commit(story);
 	kill_client(story);
 	STORY_AWAIT(story, sim_verdicts_get(&story->world, number)->fate == SIM_FATE_COMMITTED);
@@ -276,6 +299,89 @@ static void a_deletion_waits_for_the_parts_of_its_log(void **state)
 	pause_resolvers(story, false);
 	STORY_AWAIT(story, story->world.count.logs.confirmed == 1 && parts(story, HOME) == 0);
 	assert_int_equal(fate(story, number, HOME), SIM_FATE_COMMITTED);
+	story_end(story);
+}
+
+static void take_pipeline(struct story *story, qr_group group)
+{
+	struct sim_pipeline *pipeline = &transactor(story)->pipeline;
+
+	pipeline->group = group;
+	for (unsigned tries = 0; !pipeline->is_held; tries++) {
+		assert_true(tries < 10);
+		sim_transactor_claim(&story->world, &story->world.clients[CLIENT]);
+		sim_client_turn(&story->world, CLIENT);
+		STORY_AWAIT(story, !pipeline->is_asking);
+	}
+}
+
+/* An abort would also repeat a pipeline's input. The operator decides at the story's end. */
+static void a_log_that_is_deleted_by_force_proves_no_abort(void **state)
+{
+	(void)state;
+	for (unsigned is_home = 0; is_home <= 1; is_home++) {
+		struct story *story = create(12);
+		struct sim_client *client = &story->world.clients[CLIENT];
+		uint32_t fault = begin_with_doomed_log(story, false);
+		uint32_t number;
+
+		take_pipeline(story, HOME);
+		pause_resolvers(story, true);
+		sim_transactor_open(&story->world, client);
+		sim_transactor_add(&story->world, client, is_home ? DOOMED : HOME, 2);
+		sim_transactor_add(&story->world, client, is_home ? HOME : DOOMED, 2);
+		sim_transactor_consume(&story->world, transactor(story));
+		number = transactor(story)->number;
+		commit(story);
+		kill_client(story);
+		STORY_AWAIT(story,
+			    sim_verdicts_get(&story->world, number)->fate == SIM_FATE_COMMITTED);
+		delete_everywhere(story, fault);
+		pause_resolvers(story, false);
+		story_run(story, 4 * STORY_SECOND);
+		assert_int_equal(fate(story, number, HOME), SIM_FATE_PREPARED);
+		assert_true(is_blocked(story, HOME));
+		assert_int_not_equal(story->world.oracle.logs[HOME].consumed_end, 0);
+		story_end(story);
+	}
+}
+
+static void a_log_that_was_closed_proves_an_abort_after_its_removal(void **state)
+{
+	struct story *story = create(12);
+	uint32_t fault = begin_with_doomed_log(story, true);
+	uint32_t number;
+
+	(void)state;
+	assert_int_not_equal(sim_oracle_leader(&story->world, HOME),
+			     sim_oracle_leader(&story->world, DOOMED));
+	pause_resolvers(story, true);
+	number = stage(story, DOOMED);
+	cut(story, DOOMED, true);
+	commit(story);
+	kill_client(story);
+	sim_net_rewire(&story->world);
+	STORY_AWAIT(story, fate(story, number, HOME) == SIM_FATE_PREPARED);
+	delete_everywhere(story, fault);
+	pause_resolvers(story, false);
+	await_no_parts(story, 2 * STORY_SECOND);
+	assert_int_equal(fate(story, number, HOME), SIM_FATE_ABORTED);
+	story_end(story);
+}
+
+static void no_part_is_prepared_with_a_deleted_log(void **state)
+{
+	struct story *story = create(12);
+	uint32_t fault = begin_with_doomed_log(story, false);
+	uint32_t number = stage(story, DOOMED);
+
+	(void)state;
+	story->world.clients[CLIENT].paused_until_ns = story->world.now_ns + STORY_FOR_EVER;
+	delete_everywhere(story, fault);
+	story->world.clients[CLIENT].paused_until_ns = 0;
+	commit(story);
+	STORY_AWAIT(story, fate(story, number, HOME) != SIM_FATE_NONE);
+	assert_int_equal(fate(story, number, HOME), SIM_FATE_ABORTED);
 	story_end(story);
 }
 
@@ -748,6 +854,9 @@ int main(void)
 		cmocka_unit_test(only_a_home_that_streams_without_records_stays_a_guest),
 		cmocka_unit_test(full_disks_hold_no_verdict_up),
 		cmocka_unit_test(a_deletion_waits_for_the_parts_of_its_log),
+		cmocka_unit_test(a_log_that_is_deleted_by_force_proves_no_abort),
+		cmocka_unit_test(a_log_that_was_closed_proves_an_abort_after_its_removal),
+		cmocka_unit_test(no_part_is_prepared_with_a_deleted_log),
 		cmocka_unit_test(a_node_that_lacks_a_new_log_does_not_prove_its_deletion),
 		cmocka_unit_test(an_outcome_stays_right_when_the_cluster_becomes_secured),
 		cmocka_unit_test(a_deposed_leader_tells_no_outcome),

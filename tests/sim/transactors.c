@@ -115,16 +115,11 @@ void sim_transactor_add(struct sim_world *world, struct sim_client *client, qr_g
 	}
 }
 
-/** The transaction consumes some of the pipeline's next input, and uses no log that is deleted. */
-static void consume(struct sim_world *world, struct sim_transactor *transactor)
+void sim_transactor_consume(struct sim_world *world, struct sim_transactor *transactor)
 {
 	const struct sim_pipeline *pipeline = &transactor->pipeline;
-	const sim_groups lasting = sim_groups_of(world->plan->group_count + 1) - 1;
-	struct sim_part *part;
+	struct sim_part *part = enlist(world, transactor, pipeline->group);
 
-	if ((sim_verdicts_get(world, transactor->number)->groups & ~lasting) != 0)
-		return; /* An idempotency key has chosen the home. */
-	part = enlist(world, transactor, pipeline->group);
 	part->claim = (struct wire_claim){
 		.name = SIM_PIPELINE,
 		.member = pipeline->member,
@@ -132,7 +127,6 @@ static void consume(struct sim_world *world, struct sim_transactor *transactor)
 		.until = sim_between(world, pipeline->offset,
 				     world->oracle.logs[pipeline->group].record_count)};
 	transactor->participants[pipeline->group]->claim = part->claim;
-	transactor->groups &= lasting;
 }
 
 /** Most idempotency keys are in use at several clients at a time, and some are much older. */
@@ -157,7 +151,7 @@ static void open_any(struct sim_world *world, struct sim_client *client)
 	if (transactor->machine.keeper == NULL && sim_percent(world, 25))
 		set_key(world, transactor);
 	if (transactor->pipeline.is_held && sim_percent(world, 60))
-		consume(world, transactor);
+		sim_transactor_consume(world, transactor);
 }
 
 static void step(struct sim_world *world, struct sim_client *client)
@@ -250,8 +244,7 @@ static void on_cursor(void *context, const struct dp_answer *answer)
 		pipeline->seen = 0;
 }
 
-/** Read the cursor, and then take it as a new member. */
-static void claim(struct sim_world *world, struct sim_client *client)
+void sim_transactor_claim(struct sim_world *world, struct sim_client *client)
 {
 	struct sim_pipeline *pipeline = &client->transactor.pipeline;
 	const struct dp_question question = {.group = pipeline->group,
@@ -276,7 +269,7 @@ static void begin_next(struct sim_world *world, struct sim_client *client)
 	const struct sim_pipeline *pipeline = &transactor->pipeline;
 
 	if (pipeline->group != 0 && !pipeline->is_held && !pipeline->is_asking)
-		claim(world, client);
+		sim_transactor_claim(world, client);
 	if (transactor->wants_name) {
 		transactor->wants_name = false;
 		dp_transactor_take_name(&transactor->machine, transactor->participants[1],

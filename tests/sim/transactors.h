@@ -54,5 +54,9 @@ void sim_transactor_ask(struct sim_world *world, struct sim_client *client, uint
 /** After a turn of the node: its resolver gets a turn if it has work. */
 void sim_resolver_tend(struct sim_world *world, qr_node node);
 void sim_resolver_turn(struct sim_world *world, qr_node node);
+/** Read the pipeline's cursor, and at the next call take it as a new member. */
+void sim_transactor_claim(struct sim_world *world, struct sim_client *client);
+/** The open transaction consumes some of the pipeline's next input. */
+void sim_transactor_consume(struct sim_world *world, struct sim_transactor *transactor);
 
 #endif

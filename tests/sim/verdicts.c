@@ -35,15 +35,30 @@ struct sim_transaction *sim_verdicts_get(const struct sim_world *world, uint64_t
 
 /* ---- fates ---- */
 
-/** A deletion that did not wait for the log to close may tear its transactions. */
-static bool is_exempt(const struct sim_world *world, const struct sim_transaction *transaction)
+/** The transaction's logs that were deleted without being closed. A stale node may run them. */
+static sim_groups discarded(const struct sim_world *world,
+			    const struct sim_transaction *transaction)
 {
+	sim_groups groups = 0;
+
 	for (qr_group group = 0;
 	     sim_groups_next(transaction->groups & ~world->logs.live, &group);) {
 		if (!world->oracle.logs[group].is_deleted)
-			return true;
+			groups |= sim_groups_of(group);
 	}
-	return false;
+	return groups;
+}
+
+/** True if all parts outside the discarded logs have their commit marks. */
+static bool are_survivors_marked(const struct sim_world *world,
+				 const struct sim_transaction *transaction)
+{
+	for (qr_group group = 0;
+	     sim_groups_next(transaction->groups & ~discarded(world, transaction), &group);) {
+		if (transaction->parts[group].fate != SIM_FATE_COMMITTED)
+			return false;
+	}
+	return true;
 }
 
 static bool have_all_reached(const struct sim_transaction *transaction, enum sim_fate fate)
@@ -59,7 +74,7 @@ static bool have_all_reached(const struct sim_transaction *transaction, enum sim
 static void seal_abort(struct sim_world *world, struct sim_transaction *transaction,
 		       unsigned property)
 {
-	if (transaction->fate == SIM_FATE_COMMITTED && !is_exempt(world, transaction)) {
+	if (transaction->fate == SIM_FATE_COMMITTED) {
 		sim_fail(world, property, "transaction %" PRIu64 " is committed, and then aborts",
 			 transaction->id.number);
 	}
@@ -68,7 +83,7 @@ static void seal_abort(struct sim_world *world, struct sim_transaction *transact
 
 static void seal_commit(struct sim_world *world, struct sim_transaction *transaction)
 {
-	if (transaction->fate == SIM_FATE_ABORTED && !is_exempt(world, transaction)) {
+	if (transaction->fate == SIM_FATE_ABORTED) {
 		sim_fail(world, 32, "transaction %" PRIu64 " is aborted, and then fully prepared",
 			 transaction->id.number);
 	}
@@ -93,7 +108,7 @@ static void seal_commit(struct sim_world *world, struct sim_transaction *transac
 static void require_commit(struct sim_world *world, const struct sim_transaction *transaction,
 			   unsigned property)
 {
-	if (transaction->fate != SIM_FATE_COMMITTED && !is_exempt(world, transaction)) {
+	if (transaction->fate != SIM_FATE_COMMITTED) {
 		sim_fail(world, property, "transaction %" PRIu64 " commits, but is %s",
 			 transaction->id.number,
 			 transaction->fate == SIM_FATE_ABORTED ? "aborted" : "not fully prepared");
@@ -198,15 +213,15 @@ static void join(struct sim_world *world, qr_group group, const struct wire_part
 static void forget(struct sim_world *world, qr_group group, uint64_t number, uint64_t subject)
 {
 	const struct sim_transaction *transaction = sim_verdicts_get(world, number);
+	qr_group home = transaction->id.home;
 
 	if (transaction->parts[group].fate != SIM_FATE_COMMITTED ||
 	    transaction->parts[group].subject != subject)
 		return;
 	/* The home answers for all parts that lack their marks, and they vouch for the home. */
-	if (!is_exempt(world, transaction) &&
-	    (group == transaction->id.home
-		     ? !have_all_reached(transaction, SIM_FATE_COMMITTED)
-		     : transaction->parts[transaction->id.home].fate != SIM_FATE_COMMITTED)) {
+	if (group == home ? !are_survivors_marked(world, transaction)
+			  : transaction->parts[home].fate != SIM_FATE_COMMITTED &&
+				    !sim_groups_has(discarded(world, transaction), home)) {
 		sim_fail(world, 31, "group %u forgets transaction %" PRIu64 " too early", group,
 			 number);
 	}
@@ -266,7 +281,10 @@ void sim_verdicts_chunk(struct sim_world *world, qr_group group, const struct st
 		part->fate = SIM_FATE_COMMITTED;
 		count->resolved_commits += chunk->session == 0;
 	} else if (chunk->effect == STORE_EFFECT_ABORT || chunk->refusal != QR_OK) {
-		seal_abort(world, transaction, 31);
+		/* A home does not keep its verdict for a discarded log. */
+		if (transaction->fate != SIM_FATE_COMMITTED || group == transaction->id.home ||
+		    !sim_groups_has(discarded(world, transaction), group))
+			seal_abort(world, transaction, 31);
 		count->resolved_aborts += chunk->session == 0 && part->fate == SIM_FATE_PREPARED;
 		count->expired += chunk->session == 0 && part->fate == SIM_FATE_OPEN;
 		part->fate = SIM_FATE_ABORTED;
@@ -403,7 +421,7 @@ static const struct dp_transactions *table_of(const struct sim_world *world, qr_
 static void audit_cuts(struct sim_world *world)
 {
 	for (uint32_t number = 1; number <= world->oracle.transaction_count; number++) {
-		if (is_exempt(world, sim_verdicts_get(world, number)))
+		if (discarded(world, sim_verdicts_get(world, number)) != 0)
 			return;
 	}
 	sim_cuts_audit(world);

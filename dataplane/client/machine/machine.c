@@ -61,12 +61,28 @@ static bool concerns(const struct dp_leader_route *route, const qr_group *group)
 	return group == NULL || (route->group == *group && !route->is_groupless);
 }
 
-static void end_all(struct dp_client *client, const qr_group *group, enum qr_error error)
+/** Only CLOSED answers a probe: a partition that was deleted by force may have had the part. */
+static bool awaits_proof(const struct dp_pending *pending, enum qr_error error)
+{
+	return error == QR_UNKNOWN_GROUP && pending->type == WIRE_STEP &&
+	       pending->step.op == WIRE_STEP_PROBE;
+}
+
+static void end_questions(struct dp_client *client, const qr_group *group, enum qr_error error,
+			  bool has_proof)
 {
 	for (uint32_t i = 0; i < client->pending_end; i++) {
-		if (client->pending[i].used && concerns(&client->pending[i].route, group))
-			dp_pending_end(client, &client->pending[i], error);
+		struct dp_pending *pending = &client->pending[i];
+
+		if (pending->used && concerns(&pending->route, group) &&
+		    (has_proof || !awaits_proof(pending, error)))
+			dp_pending_end(client, pending, error);
 	}
+}
+
+static void end_all(struct dp_client *client, const qr_group *group, enum qr_error error)
+{
+	end_questions(client, group, error, false);
 	for (uint32_t i = 0; i < client->scheduler.fetcher_end; i++) {
 		struct dp_fetcher *fetcher = client->scheduler.fetchers[i];
 
@@ -326,12 +342,28 @@ static enum qr_error open_datagram(struct dp_client *client, struct qr_span data
 	return error;
 }
 
+/** Returns false if the datagram is neither DELETED nor CLOSED. */
+static bool receive_deletion(struct dp_client *client, const struct qr_reader *messages)
+{
+	qr_group group;
+	bool is_closed = wire_get_closed(messages, &group) == QR_OK;
+
+	if (!is_closed && wire_get_deleted(messages, &group) != QR_OK)
+		return false;
+	client->stale_hints++;
+	client->answer.is_deleted = true;
+	if (is_closed)
+		end_questions(client, &group, QR_UNKNOWN_GROUP, true);
+	end_all(client, &group, QR_UNKNOWN_GROUP);
+	client->answer.is_deleted = false;
+	return true;
+}
+
 void dp_client_receive(struct dp_client *client, struct qr_span datagram, qr_ns now_ns)
 {
 	struct wire_message message;
 	struct dp_arrival arrival;
 	enum qr_error error;
-	qr_group deleted;
 
 	client->now_ns = now_ns;
 	client->stats.rx_datagrams++;
@@ -344,13 +376,8 @@ void dp_client_receive(struct dp_client *client, struct qr_span datagram, qr_ns 
 		client->stats.drops++;
 		return;
 	}
-	if (wire_get_deleted(&arrival.messages, &deleted) == QR_OK) {
-		client->stale_hints++;
-		client->answer.is_deleted = true;
-		end_all(client, &deleted, QR_UNKNOWN_GROUP);
-		client->answer.is_deleted = false;
+	if (receive_deletion(client, &arrival.messages))
 		return;
-	}
 	while ((error = wire_next(&arrival.messages, &message)) == QR_OK) {
 		if (receive_message(client, arrival.header.from, &message, &arrival.messages) !=
 		    QR_OK)

@@ -76,6 +76,17 @@ static void take_state(struct dp_resolution *resolution, const struct wire_step_
 	}
 }
 
+/*
+ * True if a deleted partition counts as one without a part. A probe ends that way only with the
+ * proof that the partition was closed (machine.c). Even a closed home cannot tell an outcome.
+ */
+static bool may_skip_deleted(const struct dp_resolution *resolution)
+{
+	if (resolution->phase == DP_RESOLUTION_HOME)
+		return !resolution->stops_at_verdict;
+	return resolution->phase != DP_RESOLUTION_DECIDE;
+}
+
 /* After an error the phase goes on: another participant may vote no, and all need their marks. */
 static void on_step(void *context, const struct dp_answer *answer)
 {
@@ -85,9 +96,8 @@ static void on_step(void *context, const struct dp_answer *answer)
 	resolution->asked--;
 	if (answer->error == QR_OK) {
 		take_state(resolution, &answer->step);
-	} else if (answer->is_deleted &&
-		   !(resolution->stops_at_verdict && resolution->phase != DP_RESOLUTION_VOTES)) {
-		take_state(resolution, &no_part); /* but a deleted home cannot tell an outcome */
+	} else if (answer->is_deleted && may_skip_deleted(resolution)) {
+		take_state(resolution, &no_part);
 	} else {
 		resolution->error = answer->error;
 	}

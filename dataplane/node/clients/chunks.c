@@ -279,6 +279,8 @@ static enum qr_error part_refusal(struct dp_core *core, const struct dp_group *g
 		return QR_DENIED;
 	if (group->config.settings.durability == WIRE_DURABLE_MEMORY)
 		return QR_CONFIG;
+	if (dp_core_is_any_deleted(core, header->id.home, header->participants))
+		return QR_UNKNOWN_GROUP; /* Only an operator might be able to decide the part. */
 	return core->now_ns < group->leader.draining_until_ns ? QR_UNKNOWN_GROUP : QR_OK;
 }
 

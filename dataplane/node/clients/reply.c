@@ -59,6 +59,9 @@ static void put(struct dp_core *core, struct qr_writer *writer, const struct dp_
 	case DP_REPLY_DELETED:
 		wire_put_deleted(writer, reply->group);
 		break;
+	case DP_REPLY_CLOSED:
+		wire_put_closed(writer, reply->group);
+		break;
 	case DP_REPLY_STATUS:
 		dp_status_put(core, writer, &reply->status);
 		break;

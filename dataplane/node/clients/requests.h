@@ -34,6 +34,7 @@ enum dp_reply_kind {
 	DP_REPLY_RECORDS, /* an error, or the end of the log */
 	DP_REPLY_DESCRIPTION,
 	DP_REPLY_DELETED,
+	DP_REPLY_CLOSED,
 	DP_REPLY_STATUS,
 	DP_REPLY_MEMBERS,
 	DP_REPLY_NEWS,

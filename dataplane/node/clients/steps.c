@@ -203,6 +203,13 @@ void dp_steps_put(struct dp_core *core, struct qr_writer *writer, const struct d
 				       ? judge(group, &answer->step, &reply)
 				       : QR_BUSY;
 	}
+	/*
+	 * A committed part does not wait for a deleted home before it is forgotten. A node that
+	 * still runs that home would take the forgotten part for a vote against the commit.
+	 */
+	if (reply.status == QR_OK && reply.state == WIRE_TRANSACTION_FORGOTTEN &&
+	    answer->step.op == WIRE_STEP_PROBE && dp_core_is_deleted(core, answer->step.id.home))
+		reply.status = QR_AGAIN;
 	if (reply.status == QR_AGAIN)
 		reply = (struct wire_step_reply){.request = reply.request, .status = QR_BUSY};
 	if (reply.status == QR_NOT_LEADER && group != NULL)

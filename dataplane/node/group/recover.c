@@ -72,6 +72,20 @@ static bool has_configuration(const struct dp_group *group)
 	       qr_configuration_is_waiting(configuration);
 }
 
+static void report_tail(struct dp_core *core, const struct dp_group *group)
+{
+	enum store_tail_verdict verdict = store_log_tail_verdict(group->log);
+
+	if (verdict != STORE_TAIL_TORN) {
+		dp_notices_add(core, group,
+			       verdict == STORE_TAIL_DAMAGED ? DP_NOTICE_TAIL_DAMAGED
+							     : DP_NOTICE_TAIL_SUSPECT);
+	}
+	if (store_log_slot(group->log)->state.doubt.index == QR_INDEX_UNKNOWN &&
+	    group->status->configuration.voters == qr_nodes_of(core->config.node))
+		dp_notices_add(core, group, DP_NOTICE_WAITS);
+}
+
 static void start_running(struct dp_core *core, struct dp_group *group)
 {
 	const struct dp_core_config *config = &core->config;
@@ -111,6 +125,7 @@ static void start_running(struct dp_core *core, struct dp_group *group)
 	group->durable_told = store_log_durable(group->log);
 	group->state_told = store_log_state_durable(group->log);
 	dp_group_set_floor(group);
+	report_tail(core, group);
 	core->recovering--;
 }
 

@@ -18,9 +18,14 @@
 static void cut_suffix(struct dp_core *core, struct dp_group *group, qr_index to,
 		       uint64_t generation)
 {
+	qr_offset end;
+
 	if (store_entry_is_open(group->log))
 		store_entry_drop(group->log);
+	end = store_log_end(group->log);
 	store_truncate(group->log, to, generation);
+	if (store_log_end(group->log) < end)
+		dp_notices_add(core, group, DP_NOTICE_OVERRULED);
 	dp_partition_truncate(group->partition, to);
 	dp_reader_cut(core, group, to);
 	dp_ack_reset_stream(group);

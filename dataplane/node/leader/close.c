@@ -6,7 +6,7 @@
  * clients receive UNKNOWN_GROUP, as they will when the replica is gone.
  *
  * The log first refuses new parts of transactions, and waits until it has none left. Resolvers rely
- * on that: they take a deleted partition for one without a part.
+ * on that: they take a closed partition for one without a part.
  *
  * A crash loses nothing: recovery finds the entry in the log, or its index in a snapshot.
  */
@@ -60,4 +60,18 @@ enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group)
 	group->leader.wants_close = true;
 	dp_group_touch(group);
 	return QR_BUSY;
+}
+
+enum qr_error dp_close_await_archive(const struct dp_core *core, struct dp_group *group,
+				     uint64_t timeline)
+{
+	enum qr_error error = dp_leader_readiness(group);
+
+	if (error != QR_OK)
+		return error;
+	if (timeline != dp_core_timeline(core))
+		return QR_STALE;
+	group->leader.deletion_index =
+		group->partition->committed_end != 0 ? group->status->commit : 0;
+	return QR_OK;
 }

@@ -107,12 +107,21 @@ QR_MUST_USE enum qr_error dp_retain_request(struct dp_core *core, struct dp_grou
  *         dp_group_leader_refusal, dp_format_refusal and store_entry_open.
  */
 QR_MUST_USE enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group);
+/**
+ * Before a deletion: ask for the mark of all committed entries, as a closed log does.
+ * Errors: QR_STALE  the node has another timeline, or none; those of dp_leader_readiness.
+ */
+QR_MUST_USE enum qr_error dp_close_await_archive(const struct dp_core *core, struct dp_group *group,
+						 uint64_t timeline);
 
 /* ---- undecided.c ---- */
 
 /** The group leads, and has parts of transactions. */
 void dp_undecided_note(struct dp_core *core, struct dp_group *group);
 void dp_undecided_turn(struct dp_core *core);
+/** A part that has long waited for the vote or the verdict of a deleted partition, or NULL. */
+struct dp_transaction *dp_undecided_find_blocked(const struct dp_core *core,
+						 const struct dp_group *group);
 /** Write the reply to UNDECIDED. */
 void dp_undecided_put(struct dp_core *core, struct qr_writer *writer,
 		      const struct wire_undecided *request);

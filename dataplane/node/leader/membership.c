@@ -2,6 +2,7 @@
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
+#include "dataplane/node/repair/repairs.h"
 
 static bool is_current(const struct dp_group *group, const struct dp_change *change)
 {
@@ -141,6 +142,10 @@ static enum qr_error execute_request(struct dp_core *core, struct dp_group *grou
 		return dp_retain_request(core, group, request->known);
 	case WIRE_MEMBERS_MARK:
 		return dp_archive_mark(core, group, request->timeline, request->known);
+	case WIRE_MEMBERS_ARCHIVE:
+		return dp_close_await_archive(core, group, request->timeline);
+	case WIRE_MEMBERS_CONTINUE:
+		return dp_give_up(core, group, request->voters, request->known);
 	}
 	return QR_MALFORMED;
 }
@@ -167,6 +172,8 @@ void dp_membership_request(struct dp_core *core, struct dp_group *group,
 		return;
 	reply->members.leader = group->status->leader;
 	reply->members.committed = group->status->configuration_index <= group->status->commit;
-	reply->members.index = group->status->configuration_index;
+	reply->members.index = request->op == WIRE_MEMBERS_CONTINUE
+				       ? store_log_end(group->log)
+				       : group->status->configuration_index;
 	reply->members.configuration = group->status->configuration;
 }

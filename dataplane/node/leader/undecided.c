@@ -9,6 +9,7 @@
 
 #define MS ((qr_ns)1000000)
 #define PATIENCE_NS (400 * MS) /* for a live transactor to finish its work */
+#define BLOCKED_NS (3000 * MS) /* for a resolver to find the proof that a partition was closed */
 #define LOOK_NS (50 * MS)
 
 void dp_undecided_note(struct dp_core *core, struct dp_group *group)
@@ -35,6 +36,7 @@ static bool watch(struct dp_core *core, struct dp_group *group, struct dp_transa
 {
 	bool is_open = part->prepared == 0 && part->marked == 0;
 	bool is_home = part->home == group->config.group;
+	bool is_orphan = dp_core_is_deleted(core, part->home);
 	bool has_timeout = is_open && is_home && part->timeout_ms != 0;
 
 	if (!dp_transaction_is_applied(part, group->partition->applied))
@@ -44,9 +46,13 @@ static bool watch(struct dp_core *core, struct dp_group *group, struct dp_transa
 	if (part->due_ns == 0)
 		part->due_ns = core->now_ns + (has_timeout ? part->timeout_ms * MS : PATIENCE_NS);
 	if (is_open && !has_promised(group, part) &&
-	    (part->is_hurried || is_fenced_off(group->partition, part) ||
+	    (part->is_hurried || is_orphan || is_fenced_off(group->partition, part) ||
 	     (is_home && part->due_ns <= core->now_ns))) {
 		(void)!dp_steps_mark(core, group, part, WIRE_STEP_ABORT); /* or at the next look */
+		return false;
+	}
+	if (is_orphan && part->is_committed && part->marked != 0) {
+		(void)!dp_steps_mark(core, group, part, WIRE_STEP_FINISH);
 		return false;
 	}
 	if (part->is_hurried)
@@ -74,6 +80,23 @@ void dp_undecided_turn(struct dp_core *core)
 			overdue += watch(core, group, group->partition->transactions.parts[p]);
 	}
 	__atomic_store_n(&core->stats.overdue_transactions, overdue, __ATOMIC_RELAXED);
+}
+
+struct dp_transaction *dp_undecided_find_blocked(const struct dp_core *core,
+						 const struct dp_group *group)
+{
+	for (uint32_t p = 0; p < group->partition->transactions.count; p++) {
+		struct dp_transaction *part = group->partition->transactions.parts[p];
+		/* A relayed transaction's home decides without votes, and is never prepared. */
+		struct qr_span voters = {part->participants,
+					 part->prepared != 0 ? part->participants_bytes : 0};
+
+		if (part->marked == 0 && dp_transaction_may_commit(part) && part->seen_ns != 0 &&
+		    core->now_ns - part->seen_ns >= BLOCKED_NS &&
+		    dp_core_is_any_deleted(core, part->home, voters))
+			return part;
+	}
+	return NULL;
 }
 
 static struct wire_undecided_part describe(const struct dp_core *core, const struct dp_group *group,

@@ -71,4 +71,16 @@ void dp_founding_turn(struct dp_core *core);
 /** True if the group must wait until it is known whether the directory has lost data. */
 bool dp_founding_waits(const struct dp_core *core, const struct dp_group *group);
 
+/* ---- give_up.c ---- */
+
+/** The nodes for which a replica without a leader waits after a loss. A sole voter names itself. */
+qr_nodes dp_give_up_awaited(const struct dp_core *core, const struct dp_group *group);
+/**
+ * Stop waiting for `nodes`. QR_OK also if there are none, or the replica does not wait.
+ * Errors: QR_STALE  its last entry is not `last`, or it waits for further nodes; QR_NO_QUORUM  the
+ *         other voters could elect no leader; those of dp_group_refusal.
+ */
+QR_MUST_USE enum qr_error dp_give_up(struct dp_core *core, struct dp_group *group, qr_nodes nodes,
+				     qr_index last);
+
 #endif

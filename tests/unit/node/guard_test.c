@@ -46,6 +46,8 @@ enum request {
 	CLOSE,
 	TRIM,
 	MARK, /* of the archive, which needs the key */
+	ARCHIVE,
+	CONTINUE,
 	REQUESTS
 };
 
@@ -175,13 +177,13 @@ static bool is_admitted(const struct door_datagram *datagram, struct dp_address 
 static bool should_pass(enum request request, unsigned rights, bool monitors)
 {
 	static const unsigned needs[REQUESTS] = {
-		[OPEN] = SEAL_APPEND,	  [CHUNK] = SEAL_APPEND, [READ] = SEAL_READ,
-		[TAIL] = ON_LOGS,	  [TELL] = ON_LOGS,	 [CHANGE] = SEAL_ADMIN,
-		[TRANSFER] = SEAL_ADMIN,  [WAIT] = SEAL_READ,	 [TIME] = ON_LOGS,
-		[READ_EMPTY] = SEAL_READ, [LOOK] = SEAL_READ,	 [COUNT] = SEAL_READ,
-		[FENCE] = SEAL_APPEND,	  [PART] = SEAL_APPEND,	 [STEP] = ON_LOGS,
-		[LIST] = SEAL_READ,	  [SPY] = SEAL_READ,	 [CLOSE] = SEAL_ADMIN,
-		[TRIM] = SEAL_ADMIN};
+		[OPEN] = SEAL_APPEND,	  [CHUNK] = SEAL_APPEND,  [READ] = SEAL_READ,
+		[TAIL] = ON_LOGS,	  [TELL] = ON_LOGS,	  [CHANGE] = SEAL_ADMIN,
+		[TRANSFER] = SEAL_ADMIN,  [WAIT] = SEAL_READ,	  [TIME] = ON_LOGS,
+		[READ_EMPTY] = SEAL_READ, [LOOK] = SEAL_READ,	  [COUNT] = SEAL_READ,
+		[FENCE] = SEAL_APPEND,	  [PART] = SEAL_APPEND,	  [STEP] = ON_LOGS,
+		[LIST] = SEAL_READ,	  [SPY] = SEAL_READ,	  [CLOSE] = SEAL_ADMIN,
+		[TRIM] = SEAL_ADMIN,	  [ARCHIVE] = SEAL_ADMIN, [CONTINUE] = SEAL_ADMIN};
 
 	if (request == COMMIT || request == JOIN || request == FORGET)
 		return (rights & SEAL_READ) != 0 && (rights & SEAL_GROUP) != 0;

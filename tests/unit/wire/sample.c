@@ -330,7 +330,7 @@ static void sample_members(struct qr_prng *prng, struct wire_members *ret_member
 {
 	*ret_members = (struct wire_members){
 		.request = any(prng),
-		.op = (enum wire_members_op)up_to(prng, WIRE_MEMBERS_MARK),
+		.op = (enum wire_members_op)up_to(prng, WIRE_MEMBERS_CONTINUE),
 		.to = any_node(prng),
 		.known = any(prng),
 		.voters = any(prng),

@@ -1,0 +1,43 @@
+/*
+ * An operator lets a partition continue that waits after a crash or damage, without the entries
+ * that a replica may have acknowledged and lost (consensus/raft/doubt.c).
+ *
+ * The request deletes nothing itself, and is not stored. After a crash the replica may wait again.
+ */
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/repair/repairs.h"
+
+qr_nodes dp_give_up_awaited(const struct dp_core *core, const struct dp_group *group)
+{
+	qr_nodes self = qr_nodes_of(core->config.node);
+
+	if (group->phase != DP_PHASE_RUNNING || group->status->leader != 0)
+		return 0;
+	/* An empty replica has lost its disk, and needs a backup. */
+	if (group->status->amnesia)
+		return group->config.replicas == self && group->status->last != 0 ? self : 0;
+	return qr_replica_origin(group->replica).doubt_awaits;
+}
+
+enum qr_error dp_give_up(struct dp_core *core, struct dp_group *group, qr_nodes nodes,
+			 qr_index last)
+{
+	struct qr_event event = {.kind = QR_EVENT_GIVE_UP,
+				 .nodes = dp_give_up_awaited(core, group)};
+
+	if (group->phase != DP_PHASE_RUNNING)
+		return dp_group_refusal(group);
+	if (nodes == 0 || event.nodes == 0)
+		return QR_OK;
+	/* The operator has agreed to another loss than this one. */
+	if (last != group->status->last || (event.nodes & ~nodes) != 0)
+		return QR_STALE;
+	if (event.nodes != qr_nodes_of(core->config.node) &&
+	    !qr_configuration_has_quorum(&group->status->configuration, ~event.nodes))
+		return QR_NO_QUORUM;
+	QR_ASSERT(group->status->role == QR_ROLE_FOLLOWER);
+	QR_ASSERT(group->status->in_doubt || group->status->amnesia);
+	dp_notices_add(core, group, DP_NOTICE_GIVEN_UP);
+	dp_group_step(core, group, &event);
+	return QR_OK;
+}
