@@ -128,6 +128,8 @@ qr_index dp_archive_wanted(const struct dp_core *core, const struct dp_group *gr
 	const struct dp_partition_state *partition = group->partition;
 	qr_index mark = mark_of(core, group);
 
+	if (group->leader.deletion_index > mark)
+		return WIRE_ARCHIVE_ALL;
 	if (!dp_partition_is_closed(partition))
 		return group->leader.archive_wanted > mark ? group->leader.archive_wanted : 0;
 	return partition->committed_end != 0 && partition->close_index > mark ? WIRE_ARCHIVE_ALL
