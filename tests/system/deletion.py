@@ -123,7 +123,7 @@ def stuck_transaction(daemons):
 
 
 def without_a_leader(daemons):
-  """A log with a leaderless partition keeps its name and all its partitions, unless the deletion is forced"""
+  """A log with a leaderless partition keeps its name and all its partitions, unless the deletion is forced past all checks"""
   nodes = daemons.cluster
   nodes.quorate("log", "create", "spread", "--replicas", "1", "--partitions", "2", "--nodes", "2,3")
   lost = next(partition for partition in (0, 1) if 3 in nodes.replicas("spread", partition))
@@ -131,7 +131,9 @@ def without_a_leader(daemons):
   said = refusal(nodes, "log", "delete", "spread", "--yes")
   check(f"spread/{lost} cannot be closed because it has no leader" in said and "--force" in said, said)
   nodes.quorate("append", "spread", "-p", str(1 - lost), input=b"still open\n")
-  said = nodes.quorate("log", "delete", "spread", "--yes", "--force").stderr.decode()
+  said = refusal(nodes, "log", "delete", "spread", "--yes", "--force")
+  check("/0, which cannot be asked" in said and "--unchecked" in said, said)
+  said = nodes.quorate("log", "delete", "spread", "--yes", "--force", "--unchecked").stderr.decode()
   check("not confirmed" in said and "lost" in said, said)
   wait_for(lambda: "spread" not in names(nodes), 30, "the name is free")
 

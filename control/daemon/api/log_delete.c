@@ -14,7 +14,6 @@
 #include "control/shared/base/names.h"
 #include "control/shared/base/units.h"
 #include "control/shared/membership/close.h"
-#include "control/shared/membership/marks.h"
 
 #include "dataplane/client/quorate_transactions.h"
 
@@ -66,16 +65,17 @@ static void advance(const struct ctl_http_call *call, struct deletion *deletion,
 	ctl_watch_release(daemon->watch, picture);
 }
 
+/* The daemons' own logs take no transactions. */
 static char *find_leaderless(const struct ctl_daemon *daemon, const char *except_log)
 {
-	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
+	const struct ctl_picture *picture = ctl_watch_settled(daemon->watch, PATIENCE);
 	const struct ctl_cluster *cluster = picture->cluster;
 	char *name = NULL;
 
 	for (uint32_t i = 0; name == NULL && i < cluster->partition_count; i++) {
 		const struct wire_partition *partition = &cluster->partitions[i];
 
-		if (strcmp(partition->name, except_log) != 0 &&
+		if (partition->name[0] != '_' && strcmp(partition->name, except_log) != 0 &&
 		    ctl_cluster_leader(cluster, partition->group) == NULL)
 			name = ctl_heap_print("%s/%u", partition->name, partition->partition);
 	}
@@ -92,35 +92,103 @@ static uint32_t count_in(const struct deletion *deletion, enum ctl_close_state s
 	return count;
 }
 
+/* The partitions that may end with parts of transactions. Older releases have no such parts. */
 static uint32_t count_unclosable(const struct deletion *deletion)
 {
-	return deletion->count - count_in(deletion, CTL_CLOSE_READY) -
-	       count_in(deletion, CTL_CLOSE_DONE);
+	return count_in(deletion, CTL_CLOSE_FAILED) + count_in(deletion, CTL_CLOSE_ABSENT);
 }
 
-/* A log that is deleted by mistake should come back whole. A failing archive delays nothing. */
-static void await_archive(const struct ctl_daemon *daemon, struct deletion *deletion)
-{
-	const struct ctl_state_archive *archive =
-		ctl_state_archive(ctl_ledger_lock(daemon->ledger));
-	bool waits = archive != NULL && archive->nodes[daemon->node].problem[0] == '\0';
-	qr_ns until_ns = ctl_clock_now() + UPLOAD_NS;
-	const struct ctl_picture *picture;
+/* ---- the archive ---- */
 
-	deletion->is_unarchived = archive != NULL;
-	ctl_ledger_unlock(daemon->ledger);
-	while (waits && ctl_clock_now() < until_ns &&
-	       (picture = ctl_watch_next(daemon->watch, PATIENCE)) != NULL) {
-		waits = false;
-		for (uint32_t i = 0; i < deletion->count; i++) {
-			waits |=
-				ctl_marks_wanted(picture->cluster, deletion->partitions[i].group) ==
-				WIRE_ARCHIVE_ALL;
-		}
-		ctl_watch_release(daemon->watch, picture);
-		deletion->is_unarchived = waits;
-		(void)poll(NULL, 0, waits ? UPLOAD_POLL_MS : 0);
+/* True if the leader of each ready or closed partition has the archive's mark for its end. */
+static bool is_archived(const struct ctl_cluster *cluster, const struct deletion *deletion)
+{
+	for (uint32_t i = 0; i < deletion->count; i++) {
+		const struct ctl_closing *partition = &deletion->partitions[i];
+		const struct ctl_replica *leader = ctl_cluster_leader(cluster, partition->group);
+
+		if (partition->state != CTL_CLOSE_READY && partition->state != CTL_CLOSE_DONE)
+			continue;
+		if (leader == NULL || !leader->has_health ||
+		    leader->health.archive_wanted == WIRE_ARCHIVE_ALL)
+			return false;
+		if (partition->state == CTL_CLOSE_READY && leader->node != partition->node)
+			return false; /* The new leader was not asked. */
 	}
+	return true;
+}
+
+/* What the daemons report of the archive. */
+struct uploads {
+	uint64_t timeline; /* 0: the archive is off */
+	bool all_fail;
+	char problem[CTL_ARCHIVE_PROBLEM_BYTES]; /* of one node; empty: there is none */
+};
+
+static struct uploads look_at_uploads(const struct ctl_daemon *daemon)
+{
+	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
+	const struct ctl_state_archive *archive = ctl_state_archive(state);
+	struct uploads uploads = {.timeline = ctl_state_archive_timeline(state)};
+	bool one_works = false;
+
+	for (qr_node node = 1; archive != NULL && node <= QR_NODE_MAX; node++) {
+		const struct ctl_archive_node *report = &archive->nodes[node];
+
+		if (report->problem[0] != '\0') {
+			memcpy(uploads.problem, report->problem, sizeof(uploads.problem));
+		} else {
+			one_works |= report->node != 0;
+		}
+	}
+	uploads.all_fail = !one_works && uploads.problem[0] != '\0';
+	ctl_ledger_unlock(daemon->ledger);
+	return uploads;
+}
+
+/* Have the log's end uploaded. Returns false if the archive is on, and may lack that end. */
+static bool await_archive(const struct ctl_daemon *daemon, const struct deletion *deletion)
+{
+	const struct uploads uploads = look_at_uploads(daemon);
+	qr_ns until_ns = ctl_clock_now() + (uploads.all_fail ? 0 : UPLOAD_NS);
+	const struct ctl_picture *picture;
+	bool is_asked;
+
+	if (uploads.timeline == 0)
+		return true;
+	picture = ctl_watch_take(daemon->watch);
+	is_asked = ctl_close_request_archive(picture->cluster, deletion->partitions,
+					     deletion->count, uploads.timeline);
+	ctl_watch_release(daemon->watch, picture);
+	while (is_asked && (picture = ctl_watch_next(daemon->watch, PATIENCE)) != NULL) {
+		bool has_end = is_archived(picture->cluster, deletion);
+
+		ctl_watch_release(daemon->watch, picture);
+		if (has_end || ctl_clock_now() >= until_ns)
+			return has_end;
+		(void)poll(NULL, 0, UPLOAD_POLL_MS);
+	}
+	return false;
+}
+
+/* Without the log's end, a restore would tear its transactions. False: in the answer. */
+static bool check_archived(const struct ctl_http_call *call, const struct deletion *deletion)
+{
+	struct uploads uploads;
+
+	if (await_archive(call->daemon, deletion))
+		return true;
+	uploads = look_at_uploads(call->daemon);
+	ctl_http_problem(
+		call->answer, 409, "not-archived",
+		"repeat the deletion when 'quorate archive status' shows no problem. 'quorate log "
+		"delete --force' (?force=1) deletes the log anyway; a restore then lacks its last "
+		"records, even those of transactions with other logs",
+		"log '%s' was not deleted, and %s: the archive does not have its last records (%s)",
+		deletion->name,
+		count_in(deletion, CTL_CLOSE_DONE) == 0 ? "still serves" : "is closed to clients",
+		uploads.problem[0] != '\0' ? uploads.problem : "the upload is not finished");
+	return false;
 }
 
 /* ---- messages ---- */
@@ -176,8 +244,9 @@ static void add_risks(char **text, const struct deletion *deletion)
 			   "appends to the old log, and those records are lost");
 	if (deletion->leaderless != NULL) {
 		ctl_heap_add(text,
-			     ". Also, partitions of other logs without a leader, such as %s, abort "
-			     "their undecided transactions with this log, even acknowledged ones",
+			     ". Also, partitions of other logs without a leader, such as %s, may "
+			     "have undecided transactions with this log, which then wait for your "
+			     "verdict",
 			     deletion->leaderless);
 	}
 }
@@ -220,50 +289,61 @@ static void note_stuck(void *id, const struct quorate_undecided *part)
 		(void)snprintf(id, QUORATE_TRANSACTION_ID_BYTES, "%s", part->id);
 }
 
-/*
- * Resolvers take a deleted partition for one without parts. That is not known of a partition that
- * was never closed, so they might abort a commit that was acknowledged. False: in the answer.
- */
-static bool check_no_stuck_transaction(const struct ctl_http_call *call, const char *name)
+/* Returns false if the nodes do not list their parts. */
+static bool find_stuck(const struct ctl_daemon *daemon, char ret_id[QUORATE_TRANSACTION_ID_BYTES])
 {
-	char id[QUORATE_TRANSACTION_ID_BYTES] = "";
 	struct quorate_client *client;
-	char *advice;
+	int error;
 
-	if (ctl_ledger_connect(call->daemon->ledger, &client) == QR_OK) {
-		(void)quorate_transactions_undecided(client, note_stuck, id);
-		quorate_close(client);
-	}
-	if (id[0] == '\0')
-		return true;
-	advice = ctl_heap_print("start its partitions' nodes, and repeat the deletion. If they are "
-				"gone for good, decide it with 'quorate transaction resolve %s "
-				"--force commit' or '--force abort', which is not atomic",
-				id);
+	if (ctl_ledger_connect(daemon->ledger, &client) != QR_OK)
+		return false;
+	error = quorate_transactions_undecided(client, note_stuck, ret_id);
+	quorate_close(client);
+	return error == QUORATE_OK;
+}
+
+static void refuse_stuck(const struct ctl_http_call *call, const char *name, const char *id)
+{
+	char *advice =
+		ctl_heap_print("start its partitions' nodes, and repeat the deletion. If they are "
+			       "gone for good, decide it with 'quorate transaction resolve %s "
+			       "--force commit' or '--force abort', which is not atomic",
+			       id);
+
 	ctl_http_problem(
 		call->answer, 409, "not-closed", advice,
-		"log '%s' was not deleted: that might abort transaction %s, which is "
+		"log '%s' was not deleted: it may hold the outcome of transaction %s, which is "
 		"undecided and may have been acknowledged. Some partitions may be closed already",
 		name, id);
 	free(advice);
-	return false;
 }
 
 /*
- * A log that has all its leaders but does not close may hold a verdict that a leaderless partition
- * has yet to learn. No list shows such a transaction. False: in the answer.
+ * A partition that is deleted without being closed takes its votes and verdicts with it. The nodes
+ * can then never decide a transaction that waits for them. False: in the answer.
  */
-static bool check_no_awaited_verdict(const struct ctl_http_call *call,
-				     const struct deletion *deletion)
+static bool check_transactions(const struct ctl_http_call *call, struct deletion *deletion)
 {
-	if (deletion->leaderless == NULL)
+	char id[QUORATE_TRANSACTION_ID_BYTES] = "";
+	bool is_listed = find_stuck(call->daemon, id);
+
+	free(deletion->leaderless);
+	deletion->leaderless = find_leaderless(call->daemon, deletion->name);
+	if (id[0] != '\0') {
+		refuse_stuck(call, deletion->name, id);
+		return false;
+	}
+	if ((is_listed && deletion->leaderless == NULL) ||
+	    (ctl_http_flag(call->request, "force") && ctl_http_flag(call->request, "unchecked")))
 		return true;
 	ctl_http_problem(
 		call->answer, 409, "not-closed",
-		"start that partition's nodes, or delete its log first, and repeat the deletion",
-		"log '%s' was not deleted: it does not close, and may hold the outcome of a "
-		"transaction with %s, which has no leader. Some partitions may be closed already",
-		deletion->name, deletion->leaderless);
+		"start the missing nodes, and repeat the deletion. If they are gone for good, use "
+		"'quorate log delete --force --unchecked' (?force=1&unchecked=1); such a "
+		"transaction then blocks its partitions until you decide it",
+		"log '%s' was not deleted: it cannot be closed, and may hold the outcome of a "
+		"transaction with %s, which cannot be asked. Some partitions may be closed already",
+		deletion->name, deletion->leaderless != NULL ? deletion->leaderless : "other logs");
 	return false;
 }
 
@@ -325,13 +405,43 @@ static bool was_overtaken_by_itself(const struct ctl_http_call *call, struct del
 	return repeated;
 }
 
+/*
+ * Closing cannot be undone, so each check runs before it, and again after it. False: in the answer.
+ * The caller refuses FAILED partitions.
+ */
+static bool check_and_close(const struct ctl_http_call *call, struct deletion *deletion)
+{
+	bool force = ctl_http_flag(call->request, "force");
+	uint32_t unready;
+
+	advance(call, deletion, CTL_CLOSE_UNCHECKED);
+	if (!force && count_in(deletion, CTL_CLOSE_FAILED) != 0)
+		return true;
+	unready = count_unclosable(deletion);
+	if ((unready != 0 && !check_transactions(call, deletion)) ||
+	    (!force && !check_archived(call, deletion)) || !ctl_http_may_change(call))
+		return false;
+	if (ctl_http_flag(call->request, "dry_run"))
+		return true;
+	advance(call, deletion, CTL_CLOSE_READY);
+	if (!force && count_in(deletion, CTL_CLOSE_FAILED) != 0)
+		return true;
+	/* A transaction may have kept a partition open that was ready. */
+	if (count_unclosable(deletion) > unready && !check_transactions(call, deletion))
+		return false;
+	if (!force)
+		return check_archived(call, deletion);
+	deletion->is_unarchived =
+		!await_archive(call->daemon, deletion) ||
+		(count_unclosable(deletion) != 0 && look_at_uploads(call->daemon).timeline != 0);
+	return true;
+}
+
 /* Whether the name may be freed now. False: in the answer. */
 static bool close_partitions(const struct ctl_http_call *call, const json_t *args,
 			     struct deletion *deletion)
 {
 	bool force = ctl_http_flag(call->request, "force");
-	bool had_leaders;
-	uint32_t unready;
 	uint32_t listed;
 
 	if (!ctl_api_would_accept(call, "log.delete", args))
@@ -339,22 +449,7 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 	list_partitions(call, deletion);
 	if (deletion->count == 0)
 		return true;
-	advance(call, deletion, CTL_CLOSE_UNCHECKED);
-	unready = count_unclosable(deletion);
-	had_leaders = count_in(deletion, CTL_CLOSE_FAILED) == 0;
-	if ((force && unready != 0 && !check_no_stuck_transaction(call, deletion->name)) ||
-	    !ctl_http_may_change(call))
-		return false;
-	if ((force || had_leaders) && !ctl_http_flag(call->request, "dry_run")) {
-		advance(call, deletion, CTL_CLOSE_READY);
-		await_archive(call->daemon, deletion);
-	}
-	if (count_unclosable(deletion) != 0)
-		deletion->leaderless = find_leaderless(call->daemon, deletion->name);
-	/* A transaction may have kept a partition open that was ready. */
-	if (force && count_unclosable(deletion) > unready &&
-	    (!check_no_stuck_transaction(call, deletion->name) ||
-	     (had_leaders && !check_no_awaited_verdict(call, deletion))))
+	if (!check_and_close(call, deletion))
 		return false;
 	listed = count_listed(call, deletion);
 	if (listed == 0)

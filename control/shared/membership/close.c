@@ -142,3 +142,36 @@ void ctl_close_advance(const struct ctl_cluster *cluster, struct ctl_closing *pa
 		}
 	}
 }
+
+static void take_consent(struct ctl_ask *ask, const struct ctl_answer *answer)
+{
+	bool *is_refused = ask->context;
+
+	ask->done = true;
+	*is_refused |= answer->members.status != QR_OK;
+}
+
+bool ctl_close_request_archive(const struct ctl_cluster *cluster,
+			       const struct ctl_closing *partitions, uint32_t count,
+			       uint64_t timeline)
+{
+	struct ctl_ask *asks = ctl_heap_take(count, sizeof(*asks));
+	bool is_refused = false;
+	uint32_t ask_count = 0;
+
+	for (uint32_t i = 0; i < count; i++) {
+		struct ctl_ask *ask = &asks[ask_count];
+
+		if (partitions[i].state != CTL_CLOSE_READY ||
+		    !ctl_member_view_address(cluster, partitions[i].group, partitions[i].node, ask))
+			continue;
+		ask->members =
+			(struct wire_members){.op = WIRE_MEMBERS_ARCHIVE, .timeline = timeline};
+		ask->context = &is_refused;
+		ask_count++;
+	}
+	if (ctl_query(cluster->name, asks, ask_count, 2 * (qr_ns)ROUND_NS, take_consent) != QR_OK)
+		is_refused = true;
+	free(asks);
+	return !is_refused;
+}

@@ -40,5 +40,12 @@ struct ctl_closing {
  */
 void ctl_close_advance(const struct ctl_cluster *cluster, struct ctl_closing *partitions,
 		       uint32_t count, enum ctl_close_state from, qr_ns patience);
+/**
+ * Make the leaders of the READY partitions ask the archive for all their entries: each then shows
+ * WIRE_ARCHIVE_ALL until it has the mark. Returns false if one refuses. Release 0.4.0 ignores this.
+ */
+bool ctl_close_request_archive(const struct ctl_cluster *cluster,
+			       const struct ctl_closing *partitions, uint32_t count,
+			       uint64_t timeline);
 
 #endif

@@ -211,8 +211,11 @@ static void force_spares_a_log_whose_verdicts_a_leaderless_partition_may_need(vo
 	atomic_store(&fake.watch.busy, qr_nodes_of(1));
 	atomic_store(&fake.watch.away, qr_nodes_of(2));
 	expect_problem("DELETE /v1/logs/a?confirm=a&force=1", NULL, 409, "not-closed");
-	expect_deletion("DELETE /v1/logs/b?confirm=b&force=1", "", "false", 0);
-	expect_deletion("DELETE /v1/logs/a?confirm=a&force=1", "", "false", 0);
+	expect_problem("DELETE /v1/logs/b?confirm=b&unchecked=1", NULL, 409, "not-closed");
+	/* No node of this daemon lists its transactions. */
+	expect_problem("DELETE /v1/logs/b?confirm=b&force=1", NULL, 409, "not-closed");
+	expect_deletion("DELETE /v1/logs/b?confirm=b&force=1&unchecked=1", "", "false", 0);
+	expect_deletion("DELETE /v1/logs/a?confirm=a&force=1&unchecked=1", "", "false", 0);
 }
 
 static void a_deletion_closes_all_partitions_or_keeps_the_name(void **state)
@@ -227,12 +230,43 @@ static void a_deletion_closes_all_partitions_or_keeps_the_name(void **state)
 	expect_problem("DELETE /v1/logs/a?confirm=a", NULL, 409, "not-closed");
 	assert_int_equal(atomic_load(&fake.watch.closed), 0);
 	assert_int_equal(count("GET /v1/logs", "logs"), 2);
-	expect_deletion("DELETE /v1/logs/a?confirm=a&force=1", "", "false", 2);
+	expect_deletion("DELETE /v1/logs/a?confirm=a&force=1&unchecked=1", "", "false", 2);
 	atomic_store(&fake.watch.away, 0);
 
 	create_spread_log();
 	atomic_store(&fake.watch.old, qr_nodes_of(3));
 	expect_deletion("DELETE /v1/logs/a?confirm=a", "", "false", 2);
+}
+
+static void submit(const char *type, const char *arguments)
+{
+	json_t *args = json_loads(arguments, 0, NULL);
+	const struct ctl_ledger_record record = {.type = type, .args = args};
+	struct ctl_ledger_result result;
+
+	assert_int_equal(ctl_ledger_submit(&fake.ledger, &record, 1, &result), QR_OK);
+	assert_true(result.accepted);
+	ctl_ledger_result_fini(&result);
+	json_decref(args);
+}
+
+static void a_deletion_needs_the_end_of_the_log_in_the_archive(void **state)
+{
+	(void)state;
+	create_spread_log();
+	submit("archive.enable", "{\"url\": \"file:///a\", \"cluster\": \"demo\", \"key\": \"k\", "
+				 "\"timeline\": \"0123456789abcdef\"}");
+	submit("archive.report", "{\"node\": 1, \"timeline\": \"0123456789abcdef\", "
+				 "\"directory\": \"0123456789abcdef\", \"problem\": \"down\"}");
+	expect_problem("DELETE /v1/logs/a?confirm=a", NULL, 409, "not-archived");
+	assert_int_equal(atomic_load(&fake.watch.closed), 0);
+	atomic_store(&fake.watch.uploads, 1); /* It fails while the partitions close. */
+	expect_problem("DELETE /v1/logs/a?confirm=a", NULL, 409, "not-archived");
+	assert_int_equal(atomic_exchange(&fake.watch.closed, 0), 3);
+	atomic_store(&fake.watch.uploads, 2);
+	expect_deletion("DELETE /v1/logs/a?confirm=a", "", "true", 3);
+	create_spread_log();
+	expect_deletion("DELETE /v1/logs/a?confirm=a&force=1", "", "true", 3);
 }
 
 static void a_repeated_deletion_spares_a_new_log_of_that_name(void **state)
@@ -922,6 +956,7 @@ int main(void)
 		TEST(users_cannot_take_the_last_partitions),
 		TEST(a_deletion_closes_all_partitions_or_keeps_the_name),
 		TEST(force_spares_a_log_whose_verdicts_a_leaderless_partition_may_need),
+		TEST(a_deletion_needs_the_end_of_the_log_in_the_archive),
 		TEST(a_repeated_deletion_spares_a_new_log_of_that_name),
 		TEST(a_retention_that_nodes_refuse_is_refused_before_it_is_written),
 		TEST(retention_bytes_has_no_minimum),

@@ -5,6 +5,7 @@
 #include "control/daemon/metrics/lag.h"
 #include "control/daemon/metrics/metrics.h"
 #include "control/daemon/services/catalog/catalog.h"
+#include "control/daemon/state/archive.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/membership/close.h"
@@ -164,9 +165,22 @@ void ctl_close_advance(const struct ctl_cluster *cluster, struct ctl_closing *pa
 		} else {
 			partition->state =
 				from == CTL_CLOSE_READY ? CTL_CLOSE_DONE : CTL_CLOSE_READY;
+			partition->node = ctl_cluster_leader(cluster, partition->group)->node;
 			atomic_fetch_add(&running_watch->closed, from == CTL_CLOSE_READY);
 		}
 	}
+}
+
+bool ctl_close_request_archive(const struct ctl_cluster *cluster,
+			       const struct ctl_closing *partitions, uint32_t count,
+			       uint64_t timeline)
+{
+	bool fails = atomic_load(&running_watch->uploads) == 0;
+
+	(void)cluster, (void)partitions, (void)count, (void)timeline;
+	atomic_store(&running_watch->lacks_end, fails);
+	atomic_fetch_sub(&running_watch->uploads, !fails);
+	return true;
 }
 
 /* ---- the catalog: a registry in memory, which is silent when the ledger is ---- */
@@ -381,8 +395,12 @@ static void see(struct ctl_watch *watch, struct ctl_picture *picture)
 	}
 	qsort(cluster->replicas, cluster->replica_count, sizeof(*cluster->replicas),
 	      by_group_and_node);
-	for (uint32_t i = 0; i < cluster->replica_count; i++)
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		cluster->members[cluster->replicas[i].node - 1].cores[0].status.total++;
+		cluster->replicas[i].has_health = ctl_state_archive(watch->ledger->state) != NULL;
+		cluster->replicas[i].health.archive_wanted =
+			atomic_load(&watch->lacks_end) ? WIRE_ARCHIVE_ALL : 0;
+	}
 	for (uint32_t i = 0; i < count; i++) /* the replicas stay where they are now */
 		see_view(cluster, &seen[i].group, up, &picture->members.views[i]);
 	ctl_ledger_unlock(watch->ledger);

@@ -31,6 +31,8 @@ struct ctl_watch {
 	_Atomic qr_nodes cramped;  /* have 1 MiB of their disks free; the others do not tell */
 	_Atomic qr_nodes old;	   /* run an older release */
 	_Atomic qr_nodes busy;	   /* Their partitions have leaders, but do not close. */
+	atomic_uint uploads;	   /* requests that the archive fulfils before it fails */
+	atomic_bool lacks_end;	   /* The archive has not fulfilled the latest request. */
 	atomic_uint closed;	   /* partitions, ever */
 	atomic_uint taken;	   /* pictures that were not released */
 };
