@@ -9,6 +9,7 @@ import time
 
 import majority
 import tap
+from cluster import wait_for
 from tap import check, equal
 
 PARTITIONS = 24
@@ -146,6 +147,23 @@ def lose_a_block(nodes):
     return done.returncode != 0
 
 
+def a_single_node_continues_without_its_journal(_):
+    """after the loss of a whole journal, one command lets all logs without peers continue, including the control log"""
+    with tap.small_cluster({"storage": {"journal": "1"}, "control": {"nodes": "1"}}, nodes=1, logs=("demo:partitions=2",)) as nodes:
+        start(nodes)
+        written = append(nodes, "kept")
+        nodes.stop()
+        start(nodes)
+        later = append(nodes, "perhaps")
+        nodes.kill(1)
+        os.remove(os.path.join(nodes.data(1), "journal-0"))
+        nodes.start()
+        wait_for(lambda: nodes.quorate("status", check=False).stderr.count(b"'quorate log continue'") == 3, PATIENCE_S, "status names the command")
+        nodes.quorate("log", "continue", "--yes")
+        nodes.wait_healthy()
+        check(set(written) <= set(records(nodes)) <= set(written + later), "the records")
+
+
 def a_single_node_reports_its_loss(_):
     """a log without peers stops after a loss, the other logs serve, and a restore brings it back"""
     with tap.small_cluster({"storage": {"journal": "1"}}, nodes=1, logs=("demo:partitions=2", "hit", "spared")) as nodes:
@@ -170,5 +188,5 @@ def a_single_node_reports_its_loss(_):
 
 if __name__ == "__main__":
     tap.run([records_survive_a_kill_of_all_nodes, a_clean_stop_needs_no_journal, a_flipped_bit_loses_nothing, a_zeroed_journal_is_repaired,
-             a_single_node_reports_its_loss, a_backup_has_what_the_journal_holds],
+             a_single_node_reports_its_loss, a_single_node_continues_without_its_journal, a_backup_has_what_the_journal_holds],
             lambda: tap.small_cluster(logs=(f"demo:partitions={PARTITIONS}",)))

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A bit flips in the newest entry of a log, which recovery cannot tell from a torn write."""
 
+import json
 import os
 import shutil
 import struct
@@ -76,8 +77,30 @@ def the_other_copy_is_gone():
     equal(read(nodes), ["one"], "the log")
 
 
+def give_up(nodes, *log):
+  """Follow the advice of status. Offset 1 is the first that may be lost."""
+  wait_for(lambda: b"'quorate log continue'" in nodes.quorate("status", check=False).stderr, LONG_S, "status names the command")
+  equal(nodes.quorate("log", "continue", check=False).returncode, 2, "the exit status without a confirmation")
+  rows = json.loads(nodes.quorate("log", "continue", "--dry-run", "-o", "json").stdout)
+  equal([(row["log"], row["lost_from"]) for row in rows], [("demo", 1)], "the dry run")
+  check(b"has no leader" in nodes.quorate("status", check=False).stderr, "the dry run has ended the wait")
+  nodes.quorate("log", "continue", *log, "--yes")
+  append(nodes, "three")
+
+
+def the_other_copy_is_given_up():
+  """an operator lets a log continue without the awaited node, which reports the loss when it returns"""
+  with tap.small_cluster() as nodes:
+    leave_one_copy_on_node_1(nodes)
+    give_up(nodes)
+    nodes.start(1)
+    wait_for(lambda: "discarded its records from offset 1" in nodes.output(1) or b"DIVERGED on node 1" in nodes.quorate("status", check=False).stderr,
+             LONG_S, "the report of the loss")
+    equal(read(nodes), ["one", "three"], "the log")
+
+
 def there_is_no_other_copy():
-  """a single node starts by itself if its very last write may be torn"""
+  """a single node reports a damaged last entry, and reuses its offset only on an operator's command"""
   with tap.small_cluster(nodes=1) as nodes:
     nodes.start()
     append(nodes, "one")
@@ -85,8 +108,10 @@ def there_is_no_other_copy():
     nodes.kill_all()
     drop_later_entries(files := unsettle(nodes, 1))
     flip_a_bit(files)
+    check(b"(record 1) on, is damaged" in nodes.quorate("verify", nodes.data(1), check=False).stdout, "verify finds no damage")
     nodes.start()
-    append(nodes, "three")
+    wait_for(lambda: "DAMAGED end, which was cut off from offset 1" in nodes.output(1), LONG_S, "the node's report")
+    give_up(nodes, "demo/0")
     equal(read(nodes), ["one", "three"], "the log")
 
 
@@ -117,4 +142,5 @@ def a_single_node_has_committed_the_entry():
 
 
 if __name__ == "__main__":
-  tap.run([the_other_copy_returns, the_other_copy_is_gone, there_is_no_other_copy, a_committed_entry_is_zeroed, a_single_node_has_committed_the_entry])
+  tap.run([the_other_copy_returns, the_other_copy_is_gone, the_other_copy_is_given_up, there_is_no_other_copy, a_committed_entry_is_zeroed,
+           a_single_node_has_committed_the_entry])

@@ -211,11 +211,34 @@ def forced_deletion(nodes):
     nodes.quorate("log", "delete", "unrelated", "--yes", "--force")
     nodes.quorate("transaction", "resolve", name, "--force", "commit", "--yes", "--timeout", "1")
     said = nodes.quorate("log", "delete", "lost", "--yes", check=False).stderr.decode()
-    check("was not deleted" in said and "partitions of other logs without a leader" in said, said)
-    said = nodes.quorate("log", "delete", "lost", "--yes", "--force").stderr.decode()
+    check("was not deleted" in said and "--force" in said, said)
+    said = nodes.quorate("log", "delete", "lost", "--yes", "--force", "--unchecked").stderr.decode()
     check("not confirmed" in said and "partitions of other logs without a leader" in said, said)
     equal(nodes.client.values("waiting"), ["first", "stuck"], "the records")
   nodes.start(3)
+
+
+def deleted_outcome(nodes):
+  """A transaction whose vote was deleted with another log blocks its partition, until an operator gives the verdict that status asks for."""
+  for log, node in (("survivor", "2"), ("discarded", "3")):
+    nodes.quorate("log", "create", log, "--nodes", node)
+  with connect(nodes) as dead:
+    transactor = Transactor(dead)
+    transactor.commit("first", "survivor", "discarded")
+    name = transactor.begin("unknown", "survivor", "discarded")
+    nodes.kill(3)
+    transactor.prepare()
+    wait_for(lambda: call("poll", dead.handle, 0) or nodes.client.end("survivor") == 2, 60, "a part")
+    nodes.kill(2)
+    nodes.start(3)
+    nodes.leader("_control")
+    nodes.quorate("log", "delete", "discarded", "--yes")
+    nodes.kill(3)  # It forgets that the log was closed.
+    nodes.start(2, 3)
+    wait_for(lambda: b"survivor/0 is blocked by a transaction" in nodes.quorate("status", check=False).stderr, 60, "status names the command")
+    nodes.quorate("transaction", "resolve", name, "--force", "abort", "--yes", "--timeout", "1")
+    equal(nodes.client.values("survivor"), ["first"], "the records")
+  nodes.wait_healthy()
 
 
 def full_disk():
@@ -288,5 +311,5 @@ def restart_and_restore():
 
 
 tap.keep_mounts_private()
-tap.run([retention_waits, deletion, limits, rights, members_change, lost_participant, forced_deletion, too_wide,
+tap.run([retention_waits, deletion, limits, rights, members_change, lost_participant, forced_deletion, deleted_outcome, too_wide,
          full_disk, restart_and_restore], secured)

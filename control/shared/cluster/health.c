@@ -5,6 +5,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/names.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/waiting.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -314,33 +315,6 @@ static void report_lone_loss(const struct wire_partition *partition, qr_node nod
 			 partition->name, partition->partition, node);
 }
 
-/* Report a replica that withholds its vote (consensus/raft/doubt.c). False: there is none. */
-static bool find_doubt(const struct ctl_cluster *cluster, const struct wire_partition *partition,
-		       struct ctl_findings *findings)
-{
-	CTL_FOR_REPLICAS (replica, cluster, partition->group) {
-		qr_nodes awaited = replica->health.waits_for;
-
-		if (!replica->has_health || replica->health.stage != WIRE_HEALTH_NORMAL ||
-		    awaited == 0)
-			continue;
-		if (awaited == qr_nodes_of(replica->node)) {
-			report_lone_loss(partition, replica->node, findings);
-			return true;
-		}
-		ctl_findings_add(
-			findings,
-			"%s/%u has no leader: node %u has cut off entries that it may have "
-			"acknowledged, and waits for %s %s, which may have them; start quorated "
-			"there, with an empty directory if the data is lost: see 'A log waits "
-			"after a crash' in " RECOVERY_PAGE,
-			partition->name, partition->partition, replica->node, some(awaited),
-			ctl_units_nodes(awaited).text);
-		return true;
-	}
-	return false;
-}
-
 /* A node cannot open it: find_conditions() says why. */
 static bool is_refused(const struct ctl_cluster *cluster, qr_group group)
 {
@@ -394,7 +368,8 @@ static void find_leaderless(const struct ctl_cluster *cluster, struct ctl_findin
 
 		if (ctl_cluster_leader(cluster, partition->group) != NULL ||
 		    find_lone_founder(cluster, partition, findings) ||
-		    find_founding(cluster, partition, findings))
+		    find_founding(cluster, partition, findings) ||
+		    ctl_waiting_find_loss(cluster, partition, findings))
 			continue;
 		CTL_FOR_REPLICAS (replica, cluster, partition->group) {
 			present |= qr_nodes_of(replica->node);
@@ -414,8 +389,6 @@ static void find_leaderless(const struct ctl_cluster *cluster, struct ctl_findin
 		voters = qr_nodes_count(members->voters);
 		needed = election_quorum(members);
 		able = qr_nodes_count(present & ~lost);
-		if (able >= needed && find_doubt(cluster, partition, findings))
-			continue;
 		if (voters == 1 && (present & lost) != 0 && !keeps) {
 			report_lone_loss(partition, qr_nodes_take(&present), findings);
 			continue;
@@ -864,7 +837,8 @@ static void find_diverged(const struct ctl_cluster *cluster, struct ctl_findings
 			"%s HAS DIVERGED on %s %s: what was committed there is not what the other "
 			"replicas have, from record %llu (entry %llu) on or earlier; keep a copy "
 			"of its data, find the correct replica with 'quorate diff', and replace "
-			"the wrong replica ('quorate member replace')",
+			"the wrong replica ('quorate member replace'). After 'quorate log "
+			"continue', the returned node has records that were abandoned",
 			name, some(health->diverged), nodes.text,
 			(unsigned long long)health->differs_offset,
 			(unsigned long long)health->differs_index);
@@ -932,6 +906,7 @@ void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings 
 	for (uint32_t i = 0; i < cluster->member_count; i++)
 		find_cut_off(&cluster->members[i], ret_findings);
 	find_leaderless(cluster, ret_findings);
+	ctl_waiting_find_blocked(cluster, ret_findings);
 	find_irreplaceable(cluster, ret_findings);
 	find_missing(cluster, ret_findings);
 	find_conditions(cluster, ret_findings);

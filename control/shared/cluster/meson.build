@@ -14,5 +14,6 @@ ctl_cluster_sources = files(
   'status_json.c',
   'target.c',
   'transactions.c',
+  'waiting.c',
   'warnings.c',
 )

@@ -465,6 +465,10 @@ static void an_only_voter_is_reported_without_others(void **state)
 	expect_problem("may have lost acknowledged records: see 'A journal is damaged'");
 	expect_no_problem("other");
 	expect_no_problem("filled");
+	replicas[0].has_health = true;
+	replicas[0].health.stage = WIRE_HEALTH_LOST;
+	replicas[0].group.last = 7;
+	expect_problem("'quorate log continue' continues without them");
 }
 
 /* One of them may have the only copy: nobody is told to go on without it. */
