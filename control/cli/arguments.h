@@ -80,6 +80,7 @@ struct ctl_arguments {
 	bool dry_run;
 	bool yes;
 	bool force;
+	bool is_unchecked;
 	bool no_wait;
 	bool no_secret;
 	bool no_rebalance;

@@ -39,6 +39,8 @@ const struct ctl_command ctl_commands[] = {
 	{"log", "alter", "change a log's settings, or add partitions", CTL_TO_USE, &ctl_log_alter},
 	{"log", "trim", "delete the records before an offset or a time", CTL_TO_USE, &ctl_log_trim},
 	{"log", "delete", "delete a log with all its records", CTL_TO_USE, &ctl_log_delete},
+	{"log", "continue", "abandon the records that a log waits for after a crash", CTL_TO_USE,
+	 &ctl_log_continue},
 	{"consumer-group", "list", "the groups that read logs, and their lag", CTL_TO_USE,
 	 &ctl_consumer_group_list},
 	{"consumer-group", "describe", "one group: offsets, lag, members", CTL_TO_USE,

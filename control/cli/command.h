@@ -99,6 +99,7 @@ extern const struct ctl_verb ctl_link_down;
 extern const struct ctl_verb ctl_link_list;
 extern const struct ctl_verb ctl_link_up;
 extern const struct ctl_verb ctl_log_alter;
+extern const struct ctl_verb ctl_log_continue;
 extern const struct ctl_verb ctl_log_create;
 extern const struct ctl_verb ctl_log_delete;
 extern const struct ctl_verb ctl_log_trim;

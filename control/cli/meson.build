@@ -36,6 +36,7 @@ ctl_cli_sources = files(
   'cluster/link.c',
   'cluster/log.c',
   'cluster/log_change.c',
+  'cluster/log_continue.c',
   'cluster/log_trim.c',
   'cluster/member.c',
   'cluster/member_change.c',

@@ -28,7 +28,7 @@ A command takes the cluster from the first of these that is set:
 _$QUORATE_API_ selects only the control daemon, and overrides the daemon of the context in use. If nothing else names a cluster, this variable is enough.
 
 If both a _./quorate.ini_ and a context in use exist, the command reports that it uses the file. An error message ends with the name of the cluster and
-the setting that selected it. Destructive commands (*log delete*, *log trim*, *log alter*, *member remove*, *member replace*, *node drain*) print
+the setting that selected it. Destructive commands (*log delete*, *log trim*, *log continue*, *log alter*, *member remove*, *member replace*, *node drain*) print
 that before they start.
 
 # CREDENTIALS
@@ -150,7 +150,8 @@ while their older records stay where they are. Running writers and readers follo
 after ten seconds.
 
 *log delete* first closes every partition, so that no node can acknowledge another append. If it cannot close one, it says which and why, and exits with 1.
-The name then stays taken, and the same command continues. It warns if it deleted the log but could not confirm that.
+The name then stays taken, and the same command continues. It warns if it deleted the log but could not confirm that. While the archive is on, the command
+refuses until the archive has the log's end.
 
 *--partitions*=_N_, *--replicas*=_N_, *--nodes*=_N_,_M_,...
 	How many partitions (1 to 1024, default 1), how many replicas of each (1 to 7, default 3, or all nodes if there are fewer), and which nodes
@@ -194,8 +195,11 @@ The name then stays taken, and the same command continues. It warns if it delete
 	With *create*: only show where the partitions would be. With *alter*: only check the change. Both show what an engine and a commit quorum would survive.
 
 *--force*
-	With *delete*: delete the log even if partitions cannot be closed, because their majority is gone for good. Until their remaining nodes learn of the
+	With *delete*: delete the log even if the archive lacks its end, or partitions cannot be closed because their majority is gone for good. Until their remaining nodes learn of the
 	deletion, these may acknowledge appends that are then lost.
+
+*--unchecked*
+	With *delete --force*: proceed even if other logs have no leader. Their undecided transactions with this log then wait for *transaction resolve --force*.
 
 *--yes*
 	With *delete*: do not ask for the log's name. Scripts need this option.
@@ -217,6 +221,17 @@ at once; the nodes free their space later. It needs a control daemon.
 
 *--yes*
 	Do not ask for the log's name. Scripts need this option.
+
+## log continue [LOG[/PARTITION]]
+
+Lets partitions continue that wait after a crash or damage: without LOG, all of them. It lists the first offset that each may lose, asks for a confirmation, and waits
+up to 30 seconds, or *--timeout*, for their leaders. New records take the lost offsets. It needs the right to administer the logs, and no control daemon.
+
+*--dry-run*
+	Only show the list.
+
+*--yes*
+	Do not ask. Scripts need this option.
 
 ## node list
 

@@ -454,8 +454,9 @@ static enum ctl_exit erase(struct ctl_arguments *arguments)
 		result = ask_for_name(arguments);
 	if (result == CTL_EXIT_OK) {
 		result = ctl_api_call(arguments->options, &request, &answer,
-				      "/v1/logs/%s?confirm=%s%s", name.text, name.text,
-				      arguments->force ? "&force=1" : "");
+				      "/v1/logs/%s?confirm=%s%s%s", name.text, name.text,
+				      arguments->force ? "&force=1" : "",
+				      arguments->is_unchecked ? "&unchecked=1" : "");
 	}
 	if (result == CTL_EXIT_OK && !arguments->options->json) {
 		printf("log '%s' was deleted; its nodes are removing it\n",
@@ -602,9 +603,13 @@ static const struct ctl_usage_item log_item[] = {
 
 static const struct ctl_usage_item force_item[] = {
 	{"force", 0, NULL,
-	 "delete it even if partitions cannot be closed; their nodes may then acknowledge appends "
-	 "that are lost, and its undecided transactions may tear",
+	 "delete it even if the archive lacks its end, or partitions cannot be closed; their nodes "
+	 "may then acknowledge appends that are lost",
 	 CTL_AT(force), NULL},
+	{"unchecked", 0, NULL,
+	 "with --force: even if other logs have no leader; their undecided transactions with this "
+	 "log then wait for your verdict",
+	 CTL_AT(is_unchecked), NULL},
 	{0},
 };
 

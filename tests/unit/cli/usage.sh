@@ -232,7 +232,7 @@ expect 'dev --fresh deletes nothing in a directory with other files' 1 'has othe
 
 # Every command explains itself, with an example.
 for command in status top events 'node list' 'node drain' 'node resume' 'node balance' 'operation list' \
-	'operation show' 'operation wait' 'operation cancel' 'log create' 'log alter' 'log trim' 'log delete' 'group list' 'group describe' 'config check' 'config show' 'context list' 'context add' \
+	'operation show' 'operation wait' 'operation cancel' 'log create' 'log alter' 'log trim' 'log delete' 'log continue' 'group list' 'group describe' 'config check' 'config show' 'context list' 'context add' \
 	'context use' 'context remove' 'log list' 'log describe' 'member list' 'member add' 'member promote' 'member remove' \
 	'member replace' 'member transfer' append read doctor scrub 'link list' 'link down' 'link up' completion \
 	login logout whoami audit 'auth enable' 'auth can-i' 'cluster key' 'config init' {user,client,role}' '{list,create,alter,delete} \
