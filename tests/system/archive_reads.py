@@ -218,10 +218,12 @@ def decline_deletion(site):
 
 
 def outage(site):
-  """A deletion warns of a failing archive before it asks, and a partition that is down keeps the archive on"""
+  """A deletion warns of a failing archive before it asks, and is refused; a partition that is down keeps the archive on"""
   site.server.fault = buckets.EXPIRED
   site.nodes.wait_everywhere(lambda node: "ARCHIVE FAILS" in str(site.daemons.api(node).get("/v1/archive")), "the failure")
   check(re.search(b"(?s)the archive fails.*Type its name", said := decline_deletion(site)), said)
+  site.nodes.quorate("append", LOG, input=b"not archived\n")
+  check(b"still serves: the archive does not have" in (said := site.nodes.quorate("log", "delete", LOG, "--yes", check=False).stderr), said)
   site.nodes.kill(3)
   wait_for(lambda: site.archive.status().get("offloaded_records") == 0, 60, "no node knows of offloaded records")
   check(b"only the current archive" in site.nodes.quorate("archive", "disable", "--yes", check=False).stderr, "disabling is not refused")
