@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-/** LAYOUT, HISTORY and DELETED, which fill their datagrams. */
+/** LAYOUT, HISTORY, DELETED and CLOSED, which fill their datagrams. */
 static void check_layout(const struct qr_reader *messages)
 {
 	static uint8_t again[WIRE_DATAGRAM_MAX];
@@ -26,6 +26,8 @@ static void check_layout(const struct qr_reader *messages)
 		wire_put_history(&writer, &history);
 	} else if (wire_get_deleted(messages, &group) == QR_OK) {
 		wire_put_deleted(&writer, group);
+	} else if (wire_get_closed(messages, &group) == QR_OK) {
+		wire_put_closed(&writer, group);
 	} else {
 		return;
 	}
