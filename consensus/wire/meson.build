@@ -9,6 +9,7 @@ qr_wire_sources = files(
   'groups.c',
   'health.c',
   'layout.c',
+  'level.c',
   'members.c',
   'network.c',
   'peer.c',

@@ -11,6 +11,7 @@
 #include "control/daemon/api/records/life.h"
 #include "control/daemon/api/routes.h"
 #include "control/daemon/archiver/archiver.h"
+#include "control/daemon/archiver/restorer.h"
 #include "control/daemon/claim.h"
 #include "control/daemon/cleaner.h"
 #include "control/daemon/expiry.h"
@@ -57,6 +58,7 @@ struct process {
 	struct ctl_claim claim;
 	struct ctl_daemon daemon;
 	struct ctl_driver *driver;
+	struct ctl_restorer *restorer;
 	char *names; /* that pages are opened by, with commas between */
 	const char *notify_socket;
 	bool watchdog; /* the service manager wants to hear that all is alive */
@@ -180,6 +182,7 @@ static void stop(struct process *process)
 	ctl_balance_stop(daemon->balance);
 	ctl_health_stop(daemon->health);
 	ctl_catalog_stop(daemon->catalog);
+	ctl_restorer_stop(process->restorer);
 	ctl_archiver_stop(daemon->archiver);
 	ctl_gate_destroy(daemon->gate);
 	ctl_cleaner_stop(daemon->cleaner);
@@ -274,6 +277,8 @@ static enum qr_error start(struct process *process)
 		error = ctl_cleaner_start(daemon);
 	if (error == QR_OK)
 		error = ctl_archiver_start(daemon);
+	if (error == QR_OK)
+		error = ctl_restorer_start(daemon, &process->restorer);
 	if (error == QR_OK)
 		error = start_services(daemon);
 	if (error == QR_OK)

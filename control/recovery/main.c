@@ -5,6 +5,7 @@
 #include "control/recovery/tool.h"
 
 #include "consensus/base/option.h"
+#include "control/recovery/one_log.h"
 #include "control/recovery/restore/plan.h"
 #include "control/recovery/upload/round.h"
 
@@ -142,6 +143,8 @@ static const struct command commands[] = {
 	{.name = "archive round", .run = tool_archive_round},
 	{.name = "archive check", .run = tool_archive_check},
 	{.name = "archive serve", .run = tool_archive_serve},
+	{.name = "archive plan-log", .run = tool_one_log_plan},
+	{.name = "archive fetch-log", .run = tool_one_log_fetch},
 	{0},
 };
 

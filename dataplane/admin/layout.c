@@ -56,6 +56,19 @@ static void run_archive(const struct dp_command_server *server, const char *word
 	}
 }
 
+static void run_daemon(const struct dp_command_server *server, const char *word, char *answer)
+{
+	uint64_t level;
+
+	if (!dp_lines_number(word, UINT8_MAX, &level)) {
+		dp_say(answer, "error: expected: layout daemon LEVEL\n");
+		return;
+	}
+	for (qr_nodes left = server->hosted; left != 0;)
+		dp_process_note_daemon(server->process, qr_nodes_take(&left), (uint8_t)level);
+	dp_say(answer, "ok\n");
+}
+
 void dp_command_layout(const struct dp_command_server *server, char *rest, char *answer)
 {
 	qr_nodes hosted = server->hosted;
@@ -68,6 +81,8 @@ void dp_command_layout(const struct dp_command_server *server, char *rest, char 
 		dp_say(answer, "ok\n%llu\n", (unsigned long long)current);
 	} else if (strcmp(verb, "archive") == 0) {
 		run_archive(server, dp_lines_word(&rest), answer);
+	} else if (strcmp(verb, "daemon") == 0) {
+		run_daemon(server, dp_lines_word(&rest), answer);
 	} else if (strcmp(verb, "set") != 0 ||
 		   !dp_lines_number(dp_lines_word(&rest), STORE_ROSTER_VERSION_MAX, &seen) ||
 		   !dp_lines_number(dp_lines_word(&rest), STORE_ROSTER_VERSION_MAX, &version)) {

@@ -218,7 +218,7 @@ static void conclude(struct dp_process *process, struct dp_host *host, enum dp_p
 		error = begin_anew(process, host, news);
 	} else if (proof == DP_PROOF_NEW) {
 		dp_host_assume_support(process, host);
-		next.support = host->published->support;
+		next = *host->published;
 		error = prove(host, news);
 	}
 	if (error != QR_OK)

@@ -74,7 +74,9 @@ struct dp_host {
 		qr_nodes told; /* the foreign peers that the operator knows of */
 	} history;	       /* history.c */
 	uint32_t incarnation;
-	bool support_is_unsaved; /* support.c */
+	bool support_is_unsaved; /* support.c, like the next two */
+	uint8_t daemon_level;
+	qr_ns daemon_heard_ns;
 
 	uint32_t port_count;
 	struct dp_port *ports[DP_PORTS_MAX];

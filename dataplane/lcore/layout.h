@@ -30,6 +30,9 @@ QR_MUST_USE enum qr_error dp_process_set_timeline(struct dp_process *process, qr
 						  uint64_t timeline,
 						  struct dp_problem *ret_problem);
 
+/** The node's control daemon has reported its newest level. The node must be hosted. */
+void dp_process_note_daemon(struct dp_process *process, qr_node node, uint8_t level);
+
 /** The replicas of a group, as a hosted node knows them; 0 if it knows no such group. */
 qr_nodes dp_process_hosts_of(const struct dp_process *process, qr_node node, qr_group group);
 

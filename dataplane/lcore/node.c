@@ -9,7 +9,7 @@
 
 #include "dataplane/keys/keys.h"
 #include "dataplane/lcore/history.h"
-#include "storage/io/support.h"
+#include "dataplane/lcore/support.h"
 
 #include <rte_errno.h>
 #include <rte_malloc.h>
@@ -185,7 +185,7 @@ enum qr_error dp_host_build(struct dp_process *process, struct dp_host *host,
 		begun = dp_host_load_roster(process, host, problem);
 	if (begun != QR_OK)
 		return begun;
-	host->published->support = store_support_load(&host->directory);
+	dp_host_load_support(process, host);
 	dp_host_begin_security(process, host);
 	for (uint8_t c = 0; c < process->config.cores; c++) {
 		struct dp_runner *runner = &host->runners[c];

@@ -24,6 +24,7 @@
 #include "consensus/base/log_settings.h"
 #include "consensus/contract/replica.h"
 #include "consensus/wire/client.h"
+#include "consensus/wire/level.h"
 #include "dataplane/node/cluster/layout.h"
 #include "dataplane/node/repair/scrub.h"
 #include "dataplane/node/security.h"
@@ -199,6 +200,7 @@ struct dp_published {
 	struct qr_history history;    /* as the data directory has it */
 	bool is_replaced;	      /* by a later history, so the node serves nobody */
 	struct store_support support; /* what the node remembers of the others' log formats */
+	struct wire_level level;      /* all zeros, as in simulations: every format may be used */
 	uint64_t timeline; /* of the cluster's archive (leader/archive.c); 0: that is off */
 };
 

@@ -31,6 +31,7 @@ qr_node_sources = files(
   'cluster/gone.c',
   'cluster/history.c',
   'cluster/layout.c',
+  'cluster/level.c',
   'cluster/paths.c',
   'cluster/peers.c',
   'cluster/support.c',

@@ -300,6 +300,7 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 		trailer.combines = wire_next_read_repeated(rest, message);
 	if ((message->type == WIRE_SESSION_OPEN &&
 	     wire_next_fence(rest, &trailer.fence) != QR_OK) ||
+	    (message->type == WIRE_STATUS && dp_level_confirm(core, rest, &from) != QR_OK) ||
 	    (message->type == WIRE_TAIL && wire_next_search(rest, &trailer.search) != QR_OK)) {
 		error = QR_MALFORMED;
 	} else if (message->type == WIRE_WAIT) {
@@ -355,7 +356,8 @@ void dp_core_receive(struct dp_core *core, struct qr_span datagram, struct dp_ad
 		receive_digests(core, peer, &messages);
 		if (dp_clock_receive(core, peer, &messages) ||
 		    dp_rest_receive(core, peer, &messages) ||
-		    dp_layout_receive(core, peer, &messages))
+		    dp_layout_receive(core, peer, &messages) ||
+		    dp_level_receive(core, peer, &messages))
 			return;
 	}
 	qr_histogram_record(&core->stats.stages[WIRE_STAGE_RX], now_ns - core->polled_ns);

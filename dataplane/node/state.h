@@ -9,6 +9,7 @@
 #include "dataplane/node/cluster/contact.h"
 #include "dataplane/node/cluster/history.h"
 #include "dataplane/node/cluster/layout.h"
+#include "dataplane/node/cluster/level.h"
 #include "dataplane/node/cluster/paths.h"
 #include "dataplane/node/cluster/support.h"
 #include "dataplane/node/core.h"
@@ -374,6 +375,7 @@ struct dp_core {
 	struct dp_clock clock;
 	struct dp_formats formats;
 	struct dp_history history;
+	struct dp_levels levels;
 	struct dp_layout_exchange layout;
 	struct dp_contact contact;
 	qr_ns rest_at_ns;			      /* the next WATCH */

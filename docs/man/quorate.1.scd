@@ -28,7 +28,7 @@ A command takes the cluster from the first of these that is set:
 _$QUORATE_API_ selects only the control daemon, and overrides the daemon of the context in use. If nothing else names a cluster, this variable is enough.
 
 If both a _./quorate.ini_ and a context in use exist, the command reports that it uses the file. An error message ends with the name of the cluster and
-the setting that selected it. Destructive commands (*log delete*, *log trim*, *log continue*, *log alter*, *member remove*, *member replace*, *node drain*) print
+the setting that selected it. Destructive commands (*log delete*, *log trim*, *log continue*, *log alter*, *member remove*, *member replace*, *node drain*, *cluster upgrade*) print
 that before they start.
 
 # CREDENTIALS
@@ -204,6 +204,20 @@ refuses until the archive has the log's end.
 *--yes*
 	With *delete*: do not ask for the log's name. Scripts need this option.
 
+## log restore LOG [--at TIME] [--as NEW] [--no-retention] [--dry-run] [--no-wait]
+
+Brings a log back from the archive, with its records, offsets, consumer groups and settings. The command waits until the archive has reached the time, for at most
+*--timeout* or ten minutes, and then follows the operation. *--dry-run* prints the time, the nodes and the warnings. It needs a control daemon on each of those nodes.
+
+*--at*=_TIME_
+	Restore the log as it was then, written as for *read --since*. The default is the deletion of the last log of this name, or else the newest time.
+
+*--as*=_NEW_
+	Give the restored log this name. That is necessary while the old name is taken.
+
+*--no-retention*
+	Leave out the log's limits of age and size. Otherwise they may delete restored records at once.
+
 ## log trim LOG[/PARTITION] --before OFFSET|TIME
 
 Deletes the records before an offset or an append time, on all nodes and for good. The other records keep their offsets. The records become unreadable
@@ -317,9 +331,14 @@ Sets whether the cluster moves leadership by itself, so that all nodes lead abou
 Raises every partition to at least _N_ voters, spreads the replicas over racks and nodes, and evens out the leaders. It does not move a single replica, or a log with a
 commit quorum. The command waits until the rebalance has ended, and exits with 3 if it had to skip a partition. *--dry-run* lists the partitions that would change.
 
+## cluster upgrade [--dry-run] [--force]
+
+Confirms an upgrade, for good. Until then the cluster keeps the formats of the release that it ran before, so that you can go back. The command refuses while a node, a control
+daemon or a Kafka gateway runs an older release or does not answer. *--force* ignores those that do not answer. Without daemons, it talks to the nodes.
+
 ## operation list [--running]; operation show|wait|cancel NUMBER
 
-A control daemon carries out drains, rebalances and changes of members as operations. *list* shows the running and the recent ones, or only the former with *--running*.
+A control daemon carries out drains, rebalances, restores of logs and changes of members as operations. *list* shows the running and the recent ones, or only the former with *--running*.
 *show* prints an operation's request, progress and outcome. *wait* shows the progress until the operation ends, and reports every 10 seconds what it is waiting for.
 It exits with 1 if the operation failed, or with 3 if a drain is *partial* because replicas stay on the node. *cancel* stops an operation at the next point
 where no step is half done.

@@ -46,12 +46,19 @@ static void mend(const struct ctl_ask *ask, uint8_t *body, size_t body_bytes)
 static bool decode(const struct ctl_ask *ask, struct wire_message *message,
 		   struct ctl_answer *ret_answer)
 {
+	size_t tail_bytes = qr_earlier(message->body.size_bytes, WIRE_LEVEL_BYTES);
+	/* The body's last bytes also stand for the message that may follow it. */
+	struct qr_reader rest = qr_reader_over(
+		message->body.data + message->body.size_bytes - tail_bytes, tail_bytes);
+
 	ret_answer->type = ask->type;
 	if (ask->type == WIRE_DESCRIBE) {
 		message->type = WIRE_DESCRIPTION;
 		return wire_get_description(message, &ret_answer->description) == QR_OK;
 	}
 	message->type = WIRE_STATUS_REPLY;
+	if (wire_next_level(&rest, &ret_answer->level) != QR_OK)
+		ret_answer->level = (struct wire_level){0};
 	return wire_get_status_reply(message, &ret_answer->status) == QR_OK;
 }
 

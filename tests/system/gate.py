@@ -29,7 +29,7 @@ PASS = {"public": SUBJECTS | {None}, "probe": SUBJECTS | {None}, "anybody": SUBJ
         "log:see": SEE, "operation:see": SEE, "log:alter": {"admin", "operator", "owner"},
         "log:delete": {"admin", "operator", "owner"}, "log:transact": {"admin", "writer", "neighbour"},
         "offsets:see": {"admin", "operator", "writer", "reader", "watcher"}, "consumer-group:delete": {"admin", "writer"},
-        "log:create": {"admin", "operator", "owner"},
+        "log:create": {"admin", "operator", "owner"}, "log:admin": {"admin", "operator", "owner"},
         "log:append": {"admin", "writer"}, "log:read": {"admin", "writer", "reader"},
         "lag:see": {"admin", "operator", "writer", "reader", "watcher"}, "consumer-group:consume": {"admin", "writer"},
         "members:admin": {"admin", "operator", "owner"}, "operation:admin": {"admin", "operator", "owner"},

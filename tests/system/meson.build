@@ -228,6 +228,9 @@ cluster_tests = {
   'typed': {'timeout': 300, 'needs': [quorate_controld_exe]},
   # The first run builds a release.
   'unmounted': {'timeout': 240, 'needs': [quorate_controld_exe]},
+  'upgrade_level': {'timeout': 180},
+  'log_restore': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
+  'log_restore_faults': {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'upgrade': {'timeout': 1500, 'needs': [quorate_controld_exe, records_driver_exe, libquorate.get_shared_lib()]},
   'witness': {'timeout': 120},
 }
@@ -239,7 +242,8 @@ gate_tests = [
   'archive_restore', 'archive_sweep', 'backlog', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults',
   'compaction_limits', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
   'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics',
-  'partition', 'pause', 'recover', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'transaction_faults', 'transaction_resolver',
+  'partition', 'pause', 'recover', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox',
+  'transaction_faults', 'transaction_resolver', 'log_restore',
 ]
 
 # The gate runs these when tests/subjects.txt selects them, and if it has time.
@@ -254,7 +258,7 @@ long_tests = [
   'named_nodes', 'oauth', 'operating', 'packed_disks', 'packing', 'page', 'partition_costs', 'quotas', 'records', 'repair', 'resizing', 'reuse',
   'scrub', 'seaweedfs', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files', 'service_health',
   'service_library', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets', 'transaction_cli',
-  'transaction_outcomes', 'truth', 'tutorial', 'upgrade',
+  'transaction_outcomes', 'truth', 'tutorial', 'upgrade', 'log_restore_faults',
 ]
 
 system_tests = {

@@ -117,7 +117,7 @@ class Reader:
         self.process.wait(60)
 
 
-def change(nodes, daemons, node, build, may_crash, flags=()):
+def change(nodes, daemons, node, build, may_crash):
     """Stop a node and its control daemon in order, and start them with the binaries of `build`."""
     start = time.monotonic()
     equal(daemons.stop(node), 0, f"exit status of control daemon {node}")
@@ -125,11 +125,16 @@ def change(nodes, daemons, node, build, may_crash, flags=()):
     # When all is done, a node of 0.1.0 may crash: DPDK's interrupt thread looked at memory that was gone.
     check(status == 0 or (status == -signal.SIGSEGV and may_crash), f"exit status of node {node}: {status}")
     nodes.build = build
-    nodes.start(node, flags=flags)
+    nodes.start(node)
     daemons.start(node)
     nodes.wait_caught_up(node)
     nodes.wait_progress()
     diag(f"node {node} changed in {time.monotonic() - start:.1f} s")
+
+
+def confirm(nodes, daemons, node, *options, check=True):
+    nodes.build = tap.BUILD
+    return nodes.quorate("--api", f"http://{daemons.address(node)}", "cluster", "upgrade", *options, check=check)
 
 
 def operate(nodes, daemons, node, old):
@@ -449,7 +454,7 @@ def journals_pass_between_builds():
 
 
 def an_upgraded_cluster_shrinks():
-    """Lone and expired records of 0.3.0 return their space after an upgrade under load, and nothing is packed before its end"""
+    """Lone and expired records of 0.3.0 return their space after an upgrade under load, and nothing is packed before its confirmation"""
     released = released_build(COMMIT_0_3_0)
     lines = b"".join(b"%0100d\n" % number for number in range(4000))
     settings = {**SETTINGS, "storage": {"segment": "64M", "stride": "8M", "window": "16M"}}
@@ -476,6 +481,8 @@ def an_upgraded_cluster_shrinks():
                 check(create_small().returncode != 0, "a retention that the release refuses was accepted")
                 change(nodes, daemons, node, tap.BUILD, may_crash=False)
             wait_for(lambda: create_small().returncode == 0, 60, "a small retention is accepted")
+            equal(glob.glob(f"{nodes.directory}/**/*.pack", recursive=True), [], "frames before the confirmation")
+            confirm(nodes, daemons, 1)
             wait_for(lambda: max(taken()) < 2 * MIB, 300, "the logs shrink")
             stream.finish()
         diag(f"{sum(before) >> 20} MiB became {sum(taken()) >> 20} MiB")
@@ -483,6 +490,41 @@ def an_upgraded_cluster_shrinks():
         check(nodes.quorate("read", "lone").stdout == lines, "the lone records differ")
         equal(nodes.quorate("read", "aged").stdout, b"", "the expired records")
         stop_and_compare(nodes, [(log, 0) for log in ("demo", "lone", "aged")])
+
+
+def the_way_back_stays_open():
+    """After an upgrade from 0.3.0, lone records, a trim, an abort, retention and a log's defaults leave every file readable for that release"""
+    released = released_build(COMMIT_0_3_0)
+    lines = b"".join(b"%d\n" % number for number in range(300))
+    with tap.small_cluster(SETTINGS, logs=("demo", "aged:retention_age=1s")) as nodes, Daemons(nodes) as daemons:
+        nodes.build = released
+        nodes.start()
+        daemons.start()
+        nodes.quorate("append", "demo", "--window", "1", input=lines)
+        for node in nodes.nodes:
+            change_when_idle(nodes, daemons, node, tap.BUILD)
+        refused = daemons.api(1).ask("post", "/v1/logs", {"log": "made", "properties": {"a": "b"}})
+        check(refused.problem == "old-node" and "cluster upgrade" in str(refused.json), f"properties: {refused}")
+        for log in ("demo", "aged"):
+            nodes.quorate("append", log, "--window", "1", input=lines)
+        nodes.quorate("log", "trim", "demo", "--before", "300", "--yes")
+        with connect(nodes) as client:
+            transactor = Transactor(client)
+            transactor.stream("aborted", "demo", "aged")
+            transactor.abort()
+        wait_for(lambda: nodes.quorate("read", "aged").stdout == b"", 120, "the records expire")
+        for node in nodes.nodes:
+            change_when_idle(nodes, daemons, node, released)
+        equal(nodes.quorate("read", "demo").stdout, lines, "the records under the release")
+
+
+def change_when_idle(nodes, daemons, node, build):
+    daemons.stop(node)
+    nodes.stop(node)
+    nodes.build = build
+    nodes.start(node)
+    daemons.start(node)
+    nodes.wait_healthy()
 
 
 def a_small_retention_beside_a_dead_node():
@@ -532,10 +574,16 @@ def roll(commit, log_format):
         steps = [*((node, tap.BUILD) for node in nodes.nodes), (2, released), (2, tap.BUILD)]
         old = set(nodes.nodes)
         for node, build in steps:
-            way_back = ["--set", "storage.pack=off"] if build == tap.BUILD and log_format < 4 else []
-            change(nodes, daemons, node, build, may_crash=commit == COMMIT and node in old, flags=way_back)
+            change(nodes, daemons, node, build, may_crash=commit == COMMIT and node in old)
             old = old - {node} if build == tap.BUILD else old | {node}
             operate(nodes, daemons, node, old if log_format < 3 else set())
+            if old:
+                refused = confirm(nodes, daemons, 1, check=False)
+                check(refused.returncode == 1 and b"runs an older release" in refused.stderr, f"beside nodes {old}: {refused}")
+        check(b"UPGRADE NOT CONFIRMED" in nodes.quorate("status", check=False).stdout, "no reminder")
+        before = json.loads(confirm(nodes, daemons, 1, "-o", "json").stdout)["before"]
+        check(before == f"0.{log_format}.0" or log_format < 3, f"the cluster kept the formats of {before}")
+        nodes.wait_progress()
         for source in sources:
             source.finish()
         verify(nodes, sources)
@@ -611,4 +659,5 @@ if __name__ == "__main__":
              the_archive_passes_between_builds, keys_wait_for_the_upgrade, many_partitions_are_followed,
              an_old_node_is_refused_as_a_member, halves_of_both_builds, files_are_zeroed_until_all_are_upgraded, fences_wait_for_the_upgrade,
              transactions_wait_for_the_upgrade, paxos_waits_for_the_upgrade, nothing_waits_for_0_3_0, journals_pass_between_builds,
+             the_way_back_stays_open,
              an_upgraded_cluster_shrinks, a_small_retention_beside_a_dead_node, idempotency_keys_wait_for_the_upgrade, wide_records_wait_for_the_upgrade])

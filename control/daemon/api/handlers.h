@@ -35,6 +35,7 @@ extern const struct ctl_resource ctl_api_application, ctl_api_welcome, ctl_api_r
 
 /** Daemons of 0.3.0 stop at a record of version 6. False: in the answer. In old_nodes.c. */
 bool ctl_api_allows_version_6(const struct ctl_http_call *call);
+ctl_api_handler ctl_api_post_upgrade;
 
 /* assignments.c and elections.c */
 ctl_api_handler ctl_api_get_reassignments;
@@ -49,6 +50,10 @@ ctl_api_handler ctl_api_get_log;
 ctl_api_handler ctl_api_create_log;
 ctl_api_handler ctl_api_alter_log;
 ctl_api_handler ctl_api_delete_log;
+
+/* log_restore.c */
+ctl_api_handler ctl_api_restore_log;
+extern const struct ctl_resource ctl_api_restore, ctl_api_restore_plan;
 
 /* log_trim.c */
 ctl_api_handler ctl_api_trim_log;

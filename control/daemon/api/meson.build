@@ -23,6 +23,7 @@ ctl_api_sources = files(
   'identity_things.c',
   'log_changes.c',
   'log_delete.c',
+  'log_restore.c',
   'log_trim.c',
   'logs.c',
   'members.c',

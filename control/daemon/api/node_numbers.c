@@ -4,6 +4,7 @@
  */
 #include "control/daemon/api/api.h"
 
+#include "control/daemon/api/old_nodes.h"
 #include "control/shared/base/json.h"
 #include "control/shared/cluster/query.h"
 
@@ -117,7 +118,8 @@ static struct survey release(const struct ctl_http_call *call, unsigned unused_m
 
 void ctl_api_release_numbers(const struct ctl_http_call *call)
 {
-	(void)release(call, UNUSED_MIN);
+	if (ctl_api_is_confirmed(call->daemon, CTL_STATE_VERSION_REUSE))
+		(void)release(call, UNUSED_MIN);
 }
 
 /* The state remembers refusals too, so a join with the same code would be refused for ever. */

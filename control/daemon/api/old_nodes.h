@@ -5,6 +5,10 @@
 #include "control/daemon/api/api.h"
 
 qr_nodes ctl_api_find_outdated(struct ctl_watch *watch);
+/** True if the daemon may write records of this version although nobody has asked for them. */
+bool ctl_api_is_confirmed(const struct ctl_daemon *daemon, int version);
+/** A new picture, in which all running daemons have reported their levels. To be released. */
+const struct ctl_picture *ctl_api_picture_of_daemons(const struct ctl_daemon *daemon);
 bool ctl_api_suits_old_nodes(const struct ctl_http_call *call, uint64_t retention_bytes);
 bool ctl_api_allows_properties(const struct ctl_daemon *daemon);
 bool ctl_api_spares_old_nodes(const struct ctl_http_call *call, const json_t *args);

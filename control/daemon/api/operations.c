@@ -43,7 +43,7 @@ static struct ctl_member_filling filling_of(const struct ctl_operation *operatio
 #define OPERATION(X)                                                                               \
 	X(WHOLE, id, "Offset in the control log", operation->id)                                   \
 	X(WORD, kind, "", ctl_operation_kinds[operation->kind], .words = ctl_operation_kinds)      \
-	X(TEXT, log, "", members ? operation->log : NULL, .none = true)                            \
+	X(TEXT, log, "", has_log ? operation->log : NULL, .none = true)                            \
 	X(NODE, node, "", operation->node, .none = true)                                           \
 	X(TEXT, text, "Its progress, or how it ended", operation->text)                            \
 	X(WORD, state, "", state, .words = ctl_operation_states)                                   \
@@ -67,7 +67,7 @@ static json_t *operation_json(const struct ctl_operation *operation,
 {
 	const char *state = ctl_operation_states[operation->state];
 	bool running = operation->state == CTL_OPERATION_RUNNING;
-	bool members = operation->kind == CTL_OPERATION_MEMBERS;
+	bool has_log = operation->log[0] != '\0';
 	struct ctl_member_filling filling = filling_of(operation, picture);
 
 	return CTL_OBJECT(OPERATION);

@@ -5,6 +5,7 @@
 #include "control/daemon/api/handlers.h"
 #include "control/daemon/http/text.h"
 #include "control/shared/cluster/status_json.h"
+#include "control/shared/cluster/upgrade.h"
 #include "control/shared/membership/report.h"
 
 #define BEGUN MADE(202, "It was begun", ctl_api_operation)
@@ -39,6 +40,11 @@ static const struct ctl_http_route routes[] = {
 	 TEXT("getGroups", "cluster", "All groups", ANSWERS(OBJECT(200, "Groups", ctl_api_groups)))},
 	{CTL_HTTP_GET, "/v1/groups/{group}", ctl_api_get_group, CTL_RULE_NODES_READ, NULL, "fresh?",
 	 TEXT("getGroup", "cluster", "A group", ANSWERS(OBJECT(200, "The group", ctl_status_group)))},
+	{CTL_HTTP_POST, "/v1/upgrade", ctl_api_post_upgrade, CTL_RULE_NODES_ADMIN, NULL, "force? dry_run?",
+	 TEXT("confirmUpgrade", "cluster", "Confirm an upgrade, and end the way back to older releases",
+	      ANSWERS(OBJECT(200, "All nodes that answer have confirmed it; or a dry run", ctl_upgrade_resource)),
+	      .about = "Until then the cluster keeps the formats of the release that it ran before. 'force' ignores the nodes, daemons and gateways that do not answer.",
+	      .problems = "old-node")},
 
 	{CTL_HTTP_GET, "/v1/nodes", ctl_api_get_nodes, CTL_RULE_NODES_READ, NULL, "fresh?",
 	 TEXT("getNodes", "nodes", "All nodes", ANSWERS(OBJECT(200, "Nodes", ctl_api_nodes)))},
@@ -121,6 +127,11 @@ static const struct ctl_http_route routes[] = {
 	      ANSWERS(OBJECT(200, "They can no longer be read; or a dry run", ctl_api_trimmed_log)),
 	      .about = "Repeating it deletes nothing more. The nodes free the space later.",
 	      .problems = "not-confirmed not-trimmed no-such-partition log-of-the-cluster")},
+	{CTL_HTTP_POST, "/v1/logs/{log}/restore", ctl_api_restore_log, CTL_RULE_LOG_ADMIN, &ctl_api_restore, "dry_run?",
+	 TEXT("restoreLog", "logs", "Bring a deleted log, or an earlier state of a log, back from the archive",
+	      ANSWERS(OBJECT(200, "Dry run: the plan", ctl_api_restore_plan), BEGUN),
+	      .about = "Under another name, it also needs 'read' on the old name and 'admin' on the new one. The log exists once the operation is done, and GET /v1/logs/{log} shows when all partitions have a leader.",
+	      .problems = "archive-behind archive-unusable bad-name log-exists no-room old-node no-such-operation too-many-operations too-many-partitions groups-exhausted")},
 
 	{CTL_HTTP_GET, "/v1/logs/{log}/members", ctl_api_get_members, CTL_RULE_LOG_SEE, NULL, "fresh?",
 	 TEXT("getMembers", "members", "The members of a log, and the progress of each",

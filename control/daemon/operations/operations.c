@@ -10,6 +10,7 @@
 #include "consensus/base/assert.h"
 #include "control/daemon/ledger/ends.h"
 #include "control/daemon/operations/rebalance.h"
+#include "control/daemon/state/log_restore.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
@@ -34,6 +35,7 @@ struct running {
 	struct ctl_task task;		/* MEMBERS */
 	struct ctl_drain drain;		/* DRAIN */
 	struct ctl_rebalance rebalance; /* REBALANCE and REASSIGN */
+	struct ctl_log_restore restore; /* RESTORE */
 	const char *result;		/* how it has ended; NULL: it has not */
 	char *ending;			/* the text of it */
 	char *told;			/* the latest text that was recorded */
@@ -169,6 +171,8 @@ static void take(struct ctl_operations *all, const struct ctl_round *round,
 		one->next = all->first;
 		all->first = one;
 	}
+	if (operation->kind == CTL_OPERATION_RESTORE)
+		one->restore = ctl_state_log_restore_of(operation);
 	one->is_there = true;
 	one->cancel_wanted = operation->cancel_wanted;
 }
@@ -248,6 +252,10 @@ static bool cancel(const struct ctl_round *round, struct running *one)
 
 	if (!one->cancel_wanted)
 		return false;
+	if (one->kind == CTL_OPERATION_RESTORE) {
+		end(round, one, "cancelled", "stopped on request; the nodes remove its files");
+		return true;
+	}
 	if (one->kind == CTL_OPERATION_REBALANCE || one->kind == CTL_OPERATION_REASSIGN) {
 		end(round, one, "cancelled",
 		    "stopped on request; the changes of members that have begun continue");
@@ -323,6 +331,19 @@ static void advance_rebalance(struct ctl_round *round, struct running *one)
 	}
 }
 
+/* The members' daemons do the work, and the state ends it (control/daemon/archiver/restorer.c). */
+static void advance_restore(struct ctl_round *round, struct running *one)
+{
+	unsigned total = qr_nodes_count(one->restore.nodes);
+	char *text = ctl_heap_print("nodes; waiting until the control daemon of node %s has read "
+				    "the archive",
+				    ctl_units_nodes(one->restore.pending).text);
+
+	round->filling = true;
+	tell(round, one, text, total - qr_nodes_count(one->restore.pending), total);
+	free(text);
+}
+
 void ctl_operations_advance(struct ctl_operations *all, struct ctl_round *round)
 {
 	update(all, round);
@@ -335,6 +356,8 @@ void ctl_operations_advance(struct ctl_operations *all, struct ctl_round *round)
 			continue;
 		} else if (one->kind == CTL_OPERATION_DRAIN) {
 			advance_drain(round, one);
+		} else if (one->kind == CTL_OPERATION_RESTORE) {
+			advance_restore(round, one);
 		} else if (one->kind == CTL_OPERATION_REBALANCE ||
 			   one->kind == CTL_OPERATION_REASSIGN) {
 			advance_rebalance(round, one);

@@ -158,6 +158,15 @@ static uint64_t ask_layout(const struct ctl_reconciler *reconciler)
 	return version;
 }
 
+/* The node passes this on, so that `quorate cluster upgrade` need not reach every daemon. */
+static void report_level(const struct ctl_reconciler *reconciler)
+{
+	char command[32];
+
+	(void)snprintf(command, sizeof(command), "layout daemon %d", WIRE_LEVEL_NEWEST);
+	free(ask(reconciler, command).answer);
+}
+
 /* What a comparison starts from. */
 struct baseline {
 	uint64_t layout; /* the node's version, before the state caught up with the control log */
@@ -520,6 +529,7 @@ static void *run(void *context)
 			continue;
 		}
 		seen = applied;
+		report_level(reconciler);
 		baseline.layout = ask_layout(reconciler);
 		next = is_current(reconciler, &baseline.next) ? reconcile(reconciler, &baseline)
 							      : TRY_AGAIN;

@@ -171,6 +171,9 @@ void ctl_state_log_alter(struct request *request);
 void ctl_state_log_grow(struct request *request);
 void ctl_state_log_delete(struct request *request);
 void ctl_state_group_host(struct request *request);
+/** True if a new log may have this name, and `count` groups from `first` on. False: refused. */
+bool ctl_state_can_add_log(const struct request *request, const char *name, uint32_t count,
+			   qr_group first);
 /** Put a log where it belongs; its groups are nobody else's. Takes it over. */
 void ctl_state_log_add(struct ctl_state *state, struct ctl_state_log *log);
 /** Remember these groups as deleted. The oldest go for them if need be. */
@@ -183,6 +186,16 @@ bool ctl_state_are_properties(json_t *properties);
 bool ctl_state_patch_properties(const struct request *request, struct ctl_state_log *log);
 /** Whether a log can have it. Names that begin with '_' are for the project's own logs. */
 bool ctl_state_is_name(const char *name);
+
+/* ---- log_restore.c ---- */
+
+void ctl_state_log_restore(struct request *request);
+void ctl_state_log_restored(struct request *request);
+/** True if the restore's groups were assigned, and belong to no log. */
+bool ctl_state_log_restore_is_sound(const struct ctl_state *state,
+				    const struct ctl_operation *operation);
+/** The restore ends without a log: mark its groups as deleted. */
+void ctl_state_log_restore_abandon(struct ctl_state *state, const struct ctl_operation *operation);
 
 /* ---- operations.c ---- */
 
@@ -197,6 +210,10 @@ struct ctl_operation *ctl_state_operation_take(void);
 void ctl_state_operation_free(struct ctl_operation *operation);
 /** Whether an operation can have these notes. */
 bool ctl_state_are_notes(const json_t *notes);
+/** The running operation that a record names. Returns NULL after refusing the record. */
+struct ctl_operation *ctl_state_operation_named(const struct request *request);
+void ctl_state_operation_finish(const struct request *request, struct ctl_operation *operation,
+				enum ctl_operation_state state);
 /** End those of a log that is gone. */
 void ctl_state_operation_orphan(const struct request *request, const char *log);
 void ctl_state_operation_step(struct request *request);

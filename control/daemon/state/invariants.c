@@ -106,12 +106,17 @@ static const char *check_operations(const struct ctl_state *state)
 		bool is_exclusive = operation->state == CTL_OPERATION_RUNNING &&
 				    operation->kind != CTL_OPERATION_REBALANCE &&
 				    operation->kind != CTL_OPERATION_REASSIGN;
+		bool is_restore = operation->kind == CTL_OPERATION_RESTORE;
 
 		if (operation->id < next || operation->id >= state->next)
 			return "operations are in the order of their ids, which were applied";
 		if ((operation->kind == CTL_OPERATION_DRAIN) != (operation->node != 0) ||
-		    (operation->kind == CTL_OPERATION_MEMBERS) != (operation->log[0] != '\0'))
-			return "a change of members names a log, and a drain names a node";
+		    (operation->kind == CTL_OPERATION_MEMBERS || is_restore) !=
+			    (operation->log[0] != '\0'))
+			return "a change of members or a restore names a log, and a drain a node";
+		if (is_restore && operation->state == CTL_OPERATION_RUNNING &&
+		    !ctl_state_log_restore_is_sound(state, operation))
+			return "the groups of a running restore belong to no log";
 		if (is_exclusive && ctl_state_operation_running(state, operation->log,
 								operation->node) != operation)
 			return "one operation at a time for a log's members, or for a node";

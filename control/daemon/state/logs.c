@@ -13,6 +13,7 @@
 #include "consensus/base/assert.h"
 #include "consensus/base/configuration.h"
 #include "consensus/base/search.h"
+#include "control/daemon/state/log_restore.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/names.h"
 
@@ -210,6 +211,7 @@ static const char *own_name(const char *type)
 static bool name_is_free(const struct request *request, const char *name)
 {
 	const char *own = own_name(request->type);
+	const struct ctl_operation *running;
 
 	if (own != NULL && strcmp(name, own) != 0) {
 		return ctl_state_refuse(request->outcome, "bad-name",
@@ -228,6 +230,13 @@ static bool name_is_free(const struct request *request, const char *name)
 			"log '%s' exists already: choose another name, or change it with 'quorate "
 			"log alter %s'",
 			name, name);
+	}
+	running = ctl_state_operation_running(request->state, name, 0);
+	if (running != NULL && running->kind == CTL_OPERATION_RESTORE) {
+		return ctl_state_refuse(request->outcome, "log-exists",
+					"log '%s' is being restored: wait for that, or cancel it "
+					"('quorate operation list')",
+					name);
 	}
 	return true;
 }
@@ -289,6 +298,14 @@ static bool has_room(const struct request *request, size_t partitions, uint64_t 
 	return true;
 }
 
+bool ctl_state_can_add_log(const struct request *request, const char *name, uint32_t count,
+			   qr_group first)
+{
+	return name_is_free(request, name) && ctl_state_check_no_member_change(request, name) &&
+	       has_room(request, count, first,
+			ctl_state_groups_max(request->state) - request->state->group_count);
+}
+
 /* The functions below fill in a log's partitions from `from` on; a record's lists begin there. */
 
 static bool assign_groups(const struct request *request, qr_group first, struct ctl_state_log *log,
@@ -335,6 +352,13 @@ static bool place(const struct request *request, struct ctl_state_log *log, uint
 static bool groups_are_free(const struct request *request, const struct ctl_state_log *log,
 			    uint32_t from)
 {
+	if (from < log->partition_count &&
+	    ctl_state_is_reserved(request->state, log->partitions[from].group,
+				  ctl_state_last_group(log))) {
+		return ctl_state_refuse(
+			request->outcome, "number-taken",
+			"a restore has reserved these groups: choose other numbers");
+	}
 	for (uint32_t i = from; i < log->partition_count; i++) {
 		const struct ctl_state_log *owner = NULL;
 		qr_group group = log->partitions[i].group;

@@ -7,6 +7,7 @@ ctl_state_sources = files(
   'assignments.c',
   'file.c',
   'invariants.c',
+  'log_restore.c',
   'logs.c',
   'members.c',
   'nodes.c',

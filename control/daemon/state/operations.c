@@ -12,7 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-const char *const ctl_operation_kinds[] = {"members", "drain", "rebalance", "reassign", NULL};
+const char *const ctl_operation_kinds[] = {"members",  "drain",	  "rebalance",
+					   "reassign", "restore", NULL};
 const char *const ctl_operation_states[] = {"running",	 "done",    "failed",
 					    "cancelled", "partial", NULL};
 
@@ -170,9 +171,11 @@ struct ctl_operation *ctl_state_operation_begin(const struct request *request,
 
 /* ---- going on, and ending ---- */
 
-static void finish(const struct request *request, struct ctl_operation *operation,
-		   enum ctl_operation_state state)
+void ctl_state_operation_finish(const struct request *request, struct ctl_operation *operation,
+				enum ctl_operation_state state)
 {
+	if (operation->kind == CTL_OPERATION_RESTORE) /* Its success takes another way. */
+		ctl_state_log_restore_abandon(request->state, operation);
 	operation->state = state;
 	operation->ended_ms = request->at_ms;
 }
@@ -183,12 +186,11 @@ void ctl_state_operation_orphan(const struct request *request, const char *log)
 
 	if (operation == NULL)
 		return;
-	finish(request, operation, CTL_OPERATION_CANCELLED);
+	ctl_state_operation_finish(request, operation, CTL_OPERATION_CANCELLED);
 	(void)snprintf(operation->text, sizeof(operation->text), "log '%s' was deleted", log);
 }
 
-/* The operation that a record is about; NULL: it does not run, and the record is refused. */
-static struct ctl_operation *running(const struct request *request)
+struct ctl_operation *ctl_state_operation_named(const struct request *request)
 {
 	struct ctl_operation *operation;
 	uint64_t id = 0;
@@ -216,7 +218,7 @@ static struct ctl_operation *running(const struct request *request)
 void ctl_state_operation_step(struct request *request)
 {
 	const json_t *notes = json_object_get(request->args, "notes");
-	struct ctl_operation *operation = running(request);
+	struct ctl_operation *operation = ctl_state_operation_named(request);
 	uint64_t done;
 	uint64_t total;
 	const char *text;
@@ -247,7 +249,7 @@ void ctl_state_operation_step(struct request *request)
 
 void ctl_state_operation_end(struct request *request)
 {
-	struct ctl_operation *operation = running(request);
+	struct ctl_operation *operation = ctl_state_operation_named(request);
 	const char *text = NULL;
 	unsigned result = 0;
 
@@ -257,14 +259,14 @@ void ctl_state_operation_end(struct request *request)
 	    !READ(request, TEXT, "text", &text)) {
 		return;
 	}
-	finish(request, operation, (enum ctl_operation_state)(result + 1));
+	ctl_state_operation_finish(request, operation, (enum ctl_operation_state)(result + 1));
 	if (text != NULL)
 		qr_text_copy(operation->text, sizeof(operation->text), text);
 }
 
 void ctl_state_operation_cancel(struct request *request)
 {
-	struct ctl_operation *operation = running(request);
+	struct ctl_operation *operation = ctl_state_operation_named(request);
 
 	if (operation != NULL)
 		operation->cancel_wanted = true;

@@ -349,7 +349,11 @@ int ctl_state_content_version(const struct ctl_state *state)
 	int of_identity = ctl_identity_version(state->identity);
 
 	if (state->origin[0] != '\0')
-		return 7;
+		return CTL_STATE_VERSION_RESTORE;
+	for (uint32_t i = 0; i < state->operation_count; i++) {
+		if (state->operations[i]->kind == CTL_OPERATION_RESTORE)
+			return CTL_STATE_VERSION_RESTORE;
+	}
 	if (state->large)
 		return CTL_STATE_VERSION_LARGE;
 	for (uint32_t i = 0; i < state->node_count; i++) {

@@ -33,6 +33,7 @@
 #define CTL_STATE_VERSION_LARGE 6		/* knows cluster.enlarge */
 #define CTL_STATE_VERSION_REUSE 6		/* reuses the numbers of nodes */
 #define CTL_STATE_VERSION_PROPERTIES 6		/* knows the properties of logs */
+#define CTL_STATE_VERSION_RESTORE 7		/* restores logs and clusters */
 #define CTL_STATE_RECORD_MAX ((size_t)64 << 10) /* bytes */
 #define CTL_STATE_GROUPS_MAX QR_PARTITIONS_MAX	/* of all logs, after cluster.enlarge */
 #define CTL_STATE_GROUPS_SMALL 4096		/* before that record, and of one log */
@@ -83,7 +84,8 @@ enum ctl_operation_kind {
 	CTL_OPERATION_MEMBERS,
 	CTL_OPERATION_DRAIN,
 	CTL_OPERATION_REBALANCE,
-	CTL_OPERATION_REASSIGN
+	CTL_OPERATION_REASSIGN,
+	CTL_OPERATION_RESTORE
 };
 /** Their words, in this order; NULL at the end. */
 extern const char *const ctl_operation_kinds[];
@@ -108,8 +110,8 @@ struct ctl_operation {
 	enum ctl_operation_kind kind;
 	enum ctl_operation_state state;
 	bool cancel_wanted;
-	char log[WIRE_NAME_MAX + 1]; /* MEMBERS */
-	struct ctl_change change;    /* likewise */
+	char log[WIRE_NAME_MAX + 1]; /* MEMBERS and RESTORE */
+	struct ctl_change change;    /* MEMBERS */
 	qr_node node;		     /* DRAIN */
 	const json_t *args;	     /* of the record, as it came */
 	char by[CTL_STATE_BY_MAX + 1];

@@ -280,6 +280,7 @@ static void write_census(const struct kafka_peers *peers, struct qr_writer write
 		qr_write_bytes(&writer, at->ip.bytes, sizeof(at->ip.bytes));
 		qr_write_u16(&writer, at->port);
 	}
+	qr_write_u8(&writer, WIRE_LEVEL_NEWEST);
 }
 
 struct qr_span kafka_peers_greet(struct kafka_gateway *gateway, struct qr_span client,
@@ -297,7 +298,7 @@ struct qr_span kafka_peers_greet(struct kafka_gateway *gateway, struct qr_span c
 		size_bytes = KAFKA_GREETING_BYTES;
 		write_greeting(gateway->loops, answer);
 	} else if (kafka_is_same(client, CTL_GATEWAY_CENSUS)) {
-		size_bytes = (size_t)QR_NODE_MAX * CTL_GATEWAY_ROW_BYTES;
+		size_bytes = CTL_GATEWAY_CENSUS_BYTES;
 		answer = kafka_pool_take(pool, size_bytes, 1);
 		write_census(&gateway->loops->peers, qr_writer_over(answer, size_bytes));
 	}

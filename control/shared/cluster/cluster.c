@@ -559,6 +559,7 @@ static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
 		return;
 	member->foreign |= status->foreign;
 	if (ask->first >= WIRE_REPLICA_ROWS) {
+		member->level = answer->level;
 		take_rows(ask, member, status);
 		return;
 	}
@@ -609,6 +610,7 @@ static void forget(struct ctl_cluster *cluster)
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		cluster->members[i].has_health = false;
 		cluster->members[i].foreign = 0;
+		cluster->members[i].level = (struct wire_level){0};
 		for (uint32_t j = 0; j < CTL_CLUSTER_CORES_MAX; j++) {
 			cluster->members[i].cores[j].answered =
 				cluster->members[i].cores[j].refused = false;

@@ -50,6 +50,7 @@ bool ctl_gateway_send_probe(int fd, struct qr_span client)
 struct census {
 	qr_nodes nodes; /* of the cluster */
 	qr_nodes live;
+	qr_nodes current; /* they support this release's level */
 	uint32_t open_count;
 	struct wire_address addresses[QR_NODE_MAX + 1];
 	struct pollfd probes[QR_NODE_MAX + 1];
@@ -68,7 +69,7 @@ static void begin_probe(struct census *census, qr_node node, struct wire_address
 /** Take one step with a socket that is ready. The answer fits into one segment. */
 static void advance(struct census *census, qr_node node)
 {
-	uint8_t answer[HEADER_BYTES + QR_NODE_MAX * CTL_GATEWAY_ROW_BYTES];
+	uint8_t answer[HEADER_BYTES + CTL_GATEWAY_CENSUS_BYTES];
 	struct pollfd *probe = &census->probes[node];
 	ssize_t size_bytes;
 
@@ -78,10 +79,14 @@ static void advance(struct census *census, qr_node node)
 	}
 	size_bytes = recv(probe->fd, answer, sizeof(answer), 0);
 	census->live |= size_bytes > 0 ? qr_nodes_of(node) : 0;
+	if (size_bytes == sizeof(answer) && answer[sizeof(answer) - 1] >= WIRE_LEVEL_NEWEST)
+		census->current |= qr_nodes_of(node);
 	(void)close(probe->fd);
 	probe->fd = -1;
 	census->open_count--;
-	for (qr_nodes left = census->nodes; left != 0 && size_bytes == sizeof(answer);) {
+	/* Release 0.4.0 sends the rows without the level. */
+	for (qr_nodes left = census->nodes;
+	     left != 0 && size_bytes >= (ssize_t)sizeof(answer) - 1;) {
 		qr_node other = qr_nodes_take(&left);
 		const uint8_t *row = &answer[HEADER_BYTES + (other - 1) * CTL_GATEWAY_ROW_BYTES];
 		struct wire_address at = {.port = (uint16_t)(row[16] | row[17] << 8)};
@@ -91,10 +96,13 @@ static void advance(struct census *census, qr_node node)
 	}
 }
 
-static void take_census(struct census *census, const struct dp_config *config)
+static void take_census(struct census *census, const struct dp_config *config,
+			const struct ctl_cluster *cluster)
 {
 	qr_ns until_ns = ctl_clock_now() + PATIENCE_NS;
 
+	for (uint32_t i = 0; i < cluster->member_count; i++)
+		census->nodes |= qr_nodes_of(cluster->members[i].endpoint.node) & ~qr_nodes_of(0);
 	for (qr_node node = 0; node <= QR_NODE_MAX; node++)
 		census->probes[node].fd = -1;
 	for (uint32_t n = 0; n < config->node_count; n++)
@@ -118,9 +126,7 @@ json_t *ctl_gateways_probe(const struct dp_config *config, const struct ctl_clus
 	struct census census = {0};
 	json_t *gateways = NULL;
 
-	for (uint32_t i = 0; i < cluster->member_count; i++)
-		census.nodes |= qr_nodes_of(cluster->members[i].endpoint.node) & ~qr_nodes_of(0);
-	take_census(&census, config);
+	take_census(&census, config, cluster);
 	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
 		struct wire_address at = census.addresses[node];
 		struct ctl_address_text address = ctl_units_address(at.ip, at.port);
@@ -141,4 +147,16 @@ json_t *ctl_gateways_probe(const struct dp_config *config, const struct ctl_clus
 		}
 	}
 	return gateways;
+}
+
+struct ctl_gateway_releases ctl_gateways_find_releases(const struct dp_config *config,
+						       const struct ctl_cluster *cluster)
+{
+	struct census census = {0};
+	qr_nodes known = 0;
+
+	take_census(&census, config, cluster);
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++)
+		known |= census.addresses[node].port != 0 ? qr_nodes_of(node) : 0;
+	return (struct ctl_gateway_releases){census.live & ~census.current, known & ~census.live};
 }

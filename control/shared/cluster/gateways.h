@@ -13,6 +13,7 @@
 /* A probe with this client id asks for each node's gateway: docs/formats/gateways.md. */
 #define CTL_GATEWAY_CENSUS ((struct qr_span){(const uint8_t *)"\0census", 7})
 #define CTL_GATEWAY_ROW_BYTES 18
+#define CTL_GATEWAY_CENSUS_BYTES (QR_NODE_MAX * CTL_GATEWAY_ROW_BYTES + 1) /* rows and a level */
 
 /** Where other machines reach a node's gateway. */
 struct wire_address ctl_gateway_address(const struct dp_node_config *node);
@@ -27,5 +28,14 @@ bool ctl_gateway_send_probe(int fd, struct qr_span client);
  */
 json_t *ctl_gateways_probe(const struct dp_config *config, const struct ctl_cluster *cluster,
 			   struct ctl_findings *warnings);
+
+struct ctl_gateway_releases {
+	qr_nodes older; /* than this release */
+	qr_nodes silent;
+};
+
+/** Ask the same gateways for their releases. */
+struct ctl_gateway_releases ctl_gateways_find_releases(const struct dp_config *config,
+						       const struct ctl_cluster *cluster);
 
 #endif

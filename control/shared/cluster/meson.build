@@ -15,6 +15,7 @@ ctl_cluster_sources = files(
   'status_json.c',
   'target.c',
   'transactions.c',
+  'upgrade.c',
   'waiting.c',
   'warnings.c',
 )

@@ -87,6 +87,10 @@ static void put_question(struct qr_writer *writer, const struct ctl_ask *ask, ui
 	} else if (ask->type == WIRE_STATUS) {
 		wire_put_status(writer,
 				&(struct wire_status){.request = request, .first = ask->first});
+		if (ask->confirms_level) {
+			wire_put_level(writer, &(struct wire_level){WIRE_LEVEL_NEWEST,
+								    WIRE_LEVEL_NEWEST, 0});
+		}
 	} else if (ask->type == WIRE_MEMBERS) {
 		struct wire_members members = ask->members;
 
@@ -226,6 +230,8 @@ static bool decode(struct query *query, const struct wire_message *message, stru
 		if (wire_get_status_reply(message, &answer->status) != QR_OK)
 			return false;
 		wire_next_history(rest, &answer->status);
+		if (wire_next_level(rest, &answer->level) != QR_OK)
+			return false;
 		*ret_request = answer->status.request;
 	} else if (message->type == WIRE_TAIL_REPLY) {
 		answer->type = WIRE_TAIL;

@@ -10,6 +10,7 @@
 #define CTL_CLUSTER_QUERY_H
 
 #include "consensus/wire/client.h"
+#include "consensus/wire/level.h"
 
 struct ctl_ask {
 	/* by the caller */
@@ -21,6 +22,7 @@ struct ctl_ask {
 	uint32_t first;		     /* page; moved on by the taker */
 	struct wire_members members; /* WIRE_MEMBERS: all but its `request` */
 	struct wire_path path;	     /* WIRE_PATH: likewise */
+	bool confirms_level;	     /* WIRE_STATUS: also confirm the upgrade to this release */
 	qr_ns until;   /* give up at this time, unless the timeout is earlier; 0: at the timeout */
 	void *context; /* the taker's */
 	/* filled here, `done` by the taker */
@@ -42,6 +44,7 @@ struct ctl_ask {
 /** An answer in the form of the question's type; everything borrows until the taker returns. */
 struct ctl_answer {
 	enum wire_type type;
+	struct wire_level level; /* follows a STATUS_REPLY with rows */
 	union {
 		struct wire_description description;
 		struct wire_status_reply status;

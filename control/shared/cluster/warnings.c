@@ -3,6 +3,7 @@
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/health.h"
 #include "control/shared/cluster/rules.h"
+#include "control/shared/cluster/upgrade.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -215,6 +216,7 @@ void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings 
 					 cluster->partitions[i].name);
 		}
 	}
+	ctl_upgrade_remind(cluster, ret_findings);
 	warn_of_rules(cluster, ret_findings);
 	warn_of_base(cluster, ret_findings);
 	for (enum wire_table table = 0; table < WIRE_TABLES; table++)

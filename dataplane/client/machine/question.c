@@ -471,6 +471,7 @@ static enum qr_error receive_status(struct dp_client *client, const struct wire_
 	if (error != QR_OK)
 		return error;
 	wire_next_history(rest, status);
+	rest->at = rest->end; /* A LEVEL may follow, which only the control plane reads. */
 	pending = dp_pending_find(client, WIRE_STATUS, status->request);
 	if (pending == NULL || pending->question.node != status->node)
 		return QR_STALE;

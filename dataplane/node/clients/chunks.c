@@ -170,6 +170,8 @@ static enum qr_error add_chunk(struct dp_core *core, struct dp_group *group,
 	enum qr_error error =
 		is_packed ? dp_format_refusal(core, group, STORE_FORMAT_PACKED) : QR_OK;
 
+	if (is_packed && !dp_format_is_confirmed(core, group, STORE_FORMAT_PACKED))
+		return QR_UNSUPPORTED; /* The cleaner then writes plain pieces. */
 	if (chunk->is_conditional) {
 		error = dp_partition_check_offset(group->partition, chunk->expected_offset,
 						  next_offset(group));
@@ -210,9 +212,10 @@ static enum qr_error advance_cursor(struct dp_core *core, struct dp_group *group
  * Only snapshots of format 4 keep the index of aborts, idempotency keys and large tables. A relayed
  * claim switches the log now if its cursor needs that: its commit must not wait for the gate.
  */
-static bool wants_packed(const struct dp_partition_state *state, const struct wire_part *header,
-			 const struct store_chunk *chunk)
+static bool wants_packed(const struct dp_core *core, const struct dp_group *group,
+			 const struct wire_part *header, const struct store_chunk *chunk)
 {
+	const struct dp_partition_state *state = group->partition;
 	const struct wire_claim *claim = &header->offset;
 
 	if (chunk->subject == WIRE_RELAYED_SUBJECT && claim->name[0] != '\0' &&
@@ -223,7 +226,8 @@ static bool wants_packed(const struct dp_partition_state *state, const struct wi
 		return true; /* Release 0.3.0 would restore the memo of the passed part. */
 	if (chunk->effect == STORE_EFFECT_JOIN && wire_claim_is_key(&header->holder))
 		return true;
-	return chunk->effect == STORE_EFFECT_ABORT || dp_partition_fills_format_3(state);
+	return (chunk->effect == STORE_EFFECT_ABORT || dp_partition_fills_format_3(state)) &&
+	       dp_format_is_confirmed(core, group, STORE_FORMAT_PACKED);
 }
 
 enum qr_error dp_chunks_append_part(struct dp_core *core, struct dp_group *group,
@@ -254,7 +258,7 @@ enum qr_error dp_chunks_append_part(struct dp_core *core, struct dp_group *group
 	copy_chunk(group, chunk, body);
 	is_valid = dp_transactions_apply(&group->partition->transactions, &placed);
 	QR_ASSERT(is_valid);
-	if (wants_packed(group->partition, header, chunk) &&
+	if (wants_packed(core, group, header, chunk) &&
 	    dp_format_is_ready(core, group, STORE_FORMAT_PACKED))
 		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
 	core->stats.committed_parts += chunk->effect == STORE_EFFECT_COMMIT;

@@ -48,9 +48,11 @@ static bool is_in_transaction(const struct dp_group *group, uint32_t row)
 /** Switch the open entry's log to a format whose snapshots have room for all evicted sessions. */
 static void keep_evicted(struct dp_core *core, struct dp_group *group)
 {
-	enum store_format format = dp_partition_fills_format_3(group->partition)
-					   ? STORE_FORMAT_PACKED
-					   : STORE_FORMAT_CLOSABLE;
+	enum store_format format =
+		dp_partition_fills_format_3(group->partition) &&
+				dp_format_is_confirmed(core, group, STORE_FORMAT_PACKED)
+			? STORE_FORMAT_PACKED
+			: STORE_FORMAT_CLOSABLE;
 
 	if (dp_format_is_ready(core, group, format))
 		store_entry_raise_format(group->log, format);

@@ -164,7 +164,9 @@ static enum qr_error join_home(struct dp_core *core, struct dp_group *group,
 	header->is_first &= part != NULL && part->marked != 0 &&
 			    part->holder.member + WIRE_ENDING_COMMITTED == step->memo;
 	if (header->is_first) {
-		enum qr_error error = dp_format_refusal(core, group, STORE_FORMAT_PACKED);
+		enum qr_error error = dp_format_is_confirmed(core, group, STORE_FORMAT_PACKED)
+					      ? dp_format_refusal(core, group, STORE_FORMAT_PACKED)
+					      : QR_UNSUPPORTED;
 
 		header->id.number = next_number(core, group);
 		return error == QR_OK ? enlist(core, group, NULL, *header) : error;

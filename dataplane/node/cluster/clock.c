@@ -167,6 +167,7 @@ static bool send_clock(struct dp_core *core, const struct dp_peer *peer)
 		return false;
 	wire_put_clock(&writer, &clock);
 	dp_send_finish(core, tx, &writer);
+	dp_level_tell(core, peer);
 	return true;
 }
 

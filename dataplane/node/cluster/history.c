@@ -15,6 +15,7 @@
 #define PAUSE_MIN_NS (SECOND_NS / 20)
 #define PAUSE_MAX_NS (64 * SECOND_NS) /* peers of 0.4.0 never reply */
 #define OVERLAP_NS SECOND_NS	      /* datagrams with the open history's tag may be under way */
+#define LEVEL_ROOM 16 /* for the message that may follow in a status */
 #define FOREIGN_NS (25 * SECOND_NS)
 
 static qr_nodes all_nodes(const struct dp_core *core)
@@ -172,7 +173,7 @@ void dp_history_put_status(const struct dp_core *core, struct qr_writer *writer)
 	struct wire_history message;
 
 	if ((core->history.own.origin == 0 && core->history.news.foreign == 0) ||
-	    qr_writer_left(writer) < WIRE_MESSAGE_HEADER_BYTES + WIRE_HISTORY_BYTES)
+	    qr_writer_left(writer) < WIRE_MESSAGE_HEADER_BYTES + WIRE_HISTORY_BYTES + LEVEL_ROOM)
 		return;
 	message = describe(core);
 	wire_put_history(writer, &message);

@@ -77,6 +77,8 @@ void dp_formats_forget(struct dp_core *core, qr_node node)
 	struct dp_formats *known = &core->formats;
 	qr_nodes others = ~qr_nodes_of(node);
 
+	core->levels.turns[node] = 0;
+	core->levels.empty &= others;
 	__atomic_store_n(&known->heard, known->heard & others, __ATOMIC_RELAXED);
 	for (unsigned f = STORE_FORMAT_ATTRIBUTED; f < STORE_FORMAT_END; f++) {
 		__atomic_store_n(&known->support.nodes[f], known->support.nodes[f] & others,

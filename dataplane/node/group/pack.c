@@ -9,6 +9,7 @@
  * only the padding that arrives within a few delays.
  */
 #include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
 
 #define LAG_DELAYS 6u
 #define JOB_BLOCKS_MAX (1u << 18) /* after these, a long log lets the other groups have a turn */
@@ -44,6 +45,7 @@ bool dp_pack_wants_switch(const struct dp_core *core, struct dp_group *group)
 {
 	return core->config.pack_delay_ns != 0 && !dp_group_is_internal(group) &&
 	       group->partition->switched[STORE_FORMAT_PACKED] == 0 &&
+	       dp_format_is_confirmed(core, group, STORE_FORMAT_PACKED) &&
 	       store_pack_is_due(group->log);
 }
 

@@ -46,11 +46,8 @@ static qr_ns book_search(struct dp_core *core, const struct dp_group *group)
 /** Padding takes disk space, and therefore counts, as long as the log cannot be packed. */
 static bool counts_padding(const struct dp_core *core, const struct dp_group *group)
 {
-	qr_nodes members = qr_configuration_members(&group->status->configuration);
-
 	return !dp_group_reclaims(core, group) ||
-	       (group->partition->switched[STORE_FORMAT_PACKED] == 0 &&
-		(members & ~dp_formats_supporting(core, STORE_FORMAT_PACKED)) != 0);
+	       dp_format_is_withheld(core, group, STORE_FORMAT_PACKED);
 }
 
 uint64_t dp_expire_kept_blocks(const struct dp_core *core, const struct dp_group *group,
@@ -208,6 +205,6 @@ bool dp_expire_tick(struct dp_core *core, struct dp_group *group, bool is_full)
 		return false;
 	return dp_group_await(core, group,
 			      group->leader.cut_ns + core->config.reclaim_ns / STEP_MIN_PART) &&
-	       dp_format_is_ready(core, group, STORE_FORMAT_CLOSABLE) &&
+	       dp_format_is_usable(core, group, STORE_FORMAT_CLOSABLE) &&
 	       dp_append_cutoff(core, group, end) == QR_OK;
 }

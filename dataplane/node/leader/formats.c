@@ -5,6 +5,9 @@
  * behind until it is upgraded. A leader therefore writes a log's first entry of a newer format only
  * when it knows that all members support it. That entry is the switch: from then on an unreachable
  * member delays nothing. A cut suffix takes its switch back, and snapshots keep it.
+ *
+ * A feature that someone has asked for needs only that gate. A log switches by itself only to the
+ * formats of the cluster's confirmed level, because a switch ends the way back to older releases.
  */
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
@@ -89,6 +92,32 @@ bool dp_format_is_ready(struct dp_core *core, struct dp_group *group, enum store
 		dp_format_refusal(core, group, format) == QR_OK);
 }
 
+bool dp_format_is_confirmed(const struct dp_core *core, const struct dp_group *group,
+			    enum store_format format)
+{
+	const struct dp_published *published = core->published;
+
+	return has_switched(group, format) || published == NULL || published->level.newest == 0 ||
+	       format <= wire_level_row(published->level.confirmed)->log_format ||
+	       format <= wire_level_row(core->levels.learned)->log_format;
+}
+
+bool dp_format_is_usable(struct dp_core *core, struct dp_group *group, enum store_format format)
+{
+	return dp_format_is_confirmed(core, group, format) &&
+	       dp_format_is_ready(core, group, format);
+}
+
+bool dp_format_is_withheld(const struct dp_core *core, const struct dp_group *group,
+			   enum store_format format)
+{
+	qr_nodes members = qr_configuration_members(&group->status->configuration);
+
+	return !has_switched(group, format) &&
+	       (!dp_format_is_confirmed(core, group, format) ||
+		(members & ~dp_formats_supporting(core, format)) != 0);
+}
+
 /*
  * A log needs payload hashes once it reuses files (storage/engine/reuse.c). If the gate is closed,
  * the next trim entry tries again. The daemons' logs ('_') are small and never switch, so that a
@@ -97,7 +126,7 @@ bool dp_format_is_ready(struct dp_core *core, struct dp_group *group, enum store
 enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group)
 {
 	if (core->config.erase_expired || dp_group_is_internal(group) ||
-	    !dp_format_is_ready(core, group, STORE_FORMAT_HASHED))
+	    !dp_format_is_usable(core, group, STORE_FORMAT_HASHED))
 		return STORE_FORMAT_FIRST;
 	return STORE_FORMAT_HASHED;
 }

@@ -141,6 +141,14 @@ QR_MUST_USE enum qr_error dp_format_refusal(struct dp_core *core, struct dp_grou
 					    enum store_format format);
 /** True if the leader may append an entry of this format now. For a switch that is optional. */
 bool dp_format_is_ready(struct dp_core *core, struct dp_group *group, enum store_format format);
+/** True if the log has this format, or may switch to it although nobody has asked for it. */
+bool dp_format_is_confirmed(const struct dp_core *core, const struct dp_group *group,
+			    enum store_format format);
+/** Both confirmed and ready: the check for every switch that nobody has asked for. */
+bool dp_format_is_usable(struct dp_core *core, struct dp_group *group, enum store_format format);
+/** True if an older member or an unconfirmed upgrade keeps the log below this format. */
+bool dp_format_is_withheld(const struct dp_core *core, const struct dp_group *group,
+			   enum store_format format);
 /** The format of the leader's next trim entry, which may switch the log. It never waits. */
 enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group);
 /** Whether one of the nodes has announced that it is too old to store the group's log. */

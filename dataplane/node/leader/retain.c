@@ -191,8 +191,9 @@ static qr_offset find_inner_limit(const struct dp_core *core, struct dp_group *g
 }
 
 /**
- * Format 4 ends the way back to older releases, so it must pay: the log has deleted records, or it
- * needs the sizes and times in its index to survive a restart.
+ * A log needs format 4 for offloading and for a small retention, which an operator has asked for.
+ * It also gains from it once it has deleted records, or has sizes and times in its index that
+ * should survive a restart.
  */
 static bool wants_format_4(const struct dp_core *core, struct dp_group *group)
 {
@@ -202,11 +203,13 @@ static bool wants_format_4(const struct dp_core *core, struct dp_group *group)
 	    group->partition->switched[STORE_FORMAT_PACKED] != 0 ||
 	    group->config.settings.durability == WIRE_DURABLE_MEMORY)
 		return false;
-	return dp_group_start(group) != 0 || dp_group_base(group).id != 0 ||
-	       qr_settings_offload(&group->config.settings) ||
-	       (core->config.pack_delay_ns != 0 && store_snapshot_boundary(group->log) != 0) ||
-	       (limit_bytes != 0 && limit_bytes / QR_BLOCK_BYTES < core->config.snapshot_blocks &&
-		store_log_tail(group->log) >= STORE_WORTHWHILE_BLOCKS);
+	if (qr_settings_offload(&group->config.settings) ||
+	    (limit_bytes != 0 && limit_bytes / QR_BLOCK_BYTES < core->config.snapshot_blocks &&
+	     store_log_tail(group->log) >= STORE_WORTHWHILE_BLOCKS))
+		return true;
+	return dp_format_is_confirmed(core, group, STORE_FORMAT_PACKED) &&
+	       (dp_group_start(group) != 0 || dp_group_base(group).id != 0 ||
+		(core->config.pack_delay_ns != 0 && store_snapshot_boundary(group->log) != 0));
 }
 
 /** Deleting goes before offloading. */

@@ -10,7 +10,7 @@
 #include "dataplane/node/replication/replication.h"
 
 #define REPLICA_ROWS_MAX 64	 /* of a page, because appends wait while the core fills it */
-#define REPLICA_ROWS_BYTES 1048	 /* then the page fits the smallest MTU of IPv6 */
+#define REPLICA_ROWS_BYTES 1037	 /* then the page fits the smallest MTU of IPv6 */
 #define PARTITION_ROWS_BYTES 896 /* likewise, with up to seven nodes */
 #define SILENCE_MIN_NS                                                                             \
 	1000000000u /* the least silence after which a member counts as not following */
@@ -257,9 +257,7 @@ static void fill_table_use(const struct dp_core *core, const struct dp_group *gr
 	const struct qr_guarded_clock clock = dp_clock_guarded(core, group);
 	uint32_t active =
 		dp_sessions_count_heard(state->sessions, core->now_ns, WIRE_SESSION_QUIET_MS);
-	bool is_small = state->switched[STORE_FORMAT_PACKED] == 0 &&
-			(qr_configuration_members(&group->status->configuration) &
-			 ~dp_formats_supporting(core, STORE_FORMAT_PACKED)) != 0;
+	bool is_small = dp_format_is_withheld(core, group, STORE_FORMAT_PACKED);
 
 	ret_percent[WIRE_TABLE_CURSORS] =
 		(uint8_t)(100 * state->cursors.slots.count /
@@ -470,6 +468,8 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 	reply.rows = wire_rows_written(&rows);
 	wire_put_status_reply(writer, &reply);
 	dp_history_put_status(core, writer);
+	if (reply.has_rows && core->published != NULL && core->published->level.newest != 0)
+		wire_put_level(writer, &core->published->level);
 }
 
 static struct wire_partition describe_partition(struct dp_core *core,

@@ -42,7 +42,7 @@ struct ctl_outcome records_repeat(struct records *records, const char *id, const
 		version = 5;
 	if (strstr(args, "'reuse'") != NULL)
 		version = CTL_STATE_VERSION_REUSE;
-	if (strstr(args, "'properties'") != NULL)
+	if (strstr(args, "'properties'") != NULL && version < CTL_STATE_VERSION_PROPERTIES)
 		version = CTL_STATE_VERSION_PROPERTIES;
 	if (strstr(args, "'grant'") != NULL || strstr(args, "'revoke'") != NULL ||
 	    strstr(args, "'scram_sha_") != NULL)

@@ -508,6 +508,68 @@ static void a_log_of_the_configuration_is_known_from_when_it_is_changed(void **s
 		"log-of-the-file", "the daemons decide what it keeps");
 }
 
+static uint64_t begin_restore(void)
+{
+	return operation_of(
+		records_apply(&records, "log.restore",
+			      "'log':'back','group':70000,'partitions':2,'nodes':[1,2],"
+			      "'settings':{'retention_bytes':5,'properties':{'a':'b'}}"));
+}
+
+static struct ctl_outcome report_files(uint64_t operation, int node, int fingerprint)
+{
+	return records_apply(&records, "log.restored",
+			     "'operation':%llu,'node':%d,'fingerprint':%d",
+			     (unsigned long long)operation, node, fingerprint);
+}
+
+static void a_restored_log_exists_once_all_members_have_its_files(void **state)
+{
+	uint64_t operation = begin_restore();
+	const struct ctl_state_log *log;
+
+	(void)state;
+	assert_int_equal(ctl_state_saved_version(records.state), CTL_STATE_VERSION_RESTORE);
+	expect_refused(records_apply(&records, "log.create", "'name':'back','placement':[[1]]"),
+		       "log-exists", "being restored");
+	expect_refused(
+		records_apply(&records, "log.adopt", "'name':'x','group':70001,'placement':[[1]]"),
+		"number-taken", "reserved");
+	assert_int_equal(
+		first_group(records_apply(&records, "log.create", "'name':'x','placement':[[1]]")),
+		70002);
+	assert_true(report_files(operation, 2, 7).accepted);
+	expect_refused(report_files(operation, 2, 7), "bad-argument", "node 2");
+	expect_refused(report_files(operation, 3, 7), "bad-argument", "node 3");
+	assert_null(ctl_state_find_log(records.state, "back"));
+	assert_true(report_files(operation, 1, 7).accepted);
+	log = ctl_state_find_log(records.state, "back");
+	assert_non_null(log);
+	assert_int_equal(log->partitions[1].group, 70001);
+	assert_int_equal(log->settings.retention_bytes, 5);
+	assert_non_null(json_object_get(log->properties, "a"));
+	assert_false(ctl_state_is_deleted(records.state, 70000));
+	expect_refused(records_apply(&records, "operation.end",
+				     "'operation':%llu,'result':'failed'",
+				     (unsigned long long)operation),
+		       "operation-ended", "has ended");
+}
+
+static void a_restore_with_different_files_frees_its_name_and_deletes_its_groups(void **state)
+{
+	uint64_t operation = begin_restore();
+
+	(void)state;
+	assert_true(report_files(operation, 1, 7).accepted);
+	assert_true(report_files(operation, 2, 8).accepted);
+	assert_int_equal(ctl_state_find_operation(records.state, operation)->state,
+			 CTL_OPERATION_FAILED);
+	assert_null(ctl_state_find_log(records.state, "back"));
+	assert_true(ctl_state_is_deleted(records.state, 70001));
+	(void)begin_restore();
+	assert_false(ctl_state_is_deleted(records.state, 70002));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -521,6 +583,8 @@ int main(void)
 		TEST(a_log_grows_past_other_logs_and_is_deleted_whole),
 		TEST(a_refused_growth_changes_nothing),
 		TEST(a_log_that_has_grown_is_adopted_whole_or_in_parts),
+		TEST(a_restored_log_exists_once_all_members_have_its_files),
+		TEST(a_restore_with_different_files_frees_its_name_and_deletes_its_groups),
 		TEST(retention_is_altered_one_or_both),
 		TEST(hosts_of_a_group_are_named_while_it_runs),
 		TEST(hosts_that_were_decided_on_too_long_ago_are_refused),

@@ -4,6 +4,7 @@
 #include "tests/unit/unit.h"
 
 #include "consensus/base/crc.h"
+#include "dataplane/node/clients/clients.h"
 #include "dataplane/node/edge/send.h"
 #include "storage/engine/internal.h"
 
@@ -219,6 +220,37 @@ static void a_running_member_is_asked_in_case_it_was_downgraded(void **state)
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_UNSUPPORTED);
 }
 
+static void an_unconfirmed_upgrade_allows_only_the_switches_that_are_asked_for(void **state)
+{
+	(void)state;
+	rig->published.level = (struct wire_level){WIRE_LEVEL_0_2_0, WIRE_LEVEL_NEWEST, 0};
+	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
+	assert_int_equal(dp_format_refusal(rig->core, group(), STORE_FORMAT_PACKED), QR_OK);
+	rig->published.level.confirmed = WIRE_LEVEL_0_3_0;
+	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_HASHED);
+	assert_true(dp_format_is_withheld(rig->core, group(), STORE_FORMAT_PACKED));
+	rig->published.level.confirmed = WIRE_LEVEL_NEWEST;
+	assert_true(dp_format_is_usable(rig->core, group(), STORE_FORMAT_NEWEST));
+}
+
+static void only_a_holder_of_the_key_confirms_an_upgrade(void **state)
+{
+	const struct wire_level level = {WIRE_LEVEL_NEWEST, WIRE_LEVEL_NEWEST, 0};
+	struct qr_writer writer = qr_writer_over(datagram, sizeof(datagram));
+	const struct dp_address from = {.channel = 1};
+	struct qr_reader rest;
+
+	(void)state;
+	wire_put_level(&writer, &level);
+	rest = qr_reader_over(datagram, qr_writer_size(&writer));
+	assert_false(dp_callers_hold_key(rig->core, &from));
+	assert_int_equal(dp_level_confirm(rig->core, &rest, &from), QR_OK);
+	assert_int_equal(dp_core_learned_level(rig->core), WIRE_LEVEL_UNKNOWN);
+	rest = qr_reader_over(datagram, qr_writer_size(&writer));
+	assert_int_equal(dp_level_confirm(rig->core, &rest, &(struct dp_address){0}), QR_OK);
+	assert_int_equal(dp_core_learned_level(rig->core), WIRE_LEVEL_NEWEST);
+}
+
 static void a_member_of_format_2_prevents_closing_but_not_attributes(void **state)
 {
 	(void)state;
@@ -403,6 +435,8 @@ int main(void)
 		STORY(after_the_first_record_no_member_is_awaited),
 		STORY(a_remembered_member_that_is_down_delays_nothing),
 		STORY(a_running_member_is_asked_in_case_it_was_downgraded),
+		STORY(an_unconfirmed_upgrade_allows_only_the_switches_that_are_asked_for),
+		STORY(only_a_holder_of_the_key_confirms_an_upgrade),
 		STORY(a_member_of_format_2_prevents_closing_but_not_attributes),
 		STORY(a_future_release_supports_all_formats_of_this_one),
 		STORY(a_node_that_is_too_old_becomes_no_learner),

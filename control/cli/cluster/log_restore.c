@@ -1,0 +1,172 @@
+/* `quorate log restore`: bringing one log back from the archive. Owns nothing. */
+#include "control/cli/cluster/operation.h"
+#include "control/cli/command.h"
+#include "control/cli/terminal/interrupt.h"
+#include "control/cli/terminal/rows.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/json.h"
+#include "control/shared/base/names.h"
+#include "control/shared/records/moment.h"
+
+#include <poll.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SECOND_NS ((qr_ns)1000000000)
+#define REQUEST_NS (150 * SECOND_NS)
+#define ARCHIVE_WAIT_NS (600 * SECOND_NS)
+#define LEADERS_NS (30 * SECOND_NS)
+#define OPENING_NS (5 * SECOND_NS) /* for the last replica */
+#define LOOK_AGAIN_MS 100
+
+static const char doc[] =
+	"Bring a log back from the archive, with its records, offsets, consumer groups and "
+	"settings. Without --at, that is the log of this name that was deleted last.\v"
+	"The command waits until the archive has reached the time, and then until the log serves. "
+	"A restore that has begun continues if you interrupt the command.\n\n"
+	"Examples:\n"
+	"  quorate log restore orders --dry-run\n"
+	"  quorate log restore orders\n"
+	"  quorate log restore orders --at '2027-01-31 12:00' --as orders-at-noon";
+
+static void read_time(void *field, char *text, struct argp_state *state)
+{
+	const char *problem = ctl_moment_parse(text, ctl_moment_now(), field);
+
+	if (problem != NULL)
+		ctl_usage_refuse(state, "--at: '%s' %s", text, problem);
+	*(uint64_t *)field = qr_later(*(uint64_t *)field, 1); /* 0 stands for no time */
+}
+
+static void check(void *context, const struct argp_state *state)
+{
+	if (((struct ctl_arguments *)context)->log.partition != CTL_PARTITION_UNSET)
+		ctl_usage_refuse(state, "a log is restored as a whole: leave the partition out");
+}
+
+static enum ctl_exit call(const struct ctl_arguments *arguments, bool is_dry, json_t **ret_answer)
+{
+	json_t *body = json_pack("{s:I, s:o*, s:b}", "at_ns", (json_int_t)arguments->number, "as",
+				 arguments->name != NULL ? ctl_json_string(arguments->name) : NULL,
+				 "no_retention", arguments->keeps);
+	const struct ctl_api_request request = {
+		.method = "POST", .body = body, .timeout = REQUEST_NS};
+	enum ctl_exit result =
+		ctl_api_call(arguments->options, &request, ret_answer, "/v1/logs/%s/restore%s",
+			     ctl_api_quote(arguments->log.log).text, is_dry ? "?dry_run=1" : "");
+
+	json_decref(body);
+	return result;
+}
+
+/** Repeat the dry run until the archive has caught up. */
+static enum ctl_exit await_plan(const struct ctl_arguments *arguments, json_t **plan)
+{
+	qr_ns until_ns = ctl_clock_now() + ctl_options_timeout(arguments->options, ARCHIVE_WAIT_NS);
+	enum ctl_exit result;
+
+	for (unsigned round = 0; (result = call(arguments, true, plan)) == CTL_EXIT_OK &&
+				 !json_is_true(json_object_get(*plan, "ready"));
+	     round++) {
+		if (ctl_clock_now() >= until_ns) {
+			ctl_complain("the archive does not catch up: see 'quorate archive status', "
+				     "or choose an earlier time with --at");
+			return CTL_EXIT_FAILED;
+		}
+		if (round == 0)
+			ctl_complain("waiting for the archive's next round");
+		json_decref(*plan);
+		*plan = NULL;
+		(void)sleep((unsigned)qr_earlier(round + 1, 5)); /* NOLINT(concurrency-mt-unsafe) */
+	}
+	return result;
+}
+
+static void print_plan(const json_t *plan, bool is_dry_run)
+{
+	const json_t *warnings = json_object_get(plan, "warnings");
+	uint64_t partitions = ctl_json_number(plan, "partitions");
+	uint64_t records = ctl_json_number(plan, "records");
+	qr_nodes nodes = 0;
+
+	(void)ctl_json_read_nodes(json_object_get(plan, "nodes"), &nodes);
+	printf("log '%s' %s as it was %s %s: %llu %s with at most %s %s, on %s %s\n",
+	       ctl_names_show(ctl_json_word(plan, "log")).text,
+	       is_dry_run ? "would be restored" : "is being restored",
+	       json_is_true(json_object_get(plan, "deleted")) ? "at its deletion, before" : "at",
+	       ctl_moment_text(ctl_json_number(plan, "at_ns"), 3, true).text,
+	       (unsigned long long)partitions, partitions == 1 ? "partition" : "partitions",
+	       ctl_units_count(records).text, records == 1 ? "record" : "records",
+	       qr_nodes_count(nodes) == 1 ? "node" : "nodes", ctl_units_nodes(nodes).text);
+	for (size_t i = 0; json_is_string(json_array_get(warnings, i)); i++)
+		printf("%s\n", json_string_value(json_array_get(warnings, i)));
+	(void)fflush(stdout);
+}
+
+static bool has_health(const json_t *log, const char *health)
+{
+	const json_t *partitions = json_object_get(log, "partitions");
+
+	for (size_t p = 0; p < json_array_size(partitions); p++) {
+		if (strcmp(ctl_json_word(json_array_get(partitions, p), "health"), health) == 0)
+			return true;
+	}
+	return false;
+}
+
+/** The operation ends before the nodes have opened the log. Wait, so that it can be used next. */
+static void await_leaders(const struct ctl_arguments *arguments)
+{
+	const char *name = arguments->name != NULL ? arguments->name : arguments->log.log;
+	qr_ns begun_ns = ctl_clock_now();
+	bool is_down;
+	bool waits;
+
+	do {
+		json_t *log = NULL;
+
+		(void)ctl_api_call(arguments->options, NULL, &log, "/v1/logs/%s?fresh=1",
+				   ctl_api_quote(name).text);
+		is_down = has_health(log, "down");
+		waits = is_down || has_health(log, "degraded");
+		json_decref(log);
+	} while (waits && ctl_clock_now() - begun_ns < (is_down ? LEADERS_NS : OPENING_NS) &&
+		 !ctl_interrupt_is_wanted() && poll(NULL, 0, LOOK_AGAIN_MS) == 0);
+	if (is_down)
+		ctl_complain("the log has no leader yet: see 'quorate log describe %s'", name);
+}
+
+static enum ctl_exit run(struct ctl_arguments *arguments)
+{
+	json_t *answer = NULL;
+	enum ctl_exit result = await_plan(arguments, &answer);
+
+	if (result == CTL_EXIT_OK && !arguments->options->json) {
+		print_plan(answer, arguments->dry_run);
+	} else if (result == CTL_EXIT_OK && arguments->dry_run) {
+		ctl_rows_print_json(answer, arguments->options);
+	}
+	json_decref(answer);
+	if (result != CTL_EXIT_OK || arguments->dry_run)
+		return result;
+	result = call(arguments, false, &answer);
+	if (result == CTL_EXIT_OK)
+		result = ctl_operation_follow(answer, arguments);
+	if (result == CTL_EXIT_OK && !arguments->no_wait)
+		await_leaders(arguments);
+	return result;
+}
+
+static const struct ctl_usage_item items[] = {
+	{"at", 0, "TIME", "the log as it was then, such as 10m or 2027-01-31T12:00Z",
+	 CTL_AT(number), read_time},
+	{"as", 0, "NEW", "restore it under this name, beside the present log", CTL_AT(name), NULL},
+	{"no-retention", 0, NULL, "leave out its limits of age and size, so that no record expires",
+	 CTL_AT(keeps), NULL},
+	{0}};
+
+const struct ctl_verb ctl_log_restore = {
+	.doc = doc,
+	.items = {ctl_takes_log, items, ctl_takes_dry_run, ctl_takes_no_wait},
+	.check = check,
+	.run = run};

@@ -1,0 +1,301 @@
+/*
+ * Begins the restore of one log from the archive: checks the rights, reads what the log was like,
+ * and chooses its nodes. Owns nothing; control/daemon/state/log_restore.c describes the operation.
+ */
+#include "control/daemon/api/handlers.h"
+#include "control/daemon/api/old_nodes.h"
+
+#include "consensus/base/configuration.h"
+#include "control/daemon/archiver/past.h"
+#include "control/daemon/gate/gate.h"
+#include "control/daemon/placement/placement.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/names.h"
+#include "control/shared/cluster/upgrade.h"
+#include "dataplane/config/keys.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct restore {
+	uint64_t at_ns;
+	const char *as; /* the new log's name */
+	bool no_retention;
+
+	char alias[QR_NAME_MAX + 1];
+	json_t *timeline;
+	struct ctl_past_log past;
+	qr_nodes nodes;
+	qr_group first;
+	bool ends_way_back;
+	json_t *warnings;
+};
+
+#define MEMBER(kind, name, ...) CTL_FIELD(kind, #name, struct restore, name, ##__VA_ARGS__)
+const struct ctl_resource ctl_api_restore = {
+	.name = "LogRestore",
+	.is_body = true,
+	.fields = (const struct ctl_field[]){
+		MEMBER(WHOLE, at_ns,
+		       .about = "The time, since 1970. Default: the deletion of the last log of "
+				"this name, or else the newest time in the archive"),
+		MEMBER(TEXT, as, .about = "The name of the restored log; default: the old name"),
+		MEMBER(FLAG, no_retention,
+		       .about = "Leave out the limits of age and size that the log had"),
+		{0}}};
+
+static bool is_users_log(const char *name)
+{
+	return dp_config_name_is_valid(name) && name[0] != '_' && !wire_is_gateways_log(name) &&
+	       strcmp(name, KAFKA_HOMES_LOG) != 0;
+}
+
+/* Another name has other readers, so only a reader of the old log may choose one. */
+static bool check_names(const struct ctl_http_call *call, struct restore *restore)
+{
+	const char *source = call->request->parts[0];
+
+	restore->as = restore->as != NULL ? ctl_names_enter(restore->as, restore->alias) : source;
+	if (strcmp(restore->as, source) != 0 &&
+	    (!ctl_gate_require(call, CTL_RULE_LOG_READ, source) ||
+	     !ctl_gate_require(call, CTL_RULE_LOG_ADMIN, restore->as)))
+		return false;
+	if (!is_users_log(source) || !is_users_log(restore->as) || restore->as[0] == '-') {
+		ctl_http_problem(call->answer, 400, "bad-name",
+				 "use 1 to 249 letters, digits, '.', '_' and '-', and no name of "
+				 "the cluster's own logs",
+				 "a log cannot be restored from or to '%.64s'",
+				 is_users_log(source) ? restore->as : source);
+		return false;
+	}
+	return true;
+}
+
+static bool check_request(const struct ctl_http_call *call, const struct restore *restore)
+{
+	if (!ctl_api_may_submit(call))
+		return false;
+	if (dp_config_log(call->daemon->config, restore->as) != NULL ||
+	    ctl_ledger_has_log(call->daemon->ledger, restore->as)) {
+		ctl_http_problem(call->answer, 409, "log-exists",
+				 "restore the log beside it, under another name (--as)",
+				 "log '%s' exists", restore->as);
+		return false;
+	}
+	if (restore->at_ns / QR_NS_PER_MS > ctl_clock_wall_ms() + 60000) {
+		ctl_http_problem(call->answer, 400, "bad-argument", "check it, and its time zone",
+				 "the time is in the future");
+		return false;
+	}
+	return true;
+}
+
+static bool read_past(const struct ctl_http_call *call, struct restore *restore)
+{
+	json_t *order = ctl_past_order(call->daemon, NULL);
+	char *problem = NULL;
+	enum qr_error error;
+
+	if (order == NULL) {
+		ctl_http_problem(call->answer, 409, "archive-unusable",
+				 "see 'quorate archive status'",
+				 "the archive is off, or this machine lacks the cluster's key");
+		return false;
+	}
+	restore->timeline = json_incref(json_object_get(order, "timeline"));
+	error = ctl_past_find(call, order, restore->at_ns, &restore->past, &problem);
+	if (error == QR_NOT_FOUND) {
+		ctl_http_problem(call->answer, 404, "no-such-log",
+				 "check the name, and the times in 'quorate archive status'",
+				 "the archive has no log '%s'%s", call->request->parts[0],
+				 restore->at_ns != 0 ? " at that time" : "");
+	} else if (error != QR_OK) {
+		ctl_api_refuse(call->answer, 409, "archive-unusable", problem);
+	}
+	free(problem);
+	return error == QR_OK;
+}
+
+/* Every member reads the archive itself, so it needs a running daemon. */
+static bool place(const struct ctl_http_call *call, struct restore *restore)
+{
+	const struct ctl_daemon *daemon = call->daemon;
+	const struct ctl_picture *picture = ctl_api_picture_of_daemons(daemon);
+	qr_nodes current = ctl_upgrade_current_daemons(picture->cluster);
+	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
+	struct ctl_placement placement = ctl_placement_now(daemon->config, picture->cluster, state);
+	qr_nodes unknown = 0;
+
+	restore->first = ctl_daemon_first_group(daemon, picture, state);
+	ctl_ledger_unlock(daemon->ledger);
+	for (uint32_t i = 0; i < picture->cluster->member_count; i++)
+		unknown |= qr_nodes_of(picture->cluster->members[i].endpoint.node) & ~current;
+	ctl_watch_release(daemon->watch, picture);
+	restore->ends_way_back = !ctl_api_is_confirmed(daemon, CTL_STATE_VERSION_RESTORE);
+	if (restore->ends_way_back && unknown != 0) {
+		ctl_http_problem(call->answer, 409, "old-node",
+				 "upgrade and start quorated and quorate-controld there",
+				 "this needs a release after 0.4.0 on node %s",
+				 ctl_units_nodes(unknown).text);
+		return false;
+	}
+	for (uint32_t i = 0; i < qr_earlier(restore->past.replicas, QR_VOTERS_MAX); i++) {
+		qr_nodes candidates = placement.among & current & ~restore->nodes;
+
+		if (candidates != 0) {
+			restore->nodes |= qr_nodes_of(
+				ctl_placement_best(&placement, candidates, restore->nodes));
+		}
+	}
+	if (restore->nodes == 0) {
+		ctl_http_problem(call->answer, 409, "no-room", "start or resume one",
+				 "no node with a running control daemon can take the log");
+	}
+	return restore->nodes != 0;
+}
+
+static void warn(struct restore *restore, json_t *text)
+{
+	ctl_json_append(restore->warnings, text);
+}
+
+/** Adapt the old settings to the request and to the nodes, and warn of what they will do. */
+static void adapt_settings(struct restore *restore)
+{
+	struct qr_log_settings *settings = &restore->past.settings;
+	bool retains = settings->compaction != QR_COMPACTION_ON;
+	unsigned count = qr_nodes_count(restore->nodes);
+
+	if (restore->no_retention)
+		settings->retention_age_ms = settings->retention_bytes = 0;
+	if (retains && settings->retention_age_ms != 0) {
+		bool is_all = restore->past.time_ns / QR_NS_PER_MS + settings->retention_age_ms <=
+			      ctl_clock_wall_ms();
+
+		warn(restore,
+		     json_sprintf("RETENTION: %s records older than %s are deleted at once, unless "
+				  "you restore with --no-retention",
+				  is_all ? "ALL RECORDS HAVE EXPIRED;" : "its",
+				  ctl_units_span(settings->retention_age_ms * QR_NS_PER_MS).text));
+	}
+	if (retains && settings->retention_bytes != 0) {
+		warn(restore,
+		     json_sprintf("RETENTION: each partition keeps only its newest %s, "
+				  "unless you restore with --no-retention",
+				  ctl_units_bytes((double)settings->retention_bytes).text));
+	}
+	if (count < restore->past.replicas) {
+		warn(restore,
+		     json_sprintf("FEWER REPLICAS: it gets %u of %u, and a majority as its "
+				  "commit quorum; add more with 'quorate member add'",
+				  count, restore->past.replicas));
+		settings->commit_quorum = 0;
+	}
+	if (restore->ends_way_back) {
+		warn(restore, json_string("NO WAY BACK: control daemons of 0.4.0 or older cannot "
+					  "run this cluster after a restore"));
+	}
+}
+
+/** The settings and properties, as log.create takes them. */
+static json_t *settings_json(const struct restore *restore)
+{
+	const struct ctl_name full = ctl_names_find(restore->as);
+	json_t *old = restore->past.properties;
+	json_t *properties = old != NULL ? json_deep_copy(old) : json_object();
+	json_t *settings = json_pack("{s:o}", "properties", properties);
+
+	ctl_json_set_settings(settings, &restore->past.settings, restore->first);
+	if (full.text[0] != '\0') {
+		ctl_json_set(properties, CTL_NAME_PROPERTY, json_string(full.text));
+	} else if (strcmp(SEAL_LOG_NAME(ctl_json_word(old, CTL_NAME_PROPERTY)), restore->as) != 0) {
+		(void)json_object_del(properties, CTL_NAME_PROPERTY);
+	}
+	return settings;
+}
+
+static json_t *make_arguments(const struct ctl_http_call *call, const struct restore *restore)
+{
+	const struct ctl_past_log *past = &restore->past;
+	char *warnings = ctl_json_join(restore->warnings, ". ");
+	json_t *source =
+		json_pack("{s:s, s:O, s:I, s:I}", "log", call->request->parts[0], "timeline",
+			  restore->timeline, "source", (json_int_t)past->source, "at_ns",
+			  past->is_deleted ? 0 : (json_int_t)past->time_ns);
+	json_t *args = json_pack("{s:s, s:I, s:i, s:o, s:o, s:o, s:o}", "log", restore->as, "group",
+				 (json_int_t)restore->first, "partitions", (int)past->partitions,
+				 "nodes", ctl_json_nodes(restore->nodes), "source", source,
+				 "settings", settings_json(restore), "summary",
+				 json_sprintf("log '%s' was restored%s%s", restore->as,
+					      warnings[0] != '\0' ? ". " : "", warnings));
+
+	free(warnings);
+	return args;
+}
+
+#define PLAN(X)                                                                                    \
+	X(TEXT, log, "The name of the restored log", restore->as)                                  \
+	X(FLAG, ready,                                                                             \
+	  "False: the archive has not reached the time or the deletion yet, and the other "        \
+	  "members are empty. Ask again",                                                          \
+	  !restore->past.is_behind)                                                                \
+	X(FLAG, deleted, "The log ends at its deletion", restore->past.is_deleted)                 \
+	X(WHOLE, at_ns, "The time, or when the archive noticed the deletion; since 1970",          \
+	  restore->past.time_ns)                                                                   \
+	X(WHOLE, partitions, "", restore->past.partitions)                                         \
+	X(WHOLE, records, "At most so many are restored", restore->past.records)                   \
+	X(NODES, nodes, "Each gets all partitions", restore->nodes)                                \
+	X(OBJECT, settings, "Those that it had, and its properties", settings_json(restore))       \
+	X(LIST, warnings, "What would be lost or closed", json_incref(restore->warnings))
+const struct ctl_resource ctl_api_restore_plan = CTL_RESOURCE("LogRestorePlan", PLAN);
+
+/** Submit the record, and answer with its operation or with the plan. Takes `args`. */
+static void begin(const struct ctl_http_call *call, const struct restore *restore, json_t *args)
+{
+	struct ctl_ledger_result result;
+
+	if (!ctl_api_command(call, "log.restore", args, &result))
+		return;
+	if (ctl_http_flag(call->request, "dry_run")) {
+		call->answer->json = CTL_OBJECT(PLAN);
+	} else {
+		ctl_api_began(call, ctl_json_number(result.values, "operation"));
+	}
+	ctl_ledger_result_fini(&result);
+}
+
+static void plan(const struct ctl_http_call *call, struct restore *restore)
+{
+	if (!check_request(call, restore) || !read_past(call, restore))
+		return;
+	if (restore->past.is_behind && ctl_http_flag(call->request, "dry_run")) {
+		call->answer->json = CTL_OBJECT(PLAN);
+	} else if (restore->past.is_behind) {
+		ctl_http_problem(call->answer, 409, "archive-behind",
+				 "repeat the request after the archive's next round",
+				 "the archive has not reached that time or the log's deletion yet");
+	} else if (place(call, restore)) {
+		adapt_settings(restore);
+		begin(call, restore, make_arguments(call, restore));
+	}
+}
+
+void ctl_api_restore_log(const struct ctl_http_call *call)
+{
+	struct restore restore = {0};
+	bool is_repeated;
+
+	if (!ctl_api_body(call, &ctl_api_restore, &restore) || !check_names(call, &restore) ||
+	    !ctl_api_find_repeated(call, &is_repeated))
+		return;
+	restore.warnings = json_array();
+	if (is_repeated) { /* The state answers with the first outcome. */
+		begin(call, &restore, json_pack("{s:s}", "log", restore.as));
+	} else {
+		plan(call, &restore);
+	}
+	json_decref(restore.warnings);
+	json_decref(restore.timeline);
+	json_decref(restore.past.properties);
+}

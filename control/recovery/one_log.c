@@ -1,0 +1,211 @@
+/*
+ * Both commands read an order as JSON, print lines, and end with a JSON object. Neither changes the
+ * archive. A crash of `fetch` leaves a partial directory, which the daemon removes.
+ */
+#include "control/recovery/one_log.h"
+
+#include "consensus/wire/client.h"
+#include "consensus/wire/control.h"
+#include "consensus/wire/record.h"
+#include "control/recovery/restore/plan.h"
+#include "dataplane/keys/keys.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <nettle/base16.h>
+#include <string.h>
+#include <unistd.h>
+
+static struct store_problem problem;
+static struct tool_options options;
+static struct tool_plan plan = {&options, .problem = &problem};
+
+static const char *text_of(const json_t *order, const char *name)
+{
+	return json_string_value(json_object_get(order, name));
+}
+
+static uint64_t number_of(const json_t *order, const char *name)
+{
+	return (uint64_t)json_integer_value(json_object_get(order, name));
+}
+
+/** Read the order into `options`, and choose the log. The order lives until the program ends. */
+static enum qr_error begin(const json_t **ret_order)
+{
+	struct base16_decode_ctx decoder;
+	struct seal_secret secret;
+	size_t size_bytes = 0;
+	const json_t *order;
+	const char *key;
+
+	dp_keys_hide();
+	*ret_order = order = json_loadf(stdin, 0, NULL);
+	key = text_of(order, "key");
+	options.archive = text_of(order, "url");
+	options.credentials = text_of(order, "credentials");
+	options.timeline = text_of(order, "timeline");
+	options.log = text_of(order, "log");
+	options.at_ns = number_of(order, "at_ns");
+	plan.folder = text_of(order, "directory");
+	base16_decode_init(&decoder);
+	if (options.archive == NULL || options.timeline == NULL || options.log == NULL ||
+	    plan.folder == NULL || key == NULL || strlen(key) != 2 * sizeof(secret) ||
+	    base16_decode_update(&decoder, &size_bytes, secret.bytes, strlen(key), key) == 0 ||
+	    size_bytes != sizeof(secret) || seal_keyring_add(&options.keys, &secret) != QR_OK) {
+		return store_problem_set(
+			&problem, QR_MALFORMED,
+			"standard input has no order of this release's quorate-controld");
+	}
+	return tool_plan_choose(&plan);
+}
+
+/** Takes the result over. */
+static int answer(json_t *result, enum qr_error error)
+{
+	json_t *text = error != QR_OK ? json_string(problem.text) : NULL;
+
+	if (error != QR_OK) {
+		(void)json_object_set_new(result, "problem",
+					  text != NULL ? text : json_string(qr_error_text(error)));
+	}
+	(void)putchar('\n');
+	(void)json_dumpf(result, stdout, JSON_COMPACT);
+	json_decref(result);
+	return error == QR_OK ? TOOL_OK : TOOL_FAILED;
+}
+
+/** Partition 0 of the chosen log. */
+static const struct archive_row *first_row(void)
+{
+	return &((const struct tool_planned *)(void *)plan.logs.data)->row;
+}
+
+/* ---- plan ---- */
+
+/**
+ * True if the archive has yet to reach the order's time, or the log's deletion. A restore would
+ * then lack the last records, or choose an earlier log of that name.
+ * @param living  the first group of the log that has the name now; 0 if none has.
+ */
+static bool is_behind(const struct tool_history *history, qr_group living)
+{
+	bool is_late = history->newest_ns == 0 || options.at_ns > history->newest_ns;
+
+	TOOL_EACH (const struct archive_row, row, history->newest.rows) {
+		if (options.at_ns != 0 || row->partition != 0 ||
+		    strcmp(row->name, options.log) != 0)
+			continue;
+		is_late |= row->deleted_ns != 0 ? row->deleted_ns > history->newest_ns
+						: row->group != living;
+	}
+	return is_late;
+}
+
+/** Print each record up to the plan's time as a line: '@', its offset, a blank, and its text. */
+static enum qr_error print_records(void *context, struct store_backup_item *item,
+				   uint8_t *bytes) /* NOLINT(readability-non-const-parameter) */
+{
+	const struct tool_plan *control = context;
+	const struct store_entry *entry = &item->entry;
+	struct store_chunk chunk;
+	struct qr_reader payload;
+	struct qr_span body;
+	qr_offset offset;
+
+	if (item->kind != STORE_BACKUP_ENTRY || entry->kind != QR_ENTRY_DATA ||
+	    entry->index > tool_plan_find(control, WIRE_CONTROL_GROUP)->kept.index)
+		return QR_OK;
+	payload = qr_reader_over(bytes + STORE_ENTRY_HEADER_BYTES, entry->payload_bytes);
+	for (offset = entry->first_offset; store_chunk_next(&payload, &chunk, &body) == QR_OK;
+	     offset += store_chunk_offsets(&chunk)) {
+		struct qr_reader records = qr_reader_over(body.data, body.size_bytes);
+		struct wire_record record;
+
+		for (qr_offset at = offset;
+		     chunk.kind <= WIRE_CHUNK_ATTRIBUTED &&
+		     wire_record_next(&records, chunk.kind == WIRE_CHUNK_ATTRIBUTED, &record) ==
+			     QR_OK;
+		     at++) {
+			(void)printf("@%" PRIu64 " ", at);
+			for (size_t i = 0; i < record.value.size_bytes; i++) {
+				(void)putchar(record.value.data[i] != '\n' ? record.value.data[i]
+									   : ' ');
+			}
+			(void)putchar('\n');
+		}
+	}
+	return QR_OK;
+}
+
+static enum qr_error print_control_log(uint64_t time_ns)
+{
+	static struct tool_options wanted;
+	static struct tool_plan control = {&wanted, .take = print_records, .context = &control,
+					   .problem = &problem};
+	enum qr_error error;
+
+	wanted = options;
+	wanted.log = NULL;
+	wanted.at_ns = time_ns;
+	wanted.group_given = true;
+	wanted.group = WIRE_CONTROL_GROUP;
+	control.folder = plan.folder;
+	error = tool_plan_choose(&control);
+	return error == QR_OK ? tool_replay(&control) : error;
+}
+
+int tool_one_log_plan(const struct tool_options *unused)
+{
+	const json_t *order;
+	enum qr_error error = begin(&order);
+	const struct tool_history *history = (void *)plan.catalog.histories.data;
+	json_int_t partitions = 0;
+	uint64_t records = 0;
+	uint64_t time_ns;
+	bool is_deleted;
+
+	(void)unused;
+	if (history != NULL && (error == QR_OK || error == QR_CONFIG) &&
+	    is_behind(history, (qr_group)number_of(order, "living")))
+		return answer(json_pack("{s:b}", "is_behind", true), QR_OK);
+	if (history != NULL && error == QR_CONFIG)
+		return answer(json_pack("{s:b}", "is_missing", true), QR_OK);
+	if (error != QR_OK)
+		return answer(json_object(), error);
+	TOOL_EACH (const struct tool_planned, log, plan.logs) {
+		partitions++;
+		records += log->row.end.offset - qr_earlier(log->row.kept, log->row.end.offset);
+	}
+	is_deleted = options.at_ns == 0 && first_row()->deleted_ns != 0;
+	time_ns = is_deleted ? first_row()->deleted_ns : plan.time_ns;
+	return answer(json_pack("{s:b, s:I, s:I, s:I, s:I}", "is_deleted", is_deleted, "time_ns",
+				(json_int_t)time_ns, "source", (json_int_t)first_row()->group,
+				"partitions", partitions, "records", (json_int_t)records),
+		      print_control_log(qr_later(time_ns, plan.history->newest.oldest_ns)));
+}
+
+/* ---- fetch ---- */
+
+int tool_one_log_fetch(const struct tool_options *unused)
+{
+	const json_t *order;
+	enum qr_error error;
+
+	(void)unused;
+	(void)setvbuf(stdout, NULL, _IOLBF, 0);
+	(void)dup2(STDOUT_FILENO, STDERR_FILENO); /* The daemon reports the last complaint. */
+	error = begin(&order);
+	if (error == QR_OK && first_row()->group != number_of(order, "source")) {
+		error = store_problem_set(&problem, QR_STALE,
+					  "another log of that name has been deleted meanwhile: "
+					  "choose a time with --at");
+	}
+	if (error != QR_OK)
+		return answer(json_object(), error);
+	options.node = (qr_node)number_of(order, "node");
+	options.members = number_of(order, "members") << 1;
+	options.first_group = (qr_group)number_of(order, "group");
+	options.operands[options.operand_count++] = plan.folder;
+	return answer(json_pack("{s:b}", "is_done", tool_restore(&options) == TOOL_OK), QR_OK);
+}

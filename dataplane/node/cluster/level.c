@@ -1,0 +1,92 @@
+/*
+ * Each node adopts the highest level that any peer has, so the level reaches nodes that join, lose
+ * their disks, or miss the confirmation. Only core 0 talks to peers.
+ *
+ * A node tells a peer at growing intervals, because older releases count the message as malformed.
+ * The intervals start again when the peer restarts, or when either level changes or differs.
+ *
+ * A crash forgets what the main thread has not stored yet (dataplane/lcore/support.c).
+ */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/edge/send.h"
+
+uint8_t dp_core_learned_level(const struct dp_core *core)
+{
+	return __atomic_load_n(&core->levels.learned, __ATOMIC_RELAXED);
+}
+
+static void learn(struct dp_core *core, uint8_t level)
+{
+	level = (uint8_t)qr_earlier(level, WIRE_LEVEL_NEWEST);
+	if (level > core->levels.learned)
+		__atomic_store_n(&core->levels.learned, level, __ATOMIC_RELAXED);
+}
+
+static bool takes_part(const struct dp_core *core)
+{
+	return core->config.core == 0 && core->published != NULL &&
+	       core->published->level.newest != WIRE_LEVEL_UNKNOWN;
+}
+
+void dp_level_tell(struct dp_core *core, const struct dp_peer *peer)
+{
+	struct dp_levels *levels = &core->levels;
+	struct qr_writer writer;
+	struct dp_tx *tx;
+	uint32_t turn;
+
+	if (!takes_part(core))
+		return;
+	if (levels->announced != core->published->level.confirmed)
+		memset(levels->turns, 0, sizeof(levels->turns));
+	levels->announced = core->published->level.confirmed;
+	turn = levels->turns[peer->config.node]++;
+	tx = (turn & (turn - 1)) == 0 ? dp_send_begin_peer(core, peer, &writer) : NULL;
+	if (tx == NULL)
+		return;
+	wire_put_level(&writer, &core->published->level);
+	dp_send_finish(core, tx, &writer);
+}
+
+/** True if this node and all its peers have begun with empty directories. */
+static bool is_cluster_new(const struct dp_core *core)
+{
+	qr_nodes peers = 0;
+
+	for (uint32_t p = 0; p < core->peer_count; p++)
+		peers |= qr_nodes_of(core->peers[p].config.node);
+	return core->published->level.confirmed == WIRE_LEVEL_UNKNOWN &&
+	       core->levels.learned == WIRE_LEVEL_UNKNOWN &&
+	       (peers & ~qr_nodes_of(0) & ~core->levels.empty) == 0;
+}
+
+bool dp_level_receive(struct dp_core *core, const struct dp_peer *peer,
+		      const struct qr_reader *messages)
+{
+	struct qr_reader reader = *messages;
+	struct wire_level told;
+
+	if (wire_next_level(&reader, &told) != QR_OK || told.newest == WIRE_LEVEL_UNKNOWN)
+		return false;
+	if (!takes_part(core))
+		return true;
+	if (told.confirmed < core->published->level.confirmed)
+		core->levels.turns[peer->config.node] = 0;
+	if (told.confirmed == WIRE_LEVEL_UNKNOWN)
+		core->levels.empty |= qr_nodes_of(peer->config.node);
+	learn(core, told.confirmed);
+	if (is_cluster_new(core))
+		learn(core, WIRE_LEVEL_NEWEST);
+	return true;
+}
+
+enum qr_error dp_level_confirm(struct dp_core *core, struct qr_reader *rest,
+			       const struct dp_address *from)
+{
+	struct wire_level wanted;
+	enum qr_error error = wire_next_level(rest, &wanted);
+
+	if (error == QR_OK && dp_callers_hold_key(core, from))
+		learn(core, wanted.confirmed);
+	return error;
+}

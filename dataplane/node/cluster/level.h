@@ -1,0 +1,30 @@
+/* Spreads the cluster's confirmed level (consensus/wire/level.h) between nodes: level.c. */
+#ifndef DP_NODE_CLUSTER_LEVEL_H
+#define DP_NODE_CLUSTER_LEVEL_H
+
+#include "consensus/wire/level.h"
+#include "dataplane/transport/address.h"
+
+struct dp_core;
+struct dp_peer;
+
+struct dp_levels {
+	uint8_t learned;   /* the highest level that a peer or an operator has confirmed */
+	uint8_t announced; /* the level that `turns` count for */
+	qr_nodes empty;	   /* the peers that know no level either */
+	uint32_t turns[QR_NODE_MAX + 1]; /* for each peer, since it may have needed the level */
+};
+
+/** The level that the main thread should store. Safe on any thread. */
+uint8_t dp_core_learned_level(const struct dp_core *core);
+
+/** The peer has its turn: send it this node's level, if that is due. */
+void dp_level_tell(struct dp_core *core, const struct dp_peer *peer);
+/** Returns false if the peer's datagram is not a LEVEL message. */
+bool dp_level_receive(struct dp_core *core, const struct dp_peer *peer,
+		      const struct qr_reader *messages);
+/** Take an operator's confirmation, if one follows a client's STATUS. Errors: QR_MALFORMED. */
+QR_MUST_USE enum qr_error dp_level_confirm(struct dp_core *core, struct qr_reader *rest,
+					   const struct dp_address *from);
+
+#endif

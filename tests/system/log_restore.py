@@ -1,0 +1,85 @@
+#!/usr/bin/python3
+"""`quorate log restore` brings a log back into a running cluster."""
+
+import contextlib
+import glob
+import json
+import time
+
+import archiving
+import callers
+import tap
+from cluster import wait_for, wait_for_data
+from tap import check, equal
+
+LINES = b"".join(b"%d\n" % number for number in range(20))
+
+
+def settings(site, log):
+  described = site.holder().get(f"/v1/logs/{log}?fresh=1")
+  return described["retention_age_ms"], described.get("properties"), len(described["partitions"])
+
+
+def wait_records(nodes, log, lines):
+  wait_for_data(lambda: sorted(nodes.quorate("read", log, check=False).stdout.split()) == sorted(lines.split()), 60, f"the records of {log}")
+
+
+def wait_clean(nodes):
+  wait_for(lambda: not glob.glob(f"{nodes.directory}/**/restoring", recursive=True), 60, "the staging directories are gone")
+
+
+def deleted(site):
+  """A log that was deleted a moment ago returns with its last records, its consumer group and its last settings"""
+  nodes = site.nodes
+  site.change("post", "/v1/logs", {"log": "team.a", "partitions": 2, "properties": {"owner": "tina"}})
+  nodes.quorate("log", "alter", "team.a", "--retention-age", "7d")
+  nodes.quorate("append", "team.a", input=LINES)
+  nodes.quorate("read", "team.a", "--consumer-group", "readers")
+  nodes.quorate("append", "team.a", input=b"unread\n")
+  check(b"exists" in nodes.quorate("log", "restore", "team.a", check=False).stderr, "a living log was replaced")
+  nodes.quorate("log", "delete", "team.a", "--yes")
+  said = nodes.quorate("log", "restore", "team.a", "--dry-run").stdout
+  check(b"would be restored" in said and b"2 partitions" in said and b"RETENTION" in said, said.decode())
+  equal(site.holder().get("/v1/operations?fresh=1")["operations"], [], "the operations after a dry run")
+  check(b"was restored. RETENTION" in nodes.quorate("log", "restore", "team.a").stdout, "the result does not warn")
+  equal(settings(site, "team.a"), (7 * 86400000, {"owner": "tina"}, 2), "the settings")
+  wait_records(nodes, "team.a", LINES + b"unread\n")
+  equal(nodes.quorate("read", "team.a", "--consumer-group", "readers").stdout, b"unread\n", "the group's records")
+
+
+def trimmed(site):
+  """An earlier state of a trimmed log stands beside it, with the settings of that time, and no file is left over"""
+  nodes = site.nodes
+  moment = time.time()
+  site.change("patch", "/v1/logs/team.a", {"partitions": 3, "properties": {"owner": "tom"}})
+  nodes.quorate("log", "trim", "team.a", "--before", "now", "--yes")
+  done = json.loads(nodes.quorate("log", "restore", "team.a", "--at", f"@{moment}", "--as", "team.b", "--no-retention", "-o", "json").stdout)
+  equal((done["state"], done["log"]), ("done", "team.b"), "the operation")
+  equal(settings(site, "team.b"), (0, {"owner": "tina"}, 2), "the settings")
+  nodes.quorate("append", "team.b", input=b"new\n")
+  wait_records(nodes, "team.b", LINES + b"unread\nnew\n")
+  wait_clean(nodes)
+  wait_records(nodes, "team.a", b"")
+
+
+def rights(site):
+  """A tenant restores only its own logs, under its own names, and only a reader chooses another name"""
+  site.role("team", "logs:admin,read:team*")
+  site.role("keeper", "logs:admin:*")
+  tenant, keeper = site.api(site.user("tina", "team")), site.api(site.user("kim", "keeper"))
+  for api, log, name, status in ((tenant, "orders", "team.c", 403), (tenant, "team.a", "foreign", 403), (keeper, "team.a", "team.c", 403),
+                                 (tenant, "team.a", "team.c", 200), (tenant, "team.never", "team.c", 404),
+                                 (site.holder(), "_control", "copy", 400), (site.holder(), "team.a", "kafka.groups", 400)):
+    equal(api.ask("post", f"/v1/logs/{log}/restore?dry_run=1", {"as": name}).status, status, f"{log} as {name}")
+
+
+@contextlib.contextmanager
+def archived():
+  with callers.site() as site:
+    site.archive = archiving.Archive(site.nodes)
+    site.archive.enable()
+    yield site
+
+
+if __name__ == "__main__":
+  tap.run([deleted, trimmed, rights], archived)
