@@ -5,6 +5,7 @@
 #include "control/recovery/tool.h"
 
 #include "consensus/base/option.h"
+#include "control/recovery/backup/progress.h"
 #include "control/recovery/restore/plan.h"
 #include "control/recovery/upload/round.h"
 
@@ -42,6 +43,8 @@ enum {
 	OPTION_LOG,
 	OPTION_FIRST_GROUP,
 	OPTION_FORCE,
+	OPTION_COPY,
+	OPTION_LOCAL_ONLY,
 };
 
 static const struct argp_option options_known[] = {
@@ -58,6 +61,10 @@ static const struct argp_option options_known[] = {
 	 0},
 	{"up-to-damage", OPTION_UP_TO_DAMAGE, NULL, 0,
 	 "with --majority-lost: end a log before an entry that is damaged in every directory", 0},
+	{"local-only", OPTION_LOCAL_ONLY, NULL, 0,
+	 "leave out offloaded records; a restore then needs the archive for them", 0},
+	{"copy", OPTION_COPY, NULL, 0,
+	 "bring offloaded records to the disks, so that the restore never reads the archive", 0},
 	{"members", OPTION_MEMBERS, "N,N,...", 0,
 	 "make these nodes the only voters, after a lost majority or with --log", 0},
 	{"cut", OPTION_CUT, "MODE", 0,
@@ -66,14 +73,15 @@ static const struct argp_option options_known[] = {
 	 0},
 	{"check", OPTION_CHECK, NULL, 0, "check and list the contents, but write nothing", 0},
 	{"dry-run", 0, NULL, OPTION_ALIAS, NULL, 0},
-	{"archive", OPTION_ARCHIVE, "URL", 0, "read this archive instead of a backup", 0},
+	{"archive", OPTION_ARCHIVE, "URL", 0,
+	 "the archive to restore, or the one that has a backup's offloaded records", 0},
 	{"archive-key", OPTION_ARCHIVE_KEY, "FILE", 0,
 	 "the keys of an archive or an encrypted backup; the first one encrypts", 0},
 	{"credentials", OPTION_CREDENTIALS, "FILE", 0, "for the archive's bucket", 0},
 	{"timeline", OPTION_TIMELINE, "ID", 0, "only this timeline of the archive", 0},
 	{"at", OPTION_AT, "TIME", 0, "with --archive: this time instead of the newest", 0},
 	{"incomplete", OPTION_INCOMPLETE, NULL, 0,
-	 "with --archive: accept partitions that end before the time", 0},
+	 "accept partitions that end before the time, or that lack offloaded records", 0},
 	{"log", OPTION_LOG, "NAME", 0, "only this log of the archive", 0},
 	{"first-group", OPTION_FIRST_GROUP, "N", 0, "with --log: the new group of partition 0", 0},
 	{"yes", OPTION_YES, NULL, 0, "confirm the deletion", 0},
@@ -106,14 +114,15 @@ static const struct command commands[] = {
 	 "Print the entries of one group of a stopped node.\v"
 	 "Example:\n  quorate dump /var/lib/quorate/1 --group 1 --from 100 --count 10"},
 	{"backup", 1, TOOL_DIRECTORIES_MAX, tool_backup, "DIR [DIR...]",
-	 " group output majority-lost up-to-damage archive-key ",
+	 " group output majority-lost up-to-damage local-only archive" ARCHIVE_OPTIONS,
 	 "Write a node's committed logs to standard output, or to a file.\v"
 	 "The backup of a running node lacks about the last second, and more if the node lags. "
-	 "Further directories are replicas, which supply what is damaged in the first.\n\n"
+	 "Further directories are replicas, which supply what is damaged in the first. Offloaded "
+	 "records come from the node's archive.\n\n"
 	 "Example:\n  quorate backup /var/lib/quorate/1 -o events.backup"},
 	{"restore", 0, TOOL_DIRECTORIES_MAX, tool_restore,
 	 "FILE... DIR --node N\n--archive URL DIR --node N\n--check FILE...",
-	 " group node cluster members cut check dry-run archive at incomplete log "
+	 " group node cluster members cut copy check dry-run archive at incomplete log "
 	 "first-group" ARCHIVE_OPTIONS,
 	 "Create a data directory from backups or from an archive.\v"
 	 "Restore the same data for every node before you start the first. A node with an empty "
@@ -291,9 +300,9 @@ static error_t parse_archive_option(int key, const char *argument, struct argp_s
 		return 0;
 	case OPTION_FIRST_GROUP:
 		group = parse_number(argument, state);
-		if (group < TOOL_CREATED_FIRST || group > UINT32_MAX - TOOL_GROUPS_MAX) {
+		if (group < TOOL_CREATED_FIRST || group > TOOL_FIRST_GROUP_MAX) {
 			argp_error(state, "--first-group takes %d to %u", TOOL_CREATED_FIRST,
-				   UINT32_MAX - TOOL_GROUPS_MAX);
+				   TOOL_FIRST_GROUP_MAX);
 		}
 		options->first_group = (qr_group)group;
 		return 0;
@@ -328,6 +337,12 @@ static error_t parse_backup_option(int key, char *argument, struct argp_state *s
 		return 0;
 	case OPTION_CHECK:
 		options->check = true;
+		return 0;
+	case OPTION_COPY:
+		options->copy = true;
+		return 0;
+	case OPTION_LOCAL_ONLY:
+		options->local_only = true;
 		return 0;
 	case OPTION_MAJORITY_LOST:
 		options->majority_lost = true;
@@ -383,6 +398,7 @@ static error_t parse_option(int key, char *argument, struct argp_state *state)
 
 void tool_complain(const char *text)
 {
+	tool_progress_clear();
 	(void)fprintf(stderr, "quorate-log: %s\n", text);
 }
 

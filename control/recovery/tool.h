@@ -7,6 +7,7 @@
 
 #define TOOL_DIRECTORIES_MAX 16
 #define TOOL_CREATED_FIRST 65536 /* groups of logs that were created while the cluster ran */
+#define TOOL_FIRST_GROUP_MAX 4000000000u /* the most that the API accepts for a restored log */
 #define TOOL_NS_PER_S UINT64_C(1000000000)
 /* A running node notes a commit in its slots within a second, and the journal adds another. */
 #define TOOL_LAG_NS (3 * TOOL_NS_PER_S)
@@ -33,10 +34,12 @@ struct tool_options {
 	const char *output;  /* backup: NULL: standard output */
 	bool majority_lost;  /* backup: take what nobody can say was committed, too */
 	bool up_to_damage;   /* backup: likewise, and a log that nobody can mend ends there */
+	bool local_only;     /* backup: leave out the offloaded records */
 	qr_nodes members;    /* restore: the only voters from now on; none: those of the backup */
 	qr_node node;	     /* restore: 0: not given */
 	const char *cluster; /* restore: NULL: that of the backup */
 	bool check;	     /* restore: write nothing */
+	bool copy;	     /* restore: bring the offloaded records to the disks */
 	enum tool_cut cut;
 	struct seal_keyring keys; /* from --archive-key; empty without it */
 
@@ -45,7 +48,7 @@ struct tool_options {
 	const char *credentials;
 	const char *timeline;
 	uint64_t at_ns;
-	bool incomplete; /* partitions may end before that time */
+	bool incomplete; /* partitions may end before that time, or lack offloaded records */
 	const char *log; /* restore only this log, under new group numbers */
 	qr_group first_group;
 	bool yes;   /* archive retire: really delete */

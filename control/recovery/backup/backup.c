@@ -14,6 +14,9 @@
  * or compaction may have passed that moment in a log that was read later. So further rounds add
  * what a running node has committed meanwhile, until the ends lie close together.
  *
+ * A restore cannot cut back to a moment before a deletion, because resolvers can no longer ask the
+ * deleted log. So the stream notes each deletion, and another round follows it.
+ *
  * When the majority is lost for good, it is the logs of all that are left: each from where it goes
  * on furthest (survivors.c).
  *
@@ -40,21 +43,25 @@ struct copy {
 	struct store_backup_group begin;
 	struct store_backup_end end; /* with the blocks of all rounds */
 	const char *survivor;	     /* the directory that had its last entries */
+	bool has_offloaded;
+	bool is_deleted;
 };
 
 static struct {
 	struct copy copies[TOOL_GROUPS_MAX]; /* ascending */
 	uint32_t count;
-	uint32_t ends; /* of all rounds */
-	uint32_t round;
+	uint32_t ends;	    /* of all rounds */
+	uint32_t round;	    /* of the format */
+	uint32_t passes;    /* over all groups */
 	uint64_t newest_ns; /* the latest append time */
 	uint64_t point_ns;
 	bool has_transactions;
-	bool has_new_start; /* this round has copied a log whose beginning is deleted */
+	bool has_new_start; /* this pass has met a deleted log, or a log's deleted beginning */
 } stream;
 
 static struct tool_directory directories[TOOL_DIRECTORIES_MAX];
 static struct tool_names names; /* of the first one's groups */
+static struct tool_offloaded offloaded;
 
 static void write_header(struct tool_output *output, const struct store_identity *identity)
 {
@@ -110,7 +117,10 @@ static enum qr_error copy_group(struct tool_backup *backup)
 	bool is_known = at < stream.count && copy->group == backup->group;
 	enum qr_error error = QR_AGAIN;
 
+	if (is_known && copy->is_deleted)
+		return QR_NOT_FOUND;
 	if (is_known) {
+		backup->has_offloaded = copy->has_offloaded;
 		backup->begin = copy->begin;
 		backup->end = copy->end;
 	} else if (stream.count == TOOL_GROUPS_MAX) {
@@ -129,10 +139,12 @@ static enum qr_error copy_group(struct tool_backup *backup)
 	if (backup->continues)
 		backup->end.blocks += copy->end.blocks;
 	*copy = (struct copy){backup->group, backup->begin, backup->end,
-			      directories[backup->survivors.best].path};
+			      directories[backup->survivors.best].path,
+			      .has_offloaded = backup->has_offloaded};
 	stream.ends++;
 	stream.has_transactions |= backup->has_transactions;
-	stream.has_new_start |= !backup->continues && backup->begin.start.before != 0;
+	stream.has_new_start |=
+		backup->has_close || (!backup->continues && backup->begin.start.before != 0);
 	if (stream.newest_ns < backup->end.time_ns)
 		stream.newest_ns = backup->end.time_ns;
 	return QR_OK;
@@ -157,6 +169,7 @@ static bool back_up_group(const struct tool_options *options, struct tool_output
 		.majority_lost = options->majority_lost,
 		.up_to_damage = options->up_to_damage,
 		.round = stream.round,
+		.offloaded = options->local_only ? NULL : &offloaded,
 	};
 	uint64_t before_bytes = output->size_bytes;
 	enum qr_error error = copy_group(&backup);
@@ -164,8 +177,14 @@ static bool back_up_group(const struct tool_options *options, struct tool_output
 
 	if (error == QR_OK || (error == QR_NOT_FOUND && stream.round != 0))
 		return true;
-	if (error == QR_NOT_FOUND) {
-		tool_names_find(&names, group, name);
+	tool_names_find(&names, group, name);
+	if (backup.needs_archive) {
+		(void)fprintf(stderr,
+			      "quorate-log: group %u: %scannot read its offloaded records: %s\n"
+			      "quorate-log: repair that, name the archive with --archive URL "
+			      "--archive-key FILE, or leave those records out with --local-only\n",
+			      group, name, backup.problem.text);
+	} else if (error == QR_NOT_FOUND) {
 		(void)fprintf(stderr, "group %u: %snever used\n", group, name);
 	} else if (!options->majority_lost && output->size_bytes == before_bytes &&
 		   is_removed(group)) {
@@ -227,7 +246,27 @@ static bool back_up_round(const struct tool_options *options, struct tool_output
 			return false;
 	}
 	stream.round++;
+	stream.passes++;
 	return true;
+}
+
+/** Add a round for the logs that the node has deleted since they were copied. */
+static void note_deletions(struct tool_output *output)
+{
+	uint32_t ends = stream.ends;
+	struct tool_names now;
+
+	tool_names_init(&now, &directories[0], NULL);
+	for (struct copy *copy = stream.copies; copy != stream.copies + stream.count; copy++) {
+		if (copy->is_deleted || !tool_names_is_deleted(&now, copy->group))
+			continue;
+		tool_backup_deletion(&(struct tool_backup){output, .round = stream.round,
+							   .begin = copy->begin, .end = copy->end});
+		copy->is_deleted = stream.has_new_start = true;
+		stream.ends++;
+	}
+	stream.round += stream.ends != ends;
+	tool_names_fini(&now);
 }
 
 /** Returns false if the first directory's files may lack the records of its journals. */
@@ -282,14 +321,17 @@ static bool back_up_all(const struct tool_options *options, struct tool_output *
 	sound = back_up_round(options, output);
 	/* The point must lie after the start of every log. */
 	while (sound && is_running && stream.has_transactions && !options->group_given &&
-	       (stream.round == 1 || stream.has_new_start) && stream.round < ROUNDS_MAX) {
+	       (stream.passes == 1 || stream.has_new_start) && stream.passes < ROUNDS_MAX) {
+		if (stream.passes == 1) /* the point will follow these deletions anyway */
+			note_deletions(output);
 		await_point();
 		sound = await_files(options) && back_up_round(options, output);
+		note_deletions(output);
 	}
-	if (stream.round == ROUNDS_MAX && stream.has_new_start) {
-		tool_complain(
-			"retention or compaction kept overtaking the backup: see with `quorate "
-			"restore --check` whether its transactions can be made whole");
+	if (stream.passes == ROUNDS_MAX && stream.has_new_start) {
+		tool_complain("retention, compaction or deletions kept overtaking the backup: see "
+			      "with `quorate "
+			      "restore --check` whether its transactions can be made whole");
 		stream.point_ns = 0;
 	}
 	write_trailer(output, identity->cluster);
@@ -387,6 +429,7 @@ int tool_backup(const struct tool_options *options)
 	if (open_directories(options, &opened)) {
 		/* `quorate` has read the configuration, which the storage code knows nothing of */
 		tool_names_init(&names, &directories[0], secure_getenv("QUORATE_NAMES"));
+		offloaded = (struct tool_offloaded){*options, .directory = directories[0].path};
 		status = back_up(options);
 		tool_names_fini(&names);
 	}

@@ -2,6 +2,7 @@
 #ifndef CTL_RECOVERY_BACKUP_BACKUP_H
 #define CTL_RECOVERY_BACKUP_BACKUP_H
 
+#include "control/recovery/backup/offloaded.h"
 #include "control/recovery/backup/output.h"
 #include "control/recovery/backup/survivors.h"
 #include "storage/format/backup.h"
@@ -20,10 +21,13 @@ struct tool_backup {
 	struct tool_survivors survivors; /* likewise */
 	uint32_t round;
 	bool continues; /* `begin` and `end` come from an earlier round: add only newer entries */
-	struct store_backup_group begin; /* of the group as a whole */
-	struct store_backup_end end;	 /* of this round */
-	bool has_offloaded;
-	bool has_transactions; /* an entry that was written has a transaction's chunk */
+	struct store_backup_group begin;  /* of the group as a whole */
+	struct store_backup_end end;	  /* of this round */
+	struct tool_offloaded *offloaded; /* NULL: leave those records out */
+	bool has_offloaded;		  /* the copy begins with entries from the archive */
+	bool needs_archive;		  /* the failure is the archive's */
+	bool has_close;			  /* a close entry was written */
+	bool has_transactions;		  /* an entry that was written has a transaction's chunk */
 	struct store_problem problem;
 };
 
@@ -36,10 +40,14 @@ struct tool_backup {
  */
 QR_MUST_USE enum qr_error tool_backup_group(struct tool_backup *backup);
 
+/** Write the item that says that the group's log was deleted after an earlier round. */
+void tool_backup_deletion(struct tool_backup *backup);
+
 /** What the groups of a directory are called. */
 struct tool_names {
 	uint8_t *roster; /* of logs that were made while the node ran; NULL: none */
 	size_t roster_count;
+	size_t range_count;	/* of deleted groups, which follow the roster's logs */
 	const char *configured; /* borrowed; NULL: not known */
 };
 
@@ -52,6 +60,8 @@ struct tool_names {
 void tool_names_init(struct tool_names *ret_names, const struct tool_directory *directory,
 		     const char *configured);
 void tool_names_fini(struct tool_names *names);
+/** True if the roster says that the group's log was deleted. */
+bool tool_names_is_deleted(const struct tool_names *names, qr_group group);
 /** "events/0, " for a message; empty where the name is not known. */
 void tool_names_find(const struct tool_names *names, qr_group group,
 		     char ret_text[TOOL_NAME_BYTES]);

@@ -6,20 +6,26 @@
  * more than the slots said, when they were read first, are left out; so are files that do not hold,
  * which the node may be writing over. Only the one at the beginning cannot be done without.
  *
+ * A log that has offloaded records begins at a snapshot of the archive instead, and its entries up
+ * to the node's first one come from there. So does what the node offloads during a long download.
+ *
  * When the majority is lost for good, an entry at the end may have been acknowledged though nothing
  * here says so: then all that is sound is taken, of the directory whose log goes on furthest
  * (survivors.c). What it holds besides are records that were sent and never answered, which a
  * client has to expect anyway.
  */
 #include "control/recovery/backup/backup.h"
+#include "control/recovery/backup/kept.h"
 #include "control/recovery/backup/run.h"
 #include "control/recovery/tool.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define HELD_BYTES_MIN ((size_t)1 << 20)
+#define OVERTAKINGS_MAX 100 /* by a node that offloads what was to be read */
 
 /** Entries that nothing has proved to be committed so far, in their order. */
 struct held {
@@ -107,11 +113,97 @@ static enum qr_error begin(struct tool_backup *backup, const struct tool_source 
 	return QR_OK;
 }
 
+/* ---- offloaded records ---- */
+
+/** Follow the trims after a snapshot. Returns the log's first record, at most the node's first. */
+static struct tool_kept scan_trims(const struct tool_backup *backup, const struct tool_source *like,
+				   const struct tool_snapshot *newest,
+				   const struct store_prefix *from)
+{
+	struct tool_kept kept = tool_kept_begin(&backup->begin);
+	struct tool_source source;
+	struct store_entry entry;
+	struct qr_span bytes;
+
+	tool_kept_add_snapshot(&kept, &newest->header);
+	if (tool_kept_offset(&kept) == kept.start.offset ||
+	    tool_source_look(&source, like->directories, like->count, like->first, like->group) !=
+		    QR_OK)
+		return kept;
+	if (tool_source_begin(&source, from) == QR_OK) {
+		while (tool_source_next(&source, &entry, &bytes) == QR_OK) {
+			uint8_t start[STORE_TRIM_BYTES];
+
+			/* The trim that the slots name is committed, even if nothing else says so. */
+			store_trim_encode(start, &kept.start);
+			if (entry.index <= source.commit ||
+			    (entry.payload_bytes >= sizeof(start) &&
+			     memcmp(bytes.data + STORE_ENTRY_HEADER_BYTES, start, sizeof(start)) ==
+				     0))
+				tool_kept_add_entry(&kept, &entry, bytes.data);
+		}
+	}
+	tool_source_close(&source);
+	return kept;
+}
+
+/** The log's first record, at most the node's first. @param files  after select_snapshots. */
+static qr_offset find_kept(const struct tool_backup *backup, const struct tool_source *source,
+			   const struct tool_snapshot *files)
+{
+	const struct store_backup_group *group = &backup->begin;
+	const struct tool_snapshot *newest = &files[group->snapshot_count - 1];
+	struct tool_kept kept = scan_trims(backup, source, newest, &newest->header.base);
+
+	/* The newest snapshot's header does not show the cutoffs before it. */
+	if (tool_kept_offset(&kept) < group->start.offset)
+		kept = scan_trims(backup, source, newest, &group->before);
+	return tool_kept_offset(&kept);
+}
+
+/** Move the group's beginning back to the record `kept`. It may get a snapshot of the archive. */
+static enum qr_error begin_earlier(struct tool_backup *backup, struct tool_snapshot *files,
+				   qr_offset kept)
+{
+	struct store_backup_group *group = &backup->begin;
+	const struct store_snapshot *first = &files[0].header;
+
+	if (kept < group->before.offset) {
+		enum qr_error error =
+			tool_offloaded_find(backup->offloaded, group, kept, &backup->problem);
+
+		backup->needs_archive = error != QR_OK;
+		if (error != QR_OK)
+			return QR_IO;
+		first = &backup->offloaded->header;
+		backup->has_offloaded = true;
+		if (group->snapshot_count == STORE_SNAPSHOTS) /* make room */
+			memmove(files, files + 1, --group->snapshot_count * sizeof(*files));
+	}
+	group->before = group->before.index != 0 ? first->base : group->before;
+	group->start =
+		group->before.index != 0 ? store_snapshot_start(first) : (struct store_start){0};
+	group->first_segment = group->start.segment;
+	return QR_OK;
+}
+
 /* ---- snapshots ---- */
+
+/** A snapshot may be older than the log's start, so it is told where the log's records begin. */
+static void write_snapshot_bytes(struct tool_backup *backup, struct store_snapshot header,
+				 uint8_t *bytes, qr_offset kept)
+{
+	if (header.format >= STORE_FORMAT_PACKED)
+		header.retained_records = header.base.offset - qr_earlier(kept, header.base.offset);
+	store_snapshot_encode(bytes, &header);
+	tool_output_write(backup->output,
+			  (struct qr_span){bytes, store_snapshot_file_bytes(&header)});
+}
 
 /** Errors: QR_AGAIN  it was written over since. */
 static enum qr_error write_snapshot(struct tool_backup *backup, const struct tool_replica *replica,
-				    const struct tool_snapshot *file)
+				    const struct tool_snapshot *file, qr_offset kept,
+				    uint64_t serial_step)
 {
 	size_t size_bytes = store_snapshot_file_bytes(&file->header);
 	uint8_t *bytes = malloc(size_bytes);
@@ -120,7 +212,10 @@ static enum qr_error write_snapshot(struct tool_backup *backup, const struct too
 	if (bytes == NULL)
 		return complain(backup, QR_NO_MEMORY, qr_error_text(QR_NO_MEMORY));
 	if (tool_snapshot_load(replica, file, bytes)) {
-		tool_output_write(backup->output, (struct qr_span){bytes, size_bytes});
+		struct store_snapshot header = file->header;
+
+		header.serial += serial_step;
+		write_snapshot_bytes(backup, header, bytes, kept);
 		error = QR_OK;
 	}
 	free(bytes);
@@ -137,34 +232,66 @@ static void write_group(struct tool_backup *backup, const struct store_backup_gr
 		.cluster = group->cluster, .group = group->group, .last = group->before};
 }
 
-/** Errors: QR_NOT_FOUND  nothing is new; QR_AGAIN  retention has passed the earlier round's end. */
-static enum qr_error write_continuation(struct tool_backup *backup, const struct store_slot *slot)
+static void continue_group(struct tool_backup *backup)
 {
 	struct store_backup_group group = backup->begin;
 
-	if (slot->reset || slot->settled.index <= backup->end.last.index)
-		return QR_NOT_FOUND;
-	if (slot->start.before >= backup->end.last.index)
-		return QR_AGAIN;
-	group.term = backup->begin.term = slot->state.term;
 	group.before = backup->end.last;
 	group.snapshot_count = 0;
 	group.round = backup->round;
 	group.continues = true;
 	write_group(backup, &group);
+}
+
+/** Errors: QR_NOT_FOUND  nothing is new; QR_AGAIN  retention has passed the earlier round's end. */
+static enum qr_error write_continuation(struct tool_backup *backup, const struct store_slot *slot)
+{
+	if (slot->reset || slot->settled.index <= backup->end.last.index)
+		return QR_NOT_FOUND;
+	if (slot->start.before >= backup->end.last.index && !backup->has_offloaded)
+		return QR_AGAIN;
+	backup->begin.term = slot->state.term;
+	continue_group(backup);
 	return QR_OK;
 }
 
 static enum qr_error write_beginning(struct tool_backup *backup, const struct tool_source *source)
 {
+	struct store_backup_group *group = &backup->begin;
 	struct tool_snapshot files[STORE_SNAPSHOTS] = {0};
 	enum qr_error error = begin(backup, source, files);
+	qr_offset kept = group->start.offset;
+	bool has_archived_snapshot;
+	uint32_t count;
 
+	backup->has_offloaded = false;
+	if (error == QR_OK && group->snapshot_count != 0)
+		kept = find_kept(backup, source, files);
+	if (error == QR_OK && kept < group->start.offset && backup->offloaded != NULL)
+		error = begin_earlier(backup, files, kept);
 	if (error != QR_OK)
 		return error;
-	write_group(backup, &backup->begin);
-	for (uint32_t n = 0; n < backup->begin.snapshot_count && error == QR_OK; n++)
-		error = write_snapshot(backup, &source->replica, &files[n]);
+	if (kept < group->start.offset) {
+		(void)fprintf(
+			stderr,
+			"quorate-log: group %u: this backup lacks the offloaded records before "
+			"offset %" PRIu64 ": keep the archive\n",
+			group->group, group->start.offset);
+	}
+	count = group->snapshot_count;
+	has_archived_snapshot = backup->has_offloaded && group->before.index != 0;
+	group->snapshot_count += has_archived_snapshot;
+	write_group(backup, group);
+	if (has_archived_snapshot) {
+		struct store_snapshot header = backup->offloaded->header;
+
+		header.serial = 1; /* it may come from another node, and must count as the oldest */
+		header.given = false;
+		write_snapshot_bytes(backup, header, backup->offloaded->snapshot.data, kept);
+	}
+	for (uint32_t n = 0; n < count && error == QR_OK; n++)
+		error = write_snapshot(backup, &source->replica, &files[n], kept,
+				       has_archived_snapshot);
 	return error;
 }
 
@@ -205,12 +332,7 @@ static void write_entry(struct tool_backup *backup, const struct store_entry *en
 		write_run(backup);
 	if (!backup->begin.is_packed || !tool_run_add(&run, stride_blocks, entry, bytes))
 		tool_output_write(backup->output, (struct qr_span){bytes, size_bytes});
-	if (entry->kind == QR_ENTRY_TRIM && entry->payload_bytes == STORE_OFFLOAD_BYTES &&
-	    !backup->has_offloaded) {
-		backup->has_offloaded = true;
-		tool_complain(
-			"this backup lacks the records that logs have offloaded: keep the archive");
-	}
+	backup->has_close |= entry->kind == QR_ENTRY_CLOSE;
 	end->last = (struct store_prefix){
 		.index = entry->index,
 		.term = entry->term,
@@ -337,25 +459,91 @@ static void write_end(struct tool_backup *backup)
 	tool_output_write(backup->output, (struct qr_span){block, sizeof(block)});
 }
 
-static enum qr_error back_up(struct tool_backup *backup, struct tool_source *source)
+void tool_backup_deletion(struct tool_backup *backup)
 {
-	struct held held = {0};
-	enum qr_error error = backup->continues ? write_continuation(backup, &source->replica.slot)
-						: write_beginning(backup, source);
+	uint64_t time_ns = backup->end.time_ns;
 
-	if (error == QR_OK) {
-		error = tool_source_begin(source, &backup->end.last);
-		backup->problem = source->problem;
-	}
+	continue_group(backup);
+	backup->end.time_ns = time_ns;
+	write_end(backup);
+}
+
+/** An entry of a later term than the group item names has to wait for the next round. */
+static bool take_offloaded(void *context, const struct store_entry *entry, const uint8_t *bytes)
+{
+	struct tool_backup *backup = context;
+
+	if (entry->term > backup->begin.term || tool_output_has_failed(backup->output))
+		return false;
+	write_entry(backup, entry, bytes);
+	return true;
+}
+
+/**
+ * Take entries from the archive until the node has the next one.
+ * Errors: QR_NOT_FOUND  the round ends here; QR_AGAIN; QR_IO.
+ */
+static enum qr_error write_offloaded(struct tool_backup *backup, struct tool_source *source)
+{
+	const struct tool_replica *replica = &source->replica;
+	struct tool_stretch stretch = {&backup->begin, backup->end.last, .take = take_offloaded,
+				       .context = backup};
+	struct tool_snapshot files[STORE_SNAPSHOTS];
+	const struct tool_snapshot *beginning;
+	struct tool_snapshots ignored;
+
+	tool_snapshots_read(replica, replica->slot.cluster, files, &ignored);
+	beginning = tool_snapshots_find_beginning(replica, files);
+	if (beginning == NULL) /* the node has just written over it */
+		return QR_AGAIN;
+	stretch.to = beginning->header.base;
+	if (stretch.to.index <= stretch.from.index)
+		return QR_OK;
+	backup->needs_archive =
+		tool_offloaded_read(backup->offloaded, stretch, &backup->problem) != QR_OK;
+	if (backup->needs_archive)
+		return QR_IO;
+	return backup->end.last.index == stretch.to.index ? QR_OK : QR_NOT_FOUND;
+}
+
+static enum qr_error write_rest(struct tool_backup *backup, struct tool_source *source)
+{
+	enum qr_error error = backup->has_offloaded ? write_offloaded(backup, source) : QR_OK;
+	struct held held = {0};
+
+	if (error != QR_OK)
+		return error == QR_NOT_FOUND ? QR_OK : error;
+	error = tool_source_begin(source, &backup->end.last);
+	backup->problem = source->problem;
 	if (error == QR_OK && backup->majority_lost) {
 		error = write_survivors(backup, source);
 	} else if (error == QR_OK) {
 		error = write_entries(backup, source, &held);
 	}
+	free(held.bytes);
+	return error;
+}
+
+static enum qr_error back_up(struct tool_backup *backup, struct tool_source *source)
+{
+	enum qr_error error = backup->continues ? write_continuation(backup, &source->replica.slot)
+						: write_beginning(backup, source);
+
+	/* What the node offloads meanwhile is in the archive, so the group need not begin again. */
+	for (unsigned overtakings = 0; error == QR_OK; overtakings++) {
+		error = write_rest(backup, source);
+		if (error != QR_AGAIN || !backup->has_offloaded || backup->majority_lost ||
+		    overtakings == OVERTAKINGS_MAX)
+			break;
+		tool_source_close(source);
+		error = tool_source_look(source, backup->directories, backup->count, 0,
+					 backup->group);
+		backup->problem = source->problem;
+		error = error == QR_NOT_FOUND ? QR_AGAIN : error;
+	}
 	write_run(backup);
 	if (error == QR_OK)
 		write_end(backup);
-	free(held.bytes);
 	return error;
 }
 
@@ -387,7 +575,8 @@ static enum qr_error back_up_survivors(struct tool_backup *backup)
 	for (uint32_t k = 0; k < survivors->known_count; k++) {
 		enum qr_error error = back_up_from(backup, survivors->known[k].directory);
 
-		if (error == QR_OK || backup->output->size_bytes != before_bytes)
+		if (error == QR_OK || backup->output->size_bytes != before_bytes ||
+		    backup->needs_archive)
 			return error;
 		if (k == 0) {
 			first = error;

@@ -24,6 +24,7 @@
 #define ROSTER_MAGIC 0x314c5251u
 #define ROSTER_HEADER_BYTES 32u
 #define ROSTER_LOG_BYTES 112u
+#define ROSTER_RANGE_BYTES 8u
 #define ROSTER_BYTES_MAX ((size_t)512 * QR_PARTITIONS_MAX)
 
 uint64_t tool_wall_ns(void)
@@ -52,17 +53,20 @@ static bool read_roster(const struct tool_directory *directory, const char *file
 	uint8_t *bytes = fd >= 0 ? malloc(ROSTER_BYTES_MAX) : NULL;
 	ssize_t size = bytes != NULL ? read(fd, bytes, ROSTER_BYTES_MAX) : -1;
 	size_t count = size >= (ssize_t)ROSTER_HEADER_BYTES ? get_u32(bytes + 24) : 0;
+	size_t ranges = size >= (ssize_t)ROSTER_HEADER_BYTES ? get_u32(bytes + 28) : 0;
 
 	if (fd >= 0)
 		(void)close(fd);
-	if (count == 0 || get_u32(bytes) != ROSTER_MAGIC ||
-	    count > ((size_t)size - ROSTER_HEADER_BYTES) / ROSTER_LOG_BYTES ||
+	if (count + ranges == 0 || get_u32(bytes) != ROSTER_MAGIC ||
+	    ROSTER_HEADER_BYTES + count * ROSTER_LOG_BYTES + ranges * ROSTER_RANGE_BYTES >
+		    (size_t)size ||
 	    qr_crc32c_around(bytes, (size_t)size, 8) != get_u32(bytes + 8)) {
 		free(bytes);
 		return false;
 	}
 	names->roster = bytes;
 	names->roster_count = count;
+	names->range_count = ranges;
 	return true;
 }
 
@@ -87,6 +91,19 @@ void tool_names_fini(struct tool_names *names)
 {
 	free(names->roster);
 	names->roster = NULL;
+}
+
+bool tool_names_is_deleted(const struct tool_names *names, qr_group group)
+{
+	for (size_t r = 0; r < names->range_count; r++) {
+		const uint8_t *range = names->roster + ROSTER_HEADER_BYTES +
+				       names->roster_count * ROSTER_LOG_BYTES +
+				       r * ROSTER_RANGE_BYTES;
+
+		if (get_u32(range) <= group && group <= get_u32(range + 4))
+			return true;
+	}
+	return false;
 }
 
 /** Of "events=1+2,orders=3+1": name, first group, partitions. */

@@ -4,23 +4,29 @@
  */
 #include "control/recovery/backup/input.h"
 
+#include "control/recovery/backup/progress.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define BUFFER_BYTES ((size_t)2 << 20)
+
+static uint64_t position_of(const struct tool_input *input)
+{
+	return input->is_sealed ? input->section_at_bytes : input->passed_bytes;
+}
 
 static enum qr_error told(const struct tool_input *input, enum qr_error error, const char *text,
 			  struct store_problem *problem)
 {
 	(void)snprintf(problem->text, sizeof(problem->text), "%.120s: byte %llu: %s", input->name,
-		       (unsigned long long)(input->is_sealed ? input->section_at_bytes
-							     : input->passed_bytes),
-		       text);
+		       (unsigned long long)position_of(input), text);
 	return error;
 }
 
@@ -91,6 +97,7 @@ enum qr_error tool_input_open(struct tool_input *ret_input, const char *path,
 {
 	struct tool_input *input = ret_input;
 	bool is_standard = strcmp(path, "-") == 0;
+	struct stat status;
 	enum qr_error error;
 
 	*input = (struct tool_input){.fd = STDIN_FILENO, .name = "standard input"};
@@ -105,6 +112,8 @@ enum qr_error tool_input_open(struct tool_input *ret_input, const char *path,
 	}
 	(void)posix_fadvise(input->fd, 0, 0,
 			    POSIX_FADV_SEQUENTIAL); /* of a pipe: an error, no loss */
+	if (fstat(input->fd, &status) == 0 && S_ISREG(status.st_mode))
+		input->file_bytes = (uint64_t)status.st_size;
 	input->buffer = malloc(BUFFER_BYTES);
 	input->room_bytes = BUFFER_BYTES;
 	error = input->buffer != NULL
@@ -117,6 +126,7 @@ enum qr_error tool_input_open(struct tool_input *ret_input, const char *path,
 
 void tool_input_close(struct tool_input *input)
 {
+	tool_progress_clear();
 	archive_buffer_fini(&input->plain);
 	free(input->buffer);
 	input->buffer = NULL;
@@ -195,6 +205,7 @@ static enum qr_error need(struct tool_input *input, size_t size_bytes)
 
 	if (input->end_bytes - input->at_bytes >= size_bytes)
 		return QR_OK;
+	tool_progress("MiB of the backup", position_of(input) >> 20, input->file_bytes >> 20, 0);
 	if (!make_room(input, size_bytes))
 		return QR_NO_MEMORY;
 	while (error == QR_OK && input->end_bytes < size_bytes)

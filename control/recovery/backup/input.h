@@ -16,6 +16,7 @@ struct tool_input {
 	size_t room_bytes;
 	size_t at_bytes;       /* of the buffer: what comes next */
 	size_t end_bytes;      /* of what was read */
+	uint64_t file_bytes;   /* 0: unknown, as of a pipe */
 	uint64_t passed_bytes; /* of the backup, in front of `at_bytes` */
 	struct store_backup_parser parser;
 	uint8_t *unpacked; /* the entries of a frame that have not been taken yet */
@@ -26,6 +27,13 @@ struct tool_input {
 	size_t plain_at_bytes;	     /* how much of it has moved to `buffer` */
 	uint64_t section_at_bytes;   /* the next section's position in the file */
 };
+
+/** A continuation without entries says that the log was deleted during the backup. */
+static inline bool tool_input_is_deletion(const struct store_backup_group *group,
+					  const struct store_backup_end *end)
+{
+	return group->continues && end->entries == 0;
+}
 
 /**
  * @param path  "-": standard input.

@@ -5,6 +5,7 @@
  * Each stage was durable before the next began. So the logs at any real instant obey the rule, and
  * the cut never goes back beyond an instant whose transactions all copies show to the end.
  */
+#include "consensus/base/search.h"
 #include "control/recovery/cut/row.h"
 
 /** One pass over all transactions, each transactor's in their order. */
@@ -64,13 +65,20 @@ static void check_beginning(struct pass *pass)
 		drop(pass, home, home->ready, DP_CUT_ORDER, pass->lost->group);
 }
 
-/** No commit takes effect unless all parts are ready. Returns false if one is not. */
+/**
+ * No commit takes effect unless all parts are ready. Returns false if one is not.
+ * Resolvers cannot learn a deleted log's vote, so without the home's mark each part needs its own.
+ */
 static bool check_effects(struct pass *pass)
 {
 	const struct dp_cut_transaction *transaction = &pass->transaction;
+	const struct dp_cut_row *home = transaction->home;
 	const struct dp_cut_row *lacking = transaction->first;
+	bool needs_marks = lacking->has_deleted_log &&
+			   (home == NULL || !is_kept(pass->cut, home, home->marked));
 
-	while (lacking != transaction->end && is_kept(pass->cut, lacking, lacking->ready))
+	while (lacking != transaction->end &&
+	       is_kept(pass->cut, lacking, needs_marks ? lacking->marked : lacking->ready))
 		lacking++;
 	if (lacking == transaction->end)
 		return true;
@@ -109,6 +117,8 @@ void dp_cut_solve(struct dp_cut *cut)
 	struct pass pass;
 
 	dp_cut_match(cut);
+	if (cut->keeps_all)
+		return;
 	do {
 		pass = (struct pass){.cut = cut};
 		cut->left_out = 0;
@@ -121,4 +131,26 @@ void dp_cut_solve(struct dp_cut *cut)
 				check_marks(&pass);
 		}
 	} while (pass.has_moved);
+}
+
+bool dp_cut_commits(const struct dp_cut *cut, qr_group group, const struct dp_transaction_key *key)
+{
+	size_t at = QR_BISECT(r, cut->row_count,
+			      cut->rows[r].key.transactor != key->transactor
+				      ? cut->rows[r].key.transactor < key->transactor
+				      : cut->rows[r].key.number < key->number);
+	bool is_ready = false; /* the group's own part */
+	bool are_all_ready = true;
+	bool is_marked = false;
+
+	for (const struct dp_cut_row *part = cut->rows + at;
+	     at < cut->row_count && part->key.transactor == key->transactor &&
+	     part->key.number == key->number;
+	     part++, at++) {
+		is_ready |= part->group == group && part->is_committed &&
+			    is_kept(cut, part, part->ready);
+		are_all_ready &= is_kept(cut, part, part->ready);
+		is_marked |= is_kept(cut, part, part->marked);
+	}
+	return is_ready && (are_all_ready || is_marked);
 }

@@ -41,6 +41,7 @@ struct dp_cut_log {
 	qr_index last;	    /* the starting cut, at first the last entry; then the result */
 	uint64_t copied_ns; /* The log was copied after this time. */
 	bool is_complete;   /* the log never committed more than was fed */
+	bool is_witness;    /* it is not restored, and only shows how transactions have ended */
 
 	/* Results: */
 	struct dp_cut_reason cut;
@@ -48,6 +49,7 @@ struct dp_cut_log {
 	struct dp_cut_reason absent; /* of the latest transaction that has an absent log */
 	qr_index floor;		     /* the log cannot end before this entry */
 	uint64_t last_ns;	     /* the append time of the last entry that was fed */
+	bool has_parts;		     /* of transactions, among all that was fed */
 
 	/* Private: the snapshot at which the log begins. */
 	qr_index base;
@@ -75,6 +77,9 @@ struct dp_cut {
 	uint64_t until_ns;   /* leave out transactions that began later; or DP_CUT_NEVER */
 	uint64_t horizon_ns; /* do not cut a log for a transaction that committed earlier */
 	uint64_t skew_ns;    /* the most by which two leaders' clocks differ */
+	bool is_settled;     /* the caller writes the marks; otherwise witnesses are deleted logs */
+	bool are_absent_deleted; /* otherwise the logs that were not fed may come from elsewhere */
+	bool keeps_all;		 /* only find the outcomes, and cut no log */
 
 	uint32_t log_count;
 	uint64_t left_out;    /* result: committed transactions that the prefixes lack */
@@ -104,7 +109,21 @@ QR_MUST_USE enum qr_error dp_cut_add_snapshot(struct dp_cut *cut, struct dp_cut_
 /** Feed the log's next entry. Errors: QR_NO_MEMORY; QR_MALFORMED. */
 QR_MUST_USE enum qr_error dp_cut_add_entry(struct dp_cut *cut, struct dp_cut_log *log,
 					   const struct store_entry *entry, struct qr_span payload);
+/** The rows of the log that was fed last, as bytes for dp_cut_load_log in the same program. */
+struct qr_span dp_cut_save_rows(const struct dp_cut *cut, const struct dp_cut_log *log);
+/** Add a log as it was after its feeding. Errors: QR_NO_MEMORY. */
+QR_MUST_USE enum qr_error dp_cut_load_log(struct dp_cut *cut, const struct dp_cut_log *saved,
+					  struct qr_span rows);
 /** Lower each log's `last`. The transactions are whole unless a log has `tear` or `absent`. */
 void dp_cut_solve(struct dp_cut *cut);
+
+/**
+ * Before dp_cut_solve: find a log that was not fed, and may know the outcome of a part without one.
+ * @param position  0 at first. A group may come several times.
+ * @return false if no further one exists.
+ */
+bool dp_cut_next_witness(const struct dp_cut *cut, size_t *position, qr_group *ret_group);
+/** After dp_cut_solve: true if the transaction has committed, and the prefixes have all of it. */
+bool dp_cut_commits(const struct dp_cut *cut, qr_group group, const struct dp_transaction_key *key);
 
 #endif

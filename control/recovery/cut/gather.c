@@ -87,6 +87,7 @@ static struct dp_cut_row *join(struct dp_cut *cut, struct dp_cut_log *log,
 		part->opened = log->last;
 		part->opened_ns = log->last_ns;
 		part->is_home = header->id.home == log->group;
+		log->has_parts = true;
 		if (!part->is_home)
 			add_row(cut, log, key, DP_CUT_REFERENCE, header->id.home)->is_home = true;
 	}
@@ -209,6 +210,71 @@ enum qr_error dp_cut_add_entry(struct dp_cut *cut, struct dp_cut_log *log,
 	if (entry->kind == QR_ENTRY_DATA && entry->format >= STORE_FORMAT_CLOSABLE)
 		return add_chunks(cut, log, &reader);
 	return reader.failed ? QR_MALFORMED : QR_OK;
+}
+
+/* ---- saved logs ---- */
+
+struct qr_span dp_cut_save_rows(const struct dp_cut *cut, const struct dp_cut_log *log)
+{
+	if (cut->row_count == log->first_row)
+		return (struct qr_span){0};
+	return (struct qr_span){(const uint8_t *)&cut->rows[log->first_row],
+				(cut->row_count - log->first_row) * sizeof(*cut->rows)};
+}
+
+static size_t move_link(size_t link, const struct dp_cut_log *from, const struct dp_cut_log *to)
+{
+	return link != 0 ? link - from->first_row + to->first_row : 0;
+}
+
+enum qr_error dp_cut_load_log(struct dp_cut *cut, const struct dp_cut_log *saved,
+			      struct qr_span rows)
+{
+	struct dp_cut_log *log = dp_cut_add_log(cut, saved->group, 0);
+
+	if (log == NULL)
+		return QR_NO_MEMORY;
+	*log = *saved;
+	log->first_row = cut->row_count;
+	log->live = move_link(saved->live, saved, log);
+	for (size_t at = 0; at < rows.size_bytes; at += sizeof(*cut->rows)) {
+		struct dp_cut_row *row;
+
+		if (!reserve(cut))
+			return QR_NO_MEMORY;
+		row = memcpy(&cut->rows[cut->row_count++], rows.data + at, sizeof(*row));
+		row->next = move_link(row->next, saved, log);
+	}
+	return QR_OK;
+}
+
+/* ---- witnesses ---- */
+
+static bool is_undecided(const struct dp_cut *cut, struct dp_cut_log *log,
+			 const struct dp_transaction_key *key)
+{
+	size_t link = *find_live(cut, log, key);
+
+	return link != 0 && cut->rows[link - 1].marked == DP_CUT_NEVER &&
+	       cut->rows[link - 1].opened <= log->last;
+}
+
+bool dp_cut_next_witness(const struct dp_cut *cut, size_t *position, qr_group *ret_group)
+{
+	while (*position < cut->row_count) {
+		const struct dp_cut_row *row = &cut->rows[(*position)++];
+
+		if (row->kind != DP_CUT_REFERENCE || dp_cut_find_log(cut, row->group) != NULL ||
+		    !is_undecided(cut, dp_cut_find_log(cut, row->source), &row->key))
+			continue;
+		for (struct dp_cut_log *log = cut->logs; log != cut->logs + cut->log_count; log++) {
+			if (!log->is_witness && is_undecided(cut, log, &row->key)) {
+				*ret_group = row->group;
+				return true;
+			}
+		}
+	}
+	return false;
 }
 
 /* ---- snapshots ---- */

@@ -143,6 +143,8 @@ static enum dp_cut_kind explain(const struct dp_cut *cut,
 
 	if (row->kind == DP_CUT_ABORTED)
 		return DP_CUT_ABORTED;
+	if (log != NULL && log->is_witness)
+		return DP_CUT_UNUSED;
 	if (log == NULL && transaction->commit_ns < cut->until_ns) {
 		note_absent(cut, row->group, transaction);
 		return DP_CUT_UNUSED;
@@ -165,8 +167,25 @@ static enum dp_cut_kind explain(const struct dp_cut *cut,
 	return is_optional ? DP_CUT_UNUSED : DP_CUT_ABORTED;
 }
 
+/** A mark or an outcome proves a commit, and so do the PREPAREs of all parts. */
+static bool is_committed(const struct dp_cut_transaction *transaction)
+{
+	bool is_prepared = !transaction->is_relayed;
+
+	for (const struct dp_cut_row *row = transaction->first; row != transaction->end; row++) {
+		if (row->marked != DP_CUT_NEVER ||
+		    (row->kind == DP_CUT_OUTCOME && !transaction->is_relayed))
+			return true;
+		if (row == transaction->first || row[-1].group != row->group)
+			is_prepared &= row->kind == DP_CUT_PART && row->ready != DP_CUT_NEVER;
+	}
+	return is_prepared;
+}
+
 static void match(struct dp_cut *cut, const struct dp_cut_transaction *transaction)
 {
+	bool has_committed = is_committed(transaction);
+	bool has_deleted_log = false;
 	bool is_aborted = false;
 	bool is_marked = false;
 
@@ -175,6 +194,7 @@ static void match(struct dp_cut *cut, const struct dp_cut_transaction *transacti
 		bool is_logged = row->kind == DP_CUT_PART;
 
 		is_marked |= row->marked != DP_CUT_NEVER;
+		has_deleted_log |= log != NULL ? log->is_witness : cut->are_absent_deleted;
 		if (row->kind == DP_CUT_OUTCOME)
 			log->outcome_transactor = row->key.transactor;
 		if (row != transaction->first && row[-1].group == row->group) {
@@ -192,6 +212,8 @@ static void match(struct dp_cut *cut, const struct dp_cut_transaction *transacti
 	for (struct dp_cut_row *row = transaction->first; row != transaction->end; row++) {
 		if (row->kind == DP_CUT_ABORTED || (is_aborted && !is_marked))
 			row->kind = DP_CUT_UNUSED;
+		row->is_committed = has_committed;
+		row->has_deleted_log = has_deleted_log && !cut->is_settled;
 	}
 }
 

@@ -77,6 +77,7 @@ static enum qr_error weigh(struct tool_choice *choice, const struct reading *rea
 	if (chosen->term < reading->group.term)
 		chosen->term = reading->group.term;
 	chosen->nodes |= end->nodes;
+	chosen->is_deleted |= tool_input_is_deletion(&reading->group, end);
 	return QR_OK;
 }
 

@@ -20,6 +20,7 @@ struct tool_chosen {
 	qr_index settled;	/* committed for certain up to here, as one of them knows, */
 	uint64_t settled_chain; /* and this is the digest of that entry */
 	struct qr_configuration configuration; /* who belonged to it at its end */
+	bool is_deleted;		       /* during one of the backups */
 	uint64_t session; /* one of its producers' at its end; 0: there is room for another one */
 };
 

@@ -15,6 +15,7 @@
 #include "consensus/base/assert.h"
 #include "consensus/base/configuration.h"
 #include "consensus/base/crc.h"
+#include "control/recovery/restore/settle.h"
 #include "control/recovery/tool.h"
 
 #include <stdio.h>
@@ -195,6 +196,20 @@ enum qr_error tool_decree_write(const struct tool_decree *decree, struct tool_re
 
 	if (error == QR_OK && restored->group.group == CONTROL_GROUP)
 		error = append_records(&appending, decree);
+	return error;
+}
+
+enum qr_error tool_decree_write_added(struct tool_restored *restored, uint64_t time_ns,
+				      struct store_prefix *last)
+{
+	const struct appending appending = {restored, time_ns, last};
+	const struct tool_added *added = (const void *)restored->added.data;
+	enum qr_error error = QR_OK;
+
+	for (size_t a = 0; error == QR_OK && a < restored->added.size_bytes / sizeof(*added); a++) {
+		error = append(&appending, added[a].kind,
+			       (struct qr_span){added[a].payload, added[a].size_bytes}, 0);
+	}
 	return error;
 }
 

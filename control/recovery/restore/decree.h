@@ -22,6 +22,9 @@ struct tool_decree {
 QR_MUST_USE enum qr_error tool_decree_write(const struct tool_decree *decree,
 					    struct tool_restored *restored, uint64_t time_ns,
 					    struct store_prefix *last);
+/** Write the entries `restored->added` likewise. */
+QR_MUST_USE enum qr_error tool_decree_write_added(struct tool_restored *restored, uint64_t time_ns,
+						  struct store_prefix *last);
 /** For a person: who votes, and what is lost. */
 void tool_decree_print(const struct tool_decree *decree, qr_group group, bool is_cut);
 

@@ -1,3 +1,4 @@
 # Creates a data directory from backups or from an archive.
 
-ctl_recovery_sources += files('choice.c', 'decree.c', 'plan.c', 'prefetch.c', 'replay.c', 'restore.c', 'restore_group.c', 'spool.c', 'whole.c')
+ctl_recovery_sources += files('archived.c', 'bounds.c', 'choice.c', 'decree.c', 'events.c', 'losses.c', 'plan.c', 'replay.c', 'restore.c',
+  'restore_group.c', 'settle.c', 'spool.c', 'unfinished.c', 'whole.c')

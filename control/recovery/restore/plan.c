@@ -7,6 +7,8 @@
 
 #include "consensus/base/search.h"
 #include "consensus/seal/alias.h"
+#include "consensus/wire/control.h"
+#include "control/recovery/restore/events.h"
 
 #include <stdlib.h>
 
@@ -108,13 +110,14 @@ static void add_logs(struct tool_plan *plan, const struct archive_point *point)
 	uint64_t gone_ns = qr_later(plan->time_ns - TOOL_LAG_NS, plan->history->newest.oldest_ns);
 
 	TOOL_EACH (const struct archive_row, row, point->rows) {
-		const struct tool_planned log = {.row = *row};
+		struct tool_planned log = {.row = *row, .bounds.time_ns = plan->time_ns};
 		bool is_wanted = row->deleted_ns == 0 || row->deleted_ns > gone_ns;
 
 		if (options->log != NULL) {
 			is_wanted = strcmp(row->name, SEAL_LOG_NAME(options->log)) == 0 &&
 				    row->deleted_ns == deleted_ns;
 		}
+		tool_bounds_add_point(&log.bounds, point->listed_ns, row);
 		if (is_wanted && (!options->group_given || options->group == row->group))
 			archive_buffer_add(&plan->logs, &log, sizeof(log));
 	}
@@ -126,6 +129,8 @@ static void note_bases(struct tool_plan *plan, const struct archive_point *point
 		struct tool_planned *log = tool_plan_find(plan, row->group);
 		bool is_known = false;
 
+		if (log != NULL && chooses && point->listed_ns < log->bounds.listed_ns)
+			tool_bounds_add_point(&log->bounds, point->listed_ns, row);
 		if (log == NULL || row->end.index == 0)
 			continue;
 		if (chooses || plan->take == NULL)
@@ -147,7 +152,8 @@ static void note_bases(struct tool_plan *plan, const struct archive_point *point
 static enum qr_error read_points(struct tool_plan *plan, uint64_t until_ns)
 {
 	struct tool_prefetch points = {&plan->history->timeline, .label = "points"};
-	struct archive_point point = {0};
+	struct archive_point other = {0};
+	struct archive_point *point = until_ns != 0 ? &plan->older : &other;
 	enum qr_error error = QR_OK;
 
 	TOOL_EACH (const struct archive_object, object, plan->history->points) {
@@ -159,13 +165,13 @@ static enum qr_error read_points(struct tool_plan *plan, uint64_t until_ns)
 
 		error = tool_plan_judge(plan, download);
 		if (download->error != QR_OK ||
-		    archive_point_decode(archive_buffer_span(&download->bytes), &point) != QR_OK)
+		    archive_point_decode(archive_buffer_span(&download->bytes), point) != QR_OK)
 			continue;
-		note_bases(plan, &point, until_ns != 0);
-		if (point.listed_ns <= until_ns)
+		note_bases(plan, point, until_ns != 0);
+		if (point->listed_ns <= until_ns)
 			break;
 	}
-	archive_buffer_fini(&point.rows);
+	archive_buffer_fini(&other.rows);
 	tool_prefetch_fini(&points);
 	return error;
 }
@@ -181,6 +187,7 @@ enum qr_error tool_plan_load_bases(struct tool_plan *plan)
 enum qr_error tool_plan_choose(struct tool_plan *plan)
 {
 	const struct tool_options *options = plan->options;
+	uint64_t free_group = options->first_group;
 	enum qr_error error =
 		tool_catalog_load(&plan->catalog, options->archive, options, plan->problem);
 
@@ -195,35 +202,75 @@ enum qr_error tool_plan_choose(struct tool_plan *plan)
 		return store_problem_set(plan->problem, QR_CONFIG,
 					 "no such log at that time: see 'quorate archive list'");
 	}
-	plan->first_group = options->first_group;
 	TOOL_EACH (const struct archive_row, row, plan->history->newest.rows) {
 		qr_group used = (qr_group)qr_later(row->group, TOOL_CREATED_FIRST);
 
 		if (options->log != NULL && options->first_group == 0)
-			plan->first_group = (used / GROUP_GAP + 2) * GROUP_GAP;
+			free_group = ((uint64_t)used / GROUP_GAP + 2) * GROUP_GAP;
 	}
+	if (free_group > TOOL_FIRST_GROUP_MAX) {
+		return store_problem_set(plan->problem, QR_CONFIG,
+					 "the cluster uses the highest group numbers: name unused "
+					 "ones with --first-group");
+	}
+	plan->first_group = (qr_group)free_group;
 	return read_points(plan, plan->time_ns - TOOL_RECENT_NS);
 }
 
-void tool_plan_print(const struct tool_plan *plan)
+bool tool_plan_is_incomplete(const struct tool_plan *plan, const struct tool_planned *log)
+{
+	return log->row.confirmed_ns < plan->time_ns && log->closed == 0 && !log->is_deleted;
+}
+
+/** A log that was created and deleted between two points has no row. Returns how many did that. */
+static uint32_t print_missing_logs(const struct tool_plan *plan)
+{
+	const struct tool_planned *control = tool_plan_find(plan, WIRE_CONTROL_GROUP);
+	uint32_t count = 0;
+
+	if (control == NULL || plan->options->group_given)
+		return 0;
+	TOOL_EACH (const struct tool_event, event, plan->events) {
+		bool is_missing =
+			tool_event_ends_live_log(&plan->events, control->kept.index, event);
+
+		TOOL_EACH (const struct tool_planned, log, plan->logs) {
+			is_missing = is_missing && (log->is_deleted || log->row.deleted_ns == 0 ||
+						    strcmp(log->row.name, event->name) != 0);
+		}
+		if (is_missing) {
+			(void)printf(
+				"%s: INCOMPLETE: the log was deleted at %s, before its first "
+				"upload. It is restored empty, and other logs keep their parts "
+				"of its transactions\n",
+				event->name, tool_time_text(event->time_ns).text);
+		}
+		count += is_missing;
+	}
+	return count;
+}
+
+uint32_t tool_plan_print(const struct tool_plan *plan)
 {
 	const struct tool_options *options = plan->options;
 	const struct tool_history *history = plan->history;
+	uint32_t missing = print_missing_logs(plan);
 	uint64_t time_ns = plan->time_ns;
 
 	TOOL_EACH (const struct tool_planned, log, plan->logs) {
 		const struct archive_row *row = &log->row;
 
-		if (row->confirmed_ns < time_ns && !log->is_closed) {
+		if (tool_plan_is_incomplete(plan, log)) {
 			(void)printf("%s/%u: INCOMPLETE: records after %s may be missing%s\n",
 				     row->name, row->partition,
 				     row->confirmed_ns != 0 ? tool_time_text(row->confirmed_ns).text
 							    : "its creation",
 				     row->deleted_ns != 0 ? ", up to its deletion" : "");
 		}
-		if (log->has_false_times) {
-			(void)printf("%s/%u: may end later, because a clock was far ahead\n",
-				     row->name, row->partition);
+		if (log->kept.index > log->bounds.by_stamps.index) {
+			(void)printf("%s/%u: may end later, by %s, because a clock was ahead\n",
+				     row->name, row->partition,
+				     tool_time_text(log->bounds.most_ns).text);
 		}
 		if (options->log != NULL && options->at_ns == 0 && row->deleted_ns != 0)
 			time_ns = qr_earlier(time_ns, row->deleted_ns - 1);
@@ -237,7 +284,9 @@ void tool_plan_print(const struct tool_plan *plan)
 		(void)printf(" --at %s", tool_time_text(time_ns).text);
 	if (options->log != NULL)
 		(void)printf(" --first-group %u", plan->first_group);
-	(void)printf("%s\n", options->incomplete ? " --incomplete" : "");
+	(void)printf("%s%s\n", options->incomplete ? " --incomplete" : "",
+		     options->copy ? " --copy" : "");
+	return missing;
 }
 
 /* ---- quorate archive verify ---- */

@@ -2,7 +2,8 @@
 #ifndef CTL_RECOVERY_RESTORE_PLAN_H
 #define CTL_RECOVERY_RESTORE_PLAN_H
 
-#include "control/recovery/restore/prefetch.h"
+#include "control/recovery/backup/prefetch.h"
+#include "control/recovery/restore/bounds.h"
 #include "storage/format/backup.h"
 #include "storage/format/recall.h"
 
@@ -22,31 +23,37 @@ struct tool_planned {
 	bool recalls;	     /* the base has moved back, to include the offloaded records */
 	size_t first_object; /* its snapshots and volumes in the plan's `objects` */
 	size_t end_object;
+	struct tool_bounds bounds;
+	bool is_deleted; /* by the restored control log, so it is not replayed */
+	bool is_done;	 /* by an interrupted restore, so it is not replayed either */
 
 	/* Of the entries that were replayed: */
 	struct store_prefix kept; /* those up to the plan's time */
-	bool is_closed;
-	bool has_false_times;
+	qr_index closed;	  /* the close entry; 0: there is none */
 };
+
+/** Gets the items of a backup for each log. A log may begin again. */
+typedef enum qr_error tool_take_item(void *context, struct store_backup_item *item, uint8_t *bytes);
 
 /** The caller zeroes this, and sets the first fields. Its memory lasts until the program ends. */
 struct tool_plan {
 	const struct tool_options *options;
-	const char *folder; /* for the spool */
-	/** Gets the items of a backup for each log. A log may begin again. NULL: only verify. */
-	enum qr_error (*take)(void *context, struct store_backup_item *item, uint8_t *bytes);
+	const char *folder;   /* for the spool */
+	tool_take_item *take; /* NULL: only verify */
 	void *context;
 	struct store_problem *problem; /* the cause of any error below */
 
 	struct tool_catalog catalog;
 	const struct tool_history *history;
 	uint64_t time_ns;
-	struct archive_point point; /* that gives the logs' ends */
-	struct archive_buffer logs; /* of struct tool_planned, ascending by group */
-	qr_group first_group;	    /* with --log: the new number of partition 0 */
+	struct archive_point point;   /* that gives the logs' ends */
+	struct archive_point older;   /* that gives their bases */
+	struct archive_buffer logs;   /* of struct tool_planned, ascending by group */
+	struct archive_buffer events; /* of struct tool_event, from the control log */
+	qr_group first_group;	      /* with --log: the new number of partition 0 */
 	struct tool_prefetch objects;
-	FILE *spool;  /* a file without a name, for the entries of bundles */
-	bool is_copy; /* the logs get another identity, under which they cannot read this archive */
+	FILE *spool; /* a file without a name, for the entries of bundles */
+	bool is_copy; /* the restored logs do not read this archive, so they get their offloaded records */
 	bool has_bases;	  /* of all points */
 	bool has_bundles; /* the spool also has the entries that volumes should hold */
 	uint32_t faults;  /* damaged or missing objects; each was printed */
@@ -60,11 +67,24 @@ struct tool_planned *tool_plan_find(const struct tool_plan *plan, qr_group group
 /** Print a download's damage. Returns only those errors that end the command. */
 QR_MUST_USE enum qr_error tool_plan_judge(struct tool_plan *plan,
 					  const struct tool_download *download);
-/** Print the exceptions and the options for the other nodes. */
-void tool_plan_print(const struct tool_plan *plan);
+/** True if the archive may lack records that the partition had at the plan's time. */
+bool tool_plan_is_incomplete(const struct tool_plan *plan, const struct tool_planned *log);
+/**
+ * Print the exceptions and the options for the other nodes.
+ * @return the number of logs that existed at the time, and of which the archive has nothing.
+ */
+uint32_t tool_plan_print(const struct tool_plan *plan);
 
 /** Pass all logs to `take`. */
 QR_MUST_USE enum qr_error tool_replay(struct tool_plan *plan);
+
+/**
+ * Pass one log to another taker, from its latest snapshot up to the entry `before` on. The spool
+ * must have the log. Errors: QR_CORRUPT  it has a gap; those of the bucket and of `take`.
+ */
+QR_MUST_USE enum qr_error tool_replay_tail(const struct tool_plan *plan,
+					   const struct tool_planned *log, qr_index before,
+					   tool_take_item *take, void *context);
 
 /** Read the bundles into a new spool. */
 QR_MUST_USE enum qr_error tool_spool_fill(struct tool_plan *plan);

@@ -8,6 +8,10 @@
  */
 #include "control/recovery/restore/plan.h"
 
+#include "consensus/wire/control.h"
+#include "control/recovery/backup/progress.h"
+#include "control/recovery/restore/events.h"
+
 #include <inttypes.h>
 
 /** One attempt at one log. */
@@ -112,7 +116,10 @@ static enum qr_error begin(struct replay *replay, struct store_prefix before)
 	if (row->end.index == 0) /* it has no geometry, and gets no files */
 		item.group.geometry = (struct store_geometry){1, 1};
 	replay->log->kept = replay->end.last = before;
-	replay->log->is_closed = false;
+	replay->log->closed = 0;
+	tool_bounds_begin(&replay->log->bounds, &before);
+	if (row->group == WIRE_CONTROL_GROUP)
+		replay->plan->events.size_bytes = 0;
 	return pass_on(replay, &item, NULL);
 }
 
@@ -139,20 +146,23 @@ static enum qr_error take_snapshot(struct replay *replay, struct qr_span bytes)
 	return pass_on(replay, &item, pad(bytes, store_snapshot_file_bytes(snapshot)));
 }
 
-/** True if the entry belongs to the plan's time, provided that all earlier entries do. */
-static bool is_in_time(const struct replay *replay, const struct store_entry *entry)
+/** Move the end of what the restore keeps. With --log, every partition comes back, and open. */
+static void note_entry(struct replay *replay, const struct store_entry *entry, const uint8_t *bytes)
 {
-	const struct tool_plan *plan = replay->plan;
+	const struct qr_span payload = {bytes + STORE_ENTRY_HEADER_BYTES, entry->payload_bytes};
+	bool is_one_log = replay->plan->options->log != NULL;
+	struct tool_planned *log = replay->log;
 
-	if (plan->options->log != NULL && (entry->index == 1 || entry->kind == QR_ENTRY_CLOSE))
-		return entry->index == 1; /* every partition comes back, and open */
-	if (entry->time_ns <= plan->time_ns)
-		return true;
-	/* Append times never fall. After a clock's leap, they lie ahead of the uploads for long. */
-	replay->log->has_false_times =
-		entry->time_ns >
-		qr_later(plan->point.listed_ns, replay->log->row.confirmed_ns) + TOOL_RECENT_NS;
-	return replay->log->has_false_times;
+	if (entry->kind == QR_ENTRY_CLOSE)
+		log->closed = entry->index;
+	if (entry->group == WIRE_CONTROL_GROUP)
+		tool_events_add(&replay->plan->events, entry, payload);
+	if (is_one_log && entry->index == 1) {
+		tool_bounds_begin(&log->bounds, &replay->end.last);
+	} else if (!is_one_log || log->closed == 0) {
+		tool_bounds_add_entry(&log->bounds, &replay->end.last, entry->time_ns);
+	}
+	log->kept = tool_bounds_end(&log->bounds);
 }
 
 static enum qr_error take_entry(struct replay *replay, struct store_entry entry, uint8_t *bytes)
@@ -177,12 +187,7 @@ static enum qr_error take_entry(struct replay *replay, struct store_entry entry,
 				      store_entry_digest(bytes)};
 	replay->end.blocks += entry.blocks;
 	replay->end.time_ns = entry.time_ns;
-	log->is_closed |= entry.kind == QR_ENTRY_CLOSE;
-	if (log->kept.index + 1 == entry.index && is_in_time(replay, &entry)) {
-		log->kept = *last;
-	} else if (entry.kind == QR_ENTRY_CLOSE) { /* it is cut off, and must not bar the cut */
-		item.entry.kind = QR_ENTRY_NOOP;
-	}
+	note_entry(replay, &entry, bytes);
 	return pass_on(replay, &item, bytes);
 }
 
@@ -292,6 +297,7 @@ static void report_gap(struct tool_plan *plan, const struct archive_row *row, qr
 	if (plan->take == NULL && has_expired(plan, row, index))
 		return;
 	plan->faults++;
+	tool_progress_clear();
 	(void)fprintf(stderr, "quorate-log: %s/%u: missing or damaged: ", row->name,
 		      row->partition);
 	if (is_snapshot) {
@@ -398,7 +404,7 @@ static enum qr_error queue_all(struct tool_plan *plan)
 	TOOL_EACH (struct tool_planned, log, plan->logs) {
 		struct archive_object from;
 
-		log->recalls = (plan->take == NULL || plan->is_copy) &&
+		log->recalls = (plan->take == NULL || plan->is_copy) && !log->is_done &&
 			       log->row.kept < log->row.base.start.offset;
 		from = folder_of(log);
 		archive_buffer_add(&folders.objects, &from, sizeof(from));
@@ -409,6 +415,8 @@ static enum qr_error queue_all(struct tool_plan *plan)
 		error = tool_plan_judge(plan, listing);
 		if (error != QR_OK)
 			break;
+		if (log->is_done)
+			continue;
 		if (log->recalls)
 			include_offloaded(&log->row, &listing->bytes);
 		queue_objects(plan, log, &listing->bytes, log->row.volumes.index);
@@ -420,6 +428,9 @@ static enum qr_error queue_all(struct tool_plan *plan)
 
 enum qr_error tool_replay(struct tool_plan *plan)
 {
+	/* The control log is the first to be replayed. */
+	const struct tool_planned *control =
+		plan->take != NULL ? tool_plan_find(plan, WIRE_CONTROL_GROUP) : NULL;
 	enum qr_error error = tool_spool_fill(plan);
 
 	plan->objects =
@@ -427,10 +438,48 @@ enum qr_error tool_replay(struct tool_plan *plan)
 	if (error == QR_OK)
 		error = queue_all(plan);
 	TOOL_EACH (struct tool_planned, log, plan->logs) {
-		if (error == QR_OK)
+		log->is_deleted = control != NULL &&
+				  tool_events_delete(&plan->events, control->kept.index, &log->row);
+		if (error == QR_OK && !log->is_deleted && !log->is_done)
 			error = replay_log(plan, log);
 		archive_buffer_fini(&log->bases);
 	}
 	tool_prefetch_fini(&plan->objects);
 	return error;
+}
+
+enum qr_error tool_replay_tail(const struct tool_plan *plan, const struct tool_planned *log,
+			       qr_index before, tool_take_item *take, void *context)
+{
+	struct tool_plan side = *plan;
+	struct tool_planned tail = {log->row, .spooled = log->spooled};
+	struct replay replay = {.plan = &side, .log = &tail};
+	struct archive_buffer listed = {0};
+	struct archive_base base = {.index = log->row.base.index};
+	enum qr_error error = archive_list(&plan->history->timeline, folder_of(&tail), SIZE_MAX,
+					   &listed, plan->problem);
+
+	side.take = take;
+	side.context = context;
+	side.events = (struct archive_buffer){0};
+	side.objects = (struct tool_prefetch){&plan->history->timeline,
+					      .label = "objects with transactions"};
+	TOOL_EACH (const struct archive_object, object, listed) {
+		if (is_later_snapshot(&log->row, object) && object->rank <= before)
+			base.index = object->rank;
+	}
+	if (error == QR_OK)
+		error = attempt_from(&replay, base);
+	if (error == QR_GAP && base.index != log->row.base.index)
+		error = attempt_from(&replay, log->row.base);
+	tool_prefetch_fini(&side.objects);
+	archive_buffer_fini(&side.events);
+	archive_buffer_fini(&listed);
+	if (error != QR_GAP)
+		return error;
+	return store_problem_set(
+		plan->problem, QR_CORRUPT,
+		"%s/%u has a gap, and may know how transactions have ended: put the "
+		"object back, choose another time, or do without it (--incomplete)",
+		log->row.name, log->row.partition);
 }

@@ -2,66 +2,33 @@
  * quorate-log restore: a backup becomes a node's data directory, or is only checked. Of several
  * backups each group comes from the one that has the most of it (choice.c). The logs are then
  * cut so that every transaction is whole (whole.c). An archive supplies the same items as a backup
- * (archive/replay.c).
+ * (replay.c).
  *
  * Nothing of the input is trusted before its trailer has been read: the directory gets its identity
- * then, and no node opens it before. On any failure everything is removed again. A crash leaves a
- * directory without an identity, which nodes refuse and which a second restore refuses, too.
+ * then, and no node opens it before. A crash leaves a directory without an identity, which nodes
+ * refuse and a second restore continues (unfinished.c). So does a failure of the bucket. After any
+ * other failure everything is removed again.
  */
 #include "control/recovery/restore/restore.h"
 #include "control/recovery/backup/backup.h"
-#include "control/recovery/restore/decree.h"
-#include "control/recovery/restore/plan.h"
-#include "control/recovery/restore/whole.h"
+#include "control/recovery/restore/internal.h"
 
 #include "consensus/base/crc.h"
 #include "consensus/base/search.h"
 #include "consensus/seal/alias.h"
 #include "consensus/wire/wire.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define MARK_NAME "restored"
-
-/** One group, as far as the input has brought it. */
-struct copy {
-	qr_group group;
-	uint32_t backup;		  /* the one that it comes from */
-	const struct tool_chosen *chosen; /* what all backups know of it; NULL: there is one */
-	struct store_backup_group begin;
-	struct store_backup_end end; /* with the blocks of all rounds */
-	struct tool_restored restored;
-	qr_nodes members;  /* from an archive: all that its restored part names */
-	bool is_discarded; /* from an archive: this node needs no files of it */
-};
-
-struct restore {
-	const struct tool_options *options;
-	uint32_t backup_count;			 /* the first operands */
-	uint32_t backup;			 /* the one that is being read */
-	uint64_t begun_ns[TOOL_DIRECTORIES_MAX]; /* from each backup's header */
-	uint64_t point_ns[TOOL_DIRECTORIES_MAX]; /* from its trailer */
-	struct tool_input input;
-	struct tool_plan plan;
-	struct store_directory *directory; /* NULL: nothing is written */
-	uint64_t cluster;		   /* that the directory will belong to */
-	bool chooses;			   /* `choice` is made */
-	struct tool_choice choice;
-	struct tool_decree decree;
-	struct tool_whole whole;
-	struct copy copies[TOOL_GROUPS_MAX]; /* ascending, like the logs of `whole` */
-	uint32_t count;
-	struct copy *copy;	 /* the one under way; NULL: the group is not wanted */
-	unsigned long long mark; /* a longer fingerprint, for the file MARK_NAME */
-	uint32_t fingerprint;	 /* of where the logs end: the same on all nodes that are alike */
-	struct store_problem problem;
-};
 
 /* ---- item after item ---- */
 
@@ -69,6 +36,22 @@ static bool is_continued(const struct copy *copy, const struct store_backup_grou
 {
 	return memcmp(&copy->end.last, &group->before, sizeof(group->before)) == 0 &&
 	       memcmp(&copy->begin.geometry, &group->geometry, sizeof(group->geometry)) == 0;
+}
+
+void tool_restore_add_copy(struct restore *restore, uint32_t at, const struct copy *like)
+{
+	struct copy *copy = &restore->copies[at];
+
+	memmove(copy + 1, copy, (restore->count++ - at) * sizeof(*copy));
+	*copy = *like;
+	copy->restored.directory = restore->directory;
+	copy->restored.decree = restore->decree.nodes != 0 ? &restore->decree : NULL;
+	copy->restored.is_resumable = restore->unfinished.is_open;
+	if (restore->options->log != NULL) {
+		copy->restored.renumbered = restore->plan.first_group + at;
+		restore->choice.groups[restore->choice.group_count++].group =
+			copy->restored.renumbered;
+	}
 }
 
 static enum qr_error begin_group(struct restore *restore, struct store_backup_group *group)
@@ -91,24 +74,22 @@ static enum qr_error begin_group(struct restore *restore, struct store_backup_gr
 			restore->input.name, group->group);
 	}
 	if (!is_known) {
-		memmove(copy + 1, copy, (restore->count++ - at) * sizeof(*copy));
-		*copy = (struct copy){
-			.group = group->group, .backup = restore->backup, .chosen = chosen};
-		tool_restored_init(&copy->restored, restore->directory, options->node,
+		struct copy added = {group->group, restore->backup, .chosen = chosen};
+
+		tool_restored_init(&added.restored, restore->directory, options->node,
 				   restore->cluster);
-		if (restore->decree.nodes != 0)
-			copy->restored.decree = &restore->decree;
-		if (options->log != NULL) {
-			copy->restored.renumbered = restore->plan.first_group + at;
-			restore->choice.groups[restore->choice.group_count++].group =
-				copy->restored.renumbered;
-		}
+		tool_restore_add_copy(restore, at, &added);
 	}
 	if (chosen != NULL)
 		group->term = chosen->term;
 	if (!group->continues) {
 		copy->begin = *group;
 		copy->end.blocks = 0;
+		copy->kept = tool_kept_begin(group);
+		/* A backup outlives the archive's window, so its own records never rely on that. */
+		copy->restored.first_voided = restore->is_copy		 ? 0
+					      : options->archive == NULL ? group->start.before + 1
+									 : UINT64_MAX;
 	}
 	restore->copy = copy;
 	return QR_OK;
@@ -159,7 +140,13 @@ static enum qr_error take_of_group(struct restore *restore, struct store_backup_
 	    item->entry.index == copy->chosen->settled &&
 	    store_entry_digest(bytes) != copy->chosen->settled_chain)
 		return contradict(restore, copy);
+	if (item->kind == STORE_BACKUP_SNAPSHOT)
+		tool_kept_add_snapshot(&copy->kept, &item->snapshot);
+	if (item->kind == STORE_BACKUP_ENTRY)
+		tool_kept_add_entry(&copy->kept, &item->entry, bytes);
 	if (item->kind == STORE_BACKUP_END) {
+		copy->is_deleted |=
+			tool_input_is_deletion(&restore->input.parser.group, &item->end);
 		item->end.blocks += copy->end.blocks;
 		copy->end = item->end;
 		restore->copy = NULL;
@@ -169,7 +156,8 @@ static enum qr_error take_of_group(struct restore *restore, struct store_backup_
 	return wrote(restore, copy, write_item(&copy->restored, item, bytes));
 }
 
-static enum qr_error take(struct restore *restore, struct store_backup_item *item, uint8_t *bytes)
+enum qr_error tool_restore_take(struct restore *restore, struct store_backup_item *item,
+				uint8_t *bytes)
 {
 	const char *cluster = restore->options->cluster;
 	enum qr_error error = QR_OK;
@@ -177,6 +165,8 @@ static enum qr_error take(struct restore *restore, struct store_backup_item *ite
 	if (item->kind == STORE_BACKUP_HEADER) {
 		restore->cluster =
 			cluster != NULL ? wire_cluster_id(cluster) : item->header.cluster;
+		restore->is_copy = restore->options->copy || restore->options->log != NULL ||
+				   restore->cluster != item->header.cluster;
 		restore->begun_ns[restore->backup] = item->header.time_ns;
 		if (restore->whole.begun_ns < item->header.time_ns)
 			restore->whole.begun_ns = item->header.time_ns;
@@ -196,7 +186,7 @@ static enum qr_error take_backup(struct restore *restore)
 
 	while ((error = tool_input_next(&restore->input, &item, &bytes, &restore->problem)) ==
 	       QR_OK) {
-		error = take(restore, &item, bytes);
+		error = tool_restore_take(restore, &item, bytes);
 		if (error != QR_OK)
 			return error;
 	}
@@ -228,105 +218,6 @@ static enum qr_error take_all(struct restore *restore)
 	return QR_OK;
 }
 
-/* ---- from an archive ---- */
-
-/** A founder needs the log even if it has left, or it might found the log again. */
-static bool is_needed(const struct restore *restore, const struct copy *copy)
-{
-	qr_nodes founders = copy->begin.configuration.voters;
-
-	return copy->group == 0 || restore->options->log != NULL ||
-	       (founders == 0 && copy->group < TOOL_CREATED_FIRST) ||
-	       qr_nodes_has(founders | copy->members, restore->options->node);
-}
-
-/** Set the starting cut. The entries after it only show how transactions have ended. */
-static enum qr_error end_archived(struct restore *restore, struct copy *copy)
-{
-	const struct tool_planned *planned = tool_plan_find(&restore->plan, copy->group);
-	const struct archive_row *row = &planned->row;
-	struct dp_cut_log *log = restore->whole.log;
-
-	if (!copy->restored.has_first_trim && !restore->plan.is_copy)
-		copy->restored.kept = qr_earlier(row->kept, copy->begin.start.offset);
-	if (planned->kept.index != 0) /* one entry stays */
-		log->floor = MAX(log->floor, copy->begin.start.before + 1);
-	log->last = MAX(planned->kept.index, log->floor);
-	log->last_ns = log->copied_ns = row->confirmed_ns;
-	log->is_complete = planned->is_closed;
-	if (restore->options->log != NULL && log->last == 0) {
-		return store_problem_set(&restore->problem, QR_CONFIG,
-					 "the archive has nothing of %s/%u: choose another time",
-					 row->name, row->partition);
-	}
-	copy->is_discarded = log->last == 0 || !is_needed(restore, copy);
-	if (copy->is_discarded && restore->directory != NULL)
-		store_directory_discard_group(restore->directory, copy->group);
-	return QR_OK;
-}
-
-static enum qr_error take_archived(void *context, struct store_backup_item *item, uint8_t *bytes)
-{
-	struct restore *restore = context;
-	struct copy *copy = restore->copy;
-	enum qr_error error = take(restore, item, bytes);
-
-	if (error != QR_OK || copy == NULL)
-		return error;
-	copy->members |= tool_choice_members(item, bytes);
-	return item->kind == STORE_BACKUP_END ? end_archived(restore, copy) : QR_OK;
-}
-
-static enum qr_error take_archive(struct restore *restore, const char *folder)
-{
-	struct store_backup_item header = {.kind = STORE_BACKUP_HEADER};
-	struct tool_plan *plan = &restore->plan;
-	enum qr_error error;
-
-	*plan = (struct tool_plan){restore->options, folder, take_archived, restore,
-				   .problem = &restore->problem};
-	restore->input.name = "the archive";
-	error = tool_plan_choose(plan);
-	header.header = (struct store_backup_header){plan->point.cluster, .time_ns = plan->time_ns};
-	restore->input.parser.cluster = plan->point.cluster;
-	if (error == QR_OK)
-		error = take(restore, &header, NULL);
-	plan->is_copy = restore->options->log != NULL || restore->cluster != plan->point.cluster;
-	return error == QR_OK ? tool_replay(plan) : error;
-}
-
-static enum qr_error cut_archived(struct restore *restore, struct copy *copy,
-				  const struct dp_cut_log *log)
-{
-	const struct tool_planned *planned = tool_plan_find(&restore->plan, copy->group);
-	uint64_t digest = planned->kept.chain + log->last;
-
-	/* A partition that began after the time is only in some points. */
-	if (log->last == 0)
-		return QR_OK;
-	restore->mark += digest;
-	restore->fingerprint ^= qr_crc32c(copy->group + copy->restored.renumbered,
-					  (const uint8_t *)&digest, sizeof(digest));
-	(void)printf("group %u: %s/%u, offsets %llu to %llu%s\n", copy->group, planned->row.name,
-		     planned->row.partition, (unsigned long long)copy->begin.start.offset,
-		     (unsigned long long)planned->kept.offset,
-		     copy->is_discarded && restore->options->node != 0 ? ", not on this node" : "");
-	if (restore->directory == NULL && planned->row.kept < copy->begin.start.offset) {
-		(void)printf("group %u: its earlier records stay in the archive; only 'quorate "
-			     "archive verify' checks them\n",
-			     copy->group);
-	}
-	if (log->cut.cause != DP_CUT_NONE)
-		tool_whole_print_cut(log, &(struct store_backup_end){.last = planned->kept}, NULL);
-	if (log->last > planned->kept.index) {
-		(void)printf("group %u: ENDS LATER: it was trimmed before it was archived\n",
-			     copy->group);
-	}
-	if (restore->directory == NULL || copy->is_discarded || log->last == copy->end.last.index)
-		return QR_OK;
-	return wrote(restore, copy, tool_restored_cut(&copy->restored, log->last, &copy->end));
-}
-
 /* ---- the ends of the logs ---- */
 
 /** Tell the cut what the backups say about their ends. The order of the files must not matter. */
@@ -348,12 +239,15 @@ static void describe_ends(struct restore *restore)
 	if (earliest_ns != 0 && latest_ns - earliest_ns <= TOOL_RECENT_NS && restore->count > 1)
 		whole->cut.until_ns = earliest_ns;
 	for (uint32_t c = 0; c < restore->count; c++) {
-		const struct copy *copy = &restore->copies[c];
+		struct copy *copy = &restore->copies[c];
 		const struct tool_chosen *chosen = copy->chosen;
 		struct dp_cut_log *log = &whole->logs[c];
 
 		log->floor = MAX(log->floor, copy->begin.start.before + 1); /* one entry stays */
 		log->copied_ns = copied_ns;
+		copy->is_deleted |= chosen != NULL && chosen->is_deleted;
+		log->is_witness = copy->is_discarded =
+			copy->is_deleted && !restore->options->group_given;
 		log->is_complete =
 			chosen != NULL && chosen->nodes != 0 &&
 			qr_configuration_has_quorum(&chosen->configuration, chosen->nodes);
@@ -365,10 +259,16 @@ static enum qr_error cut_group(struct restore *restore, struct copy *copy,
 			       const struct dp_cut_log *log)
 {
 	const struct store_backup_end end = copy->end;
-	enum qr_error error = QR_OK;
+	enum qr_error error;
 
 	if (restore->options->archive != NULL)
-		return cut_archived(restore, copy, log);
+		return tool_archived_cut(restore, copy, log);
+	if (copy->is_discarded) {
+		(void)printf("group %u: its log was deleted during the backup\n", copy->group);
+		if (restore->directory != NULL)
+			store_directory_discard_group(restore->directory, copy->group);
+		return QR_OK;
+	}
 	if (copy->chosen != NULL && end.last.index < copy->chosen->settled)
 		return contradict(restore, copy);
 	tool_backup_print(stdout, &copy->begin, &end);
@@ -376,8 +276,9 @@ static enum qr_error cut_group(struct restore *restore, struct copy *copy,
 		(void)printf("group %u: from %s\n", copy->group,
 			     restore->options->operands[copy->backup]);
 	}
-	if (log->cut.cause == DP_CUT_NONE)
-		return QR_OK;
+	error = tool_losses_note_offloaded(restore, copy);
+	if (error != QR_OK || log->cut.cause == DP_CUT_NONE)
+		return error;
 	if (restore->directory != NULL)
 		error = tool_restored_cut(&copy->restored, log->last, &copy->end);
 	if (error == QR_OK)
@@ -391,13 +292,9 @@ static enum qr_error end_group(struct restore *restore, struct copy *copy,
 	struct tool_restored *restored = &copy->restored;
 	enum qr_error error = tool_restored_end(restored, &copy->end);
 
-	if ((restored->lacks_offloaded && restore->options->archive == NULL) ||
-	    restored->kept < copy->begin.start.offset) {
-		(void)printf("group %u: the records before offset %llu %s\n", copy->group,
-			     (unsigned long long)copy->begin.start.offset,
-			     restored->lacks_offloaded ? "ARE MISSING: only a restore from the "
-							 "archive brings them to another cluster"
-						       : "stay in the archive");
+	if (restored->kept < copy->begin.start.offset) {
+		(void)printf("group %u: the records before offset %llu stay in the archive\n",
+			     copy->group, (unsigned long long)copy->begin.start.offset);
 	}
 	if (restore->options->archive != NULL)
 		return wrote(restore, copy, error);
@@ -409,31 +306,58 @@ static enum qr_error end_group(struct restore *restore, struct copy *copy,
 	return wrote(restore, copy, error);
 }
 
-/** Read the backups, cut the logs, and finish their files. @param folder  for a temporary file. */
-static enum qr_error run(struct restore *restore, const char *folder)
+/** Write all entries of the source, and find where the logs end. */
+static enum qr_error read_source(struct restore *restore, const char *folder)
 {
 	struct tool_whole *whole = &restore->whole;
-	bool is_archive = restore->options->archive != NULL;
-	enum qr_error error;
+	enum qr_error error = QR_OK;
 
 	tool_whole_init(whole, restore->options, folder);
-	error = is_archive ? take_archive(restore, folder) : take_all(restore);
-	if (error == QR_OK && !is_archive)
+	if (restore->options->archive != NULL) {
+		error = tool_archived_read(restore, folder);
+	} else if (restore->directory == NULL || (error = tool_restore_clear(restore)) == QR_OK) {
+		error = take_all(restore);
 		describe_ends(restore);
+	}
 	if (error == QR_OK)
 		tool_whole_solve(whole);
+	if (error == QR_OK && whole->cut.is_settled)
+		error = tool_archived_settle(restore);
 	tool_whole_fini(whole);
-	for (uint32_t c = 0; error == QR_OK && c < restore->count; c++)
-		error = cut_group(restore, &restore->copies[c], &whole->logs[c]);
-	if (error == QR_OK && is_archive)
-		tool_plan_print(&restore->plan);
+	return error;
+}
+
+/** Read the source, cut the logs, and finish their files. @param folder  for a temporary file. */
+static enum qr_error run(struct restore *restore, const char *folder)
+{
+	const struct dp_cut *cut = &restore->whole.cut;
+	enum qr_error error = read_source(restore, folder);
+	struct store_problem problem;
+
+	restore->can_continue =
+		error != QR_OK && restore->directory != NULL &&
+		tool_unfinished_may_continue(&restore->unfinished, restore->directory, error);
+	if (restore->directory != NULL && !restore->can_continue &&
+	    tool_unfinished_end(&restore->unfinished, restore->directory, &problem) != QR_OK &&
+	    error == QR_OK) {
+		restore->problem = problem;
+		error = QR_IO;
+	}
+	for (uint32_t c = 0; error == QR_OK && c < restore->count; c++) {
+		error = cut_group(restore, &restore->copies[c],
+				  dp_cut_find_log(cut, restore->copies[c].group));
+	}
+	if (error == QR_OK && restore->options->archive != NULL)
+		restore->missing_logs = tool_plan_print(&restore->plan);
 	if (error == QR_OK)
-		error = tool_whole_judge(whole, &restore->problem);
-	for (uint32_t c = 0; c < restore->count; c++) {
-		if (error == QR_OK && restore->directory != NULL &&
-		    !restore->copies[c].is_discarded)
-			error = end_group(restore, &restore->copies[c], &whole->logs[c]);
-		tool_restored_fini(&restore->copies[c].restored);
+		error = tool_whole_judge(&restore->whole, &restore->problem);
+	if (error == QR_OK)
+		error = tool_losses_judge(restore);
+	for (struct copy *copy = restore->copies; copy != restore->copies + restore->count;
+	     copy++) {
+		if (error == QR_OK && restore->directory != NULL && !copy->is_discarded)
+			error = end_group(restore, copy, dp_cut_find_log(cut, copy->group));
+		tool_restored_fini(&copy->restored);
 	}
 	(void)fflush(stdout); /* a refusal follows its causes */
 	return error;
@@ -447,8 +371,10 @@ static int check(struct restore *restore)
 		tool_complain(restore->problem.text);
 		return TOOL_FAILED;
 	}
-	(void)printf("sound: %u groups of cluster %016llx\n", restore->count,
-		     (unsigned long long)restore->input.parser.cluster);
+	(void)printf("%s: %u groups of cluster %016llx\n",
+		     restore->lacking_groups + restore->missing_logs != 0 ? "INCOMPLETE" : "sound",
+		     restore->count, (unsigned long long)restore->input.parser.cluster);
+	tool_losses_print(restore);
 	return TOOL_OK;
 }
 
@@ -478,13 +404,6 @@ static enum qr_error fill(struct restore *restore, struct store_directory *direc
 	error = run(restore, path);
 	restore->directory = NULL;
 	identity.cluster = restore->cluster;
-	if (error == QR_OK && restore->count == 0) {
-		(void)snprintf(restore->problem.text, sizeof(restore->problem.text),
-			       "the backup has no log of node %u: restore it for one that has, or "
-			       "back up another node",
-			       identity.node);
-		error = QR_CONFIG;
-	}
 	if (error == QR_OK)
 		error = write_mark(restore, directory->fd);
 	if (error == QR_OK)
@@ -506,11 +425,11 @@ static int restore_into(struct restore *restore, const char *path)
 {
 	bool was_there = access(path, F_OK) == 0;
 	struct store_directory directory;
-	enum qr_error error = store_directory_create(path, &directory, &restore->problem);
+	enum qr_error error = tool_unfinished_take(path, &directory, &restore->problem);
 
 	if (error == QR_OK) {
 		error = fill(restore, &directory, path);
-		if (error != QR_OK) {
+		if (error != QR_OK && !restore->can_continue) {
 			(void)unlinkat(directory.fd, MARK_NAME, 0);
 			store_directory_discard(&directory);
 			if (!was_there)
@@ -574,9 +493,8 @@ static const char *find_misuse(const struct tool_options *options)
 	if (options->log == NULL && options->first_group != 0)
 		return "--first-group needs --log";
 	if (options->archive == NULL) {
-		return options->at_ns != 0 || options->timeline != NULL || options->log != NULL ||
-				       options->incomplete
-			       ? "--at, --timeline, --incomplete and --log need --archive"
+		return options->at_ns != 0 || options->timeline != NULL || options->log != NULL
+			       ? "--at, --timeline and --log need --archive, and no backup"
 			       : NULL;
 	}
 	if (options->operand_count < directories || options->operand_count > 1)
@@ -590,10 +508,37 @@ static const char *find_misuse(const struct tool_options *options)
 		       : "--log needs --members: the nodes that get the log, including this one";
 }
 
-int tool_restore(const struct tool_options *options)
+/**
+ * With backups, the archive of a check only has their offloaded records. Its key then need not be
+ * that of the backups. Returns the options for the restore's source.
+ */
+static const struct tool_options *split_options(struct restore *restore,
+						const struct tool_options *options)
+{
+	static struct tool_options for_backups;
+	struct stat status = {0};
+	uint32_t magic = 0;
+	int fd;
+
+	if (!options->check || options->archive == NULL || options->operand_count == 0 ||
+	    (stat(options->operands[0], &status) == 0 ? S_ISDIR(status.st_mode)
+						      : options->node != 0))
+		return options; /* a dry run may name the directory that the restore will create */
+	restore->offloaded.options = for_backups = *options;
+	for_backups.archive = for_backups.timeline = NULL;
+	fd = S_ISREG(status.st_mode) ? open(options->operands[0], O_RDONLY | O_CLOEXEC) : -1;
+	if (pread(fd, &magic, sizeof(magic), 0) == sizeof(magic) && le32toh(magic) != ARCHIVE_MAGIC)
+		for_backups.keys.count = 0;
+	(void)close(fd);
+	return &for_backups;
+}
+
+int tool_restore(const struct tool_options *given)
 {
 	static struct restore restore;
+	const struct tool_options *options = split_options(&restore, given);
 	const char *misuse = find_misuse(options);
+	int status;
 
 	restore.options = options;
 	restore.backup_count = options->operand_count - (options->check ? 0 : 1);
@@ -603,6 +548,11 @@ int tool_restore(const struct tool_options *options)
 	}
 	if (!choose(&restore))
 		return TOOL_FAILED;
-	return options->check ? check(&restore)
-			      : restore_into(&restore, options->operands[restore.backup_count]);
+	status = options->check ? check(&restore)
+				: restore_into(&restore, options->operands[restore.backup_count]);
+	if (restore.can_continue && restore.unfinished.is_cleared) {
+		(void)fprintf(stderr, "quorate-log: to continue, repeat the command with --at %s\n",
+			      tool_time_text(restore.plan.time_ns).text);
+	}
+	return status;
 }

@@ -22,6 +22,12 @@ struct tool_restored {
 	uint64_t cluster; /* that it is to belong to: what carries another one is written anew */
 	const struct tool_decree *decree; /* what follows the end of the backup; NULL: nothing */
 	qr_group renumbered;		  /* the group's new number; 0: it keeps its own */
+	/* A trim that offloads up to this entry, or further, loses its effect. */
+	qr_index first_voided;
+	bool is_resumable; /* a pause makes the names of its files durable too */
+	/* The caller sets these before tool_restored_end: */
+	qr_offset kept;	      /* the log's first record; those before `group.start` are offloaded */
+	struct qr_span added; /* of struct tool_added: entries that follow the log's end */
 
 	int folder; /* -1: the group is paused */
 	struct store_backup_group group;
@@ -30,9 +36,6 @@ struct tool_restored {
 	int unsynced; /* the segment before it, whose bytes are on their way; -1 */
 	int frames;   /* the segment's file of frames; -1: it is not open */
 	qr_block packed_end;
-	qr_offset kept;	      /* the log's first record; those before `group.start` are offloaded */
-	bool lacks_offloaded; /* it has another identity now, and so no archive */
-	bool has_first_trim;  /* the entry that named that start has come */
 	uint64_t chain;
 	enum store_format format; /* the highest of its entries and snapshots */
 	struct store_snapshot snapshots[STORE_SNAPSHOTS];

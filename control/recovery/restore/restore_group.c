@@ -9,7 +9,8 @@
  * piece, and a segment is synced when the next one has been written, so that the disk stays busy.
  *
  * For another cluster or group the entries' headers are rewritten, and with them the chain: header
- * and digest of each, the bases of the snapshots, the settled prefix. Payloads and positions stay.
+ * and digest of each, the bases of the snapshots, the settled prefix. Positions stay, and so do all
+ * payloads but those of trims that offload.
  *
  * Where a log ends is known only after the whole input, which may be a pipe. So all entries are
  * written, and those beyond the cut are taken back before the slots are written.
@@ -22,6 +23,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/configuration.h"
+#include "consensus/base/crc.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -233,6 +235,8 @@ enum qr_error tool_restored_pause(struct tool_restored *restored)
 		failed = sync_and_close(&restored->frames);
 	if (failed == 0)
 		failed = sync_and_close(&restored->segment.fd);
+	if (failed == 0 && restored->is_resumable)
+		failed = sync_and_close(&restored->folder);
 	close_files(restored);
 	return failed == 0 ? QR_OK : told(restored, "segments", failed);
 }
@@ -260,8 +264,6 @@ enum qr_error tool_restored_group(struct tool_restored *restored,
 	restored->segment_blocks = group->geometry.segment_blocks;
 	restored->chain = group->before.chain;
 	restored->snapshot_count = 0;
-	restored->kept = group->start.offset;
-	restored->has_first_trim = false;
 	restored->format = group->is_packed ? STORE_FORMAT_PACKED : STORE_FORMAT_FIRST;
 	restored->packed_end = 0;
 	run.size_bytes = 0;
@@ -297,33 +299,36 @@ enum qr_error tool_restored_snapshot(struct tool_restored *restored,
 			  (struct qr_span){bytes, store_snapshot_file_bytes(snapshot)});
 }
 
-/** The header anew; what is summed beside it stays. */
-static void adopt_entry(struct tool_restored *restored, const struct store_entry *entry,
-			uint8_t *bytes)
+/**
+ * Replicas ignore a trim that offloads to another cluster's archive. Otherwise they would delete
+ * the restored records again, although the archive may have lost them since.
+ */
+static bool void_offload(const struct tool_restored *restored, struct store_entry *entry,
+			 uint8_t *bytes)
 {
-	struct store_entry adopted = *entry;
+	uint8_t *payload = bytes + STORE_ENTRY_HEADER_BYTES;
+	struct store_start start;
 
-	adopted.cluster = restored->cluster;
-	adopted.group = restored->group.group;
-	adopted.chain = restored->chain;
-	store_entry_encode(bytes, &adopted);
+	if (entry->kind != QR_ENTRY_TRIM || entry->payload_bytes != STORE_OFFLOAD_BYTES ||
+	    store_trim_decode((struct qr_span){payload, STORE_TRIM_BYTES}, &start) != QR_OK ||
+	    start.before < restored->first_voided)
+		return false;
+	store_offload_encode(payload, &(struct store_offload){0});
+	entry->payload_crc = qr_crc32c(0, payload, entry->payload_bytes);
+	entry->payload_hash = store_entry_hash(entry, payload);
+	return true;
 }
 
-static void note_trim(struct tool_restored *restored, struct store_entry entry,
-		      const uint8_t *bytes)
+/** Give the entry the restored log's identity and chain. */
+static void adopt_entry(struct tool_restored *restored, struct store_entry entry, uint8_t *bytes)
 {
-	const struct qr_span payload = {bytes + STORE_ENTRY_HEADER_BYTES, entry.payload_bytes};
-	struct store_start start;
-	qr_offset kept;
-
-	if (store_offload_decode(&entry, payload, &start, &kept) != QR_OK ||
-	    start.before < restored->group.start.before)
+	if (!void_offload(restored, &entry, bytes) && entry.cluster == restored->cluster &&
+	    entry.group == restored->group.group && entry.chain == restored->chain)
 		return;
-	restored->has_first_trim = true;
-	restored->lacks_offloaded = kept < restored->kept && (entry.cluster != restored->cluster ||
-							      entry.group != restored->group.group);
-	if (!restored->lacks_offloaded)
-		restored->kept = qr_earlier(kept, restored->kept);
+	entry.cluster = restored->cluster;
+	entry.group = restored->group.group;
+	entry.chain = restored->chain;
+	store_entry_encode(bytes, &entry);
 }
 
 enum qr_error tool_restored_entry(struct tool_restored *restored, const struct store_entry *entry,
@@ -337,10 +342,7 @@ enum qr_error tool_restored_entry(struct tool_restored *restored, const struct s
 
 	if (error != QR_OK)
 		return error;
-	if (entry->kind == QR_ENTRY_TRIM && !restored->has_first_trim)
-		note_trim(restored, *entry, bytes);
-	if (entry->cluster != restored->cluster || entry->group != restored->group.group)
-		adopt_entry(restored, entry, bytes);
+	adopt_entry(restored, *entry, bytes);
 	restored->chain = store_entry_digest(bytes);
 	if (entry->format > restored->format)
 		restored->format = entry->format;
@@ -550,6 +552,8 @@ enum qr_error tool_restored_end(struct tool_restored *restored, const struct sto
 		store_directory_discard_group(restored->directory, end->group);
 		return QR_OK;
 	}
+	if (error == QR_OK)
+		error = tool_decree_write_added(restored, end->time_ns, &last);
 	if (error == QR_OK && restored->decree != NULL)
 		error = tool_decree_write(restored->decree, restored, end->time_ns, &last);
 	if (error == QR_OK && (failed = write_run(restored, false)) != 0)

@@ -73,29 +73,32 @@ static void *grow(void *context, size_t *size_bytes)
 void tool_whole_init(struct tool_whole *whole, const struct tool_options *options,
 		     const char *folder)
 {
+	bool is_archive = options->archive != NULL;
+	bool is_partial = options->log != NULL || options->group_given;
+
 	whole->options = options;
 	whole->folder = folder;
 	whole->fd = -1;
-	whole->cut = (struct dp_cut){.logs = whole->logs,
-				     .logs_max = TOOL_GROUPS_MAX,
-				     .grow = grow,
-				     .context = whole,
-				     .until_ns = DP_CUT_NEVER,
-				     .skew_ns = SKEW_NS};
+	whole->cut =
+		(struct dp_cut){.logs = whole->logs,
+				.logs_max = TOOL_GROUPS_MAX,
+				.grow = grow,
+				.context = whole,
+				.until_ns = DP_CUT_NEVER,
+				.skew_ns = SKEW_NS,
+				.is_settled = is_archive && is_partial,
+				.are_absent_deleted = is_archive,
+				.keeps_all = options->cut == TOOL_CUT_NONE || options->group_given};
 }
 
 /* ---- feeding ---- */
 
-static enum qr_error take_snapshot(struct tool_whole *whole, const struct store_snapshot *snapshot,
-				   const uint8_t *bytes)
+enum qr_error tool_whole_load_state(struct tool_whole *whole, const struct store_snapshot *snapshot,
+				    const uint8_t *bytes)
 {
-	const struct qr_span image = {bytes + STORE_SNAPSHOT_HEADER_BYTES, snapshot->state_bytes};
 	const struct dp_partition_limits limits = {SESSIONS_MAX, QR_CURSORS_MAX};
 	struct qr_arena arena;
-	enum qr_error error;
 
-	if (snapshot->base.index != whole->before || snapshot->format < STORE_FORMAT_CLOSABLE)
-		return QR_OK;
 	if (whole->state == NULL) {
 		qr_arena_init(&arena, NULL, 0);
 		(void)dp_partition_create(&arena, &arena, limits);
@@ -107,7 +110,21 @@ static enum qr_error take_snapshot(struct tool_whole *whole, const struct store_
 		whole->state = dp_partition_create(&whole->arena, &whole->arena, limits);
 	}
 	dp_partition_clear(whole->state);
-	error = dp_partition_restore(whole->state, &snapshot->base, image);
+	if (snapshot == NULL)
+		return QR_OK;
+	return dp_partition_restore(
+		whole->state, &snapshot->base,
+		(struct qr_span){bytes + STORE_SNAPSHOT_HEADER_BYTES, snapshot->state_bytes});
+}
+
+static enum qr_error take_snapshot(struct tool_whole *whole, const struct store_snapshot *snapshot,
+				   const uint8_t *bytes)
+{
+	enum qr_error error;
+
+	if (snapshot->base.index != whole->before || snapshot->format < STORE_FORMAT_CLOSABLE)
+		return QR_OK;
+	error = tool_whole_load_state(whole, snapshot, bytes);
 	return error == QR_OK ? dp_cut_add_snapshot(&whole->cut, whole->log, snapshot, whole->state)
 			      : error;
 }
@@ -123,13 +140,17 @@ enum qr_error tool_whole_take(struct tool_whole *whole, const struct store_backu
 		whole->log = item->group.continues ? dp_cut_find_log(cut, item->group.group)
 						   : dp_cut_add_log(cut, item->group.group,
 								    item->group.start.before);
-	} else if (whole->options->cut == TOOL_CUT_NONE || whole->options->group_given ||
-		   whole->options->log != NULL) {
+	} else if (cut->keeps_all && !cut->is_settled) {
 		return QR_OK;
 	} else if (item->kind == STORE_BACKUP_SNAPSHOT) {
 		error = take_snapshot(whole, &item->snapshot, bytes);
 	} else if (item->kind == STORE_BACKUP_ENTRY) {
-		error = dp_cut_add_entry(cut, whole->log, &item->entry,
+		struct store_entry entry = item->entry;
+
+		/* An archive's close entry bars the cut only if it precedes the restore's time. */
+		if (entry.kind == QR_ENTRY_CLOSE && whole->options->archive != NULL)
+			entry.kind = QR_ENTRY_NOOP;
+		error = dp_cut_add_entry(cut, whole->log, &entry,
 					 (struct qr_span){bytes + STORE_ENTRY_HEADER_BYTES,
 							  item->entry.payload_bytes});
 	}
@@ -224,6 +245,8 @@ enum qr_error tool_whole_judge(const struct tool_whole *whole, struct store_prob
 
 	for (const struct dp_cut_log *log = whole->logs; log != whole->logs + whole->cut.log_count;
 	     log++) {
+		if (log->is_witness)
+			continue;
 		print_tear(whole, log);
 		has[log->tear.cause] = true;
 		has[DP_CUT_ABSENT] |= print_absent(whole, log);
@@ -257,7 +280,7 @@ enum qr_error tool_whole_judge(const struct tool_whole *whole, struct store_prob
 			  "allow that with --cut=whole, or keep them and accept torn transactions "
 			  "with --cut=none";
 	}
-	if (refusal == NULL || options->cut == TOOL_CUT_PARTIAL)
+	if (refusal == NULL || options->cut == TOOL_CUT_PARTIAL || whole->cut.keeps_all)
 		return QR_OK;
 	return store_problem_set(ret_problem, QR_CONFLICT, "%s", refusal);
 }

@@ -35,6 +35,10 @@ void tool_whole_fini(struct tool_whole *whole);
 QR_MUST_USE enum qr_error tool_whole_take(struct tool_whole *whole,
 					  const struct store_backup_item *item,
 					  const uint8_t *bytes, struct store_problem *ret_problem);
+/** Set `state` to that of the snapshot, or to an empty one if that is NULL. */
+QR_MUST_USE enum qr_error tool_whole_load_state(struct tool_whole *whole,
+						const struct store_snapshot *snapshot,
+						const uint8_t *bytes);
 /** Set each log's `last`. */
 void tool_whole_solve(struct tool_whole *whole);
 /** Print what the cut leaves out of a log. @param kept  its new end; NULL: that is not known. */

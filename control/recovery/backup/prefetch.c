@@ -1,9 +1,7 @@
 /* A ring of downloads; see prefetch.h. Each belongs to its own thread until that is joined. */
-#include "control/recovery/restore/prefetch.h"
+#include "control/recovery/backup/prefetch.h"
 
-#include "control/recovery/backup/backup.h"
-
-#define PROGRESS_NS (5 * TOOL_NS_PER_S)
+#include "control/recovery/backup/progress.h"
 
 static void *run_download(void *context)
 {
@@ -33,7 +31,6 @@ struct tool_download *tool_prefetch_get(struct tool_prefetch *prefetch, size_t p
 {
 	const struct archive_object *objects = (void *)prefetch->objects.data;
 	size_t count = tool_prefetch_count(prefetch);
-	uint64_t now_ns = tool_wall_ns();
 
 	if (position < prefetch->next || position > prefetch->started)
 		prefetch->started = position;
@@ -48,14 +45,7 @@ struct tool_download *tool_prefetch_get(struct tool_prefetch *prefetch, size_t p
 		if (!download->has_thread)
 			(void)run_download(download);
 	}
-	if (now_ns - prefetch->progress_ns >= PROGRESS_NS) {
-		if (prefetch->progress_ns != 0) {
-			(void)fprintf(stderr, "read %zu of %zu %s, %llu MiB\n", position, count,
-				      prefetch->label,
-				      (unsigned long long)prefetch->read_bytes >> 20);
-		}
-		prefetch->progress_ns = now_ns;
-	}
+	tool_progress(prefetch->label, position, count, prefetch->read_bytes);
 	prefetch->read_bytes += objects[position].size_bytes;
 	return await(prefetch, position);
 }
@@ -65,4 +55,5 @@ void tool_prefetch_fini(struct tool_prefetch *prefetch)
 	for (size_t d = 0; d < TOOL_DOWNLOADS; d++)
 		archive_buffer_fini(&await(prefetch, d)->bytes);
 	archive_buffer_fini(&prefetch->objects);
+	tool_progress_clear();
 }

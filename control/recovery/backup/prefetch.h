@@ -1,6 +1,6 @@
 /* Downloads a list of objects ahead of their reader. */
-#ifndef CTL_RECOVERY_RESTORE_PREFETCH_H
-#define CTL_RECOVERY_RESTORE_PREFETCH_H
+#ifndef CTL_RECOVERY_BACKUP_PREFETCH_H
+#define CTL_RECOVERY_BACKUP_PREFETCH_H
 
 #include "control/recovery/archive/catalog.h"
 
@@ -28,7 +28,6 @@ struct tool_prefetch {
 	size_t next; /* the position after the one that was returned last */
 	size_t started;
 	uint64_t read_bytes;
-	uint64_t progress_ns;
 	struct tool_download downloads[TOOL_DOWNLOADS];
 };
 

@@ -1,0 +1,80 @@
+/* Finds `log.create` and `log.delete` (docs/formats/control.md); see events.h. Owns nothing. */
+#include "control/recovery/restore/events.h"
+
+#include "consensus/seal/alias.h"
+#include "consensus/wire/client.h"
+#include "control/recovery/archive/catalog.h"
+
+#include <jansson.h>
+#include <stdio.h>
+
+#define TYPE_PREFIX "\"log."
+
+static void add_record(struct archive_buffer *events, const struct store_entry *entry,
+		       struct qr_span text)
+{
+	struct tool_event event = {entry->index, .time_ns = entry->time_ns};
+	const char *type;
+	const char *name;
+	json_t *record;
+
+	if (memmem(text.data, text.size_bytes, TYPE_PREFIX, strlen(TYPE_PREFIX)) == NULL)
+		return;
+	record = json_loadb((const char *)text.data, text.size_bytes, 0, NULL);
+	if (json_unpack(record, "{s:s, s:{s:s}}", "type", &type, "args", "name", &name) == 0) {
+		event.is_deletion = strcmp(type, "log.delete") == 0;
+		(void)snprintf(event.name, sizeof(event.name), "%s", SEAL_LOG_NAME(name));
+		if (event.is_deletion || strcmp(type, "log.create") == 0)
+			archive_buffer_add(events, &event, sizeof(event));
+	}
+	json_decref(record);
+}
+
+void tool_events_add(struct archive_buffer *events, const struct store_entry *entry,
+		     struct qr_span payload)
+{
+	struct qr_reader chunks = qr_reader_over(payload.data, payload.size_bytes);
+	struct store_chunk chunk;
+	struct qr_span body;
+
+	while (entry->kind == QR_ENTRY_DATA && store_chunk_next(&chunks, &chunk, &body) == QR_OK) {
+		struct qr_reader records = qr_reader_over(body.data, body.size_bytes);
+
+		while (chunk.kind == WIRE_CHUNK_RECORDS && !records.failed &&
+		       qr_reader_left(&records) != 0) {
+			struct qr_span text = {.size_bytes = qr_read_u32(&records)};
+
+			text.data = qr_read_bytes(&records, text.size_bytes);
+			if (!records.failed)
+				add_record(events, entry, text);
+		}
+	}
+}
+
+/* A deletion before the row's last confirmation was that of an earlier log with the same name. */
+bool tool_events_delete(const struct archive_buffer *events, qr_index last,
+			const struct archive_row *row)
+{
+	if (row->deleted_ns == 0)
+		return false;
+	TOOL_EACH (const struct tool_event, event, *events) {
+		if (event->is_deletion && event->index <= last &&
+		    event->time_ns >= row->confirmed_ns && strcmp(event->name, row->name) == 0)
+			return true;
+	}
+	return false;
+}
+
+bool tool_event_ends_live_log(const struct archive_buffer *events, qr_index last,
+			      const struct tool_event *event)
+{
+	bool is_live = false;
+
+	if (!event->is_deletion || event->index <= last)
+		return false;
+	for (const struct tool_event *earlier = (void *)events->data; earlier != event; earlier++) {
+		if (strcmp(earlier->name, event->name) == 0)
+			is_live = !earlier->is_deletion && (is_live || earlier->index <= last);
+	}
+	return is_live;
+}

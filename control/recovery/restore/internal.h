@@ -1,0 +1,83 @@
+/* The state of one restore, which restore.c shares with archived.c and losses.c. */
+#ifndef CTL_RECOVERY_RESTORE_INTERNAL_H
+#define CTL_RECOVERY_RESTORE_INTERNAL_H
+
+#include "control/recovery/backup/kept.h"
+#include "control/recovery/backup/offloaded.h"
+#include "control/recovery/restore/decree.h"
+#include "control/recovery/restore/settle.h"
+#include "control/recovery/restore/unfinished.h"
+
+/** One group, as far as the input has brought it. */
+struct copy {
+	qr_group group;
+	uint32_t backup;		  /* the one that it comes from */
+	const struct tool_chosen *chosen; /* what all backups know of it; NULL: there is one */
+	struct store_backup_group begin;
+	struct store_backup_end end; /* with the blocks of all rounds */
+	struct tool_restored restored;
+	struct tool_kept kept;
+	struct tool_settlement settlement;
+	qr_nodes members;  /* from an archive: all that its restored part names */
+	bool is_discarded; /* this node needs no files of it */
+	bool is_deleted;   /* during a backup */
+};
+
+struct restore {
+	const struct tool_options *options;
+	uint32_t backup_count;			 /* the first operands */
+	uint32_t backup;			 /* the one that is being read */
+	uint64_t begun_ns[TOOL_DIRECTORIES_MAX]; /* from each backup's header */
+	uint64_t point_ns[TOOL_DIRECTORIES_MAX]; /* from its trailer */
+	struct tool_input input;
+	struct tool_plan plan;
+	struct tool_unfinished unfinished;
+	bool can_continue;		   /* after its failure, so the directory stays */
+	struct tool_offloaded offloaded;   /* for the check of backups; without an archive: none */
+	bool is_copy;			   /* the restored logs cannot read the source's archive */
+	uint32_t missing_logs;		   /* of which the archive has nothing */
+	uint32_t lacking_groups;	   /* whose offloaded records the backups lack */
+	struct store_directory *directory; /* NULL: nothing is written */
+	uint64_t cluster;		   /* that the directory will belong to */
+	bool chooses;			   /* `choice` is made */
+	struct tool_choice choice;
+	struct tool_decree decree;
+	struct tool_whole whole;
+	struct copy copies[TOOL_GROUPS_MAX]; /* ascending */
+	uint32_t count;
+	struct copy *copy;	 /* the one under way; NULL: the group is not wanted */
+	unsigned long long mark; /* a longer fingerprint, for the file `restored` */
+	uint32_t fingerprint;	 /* of where the logs end: the same on all nodes that are alike */
+	struct store_problem problem;
+};
+
+/* ---- restore.c ---- */
+
+/** Insert a group's copy, and fill in all that does not depend on its items. */
+void tool_restore_add_copy(struct restore *restore, uint32_t at, const struct copy *like);
+/** Take the source's next item. */
+QR_MUST_USE enum qr_error tool_restore_take(struct restore *restore, struct store_backup_item *item,
+					    uint8_t *bytes);
+
+/* ---- archived.c ---- */
+
+/** Remove what an interrupted restore has left, except for the copies that were loaded. */
+QR_MUST_USE enum qr_error tool_restore_clear(struct restore *restore);
+/** Write all planned logs, and feed them to the cut. @param folder  for a temporary file. */
+QR_MUST_USE enum qr_error tool_archived_read(struct restore *restore, const char *folder);
+/** Find the entries that end the transactions of a single log or group. */
+QR_MUST_USE enum qr_error tool_archived_settle(struct restore *restore);
+/** Print the copy's extent, and take back what the cut leaves out. */
+QR_MUST_USE enum qr_error tool_archived_cut(struct restore *restore, struct copy *copy,
+					    const struct dp_cut_log *log);
+
+/* ---- losses.c ---- */
+
+/** Decide where a backup's log begins for its readers, and say what the backup lacks of it. */
+QR_MUST_USE enum qr_error tool_losses_note_offloaded(struct restore *restore, struct copy *copy);
+/** Errors: QR_CONFLICT  records would be missing, and the operator has not accepted that. */
+QR_MUST_USE enum qr_error tool_losses_judge(struct restore *restore);
+/** The summary of a dry run. */
+void tool_losses_print(const struct restore *restore);
+
+#endif
