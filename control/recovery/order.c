@@ -2,6 +2,7 @@
 #include "control/recovery/upload/round.h"
 
 #include "consensus/base/log_settings.h"
+#include "control/recovery/backup/access.h"
 #include "control/recovery/serve/serve.h"
 #include "dataplane/keys/keys.h"
 
@@ -153,6 +154,7 @@ int tool_archive_round(const struct tool_options *options)
 	dp_keys_hide();
 	(void)setpriority(PRIO_PROCESS, 0, NICENESS);
 	order = json_loadf(stdin, 0, NULL);
+	tool_access_save(order);
 	if (!read_order(order, round)) {
 		(void)refuse_order(&round->problem);
 	} else if (open_bucket(order, &round->timeline.bucket, &round->problem) == QR_OK) {

@@ -119,6 +119,7 @@ json_t *ctl_archive_run(const struct dp_config *config, const struct ctl_archive
 	pid_t child = -1;
 
 	add_credentials(config, job->input);
+	ctl_json_set(job->input, "cluster_key_file", ctl_json_string(config->security_key));
 	if (path != NULL && input != NULL && json_dumpf(job->input, input, JSON_COMPACT) == 0 &&
 	    fflush(input) == 0 && lseek(fileno(input), 0, SEEK_SET) == 0 &&
 	    pipe2(ends, O_CLOEXEC) == 0)
