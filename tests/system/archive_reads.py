@@ -159,11 +159,29 @@ def backup(site):
   """A cluster that is restored from a backup finds its offloaded records too"""
   file = f"{site.nodes.directory}/backup"
   site.nodes.wait_converged(LOG)
-  check("offloaded" in site.nodes.quorate_log("backup", site.nodes.data(1), "-o", file), "the backup does not say what it lacks")
+  check("offloaded" in site.nodes.quorate_log("backup", site.nodes.data(1), "--local-only", "-o", file), "the backup does not say what it lacks")
   rebuild(site.nodes, site.daemons, file)
   site.daemons.start()
   site.archive.wait_restorable()
   expect_all(site)
+
+
+def overtaken(site):
+  """A backup has all records, also if the node offloads its own ones during the download"""
+  while len(site.values) < 3000:
+    push_out(site)
+  count, file = len(site.values), f"{site.nodes.directory}/backup"
+  with site.nodes.popen("backup", site.nodes.data(1), stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as process:
+    data = process.stdout.read(4096)
+    push_out(site)
+    push_out(site)
+    rest, said = process.communicate(timeout=120)
+  equal(process.returncode, 0, said.decode())
+  equal((data + rest).count(site.values[0][:100]), 1, "the copies of the first record")
+  with open(file, "wb") as backup_file:
+    backup_file.write(data + rest)
+  check("sound" in site.nodes.quorate_log("restore", "--check", file), "the backup is not sound")
+  check(site.values[count - 1][:100] in rest, "the backup lacks the node's own records")
 
 
 def deleted(site):
@@ -228,4 +246,4 @@ def outage(site):
 
 
 if __name__ == "__main__":
-  tap.run([offloading, faults, reading, restores, backup, deleted, trimming, compacted, outage], running)
+  tap.run([offloading, faults, reading, restores, backup, overtaken, deleted, trimming, compacted, outage], running)

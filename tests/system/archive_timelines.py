@@ -124,7 +124,7 @@ def trial(site):
     timeline = copy.archive.status()["timeline"]
     check("may still be in use" in tool(site, "retire", "--timeline", site.first, status=1), "a live timeline can be retired")
     expect_stall_protected(site)
-    site.nodes.quorate_log("backup", site.nodes.data(1), "-o", f"{site.nodes.directory}/backup")
+    site.nodes.quorate_log("backup", site.nodes.data(1), "--local-only", "-o", f"{site.nodes.directory}/backup")
     site.archive.enable("--window", "1s", interval="300ms")
     site.untrimmed = list(site.values)
     copy.daemons.stop(1)
