@@ -36,10 +36,12 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 *backup* _DIR_...
 	Write the entries that the first directory proves committed to standard output. The node may be running; the backup then lacks about the newest second,
 	or more if the node lags. One line per group reports the age of its newest entry. Further directories are replicas, which supply what is damaged in the first.
+	Offloaded records come from the node's archive, or from *--archive*.
 
 *restore* _FILE_... _DIR_
 	Create a data directory from a backup; *-* is standard input. With several backups, each log comes from the one that holds most of it.
 	*Restore the same backup for every node before you start any.* A node with an empty directory does not vote until a leader has filled it.
+	Progress goes to standard error. After an interruption, repeat the command.
 
 *restore --archive* _URL_ _DIR_
 	The same from an archive (_/usr/share/doc/quorate/operations/archive-restore.md_).
@@ -61,11 +63,23 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 *--credentials*=_FILE_, *--timeline*=_ID_
 	The credentials of the archive's bucket, instead of those in the environment; the only timeline to use.
 
-*--at*=_TIME_, *--incomplete*, *--dry-run*
-	With *--archive*: restore this time instead of the newest; accept partitions that end earlier; write nothing.
+*--archive*=_URL_
+	The archive to restore. For *backup*, and for *restore --check* _FILE_: the archive that has the offloaded records.
+
+*--at*=_TIME_
+	With *--archive*: restore this time instead of the newest.
+
+*--incomplete*
+	*restore*: accept partitions that end before the time, or that lack offloaded records.
+
+*--copy*
+	*restore*: bring offloaded records to the disks, so that the restored nodes never read the source's archive. *--cluster* and *--log* imply it.
+
+*--local-only*
+	*backup*: leave out offloaded records.
 
 *--log*=_NAME_, *--first-group*=_N_
-	With *--archive*: restore one log for the *--members* of a running cluster, under new group numbers.
+	With *--archive*: restore one log for the *--members* of a running cluster, under new group numbers from _N_ on, which is at most 4000000000.
 
 *--group*=_N_
 	Work on this group only. *dump* requires it.
@@ -99,8 +113,8 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 	*restore* cuts the ends of the logs so that every transaction is whole, and stops if that is impossible or loses much. *whole* allows any loss,
 	*partial* accepts the transactions that stay torn, and *none* keeps every entry.
 
-*--check*
-	*restore*: check the backup and list its contents, but write nothing.
+*--check*, *--dry-run*
+	*restore*: check the source, list its contents and what a restore would lose, but write nothing.
 
 *-?*, *--help*; *--usage*
 	List the commands. After a command, print its arguments and options.

@@ -3,15 +3,21 @@
 
 import contextlib
 import glob
+import os
+import pathlib
 import re
 import shutil
 import time
 
 import archiving
+import buckets
 import tap
+import transacting
 from cluster import new_key, wait_for, wait_for_data
-from restoring import BANK, connect, read, rebuild, restore, source, transfer
+from restoring import BANK, connect, fingerprint, pad, read, rebuild, restore, source, transfer
 from tap import check, equal
+
+os.environ.update(AWS_ACCESS_KEY_ID=buckets.KEY_ID, AWS_SECRET_ACCESS_KEY=buckets.SECRET)
 
 
 def wait_readable(nodes, log):
@@ -37,7 +43,9 @@ def before_mistakes():
     nodes.write_keys(new_key(), path=f"{archive.key_file}.other")
     for status, text, *options in ((1, "no timeline covers", "--at=1h"), (1, "no timeline covers", "--at", "2200-01-01"), (2, "is not a time", "--at", "noon"),
                                    (1, "wrong archive key", "--archive-key", f"{archive.key_file}.other"), (1, "no such timeline", "--timeline", "x"),
-                                   (1, "no such log", "--log", "x"), (2, "needs --log", "--members", "1"), (0, "debits/0, offsets 0 to 20")):
+                                   (1, "no such log", "--log", "x"), (2, "needs --log", "--members", "1"),
+                                   (2, "to 4000000000", "--log", "credits", "--first-group", "4000000001"),
+                                   (0, "what was written after"), (0, "debits/0, offsets 0 to 20")):
       said = nodes.quorate_log("restore", "--dry-run", *source(archive), *options, status=status)
       check(text in said, said)
     again = re.search("every node: (.*)", rebuild(nodes, daemons, *source(archive, moment)))[1].split()
@@ -93,4 +101,126 @@ def one_log():
     nodes.quorate_log("archive", "verify", archive.url, "--archive-key", archive.key_file)
 
 
-tap.run([before_mistakes, one_log])
+def rescue(nodes, archive, time_ns, name):
+  """Bring the log `credits` back under another name."""
+  folder, group = f"{nodes.directory}/{name}", nodes.group("credits")["group"] + 1000 * len(name)
+  said = nodes.quorate_log("restore", *source(archive), f"--at=@{time_ns // 10**9}.{time_ns % 10**9:09}", "--log", "credits", "--first-group", str(group),
+                           "--members", "1", folder, "--node", "1")
+  for path in glob.glob(f"{folder}/group-*"):
+    shutil.move(path, nodes.data(1))
+  nodes.quorate("log", "create", name, "--first-group", str(group), "--partitions", "2", "--nodes", "1")
+  wait_readable(nodes, name)
+  return said
+
+
+def under_way(nodes, archive):
+  """Transactions that were under way, and whose homes lie in another log, end as they did in the source."""
+  nodes.quorate("append", "credits", "--partition", "0", input=b"1\n")
+  with connect(nodes) as client, client.transactor() as transactor, client.consumer("credits", group="copier", commit="explicit", lease=2) as member:
+    wait_for(member.poll, 60, "the input")
+    with transactor.transaction() as transaction:
+      transaction.send("debits", "2")
+      transaction.consume(member)
+      for partition in range(2):
+        transaction.send("credits", "2", partition=partition)
+    consumed_ns = max(record.append_time_ns for record in client.consumer("credits"))
+  with transacting.connect(nodes) as reader, transacting.connect(nodes) as dead:
+    transactor = transacting.Transactor(dead)
+    transacting.Transactor(dead).stream("9", "debits", "credits")
+    transactor.commit("3", "debits", ("credits", 1))
+    transactor.leave_prepared(reader, "4", "debits", ("credits", 1))
+    prepared_ns = time.time_ns()
+    archive.wait_restorable()
+    said = rescue(nodes, archive, consumed_ns, "early")
+    check("1 commit" in said, said)
+    equal(read(nodes, "early"), [1, 2, 2], "the records")
+    equal(nodes.quorate("read", "early", "--consumer-group", "copier").stdout, b"2\n2\n", "the group's records")
+    said = rescue(nodes, archive, prepared_ns, "latest")
+    check("1 abort" in said, said)
+    equal(read(nodes, "latest"), [1, 2, 2, 3, 4], "the records")
+    equal({log for _, log, *_ in reader.undecided()} - set(BANK), set(), "the restored logs with undecided parts")
+
+
+def interrupted(nodes, archive):
+  """A restore that the bucket has failed keeps its finished partitions, and continues."""
+  moment, folder = archive.wait_restorable(), f"{nodes.directory}/continued"
+  with buckets.Server() as server:
+    for path in pathlib.Path(archive.directory).glob("*/*/**/*-*-*"):
+      server.objects[f"prefix/{path.relative_to(archive.directory)}"] = path.read_bytes()
+    command = ("restore", "--archive", server.url(), *source(archive, moment)[2:], "--node", "1")
+    at_once = fingerprint(nodes.quorate_log(*command, f"{folder}-at-once"))
+    server.faults, server.fault = [None] * (sum(server.requests.values()) - 1), buckets.EXPIRED
+    check("to continue" in nodes.quorate_log(*command, folder, status=1), "the failure does not say how to continue")
+    nodes.quorate_log(*command, folder, status=1)
+    server.fault = None
+    said = nodes.quorate_log(*command, folder)
+  check("continuing after 1 finished" in said, said)
+  equal(fingerprint(said), at_once, "the fingerprint")
+  nodes.quorate_log("diff", folder, f"{folder}-at-once")
+  equal(sorted(os.listdir(folder)), sorted(os.listdir(f"{folder}-at-once")), "the directory")
+
+
+def offloaded(nodes, daemons, archive):
+  """A backup has its offloaded records, or else it is never called sound, and no copy drops them silently."""
+  whole, local, end = f"{nodes.directory}/whole", f"{nodes.directory}/local", nodes.end("long")
+  nodes.quorate("log", "trim", "long", "--before", "100", "--yes")
+  archive.wait_restorable()
+  daemons.close()
+  nodes.stop()
+  check("lacks the offloaded" in nodes.quorate_log("backup", nodes.data(1), "--local-only", "-o", local), "the backup does not say what it lacks")
+  nodes.quorate_log("backup", nodes.data(1), "-o", whole)
+  check("needs the archive" in nodes.quorate_log("restore", "--check", local, status=1), "the check does not name the archive")
+  check("sound" in nodes.quorate_log("restore", "--check", local, *source(archive)), "the archive does not complete the backup")
+  for option in "--copy", "--cluster=other":
+    check("--incomplete" in nodes.quorate_log("restore", local, f"{local}.copy", "--node", "1", option, status=1), "no way out is named")
+  nodes.quorate_log("restore", *source(archive), "--copy", f"{local}.copy", "--node", "1")
+  for path in glob.glob(f"{archive.directory}/*/*/logs/*/*"):
+    os.unlink(path)
+  nodes.quorate_log("restore", "--check", local, *source(archive), status=1)
+  check("--local-only" in nodes.quorate_log("backup", nodes.data(1), "-o", whole, status=1), "no way out is named")
+  for origin in whole, f"{local}.copy":
+    if origin == whole:
+      restore(nodes, whole)
+    else:
+      shutil.rmtree(nodes.data(1))
+      os.rename(origin, nodes.data(1))
+    # Without its newer snapshots, the node applies all trims again.
+    folder = max(glob.glob(f"{nodes.data(1)}/group-*"), key=lambda path: len(os.listdir(path)))
+    for path in glob.glob(f"{folder}/snapshot-[1-9]*"):
+      os.truncate(path, 0)
+    nodes.start()
+    daemons.start()
+    wait_for(lambda: nodes.quorate("read", "long", "--last", "1", check=False).returncode == 0, 60, "the log serves")
+    equal(len(nodes.quorate("read", "long", "--timeout", "20").stdout.split()), end - 100, "the records")
+    daemons.close()
+    nodes.stop()
+
+
+def deleted_in_outage(nodes, archive):
+  """A time is refused if a log existed then, and was deleted before its first upload."""
+  archive.enable(interval="1h")
+  nodes.quorate("log", "create", "brief")
+  moment = time.time()
+  nodes.quorate("log", "delete", "brief", "--yes")
+  archive.enable(interval="100ms")
+  later = archive.wait_restorable()
+  said = nodes.quorate_log("restore", "--dry-run", *source(archive, moment), status=1)
+  check("brief: INCOMPLETE" in said, said)
+  check("sound" not in nodes.quorate_log("restore", "--dry-run", *source(archive, moment), "--incomplete"), "the restore is called sound")
+  check("brief: INCOMPLETE" in nodes.quorate_log("archive", "verify", *source(archive)[1:]), "verify does not name the log")
+  check("INCOMPLETE" not in nodes.quorate_log("restore", "--dry-run", *source(archive, later)), "a later time is incomplete")
+
+
+def nothing_silent():
+  """Restores settle transactions, continue after a failure, and never lose a log or offloaded records silently"""
+  with archiving.running({"storage": {"snapshot": "2M"}}, nodes=1, logs=("debits", "long:local_bytes=1M")) as (nodes, daemons, archive):
+    nodes.quorate("log", "create", "credits", "--partitions", "2")
+    archive.enable(interval="100ms")
+    wait_for(lambda: pad(nodes, "long", 2) or time.sleep(0.3) or archive.status().get("offloaded_records", 0) > 150, 120, "records are offloaded")
+    interrupted(nodes, archive)
+    under_way(nodes, archive)
+    deleted_in_outage(nodes, archive)
+    offloaded(nodes, daemons, archive)
+
+
+tap.run([before_mistakes, one_log, nothing_silent])

@@ -113,6 +113,36 @@ def slow_pipe():
     equal(nodes.end("short"), end, "the end of the log with retention")
 
 
+def deleted_meanwhile():
+  """The home of transactions is deleted after the backup has read it, and the other logs keep all of them"""
+  def transfer_through_doomed(numbers):
+    with connect(nodes) as client, client.transactor() as transactor:
+      for number in numbers:
+        with transactor.transaction() as transaction:
+          for log in ("doomed", *BANK):
+            transaction.send(log, str(number))
+
+  with tap.small_cluster(CONTROLLED, nodes=1, logs=BANK) as nodes, Daemons(nodes) as daemons:
+    nodes.start()
+    daemons.start()
+    for log in ("doomed", "ballast"):
+      nodes.quorate("log", "create", log)
+    transfer_through_doomed(range(5))
+    pad(nodes, "ballast", 24)
+    with nodes.popen("backup", nodes.data(1), stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as backup:
+      data = backup.stdout.read(4096)
+      transfer_through_doomed(range(5, 10))
+      nodes.quorate("log", "delete", "doomed", "--yes")
+      rest, said = backup.communicate(timeout=120)
+    equal(backup.returncode, 0, said.decode())
+    daemons.close()
+    nodes.stop()
+    wipe(nodes, 1)
+    said = nodes.quorate("restore", "-", nodes.data(1), "--node", "1", input=data + rest).stdout
+    check(b"was deleted during the backup" in said, said)
+    equal(start(nodes), [list(range(10))] * 2, "the bank")
+
+
 # ---- backups of single groups, which end far apart and have the format of earlier releases ----
 
 def back_up(nodes, group, *options):
@@ -225,4 +255,4 @@ def inside_a_frame():
 
 
 tap.keep_mounts_private()
-tap.run([one_node, several_nodes, slow_pipe, before_snapshots, beyond_a_trim, lost_majority, full_disk, inside_a_frame])
+tap.run([one_node, several_nodes, slow_pipe, deleted_meanwhile, before_snapshots, beyond_a_trim, lost_majority, full_disk, inside_a_frame])

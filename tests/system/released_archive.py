@@ -153,6 +153,8 @@ def a_backup_is_restored(nodes):
   """The encrypted backup becomes directories that this build serves"""
   backup = str(fixture(nodes, "backup.qb"))
   check("is encrypted" in nodes.quorate_log("restore", "--check", backup, status=1), "the backup was read without its key")
+  check("needs the archive" in nodes.quorate_log("restore", "--check", backup, *archive_key(nodes), status=1), "its offloaded records are not missed")
+  nodes.quorate_log("restore", "--check", backup, "--archive", str(fixture(nodes, "archive")), *archive_key(nodes))
   check_restore(nodes, backup)
 
 

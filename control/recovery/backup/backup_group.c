@@ -115,7 +115,7 @@ static enum qr_error begin(struct tool_backup *backup, const struct tool_source 
 
 /* ---- offloaded records ---- */
 
-/** Follow the trims after a snapshot. Returns the log's first record, at most the node's first. */
+/** Begin with what the newest snapshot says, and follow the trims after the prefix `from`. */
 static struct tool_kept scan_trims(const struct tool_backup *backup, const struct tool_source *like,
 				   const struct tool_snapshot *newest,
 				   const struct store_prefix *from)
@@ -134,7 +134,7 @@ static struct tool_kept scan_trims(const struct tool_backup *backup, const struc
 		while (tool_source_next(&source, &entry, &bytes) == QR_OK) {
 			uint8_t start[STORE_TRIM_BYTES];
 
-			/* The trim that the slots name is committed, even if nothing else says so. */
+			/* The trim that the slots name is committed in any case. */
 			store_trim_encode(start, &kept.start);
 			if (entry.index <= source.commit ||
 			    (entry.payload_bytes >= sizeof(start) &&

@@ -75,6 +75,8 @@ QR_MUST_USE enum qr_error tool_archived_cut(struct restore *restore, struct copy
 
 /** Decide where a backup's log begins for its readers, and say what the backup lacks of it. */
 QR_MUST_USE enum qr_error tool_losses_note_offloaded(struct restore *restore, struct copy *copy);
+/** True if the source lacks records of its own time. */
+bool tool_losses_is_incomplete(const struct restore *restore);
 /** Errors: QR_CONFLICT  records would be missing, and the operator has not accepted that. */
 QR_MUST_USE enum qr_error tool_losses_judge(struct restore *restore);
 /** The summary of a dry run. */

@@ -36,6 +36,30 @@ enum qr_error tool_losses_note_offloaded(struct restore *restore, struct copy *c
 	return error;
 }
 
+/** True if the cut has shortened a log because the archive lacks the end of another one. */
+static bool is_cut_for_incomplete(const struct restore *restore)
+{
+	const struct dp_cut *cut = &restore->whole.cut;
+
+	for (const struct dp_cut_log *log = cut->logs; log != cut->logs + cut->log_count; log++) {
+		const struct tool_planned *other = tool_plan_find(&restore->plan, log->cut.other);
+
+		if (log->cut.cause != DP_CUT_NONE && other != NULL && !cut->is_settled &&
+		    tool_plan_is_incomplete(&restore->plan, other))
+			return true;
+	}
+	return false;
+}
+
+bool tool_losses_is_incomplete(const struct restore *restore)
+{
+	bool is_incomplete = restore->lacking_groups + restore->missing_logs != 0;
+
+	TOOL_EACH (const struct tool_planned, log, restore->plan.logs)
+		is_incomplete |= tool_plan_is_incomplete(&restore->plan, log);
+	return is_incomplete;
+}
+
 enum qr_error tool_losses_judge(struct restore *restore)
 {
 	const char *refusal = NULL;
@@ -43,6 +67,10 @@ enum qr_error tool_losses_judge(struct restore *restore)
 	if (restore->missing_logs != 0) {
 		refusal = "the archive lacks a log of that time: choose a time before its creation "
 			  "or after its deletion, or accept the loss with --incomplete";
+	} else if (is_cut_for_incomplete(restore)) {
+		refusal = "the archive lacks the end of a deleted log, so other logs would lose "
+			  "records too: choose a time after its deletion, or accept that with "
+			  "--incomplete";
 	} else if (restore->lacking_groups != 0 && restore->is_copy) {
 		refusal =
 			"a copy cannot read offloaded records from the archive: restore without "

@@ -267,8 +267,9 @@ uint32_t tool_plan_print(const struct tool_plan *plan)
 							    : "its creation",
 				     row->deleted_ns != 0 ? ", up to its deletion" : "");
 		}
-		if (log->kept.index > log->bounds.by_stamps.index) {
-			(void)printf("%s/%u: may end later, by %s, because a clock was ahead\n",
+		if (log->kept.index > log->bounds.by_stamps.index &&
+		    log->bounds.most_ns > plan->time_ns) {
+			(void)printf("%s/%u: may end later, up to %s, because a clock was ahead\n",
 				     row->name, row->partition,
 				     tool_time_text(log->bounds.most_ns).text);
 		}
@@ -291,6 +292,29 @@ uint32_t tool_plan_print(const struct tool_plan *plan)
 
 /* ---- quorate archive verify ---- */
 
+/** Print the logs that were deleted before their last upload. Nothing can repair those times. */
+static void print_hasty_deletions(struct tool_plan *plan)
+{
+	TOOL_EACH (const struct tool_event, event, plan->events) {
+		bool is_lacking = event->time_ns > plan->time_ns &&
+				  tool_event_ends_live_log(&plan->events, event->index - 1, event);
+
+		TOOL_EACH (const struct tool_planned, log, plan->logs) {
+			is_lacking =
+				is_lacking && (log->closed == 0 ||
+					       log->row.deleted_ns + TOOL_LAG_NS < event->time_ns ||
+					       strcmp(log->row.name, event->name) != 0);
+		}
+		if (is_lacking) {
+			(void)printf(
+				"%s: INCOMPLETE before %s: the log was deleted before its last "
+				"upload\n",
+				event->name, tool_time_text(event->time_ns).text);
+		}
+		plan->has_hasty_deletion |= is_lacking;
+	}
+}
+
 static enum qr_error verify_history(struct tool_plan *plan, const struct tool_history *history)
 {
 	enum qr_error error;
@@ -306,7 +330,12 @@ static enum qr_error verify_history(struct tool_plan *plan, const struct tool_hi
 		TOOL_EACH (const struct archive_base, base, log->bases)
 			log->row.base = *base;
 	}
-	return error == QR_OK ? tool_replay(plan) : error;
+	plan->events.size_bytes = 0;
+	if (error == QR_OK)
+		error = tool_replay(plan);
+	if (error == QR_OK && !plan->options->group_given)
+		print_hasty_deletions(plan);
+	return error;
 }
 
 int tool_archive_verify(const struct tool_options *options)
@@ -342,7 +371,8 @@ int tool_archive_verify(const struct tool_options *options)
 			"the archive has no such log or group: see the list above");
 	}
 	if (error == QR_OK && plan.faults == 0 && is_restorable) {
-		(void)printf("sound: the archive has every entry of those times\n");
+		(void)printf("sound: the archive has every entry of those times%s\n",
+			     plan.has_hasty_deletion ? ", except as noted" : "");
 		return TOOL_OK;
 	}
 	tool_complain(error != QR_OK   ? problem.text

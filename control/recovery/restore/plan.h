@@ -52,11 +52,12 @@ struct tool_plan {
 	struct archive_buffer events; /* of struct tool_event, from the control log */
 	qr_group first_group;	      /* with --log: the new number of partition 0 */
 	struct tool_prefetch objects;
-	FILE *spool; /* a file without a name, for the entries of bundles */
-	bool is_copy; /* the restored logs do not read this archive, so they get their offloaded records */
+	FILE *spool;	  /* a file without a name, for the entries of bundles */
+	bool is_copy;	  /* the logs will not read this archive, so they get all their records */
 	bool has_bases;	  /* of all points */
 	bool has_bundles; /* the spool also has the entries that volumes should hold */
-	uint32_t faults;  /* damaged or missing objects; each was printed */
+	bool has_hasty_deletion; /* a verification has printed one */
+	uint32_t faults;	 /* damaged or missing objects; each was printed */
 };
 
 /** Choose the timeline, the time and the logs of a restore. */

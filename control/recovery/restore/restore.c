@@ -372,8 +372,8 @@ static int check(struct restore *restore)
 		return TOOL_FAILED;
 	}
 	(void)printf("%s: %u groups of cluster %016llx\n",
-		     restore->lacking_groups + restore->missing_logs != 0 ? "INCOMPLETE" : "sound",
-		     restore->count, (unsigned long long)restore->input.parser.cluster);
+		     tool_losses_is_incomplete(restore) ? "INCOMPLETE" : "sound", restore->count,
+		     (unsigned long long)restore->input.parser.cluster);
 	tool_losses_print(restore);
 	return TOOL_OK;
 }

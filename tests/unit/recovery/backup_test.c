@@ -216,6 +216,47 @@ static void a_directory_that_is_in_use_is_not_restored_over(void **state)
 	opens_with(2, 30);
 }
 
+static void an_unfinished_directory_is_restored_over(void **state)
+{
+	struct store_directory directory;
+	struct store_problem problem;
+	struct store_extent none;
+	char stray[PATH_MAX + 32];
+
+	(void)state;
+	logs_make_settled(0, 30, 30, 30);
+	back_up("group 3");
+	assert_int_equal(store_directory_create(logs_paths[1], &directory, &problem), QR_OK);
+	assert_int_equal(store_directory_group(&directory, OTHER_GROUP, &none, &problem), QR_OK);
+	assert_int_equal(LOGS_RUN("restore", file, logs_paths[1], "--node=1"), 1);
+	said("another restore is writing");
+	store_directory_close(&directory);
+	restore(1);
+	(void)snprintf(stray, sizeof(stray), "%s/group-%08x", logs_paths[1], OTHER_GROUP);
+	assert_false(is_there(stray));
+	/* A crash can leave this folder in a finished directory. */
+	(void)snprintf(stray, sizeof(stray), "%s/group-unfinished", logs_paths[1]);
+	assert_int_equal(mkdir(stray, 0700), 0);
+	assert_int_equal(LOGS_RUN("restore", file, logs_paths[1], "--node=1"), 1);
+	said("is not empty");
+	opens_with(1, 30);
+}
+
+static void a_backup_without_logs_gives_an_empty_node(void **state)
+{
+	struct store_directory directory;
+	struct store_problem problem;
+
+	(void)state;
+	assert_int_equal(store_directory_open(logs_paths[0], FILES_CLUSTER, FILES_NODE, false,
+					      &directory, &problem),
+			 QR_OK);
+	store_directory_close(&directory);
+	back_up("");
+	restore(1);
+	opens_with(1, 0);
+}
+
 static void damage_is_refused_unless_another_replica_has_it(void **state)
 {
 	(void)state;
@@ -677,6 +718,8 @@ int main(void)
 		TEST(a_backup_that_ends_too_soon_is_refused),
 		TEST(what_follows_a_backup_is_refused),
 		TEST(a_directory_that_is_in_use_is_not_restored_over),
+		TEST(an_unfinished_directory_is_restored_over),
+		TEST(a_backup_without_logs_gives_an_empty_node),
 		TEST(damage_is_refused_unless_another_replica_has_it),
 		TEST(a_lost_snapshot_of_the_beginning_is_told),
 		TEST(it_can_become_another_clusters),

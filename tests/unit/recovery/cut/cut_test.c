@@ -275,6 +275,32 @@ static void any_copies_give_whole_transactions(void **state)
 	assert_true(mended > SEEDS * TRIALS / 4);
 }
 
+static void try_some_logs(void **state, bool are_deleted)
+{
+	for (unsigned seed = 1; seed <= SEEDS / 3; seed++) {
+		(void)clear(state);
+		qr_prng_init(&prng, seed);
+		rig.has_empty_parts = seed % 4 == 0;
+		write_history(400);
+		for (unsigned trial = 0; trial < TRIALS; trial++) {
+			const char *failure = cut_rig_try_some(&rig, &prng, are_deleted);
+
+			if (failure != NULL)
+				fail_msg("seed %u, trial %u: %s", seed, trial, failure);
+		}
+	}
+}
+
+static void some_logs_alone_get_the_true_outcomes(void **state)
+{
+	try_some_logs(state, false);
+}
+
+static void deleted_logs_tear_nothing(void **state)
+{
+	try_some_logs(state, true);
+}
+
 static void damaged_payloads_break_nothing(void **state)
 {
 	for (unsigned seed = 1; seed <= 5 * SEEDS; seed++) {
@@ -382,6 +408,26 @@ static void an_absent_log_is_reported(void **state)
 	assert_int_equal(rig.logs[0].absent.other, 1);
 }
 
+static void a_saved_log_is_cut_like_a_fed_one(void **state)
+{
+	static struct dp_cut_log saved;
+	static uint8_t rows[1024];
+	struct qr_span span;
+
+	(void)state;
+	transfer(1, 2);
+	transfer(1, 2);
+	(void)cut_rig_feed(&rig, 1, 0, 6);
+	saved = *cut_rig_feed(&rig, 0, 0, rig.count);
+	span = dp_cut_save_rows(&rig.cut, &saved);
+	assert_in_range(span.size_bytes, 1, sizeof(rows));
+	span.data = memcpy(rows, span.data, span.size_bytes);
+	cut_rig_begin(&rig);
+	assert_int_equal(dp_cut_load_log(&rig.cut, &saved, span), QR_OK);
+	(void)cut_rig_feed(&rig, 1, 0, 6);
+	expect(4, DP_CUT_NONE);
+}
+
 static void a_closed_log_is_not_cut(void **state)
 {
 	(void)state;
@@ -457,6 +503,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(any_copies_give_whole_transactions, clear),
+		cmocka_unit_test_setup(some_logs_alone_get_the_true_outcomes, clear),
+		cmocka_unit_test_setup(deleted_logs_tear_nothing, clear),
+		cmocka_unit_test_setup(a_saved_log_is_cut_like_a_fed_one, clear),
 		cmocka_unit_test_setup(damaged_payloads_break_nothing, clear),
 		cmocka_unit_test_setup(the_horizon_limits_the_cut, clear),
 		cmocka_unit_test_setup(a_late_part_holds_back_its_successor_until_it_is_aborted,

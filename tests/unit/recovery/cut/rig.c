@@ -356,3 +356,77 @@ const char *cut_rig_try(struct cut_rig *rig, struct qr_prng *prng)
 	dp_cut_solve(&rig->cut);
 	return judge(rig, ends, safe, may_refuse);
 }
+
+/* ---- some of the logs ---- */
+
+/** Whether the part commits in the restored log. Resolvers get no vote from a deleted log. */
+static bool is_restored(const struct cut_rig *rig, const struct rig_part *part,
+			const uint32_t *ends)
+{
+	const struct dp_transaction_key key = {part->id.transactor, part->id.number, part->subject};
+
+	if (!rig->cut.is_settled || part->committed <= ends[part->group])
+		return will_commit(rig, part, ends);
+	return dp_cut_commits(&rig->cut, part->group, &key);
+}
+
+static const char *judge_some(const struct cut_rig *rig, uint64_t chosen, const uint32_t *ends,
+			      uint32_t moment)
+{
+	for (const struct rig_part *part = rig->parts; part != rig->parts + rig->part_count;
+	     part++) {
+		bool commits = (chosen >> part->group & 1) != 0 && is_restored(rig, part, ends);
+		bool is_due = part->committed != NEVER && part->subject != WIRE_RELAYED_SUBJECT;
+		const struct rig_part *other = part;
+
+		if ((chosen >> part->group & 1) == 0)
+			continue;
+		do {
+			other = &rig->parts[other->sibling];
+			is_due &= other->prepared <=
+				  ((chosen >> other->group & 1) != 0 ? ends[other->group] : moment);
+			if ((chosen >> other->group & 1) != 0 && commits &&
+			    (other->joined > ends[other->group] || !is_restored(rig, other, ends)))
+				return "a transaction is torn";
+		} while (other != part);
+		if (commits && part->committed == NEVER)
+			return "an aborted transaction commits";
+		if (rig->cut.is_settled && is_due && !commits)
+			return "a committed transaction is lost, although the prefixes have all of "
+			       "it";
+	}
+	return NULL;
+}
+
+const char *cut_rig_try_some(struct cut_rig *rig, struct qr_prng *prng, bool are_deleted)
+{
+	uint64_t chosen = 1 + qr_prng_below(prng, (UINT64_C(1) << rig->log_count) - 1);
+	uint32_t moment = (uint32_t)qr_prng_below(prng, rig->count + 1);
+	uint32_t spread = (rig->count - moment) >> qr_prng_below(prng, 8);
+	uint32_t copied = moment + (uint32_t)qr_prng_below(prng, spread + 1);
+	uint32_t ends[RIG_LOGS] = {0};
+	qr_group witness;
+
+	cut_rig_begin(rig);
+	rig->cut.is_settled = !are_deleted;
+	rig->cut.are_absent_deleted = true;
+	for (qr_group group = 0; group < rig->log_count; group++) {
+		struct dp_cut_log *log =
+			(chosen >> group & 1) != 0 ? cut_rig_feed(rig, group, 0, copied) : NULL;
+
+		for (uint32_t e = copied; log != NULL && e-- > moment;)
+			log->last -= rig->entries[e].header.group == group;
+	}
+	for (size_t position = 0;
+	     !are_deleted && dp_cut_next_witness(&rig->cut, &position, &witness);)
+		cut_rig_feed(rig, witness, 0, copied)->is_witness = true;
+	dp_cut_solve(&rig->cut);
+	for (uint32_t e = 0; e < copied; e++) {
+		const struct store_entry *entry = &rig->entries[e].header;
+
+		if ((chosen >> entry->group & 1) != 0 &&
+		    entry->index <= dp_cut_find_log(&rig->cut, entry->group)->last)
+			ends[entry->group] = e + 1;
+	}
+	return judge_some(rig, chosen, ends, moment);
+}

@@ -44,6 +44,11 @@ void cut_rig_begin(struct cut_rig *rig);
 struct dp_cut_log *cut_rig_feed(struct cut_rig *rig, qr_group group, uint32_t from, uint32_t to);
 /** Cut random copies. Returns the property that does not hold, or NULL. */
 const char *cut_rig_try(struct cut_rig *rig, struct qr_prng *prng);
+/**
+ * Restore a random set of logs to a random moment, with or without the others. Those others are
+ * witnesses, or else they were deleted. Returns the property that does not hold, or NULL.
+ */
+const char *cut_rig_try_some(struct cut_rig *rig, struct qr_prng *prng, bool are_deleted);
 void cut_rig_clear(struct cut_rig *rig);
 
 #endif
