@@ -69,6 +69,7 @@ fuzz_targets = {
     'rounds': 20000,
     'long': true,
   },
+  'log_events': {'deps': [ctl_recovery_dep], 'rounds': 10000},
   's3': {'deps': [ctl_recovery_dep], 'rounds': 30000},
   'sealed': {'deps': [qr_node_dep], 'sources': node_door, 'rounds': 3000},
   'sealed_stream': {

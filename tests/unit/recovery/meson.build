@@ -5,6 +5,7 @@ recovery_command_test = {'deps': [qr_store_io_dep], 'sources': store_files + fil
 
 unit_tests += {
   'recovery/backup': recovery_command_test,
+  'recovery/bounds': {'deps': [ctl_recovery_dep]},
   'recovery/choice': {'deps': [ctl_recovery_dep], 'sources': files('../storage/backup_sample.c')},
   'recovery/cut/cut': {'deps': [ctl_cut_dep], 'sources': cut_rig},
   'recovery/point': {'deps': [ctl_recovery_dep]},
