@@ -75,6 +75,9 @@ def random_times():
         work()
       archive.wait_restorable()
     nodes.quorate_log("archive", "verify", archive.url, "--archive-key", archive.key_file)
+    settled = [nodes.quorate_log("restore", "--dry-run", *source(archive, moment), "--log", log).count("under way")
+               for _, moment, _ in chance.choices(samples, k=20) for log in ("credits", "output")]
+    tap.diag(f"partitions with transactions under way, in restores of one log: {settled}")
     for acknowledged, moment, begun in chance.choices(samples, k=int(os.environ.get("QUORATE_RESTORES", 20))):
       site.kill_all()
       said = rebuild(nodes, daemons, *source(archive, moment))

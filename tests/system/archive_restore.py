@@ -101,10 +101,14 @@ def one_log():
     nodes.quorate_log("archive", "verify", archive.url, "--archive-key", archive.key_file)
 
 
+def at(time_ns):
+  return f"--at=@{time_ns // 10**9}.{time_ns % 10**9:09}"
+
+
 def rescue(nodes, archive, time_ns, name):
   """Bring the log `credits` back under another name."""
   folder, group = f"{nodes.directory}/{name}", nodes.group("credits")["group"] + 1000 * len(name)
-  said = nodes.quorate_log("restore", *source(archive), f"--at=@{time_ns // 10**9}.{time_ns % 10**9:09}", "--log", "credits", "--first-group", str(group),
+  said = nodes.quorate_log("restore", *source(archive), at(time_ns), "--log", "credits", "--first-group", str(group),
                            "--members", "1", folder, "--node", "1")
   for path in glob.glob(f"{folder}/group-*"):
     shutil.move(path, nodes.data(1))
@@ -134,6 +138,9 @@ def under_way(nodes, archive):
     said = rescue(nodes, archive, consumed_ns, "early")
     check("1 commit" in said, said)
     equal(read(nodes, "early"), [1, 2, 2], "the records")
+    groups = [str(nodes.group("credits")["group"] + partition) for partition in range(2)]
+    said = "".join(nodes.quorate_log("restore", "--dry-run", *source(archive), at(consumed_ns), "--group", group) for group in groups)
+    check("1 commit" in said, said)
     equal(nodes.quorate("read", "early", "--consumer-group", "copier").stdout, b"2\n2\n", "the group's records")
     said = rescue(nodes, archive, prepared_ns, "latest")
     check("1 abort" in said, said)

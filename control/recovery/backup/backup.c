@@ -330,8 +330,8 @@ static bool back_up_all(const struct tool_options *options, struct tool_output *
 	}
 	if (stream.passes == ROUNDS_MAX && stream.has_new_start) {
 		tool_complain("retention, compaction or deletions kept overtaking the backup: see "
-			      "with `quorate "
-			      "restore --check` whether its transactions can be made whole");
+			      "with `quorate restore --check` whether its transactions can be made "
+			      "whole");
 		stream.point_ns = 0;
 	}
 	write_trailer(output, identity->cluster);

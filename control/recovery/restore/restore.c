@@ -87,9 +87,10 @@ static enum qr_error begin_group(struct restore *restore, struct store_backup_gr
 		copy->end.blocks = 0;
 		copy->kept = tool_kept_begin(group);
 		/* A backup outlives the archive's window, so its own records never rely on that. */
-		copy->restored.first_voided = restore->is_copy		 ? 0
-					      : options->archive == NULL ? group->start.before + 1
-									 : UINT64_MAX;
+		copy->restored.first_voided =
+			options->archive == NULL ? group->start.before + 1 : UINT64_MAX;
+		if (restore->is_copy)
+			copy->restored.first_voided = 0;
 	}
 	restore->copy = copy;
 	return QR_OK;
