@@ -289,9 +289,10 @@ static enum qr_error write_beginning(struct tool_backup *backup, const struct to
 		header.given = false;
 		write_snapshot_bytes(backup, header, backup->offloaded->snapshot.data, kept);
 	}
-	for (uint32_t n = 0; n < count && error == QR_OK; n++)
+	for (uint32_t n = 0; n < count && error == QR_OK; n++) {
 		error = write_snapshot(backup, &source->replica, &files[n], kept,
 				       has_archived_snapshot);
+	}
 	return error;
 }
 

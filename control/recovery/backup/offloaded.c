@@ -123,9 +123,10 @@ static bool has_entry(const struct tool_history *history, const struct archive_o
 	if (archive_get(&history->timeline, volume, &plain, &ignored) != QR_OK)
 		plain.size_bytes = 0;
 	entries = archive_buffer_span(&plain);
-	for (const uint8_t *bytes; (bytes = store_next_unpadded(&entries, &entry)) != NULL;)
+	for (const uint8_t *bytes; (bytes = store_next_unpadded(&entries, &entry)) != NULL;) {
 		is_found |=
 			entry.index == before->index && store_entry_digest(bytes) == before->chain;
+	}
 	archive_buffer_fini(&plain);
 	return is_found;
 }

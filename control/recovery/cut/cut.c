@@ -74,7 +74,7 @@ static bool check_effects(struct pass *pass)
 	const struct dp_cut_transaction *transaction = &pass->transaction;
 	const struct dp_cut_row *home = transaction->home;
 	const struct dp_cut_row *lacking = transaction->first;
-	bool needs_marks = lacking->has_deleted_log &&
+	bool needs_marks = transaction->has_deleted_log &&
 			   (home == NULL || !is_kept(pass->cut, home, home->marked));
 
 	while (lacking != transaction->end &&

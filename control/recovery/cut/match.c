@@ -75,6 +75,7 @@ struct dp_cut_transaction dp_cut_transaction_at(const struct dp_cut *cut, struct
 		if (row->kind == DP_CUT_PART && row->effect_ns < found.commit_ns)
 			found.commit_ns = row->effect_ns;
 		found.is_relayed |= row->key.subject == WIRE_RELAYED_SUBJECT;
+		found.has_deleted_log |= row->has_deleted_log;
 	}
 	found.end = row;
 	return found;
@@ -195,7 +196,7 @@ static void match(struct dp_cut *cut, const struct dp_cut_transaction *transacti
 
 		is_marked |= row->marked != DP_CUT_NEVER;
 		has_deleted_log |= log != NULL ? log->is_witness : cut->are_absent_deleted;
-		if (row->kind == DP_CUT_OUTCOME)
+		if (row->kind == DP_CUT_OUTCOME && log != NULL)
 			log->outcome_transactor = row->key.transactor;
 		if (row != transaction->first && row[-1].group == row->group) {
 			row[-1].is_home |= row->is_home;
@@ -204,7 +205,7 @@ static void match(struct dp_cut *cut, const struct dp_cut_transaction *transacti
 		}
 		row->kind = (uint8_t)explain(cut, transaction, row);
 		is_aborted |= row->kind == DP_CUT_ABORTED;
-		if (is_logged)
+		if (is_logged && log != NULL)
 			log->later_transactor = row->key.transactor;
 	}
 	/* An aborted transaction constrains nothing: no prefixes can commit it. */

@@ -42,6 +42,7 @@ struct dp_cut_transaction {
 	struct dp_cut_row *home; /* NULL: it has no row */
 	uint64_t commit_ns;	 /* of its earliest effect; DP_CUT_NEVER: no copy has one */
 	bool is_relayed;
+	bool has_deleted_log;
 };
 
 /** Sort the rows, and leave one part for each log of each transaction that may have committed. */

@@ -32,7 +32,7 @@ static void save_copy(struct restore *restore, const struct copy *copy)
 		return;
 	archive_buffer_add(&record, &saved, sizeof(saved));
 	archive_buffer_add(&record, rows.data, rows.size_bytes);
-	tool_unfinished_add(&restore->unfinished, archive_buffer_span(&record));
+	tool_unfinished_add(&restore->unfinished, &record);
 	archive_buffer_fini(&record);
 }
 

@@ -112,9 +112,10 @@ void tool_losses_print(const struct restore *restore)
 		cut_entries += qr_later(last, log->last) - log->last;
 		torn += log->tear.cause != DP_CUT_NONE && !log->is_witness;
 		incomplete += planned != NULL && tool_plan_is_incomplete(plan, planned);
-		if (newest != NULL && newest->name[0] != '_')
+		if (newest != NULL && newest->name[0] != '_') {
 			later_records += qr_later(newest->end.offset, planned->kept.offset) -
 					 planned->kept.offset;
+		}
 	}
 	(void)printf("This restore would lose:\n  what was written after %s%s\n",
 		     restore->options->archive != NULL ? "" : "the backup, which began at ",

@@ -534,14 +534,14 @@ static const struct tool_options *split_options(struct restore *restore,
 	return &for_backups;
 }
 
-int tool_restore(const struct tool_options *given)
+int tool_restore(const struct tool_options *options)
 {
 	static struct restore restore;
-	const struct tool_options *options = split_options(&restore, given);
-	const char *misuse = find_misuse(options);
+	const char *misuse;
 	int status;
 
-	restore.options = options;
+	restore.options = options = split_options(&restore, options);
+	misuse = find_misuse(options);
 	restore.backup_count = options->operand_count - (options->check ? 0 : 1);
 	if (misuse != NULL) {
 		tool_complain(misuse);

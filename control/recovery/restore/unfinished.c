@@ -98,15 +98,12 @@ bool tool_unfinished_read(struct tool_unfinished *unfinished, struct archive_buf
 	return true;
 }
 
-void tool_unfinished_add(struct tool_unfinished *unfinished, struct qr_span record)
+void tool_unfinished_add(struct tool_unfinished *unfinished, const struct archive_buffer *record)
 {
-	uint64_t size_bytes = record.size_bytes;
-	uint32_t crc = qr_crc32c(unfinished->crc, record.data, record.size_bytes);
+	uint64_t size_bytes = record->size_bytes;
+	uint32_t crc = qr_crc32c(unfinished->crc, record->data, size_bytes);
 	const struct iovec parts[] = {
-		{&size_bytes, sizeof(size_bytes)},
-		{(void *)(uintptr_t)record.data,
-		 record.size_bytes}, /* NOLINT(performance-no-int-to-ptr): only read */
-		{&crc, sizeof(crc)}};
+		{&size_bytes, sizeof(size_bytes)}, {record->data, size_bytes}, {&crc, sizeof(crc)}};
 
 	if (!unfinished->is_open)
 		return;

@@ -30,7 +30,7 @@ void tool_unfinished_begin(struct tool_unfinished *unfinished,
 /** Replace the content of `record` by the next one. Returns false if there is none. */
 bool tool_unfinished_read(struct tool_unfinished *unfinished, struct archive_buffer *record);
 /** Add a record for files that are durable. After a failure, they are only downloaded again. */
-void tool_unfinished_add(struct tool_unfinished *unfinished, struct qr_span record);
+void tool_unfinished_add(struct tool_unfinished *unfinished, const struct archive_buffer *record);
 /** Remove the records that were not read, and the groups that `is_kept` does not name. */
 QR_MUST_USE enum qr_error tool_unfinished_clear(struct tool_unfinished *unfinished,
 						struct store_directory *directory,

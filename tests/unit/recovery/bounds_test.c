@@ -98,9 +98,10 @@ static qr_index choose(uint64_t time_ns, uint32_t last, bool *ret_is_named)
 	for (uint32_t p = last + 1; p-- != 0;)
 		tool_bounds_add_point(&bounds, history.listed_ns[p], &history.rows[p]);
 	tool_bounds_begin(&bounds, &(struct store_prefix){0});
-	for (qr_index e = 1; e <= history.rows[last].end.index; e++)
+	for (qr_index e = 1; e <= history.rows[last].end.index; e++) {
 		tool_bounds_add_entry(&bounds, &(struct store_prefix){.index = e},
 				      history.stamp_ns[e]);
+	}
 	*ret_is_named = tool_bounds_end(&bounds).index > bounds.by_stamps.index;
 	return tool_bounds_end(&bounds).index;
 }
@@ -161,7 +162,7 @@ static void a_confirmation_from_the_future_bounds_nothing(void **state)
 
 	(void)state;
 	for (uint32_t p = 0; p < 10; p++) {
-		history.listed_ns[p] = history.true_ns[p + 1] = BEGIN_NS + p * 10 * SECOND_NS;
+		history.listed_ns[p] = history.true_ns[p + 1] = BEGIN_NS + 10 * SECOND_NS * p;
 		history.stamp_ns[p + 1] = BEGIN_NS + 200 * SECOND_NS;
 		history.rows[p] = (struct archive_row){.end.index = p + 1,
 						       .confirmed_ns = BEGIN_NS + 240 * SECOND_NS};

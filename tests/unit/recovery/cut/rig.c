@@ -391,9 +391,10 @@ static const char *judge_some(const struct cut_rig *rig, uint64_t chosen, const 
 		} while (other != part);
 		if (commits && part->committed == NEVER)
 			return "an aborted transaction commits";
-		if (rig->cut.is_settled && is_due && !commits)
+		if (rig->cut.is_settled && is_due && !commits) {
 			return "a committed transaction is lost, although the prefixes have all of "
 			       "it";
+		}
 	}
 	return NULL;
 }
