@@ -195,6 +195,7 @@ static bool back_up(struct recovery *recovery, const struct ctl_exchange *exchan
 	if (!is_done) {
 		begin_command(recovery, "backup");
 		add_flag(recovery, "majority-lost", true);
+		add_flag(recovery, "local-only", true); /* The cluster keeps its archive. */
 		add_flag(recovery, "up-to-damage", recovery->choices->accepts_damage);
 		add_option(recovery, "archive-key", cluster_key(recovery));
 		add_option(recovery, "output", path);

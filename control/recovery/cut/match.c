@@ -75,6 +75,7 @@ struct dp_cut_transaction dp_cut_transaction_at(const struct dp_cut *cut, struct
 		if (row->kind == DP_CUT_PART && row->effect_ns < found.commit_ns)
 			found.commit_ns = row->effect_ns;
 		found.is_relayed |= row->key.subject == WIRE_RELAYED_SUBJECT;
+		found.has_deleted_log |= row->has_deleted_log;
 	}
 	found.end = row;
 	return found;
@@ -143,6 +144,8 @@ static enum dp_cut_kind explain(const struct dp_cut *cut,
 
 	if (row->kind == DP_CUT_ABORTED)
 		return DP_CUT_ABORTED;
+	if (log != NULL && log->is_witness)
+		return DP_CUT_UNUSED;
 	if (log == NULL && transaction->commit_ns < cut->until_ns) {
 		note_absent(cut, row->group, transaction);
 		return DP_CUT_UNUSED;
@@ -165,8 +168,25 @@ static enum dp_cut_kind explain(const struct dp_cut *cut,
 	return is_optional ? DP_CUT_UNUSED : DP_CUT_ABORTED;
 }
 
+/** A mark or an outcome proves a commit, and so do the PREPAREs of all parts. */
+static bool is_committed(const struct dp_cut_transaction *transaction)
+{
+	bool is_prepared = !transaction->is_relayed;
+
+	for (const struct dp_cut_row *row = transaction->first; row != transaction->end; row++) {
+		if (row->marked != DP_CUT_NEVER ||
+		    (row->kind == DP_CUT_OUTCOME && !transaction->is_relayed))
+			return true;
+		if (row == transaction->first || row[-1].group != row->group)
+			is_prepared &= row->kind == DP_CUT_PART && row->ready != DP_CUT_NEVER;
+	}
+	return is_prepared;
+}
+
 static void match(struct dp_cut *cut, const struct dp_cut_transaction *transaction)
 {
+	bool has_committed = is_committed(transaction);
+	bool has_deleted_log = false;
 	bool is_aborted = false;
 	bool is_marked = false;
 
@@ -175,7 +195,8 @@ static void match(struct dp_cut *cut, const struct dp_cut_transaction *transacti
 		bool is_logged = row->kind == DP_CUT_PART;
 
 		is_marked |= row->marked != DP_CUT_NEVER;
-		if (row->kind == DP_CUT_OUTCOME)
+		has_deleted_log |= log != NULL ? log->is_witness : cut->are_absent_deleted;
+		if (row->kind == DP_CUT_OUTCOME && log != NULL)
 			log->outcome_transactor = row->key.transactor;
 		if (row != transaction->first && row[-1].group == row->group) {
 			row[-1].is_home |= row->is_home;
@@ -184,7 +205,7 @@ static void match(struct dp_cut *cut, const struct dp_cut_transaction *transacti
 		}
 		row->kind = (uint8_t)explain(cut, transaction, row);
 		is_aborted |= row->kind == DP_CUT_ABORTED;
-		if (is_logged)
+		if (is_logged && log != NULL)
 			log->later_transactor = row->key.transactor;
 	}
 	/* An aborted transaction constrains nothing: no prefixes can commit it. */
@@ -192,6 +213,8 @@ static void match(struct dp_cut *cut, const struct dp_cut_transaction *transacti
 	for (struct dp_cut_row *row = transaction->first; row != transaction->end; row++) {
 		if (row->kind == DP_CUT_ABORTED || (is_aborted && !is_marked))
 			row->kind = DP_CUT_UNUSED;
+		row->is_committed = has_committed;
+		row->has_deleted_log = has_deleted_log && !cut->is_settled;
 	}
 }
 
