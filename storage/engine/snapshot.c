@@ -279,6 +279,17 @@ void store_snapshot_take(struct store_log *log, qr_index index, uint64_t time_ns
 	store_snapshot_lend(log, &taken, buffer);
 }
 
+bool store_snapshot_has_chain(const struct store_log *log, qr_index index, uint64_t chain)
+{
+	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
+		const struct store_snapshot *file = &log->snapshots.files[n];
+
+		if (file->serial != 0 && file->base.index == index && file->base.chain == chain)
+			return true;
+	}
+	return false;
+}
+
 uint64_t store_snapshot_time(const struct store_log *log, qr_index index)
 {
 	const struct store_snapshot *newest = store_snapshot_newest(log);

@@ -53,6 +53,8 @@ void store_snapshot_take(struct store_log *log, qr_index index, uint64_t time_ns
 bool store_snapshot_is_busy(const struct store_log *log);
 /** The append time of entry `index` if the newest snapshot ends there, and otherwise 0. */
 uint64_t store_snapshot_time(const struct store_log *log, qr_index index);
+/** True if a snapshot ends with the entry `index`, and that has this digest. */
+bool store_snapshot_has_chain(const struct store_log *log, qr_index index, uint64_t chain);
 
 /* ---- for a peer: give.c ---- */
 
