@@ -36,7 +36,10 @@ struct wire_members {
 		qr_nodes voters;
 		uint64_t timeline;
 	};
-	qr_nodes learners;
+	union {
+		qr_nodes learners;
+		uint64_t chain; /* MARK: the digest of the entry `known`; 0 from release 0.4.0 */
+	};
 };
 
 /*
