@@ -273,7 +273,8 @@ struct dp_group {
 	struct dp_cached_log cached;
 	struct dp_cleaning cleaning;
 	qr_index archived;			 /* the archive's mark, */
-	uint64_t archived_timeline;		 /* which counts only in this timeline */
+	uint64_t archived_timeline;		 /* which counts only in this timeline, */
+	qr_ns archived_until_ns;		 /* and until this time */
 	struct dp_peer_link links[DP_PEERS_MAX]; /* by the core's peer position */
 	struct qr_message held[DP_HELD_MAX];	 /* messages that wait for the disk */
 	uint32_t held_count;

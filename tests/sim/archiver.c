@@ -23,8 +23,8 @@ static void serve(struct sim_world *world, struct sim_node *node, qr_group numbe
 			sim_between(world, world->calm ? wanted : log->archived, log->count);
 	}
 	if (wanted != 0)
-		(void)!dp_archive_mark(node->core, group, SIM_TIMELINE, log->archived);
-	if (dp_archive_mark(node->core, group, SIM_TIMELINE + 1, log->count) == QR_OK)
+		(void)!dp_archive_mark(node->core, group, SIM_TIMELINE, log->archived, 0);
+	if (dp_archive_mark(node->core, group, SIM_TIMELINE + 1, log->count, 0) == QR_OK)
 		sim_fail(world, 42, "node %u takes a mark of another timeline", node->id);
 }
 

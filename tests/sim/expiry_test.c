@@ -1,6 +1,7 @@
 /* Expiry in quiet logs, and logs that begin inside a segment. */
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
+#include "storage/engine/internal.h"
 #include "tests/sim/attributes.h"
 #include "tests/sim/story.h"
 
@@ -367,10 +368,11 @@ static void an_uncommitted_entry_does_not_end_a_segment_for_a_snapshot(void **st
 }
 
 /** The archive is on, and uploads nothing. */
-static struct story *begin_unarchived(uint64_t seed)
+static struct story *begin_unarchived(uint64_t seed, qr_ns kept_ns)
 {
 	struct story *story = create(seed);
 
+	story->plan.retention_ns = kept_ns;
 	story->plan.geometry.segment_blocks = 128;
 	story->plan.snapshot_blocks = 128;
 	story->plan.archive_ns = STORY_SECOND;
@@ -380,17 +382,17 @@ static struct story *begin_unarchived(uint64_t seed)
 	return story;
 }
 
-static enum qr_error give_mark(struct story *story, qr_index mark)
+static enum qr_error give_mark(struct story *story, qr_index mark, uint64_t chain)
 {
 	qr_node leader = story_leader(story);
 
 	return dp_archive_mark(story->world.nodes[leader].core, story_group(story, leader),
-			       SIM_TIMELINE, mark);
+			       SIM_TIMELINE, mark, chain);
 }
 
 static void expired_records_are_hidden_but_stay_until_they_are_archived(void **state)
 {
-	struct story *story = begin_unarchived(71);
+	struct story *story = begin_unarchived(71, KEPT_NS);
 	struct sim_log *log = &story->world.oracle.logs[1];
 	qr_index mark;
 
@@ -402,14 +404,14 @@ static void expired_records_are_hidden_but_stay_until_they_are_archived(void **s
 	append(story, 100);
 	story_run(story, KEPT_NS + 3 * RECLAIM_NS);
 	assert_int_equal(log->cutoff, log->record_count);
-	assert_int_equal(give_mark(story, log->count + 1), QR_OUT_OF_RANGE);
-	assert_int_equal(give_mark(story, 0), QR_OK);
+	assert_int_equal(give_mark(story, log->count + 1, 0), QR_OUT_OF_RANGE);
+	assert_int_equal(give_mark(story, 0, 0), QR_OK);
 	story_run(story, STORY_MS);
 	assert_true(story_group(story, story_leader(story))->rests);
 	assert_int_equal(log->start.before, 0);
 
 	log->archived = mark;
-	assert_int_equal(give_mark(story, mark), QR_OK);
+	assert_int_equal(give_mark(story, mark, 0), QR_OK);
 	story_run(story, 3 * RECLAIM_NS);
 	assert_in_range(log->start.offset, 100, log->record_count - 100);
 
@@ -419,11 +421,39 @@ static void expired_records_are_hidden_but_stay_until_they_are_archived(void **s
 	story_end(story);
 }
 
+static void a_mark_needs_the_digest_of_this_history_and_expires(void **state)
+{
+	struct story *story = begin_unarchived(73, 3 * KEPT_NS);
+	struct sim_log *log = &story->world.oracle.logs[1];
+	const struct store_snapshot *snapshot;
+	const struct dp_group *group;
+	struct store_prefix last;
+
+	(void)state;
+	group = story_group(story, story_leader(story));
+	assert_true(store_log_prefix(group->log, log->count, &last));
+	assert_int_equal(give_mark(story, last.index, last.chain + 1), QR_STALE);
+	assert_int_equal(give_mark(story, last.index - 1, last.chain), QR_STALE);
+	assert_int_equal(give_mark(story, last.index, last.chain), QR_OK);
+	story_run(story, 3 * KEPT_NS + 3 * RECLAIM_NS);
+	assert_int_equal(log->cutoff, log->record_count);
+	assert_int_equal(log->start.before, 0);
+
+	group = story_group(story, story_leader(story));
+	snapshot = store_snapshot_newest(group->log);
+	log->archived = snapshot->base.index;
+	assert_int_equal(give_mark(story, log->archived, snapshot->base.chain + 1), QR_STALE);
+	assert_int_equal(give_mark(story, log->archived, snapshot->base.chain), QR_OK);
+	story_run(story, 3 * RECLAIM_NS);
+	assert_int_not_equal(log->start.before, 0);
+	story_end(story);
+}
+
 static void full_disks_wait_until_the_archive_returns_or_is_disabled(void **state)
 {
 	(void)state;
 	for (int returns = 0; returns <= 1; returns++) {
-		struct story *story = begin_unarchived(72);
+		struct story *story = begin_unarchived(72, KEPT_NS);
 
 		story_run(story, RECLAIM_NS);
 		story_fill_disks(story, sim_all_nodes(&story->world));
@@ -534,6 +564,7 @@ int main(void)
 		cmocka_unit_test(most_of_a_burst_returns_its_space),
 		cmocka_unit_test(an_uncommitted_entry_does_not_end_a_segment_for_a_snapshot),
 		cmocka_unit_test(expired_records_are_hidden_but_stay_until_they_are_archived),
+		cmocka_unit_test(a_mark_needs_the_digest_of_this_history_and_expires),
 		cmocka_unit_test(full_disks_wait_until_the_archive_returns_or_is_disabled),
 		cmocka_unit_test(a_new_replica_serves_offloaded_records_and_an_outage_skips_none),
 		cmocka_unit_test(offloaded_records_expire_on_time),

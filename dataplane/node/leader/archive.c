@@ -6,7 +6,8 @@
  * A leader that wants to trim further says so in its health. The uploader then archives those
  * entries, and a control daemon delivers the new mark. Other partitions cost nothing.
  *
- * Marks are not stored, so they also arrive on full disks. After a crash, the mark is 0.
+ * A mark says that the bucket was just seen to hold those entries, so it soon expires. Marks are
+ * not stored, so they also arrive on full disks. After a crash, the mark is 0.
  *
  * With a local retention, the leader also trims records that have not expired. Such a trim
  * *offloads* them: they remain part of the log, and replicas recall them (clients/recall.c).
@@ -14,8 +15,10 @@
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
+#include "storage/engine/snapshot.h"
 
 #define LATE_PART 100u /* Offloaded records may outlive the retention age by this fraction. */
+#define MARK_LIFE_NS ((qr_ns)60000 * QR_NS_PER_MS)
 #define ENTRIES_PER_TICK 256u
 #define RECALL_PAUSE_NS ((qr_ns)8 * QR_NS_PER_MS)
 
@@ -23,7 +26,10 @@ static qr_index mark_of(const struct dp_core *core, const struct dp_group *group
 {
 	if (dp_core_timeline(core) == 0)
 		return UINT64_MAX;
-	return group->archived_timeline == dp_core_timeline(core) ? group->archived : 0;
+	if (group->archived_timeline != dp_core_timeline(core) ||
+	    core->now_ns >= group->archived_until_ns)
+		return 0;
+	return group->archived;
 }
 
 bool dp_archive_find_trim(const struct dp_core *core, struct dp_group *group,
@@ -37,7 +43,10 @@ bool dp_archive_find_trim(const struct dp_core *core, struct dp_group *group,
 		return true;
 	group->leader.archive_wanted = qr_later(group->leader.archive_wanted, ret_start->before);
 	retention.last = mark;
-	return mark != 0 && store_trim_wanted(group->log, &retention, ret_start);
+	if (mark == 0 || !store_trim_wanted(group->log, &retention, ret_start))
+		return false;
+	QR_ASSERT(ret_start->before <= mark);
+	return true;
 }
 
 qr_offset dp_archive_obstacle(const struct dp_group *group)
@@ -135,7 +144,7 @@ qr_index dp_archive_wanted(const struct dp_core *core, const struct dp_group *gr
 }
 
 enum qr_error dp_archive_mark(const struct dp_core *core, struct dp_group *group, uint64_t timeline,
-			      qr_index mark)
+			      qr_index mark, uint64_t chain)
 {
 	enum qr_error error = dp_group_leader_refusal(group);
 
@@ -145,7 +154,11 @@ enum qr_error dp_archive_mark(const struct dp_core *core, struct dp_group *group
 		return QR_STALE;
 	if (mark > group->status->last)
 		return QR_OUT_OF_RANGE;
-	group->archived = qr_later(mark, mark_of(core, group));
+	if (chain != 0 && !store_log_has_chain(group->log, mark, chain) &&
+	    !store_snapshot_has_chain(group->log, mark, chain))
+		return QR_STALE;
+	group->archived = mark;
+	group->archived_until_ns = core->now_ns + MARK_LIFE_NS;
 	group->archived_timeline = timeline;
 	group->reminder_ns = 0;
 	dp_group_touch(group);

@@ -80,11 +80,11 @@ qr_offset dp_archive_obstacle(const struct dp_group *group);
 /** The mark that a leader waits for, as in struct wire_health_group. */
 qr_index dp_archive_wanted(const struct dp_core *core, const struct dp_group *group);
 /**
- * Raise the mark. Errors: QR_STALE  the node has another timeline, or none; QR_OUT_OF_RANGE  the
- * log has no such entry; those of dp_group_leader_refusal.
+ * Set the mark. Errors: QR_STALE  the node has another timeline or none, or does not know `chain`
+ * as that entry's digest; QR_OUT_OF_RANGE  there is no such entry; dp_group_leader_refusal's.
  */
 QR_MUST_USE enum qr_error dp_archive_mark(const struct dp_core *core, struct dp_group *group,
-					  uint64_t timeline, qr_index mark);
+					  uint64_t timeline, qr_index mark, uint64_t chain);
 
 /* ---- retain.c ---- */
 

@@ -140,7 +140,8 @@ static enum qr_error execute_request(struct dp_core *core, struct dp_group *grou
 	case WIRE_MEMBERS_TRIM:
 		return dp_retain_request(core, group, request->known);
 	case WIRE_MEMBERS_MARK:
-		return dp_archive_mark(core, group, request->timeline, request->known);
+		return dp_archive_mark(core, group, request->timeline, request->known,
+				       request->chain);
 	}
 	return QR_MALFORMED;
 }
