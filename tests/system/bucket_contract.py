@@ -236,7 +236,8 @@ def test_credential_process():
 
   with served(profile="sso") as (server, bucket):
     file, output, runs = (Path(server.directory.name, name) for name in ("credentials", "the output", "runs"))
-    file.write_text(f'[default]\ncredential_process = false\n[profile sso]\r\ncredential_process = printf x >>{runs}; cat "{output}"\r\n')
+    file.write_text(f'[default]\ncredential_process = false\n[sso]\r\ncredential_process = printf x >>{runs}; cat "{output}"\r\n'
+                    "[profile sso]\ncredential_process = false\n")
     file.chmod(0o620)
     bucket("put a 1", "DENIED", "chmod go-w")
     file.chmod(0o600)
@@ -269,6 +270,10 @@ def test_credential_process():
     server.token = "another"
     bucket("put a 1", "DENIED", "have expired")
     server.token = None
+    bucket("put a 1")
+    file.write_text(f"[sso]\ncredential_process = readlink /proc/self/fd/2 >{runs}; cat '{output}'")
+    bucket("put a 1")
+    equal(runs.read_text(), "/dev/null\n", "the standard error of a new command")
     for command, words in (("exit 3", "exited with 3"), ("sleep 600", "too slow")):
       file.write_text(f"credential_process = {command}")
       with Bucket(server.url(timeout=1), file) as failing:
@@ -299,6 +304,8 @@ def test_probe():
                             input=json.dumps({"url": server.url(timeout=2), "credentials": server.credentials}))
     return json.loads(done.stdout).get("problem", ""), [name for name in server.objects if "_check" not in name], len(server.objects)
 
+  pages = [Answer(200, b"Please log in")]
+  equal(problem_of(lambda request, *_: "range" in request.headers and pages and pages.pop())[0], "", "a proxy's page in place of a range")
   for has_ranges in (True, False):
     equal(problem_of(lambda request, *_: setattr(request.server, "has_ranges", has_ranges)), ("", ["prefix/quorate-archive"], 1), "a good server")
   for words, left, behave in (

@@ -18,6 +18,8 @@
 
 #define ARCHIVE_NAME_BYTES 256
 #define ARCHIVE_OBJECT_MAX_BYTES ((size_t)1 << 30)
+/* Objects that are read by ranges begin so, which tells a whole one from a proxy's page. */
+#define ARCHIVE_RANGED_PREFIX "QRA"
 
 struct archive_bucket;
 

@@ -1,6 +1,7 @@
 /*
- * Finds the credentials for a request; see credentials.h. No message quotes a value or the output
- * of a credential process. timeout(1) ends such a process, even if this program is killed first.
+ * Finds the credentials for a request; see credentials.h. No message quotes a value, and a
+ * credential process's standard error is discarded, since it may show secrets. timeout(1) ends such
+ * a process, even if this program is killed first.
  */
 #include "control/recovery/bucket/credentials.h"
 
@@ -78,6 +79,8 @@ static int run(const char *command, long timeout_s, char output[ARCHIVE_CREDENTI
 	(void)posix_spawn_file_actions_init(&actions);
 	if (posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0) ==
 		    0 &&
+	    posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0) ==
+		    0 &&
 	    posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO) == 0 &&
 	    posix_spawnp(&child, words[0], &actions, NULL, (char *const *)words, environ) == 0)
 		(void)TEMP_FAILURE_RETRY(waitpid(child, &status, 0));
@@ -99,8 +102,8 @@ static enum qr_error explain_status(int status, struct store_problem *problem)
 					 "it by hand, or raise the URL's option timeout");
 	}
 	return store_problem_set(problem, QR_IO,
-				 "the credential_process exited with %d; its messages are on "
-				 "standard error, or in the daemon's log",
+				 "the credential_process exited with %d; run it by hand as "
+				 "the same user to see its messages",
 				 WEXITSTATUS(status));
 }
 
@@ -109,12 +112,17 @@ static enum qr_error ask_process(struct archive_credential_source *source,
 				 struct archive_credentials *credentials,
 				 struct store_problem *problem)
 {
-	bool is_stale = dp_time_now() >= source->fresh_until_ns;
-	int status = is_stale ? run(credentials->values[ARCHIVE_PROCESS], source->place->timeout_s,
-				    source->output)
-			      : 0;
+	const char *command = credentials->values[ARCHIVE_PROCESS];
+	bool is_stale =
+		dp_time_now() >= source->fresh_until_ns || strcmp(command, source->command) != 0;
+	int status = 0;
 	time_t expiry;
 
+	if (is_stale) {
+		source->fresh_until_ns = 0;
+		(void)snprintf(source->command, sizeof(source->command), "%s", command);
+		status = run(command, source->place->timeout_s, source->output);
+	}
 	if (status != 0)
 		return explain_status(status, problem);
 	memcpy(credentials->output, source->output, sizeof(source->output));

@@ -13,8 +13,9 @@ struct archive_credential_source {
 	const char *path; /* of the file; empty: use the environment */
 	const struct archive_s3_place *place;
 
-	pthread_mutex_t lock; /* of `output`; held while the process runs */
+	pthread_mutex_t lock; /* of the texts; held while the process runs */
 	_Atomic qr_ns fresh_until_ns;
+	char command[ARCHIVE_CREDENTIALS_BYTES]; /* that has printed the output */
 	char output[ARCHIVE_CREDENTIALS_BYTES];
 };
 

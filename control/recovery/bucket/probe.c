@@ -113,6 +113,7 @@ enum qr_error archive_bucket_probe(struct archive_bucket *bucket, const char *fo
 
 	for (size_t i = 0; i < MEDIUM_BYTES; i++)
 		probe.bytes[i] = (uint8_t)(i % 251);
+	memcpy(probe.bytes, ARCHIVE_RANGED_PREFIX, strlen(ARCHIVE_RANGED_PREFIX));
 	put(&probe, "b/c", 1);
 	has_objects = probe.error == QR_OK;
 	started_ns = dp_time_now();

@@ -98,13 +98,21 @@ static const struct cause {
 	{NULL, QR_CONFIG, "check that the URL names a bucket on an S3 server"},
 };
 
+/** HTTP lets a server ignore a range, and send the whole object. */
+static bool is_whole_object(struct qr_span answer)
+{
+	return answer.size_bytes >= strlen(ARCHIVE_RANGED_PREFIX) &&
+	       memcmp(answer.data, ARCHIVE_RANGED_PREFIX, strlen(ARCHIVE_RANGED_PREFIX)) == 0;
+}
+
 static enum qr_error judge(const struct s3 *s3, struct request *request,
 			   struct store_problem *problem)
 {
 	struct archive_s3_refusal *refusal = &request->refusal;
 	struct qr_span answer = archive_buffer_span(&request->answer);
 	bool is_delete = strcmp(request->method, "DELETE") == 0;
-	bool is_ok = request->status == 200 ||
+	bool is_ok = (request->status == 200 &&
+		      (request->range.size_bytes == 0 || is_whole_object(answer))) ||
 		     (request->range.size_bytes != 0 && request->status == 206) ||
 		     (is_delete && request->status == 204);
 	const struct cause *cause = causes;
@@ -450,9 +458,7 @@ static enum qr_error get(struct archive_bucket *bucket, const char *name,
 	struct request request = {"GET", name, .object = bytes, .range = range, .answer = *bytes};
 	enum qr_error error = perform(bucket, &request, problem);
 
-	/* HTTP lets a server ignore the range, and send the whole object. */
-	if (error == QR_OK && request.status == 200 && range.size_bytes != 0 &&
-	    bytes->size_bytes != 0) {
+	if (error == QR_OK && request.status == 200 && range.size_bytes != 0) {
 		size_t at_bytes = qr_earlier(range.at_bytes, bytes->size_bytes);
 
 		bytes->size_bytes = qr_earlier(range.size_bytes, bytes->size_bytes - at_bytes);
@@ -482,6 +488,7 @@ static void fini(struct archive_bucket *bucket)
 	archive_buffer_fini(&s3->idle);
 	(void)pthread_mutex_destroy(&s3->lock);
 	(void)pthread_mutex_destroy(&s3->source.lock);
+	explicit_bzero(s3->source.command, sizeof(s3->source.command));
 	explicit_bzero(s3->source.output, sizeof(s3->source.output));
 }
 

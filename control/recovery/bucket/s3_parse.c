@@ -11,7 +11,6 @@
 #define TIMEOUT_S 15
 #define TIMEOUT_MAX_S 3600
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
-#define PROFILE "profile "
 #define LIST "/ListBucketResult"
 
 const char *const archive_s3_credentials[] = {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY",
@@ -158,8 +157,6 @@ unsigned archive_s3_parse_credentials(char *text, const char *profile,
 		name = trim(strsep(&line, is_section ? "]" : "=:") + is_section);
 		if (line == NULL)
 			return number;
-		if (is_section && strncmp(name, PROFILE, strlen(PROFILE)) == 0)
-			name += strlen(PROFILE); /* the form in AWS's file `config` */
 		if (is_section)
 			section = name;
 		for (unsigned i = 0; i < ARCHIVE_PROCESS; i++) {
