@@ -2,6 +2,7 @@
 #include "control/recovery/upload/round.h"
 
 #include "consensus/base/log_settings.h"
+#include "consensus/base/search.h"
 #include "control/recovery/serve/serve.h"
 #include "dataplane/keys/keys.h"
 
@@ -72,9 +73,11 @@ static bool read_key(const char *text, struct seal_keyring *ring)
 	       size_bytes == sizeof(secret) && seal_keyring_add(ring, &secret) == QR_OK;
 }
 
-static bool read_partitions(const json_t *list, struct tool_round *round)
+static bool read_partitions(const json_t *order, struct tool_round *round)
 {
 	static struct archive_buffer memory;
+	const json_t *list = json_object_get(order, "partitions");
+	const json_t *read_back = json_object_get(order, "read_back");
 	struct tool_partition *all =
 		(void *)archive_buffer_reserve(&memory, json_array_size(list) * sizeof(*all));
 
@@ -92,12 +95,21 @@ static bool read_partitions(const json_t *list, struct tool_round *round)
 			.wanted = number_of(json_array_get(row, 7)),
 			.kept = number_of(json_array_get(row, 8)),
 			.offloaded_end = number_of(json_array_get(row, 9)),
+			.stays_local = json_is_true(json_array_get(row, 10)),
 		};
 		if (all[p].name == NULL || (p != 0 && all[p].group <= all[p - 1].group))
 			return false;
 	}
 	round->partitions = all;
 	round->partition_count = (uint32_t)json_array_size(list);
+	for (size_t r = 0; r < json_array_size(read_back); r++) {
+		const json_t *row = json_array_get(read_back, r);
+		qr_group group = (qr_group)number_of(json_array_get(row, 0));
+		uint32_t p = QR_SEARCH(all, round->partition_count, group, group);
+
+		if (p < round->partition_count && all[p].group == group)
+			all[p].read_back = number_of(json_array_get(row, 1));
+	}
 	return round->partition_count != 0;
 }
 
@@ -115,32 +127,42 @@ static bool read_order(const json_t *order, struct tool_round *round)
 	return round->timeline.path != NULL && round->path != NULL && round->time_ns != 0 &&
 	       round->window_ns != 0 &&
 	       read_key(json_string_value(json_object_get(order, "key")), &ring) &&
-	       read_partitions(json_object_get(order, "partitions"), round);
+	       read_partitions(order, round);
 }
 
-static json_t *describe(const struct archive_point *point)
+static json_t *describe_marks(const struct archive_buffer *marks)
 {
+	json_t *rows = json_array();
+
+	TOOL_EACH (const struct tool_mark, mark, *marks) {
+		(void)json_array_append_new(rows,
+					    json_pack("[I, I, o]", (json_int_t)mark->group,
+						      (json_int_t)mark->index,
+						      json_sprintf("%016" PRIx64, mark->chain)));
+	}
+	return rows;
+}
+
+static json_t *describe(const struct tool_round *round)
+{
+	const struct archive_point *point = &round->point;
 	const struct archive_row *slowest = archive_point_rows(point);
-	json_t *marks;
+	const struct archive_harm harm = archive_losses_sum(&round->losses, point);
 
 	if (archive_point_count(point) == 0)
 		return json_object();
-	marks = json_array();
-	for (uint32_t r = 0; r < archive_point_count(point); r++) {
-		const struct archive_row *row = &archive_point_rows(point)[r];
-
-		if (row->deleted_ns != 0)
-			continue;
-		if (row->confirmed_ns < slowest->confirmed_ns)
+	TOOL_EACH (const struct archive_row, row, point->rows) {
+		if (row->deleted_ns == 0 && row->confirmed_ns < slowest->confirmed_ns)
 			slowest = row;
-		(void)json_array_append_new(marks, json_pack("[I, I]", (json_int_t)row->group,
-							     (json_int_t)row->volumes.index));
 	}
-	return json_pack("{s:I, s:I, s:I, s:I, s:o, s:o}", "listed_ns",
-			 (json_int_t)point->listed_ns, "oldest_ns", (json_int_t)point->oldest_ns,
-			 "newest_ns", (json_int_t)archive_point_time(point), "slowest",
-			 (json_int_t)slowest->group, "marks", marks, "silent",
-			 json_sprintf("%016" PRIx64, point->silent));
+	return json_pack("{s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o*}", "listed_ns",
+			 (json_int_t)point->listed_ns, "oldest_ns",
+			 (json_int_t)qr_earlier(harm.oldest_ns, INT64_MAX), "newest_ns",
+			 (json_int_t)archive_point_time(point), "slowest",
+			 (json_int_t)slowest->group, "marks", describe_marks(&round->marks),
+			 "read_back", describe_marks(&round->read_back), "silent",
+			 json_sprintf("%016" PRIx64, point->silent), "damage",
+			 harm.text[0] != '\0' ? json_string(harm.text) : NULL);
 }
 
 int tool_archive_round(const struct tool_options *options)
@@ -158,12 +180,13 @@ int tool_archive_round(const struct tool_options *options)
 	} else if (open_bucket(order, &round->timeline.bucket, &round->problem) == QR_OK) {
 		tool_round_run(round);
 	}
-	result = describe(&round->point);
+	result = describe(round);
 	(void)json_object_set_new(result, "is_behind",
 				  json_boolean(round->is_behind && round->writer.error == QR_OK));
 	(void)json_object_set_new(result, "uploaded_bytes",
 				  json_integer((json_int_t)round->writer.uploaded_bytes));
 	json_decref(order);
+	tool_round_fini(round);
 	return answer(result, round->timeline.bucket, &round->problem);
 }
 

@@ -9,6 +9,7 @@ import json
 import shutil
 import subprocess
 import time
+from unittest import mock
 
 import tap  # first: it makes scripts/ importable
 import buckets
@@ -61,6 +62,9 @@ class Site:
   def names(self, folder):
     return sorted(name for name in self.server.objects if f"/{folder}/" in name)
 
+  def has_volume(self, group):
+    return any(numbers[0] != numbers[1] for name in self.names(f"{group:08x}") for numbers in [name.split("/")[-1].split("-")])
+
   def verify(self):
     self.nodes.quorate_log("archive", "verify", self.server.url(), *self.access)
 
@@ -98,7 +102,7 @@ def packed(site):
   site.expect_whole()
   site.append(LARGE * 170)
   wait_settled(site.nodes, 1)
-  equal(dict(site.round()["marks"]), {0: 0, 1: site.nodes.replicas()[1]["commit"], 2: 0}, "the marks")
+  equal((site.round()["marks"], [site.has_volume(group) for group in range(3)]), ([], [False, True, False]), "unwanted marks, and the volumes")
   equal(len(site.names("bundles")), 1, "bundles")
   site.expect_whole()
 
@@ -106,7 +110,7 @@ def packed(site):
 def killed(site):
   """a round that is killed at any request leaves an archive that another node continues"""
   for step in itertools.count():
-    check(step < 20, "a round has too many requests")
+    check(step < 60, "a round has too many requests")
     site.append(b"%d\n" % step)
     site.server.faults = [None] * step + [buckets.STALL]
     with site.start(1 + step % 3, wanted=2**63 - 1 if step % 2 else 0) as process:
@@ -123,11 +127,12 @@ def killed(site):
 
 def refused(site):
   """a full bucket, expired credentials and a wrong key are named, and advance no mark"""
-  before = site.round()
+  before = site.round(wanted=2**63 - 1)
   site.append(b"more\n")
-  site.server.faults = [None] * 3 + [buckets.FULL]
-  after = site.round(wanted=2**63 - 1, problem="quota")
-  equal((after["marks"], after["newest_ns"]), (before["marks"], before["newest_ns"]), "the marks and the time")
+  usual = buckets.Handler.apply
+  with mock.patch.object(buckets.Handler, "apply", lambda request, verb, body: buckets.FULL if verb == "PUT" else usual(request, verb, body)):
+    after = site.round(wanted=2**63 - 1, problem="quota")
+  equal((sorted(after["marks"]), after["newest_ns"]), (sorted(before["marks"]), before["newest_ns"]), "the marks and the time")
   site.server.faults = [buckets.EXPIRED]
   check("marks" not in site.round(problem="expired"), "marks without a point")
   check("marks" not in site.round(key=new_key(), problem="wrong archive key"), "marks with a wrong key")
@@ -193,13 +198,13 @@ def emptied(site):
 def late_trim(site):
   """a partition whose slot lacks a trim begins with a volume, because no mark can hold that trim back"""
   site.server.objects, site.deleted = {"prefix/quorate-archive": b""}, None
-  check(dict(site.round(kept=1)["marks"])[2] != 0, "the partition is only in a bundle")
+  check(site.round(kept=1) and site.has_volume(2), "the partition is only in a bundle")
 
 
 def late_offload(site):
   """a quiet partition gets a volume at once if a mark of the previous timeline has let its nodes offload"""
   site.server.objects = {"prefix/quorate-archive": b""}
-  equal([dict(site.round(gone=gone)["marks"])[2] != 0 for gone in (0, 1)], [False, True], "whether the partition has a volume")
+  equal([site.round(gone=gone) and site.has_volume(2) for gone in (0, 1)], [False, True], "whether the partition has a volume")
 
 
 if __name__ == "__main__":

@@ -146,11 +146,13 @@ def offloading(site):
   site.timeline = archive.status()["timeline"]
   site.append("long", 10)
   site.now_s = int(time.time()) - 86400
-  equal(dict(site.round(STALE)["marks"])[site.groups["long"]], 0, "the mark of a log that is only in a bundle")
+  site.round(STALE)
   os.rename(archive.directory, f"{archive.directory}.away")
   for _ in range(4):
     site.append("long", 10, 100000)
   wait_for(lambda: archive.status().get("problems"), 60, "a failed round")
+  equal(nodes.quorate("status", check=False).returncode, 3, "the exit status while the archive fails")
+  equal(site.daemons.api(1).get("/v1/status")["healthy"], False, "the API's verdict")
   time.sleep(2)  # Retention has a turn each second.
   equal(archive.status()["offloaded_records"], 0, "offloaded records during the outage")
   os.rename(f"{archive.directory}.away", archive.directory)

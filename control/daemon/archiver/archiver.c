@@ -40,6 +40,7 @@ struct ctl_archiver {
 	char *restored_path;
 	struct ctl_state_archive archive; /* a copy; all zeros while the archive is off */
 	struct ctl_cluster *previous;	  /* for ctl_survey_list */
+	json_t *read_back;		  /* the last round's unfinished proofs, for the next one */
 	qr_ns due_ns;
 	uint32_t extra_rounds;
 	struct ctl_archive_server server;
@@ -218,6 +219,29 @@ static bool is_round_wanted(void *context)
 	return true;
 }
 
+/** Tell the round which partitions offload nothing, so that it need not read their volumes back. */
+static void add_locality(const struct ctl_daemon *daemon, const struct ctl_cluster *list,
+			 json_t *rows)
+{
+	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
+
+	for (uint32_t p = 0; p < list->partition_count; p++) {
+		const char *name = list->partitions[p].name;
+		const struct ctl_state_log *log = ctl_state_find_log(state, name);
+		const struct dp_log_config *section = dp_config_log(daemon->config, name);
+		struct qr_log_settings settings = {0};
+
+		if (section != NULL)
+			settings = section->settings;
+		if (log != NULL)
+			settings = qr_settings_resolve(log->settings, &settings);
+		ctl_json_append(json_array_get(rows, p),
+				json_boolean((log != NULL || section != NULL) &&
+					     !qr_settings_offload(&settings)));
+	}
+	ctl_ledger_unlock(daemon->ledger);
+}
+
 /* Under load a replica always trails the commit index of the same picture, so look again. */
 static json_t *list_partitions(struct ctl_archiver *archiver, const struct ctl_picture *picture)
 {
@@ -235,6 +259,7 @@ static json_t *list_partitions(struct ctl_archiver *archiver, const struct ctl_p
 			       daemon->node);
 	if (later != NULL)
 		ctl_watch_release(daemon->watch, later);
+	add_locality(daemon, list, rows);
 	ctl_cluster_destroy(list);
 	return rows;
 }
@@ -290,6 +315,7 @@ static json_t *run_tool(struct ctl_archiver *archiver, const struct ctl_picture 
 					       (json_int_t)archive->window_ms, "is_controller",
 					       ctl_daemon_is_controller(archiver->daemon, picture),
 					       "partitions", list_partitions(archiver, picture)));
+	(void)json_object_set(job.input, "read_back", archiver->read_back);
 	return ctl_archive_run(archiver->daemon->config, &job);
 }
 
@@ -305,6 +331,7 @@ static void publish(struct ctl_archiver *archiver, const json_t *answer)
 	if (next.is_current) {
 		next.slowest = (qr_group)ctl_json_number(answer, "slowest");
 		next.silent = strtoull(ctl_json_word(answer, "silent"), NULL, 16);
+		qr_text_copy(next.damage, sizeof(next.damage), ctl_json_word(answer, "damage"));
 	}
 	if (ctl_json_number(answer, "newest_ns") != 0) {
 		next.oldest_ms =
@@ -359,17 +386,19 @@ static void run_round(struct ctl_archiver *archiver, const struct ctl_picture *p
 		archiver->point_seen_ns = taken_ns;
 		ctl_cluster_destroy(archiver->previous);
 		archiver->previous = NULL;
+		json_decref(archiver->read_back);
+		archiver->read_back = NULL;
 	}
 	archiver->due_ns =
 		taken_ns + slack_ns + interval_ns - (agreed_ns + slack_ns - phase_ns) % interval_ns;
 	answer = run_tool(archiver, picture, agreed_ns - (taken_ns - started_ns) - MARGIN_NS);
 	if (is_round_wanted(archiver)) {
 		ctl_marks_deliver(picture->cluster, strtoull(archiver->archive.timeline, NULL, 16),
-				  json_object_get(answer, "marks"),
-				  phase_ns != 0 ? ~(qr_nodes)0
-						: qr_nodes_of(archiver->daemon->node));
+				  json_object_get(answer, "marks"));
 		take_answer(archiver, answer, started_ns);
 	}
+	json_decref(archiver->read_back);
+	archiver->read_back = json_incref(json_object_get(answer, "read_back"));
 	if (json_is_true(json_object_get(answer, "is_behind")) &&
 	    json_object_get(answer, "problem") == NULL)
 		archiver->due_ns = 0;
@@ -507,6 +536,7 @@ void ctl_archiver_stop(struct ctl_archiver *archiver)
 		return;
 	ctl_thread_stop(&archiver->thread);
 	ctl_cluster_destroy(archiver->previous);
+	json_decref(archiver->read_back);
 	free(archiver->id_path);
 	free(archiver->restored_path);
 	free(archiver);

@@ -9,11 +9,12 @@
 /** What this daemon's rounds in one timeline have found. */
 struct ctl_archive_progress {
 	char timeline[CTL_ARCHIVE_ID_BYTES];
-	bool is_current; /* the last round has read a point */
-	uint64_t oldest_ms;
+	bool is_current;    /* the last round has read a point */
+	uint64_t oldest_ms; /* after a loss, it may exceed the newest */
 	uint64_t newest_ms;
 	qr_group slowest;
 	uint64_t silent; /* a silent timeline whose pins hold back deletions, or 0 */
+	char damage[CTL_ARCHIVE_PROBLEM_BYTES]; /* the worst loss; empty: none */
 	uint64_t requests;
 	uint64_t uploaded_bytes;
 };

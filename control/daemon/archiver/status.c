@@ -113,9 +113,9 @@ static void warn_of_recall(const struct ctl_daemon *daemon, const struct ctl_clu
 	X(WHOLE, interval_ms, "", archive->interval_ms, .optional = true)                          \
 	X(WHOLE, window_ms, "", archive->window_ms, .optional = true)                              \
 	X(WHOLE, oldest_ms, "The oldest restorable time, since 1970; 0: none is known",            \
-	  progress.oldest_ms, .optional = true)                                                    \
-	X(WHOLE, newest_ms, "The newest, as far as this daemon knows", newest_ms,                  \
-	  .optional = true)                                                                        \
+	  is_restorable ? progress.oldest_ms : 0, .optional = true)                                \
+	X(WHOLE, newest_ms, "The newest, as far as this daemon knows",                             \
+	  is_restorable ? newest_ms : 0, .optional = true)                                         \
 	X(WHOLE, lag_ms, "Since then, or else since the timeline began", lag_ms, .optional = true) \
 	X(FLAG, pinned, "A silent timeline keeps expired records", progress.silent != 0,           \
 	  .optional = true)                                                                        \
@@ -136,17 +136,20 @@ static void describe(const struct ctl_daemon *daemon, const struct ctl_state_arc
 	uint64_t now_ms = ctl_clock_wall_ms() - ctl_clock_ahead_ms(ctl_clock_wall_ms());
 	uint64_t lag_ms =
 		now_ms - qr_earlier(now_ms, newest_ms != 0 ? newest_ms : archive->begun_ms);
+	bool is_restorable = progress.damage[0] == '\0' || progress.oldest_ms <= newest_ms;
 	json_t *problems = json_object_get(object, "problems");
 	bool has_just_started =
 		progress.newest_ms == 0 && ctl_clock_wall_ms() - daemon->started_ms < LATE_GRACE_MS;
 
 	ENABLED(CTL_SET);
+	if (progress.damage[0] != '\0')
+		ctl_json_append(problems, json_sprintf("ARCHIVE DAMAGED: %s", progress.damage));
 	warn_of_recall(daemon, cluster, problems);
 	if (progress.silent != 0) {
 		ctl_json_append(
 			problems,
 			json_sprintf("ARCHIVE PINNED: timeline %016" PRIx64
-				     " is silent or damaged, and keeps expired records in "
+				     " is silent or damaged, and may keep expired records in "
 				     "the bucket: run 'quorate archive verify', and 'quorate "
 				     "archive retire' if the timeline has ended",
 				     progress.silent));

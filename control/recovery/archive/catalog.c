@@ -1,6 +1,8 @@
 /* Finds the timelines at a URL, and prints them for `quorate archive list`. It only reads. */
 #include "control/recovery/archive/catalog.h"
 
+#include "control/recovery/archive/losses.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -86,7 +88,8 @@ static enum qr_error load_history(struct tool_history *history, struct store_pro
 		if (++unreadable <= TOOL_POINTS_TRIED)
 			tool_complain(problem->text);
 	}
-	return QR_OK;
+	return archive_list(&history->timeline, (struct archive_object){.folder = ARCHIVE_LOSSES},
+			    ARCHIVE_PAGE_OBJECTS, &history->losses, problem);
 }
 
 static int by_time(const void *left, const void *right)
@@ -136,6 +139,8 @@ enum qr_error tool_catalog_load(struct tool_catalog *catalog, const char *url,
 
 void tool_history_print(const struct tool_history *history)
 {
+	const struct archive_harm harm = archive_losses_sum(&history->losses, &history->newest);
+
 	if (history->newest_ns == 0) {
 		(void)printf("timeline %s: %s\n", history->path,
 			     history->is_retired ? "retired; it keeps only what others read"
@@ -145,6 +150,8 @@ void tool_history_print(const struct tool_history *history)
 	(void)printf("timeline %s: from %s to %s\n", history->path,
 		     tool_time_text(history->newest.oldest_ns).text,
 		     tool_time_text(history->newest_ns).text);
+	if (harm.text[0] != '\0')
+		(void)printf("  DAMAGED: %s\n", harm.text);
 }
 
 int tool_archive_list(const struct tool_options *options)

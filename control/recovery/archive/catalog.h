@@ -20,6 +20,7 @@ struct tool_history {
 	struct archive_buffer points; /* of struct archive_object, the newest first */
 	struct archive_point newest;  /* of the readable points; empty if there is none */
 	uint64_t newest_ns;	      /* the newest time that can be restored; 0: none */
+	struct archive_buffer losses; /* of struct archive_object */
 	unsigned foreign; /* points under another key; a single wrong key id may be damage */
 	bool is_retired;  /* A retired timeline counts as having no points. */
 };

@@ -21,10 +21,15 @@ int archive_print_path(const struct archive_timeline *timeline, uint64_t owner,
 	return used;
 }
 
+static bool has_offsets(const struct archive_object *object)
+{
+	return object->folder == ARCHIVE_LOGS || object->folder == ARCHIVE_LOSSES;
+}
+
 static size_t print_folder(const struct archive_timeline *timeline,
 			   const struct archive_object *object, char room[ARCHIVE_NAME_BYTES])
 {
-	static const char *const folders[] = {"logs", "bundles", "reports", "points"};
+	static const char *const folders[] = {"logs", "bundles", "reports", "points", "losses"};
 	int used = archive_print_path(timeline, object->owner, room);
 
 	used += snprintf(room + used, DIGITS, "/%s/", folders[object->folder]);
@@ -41,7 +46,7 @@ const char *archive_name(const struct archive_timeline *timeline,
 	used += (size_t)snprintf(room + used, ARCHIVE_NAME_BYTES - used,
 				 NUMBER "-" NUMBER "-" NUMBER, object->rank, object->detail,
 				 object->digest);
-	if (object->folder == ARCHIVE_LOGS) {
+	if (has_offsets(object)) {
 		(void)snprintf(room + used, ARCHIVE_NAME_BYTES - used, "-" NUMBER "-" NUMBER,
 			       object->first, object->end);
 	}
@@ -189,10 +194,10 @@ static bool add_to_page(void *context, const char *name, uint64_t size_bytes)
 	(void)snprintf(walk->after, sizeof(walk->after), "%s", name);
 	object.size_bytes = size_bytes;
 	if (read_number(&name, '-', &object.rank) && read_number(&name, '-', &object.detail) &&
-	    (object.folder != ARCHIVE_LOGS ? read_number(&name, '\0', &object.digest)
-					   : read_number(&name, '-', &object.digest) &&
-						     read_number(&name, '-', &object.first) &&
-						     read_number(&name, '\0', &object.end)))
+	    (!has_offsets(&object) ? read_number(&name, '\0', &object.digest)
+				   : read_number(&name, '-', &object.digest) &&
+					     read_number(&name, '-', &object.first) &&
+					     read_number(&name, '\0', &object.end)))
 		walk->page[walk->count++] = object;
 	return ++walk->visited < ARCHIVE_PAGE_OBJECTS;
 }
@@ -279,6 +284,17 @@ enum qr_error archive_list(const struct archive_timeline *timeline, struct archi
 
 	walk.from.valid_last = walk.from.valid_end = UINT64_MAX;
 	return list_linked(&walk, 0, limit, objects, ret_problem);
+}
+
+enum qr_error archive_list_logs(const struct archive_timeline *timeline, uint64_t owner,
+				bool (*visit)(void *, const char *, uint64_t), void *context,
+				struct store_problem *ret_problem)
+{
+	char logs[ARCHIVE_NAME_BYTES];
+	const struct archive_listing listing = {logs, .visit = visit, .context = context};
+
+	(void)snprintf(logs + archive_print_path(timeline, owner, logs), DIGITS, "/logs/");
+	return archive_bucket_list(timeline->bucket, &listing, ret_problem);
 }
 
 struct siblings {

@@ -18,9 +18,10 @@ struct archive_timeline {
 
 enum archive_folder {
 	ARCHIVE_LOGS, /* rank: the last index; detail: the index before; digest: the last chain */
-	ARCHIVE_BUNDLES, /* rank: the time; detail: the node; digest: random */
-	ARCHIVE_REPORTS, /* rank: the node */
+	ARCHIVE_BUNDLES, /* rank: the time; detail: the node; digest: its previous bundle's time */
+	ARCHIVE_REPORTS, /* rank: the node; detail: ~time; digest: its last bundle's time */
 	ARCHIVE_POINTS,	 /* rank: ~listed_ns, so the newest is first; detail: archive_point_time */
+	ARCHIVE_LOSSES,	 /* see losses.h */
 };
 
 /** An object's name. A folder lists its objects by rank, and then by detail. */
@@ -124,6 +125,10 @@ QR_MUST_USE enum qr_error archive_list(const struct archive_timeline *timeline,
 				       struct archive_object from, size_t limit,
 				       struct archive_buffer *objects,
 				       struct store_problem *ret_problem);
+/** Visit the partitions' folders of the timeline `owner`, as a listing does. */
+QR_MUST_USE enum qr_error archive_list_logs(const struct archive_timeline *timeline, uint64_t owner,
+					    bool (*visit)(void *, const char *, uint64_t),
+					    void *context, struct store_problem *ret_problem);
 /** Add the ids of the other timelines in the cluster's folder to `ids`, an array of uint64_t. */
 QR_MUST_USE enum qr_error archive_list_siblings(const struct archive_timeline *timeline,
 						struct archive_buffer *ids,

@@ -24,6 +24,17 @@ struct archive_table {
 	struct archive_part parts[ARCHIVE_PARTS_MAX];
 };
 
+/** The part with this entry, or else the last one. */
+static inline const struct archive_part *archive_table_find(const struct archive_table *table,
+							    qr_index index)
+{
+	uint32_t p = 0;
+
+	while (p + 1 < table->count && table->parts[p].last < index)
+		p++;
+	return &table->parts[p];
+}
+
 /** Add all sections to a stream that has just begun. @param entries  whole, and without padding. */
 void archive_volume_seal(struct archive_stream *stream, struct qr_span entries,
 			 struct archive_buffer *out);

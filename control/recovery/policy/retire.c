@@ -12,9 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define PAUSES_SAMPLED 32u
-#define PAUSE_MAX_NS (3600 * TOOL_NS_PER_S) /* the longest interval */
-#define PAUSES_AWAITED 4u
 #define FOREIGN_MAX 8u /* Fewer objects that name another key may just be damaged. */
 
 struct retirement {
@@ -22,6 +19,7 @@ struct retirement {
 	struct tool_pins pins;
 	uint64_t owner; /* the timeline that is being pruned */
 	uint64_t kept_bytes;
+	FILE *out;
 };
 
 /* ---- the key ---- */
@@ -68,14 +66,11 @@ static bool try_log(void *context, const char *name, uint64_t size_bytes)
 static enum qr_error check_key(const struct tool_history *history, struct store_problem *problem)
 {
 	struct key_check check = {&history->timeline, problem, QR_NOT_FOUND, history->foreign};
-	char logs[ARCHIVE_NAME_BYTES];
-	const struct archive_listing listing = {logs, .visit = try_log, .context = &check};
 	enum qr_error error = QR_OK;
 
-	(void)snprintf(logs, sizeof(logs), "%s/logs/", history->path);
 	if (try_folder(&check, (struct archive_object){.folder = ARCHIVE_REPORTS}) &&
 	    try_folder(&check, (struct archive_object){.folder = ARCHIVE_BUNDLES}))
-		error = archive_bucket_list(history->timeline.bucket, &listing, problem);
+		error = archive_list_logs(&history->timeline, 0, try_log, &check, problem);
 	if (check.error != QR_NOT_FOUND)
 		return check.error;
 	if (error != QR_OK || check.foreign == 0)
@@ -87,43 +82,18 @@ static enum qr_error check_key(const struct tool_history *history, struct store_
 
 /* ---- the end ---- */
 
-static bool has_offloaded(const struct archive_point *point)
-{
-	TOOL_EACH (const struct archive_row, row, point->rows) {
-		if (row->deleted_ns == 0 && row->kept < row->base.start.offset)
-			return true;
-	}
-	return false;
-}
-
-/**
- * The time by which a running cluster would have written another point. Stalled uploads look like
- * an end, so a timeline with offloaded records must be silent for as long as it reaches back.
- */
-static uint64_t overdue_ns(const struct tool_history *history)
-{
-	const struct archive_object *points = (void *)history->points.data;
-	const struct archive_point *newest = &history->newest;
-	size_t count = qr_earlier(history->points.size_bytes / sizeof(*points), PAUSES_SAMPLED);
-	qr_ns pause_ns = count > 1 ? 0 : TOOL_RECENT_NS;
-
-	for (size_t p = 1; p < count; p++)
-		pause_ns = qr_later(pause_ns, points[p].rank - points[p - 1].rank);
-	pause_ns = PAUSES_AWAITED * qr_earlier(pause_ns, PAUSE_MAX_NS);
-	if (has_offloaded(newest) && newest->oldest_ns != 0)
-		pause_ns = qr_later(pause_ns, newest->listed_ns - newest->oldest_ns);
-	return newest->listed_ns + pause_ns;
-}
-
 static enum qr_error check_ended(const struct retirement *retirement,
 				 const struct tool_history *history,
 				 const struct tool_options *options, struct store_problem *problem)
 {
 	bool has_point = history->newest.listed_ns != 0;
+	uint64_t overdue_ns = tool_overdue_ns(&history->newest, &history->points);
+	const struct archive_row *row =
+		tool_find_last_copy(&history->newest, &retirement->pins.succession);
 
 	if (options->force && options->yes)
 		return QR_OK;
-	if (!has_point || retirement->pins.newest_ns < overdue_ns(history)) {
+	if (!has_point || retirement->pins.newest_ns < overdue_ns) {
 		return store_problem_set(problem, QR_BUSY,
 					 "this timeline may still be in use: compare its id with "
 					 "'quorate archive status'%s%s. With --force --yes, a "
@@ -131,7 +101,15 @@ static enum qr_error check_ended(const struct retirement *retirement,
 					 has_point ? ", and wait until another one of this cluster "
 						     "name and key reaches "
 						   : "",
-					 has_point ? tool_time_text(overdue_ns(history)).text : "");
+					 has_point ? tool_time_text(overdue_ns).text : "");
+	}
+	if (row != NULL) {
+		return store_problem_set(
+			problem, QR_BUSY,
+			"no other timeline has taken over the offloaded records of "
+			"%s/%u, and this one's cluster may only be stalled: add "
+			"--force --yes if no cluster will use it again",
+			row->name, row->partition);
 	}
 	if (options->yes)
 		return QR_OK;
@@ -228,44 +206,37 @@ static bool prune_timeline(struct retirement *retirement, uint64_t owner)
 	const struct archive_object unpinned[] = {
 		{ARCHIVE_POINTS, .rank = ARCHIVE_TOMBSTONE + 1, .owner = owner},
 		{ARCHIVE_REPORTS, .owner = owner},
-		{ARCHIVE_BUNDLES, .owner = owner}};
+		{ARCHIVE_BUNDLES, .owner = owner},
+		{ARCHIVE_LOSSES, .owner = owner}};
 	struct tool_round *round = &retirement->round;
 	char path[ARCHIVE_NAME_BYTES];
-	char logs[ARCHIVE_NAME_BYTES];
-	const struct archive_listing listing = {logs, .visit = prune_log, .context = retirement};
 	struct store_problem problem;
 	bool is_done = true;
 
 	retirement->owner = owner;
 	retirement->kept_bytes = 0;
 	(void)archive_print_path(&round->timeline, owner, path);
-	(void)snprintf(logs, sizeof(logs), "%.128s/logs/", path);
 	for (size_t f = 0; is_done && f < sizeof(unpinned) / sizeof(unpinned[0]); f++)
 		is_done = tool_round_prune(round, unpinned[f], NULL);
-	if (is_done && retirement->pins.damaged != 0) {
-		(void)store_problem_set(
-			&round->problem, QR_CORRUPT,
-			"this timeline is retired, but keeps all its volumes while %016" PRIx64
-			" has damaged points. Leave that one with 'quorate archive enable "
-			"--new-timeline', retire it too, and repeat this command",
-			retirement->pins.damaged);
-	} else if (is_done) {
+	if (is_done) {
 		(void)tool_round_note(
-			round, archive_bucket_list(round->timeline.bucket, &listing, &problem),
+			round,
+			archive_list_logs(&round->timeline, owner, prune_log, retirement, &problem),
 			&problem);
 	}
 	if (!tool_round_flush(round) || round->problem.text[0] != '\0')
 		return false;
 	if (retirement->kept_bytes != 0) {
-		(void)printf("%s is retired, and keeps %.1f MiB of offloaded records for other "
-			     "timelines\n",
-			     path, (double)retirement->kept_bytes / (1 << 20));
+		(void)fprintf(retirement->out,
+			      "%s is retired, and keeps %.1f MiB of offloaded records for other "
+			      "timelines\n",
+			      path, (double)retirement->kept_bytes / (1 << 20));
 		return true;
 	}
 	tool_writer_delete(
 		&round->writer,
 		(struct archive_object){ARCHIVE_POINTS, .rank = ARCHIVE_TOMBSTONE, .owner = owner});
-	return tool_round_flush(round) && printf("%s was deleted\n", path) > 0;
+	return tool_round_flush(round) && fprintf(retirement->out, "%s was deleted\n", path) > 0;
 }
 
 /** Returns false after noting the problem. */
@@ -279,9 +250,6 @@ static bool retire(struct retirement *retirement, const struct tool_history *his
 	round->timeline = history->timeline;
 	round->writer.timeline = &round->timeline;
 	round->deadline_ns = UINT64_MAX;
-	/* Unknown pins protect only logs, so two damaged timelines do not block each other. */
-	if (retirement->pins.damaged != 0)
-		error = QR_OK;
 	if (error == QR_OK && !history->is_retired && history->newest.listed_ns == 0)
 		error = check_key(history, &problem);
 	if (error == QR_OK && !history->is_retired)
@@ -299,9 +267,20 @@ static bool retire(struct retirement *retirement, const struct tool_history *his
 	return true;
 }
 
+bool tool_retire(const struct tool_history *history, const struct tool_options *options, FILE *out,
+		 struct store_problem *ret_problem)
+{
+	struct retirement retirement = {.out = out};
+	bool is_done = retire(&retirement, history, options);
+
+	tool_pins_fini(&retirement.pins);
+	if (!is_done)
+		*ret_problem = retirement.round.problem;
+	return is_done;
+}
+
 int tool_archive_retire(const struct tool_options *options)
 {
-	static struct retirement retirement;
 	static struct tool_catalog catalog;
 	struct store_problem problem;
 
@@ -328,8 +307,8 @@ int tool_archive_retire(const struct tool_options *options)
 		tool_complain("choose one with --timeline");
 		return TOOL_USAGE;
 	}
-	if (retire(&retirement, (void *)catalog.histories.data, options))
+	if (tool_retire((void *)catalog.histories.data, options, stdout, &problem))
 		return TOOL_OK;
-	tool_complain(retirement.round.problem.text);
+	tool_complain(problem.text);
 	return TOOL_FAILED;
 }

@@ -5,6 +5,7 @@
 #include "control/recovery/serve/cache.h"
 
 #include "control/recovery/archive/catalog.h"
+#include "control/recovery/archive/gaps.h"
 #include "dataplane/client/base/clock.h"
 
 #include <pthread.h>
@@ -218,12 +219,13 @@ bool tool_cache_find_volume(const struct store_recall *wanted, struct archive_ob
 	bool is_found = false;
 
 	(void)pthread_mutex_lock(&lock);
-	for (struct tool_cached *item = items; item < items_end && !is_found; item++) {
+	for (struct tool_cached *item = items; item < items_end; item++) {
 		if (item->key.kind != TOOL_CACHE_LISTING ||
 		    item->key.object.group != wanted->group || item->error != QR_OK)
 			continue;
 		TOOL_EACH (const struct archive_object, object, item->bytes) {
-			if (is_found || !has_entry(object, wanted))
+			if (!has_entry(object, wanted) ||
+			    (is_found && !archive_is_preferred(object, ret_volume)))
 				continue;
 			*ret_volume = *object;
 			item->used_ns = dp_time_now();

@@ -48,7 +48,8 @@ static void complain_of_gap(qr_group group, qr_offset sequel)
 			       sequel);
 	}
 	(void)store_problem_set(&problem, QR_NOT_FOUND,
-				"logs/%08x lacks a volume, and %s: run 'quorate archive verify'",
+				"logs/%08x lacks a volume, and %s: read on with --from, and run "
+				"'quorate archive verify'",
 				group, extent);
 	tool_cache_complain(&problem);
 }

@@ -4,14 +4,15 @@
  */
 #include "control/recovery/upload/round.h"
 
+#include "consensus/base/prng.h"
 #include "consensus/base/search.h"
 #include "control/recovery/archive/catalog.h"
 #include "dataplane/client/base/clock.h"
 
 #include <stdio.h>
 
-#define WINDOW_SPEED 10u /* the window's start moves at most so many intervals in a round */
 #define STEP_MIN_NS TOOL_NS_PER_S
+#define PATIENCE_NS (10 * TOOL_NS_PER_S) /* of a follower, beyond some intervals */
 
 bool tool_round_note(struct tool_round *round, enum qr_error error,
 		     const struct store_problem *problem)
@@ -26,9 +27,31 @@ void tool_round_begin_step(struct tool_round *round, qr_ns duration_ns)
 	round->deadline_ns = dp_time_now() + qr_later(duration_ns, STEP_MIN_NS);
 }
 
+bool tool_round_has_time(const struct tool_round *round)
+{
+	return dp_time_now() < round->deadline_ns;
+}
+
 bool tool_round_may_continue(const struct tool_round *round)
 {
-	return round->writer.error == QR_OK && dp_time_now() < round->deadline_ns;
+	return round->writer.error == QR_OK && tool_round_has_time(round);
+}
+
+uint64_t tool_round_pick(const struct tool_round *round, uint64_t choice, uint64_t bound)
+{
+	struct qr_prng prng;
+
+	qr_prng_init(&prng, round->time_ns + choice);
+	return qr_prng_below(&prng, bound);
+}
+
+const struct tool_partition *tool_round_find_served(const struct tool_round *round, qr_group group)
+{
+	const struct tool_partition *served = (void *)round->served.data;
+	uint32_t count = (uint32_t)(round->served.size_bytes / sizeof(*served));
+	uint32_t at = QR_SEARCH(served, count, group, group);
+
+	return at < count && served[at].group == group ? &served[at] : NULL;
 }
 
 bool tool_round_flush(struct tool_round *round)
@@ -91,21 +114,59 @@ static bool load_point(struct tool_round *round)
 	return false;
 }
 
+static bool list_folder(struct tool_round *round, enum archive_folder folder,
+			struct archive_buffer *objects)
+{
+	struct archive_walk walk = {&round->timeline, .from.folder = folder};
+	struct archive_object object;
+	struct store_problem problem;
+	enum qr_error error;
+
+	objects->size_bytes = 0;
+	while ((error = archive_walk_next(&walk, &object, &problem)) == QR_OK)
+		archive_buffer_add(objects, &object, sizeof(object));
+	return error == QR_NOT_FOUND || tool_round_note(round, error, &problem);
+}
+
 /** A lost report costs only repeated uploads. A very old one may name deleted objects. */
-static void merge_report(struct tool_round *round, struct archive_object object)
+static bool merge_report(struct tool_round *round, const struct archive_object *object)
 {
 	struct archive_point report = {0};
 	struct store_problem problem;
-	enum qr_error error = archive_get_point(&round->timeline, &object, &report, &problem);
+	enum qr_error error = archive_get_point(&round->timeline, object, &report, &problem);
 
 	if (error != QR_NOT_FOUND && tool_round_note(round, error, &problem)) {
 		if (report.listed_ns + round->window_ns < round->table.oldest_ns) {
-			tool_writer_delete(&round->writer, object);
+			tool_writer_delete(&round->writer, *object);
 		} else {
 			archive_point_merge(&round->table, &report);
 		}
 	}
 	archive_buffer_fini(&report.rows);
+	return error == QR_OK;
+}
+
+/** Merge the newest readable report of each node, and any under the fixed name of release 0.4.0. */
+static void merge_reports(struct tool_round *round, bool are_own)
+{
+	uint64_t merged_node = 0;
+
+	TOOL_EACH (const struct archive_object, object, round->reports) {
+		if ((object->rank == round->directory.identity.node) == are_own &&
+		    object->rank != merged_node && merge_report(round, object) &&
+		    object->detail != 0)
+			merged_node = object->rank;
+	}
+}
+
+/** This node's newest report, unless that has the fixed name; else NULL. */
+static const struct archive_object *find_own_report(const struct tool_round *round)
+{
+	TOOL_EACH (const struct archive_object, object, round->reports) {
+		if (object->rank == round->directory.identity.node && object->detail != 0)
+			return object;
+	}
+	return NULL;
 }
 
 /** Give each partition a row, and mark the rows of the others as deleted. */
@@ -140,6 +201,27 @@ static void list_partitions(struct tool_round *round)
 	table->listed_ns = round->time_ns;
 }
 
+/** A follower stands in once no node has served the partition for a while. */
+static void choose_served(struct tool_round *round)
+{
+	for (uint32_t p = 0; p < round->partition_count; p++) {
+		const struct tool_partition *partition = &round->partitions[p];
+		uint64_t due_ns = archive_point_find(&round->table, partition->group)->tried_ns +
+				  (1 + partition->rank) * round->interval_ns + PATIENCE_NS;
+
+		if (partition->local != 0 &&
+		    (partition->rank == 0 || due_ns < round->point.listed_ns))
+			archive_buffer_add(&round->served, partition, sizeof(*partition));
+	}
+	/* The files of a node that has stopped may lack what its journal holds. */
+	if (round->served.size_bytes != 0 &&
+	    !store_directory_await_files(&round->directory.directory)) {
+		(void)store_problem_set(&round->problem, QR_IO,
+					"the node has stopped, or its disk hangs");
+		round->served.size_bytes = 0;
+	}
+}
+
 /* ---- writing ---- */
 
 static bool put_table(struct tool_round *round, struct archive_object object)
@@ -154,35 +236,36 @@ static bool put_table(struct tool_round *round, struct archive_object object)
 	return tool_round_flush(round);
 }
 
-/** The window follows the newest restorable time slowly, so that a leap of all clocks spares it. */
-static void move_window(struct tool_round *round, uint64_t newest_ns)
+/*
+ * Each report has a new name, because a bucket may limit the versions of an object. The previous
+ * one stays for a round, since the controller may just have listed it.
+ */
+static bool put_report(struct tool_round *round)
 {
-	uint64_t *oldest_ns = &round->table.oldest_ns;
+	const struct archive_object *previous = find_own_report(round);
+	struct archive_object report = {ARCHIVE_REPORTS, .rank = round->directory.identity.node,
+					.detail = ~round->time_ns, .digest = round->bundle_ns};
 
-	if (*oldest_ns == 0) {
-		*oldest_ns = newest_ns;
-	} else if (*oldest_ns + round->window_ns < newest_ns) {
-		*oldest_ns = qr_earlier(newest_ns - round->window_ns,
-					*oldest_ns + WINDOW_SPEED * round->interval_ns);
+	if (previous != NULL) /* the newest comes first, whatever the clocks do */
+		report.detail = qr_earlier(report.detail, previous->detail - 1);
+	if (!put_table(round, report))
+		return false;
+	TOOL_EACH (const struct archive_object, object, round->reports) {
+		if (object->rank == report.rank && object != previous)
+			tool_writer_delete(&round->writer, *object);
 	}
+	return true;
 }
 
 static void publish_point(struct tool_round *round)
 {
-	struct archive_walk walk = {&round->timeline, .from.folder = ARCHIVE_REPORTS};
-	struct archive_object object;
-	struct store_problem problem;
-	enum qr_error error;
+	struct archive_object object = {ARCHIVE_POINTS, .rank = ~round->time_ns};
 
-	while ((error = archive_walk_next(&walk, &object, &problem)) == QR_OK) {
-		if (object.rank != round->directory.identity.node)
-			merge_report(round, object);
-	}
-	if (error != QR_NOT_FOUND)
-		(void)tool_round_note(round, error, &problem);
-	object = (struct archive_object){ARCHIVE_POINTS, .rank = ~round->time_ns,
-					 .detail = archive_point_time(&round->table)};
-	move_window(round, object.detail);
+	(void)list_folder(round, ARCHIVE_REPORTS, &round->reports);
+	merge_reports(round, false);
+	object.detail = archive_point_time(&round->table);
+	round->table.oldest_ns =
+		tool_window_start(&round->table, round->window_ns, round->interval_ns);
 	if (!put_table(round, object))
 		return;
 	copy_point(&round->point, &round->table);
@@ -192,9 +275,6 @@ static void publish_point(struct tool_round *round)
 
 static void run_steps(struct tool_round *round)
 {
-	const struct archive_object report = {ARCHIVE_REPORTS,
-					      .rank = round->directory.identity.node};
-
 	if (!load_point(round))
 		return;
 	if (round->table.listed_ns != 0 &&
@@ -203,12 +283,20 @@ static void run_steps(struct tool_round *round)
 					"%s belongs to another cluster", round->timeline.path);
 		return;
 	}
+	/* Without the losses, the point's times might be untrue. */
+	if (!list_folder(round, ARCHIVE_LOSSES, &round->losses))
+		return;
 	copy_point(&round->point, &round->table);
+	if (!list_folder(round, ARCHIVE_REPORTS, &round->reports))
+		return;
 	list_partitions(round);
-	merge_report(round, report);
+	merge_reports(round, true);
+	round->bundle_ns = find_own_report(round) != NULL ? find_own_report(round)->digest : 0;
+	choose_served(round);
+	tool_round_audit(round);
 	tool_round_begin_step(round, round->interval_ns);
 	tool_round_upload(round);
-	if (!put_table(round, report) || !round->is_controller)
+	if (!put_report(round) || !round->is_controller)
 		return;
 	if (round->time_ns > round->point.listed_ns) {
 		publish_point(round);
@@ -229,6 +317,19 @@ void tool_round_run(struct tool_round *round)
 			     &problem))
 		return;
 	run_steps(round);
+	tool_round_prove_marks(round);
 	(void)tool_round_flush(round);
 	tool_directory_close(&round->directory);
+}
+
+void tool_round_fini(struct tool_round *round)
+{
+	archive_buffer_fini(&round->point.rows);
+	archive_buffer_fini(&round->table.rows);
+	archive_buffer_fini(&round->losses);
+	archive_buffer_fini(&round->marks);
+	archive_buffer_fini(&round->read_back);
+	archive_buffer_fini(&round->reports);
+	archive_buffer_fini(&round->served);
+	archive_buffer_fini(&round->spare);
 }

@@ -4,44 +4,30 @@
  * A row is ahead of the bucket until the round flushes the writer. Partitions take turns, an object
  * at a time and the longest neglected first, so no backlog starves the others.
  */
-#include "control/recovery/upload/round.h"
+#include "control/recovery/upload/source.h"
 
-#include "control/recovery/upload/scan.h"
-#include "dataplane/keys/keys.h"
-
-#include <inttypes.h>
 #include <stdlib.h>
 
-#define OBJECT_BYTES ((size_t)16 << 20)
 #define HELD_BLOCKS_MAX 1024u
 #define DAY_NS (86400 * TOOL_NS_PER_S)
-#define PATIENCE_NS (10 * TOOL_NS_PER_S) /* of a follower, beyond some intervals */
+#define JITTER_NS 1000000u
 
 struct job {
 	const struct tool_partition *partition;
 	struct archive_row *row;
 	bool wants_volume;
+	bool wants_base; /* the row's base should move to where the replica begins */
+	bool is_checked; /* the row has the replica's history */
 };
 
 struct upload {
 	struct tool_round *round;
 	struct archive_buffer jobs; /* of struct job */
 	struct archive_buffer bundle;
-	struct archive_buffer object; /* a volume or a snapshot */
-	struct tool_replica replica;  /* of the current job */
-	struct store_problem problem; /* likewise */
+	struct tool_source source; /* of the current job */
 };
 
 /* ---- choosing ---- */
-
-static bool is_responsible(const struct tool_round *round, const struct job *job)
-{
-	uint32_t rank = job->partition->rank;
-
-	return job->partition->local != 0 &&
-	       (rank == 0 || job->row->tried_ns + (1 + rank) * round->interval_ns + PATIENCE_NS <
-				     round->point.listed_ns);
-}
 
 /** Each partition's day ends at another time, which spreads the requests. */
 static bool has_day_ended(const struct tool_round *round, const struct archive_row *row)
@@ -62,20 +48,49 @@ static qr_block held_blocks(const struct job *job)
 							   : 0;
 }
 
-/** A leader knows all earlier commits only once it has committed an entry of its own term. */
+static bool needs_lost_bundle(const struct tool_round *round, const struct archive_row *row)
+{
+	TOOL_EACH (const struct archive_object, loss, round->losses) {
+		if (loss->rank == ARCHIVE_LOST_BUNDLE &&
+		    archive_row_needs_bundle(row, loss->detail))
+			return true;
+	}
+	return false;
+}
+
+/** True if restores from the row's base lack an object, which a later base may not need. */
+static bool has_broken_base(const struct tool_round *round, const struct archive_row *row)
+{
+	TOOL_EACH (const struct archive_object, loss, round->losses) {
+		if (loss->rank == row->group && loss->digest == ARCHIVE_NO_TIME)
+			return true;
+	}
+	return false;
+}
+
+/**
+ * A leader knows all earlier commits only once it has committed an entry of its own term. A row
+ * that is ahead of the leader may be of another history, so it counts only after a check.
+ */
 static void confirm(const struct tool_round *round, const struct job *job)
 {
 	const struct tool_partition *leader = job->partition;
 	struct archive_row *row = job->row;
 
-	if (leader->term != 0 && row->end.term >= leader->term && row->end.index >= leader->commit)
+	if (leader->term != 0 &&
+	    (job->is_checked ? row->end.term >= leader->term && row->end.index >= leader->commit
+			     : row->end.term == leader->term && row->end.index == leader->commit))
 		row->confirmed_ns = qr_later(row->confirmed_ns, round->time_ns);
 }
 
 static bool has_work(const struct job *job)
 {
-	return job->partition->local >
-	       (job->wants_volume ? job->row->volumes : job->row->end).index;
+	const struct archive_row *row = job->row;
+
+	return job->wants_base ||
+	       job->partition->local > (job->wants_volume ? row->volumes : row->end).index ||
+	       (!job->is_checked && job->partition->term != 0 &&
+		(row->end.index > job->partition->commit || row->end.term > job->partition->term));
 }
 
 static int by_neglect(const void *left, const void *right)
@@ -99,14 +114,20 @@ static size_t list_jobs(struct upload *upload)
 		struct archive_row *row =
 			archive_point_find(&round->table, round->partitions[p].group);
 
-		jobs[count] = (struct job){&round->partitions[p], row, has_day_ended(round, row)};
+		jobs[count] = (struct job){&round->partitions[p], row,
+					   .wants_volume = has_day_ended(round, row)};
 		confirm(round, &jobs[count]);
-		if (!is_responsible(round, &jobs[count]))
+		if (tool_round_find_served(round, row->group) == NULL)
 			continue;
+		/* The base also tells a retirement that records are offloaded. */
+		jobs[count].wants_base =
+			has_broken_base(round, row) ||
+			round->partitions[p].offloaded_end > row->base.start.offset;
+		jobs[count].wants_volume |= needs_lost_bundle(round, row);
 		/* A mark of the previous timeline may have let the nodes offload more. */
 		jobs[count].wants_volume |=
 			round->partitions[p].offloaded_end > row->volumes.offset;
-		jobs[count].wants_volume |= round->partitions[p].wanted == INT64_MAX ||
+		jobs[count].wants_volume |= round->partitions[p].wanted == TOOL_WANTS_ALL ||
 					    held_blocks(&jobs[count]) >= HELD_BLOCKS_MAX;
 		if (held_blocks(&jobs[count]) > held_blocks(&jobs[most_held]))
 			most_held = count;
@@ -120,161 +141,81 @@ static size_t list_jobs(struct upload *upload)
 
 /* ---- snapshots ---- */
 
-/** Returns false if the node has overwritten the file meanwhile. */
-static bool put_snapshot(struct upload *upload, const struct tool_snapshot *file)
-{
-	const struct store_prefix *base = &file->header.base;
-	size_t size_bytes = store_snapshot_file_bytes(&file->header);
-
-	if (!tool_snapshot_load(&upload->replica, file,
-				archive_buffer_reserve(&upload->object, size_bytes)))
-		return false;
-	upload->object.size_bytes = size_bytes;
-	tool_writer_put(&upload->round->writer,
-			(struct archive_object){ARCHIVE_LOGS, upload->replica.group, base->index,
-						base->index, base->chain, base->offset,
-						.end = base->offset},
-			&upload->object);
-	return true;
-}
-
-/**
- * The replica begins after this timeline's volumes. If readers need the records in between, link to
- * the timeline that has them. Errors: QR_AGAIN  the order is out of date.
- */
-static enum qr_error link_offloaded(struct upload *upload, const struct job *job,
-				    const struct store_prefix *first)
-{
-	struct archive_row *row = job->row;
-	struct archive_object link = {ARCHIVE_LOGS, row->group, first->index, .first = ARCHIVE_LINK,
-				      .end = first->offset};
-	struct tool_owner owner = {0};
-	enum qr_error error;
-
-	if (row->kept >= first->offset)
-		return QR_OK;
-	if (job->partition->offloaded_end == 0)
-		return QR_AGAIN;
-	error = tool_find_owner(&upload->round->timeline, row, first, &owner, &upload->problem);
-	if (error == QR_NOT_FOUND) {
-		return store_problem_set(
-			&upload->problem, error,
-			"%s/%u: the records before offset %" PRIu64
-			" are neither on this node nor in this archive: check its mount, finish "
-			"copying it, or enable the previous URL and key. If they have expired, "
-			"trim them",
-			row->name, row->partition, owner.first);
-	}
-	if (error == QR_OK) {
-		link.digest = owner.id;
-		archive_buffer_add(&upload->object, "link", strlen("link"));
-		tool_writer_put(&upload->round->writer, link, &upload->object);
-		if (row->linked == 0)
-			row->oldest_kept = row->kept;
-		row->linked = first->offset;
-	}
-	return error;
-}
-
 /**
  * Move the row's base to where the replica begins. Also upload the snapshots after the index
  * `before`, at which a restored log can later be trimmed.
  */
 static enum qr_error put_snapshots(struct upload *upload, const struct job *job, qr_index before)
 {
+	struct tool_source *source = &upload->source;
+	const struct store_prefix *first = &source->beginning;
 	struct archive_row *row = job->row;
 	enum qr_error error = QR_OK;
-	const struct tool_replica *replica = &upload->replica;
-	struct tool_snapshot files[STORE_SNAPSHOTS] = {0};
-	const struct tool_snapshot *first;
-	struct tool_snapshots ignored;
 
-	tool_snapshots_read(replica, replica->slot.cluster, files, &ignored);
-	for (const struct tool_snapshot *file = files; file < files + STORE_SNAPSHOTS; file++) {
+	tool_source_load_snapshots(source);
+	for (uint32_t s = 0; s < STORE_SNAPSHOTS; s++) {
+		const struct tool_snapshot *file = &source->snapshots[s];
 		qr_index index = file->header.base.index;
 
 		if (file->state == TOOL_SNAPSHOT_SOUND && !store_snapshot_is_inner(&file->header) &&
 		    index > before && index <= row->volumes.index)
-			(void)put_snapshot(upload, file);
+			(void)tool_source_put_snapshot(source, index);
 	}
-	first = tool_snapshots_find_beginning(replica, files);
-	if (first == NULL || first->header.base.index <= row->base.index)
+	if (first->index <= row->base.index)
 		return QR_OK;
-	if (first->header.base.index > row->volumes.index)
-		error = link_offloaded(upload, job, &first->header.base);
-	if (error != QR_OK || !put_snapshot(upload, first))
+	/* The replica begins after this timeline's volumes, and readers need what lies between. */
+	if (first->index > row->volumes.index && row->kept < first->offset) {
+		error = job->partition->offloaded_end != 0
+				? tool_round_link(upload->round, row, first, &source->problem)
+				: QR_AGAIN; /* the order is out of date */
+	}
+	if (error != QR_OK || !tool_source_put_snapshot(source, first->index))
 		return error;
-	row->base = (struct archive_base){first->header.base.index, replica->slot.start,
+	row->base = (struct archive_base){first->index, source->replica.slot.start,
 					  upload->round->time_ns};
 	if (row->volumes.index < row->base.index) /* the log was trimmed before it was archived */
-		row->volumes = first->header.base;
+		row->volumes = *first;
 	return QR_OK;
 }
 
 /* ---- entries ---- */
 
-/** Add the entries after `last` to `out`, until it is full. `last` moves, also before a failure. */
-static enum qr_error read_entries(struct upload *upload, const struct job *job,
-				  struct store_prefix *last, struct archive_buffer *out)
-{
-	struct tool_scan scan = {&upload->replica, .last = *last};
-	bool is_found = true;
-	struct qr_span bytes;
-
-	while (scan.last.index < job->partition->local && out->size_bytes < OBJECT_BYTES &&
-	       (is_found = tool_scan_next(&scan, &bytes)))
-		archive_buffer_add(out, bytes.data, bytes.size_bytes);
-	tool_scan_fini(&scan);
-	*last = scan.last;
-	if (is_found)
-		return QR_OK;
-	return store_problem_set(
-		&upload->problem, QR_CORRUPT,
-		"%s/%u: entry %" PRIu64 " is damaged in %s, or does not continue the archived log",
-		job->row->name, job->row->partition, last->index + 1, upload->round->path);
-}
-
 static enum qr_error put_volume(struct upload *upload, const struct job *job)
 {
-	struct archive_row *row = job->row;
-	qr_index before = row->volumes.index;
-	qr_offset first = row->volumes.offset;
-	enum qr_error error = read_entries(upload, job, &row->volumes, &upload->object);
+	qr_index before = job->row->volumes.index;
+	enum qr_error error =
+		tool_source_put_volume(&upload->source, &job->row->volumes, job->partition->local);
 
-	if (row->volumes.index != before) {
-		tool_writer_put(&upload->round->writer,
-				(struct archive_object){
-					ARCHIVE_LOGS, row->group, row->volumes.index, before,
-					row->volumes.chain, first, .end = row->volumes.offset},
-				&upload->object);
+	if (job->row->volumes.index != before)
 		(void)put_snapshots(upload, job, before); /* the next turn meets the same gap */
-	}
 	return error;
 }
 
+/** While the clock is behind, the jitter keeps two attempts from choosing one name. */
 static uint64_t next_bundle_ns(const struct tool_round *round)
 {
-	return qr_later(round->time_ns, round->table.bundle_ns + 1);
+	return qr_later(round->time_ns, round->table.bundle_ns + 1 + round->time_ns % JITTER_NS);
 }
 
 static void put_bundle(struct upload *upload)
 {
 	struct tool_round *round = upload->round;
 	struct archive_object object = {ARCHIVE_BUNDLES, .rank = next_bundle_ns(round),
-					.detail = round->directory.identity.node};
+					.detail = round->directory.identity.node,
+					.digest = round->bundle_ns};
 
-	dp_keys_random(&object.digest, sizeof(object.digest));
 	tool_writer_put(&round->writer, object, &upload->bundle);
-	round->table.bundle_ns = object.rank;
+	round->table.bundle_ns = round->bundle_ns = object.rank;
 }
 
 static enum qr_error add_to_bundle(struct upload *upload, const struct job *job)
 {
-	enum qr_error error = read_entries(upload, job, &job->row->end, &upload->bundle);
+	enum qr_error error = tool_source_read(&upload->source, &job->row->end,
+					       job->partition->local, &upload->bundle);
 
 	if (job->row->bundled_ns == 0)
 		job->row->bundled_ns = next_bundle_ns(upload->round);
-	if (upload->bundle.size_bytes >= OBJECT_BYTES)
+	if (upload->bundle.size_bytes >= TOOL_OBJECT_BYTES)
 		put_bundle(upload);
 	return error;
 }
@@ -287,33 +228,62 @@ static void release_bundles(struct archive_row *row)
 	}
 }
 
-/** Upload at most one object's worth of the partition. */
-static enum qr_error take_turn(struct upload *upload, struct job *job)
+/** A follower or a new leader may lag, but no leader does so for long. */
+static enum qr_error check_history(struct upload *upload, struct job *job)
 {
-	const struct store_slot *slot = &upload->replica.slot;
-	struct archive_row *row = job->row;
-	enum qr_error error = tool_replica_look(&upload->round->directory, row->group,
-						&upload->replica, &upload->problem);
+	const struct tool_round *round = upload->round;
+	const struct archive_row *row = job->row;
+	enum qr_error error =
+		job->is_checked ? QR_OK : tool_source_check_history(&upload->source, &row->end);
 
-	if (error != QR_OK)
+	job->is_checked = error == QR_OK;
+	if (error != QR_AGAIN || job->partition->rank != 0 ||
+	    row->tried_ns + 2 * round->interval_ns + TOOL_LAG_NS >= round->time_ns)
 		return error;
+	return store_problem_set(&upload->source.problem, QR_FOREIGN,
+				 "%s/%u: the archive has another history of the partition, which "
+				 "is longer: repeat 'quorate archive enable' with --new-timeline",
+				 row->name, row->partition);
+}
+
+/** Upload at most one object's worth of the partition. */
+static enum qr_error put_entries(struct upload *upload, struct job *job)
+{
+	const struct store_slot *slot = &upload->source.replica.slot;
+	struct archive_row *row = job->row;
+	enum qr_error error = QR_OK;
+
 	/* A trim from before the archive may still be on its way to the slot. */
 	job->wants_volume |= row->end.index == 0 && row->kept > slot->start.offset;
-	if (slot->start.before > row->volumes.index)
+	if (job->wants_base || slot->start.before > row->volumes.index)
 		error = put_snapshots(upload, job, row->volumes.index);
+	job->wants_base = false;
 	release_bundles(row);
 	/* Recalls read only volumes, and the base may lie before the start. */
 	job->wants_volume |= slot->start.before > row->volumes.index;
 	job->wants_volume |= qr_later(slot->settled.block, row->end.block) >=
-			     row->volumes.block + OBJECT_BYTES / QR_BLOCK_BYTES;
-	if (error == QR_OK)
+			     row->volumes.block + TOOL_OBJECT_BYTES / QR_BLOCK_BYTES;
+	if (error == QR_OK && has_work(job))
 		error = job->wants_volume ? put_volume(upload, job) : add_to_bundle(upload, job);
 	release_bundles(row);
 	row->geometry = slot->geometry;
 	row->configuration = slot->configuration;
 	row->term = qr_later(row->term, slot->state.term);
 	row->format = (uint32_t)qr_later(row->format, slot->format);
-	tool_replica_close(&upload->replica);
+	return error;
+}
+
+static enum qr_error take_turn(struct upload *upload, struct job *job)
+{
+	enum qr_error error;
+
+	upload->source.partition = job->partition;
+	error = tool_source_open(&upload->source);
+	if (error == QR_OK)
+		error = check_history(upload, job);
+	if (error == QR_OK)
+		error = put_entries(upload, job);
+	tool_replica_close(&upload->source.replica);
 	return error;
 }
 
@@ -331,7 +301,8 @@ static size_t take_turns(struct upload *upload, size_t count, bool is_first)
 		}
 		if (has_work(job)) {
 			is_first = false;
-			if (!tool_round_note(round, take_turn(upload, job), &upload->problem))
+			if (!tool_round_note(round, take_turn(upload, job),
+					     &upload->source.problem))
 				continue;
 		}
 		job->row->tried_ns = round->time_ns;
@@ -344,20 +315,13 @@ static size_t take_turns(struct upload *upload, size_t count, bool is_first)
 
 void tool_round_upload(struct tool_round *round)
 {
-	struct upload upload = {.round = round};
+	struct upload upload = {round, .source.round = round};
 	size_t count = list_jobs(&upload);
 
-	/* The files of a node that has stopped may lack what its journal holds. */
-	if (count != 0 && !store_directory_await_files(&round->directory.directory)) {
-		(void)store_problem_set(&round->problem, QR_IO,
-					"the node has stopped, or its disk hangs");
-		count = 0;
-	}
 	for (bool is_first = true; count != 0; is_first = false)
 		count = take_turns(&upload, count, is_first);
 	if (upload.bundle.size_bytes != 0)
 		put_bundle(&upload);
 	archive_buffer_fini(&upload.jobs);
 	archive_buffer_fini(&upload.bundle);
-	archive_buffer_fini(&upload.object);
 }

@@ -9,7 +9,10 @@ static void *run(void *argument)
 	char name[ARCHIVE_NAME_BYTES];
 
 	write->object.size_bytes = 0;
-	if (write->plain.size_bytes != 0) {
+	if (write->is_check) {
+		write->error = archive_get(write->timeline, &write->object, &write->plain,
+					   &write->problem);
+	} else if (write->plain.size_bytes != 0) {
 		write->error = archive_put(write->timeline, &write->object,
 					   archive_buffer_span(&write->plain), &write->problem);
 	} else {
@@ -31,6 +34,7 @@ static void join(struct tool_writer *writer, struct tool_write *write)
 	} else if (writer->error == QR_OK) {
 		writer->error = write->error;
 		writer->problem = write->problem;
+		writer->failed = write->object;
 	}
 }
 
@@ -40,6 +44,7 @@ static struct tool_write *take_oldest(struct tool_writer *writer)
 
 	join(writer, write);
 	write->plain.size_bytes = 0;
+	write->is_check = false;
 	return write;
 }
 
@@ -72,6 +77,14 @@ void tool_writer_put(struct tool_writer *writer, struct archive_object object,
 void tool_writer_delete(struct tool_writer *writer, struct archive_object object)
 {
 	start(writer, take_oldest(writer), object);
+}
+
+void tool_writer_check(struct tool_writer *writer, struct archive_object object)
+{
+	struct tool_write *write = take_oldest(writer);
+
+	write->is_check = true;
+	start(writer, write, object);
 }
 
 enum qr_error tool_writer_flush(struct tool_writer *writer)

@@ -1,5 +1,5 @@
 /*
- * Uploads and deletes several objects at once, so that a distant bucket's latency does not add up.
+ * Uploads, checks and deletes several objects at once, so that a bucket's latency does not add up.
  */
 #ifndef CTL_RECOVERY_UPLOAD_WRITER_H
 #define CTL_RECOVERY_UPLOAD_WRITER_H
@@ -15,6 +15,7 @@ struct tool_writer {
 	const struct archive_timeline *timeline;
 	enum qr_error error;
 	struct store_problem problem;
+	struct archive_object failed; /* to which the error belongs */
 	uint64_t uploaded_bytes;
 
 	uint32_t next;
@@ -22,7 +23,8 @@ struct tool_writer {
 		const struct archive_timeline *timeline; /* NULL: no thread runs */
 		pthread_t thread;
 		struct archive_object object;
-		struct archive_buffer plain; /* empty: delete the object */
+		struct archive_buffer plain; /* empty: delete or check the object */
+		bool is_check;
 		enum qr_error error;
 		struct store_problem problem;
 	} writes[TOOL_WRITES_MAX];
@@ -32,6 +34,8 @@ struct tool_writer {
 void tool_writer_put(struct tool_writer *writer, struct archive_object object,
 		     struct archive_buffer *plain);
 void tool_writer_delete(struct tool_writer *writer, struct archive_object object);
+/** Download and unseal the object, and discard it. */
+void tool_writer_check(struct tool_writer *writer, struct archive_object object);
 /** Wait for all writes, and free their memory. Durability: all are durable on QR_OK. */
 QR_MUST_USE enum qr_error tool_writer_flush(struct tool_writer *writer);
 

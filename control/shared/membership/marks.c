@@ -15,8 +15,7 @@ static void take_answer(struct ctl_ask *ask, const struct ctl_answer *answer)
 	ask->done = true;
 }
 
-void ctl_marks_deliver(const struct ctl_cluster *cluster, uint64_t timeline, const json_t *marks,
-		       qr_nodes nodes)
+void ctl_marks_deliver(const struct ctl_cluster *cluster, uint64_t timeline, const json_t *marks)
 {
 	struct ctl_ask *asks = ctl_heap_take(json_array_size(marks) + 1, sizeof(*asks));
 	size_t count = 0;
@@ -25,14 +24,17 @@ void ctl_marks_deliver(const struct ctl_cluster *cluster, uint64_t timeline, con
 		const json_t *row = json_array_get(marks, i);
 		qr_group group = (qr_group)json_integer_value(json_array_get(row, 0));
 		qr_index mark = (qr_index)json_integer_value(json_array_get(row, 1));
+		const char *chain = json_string_value(json_array_get(row, 2));
 		const struct ctl_replica *leader = ctl_cluster_leader(cluster, group);
 
 		if (mark == 0 || leader == NULL || leader->health.archive_wanted == 0 ||
-		    !qr_nodes_has(nodes, leader->node) ||
 		    !ctl_member_view_address(cluster, group, leader->node, &asks[count]))
 			continue;
 		asks[count++].members = (struct wire_members){
-			.op = WIRE_MEMBERS_MARK, .known = mark, .timeline = timeline};
+			.op = WIRE_MEMBERS_MARK,
+			.known = mark,
+			.timeline = timeline,
+			.chain = chain != NULL ? strtoull(chain, NULL, 16) : 0};
 	}
 	(void)!ctl_query(cluster->name, asks, count, TIMEOUT_NS, take_answer);
 	free(asks);

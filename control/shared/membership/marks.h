@@ -17,10 +17,9 @@ static inline qr_index ctl_marks_wanted(const struct ctl_cluster *cluster, qr_gr
 }
 
 /**
- * Send marks to the leaders among `nodes` that wait for one. Blocks for up to two seconds.
- * @param marks  an array of [group, index], as a round prints it.
+ * Send marks to the leaders that wait for one. Blocks for up to two seconds.
+ * @param marks  an array of [group, index, digest], as a round prints it.
  */
-void ctl_marks_deliver(const struct ctl_cluster *cluster, uint64_t timeline, const json_t *marks,
-		       qr_nodes nodes);
+void ctl_marks_deliver(const struct ctl_cluster *cluster, uint64_t timeline, const json_t *marks);
 
 #endif

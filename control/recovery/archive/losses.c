@@ -1,0 +1,148 @@
+/* What losses mean; see losses.h. Owns nothing. Names come from the bucket, and may be anything. */
+#include "control/recovery/archive/losses.h"
+
+#include "consensus/base/assert.h"
+#include "control/recovery/archive/catalog.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+struct archive_object archive_loss_of(qr_group group, const struct archive_gap *gap)
+{
+	QR_ASSERT(gap->is_snapshot || gap->from.index < gap->to.index);
+	return (struct archive_object){
+		ARCHIVE_LOSSES, .rank = group, .detail = gap->from.index, .first = gap->from.offset,
+		.end = gap->is_snapshot ? ARCHIVE_LOST_SNAPSHOT : gap->to.offset};
+}
+
+bool archive_loss_is_same(const struct archive_object *loss, const struct archive_object *other)
+{
+	return loss->rank == other->rank && loss->detail == other->detail &&
+	       (loss->end == ARCHIVE_LOST_SNAPSHOT) == (other->end == ARCHIVE_LOST_SNAPSHOT);
+}
+
+/* A round lists the partitions a little after its time. */
+static uint64_t time_without(const struct archive_row *row)
+{
+	return row->deleted_ns != 0 ? row->deleted_ns + TOOL_LAG_NS : ARCHIVE_NO_TIME;
+}
+
+uint64_t archive_loss_judge(qr_group group, const struct archive_gap *gap,
+			    const struct archive_point *newest, const struct archive_point *older,
+			    const struct archive_object *known)
+{
+	const struct archive_row *row = archive_point_find(newest, group);
+	const struct archive_row *old = archive_point_find(older, group);
+	uint64_t known_ns = known != NULL ? known->digest : 0;
+	qr_ns margin_ns;
+
+	QR_ASSERT(row != NULL);
+	if (archive_gap_breaks_restore(gap, row))
+		return time_without(row);
+	/* With offloaded records, a restore insists on the base of an earlier point. */
+	margin_ns = row->kept < row->base.start.offset ? TOOL_RECENT_NS : 0;
+	if (known_ns == ARCHIVE_NO_TIME ||
+	    (archive_gap_breaks_restore(gap, old) && older->listed_ns + margin_ns >= known_ns))
+		return newest->listed_ns + margin_ns;
+	if (archive_gap_hides_records(gap, old) && !archive_gap_hides_records(gap, row) &&
+	    older->listed_ns >= known_ns)
+		return newest->listed_ns;
+	return known_ns;
+}
+
+bool archive_row_needs_bundle(const struct archive_row *row, uint64_t bundle_ns)
+{
+	return row->bundled_ns != 0 && row->bundled_ns <= bundle_ns;
+}
+
+static const struct archive_row *row_of(const struct archive_object *loss,
+					const struct archive_point *point)
+{
+	return loss->rank < ARCHIVE_LOST_BUNDLE ? archive_point_find(point, (qr_group)loss->rank)
+						: NULL;
+}
+
+/** Earlier times may not restore. Later volumes make up for a bundle, also for those times. */
+static uint64_t sound_since_ns(const struct archive_object *loss, const struct archive_point *point)
+{
+	uint64_t time_ns = 0;
+
+	if (loss->rank != ARCHIVE_LOST_BUNDLE)
+		return row_of(loss, point) != NULL ? loss->digest : 0;
+	TOOL_EACH (const struct archive_row, row, point->rows) {
+		if (archive_row_needs_bundle(row, loss->detail))
+			time_ns = qr_later(time_ns, time_without(row));
+	}
+	return time_ns;
+}
+
+static bool hides_records(const struct archive_object *loss, const struct archive_point *point)
+{
+	const struct archive_row *row = row_of(loss, point);
+
+	return row != NULL && loss->end != ARCHIVE_LOST_SNAPSHOT &&
+	       (row->deleted_ns == 0 || row->deleted_ns > point->oldest_ns) &&
+	       qr_later(loss->first, row->kept) < loss->end &&
+	       (loss->first < row->base.start.offset || row->end.index == 0);
+}
+
+/* Points stay a little longer than the window, and would make an audit find the gap anew. */
+bool archive_loss_has_ended(const struct archive_object *loss, const struct archive_point *newest)
+{
+	uint64_t time_ns = sound_since_ns(loss, newest);
+
+	return !hides_records(loss, newest) &&
+	       time_ns <= newest->oldest_ns - qr_earlier(newest->oldest_ns, TOOL_RECENT_NS);
+}
+
+static void describe(const struct archive_object *loss, const struct archive_point *point,
+		     struct archive_harm *harm)
+{
+	const struct archive_row *row = row_of(loss, point);
+	uint64_t time_ns = sound_since_ns(loss, point);
+	char name[QR_NAME_MAX + 16] = "the archive";
+
+	if (row != NULL)
+		(void)snprintf(name, sizeof(name), "%s/%u", row->name, row->partition);
+	if (row != NULL && hides_records(loss, point)) {
+		(void)snprintf(harm->text, sizeof(harm->text),
+			       "%s has lost offsets %" PRIu64 " to %" PRIu64
+			       "; put back the object that 'quorate archive verify' names, or read "
+			       "past the gap with 'quorate read %s -p %u --from %" PRIu64 "'",
+			       name, qr_later(loss->first, row->kept), loss->end - 1, row->name,
+			       row->partition, loss->end);
+	} else if (time_ns == ARCHIVE_NO_TIME) {
+		(void)snprintf(harm->text, sizeof(harm->text),
+			       "%s has lost an object that the newest restores need; if the nodes "
+			       "do not upload it again, run 'quorate archive verify'",
+			       name);
+	} else {
+		(void)snprintf(
+			harm->text, sizeof(harm->text),
+			"%s has lost an object that restores before %s may need; put back "
+			"the object that 'quorate archive verify' names, or give those times "
+			"up with 'quorate archive enable URL --new-timeline'",
+			name, tool_time_text(time_ns).text);
+	}
+}
+
+struct archive_harm archive_losses_sum(const struct archive_buffer *losses,
+				       const struct archive_point *newest)
+{
+	struct archive_harm harm = {.oldest_ns = newest->oldest_ns};
+	const struct archive_object *hiding = NULL;
+	const struct archive_object *latest = NULL;
+
+	TOOL_EACH (const struct archive_object, loss, *losses) {
+		if (hiding == NULL && hides_records(loss, newest))
+			hiding = loss;
+		if (sound_since_ns(loss, newest) > harm.oldest_ns) {
+			harm.oldest_ns = sound_since_ns(loss, newest);
+			latest = loss;
+		}
+	}
+	if (hiding != NULL || latest != NULL)
+		describe(hiding != NULL ? hiding : latest, newest, &harm);
+	QR_ASSERT(harm.oldest_ns == newest->oldest_ns || harm.text[0] != '\0');
+	return harm;
+}
