@@ -10,6 +10,7 @@
 #include "control/cli/watch/status_table.h"
 #include "control/shared/base/terminal.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/archive_findings.h"
 #include "control/shared/cluster/gateways.h"
 #include "control/shared/cluster/status_json.h"
 
@@ -20,7 +21,8 @@
 static const char doc[] =
 	"Show the nodes, the groups, the latency of each stage, and what was dropped.\v"
 	"Exits with 3, and says what helps, when a node is unreachable, a log has no leader, a "
-	"replica has diverged or does not follow its leader, or a store is damaged.\n\n"
+	"replica has diverged or does not follow its leader, a store is damaged, or the archive "
+	"fails or is damaged.\n\n"
 	"Examples:\n"
 	"  quorate status --watch\n"
 	"  quorate status -o json | jq '.groups[] | {log, leader}'";
@@ -51,13 +53,14 @@ static json_t *probe_gateways(const struct ctl_options *options, struct ctl_find
 }
 
 /* Only daemons know the archive's times. Returns NULL if no node uses it, or no daemon answers. */
-static json_t *ask_archive(struct ctl_options *options, struct ctl_findings *warnings)
+static json_t *ask_archive(struct ctl_options *options, struct ctl_findings *problems,
+			   struct ctl_findings *warnings)
 {
 	const struct ctl_api_request quietly = {
 		.timeout = 2000000000u, .quiet = true, .mute = true};
 	bool is_used = false;
 	json_t *status = NULL;
-	const json_t *problems;
+	const json_t *texts;
 
 	for (uint32_t m = 0; m < options->cluster->member_count; m++)
 		is_used |= options->cluster->members[m].health.uses_archive;
@@ -67,9 +70,12 @@ static json_t *ask_archive(struct ctl_options *options, struct ctl_findings *war
 		json_decref(status);
 		return NULL;
 	}
-	problems = json_object_get(status, "problems");
-	for (size_t i = 0; json_is_string(json_array_get(problems, i)); i++)
-		ctl_findings_add(warnings, "%s", json_string_value(json_array_get(problems, i)));
+	texts = json_object_get(status, "problems");
+	for (size_t i = 0; json_is_string(json_array_get(texts, i)); i++) {
+		const char *text = json_string_value(json_array_get(texts, i));
+
+		ctl_findings_add(ctl_archive_is_failure(text) ? problems : warnings, "%s", text);
+	}
 	return status;
 }
 
@@ -85,7 +91,7 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, struct ctl_options
 	ctl_health_problems(cluster, &problems);
 	ctl_health_warnings(cluster, &warnings);
 	gateways = probe_gateways(options, &warnings);
-	archive = ask_archive(options, &warnings);
+	archive = ask_archive(options, &problems, &warnings);
 	result = problems.count == 0 ? CTL_EXIT_OK : CTL_EXIT_UNHEALTHY;
 	if (options->json) {
 		json_t *object = ctl_status_json(cluster, &problems, &warnings, false);
