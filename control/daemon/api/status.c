@@ -9,6 +9,7 @@
 #include "control/daemon/gate/gate.h"
 #include "control/shared/base/json.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/archive_findings.h"
 #include "control/shared/cluster/status_json.h"
 
 #include <stdlib.h>
@@ -74,6 +75,22 @@ const struct ctl_resource ctl_api_status =
 	CTL_RESOURCE("Status", STATUS, .about = "What 'quorate status -o json' prints, and more",
 		     .base = &ctl_status_cluster);
 
+static void add_archive_findings(json_t *status)
+{
+	const json_t *texts = json_object_get(json_object_get(status, "archive"), "problems");
+
+	for (size_t t = 0; json_is_string(json_array_get(texts, t)); t++) {
+		bool is_failure =
+			ctl_archive_is_failure(json_string_value(json_array_get(texts, t)));
+
+		(void)json_array_append(
+			json_object_get(status, is_failure ? "problems" : "warnings"),
+			json_array_get(texts, t));
+		if (is_failure)
+			ctl_json_set(status, "healthy", json_false());
+	}
+}
+
 void ctl_api_get_status(const struct ctl_http_call *call)
 {
 	const struct ctl_picture *picture = ctl_api_picture(call);
@@ -84,8 +101,7 @@ void ctl_api_get_status(const struct ctl_http_call *call)
 	object = ctl_status_json(picture->cluster, &picture->problems, &picture->warnings,
 				 ctl_http_flag(call->request, "brief"));
 	STATUS(CTL_SET);
-	(void)json_array_extend(json_object_get(object, "warnings"),
-				json_object_get(json_object_get(object, "archive"), "problems"));
+	add_archive_findings(object);
 	ctl_watch_release(call->daemon->watch, picture);
 	call->answer->json = object;
 }
