@@ -115,6 +115,7 @@ def faults(site):
   wait_for(lambda: site.nodes.quorate("read", LOG, "--timeout", "1", check=False) and
            any(re.search(advice, str(site.daemons.api(node).get("/v1/archive"))) for node in site.nodes.nodes), 60, "a daemon says why")
   objects[name] = intact
+  site.nodes.wait_everywhere(lambda node: "DAMAGED" not in str(site.daemons.api(node).get("/v1/archive")), "the loss has ended")
 
 
 def reading(site):

@@ -113,7 +113,7 @@ def expect_damage_reported(site, timeline):
   await_sweep(site)
   equal(len(site.archive.status()["problems"]), 1, "the warnings")
   check(b"Type its name" in (said := decline_deletion(site)) and b"archive" not in said, said)
-  equal(first_offset(site, site.first), 0, "the first archived offset while the pins are unknown")
+  equal(first_offset(site, site.first), 0, "the first archived offset while the points are damaged")
   site.server.objects.update(points)
 
 
@@ -145,12 +145,12 @@ def trial(site):
 def old_backup(site):
   """A backup from before a trim gives up only the offloaded records that its source has deleted since"""
   with restored(site, f"{site.nodes.directory}/backup") as copy:
-    first = int(await_warning(copy, r"before offset (\d+) are neither")[1])
+    first = int(await_warning(copy, r"ARCHIVE DAMAGED: .* --from (\d+)")[1])
     equal(first, first_offset(site, site.first), "the named offset")
-    copy.nodes.quorate("log", "trim", LOG, "--before", str(first), "--yes")
     copy.archive.wait_restorable()
-    copy.values = site.untrimmed[first - site.ends[-1]:]
-    expect_all(copy)
+    equal(copy.nodes.quorate("status", check=False).returncode, 3, "the exit status")
+    said = copy.nodes.quorate("read", LOG, "-p", "0", "--from", str(first), "--timeout", "60")
+    check(said.stdout.split() == site.untrimmed[first - site.ends[-1]:], "the records after the gap differ")
     timeline = copy.archive.status()["timeline"]
   retire(site, timeline)
 
@@ -264,11 +264,8 @@ def damaged(site):
   site.server.objects.update(dict.fromkeys(points, site.server.objects[min(names(site, f"{namesake}/points/"))]))
   # Two damaged timelines must not wait for each other.
   site.server.objects.update(dict.fromkeys(names(site, f"{namesake}/points/"), b""))
-  logs = names(site, f"{namesake}/logs/")
-  check(f"{timeline} has damaged points" in tool(site, "retire", "--timeline", namesake, *forced, status=1), "the obstacle is not named")
-  check(logs and logs == names(site, f"{namesake}/logs/"), "records were deleted while the pins were unknown")
+  check("was deleted" in tool(site, "retire", "--timeline", namesake, *forced), "damaged points stop another timeline's retirement")
   check("is retired, and keeps" in retire(site, timeline), "the offloaded records are gone")
-  check("was deleted" in tool(site, "retire", "--timeline", namesake, *forced), "the repeated command deletes nothing")
   expect_all_from_bucket(site)
 
 
@@ -296,8 +293,9 @@ def moving(site):
   push_out(site)
   site.archive.url = site.server.url("bucket/moved", timeout=1)
   site.archive.enable("--force", interval="300ms", check=False)
-  await_warning(site, "neither on this node nor in this archive")
+  await_warning(site, "ARCHIVE DAMAGED: .* has lost offsets")
   copy()
+  wait_for(lambda: site.archive.status().get("problems") == [], 120, "the link is made")
   site.archive.wait_restorable()
   for name in names(site, "prefix/"):
     del site.server.objects[name]
@@ -307,7 +305,7 @@ def moving(site):
 
 
 def loss(site):
-  """If the lost volumes reach into the node's own records, the advised trim keeps those"""
+  """If the lost volumes reach into the node's own records, the node uploads those again, and readers continue at them"""
   site.nodes.quorate("log", "alter", LOG, "--local-bytes", "1G")
   end = site.nodes.end(LOG)
   wait_for(lambda: append(site, 100, 10000) or time.sleep(0.5) or max(volumes(site)) > end, 120, "a volume of local records")
@@ -317,9 +315,8 @@ def loss(site):
     del site.server.objects[volumes(site)[first]]
   site.daemons.start()
   site.daemons.wait_ready()
-  advice = wait_for(lambda: site.nodes.quorate("read", LOG, "--timeout", "1", check=False) and
-                    re.search(r"continues at offset (\d+)", str(site.archive.status())), 60, "the advice")
-  equal(int(advice[1]), local, "the advised offset")
+  await_warning(site, f"ARCHIVE DAMAGED: {LOG}/0 .* --from {local}'")
+  check(local in volumes(site), "the local records were not uploaded again")
   trim(site, local)
   expect_all(site)
 

@@ -43,7 +43,7 @@ uint64_t archive_loss_judge(qr_group group, const struct archive_gap *gap,
 	margin_ns = row->kept < row->base.start.offset ? TOOL_RECENT_NS : 0;
 	if (known_ns == ARCHIVE_NO_TIME ||
 	    (archive_gap_breaks_restore(gap, old) && older->listed_ns + margin_ns >= known_ns))
-		return newest->listed_ns + margin_ns;
+		return qr_later(newest->listed_ns, row->base.time_ns) + margin_ns;
 	if (archive_gap_hides_records(gap, old) && !archive_gap_hides_records(gap, row) &&
 	    older->listed_ns >= known_ns)
 		return newest->listed_ns;

@@ -40,17 +40,18 @@ static qr_offset find_sequel(const struct store_recall *wanted, const struct too
 
 static void complain_of_gap(qr_group group, qr_offset sequel)
 {
-	char extent[64] = "has no later one";
+	char advice[128] = "has no later one:";
 	struct store_problem problem;
 
 	if (sequel != 0) {
-		(void)snprintf(extent, sizeof(extent), "the log continues at offset %" PRIu64,
-			       sequel);
+		(void)snprintf(advice, sizeof(advice),
+			       "the log continues at offset %" PRIu64
+			       ": read on with --from %" PRIu64 ", and",
+			       sequel, sequel);
 	}
 	(void)store_problem_set(&problem, QR_NOT_FOUND,
-				"logs/%08x lacks a volume, and %s: read on with --from, and run "
-				"'quorate archive verify'",
-				group, extent);
+				"logs/%08x lacks a volume, and %s run 'quorate archive verify'",
+				group, advice);
 	tool_cache_complain(&problem);
 }
 

@@ -6,12 +6,12 @@
  */
 #include "control/recovery/upload/source.h"
 
-#include "consensus/base/assert.h"
 #include "control/recovery/archive/catalog.h"
 
 #define PARTITIONS_AUDITED 4u
 #define LOSSES_AUDITED 2u
-#define GAPS_HANDLED 4u /* of one partition in a round */
+#define GAPS_HANDLED 4u	   /* of one partition in a round */
+#define BUNDLES_SOUGHT 16u /* outside the listed page, each with a request */
 #define SAMPLE_BYTES ARCHIVE_SECTION_BYTES
 
 /* Independent choices of a round, for tool_round_pick. */
@@ -245,7 +245,8 @@ static void audit_partition(struct audit *audit, bool downloads)
 		return;
 	if (listed_end(audit).index < row->volumes.index &&
 	    tool_round_pick(audit->round, PICK_PAGE, 8) != 0) {
-		qr_index first = archive_gap_of((void *)audit->listed.data).to.index;
+		qr_index first = qr_earlier(archive_gap_of((void *)audit->listed.data).to.index,
+					    row->volumes.index - 1);
 
 		if (!list(audit, first + tool_round_pick(audit->round, PICK_ENTRY,
 							 row->volumes.index - first)) ||
@@ -330,46 +331,57 @@ static bool load_older(struct audit *audit)
 	return tool_is_damage(error) || tool_round_note(audit->round, error, &audit->problem);
 }
 
-/** Partitions and losses take turns by the time, so that each comes up without a cursor. */
-static void audit_logs(struct audit *audit)
+/** Items take turns by the time, so that each comes up without a cursor. */
+static size_t position_in_turn(const struct tool_round *round, size_t count, size_t per_round,
+			       size_t number)
+{
+	return (round->time_ns / qr_later(round->interval_ns, 1) * per_round + number) % count;
+}
+
+static void audit_losses(struct audit *audit)
 {
 	struct tool_round *round = audit->round;
-	uint64_t turn = round->time_ns / qr_later(round->interval_ns, 1);
-	struct archive_buffer chosen = {0};
-	struct archive_buffer groups = {0};
+	struct archive_buffer own = {0};
 	size_t count;
 
 	TOOL_EACH (const struct archive_object, loss, round->losses) {
 		if (select_group(audit, loss->rank))
-			archive_buffer_add(&chosen, loss, sizeof(*loss));
+			archive_buffer_add(&own, loss, sizeof(*loss));
 	}
+	count = own.size_bytes / sizeof(struct archive_object);
+	for (size_t l = 0; l < qr_earlier(count, LOSSES_AUDITED) && tool_round_has_time(round);
+	     l++) {
+		const struct archive_object *loss = (void *)own.data;
+
+		loss += position_in_turn(round, count, LOSSES_AUDITED, l);
+		(void)select_group(audit, loss->rank);
+		audit_loss(audit, *loss);
+	}
+	archive_buffer_fini(&own);
+}
+
+static void audit_logs(struct audit *audit)
+{
+	struct tool_round *round = audit->round;
+	struct archive_buffer own = {0};
+	size_t count, chosen;
+
 	TOOL_EACH (const struct archive_row, row, round->point.rows) {
 		if (select_group(audit, row->group))
-			archive_buffer_add(&groups, &row->group, sizeof(row->group));
+			archive_buffer_add(&own, &row->group, sizeof(row->group));
 	}
-	if (groups.size_bytes != 0 && load_older(audit)) {
-		count = chosen.size_bytes / sizeof(struct archive_object);
-		for (size_t l = 0; l < qr_earlier(count, LOSSES_AUDITED); l++) {
-			const struct archive_object *loss = (void *)chosen.data;
+	count = own.size_bytes / sizeof(qr_group);
+	chosen = count != 0 && load_older(audit) ? qr_earlier(count, PARTITIONS_AUDITED) : 0;
+	if (chosen != 0)
+		audit_losses(audit);
+	for (size_t g = 0; g < chosen && (g == 0 || tool_round_has_time(round)); g++) {
+		const qr_group *groups = (void *)own.data;
+		size_t number = (g + tool_round_pick(round, PICK_SIZE, chosen)) % chosen;
 
-			loss += (turn * LOSSES_AUDITED + l) % count;
-			if (select_group(audit, loss->rank))
-				audit_loss(audit, *loss);
-		}
-		count = groups.size_bytes / sizeof(qr_group);
-		for (size_t g = 0; g < qr_earlier(count, PARTITIONS_AUDITED); g++) {
-			const qr_group *group = (void *)groups.data;
-
-			if (select_group(audit, group[(turn * PARTITIONS_AUDITED + g) % count])) {
-				audit_partition(
-					audit, g == tool_round_pick(
-							    round, PICK_SIZE,
-							    qr_earlier(count, PARTITIONS_AUDITED)));
-			}
-		}
+		(void)select_group(audit, groups[position_in_turn(round, count, chosen, number)]);
+		audit_partition(audit, g == 0);
 	}
-	archive_buffer_fini(&chosen);
-	archive_buffer_fini(&groups);
+	archive_buffer_fini(&own);
 }
 
 /* ---- bundles ---- */
@@ -452,7 +464,7 @@ static void audit_bundles(struct audit *audit)
 					  &audit->listed, &audit->problem),
 			     &audit->problem))
 		return;
-	requests = archive_bucket_requests(round->timeline.bucket) + 4 * GAPS_HANDLED;
+	requests = archive_bucket_requests(round->timeline.bucket) + BUNDLES_SOUGHT;
 	TOOL_EACH (const struct archive_object, report, round->reports)
 		check_predecessor(audit, report->rank, report->digest, first_ns);
 	TOOL_EACH (const struct archive_object, bundle, audit->listed) {

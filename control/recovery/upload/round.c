@@ -122,7 +122,6 @@ static bool list_folder(struct tool_round *round, enum archive_folder folder,
 	struct store_problem problem;
 	enum qr_error error;
 
-	objects->size_bytes = 0;
 	while ((error = archive_walk_next(&walk, &object, &problem)) == QR_OK)
 		archive_buffer_add(objects, &object, sizeof(object));
 	return error == QR_NOT_FOUND || tool_round_note(round, error, &problem);
@@ -147,11 +146,12 @@ static bool merge_report(struct tool_round *round, const struct archive_object *
 }
 
 /** Merge the newest readable report of each node, and any under the fixed name of release 0.4.0. */
-static void merge_reports(struct tool_round *round, bool are_own)
+static void merge_reports(struct tool_round *round, const struct archive_buffer *reports,
+			  bool are_own)
 {
 	uint64_t merged_node = 0;
 
-	TOOL_EACH (const struct archive_object, object, round->reports) {
+	TOOL_EACH (const struct archive_object, object, *reports) {
 		if ((object->rank == round->directory.identity.node) == are_own &&
 		    object->rank != merged_node && merge_report(round, object) &&
 		    object->detail != 0)
@@ -236,10 +236,7 @@ static bool put_table(struct tool_round *round, struct archive_object object)
 	return tool_round_flush(round);
 }
 
-/*
- * Each report has a new name, because a bucket may limit the versions of an object. The previous
- * one stays for a round, since the controller may just have listed it.
- */
+/** Each report has a new name, because a bucket may limit the versions of one object. */
 static bool put_report(struct tool_round *round)
 {
 	const struct archive_object *previous = find_own_report(round);
@@ -248,21 +245,28 @@ static bool put_report(struct tool_round *round)
 
 	if (previous != NULL) /* the newest comes first, whatever the clocks do */
 		report.detail = qr_earlier(report.detail, previous->detail - 1);
-	if (!put_table(round, report))
-		return false;
+	return put_table(round, report);
+}
+
+/** The previous report stays for a round, because the controller may just have listed it. */
+static void delete_old_reports(struct tool_round *round)
+{
+	const struct archive_object *previous = find_own_report(round);
+
 	TOOL_EACH (const struct archive_object, object, round->reports) {
-		if (object->rank == report.rank && object != previous)
+		if (object->rank == round->directory.identity.node && object != previous)
 			tool_writer_delete(&round->writer, *object);
 	}
-	return true;
 }
 
 static void publish_point(struct tool_round *round)
 {
 	struct archive_object object = {ARCHIVE_POINTS, .rank = ~round->time_ns};
+	struct archive_buffer reports = {0};
 
-	(void)list_folder(round, ARCHIVE_REPORTS, &round->reports);
-	merge_reports(round, false);
+	(void)list_folder(round, ARCHIVE_REPORTS, &reports);
+	merge_reports(round, &reports, false);
+	archive_buffer_fini(&reports);
 	object.detail = archive_point_time(&round->table);
 	round->table.oldest_ns =
 		tool_window_start(&round->table, round->window_ns, round->interval_ns);
@@ -290,21 +294,23 @@ static void run_steps(struct tool_round *round)
 	if (!list_folder(round, ARCHIVE_REPORTS, &round->reports))
 		return;
 	list_partitions(round);
-	merge_reports(round, true);
+	merge_reports(round, &round->reports, true);
 	round->bundle_ns = find_own_report(round) != NULL ? find_own_report(round)->digest : 0;
 	choose_served(round);
 	tool_round_audit(round);
 	tool_round_begin_step(round, round->interval_ns);
 	tool_round_upload(round);
-	if (!put_report(round) || !round->is_controller)
+	if (!put_report(round))
 		return;
-	if (round->time_ns > round->point.listed_ns) {
+	if (round->is_controller && round->time_ns > round->point.listed_ns) {
 		publish_point(round);
-	} else if (round->time_ns + TOOL_RECENT_NS < round->point.listed_ns) {
+	} else if (round->is_controller &&
+		   round->time_ns + TOOL_RECENT_NS < round->point.listed_ns) {
 		(void)store_problem_set(&round->problem, QR_STALE,
 					"the archive's newest point lies in the future: correct "
 					"the clocks, or begin a new timeline");
 	}
+	delete_old_reports(round);
 }
 
 void tool_round_run(struct tool_round *round)

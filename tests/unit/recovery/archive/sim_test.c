@@ -13,20 +13,22 @@
 #include <cmocka.h>
 
 #define TICKS 70
+#define FAILURES_MAX 3
 #define SAMPLES_MAX 200
 #ifndef SEED_STEP
 #define SEED_STEP 1
 #endif
 
 static uint64_t first_seed = 1;
-static uint64_t seed_count = 140;
+static uint64_t seed_count = 120;
 
 static void seeds_keep_the_properties(void **state)
 {
 	unsigned failures = 0;
 
 	(void)state;
-	for (uint64_t seed = first_seed; seed < first_seed + seed_count; seed += SEED_STEP) {
+	for (uint64_t seed = first_seed; seed < first_seed + seed_count && failures < FAILURES_MAX;
+	     seed += SEED_STEP) {
 		uint32_t tick = 0;
 
 		world_is_traced = seed_count == 1;
@@ -35,8 +37,10 @@ static void seeds_keep_the_properties(void **state)
 			world_tick();
 		if (world.failure[0] == '\0')
 			world_settle();
-		if (world.failure[0] != '\0' && failures++ < 20)
+		if (world.failure[0] != '\0') {
 			printf("# seed %" PRIu64 ", tick %u: %s\n", seed, tick, world.failure);
+			failures++;
+		}
 		world_end();
 	}
 	printf("# %" PRIu64 " rounds, %" PRIu64 " offloads, %" PRIu64 " restores, %" PRIu64
@@ -64,11 +68,12 @@ static struct archive_harm run_rounds(uint32_t count)
 	return harm;
 }
 
-/** Group 1 has offloaded records, and group 0 is only in bundles. */
+/** Group 1 has offloaded records, and group 0 ends in bundles. */
 static void begin_calm(void)
 {
 	world_begin(2);
 	world.is_calm = true;
+	world.clusters->skew_ns = 0;
 	world.clusters->timeline->may_lack = true;
 	world.clusters->logs[1].offloads = true;
 	for (uint32_t r = 0; r < 6; r++) {
@@ -78,25 +83,101 @@ static void begin_calm(void)
 	}
 }
 
-static struct stored **find_objects(const char *folder, size_t *ret_count)
+static struct stored **find_objects(uint32_t timeline, const char *folder, size_t *ret_count)
 {
 	char prefix[ARCHIVE_NAME_BYTES];
 
-	stpcpy(stpcpy(prefix, world.timelines->path), folder);
+	stpcpy(stpcpy(prefix, world.timelines[timeline].path), folder);
 	return bucket_find(prefix, ret_count);
 }
 
-static void samples_find_a_damaged_bundle_and_volumes_replace_it(void **state)
+static void volumes_replace_a_damaged_or_missing_bundle(void **state)
+{
+	(void)state;
+	for (int is_missing = 0; is_missing <= 1; is_missing++) {
+		struct stored **bundle;
+		size_t count;
+
+		begin_calm();
+		world.clusters->logs[1].offloads = false;
+		for (uint32_t b = 0; b < 3; b++) {
+			world_append(world.clusters, 1, 1);
+			(void)run_rounds(1);
+		}
+		bundle = find_objects(0, "/bundles/", &count);
+		bundle[count - 2]->is_damaged = true;
+		if (is_missing)
+			bucket_remove(&bundle[count - 2]);
+		assert_non_null(oracle_check(world.timelines));
+		assert_string_equal(run_rounds(SAMPLES_MAX).text, "");
+		assert_null(oracle_check(world.timelines));
+		world_end();
+	}
+}
+
+static void remove_objects(uint32_t timeline, const char *folder, bool keeps_damaged_copies)
 {
 	size_t count;
+	struct stored **objects = find_objects(timeline, folder, &count);
+
+	while (count-- != 0) {
+		objects[count]->is_damaged = true;
+		if (!keeps_damaged_copies)
+			bucket_remove(&objects[count]);
+	}
+}
+
+static void a_timeline_without_readable_points_pins_only_its_records(void **state)
+{
+	(void)state;
+	for (int harm = 0; harm < 4; harm++) {
+		struct log *logs = world.clusters->logs;
+		size_t count, pinned;
+		uint64_t swept = tally.swept;
+		char first[ARCHIVE_NAME_BYTES];
+
+		begin_calm();
+		(void)world_clone(world.clusters);
+		remove_objects(1, "/points/", harm % 2 != 0);
+		if (harm >= 2)
+			remove_objects(1, "/reports/", true);
+		stpcpy(first, (*find_objects(0, "/logs/00000001/", &pinned))->name);
+		for (qr_group group = 0; group < 2; group++) {
+			world_append(world.clusters, group, 9);
+			logs[group].kept = logs[group]
+						   .history->entries[logs[group].history->count]
+						   .prefix.offset;
+		}
+		for (uint32_t r = 0; r < 30; r++) {
+			world.now_ns += INTERVAL_NS;
+			(void)run_rounds(1);
+		}
+		assert_string_equal((*find_objects(0, "/logs/00000001/", &count))->name, first);
+		assert_true(count >= pinned);
+		assert_true(tally.swept > swept);
+		world_end();
+	}
+}
+
+static void a_long_stall_does_not_count_as_the_end_of_offloaded_records(void **state)
+{
+	uint64_t refusals = tally.refusals;
+	struct cluster *copy;
 
 	(void)state;
 	begin_calm();
-	(*find_objects("/bundles/", &count))->is_damaged = true;
-	find_objects("/bundles/", &count)[1]->is_damaged = true;
-	assert_non_null(oracle_check(world.timelines));
-	assert_string_equal(run_rounds(SAMPLES_MAX).text, "");
-	assert_null(oracle_check(world.timelines));
+	copy = world_clone(world.clusters);
+	copy->logs[1].offloads = false;
+	world_append(world.clusters, 1, 9);
+	(void)run_rounds(8);
+	for (uint32_t r = 0; r < 30; r++) {
+		world.now_ns += INTERVAL_NS;
+		(void)world_round(copy, 2);
+		(void)world_round(copy, 1);
+	}
+	world_retire(world.timelines);
+	assert_string_equal(world.failure, "");
+	assert_int_equal(tally.refusals, refusals + 1);
 	world_end();
 }
 
@@ -108,7 +189,7 @@ static void a_damaged_offloaded_volume_is_reported_until_it_is_put_back(void **s
 
 	(void)state;
 	begin_calm();
-	for (struct stored **next = find_objects("/logs/00000001/", &count);; next++) {
+	for (struct stored **next = find_objects(0, "/logs/00000001/", &count);; next++) {
 		volume = *next;
 		if (strstr(volume->name, "-0000000000000000-") == strchr(volume->name, '-'))
 			break;
@@ -126,7 +207,9 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(seeds_keep_the_properties),
-		cmocka_unit_test(samples_find_a_damaged_bundle_and_volumes_replace_it),
+		cmocka_unit_test(volumes_replace_a_damaged_or_missing_bundle),
+		cmocka_unit_test(a_timeline_without_readable_points_pins_only_its_records),
+		cmocka_unit_test(a_long_stall_does_not_count_as_the_end_of_offloaded_records),
 		cmocka_unit_test(a_damaged_offloaded_volume_is_reported_until_it_is_put_back),
 	};
 

@@ -273,6 +273,19 @@ static struct cluster *add_cluster(bool may_lack)
 	return cluster;
 }
 
+struct cluster *world_clone(const struct cluster *source)
+{
+	struct cluster *cluster = add_cluster(false);
+
+	cluster->skew_ns = source->skew_ns;
+	memcpy(cluster->logs, source->logs, sizeof(cluster->logs));
+	memcpy(cluster->timeline->histories, source->timeline->histories,
+	       sizeof(cluster->timeline->histories));
+	for (uint32_t r = 0; r < 3; r++)
+		run_calmly(cluster);
+	return cluster;
+}
+
 static void restore_log(struct cluster *cluster, const struct history *source,
 			const struct archive_row *row)
 {
@@ -337,13 +350,13 @@ static bool hides_its_needs(const struct timeline *timeline)
 	return false;
 }
 
-/** The operator forces only what has really ended, but tries --yes on anything. */
-static void retire(struct timeline *timeline)
+void world_retire(struct timeline *timeline)
 {
 	bool is_live = timeline->cluster->timeline == timeline && !timeline->cluster->has_ended;
 	struct tool_options options = {
 		.keys = world_ring, .timeline = timeline->path, .yes = true, .force = !is_live};
-	struct archive_bucket bucket = {.crash_at = one_in(3) ? 1 + below(60) : 0};
+	struct archive_bucket bucket = {.crash_at =
+						!world.is_calm && one_in(3) ? 1 + below(60) : 0};
 	FILE *out = fmemopen(NULL, 4096, "w");
 	struct tool_catalog catalog = {0};
 	struct store_problem problem;
@@ -512,7 +525,7 @@ void world_tick(void)
 	if (one_in(20))
 		restore(&world.timelines[below(world.timeline_count)]);
 	if (one_in(6))
-		retire(&world.timelines[below(world.timeline_count)]);
+		world_retire(&world.timelines[below(world.timeline_count)]);
 	if (world.loses_objects && one_in(2))
 		harm_bucket();
 	if (one_in(8))

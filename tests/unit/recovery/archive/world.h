@@ -133,6 +133,10 @@ void world_interleave(void);
 /** Returns what the round has found. */
 struct archive_harm world_round(struct cluster *cluster, qr_node node);
 void world_append(struct cluster *cluster, qr_group group, uint32_t count);
+/** Add a cluster with the same logs, which it must not change, and run its first rounds. */
+struct cluster *world_clone(const struct cluster *source);
+/** Force that only if the timeline has really ended, but try --yes on any. */
+void world_retire(struct timeline *timeline);
 
 /* ---- bucket.c ---- */
 
