@@ -14,7 +14,7 @@ import buckets
 import controld
 import tap
 from archive_reads import LOG, SETTINGS, abort, append, decline_deletion, expect_all, push_out, volumes
-from cluster import new_key, wait_for
+from cluster import Timeout, new_key, wait_for
 from restoring import restore, source
 from tap import check, equal
 
@@ -87,7 +87,11 @@ def restored(site, *origin):
 
 
 def await_warning(site, pattern):
-  return wait_for(lambda: re.search(pattern, str(site.archive.status())), 120, pattern)
+  try:
+    return wait_for(lambda: re.search(pattern, str(site.archive.status())), 120, pattern)
+  except Timeout:
+    tap.diag(str(site.archive.status()))
+    raise
 
 
 def await_sweep(site):

@@ -44,8 +44,9 @@ uint64_t archive_loss_judge(qr_group group, const struct archive_gap *gap,
 	if (known_ns == ARCHIVE_NO_TIME ||
 	    (archive_gap_breaks_restore(gap, old) && older->listed_ns + margin_ns >= known_ns))
 		return qr_later(newest->listed_ns, row->base.time_ns) + margin_ns;
-	if (archive_gap_hides_records(gap, old) && !archive_gap_hides_records(gap, row) &&
-	    older->listed_ns >= known_ns)
+	if (!archive_gap_hides_records(gap, row) &&
+	    ((known != NULL && known_ns == 0) ||
+	     (archive_gap_hides_records(gap, old) && older->listed_ns >= known_ns)))
 		return newest->listed_ns;
 	return known_ns;
 }
@@ -62,20 +63,6 @@ static const struct archive_row *row_of(const struct archive_object *loss,
 						: NULL;
 }
 
-/** Earlier times may not restore. Later volumes make up for a bundle, also for those times. */
-static uint64_t sound_since_ns(const struct archive_object *loss, const struct archive_point *point)
-{
-	uint64_t time_ns = 0;
-
-	if (loss->rank != ARCHIVE_LOST_BUNDLE)
-		return row_of(loss, point) != NULL ? loss->digest : 0;
-	TOOL_EACH (const struct archive_row, row, point->rows) {
-		if (archive_row_needs_bundle(row, loss->detail))
-			time_ns = qr_later(time_ns, time_without(row));
-	}
-	return time_ns;
-}
-
 static bool hides_records(const struct archive_object *loss, const struct archive_point *point)
 {
 	const struct archive_row *row = row_of(loss, point);
@@ -84,6 +71,24 @@ static bool hides_records(const struct archive_object *loss, const struct archiv
 	       (row->deleted_ns == 0 || row->deleted_ns > point->oldest_ns) &&
 	       qr_later(loss->first, row->kept) < loss->end &&
 	       (loss->first < row->base.start.offset || row->end.index == 0);
+}
+
+/** Earlier times may not restore. Later volumes make up for a bundle, also for those times. */
+static uint64_t sound_since_ns(const struct archive_object *loss, const struct archive_point *point)
+{
+	const struct archive_row *own = row_of(loss, point);
+	uint64_t time_ns = 0;
+
+	/* The lost records have just been trimmed, but earlier times still have them. */
+	if (own != NULL && loss->digest == 0 && !hides_records(loss, point))
+		return qr_earlier(point->listed_ns, time_without(own));
+	if (loss->rank != ARCHIVE_LOST_BUNDLE)
+		return own != NULL ? loss->digest : 0;
+	TOOL_EACH (const struct archive_row, row, point->rows) {
+		if (archive_row_needs_bundle(row, loss->detail))
+			time_ns = qr_later(time_ns, time_without(row));
+	}
+	return time_ns;
 }
 
 /* Points stay a little longer than the window, and would make an audit find the gap anew. */
@@ -126,6 +131,20 @@ static void describe(const struct archive_object *loss, const struct archive_poi
 	}
 }
 
+/** A volume without records may separate two gaps, which are one to a reader. */
+static struct archive_object join_adjacent(const struct archive_object *first,
+					   const struct archive_buffer *losses)
+{
+	struct archive_object joined = *first;
+
+	TOOL_EACH (const struct archive_object, loss, *losses) {
+		if (loss->rank == joined.rank && loss->end != ARCHIVE_LOST_SNAPSHOT &&
+		    loss->first <= joined.end)
+			joined.end = qr_later(joined.end, loss->end);
+	}
+	return joined;
+}
+
 struct archive_harm archive_losses_sum(const struct archive_buffer *losses,
 				       const struct archive_point *newest)
 {
@@ -141,8 +160,13 @@ struct archive_harm archive_losses_sum(const struct archive_buffer *losses,
 			latest = loss;
 		}
 	}
-	if (hiding != NULL || latest != NULL)
-		describe(hiding != NULL ? hiding : latest, newest, &harm);
+	if (hiding != NULL) {
+		const struct archive_object joined = join_adjacent(hiding, losses);
+
+		describe(&joined, newest, &harm);
+	} else if (latest != NULL) {
+		describe(latest, newest, &harm);
+	}
 	QR_ASSERT(harm.oldest_ns == newest->oldest_ns || harm.text[0] != '\0');
 	return harm;
 }

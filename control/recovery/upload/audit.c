@@ -127,7 +127,8 @@ static bool judge(const struct audit *audit, const struct archive_gap *gap,
 	*ret_loss = archive_loss_of(audit->row->group, gap);
 	ret_loss->digest = archive_loss_judge(audit->row->group, gap, newest, &audit->older,
 					      find_loss(audit->round, ret_loss));
-	return !archive_loss_has_ended(ret_loss, newest);
+	return ret_loss->digest != 0 ? !archive_loss_has_ended(ret_loss, newest)
+				     : archive_gap_hides_records(gap, audit->row);
 }
 
 /** Returns false if the gap does no harm. */

@@ -122,6 +122,26 @@ static void put_link(struct tool_round *round, const struct search *search)
 			&round->spare);
 }
 
+/** Another node may have uploaded the entries since this round read its point. */
+static enum qr_error find_own_volumes(const struct search *search, const struct archive_row *row,
+				      bool *ret_has_all)
+{
+	const struct archive_object from = {ARCHIVE_LOGS, row->group,
+					    .rank = row->volumes.index + 1};
+	struct archive_buffer listed = {0};
+	enum qr_error error = archive_list(search->timeline, from, ARCHIVE_PAGE_OBJECTS, &listed,
+					   search->problem);
+	struct archive_gap gap;
+
+	*ret_has_all =
+		!archive_next_gap(&listed, (struct archive_position){.index = row->volumes.index},
+				  (struct archive_position){.index = search->from.rank}, &gap);
+	TOOL_EACH (const struct archive_object, object, listed)
+		*ret_has_all &= object->owner == 0;
+	archive_buffer_fini(&listed);
+	return tool_is_damage(error) ? QR_OK : error;
+}
+
 enum qr_error tool_round_link(struct tool_round *round, struct archive_row *row,
 			      const struct store_prefix *last, struct store_problem *ret_problem)
 {
@@ -131,8 +151,12 @@ enum qr_error tool_round_link(struct tool_round *round, struct archive_row *row,
 		qr_later(row->kept, row->volumes.offset),
 		.problem = ret_problem,
 		.first = last->offset};
-	enum qr_error error = find_owner(&search);
+	bool has_all;
+	enum qr_error error = find_own_volumes(&search, row, &has_all);
 
+	if (error != QR_OK || has_all)
+		return error;
+	error = find_owner(&search);
 	/* Later, a timeline with that snapshot might itself link to this one. */
 	search.takes_snapshots = row->end.index == 0;
 	if (error == QR_OK && search.takes_snapshots && search.first > search.kept)

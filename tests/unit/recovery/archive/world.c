@@ -360,6 +360,7 @@ void world_retire(struct timeline *timeline)
 	FILE *out = fmemopen(NULL, 4096, "w");
 	struct tool_catalog catalog = {0};
 	struct store_problem problem;
+	bool was_retired = timeline->is_retired;
 	bool may_go = !is_live || !hides_its_needs(timeline);
 
 	for (uint32_t c = 0; c < world.cluster_count; c++)
@@ -376,7 +377,8 @@ void world_retire(struct timeline *timeline)
 	}
 	archive_buffer_fini(&catalog.histories);
 	(void)fclose(out);
-	for (qr_group group = 0; is_live && timeline->is_retired && group < LOGS; group++) {
+	for (qr_group group = 0; is_live && timeline->is_retired != was_retired && group < LOGS;
+	     group++) {
 		if (has_offloaded(&timeline->cluster->logs[group]) && !timeline->may_lack)
 			world_fail("%s is retired under its offloaded records", timeline->path);
 	}
