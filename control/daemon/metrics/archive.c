@@ -10,7 +10,8 @@ static const struct ctl_family families[] = {
 	{"quorate_archive_lag_seconds", CTL_FAMILY_GAUGE,
 	 "The age of that time, or else of the timeline."},
 	{"quorate_archive_interval_seconds", CTL_FAMILY_GAUGE, "The time between rounds."},
-	{"quorate_archive_fails", CTL_FAMILY_GAUGE, "1 if this node's last round failed."},
+	{"quorate_archive_fails", CTL_FAMILY_GAUGE,
+	 "1 if this node's last round failed, or saw damage."},
 	{"quorate_archive_pinned", CTL_FAMILY_GAUGE,
 	 "1 if a silent timeline keeps expired records in the bucket."},
 	{"quorate_archive_requests", CTL_FAMILY_COUNTER, "Requests of this node to the bucket."},
@@ -18,18 +19,31 @@ static const struct ctl_family families[] = {
 	 "Bytes that this node has uploaded."},
 };
 
+static bool is_damaged(const json_t *status)
+{
+	const json_t *problems = json_object_get(status, "problems");
+
+	for (size_t p = 0; json_is_string(json_array_get(problems, p)); p++) {
+		if (strstr(json_string_value(json_array_get(problems, p)), "ARCHIVE DAMAGED") !=
+		    NULL)
+			return true;
+	}
+	return false;
+}
+
 void ctl_metrics_archive(struct ctl_page *page, const struct ctl_metrics_input *input,
 			 const json_t *status)
 {
 	const json_t *own = ctl_json_find(json_object_get(status, "nodes"), "node", input->node);
-	const struct ctl_row row = {.labels = ctl_metrics_labels(input, input->node),
-				    .values = {(double)ctl_json_number(status, "newest_ms") / 1e3,
-					       (double)ctl_json_number(status, "lag_ms") / 1e3,
-					       (double)ctl_json_number(status, "interval_ms") / 1e3,
-					       strcmp(ctl_json_word(own, "state"), "failed") == 0,
-					       json_is_true(json_object_get(status, "pinned")),
-					       (double)ctl_json_number(status, "requests"),
-					       (double)ctl_json_number(status, "uploaded_bytes")}};
+	const struct ctl_row row = {
+		.labels = ctl_metrics_labels(input, input->node),
+		.values = {(double)ctl_json_number(status, "newest_ms") / 1e3,
+			   (double)ctl_json_number(status, "lag_ms") / 1e3,
+			   (double)ctl_json_number(status, "interval_ms") / 1e3,
+			   strcmp(ctl_json_word(own, "state"), "failed") == 0 || is_damaged(status),
+			   json_is_true(json_object_get(status, "pinned")),
+			   (double)ctl_json_number(status, "requests"),
+			   (double)ctl_json_number(status, "uploaded_bytes")}};
 
 	ctl_page_rows(page, families, sizeof(families) / sizeof(families[0]), &row, own != NULL);
 }
