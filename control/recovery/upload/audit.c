@@ -355,8 +355,8 @@ static void audit_losses(struct audit *audit)
 		const struct archive_object *loss = (void *)own.data;
 
 		loss += position_in_turn(round, count, LOSSES_AUDITED, l);
-		(void)select_group(audit, loss->rank);
-		audit_loss(audit, *loss);
+		if (select_group(audit, loss->rank))
+			audit_loss(audit, *loss);
 	}
 	archive_buffer_fini(&own);
 }
@@ -379,8 +379,8 @@ static void audit_logs(struct audit *audit)
 		const qr_group *groups = (void *)own.data;
 		size_t number = (g + tool_round_pick(round, PICK_SIZE, chosen)) % chosen;
 
-		(void)select_group(audit, groups[position_in_turn(round, count, chosen, number)]);
-		audit_partition(audit, g == 0);
+		if (select_group(audit, groups[position_in_turn(round, count, chosen, number)]))
+			audit_partition(audit, g == 0);
 	}
 	archive_buffer_fini(&own);
 }

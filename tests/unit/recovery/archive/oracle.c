@@ -195,9 +195,10 @@ static const char *restore_log(uint32_t at, uint64_t time_ns, struct archive_row
 	    row->end.chain != history->entries[row->end.index].prefix.chain)
 		return explain("another history ends at", row->group, row->end.index);
 	if (row->end.index < history->count && row->confirmed_ns >= time_ns &&
-	    history->entries[row->end.index + 1].time_ns < time_ns)
+	    history->entries[row->end.index + 1].time_ns < time_ns) {
 		return explain("a restore lacks the committed entry", row->group,
 			       row->end.index + 1);
+	}
 	if (row->end.index == 0)
 		return NULL;
 	if (!choose_base(at, time_ns, row))

@@ -199,9 +199,10 @@ struct archive_harm world_round(struct cluster *cluster, qr_node node)
 			round.time_ns -= below(2 * WINDOW_NS);
 	}
 	for (qr_group group = 0; group < LOGS; group++) {
-		if (exists(&cluster->logs[group]))
+		if (exists(&cluster->logs[group])) {
 			partitions[round.partition_count++] =
 				survey(&cluster->logs[group], group, node);
+		}
 	}
 	cluster->is_in_round[node] = true;
 	tool_round_run(&round);
@@ -497,9 +498,10 @@ void world_begin(uint64_t seed)
 
 void world_end(void)
 {
-	while (world.objects.size_bytes != 0)
+	while (world.objects.size_bytes != 0) {
 		bucket_remove(
 			(void *)(world.objects.data + world.objects.size_bytes - sizeof(void *)));
+	}
 	TOOL_EACH (struct history *, history, world.histories)
 		free(*history);
 	archive_buffer_fini(&world.objects);
