@@ -141,7 +141,8 @@ static enum qr_error execute_request(struct dp_core *core, struct dp_group *grou
 	case WIRE_MEMBERS_TRIM:
 		return dp_retain_request(core, group, request->known);
 	case WIRE_MEMBERS_MARK:
-		return dp_archive_mark(core, group, request->timeline, request->known);
+		return dp_archive_mark(core, group, request->timeline, request->known,
+				       request->chain);
 	case WIRE_MEMBERS_ARCHIVE:
 		return dp_close_await_archive(core, group, request->timeline);
 	case WIRE_MEMBERS_CONTINUE:
