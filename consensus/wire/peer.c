@@ -414,8 +414,8 @@ void wire_next_history(struct qr_reader *rest, struct wire_status_reply *status)
 	struct wire_history message = {0};
 	struct qr_reader own = *rest;
 
-	own.end = own.at + qr_earlier(qr_reader_left(rest),
-				      WIRE_MESSAGE_HEADER_BYTES + WIRE_HISTORY_BYTES);
+	own.end = own.at +
+		  qr_earlier(qr_reader_left(rest), WIRE_MESSAGE_HEADER_BYTES + WIRE_HISTORY_BYTES);
 	if (wire_get_history(&own, &message) == QR_OK)
 		rest->at = own.end;
 	status->origin = message.history.origin;

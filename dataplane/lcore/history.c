@@ -112,7 +112,7 @@ bool dp_host_watch_history(const struct dp_process *process, struct dp_host *hos
 		next.is_replaced = true;
 		dp_host_publish(host, next);
 		dp_complain(news,
-			    "node %u serves nobody: it was given up as lost when node %u was "
+			    "node %u serves no client: it was declared lost when node %u was "
 			    "recovered. Stop it, move %s aside, and start it again",
 			    host->node, qr_nodes_take(&heard.successors), host->config->data);
 	} else if (!next.is_replaced) {

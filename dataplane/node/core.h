@@ -198,7 +198,7 @@ struct dp_published {
 	uint32_t incarnation; /* the node goes on with it, if it is higher */
 	enum dp_doubt doubt;
 	struct qr_history history;    /* as the data directory has it */
-	bool is_replaced;	      /* by a later history, so the node serves nobody */
+	bool is_replaced;	      /* by a later history, so the node serves no client */
 	struct store_support support; /* what the node remembers of the others' log formats */
 	struct wire_level level;      /* all zeros, as in simulations: every format may be used */
 	uint64_t timeline; /* of the cluster's archive (leader/archive.c); 0: that is off */

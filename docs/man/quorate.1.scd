@@ -941,6 +941,9 @@ such a directory, it names the damaged entry and exits with 1.
 	Also include entries that the directories cannot prove to be committed. For each group, the command uses the directory whose log reaches furthest. Use it
 	on all remaining nodes, stopped, when the majority is lost permanently (_/usr/share/doc/quorate/operations/lost-majority.md_).
 
+*--local-only*
+	Leave out offloaded records, which otherwise come from the archive.
+
 *--up-to-damage*
 	With *--majority-lost*: if no directory has an intact copy of an entry, end that log before the entry, and abandon the rest. Omit a log
 	that cannot be read at all.

@@ -152,10 +152,10 @@ def test_two_survivors(nodes):
 
 
 def test_old_machine(nodes):
-  """A machine that was given up serves nobody when it returns, and joins again with an empty directory"""
+  """A machine that was given up serves no client when it returns, and joins again with an empty directory"""
   nodes.start(3)
   nodes.daemons.start(3)
-  wait_for(lambda: "serves nobody" in nodes.output(3), 60, "node 3 withdraws")
+  wait_for(lambda: "serves no client" in nodes.output(3), 60, "node 3 withdraws")
   wait_locked_out(nodes, 3)
   append(nodes, "orders", "recovered")
   halt(nodes, nodes.daemons, 3)

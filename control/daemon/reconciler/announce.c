@@ -319,9 +319,12 @@ void ctl_announce_restore(const struct ctl_daemon *daemon)
 	ctl_ledger_unlock(daemon->ledger);
 	if (origin == 0 || is_recorded)
 		return;
-	(void)write_record(daemon->ledger, daemon->node, "cluster.restore",
-			   json_pack("{s:b, s:o}", "trial", ctl_history_is_trial(), "origin",
-				     json_sprintf("%016llx", (unsigned long long)origin)));
+	(void)write_record(
+		daemon->ledger, daemon->node, "cluster.restore",
+		json_pack("{s:o, s:b, s:s*}", "origin",
+			  json_sprintf("%016llx", (unsigned long long)origin), "trial",
+			  ctl_history_has(QR_HISTORY_TRIAL), "cluster",
+			  ctl_history_has(QR_HISTORY_REPLACES) ? daemon->config->cluster : NULL));
 }
 
 /* The peer as the local node knows it: from its list of nodes, or else from the configuration. */

@@ -3,6 +3,7 @@
  * true only there: where the nodes were, and which operations ran. A trial copy also leaves the
  * archive to its source.
  */
+#include "control/daemon/state/archive.h"
 #include "control/daemon/state/internal.h"
 
 #include <stdio.h>
@@ -22,6 +23,9 @@ void ctl_state_cluster_restore(struct request *request)
 
 	if (!READ(request, CHARS, "origin", &origin) || !READ(request, FLAG, "trial", &is_trial) ||
 	    strcmp(origin, state->origin) == 0)
+		return;
+	/* A cluster that replaces its source keeps the archive, even under another name. */
+	if (state->archive != NULL && !READ(request, CHARS, "cluster", &state->archive->cluster))
 		return;
 	memcpy(state->origin, origin, sizeof(origin));
 	if (is_trial)

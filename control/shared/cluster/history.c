@@ -14,7 +14,7 @@ static _Atomic uint64_t own_origin;
 static _Atomic uint64_t heard_origin;
 static atomic_bool has_heard;
 static atomic_bool has_own;
-static atomic_bool is_trial;
+static _Atomic uint32_t flags;
 static atomic_bool is_blank; /* the node began empty, and has met no history yet */
 
 /** Frees the path. */
@@ -35,7 +35,7 @@ static bool load(char *path)
 		return false;
 	/* The tag comes first, so that whoever sees the origin talks only to that history. */
 	__atomic_store_n(&tag, qr_history_tag(&history), __ATOMIC_RELAXED);
-	is_trial = (history.flags & QR_HISTORY_TRIAL) != 0;
+	flags = history.flags;
 	own_origin = history.origin;
 	is_blank = qr_history_is_open(&history) && history.origin == 0;
 	has_own = !is_blank;
@@ -73,9 +73,9 @@ uint64_t ctl_history_origin(void)
 	return has_own ? own_origin : heard_origin;
 }
 
-bool ctl_history_is_trial(void)
+bool ctl_history_has(enum qr_history_flag flag)
 {
-	return is_trial;
+	return (flags & flag) != 0;
 }
 
 bool ctl_history_includes(uint64_t origin)

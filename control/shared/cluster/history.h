@@ -16,7 +16,7 @@ void ctl_history_hear(uint64_t origin);
 const uint64_t *ctl_history_tag(void);
 /** Any thread, like the next functions. */
 uint64_t ctl_history_origin(void);
-bool ctl_history_is_trial(void);
+bool ctl_history_has(enum qr_history_flag flag);
 /** False until the own node has a history, or another node was heard. */
 bool ctl_history_is_known(void);
 /** True if the process may act on a control state that the restore `origin` has continued. */

@@ -15,7 +15,7 @@
 #define PAUSE_MIN_NS (SECOND_NS / 20)
 #define PAUSE_MAX_NS (64 * SECOND_NS) /* peers of 0.4.0 never reply */
 #define OVERLAP_NS SECOND_NS	      /* datagrams with the open history's tag may be under way */
-#define LEVEL_ROOM 16 /* for the message that may follow in a status */
+#define LEVEL_ROOM 16		      /* for the message that may follow in a status */
 #define FOREIGN_NS (25 * SECOND_NS)
 
 static qr_nodes all_nodes(const struct dp_core *core)

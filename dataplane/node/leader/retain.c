@@ -232,11 +232,12 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 	watch_stalls(&group->stalls, group->partition, core->now_ns);
 	if (dp_group_is_leader(group) && is_full(core, group))
 		group->stalls.hold = group->stalls.next = (struct dp_hold){0};
+	if (dp_history_awaits_settings(core))
+		return;
 	/* Wait until the trims of earlier leaders, and this leader's latest trim, are applied. */
 	if (!dp_group_is_leader(group) || !qr_replica_can_propose(group->replica) ||
 	    group->partition->applied < group->status->term_start ||
-	    group->partition->applied < group->leader.trim_index ||
-	    dp_history_awaits_settings(core)) {
+	    group->partition->applied < group->leader.trim_index) {
 		dp_expire_pause(group);
 		return;
 	}
