@@ -19,7 +19,7 @@ enum qr_history_flag {
 struct qr_history {
 	uint64_t origin;   /* a digest of the restored data; 0: the cluster was founded */
 	uint64_t id;	   /* random; 0 while the history is open */
-	uint64_t begun_ns; /* by the wall clock of one node */
+	uint64_t begun_ns; /* when this node was restored; once closed, when the last one was */
 	uint32_t flags;
 };
 
@@ -36,11 +36,22 @@ static inline uint64_t qr_history_tag(const struct qr_history *history)
 	return history->origin ^ history->id;
 }
 
+/** A directory that was restored after the id was drawn lacks what its node has promised since. */
+static inline bool qr_history_may_adopt(const struct qr_history *open,
+					const struct qr_history *other)
+{
+	return qr_history_is_open(open) && (qr_history_is_open(other) || open->origin == 0 ||
+					    open->begun_ns <= other->begun_ns);
+}
+
 /** True if both are the same history, or become the same when an open one gets its id. */
 static inline bool qr_history_fits(const struct qr_history *one, const struct qr_history *other)
 {
-	return one->origin == other->origin &&
-	       (one->id == other->id || qr_history_is_open(one) || qr_history_is_open(other));
+	if (one->origin != other->origin)
+		return false;
+	if (qr_history_is_open(one) || qr_history_is_open(other))
+		return qr_history_may_adopt(one, other) || qr_history_may_adopt(other, one);
+	return one->id == other->id;
 }
 
 static inline void qr_history_write(struct qr_writer *writer, const struct qr_history *history)

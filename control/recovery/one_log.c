@@ -163,6 +163,7 @@ int tool_one_log_plan(const struct tool_options *unused)
 	json_int_t partitions = 0;
 	uint64_t records = 0;
 	uint64_t time_ns;
+	bool is_incomplete = false;
 	bool is_deleted;
 
 	(void)unused;
@@ -175,13 +176,15 @@ int tool_one_log_plan(const struct tool_options *unused)
 		return answer(json_object(), error);
 	TOOL_EACH (const struct tool_planned, log, plan.logs) {
 		partitions++;
+		is_incomplete |= tool_plan_is_incomplete(&plan, log);
 		records += log->row.end.offset - qr_earlier(log->row.kept, log->row.end.offset);
 	}
 	is_deleted = options.at_ns == 0 && first_row()->deleted_ns != 0;
 	time_ns = is_deleted ? first_row()->deleted_ns : plan.time_ns;
-	return answer(json_pack("{s:b, s:I, s:I, s:I, s:I}", "is_deleted", is_deleted, "time_ns",
-				(json_int_t)time_ns, "source", (json_int_t)first_row()->group,
-				"partitions", partitions, "records", (json_int_t)records),
+	return answer(json_pack("{s:b, s:b, s:I, s:I, s:I, s:I}", "is_incomplete", is_incomplete,
+				"is_deleted", is_deleted, "time_ns", (json_int_t)time_ns, "source",
+				(json_int_t)first_row()->group, "partitions", partitions, "records",
+				(json_int_t)records),
 		      print_control_log(qr_later(time_ns, plan.history->newest.oldest_ns)));
 }
 

@@ -136,10 +136,10 @@ static json_t *describe_marks(const struct archive_buffer *marks)
 	json_t *rows = json_array();
 
 	TOOL_EACH (const struct tool_mark, mark, *marks) {
-		(void)json_array_append_new(rows,
-					    json_pack("[I, I, o]", (json_int_t)mark->group,
-						      (json_int_t)mark->index,
-						      json_sprintf("%016" PRIx64, mark->chain)));
+		(void)json_array_append_new(
+			rows,
+			json_pack("[I, I, o, b]", (json_int_t)mark->group, (json_int_t)mark->index,
+				  json_sprintf("%016" PRIx64, mark->chain), mark->is_for_deletion));
 	}
 	return rows;
 }

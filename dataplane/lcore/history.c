@@ -47,7 +47,7 @@ static struct dp_history_news take_news(const struct dp_process *process,
 	return news;
 }
 
-static struct qr_history with_new_id(struct qr_history history)
+static struct qr_history with_new_id(struct qr_history history, uint64_t latest_ns)
 {
 	struct timespec wall;
 
@@ -55,8 +55,8 @@ static struct qr_history with_new_id(struct qr_history history)
 	dp_keys_random(&history.id, sizeof(history.id));
 	history.id |= 1;
 	history.flags &= ~(uint32_t)QR_HISTORY_OPEN;
-	if (history.origin == 0)
-		history.begun_ns = (uint64_t)wall.tv_sec * 1000000000u;
+	history.begun_ns = history.origin == 0 ? (uint64_t)wall.tv_sec * 1000000000u
+					       : qr_later(history.begun_ns, latest_ns);
 	return history;
 }
 
@@ -69,7 +69,7 @@ static bool choose(const struct dp_host *host, const struct dp_history_news *hea
 		/* A node that has lost its data has belonged to a history, which it must find. */
 		if (!heard->may_close || (host->config->lost_data && history->origin == 0))
 			return false;
-		*history = with_new_id(*history);
+		*history = with_new_id(*history, heard->latest_ns);
 		return true;
 	}
 	if (heard->offer.origin != history->origin && (history->origin != 0 || !heard->is_empty))
@@ -87,9 +87,7 @@ static void report_foreign(struct dp_host *host, qr_nodes foreign, struct dp_pro
 		return;
 	dp_complain(news,
 		    "nodes %u and %u ignore each other, because they belong to different histories "
-		    "of this cluster: they were restored from different data, or one of them is "
-		    "older than a restore. Restore that node like the others, or start it with an "
-		    "empty directory",
+		    "of this cluster: 'quorate status' names the next step",
 		    host->node, qr_nodes_take(&untold));
 }
 

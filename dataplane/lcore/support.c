@@ -14,7 +14,6 @@
 #include "storage/io/support.h"
 
 #include <string.h>
-#include <unistd.h>
 
 #define DAEMON_SILENT_NS ((qr_ns)12000000000u) /* A daemon reports every five seconds. */
 
@@ -81,7 +80,7 @@ void dp_host_load_support(const struct dp_process *process, struct dp_host *host
 
 	host->published->support = store_support_load(&host->directory, &level);
 	/* A restore founds a cluster, and so does a single node with an empty directory. */
-	if ((host->directory.is_first && faccessat(host->directory.fd, "restored", F_OK, 0) == 0) ||
+	if (host->published->history.origin != 0 ||
 	    (level == WIRE_LEVEL_UNKNOWN && process->config.node_count == 1))
 		level = WIRE_LEVEL_NEWEST;
 	host->published->level =

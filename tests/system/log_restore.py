@@ -4,6 +4,8 @@
 import contextlib
 import glob
 import json
+import subprocess
+import threading
 import time
 
 import archiving
@@ -47,6 +49,24 @@ def deleted(site):
   equal(nodes.quorate("read", "team.a", "--consumer-group", "readers").stdout, b"unread\n", "the group's records")
 
 
+def busy(site):
+  """A log that is being written can be deleted without force while the archive works"""
+  def write(pipe):
+    with contextlib.suppress(BrokenPipeError, ValueError):
+      for _ in range(60000):
+        pipe.write(b"busy\n")
+        time.sleep(0.001)
+
+  site.nodes.quorate("log", "create", "busy")
+  with site.nodes.popen("append", "busy", stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, bufsize=0) as producer:
+    threading.Thread(target=write, args=(producer.stdin,), daemon=True).start()
+    try:
+      site.nodes.wait_progress("busy")
+      site.nodes.quorate("log", "delete", "busy", "--yes")
+    finally:
+      producer.kill()
+
+
 def trimmed(site):
   """An earlier state of a trimmed log stands beside it, with the settings of that time, and no file is left over"""
   nodes = site.nodes
@@ -82,4 +102,4 @@ def archived():
 
 
 if __name__ == "__main__":
-  tap.run([deleted, trimmed, rights], archived)
+  tap.run([deleted, busy, trimmed, rights], archived)

@@ -127,7 +127,7 @@ void ctl_place_close(struct ctl_place *place)
 
 bool ctl_place_is_half_replaced(const struct ctl_place *place)
 {
-	return exists(place, READY) || exists(place, CLEARED);
+	return (exists(place, READY) || exists(place, CLEARED)) && !exists(place, IDENTITY);
 }
 
 /* ---- the work folder ---- */
@@ -155,23 +155,6 @@ static char *name_start(const struct ctl_place *place)
 		(void)close(fd);
 	}
 	return ctl_heap_print(WORK "/start-%llx", first_word);
-}
-
-bool ctl_place_begin(struct ctl_place *place)
-{
-	char *start = name_start(place);
-	bool is_ready = exists(place, start);
-
-	if (!is_ready) {
-		remove_tree(place->work);
-		is_ready =
-			mkdirat(place->fd, WORK, 0700) == 0 && mkdirat(place->fd, start, 0700) == 0;
-	}
-	free(start);
-	/* A restore continues only an unfinished directory, and a finished one may be another's. */
-	if (exists(place, WORK "/" FRESH "/" IDENTITY))
-		remove_tree(place->fresh);
-	return is_ready || fail(place, WORK);
 }
 
 /* ---- replacing ---- */
@@ -243,28 +226,39 @@ static bool give_away(const struct ctl_place *place)
 	       fail(place, WORK);
 }
 
-/** What remains of the work folder holds the old files. It goes if there were none. */
+static int is_work(const struct dirent *file)
+{
+	return fnmatch("@(" FRESH "|start-*)", file->d_name, FNM_EXTMATCH) == 0;
+}
+
+/** What remains of the work folder holds the old files, which may include the operator's own. */
 static bool finish(struct ctl_place *place)
 {
-	char *cleared = ctl_heap_print("%s/" CLEARED, place->data);
-	int fd = open(cleared, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	struct dirent **files = NULL;
+	int count = scandirat(place->fd, CLEARED, &files, is_work, NULL);
 	time_t now = time(NULL);
-	bool is_done = true;
 	char name[64];
 	struct tm utc;
 
-	(void)strftime(name, sizeof(name), ASIDE "%Y%m%dT%H%M%SZ", gmtime_r(&now, &utc));
 	(void)unlinkat(place->fd, BARRIER, AT_REMOVEDIR);
-	if (fd >= 0 && !has_groups(fd)) {
-		remove_tree(cleared);
-	} else {
-		place->aside = ctl_heap_print("%s/%s", place->data, name);
-		is_done = end_step(place, CLEARED, name);
+	(void)unlinkat(place->fd, CLEARED "/" FRESH "/lock", 0);
+	for (int i = 0; i < count; i++) {
+		char *path = ctl_heap_print(CLEARED "/%s", files[i]->d_name);
+
+		(void)unlinkat(place->fd, path, AT_REMOVEDIR);
+		free(path);
+		free(files[i]);
 	}
-	if (fd >= 0)
-		(void)close(fd);
-	free(cleared);
-	return is_done;
+	free(files);
+	if (unlinkat(place->fd, CLEARED, AT_REMOVEDIR) == 0)
+		return true;
+	do { /* Another recovery may have ended in the same second. */
+		(void)strftime(name, sizeof(name), ASIDE "%Y%m%dT%H%M%SZ", gmtime_r(&now, &utc));
+		now++;
+	} while (exists(place, name));
+	free(place->aside);
+	place->aside = ctl_heap_print("%s/%s", place->data, name);
+	return end_step(place, CLEARED, name);
 }
 
 /** The daemon would rebuild its states anyway, but would show the old ones until then. */
@@ -295,4 +289,46 @@ bool ctl_place_replace(struct ctl_place *place)
 			return false;
 	}
 	return move_folder(place, CLEARED "/" FRESH, false) && finish(place);
+}
+
+bool ctl_place_begin(struct ctl_place *place)
+{
+	char *start;
+	bool is_ready;
+
+	/* A replacement has stopped before its first move or after its last, and is void now. */
+	if ((exists(place, READY) && !end_step(place, READY, CLEARED)) ||
+	    (exists(place, CLEARED) && !finish(place)))
+		return false;
+	start = name_start(place);
+	is_ready = exists(place, start);
+	if (!is_ready) {
+		remove_tree(place->work);
+		is_ready =
+			mkdirat(place->fd, WORK, 0700) == 0 && mkdirat(place->fd, start, 0700) == 0;
+	}
+	free(start);
+	/* A restore continues only an unfinished directory, and a finished one may be another's. */
+	if (exists(place, WORK "/" FRESH "/" IDENTITY))
+		remove_tree(place->fresh);
+	return is_ready || fail(place, WORK);
+}
+
+bool ctl_place_is_recovered(const struct ctl_place *place)
+{
+	return exists(place, "restored") && !exists(place, STARTS);
+}
+
+bool ctl_place_declare_lost(const struct ctl_place *place)
+{
+	int fd;
+
+	(void)mkdirat(place->fd, WORK "/" FRESH, 0750);
+	fd = openat(place->fd, WORK "/" FRESH "/lost-data", O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
+	return (fd >= 0 && close(fd) == 0) || fail(place, WORK);
+}
+
+void ctl_place_abandon(const struct ctl_place *place)
+{
+	remove_tree(place->work);
 }

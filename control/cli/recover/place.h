@@ -24,7 +24,12 @@ void ctl_place_close(struct ctl_place *place);
 bool ctl_place_is_half_replaced(const struct ctl_place *place);
 /** Prepare `work`. It keeps an earlier command's files unless the node has run since. */
 bool ctl_place_begin(struct ctl_place *place);
-/** Move the old contents aside, and those of `fresh` in. Without `fresh`, the node is empty. */
+/** Make `fresh` an empty directory whose node founds no log, as with --lost-data. */
+bool ctl_place_declare_lost(const struct ctl_place *place);
+void ctl_place_abandon(const struct ctl_place *place);
+/** True if the directory was restored, and its node has not run since. */
+bool ctl_place_is_recovered(const struct ctl_place *place);
+/** Move the old contents aside, and those of `fresh` in. */
 bool ctl_place_replace(struct ctl_place *place);
 
 #endif

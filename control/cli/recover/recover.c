@@ -262,6 +262,10 @@ static bool may_begin(const struct recovery *recovery)
 			     place->data, recovery->node->node);
 		return false;
 	}
+	if (is_survivor(recovery) && ctl_place_is_recovered(place)) {
+		ctl_complain("node %u is recovered already: start it", recovery->node->node);
+		return false;
+	}
 	return !is_survivor(recovery) || are_others_silent(recovery);
 }
 
@@ -293,7 +297,9 @@ static bool prepare(struct recovery *recovery)
 		return false;
 	if (is_survivor(recovery))
 		return restore_survivors(recovery);
-	return recovery->choices->survivors != 0 || restore(recovery);
+	if (recovery->choices->survivors == 0)
+		return restore(recovery);
+	return recovery->arguments->dry_run || ctl_place_declare_lost(&recovery->place);
 }
 
 static void print_next_steps(const struct recovery *recovery)
@@ -302,8 +308,6 @@ static void print_next_steps(const struct recovery *recovery)
 
 	if (recovery->arguments->dry_run) {
 		(void)printf("Dry run: node %u is unchanged.\n", node);
-		if (is_survivor(recovery))
-			(void)printf("%s has files for the real run.\n", recovery->place.work);
 		return;
 	}
 	if (recovery->place.aside != NULL)
@@ -365,6 +369,8 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 			(ctl_place_is_half_replaced(&recovery.place) || prepare(&recovery)) &&
 			(arguments->dry_run || ctl_place_replace(&recovery.place));
 
+		if (arguments->dry_run && is_done && is_survivor(&recovery))
+			ctl_place_abandon(&recovery.place); /* The peers' files may not last. */
 		if (is_done)
 			print_next_steps(&recovery);
 		ctl_place_close(&recovery.place);

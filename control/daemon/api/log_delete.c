@@ -65,9 +65,16 @@ static void advance(const struct ctl_http_call *call, struct deletion *deletion,
 	ctl_watch_release(daemon->watch, picture);
 }
 
-/* The daemons' own logs take no transactions. */
-static char *find_leaderless(const struct ctl_daemon *daemon, const char *except_log)
+/* The details of a refusal may name other tenants' logs. */
+static bool sees_cluster(const struct ctl_http_call *call)
 {
+	return ctl_gate_allows(call, CTL_RULE_NODES_READ, NULL);
+}
+
+/* The daemons' own logs take no transactions. */
+static char *find_leaderless(const struct ctl_http_call *call, const char *except_log)
+{
+	const struct ctl_daemon *daemon = call->daemon;
 	const struct ctl_picture *picture = ctl_watch_settled(daemon->watch, PATIENCE);
 	const struct ctl_cluster *cluster = picture->cluster;
 	char *name = NULL;
@@ -76,8 +83,11 @@ static char *find_leaderless(const struct ctl_daemon *daemon, const char *except
 		const struct wire_partition *partition = &cluster->partitions[i];
 
 		if (partition->name[0] != '_' && strcmp(partition->name, except_log) != 0 &&
-		    ctl_cluster_leader(cluster, partition->group) == NULL)
-			name = ctl_heap_print("%s/%u", partition->name, partition->partition);
+		    ctl_cluster_leader(cluster, partition->group) == NULL) {
+			name = sees_cluster(call) ? ctl_heap_print("%s/%u", partition->name,
+								   partition->partition)
+						  : ctl_heap_print("group %u", partition->group);
+		}
 	}
 	ctl_watch_release(daemon->watch, picture);
 	return name;
@@ -157,8 +167,9 @@ static bool await_archive(const struct ctl_daemon *daemon, const struct deletion
 	if (uploads.timeline == 0)
 		return true;
 	picture = ctl_watch_take(daemon->watch);
-	is_asked = ctl_close_request_archive(picture->cluster, deletion->partitions,
-					     deletion->count, uploads.timeline);
+	is_asked =
+		ctl_close_request_archive(picture->cluster, deletion->partitions, deletion->count,
+					  uploads.timeline, uploads.problem[0] != '\0');
 	ctl_watch_release(daemon->watch, picture);
 	while (is_asked && (picture = ctl_watch_next(daemon->watch, PATIENCE)) != NULL) {
 		bool has_end = is_archived(picture->cluster, deletion);
@@ -187,7 +198,8 @@ static bool check_archived(const struct ctl_http_call *call, const struct deleti
 		"log '%s' was not deleted, and %s: the archive does not have its last records (%s)",
 		deletion->name,
 		count_in(deletion, CTL_CLOSE_DONE) == 0 ? "still serves" : "is closed to clients",
-		uploads.problem[0] != '\0' ? uploads.problem : "the upload is not finished");
+		uploads.problem[0] != '\0' && sees_cluster(call) ? uploads.problem
+								 : "the upload is not finished");
 	return false;
 }
 
@@ -328,7 +340,7 @@ static bool check_transactions(const struct ctl_http_call *call, struct deletion
 	bool is_listed = find_stuck(call->daemon, id);
 
 	free(deletion->leaderless);
-	deletion->leaderless = find_leaderless(call->daemon, deletion->name);
+	deletion->leaderless = find_leaderless(call, deletion->name);
 	if (id[0] != '\0') {
 		refuse_stuck(call, deletion->name, id);
 		return false;

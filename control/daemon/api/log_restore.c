@@ -111,7 +111,11 @@ static bool read_past(const struct ctl_http_call *call, struct restore *restore)
 				 "the archive has no log '%s'%s", call->request->parts[0],
 				 restore->at_ns != 0 ? " at that time" : "");
 	} else if (error != QR_OK) {
-		ctl_api_refuse(call->answer, 409, "archive-unusable", problem);
+		ctl_complain("cannot plan a restore: %s", problem);
+		ctl_api_refuse(call->answer, 409, "archive-unusable",
+			       error == QR_BUSY || ctl_gate_allows(call, CTL_RULE_NODES_READ, NULL)
+				       ? problem
+				       : "the archive cannot be read: ask the cluster's operator");
 	}
 	free(problem);
 	return error == QR_OK;
@@ -191,6 +195,11 @@ static void adapt_settings(struct restore *restore)
 				  "commit quorum; add more with 'quorate member add'",
 				  count, restore->past.replicas));
 		settings->commit_quorum = 0;
+	}
+	if (restore->past.is_incomplete) {
+		warn(restore,
+		     json_string("INCOMPLETE: the archive may lack the last records of some "
+				 "partitions"));
 	}
 	if (restore->ends_way_back) {
 		warn(restore, json_string("NO WAY BACK: control daemons of 0.4.0 or older cannot "

@@ -58,6 +58,9 @@ struct dp_config *ctl_api_config_now(const struct ctl_http_call *call)
 			ctl_state_find_node(state, qr_nodes_take(&present));
 		struct dp_node_config *placed;
 
+		/* A restore has voided the address, and a file cannot do without one. */
+		if (node->host.port == 0 && dp_config_node(config, node->node) == NULL)
+			continue;
 		placed = dp_config_place(config, node->node, node->host.ip, node->host.port,
 					 node->link);
 		if (placed == NULL)

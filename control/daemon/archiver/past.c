@@ -15,7 +15,9 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
+#define LOCK_PATIENCE_S 20
 #define TIMEOUT_NS 120000000000u
 
 struct record {
@@ -191,12 +193,19 @@ enum qr_error ctl_past_find(const struct ctl_http_call *call, json_t *order, uin
 	ctl_json_set(order, "living", ctl_json_whole(find_living(daemon, name)));
 	ctl_json_set(order, "directory",
 		     ctl_json_string(dp_config_node(daemon->config, daemon->node)->data));
-	(void)pthread_mutex_lock(&lock);
+	if (pthread_mutex_timedlock(&lock, &(struct timespec){time(NULL) + LOCK_PATIENCE_S, 0}) !=
+	    0) {
+		json_decref(order);
+		*ret_problem =
+			ctl_heap_print("another restore is being planned: repeat the request");
+		return QR_BUSY;
+	}
 	answer = ctl_archive_run(daemon->config, &job);
 	(void)pthread_mutex_unlock(&lock);
 	*ret_log = (struct ctl_past_log){
 		.is_behind = json_is_true(json_object_get(answer, "is_behind")),
 		.is_deleted = json_is_true(json_object_get(answer, "is_deleted")),
+		.is_incomplete = json_is_true(json_object_get(answer, "is_incomplete")),
 		.time_ns = ctl_json_number(answer, "time_ns"),
 		.source = (qr_group)ctl_json_number(answer, "source"),
 		.partitions = (uint32_t)ctl_json_number(answer, "partitions"),

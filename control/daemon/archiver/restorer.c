@@ -317,7 +317,10 @@ static void run_job(struct job *job)
 	}
 	if (restorer->failed == job->id && restorer->failures >= ATTEMPTS_MAX && job->problem[0]) {
 		char *text =
-			ctl_heap_print("node %u cannot restore the log: %s", node, job->problem);
+			ctl_heap_print("node %u cannot restore the log: %s%s", node, job->problem,
+				       strstr(job->problem, "--") != NULL
+					       ? ". 'quorate restore --log' has those options"
+					       : "");
 
 		submit(job, "operation.end",
 		       json_pack("{s:s, s:o}", "result", "failed", "text", ctl_json_string(text)));

@@ -479,7 +479,7 @@ enum qr_error tool_replay_tail(const struct tool_plan *plan, const struct tool_p
 		return error;
 	return store_problem_set(
 		plan->problem, QR_CORRUPT,
-		"%s/%u has a gap, and may know how transactions have ended: put the "
+		"group %u has a gap, and may know how transactions have ended: put the "
 		"object back, choose another time, or do without it (--incomplete)",
-		log->row.name, log->row.partition);
+		log->row.group);
 }

@@ -17,6 +17,7 @@ struct proof {
 	qr_index until;		      /* the last entry that needs a proof */
 };
 
+/** Or about to be closed. */
 static bool is_closed(const struct tool_partition *partition)
 {
 	return partition->wanted == TOOL_WANTS_ALL;
@@ -143,7 +144,8 @@ static enum qr_error prove(struct proof *proof, const struct archive_row *row)
 		QR_ASSERT(mark.index <= proof->until);
 		QR_ASSERT(archive_find_volume(&proof->listed, mark.index) != NULL);
 		archive_buffer_add(&source->round->marks,
-				   &(struct tool_mark){row->group, mark.index, mark.chain},
+				   &(struct tool_mark){row->group, mark.index, mark.chain,
+						       is_closed(partition)},
 				   sizeof(struct tool_mark));
 	}
 	return error;

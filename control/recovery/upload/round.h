@@ -36,6 +36,7 @@ struct tool_mark {
 	qr_group group;
 	qr_index index;
 	uint64_t chain;
+	bool is_for_deletion; /* nothing was read back, so an open log must not trim by it */
 };
 
 /** The caller zeroes this, and sets the fields before `problem`. */

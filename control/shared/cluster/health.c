@@ -916,8 +916,11 @@ static void find_foreign(const struct ctl_cluster *cluster, struct ctl_findings 
 		ctl_findings_add(
 			findings,
 			"node %u belongs to ANOTHER HISTORY than node %u, and is locked out: it "
-			"was restored from other data, or is older than a restore. Recover it with "
-			"the same options as the others, or start it with an empty directory",
+			"was restored differently, or is older than a restore. If the others "
+			"serve, "
+			"start it with an empty directory. Otherwise recover all nodes with the "
+			"same "
+			"options",
 			qr_nodes_take(&left), witness->endpoint.node);
 	}
 }

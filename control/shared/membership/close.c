@@ -153,7 +153,7 @@ static void take_consent(struct ctl_ask *ask, const struct ctl_answer *answer)
 
 bool ctl_close_request_archive(const struct ctl_cluster *cluster,
 			       const struct ctl_closing *partitions, uint32_t count,
-			       uint64_t timeline)
+			       uint64_t timeline, bool needs_answers)
 {
 	struct ctl_ask *asks = ctl_heap_take(count, sizeof(*asks));
 	bool is_refused = false;
@@ -172,6 +172,8 @@ bool ctl_close_request_archive(const struct ctl_cluster *cluster,
 	}
 	if (ctl_query(cluster->name, asks, ask_count, 2 * (qr_ns)ROUND_NS, take_consent) != QR_OK)
 		is_refused = true;
+	for (uint32_t i = 0; i < ask_count; i++)
+		is_refused |= needs_answers && !asks[i].done;
 	free(asks);
 	return !is_refused;
 }

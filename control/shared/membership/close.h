@@ -42,10 +42,11 @@ void ctl_close_advance(const struct ctl_cluster *cluster, struct ctl_closing *pa
 		       uint32_t count, enum ctl_close_state from, qr_ns patience);
 /**
  * Make the leaders of the READY partitions ask the archive for all their entries: each then shows
- * WIRE_ARCHIVE_ALL until it has the mark. Returns false if one refuses. Release 0.4.0 ignores this.
+ * WIRE_ARCHIVE_ALL until it has the mark. Returns false if one refuses. Release 0.4.0 does not
+ * answer, which counts as a refusal with `needs_answers`.
  */
 bool ctl_close_request_archive(const struct ctl_cluster *cluster,
 			       const struct ctl_closing *partitions, uint32_t count,
-			       uint64_t timeline);
+			       uint64_t timeline, bool needs_answers);
 
 #endif

@@ -62,12 +62,13 @@ struct dp_history_news dp_core_take_history_news(struct dp_core *core)
 	struct dp_history_news news = {
 		.foreign = __atomic_load_n(&shared->foreign, __ATOMIC_RELAXED),
 		.successors = __atomic_load_n(&shared->successors, __ATOMIC_RELAXED),
-		.may_close = __atomic_load_n(&shared->may_close, __ATOMIC_RELAXED),
+		.may_close = __atomic_load_n(&shared->may_close, __ATOMIC_ACQUIRE), /* H5 */
 		.is_empty = __atomic_load_n(&shared->is_empty, __ATOMIC_RELAXED),
 		.has_entries = __atomic_load_n(&shared->has_entries, __ATOMIC_RELAXED),
 		.has_offer = __atomic_load_n(&shared->has_offer, __ATOMIC_ACQUIRE), /* H2 */
 	};
 
+	news.latest_ns = __atomic_load_n(&shared->latest_ns, __ATOMIC_RELAXED);
 	if (news.has_offer) {
 		news.offer = shared->offer;
 		__atomic_store_n(&shared->has_offer, false, __ATOMIC_RELEASE); /* H3 */
@@ -114,8 +115,11 @@ void dp_history_receive(struct dp_core *core, const struct dp_peer *peer,
 	history->foreign_ns[node] = core->now_ns;
 	set_member(&history->news.foreign, node, !fits && !is_blank(&told.history));
 	set_member(&history->news.successors, node,
-		   !fits && (told.history.flags & QR_HISTORY_REPLACES) != 0 &&
+		   told.history.origin != own->origin &&
+			   (told.history.flags & QR_HISTORY_REPLACES) != 0 &&
 			   told.history.begun_ns > own->begun_ns);
+	if (fits && told.history.begun_ns > history->news.latest_ns)
+		__atomic_store_n(&history->news.latest_ns, told.history.begun_ns, __ATOMIC_RELAXED);
 	set_member(&history->waiting, node, fits && told.nodes == all_nodes(core));
 }
 
@@ -244,7 +248,8 @@ void dp_history_turn(struct dp_core *core)
 			history->round_at_ns = core->now_ns + history->pause_ns;
 			introduce_to_all(core);
 		}
-		__atomic_store_n(&history->news.may_close, may_close(core), __ATOMIC_RELAXED);
+		/* H4 publishes `latest_ns`, and pairs with H5. */
+		__atomic_store_n(&history->news.may_close, may_close(core), __ATOMIC_RELEASE);
 		look_for_entries(core);
 	}
 	forget_silent_peers(core);

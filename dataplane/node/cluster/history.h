@@ -9,6 +9,7 @@
 struct dp_history_news {
 	qr_nodes foreign;    /* peers that have lately introduced another history */
 	qr_nodes successors; /* peers whose history has replaced this one */
+	uint64_t latest_ns;  /* the latest `begun_ns` of the peers that wait for the id */
 	bool may_close;	     /* this node is the one that draws the id, and all peers wait for it */
 	/* Of the core's groups, while the history is open. Both are false during recovery. */
 	bool is_empty;

@@ -137,7 +137,7 @@ qr_index dp_archive_wanted(const struct dp_core *core, const struct dp_group *gr
 	const struct dp_partition_state *partition = group->partition;
 	qr_index mark = mark_of(core, group);
 
-	if (group->leader.deletion_index > mark)
+	if (group->leader.deletion_index > mark && core->now_ns < group->leader.deletion_until_ns)
 		return WIRE_ARCHIVE_ALL;
 	if (!dp_partition_is_closed(partition))
 		return group->leader.archive_wanted > mark ? group->leader.archive_wanted : 0;

@@ -14,6 +14,8 @@
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
+#define DELETION_WAIT_NS ((qr_ns)30000 * QR_NS_PER_MS) /* longer than a daemon waits */
+
 #define DRAINING_NS 5000000000u /* after the last request, in case the deletion is given up */
 
 _Static_assert(WIRE_CLOSE_FORMAT == STORE_FORMAT_CLOSABLE, "daemons check for this format");
@@ -63,15 +65,24 @@ enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group)
 }
 
 enum qr_error dp_close_await_archive(const struct dp_core *core, struct dp_group *group,
-				     uint64_t timeline)
+				     const struct wire_members *request)
 {
 	enum qr_error error = dp_leader_readiness(group);
 
 	if (error != QR_OK)
 		return error;
-	if (timeline != dp_core_timeline(core))
+	if (request->timeline != dp_core_timeline(core))
 		return QR_STALE;
-	group->leader.deletion_index =
-		group->partition->committed_end != 0 ? group->status->commit : 0;
+	if (request->known == 0) {
+		group->leader.deletion_index =
+			group->partition->committed_end != 0 ? group->status->commit : 0;
+		group->leader.deletion_until_ns = core->now_ns + DELETION_WAIT_NS;
+	} else if (dp_partition_is_closed(group->partition)) {
+		return dp_archive_mark(core, group, request->timeline, request->known,
+				       request->chain);
+	} else if (request->known >= group->leader.deletion_index) {
+		/* The entries were not read back, so this answer allows no trim. */
+		group->leader.deletion_index = 0;
+	}
 	return QR_OK;
 }

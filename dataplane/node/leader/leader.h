@@ -109,10 +109,11 @@ QR_MUST_USE enum qr_error dp_retain_request(struct dp_core *core, struct dp_grou
 QR_MUST_USE enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group);
 /**
  * Before a deletion: ask for the mark of all committed entries, as a closed log does.
+ * A request with an index is the archive's answer.
  * Errors: QR_STALE  the node has another timeline, or none; those of dp_leader_readiness.
  */
 QR_MUST_USE enum qr_error dp_close_await_archive(const struct dp_core *core, struct dp_group *group,
-						 uint64_t timeline);
+						 const struct wire_members *request);
 
 /* ---- undecided.c ---- */
 

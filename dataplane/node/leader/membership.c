@@ -144,7 +144,7 @@ static enum qr_error execute_request(struct dp_core *core, struct dp_group *grou
 		return dp_archive_mark(core, group, request->timeline, request->known,
 				       request->chain);
 	case WIRE_MEMBERS_ARCHIVE:
-		return dp_close_await_archive(core, group, request->timeline);
+		return dp_close_await_archive(core, group, request);
 	case WIRE_MEMBERS_CONTINUE:
 		return dp_give_up(core, group, request->voters, request->known);
 	}

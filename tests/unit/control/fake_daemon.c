@@ -173,11 +173,11 @@ void ctl_close_advance(const struct ctl_cluster *cluster, struct ctl_closing *pa
 
 bool ctl_close_request_archive(const struct ctl_cluster *cluster,
 			       const struct ctl_closing *partitions, uint32_t count,
-			       uint64_t timeline)
+			       uint64_t timeline, bool needs_answers)
 {
 	bool fails = atomic_load(&running_watch->uploads) == 0;
 
-	(void)cluster, (void)partitions, (void)count, (void)timeline;
+	(void)cluster, (void)partitions, (void)count, (void)timeline, (void)needs_answers;
 	atomic_store(&running_watch->lacks_end, fails);
 	atomic_fetch_sub(&running_watch->uploads, !fails);
 	return true;

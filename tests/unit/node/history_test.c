@@ -127,6 +127,21 @@ static void an_open_history_takes_its_id_from_a_peer(void **state)
 	assert_false(accepts(3, &restored));
 }
 
+static void a_second_restore_of_the_same_data_is_foreign(void **state)
+{
+	struct qr_history again = {decreed.origin, 0, decreed.begun_ns + 1,
+				   QR_HISTORY_OPEN | QR_HISTORY_REPLACES};
+	struct dp_history_news news;
+
+	(void)state;
+	begin(again);
+	assert_false(meet(1, decreed).has_offer || accepts(1, &decreed));
+	begin(decreed);
+	rig->now_ns += 2 * SECOND;
+	news = meet(1, again);
+	assert_true(news.foreign != 0 && news.successors == 0 && !accepts(1, &again));
+}
+
 static void only_an_empty_node_is_offered_another_origin(void **state)
 {
 	(void)state;
@@ -199,6 +214,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_closed_history_accepts_only_its_own_peers),
 		cmocka_unit_test(an_open_history_takes_its_id_from_a_peer),
+		cmocka_unit_test(a_second_restore_of_the_same_data_is_foreign),
 		cmocka_unit_test(only_an_empty_node_is_offered_another_origin),
 		cmocka_unit_test(only_a_later_decree_replaces_a_history),
 		cmocka_unit_test(only_the_lowest_node_draws_the_id),
