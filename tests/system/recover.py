@@ -44,8 +44,9 @@ def halt(nodes, daemons, *numbers):
 
 
 def wait_locked_out(nodes, node):
-  wait_for(lambda: f"node {node} belongs to ANOTHER HISTORY" in nodes.quorate("status", "--timeout", "2", check=False, stderr=subprocess.STDOUT).stdout.decode(),
-           60, f"the status names node {node}")
+  def is_named():
+    return f"node {node} belongs to ANOTHER HISTORY".encode() in nodes.quorate("status", "--timeout", "2", check=False, stderr=subprocess.STDOUT).stdout
+  wait_for(is_named, 60, f"the status names node {node}")
 
 
 @contextlib.contextmanager
@@ -166,7 +167,7 @@ def test_old_machine(nodes):
   nodes.start(3)
   nodes.daemons.start(3)
   nodes.daemons.wait_ready()
-  nodes.quorate("cluster", "rebalance", "--replicas", "3")
+  wait_for(lambda: nodes.quorate("cluster", "rebalance", "--replicas", "3", check=False).returncode == 0, 60, "node 3 has joined, and gets replicas")
   for log in ("_control", "demo", "orders"):
     nodes.wait_voter(3, log)
   nodes.wait_healthy()
@@ -194,7 +195,8 @@ def test_founded_again():
     nodes.start()
     wait_locked_out(nodes, 3)
     append(nodes, "demo", "newer")
-    done = subprocess.run([nodes.binary("quorate"), "--endpoints", nodes.host(1), "--cluster", nodes.name, "read", "demo"], capture_output=True, timeout=120, check=True)
+    done = subprocess.run([nodes.binary("quorate"), "--endpoints", nodes.host(1), "--cluster", nodes.name, "read", "demo"],
+                          capture_output=True, timeout=120, check=True)
     equal(done.stdout.split(), [b"new", b"newer"], "the new cluster's log")
 
 

@@ -5,7 +5,6 @@ import ctypes
 import socket
 import struct
 import time
-import time
 
 CLIENT, PEER = 0, 1
 SESSION_OPEN, SESSION_REPLY, CHUNK, CHUNK_REPLY, TAIL, TAIL_REPLY = 18, 19, 20, 21, 24, 25
