@@ -10,6 +10,7 @@ qr_lcore_sources = files(
   'handover.c',
   'history.c',
   'idle.c',
+  'internal.c',
   'keys.c',
   'layout.c',
   'links.c',

@@ -223,9 +223,10 @@ static bool restore_survivors(struct recovery *recovery)
 	add_option(recovery, "members", members);
 	free(members);
 	add(recovery, "--");
-	for (qr_nodes left = exchange.survivors; left != 0;)
+	for (qr_nodes left = exchange.survivors; left != 0;) {
 		recovery->words[recovery->word_count++] =
 			ctl_exchange_path(&exchange, qr_nodes_take(&left));
+	}
 	add(recovery, "%s", recovery->place.fresh);
 	return run_command(recovery);
 }
@@ -361,6 +362,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 
 	if (result != CTL_EXIT_OK)
 		return result;
+	QR_ASSERT(target.config != NULL);
 	recovery.node = choose_node(target.config, arguments->node);
 	result = CTL_EXIT_USAGE;
 	if (recovery.node != NULL) {

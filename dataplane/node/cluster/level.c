@@ -15,6 +15,15 @@ uint8_t dp_core_learned_level(const struct dp_core *core)
 	return __atomic_load_n(&core->levels.learned, __ATOMIC_RELAXED);
 }
 
+bool dp_level_includes(const struct dp_core *core, enum store_format format)
+{
+	const struct dp_published *published = core->published;
+
+	return published == NULL || published->level.newest == 0 ||
+	       format <= wire_level_row(published->level.confirmed)->log_format ||
+	       format <= wire_level_row(core->levels.learned)->log_format;
+}
+
 static void learn(struct dp_core *core, uint8_t level)
 {
 	level = (uint8_t)qr_earlier(level, WIRE_LEVEL_NEWEST);

@@ -4,6 +4,7 @@
 
 #include "consensus/wire/level.h"
 #include "dataplane/transport/address.h"
+#include "storage/format/version.h"
 
 struct dp_core;
 struct dp_peer;
@@ -17,6 +18,8 @@ struct dp_levels {
 
 /** The level that the main thread should store. Safe on any thread. */
 uint8_t dp_core_learned_level(const struct dp_core *core);
+/** True if the confirmed level lets logs switch to this format by themselves. */
+bool dp_level_includes(const struct dp_core *core, enum store_format format);
 
 /** The peer has its turn: send it this node's level, if that is due. */
 void dp_level_tell(struct dp_core *core, const struct dp_peer *peer);

@@ -45,8 +45,7 @@ bool dp_pack_wants_switch(const struct dp_core *core, struct dp_group *group)
 {
 	return core->config.pack_delay_ns != 0 && !dp_group_is_internal(group) &&
 	       group->partition->switched[STORE_FORMAT_PACKED] == 0 &&
-	       dp_format_is_confirmed(core, group, STORE_FORMAT_PACKED) &&
-	       store_pack_is_due(group->log);
+	       dp_level_includes(core, STORE_FORMAT_PACKED) && store_pack_is_due(group->log);
 }
 
 void dp_pack_offer(struct dp_core *core, struct dp_group *group)

@@ -95,11 +95,7 @@ bool dp_format_is_ready(struct dp_core *core, struct dp_group *group, enum store
 bool dp_format_is_confirmed(const struct dp_core *core, const struct dp_group *group,
 			    enum store_format format)
 {
-	const struct dp_published *published = core->published;
-
-	return has_switched(group, format) || published == NULL || published->level.newest == 0 ||
-	       format <= wire_level_row(published->level.confirmed)->log_format ||
-	       format <= wire_level_row(core->levels.learned)->log_format;
+	return has_switched(group, format) || dp_level_includes(core, format);
 }
 
 bool dp_format_is_usable(struct dp_core *core, struct dp_group *group, enum store_format format)

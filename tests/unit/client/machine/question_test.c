@@ -222,7 +222,7 @@ static void a_message_of_any_type_that_answers_nothing_is_dropped(void **state)
 		qr_write_u8(&writer, (uint8_t)type);
 		qr_write_zeros(&writer, WIRE_MESSAGE_HEADER_BYTES - 1);
 		fake_deliver(fake, datagram, wire_finish(&writer, &header));
-		drops += type != WIRE_DELETED;
+		drops += type != WIRE_DELETED && type != WIRE_CLOSED;
 		assert_int_equal(dp_client_stats(fake->client)->drops, drops);
 	}
 }
