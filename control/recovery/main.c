@@ -33,6 +33,7 @@ enum {
 	OPTION_CHECK,
 	OPTION_MAJORITY_LOST,
 	OPTION_MEMBERS,
+	OPTION_KNOWN,
 	OPTION_UP_TO_DAMAGE,
 	OPTION_CUT,
 	OPTION_ARCHIVE_KEY,
@@ -69,6 +70,8 @@ static const struct argp_option options_known[] = {
 	 "bring offloaded records to the disks, so that the restore never reads the archive", 0},
 	{"members", OPTION_MEMBERS, "N,N,...", 0,
 	 "make these nodes the only voters, after a lost majority or with --log", 0},
+	{"known", OPTION_KNOWN, "N,N,...", 0, "refuse logs that have members besides these nodes",
+	 0},
 	{"cut", OPTION_CUT, "MODE", 0,
 	 "'whole' discards whatever whole transactions require, 'partial' accepts those that stay "
 	 "torn, and 'none' keeps every entry",
@@ -126,7 +129,7 @@ static const struct command commands[] = {
 	{"restore", 0, TOOL_DIRECTORIES_MAX, tool_restore,
 	 "FILE... DIR --node N\n--archive URL DIR --node N\n--check FILE...",
 	 " group node cluster members cut copy check dry-run archive at incomplete log "
-	 "trial first-group" ARCHIVE_OPTIONS,
+	 "trial known first-group" ARCHIVE_OPTIONS,
 	 "Create a data directory from backups or from an archive.\v"
 	 "Restore the same data for every node before you start the first. A node with an empty "
 	 "directory does not vote until a leader has filled it. With several backups, each log "
@@ -247,8 +250,6 @@ static qr_nodes parse_nodes(char *text, struct argp_state *state)
 
 	while ((word = strsep(&text, ",")) != NULL)
 		nodes |= qr_nodes_of(parse_node(word, state));
-	if (qr_nodes_count(nodes) > QR_VOTERS_MAX)
-		argp_error(state, "at most %d nodes vote", QR_VOTERS_MAX);
 	return nodes;
 }
 
@@ -358,8 +359,13 @@ static error_t parse_backup_option(int key, char *argument, struct argp_state *s
 	case OPTION_UP_TO_DAMAGE:
 		options->up_to_damage = true;
 		return 0;
+	case OPTION_KNOWN:
+		options->known = parse_nodes(argument, state);
+		return 0;
 	case OPTION_MEMBERS:
 		options->members = parse_nodes(argument, state);
+		if (qr_nodes_count(options->members) > QR_VOTERS_MAX)
+			argp_error(state, "at most %d nodes vote", QR_VOTERS_MAX);
 		return 0;
 	default:
 		return parse_archive_option(key, argument, state);

@@ -176,7 +176,8 @@ int tool_one_log_plan(const struct tool_options *unused)
 		return answer(json_object(), error);
 	TOOL_EACH (const struct tool_planned, log, plan.logs) {
 		partitions++;
-		is_incomplete |= tool_plan_is_incomplete(&plan, log);
+		/* Only the entries show whether a deleted log is whole, so the restore tells. */
+		is_incomplete |= log->row.deleted_ns == 0 && tool_plan_is_incomplete(&plan, log);
 		records += log->row.end.offset - qr_earlier(log->row.kept, log->row.end.offset);
 	}
 	is_deleted = options.at_ns == 0 && first_row()->deleted_ns != 0;

@@ -35,6 +35,7 @@ struct tool_options {
 	bool majority_lost;  /* backup: take what nobody can say was committed, too */
 	bool up_to_damage;   /* backup: likewise, and a log that nobody can mend ends there */
 	bool local_only;     /* backup: leave out the offloaded records */
+	qr_nodes known;	     /* restore: the nodes of the configuration file; none: any node */
 	qr_nodes members;    /* restore: the only voters from now on; none: those of the backup */
 	qr_node node;	     /* restore: 0: not given */
 	const char *cluster; /* restore: NULL: that of the backup */

@@ -41,7 +41,7 @@ def deleted(site):
   check(b"exists" in nodes.quorate("log", "restore", "team.a", check=False).stderr, "a living log was replaced")
   nodes.quorate("log", "delete", "team.a", "--yes")
   said = nodes.quorate("log", "restore", "team.a", "--dry-run").stdout
-  check(b"would be restored" in said and b"2 partitions" in said and b"RETENTION" in said, said.decode())
+  check(b"would be restored" in said and b"2 partitions" in said and b"RETENTION" in said and b"INCOMPLETE" not in said, said.decode())
   equal(site.holder().get("/v1/operations?fresh=1")["operations"], [], "the operations after a dry run")
   check(b"was restored. RETENTION" in nodes.quorate("log", "restore", "team.a").stdout, "the result does not warn")
   equal(settings(site, "team.a"), (7 * 86400000, {"owner": "tina"}, 2), "the settings")

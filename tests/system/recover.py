@@ -6,6 +6,7 @@ import glob
 import itertools
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import time
@@ -92,6 +93,11 @@ def test_everything_lost(nodes):
   halt(nodes, daemons, 1, 2, 3)
   check("--yes" in recover(nodes, 1, *source, status=1), "logs are replaced unasked")
   check("unchanged" in recover(nodes, 1, *source, "--dry-run"), "the dry run says nothing")
+  founding = pathlib.Path(nodes.directory, "founding.ini")  # The first node's file need not name the nodes that have joined.
+  sections = re.split(r"(?m)^(?=\[)", pathlib.Path(nodes.config).read_text())
+  founding.write_text(re.sub(r"1, ?2, ?3", "1,2", "".join(section for section in sections if not section.startswith("[node 3]"))))
+  said = recover(nodes, 1, *source, "--yes", "--config", str(founding), status=1)
+  check("lacks [node 3], which has replicas" in said, said)
   check("before-recovery-" in recover(nodes, 1, *source, "--yes"), "the old files are not named")
   check(glob.glob(f"{nodes.data(1)}/before-recovery-*/group-00000001/*.seg"), "the old files are gone")
   restoring.wipe(nodes, 2)
@@ -175,6 +181,17 @@ def test_old_machine(nodes):
   nodes.archive.wait_restorable()
 
 
+def test_sole_survivor(nodes):
+  """A sole survivor archives again, although its file still names the lost nodes"""
+  halt(nodes, nodes.daemons, 1, 2, 3)
+  recover(nodes, 1, "--survivors", "1", "--yes")
+  nodes.start(1)
+  nodes.daemons.start(1)
+  nodes.daemons.wait_ready(1)
+  append(nodes, "orders", "alone")
+  nodes.archive.wait_restorable()
+
+
 def test_founded_again():
   """A machine of an earlier cluster with the same name and addresses does not disturb a new one"""
   with tap.small_cluster() as nodes:
@@ -201,4 +218,4 @@ def test_founded_again():
 
 
 if __name__ == "__main__":
-  tap.run([test_trial, test_everything_lost, test_interrupted, test_two_survivors, test_old_machine, test_founded_again], production)
+  tap.run([test_trial, test_everything_lost, test_interrupted, test_two_survivors, test_old_machine, test_sole_survivor, test_founded_again], production)

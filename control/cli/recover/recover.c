@@ -32,8 +32,7 @@
 
 static const char doc[] =
 	"Rebuild this machine's node from an archive, from backups, or from the survivors of a "
-	"lost "
-	"majority. Run the same command on each machine, and then start the services in any "
+	"lost majority. Run the same command on each machine, and then start the services in any "
 	"order.\v"
 	"The node and its control daemon must be stopped. Their old files are moved aside, and "
 	"nothing is deleted. If the command is interrupted, repeat it. Nodes that were recovered "
@@ -83,6 +82,16 @@ static void add_flag(struct recovery *recovery, const char *name, bool is_set)
 		add(recovery, "--%s", name);
 }
 
+static void add_nodes(struct recovery *recovery, const char *name, qr_nodes nodes)
+{
+	char *list = NULL;
+
+	while (nodes != 0)
+		ctl_heap_add(&list, "%s%u", list != NULL ? "," : "", qr_nodes_take(&nodes));
+	add_option(recovery, name, list);
+	free(list);
+}
+
 static void begin_command(struct recovery *recovery, const char *verb)
 {
 	add(recovery, "quorate-log");
@@ -113,6 +122,7 @@ static const char *cluster_key(const struct recovery *recovery)
 {
 	const char *path = recovery->target->config->security_key;
 
+	QR_ASSERT(path != NULL);
 	return access(path, F_OK) == 0 ? path : NULL;
 }
 
@@ -133,9 +143,14 @@ static bool restore(struct recovery *recovery)
 {
 	const struct ctl_arguments *arguments = recovery->arguments;
 	const struct ctl_recover_choices *choices = recovery->choices;
-	char *credentials = ctl_target_bucket_credentials(recovery->target->config);
+	const struct dp_config *config = recovery->target->config;
+	char *credentials = ctl_target_bucket_credentials(config);
+	qr_nodes known = 0;
 
+	for (uint32_t i = 0; i < config->node_count; i++)
+		known |= qr_nodes_of(config->nodes[i].node);
 	begin_restore(recovery, arguments->dry_run);
+	add_nodes(recovery, "known", known);
 	add_option(recovery, "archive", choices->archive);
 	add_option(recovery, "archive-key", choices->key);
 	add_option(recovery, "timeline", choices->timeline);
@@ -212,16 +227,12 @@ static bool restore_survivors(struct recovery *recovery)
 {
 	const struct ctl_exchange exchange = {recovery->target->config, recovery->node->node,
 					      recovery->choices->survivors, recovery->place.work};
-	char *members = NULL;
 
 	if (!back_up(recovery, &exchange) || !ctl_exchange_run(&exchange))
 		return false;
 	begin_restore(recovery, false);
 	add_option(recovery, "archive-key", cluster_key(recovery));
-	for (qr_nodes left = exchange.survivors; left != 0;)
-		ctl_heap_add(&members, "%s%u", members != NULL ? "," : "", qr_nodes_take(&left));
-	add_option(recovery, "members", members);
-	free(members);
+	add_nodes(recovery, "members", exchange.survivors);
 	add(recovery, "--");
 	for (qr_nodes left = exchange.survivors; left != 0;) {
 		recovery->words[recovery->word_count++] =
@@ -308,6 +319,8 @@ static void print_next_steps(const struct recovery *recovery)
 	qr_node node = recovery->node->node;
 
 	if (recovery->arguments->dry_run) {
+		if (recovery->choices->survivors != 0 && !is_survivor(recovery))
+			(void)printf("Node %u is no survivor: it would start empty.\n", node);
 		(void)printf("Dry run: node %u is unchanged.\n", node);
 		return;
 	}
@@ -322,7 +335,7 @@ static void print_next_steps(const struct recovery *recovery)
 	(void)printf("Offsets and fencing epochs beyond the restored ends will be given out again: "
 		     "reset what other systems have stored of them.\n");
 	if (recovery->choices->survivors != 0) {
-		(void)printf("Once all nodes run, add replicas again: quorate cluster rebalance "
+		(void)printf("Once three nodes run, add replicas again: quorate cluster rebalance "
 			     "--replicas 3\n");
 	}
 }
@@ -362,7 +375,6 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 
 	if (result != CTL_EXIT_OK)
 		return result;
-	QR_ASSERT(target.config != NULL);
 	recovery.node = choose_node(target.config, arguments->node);
 	result = CTL_EXIT_USAGE;
 	if (recovery.node != NULL) {

@@ -19,6 +19,7 @@ struct copy {
 	struct tool_kept kept;
 	struct tool_settlement settlement;
 	qr_nodes members;  /* from an archive: all that its restored part names */
+	qr_nodes latest;   /* its members at the end of the source */
 	bool is_discarded; /* this node needs no files of it */
 	bool is_deleted;   /* during a backup */
 };

@@ -60,10 +60,33 @@ bool tool_losses_is_incomplete(const struct restore *restore)
 	return is_incomplete;
 }
 
+/** A restore voids all recorded addresses, so the node could not reach these members. */
+static qr_nodes find_unknown_members(const struct restore *restore)
+{
+	qr_nodes members = 0;
+
+	for (uint32_t c = 0; restore->options->known != 0 && c < restore->count; c++) {
+		const struct copy *copy = &restore->copies[c];
+		const struct tool_planned *planned = tool_plan_find(&restore->plan, copy->group);
+
+		if (!copy->is_deleted && (planned == NULL || !planned->is_deleted))
+			members |= copy->latest;
+	}
+	return members & ~restore->options->known;
+}
+
 enum qr_error tool_losses_judge(struct restore *restore)
 {
+	qr_nodes unknown = find_unknown_members(restore);
 	const char *refusal = NULL;
 
+	if (unknown != 0) {
+		return store_problem_set(
+			&restore->problem, QR_CONFIG,
+			"the configuration lacks [node %u], which has replicas: give every "
+			"machine's file the sections of all nodes",
+			qr_nodes_take(&unknown));
+	}
 	if (restore->missing_logs != 0) {
 		refusal = "the archive lacks a log of that time: choose a time before its creation "
 			  "or after its deletion, or accept the loss with --incomplete";
@@ -73,9 +96,9 @@ enum qr_error tool_losses_judge(struct restore *restore)
 			  "--incomplete";
 	} else if (restore->lacking_groups != 0 && restore->is_copy) {
 		refusal =
-			"a copy cannot read offloaded records from the archive: restore without "
-			"--cluster and --copy, use the archive or a complete backup, or give those "
-			"records up with --incomplete";
+			"a copy cannot read offloaded records from the archive: keep the cluster's "
+			"name and make no copy or trial, use the archive or a complete backup, or "
+			"give those records up with --incomplete";
 	} else if (restore->lacking_groups != 0 && restore->options->check) {
 		refusal = "the backup is intact, but needs the archive: check that too, with "
 			  "--archive URL --archive-key FILE, or accept this with --incomplete";
@@ -120,6 +143,8 @@ void tool_losses_print(const struct restore *restore)
 	(void)printf("This restore would lose:\n  what was written after %s%s\n",
 		     restore->options->archive != NULL ? "" : "the backup, which began at ",
 		     tool_time_text(restore->whole.begun_ns).text);
+	if (restore->options->archive == NULL)
+		(void)printf("  all logs that only other nodes had: they start empty\n");
 	print_loss(later_records, "later record of these logs that the archive has",
 		   "later records of these logs that the archive has");
 	print_loss(cut_entries, "earlier entry, to keep transactions whole",

@@ -378,6 +378,7 @@ int tool_archive_verify(const struct tool_options *options)
 	tool_complain(error != QR_OK   ? problem.text
 		      : !is_restorable ? "this key can restore nothing here"
 				       : "the archive is damaged or incomplete: 'quorate restore "
-					 "--dry-run' shows whether a time can still be restored");
+					 "--archive URL --at TIME --dry-run' shows whether a time "
+					 "can still be restored");
 	return TOOL_FAILED;
 }

@@ -13,6 +13,7 @@
 #include "control/recovery/backup/backup.h"
 #include "control/recovery/restore/internal.h"
 
+#include "consensus/base/configuration.h"
 #include "consensus/base/crc.h"
 #include "consensus/base/search.h"
 #include "consensus/seal/alias.h"
@@ -86,6 +87,7 @@ static enum qr_error begin_group(struct restore *restore, struct store_backup_gr
 	if (!group->continues) {
 		copy->begin = *group;
 		copy->end.blocks = 0;
+		copy->latest = qr_configuration_members(&group->configuration);
 		copy->kept = tool_kept_begin(group);
 		/* A backup outlives the archive's window, so its own records never rely on that. */
 		copy->restored.first_voided =
@@ -137,7 +139,10 @@ static enum qr_error take_of_group(struct restore *restore, struct store_backup_
 {
 	struct copy *copy = restore->copy;
 	enum qr_error error = tool_whole_take(&restore->whole, item, bytes, &restore->problem);
+	qr_nodes members = tool_choice_members(item, bytes);
 
+	if (members != 0)
+		copy->latest = members;
 	if (item->kind == STORE_BACKUP_ENTRY && copy->chosen != NULL &&
 	    item->entry.index == copy->chosen->settled &&
 	    store_entry_digest(bytes) != copy->chosen->settled_chain)
@@ -469,7 +474,8 @@ static int restore_into(struct restore *restore, const char *path)
 	(void)printf(
 		"node %u is restored, fingerprint %08x. It works only with nodes that have the "
 		"same fingerprint, or an empty directory\n",
-		restore->options->node, restore->fingerprint);
+		restore->options->node,
+		restore->options->trial ? ~restore->fingerprint : restore->fingerprint);
 	return TOOL_OK;
 }
 

@@ -109,6 +109,10 @@ static bool is_heard(const struct ctl_cluster *cluster, qr_node node)
 
 static void find_away(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
+	qr_nodes foreign = 0;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++)
+		foreign |= cluster->members[i].foreign;
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		const struct ctl_member *member = &cluster->members[i];
 		uint32_t present = ctl_cluster_present(member);
@@ -118,6 +122,8 @@ static void find_away(const struct ctl_cluster *cluster, struct ctl_findings *fi
 		if (present == member->endpoint.cores ||
 		    (present == 0 && !ctl_cluster_uses(cluster, member->endpoint.node)))
 			continue; /* nothing is missing where no log is: it was not started yet */
+		if (present == 0 && qr_nodes_has(foreign, member->endpoint.node))
+			continue; /* The node runs, and find_foreign names it. */
 		if (present > 0) {
 			ctl_findings_add(
 				findings,
@@ -917,10 +923,8 @@ static void find_foreign(const struct ctl_cluster *cluster, struct ctl_findings 
 			findings,
 			"node %u belongs to ANOTHER HISTORY than node %u, and is locked out: it "
 			"was restored differently, or is older than a restore. If the others "
-			"serve, "
-			"start it with an empty directory. Otherwise recover all nodes with the "
-			"same "
-			"options",
+			"serve, start it with an empty directory. Otherwise recover all nodes with "
+			"the same options",
 			qr_nodes_take(&left), witness->endpoint.node);
 	}
 }

@@ -2,8 +2,8 @@
  * Computes the agreed time (clock.h), and exchanges clock readings with the peers.
  *
  * Invariants
- *   - One clock alone moves the agreed time by at most DP_CLOCK_LIMIT_NS, unless there are no
- *     peers.
+ *   - One clock alone moves the agreed time by at most DP_CLOCK_LIMIT_NS, unless its node is the
+ *     whole cluster.
  *   - Records expire by age only while a quorum of their group's voters agrees on the time, and
  *     then by the earliest of the clocks that agree.
  *   - If all clocks jump forward together, earlier records do not become older: their age is what
@@ -17,6 +17,7 @@
 
 #include "dataplane/node/cluster/support.h"
 #include "dataplane/node/edge/send.h"
+#include "dataplane/node/lookup.h"
 
 #define SECOND_NS ((qr_ns)1000000000)
 #define READING_VALID_NS (86400 * SECOND_NS)	  /* a silent peer's reading lasts this long */
@@ -114,6 +115,17 @@ static void adopt(struct dp_core *core, const struct reading *readings, uint32_t
 		clock->agreeing |= qr_nodes_of(readings[r].node);
 }
 
+/** The sole survivor of a lost majority still knows the lost nodes, but cannot wait for them. */
+static bool is_alone(struct dp_core *core)
+{
+	const struct dp_group *control = dp_core_find_group(core, 0);
+
+	return core->config.nodes.peer_count == 0 ||
+	       ((core->history.own.flags & QR_HISTORY_REPLACES) != 0 && control != NULL &&
+		control->phase == DP_PHASE_RUNNING &&
+		control->status->configuration.voters == qr_nodes_of(core->config.node));
+}
+
 static void compare_clocks(struct dp_core *core)
 {
 	struct reading readings[DP_PEERS_MAX + 1];
@@ -132,7 +144,7 @@ static void compare_clocks(struct dp_core *core)
 			first = r;
 		}
 	}
-	if (2 * most > count && (most > 1 || core->config.nodes.peer_count == 0))
+	if (2 * most > count && (most > 1 || is_alone(core)))
 		adopt(core, &readings[first], most);
 }
 
