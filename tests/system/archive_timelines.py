@@ -320,6 +320,8 @@ def loss(site):
   site.daemons.start()
   site.daemons.wait_ready()
   await_warning(site, f"ARCHIVE DAMAGED: {LOG}/0 .* --from {local}'")
+  said = site.nodes.quorate("log", "restore", LOG, "--as", "again", "--dry-run").stdout.decode()
+  check(f"restored as {LOG} was" in said and "ARCHIVE DAMAGED" in said, said)
   check(local in volumes(site), "the local records were not uploaded again")
   trim(site, local)
   expect_all(site)

@@ -82,7 +82,7 @@ static enum ctl_exit await_plan(const struct ctl_arguments *arguments, json_t **
 	return result;
 }
 
-static void print_plan(const json_t *plan, bool is_dry_run)
+static void print_plan(const json_t *plan, const struct ctl_arguments *arguments)
 {
 	const json_t *warnings = json_object_get(plan, "warnings");
 	uint64_t partitions = ctl_json_number(plan, "partitions");
@@ -90,9 +90,10 @@ static void print_plan(const json_t *plan, bool is_dry_run)
 	qr_nodes nodes = 0;
 
 	(void)ctl_json_read_nodes(json_object_get(plan, "nodes"), &nodes);
-	printf("log '%s' %s as it was %s %s: %llu %s with at most %s %s, on %s %s\n",
+	printf("log '%s' %s as %s was %s %s: %llu %s with at most %s %s, on %s %s\n",
 	       ctl_names_show(ctl_json_word(plan, "log")).text,
-	       is_dry_run ? "would be restored" : "is being restored",
+	       arguments->dry_run ? "would be restored" : "is being restored",
+	       arguments->name != NULL ? ctl_names_show(arguments->log.log).text : "it",
 	       json_is_true(json_object_get(plan, "deleted")) ? "at its deletion, before" : "at",
 	       ctl_moment_text(ctl_json_number(plan, "at_ns"), 3, true).text,
 	       (unsigned long long)partitions, partitions == 1 ? "partition" : "partitions",
@@ -142,7 +143,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	enum ctl_exit result = await_plan(arguments, &answer);
 
 	if (result == CTL_EXIT_OK && !arguments->options->json) {
-		print_plan(answer, arguments->dry_run);
+		print_plan(answer, arguments);
 	} else if (result == CTL_EXIT_OK && arguments->dry_run) {
 		ctl_rows_print_json(answer, arguments->options);
 	}
@@ -158,6 +159,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 }
 
 static const struct ctl_usage_item items[] = {
+	{NULL, 0, "LOG", "which log? Give the name that it had", CTL_AT(log), ctl_read_log},
 	{"at", 0, "TIME", "the log as it was then, such as 10m or 2027-01-31T12:00Z",
 	 CTL_AT(number), read_time},
 	{"as", 0, "NEW", "restore it under this name, beside the present log", CTL_AT(name), NULL},
@@ -165,8 +167,7 @@ static const struct ctl_usage_item items[] = {
 	 CTL_AT(keeps), NULL},
 	{0}};
 
-const struct ctl_verb ctl_log_restore = {
-	.doc = doc,
-	.items = {ctl_takes_log, items, ctl_takes_dry_run, ctl_takes_no_wait},
-	.check = check,
-	.run = run};
+const struct ctl_verb ctl_log_restore = {.doc = doc,
+					 .items = {items, ctl_takes_dry_run, ctl_takes_no_wait},
+					 .check = check,
+					 .run = run};

@@ -6,6 +6,7 @@
 #include "control/daemon/api/old_nodes.h"
 
 #include "consensus/base/configuration.h"
+#include "control/daemon/archiver/archiver.h"
 #include "control/daemon/archiver/past.h"
 #include "control/daemon/gate/gate.h"
 #include "control/daemon/placement/placement.h"
@@ -274,6 +275,17 @@ static void begin(const struct ctl_http_call *call, const struct restore *restor
 	ctl_ledger_result_fini(&result);
 }
 
+/** The archive's own message names a log, which may be another tenant's. */
+static void warn_of_damage(const struct ctl_daemon *daemon, struct restore *restore)
+{
+	const char *id = strrchr(json_string_value(restore->timeline), '/') + 1;
+
+	if (ctl_archiver_progress(daemon->archiver, id).damage[0] != '\0') {
+		warn(restore, json_string("ARCHIVE DAMAGED: the restore fails if it needs a lost "
+					  "object; see 'quorate archive status'"));
+	}
+}
+
 static void plan(const struct ctl_http_call *call, struct restore *restore)
 {
 	if (!check_request(call, restore) || !read_past(call, restore))
@@ -286,6 +298,7 @@ static void plan(const struct ctl_http_call *call, struct restore *restore)
 				 "the archive has not reached that time or the log's deletion yet");
 	} else if (place(call, restore)) {
 		adapt_settings(restore);
+		warn_of_damage(call->daemon, restore);
 		begin(call, restore, make_arguments(call, restore));
 	}
 }
