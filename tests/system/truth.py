@@ -168,6 +168,8 @@ def a_wrong_disk_is_found():
         append(nodes, "new", 20)
         nodes.wait_converged()
         nodes.stop(3)
+        for name in ("history", "history-2"):  # Foundings of 0.4.0 share one history, so nothing locks their old disks out.
+            shutil.copy(os.path.join(nodes.data(3), name), aside)
         shutil.rmtree(nodes.data(3))
         os.rename(aside, nodes.data(3))
         nodes.start(3)

@@ -115,6 +115,19 @@ void tool_access_save(const json_t *order)
 	seal_wipe(&ring, sizeof(ring));
 }
 
+bool tool_access_may_be_archived(const char *directory)
+{
+	static const char *const traces[] = {NAME, "archiver", "restored"};
+	char path[PATH_MAX];
+
+	for (size_t i = 0; i < sizeof(traces) / sizeof(traces[0]); i++) {
+		(void)snprintf(path, sizeof(path), "%s/%s", directory, traces[i]);
+		if (access(path, F_OK) == 0)
+			return true;
+	}
+	return false;
+}
+
 static bool take_access(json_t *saved, struct tool_options *options)
 {
 	const char *credentials = NULL;

@@ -18,5 +18,7 @@ void tool_access_save(const json_t *order);
  */
 QR_MUST_USE enum qr_error tool_access_load(const char *directory, struct tool_options *options,
 					   struct store_problem *ret_problem);
+/** False if no daemon has archived this data directory, and no restore has made it. */
+bool tool_access_may_be_archived(const char *directory);
 
 #endif

@@ -14,6 +14,7 @@
  * (survivors.c). What it holds besides are records that were sent and never answered, which a
  * client has to expect anyway.
  */
+#include "control/recovery/backup/access.h"
 #include "control/recovery/backup/backup.h"
 #include "control/recovery/backup/kept.h"
 #include "control/recovery/backup/run.h"
@@ -158,6 +159,9 @@ static qr_offset find_kept(const struct tool_backup *backup, const struct tool_s
 	/* The newest snapshot's header does not show the cutoffs before it. */
 	if (tool_kept_offset(&kept) < group->start.offset)
 		kept = scan_trims(backup, source, newest, &group->before);
+	/* No trim names the start of a late replica. Its peers have the earlier records. */
+	if (!kept.has_trim && !tool_access_may_be_archived(backup->directories[0].path))
+		return group->start.offset;
 	return tool_kept_offset(&kept);
 }
 

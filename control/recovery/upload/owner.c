@@ -179,7 +179,8 @@ enum qr_error tool_round_link(struct tool_round *round, struct archive_row *row,
 
 void tool_round_relink(struct tool_round *round, const struct archive_row *row)
 {
-	struct archive_walk walk = {&round->timeline, .from = {.folder = ARCHIVE_LOGS, .group = row->group}};
+	struct archive_walk walk = {&round->timeline,
+				    .from = {.folder = ARCHIVE_LOGS, .group = row->group}};
 	struct store_problem problem;
 	struct search search = {&round->timeline, .kept = row->oldest_kept, .problem = &problem,
 				.first = row->linked};
