@@ -126,9 +126,16 @@ class Gateways:
 
 
 @contextlib.contextmanager
-def running(logs, settings=None, **options):
+def running(logs, settings=None, founder=None, **options):
+  """`founder` is the build of a release that founds the cluster, so that the nodes can return to that release."""
   with tap.small_cluster(settings, logs=logs, **options) as nodes:
     gateways = Gateways(nodes)
+    if founder:
+      nodes.build = founder
+      nodes.start()
+      nodes.leader(logs[0].partition(":")[0])
+      nodes.stop()
+      nodes.build = tap.BUILD
     nodes.start()
     nodes.leader(logs[0].partition(":")[0])
     with gateways:

@@ -67,4 +67,4 @@ def topic_settings(site):
 
 
 tap.run([there_and_back, search_without_an_index, topic_settings],
-        lambda: gateways.running(("demo",), {"storage": {"sessions": "16"}, "control": {"nodes": "1"}}, nodes=1))
+        lambda: gateways.running(("demo",), {"storage": {"sessions": "16"}, "control": {"nodes": "1"}}, released_build(COMMIT_0_3_0), nodes=1))
