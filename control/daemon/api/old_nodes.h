@@ -5,7 +5,7 @@
 #include "control/daemon/api/api.h"
 
 qr_nodes ctl_api_find_outdated(struct ctl_watch *watch);
-/** True if the daemon may write records of this version although nobody has asked for them. */
+/** True if the cluster's confirmed level includes this version of the control state. */
 bool ctl_api_is_confirmed(const struct ctl_daemon *daemon, int version);
 /** A new picture, in which all running daemons have reported their levels. To be released. */
 const struct ctl_picture *ctl_api_picture_of_daemons(const struct ctl_daemon *daemon);

@@ -31,7 +31,7 @@ struct ctl_ledger_machine {
 		      struct ctl_outcome *ret_outcome);
 	uint64_t (*next)(const void *state);
 	bool (*was_last)(const void *state, const void *record, size_t size_bytes);
-	/** Optional. Nobody catches up with a state for which this is false. */
+	/** Optional. Returns false for a foreign state, with which no caller can catch up. */
 	bool (*is_own)(const void *state);
 
 	/**

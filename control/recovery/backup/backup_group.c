@@ -193,7 +193,7 @@ static enum qr_error begin_earlier(struct tool_backup *backup, struct tool_snaps
 
 /* ---- snapshots ---- */
 
-/** A snapshot may be older than the log's start, so it is told where the log's records begin. */
+/** A snapshot may be older than the log's start, so its copy names the log's first record. */
 static void write_snapshot_bytes(struct tool_backup *backup, struct store_snapshot header,
 				 uint8_t *bytes, qr_offset kept)
 {

@@ -30,7 +30,7 @@ struct dp_cut_row {
 	uint32_t claim; /* a checksum of the cursor that the commit writes; 0: there is none */
 	uint8_t kind;	/* enum dp_cut_kind */
 	bool is_home;
-	/* Of the whole transaction, after dp_cut_match: */
+	/* dp_cut_match sets these fields, which describe the whole transaction. */
 	bool is_committed;    /* the copies prove that, including their entries beyond the cut */
 	bool has_deleted_log; /* resolvers cannot ask one of its logs */
 };

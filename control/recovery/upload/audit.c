@@ -22,7 +22,7 @@ struct audit {
 	struct archive_point older; /* one point of the window */
 	struct store_problem problem;
 
-	/* Of the current partition: */
+	/* These fields describe the current partition. */
 	const struct archive_row *row;	     /* in the newest point */
 	const struct tool_partition *served; /* NULL: it is deleted */
 	struct archive_buffer listed;

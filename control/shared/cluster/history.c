@@ -33,7 +33,7 @@ static bool load(char *path)
 	history = qr_history_read(&reader);
 	if (reader.failed)
 		return false;
-	/* The tag comes first, so that whoever sees the origin talks only to that history. */
+	/* The tag is stored first, so a thread that sees the new origin uses the new tag. */
 	__atomic_store_n(&tag, qr_history_tag(&history), __ATOMIC_RELAXED);
 	flags = history.flags;
 	own_origin = history.origin;
