@@ -35,11 +35,12 @@ enum qr_error dp_host_load_history(const struct dp_process *process, struct dp_h
 static struct dp_history_news take_news(const struct dp_process *process,
 					const struct dp_host *host)
 {
-	struct dp_history_news news = dp_core_take_history_news(host->runners[0].core);
+	uint64_t origin = host->published->history.origin;
+	struct dp_history_news news = dp_core_take_history_news(host->runners[0].core, origin);
 
 	for (uint8_t c = 1; c < process->config.cores; c++) {
 		const struct dp_history_news more =
-			dp_core_take_history_news(host->runners[c].core);
+			dp_core_take_history_news(host->runners[c].core, origin);
 
 		news.is_empty &= more.is_empty;
 		news.has_entries |= more.has_entries;

@@ -122,6 +122,7 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	if (core != NULL) {
 		core->config = *config;
 		core->history.own = config->history;
+		core->history.news.origin = config->history.origin;
 		core->config.sparse = NULL;
 		core->groups = groups;
 		core->tables = tables;

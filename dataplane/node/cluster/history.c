@@ -17,6 +17,7 @@
 #define OVERLAP_NS SECOND_NS	      /* datagrams with the open history's tag may be under way */
 #define LEVEL_ROOM 16		      /* for the message that may follow in a status */
 #define FOREIGN_NS (25 * SECOND_NS)
+#define REPLY_NS (5 * SECOND_NS)
 
 static qr_nodes all_nodes(const struct dp_core *core)
 {
@@ -42,6 +43,7 @@ static void adopt(struct dp_core *core, const struct qr_history *next)
 	__atomic_store_n(&history->news.may_close, false, __ATOMIC_RELAXED);
 	__atomic_store_n(&history->news.foreign, 0, __ATOMIC_RELAXED);
 	__atomic_store_n(&history->news.successors, 0, __ATOMIC_RELAXED);
+	__atomic_store_n(&history->news.origin, next->origin, __ATOMIC_RELEASE); /* H6 */
 	introduce_to_all(core);
 }
 
@@ -56,12 +58,15 @@ static void offer(struct dp_history *history, const struct qr_history *offered)
 	__atomic_store_n(&history->news.has_offer, true, __ATOMIC_RELEASE); /* H1 pairs with H2. */
 }
 
-struct dp_history_news dp_core_take_history_news(struct dp_core *core)
+struct dp_history_news dp_core_take_history_news(struct dp_core *core, uint64_t origin)
 {
 	struct dp_history_news *shared = &core->history.news;
+	bool is_current =
+		__atomic_load_n(&shared->origin, __ATOMIC_ACQUIRE) == origin; /* with H6 */
 	struct dp_history_news news = {
-		.foreign = __atomic_load_n(&shared->foreign, __ATOMIC_RELAXED),
-		.successors = __atomic_load_n(&shared->successors, __ATOMIC_RELAXED),
+		.foreign = is_current ? __atomic_load_n(&shared->foreign, __ATOMIC_RELAXED) : 0,
+		.successors =
+			is_current ? __atomic_load_n(&shared->successors, __ATOMIC_RELAXED) : 0,
 		.may_close = __atomic_load_n(&shared->may_close, __ATOMIC_ACQUIRE), /* H5 */
 		.is_empty = __atomic_load_n(&shared->is_empty, __ATOMIC_RELAXED),
 		.has_entries = __atomic_load_n(&shared->has_entries, __ATOMIC_RELAXED),
@@ -113,6 +118,7 @@ void dp_history_receive(struct dp_core *core, const struct dp_peer *peer,
 	if (told.wants_reply)
 		history->owed |= qr_nodes_of(node);
 	history->foreign_ns[node] = core->now_ns;
+	history->untagged_ns[node] = 0;
 	set_member(&history->news.foreign, node, !fits && !is_blank(&told.history));
 	set_member(&history->news.successors, node,
 		   told.history.origin != own->origin &&
@@ -123,10 +129,25 @@ void dp_history_receive(struct dp_core *core, const struct dp_peer *peer,
 	set_member(&history->waiting, node, fits && told.nodes == all_nodes(core));
 }
 
-void dp_history_doubt(struct dp_core *core, const struct dp_peer *peer)
+/** Releases up to 0.4.0 have the tag 0, and never reply to an introduction. */
+static void note_untagged(struct dp_core *core, qr_node node)
 {
 	struct dp_history *history = &core->history;
 
+	if (history->untagged_ns[node] == 0)
+		history->untagged_ns[node] = core->now_ns;
+	if (core->now_ns - history->untagged_ns[node] < REPLY_NS)
+		return;
+	history->foreign_ns[node] = core->now_ns;
+	set_member(&history->news.foreign, node, true);
+}
+
+void dp_history_doubt(struct dp_core *core, const struct dp_peer *peer, uint64_t tag)
+{
+	struct dp_history *history = &core->history;
+
+	if (tag == 0)
+		note_untagged(core, peer->config.node);
 	/* An older history only replies, because its peers may run a release without histories. */
 	if ((qr_history_tag(&history->own) == 0 && !qr_history_is_open(&history->own)) ||
 	    core->now_ns < history->quiet_until_ns)

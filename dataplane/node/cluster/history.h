@@ -7,7 +7,8 @@
 
 /** What a core has learned from introductions. */
 struct dp_history_news {
-	qr_nodes foreign;    /* peers that have lately introduced another history */
+	uint64_t origin;     /* of the history with which the core has compared its peers */
+	qr_nodes foreign;    /* peers that have lately shown another history */
 	qr_nodes successors; /* peers whose history has replaced this one */
 	uint64_t latest_ns;  /* the latest `begun_ns` of the peers that wait for the id */
 	bool may_close;	     /* this node is the one that draws the id, and all peers wait for it */
@@ -18,8 +19,11 @@ struct dp_history_news {
 	struct qr_history offer; /* a peer's history that says more than this node's open one */
 };
 
-/** For one thread besides the core's own. Each offer is returned once. */
-struct dp_history_news dp_core_take_history_news(struct dp_core *core);
+/**
+ * For one thread besides the core's own. Each offer is returned once.
+ * @param origin  of the published history. A core that has yet to follow it names no peers.
+ */
+struct dp_history_news dp_core_take_history_news(struct dp_core *core, uint64_t origin);
 
 /* ---- inside the core ---- */
 
@@ -34,8 +38,9 @@ struct dp_history {
 	qr_ns round_at_ns;
 	qr_ns pause_ns; /* between rounds while the history is open */
 	qr_ns quiet_until_ns;
-	qr_ns foreign_ns[QR_NODE_MAX + 1]; /* when each of `news.foreign` was last introduced */
-	struct dp_history_news news;	   /* another thread reads these fields */
+	qr_ns foreign_ns[QR_NODE_MAX + 1];  /* when each of `news.foreign` was last introduced */
+	qr_ns untagged_ns[QR_NODE_MAX + 1]; /* since when a peer sends no tag and no introduction */
+	struct dp_history_news news;	    /* another thread reads these fields */
 };
 
 /** Follow the published history, and send the introductions that are due. */
@@ -43,7 +48,7 @@ void dp_history_turn(struct dp_core *core);
 /** True if the core accepts a datagram with this tag from a client, or else from a peer. */
 bool dp_history_admits(const struct dp_core *core, uint64_t tag, enum wire_source source);
 /** A datagram from this peer had another tag. */
-void dp_history_doubt(struct dp_core *core, const struct dp_peer *peer);
+void dp_history_doubt(struct dp_core *core, const struct dp_peer *peer, uint64_t tag);
 /** Take the messages of an authentic datagram that has WIRE_INTRODUCTION_TAG. */
 void dp_history_receive(struct dp_core *core, const struct dp_peer *peer,
 			const struct qr_reader *messages);

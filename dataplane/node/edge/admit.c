@@ -91,7 +91,7 @@ static void take_foreign(struct dp_core *core, const struct dp_peer *peer, uint6
 
 	if (tag != WIRE_INTRODUCTION_TAG) {
 		dp_core_drop(core, WIRE_DROP_FOREIGN);
-		dp_history_doubt(core, peer);
+		dp_history_doubt(core, peer, tag);
 	} else if (seal_is_envelope(datagram)
 			   ? seal_header_read(datagram, &header) == QR_OK &&
 				     header.kind == SEAL_LINK &&

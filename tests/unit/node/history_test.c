@@ -51,6 +51,7 @@ static void begin(struct qr_history history)
 	memset(rig, 0, size_bytes);
 	rig = rig_create(rig);
 	rig->core->history.own = rig->published.history = history;
+	rig->core->history.news.origin = history.origin;
 	introductions = 0;
 	turn();
 }
@@ -91,12 +92,17 @@ static bool accepts(qr_node from, const struct qr_history *history)
 	return deliver(from, qr_history_tag(history), 1, NULL);
 }
 
+static struct dp_history_news take_news(void)
+{
+	return dp_core_take_history_news(rig->core, rig->published.history.origin);
+}
+
 static struct dp_history_news meet(qr_node from, struct qr_history history)
 {
 	assert_true(deliver(from, WIRE_INTRODUCTION_TAG, UINT32_MAX,
 			    &(struct wire_history){history, ALL_NODES, .wants_reply = true}));
 	turn();
-	return dp_core_take_history_news(rig->core);
+	return take_news();
 }
 
 static void a_closed_history_accepts_only_its_own_peers(void **state)
@@ -168,6 +174,27 @@ static void only_a_later_decree_replaces_a_history(void **state)
 	assert_int_equal(meet(1, decreed).successors, 0);
 }
 
+static void an_empty_node_is_not_replaced_by_the_history_that_it_has_joined(void **state)
+{
+	(void)state;
+	begin(blank);
+	rig->published.history = meet(1, decreed).offer;
+	assert_int_equal(take_news().successors | take_news().foreign, 0);
+	turn();
+	assert_int_equal(take_news().successors | meet(1, decreed).successors, 0);
+}
+
+static void a_peer_without_a_tag_is_foreign_unless_it_introduces_itself(void **state)
+{
+	(void)state;
+	begin(founded);
+	for (unsigned second = 0; second < 8; second++) {
+		rig->now_ns += SECOND;
+		assert_false(accepts(1, &released) || accepts(3, &blank));
+		assert_int_equal(meet(3, blank).foreign, second < 5 ? 0 : qr_nodes_of(1));
+	}
+}
+
 static void only_the_lowest_node_draws_the_id(void **state)
 {
 	(void)state;
@@ -217,6 +244,8 @@ int main(void)
 		cmocka_unit_test(a_second_restore_of_the_same_data_is_foreign),
 		cmocka_unit_test(only_an_empty_node_is_offered_another_origin),
 		cmocka_unit_test(only_a_later_decree_replaces_a_history),
+		cmocka_unit_test(an_empty_node_is_not_replaced_by_the_history_that_it_has_joined),
+		cmocka_unit_test(a_peer_without_a_tag_is_foreign_unless_it_introduces_itself),
 		cmocka_unit_test(only_the_lowest_node_draws_the_id),
 		cmocka_unit_test(a_released_history_speaks_only_when_asked),
 		cmocka_unit_test(introductions_never_move_a_core_to_another_history),
