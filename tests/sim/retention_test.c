@@ -99,6 +99,26 @@ static void a_log_grows_no_further_than_it_is_kept(void **state)
 	story_end(story);
 }
 
+static void await_settings(struct story *story, bool awaits)
+{
+	for (qr_node node = 1; node <= 3; node++)
+		story->world.nodes[node].core->history.own.flags = awaits ? QR_HISTORY_GOVERNED : 0;
+}
+
+static void a_restored_node_deletes_nothing_before_it_has_its_settings(void **state)
+{
+	struct story *story = begin(51, 2);
+
+	(void)state;
+	await_settings(story, true);
+	STORY_AWAIT_IN(story, STORY_STEP_NS, 300 * STORY_SECOND,
+		       segments_of(story, 1) > 16 || log_of(story)->start.offset != 0);
+	assert_int_equal(log_of(story)->start.offset, 0);
+	await_settings(story, false);
+	run_until_gone(story, 0);
+	story_end(story);
+}
+
 static uint32_t kept_of(const struct story *story, qr_node node)
 {
 	return story->world.nodes[node].disk.media.groups[1].kept;
@@ -809,6 +829,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_log_grows_no_further_than_it_is_kept),
+		cmocka_unit_test(a_restored_node_deletes_nothing_before_it_has_its_settings),
 		cmocka_unit_test(reused_files_keep_their_content),
 		cmocka_unit_test(a_follower_catches_up_across_the_switch_to_hashes),
 		cmocka_unit_test(files_with_crafted_records_are_zeroed),

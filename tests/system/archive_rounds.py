@@ -110,7 +110,7 @@ def packed(site):
 def killed(site):
   """a round that is killed at any request leaves an archive that another node continues"""
   for step in itertools.count():
-    check(step < 60, "a round has too many requests")
+    check(step < 30, "a round has too many requests")  # About 20; the audit's sample varies.
     site.append(b"%d\n" % step)
     site.server.faults = [None] * step + [buckets.STALL]
     with site.start(1 + step % 3, wanted=2**63 - 1 if step % 2 else 0) as process:
