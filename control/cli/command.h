@@ -167,6 +167,8 @@ extern const struct ctl_verb ctl_whoami;
 /** The address of a running node's control daemon, to free. NULL: why not has been told. */
 char *ctl_node_find_seed(struct ctl_options *options);
 
+/** Put the names of the configured logs into the environment, for quorate-log. */
+void ctl_launch_pass_names(const struct ctl_options *options);
 /** Become one of Quorate's programs. `words` begin with its name, and end with NULL. */
 enum ctl_exit ctl_launch_program(const char *build_folder, const char *const *words);
 /** Become quorated, with a control daemon beside it that ends with it. */

@@ -67,10 +67,10 @@ static enum ctl_exit launch(const char *build_folder, struct words *words, char 
 }
 
 /*
- * A data directory knows logs by number: `quorate-log backup` is given the names of the configured
+ * A data directory knows logs by number: quorate-log is given the names of the configured
  * ones, as "CLUSTER:LOG=FIRST-GROUP+PARTITIONS,...". Without a configuration it does without.
  */
-static void hand_names_on(const struct ctl_options *options)
+void ctl_launch_pass_names(const struct ctl_options *options)
 {
 	struct dp_config *config = ctl_target_peek_config(&options->target);
 	char *list = NULL;
@@ -123,7 +123,7 @@ static enum ctl_exit run_log_tool(struct ctl_arguments *arguments)
 	if (!convert_times(arguments->words))
 		return CTL_EXIT_USAGE;
 	if (strcmp(arguments->verb, "backup") == 0)
-		hand_names_on(arguments->options);
+		ctl_launch_pass_names(arguments->options);
 	(void)setenv("QUORATE_PROGRAM", "quorate", 1); // NOLINT(concurrency-mt-unsafe)
 	add(&words, "quorate-log");
 	add(&words, arguments->verb);

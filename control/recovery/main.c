@@ -34,6 +34,7 @@ enum {
 	OPTION_MAJORITY_LOST,
 	OPTION_MEMBERS,
 	OPTION_KNOWN,
+	OPTION_SURVIVOR,
 	OPTION_UP_TO_DAMAGE,
 	OPTION_CUT,
 	OPTION_ARCHIVE_KEY,
@@ -70,8 +71,10 @@ static const struct argp_option options_known[] = {
 	 "bring offloaded records to the disks, so that the restore never reads the archive", 0},
 	{"members", OPTION_MEMBERS, "N,N,...", 0,
 	 "make these nodes the only voters, after a lost majority or with --log", 0},
-	{"known", OPTION_KNOWN, "N,N,...", 0, "refuse logs that have members besides these nodes",
-	 0},
+	{"known", OPTION_KNOWN, "N,N,...", 0,
+	 "refuse members besides these nodes, and logs that no backup has", 0},
+	{"survivor", OPTION_SURVIVOR, "DIR", 0,
+	 "refuse backups that are behind the archive of this data directory", 0},
 	{"cut", OPTION_CUT, "MODE", 0,
 	 "'whole' discards whatever whole transactions require, 'partial' accepts those that stay "
 	 "torn, and 'none' keeps every entry",
@@ -129,7 +132,7 @@ static const struct command commands[] = {
 	{"restore", 0, TOOL_DIRECTORIES_MAX, tool_restore,
 	 "FILE... DIR --node N\n--archive URL DIR --node N\n--check FILE...",
 	 " group node cluster members cut copy check dry-run archive at incomplete log "
-	 "trial known first-group" ARCHIVE_OPTIONS,
+	 "trial known survivor first-group" ARCHIVE_OPTIONS,
 	 "Create a data directory from backups or from an archive.\v"
 	 "Restore the same data for every node before you start the first. A node with an empty "
 	 "directory does not vote until a leader has filled it. With several backups, each log "
@@ -361,6 +364,9 @@ static error_t parse_backup_option(int key, char *argument, struct argp_state *s
 		return 0;
 	case OPTION_KNOWN:
 		options->known = parse_nodes(argument, state);
+		return 0;
+	case OPTION_SURVIVOR:
+		options->survivor = argument;
 		return 0;
 	case OPTION_MEMBERS:
 		options->members = parse_nodes(argument, state);

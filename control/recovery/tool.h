@@ -31,17 +31,18 @@ struct tool_options {
 	qr_index from;
 	uint64_t count; /* dump: at most that many; 0: all */
 	bool json;
-	const char *output;  /* backup: NULL: standard output */
-	bool majority_lost;  /* backup: take what nobody can say was committed, too */
-	bool up_to_damage;   /* backup: likewise, and a log that nobody can mend ends there */
-	bool local_only;     /* backup: leave out the offloaded records */
-	qr_nodes known;	     /* restore: the nodes of the configuration file; none: any node */
-	qr_nodes members;    /* restore: the only voters from now on; none: those of the backup */
-	qr_node node;	     /* restore: 0: not given */
-	const char *cluster; /* restore: NULL: that of the backup */
-	bool check;	     /* restore: write nothing */
-	bool copy;	     /* restore: bring the offloaded records to the disks */
-	bool trial;	     /* restore: the cluster will not use the archive */
+	const char *output;   /* backup: NULL: standard output */
+	bool majority_lost;   /* backup: take what nobody can say was committed, too */
+	bool up_to_damage;    /* backup: likewise, and a log that nobody can mend ends there */
+	bool local_only;      /* backup: leave out the offloaded records */
+	qr_nodes known;	      /* restore: the nodes of the configuration file; none: any node */
+	const char *survivor; /* restore: a data directory with the logs' names and their archive */
+	qr_nodes members;     /* restore: the only voters from now on; none: those of the backup */
+	qr_node node;	      /* restore: 0: not given */
+	const char *cluster;  /* restore: NULL: that of the backup */
+	bool check;	      /* restore: write nothing */
+	bool copy;	      /* restore: bring the offloaded records to the disks */
+	bool trial;	      /* restore: the cluster will not use the archive */
 	enum tool_cut cut;
 	struct seal_keyring keys; /* from --archive-key; empty without it */
 

@@ -70,7 +70,10 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 	With *--archive*: restore this time instead of the newest.
 
 *--incomplete*
-	*restore*: accept partitions that end before the time, or that lack offloaded records.
+	*restore*: accept missing logs, and partitions that end before the time or lack offloaded records.
+
+*--known*=_NODES_, *--survivor*=_DIR_
+	*restore*: the checks of *quorate recover*. The first refuses members besides these nodes, and logs that no backup has. The second refuses backups that are behind the archive of that data directory.
 
 *--copy*
 	*restore*: bring offloaded records to the disks, so that the restored nodes never read the source's archive. *--cluster* and *--log* imply it.

@@ -165,6 +165,18 @@ def apart():
     yield nodes, early
 
 
+def deleted_between():
+  """A restore names a log that was deleted between two backups"""
+  with apart() as (nodes, early), Daemons(nodes) as daemons:
+    daemons.start()
+    nodes.quorate("log", "create", "doomed")
+    nodes.quorate("log", "delete", "doomed", "--yes")
+    nodes.quorate("log", "create", "later")
+    daemons.close()
+    said = nodes.quorate_log("restore", "--check", "--cut=partial", early, back_up(nodes, 0), back_up(nodes, 1))
+    check("doomed: DELETED BETWEEN THE BACKUPS" in said, said)
+
+
 def before_snapshots():
   """A cut takes back segments, snapshots, a trim and a group's offset, also under another cluster's name"""
   with apart() as (nodes, early):
@@ -255,4 +267,4 @@ def inside_a_frame():
 
 
 tap.keep_mounts_private()
-tap.run([one_node, several_nodes, slow_pipe, deleted_meanwhile, before_snapshots, beyond_a_trim, lost_majority, full_disk, inside_a_frame])
+tap.run([one_node, several_nodes, slow_pipe, deleted_meanwhile, deleted_between, before_snapshots, beyond_a_trim, lost_majority, full_disk, inside_a_frame])

@@ -181,13 +181,30 @@ def test_old_machine(nodes):
   nodes.archive.wait_restorable()
 
 
+def test_partial_backup(nodes):
+  """A backup says that other nodes have further logs, and a recovery from it alone names them and refuses"""
+  nodes.quorate("log", "create", "elsewhere", "--nodes", "2")
+  append(nodes, "elsewhere", "on node 2")
+  file = f"{nodes.directory}/partial.backup"
+  wait_for(lambda: b"such as elsewhere/0" in nodes.quorate("backup", nodes.data(1), "-o", file).stderr, 60, "the backup names the log")
+  nodes.daemons.kill(1)
+  nodes.stop(1)
+  nodes.quorate("backup", nodes.data(1), "-o", file)
+  check("elsewhere: MISSING" in (said := recover(nodes, 1, file, "--yes", status=1)), said)
+  check("1 missing log" in (said := recover(nodes, 1, file, "--dry-run", "--incomplete")), said)
+
+
 def test_sole_survivor(nodes):
-  """A sole survivor archives again, although its file still names the lost nodes"""
-  halt(nodes, nodes.daemons, 1, 2, 3)
-  recover(nodes, 1, "--survivors", "1", "--yes")
+  """A sole survivor names what only the lost nodes and the archive have, and archives again although its file still names those nodes"""
+  append(nodes, "orders", "only in the archive")
+  nodes.archive.wait_restorable()
+  halt(nodes, nodes.daemons, 2, 3)
+  check("orders/0: the survivors end at offset 4, but THE ARCHIVE at 5" in (said := recover(nodes, 1, "--survivors", "1", "--yes", status=1)), said)
+  check("elsewhere/0: MISSING" in (said := recover(nodes, 1, "--survivors", "1", "--yes", "--incomplete")), said)
   nodes.start(1)
   nodes.daemons.start(1)
   nodes.daemons.wait_ready(1)
+  nodes.quorate("log", "delete", "elsewhere", "--yes", "--force", "--unchecked")
   append(nodes, "orders", "alone")
   nodes.archive.wait_restorable()
 
@@ -218,4 +235,5 @@ def test_founded_again():
 
 
 if __name__ == "__main__":
-  tap.run([test_trial, test_everything_lost, test_interrupted, test_two_survivors, test_old_machine, test_sole_survivor, test_founded_again], production)
+  tap.run([test_trial, test_everything_lost, test_interrupted, test_two_survivors, test_old_machine, test_partial_backup, test_sole_survivor,
+           test_founded_again], production)

@@ -135,6 +135,7 @@ static void begin_restore(struct recovery *recovery, bool only_checks)
 	add(recovery, "--node=%u", recovery->node->node);
 	add_option(recovery, "cluster", recovery->target->config->cluster);
 	add_option(recovery, "cut", choices->cut);
+	add_flag(recovery, "incomplete", choices->is_incomplete);
 	add_flag(recovery, "trial", choices->is_trial);
 	add_flag(recovery, "check", only_checks);
 }
@@ -154,7 +155,6 @@ static bool restore(struct recovery *recovery)
 	add_option(recovery, "archive", choices->archive);
 	add_option(recovery, "archive-key", choices->key);
 	add_option(recovery, "timeline", choices->timeline);
-	add_flag(recovery, "incomplete", choices->is_incomplete);
 	if (choices->at_ns != 0)
 		add(recovery, "--at=%llu", (unsigned long long)choices->at_ns);
 	add_option(recovery, "credentials", credentials);
@@ -233,6 +233,7 @@ static bool restore_survivors(struct recovery *recovery)
 	begin_restore(recovery, false);
 	add_option(recovery, "archive-key", cluster_key(recovery));
 	add_nodes(recovery, "members", exchange.survivors);
+	add_option(recovery, "survivor", recovery->place.data);
 	add(recovery, "--");
 	for (qr_nodes left = exchange.survivors; left != 0;) {
 		recovery->words[recovery->word_count++] =
@@ -375,6 +376,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 
 	if (result != CTL_EXIT_OK)
 		return result;
+	ctl_launch_pass_names(arguments->options);
 	recovery.node = choose_node(target.config, arguments->node);
 	result = CTL_EXIT_USAGE;
 	if (recovery.node != NULL) {
@@ -447,7 +449,7 @@ static const struct ctl_usage_item items[] = {
 	 CTL_AT(recovering.at_ns), read_time},
 	{"timeline", 0, "ID", "this timeline of the archive, if several fit",
 	 CTL_AT(recovering.timeline), NULL},
-	{"incomplete", 0, NULL, "accept partitions that end before the time",
+	{"incomplete", 0, NULL, "accept missing logs, and partitions that end early",
 	 CTL_AT(recovering.is_incomplete), NULL},
 	{"trial", 0, NULL, "make a copy that leaves its source and the bucket alone",
 	 CTL_AT(recovering.is_trial), NULL},

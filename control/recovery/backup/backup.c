@@ -256,7 +256,7 @@ static void note_deletions(struct tool_output *output)
 	uint32_t ends = stream.ends;
 	struct tool_names now;
 
-	tool_names_init(&now, &directories[0], NULL);
+	tool_names_init(&now, directories[0].directory.fd, 0);
 	for (struct copy *copy = stream.copies; copy != stream.copies + stream.count; copy++) {
 		if (copy->is_deleted || !tool_names_is_deleted(&now, copy->group))
 			continue;
@@ -301,11 +301,28 @@ static void print_copies(const struct tool_options *options)
 		char name[TOOL_NAME_BYTES];
 
 		tool_names_find(&names, copy->group, name);
-		tool_backup_print_named(stderr, name, &copy->begin, &copy->end);
+		tool_backup_print(stderr, name, &copy->begin, &copy->end);
 		if (options->majority_lost && options->operand_count > 1) {
 			(void)fprintf(stderr, "group %u: its last entries are from %s\n",
 				      copy->group, copy->survivor);
 		}
+	}
+}
+
+static void warn_of_absent_partitions(void)
+{
+	const struct tool_name *first = NULL;
+	uint32_t count = 0;
+
+	TOOL_EACH (const struct tool_name, name, names.partitions) {
+		if (!tool_directory_has(&directories[0], name->group) && count++ == 0)
+			first = name;
+	}
+	if (first != NULL) {
+		(void)fprintf(stderr,
+			      "quorate-log: this node has no replica of %u of the cluster's "
+			      "partitions, such as %s: back up other nodes too\n",
+			      count, first->text);
 	}
 }
 
@@ -336,6 +353,8 @@ static bool back_up_all(const struct tool_options *options, struct tool_output *
 	}
 	write_trailer(output, identity->cluster);
 	print_copies(options);
+	if (sound && !options->group_given && !options->majority_lost)
+		warn_of_absent_partitions();
 	if (sound && stream.count == 0 && options->up_to_damage) {
 		tool_complain("nothing of any log is left here: there is no backup");
 		sound = false;
@@ -427,8 +446,8 @@ int tool_backup(const struct tool_options *options)
 
 	(void)signal(SIGPIPE, SIG_IGN); /* the failed write tells */
 	if (open_directories(options, &opened)) {
-		/* `quorate` has read the configuration, which the storage code knows nothing of */
-		tool_names_init(&names, &directories[0], secure_getenv("QUORATE_NAMES"));
+		tool_names_init(&names, directories[0].directory.fd,
+				directories[0].identity.cluster);
 		offloaded = (struct tool_offloaded){*options, .directory = directories[0].path};
 		status = back_up(options);
 		tool_names_fini(&names);

@@ -2,6 +2,7 @@
 #ifndef CTL_RECOVERY_BACKUP_BACKUP_H
 #define CTL_RECOVERY_BACKUP_BACKUP_H
 
+#include "control/recovery/backup/names.h"
 #include "control/recovery/backup/offloaded.h"
 #include "control/recovery/backup/output.h"
 #include "control/recovery/backup/survivors.h"
@@ -43,34 +44,8 @@ QR_MUST_USE enum qr_error tool_backup_group(struct tool_backup *backup);
 /** Write the item that says that the group's log was deleted after an earlier round. */
 void tool_backup_deletion(struct tool_backup *backup);
 
-/** What the groups of a directory are called. */
-struct tool_names {
-	uint8_t *roster; /* of logs that were made while the node ran; NULL: none */
-	size_t roster_count;
-	size_t range_count;	/* of deleted groups, which follow the roster's logs */
-	const char *configured; /* borrowed; NULL: not known */
-};
-
-#define TOOL_NAME_BYTES (STORE_ROSTER_NAME_MAX + 16)
-
-/**
- * @param configured  "CLUSTER:LOG=FIRST+PARTITIONS,...": the logs of a configuration with their
- * first groups; NULL: none is known. Borrowed.
- */
-void tool_names_init(struct tool_names *ret_names, const struct tool_directory *directory,
-		     const char *configured);
-void tool_names_fini(struct tool_names *names);
-/** True if the roster says that the group's log was deleted. */
-bool tool_names_is_deleted(const struct tool_names *names, qr_group group);
-/** "events/0, " for a message; empty where the name is not known. */
-void tool_names_find(const struct tool_names *names, qr_group group,
-		     char ret_text[TOOL_NAME_BYTES]);
-
 /** One line of what a backup has of a group; `name` of tool_names_find. */
-void tool_backup_print_named(FILE *stream, const char *name, const struct store_backup_group *begin,
-			     const struct store_backup_end *end);
-/** The same where no name is known. */
-void tool_backup_print(FILE *stream, const struct store_backup_group *begin,
+void tool_backup_print(FILE *stream, const char *name, const struct store_backup_group *begin,
 		       const struct store_backup_end *end);
 /** The wall clock. */
 uint64_t tool_wall_ns(void);

@@ -10,7 +10,7 @@
 
 #include <inttypes.h>
 
-static enum qr_error open_archive(struct tool_offloaded *offloaded, struct store_problem *problem)
+enum qr_error tool_offloaded_open(struct tool_offloaded *offloaded, struct store_problem *problem)
 {
 	struct tool_options *options = &offloaded->options;
 	enum qr_error error = QR_OK;
@@ -180,7 +180,7 @@ enum qr_error tool_offloaded_find(struct tool_offloaded *offloaded,
 				  const struct store_backup_group *group, qr_offset kept,
 				  struct store_problem *ret_problem)
 {
-	enum qr_error error = open_archive(offloaded, ret_problem);
+	enum qr_error error = tool_offloaded_open(offloaded, ret_problem);
 	const struct tool_history *histories = (void *)offloaded->catalog.histories.data;
 
 	if (error != QR_OK)

@@ -26,6 +26,9 @@ struct tool_stretch {
 	void *context;
 };
 
+/** Load the catalog, once. Errors: those of the bucket and of tool_access_load. */
+QR_MUST_USE enum qr_error tool_offloaded_open(struct tool_offloaded *offloaded,
+					      struct store_problem *problem);
 /**
  * Find the timeline that has the entries before the group's first one, and load its latest snapshot
  * before the record `kept`.

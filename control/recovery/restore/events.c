@@ -22,6 +22,10 @@ static void add_record(struct archive_buffer *events, const struct store_entry *
 		return;
 	record = json_loadb((const char *)text.data, text.size_bytes, 0, NULL);
 	if (json_unpack(record, "{s:s, s:{s:s}}", "type", &type, "args", "name", &name) == 0) {
+		const json_t *args = json_object_get(record, "args");
+
+		event.first = (qr_group)json_integer_value(json_object_get(args, "group"));
+		event.count = (uint32_t)json_array_size(json_object_get(args, "placement"));
 		event.is_deletion = strcmp(type, "log.delete") == 0;
 		(void)snprintf(event.name, sizeof(event.name), "%s", SEAL_LOG_NAME(name));
 		if (event.is_deletion || strcmp(type, "log.create") == 0)
@@ -77,4 +81,18 @@ bool tool_event_ends_live_log(const struct archive_buffer *events, qr_index last
 			is_live = !earlier->is_deletion && (is_live || earlier->index <= last);
 	}
 	return is_live;
+}
+
+/* The control state refuses to create a log that exists. */
+bool tool_event_creates_lasting_log(const struct archive_buffer *events,
+				    const struct tool_event *event)
+{
+	const struct tool_event *creation = NULL;
+
+	TOOL_EACH (const struct tool_event, other, *events) {
+		if (strcmp(other->name, event->name) == 0 &&
+		    (other->is_deletion || creation == NULL))
+			creation = other->is_deletion ? NULL : other;
+	}
+	return creation == event;
 }

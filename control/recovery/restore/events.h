@@ -12,6 +12,8 @@ struct tool_event {
 	qr_index index;
 	uint64_t time_ns;
 	bool is_deletion;
+	qr_group first; /* of a creation: the groups that it asks for */
+	uint32_t count;
 	char name[QR_NAME_MAX + 1];
 };
 
@@ -24,5 +26,8 @@ bool tool_events_delete(const struct archive_buffer *events, qr_index last,
 /** True if the event deletes a log that was created up to the entry `last`, and existed then. */
 bool tool_event_ends_live_log(const struct archive_buffer *events, qr_index last,
 			      const struct tool_event *event);
+/** True if the event creates a log that no later event deletes. */
+bool tool_event_creates_lasting_log(const struct archive_buffer *events,
+				    const struct tool_event *event);
 
 #endif

@@ -3,6 +3,7 @@
 #define CTL_RECOVERY_RESTORE_INTERNAL_H
 
 #include "control/recovery/backup/kept.h"
+#include "control/recovery/backup/names.h"
 #include "control/recovery/backup/offloaded.h"
 #include "control/recovery/restore/decree.h"
 #include "control/recovery/restore/settle.h"
@@ -33,10 +34,12 @@ struct restore {
 	struct tool_input input;
 	struct tool_plan plan;
 	struct tool_unfinished unfinished;
-	bool can_continue;		   /* after its failure, so the directory stays */
-	struct tool_offloaded offloaded;   /* for the check of backups; without an archive: none */
-	bool is_copy;			   /* the restored logs cannot read the source's archive */
-	uint32_t missing_logs;		   /* of which the archive has nothing */
+	bool can_continue;		 /* after its failure, so the directory stays */
+	struct tool_offloaded offloaded; /* for the check of backups; without an archive: none */
+	bool is_copy;			 /* the restored logs cannot read the source's archive */
+	struct tool_names names;
+	uint32_t missing_logs;		   /* of which the source has nothing */
+	uint32_t outdated_groups;	   /* of which the survivors' archive has more */
 	uint32_t lacking_groups;	   /* whose offloaded records the backups lack */
 	struct store_directory *directory; /* NULL: nothing is written */
 	uint64_t cluster;		   /* that the directory will belong to */
@@ -76,6 +79,8 @@ QR_MUST_USE enum qr_error tool_archived_cut(struct restore *restore, struct copy
 
 /** Decide where a backup's log begins for its readers, and say what the backup lacks of it. */
 QR_MUST_USE enum qr_error tool_losses_note_offloaded(struct restore *restore, struct copy *copy);
+/** Compare the backups with their control log, and for `quorate recover` with all known logs. */
+void tool_losses_survey(struct restore *restore);
 /** True if the source lacks records of its own time. */
 bool tool_losses_is_incomplete(const struct restore *restore);
 /** Errors: QR_CONFLICT  records would be missing, and the operator has not accepted that. */

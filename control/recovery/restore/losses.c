@@ -1,7 +1,13 @@
 /* Says what a restore would lose, and refuses the losses that the operator has not accepted. */
 #include "control/recovery/restore/internal.h"
 
+#include "control/recovery/restore/events.h"
+
+#include "consensus/base/search.h"
+
+#include <fcntl.h>
 #include <inttypes.h>
+#include <unistd.h>
 
 /** Read all offloaded records that the backup lacks. */
 static enum qr_error verify_offloaded(struct restore *restore, const struct copy *copy,
@@ -34,6 +40,117 @@ enum qr_error tool_losses_note_offloaded(struct restore *restore, struct copy *c
 		(void)printf("group %u: the archive has them now\n", copy->group);
 	restore->lacking_groups += !verifies || restore->is_copy;
 	return error;
+}
+
+static const struct copy *find_copy(const struct restore *restore, qr_group group)
+{
+	uint32_t at = QR_SEARCH(restore->copies, restore->count, group, group);
+
+	return at < restore->count && restore->copies[at].group == group ? &restore->copies[at]
+									 : NULL;
+}
+
+static void note_missing(struct restore *restore, const char *name)
+{
+	(void)printf("%s: MISSING: only other nodes had it, or it was just created or deleted\n",
+		     name);
+	restore->missing_logs++;
+}
+
+/** Without a roster, the control log names the logs that were created since it was trimmed. */
+static void find_missing_created_logs(struct restore *restore)
+{
+	TOOL_EACH (const struct tool_event, event, restore->plan.events) {
+		uint32_t found = 0;
+
+		while (found < event->count && find_copy(restore, event->first + found) != NULL)
+			found++;
+		if (found < event->count && event->first >= TOOL_CREATED_FIRST &&
+		    tool_event_creates_lasting_log(&restore->plan.events, event))
+			note_missing(restore, event->name);
+	}
+}
+
+static void compare_with_point(struct restore *restore, const struct archive_point *point)
+{
+	TOOL_EACH (const struct archive_row, row, point->rows) {
+		const struct copy *copy = find_copy(restore, row->group);
+		qr_offset end = copy != NULL ? copy->end.last.offset : 0;
+
+		if (row->end.offset <= end || row->deleted_ns != 0 || row->name[0] == '_' ||
+		    tool_names_is_deleted(&restore->names, row->group))
+			continue;
+		(void)printf("%s/%u: the survivors end at offset %" PRIu64
+			     ", but THE ARCHIVE at %" PRIu64 "\n",
+			     row->name, row->partition, end, row->end.offset);
+		restore->outdated_groups++;
+	}
+}
+
+/** A survivor may have lagged for long. An unreadable archive must not hold up a recovery. */
+static void compare_with_archive(struct restore *restore)
+{
+	static struct tool_offloaded archive;
+	const struct archive_point *newest = NULL;
+	struct store_problem problem;
+	enum qr_error error;
+
+	archive.directory = restore->options->survivor;
+	error = tool_offloaded_open(&archive, &problem);
+	if (error != QR_OK && error != QR_NOT_FOUND)
+		(void)printf("the archive was not compared, and may be newer: %s\n", problem.text);
+	TOOL_EACH (const struct tool_history, history, archive.catalog.histories) {
+		if (error == QR_OK && history->newest.cluster == restore->input.parser.cluster)
+			newest = &history->newest;
+	}
+	if (newest != NULL)
+		compare_with_point(restore, newest);
+}
+
+static void find_missing_logs(struct restore *restore)
+{
+	const char *survivor = restore->options->survivor;
+	int folder = survivor != NULL ? open(survivor, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+
+	tool_names_init(&restore->names, folder, restore->cluster);
+	TOOL_EACH (const struct tool_name, name, restore->names.partitions) {
+		if (find_copy(restore, name->group) == NULL)
+			note_missing(restore, name->text);
+	}
+	if (folder < 0) {
+		find_missing_created_logs(restore);
+		return;
+	}
+	(void)close(folder);
+	compare_with_archive(restore);
+}
+
+/** The earlier backup has such a log without its close, so resolvers cannot learn its votes. */
+static void warn_of_deletions(const struct restore *restore)
+{
+	uint64_t first_end_ns = UINT64_MAX;
+
+	if (restore->backup_count < 2 || restore->whole.cut.row_count == 0)
+		return;
+	for (uint32_t b = 0; b < restore->backup_count; b++) {
+		first_end_ns = qr_earlier(first_end_ns,
+					  qr_later(restore->begun_ns[b], restore->point_ns[b]));
+	}
+	TOOL_EACH (const struct tool_event, event, restore->plan.events) {
+		if (event->is_deletion && event->time_ns > first_end_ns) {
+			(void)printf(
+				"%s: DELETED BETWEEN THE BACKUPS: its last transactions may be "
+				"torn or blocked. Prefer backups from after %s\n",
+				event->name, tool_time_text(event->time_ns).text);
+		}
+	}
+}
+
+void tool_losses_survey(struct restore *restore)
+{
+	warn_of_deletions(restore);
+	if (restore->options->known != 0 || restore->options->survivor != NULL)
+		find_missing_logs(restore);
 }
 
 /** True if the cut has shortened a log because the archive lacks the end of another one. */
@@ -87,7 +204,16 @@ enum qr_error tool_losses_judge(struct restore *restore)
 			"machine's file the sections of all nodes",
 			qr_nodes_take(&unknown));
 	}
-	if (restore->missing_logs != 0) {
+	if (restore->outdated_groups != 0) {
+		refusal = "the archive has records that the survivors lack: recover from it with "
+			  "--archive, or give those records up with --incomplete";
+	} else if (restore->missing_logs != 0 && restore->options->archive == NULL) {
+		refusal =
+			restore->options->survivor != NULL
+				? NULL
+				: "no backup has those logs, so they would start empty: add other "
+				  "nodes' backups, or accept that with --incomplete";
+	} else if (restore->missing_logs != 0) {
 		refusal = "the archive lacks a log of that time: choose a time before its creation "
 			  "or after its deletion, or accept the loss with --incomplete";
 	} else if (is_cut_for_incomplete(restore)) {
@@ -150,8 +276,7 @@ void tool_losses_print(const struct restore *restore)
 	print_loss(cut_entries, "earlier entry, to keep transactions whole",
 		   "earlier entries, to keep transactions whole");
 	print_loss(incomplete, "partition's last records", "partitions' last records");
-	print_loss(restore->missing_logs, "log that was never uploaded",
-		   "logs that were never uploaded");
+	print_loss(restore->missing_logs, "missing log or partition", "missing logs or partitions");
 	print_loss(restore->lacking_groups,
 		   restore->is_copy ? "partition's offloaded records"
 				    : "partition's offloaded records, unless the archive has them",

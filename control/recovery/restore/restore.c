@@ -11,6 +11,7 @@
  */
 #include "control/recovery/restore/restore.h"
 #include "control/recovery/backup/backup.h"
+#include "control/recovery/restore/events.h"
 #include "control/recovery/restore/internal.h"
 
 #include "consensus/base/configuration.h"
@@ -151,6 +152,12 @@ static enum qr_error take_of_group(struct restore *restore, struct store_backup_
 		tool_kept_add_snapshot(&copy->kept, &item->snapshot);
 	if (item->kind == STORE_BACKUP_ENTRY)
 		tool_kept_add_entry(&copy->kept, &item->entry, bytes);
+	if (item->kind == STORE_BACKUP_ENTRY && copy->group == 0 &&
+	    restore->options->archive == NULL) {
+		tool_events_add(&restore->plan.events, &item->entry,
+				(struct qr_span){bytes + STORE_ENTRY_HEADER_BYTES,
+						 item->entry.payload_bytes});
+	}
 	if (item->kind == STORE_BACKUP_END) {
 		copy->is_deleted |=
 			tool_input_is_deletion(&restore->input.parser.group, &item->end);
@@ -266,6 +273,7 @@ static enum qr_error cut_group(struct restore *restore, struct copy *copy,
 			       const struct dp_cut_log *log)
 {
 	const struct store_backup_end end = copy->end;
+	char name[TOOL_NAME_BYTES] = "";
 	enum qr_error error;
 
 	if (restore->options->archive != NULL)
@@ -278,7 +286,9 @@ static enum qr_error cut_group(struct restore *restore, struct copy *copy,
 	}
 	if (copy->chosen != NULL && end.last.index < copy->chosen->settled)
 		return contradict(restore, copy);
-	tool_backup_print(stdout, &copy->begin, &end);
+	if (restore->names.partitions.size_bytes != 0)
+		tool_names_find(&restore->names, copy->group, name);
+	tool_backup_print(stdout, name, &copy->begin, &end);
 	if (restore->backup_count > 1) {
 		(void)printf("group %u: from %s\n", copy->group,
 			     restore->options->operands[copy->backup]);
@@ -325,6 +335,8 @@ static enum qr_error read_source(struct restore *restore, const char *folder)
 	} else if (restore->directory == NULL || (error = tool_restore_clear(restore)) == QR_OK) {
 		error = take_all(restore);
 		describe_ends(restore);
+		if (error == QR_OK)
+			tool_losses_survey(restore);
 	}
 	if (error == QR_OK)
 		tool_whole_solve(whole);
@@ -471,11 +483,10 @@ static int restore_into(struct restore *restore, const char *path)
 			     restore->fingerprint, path, restore->plan.first_group, restore->count);
 		return TOOL_OK;
 	}
-	(void)printf(
-		"node %u is restored, fingerprint %08x. It works only with nodes that have the "
-		"same fingerprint, or an empty directory\n",
-		restore->options->node,
-		restore->options->trial ? ~restore->fingerprint : restore->fingerprint);
+	(void)printf("node %u's logs have the fingerprint %08x, and work only with nodes that have "
+		     "the same one, or an empty directory\n",
+		     restore->options->node,
+		     restore->options->trial ? ~restore->fingerprint : restore->fingerprint);
 	return TOOL_OK;
 }
 
