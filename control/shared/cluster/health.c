@@ -15,6 +15,7 @@
 #define LONG_START_NS 60000000000u
 #define MEETING_NS 5000000000u /* nodes find each other within that after a start */
 #define RECOVERY_PAGE QUORATE_DOCDIR "/operations/recovery.md"
+#define MAJORITY_PAGE QUORATE_DOCDIR "/operations/lost-majority.md"
 
 void ctl_findings_add(struct ctl_findings *findings, const char *format, ...)
 {
@@ -211,9 +212,9 @@ static const char *what_helps(bool can_elect, bool all_answer, bool keeps, bool 
 		return "; start the unreachable nodes";
 	if (keeps) {
 		return "; the others have lost their hard state, and keep their logs: see 'Without "
-		       "hard state' in " QUORATE_DOCDIR "/operations/lost-majority.md";
+		       "hard state' in " MAJORITY_PAGE;
 	}
-	return "; the others have lost their data: see 'The majority is lost' in " RECOVERY_PAGE;
+	return "; the others have lost their data: see " MAJORITY_PAGE;
 }
 
 static bool is_founding(const struct ctl_replica *replica)
@@ -559,8 +560,7 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 		if (qr_nodes_count(members->voters) > 1) {
 			ctl_findings_add(findings,
 					 "%s on node %u %s and cannot be filled, because the "
-					 "majority's data is lost: see 'The majority is lost' "
-					 "in " RECOVERY_PAGE,
+					 "majority's data is lost: see " MAJORITY_PAGE,
 					 name, replica->node, cause);
 		}
 	} else if (!replica->has_health) {
@@ -922,9 +922,9 @@ static void find_foreign(const struct ctl_cluster *cluster, struct ctl_findings 
 		ctl_findings_add(
 			findings,
 			"node %u belongs to ANOTHER HISTORY than node %u, and is locked out: it "
-			"was restored differently, or is older than a restore. If the others "
-			"serve, start it with an empty directory. Otherwise recover all nodes with "
-			"the same options",
+			"was restored differently, is older than a restore, or needs a release "
+			"after 0.4.0. If the others serve, start it with an empty directory. "
+			"Otherwise recover all nodes with the same options",
 			qr_nodes_take(&left), witness->endpoint.node);
 	}
 }

@@ -448,7 +448,7 @@ static void voters_that_have_lost_their_data_are_not_enough(void **state)
 	expect_problem("1 of its 3 voters answer, 2 are needed; the others have lost their data");
 	replicas[1].has_health = true;
 	replicas[1].health.waits_for = qr_nodes_of(3);
-	expect_problem("the majority's data is lost: see 'The majority is lost'");
+	expect_problem("the majority's data is lost: see ");
 	expect_no_problem("check that");
 	replicas[2].group.role = QR_ROLE_FOLLOWER;
 	expect_no_problem("majority");
