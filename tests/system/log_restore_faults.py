@@ -97,10 +97,11 @@ def damage(site):
   nodes = site.nodes
   group = json.loads(nodes.quorate("log", "describe", "kept", "-o", "json").stdout)["partitions"][0]["group"]
   nodes.quorate("log", "delete", "kept", "--yes")
-  site.archive.wait_restorable()
+  nodes.quorate("log", "restore", "kept", "--dry-run")  # The command waits until the archive has noticed the deletion; the API does not.
   before = folders(nodes)
   site.daemons.kill(3)
   operation = site.holder().ask("post", "/v1/logs/kept/restore", {}).json
+  check("id" in operation, operation)
   for path in glob.glob(f"{site.archive.directory}/*/*/logs/{group:08x}") + glob.glob(f"{site.archive.directory}/*/*/bundles"):
     shutil.rmtree(path)
   site.daemons.start(3)
