@@ -100,8 +100,10 @@ void store_recovery_note_damage(struct store_log *log, qr_block block, enum qr_e
 	uint32_t segment_blocks = log->parameters.geometry.segment_blocks;
 	bool is_frame = log->recovery.bad_frame_index == log->last.index + 1;
 
-	if (is_frame)
+	if (is_frame) { /* the reason was given for the hole that packing has left in the segment */
 		block = log->recovery.bad_frame;
+		reason = reason == QR_IO ? QR_IO : QR_CHECKSUM;
+	}
 	log->recovery.damage = (struct store_damage){
 		.index = log->last.index + 1,
 		.segment = block / segment_blocks,

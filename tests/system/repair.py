@@ -302,6 +302,8 @@ def check_damage(nodes, node, piece, lost, bits):
     """A stopped node's files have this damage, and no other: they are sound without it."""
     files = Segments(nodes.data(node))
     where = "entry %d, segment %d, byte %d:" % (lost.index, *files.place(lost))
+    if lost.frame:
+        where = "entry %d, a frame in the .pack file of segment %d, byte %d: checksum" % (lost.index, *files.place(piece))
     status, problems = verify(nodes, node)
     check(status == 1 and len(problems) == 1 and problems[0].startswith(where),
           f"verify of node {node}: exit {status}, {problems}, expected {where}")
