@@ -107,7 +107,8 @@ void tool_unfinished_add(struct tool_unfinished *unfinished, const struct archiv
 
 	if (!unfinished->is_open)
 		return;
-	(void)pwritev(unfinished->fd, parts, 3, (off_t)unfinished->end_bytes);
+	/* A failed write ends the chain of checksums, so the next restore only repeats more. */
+	(void)!pwritev(unfinished->fd, parts, 3, (off_t)unfinished->end_bytes);
 	unfinished->crc = crc;
 	unfinished->end_bytes += sizeof(size_bytes) + size_bytes + sizeof(crc);
 }
