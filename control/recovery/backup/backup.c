@@ -121,6 +121,7 @@ static enum qr_error copy_group(struct tool_backup *backup)
 		return QR_NOT_FOUND;
 	if (is_known) {
 		backup->has_offloaded = copy->has_offloaded;
+		backup->has_left = tool_backup_has_left(&copy->end);
 		backup->begin = copy->begin;
 		backup->end = copy->end;
 	} else if (stream.count == TOOL_GROUPS_MAX) {

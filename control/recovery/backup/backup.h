@@ -27,6 +27,7 @@ struct tool_backup {
 	struct tool_offloaded *offloaded; /* NULL: leave those records out */
 	bool has_offloaded;		  /* the copy begins with entries from the archive */
 	bool needs_archive;		  /* the failure is the archive's */
+	bool has_left;			  /* the latest configuration lacks the directory's node */
 	bool has_close;			  /* a close entry was written */
 	bool has_transactions;		  /* an entry that was written has a transaction's chunk */
 	struct store_problem problem;
@@ -43,6 +44,12 @@ QR_MUST_USE enum qr_error tool_backup_group(struct tool_backup *backup);
 
 /** Write the item that says that the group's log was deleted after an earlier round. */
 void tool_backup_deletion(struct tool_backup *backup);
+
+/** True if the copy ends where its node left the group, so that the log has probably gone on. */
+static inline bool tool_backup_has_left(const struct store_backup_end *end)
+{
+	return end->last.index != 0 && end->settled == 0 && end->nodes == 0;
+}
 
 /** One line of what a backup has of a group; `name` of tool_names_find. */
 void tool_backup_print(FILE *stream, const char *name, const struct store_backup_group *begin,

@@ -385,6 +385,20 @@ static void let_go(struct tool_backup *backup, struct held *held, qr_index commi
 		memmove(held->bytes, held->bytes + at_bytes, held->used_bytes);
 }
 
+/** A follower is never told that its removal was committed, so every entry counts here. */
+static void note_members(struct tool_backup *backup, const struct store_entry *entry,
+			 const uint8_t *bytes)
+{
+	const struct qr_span payload = {bytes + STORE_ENTRY_HEADER_BYTES, entry->payload_bytes};
+	struct qr_configuration next;
+
+	if (entry->kind == QR_ENTRY_CONFIGURATION &&
+	    store_configuration_decode(payload, &next) == QR_OK) {
+		backup->has_left = !qr_nodes_has(next.voters | next.learners,
+						 backup->directories[0].identity.node);
+	}
+}
+
 static enum qr_error write_entries(struct tool_backup *backup, struct tool_source *source,
 				   struct held *held)
 {
@@ -399,6 +413,7 @@ static enum qr_error write_entries(struct tool_backup *backup, struct tool_sourc
 		 */
 		if (entry.term > backup->begin.term)
 			return QR_OK;
+		note_members(backup, &entry, bytes.data);
 		let_go(backup, held, source->commit);
 		if (entry.index <= source->commit) {
 			write_entry(backup, &entry, bytes.data);
@@ -451,8 +466,8 @@ static void write_end(struct tool_backup *backup)
 	struct store_backup_end *end = &backup->end;
 	uint8_t block[STORE_BACKUP_BLOCK_BYTES];
 
-	end->settled = end->last.index;
-	end->settled_chain = end->last.chain;
+	end->settled = backup->has_left ? 0 : end->last.index;
+	end->settled_chain = backup->has_left ? 0 : end->last.chain;
 	if (backup->majority_lost) {
 		end->nodes = backup->survivors.nodes;
 		if (backup->survivors.settled.index < end->last.index) {

@@ -36,5 +36,6 @@ void tool_backup_print(FILE *stream, const char *name, const struct store_backup
 		(void)fprintf(stream, ", the newest %.1f s old",
 			      (double)(now_ns - end->time_ns) / TOOL_NS_PER_S);
 	}
-	(void)fprintf(stream, "\n");
+	(void)fprintf(stream, "%s\n",
+		      tool_backup_has_left(end) ? "; ENDS EARLY: the node had left this log" : "");
 }

@@ -215,7 +215,8 @@ enum qr_error tool_decree_write_added(struct tool_restored *restored, uint64_t t
 
 /* ---- for a person ---- */
 
-void tool_decree_print(const struct tool_decree *decree, qr_group group, bool is_cut)
+void tool_decree_print(const struct tool_decree *decree, qr_group group, const char *name,
+		       bool is_cut)
 {
 	const struct tool_chosen *chosen = tool_choice_find(decree->choice, group);
 	const struct qr_configuration *before = &chosen->configuration;
@@ -223,17 +224,17 @@ void tool_decree_print(const struct tool_decree *decree, qr_group group, bool is
 	char text[NODES_TEXT_BYTES];
 
 	if (chosen->end.index == 0) {
-		(void)printf("group %u: NO ENTRY OF IT IS LEFT: its records were lost with the "
+		(void)printf("group %u: %sNO ENTRY OF IT IS LEFT: its records were lost with the "
 			     "nodes. It starts empty with its original replicas, and gets no "
 			     "leader while most of them are gone: %s\n",
-			     group,
+			     group, name,
 			     group < TOOL_CREATED_FIRST
 				     ? "name others in the configuration before the nodes start"
 				     : "then delete it, and create it again");
 		return;
 	}
 	print_nodes(text, voters_of(decree, chosen), " ");
-	(void)printf("group %u: WITHOUT A VOTE, ITS VOTERS ARE NOW %s; ", group, text);
+	(void)printf("group %u: %sWITHOUT A VOTE, ITS VOTERS ARE NOW %s; ", group, name, text);
 	print_nodes(text, missing, " ");
 	if (qr_configuration_has_quorum(before, chosen->nodes)) {
 		(void)printf(

@@ -26,6 +26,7 @@ QR_MUST_USE enum qr_error tool_decree_write(const struct tool_decree *decree,
 QR_MUST_USE enum qr_error tool_decree_write_added(struct tool_restored *restored, uint64_t time_ns,
 						  struct store_prefix *last);
 /** For a person: who votes, and what is lost. */
-void tool_decree_print(const struct tool_decree *decree, qr_group group, bool is_cut);
+void tool_decree_print(const struct tool_decree *decree, qr_group group, const char *name,
+		       bool is_cut);
 
 #endif

@@ -40,6 +40,7 @@ struct restore {
 	struct tool_names names;
 	uint32_t missing_logs;		   /* of which the source has nothing */
 	uint32_t outdated_groups;	   /* of which the survivors' archive has more */
+	uint32_t left_groups;		   /* that come from a former member */
 	uint32_t lacking_groups;	   /* whose offloaded records the backups lack */
 	struct store_directory *directory; /* NULL: nothing is written */
 	uint64_t cluster;		   /* that the directory will belong to */

@@ -170,7 +170,8 @@ static bool is_cut_for_incomplete(const struct restore *restore)
 
 bool tool_losses_is_incomplete(const struct restore *restore)
 {
-	bool is_incomplete = restore->lacking_groups + restore->missing_logs != 0;
+	bool is_incomplete =
+		restore->lacking_groups + restore->missing_logs + restore->left_groups != 0;
 
 	TOOL_EACH (const struct tool_planned, log, restore->plan.logs)
 		is_incomplete |= tool_plan_is_incomplete(&restore->plan, log);
@@ -216,6 +217,10 @@ enum qr_error tool_losses_judge(struct restore *restore)
 	} else if (restore->missing_logs != 0) {
 		refusal = "the archive lacks a log of that time: choose a time before its creation "
 			  "or after its deletion, or accept the loss with --incomplete";
+	} else if (restore->left_groups != 0 && restore->options->known != 0 &&
+		   restore->options->survivor == NULL) {
+		refusal = "a log ends where the backup's node left it: add a current member's "
+			  "backup, or accept that with --incomplete";
 	} else if (is_cut_for_incomplete(restore)) {
 		refusal = "the archive lacks the end of a deleted log, so other logs would lose "
 			  "records too: choose a time after its deletion, or accept that with "
@@ -275,7 +280,8 @@ void tool_losses_print(const struct restore *restore)
 		   "later records of these logs that the archive has");
 	print_loss(cut_entries, "earlier entry, to keep transactions whole",
 		   "earlier entries, to keep transactions whole");
-	print_loss(incomplete, "partition's last records", "partitions' last records");
+	print_loss(incomplete + restore->left_groups, "partition's last records",
+		   "partitions' last records");
 	print_loss(restore->missing_logs, "missing log or partition", "missing logs or partitions");
 	print_loss(restore->lacking_groups,
 		   restore->is_copy ? "partition's offloaded records"

@@ -289,6 +289,7 @@ static enum qr_error cut_group(struct restore *restore, struct copy *copy,
 	if (restore->names.partitions.size_bytes != 0)
 		tool_names_find(&restore->names, copy->group, name);
 	tool_backup_print(stdout, name, &copy->begin, &end);
+	restore->left_groups += tool_backup_has_left(&end);
 	if (restore->backup_count > 1) {
 		(void)printf("group %u: from %s\n", copy->group,
 			     restore->options->operands[copy->backup]);
@@ -308,6 +309,7 @@ static enum qr_error end_group(struct restore *restore, struct copy *copy,
 {
 	struct tool_restored *restored = &copy->restored;
 	enum qr_error error = tool_restored_end(restored, &copy->end);
+	char name[TOOL_NAME_BYTES];
 
 	if (restored->kept < copy->begin.start.offset) {
 		(void)printf("group %u: the records before offset %llu stay in the archive\n",
@@ -316,8 +318,10 @@ static enum qr_error end_group(struct restore *restore, struct copy *copy,
 	if (restore->options->archive != NULL)
 		return wrote(restore, copy, error);
 	restore->mark += restored->chain;
+	tool_names_find(&restore->names, copy->group, name);
 	if (error == QR_OK && restored->decree != NULL)
-		tool_decree_print(restored->decree, copy->group, log->cut.cause != DP_CUT_NONE);
+		tool_decree_print(restored->decree, copy->group, name,
+				  log->cut.cause != DP_CUT_NONE);
 	restore->fingerprint ^=
 		qr_crc32c(copy->group, (const uint8_t *)&restored->chain, sizeof(restored->chain));
 	return wrote(restore, copy, error);
