@@ -15,6 +15,7 @@ struct wire_history {
 	qr_nodes nodes;	  /* that the sender knows, including itself */
 	qr_nodes foreign; /* its peers that have lately introduced another history */
 	bool wants_reply;
+	bool is_replaced; /* the sender has withdrawn, so no empty node should join it */
 };
 
 void wire_put_history(struct qr_writer *writer, const struct wire_history *message);

@@ -385,7 +385,7 @@ void wire_put_history(struct qr_writer *writer, const struct wire_history *messa
 	qr_history_write(writer, &message->history);
 	qr_write_u64(writer, message->nodes);
 	qr_write_u64(writer, message->foreign);
-	qr_write_u8(writer, message->wants_reply);
+	qr_write_u8(writer, (uint8_t)(message->wants_reply | message->is_replaced << 1));
 	wire_message_end(writer, header, 0);
 }
 
@@ -393,16 +393,17 @@ enum qr_error wire_get_history(const struct qr_reader *messages, struct wire_his
 {
 	struct qr_reader reader = *messages;
 	struct wire_history message;
-	uint8_t wants_reply;
+	uint8_t flags;
 
 	if (!begin_alone(&reader, WIRE_HISTORY, WIRE_HISTORY_BYTES))
 		return QR_NOT_FOUND;
 	message.history = qr_history_read(&reader);
 	message.nodes = qr_read_u64(&reader);
 	message.foreign = qr_read_u64(&reader);
-	wants_reply = qr_read_u8(&reader);
-	message.wants_reply = wants_reply != 0;
-	if (reader.failed || qr_reader_left(&reader) != 0 || wants_reply > 1 ||
+	flags = qr_read_u8(&reader);
+	message.wants_reply = (flags & 1) != 0;
+	message.is_replaced = (flags & 2) != 0;
+	if (reader.failed || qr_reader_left(&reader) != 0 || flags > 3 ||
 	    qr_nodes_has(message.nodes | message.foreign, 0))
 		return QR_MALFORMED;
 	*ret_message = message;

@@ -24,6 +24,11 @@ static qr_nodes all_nodes(const struct dp_core *core)
 	return dp_core_peers(core) | qr_nodes_of(core->config.node);
 }
 
+static bool is_replaced(const struct dp_core *core)
+{
+	return core->published != NULL && core->published->is_replaced;
+}
+
 static void introduce_to_all(struct dp_core *core)
 {
 	core->history.owed = dp_core_peers(core);
@@ -110,6 +115,8 @@ void dp_history_receive(struct dp_core *core, const struct dp_peer *peer,
 		return;
 	}
 	fits = qr_history_fits(own, &told.history);
+	if (told.is_replaced && is_blank(own))
+		return;
 	if (fits && qr_history_is_open(own) && !qr_history_is_open(&told.history)) {
 		adopt(core, &told.history);
 	} else if (!fits && is_blank(own)) {
@@ -161,7 +168,7 @@ bool dp_history_admits(const struct dp_core *core, uint64_t tag, enum wire_sourc
 {
 	const struct dp_history *history = &core->history;
 
-	if (core->published != NULL && core->published->is_replaced)
+	if (is_replaced(core))
 		return false;
 	if (tag == qr_history_tag(&history->own))
 		return true;
@@ -176,7 +183,7 @@ bool dp_history_admits(const struct dp_core *core, uint64_t tag, enum wire_sourc
 static struct wire_history describe(const struct dp_core *core)
 {
 	return (struct wire_history){core->history.own, all_nodes(core), core->history.news.foreign,
-				     .wants_reply = false};
+				     .is_replaced = is_replaced(core)};
 }
 
 static void introduce(struct dp_core *core, const struct dp_peer *peer)

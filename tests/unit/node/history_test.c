@@ -184,6 +184,15 @@ static void an_empty_node_is_not_replaced_by_the_history_that_it_has_joined(void
 	assert_int_equal(take_news().successors | meet(1, decreed).successors, 0);
 }
 
+static void an_empty_node_joins_no_peer_that_has_withdrawn(void **state)
+{
+	(void)state;
+	begin(blank);
+	assert_true(deliver(1, WIRE_INTRODUCTION_TAG, UINT32_MAX,
+			    &(struct wire_history){founded, ALL_NODES, .is_replaced = true}));
+	assert_int_equal(meet(3, decreed).offer.id, decreed.id);
+}
+
 static void a_peer_without_a_tag_is_foreign_unless_it_introduces_itself(void **state)
 {
 	(void)state;
@@ -245,6 +254,7 @@ int main(void)
 		cmocka_unit_test(only_an_empty_node_is_offered_another_origin),
 		cmocka_unit_test(only_a_later_decree_replaces_a_history),
 		cmocka_unit_test(an_empty_node_is_not_replaced_by_the_history_that_it_has_joined),
+		cmocka_unit_test(an_empty_node_joins_no_peer_that_has_withdrawn),
 		cmocka_unit_test(a_peer_without_a_tag_is_foreign_unless_it_introduces_itself),
 		cmocka_unit_test(only_the_lowest_node_draws_the_id),
 		cmocka_unit_test(a_released_history_speaks_only_when_asked),
