@@ -592,12 +592,16 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 	free(name);
 }
 
-static bool is_learning(const struct ctl_cluster *cluster, const struct ctl_replica *replica)
+/** True for a learner that is being filled, and for a former member that has started empty. */
+static bool needs_no_vote(const struct ctl_cluster *cluster, const struct ctl_replica *replica)
 {
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, replica->group.group);
 	const struct wire_health_peer *peer =
 		leader != NULL ? ctl_cluster_follower(leader, replica->node) : NULL;
 
+	if (leader != NULL &&
+	    !qr_nodes_has(qr_configuration_members(&leader->group.configuration), replica->node))
+		return true;
 	return peer != NULL && peer->follows && replica->group.commit < leader->group.commit &&
 	       qr_nodes_has(leader->group.configuration.learners, replica->node);
 }
@@ -608,7 +612,8 @@ static void find_non_voters(const struct ctl_cluster *cluster, struct ctl_findin
 		const struct ctl_replica *replica = &cluster->replicas[i];
 
 		/* Who was removed and hosts it again belongs to nobody yet: nothing is wrong. */
-		if (replica->group.role == WIRE_ROLE_NON_VOTER && !is_learning(cluster, replica) &&
+		if (replica->group.role == WIRE_ROLE_NON_VOTER &&
+		    !needs_no_vote(cluster, replica) &&
 		    !qr_configuration_is_waiting(&replica->group.configuration))
 			find_non_voter(cluster, replica, findings);
 	}
@@ -905,27 +910,39 @@ static void find_compactions(const struct ctl_cluster *cluster, struct ctl_findi
 	}
 }
 
-/** The node that has the fewest foreign peers speaks for the cluster. */
+/** The node with the fewest foreign peers speaks for the cluster, unless they are the majority. */
 static void find_foreign(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
-	const struct ctl_member *witness = NULL;
+	qr_nodes answering = 0;
+	qr_nodes foreign = 0;
+	qr_nodes others;
+	qr_node witness = 0;
 
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		const struct ctl_member *member = &cluster->members[i];
 
+		if (ctl_cluster_present(member) != 0)
+			answering |= qr_nodes_of(member->endpoint.node);
 		if (member->foreign != 0 &&
-		    (witness == NULL ||
-		     qr_nodes_count(member->foreign) < qr_nodes_count(witness->foreign)))
-			witness = member;
+		    (foreign == 0 || qr_nodes_count(member->foreign) < qr_nodes_count(foreign))) {
+			witness = member->endpoint.node;
+			foreign = member->foreign;
+		}
 	}
-	for (qr_nodes left = witness != NULL ? witness->foreign : 0; left != 0;) {
+	others = answering & foreign;
+	if (qr_nodes_count(others) > qr_nodes_count(answering & ~foreign)) {
+		foreign = answering & ~foreign;
+		witness = qr_nodes_take(&others);
+	}
+	while (foreign != 0) {
 		ctl_findings_add(
 			findings,
-			"node %u belongs to ANOTHER HISTORY than node %u, and is locked out: it "
-			"was restored differently, is older than a restore, or needs a release "
-			"after 0.4.0. If the others serve, start it with an empty directory. "
-			"Otherwise recover all nodes with the same options",
-			qr_nodes_take(&left), witness->endpoint.node);
+			"node %u belongs to ANOTHER HISTORY than node %u, and is locked out. If it "
+			"runs 0.4.0 or earlier, upgrade it. Otherwise it was restored differently, "
+			"or is older than a restore: start it with an empty directory if the "
+			"others "
+			"serve, and else recover all nodes with the same options",
+			qr_nodes_take(&foreign), witness);
 	}
 }
 

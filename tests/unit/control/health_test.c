@@ -189,6 +189,14 @@ static void a_node_that_no_log_uses_yet_is_no_fault(void **state)
 	expect_problem("");
 }
 
+static void a_lone_foreign_node_does_not_blame_the_others(void **state)
+{
+	(void)state;
+	cluster.members[2].foreign = qr_nodes_of(1) | qr_nodes_of(2);
+	expect_problem("node 3 belongs to ANOTHER HISTORY than node 1");
+	expect_no_problem("node 2 belongs");
+}
+
 static void a_node_that_starts_is_not_blamed_for_its_disk(void **state)
 {
 	(void)state;
@@ -517,6 +525,8 @@ static void two_replicas_without_hard_state_need_a_removal(void **state)
 		replicas[i].health.waits_for = qr_nodes_of(i == 0 ? 3 : 1);
 	}
 	replicas[1].group.configuration = (struct qr_configuration){.voters = qr_nodes_of(2)};
+	expect_no_problem("hard state"); /* Neither is a member. */
+	replicas[1].group.configuration.learners = qr_nodes_of(1) | qr_nodes_of(3);
 	expect_problem(
 		"on node 1 has lost its hard state and does not vote, because it cannot ask "
 		"node 3, which lost it too: take all but one of them out with 'quorate member");
@@ -708,6 +718,7 @@ int main(void)
 		cmocka_unit_test_setup(a_log_that_cannot_be_opened_is_not_about_to_be, set_up),
 		cmocka_unit_test_setup(voters_of_another_version_are_not_to_be_started, set_up),
 		cmocka_unit_test_setup(a_node_that_no_log_uses_yet_is_no_fault, set_up),
+		cmocka_unit_test_setup(a_lone_foreign_node_does_not_blame_the_others, set_up),
 		cmocka_unit_test_setup(a_node_that_starts_is_not_blamed_for_its_disk, set_up),
 		cmocka_unit_test_setup(a_replica_that_hears_no_leader_is_named, set_up),
 		cmocka_unit_test_setup(who_removed_the_sockets_is_told_whom_to_restart, set_up),
