@@ -135,6 +135,15 @@ def test_interrupted(nodes):
   nodes.start(3)
   nodes.daemons.start(3)
   nodes.wait_healthy()
+  halt(nodes, nodes.daemons, 3)
+  start = int.from_bytes(pathlib.Path(data, "starts").read_bytes()[:8], "little")
+  shutil.copytree(data, f"{data}.new", ignore=shutil.ignore_patterns("before-recovery-*"))
+  os.makedirs(f"{data}/recovery-ready/start-{start:x}")  # The restore is done, and no file has moved.
+  os.rename(f"{data}.new", f"{data}/recovery-ready/new")
+  recover(nodes, 3, "no-such-backup")
+  nodes.start(3)
+  nodes.daemons.start(3)
+  nodes.wait_healthy()
 
 
 def test_two_survivors(nodes):
@@ -209,6 +218,26 @@ def test_sole_survivor(nodes):
   nodes.archive.wait_restorable()
 
 
+def test_former_member():
+  """A former member's backup is known to end early, and its empty directory is no problem"""
+  with tap.small_cluster() as nodes:
+    nodes.start()
+    former, current = (node for node in nodes.nodes if node != nodes.leader())
+    append(nodes, "demo", "early")
+    nodes.quorate("member", "remove", "demo", str(former))
+    append(nodes, "demo", "late")
+    nodes.stop()
+    files = [f"{nodes.directory}/{node}.backup" for node in (former, current)]
+    for node, file in zip((former, current), files, strict=True):
+      equal(b"ENDS EARLY" in nodes.quorate("backup", nodes.data(node), "-o", file).stderr, node == former, f"the warning of node {node}")
+    check("INCOMPLETE" in (said := nodes.quorate("restore", "--check", files[0]).stdout.decode()), said)
+    check("left it" in (said := recover(nodes, 1, files[0], "--yes", status=1)), said)
+    check("sound" in (said := recover(nodes, 1, *files, "--dry-run")), said)
+    shutil.rmtree(nodes.data(former))
+    nodes.start()
+    wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, 30, "the cluster is healthy")
+
+
 def test_founded_again():
   """A machine of an earlier cluster with the same name and addresses does not disturb a new one"""
   with tap.small_cluster() as nodes:
@@ -236,4 +265,4 @@ def test_founded_again():
 
 if __name__ == "__main__":
   tap.run([test_trial, test_everything_lost, test_interrupted, test_two_survivors, test_old_machine, test_partial_backup, test_sole_survivor,
-           test_founded_again], production)
+           test_former_member, test_founded_again], production)

@@ -125,11 +125,6 @@ void ctl_place_close(struct ctl_place *place)
 	free(place->aside);
 }
 
-bool ctl_place_is_half_replaced(const struct ctl_place *place)
-{
-	return (exists(place, READY) || exists(place, CLEARED)) && !exists(place, IDENTITY);
-}
-
 /* ---- the work folder ---- */
 
 static int remove_one(const char *path, const struct stat *status, int kind, struct FTW *walk)
@@ -144,8 +139,8 @@ static void remove_tree(const char *path)
 	(void)nftw(path, remove_one, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
 }
 
-/** The number of the node's latest start, as the name of a file in the work folder. */
-static char *name_start(const struct ctl_place *place)
+/** The number of the node's latest start, as the name of a file in this folder. */
+static char *name_start(const struct ctl_place *place, const char *folder)
 {
 	int fd = openat(place->fd, STARTS, O_RDONLY | O_CLOEXEC);
 	unsigned long long first_word = 0;
@@ -154,10 +149,20 @@ static char *name_start(const struct ctl_place *place)
 		(void)!read(fd, &first_word, sizeof(first_word));
 		(void)close(fd);
 	}
-	return ctl_heap_print(WORK "/start-%llx", first_word);
+	return ctl_heap_print("%s/start-%llx", folder, first_word);
 }
 
 /* ---- replacing ---- */
+
+bool ctl_place_is_half_replaced(const struct ctl_place *place)
+{
+	char *start = name_start(place, READY);
+	bool is_ready = exists(place, start); /* and the node has not run since */
+
+	free(start);
+	return is_ready || (exists(place, CLEARED) && !exists(place, STARTS)) ||
+	       ((exists(place, READY) || exists(place, CLEARED)) && !exists(place, IDENTITY));
+}
 
 static int is_moved(const struct dirent *file)
 {
@@ -296,11 +301,11 @@ bool ctl_place_begin(struct ctl_place *place)
 	char *start;
 	bool is_ready;
 
-	/* A replacement has stopped before its first move or after its last, and is void now. */
+	/* The node has run since a replacement was interrupted. */
 	if ((exists(place, READY) && !end_step(place, READY, CLEARED)) ||
 	    (exists(place, CLEARED) && !finish(place)))
 		return false;
-	start = name_start(place);
+	start = name_start(place, WORK);
 	is_ready = exists(place, start);
 	if (!is_ready) {
 		remove_tree(place->work);

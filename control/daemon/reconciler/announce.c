@@ -150,8 +150,8 @@ static bool submit(struct ctl_ledger *ledger, qr_node author, const struct dp_no
 	enum qr_error error = write_record(ledger, author, "node.move", addresses_of(moved));
 
 	if (error == QR_OK) {
-		ctl_complain("node %u has moved to %s, and the control log says so now",
-			     moved->node, ctl_units_address(moved->host_ip, moved->host_port).text);
+		ctl_complain("the control log now has node %u at %s", moved->node,
+			     ctl_units_address(moved->host_ip, moved->host_port).text);
 	}
 	return error != QR_TIMED_OUT;
 }
