@@ -143,10 +143,11 @@ bool dp_cut_commits(const struct dp_cut *cut, qr_group group, const struct dp_tr
 	bool are_all_ready = true;
 	bool is_marked = false;
 
-	for (const struct dp_cut_row *part = cut->rows + at;
-	     at < cut->row_count && part->key.transactor == key->transactor &&
-	     part->key.number == key->number;
-	     part++, at++) {
+	for (; at < cut->row_count; at++) {
+		const struct dp_cut_row *part = &cut->rows[at];
+
+		if (part->key.transactor != key->transactor || part->key.number != key->number)
+			break;
 		is_ready |= part->group == group && part->is_committed &&
 			    is_kept(cut, part, part->ready);
 		are_all_ready &= is_kept(cut, part, part->ready);

@@ -192,11 +192,11 @@ static bool list(struct audit *audit, qr_index index)
 static struct archive_position listed_end(const struct audit *audit)
 {
 	const struct archive_object *objects = (void *)audit->listed.data;
-	const struct archive_object *late = objects + ARCHIVE_PAGE_OBJECTS * 3 / 4;
+	size_t late = ARCHIVE_PAGE_OBJECTS * 3 / 4;
 
 	if (audit->listed.size_bytes / sizeof(*objects) >= ARCHIVE_PAGE_OBJECTS &&
-	    late->valid_last < audit->row->volumes.index)
-		return archive_gap_of(late).to;
+	    objects[late].valid_last < audit->row->volumes.index)
+		return archive_gap_of(&objects[late]).to;
 	return (struct archive_position){audit->row->volumes.index, audit->row->volumes.offset};
 }
 
