@@ -78,6 +78,9 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 *--copy*
 	*restore*: bring offloaded records to the disks, so that the restored nodes never read the source's archive. *--cluster* and *--log* imply it.
 
+*--trial*
+	*restore*: like *--copy*, and the restored cluster never writes to the source's archive.
+
 *--local-only*
 	*backup*: leave out offloaded records.
 
