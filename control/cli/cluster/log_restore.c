@@ -73,9 +73,10 @@ static enum ctl_exit await_plan(const struct ctl_arguments *arguments, json_t **
 				     "or choose an earlier time with --at");
 			return CTL_EXIT_FAILED;
 		}
-		if (round == 0)
+		if (round == 0) {
 			ctl_complain("waiting for the archive's next round, which needs the log's "
 				     "leaders; an earlier --at does not wait");
+		}
 		json_decref(*plan);
 		*plan = NULL;
 		(void)sleep((unsigned)qr_earlier(round + 1, 5)); /* NOLINT(concurrency-mt-unsafe) */

@@ -319,9 +319,10 @@ static enum qr_error end_group(struct restore *restore, struct copy *copy,
 		return wrote(restore, copy, error);
 	restore->mark += restored->chain;
 	tool_names_find(&restore->names, copy->group, name);
-	if (error == QR_OK && restored->decree != NULL)
+	if (error == QR_OK && restored->decree != NULL) {
 		tool_decree_print(restored->decree, copy->group, name,
 				  log->cut.cause != DP_CUT_NONE);
+	}
 	restore->fingerprint ^=
 		qr_crc32c(copy->group, (const uint8_t *)&restored->chain, sizeof(restored->chain));
 	return wrote(restore, copy, error);
