@@ -135,6 +135,8 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 		core->incarnation = config->incarnation;
 		core->read_at_ns = core->undecided_at_ns = UINT64_MAX;
 		core->now_ns = core->started_ns = core->polled_ns = now_ns;
+		for (uint32_t p = 0; p < DP_PEERS_MAX; p++)
+			dp_lanes_init(core, &core->peers[p]);
 		for (uint32_t p = 0; p < core->peer_count; p++)
 			core->peers[p].config = config->nodes.peers[p];
 	}

@@ -72,7 +72,7 @@ static void init_place(struct dp_core *core, struct dp_group *group)
 	*group->marks = 0;
 	dp_group_set_deadline(core, group, UINT64_MAX);
 	for (uint32_t p = 0; p < DP_PEERS_MAX; p++)
-		dp_stream_init(&group->links[p].stream, core->config.retransmit_min_ns);
+		dp_stream_init(&group->links[p].stream, &core->peers[p].path);
 }
 
 /** Reset a place to its initial state, but keep its allocations. */

@@ -82,6 +82,7 @@ qr_node_sources = files(
   'repair/scrub.c',
   'replication/ack.c',
   'replication/follow.c',
+  'replication/lanes.c',
   'replication/mail.c',
   'replication/replicate.c',
   'status/forecast.c',

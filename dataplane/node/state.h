@@ -74,12 +74,21 @@ struct dp_window_queue {
 	struct dp_window *draining; /* the window that its holder must give up; NULL: none */
 };
 
+/** The queues in which streams wait for a full path, by their priority: replication/lanes.c. */
+enum dp_lane { DP_LANE_SPARSE, DP_LANE_BULK, DP_LANE_BEHIND, DP_LANES };
+
+TAILQ_HEAD(dp_lane_links, dp_peer_link);
+
 /** A group's view of one peer. */
 struct dp_peer_link {
 	struct dp_stream stream;
-	qr_block credit; /* from the newest ACK, also before a stream starts */
-	qr_ns room_ns;	 /* when the peer last reported free space; 0: it is full */
-	qr_ns full_ns;	 /* when the peer last reported a full disk; 0: it has space */
+	struct dp_group *waiter; /* the link's group while it waits in a lane; otherwise NULL */
+	TAILQ_ENTRY(dp_peer_link) in_lane;
+	enum dp_lane lane;
+	uint32_t turn_bytes; /* that it has sent since it entered the lane */
+	qr_block credit;     /* from the newest ACK, also before a stream starts */
+	qr_ns room_ns;	     /* when the peer last reported free space; 0: it is full */
+	qr_ns full_ns;	     /* when the peer last reported a full disk; 0: it has space */
 	struct dp_cold_reader *reader; /* the cold reader for a lagging follower; NULL: none */
 	bool is_filling;	       /* the follower needs entries that only the disk has */
 	uint64_t grown_bytes;	       /* log growth during catch-up, exempt from the rate limit */
@@ -188,7 +197,9 @@ struct dp_follower {
 	bool ack_now;
 	bool asks; /* the ACK names the next entry as missing */
 	qr_ns ack_at_ns;
-	uint64_t echo_ns;
+	uint64_t echo_ns;	/* the newest stamp, until an ACK has echoed it */
+	uint64_t newest_ns;	/* the newest stamp of this stream */
+	uint64_t late_ns;	/* a stamp that a newer one has overtaken, likewise */
 	qr_index durable_index; /* when the ACK became due: the next write ends its wait */
 	qr_block acked_credit;
 	uint32_t largest_entry_blocks; /* the largest that any leader has sent */
@@ -310,6 +321,9 @@ struct dp_peer {
 	qr_ns differed_ns;    /* when the last of them was counted */
 	uint64_t difference;  /* by how much the checksums differed then */
 	qr_ns doubted_ns; /* the peer may have forgotten the rests that began before this time */
+	struct dp_path path;
+	struct dp_lane_links lanes[DP_LANES];
+	uint32_t grants; /* of datagrams to waiting links */
 	uint32_t mail_count;
 	struct dp_mail *mail; /* the outbox; it has room for dp_core.mail_max messages */
 };

@@ -202,6 +202,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_paths_pump(core);
 	dp_receipts_flush(core); /* before the refusals, which clients interpret by the receipts */
 	dp_reply_flush(core);
+	dp_replicate_resume(core);
 	send_groups(core);
 	dp_fetch_pump(core);
 	dp_read_pump(core);
@@ -352,6 +353,7 @@ qr_ns dp_core_next_deadline(const struct dp_core *core)
 	}
 	if (core->peer_count != 0)
 		deadline_ns = qr_earlier(deadline_ns, core->rest_at_ns);
+	deadline_ns = qr_earlier(deadline_ns, dp_lanes_deadline(core));
 	if (core->now_ns < core->linger_until_ns)
 		deadline_ns = qr_earlier(deadline_ns, core->linger_until_ns);
 	if (core->pace.has_queue)

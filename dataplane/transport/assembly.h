@@ -15,8 +15,8 @@
 #include "consensus/base/error.h"
 #include "consensus/wire/wire.h"
 
-#define DP_ASSEMBLY_ENTRIES 512 /* behind the tail that can be partly here; a power of two */
-#define DP_ASSEMBLY_ISLANDS 11	/* an entry's account is two cache lines */
+#define DP_ASSEMBLY_ENTRIES 1024 /* behind the tail that can be partly here; a power of two */
+#define DP_ASSEMBLY_ISLANDS 11	 /* an entry's account is two cache lines */
 #define DP_ASSEMBLY_ENTRY_BYTES_MIN 128u /* an entry's header */
 /* A record or an entry's payload of 4 MiB, and the headers; more is not an entry but nonsense. */
 #define DP_ASSEMBLY_ENTRY_BYTES_MAX (4u * 1024 * 1024 + 8192)

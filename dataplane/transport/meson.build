@@ -1,7 +1,9 @@
-# Streams of fragments, assembly, replay window. Pure.
+# Streams of fragments, assembly, congestion control, replay window. Pure.
 
 qr_transport_sources = files(
   'assembly.c',
+  'cubic.c',
+  'path.c',
   'replay.c',
   'stream.c',
 )

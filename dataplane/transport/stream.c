@@ -9,7 +9,8 @@
  * same term: then the cursor jumps over them and takes `high` along.
  *
  * Loss is repaired in two ways. While anything arrives, the follower sees its holes and names them:
- * they are sent again, at most one pass per round trip. When nothing arrives any more (the last
+ * they are sent again unless they close within the path's time for reordering, and once more when
+ * an ACK echoes the last repair and still names them. When nothing arrives any more (the last
  * fragment was lost, or the ACK), the timer fires and the cursor goes back to the first byte that
  * is not known to be there. Either way at most DP_STREAM_BURST fragments are sent again until an
  * ACK shows progress: a follower that was merely slow is not buried under duplicates.
@@ -18,6 +19,9 @@
  * ACK for something sent before the timeout proves that, and the cursor returns to where it was
  * (the Eifel algorithm, RFC 3522). For the same reason the echo of a retransmission is a valid
  * sample of the round trip: Karn's problem does not arise.
+ *
+ * A loss shrinks the path's window if its bytes were first sent after the last reduction. A hole is
+ * such a loss, but a timeout only if the path has delivered a later fragment of another stream.
  *
  * The timer also runs while only the credit holds the stream back: the ACK that grants more may be
  * lost. It then lets one fragment through, which the follower drops but answers.
@@ -29,12 +33,11 @@
 #include "consensus/base/assert.h"
 #include "dataplane/transport/assembly.h"
 
-/* An echo older than this is not a round trip but a mistake of the follower. */
-#define RTT_SANE_MAX_NS ((qr_ns)60 * 1000 * 1000 * 1000)
+#define OVERHEAD_BYTES (WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + WIRE_FRAGMENT_BYTES)
 
 _Static_assert(DP_STREAM_ENTRIES <= DP_ASSEMBLY_ENTRIES,
 	       "a follower keeps all that is behind a hole");
-_Static_assert(DP_STREAM_BACKOFF_MAX < 16, "the backed-off timeout stays far from overflow");
+_Static_assert(DP_PATH_BACKOFF_MAX < 16, "the backed-off timeout stays far from overflow");
 
 static bool is_before(struct dp_stream_position a, struct dp_stream_position b)
 {
@@ -57,16 +60,30 @@ static bool is_done(const struct dp_stream *stream)
 	return !stream->active || stream->received >= stream->end;
 }
 
+bool dp_stream_has_sent_all(const struct dp_stream *stream)
+{
+	return stream->cursor.index > stream->end && stream->hole_first == stream->hole_count;
+}
+
 bool dp_stream_is_quiet(const struct dp_stream *stream)
 {
 	return is_done(stream) || stream->timeouts != 0;
 }
 
+static void begin_pass(struct dp_stream *stream)
+{
+	stream->hole_first = 0;
+	stream->repaired = stream->checked = (struct dp_stream_position){0};
+	stream->repaired_ns = stream->checked_ns = 0;
+	stream->again_left = DP_STREAM_BURST;
+}
+
 static void drop_holes(struct dp_stream *stream)
 {
-	stream->repairing = false;
-	stream->hole_first = 0;
+	begin_pass(stream);
 	stream->hole_count = 0;
+	stream->lost = (struct dp_stream_position){0};
+	stream->suspect_ns = 0;
 }
 
 /** What is known to be there is not sent. */
@@ -83,19 +100,17 @@ static void rewind_cursor(struct dp_stream *stream)
 {
 	stream->cursor = received_position(stream);
 	advance_cursor(stream, stream->cursor);
-	stream->again_left = DP_STREAM_BURST;
 	drop_holes(stream);
 }
 
-void dp_stream_init(struct dp_stream *stream, qr_ns timeout_min_ns)
+void dp_stream_init(struct dp_stream *stream, struct dp_path *path)
 {
-	QR_ASSERT(timeout_min_ns > 0);
-	*stream = (struct dp_stream){.timeout_min_ns = timeout_min_ns};
+	*stream = (struct dp_stream){.path = path};
 }
 
 void dp_stream_start(struct dp_stream *stream, qr_index received, qr_block credit, qr_ns now_ns)
 {
-	QR_ASSERT(stream->timeout_min_ns > 0);
+	QR_ASSERT(stream->path->timeout_min_ns > 0);
 	/*
 	 * Consensus has lost patience with what was left: that counts as a timeout. After a pause
 	 * the round trip may seem so long that the stream's own timer never runs out first.
@@ -110,8 +125,8 @@ void dp_stream_start(struct dp_stream *stream, qr_index received, qr_block credi
 	stream->cursor = received_position(stream);
 	stream->high = stream->cursor;
 	stream->credit = credit;
-	stream->again_left = DP_STREAM_BURST;
-	stream->holes_sent_ns = 0;
+	stream->fresh = stream->cursor;
+	stream->sent_ns = stream->echo_ns = 0;
 	stream->progress_ns = now_ns;
 	stream->rewound_ns = 0;
 	stream->timeouts = 0;
@@ -137,53 +152,95 @@ void dp_stream_extend(struct dp_stream *stream, qr_index end)
 
 qr_ns dp_stream_timeout(const struct dp_stream *stream)
 {
-	qr_ns timeout = stream->rtt_ns + 4 * stream->rtt_deviation_ns;
-	uint32_t doublings = stream->timeouts;
-
-	if (timeout < stream->timeout_min_ns)
-		timeout = stream->timeout_min_ns;
-	if (doublings > DP_STREAM_BACKOFF_MAX)
-		doublings = DP_STREAM_BACKOFF_MAX;
-	return timeout << doublings;
+	return dp_path_timeout(stream->path) << qr_earlier(stream->timeouts, DP_PATH_BACKOFF_MAX);
 }
 
+/** While the path still delivers earlier fragments, the stream's last one waits in a queue. */
 static qr_ns timer_at(const struct dp_stream *stream)
 {
-	return stream->progress_ns == 0 ? 0 : stream->progress_ns + dp_stream_timeout(stream);
+	const struct dp_path *path = stream->path;
+	qr_ns queued_ns = path->echo_ns < stream->sent_ns ? path->progress_ns : 0;
+
+	if (stream->progress_ns == 0)
+		return 0;
+	return qr_later(stream->progress_ns, queued_ns) + dp_stream_timeout(stream);
 }
 
-/**
- * An echo from before the stream's start is no sample. It may be an earlier leader's time, from
- * another clock, or span an outage. Either would inflate the timeout for dozens of round trips.
- */
-static void measure(struct dp_stream *stream, qr_ns echo_ns, qr_ns now_ns)
+void dp_stream_resume(struct dp_stream *stream, qr_ns now_ns)
 {
-	qr_ns sample;
-	qr_ns error;
+	stream->progress_ns = now_ns;
+}
 
-	if (echo_ns == 0 || echo_ns < stream->started_ns || echo_ns > now_ns ||
-	    now_ns - echo_ns > RTT_SANE_MAX_NS)
-		return;
-	sample = now_ns - echo_ns;
-	if (stream->rtt_ns == 0) {
-		stream->rtt_ns = sample;
-		stream->rtt_deviation_ns = sample / 2;
-		return;
-	}
-	error = sample > stream->rtt_ns ? sample - stream->rtt_ns : stream->rtt_ns - sample;
-	stream->rtt_deviation_ns = (3 * stream->rtt_deviation_ns + error) / 4;
-	stream->rtt_ns = (7 * stream->rtt_ns + sample) / 8;
+/** A fragment that ends at this position is lost. */
+static void report_loss(const struct dp_stream *stream, struct dp_stream_position end)
+{
+	if (stream->shrunk_ns == stream->path->shrunk_ns && is_before(stream->fresh, end))
+		dp_path_lost(stream->path);
 }
 
 static void fire(struct dp_stream *stream, qr_ns now_ns)
 {
-	if (is_outstanding(stream)) {
+	bool is_first = stream->timeouts == 0;
+
+	if (is_first && is_outstanding(stream) && stream->echo_ns < stream->sent_ns &&
+	    stream->sent_ns < stream->path->echo_ns)
+		report_loss(stream, stream->cursor);
+	if (is_first && stream->repaired_ns != 0) {
+		begin_pass(stream); /* The follower probably has what lies between its holes. */
+	} else if (is_outstanding(stream)) {
 		rewind_cursor(stream);
 		stream->rewound_ns = now_ns;
 	}
+	stream->again_left = DP_STREAM_BURST;
 	stream->timeouts += stream->timeouts < UINT32_MAX;
 	stream->progress_ns = now_ns;
 	stream->probe = true;
+}
+
+/* ---- holes ---- */
+
+static struct dp_stream_position hole_start(const struct wire_missing *hole)
+{
+	return (struct dp_stream_position){hole->index, hole->from};
+}
+
+/** A hole ends where sending has come to, at the latest. */
+static struct dp_stream_position hole_end(const struct dp_stream *stream,
+					  const struct wire_missing *hole)
+{
+	struct dp_stream_position end = {hole->index + (hole->until == 0), hole->until};
+
+	return is_before(end, stream->high) ? end : stream->high;
+}
+
+static void confirm_suspects(struct dp_stream *stream)
+{
+	for (uint32_t h = 0; h < stream->hole_count; h++) {
+		struct dp_stream_position start = hole_start(&stream->holes[h]);
+		struct dp_stream_position end = hole_end(stream, &stream->holes[h]);
+
+		if (is_before(start, stream->suspect) && is_before(start, end) &&
+		    is_before(stream->lost, end))
+			report_loss(stream, end);
+	}
+	stream->lost = stream->suspect;
+	stream->suspect_ns = 0;
+}
+
+/** Holes become losses once reordering cannot explain them. */
+static void age_holes(struct dp_stream *stream, qr_ns now_ns)
+{
+	while (stream->hole_count != 0) {
+		if (stream->suspect_ns == 0) {
+			stream->suspect = hole_end(stream, &stream->holes[stream->hole_count - 1]);
+			if (!is_before(stream->lost, stream->suspect))
+				return;
+			stream->suspect_ns = now_ns;
+		}
+		if (now_ns < stream->suspect_ns + stream->path->reorder_ns)
+			return;
+		confirm_suspects(stream);
+	}
 }
 
 /* ---- ACKs ---- */
@@ -210,19 +267,48 @@ static void follow_incarnation(struct dp_stream *stream, const struct wire_ack *
 	rewind_cursor(stream);
 }
 
-/** The newest list counts, except that a pass that was begun is ended first. */
-static void take_holes(struct dp_stream *stream, const struct wire_ack *ack)
+/** A pass ends when its last repair is echoed, or earlier if one of its repairs was lost. */
+static void check_repairs(struct dp_stream *stream)
 {
-	uint32_t count = ack->missing_count;
-
-	if (stream->repairing)
+	if (stream->repaired_ns == 0 || stream->echo_ns < stream->checked_ns)
 		return;
-	if (count > DP_STREAM_HOLES_MAX)
-		count = DP_STREAM_HOLES_MAX;
+	if (stream->echo_ns >= stream->repaired_ns ||
+	    (stream->hole_count != 0 && is_before(hole_start(&stream->holes[0]), stream->checked)))
+		begin_pass(stream);
+	stream->checked = stream->repaired;
+	stream->checked_ns = stream->repaired_ns;
+}
+
+/** The newest list counts. */
+static void take_holes(struct dp_stream *stream, const struct wire_ack *ack, qr_ns now_ns)
+{
+	struct dp_stream_position last;
+
 	stream->hole_first = 0;
-	stream->hole_count = count;
-	for (uint32_t i = 0; i < count; i++)
-		stream->holes[i] = ack->missing[i];
+	stream->hole_count = (uint32_t)qr_earlier(ack->missing_count, DP_STREAM_HOLES_MAX);
+	for (uint32_t h = 0; h < stream->hole_count; h++)
+		stream->holes[h] = ack->missing[h];
+	check_repairs(stream);
+	if (stream->hole_count == 0)
+		return;
+	/* The network has not caused holes that no fragment prompted, or that precede the stream. */
+	last = hole_start(&stream->holes[stream->hole_count - 1]);
+	if (ack->echo_ns == 0 || !is_before(last, stream->high))
+		stream->fresh = is_before(last, stream->high) ? stream->high : last;
+	age_holes(stream, now_ns);
+}
+
+/** An echo from before the stream's start may be an earlier leader's, from another clock. */
+static void take_echo(struct dp_stream *stream, qr_ns echo_ns, qr_ns now_ns)
+{
+	if (echo_ns == 0 || echo_ns < stream->started_ns || echo_ns > stream->sent_ns)
+		return;
+	if (echo_ns < stream->echo_ns) {
+		dp_path_late_echo(stream->path, echo_ns, now_ns);
+	} else if (echo_ns > stream->echo_ns) {
+		stream->echo_ns = echo_ns;
+		dp_path_echo(stream->path, echo_ns, now_ns);
+	}
 }
 
 static void take_progress(struct dp_stream *stream, const struct wire_ack *ack, qr_ns now_ns)
@@ -251,7 +337,7 @@ void dp_stream_ack(struct dp_stream *stream, const struct wire_ack *ack, uint32_
 	if (ack->received < stream->received || ack->received > stream->end)
 		return;
 
-	measure(stream, ack->echo_ns, now_ns);
+	take_echo(stream, ack->echo_ns, now_ns);
 	if (stream->credit < ack->credit)
 		stream->credit = ack->credit;
 
@@ -266,57 +352,40 @@ void dp_stream_ack(struct dp_stream *stream, const struct wire_ack *ack, uint32_
 	if (is_before(before, after))
 		take_progress(stream, ack, now_ns);
 	advance_cursor(stream, after);
-	take_holes(stream, ack);
+	take_holes(stream, ack, now_ns);
 }
 
 /* ---- what goes next ---- */
 
-/** The part of a hole that was sent and is still wanted. @return false if there is none. */
-static bool clip_hole(const struct dp_stream *stream, struct wire_missing *hole)
-{
-	struct dp_stream_position start = {hole->index, hole->from};
-
-	if (is_before(start, received_position(stream))) {
-		if (hole->index <= stream->received)
-			return false;
-		hole->from = stream->received_bytes;
-		start.bytes = hole->from;
-	}
-	if (!is_before(start, stream->high) || hole->index > stream->end)
-		return false;
-	if (hole->index == stream->high.index &&
-	    (hole->until == 0 || hole->until > stream->high.bytes))
-		hole->until = stream->high.bytes;
-	return hole->until == 0 || hole->from < hole->until;
-}
-
 static bool next_hole(struct dp_stream *stream, qr_ns now_ns, struct dp_stream_want *ret_want)
 {
-	if (stream->hole_count == 0)
-		return false;
-	if (!stream->repairing) {
-		if (stream->holes_sent_ns != 0 && now_ns < stream->holes_sent_ns + stream->rtt_ns)
-			return false;
-		stream->repairing = true;
-		stream->again_left = DP_STREAM_BURST;
-	}
+	struct dp_stream_position done = received_position(stream);
+
+	age_holes(stream, now_ns);
+	if (is_before(done, stream->repaired))
+		done = stream->repaired;
 	for (; stream->hole_first < stream->hole_count && stream->again_left > 0;
 	     stream->hole_first++) {
-		struct wire_missing *hole = &stream->holes[stream->hole_first];
+		struct dp_stream_position start = hole_start(&stream->holes[stream->hole_first]);
+		struct dp_stream_position end =
+			hole_end(stream, &stream->holes[stream->hole_first]);
 
-		if (!clip_hole(stream, hole))
+		if (is_before(start, done))
+			start = done;
+		if (!is_before(start, end) || start.index > stream->end)
 			continue;
+		if (!is_before(start, stream->lost))
+			return false;
 		*ret_want = (struct dp_stream_want){
-			.index = hole->index,
-			.from = hole->from,
-			.until = hole->until,
+			.index = start.index,
+			.from = start.bytes,
+			.until = end.index == start.index ? end.bytes : 0,
 			.again = true,
 			.hole = true,
 			.probe = stream->probe,
 		};
 		return true;
 	}
-	drop_holes(stream);
 	return false;
 }
 
@@ -348,15 +417,16 @@ enum qr_error dp_stream_next(struct dp_stream *stream, qr_ns now_ns,
 	return QR_OK;
 }
 
-static void hole_sent(struct dp_stream *stream, uint32_t until, uint32_t entry_bytes, qr_ns now_ns)
+static void count_datagram(struct dp_stream *stream, uint32_t bytes, qr_ns now_ns)
 {
-	struct wire_missing *hole = &stream->holes[stream->hole_first];
+	struct dp_path *path = stream->path;
 
-	QR_ASSERT(stream->repairing && stream->hole_first < stream->hole_count);
-	hole->from = until;
-	if (until >= entry_bytes || (hole->until != 0 && until >= hole->until))
-		stream->hole_first++;
-	stream->holes_sent_ns = now_ns;
+	if (stream->shrunk_ns != path->shrunk_ns) {
+		stream->shrunk_ns = path->shrunk_ns;
+		stream->fresh = stream->high;
+	}
+	dp_path_sent(path, OVERHEAD_BYTES + bytes, now_ns);
+	stream->sent_ns = path->stamp_ns;
 }
 
 void dp_stream_sent(struct dp_stream *stream, const struct dp_stream_want *want, uint32_t bytes,
@@ -372,29 +442,27 @@ void dp_stream_sent(struct dp_stream *stream, const struct dp_stream_want *want,
 		stream->again_left -= stream->again_left > 0;
 		stream->retransmits++;
 	}
+	if (bytes != 0)
+		count_datagram(stream, bytes, now_ns);
+	if (until >= entry_bytes)
+		to = (struct dp_stream_position){want->index + 1, 0};
 	stream->probe = false;
 	if (want->hole) {
-		hole_sent(stream, until, entry_bytes, now_ns);
+		stream->repaired = to;
+		stream->repaired_ns = qr_later(stream->sent_ns, 1);
 		return;
 	}
 	QR_ASSERT(want->index == stream->cursor.index && want->from == stream->cursor.bytes);
 	if (!is_outstanding(stream))
 		stream->progress_ns = now_ns;
-	if (until >= entry_bytes)
-		to = (struct dp_stream_position){want->index + 1, 0};
 	advance_cursor(stream, to);
 }
 
 qr_ns dp_stream_deadline(const struct dp_stream *stream)
 {
-	qr_ns timer;
-	qr_ns holes;
-
 	if (is_done(stream))
 		return UINT64_MAX;
-	timer = timer_at(stream);
-	if (stream->hole_count == 0 || stream->repairing)
-		return timer;
-	holes = stream->holes_sent_ns + stream->rtt_ns;
-	return holes < timer ? holes : timer;
+	if (stream->hole_count == 0 || stream->suspect_ns == 0)
+		return timer_at(stream);
+	return qr_earlier(timer_at(stream), stream->suspect_ns + stream->path->reorder_ns);
 }

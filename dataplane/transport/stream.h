@@ -4,8 +4,8 @@
  *
  * Consensus says which entries go (a range that only grows until it is reset); the stream says
  * which bytes go next: first what the follower reported missing, then what timed out, then new
- * bytes, never beyond the follower's credit and DP_STREAM_ENTRIES. That is all the flow control
- * there is. It holds no bytes: the node looks them up in the log window or, for a follower that
+ * bytes, never beyond the follower's credit and DP_STREAM_ENTRIES. The path says when they
+ * may go (path.h). The stream holds no bytes: the node looks them up in the log window or, for a follower that
  * lags, reads them from the segments.
  *
  * Received is not durable: consensus counts only what the follower's APPEND_REPLY says.
@@ -17,11 +17,11 @@
 
 #include "consensus/base/error.h"
 #include "consensus/wire/wire.h"
+#include "dataplane/transport/path.h"
 
 #define DP_STREAM_HOLES_MAX WIRE_MISSING_MAX
-#define DP_STREAM_ENTRIES 256	/* on their way at a time: a ring has as many slots at least */
-#define DP_STREAM_BURST 64	/* fragments sent again before an ACK must show that it helped */
-#define DP_STREAM_BACKOFF_MAX 6 /* the timeout doubles this often at most */
+#define DP_STREAM_ENTRIES 1024 /* on their way at a time */
+#define DP_STREAM_BURST 64     /* fragments sent again before an ACK must show that it helped */
 
 /** A byte of the stream: byte `bytes` of the entry at `index`. */
 struct dp_stream_position {
@@ -30,6 +30,7 @@ struct dp_stream_position {
 };
 
 struct dp_stream {
+	struct dp_path *path;
 	bool active;
 	uint32_t incarnation;	 /* of the follower; another one means that it forgot what it had */
 	qr_index received;	 /* every entry up to here is whole at the follower */
@@ -39,27 +40,34 @@ struct dp_stream {
 	struct dp_stream_position high;	  /* all before it was sent at least once */
 	qr_block credit;
 
-	bool repairing; /* a pass over the holes is under way */
-	uint32_t hole_first;
+	uint32_t hole_first; /* the earlier holes need no repair in this pass */
 	uint32_t hole_count;
 	struct wire_missing holes[DP_STREAM_HOLES_MAX];
-	qr_ns holes_sent_ns; /* holes are not repaired twice within a round trip */
-	uint32_t again_left; /* fragments that may be sent again before progress */
+	struct dp_stream_position lost;	    /* the holes before it are losses, */
+	struct dp_stream_position suspect;  /* and those before this one may be reordering, */
+	qr_ns suspect_ns;		    /* which was first seen then; 0: there are none */
+	struct dp_stream_position repaired; /* this pass has repaired the holes before it, */
+	qr_ns repaired_ns;		    /* and this is the stamp of its last fragment */
+	struct dp_stream_position checked;  /* `repaired` up to a round trip ago, */
+	qr_ns checked_ns;		    /* and `repaired_ns` then */
+	uint32_t again_left;		    /* fragments that may be sent again before progress */
+
+	qr_ns sent_ns;			 /* the newest stamp, */
+	qr_ns echo_ns;			 /* and the newest echo */
+	struct dp_stream_position fresh; /* the first byte that was sent */
+	qr_ns shrunk_ns;		 /* after this reduction of the path's window */
 
 	qr_ns started_ns;
 	qr_ns progress_ns; /* when the retransmission timer began; 0: it begins at the next look */
 	qr_ns rewound_ns;  /* when a timeout last took the cursor back; 0: never, or settled */
 	bool probe;	   /* the next fragment goes whatever the credit */
 	uint32_t timeouts; /* in a row: backs off */
-	qr_ns rtt_ns;	   /* smoothed (RFC 6298) */
-	qr_ns rtt_deviation_ns;
-	qr_ns timeout_min_ns;
 
 	uint64_t retransmits; /* fragments, for statistics */
 };
 
-/** Once per follower; the measured round trip outlives start and stop. */
-void dp_stream_init(struct dp_stream *stream, qr_ns timeout_min_ns);
+/** Once per follower. */
+void dp_stream_init(struct dp_stream *stream, struct dp_path *path);
 /** Start (again) after entry `received`: the follower is known to match up to it. */
 void dp_stream_start(struct dp_stream *stream, qr_index received, qr_block credit, qr_ns now_ns);
 void dp_stream_stop(struct dp_stream *stream);
@@ -67,6 +75,11 @@ void dp_stream_stop(struct dp_stream *stream);
  */
 void dp_stream_extend(struct dp_stream *stream, qr_index end);
 
+/** The stream has waited for the path, and that time is no timeout. */
+void dp_stream_resume(struct dp_stream *stream, qr_ns now_ns);
+
+/** True if the stream has nothing to send until an ACK, its timer or consensus says so. */
+bool dp_stream_has_sent_all(const struct dp_stream *stream);
 /** Nothing is wanted, or the follower has not answered for a while: it may never do. */
 bool dp_stream_is_quiet(const struct dp_stream *stream);
 
@@ -90,7 +103,7 @@ struct dp_stream_want {
 /**
  * The next bytes. Ask again after each datagram.
  *
- * The credit is checked by the caller, who knows where entries lie: unless `probe`, it stops when
+ * The caller asks the path for room. The credit is checked by the caller too, who knows where entries lie: unless `probe`, it stops when
  * an entry's last block would be at or above stream->credit.
  *
  * Errors: QR_AGAIN  nothing now.
@@ -99,7 +112,7 @@ QR_MUST_USE enum qr_error dp_stream_next(struct dp_stream *stream, qr_ns now_ns,
 					 struct dp_stream_want *ret_want);
 /**
  * One datagram with bytes [from, from + bytes) of an entry of `entry_bytes` was handed to the port,
- * with `now_ns` as its sent_ns.
+ * with dp_path_stamp as its sent_ns.
  *
  * @param bytes  0 when `from` is at or beyond the entry's end, as the ACK of a follower that lies
  * may have it: nothing is sent, the stream goes on behind it.

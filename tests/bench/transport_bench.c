@@ -147,6 +147,7 @@ int main(void)
 	struct qr_arena arena;
 	struct dp_assembly *assembly;
 	struct dp_sessions *table;
+	struct dp_path path;
 	struct dp_stream stream;
 	uint64_t times[ROUNDS];
 	size_t assembly_bytes;
@@ -159,7 +160,8 @@ int main(void)
 	arena = arena_of(measure.used_bytes);
 	assembly = dp_assembly_create(&arena);
 	table = dp_sessions_create(&arena, SESSIONS_MAX);
-	dp_stream_init(&stream, 100000);
+	dp_path_init(&path, 100000, 1000000000);
+	dp_stream_init(&stream, &path);
 
 	(void)printf("%-44s %8zu bytes\n", "assembly", assembly_bytes);
 	(void)printf("%-44s %8zu bytes\n", "producer table, a session",

@@ -16,6 +16,7 @@
 #define ENTRIES_MAX 64u /* beyond what was received, so that a turn ends soon */
 #define TURN_MAX (8u * ENTRIES_MAX + 2u * DP_STREAM_BURST + 8u * DP_STREAM_HOLES_MAX)
 
+static struct dp_path path;
 static struct dp_stream stream;
 static qr_ns now_ns;
 static qr_ns idle_until; /* what an idle loop was told; 0: there was no room for all */
@@ -41,6 +42,7 @@ static void check(void)
 	QR_ASSERT(stream.hole_count <= DP_STREAM_HOLES_MAX);
 	QR_ASSERT(stream.again_left <= DP_STREAM_BURST);
 	QR_ASSERT(dp_stream_timeout(&stream) >= TIMEOUT_MIN_NS);
+	QR_ASSERT(path.cubic.window_bytes >= path.datagram_bytes && path.echo_ns <= path.stamp_ns);
 }
 
 /** Hand one datagram to the port. @return whether it was one that was sent before. */
@@ -86,8 +88,8 @@ static void step_ack(const uint8_t *bytes)
 				      bytes[2]),
 		.received_bytes = (uint32_t)fuzz_near((uint64_t)bytes[3] * 16, bytes[4]),
 		.credit = fuzz_near(stream.credit, bytes[5]),
-		.echo_ns = bytes[6] < 200 ? now_ns - bytes[6] * (now_ns / 256)
-					  : fuzz_near(now_ns, bytes[6]),
+		.echo_ns = bytes[6] < 100 ? now_ns - bytes[6] * (now_ns / 128)
+					  : fuzz_near(stream.sent_ns, bytes[6]),
 		.missing_count = bytes[7] % (WIRE_MISSING_MAX + 1),
 	};
 
@@ -134,7 +136,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 {
 	now_ns = 1000000;
 	idle_until = 0;
-	dp_stream_init(&stream, TIMEOUT_MIN_NS);
+	dp_path_init(&path, TIMEOUT_MIN_NS, 1000000000);
+	dp_stream_init(&stream, &path);
 	dp_stream_start(&stream, 0, 0, now_ns);
 	dp_stream_extend(&stream, 4);
 	for (; size_bytes >= STEP_BYTES; data += STEP_BYTES, size_bytes -= STEP_BYTES)

@@ -86,6 +86,7 @@ sim_tests = {
   'compaction': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'gate': true},
   'reuse': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'directory': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
+  'congestion': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'gate': true},
   'contact': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'disks': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'gate': true},
   'divergence': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},

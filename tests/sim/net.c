@@ -9,6 +9,8 @@
 
 #include <string.h>
 
+#define SECOND_NS ((qr_ns)1000000000)
+
 void sim_net_init(struct sim_net *net)
 {
 	memset(net, 0, sizeof(*net));
@@ -54,6 +56,23 @@ void sim_net_packet_free(struct sim_net *net, struct sim_packet *packet)
 	net->free = packet;
 }
 
+/** Returns when the datagram arrives, or 0 if the link's queue is full. */
+static qr_ns cross_link(struct sim_world *world, const struct sim_packet *packet)
+{
+	const struct sim_plan *plan = world->plan;
+	struct sim_link *link = &world->net.links[packet->from];
+	qr_ns begins_ns = qr_later(link->free_ns, world->now_ns);
+
+	link->offered_bytes += packet->size_bytes;
+	if (begins_ns - world->now_ns >
+	    plan->link_queue_bytes * SECOND_NS / plan->link_bytes_per_second)
+		return 0;
+	link->passed_bytes += packet->size_bytes;
+	link->free_ns = begins_ns + packet->size_bytes * SECOND_NS / plan->link_bytes_per_second;
+	return link->free_ns + plan->link_delay_ns +
+	       (sim_percent(world, plan->link_late_percent) ? SECOND_NS / 1000 : 0);
+}
+
 static void post(struct sim_world *world, struct sim_packet *packet)
 {
 	const struct sim_plan *plan = world->plan;
@@ -64,6 +83,11 @@ static void post(struct sim_world *world, struct sim_packet *packet)
 	/* Now and then one takes much longer, and comes behind many later ones. */
 	if (sim_percent(world, 1))
 		due_ns += 10 * (due_ns - world->now_ns);
+	if (plan->link_bytes_per_second != 0 && packet->from <= plan->node_count &&
+	    packet->to <= plan->node_count && (due_ns = cross_link(world, packet)) == 0) {
+		sim_net_packet_free(net, packet);
+		return;
+	}
 	if (due_ns < net->clogged_until_ns[packet->from][packet->to])
 		due_ns += net->clogged_until_ns[packet->from][packet->to] - world->now_ns;
 	sim_queue_add(&world->queue, (struct sim_event){.at_ns = due_ns,

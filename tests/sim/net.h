@@ -25,7 +25,14 @@ struct sim_packet {
 	uint8_t data[SIM_DATAGRAM_MAX];
 };
 
+struct sim_link {
+	qr_ns free_ns; /* when its queue will be empty */
+	uint64_t offered_bytes;
+	uint64_t passed_bytes;
+};
+
 struct sim_net {
+	struct sim_link links[SIM_NODES_MAX + 1];	/* by the sender */
 	bool cut[SIM_HOSTS_MAX + 1][SIM_HOSTS_MAX + 1]; /* from, to; made anew by sim_net_rewire */
 	qr_ns clogged_until_ns[SIM_HOSTS_MAX + 1][SIM_HOSTS_MAX + 1];
 	uint32_t loss_percent;

@@ -151,6 +151,11 @@ struct sim_plan {
 	qr_ns turn_ns; /* between two turns of a busy loop */
 	qr_ns delay_min_ns;
 	qr_ns delay_max_ns;
+	/* If set, all that a node sends to other nodes passes one link, in order. */
+	uint64_t link_bytes_per_second;
+	uint32_t link_queue_bytes;
+	qr_ns link_delay_ns;
+	uint32_t link_late_percent; /* of datagrams take a millisecond longer */
 	qr_ns disk_min_ns;
 	qr_ns disk_max_ns;
 	uint32_t disk_late_percent; /* of operations take much longer */

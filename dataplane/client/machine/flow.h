@@ -6,8 +6,8 @@
 #define DP_CLIENT_MACHINE_FLOW_H
 
 #include "consensus/wire/receipt.h"
-#include "dataplane/client/machine/cubic.h"
 #include "dataplane/client/machine/route.h"
+#include "dataplane/transport/cubic.h"
 
 #define DP_FLOWS_MAX 256    /* producers that find none send as to a node without receipts */
 #define DP_FLIGHTS_MAX 8192 /* datagrams of all flows that wait for a receipt */

@@ -2,7 +2,7 @@
 #ifndef DP_CLIENT_MACHINE_READ_WINDOW_H
 #define DP_CLIENT_MACHINE_READ_WINDOW_H
 
-#include "dataplane/client/machine/cubic.h"
+#include "dataplane/transport/cubic.h"
 
 struct dp_read_window {
 	struct dp_cubic cubic;

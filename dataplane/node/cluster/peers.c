@@ -36,6 +36,7 @@ static void remove_peer(struct dp_core *core, uint32_t position)
 	core->clock.told &= ~qr_nodes_of(peer->config.node);
 	core->clock.owed &= ~qr_nodes_of(peer->config.node);
 	*peer = (struct dp_peer){.mail = mail};
+	dp_lanes_init(core, peer);
 }
 
 static struct dp_peer *take_position(struct dp_core *core)

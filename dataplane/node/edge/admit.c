@@ -63,6 +63,7 @@ static bool note_heard(struct dp_core *core, struct dp_peer *peer, const struct 
 	if (!peer->misses_us)
 		peer->heard_ns = core->now_ns;
 	peer->is_gone = false;
+	dp_path_hear(&peer->path);
 	return true;
 }
 

@@ -3,6 +3,8 @@
 
 void dp_ack_reset_stream(struct dp_group *group)
 {
+	if (group->follower.stream_term != group->status->term)
+		group->follower.newest_ns = group->follower.late_ns = 0;
 	group->follower.stream_term = group->status->term;
 	dp_assembly_reset(group->assembly, group->status->term, store_log_last(group->log) + 1);
 }
@@ -66,11 +68,12 @@ bool dp_ack_is_due(const struct dp_core *core, const struct dp_group *group)
 
 void dp_ack_put(struct dp_core *core, struct dp_group *group, struct qr_writer *writer)
 {
+	bool is_late = group->follower.late_ns != 0;
 	struct wire_ack ack = {
 		.term = group->status->term,
 		.received = group->status->matched,
 		.credit = credit_of(core, group),
-		.echo_ns = group->follower.echo_ns,
+		.echo_ns = is_late ? group->follower.late_ns : group->follower.echo_ns,
 	};
 
 	/* Entries beyond the match index may be another leader's, so report nothing past them. */
@@ -82,7 +85,9 @@ void dp_ack_put(struct dp_core *core, struct dp_group *group, struct qr_writer *
 	group->follower.asks = false;
 	wire_put_ack(writer, group->config.group, &ack);
 	group->follower.acked_credit = ack.credit;
-	group->follower.ack_due = false;
+	if (!is_late)
+		group->follower.echo_ns = 0;
+	group->follower.late_ns = 0;
+	group->follower.ack_due = group->follower.echo_ns != 0;
 	group->follower.ack_now = false;
-	group->follower.echo_ns = 0;
 }

@@ -252,7 +252,12 @@ void dp_follow_fragment(struct dp_core *core, struct dp_group *group, struct dp_
 		group->follower.durable_index = store_log_durable(group->log).index;
 	}
 	group->follower.ack_due = true;
-	group->follower.echo_ns = fragment->sent_ns;
+	if (fragment->sent_ns >= group->follower.newest_ns) {
+		group->follower.echo_ns = group->follower.newest_ns = fragment->sent_ns;
+	} else { /* The leader may be about to take this fragment for lost. */
+		group->follower.late_ns = fragment->sent_ns;
+		group->follower.ack_now = true;
+	}
 	if (!has_entry(core, group, fragment)) {
 		place_fragment(core, group, fragment);
 		accept_complete_entries(core, group, fragment);

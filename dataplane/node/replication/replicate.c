@@ -4,6 +4,7 @@
  * Consensus decides which entries a follower gets, and the stream decides which bytes go next. This
  * file finds those bytes in the log window, or through a cold reader for a lagging follower, and
  * copies them once into the datagram. Bytes without a buffer or credit stay pending in the stream.
+ * While the path to a peer is full, the streams to that peer take turns (lanes.c).
  *
  * Catch-up from the segments ("filling") is rate-limited ("paced"), so that it does not take the
  * disk, the links and the cores from the appends. The log's growth meanwhile is allowed on top of
@@ -16,7 +17,8 @@
 #include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
 
-#define FILL_BURST_NS 2000000 /* unused allowance accumulates for at most this long */
+#define FILL_BURST_NS 2000000  /* unused allowance accumulates for at most this long */
+#define TURN_BYTES (16u << 10) /* that a stream may send before the next one of its lane */
 
 /** A leader sends its log to its followers, and an acceptor to a candidate that adopts it. */
 static bool sends_its_log(const struct dp_group *group)
@@ -33,11 +35,35 @@ static void end_filling(struct dp_peer_link *link)
 	link->grown_bytes = 0;
 }
 
-static void stop_stream(struct dp_peer_link *link)
+static void stop_stream(struct dp_peer *peer, struct dp_peer_link *link)
 {
+	dp_lanes_leave(peer, link);
 	if (link->stream.active)
 		dp_stream_stop(&link->stream);
 	end_filling(link);
+}
+
+/**
+ * Consensus questions a follower whose match has stood still for an election timeout. On a narrow
+ * path that is normal, and a restart would cost the stream its turn and its fragments in flight.
+ */
+static bool is_only_slow(const struct dp_core *core, const struct dp_peer_link *link,
+			 const struct qr_message *probe)
+{
+	const struct dp_stream *stream = &link->stream;
+
+	return probe->kind == QR_MESSAGE_APPEND && probe->index == stream->end &&
+	       !dp_stream_is_quiet(stream) &&
+	       (link->waiter != NULL ||
+		core->now_ns - stream->progress_ns < core->config.election_timeout_ns);
+}
+
+/** A heartbeat's reply that was overtaken makes consensus repeat what the follower has matched. */
+static bool is_reminder(const struct dp_group *group, const struct dp_peer_link *link,
+			const struct qr_message *probe)
+{
+	return probe->index < link->stream.end &&
+	       qr_replica_follower(group->replica, probe->to).is_replicating;
 }
 
 void dp_replicate_message(struct dp_core *core, struct dp_group *group,
@@ -50,8 +76,11 @@ void dp_replicate_message(struct dp_core *core, struct dp_group *group,
 		return;
 	link = &group->links[dp_core_peer_position(core, peer)];
 	if (message->kind == QR_MESSAGE_SNAPSHOT || message->last == message->index) {
+		if (is_only_slow(core, link, message))
+			return;
 		/* This is a probe. The stream's start is unknown until the follower answers. */
-		stop_stream(link);
+		if (!is_reminder(group, link, message))
+			stop_stream(peer, link);
 		dp_mail_post(core, group, message);
 		return;
 	}
@@ -76,32 +105,32 @@ void dp_replicate_ack(struct dp_core *core, struct dp_group *group, struct dp_pe
 	dp_group_touch(group);
 }
 
-static void stop_link(struct dp_peer_link *link)
+static void stop_link(struct dp_core *core, struct dp_group *group, uint32_t peer)
 {
-	stop_stream(link);
-	link->credit = 0;
+	stop_stream(&core->peers[peer], &group->links[peer]);
+	group->links[peer].credit = 0;
 }
 
 void dp_replicate_stop(struct dp_core *core, struct dp_group *group)
 {
 	for (uint32_t p = 0; p < core->peer_count; p++)
-		stop_link(&group->links[p]);
+		stop_link(core, group, p);
 }
 
 void dp_replicate_forget(struct dp_core *core, struct dp_group *group, uint32_t peer)
 {
 	struct dp_peer_link *link = &group->links[peer];
 
-	stop_link(link);
+	stop_link(core, group, peer);
 	memset(link, 0, sizeof(*link));
-	dp_stream_init(&link->stream, core->config.retransmit_min_ns);
+	dp_stream_init(&link->stream, &core->peers[peer].path);
 }
 
 void dp_replicate_members(struct dp_core *core, struct dp_group *group)
 {
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		if (!qr_replica_follower(group->replica, core->peers[p].config.node).is_member)
-			stop_link(&group->links[p]);
+			stop_link(core, group, p);
 	}
 }
 
@@ -249,6 +278,7 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_group *group,
 /** The header fields of this entry's fragments. */
 static struct wire_fragment fragment_header(const struct dp_core *core,
 					    const struct dp_group *group,
+					    const struct dp_peer *peer,
 					    const struct store_location *at)
 {
 	return (struct wire_fragment){
@@ -259,7 +289,7 @@ static struct wire_fragment fragment_header(const struct dp_core *core,
 		.block = at->block,
 		.commit = group->status->commit,
 		.entry_bytes = at->bytes,
-		.sent_ns = core->now_ns,
+		.sent_ns = dp_path_stamp(&peer->path, core->now_ns),
 		.supply = group->status->supplies,
 	};
 }
@@ -283,9 +313,21 @@ static enum qr_error put_fragment(struct dp_core *core, const struct dp_group *g
 	return QR_OK;
 }
 
-/** Send the next fragment. Errors: QR_AGAIN  nothing to send now; QR_BUSY  no buffer is left. */
-static enum qr_error send_next(struct dp_core *core, struct dp_group *group,
-			       const struct dp_peer *peer, struct dp_peer_link *link)
+/** An append need not wait for a follower that catches up, or that does not answer. */
+static bool is_behind(const struct dp_core *core, const struct dp_group *group,
+		      const struct dp_peer_link *link)
+{
+	return link->stream.timeouts > 1 ||
+	       (link->is_filling && link->stream.received < group->status->commit &&
+		!is_commit_stalled(core, group));
+}
+
+/**
+ * Send the next fragment. A link that does not wait yet begins to, unless the path is free.
+ * Errors: QR_AGAIN  nothing to send now; QR_BUSY  no buffer is left.
+ */
+static enum qr_error send_next(struct dp_core *core, struct dp_group *group, struct dp_peer *peer,
+			       struct dp_peer_link *link)
 {
 	struct dp_stream_want want;
 	struct found found;
@@ -304,8 +346,14 @@ static enum qr_error send_next(struct dp_core *core, struct dp_group *group,
 		return QR_AGAIN;
 	if (!want.probe && found.at.block + found.at.blocks > link->stream.credit)
 		return QR_AGAIN; /* the next ACK brings credit */
+	if (link->waiter == NULL &&
+	    (!dp_lanes_are_empty(peer) || !dp_path_has_room(&peer->path, core->now_ns))) {
+		dp_lanes_enter(peer, group, link,
+			       is_behind(core, group, link) ? DP_LANE_BEHIND : DP_LANE_SPARSE);
+		return QR_AGAIN;
+	}
 	until = want.until == 0 || want.until > found.at.bytes ? found.at.bytes : want.until;
-	fragment = fragment_header(core, group, &found.at);
+	fragment = fragment_header(core, group, peer, &found.at);
 	if (want.from < until) {
 		fragment.offset = want.from;
 		fragment.bulk = (struct qr_span){found.bytes.data + want.from, until - want.from};
@@ -316,6 +364,7 @@ static enum qr_error send_next(struct dp_core *core, struct dp_group *group,
 	} /* else the ACK claimed more bytes than the entry has */
 	dp_stream_sent(&link->stream, &want, (uint32_t)fragment.bulk.size_bytes, found.at.bytes,
 		       core->now_ns);
+	link->turn_bytes += (uint32_t)fragment.bulk.size_bytes;
 	core->stats.retransmits += want.again;
 	return QR_OK;
 }
@@ -342,7 +391,8 @@ bool dp_replicate_pump(struct dp_core *core, struct dp_group *group)
 		struct dp_peer_link *link = &group->links[p];
 		enum qr_error error = QR_OK;
 
-		if (!link->stream.active || dp_core_link_is_down(core, peer->config.node))
+		if (!link->stream.active || link->waiter != NULL ||
+		    dp_core_link_is_down(core, peer->config.node))
 			continue;
 		if (is_paused(core, group, p)) {
 			dp_reader_release(&link->reader);
@@ -351,9 +401,49 @@ bool dp_replicate_pump(struct dp_core *core, struct dp_group *group)
 		while (error == QR_OK)
 			error = send_next(core, group, peer, link);
 		more = more || error == QR_BUSY ||
-		       (link->reader != NULL && !is_paced(core, group, link));
+		       (link->reader != NULL && link->waiter == NULL &&
+			!is_paced(core, group, link));
 	}
 	return more;
+}
+
+/** Give one datagram's room to a waiting link. Returns false if no buffer is left. */
+static bool grant(struct dp_core *core, struct dp_peer *peer)
+{
+	struct dp_peer_link *link = dp_lanes_choose(peer);
+	struct dp_group *group = link->waiter;
+	enum qr_error error = QR_AGAIN;
+
+	dp_stream_resume(&link->stream, core->now_ns);
+	if (sends_its_log(group) && !dp_core_link_is_down(core, peer->config.node) &&
+	    !is_paused(core, group, dp_core_peer_position(core, peer)))
+		error = send_next(core, group, peer, link);
+	if (error == QR_AGAIN || (error == QR_OK && dp_stream_has_sent_all(&link->stream))) {
+		dp_lanes_leave(peer, link);
+		dp_group_touch(group);
+	} else if (link->turn_bytes >= TURN_BYTES) {
+		dp_lanes_leave(peer, link);
+		dp_lanes_enter(peer, group, link,
+			       is_behind(core, group, link) ? DP_LANE_BEHIND : DP_LANE_BULK);
+	}
+	return error != QR_BUSY;
+}
+
+void dp_replicate_resume(struct dp_core *core)
+{
+	for (bool has_room = true; has_room;) {
+		has_room = false;
+		for (uint32_t p = 0; p < core->peer_count; p++) {
+			struct dp_peer *peer = &core->peers[p];
+
+			if (dp_lanes_are_empty(peer) ||
+			    !dp_path_has_room(&peer->path, core->now_ns))
+				continue;
+			if (!grant(core, peer))
+				return;
+			has_room = true;
+		}
+	}
 }
 
 qr_ns dp_replicate_deadline(const struct dp_core *core, const struct dp_group *group)
@@ -369,6 +459,9 @@ qr_ns dp_replicate_deadline(const struct dp_core *core, const struct dp_group *g
 
 		if (is_paced(core, group, link))
 			deadline = core->fill_at_ns;
+		if (link->waiter !=
+		    NULL) /* The path has the deadline, but the group is not idle. */
+			deadline = core->now_ns + DP_UPKEEP_NS;
 		if (!is_paused(core, group, p))
 			earliest = qr_earlier(earliest, deadline);
 	}

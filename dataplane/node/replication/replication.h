@@ -12,6 +12,8 @@ void dp_replicate_ack(struct dp_core *core, struct dp_group *group, struct dp_pe
 		      const struct wire_ack *ack);
 /** Send the group's pending fragments while buffers last. Returns true if more remain. */
 bool dp_replicate_pump(struct dp_core *core, struct dp_group *group);
+/** Send for the links that have waited for their paths, while those have room. */
+void dp_replicate_resume(struct dp_core *core);
 /** The leader's log grew by `bytes`: lagging followers may get that much beyond the rate limit. */
 void dp_replicate_grew(const struct dp_core *core, struct dp_group *group, uint64_t bytes);
 void dp_replicate_stop(struct dp_core *core, struct dp_group *group);
@@ -23,6 +25,21 @@ void dp_replicate_forget(struct dp_core *core, struct dp_group *group, uint32_t 
 bool dp_replicate_advances(const struct dp_core *core, struct dp_peer_link *link,
 			   const struct qr_follower *follower);
 qr_ns dp_replicate_deadline(const struct dp_core *core, const struct dp_group *group);
+
+/* ---- lanes.c ---- */
+
+/** Give the peer a new path, for which no link waits. */
+void dp_lanes_init(const struct dp_core *core, struct dp_peer *peer);
+bool dp_lanes_are_empty(const struct dp_peer *peer);
+/** The link of this group waits at the end of a lane. */
+void dp_lanes_enter(struct dp_peer *peer, struct dp_group *group, struct dp_peer_link *link,
+		    enum dp_lane lane);
+/** Accepts a link that does not wait. */
+void dp_lanes_leave(struct dp_peer *peer, struct dp_peer_link *link);
+/** The link that may send the path's next datagram. A link must wait. */
+struct dp_peer_link *dp_lanes_choose(struct dp_peer *peer);
+/** When a path for which links wait has room by time alone. */
+qr_ns dp_lanes_deadline(const struct dp_core *core);
 
 /* ---- follow.c ---- */
 

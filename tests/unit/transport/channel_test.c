@@ -66,6 +66,7 @@ struct entry {
 };
 
 struct sender {
+	struct dp_path path;
 	struct dp_stream stream;
 	qr_index last;
 	struct entry entries[ENTRIES_MAX + 1];
@@ -183,7 +184,7 @@ static void send_fragment(const struct dp_stream_want *want, const struct entry 
 		.block = entry->block,
 		.entry_bytes = entry->bytes,
 		.offset = want->from,
-		.sent_ns = channel.now_ns,
+		.sent_ns = dp_path_stamp(&sender.path, channel.now_ns),
 		.bulk = {pool + entry->pool_offset + want->from, bytes},
 	};
 	transmit(&packet);
@@ -198,7 +199,8 @@ static void send_turn(void)
 	for (unsigned i = 0; i < 64; i++) {
 		const struct entry *entry;
 
-		if (dp_stream_next(&sender.stream, channel.now_ns, &want) != QR_OK)
+		if (!dp_path_has_room(&sender.path, channel.now_ns) ||
+		    dp_stream_next(&sender.stream, channel.now_ns, &want) != QR_OK)
 			return;
 		assert_in_range(want.index, 1, sender.last);
 		entry = &sender.entries[want.index];
@@ -343,14 +345,16 @@ static void draw(uint64_t seed)
 	receiver.window_blocks = CREDIT_BLOCKS_MIN + qr_prng_below(&channel.prng, 1000);
 	memset(receiver.damaged, 0, sizeof(receiver.damaged));
 	dp_assembly_reset(receiver.assembly, TERM, 1);
-	dp_stream_init(&sender.stream, 50000);
+	dp_path_init(&sender.path, 50000, 1000000000);
+	dp_stream_init(&sender.stream, &sender.path);
 	dp_stream_start(&sender.stream, 0, chance(1, 2) ? limit() : 0, channel.now_ns);
 }
 
 /** One step of time: what arrives next, or a deadline, or new entries. @return false: silence. */
 static bool advance(void)
 {
-	qr_ns deadline = dp_stream_deadline(&sender.stream);
+	qr_ns deadline =
+		qr_later(dp_stream_deadline(&sender.stream), dp_path_deadline(&sender.path));
 	qr_ns arrival =
 		channel.packet_count == 0 ? UINT64_MAX : channel.packets[channel.heap[0]].at_ns;
 	qr_ns next = deadline < arrival ? deadline : arrival;

@@ -3,6 +3,7 @@
 unit_tests += {
   'transport/assembly': {'deps': [qr_transport_dep]},
   'transport/channel': {'deps': [qr_transport_dep], 'gate': true},
+  'transport/path': {'deps': [qr_transport_dep]},
   'transport/replay': {'deps': [qr_transport_dep]},
   'transport/stream': {'deps': [qr_transport_dep]},
 }

@@ -8,11 +8,14 @@
 #define TIMEOUT_NS ((qr_ns)200000)
 #define INCARNATION 77u
 
+static struct dp_path path;
+
 static struct dp_stream started(qr_index received, qr_index end)
 {
 	struct dp_stream stream;
 
-	dp_stream_init(&stream, TIMEOUT_NS);
+	dp_path_init(&path, TIMEOUT_NS, 1000 * TIMEOUT_NS);
+	dp_stream_init(&stream, &path);
 	dp_stream_start(&stream, received, 1000, 1);
 	dp_stream_extend(&stream, end);
 	return stream;
@@ -129,7 +132,7 @@ static void timeouts_back_off_up_to_a_bound_and_recover_with_progress(void **sta
 	(void)state;
 	(void)send_all(&stream, now);
 	for (unsigned i = 0; i < 10; i++) {
-		unsigned doublings = i < DP_STREAM_BACKOFF_MAX ? i : DP_STREAM_BACKOFF_MAX;
+		unsigned doublings = i < DP_PATH_BACKOFF_MAX ? i : DP_PATH_BACKOFF_MAX;
 		qr_ns deadline = dp_stream_deadline(&stream);
 
 		assert_true(deadline == now + (TIMEOUT_NS << doublings));
@@ -272,12 +275,46 @@ static void holes_go_first_and_once_in_a_round_trip(void **state)
 	assert_want(send_one(&stream, 51000), 3, 2000, true);
 	assert_want(send_one(&stream, 51000), 6, 0, false);
 
-	ack.echo_ns = 0;
+	ack.echo_ns = 1014; /* of a fragment that left before the repairs */
 	dp_stream_ack(&stream, &ack, INCARNATION, 60000);
 	assert_want(send_one(&stream, 60000), 6, 1000, false);
-	assert_true(dp_stream_deadline(&stream) == 101000);
+	ack.echo_ns = 51003;
+	dp_stream_ack(&stream, &ack, INCARNATION, 101000);
 	assert_want(send_one(&stream, 101000), 1, 0, true);
 	assert_int_equal(stream.retransmits, 4);
+}
+
+static void a_hole_waits_for_as_long_as_the_path_has_reordered(void **state)
+{
+	struct dp_stream stream = started(0, 1);
+	struct wire_ack ack = {
+		.credit = 1000, .echo_ns = 1002, .missing_count = 1, .missing = {{1, 0, 1000}}};
+
+	(void)state;
+	path.reorder_ns = 30000;
+	(void)send_all(&stream, 1000);
+	dp_stream_ack(&stream, &ack, INCARNATION, 51000);
+	assert_true(dp_stream_deadline(&stream) == 81000);
+	assert_int_equal(send_all(&stream, 80999), 0);
+	assert_int_equal(path.shrunk_ns, 0);
+	assert_want(send_one(&stream, 81000), 1, 0, true);
+	assert_int_equal(path.shrunk_ns, 1002);
+}
+
+static void the_losses_of_one_round_trip_shrink_the_window_once(void **state)
+{
+	struct dp_stream streams[] = {started(0, 2), started(0, 2)};
+	struct wire_ack ack = {.credit = 1000, .missing_count = 1, .missing = {{1, 0, 1000}}};
+
+	(void)state;
+	for (unsigned i = 0; i < 2; i++)
+		(void)send_all(&streams[i], 1000);
+	for (unsigned i = 0; i < 2; i++) {
+		ack.echo_ns = streams[i].sent_ns;
+		dp_stream_ack(&streams[i], &ack, INCARNATION, 51000);
+		assert_int_equal(send_all(&streams[i], 51000), 1);
+	}
+	assert_int_equal(path.cubic.peak_bytes, DP_CUBIC_INITIAL_BYTES);
 }
 
 static void a_newer_report_without_holes_calls_the_repair_off(void **state)
@@ -492,7 +529,7 @@ static void a_start_begins_anew_but_remembers_the_follower(void **state)
 	dp_stream_ack(&stream, &ack, INCARNATION, 51000);
 	dp_stream_start(&stream, 2, 70, 60000);
 	assert_int_equal(stream.end, 2);
-	assert_int_equal(stream.rtt_ns, 50000);
+	assert_int_equal(path.rtt_ns, 50000);
 	assert_int_equal(send_all(&stream, 60000), 0);
 	dp_stream_extend(&stream, 3);
 	assert_want(send_one(&stream, 60000), 3, 0, false);
@@ -501,24 +538,6 @@ static void a_start_begins_anew_but_remembers_the_follower(void **state)
 	ack.received = 1;
 	dp_stream_ack(&stream, &ack, INCARNATION + 1, 61000);
 	assert_want(send_one(&stream, 61000), 2, 0, true);
-}
-
-static void the_round_trip_is_smoothed_as_in_rfc_6298(void **state)
-{
-	struct dp_stream stream = started(0, 10);
-	struct wire_ack ack = {.credit = 1000};
-
-	(void)state;
-	(void)send_all(&stream, 1000);
-	ack.echo_ns = 1000000;
-	dp_stream_ack(&stream, &ack, INCARNATION, 1800000);
-	assert_int_equal(stream.rtt_ns, 800000);
-	assert_int_equal(stream.rtt_deviation_ns, 400000);
-	assert_true(dp_stream_timeout(&stream) == 2400000);
-	ack.echo_ns = 2000000;
-	dp_stream_ack(&stream, &ack, INCARNATION, 3600000);
-	assert_int_equal(stream.rtt_deviation_ns, (3 * 400000 + 800000) / 4);
-	assert_int_equal(stream.rtt_ns, (7 * 800000 + 1600000) / 8);
 }
 
 static void echoes_that_cannot_be_are_no_samples(void **state)
@@ -532,9 +551,10 @@ static void echoes_that_cannot_be_are_no_samples(void **state)
 
 		dp_stream_ack(&stream, &ack, INCARNATION, 4000000);
 	}
-	assert_int_equal(stream.rtt_ns, 0);
-	dp_stream_ack(&stream, &(struct wire_ack){.echo_ns = 1}, INCARNATION, UINT64_MAX / 2);
-	assert_int_equal(stream.rtt_ns, 0);
+	assert_int_equal(path.rtt_ns, 0);
+	(void)send_all(&stream, 4000000);
+	dp_stream_ack(&stream, &(struct wire_ack){.echo_ns = 4000000}, INCARNATION, UINT64_MAX / 2);
+	assert_int_equal(path.rtt_ns, path.timeout_max_ns);
 }
 
 /* The follower still owed an ACK to an earlier leader, whose clock is 54 seconds behind. */
@@ -542,10 +562,9 @@ static void an_echo_from_before_the_start_is_no_sample(void **state)
 {
 	const qr_ns start_ns = 77000000000;
 	struct wire_ack ack = {.credit = 1000, .echo_ns = 23000000000};
-	struct dp_stream stream;
+	struct dp_stream stream = started(0, 0);
 
 	(void)state;
-	dp_stream_init(&stream, TIMEOUT_NS);
 	dp_stream_start(&stream, 0, 1000, start_ns);
 	dp_stream_extend(&stream, 1);
 	dp_stream_ack(&stream, &ack, INCARNATION, start_ns);
@@ -553,7 +572,7 @@ static void an_echo_from_before_the_start_is_no_sample(void **state)
 	assert_want(send_one(&stream, start_ns + TIMEOUT_NS), 1, 0, true);
 	ack.echo_ns = start_ns;
 	dp_stream_ack(&stream, &ack, INCARNATION, start_ns + 2 * TIMEOUT_NS);
-	assert_int_equal(stream.rtt_ns, 2 * TIMEOUT_NS);
+	assert_int_equal(path.rtt_ns, 2 * TIMEOUT_NS);
 }
 
 int main(void)
@@ -573,6 +592,8 @@ int main(void)
 		cmocka_unit_test(a_stream_that_starts_again_unfinished_asks_for_credit),
 		cmocka_unit_test(credit_only_grows_within_a_life_of_the_follower),
 		cmocka_unit_test(holes_go_first_and_once_in_a_round_trip),
+		cmocka_unit_test(a_hole_waits_for_as_long_as_the_path_has_reordered),
+		cmocka_unit_test(the_losses_of_one_round_trip_shrink_the_window_once),
 		cmocka_unit_test(a_newer_report_without_holes_calls_the_repair_off),
 		cmocka_unit_test(a_large_hole_is_repaired_by_bursts),
 		cmocka_unit_test(impossible_holes_are_left_alone),
@@ -587,7 +608,6 @@ int main(void)
 			what_a_restarted_follower_claims_beyond_the_end_is_skipped_in_order),
 		cmocka_unit_test(the_first_incarnation_heard_may_already_be_another),
 		cmocka_unit_test(a_start_begins_anew_but_remembers_the_follower),
-		cmocka_unit_test(the_round_trip_is_smoothed_as_in_rfc_6298),
 		cmocka_unit_test(echoes_that_cannot_be_are_no_samples),
 		cmocka_unit_test(an_echo_from_before_the_start_is_no_sample),
 	};

@@ -1,8 +1,8 @@
 /*
- * CUBIC in integers, with the constants of RFC 9438: C = 0.4 and beta = 0.7. A client therefore
- * shares a link with TCP on about equal terms.
+ * CUBIC in integers, with the constants of RFC 9438: C = 0.4 and beta = 0.7. Clients and nodes
+ * therefore share a link with TCP on about equal terms.
  */
-#include "dataplane/client/machine/cubic.h"
+#include "dataplane/transport/cubic.h"
 
 #define FLOOR_DATAGRAMS 4
 #define WINDOW_MAX_BYTES ((uint64_t)1 << 28)
@@ -41,6 +41,13 @@ void dp_cubic_grow(struct dp_cubic *cubic, uint64_t arrived_bytes, qr_ns elapsed
 			     datagram_bytes / (17 * window);
 	if (cubic->window_bytes < cubic->reno_bytes)
 		cubic->window_bytes = cubic->reno_bytes;
+}
+
+void dp_cubic_level(struct dp_cubic *cubic)
+{
+	uint64_t window = cubic->window_bytes;
+
+	*cubic = (struct dp_cubic){window, .peak_bytes = window, .reno_bytes = window};
 }
 
 void dp_cubic_shrink(struct dp_cubic *cubic, uint32_t datagram_bytes)

@@ -1,6 +1,6 @@
-/* A congestion window that follows CUBIC (RFC 9438), in bytes. Pure. Not for users. */
-#ifndef DP_CLIENT_MACHINE_CUBIC_H
-#define DP_CLIENT_MACHINE_CUBIC_H
+/* A congestion window that follows CUBIC (RFC 9438), in bytes. Pure. */
+#ifndef DP_TRANSPORT_CUBIC_H
+#define DP_TRANSPORT_CUBIC_H
 
 #include "consensus/base/types.h"
 
@@ -25,6 +25,8 @@ static inline struct dp_cubic dp_cubic_initial(void)
  */
 void dp_cubic_grow(struct dp_cubic *cubic, uint64_t arrived_bytes, qr_ns elapsed_ns,
 		   uint32_t datagram_bytes);
+/** End slow start without a loss. */
+void dp_cubic_level(struct dp_cubic *cubic);
 /** The first loss of a round trip. */
 void dp_cubic_shrink(struct dp_cubic *cubic, uint32_t datagram_bytes);
 

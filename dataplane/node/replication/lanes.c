@@ -1,0 +1,69 @@
+/*
+ * Decides which stream gets the room on a full path. A stream with little to send goes first, so a
+ * lone append overtakes other logs' backlogs. Then come busy streams, and last the followers that
+ * catch up or do not answer. Each lower lane gets a small share in any case.
+ *
+ * Consensus messages and ACKs are small, and never wait here.
+ */
+#include "dataplane/node/replication/replication.h"
+
+#define SHARE 8u /* a lower lane gets one of so many datagrams */
+
+void dp_lanes_init(const struct dp_core *core, struct dp_peer *peer)
+{
+	dp_path_init(&peer->path, core->config.retransmit_min_ns,
+		     2 * core->config.election_timeout_ns);
+	for (unsigned lane = 0; lane < DP_LANES; lane++)
+		TAILQ_INIT(&peer->lanes[lane]);
+}
+
+bool dp_lanes_are_empty(const struct dp_peer *peer)
+{
+	for (unsigned lane = 0; lane < DP_LANES; lane++) {
+		if (!TAILQ_EMPTY(&peer->lanes[lane]))
+			return false;
+	}
+	return true;
+}
+
+void dp_lanes_enter(struct dp_peer *peer, struct dp_group *group, struct dp_peer_link *link,
+		    enum dp_lane lane)
+{
+	QR_ASSERT(link->waiter == NULL && link->stream.path == &peer->path);
+	link->waiter = group;
+	link->lane = lane;
+	link->turn_bytes = 0;
+	TAILQ_INSERT_TAIL(&peer->lanes[lane], link, in_lane);
+}
+
+void dp_lanes_leave(struct dp_peer *peer, struct dp_peer_link *link)
+{
+	if (link->waiter != NULL)
+		TAILQ_REMOVE(&peer->lanes[link->lane], link, in_lane);
+	link->waiter = NULL;
+}
+
+struct dp_peer_link *dp_lanes_choose(struct dp_peer *peer)
+{
+	unsigned favoured = ++peer->grants % SHARE;
+	unsigned lane = 0;
+
+	if (favoured < DP_LANES && !TAILQ_EMPTY(&peer->lanes[favoured]))
+		return TAILQ_FIRST(&peer->lanes[favoured]);
+	while (lane + 1 < DP_LANES && TAILQ_EMPTY(&peer->lanes[lane]))
+		lane++;
+	QR_ASSERT(!TAILQ_EMPTY(&peer->lanes[lane]));
+	return TAILQ_FIRST(&peer->lanes[lane]);
+}
+
+qr_ns dp_lanes_deadline(const struct dp_core *core)
+{
+	qr_ns deadline_ns = UINT64_MAX;
+
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		if (!dp_lanes_are_empty(&core->peers[p]))
+			deadline_ns =
+				qr_earlier(deadline_ns, dp_path_deadline(&core->peers[p].path));
+	}
+	return deadline_ns;
+}

@@ -1,0 +1,219 @@
+/*
+ * One window and one pace for a path; see path.h.
+ *
+ * A timeout is no sign of congestion, because a peer's process may just have paused. It only lets a
+ * few probes exceed the window, whose echo then covers all that was lost. After several timeouts in
+ * a row the path is unknown, and slow start begins again.
+ *
+ * Reordering first looks like a loss. The late fragment's echo undoes the reduction, and makes the
+ * streams wait longer before they take a hole for a loss (RFC 8985, section 6.2).
+ *
+ * A crash loses nothing that matters.
+ */
+#include "dataplane/transport/path.h"
+
+#include "consensus/base/assert.h"
+
+#define MS ((qr_ns)1000000)
+#define INITIAL_DATAGRAMS 10u
+#define PROBE_DATAGRAMS 4u
+#define OUTAGE_TIMEOUTS 4u
+#define BURST_NS MS	       /* of the pace may be used at once, since timers are no finer */
+#define QUEUE_MIN_NS (4 * MS)  /* RFC 9406: slow start ends once a queue delays by this much, */
+#define QUEUE_MAX_NS (16 * MS) /* or by an eighth of the round trip, up to this much */
+
+void dp_path_init(struct dp_path *path, qr_ns timeout_min_ns, qr_ns timeout_max_ns)
+{
+	QR_ASSERT(timeout_min_ns > 0);
+	*path = (struct dp_path){.timeout_min_ns = timeout_min_ns,
+				 .timeout_max_ns = qr_later(timeout_min_ns, timeout_max_ns),
+				 .cubic = dp_cubic_initial()};
+}
+
+static bool is_starting(const struct dp_path *path)
+{
+	return path->cubic.peak_bytes == 0;
+}
+
+/* ---- time ---- */
+
+qr_ns dp_path_timeout(const struct dp_path *path)
+{
+	return qr_earlier(path->rtt_ns + qr_later(4 * path->rtt_deviation_ns, path->timeout_min_ns),
+			  path->timeout_max_ns);
+}
+
+static qr_ns probe_at(const struct dp_path *path)
+{
+	qr_ns timeout_ns = dp_path_timeout(path) << qr_earlier(path->timeouts, DP_PATH_BACKOFF_MAX);
+
+	return path->timer_ns + qr_earlier(timeout_ns, path->timeout_max_ns);
+}
+
+static void measure(struct dp_path *path, qr_ns sample_ns)
+{
+	qr_ns error_ns = qr_later(sample_ns, path->rtt_ns) - qr_earlier(sample_ns, path->rtt_ns);
+
+	if (path->rtt_ns == 0) {
+		path->rtt_ns = path->rtt_min_ns = sample_ns;
+		path->rtt_deviation_ns = sample_ns / 2;
+		return;
+	}
+	path->rtt_deviation_ns = (3 * path->rtt_deviation_ns + error_ns) / 4;
+	path->rtt_ns = (7 * path->rtt_ns + sample_ns) / 8;
+	path->rtt_min_ns = qr_earlier(path->rtt_min_ns, sample_ns);
+}
+
+/* ---- sending ---- */
+
+static bool is_full(const struct dp_path *path)
+{
+	return path->flight_bytes >= path->cubic.window_bytes && path->probe_bytes == 0;
+}
+
+bool dp_path_has_room(struct dp_path *path, qr_ns now_ns)
+{
+	if (is_full(path) && now_ns >= probe_at(path)) {
+		path->timer_ns = now_ns;
+		path->timeouts += path->timeouts < UINT32_MAX;
+		path->probe_bytes = PROBE_DATAGRAMS * path->datagram_bytes;
+	}
+	return !is_full(path) && now_ns >= path->pace_ns;
+}
+
+qr_ns dp_path_deadline(const struct dp_path *path)
+{
+	return is_full(path) ? probe_at(path) : path->pace_ns;
+}
+
+static void add_to_flight(struct dp_path *path, uint32_t size_bytes)
+{
+	struct dp_path_span *last =
+		&path->spans[(path->span_first + path->span_count - 1) % DP_PATH_SPANS];
+
+	if (path->span_count == 0 ||
+	    (path->span_count < DP_PATH_SPANS &&
+	     last->size_bytes >= path->cubic.window_bytes / (DP_PATH_SPANS / 2))) {
+		last = &path->spans[(path->span_first + path->span_count++) % DP_PATH_SPANS];
+		last->size_bytes = 0;
+	}
+	last->stamp_ns = path->stamp_ns;
+	last->size_bytes += size_bytes;
+	path->flight_bytes += size_bytes;
+}
+
+/** A window takes four fifths of the shortest round trip, and in slow start half of it. */
+static void pace(struct dp_path *path, uint32_t size_bytes, qr_ns now_ns)
+{
+	qr_ns window_ns = is_starting(path) ? path->rtt_min_ns / 2 : path->rtt_min_ns / 5 * 4;
+
+	if (path->pace_ns + BURST_NS < now_ns)
+		path->pace_ns = now_ns - BURST_NS;
+	path->pace_ns += window_ns * size_bytes / path->cubic.window_bytes;
+}
+
+void dp_path_sent(struct dp_path *path, uint32_t datagram_bytes, qr_ns now_ns)
+{
+	if (datagram_bytes > path->datagram_bytes) {
+		path->datagram_bytes = datagram_bytes;
+		if (path->shrunk_ns == 0) {
+			path->cubic.window_bytes =
+				qr_later(path->cubic.window_bytes,
+					 (uint64_t)INITIAL_DATAGRAMS * datagram_bytes);
+		}
+	}
+	if (path->flight_bytes == 0)
+		path->timer_ns = now_ns;
+	path->stamp_ns = dp_path_stamp(path, now_ns);
+	path->probe_bytes -= (uint32_t)qr_earlier(path->probe_bytes, datagram_bytes);
+	add_to_flight(path, datagram_bytes);
+	if (2 * path->flight_bytes >= path->cubic.window_bytes)
+		path->limited_ns = path->stamp_ns;
+	pace(path, datagram_bytes, now_ns);
+}
+
+/* ---- echoes and losses ---- */
+
+/** Returns the bytes that have left the network. */
+static uint64_t take_from_flight(struct dp_path *path, qr_ns echo_ns)
+{
+	uint64_t size_bytes = 0;
+
+	while (path->span_count != 0 && path->spans[path->span_first].stamp_ns <= echo_ns) {
+		size_bytes += path->spans[path->span_first].size_bytes;
+		path->span_first = (path->span_first + 1) % DP_PATH_SPANS;
+		path->span_count--;
+	}
+	QR_ASSERT(size_bytes <= path->flight_bytes);
+	path->flight_bytes -= size_bytes;
+	return size_bytes;
+}
+
+static void grow(struct dp_path *path, uint64_t arrived_bytes, qr_ns now_ns)
+{
+	qr_ns queue_ns = qr_earlier(qr_later(path->rtt_min_ns / 8, QUEUE_MIN_NS), QUEUE_MAX_NS);
+
+	if (is_starting(path) && path->rtt_ns > path->rtt_min_ns + queue_ns)
+		dp_cubic_level(&path->cubic);
+	dp_cubic_grow(&path->cubic, qr_earlier(arrived_bytes, path->cubic.window_bytes),
+		      qr_earlier(now_ns - path->progress_ns, path->rtt_ns), path->datagram_bytes);
+}
+
+static void start_again(struct dp_path *path)
+{
+	uint64_t initial_bytes = qr_later(DP_CUBIC_INITIAL_BYTES,
+					  (uint64_t)INITIAL_DATAGRAMS * path->datagram_bytes);
+
+	path->cubic = (struct dp_cubic){
+		.window_bytes = qr_earlier(path->cubic.window_bytes, initial_bytes)};
+	path->unshrunk = (struct dp_cubic){0};
+	path->shrunk_ns = path->stamp_ns;
+}
+
+void dp_path_echo(struct dp_path *path, qr_ns echo_ns, qr_ns now_ns)
+{
+	uint64_t arrived_bytes;
+
+	QR_ASSERT(echo_ns <= path->stamp_ns);
+	if (echo_ns < now_ns)
+		measure(path, qr_earlier(now_ns - echo_ns, path->timeout_max_ns));
+	if (echo_ns <= path->echo_ns)
+		return;
+	arrived_bytes = take_from_flight(path, echo_ns);
+	if (path->timeouts >= OUTAGE_TIMEOUTS && echo_ns >= path->timer_ns)
+		start_again(path);
+	if (path->echo_ns < path->limited_ns && echo_ns > path->shrunk_ns)
+		grow(path, arrived_bytes, now_ns);
+	path->echo_ns = echo_ns;
+	path->progress_ns = path->timer_ns = now_ns;
+	path->timeouts = 0;
+	path->probe_bytes = 0;
+}
+
+void dp_path_late_echo(struct dp_path *path, qr_ns echo_ns, qr_ns now_ns)
+{
+	qr_ns most_ns = dp_path_timeout(path) / 2;
+	qr_ns late_ns = now_ns - path->progress_ns + path->echo_ns - echo_ns;
+
+	QR_ASSERT(echo_ns < path->echo_ns);
+	if (late_ns > path->reorder_ns && path->reorder_ns < most_ns &&
+	    echo_ns <= path->shrunk_ns && path->unshrunk.window_bytes != 0) {
+		path->cubic = path->unshrunk;
+		path->unshrunk = (struct dp_cubic){0};
+	}
+	path->reorder_ns = qr_later(path->reorder_ns, qr_earlier(2 * late_ns, most_ns));
+}
+
+void dp_path_lost(struct dp_path *path)
+{
+	QR_ASSERT(path->datagram_bytes != 0);
+	path->unshrunk = path->cubic;
+	dp_cubic_shrink(&path->cubic, path->datagram_bytes);
+	path->shrunk_ns = path->stamp_ns;
+	path->reorder_ns -= path->reorder_ns / 16;
+}
+
+void dp_path_hear(struct dp_path *path)
+{
+	path->timeouts = (uint32_t)qr_earlier(path->timeouts, 1);
+}

@@ -1,0 +1,128 @@
+/* The window, the pace and the timer of one path. */
+#include "dataplane/transport/path.h"
+
+#include "tests/unit/unit.h"
+
+#define MS ((qr_ns)1000000)
+#define DATAGRAM_BYTES 1024u
+#define WINDOW (DP_CUBIC_INITIAL_BYTES / DATAGRAM_BYTES)
+
+static struct dp_path path;
+
+static int set_up(void **state)
+{
+	(void)state;
+	dp_path_init(&path, MS, 1000 * MS);
+	return 0;
+}
+
+static unsigned send_all(qr_ns now_ns)
+{
+	unsigned count = 0;
+
+	for (; dp_path_has_room(&path, now_ns); count++)
+		dp_path_sent(&path, DATAGRAM_BYTES, now_ns);
+	return count;
+}
+
+static void the_round_trip_is_smoothed_as_in_rfc_6298(void **state)
+{
+	(void)state;
+	dp_path_sent(&path, DATAGRAM_BYTES, MS);
+	dp_path_echo(&path, MS, 9 * MS);
+	assert_int_equal(dp_path_timeout(&path), 8 * MS + 4 * (4 * MS));
+	dp_path_sent(&path, DATAGRAM_BYTES, 10 * MS);
+	dp_path_echo(&path, 10 * MS, 26 * MS);
+	assert_int_equal(dp_path_timeout(&path), 9 * MS + 4 * (5 * MS));
+}
+
+static void an_echo_takes_all_earlier_fragments_out_of_flight(void **state)
+{
+	(void)state;
+	assert_int_equal(send_all(MS), WINDOW);
+	dp_path_echo(&path, MS + 9, 2 * MS);
+	assert_int_equal(path.flight_bytes, (WINDOW - 10) * DATAGRAM_BYTES);
+	assert_int_equal(send_all(2 * MS), 20); /* in slow start */
+}
+
+static void a_window_that_is_not_used_does_not_grow(void **state)
+{
+	(void)state;
+	for (qr_ns now_ns = MS; now_ns < 1000 * MS; now_ns += 2 * MS) {
+		dp_path_sent(&path, DATAGRAM_BYTES, now_ns);
+		dp_path_echo(&path, now_ns, now_ns + MS);
+	}
+	assert_int_equal(path.cubic.window_bytes, DP_CUBIC_INITIAL_BYTES);
+}
+
+static void a_window_is_spread_over_a_long_round_trip(void **state)
+{
+	unsigned count = 0;
+
+	(void)state;
+	(void)send_all(MS);
+	dp_path_echo(&path, path.stamp_ns, 81 * MS);
+	for (qr_ns now_ns = 81 * MS; now_ns < 161 * MS; now_ns += MS) {
+		unsigned burst = send_all(now_ns);
+
+		assert_in_range(burst, 0, 4);
+		count += burst;
+	}
+	assert_int_equal(count, 2 * WINDOW);
+}
+
+static void a_pause_of_the_peer_costs_only_probes(void **state)
+{
+	qr_ns last_ns;
+
+	(void)state;
+	(void)send_all(MS);
+	last_ns = path.stamp_ns;
+	for (unsigned timeout = 0; timeout < 6; timeout++) {
+		assert_int_equal(dp_path_deadline(&path), (2 * MS) << timeout);
+		assert_int_equal(send_all(dp_path_deadline(&path) - 1), 0);
+		assert_int_equal(send_all(dp_path_deadline(&path)), 4);
+	}
+	dp_path_echo(&path, last_ns, 100 * MS);
+	assert_int_equal(path.shrunk_ns, 0);
+}
+
+static void slow_start_begins_again_after_an_outage(void **state)
+{
+	(void)state;
+	(void)send_all(MS);
+	dp_path_echo(&path, path.stamp_ns, 2 * MS);
+	assert_int_equal(path.cubic.window_bytes, 2 * DP_CUBIC_INITIAL_BYTES);
+	for (unsigned timeout = 0; timeout < 8; timeout++)
+		(void)send_all(dp_path_deadline(&path) + 2 * MS);
+	dp_path_echo(&path, path.stamp_ns, path.stamp_ns + MS);
+	assert_int_equal(path.cubic.window_bytes, DP_CUBIC_INITIAL_BYTES);
+	assert_int_equal(path.flight_bytes, 0);
+}
+
+static void a_late_fragment_undoes_a_reduction(void **state)
+{
+	(void)state;
+	(void)send_all(MS);
+	dp_path_echo(&path, MS + 1, 11 * MS);
+	dp_path_lost(&path);
+	assert_true(path.cubic.window_bytes < DP_CUBIC_INITIAL_BYTES);
+	dp_path_late_echo(&path, MS, 12 * MS);
+	assert_true(path.cubic.window_bytes >= DP_CUBIC_INITIAL_BYTES);
+	assert_in_range(path.reorder_ns, 2 * MS, 3 * MS);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(the_round_trip_is_smoothed_as_in_rfc_6298, set_up),
+		cmocka_unit_test_setup(an_echo_takes_all_earlier_fragments_out_of_flight, set_up),
+		cmocka_unit_test_setup(a_window_that_is_not_used_does_not_grow, set_up),
+		cmocka_unit_test_setup(a_window_is_spread_over_a_long_round_trip, set_up),
+		cmocka_unit_test_setup(a_pause_of_the_peer_costs_only_probes, set_up),
+		cmocka_unit_test_setup(slow_start_begins_again_after_an_outage, set_up),
+		cmocka_unit_test_setup(a_late_fragment_undoes_a_reduction, set_up),
+	};
+
+	return cmocka_run_group_tests_name("transport/path", tests, NULL, NULL);
+}
