@@ -291,7 +291,7 @@ static void take_holes(struct dp_stream *stream, const struct wire_ack *ack, qr_
 	check_repairs(stream);
 	if (stream->hole_count == 0)
 		return;
-	/* The network has not caused holes that no fragment prompted, or that precede the stream. */
+	/* Holes that no fragment prompted, or that an earlier stream left, are no congestion. */
 	last = hole_start(&stream->holes[stream->hole_count - 1]);
 	if (ack->echo_ns == 0 || !is_before(last, stream->high))
 		stream->fresh = is_before(last, stream->high) ? stream->high : last;

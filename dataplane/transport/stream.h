@@ -4,9 +4,9 @@
  *
  * Consensus says which entries go (a range that only grows until it is reset); the stream says
  * which bytes go next: first what the follower reported missing, then what timed out, then new
- * bytes, never beyond the follower's credit and DP_STREAM_ENTRIES. The path says when they
- * may go (path.h). The stream holds no bytes: the node looks them up in the log window or, for a follower that
- * lags, reads them from the segments.
+ * bytes, never beyond the follower's credit and DP_STREAM_ENTRIES. The path says when they may go
+ * (path.h). The stream holds no bytes: the node looks them up in the log window or, for a follower
+ * that lags, reads them from the segments.
  *
  * Received is not durable: consensus counts only what the follower's APPEND_REPLY says.
  *
@@ -103,8 +103,8 @@ struct dp_stream_want {
 /**
  * The next bytes. Ask again after each datagram.
  *
- * The caller asks the path for room. The credit is checked by the caller too, who knows where entries lie: unless `probe`, it stops when
- * an entry's last block would be at or above stream->credit.
+ * The caller asks the path for room, and checks the credit, because it knows where entries lie.
+ * Unless `probe` is set, it stops when an entry's last block would be at or above stream->credit.
  *
  * Errors: QR_AGAIN  nothing now.
  */
