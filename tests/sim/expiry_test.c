@@ -278,11 +278,10 @@ static void full_disks_recover_when_the_records_expire(void **state)
 }
 
 /* The log has no snapshot yet, and elections use up its own ready blocks. */
-static void a_quiet_log_on_full_disks_expires_from_the_reserve(void **state)
+static void expire_on_full_disks(uint64_t seed)
 {
-	struct story *story = create(8);
+	struct story *story = create(seed);
 
-	(void)state;
 	story->plan.reserve_blocks = 64;
 	story->plan.retention_ns = 2 * KEPT_NS;
 	story_start(story);
@@ -294,10 +293,19 @@ static void a_quiet_log_on_full_disks_expires_from_the_reserve(void **state)
 		restart(story, story_leader(story));
 		story_run(story, 3 * STORY_SECOND);
 	}
-	STORY_AWAIT_IN(story, 100 * STORY_MS, 10 * KEPT_NS,
-		       store_log_origin(story_group(story, 1)->log).offset >= 40);
+	for (qr_node node = 1; node <= 3; node++) {
+		STORY_AWAIT_IN(story, 100 * STORY_MS, 10 * KEPT_NS,
+			       store_log_origin(story_group(story, node)->log).offset >= 40);
+	}
 	story_fill_disks(story, 0);
 	story_end(story);
+}
+
+static void a_quiet_log_on_full_disks_expires_from_the_reserve(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 1; seed <= 8; seed += SEED_STEP)
+		expire_on_full_disks(seed);
 }
 
 static void a_long_retention_is_punctual_after_a_rolling_restart(void **state)

@@ -179,13 +179,14 @@ static qr_offset find_inner_limit(const struct dp_core *core, struct dp_group *g
 
 	if (!dp_group_reclaims(core, group) || group->partition->switched[STORE_FORMAT_PACKED] == 0)
 		return 0;
-	if (is_full(core, group))
-		return UINT64_MAX;
-	if (!dp_group_await(core, group,
+	if (!is_full(core, group) &&
+	    !dp_group_await(core, group,
 			    qr_later(leader->trimmed_ns, leader->tenure_ns) + period_ns))
 		return 0;
 	return dp_group_start(group) == end &&
-			       dp_group_await(core, group, leader->cut_ns + period_ns)
+			       dp_group_await(core, group,
+					      qr_later(leader->cut_ns, leader->tenure_ns) +
+						      period_ns)
 		       ? UINT64_MAX
 		       : end;
 }
