@@ -350,6 +350,17 @@ static bool should_wait(struct kafka_request *request, const struct kafka_fetch_
 	       kafka_request_may_wait(request, progress->linger_ns);
 }
 
+/** Another loop or gateway may have heard of a new topic first, and named it to the client. */
+static bool awaits_new_topic(struct kafka_request *request, const struct kafka_fetch_request *in)
+{
+	for (uint32_t t = 0; t < in->topics.count; t++) {
+		if (in->topics.at[t].name.size_bytes != 0 &&
+		    kafka_request_awaits(request, in->topics.at[t].name, 0))
+			return true;
+	}
+	return false;
+}
+
 bool kafka_fetch(struct kafka_request *request, struct kafka_fetch_request *in,
 		 struct kafka_fetch_response *out)
 {
@@ -365,6 +376,8 @@ bool kafka_fetch(struct kafka_request *request, struct kafka_fetch_request *in,
 			return true;
 		begin(request, in, out);
 	}
+	if (!request->is_asleep && awaits_new_topic(request, in))
+		return false;
 	progress = request->state;
 	for (uint32_t t = 0, p = 0; t < in->topics.count; p += in->topics.at[t++].partitions.count)
 		seek_topic(request, &in->topics.at[t], &progress->parts[p], &available);
