@@ -25,8 +25,9 @@
 #include "dataplane/client/machine/internal.h"
 
 #define EMPTY_PAUSE_NS 1000000u /* after an answer without records that did not wait */
-#define LAG_RETRIES 16u		/* within config.lag_ms */
-#define SLICE_BYTES 512u	/* the average for which slices can be kept */
+#define HOLD_MIN_MS 2u
+#define LAG_RETRIES 16u	 /* within config.lag_ms */
+#define SLICE_BYTES 512u /* the average for which slices can be kept */
 #define RESUME_MIN_BYTES (32u << 10)
 #define TRICKLE_BYTES 1000u  /* of records, which fit WIRE_DATAGRAM_SMALL */
 #define TRICKLE_REQUESTS 64u /* then a whole answer is tried again */
@@ -149,8 +150,10 @@ static bool waits_at_the_end(const struct dp_fetcher *fetcher)
 }
 
 /** How long a replica may hold a request. Only a request that waits learns of a missing leader. */
-static uint32_t wait_ms_of(const struct dp_fetcher *fetcher)
+static uint32_t wait_ms_of(const struct dp_fetcher *fetcher, qr_ns now_ns)
 {
+	uint64_t patience_ms = dp_rhythm_patience(&fetcher->rhythm, now_ns) / 1000000u;
+
 	/* A dead replica looks like one that holds the request, so it must answer once first. */
 	if (fetcher->config.follow && !fetcher->route.confirmed)
 		return 1;
@@ -158,7 +161,8 @@ static uint32_t wait_ms_of(const struct dp_fetcher *fetcher)
 	if (waits_at_the_end(fetcher)) {
 		return fetcher->next < fetcher->known_end && !fetcher->is_blocked
 			       ? 1
-			       : fetcher->config.wait_ms;
+			       : (uint32_t)qr_earlier(qr_later(patience_ms + 1, HOLD_MIN_MS),
+						      fetcher->config.wait_ms);
 	}
 	return fetcher->config.needs_leader ? 1 : 0;
 }
@@ -206,7 +210,7 @@ static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 	struct qr_writer writer = dp_client_turn_begin(turn);
 	struct wire_read read = {
 		.offset = fetcher->next,
-		.wait_ms = wait_ms_of(fetcher),
+		.wait_ms = wait_ms_of(fetcher, turn->now_ns),
 		.attributes = fetcher->config.attributes,
 		.combines = fetcher->config.attributes,
 		.applied = fetcher->config.applied,
@@ -225,6 +229,7 @@ static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 	dp_client_turn_send(turn, &writer, fetcher->route.target,
 			    dp_route_core(client, &fetcher->route));
 	fetcher->asked_ns = turn->now_ns;
+	fetcher->wait_ms = read.wait_ms;
 	fetcher->first_slice = true;
 	fetcher->progressed = false;
 	fetcher->last_known = false;
@@ -430,8 +435,13 @@ static void note_current(struct dp_fetcher *fetcher, const struct wire_records *
 {
 	struct dp_client *client = fetcher->client;
 	qr_ns rtt_ns = client->now_ns - fetcher->asked_ns;
-	bool may_be_held = fetcher->config.follow && wait_ms_of(fetcher) > 1;
+	qr_ns wait_ns = (qr_ns)fetcher->wait_ms * 1000000u;
+	bool may_be_held = fetcher->config.follow && fetcher->wait_ms > 1;
 
+	if (may_be_held && records->count == 0 && rtt_ns > wait_ns) {
+		rtt_ns -= wait_ns; /* The replica has held the request for exactly that long. */
+		may_be_held = false;
+	}
 	fetcher->committed = records->committed;
 	if (fetcher->known_end < records->committed)
 		fetcher->known_end = records->committed;
@@ -509,6 +519,8 @@ void dp_fetcher_received(struct dp_fetcher *fetcher, qr_node from,
 	}
 	fetcher->progressed |= dp_fetcher_take(fetcher, records);
 	advanced = fetcher->next != next_before || (current && is_end);
+	if (fetcher->next != next_before && fetcher->rhythm.last_ns <= fetcher->asked_ns)
+		dp_rhythm_note(&fetcher->rhythm, client->now_ns); /* once for each answer */
 	if (advanced) {
 		fetcher->is_beyond_end = false;
 		fetcher->leaderless = 0;

@@ -1,6 +1,7 @@
 /*
  * Loss detection, repair and pacing for flows, after RACK (RFC 8985): a datagram is lost once a
- * later one has arrived and its own receipt is overdue. A PING uncovers losses at the tail.
+ * later one has arrived and its own receipt is overdue. A PING uncovers losses at the tail. If a
+ * datagram arrives after all, the window gets its size back, and later ones get more time.
  *
  * Light traffic costs few receipts, because only every sixteenth datagram asks for one.
  *
@@ -266,6 +267,9 @@ static void note_loss(struct dp_client *client, struct dp_flow *flow, struct dp_
 	if (dp_piece_chunk(&flight->piece) == NULL)
 		return; /* a node does not receipt everything that it refuses */
 	if (flight->sent_ns > flow->shrunk_ns) {
+		flow->unshrunk = flow->cubic;
+		flow->shrunk_for = *flight;
+		flow->reorder_ns -= flow->reorder_ns / 16;
 		dp_cubic_shrink(&flow->cubic, dp_client_datagram_max(client, flow->node));
 		flow->shrunk_ns = client->now_ns;
 	}
@@ -274,6 +278,23 @@ static void note_loss(struct dp_client *client, struct dp_flow *flow, struct dp_
 	if (flow->stalled_ns == 0)
 		flow->stalled_ns = client->now_ns;
 	dp_path_stalled(client, flow->node, client->now_ns - flow->stalled_ns);
+}
+
+static void undo_false_loss(const struct dp_client *client, struct dp_flow *flow)
+{
+	qr_ns took_ns = client->now_ns - flow->shrunk_for.sent_ns;
+	qr_ns most_ns = qr_later(flow->rtt.smoothed, client->config.retransmit_min_ns);
+
+	if (flow->unshrunk.window_bytes == 0)
+		return;
+	if (wire_receipt_has(&flow->receipt, flow->shrunk_for.serial)) {
+		flow->cubic = flow->unshrunk;
+		flow->reorder_ns = qr_earlier(
+			flow->reorder_ns + took_ns - qr_earlier(took_ns, flow->min_rtt), most_ns);
+	} else if (took_ns < 4 * most_ns) {
+		return;
+	}
+	flow->unshrunk = (struct dp_cubic){0};
 }
 
 static void sample(struct dp_flow *flow, qr_ns rtt_ns)
@@ -290,7 +311,8 @@ static void sample(struct dp_flow *flow, qr_ns rtt_ns)
  */
 static uint64_t settle(struct dp_client *client, struct dp_flow *flow)
 {
-	qr_ns overdue_ns = flow->latest_rtt + flow->min_rtt / 4 + flow->rtt.variation;
+	qr_ns overdue_ns = flow->latest_rtt + qr_later(flow->min_rtt / 4, flow->reorder_ns) +
+			   flow->rtt.variation;
 	struct dp_flight_list overtaken = {0};
 	uint64_t growth_bytes = 0;
 
@@ -346,6 +368,7 @@ enum qr_error dp_flows_receive(struct dp_client *client, qr_node from,
 	flow->receipt = receipt;
 	flow->has_receipts = true;
 	flow->pings = 0;
+	undo_false_loss(client, flow);
 	growth_bytes = settle(client, flow);
 	if (growth_bytes != 0) {
 		dp_cubic_grow(&flow->cubic, growth_bytes,

@@ -53,8 +53,11 @@ struct dp_flow {
 	uint32_t unasked_count;	     /* datagrams since `asked` */
 	uint64_t unasked_bytes;
 	struct dp_cubic cubic;
-	qr_ns shrunk_ns; /* the window shrinks only for datagrams sent after this */
-	qr_ns pace_ns;	 /* nothing leaves before */
+	qr_ns shrunk_ns;	     /* the window shrinks only for datagrams sent after this */
+	struct dp_cubic unshrunk;    /* before that reduction; zeros if it cannot be undone */
+	struct dp_flight shrunk_for; /* the loss that caused it */
+	qr_ns reorder_ns;	     /* how late overtaken datagrams have arrived */
+	qr_ns pace_ns;		     /* nothing leaves before */
 	qr_ns latest_rtt;
 	qr_ns min_rtt;
 	struct dp_rtt rtt;

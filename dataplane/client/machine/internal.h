@@ -9,6 +9,7 @@
 #include "dataplane/client/machine/flow.h"
 #include "dataplane/client/machine/machine.h"
 #include "dataplane/client/machine/read_window.h"
+#include "dataplane/client/machine/rhythm.h"
 #include "dataplane/client/machine/route.h"
 
 #define DP_NEVER UINT64_MAX
@@ -121,6 +122,7 @@ struct dp_producer {
 	uint64_t charged_bytes; /* its part of the flow's unanswered_bytes */
 	bool wants_query;	/* about chunk `first` */
 	qr_ns throttled_ns;	/* a quota last put it off; the timeout counts from then */
+	qr_ns queried_ns;	/* the timer last caused a query */
 	qr_ns held_ns;		/* the leader last said that it holds that chunk */
 	struct dp_chunk chunks[DP_CHUNK_SLOTS];
 };
@@ -143,6 +145,8 @@ struct dp_fetcher {
 	uint64_t serial_first; /* of the first request of this fetcher */
 	uint64_t request;      /* the current one; 0 none */
 	qr_ns asked_ns;
+	uint32_t wait_ms; /* for which the replica may hold that request */
+	struct dp_rhythm rhythm;
 	qr_ns heard_ns;	  /* the last progress */
 	uint32_t trickle; /* this many more requests ask for one small slice */
 	bool asked_small; /* the current request has WIRE_REQUEST_SMALL */

@@ -359,7 +359,7 @@ static qr_ns expires_at(const struct dp_producer *producer)
 
 /**
  * Wait longer for a late answer if the node sends receipts. Returns false once the oldest chunk has
- * waited so long that the node may have lost its quorum without knowing it.
+ * waited so long, despite a query, that the node may have lost its quorum without knowing it.
  */
 static bool extend_timer(struct dp_producer *producer, qr_ns now_ns)
 {
@@ -370,9 +370,12 @@ static bool extend_timer(struct dp_producer *producer, qr_ns now_ns)
 	    dp_flow_is_silent(producer->flow))
 		return false;
 	if (producer->first < producer->next) {
-		if (now_ns - since_ns >= producer->client->config.retransmit_max_ns)
+		if (now_ns - since_ns >= producer->client->config.retransmit_max_ns &&
+		    producer->queried_ns > qr_later(since_ns, producer->heard_ns))
 			return false;
 		producer->wants_query = now_ns - oldest->sent_ns >= producer->route.rto;
+		if (producer->wants_query)
+			producer->queried_ns = now_ns;
 	}
 	dp_route_extend(producer->client, &producer->route, now_ns);
 	return true;

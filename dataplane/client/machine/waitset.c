@@ -1,7 +1,8 @@
 /*
  * Wait sets. An entry is sent in a WAIT together with the others of its node and core, and is held
  * there once the answer has come. All held entries are sent again at each renewal. The renewal
- * repairs lost news, and lets the node decline a group for which it can no longer vouch.
+ * repairs lost news, and lets the node decline a group for which it can no longer vouch. A set
+ * that gets records renews more often, as far as its size and the round trip allow.
  *
  *   out -> unsent -> sent -> held -> unsent (renewal) or out (release)
  *   out -> polled -> out
@@ -16,11 +17,13 @@
 #include "consensus/wire/wait.h"
 #include "dataplane/client/machine/internal.h"
 
-#define POLL_NS 500000u /* of pause for each entry of the set: 2,000 polls a second in all */
+#define POLL_NS 500000u	 /* of pause for each entry of the set: 2,000 polls a second in all */
+#define RENEW_NS 100000u /* likewise, for renewals */
+#define RENEW_MIN_NS 8000000u
 #define TRIES 3
 
-/* The time that each try of a WAIT has for its answer, in eighths of the renewal period. */
-static const uint8_t try_eighths[TRIES] = {1, 2, 8};
+/* The time that each try of a WAIT has for its answer, as a multiple of the first one's. */
+static const uint8_t try_factors[TRIES] = {1, 2, 8};
 
 enum state { OUT, UNSENT, SENT, HELD, POLLED };
 
@@ -42,7 +45,11 @@ struct dp_waitset {
 	struct entry *entries;
 	qr_nodes polled;   /* nodes that take no waits */
 	qr_nodes to_probe; /* those of them that are due for an empty WAIT */
-	qr_ns renew_ns;
+	qr_ns renewed_ns;
+	struct dp_rhythm rhythm;
+	qr_ns rtt_ns;		/* the longest of recent round trips */
+	uint64_t timed_request; /* the WAIT whose answer gives the next one; 0: none */
+	qr_ns timed_ns;
 	qr_ns due_ns; /* when the set needs a turn */
 	/* These ranges let a NEWS skip the sets that it does not concern. */
 	qr_group group_min, group_max;
@@ -125,9 +132,20 @@ static void give_up(struct dp_waitset *set, qr_node node, qr_ns silent_ns)
 
 /* ---- turns ---- */
 
+/** The time from the last renewal to the next one. */
 static qr_ns period_ns(const struct dp_waitset *set)
 {
-	return (qr_ns)set->config.renew_ms * 1000000u;
+	qr_ns least_ns = qr_later(qr_later(RENEW_MIN_NS, 2 * set->rtt_ns),
+				  (qr_ns)set->config.count * RENEW_NS);
+
+	return qr_earlier(qr_later(dp_rhythm_patience(&set->rhythm, set->renewed_ns), least_ns),
+			  (qr_ns)set->config.renew_ms * 1000000u);
+}
+
+static qr_ns try_ns(const struct dp_waitset *set, uint32_t try)
+{
+	return try_factors[try] *
+	       qr_earlier(period_ns(set), (qr_ns)set->config.renew_ms * 1000000u / 8);
 }
 
 static void retry(struct dp_waitset *set, struct entry *entry)
@@ -139,16 +157,16 @@ static void retry(struct dp_waitset *set, struct entry *entry)
 		return;
 	}
 	for (uint32_t i = 0; i < TRIES; i++)
-		silent_ns += period_ns(set) / 8 * try_eighths[i];
+		silent_ns += try_ns(set, i);
 	give_up(set, entry->node, silent_ns);
 }
 
 static void run_timers(struct dp_waitset *set, qr_ns now_ns)
 {
-	bool renews = now_ns >= set->renew_ns;
+	bool renews = set->renewed_ns == 0 || now_ns >= set->renewed_ns + period_ns(set);
 
 	if (renews)
-		set->renew_ns = now_ns + period_ns(set);
+		set->renewed_ns = now_ns;
 	for (uint32_t i = 0; i < set->config.count; i++) {
 		struct entry *entry = &set->entries[i];
 
@@ -198,17 +216,24 @@ static void send_entries(struct dp_waitset *set, struct dp_client_turn *turn, ui
 		entry->state = SENT;
 		entry->request = wait.request;
 		entry->position = (uint8_t)wait.count;
-		entry->due_ns = turn->now_ns + period_ns(set) / 8 * try_eighths[entry->tries++];
+		entry->due_ns = turn->now_ns + try_ns(set, entry->tries++);
 		wait.groups[wait.count].group = entry->group;
 		wait.groups[wait.count++].offset = entry->offset;
 	}
 	QR_ASSERT(wait.count != 0);
 	set->request_max = wait.request;
+	if (set->timed_request == 0 ||
+	    turn->now_ns - set->timed_ns > (qr_ns)set->config.renew_ms * 1000000u) {
+		set->timed_request = wait.request;
+		set->timed_ns = turn->now_ns;
+	}
 	send_wait(turn, &wait, node, core);
 }
 
 static void schedule(struct dp_waitset *set)
 {
+	qr_ns renew_ns = set->renewed_ns + period_ns(set);
+
 	set->due_ns = set->to_probe != 0 ? 0 : DP_NEVER;
 	set->request_min = UINT64_MAX;
 	for (uint32_t i = 0; i < set->config.count; i++) {
@@ -221,7 +246,7 @@ static void schedule(struct dp_waitset *set)
 		if (entry->state == SENT || entry->state == POLLED)
 			set->due_ns = qr_earlier(set->due_ns, entry->due_ns);
 		if (entry->state == HELD || entry->state == POLLED)
-			set->due_ns = qr_earlier(set->due_ns, set->renew_ns);
+			set->due_ns = qr_earlier(set->due_ns, renew_ns);
 	}
 }
 
@@ -264,6 +289,11 @@ qr_ns dp_waitsets_deadline(const struct dp_client *client)
 
 static void take_answer(struct dp_waitset *set, qr_node from, const struct wire_news *news)
 {
+	if (news->request == set->timed_request) {
+		set->rtt_ns = qr_later(set->rtt_ns - set->rtt_ns / 8,
+				       set->client->now_ns - set->timed_ns);
+		set->timed_request = 0;
+	}
 	if (set->polled == 0 &&
 	    (news->request < set->request_min || news->request > set->request_max))
 		return;
@@ -293,14 +323,22 @@ static void take_answer(struct dp_waitset *set, qr_node from, const struct wire_
 /** A node tells a client once, however many of the client's sets wait for the group. */
 static void take_list(struct dp_waitset *set, const struct wire_news *news)
 {
+	bool has_news = false;
+
 	for (uint32_t n = 0; n < news->count; n++) {
 		if (news->groups[n] < set->group_min || news->groups[n] > set->group_max)
 			continue;
 		for (uint32_t i = 0; i < set->config.count; i++) {
-			if (set->entries[i].group == news->groups[n] &&
-			    set->entries[i].state != OUT)
-				release(set, &set->entries[i], 0);
+			if (set->entries[i].group != news->groups[n] ||
+			    set->entries[i].state == OUT)
+				continue;
+			has_news = true;
+			release(set, &set->entries[i], 0);
 		}
+	}
+	if (has_news) {
+		dp_rhythm_note(&set->rhythm, set->client->now_ns);
+		set->due_ns = qr_earlier(set->due_ns, set->renewed_ns + period_ns(set));
 	}
 }
 

@@ -151,6 +151,19 @@ static void random_loss_costs_no_more_than_with_tcp(void **state)
 	}
 }
 
+static void reordering_is_no_loss(void **state)
+{
+	struct link_shape shape = usual;
+	struct result result;
+
+	(void)state;
+	shape.late_percent = 5;
+	start(2, shape, KIB, true);
+	result = append(40000);
+	assert_in_range(result.bytes_per_second, shape.bytes_per_second * 7 / 10, UINT64_MAX);
+	assert_in_range(result.sent_percent, 100, 120);
+}
+
 static void large_records_to_many_partitions_are_sent_once(void **state)
 {
 	struct link_shape shape = usual;
@@ -400,11 +413,46 @@ static void a_consumer_completes_large_records_from_several_copies(void **state)
 	assert_in_range(read_over(shape, 1024 * KIB, 8).sent_percent, 100, 300);
 }
 
+static void a_follower_repairs_a_loss_quickly_and_is_cheap_when_idle(void **state)
+{
+	struct dp_fetcher_config config = dp_fetcher_config_default();
+	struct link_shape shape = usual;
+	uint64_t sent_datagrams;
+	unsigned late_count = 0;
+	qr_offset next = 0;
+	qr_ns due_ns;
+
+	(void)state;
+	shape.round_trip_ns = 2 * LINK_MS;
+	shape.loss_per_mille = 10;
+	start(13, shape, 100, true);
+	config.group = 1;
+	config.replicas = 2;
+	config.follow = true;
+	config.on_batch = on_batch;
+	config.context = &next;
+	(void)link_consumer(net, 0, &config);
+	for (due_ns = net->now_ns; lanes[0].goal < 2000; lanes[0].goal++) {
+		for (due_ns += 10 * LINK_MS; net->now_ns < due_ns;)
+			feed();
+		late_count += next + 1 < lanes[0].goal; /* The last but one is 20 ms old. */
+	}
+	assert_in_range(late_count, 0, 10);
+	net->shape.loss_per_mille = 0;
+	for (due_ns += LINK_SECOND; net->now_ns < due_ns;)
+		feed();
+	sent_datagrams = net->up.sent_datagrams;
+	for (due_ns += 10 * LINK_SECOND; net->now_ns < due_ns;)
+		feed();
+	assert_in_range(net->up.sent_datagrams - sent_datagrams, 19, 21);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(one_partition_fills_short_and_long_links, finish),
 		cmocka_unit_test_teardown(random_loss_costs_no_more_than_with_tcp, finish),
+		cmocka_unit_test_teardown(reordering_is_no_loss, finish),
 		cmocka_unit_test_teardown(large_records_to_many_partitions_are_sent_once, finish),
 		cmocka_unit_test_teardown(large_records_survive_heavy_loss, finish),
 		cmocka_unit_test_teardown(a_slow_disk_sets_the_pace, finish),
@@ -418,6 +466,8 @@ int main(void)
 		cmocka_unit_test_teardown(released_clients_get_large_records_through, finish),
 		cmocka_unit_test_teardown(a_consumer_fills_short_and_long_links, finish),
 		cmocka_unit_test_teardown(a_consumer_repairs_losses_as_quickly_as_tcp, finish),
+		cmocka_unit_test_teardown(a_follower_repairs_a_loss_quickly_and_is_cheap_when_idle,
+					  finish),
 		cmocka_unit_test_teardown(a_consumer_does_not_flood_a_narrow_link, finish),
 		cmocka_unit_test_teardown(a_consumer_completes_large_records_from_several_copies,
 					  finish),

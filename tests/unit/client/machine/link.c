@@ -141,7 +141,9 @@ static void transmit(struct link *link, struct link_way *way, uint32_t client, s
 {
 	const struct link_shape *shape = &link->shape;
 	qr_ns start_ns = later(way->free_ns, link->now_ns);
-	struct link_packet *packet = &way->packets[way->end % LINK_PACKETS_MAX];
+	uint64_t at = way->end;
+	struct link_packet *packet;
+	qr_ns due_ns;
 
 	way->sent_bytes += bytes.size_bytes;
 	way->sent_datagrams++;
@@ -153,7 +155,15 @@ static void transmit(struct link *link, struct link_way *way, uint32_t client, s
 		return;
 	way->free_ns = start_ns + bytes.size_bytes * LINK_SECOND / shape->bytes_per_second;
 	way->end++;
-	packet->due_ns = way->free_ns + shape->round_trip_ns / 2;
+	due_ns = way->free_ns + shape->round_trip_ns / 2;
+	if (shape->late_percent != 0 && qr_prng_below(&link->prng, 100) < shape->late_percent)
+		due_ns += LINK_MS;
+	for (; shape->late_percent != 0 && at > way->first &&
+	       way->packets[(at - 1) % LINK_PACKETS_MAX].due_ns > due_ns;
+	     at--)
+		way->packets[at % LINK_PACKETS_MAX] = way->packets[(at - 1) % LINK_PACKETS_MAX];
+	packet = &way->packets[at % LINK_PACKETS_MAX];
+	packet->due_ns = due_ns;
 	packet->client = client;
 	packet->size_bytes = (uint32_t)bytes.size_bytes;
 	memcpy(packet->data, bytes.data, bytes.size_bytes);

@@ -25,6 +25,7 @@ struct link_shape {
 	qr_ns round_trip_ns;
 	uint32_t queue_bytes;
 	uint32_t loss_per_mille;
+	uint32_t late_percent; /* of datagrams take a millisecond longer */
 	uint32_t datagram_max; /* larger ones are lost; 0: no limit */
 	uint64_t disk_bytes_per_second;
 	uint32_t groups; /* numbered from 1 */

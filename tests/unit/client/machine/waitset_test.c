@@ -175,6 +175,24 @@ static void a_new_record_releases_its_group_at_once(void **state)
 	}
 }
 
+static void a_busy_set_soon_repairs_lost_news(void **state)
+{
+	(void)state;
+	for (qr_group g = 0; g < 20; g++) {
+		append(g);
+		run(10);
+	}
+	fake->loss_percent = 100;
+	append(777);
+	fake->loss_percent = 0;
+	run(GROUPS / 10 + 2);
+	assert_int_equal(groups[777].read, 1);
+	run(2 * RENEW_MS);
+	waits = 0;
+	run(10 * RENEW_MS);
+	assert_int_equal(waits, 10 * 6 * 3);
+}
+
 static void a_replica_that_declines_is_left_at_the_next_renewal(void **state)
 {
 	(void)state;
@@ -255,6 +273,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(an_idle_set_only_renews_its_waits),
 		TEST(a_new_record_releases_its_group_at_once),
+		TEST(a_busy_set_soon_repairs_lost_news),
 		TEST(a_replica_that_declines_is_left_at_the_next_renewal),
 		TEST(a_node_that_has_ended_is_left_at_once),
 		TEST(a_node_of_an_older_release_is_polled_until_it_is_upgraded),
