@@ -1,8 +1,8 @@
-"""Measure how long appends stall when the leader is killed, and when it hands over.
+"""Measure how long appends and deliveries stall when a node is killed, and when the leader hands over.
 
 Starts three quorated with default settings below DIR. A client of libquorate appends one record of 64
-bytes at a time. A round ends the leadership in each of three ways, and takes the longest time between
-two acknowledgements around it. For kill -9 it also reports how long the kernel took to close the sockets
+bytes at a time. Another one follows the log. A round ends the leadership in each of three ways, kills a follower, and takes the longest time
+between two acknowledgements around each, and the longest time from sending a record to its delivery. For kill -9 it also reports how long the kernel took to close the sockets
 of the process: the other nodes cannot detect its end earlier. A process that starts or ends takes a CPU from the
 other nodes here, which shows in the longest wait; the row "nothing" is that wait without any cause.
 
@@ -10,6 +10,7 @@ With --stale, four nodes run Paxos. One follower misses so many records, the two
 and the leader freezes. Only the stale replica then reaches a quorum, and Raft would have no leader.
 """
 import os
+import random
 import select
 import signal
 import socket
@@ -20,10 +21,12 @@ from cluster import Cluster, Problem
 
 from . import host, rounds
 from .command import COUNT, Arguments, Misuse, Parser
+from .delivery import Reader
 from .report import medians
 
 HANDOVER = "  before its process ends"
 CLOSING = "  until its sockets close"
+FOLLOWER = "kill -9 of a follower"
 STALE = "only a stale replica"
 RECORD = b"x" * 64
 BEFORE = 100  # appends before the leadership ends,
@@ -61,24 +64,27 @@ def kill(nodes: Cluster, node: int, times_ms: dict[str, float]) -> None:
   nodes.kill(node)
 
 
-def measure(nodes: Cluster, append: rounds.Step, name: str) -> dict[str, float]:
+def measure(nodes: Cluster, reader: Reader, name: str) -> dict[str, float]:
   """One round of the cause `name`. Returns the milliseconds of its rows."""
   leader = 0
+  follower_step = random.randrange(2)
 
   def interrupt() -> dict[str, float]:
     nonlocal leader
     leader, times_ms = nodes.leader(), {name: 0.0}
-    times_ms[name], early_ms = waits_ms(append, {
+    times_ms[name], early_ms = waits_ms(reader.append, {
       "nothing": lambda: None,
       "transfer": lambda: nodes.quorate("member", "transfer", "demo", str(leader % 3 + 1)),
       "SIGTERM": lambda: nodes.stop(leader),
       "kill -9": lambda: kill(nodes, leader, times_ms),
+      FOLLOWER: lambda: nodes.kill((leader + follower_step) % 3 + 1),
     }[name])
+    times_ms[f"{name}, delivery"] = 1000 * max(reader.delays()[BEFORE:])
     return {**times_ms, HANDOVER: early_ms} if name == "SIGTERM" else times_ms
 
   def recover() -> None:
-    if leader not in nodes.processes:
-      nodes.start(leader)
+    for node in set(nodes.nodes) - set(nodes.processes):
+      nodes.start(node)
     nodes.wait_converged()
     if name == "transfer" and nodes.leader() == leader:
       raise Problem(f"{name}: node {leader} still leads")
@@ -117,11 +123,12 @@ def run(arguments: Arguments) -> None:
   with host.cluster(arguments.build, nodes=count, settings={"dataplane": {"link": arguments.link}}, engine=arguments.engine) as nodes:
     nodes.start()
     nodes.wait_rules(arguments.engine, count // 2 + 1)
-    append = host.appender(nodes, nodes.endpoints(), RECORD)
     if arguments.stale:
+      append = host.appender(nodes, nodes.endpoints(), RECORD)
       runs = rounds.series(STALE, arguments.runs, lambda: measure_stale(nodes, append, arguments.stale))
     else:
-      runs = [measure(nodes, append, name) for name in ("nothing", "transfer", "SIGTERM", "kill -9") * arguments.runs]
+      with Reader(nodes, RECORD) as reader:
+        runs = [measure(nodes, reader, name) for name in ("nothing", "transfer", "SIGTERM", "kill -9", FOLLOWER) * arguments.runs]
   for name in dict.fromkeys(name for rows in runs for name in rows):
     times_ms = [rows[name] for rows in runs if name in rows]
-    print(f"{name:26} median {medians(times_ms):6.1f} ms  ({min(times_ms):.1f} to {max(times_ms):.1f}, {len(times_ms)} rounds)")
+    print(f"{name:32} median {medians(times_ms):6.1f} ms  ({min(times_ms):.1f} to {max(times_ms):.1f}, {len(times_ms)} rounds)")

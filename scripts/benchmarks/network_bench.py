@@ -1,65 +1,45 @@
-"""Measure a remote client's appends and reads against TCP cubic on the same link. Needs root.
+"""Measure Quorate against TCP cubic on narrow, long and lossy links. Needs root.
 
-Three nodes run in one network namespace and the client in another. A link with an MTU of 1,500 joins them, which has the given
-round trip and loses the given share of packets in each direction. TCP sends for two seconds. Then `quorate append` and
-`quorate read` each move as many bytes, in records of 1 KiB. Their times include the start of the command.
+A link with an MTU of 1,500 joins two network namespaces. Records have 1 KiB.
+
+clients      Three nodes are at one end. TCP sends for two seconds, and then `quorate append` and `quorate read` each move as many bytes.
+             Their times include the start of the command. The link loses the given share of packets in each direction.
+delivery     The same, with a round trip of 2 ms. A client appends 100 records a second, and another one follows the log.
+replication  The leader of all partitions and a producer without a limit are at one end, and both followers at the other. TCP runs
+             alone, then the producer, and then both. The link's queue holds 32 kB and half a round trip.
+catch-up     On those links, lone appends to one log are timed alone, and while a follower catches up with another log.
 """
 import contextlib
 import os
-import socket
+import statistics
 import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from typing import IO
 
 from cluster import Cluster, Problem, wait_for
 
-from . import host, rounds
-from .command import COUNT, Arguments, Parser, several
-from .host import running
+from . import host, links, rounds
+from .command import COUNT, SECONDS, Arguments, Parser, several
+from .delivery import Reader
+from .links import FAR, NEAR
 from .report import medians
 
-NEAR, FAR = "10.77.0.1", "10.77.0.2"  # they exist only in the two namespaces
-PRIVATE = "QUORATE_OWN_NETWORK"
 TCP_S = 2
 RECORD = b"x" * 1024
-SENDER = f"""
-import socket, sys
-sender = socket.socket()
-sender.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"cubic")
-sender.settimeout(60)
-sender.connect(("{NEAR}", int(sys.argv[1])))
-for _ in range(1 << 16):
-  sender.sendall(bytes(1 << 16))
-"""
+DELIVERIES = 1500
+WARMUP_S = 3
 
 
-@contextlib.contextmanager
-def link(build: str, round_trip_ms: str, loss_percent: str) -> Iterator[list[str]]:
-  """Yields the words that run a command at the far end."""
-  with running(host.built(build, "tests/bench/wire"), round_trip_ms, loss_percent), running("unshare", "-n", "sleep", "3600") as holder:
-    wait_for(lambda: "far" in dict(socket.if_nameindex()).values(), 10, "the link's devices")
-    wait_for(lambda: os.readlink(f"/proc/{holder.pid}/ns/net") != os.readlink("/proc/self/ns/net"), 10, "the client's namespace")
-    far = ["nsenter", "-n", "-t", str(holder.pid)]
-    subprocess.run(["ip", "link", "set", "far", "netns", str(holder.pid)], check=True)
-    for prefix, device, address in ((["env"], "near", NEAR), (far, "far", FAR)):
-      commands = f"link set lo up\naddress add {address}/24 dev {device}\nlink set {device} txqueuelen 1000 up\n"
-      subprocess.run([*prefix, "ip", "-batch", "-"], input=commands.encode(), check=True)
-    yield far
+def head(*columns: str) -> None:
+  print(f"\n| {' | '.join(columns)} |\n" + "|---" * len(columns) + "|", flush=True)
 
 
-def tcp_bytes_per_s(far: list[str]) -> float:
-  with socket.create_server((NEAR, 0)) as server, running(*far, sys.executable, "-c", SENDER, str(server.getsockname()[1])) as sender:
-    server.settimeout(60)
-    with server.accept()[0] as connection:
-      connection.settimeout(60)
-      buffer, received, began = bytearray(1 << 20), 0, time.monotonic()
-      while (elapsed_s := time.monotonic() - began) < TCP_S:
-        received += connection.recv_into(buffer)
-      sender.kill()
-  return received / elapsed_s
+def p99_ms(seconds: list[float]) -> float:
+  return 1000 * statistics.quantiles(seconds, n=100, method="inclusive")[-1]
 
+
+# ---- remote clients ----
 
 def timed(nodes: Cluster, far: list[str], arguments: list[str], source: IO[bytes] | None = None, sink: IO[bytes] | None = None) -> float:
   began = time.monotonic()
@@ -78,9 +58,9 @@ def memory_file(content: bytes = b"") -> IO[bytes]:
   return file
 
 
-def measure(build: str, far: list[str], partitions: list[int]) -> tuple[float, ...]:
+def measure_clients(build: str, far: list[str], partitions: list[int]) -> tuple[float, ...]:
   """Bytes a second: of TCP, and then of an append and a read for each number of partitions."""
-  rates = [tcp_bytes_per_s(far)]
+  rates = [links.tcp_bytes_per_s(far, TCP_S, NEAR)]
   records = int(TCP_S * rates[0] / len(RECORD))
   data = RECORD * records
   logs = [f"log{count}:partitions={count}" for count in partitions]
@@ -97,23 +77,149 @@ def measure(build: str, far: list[str], partitions: list[int]) -> tuple[float, .
   return tuple(rates)
 
 
+def clients(arguments: Arguments) -> None:
+  head("round trip, loss", "TCP cubic, MB/s",
+       *(f"{verb}, {count} partition{'s' * (count != 1)}" for count in arguments.partitions for verb in ("append", "read")))
+  for each in arguments.links.split(","):
+    round_trip_ms, _, loss_percent = each.partition(":")
+    with links.link(arguments.build, round_trip_ms, loss_percent) as far:
+      tcp, *ours = medians(rounds.series(f"link {each}", arguments.runs, lambda: measure_clients(arguments.build, far, arguments.partitions)))
+    cells = [f"{rate / 1e6:.3g} ({rate / tcp:.2f})" for rate in ours]
+    print(f"| {round_trip_ms} ms, {loss_percent or 0} % | {tcp / 1e6:.3g} | {' | '.join(cells)} |", flush=True)
+
+
+def measure_delivery(build: str, far: list[str]) -> tuple[float, float]:
+  with host.cluster(build, addresses=dict.fromkeys((1, 2, 3), FAR)) as nodes:
+    nodes.prefixes = dict.fromkeys(nodes.nodes, far)
+    host.start_healthy(nodes)
+    with Reader(nodes, RECORD) as reader:
+      for _ in range(DELIVERIES):
+        due = time.monotonic() + 0.01
+        reader.append()
+        time.sleep(max(0, due - time.monotonic()))
+      delays = reader.delays()
+  return 1000 * statistics.median(delays), p99_ms(delays)
+
+
+def delivery(arguments: Arguments) -> None:
+  head("round trip, loss", "send to delivery, p50", "p99")
+  for loss_percent in "0", "1":
+    with links.link(arguments.build, "2", loss_percent) as far:
+      p50, p99 = medians(rounds.series("delivery", arguments.runs, lambda: measure_delivery(arguments.build, far)))
+    print(f"| 2 ms, {loss_percent} % | {p50:.1f} ms | {p99:.1f} ms |", flush=True)
+
+
+# ---- distant followers ----
+
+def groups_of(nodes: Cluster) -> list[tuple[str, int, int]]:
+  """The name, the leader and the term of each partition."""
+  return [(f"{group['log']}/{group['partition']}", group["leader"], max(replica.get("term", 0) for replica in group["replicas"]))
+          for group in nodes.status()["groups"]]
+
+
+@contextlib.contextmanager
+def distant_followers(build: str, far: list[str], logs: list[str]) -> Iterator[Cluster]:
+  def gather_leaders() -> bool:
+    others = [name for name, leader, _ in groups_of(nodes) if leader != 1]
+    for name in others:
+      nodes.quorate("member", "transfer", name, "1", check=False)
+    return not others
+
+  settings = {"dataplane": {"link": "host"}, "node 1": {"priority": "100"}, "node 2": {"priority": "1"}, "node 3": {"priority": "1"}}
+  with host.cluster(build, logs=logs, addresses={1: NEAR, 2: FAR, 3: FAR}, settings=settings) as nodes:
+    nodes.prefixes = {2: far, 3: far}
+    host.start_healthy(nodes)
+    wait_for(gather_leaders, 120, "node 1 leads all partitions")
+    yield nodes
+
+
+@contextlib.contextmanager
+def flood(nodes: Cluster, log: str) -> Iterator[None]:
+  with host.running("yes", RECORD.decode(), stdout=subprocess.PIPE) as lines:
+    with host.running(nodes.binary("quorate"), "--config", nodes.config, "append", log, stdin=lines.stdout):
+      yield
+
+
+def replicated_bytes(nodes: Cluster) -> tuple[float, int, int]:
+  """The time, the bytes that the link was offered, and the bytes of records that the followers have."""
+  groups = nodes.status()["groups"]
+  ends = [replica["end"] for group in groups for replica in group["replicas"] if replica["node"] != 1]
+  return time.monotonic(), links.sent_bytes(), sum(ends) * len(RECORD)
+
+
+def measure_replication(arguments: Arguments, far: list[str], partitions: int) -> tuple[float, ...]:
+  tcp = links.tcp_bytes_per_s(far, arguments.seconds, FAR)
+  with distant_followers(arguments.build, far, [f"demo:partitions={partitions}"]) as nodes:
+    terms = sum(term for *_, term in groups_of(nodes))
+    with flood(nodes, "demo"):
+      time.sleep(WARMUP_S)
+      before = replicated_bytes(nodes)
+      time.sleep(arguments.seconds)
+      seconds, sent, useful = (b - a for a, b in zip(before, replicated_bytes(nodes)))
+      beside = links.tcp_bytes_per_s(far, arguments.seconds, FAR)
+    return tcp, useful / seconds / tcp, sent / max(useful, 1), sum(term for *_, term in groups_of(nodes)) - terms, beside / tcp
+
+
+def each_path(arguments: Arguments) -> Iterator[tuple[str, list[str]]]:
+  for each in arguments.paths.split(","):
+    mbit, _, round_trip_ms = each.partition(":")
+    with links.link(arguments.build, round_trip_ms, mbit=mbit) as far:
+      yield f"{mbit} Mbit/s, {round_trip_ms} ms", far
+
+
+def replication(arguments: Arguments) -> None:
+  head("link", "partitions", "TCP cubic, MB/s", "share of that", "sent for each useful byte", "elections", "TCP's share beside it")
+  for name, far in each_path(arguments):
+    for partitions in arguments.replicated:
+      tcp, share, cost, elections, beside = medians(rounds.series(name, arguments.runs, lambda: measure_replication(arguments, far, partitions)))
+      print(f"| {name} | {partitions} | {tcp / 1e6:.3g} | {share:.2f} | {cost:.2f} | {elections:g} | {beside:.2f} |", flush=True)
+
+
+def measure_catch_up(arguments: Arguments, far: list[str]) -> tuple[float, float]:
+  def time_appends() -> float:
+    seconds, end = [], time.monotonic() + arguments.seconds / 2
+    while time.monotonic() < end:
+      seconds.append(rounds.timed(append))
+      time.sleep(0.002)
+    return p99_ms(seconds)
+
+  with distant_followers(arguments.build, far, ["demo", "backlog"]) as nodes:
+    append = host.appender(nodes, nodes.endpoints(), RECORD)
+    append()
+    alone = time_appends()
+    nodes.link("down", 1, 3)
+    with flood(nodes, "backlog"):
+      time.sleep(arguments.seconds)
+    wait_for(lambda: (leader := nodes.replicas("backlog")[1])["commit"] == leader["last"], 60, "the last commit")
+    nodes.link("up", 1, 3)
+    beside = time_appends()
+    if nodes.replicas("backlog")[3]["end"] == nodes.end("backlog"):
+      raise Problem("the follower has caught up too soon")
+    return alone, beside
+
+
+def catch_up(arguments: Arguments) -> None:
+  head("link", "p99 of lone appends", "beside a follower that catches up")
+  for name, far in each_path(arguments):
+    alone, beside = medians(rounds.series(name, arguments.runs, lambda: measure_catch_up(arguments, far)))
+    print(f"| {name} | {alone:.1f} ms | {beside:.1f} ms |", flush=True)
+
+
+CASES = {"clients": clients, "delivery": delivery, "replication": replication, "catch-up": catch_up}
+
+
 def options(parser: Parser) -> None:
   parser.runs(5)
-  parser.option("--links MS:PERCENT,...", str, "1:0,1:1,20:0,20:1", "round trips and losses")
-  parser.option("--partitions N,...", several(COUNT), "1,8", "partitions of each log")
+  parser.subset("--cases", CASES, "what to measure")
+  parser.option("--links MS:PERCENT,...", str, "1:0,1:1,20:0,20:1", "round trips and losses of clients")
+  parser.option("--partitions N,...", several(COUNT), "1,8", "partitions of the clients' logs")
+  parser.option("--paths MBIT:MS,...", str, "20:0.2,20:80,200:10,1000:0.2,1000:80", "rates and round trips between nodes")
+  parser.option("--replicated N,...", several(COUNT), "1,64", "partitions on those paths")
+  parser.option("--seconds SECONDS", SECONDS, 5, "how long each load runs on those paths")
 
 
 def run(arguments: Arguments) -> None:
-  if os.geteuid() != 0:
-    raise Problem("network namespaces need root")
-  if not os.environ.get(PRIVATE):
-    os.execvpe("unshare", ["unshare", "-n", sys.executable, *sys.argv], {**os.environ, PRIVATE: "1"})
-  columns = [f"{verb}, {count} partition{'s' * (count != 1)}" for count in arguments.partitions for verb in ("append", "read")]
-  print(f"MB/s, and in brackets the share of TCP's rate; medians of {arguments.runs} runs\n")
-  print(f"| round trip, loss | TCP cubic | {' | '.join(columns)} |\n" + "|---" * (2 + len(columns)) + "|", flush=True)
-  for each in arguments.links.split(","):
-    round_trip_ms, _, loss_percent = each.partition(":")
-    with link(arguments.build, round_trip_ms, loss_percent) as far:
-      tcp, *ours = medians(rounds.series(f"link {each}", arguments.runs, lambda: measure(arguments.build, far, arguments.partitions)))
-    cells = [f"{rate / 1e6:.3g} ({rate / tcp:.2f})" for rate in ours]
-    print(f"| {round_trip_ms} ms, {loss_percent or 0} % | {tcp / 1e6:.3g} | {' | '.join(cells)} |", flush=True)
+  links.enter_namespace()
+  print(f"Medians of {arguments.runs} runs. A client's rates are in MB/s, and in brackets as a share of TCP's.")
+  for case in arguments.cases:
+    CASES[case](arguments)

@@ -1,5 +1,5 @@
 /*
- * A link with delay and loss for scripts/bench network, also on kernels without netem. The program
+ * A link with delay, loss and a rate for scripts/bench network, also without netem. The program
  * creates the TUN devices `near` and `far`, and carries packets between them until it is killed.
  * The devices have no offloads, so each packet is lost on its own, for TCP as for UDP.
  */
@@ -19,6 +19,7 @@
 #define PACKETS_MAX 16384u /* on their way in one direction; further ones wait in the device */
 #define MTU_BYTES 1500u
 #define BURST 64u
+#define QUEUE_MIN_BYTES 32000u /* The queue holds this much, and half a round trip. */
 
 struct packet {
 	uint64_t due_ns;
@@ -29,6 +30,7 @@ struct packet {
 /** The packets that one device has sent, oldest first. */
 static struct direction {
 	int fd;
+	uint64_t free_ns; /* when the queue will be empty */
 	uint64_t first;
 	uint64_t end;
 	struct packet packets[PACKETS_MAX];
@@ -37,6 +39,7 @@ static struct direction {
 static struct qr_prng prng;
 static uint64_t delay_ns;
 static uint64_t loss_ppm;
+static uint64_t rate_mbit; /* 0: no limit */
 
 static uint64_t now_ns(void)
 {
@@ -57,6 +60,20 @@ static int open_device(const char *name)
 	return fd;
 }
 
+/** Returns when the packet leaves the queue, or 0 if the queue is full. */
+static uint64_t enqueue(struct direction *from, size_t size_bytes)
+{
+	uint64_t at_ns = now_ns();
+
+	if (rate_mbit == 0)
+		return at_ns;
+	if (from->free_ns > at_ns + delay_ns + (uint64_t)QUEUE_MIN_BYTES * 8000 / rate_mbit)
+		return 0;
+	from->free_ns =
+		(from->free_ns > at_ns ? from->free_ns : at_ns) + size_bytes * 8000 / rate_mbit;
+	return from->free_ns;
+}
+
 static void take(struct direction *from)
 {
 	for (unsigned n = 0; n < BURST && from->end - from->first < PACKETS_MAX; n++) {
@@ -66,8 +83,9 @@ static void take(struct direction *from)
 		if (size_bytes <= 0)
 			return;
 		packet->size_bytes = (size_t)size_bytes;
-		packet->due_ns = now_ns() + delay_ns;
-		from->end += qr_prng_below(&prng, 1000000) >= loss_ppm;
+		packet->due_ns = enqueue(from, packet->size_bytes) + delay_ns;
+		from->end +=
+			packet->due_ns != delay_ns && qr_prng_below(&prng, 1000000) >= loss_ppm;
 	}
 }
 
@@ -88,8 +106,9 @@ static uint64_t deliver(struct direction *from, int to)
 
 int main(int argc, char **argv)
 {
-	if (argc != 3)
-		errx(2, "usage: wire ROUND_TRIP_MS LOSS_PERCENT");
+	if (argc != 4)
+		errx(2, "usage: wire ROUND_TRIP_MS LOSS_PERCENT MBIT");
+	rate_mbit = strtoull(argv[3], NULL, 10);
 	delay_ns = (uint64_t)(strtod(argv[1], NULL) * 1e6 / 2);
 	loss_ppm = (uint64_t)(strtod(argv[2], NULL) * 1e4);
 	qr_prng_init(&prng, now_ns());
