@@ -45,9 +45,10 @@ enum qr_message_kind {
  *   *_VOTE_REPLY      -                          reject; round, of the request
  *   APPEND            the entry before (prev)    commit, next_term, last; hint_term: standing,
  *                                                if no entry follows
- *   APPEND_REPLY      matched and durable index  hint_index: matched index; round
+ *   APPEND_REPLY      matched and durable index  hint_index: matched index; round;
+ *                                                commit: not 0 if readers wait at the sender
  *     with reject     the refused prev index     hint_index, hint_term: where to look next; round
- *   HEARTBEAT         -                          commit (never beyond what `to` matched), round;
+ *   HEARTBEAT         left to the node           commit (never beyond what `to` matched), round;
  *                                                hint_index: what `to` has acknowledged;
  *                                                hint_term: standing
  *   HEARTBEAT_REPLY   matched and durable index  round

@@ -125,6 +125,12 @@ void qr_replica_step(struct qr_replica *replica, const struct qr_event *event,
  */
 void qr_replica_set_floor(struct qr_replica *replica, qr_index index, qr_term term);
 
+/**
+ * Replace the election timeout, for the timers that start from now on.
+ * @param disk_ns  is added to that timeout wherever the replica waits for a durable write.
+ */
+void qr_replica_set_timeouts(struct qr_replica *replica, qr_ns election_timeout_ns, qr_ns disk_ns);
+
 /** True if the replica leads, and is not handing over. */
 bool qr_replica_can_propose(const struct qr_replica *replica);
 /** True if, in addition, its configuration and an entry of its own term are committed. */

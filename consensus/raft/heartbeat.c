@@ -12,20 +12,40 @@
  */
 #include "consensus/raft/internal.h"
 
+static void send_heartbeat(const struct raft_group *group, const struct raft_progress *progress,
+			   struct qr_effects *effects)
+{
+	struct qr_message *message =
+		raft_send(group, effects, QR_MESSAGE_HEARTBEAT, progress->node);
+
+	message->commit = raft_min(group->commit, progress->match);
+	message->hint_index = progress->match;
+	message->hint_term = raft_membership_standing(group, progress->node);
+	message->round = group->round;
+}
+
 /* Begin a new round with everybody. */
 void raft_heartbeat_round(struct raft_group *group, struct qr_effects *effects)
 {
 	QR_ASSERT(group->role == QR_ROLE_LEADER);
 	group->round++;
-	for (uint32_t i = 0; i < group->progress_count; i++) {
-		const struct raft_progress *progress = &group->progress[i];
-		struct qr_message *message =
-			raft_send(group, effects, QR_MESSAGE_HEARTBEAT, progress->node);
+	for (uint32_t i = 0; i < group->progress_count; i++)
+		send_heartbeat(group, &group->progress[i], effects);
+}
 
-		message->commit = raft_min(group->commit, progress->match);
-		message->hint_index = progress->match;
-		message->hint_term = raft_membership_standing(group, progress->node);
-		message->round = group->round;
+/* No entry will bring the commit of the last one, and a follower's readers must not wait for it. */
+void raft_heartbeat_notify(struct raft_group *group, struct qr_effects *effects)
+{
+	if (group->role != QR_ROLE_LEADER || group->commit < group->last)
+		return;
+	for (uint32_t i = 0; i < group->progress_count; i++) {
+		struct raft_progress *progress = &group->progress[i];
+
+		if (!progress->has_readers || progress->match < group->last ||
+		    progress->notified == group->last)
+			continue;
+		progress->notified = group->last;
+		send_heartbeat(group, progress, effects);
 	}
 }
 

@@ -21,6 +21,12 @@ static inline qr_index raft_max(qr_index a, qr_index b)
 	return a > b ? a : b;
 }
 
+/* The time for a step that includes durable writes, such as an election. */
+static inline qr_ns raft_write_timeout(const struct raft_group *group)
+{
+	return group->parameters.election_timeout_ns + group->disk_ns;
+}
+
 /* The replica whose log this one copies; 0: none. */
 static inline qr_node raft_source(const struct raft_group *group)
 {
@@ -193,6 +199,7 @@ void raft_commit_told(struct raft_group *group, const struct qr_position *commit
 
 /* heartbeat.c */
 void raft_heartbeat_round(struct raft_group *group, struct qr_effects *effects);
+void raft_heartbeat_notify(struct raft_group *group, struct qr_effects *effects);
 void raft_heartbeat_take(struct raft_group *group, const struct qr_message *message,
 			 struct qr_effects *effects);
 void raft_heartbeat_answer(const struct raft_group *group, qr_node to, struct qr_effects *effects);

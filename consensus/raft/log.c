@@ -87,6 +87,7 @@ void raft_log_durable(struct raft_group *group, const struct qr_position *positi
 	group->write_since_ns = group->now_ns;
 	if (group->role == QR_ROLE_LEADER) {
 		raft_commit_advance(group, effects);
+		raft_heartbeat_notify(group, effects);
 	} else if (raft_source(group) != 0 && raft_log_acknowledged(group).index > before) {
 		raft_accept_acknowledge(group, effects);
 	}
@@ -94,11 +95,11 @@ void raft_log_durable(struct raft_group *group, const struct qr_position *positi
 		paxos_proposer_durable(group, effects);
 }
 
-/* The store owes a completion and has made no progress for an election timeout. */
+/* The store owes a completion and has made no progress for longer than other disks need. */
 bool raft_log_is_stalled(const struct raft_group *group)
 {
 	return group->durable.index < group->last &&
-	       group->now_ns - group->write_since_ns >= group->parameters.election_timeout_ns;
+	       group->now_ns - group->write_since_ns >= raft_write_timeout(group);
 }
 
 /* What this replica may say it has: the leader's entry, on stable media. */

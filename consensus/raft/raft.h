@@ -32,6 +32,8 @@ struct raft_progress {
 	qr_ns moved_ns;	       /* match moved, or the empty pipe was filled */
 	qr_index offered;      /* a snapshot; 0: none */
 	bool amnesia;	       /* it has lost what it promised, and is not counted */
+	bool has_readers;      /* which wait for commits, by its newest acknowledgement */
+	qr_index notified;     /* the commit index that it was last told for their sake */
 	uint64_t recall_round; /* of its newest RECALL: each loss has another */
 };
 
@@ -71,6 +73,7 @@ struct raft_read {
 /* One replica of a group. Only the functions below change it. */
 struct raft_group {
 	struct qr_replica_parameters parameters;
+	qr_ns disk_ns; /* qr_replica_set_timeouts */
 
 	/* Who counts, from the latest entry on that says so, committed or not (membership.c) */
 	struct qr_configuration configuration;
@@ -104,6 +107,8 @@ struct raft_group {
 	/* elections (vote.c, tick.c) */
 	qr_ns lease_until_ns; /* vote requests are ignored until then (thesis §4.2.3, §6.2) */
 	qr_ns election_at_ns;
+	qr_ns eager_since_ns; /* a new group's first voter stands often from this time, */
+	qr_ns eager_until_ns; /* until this one */
 	qr_ns ticked_ns;
 	uint32_t random; /* of the newest tick */
 	qr_nodes votes_granted;

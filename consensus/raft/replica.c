@@ -69,6 +69,14 @@ void qr_replica_set_floor(struct qr_replica *replica, qr_index index, qr_term te
 	publish_status(replica);
 }
 
+void qr_replica_set_timeouts(struct qr_replica *replica, qr_ns election_timeout_ns, qr_ns disk_ns)
+{
+	QR_ASSERT(replica->raft.parameters.heartbeat_interval_ns <= election_timeout_ns / 3);
+	QR_ASSERT(election_timeout_ns + disk_ns < (qr_ns)1 << 40);
+	replica->raft.parameters.election_timeout_ns = election_timeout_ns;
+	replica->raft.disk_ns = disk_ns;
+}
+
 bool qr_replica_can_propose(const struct qr_replica *replica)
 {
 	return raft_can_propose(&replica->raft);

@@ -156,8 +156,10 @@ void raft_replicate_reply(struct raft_group *group, const struct qr_message *rep
 	if (group->role == QR_ROLE_LEADER && raft_progress_heard(group, progress, reply))
 		raft_commit_advance(group, effects);
 	if (!reply->reject) {
+		progress->has_readers = reply->commit != 0;
 		raft_replicate_acknowledged(group, progress, reply->index, reply->hint_index,
 					    effects);
+		raft_heartbeat_notify(group, effects);
 	} else if (raft_progress_refused(group, progress, reply)) {
 		probe(group, progress, effects);
 	}

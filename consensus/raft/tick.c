@@ -91,7 +91,6 @@ void raft_tick(struct raft_group *group, const struct qr_event *event, struct qr
 
 qr_ns raft_next_deadline(const struct raft_group *group)
 {
-	const struct qr_replica_parameters *parameters = &group->parameters;
 	qr_ns deadline = group->heartbeat_at_ns;
 
 	if (group->failed)
@@ -105,8 +104,7 @@ qr_ns raft_next_deadline(const struct raft_group *group)
 		return group->election_at_ns;
 	if (group->transfer_to != 0 && group->transfer_until_ns < deadline)
 		deadline = group->transfer_until_ns;
-	if (group->durable.index < group->last &&
-	    group->write_since_ns + parameters->election_timeout_ns < deadline)
-		deadline = group->write_since_ns + parameters->election_timeout_ns;
+	if (group->durable.index < group->last)
+		deadline = raft_min(deadline, group->write_since_ns + raft_write_timeout(group));
 	return deadline;
 }

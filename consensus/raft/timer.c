@@ -1,6 +1,7 @@
 /*
  * When a replica starts an election. Only timing is decided here, so safety depends on none of it.
  * No replica waits less than one election timeout, the time for which the others ignore it anyway.
+ * Only a new group has no leader to wait for, so its first voter stands at once.
  *
  * With an election order, the voters stand one after the other: after a start, and when their
  * leader falls silent. The first stands early and alone, so a failover is quick and splits no vote.
@@ -11,6 +12,7 @@
 
 /* Nodes create a new group at different times, and the fastest must not win all first elections. */
 #define HEAD_START_MIN_NS ((qr_ns)1000000000)
+#define EAGER_PAUSE_MIN_NS ((qr_ns)2000000)
 
 /* The voters that may stand: all but the known leader. */
 static qr_nodes candidates(const struct raft_group *group)
@@ -65,6 +67,13 @@ void raft_timer_arm(struct raft_group *group)
 	bool ordered = is_in_order(group) &&
 		       (group->leader != 0 || (group->state.term == 0 && position(group) == 0));
 
+	/* The other nodes may not have created the group yet, so the pauses grow. */
+	if (group->state.term == 0 && group->now_ns < group->eager_until_ns) {
+		group->election_at_ns =
+			group->now_ns +
+			raft_max(EAGER_PAUSE_MIN_NS, (group->now_ns - group->eager_since_ns) / 2);
+		return;
+	}
 	/* Ballots cannot split a vote, and a proposer that is behind must not miss its chance. */
 	if (group->role == QR_ROLE_PRE_CANDIDATE &&
 	    group->configuration.rules.engine == QR_ENGINE_PAXOS) {
@@ -73,6 +82,9 @@ void raft_timer_arm(struct raft_group *group)
 	}
 	group->election_at_ns =
 		group->now_ns + (ordered ? ordered_wait_ns(group) : random_wait_ns(group));
+	/* An election that has begun needs the time to write its votes. */
+	if (group->leader == 0 && group->role != QR_ROLE_PRE_CANDIDATE && group->state.vote != 0)
+		group->election_at_ns += group->disk_ns;
 }
 
 /* The replica begins to take part. In a new group, the first in the order gets a head start. */
@@ -85,6 +97,12 @@ void raft_timer_start(struct raft_group *group)
 	if (head_start_ns < HEAD_START_MIN_NS)
 		head_start_ns = HEAD_START_MIN_NS;
 	group->election_at_ns = group->now_ns + ordered_wait_ns(group);
-	if (group->state.term == 0 && position(group) != 0)
+	if (group->state.term != 0)
+		return;
+	if (position(group) != 0) {
 		group->election_at_ns += head_start_ns + group->parameters.order.lag_ns;
+	} else {
+		group->eager_until_ns = group->election_at_ns;
+		group->election_at_ns = group->eager_since_ns = group->now_ns;
+	}
 }

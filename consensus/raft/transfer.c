@@ -52,7 +52,7 @@ void raft_transfer_request(struct raft_group *group, qr_node peer, struct qr_eff
 	if (target == NULL || !may_lead(group, target))
 		return;
 	group->transfer_to = target->node;
-	group->transfer_until_ns = group->now_ns + group->parameters.election_timeout_ns;
+	group->transfer_until_ns = group->now_ns + raft_write_timeout(group);
 	raft_transfer_try(group, effects);
 }
 

@@ -123,11 +123,12 @@ bool raft_hears_a_leader(const struct raft_group *group, qr_ns now_ns)
 /*
  * "If a server receives a RequestVote request within the minimum election timeout of hearing from a
  * current leader, it does not update its term or grant its vote" (thesis §4.2.3). A leader hears
- * itself; CheckQuorum ends that.
+ * itself; CheckQuorum ends that. No leader has been heard in term 0.
  */
 bool raft_vote_is_held_off(const struct raft_group *group, const struct qr_message *request)
 {
-	return !request->transfer && raft_hears_a_leader(group, group->now_ns);
+	return !request->transfer && group->state.term != 0 &&
+	       raft_hears_a_leader(group, group->now_ns);
 }
 
 static struct qr_message *answer(const struct raft_group *group, const struct qr_message *request,

@@ -13,6 +13,7 @@
 #define CLOCK_BYTES 24
 #define CLOCK_WITH_LEAP_BYTES 40
 #define WATCH_BYTES 16
+#define WATCH_WITH_TIMES_BYTES 48
 #define SUPPLY_BIT ((uint64_t)1 << 63) /* of a fragment's term; no term is that high */
 
 _Static_assert(6 * 8 + 2 * 4 + 8 == WIRE_FRAGMENT_BYTES, "the fixed fields of a fragment");
@@ -359,18 +360,32 @@ void wire_put_watch(struct qr_writer *writer, const struct wire_watch *watch)
 
 	qr_write_u64(writer, watch->led);
 	qr_write_u64(writer, watch->followed);
+	if (watch->times.sent_ns != 0) {
+		qr_write_u64(writer, watch->times.sent_ns);
+		qr_write_u64(writer, watch->times.echo_ns);
+		qr_write_u64(writer, watch->times.disk_ns);
+		qr_write_u64(writer, watch->times.slowness_ns);
+	}
 	wire_message_end(writer, header, 0);
 }
 
 enum qr_error wire_get_watch(const struct qr_reader *messages, struct wire_watch *ret_watch)
 {
 	struct qr_reader reader = *messages;
-	struct wire_watch watch;
+	bool has_times = qr_reader_left(&reader) > WIRE_MESSAGE_HEADER_BYTES + WATCH_BYTES;
+	struct wire_watch watch = {0};
 
-	if (!begin_alone(&reader, WIRE_WATCH, WATCH_BYTES))
+	if (!begin_alone(&reader, WIRE_WATCH, has_times ? WATCH_WITH_TIMES_BYTES : WATCH_BYTES))
 		return QR_NOT_FOUND;
 	watch.led = qr_read_u64(&reader);
 	watch.followed = qr_read_u64(&reader);
+	if (has_times) {
+		watch.times.sent_ns = qr_read_u64(&reader);
+		watch.times.echo_ns = qr_read_u64(&reader);
+		watch.times.disk_ns = qr_read_u64(&reader);
+		watch.times.slowness_ns = qr_read_u64(&reader);
+		wire_require(&reader, watch.times.sent_ns != 0);
+	}
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 

@@ -326,9 +326,18 @@ QR_MUST_USE enum qr_error wire_get_clock(const struct qr_reader *messages,
  */
 #define WIRE_WATCH_REPORT UINT64_MAX
 
+/** What timeouts follow. Releases up to 0.4.0 take a WATCH with times for malformed. */
+struct wire_times {
+	qr_ns sent_ns;	   /* by the sender's clock; 0: the WATCH has no times */
+	qr_ns echo_ns;	   /* a `sent_ns` of the receiver, plus the time since it came; 0: none */
+	qr_ns disk_ns;	   /* how long the sender's durable writes take at worst */
+	qr_ns slowness_ns; /* the average delay that the sender's disk and CPU add */
+};
+
 struct wire_watch {
 	uint64_t led;	   /* a sum over the groups that the sender leads, and the receiver rests */
 	uint64_t followed; /* over those that the sender rests, and the receiver leads */
+	struct wire_times times;
 };
 
 void wire_put_watch(struct qr_writer *writer, const struct wire_watch *watch);

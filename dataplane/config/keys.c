@@ -88,7 +88,7 @@ static const struct dp_config_key keys[] = {
 	 .help = "bytes of the largest datagram between nodes, UDP payload; from 1280"},
 	{PROCESS("dataplane", "election_timeout_ms", NUMBER, election_timeout_ms), .min = 0,
 	 .max = 60000, .computed = "150 in dev, 50 in lab, 10 in bare-metal",
-	 .help = "milliseconds without a leader before an election"},
+	 .help = "the least milliseconds without a leader before an election"},
 	{PROCESS("dataplane", "heartbeat_ms", NUMBER, heartbeat_ms), .min = 0, .max = 20000,
 	 .computed = "a fifth of election_timeout_ms",
 	 .help = "milliseconds between heartbeats; at most a third of election_timeout_ms"},

@@ -106,6 +106,7 @@ static enum qr_error build_core(struct dp_process *process, struct dp_host *host
 	config.unproven = host->directory.unproven;
 	config.security = host->published->security;
 	config.made_first = DP_MADE_FIRST;
+	config.full_paths = host->full_paths;
 	config.vouched = host->config->new_cluster;
 	/* One share is for each core that is not built yet, and one for everything else. */
 	fit_address_space(&config,

@@ -144,6 +144,9 @@ struct dp_core_config {
 	struct seal_secret entropy; /* fresh from the kernel, for each core and each start */
 	uint32_t channels; /* to clients with tickets: in eights, and at least one of those */
 
+	/* By core of the node: the peers whose paths it fills. NULL: there is one core. */
+	qr_nodes *full_paths;
+
 	struct dp_nodes nodes;
 	uint32_t places; /* for groups: so many can be here at a time */
 	/* For what groups need, as they come: memory that costs nothing until it is used. NULL:

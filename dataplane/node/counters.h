@@ -42,7 +42,7 @@
 	CORE(entries_closed, "closed_entries", 1, \
 	     "Entries that were proposed; records per entry show how well batching works.") \
 	CORE(transfers, "leadership_transfers", 1, \
-	     "Attempts to hand leadership to a node whose disk has room.") \
+	     "Attempts to hand leadership to a node that has room, or is much faster.") \
 	CORE(damaged_entries, "damaged_entries", 1, \
 	     "Entries that the disk had lost or altered, and that were asked of other nodes.") \
 	CORE(recalled_bytes, "recalled_bytes", 1, \

@@ -28,6 +28,7 @@ qr_node_sources = files(
   'clients/wait.c',
   'cluster/clock.c',
   'cluster/contact.c',
+  'cluster/delays.c',
   'cluster/gone.c',
   'cluster/history.c',
   'cluster/layout.c',

@@ -7,6 +7,7 @@
 #include "dataplane/node/clients/requests.h"
 #include "dataplane/node/cluster/clock.h"
 #include "dataplane/node/cluster/contact.h"
+#include "dataplane/node/cluster/delays.h"
 #include "dataplane/node/cluster/history.h"
 #include "dataplane/node/cluster/layout.h"
 #include "dataplane/node/cluster/level.h"
@@ -107,6 +108,7 @@ struct dp_claim {
 	qr_term term;
 	qr_ns since_ns;
 	qr_ns heard_ns;
+	qr_ns timeout_ns; /* the longest election timeout that the leader has had meanwhile */
 };
 
 /** What a group adds to the checksums of resting groups: rest.c. */
@@ -233,11 +235,14 @@ struct dp_group {
 	qr_ns upkeep_ns;    /* the next housekeeping (tick.c) */
 	qr_ns reminder_ns;  /* when retention or a snapshot needs an earlier look */
 	qr_ns snapshot_ns;  /* when the latest snapshot was begun */
+	qr_ns started_ns;   /* when consensus started */
 	qr_ns committed_ns; /* when the commit index last moved */
 	uint64_t elections;
-	uint32_t parked_count; /* of reads */
-	bool has_held_read;    /* one of core->reads may wait for its next commit */
-	uint32_t lease_count;  /* in dp_core.coordinator */
+	uint32_t parked_count;	 /* of reads */
+	bool has_held_read;	 /* one of core->reads may wait for its next commit */
+	uint32_t lease_count;	 /* in dp_core.coordinator */
+	qr_ns followed_until_ns; /* clients may wait for new records here until then */
+	struct dp_group_delays delays;
 	struct dp_leader leader;
 	struct dp_follower follower;
 
@@ -321,6 +326,7 @@ struct dp_peer {
 	qr_ns differed_ns;    /* when the last of them was counted */
 	uint64_t difference;  /* by how much the checksums differed then */
 	qr_ns doubted_ns; /* the peer may have forgotten the rests that began before this time */
+	struct dp_peer_delays delays;
 	struct dp_path path;
 	struct dp_lane_links lanes[DP_LANES];
 	uint32_t grants; /* of datagrams to waiting links */
@@ -394,6 +400,7 @@ struct dp_core {
 	struct dp_levels levels;
 	struct dp_layout_exchange layout;
 	struct dp_contact contact;
+	struct dp_delays delays;
 	qr_ns rest_at_ns;			      /* the next WATCH */
 	struct wire_watch rest_sums[QR_NODE_MAX + 1]; /* checksums of resting groups, by node */
 	uint32_t sweep_left; /* groups that the sweep has yet to examine: rest.c */

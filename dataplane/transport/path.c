@@ -18,9 +18,10 @@
 #define INITIAL_DATAGRAMS 10u
 #define PROBE_DATAGRAMS 4u
 #define OUTAGE_TIMEOUTS 4u
-#define BURST_NS MS	       /* of the pace may be used at once, since timers are no finer */
-#define QUEUE_MIN_NS (4 * MS)  /* RFC 9406: slow start ends once a queue delays by this much, */
-#define QUEUE_MAX_NS (16 * MS) /* or by an eighth of the round trip, up to this much */
+#define MINIMUM_NS (10000 * MS) /* A shortest round trip that does not recur is of another route. */
+#define BURST_NS MS		/* of the pace may be used at once, since timers are no finer */
+#define QUEUE_MIN_NS (4 * MS)	/* RFC 9406: slow start ends once a queue delays by this much, */
+#define QUEUE_MAX_NS (16 * MS)	/* or by an eighth of the round trip, up to this much */
 
 void dp_path_init(struct dp_path *path, qr_ns timeout_min_ns, qr_ns timeout_max_ns)
 {
@@ -50,11 +51,15 @@ static qr_ns probe_at(const struct dp_path *path)
 	return path->timer_ns + qr_earlier(timeout_ns, path->timeout_max_ns);
 }
 
-static void measure(struct dp_path *path, qr_ns sample_ns)
+static void measure(struct dp_path *path, qr_ns sample_ns, qr_ns now_ns)
 {
 	qr_ns error_ns = qr_later(sample_ns, path->rtt_ns) - qr_earlier(sample_ns, path->rtt_ns);
+	qr_ns queue_ns = qr_earlier(qr_later(path->rtt_min_ns / 8, QUEUE_MIN_NS), QUEUE_MAX_NS);
 
-	if (path->rtt_ns == 0) {
+	if (sample_ns < path->rtt_min_ns + queue_ns)
+		path->unqueued_ns = now_ns;
+	if (path->rtt_min_ns == 0 || now_ns - path->unqueued_ns > MINIMUM_NS) {
+		path->unqueued_ns = now_ns;
 		path->rtt_ns = path->rtt_min_ns = sample_ns;
 		path->rtt_deviation_ns = sample_ns / 2;
 		return;
@@ -149,17 +154,26 @@ static uint64_t take_from_flight(struct dp_path *path, qr_ns echo_ns)
 	return size_bytes;
 }
 
+/** Each of n flows that grow n * n times slower gets an n-th of one flow's window. */
 static void grow(struct dp_path *path, uint64_t arrived_bytes, qr_ns now_ns)
 {
-	qr_ns queue_ns = qr_earlier(qr_later(path->rtt_min_ns / 8, QUEUE_MIN_NS), QUEUE_MAX_NS);
+	uint64_t flows = is_starting(path) ? 1 : 1 + path->siblings;
+	uint64_t window_bytes = path->cubic.window_bytes;
 
-	if (is_starting(path) && path->rtt_ns > path->rtt_min_ns + queue_ns)
+	/* A pause of either process delays some echoes, but a queue delays a whole round trip. */
+	if (is_starting(path) && path->echo_ns > path->unqueued_ns + QUEUE_MIN_NS &&
+	    path->rtt_ns > path->rtt_min_ns + QUEUE_MIN_NS)
 		dp_cubic_level(&path->cubic);
-	dp_cubic_grow(&path->cubic, qr_earlier(arrived_bytes, path->cubic.window_bytes),
-		      qr_earlier(now_ns - path->progress_ns, path->rtt_ns), path->datagram_bytes);
+	path->earned_bytes += qr_earlier(arrived_bytes, window_bytes);
+	path->earned_ns += qr_earlier(now_ns - path->progress_ns, path->rtt_ns);
+	if (flows > 1 && path->earned_bytes < flows * flows * window_bytes / (DP_PATH_SPANS / 2))
+		return; /* Smaller steps would be lost to rounding. */
+	dp_cubic_grow(&path->cubic, qr_earlier(path->earned_bytes / (flows * flows), window_bytes),
+		      path->earned_ns / flows, path->datagram_bytes);
+	path->earned_bytes = path->earned_ns = 0;
 }
 
-static void start_again(struct dp_path *path)
+void dp_path_start_again(struct dp_path *path)
 {
 	uint64_t initial_bytes = qr_later(DP_CUBIC_INITIAL_BYTES,
 					  (uint64_t)INITIAL_DATAGRAMS * path->datagram_bytes);
@@ -168,6 +182,7 @@ static void start_again(struct dp_path *path)
 		.window_bytes = qr_earlier(path->cubic.window_bytes, initial_bytes)};
 	path->unshrunk = (struct dp_cubic){0};
 	path->shrunk_ns = path->stamp_ns;
+	path->rtt_min_ns = 0;
 }
 
 void dp_path_echo(struct dp_path *path, qr_ns echo_ns, qr_ns now_ns)
@@ -175,13 +190,13 @@ void dp_path_echo(struct dp_path *path, qr_ns echo_ns, qr_ns now_ns)
 	uint64_t arrived_bytes;
 
 	QR_ASSERT(echo_ns <= path->stamp_ns);
+	if (path->timeouts >= OUTAGE_TIMEOUTS && echo_ns >= path->timer_ns)
+		dp_path_start_again(path);
 	if (echo_ns < now_ns)
-		measure(path, qr_earlier(now_ns - echo_ns, path->timeout_max_ns));
+		measure(path, qr_earlier(now_ns - echo_ns, path->timeout_max_ns), now_ns);
 	if (echo_ns <= path->echo_ns)
 		return;
 	arrived_bytes = take_from_flight(path, echo_ns);
-	if (path->timeouts >= OUTAGE_TIMEOUTS && echo_ns >= path->timer_ns)
-		start_again(path);
 	if (path->echo_ns < path->limited_ns && echo_ns > path->shrunk_ns)
 		grow(path, arrived_bytes, now_ns);
 	path->echo_ns = echo_ns;

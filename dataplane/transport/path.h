@@ -25,6 +25,7 @@ struct dp_path {
 	qr_ns timeout_min_ns;
 	qr_ns timeout_max_ns;
 	uint32_t datagram_bytes; /* the largest so far */
+	uint32_t siblings;	 /* other paths with which this one shares the rate of one flow */
 
 	qr_ns stamp_ns;	   /* the newest that was sent, */
 	qr_ns echo_ns;	   /* and the newest that was echoed */
@@ -37,12 +38,15 @@ struct dp_path {
 	qr_ns rtt_ns; /* smoothed (RFC 6298) */
 	qr_ns rtt_deviation_ns;
 	qr_ns rtt_min_ns;
-	qr_ns reorder_ns; /* a fragment that was overtaken is lost only after this long */
+	qr_ns unqueued_ns; /* when a round trip last showed no queue */
+	qr_ns reorder_ns;  /* a fragment that was overtaken is lost only after this long */
 
 	struct dp_cubic cubic;
 	struct dp_cubic unshrunk; /* before the last reduction; zeros if that cannot be undone */
 	qr_ns shrunk_ns;	  /* the newest stamp at the last reduction */
 	qr_ns limited_ns;	  /* the newest stamp that was sent with the window half full */
+	uint64_t earned_bytes;	  /* arrivals that have not grown the window yet, */
+	qr_ns earned_ns;	  /* and their time */
 	qr_ns pace_ns;		  /* nothing leaves before */
 
 	qr_ns timer_ns;	      /* when the wait for an echo began */
@@ -71,6 +75,8 @@ void dp_path_echo(struct dp_path *path, qr_ns echo_ns, qr_ns now_ns);
 void dp_path_late_echo(struct dp_path *path, qr_ns echo_ns, qr_ns now_ns);
 /** A fragment is lost that was first sent after `shrunk_ns`. */
 void dp_path_lost(struct dp_path *path);
+/** The peer has restarted, perhaps elsewhere: forget the window and the shortest round trip. */
+void dp_path_start_again(struct dp_path *path);
 /** The peer runs, so the probes that it has not echoed were for groups that it cannot serve. */
 void dp_path_hear(struct dp_path *path);
 

@@ -669,6 +669,12 @@ static void watch(const uint8_t *bytes)
 
 	if (bytes[4] % 4 == 0)
 		watch.led = bytes[5] < 128 ? bytes[5] : WIRE_WATCH_REPORT;
+	if (bytes[4] % 4 == 1) {
+		watch.times =
+			(struct wire_times){fuzz_near(play.rig->core->now_ns, bytes[5]),
+					    play.rig->core->now_ns - ((qr_ns)1 << bytes[6] % 64),
+					    (qr_ns)1 << bytes[7] % 64, (qr_ns)1 << bytes[5] % 64};
+	}
 	peer_watch(play.rig, peer->config.node, &watch);
 }
 

@@ -1,4 +1,5 @@
 /* Clients append more than the links between the nodes can carry. */
+#include "dataplane/client/machine/internal.h"
 #include "tests/sim/story.h"
 
 #define LINK_BYTES_PER_SECOND 2500000u /* 20 Mbit/s */
@@ -96,6 +97,29 @@ static void reordering_is_no_loss(void **state)
 	check_goodput(story);
 }
 
+static void a_slow_commit_makes_no_client_look_elsewhere(void **state)
+{
+	struct story *story = create(5, 1, STORY_MS);
+	qr_node leader;
+
+	(void)state;
+	story->plan.library_timers = story->plan.uses_receipts = true;
+	story->plan.entry_max_bytes = 100000;
+	story->plan.link_bytes_per_second /= 10;
+	story_begin(story);
+	leader = story_leader(story);
+	story_run(story, STORY_SECOND);
+	for (unsigned ms = 0; ms < SECONDS * 1000; ms++) {
+		const struct dp_producer *producer = story->world.clients[1].producers[0].machine;
+
+		story_run(story, STORY_MS);
+		assert_true(producer->route.confirmed && producer->route.target == leader);
+	}
+	assert_true(story_group(story, leader)->leader.quorum_ns > STORY_SECOND / 2);
+	story->plan.link_bytes_per_second = 0;
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -103,6 +127,7 @@ int main(void)
 		cmocka_unit_test(several_logs_share_one_window),
 		cmocka_unit_test(several_logs_fill_a_distant_link),
 		cmocka_unit_test(reordering_is_no_loss),
+		cmocka_unit_test(a_slow_commit_makes_no_client_look_elsewhere),
 	};
 
 	return cmocka_run_group_tests_name("sim/congestion", tests, NULL, NULL);

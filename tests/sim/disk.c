@@ -129,6 +129,11 @@ static qr_ns latency(struct sim_world *world, struct sim_disk *disk, const struc
 		if (took_ns > calm_ns - world->now_ns)
 			took_ns = calm_ns - world->now_ns;
 	}
+	if (plan->disk_bytes_per_second != 0 && sim_disk_is_write(op)) {
+		disk->free_ns = qr_later(disk->free_ns, world->now_ns) +
+				op->size_bytes * (qr_ns)1000000000 / plan->disk_bytes_per_second;
+		took_ns += disk->free_ns - world->now_ns;
+	}
 	return took_ns;
 }
 

@@ -50,6 +50,7 @@ struct sim_disk {
 	uint32_t done_count; /* completed, and not yet told */
 	struct sim_disk_op *done[SIM_DISK_OPS_MAX];
 
+	qr_ns free_ns; /* when the writes that wait for the disk's budget will be done */
 	qr_ns stuck_until_ns;
 	qr_ns slow_until_ns;
 	uint32_t slow_times;

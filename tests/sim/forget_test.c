@@ -171,6 +171,8 @@ static void who_asks_for_an_entry_says_that_it_is_committed(void **state)
 		leader = story_leader(story);
 		has = story_next(story, leader, 1 + seed % 2);
 		story->world.quiet = true;
+		story_run(story, STORY_SECOND / 10);
+		assert_true(sim_client_append(&story->world, 1, 1));
 		STORY_AWAIT_IN(story, STORY_MS / 100, 60 * STORY_SECOND,
 			       only_lacks_the_commit(story, leader, has));
 		cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = has},

@@ -153,7 +153,7 @@ static void a_log_that_goes_keeps_the_repair_buffer_until_its_write_ends(void **
 
 static void a_log_goes_while_it_recovers(void **state)
 {
-	struct story *story = create(77);
+	struct story *story = create(177);
 	uint32_t fault;
 
 	(void)state;

@@ -88,6 +88,7 @@ sim_tests = {
   'directory': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
   'congestion': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'gate': true},
   'contact': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
+  'delays': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'disks': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'gate': true},
   'divergence': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
   'forget': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'gate': true, 'asan_by_name': true},

@@ -377,6 +377,7 @@ static void no_part_is_prepared_with_a_deleted_log(void **state)
 
 	(void)state;
 	story->world.clients[CLIENT].paused_until_ns = story->world.now_ns + STORY_FOR_EVER;
+	story->world.clients[CLIENT].renews_at_ns = UINT64_MAX; /* It does not learn of this. */
 	delete_everywhere(story, fault);
 	story->world.clients[CLIENT].paused_until_ns = 0;
 	commit(story);

@@ -243,6 +243,8 @@ void dp_wait_create(struct dp_core *core, struct qr_arena *arena,
 QR_MUST_USE enum qr_error dp_wait_request(struct dp_core *core, const struct wire_message *message,
 					  struct dp_address from);
 /** Call this when the group has committed new records. */
+/** A client waits for the group's records, so a follower asks its leader for each commit. */
+void dp_wait_expect(const struct dp_core *core, struct dp_group *group);
 void dp_wait_committed(struct dp_core *core, struct dp_group *group);
 /** The group stops serving. Its waiters learn that from the answer to their next WAIT. */
 void dp_wait_forget(struct dp_core *core, const struct dp_group *group);

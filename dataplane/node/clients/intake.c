@@ -17,6 +17,8 @@
 
 #define RETRIES_PER_TURN 64
 #define LARGE_RETRY_US 20000u
+#define SLOW_COMMIT_NS ((qr_ns)100 * QR_NS_PER_MS)
+#define STUCK_COMMIT_NS ((qr_ns)10000 * QR_NS_PER_MS)
 #define RETRY_NS ((qr_ns)DP_BUSY_RETRY_US * 1000)
 
 /* ---- refusals ---- */
@@ -223,19 +225,34 @@ void dp_intake_turn(struct dp_core *core)
 
 /* ---- arrivals ---- */
 
+static void say_held(struct dp_core *core, const struct dp_group *group,
+		     const struct wire_chunk *chunk, struct dp_address to)
+{
+	struct dp_reply *reply = refuse(core, group, chunk, QR_BUSY, to);
+
+	if (reply != NULL)
+		reply->chunk.refusal = (struct wire_refusal){.is_held = true};
+}
+
+/** A client that hears nothing would look for another leader, and send everything again. */
+static bool is_committing_slowly(const struct dp_core *core, const struct dp_group *group)
+{
+	qr_ns age_ns = core->now_ns - group->closed_ns[(group->status->commit + 1) % DP_TIMES];
+
+	return group->status->commit < group->status->last && age_ns >= SLOW_COMMIT_NS &&
+	       age_ns < STUCK_COMMIT_NS && dp_rest_hears_quorum(core, group) &&
+	       dp_room_in_quorum(core, group);
+}
+
 /** Answer a query about the session's next chunk. Errors: QR_GAP  the client must resend it. */
 static enum qr_error answer_query(struct dp_core *core, const struct dp_group *group,
 				  struct dp_part *part, struct dp_address from)
 {
-	struct dp_reply *reply;
-
 	if (part == NULL || !part->is_waiting)
 		return QR_GAP;
 	part->from = from;
 	part->heard_ns = core->now_ns;
-	reply = refuse(core, group, &part->chunk, QR_BUSY, from);
-	if (reply != NULL)
-		reply->chunk.refusal = (struct wire_refusal){.is_held = true};
+	say_held(core, group, &part->chunk, from);
 	return QR_OK;
 }
 
@@ -299,6 +316,8 @@ void dp_intake_chunk(struct dp_core *core, struct dp_group *group, const struct 
 	} else if (error == QR_GAP && chunk->is_numbered && !chunk->is_query &&
 		   !dp_chunk_must_spill(core, chunk)) {
 		error = hold(core, group, chunk, from, true);
+	} else if (error == QR_AGAIN && chunk->is_query && is_committing_slowly(core, group)) {
+		say_held(core, group, chunk, from);
 	}
 	if (error == QR_NOT_FOUND)
 		return;

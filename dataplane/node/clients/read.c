@@ -628,6 +628,8 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 	}
 	if (throttle(core, &wanted))
 		return;
+	if (wanted.waits)
+		dp_wait_expect(core, group);
 	dp_backlog_begin(core, &wanted);
 	dp_spilled_resume(core, &wanted);
 	admit(core, &wanted);

@@ -90,6 +90,11 @@ static uint32_t renew_waiter(struct dp_core *core, const struct dp_address *from
 	return vacant;
 }
 
+void dp_wait_expect(const struct dp_core *core, struct dp_group *group)
+{
+	group->followed_until_ns = core->now_ns + (qr_ns)WIRE_WAIT_MS * 1000000u;
+}
+
 /** The group, if the client may read it, is at its end, and this replica is current; else NULL. */
 static struct dp_group *find_waitable(struct dp_core *core, const struct wire_wait *wait,
 				      uint32_t item, const struct dp_address *from)
@@ -126,6 +131,7 @@ enum qr_error dp_wait_request(struct dp_core *core, const struct wire_message *m
 			reply->news.declined |= (uint64_t)1 << i;
 			continue;
 		}
+		dp_wait_expect(core, group);
 		if (waiter == NO_WAITER) /* a client without rights takes no slot */
 			waiter = renew_waiter(core, &from);
 		reply->news.is_full = waiter == NO_WAITER;

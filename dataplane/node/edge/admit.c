@@ -55,8 +55,10 @@ static bool note_heard(struct dp_core *core, struct dp_peer *peer, const struct 
 	}
 	if (peer->incarnation != header->incarnation) {
 		dp_rest_restarted(core, peer);
-		if (peer->incarnation != 0)
+		if (peer->incarnation != 0) {
 			dp_formats_forget(core, peer->config.node);
+			dp_path_start_again(&peer->path);
+		}
 	}
 	peer->incarnation = header->incarnation;
 	peer->received_ns = core->now_ns;

@@ -53,9 +53,11 @@ bool dp_pace_admit(struct dp_core *core, struct dp_group *group)
 	const struct qr_replica_status *status = group->status;
 	const struct dp_pace *pace = &core->pace;
 
-	/* A new group's first attempt keeps its time, because that order spreads the leaders. */
-	if (!dp_core_is_crowded(core) || (status->term == 0 && status->role == QR_ROLE_FOLLOWER) ||
-	    group->config.group == WIRE_CONTROL_GROUP)
+	if (!dp_core_is_crowded(core) || group->config.group == WIRE_CONTROL_GROUP)
+		return true;
+	/* A new group's first attempts keep their times, because that order spreads the leaders. */
+	if (status->term == 0 && (status->role == QR_ROLE_FOLLOWER ||
+				  core->now_ns - group->started_ns < 2 * group->delays.election_ns))
 		return true;
 	/* The votes of a new term may only be late, so the group does not start over yet. */
 	if (group->has_permit && (!pace->has_queue || status->term == group->permit_term))

@@ -117,6 +117,9 @@ static void start_running(struct dp_core *core, struct dp_group *group)
 	qr_replica_start(group->replica, &parameters, &recovered, group->partition->terms,
 			 core->now_ns);
 	group->phase = DP_PHASE_RUNNING;
+	group->started_ns = core->now_ns;
+	group->delays.save_began_ns = 0;
+	dp_delays_apply(core, group);
 	set_awaits_repair(core, group, false);
 	dp_apply_prefix(core, group, slot->settled.index, slot->settled.offset);
 	if (recovered.commit > group->partition->applied)

@@ -350,28 +350,47 @@ void dp_rest_hear(struct dp_core *core, struct dp_group *group, const struct qr_
 
 /* ---- the nodes ---- */
 
+static void send_watch(struct dp_core *core, struct dp_peer *peer, struct wire_watch watch,
+		       bool has_times)
+{
+	struct qr_writer writer;
+	struct dp_tx *tx = dp_send_begin_peer(core, peer, &writer);
+
+	if (tx == NULL)
+		return;
+	if (has_times)
+		watch.times = dp_delays_tell(core, peer);
+	wire_put_watch(&writer, &watch);
+	dp_send_finish(core, tx, &writer);
+	peer->told_ns = core->now_ns;
+}
+
 void dp_rest_tell(struct dp_core *core, struct dp_peer *peer)
 {
-	const struct wire_watch report = dp_contact_report(core);
-	bool is_missed = !qr_nodes_has(report.followed, peer->config.node) &&
+	struct wire_watch watch = dp_contact_report(core);
+	bool is_missed = !qr_nodes_has(watch.followed, peer->config.node) &&
 			 core->now_ns - core->started_ns >= core->config.election_timeout_ns;
-	struct qr_writer writer;
-	struct dp_tx *tx;
+	struct dp_peer_delays *known = &peer->delays;
 
 	if (dp_core_link_is_down(core, peer->config.node))
 		return;
-	tx = dp_send_begin_peer(core, peer, &writer);
-	if (tx == NULL)
+	if (!is_missed)
+		watch = core->rest_sums[peer->config.node];
+	send_watch(core, peer, watch, known->takes_times);
+	if (known->takes_times)
 		return;
-	wire_put_watch(&writer, is_missed ? &report : &core->rest_sums[peer->config.node]);
-	dp_send_finish(core, tx, &writer);
-	peer->told_ns = core->now_ns;
+	/* Older releases count the offer of times as malformed, so its intervals double. */
+	if ((known->offers & (known->offers + 1)) == 0)
+		send_watch(core, peer, watch, true);
+	known->offers++;
 }
 
 void dp_rest_turn(struct dp_core *core)
 {
 	if (core->now_ns < core->rest_at_ns)
 		return;
+	dp_delays_round(core, core->rest_at_ns != 0 ? core->now_ns - core->rest_at_ns : 0);
+	dp_lanes_share(core);
 	core->rest_at_ns = core->now_ns + core->config.heartbeat_interval_ns;
 	sweep(core);
 	dp_contact_turn(core);
@@ -402,6 +421,7 @@ void dp_rest_restarted(struct dp_core *core, struct dp_peer *peer)
 	peer->misses_us = false;
 	peer->differences = 0;
 	peer->told_ns = 0;
+	peer->delays = (struct dp_peer_delays){.trip = peer->delays.trip};
 }
 
 /** Among thousands of groups, some are always about to rest or wake, so the checksums differ. */
@@ -429,7 +449,8 @@ bool dp_rest_receive(struct dp_core *core, struct dp_peer *peer, const struct qr
 	}
 	/* Align the nodes' WATCH timers, so that an idle node wakes once for all its peers. */
 	if (core->rest_at_ns < core->now_ns + core->config.heartbeat_interval_ns / 2)
-		core->rest_at_ns = core->now_ns;
+		core->rest_at_ns = qr_earlier(core->rest_at_ns, core->now_ns);
+	dp_delays_hear(core, peer, &watch.times);
 	peer->watches = true;
 	peer->misses_us = watch.led == WIRE_WATCH_REPORT;
 	if (peer->misses_us) {

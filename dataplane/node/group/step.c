@@ -34,6 +34,7 @@ static void cut_suffix(struct dp_core *core, struct dp_group *group, qr_index to
 static void role_changed(struct dp_core *core, struct dp_group *group)
 {
 	core->role_changes++;
+	dp_delays_apply(core, group);
 	if (group->status->source != group->follower.stream_from)
 		dp_ack_reset_stream(group); /* one term can bring a supply, and then a leader */
 	if (group->status->role == QR_ROLE_LEADER) {
@@ -69,8 +70,10 @@ static void apply_effects(struct dp_core *core, struct dp_group *group)
 		cut_suffix(core, group, effects->truncate_to, effects->generation);
 	if (effects->role_changed)
 		role_changed(core, group);
-	if (effects->save_state)
+	if (effects->save_state) {
+		group->delays.save_began_ns = core->now_ns;
 		store_save_state(group->log, &effects->state);
+	}
 	if (effects->appended) {
 		store_write(group->log, effects->write_first, effects->write_last,
 			    effects->generation);
@@ -107,6 +110,8 @@ void dp_group_step_at(struct dp_core *core, struct dp_group *group, struct qr_ev
 		      qr_ns now_ns)
 {
 	event->now_ns = now_ns;
+	if (group->delays.round != core->delays.round)
+		dp_delays_apply(core, group);
 	qr_replica_step(group->replica, event, &core->effects);
 	apply_effects(core, group);
 	QR_ASSERT(group->status->last == store_log_last(group->log));
@@ -128,6 +133,7 @@ static void tell_durable(struct dp_core *core, struct dp_group *group,
 		if (closed_ns == 0)
 			continue;
 		qr_histogram_record(&core->stats.stages[WIRE_STAGE_DISK], core->now_ns - closed_ns);
+		dp_peak_sample(&core->delays.disk, core->now_ns - closed_ns);
 		DP_PROBE_DISK(group->config.group, i, core->now_ns - closed_ns);
 	}
 	group->durable_told = *durable;
@@ -150,6 +156,11 @@ void dp_group_sync(struct dp_core *core, struct dp_group *group)
 		struct qr_event event = {.kind = QR_EVENT_STATE_DURABLE, .state_generation = state};
 
 		group->state_told = state;
+		if (group->delays.save_began_ns != 0) {
+			dp_peak_sample(&core->delays.disk,
+				       core->now_ns - group->delays.save_began_ns);
+		}
+		group->delays.save_began_ns = 0;
 		dp_group_step(core, group, &event);
 		dp_mail_release(core, group);
 	}

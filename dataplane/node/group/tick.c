@@ -18,7 +18,7 @@ static uint64_t disk_progress(const struct dp_core *core, const struct dp_group 
 }
 
 /**
- * True if the group's disk operations made no progress for an election timeout. Also true if the
+ * True if the group's disk operations made no progress within their timeout. Also true if the
  * group waits for a window or a reader, and the disk has completed nothing at all for that long.
  */
 static bool store_hangs(const struct dp_core *core, struct dp_group *group)
@@ -28,13 +28,13 @@ static bool store_hangs(const struct dp_core *core, struct dp_group *group)
 
 	group->starved = false;
 	if (starved && core->inflight != 0 &&
-	    core->now_ns - core->answered_ns >= core->config.election_timeout_ns)
+	    core->now_ns - core->answered_ns >= group->delays.write_ns)
 		return true;
 	if (owed != group->owed) {
 		group->owed = owed;
 		group->owed_since_ns = core->now_ns;
 	}
-	return owed != 0 && core->now_ns - group->owed_since_ns >= core->config.election_timeout_ns;
+	return owed != 0 && core->now_ns - group->owed_since_ns >= group->delays.write_ns;
 }
 
 /**
@@ -97,6 +97,8 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 		return;
 	/* All groups share the turn's random bits, so mix in the group's number. */
 	event.random ^= group->config.group * 2654435761u;
+	if (group->delays.round != core->delays.round)
+		dp_delays_apply(core, group);
 	event.store_hangs = store_hangs(core, group);
 	event.store_is_crowded = store_is_crowded(core, group);
 	event.store_hangs &= !event.store_is_crowded;

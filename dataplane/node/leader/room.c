@@ -1,6 +1,6 @@
 /*
  * How a leader reacts to full disks: it hands over to a node that has room, and accepts no records
- * when no quorum has room.
+ * when no quorum has room. It hands over in the same way to a much faster node (cluster/delays.c).
  *
  * A full leader refuses appends but otherwise works, so neither its followers nor consensus would
  * replace it, although they could accept records. Every consensus message therefore says whether
@@ -68,12 +68,14 @@ bool dp_room_in_quorum(const struct dp_core *core, const struct dp_group *group)
 	return qr_configuration_can_commit(&group->status->configuration, nodes);
 }
 
-/** True if this leader has space, or has led too briefly to hand over. */
-static bool may_keep_leading(const struct dp_core *core, const struct dp_group *group)
+/** The nodes that would lead better. None if this leader has led too briefly to hand over. */
+static qr_nodes better_nodes(const struct dp_core *core, const struct dp_group *group)
 {
-	return store_log_condition(group->log) != QR_NO_SPACE || store_entry_is_open(group->log) ||
-	       core->now_ns - group->leader.tenure_ns <
-		       TENURE_TIMEOUTS * core->config.election_timeout_ns;
+	if (core->now_ns - group->leader.tenure_ns < TENURE_TIMEOUTS * group->delays.election_ns)
+		return 0;
+	if (store_log_condition(group->log) != QR_NO_SPACE)
+		return dp_delays_faster_peers(core);
+	return store_entry_is_open(group->log) ? 0 : ~(qr_nodes)0;
 }
 
 static qr_nodes nodes_with_room(const struct dp_core *core, const struct dp_group *group)
@@ -107,7 +109,7 @@ static qr_node find_target(const struct dp_core *core, const struct dp_group *gr
 static void hand_over(struct dp_core *core, struct dp_group *group)
 {
 	struct qr_event event = {.kind = QR_EVENT_TRANSFER};
-	qr_nodes nodes = nodes_with_room(core, group);
+	qr_nodes nodes = better_nodes(core, group) & nodes_with_room(core, group);
 
 	if (!qr_configuration_can_commit(&group->status->configuration, nodes))
 		return;
@@ -155,7 +157,7 @@ void dp_room_tick(struct dp_core *core, struct dp_group *group)
 	    dp_room_is_stranded(core, group, group->leader.trim_index) ||
 	    dp_room_is_stranded(core, group, group->partition->close_index)) {
 		abstain(core, group);
-	} else if (!may_keep_leading(core, group)) {
+	} else {
 		hand_over(core, group);
 	}
 }

@@ -11,7 +11,7 @@
  * One message does not prove a quorum, because a deposed or isolated leader finds out late. But a
  * leader steps down within two election timeouts unless a quorum answers it (thesis §6.2). So the
  * replica trusts a leader that it has heard for longer than that, with no gap in which the leader
- * may have been paused.
+ * may have been paused. Each heartbeat names the leader's present timeout (cluster/delays.c).
  *
  * A crash at any line restarts the wait.
  */
@@ -56,7 +56,10 @@ void dp_forget_heard(struct dp_core *core, struct dp_group *group, const struct 
 			.leader = message->from, .term = message->term, .since_ns = core->now_ns};
 	}
 	claim->heard_ns = core->now_ns;
-	if (core->now_ns - claim->since_ns < CLAIM_TIMEOUTS * timeout_ns)
+	if (message->kind != QR_MESSAGE_HEARTBEAT)
+		return;
+	claim->timeout_ns = qr_later(claim->timeout_ns, qr_later(message->index, timeout_ns));
+	if ((core->now_ns - claim->since_ns) / CLAIM_TIMEOUTS < claim->timeout_ns)
 		return;
 	*claim = (struct dp_claim){0};
 	store_log_forget(group->log);

@@ -2,12 +2,17 @@
  * Fetches an entry or a snapshot file from a peer. One piece is in flight at a time, and lost bytes
  * are requested again. A piece's datagrams are accepted in any order; otherwise a link that
  * reorders them would make almost no progress. The caller verifies the complete bytes.
+ *
+ * The size of a piece is the transfer's congestion window: a loss halves it.
  */
 #include "dataplane/node/edge/send.h"
 
+#define PIECE_STEP_BYTES 4096u
+
 void dp_pull_begin(const struct dp_core *core, struct dp_pull *pull, qr_node peer)
 {
-	*pull = (struct dp_pull){.peer = peer, .at_ns = core->now_ns};
+	*pull = (struct dp_pull){
+		.peer = peer, .piece_bytes = DP_FETCH_BYTES, .at_ns = core->now_ns};
 }
 
 /** Name the newest committed entry, because a peer that has it may not know of its commit. */
@@ -22,6 +27,15 @@ static void add_commit_point(const struct dp_group *group, struct wire_fetch *fe
 	fetch->committed_term = term;
 }
 
+static uint32_t next_piece_bytes(const struct dp_pull *pull)
+{
+	if (pull->received_bytes >= pull->until_bytes)
+		return (uint32_t)qr_earlier(pull->piece_bytes + PIECE_STEP_BYTES, DP_FETCH_BYTES);
+	/* A peer that has sent nothing may only be reading its disk. */
+	return pull->asks != 0 ? pull->piece_bytes
+			       : (uint32_t)qr_later(pull->piece_bytes / 2, PIECE_STEP_BYTES);
+}
+
 bool dp_pull_ask(struct dp_core *core, struct dp_pull *pull, const struct dp_group *group,
 		 struct wire_fetch fetch)
 {
@@ -30,7 +44,7 @@ bool dp_pull_ask(struct dp_core *core, struct dp_pull *pull, const struct dp_gro
 	struct dp_tx *tx;
 
 	fetch.offset = pull->received_bytes;
-	fetch.size_bytes = DP_FETCH_BYTES;
+	fetch.size_bytes = next_piece_bytes(pull);
 	add_commit_point(group, &fetch);
 	if (peer != NULL && !dp_core_link_is_down(core, pull->peer)) {
 		tx = dp_send_begin_peer(core, peer, &writer);
@@ -40,8 +54,10 @@ bool dp_pull_ask(struct dp_core *core, struct dp_pull *pull, const struct dp_gro
 		dp_send_finish(core, tx, &writer);
 	}
 	pull->asks++;
-	pull->until_bytes = pull->received_bytes + DP_FETCH_BYTES;
-	pull->at_ns = core->now_ns + DP_PATIENCE_TIMES * core->config.retransmit_min_ns;
+	pull->piece_bytes = fetch.size_bytes;
+	pull->until_bytes = pull->received_bytes + fetch.size_bytes;
+	pull->at_ns = core->now_ns + DP_PATIENCE_TIMES * core->config.retransmit_min_ns +
+		      (peer != NULL ? peer->delays.trip.value_ns : 0);
 	return true;
 }
 
@@ -109,7 +125,10 @@ enum qr_error dp_pull_take(const struct dp_core *core, struct dp_pull *pull,
 	pull->asks = 0;
 	if (pull->received_bytes == pull->size_bytes)
 		return QR_OK;
-	if (pull->received_bytes >= pull->until_bytes)
+	if (pull->received_bytes >= pull->until_bytes) {
 		pull->at_ns = core->now_ns; /* request the next piece now */
+	} else {			    /* The rest may still be crossing a narrow link. */
+		pull->at_ns = qr_later(pull->at_ns, core->now_ns + core->config.retransmit_min_ns);
+	}
 	return QR_AGAIN;
 }

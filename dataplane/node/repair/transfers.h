@@ -8,7 +8,7 @@
 #include "dataplane/node/core.h"
 #include "storage/engine/recover.h"
 
-#define DP_FETCH_BYTES (64u << 10) /* the size of one request */
+#define DP_FETCH_BYTES (64u << 10) /* the largest request */
 #define DP_PATIENCE_TIMES 8	   /* a request times out after this many retransmit_min_ns */
 
 struct dp_core;
@@ -31,6 +31,7 @@ struct dp_pull {
 	qr_block block;
 	uint32_t size_bytes;	 /* the total, according to the first piece */
 	uint32_t received_bytes; /* the prefix that has no gap */
+	uint32_t piece_bytes;	 /* the size of the latest request */
 	uint32_t until_bytes;	 /* the end of the requested piece */
 	qr_ns at_ns;		 /* when to send the next request */
 	uint32_t early_count;

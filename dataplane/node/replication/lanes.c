@@ -1,13 +1,18 @@
 /*
  * Decides which stream gets the room on a full path. A stream with little to send goes first, so a
  * lone append overtakes other logs' backlogs. Then come busy streams, and last the followers that
- * catch up or do not answer. Each lower lane gets a small share in any case.
+ * catch up or do not answer. Each lower lane gets a small share in any case. Streams of one lane
+ * take turns by whole entries, because a part of an entry commits nothing.
  *
  * Consensus messages and ACKs are small, and never wait here.
+ *
+ * The cores of a node tell each other which paths they fill, and together take one flow's share.
+ * Full paths to several peers probably share the node's own link, so each then takes half of that.
  */
 #include "dataplane/node/replication/replication.h"
 
-#define SHARE 8u /* a lower lane gets one of so many datagrams */
+#define SHARE 8u		    /* a lower lane gets one of so many datagrams */
+#define FULL_NS ((qr_ns)1000000000) /* a path counts as full for this long */
 
 void dp_lanes_init(const struct dp_core *core, struct dp_peer *peer)
 {
@@ -66,4 +71,30 @@ qr_ns dp_lanes_deadline(const struct dp_core *core)
 				qr_earlier(deadline_ns, dp_path_deadline(&core->peers[p].path));
 	}
 	return deadline_ns;
+}
+
+void dp_lanes_share(struct dp_core *core)
+{
+	qr_nodes *all = core->config.full_paths;
+	qr_nodes own = 0;
+
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		qr_ns limited_ns = core->peers[p].path.limited_ns;
+
+		if (limited_ns != 0 && core->now_ns < limited_ns + FULL_NS)
+			own |= qr_nodes_of(core->peers[p].config.node);
+	}
+	if (all != NULL && own != all[core->config.core])
+		__atomic_store_n(&all[core->config.core], own, __ATOMIC_RELAXED);
+	for (uint32_t p = 0; p < core->peer_count && own != 0; p++) {
+		qr_node node = core->peers[p].config.node;
+		uint32_t flows = 1;
+
+		for (uint32_t c = 0; c < core->config.cores && all != NULL; c++) {
+			flows += c != core->config.core &&
+				 qr_nodes_has(__atomic_load_n(&all[c], __ATOMIC_RELAXED), node);
+		}
+		core->peers[p].path.siblings =
+			flows * ((own & ~qr_nodes_of(node)) != 0 ? 2 : 1) - 1;
+	}
 }

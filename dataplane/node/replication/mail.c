@@ -66,6 +66,10 @@ static void enqueue(struct dp_core *core, const struct dp_group *group,
 	mail->message.rests = message->kind == QR_MESSAGE_HEARTBEAT
 				      ? group->may_rest
 				      : message->kind == QR_MESSAGE_HEARTBEAT_REPLY && group->rests;
+	if (message->kind == QR_MESSAGE_HEARTBEAT) /* for repair/forget.c */
+		mail->message.index = group->delays.election_ns;
+	if (message->kind == QR_MESSAGE_APPEND_REPLY)
+		mail->message.commit = core->now_ns < group->followed_until_ns;
 }
 
 void dp_mail_post(struct dp_core *core, struct dp_group *group, const struct qr_message *message)

@@ -18,7 +18,7 @@
 #include "dataplane/node/replication/replication.h"
 
 #define FILL_BURST_NS 2000000  /* unused allowance accumulates for at most this long */
-#define TURN_BYTES (16u << 10) /* that a stream may send before the next one of its lane */
+#define TURN_BYTES (16u << 10) /* A stream's turn ends with the entry that exceeds this. */
 
 /** A leader sends its log to its followers, and an acceptor to a candidate that adopts it. */
 static bool sends_its_log(const struct dp_group *group)
@@ -47,15 +47,16 @@ static void stop_stream(struct dp_peer *peer, struct dp_peer_link *link)
  * Consensus questions a follower whose match has stood still for an election timeout. On a narrow
  * path that is normal, and a restart would cost the stream its turn and its fragments in flight.
  */
-static bool is_only_slow(const struct dp_core *core, const struct dp_peer_link *link,
-			 const struct qr_message *probe)
+static bool is_only_slow(const struct dp_core *core, const struct dp_group *group,
+			 const struct dp_peer_link *link, const struct qr_message *probe)
 {
 	const struct dp_stream *stream = &link->stream;
 
 	return probe->kind == QR_MESSAGE_APPEND && probe->index == stream->end &&
 	       !dp_stream_is_quiet(stream) &&
 	       (link->waiter != NULL ||
-		core->now_ns - stream->progress_ns < core->config.election_timeout_ns);
+		core->now_ns - stream->progress_ns <
+			qr_later(group->delays.election_ns, dp_stream_timeout(stream)));
 }
 
 /** A heartbeat's reply that was overtaken makes consensus repeat what the follower has matched. */
@@ -76,7 +77,7 @@ void dp_replicate_message(struct dp_core *core, struct dp_group *group,
 		return;
 	link = &group->links[dp_core_peer_position(core, peer)];
 	if (message->kind == QR_MESSAGE_SNAPSHOT || message->last == message->index) {
-		if (is_only_slow(core, link, message))
+		if (is_only_slow(core, group, link, message))
 			return;
 		/* This is a probe. The stream's start is unknown until the follower answers. */
 		if (!is_reminder(group, link, message))
@@ -153,7 +154,8 @@ static bool is_commit_stalled(const struct dp_core *core, const struct dp_group 
 {
 	return group->status->supplies ||
 	       (group->status->commit < group->status->last &&
-		core->now_ns - group->committed_ns > core->config.heartbeat_interval_ns);
+		core->now_ns - group->committed_ns >
+			core->config.heartbeat_interval_ns + group->delays.trip_ns);
 }
 
 static bool is_paced(const struct dp_core *core, const struct dp_group *group,
@@ -314,12 +316,14 @@ static enum qr_error put_fragment(struct dp_core *core, const struct dp_group *g
 }
 
 /** An append need not wait for a follower that catches up, or that does not answer. */
-static bool is_behind(const struct dp_core *core, const struct dp_group *group,
-		      const struct dp_peer_link *link)
+static enum dp_lane choose_lane(const struct dp_core *core, const struct dp_group *group,
+				const struct dp_peer_link *link, uint32_t size_bytes)
 {
-	return link->stream.timeouts > 1 ||
-	       (link->is_filling && link->stream.received < group->status->commit &&
-		!is_commit_stalled(core, group));
+	if (link->stream.timeouts > 1 ||
+	    (link->is_filling && link->stream.received < group->status->commit &&
+	     !is_commit_stalled(core, group)))
+		return DP_LANE_BEHIND;
+	return size_bytes < TURN_BYTES ? DP_LANE_SPARSE : DP_LANE_BULK;
 }
 
 /**
@@ -348,8 +352,9 @@ static enum qr_error send_next(struct dp_core *core, struct dp_group *group, str
 		return QR_AGAIN; /* the next ACK brings credit */
 	if (link->waiter == NULL &&
 	    (!dp_lanes_are_empty(peer) || !dp_path_has_room(&peer->path, core->now_ns))) {
+		/* A repair completes an entry for which the follower already holds a window. */
 		dp_lanes_enter(peer, group, link,
-			       is_behind(core, group, link) ? DP_LANE_BEHIND : DP_LANE_SPARSE);
+			       choose_lane(core, group, link, want.again ? 0 : found.at.bytes));
 		return QR_AGAIN;
 	}
 	until = want.until == 0 || want.until > found.at.bytes ? found.at.bytes : want.until;
@@ -421,10 +426,10 @@ static bool grant(struct dp_core *core, struct dp_peer *peer)
 	if (error == QR_AGAIN || (error == QR_OK && dp_stream_has_sent_all(&link->stream))) {
 		dp_lanes_leave(peer, link);
 		dp_group_touch(group);
-	} else if (link->turn_bytes >= TURN_BYTES) {
+	} else if (link->turn_bytes >= TURN_BYTES &&
+		   (link->stream.cursor.bytes == 0 || link->lane == DP_LANE_SPARSE)) {
 		dp_lanes_leave(peer, link);
-		dp_lanes_enter(peer, group, link,
-			       is_behind(core, group, link) ? DP_LANE_BEHIND : DP_LANE_BULK);
+		dp_lanes_enter(peer, group, link, choose_lane(core, group, link, link->turn_bytes));
 	}
 	return error != QR_BUSY;
 }

@@ -40,6 +40,8 @@ void dp_lanes_leave(struct dp_peer *peer, struct dp_peer_link *link);
 struct dp_peer_link *dp_lanes_choose(struct dp_peer *peer);
 /** When a path for which links wait has room by time alone. */
 qr_ns dp_lanes_deadline(const struct dp_core *core);
+/** Count the other cores that fill each path. Call once in each heartbeat interval. */
+void dp_lanes_share(struct dp_core *core);
 
 /* ---- follow.c ---- */
 

@@ -76,7 +76,7 @@ static void assert_missing(struct wire_ack ack, uint32_t i, struct wire_missing 
 static void before_the_first_reset_nothing_is_taken(void **state)
 {
 	struct qr_arena arena;
-	static _Alignas(64) uint8_t room[1 << 17];
+	static _Alignas(64) uint8_t room[1 << 18];
 	struct dp_assembly *fresh;
 	struct dp_assembled entry;
 	struct wire_fragment one = fragment(1, 0, 100);

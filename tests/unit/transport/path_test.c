@@ -100,6 +100,24 @@ static void slow_start_begins_again_after_an_outage(void **state)
 	assert_int_equal(path.flight_bytes, 0);
 }
 
+static void a_peer_that_has_moved_far_away_does_not_look_like_a_queue(void **state)
+{
+	qr_ns now_ns = 1000 * MS;
+
+	(void)state;
+	(void)send_all(MS);
+	dp_path_echo(&path, path.stamp_ns, 2 * MS);
+	dp_path_start_again(&path);
+	for (unsigned round = 0; round < 4; round++) {
+		for (qr_ns end_ns = now_ns + 80 * MS; now_ns < end_ns; now_ns += MS) {
+			if (path.flight_bytes < path.cubic.window_bytes)
+				(void)send_all(now_ns);
+		}
+		dp_path_echo(&path, path.stamp_ns, now_ns = path.stamp_ns + 80 * MS);
+	}
+	assert_int_equal(path.cubic.window_bytes, 16 * DP_CUBIC_INITIAL_BYTES);
+}
+
 static void a_late_fragment_undoes_a_reduction(void **state)
 {
 	(void)state;
@@ -112,6 +130,33 @@ static void a_late_fragment_undoes_a_reduction(void **state)
 	assert_in_range(path.reorder_ns, 2 * MS, 3 * MS);
 }
 
+/** The average window at a round trip of 1 ms, if one of 2,000 datagrams is lost. */
+static uint64_t average_window(uint32_t siblings)
+{
+	uint64_t sent_count = 0;
+
+	(void)set_up(NULL);
+	path.siblings = siblings;
+	for (qr_ns now_ns = MS; now_ns <= 20000 * MS; now_ns += MS) {
+		uint64_t before = sent_count;
+
+		sent_count += send_all(now_ns);
+		dp_path_echo(&path, path.stamp_ns, now_ns + MS);
+		if (before / 2000 != sent_count / 2000)
+			dp_path_lost(&path);
+	}
+	return sent_count / 20000;
+}
+
+static void several_cores_together_take_the_share_of_one(void **state)
+{
+	uint64_t alone = average_window(0);
+
+	(void)state;
+	assert_in_range(2 * average_window(1), alone * 3 / 4, alone * 5 / 4);
+	assert_in_range(4 * average_window(3), alone * 3 / 4, alone * 5 / 4);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -121,7 +166,10 @@ int main(void)
 		cmocka_unit_test_setup(a_window_is_spread_over_a_long_round_trip, set_up),
 		cmocka_unit_test_setup(a_pause_of_the_peer_costs_only_probes, set_up),
 		cmocka_unit_test_setup(slow_start_begins_again_after_an_outage, set_up),
+		cmocka_unit_test_setup(a_peer_that_has_moved_far_away_does_not_look_like_a_queue,
+				       set_up),
 		cmocka_unit_test_setup(a_late_fragment_undoes_a_reduction, set_up),
+		cmocka_unit_test(several_cores_together_take_the_share_of_one),
 	};
 
 	return cmocka_run_group_tests_name("transport/path", tests, NULL, NULL);

@@ -257,8 +257,10 @@ static void a_watch_comes_back_and_is_alone(void **state)
 {
 	(void)state;
 	for (unsigned i = 0; i < ONE_ROUNDS; i++) {
-		const struct wire_watch put = {.led = qr_prng_next(&prng),
-					       .followed = qr_prng_next(&prng)};
+		const struct wire_times times = {qr_prng_next(&prng) | 1, qr_prng_next(&prng),
+						 qr_prng_next(&prng), qr_prng_next(&prng)};
+		const struct wire_watch put = {qr_prng_next(&prng), qr_prng_next(&prng),
+					       i % 2 == 0 ? times : (struct wire_times){0}};
 		struct qr_writer *writer = one_begin(&one);
 		struct qr_reader messages;
 		struct wire_message message;
@@ -268,8 +270,7 @@ static void a_watch_comes_back_and_is_alone(void **state)
 		wire_put_watch(writer, &put);
 		messages = qr_reader_over(one.bytes, qr_writer_size(writer));
 		assert_int_equal(wire_get_watch(&messages, &got), QR_OK);
-		SAME(put, got, led);
-		SAME(put, got, followed);
+		assert_memory_equal(&put, &got, sizeof(put));
 		assert_int_equal(wire_get_clock(&messages, &clock), QR_NOT_FOUND);
 		messages.end--;
 		assert_int_equal(wire_get_watch(&messages, &got), QR_MALFORMED);
