@@ -15,6 +15,8 @@
 #include "dataplane/client/quorate.h"
 
 #define DP_LOG_PARTITIONS_MAX 1024u /* of one log, as the configuration of nodes has it */
+#define DP_FRAMING_BYTES 1024u
+#define DP_USUAL_BYTES ((1u << 20) + DP_FRAMING_BYTES) /* a record or batch above it is large */
 
 struct dp_prefetcher;
 struct dp_queue;
@@ -73,15 +75,16 @@ struct dp_prefetch_config {
 	bool uncommitted;	       /* as in dp_fetcher_config */
 	bool until_is_end;	       /* likewise */
 	bool skips_deleted;
-	bool by_time; /* the caller merges by append time, and so needs a batch in every queue */
+	bool by_time; /* the caller merges by append time, and so needs every queue's next time */
 
 	/* The callbacks get the queue's context, and may be NULL if they are not needed. */
 	void (*on_change)(void *context); /* a fetch has changed the queue or its position */
 	void (*on_probe)(void *context, uint64_t time_ns); /* 0: the record was deleted */
-	/* On QR_OK, `ret_batch` is queued in place of the opaque batch, and its body is freed. */
-	enum qr_error (*decode)(void *context, const struct dp_read_batch *opaque,
-				struct dp_read_batch *ret_batch);
+	bool (*is_next)(void *context); /* the caller takes nothing before this deferred queue */
 };
+
+/** When a prefetcher without a pool fetches large records. */
+enum dp_large_records { DP_LARGE_AHEAD, DP_LARGE_WHEN_NEXT, DP_LARGE_REFUSED };
 
 /** Returns NULL if memory is short. */
 struct dp_prefetcher *dp_prefetcher_create(struct quorate_client *client,
@@ -91,6 +94,8 @@ void dp_prefetcher_destroy(struct dp_prefetcher *prefetcher);
 /** Add one of at most DP_LOG_PARTITIONS_MAX queues. `position` must outlive the prefetcher. */
 struct dp_queue *dp_prefetcher_add(struct dp_prefetcher *prefetcher,
 				   struct dp_fetch_position *position, void *context);
+/** The default is DP_LARGE_AHEAD. Fetches that have started continue. */
+void dp_prefetcher_treat_large(struct dp_prefetcher *prefetcher, enum dp_large_records large);
 /** Tell the pool whether a reader waits for batches. Repeat the call whenever the reader looks. */
 void dp_prefetcher_await(struct dp_prefetcher *prefetcher, bool is_awaited);
 /** End the fetches that are over, and resume those that have room. */
@@ -112,6 +117,17 @@ size_t dp_prefetcher_bytes(const struct dp_prefetcher *prefetcher);
 
 /** The oldest batch, or NULL. Gaps are not queued. */
 const struct dp_read_batch *dp_queue_peek(const struct dp_queue *queue);
+/** The first wanted offset of the oldest batch. An opaque batch may begin before it. */
+qr_offset dp_queue_from(const struct dp_queue *queue);
+/**
+ * True if the queue is empty, and may get no batch until `is_next` names it.
+ * @param ret_time_ns  in a merge, that batch is no older than this.
+ */
+bool dp_queue_is_deferred(const struct dp_queue *queue, uint64_t *ret_time_ns);
+/** True if the next fetch needs room for a large record. */
+bool dp_queue_expects_large(const struct dp_queue *queue);
+/** True if the queue holds a large record, or its fetch has room for one. */
+bool dp_queue_has_large(const struct dp_queue *queue);
 void dp_queue_pop(struct dp_queue *queue);
 /** Pop all batches, and set `until` to 0. */
 void dp_queue_stop(struct dp_queue *queue);

@@ -7,7 +7,11 @@
  * a replica that hears a leader. The partition then waits at that replica, in the wait set.
  *
  * A fetch pauses when its queue holds one share, and drops what still comes beyond two. No fetch
- * starts while the blocks fill buffer_bytes, except for an empty queue that a merge waits for.
+ * starts while the blocks fill buffer_bytes, except for an empty queue that the caller waits for.
+ *
+ * A fetch has room for a record of an equal part of buffer_bytes. After a larger record, the queue
+ * reserves its room in the buffer for one turn. A merge that cannot reserve learns only the time of
+ * that record, and the record is fetched when it is next.
  *
  * In a pool, backlogs always take turns, each with one of the pool's slots. Up to FETCHES_MAX
  * partitions that have caught up keep their fetches, while the pool has few such fetches.
@@ -25,7 +29,7 @@
 #define FETCH_BYTES (256u << 10)  /* the estimated memory of one fetch */
 #define SHARE_MIN_BYTES 4096u
 #define SHARE_MAX_BYTES (16u << 20)
-#define USUAL_RECORD_BYTES ((1u << 20) + 1024) /* a fetch has more room only on demand */
+#define ROOM_MIN_BYTES (16u << 10) /* a datagram may bring that much, whatever the room */
 
 /* in a pool */
 #define TURN_BYTES (1u << 20) /* the least share, so that a turn takes whole entries */
@@ -39,6 +43,7 @@
 
 struct block {
 	struct block *next;
+	qr_offset from;
 	struct dp_read_batch batch;
 	uint8_t body[];
 };
@@ -53,11 +58,12 @@ struct dp_queue {
 	struct fetch *fetch; /* NULL: none */
 	bool is_waiting;     /* it is in the wait set */
 	bool is_probing;     /* it needs the append time of the record at `probe` */
-	bool has_large;	     /* a record has exceeded USUAL_RECORD_BYTES */
 	bool was_refused;    /* its last fetch stalled on BUSY, as one of offloaded records does */
+	uint32_t room_bytes; /* to reserve for its next records; 0: they fit any fetch */
 	qr_offset probe;
-	qr_ns silent_ns; /* its node has left the wait unanswered for this long */
-	qr_ns retry_ns;	 /* no replica heard a leader: no fetch before this time */
+	uint64_t probe_ns; /* in a merge, no record from `probe` on is older; 0: unknown */
+	qr_ns silent_ns;   /* its node has left the wait unanswered for this long */
+	qr_ns retry_ns;	   /* no replica heard a leader: no fetch before this time */
 };
 
 struct fetch {
@@ -65,6 +71,9 @@ struct fetch {
 	struct dp_fetcher *fetcher;
 	uint64_t taken_bytes;
 	uint64_t probe_ns;
+	uint32_t room_bytes;	 /* for one record */
+	uint32_t reserved_bytes; /* that room, or 0 */
+	bool is_probe;
 	bool is_turn;	  /* it ends at the replica's end, although more is wanted */
 	bool takes_turns; /* it ends after one share */
 	bool has_slot;	  /* or had one until it stalled */
@@ -72,7 +81,6 @@ struct fetch {
 	qr_ns progress_ns;
 	bool is_paused;
 	bool is_large;	  /* in a pool, the fetch ends to free the pages of a large batch */
-	bool lacks_room;  /* for the largest record that the configuration allows */
 	bool has_dropped; /* a batch, and so must drop the rest */
 };
 
@@ -90,6 +98,9 @@ struct dp_prefetcher {
 	struct dp_waitset *waitset; /* with an entry for each queue; NULL until one waits */
 	uint32_t turn;		    /* the queue that gets the next free fetch */
 	uint32_t share_bytes;
+	uint32_t room_bytes; /* for one record, in a fetch that reserves nothing */
+	enum dp_large_records large;
+	uint64_t reserved_bytes;
 	uint64_t held_bytes;  /* of all blocks */
 	struct block *popped; /* the caller still borrows these */
 	uint32_t queue_count;
@@ -147,6 +158,38 @@ static bool is_behind(const struct dp_queue *queue)
 	return queue->at->fetched < queue->at->visible_end;
 }
 
+static bool merges(const struct dp_prefetcher *prefetcher)
+{
+	return prefetcher->config.by_time && prefetcher->queue_count > 1;
+}
+
+/** The room to reserve for a record. It grows in steps, because a fetcher tells no size. */
+static uint32_t room_for(const struct dp_prefetcher *prefetcher, uint64_t size_bytes)
+{
+	if (size_bytes <= prefetcher->room_bytes)
+		return 0;
+	return (uint32_t)qr_earlier(prefetcher->config.record_max_bytes,
+				    size_bytes <= DP_USUAL_BYTES ? DP_USUAL_BYTES : UINT32_MAX);
+}
+
+/** Only a fetch of known records reserves, because it ends without waiting for a writer. */
+static uint32_t room_to_reserve(const struct dp_queue *queue)
+{
+	return queue->prefetcher->config.pool == NULL && is_behind(queue) ? queue->room_bytes : 0;
+}
+
+static uint64_t next_time_ns(const struct dp_queue *queue)
+{
+	return queue->probe == queue->at->fetched ? queue->probe_ns : 0;
+}
+
+static bool is_next(const struct dp_queue *queue)
+{
+	const struct dp_prefetch_config *config = &queue->prefetcher->config;
+
+	return queue->first == NULL && config->is_next != NULL && config->is_next(queue->context);
+}
+
 /** True if the queue's next fetch is a turn. */
 static bool takes_turns(const struct dp_queue *queue)
 {
@@ -180,6 +223,7 @@ static void count_fetch(const struct fetch *fetch, int step)
 	struct dp_prefetch_pool *pool = prefetcher->config.pool;
 
 	prefetcher->fetch_count += (uint32_t)step;
+	prefetcher->reserved_bytes += (uint64_t)((int64_t)step * fetch->reserved_bytes);
 	if (pool == NULL)
 		return;
 	pool->fetch_count += (uint32_t)step;
@@ -236,7 +280,7 @@ static int keep(struct fetch *fetch, const struct dp_read_batch *batch, uint32_t
 
 	if (block == NULL)
 		return QUORATE_NO_MEMORY;
-	*block = (struct block){.batch = *batch};
+	*block = (struct block){.from = queue->at->fetched, .batch = *batch};
 	block->batch.count = count;
 	block->batch.body.data = block->body;
 	if (batch->body.size_bytes != 0)
@@ -261,13 +305,29 @@ static void follow_base(const struct fetch *fetch)
 		queue->at->until = end;
 }
 
-static void take_batch(struct fetch *fetch, const struct dp_read_batch *batch)
+/** A merge with a full buffer keeps only the time of a batch that needs a reservation. */
+static void size_up(struct fetch *fetch, const struct dp_read_batch *batch)
 {
 	struct dp_queue *queue = fetch->queue;
 	const struct dp_prefetcher *prefetcher = queue->prefetcher;
+
+	queue->room_bytes = room_for(prefetcher, batch->body.size_bytes);
+	if (queue->room_bytes == 0 || !merges(prefetcher) || !dp_prefetcher_is_full(prefetcher) ||
+	    batch->time_ns <= next_time_ns(queue))
+		return;
+	queue->probe = queue->at->fetched;
+	queue->probe_ns = batch->time_ns;
+	fetch->has_dropped = true;
+	notify(queue);
+}
+
+static void on_batch(void *context, const struct dp_read_batch *batch)
+{
+	struct fetch *fetch = context;
+	struct dp_queue *queue = fetch->queue;
+	const struct dp_prefetcher *prefetcher = queue->prefetcher;
 	struct dp_prefetch_pool *pool = prefetcher->config.pool;
-	bool needs_time = queue->at->since_ns != 0 ||
-			  (prefetcher->config.by_time && prefetcher->queue_count > 1);
+	bool needs_time = queue->at->since_ns != 0 || merges(prefetcher);
 	uint32_t count = batch->count;
 
 	fetch->has_dropped |= queue->at->error != QUORATE_OK ||
@@ -279,7 +339,9 @@ static void take_batch(struct fetch *fetch, const struct dp_read_batch *batch)
 		fetch->is_large |= !fetch->takes_turns && batch->body.size_bytes > FETCH_BYTES;
 		pool->batch_bytes -= pool->batch_bytes / 64;
 		if (pool->batch_bytes < batch->body.size_bytes)
-			pool->batch_bytes = qr_earlier(batch->body.size_bytes, USUAL_RECORD_BYTES);
+			pool->batch_bytes = qr_earlier(batch->body.size_bytes, DP_USUAL_BYTES);
+	} else if (!fetch->has_dropped && batch->kind != WIRE_CHUNK_GAP) {
+		size_up(fetch, batch);
 	}
 	if (fetch->has_dropped)
 		return;
@@ -300,24 +362,6 @@ static void take_batch(struct fetch *fetch, const struct dp_read_batch *batch)
 	queue->at->is_loose = false;
 	set_paused(fetch, is_full(fetch) || (fetch->is_paused && fetch->has_slot));
 	notify(queue);
-}
-
-static void on_batch(void *context, const struct dp_read_batch *batch)
-{
-	struct fetch *fetch = context;
-	struct dp_queue *queue = fetch->queue;
-	const struct dp_prefetch_config *config = &queue->prefetcher->config;
-	struct dp_read_batch decoded = {0};
-	enum qr_error error = QR_MALFORMED;
-
-	if (batch->kind == WIRE_CHUNK_OPAQUE && config->decode != NULL && !fetch->has_dropped)
-		error = config->decode(queue->context, batch, &decoded);
-	if (error == QR_NO_MEMORY) {
-		queue->at->error = QUORATE_NO_MEMORY;
-		notify(queue);
-	}
-	take_batch(fetch, error == QR_OK ? &decoded : batch);
-	free((void *)decoded.body.data);
 }
 
 static void on_activity(void *context)
@@ -383,14 +427,8 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 
 	config.attributes = true;
 	/* A probe delivers only a time, so it need not wait for a transaction. */
-	config.uncommitted = prefetcher->config.uncommitted || queue->is_probing;
-	config.record_max_bytes = prefetcher->config.record_max_bytes;
-	/* In a pool, the slots bound the memory for large records that are still arriving. */
-	fetch->lacks_room =
-		config.record_max_bytes > USUAL_RECORD_BYTES &&
-		(prefetcher->config.pool != NULL ? !fetch->has_slot : !queue->has_large);
-	if (fetch->lacks_room)
-		config.record_max_bytes = USUAL_RECORD_BYTES;
+	config.uncommitted = prefetcher->config.uncommitted || fetch->is_probe;
+	config.record_max_bytes = fetch->room_bytes;
 	config.known_end = queue->at->end;
 	config.timeout_ns = prefetcher->client->timeout_ns;
 	if (queue->silent_ns < config.timeout_ns)
@@ -398,19 +436,24 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 	config.wait_ms = hold_ms(prefetcher);
 	config.lag_ms = queue->at->lag_ms;
 	config.context = fetch;
-	if (queue->is_probing) {
-		config.from = queue->probe;
+	if (fetch->is_probe) {
+		config.from = queue->is_probing ? queue->probe : queue->at->fetched;
 		config.until = config.from + 1;
 		config.read_bytes = 1;
 		config.record_max_bytes = 0; /* The first piece has the time. */
 		config.on_batch = on_probe;
 		return config;
 	}
-	fetch->is_turn = fetch->takes_turns && queue->at->until > queue->at->end;
 	config.from = queue->at->fetched;
-	config.until = fetch->is_turn ? UINT64_MAX : queue->at->until;
+	config.until = queue->at->until;
+	if (fetch->reserved_bytes != 0) {
+		config.until = qr_earlier(config.until, queue->at->visible_end);
+	} else if (fetch->takes_turns && config.until > queue->at->end) {
+		fetch->is_turn = true;
+		config.until = UINT64_MAX;
+	}
 	config.until_is_end = prefetcher->config.until_is_end;
-	config.follow = !fetch->is_turn && queue->at->until == UINT64_MAX;
+	config.follow = !fetch->is_turn && config.until == UINT64_MAX;
 	config.needs_leader = fetch->is_turn;
 	if (config.first_bytes > first_bytes)
 		config.first_bytes = first_bytes;
@@ -430,19 +473,26 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 }
 
 /** Errors: NO_MEMORY; CONFIG: the client has too many fetchers. */
-static int start(struct dp_queue *queue, qr_ns now_ns)
+static int start(struct dp_queue *queue, bool is_probe, qr_ns now_ns)
 {
 	struct dp_prefetcher *prefetcher = queue->prefetcher;
 	struct fetch *fetch = prefetcher->fetches;
+	uint32_t reserved_bytes = is_probe ? 0 : room_to_reserve(queue);
 	int error;
 
 	QR_ASSERT(prefetcher->fetch_count < fetches_max(prefetcher));
 	while (fetch->queue != NULL)
 		fetch++;
 	*fetch = (struct fetch){.queue = queue,
-				.takes_turns = takes_turns(queue),
+				.room_bytes =
+					(uint32_t)qr_later(prefetcher->room_bytes, reserved_bytes),
+				.reserved_bytes = reserved_bytes,
+				.is_probe = is_probe,
+				.takes_turns = takes_turns(queue) || reserved_bytes != 0,
 				.has_slot = needs_slot(queue),
 				.progress_ns = now_ns};
+	if (fetch->has_slot) /* the slots bound the memory for large records that are arriving */
+		fetch->room_bytes = prefetcher->config.record_max_bytes;
 	error = dp_fetcher_open(prefetcher->client, queue->at->location, configure(fetch),
 				&fetch->fetcher);
 	if (error != QUORATE_OK) {
@@ -475,12 +525,29 @@ static bool wants_fetch(const struct dp_queue *queue)
 	      dp_pool_allowance(prefetcher->config.pool, prefetcher->is_awaited) == 0)))
 		return false;
 	return !dp_prefetcher_is_full(prefetcher) ||
-	       (prefetcher->config.by_time && queue->first == NULL);
+	       (prefetcher->config.by_time && queue->first == NULL) || is_next(queue);
+}
+
+/** One reservation may exceed the buffer, so that any record can be read. */
+static bool may_reserve(const struct dp_queue *queue)
+{
+	const struct dp_prefetcher *prefetcher = queue->prefetcher;
+	bool has_room = prefetcher->held_bytes + prefetcher->reserved_bytes <
+			prefetcher->config.buffer_bytes;
+	bool is_large = dp_queue_expects_large(queue);
+
+	if (is_large && prefetcher->large == DP_LARGE_REFUSED)
+		return false;
+	if (is_next(queue))
+		return has_room || prefetcher->reserved_bytes == 0;
+	return has_room &&
+	       !(is_large && (merges(prefetcher) || prefetcher->large == DP_LARGE_WHEN_NEXT));
 }
 
 void dp_prefetcher_start(struct dp_prefetcher *prefetcher, qr_ns now_ns)
 {
 	uint32_t first = prefetcher->turn;
+	bool keeps_turn = false; /* for the first queue that waits for its reservation */
 
 	prefetcher->due_ns = UINT64_MAX;
 	for (uint32_t i = 0;
@@ -488,6 +555,7 @@ void dp_prefetcher_start(struct dp_prefetcher *prefetcher, qr_ns now_ns)
 	     i++) {
 		uint32_t index = (first + i) % prefetcher->queue_count;
 		struct dp_queue *queue = &prefetcher->queues[index];
+		bool must_wait;
 
 		if (!wants_fetch(queue))
 			continue;
@@ -499,9 +567,14 @@ void dp_prefetcher_start(struct dp_prefetcher *prefetcher, qr_ns now_ns)
 			dp_pool_set_in_line(prefetcher->config.pool, &prefetcher->member, true);
 			continue;
 		}
-		queue->at->error = start(queue, now_ns);
+		must_wait = room_to_reserve(queue) != 0 && !may_reserve(queue);
+		if (!must_wait ||
+		    (merges(prefetcher) && queue->first == NULL && next_time_ns(queue) == 0))
+			queue->at->error = start(queue, must_wait || queue->is_probing, now_ns);
 		notify(queue);
-		prefetcher->turn = index + 1;
+		if (!keeps_turn)
+			prefetcher->turn = must_wait ? index : index + 1;
+		keeps_turn |= must_wait && !merges(prefetcher);
 	}
 }
 
@@ -516,7 +589,7 @@ bool dp_prefetcher_grant(struct dp_prefetcher *prefetcher, qr_ns now_ns)
 		if (!wants_fetch(queue) || queue->retry_ns > now_ns)
 			continue;
 		if (*stalled_count(queue) < STALLED_MAX) {
-			queue->at->error = start(queue, now_ns);
+			queue->at->error = start(queue, queue->is_probing, now_ns);
 			notify(queue);
 			prefetcher->slot_turn = index + 1;
 			return true;
@@ -560,6 +633,7 @@ void dp_prefetcher_cancel(struct dp_prefetcher *prefetcher)
 	}
 	QR_ASSERT(prefetcher->fetch_count == 0);
 	QR_ASSERT(prefetcher->slot_count == 0);
+	QR_ASSERT(prefetcher->reserved_bytes == 0);
 	prefetcher->due_ns = UINT64_MAX;
 	if (prefetcher->waitset == NULL)
 		return;
@@ -582,8 +656,8 @@ static void conclude(struct fetch *fetch, qr_ns now_ns)
 
 	if (is_deleted)
 		queue->at->start = dp_fetcher_start(fetch->fetcher);
-	if (error == QR_TOO_LARGE && fetch->lacks_room) {
-		queue->has_large = true;
+	if (error == QR_TOO_LARGE && fetch->room_bytes < prefetcher->config.record_max_bytes) {
+		queue->room_bytes = room_for(prefetcher, (uint64_t)fetch->room_bytes + 1);
 	} else if (queue->is_probing) {
 		if (is_deleted || (error == QR_OK && fetch->probe_ns != 0)) {
 			queue->is_probing = false;
@@ -593,6 +667,10 @@ static void conclude(struct fetch *fetch, qr_ns now_ns)
 		}
 	} else if (is_deleted) {
 		dp_queue_skip_deleted(queue);
+	} else if (error == QR_OK && fetch->is_probe) {
+		queue->probe = queue->at->fetched;
+		queue->probe_ns = fetch->probe_ns;
+		queue->at->error = fetch->probe_ns != 0 ? QUORATE_OK : QUORATE_UNSUPPORTED;
 	} else if (error == QR_OK && fetch->is_turn && takes_turns(queue) &&
 		   queue->at->fetched < queue->at->until) {
 		queue->at->error = wait_for_records(queue);
@@ -637,7 +715,7 @@ void dp_prefetcher_collect(struct dp_prefetcher *prefetcher, qr_ns now_ns)
 
 		if (queue == NULL)
 			continue;
-		if (!queue->is_probing)
+		if (!fetch->is_probe)
 			note_ends(queue->at, fetch->fetcher);
 		dp_fetcher_route(fetch->fetcher, &queue->at->location.replicas,
 				 &queue->at->location.node);
@@ -660,6 +738,37 @@ void dp_prefetcher_collect(struct dp_prefetcher *prefetcher, qr_ns now_ns)
 const struct dp_read_batch *dp_queue_peek(const struct dp_queue *queue)
 {
 	return queue->first != NULL ? &queue->first->batch : NULL;
+}
+
+qr_offset dp_queue_from(const struct dp_queue *queue)
+{
+	return qr_later(queue->first->from, queue->first->batch.offset);
+}
+
+bool dp_queue_expects_large(const struct dp_queue *queue)
+{
+	return room_to_reserve(queue) > DP_USUAL_BYTES;
+}
+
+bool dp_queue_has_large(const struct dp_queue *queue)
+{
+	for (const struct block *block = queue->first; block != NULL; block = block->next) {
+		if (block->batch.body.size_bytes > DP_USUAL_BYTES)
+			return true;
+	}
+	return queue->fetch != NULL && queue->fetch->room_bytes > DP_USUAL_BYTES;
+}
+
+bool dp_queue_is_deferred(const struct dp_queue *queue, uint64_t *ret_time_ns)
+{
+	const struct dp_prefetcher *prefetcher = queue->prefetcher;
+
+	*ret_time_ns = next_time_ns(queue);
+	if (queue->first != NULL || queue->at->fetched >= queue->at->until)
+		return false;
+	if (merges(prefetcher))
+		return *ret_time_ns != 0;
+	return prefetcher->large != DP_LARGE_AHEAD && dp_queue_expects_large(queue);
 }
 
 void dp_queue_pop(struct dp_queue *queue)
@@ -774,7 +883,9 @@ void dp_prefetcher_destroy(struct dp_prefetcher *prefetcher)
 struct dp_queue *dp_prefetcher_add(struct dp_prefetcher *prefetcher,
 				   struct dp_fetch_position *position, void *context)
 {
+	const struct dp_prefetch_config *config = &prefetcher->config;
 	struct dp_queue *queue = &prefetcher->queues[prefetcher->queue_count];
+	uint64_t room_bytes = DP_USUAL_BYTES;
 
 	QR_ASSERT(prefetcher->queue_count < DP_LOG_PARTITIONS_MAX);
 	dp_prefetcher_cancel(prefetcher); /* the number of queues sizes fetches and the wait set */
@@ -787,7 +898,22 @@ struct dp_queue *dp_prefetcher_add(struct dp_prefetcher *prefetcher,
 	       (uint64_t)prefetcher->share_bytes * prefetcher->queue_count >
 		       prefetcher->config.buffer_bytes / 2)
 		prefetcher->share_bytes /= 2;
+	if (config->pool == NULL) { /* a merge holds a record of every queue */
+		uint64_t parts = qr_earlier(prefetcher->queue_count,
+					    config->by_time ? UINT32_MAX : FETCHES_MAX);
+
+		room_bytes =
+			qr_later(config->buffer_bytes / parts, ROOM_MIN_BYTES) + DP_FRAMING_BYTES;
+	}
+	prefetcher->room_bytes = (uint32_t)qr_earlier(qr_earlier(room_bytes, DP_USUAL_BYTES),
+						      config->record_max_bytes);
 	return queue;
+}
+
+void dp_prefetcher_treat_large(struct dp_prefetcher *prefetcher, enum dp_large_records large)
+{
+	prefetcher->large = large;
+	set_due(prefetcher);
 }
 
 void dp_prefetcher_release(struct dp_prefetcher *prefetcher)

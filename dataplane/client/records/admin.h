@@ -7,6 +7,15 @@
 /** Whether the consumer waits for an undecided transaction. One that follows may not know. */
 bool dp_admin_is_held_back(struct quorate_consumer *consumer);
 
+/**
+ * Let consumers take turns with large records, and with batches that decompress to a large size.
+ * While those are not allowed, a call whose next record needs one returns INTERRUPTED.
+ * `false` frees them, and ends the loan of the last record. The consumer will read them again.
+ */
+void dp_admin_allow_large(struct quorate_consumer *consumer, bool is_allowed);
+/** True if the next record is large, or lies in a large batch, and the consumer waits for it. */
+bool dp_admin_needs_large(const struct quorate_consumer *consumer);
+
 /** The size that a log's limit applies to. SIZE_MAX: no writer takes the record. */
 size_t dp_admin_record_bytes(const struct quorate_record *record);
 

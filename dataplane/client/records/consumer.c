@@ -3,7 +3,10 @@
  *
  * Sources with batches wait in a heap. In turn, the rank is the place in line; by time, it is the
  * first batch's append time, and no batch is taken while a source is starved. All records of a
- * batch have one append time, so the order of batches is the order of records.
+ * batch have one append time, so the order of batches is the order of records. A source whose queue
+ * is deferred waits in the heap without a batch, and the caller waits when that source is next.
+ *
+ * Kafka's batches stay compressed in the queues. Each is decompressed when its records are taken.
  *
  * After a crash the program resumes from its group's offsets, or from positions that it has kept.
  */
@@ -11,12 +14,12 @@
 
 #include "consensus/base/assert.h"
 #include "dataplane/client/records/admin.h"
-#include "dataplane/client/records/kafka_batch.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
 #define HEADERS_MIN 4096u /* that the records of one call have room for */
+#define SCRATCH_BYTES (DP_USUAL_BYTES + DP_KAFKA_EXPANDED_MAX_BYTES) /* mostly never touched */
 
 /* ---- sources ---- */
 
@@ -83,8 +86,17 @@ void dp_source_review(struct dp_source *source)
 {
 	struct quorate_consumer *consumer = source->consumer;
 	const struct dp_read_batch *first = dp_queue_peek(source->queue);
-	bool is_starved = first == NULL && source->at.fetched < source->at.until;
+	uint32_t index = (uint32_t)(source - consumer->sources);
+	uint64_t time_ns = first != NULL ? first->time_ns : 0;
+	bool has_place = first != NULL || dp_queue_is_deferred(source->queue, &time_ns);
+	bool is_starved = !has_place && source->at.fetched < source->at.until;
 
+	if (source->is_listed &&
+	    (!has_place || (consumer->settings.by_time && time_ns != source->time_ns))) {
+		QR_ASSERT(source != consumer->current);
+		dp_merge_remove(&consumer->merge, index);
+		source->is_listed = false;
+	}
 	consumer->starved = consumer->starved - source->is_starved + is_starved;
 	source->is_starved = is_starved;
 	if (first == NULL) {
@@ -94,11 +106,12 @@ void dp_source_review(struct dp_source *source)
 		}
 		if (source->at.error != QUORATE_OK)
 			dp_handle_end(&consumer->handle, explain(source));
-	} else if (!source->is_listed) {
+	}
+	if (has_place && !source->is_listed) {
 		source->is_listed = true;
+		source->time_ns = time_ns;
 		dp_merge_push(&consumer->merge,
-			      consumer->settings.by_time ? first->time_ns : ++consumer->place,
-			      (uint32_t)(source - consumer->sources));
+			      consumer->settings.by_time ? time_ns : ++consumer->place, index);
 	}
 }
 
@@ -116,6 +129,15 @@ void dp_source_empty(struct dp_source *source)
 	source->at.fetched = source->next;
 	if (consumer->handle.error == QUORATE_OK) /* else the position reports the error */
 		source->at.error = QUORATE_OK;
+	dp_source_review(source);
+}
+
+void dp_source_read_again(struct dp_source *source)
+{
+	uint64_t until = source->at.until;
+
+	dp_source_empty(source);
+	source->at.until = until;
 	dp_source_review(source);
 }
 
@@ -150,13 +172,32 @@ void dp_consumer_serve(void *context)
 
 /* ---- taking records ---- */
 
+/** The source of the next record, or NULL if it is not known. */
+static struct dp_source *next_source(const struct quorate_consumer *consumer)
+{
+	if (consumer->handle.error != QUORATE_OK)
+		return NULL;
+	if (consumer->current != NULL)
+		return consumer->current;
+	if (consumer->merge.count == 0 || (consumer->settings.by_time && consumer->starved != 0))
+		return NULL;
+	return &consumer->sources[consumer->merge.heads[0].index];
+}
+
+/** The source of the next record, if that record has yet to be fetched; else NULL. */
+static const struct dp_source *awaited_source(const struct quorate_consumer *consumer)
+{
+	const struct dp_source *source = next_source(consumer);
+
+	return source != NULL && dp_queue_peek(source->queue) == NULL ? source : NULL;
+}
+
 static bool has_record(const struct quorate_consumer *consumer)
 {
-	return consumer->handle.error == QUORATE_OK &&
-	       (consumer->member == NULL || consumer->is_current) &&
-	       (consumer->current != NULL ||
-		(consumer->merge.count != 0 &&
-		 !(consumer->settings.by_time && consumer->starved != 0)));
+	const struct dp_source *source = next_source(consumer);
+
+	return source != NULL && (consumer->member == NULL || consumer->is_current) &&
+	       (source == consumer->current || dp_queue_peek(source->queue) != NULL);
 }
 
 /** Growing moves the headers, so only a call's first record with headers may cause it. */
@@ -165,6 +206,10 @@ static bool reserve_headers(struct quorate_consumer *consumer, size_t used, size
 	if (used == 0 && count > consumer->header_room) {
 		size_t room = qr_later(count, HEADERS_MIN);
 
+		consumer->was_refused = consumer->refuses_large &&
+					room * sizeof(*consumer->headers) > DP_USUAL_BYTES;
+		if (consumer->was_refused)
+			return false;
 		free(consumer->headers);
 		consumer->headers = malloc(room * sizeof(*consumer->headers));
 		consumer->header_room = consumer->headers != NULL ? room : 0;
@@ -172,21 +217,31 @@ static bool reserve_headers(struct quorate_consumer *consumer, size_t used, size
 	return used + count <= consumer->header_room;
 }
 
-/** Take the batch's first record, unless its headers do not fit after the `used` ones. */
-static bool decode(struct quorate_consumer *consumer, struct dp_read_batch *batch, size_t used,
-		   struct quorate_record *record)
+/** Kafka's null has no pointer, but the caller always gets one. */
+static const void *bytes_of(struct qr_span span)
 {
+	return span.data != NULL ? (const void *)span.data : "";
+}
+
+/** Take the current batch's next record, unless its headers do not fit after the `used` ones. */
+static bool decode(struct quorate_consumer *consumer, size_t used, struct quorate_record *record)
+{
+	struct dp_read_batch *batch = &consumer->rest;
 	struct qr_reader reader = qr_reader_over(batch->body.data, batch->body.size_bytes);
-	struct wire_record_header header;
+	struct dp_kafka_records kafka = consumer->kafka;
 	struct wire_record decoded;
 	enum qr_error error =
-		wire_record_next(&reader, batch->kind == WIRE_CHUNK_ATTRIBUTED, &decoded);
+		consumer->is_kafka
+			? dp_kafka_records_next(&kafka, &decoded)
+			: wire_record_next(&reader, batch->kind == WIRE_CHUNK_ATTRIBUTED, &decoded);
 
-	QR_ASSERT(error == QR_OK); /* the machine has checked the whole batch */
+	QR_ASSERT(error == QR_OK); /* the whole batch has been checked */
 	if (!reserve_headers(consumer, used, decoded.header_count))
 		return false;
+	if (consumer->is_kafka)
+		consumer->kafka = kafka;
 	batch->body = (struct qr_span){reader.at, qr_reader_left(&reader)};
-	record->value = decoded.value.data;
+	record->value = bytes_of(decoded.value);
 	record->value_bytes = decoded.value.size_bytes;
 	if (decoded.has_key) {
 		record->key = decoded.key.data;
@@ -198,27 +253,93 @@ static bool decode(struct quorate_consumer *consumer, struct dp_read_batch *batc
 		return true;
 	record->headers = consumer->headers + used;
 	reader = qr_reader_over(decoded.header_bytes.data, decoded.header_bytes.size_bytes);
-	while (wire_record_next_header(&reader, &header)) {
-		QR_ASSERT(record->header_count < decoded.header_count);
+	while (record->header_count < decoded.header_count) {
+		struct wire_record_header header = {0};
+
+		if (consumer->is_kafka) {
+			header = decoded.read_header(&reader);
+		} else {
+			(void)wire_record_next_header(&reader, &header);
+		}
+		QR_ASSERT(header.name.data != NULL);
 		consumer->headers[used + record->header_count++] = (struct quorate_header){
-			(const char *)header.name.data, header.name.size_bytes, header.value.data,
-			header.value.size_bytes};
+			(const char *)header.name.data, header.name.size_bytes,
+			bytes_of(header.value), header.value.size_bytes};
 	}
 	return true;
 }
 
-/** Returns false, and leaves the record for the next call, if its headers have no room. */
-static bool take(struct quorate_consumer *consumer, size_t used_headers,
+/** Open a batch after those in the scratch. Errors: QR_AGAIN  no room; QR_MALFORMED and others. */
+static enum qr_error open_kafka(struct quorate_consumer *consumer,
+				const struct dp_kafka_batch *batch)
+{
+	size_t room_bytes = consumer->refuses_large ? DP_USUAL_BYTES : DP_KAFKA_EXPANDED_MAX_BYTES;
+	enum qr_error error;
+
+	if ((batch->attributes & DP_KAFKA_COMPRESSION) == 0)
+		return dp_kafka_records_open_in(&consumer->kafka, batch, (struct qr_writer){0});
+	if (consumer->scratch == NULL)
+		consumer->scratch = malloc(SCRATCH_BYTES);
+	if (consumer->scratch == NULL || consumer->scratch_bytes > DP_USUAL_BYTES)
+		return QR_AGAIN;
+	error = dp_kafka_records_open_in(
+		&consumer->kafka, batch,
+		qr_writer_over(consumer->scratch + consumer->scratch_bytes, room_bytes));
+	if (error == QR_OK)
+		consumer->scratch_bytes += qr_reader_left(&consumer->kafka.reader);
+	consumer->was_refused = consumer->refuses_large && error == QR_TOO_LARGE;
+	return consumer->was_refused || error == QR_NO_MEMORY ? QR_AGAIN : error;
+}
+
+/**
+ * Make the next source the current one. A batch that a Kafka client wrote gives ordinary records,
+ * and any other opaque one stays whole. Returns false if there is no room to decompress it.
+ */
+static bool begin_batch(struct quorate_consumer *consumer)
+{
+	struct dp_source *source = next_source(consumer);
+	struct dp_read_batch batch = *dp_queue_peek(source->queue);
+	enum qr_error error = QR_MALFORMED;
+	struct dp_kafka_batch kafka;
+
+	QR_ASSERT(source->is_listed);
+	if (dp_kafka_batch_of(&batch, &kafka))
+		error = open_kafka(consumer, &kafka);
+	if (error == QR_AGAIN)
+		return false;
+	if (error == QR_OK) {
+		qr_offset from = qr_later(dp_queue_from(source->queue), source->next);
+		qr_offset end = qr_earlier(batch.offset + batch.count, source->at.until);
+
+		QR_ASSERT(from < end);
+		error = dp_kafka_records_seek(&consumer->kafka, (uint32_t)(from - batch.offset));
+		if (error == QR_OK) {
+			batch.offset = from;
+			batch.count = (uint32_t)(end - from);
+		}
+	}
+	(void)dp_merge_pop(&consumer->merge);
+	consumer->current = source;
+	consumer->rest = batch;
+	consumer->is_kafka = error == QR_OK;
+	return true;
+}
+
+/**
+ * Returns false, and leaves the record for the next call, if it has no room.
+ * @param used_headers  of the records that the caller borrows; NULL: it borrows no record.
+ */
+static bool take(struct quorate_consumer *consumer, const size_t *used_headers,
 		 struct quorate_record *ret_record)
 {
 	struct dp_read_batch *batch = &consumer->rest;
-	struct dp_source *source = consumer->current;
+	struct dp_source *source;
 
-	if (source == NULL) {
-		source = consumer->current = &consumer->sources[dp_merge_pop(&consumer->merge)];
-		QR_ASSERT(source->is_listed);
-		*batch = *dp_queue_peek(source->queue);
-	}
+	if (consumer->current == NULL && used_headers == NULL)
+		consumer->scratch_bytes = 0;
+	if (consumer->current == NULL && !begin_batch(consumer))
+		return false;
+	source = consumer->current;
 	*ret_record = (struct quorate_record){
 		.size = sizeof(*ret_record),
 		.partition = source->partition,
@@ -226,12 +347,12 @@ static bool take(struct quorate_consumer *consumer, size_t used_headers,
 		.append_time_ns = batch->time_ns,
 		.count = 1,
 	};
-	if (batch->kind == WIRE_CHUNK_OPAQUE) {
+	if (batch->kind == WIRE_CHUNK_OPAQUE && !consumer->is_kafka) {
 		ret_record->flags = QUORATE_RECORD_OPAQUE;
 		ret_record->value = batch->body.data;
 		ret_record->value_bytes = batch->body.size_bytes;
 		ret_record->count = batch->count;
-	} else if (!decode(consumer, batch, used_headers, ret_record)) {
+	} else if (!decode(consumer, used_headers != NULL ? *used_headers : 0, ret_record)) {
 		return false;
 	}
 	batch->offset += ret_record->count;
@@ -240,11 +361,19 @@ static bool take(struct quorate_consumer *consumer, size_t used_headers,
 	note_unmarked(source);
 	if (batch->count != 0)
 		return true;
+	if (source->next == source->at.until) /* which may lie inside a Kafka batch */
+		source->at.fetched = source->next;
 	dp_queue_pop(source->queue);
 	source->is_listed = false;
 	consumer->current = NULL;
 	dp_source_review(source);
 	return true;
+}
+
+/** The error for a call whose first record has no room. */
+static int refuse(const struct quorate_consumer *consumer)
+{
+	return consumer->was_refused ? QUORATE_INTERRUPTED : dp_handle_lack_memory();
 }
 
 static int check_ready(void *context)
@@ -273,7 +402,10 @@ static int check_record_or_end(void *context)
 	dp_share_hand_over(consumer);
 	if (has_notice(consumer) || has_record(consumer))
 		return QUORATE_OK;
-	if (consumer->handle.error == QUORATE_OK && (consumer->starved != 0 || may_gain))
+	if (consumer->refuses_large && dp_admin_needs_large(consumer))
+		return QUORATE_INTERRUPTED;
+	if (consumer->handle.error == QUORATE_OK &&
+	    (consumer->starved != 0 || may_gain || awaited_source(consumer) != NULL))
 		return QUORATE_AGAIN;
 	return check_ready(context);
 }
@@ -282,6 +414,7 @@ static int check_record_or_end(void *context)
 static int await_record(struct quorate_consumer *consumer, int timeout_ms)
 {
 	dp_prefetcher_release(consumer->prefetcher);
+	consumer->was_refused = false;
 	if (consumer->member != NULL)
 		dp_share_resume(consumer, timeout_ms != 0);
 	if (has_record(consumer))
@@ -306,7 +439,7 @@ int quorate_consumer_next(struct quorate_consumer *consumer, int timeout_ms,
 	if (has_notice(consumer)) {
 		dp_share_take_notice(consumer, &consumer->record);
 	} else if (has_record(consumer)) {
-		return take(consumer, 0, &consumer->record) ? QUORATE_OK : dp_handle_lack_memory();
+		return take(consumer, NULL, &consumer->record) ? QUORATE_OK : refuse(consumer);
 	} else {
 		*ret_record = NULL;
 	}
@@ -336,9 +469,9 @@ int quorate_consumer_fetch(struct quorate_consumer *consumer, struct quorate_rec
 
 		if (is_notices) {
 			dp_share_take_notice(consumer, &record);
-		} else if (!take(consumer, headers, &record)) {
+		} else if (!take(consumer, count != 0 ? &headers : NULL, &record)) {
 			if (count == 0)
-				return dp_handle_lack_memory();
+				return refuse(consumer);
 			break;
 		}
 		headers += record.header_count;
@@ -405,13 +538,11 @@ static void on_probe(void *context, uint64_t time_ns)
 	dp_seek_learn(&source->consumer->seeks[source - source->consumer->sources], time_ns);
 }
 
-/* A batch that a Kafka client wrote becomes ordinary records. Any other stays opaque. */
-static enum qr_error expand(void *context, const struct dp_read_batch *opaque,
-			    struct dp_read_batch *ret_batch)
+static bool is_next(void *context)
 {
 	const struct dp_source *source = context;
 
-	return dp_kafka_expand(opaque, source->at.fetched, &source->consumer->scratch, ret_batch);
+	return awaited_source(source->consumer) == source;
 }
 
 static int create_prefetcher(struct quorate_consumer *consumer)
@@ -425,7 +556,7 @@ static int create_prefetcher(struct quorate_consumer *consumer)
 		.by_time = consumer->settings.by_time,
 		.on_change = on_change,
 		.on_probe = on_probe,
-		.decode = expand,
+		.is_next = is_next,
 	};
 
 	consumer->prefetcher = dp_prefetcher_create(consumer->handle.client, &config);
@@ -454,6 +585,39 @@ static int trouble(void *context)
 bool dp_admin_is_held_back(struct quorate_consumer *consumer)
 {
 	return trouble(consumer) == QUORATE_LOCKED;
+}
+
+bool dp_admin_needs_large(const struct quorate_consumer *consumer)
+{
+	const struct dp_source *awaited = awaited_source(consumer);
+
+	return consumer->was_refused || (awaited != NULL && dp_queue_expects_large(awaited->queue));
+}
+
+void dp_admin_allow_large(struct quorate_consumer *consumer, bool is_allowed)
+{
+	struct dp_source *current = consumer->current;
+
+	consumer->refuses_large = !is_allowed;
+	dp_prefetcher_treat_large(consumer->prefetcher,
+				  is_allowed ? DP_LARGE_WHEN_NEXT : DP_LARGE_REFUSED);
+	if (is_allowed)
+		return;
+	if (current != NULL && consumer->is_kafka) { /* its batch will be decompressed again */
+		consumer->current = NULL;
+		current->is_listed = false;
+		dp_source_review(current);
+	}
+	for (uint32_t i = 0; i < consumer->source_count; i++) {
+		if (dp_queue_has_large(consumer->sources[i].queue))
+			dp_source_read_again(&consumer->sources[i]);
+	}
+	dp_prefetcher_release(consumer->prefetcher);
+	free(consumer->scratch);
+	free(consumer->headers);
+	consumer->scratch = NULL;
+	consumer->headers = NULL;
+	consumer->scratch_bytes = consumer->header_room = 0;
 }
 
 static void close_task(void *context)

@@ -7,6 +7,7 @@
 #include "dataplane/client/machine/member.h"
 #include "dataplane/client/quorate_groups.h"
 #include "dataplane/client/records/handle.h"
+#include "dataplane/client/records/kafka_batch.h"
 #include "dataplane/client/records/merge.h"
 #include "dataplane/client/records/seek.h"
 
@@ -17,9 +18,10 @@ struct dp_source {
 	struct dp_queue *queue;
 	struct dp_fetch_position at; /* its error ends the consumer when the queue is empty */
 	uint64_t next;
-	bool is_asked;	 /* a question about its start is under way */
-	bool is_listed;	 /* in the merge, or the current one */
-	bool is_starved; /* it has no batch, and more is to come */
+	bool is_asked;	  /* a question about its start is under way */
+	bool is_listed;	  /* in the merge, or the current one */
+	bool is_starved;  /* it is not listed, and more is to come */
+	uint64_t time_ns; /* of its next record, when it was listed */
 
 	/* in a group */
 	uint64_t tenure;       /* of the claim under which the source reads; 0: it has none */
@@ -40,7 +42,6 @@ struct quorate_consumer {
 	enum dp_consumer_phase phase;
 	struct dp_prefetcher *prefetcher;
 	qr_ns due_ns;
-	uint8_t *scratch;	   /* for dp_kafka_records_open */
 	uint64_t log_id;	   /* the group of partition 0, whose number is never used again */
 	struct dp_source *sources; /* in ascending order of partitions */
 	uint32_t source_count;
@@ -52,11 +53,17 @@ struct quorate_consumer {
 	struct dp_seek_last last;
 
 	/* taking */
-	struct dp_merge merge; /* the sources that have batches */
+	struct dp_merge merge; /* the sources that have batches, or whose queues are deferred */
 	uint64_t place;	       /* in line, of the source that joined last */
 	uint32_t starved;
-	struct dp_source *current;	/* the caller has taken a part of its first batch */
-	struct dp_read_batch rest;	/* of that batch */
+	struct dp_source *current; /* the caller has taken a part of its first batch */
+	struct dp_read_batch rest; /* of that batch */
+	bool is_kafka;		   /* that batch's records come from `kafka` */
+	struct dp_kafka_records kafka;
+	uint8_t *scratch; /* the decompressed batches whose records the caller borrows */
+	size_t scratch_bytes;
+	bool refuses_large;
+	bool was_refused;		/* the next record's batch or headers are large */
 	struct quorate_header *headers; /* of the records that the caller borrows */
 	size_t header_room;
 	struct quorate_record record; /* of quorate_consumer_next */
@@ -78,6 +85,8 @@ struct quorate_consumer {
 void dp_source_review(struct dp_source *source);
 /** Forget the records that the caller has not taken, and read no more. */
 void dp_source_empty(struct dp_source *source);
+/** Forget the records that the caller has not taken, and fetch again from `next`. */
+void dp_source_read_again(struct dp_source *source);
 /** Advance everything that the consumer does. Not from a completion. */
 void dp_consumer_serve(void *context);
 

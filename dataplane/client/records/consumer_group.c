@@ -326,14 +326,11 @@ void dp_share_rewind(struct quorate_consumer *consumer)
 	consumer->due_ns = 0;
 	for (uint32_t p = 0; p < consumer->member->partitions; p++) {
 		struct dp_source *source = &consumer->sources[p];
-		uint64_t until = source->at.until;
 
 		if (source->tenure == 0 || source->next <= source->settled)
 			continue;
 		source->next = source->taken = source->settled;
-		dp_source_empty(source);
-		source->at.until = until;
-		dp_source_review(source);
+		dp_source_read_again(source);
 	}
 }
 

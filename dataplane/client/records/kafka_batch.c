@@ -131,11 +131,10 @@ void dp_kafka_batch_seal(uint8_t *header, const struct dp_kafka_batch *batch)
 
 /* ---- records ---- */
 
-enum qr_error dp_kafka_records_open(struct dp_kafka_records *records,
-				    const struct dp_kafka_batch *batch, uint8_t **scratch)
+enum qr_error dp_kafka_records_open_in(struct dp_kafka_records *records,
+				       const struct dp_kafka_batch *batch, struct qr_writer output)
 {
 	unsigned format = batch->attributes & DP_KAFKA_COMPRESSION;
-	struct qr_writer output;
 	enum qr_error error;
 
 	records->reader = qr_reader_over(batch->records.data, batch->records.size_bytes);
@@ -145,14 +144,22 @@ enum qr_error dp_kafka_records_open(struct dp_kafka_records *records,
 	records->count = batch->count;
 	if (format == 0)
 		return QR_OK;
+	error = dp_kafka_decompress(format, batch->records, &output);
+	records->reader = qr_reader_over(output.start, qr_writer_size(&output));
+	return error;
+}
+
+enum qr_error dp_kafka_records_open(struct dp_kafka_records *records,
+				    const struct dp_kafka_batch *batch, uint8_t **scratch)
+{
+	if ((batch->attributes & DP_KAFKA_COMPRESSION) == 0)
+		return dp_kafka_records_open_in(records, batch, (struct qr_writer){0});
 	if (*scratch == NULL)
 		*scratch = malloc(DP_KAFKA_EXPANDED_MAX_BYTES); /* most of it is never touched */
 	if (*scratch == NULL)
 		return QR_NO_MEMORY;
-	output = qr_writer_over(*scratch, DP_KAFKA_EXPANDED_MAX_BYTES);
-	error = dp_kafka_decompress(format, batch->records, &output);
-	records->reader = qr_reader_over(*scratch, qr_writer_size(&output));
-	return error;
+	return dp_kafka_records_open_in(records, batch,
+					qr_writer_over(*scratch, DP_KAFKA_EXPANDED_MAX_BYTES));
 }
 
 /** Read a length and so many bytes. A length of -1 means null, and gives no pointer. */
@@ -223,6 +230,20 @@ enum qr_error dp_kafka_records_next(struct dp_kafka_records *records,
 	record.header_count += record.value.data == NULL;
 	*ret_record = record;
 	return QR_OK;
+}
+
+enum qr_error dp_kafka_records_seek(struct dp_kafka_records *records, uint32_t skip)
+{
+	struct dp_kafka_records all = *records;
+	struct wire_record record;
+	enum qr_error error;
+
+	QR_ASSERT(records->taken == 0);
+	while ((error = dp_kafka_records_next(&all, &record)) == QR_OK) {
+		if ((uint32_t)all.taken == skip)
+			*records = all;
+	}
+	return error == QR_AGAIN ? QR_OK : error;
 }
 
 /* ---- as native records ---- */

@@ -73,6 +73,12 @@ void dp_kafka_batch_seal(uint8_t *header, const struct dp_kafka_batch *batch);
 QR_MUST_USE enum qr_error dp_kafka_records_open(struct dp_kafka_records *records,
 						const struct dp_kafka_batch *batch,
 						uint8_t **scratch);
+/** Likewise, but decompress to `output`, which an uncompressed batch does not need. */
+QR_MUST_USE enum qr_error dp_kafka_records_open_in(struct dp_kafka_records *records,
+						   const struct dp_kafka_batch *batch,
+						   struct qr_writer output);
+/** Check all records of a batch that was just opened, and pass `skip`. Errors: QR_MALFORMED. */
+QR_MUST_USE enum qr_error dp_kafka_records_seek(struct dp_kafka_records *records, uint32_t skip);
 /**
  * Decode the next record. A null value becomes a tombstone, and a header's null value an empty one.
  * Errors: QR_AGAIN  at the end; QR_MALFORMED.

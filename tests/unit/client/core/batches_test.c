@@ -205,6 +205,42 @@ static void a_following_queue_gets_what_a_producer_appends(void **state)
 	assert_int_equal(expect_batch(dp_queue_peek(queues[0]), RECORDS), end);
 }
 
+static void large_records_take_turns_within_the_buffer(void **state)
+{
+	enum { LARGE = 6, LARGE_BYTES = 3 * BUFFER_BYTES / 2, END = RECORDS + LARGE };
+	static const uint8_t record[LARGE_BYTES];
+	const struct dp_prefetch_config config = {.buffer_bytes = BUFFER_BYTES,
+						  .record_max_bytes = 4 * BUFFER_BYTES};
+	qr_offset next[QUEUES_MAX];
+	uint32_t taken = 0;
+
+	(void)state;
+	for (uint32_t r = 0; r < LARGE; r++)
+		fake_put(fake, record, sizeof(record));
+	prefetcher = dp_prefetcher_create(&client, &config);
+	for (uint32_t q = 0; q < QUEUES_MAX; q++) {
+		next[q] = RECORDS;
+		positions[q] = (struct dp_fetch_position){
+			.location = location, .fetched = RECORDS, .end = END, .until = END};
+		queues[q] = dp_prefetcher_add(prefetcher, &positions[q], NULL);
+	}
+	for (uint32_t turn = 0; turn < 5000 && taken < QUEUES_MAX * LARGE; turn++) {
+		uint32_t held = 0;
+
+		run(5);
+		for (uint32_t q = 0; q < QUEUES_MAX; q++) {
+			for (; dp_queue_peek(queues[q]) != NULL; dp_queue_pop(queues[q]), held++) {
+				assert_int_equal(dp_queue_peek(queues[q])->offset, next[q]++);
+				assert_true(next[q] <= RECORDS + 2 + taken / QUEUES_MAX);
+			}
+		}
+		assert_true(held <= 1);
+		taken += held;
+		dp_prefetcher_release(prefetcher);
+	}
+	assert_int_equal(taken, QUEUES_MAX * LARGE);
+}
+
 /* ---- pools ---- */
 
 #define READERS 30u /* more than a pool has slots */
@@ -340,6 +376,7 @@ int main(void)
 		TEST(an_error_ends_only_its_own_queue),
 		TEST(a_loose_position_skips_deleted_records),
 		TEST(a_following_queue_gets_what_a_producer_appends),
+		TEST(large_records_take_turns_within_the_buffer),
 		TEST(absent_readers_neither_fill_a_pool_nor_stop_the_others),
 		TEST(readers_of_a_pool_advance_together_once_it_has_room),
 		TEST(a_dead_partition_does_not_keep_the_slots),
