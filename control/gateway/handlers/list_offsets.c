@@ -1,7 +1,8 @@
 /*
  * Answers ListOffsets. Owns the fetchers that scan partitions.
  *
- * A search by timestamp reads only the intervals that the leader names (time_search.c).
+ * A search by timestamp reads only the intervals that the leader names (time_search.c). A loop's
+ * scans share SCANS_BYTES for the records that are arriving, and wait while those are taken.
  */
 #include "control/gateway/handlers/convert.h"
 #include "control/gateway/handlers/time_search.h"
@@ -12,9 +13,12 @@
 #define EARLIEST (-2)
 #define MAX_TIMESTAMP_VERSION 7
 #define TIMEOUT_NS (20 * KAFKA_SECOND)
+#define SCANS_BYTES (64u << 20)
 
 struct kafka_scan {
+	struct kafka_gateway *gateway;
 	struct dp_fetcher *fetcher;
+	uint32_t room_bytes; /* for one record */
 	struct kafka_time_search search;
 	bool is_unreadable;
 };
@@ -72,6 +76,11 @@ static void stop_scan(void *context)
 {
 	struct kafka_scan *scan = context;
 
+	if (scan->fetcher == NULL)
+		return;
+	if (scan->gateway->scan_bytes >= SCANS_BYTES)
+		kafka_gateway_wake_at(scan->gateway, scan->gateway->now_ns);
+	scan->gateway->scan_bytes -= scan->room_bytes;
 	dp_fetcher_close(scan->fetcher);
 	scan->fetcher = NULL;
 }
@@ -85,12 +94,14 @@ static void start_scan(struct kafka_query *query)
 	config.until = query->scan->search.until;
 	config.known_end = query->scan->search.end;
 	config.attributes = true;
-	config.record_max_bytes = QR_RECORD_MAX_BYTES;
+	config.record_max_bytes = query->scan->room_bytes;
 	config.on_batch = on_batch;
 	config.context = query;
-	/* If the client has no room for a fetcher, the next step tries again. */
-	(void)!dp_fetcher_open(request->gateway->client, query->item->location, config,
-			       &query->scan->fetcher);
+	/* If there is no room for a fetcher, the next step tries again. */
+	if (request->gateway->scan_bytes < SCANS_BYTES &&
+	    dp_fetcher_open(request->gateway->client, query->item->location, config,
+			    &query->scan->fetcher) == QUORATE_OK)
+		request->gateway->scan_bytes += config.record_max_bytes;
 }
 
 /** Read the search's interval. Returns false while that goes on. A failure is in the result. */
@@ -101,6 +112,11 @@ static bool scan_interval(struct kafka_query *query)
 	struct kafka_scan *scan = query->scan;
 	enum qr_error error = scan->search.is_done ? QR_OK : QR_AGAIN;
 
+	if (scan->fetcher != NULL && dp_fetcher_error(scan->fetcher) == QR_TOO_LARGE &&
+	    scan->room_bytes < QR_RECORD_MAX_BYTES) {
+		stop_scan(scan);
+		scan->room_bytes = QR_RECORD_MAX_BYTES;
+	}
 	if (scan->fetcher == NULL)
 		start_scan(query);
 	if (error == QR_AGAIN && scan->fetcher != NULL && dp_fetcher_is_done(scan->fetcher))
@@ -131,6 +147,8 @@ static enum kafka_step continue_search(struct kafka_query *query, struct dp_ques
 
 	if (query->scan == NULL) {
 		query->scan = kafka_pool_take(&request->pool, 1, sizeof(*query->scan));
+		query->scan->gateway = request->gateway;
+		query->scan->room_bytes = DP_USUAL_BYTES;
 		query->scan->search = kafka_time_search_begin(wanted->time_ms);
 		kafka_request_on_abandon(request, stop_scan, query->scan);
 	}

@@ -87,6 +87,7 @@ struct kafka_gateway {
 	struct kafka_sessions sessions;	    /* only the first loop's are used */
 	struct ctl_gateway_figures figures; /* the report has the sums of all loops */
 	uint8_t *scratch;		    /* for dp_kafka_records_open */
+	size_t scan_bytes;		    /* the room for records of all searches by timestamp */
 
 	struct kafka_senders *senders; /* NULL before the first batch */
 	uint32_t sender_count;
