@@ -161,7 +161,14 @@ static void round_trip(const struct quorate_record *sent)
 {
 	json_t *object = ctl_format_object(sent, true, true);
 	char *line = ctl_json_text(object, JSON_COMPACT);
+	size_t size_bytes;
+	char *printed;
+	FILE *out = open_memstream(&printed, &size_bytes);
 
+	assert_int_equal(ctl_format_print(sent, out), strlen(line));
+	assert_int_equal(fclose(out), 0);
+	assert_string_equal(printed, line);
+	free(printed);
 	assert_int_equal(parse(line), QR_OK);
 	assert_same(record->value, record->value_bytes, sent->value, sent->value_bytes);
 	assert_same(record->key, record->key_bytes, sent->key, sent->key_bytes);
@@ -208,6 +215,21 @@ static void any_record_survives_json(void **state)
 	}
 }
 
+static void a_long_value_is_printed_in_slices(void **state)
+{
+	static const char pattern[] = "\xf0\x9f\x98\x80\"\xe2\x80\xae\n\xc3\xa9";
+	static char value[(sizeof(pattern) - 1) * 50000];
+	const struct quorate_record sent = {.value = value, .value_bytes = sizeof(value)};
+
+	(void)state;
+	choices.is_json = true;
+	for (size_t i = 0; i < sizeof(value); i++)
+		value[i] = pattern[i % (sizeof(pattern) - 1)];
+	round_trip(&sent);
+	value[sizeof(value) - 1] = '\xff';
+	round_trip(&sent);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -217,6 +239,7 @@ int main(void)
 		cmocka_unit_test_setup(options_fill_what_an_object_leaves_out, begin),
 		cmocka_unit_test_setup(an_object_that_would_lose_a_part_is_refused, begin),
 		cmocka_unit_test_setup_teardown(any_record_survives_json, begin, begin),
+		cmocka_unit_test_setup_teardown(a_long_value_is_printed_in_slices, begin, begin),
 	};
 
 	return cmocka_run_group_tests_name("cli/input", tests, NULL, NULL);
