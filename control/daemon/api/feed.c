@@ -5,6 +5,7 @@
 
 #include "control/daemon/gate/gate.h"
 #include "control/daemon/http/media.h"
+#include "control/daemon/http/relay.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 
@@ -112,6 +113,8 @@ static ssize_t read_stream(void *context, char *buffer, size_t size_bytes)
 		return 0;
 	if (stream->text == NULL)
 		ctl_heap_add(&stream->text, ": nothing new\n\n");
+	if (stream->feed.is_overdue != NULL && stream->feed.is_overdue(stream->feed.source))
+		return CTL_HTTP_BROKEN;
 	taken = strnlen(stream->text + stream->sent_bytes, size_bytes);
 	memcpy(buffer, stream->text + stream->sent_bytes, taken);
 	stream->sent_bytes += taken;

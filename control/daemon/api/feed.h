@@ -40,6 +40,8 @@ struct ctl_api_feed {
 	 * False: the stream ends.
 	 */
 	bool (*print)(struct ctl_api_feed *feed, FILE *out);
+	/** Asked while printed text is being sent. True breaks the connection. May be NULL. */
+	bool (*is_overdue)(void *source);
 	void *source;
 	void (*close)(void *source); /* or NULL */
 };

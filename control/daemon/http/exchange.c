@@ -72,6 +72,7 @@ struct exchange {
 	size_t body_bytes;
 	size_t large_bytes;  /* its part of the server's */
 	size_t parsed_bytes; /* its part of budget_of */
+	size_t read_bytes;   /* its part of the server's `reads` */
 };
 
 /* ---- what handlers may ask ---- */
@@ -216,6 +217,20 @@ bool ctl_http_reserve(const struct ctl_http_call *call, size_t size_bytes)
 	}
 	exchange->parsed_bytes = size_bytes;
 	return true;
+}
+
+struct ctl_http_budget *ctl_http_read_budget(const struct ctl_http_call *call)
+{
+	const struct exchange *exchange = call->request->connection;
+
+	return &exchange->server->reads;
+}
+
+void ctl_http_return_when_sent(const struct ctl_http_call *call, size_t size_bytes)
+{
+	struct exchange *exchange = call->request->connection;
+
+	exchange->read_bytes = size_bytes;
 }
 
 static void release(struct exchange *exchange)
@@ -941,6 +956,7 @@ void ctl_http_exchange_end(void *context, struct MHD_Connection *connection,
 	ctl_http_answer_fini(&exchange->answer);
 	json_decref(exchange->request.body);
 	release(exchange);
+	ctl_http_budget_return(&exchange->server->reads, exchange->read_bytes);
 	ctl_http_caller_fini(&exchange->request.caller);
 	free(exchange->authority);
 	free(exchange->path);

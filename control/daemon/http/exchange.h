@@ -36,6 +36,7 @@ struct ctl_http_server {
 	_Atomic size_t large_bytes;	/* of all bodies above CTL_HTTP_BODY_MAX; orders nothing */
 	struct ctl_http_budget records; /* for parsed records, which may wait long for a quorum */
 	struct ctl_http_budget trees;	/* for other parsed bodies, and tokens */
+	struct ctl_http_budget reads;	/* for large records that are being read or sent */
 	/* What was answered; summed up for metrics, so no order is needed. */
 	_Atomic uint64_t answered[6];
 	_Atomic uint64_t refused;

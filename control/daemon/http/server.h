@@ -150,6 +150,10 @@ bool ctl_http_begin_call(const struct ctl_http_call *call, const char *service);
 
 /** Once, before a handler parses records: wait for that memory. False: the answer says why not. */
 bool ctl_http_reserve(const struct ctl_http_call *call, size_t size_bytes);
+/** The memory that all reads of large records share. It outlives every answer. */
+struct ctl_http_budget *ctl_http_read_budget(const struct ctl_http_call *call);
+/** Return so much to that budget when the answer has been sent. */
+void ctl_http_return_when_sent(const struct ctl_http_call *call, size_t size_bytes);
 /** True if the client has given the request up. It may have repeated it elsewhere since. */
 bool ctl_http_is_abandoned(const struct ctl_http_request *request);
 /** Before a change that follows a wait. False: the request is abandoned, as the answer says. */

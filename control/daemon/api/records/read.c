@@ -7,12 +7,16 @@
  *
  * An undecided transaction in one partition stops the merge of all. So the second consumer takes
  * over then too, and returns the other partitions' records without an order between them.
+ *
+ * A reading needs a turn for a large record or batch, and holds a part of the server's budget for
+ * it. The turn ends before anything is sent, so that a slow client keeps only its text.
  */
 #include "control/daemon/api/feed.h"
 #include "control/daemon/api/records/records.h"
 
 #include "control/daemon/gate/gate.h"
 #include "control/daemon/gate/quota.h"
+#include "control/daemon/http/budget.h"
 #include "control/daemon/http/media.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
@@ -32,7 +36,10 @@
 #define SEARCH_NS (2 * CTL_API_SECOND) /* then a page ends, though its filter has found little */
 #define WAIT_MAX_S 300
 #define CONTAINS_MAX_BYTES 256
-#define TURN_MS 250
+#define SLICE_MS 250
+#define TURN_BYTES ((size_t)128 << 20)	  /* the largest record, its copies and its text */
+#define LARGE_TEXT_BYTES (2 * PAGE_BYTES) /* a longer text stays in the budget until it is sent */
+#define SEND_NS (60 * CTL_API_SECOND)	  /* for such a text of a stream, while others wait */
 #define EXACT_PARTITIONS 64 /* with more, the position is too long to send with every event */
 
 enum form { FORM_LINES, FORM_JSON, FORM_NDJSON, FORM_EVENTS, FORMS };
@@ -54,6 +61,11 @@ struct reading {
 	size_t size_bytes;	    /* likewise */
 	bool has_moved;		    /* since the last id of a stream */
 	struct ctl_quota_wait wait; /* before the next burst of a stream */
+	struct ctl_http_budget *budget;
+	qr_ns in_line_ns;  /* since when it waits for a turn; 0: it does not */
+	size_t kept_bytes; /* of the budget, for the text that is being sent */
+	qr_ns printed_ns;  /* of that text */
+	bool has_turn;
 	bool may_follow;
 	bool is_following;
 	bool uncommitted;
@@ -124,6 +136,8 @@ static int open_consumer(struct reading *reading, const char *position, const ch
 			     value == offsets ? "" : offsets, start, value),
 		&consumer);
 	free(offsets);
+	if (error == QUORATE_OK)
+		dp_admin_allow_large(consumer, reading->has_turn);
 	while (error == QUORATE_OK &&
 	       (error = quorate_consumer_ready(consumer, -1)) == QUORATE_INTERRUPTED)
 		error = QUORATE_OK;
@@ -191,6 +205,7 @@ static void close_reading(void *source)
 	struct reading *reading = source;
 
 	quorate_consumer_close(reading->consumer);
+	ctl_http_budget_return(reading->budget, reading->kept_bytes);
 	if (reading->lease != NULL)
 		ctl_clients_return(reading->lease);
 	free(reading->partitions);
@@ -214,9 +229,6 @@ static void print_id(struct reading *reading, FILE *out)
 
 static void print_record(struct reading *reading, const struct quorate_record *record, FILE *out)
 {
-	json_t *object;
-	char *text;
-
 	reading->count++;
 	if (reading->form == FORM_LINES) {
 		if (record->value_bytes > 0)
@@ -225,21 +237,16 @@ static void print_record(struct reading *reading, const struct quorate_record *r
 		reading->size_bytes += record->value_bytes + 1;
 		return;
 	}
-	object = ctl_format_object(record, true, true);
-	text = ctl_json_text(object, JSON_COMPACT);
-	QR_ASSERT(text != NULL);
 	if (reading->form == FORM_EVENTS) {
 		if (quorate_consumer_partitions(reading->consumer) <= EXACT_PARTITIONS)
 			print_id(reading, out);
-		(void)fprintf(out, "data: %s\n\n", text);
-	} else if (reading->form == FORM_JSON) {
-		(void)fprintf(out, "%s%s", reading->count > 1 ? "," : "", text);
-	} else {
-		(void)fprintf(out, "%s\n", text);
+		(void)fputs("data: ", out);
+	} else if (reading->form == FORM_JSON && reading->count > 1) {
+		(void)fputc(',', out);
 	}
-	reading->size_bytes += strlen(text) + 1;
-	free(text);
-	json_decref(object);
+	reading->size_bytes += ctl_format_print(record, out) + 1;
+	if (reading->form != FORM_JSON)
+		(void)fputs(reading->form == FORM_EVENTS ? "\n\n" : "\n", out);
 }
 
 static bool value_contains(const struct quorate_record *record, const char *text)
@@ -258,38 +265,85 @@ static bool is_wanted(const struct reading *reading, const struct quorate_record
 	       value_contains(record, reading->contains);
 }
 
-/* Print up to `max_bytes` and one record. At the end of the log, wait only while there is none. */
+/* Returns false if the turn has not come by `until`. The reading then keeps its place in line. */
+static bool begin_turn(struct reading *reading, qr_ns until)
+{
+	if (reading->may_follow && reading->count > 0)
+		return false; /* what is printed goes out first */
+	if (reading->in_line_ns == 0)
+		reading->in_line_ns = ctl_clock_now();
+	if (!ctl_http_budget_await(reading->budget, TURN_BYTES, reading->in_line_ns, until))
+		return false;
+	reading->in_line_ns = 0;
+	reading->has_turn = true;
+	dp_admin_allow_large(reading->consumer, true);
+	return true;
+}
+
+static void end_turn(struct reading *reading)
+{
+	QR_ASSERT(reading->kept_bytes == 0);
+	dp_admin_allow_large(reading->consumer, false);
+	reading->has_turn = false;
+	reading->kept_bytes = reading->size_bytes > LARGE_TEXT_BYTES ? reading->size_bytes : 0;
+	reading->printed_ns = ctl_clock_now();
+	ctl_http_budget_keep(reading->budget, TURN_BYTES, reading->kept_bytes);
+}
+
+/*
+ * Take a record, and print it if it is wanted. At the log's end, wait only while none is printed.
+ * @param is_owed  a turn has begun for this record, and would be wasted without it.
+ * Errors: AGAIN: the page or burst is over.
+ */
+static int print_next(struct reading *reading, FILE *out, bool is_owed)
+{
+	bool is_done = reading->is_following && reading->count > 0 && !is_owed;
+	const struct quorate_record *record = NULL;
+	int error;
+
+	do {
+		error = quorate_consumer_next(reading->consumer, is_done ? 0 : SLICE_MS, &record);
+	} while (is_owed && (error == QUORATE_AGAIN || error == QUORATE_INTERRUPTED) &&
+		 dp_admin_needs_large(reading->consumer));
+	if (error == QUORATE_INTERRUPTED)
+		return QUORATE_OK;
+	if (error == QUORATE_AGAIN && !reading->is_following)
+		return dp_admin_is_held_back(reading->consumer) ? follow(reading) : QUORATE_OK;
+	if (error != QUORATE_OK)
+		return error;
+	if (record == NULL)
+		return reading->may_follow && reading->count == 0 ? follow(reading) : QUORATE_AGAIN;
+	reading->is_opaque = (record->flags & QUORATE_RECORD_OPAQUE) != 0;
+	if (reading->is_opaque)
+		return QUORATE_UNSUPPORTED;
+	reading->has_moved = true;
+	if (is_wanted(reading, record))
+		print_record(reading, record, out);
+	return QUORATE_OK;
+}
+
+/* Print up to `max_bytes` and one record. Each turn opens its batch again, so it prints a page. */
 static int print_records(struct reading *reading, FILE *out, size_t max_bytes, qr_ns until)
 {
-	while (reading->count < reading->limit && reading->size_bytes < max_bytes &&
-	       ctl_clock_now() < until) {
-		bool is_done = reading->is_following && reading->count > 0;
-		const struct quorate_record *record = NULL;
-		int error =
-			quorate_consumer_next(reading->consumer, is_done ? 0 : TURN_MS, &record);
+	int error = QUORATE_OK;
 
-		if (error == QUORATE_AGAIN || error == QUORATE_INTERRUPTED) {
-			if (reading->is_following)
-				break;
-			error = dp_admin_is_held_back(reading->consumer) ? follow(reading)
-									 : QUORATE_OK;
-		} else if (error == QUORATE_OK && record == NULL) {
-			if (!reading->may_follow || reading->count > 0)
-				break;
-			error = follow(reading);
+	max_bytes = qr_quota_portion(reading->wait.quota, max_bytes);
+	while (error == QUORATE_OK && reading->count < reading->limit &&
+	       reading->size_bytes < max_bytes && ctl_clock_now() < until) {
+		bool needs_turn = !reading->has_turn && dp_admin_needs_large(reading->consumer);
+		qr_ns asked_ns = needs_turn ? ctl_clock_now() : 0;
+
+		if (needs_turn && !begin_turn(reading, until))
+			break;
+		error = print_next(reading, out, needs_turn);
+		if (needs_turn) {
+			max_bytes = qr_quota_portion(reading->wait.quota, PAGE_BYTES);
+			until += ctl_clock_now() - asked_ns;
 		}
-		if (error != QUORATE_OK)
-			return error;
-		if (record == NULL)
-			continue;
-		reading->is_opaque = (record->flags & QUORATE_RECORD_OPAQUE) != 0;
-		if (reading->is_opaque)
-			return QUORATE_UNSUPPORTED;
-		reading->has_moved = true;
-		if (is_wanted(reading, record))
-			print_record(reading, record, out);
 	}
-	return QUORATE_OK;
+	if (reading->has_turn)
+		end_turn(reading);
+	return error == QUORATE_AGAIN ? QUORATE_OK : error;
 }
 
 static bool may_still_read(struct ctl_gate *gate, struct ctl_http_caller *caller, const char *log)
@@ -306,11 +360,12 @@ static bool print_events(struct ctl_api_feed *feed, FILE *out)
 	struct reading *reading = feed->source;
 	int error = reading->is_opaque ? QUORATE_UNSUPPORTED : QUORATE_OK;
 
+	ctl_http_budget_return(reading->budget, reading->kept_bytes);
+	reading->kept_bytes = 0;
 	reading->count = 0;
 	reading->size_bytes = 0;
 	if (error == QUORATE_OK && !reading->has_moved && !ctl_quota_nap(&reading->wait)) {
-		error = print_records(reading, out,
-				      qr_quota_portion(reading->wait.quota, BURST_BYTES),
+		error = print_records(reading, out, BURST_BYTES,
 				      ctl_clock_now() + CTL_API_FEED_WAIT);
 		reading->wait = ctl_quota_charge(feed->daemon->gate, &feed->caller, QR_READS,
 						 reading->size_bytes);
@@ -321,6 +376,15 @@ static bool print_events(struct ctl_api_feed *feed, FILE *out)
 	}
 	return (error == QUORATE_OK || reading->count > 0) &&
 	       may_still_read(feed->daemon->gate, &feed->caller, reading->lease->log);
+}
+
+/* The server's own deadline starts again with each block of a stream that the client takes. */
+static bool is_overdue(void *source)
+{
+	const struct reading *reading = source;
+
+	return reading->kept_bytes != 0 && ctl_clock_now() > reading->printed_ns + SEND_NS &&
+	       ctl_http_budget_is_short(reading->budget);
 }
 
 /* ---- a page ---- */
@@ -339,11 +403,11 @@ static bool fill_page(const struct ctl_http_call *call, struct reading *reading,
 	int error;
 
 	do {
-		error = print_records(reading, out,
-				      qr_quota_portion(reading->wait.quota, PAGE_BYTES),
-				      ctl_clock_now() + SEARCH_NS);
+		error = print_records(reading, out, PAGE_BYTES, ctl_clock_now() + SEARCH_NS);
 	} while (error == QUORATE_OK && reading->count == 0 &&
-		 (ctl_clock_now() < deadline || (is_stalled(reading) && !reading->is_following)) &&
+		 (ctl_clock_now() < deadline ||
+		  (is_stalled(reading) &&
+		   (!reading->is_following || dp_admin_needs_large(reading->consumer)))) &&
 		 !ctl_http_is_ending(call->request));
 	if (error == QUORATE_OK && wait_s == 0 && reading->is_following && is_stalled(reading)) {
 		ctl_records_refuse(call, QUORATE_LOCKED,
@@ -397,6 +461,8 @@ static void answer_page(const struct ctl_http_call *call, struct reading *readin
 	}
 	answer->text = text;
 	answer->text_bytes = size_bytes;
+	ctl_http_return_when_sent(call, reading->kept_bytes);
+	reading->kept_bytes = 0;
 }
 
 /* ---- the request ---- */
@@ -513,6 +579,7 @@ void ctl_records_read(const struct ctl_http_call *call)
 	struct reading *reading = ctl_heap_take(1, sizeof(*reading));
 	uint64_t wait_s = 0;
 
+	reading->budget = ctl_http_read_budget(call);
 	reading->wait.quota =
 		ctl_quota_charge(call->daemon->gate, &call->request->caller, QR_READS, 0).quota;
 	if (ctl_records_check_log(call) && take_query(call, reading, &wait_s) &&
@@ -524,6 +591,7 @@ void ctl_records_read(const struct ctl_http_call *call)
 		if (reading->form == FORM_EVENTS) {
 			reading->has_moved = true; /* the first id says where the stream starts */
 			ctl_api_feed_answer(call, &(struct ctl_api_feed){.print = print_events,
+									 .is_overdue = is_overdue,
 									 .source = reading,
 									 .close = close_reading});
 			return;
