@@ -4,6 +4,7 @@
  */
 #include "control/daemon/cleaner.h"
 
+#include "consensus/base/reserve.h"
 #include "consensus/wire/base.h"
 #include "control/daemon/compaction/run.h"
 #include "control/daemon/ledger/seed.h"
@@ -142,18 +143,22 @@ static uint64_t majority_free_bytes(const struct ctl_daemon *daemon, qr_nodes re
 
 /**
  * The disk space that a round may take. The pieces of a round that fills the disks would stay, and
- * block all appends. A small base may always be tried.
+ * block all appends. A small base may always be tried, and so may one that fits the nodes' reserve.
  */
 static uint64_t room_bytes(const struct ctl_daemon *daemon, qr_nodes replicas)
 {
 	const struct dp_node_config *node = dp_config_node(daemon->config, daemon->node);
 	uint64_t free_bytes = majority_free_bytes(daemon, replicas);
+	uint64_t reserve_bytes = 0;
 	struct statvfs disk;
 
 	/* The picture may be older than the previous partition's round. */
-	if (node != NULL && statvfs(node->data, &disk) == 0)
+	if (node != NULL && statvfs(node->data, &disk) == 0) {
 		free_bytes = qr_earlier(free_bytes, disk.f_bavail * disk.f_frsize);
-	return free_bytes / 4 * 3 + daemon->config->segment_bytes / 4;
+		reserve_bytes = qr_compaction_reserve_bytes(disk.f_blocks * disk.f_frsize);
+	}
+	return qr_later(free_bytes / 4 * 3 + daemon->config->segment_bytes / 4,
+			reserve_bytes / 4 * 3);
 }
 
 /** While the archive holds a log, each periodic round would add a whole base, and free nothing. */

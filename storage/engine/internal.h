@@ -187,22 +187,27 @@ void store_wipe_complete(struct store_log *log, enum qr_error result);
 struct store_segments {
 	uint64_t first; /* segments first..end-1 exist */
 	uint64_t end;
-	qr_block ready;	     /* from the tail to here writes find their space */
-	qr_block found;	     /* space is taken up to about here, even if less is ready */
-	qr_block freed;	     /* the blocks before this one have been returned */
-	qr_block goal;	     /* that is being moved to here, */
-	uint32_t step;	     /* by so much at a time */
-	uint32_t step_max;   /* while a full disk is searched for what was found; 0: no bound */
-	qr_block asked;	     /* somebody waits for an entry that ends here */
-	uint32_t ahead;	     /* blocks to keep ready in front of the tail */
-	uint32_t ahead_min;  /* of a log that is hardly used */
-	uint32_t quiet;	     /* ticks since that grew */
-	uint32_t busy_ticks; /* left until expired files are no longer kept for reuse */
+	qr_block ready;	      /* from the tail to here writes find their space */
+	qr_block found;	      /* space is taken up to about here, even if less is ready */
+	qr_block freed;	      /* the blocks before this one have been returned */
+	qr_block goal;	      /* that is being moved to here, */
+	uint32_t step;	      /* by so much at a time */
+	uint32_t step_max;    /* while a full disk is searched for what was found; 0: no bound */
+	qr_block asked;	      /* somebody waits for an entry that ends here */
+	qr_block cleaner_end; /* the same for an entry that may use the reserve for compaction */
+	uint32_t ahead;	      /* blocks to keep ready in front of the tail */
+	uint32_t ahead_min;   /* of a log that is hardly used */
+	uint32_t quiet;	      /* ticks since that grew */
+	uint32_t busy_ticks;  /* left until expired files are no longer kept for reuse */
 	bool preparing;
-	bool recycling; /* the first one's file becomes the one that is being prepared */
-	bool written;	/* what is being prepared needs no zeros afterwards */
-	bool borrows;	/* it may come from the node's reserve, so the disk stays full */
-	bool is_whole;	/* its whole file gets space */
+	bool recycling;	   /* the first one's file becomes the one that is being prepared */
+	bool written;	   /* what is being prepared needs no zeros afterwards */
+	bool borrows;	   /* it may come from the node's reserve, so the disk stays full */
+	bool compacts;	   /* that reserve is the one for compaction */
+	bool is_whole;	   /* its whole file gets space */
+	bool has_borrowed; /* the newest ready blocks may come from a reserve */
+	bool is_compacted;
+	bool cleaner_waits; /* the reserve for compaction had too little: wait for a retry */
 	bool dropping;
 	bool ample; /* it has been quiet: what is ready may be too much */
 	bool full;  /* the last attempt found no space */
@@ -222,6 +227,8 @@ uint32_t store_segments_reserve(const struct store_log *log);
 bool store_segments_reserve_takes(enum qr_entry_kind kind);
 /** Further ready blocks that only urgent entries may use. */
 uint32_t store_segments_urgent(const struct store_log *log);
+/** As store_log_ask, but a compacted log may borrow. Returns false if no space is to come. */
+bool store_segments_ask_for_cleaner(struct store_log *log, qr_block end);
 /** @param is_new  as the op's tag says: a segment came to be, or more of one is ready. */
 void store_segments_complete(struct store_log *log, bool is_new,
 			     const struct store_completion *completion);

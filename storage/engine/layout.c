@@ -96,6 +96,17 @@ enum qr_error store_entry_open_urgent(struct store_log *log, qr_term term, enum 
 	return open_entry(log, term, kind, room_bytes, true);
 }
 
+enum qr_error store_entry_open_for_cleaner(struct store_log *log, qr_term term,
+					   enum qr_entry_kind kind, uint32_t room_bytes)
+{
+	uint32_t blocks = qr_blocks_for((uint64_t)STORE_ENTRY_HEADER_BYTES + room_bytes);
+	qr_block end = place_for(log, blocks) + blocks + kept_back(log, false);
+
+	if (end > log->segments.ready)
+		return store_segments_ask_for_cleaner(log, end) ? QR_BUSY : QR_NO_SPACE;
+	return open_entry(log, term, kind, room_bytes, true);
+}
+
 bool store_entry_is_open(const struct store_log *log)
 {
 	return log->open.active;

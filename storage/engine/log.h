@@ -190,6 +190,15 @@ QR_MUST_USE enum qr_error store_entry_open(struct store_log *log, qr_term term,
  */
 QR_MUST_USE enum qr_error store_entry_open_urgent(struct store_log *log, qr_term term,
 						  enum qr_entry_kind kind, uint32_t room_bytes);
+/**
+ * As store_entry_open, but also on a full disk. A compacted log takes the space from the node's
+ * reserve for compaction, and returns QR_BUSY meanwhile.
+ */
+QR_MUST_USE enum qr_error store_entry_open_for_cleaner(struct store_log *log, qr_term term,
+						       enum qr_entry_kind kind,
+						       uint32_t room_bytes);
+/** Tell the log, again after each recovery, whether it may use that reserve. */
+void store_log_set_compacted(struct store_log *log, bool is_compacted);
 bool store_entry_is_open(const struct store_log *log);
 /** Payload bytes that the open entry could still take: up to its stride's end and the limit. */
 uint32_t store_entry_room(const struct store_log *log);

@@ -63,13 +63,14 @@ struct store_op {
 	bool is_routine;     /* WRITE_SLOT: nothing waits for it, so it may take a moment longer */
 	bool is_frame;	     /* of the segment's file of frames, which WRITE creates */
 	bool is_packed;	     /* FREE: a frame has these blocks. WRITE: they may be a hole */
-	bool grows;	     /* PREPARE, FILL: fails unless the node's reserve is complete */
-	bool borrows;	     /* PREPARE, FILL: may use that reserve */
+	bool grows;	     /* PREPARE, FILL: fails unless the node's reserves are complete */
+	bool borrows;	     /* PREPARE, FILL: may use the main reserve */
+	bool compacts;	     /* PREPARE, FILL: may use the reserve for compaction */
 	uint64_t tag;	     /* comes back */
 	qr_ns asked_ns;	     /* the loop's, which measures the device; comes back */
 };
 
-/** True if the operation may use the node's reserve on a full disk (storage/io/reserve.c). */
+/** True if the operation may use the main reserve on a full disk (storage/io/reserve.c). */
 static inline bool store_op_may_borrow(const struct store_op *op)
 {
 	return op->borrows || op->is_frame || op->is_packed || op->kind == STORE_OP_FREE ||

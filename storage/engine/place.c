@@ -41,8 +41,9 @@ qr_block store_place_limit(const struct store_log *log)
 
 void store_place_ask(struct store_log *log, qr_block end)
 {
+	/* A follower cannot tell whose entry comes. If commits need it, that is a cleaner's. */
 	if (end + follower_reserve(log) > log->segments.ready)
-		store_log_ask(log, end + follower_reserve(log));
+		(void)store_segments_ask_for_cleaner(log, end + follower_reserve(log));
 }
 
 enum qr_error store_place(struct store_log *log, qr_block block, uint32_t offset,

@@ -17,7 +17,8 @@
  * gives up the beginning of the log, what is full stays full. For the same reason a log that has a
  * beginning to give up keeps more ready, takes room for whole segments, and makes new ones of those
  * that it needs no longer. A log that `shrinks` does so only while it is busy, and otherwise
- * relies on the node's reserve.
+ * relies on the node's reserve. A compacted log also borrows the space for its cleaner's entries.
+ * It then counts as full until it has grown without a reserve, so that no record takes that space.
  *
  * A log that grows slowly also frees the blocks before an origin inside its first segment. A busy
  * log leaves them, because it will soon reuse the whole file.
@@ -138,6 +139,22 @@ void store_log_ask(struct store_log *log, qr_block end)
 		log->segments.asked = end;
 }
 
+void store_log_set_compacted(struct store_log *log, bool is_compacted)
+{
+	log->segments.is_compacted = is_compacted && log->parameters.shrinks;
+}
+
+bool store_segments_ask_for_cleaner(struct store_log *log, qr_block end)
+{
+	struct store_segments *segments = &log->segments;
+
+	store_log_ask(log, end);
+	if (!segments->is_compacted)
+		return !segments->full;
+	segments->cleaner_end = qr_later(segments->cleaner_end, qr_earlier(end, segments->asked));
+	return !segments->cleaner_waits;
+}
+
 void store_segments_begin(struct store_log *log, const struct store_extent *found)
 {
 	struct store_segments *segments = &log->segments;
@@ -171,6 +188,8 @@ void store_segments_tick(struct store_log *log)
 		segments->busy_ticks--;
 	}
 	segments->asked = 0; /* whoever still wants it asks again */
+	segments->cleaner_end = 0;
+	segments->cleaner_waits = false;
 	segments->ahead_min = ahead_min(log);
 	if (segments->ahead < segments->ahead_min) {
 		segments->ahead = segments->ahead_min;
@@ -372,6 +391,33 @@ static uint32_t count_borrowed(const struct store_log *log)
 		       : 0;
 }
 
+/** What a log on a full disk must borrow for a cleaner's entry that waits. */
+static uint32_t count_for_cleaner(const struct store_log *log)
+{
+	const struct store_segments *segments = &log->segments;
+
+	return segments->full && !segments->cleaner_waits && segments->cleaner_end > segments->ready
+		       ? (uint32_t)(segments->cleaner_end - segments->ready)
+		       : 0;
+}
+
+/** Decide whether the next step borrows, and return its most blocks. Expired files go first. */
+static uint32_t plan_step(struct store_log *log, uint64_t unneeded)
+{
+	struct store_segments *segments = &log->segments;
+	uint32_t for_trim = count_borrowed(log);
+	uint32_t for_cleaner = count_for_cleaner(log);
+
+	segments->compacts =
+		unneeded == 0 && for_cleaner != 0 && (for_trim == 0 || segments->waits);
+	segments->borrows = segments->compacts || (unneeded == 0 && for_trim != 0);
+	if (segments->borrows)
+		return segments->compacts ? for_cleaner : for_trim;
+	if (segments->step_max != 0)
+		return segments->step_max;
+	return (uint32_t)qr_later(segments->ahead / STEPS, STEP_BLOCKS);
+}
+
 /** The next step towards the goal: of a segment that is there, or of a new one. */
 static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_op *ret_op)
 {
@@ -380,24 +426,17 @@ static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_o
 	uint64_t segment = segments->ready / segment_blocks;
 	uint64_t blocks = segments->goal - segments->ready;
 	uint32_t rest = segment_blocks - (uint32_t)(segments->ready % segment_blocks);
-	uint32_t step = segments->ahead / STEPS;
+	uint32_t step = plan_step(log, unneeded);
 	bool is_new = segment == segments->end;
 	bool keeps;
 
-	if (segments->waits && unneeded == 0)
+	if (segments->waits && unneeded == 0 && !segments->compacts)
 		return 0;
-	if (segments->waits && !is_new) { /* then there is space */
+	if (segments->waits && unneeded != 0 && !is_new) { /* then there is space */
 		segments->waits = store_segments_drop(log, ret_op) == 0;
 		return !segments->waits;
 	}
 	QR_ASSERT(segment <= segments->end);
-	if (step < STEP_BLOCKS)
-		step = STEP_BLOCKS;
-	if (segments->step_max != 0)
-		step = segments->step_max;
-	segments->borrows = unneeded == 0 && count_borrowed(log) != 0;
-	if (segments->borrows)
-		step = count_borrowed(log);
 	if (blocks > step)
 		blocks = step;
 	if (blocks > rest)
@@ -420,7 +459,8 @@ static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_o
 		.keeps = keeps,
 		.grows = log->parameters.shrinks && !segments->borrows && !segments->recycling &&
 			 (is_new || segments->ready + blocks > segments->found),
-		.borrows = segments->borrows,
+		.borrows = segments->borrows && !segments->compacts,
+		.compacts = segments->compacts,
 		.tag = store_tag(STORE_PART_SEGMENTS, is_new)};
 	store_op_locate(log, ret_op, segments->ready);
 	segments->written = ret_op->zeros || keeps;
@@ -456,6 +496,8 @@ unsigned store_segments_poll(struct store_log *log, struct store_op *ret_op)
 
 	if (segments->preparing || segments->dropping)
 		return 0;
+	if (segments->has_borrowed)
+		store_log_ask(log, segments->ready + 1);
 	judge(log);
 	if (unneeded > count_kept(log) && !segments->stuck)
 		return store_segments_drop(log, ret_op);
@@ -495,10 +537,12 @@ void store_segments_complete(struct store_log *log, bool is_new,
 		segments->end += is_new;
 		if (segments->is_whole && log->parameters.shrinks)
 			segments->found = store_segment_block(log, segments->end);
-		segments->full = segments->borrows;
+		segments->full = segments->has_borrowed = segments->borrows;
 		log->counters.segments += is_new;
 		if (log->condition == QR_NO_SPACE && !segments->full)
 			log->condition = QR_OK;
+	} else if (result == QR_NO_SPACE && segments->compacts) {
+		segments->cleaner_waits = true;
 	} else if (result == QR_NO_SPACE && !is_new && segments->ready < segments->found &&
 		   segments->step > 1) {
 		/* Space from before the start looks like a hole: ask for less, to find it. */

@@ -136,8 +136,9 @@ struct io_request {
 	bool syncs_folder;	  /* its last step, after it has removed or created a name */
 	bool written;		  /* PREPARE, FILL: the space is written, asked for or not */
 	bool journaled;
-	bool has_borrowed; /* it has released the reserve */
-	uint32_t releases; /* of the reserve, when this request began to refill it */
+	bool has_borrowed;	       /* it has released the reserve */
+	uint32_t releases;	       /* of the reserve, when this request began to refill it */
+	struct store_reserve *refills; /* that reserve, until the refill ends */
 	enum qr_error result;
 	uint32_t group; /* position in `groups` */
 	uint32_t file;	/* the file slot that it keeps in place; IO_NONE */
@@ -297,7 +298,7 @@ void io_prepare_advance(struct store_io *io, uint32_t expected, int result);
 
 /** Returns NULL if the node must do without a reserve. */
 struct store_reserve *io_reserve_create(int folder);
-void io_reserve_destroy(struct store_reserve *reserve);
+void io_reserve_destroy(struct store_reserve *reserves);
 /** Call before a request is issued. True if the request waits for the reserve, or has failed. */
 bool io_reserve_refill(struct store_io *io, uint32_t number);
 /** Call when a request ends. True if the request waits for the reserve, to try again. */

@@ -1,11 +1,14 @@
 /*
- * The node's reserve: disk space for the writes that lead to free space, such as frames, snapshots
- * and trim entries.
+ * The node's reserves: disk space for the writes that lead to free space. The *main* reserve serves
+ * frames, snapshots and trim entries. Compaction has its own, because a base may use all of it.
  *
- * If such an operation finds the disk full, it releases the whole reserve and tries once more. No
- * log then grows until the reserve is complete again. All cores share the reserve. Its file has no
- * name, so a stop or a crash frees the space for the next start.
+ * If such an operation finds the disk full, it releases its whole reserve and tries once more. No
+ * log then grows until both reserves are complete again, and compaction waits for the main one.
+ * All cores share the reserves. Their files have no names, so a stop or a crash frees the space for
+ * the next start.
  */
+#include "consensus/base/reserve.h"
+
 #include "storage/io/internal.h"
 
 #include <fcntl.h>
@@ -13,8 +16,9 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define RESERVE_BYTES_MAX ((uint64_t)32 << 20)
-#define DISK_PART 64u /* the most that the reserve takes of a small disk */
+#define RELEASE (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE)
+
+enum { MAIN, COMPACTION, RESERVES };
 
 struct store_reserve {
 	int fd;
@@ -27,83 +31,108 @@ struct store_reserve {
 struct store_reserve *io_reserve_create(int folder)
 {
 	struct statvfs disk;
-	struct store_reserve *reserve =
-		fstatvfs(folder, &disk) == 0 ? calloc(1, sizeof(*reserve)) : NULL;
+	struct store_reserve *reserves =
+		fstatvfs(folder, &disk) == 0 ? calloc(RESERVES, sizeof(*reserves)) : NULL;
+	uint64_t needed_bytes = 0;
 
-	if (reserve == NULL)
+	if (reserves == NULL)
 		return NULL;
-	reserve->size_bytes =
-		qr_earlier(RESERVE_BYTES_MAX, disk.f_blocks / DISK_PART * disk.f_frsize);
-	reserve->fd = openat(folder, ".", O_TMPFILE | O_RDWR | O_CLOEXEC, IO_FILE_MODE);
-	if (reserve->fd < 0) {
-		free(reserve);
-		return NULL;
+	reserves[MAIN].size_bytes = qr_reserve_bytes(disk.f_blocks * disk.f_frsize);
+	reserves[COMPACTION].size_bytes =
+		qr_compaction_reserve_bytes(disk.f_blocks * disk.f_frsize);
+	for (struct store_reserve *reserve = reserves; reserve < reserves + RESERVES; reserve++) {
+		reserve->size_bytes -= reserve->size_bytes % QR_BLOCK_BYTES;
+		reserve->fd = openat(folder, ".", O_TMPFILE | O_RDWR | O_CLOEXEC, IO_FILE_MODE);
+		/* A start on a full disk may need the little space that is left. */
+		needed_bytes += 2 * reserve->size_bytes;
+		reserve->releases = disk.f_bavail * disk.f_frsize < needed_bytes ||
+				    fallocate(reserve->fd, 0, 0, (off_t)reserve->size_bytes) != 0;
 	}
-	/* A start on a full disk may need the little space that is left. */
-	reserve->releases = disk.f_bavail * disk.f_frsize < 2 * reserve->size_bytes ||
-			    fallocate(reserve->fd, 0, 0, (off_t)reserve->size_bytes) != 0;
-	return reserve;
+	if (reserves[MAIN].fd >= 0 && reserves[COMPACTION].fd >= 0)
+		return reserves;
+	io_reserve_destroy(reserves);
+	return NULL;
 }
 
-void io_reserve_destroy(struct store_reserve *reserve)
+void io_reserve_destroy(struct store_reserve *reserves)
 {
-	if (reserve != NULL)
-		(void)close(reserve->fd);
-	free(reserve);
+	for (unsigned r = 0; reserves != NULL && r < RESERVES; r++) {
+		if (reserves[r].fd >= 0)
+			(void)close(reserves[r].fd);
+	}
+	free(reserves);
 }
 
-static void change(struct store_io *io, uint32_t number, int mode)
+static void change(struct store_io *io, uint32_t number, const struct store_reserve *reserve,
+		   int mode)
 {
 	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_RESERVE, number);
 
-	io_prep_fallocate(sqe, io->reserve->fd, mode, 0, io->reserve->size_bytes);
+	io_prep_fallocate(sqe, reserve->fd, mode, 0, reserve->size_bytes);
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_RESERVE, number));
+}
+
+/** Start to release the reserve. Nothing refills it until `borrowers` falls again. */
+static void borrow(struct store_io *io, uint32_t number, struct store_reserve *reserve)
+{
+	reserve->borrowers++;
+	reserve->releases++;
+	change(io, number, reserve, RELEASE);
 }
 
 bool io_reserve_refill(struct store_io *io, uint32_t number)
 {
 	struct io_request *request = &io->requests[number];
+	unsigned needed = request->op.grows ? RESERVES : request->op.compacts ? COMPACTION : 0;
 
-	if (!request->op.grows || io->reserve == NULL)
-		return false;
-	request->releases = io->reserve->releases;
-	if (request->releases == io->reserve->refilled)
-		return false;
-	if (io->reserve->borrowers != 0) {
-		io_request_finish(io, number, QR_NO_SPACE);
-	} else {
-		change(io, number, 0);
+	for (unsigned r = 0; io->reserve != NULL && r < needed; r++) {
+		struct store_reserve *reserve = &io->reserve[r];
+
+		request->releases = reserve->releases;
+		if (request->releases == reserve->refilled)
+			continue;
+		if (reserve->borrowers != 0) {
+			io_request_finish(io, number, QR_NO_SPACE);
+		} else {
+			request->refills = reserve;
+			change(io, number, reserve, 0);
+		}
+		return true;
 	}
-	return true;
+	return false;
 }
 
 bool io_reserve_release(struct store_io *io, uint32_t number, enum qr_error result)
 {
 	struct io_request *request = &io->requests[number];
+	unsigned own = request->op.compacts ? COMPACTION : MAIN;
 
 	if (request->has_borrowed) {
-		io->reserve->borrowers--;
+		io->reserve[own].borrowers--;
 		return false;
 	}
-	if (result != QR_NO_SPACE || io->reserve == NULL || !store_op_may_borrow(&request->op))
+	if (result != QR_NO_SPACE || io->reserve == NULL ||
+	    !(request->op.compacts || store_op_may_borrow(&request->op)))
 		return false;
 	request->has_borrowed = true;
 	request->syncs_folder = request->written = false;
-	io->reserve->borrowers++;
-	io->reserve->releases++;
-	change(io, number, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE);
+	borrow(io, number, &io->reserve[own]);
 	return true;
 }
 
 bool io_reserve_changed(struct store_io *io, uint32_t number, int result)
 {
-	if (io->requests[number].has_borrowed)
+	struct io_request *request = &io->requests[number];
+	struct store_reserve *reserve = request->refills;
+
+	request->refills = NULL;
+	if (reserve == NULL)
 		return true;
 	if (result < 0 && store_error_of(-result) == QR_NO_SPACE) {
 		io_request_finish(io, number, QR_NO_SPACE);
 		return false;
 	}
-	/* After any other error, the node does without a reserve. */
-	io->reserve->refilled = io->requests[number].releases;
+	/* After any other error, the node does without this reserve. */
+	reserve->refilled = request->releases;
 	return true;
 }

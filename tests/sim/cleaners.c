@@ -289,7 +289,7 @@ qr_ns sim_cleaner_turn(struct sim_world *world, struct sim_client *client)
 {
 	qr_ns next_ns;
 
-	if (!sim_plan_compacts(world->plan) ||
+	if (!sim_plan_compacts(world->plan) || world->are_cleaners_down ||
 	    (world->quiet && !(world->rereads && client->id == 1))) {
 		sim_cleaner_kill(client);
 		return UINT64_MAX;

@@ -159,6 +159,69 @@ static void retention_by_age_frees_full_disks(void **state)
 	story_end(story);
 }
 
+/** The log grows uncompacted, until no disk takes another record. */
+static struct story *fill_uncompacted(uint64_t seed, qr_node nodes, uint32_t reserve_blocks)
+{
+	struct story *story = create((struct qr_log_settings){0});
+
+	story->plan.seed = seed;
+	story->plan.node_count = nodes;
+	story->plan.configuration.voters = ((qr_nodes)2 << nodes) - 2;
+	story->plan.reclaim_ns = 12 * STORY_SECOND;
+	story->plan.ready_blocks = 16;
+	story->plan.reserve_blocks = reserve_blocks;
+	story->plan.key_count = 600;
+	story->plan.record_bytes = 800;
+	story->plan.compacted.compaction = QR_COMPACTION_ON;
+	story_start(story);
+	story->world.are_cleaners_down = true;
+	story_run_acked(story, 2000);
+	story_fill_disks(story, sim_all_nodes(&story->world));
+	story_run(story, 15 * STORY_SECOND);
+	return story;
+}
+
+static void compaction_frees_full_disks(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 1; seed <= 4; seed += SEED_STEP) {
+		struct story *story = fill_uncompacted(seed, seed == 2 ? 1 : 3, 400);
+		const struct sim_log *log = &story->world.oracle.logs[1];
+		qr_offset end = log->record_count;
+
+		story_run(story, 5 * STORY_SECOND);
+		assert_int_equal(log->record_count, end);
+		story->world.are_cleaners_down = false;
+		STORY_AWAIT(story, log->base.id != 0);
+		assert_true(story->world.nodes[story_leader(story)].disk.has_released[1]);
+		assert_int_equal(log->base.end, end);
+		assert_int_equal(log->record_count, end); /* no record has taken the reserve */
+		story_run_acked(story, 200);
+		story_fill_disks(story, 0);
+		story_end(story);
+	}
+}
+
+static void a_base_that_exceeds_its_reserve_leaves_room_for_a_trim(void **state)
+{
+	struct story *story = fill_uncompacted(5, 3, 16);
+	const struct sim_log *log = &story->world.oracle.logs[1];
+	qr_offset end = log->record_count;
+	qr_node leader;
+
+	(void)state;
+	story->world.are_cleaners_down = false;
+	story_run(story, 30 * STORY_SECOND);
+	assert_int_equal(log->base.id, 0);
+	assert_true(story->world.count.compaction.failures != 0);
+	STORY_AWAIT(story, (leader = sim_oracle_leader(&story->world, 1)) != 0 &&
+				   dp_retain_request(story->world.nodes[leader].core,
+						     story_group(story, leader), end) == QR_OK);
+	story_run_acked(story, 200);
+	story_fill_disks(story, 0);
+	story_end(story);
+}
+
 static void trim(struct story *story, qr_offset before)
 {
 	qr_node leader = story_leader(story);
@@ -205,6 +268,8 @@ int main(void)
 		cmocka_unit_test(a_step_of_all_clocks_expires_nothing),
 		cmocka_unit_test(retention_waits_for_a_transaction_and_its_readers),
 		cmocka_unit_test(retention_by_age_frees_full_disks),
+		cmocka_unit_test(compaction_frees_full_disks),
+		cmocka_unit_test(a_base_that_exceeds_its_reserve_leaves_room_for_a_trim),
 		cmocka_unit_test(a_former_base_prevents_offloading_until_all_of_it_is_trimmed),
 	};
 

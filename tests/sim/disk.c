@@ -620,26 +620,36 @@ static enum qr_error carry_out(struct sim_world *world, qr_node node,
 	}
 }
 
+static enum qr_error carry_out_after_refill(struct sim_world *world, qr_node node,
+					    const struct sim_disk_op *flying)
+{
+	struct sim_disk *disk = &world->nodes[node].disk;
+	unsigned needed = flying->op.grows ? 2 : flying->op.compacts;
+
+	for (unsigned r = 0; r < needed; r++) {
+		if (disk->has_released[r] &&
+		    !sim_disk_take_room(world, disk, world->plan->reserve_blocks))
+			return QR_NO_SPACE;
+		disk->has_released[r] = false;
+	}
+	return carry_out(world, node, flying);
+}
+
 /** The rules of storage/io/reserve.c. */
 static enum qr_error carry_out_with_reserve(struct sim_world *world, qr_node node,
 					    const struct sim_disk_op *flying)
 {
 	struct sim_disk *disk = &world->nodes[node].disk;
 	uint32_t blocks = world->plan->reserve_blocks;
-	enum qr_error result;
+	bool compacts = flying->op.compacts;
+	enum qr_error result = carry_out_after_refill(world, node, flying);
 
-	if (disk->has_released && flying->op.grows) {
-		if (!sim_disk_take_room(world, disk, blocks))
-			return QR_NO_SPACE;
-		disk->has_released = false;
-	}
-	result = carry_out(world, node, flying);
-	if (result != QR_NO_SPACE || blocks == 0 || disk->has_released ||
-	    !store_op_may_borrow(&flying->op))
+	if (result != QR_NO_SPACE || blocks == 0 || disk->has_released[compacts] ||
+	    !(compacts || store_op_may_borrow(&flying->op)))
 		return result;
-	disk->has_released = true;
+	disk->has_released[compacts] = true;
 	disk->freed_blocks += blocks;
-	return carry_out(world, node, flying);
+	return carry_out_after_refill(world, node, flying);
 }
 
 static void take_out(struct sim_disk *disk, const struct sim_disk_op *op)

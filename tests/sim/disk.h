@@ -55,7 +55,8 @@ struct sim_disk {
 	uint32_t slow_times;
 	qr_ns full_until_ns; /* for others than who has given something back: */
 	uint32_t freed_blocks;
-	bool has_released; /* its reserve, which then counts as freed */
+	bool has_released
+		[2]; /* its main reserve, and that for compaction, which then count as freed */
 	qr_ns read_error_until_ns;
 	qr_ns sync_error_until_ns;
 	qr_ns read_flip_until_ns;

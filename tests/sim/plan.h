@@ -129,7 +129,7 @@ struct sim_plan {
 	qr_nodes erasing;      /* nodes with erase_expired; as leaders they do not switch a log */
 	uint32_t scrub_bytes_per_second;
 	qr_ns pack_delay_ns;
-	uint32_t reserve_blocks;      /* of each node, for a full disk */
+	uint32_t reserve_blocks;      /* in each of a node's two reserves for a full disk */
 	uint32_t lost_frames_percent; /* writes of frames that succeed, but lose sectors */
 	qr_nodes cannot_punch;
 	bool asks_scrub; /* every start is followed by a pass that somebody asks for */

@@ -212,6 +212,7 @@ struct sim_world {
 	sim_groups finished;  /* logs that were compacted to their ends, and then read */
 	qr_ns archive_at_ns;  /* the archiver's next round */
 	bool is_archive_down; /* all recalls fail */
+	bool are_cleaners_down;
 	struct sim_queue queue;
 	struct sim_net net;
 	struct sim_node nodes[SIM_NODES_MAX + 1];

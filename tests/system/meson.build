@@ -86,6 +86,7 @@ cluster_tests = {
   'dev': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe, append_and_read_exe]},
   'directory': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'disk': {'timeout': 240},
+  'full_disks': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'divergence': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'dynamic': {'timeout': 300},
   'embed': {'timeout': 300, 'needs': [libquorate.get_shared_lib(), libquorate.get_static_lib()]},
@@ -243,7 +244,7 @@ gate_tests = [
   'compaction_limits', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
   'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics',
   'partition', 'pause', 'recover', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox',
-  'transaction_faults', 'transaction_resolver', 'log_restore',
+  'transaction_faults', 'transaction_resolver', 'log_restore', 'full_disks',
 ]
 
 # The gate runs these when tests/subjects.txt selects them, and if it has time.

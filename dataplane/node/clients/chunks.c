@@ -116,6 +116,8 @@ static enum qr_error ensure_entry_room(struct dp_core *core, struct dp_group *gr
 			return QR_OK;
 		dp_append_flush(core, group);
 	}
+	if (chunk->kind == WIRE_CHUNK_BASE)
+		return dp_append_open_for_cleaner(core, group, QR_ENTRY_DATA, need_bytes);
 	return dp_append_open(core, group, QR_ENTRY_DATA, need_bytes, is_urgent);
 }
 
@@ -404,6 +406,8 @@ enum qr_error dp_chunks_append(struct dp_core *core, struct dp_group *group,
 		dp_quota_charge(core, from, QR_APPENDS, chunk->total_bytes);
 	if (error == QR_OK && is_wide)
 		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
+	if (error == QR_OK && chunk->kind == WIRE_CHUNK_BASE && dp_room_is_full(core, group))
+		dp_append_flush(core, group); /* no record may share an entry that uses a reserve */
 	if (error == QR_OK)
 		dp_group_touch(group);
 	return error;

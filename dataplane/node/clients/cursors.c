@@ -144,7 +144,8 @@ static enum qr_error append(struct dp_core *core, struct dp_group *group, uint32
 		slot < QR_CURSORS_SMALL
 			? dp_cursors_format(group->partition, cursor.name, cursor.offset)
 			: STORE_FORMAT_PACKED;
-	enum qr_error error = dp_append_refusal(core, group, is_urgent);
+	bool is_cleaner = wire_is_base_cursor(cursor.name);
+	enum qr_error error = dp_append_refusal(core, group, is_urgent || is_cleaner);
 
 	if (error == QR_OK)
 		error = dp_format_refusal(core, group, format);
@@ -153,7 +154,8 @@ static enum qr_error append(struct dp_core *core, struct dp_group *group, uint32
 	if (!dp_cursors_can_write(&group->partition->cursors, group->partition->applied))
 		return QR_BUSY;
 	dp_append_flush(core, group);
-	error = dp_append_open(core, group, QR_ENTRY_CURSOR, sizeof(bytes), is_urgent);
+	error = is_cleaner ? dp_append_open_for_cleaner(core, group, QR_ENTRY_CURSOR, sizeof(bytes))
+			   : dp_append_open(core, group, QR_ENTRY_CURSOR, sizeof(bytes), is_urgent);
 	if (error != QR_OK)
 		return error;
 	cursor.index = store_entry_index(group->log);

@@ -91,7 +91,8 @@ static enum qr_error check(struct dp_core *core, struct dp_group *group,
 			   const struct wire_chunk *chunk, struct dp_address from)
 {
 	/* Only the whole body shows whether a chunk of the control log is urgent (chunks.c). */
-	enum qr_error error = dp_append_refusal(core, group, dp_group_is_control(group));
+	enum qr_error error = dp_append_refusal(
+		core, group, dp_group_is_control(group) || chunk->kind == WIRE_CHUNK_BASE);
 
 	if (error == QR_OK)
 		error = dp_partition_check_chunk(group->partition, chunk, from, core->now_ns);

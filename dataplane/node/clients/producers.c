@@ -120,8 +120,9 @@ static enum qr_error check_fence(struct dp_core *core, struct dp_group *group,
 
 /** Propose an entry that opens the session, and that expires another one if the table is full. */
 static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
-				 const struct wire_session_open *request)
+				 const struct wire_session_open *request, bool is_cleaner)
 {
+	const uint32_t room_bytes = 2 * STORE_SESSION_CHANGE_BYTES;
 	struct store_session_change open = {.op = STORE_SESSION_OPEN,
 					    .nonce = {request->nonce[0], request->nonce[1]}};
 	struct store_session_change expire = {.op = STORE_SESSION_EXPIRE};
@@ -137,8 +138,9 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 	if (error != QR_OK)
 		return error;
 	dp_append_flush(core, group);
-	error = dp_append_open(core, group, QR_ENTRY_SESSION, 2 * STORE_SESSION_CHANGE_BYTES,
-			       dp_group_is_control(group));
+	error = is_cleaner ? dp_append_open_for_cleaner(core, group, QR_ENTRY_SESSION, room_bytes)
+			   : dp_append_open(core, group, QR_ENTRY_SESSION, room_bytes,
+					    dp_group_is_control(group));
 	if (error != QR_OK)
 		return error;
 	if (expire.session != 0)
@@ -214,8 +216,11 @@ void dp_producers_end(struct dp_group *group, const struct wire_chunk *chunk)
 void dp_producers_open(struct dp_core *core, struct dp_group *group,
 		       const struct wire_session_open *open, struct dp_address from)
 {
+	bool is_cleaner = group->config.settings.compaction != QR_COMPACTION_OFF &&
+			  wire_session_is_guest(open->nonce) && dp_callers_hold_key(core, &from);
 	/* An urgent record of the control log may need a new session. */
-	enum qr_error error = dp_append_refusal(core, group, dp_group_is_control(group));
+	enum qr_error error =
+		dp_append_refusal(core, group, dp_group_is_control(group) || is_cleaner);
 	const struct dp_open request = {
 		.used = true,
 		.group = group,
@@ -242,7 +247,7 @@ void dp_producers_open(struct dp_core *core, struct dp_group *group,
 	waiting = dp_opens_remember(core, &request);
 	if (row != DP_SESSION_NONE)
 		return; /* already in the log: the commit triggers the answer */
-	error = append_open(core, group, open);
+	error = append_open(core, group, open, is_cleaner);
 	if (error == QR_OK)
 		return;
 	dp_opens_reply(core, &request, error);

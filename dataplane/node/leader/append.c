@@ -129,8 +129,10 @@ void dp_append_flush(struct dp_core *core, struct dp_group *group)
 	dp_partition_truncate(group->partition, store_log_last(group->log));
 }
 
-enum qr_error dp_append_open(struct dp_core *core, struct dp_group *group, enum qr_entry_kind kind,
-			     uint32_t room_bytes, bool is_urgent)
+/** @param open  store_entry_open, or one of its variants for full disks. */
+static enum qr_error open_with(struct dp_core *core, struct dp_group *group,
+			       enum qr_entry_kind kind, uint32_t room_bytes,
+			       __typeof__(store_entry_open) *open)
 {
 	qr_term term = group->status->term;
 	qr_block blocks = qr_blocks_for((uint64_t)STORE_ENTRY_HEADER_BYTES + room_bytes);
@@ -140,16 +142,29 @@ enum qr_error dp_append_open(struct dp_core *core, struct dp_group *group, enum 
 		return QR_BUSY;
 	dp_rest_wake(core, group);
 	/* The entry may have to skip the rest of a stride, which is then shorter than the entry. */
-	if (dp_window_claim(core, group, store_log_tail(group->log) + 2 * blocks - 1)) {
-		error = is_urgent ? store_entry_open_urgent(group->log, term, kind, room_bytes)
-				  : store_entry_open(group->log, term, kind, room_bytes);
-	}
+	if (dp_window_claim(core, group, store_log_tail(group->log) + 2 * blocks - 1))
+		error = open(group->log, term, kind, room_bytes);
 	if (error == QR_OK)
 		group->leader.held_until_ns = 0;
 	group->leader.opened_ns = core->now_ns;
 	group->leader.linger_until_ns = 0;
 	group->leader.open_records = 0;
 	return error;
+}
+
+enum qr_error dp_append_open(struct dp_core *core, struct dp_group *group, enum qr_entry_kind kind,
+			     uint32_t room_bytes, bool is_urgent)
+{
+	return open_with(core, group, kind, room_bytes,
+			 is_urgent ? store_entry_open_urgent : store_entry_open);
+}
+
+enum qr_error dp_append_open_for_cleaner(struct dp_core *core, struct dp_group *group,
+					 enum qr_entry_kind kind, uint32_t room_bytes)
+{
+	return open_with(core, group, kind, room_bytes,
+			 dp_room_is_full(core, group) ? store_entry_open_for_cleaner
+						      : store_entry_open);
 }
 
 static enum qr_error open_entry(struct dp_core *core, struct dp_group *group,
@@ -292,6 +307,14 @@ static void write_spill_entry(struct dp_core *core, struct dp_group *group, stru
 	dp_append_propose(core, group);
 }
 
+static enum qr_error open_spilled(struct dp_core *core, struct dp_group *group,
+				  enum qr_entry_kind kind, uint32_t room_bytes)
+{
+	return group->leader.spilling->chunk.kind == WIRE_CHUNK_BASE
+		       ? dp_append_open_for_cleaner(core, group, kind, room_bytes)
+		       : dp_append_open(core, group, kind, room_bytes, false);
+}
+
 enum qr_error dp_append_spill(struct dp_core *core, struct dp_group *group, uint32_t room_bytes)
 {
 	struct dp_leader *leader = &group->leader;
@@ -305,7 +328,7 @@ enum qr_error dp_append_spill(struct dp_core *core, struct dp_group *group, uint
 		if (core->now_ns < qr_later(leader->held_until_ns, leader->next_spill_ns))
 			return QR_BUSY;
 		/* Half a record would take the last space from the records that still fit. */
-		if (core->disk_total_bytes != 0 &&
+		if (core->disk_total_bytes != 0 && part->chunk.kind != WIRE_CHUNK_BASE &&
 		    core->disk_free_bytes < spill->reference.size_bytes)
 			return QR_NO_SPACE;
 		dp_append_flush(core, group);
@@ -317,9 +340,9 @@ enum qr_error dp_append_spill(struct dp_core *core, struct dp_group *group, uint
 					  spill->reference.entry_bytes);
 	leader->held_until_ns = 0;
 	if (size_bytes == 0) {
-		error = dp_append_open(core, group, QR_ENTRY_DATA, room_bytes, false);
+		error = open_spilled(core, group, QR_ENTRY_DATA, room_bytes);
 	} else if (store_log_can_write(group->log)) {
-		error = dp_append_open(core, group, QR_ENTRY_SPILL, size_bytes, false);
+		error = open_spilled(core, group, QR_ENTRY_SPILL, size_bytes);
 	}
 	if (error == QR_OK)
 		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);

@@ -49,6 +49,7 @@ void dp_cleaning_tick(const struct dp_core *core, struct dp_group *group)
 	const struct qr_log_settings *settings = &group->config.settings;
 	struct dp_cleaning *cleaning = &group->cleaning;
 
+	store_log_set_compacted(group->log, settings->compaction != QR_COMPACTION_OFF);
 	move_marks(core, group, cleaning->expiring, settings->retention_age_ms);
 	move_marks(core, group, cleaning->maturing, settings->compact_after_ms);
 	if (!dp_group_is_leader(group) || settings->compaction == QR_COMPACTION_OFF ||

@@ -21,6 +21,9 @@ QR_MUST_USE enum qr_error dp_append_spill(struct dp_core *core, struct dp_group 
 QR_MUST_USE enum qr_error dp_append_open(struct dp_core *core, struct dp_group *group,
 					 enum qr_entry_kind kind, uint32_t room_bytes,
 					 bool is_urgent);
+/** The same for a cleaner's entry, which full disks take from their reserves for compaction. */
+QR_MUST_USE enum qr_error dp_append_open_for_cleaner(struct dp_core *core, struct dp_group *group,
+						     enum qr_entry_kind kind, uint32_t room_bytes);
 /** The index and the commit index that the open entry would carry if it were closed now. */
 static inline struct dp_session_entry dp_append_place(const struct dp_group *group)
 {
@@ -162,6 +165,11 @@ void dp_room_heard(const struct dp_core *core, struct dp_group *group, const str
 		   const struct qr_message *message);
 /** True if the members that have not recently reported a full disk form a quorum. */
 bool dp_room_in_quorum(const struct dp_core *core, const struct dp_group *group);
+/** True if this leader, or a quorum, has no space for records. */
+static inline bool dp_room_is_full(const struct dp_core *core, const struct dp_group *group)
+{
+	return store_log_condition(group->log) == QR_NO_SPACE || !dp_room_in_quorum(core, group);
+}
 /** True if the leader's entry `index` has long been uncommitted because a quorum is full. */
 bool dp_room_is_stranded(const struct dp_core *core, const struct dp_group *group, qr_index index);
 /** Transfer leadership, or step down, if full disks block this leader. Called at every tick. */

@@ -8,7 +8,7 @@
  * begins too, so the disk keeps a little more than was asked for.
  *
  * A compacted log gives up the segments that its base replaces, but not the base's own pieces. Its
- * cleaner applies the retention settings. On full disks no cleaner can write, so the leader then
+ * cleaner applies the retention settings. On full disks a base may not fit, so the leader then
  * applies the retention age itself.
  *
  * The control log has no retention. Its records may go once a checkpoint replaces them.
@@ -35,11 +35,6 @@
 #define HELD_STEPS_MIN 2       /* a follower may always delay this many deletions */
 #define HOMES_KEPT_PERIODS 60u /* of reclaim_ns */
 #define CATCH_UP_MAX_NS ((qr_ns)WIRE_OPEN_MAX_MS * QR_NS_PER_MS)
-
-static bool is_full(const struct dp_core *core, const struct dp_group *group)
-{
-	return store_log_condition(group->log) == QR_NO_SPACE || !dp_room_in_quorum(core, group);
-}
 
 /** Followers watch too, so that a new leader keeps the holds. */
 static void watch_stalls(struct dp_stalls *stalls, const struct dp_partition_state *partition,
@@ -76,7 +71,7 @@ static bool may_hold(const struct dp_core *core, const struct dp_group *group,
 	uint64_t kept_blocks = store_log_tail(group->log) - start->segment * segment_blocks;
 	uint64_t step_blocks = core->config.snapshot_blocks + segment_blocks;
 
-	if (is_full(core, group))
+	if (dp_room_is_full(core, group))
 		return false;
 	return held_blocks <= kept_blocks || held_blocks <= HELD_STEPS_MIN * step_blocks;
 }
@@ -118,7 +113,8 @@ static bool find_retained_start(struct dp_core *core, struct dp_group *group, qr
 		.before_ns = dp_clock_age_limit(core, group),
 		.start_limit = dp_cleaning_first_unread(group) + 1};
 
-	if (settings->compaction == QR_COMPACTION_ON || (is_compacted && !is_full(core, group)) ||
+	if (settings->compaction == QR_COMPACTION_ON ||
+	    (is_compacted && !dp_room_is_full(core, group)) ||
 	    !dp_archive_find_trim(core, group, retention, ret_start) ||
 	    ret_start->before < dp_group_base(group).last)
 		return false;
@@ -179,7 +175,7 @@ static qr_offset find_inner_limit(const struct dp_core *core, struct dp_group *g
 
 	if (!dp_group_reclaims(core, group) || group->partition->switched[STORE_FORMAT_PACKED] == 0)
 		return 0;
-	if (is_full(core, group))
+	if (dp_room_is_full(core, group))
 		return UINT64_MAX;
 	if (!dp_group_await(core, group,
 			    qr_later(leader->trimmed_ns, leader->tenure_ns) + period_ns))
@@ -230,7 +226,7 @@ static void move_start(struct dp_core *core, struct dp_group *group)
 void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 {
 	watch_stalls(&group->stalls, group->partition, core->now_ns);
-	if (dp_group_is_leader(group) && is_full(core, group))
+	if (dp_group_is_leader(group) && dp_room_is_full(core, group))
 		group->stalls.hold = group->stalls.next = (struct dp_hold){0};
 	if (dp_history_awaits_settings(core))
 		return;
@@ -247,7 +243,7 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 	if ((wants_format_4(core, group) || dp_pack_wants_switch(core, group)) &&
 	    dp_format_is_ready(core, group, STORE_FORMAT_PACKED))
 		dp_append_switch(core, group, STORE_FORMAT_PACKED);
-	if (dp_expire_tick(core, group, is_full(core, group)))
+	if (dp_expire_tick(core, group, dp_room_is_full(core, group)))
 		group->leader.trim_index = group->status->last;
 	move_start(core, group);
 }
