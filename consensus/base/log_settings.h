@@ -70,7 +70,11 @@
 	ANY_TIME(local_age_ms, DURATION, NULL, QR_SPAN_MAX_MS, 6, "local_age", "local-age",        \
 		 "On the nodes, keep for",                                                         \
 		 "how long records stay on the nodes; older ones are only in the archive; 0: no "  \
-		 "bound")
+		 "bound")                                                                          \
+	ANY_TIME(archive_hold, WORD, QR_WORDS("until-full", "always"), 0, 7, "archive_hold",       \
+		 "archive-hold", "Keep for the archive",                                           \
+		 "how long the nodes keep expired records that the archive lacks: until-full, or " \
+		 "always, which stops appends instead")
 
 /* No log takes a larger record: 32 MiB, and room for a key, headers and Kafka's framing. */
 #define QR_RECORD_MAX_BYTES ((32u << 20) + (64u << 10))
@@ -86,6 +90,7 @@
 
 enum { QR_LOG_SETTINGS(QR_SETTING_ROW, QR_SETTING_ROW, QR_SETTING_ROW) QR_SETTING_COUNT };
 enum qr_compaction { QR_COMPACTION_OFF, QR_COMPACTION_ON, QR_COMPACTION_WITH_RETENTION };
+enum qr_archive_hold { QR_HOLD_UNTIL_FULL, QR_HOLD_ALWAYS };
 enum qr_setting_when { QR_SET_IN_FILE = 1, QR_SET_AT_CREATION = 2, QR_SET_ANY_TIME = 4 };
 
 struct qr_log_settings {

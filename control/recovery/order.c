@@ -156,14 +156,15 @@ static json_t *describe(const struct tool_round *round)
 		if (row->deleted_ns == 0 && row->confirmed_ns < slowest->confirmed_ns)
 			slowest = row;
 	}
-	return json_pack("{s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o*}", "listed_ns",
+	return json_pack("{s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o*, s:o*}", "listed_ns",
 			 (json_int_t)point->listed_ns, "oldest_ns",
 			 (json_int_t)qr_earlier(harm.oldest_ns, INT64_MAX), "newest_ns",
 			 (json_int_t)archive_point_time(point), "slowest",
 			 (json_int_t)slowest->group, "marks", describe_marks(&round->marks),
 			 "read_back", describe_marks(&round->read_back), "silent",
 			 json_sprintf("%016" PRIx64, point->silent), "damage",
-			 harm.text[0] != '\0' ? json_string(harm.text) : NULL);
+			 harm.text[0] != '\0' ? json_string(harm.text) : NULL, "gap",
+			 harm.gap[0] != '\0' ? json_string(harm.gap) : NULL);
 }
 
 int tool_archive_round(const struct tool_options *options)

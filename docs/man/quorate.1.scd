@@ -177,6 +177,10 @@ refuses until the archive has the log's end.
 *--local-bytes*=_SIZE_, *--local-age*=_TIME_
 	How much of each partition stays on the nodes. Older records are only in the archive, where all clients can read them.
 
+*--archive-hold*=_until-full_|_always_
+	How long the nodes keep expired records that the archive lacks. By default a full disk frees them, and those times cannot be restored.
+	With _always_, appends stop instead.
+
 *--kafka-time*=_producer_|_append_, *--kafka-behind*=_TIME_, *--kafka-ahead*=_TIME_
 	Whose time the records of Kafka's producers get, and how far a producer's timestamp may be in the past (default: no bound) and in the
 	future (default: an hour).

@@ -307,7 +307,7 @@ groups:
         annotations:
           summary: "a disaster would lose the last {{ $value | humanizeDuration }}"
           description: >-
-            The nodes free nothing that is not archived. 'quorate archive status' names the cause. See "When it fails" in archive.md.
+            Until a disk fills, the nodes free nothing that is not archived. 'quorate archive status' names the cause. See "When it fails" in archive.md.
 
       - alert: QuorateArchiveFails
         expr: quorate_archive_fails == 1

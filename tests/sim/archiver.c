@@ -78,7 +78,7 @@ void sim_archiver_add(const struct sim_world *world, struct sim_log *log, struct
 	memcpy(log->archive + entry->archive_at, bytes, entry->bytes);
 }
 
-void sim_archiver_check_trim(struct sim_world *world, const struct sim_log *log,
+void sim_archiver_check_trim(struct sim_world *world, struct sim_log *log,
 			     const struct store_start *start, qr_offset kept)
 {
 	const struct sim_plan *plan = world->plan;
@@ -88,6 +88,9 @@ void sim_archiver_check_trim(struct sim_world *world, const struct sim_log *log,
 			   (plan->retention_blocks != 0 &&
 			    last->block + last->blocks - before->block >= plan->retention_blocks);
 
+	/* Only a trim that deletes may skip the mark. The archive then continues after the gap. */
+	if (plan->skips_marks && kept == start->offset)
+		log->archived = qr_later(log->archived, start->before);
 	if (plan->archive_ns != 0 && start->before > log->archived) {
 		sim_fail(world, 42, "a trim passes the archive's mark %lu",
 			 (unsigned long)log->archived);

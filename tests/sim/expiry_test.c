@@ -421,6 +421,81 @@ static void expired_records_are_hidden_but_stay_until_they_are_archived(void **s
 	story_end(story);
 }
 
+/** The archive uploads nothing, while records expire and others await offloading. */
+static struct story *begin_outage(uint64_t seed, bool skips_marks, qr_ns kept_ns)
+{
+	struct story *story = create(seed);
+
+	story->plan.retention_ns = kept_ns;
+	story->plan.geometry.segment_blocks = 128;
+	story->plan.snapshot_blocks = 128;
+	story->plan.archive_ns = STORY_SECOND;
+	story->plan.local_blocks = 16;
+	story->plan.reserve_blocks = 32;
+	story->plan.skips_marks = skips_marks;
+	story_begin(story);
+	story->world.archive_at_ns = UINT64_MAX;
+	story_run(story, 6 * RECLAIM_NS);
+	assert_int_equal(log_of(story)->start.before, 0);
+	return story;
+}
+
+static void end_outage(struct story *story)
+{
+	story_fill_disks(story, 0);
+	story->world.archive_at_ns = 0;
+	STORY_AWAIT(story, story->world.count.offloads != 0);
+	story_end(story);
+}
+
+static void full_disks_free_expired_records_that_the_archive_lacks(void **state)
+{
+	struct story *story = begin_outage(74, true, KEPT_NS);
+
+	(void)state;
+	story_fill_disks(story, sim_all_nodes(&story->world));
+	STORY_AWAIT(story, log_of(story)->start.before != 0);
+	for (unsigned part = 0; part < 5; part++) /* more than the first trim has freed */
+		story_run_acked(story, 300);
+	assert_int_equal(story->world.count.offloads, 0);
+	end_outage(story);
+}
+
+static void full_disks_keep_what_has_not_expired_or_must_be_archived(void **state)
+{
+	(void)state;
+	for (unsigned has_expired = 0; has_expired <= 1; has_expired++) {
+		struct story *story = begin_outage(75, !has_expired, has_expired ? KEPT_NS : 0);
+
+		story_fill_disks(story, sim_all_nodes(&story->world));
+		story_run(story, 3 * RECLAIM_NS);
+		assert_true(dp_room_is_full(story->world.nodes[story_leader(story)].core,
+					    story_group(story, story_leader(story))));
+		assert_int_equal(log_of(story)->start.before, 0);
+		end_outage(story);
+	}
+}
+
+static void a_nearly_full_disk_skips_only_an_archive_that_gives_no_marks(void **state)
+{
+	struct story *story = begin_outage(76, true, KEPT_NS);
+	struct dp_core *core = story->world.nodes[story_leader(story)].core;
+
+	(void)state;
+	dp_core_set_disk(core, 100u << 20, 6u << 20);
+	story_run(story, 2 * RECLAIM_NS);
+	for (unsigned period = 0; period < 8; period++) {
+		assert_int_equal(give_mark(story, 1, 0), QR_OK);
+		dp_core_set_disk(core, 100u << 20, 4u << 20);
+		story_run(story, RECLAIM_NS);
+	}
+	assert_int_equal(log_of(story)->start.before, 0);
+	story_run(story, 5 * RECLAIM_NS);
+	assert_int_not_equal(log_of(story)->start.before, 0);
+	assert_int_equal(story->world.count.no_space, 0);
+	end_outage(story);
+}
+
 static void a_mark_needs_the_digest_of_this_history_and_expires(void **state)
 {
 	struct story *story = begin_unarchived(73, 3 * KEPT_NS);
@@ -564,6 +639,9 @@ int main(void)
 		cmocka_unit_test(most_of_a_burst_returns_its_space),
 		cmocka_unit_test(an_uncommitted_entry_does_not_end_a_segment_for_a_snapshot),
 		cmocka_unit_test(expired_records_are_hidden_but_stay_until_they_are_archived),
+		cmocka_unit_test(full_disks_free_expired_records_that_the_archive_lacks),
+		cmocka_unit_test(full_disks_keep_what_has_not_expired_or_must_be_archived),
+		cmocka_unit_test(a_nearly_full_disk_skips_only_an_archive_that_gives_no_marks),
 		cmocka_unit_test(a_mark_needs_the_digest_of_this_history_and_expires),
 		cmocka_unit_test(full_disks_wait_until_the_archive_returns_or_is_disabled),
 		cmocka_unit_test(a_new_replica_serves_offloaded_records_and_an_outage_skips_none),

@@ -262,6 +262,8 @@ static void publish(struct sim_world *world, struct sim_node *node)
 		}
 		node->partitions[count - 1].config.settings.record_max_bytes =
 			sim_plan_log_max(plan);
+		node->partitions[count - 1].config.settings.archive_hold =
+			plan->skips_marks ? QR_HOLD_UNTIL_FULL : QR_HOLD_ALWAYS;
 	}
 	node->roster = (struct dp_roster){.version = node->roster.version + 1,
 					  .count = count,

@@ -523,6 +523,7 @@ void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds, bool 
 	choose_spills(plan);
 	if (seed % 7 == 3)
 		plan->archive_ns = (1 + seed % 9) * 500 * MS;
+	plan->skips_marks = seed % 7 == 3 && seed % 5 < 2;
 	if (seed % 7 == 3 && seed % 3 != 0)
 		plan->local_blocks = plan->geometry.segment_blocks / 2;
 }

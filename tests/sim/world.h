@@ -301,7 +301,7 @@ void sim_archiver_tend(struct sim_world *world, struct sim_node *node);
 qr_ns sim_archiver_recall(struct sim_world *world, struct sim_node *node);
 void sim_archiver_add(const struct sim_world *world, struct sim_log *log, struct sim_entry *entry,
 		      const uint8_t *bytes);
-void sim_archiver_check_trim(struct sim_world *world, const struct sim_log *log,
+void sim_archiver_check_trim(struct sim_world *world, struct sim_log *log,
 			     const struct store_start *start, qr_offset kept);
 void sim_archiver_fini(struct sim_world *world);
 

@@ -6,6 +6,7 @@ import datetime
 import glob
 import itertools
 import json
+import os
 import shutil
 import subprocess
 import time
@@ -207,5 +208,30 @@ def late_offload(site):
   equal([site.round(gone=gone) and site.has_volume(2) for gone in (0, 1)], [False, True], "whether the partition has a volume")
 
 
+def freed_bundled(site):
+  """entries that the nodes have freed cost no restorable time if bundles have them"""
+  site.server.objects = {"prefix/quorate-archive": b""}
+  site.window_s = 7 * DAY_S
+  oldest_ns = site.round(wanted=2**63 - 1)["oldest_ns"]
+  start, slot = site.nodes.end(), Segments(site.nodes.data(1)).slot()
+  segment = slot.settled_block // slot.segment_blocks
+  site.append(LARGE * 130)
+  site.round()
+  moment_s, end = site.now_s, site.nodes.end()
+  with controld.Daemons(site.nodes) as daemons:
+    daemons.start()
+    daemons.wait_ready()
+    site.nodes.quorate("log", "trim", "demo", "--before", str(end - 20), "--yes")
+  wait_for(lambda: not os.path.exists(f"{site.nodes.data(1)}/group-00000001/{segment + 1:016x}.seg"), 90, "bundled entries are freed")
+  site.round()
+  equal(len(site.names("losses")), 1, "the skips")
+  site.append(b"later\n")
+  results = [site.round() for _ in range(3)]
+  equal([(result["oldest_ns"], result.get("gap"), result.get("damage")) for result in results], [(oldest_ns, None, None)] * 3, "the times and the harm")
+  equal((site.restored_end(oldest_ns // 10**9), site.restored_end(moment_s)), (start, end), "the earlier ends")
+  site.expect_whole()
+  site.verify()
+
+
 if __name__ == "__main__":
-  tap.run([packed, killed, refused, damaged_objects, stand_in, window, emptied, late_trim, late_offload], make)
+  tap.run([packed, killed, refused, damaged_objects, stand_in, window, emptied, late_trim, late_offload, freed_bundled], make)

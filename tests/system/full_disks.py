@@ -2,11 +2,14 @@
 """A disk that has filled up gets its space back, and appends resume without an operator."""
 
 import contextlib
+import datetime
 import os
 import random
 import subprocess
+import time
 
 import tap  # first: it makes scripts/ importable
+import archiving
 import controld
 import smalldisk
 from cluster import Problem, wait_for
@@ -72,5 +75,50 @@ def compaction(_):
     nodes.wait_converged("state")
 
 
+def archive_outage(_):
+  """While the archive fails, a full disk frees expired records and no others, and every advertised time restores"""
+  with on_small_disks(1, 128, security="key") as (nodes, _, (disk,)):
+    archive = archiving.Archive(nodes)
+    access = (archive.url, "--archive-key", archive.key_file)
+
+    def restores(moment_s, *options):
+      moment = datetime.datetime.fromtimestamp(moment_s, datetime.timezone.utc).strftime("%FT%T.%fZ")
+      return subprocess.run([nodes.binary("quorate"), "restore", "--archive", *access, "--at", moment, "--dry-run", *options], capture_output=True,
+                            timeout=60, check=False).returncode == 0
+
+    archive.enable()
+    nodes.quorate("log", "create", "orders", "--local-bytes", "1M")
+    nodes.quorate("log", "create", "ledger", "--retention-bytes", "1M", "--archive-hold", "always")
+    nodes.quorate("log", "create", "clicks", "--retention-bytes", "2M")
+    nodes.quorate("append", "clicks", input=noise(100))
+    before_s = archive.wait_restorable()
+    os.rename(archive.directory, archive.directory + ".away")
+    with open(archive.directory, "wb"):
+      pass
+    nodes.quorate("log", "create", "late", "--retention-bytes", "1M")
+    orders = noise(6000)
+    for log in ("orders", "ledger", "late"):
+      nodes.quorate("append", log, input=orders)
+    during_s = time.time()
+    disk.fill(16 * MIB)
+    for _ in range(12):
+      check(appends(nodes, "clicks", orders), "appends wait for the archive")
+    check(nodes.quorate("read", "orders").stdout == orders, "records that await offloading are gone")
+    check(os.path.exists(f"{nodes.data(1)}/group-{nodes.group('ledger')['group']:08x}/{0:016x}.seg"), "a log that always waits has lost its start")
+
+    disk.free()
+    os.unlink(archive.directory)
+    os.rename(archive.directory + ".away", archive.directory)
+    archive.wait_restorable(archive.wait_restorable() + 4)  # Audits have then met every partition.
+    status = archive.status()
+    equal([problem.partition(":")[0] for problem in status["problems"]], ["ARCHIVE GAP"], "the problems")
+    check(during_s * 1000 < status["oldest_ms"] <= status["newest_ms"], f"the advertised times are {status}")
+    equal([restores(moment_s) for moment_s in (before_s, during_s, status["oldest_ms"] / 1000, status["newest_ms"] / 1000)], [True, False, True, True],
+          "whether the times before, during and after the outage restore")
+    check(restores(during_s, "--log", "orders"), "a log without a gap does not restore by itself")
+    check("GAP" in str(nodes.quorate_log("archive", "verify", *access)), "verify hides the gap")
+    nodes.wait_healthy()
+
+
 tap.keep_mounts_private()
-tap.run([compaction])
+tap.run([compaction, archive_outage])

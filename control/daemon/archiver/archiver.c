@@ -332,6 +332,7 @@ static void publish(struct ctl_archiver *archiver, const json_t *answer)
 		next.slowest = (qr_group)ctl_json_number(answer, "slowest");
 		next.silent = strtoull(ctl_json_word(answer, "silent"), NULL, 16);
 		qr_text_copy(next.damage, sizeof(next.damage), ctl_json_word(answer, "damage"));
+		qr_text_copy(next.gap, sizeof(next.gap), ctl_json_word(answer, "gap"));
 	}
 	if (ctl_json_number(answer, "newest_ns") != 0) {
 		next.oldest_ms =

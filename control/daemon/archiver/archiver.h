@@ -15,6 +15,7 @@ struct ctl_archive_progress {
 	qr_group slowest;
 	uint64_t silent; /* a silent timeline whose pins hold back deletions, or 0 */
 	char damage[CTL_ARCHIVE_PROBLEM_BYTES]; /* the worst loss; empty: none */
+	char gap[CTL_ARCHIVE_PROBLEM_BYTES]; /* the times that full disks have cost; empty: none */
 	uint64_t requests;
 	uint64_t uploaded_bytes;
 };

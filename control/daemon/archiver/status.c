@@ -136,7 +136,8 @@ static void describe(const struct ctl_daemon *daemon, const struct ctl_state_arc
 	uint64_t now_ms = ctl_clock_wall_ms() - ctl_clock_ahead_ms(ctl_clock_wall_ms());
 	uint64_t lag_ms =
 		now_ms - qr_earlier(now_ms, newest_ms != 0 ? newest_ms : archive->begun_ms);
-	bool is_restorable = progress.damage[0] == '\0' || progress.oldest_ms <= newest_ms;
+	bool is_restorable = (progress.damage[0] == '\0' && progress.gap[0] == '\0') ||
+			     progress.oldest_ms <= newest_ms;
 	json_t *problems = json_object_get(object, "problems");
 	bool has_just_started =
 		progress.newest_ms == 0 && ctl_clock_wall_ms() - daemon->started_ms < LATE_GRACE_MS;
@@ -144,6 +145,8 @@ static void describe(const struct ctl_daemon *daemon, const struct ctl_state_arc
 	ENABLED(CTL_SET);
 	if (progress.damage[0] != '\0')
 		ctl_json_append(problems, json_sprintf("ARCHIVE DAMAGED: %s", progress.damage));
+	if (progress.gap[0] != '\0')
+		ctl_json_append(problems, json_sprintf("ARCHIVE GAP: %s", progress.gap));
 	warn_of_recall(daemon, cluster, problems);
 	if (progress.silent != 0) {
 		ctl_json_append(

@@ -89,7 +89,7 @@ static enum qr_error load_history(struct tool_history *history, struct store_pro
 			tool_complain(problem->text);
 	}
 	return archive_list(&history->timeline, (struct archive_object){.folder = ARCHIVE_LOSSES},
-			    ARCHIVE_PAGE_OBJECTS, &history->losses, problem);
+			    SIZE_MAX, &history->losses, problem);
 }
 
 static int by_time(const void *left, const void *right)
@@ -152,6 +152,8 @@ void tool_history_print(const struct tool_history *history)
 		     tool_time_text(history->newest_ns).text);
 	if (harm.text[0] != '\0')
 		(void)printf("  DAMAGED: %s\n", harm.text);
+	if (harm.gap[0] != '\0')
+		(void)printf("  GAP: %s\n", harm.gap);
 }
 
 int tool_archive_list(const struct tool_options *options)

@@ -79,6 +79,8 @@ static uint64_t sound_since_ns(const struct archive_object *loss, const struct a
 	const struct archive_row *own = row_of(loss, point);
 	uint64_t time_ns = 0;
 
+	if (loss->rank >= ARCHIVE_SKIP)
+		return loss->digest;
 	/* The lost records have just been trimmed, but earlier times still have them. */
 	if (own != NULL && loss->digest == 0 && !hides_records(loss, point))
 		return qr_earlier(point->listed_ns, time_without(own));
@@ -98,6 +100,47 @@ bool archive_loss_has_ended(const struct archive_object *loss, const struct arch
 
 	return !hides_records(loss, newest) &&
 	       time_ns <= newest->oldest_ns - qr_earlier(newest->oldest_ns, TOOL_RECENT_NS);
+}
+
+const struct archive_object *archive_find_skip(const struct archive_buffer *losses, qr_group group,
+					       qr_index index)
+{
+	const struct archive_object *found = NULL;
+
+	TOOL_EACH (const struct archive_object, loss, *losses) {
+		if (loss->rank == ARCHIVE_SKIP + group && loss->end > index &&
+		    (found == NULL || loss->detail < found->detail))
+			found = loss;
+	}
+	return found;
+}
+
+/** Describe all skips of the window as one gap, and move the oldest time behind it. */
+static void add_skips(const struct archive_buffer *losses, const struct archive_point *point,
+		      struct archive_harm *harm)
+{
+	const struct archive_row *row = NULL;
+	uint64_t from_ns = UINT64_MAX;
+	uint64_t until_ns = 0;
+
+	TOOL_EACH (const struct archive_object, skip, *losses) {
+		if (skip->rank < ARCHIVE_SKIP || !archive_skip_costs_times(skip) ||
+		    skip->digest <= point->oldest_ns)
+			continue;
+		from_ns = qr_earlier(from_ns, skip->first);
+		until_ns = qr_later(until_ns, skip->digest);
+		if (row == NULL)
+			row = archive_point_find(point, (qr_group)skip->rank);
+	}
+	if (until_ns == 0)
+		return;
+	harm->oldest_ns = qr_later(harm->oldest_ns, until_ns);
+	(void)snprintf(harm->gap, sizeof(harm->gap),
+		       "times after %s and before %s may not restore, because full nodes freed "
+		       "expired records that were not archived%s%s; earlier times of the window "
+		       "still restore with --at",
+		       tool_time_text(from_ns).text, tool_time_text(until_ns).text,
+		       row != NULL ? ", such as those of " : "", row != NULL ? row->name : "");
 }
 
 static void describe(const struct archive_object *loss, const struct archive_point *point,
@@ -155,7 +198,7 @@ struct archive_harm archive_losses_sum(const struct archive_buffer *losses,
 	TOOL_EACH (const struct archive_object, loss, *losses) {
 		if (hiding == NULL && hides_records(loss, newest))
 			hiding = loss;
-		if (sound_since_ns(loss, newest) > harm.oldest_ns) {
+		if (loss->rank < ARCHIVE_SKIP && sound_since_ns(loss, newest) > harm.oldest_ns) {
 			harm.oldest_ns = sound_since_ns(loss, newest);
 			latest = loss;
 		}
@@ -168,5 +211,6 @@ struct archive_harm archive_losses_sum(const struct archive_buffer *losses,
 		describe(latest, newest, &harm);
 	}
 	QR_ASSERT(harm.oldest_ns == newest->oldest_ns || harm.text[0] != '\0');
+	add_skips(losses, newest, &harm);
 	return harm;
 }

@@ -5,6 +5,10 @@
  *
  * rank: the group, or ARCHIVE_LOST_BUNDLE. detail: the index before the gap, or the bundle's time.
  * digest: earlier times may not restore. first, end: the gap's offsets.
+ *
+ * A *skip* is a loss for entries that the nodes freed before volumes had them, because their disks
+ * were full. rank: ARCHIVE_SKIP plus the group. detail, end: the index before those entries, and
+ * their last. first, digest: the times between these may not restore; equal if bundles fill in.
  */
 #ifndef CTL_RECOVERY_ARCHIVE_LOSSES_H
 #define CTL_RECOVERY_ARCHIVE_LOSSES_H
@@ -12,6 +16,7 @@
 #include "control/recovery/archive/gaps.h"
 
 #define ARCHIVE_LOST_BUNDLE ((uint64_t)1 << 32)
+#define ARCHIVE_SKIP ((uint64_t)2 << 32)
 #define ARCHIVE_LOST_SNAPSHOT UINT64_MAX /* as `end` */
 #define ARCHIVE_NO_TIME UINT64_MAX	 /* as `digest`: not even the newest time restores */
 
@@ -33,10 +38,20 @@ bool archive_row_needs_bundle(const struct archive_row *row, uint64_t bundle_ns)
 /** True if no time in the window and no reader is affected any more. */
 bool archive_loss_has_ended(const struct archive_object *loss, const struct archive_point *newest);
 
+/** The group's first skip that ends after this index, or NULL. */
+const struct archive_object *archive_find_skip(const struct archive_buffer *losses, qr_group group,
+					       qr_index index);
+
+static inline bool archive_skip_costs_times(const struct archive_object *skip)
+{
+	return skip->first < skip->digest;
+}
+
 /** What the losses of a timeline amount to. */
 struct archive_harm {
 	uint64_t oldest_ns; /* the oldest time that still restores; it may exceed the newest */
 	char text[512];	    /* the worst loss and the next step; empty if none does harm */
+	char gap[512];	    /* the times that skips have cost; empty if none are in the window */
 };
 
 /** @param losses  of struct archive_object. */

@@ -8,6 +8,7 @@
 #include "control/recovery/upload/round.h"
 
 #include "consensus/base/assert.h"
+#include "control/recovery/archive/losses.h"
 #include "control/recovery/policy/pins.h"
 
 #define OLD_POINTS_MIN 8u /* before a sweep is worth its requests */
@@ -147,6 +148,19 @@ static bool sweep_logs(struct tool_round *round, const struct archive_point *anc
 	return has_changed || round->table.silent != last_silent;
 }
 
+/** A skip stays while a point lies before it, because audits would take its gap for damage. */
+static void sweep_skips(struct tool_round *round, const struct archive_point *anchor)
+{
+	TOOL_EACH (const struct archive_object, skip, round->losses) {
+		const struct archive_row *old = archive_point_find(anchor, (qr_group)skip->rank);
+
+		if (skip->rank >= ARCHIVE_SKIP && archive_loss_has_ended(skip, &round->point) &&
+		    (old != NULL ? old->volumes.index >= skip->end
+				 : archive_point_find(&round->point, (qr_group)skip->rank) == NULL))
+			tool_writer_delete(&round->writer, *skip);
+	}
+}
+
 bool tool_round_sweep(struct tool_round *round)
 {
 	struct archive_point anchor = {0};
@@ -160,6 +174,7 @@ bool tool_round_sweep(struct tool_round *round)
 		/* Restores must have learned of the window's start before anything goes. */
 		QR_ASSERT(anchor.listed_ns <= round->point.oldest_ns);
 		has_changed = sweep_logs(round, &anchor);
+		sweep_skips(round, &anchor);
 		if (!tool_round_may_continue(round))
 			old_points.rank += round->interval_ns * 2 * OLD_POINTS_MIN;
 		tool_round_begin_step(round, round->interval_ns / 4);

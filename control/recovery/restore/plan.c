@@ -311,7 +311,7 @@ static void print_hasty_deletions(struct tool_plan *plan)
 				"upload\n",
 				event->name, tool_time_text(event->time_ns).text);
 		}
-		plan->has_hasty_deletion |= is_lacking;
+		plan->has_exceptions |= is_lacking;
 	}
 }
 
@@ -372,7 +372,7 @@ int tool_archive_verify(const struct tool_options *options)
 	}
 	if (error == QR_OK && plan.faults == 0 && is_restorable) {
 		(void)printf("sound: the archive has every entry of those times%s\n",
-			     plan.has_hasty_deletion ? ", except as noted" : "");
+			     plan.has_exceptions ? ", except as noted" : "");
 		return TOOL_OK;
 	}
 	tool_complain(error != QR_OK   ? problem.text

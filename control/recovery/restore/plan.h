@@ -56,8 +56,8 @@ struct tool_plan {
 	bool is_copy;	  /* the logs will not read this archive, so they get all their records */
 	bool has_bases;	  /* of all points */
 	bool has_bundles; /* the spool also has the entries that volumes should hold */
-	bool has_hasty_deletion; /* a verification has printed one */
-	uint32_t faults;	 /* damaged or missing objects; each was printed */
+	bool has_exceptions; /* some times lack records although no object is lost */
+	uint32_t faults;     /* damaged or missing objects; each was printed */
 };
 
 /** Choose the timeline, the time and the logs of a restore. */

@@ -9,6 +9,7 @@
 #include "control/recovery/restore/plan.h"
 
 #include "consensus/wire/control.h"
+#include "control/recovery/archive/losses.h"
 #include "control/recovery/backup/progress.h"
 #include "control/recovery/restore/events.h"
 
@@ -293,11 +294,24 @@ static void report_gap(struct tool_plan *plan, const struct archive_row *row, qr
 		       bool is_snapshot)
 {
 	const char *path = row->kept < row->linked ? "*/*" : plan->history->path;
+	const struct archive_object *skip =
+		archive_find_skip(&plan->history->losses, row->group, index);
 
 	if (plan->take == NULL && has_expired(plan, row, index))
 		return;
-	plan->faults++;
 	tool_progress_clear();
+	if (!is_snapshot && skip != NULL && skip->detail <= index &&
+	    archive_skip_costs_times(skip)) {
+		(void)fprintf(
+			stderr,
+			"quorate-log: %s/%u: GAP from %s to %s: full nodes freed expired records "
+			"that were not archived\n",
+			row->name, row->partition, tool_time_text(skip->first).text,
+			tool_time_text(skip->digest).text);
+		plan->has_exceptions = true;
+		return;
+	}
+	plan->faults++;
 	(void)fprintf(stderr, "quorate-log: %s/%u: missing or damaged: ", row->name,
 		      row->partition);
 	if (is_snapshot) {

@@ -131,12 +131,29 @@ static bool judge(const struct audit *audit, const struct archive_gap *gap,
 				     : archive_gap_hides_records(gap, audit->row);
 }
 
+/** Shorten the gap by the skips at its end. Returns false if nothing is left. */
+static bool leave_out_skips(const struct audit *audit, struct archive_gap *gap)
+{
+	while (!gap->is_snapshot && gap->from.index < gap->to.index) {
+		const struct archive_object *skip = archive_find_skip(
+			&audit->round->losses, audit->row->group, gap->to.index - 1);
+
+		if (skip == NULL || skip->detail >= gap->to.index)
+			return true;
+		gap->to.index = skip->detail;
+	}
+	return gap->is_snapshot;
+}
+
 /** Returns false if the gap does no harm. */
 static bool handle_gap(struct audit *audit, struct archive_gap gap)
 {
 	struct archive_object loss;
-	bool is_harmful = judge(audit, &gap, &loss);
+	bool is_harmful;
 
+	if (!leave_out_skips(audit, &gap))
+		return false;
+	is_harmful = judge(audit, &gap, &loss);
 	if (!is_harmful || repair(audit, &gap) || !judge(audit, &gap, &loss)) {
 		delete_losses(audit->round, &loss, false);
 	} else if (is_point_current(audit)) {
@@ -483,7 +500,8 @@ void tool_round_audit(struct tool_round *round)
 
 	/* A node may record a loss before any point has the partition. */
 	for (size_t l = round->losses.size_bytes / sizeof(*losses); l-- != 0;) {
-		if (round->is_controller && archive_loss_has_ended(&losses[l], &round->point) &&
+		if (round->is_controller && losses[l].rank < ARCHIVE_SKIP &&
+		    archive_loss_has_ended(&losses[l], &round->point) &&
 		    archive_loss_has_ended(&losses[l], &round->table))
 			delete_loss(round, &losses[l]);
 	}

@@ -259,6 +259,29 @@ static void delete_old_reports(struct tool_round *round)
 	}
 }
 
+/** A report that has just been merged may rest on a new skip. Returns false if that is unknown. */
+static bool refresh_losses(struct tool_round *round)
+{
+	struct archive_buffer losses = {0};
+	bool may_skip = false;
+	bool is_listed;
+
+	TOOL_EACH (const struct archive_row, row, round->table.rows) {
+		const struct archive_row *old = archive_point_find(&round->point, row->group);
+
+		may_skip |= row->base.index > (old != NULL ? old->volumes.index : 0);
+	}
+	if (!may_skip)
+		return true;
+	is_listed = list_folder(round, ARCHIVE_LOSSES, &losses);
+	if (is_listed) {
+		round->losses.size_bytes = 0;
+		archive_buffer_add(&round->losses, losses.data, losses.size_bytes);
+	}
+	archive_buffer_fini(&losses);
+	return is_listed;
+}
+
 static void publish_point(struct tool_round *round)
 {
 	struct archive_object object = {ARCHIVE_POINTS, .rank = ~round->time_ns};
@@ -270,7 +293,7 @@ static void publish_point(struct tool_round *round)
 	object.detail = archive_point_time(&round->table);
 	round->table.oldest_ns =
 		tool_window_start(&round->table, round->window_ns, round->interval_ns);
-	if (!put_table(round, object))
+	if (!refresh_losses(round) || !put_table(round, object))
 		return;
 	copy_point(&round->point, &round->table);
 	if (tool_round_sweep(round))

@@ -6,6 +6,8 @@
  */
 #include "control/recovery/upload/source.h"
 
+#include "control/recovery/archive/losses.h"
+
 #include <stdlib.h>
 
 #define HELD_BLOCKS_MAX 1024u
@@ -141,6 +143,87 @@ static size_t list_jobs(struct upload *upload)
 
 /* ---- snapshots ---- */
 
+/** True if the replica has freed entries that no volume has, and that a published time may need. */
+static bool has_skipped(const struct tool_source *source, const struct archive_row *row)
+{
+	const struct store_prefix *first = &source->beginning;
+	bool is_recent = false;
+
+	if (first->index <= row->volumes.index || row->kept < first->offset)
+		return false;
+	/* A restored log begins late, but has lost nothing since it was first listed. */
+	for (uint32_t s = 0; s < STORE_SNAPSHOTS; s++) {
+		const struct store_snapshot *header = &source->snapshots[s].header;
+
+		is_recent |= source->snapshots[s].state == TOOL_SNAPSHOT_SOUND &&
+			     header->base.index == first->index &&
+			     header->time_ns > row->confirmed_ns;
+	}
+	return row->end.index != 0 || (row->confirmed_ns != 0 && is_recent);
+}
+
+/**
+ * Other rounds may have archived the entries since this one read its point, and given a mark.
+ * Errors: QR_AGAIN  they have; those of the bucket.
+ */
+static enum qr_error check_row_is_current(struct tool_source *source, const struct archive_row *row)
+{
+	const struct tool_round *round = source->round;
+	struct archive_walk walk = {
+		&round->timeline, {.folder = ARCHIVE_POINTS}, .page_objects = 1};
+	struct archive_point newest = {0};
+	const struct archive_row *later;
+	struct archive_object object;
+	enum qr_error error = archive_walk_next(&walk, &object, &source->problem);
+
+	if (error == QR_OK && ~object.rank > round->point.listed_ns)
+		error = archive_get_point(&round->timeline, &object, &newest, &source->problem);
+	later = error == QR_OK ? archive_point_find(&newest, row->group) : NULL;
+	if (later != NULL && later->volumes.index > row->volumes.index)
+		error = QR_AGAIN;
+	archive_buffer_fini(&newest.rows);
+	return error == QR_NOT_FOUND ? QR_OK : error;
+}
+
+/**
+ * Record the times that no longer restore, before the row's base moves past a skip. A skip also
+ * grows with each later base, until a point has one from which those times can restore.
+ * Errors: QR_AGAIN  the base must stay for now; those of the bucket.
+ */
+static enum qr_error put_skip(struct tool_source *source, const struct job *job)
+{
+	struct tool_round *round = source->round;
+	const struct archive_row *row = job->row;
+	const struct archive_row *published = archive_point_find(&round->point, row->group);
+	const struct archive_object *known = archive_find_skip(
+		&round->losses, row->group, published != NULL ? published->volumes.index : 0);
+	uint64_t time_ns = qr_later(round->time_ns, round->point.listed_ns + 1);
+	struct archive_object skip = {ARCHIVE_LOSSES,
+				      .rank = ARCHIVE_SKIP + row->group,
+				      .detail = row->volumes.index,
+				      .digest = time_ns,
+				      .first = time_ns,
+				      .end = source->beginning.index};
+	enum qr_error error;
+
+	if (known == NULL && !has_skipped(source, row))
+		return QR_OK;
+	if (job->partition->offloaded_end == 0 && row->kept < source->replica.slot.start.offset)
+		return QR_AGAIN; /* The order is out of date, so the base would seem to offload. */
+	error = check_row_is_current(source, row);
+	if (error != QR_OK)
+		return error;
+	if (known != NULL) {
+		skip.detail = qr_earlier(skip.detail, known->detail);
+		skip.first = skip.digest = qr_later(skip.digest, known->digest);
+		skip.end = qr_later(skip.end, known->end);
+	}
+	if (skip.end > row->end.index || (known != NULL && archive_skip_costs_times(known)))
+		skip.first = archive_point_time(&round->point);
+	tool_round_put_loss(round, skip);
+	return round->writer.error == QR_OK ? QR_OK : QR_AGAIN;
+}
+
 /**
  * Move the row's base to where the replica begins. Also upload the snapshots after the index
  * `before`, at which a restored log can later be trimmed.
@@ -169,6 +252,8 @@ static enum qr_error put_snapshots(struct upload *upload, const struct job *job,
 				? tool_round_link(upload->round, row, first, &source->problem)
 				: QR_AGAIN; /* the order is out of date */
 	}
+	if (error == QR_OK)
+		error = put_skip(source, job);
 	if (error != QR_OK || !tool_source_put_snapshot(source, first->index))
 		return error;
 	row->base = (struct archive_base){first->index, source->replica.slot.start,

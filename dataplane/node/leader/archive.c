@@ -9,6 +9,10 @@
  * A mark says that the bucket was just seen to hold those entries, so it soon expires. Marks are
  * not stored, so they also arrive on full disks. After a crash, the mark is 0.
  *
+ * If the archive fails, held entries would fill the disks and stop all logs. So a trim that deletes
+ * records may then *skip* the mark. It frees only what no reader can get any more, and the uploader
+ * records which times that costs.
+ *
  * With a local retention, the leader also trims records that have not expired. Such a trim
  * *offloads* them: they remain part of the log, and replicas recall them (clients/recall.c).
  */
@@ -19,6 +23,8 @@
 
 #define LATE_PART 100u /* Offloaded records may outlive the retention age by this fraction. */
 #define MARK_LIFE_NS ((qr_ns)60000 * QR_NS_PER_MS)
+#define SCARCE_PART 20u	    /* of the disk; the status warns at a tenth */
+#define PATIENCE_PERIODS 5u /* of reclaim_ns: a working archive gives a mark sooner */
 #define ENTRIES_PER_TICK 256u
 #define RECALL_PAUSE_NS ((qr_ns)8 * QR_NS_PER_MS)
 
@@ -32,7 +38,21 @@ static qr_index mark_of(const struct dp_core *core, const struct dp_group *group
 	return group->archived;
 }
 
-bool dp_archive_find_trim(const struct dp_core *core, struct dp_group *group,
+/** The cluster's own logs are small, and every restore needs them. */
+static bool may_skip_mark(const struct dp_core *core, const struct dp_group *group)
+{
+	qr_ns waited_ns =
+		core->now_ns - qr_later(group->leader.archive_kept_up_ns, group->leader.tenure_ns);
+
+	if (group->config.settings.archive_hold == QR_HOLD_ALWAYS || dp_group_is_internal(group))
+		return false;
+	return dp_room_is_full(core, group) ||
+	       (core->disk_free_bytes < core->disk_total_bytes / SCARCE_PART &&
+		waited_ns >= PATIENCE_PERIODS * core->config.reclaim_ns);
+}
+
+/** As store_trim_wanted, but not beyond the mark. Raises `leader.archive_wanted` to the rest. */
+static bool find_archived(const struct dp_core *core, struct dp_group *group,
 			  struct store_retention retention, struct store_start *ret_start)
 {
 	qr_index mark = mark_of(core, group);
@@ -47,6 +67,29 @@ bool dp_archive_find_trim(const struct dp_core *core, struct dp_group *group,
 		return false;
 	QR_ASSERT(ret_start->before <= mark);
 	return true;
+}
+
+void dp_archive_begin_search(const struct dp_core *core, struct dp_group *group)
+{
+	if (group->leader.archive_wanted == 0)
+		group->leader.archive_kept_up_ns = core->now_ns;
+	group->leader.archive_wanted = 0;
+}
+
+bool dp_archive_find_trim(const struct dp_core *core, struct dp_group *group,
+			  struct store_retention retention, struct store_start *ret_start)
+{
+	return may_skip_mark(core, group) ? store_trim_wanted(group->log, &retention, ret_start)
+					  : find_archived(core, group, retention, ret_start);
+}
+
+void dp_archive_assert_trim(const struct dp_core *core, const struct dp_group *group,
+			    const struct store_start *start, qr_offset kept)
+{
+	if (start->before <= mark_of(core, group))
+		return;
+	QR_ASSERT(kept == start->offset); /* Readers need none of the unarchived records. */
+	QR_ASSERT(may_skip_mark(core, group));
 }
 
 qr_offset dp_archive_obstacle(const struct dp_group *group)
@@ -75,7 +118,7 @@ bool dp_archive_find_offload(struct dp_core *core, struct dp_group *group, bool 
 	local.keep_blocks = dp_expire_kept_blocks(core, group, settings->local_bytes);
 	if (settings->local_age_ms != 0)
 		local.before_ns = qr_age_limit(&clock, settings->local_age_ms * QR_NS_PER_MS);
-	return dp_archive_find_trim(core, group, local, ret_start) &&
+	return find_archived(core, group, local, ret_start) &&
 	       ret_start->offset > store_log_start(group->log).offset;
 }
 
@@ -162,6 +205,7 @@ enum qr_error dp_archive_mark(const struct dp_core *core, struct dp_group *group
 	group->archived = mark;
 	group->archived_until_ns = core->now_ns + MARK_LIFE_NS;
 	group->archived_timeline = timeline;
+	group->leader.archive_kept_up_ns = core->now_ns;
 	group->reminder_ns = 0;
 	dp_group_touch(group);
 	return QR_OK;

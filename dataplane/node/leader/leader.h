@@ -70,9 +70,14 @@ bool dp_expire_tick(struct dp_core *core, struct dp_group *group, bool is_full);
 
 /* ---- archive.c ---- */
 
-/** As store_trim_wanted, but not beyond the mark. Raises `leader.archive_wanted` to the rest. */
+/** Reset `leader.archive_wanted`. The searches below raise it to what the mark holds back. */
+void dp_archive_begin_search(const struct dp_core *core, struct dp_group *group);
+/** As store_trim_wanted, for deleting records. It passes the mark only if the disks need that. */
 bool dp_archive_find_trim(const struct dp_core *core, struct dp_group *group,
 			  struct store_retention retention, struct store_start *ret_start);
+/** Assert that the archive allows this trim, after which the first record is `kept`. */
+void dp_archive_assert_trim(const struct dp_core *core, const struct dp_group *group,
+			    const struct store_start *start, qr_offset kept);
 /** Where the local retention would begin the log. Returns false if it offloads nothing more. */
 bool dp_archive_find_offload(struct dp_core *core, struct dp_group *group, bool may_be_inner,
 			     struct store_start *ret_start);

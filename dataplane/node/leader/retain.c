@@ -20,7 +20,7 @@
  * After a transaction has stalled readers, they get as long again to catch up, unless disks are
  * full.
  *
- * No trim passes what the archive lacks, not even on full disks (archive.c).
+ * A trim waits for the archive, unless that would fill the disks with deleted records (archive.c).
  *
  * The leader delays a deletion for a follower that still needs the entries and makes progress.
  * Otherwise that follower would restart from a later snapshot again and again. The delay ends when
@@ -151,7 +151,7 @@ static bool find_new_start(struct dp_core *core, struct dp_group *group, qr_offs
 	};
 	struct store_start start;
 
-	group->leader.archive_wanted = 0;
+	dp_archive_begin_search(core, group);
 	if (!find_retained_start(core, group, inner_limit, ret_start))
 		*ret_start = (struct store_start){0};
 	for (size_t r = 0; r < sizeof(unneeded) / sizeof(unneeded[0]); r++) {
@@ -214,12 +214,14 @@ static void move_start(struct dp_core *core, struct dp_group *group)
 	qr_offset inner_limit = find_inner_limit(core, group);
 	struct store_start start;
 	bool deletes = find_new_start(core, group, inner_limit, &start);
+	qr_offset kept;
 
 	if (!(deletes || dp_archive_find_offload(core, group, inner_limit != 0, &start)) ||
 	    is_held(core, group, &start))
 		return;
-	if (dp_append_trim(core, group, &start, deletes ? start.offset : dp_group_kept(group)) ==
-	    QR_OK)
+	kept = deletes ? start.offset : dp_group_kept(group);
+	dp_archive_assert_trim(core, group, &start, kept);
+	if (dp_append_trim(core, group, &start, kept) == QR_OK)
 		group->leader.trim_index = group->status->last;
 }
 

@@ -111,6 +111,7 @@ void tool_snapshots_read(const struct tool_replica *replica, uint64_t cluster,
 		if (index != 0 && index <= log->history->count) {
 			ret_files[s].state = TOOL_SNAPSHOT_SOUND;
 			ret_files[s].header.segment = 1;
+			ret_files[s].header.time_ns = log->history->entries[index].time_ns;
 			ret_files[s].header.base = log->history->entries[index].prefix;
 		}
 	}

@@ -256,6 +256,16 @@ bool oracle_times(const struct timeline *timeline, uint64_t *ret_oldest_ns, uint
 	return find_times(ret_oldest_ns, ret_newest_ns);
 }
 
+/** True for a time of the window that only a skip's later times keep from being advertised. */
+static bool is_beside_gaps(uint64_t time_ns)
+{
+	TOOL_EACH (const struct archive_object, loss, view.losses) {
+		if (loss->rank < ARCHIVE_SKIP || (loss->first < time_ns && time_ns < loss->digest))
+			return false;
+	}
+	return time_ns >= view.points->oldest_ns;
+}
+
 const char *oracle_check(const struct timeline *timeline)
 {
 	const struct cluster *cluster = timeline->cluster;
@@ -264,8 +274,10 @@ const char *oracle_check(const struct timeline *timeline)
 	const char *why = NULL;
 
 	load(timeline);
-	if (!timeline->may_lack && view.losses.size_bytes != 0)
-		return explain("a loss is recorded without cause:", 0, view.losses.size_bytes);
+	TOOL_EACH (const struct archive_object, loss, view.losses) {
+		if (!(loss->rank >= ARCHIVE_SKIP ? timeline->was_skipped : timeline->may_lack))
+			return explain("a loss is recorded without cause:", 0, loss->rank);
+	}
 	for (qr_group group = 0; group < LOGS && view.point_count != 0; group++) {
 		const struct archive_row *row = archive_point_find(view.points, group);
 		const struct log *log = &cluster->logs[group];
@@ -284,7 +296,7 @@ const char *oracle_check(const struct timeline *timeline)
 	for (uint32_t p = 0; p < view.point_count && why == NULL; p++) {
 		uint64_t time_ns = archive_point_time(&view.points[p]);
 
-		if (time_ns >= oldest_ns && time_ns <= newest_ns)
+		if ((time_ns >= oldest_ns || is_beside_gaps(time_ns)) && time_ns <= newest_ns)
 			why = restore(time_ns, &restored);
 	}
 	return why;

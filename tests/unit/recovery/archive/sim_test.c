@@ -1,6 +1,7 @@
 /*
  * Every advertised time restores, every offloaded record reads, and no history harms another.
- * Odd seeds also lose and damage objects. Usage: unit-recovery_archive_sim [FIRST-SEED COUNT]
+ * Odd seeds also lose and damage objects, and every third one has full disks.
+ * Usage: unit-recovery_archive_sim [FIRST-SEED COUNT]
  * With a count of 1, it prints what happens.
  */
 #include "tests/unit/recovery/archive/world.h"
@@ -52,7 +53,7 @@ static void seeds_keep_the_properties(void **state)
 	assert_int_equal(failures, 0);
 	assert_true(seed_count < 100 ||
 		    (tally.offloads != 0 && tally.retirements != 0 && tally.swept != 0 &&
-		     tally.links != 0 && tally.losses != 0));
+		     tally.links != 0 && tally.losses != 0 && tally.skips != 0));
 }
 
 static struct archive_harm run_rounds(uint32_t count)

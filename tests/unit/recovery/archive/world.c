@@ -405,6 +405,22 @@ static void recreate(struct cluster *cluster, qr_group group)
 	world_append(cluster, group, (uint32_t)below(40));
 }
 
+/** The records up to the newest snapshot expire, and full nodes free them without a mark. */
+static void skip_mark(struct cluster *cluster, qr_group group)
+{
+	struct log *log = &cluster->logs[group];
+	qr_index start = log->history->count - log->history->count % SNAPSHOT_ENTRIES;
+
+	if (start <= log->start)
+		return;
+	world_trace("group %u skips to %" PRIx64 "\n", group, start);
+	log->start = start;
+	log->kept = qr_later(log->kept, log->history->entries[start].prefix.offset);
+	append(cluster, group, 0);
+	cluster->timeline->was_skipped = true;
+	tally.skips++;
+}
+
 static void use_log(struct cluster *cluster, qr_group group)
 {
 	struct log *log = &cluster->logs[group];
@@ -426,6 +442,8 @@ static void use_log(struct cluster *cluster, qr_group group)
 				   log->kept + 1);
 		append(cluster, group, 0);
 	}
+	if (world.has_full_disks && group != 0 && one_in(12))
+		skip_mark(cluster, group);
 	log->offloads |= group != 0 && one_in(40);
 	log->is_closed = group != 0 && one_in(150);
 	log->is_deleted = group != 0 && one_in(300);
@@ -486,7 +504,7 @@ void world_begin(uint64_t seed)
 	struct cluster *cluster;
 
 	world = (struct world){seed, .now_ns = 1800000000 * TOOL_NS_PER_S,
-			       .loses_objects = seed % 2 != 0};
+			       .loses_objects = seed % 2 != 0, .has_full_disks = seed % 3 == 0};
 	qr_prng_init(&world.prng, seed);
 	(void)archive_buffer_reserve(&world.objects, 1);
 	cluster = add_cluster(false);

@@ -51,7 +51,8 @@ struct timeline {
 	uint64_t usurped_ns; /* when a partition got another history; 0: none did */
 	bool is_retired;
 	bool has_point;
-	bool may_lack; /* it may lose records, provided that it says so */
+	bool was_skipped; /* a trim has passed its mark */
+	bool may_lack;	  /* it may lose records, provided that it says so */
 };
 
 struct cluster {
@@ -86,6 +87,7 @@ struct world {
 	struct qr_prng prng;
 	uint64_t now_ns;
 	bool loses_objects;
+	bool has_full_disks;
 	bool is_calm;
 	char failure[512]; /* the first */
 
@@ -100,6 +102,7 @@ struct world {
 /** How often things have happened in all seeds, to show that the seeds reach them. */
 struct tally {
 	uint64_t rounds, offloads, restores, retirements, refusals, swept, links, losses, rewrites;
+	uint64_t skips;
 };
 
 extern struct world world;
