@@ -19,11 +19,13 @@
  *   segment.c    a new segment, step by step, more of it, and the end of one
  *   written.c    how far the segments of a group are written
  *   reserve.c    space that lets a full disk free more
+ *   refused.c    overwrites that wait for space
  *   device.c     what the device can do
  */
 #ifndef QR_STORE_IO_INTERNAL_H
 #define QR_STORE_IO_INTERNAL_H
 
+#include "storage/format/journal.h"
 #include "storage/format/slot.h"
 #include "storage/io/io.h"
 #include "storage/io/queue.h"
@@ -211,6 +213,16 @@ struct io_buffer {
 	uint32_t number; /* as registered */
 };
 
+#define IO_JOURNAL_WRITES (STORE_BATCHES_INFLIGHT + 1) /* batches, and a mark */
+
+/** The writes that wait for space. */
+struct io_refused {
+	struct io_list requests;
+	uint32_t journal_writes; /* a bit for each number */
+	qr_ns retry_ns;
+	bool gives_up; /* the ring is being destroyed, so they fail */
+};
+
 struct store_io {
 	struct io_queue queue;
 	bool ring_exists;
@@ -243,6 +255,8 @@ struct store_io {
 	struct store_journal *journal; /* NULL: every write goes to its file */
 	struct qr_arena journal_arena;
 	int journal_fd;
+	struct store_op journal_ops[IO_JOURNAL_WRITES]; /* in flight, by number */
+	struct io_refused refused;
 	qr_ns lag_due_ns; /* 0: lag.c holds no lock */
 	struct store_reserve *reserve;
 };
@@ -255,6 +269,10 @@ struct io_uring_sqe *io_sqe(struct store_io *io, enum io_user user, uint32_t num
 /** Start a request whose file is in place. */
 void io_request_start(struct store_io *io, uint32_t number);
 void io_request_finish(struct store_io *io, uint32_t number, enum qr_error result);
+/** Start the write in `journal_ops`. */
+void io_write_journal(struct store_io *io, uint32_t number);
+/** The monotonic time. */
+qr_ns io_now(void);
 uint32_t io_group_find(const struct store_io *io, qr_group group);
 
 /** The table's number of a cached file. */
@@ -305,6 +323,14 @@ bool io_reserve_refill(struct store_io *io, uint32_t number);
 bool io_reserve_release(struct store_io *io, uint32_t number, enum qr_error result);
 /** Either wait has ended. True if the request is to be issued. */
 bool io_reserve_changed(struct store_io *io, uint32_t number, int result);
+/** Start to release the main reserve, for no request. No log grows until the loan ends. */
+void io_reserve_lend(struct store_io *io);
+void io_reserve_end_loan(struct store_io *io);
+
+/** Call with each completion. True if it is a write that now waits for space. */
+bool io_refused_keep(struct store_io *io, enum io_user user, uint32_t number, int result);
+/** Submit the waiting writes again, if their pause is over. */
+void io_refused_retry(struct store_io *io);
 
 /* liburing 2.3 takes the two numbers as off_t, and later versions as unsigned. */
 static inline void io_prep_fallocate(struct io_uring_sqe *sqe, int fd, int mode,

@@ -16,6 +16,7 @@ qr_store_io_sources = files(
   'nodes.c',
   'policy.c',
   'replay.c',
+  'refused.c',
   'reserve.c',
   'ring.c',
   'roster.c',

@@ -80,6 +80,20 @@ static void borrow(struct store_io *io, uint32_t number, struct store_reserve *r
 	change(io, number, reserve, RELEASE);
 }
 
+void io_reserve_lend(struct store_io *io)
+{
+	if (io->reserve == NULL)
+		return;
+	io->inflight++;
+	borrow(io, IO_NONE, &io->reserve[MAIN]);
+}
+
+void io_reserve_end_loan(struct store_io *io)
+{
+	if (io->reserve != NULL)
+		io->reserve[MAIN].borrowers--;
+}
+
 bool io_reserve_refill(struct store_io *io, uint32_t number)
 {
 	struct io_request *request = &io->requests[number];

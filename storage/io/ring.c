@@ -14,7 +14,7 @@
  *
  * Durability is the kernel's answer and nothing else: a write counts when its completion says that
  * all of its bytes were written with RWF_DSYNC. Short, failed or cancelled ones are errors, and
- * only a lack of space may lead to a second attempt (reserve.c).
+ * only a lack of space may lead to a second attempt (reserve.c, refused.c).
  */
 #include "storage/io/internal.h"
 
@@ -44,14 +44,18 @@
 #define REAP_BATCH 64
 #define QUEUE_SPARE 16 /* opens and steps of PREPARE, beside the requests */
 
-/** The time for the journal. A ring without one never reads the clock. */
-static qr_ns journal_now(const struct store_io *io)
+qr_ns io_now(void)
 {
 	struct timespec now = {0};
 
-	if (io->journal != NULL)
-		(void)clock_gettime(CLOCK_MONOTONIC, &now);
+	(void)clock_gettime(CLOCK_MONOTONIC, &now);
 	return (qr_ns)now.tv_sec * 1000000000u + (qr_ns)now.tv_nsec;
+}
+
+/** The time for the journal. A ring without one saves reading the clock. */
+static qr_ns journal_now(const struct store_io *io)
+{
+	return io->journal != NULL ? io_now() : 0;
 }
 
 /* ---- lists of requests ---- */
@@ -220,8 +224,9 @@ static void issue(struct store_io *io, uint32_t number)
 	}
 }
 
-static void write_journal(struct store_io *io, uint32_t number, const struct store_op *op)
+void io_write_journal(struct store_io *io, uint32_t number)
 {
+	const struct store_op *op = &io->journal_ops[number];
 	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_JOURNAL, number);
 
 	io_uring_prep_write(sqe, io->journal_fd, op->data, op->size_bytes, op->offset_bytes);
@@ -247,7 +252,9 @@ static void poll_journal(struct store_io *io, qr_ns now_ns)
 			break;
 		case STORE_JOURNAL_WRITE:
 			io->inflight++;
-			write_journal(io, effect.number, &effect.op);
+			QR_ASSERT(effect.number < IO_JOURNAL_WRITES);
+			io->journal_ops[effect.number] = effect.op;
+			io_write_journal(io, effect.number);
 			break;
 		case STORE_JOURNAL_WRITE_BACK:
 		default:
@@ -332,6 +339,8 @@ static void handle(struct store_io *io, uint64_t user_data, int result)
 {
 	uint32_t number = (uint32_t)user_data;
 
+	if (io_refused_keep(io, (enum io_user)(user_data >> 32), number, result))
+		return;
 	switch ((enum io_user)(user_data >> 32)) {
 	case IO_USER_REQUEST:
 		QR_ASSERT(number < io->depth + STORE_WRITEBACKS_MAX);
@@ -358,8 +367,11 @@ static void handle(struct store_io *io, uint64_t user_data, int result)
 		io_prepare_advance(io, number, result);
 		break;
 	case IO_USER_RESERVE:
-		if (io_reserve_changed(io, number, result))
+		if (number == IO_NONE) {
+			io->inflight--; /* of io_reserve_lend */
+		} else if (io_reserve_changed(io, number, result)) {
 			issue(io, number);
+		}
 		break;
 	case IO_USER_JOURNAL:
 		io->inflight--;
@@ -389,6 +401,7 @@ static void drain(struct store_io *io)
 			handle(io, cqes[i]->user_data, cqes[i]->res);
 		io_queue_advance(&io->queue, count);
 	}
+	io_refused_retry(io);
 	poll_journal(io, journal_now(io));
 	(void)io_queue_submit(&io->queue);
 }
@@ -623,6 +636,7 @@ static void set_up_lists(struct store_io *io)
 	io->free = 0;
 	io->finished = empty;
 	io->prepare.waiting = empty;
+	io->refused.requests = empty;
 }
 
 /** The process's limit of open files. @param raises  first raise it to the hard limit. */
@@ -742,6 +756,7 @@ void store_io_destroy(struct store_io *io)
 		return;
 	if (io->journal != NULL)
 		store_journal_quiesce(io->journal);
+	io->refused.gives_up = true;
 	while (io->ring_exists && io->inflight > 0) {
 		if (store_io_reap(io, completions, REAP_BATCH) == 0 && io->inflight > 0 &&
 		    wait_for_completion(io) < 0)

@@ -120,5 +120,23 @@ def archive_outage(_):
     nodes.wait_healthy()
 
 
+def copy_on_write(_):
+  """On btrfs, where an overwrite needs space, appends resume when space returns, with the journal and without"""
+  for journal in ("0", "1"):
+    with on_small_disks(1, 300, "btrfs", {"journal": journal}) as (nodes, _, (disk,)):
+      lines = noise(20, 100)
+      nodes.quorate("append", "demo", "--window", "1", input=lines)
+      for _ in range(6):  # Each time, the node may release its reserve.
+        disk.fill_to_the_last_byte()
+        if not appends(nodes, "demo", noise(10, 100) + noise(3, 200000), "--window", "1", timeout_s=3):
+          break
+      else:
+        check(False, "the disk does not fill")
+      disk.free()
+      check(appends(nodes, "demo", b"last\n"), f"appends do not resume with journal = {journal}")
+      records = nodes.quorate("read", "demo").stdout
+      check(records.startswith(lines) and records.endswith(b"last\n"), "records are missing")
+
+
 tap.keep_mounts_private()
-tap.run([compaction, archive_outage])
+tap.run([compaction, archive_outage, copy_on_write])

@@ -86,7 +86,7 @@ cluster_tests = {
   'dev': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe, append_and_read_exe]},
   'directory': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'disk': {'timeout': 240},
-  'full_disks': {'timeout': 420, 'needs': [quorate_controld_exe]},
+  'full_disks': {'timeout': 420, 'tools': ['btrfs'], 'needs': [quorate_controld_exe]},
   'divergence': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'dynamic': {'timeout': 300},
   'embed': {'timeout': 300, 'needs': [libquorate.get_shared_lib(), libquorate.get_static_lib()]},

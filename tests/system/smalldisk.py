@@ -1,4 +1,4 @@
-"""A small ext4 or XFS image, mounted by loop: a disk that a test can fill, and empty again.
+"""A small ext4, XFS or btrfs image, mounted by loop: a disk that a test can fill, and empty again.
 
 Mount only in a mount namespace of one's own (tap.keep_mounts_private): whatever happens to the
 process, the kernel then unmounts, and with the mount its loop device goes.
@@ -11,7 +11,7 @@ import subprocess
 
 from cluster import Problem
 
-OPTIONS = {"ext4": ("-F", "-m", "0"), "xfs": ()}
+OPTIONS = {"ext4": ("-F", "-m", "0"), "xfs": (), "btrfs": ()}
 FILL_TRIES = 5
 PATH = os.environ.get("PATH", "") + ":/usr/sbin:/sbin"
 

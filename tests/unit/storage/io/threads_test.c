@@ -166,6 +166,52 @@ static void short_and_failed_calls_are_errors_and_not_repeated(void **state)
 	assert_int_equal(data_syncs, 1);
 }
 
+static void await_writes(int count)
+{
+	struct store_completion completion;
+
+	for (unsigned ms = 0; writes < count; ms++) {
+		assert_true(ms < NEVER_MS);
+		assert_int_equal(store_io_reap(io, &completion, 1), 0);
+		(void)poll(NULL, 0, 1);
+	}
+}
+
+static void a_direct_overwrite_waits_for_space(void **state)
+{
+	const struct store_io_parameters parameters = {
+		.directory = &directory, .depth = 64, .places = 1};
+	struct store_completion completion;
+	struct store_problem problem;
+
+	(void)state;
+	store_io_destroy(io);
+	directory.direct = true;
+	assert_int_equal(store_io_create(&parameters, &io, &problem), QR_OK);
+	store_io_attach(io, GROUP, NULL);
+	forced = -ENOSPC;
+	writes = 0;
+	submit(STORE_OP_WRITE, 0);
+	await_writes(3);
+	forced = 0;
+	for (unsigned ms = 0; store_io_reap(io, &completion, 1) == 0; ms++) {
+		assert_true(ms < NEVER_MS);
+		(void)poll(NULL, 0, 1);
+	}
+	assert_int_equal(completion.result, QR_OK);
+	assert_int_equal(write_flags, RWF_DSYNC);
+
+	forced = -EIO;
+	assert_int_equal(run(STORE_OP_WRITE), QR_IO);
+	assert_int_equal(writes, 1);
+
+	forced = -ENOSPC;
+	submit(STORE_OP_WRITE, 0);
+	await_writes(3);
+	store_io_destroy(io); /* It returns although the disk is still full. */
+	io = NULL;
+}
+
 static void writes_pass_stalled_operations(void **state)
 {
 	(void)state;
@@ -197,6 +243,8 @@ int main(void)
 						tear_down),
 		cmocka_unit_test_setup_teardown(short_and_failed_calls_are_errors_and_not_repeated,
 						set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_direct_overwrite_waits_for_space, set_up,
+						tear_down),
 		cmocka_unit_test_setup_teardown(writes_pass_stalled_operations, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(the_owner_wakes_only_for_completions, set_up,
 						tear_down),
