@@ -315,13 +315,16 @@ struct store_packing {
 	qr_block gathered_end;	      /* and the entry begins before this block */
 	qr_block redo_first;	      /* these spans have had repairs since they were packed */
 	qr_block redo_end;
-	bool has_begun; /* a span, since the log was opened */
+	qr_block inflated_end; /* the spans before this block may have lost their holes */
+	bool has_begun;	       /* a span, since the log was opened */
 };
 
 /** True if the block is more likely to be in a frame than in its segment. */
 bool store_pack_is_likely(const struct store_log *log, qr_block block);
 /** A repair has put the block back into its segment. */
 void store_pack_again(struct store_log *log, qr_block block);
+/** Recovery is done: pack again what a copy of the files has inflated. */
+void store_pack_recovered(struct store_log *log, const struct store_extent *found);
 bool store_pack_is_inflight(const struct store_log *log);
 unsigned store_pack_poll(struct store_log *log, struct store_op *ret_op);
 void store_pack_complete(struct store_log *log, enum qr_error result);

@@ -16,8 +16,10 @@ struct store_extent {
 	 */
 	qr_block from;
 	qr_block until;
-	qr_block taken;		   /* about so far they take space, written or not. 0: unknown */
-	uint64_t frames_end;	   /* no segment from this one on has a file of frames */
+	qr_block taken;		 /* about so far they take space, written or not. 0: unknown */
+	uint64_t frames_end;	 /* no segment from this one on has a file of frames */
+	uint64_t inflated_first; /* among these segments, some packed ones have lost their holes */
+	uint64_t inflated_end;
 	uint64_t snapshot_bytes;   /* of the largest snapshot file; 0: unknown */
 	uint32_t unused_snapshots; /* the last so many snapshot files are missing or empty */
 	bool is_synced; /* one flush has made the files of this and many other groups durable */

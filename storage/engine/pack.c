@@ -12,6 +12,9 @@
  *
  * The sparse index tells where padding is, so other spans are never read. The slots remember how
  * far the packer has come. That is only a hint: readers find frames without it.
+ *
+ * A copy of the files may have filled their holes. The packer then visits all spans of those
+ * segments again, and also punches the unused blocks out of the files of frames.
  */
 #include "storage/engine/pack.h"
 
@@ -84,7 +87,7 @@ static bool find_span(struct store_log *log, struct store_span *ret_span)
 		if (ret_span->first > slot->settled.block)
 			break;
 		*next = ret_span->first;
-		if (is_padded(log, c))
+		if (is_padded(log, c) || ret_span->first < packing->inflated_end)
 			return ret_span->end < slot->settled.block;
 	}
 	return false;
@@ -118,6 +121,19 @@ void store_pack_again(struct store_log *log, qr_block block)
 	} else if (span.end > packing->redo_end) {
 		packing->redo_end = span.end;
 	}
+}
+
+void store_pack_recovered(struct store_log *log, const struct store_extent *found)
+{
+	qr_block first = store_segment_block(log, found->inflated_first);
+	qr_block end = qr_earlier(store_segment_block(log, found->inflated_end),
+				  log->slots.current.packed_end);
+
+	if (first >= end)
+		return;
+	store_pack_again(log, first);
+	store_pack_again(log, end - 1);
+	log->packing.inflated_end = end;
 }
 
 /** The nearest known entry that is not later than the first one of the span. */
@@ -170,6 +186,19 @@ static void pass_span(struct store_log *log)
 		log->slots.dirty = true;
 }
 
+/** The entries need only the first `frame_blocks` of the span in the file of frames. */
+static void finish_span(struct store_log *log, uint32_t frame_blocks)
+{
+	struct store_packer *packer = log->packing.packer;
+
+	packer->frame_blocks = frame_blocks;
+	packer->phase = STORE_PACK_DEFLATE;
+	if (packer->span.first >= log->packing.inflated_end ||
+	    packer->span.first + frame_blocks >= packer->span.end ||
+	    (frame_blocks == 0 && packer->has_frame))
+		pass_span(log);
+}
+
 void store_pack_skip(struct store_log *log)
 {
 	QR_ASSERT(log->packing.packer->phase == STORE_PACK_GATHER);
@@ -210,12 +239,20 @@ void store_pack_add(struct store_log *log, const struct store_reader *reader, co
 	blocks = store_frame_seal(&packer->builder);
 	packer->phase = STORE_PACK_WRITE;
 	if (blocks == 0 || (frame->blocks - blocks) * STORE_GAIN_ONE_IN < frame->blocks)
-		pass_span(log);
+		finish_span(log, 0);
 }
 
 bool store_pack_is_inflight(const struct store_log *log)
 {
 	return log->packing.packer != NULL && log->packing.packer->inflight;
+}
+
+/** True if the span's files may have been deleted or reused. */
+static bool has_expired(const struct store_log *log, const struct store_packer *packer)
+{
+	if (packer->phase == STORE_PACK_DEFLATE) /* the span may have no frame */
+		return packer->span.first < store_origin_block(log);
+	return packer->builder.frame.index <= log->origin.base.index;
 }
 
 unsigned store_pack_poll(struct store_log *log, struct store_op *ret_op)
@@ -227,7 +264,7 @@ unsigned store_pack_poll(struct store_log *log, struct store_op *ret_op)
 	    packer->phase == STORE_PACK_FAILED)
 		return 0;
 	frame = &packer->builder.frame;
-	if (frame->index <= log->origin.base.index) { /* its file may be deleted or reused */
+	if (has_expired(log, packer)) {
 		packer->phase = STORE_PACK_IDLE;
 		return 0;
 	}
@@ -245,6 +282,16 @@ unsigned store_pack_poll(struct store_log *log, struct store_op *ret_op)
 			log->frames.end = ret_op->segment + 1;
 	} else if (packer->phase == STORE_PACK_CHECK) {
 		*ret_op = store_unpack_op(log, &packer->check, 0);
+	} else if (packer->phase == STORE_PACK_DEFLATE) {
+		qr_block from = packer->span.first + packer->frame_blocks;
+
+		/* The frame was just read back, or else all entries came from the segment. */
+		QR_ASSERT(packer->frame_blocks != 0 ? packer->check.frame.hash == frame->hash
+						    : !packer->has_frame);
+		*ret_op = (struct store_op){.kind = STORE_OP_FREE,
+					    .is_frame = true,
+					    .blocks = (uint32_t)(packer->span.end - from)};
+		store_op_locate(log, ret_op, from);
 	} else {
 		*ret_op = (struct store_op){
 			.kind = STORE_OP_FREE, .is_packed = true, .blocks = frame->blocks};
@@ -271,6 +318,9 @@ void store_pack_complete(struct store_log *log, enum qr_error result)
 		} else if (result != QR_AGAIN) {
 			pass_span(log);
 		}
+	} else if (packer->phase == STORE_PACK_DEFLATE) {
+		pass_span(
+			log); /* A failure costs only space, and the segment may have no frames. */
 	} else if (result != QR_OK) {
 		if (packer->phase == STORE_PACK_WRITE && result == QR_IO)
 			store_log_poison(log);
@@ -282,6 +332,6 @@ void store_pack_complete(struct store_log *log, enum qr_error result)
 	} else {
 		if (!packer->has_frame)
 			packer->freed_blocks += frame->blocks - qr_blocks_for(frame->size_bytes);
-		pass_span(log);
+		finish_span(log, qr_blocks_for(packer->check.frame.size_bytes));
 	}
 }

@@ -14,7 +14,8 @@ enum store_pack_phase {
 	STORE_PACK_WRITE,
 	STORE_PACK_CHECK,
 	STORE_PACK_PUNCH,
-	STORE_PACK_FAILED, /* the span stays due, for example because the disk is full */
+	STORE_PACK_DEFLATE, /* punch the rest of the span out of the file of frames */
+	STORE_PACK_FAILED,  /* the span stays due, for example because the disk is full */
 };
 
 struct store_packer {
@@ -24,6 +25,7 @@ struct store_packer {
 	bool has_frame; /* an entry came from the span's frame, so only the punch is left to do */
 	bool cannot_punch; /* the file system has refused, so frames would only cost space */
 	struct store_span span;
+	uint32_t frame_blocks;	   /* DEFLATE: of the span's frame; 0: it has none */
 	struct store_missing next; /* the entry that the caller adds next */
 	struct store_frame_builder builder;
 	struct store_unpack check;

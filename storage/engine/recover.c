@@ -134,6 +134,7 @@ static enum qr_error finish(struct store_log *log)
 		  log->writes.end == store_segment_block(log, log->segments.first));
 	log->writes.end = log->last.block;
 	store_segments_begin(log, &log->recovery.found);
+	store_pack_recovered(log, &log->recovery.found);
 	/* Logs that open by the hundred will share the journal, and would wait long for zeros. */
 	log->zeros.is_journaled = log->recovery.found.is_synced;
 	log->condition = QR_OK;

@@ -45,6 +45,7 @@
 #define FRAMES_SUFFIX ".pack"
 #define SNAPSHOT_PREFIX "snapshot-"
 #define STATE_BYTES ((size_t)STORE_SLOTS * STORE_SLOT_BYTES)
+#define INFLATED_PART 64 /* of a segment: more than the file system's own blocks take */
 #define RINGS_END_MS 30000u
 
 /* ---- small things ---- */
@@ -593,6 +594,25 @@ static void note_snapshot(int folder, const char *name, struct store_extent *fou
 	found->snapshot_bytes = qr_later(found->snapshot_bytes, (uint64_t)status.st_size);
 }
 
+/** A segment and its frames together take more than its length only if a copy filled the holes. */
+static void note_frames(int folder, const char *name, uint64_t segment, struct store_extent *found)
+{
+	char segment_name[STORE_NAME_BYTES];
+	struct stat entries;
+	struct stat frames;
+
+	found->frames_end = qr_later(found->frames_end, segment + 1);
+	store_segment_name(segment_name, segment);
+	if (fstatat(folder, name, &frames, 0) != 0 ||
+	    fstatat(folder, segment_name, &entries, 0) != 0 ||
+	    (entries.st_blocks + frames.st_blocks) * S_BLKSIZE <=
+		    entries.st_size + entries.st_size / INFLATED_PART)
+		return;
+	if (found->inflated_end == 0 || segment < found->inflated_first)
+		found->inflated_first = segment;
+	found->inflated_end = qr_later(found->inflated_end, segment + 1);
+}
+
 /** Find the segments, and remove what a crash left half made. */
 static enum qr_error scan_group(int folder, const char *name, struct store_extent *ret_segments,
 				struct store_problem *problem)
@@ -612,9 +632,8 @@ static enum qr_error scan_group(int folder, const char *name, struct store_exten
 		if (strncmp(entry->d_name, SNAPSHOT_PREFIX, strlen(SNAPSHOT_PREFIX)) == 0)
 			note_snapshot(folder, entry->d_name, &found);
 		segment = strtoull(entry->d_name, NULL, 16);
-		if (ends_with(entry->d_name, FRAMES_SUFFIX) && segment >= found.frames_end &&
-		    segment < STORE_SEGMENTS_MAX)
-			found.frames_end = segment + 1;
+		if (ends_with(entry->d_name, FRAMES_SUFFIX) && segment < STORE_SEGMENTS_MAX)
+			note_frames(folder, entry->d_name, segment, &found);
 		if (!parse_segment(entry->d_name, &segment))
 			continue;
 		found.count++;

@@ -149,6 +149,8 @@ struct store_extent sim_media_extent(const struct sim_media *media, qr_group num
 	}
 	for (uint32_t s = group->segment_first; s < group->segment_count; s++)
 		extent.frames_end = group->segments[s].frames != NULL ? s + 1 : extent.frames_end;
+	extent.inflated_first = group->segment_first;
+	extent.inflated_end = group->is_inflated ? extent.frames_end : 0;
 	return extent;
 }
 

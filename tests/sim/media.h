@@ -55,6 +55,7 @@ struct sim_images {
 };
 
 struct sim_media_group {
+	bool is_inflated;	/* a start finds that a copy has filled the holes */
 	uint32_t segment_first; /* segments first..count-1 exist */
 	uint32_t segment_count;
 	uint32_t segment_room;

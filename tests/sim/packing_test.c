@@ -59,6 +59,38 @@ static void a_restart_continues_where_the_packer_was(void **state)
 	story_end(story);
 }
 
+/** Packed spans lie between dense ones, and the frames take several blocks. */
+static void an_inflated_copy_is_punched_again_and_loses_nothing(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 1; seed <= 3; seed += SEED_STEP) {
+		struct story *story = create(seed, 1);
+		struct sim_frames_count *count = &story->world.count.frames;
+		struct sim_frames_count before;
+
+		story_begin(story);
+		for (unsigned phase = 0; phase < 5; phase++) {
+			story->plan.record_bytes = phase % 2 == 0 ? 2000 : 16000;
+			story_run_acked(story, 100);
+		}
+		story->world.quiet = true;
+		story_run(story, 5 * STORY_SECOND);
+		before = *count;
+		story->world.nodes[1].disk.media.groups[1].is_inflated = true;
+		restart(story, 1);
+		STORY_AWAIT(story, count->deleted > before.deleted + 3);
+		restart(story, 1);
+		story_run(story, 5 * STORY_SECOND);
+		assert_false(store_pack_is_due(story_group(story, 1)->log));
+		assert_true(count->packed >= 2 * before.packed);
+		assert_true(count->deleted - before.deleted > count->packed - before.packed);
+		story_scrub(story, 1, 0);
+		STORY_AWAIT(story, story_scrub_ended(story, 1));
+		assert_int_equal(story_scrubbed(story, 1).damaged, 0);
+		story_end(story);
+	}
+}
+
 static void readers_find_frames_that_the_slots_do_not_name(void **state)
 {
 	struct story *story = create(1, 1);
@@ -319,6 +351,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(no_replay_reaches_a_hole),
 		cmocka_unit_test(a_restart_continues_where_the_packer_was),
+		cmocka_unit_test(an_inflated_copy_is_punched_again_and_loses_nothing),
 		cmocka_unit_test(readers_find_frames_that_the_slots_do_not_name),
 		cmocka_unit_test(a_damaged_frame_is_repaired_and_packed_again),
 		cmocka_unit_test(a_repair_waits_for_space),

@@ -3,6 +3,7 @@
 
 import contextlib
 import datetime
+import glob
 import os
 import random
 import subprocess
@@ -138,5 +139,36 @@ def copy_on_write(_):
       check(records.startswith(lines) and records.endswith(b"last\n"), "records are missing")
 
 
+def inflated_copy(_):
+  """A directory that was copied without its holes shrinks again, and serves the same records"""
+  with on_small_disks(1, 256, storage={"segment": "4M"}) as (nodes, daemons, _):
+    def paths():
+      return glob.glob(f"{nodes.data(1)}/group-{1:08x}/0*")
+
+    def taken_mib():
+      return int(subprocess.run(["du", "-sB1", f"{nodes.data(1)}/group-{1:08x}"], capture_output=True, check=False).stdout.split()[0]) / MIB
+
+    for _ in range(2):  # The dense spans leave holes in the files of frames.
+      nodes.quorate("append", "demo", input=noise(1500))
+      nodes.quorate("append", "demo", "--window", "1", input=noise(900, 100))
+    records = nodes.quorate("read", "demo").stdout
+    daemons.close()
+    wait_for(lambda: taken_mib() < 7, 120, "the log is packed, and has returned its ready space")
+    nodes.stop()
+    before = taken_mib()
+    for path in paths():
+      with open(path, "r+b") as file:
+        content = file.read()
+        file.seek(0)
+        file.write(content)
+        os.fsync(file.fileno())
+    check(taken_mib() > 2.5 * before, f"the copy of {before} MiB takes only {taken_mib()} MiB")
+    nodes.start()
+    wait_for(lambda: taken_mib() < before + 0.5, 120, f"the log takes {before} MiB again")
+    check(nodes.quorate("read", "demo").stdout == records, "the records differ")
+    nodes.stop()
+    nodes.quorate_log("verify", nodes.data(1))
+
+
 tap.keep_mounts_private()
-tap.run([compaction, archive_outage, copy_on_write])
+tap.run([compaction, archive_outage, copy_on_write, inflated_copy])
