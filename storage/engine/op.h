@@ -16,8 +16,10 @@ struct store_extent {
 	 */
 	qr_block from;
 	qr_block until;
-	qr_block taken;		   /* about so far they take space, written or not. 0: unknown */
-	uint64_t frames_end;	   /* no segment from this one on has a file of frames */
+	qr_block taken;		 /* about so far they take space, written or not. 0: unknown */
+	uint64_t frames_end;	 /* no segment from this one on has a file of frames */
+	uint64_t inflated_first; /* among these segments, some packed ones have lost their holes */
+	uint64_t inflated_end;
 	uint64_t snapshot_bytes;   /* of the largest snapshot file; 0: unknown */
 	uint32_t unused_snapshots; /* the last so many snapshot files are missing or empty */
 	bool is_synced; /* one flush has made the files of this and many other groups durable */
@@ -63,13 +65,14 @@ struct store_op {
 	bool is_routine;     /* WRITE_SLOT: nothing waits for it, so it may take a moment longer */
 	bool is_frame;	     /* of the segment's file of frames, which WRITE creates */
 	bool is_packed;	     /* FREE: a frame has these blocks. WRITE: they may be a hole */
-	bool grows;	     /* PREPARE, FILL: fails unless the node's reserve is complete */
-	bool borrows;	     /* PREPARE, FILL: may use that reserve */
+	bool grows;	     /* PREPARE, FILL: fails unless the node's reserves are complete */
+	bool borrows;	     /* PREPARE, FILL: may use the main reserve */
+	bool compacts;	     /* PREPARE, FILL: may use the reserve for compaction */
 	uint64_t tag;	     /* comes back */
 	qr_ns asked_ns;	     /* the loop's, which measures the device; comes back */
 };
 
-/** True if the operation may use the node's reserve on a full disk (storage/io/reserve.c). */
+/** True if the operation may use the main reserve on a full disk (storage/io/reserve.c). */
 static inline bool store_op_may_borrow(const struct store_op *op)
 {
 	return op->borrows || op->is_frame || op->is_packed || op->kind == STORE_OP_FREE ||

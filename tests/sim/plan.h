@@ -125,11 +125,12 @@ struct sim_plan {
 	qr_ns reclaim_ns;
 	qr_ns retention_hold_ns;
 	qr_ns archive_ns;      /* between two rounds of the archiver; 0: the archive is off */
+	bool skips_marks;      /* the logs have archive_hold = until-full; else always */
 	uint32_t local_blocks; /* with an archive: the local retention; 0: none */
 	qr_nodes erasing;      /* nodes with erase_expired; as leaders they do not switch a log */
 	uint32_t scrub_bytes_per_second;
 	qr_ns pack_delay_ns;
-	uint32_t reserve_blocks;      /* of each node, for a full disk */
+	uint32_t reserve_blocks;      /* in each of a node's two reserves for a full disk */
 	uint32_t lost_frames_percent; /* writes of frames that succeed, but lose sectors */
 	qr_nodes cannot_punch;
 	bool asks_scrub; /* every start is followed by a pass that somebody asks for */

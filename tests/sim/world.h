@@ -212,6 +212,7 @@ struct sim_world {
 	sim_groups finished;  /* logs that were compacted to their ends, and then read */
 	qr_ns archive_at_ns;  /* the archiver's next round */
 	bool is_archive_down; /* all recalls fail */
+	bool are_cleaners_down;
 	struct sim_queue queue;
 	struct sim_net net;
 	struct sim_node nodes[SIM_NODES_MAX + 1];
@@ -300,7 +301,7 @@ void sim_archiver_tend(struct sim_world *world, struct sim_node *node);
 qr_ns sim_archiver_recall(struct sim_world *world, struct sim_node *node);
 void sim_archiver_add(const struct sim_world *world, struct sim_log *log, struct sim_entry *entry,
 		      const uint8_t *bytes);
-void sim_archiver_check_trim(struct sim_world *world, const struct sim_log *log,
+void sim_archiver_check_trim(struct sim_world *world, struct sim_log *log,
 			     const struct store_start *start, qr_offset kept);
 void sim_archiver_fini(struct sim_world *world);
 
