@@ -376,7 +376,7 @@ bool kafka_fetch(struct kafka_request *request, struct kafka_fetch_request *in,
 			return true;
 		begin(request, in, out);
 	}
-	if (!request->is_asleep && awaits_new_topic(request, in))
+	if (awaits_new_topic(request, in))
 		return false;
 	progress = request->state;
 	for (uint32_t t = 0, p = 0; t < in->topics.count; p += in->topics.at[t++].partitions.count)

@@ -249,6 +249,10 @@ bool kafka_list_offsets(struct kafka_request *request, struct kafka_list_offsets
 {
 	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask, take};
 
+	for (uint32_t t = 0; t < in->topics.count && request->state == NULL; t++) {
+		if (kafka_request_awaits(request, in->topics.at[t].name, 0))
+			return false;
+	}
 	if (request->state == NULL) {
 		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);
 
