@@ -221,7 +221,8 @@ void dp_path_late_echo(struct dp_path *path, qr_ns echo_ns, qr_ns now_ns)
 
 void dp_path_lost(struct dp_path *path)
 {
-	QR_ASSERT(path->datagram_bytes != 0);
+	if (path->datagram_bytes == 0)
+		return; /* A faulty peer misses what was never sent. */
 	path->unshrunk = path->cubic;
 	dp_cubic_shrink(&path->cubic, path->datagram_bytes);
 	path->shrunk_ns = path->stamp_ns;

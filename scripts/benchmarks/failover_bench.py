@@ -1,8 +1,9 @@
 """Measure how long appends and deliveries stall when a node is killed, and when the leader hands over.
 
 Starts three quorated with default settings below DIR. A client of libquorate appends one record of 64
-bytes at a time. Another one follows the log. A round ends the leadership in each of three ways, kills a follower, and takes the longest time
-between two acknowledgements around each, and the longest time from sending a record to its delivery. For kill -9 it also reports how long the kernel took to close the sockets
+bytes at a time. Another one follows the log. A round ends the leadership in each of three ways, kills a follower,
+and takes the longest time between two acknowledgements around each, and the longest time from sending a record to its delivery.
+For kill -9 it also reports how long the kernel took to close the sockets
 of the process: the other nodes cannot detect its end earlier. A process that starts or ends takes a CPU from the
 other nodes here, which shows in the longest wait; the row "nothing" is that wait without any cause.
 

@@ -65,7 +65,7 @@ static void check_goodput(struct story *story)
 	print_message("# %lu bytes a second are stored, and %lu are sent\n", stored_bytes / SECONDS,
 		      (after.offered_bytes - before.offered_bytes) / SECONDS);
 	assert_int_equal(after.elections, before.elections);
-	assert_true(stored_bytes >= SECONDS * LINK_BYTES_PER_SECOND / 10 * 8);
+	assert_true(stored_bytes / SECONDS >= (uint64_t)LINK_BYTES_PER_SECOND / 10 * 8);
 	assert_true(after.offered_bytes - before.offered_bytes <= stored_bytes / 10 * 13);
 	story_end(story);
 }

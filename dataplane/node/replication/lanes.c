@@ -66,9 +66,10 @@ qr_ns dp_lanes_deadline(const struct dp_core *core)
 	qr_ns deadline_ns = UINT64_MAX;
 
 	for (uint32_t p = 0; p < core->peer_count; p++) {
-		if (!dp_lanes_are_empty(&core->peers[p]))
-			deadline_ns =
-				qr_earlier(deadline_ns, dp_path_deadline(&core->peers[p].path));
+		const struct dp_peer *peer = &core->peers[p];
+
+		if (!dp_lanes_are_empty(peer))
+			deadline_ns = qr_earlier(deadline_ns, dp_path_deadline(&peer->path));
 	}
 	return deadline_ns;
 }
