@@ -20,7 +20,7 @@ struct model {
 	bool there[ENTRIES][ENTRY_BYTES];
 };
 
-static _Alignas(64) uint8_t memory[1 << 17];
+static _Alignas(64) uint8_t memory[1 << 18];
 static struct dp_assembly *assembly;
 static struct model model;
 
