@@ -12,7 +12,7 @@ static inline uint64_t qr_reserve_bytes(uint64_t disk_bytes)
 	return qr_earlier((uint64_t)32 << 20, disk_bytes / QR_RESERVE_PART);
 }
 
-/** For the entries of cleaners. */
+/** The size of the reserve from which cleaners write their entries on a full disk. */
 static inline uint64_t qr_compaction_reserve_bytes(uint64_t disk_bytes)
 {
 	return qr_earlier((uint64_t)128 << 20, disk_bytes / QR_RESERVE_PART);

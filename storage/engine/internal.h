@@ -191,9 +191,9 @@ struct store_segments {
 	qr_block found;	      /* space is taken up to about here, even if less is ready */
 	qr_block freed;	      /* the blocks before this one have been returned */
 	qr_block goal;	      /* that is being moved to here, */
-	uint32_t step;	      /* by so much at a time */
+	uint32_t step;	      /* in steps of this many blocks */
 	uint32_t step_max;    /* while a full disk is searched for what was found; 0: no bound */
-	qr_block asked;	      /* somebody waits for an entry that ends here */
+	qr_block asked;	      /* the end of an entry that waits for space */
 	qr_block cleaner_end; /* the same for an entry that may use the reserve for compaction */
 	uint32_t ahead;	      /* blocks to keep ready in front of the tail */
 	uint32_t ahead_min;   /* of a log that is hardly used */

@@ -152,7 +152,7 @@ bool ctl_http_begin_call(const struct ctl_http_call *call, const char *service);
 bool ctl_http_reserve(const struct ctl_http_call *call, size_t size_bytes);
 /** The memory that all reads of large records share. It outlives every answer. */
 struct ctl_http_budget *ctl_http_read_budget(const struct ctl_http_call *call);
-/** Return so much to that budget when the answer has been sent. */
+/** Return `size_bytes` to the read budget when the answer has been sent. */
 void ctl_http_return_when_sent(const struct ctl_http_call *call, size_t size_bytes);
 /** True if the client has given the request up. It may have repeated it elsewhere since. */
 bool ctl_http_is_abandoned(const struct ctl_http_request *request);
