@@ -34,9 +34,8 @@ static void merge(const struct dp_process *process, const struct dp_host *host,
 	}
 }
 
-static void save(struct dp_host *host)
+static void save(struct dp_host *host, const struct dp_published *published)
 {
-	const struct dp_published *published = host->published;
 	struct store_problem ignored; /* the logs report a full or failing disk */
 
 	host->support_is_unsaved =
@@ -61,13 +60,13 @@ static void update(const struct dp_process *process, struct dp_host *host,
 		level = WIRE_LEVEL_NEWEST;
 	has_changed = level != next.level.confirmed ||
 		      memcmp(&support, &next.support, sizeof(support)) != 0;
-	if (has_changed || daemon != next.level.daemon) {
-		next.support = support;
-		next.level = (struct wire_level){(uint8_t)level, WIRE_LEVEL_NEWEST, daemon};
-		dp_host_publish(host, next);
-	}
+	next.support = support;
+	next.level = (struct wire_level){(uint8_t)level, WIRE_LEVEL_NEWEST, daemon};
+	/* `cluster upgrade` takes a published level for a stored one. */
 	if (has_changed || host->support_is_unsaved)
-		save(host);
+		save(host, &next);
+	if (has_changed || daemon != host->published->level.daemon)
+		dp_host_publish(host, next);
 }
 
 /*
@@ -86,7 +85,7 @@ void dp_host_load_support(const struct dp_process *process, struct dp_host *host
 	host->published->level =
 		(struct wire_level){.confirmed = (uint8_t)qr_earlier(level, WIRE_LEVEL_NEWEST),
 				    .newest = WIRE_LEVEL_NEWEST};
-	save(host);
+	save(host, host->published);
 }
 
 void dp_host_watch_support(const struct dp_process *process, struct dp_host *host)
