@@ -5,6 +5,9 @@
  * few probes exceed the window, whose echo then covers all that was lost. After several timeouts in
  * a row the path is unknown, and slow start begins again.
  *
+ * A full queue drops TCP's bursts, and spares evenly paced datagrams. So the path remembers the
+ * round trip at its last loss, and also shrinks whenever the queue grows that long again.
+ *
  * Reordering first looks like a loss. The late fragment's echo undoes the reduction, and makes the
  * streams wait longer before they take a hole for a loss (RFC 8985, section 6.2).
  *
@@ -56,6 +59,8 @@ static void measure(struct dp_path *path, qr_ns sample_ns, qr_ns now_ns)
 	qr_ns error_ns = qr_later(sample_ns, path->rtt_ns) - qr_earlier(sample_ns, path->rtt_ns);
 	qr_ns queue_ns = qr_earlier(qr_later(path->rtt_min_ns / 8, QUEUE_MIN_NS), QUEUE_MAX_NS);
 
+	if (sample_ns < path->full_ns)
+		path->spare_ns = now_ns;
 	if (sample_ns < path->rtt_min_ns + queue_ns)
 		path->unqueued_ns = now_ns;
 	if (path->rtt_min_ns == 0 || now_ns - path->unqueued_ns > MINIMUM_NS) {
@@ -173,6 +178,26 @@ static void grow(struct dp_path *path, uint64_t arrived_bytes, qr_ns now_ns)
 	path->earned_bytes = path->earned_ns = 0;
 }
 
+static void shrink(struct dp_path *path)
+{
+	dp_cubic_shrink(&path->cubic, path->datagram_bytes);
+	path->shrunk_ns = path->stamp_ns;
+	path->spare_ns = 0;
+	path->fills = 0;
+}
+
+/** A queue that was full for a round trip counts as a loss. Each of n flows takes every n-th. */
+static void heed_queue(struct dp_path *path, qr_ns echo_ns)
+{
+	if (path->spare_ns == 0 || echo_ns <= path->spare_ns)
+		return;
+	path->spare_ns = 0;
+	if (++path->fills > path->siblings) {
+		path->unshrunk = (struct dp_cubic){0};
+		shrink(path);
+	}
+}
+
 void dp_path_start_again(struct dp_path *path)
 {
 	uint64_t initial_bytes = qr_later(DP_CUBIC_INITIAL_BYTES,
@@ -182,7 +207,7 @@ void dp_path_start_again(struct dp_path *path)
 		.window_bytes = qr_earlier(path->cubic.window_bytes, initial_bytes)};
 	path->unshrunk = (struct dp_cubic){0};
 	path->shrunk_ns = path->stamp_ns;
-	path->rtt_min_ns = 0;
+	path->rtt_min_ns = path->full_ns = path->spare_ns = 0;
 }
 
 void dp_path_echo(struct dp_path *path, qr_ns echo_ns, qr_ns now_ns)
@@ -197,8 +222,10 @@ void dp_path_echo(struct dp_path *path, qr_ns echo_ns, qr_ns now_ns)
 	if (echo_ns <= path->echo_ns)
 		return;
 	arrived_bytes = take_from_flight(path, echo_ns);
-	if (path->echo_ns < path->limited_ns && echo_ns > path->shrunk_ns)
+	if (path->echo_ns < path->limited_ns && echo_ns > path->shrunk_ns) {
 		grow(path, arrived_bytes, now_ns);
+		heed_queue(path, echo_ns);
+	}
 	path->echo_ns = echo_ns;
 	path->progress_ns = path->timer_ns = now_ns;
 	path->timeouts = 0;
@@ -221,11 +248,13 @@ void dp_path_late_echo(struct dp_path *path, qr_ns echo_ns, qr_ns now_ns)
 
 void dp_path_lost(struct dp_path *path)
 {
+	qr_ns queue_ns = path->rtt_ns - qr_earlier(path->rtt_min_ns, path->rtt_ns);
+
 	if (path->datagram_bytes == 0)
 		return; /* A faulty peer misses what was never sent. */
 	path->unshrunk = path->cubic;
-	dp_cubic_shrink(&path->cubic, path->datagram_bytes);
-	path->shrunk_ns = path->stamp_ns;
+	shrink(path);
+	path->full_ns = queue_ns >= QUEUE_MIN_NS ? path->rtt_ns - queue_ns / 8 : 0;
 	path->reorder_ns -= path->reorder_ns / 16;
 }
 

@@ -39,6 +39,9 @@ struct dp_path {
 	qr_ns rtt_deviation_ns;
 	qr_ns rtt_min_ns;
 	qr_ns unqueued_ns; /* when a round trip last showed no queue */
+	qr_ns full_ns;	   /* a round trip that shows a nearly full queue; 0: none is known */
+	qr_ns spare_ns;	   /* when a round trip was last shorter; 0: not since the queue filled */
+	uint32_t fills;	   /* of the queue, since the last reduction */
 	qr_ns reorder_ns;  /* a fragment that was overtaken is lost only after this long */
 
 	struct dp_cubic cubic;

@@ -157,6 +157,36 @@ static void several_cores_together_take_the_share_of_one(void **state)
 	assert_in_range(4 * average_window(3), alone * 3 / 4, alone * 5 / 4);
 }
 
+/** Fill the window, and have all of it echoed after that round trip. Returns the time then. */
+static qr_ns exchange(qr_ns now_ns, qr_ns trip_ns)
+{
+	do {
+		dp_path_sent(&path, DATAGRAM_BYTES, now_ns);
+	} while (path.flight_bytes < path.cubic.window_bytes);
+	dp_path_echo(&path, path.stamp_ns, now_ns + trip_ns);
+	return now_ns + trip_ns + MS;
+}
+
+static void a_queue_that_fills_again_counts_as_one_loss(void **state)
+{
+	qr_ns now_ns = exchange(MS, 10 * MS);
+	qr_ns shrunk_ns;
+
+	(void)state;
+	for (unsigned round = 0; round < 10; round++)
+		now_ns = exchange(now_ns, 50 * MS);
+	dp_path_lost(&path);
+	for (unsigned fill = 0; fill < 3; fill++) {
+		shrunk_ns = path.shrunk_ns;
+		for (unsigned round = 0; round < 5; round++)
+			now_ns = exchange(now_ns, 50 * MS);
+		now_ns = exchange(now_ns, 20 * MS);
+		assert_int_equal(path.shrunk_ns, shrunk_ns);
+		now_ns = exchange(now_ns, 50 * MS);
+		assert_int_not_equal(path.shrunk_ns, shrunk_ns);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -169,6 +199,7 @@ int main(void)
 		cmocka_unit_test_setup(a_peer_that_has_moved_far_away_does_not_look_like_a_queue,
 				       set_up),
 		cmocka_unit_test_setup(a_late_fragment_undoes_a_reduction, set_up),
+		cmocka_unit_test_setup(a_queue_that_fills_again_counts_as_one_loss, set_up),
 		cmocka_unit_test(several_cores_together_take_the_share_of_one),
 	};
 
