@@ -8,6 +8,7 @@ delivery     The same, with a round trip of 2 ms. A client appends 100 records a
 replication  The leader of all partitions and a producer without a limit are at one end, and both followers at the other. TCP runs
              alone, then the producer, and then both. The link's queue holds 32 kB and half a round trip.
 catch-up     On those links, lone appends to one log are timed alone, and while a follower catches up with another log.
+overload     A producer offers four partitions 0.7 to 2 times what such a link of 20 Mbit/s can carry, or disks that nbdkit limits to 40 Mbit/s.
 """
 import contextlib
 import os
@@ -15,7 +16,7 @@ import statistics
 import subprocess
 import time
 from collections.abc import Iterator
-from typing import IO
+from typing import IO, Any
 
 from cluster import Cluster, Problem, wait_for
 
@@ -23,12 +24,14 @@ from . import host, links, rounds
 from .command import COUNT, SECONDS, Arguments, Parser, several
 from .delivery import Reader
 from .links import FAR, NEAR
+from .quorum_bench import need_slow_disks, slow_disk
 from .report import medians
 
 TCP_S = 2
 RECORD = b"x" * 1024
 DELIVERIES = 1500
 WARMUP_S = 3
+LOADS = (0.7, 0.85, 1, 2)
 
 
 def head(*columns: str) -> None:
@@ -117,19 +120,31 @@ def groups_of(nodes: Cluster) -> list[tuple[str, int, int]]:
           for group in nodes.status()["groups"]]
 
 
-@contextlib.contextmanager
-def distant_followers(build: str, far: list[str], logs: list[str]) -> Iterator[Cluster]:
-  def gather_leaders() -> bool:
+def terms_of(nodes: Cluster) -> int:
+  return sum(term for *_, term in groups_of(nodes))
+
+
+def gather_leaders(nodes: Cluster) -> None:
+  def is_gathered() -> bool:
     others = [name for name, leader, _ in groups_of(nodes) if leader != 1]
     for name in others:
       nodes.quorate("member", "transfer", name, "1", check=False)
     return not others
 
+  wait_for(is_gathered, 120, "node 1 leads all partitions")
+
+
+def distant_options(logs: list[str]) -> dict[str, Any]:
   settings = {"dataplane": {"link": "host"}, "node 1": {"priority": "100"}, "node 2": {"priority": "1"}, "node 3": {"priority": "1"}}
-  with host.cluster(build, logs=logs, addresses={1: NEAR, 2: FAR, 3: FAR}, settings=settings) as nodes:
+  return {"logs": logs, "addresses": {1: NEAR, 2: FAR, 3: FAR}, "settings": settings}
+
+
+@contextlib.contextmanager
+def distant_followers(build: str, far: list[str], logs: list[str]) -> Iterator[Cluster]:
+  with host.cluster(build, **distant_options(logs)) as nodes:
     nodes.prefixes = {2: far, 3: far}
     host.start_healthy(nodes)
-    wait_for(gather_leaders, 120, "node 1 leads all partitions")
+    gather_leaders(nodes)
     yield nodes
 
 
@@ -150,14 +165,14 @@ def replicated_bytes(nodes: Cluster) -> tuple[float, int, int]:
 def measure_replication(arguments: Arguments, far: list[str], partitions: int) -> tuple[float, ...]:
   tcp = links.tcp_bytes_per_s(far, arguments.seconds, FAR)
   with distant_followers(arguments.build, far, [f"demo:partitions={partitions}"]) as nodes:
-    terms = sum(term for *_, term in groups_of(nodes))
+    terms = terms_of(nodes)
     with flood(nodes, "demo"):
       time.sleep(WARMUP_S)
       before = replicated_bytes(nodes)
       time.sleep(arguments.seconds)
       seconds, sent, useful = (b - a for a, b in zip(before, replicated_bytes(nodes)))
       beside = links.tcp_bytes_per_s(far, arguments.seconds, FAR)
-    return tcp, useful / seconds / tcp, sent / max(useful, 1), sum(term for *_, term in groups_of(nodes)) - terms, beside / tcp
+    return tcp, useful / seconds / tcp, sent / max(useful, 1), terms_of(nodes) - terms, beside / tcp
 
 
 def each_path(arguments: Arguments) -> Iterator[tuple[str, list[str]]]:
@@ -205,7 +220,33 @@ def catch_up(arguments: Arguments) -> None:
     print(f"| {name} | {alone:.1f} ms | {beside:.1f} ms |", flush=True)
 
 
-CASES = {"clients": clients, "delivery": delivery, "replication": replication, "catch-up": catch_up}
+# ---- overload ----
+
+def print_overload(arguments: Arguments, name: str, nodes: Cluster, bytes_per_s: float) -> None:
+  def rate(load: float) -> float:
+    result = nodes.bench("--groups", "4", "--size", str(len(RECORD)), "--rate", str(int(load * bytes_per_s / len(RECORD))),
+                         "--seconds", str(arguments.seconds))
+    return float(result["throughput_per_s"]) * len(RECORD)
+
+  terms = terms_of(nodes)
+  rates = medians(rounds.series(name, arguments.runs, lambda: tuple(map(rate, LOADS))))
+  print(f"| {name} | {' | '.join(f'{each / 1e6:.3g}' for each in rates)} | {rates[-1] / max(rates):.2f} | {terms_of(nodes) - terms} |", flush=True)
+
+
+def overload(arguments: Arguments) -> None:
+  logs = ["demo:partitions=4"]
+  head("limit", *(f"MB/s at {load:g} times the limit" for load in LOADS), "share of the best rate", "elections")
+  with links.link(arguments.build, "10", mbit="20") as far, distant_followers(arguments.build, far, logs) as nodes:
+    print_overload(arguments, "link", nodes, 20e6 / 8 / 2)
+  with host.cluster(arguments.build, logs=logs) as nodes, contextlib.ExitStack() as stack:
+    for node in nodes.nodes:
+      stack.enter_context(slow_disk(nodes.data(node), "rate", "rate=40M", "burstiness=0.1"))
+    stack.callback(nodes.close_processes)
+    host.start_healthy(nodes)
+    print_overload(arguments, "disks", nodes, 40e6 / 8)
+
+
+CASES = {"clients": clients, "delivery": delivery, "replication": replication, "catch-up": catch_up, "overload": overload}
 
 
 def options(parser: Parser) -> None:
@@ -220,6 +261,8 @@ def options(parser: Parser) -> None:
 
 def run(arguments: Arguments) -> None:
   links.enter_namespace()
+  if "overload" in arguments.cases:
+    need_slow_disks()
   print(f"Medians of {arguments.runs} runs. A client's rates are in MB/s, and in brackets as a share of TCP's.")
   for case in arguments.cases:
     CASES[case](arguments)

@@ -23,16 +23,22 @@ SLOW_NODES = (3, 4)
 IMAGE_BYTES = 4 << 30
 
 
+def need_slow_disks() -> None:
+  if os.geteuid() != 0 or not shutil.which("nbdkit") or not shutil.which("nbdfuse"):
+    raise Problem("this needs root, nbdkit and nbdfuse: run scripts/install-deps peers")
+  tap.keep_mounts_private()
+
+
 @contextlib.contextmanager
-def slow_disk(path: str, delay_ms: int) -> Iterator[None]:
-  """A file system at `path` whose device delays every write."""
+def slow_disk(path: str, nbdkit_filter: str, *parameters: str) -> Iterator[None]:
+  """An empty file system at `path`, whose device is behind that filter."""
   image, device = f"{path}.image", f"{path}.device"
   with open(image, "wb") as out, open(device, "wb"):
     out.truncate(IMAGE_BYTES)
   output(["mkfs.ext4", "-q", "-O", "^has_journal", "-E", "lazy_itable_init=0", image])
   with contextlib.ExitStack() as stack:
-    stack.enter_context(running("nbdfuse", device, "--command", "nbdkit", "-s", "--exit-with-parent", "--filter=delay", "file", image,
-                                f"delay-write={delay_ms}ms"))
+    stack.enter_context(running("nbdfuse", device, "--command", "nbdkit", "-s", "--exit-with-parent", f"--filter={nbdkit_filter}", "file", image,
+                                *parameters))
     wait_for(lambda: os.path.getsize(device) == IMAGE_BYTES, 30, "the device of nbdfuse")
     stack.callback(output, ["umount", "-l", device])
     os.mkdir(path)
@@ -44,6 +50,7 @@ def slow_disk(path: str, delay_ms: int) -> Iterator[None]:
     # The kernel closes the files of a node's io_uring some time after the process has ended.
     stack.callback(wait_for, lambda: subprocess.run(["umount", path], check=False, timeout=120, stderr=subprocess.DEVNULL).returncode == 0,
                    60, f"{path} is unmounted")
+    os.rmdir(os.path.join(path, "lost+found"))
     yield
 
 
@@ -53,8 +60,7 @@ def measure(arguments: Arguments, delay_ms: int) -> dict[str, float]:
   settings = {**tap.PATIENT, "storage": {"segment": "16M", "segments_ahead": "2", "ready": "32M"}}
   with host.cluster(arguments.build, nodes=4, logs=logs, settings=settings, engine=arguments.engine) as nodes, contextlib.ExitStack() as stack:
     for node in SLOW_NODES if delay_ms else ():
-      stack.enter_context(slow_disk(nodes.data(node), delay_ms))
-      os.rmdir(os.path.join(nodes.data(node), "lost+found"))
+      stack.enter_context(slow_disk(nodes.data(node), "delay", f"delay-write={delay_ms}ms"))
     stack.callback(nodes.close_processes)
     nodes.start()
     medians = {}
@@ -74,9 +80,7 @@ def options(parser: Parser) -> None:
 
 
 def run(arguments: Arguments) -> None:
-  if os.geteuid() != 0 or not shutil.which("nbdkit") or not shutil.which("nbdfuse"):
-    raise Problem("this needs root, nbdkit and nbdfuse: run scripts/install-deps peers")
-  tap.keep_mounts_private()
+  need_slow_disks()
   plain, delayed = measure(arguments, 0), measure(arguments, arguments.delay_ms)
   for log, quorum in QUORUMS.items():
     print(f"commit quorum {quorum} of 4: p50 {plain[log]:.0f} µs, and {delayed[log]:.0f} µs with two disks delayed by {arguments.delay_ms} ms: "

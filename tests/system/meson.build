@@ -97,6 +97,7 @@ cluster_tests = {
   'flips': {'timeout': 240},
   'gate': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'guests': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'narrow_link': {'timeout': 900, 'needs': [wire_exe]},
   'named_nodes': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'host_names': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'http_limits': {'timeout': 300, 'needs': [quorate_controld_exe]},
@@ -260,7 +261,7 @@ long_tests = [
   'named_nodes', 'oauth', 'operating', 'packed_disks', 'packing', 'page', 'partition_costs', 'quotas', 'read_memory', 'records', 'repair', 'resizing', 'reuse',
   'scrub', 'seaweedfs', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files', 'service_health',
   'service_library', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets', 'transaction_cli',
-  'transaction_outcomes', 'truth', 'tutorial', 'upgrade', 'log_restore_faults',
+  'transaction_outcomes', 'truth', 'tutorial', 'upgrade', 'log_restore_faults', 'narrow_link',
 ]
 
 system_tests = {
