@@ -200,8 +200,10 @@ static void judge_path(const struct subject *pair, const struct ctl_path *path)
 	}
 	if (TRIPS_PER_TIMEOUT * trip_ns > path->sender.election_timeout_ns) {
 		add(pair, "warn", "round-trip",
-		    "round trips are long for an election timeout of %s\v"
-		    "raise [dataplane] election_timeout_ms to at least %d round trips",
+		    "round trips are long for an election timeout of %s, so the nodes lengthen "
+		    "it, and a failover takes longer\v"
+		    "check whether the link is full; while a node runs release 0.4.0, raise "
+		    "[dataplane] election_timeout_ms to at least %d round trips",
 		    ctl_units_duration(path->sender.election_timeout_ns).text, TRIPS_PER_TIMEOUT);
 	}
 }
