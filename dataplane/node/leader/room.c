@@ -14,6 +14,7 @@
  *   - If the followers are full, the answer is "no space" too. An entry that they cannot store is
  *     never committed, and neither is the trim entry behind it that would free space (retain.c).
  *   - The target has our whole log on stable media, so it can start its election at once.
+ *     A target with a lower priority than the leader's is the last choice.
  *   - A leader waits a minimum time after its election, and after each attempt. So leadership does
  *     not bounce between nodes whose disks fill and empty, and failing attempts are spaced out.
  *
@@ -108,12 +109,15 @@ static qr_node find_target(const struct dp_core *core, const struct dp_group *gr
 
 static void hand_over(struct dp_core *core, struct dp_group *group)
 {
+	const struct qr_election_order *order = &group->config.order;
 	struct qr_event event = {.kind = QR_EVENT_TRANSFER};
 	qr_nodes nodes = better_nodes(core, group) & nodes_with_room(core, group);
 
 	if (!qr_configuration_can_commit(&group->status->configuration, nodes))
 		return;
-	event.peer = find_target(core, group, nodes);
+	event.peer = find_target(core, group, nodes & (order->higher | order->equal));
+	if (event.peer == 0)
+		event.peer = find_target(core, group, nodes);
 	if (event.peer == 0)
 		return;
 	group->leader.tenure_ns = core->now_ns;
