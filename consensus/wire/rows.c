@@ -57,3 +57,79 @@ struct qr_reader wire_rows_next(struct wire_rows *rows)
 	wire_require(&row, !rows->reader.failed && !last.failed);
 	return row;
 }
+
+/** Take the next message's body, if the message has that type. */
+static bool take_body(struct qr_reader *messages, uint8_t type, struct qr_span *ret_body)
+{
+	if (qr_reader_left(messages) == 0 || *messages->at != type)
+		return false;
+	(void)qr_read_u8(messages);
+	wire_read_zeros(messages, 1);
+	ret_body->size_bytes = qr_read_u16(messages);
+	wire_read_zeros(messages, sizeof(qr_group));
+	ret_body->data = qr_read_bytes(messages, ret_body->size_bytes);
+	return !messages->failed;
+}
+
+void wire_put_delays(struct qr_writer *writer, const struct wire_delays *delays)
+{
+	uint8_t *header = wire_message_begin(writer, (enum wire_type)WIRE_DELAYS, 0);
+
+	qr_write_u16(writer, delays->election_ms);
+	qr_write_u8(writer, delays->is_slow);
+	wire_message_end(writer, header, 0);
+}
+
+struct wire_delays wire_next_delays(struct qr_reader *rest)
+{
+	struct wire_delays delays = {0};
+	struct qr_span body;
+
+	if (take_body(rest, WIRE_DELAYS, &body)) {
+		struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
+
+		delays.election_ms = qr_read_u16(&reader);
+		delays.is_slow = qr_read_u8(&reader) != 0;
+	}
+	return delays;
+}
+
+void wire_begin_raft_rows(const struct qr_writer *writer, struct wire_rows *ret_rows)
+{
+	*ret_rows = (struct wire_rows){.writer = *writer};
+	(void)wire_message_begin(&ret_rows->writer, (enum wire_type)WIRE_RAFT_ROWS, 0);
+}
+
+bool wire_put_raft_row(struct wire_rows *rows, qr_group group, const struct qr_message *message)
+{
+	uint8_t bytes[WIRE_ROW_BYTES_MAX];
+	struct qr_writer row = qr_writer_over(bytes, sizeof(bytes));
+
+	wire_put_raft(&row, group, message);
+	return wire_rows_put(rows, &row);
+}
+
+void wire_end_raft_rows(struct qr_writer *writer, const struct wire_rows *rows)
+{
+	uint8_t *header = writer->at;
+
+	*writer = rows->writer;
+	wire_message_end(writer, header, 0);
+}
+
+enum qr_error wire_next_unpacked(struct qr_reader *messages, struct wire_rows *rows,
+				 struct wire_message *ret_message)
+{
+	struct qr_reader row;
+	struct qr_span page;
+
+	if (rows->reader.at == rows->reader.end) {
+		if (!take_body(messages, WIRE_RAFT_ROWS, &page))
+			return wire_next(messages, ret_message);
+		*rows = wire_rows_over(page);
+	}
+	row = wire_rows_next(rows);
+	return wire_next(&row, ret_message) == QR_OK && ret_message->type == WIRE_RAFT
+		       ? QR_OK
+		       : QR_MALFORMED;
+}

@@ -1,6 +1,6 @@
 /*
- * Dense pages of HEALTH and DESCRIPTION. Neighbouring partitions are much alike, so each row holds
- * only the bytes in which it differs from the row before. Byte table: docs/formats/wire.md.
+ * Dense pages of HEALTH, DESCRIPTION and RAFT. Neighbouring partitions are much alike, so each row
+ * holds only the bytes in which it differs from the row before. Byte table: docs/formats/wire.md.
  */
 #ifndef QR_WIRE_ROWS_H
 #define QR_WIRE_ROWS_H
@@ -11,6 +11,10 @@
 #define WIRE_REPLICA_ROWS (WIRE_HEALTH_FLAGS | WIRE_ROWS)
 #define WIRE_ROW_BYTES_MAX 504
 
+/* Releases up to 0.4.0 do not know these messages, and neither does wire_next. */
+#define WIRE_RAFT_ROWS 12
+#define WIRE_DELAYS 53
+
 /** What STATUS, HEALTH and MEMBERS tell of one replica. */
 struct wire_replica_row {
 	struct wire_status_group status;
@@ -18,6 +22,12 @@ struct wire_replica_row {
 	bool knows_members;	/* MEMBERS would answer with QR_OK */
 	bool has_consumers;	/* a consumer group has a cursor or a member here */
 	qr_index members_index; /* of the entry with the configuration */
+};
+
+/** What a core tells of its delays, after a page of replicas. */
+struct wire_delays {
+	uint16_t election_ms; /* the longest election timeout of the page's replicas */
+	bool is_slow;	      /* other nodes have recently been much faster */
 };
 
 /** One page, while it is written or read. Set `writer` or `reader`, and zero the rest. */
@@ -53,6 +63,22 @@ bool wire_next_replica_row(struct wire_rows *rows, struct wire_replica_row *ret_
 bool wire_next_partition_row(struct wire_rows *rows, struct wire_partition *ret_row);
 /** The bytes that the description's nodes leave for partitions in the smallest datagram. */
 size_t wire_description_room(const struct wire_description *description);
+
+void wire_put_delays(struct qr_writer *writer, const struct wire_delays *delays);
+/** Gives zeros if the rest of the datagram does not begin with such a message. */
+struct wire_delays wire_next_delays(struct qr_reader *rest);
+
+/** Begin RAFT_ROWS in `writer`, which must not be used until wire_end_raft_rows. */
+void wire_begin_raft_rows(const struct qr_writer *writer, struct wire_rows *ret_rows);
+/** Returns false, and writes nothing, if the row does not fit. */
+bool wire_put_raft_row(struct wire_rows *rows, qr_group group, const struct qr_message *message);
+void wire_end_raft_rows(struct qr_writer *writer, const struct wire_rows *rows);
+/**
+ * Like wire_next, but RAFT_ROWS yields its RAFT messages, which borrow from `rows`.
+ * @param rows  before the first call, zero its `reader`.
+ */
+QR_MUST_USE enum qr_error wire_next_unpacked(struct qr_reader *messages, struct wire_rows *rows,
+					     struct wire_message *ret_message);
 
 /* The codecs of STATUS and DESCRIBE use these functions for their rows. */
 bool wire_rows_put(struct wire_rows *rows, const struct qr_writer *row);

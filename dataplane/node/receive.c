@@ -2,6 +2,7 @@
  * A core's input: datagrams from peers and clients, and disk completions. Each is checked and
  * passed to its group; decisions wait for dp_core_poll. Invalid input is dropped and counted.
  */
+#include "consensus/wire/rows.h"
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/cluster/peers.h"
 #include "dataplane/node/group/life.h"
@@ -344,6 +345,7 @@ void dp_core_receive(struct dp_core *core, struct qr_span datagram, struct dp_ad
 {
 	struct wire_message message;
 	struct qr_reader messages;
+	struct wire_rows rows;
 	struct dp_peer *peer;
 	enum qr_error error;
 
@@ -362,7 +364,8 @@ void dp_core_receive(struct dp_core *core, struct qr_span datagram, struct dp_ad
 	}
 	qr_histogram_record(&core->stats.stages[WIRE_STAGE_RX], now_ns - core->polled_ns);
 	DP_PROBE_RX(datagram.size_bytes, now_ns - core->polled_ns);
-	while ((error = wire_next(&messages, &message)) == QR_OK) {
+	rows.reader = (struct qr_reader){0};
+	while ((error = wire_next_unpacked(&messages, &rows, &message)) == QR_OK) {
 		bool between_peers = message.type < WIRE_DESCRIBE;
 
 		if (between_peers != (peer != NULL)) {

@@ -9,7 +9,7 @@
  */
 #include "tests/crash/said.h"
 
-#include "consensus/wire/client.h"
+#include "consensus/wire/rows.h"
 #include "tests/crash/tap.h"
 
 static void put(struct cluster_node *self, qr_node node, const struct tape_said *said)
@@ -81,10 +81,11 @@ void said_take(struct cluster_node *self, qr_node node, struct qr_span datagram)
 	struct wire_header header;
 	struct wire_message message;
 	struct qr_reader messages;
+	struct wire_rows rows = {0};
 
 	if (wire_open(datagram, &header, &messages) != QR_OK)
 		return;
-	while (wire_next(&messages, &message) == QR_OK) {
+	while (wire_next_unpacked(&messages, &rows, &message) == QR_OK) {
 		struct wire_fragment fragment;
 
 		if (message.type == WIRE_RAFT) {

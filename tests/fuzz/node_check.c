@@ -3,6 +3,7 @@
  * it decodes, that the disk holds what it promises, and that no answer is ever taken back.
  */
 #include "consensus/wire/layout.h"
+#include "consensus/wire/rows.h"
 #include "consensus/wire/wait.h"
 #include "dataplane/node/group/life.h"
 #include "storage/engine/internal.h"
@@ -391,6 +392,7 @@ bool rig_check_datagram(struct rig *rig, const struct dp_tx *tx)
 	struct wire_header header;
 	struct wire_message message;
 	struct qr_reader messages;
+	struct wire_rows rows = {0};
 	enum qr_error error =
 		wire_open((struct qr_span){tx->data, tx->size_bytes}, &header, &messages);
 
@@ -407,7 +409,7 @@ bool rig_check_datagram(struct rig *rig, const struct dp_tx *tx)
 			dp_core_find_group(rig->core, message.group)->partition));
 		return true;
 	}
-	while ((error = wire_next(&messages, &message)) == QR_OK) {
+	while ((error = wire_next_unpacked(&messages, &rows, &message)) == QR_OK) {
 		if (tx->peer == 0) {
 			check_client_message(rig, &message, &messages);
 		} else if (message.type == WIRE_RAFT) {

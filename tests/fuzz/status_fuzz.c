@@ -57,6 +57,7 @@ static bool decode(const struct ctl_ask *ask, struct wire_message *message,
 		return wire_get_description(message, &ret_answer->description) == QR_OK;
 	}
 	message->type = WIRE_STATUS_REPLY;
+	ret_answer->delays = wire_next_delays(&rest);
 	if (wire_next_level(&rest, &ret_answer->level) != QR_OK)
 		ret_answer->level = (struct wire_level){0};
 	return wire_get_status_reply(message, &ret_answer->status) == QR_OK;

@@ -88,6 +88,7 @@ static void votes_may_take_longer_than_the_timeout(void **state)
 static void round_trips_may_be_longer_than_the_timeout(void **state)
 {
 	struct story *story = create(4, TIMEOUT_NS);
+	qr_ns timeout_ns;
 
 	(void)state;
 	story->plan.link_bytes_per_second = 100000000;
@@ -96,6 +97,11 @@ static void round_trips_may_be_longer_than_the_timeout(void **state)
 	story_begin(story);
 	expect_no_election(story, 3 * STORY_SECOND);
 	expect_failover(story, 3 * STORY_SECOND / 2);
+	story->plan.link_delay_ns = 0;
+	story_run(story, STORY_SECOND);
+	timeout_ns = story_group(story, 1)->delays.election_ns;
+	story_run(story, 11 * STORY_SECOND);
+	assert_in_range(story_group(story, 1)->delays.election_ns, timeout_ns / 3, timeout_ns / 2);
 	finish(story);
 }
 
@@ -158,6 +164,9 @@ static void a_leader_with_a_slow_disk_hands_over(void **state)
 	story_run(story, STORY_SECOND / 2);
 	assert_int_not_equal(story_leader(story), old);
 	expect_no_election(story, 3 * STORY_SECOND);
+	for (qr_node node = 1; node <= 3; node++)
+		assert_int_equal(story->world.nodes[node].core->delays.slow_until_ns != 0,
+				 node == old);
 	story->world.nodes[old].disk.slow_until_ns = 0;
 	finish(story);
 }

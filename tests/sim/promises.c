@@ -3,7 +3,7 @@
  * votes and acknowledgements to its peers, answers to clients. Every datagram is looked at before
  * it leaves, every write once it is there.
  */
-#include "consensus/wire/client.h"
+#include "consensus/wire/rows.h"
 #include "dataplane/client/machine/machine.h"
 #include "dataplane/node/state.h"
 #include "storage/engine/internal.h"
@@ -167,12 +167,13 @@ void sim_oracle_sent(struct sim_world *world, qr_node node, struct qr_span datag
 						   datagram.size_bytes - WIRE_HEADER_BYTES);
 	qr_node to = datagram.data[SIM_HEADER_TO];
 	struct wire_message message;
+	struct wire_rows rows = {0};
 	struct wire_digest digest;
 	qr_group group;
 
 	while (wire_next_digest(&messages, &group, &digest) == QR_OK)
 		check_hosted(world, node, group);
-	while (wire_next(&messages, &message) == QR_OK) {
+	while (wire_next_unpacked(&messages, &rows, &message) == QR_OK) {
 		struct qr_message raft;
 		struct wire_ack ack;
 

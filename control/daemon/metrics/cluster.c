@@ -52,6 +52,8 @@ enum node_value {
 	PAUSED,
 	FULL_IN,
 	NET,
+	TIMEOUT,
+	SLOW,
 	NODE_VALUES
 };
 
@@ -76,13 +78,22 @@ static const struct ctl_family node_families[NODE_VALUES] = {
 	[NET] = {"quorate_node_network_state", CTL_FAMILY_GAUGE,
 		 "0 up, 1 degraded bond, 2 cut off, 3 deaf, 4 mute, 5 no link, 6 resetting, 7 card "
 		 "removed."},
+	[TIMEOUT] = {"quorate_node_election_timeout_seconds", CTL_FAMILY_GAUGE,
+		     "The longest election timeout of the node's active replicas, which follows "
+		     "the round trips."},
+	[SLOW] = {"quorate_node_slow", CTL_FAMILY_GAUGE,
+		  "1 if the node's disk or CPU was much slower than another node's in the last "
+		  "minute."},
 };
 
 static void fill_node_health(struct ctl_row *row, const struct ctl_member *member)
 {
 	const struct wire_health *health = &member->health;
 	enum wire_network network = ctl_cluster_network(member);
+	bool has_delays = member->delays.election_ms != 0;
 
+	row->values[TIMEOUT] = has_delays ? member->delays.election_ms / 1e3 : NAN;
+	row->values[SLOW] = has_delays ? (double)member->delays.is_slow : NAN;
 	row->values[NET] = network != WIRE_NETWORK_STATES ? (double)network : NAN;
 	row->values[CLOCK] = member->has_health && health->clock_offset_known
 				     ? (double)health->clock_offset_ns / 1e9

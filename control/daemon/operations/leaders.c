@@ -15,10 +15,23 @@
 #define LAG_BYTES (1ull << 20) /* who lacks more would hold up appends while it catches up */
 #define REQUEST_TIMEOUT 200000000ull
 
-/* Voters that could lead at once. */
-static qr_nodes able_of(const struct ctl_member_view *view)
+static qr_nodes slow_nodes(const struct ctl_cluster *cluster)
+{
+	qr_nodes nodes = 0;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		if (cluster->members[i].delays.is_slow)
+			nodes |= qr_nodes_of(cluster->members[i].endpoint.node);
+	}
+	return nodes;
+}
+
+/* Voters that could lead at once. A slow one would hand over again, so it is the last resort. */
+static qr_nodes able_of(const struct ctl_round *round, const struct ctl_member_view *view)
 {
 	qr_nodes left = view->members.configuration.voters & view->up;
+	qr_nodes leader = qr_nodes_of(view->leader->node);
+	qr_nodes slow = slow_nodes(round->picture->cluster) & ~leader;
 	qr_nodes able = 0;
 
 	while (left != 0) {
@@ -29,7 +42,7 @@ static qr_nodes able_of(const struct ctl_member_view *view)
 		    (peer != NULL && peer->connected && peer->lag_bytes <= LAG_BYTES))
 			able |= qr_nodes_of(node);
 	}
-	return able;
+	return (able & ~slow & ~leader) != 0 ? able & ~slow : able;
 }
 
 /*
@@ -75,7 +88,7 @@ static struct ctl_led *look(const struct ctl_round *round, bool control, uint32_
 			.leader = view->leader->node,
 			.able = !control && preferred[i] == view->leader->node
 					? qr_nodes_of(view->leader->node)
-					: able_of(view),
+					: able_of(round, view),
 		};
 	}
 	free(preferred);
@@ -146,9 +159,9 @@ void ctl_leaders_choose(const struct ctl_round *round, qr_node *to)
 		led[i] = (struct ctl_led){.group = view->group, .leader = view->leader->node};
 		if (to[i] != 0 && preferred[i] != 0) {
 			led[i].leader =
-				qr_nodes_has(able_of(view), preferred[i]) ? preferred[i] : 0;
+				qr_nodes_has(able_of(round, view), preferred[i]) ? preferred[i] : 0;
 		} else if (to[i] != 0) {
-			led[i].able = able_of(view);
+			led[i].able = able_of(round, view);
 		}
 	}
 	while ((next = ctl_placement_even_out(led, members->count, draining)).to != 0)

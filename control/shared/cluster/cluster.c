@@ -560,6 +560,9 @@ static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
 	member->foreign |= status->foreign;
 	if (ask->first >= WIRE_REPLICA_ROWS) {
 		member->level = answer->level;
+		member->delays.is_slow |= answer->delays.is_slow;
+		if (member->delays.election_ms < answer->delays.election_ms)
+			member->delays.election_ms = answer->delays.election_ms;
 		take_rows(ask, member, status);
 		return;
 	}
@@ -611,6 +614,7 @@ static void forget(struct ctl_cluster *cluster)
 		cluster->members[i].has_health = false;
 		cluster->members[i].foreign = 0;
 		cluster->members[i].level = (struct wire_level){0};
+		cluster->members[i].delays = (struct wire_delays){0};
 		for (uint32_t j = 0; j < CTL_CLUSTER_CORES_MAX; j++) {
 			cluster->members[i].cores[j].answered =
 				cluster->members[i].cores[j].refused = false;

@@ -9,6 +9,7 @@
 
 #include "consensus/wire/client.h"
 #include "consensus/wire/level.h"
+#include "consensus/wire/rows.h"
 
 #define CTL_CLUSTER_CORES_MAX 16
 #define CTL_CLUSTER_MADE_FIRST 65536 /* groups from here on were made while running */
@@ -27,6 +28,7 @@ struct ctl_member {
 	bool is_old;		   /* it ran a release before 0.3.0 when it last answered */
 	qr_nodes foreign;	   /* its peers that belong to another history */
 	struct wire_level level;   /* zeros if it has not answered, or runs a release up to 0.4.0 */
+	struct wire_delays delays; /* likewise; the worst of its cores */
 	struct wire_health health; /* of the node; that of its groups is in the replicas */
 	struct ctl_core cores[CTL_CLUSTER_CORES_MAX];
 };

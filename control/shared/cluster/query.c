@@ -230,6 +230,7 @@ static bool decode(struct query *query, const struct wire_message *message, stru
 		if (wire_get_status_reply(message, &answer->status) != QR_OK)
 			return false;
 		wire_next_history(rest, &answer->status);
+		answer->delays = wire_next_delays(rest);
 		if (wire_next_level(rest, &answer->level) != QR_OK)
 			return false;
 		*ret_request = answer->status.request;

@@ -11,6 +11,7 @@
 
 #include "consensus/wire/client.h"
 #include "consensus/wire/level.h"
+#include "consensus/wire/rows.h"
 
 struct ctl_ask {
 	/* by the caller */
@@ -44,7 +45,8 @@ struct ctl_ask {
 /** An answer in the form of the question's type; everything borrows until the taker returns. */
 struct ctl_answer {
 	enum wire_type type;
-	struct wire_level level; /* follows a STATUS_REPLY with rows */
+	struct wire_delays delays; /* follows a STATUS_REPLY with rows, like the next field */
+	struct wire_level level;
 	union {
 		struct wire_description description;
 		struct wire_status_reply status;

@@ -17,6 +17,9 @@
 #define FADE_NS ((qr_ns)15000000000) /* the time constant of a peak */
 #define SLOWNESS_ROUNDS 64u	     /* that of the slowness */
 
+/* A core may be slow only while it leads. Balancing must not return its leaders at once. */
+#define SLOW_NS ((qr_ns)60000000000)
+
 /* ---- measuring ---- */
 
 static void update_peak(const struct dp_core *core, struct dp_peak *peak, qr_ns elapsed_ns)
@@ -60,6 +63,8 @@ void dp_delays_round(struct dp_core *core, qr_ns late_ns)
 	delays->slowness_ns -= delays->slowness_ns / SLOWNESS_ROUNDS;
 	delays->slowness_ns +=
 		qr_earlier(late_ns + delays->pending_ns, timeout_ns) / SLOWNESS_ROUNDS;
+	if (dp_delays_faster_peers(core) != 0)
+		delays->slow_until_ns = core->now_ns + SLOW_NS;
 	update_peak(core, &delays->disk, elapsed_ns);
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		struct dp_peer *peer = &core->peers[p];

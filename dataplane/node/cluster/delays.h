@@ -31,6 +31,7 @@ struct dp_delays {
 	struct dp_peak disk; /* completed writes */
 	qr_ns pending_ns;    /* the age of the oldest write in flight */
 	qr_ns slowness_ns;
+	qr_ns slow_until_ns; /* the core counts as slow, because it had much faster peers */
 };
 
 struct dp_group_delays {

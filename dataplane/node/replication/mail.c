@@ -4,16 +4,19 @@
  * A message leaves only when the hard state generation and the log position that it requires are on
  * stable media here. Until then its group holds it, and checks again whenever the store has made
  * something durable. The ready messages of all groups for one peer are packed into as few datagrams
- * as a turn allows, so the heartbeats of many groups coalesce.
+ * as a turn allows, so the heartbeats of many groups coalesce. They bypass the congestion window,
+ * so several of them travel as rows, in about an eighth of the bytes.
  *
  * All queues are bounded, and a full queue drops. Consensus tolerates loss, but not if the same
  * groups lose every time. So an outbox has room for all groups, even if all timers fire together.
  */
+#include "consensus/wire/rows.h"
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/replication/replication.h"
 
 #define MESSAGE_ROOM 160 /* a RAFT message and its header fit */
 #define ACK_ROOM 320
+#define ROWS_MIN 4 /* fewer messages are not worth the time */
 
 _Static_assert(WIRE_DATAGRAM_MIN >= WIRE_HEADER_BYTES + MESSAGE_ROOM + ACK_ROOM,
 	       "the smallest datagram takes a message and an acknowledgement");
@@ -113,10 +116,28 @@ void dp_mail_forget(struct dp_core *core, struct dp_group *group)
 	}
 }
 
+static void pack_rows(struct dp_core *core, struct dp_peer *peer, uint32_t *next,
+		      struct qr_writer *writer)
+{
+	struct wire_rows rows;
+
+	wire_begin_raft_rows(writer, &rows);
+	for (; *next < peer->mail_count; (*next)++) {
+		struct dp_mail mail = peer->mail[*next];
+
+		dp_formats_announce(core, &mail.message);
+		if (!wire_put_raft_row(&rows, mail.group, &mail.message))
+			break;
+	}
+	wire_end_raft_rows(writer, &rows);
+}
+
 /** Fill one datagram with the peer's messages from `*next` on, then ACKs from `*next_group` on. */
 static void pack(struct dp_core *core, struct dp_peer *peer, uint32_t *next, uint32_t *next_group,
 		 struct qr_writer *writer)
 {
+	if (peer->delays.takes_times && peer->mail_count - *next >= ROWS_MIN)
+		pack_rows(core, peer, next, writer);
 	while (*next < peer->mail_count && qr_writer_left(writer) >= MESSAGE_ROOM) {
 		struct dp_mail *mail = &peer->mail[(*next)++];
 

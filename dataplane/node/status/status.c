@@ -10,7 +10,7 @@
 #include "dataplane/node/replication/replication.h"
 
 #define REPLICA_ROWS_MAX 64	 /* of a page, because appends wait while the core fills it */
-#define REPLICA_ROWS_BYTES 1037	 /* then the page fits the smallest MTU of IPv6 */
+#define REPLICA_ROWS_BYTES 1026	 /* then the page fits the smallest MTU of IPv6 */
 #define PARTITION_ROWS_BYTES 896 /* likewise, with up to seven nodes */
 #define SILENCE_MIN_NS                                                                             \
 	1000000000u /* the least silence after which a member counts as not following */
@@ -429,10 +429,12 @@ void dp_status_fill(struct dp_core *core, const struct wire_status *request, siz
 		fill_stages(core, ret_reply);
 }
 
-static void put_replica_rows(struct dp_core *core, uint32_t first, struct wire_rows *rows)
+/** Returns the longest election timeout of those replicas. */
+static qr_ns put_replica_rows(struct dp_core *core, uint32_t first, struct wire_rows *rows)
 {
 	uint32_t positions[REPLICA_ROWS_MAX];
 	uint32_t count = dp_hosted_page(core, first, positions, REPLICA_ROWS_MAX);
+	qr_ns election_ns = core->config.election_timeout_ns;
 
 	for (uint32_t i = 0; i < count; i++) {
 		const struct dp_group *group = &core->groups[positions[i]];
@@ -450,7 +452,10 @@ static void put_replica_rows(struct dp_core *core, uint32_t first, struct wire_r
 			(group->partition->cursors.slots.count != 0 || group->lease_count != 0);
 		if (!wire_put_replica_row(rows, &row))
 			break;
+		if (group->phase == DP_PHASE_RUNNING && !group->rests)
+			election_ns = qr_later(election_ns, group->delays.election_ns);
 	}
+	return election_ns;
 }
 
 void dp_status_put(struct dp_core *core, struct qr_writer *writer,
@@ -458,18 +463,25 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 {
 	uint8_t bytes[REPLICA_ROWS_BYTES];
 	struct wire_rows rows = {.writer = qr_writer_over(bytes, sizeof(bytes))};
+	struct wire_delays delays = {.is_slow = core->now_ns < core->delays.slow_until_ns};
 	struct wire_status_reply reply;
 
 	dp_status_fill(core, request, qr_writer_left(writer) - WIRE_MESSAGE_HEADER_BYTES, &reply);
 	reply.has_rows = wire_wants_rows(request->first, WIRE_REPLICA_ROWS);
-	if (reply.has_rows)
-		put_replica_rows(core, request->first - WIRE_REPLICA_ROWS, &rows);
+	if (reply.has_rows) {
+		qr_ns election_ns =
+			put_replica_rows(core, request->first - WIRE_REPLICA_ROWS, &rows);
+
+		delays.election_ms = (uint16_t)qr_earlier(election_ns / QR_NS_PER_MS, UINT16_MAX);
+	}
 	reply.role_changes = core->role_changes;
 	reply.rows = wire_rows_written(&rows);
 	wire_put_status_reply(writer, &reply);
 	dp_history_put_status(core, writer);
-	if (reply.has_rows && core->published != NULL && core->published->level.newest != 0)
+	if (reply.has_rows && core->published != NULL && core->published->level.newest != 0) {
+		wire_put_delays(writer, &delays);
 		wire_put_level(writer, &core->published->level);
+	}
 }
 
 static struct wire_partition describe_partition(struct dp_core *core,

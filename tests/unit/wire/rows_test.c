@@ -1,5 +1,6 @@
 /* Dense pages: what is written is read, however the rows differ and wherever the page ends. */
 #include "consensus/base/prng.h"
+#include "consensus/contract/message.h"
 #include "consensus/wire/rows.h"
 #include "tests/unit/unit.h"
 
@@ -64,12 +65,70 @@ static void a_row_that_is_too_long_or_cut_off_is_refused(void **state)
 	assert_true(wire_rows_next(&rows).failed);
 }
 
+static void heartbeats_shrink_to_a_sixth(void **state)
+{
+	uint8_t bytes[WIRE_DATAGRAM_MIN];
+	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+	struct qr_message raft = {.kind = QR_MESSAGE_HEARTBEAT, .term = 3, .index = 150000000};
+	struct wire_message message;
+	struct qr_reader messages;
+	struct wire_rows rows;
+	qr_group count = 0;
+
+	(void)state;
+	wire_begin_raft_rows(&writer, &rows);
+	do {
+		count++;
+		raft.commit = raft.hint_index = raft.round = (uint64_t)1000 * count;
+	} while (wire_put_raft_row(&rows, count, &raft));
+	wire_end_raft_rows(&writer, &rows);
+	assert_true(count > 6 * sizeof(bytes) / 88);
+	messages = qr_reader_over(bytes, qr_writer_size(&writer));
+	for (qr_group group = 1; group < count; group++) {
+		assert_int_equal(wire_next_unpacked(&messages, &rows, &message), QR_OK);
+		assert_int_equal(wire_get_raft(&message, &raft), QR_OK);
+		assert_int_equal(message.group, group);
+		assert_int_equal(raft.round, 1000 * group);
+	}
+	assert_int_equal(wire_next_unpacked(&messages, &rows, &message), QR_AGAIN);
+}
+
+static void damaged_rows_yield_only_raft_messages(void **state)
+{
+	struct qr_prng prng;
+
+	(void)state;
+	qr_prng_init(&prng, 2);
+	for (unsigned round = 0; round < 20000; round++) {
+		uint8_t bytes[200];
+		struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+		struct qr_message raft = {.kind = QR_MESSAGE_HEARTBEAT};
+		struct wire_message message;
+		struct qr_reader messages;
+		struct wire_rows rows;
+
+		wire_begin_raft_rows(&writer, &rows);
+		do {
+			raft.commit = qr_prng_below(&prng, UINT32_MAX);
+		} while (wire_put_raft_row(&rows, 1, &raft));
+		wire_end_raft_rows(&writer, &rows);
+		bytes[8 + qr_prng_below(&prng, sizeof(bytes) - 8)] = (uint8_t)round;
+		messages = qr_reader_over(bytes, qr_writer_size(&writer));
+		while (wire_next_unpacked(&messages, &rows, &message) == QR_OK) {
+			assert_int_equal(message.type, WIRE_RAFT);
+			assert_true(message.body.size_bytes < sizeof(rows.last));
+		}
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(any_rows_come_back),
 		cmocka_unit_test(the_largest_replica_fits_a_row),
 		cmocka_unit_test(a_row_that_is_too_long_or_cut_off_is_refused),
+		cmocka_unit_test(heartbeats_shrink_to_a_sixth),
+		cmocka_unit_test(damaged_rows_yield_only_raft_messages),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
