@@ -141,8 +141,7 @@ static void take_answer(struct kafka_brokers *brokers, qr_node node, qr_ns now_n
 	probe->state = KAFKA_ANSWERING;
 	probe->miss_count = 0;
 	probe->better_count = is_better ? probe->better_count + 1 : 0;
-	if (probe->has_answered && qr_nodes_has(brokers->refusing, node))
-		probe->backoff_end_ns = now_ns + BACKOFF_NS;
+	probe->backoff_end_ns = qr_earlier(probe->backoff_end_ns, now_ns + BACKOFF_NS);
 	probe->has_answered = true;
 	brokers->known |= qr_nodes_of(node);
 	brokers->answering |= qr_nodes_of(node);
@@ -189,6 +188,9 @@ static enum kafka_probe_effect step_probe(struct kafka_brokers *brokers, qr_node
 	}
 	*probe = (struct kafka_probe){.has_answered = probe->has_answered,
 				      .probed_ns = probe->probed_ns};
+	/* Clients' connections have failed too. The broker's next answer dates their back-off. */
+	if (probe->has_answered && event != KAFKA_PROBE_TICK)
+		probe->backoff_end_ns = UINT64_MAX;
 	brokers->answering &= ~qr_nodes_of(node);
 	brokers->unheard &= ~qr_nodes_of(node);
 	brokers->refusing &= ~qr_nodes_of(node);

@@ -117,6 +117,23 @@ static void a_broker_settles_ten_seconds_after_its_return(void **state)
 	assert_int_equal(kafka_brokers_settled(&views[1], now_ns + KAFKA_MS), ALL);
 }
 
+/* A dying process may still accept a connection, and be back before the next probe. */
+static void a_return_counts_though_no_probe_was_refused(void **state)
+{
+	(void)state;
+	for (int was_accepted = 0; was_accepted < 2; was_accepted++) {
+		start_connected();
+		assert_int_equal(after(0, KAFKA_PROBE_LOST), KAFKA_DO_CONNECT);
+		if (was_accepted)
+			(void)after(0, KAFKA_PROBE_CONNECTED);
+		assert_int_equal(after(0, KAFKA_PROBE_LOST), KAFKA_DO_CLOSE);
+		(void)after(200, KAFKA_PROBE_TICK);
+		(void)after(0, KAFKA_PROBE_CONNECTED);
+		(void)after(0, KAFKA_PROBE_ANSWERED);
+		assert_int_equal(kafka_brokers_settled(&views[1], now_ns), ALL & ~qr_nodes_of(2));
+	}
+}
+
 static void a_leader_is_as_near_to_the_records_as_possible(void **state)
 {
 	const struct kafka_brokers view = {.self = 1, .alive = ALL & ~qr_nodes_of(2)};
@@ -383,6 +400,7 @@ int main(void)
 		cmocka_unit_test(local_trouble_is_not_blamed_on_a_broker),
 		cmocka_unit_test(a_closed_connection_gets_one_more_try),
 		cmocka_unit_test(a_broker_settles_ten_seconds_after_its_return),
+		cmocka_unit_test(a_return_counts_though_no_probe_was_refused),
 		cmocka_unit_test(a_leader_is_as_near_to_the_records_as_possible),
 		cmocka_unit_test(a_removed_broker_is_forgotten_once_it_is_dead),
 		cmocka_unit_test(the_hash_never_changes),
