@@ -25,7 +25,8 @@ def make():
     settings = {f"node {node}": {"host": f"{host}:{lab.PORT}"} for node, host in HOSTS.items()}
     settings |= {f"log on{node}": {"replicas": str(node)} for node in (1, 2)}
     # The scrubber would add to the bytes that a node reads.
-    settings |= {"dataplane": {"link": "host"}, "storage": {"scrub": "0", "windows": "2", "sessions": "64"},
+    # Its cache of eight strides must hold a frame of each partition of wide, and a frame has up to 410 KiB.
+    settings |= {"dataplane": {"link": "host"}, "storage": {"scrub": "0", "windows": "2", "sessions": "64", "stride": "4M", "segment": "8M", "window": "16M"},
                  "log wide": {"replicas": "3", "partitions": "40"}, "log lone": {"replicas": "3", "partitions": "4"}}
     with lab.bridges(), lab.lab(settings) as (nodes, places):
         places[2].inside("addr", "add", f"{HOSTS[2]}/24", "dev", "eth1")
@@ -94,7 +95,7 @@ def read_once(nodes):
         before = read_bytes(nodes)
         return all(time.sleep(1) or read_bytes(nodes) == before for _ in range(QUIET_S))
 
-    inputs = {"lone": (LINES[:len(LINES) // 2], "--window", "1"), "wide": (LINES * 8,)}  # wide pushes lone out of the node's memory
+    inputs = {"lone": (LINES[:len(LINES) // 2], "--window", "1"), "wide": (LINES * 16,)}  # wide pushes lone out of the node's memory
     for log, (lines, *options) in inputs.items():
         run_on(nodes, 3, "append", log, "--key-separator", ":", *options, input=lines)
     wait_for(is_packer_done, 120, "the node stops reading")
