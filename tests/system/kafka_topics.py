@@ -3,12 +3,14 @@
 
 import contextlib
 import json
+import signal
 import time
 import urllib.error
 import urllib.request
 from datetime import datetime
 
 from kafka.protocol.admin import AlterConfigsRequest, CreatePartitionsRequest, DescribeConfigsRequest
+from kafka.protocol.offset import OffsetRequest
 from kafka.protocol.types import Array, Boolean, Int8, Int16, Int32
 from kafka.record.memory_records import MemoryRecords
 
@@ -16,7 +18,7 @@ import gateways
 import tap
 from cluster import Daemons, wait_for, wait_for_data
 from gateways import batch
-from kafka_admin import BROKER, INVALID_CONFIG, TEXT, TOPIC, ask, create, log_of, new_topic, request_type
+from kafka_admin import BROKER, INVALID_CONFIG, TEXT, TOPIC, UNKNOWN_TOPIC, ask, create, log_of, new_topic, request_type
 from tap import check, equal
 
 WEEK_MS, HOUR_MS = 604800000, 3600000
@@ -166,5 +168,22 @@ def append_time(site):
   verify([1, 3])
 
 
+def unheard(site):
+  """ListOffsets waits for a topic that was created while the gateway was paused"""
+  def is_known(topic):
+    with site.connect() as connection:
+      connection.search("old", -1)
+      site.processes[1].send_signal(signal.SIGSTOP)
+      try:
+        site.nodes.quorate("log", "create", topic)
+        site.nodes.wait_healthy()
+        connection.send(OffsetRequest[2](-1, 0, [(topic, [(0, -1)])]))
+      finally:
+        site.processes[1].send_signal(signal.SIGCONT)
+      return connection.receive().topics[0][1][0][1] != UNKNOWN_TOPIC
+
+  check(any(is_known(f"unheard{number}") for number in range(5)), "the topics are unknown")  # a busy machine may outlast the wait of one second
+
+
 if __name__ == "__main__":
-  tap.run([reading_back, lists, defaults, sizes, bounds, append_time], running)
+  tap.run([reading_back, lists, defaults, sizes, bounds, append_time, unheard], running)
