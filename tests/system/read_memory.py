@@ -179,7 +179,7 @@ def command_line(site):
   backup = os.path.join(site.nodes.directory, "backup")
   for words in (("backup", site.nodes.data(1), "-o", backup), ("restore", backup, backup + ".data", "--node", "1")):
     with site.nodes.popen_other(site.nodes.binary("quorate"), *words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as tool:
-      with capped(tool, 128, f"quorate {words[0]}", is_new=True):
+      with capped(tool, 80, f"quorate {words[0]}", is_new=True):
         equal(tool.wait(120), 0, f"the status of {words[0]}")
 
 

@@ -173,17 +173,22 @@ static enum qr_error create_log(struct tool_replica *replica,
 	};
 	struct qr_arena arena;
 	size_t size_bytes;
+	uint8_t *memory;
 
 	qr_arena_init(&arena, NULL, 0);
 	(void)store_log_create(&arena, &parameters);
 	size_bytes = (arena.used_bytes + MEMORY_ALIGN_BYTES - 1) / MEMORY_ALIGN_BYTES *
 		     MEMORY_ALIGN_BYTES;
-	replica->memory = aligned_alloc(MEMORY_ALIGN_BYTES, size_bytes);
-	if (replica->memory == NULL)
+	/* Not aligned_alloc: glibc seldom reuses such blocks, so each log would add to the heap. */
+	memory = mmap(NULL, size_bytes + MEMORY_ALIGN_BYTES, PROT_READ | PROT_WRITE,
+		      MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	if (memory == MAP_FAILED)
 		return QR_NO_MEMORY;
-	(void)madvise(replica->memory, size_bytes,
-		      MADV_HUGEPAGE); /* else reads are of 4 KiB pages */
-	qr_arena_init(&arena, replica->memory, size_bytes);
+	replica->memory = memory;
+	replica->memory_bytes = size_bytes + MEMORY_ALIGN_BYTES;
+	memory += -(uintptr_t)memory % MEMORY_ALIGN_BYTES;
+	(void)madvise(memory, size_bytes, MADV_HUGEPAGE); /* else reads are of 4 KiB pages */
+	qr_arena_init(&arena, memory, size_bytes);
 	replica->log = store_log_create(&arena, &parameters);
 	replica->reads = tool_reads_create(replica->folder, replica->replay);
 	return replica->reads != NULL ? QR_OK : QR_NO_MEMORY;
@@ -306,7 +311,8 @@ void tool_replica_close(struct tool_replica *replica)
 	replica->reads = NULL;
 	if (replica->folder >= 0)
 		(void)close(replica->folder);
-	free(replica->memory);
+	if (replica->memory != NULL)
+		(void)munmap(replica->memory, replica->memory_bytes);
 	replica->memory = NULL;
 	replica->log = NULL;
 	replica->folder = -1;

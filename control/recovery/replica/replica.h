@@ -40,6 +40,7 @@ struct tool_replica {
 	struct tool_reads *reads;
 	struct store_extent segments;
 	uint8_t *memory;
+	size_t memory_bytes;
 	struct store_log *log;
 	struct store_slot slot;
 	bool ended;
