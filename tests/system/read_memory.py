@@ -26,7 +26,8 @@ MIB = 1 << 20
 GZIP, PACKED_PARTITIONS, PACKED_RECORDS, PACKED_BYTES = 1, 24, 1600, 10000
 MIXED_PARTITIONS, WIDE_PARTITIONS = 40, 16
 LOGS = (f"packed:partitions={PACKED_PARTITIONS}", f"mixed:partitions={MIXED_PARTITIONS},record_max=5M", f"wide:partitions={WIDE_PARTITIONS},record_max=5M",
-        "huge:record_max=33M", "headers:record_max=1M", "small", "busy:partitions=2,record_max=5M")
+        "huge:record_max=33M", "escaped:record_max=33M", "crowded:partitions=8,record_max=1M", "headers:record_max=1M",
+        "small", "busy:partitions=2,record_max=5M")
 JSON, EVENTS = "application/json", "text/event-stream"
 
 
@@ -116,6 +117,7 @@ def send(site, path, accept=JSON, window_bytes=0):
   connection.sock = socket.socket()
   if window_bytes:
     connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, window_bytes)
+    connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)  # or the daemon's socket would take megabytes
   connection.sock.settimeout(200)
   connection.sock.connect((connection.host, connection.port))
   connection.request("GET", f"/v1/logs/{path}", headers={"Accept": accept})
@@ -209,6 +211,16 @@ def pages(site):
   check_records(site, "mixed", rows)
 
 
+def escapes(site):
+  """A record whose JSON is six times as long stays within one turn's memory"""
+  value = (b"\1" * 1019 + '\0"\\é'.encode()) * (32 << 10)
+  site.nodes.quorate("append", "escaped", input=value)
+  for accept, read in ((JSON, lambda answer: json.load(answer)["records"][0]),
+                       (EVENTS, lambda answer: json.loads(next(line for line in answer if line.startswith(b"data: "))[6:]))):
+    with capped(site.daemons.processes[1], 128, f"32 MiB of control characters as {accept}"), send(site, "escaped/records", accept) as connection:
+      check(read(connection.getresponse())["data"].encode() == value, "the value differs")
+
+
 def streams(site):
   """Streams get every record once and in order, beside many that have stalled inside large batches"""
   with capped(site.daemons.processes[1], 384, "48 stalled streams and 5 others"), contextlib.ExitStack() as stalled:
@@ -263,5 +275,19 @@ def cleaner(site):
       wait_for_data(lambda partition=partition: site.nodes.quorate("read", f"packed/{partition}", "--count", "2").stdout.count(b"\n") == 1, 120, "compaction")
 
 
+def crowd(site):
+  """As many stalled streams and pages as a daemon accepts stay within the documented memory"""
+  site.nodes.quorate("append", "crowded", "-K", ":", input=b"".join(b"%d:%s\n" % (key, b"\1" * (1000000 if key % 2 else 20000)) for key in range(64)))
+  for accept, limit_mib in ((JSON, 384), (EVENTS, 256 * 4)):
+    with capped(site.daemons.processes[1], limit_mib, f"stalled readers of {accept}"), contextlib.ExitStack() as stalled:
+      for count in range(300):
+        status = stalled.enter_context(send(site, "crowded/records", accept, 4096)).getresponse().status
+        if status != 200:
+          break
+      check(status in (200, 429) and count >= 100, f"the status {status} after {count} readers")
+      equal(get(site, "small/records", "text/plain"), b"small\n", "a small page meanwhile")
+      time.sleep(3)  # the last streams fill their buffers
+
+
 if __name__ == "__main__":
-  tap.run([consumers, inside_a_batch, command_line, searches, pages, streams, following, slow_clients, cleaner], running)
+  tap.run([consumers, inside_a_batch, command_line, searches, pages, escapes, streams, following, slow_clients, cleaner, crowd], running)

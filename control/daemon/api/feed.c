@@ -105,6 +105,7 @@ static ssize_t read_stream(void *context, char *buffer, size_t size_bytes)
 {
 	struct stream *stream = context;
 	qr_ns now = ctl_clock_now();
+	const char *rest;
 	size_t taken;
 
 	if (stream->text == NULL && !(stream->feed.print != NULL ? print(stream) : look(stream)))
@@ -115,11 +116,17 @@ static ssize_t read_stream(void *context, char *buffer, size_t size_bytes)
 		ctl_heap_add(&stream->text, ": nothing new\n\n");
 	if (stream->feed.is_overdue != NULL && stream->feed.is_overdue(stream->feed.source))
 		return CTL_HTTP_BROKEN;
-	taken = strnlen(stream->text + stream->sent_bytes, size_bytes);
-	memcpy(buffer, stream->text + stream->sent_bytes, taken);
-	stream->sent_bytes += taken;
+	rest = stream->text + stream->sent_bytes;
+	if (stream->feed.expand != NULL) {
+		taken = stream->feed.expand(&rest, buffer, size_bytes);
+	} else {
+		taken = strnlen(rest, size_bytes);
+		memcpy(buffer, rest, taken);
+		rest += taken;
+	}
+	stream->sent_bytes = (size_t)(rest - stream->text);
 	stream->last = now;
-	if (stream->text[stream->sent_bytes] == '\0') {
+	if (*rest == '\0') {
 		free(stream->text);
 		stream->text = NULL;
 		stream->sent_bytes = 0;

@@ -40,6 +40,8 @@ struct ctl_api_feed {
 	 * False: the stream ends.
 	 */
 	bool (*print)(struct ctl_api_feed *feed, FILE *out);
+	/** Converts the next part of the printed text, and advances `text`. NULL: it is copied. */
+	size_t (*expand)(const char **text, char *buffer, size_t room_bytes);
 	/** Asked while printed text is being sent. True breaks the connection. May be NULL. */
 	bool (*is_overdue)(void *source);
 	void *source;

@@ -34,6 +34,7 @@ static const char *const every_response[][2] = {
 struct stream {
 	struct ctl_http_line line;
 	bool is_passed; /* its source watches the client, and only its source may end it */
+	bool is_sized;	/* it is sent as a text is: whole, and within one deadline */
 	ctl_http_more more;
 	void *source;
 	void (*close)(void *source);
@@ -45,6 +46,8 @@ static ssize_t read_stream(void *context, uint64_t position, char *buffer, size_
 	ssize_t taken;
 
 	(void)position;
+	if (stream->is_sized)
+		return stream->more(stream->source, buffer, size_bytes);
 	ctl_http_link_rest(stream->line.links, stream->line.link);
 	/* A quiet stream would find out only when it has something to say. */
 	if (!stream->is_passed &&
@@ -79,11 +82,15 @@ static struct MHD_Response *make_stream(struct ctl_http_answer *answer,
 {
 	struct stream *stream = ctl_heap_take(1, sizeof(*stream));
 	bool is_passed = answer->passed != NULL;
+	bool is_sized = !is_passed && answer->text_bytes != 0;
 	uint64_t length = is_passed ? answer->passed->length : MHD_SIZE_UNKNOWN;
 	struct MHD_Response *response;
 
+	if (is_sized)
+		length = answer->text_bytes;
 	*stream = (struct stream){.line = *line,
 				  .is_passed = is_passed,
+				  .is_sized = is_sized,
 				  .more = answer->more,
 				  .source = answer->stream,
 				  .close = answer->close};

@@ -73,6 +73,7 @@ struct exchange {
 	size_t large_bytes;  /* its part of the server's */
 	size_t parsed_bytes; /* its part of budget_of */
 	size_t read_bytes;   /* its part of the server's `reads` */
+	size_t page_bytes;   /* its part of the server's `pages` */
 };
 
 /* ---- what handlers may ask ---- */
@@ -231,6 +232,19 @@ void ctl_http_return_when_sent(const struct ctl_http_call *call, size_t size_byt
 	struct exchange *exchange = call->request->connection;
 
 	exchange->read_bytes = size_bytes;
+}
+
+bool ctl_http_reserve_page(const struct ctl_http_call *call, size_t size_bytes)
+{
+	struct exchange *exchange = call->request->connection;
+
+	QR_ASSERT(exchange->page_bytes == 0);
+	if (!ctl_http_budget_take(&exchange->server->pages, size_bytes)) {
+		refuse_busy(exchange, "unsent pages");
+		return false;
+	}
+	exchange->page_bytes = size_bytes;
+	return true;
 }
 
 static void release(struct exchange *exchange)
@@ -771,7 +785,8 @@ static void serve(struct exchange *exchange)
 	} else if (!exchange->refused) {
 		handle(exchange);
 	}
-	if (exchange->answer.more != NULL && !exchange->is_relay)
+	if (exchange->answer.more != NULL && exchange->answer.text_bytes == 0 &&
+	    !exchange->is_relay)
 		(void)turn(exchange, CTL_LOAD_STREAM);
 	if (exchange->answer.duplex != NULL) {
 		const struct ctl_http_line line = line_of(exchange);
@@ -957,6 +972,7 @@ void ctl_http_exchange_end(void *context, struct MHD_Connection *connection,
 	json_decref(exchange->request.body);
 	release(exchange);
 	ctl_http_budget_return(&exchange->server->reads, exchange->read_bytes);
+	ctl_http_budget_return(&exchange->server->pages, exchange->page_bytes);
 	ctl_http_caller_fini(&exchange->request.caller);
 	free(exchange->authority);
 	free(exchange->path);

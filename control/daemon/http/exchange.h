@@ -37,6 +37,7 @@ struct ctl_http_server {
 	struct ctl_http_budget records; /* for parsed records, which may wait long for a quorum */
 	struct ctl_http_budget trees;	/* for other parsed bodies, and tokens */
 	struct ctl_http_budget reads;	/* for large records that are being read or sent */
+	struct ctl_http_budget pages;	/* for other pages of records that are being sent */
 	/* What was answered; summed up for metrics, so no order is needed. */
 	_Atomic uint64_t answered[6];
 	_Atomic uint64_t refused;

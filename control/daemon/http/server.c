@@ -39,6 +39,7 @@
 #define RECORDS_BYTES ((size_t)384 << 20)
 #define TREES_BYTES ((size_t)64 << 20)
 #define READS_BYTES ((size_t)320 << 20)
+#define PAGES_BYTES ((size_t)128 << 20)
 #define SHORTAGE_MS 100 /* between two looks whether a descriptor is free again */
 
 /* What libmicrohttpd says of its start, to the thread that starts it. What it says later is about
@@ -260,6 +261,7 @@ enum qr_error ctl_http_start(const struct ctl_http_options *options,
 	server->records = CTL_HTTP_BUDGET(RECORDS_BYTES);
 	server->trees = CTL_HTTP_BUDGET(TREES_BYTES);
 	server->reads = CTL_HTTP_BUDGET(READS_BYTES);
+	server->pages = CTL_HTTP_BUDGET(PAGES_BYTES);
 	if (server->options.connections_max == 0)
 		server->options.connections_max = make_descriptors();
 	if (server->options.timeout_s == 0)

@@ -108,7 +108,7 @@ struct ctl_http_answer {
 	unsigned status;      /* 0: 200 */
 	json_t *json;	      /* taken over */
 	char *text;	      /* taken over, for free() */
-	size_t text_bytes;    /* 0: strlen */
+	size_t text_bytes;    /* 0: strlen. With `more`: the size of a body that is no stream */
 	const void *constant; /* or this, which outlives the server */
 	size_t constant_bytes;
 	const char *type; /* of text, constant or stream; a constant */
@@ -154,6 +154,8 @@ bool ctl_http_reserve(const struct ctl_http_call *call, size_t size_bytes);
 struct ctl_http_budget *ctl_http_read_budget(const struct ctl_http_call *call);
 /** Return `size_bytes` to the read budget when the answer has been sent. */
 void ctl_http_return_when_sent(const struct ctl_http_call *call, size_t size_bytes);
+/** Once, for any other page: wait for room until it is sent. False: the answer says why not. */
+bool ctl_http_reserve_page(const struct ctl_http_call *call, size_t size_bytes);
 /** True if the client has given the request up. It may have repeated it elsewhere since. */
 bool ctl_http_is_abandoned(const struct ctl_http_request *request);
 /** Before a change that follows a wait. False: the request is abandoned, as the answer says. */

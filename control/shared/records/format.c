@@ -4,6 +4,8 @@
  */
 #include "control/shared/records/format.h"
 #include "control/shared/base/json.h"
+#include "control/shared/base/plain.h"
+#include "control/shared/base/terminal.h"
 #include "control/shared/records/base64.h"
 #include "control/shared/records/moment.h"
 
@@ -20,7 +22,7 @@ static void set_bytes(json_t *object, const char *const names[2], const void *da
 		      size_t size_bytes, bool allows_nul)
 {
 	json_t *text = NULL;
-	char *coded;
+	char *base64;
 
 	if (size_bytes == 0)
 		data = "";
@@ -30,9 +32,9 @@ static void set_bytes(json_t *object, const char *const names[2], const void *da
 		ctl_json_set(object, names[0], text);
 		return;
 	}
-	coded = ctl_base64((struct qr_span){.data = data, .size_bytes = size_bytes});
-	ctl_json_set(object, names[1], json_string(coded));
-	free(coded);
+	base64 = ctl_base64((struct qr_span){.data = data, .size_bytes = size_bytes});
+	ctl_json_set(object, names[1], json_string(base64));
+	free(base64);
 }
 
 static void set_time(json_t *object, const char *name, qr_ns time)
@@ -103,34 +105,123 @@ static size_t put(FILE *out, const char *text)
 	return fwrite_unlocked(text, 1, strlen(text), out);
 }
 
-static size_t print_slice(FILE *out, const char *data, size_t size_bytes, bool is_text)
-{
-	json_t *string = is_text ? json_stringn_nocheck(data, size_bytes) : NULL;
-	char *text = is_text ? ctl_json_text(string, JSON_ENCODE_ANY)
-			     : ctl_base64((struct qr_span){(const uint8_t *)data, size_bytes});
-	size_t quote_bytes = is_text;
+/* In compact text, the bytes from CODE_FIRST on stand for these. UTF-8 has no such bytes. */
+static const char coded[4] = {'\0', '\n', '"', '\\'};
+#define CODE_FIRST 0xf8u
+#define ESCAPE_MAX_BYTES 6
 
-	QR_ASSERT(text != NULL);
-	size_bytes = fwrite_unlocked(text + quote_bytes, 1, strlen(text) - 2 * quote_bytes, out);
-	free(text);
-	json_decref(string);
-	return size_bytes;
+static bool is_plain(uint8_t byte)
+{
+	return byte >= 0x20 && byte < 0x7f;
+}
+
+/** Write a code point's escape, as ctl_json_text does. Returns its length; 0: it needs none. */
+static size_t escape(uint32_t point, char ret_text[ESCAPE_MAX_BYTES])
+{
+	static const char letters[] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f',
+				       ['\r'] = 'r', ['"'] = '"',  ['\\'] = '\\'};
+
+	ret_text[0] = '\\';
+	if (point < sizeof(letters) && letters[point] != '\0') {
+		ret_text[1] = letters[point];
+		return 2;
+	}
+	if (point >= 0x20 && !ctl_plain_is_hidden(point))
+		return 0;
+	QR_ASSERT(point <= 0xffff);
+	ret_text[1] = 'u';
+	for (unsigned i = 0; i < 4; i++)
+		ret_text[5 - i] = "0123456789ABCDEF"[point >> 4 * i & 15];
+	return ESCAPE_MAX_BYTES;
+}
+
+size_t ctl_format_expand(const char **compact, char *buffer, size_t room_bytes)
+{
+	const char *at = *compact;
+	size_t used_bytes = 0;
+
+	for (size_t length; *at != '\0' && used_bytes < room_bytes; at += length) {
+		uint8_t byte = (uint8_t)*at;
+		char text[ESCAPE_MAX_BYTES];
+		size_t size_bytes;
+
+		length = 1;
+		if (is_plain(byte) || byte == '\n') {
+			buffer[used_bytes++] = *at;
+			continue;
+		}
+		QR_ASSERT(byte < CODE_FIRST + sizeof(coded));
+		size_bytes = escape(byte >= CODE_FIRST ? (uint8_t)coded[byte - CODE_FIRST]
+						       : ctl_terminal_point(at, 4, &length),
+				    text);
+		if (size_bytes == 0) {
+			size_bytes = length;
+			memcpy(text, at, length);
+		}
+		if (size_bytes > room_bytes - used_bytes)
+			break;
+		memcpy(buffer + used_bytes, text, size_bytes);
+		used_bytes += size_bytes;
+	}
+	*compact = at;
+	return used_bytes;
+}
+
+static size_t print_text(FILE *out, const char *data, size_t size_bytes)
+{
+	size_t expanded_bytes = 0;
+
+	for (size_t at = 0, length; at < size_bytes; at += length) {
+		char text[ESCAPE_MAX_BYTES];
+		const char *code = NULL;
+
+		for (length = 0; at + length < size_bytes && is_plain((uint8_t)data[at + length]) &&
+				 data[at + length] != '"' && data[at + length] != '\\';)
+			length++;
+		expanded_bytes += length;
+		if (length == 0) {
+			uint32_t point = ctl_terminal_point(data + at, size_bytes - at, &length);
+
+			expanded_bytes += qr_later(escape(point, text), length);
+			code = memchr(coded, data[at], sizeof(coded));
+		}
+		if (code != NULL) {
+			(void)fputc_unlocked((int)CODE_FIRST + (int)(code - coded), out);
+		} else {
+			(void)fwrite_unlocked(data + at, 1, length, out);
+		}
+	}
+	return expanded_bytes;
+}
+
+static bool is_utf8(const char *data, size_t size_bytes)
+{
+	for (size_t at = 0, length; at < size_bytes; at += length) {
+		length = 1;
+		if ((uint8_t)data[at] < 0x80)
+			continue;
+		(void)ctl_terminal_point(data + at, size_bytes - at, &length);
+		if (length == 1)
+			return false;
+	}
+	return true;
 }
 
 /* As set_bytes. @param leads  what comes before the text, and before its base64. */
 static size_t print_bytes(FILE *out, const char *const leads[2], const char *data,
 			  size_t size_bytes)
 {
-	json_t *string = size_bytes != 0 ? json_stringn(data, size_bytes) : NULL;
-	bool is_text = size_bytes == 0 || string != NULL;
+	bool is_text = is_utf8(data, size_bytes);
 	size_t printed = put(out, leads[!is_text]);
 
-	json_decref(string);
-	for (size_t at = 0, end; at < size_bytes; at = end) {
-		end = qr_earlier(at + SLICE_BYTES, size_bytes);
-		while (is_text && end < size_bytes && ((uint8_t)data[end] & 0xc0) == 0x80)
-			end++; /* the rest of a character */
-		printed += print_slice(out, data + at, end - at, is_text);
+	if (is_text)
+		printed += print_text(out, data, size_bytes);
+	for (size_t at = 0; !is_text && at < size_bytes; at += SLICE_BYTES) {
+		char *text = ctl_base64((struct qr_span){(const uint8_t *)data + at,
+							 qr_earlier(SLICE_BYTES, size_bytes - at)});
+
+		printed += put(out, text);
+		free(text);
 	}
 	return printed + put(out, "\"");
 }

@@ -167,7 +167,14 @@ static void round_trip(const struct quorate_record *sent)
 
 	assert_int_equal(ctl_format_print(sent, out), strlen(line));
 	assert_int_equal(fclose(out), 0);
-	assert_string_equal(printed, line);
+	for (const char *rest = printed, *wanted = line; *wanted != '\0' || *rest != '\0';) {
+		char piece[7];
+
+		size_bytes = ctl_format_expand(&rest, piece, sizeof(piece));
+		assert_in_range(size_bytes, 1, strlen(wanted));
+		assert_memory_equal(piece, wanted, size_bytes);
+		wanted += size_bytes;
+	}
 	free(printed);
 	assert_int_equal(parse(line), QR_OK);
 	assert_same(record->value, record->value_bytes, sent->value, sent->value_bytes);

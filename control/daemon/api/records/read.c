@@ -9,7 +9,8 @@
  * over then too, and returns the other partitions' records without an order between them.
  *
  * A reading needs a turn for a large record or batch, and holds a part of the server's budget for
- * it. The turn ends before anything is sent, so that a slow client keeps only its text.
+ * it. The turn ends before anything is sent, so that a slow client keeps only its text. JSON
+ * stays compact (format.h) until it is sent, so that text is about as large as its records.
  */
 #include "control/daemon/api/feed.h"
 #include "control/daemon/api/records/records.h"
@@ -40,6 +41,7 @@
 #define TURN_BYTES ((size_t)128 << 20)	  /* the largest record, its copies and its text */
 #define LARGE_TEXT_BYTES (2 * PAGE_BYTES) /* a longer text stays in the budget until it is sent */
 #define SEND_NS (60 * CTL_API_SECOND)	  /* for such a text of a stream, while others wait */
+#define HEADER_BYTES 32			  /* of JSON around a header */
 #define EXACT_PARTITIONS 64 /* with more, the position is too long to send with every event */
 
 enum form { FORM_LINES, FORM_JSON, FORM_NDJSON, FORM_EVENTS, FORMS };
@@ -58,7 +60,8 @@ struct reading {
 	qr_ns since_ns;		    /* may still be to come, so both consumers need the filter */
 	uint64_t limit;		    /* of `count` */
 	uint64_t count;		    /* records in this page or burst */
-	size_t size_bytes;	    /* likewise */
+	size_t size_bytes;	    /* likewise, as they are sent */
+	size_t escape_bytes;	    /* by which the records exceed their compact text */
 	bool has_moved;		    /* since the last id of a stream */
 	struct ctl_quota_wait wait; /* before the next burst of a stream */
 	struct ctl_http_budget *budget;
@@ -227,8 +230,28 @@ static void print_id(struct reading *reading, FILE *out)
 	free(position);
 }
 
+/** Enlarge the text in one step. By doubling, it would need up to three times the record's size. */
+static void make_room(const struct quorate_record *record, FILE *out)
+{
+	size_t size_bytes = record->key_bytes + record->value_bytes;
+	long start = ftell(out);
+
+	for (size_t i = 0; i < record->header_count; i++) {
+		size_bytes += record->headers[i].name_bytes + record->headers[i].value_bytes +
+			      HEADER_BYTES;
+	}
+	if (size_bytes <= PAGE_BYTES)
+		return;
+	(void)fseek(out, start + (long)(size_bytes / 3 * 4 + BURST_BYTES), SEEK_SET); /* base64 */
+	(void)fseek(out, start, SEEK_SET);
+}
+
 static void print_record(struct reading *reading, const struct quorate_record *record, FILE *out)
 {
+	size_t size_bytes;
+	long start;
+
+	make_room(record, out);
 	reading->count++;
 	if (reading->form == FORM_LINES) {
 		if (record->value_bytes > 0)
@@ -244,7 +267,10 @@ static void print_record(struct reading *reading, const struct quorate_record *r
 	} else if (reading->form == FORM_JSON && reading->count > 1) {
 		(void)fputc(',', out);
 	}
-	reading->size_bytes += ctl_format_print(record, out) + 1;
+	start = ftell(out);
+	size_bytes = ctl_format_print(record, out);
+	reading->size_bytes += size_bytes + 1;
+	reading->escape_bytes += size_bytes - (size_t)(ftell(out) - start);
 	if (reading->form != FORM_JSON)
 		(void)fputs(reading->form == FORM_EVENTS ? "\n\n" : "\n", out);
 }
@@ -282,10 +308,12 @@ static bool begin_turn(struct reading *reading, qr_ns until)
 
 static void end_turn(struct reading *reading)
 {
+	size_t text_bytes = reading->size_bytes - reading->escape_bytes;
+
 	QR_ASSERT(reading->kept_bytes == 0);
 	dp_admin_allow_large(reading->consumer, false);
 	reading->has_turn = false;
-	reading->kept_bytes = reading->size_bytes > LARGE_TEXT_BYTES ? reading->size_bytes : 0;
+	reading->kept_bytes = text_bytes > LARGE_TEXT_BYTES ? text_bytes : 0;
 	reading->printed_ns = ctl_clock_now();
 	ctl_http_budget_keep(reading->budget, TURN_BYTES, reading->kept_bytes);
 }
@@ -364,6 +392,7 @@ static bool print_events(struct ctl_api_feed *feed, FILE *out)
 	reading->kept_bytes = 0;
 	reading->count = 0;
 	reading->size_bytes = 0;
+	reading->escape_bytes = 0;
 	if (error == QUORATE_OK && !reading->has_moved && !ctl_quota_nap(&reading->wait)) {
 		error = print_records(reading, out, BURST_BYTES,
 				      ctl_clock_now() + CTL_API_FEED_WAIT);
@@ -388,6 +417,26 @@ static bool is_overdue(void *source)
 }
 
 /* ---- a page ---- */
+
+struct compact_page {
+	char *text;
+	const char *rest;
+};
+
+static ssize_t expand_page(void *source, char *buffer, size_t size_bytes)
+{
+	struct compact_page *page = source;
+
+	return (ssize_t)ctl_format_expand(&page->rest, buffer, size_bytes);
+}
+
+static void free_page(void *source)
+{
+	struct compact_page *page = source;
+
+	free(page->text);
+	free(page);
+}
 
 static bool is_stalled(const struct reading *reading)
 {
@@ -455,12 +504,22 @@ static void answer_page(const struct ctl_http_call *call, struct reading *readin
 		free(next);
 	}
 	ctl_api_text_close(out);
-	if (answer->status != 0) {
+	if (answer->status != 0 ||
+	    (reading->kept_bytes == 0 && !ctl_http_reserve_page(call, size_bytes))) {
 		free(text);
 		return;
 	}
-	answer->text = text;
-	answer->text_bytes = size_bytes;
+	answer->text_bytes = size_bytes + reading->escape_bytes;
+	if (reading->escape_bytes == 0) {
+		answer->text = text;
+	} else {
+		struct compact_page *page = ctl_heap_take(1, sizeof(*page));
+
+		*page = (struct compact_page){text, text};
+		answer->more = expand_page;
+		answer->stream = page;
+		answer->close = free_page;
+	}
 	ctl_http_return_when_sent(call, reading->kept_bytes);
 	reading->kept_bytes = 0;
 }
@@ -590,10 +649,12 @@ void ctl_records_read(const struct ctl_http_call *call)
 	if (reading->lease != NULL && start(call, reading)) {
 		if (reading->form == FORM_EVENTS) {
 			reading->has_moved = true; /* the first id says where the stream starts */
-			ctl_api_feed_answer(call, &(struct ctl_api_feed){.print = print_events,
-									 .is_overdue = is_overdue,
-									 .source = reading,
-									 .close = close_reading});
+			ctl_api_feed_answer(call,
+					    &(struct ctl_api_feed){.print = print_events,
+								   .expand = ctl_format_expand,
+								   .is_overdue = is_overdue,
+								   .source = reading,
+								   .close = close_reading});
 			return;
 		}
 		answer_page(call, reading, wait_s);
