@@ -17,15 +17,18 @@
 #define FADE_NS ((qr_ns)15000000000) /* the time constant of a peak */
 #define SLOWNESS_ROUNDS 64u	     /* that of the slowness */
 
+/* Throttled volumes take many seconds for a write, and elections would only add writes. */
+#define DISK_MAX_NS ((qr_ns)15000000000)
 /* A core may be slow only while it leads. Balancing must not return its leaders at once. */
 #define SLOW_NS ((qr_ns)60000000000)
 
 /* ---- measuring ---- */
 
-static void update_peak(const struct dp_core *core, struct dp_peak *peak, qr_ns elapsed_ns)
+static void update_peak(const struct dp_core *core, struct dp_peak *peak, qr_ns max_ns,
+			qr_ns elapsed_ns)
 {
 	qr_ns harmless_ns = core->config.election_timeout_ns / MARGIN;
-	qr_ns most_ns = qr_earlier(qr_later(2 * peak->value_ns, harmless_ns), DP_DELAY_MAX_NS);
+	qr_ns most_ns = qr_earlier(qr_later(2 * peak->value_ns, harmless_ns), max_ns);
 
 	peak->value_ns -= peak->value_ns * qr_earlier(elapsed_ns, FADE_NS) / FADE_NS;
 	peak->value_ns = qr_later(peak->value_ns, qr_earlier(peak->sample_ns, most_ns));
@@ -65,11 +68,11 @@ void dp_delays_round(struct dp_core *core, qr_ns late_ns)
 		qr_earlier(late_ns + delays->pending_ns, timeout_ns) / SLOWNESS_ROUNDS;
 	if (dp_delays_faster_peers(core) != 0)
 		delays->slow_until_ns = core->now_ns + SLOW_NS;
-	update_peak(core, &delays->disk, elapsed_ns);
+	update_peak(core, &delays->disk, DISK_MAX_NS, elapsed_ns);
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		struct dp_peer *peer = &core->peers[p];
 
-		update_peak(core, &peer->delays.trip, elapsed_ns);
+		update_peak(core, &peer->delays.trip, DP_DELAY_MAX_NS, elapsed_ns);
 		peer->path.timeout_max_ns =
 			qr_later(2 * qr_later(timeout_ns, MARGIN * peer->delays.trip.value_ns),
 				 peer->path.timeout_min_ns);
@@ -99,7 +102,7 @@ void dp_delays_hear(const struct dp_core *core, struct dp_peer *peer,
 	if (times->sent_ns == 0)
 		return;
 	known->takes_times = true;
-	known->disk_ns = qr_earlier(times->disk_ns, DP_DELAY_MAX_NS);
+	known->disk_ns = qr_earlier(times->disk_ns, DISK_MAX_NS);
 	known->slowness_ns = qr_earlier(times->slowness_ns, DP_DELAY_MAX_NS);
 	if (known->stamp_ns == 0) { /* Only the oldest stamp shows how long this core has paused. */
 		known->stamp_ns = times->sent_ns;

@@ -4,7 +4,7 @@
 
 #include "dataplane/node/core.h"
 
-#define DP_DELAY_MAX_NS ((qr_ns)1000000000) /* a longer delay counts as this long */
+#define DP_DELAY_MAX_NS ((qr_ns)1000000000) /* a longer round trip counts as this long */
 
 struct dp_group;
 struct dp_peer;
