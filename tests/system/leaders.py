@@ -4,11 +4,16 @@
 import collections
 import contextlib
 import os
+import subprocess
+import time
 
+import disk
+import smalldisk
 import tap
 from cluster import wait_for
 from controld import Daemons
 from tap import equal
+from traffic import Stream
 
 PATIENCE_S = 60
 SINGLES = ("a", "b", "c", "d")
@@ -63,6 +68,37 @@ def priorities(_):
         equal(leads(nodes, "demo"), {1: 3, 3: 3}, "leaders")
 
 
+def slow_node(_):
+    """Balancing gives no leaders to a node whose disk has just been slow, and a metric names that node"""
+    if reason := smalldisk.unavailable():
+        raise tap.Skip(reason)
+    with tap.small_cluster(SETTINGS, logs=("demo:partitions=6",)) as nodes, Daemons(nodes) as daemons, contextlib.ExitStack() as stack:
+        def is_slow():
+            lines = daemons.api(2).ask("get", "/metrics").body.decode().splitlines()
+            return any(line.startswith("quorate_node_slow{") and line.endswith('node="1"} 1') for line in lines)
+
+        stack.callback(disk.mount(nodes, 1).umount)
+        stack.callback(nodes.close_processes)
+        nodes.start()
+        nodes.wait_healthy()
+        with Stream(nodes, "a", rate=100) as stream:
+            daemons.start(2, 3)
+            daemons.wait_ready(2, 3)
+            subprocess.run(["fsfreeze", "--freeze", nodes.data(1)], check=True)
+            try:
+                wait_for(is_slow, PATIENCE_S, "node 1 counts as slow")
+            finally:
+                subprocess.run(["fsfreeze", "--unfreeze", nodes.data(1)], check=True)
+            stream.finish()
+        for partition in range(6):
+            nodes.quorate("member", "transfer", f"demo/{partition}", "2")
+        nodes.quorate("node", "balance", "on")
+        wait_for(lambda: leads(nodes, "demo") == {2: 3, 3: 3}, PATIENCE_S, "the fast nodes share the leaders")
+        time.sleep(3)
+        equal(leads(nodes, "demo"), {2: 3, 3: 3}, "leaders")
+
+
 if __name__ == "__main__":
+    tap.keep_mounts_private()
     os.environ.pop("QUORATE_API", None)
-    tap.run([configured_logs, created_log, drained_node, priorities], make)
+    tap.run([configured_logs, created_log, drained_node, priorities, slow_node], make)
