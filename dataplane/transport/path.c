@@ -59,8 +59,11 @@ static void measure(struct dp_path *path, qr_ns sample_ns, qr_ns now_ns)
 	qr_ns error_ns = qr_later(sample_ns, path->rtt_ns) - qr_earlier(sample_ns, path->rtt_ns);
 	qr_ns queue_ns = qr_earlier(qr_later(path->rtt_min_ns / 8, QUEUE_MIN_NS), QUEUE_MAX_NS);
 
-	if (sample_ns < path->full_ns)
+	if (sample_ns < path->full_ns) {
 		path->spare_ns = now_ns;
+	} else if (2 * sample_ns + path->rtt_min_ns > 3 * path->full_ns) {
+		path->spare_ns = 0; /* The queue is not that long, so a process has paused. */
+	}
 	if (sample_ns < path->rtt_min_ns + queue_ns)
 		path->unqueued_ns = now_ns;
 	if (path->rtt_min_ns == 0 || now_ns - path->unqueued_ns > MINIMUM_NS) {
@@ -248,13 +251,15 @@ void dp_path_late_echo(struct dp_path *path, qr_ns echo_ns, qr_ns now_ns)
 
 void dp_path_lost(struct dp_path *path)
 {
-	qr_ns queue_ns = path->rtt_ns - qr_earlier(path->rtt_min_ns, path->rtt_ns);
+	/* A loss with a shorter queue may have another cause, so it lowers the mark only a little. */
+	qr_ns full_ns = qr_later(path->rtt_ns, path->full_ns);
+	qr_ns queue_ns = full_ns - qr_earlier(path->rtt_min_ns, full_ns);
 
 	if (path->datagram_bytes == 0)
 		return; /* A faulty peer misses what was never sent. */
 	path->unshrunk = path->cubic;
 	shrink(path);
-	path->full_ns = queue_ns >= QUEUE_MIN_NS ? path->rtt_ns - queue_ns / 8 : 0;
+	path->full_ns = queue_ns >= QUEUE_MIN_NS ? full_ns - queue_ns / 8 : 0;
 	path->reorder_ns -= path->reorder_ns / 16;
 }
 

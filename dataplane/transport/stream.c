@@ -204,13 +204,13 @@ static struct dp_stream_position hole_start(const struct wire_missing *hole)
 	return (struct dp_stream_position){hole->index, hole->from};
 }
 
-/** A hole ends where sending has come to, at the latest. */
+/** A hole includes nothing that was sent after the follower named it. */
 static struct dp_stream_position hole_end(const struct dp_stream *stream,
 					  const struct wire_missing *hole)
 {
 	struct dp_stream_position end = {hole->index + (hole->until == 0), hole->until};
 
-	return is_before(end, stream->high) ? end : stream->high;
+	return is_before(end, stream->reported) ? end : stream->reported;
 }
 
 static void confirm_suspects(struct dp_stream *stream)
@@ -284,6 +284,7 @@ static void take_holes(struct dp_stream *stream, const struct wire_ack *ack, qr_
 {
 	struct dp_stream_position last;
 
+	stream->reported = stream->high;
 	stream->hole_first = 0;
 	stream->hole_count = (uint32_t)qr_earlier(ack->missing_count, DP_STREAM_HOLES_MAX);
 	for (uint32_t h = 0; h < stream->hole_count; h++)
@@ -291,7 +292,7 @@ static void take_holes(struct dp_stream *stream, const struct wire_ack *ack, qr_
 	check_repairs(stream);
 	if (stream->hole_count == 0)
 		return;
-	/* Holes that no fragment prompted, or that an earlier stream left, are no congestion. */
+	/* Holes without an echo are the follower's own. An earlier stream may have left others. */
 	last = hole_start(&stream->holes[stream->hole_count - 1]);
 	if (ack->echo_ns == 0 || !is_before(last, stream->high))
 		stream->fresh = is_before(last, stream->high) ? stream->high : last;

@@ -43,6 +43,7 @@ struct dp_stream {
 	uint32_t hole_first; /* the earlier holes need no repair in this pass */
 	uint32_t hole_count;
 	struct wire_missing holes[DP_STREAM_HOLES_MAX];
+	struct dp_stream_position reported; /* `high` when the holes were named */
 	struct dp_stream_position lost;	    /* the holes before it are losses, */
 	struct dp_stream_position suspect;  /* and those before this one may be reordering, */
 	qr_ns suspect_ns;		    /* which was first seen then; 0: there are none */

@@ -6,6 +6,7 @@ void dp_ack_reset_stream(struct dp_group *group)
 	if (group->follower.stream_term != group->status->term)
 		group->follower.newest_ns = group->follower.late_ns = 0;
 	group->follower.stream_term = group->status->term;
+	group->follower.has_dropped |= !dp_assembly_is_empty(group->assembly);
 	dp_assembly_reset(group->assembly, group->status->term, store_log_last(group->log) + 1);
 }
 
@@ -68,12 +69,10 @@ bool dp_ack_is_due(const struct dp_core *core, const struct dp_group *group)
 
 void dp_ack_put(struct dp_core *core, struct dp_group *group, struct qr_writer *writer)
 {
-	bool is_late = group->follower.late_ns != 0;
 	struct wire_ack ack = {
 		.term = group->status->term,
 		.received = group->status->matched,
 		.credit = credit_of(core, group),
-		.echo_ns = is_late ? group->follower.late_ns : group->follower.echo_ns,
 	};
 
 	/* Entries beyond the match index may be another leader's, so report nothing past them. */
@@ -83,10 +82,17 @@ void dp_ack_put(struct dp_core *core, struct dp_group *group, struct qr_writer *
 	if (group->follower.asks && ack.missing_count == 0)
 		ack.missing[ack.missing_count++] = (struct wire_missing){ack.received + 1, 0, 0};
 	group->follower.asks = false;
+	/* The leader takes holes without an echo for no congestion. The next ACK has the echo. */
+	if (ack.missing_count != 0 && group->follower.has_dropped) {
+		group->follower.has_dropped = false;
+	} else if (group->follower.late_ns != 0) {
+		ack.echo_ns = group->follower.late_ns;
+	} else {
+		ack.echo_ns = group->follower.echo_ns;
+		group->follower.echo_ns = 0;
+	}
 	wire_put_ack(writer, group->config.group, &ack);
 	group->follower.acked_credit = ack.credit;
-	if (!is_late)
-		group->follower.echo_ns = 0;
 	group->follower.late_ns = 0;
 	group->follower.ack_due = group->follower.echo_ns != 0;
 	group->follower.ack_now = false;

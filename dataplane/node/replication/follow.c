@@ -202,6 +202,12 @@ static bool has_entry(struct dp_core *core, struct dp_group *group,
 	return true;
 }
 
+static void drop_for_room(struct dp_core *core, struct dp_group *group)
+{
+	dp_core_drop(core, WIRE_DROP_NO_ROOM);
+	group->follower.has_dropped = true;
+}
+
 static void place_fragment(struct dp_core *core, struct dp_group *group,
 			   const struct wire_fragment *fragment)
 {
@@ -214,7 +220,7 @@ static void place_fragment(struct dp_core *core, struct dp_group *group,
 		group->follower.largest_entry_blocks = blocks;
 	store_place_ask(group->log, end);
 	if (end > store_log_limit_overdrawn(group->log) || !dp_window_claim(core, group, end)) {
-		dp_core_drop(core, WIRE_DROP_NO_ROOM);
+		drop_for_room(core, group);
 		return;
 	}
 	error = dp_assembly_add(group->assembly, fragment);
@@ -224,7 +230,7 @@ static void place_fragment(struct dp_core *core, struct dp_group *group,
 			dp_ack_reset_stream(group);
 	}
 	if (error == QR_BUSY) {
-		dp_core_drop(core, WIRE_DROP_NO_ROOM);
+		drop_for_room(core, group);
 	} else if (error != QR_OK && error != QR_STALE) {
 		dp_core_drop(core, WIRE_DROP_MALFORMED);
 	}

@@ -181,6 +181,8 @@ static void a_queue_that_fills_again_counts_as_one_loss(void **state)
 		for (unsigned round = 0; round < 5; round++)
 			now_ns = exchange(now_ns, 50 * MS);
 		now_ns = exchange(now_ns, 20 * MS);
+		now_ns = exchange(now_ns, 200 * MS); /* a pause */
+		now_ns = exchange(now_ns, 20 * MS);
 		assert_int_equal(path.shrunk_ns, shrunk_ns);
 		now_ns = exchange(now_ns, 50 * MS);
 		assert_int_not_equal(path.shrunk_ns, shrunk_ns);

@@ -317,6 +317,18 @@ static void the_losses_of_one_round_trip_shrink_the_window_once(void **state)
 	assert_int_equal(path.cubic.peak_bytes, DP_CUBIC_INITIAL_BYTES);
 }
 
+static void what_a_follower_had_no_room_for_is_no_loss(void **state)
+{
+	struct dp_stream stream = started(0, 1);
+	struct wire_ack ack = {.credit = 1000, .missing_count = 1, .missing = {{1, 0, 0}}};
+
+	(void)state;
+	(void)send_one(&stream, 1000);
+	dp_stream_ack(&stream, &ack, INCARNATION, 51000);
+	assert_int_equal(send_all(&stream, 51000), 3);
+	assert_int_equal(path.shrunk_ns, 0);
+}
+
 static void a_newer_report_without_holes_calls_the_repair_off(void **state)
 {
 	struct dp_stream stream = started(0, 3);
@@ -594,6 +606,7 @@ int main(void)
 		cmocka_unit_test(holes_go_first_and_once_in_a_round_trip),
 		cmocka_unit_test(a_hole_waits_for_as_long_as_the_path_has_reordered),
 		cmocka_unit_test(the_losses_of_one_round_trip_shrink_the_window_once),
+		cmocka_unit_test(what_a_follower_had_no_room_for_is_no_loss),
 		cmocka_unit_test(a_newer_report_without_holes_calls_the_repair_off),
 		cmocka_unit_test(a_large_hole_is_repaired_by_bursts),
 		cmocka_unit_test(impossible_holes_are_left_alone),
