@@ -204,13 +204,16 @@ static struct dp_stream_position hole_start(const struct wire_missing *hole)
 	return (struct dp_stream_position){hole->index, hole->from};
 }
 
+static struct dp_stream_position named_end(const struct wire_missing *hole)
+{
+	return (struct dp_stream_position){hole->index + (hole->until == 0), hole->until};
+}
+
 /** A hole includes nothing that was sent after the follower named it. */
 static struct dp_stream_position hole_end(const struct dp_stream *stream,
 					  const struct wire_missing *hole)
 {
-	struct dp_stream_position end = {hole->index + (hole->until == 0), hole->until};
-
-	return is_before(end, stream->reported) ? end : stream->reported;
+	return is_before(named_end(hole), stream->reported) ? named_end(hole) : stream->reported;
 }
 
 static void confirm_suspects(struct dp_stream *stream)
@@ -293,8 +296,8 @@ static void take_holes(struct dp_stream *stream, const struct wire_ack *ack, qr_
 	if (stream->hole_count == 0)
 		return;
 	/* Holes without an echo are the follower's own. An earlier stream may have left others. */
-	last = hole_start(&stream->holes[stream->hole_count - 1]);
-	if (ack->echo_ns == 0 || !is_before(last, stream->high))
+	last = named_end(&stream->holes[stream->hole_count - 1]);
+	if (ack->echo_ns == 0 || is_before(stream->high, last))
 		stream->fresh = is_before(last, stream->high) ? stream->high : last;
 	age_holes(stream, now_ns);
 }
