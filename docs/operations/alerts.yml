@@ -319,6 +319,17 @@ groups:
           description: >-
             'quorate archive status' names the cause. See "When it fails" in archive.md.
 
+      - alert: QuorateArchiveGap
+        expr: max by (cluster) (quorate_archive_gap) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "some times of the archive's window cannot be restored"
+          description: >-
+            Full disks have freed expired records that were not archived. 'quorate archive status' names the times, and the alert ends when they
+            leave the window. See "A long outage" in archive.md.
+
       - alert: QuorateArchivePinned
         expr: max by (cluster) (quorate_archive_pinned) == 1
         for: 5m

@@ -14,18 +14,19 @@ static const struct ctl_family families[] = {
 	 "1 if this node's last round failed, or saw damage."},
 	{"quorate_archive_pinned", CTL_FAMILY_GAUGE,
 	 "1 if a silent timeline keeps expired records in the bucket."},
+	{"quorate_archive_gap", CTL_FAMILY_GAUGE,
+	 "1 if full disks have cost restorable times of the window."},
 	{"quorate_archive_requests", CTL_FAMILY_COUNTER, "Requests of this node to the bucket."},
 	{"quorate_archive_uploaded_bytes", CTL_FAMILY_COUNTER,
 	 "Bytes that this node has uploaded."},
 };
 
-static bool is_damaged(const json_t *status)
+static bool has_problem(const json_t *status, const char *kind)
 {
 	const json_t *problems = json_object_get(status, "problems");
 
 	for (size_t p = 0; json_is_string(json_array_get(problems, p)); p++) {
-		if (strstr(json_string_value(json_array_get(problems, p)), "ARCHIVE DAMAGED") !=
-		    NULL)
+		if (strstr(json_string_value(json_array_get(problems, p)), kind) != NULL)
 			return true;
 	}
 	return false;
@@ -35,15 +36,16 @@ void ctl_metrics_archive(struct ctl_page *page, const struct ctl_metrics_input *
 			 const json_t *status)
 {
 	const json_t *own = ctl_json_find(json_object_get(status, "nodes"), "node", input->node);
-	const struct ctl_row row = {
-		.labels = ctl_metrics_labels(input, input->node),
-		.values = {(double)ctl_json_number(status, "newest_ms") / 1e3,
-			   (double)ctl_json_number(status, "lag_ms") / 1e3,
-			   (double)ctl_json_number(status, "interval_ms") / 1e3,
-			   strcmp(ctl_json_word(own, "state"), "failed") == 0 || is_damaged(status),
-			   json_is_true(json_object_get(status, "pinned")),
-			   (double)ctl_json_number(status, "requests"),
-			   (double)ctl_json_number(status, "uploaded_bytes")}};
+	const struct ctl_row row = {.labels = ctl_metrics_labels(input, input->node),
+				    .values = {(double)ctl_json_number(status, "newest_ms") / 1e3,
+					       (double)ctl_json_number(status, "lag_ms") / 1e3,
+					       (double)ctl_json_number(status, "interval_ms") / 1e3,
+					       strcmp(ctl_json_word(own, "state"), "failed") == 0 ||
+						       has_problem(status, "ARCHIVE DAMAGED"),
+					       json_is_true(json_object_get(status, "pinned")),
+					       has_problem(status, "ARCHIVE GAP"),
+					       (double)ctl_json_number(status, "requests"),
+					       (double)ctl_json_number(status, "uploaded_bytes")}};
 
 	ctl_page_rows(page, families, sizeof(families) / sizeof(families[0]), &row, own != NULL);
 }

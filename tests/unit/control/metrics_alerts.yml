@@ -419,6 +419,7 @@ tests:
       - {series: 'quorate_archive_interval_seconds{cluster="c",node="1"}', values: '30x40'}
       - {series: 'quorate_archive_lag_seconds{cluster="c",node="1"}', values: '60x20 90+30x20'}
       - {series: 'quorate_archive_fails{cluster="c",node="1"}', values: '0x20 1x20'}
+      - {series: 'quorate_archive_gap{cluster="c",node="1"}', values: '0x20 1x20'}
       - {series: 'quorate_archive_pinned{cluster="c",node="1"}', values: '0x20 1x20'}
       - {series: 'quorate_failed_recalls_total{cluster="c",node="1",core="0"}', values: '0 1x19 5+5x20'}
     promql_expr_test:
@@ -430,5 +431,6 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateArchiveBehind"}', value: 1}
           - {labels: '{alertname="QuorateArchiveFails"}', value: 1}
+          - {labels: '{alertname="QuorateArchiveGap"}', value: 1}
           - {labels: '{alertname="QuorateArchivePinned"}', value: 1}
           - {labels: '{alertname="QuorateArchiveUnreadable"}', value: 1}
