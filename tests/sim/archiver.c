@@ -9,6 +9,8 @@
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"
 
+#define TURN_ENTRIES 4 /* that the coming turn may append, up to a trim */
+
 static void serve(struct sim_world *world, struct sim_node *node, qr_group number)
 {
 	struct dp_group *group = sim_node_group(node, number);
@@ -44,12 +46,49 @@ static void check_origins(struct sim_world *world, const struct sim_node *node)
 	}
 }
 
+/** True if the leader's disk is full or nearly so, or if commits need a follower that is full. */
+static bool is_filling(const struct dp_core *core, const struct dp_group *group)
+{
+	qr_nodes able = qr_configuration_members(&group->status->configuration);
+	bool has_full_peer = false;
+
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		qr_node peer = core->peers[p].config.node;
+
+		has_full_peer |= group->links[p].full_ns != 0;
+		if (group->links[p].full_ns != 0 ||
+		    qr_replica_follower(group->replica, peer).amnesia)
+			able &= ~qr_nodes_of(peer);
+	}
+	return store_log_condition(group->log) == QR_NO_SPACE ||
+	       core->disk_free_bytes < core->disk_total_bytes / 20 ||
+	       (has_full_peer && !qr_configuration_can_commit(&group->status->configuration, able));
+}
+
+/** A trim is judged when it commits, so note before each turn what its leader knows. */
+static void note_excuses(struct sim_world *world, const struct sim_node *node)
+{
+	for (qr_group number = 0; sim_groups_next(node->keeper.hosts, &number);) {
+		const struct dp_group *group = sim_node_group(node, number);
+		struct sim_log *log = &world->oracle.logs[number];
+
+		if (group == NULL || !dp_group_is_leader(group))
+			continue;
+		log->aged_end = qr_later(log->aged_end, dp_cleaning_expired_end(node->core, group));
+		if (is_filling(node->core, group)) {
+			log->filling_last =
+				qr_later(log->filling_last, group->status->last + TURN_ENTRIES);
+		}
+	}
+}
+
 void sim_archiver_tend(struct sim_world *world, struct sim_node *node)
 {
 	node->published.timeline = world->plan->archive_ns != 0 ? SIM_TIMELINE : 0;
 	if (world->plan->archive_ns == 0)
 		return;
 	check_origins(world, node);
+	note_excuses(world, node);
 	if (world->now_ns < world->archive_at_ns)
 		return;
 	world->archive_at_ns = world->now_ns + world->plan->archive_ns;
@@ -79,17 +118,24 @@ void sim_archiver_add(const struct sim_world *world, struct sim_log *log, struct
 }
 
 void sim_archiver_check_trim(struct sim_world *world, struct sim_log *log,
-			     const struct store_start *start, qr_offset kept)
+			     const struct store_entry *trim, const struct store_start *start,
+			     qr_offset kept)
 {
 	const struct sim_plan *plan = world->plan;
 	const struct sim_entry *before = &log->entries[start->before - 1];
 	const struct sim_entry *last = &log->entries[log->count - 1];
-	bool has_expired = plan->retention_ns != 0 ||
-			   (plan->retention_blocks != 0 &&
-			    last->block + last->blocks - before->block >= plan->retention_blocks);
+	bool is_surplus = plan->retention_blocks != 0 &&
+			  last->block + last->blocks - before->block >= plan->retention_blocks;
+	bool is_old =
+		plan->retention_ns != 0 && before->time_ns + plan->retention_ns <= trim->time_ns;
+	bool has_expired = is_surplus || plan->retention_ns != 0;
+	/* Property 9 judges the cutoff, and bases.c what a compacted log gives up. */
+	bool is_unneeded = is_surplus || is_old || sim_plan_compacts(plan) ||
+			   start->offset <= qr_later(log->cutoff, log->aged_end);
 
-	/* Only a trim that deletes may skip the mark. The archive then continues after the gap. */
-	if (plan->skips_marks && kept == start->offset)
+	/* After a permitted skip of the mark, the archive continues behind the gap. */
+	if (plan->skips_marks && kept == start->offset && is_unneeded &&
+	    trim->index <= log->filling_last)
 		log->archived = qr_later(log->archived, start->before);
 	if (plan->archive_ns != 0 && start->before > log->archived) {
 		sim_fail(world, 42, "a trim passes the archive's mark %lu",

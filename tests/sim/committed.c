@@ -399,7 +399,7 @@ static void add_trim(struct sim_world *world, struct sim_log *log, const struct 
 	}
 	if (before->is_spill)
 		sim_fail(world, 9, "the log would begin inside a spilled record");
-	sim_archiver_check_trim(world, log, &start, kept);
+	sim_archiver_check_trim(world, log, trim, &start, kept);
 	log->start = start;
 	log->kept = kept;
 	world->count.trims++;

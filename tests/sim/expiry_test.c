@@ -1,4 +1,5 @@
 /* Expiry in quiet logs, and logs that begin inside a segment. */
+#include "consensus/raft/internal.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 #include "storage/engine/internal.h"
@@ -484,6 +485,34 @@ static void full_disks_keep_what_has_not_expired_or_must_be_archived(void **stat
 	}
 }
 
+static void a_full_follower_that_commits_do_not_need_skips_no_mark(void **state)
+{
+	struct story *story = begin_outage(77, true, KEPT_NS);
+	qr_node follower = story_next(story, story_leader(story), 1);
+
+	(void)state;
+	story_fill_disks(story, qr_nodes_of(follower));
+	story_run(story, 3 * RECLAIM_NS);
+	assert_int_equal(store_log_condition(story_group(story, follower)->log), QR_NO_SPACE);
+	end_outage(story);
+}
+
+/* The world lets no quorum lose its hard state, so the leader is only told of the losses. */
+static void followers_without_hard_state_are_not_taken_for_full(void **state)
+{
+	struct story *story = begin_outage(78, true, KEPT_NS);
+	qr_node leader = story_leader(story);
+	struct dp_group *group = story_group(story, leader);
+	struct raft_group *raft = &group->replica->raft;
+
+	(void)state;
+	for (qr_node n = 1; n <= 2; n++)
+		raft_progress_forget(raft, raft_progress_find(raft, story_next(story, leader, n)));
+	dp_retain_tick(story->world.nodes[leader].core, group);
+	story_run(story, RECLAIM_NS);
+	end_outage(story);
+}
+
 static void a_nearly_full_disk_skips_only_an_archive_that_gives_no_marks(void **state)
 {
 	struct story *story = begin_outage(76, true, KEPT_NS);
@@ -649,6 +678,8 @@ int main(void)
 		cmocka_unit_test(expired_records_are_hidden_but_stay_until_they_are_archived),
 		cmocka_unit_test(full_disks_free_expired_records_that_the_archive_lacks),
 		cmocka_unit_test(full_disks_keep_what_has_not_expired_or_must_be_archived),
+		cmocka_unit_test(a_full_follower_that_commits_do_not_need_skips_no_mark),
+		cmocka_unit_test(followers_without_hard_state_are_not_taken_for_full),
 		cmocka_unit_test(a_nearly_full_disk_skips_only_an_archive_that_gives_no_marks),
 		cmocka_unit_test(a_mark_needs_the_digest_of_this_history_and_expires),
 		cmocka_unit_test(full_disks_wait_until_the_archive_returns_or_is_disabled),

@@ -99,6 +99,8 @@ struct sim_log {
 	qr_offset processed_end;  /* a worker has processed every record before it */
 	struct store_start start; /* as agreed in the log */
 	qr_index archived;	  /* the archive's mark */
+	qr_index filling_last;	  /* no later entry was appended while disks were filling */
+	qr_offset aged_end;	  /* what has expired although its append times are in the future */
 	qr_offset kept;		  /* `start.offset`, or less after an offloading trim */
 	uint8_t *archive;	  /* with a local retention: all entries, without padding */
 	size_t archive_bytes;

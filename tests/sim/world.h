@@ -302,7 +302,8 @@ qr_ns sim_archiver_recall(struct sim_world *world, struct sim_node *node);
 void sim_archiver_add(const struct sim_world *world, struct sim_log *log, struct sim_entry *entry,
 		      const uint8_t *bytes);
 void sim_archiver_check_trim(struct sim_world *world, struct sim_log *log,
-			     const struct store_start *start, qr_offset kept);
+			     const struct store_entry *trim, const struct store_start *start,
+			     qr_offset kept);
 void sim_archiver_fini(struct sim_world *world);
 
 /* changes.c */
