@@ -152,8 +152,10 @@ struct dp_runner {
 	struct qr_histogram device_writes;
 	struct qr_histogram device_reads;
 	uint32_t view_next;
-	uint32_t view_count;	  /* places that ever had a group */
-	struct dp_seqlock *views; /* one a group of this core */
+	uint32_t view_count;		/* places that ever had a group */
+	struct dp_seqlock *views;	/* one a group of this core */
+	uint64_t compaction_bytes;	/* dp_core_compaction_bytes, */
+	uint64_t compaction_peak_bytes; /* and its second result */
 	bool recovered;
 	bool stopped;
 	uint64_t settled;	 /* the version of the roster that was carried out last */

@@ -8,6 +8,7 @@
  */
 #include "dataplane/lcore/internal.h"
 #include "dataplane/node/notices.h"
+#include "storage/io/reserve.h"
 
 #include <rte_mbuf.h>
 #include <urcu-qsbr.h>
@@ -18,7 +19,9 @@
 #include <time.h>
 
 #define DISK_LOOK_NS 1000000000u
-#define WAKE_NS 25000000u  /* between two signals to the main thread */
+#define TIGHT_BYTES ((uint64_t)2 << 30) /* what logs may write between two looks at the disk */
+#define TIGHT_LOOKS 10u			/* instead of one, if less than that is left */
+#define WAKE_NS 25000000u		/* between two signals to the main thread */
 #define QUIET_NS 10000u	   /* between two decisions of a core that has no input and no work */
 #define FULL_BURST_MIN 32u /* the vector code of several drivers returns no more */
 #define GROUPS_PER_BURST 32u
@@ -378,19 +381,45 @@ static void shrink_groups(const struct dp_runner *runner, uint64_t ticks)
 	}
 }
 
+/** Publish what compaction needs on this core, and return what it needs on all cores. */
+static uint64_t share_compaction_bytes(struct dp_runner *runner)
+{
+	uint64_t peak_bytes;
+	uint64_t total_bytes = 0;
+
+	__atomic_store_n(&runner->compaction_bytes,
+			 dp_core_compaction_bytes(runner->core, &peak_bytes), __ATOMIC_RELAXED);
+	__atomic_store_n(&runner->compaction_peak_bytes, peak_bytes, __ATOMIC_RELAXED);
+	for (uint8_t c = 0; c < runner->cores; c++) {
+		const struct dp_runner *other = &runner->host->runners[c];
+
+		total_bytes += __atomic_load_n(&other->compaction_bytes, __ATOMIC_RELAXED);
+		peak_bytes = qr_later(peak_bytes, __atomic_load_n(&other->compaction_peak_bytes,
+								  __ATOMIC_RELAXED));
+	}
+	return qr_earlier(total_bytes, peak_bytes);
+}
+
 /** Now and then: it is a system call. */
 static void look_at_disk(struct dp_runner *runner, qr_ns now_ns)
 {
 	struct statvfs disk;
+	uint64_t free_bytes;
+	uint64_t wanted_bytes;
 
 	if (now_ns < runner->disk_at_ns)
 		return;
 	runner->disk_at_ns = now_ns + DISK_LOOK_NS;
 	give_back(runner);
-	if (statvfs(runner->host->config->data, &disk) == 0) {
-		dp_core_set_disk(runner->core, disk.f_blocks * disk.f_frsize,
-				 disk.f_bavail * disk.f_frsize);
-	}
+	if (statvfs(runner->host->config->data, &disk) != 0)
+		return;
+	free_bytes = disk.f_bavail * disk.f_frsize;
+	wanted_bytes = share_compaction_bytes(runner);
+	dp_core_set_headroom(runner->core, store_io_keep_free(runner->io, wanted_bytes));
+	dp_core_set_disk(runner->core, disk.f_blocks * disk.f_frsize, free_bytes);
+	/* A fast writer must not use up the headroom between two looks. */
+	if (free_bytes < wanted_bytes + TIGHT_BYTES && (wanted_bytes != 0 || !runner->recovered))
+		runner->disk_at_ns = now_ns + DISK_LOOK_NS / TIGHT_LOOKS;
 }
 
 /** Of all groups: not often, and only if the disk has done something since. */

@@ -286,6 +286,13 @@ qr_ns dp_core_next_deadline(const struct dp_core *core);
 void dp_core_set_wall_clock(struct dp_core *core, uint64_t time_ns, qr_ns now_ns);
 /** The file system of the data directory, for status; set by the loop now and then. */
 void dp_core_set_disk(struct dp_core *core, uint64_t total_bytes, uint64_t free_bytes);
+/** The part of that free space which logs may not take, for the forecast. */
+void dp_core_set_headroom(struct dp_core *core, uint64_t size_bytes);
+/**
+ * The free space that one round of compaction in each of the core's partitions needs.
+ * @param ret_peak_bytes  the same if each voter's daemon runs a round of the largest size.
+ */
+uint64_t dp_core_compaction_bytes(const struct dp_core *core, uint64_t *ret_peak_bytes);
 
 /**
  * Begin a change of members, if this core leads the group. It has happened when the leader's

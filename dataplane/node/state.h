@@ -394,6 +394,7 @@ struct dp_core {
 	qr_ns wall_at_ns;
 	uint64_t disk_total_bytes; /* 0: not known */
 	uint64_t disk_free_bytes;
+	uint64_t headroom_bytes; /* of the free space, for compaction */
 	struct dp_forecast forecast;
 	struct dp_clock clock;
 	struct dp_formats formats;

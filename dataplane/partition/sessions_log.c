@@ -131,6 +131,7 @@ static bool append_chunks(struct dp_partition_state *state, const struct store_e
 			    !dp_transactions_apply(&state->transactions, &placed))
 				return false;
 		}
+		dp_pieces_note(&state->pieces, &chunk, entry->time_ns);
 		records += store_chunk_offsets(&chunk);
 	}
 	return error == QR_AGAIN && records == entry->record_count;

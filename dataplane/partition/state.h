@@ -43,6 +43,24 @@ struct dp_fence {
 	bool is_held;	/* only a writer that knows the epoch can open a session */
 };
 
+/** The pieces of the latest cleaner's session. An estimate: no truncation or snapshot sets it. */
+struct dp_pieces {
+	uint64_t session;
+	uint64_t size_bytes;
+	uint64_t time_ns; /* the append time of the last piece */
+};
+
+static inline void dp_pieces_note(struct dp_pieces *pieces, const struct store_chunk *chunk,
+				  uint64_t time_ns)
+{
+	uint64_t earlier_bytes = pieces->session == chunk->session ? pieces->size_bytes : 0;
+
+	if (chunk->kind == WIRE_CHUNK_BASE) {
+		*pieces = (struct dp_pieces){chunk->session, earlier_bytes + chunk->body_bytes,
+					     time_ns};
+	}
+}
+
 struct dp_partition_state {
 	qr_index last;		   /* the end of the appended view */
 	qr_index applied;	   /* the end of the committed view */
@@ -62,6 +80,7 @@ struct dp_partition_state {
 	struct dp_fence fence; /* the latest, committed or not */
 	struct dp_fence previous_fence;
 	struct dp_cursors cursors;
+	struct dp_pieces pieces;
 	struct dp_transactions transactions;
 	struct dp_outcomes evicted; /* evicted.c */
 };

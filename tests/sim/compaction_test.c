@@ -222,6 +222,36 @@ static void a_base_that_exceeds_its_reserve_leaves_room_for_a_trim(void **state)
 	story_end(story);
 }
 
+static uint64_t headroom_bytes(const struct story *story, qr_node node)
+{
+	return dp_core_compaction_bytes(story->world.nodes[node].core, &(uint64_t){0});
+}
+
+/* Otherwise each round would stop the appends on a disk that has just enough room for it. */
+static void the_pieces_of_a_round_lower_the_headroom(void **state)
+{
+	(void)state;
+	for (qr_node node = 1; node <= 3; node++) {
+		struct story *story = create((struct qr_log_settings){0});
+		const struct sim_log *log = &story->world.oracle.logs[1];
+		uint64_t before_bytes;
+
+		story->plan.key_count = 200;
+		story_start(story);
+		story->world.are_cleaners_down = true;
+		story_run_acked(story, 2000);
+		story->world.are_cleaners_down = false;
+		do {
+			before_bytes = headroom_bytes(story, node);
+			story_run(story, STORY_MS / 50);
+			assert_int_equal(log->base.id, 0);
+		} while (headroom_bytes(story, node) >= before_bytes);
+		STORY_AWAIT(story, log->base.id != 0);
+		STORY_AWAIT(story, headroom_bytes(story, node) < before_bytes / 4);
+		story_end(story);
+	}
+}
+
 static void trim(struct story *story, qr_offset before)
 {
 	qr_node leader = story_leader(story);
@@ -269,6 +299,7 @@ int main(void)
 		cmocka_unit_test(retention_waits_for_a_transaction_and_its_readers),
 		cmocka_unit_test(retention_by_age_frees_full_disks),
 		cmocka_unit_test(compaction_frees_full_disks),
+		cmocka_unit_test(the_pieces_of_a_round_lower_the_headroom),
 		cmocka_unit_test(a_base_that_exceeds_its_reserve_leaves_room_for_a_trim),
 		cmocka_unit_test(a_former_base_prevents_offloading_until_all_of_it_is_trimmed),
 	};

@@ -100,7 +100,7 @@ def full_disk(_):
     noise = random.Random(3)
     nodes.quorate("log", "create", "table")
     nodes.quorate("append", "table", "-K", ":", input=b"".join(b"%d:%s\n" % (key, noise.randbytes(5000).hex().encode()) for key in [0, *range(4000)]))
-    check(disk.fill(12 * MIB), "the disk is full already")
+    check(disk.fill(8 * MIB), "the disk is full already")
 
     def metric(name):
       with urllib.request.urlopen(f"http://{daemons.address(1)}/metrics", timeout=60) as page:

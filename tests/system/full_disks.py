@@ -76,9 +76,28 @@ def compaction(_):
     nodes.wait_converged("state")
 
 
+def large_base(_):
+  """Appends stop while the disks still have room for a base that far exceeds the reserves, and resume after its round"""
+  with on_small_disks(3, 256) as (nodes, daemons, disks):
+    nodes.quorate("log", "create", "state", "--compaction", "on")
+    daemons.close()
+    table = b"".join(b"%d:%s\n" % pair for pair in enumerate(noise(24000).splitlines()))  # 12 MB if packed; a reserve has 4 MB
+    for _ in range(3):
+      nodes.quorate("append", "state", "-K", ":", input=table)
+    check(not all(appends(nodes, "state", table, "-K", ":", timeout_s=5) for _ in range(12)), "the disks do not fill")
+    nodes.stop()  # A restart must not forget the room.
+    nodes.start()
+    check(not all(appends(nodes, "state", table, "-K", ":", timeout_s=5) for _ in range(12)), "the disks do not fill again")
+    daemons.start()
+    wait_for(lambda: sum(disk.free_bytes() > 160 * MIB for disk in disks) >= 2, 120, "the disks have space again")
+    nodes.quorate("append", "state", "-K", ":", input=b"last:1\n")
+    values = nodes.quorate("read", "state").stdout.splitlines()
+    check(set(values) == {b"1", *(line.partition(b":")[2] for line in table.splitlines())}, "the values differ")
+
+
 def archive_outage(_):
   """While the archive fails, a full disk frees expired records and no others, and every advertised time restores"""
-  with on_small_disks(1, 128, security="key") as (nodes, _, (disk,)):
+  with on_small_disks(1, 128, security="key") as (nodes, daemons, (disk,)):
     archive = archiving.Archive(nodes)
     access = (archive.url, "--archive-key", archive.key_file)
 
@@ -87,12 +106,16 @@ def archive_outage(_):
       return subprocess.run([nodes.binary("quorate"), "restore", "--archive", *access, "--at", moment, "--dry-run", *options], capture_output=True,
                             timeout=60, check=False).returncode == 0
 
+    def gap_metric():
+      return next(float(line.split()[-1]) for line in daemons.api(1).ask("get", "/metrics").body.splitlines() if line.startswith(b"quorate_archive_gap{"))
+
     archive.enable()
     nodes.quorate("log", "create", "orders", "--local-bytes", "1M")
     nodes.quorate("log", "create", "ledger", "--retention-bytes", "1M", "--archive-hold", "always")
     nodes.quorate("log", "create", "clicks", "--retention-bytes", "2M")
     nodes.quorate("append", "clicks", input=noise(100))
     before_s = archive.wait_restorable()
+    equal(gap_metric(), 0, "the metric before the outage")
     os.rename(archive.directory, archive.directory + ".away")
     with open(archive.directory, "wb"):
       pass
@@ -113,6 +136,7 @@ def archive_outage(_):
     archive.wait_restorable(archive.wait_restorable() + 4)  # Audits have then met every partition.
     status = archive.status()
     equal([problem.partition(":")[0] for problem in status["problems"]], ["ARCHIVE GAP"], "the problems")
+    equal(gap_metric(), 1, "the metric after the outage")
     check(during_s * 1000 < status["oldest_ms"] <= status["newest_ms"], f"the advertised times are {status}")
     equal([restores(moment_s) for moment_s in (before_s, during_s, status["oldest_ms"] / 1000, status["newest_ms"] / 1000)], [True, False, True, True],
           "whether the times before, during and after the outage restore")
@@ -171,4 +195,4 @@ def inflated_copy(_):
 
 
 tap.keep_mounts_private()
-tap.run([compaction, archive_outage, copy_on_write, inflated_copy])
+tap.run([compaction, large_base, archive_outage, copy_on_write, inflated_copy])

@@ -183,6 +183,7 @@ static enum qr_error add_chunk(struct dp_core *core, struct dp_group *group,
 	if (error != QR_OK)
 		return error;
 	copy_chunk(group, &stored, body);
+	dp_pieces_note(&group->partition->pieces, &stored, dp_clock_stamp(core));
 	if (is_packed)
 		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
 	group->leader.linger_until_ns = 0;

@@ -1,5 +1,6 @@
 /*
- * A leader gives its cleaner the time, and notices when compaction makes no progress.
+ * A leader gives its cleaner the time, and notices when compaction makes no progress. Every replica
+ * estimates the disk space that the next round needs.
  *
  * Append times never go back, so they stay in the future after the clocks have stepped back. Such
  * records get their age from marks, which pair the log's end with the monotonic clock. A record
@@ -96,6 +97,48 @@ struct wire_ages dp_cleaning_ages(const struct dp_core *core, const struct dp_gr
 		.mature_end = aged_end(core, group, group->cleaning.maturing,
 				       group->config.settings.compact_after_ms),
 	};
+}
+
+/* ---- space ---- */
+
+/**
+ * Only a round learns how much survives. A due round usually keeps at most two thirds of the old
+ * base and the backlog, and may take three quarters of the free space: it needs 8/9 of their size.
+ */
+static uint64_t round_bytes(const struct dp_core *core, const struct dp_group *group)
+{
+	const struct wire_base base = dp_group_base(group);
+	const struct dp_pieces *pieces = &group->partition->pieces;
+	qr_block tail = store_log_tail(group->log);
+	qr_block from = qr_earlier(qr_later(base.tail, store_log_origin(group->log).block), tail);
+	uint64_t size_bytes = (tail - from) * QR_BLOCK_BYTES - store_log_padding(group->log, from);
+	bool is_running = wire_session_index(pieces->session) > base.last &&
+			  dp_clock_stamp(core) < pieces->time_ns + MINUTE_NS;
+	uint64_t written_bytes = is_running ? qr_earlier(pieces->size_bytes, size_bytes) : 0;
+	uint64_t needed_bytes = (size_bytes - written_bytes) / 9 * 8;
+
+	return needed_bytes - qr_earlier(written_bytes, needed_bytes);
+}
+
+uint64_t dp_core_compaction_bytes(const struct dp_core *core, uint64_t *ret_peak_bytes)
+{
+	uint64_t total_bytes = 0;
+
+	*ret_peak_bytes = 0;
+	for (uint32_t position = 0; position < core->group_count; position++) {
+		const struct dp_group *group = &core->groups[position];
+		uint64_t size_bytes;
+
+		if (group->phase != DP_PHASE_RUNNING ||
+		    group->config.settings.compaction == QR_COMPACTION_OFF)
+			continue;
+		size_bytes = round_bytes(core, group);
+		total_bytes += size_bytes;
+		*ret_peak_bytes =
+			qr_later(*ret_peak_bytes,
+				 size_bytes * qr_nodes_count(group->status->configuration.voters));
+	}
+	return total_bytes;
 }
 
 /* ---- health ---- */
