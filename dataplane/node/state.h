@@ -198,7 +198,7 @@ struct dp_follower {
 	qr_term stream_term;
 	bool ack_due;
 	bool ack_now;
-	bool asks; /* the ACK names the next entry as missing */
+	bool asks;	  /* the ACK names the next entry as missing */
 	bool has_dropped; /* fragments, for want of room, since it last named a hole */
 	qr_ns ack_at_ns;
 	uint64_t echo_ns;	/* the newest stamp, until an ACK has echoed it */

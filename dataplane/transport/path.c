@@ -251,7 +251,7 @@ void dp_path_late_echo(struct dp_path *path, qr_ns echo_ns, qr_ns now_ns)
 
 void dp_path_lost(struct dp_path *path)
 {
-	/* A loss with a shorter queue may have another cause, so it lowers the mark only a little. */
+	/* A loss with a shorter queue may have another cause, and lowers the mark slowly. */
 	qr_ns full_ns = qr_later(path->rtt_ns, path->full_ns);
 	qr_ns queue_ns = full_ns - qr_earlier(path->rtt_min_ns, full_ns);
 

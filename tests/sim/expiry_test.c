@@ -533,6 +533,20 @@ static void a_nearly_full_disk_skips_only_an_archive_that_gives_no_marks(void **
 	end_outage(story);
 }
 
+static void an_idle_log_frees_a_disk_that_other_logs_have_filled(void **state)
+{
+	struct story *story = begin_outage(77, true, KEPT_NS);
+
+	(void)state;
+	story_run(story, 2 * RECLAIM_NS);
+	assert_int_equal(give_mark(story, 1, 0), QR_OK);
+	dp_core_set_disk(story->world.nodes[story_leader(story)].core, 100u << 20, QR_BLOCK_BYTES);
+	story_run(story, 2 * RECLAIM_NS);
+	assert_int_not_equal(log_of(story)->start.before, 0);
+	assert_int_equal(story->world.count.no_space, 0);
+	end_outage(story);
+}
+
 static void a_mark_needs_the_digest_of_this_history_and_expires(void **state)
 {
 	struct story *story = begin_unarchived(73, 3 * KEPT_NS);
@@ -681,6 +695,7 @@ int main(void)
 		cmocka_unit_test(a_full_follower_that_commits_do_not_need_skips_no_mark),
 		cmocka_unit_test(followers_without_hard_state_are_not_taken_for_full),
 		cmocka_unit_test(a_nearly_full_disk_skips_only_an_archive_that_gives_no_marks),
+		cmocka_unit_test(an_idle_log_frees_a_disk_that_other_logs_have_filled),
 		cmocka_unit_test(a_mark_needs_the_digest_of_this_history_and_expires),
 		cmocka_unit_test(full_disks_wait_until_the_archive_returns_or_is_disabled),
 		cmocka_unit_test(a_new_replica_serves_offloaded_records_and_an_outage_skips_none),

@@ -2,6 +2,7 @@
  * Judging a picture of the cluster. Every finding says what is wrong and what to do next.
  */
 #include "control/shared/cluster/health.h"
+#include "consensus/base/reserve.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/names.h"
 #include "control/shared/base/units.h"
@@ -491,6 +492,18 @@ static const char *advice(enum qr_error condition)
 	return "restart that node, and look at its disk (dmesg) if it happens again";
 }
 
+static bool looks_free(const struct ctl_cluster *cluster, qr_node node)
+{
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		const struct wire_health *health = &cluster->members[i].health;
+
+		if (cluster->members[i].endpoint.node == node && cluster->members[i].has_health)
+			return health->disk_free_bytes >
+			       qr_compaction_reserve_bytes(health->disk_total_bytes);
+	}
+	return false;
+}
+
 static void find_conditions(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
@@ -507,8 +520,12 @@ static void find_conditions(const struct ctl_cluster *cluster, struct ctl_findin
 			continue;
 		}
 		name = ctl_health_group_name(cluster, replica->group.group);
-		ctl_findings_add(findings, "%s on node %u: %s; %s", name, replica->node,
-				 qr_error_text(condition), advice(condition));
+		ctl_findings_add(findings, "%s on node %u: %s; %s%s", name, replica->node,
+				 qr_error_text(condition), advice(condition),
+				 condition == QR_NO_SPACE && looks_free(cluster, replica->node)
+					 ? ". A node keeps about a compacted partition's size free "
+					   "for compacting it"
+					 : "");
 		free(name);
 	}
 }

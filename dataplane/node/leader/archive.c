@@ -53,12 +53,16 @@ static bool may_skip_mark(const struct dp_core *core, const struct dp_group *gro
 {
 	qr_ns waited_ns =
 		core->now_ns - qr_later(group->leader.archive_kept_up_ns, group->leader.tenure_ns);
+	uint64_t free_bytes = dp_core_usable_bytes(core);
+	/* An idle log is never refused space itself, but it must not block the others. */
+	bool is_urgent =
+		free_bytes < (uint64_t)core->config.geometry.segment_blocks * QR_BLOCK_BYTES;
 
 	if (group->config.settings.archive_hold == QR_HOLD_ALWAYS || dp_group_is_internal(group))
 		return false;
 	return is_disk_full(core, group) ||
-	       (core->disk_free_bytes < core->disk_total_bytes / SCARCE_PART &&
-		waited_ns >= PATIENCE_PERIODS * core->config.reclaim_ns);
+	       (free_bytes < core->disk_total_bytes / SCARCE_PART &&
+		(is_urgent || waited_ns >= PATIENCE_PERIODS * core->config.reclaim_ns));
 }
 
 /** As store_trim_wanted, but not beyond the mark. Raises `leader.archive_wanted` to the rest. */

@@ -315,7 +315,7 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 	}
 }
 
-static uint64_t usable_bytes(const struct dp_core *core)
+uint64_t dp_core_usable_bytes(const struct dp_core *core)
 {
 	return core->disk_free_bytes - qr_earlier(core->headroom_bytes, core->disk_free_bytes);
 }
@@ -354,7 +354,7 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 			       (core->published != NULL && core->published->roster != NULL &&
 				core->published->roster->has_local_retention);
 	health->upgraded = dp_formats_supporting(core, STORE_FORMAT_PACKED);
-	health->disk_full_in_s = dp_forecast_full_in_s(&core->forecast, usable_bytes(core));
+	health->disk_full_in_s = dp_forecast_full_in_s(&core->forecast, dp_core_usable_bytes(core));
 	for (uint32_t i = 0; i < count; i++) {
 		struct wire_health_group *group = &health->groups[i];
 
@@ -371,7 +371,7 @@ void dp_core_set_disk(struct dp_core *core, uint64_t total_bytes, uint64_t free_
 {
 	core->disk_total_bytes = total_bytes;
 	core->disk_free_bytes = free_bytes;
-	dp_forecast_note(&core->forecast, core->now_ns, usable_bytes(core));
+	dp_forecast_note(&core->forecast, core->now_ns, dp_core_usable_bytes(core));
 }
 
 void dp_core_set_headroom(struct dp_core *core, uint64_t size_bytes)

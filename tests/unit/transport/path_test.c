@@ -173,7 +173,7 @@ static void a_queue_that_fills_again_counts_as_one_loss(void **state)
 	qr_ns shrunk_ns;
 
 	(void)state;
-	for (unsigned round = 0; round < 10; round++)
+	for (unsigned round = 0; round < 20; round++)
 		now_ns = exchange(now_ns, 50 * MS);
 	dp_path_lost(&path);
 	for (unsigned fill = 0; fill < 3; fill++) {
