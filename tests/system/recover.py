@@ -196,6 +196,7 @@ def test_partial_backup(nodes):
   append(nodes, "elsewhere", "on node 2")
   file = f"{nodes.directory}/partial.backup"
   wait_for(lambda: b"such as elsewhere/0" in nodes.quorate("backup", nodes.data(1), "-o", file).stderr, 60, "the backup names the log")
+  nodes.wait_caught_up(1, "_control")  # A node may learn of a log before it learns that the creation is committed.
   nodes.daemons.kill(1)
   nodes.stop(1)
   nodes.quorate("backup", nodes.data(1), "-o", file)
