@@ -180,9 +180,10 @@ static void a_leader_with_a_slow_disk_hands_over(void **state)
 	story_run(story, STORY_SECOND / 2);
 	assert_int_not_equal(story_leader(story), old);
 	expect_no_election(story, 3 * STORY_SECOND);
-	for (qr_node node = 1; node <= 3; node++)
+	for (qr_node node = 1; node <= 3; node++) {
 		assert_int_equal(story->world.nodes[node].core->delays.slow_until_ns != 0,
 				 node == old);
+	}
 	story->world.nodes[old].disk.slow_until_ns = 0;
 	finish(story);
 }

@@ -495,11 +495,12 @@ static const char *advice(enum qr_error condition)
 static bool looks_free(const struct ctl_cluster *cluster, qr_node node)
 {
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		const struct wire_health *health = &cluster->members[i].health;
+		const struct ctl_member *member = &cluster->members[i];
+		uint64_t reserve_bytes =
+			qr_compaction_reserve_bytes(member->health.disk_total_bytes);
 
-		if (cluster->members[i].endpoint.node == node && cluster->members[i].has_health)
-			return health->disk_free_bytes >
-			       qr_compaction_reserve_bytes(health->disk_total_bytes);
+		if (member->endpoint.node == node && member->has_health)
+			return member->health.disk_free_bytes > reserve_bytes;
 	}
 	return false;
 }
