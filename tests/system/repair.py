@@ -15,6 +15,7 @@ import glob
 import os
 import random
 import shutil
+import signal
 import struct
 import subprocess
 import time
@@ -278,8 +279,12 @@ def check_loss(nodes, piece, lost, behind):
     """Damage the piece on all nodes, and use the log. Leaves the nodes stopped, and their files sound."""
     chance, end = random.Random(3), nodes.end()
     bits = {node: wrong_bits(chance, piece) for node in nodes.nodes}
+    for node in nodes.nodes:  # Otherwise the first node could repair the piece from the last.
+        nodes.signal(node, signal.SIGSTOP)
     for node in nodes.nodes:
         Segments(nodes.data(node)).flip(piece, bits[node])
+    for node in nodes.nodes:
+        nodes.signal(node, signal.SIGCONT)
     for node in nodes.nodes:
         check_around(nodes, node, lost, behind)
     done = nodes.quorate("read", "demo", "--timeout", "2", check=False)
