@@ -101,6 +101,22 @@ static void all_writes_may_take_many_seconds(void **state)
 	finish(story);
 }
 
+static void a_single_voter_learns_to_wait_for_its_disk(void **state)
+{
+	struct story *story = story_create(11, 1);
+	const struct sim_plan usual = story->plan;
+
+	(void)state;
+	story_begin(story);
+	story->plan.disk_min_ns = story->plan.disk_max_ns = 5 * STORY_SECOND;
+	story_run(story, 100 * STORY_SECOND);
+	expect_no_election(story, 60 * STORY_SECOND);
+	story->plan.disk_min_ns = usual.disk_min_ns;
+	story->plan.disk_max_ns = usual.disk_max_ns;
+	story_run(story, 60 * STORY_SECOND);
+	story_end(story);
+}
+
 static void round_trips_may_be_longer_than_the_timeout(void **state)
 {
 	struct story *story = create(4, TIMEOUT_NS);
@@ -234,6 +250,7 @@ int main(void)
 		cmocka_unit_test(equally_busy_disks_cause_no_election),
 		cmocka_unit_test(votes_may_take_longer_than_the_timeout),
 		cmocka_unit_test(all_writes_may_take_many_seconds),
+		cmocka_unit_test(a_single_voter_learns_to_wait_for_its_disk),
 		cmocka_unit_test(round_trips_may_be_longer_than_the_timeout),
 		cmocka_unit_test(pauses_of_all_nodes_soon_cause_no_election),
 		cmocka_unit_test(one_long_pause_does_not_delay_a_failover),

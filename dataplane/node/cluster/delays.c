@@ -172,7 +172,8 @@ void dp_delays_apply(const struct dp_core *core, struct dp_group *group)
 	if (group->status->role != QR_ROLE_LEADER) {
 		disk_ns = qr_later(disk_ns, core->delays.disk.value_ns);
 	} else if (configuration->voters == qr_nodes_of(core->config.node)) {
-		disk_ns = DP_DELAY_MAX_NS; /* No other replica could do better. */
+		/* No other replica could do better. */
+		disk_ns = qr_later(DP_DELAY_MAX_NS, core->delays.disk.value_ns);
 	}
 	own->write_ns = qr_later(own->election_ns, MARGIN * disk_ns);
 	qr_replica_set_timeouts(group->replica, own->election_ns, own->write_ns - own->election_ns);
