@@ -521,12 +521,13 @@ static void find_conditions(const struct ctl_cluster *cluster, struct ctl_findin
 			continue;
 		}
 		name = ctl_health_group_name(cluster, replica->group.group);
-		ctl_findings_add(findings, "%s on node %u: %s; %s%s", name, replica->node,
-				 qr_error_text(condition), advice(condition),
-				 condition == QR_NO_SPACE && looks_free(cluster, replica->node)
-					 ? ". A node keeps about a compacted partition's size free "
-					   "for compacting it"
-					 : "");
+		ctl_findings_add(
+			findings, "%s on node %u: %s; %s%s", name, replica->node,
+			qr_error_text(condition), advice(condition),
+			condition == QR_NO_SPACE && looks_free(cluster, replica->node)
+				? ". If the node has a large compacted partition, it keeps "
+				  "about that size free"
+				: "");
 		free(name);
 	}
 }

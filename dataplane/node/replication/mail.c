@@ -5,7 +5,7 @@
  * stable media here. Until then its group holds it, and checks again whenever the store has made
  * something durable. The ready messages of all groups for one peer are packed into as few datagrams
  * as a turn allows, so the heartbeats of many groups coalesce. They bypass the congestion window,
- * so several of them travel as rows, in about an eighth of the bytes.
+ * so several of them travel as rows, in less than a sixth of the bytes.
  *
  * All queues are bounded, and a full queue drops. Consensus tolerates loss, but not if the same
  * groups lose every time. So an outbox has room for all groups, even if all timers fire together.
