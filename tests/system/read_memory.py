@@ -85,7 +85,8 @@ def write(site, log, rows):
 @contextlib.contextmanager
 def running():
   os.environ["MALLOC_CONF"] = "narenas:8"  # each arena keeps freed pages for a while, and their number would follow the machine's cores
-  os.environ.pop("GLIBC_TUNABLES", None)  # the runner's huge pages would round up every buffer
+  for name in ("GLIBC_TUNABLES", "MALLOC_PERTURB_"):  # with the runner's settings, malloc() touches pages that a program never uses
+    os.environ.pop(name, None)
   with gateways.running(LOGS, {"control": {"nodes": "1"}}, nodes=1) as site, Daemons(site.nodes) as site.daemons:
     site.daemons.start()
     site.nodes.wait_healthy()
