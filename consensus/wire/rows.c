@@ -12,6 +12,16 @@
 #define REPLACED_MAX 7u
 #define REPLACED_BITS 3
 
+const char *const wire_disk_texts[] = {
+	[WIRE_DISK_WORKS] = "works",
+	[WIRE_DISK_STALLS] = "takes over five seconds for a write, or hangs; check its load "
+			     "(iostat) and the kernel's messages (dmesg)",
+	[WIRE_DISK_READ_ONLY] = "has become read-only; read the kernel's messages (dmesg), stop "
+				"the node, and repair the file system",
+	[WIRE_DISK_FAILS] = "fails its writes; read the kernel's messages (dmesg), stop the node, "
+			    "and repair or replace the disk",
+};
+
 bool wire_rows_put(struct wire_rows *rows, const struct qr_writer *row)
 {
 	size_t size_bytes = qr_writer_size(row);
@@ -77,6 +87,7 @@ void wire_put_delays(struct qr_writer *writer, const struct wire_delays *delays)
 
 	qr_write_u16(writer, delays->election_ms);
 	qr_write_u8(writer, delays->is_slow);
+	qr_write_u8(writer, delays->disk);
 	wire_message_end(writer, header, 0);
 }
 
@@ -90,6 +101,7 @@ struct wire_delays wire_next_delays(struct qr_reader *rest)
 
 		delays.election_ms = qr_read_u16(&reader);
 		delays.is_slow = qr_read_u8(&reader) != 0;
+		delays.disk = (uint8_t)qr_earlier(qr_read_u8(&reader), WIRE_DISK_FAILS);
 	}
 	return delays;
 }

@@ -24,10 +24,16 @@ struct wire_replica_row {
 	qr_index members_index; /* of the entry with the configuration */
 };
 
+/** How a node's latest test write has fared. */
+enum wire_disk { WIRE_DISK_WORKS, WIRE_DISK_STALLS, WIRE_DISK_READ_ONLY, WIRE_DISK_FAILS };
+/** These follow "the disk of node N", and name the next step. */
+extern const char *const wire_disk_texts[];
+
 /** What a core tells of its delays, after a page of replicas. */
 struct wire_delays {
 	uint16_t election_ms; /* the longest election timeout of the page's replicas */
 	bool is_slow;	      /* other nodes have recently been much faster */
+	uint8_t disk;	      /* enum wire_disk */
 };
 
 /** One page, while it is written or read. Set `writer` or `reader`, and zero the rest. */

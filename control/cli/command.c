@@ -82,6 +82,8 @@ const struct ctl_command ctl_commands[] = {
 	{"node", "add", "add a machine that joins without a code", CTL_TO_CHANGE, &ctl_node_add},
 	{"node", "move", "change the address of a node", CTL_TO_CHANGE, &ctl_node_move},
 	{"node", "remove", "remove a drained node for good", CTL_TO_CHANGE, &ctl_node_remove},
+	{"node", "can-stop", "say whether a node can stop now, and why not", CTL_TO_CHANGE,
+	 &ctl_node_can_stop},
 	{"node", "drain", "take a node out of service", CTL_TO_CHANGE, &ctl_node_drain},
 	{"node", "resume", "put a drained node into service again", CTL_TO_CHANGE,
 	 &ctl_node_resume},

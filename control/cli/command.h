@@ -119,6 +119,7 @@ extern const struct ctl_verb ctl_member_replace;
 extern const struct ctl_verb ctl_member_transfer;
 extern const struct ctl_verb ctl_node_add;
 extern const struct ctl_verb ctl_node_balance;
+extern const struct ctl_verb ctl_node_can_stop;
 extern const struct ctl_verb ctl_node_drain;
 extern const struct ctl_verb ctl_node_expose;
 extern const struct ctl_verb ctl_node_invite;

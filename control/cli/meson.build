@@ -45,6 +45,7 @@ ctl_cli_sources = files(
   'cluster/member_list.c',
   'cluster/node.c',
   'cluster/node_change.c',
+  'cluster/node_stop.c',
   'cluster/node_join.c',
   'cluster/operation.c',
   'cluster/operation_follow.c',

@@ -69,6 +69,13 @@ struct dp_config *ctl_options_config(struct ctl_options *options, bool needed,
 enum ctl_exit ctl_options_discover(struct ctl_options *options);
 /** The same, and ask all nodes how they are. */
 enum ctl_exit ctl_options_look(struct ctl_options *options);
+/** Likewise, and find out which followers are behind, which can take three seconds. */
+enum ctl_exit ctl_options_judge(struct ctl_options *options);
+/**
+ * After a look or a discovery that has failed: true if the nodes were silent, and did not refuse. A
+ * firewall may then block UDP, and a control daemon may still answer.
+ */
+bool ctl_options_may_lack_udp(const struct ctl_options *options);
 /**
  * After discovery: whether our credentials lack the right to ask that, which has been told. Nodes
  * do not answer then, and would seem to be away; a daemon is asked.

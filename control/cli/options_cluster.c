@@ -8,6 +8,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/cluster/access.h"
+#include "control/shared/cluster/verdict.h"
 
 #include "dataplane/client/auth/daemon_address.h"
 
@@ -212,6 +213,29 @@ enum ctl_exit ctl_options_look(struct ctl_options *options)
 	    complain_if_barred(options, true))
 		result = CTL_EXIT_FAILED;
 	return result;
+}
+
+enum ctl_exit ctl_options_judge(struct ctl_options *options)
+{
+	enum ctl_exit result = ctl_options_look(options);
+
+	if (result != CTL_EXIT_OK)
+		return result;
+	return ctl_verdict_settle(options->cluster, ctl_options_timeout(options, LOOK_TIMEOUT));
+}
+
+bool ctl_options_may_lack_udp(const struct ctl_options *options)
+{
+	const struct ctl_cluster *cluster = options->cluster;
+	bool is_ignored = false;
+
+	if (cluster == NULL)
+		return options->found != NULL;
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		is_ignored |= !cluster->members[i].cores[0].refused &&
+			      cluster->members[i].cores[0].strange == QR_OK;
+	}
+	return is_ignored && ctl_cluster_is_silent(cluster);
 }
 
 void ctl_options_tell_gaps(const struct ctl_cluster *cluster)

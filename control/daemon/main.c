@@ -261,8 +261,10 @@ static enum qr_error start(struct process *process)
 	ctl_access_init(&process->target, node->node);
 	error = ctl_watch_start(&process->target, &daemon->watch);
 	ledger.watch = daemon->watch;
-	if (error == QR_OK)
+	if (error == QR_OK) {
+		ctl_watch_report(daemon->watch, node->node);
 		error = ctl_ledger_start(&ledger, &daemon->ledger);
+	}
 	if (error == QR_OK && daemon->config->control_nodes != 0)
 		error = ctl_reconciler_start(daemon, &daemon->reconciler);
 	if (error == QR_OK)

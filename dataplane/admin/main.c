@@ -11,6 +11,7 @@
 #include "consensus/base/address.h"
 #include "consensus/base/assert.h"
 #include "dataplane/admin/commands.h"
+#include "dataplane/admin/health.h"
 #include "dataplane/admin/join.h"
 #include "dataplane/admin/keeper.h"
 #include "dataplane/admin/options.h"
@@ -49,6 +50,7 @@ struct daemon {
 	struct dp_command_server commands;
 	struct dp_keeper keeper;
 	struct dp_resolving *resolving;
+	struct dp_node_health healths[QR_NODE_MAX + 1];
 	const char *notify_socket;
 	int watchdog_ms; /* between signs of life; 0: nobody watches */
 	qr_ns sign_at_ns;
@@ -190,6 +192,16 @@ static void watch_network(const struct daemon *daemon)
 		(void)fprintf(stderr, "quorated: %s\n", news.text);
 }
 
+static void watch_health(struct daemon *daemon)
+{
+	for (qr_nodes left = daemon->options.nodes; left != 0;) {
+		qr_node node = qr_nodes_take(&left);
+
+		dp_health_tend(&daemon->healths[node], daemon->process,
+			       dp_config_node(&daemon->config, node));
+	}
+}
+
 static void learn_layouts(const struct daemon *daemon)
 {
 	struct dp_problem news;
@@ -215,6 +227,7 @@ static bool run(struct daemon *daemon)
 		count = commands + dp_keeper_descriptors(&daemon->keeper, fds + commands);
 		announce(daemon);
 		watch_network(daemon);
+		watch_health(daemon);
 		dp_process_print_notices(daemon->process);
 		timeout_ms = give_sign(daemon);
 		if (dp_process_tend(daemon->process))

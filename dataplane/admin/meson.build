@@ -12,6 +12,7 @@ qr_admin_sources = files(
 
 quorated_sources = files(
   'filter.c',
+  'health.c',
   'join.c',
   'keeper.c',
   'main.c',

@@ -65,6 +65,8 @@ void dp_process_destroy(struct dp_process *process);
 /** Publish another set of links that are down for a hosted node; returns after a grace period. */
 QR_MUST_USE enum qr_error dp_process_set_links(struct dp_process *process, qr_node node,
 					       qr_nodes links_down);
+/** Likewise for the state of its disk, an enum wire_disk. */
+void dp_process_set_disk(struct dp_process *process, qr_node node, uint8_t disk);
 
 /**
  * Have the scrub read everything of a hosted node now; a pass that runs goes on, and is the one.

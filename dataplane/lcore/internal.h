@@ -158,11 +158,14 @@ struct dp_runner {
 	uint64_t compaction_peak_bytes; /* and its second result */
 	bool recovered;
 	bool stopped;
-	uint64_t settled;	 /* the version of the roster that was carried out last */
-	uint64_t scrub_ended;	 /* dp_core_scrub_ended, when all views say the same */
-	uint32_t heard;		 /* dp_core_heard */
-	uint32_t network;	 /* dp_core_network, */
-	uint32_t logged_network; /* and what the main thread last said of it */
+	uint64_t settled;	   /* the version of the roster that was carried out last */
+	uint64_t scrub_ended;	   /* dp_core_scrub_ended, when all views say the same */
+	uint32_t heard;		   /* dp_core_heard */
+	uint32_t network;	   /* dp_core_network, */
+	uint32_t logged_network;   /* and what the main thread last said of it */
+	uint64_t conditions;	   /* as in struct dp_core_view, like `is_slow` */
+	uint64_t round_conditions; /* those of the views that this round has renewed so far */
+	bool is_slow;
 	uint32_t ready_segments;
 	uint64_t dropped_segments;
 	uint64_t layouts_fetched;

@@ -39,6 +39,8 @@ bool dp_process_view(struct dp_process *process, unsigned number, struct dp_core
 		.lcore = lcore_of(process, runner),
 		.place_count = dp_runner_places(runner),
 		.recovered = __atomic_load_n(&runner->recovered, __ATOMIC_ACQUIRE),
+		.is_slow = __atomic_load_n(&runner->is_slow, __ATOMIC_RELAXED),
+		.conditions = dp_load(&runner->conditions),
 		.ready_segments = __atomic_load_n(&runner->ready_segments, __ATOMIC_RELAXED),
 		.dropped_segments = dp_load(&runner->dropped_segments),
 		.stats = dp_core_stats(runner->core),

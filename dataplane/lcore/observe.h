@@ -24,6 +24,8 @@ struct dp_core_view {
 	uint32_t group_count;
 	uint32_t place_count; /* positions for dp_process_view_group, also vacant ones */
 	bool recovered;
+	bool is_slow;	     /* dp_core_is_slow */
+	uint64_t conditions; /* a bit for each enum qr_error that a group has recently shown */
 	uint32_t ready_segments;
 	uint64_t dropped_segments; /* given up since the start: removed, or used again */
 	struct dp_stats *stats;	   /* relaxed loads only */

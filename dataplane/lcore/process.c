@@ -367,6 +367,15 @@ enum qr_error dp_process_set_links(struct dp_process *process, qr_node node, qr_
 	return QR_OK;
 }
 
+void dp_process_set_disk(struct dp_process *process, qr_node node, uint8_t disk)
+{
+	struct dp_host *host = dp_process_host(process, node);
+	struct dp_published next = *host->published;
+
+	next.disk = disk;
+	dp_host_publish(host, next);
+}
+
 enum qr_error dp_process_scrub(struct dp_process *process, qr_node node, uint64_t bytes_per_second,
 			       bool *ret_joined)
 {

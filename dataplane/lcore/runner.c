@@ -323,6 +323,9 @@ static void show_group(struct dp_runner *runner, uint32_t group)
 		      dp_core_group_use(runner->core, group, &view.use) != QR_OK ||
 		      dp_core_group_founding(runner->core, group, &view.founding) != QR_OK;
 	dp_seqlock_write(&runner->views[group], &view);
+	runner->round_conditions |= (uint64_t)1 << view.status.condition;
+	__atomic_store_n(&runner->conditions, runner->conditions | runner->round_conditions,
+			 __ATOMIC_RELAXED);
 }
 
 /** The next place that a group is in, or that still shows one. */
@@ -332,6 +335,11 @@ static void show_next_group(struct dp_runner *runner)
 		uint32_t next = runner->view_next;
 
 		runner->view_next = (next + 1) % runner->view_count;
+		if (next == 0) {
+			__atomic_store_n(&runner->conditions, runner->round_conditions,
+					 __ATOMIC_RELAXED);
+			runner->round_conditions = 0;
+		}
 		if (!dp_core_is_vacant(runner->core, next) || runner->views[next].sequence != 0) {
 			show_group(runner, next);
 			return;
@@ -466,6 +474,7 @@ static void tick(struct dp_runner *runner, qr_ns now_ns)
 	show_groups(runner, ticks);
 	shrink_groups(runner, ticks);
 	__atomic_store_n(&runner->heard, dp_core_heard(runner->core), __ATOMIC_RELAXED);
+	__atomic_store_n(&runner->is_slow, dp_core_is_slow(runner->core), __ATOMIC_RELAXED);
 	count_segments(runner, now_ns);
 	dp_runner_pass_denials(runner, now_ns);
 	dp_runner_pass_layout(runner);

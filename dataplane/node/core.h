@@ -205,6 +205,7 @@ struct dp_published {
 	struct store_support support; /* what the node remembers of the others' log formats */
 	struct wire_level level;      /* all zeros, as in simulations: every format may be used */
 	uint64_t timeline; /* of the cluster's archive (leader/archive.c); 0: that is off */
+	uint8_t disk;	   /* enum wire_disk */
 };
 
 /** Other members of a group: joint consensus, one change at a time (Raft §6). */
@@ -288,6 +289,8 @@ void dp_core_set_wall_clock(struct dp_core *core, uint64_t time_ns, qr_ns now_ns
 void dp_core_set_disk(struct dp_core *core, uint64_t total_bytes, uint64_t free_bytes);
 /** The part of that free space which logs may not take, for the forecast. */
 void dp_core_set_headroom(struct dp_core *core, uint64_t size_bytes);
+/** True if peers have recently been much faster, so that the core hands its leaders over. */
+bool dp_core_is_slow(const struct dp_core *core);
 /**
  * The free space that one round of compaction in each of the core's partitions needs.
  * @param ret_peak_bytes  the same if each voter's daemon runs a round of the largest size.

@@ -99,7 +99,7 @@ address of a node's daemon. The default is the node's _host_ with the port + 80.
 # HEALTH PROBES
 
 *GET /livez* returns 200 while the daemon serves HTTP. *GET /readyz* returns 200 if all its checks pass, and 503 otherwise. The checks are _quorated_,
-_picture_, _control log_, _logs hosted_ and _services log_; *?verbose=1* lists their results. _/usr/share/doc/quorate/reference/api.md_ explains each.
+_picture_, _control log_, _logs hosted_, _services log_ and _health_; *?verbose=1* lists their results. _/usr/share/doc/quorate/reference/api.md_ explains each.
 
 # SIGNALS
 

@@ -109,8 +109,8 @@ If the configuration names Kafka gateways, the last line shows each as *up* or *
 Until all nodes require credentials, a warning says which users or machines could control the cluster. Other warnings name a node with a missing or different key, and a local key file
 that other users can read. These warnings do not change the exit code. With *-o json*, those about nodes are in _security_, not in _warnings_.
 
-Exits with 3, and prints the next step, if a node is unreachable, a log has no leader, a replica has diverged or does not follow its leader,
-or a store is damaged.
+Exits with 3, and prints the next step, if a node is unreachable, a log has no leader, a replica is behind, has diverged or does not follow its leader,
+a disk stalls or fails, or the archive fails. While a replica lacks records, the command watches it for up to three seconds.
 
 In the table of groups, _START_ is the offset of the first record that a replica still has; _RECORDS_ and the size count from there.
 
@@ -253,7 +253,7 @@ up to 30 seconds, or *--timeout*, for their leaders. New records take the lost o
 
 ## node list
 
-Shows the nodes: whether they are up or being drained, how many groups they lead and host, where their control daemon is, and their rack. If no control
+Shows the nodes: whether they are up or being drained, how many groups they lead and host, where their control daemon is, their rack, and their health. If no control
 daemon answers, the command queries the nodes directly, and cannot show drains.
 
 ## node expose ADDRESS[:PORT] [--device NAME] [--bond MODE] [--address IP/BITS] [--rack NAME] [--set SECTION.KEY=VALUE]
@@ -308,6 +308,16 @@ another machine must serve https. Give *--ca*, or set _$QUORATE_API_CA_ for *quo
 
 *move* announces a node's new address to all nodes; its options are those of *node add*. A node that starts with a new _host_ does this by itself, through its control
 daemon. *remove* removes a drained node permanently. Both accept *--dry-run*.
+
+## node can-stop NODE [--wait] [--force]
+
+Says whether the node can stop now without stopping a partition. Exits with 0 if it can. Otherwise it prints the reasons, and exits with 3. It needs no control daemon.
+
+*--wait*
+	Wait until the node can stop. If a partition has too few voters to ever spare it, the command refuses at once.
+
+*--force*
+	Ignore those partitions.
 
 ## node drain NODE [--dry-run] [--yes] [--no-wait]; node resume NODE
 
@@ -1215,12 +1225,10 @@ Verify all logs at a limited rate, and send mail if that fails:
 quorate scrub --rate 100M -o json > scrub.json || mail -s "lost entries" ops < scrub.json
 ```
 
-Restart the machine of node 3 without interrupting clients, even if replicas stay on it (exit code 3):
+Restart the machine of node 3 without interrupting clients:
 
 ```
-quorate node drain 3 || test $? = 3 && ssh node3 reboot
-until quorate node list -o csv | grep -q ^3,.*,up,; do sleep 1; done
-quorate node resume 3
+quorate node can-stop 3 --wait && ssh node3 reboot
 ```
 
 Replace a dead node, and preview the change first:

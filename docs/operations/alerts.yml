@@ -127,6 +127,26 @@ groups:
 
   - name: quorate-nodes
     rules:
+      - alert: QuorateUnhealthy
+        expr: min by (cluster) (quorate_cluster_problems) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "cluster {{ $labels.cluster }} is unhealthy"
+          description: >-
+            'quorate status' names each problem, and the next step.
+
+      - alert: QuorateNodeUnhealthy
+        expr: min by (cluster, node) (quorate_node_health) > 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "node {{ $labels.node }} is unhealthy"
+          description: >-
+            'quorate status' says why: see health.md. Stop no other node unless 'quorate node can-stop' agrees.
+
       - alert: QuorateLogDiverged
         expr: max by (cluster, log, partition) (quorate_group_diverged_replicas) > 0
         labels:

@@ -153,6 +153,7 @@ cluster_tests = {
   'kafka_transactions': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'lab_clients': {'timeout': 180},
   'late_replica': {'timeout': 180},
+  'health': {'timeout': 900, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'leaders': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'library': {'timeout': 180, 'needs': [append_and_read_exe, quorate_bench_exe,
                                         libquorate.get_shared_lib(), libquorate.get_static_lib()]},
@@ -261,7 +262,7 @@ long_tests = [
   'named_nodes', 'oauth', 'operating', 'packed_disks', 'packing', 'page', 'partition_costs', 'quotas', 'read_memory', 'records', 'repair', 'resizing', 'reuse',
   'scrub', 'seaweedfs', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files', 'service_health',
   'service_library', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets', 'transaction_cli',
-  'transaction_outcomes', 'truth', 'tutorial', 'upgrade', 'log_restore_faults', 'narrow_link',
+  'transaction_outcomes', 'truth', 'tutorial', 'upgrade', 'log_restore_faults', 'narrow_link', 'health',
 ]
 
 system_tests = {

@@ -7,6 +7,7 @@
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/verdict.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -60,14 +61,15 @@ static json_t *node_row(const struct ctl_cluster *cluster, const struct ctl_memb
 		hosts++;
 		leads += ctl_cluster_leader(cluster, replica->group.group) == replica;
 	}
-	return json_pack("{s:I, s:s, s:s, s:n, s:I, s:I, s:n, s:n}", "node",
+	return json_pack("{s:I, s:s, s:s, s:s, s:n, s:I, s:I, s:n, s:n}", "node",
 			 (json_int_t)member->endpoint.node, "address",
 			 ctl_units_address(member->endpoint.ip, member->endpoint.port).text,
 			 "state",
 			 present == 0			    ? "away"
 			 : present < member->endpoint.cores ? "partial"
 							    : "up",
-			 "draining", "leads", leads, "hosts", hosts, "control", "rack");
+			 "health", ctl_verdict_words[ctl_verdict_node(cluster, member)], "draining",
+			 "leads", leads, "hosts", hosts, "control", "rack");
 }
 
 static enum ctl_exit list(struct ctl_arguments *arguments)
@@ -81,6 +83,7 @@ static enum ctl_exit list(struct ctl_arguments *arguments)
 		{"HOSTS", "hosts", CTL_ROW_COUNT, 0},
 		{"CONTROL DAEMON", "control", CTL_ROW_WORD, 1},
 		{"RACK", "rack", CTL_ROW_WORD, 2},
+		{"HEALTH", "health", CTL_ROW_STATE, 0},
 		{0},
 	};
 	const struct ctl_api_request request = {.timeout = PATIENCE, .quiet = true};

@@ -122,7 +122,7 @@ static void print_cluster(const struct ctl_cluster *cluster)
 	ctl_health_problems(cluster, &problems);
 	ctl_health_warnings(cluster, &warnings);
 	putchar('\n');
-	ctl_status_print_heading(cluster, problems.count == 0, stdout);
+	ctl_status_print_heading(cluster->name, problems.count == 0, stdout);
 	putchar('\n');
 	ctl_status_print_findings(&problems, stdout, CTL_STYLE_BAD);
 	ctl_status_print_findings(&warnings, stdout, CTL_STYLE_WARN);
@@ -136,7 +136,7 @@ static void print_cluster(const struct ctl_cluster *cluster)
 static void examine_cluster(struct ctl_options *options)
 {
 	options->timeout = PATIENCE;
-	if (ctl_options_look(options) == CTL_EXIT_OK && !ctl_cluster_is_silent(options->cluster))
+	if (ctl_options_judge(options) == CTL_EXIT_OK && !ctl_cluster_is_silent(options->cluster))
 		print_cluster(options->cluster);
 }
 

@@ -41,7 +41,11 @@ static enum ctl_style style_of(const char *state)
 		{"not yet read", CTL_STYLE_WARN}, {"passing", CTL_STYLE_GOOD},
 		{"critical", CTL_STYLE_BAD},	  {"down", CTL_STYLE_BAD},
 		{"empty", CTL_STYLE_DIM},	  {"open", CTL_STYLE_BAD},
-		{"half-open", CTL_STYLE_WARN},
+		{"half-open", CTL_STYLE_WARN},	  {"behind", CTL_STYLE_WARN},
+		{"starting", CTL_STYLE_WARN},	  {"refilling", CTL_STYLE_WARN},
+		{"stuck", CTL_STYLE_BAD},	  {"cut off", CTL_STYLE_BAD},
+		{"damaged", CTL_STYLE_BAD},	  {"disk full", CTL_STYLE_BAD},
+		{"disk stalls", CTL_STYLE_BAD},	  {"disk failed", CTL_STYLE_BAD},
 	};
 
 	for (size_t i = 0; i < sizeof(meanings) / sizeof(meanings[0]); i++) {

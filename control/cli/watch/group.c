@@ -9,6 +9,7 @@
 #include "control/shared/base/names.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/status_json.h"
+#include "control/shared/cluster/verdict.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,20 +35,9 @@ static const char describe_doc[] =
 /* "ok" when all members are there, sound, and follow. */
 static const char *state_of(const struct ctl_cluster *cluster, qr_group group, qr_nodes members)
 {
-	const struct ctl_replica *leader = ctl_cluster_leader(cluster, group);
-
-	if (leader == NULL)
+	if (ctl_cluster_leader(cluster, group) == NULL)
 		return "no leader";
-	while (members != 0) {
-		qr_node node = qr_nodes_take(&members);
-		const struct ctl_replica *replica = ctl_cluster_replica(cluster, group, node);
-		const struct wire_health_peer *follower = ctl_cluster_follower(leader, node);
-
-		if (replica == NULL || replica->group.condition != QR_OK ||
-		    (follower != NULL && !follower->follows))
-			return "degraded";
-	}
-	return "ok";
+	return (members & ~ctl_verdict_in_sync(cluster, group)) == 0 ? "ok" : "degraded";
 }
 
 static json_t *group_row(const struct ctl_cluster *cluster, qr_group group)

@@ -21,7 +21,8 @@
 static const char doc[] =
 	"Show the nodes, the groups, the latency of each stage, and what was dropped.\v"
 	"Exits with 3, and says what helps, when a node is unreachable, a log has no leader, a "
-	"replica has diverged or does not follow its leader, a store is damaged, or the archive "
+	"replica is behind, has diverged or does not follow its leader, a disk fails, or the "
+	"archive "
 	"fails or is damaged.\n\n"
 	"Examples:\n"
 	"  quorate status --watch\n"
@@ -103,7 +104,7 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, struct ctl_options
 		ctl_rows_print_json(object, options);
 		json_decref(object);
 	} else {
-		ctl_status_print_heading(cluster, problems.count == 0, stdout);
+		ctl_status_print_heading(cluster->name, problems.count == 0, stdout);
 		putchar('\n');
 		ctl_status_print_findings(&warnings, stdout, CTL_STYLE_WARN);
 		ctl_status_print_exposure(cluster, stdout);
@@ -127,12 +128,61 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, struct ctl_options
 	return result;
 }
 
+static void print_texts(const json_t *texts, FILE *stream, enum ctl_style style)
+{
+	struct ctl_findings findings = {0};
+
+	for (size_t i = 0; json_is_string(json_array_get(texts, i)); i++)
+		ctl_findings_add(&findings, "%s", json_string_value(json_array_get(texts, i)));
+	ctl_status_print_findings(&findings, stream, style);
+	ctl_findings_fini(&findings);
+}
+
+/** Print a daemon's verdict, if that daemon reaches nodes. Returns false if none does. */
+static bool print_from_daemon(struct ctl_options *options, enum ctl_exit *ret_exit)
+{
+	const struct ctl_api_request quietly = {
+		.timeout = 2000000000u, .quiet = true, .mute = true};
+	bool reaches_nodes = false;
+	json_t *status = NULL;
+	const json_t *node;
+	bool is_healthy;
+	size_t i;
+
+	(void)ctl_api_call(options, &quietly, &status, "/v1/status");
+	json_array_foreach(json_object_get(status, "nodes"), i, node) reaches_nodes |=
+		strcmp(ctl_json_word(node, "state"), "up") == 0;
+	if (!reaches_nodes) {
+		json_decref(status);
+		return false;
+	}
+	is_healthy = json_is_true(json_object_get(status, "healthy"));
+	ctl_complain("no node answers this machine over UDP, so this is a control daemon's view. "
+		     "Appends and reads from here need UDP: check the firewalls");
+	if (options->json) {
+		ctl_rows_print_json(status, options);
+	} else {
+		ctl_status_print_heading(ctl_json_word(status, "cluster"), is_healthy, stdout);
+		putchar('\n');
+		print_texts(json_object_get(status, "warnings"), stdout, CTL_STYLE_WARN);
+		(void)fflush(stdout);
+		print_texts(json_object_get(status, "problems"), stderr, CTL_STYLE_BAD);
+	}
+	json_decref(status);
+	*ret_exit = is_healthy ? CTL_EXIT_OK : CTL_EXIT_UNHEALTHY;
+	return true;
+}
+
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
 	const struct ctl_options *options = arguments->options;
 	uint64_t before = arguments->count; /* acknowledged, at the look before */
-	enum ctl_exit result = ctl_options_look(arguments->options);
+	/* A watch goes on measuring from one look to the next. */
+	enum ctl_exit result = options->cluster == NULL ? ctl_options_judge(arguments->options)
+							: ctl_options_look(arguments->options);
 
+	if (ctl_options_may_lack_udp(options) && print_from_daemon(arguments->options, &result))
+		return result;
 	if (result != CTL_EXIT_OK)
 		return result;
 	result = print(options->cluster, arguments->options);

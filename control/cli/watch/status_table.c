@@ -8,6 +8,7 @@
 #include "control/shared/cluster/exposure.h"
 #include "control/shared/cluster/rules.h"
 #include "control/shared/cluster/status_json.h"
+#include "control/shared/cluster/verdict.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -20,16 +21,14 @@
 
 json_t *ctl_status_node_state(const struct ctl_cluster *cluster, const struct ctl_member *member)
 {
-	uint32_t present = ctl_cluster_present(member);
+	enum ctl_verdict verdict = ctl_verdict_node(cluster, member);
 
 	if (ctl_cluster_is_cut_off(member))
 		return json_string(wire_network_names[ctl_cluster_network(member)]);
-	if (present == member->endpoint.cores)
-		return json_string("up");
-	if (present > 0)
-		return json_sprintf("%u/%u cores", present, member->endpoint.cores);
-	return json_string(ctl_cluster_uses(cluster, member->endpoint.node) ? "away"
-									    : "not started");
+	if (verdict == CTL_VERDICT_PARTIAL)
+		return json_sprintf("%u/%u cores", ctl_cluster_present(member),
+				    member->endpoint.cores);
+	return json_string(verdict == CTL_VERDICT_HEALTHY ? "up" : ctl_verdict_words[verdict]);
 }
 
 struct ctl_traffic ctl_status_traffic(const struct ctl_member *member)
@@ -182,11 +181,8 @@ static bool is_well(const struct ctl_cluster *cluster, qr_group group)
 {
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, group);
 
-	CTL_FOR_REPLICAS (replica, cluster, group) {
-		if (replica->group.condition != QR_OK)
-			return false;
-	}
-	return leader != NULL && away_of(cluster, leader) == 0;
+	return leader != NULL && ctl_verdict_in_sync(cluster, group) ==
+					 qr_configuration_members(&leader->group.configuration);
 }
 
 static void add_group(json_t *rows, const struct ctl_cluster *cluster, qr_group group,
@@ -418,9 +414,9 @@ void ctl_status_table_print(const struct ctl_cluster *cluster, FILE *stream, uns
 	print_drops(cluster, stream, cells);
 }
 
-void ctl_status_print_heading(const struct ctl_cluster *cluster, bool healthy, FILE *stream)
+void ctl_status_print_heading(const char *cluster, bool healthy, FILE *stream)
 {
-	char *name = ctl_plain_for(stream, cluster->name);
+	char *name = ctl_plain_for(stream, cluster);
 	const char *plain = ctl_terminal_style(stream, CTL_STYLE_NONE);
 
 	fprintf(stream, "%scluster %s%s: %s%s%s", ctl_terminal_style(stream, CTL_STYLE_TITLE), name,

@@ -27,7 +27,7 @@ struct ctl_traffic ctl_status_traffic(const struct ctl_member *member);
 /** "up", "1/2 cores", "away", "not started": a new reference. */
 json_t *ctl_status_node_state(const struct ctl_cluster *cluster, const struct ctl_member *member);
 /** "cluster demo: healthy", without its end of line. */
-void ctl_status_print_heading(const struct ctl_cluster *cluster, bool healthy, FILE *stream);
+void ctl_status_print_heading(const char *cluster, bool healthy, FILE *stream);
 /** What is wrong, or weak: a line each. */
 void ctl_status_print_findings(const struct ctl_findings *findings, FILE *stream,
 			       enum ctl_style style);

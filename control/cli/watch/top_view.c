@@ -199,7 +199,7 @@ static void print_heading(const struct ctl_top_view *view, double rate, FILE *st
 				     : ctl_heap_print("%u problems, see 'quorate status'; %s",
 						      problems.count, problems.texts[0]);
 	plain = ctl_plain_for(stream, text);
-	ctl_status_print_heading(view->cluster, problems.count == 0, stream);
+	ctl_status_print_heading(view->cluster->name, problems.count == 0, stream);
 	fprintf(stream, ", %.*s\n", (int)ctl_terminal_fit(plain, room), plain);
 	free(plain);
 	free(text);

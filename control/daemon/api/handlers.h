@@ -17,6 +17,7 @@ ctl_api_handler ctl_api_get_group;
 /* nodes.c */
 ctl_api_handler ctl_api_get_nodes;
 ctl_api_handler ctl_api_get_node;
+ctl_api_handler ctl_api_can_stop_node;
 ctl_api_handler ctl_api_drain_node;
 ctl_api_handler ctl_api_resume_node;
 ctl_api_handler ctl_api_put_balance;

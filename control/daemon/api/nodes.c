@@ -5,11 +5,18 @@
 #include "control/daemon/api/handlers.h"
 
 #include "control/daemon/operations/operations.h"
+#include "control/shared/base/clock.h"
 #include "control/shared/base/json.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/status_json.h"
+#include "control/shared/cluster/stopping.h"
+#include "control/shared/cluster/verdict.h"
 
+#include <poll.h>
 #include <stdlib.h>
+
+#define WAIT_MAX_S 60
+#define PAUSE_MS 500 /* between two looks while a caller waits */
 
 /* ---- looking ---- */
 
@@ -115,6 +122,46 @@ void ctl_api_get_node(const struct ctl_http_call *call)
 }
 
 /* ---- out of service and back ---- */
+
+/** The watch's pictures may be seconds old, so this takes its own. NULL: the look has failed. */
+static json_t *judge_stop(const struct ctl_http_call *call, struct ctl_stopping question)
+{
+	const struct ctl_picture *picture = ctl_watch_next(call->daemon->watch, CTL_API_PATIENCE);
+	struct ctl_cluster *cluster = picture != NULL ? ctl_watch_copy(picture->cluster) : NULL;
+	json_t *answer = NULL;
+
+	if (picture == NULL)
+		return NULL;
+	ctl_watch_release(call->daemon->watch, picture);
+	if (ctl_cluster_member(cluster, question.node) != NULL &&
+	    ctl_cluster_ask(cluster, CTL_API_SECOND) == CTL_EXIT_OK &&
+	    ctl_verdict_settle(cluster, CTL_API_SECOND) == CTL_EXIT_OK)
+		answer = ctl_stopping_judge(cluster, question);
+	ctl_cluster_destroy(cluster);
+	return answer;
+}
+
+void ctl_api_can_stop_node(const struct ctl_http_call *call)
+{
+	const struct ctl_stopping question = {ctl_api_path_node(call),
+					      ctl_http_flag(call->request, "force")};
+	uint64_t wait_s = 0;
+	qr_ns until;
+
+	if (question.node == 0 || !ctl_api_query_number(call, "wait", WAIT_MAX_S, &wait_s))
+		return;
+	until = ctl_clock_now() + wait_s * CTL_API_SECOND;
+	while ((call->answer->json = judge_stop(call, question)) != NULL) {
+		if (json_is_true(json_object_get(call->answer->json, "final")) ||
+		    ctl_clock_now() >= until || ctl_http_is_ending(call->request))
+			return;
+		json_decref(call->answer->json);
+		(void)poll(NULL, 0, PAUSE_MS);
+	}
+	ctl_http_problem(call->answer, 503, "not-fresh", "try again, or ask another daemon",
+			 "the daemon could not refresh the cluster's status in time");
+	call->answer->retry_after_s = 1;
+}
 
 #define MOVE(X)                                                                                    \
 	X(WHOLE, group, "", view->group)                                                           \

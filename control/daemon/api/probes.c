@@ -4,6 +4,7 @@
 #include "control/daemon/api/api.h"
 #include "control/daemon/api/handlers.h"
 
+#include "control/daemon/archiver/archiver.h"
 #include "control/daemon/gate/gate.h"
 #include "control/daemon/http/media.h"
 #include "control/daemon/metrics/metrics.h"
@@ -11,6 +12,8 @@
 #include "control/daemon/services/catalog/catalog.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/cluster/archive_findings.h"
+#include "control/shared/cluster/verdict.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -33,19 +36,29 @@ void ctl_api_get_livez(const struct ctl_http_call *call)
 
 static char *check_quorated(const struct ctl_daemon *daemon, const struct ctl_picture *picture)
 {
-	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
-		const struct ctl_member *member = &picture->cluster->members[i];
+	const struct ctl_member *member = ctl_cluster_member(picture->cluster, daemon->node);
 
-		if (member->endpoint.node != daemon->node)
-			continue;
-		if (ctl_cluster_present(member) == member->endpoint.cores)
-			return NULL;
-		return ctl_heap_print("%u of %u cores of node %u answer; check that quorated runs "
-				      "on this machine",
-				      ctl_cluster_present(member), member->endpoint.cores,
+	if (member == NULL) {
+		return ctl_heap_print("node %u is not in the cluster; see the configuration",
 				      daemon->node);
 	}
-	return ctl_heap_print("node %u is not in the cluster; see the configuration", daemon->node);
+	if (ctl_cluster_present(member) == member->endpoint.cores)
+		return NULL;
+	return ctl_heap_print(
+		"%u of %u cores of node %u answer; check that quorated runs on this machine",
+		ctl_cluster_present(member), member->endpoint.cores, daemon->node);
+}
+
+/* Disks fill together, and operators then need the daemons in order to free space. */
+static char *check_health(const struct ctl_daemon *daemon, const struct ctl_picture *picture)
+{
+	const struct ctl_member *member = ctl_cluster_member(picture->cluster, daemon->node);
+	enum ctl_verdict verdict =
+		member != NULL ? ctl_verdict_node(picture->cluster, member) : CTL_VERDICT_AWAY;
+
+	if (verdict == CTL_VERDICT_HEALTHY || verdict == CTL_VERDICT_DISK_FULL)
+		return NULL;
+	return ctl_heap_print("%s; 'quorate status' says more", ctl_verdict_words[verdict]);
 }
 
 static char *check_watch(const struct ctl_daemon *daemon, const struct ctl_picture *picture)
@@ -98,6 +111,17 @@ static char *look_at_reconciler(const struct ctl_daemon *daemon)
 			      health.unknown, health.unknown[0] != '\0' ? "\n" : "");
 }
 
+/* Likewise: another daemon would be of no more use. */
+static void look_at_cluster(const struct ctl_daemon *daemon, const struct ctl_picture *picture,
+			    char **text)
+{
+	json_t *archive = ctl_archive_status_json(daemon);
+
+	if (picture->problems.count + ctl_archive_count_failures(archive) != 0)
+		ctl_heap_add(text, "[!]cluster: unhealthy; 'quorate status' says why\n");
+	json_decref(archive);
+}
+
 static char *check_reconciler(const struct ctl_daemon *daemon, const struct ctl_picture *picture)
 {
 	struct ctl_reconciler_health health;
@@ -121,7 +145,7 @@ void ctl_api_get_readyz(const struct ctl_http_call *call)
 	} checks[] = {
 		{"quorated", check_quorated},	 {"picture", check_watch},
 		{"control log", check_ledger},	 {"logs hosted", check_reconciler},
-		{"services log", check_catalog},
+		{"services log", check_catalog}, {"health", check_health},
 	};
 	const struct ctl_daemon *daemon = call->daemon;
 	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
@@ -130,6 +154,8 @@ void ctl_api_get_readyz(const struct ctl_http_call *call)
 	char *text = tells ? look_at_reconciler(daemon) : NULL;
 	bool ready = true;
 
+	if (tells && ctl_http_flag(call->request, "verbose"))
+		look_at_cluster(daemon, picture, &text);
 	for (unsigned i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {
 		char *wrong = checks[i].check(daemon, picture);
 

@@ -5,6 +5,7 @@
 #include "control/daemon/api/handlers.h"
 #include "control/daemon/http/text.h"
 #include "control/shared/cluster/status_json.h"
+#include "control/shared/cluster/stopping.h"
 #include "control/shared/cluster/upgrade.h"
 #include "control/shared/membership/report.h"
 
@@ -69,6 +70,11 @@ static const struct ctl_http_route routes[] = {
 	 TEXT("getNodeConfig", "nodes", "The configuration that a node starts with",
 	      ANSWERS(OBJECT(200, "The file", ctl_api_node_config)),
 	      .about = "As all nodes have it, without the node's own section, which its machine adds.")},
+	{CTL_HTTP_GET, "/v1/nodes/{node}/can-stop", ctl_api_can_stop_node, CTL_RULE_NODES_READ, NULL, "wait force?",
+	 TEXT("canStopNode", "nodes", "Whether a node can stop now, and why not",
+	      ANSWERS(OBJECT(200, "The answer, in 'can_stop'", ctl_stopping_resource)),
+	      .about = "With 'wait', a no is held back while waiting may change it. 'force' ignores the partitions that have too few voters to spare one.",
+	      .problems = "not-fresh")},
 	{CTL_HTTP_POST, "/v1/nodes/{node}/drain", ctl_api_drain_node, CTL_RULE_NODES_ADMIN, NULL, "dry_run?",
 	 TEXT("drainNode", "nodes", "Take a node out of service",
 	      ANSWERS(OBJECT(200, "Dry run: what would move", ctl_api_drain), BEGUN),

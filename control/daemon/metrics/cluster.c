@@ -6,6 +6,7 @@
 #include "control/daemon/metrics/print.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/names.h"
+#include "control/shared/cluster/verdict.h"
 #include "control/shared/membership/plan.h"
 
 #include <math.h>
@@ -44,6 +45,7 @@ struct ctl_labels ctl_metrics_group_labels(const struct ctl_metrics_input *input
 
 enum node_value {
 	UP,
+	HEALTH,
 	IN_USE,
 	CORES,
 	CORES_UP,
@@ -60,6 +62,10 @@ enum node_value {
 static const struct ctl_family node_families[NODE_VALUES] = {
 	[UP] = {"quorate_node_up", CTL_FAMILY_GAUGE,
 		"Whether all cores of the node answer this daemon."},
+	[HEALTH] =
+		{"quorate_node_health", CTL_FAMILY_GAUGE,
+		 "0 healthy, 1 not started, 2 behind, 3 starting, 4 refilling, 5 stuck, 6 disk "
+		 "full, 7 cut off, 8 disk stalls, 9 damaged, 10 disk failed, 11 partial, 12 away."},
 	[IN_USE] = {"quorate_node_in_use", CTL_FAMILY_GAUGE,
 		    "Whether a log has the node among its members; else it may not have been "
 		    "started yet."},
@@ -115,6 +121,7 @@ static void put_nodes(struct ctl_page *page, const struct ctl_metrics_input *inp
 
 		rows[i].labels = ctl_metrics_labels(input, member->endpoint.node);
 		rows[i].values[UP] = present > 0 && present == member->endpoint.cores;
+		rows[i].values[HEALTH] = ctl_verdict_node(cluster, member);
 		rows[i].values[IN_USE] = ctl_cluster_uses(cluster, member->endpoint.node);
 		rows[i].values[CORES] = member->endpoint.cores;
 		rows[i].values[CORES_UP] = present;
@@ -145,7 +152,7 @@ static const struct ctl_family group_families[GROUP_VALUES] = {
 };
 
 /* The next voter to fail may be the leader, so the election quorum counts. */
-static void fill_members(struct ctl_row *row, const struct ctl_member_view *view)
+static void fill_members(struct ctl_row *row, const struct ctl_member_view *view, qr_nodes in_sync)
 {
 	const struct qr_configuration *members = &view->members.configuration;
 	struct ctl_member_majority halves[2];
@@ -154,6 +161,10 @@ static void fill_members(struct ctl_row *row, const struct ctl_member_view *view
 
 	row->values[VOTERS] = qr_nodes_count(members->voters);
 	row->values[SPARE] = ctl_member_view_is_irreplaceable(view) ? 0 : spare;
+	if (spare > 0 && in_sync != 0) { /* A voter that is behind elects, but is no reserve. */
+		last = ctl_member_plan_majorities(members, view->up & in_sync, halves) - 1;
+		row->values[SPARE] = fmax(0, fmin(halves[0].spare, halves[last].spare));
+	}
 }
 
 static unsigned diverged(const struct ctl_cluster *cluster, qr_group group)
@@ -184,7 +195,7 @@ static void put_groups(struct ctl_page *page, const struct ctl_metrics_input *in
 		row->values[DURABLE] = partition->durability != WIRE_DURABLE_MEMORY;
 		row->values[DIVERGED] = diverged(cluster, partition->group);
 		if (view != NULL && view->source != 0) {
-			fill_members(row, view);
+			fill_members(row, view, ctl_verdict_in_sync(cluster, partition->group));
 		} else if (view != NULL && view->present == 0) {
 			row->values[SPARE] = -1; /* nobody who answers knows of it */
 		}
@@ -208,7 +219,8 @@ void ctl_metrics_cluster(struct ctl_page *page, const struct ctl_metrics_input *
 	};
 	struct ctl_row row = {
 		.labels = ctl_metrics_labels(input, 0),
-		.values = {input->picture->problems.count, input->picture->warnings.count,
+		.values = {input->picture->problems.count + input->archive_failures,
+			   input->picture->warnings.count,
 			   (double)(input->now_ns - input->picture->taken_ns) / 1e9},
 	};
 

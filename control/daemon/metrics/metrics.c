@@ -12,6 +12,7 @@
 #include "control/daemon/metrics/print.h"
 #include "control/daemon/metrics/services.h"
 #include "control/shared/base/clock.h"
+#include "control/shared/cluster/archive_findings.h"
 
 #include <jemalloc/jemalloc.h>
 
@@ -96,13 +97,14 @@ static void look_at_self(const struct ctl_daemon *daemon, const struct ctl_pictu
 		      (double)(used.ru_utime.tv_usec + used.ru_stime.tv_usec) / 1e6;
 }
 
-static char *make(const struct ctl_daemon *daemon, bool open_metrics)
+static char *make(const struct ctl_daemon *daemon, const json_t *archive, bool open_metrics)
 {
 	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
 	struct ctl_metrics_input input = {
 		.node = daemon->node,
 		.config = daemon->config,
 		.picture = picture,
+		.archive_failures = ctl_archive_count_failures(archive),
 		.now_ns = ctl_clock_now(),
 	};
 	struct ctl_figures *figures = ctl_figures_ask(daemon->config->run_dir, daemon->node,
@@ -131,7 +133,7 @@ char *ctl_metrics_render(const struct ctl_http_call *call, bool open_metrics)
 	(void)pthread_mutex_lock(&lock); /* who comes while it is made waits for it */
 	if (common->text == NULL || ctl_clock_now() - common->made_ns >= SHARED) {
 		free(common->text);
-		common->text = make(call->daemon, open_metrics);
+		common->text = make(call->daemon, archive, open_metrics);
 		common->made_ns = ctl_clock_now();
 	}
 	ctl_page_resume(&page, common->text);

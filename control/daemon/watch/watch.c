@@ -13,9 +13,11 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/thread.h"
 #include "control/shared/cluster/rules.h"
+#include "control/shared/cluster/verdict.h"
 
 #include "consensus/base/assert.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define MILLISECOND 1000000ull
@@ -33,8 +35,10 @@ struct ctl_watch {
 	qr_nodes upgraded; /* the nodes that any node has reported as upgraded; likewise */
 	qr_nodes outdated; /* the nodes whose last answer came from 0.3.0 or older; likewise */
 	uint32_t missed[QR_NODE_MAX + 1]; /* pictures in a row, by node; likewise */
-	struct ctl_cluster *configured;	  /* what the configuration says: each picture begins so */
-	pthread_mutex_t more_lock;	  /* over the two behind it, and while they are called */
+	enum ctl_verdict verdict;	  /* on the reported node, as last printed; likewise */
+	_Atomic qr_node reported;
+	struct ctl_cluster *configured; /* what the configuration says: each picture begins so */
+	pthread_mutex_t more_lock;	/* over the two behind it, and while they are called */
 	ctl_watch_more more;
 	void *more_context;
 	struct ctl_thread thread; /* its lock guards the fields below */
@@ -47,7 +51,7 @@ struct ctl_watch {
 
 /* ---- pictures ---- */
 
-static struct ctl_cluster *copy_of(const struct ctl_cluster *configured)
+struct ctl_cluster *ctl_watch_copy(const struct ctl_cluster *configured)
 {
 	struct ctl_cluster *cluster = ctl_cluster_create();
 
@@ -123,7 +127,7 @@ static struct ctl_picture *take_picture(struct ctl_watch *watch, uint64_t number
 	*picture = (struct ctl_picture){
 		.number = number,
 		.taken_ns = ctl_clock_now(), /* nothing in it is older */
-		.cluster = copy_of(watch->configured),
+		.cluster = ctl_watch_copy(watch->configured),
 		.members.before = before != NULL ? &before->members : NULL,
 		.references = 1,
 	};
@@ -136,11 +140,15 @@ static struct ctl_picture *take_picture(struct ctl_watch *watch, uint64_t number
 
 		member->is_old = qr_nodes_has(watch->old, member->endpoint.node);
 	}
+	if (watch->newest != NULL)
+		ctl_cluster_continue(picture->cluster, watch->newest->cluster);
 	if (ctl_member_view_look(picture->cluster, NULL, CTL_CHANGE_ALL, PATIENCE,
 				 &picture->members) != CTL_EXIT_OK) {
 		destroy_picture(picture);
 		return NULL;
 	}
+	if (watch->newest == NULL)
+		ctl_cluster_doubt_followers(picture->cluster);
 	watch->old = ctl_rules_old_nodes(picture->cluster);
 	note_answers(watch, picture);
 	take_time(picture->cluster);
@@ -299,6 +307,28 @@ static void show(struct ctl_watch *watch, struct ctl_picture *picture)
 		destroy_picture(last);
 }
 
+void ctl_watch_report(struct ctl_watch *watch, qr_node node)
+{
+	watch->reported = node;
+}
+
+static void report(struct ctl_watch *watch, const struct ctl_picture *picture)
+{
+	const struct ctl_member *member = ctl_cluster_member(picture->cluster, watch->reported);
+	enum ctl_verdict verdict;
+
+	if (member == NULL || picture->is_doubtful)
+		return;
+	verdict = ctl_verdict_node(picture->cluster, member);
+	if (verdict == watch->verdict)
+		return;
+	(void)fprintf(stderr,
+		      "quorate-controld: the health of node %u has changed from '%s' to '%s'\n",
+		      member->endpoint.node, ctl_verdict_words[watch->verdict],
+		      ctl_verdict_words[verdict]);
+	watch->verdict = verdict;
+}
+
 static void *run(void *context)
 {
 	struct ctl_watch *watch = context;
@@ -311,8 +341,10 @@ static void *run(void *context)
 
 		last = ctl_clock_now();
 		picture = take_picture(watch, number, wanted ? NULL : watch->newest);
-		if (picture != NULL)
+		if (picture != NULL) {
+			report(watch, picture);
 			show(watch, picture);
+		}
 		/* Large pictures without a pause would slow what their callers wait for. */
 		(void)ctl_thread_sleep(&watch->thread,
 				       qr_earlier(2 * (ctl_clock_now() - last),

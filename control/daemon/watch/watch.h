@@ -29,11 +29,16 @@ static inline qr_ns ctl_watch_pause(const struct ctl_picture *picture)
 	return picture->cluster->partition_count * (qr_ns)500000;
 }
 
+/** The nodes and partitions of a picture, for looks of the caller's own; to ctl_cluster_destroy. */
+struct ctl_cluster *ctl_watch_copy(const struct ctl_cluster *configured);
+
 struct ctl_watch;
 
 /** @param target  read until return. Errors: QR_IO, QR_NO_MEMORY. The first picture is there. */
 QR_MUST_USE enum qr_error ctl_watch_start(const struct ctl_target *target,
 					  struct ctl_watch **ret_watch);
+/** From now on, print each change of the verdict on this node. Any thread. */
+void ctl_watch_report(struct ctl_watch *watch, qr_node node);
 /** All pictures have been released. NULL is fine. */
 void ctl_watch_stop(struct ctl_watch *watch);
 

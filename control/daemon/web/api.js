@@ -95,11 +95,11 @@ export async function ask(method, path, body, key) {
 export const get = path => ask('GET', path);
 export const logPath = log => `/v1/logs/${encodeURIComponent(log)}`;
 
-/** The checks of /readyz that fail, each with cause and next step. */
+/** The checks of /readyz that fail, each with cause and next step. The status explains the node's health. */
 export async function failedChecks() {
 	const response = await send('/readyz?verbose=1', {signal: AbortSignal.timeout(PATIENCE_MS)});
 
-	return (await response.text()).split('\n').filter(line => line.startsWith('[-]'))
+	return (await response.text()).split('\n').filter(line => line.startsWith('[-]') && !line.startsWith('[-]health'))
 		.map(line => line.slice(3));
 }
 

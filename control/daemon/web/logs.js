@@ -6,7 +6,7 @@
  */
 import {byId, fill, h, kept} from './dom.js';
 import {isExpected, stateOf} from './nodes.js';
-import {engineOf, isOwn, isPlain, survival} from './quorum.js';
+import {engineOf, isOwn, isPlain, isUnhealthy, survival} from './quorum.js';
 import {link} from './route.js';
 import {table} from './table.js';
 import {bytes, count, list, size, span, whole} from './units.js';
@@ -42,7 +42,9 @@ function troubleOf(replica) {
 		return replica.condition.toLowerCase().replaceAll('_', ' ');
 	if (replica.stage === 'founding')
 		return 'waits for founders';
-	return replica.follows === false ? 'does not follow' : null;
+	if (replica.follows === false)
+		return 'does not follow';
+	return isUnhealthy(replica) && !['learner', 'standby', 'non-voter'].includes(replica.role) ? replica.health : null;
 }
 
 /* What a node is to a partition, and how far behind. */

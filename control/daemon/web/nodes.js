@@ -2,6 +2,7 @@
  * Nodes: where they are, what they lead, and taking one out of service.
  */
 import {h} from './dom.js';
+import {isUnhealthy} from './quorum.js';
 import {many, size, span} from './units.js';
 
 const APART_S = 1; // clocks that are further apart deserve a word
@@ -16,6 +17,8 @@ function cores(node) {
 export const isExpected = node => node.state !== 'away' || node.in_use !== false;
 
 export function stateOf(node) {
+	if (node.state === 'up' && isUnhealthy(node))
+		return {style: 'partial', word: node.health};
 	return isExpected(node) ? {style: node.state, word: node.state} : {style: 'unused', word: 'not started'};
 }
 

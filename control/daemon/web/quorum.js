@@ -10,9 +10,12 @@ const NOT_VOTING = new Set(['learner', 'standby']);
 /** The control plane's own log: nobody appends to it, and its members are not changed here. */
 export const isOwn = log => ['_control', '_audit', '_services'].includes(log);
 
+/** Of a node or a replica. Older daemons give no verdict. */
+export const isUnhealthy = ({health = 'healthy'}) => health !== 'healthy';
+
 /* Whether a replica's word counts for a quorum. */
 const counts = replica => replica !== undefined && replica.condition === 'OK' && replica.role !== 'non-voter' &&
-	replica.follows !== false;
+	replica.follows !== false && !isUnhealthy(replica);
 
 const majority = voters => Math.floor(voters.length / 2) + 1;
 

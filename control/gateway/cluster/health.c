@@ -8,13 +8,9 @@
 
 #include "consensus/base/search.h"
 #include "consensus/contract/replica.h"
-#include "dataplane/client/base/clock.h"
 
 #include <pthread.h>
 #include <stdlib.h>
-
-/* A follower that answers may lag for once to twice this time, and stay in sync. */
-#define LAG_NS (15000 * DP_MS)
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -51,27 +47,19 @@ void kafka_health_list(struct kafka_health *health, const struct dp_cluster_view
 }
 
 static void take_leader(struct kafka_partition_health *partition, qr_node node,
-			const struct wire_status_group *report, qr_ns now_ns)
+			const struct wire_status_group *report,
+			const struct wire_health_group *report_health, qr_ns now_ns)
 {
-	qr_nodes was_in_sync = partition->in_sync;
-
-	if (partition->term == 0 || report->commit < partition->marks[1])
-		partition->commit = partition->marks[0] = partition->marks[1] = report->commit;
-	if (now_ns >= partition->marked_ns + LAG_NS) {
-		partition->marks[0] = partition->marks[1];
-		partition->marks[1] = report->commit;
-		partition->marked_ns = now_ns;
-	}
-	partition->in_sync = partition->replicas = qr_configuration_members(&report->configuration);
+	ctl_sync_take(&partition->sync, report, report_health, now_ns);
+	partition->replicas = qr_configuration_members(&report->configuration);
+	partition->in_sync = partition->replicas & ~partition->sync.behind;
 	partition->lagging = 0;
 	for (uint32_t p = 0; p < report->peer_count; p++) {
 		const struct wire_status_peer *peer = &report->peers[p];
-		qr_index needed = qr_nodes_has(was_in_sync, peer->node) ? partition->marks[0]
-									: partition->commit;
 
 		if (peer->match < partition->commit)
 			partition->lagging |= qr_nodes_of(peer->node);
-		if (!peer->connected || peer->match < needed)
+		if (!peer->connected)
 			partition->in_sync &= ~qr_nodes_of(peer->node);
 	}
 	partition->commit = report->commit;
@@ -87,7 +75,8 @@ static void lose_leader(struct kafka_partition_health *partition, qr_ns now_ns)
 }
 
 bool kafka_health_take(struct kafka_health *health, qr_node node,
-		       const struct wire_status_group *report, qr_ns now_ns)
+		       const struct wire_status_group *report,
+		       const struct wire_health_group *report_health, qr_ns now_ns)
 {
 	struct kafka_partition_health *partition = find(health, report->group);
 	struct kafka_partition_health old;
@@ -101,7 +90,7 @@ bool kafka_health_take(struct kafka_health *health, qr_node node,
 	    (report->condition != QR_OK && report->condition != QR_NO_SPACE))
 		partition->failed |= qr_nodes_of(node);
 	if (report->role == QR_ROLE_LEADER && (old.leader == 0 || report->term >= old.term)) {
-		take_leader(partition, node, report, now_ns);
+		take_leader(partition, node, report, report_health, now_ns);
 	} else if (old.leader == node) {
 		lose_leader(partition, now_ns);
 	}
@@ -153,6 +142,7 @@ struct kafka_partition_health kafka_health_of(const struct kafka_health *health,
 	partition = find(health, group);
 	if (partition != NULL)
 		copy = *partition;
+	copy.in_sync &= ~health->bad_disks;
 	(void)pthread_mutex_unlock(&lock);
 	return copy;
 }

@@ -5,7 +5,8 @@
 #ifndef CTL_KAFKA_CLUSTER_HEALTH_H
 #define CTL_KAFKA_CLUSTER_HEALTH_H
 
-#include "consensus/wire/status.h"
+#include "control/shared/cluster/sync.h"
+
 #include "dataplane/client/core/admin.h"
 
 struct kafka_partition_health {
@@ -18,9 +19,8 @@ struct kafka_partition_health {
 	qr_nodes lagging;  /* the followers that lack the commit of the leader's previous report */
 	qr_nodes failed;   /* the replicas that are recovering or damaged */
 	qr_ns leaderless_ns;
-	qr_index commit;   /* a follower joins `in_sync` when it reaches this index */
-	qr_index marks[2]; /* earlier commits; a follower leaves when it lacks the first */
-	qr_ns marked_ns;
+	qr_index commit; /* of the latest report */
+	struct ctl_sync sync;
 };
 
 /** Zeroed memory is an empty table. */
@@ -29,6 +29,7 @@ struct kafka_health {
 	uint32_t count;
 	_Atomic uint32_t offline_count;
 	qr_nodes silent;		    /* the nodes that have stopped answering */
+	_Atomic qr_nodes bad_disks;	    /* the nodes whose disks stall or fail */
 	bool are_all_led;		    /* so only a change of `silent` needs judging */
 	bool hears_most;		    /* of the nodes, so the gateway is not cut off */
 	qr_ns reported_ns[QR_NODE_MAX + 1]; /* a node has reported all its partitions since then */
@@ -37,9 +38,12 @@ struct kafka_health {
 /** Add and remove partitions, so that the table matches the cluster's description. */
 void kafka_health_list(struct kafka_health *health, const struct dp_cluster_view *view,
 		       qr_ns now_ns);
-/** Take a replica's report. Returns true if the leader or the in-sync replicas have changed. */
+/**
+ * Take a replica's report. Returns true if the leader or the in-sync replicas have changed.
+ * `report_health` is NULL if the node's release sends none. */
 bool kafka_health_take(struct kafka_health *health, qr_node node,
-		       const struct wire_status_group *report, qr_ns now_ns);
+		       const struct wire_status_group *report,
+		       const struct wire_health_group *report_health, qr_ns now_ns);
 /**
  * Mark the partitions that have had no leader for `patience_ns` as offline. A partition needs no
  * such time if most of its replicas are silent, and most nodes are not.

@@ -56,9 +56,9 @@ static void miss(struct kafka_node_poll *poll)
 }
 
 static void take_group(struct kafka_node_poll *poll, const struct wire_status_group *group,
-		       qr_ns now_ns)
+		       const struct wire_health_group *health, qr_ns now_ns)
 {
-	if (kafka_health_take(&poll->poller->health, poll->node, group, now_ns))
+	if (kafka_health_take(&poll->poller->health, poll->node, group, health, now_ns))
 		poll->poller->changed_ns = now_ns;
 	poll->first++;
 	poll->group_count++;
@@ -86,9 +86,9 @@ static bool take_page(struct kafka_node_poll *poll, const struct wire_status_rep
 		poller->changed_ns = now_ns;
 	poll->role_changes[poll->core] = page->role_changes;
 	for (uint32_t g = 0; g < page->group_count; g++)
-		take_group(poll, &page->groups[g], now_ns);
+		take_group(poll, &page->groups[g], NULL, now_ns);
 	while (wire_next_replica_row(&rows, &row))
-		take_group(poll, &row.status, now_ns);
+		take_group(poll, &row.status, &row.health, now_ns);
 	if ((poll->first == first || poll->first >= page->total) && !next_core(poll))
 		return false;
 	return poll->group_count < GROUPS_MIN ||
@@ -103,9 +103,15 @@ static void on_answer(void *context, const struct dp_answer *answer)
 	poll->is_asking = false;
 	if (answer->error != QR_OK) {
 		miss(poll);
-	} else if (take_page(poll, &answer->status, dp_time_now())) {
-		ask(poll);
+		return;
 	}
+	if (answer->disk != WIRE_DISK_WORKS) {
+		poll->poller->health.bad_disks |= qr_nodes_of(poll->node);
+	} else {
+		poll->poller->health.bad_disks &= ~qr_nodes_of(poll->node);
+	}
+	if (take_page(poll, &answer->status, dp_time_now()))
+		ask(poll);
 }
 
 void kafka_status_poller_tick(struct kafka_status_poller *poller, struct quorate_client *client,

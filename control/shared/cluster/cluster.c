@@ -28,6 +28,7 @@ void ctl_cluster_destroy(struct ctl_cluster *cluster)
 	free(cluster->endpoints);
 	free(cluster->partitions);
 	free(cluster->replicas);
+	free(cluster->syncs);
 	free(cluster);
 }
 
@@ -430,9 +431,11 @@ enum ctl_exit ctl_cluster_discover(struct ctl_cluster *cluster, const struct ctl
 	if (result == CTL_EXIT_OK && !inquiry->is_told && !target->discovered) {
 		result = CTL_EXIT_UNHEALTHY;
 		if (!is_complained(inquiry)) {
-			ctl_complain("no node of cluster '%s' answers at these endpoints: check "
-				     "that quorated runs there, and the cluster's name",
-				     cluster->name);
+			ctl_complain(
+				"no node of cluster '%s' answers at these endpoints: check "
+				"that quorated runs there, that no firewall blocks UDP, and the "
+				"cluster's name",
+				cluster->name);
 		}
 	}
 	free(inquiry);
@@ -561,6 +564,7 @@ static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
 	if (ask->first >= WIRE_REPLICA_ROWS) {
 		member->level = answer->level;
 		member->delays.is_slow |= answer->delays.is_slow;
+		member->delays.disk = answer->delays.disk;
 		if (member->delays.election_ms < answer->delays.election_ms)
 			member->delays.election_ms = answer->delays.election_ms;
 		take_rows(ask, member, status);
@@ -624,6 +628,53 @@ static void forget(struct ctl_cluster *cluster)
 	}
 }
 
+void ctl_cluster_continue(struct ctl_cluster *cluster, const struct ctl_cluster *earlier)
+{
+	QR_ASSERT(cluster->syncs == NULL && earlier->syncs != NULL);
+	cluster->sync_count = earlier->sync_count;
+	cluster->syncs = ctl_heap_take(earlier->sync_count + 1, sizeof(*cluster->syncs));
+	memcpy(cluster->syncs, earlier->syncs, earlier->sync_count * sizeof(*cluster->syncs));
+}
+
+static void measure_lag(struct ctl_cluster *cluster, bool doubts_all)
+{
+	struct ctl_group_sync *syncs =
+		ctl_heap_take(ctl_cluster_count_groups(cluster) + 1, sizeof(*syncs));
+	qr_ns now_ns = ctl_clock_now();
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		qr_group group = cluster->replicas[i].group.group;
+		uint32_t at = QR_SEARCH(cluster->syncs, cluster->sync_count, group, group);
+		const struct ctl_replica *leader;
+		struct ctl_sync *sync;
+
+		if (!ctl_cluster_begins_group(cluster, i))
+			continue;
+		syncs[count].group = group;
+		sync = &syncs[count++].sync;
+		if (doubts_all) {
+			sync->behind = ~(qr_nodes)0;
+		} else if (at < cluster->sync_count && cluster->syncs[at].group == group) {
+			*sync = cluster->syncs[at].sync;
+		}
+		leader = ctl_cluster_leader(cluster, group);
+		if (leader == NULL)
+			continue;
+		ctl_sync_take(sync, &leader->group, leader->has_health ? &leader->health : NULL,
+			      now_ns);
+		cluster->replicas[leader - cluster->replicas].behind = sync->behind;
+	}
+	free(cluster->syncs);
+	cluster->syncs = syncs;
+	cluster->sync_count = count;
+}
+
+void ctl_cluster_doubt_followers(struct ctl_cluster *cluster)
+{
+	measure_lag(cluster, true);
+}
+
 enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout)
 {
 	struct ctl_ask asks[CTL_TARGET_NODES_MAX * CTL_CLUSTER_CORES_MAX];
@@ -664,9 +715,19 @@ enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout)
 		      by_group_and_node);
 	}
 	cluster->in_order = true;
+	measure_lag(cluster, false);
 	if (error != QR_OK)
 		return CTL_EXIT_FAILED;
 	return describe_again(cluster, timeout);
+}
+
+const struct ctl_member *ctl_cluster_member(const struct ctl_cluster *cluster, qr_node node)
+{
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		if (cluster->members[i].endpoint.node == node)
+			return &cluster->members[i];
+	}
+	return NULL;
 }
 
 uint32_t ctl_cluster_present(const struct ctl_member *member)

@@ -5,6 +5,7 @@
 #ifndef CTL_CLUSTER_CLUSTER_H
 #define CTL_CLUSTER_CLUSTER_H
 
+#include "control/shared/cluster/sync.h"
 #include "control/shared/cluster/target.h"
 
 #include "consensus/wire/client.h"
@@ -43,6 +44,13 @@ struct ctl_replica {
 	bool has_consumers;
 	qr_index members_index;
 	struct wire_health_group health;
+	qr_nodes behind; /* of a leader: its followers that are not in sync */
+};
+
+/** What the looks so far have shown of a group's followers. */
+struct ctl_group_sync {
+	qr_group group;
+	struct ctl_sync sync;
 };
 
 struct ctl_cluster {
@@ -62,6 +70,8 @@ struct ctl_cluster {
 	uint32_t replica_room;
 	struct ctl_replica *replicas; /* by partition, then by node, once asked: */
 	bool in_order;
+	uint32_t sync_count;
+	struct ctl_group_sync *syncs; /* ascending by group; NULL before the first look */
 };
 
 /** To be given to ctl_cluster_destroy, which takes NULL. */
@@ -82,6 +92,13 @@ void ctl_cluster_drop_node(struct ctl_cluster *cluster, qr_node node);
 /** Status of every core of every node. */
 enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout);
 
+/** Let a new picture continue an earlier one's measurement of the followers' lag. */
+void ctl_cluster_continue(struct ctl_cluster *cluster, const struct ctl_cluster *earlier);
+/** Count each follower that lacks a committed entry as behind, until later looks clear it. */
+void ctl_cluster_doubt_followers(struct ctl_cluster *cluster);
+
+/** Returns NULL if the cluster has no such node. */
+const struct ctl_member *ctl_cluster_member(const struct ctl_cluster *cluster, qr_node node);
 /** Cores of a member that answered. */
 uint32_t ctl_cluster_present(const struct ctl_member *member);
 /** The highest state of a member's cores; WIRE_NETWORK_STATES if it is silent or too old. */

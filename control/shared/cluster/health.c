@@ -4,17 +4,15 @@
 #include "control/shared/cluster/health.h"
 #include "consensus/base/reserve.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 #include "control/shared/base/names.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/waiting.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define LONG_START_NS 60000000000u
-#define MEETING_NS 5000000000u /* nodes find each other within that after a start */
 #define RECOVERY_PAGE QUORATE_DOCDIR "/operations/recovery.md"
 #define MAJORITY_PAGE QUORATE_DOCDIR "/operations/lost-majority.md"
 
@@ -27,6 +25,15 @@ void ctl_findings_add(struct ctl_findings *findings, const char *format, ...)
 	va_start(arguments, format);
 	findings->texts[findings->count++] = ctl_names_expand(ctl_heap_vprint(format, arguments));
 	va_end(arguments);
+}
+
+json_t *ctl_findings_json(const struct ctl_findings *findings)
+{
+	json_t *array = json_array();
+
+	for (uint32_t i = 0; i < findings->count; i++)
+		ctl_json_append(array, json_string(findings->texts[i]));
+	return array;
 }
 
 void ctl_findings_fini(struct ctl_findings *findings)
@@ -44,6 +51,15 @@ char *ctl_health_group_name(const struct ctl_cluster *cluster, qr_group group)
 	if (partition != NULL)
 		return ctl_heap_print("%s/%u", partition->name, partition->partition);
 	return group == 0 ? ctl_heap_print("control") : ctl_heap_print("group %u", group);
+}
+
+qr_ns ctl_health_uptime(const struct ctl_cluster *cluster, const struct ctl_replica *replica)
+{
+	const struct ctl_member *member = ctl_cluster_member(cluster, replica->node);
+
+	return member == NULL ? 0
+			      : member->cores[replica->group.group % member->endpoint.cores]
+					.status.uptime_ns;
 }
 
 /* Who is there runs, and cannot serve us. */
@@ -165,6 +181,14 @@ static void find_cut_off(const struct ctl_member *member, struct ctl_findings *f
 	ctl_findings_add(findings, "node %u %s%s; run 'quorate doctor --network'",
 			 member->endpoint.node, wire_network_texts[ctl_cluster_network(member)],
 			 cores < member->endpoint.cores ? " (on some of its cores)" : "");
+}
+
+static void find_bad_disk(const struct ctl_member *member, struct ctl_findings *findings)
+{
+	if (member->delays.disk != WIRE_DISK_WORKS) {
+		ctl_findings_add(findings, "the disk of node %u %s", member->endpoint.node,
+				 wire_disk_texts[member->delays.disk]);
+	}
 }
 
 /* The word in front of the numbers of these nodes. */
@@ -443,26 +467,12 @@ static void find_missing(const struct ctl_cluster *cluster, struct ctl_findings 
 	}
 }
 
-/* Of the core that has the group. */
-static qr_ns uptime_of(const struct ctl_cluster *cluster, const struct ctl_replica *replica)
-{
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		const struct ctl_member *member = &cluster->members[i];
-
-		if (member->endpoint.node == replica->node) {
-			return member->cores[replica->group.group % member->endpoint.cores]
-				.status.uptime_ns;
-		}
-	}
-	return 0;
-}
-
 /* It reads its log, as after each start; that ends, unless the disk does not answer. */
 static void find_starting(const struct ctl_cluster *cluster, const struct ctl_replica *replica,
 			  struct ctl_findings *findings)
 {
 	char *name = ctl_health_group_name(cluster, replica->group.group);
-	qr_ns uptime_ns = uptime_of(cluster, replica);
+	qr_ns uptime_ns = ctl_health_uptime(cluster, replica);
 
 	if (uptime_ns < LONG_START_NS) {
 		ctl_findings_add(findings, "%s on node %u is starting: it reads its log; try again",
@@ -494,15 +504,11 @@ static const char *advice(enum qr_error condition)
 
 static bool looks_free(const struct ctl_cluster *cluster, qr_node node)
 {
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		const struct ctl_member *member = &cluster->members[i];
-		uint64_t reserve_bytes =
-			qr_compaction_reserve_bytes(member->health.disk_total_bytes);
+	const struct ctl_member *member = ctl_cluster_member(cluster, node);
 
-		if (member->endpoint.node == node && member->has_health)
-			return member->health.disk_free_bytes > reserve_bytes;
-	}
-	return false;
+	return member != NULL && member->has_health &&
+	       member->health.disk_free_bytes >
+		       qr_compaction_reserve_bytes(member->health.disk_total_bytes);
 }
 
 static void find_conditions(const struct ctl_cluster *cluster, struct ctl_findings *findings)
@@ -638,168 +644,6 @@ static void find_non_voters(const struct ctl_cluster *cluster, struct ctl_findin
 	}
 }
 
-/* ---- replicas that do not follow ---- */
-
-enum failing {
-	FAILING_NOT, /* it follows, or another finding says why it does not */
-	FAILING_DEAF,
-	FAILING_STUCK,
-};
-
-/* By its own word. */
-static bool hears(const struct ctl_replica *replica, const struct ctl_replica *leader)
-{
-	return replica->group.leader == leader->node && replica->group.term == leader->group.term;
-}
-
-/* Where the leader tells of it. */
-static bool is_connected(const struct ctl_replica *leader, qr_node node)
-{
-	for (uint32_t i = 0; i < leader->group.peer_count; i++) {
-		if (leader->group.peers[i].node == node)
-			return leader->group.peers[i].connected;
-	}
-	return true;
-}
-
-static enum failing judge(const struct ctl_replica *leader, const struct ctl_replica *replica)
-{
-	const struct wire_health_peer *follower = ctl_cluster_follower(leader, replica->node);
-	bool heard = is_connected(leader, replica->node);
-
-	if (leader == replica || replica->group.condition != QR_OK ||
-	    replica->group.role == WIRE_ROLE_NON_VOTER ||
-	    !qr_nodes_has(qr_configuration_members(&leader->group.configuration), replica->node))
-		return FAILING_NOT;
-	if (follower == NULL)
-		return heard || hears(replica, leader) ? FAILING_NOT : FAILING_DEAF;
-	if (follower->follows)
-		return FAILING_NOT;
-	return heard && hears(replica, leader) ? FAILING_STUCK : FAILING_DEAF;
-}
-
-/** Partitions of a node that fail alike: a cut cable is one problem. */
-struct failure {
-	const struct ctl_replica *replica; /* the first of them */
-	const struct ctl_replica *leader;
-	uint32_t count;
-	char *what;
-};
-
-/*
- * Nodes of a machine meet at a socket of the one with the lower number, in run_dir. Who cleans up
- * there does not disturb them, but the next one that starts finds nobody.
- */
-static bool find_socketless(const struct ctl_cluster *cluster, const struct failure *failure,
-			    struct ctl_findings *findings)
-{
-	qr_node node = failure->replica->node;
-	qr_node leader = failure->leader->node;
-	qr_node low = node < leader ? node : leader;
-	char *path;
-	bool gone;
-
-	if (cluster->run_dir[0] == '\0')
-		return false;
-	path = ctl_heap_print("%s/memif-%u-%u.sock", cluster->run_dir, low,
-			      node < leader ? leader : node);
-	gone = access(path, F_OK) != 0 && errno == ENOENT;
-	if (gone) {
-		ctl_findings_add(findings,
-				 "%s on node %u does not follow node %u, which leads: they meet at "
-				 "%s, and that socket was removed; restart quorated of node %u "
-				 "(systemctl restart quorated@%u)",
-				 failure->what, node, leader, path, low, low);
-	}
-	free(path);
-	return gone;
-}
-
-static void find_deaf(const struct ctl_cluster *cluster, const struct failure *failure,
-		      struct ctl_findings *findings)
-{
-	qr_node node = failure->replica->node;
-	qr_node leader = failure->leader->node;
-
-	if (find_socketless(cluster, failure, findings))
-		return;
-	if (uptime_of(cluster, failure->replica) < MEETING_NS ||
-	    uptime_of(cluster, failure->leader) < MEETING_NS) {
-		ctl_findings_add(findings,
-				 "%s on node %u does not hear node %u yet, as one of them has just "
-				 "started; try again",
-				 failure->what, node, leader);
-		return;
-	}
-	ctl_findings_add(findings,
-			 "%s on node %u does not follow node %u, which leads: both run, but what "
-			 "one sends does not reach the other; check whether the link was closed "
-			 "(quorate link list), and look at the network between them "
-			 "(quorate doctor --network)",
-			 failure->what, node, leader);
-}
-
-static void find_stuck(const struct failure *failure, struct ctl_findings *findings)
-{
-	qr_node node = failure->replica->node;
-	uint64_t lag_bytes = ctl_cluster_lag(failure->leader, node);
-
-	ctl_findings_add(findings,
-			 "%s on node %u does not follow node %u, which leads: it has made no "
-			 "progress for a while, %s behind; run 'quorate doctor' there, and restart "
-			 "its quorated (systemctl restart quorated@%u)",
-			 failure->what, node, failure->leader->node,
-			 lag_bytes == WIRE_LAG_UNKNOWN ? "an unknown amount"
-						       : ctl_units_bytes((double)lag_bytes).text,
-			 node);
-}
-
-static void tell_failure(const struct ctl_cluster *cluster, struct failure *failure, bool is_deaf,
-			 struct ctl_findings *findings)
-{
-	char *name = ctl_health_group_name(cluster, failure->replica->group.group);
-
-	failure->what = failure->count == 1
-				? ctl_heap_print("%s", name)
-				: ctl_heap_print("%s (and %u more)", name, failure->count - 1);
-	if (is_deaf) {
-		find_deaf(cluster, failure, findings);
-	} else {
-		find_stuck(failure, findings);
-	}
-	free(failure->what);
-	free(name);
-}
-
-static void find_followers(const struct ctl_cluster *cluster, struct ctl_findings *findings)
-{
-	struct failure failures[QR_NODE_MAX + 1][FAILING_STUCK + 1] = {0};
-	const struct ctl_replica *leader = NULL;
-
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		const struct ctl_replica *replica = &cluster->replicas[i];
-		struct failure *failure;
-
-		if (i == 0 || replica[-1].group.group != replica->group.group)
-			leader = ctl_cluster_leader(cluster, replica->group.group);
-		if (leader == NULL)
-			continue;
-		failure = &failures[replica->node][judge(leader, replica)];
-		if (failure->count++ == 0) {
-			failure->replica = replica;
-			failure->leader = leader;
-		}
-	}
-	for (unsigned node = 1; node <= QR_NODE_MAX; node++) {
-		for (unsigned failing = FAILING_DEAF; failing <= FAILING_STUCK; failing++) {
-			if (failures[node][failing].count != 0) {
-				tell_failure(cluster, &failures[node][failing],
-					     failing == FAILING_DEAF, findings);
-			}
-		}
-	}
-}
-
 /* The voters that follow the leader and may vote, and the leader itself. */
 static qr_nodes electors_of(const struct ctl_cluster *cluster, const struct ctl_replica *leader)
 {
@@ -810,7 +654,8 @@ static qr_nodes electors_of(const struct ctl_cluster *cluster, const struct ctl_
 			nodes |= qr_nodes_of(leader->health.peers[i].node);
 	}
 	CTL_FOR_REPLICAS (replica, cluster, leader->group.group) {
-		if (!leader->has_health && hears(replica, leader))
+		if (!leader->has_health && replica->group.leader == leader->node &&
+		    replica->group.term == leader->group.term)
 			nodes |= qr_nodes_of(replica->node);
 		if (replica->group.role == WIRE_ROLE_NON_VOTER)
 			nodes &= ~qr_nodes_of(replica->node);
@@ -970,15 +815,17 @@ void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings 
 	*ret_findings = (struct ctl_findings){0};
 	find_foreign(cluster, ret_findings);
 	find_away(cluster, ret_findings);
-	for (uint32_t i = 0; i < cluster->member_count; i++)
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		find_cut_off(&cluster->members[i], ret_findings);
+		find_bad_disk(&cluster->members[i], ret_findings);
+	}
 	find_leaderless(cluster, ret_findings);
 	ctl_waiting_find_blocked(cluster, ret_findings);
 	find_irreplaceable(cluster, ret_findings);
 	find_missing(cluster, ret_findings);
 	find_conditions(cluster, ret_findings);
 	find_non_voters(cluster, ret_findings);
-	find_followers(cluster, ret_findings);
+	ctl_health_find_followers(cluster, ret_findings);
 	find_diverged(cluster, ret_findings);
 	find_compactions(cluster, ret_findings);
 }

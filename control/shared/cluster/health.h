@@ -6,6 +6,8 @@
 
 #include "control/shared/cluster/cluster.h"
 
+#include <jansson.h>
+
 struct ctl_findings {
 	uint32_t count;
 	char **texts;
@@ -18,10 +20,15 @@ void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings 
 void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings);
 void ctl_findings_add(struct ctl_findings *findings, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
+json_t *ctl_findings_json(const struct ctl_findings *findings);
 void ctl_findings_fini(struct ctl_findings *findings);
 
 /** "demo/0" for a person; "group 7" where the log is not known; to free(). */
 char *ctl_health_group_name(const struct ctl_cluster *cluster, qr_group group);
+/** The uptime of the core that has the replica. */
+qr_ns ctl_health_uptime(const struct ctl_cluster *cluster, const struct ctl_replica *replica);
+/** The part of ctl_health_problems about members that do not follow, or are behind. */
+void ctl_health_find_followers(const struct ctl_cluster *cluster, struct ctl_findings *findings);
 /** Why a compaction fails, and what to do, from the fields of wire_health_group; to free(). */
 char *ctl_health_compaction_cause(enum qr_error error, qr_offset obstacle);
 

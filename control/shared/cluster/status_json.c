@@ -8,6 +8,7 @@
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/exposure.h"
 #include "control/shared/cluster/rules.h"
+#include "control/shared/cluster/verdict.h"
 
 #include <stdlib.h>
 
@@ -112,6 +113,8 @@ static const char *state_of(const struct ctl_member *member)
 	X(TEXT, address, "For clients, UDP; core c at port + c",                                   \
 	  ctl_units_address(member->endpoint.ip, member->endpoint.port).text)                      \
 	X(WORD, state, "", state_of(member), .words = ctl_status_node_states)                      \
+	X(WORD, health, "The worst verdict on the node and on its voting replicas",                \
+	  ctl_verdict_words[ctl_verdict_node(cluster, member)], .words = ctl_verdict_words)        \
 	X(FLAG, direct_io, "Null: it does not answer",                                             \
 	  member->cores[0].answered ? ctl_json_flag(member->cores[0].status.direct_io != 0)        \
 				    : json_null(),                                                 \
@@ -197,6 +200,9 @@ _Static_assert(sizeof(stages) / sizeof(stages[0]) == WIRE_HEALTH_LOST + 2, "one 
 	  "It answers the leader, and has everything or is catching up; null: no leader reports "  \
 	  "it",                                                                                    \
 	  follows(replica->node, leader), .none = true)                                            \
+	X(WORD, health, "The verdict on this copy",                                                \
+	  ctl_verdict_words[ctl_verdict_replica(cluster, group->group, leader, replica->node)],    \
+	  .words = ctl_verdict_words)                                                              \
 	X(TEXT, condition, "OK, or what is wrong with the group there",                            \
 	  qr_error_name((enum qr_error)group->condition))                                          \
 	X(WORD, stage,                                                                             \
@@ -273,12 +279,15 @@ const struct ctl_resource ctl_status_group = CTL_RESOURCE(
 	"Group", GROUP, .about = "A consensus group: a partition of a log, or the control log");
 
 /* Nothing is to be said of it but who leads. */
-static bool is_plain(const struct ctl_replica *replica, const struct ctl_replica *leader)
+static bool is_plain(const struct ctl_cluster *cluster, const struct ctl_replica *replica,
+		     const struct ctl_replica *leader)
 {
 	const struct wire_health_peer *follower = ctl_cluster_follower(leader, replica->node);
 
-	return replica->group.condition == QR_OK && replica->has_health &&
-	       replica->health.stage == WIRE_HEALTH_NORMAL && replica->health.diverged == 0 &&
+	return ctl_verdict_replica(cluster, replica->group.group, leader, replica->node) ==
+		       CTL_VERDICT_HEALTHY &&
+	       replica->has_health && replica->health.stage == WIRE_HEALTH_NORMAL &&
+	       replica->health.diverged == 0 &&
 	       (replica == leader ||
 		(replica->group.role == CTL_ROLE_FOLLOWER && follower != NULL &&
 		 follower->follows && follower->lag_bytes == 0));
@@ -293,7 +302,7 @@ static bool is_steady(const struct ctl_cluster *cluster, const struct wire_parti
 	if (partition == NULL || leader == NULL)
 		return false;
 	CTL_FOR_REPLICAS (replica, cluster, partition->group) {
-		if (!is_plain(replica, leader))
+		if (!is_plain(cluster, replica, leader))
 			return false;
 		plain |= qr_nodes_of(replica->node);
 	}
@@ -359,22 +368,13 @@ json_t *ctl_status_nodes_json(const struct ctl_cluster *cluster)
 	return array;
 }
 
-static json_t *texts_array(const struct ctl_findings *findings)
-{
-	json_t *array = json_array();
-
-	for (uint32_t i = 0; i < findings->count; i++)
-		ctl_json_append(array, json_string(findings->texts[i]));
-	return array;
-}
-
 static json_t *security_array(const struct ctl_cluster *cluster)
 {
 	struct ctl_findings findings;
 	json_t *array;
 
 	ctl_exposure_find(cluster, &findings);
-	array = texts_array(&findings);
+	array = ctl_findings_json(&findings);
 	ctl_findings_fini(&findings);
 	return array;
 }
@@ -382,8 +382,8 @@ static json_t *security_array(const struct ctl_cluster *cluster)
 #define STATUS(X)                                                                                  \
 	X(TEXT, cluster, "", cluster->name)                                                        \
 	X(FLAG, healthy, "", problems->count == 0)                                                 \
-	X(LIST, problems, "Each names the cause and the next step", texts_array(problems))         \
-	X(LIST, warnings, "", texts_array(warnings))                                               \
+	X(LIST, problems, "Each names the cause and the next step", ctl_findings_json(problems))   \
+	X(LIST, warnings, "", ctl_findings_json(warnings))                                         \
 	X(LIST, security, "Open access, nodes with other keys, expiring certificates",             \
 	  security_array(cluster))                                                                 \
 	X(LIST, nodes, "", ctl_status_nodes_json(cluster), .of = &ctl_status_node)                 \

@@ -358,6 +358,7 @@ struct dp_answer {
 	enum wire_type type; /* of the reply; RECORDS: `found` */
 	qr_node from;
 	bool is_deleted; /* with UNKNOWN_GROUP: a node has said that the log was deleted */
+	uint8_t disk;	 /* with a status: enum wire_disk */
 	union {
 		struct wire_description description;
 		struct wire_tail_reply tail;

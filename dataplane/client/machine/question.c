@@ -4,6 +4,7 @@
  * A search for a time (time_search.c) is a question, too.
  */
 #include "consensus/wire/history.h"
+#include "consensus/wire/rows.h"
 #include "dataplane/client/machine/internal.h"
 
 #define REFUSED_NS 1000000000u /* when a seed has refused, the others have so long */
@@ -471,6 +472,7 @@ static enum qr_error receive_status(struct dp_client *client, const struct wire_
 	if (error != QR_OK)
 		return error;
 	wire_next_history(rest, status);
+	client->answer.disk = wire_next_delays(rest).disk;
 	rest->at = rest->end; /* A LEVEL may follow, which only the control plane reads. */
 	pending = dp_pending_find(client, WIRE_STATUS, status->request);
 	if (pending == NULL || pending->question.node != status->node)

@@ -194,3 +194,8 @@ qr_nodes dp_delays_faster_peers(const struct dp_core *core)
 	}
 	return nodes;
 }
+
+bool dp_core_is_slow(const struct dp_core *core)
+{
+	return core->now_ns < core->delays.slow_until_ns;
+}

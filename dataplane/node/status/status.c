@@ -473,7 +473,7 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 {
 	uint8_t bytes[REPLICA_ROWS_BYTES];
 	struct wire_rows rows = {.writer = qr_writer_over(bytes, sizeof(bytes))};
-	struct wire_delays delays = {.is_slow = core->now_ns < core->delays.slow_until_ns};
+	struct wire_delays delays = {.is_slow = dp_core_is_slow(core)};
 	struct wire_status_reply reply;
 
 	dp_status_fill(core, request, qr_writer_left(writer) - WIRE_MESSAGE_HEADER_BYTES, &reply);
@@ -489,6 +489,7 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 	wire_put_status_reply(writer, &reply);
 	dp_history_put_status(core, writer);
 	if (reply.has_rows && core->published != NULL && core->published->level.newest != 0) {
+		delays.disk = core->published->disk;
 		wire_put_delays(writer, &delays);
 		wire_put_level(writer, &core->published->level);
 	}

@@ -3,6 +3,8 @@
 #include "control/shared/base/terminal.h"
 #include "control/shared/cluster/health.h"
 #include "control/shared/cluster/status_json.h"
+#include "control/shared/cluster/stopping.h"
+#include "control/shared/cluster/verdict.h"
 
 #include "tests/unit/unit.h"
 
@@ -78,6 +80,8 @@ static void expect_problem(const char *part)
 	if (problems.count == 0)
 		found = part[0] == '\0';
 	assert_true(found);
+	for (uint32_t i = 0; i < cluster.member_count && problems.count == 0; i++)
+		assert_true(ctl_verdict_node(&cluster, &cluster.members[i]) <= CTL_VERDICT_UNUSED);
 	ctl_findings_fini(&problems);
 }
 
@@ -280,6 +284,65 @@ static void a_replica_that_stands_still_is_named_with_its_lag(void **state)
 	free(text);
 	judge_follower(0, true, 5ull << 30);
 	expect_problem("");
+}
+
+/** @param reason  a part of the first reason; NULL: the node can stop. */
+static void expect_stop(qr_node node, bool is_forced, const char *reason, bool is_final)
+{
+	json_t *answer = ctl_stopping_judge(&cluster, (struct ctl_stopping){node, is_forced});
+
+	assert_int_equal(json_is_true(json_object_get(answer, "can_stop")), reason == NULL);
+	assert_int_equal(json_is_true(json_object_get(answer, "final")), is_final);
+	if (reason != NULL) {
+		assert_non_null(strstr(
+			json_string_value(json_array_get(json_object_get(answer, "reasons"), 0)),
+			reason));
+	}
+	json_decref(answer);
+}
+
+static void a_voter_that_is_behind_keeps_the_others_running(void **state)
+{
+	(void)state;
+	judge_follower(1, true, 5ull << 30);
+	expect_stop(1, false, NULL, true);
+	replicas[1].behind = qr_nodes_of(3);
+	expect_problem("events/0 on node 3 is 5.00 GiB behind; wait until");
+	assert_int_equal(ctl_verdict_node(&cluster, &cluster.members[2]), CTL_VERDICT_BEHIND);
+	expect_stop(1, false, "events/0 would have no quorum without it (node 3: behind)", false);
+	expect_stop(2, true, "(node 3: behind)", false);
+	expect_stop(3, false, NULL, true);
+}
+
+static void a_learner_may_be_behind_and_two_voters_can_spare_none(void **state)
+{
+	(void)state;
+	judge_follower(1, true, 5ull << 30);
+	replicas[1].behind = qr_nodes_of(3);
+	replicas[1].group.configuration = (struct qr_configuration){.voters = 0x6, .learners = 0x8};
+	expect_problem("");
+	expect_stop(3, false, NULL, true);
+	expect_stop(1, false, "events/0 has too few voters", true);
+	expect_stop(1, true, NULL, true);
+}
+
+static void only_a_node_that_is_out_can_stop_without_a_leader(void **state)
+{
+	(void)state;
+	replicas[1].group.role = QR_ROLE_CANDIDATE;
+	replicas[2].group.condition = QR_POISONED;
+	expect_stop(1, true, "events/0 has no leader", false);
+	expect_stop(3, false, NULL, true);
+}
+
+static void an_idle_node_with_a_bad_disk_is_no_sound_copy(void **state)
+{
+	(void)state;
+	cluster.members[1].delays.disk = WIRE_DISK_READ_ONLY;
+	expect_problem("the disk of node 2 has become read-only");
+	assert_int_equal(ctl_verdict_in_sync(&cluster, 1), 0xa);
+	expect_stop(1, false, "(node 2: disk failed)", false);
+	expect_stop(2, false, NULL, true);
 }
 
 static void what_replicas_say_of_themselves_is_told(void **state)
@@ -730,6 +793,11 @@ int main(void)
 				       set_up),
 		cmocka_unit_test_setup(a_full_disk_names_the_archive_that_holds_it, set_up),
 		cmocka_unit_test_setup(clocks_and_disks_are_warned_of, set_up),
+		cmocka_unit_test_setup(a_voter_that_is_behind_keeps_the_others_running, set_up),
+		cmocka_unit_test_setup(a_learner_may_be_behind_and_two_voters_can_spare_none,
+				       set_up),
+		cmocka_unit_test_setup(only_a_node_that_is_out_can_stop_without_a_leader, set_up),
+		cmocka_unit_test_setup(an_idle_node_with_a_bad_disk_is_no_sound_copy, set_up),
 		cmocka_unit_test_setup(a_follower_that_delays_retention_is_warned_of, set_up),
 		cmocka_unit_test_setup(a_leader_that_few_follow_is_none, set_up),
 		cmocka_unit_test_setup(voters_that_have_lost_their_data_are_not_enough, set_up),

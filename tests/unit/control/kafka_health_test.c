@@ -29,7 +29,7 @@ static struct kafka_partition_health lead(qr_node node, qr_term term, qr_index c
 		.peers = {{.node = 3, .match = match, .connected = match != 0}},
 	};
 
-	(void)kafka_health_take(&health, node, &report, now_ns);
+	(void)kafka_health_take(&health, node, &report, NULL, now_ns);
 	return kafka_health_of(&health, GROUP);
 }
 
@@ -70,12 +70,14 @@ static void a_follower_is_in_sync_while_it_keeps_up(void **state)
 {
 	(void)state;
 	assert_int_equal(lead(1, 5, 20, 10).in_sync, ALL);
-	now_ns += 15 * KAFKA_SECOND;
+	now_ns += CTL_SYNC_NS - 1;
 	assert_int_equal(lead(1, 5, 30, 11).in_sync, ALL);
-	now_ns += 15 * KAFKA_SECOND;
+	now_ns += 1;
 	assert_false(qr_nodes_has(lead(1, 5, 40, 12).in_sync, 3));
 	assert_false(qr_nodes_has(lead(1, 5, 50, 39).in_sync, 3));
 	assert_int_equal(lead(1, 5, 60, 50).in_sync, ALL);
+	health.bad_disks = qr_nodes_of(2);
+	assert_int_equal(lead(1, 5, 60, 60).in_sync, ALL & ~qr_nodes_of(2));
 	assert_false(qr_nodes_has(lead(1, 5, 60, 0).in_sync, 3));
 }
 

@@ -44,6 +44,21 @@ tests:
       - {expr: 'count by (alertname) (ALERTS)', eval_time: 1h, exp_samples: []}
       - {expr: 'count by (alertname) (ALERTS)', eval_time: 7h, exp_samples: []}
 
+  - name: a node's disk stalls, and one daemon is cut off from a healthy node
+    interval: 30s
+    input_series:
+      - {series: 'quorate_node_health{cluster="c",node="3",instance="a"}', values: '8x40'}
+      - {series: 'quorate_node_health{cluster="c",node="2",instance="a"}', values: '12x40'}
+      - {series: 'quorate_node_health{cluster="c",node="2",instance="b"}', values: '0x40'}
+      - {series: 'quorate_node_health{cluster="c",node="4",instance="a"}', values: '1x40'}
+      - {series: 'quorate_cluster_problems{cluster="c",instance="a"}', values: '1x40'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="QuorateNodeUnhealthy"}', value: 1}
+          - {labels: '{alertname="QuorateUnhealthy"}', value: 1}
+
   - name: one node of three is away, then two
     interval: 30s
     input_series:

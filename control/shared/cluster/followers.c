@@ -1,0 +1,157 @@
+/* Explains why members that answer do not keep up with their leaders (health.h). Owns nothing. */
+#include "control/shared/base/heap.h"
+#include "control/shared/base/units.h"
+#include "control/shared/cluster/health.h"
+#include "control/shared/cluster/verdict.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define MEETING_NS 5000000000u /* nodes find each other within that after a start */
+
+/** A node's partitions with the same verdict: a cut cable is one problem. */
+struct failure {
+	const struct ctl_replica *replica; /* the first of them */
+	const struct ctl_replica *leader;
+	uint32_t count;
+	uint64_t lag_bytes; /* of all of them, as far as it is known */
+	char *what;
+};
+
+/*
+ * Nodes of a machine meet at a socket of the one with the lower number, in run_dir. Who cleans up
+ * there does not disturb them, but the next one that starts finds nobody.
+ */
+static bool find_socketless(const struct ctl_cluster *cluster, const struct failure *failure,
+			    struct ctl_findings *findings)
+{
+	qr_node node = failure->replica->node;
+	qr_node leader = failure->leader->node;
+	qr_node low = node < leader ? node : leader;
+	char *path;
+	bool gone;
+
+	if (cluster->run_dir[0] == '\0')
+		return false;
+	path = ctl_heap_print("%s/memif-%u-%u.sock", cluster->run_dir, low,
+			      node < leader ? leader : node);
+	gone = access(path, F_OK) != 0 && errno == ENOENT;
+	if (gone) {
+		ctl_findings_add(findings,
+				 "%s on node %u does not follow node %u, which leads: they meet at "
+				 "%s, and that socket was removed; restart quorated of node %u "
+				 "(systemctl restart quorated@%u)",
+				 failure->what, node, leader, path, low, low);
+	}
+	free(path);
+	return gone;
+}
+
+static void find_deaf(const struct ctl_cluster *cluster, const struct failure *failure,
+		      struct ctl_findings *findings)
+{
+	qr_node node = failure->replica->node;
+	qr_node leader = failure->leader->node;
+
+	if (find_socketless(cluster, failure, findings))
+		return;
+	if (ctl_health_uptime(cluster, failure->replica) < MEETING_NS ||
+	    ctl_health_uptime(cluster, failure->leader) < MEETING_NS) {
+		ctl_findings_add(findings,
+				 "%s on node %u does not hear node %u yet, as one of them has just "
+				 "started; try again",
+				 failure->what, node, leader);
+		return;
+	}
+	ctl_findings_add(findings,
+			 "%s on node %u does not follow node %u, which leads: both run, but what "
+			 "one sends does not reach the other; check whether the link was closed "
+			 "(quorate link list), and look at the network between them "
+			 "(quorate doctor --network)",
+			 failure->what, node, leader);
+}
+
+static void find_stuck(const struct failure *failure, struct ctl_findings *findings)
+{
+	qr_node node = failure->replica->node;
+	uint64_t lag_bytes = ctl_cluster_lag(failure->leader, node);
+
+	ctl_findings_add(findings,
+			 "%s on node %u does not follow node %u, which leads: it has made no "
+			 "progress for a while, %s behind; run 'quorate doctor' there, and restart "
+			 "its quorated (systemctl restart quorated@%u)",
+			 failure->what, node, failure->leader->node,
+			 lag_bytes == WIRE_LAG_UNKNOWN ? "an unknown amount"
+						       : ctl_units_bytes((double)lag_bytes).text,
+			 node);
+}
+
+static void find_behind(const struct ctl_cluster *cluster, const struct failure *failure,
+			struct ctl_findings *findings)
+{
+	qr_node node = failure->replica->node;
+
+	ctl_findings_add(findings, "%s on node %u is %s behind%s", failure->what, node,
+			 failure->lag_bytes == 0 ? "an unknown amount"
+						 : ctl_units_bytes((double)failure->lag_bytes).text,
+			 ctl_cluster_member(cluster, node)->delays.is_slow
+				 ? ", and that node's disk or CPU is much slower than the others'; "
+				   "run 'quorate doctor' there"
+				 : "; wait until it has caught up, before you stop another node");
+}
+
+static void tell_failure(const struct ctl_cluster *cluster, struct failure *failure,
+			 enum ctl_verdict verdict, struct ctl_findings *findings)
+{
+	char *name = ctl_health_group_name(cluster, failure->replica->group.group);
+
+	if (failure->count > 1)
+		ctl_heap_add(&name, " (and %u more)", failure->count - 1);
+	failure->what = name;
+	if (verdict == CTL_VERDICT_CUT_OFF) {
+		find_deaf(cluster, failure, findings);
+	} else if (verdict == CTL_VERDICT_STUCK) {
+		find_stuck(failure, findings);
+	} else if (verdict == CTL_VERDICT_BEHIND) {
+		find_behind(cluster, failure, findings);
+	}
+	free(name);
+}
+
+void ctl_health_find_followers(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	struct failure failures[QR_NODE_MAX + 1][CTL_VERDICT_AWAY + 1] = {0};
+	const struct ctl_replica *leader = NULL;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *replica = &cluster->replicas[i];
+		enum ctl_verdict verdict;
+		struct failure *failure;
+		uint64_t lag_bytes;
+
+		if (ctl_cluster_begins_group(cluster, i))
+			leader = ctl_cluster_leader(cluster, replica->group.group);
+		if (leader == NULL ||
+		    !qr_nodes_has(qr_configuration_members(&leader->group.configuration),
+				  replica->node))
+			continue;
+		verdict = ctl_verdict_replica(cluster, replica->group.group, leader, replica->node);
+		if (verdict == CTL_VERDICT_BEHIND &&
+		    !qr_configuration_is_voter(&leader->group.configuration, replica->node))
+			continue;
+		failure = &failures[replica->node][verdict];
+		lag_bytes = ctl_cluster_lag(leader, replica->node);
+		failure->lag_bytes += lag_bytes != WIRE_LAG_UNKNOWN ? lag_bytes : 0;
+		if (failure->count++ == 0) {
+			failure->replica = replica;
+			failure->leader = leader;
+		}
+	}
+	for (unsigned node = 1; node <= QR_NODE_MAX; node++) {
+		for (enum ctl_verdict verdict = CTL_VERDICT_AWAY; verdict > 0; verdict--) {
+			if (failures[node][verdict].count != 0)
+				tell_failure(cluster, &failures[node][verdict], verdict, findings);
+		}
+	}
+}

@@ -1,0 +1,147 @@
+/*
+ * A node can stop if, in each partition where it votes, the other voters that are in sync can both
+ * elect a leader and commit. Owns nothing.
+ */
+#include "control/shared/cluster/stopping.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/units.h"
+#include "control/shared/cluster/health.h"
+#include "control/shared/cluster/verdict.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/** Partitions that have the same reason share one message. */
+struct obstacle {
+	uint32_t count;
+	qr_group group; /* the first of them */
+};
+
+struct obstacles {
+	struct obstacle too_few_voters;
+	struct obstacle no_leader;
+	struct obstacle peers[QR_NODE_MAX + 1][CTL_VERDICT_AWAY + 1];
+};
+
+static void note(struct obstacle *obstacle, qr_group group)
+{
+	if (obstacle->count++ == 0)
+		obstacle->group = group;
+}
+
+static bool suffices(const struct qr_configuration *members, qr_nodes nodes)
+{
+	return qr_configuration_has_quorum(members, nodes) &&
+	       qr_configuration_can_commit(members, nodes);
+}
+
+/** True if the node's copy takes no part until the node starts again. */
+static bool is_out(const struct ctl_cluster *cluster, qr_group group,
+		   const struct ctl_replica *leader, qr_node node)
+{
+	const struct ctl_replica *replica = ctl_cluster_replica(cluster, group, node);
+	const struct wire_health_peer *follower =
+		leader != NULL ? ctl_cluster_follower(leader, node) : NULL;
+
+	if (replica != NULL)
+		return replica->group.condition == QR_POISONED;
+	return ctl_cluster_member(cluster, node)->cores[0].refused &&
+	       (follower == NULL || !follower->follows);
+}
+
+static void judge_group(const struct ctl_cluster *cluster, qr_group group, qr_nodes hosts,
+			struct ctl_stopping question, struct obstacles *obstacles)
+{
+	const struct qr_configuration *members = ctl_cluster_members(cluster, group);
+	const struct ctl_replica *leader = ctl_cluster_leader(cluster, group);
+	qr_nodes voters = members != NULL ? members->voters | members->voters_outgoing : hosts;
+	qr_nodes others = voters & ~qr_nodes_of(question.node);
+	qr_nodes in_sync = ctl_verdict_in_sync(cluster, group) & others;
+
+	if (others == voters || is_out(cluster, group, leader, question.node))
+		return;
+	if (members != NULL && !suffices(members, others)) {
+		if (!question.is_forced)
+			note(&obstacles->too_few_voters, group);
+	} else if (leader == NULL) {
+		note(&obstacles->no_leader, group);
+	} else if (!suffices(&leader->group.configuration, in_sync)) {
+		for (qr_nodes left = others & ~in_sync; left != 0;) {
+			qr_node peer = qr_nodes_take(&left);
+
+			note(&obstacles->peers[peer]
+					      [ctl_verdict_replica(cluster, group, leader, peer)],
+			     group);
+		}
+	}
+}
+
+static void explain(const struct ctl_cluster *cluster, const struct obstacle *obstacle,
+		    const char *reason, struct ctl_findings *reasons)
+{
+	char *name;
+
+	if (obstacle->count == 0)
+		return;
+	name = ctl_health_group_name(cluster, obstacle->group);
+	if (obstacle->count > 1)
+		ctl_heap_add(&name, " (and %u more)", obstacle->count - 1);
+	ctl_findings_add(reasons, "%s %s", name, reason);
+	free(name);
+}
+
+static void explain_all(const struct ctl_cluster *cluster, const struct obstacles *obstacles,
+			struct ctl_findings *reasons)
+{
+	explain(cluster, &obstacles->too_few_voters,
+		"has too few voters to spare one; add replicas ('quorate cluster rebalance "
+		"--replicas 3'), or accept the outage with --force",
+		reasons);
+	explain(cluster, &obstacles->no_leader, "has no leader; see 'quorate status'", reasons);
+	for (unsigned peer = 1; peer <= QR_NODE_MAX; peer++) {
+		for (unsigned verdict = 0; verdict <= CTL_VERDICT_AWAY; verdict++) {
+			char reason[128];
+
+			(void)snprintf(
+				reason, sizeof(reason),
+				"would have no quorum without it (node %u: %s); see 'quorate "
+				"status'",
+				peer, ctl_verdict_words[verdict]);
+			explain(cluster, &obstacles->peers[peer][verdict], reason, reasons);
+		}
+	}
+}
+
+#define STOPPING(X)                                                                                \
+	X(NODE, node, "", question.node)                                                           \
+	X(FLAG, can_stop, "No partition would stop with it", reasons.count == 0)                   \
+	X(FLAG, final, "There is nothing to wait for",                                             \
+	  reasons.count == 0 || obstacles.too_few_voters.count != 0)                               \
+	X(LIST, reasons, "Each names the cause and the next step", ctl_findings_json(&reasons))
+const struct ctl_resource ctl_stopping_resource = CTL_RESOURCE("CanStop", STOPPING);
+
+json_t *ctl_stopping_judge(const struct ctl_cluster *cluster, struct ctl_stopping question)
+{
+	struct obstacles obstacles = {0};
+	struct ctl_findings reasons = {0};
+	json_t *answer;
+
+	QR_ASSERT(ctl_cluster_member(cluster, question.node) != NULL);
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		judge_group(cluster, cluster->partitions[i].group, cluster->partitions[i].replicas,
+			    question, &obstacles);
+	}
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *replica = &cluster->replicas[i];
+
+		if (replica->node == question.node &&
+		    ctl_cluster_partition(cluster, replica->group.group) == NULL) {
+			judge_group(cluster, replica->group.group, qr_nodes_of(replica->node),
+				    question, &obstacles);
+		}
+	}
+	explain_all(cluster, &obstacles, &reasons);
+	answer = CTL_OBJECT(STOPPING);
+	ctl_findings_fini(&reasons);
+	return answer;
+}

@@ -1,0 +1,169 @@
+#!/usr/bin/python3
+"""A table of faults against every place that shows the verdict on health."""
+
+import contextlib
+import fcntl
+import json
+import os
+import re
+import struct
+import subprocess
+import types
+
+from kafka.protocol.metadata import MetadataRequest
+
+import archiving
+import disk
+import gateways
+import smalldisk
+import tap
+from cluster import wait_for
+from controld import Daemons
+from tap import check, equal
+
+PATIENCE_S = 90
+SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2  # EXT4_IOC_SHUTDOWN, and its flag
+NUMBERS = {"healthy": 0, "behind": 2, "cut off": 7, "disk stalls": 8, "disk failed": 10, "away": 12}
+SETTINGS = {"control": {"nodes": "1,2,3"}, "storage": {"fill": "256K"}, "node 3": {"priority": "1"}}
+
+
+@contextlib.contextmanager
+def running():
+  if reason := smalldisk.unavailable():
+    raise tap.Skip(reason)
+  with tap.small_cluster(SETTINGS, security="key") as nodes, contextlib.ExitStack() as stack:
+    site = types.SimpleNamespace(nodes=nodes, disk=disk.mount(nodes, 3), gateways=gateways.Gateways(nodes, ("--no-authentication",), loops=1))
+    stack.callback(site.disk.umount)
+    stack.callback(nodes.close_processes)
+    stack.callback(site.gateways.kill_all)
+    site.daemons = stack.enter_context(Daemons(nodes))
+    nodes.start()
+    site.daemons.start()
+    site.gateways.start(1)
+    expect(site, "healthy")
+    yield site
+
+
+def metric(site, name, labels=""):
+  return int(re.search(rf"^{name}{{.*{labels}}} (\d+)$", site.daemons.api(1).send("get", "/metrics").body.decode(), re.M)[1])
+
+
+def health_in(status):
+  return status.get("healthy"), [node["health"] for node in status["nodes"]]
+
+
+def in_sync(site):
+  with site.gateways.connect() as connection:
+    return sorted(connection.ask(MetadataRequest[1](["demo"])).topics[0][3][0][4])
+
+
+def can_stop(site, node):
+  done = site.nodes.quorate("node", "can-stop", str(node), check=False)
+  answer = site.daemons.api(1).ask("get", f"/v1/nodes/{node}/can-stop").json
+  return done.returncode, answer["can_stop"]
+
+
+def expect(site, verdict, problem=""):
+  """Every place shows this verdict on node 3, and the other nodes are healthy."""
+  is_healthy = verdict == "healthy"
+  status = (is_healthy, ["healthy", "healthy", verdict])
+  places = {
+      "status": (lambda: health_in(site.nodes.status()), status),
+      "its problem": (lambda: problem in " ".join(site.nodes.status().get("problems", ())), True),
+      "the page's status": (lambda: health_in(site.daemons.api(1).ask("get", "/v1/status?brief=1").json), status),
+      "/readyz": (lambda: [site.daemons.api(node).send("get", "/readyz").status for node in (1, 3)], [200, 200 if is_healthy else 503]),
+      "the metrics": (lambda: (metric(site, "quorate_node_health", 'node="3"'), metric(site, "quorate_cluster_problems") == 0), (NUMBERS[verdict], is_healthy)),
+      "Kafka": (lambda: in_sync(site), [1, 2, 3] if is_healthy else [1, 2]),
+      "can-stop": (lambda: [can_stop(site, node) for node in (2, 3)], [(0, True) if is_healthy else (3, False), (0, True)]),
+      "the daemon's output": (lambda: (re.findall(r"health of node 3 .* to '(.*)'", site.daemons.output(3)) or ["healthy"])[-1], verdict),
+  }
+  for place, (look, expected) in places.items():
+    try:
+      wait_for(lambda look=look, expected=expected: look() == expected, PATIENCE_S, f"{place} shows '{verdict}'")
+    except Exception:
+      tap.diag(f"{place}: {look()}; {site.nodes.status().get('problems')}")
+      raise
+
+
+def a_hung_disk(site):
+  """An idle node's disk hangs"""
+  subprocess.run(["fsfreeze", "--freeze", site.disk.path], check=True)
+  try:
+    expect(site, "disk stalls", "the disk of node 3 takes over five seconds")
+  finally:
+    subprocess.run(["fsfreeze", "--unfreeze", site.disk.path], check=True)
+  expect(site, "healthy")
+  check(re.search("disk of node 3 takes over.*disk of node 3 works again", site.nodes.output(3), re.S), "the node's output")
+
+
+def break_disk(site, how, problem):
+  how()
+  expect(site, "disk failed", problem)
+  site.nodes.quorate("append", "demo", input=b"a record")
+  wait_for(lambda: "node 3 has had a failed write" in site.nodes.output(3), PATIENCE_S, "the node's output")
+  site.nodes.kill(3)
+  wait_for(lambda: subprocess.run(["umount", site.disk.path], check=False).returncode == 0, PATIENCE_S, "the disk is unmounted")
+  subprocess.run(["mount", "-o", "loop", os.path.join(site.nodes.directory, "image-3"), site.disk.path], check=True)
+  site.nodes.start(3)
+  expect(site, "healthy")
+
+
+def a_failed_disk(site):
+  """An idle node's disk fails"""
+  def shut_down():
+    directory = os.open(site.disk.path, os.O_RDONLY)
+    fcntl.ioctl(directory, SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))
+    os.close(directory)
+
+  break_disk(site, shut_down, "the disk of node 3 fails its writes")
+
+
+def a_read_only_disk(site):
+  """An idle node's file system aborts. Depending on the kernel, it is then read-only or fails"""
+  break_disk(site, lambda: subprocess.run(["mount", "-o", "remount,abort", site.disk.path], check=False), "the disk of node 3")
+
+
+def a_cut_link(site):
+  """A node's links are cut"""
+  for peer in (1, 2):
+    site.nodes.link("down", 3, peer)
+  expect(site, "cut off", "node 3")
+  for peer in (1, 2):
+    site.nodes.link("up", 3, peer)
+  expect(site, "healthy")
+
+
+def a_failing_archive(site):
+  """A failing archive makes the cluster unhealthy, but no node, and keeps none from stopping"""
+  archive = archiving.Archive(site.nodes)
+  archive.enable()
+  os.rename(archive.directory, archive.directory + ".away")
+  with open(archive.directory, "w", encoding="ascii"):
+    pass
+  status = (False, ["healthy"] * 3)
+  wait_for(lambda: health_in(site.nodes.status()) == status == health_in(site.daemons.api(1).ask("get", "/v1/status").json), PATIENCE_S, "the status")
+  wait_for(lambda: metric(site, "quorate_cluster_problems") > 0, PATIENCE_S, "the metrics")
+  wait_for(lambda: b"[!]cluster" in site.daemons.api(1).send("get", "/readyz?verbose=1").body, PATIENCE_S, "/readyz")
+  wait_for(lambda: can_stop(site, 2) == (0, True), PATIENCE_S, "can-stop")
+  archive.disable()
+  expect(site, "healthy")
+
+
+def a_backlog(site):
+  """A node is away, and then behind, and --wait lasts until it has caught up"""
+  site.nodes.stop(3)
+  site.nodes.quorate("append", "demo", input=(b"x" * 999 + b"\n") * 40000)
+  expect(site, "away", "node 3 is unreachable")
+  site.nodes.start(3)
+  expect(site, "behind", "MiB behind")
+  with site.nodes.popen("node", "can-stop", "2", "--wait", "-o", "json", stdout=subprocess.PIPE, stderr=subprocess.PIPE) as waiting:
+    check(b"node 2 cannot stop: demo/0 would have no quorum without it (node 3: behind)" in waiting.stderr.readline(), "the reason")
+    site.nodes.quorate("log", "trim", "demo", "--before", "40000", "--yes")
+    equal((json.loads(waiting.communicate(timeout=300)[0])["can_stop"], waiting.returncode), (True, 0), "the answer")
+  site.nodes.stop(2)
+  site.nodes.quorate("append", "demo", input=b"a record")
+
+
+if __name__ == "__main__":
+  tap.keep_mounts_private()
+  tap.run([a_hung_disk, a_failed_disk, a_read_only_disk, a_cut_link, a_failing_archive, a_backlog], running)
