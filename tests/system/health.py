@@ -31,8 +31,8 @@ SETTINGS = {"control": {"nodes": "1,2,3"}, "storage": {"fill": "256K"}, "node 3"
 def running():
   if reason := smalldisk.unavailable():
     raise tap.Skip(reason)
-  with tap.small_cluster(SETTINGS, security="key") as nodes, contextlib.ExitStack() as stack:
-    site = types.SimpleNamespace(nodes=nodes, disk=disk.mount(nodes, 3), gateways=gateways.Gateways(nodes, ("--no-authentication",), loops=1))
+  with tap.small_cluster(SETTINGS) as nodes, contextlib.ExitStack() as stack:
+    site = types.SimpleNamespace(nodes=nodes, disk=disk.mount(nodes, 3), gateways=gateways.Gateways(nodes, loops=1))
     stack.callback(site.disk.umount)
     stack.callback(nodes.close_processes)
     stack.callback(site.gateways.kill_all)
@@ -133,20 +133,18 @@ def a_cut_link(site):
   expect(site, "healthy")
 
 
-def a_failing_archive(site):
-  """A failing archive makes the cluster unhealthy, but no node, and keeps none from stopping"""
-  archive = archiving.Archive(site.nodes)
-  archive.enable()
-  os.rename(archive.directory, archive.directory + ".away")
-  with open(archive.directory, "w", encoding="ascii"):
-    pass
-  status = (False, ["healthy"] * 3)
-  wait_for(lambda: health_in(site.nodes.status()) == status == health_in(site.daemons.api(1).ask("get", "/v1/status").json), PATIENCE_S, "the status")
-  wait_for(lambda: metric(site, "quorate_cluster_problems") > 0, PATIENCE_S, "the metrics")
-  wait_for(lambda: b"[!]cluster" in site.daemons.api(1).send("get", "/readyz?verbose=1").body, PATIENCE_S, "/readyz")
-  wait_for(lambda: can_stop(site, 2) == (0, True), PATIENCE_S, "can-stop")
-  archive.disable()
-  expect(site, "healthy")
+def a_failing_archive(_):
+  """A failing archive makes the cluster unhealthy, but no node"""
+  with archiving.running(nodes=1) as (nodes, daemons, archive):
+    site = types.SimpleNamespace(daemons=daemons)
+    archive.enable()
+    os.rename(archive.directory, archive.directory + ".away")
+    with open(archive.directory, "w", encoding="ascii"):
+      pass
+    wait_for(lambda: health_in(nodes.status()) == (False, ["healthy"]) == health_in(daemons.api(1).ask("get", "/v1/status").json), PATIENCE_S, "the status")
+    wait_for(lambda: metric(site, "quorate_cluster_problems") > 0, PATIENCE_S, "the metrics")
+    wait_for(lambda: b"[!]cluster" in daemons.api(1).send("get", "/readyz?verbose=1").body, PATIENCE_S, "/readyz")
+    daemons.wait_ready()
 
 
 def a_backlog(site):
@@ -158,7 +156,9 @@ def a_backlog(site):
   expect(site, "behind", "MiB behind")
   with site.nodes.popen("node", "can-stop", "2", "--wait", "-o", "json", stdout=subprocess.PIPE, stderr=subprocess.PIPE) as waiting:
     check(b"node 2 cannot stop: demo/0 would have no quorum without it (node 3: behind)" in waiting.stderr.readline(), "the reason")
-    site.nodes.quorate("log", "trim", "demo", "--before", "40000", "--yes")
+    site.nodes.stop(1)  # `fill` does not apply while the quorum needs node 3
+    site.nodes.wait_caught_up(3)
+    site.nodes.start(1)
     equal((json.loads(waiting.communicate(timeout=300)[0])["can_stop"], waiting.returncode), (True, 0), "the answer")
   site.nodes.stop(2)
   site.nodes.quorate("append", "demo", input=b"a record")

@@ -4,7 +4,7 @@
 #include "tests/unit/unit.h"
 
 #define MS ((qr_ns)1000000)
-#define SEEDS 300
+#define RUNS 300
 #define LOOKS 200
 
 /** Node 1 leads, and node 3 is silent throughout. Returns true if node 2 is behind. */
@@ -26,14 +26,16 @@ static bool look(struct ctl_sync *sync, qr_index commit, qr_index match, bool is
 /* The leader commits an entry in each millisecond, and the follower has a constant delay. */
 static void the_delay_decides_however_often_one_looks(void **state)
 {
+	struct qr_prng prng;
+
 	(void)state;
-	for (uint64_t seed = 0; seed < SEEDS; seed++) {
-		struct qr_prng prng = qr_prng_from_seed(seed);
+	qr_prng_init(&prng, 1);
+	for (uint64_t run = 0; run < RUNS; run++) {
 		qr_ns gap_ms = 1 + qr_prng_below(&prng, 1000);
-		bool is_late = seed % 2 == 0;
+		bool is_late = run % 2 == 0;
 		qr_ns delay_ms = is_late ? CTL_SYNC_NS / MS + gap_ms + qr_prng_below(&prng, 9000)
 					 : qr_prng_below(&prng, CTL_SYNC_NS / MS);
-		struct ctl_sync sync = {.behind = seed % 4 < 2 ? 0 : ~(qr_nodes)0};
+		struct ctl_sync sync = {.behind = run % 4 < 2 ? 0 : ~(qr_nodes)0};
 		const qr_ns first_ms = 100000;
 		qr_ns now_ms = first_ms;
 
