@@ -152,19 +152,25 @@ static const struct ctl_family group_families[GROUP_VALUES] = {
 };
 
 /* The next voter to fail may be the leader, so the election quorum counts. */
+static int count_spare(const struct qr_configuration *members, qr_nodes nodes)
+{
+	struct ctl_member_majority halves[2];
+	unsigned last = ctl_member_plan_majorities(members, nodes, halves) - 1;
+
+	return halves[last].spare < halves[0].spare ? halves[last].spare : halves[0].spare;
+}
+
 static void fill_members(struct ctl_row *row, const struct ctl_member_view *view, qr_nodes in_sync)
 {
 	const struct qr_configuration *members = &view->members.configuration;
-	struct ctl_member_majority halves[2];
-	unsigned last = ctl_member_plan_majorities(members, view->up, halves) - 1;
-	int spare = halves[last].spare < halves[0].spare ? halves[last].spare : halves[0].spare;
+	int spare = ctl_member_view_is_irreplaceable(view) ? 0 : count_spare(members, view->up);
 
-	row->values[VOTERS] = qr_nodes_count(members->voters);
-	row->values[SPARE] = ctl_member_view_is_irreplaceable(view) ? 0 : spare;
-	if (spare > 0 && in_sync != 0) { /* A voter that is behind elects, but is no reserve. */
-		last = ctl_member_plan_majorities(members, view->up & in_sync, halves) - 1;
-		row->values[SPARE] = fmax(0, fmin(halves[0].spare, halves[last].spare));
+	if (spare > 0 && in_sync != 0) { /* A voter that is behind can elect, but is no spare. */
+		spare = count_spare(members, view->up & in_sync);
+		spare = spare > 0 ? spare : 0;
 	}
+	row->values[VOTERS] = qr_nodes_count(members->voters);
+	row->values[SPARE] = spare;
 }
 
 static unsigned diverged(const struct ctl_cluster *cluster, qr_group group)

@@ -8,6 +8,8 @@
 #include "control/shared/cluster/health.h"
 #include "control/shared/cluster/verdict.h"
 
+#include "consensus/base/assert.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
 #ifndef CTL_CLUSTER_STOPPING_H
 #define CTL_CLUSTER_STOPPING_H
 
-#include "control/shared/base/json.h"
+#include "control/shared/base/resource.h"
 #include "control/shared/cluster/cluster.h"
 
 extern const struct ctl_resource ctl_stopping_resource;
