@@ -102,7 +102,7 @@ def break_disk(site, how, problem):
   site.nodes.quorate("append", "demo", input=b"a record")
   wait_for(lambda: "node 3 has had a failed write" in site.nodes.output(3), PATIENCE_S, "the node's output")
   site.nodes.kill(3)
-  wait_for(lambda: subprocess.run(["umount", site.disk.path], check=False).returncode == 0, PATIENCE_S, "the disk is unmounted")
+  wait_for(lambda: subprocess.run(["umount", site.disk.path], check=False, capture_output=True).returncode == 0, PATIENCE_S, "the disk is unmounted")
   subprocess.run(["mount", "-o", "loop", os.path.join(site.nodes.directory, "image-3"), site.disk.path], check=True)
   site.nodes.start(3)
   expect(site, "healthy")
@@ -156,8 +156,8 @@ def a_backlog(site):
   expect(site, "behind", "MiB behind")
   with site.nodes.popen("node", "can-stop", "2", "--wait", "-o", "json", stdout=subprocess.PIPE, stderr=subprocess.PIPE) as waiting:
     check(b"node 2 cannot stop: demo/0 would have no quorum without it (node 3: behind)" in waiting.stderr.readline(), "the reason")
-    site.nodes.stop(1)  # `fill` does not apply while the quorum needs node 3
-    site.nodes.wait_caught_up(3)
+    site.nodes.stop(1)
+    site.nodes.quorate("append", "demo", "--timeout", str(PATIENCE_S), input=b"`fill` does not apply while a commit waits")
     site.nodes.start(1)
     equal((json.loads(waiting.communicate(timeout=300)[0])["can_stop"], waiting.returncode), (True, 0), "the answer")
   site.nodes.stop(2)

@@ -7,6 +7,7 @@
 #include "control/shared/base/json.h"
 #include "control/shared/base/names.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/verdict.h"
 #include "control/shared/cluster/waiting.h"
 
 #include <stdlib.h>
@@ -432,17 +433,6 @@ static void find_leaderless(const struct ctl_cluster *cluster, struct ctl_findin
 	}
 }
 
-/* Whether the node's core of the group has told of all that it has, and this is not among it. */
-static bool lacks(const struct ctl_cluster *cluster, const struct ctl_member *member,
-		  qr_group group)
-{
-	const struct ctl_core *core = &member->cores[group % member->endpoint.cores];
-
-	return core->answered &&
-	       core->status.first + core->status.group_count >= core->status.total &&
-	       ctl_cluster_replica(cluster, group, member->endpoint.node) == NULL;
-}
-
 /* Voters that count, and hold nothing: a node cannot open a log that was made, and is well else. */
 static void find_missing(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
@@ -455,7 +445,7 @@ static void find_missing(const struct ctl_cluster *cluster, struct ctl_findings 
 			const struct ctl_member *member = &cluster->members[m];
 
 			if (!qr_nodes_has(members->voters, member->endpoint.node) ||
-			    !lacks(cluster, member, partition->group))
+			    !ctl_verdict_lacks(cluster, member, partition->group))
 				continue;
 			ctl_findings_add(findings,
 					 "%s/%u on node %u is missing, though it is a voter: a new "

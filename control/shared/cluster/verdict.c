@@ -73,6 +73,16 @@ static enum ctl_verdict judge_follower(const struct ctl_replica *leader,
 							   : CTL_VERDICT_HEALTHY;
 }
 
+bool ctl_verdict_lacks(const struct ctl_cluster *cluster, const struct ctl_member *member,
+		       qr_group group)
+{
+	const struct ctl_core *core = &member->cores[group % member->endpoint.cores];
+
+	return core->answered &&
+	       core->status.first + core->status.group_count >= core->status.total &&
+	       ctl_cluster_replica(cluster, group, member->endpoint.node) == NULL;
+}
+
 enum ctl_verdict ctl_verdict_replica(const struct ctl_cluster *cluster, qr_group group,
 				     const struct ctl_replica *leader, qr_node node)
 {
@@ -82,10 +92,9 @@ enum ctl_verdict ctl_verdict_replica(const struct ctl_cluster *cluster, qr_group
 
 	if (member == NULL)
 		return CTL_VERDICT_AWAY;
-	if (replica == NULL) {
-		return member->cores[group % member->endpoint.cores].answered ? CTL_VERDICT_STARTING
-									      : CTL_VERDICT_AWAY;
-	}
+	if (replica == NULL)
+		return ctl_verdict_lacks(cluster, member, group) ? CTL_VERDICT_STARTING
+								 : CTL_VERDICT_AWAY;
 	verdict = worse(judge_disk(member), judge_store(replica));
 	if (verdict != CTL_VERDICT_HEALTHY || leader == NULL || leader == replica)
 		return verdict;
@@ -108,11 +117,15 @@ qr_nodes ctl_verdict_in_sync(const struct ctl_cluster *cluster, qr_group group)
 }
 
 /** A learner that is being filled does not make its node unhealthy, because no quorum counts it. */
-static enum ctl_verdict judge_share(const struct ctl_cluster *cluster, qr_group group, qr_node node)
+static enum ctl_verdict judge_share(const struct ctl_cluster *cluster,
+				    const struct ctl_member *member, qr_group group)
 {
+	qr_node node = member->endpoint.node;
 	const struct ctl_replica *replica = ctl_cluster_replica(cluster, group, node);
 	const struct qr_configuration *members = ctl_cluster_members(cluster, group);
 
+	if (replica == NULL && !ctl_verdict_lacks(cluster, member, group))
+		return CTL_VERDICT_HEALTHY; /* The look has ended before the node's last page. */
 	if (members != NULL && qr_configuration_is_voter(members, node))
 		return ctl_verdict_replica(cluster, group, ctl_cluster_leader(cluster, group),
 					   node);
@@ -135,11 +148,10 @@ enum ctl_verdict ctl_verdict_node(const struct ctl_cluster *cluster,
 	if (ctl_cluster_is_cut_off(member))
 		verdict = worse(verdict, CTL_VERDICT_CUT_OFF);
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		if (ctl_cluster_begins_group(cluster, i)) {
-			verdict =
-				worse(verdict,
-				      judge_share(cluster, cluster->replicas[i].group.group, node));
-		}
+		qr_group group = cluster->replicas[i].group.group;
+
+		if (ctl_cluster_begins_group(cluster, i))
+			verdict = worse(verdict, judge_share(cluster, member, group));
 	}
 	return verdict;
 }

@@ -40,6 +40,9 @@ enum ctl_verdict ctl_verdict_node(const struct ctl_cluster *cluster,
 /** The verdict on a member's copy of a group. @param leader  NULL if the group has none. */
 enum ctl_verdict ctl_verdict_replica(const struct ctl_cluster *cluster, qr_group group,
 				     const struct ctl_replica *leader, qr_node node);
+/** True if the member has reported all its replicas on the group's core, and none of this group. */
+bool ctl_verdict_lacks(const struct ctl_cluster *cluster, const struct ctl_member *member,
+		       qr_group group);
 /** The members whose copies are healthy. The set is empty while the group has no leader. */
 qr_nodes ctl_verdict_in_sync(const struct ctl_cluster *cluster, qr_group group);
 
