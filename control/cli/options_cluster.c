@@ -217,9 +217,11 @@ enum ctl_exit ctl_options_look(struct ctl_options *options)
 
 enum ctl_exit ctl_options_judge(struct ctl_options *options)
 {
+	/* A watch goes on measuring from one look to the next. */
+	bool is_measuring = options->watch && options->cluster != NULL;
 	enum ctl_exit result = ctl_options_look(options);
 
-	if (result != CTL_EXIT_OK)
+	if (result != CTL_EXIT_OK || is_measuring)
 		return result;
 	return ctl_verdict_settle(options->cluster, ctl_options_timeout(options, LOOK_TIMEOUT));
 }

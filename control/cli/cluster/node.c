@@ -97,7 +97,7 @@ static enum ctl_exit list(struct ctl_arguments *arguments)
 	json_decref(answer);
 	if (rows == NULL && options->daemons != NULL) {
 		rows = json_array();
-		result = ctl_options_look(options);
+		result = ctl_options_judge(options);
 		for (i = 0; result == CTL_EXIT_OK && i < options->cluster->member_count; i++) {
 			(void)json_array_append_new(
 				rows, node_row(options->cluster, &options->cluster->members[i]));

@@ -92,6 +92,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	} else {
 		print_reasons(answer, arguments->node, stdout);
 	}
+	(void)fflush(stdout);
 	json_decref(answer);
 	return can_stop ? CTL_EXIT_OK : CTL_EXIT_UNHEALTHY;
 }

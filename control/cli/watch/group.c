@@ -140,7 +140,7 @@ static enum ctl_exit describe(struct ctl_arguments *arguments)
 		{"CONDITION", "condition", CTL_ROW_SOUND, 0},
 		{0},
 	};
-	enum ctl_exit result = ctl_options_look(arguments->options);
+	enum ctl_exit result = ctl_options_judge(arguments->options);
 	const struct ctl_cluster *cluster = arguments->options->cluster;
 	json_t *object;
 	json_t *replicas;
@@ -183,7 +183,7 @@ static enum ctl_exit list(struct ctl_arguments *arguments)
 		{"LAG", "lag_bytes", CTL_ROW_LAG, 0},
 		{0},
 	};
-	enum ctl_exit result = ctl_options_look(arguments->options);
+	enum ctl_exit result = ctl_options_judge(arguments->options);
 	const struct ctl_cluster *cluster = arguments->options->cluster;
 	json_t *rows;
 

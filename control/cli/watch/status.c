@@ -177,9 +177,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 {
 	const struct ctl_options *options = arguments->options;
 	uint64_t before = arguments->count; /* acknowledged, at the look before */
-	/* A watch goes on measuring from one look to the next. */
-	enum ctl_exit result = options->cluster == NULL ? ctl_options_judge(arguments->options)
-							: ctl_options_look(arguments->options);
+	enum ctl_exit result = ctl_options_judge(arguments->options);
 
 	if (ctl_options_may_lack_udp(options) && print_from_daemon(arguments->options, &result))
 		return result;
