@@ -178,6 +178,18 @@ def away(on):
                  "a partition without a leader")
 
 
+def verdicts(on):
+    """a node and a replica that are behind are marked, and the replica is no spare"""
+    browser, world = on.open("view=overview")
+    with world.lock:
+        world.replica_facts[1, 3] = {"health": "behind"}
+        world.node_facts[3] = {"health": "behind"}
+    look(browser, "behind", "#discs")
+    visit(browser, "log=events")
+    equal(place(browser, 1, 3), "behind", "the replica")
+    check("none may fail" in browser.text("[data-key=g1] .quorum"), "the replica counts as a spare")
+
+
 def truth(on):
     """who does not follow, was never started, or has a clock or a disk that needs somebody, is marked as such"""
     browser, world = on.open("view=nodes")
@@ -615,5 +627,5 @@ def real_logs(on):
 
 
 if __name__ == "__main__":
-    tap.run([at_a_glance, microseconds, live, away, truth, hundreds, addresses, polling, silence, broken, events, replace, refusal, problem,
+    tap.run([at_a_glance, microseconds, live, away, verdicts, truth, hundreds, addresses, polling, silence, broken, events, replace, refusal, problem,
              manage, widths, contrast, keyboard, motion, alone, clicks, real_members, real_logs], stage)
