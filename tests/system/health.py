@@ -6,8 +6,10 @@ import fcntl
 import json
 import os
 import re
+import socket
 import struct
 import subprocess
+import tempfile
 import types
 
 from kafka.protocol.metadata import MetadataRequest
@@ -147,6 +149,27 @@ def a_failing_archive(_):
     daemons.wait_ready()
 
 
+def blocked_udp(site):
+  """Where no datagram is answered, the commands use a daemon's view, and name UDP"""
+  with contextlib.ExitStack() as stack:
+    silent = stack.enter_context(socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
+    silent.bind(("127.0.0.1", 0))
+    config = stack.enter_context(tempfile.NamedTemporaryFile("w", encoding="ascii"))
+    config.write(f"[cluster]\nname = {site.nodes.name}\n[node 1]\ndata = /nonexistent\nhost = 127.0.0.1:{silent.getsockname()[1]}\n[log demo]\nreplicas = 1\n")
+    config.flush()
+
+    def run(*words):
+      command = [site.nodes.binary("quorate"), "--config", config.name, "--api", f"http://{site.daemons.address(1)}", *words]
+      return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+
+    def reports():
+      done = run("status")
+      return done.returncode == 0 and ": healthy" in done.stdout and "over UDP" in done.stderr
+
+    wait_for(reports, PATIENCE_S, "the status")
+    wait_for(lambda: run("node", "can-stop", "2").stdout == "node 2 can stop\n", PATIENCE_S, "can-stop")
+
+
 def a_backlog(site):
   """A node is away, and then behind, and --wait lasts until it has caught up"""
   site.nodes.stop(3)
@@ -166,4 +189,4 @@ def a_backlog(site):
 
 if __name__ == "__main__":
   tap.keep_mounts_private()
-  tap.run([a_hung_disk, a_failed_disk, a_read_only_disk, a_cut_link, a_failing_archive, a_backlog], running)
+  tap.run([a_hung_disk, a_failed_disk, a_read_only_disk, a_cut_link, a_failing_archive, blocked_udp, a_backlog], running)

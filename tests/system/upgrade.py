@@ -527,6 +527,26 @@ def change_when_idle(nodes, daemons, node, build):
     nodes.wait_healthy()
 
 
+def old_leaders_show_who_is_behind():
+    """`node can-stop` refuses while the first upgraded node is behind a leader of 0.4.0"""
+    with tap.small_cluster({"storage": {"fill": "256K"}}) as nodes:
+        nodes.build = released_build(COMMIT_0_4_0)
+        nodes.start()
+        nodes.wait_healthy()
+        nodes.build = tap.BUILD
+        nodes.quorate("node", "can-stop", "3", "--wait")
+        nodes.stop(3)
+        nodes.quorate("append", "demo", input=(b"x" * 999 + b"\n") * 40000)
+        nodes.start(3)
+
+        def is_behind():
+            done = nodes.quorate("node", "can-stop", "2", check=False)
+            equal(done.returncode, 3, "the exit status")
+            return b"(node 3: behind)" in done.stdout
+
+        wait_for(is_behind, 60, "the reason")
+
+
 def a_small_retention_beside_a_dead_node():
     """A daemon that has never seen a dead node refuses a small retention if that node ran 0.3.0, and accepts it if the node was upgraded"""
     with tap.small_cluster(SETTINGS) as nodes, Daemons(nodes) as daemons:
@@ -660,4 +680,5 @@ if __name__ == "__main__":
              an_old_node_is_refused_as_a_member, halves_of_both_builds, files_are_zeroed_until_all_are_upgraded, fences_wait_for_the_upgrade,
              transactions_wait_for_the_upgrade, paxos_waits_for_the_upgrade, nothing_waits_for_0_3_0, journals_pass_between_builds,
              the_way_back_stays_open,
-             an_upgraded_cluster_shrinks, a_small_retention_beside_a_dead_node, idempotency_keys_wait_for_the_upgrade, wide_records_wait_for_the_upgrade])
+             an_upgraded_cluster_shrinks, old_leaders_show_who_is_behind,
+             a_small_retention_beside_a_dead_node, idempotency_keys_wait_for_the_upgrade, wide_records_wait_for_the_upgrade])
