@@ -67,6 +67,7 @@ static enum ctl_exit check(const char *path, const struct ctl_options *options)
 	if (json_array_size(problems) == 0) {
 		ctl_config_problems_add_devices(config, problems);
 		ctl_config_problems_add_services(config, problems);
+		ctl_config_problems_warn_of_machines(config);
 	}
 	sound = json_array_size(problems) == 0;
 	object = json_pack("{s:o, s:b, s:o}", "file", ctl_json_string(path), "sound", sound,

@@ -9,6 +9,7 @@
 #include "control/shared/base/json.h"
 #include "control/shared/base/terminal.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/machines.h"
 #include "control/shared/services/folder.h"
 #include "control/shared/services/plan.h"
 
@@ -170,6 +171,32 @@ void ctl_config_problems_add_devices(const struct dp_config *config, json_t *pro
 		ctl_complain("warning: %s", text);
 	}
 	free(text);
+}
+
+void ctl_config_problems_warn_of_machines(const struct dp_config *config)
+{
+	struct ctl_cluster *cluster = ctl_cluster_create();
+	char *text;
+
+	for (uint32_t i = 0; i < config->node_count; i++) {
+		ctl_cluster_add_node(cluster,
+				     &(struct wire_endpoint){.node = config->nodes[i].node,
+							     .ip = config->nodes[i].host_ip});
+	}
+	for (uint32_t i = 0; i <= config->log_count; i++) {
+		const struct dp_log_config *log = i == 0 ? &config->control : &config->logs[i - 1];
+		struct wire_partition partition = {.group = log->first_group,
+						   .replicas = log->replicas};
+
+		memcpy(partition.name, log->name, sizeof(partition.name));
+		if (log->partitions != 0)
+			ctl_cluster_add(cluster, &partition);
+	}
+	text = ctl_machines_warning(cluster, true);
+	if (text != NULL)
+		ctl_complain("warning: %s", text);
+	free(text);
+	ctl_cluster_destroy(cluster);
 }
 
 /* Only a daemon can tell where it may connect, because that depends on the cluster's state. */

@@ -24,6 +24,9 @@ bool ctl_config_is_bus_address(const char *device);
 /** Report the devices that the profile cannot open. */
 void ctl_config_problems_add_devices(const struct dp_config *config, json_t *problems);
 
+/** Warn if one of several machines would hold a majority of a log of the file. */
+void ctl_config_problems_warn_of_machines(const struct dp_config *config);
+
 /** Add the problems of the files in `[services] directory`, as a daemon would report them. */
 void ctl_config_problems_add_services(const struct dp_config *config, json_t *problems);
 

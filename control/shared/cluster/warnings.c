@@ -2,6 +2,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/health.h"
+#include "control/shared/cluster/machines.h"
 #include "control/shared/cluster/rules.h"
 #include "control/shared/cluster/upgrade.h"
 
@@ -204,6 +205,65 @@ static void warn_of_table(const struct ctl_cluster *cluster, enum wire_table tab
 	free(name);
 }
 
+/* The voters on one machine, if they are several and a majority; otherwise 0. */
+static qr_nodes find_majority(const qr_nodes machines[QR_NODE_MAX + 1], qr_nodes voters)
+{
+	for (qr_nodes left = voters; left != 0;) {
+		qr_nodes together = machines[qr_nodes_take(&left)] & voters;
+
+		if (qr_nodes_count(together) > qr_later(1, qr_nodes_count(voters) / 2))
+			return together;
+	}
+	return 0;
+}
+
+char *ctl_machines_warning(const struct ctl_cluster *cluster, bool is_planned)
+{
+	qr_nodes machines[QR_NODE_MAX + 1];
+	qr_nodes example = 0;
+	uint32_t count = 0;
+	char *name = NULL;
+
+	ctl_machines_find(cluster, machines);
+	if (!ctl_machines_are_several(machines))
+		return NULL;
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		const struct wire_partition *partition = &cluster->partitions[i];
+		const struct qr_configuration *members =
+			ctl_cluster_members(cluster, partition->group);
+		qr_nodes voters = members != NULL ? members->voters : 0;
+		qr_nodes together =
+			find_majority(machines, is_planned ? partition->replicas : voters);
+
+		if (together != 0 && count++ == 0) {
+			name = ctl_health_group_name(cluster, partition->group);
+			example = together;
+		}
+	}
+	if (count == 0)
+		return NULL;
+	ctl_heap_set(&name,
+		     "SHARED MACHINE: nodes %s are on the same machine and hold a majority of %s, "
+		     "which stops if that machine fails",
+		     ctl_units_nodes(example).text, name);
+	if (count > 1)
+		ctl_heap_add(&name, " (and %u more like it)", count - 1);
+	ctl_heap_add(&name, "; %s",
+		     is_planned ? "choose nodes of different machines for a new cluster, and run "
+				  "'quorate cluster rebalance' in an existing one"
+				: "run 'quorate cluster rebalance', with at least three machines");
+	return name;
+}
+
+static void warn_of_machines(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	char *text = ctl_machines_warning(cluster, false);
+
+	if (text != NULL)
+		ctl_findings_add(findings, "%s", text);
+	free(text);
+}
+
 void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings)
 {
 	*ret_findings = (struct ctl_findings){0};
@@ -219,6 +279,7 @@ void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings 
 	ctl_upgrade_remind(cluster, ret_findings);
 	warn_of_rules(cluster, ret_findings);
 	warn_of_base(cluster, ret_findings);
+	warn_of_machines(cluster, ret_findings);
 	for (enum wire_table table = 0; table < WIRE_TABLES; table++)
 		warn_of_table(cluster, table, ret_findings);
 	for (uint32_t i = 0; i < cluster->member_count; i++) {

@@ -499,6 +499,23 @@ static void clocks_and_disks_are_warned_of(void **state)
 	expect_problem("node 3 has lost its card");
 }
 
+static void a_majority_on_one_of_several_machines_is_a_warning(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < NODES; i++)
+		replicas[i].group.configuration.voters = 0xe;
+	expect_warning("");
+	cluster.members[0].endpoint.ip = (struct qr_ip){{[15] = 1}};
+	expect_warning("");
+	cluster.members[0].endpoint.ip = qr_ip_of_v4(0x7f000002);
+	expect_warning("nodes 2,3 are on the same machine and hold a majority of events/0");
+	cluster.is_outside = true;
+	expect_warning("");
+	cluster.is_outside = false;
+	cluster.members[1].endpoint.ip = qr_ip_of_v4(0x7f000003);
+	expect_warning("");
+}
+
 static void a_leader_that_few_follow_is_none(void **state)
 {
 	(void)state;
@@ -799,6 +816,7 @@ int main(void)
 		cmocka_unit_test_setup(only_a_node_that_is_out_can_stop_without_a_leader, set_up),
 		cmocka_unit_test_setup(an_idle_node_with_a_bad_disk_is_no_sound_copy, set_up),
 		cmocka_unit_test_setup(a_follower_that_delays_retention_is_warned_of, set_up),
+		cmocka_unit_test_setup(a_majority_on_one_of_several_machines_is_a_warning, set_up),
 		cmocka_unit_test_setup(a_leader_that_few_follow_is_none, set_up),
 		cmocka_unit_test_setup(voters_that_have_lost_their_data_are_not_enough, set_up),
 		cmocka_unit_test_setup(an_only_voter_is_reported_without_others, set_up),
