@@ -93,6 +93,8 @@ const struct ctl_command ctl_commands[] = {
 	 &ctl_cluster_key},
 	{"cluster", "rebalance", "raise and spread the replicas of all logs", CTL_TO_CHANGE,
 	 &ctl_cluster_rebalance},
+	{"cluster", "autopilot", "let the cluster heal and balance itself", CTL_TO_CHANGE,
+	 &ctl_cluster_autopilot},
 	{"cluster", "upgrade", "confirm an upgrade, which ends the way back", CTL_TO_CHANGE,
 	 &ctl_cluster_upgrade},
 	{"member", "list", "voters and learners of each log, and their progress", CTL_TO_CHANGE,

@@ -70,6 +70,7 @@ extern const struct ctl_verb ctl_client_alter;
 extern const struct ctl_verb ctl_client_create;
 extern const struct ctl_verb ctl_client_delete;
 extern const struct ctl_verb ctl_client_list;
+extern const struct ctl_verb ctl_cluster_autopilot;
 extern const struct ctl_verb ctl_cluster_key;
 extern const struct ctl_verb ctl_cluster_rebalance;
 extern const struct ctl_verb ctl_cluster_upgrade;

@@ -33,6 +33,7 @@ ctl_cli_sources = files(
   'api/provider.c',
   'cluster/admin.c',
   'cluster/archive.c',
+  'cluster/autopilot.c',
   'cluster/growth.c',
   'cluster/link.c',
   'cluster/log.c',

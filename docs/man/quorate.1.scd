@@ -342,8 +342,15 @@ Sets whether the cluster moves leadership by itself, so that all nodes lead abou
 
 ## cluster rebalance [--replicas N] [--dry-run] [--no-wait]
 
-Raises every partition to at least _N_ voters, spreads the replicas over racks and nodes, and evens out the leaders. It does not move a single replica, or a log with a
-commit quorum. The command waits until the rebalance has ended, and exits with 3 if it had to skip a partition. *--dry-run* lists the partitions that would change.
+Raises every partition to at least _N_ voters, spreads the replicas over racks, machines and nodes as far as the disks have room, and evens out the leaders. It does not move
+a single replica, or a log with a commit quorum. The command waits until the rebalance has ended, and exits with 3 if it had to skip a partition. *--dry-run* lists the
+partitions that would change, each node's bytes before and after, and the replicas that do not fit.
+
+## cluster autopilot [on|off|pause] [--dead-after TIME] [--for TIME]
+
+While the autopilot is *on*, the cluster re-creates the replicas of a node that has been missing for the time of *--dead-after* (15 minutes), moves replicas off filling disks
+and onto new nodes, and spreads the leaders. *pause* suspends it for maintenance, for the time of *--for* (4 hours) or until *on*. Without an argument, the command shows
+what the autopilot does or waits for. *events* lists its actions with their reasons.
 
 ## cluster upgrade [--dry-run] [--force]
 

@@ -41,15 +41,15 @@ static const char invite_doc[] =
 	"Example:\n"
 	"  quorate node invite --life 1h";
 
-static const char rebalance_doc[] = "Spread the replicas of all logs evenly over racks and nodes, "
-				    "and then the leaders. The logs "
-				    "serve meanwhile.\v"
-				    "Waits until it is done; the rebalance continues if you "
-				    "interrupt the command. Exits with 3 "
-				    "if some partitions could not be changed.\n\n"
-				    "Examples:\n"
-				    "  quorate cluster rebalance --replicas 3\n"
-				    "  quorate cluster rebalance --dry-run";
+static const char rebalance_doc[] =
+	"Spread the replicas of all logs over racks, machines and nodes, as far as the disks have "
+	"room, and then the leaders. The logs serve meanwhile.\v"
+	"Waits until it is done; the rebalance continues if you interrupt the command. Exits with "
+	"3 "
+	"if some partitions could not be changed.\n\n"
+	"Examples:\n"
+	"  quorate cluster rebalance --replicas 3\n"
+	"  quorate cluster rebalance --dry-run";
 
 /* ---- expose ---- */
 
@@ -260,6 +260,37 @@ const struct ctl_verb ctl_node_invite = {.doc = invite_doc, .items = {invite_ite
 
 /* ---- rebalance ---- */
 
+/* The tables after the moves. A daemon of 0.4.0 sends neither. */
+static void print_room(const json_t *plan, const struct ctl_options *options)
+{
+	static const struct ctl_row_column node_columns[] = {
+		{"NODE", "node", CTL_ROW_NUMBER, 0},
+		{"REPLICAS", "replicas", CTL_ROW_COUNT, 0},
+		{"AFTERWARDS", "target_replicas", CTL_ROW_COUNT, 0},
+		{"DISK USED", "used_bytes", CTL_ROW_BYTES, 0},
+		{"AFTERWARDS", "target_bytes", CTL_ROW_BYTES, 0},
+		{"OF", "capacity_bytes", CTL_ROW_BYTES, 0},
+		{0},
+	};
+	static const struct ctl_row_column unfit_columns[] = {
+		{"DOES NOT FIT", "partition", CTL_ROW_WORD, 0},
+		{"SIZE", "size_bytes", CTL_ROW_BYTES, 0},
+		{"ON NODE", "nodes", CTL_ROW_NODES, 0},
+		{0},
+	};
+	json_t *nodes = json_object_get(plan, "nodes");
+	json_t *unfit = json_object_get(plan, "unfit");
+
+	if (json_array_size(nodes) != 0) {
+		printf("\n");
+		ctl_rows_print(node_columns, json_incref(nodes), options);
+	}
+	if (json_array_size(unfit) != 0) {
+		printf("\n");
+		ctl_rows_print(unfit_columns, json_incref(unfit), options);
+	}
+}
+
 static enum ctl_exit rebalance(struct ctl_arguments *arguments)
 {
 	static const struct ctl_row_column columns[] = {
@@ -280,7 +311,10 @@ static enum ctl_exit rebalance(struct ctl_arguments *arguments)
 		return result;
 	if (!arguments->dry_run)
 		return ctl_operation_follow(answer, arguments);
-	ctl_rows_print_of(columns, answer, "groups", arguments->options);
+	ctl_rows_print_of(columns, json_incref(answer), "groups", arguments->options);
+	if (!arguments->options->json && !arguments->options->csv)
+		print_room(answer, arguments->options);
+	json_decref(answer);
 	return CTL_EXIT_OK;
 }
 

@@ -128,6 +128,8 @@ static json_t *fate_of(const json_t *group)
 
 	if (to != 0)
 		return json_sprintf("goes to node %lld", (long long)to);
+	if (json_is_true(json_object_get(group, "lacks_room")))
+		return json_string("stays: no other node has room for it");
 	return json_string(json_is_true(json_object_get(group, "learns"))
 				   ? "is removed: it is a learner"
 				   : "stays: no other node can take it now");

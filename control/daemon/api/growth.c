@@ -232,21 +232,63 @@ const struct ctl_resource ctl_api_rebalance = {
 	X(NODES, target, "Afterwards", voters->target)
 static const struct ctl_resource shift_resource = CTL_RESOURCE("Shift", SHIFT);
 
-#define PLAN(X) X(LIST, groups, "Those that would change", groups, .of = &shift_resource)
+#define UNFIT(X)                                                                                   \
+	X(WHOLE, group, "", voters->group)                                                         \
+	X(TEXT, partition, "Such as orders/0", name)                                               \
+	X(WHOLE, size_bytes, "What a replica takes", voters->footprint.size_bytes)                 \
+	X(NODES, nodes, "Those that lack the room", voters->unfit)
+static const struct ctl_resource unfit_resource = CTL_RESOURCE("UnfitReplica", UNFIT);
+
+#define LOAD(X)                                                                                    \
+	X(NODE, node, "", node)                                                                    \
+	X(WHOLE, replicas, "Now", replicas)                                                        \
+	X(WHOLE, target_replicas, "Afterwards", plan->placement.hosted[node])                      \
+	X(WHOLE, used_bytes, "Of its disk, with the headroom for compaction",                      \
+	  ctl_json_known(disk != 0, ctl_disks_used_bytes(&plan->disks, node)), .none = true)       \
+	X(WHOLE, target_bytes, "Afterwards, as an estimate",                                       \
+	  ctl_json_known(disk != 0, ctl_disks_used_bytes(&plan->placement.disks, node)),           \
+	  .none = true)                                                                            \
+	X(WHOLE, capacity_bytes,                                                                   \
+	  "Its size; less if other files share a disk that is far larger than all logs",           \
+	  ctl_json_known(disk != 0, plan->disks.of[disk].capacity_bytes), .none = true)
+static const struct ctl_resource load_resource = CTL_RESOURCE("NodeLoad", LOAD);
+
+#define PLAN(X)                                                                                    \
+	X(LIST, groups, "Those that would change", groups, .of = &shift_resource)                  \
+	X(LIST, unfit, "The replicas that would also move if the disks had room", unfit,           \
+	  .of = &unfit_resource)                                                                   \
+	X(LIST, nodes, "", nodes, .of = &load_resource)
 const struct ctl_resource ctl_api_rebalance_plan = CTL_RESOURCE("RebalancePlan", PLAN);
+
+static json_t *load_json(const struct ctl_rebalance_plan *plan, qr_node node)
+{
+	qr_node disk = plan->disks.first[node];
+	uint32_t replicas = 0;
+
+	for (uint32_t i = 0; i < plan->count; i++)
+		replicas += qr_nodes_has(plan->partitions[i].now, node);
+	return CTL_OBJECT(LOAD);
+}
 
 static json_t *plan_json(const struct ctl_rebalance_plan *plan, const struct ctl_cluster *cluster)
 {
 	json_t *groups = json_array();
+	json_t *unfit = json_array();
+	json_t *nodes = json_array();
 
+	ctl_placement_find_unfit(&plan->placement, plan->partitions, plan->count);
 	for (uint32_t i = 0; i < plan->count; i++) {
 		const struct ctl_voters *voters = &plan->partitions[i];
 		char *name = ctl_health_group_name(cluster, voters->group);
 
 		if (voters->target != voters->now)
 			ctl_json_append(groups, CTL_OBJECT(SHIFT));
+		if (voters->unfit != 0)
+			ctl_json_append(unfit, CTL_OBJECT(UNFIT));
 		free(name);
 	}
+	for (uint32_t i = 0; i < cluster->member_count; i++)
+		ctl_json_append(nodes, load_json(plan, cluster->members[i].endpoint.node));
 	return CTL_OBJECT(PLAN);
 }
 
@@ -259,7 +301,7 @@ static json_t *rehearse(const struct ctl_http_call *call, unsigned replicas)
 	struct ctl_rebalance_plan plan;
 	json_t *answer = NULL;
 
-	plan = ctl_rebalance_plan(&round, replicas);
+	plan = ctl_rebalance_plan(&round, replicas, CTL_PLACEMENT_ALL);
 	if (qr_nodes_count(plan.placement.among) >= replicas) {
 		answer = plan_json(&plan, round.picture->cluster);
 	} else {

@@ -34,6 +34,11 @@ ctl_api_handler ctl_api_post_rebalance;
 extern const struct ctl_resource ctl_api_application, ctl_api_welcome, ctl_api_rebalance,
 	ctl_api_rebalance_plan;
 
+/* autopilot.c */
+ctl_api_handler ctl_api_get_autopilot;
+ctl_api_handler ctl_api_set_autopilot;
+extern const struct ctl_resource ctl_api_autopilot, ctl_api_autopilot_change;
+
 /** Daemons of 0.3.0 stop at a record of version 6. False: in the answer. In old_nodes.c. */
 bool ctl_api_allows_version_6(const struct ctl_http_call *call);
 ctl_api_handler ctl_api_post_upgrade;

@@ -228,6 +228,20 @@ static uint32_t count_open(const struct ctl_member *member)
 	return count;
 }
 
+/* This weighs all partitions, so many requests share it. Needs the reservations' lock. */
+static const struct ctl_disks *find_disks(const struct ctl_daemon *daemon,
+					  const struct ctl_picture *picture,
+					  const struct ctl_state *state)
+{
+	static struct ctl_disks disks;
+	static qr_ns taken_ns;
+
+	if (taken_ns != picture->taken_ns)
+		ctl_disks_find(daemon->config, picture->cluster, state, &disks);
+	taken_ns = picture->taken_ns;
+	return &disks;
+}
+
 /* The nodes' load includes the replicas that they have yet to open. */
 static struct ctl_placement look_around(const struct ctl_daemon *daemon,
 					const struct ctl_picture *picture,
@@ -235,7 +249,8 @@ static struct ctl_placement look_around(const struct ctl_daemon *daemon,
 {
 	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
 	const struct ctl_reservation others = ctl_reservations_sum(state, own);
-	struct ctl_placement placement = ctl_placement_now(daemon->config, picture->cluster, state);
+	struct ctl_placement placement = ctl_placement_now(daemon->config, picture->cluster, state,
+							   find_disks(daemon, picture, state));
 
 	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
 		qr_node node = picture->cluster->members[i].endpoint.node;

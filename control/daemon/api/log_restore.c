@@ -129,7 +129,8 @@ static bool place(const struct ctl_http_call *call, struct restore *restore)
 	const struct ctl_picture *picture = ctl_api_picture_of_daemons(daemon);
 	qr_nodes current = ctl_upgrade_current_daemons(picture->cluster);
 	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
-	struct ctl_placement placement = ctl_placement_now(daemon->config, picture->cluster, state);
+	struct ctl_placement placement =
+		ctl_placement_now(daemon->config, picture->cluster, state, NULL);
 	qr_nodes unknown = 0;
 
 	restore->first = ctl_daemon_first_group(daemon, picture, state);
@@ -150,7 +151,7 @@ static bool place(const struct ctl_http_call *call, struct restore *restore)
 
 		if (candidates != 0) {
 			restore->nodes |= qr_nodes_of(
-				ctl_placement_best(&placement, candidates, restore->nodes));
+				ctl_placement_best(&placement, candidates, restore->nodes, NULL));
 		}
 	}
 	if (restore->nodes == 0) {

@@ -4,6 +4,7 @@ ctl_api_sources = files(
   'archive.c',
   'assignments.c',
   'audit.c',
+  'autopilot.c',
   'body.c',
   'call.c',
   'caller.c',

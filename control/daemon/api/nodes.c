@@ -172,6 +172,7 @@ void ctl_api_can_stop_node(const struct ctl_http_call *call)
 	X(FLAG, moves,                                                                             \
 	  "Another node takes the replica; otherwise it stays, unless it is a learner",            \
 	  place.to != 0)                                                                           \
+	X(FLAG, lacks_room, "It stays only because no other disk has room", place.lacks_room)      \
 	X(NODE, to, "The node that would take it now", place.to, .none = true)
 static const struct ctl_resource move_resource = CTL_RESOURCE("Move", MOVE);
 

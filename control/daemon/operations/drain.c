@@ -161,7 +161,8 @@ static void begin_move(struct ctl_drain *drain, struct ctl_round *round,
 
 /* Nobody can take it. If the node had to go first, the partition lacks a voter: that is a failure,
  * as is one that could not be moved. */
-static void leave_untaken(struct ctl_drain *drain, const struct ctl_member_view *view)
+static void leave_untaken(struct ctl_drain *drain, const struct ctl_member_view *view,
+			  bool lacks_room)
 {
 	const struct ctl_attempt *attempt = ctl_drain_attempt(drain, view->group);
 
@@ -172,6 +173,11 @@ static void leave_untaken(struct ctl_drain *drain, const struct ctl_member_view 
 					      drain->node));
 	} else if (attempt != NULL) {
 		ctl_drain_fail(drain, view->group, ctl_heap_print("%s", attempt->why));
+	} else if (lacks_room) {
+		ctl_drain_leave(drain, view->group,
+				ctl_heap_print("no other node has room for it: free space or add a "
+					       "node, and drain node %u again",
+					       drain->node));
 	} else {
 		ctl_drain_leave(drain, view->group,
 				ctl_heap_print("no other node can take it: add one that can, and "
@@ -200,7 +206,7 @@ static void consider(struct ctl_drain *drain, struct ctl_round *round,
 		begin_move(drain, round, view, &place, choice);
 		choice->bytes = bytes;
 	} else if (place.away == 0) {
-		leave_untaken(drain, view);
+		leave_untaken(drain, view, place.lacks_room);
 	}
 }
 

@@ -87,7 +87,7 @@ static struct ctl_placement survey(struct ctl_round *round, const struct ctl_sta
 	struct ctl_placement placement;
 
 	if (round->load.cores == 0 || round->load_next != ctl_state_next(state))
-		round->load = ctl_placement_now(round->daemon->config, cluster, state);
+		round->load = ctl_placement_now(round->daemon->config, cluster, state, NULL);
 	round->load_next = ctl_state_next(state);
 	placement = round->load;
 	*ret_away = 0;
@@ -97,8 +97,12 @@ static struct ctl_placement survey(struct ctl_round *round, const struct ctl_sta
 		    ctl_cluster_is_cut_off(&cluster->members[i]))
 			*ret_away |= qr_nodes_of(cluster->members[i].endpoint.node);
 	}
-	for (qr_node node = 1; node <= QR_NODE_MAX; node++)
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+		struct ctl_footprint arriving = {.size_bytes = round->arriving_bytes[node]};
+
 		placement.hosted[node] += round->arriving[node];
+		ctl_disks_add(&placement.disks, node, &arriving);
+	}
 	placement.among &= ~*ret_away;
 	*ret_away &= ~ctl_state_draining(state);
 	return placement;
@@ -148,14 +152,17 @@ static qr_nodes standby_for(const struct ctl_state *state, const struct ctl_plac
 }
 
 static qr_node find_node(const struct ctl_state *state, const struct ctl_placement *placement,
-			 const struct ctl_member_view *view, qr_node leaving)
+			 const struct ctl_member_view *view, qr_node leaving,
+			 const struct ctl_footprint *footprint)
 {
 	qr_nodes staying = view->members.configuration.voters & ~qr_nodes_of(leaving);
-	qr_node node = ctl_placement_best(placement, standby_for(state, placement, view), staying);
+	qr_node node = ctl_placement_best(placement, standby_for(state, placement, view), staying,
+					  footprint);
 	uint32_t number;
 
 	if (node == 0 && ctl_state_find_group(state, view->group, &number) != NULL)
-		node = ctl_placement_substitute(placement, view->group, view->hosts, staying);
+		node = ctl_placement_substitute(placement, view->group, view->hosts, staying,
+						footprint);
 	return node;
 }
 
@@ -199,19 +206,25 @@ struct ctl_drain_place ctl_drain_place(struct ctl_round *round, const struct ctl
 	};
 	qr_nodes away;
 	struct ctl_placement placement = survey(round, state, &away);
-	qr_nodes answering = placement.among & ~others & ~except;
+	const struct ctl_footprint footprint =
+		ctl_disks_weigh(round->daemon->config, round->picture->cluster, state, view->group);
+	qr_nodes willing = placement.among & ~others & ~except;
+	qr_nodes answering = ctl_disks_within(&placement.disks, willing, &footprint, CTL_DISK_FULL);
 
 	if (place.learns) {
 		place.busy |= qr_nodes_has(others, node); /* another drain finds another one */
 	} else {
 		placement.among = answering & ~unsound & planned_for(state, view->group, node);
-		place.to = find_node(state, &placement, view, node);
+		place.to = find_node(state, &placement, view, node, &footprint);
 		placement.among = answering & ~unsound;
 		if (place.to == 0)
-			place.to = find_node(state, &placement, view, node);
+			place.to = find_node(state, &placement, view, node, &footprint);
 		placement.among = (away & ~except) | (answering & unsound);
 		if (place.to == 0)
-			place.away = find_node(state, &placement, view, node);
+			place.away = find_node(state, &placement, view, node, &footprint);
+		placement.among = willing & ~answering;
+		place.lacks_room =
+			place.to == 0 && find_node(state, &placement, view, node, &footprint) != 0;
 	}
 	ctl_ledger_unlock(round->daemon->ledger);
 	return place;
@@ -219,6 +232,14 @@ struct ctl_drain_place ctl_drain_place(struct ctl_round *round, const struct ctl
 
 void ctl_drain_reserve(struct ctl_round *round, const struct ctl_member_view *view, qr_node to)
 {
-	if (to != 0 && !qr_nodes_has(view->present, to))
-		round->arriving[to]++;
+	struct ctl_footprint footprint;
+
+	if (to == 0)
+		return;
+	footprint = ctl_disks_weigh(round->daemon->config, round->picture->cluster,
+				    ctl_ledger_lock(round->daemon->ledger), view->group);
+	ctl_ledger_unlock(round->daemon->ledger);
+	round->arriving[to] += !qr_nodes_has(view->present, to);
+	if (!qr_nodes_has(footprint.counted, to))
+		round->arriving_bytes[to] += footprint.size_bytes + footprint.round_bytes;
 }

@@ -31,6 +31,7 @@ struct ctl_driver {
 	qr_ns leaders_at; /* when they are looked at next */
 	struct ctl_hosts hosts;
 	struct ctl_failover failover;
+	struct ctl_pilot pilot;
 	enum wire_network network; /* of the daemon's own node, as last recorded */
 	qr_ns network_at;
 	bool idle; /* nothing was wanted, and no record has come since */
@@ -90,6 +91,7 @@ struct work {
 	qr_nodes draining;
 	bool balances;
 	bool archives;
+	bool has_autopilot;
 };
 
 static struct work read_work(struct ctl_ledger *ledger)
@@ -100,6 +102,8 @@ static struct work read_work(struct ctl_ledger *ledger)
 		.draining = ctl_state_draining(state),
 		.balances = ctl_state_balances(state),
 		.archives = ctl_state_archive(state) != NULL,
+		.has_autopilot =
+			ctl_state_autopilot(state) != NULL && ctl_state_autopilot(state)->on,
 	};
 
 	for (uint32_t i = 0; i < ctl_state_operation_count(state) && !work.runs; i++)
@@ -146,7 +150,7 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 	bool controls = ctl_daemon_is_controller(daemon, picture);
 	bool current = controls && ctl_ledger_catch_up(daemon->ledger, SECOND) == QR_OK;
 	struct work work = read_work(daemon->ledger);
-	bool wanted = work.runs || work.draining != 0 || work.balances;
+	bool wanted = work.runs || work.draining != 0 || work.balances || work.has_autopilot;
 
 	if (driver->idle && wanted) { /* by a picture that may be old */
 		driver->idle = false;
@@ -165,6 +169,8 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 	} else {
 		driver->hosts = (struct ctl_hosts){0};
 	}
+	if (!controls || !work.has_autopilot)
+		driver->pilot = (struct ctl_pilot){0};
 	if (controls != current)
 		return SECOND;
 	if (!controls)
@@ -173,6 +179,7 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 		return SECOND;
 	if (work.runs)
 		ctl_operations_advance(driver->operations, &round);
+	ctl_autopilot_advance(&round, &driver->pilot);
 	if (round.now >= driver->leaders_at) {
 		ctl_leaders_advance(&round, work.draining,
 				    round.evens_leaders || (work.balances && !work.runs));

@@ -69,6 +69,28 @@ static qr_node *list_preferred(const struct ctl_round *round)
 	return preferred;
 }
 
+/* While the autopilot is on, the node that an operator has chosen to lead the partition; or 0. */
+static qr_node find_placed(const struct ctl_round *round, const struct ctl_member_view *view,
+			   qr_node preferred)
+{
+	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
+	const struct ctl_autopilot *autopilot = ctl_state_autopilot(state);
+	qr_node placed = 0;
+
+	if (autopilot != NULL && autopilot->on) {
+		const struct wire_partition *partition =
+			ctl_cluster_partition(round->picture->cluster, view->group);
+
+		placed = ctl_autopilot_leader(autopilot, partition->name, partition->partition);
+		if (placed == 0)
+			placed = preferred;
+		if (!qr_nodes_has(able_of(round, view) & ~ctl_state_draining(state), placed))
+			placed = 0;
+	}
+	ctl_ledger_unlock(round->daemon->ledger);
+	return placed;
+}
+
 /* The partitions that have a leader and no change under way; to free(). Preferred leaders stay. */
 static struct ctl_led *look(const struct ctl_round *round, bool control, uint32_t *ret_count)
 {
@@ -89,6 +111,7 @@ static struct ctl_led *look(const struct ctl_round *round, bool control, uint32_
 			.able = !control && preferred[i] == view->leader->node
 					? qr_nodes_of(view->leader->node)
 					: able_of(round, view),
+			.placed = control ? 0 : find_placed(round, view, preferred[i]),
 		};
 	}
 	free(preferred);

@@ -1,6 +1,7 @@
 # What the controller runs: changes of members, drains, rebalances and transfers of leadership.
 
 ctl_operations_sources = files(
+  'autopilot.c',
   'drain.c',
   'drain_left.c',
   'drain_place.c',

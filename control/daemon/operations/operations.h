@@ -11,6 +11,7 @@
 #define CTL_OPERATIONS_OPERATIONS_H
 
 #include "control/daemon/placement/placement.h"
+#include "control/daemon/placement/planner.h"
 #include "control/daemon/runtime/daemon.h"
 #include "control/shared/membership/change.h"
 
@@ -25,6 +26,7 @@ struct ctl_round {
 	bool evens_leaders; /* filled: a rebalance has only leaders left to move */
 	/* Replicas that drains have assigned to each node, and that the picture lacks. */
 	uint32_t arriving[QR_NODE_MAX + 1];
+	uint64_t arriving_bytes[QR_NODE_MAX + 1];
 	/* The nodes' load, which drains count once for each state; `cores` is 0 before that. */
 	struct ctl_placement load;
 	uint64_t load_next;
@@ -174,6 +176,7 @@ struct ctl_drain_place {
 	qr_node to;	 /* 0: nowhere now */
 	qr_node away;	 /* then: who could, and does not answer or is not well; 0: nobody */
 	bool busy;	 /* its members are being changed, so it is not decided yet */
+	bool lacks_room; /* no node can take it, but one could if its disk had room */
 };
 /**
  * @param view    certain; else nothing is known of it.
@@ -221,6 +224,17 @@ void ctl_hosts_advance(const struct ctl_round *round, struct ctl_hosts *seen);
 
 /** Begin to add the replicas that the Kafka gateways' logs lack. No operation may be running. */
 void ctl_widen_advance(const struct ctl_round *round);
+
+/* ---- autopilot.c ---- */
+
+/** What the controller remembers for the autopilot. Begins as zeros on every new controller. */
+struct ctl_pilot {
+	struct ctl_planner_memory memory;
+	qr_ns told_at; /* when it last recorded what it waits for */
+};
+
+/** Look at the cluster, and begin what the planner decides. Does nothing while it is off. */
+void ctl_autopilot_advance(struct ctl_round *round, struct ctl_pilot *pilot);
 
 /* ---- failover.c ---- */
 

@@ -12,6 +12,9 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/verdict.h"
+
+#include "consensus/base/assert.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -51,6 +54,18 @@ static bool is_well(const struct ctl_round *round, const struct ctl_member_view 
 	       (view->members.configuration.voters & ~view->up) == 0;
 }
 
+/* The only voter that is not up, if the cause is its full disk; otherwise 0. */
+static qr_node find_full(const struct ctl_round *round, const struct ctl_member_view *view)
+{
+	qr_nodes down = view->members.configuration.voters & ~view->up;
+	const struct ctl_replica *replica;
+
+	if (qr_nodes_count(down) != 1 || !ctl_member_view_is_certain(round->picture->cluster, view))
+		return 0;
+	replica = ctl_cluster_replica(round->picture->cluster, view->group, qr_nodes_take(&down));
+	return replica != NULL && replica->group.condition == QR_NO_SPACE ? replica->node : 0;
+}
+
 static struct ctl_voters describe(const struct ctl_round *round, const struct ctl_state *state,
 				  const struct ctl_member_view *view, unsigned replicas)
 {
@@ -58,15 +73,22 @@ static struct ctl_voters describe(const struct ctl_round *round, const struct ct
 		ctl_cluster_partition(round->picture->cluster, view->group);
 	const struct qr_configuration *members = &view->members.configuration;
 	struct ctl_voters voters = {
-		.group = view->group, .now = members->voters, .is_pinned = true};
+		.group = view->group,
+		.now = members->voters,
+		.is_pinned = true,
+		.full = find_full(round, view),
+		.footprint = ctl_disks_weigh(round->daemon->config, round->picture->cluster, state,
+					     view->group),
+	};
 	const struct ctl_change *broken;
 
-	if (!is_well(round, view) || partition->durability != WIRE_DURABLE_QUORUM ||
+	if ((!is_well(round, view) && voters.full == 0) ||
+	    partition->durability != WIRE_DURABLE_QUORUM ||
 	    ctl_state_is_deleted(state, view->group))
 		return voters;
 	broken = find_broken(state, partition, members->learners);
 	voters.barred = members->learners & ~(broken != NULL ? broken->nodes : 0);
-	voters.least = replicas;
+	voters.least = voters.full == 0 ? replicas : 0;
 	/* A replacement may have broken off after the old voter had left. */
 	if (broken != NULL && broken->old != 0 && !qr_nodes_has(members->voters, broken->old) &&
 	    replicas <= qr_nodes_count(members->voters))
@@ -76,13 +98,14 @@ static struct ctl_voters describe(const struct ctl_round *round, const struct ct
 	return voters;
 }
 
-struct ctl_rebalance_plan ctl_rebalance_plan(const struct ctl_round *round, unsigned replicas)
+struct ctl_rebalance_plan ctl_rebalance_plan(const struct ctl_round *round, unsigned replicas,
+					     enum ctl_placement_scope scope)
 {
 	const struct ctl_member_views *members = &round->picture->members;
 	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
 	struct ctl_rebalance_plan plan = {
-		.placement =
-			ctl_placement_now(round->daemon->config, round->picture->cluster, state),
+		.placement = ctl_placement_now(round->daemon->config, round->picture->cluster,
+					       state, NULL),
 		.partitions = ctl_heap_take(members->count, sizeof(*plan.partitions)),
 		.count = members->count,
 	};
@@ -95,7 +118,8 @@ struct ctl_rebalance_plan ctl_rebalance_plan(const struct ctl_round *round, unsi
 			!is_well(round, view) && !ctl_state_is_deleted(state, view->group);
 	}
 	ctl_ledger_unlock(round->daemon->ledger);
-	ctl_placement_rebalance(&plan.placement, plan.partitions, plan.count);
+	plan.disks = plan.placement.disks;
+	ctl_placement_rebalance(&plan.placement, plan.partitions, plan.count, scope);
 	return plan;
 }
 
@@ -112,17 +136,28 @@ static bool have_same_start(const struct ctl_rebalance_plan *one,
 		const struct ctl_voters *theirs = &other->partitions[i];
 
 		same = ours->group == theirs->group && ours->now == theirs->now &&
-		       ours->barred == theirs->barred && ours->is_pinned == theirs->is_pinned;
+		       ours->barred == theirs->barred && ours->is_pinned == theirs->is_pinned &&
+		       ours->full == theirs->full;
 	}
 	return same;
 }
 
+static enum ctl_placement_scope scope_of(const struct ctl_rebalance *rebalance)
+{
+	if (rebalance->purpose == CTL_AUTOPILOT_LEAD)
+		return CTL_PLACEMENT_VOTERS;
+	return rebalance->purpose == CTL_AUTOPILOT_RELIEVE ? CTL_PLACEMENT_SPACE
+							   : CTL_PLACEMENT_ALL;
+}
+
 static void update_plan(struct ctl_rebalance *rebalance, const struct ctl_round *round)
 {
-	struct ctl_rebalance_plan fresh = ctl_rebalance_plan(round, rebalance->replicas);
+	struct ctl_rebalance_plan fresh =
+		ctl_rebalance_plan(round, rebalance->replicas, scope_of(rebalance));
 	struct ctl_rebalance_plan *plan = &rebalance->plan;
 
 	if (have_same_start(plan, &fresh)) {
+		plan->disks = fresh.disks;
 		free(fresh.partitions);
 	} else {
 		free(plan->partitions);
@@ -219,7 +254,28 @@ static void submit_wave(struct ctl_rebalance *rebalance, const struct ctl_round 
 	}
 }
 
-/* @return false if nothing is left to change. */
+/*
+ * Whether a planned move can begin now. Partitions have grown since the plan was made, and a disk
+ * may still hold replicas that have left it. The autopilot also waits until all voters that stay
+ * have sound copies, so that it never takes away a copy on which the partition depends.
+ */
+static bool can_begin(const struct ctl_rebalance *rebalance, const struct ctl_round *round,
+		      const struct ctl_voters *voters, const struct move *move)
+{
+	qr_nodes staying = voters->now & ~qr_nodes_of(move->shift.out);
+
+	if (move->verb == CTL_CHANGE_REMOVE) {
+		QR_ASSERT((move->shift.in & voters->now) == 0); /* only learners */
+		return true;
+	}
+	if (ctl_disks_within(&rebalance->plan.disks, move->shift.in, &voters->footprint,
+			     CTL_DISK_FULL) != move->shift.in)
+		return false;
+	return rebalance->purpose == CTL_AUTOPILOT_NONE ||
+	       (staying & ~ctl_verdict_in_sync(round->picture->cluster, voters->group)) == 0;
+}
+
+/* @return false if no change can begin. */
 static bool begin_wave(struct ctl_rebalance *rebalance, const struct ctl_round *round)
 {
 	struct wave wave = {0};
@@ -228,9 +284,21 @@ static bool begin_wave(struct ctl_rebalance *rebalance, const struct ctl_round *
 		struct ctl_voters *voters = &rebalance->plan.partitions[i];
 		struct move move = next_move(&rebalance->plan, round, i);
 
-		if (move.shift.in != 0 && join_wave(&wave, round, voters->group, &move) &&
-		    move.verb != CTL_CHANGE_REMOVE)
-			voters->now = (voters->now | move.shift.in) & ~qr_nodes_of(move.shift.out);
+		if (move.shift.in == 0)
+			continue;
+		voters->footprint =
+			ctl_disks_weigh(round->daemon->config, round->picture->cluster,
+					ctl_ledger_lock(round->daemon->ledger), voters->group);
+		ctl_ledger_unlock(round->daemon->ledger);
+		if (!can_begin(rebalance, round, voters, &move) ||
+		    !join_wave(&wave, round, voters->group, &move) ||
+		    move.verb == CTL_CHANGE_REMOVE)
+			continue;
+		voters->now = (voters->now | move.shift.in) & ~qr_nodes_of(move.shift.out);
+		while (move.shift.in != 0) {
+			ctl_disks_add(&rebalance->plan.disks, qr_nodes_take(&move.shift.in),
+				      &voters->footprint);
+		}
 	}
 	submit_wave(rebalance, round, &wave);
 	return wave.log_count != 0;
@@ -269,7 +337,8 @@ static enum ctl_operation_state reassign(struct ctl_rebalance *rebalance,
 	const struct ctl_picture *picture = round->picture;
 	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
 	json_t *table = json_incref(ctl_state_assignments(state));
-	qr_nodes serving = ctl_placement_now(round->daemon->config, picture->cluster, state).among;
+	qr_nodes serving =
+		ctl_placement_now(round->daemon->config, picture->cluster, state, NULL).among;
 	uint32_t group_count = ctl_state_group_count(state);
 	qr_group newest = group_count != 0 ? ctl_state_owner(state, group_count - 1)->group : 0;
 	/* The picture may be older than a log that was created and reassigned just now. */
@@ -367,33 +436,65 @@ static enum ctl_operation_state await_node(struct ctl_rebalance *rebalance,
 	return is_late ? CTL_OPERATION_FAILED : CTL_OPERATION_RUNNING;
 }
 
-/* No member is left to change. Leaders and unwell partitions get some time. */
-static enum ctl_operation_state finish(struct ctl_rebalance *rebalance, struct ctl_round *round)
+static void tell_success(struct ctl_rebalance *rebalance)
 {
-	const struct ctl_rebalance_plan *plan = &rebalance->plan;
-	uint32_t short_count = 0;
+	struct ctl_rebalance_plan *plan = &rebalance->plan;
+	qr_nodes unfit = 0;
 
-	round->evens_leaders = !ctl_leaders_are_even(round, ~plan->placement.among);
-	if ((round->evens_leaders || plan->unwell_count != 0) &&
-	    round->now - rebalance->progress < CTL_STALL_TIMEOUT) {
-		ctl_heap_set(&rebalance->text, "replicas; %s",
-			     round->evens_leaders ? "moving leaders"
-						  : "waiting for voters that do not answer");
-		return CTL_OPERATION_RUNNING;
-	}
-	for (uint32_t i = 0; i < plan->count; i++)
-		short_count += qr_nodes_count(plan->partitions[i].now) < plan->partitions[i].least;
-	if (plan->unwell_count + short_count != 0) {
-		ctl_heap_set(&rebalance->text,
-			     "%u of %u partitions lack a leader, a voter that answers, or a node "
-			     "for another replica: see 'quorate status', and then run 'quorate "
-			     "cluster rebalance' again",
-			     plan->unwell_count + short_count, plan->count);
-		return CTL_OPERATION_PARTIAL;
+	if (scope_of(rebalance) != CTL_PLACEMENT_ALL) {
+		ctl_heap_set(&rebalance->text, "%s",
+			     rebalance->purpose == CTL_AUTOPILOT_LEAD
+				     ? "the leaders are spread"
+				     : "no more replicas need to leave a disk, or can");
+		return;
 	}
 	ctl_heap_set(&rebalance->text, "the replicas are spread over node%s %s",
 		     qr_nodes_count(plan->placement.among) == 1 ? "" : "s",
 		     ctl_units_nodes(plan->placement.among).text);
+	ctl_placement_find_unfit(&plan->placement, plan->partitions, plan->count);
+	for (uint32_t i = 0; i < plan->count; i++)
+		unfit |= plan->partitions[i].unfit;
+	if (unfit != 0) {
+		ctl_heap_add(&rebalance->text, "; node %s has no room for a full share",
+			     ctl_units_nodes(unfit).text);
+	}
+}
+
+/* No change of members can begin. Leaders, unwell partitions and blocked moves get some time. */
+static enum ctl_operation_state finish(struct ctl_rebalance *rebalance, struct ctl_round *round)
+{
+	const struct ctl_rebalance_plan *plan = &rebalance->plan;
+	uint32_t unwell_count = scope_of(rebalance) == CTL_PLACEMENT_ALL ? plan->unwell_count : 0;
+	uint32_t blocked_count = rebalance->total - rebalance->begun;
+	uint32_t short_count = 0;
+
+	round->evens_leaders = !ctl_leaders_are_even(round, ~plan->placement.among);
+	if ((round->evens_leaders || unwell_count + blocked_count != 0) &&
+	    round->now - rebalance->progress < CTL_STALL_TIMEOUT) {
+		ctl_heap_set(&rebalance->text, "replicas; %s",
+			     round->evens_leaders ? "moving leaders"
+			     : blocked_count != 0 ? "waiting for disk space, or for voters that lag"
+						  : "waiting for voters that do not answer");
+		return CTL_OPERATION_RUNNING;
+	}
+	if (blocked_count != 0) {
+		ctl_heap_set(&rebalance->text,
+			     "%u planned moves no longer fit their disks, or wait for a voter that "
+			     "lags: 'quorate cluster rebalance' plans again",
+			     blocked_count);
+		return CTL_OPERATION_FAILED;
+	}
+	for (uint32_t i = 0; i < plan->count; i++)
+		short_count += qr_nodes_count(plan->partitions[i].now) < plan->partitions[i].least;
+	if (unwell_count + short_count != 0) {
+		ctl_heap_set(&rebalance->text,
+			     "%u of %u partitions lack a leader, a voter that answers, or a node "
+			     "with room for another replica: see 'quorate status', and then run "
+			     "'quorate cluster rebalance' again",
+			     unwell_count + short_count, plan->count);
+		return CTL_OPERATION_PARTIAL;
+	}
+	tell_success(rebalance);
 	return CTL_OPERATION_DONE;
 }
 

@@ -11,20 +11,23 @@
 
 /** Where all partitions of a picture should be. */
 struct ctl_rebalance_plan {
-	struct ctl_placement placement;
-	struct ctl_voters *partitions; /* in the order of the picture's views; to free() */
+	struct ctl_placement placement; /* as the plan leaves it */
+	struct ctl_disks disks;		/* as they are now */
+	struct ctl_voters *partitions;	/* in the order of the picture's views; to free() */
 	uint32_t count;
 	uint32_t unwell_count; /* of partitions that stay, because they lack a leader or a voter */
 };
 
 /** Any thread. @param replicas  that each partition should have at least. */
-struct ctl_rebalance_plan ctl_rebalance_plan(const struct ctl_round *round, unsigned replicas);
+struct ctl_rebalance_plan ctl_rebalance_plan(const struct ctl_round *round, unsigned replicas,
+					     enum ctl_placement_scope scope);
 
-/** Begins as zeros but for the first four fields. */
+/** Begins as zeros but for the first five fields. */
 struct ctl_rebalance {
 	uint64_t operation;
 	bool is_reassignment;
 	unsigned replicas;
+	enum ctl_autopilot_action purpose;
 	qr_node awaited; /* a new node that has not answered yet; or 0 */
 	struct ctl_rebalance_plan plan;
 	qr_ns progress; /* when it began, or another operation was last under way */

@@ -44,8 +44,10 @@ static json_t *plan(const struct ctl_round *round, const struct ctl_state *state
 		    view == NULL || !ctl_member_view_is_certain(picture->cluster, view) ||
 		    view->members.configuration.voters != voters.now || must_wait(state))
 			continue;
-		placement = ctl_placement_now(round->daemon->config, picture->cluster, state);
-		ctl_placement_rebalance(&placement, &voters, 1);
+		placement = ctl_placement_now(round->daemon->config, picture->cluster, state, NULL);
+		voters.footprint =
+			ctl_disks_weigh(round->daemon->config, picture->cluster, state, group);
+		ctl_placement_rebalance(&placement, &voters, 1, CTL_PLACEMENT_VOTERS);
 		if (qr_nodes_count(voters.target) == REPLICAS) {
 			return json_pack("{s:s, s:s, s:i, s:o}", "log", name, "verb", "add",
 					 "partition", (int)p, "nodes",

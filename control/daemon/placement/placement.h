@@ -1,13 +1,13 @@
 /*
  * Where partitions go, and who leads them: pure. A partition's replicas go to different racks where
- * that is possible. After that, nodes that bear least come first, and none is given more partitions
- * than it can make while running.
+ * that is possible, and then to different machines. After that, nodes with roomy disks come first,
+ * and of those the ones that host least. No node is given more partitions than it can make while
+ * running.
  */
 #ifndef CTL_PLACEMENT_PLACEMENT_H
 #define CTL_PLACEMENT_PLACEMENT_H
 
-#include "control/daemon/state/state.h"
-#include "control/shared/cluster/cluster.h"
+#include "control/daemon/placement/disks.h"
 
 #define CTL_PLACEMENT_CORES_MAX 16
 #define CTL_PLACEMENT_CORE_MAX QR_PARTITIONS_MAX /* a node that lacks the memory refuses them */
@@ -20,13 +20,20 @@ struct ctl_placement {
 	qr_group next;			  /* the number that the next partition gets */
 	uint32_t hosted[QR_NODE_MAX + 1]; /* partitions of all kinds */
 	uint32_t made[QR_NODE_MAX + 1][CTL_PLACEMENT_CORES_MAX]; /* of the spare ones, by core */
-	qr_nodes rack[QR_NODE_MAX + 1]; /* the nodes in each node's rack; 0: it names none */
+	qr_nodes rack[QR_NODE_MAX + 1];	   /* the nodes in each node's rack; 0: it names none */
+	qr_nodes machine[QR_NODE_MAX + 1]; /* likewise; all 0 if there is only one machine */
+	struct ctl_disks disks;
+	uint64_t empty_bytes; /* that a new partition takes */
 };
 
-/** What nodes bear now, and among those that answer and are not drained. */
+/**
+ * What nodes bear now, and among those that answer and are not drained.
+ * @param disks  from ctl_disks_find for the same picture; NULL: they are found here.
+ */
 struct ctl_placement ctl_placement_now(const struct dp_config *config,
 				       const struct ctl_cluster *cluster,
-				       const struct ctl_state *state);
+				       const struct ctl_state *state,
+				       const struct ctl_disks *disks);
 /**
  * The number for a new log's first partition: `next`, and a gap. A control log that is begun anew,
  * or restored as it was earlier, gives numbers of before a second time; with a gap it hardly hits
@@ -42,17 +49,19 @@ qr_group ctl_placement_number(qr_group next, bool is_first, uint8_t cores, uint3
 qr_nodes ctl_placement_next(struct ctl_placement *placement, unsigned replicas);
 /**
  * The best of some nodes for one more replica of a partition, whether or not it has room.
- * @param staying  the partition's other voters.
+ * @param staying    the partition's other voters.
+ * @param footprint  NULL if the partition's size is not known.
  * @return 0 if there is no candidate. Nothing is noted.
  */
 qr_node ctl_placement_best(const struct ctl_placement *placement, qr_nodes candidates,
-			   qr_nodes staying);
+			   qr_nodes staying, const struct ctl_footprint *footprint);
 /**
- * Likewise among all nodes that have room.
+ * Likewise among all nodes that can make another partition. The caller checks the disks.
  * @param hosts  who have it already, and do not come into question.
  */
 qr_node ctl_placement_substitute(const struct ctl_placement *placement, qr_group group,
-				 qr_nodes hosts, qr_nodes staying);
+				 qr_nodes hosts, qr_nodes staying,
+				 const struct ctl_footprint *footprint);
 
 /* ---- rebalancing ---- */
 
@@ -63,16 +72,28 @@ struct ctl_voters {
 	qr_nodes barred; /* may not become voters */
 	unsigned least;	 /* how many there should be at least */
 	bool is_pinned;	 /* none of the voters may be replaced */
+	qr_node full;	 /* its disk is full, so no other voter may be replaced; or 0 */
+	struct ctl_footprint footprint;
 	qr_nodes target;
+	qr_nodes unfit; /* would be in the target too, if their disks had room */
+};
+
+/** How much a rebalance does. Each scope includes those before it. */
+enum ctl_placement_scope {
+	CTL_PLACEMENT_VOTERS, /* add the voters that are missing */
+	CTL_PLACEMENT_SPACE,  /* move replicas off tight disks */
+	CTL_PLACEMENT_ALL,    /* spread them over racks and machines, and evenly over nodes */
 };
 
 /**
- * Set the targets: enough voters, in as many racks as possible, and then equally many partitions
- * on each node. A single replica never moves, and the control log only moves to another rack.
- * Recounts `hosted` from the targets.
+ * Set the targets, within the limits of disks.h. A single replica never moves, and the control log
+ * only moves to another rack or machine. Afterwards `hosted` and `disks` describe the targets.
  */
 void ctl_placement_rebalance(struct ctl_placement *placement, struct ctl_voters *partitions,
-			     uint32_t count);
+			     uint32_t count, enum ctl_placement_scope scope);
+/** After a rebalance of CTL_PLACEMENT_ALL, set `unfit`. */
+void ctl_placement_find_unfit(const struct ctl_placement *placement, struct ctl_voters *partitions,
+			      uint32_t count);
 
 /** Nodes that become voters, and the one voter that they replace, or 0. */
 struct ctl_shift {
@@ -91,6 +112,7 @@ struct ctl_led {
 	qr_group group;
 	qr_node leader; /* 0: nobody */
 	qr_nodes able;	/* voters that could lead: they answer, and lack little */
+	qr_node placed; /* the one of them that an operator wants to lead; or 0 */
 };
 
 struct ctl_transfer {
@@ -103,7 +125,8 @@ struct ctl_transfer ctl_placement_relieve(const struct ctl_led *led, uint32_t co
 					  qr_nodes avoid);
 /**
  * The hand-over that evens out best how many partitions each node leads: from one that leads at
- * least two more than the other. Nodes that cannot lead anything do not count.
+ * least two more than the other. Nodes that cannot lead anything do not count. Placed leaders
+ * come first, and then stay.
  */
 struct ctl_transfer ctl_placement_even_out(const struct ctl_led *led, uint32_t count,
 					   qr_nodes avoid);

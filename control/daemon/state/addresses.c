@@ -284,6 +284,7 @@ void ctl_state_node_remove(struct request *request)
 		return;
 	}
 	state->draining &= ~qr_nodes_of(node.node);
+	ctl_state_autopilot_forget_node(state, node.node);
 	node.generation = ctl_state_generation(state, node.node);
 	ctl_state_node_set(state, &node);
 }
@@ -318,6 +319,7 @@ void ctl_state_node_adopt(struct request *request)
 	    READ(request, WHOLE, "generation", &node.generation, .max = UINT32_MAX - 1) &&
 	    node.generation > ctl_state_generation(request->state, node.node)) {
 		request->state->draining &= ~qr_nodes_of(node.node);
+		ctl_state_autopilot_forget_node(request->state, node.node);
 		ctl_state_node_set(request->state, &node);
 	}
 }

@@ -67,6 +67,7 @@ struct ctl_state {
 	json_t *assignments;	 /* NULL until the first reassignment */
 	struct ctl_identity *identity;
 	struct ctl_state_archive *archive; /* NULL: off */
+	struct ctl_autopilot *autopilot;   /* NULL until its first record */
 };
 
 /** Whether a group is of a log of the configuration. */
@@ -243,6 +244,21 @@ void ctl_state_archive_report(struct request *request);
 json_t *ctl_state_archive_save(const struct ctl_state_archive *archive);
 /** `saved` may be NULL. Returns false if it is damaged. */
 bool ctl_state_archive_restore(struct ctl_state *state, const json_t *saved);
+
+/* ---- autopilot.c ---- */
+
+void ctl_state_autopilot_set(struct request *request);
+void ctl_state_autopilot_act(struct request *request);
+/** An operation has just ended. */
+void ctl_state_autopilot_note_end(struct ctl_state *state, const struct ctl_operation *operation);
+void ctl_state_autopilot_forget_log(struct ctl_state *state, const char *log);
+/** The node was drained, resumed or replaced, which overrides what the autopilot did with it. */
+void ctl_state_autopilot_forget_node(struct ctl_state *state, qr_node node);
+json_t *ctl_state_autopilot_save(const struct ctl_autopilot *autopilot);
+/** `saved` may be NULL. Returns false if it is damaged. */
+bool ctl_state_autopilot_restore(struct ctl_state *state, const json_t *saved);
+/** NULL is fine. */
+void ctl_state_autopilot_free(struct ctl_autopilot *autopilot);
 
 /* ---- restore.c ---- */
 

@@ -675,6 +675,7 @@ void ctl_state_log_delete(struct request *request)
 		return;
 	}
 	ctl_state_operation_orphan(request, log->name);
+	ctl_state_autopilot_forget_log(request->state, log->name);
 	for (uint32_t first = 0, end = 1; first < log->partition_count; end++) {
 		qr_group group = log->partitions[first].group;
 

@@ -5,6 +5,7 @@ ctl_state_sources = files(
   'archive.c',
   'arguments.c',
   'assignments.c',
+  'autopilot.c',
   'file.c',
   'invariants.c',
   'log_restore.c',

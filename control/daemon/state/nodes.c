@@ -27,6 +27,7 @@ void ctl_state_node_drain(struct request *request)
 		return;
 	operation->node = node;
 	request->state->draining |= qr_nodes_of(node);
+	ctl_state_autopilot_forget_node(request->state, node);
 }
 
 void ctl_state_node_resume(struct request *request)
@@ -36,6 +37,8 @@ void ctl_state_node_resume(struct request *request)
 
 	if (!READ(request, NODE, "node", &node))
 		return;
+	if (qr_nodes_has(request->state->draining, node))
+		ctl_state_autopilot_forget_node(request->state, node);
 	request->state->draining &= ~qr_nodes_of(node);
 	operation = ctl_state_operation_running(request->state, "", node);
 	if (operation != NULL)

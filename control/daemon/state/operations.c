@@ -178,6 +178,7 @@ void ctl_state_operation_finish(const struct request *request, struct ctl_operat
 		ctl_state_log_restore_abandon(request->state, operation);
 	operation->state = state;
 	operation->ended_ms = request->at_ms;
+	ctl_state_autopilot_note_end(request->state, operation);
 }
 
 void ctl_state_operation_orphan(const struct request *request, const char *log)

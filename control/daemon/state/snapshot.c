@@ -8,6 +8,7 @@
 #include "control/daemon/state/internal.h"
 
 #include "consensus/base/assert.h"
+#include "control/daemon/state/autopilot.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -348,6 +349,8 @@ int ctl_state_content_version(const struct ctl_state *state)
 		state->log_count != 0 && ctl_state_is_seed(state->made[0]->partitions[0].group);
 	int of_identity = ctl_identity_version(state->identity);
 
+	if (state->autopilot != NULL)
+		return CTL_STATE_VERSION_AUTOPILOT;
 	if (state->origin[0] != '\0')
 		return CTL_STATE_VERSION_RESTORE;
 	for (uint32_t i = 0; i < state->operation_count; i++) {
@@ -423,6 +426,8 @@ json_t *ctl_state_save(const struct ctl_state *state)
 		ctl_json_set(saved, "assignments", json_deep_copy(state->assignments));
 	if (state->archive != NULL)
 		ctl_json_set(saved, "archive", ctl_state_archive_save(state->archive));
+	if (state->autopilot != NULL)
+		ctl_json_set(saved, "autopilot", ctl_state_autopilot_save(state->autopilot));
 	if (version >= 3)
 		ctl_json_set(saved, "identity", ctl_identity_save(state->identity));
 	return saved;
@@ -458,9 +463,11 @@ static bool read_all(struct ctl_state *state, const json_t *saved)
 	if (state->assignments != NULL && !ctl_state_are_assignments(state->assignments, true))
 		return false;
 	others += state->assignments != NULL;
-	if (!ctl_state_archive_restore(state, json_object_get(saved, "archive")))
+	if (!ctl_state_archive_restore(state, json_object_get(saved, "archive")) ||
+	    !ctl_state_autopilot_restore(state, json_object_get(saved, "autopilot")))
 		return false;
 	others += state->archive != NULL;
+	others += state->autopilot != NULL;
 	least = state->group_next;
 	if (!ctl_fields_read(state_fields, saved, others, state))
 		return false;

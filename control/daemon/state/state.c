@@ -10,6 +10,7 @@
 #include "consensus/base/assert.h"
 #include "consensus/base/crc.h"
 #include "consensus/wire/control.h"
+#include "control/daemon/state/autopilot.h"
 #include "control/shared/base/heap.h"
 
 #include <stdlib.h>
@@ -106,6 +107,16 @@ static const struct type types[] = {
 	 {"operation", "node", "fingerprint"},
 	 {"text"},
 	 CTL_STATE_VERSION_RESTORE},
+	{"autopilot.set",
+	 ctl_state_autopilot_set,
+	 {NULL},
+	 {"on", "dead_after_ms", "pause_ms"},
+	 CTL_STATE_VERSION_AUTOPILOT},
+	{"autopilot.act",
+	 ctl_state_autopilot_act,
+	 {"action", "text"},
+	 {"node", "nodes"},
+	 CTL_STATE_VERSION_AUTOPILOT},
 	{"audit.create", ctl_state_log_create, {"name", "placement"}, {"partitions", "group"}, 3},
 	{"audit.adopt", ctl_state_log_adopt, {"name", "group", "placement"}, {"hosts"}, 3},
 	{"services.create",
@@ -140,6 +151,7 @@ void ctl_state_destroy(struct ctl_state *state)
 	ctl_state_outcome_free(state->passing);
 	ctl_identity_destroy(state->identity);
 	json_decref(state->assignments);
+	ctl_state_autopilot_free(state->autopilot);
 	free(state->archive);
 	free(state);
 }

@@ -76,6 +76,8 @@ const SENTENCES = {
 	'operation.end': args => `operation ${args.operation} ${args.result}${args.text ? `: ${args.text}` : ''}`,
 	'operation.cancel': args => `operation ${args.operation} will stop`,
 	'balance': args => `leaders are ${args.on ? 'kept balanced' : 'left where they are'}`,
+	'autopilot.set': args => `the autopilot is ${args.pause_ms ? 'paused' : {true: 'on', false: 'off'}[args.on] ?? 'changed'}`,
+	'autopilot.act': args => `autopilot: ${args.text}`,
 	'audit.create': () => 'the audit log created',
 	'services.create': () => 'the log of services created',
 	// Of these only who may read identity gets the arguments.

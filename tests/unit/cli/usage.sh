@@ -105,6 +105,12 @@ cards lab 3b:00.0 0000:3b:00.0
 expect 'PCI addresses in a lab' 2 "must be an interface's name" config check cards.ini
 cards bare-metal f8615163-df3e-46c5-913f-f2d2f965ed0e eth1
 expect 'a file that serves only one node' 0 'warning: node 2 cannot start' config check cards.ini
+machines() {
+	printf '[control]\nnodes = 1,2,3\n'
+	printf '[node %s]\ndata = /%s\nhost = %s\n' 1 1 "$1:7100" 2 2 "$2:7200" 3 3 "$3:7300"
+} >machines.ini
+machines 10.0.0.1 10.0.0.2 10.0.0.2
+expect 'a majority on one machine' 0 'nodes 2,3 are on the same machine' config check machines.ini
 expect 'problems as JSON' 2 '"line": 5' config check bad.ini -o json
 expect 'a configuration that is no file' 2 'reading failed: is it a file?' config check .
 printf '[services]\ndirectory = %s/services\n' "$work" | cat good.ini - >services.ini
@@ -141,6 +147,9 @@ expect 'an audit since no time' 2 "--since: 'soon'" audit --since soon
 expect 'a deletion by nobody' 2 'use --yes' --config good.ini log delete orders
 expect 'an operation by its name' 2 'give its number' operation wait drain
 expect 'a node to drain' 2 "'quorate node list' names them" node drain
+expect 'an unknown word for the autopilot' 2 "'maybe' is not 'on', 'off' or 'pause'" cluster autopilot maybe
+expect 'a time without a pause' 2 "--for applies only to 'pause'" cluster autopilot on --for 1h
+expect 'a node that would be dead at once' 2 'from 5s to 30d' cluster autopilot on --dead-after 1s
 expect 'neither on nor off' 2 "'maybe' is neither 'on' nor 'off'" node balance maybe
 
 expect 'a user needs a password' 2 'no password came from standard input' user create ada
@@ -231,7 +240,7 @@ mkdir foreign && touch foreign/notes
 expect 'dev --fresh deletes nothing in a directory with other files' 1 'has other files' dev --data foreign --fresh -- true
 
 # Every command explains itself, with an example.
-for command in status top events 'node list' 'node drain' 'node resume' 'node balance' 'operation list' \
+for command in status top events 'node list' 'node drain' 'node resume' 'node balance' 'cluster autopilot' 'operation list' \
 	'operation show' 'operation wait' 'operation cancel' 'log create' 'log alter' 'log trim' 'log delete' 'log continue' 'group list' 'group describe' 'config check' 'config show' 'context list' 'context add' \
 	'context use' 'context remove' 'log list' 'log describe' 'member list' 'member add' 'member promote' 'member remove' \
 	'member replace' 'member transfer' append read doctor scrub 'link list' 'link down' 'link up' completion \

@@ -65,12 +65,12 @@ static void a_substitute_has_room_on_the_core_of_the_group(void **state)
 
 	(void)state;
 	placement.hosted[4] = 1;
-	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x0e, 0x06), 5);
+	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x0e, 0x06, NULL), 5);
 	placement.made[5][65538 % placement.cores]++; /* the same core of node 5 */
-	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x0e, 0x06), 4);
-	assert_int_equal(ctl_placement_substitute(&placement, 65537, 0x0e, 0x06),
+	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x0e, 0x06, NULL), 4);
+	assert_int_equal(ctl_placement_substitute(&placement, 65537, 0x0e, 0x06, NULL),
 			 5); /* another core */
-	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x1e, 0x06), 0);
+	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x1e, 0x06, NULL), 0);
 }
 
 /* ---- racks, and rebalancing ---- */
@@ -106,7 +106,7 @@ static void another_rack_counts_for_more_than_any_load(void **state)
 	placement.hosted[4] = placement.hosted[5] = 4000;
 	assert_int_equal(ctl_placement_next(&placement, 2), 0x12);
 	assert_int_equal(ctl_placement_next(&placement, 4), 0x3c);
-	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x16, 0x06), 5);
+	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x16, 0x06, NULL), 5);
 }
 
 static void some_partitions_do_not_move_for_load(void **state)
@@ -120,11 +120,11 @@ static void some_partitions_do_not_move_for_load(void **state)
 	};
 
 	(void)state;
-	ctl_placement_rebalance(&placement, partitions, 4);
+	ctl_placement_rebalance(&placement, partitions, 4, CTL_PLACEMENT_ALL);
 	for (unsigned i = 0; i < 4; i++)
 		assert_int_equal(partitions[i].target, partitions[i].now);
 	put_in_rack(&placement, 0x06);
-	ctl_placement_rebalance(&placement, partitions, 4);
+	ctl_placement_rebalance(&placement, partitions, 4, CTL_PLACEMENT_ALL);
 	assert_int_equal(pairs_of(&placement, partitions[0].target), 0);
 }
 
@@ -137,7 +137,7 @@ static void a_new_node_receives_its_share_and_no_more_moves(void **state)
 	(void)state;
 	for (unsigned i = 0; i < 100; i++)
 		partitions[i] = (struct ctl_voters){.group = i + 1, .now = 0x0e};
-	ctl_placement_rebalance(&placement, partitions, 100);
+	ctl_placement_rebalance(&placement, partitions, 100, CTL_PLACEMENT_ALL);
 	for (unsigned i = 0; i < 100; i++)
 		moves += qr_nodes_count(partitions[i].target & ~partitions[i].now);
 	assert_int_equal(moves, 75);
@@ -188,7 +188,7 @@ static void rebalance_once(struct qr_prng *prng)
 
 		partitions[i] = (struct ctl_voters){.group = i + 1, .now = now, .least = least};
 	}
-	ctl_placement_rebalance(&placement, partitions, count);
+	ctl_placement_rebalance(&placement, partitions, count, CTL_PLACEMENT_ALL);
 	for (uint32_t i = 0; i < count; i++) {
 		unsigned voters = qr_nodes_count(partitions[i].now);
 
@@ -204,7 +204,7 @@ static void rebalance_once(struct qr_prng *prng)
 				    placement.hosted[one] <= placement.hosted[other] + 1);
 		}
 	}
-	ctl_placement_rebalance(&placement, partitions, count);
+	ctl_placement_rebalance(&placement, partitions, count, CTL_PLACEMENT_ALL);
 	for (uint32_t i = 0; i < count; i++)
 		assert_int_equal(partitions[i].target, partitions[i].now);
 }
@@ -219,13 +219,138 @@ static void any_cluster_ends_spread_over_racks_and_even_within_them(void **state
 		rebalance_once(&prng);
 }
 
+/* ---- disks ---- */
+
+#define MIB (1ull << 20)
+
+static void give_disk(struct ctl_placement *placement, qr_node node, uint64_t capacity_mib,
+		      uint64_t used_mib)
+{
+	placement->disks.first[node] = node;
+	placement->disks.of[node] = (struct ctl_disk){.capacity_bytes = capacity_mib * MIB,
+						      .used_bytes = used_mib * MIB};
+}
+
+static struct ctl_voters store(struct ctl_placement *placement, qr_group group, qr_nodes voters,
+			       uint64_t size_mib)
+{
+	struct ctl_voters partition = {
+		.group = group, .now = voters, .footprint.size_bytes = size_mib * MIB};
+
+	while (voters != 0)
+		ctl_disks_add(&placement->disks, qr_nodes_take(&voters), &partition.footprint);
+	return partition;
+}
+
+static void new_partitions_avoid_a_filling_disk(void **state)
+{
+	struct ctl_placement placement = nodes(0x1e, 1, 1000);
+
+	(void)state;
+	placement.empty_bytes = MIB;
+	give_disk(&placement, 2, 100, 60);
+	for (unsigned i = 0; i < 100; i++)
+		assert_int_equal(qr_nodes_count(ctl_placement_next(&placement, 3)), 3);
+	assert_int_equal(placement.hosted[2], 10);
+	assert_int_equal(qr_nodes_count(ctl_placement_next(&placement, 4)), 4);
+}
+
+static void a_new_node_gets_its_share_of_the_bytes_too(void **state)
+{
+	struct ctl_placement placement = nodes(0x1e, 1, 100);
+	struct ctl_voters partitions[40];
+
+	(void)state;
+	for (qr_node node = 1; node <= 4; node++)
+		give_disk(&placement, node, 1000, 0);
+	for (unsigned i = 0; i < 40; i++)
+		partitions[i] = store(&placement, i + 1, 0x0e, i < 32 ? 1 : 70);
+	ctl_placement_rebalance(&placement, partitions, 40, CTL_PLACEMENT_ALL);
+	for (qr_node node = 1; node <= 4; node++) {
+		assert_int_equal(placement.hosted[node], 30);
+		assert_in_range(ctl_disks_percent(&placement.disks, node, NULL), 37, 52);
+	}
+}
+
+static void the_headroom_for_compaction_counts(void **state)
+{
+	struct ctl_placement placement = nodes(0x1e, 1, 100);
+	struct ctl_footprint compacted = {9 * MIB, 8 * MIB, 24 * MIB, 0, false};
+
+	(void)state;
+	give_disk(&placement, 1, 100, 0);
+	assert_int_equal(ctl_disks_percent(&placement.disks, 1, &compacted), 17);
+	for (unsigned i = 0; i < 5; i++) {
+		compacted.counted = 0;
+		ctl_disks_add(&placement.disks, 1, &compacted);
+	}
+	assert_int_equal(ctl_disks_percent(&placement.disks, 1, NULL), 45 + 24);
+}
+
+static void rebalance_disks_once(struct qr_prng *prng, enum ctl_placement_scope scope)
+{
+	static struct ctl_voters partitions[PARTITIONS_MAX];
+	unsigned node_count = 3 + (unsigned)qr_prng_below(prng, 5);
+	uint32_t count = 1 + (uint32_t)qr_prng_below(prng, 60);
+	struct ctl_placement placement = nodes(((qr_nodes)2 << node_count) - 2, 1, 4096);
+	struct ctl_disks before;
+
+	put_in_rack(&placement, qr_prng_next(prng) & qr_prng_next(prng) & placement.among);
+	for (qr_node node = 1; node <= node_count; node++)
+		give_disk(&placement, node, 200 + qr_prng_below(prng, 1000),
+			  qr_prng_below(prng, 100));
+	if (qr_prng_below(prng, 4) == 0)
+		placement.disks.first[3] = 2;
+	for (uint32_t i = 0; i < count; i++) {
+		partitions[i] =
+			store(&placement, i + 1,
+			      6 | (qr_prng_next(prng) & qr_prng_next(prng) & placement.among),
+			      qr_prng_below(prng, 1ull << qr_prng_below(prng, 8)));
+		partitions[i].least = 2 + (unsigned)qr_prng_below(prng, 2);
+	}
+	before = placement.disks;
+	ctl_placement_rebalance(&placement, partitions, count, scope);
+	ctl_placement_find_unfit(&placement, partitions, count);
+	for (qr_node node = 1; node <= node_count; node++) {
+		assert_true(ctl_disks_percent(&placement.disks, node, NULL) <= CTL_DISK_FULL ||
+			    ctl_disks_used_bytes(&placement.disks, node) <=
+				    ctl_disks_used_bytes(&before, node));
+	}
+	for (uint32_t i = 0; i < count; i++) {
+		struct ctl_voters *partition = &partitions[i];
+
+		assert_true(qr_nodes_count(partition->target) >= qr_nodes_count(partition->now));
+		assert_true(qr_nodes_count(partition->target | partition->unfit) >=
+			    partition->least);
+		assert_true(qr_nodes_count(partition->target) > qr_nodes_count(partition->now) ||
+			    pairs_of(&placement, partition->target) <=
+				    pairs_of(&placement, partition->now));
+		reach_target(&placement, partition);
+	}
+	ctl_placement_rebalance(&placement, partitions, count, scope);
+	for (uint32_t i = 0; i < count; i++)
+		assert_int_equal(partitions[i].target, partitions[i].now);
+}
+
+static void no_plan_overfills_a_disk_or_is_undone_by_the_next(void **state)
+{
+	struct qr_prng prng;
+
+	(void)state;
+	qr_prng_init(&prng, 73);
+	for (unsigned round = 0; round < 2000; round++)
+		rebalance_disks_once(&prng,
+				     round % 2 == 0 ? CTL_PLACEMENT_ALL : CTL_PLACEMENT_SPACE);
+}
+
 /* ---- leaders ---- */
 
 #define ALL 0x0e /* 1, 2, 3 */
 
 static void who_is_to_rest_leads_nothing(void **state)
 {
-	struct ctl_led led[] = {{1, 1, ALL}, {2, 2, ALL}, {3, 2, ALL}, {4, 3, ALL}, {5, 1, ALL}};
+	struct ctl_led led[] = {
+		{1, 1, ALL, 0}, {2, 2, ALL, 0}, {3, 2, ALL, 0}, {4, 3, ALL, 0}, {5, 1, ALL, 0}};
 	struct ctl_transfer next;
 	unsigned steps = 0;
 
@@ -242,7 +367,7 @@ static void who_is_to_rest_leads_nothing(void **state)
 
 static void who_cannot_lead_is_not_asked(void **state)
 {
-	const struct ctl_led led[] = {{1, 0, ALL}, {2, 2, 0x04}, {3, 2, 0x06}};
+	const struct ctl_led led[] = {{1, 0, ALL, 0}, {2, 2, 0x04, 0}, {3, 2, 0x06, 0}};
 
 	(void)state;
 	assert_int_equal(ctl_placement_relieve(led, 3, 0x04).group, 3);
@@ -272,7 +397,7 @@ static void leaders_are_evened_out_and_then_stay(void **state)
 
 static void one_more_than_another_is_even_enough(void **state)
 {
-	const struct ctl_led led[] = {{1, 1, 0x06}, {2, 1, 0x06}, {3, 2, 0x06}};
+	const struct ctl_led led[] = {{1, 1, 0x06, 0}, {2, 1, 0x06, 0}, {3, 2, 0x06, 0}};
 
 	(void)state;
 	assert_int_equal(ctl_placement_even_out(led, 3, 0).to, 0);
@@ -317,6 +442,10 @@ int main(void)
 		cmocka_unit_test(some_partitions_do_not_move_for_load),
 		cmocka_unit_test(a_new_node_receives_its_share_and_no_more_moves),
 		cmocka_unit_test(any_cluster_ends_spread_over_racks_and_even_within_them),
+		cmocka_unit_test(new_partitions_avoid_a_filling_disk),
+		cmocka_unit_test(a_new_node_gets_its_share_of_the_bytes_too),
+		cmocka_unit_test(the_headroom_for_compaction_counts),
+		cmocka_unit_test(no_plan_overfills_a_disk_or_is_undone_by_the_next),
 		cmocka_unit_test(who_is_to_rest_leads_nothing),
 		cmocka_unit_test(who_cannot_lead_is_not_asked),
 		cmocka_unit_test(leaders_are_evened_out_and_then_stay),

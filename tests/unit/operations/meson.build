@@ -1,4 +1,5 @@
 unit_tests += {
+  'operations/autopilot': {'deps': [ctl_operations_dep], 'sources': files('stage.c')},
   'operations/death': {'deps': [ctl_operations_dep], 'sources': files('stage.c')},
   'operations/drains': {'deps': [ctl_operations_dep], 'sources': files('stage.c')},
   'operations/driver': {'deps': [ctl_operations_dep], 'sources': files('stage.c'), 'tsan': true},

@@ -164,6 +164,80 @@ static void lost_messages_and_dying_daemons_do_not_stop_it(void **state)
 	}
 }
 
+#define GIB (1ull << 30)
+
+/* Seven partitions of 24 GiB on nodes 1 to 3, and an empty node 4 with a small disk. */
+static void begin_with_small_disk(void)
+{
+	begin(4, 0xe);
+	stage.machines[4].disk_bytes = 100 * GIB;
+	for (uint32_t i = 1; i < stage.group_count; i++)
+		stage.groups[i].older_bytes = 24 * GIB;
+}
+
+static void a_small_disk_gets_only_what_fits(void **state)
+{
+	(void)state;
+	begin_with_small_disk();
+	expect(rebalance(0), CTL_OPERATION_DONE, "node 4 has no room for a full share");
+	assert_int_equal(stage_used_bytes(4) / GIB, 48);
+	expect(rebalance(4), CTL_OPERATION_PARTIAL, "a node with room");
+	assert_int_equal(stage_used_bytes(4) / GIB, 72);
+	stage_end();
+}
+
+static void a_drain_stops_where_the_room_ends(void **state)
+{
+	(void)state;
+	begin_with_small_disk();
+	expect(stage_ask("node.drain", "'node':3"), CTL_OPERATION_PARTIAL,
+	       "no other node has room");
+	assert_int_equal(stage_used_bytes(4) / GIB, 72);
+	stage_end();
+}
+
+static void a_planned_move_that_no_longer_fits_does_not_begin(void **state)
+{
+	uint64_t id;
+
+	(void)state;
+	begin_with_small_disk();
+	id = rebalance(0);
+	(void)await_learner(4);
+	stage.machines[4].other_bytes = 55 * GIB;
+	expect(id, CTL_OPERATION_FAILED, "no longer fit");
+	assert_true(stage_used_bytes(4) < 80 * GIB);
+	stage_end();
+}
+
+static void a_nearly_full_disk_that_nodes_share_has_room_for_small_logs(void **state)
+{
+	(void)state;
+	begin(4, 0xe);
+	stage.quiet = true;
+	for (qr_node node = 1; node <= 4; node++)
+		stage.machines[node] = (struct stage_node){0x7f000001, 1000 * GIB, 980 * GIB, 0};
+	expect(rebalance(0), CTL_OPERATION_DONE, "");
+	expect_even();
+	stage_end();
+}
+
+static void replicas_spread_over_machines(void **state)
+{
+	(void)state;
+	begin(6, 0xe);
+	(void)stage_make_control();
+	for (qr_node node = 1; node <= 6; node++)
+		stage.machines[node].ipv4 = 0x0a000000u + (node + 1u) / 2;
+	expect(rebalance(0), CTL_OPERATION_DONE, "");
+	for (uint32_t i = 0; i < stage.group_count; i++) {
+		for (qr_nodes machine = 0x6; machine < 0x80; machine <<= 2)
+			assert_int_equal(qr_nodes_count(stage.groups[i].now.voters & machine), 1);
+	}
+	expect_even();
+	stage_end();
+}
+
 static uint64_t reassign(const struct stage_group *group, qr_nodes target)
 {
 	json_t *nodes = ctl_json_nodes(target);
@@ -242,6 +316,11 @@ int main(void)
 		cmocka_unit_test(the_next_rebalance_removes_a_newcomer_that_died),
 		cmocka_unit_test(it_waits_ten_minutes_for_an_invited_node),
 		cmocka_unit_test(lost_messages_and_dying_daemons_do_not_stop_it),
+		cmocka_unit_test(a_small_disk_gets_only_what_fits),
+		cmocka_unit_test(a_drain_stops_where_the_room_ends),
+		cmocka_unit_test(a_planned_move_that_no_longer_fits_does_not_begin),
+		cmocka_unit_test(a_nearly_full_disk_that_nodes_share_has_room_for_small_logs),
+		cmocka_unit_test(replicas_spread_over_machines),
 		cmocka_unit_test(a_reassignment_keeps_its_voters_until_it_is_undone),
 		cmocka_unit_test(the_latest_reassignment_wins_despite_faults),
 	};

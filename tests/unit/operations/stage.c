@@ -42,7 +42,7 @@ static void apply(const char *type, const char *id, const json_t *args,
 
 	QR_ASSERT(text != NULL);
 	ctl_state_apply(stage.state, ctl_state_next(stage.state), text, strlen(text), ret_outcome);
-	QR_ASSERT(ctl_state_broken(stage.state) == NULL);
+	QR_ASSERT(stage.trusts_state || ctl_state_broken(stage.state) == NULL);
 	free(text);
 	free(made_up);
 	json_decref(record);
@@ -165,7 +165,7 @@ static void elect(struct stage_group *group)
 /* What it has acknowledged counts, so it can be given up only by those that are no members. */
 static void replicate(struct stage_group *group)
 {
-	qr_nodes members = qr_configuration_members(&group->now) & live(group);
+	qr_nodes members = qr_configuration_members(&group->now) & live(group) & ~group->stalled;
 	qr_nodes voters = group->now.voters | group->now.voters_outgoing;
 
 	if (group->leader == 0)
@@ -322,6 +322,36 @@ enum qr_error ctl_member_view_request(const struct ctl_cluster *cluster,
 
 /* ---- looking ---- */
 
+static uint64_t log_bytes_of(const struct stage_group *group, qr_node node)
+{
+	return group->match[node] * 4096 + group->older_bytes * group->match[node] / group->last;
+}
+
+uint64_t stage_used_bytes(qr_node node)
+{
+	uint64_t used_bytes = stage.machines[node].other_bytes;
+
+	for (uint32_t i = 0; i < stage.group_count; i++)
+		used_bytes += log_bytes_of(&stage.groups[i], node);
+	return used_bytes;
+}
+
+static void see_node(qr_node node, struct ctl_member *member)
+{
+	const struct stage_node *machine = &stage.machines[node];
+
+	member->endpoint =
+		(struct wire_endpoint){.node = node, .cores = 1, .ip = qr_ip_of_v4(machine->ipv4)};
+	member->cores[0].answered = qr_nodes_has(stage.up, node);
+	member->cores[0].status.uptime_ns = stage.now - machine->started;
+	member->has_health = member->cores[0].answered && machine->disk_bytes != 0;
+	if (!member->has_health)
+		return;
+	member->health.disk_total_bytes = machine->disk_bytes;
+	member->health.disk_free_bytes =
+		machine->disk_bytes - qr_earlier(stage_used_bytes(node), machine->disk_bytes);
+}
+
 /* All that host it, as each replica tells; how far they are is the leader's word. */
 static void see_peers(const struct stage_group *group, qr_node self,
 		      struct wire_status_group *status)
@@ -355,11 +385,13 @@ static void see_replicas(const struct stage_group *group, struct ctl_cluster *cl
 				  .term = group->term,
 				  .last = group->match[node],
 				  .durable = group->match[node],
-				  .log_bytes = group->match[node] * 4096,
+				  .log_bytes = log_bytes_of(group, node),
 				  .configuration = group->now},
 		};
 		if (qr_nodes_has(group->damaged, node))
 			replica->group.condition = QR_CORRUPT;
+		if (qr_nodes_has(group->full, node))
+			replica->group.condition = QR_NO_SPACE;
 		if (qr_nodes_has(group->amnesia, node))
 			replica->group.role = WIRE_ROLE_NON_VOTER;
 		see_peers(group, node, &replica->group);
@@ -367,6 +399,7 @@ static void see_replicas(const struct stage_group *group, struct ctl_cluster *cl
 			continue;
 		replica->group.role = CTL_ROLE_LEADER;
 		replica->group.last = group->last;
+		replica->behind = group->stalled;
 	}
 }
 
@@ -381,7 +414,7 @@ static void see_view(const struct stage_group *group, const struct ctl_cluster *
 		.leader = ctl_cluster_replica(cluster, group->partition.group, group->leader),
 		.source = group->leader,
 		.present = live(group),
-		.up = live(group) & ~group->damaged & ~(group->amnesia & voters),
+		.up = live(group) & ~group->damaged & ~group->full & ~(group->amnesia & voters),
 		.members = {.committed = group->committed,
 			    .index = group->index,
 			    .configuration = group->now},
@@ -412,13 +445,8 @@ struct ctl_picture *stage_picture(void)
 
 	picture->cluster = cluster;
 	picture->taken_ms = stage.now / 1000000 + stage.ahead_ms;
-	while (nodes != 0) {
-		struct ctl_member *member = &cluster->members[cluster->member_count++];
-
-		member->endpoint =
-			(struct wire_endpoint){.node = qr_nodes_take(&nodes), .cores = 1};
-		member->cores[0].answered = qr_nodes_has(stage.up, member->endpoint.node);
-	}
+	while (nodes != 0)
+		see_node(qr_nodes_take(&nodes), &cluster->members[cluster->member_count++]);
 	cluster->replicas = ctl_heap_take((size_t)stage.group_count * cluster->member_count,
 					  sizeof(*cluster->replicas));
 	picture->members.views = ctl_heap_take(stage.group_count, sizeof(struct ctl_member_view));
@@ -454,6 +482,7 @@ void stage_look(void)
 	round.young = ctl_ledger_young(stage.daemon.ledger, stage.now);
 	ctl_operations_advance(stage.operations, &round);
 	ctl_hosts_advance(&round, &stage.hosts);
+	ctl_autopilot_advance(&round, &stage.pilot);
 	ctl_leaders_advance(&round, ctl_state_draining(stage.state),
 			    round.evens_leaders || ctl_state_balances(stage.state));
 	stage_drop(picture);
@@ -478,6 +507,7 @@ void stage_take_over(void)
 {
 	ctl_operations_forget(stage.operations);
 	stage.hosts = (struct ctl_hosts){0};
+	stage.pilot = (struct ctl_pilot){0};
 	stage.dead = false;
 }
 

@@ -32,6 +32,9 @@ struct stage_group {
 	qr_term term;
 	qr_index last;
 	qr_index match[QR_NODE_MAX + 1];
+	uint64_t older_bytes; /* of its log, besides a block for each entry */
+	qr_nodes full;	      /* their replicas lack disk space */
+	qr_nodes stalled;     /* their replicas answer, but get no entries */
 };
 
 struct stage {
@@ -40,12 +43,20 @@ struct stage {
 	struct ctl_state *state;
 	struct ctl_operations *operations; /* of the daemon that drives */
 	struct ctl_hosts hosts;		   /* likewise */
+	struct ctl_pilot pilot;		   /* likewise */
+	struct stage_node {
+		uint32_t ipv4;	      /* 0: unknown */
+		uint64_t disk_bytes;  /* 0: not reported */
+		uint64_t other_bytes; /* of it, for other files */
+		qr_ns started;
+	} machines[QR_NODE_MAX + 1];
 	qr_nodes nodes;
 	qr_nodes up;
 	qr_nodes idle; /* their control daemons do nothing */
 	uint32_t group_count;
 	struct stage_group groups[STAGE_GROUPS];
-	bool quiet; /* no client appends */
+	bool quiet;	   /* no client appends */
+	bool trusts_state; /* records are not followed by the slow ctl_state_broken */
 	qr_ns now;
 	uint64_t ahead_ms;    /* the clock of the daemon that drives, before those of the others */
 	struct ctl_ends ends; /* of the control log, as the daemon that drives has heard */
@@ -86,6 +97,8 @@ const struct ctl_operation *stage_finish(uint64_t id, unsigned looks);
 void stage_take_over(void);
 /** Likewise, and the one that goes on has started only now. */
 void stage_start_anew(void);
+/** What the node's replicas and other files take of its disk. */
+uint64_t stage_used_bytes(qr_node node);
 /** The next picture; to stage_drop. */
 struct ctl_picture *stage_picture(void);
 void stage_drop(struct ctl_picture *picture);

@@ -1,0 +1,96 @@
+/* /v1/autopilot: its settings, and what the controller has recorded of it. Owns nothing. */
+#include "control/daemon/api/handlers.h"
+#include "control/daemon/api/old_nodes.h"
+
+#include "control/daemon/state/autopilot.h"
+#include "control/shared/base/clock.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define PLACED(X)                                                                                  \
+	X(TEXT, log, "", log)                                                                      \
+	X(WHOLE, partition, "Null: all that have no row of their own",                             \
+	  ctl_json_known(strcmp(key, "all") != 0, strtoull(key, NULL, 10)), .none = true)          \
+	X(NODE, node, "Null: any", json_integer_value(node), .none = true)
+static const struct ctl_resource placed_resource = CTL_RESOURCE("PlacedLeader", PLACED);
+
+#define AUTOPILOT(X)                                                                               \
+	X(FLAG, on, "", autopilot->on)                                                             \
+	X(WHOLE, dead_after_ms, "A node that is missing for this long counts as dead",             \
+	  autopilot->dead_after_ms)                                                                \
+	X(WHOLE, paused_until_ms, "Since 1970; null if it is not paused",                          \
+	  ctl_json_known(autopilot->paused_until_ms > ctl_clock_wall_ms(),                         \
+			 autopilot->paused_until_ms),                                              \
+	  .none = true)                                                                            \
+	X(TEXT, text, "What it does or waits for, and why; null until the controller has looked",  \
+	  has_text ? autopilot->text : NULL, .none = true)                                         \
+	X(WHOLE, since_ms, "When that began, since 1970",                                          \
+	  ctl_json_known(has_text, autopilot->text_ms), .none = true)                              \
+	X(NODES, drained, "The nodes that it has drained", autopilot->evicted)                     \
+	X(LIST, leaders, "Those that operators have placed", leaders, .of = &placed_resource)
+const struct ctl_resource ctl_api_autopilot = CTL_RESOURCE("Autopilot", AUTOPILOT);
+
+#define CHANGE(k, n, text, ...)                                                                    \
+	{                                                                                          \
+		.name = (n), .kind = CTL_FIELD_##k, .about = (text), .unread = true, ##__VA_ARGS__ \
+	}
+const struct ctl_resource ctl_api_autopilot_change = {
+	.name = "AutopilotChange",
+	.is_body = true,
+	.fields = (const struct ctl_field[]){
+		CHANGE(FLAG, "on", "Turning it off stops its running operation"),
+		CHANGE(WHOLE, "dead_after_ms", "At least 5,000; initially 15 minutes",
+		       .max = CTL_AUTOPILOT_TIME_MAX_MS),
+		CHANGE(WHOLE, "pause_ms", "Do nothing for this long, from now; 0 ends a pause",
+		       .max = CTL_AUTOPILOT_TIME_MAX_MS),
+		{0}}};
+
+static json_t *autopilot_json(const struct ctl_autopilot *autopilot)
+{
+	bool has_text = autopilot->text[0] != '\0';
+	json_t *leaders = json_array();
+	const char *log;
+	const char *key;
+	json_t *node;
+	json_t *row;
+
+	json_object_foreach(autopilot->leaders, log, row)
+	{
+		json_object_foreach(row, key, node)
+		{
+			ctl_json_append(leaders, CTL_OBJECT(PLACED));
+		}
+	}
+	return CTL_OBJECT(AUTOPILOT);
+}
+
+static void answer(const struct ctl_http_call *call)
+{
+	static const struct ctl_autopilot unused = {.dead_after_ms = CTL_AUTOPILOT_DEAD_AFTER_MS};
+	const struct ctl_autopilot *autopilot =
+		ctl_state_autopilot(ctl_ledger_lock(call->daemon->ledger));
+
+	call->answer->json = autopilot_json(autopilot != NULL ? autopilot : &unused);
+	ctl_ledger_unlock(call->daemon->ledger);
+}
+
+void ctl_api_get_autopilot(const struct ctl_http_call *call)
+{
+	if (ctl_api_catch_up(call))
+		answer(call);
+}
+
+void ctl_api_set_autopilot(const struct ctl_http_call *call)
+{
+	if (!ctl_api_body(call, &ctl_api_autopilot_change, NULL))
+		return;
+	if (!ctl_api_is_confirmed(call->daemon, CTL_STATE_VERSION_AUTOPILOT)) {
+		ctl_http_problem(call->answer, 409, "old-node",
+				 "upgrade all machines, and run 'quorate cluster upgrade'",
+				 "the autopilot is off, and needs a confirmed release after 0.4.0");
+		return;
+	}
+	if (ctl_api_command(call, "autopilot.set", json_copy(call->request->body), NULL))
+		answer(call);
+}
