@@ -86,6 +86,7 @@ cluster_tests = {
   'dev': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe, append_and_read_exe]},
   'directory': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'disk': {'timeout': 240},
+  'autopilot': {'timeout': 900, 'needs': [quorate_controld_exe]},
   'full_disks': {'timeout': 420, 'tools': ['btrfs'], 'needs': [quorate_controld_exe]},
   'divergence': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'dynamic': {'timeout': 300},
@@ -252,6 +253,7 @@ gate_tests = [
 
 # The gate runs these when tests/subjects.txt selects them, and if it has time.
 long_tests = [
+  'autopilot',
   'advertised', 'api', 'archive_control', 'archive_disaster', 'archive_reads', 'archive_rounds', 'archive_timelines', 'audit', 'bare_metal',
   'bench_packets', 'bench_peers', 'bindings', 'bonds', 'card_faults', 'cards', 'client_certificates', 'clocks', 'compaction_space', 'compose',
   'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'device_recovery', 'directory', 'divergence', 'doctor_network', 'dynamic',
