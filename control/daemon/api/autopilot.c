@@ -31,20 +31,23 @@ static const struct ctl_resource placed_resource = CTL_RESOURCE("PlacedLeader", 
 	X(LIST, leaders, "Those that operators have placed", leaders, .of = &placed_resource)
 const struct ctl_resource ctl_api_autopilot = CTL_RESOURCE("Autopilot", AUTOPILOT);
 
-#define CHANGE(k, n, text, ...)                                                                    \
-	{                                                                                          \
-		.name = (n), .kind = CTL_FIELD_##k, .about = (text), .unread = true, ##__VA_ARGS__ \
-	}
+/* Read only to check the types. The body itself becomes the record. */
+struct change {
+	bool on;
+	uint64_t dead_after_ms;
+	uint64_t pause_ms;
+};
+
+#define CHANGE(kind, name, ...) CTL_FIELD(kind, #name, struct change, name, ##__VA_ARGS__)
+static const struct ctl_field change_fields[] = {
+	CHANGE(FLAG, on, .about = "Turning it off stops its running operation"),
+	CHANGE(WHOLE, dead_after_ms, .max = CTL_AUTOPILOT_TIME_MAX_MS,
+	       .about = "At least 5,000; initially 15 minutes"),
+	CHANGE(WHOLE, pause_ms, .max = CTL_AUTOPILOT_TIME_MAX_MS,
+	       .about = "Do nothing for this long, from now; 0 ends a pause"),
+	{0}};
 const struct ctl_resource ctl_api_autopilot_change = {
-	.name = "AutopilotChange",
-	.is_body = true,
-	.fields = (const struct ctl_field[]){
-		CHANGE(FLAG, "on", "Turning it off stops its running operation"),
-		CHANGE(WHOLE, "dead_after_ms", "At least 5,000; initially 15 minutes",
-		       .max = CTL_AUTOPILOT_TIME_MAX_MS),
-		CHANGE(WHOLE, "pause_ms", "Do nothing for this long, from now; 0 ends a pause",
-		       .max = CTL_AUTOPILOT_TIME_MAX_MS),
-		{0}}};
+	.name = "AutopilotChange", .fields = change_fields, .is_body = true};
 
 static json_t *autopilot_json(const struct ctl_autopilot *autopilot)
 {
@@ -83,7 +86,7 @@ void ctl_api_get_autopilot(const struct ctl_http_call *call)
 
 void ctl_api_set_autopilot(const struct ctl_http_call *call)
 {
-	if (!ctl_api_body(call, &ctl_api_autopilot_change, NULL))
+	if (!ctl_api_body(call, &ctl_api_autopilot_change, &(struct change){0}))
 		return;
 	if (!ctl_api_is_confirmed(call->daemon, CTL_STATE_VERSION_AUTOPILOT)) {
 		ctl_http_problem(call->answer, 409, "old-node",
