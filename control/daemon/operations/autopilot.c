@@ -46,9 +46,11 @@ static void see_operations(const struct ctl_state *state, struct ctl_planner_vie
 }
 
 /* The other verdicts pass by themselves, concern single replicas, or may be a leader's fault. */
-static bool serves(const struct ctl_cluster *cluster, const struct ctl_member *member)
+bool ctl_autopilot_serves(const struct ctl_cluster *cluster, qr_node node)
 {
-	enum ctl_verdict verdict = ctl_verdict_node(cluster, member);
+	const struct ctl_member *member = ctl_cluster_member(cluster, node);
+	enum ctl_verdict verdict =
+		member != NULL ? ctl_verdict_node(cluster, member) : CTL_VERDICT_AWAY;
 
 	return verdict != CTL_VERDICT_AWAY && verdict != CTL_VERDICT_PARTIAL &&
 	       verdict != CTL_VERDICT_UNUSED && verdict != CTL_VERDICT_DISK_FAILED &&
@@ -68,7 +70,7 @@ static qr_nodes see_nodes(const struct ctl_cluster *cluster, struct ctl_planner_
 
 		all |= qr_nodes_of(member->endpoint.node);
 		view->is_upgrading |= member->level.newest > level;
-		if (!serves(cluster, member))
+		if (!ctl_autopilot_serves(cluster, member->endpoint.node))
 			continue;
 		view->serving |= qr_nodes_of(member->endpoint.node);
 		view->uptime_ns = qr_earlier(view->uptime_ns, member->cores[0].status.uptime_ns);

@@ -76,6 +76,7 @@ static void destroy_move(struct ctl_move *move)
 struct choice {
 	json_t *notes;	/* as they must be before the new moves begin */
 	uint64_t bytes; /* of all partitions that move */
+	bool is_back;	/* the node of a repair serves again */
 };
 
 uint64_t ctl_round_size_of(const struct ctl_round *round, qr_group group)
@@ -199,6 +200,11 @@ static void consider(struct ctl_drain *drain, struct ctl_round *round,
 	    !ctl_round_has_group(round, view->group) ||
 	    !ctl_member_view_is_certain(round->picture->cluster, view))
 		return;
+	if (choice->is_back && view->members.configuration.learners == 0 &&
+	    noted_newcomer(drain, round, view->group) == 0) {
+		ctl_drain_leave(drain, view->group, ctl_heap_print("the node is back"));
+		return;
+	}
 	place = ctl_drain_find_place(drain, round, view);
 	if (place.busy) {
 		drain->progress = round->now;
@@ -224,6 +230,8 @@ static void choose(struct ctl_drain *drain, struct ctl_round *round)
 
 	if (before == NULL)
 		return;
+	choice.is_back =
+		drain->is_repair && ctl_autopilot_serves(round->picture->cluster, drain->node);
 	take_stock(drain, round, &choice);
 	for (uint32_t i = 0; i < members->count; i++) {
 		if (noted_newcomer(drain, round, members->views[i].group) != 0)

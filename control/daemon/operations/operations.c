@@ -164,6 +164,7 @@ static void take(struct ctl_operations *all, const struct ctl_round *round,
 		memcpy(one->task.log, operation->log, sizeof(one->task.log));
 		one->drain.operation = operation->id;
 		one->drain.node = operation->node;
+		one->drain.is_repair = ctl_autopilot_purpose(operation) == CTL_AUTOPILOT_REPAIR;
 		one->rebalance.operation = operation->id;
 		one->rebalance.is_reassignment = operation->kind == CTL_OPERATION_REASSIGN;
 		one->rebalance.replicas = (unsigned)ctl_json_number(operation->args, "replicas");

@@ -101,10 +101,11 @@ struct ctl_move {
 	struct ctl_task task;
 };
 
-/** Moves all partitions off a node. Begins as zeros but for the first two fields. */
+/** Moves all partitions off a node. Begins as zeros but for the first three fields. */
 struct ctl_drain {
 	uint64_t operation;
 	qr_node node;
+	bool is_repair; /* the autopilot's: once the node is back, no further partition leaves it */
 	uint32_t move_count;
 	struct ctl_move *moves[CTL_DRAIN_MOVES_MAX]; /* the one to advance next comes first */
 	uint32_t moved;
@@ -233,6 +234,8 @@ struct ctl_pilot {
 	qr_ns told_at; /* when it last recorded what it waits for */
 };
 
+/** False if the node is down, cut off, or without a working disk. */
+bool ctl_autopilot_serves(const struct ctl_cluster *cluster, qr_node node);
 /** Look at the cluster, and begin what the planner decides. Does nothing while it is off. */
 void ctl_autopilot_advance(struct ctl_round *round, struct ctl_pilot *pilot);
 

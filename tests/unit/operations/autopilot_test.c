@@ -22,6 +22,7 @@
 static struct {
 	qr_ns down_since[QR_NODE_MAX + 1];
 	qr_ns controls_since;
+	qr_node newest_node;
 	qr_ns paused_until;
 	qr_nodes left[STAGE_GROUPS]; /* voters that have left since the last change from outside */
 	uint64_t newest;	     /* operation */
@@ -87,6 +88,7 @@ static void check_new_operation(void)
 {
 	const struct ctl_operation *operation;
 	enum ctl_autopilot_action purpose;
+	qr_nodes nodes;
 
 	if (ctl_state_operation_count(stage.state) == 0)
 		return;
@@ -96,6 +98,12 @@ static void check_new_operation(void)
 		return;
 	world.newest = operation->id;
 	world.begun[purpose]++;
+	/* A node that was dead and is back may get its own partitions again. */
+	if (purpose == CTL_AUTOPILOT_SHARE &&
+	    ctl_json_read_nodes(json_object_get(operation->args, "nodes"), &nodes)) {
+		for (uint32_t i = 0; i < stage.group_count; i++)
+			world.left[i] &= ~(nodes & ctl_state_autopilot(stage.state)->resumed);
+	}
 	assert_true(strlen(ctl_json_word(operation->args, "text")) > 20);
 	assert_true(qr_nodes_count(missing_nodes()) <= 1);
 	assert_true(stage.now >= world.paused_until);
@@ -192,6 +200,7 @@ static void start(qr_node node)
 static void join(qr_node node, uint64_t disk_gib)
 {
 	stage.nodes |= qr_nodes_of(node);
+	world.newest_node = node;
 	stage.machines[node] =
 		(struct stage_node){.ipv4 = 0x0a000000u + node, .disk_bytes = disk_gib * GIB};
 	start(node);
@@ -275,6 +284,23 @@ static void a_dead_node_is_replaced_and_taken_back_once(void **state)
 	(void)stage_ask("node.resume", "'node':4");
 	settle();
 	assert_int_equal(hosted_by(4), 9);
+	end();
+}
+
+static void a_node_that_returns_during_its_repair_keeps_the_rest(void **state)
+{
+	(void)state;
+	begin(4);
+	stop(4);
+	await_operation();
+	for (unsigned looks = 0; hosted_by(4) > 7 && looks < 1000; looks++)
+		look();
+	start(4);
+	pass(10 * MINUTE);
+	assert_in_range(hosted_by(4), 6, 7);
+	settle();
+	assert_int_equal(hosted_by(4), 9);
+	assert_int_equal(ctl_state_draining(stage.state), 0);
 	end();
 }
 
@@ -446,7 +472,8 @@ static qr_node any_of(struct qr_prng *prng, qr_nodes nodes)
 
 static void add_machine(struct qr_prng *prng)
 {
-	join((qr_node)(64 - __builtin_clzll(stage.nodes)), 300 + qr_prng_below(prng, 900));
+	assert_true(qr_nodes_count(stage.nodes) < CTL_TARGET_NODES_MAX);
+	join(world.newest_node + 1, 300 + qr_prng_below(prng, 900));
 }
 
 static void check_settled(void)
@@ -499,6 +526,10 @@ static void lose_for_good(struct qr_prng *prng, qr_node node)
 		add_machine(prng);
 		settle();
 	} while (hosted_by(node) != 0);
+	if (!qr_nodes_has(ctl_state_draining(stage.state), node)) /* it had no replica */
+		(void)stage_finish(stage_ask("node.drain", "'node':%u", node), 100);
+	(void)stage_ask("node.remove", "'node':%u", node);
+	stage.nodes &= ~qr_nodes_of(node);
 }
 
 static void happen(struct qr_prng *prng)
@@ -508,7 +539,7 @@ static void happen(struct qr_prng *prng)
 	uint64_t kind = qr_prng_below(prng, 16);
 
 	disturb();
-	if (kind == 0 && stage.nodes < qr_nodes_of(20)) {
+	if (kind == 0 && qr_nodes_count(stage.nodes) < 12) {
 		lose_for_good(prng, node);
 	} else if (kind == 1 && qr_nodes_count(stage.up) < 8) {
 		add_machine(prng);
@@ -573,6 +604,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_dead_node_is_replaced_and_taken_back_once),
+		cmocka_unit_test(a_node_that_returns_during_its_repair_keeps_the_rest),
 		cmocka_unit_test(without_room_a_dead_node_waits_for_a_new_one),
 		cmocka_unit_test(it_does_nothing_while_two_nodes_are_missing),
 		cmocka_unit_test(maintenance_and_a_new_controller_restart_the_wait),
