@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PAUSE_MS (4 * 3600000)
+#define PAUSE_MS (4 * 3600000ll)
 
 static const char doc[] =
 	"Let the cluster look after itself. The autopilot re-creates the replicas of a dead node, "

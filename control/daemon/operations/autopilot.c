@@ -138,9 +138,10 @@ static void see_disks(const struct ctl_round *round, struct ctl_planner_view *vi
 	if (view->tight == 0)
 		return;
 	plan = ctl_rebalance_plan(round, 0, CTL_PLACEMENT_SPACE);
-	for (uint32_t i = 0; i < plan.count; i++)
+	for (uint32_t i = 0; i < plan.count; i++) {
 		view->relievable |=
 			view->tight & plan.partitions[i].now & ~plan.partitions[i].target;
+	}
 	free(plan.partitions);
 }
 

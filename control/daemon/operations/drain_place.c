@@ -160,9 +160,10 @@ static qr_node find_node(const struct ctl_state *state, const struct ctl_placeme
 					  footprint);
 	uint32_t number;
 
-	if (node == 0 && ctl_state_find_group(state, view->group, &number) != NULL)
+	if (node == 0 && ctl_state_find_group(state, view->group, &number) != NULL) {
 		node = ctl_placement_substitute(placement, view->group, view->hosts, staying,
 						footprint);
+	}
 	return node;
 }
 

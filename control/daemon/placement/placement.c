@@ -342,9 +342,10 @@ void ctl_placement_rebalance(struct ctl_placement *placement, struct ctl_voters 
 			placement->hosted[qr_nodes_take(&left)]++;
 	}
 	improve(&(struct plan){.placement = placement, .scope = scope}, partitions, count);
-	for (uint32_t i = 0; i < count; i++)
+	for (uint32_t i = 0; i < count; i++) {
 		QR_ASSERT(qr_nodes_count(partitions[i].target) >=
 			  qr_nodes_count(partitions[i].now));
+	}
 }
 
 /* Continue the plan with unlimited disks, while `unfit` keeps the real target. */

@@ -20,9 +20,10 @@ void ctl_machines_find(const struct ctl_cluster *cluster, qr_nodes ret_machines[
 
 		for (uint32_t j = 0; j < cluster->member_count; j++) {
 			if (i == j ||
-			    (is_known && qr_ip_is_same(ip, address_of(&cluster->members[j]))))
+			    (is_known && qr_ip_is_same(ip, address_of(&cluster->members[j])))) {
 				ret_machines[node] |=
 					qr_nodes_of(cluster->members[j].endpoint.node);
+			}
 		}
 	}
 }

@@ -287,25 +287,31 @@ static void the_headroom_for_compaction_counts(void **state)
 	assert_int_equal(ctl_disks_percent(&placement.disks, 1, NULL), 45 + 24);
 }
 
+static qr_nodes a_quarter_of(struct qr_prng *prng, qr_nodes nodes)
+{
+	qr_nodes half = nodes & qr_prng_next(prng);
+
+	return half & qr_prng_next(prng);
+}
+
 static void rebalance_disks_once(struct qr_prng *prng, enum ctl_placement_scope scope)
 {
 	static struct ctl_voters partitions[PARTITIONS_MAX];
-	unsigned node_count = 3 + (unsigned)qr_prng_below(prng, 5);
+	qr_node node_count = (qr_node)(3 + qr_prng_below(prng, 5));
 	uint32_t count = 1 + (uint32_t)qr_prng_below(prng, 60);
 	struct ctl_placement placement = nodes(((qr_nodes)2 << node_count) - 2, 1, 4096);
 	struct ctl_disks before;
 
-	put_in_rack(&placement, qr_prng_next(prng) & qr_prng_next(prng) & placement.among);
-	for (qr_node node = 1; node <= node_count; node++)
+	put_in_rack(&placement, a_quarter_of(prng, placement.among));
+	for (qr_node node = 1; node <= node_count; node++) {
 		give_disk(&placement, node, 200 + qr_prng_below(prng, 1000),
 			  qr_prng_below(prng, 100));
+	}
 	if (qr_prng_below(prng, 4) == 0)
 		placement.disks.first[3] = 2;
 	for (uint32_t i = 0; i < count; i++) {
-		partitions[i] =
-			store(&placement, i + 1,
-			      6 | (qr_prng_next(prng) & qr_prng_next(prng) & placement.among),
-			      qr_prng_below(prng, 1ull << qr_prng_below(prng, 8)));
+		partitions[i] = store(&placement, i + 1, 6 | (a_quarter_of(prng, placement.among)),
+				      qr_prng_below(prng, 1ull << qr_prng_below(prng, 8)));
 		partitions[i].least = 2 + (unsigned)qr_prng_below(prng, 2);
 	}
 	before = placement.disks;
@@ -338,9 +344,10 @@ static void no_plan_overfills_a_disk_or_is_undone_by_the_next(void **state)
 
 	(void)state;
 	qr_prng_init(&prng, 73);
-	for (unsigned round = 0; round < 2000; round++)
+	for (unsigned round = 0; round < 2000; round++) {
 		rebalance_disks_once(&prng,
 				     round % 2 == 0 ? CTL_PLACEMENT_ALL : CTL_PLACEMENT_SPACE);
+	}
 }
 
 /* ---- leaders ---- */

@@ -14,7 +14,7 @@
 
 #define GIB (1ull << 30)
 #define MINUTE 60000000000ull
-#define DAY (24 * 60 * MINUTE)
+#define DAY (MINUTE * 60 * 24)
 #define DEAD_AFTER (15 * MINUTE)
 #define LOGS 12
 
@@ -583,7 +583,7 @@ static void it_keeps_its_invariants_for_years(void **state)
 		qr_prng_init(&prng, seed);
 		begin(5);
 		stage.trusts_state = true; /* until its snapshot is restored */
-		while (stage.now < 3 * 365 * DAY) {
+		while (stage.now < DAY * 365 * 3) {
 			happen(&prng);
 			settle();
 			check_settled();
