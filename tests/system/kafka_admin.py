@@ -3,7 +3,9 @@
 
 import contextlib
 import json
+import signal
 import subprocess
+import time
 import urllib.request
 
 import confluent_kafka
@@ -274,6 +276,15 @@ def automatic_creation(site):
       connection.send(MetadataRequest[1](["auto", "auto"]))
     equal([[(row[0], len(row[3])) for row in connection.receive().topics] for connection in (first, second)], [[(0, 1)]] * 2, "two clients at once")
     equal(first.produce("auto", batch(b"first")), (0, 0), "a record")
+  site.daemons.processes[1].send_signal(signal.SIGSTOP)
+  try:
+    with site.connect() as departing:
+      departing.send(MetadataRequest[1](["left"]))
+      time.sleep(1)  # the gateway asks the daemon meanwhile
+    time.sleep(2)  # and gives up within a second
+  finally:
+    site.daemons.processes[1].send_signal(signal.SIGCONT)
+  check("/v1/logs has failed" not in site.output(1), f"the gateway blames others for a client that has left: {site.output(1)}")
 
 
 def with_a_dead_node(site):

@@ -116,7 +116,7 @@ json_t *kafka_task_ask(struct kafka_task *task, const char *method, const json_t
 					   : answer.refusal.text;
 
 		(void)kafka_task_fail(task, explain(task, &answer), "%s", text);
-		if (task->message == NULL && answer.status != 400 &&
+		if (task->message == NULL && answer.status != 400 && !answer.is_cancelled &&
 		    *task->error != KAFKA_TOPIC_ALREADY_EXISTS)
 			complain_seldom(path, text);
 		json_decref(answer.json);

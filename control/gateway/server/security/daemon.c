@@ -125,6 +125,13 @@ static struct kafka_daemon_answer run(const struct kafka_gateway *gateway,
 		take_result(&result, &answer);
 		dp_response_fini(&result.response);
 	}
+	/* A call that the gateway itself has cut short says nothing about the daemons. */
+	answer.is_cancelled = answer.status == 0 && atomic_load(request.is_stopped);
+	if (answer.is_cancelled) {
+		(void)snprintf(answer.refusal.text, sizeof(answer.refusal.text), "%s",
+			       gateway->is_stopped ? "the gateway is stopping"
+						   : "the client has closed its connection");
+	}
 	dp_daemons_fini(daemons);
 	free(daemons);
 	if (text != NULL)

@@ -12,6 +12,7 @@
 
 struct kafka_daemon_answer {
 	int status;		  /* 0: no daemon has answered, and a change may have happened */
+	bool is_cancelled;	  /* it is 0 because the client has left, or the gateway stops */
 	json_t *json;		  /* the body, also of a refusal; or NULL. The caller releases it */
 	char problem[32];	  /* a refusal's code, such as "log-exists"; else "" */
 	struct dp_reason refusal; /* the cause and the next step, unless the status is 2xx */
