@@ -15,7 +15,7 @@ foreach row : [
   ['ctl_cluster', ctl_cluster_sources, ['ctl_base', 'qr_config', 'qr_keys'] + client_uses + ['qr_hosts']],
   ['ctl_membership', ctl_membership_sources, ['ctl_base', 'ctl_cluster']],
   ['ctl_token', ctl_token_sources, ['ctl_base', 'threads']],
-  ['ctl_tls', ctl_tls_sources, ['ctl_base', 'threads']],
+  ['ctl_tls', ctl_tls_sources, ['ctl_base', 'qr_keys', 'threads']],
   ['ctl_record_forms', ctl_record_forms_sources, ['ctl_base', 'qr_config', 'nettle']],
   ['ctl_registry', ctl_registry_sources, ['ctl_base']],
   ['ctl_folder', ctl_folder_sources, ['ctl_registry']],

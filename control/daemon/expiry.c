@@ -36,7 +36,7 @@ void ctl_expiry_watch(struct ctl_expiry *last, const struct ctl_daemon *daemon)
 
 	if (expiry_s != 0 &&
 	    (expiry_s != last->expiry_s || has_just_expired || now_s - last->warned_s >= DAY_S)) {
-		ctl_complain("the certificate %s: renew it, and send the daemon SIGHUP",
+		ctl_complain("the certificate %s: renew its files",
 			     ctl_units_expiry(expiry_s, now_s).text);
 		last->warned_s = now_s;
 	}

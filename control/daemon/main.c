@@ -5,7 +5,7 @@
  *
  * It prints one "ready" line when the page is served; whether there is a cluster to show is the
  * page's matter. SIGTERM and SIGINT: requests are answered, a snapshot is written, exit 0. SIGHUP
- * reloads the certificate. A crash loses nothing: see ledger.h and driver.h.
+ * reloads the TLS files. A crash loses nothing: see ledger.h and driver.h.
  */
 #include "control/daemon/api/mirror.h"
 #include "control/daemon/api/records/life.h"
@@ -34,6 +34,7 @@
 #include "control/shared/cluster/access.h"
 #include "control/shared/cluster/history.h"
 #include "control/shared/tls/client_ca.h"
+#include "control/shared/tls/files.h"
 
 #include "dataplane/config/hosts.h"
 #include "dataplane/notify/notify.h"
@@ -235,6 +236,7 @@ static enum qr_error start(struct process *process)
 		.socket_path = process->claim.socket_path,
 		.certificate = process->options.certificate,
 		.key = process->options.key,
+		.client_ca = process->options.client_ca,
 		.cluster = process->target.cluster,
 		.names = process->names,
 		.insecure = process->options.insecure,
@@ -321,17 +323,24 @@ static enum ctl_exit serve(struct process *process)
 static enum ctl_exit check(const struct process *process)
 {
 	const struct ctl_daemon_options *options = &process->options;
-	struct ctl_certificate *certificate;
+	const struct ctl_tls_paths paths = {options->certificate, options->key, options->client_ca};
+	struct ctl_tls_files *tls;
 
-	if (options->certificate != NULL) {
-		if (ctl_certificate_load(options->certificate, options->key, &certificate) != QR_OK)
-			return CTL_EXIT_USAGE;
-		(void)printf(
-			"quorate-controld: the certificate %s\n",
-			ctl_units_expiry(certificate->dates.expiry_s, ctl_clock_wall_ms() / 1000)
-				.text);
-		ctl_certificate_release(certificate);
+	if (ctl_tls_files_watch(paths, &tls) != QR_OK)
+		return CTL_EXIT_USAGE;
+	if (tls != NULL) {
+		(void)printf("quorate-controld: the certificate %s\n",
+			     ctl_units_expiry(ctl_tls_files_dates(tls).expiry_s,
+					      ctl_clock_wall_ms() / 1000)
+				     .text);
 	}
+	if (options->client_ca != NULL) {
+		char *contents = ctl_client_ca_describe();
+
+		(void)printf("quorate-controld: for clients' certificates: %s\n", contents);
+		free(contents);
+	}
+	ctl_tls_files_close(tls);
 	print_address(process, "would be served");
 	(void)printf("quorate-controld: snapshots in %s, Unix socket %s\n",
 		     process->claim.directory, process->claim.socket_path);
@@ -364,8 +373,6 @@ int main(int argc, char **argv)
 		dp_notify_unblock_output();
 	(void)setvbuf(stderr, NULL, _IOLBF, BUFSIZ);
 	ctl_complain_as_daemon("quorate-controld");
-	if (!ctl_client_ca_load(process.options.client_ca))
-		return process.options.check ? CTL_EXIT_USAGE : CTL_EXIT_FAILED;
 	process.notify_socket = secure_getenv("NOTIFY_SOCKET");
 	process.watchdog = secure_getenv("WATCHDOG_USEC") != NULL;
 	result = ctl_target_init(&process.target,

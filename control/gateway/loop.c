@@ -52,7 +52,7 @@ static void accept_connections(struct kafka_gateway *gateway, struct kafka_watch
 		qr_address_from_socket(&address, &from.ip, &from.port);
 		kafka_connection_create(
 			&gateway->loops[gateway->accepted_count++ % gateway->loop_count], fd,
-			from.ip, gateway->policy.certificate);
+			from.ip, ctl_tls_files_certificate(gateway->policy.tls));
 	}
 }
 

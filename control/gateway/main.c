@@ -11,7 +11,7 @@
 #include "control/shared/base/usage.h"
 #include "control/shared/cluster/history.h"
 #include "control/shared/cluster/target.h"
-#include "control/shared/tls/client_ca.h"
+#include "control/shared/tls/files.h"
 
 #include "dataplane/client/auth/access.h"
 #include "dataplane/client/base/time_slice.h"
@@ -113,7 +113,8 @@ static void read_options(int argc, char **argv, struct options *options)
 		{"offsets-retention", 0, "TIME",
 		 "Delete the offsets of a group that has been empty this long; default: 7d",
 		 offsetof(struct options, retention_ns), read_retention},
-		{"certificate", 0, "FILE", "PEM: offer TLS; with --key. SIGHUP reads both again",
+		{"certificate", 0, "FILE",
+		 "PEM: offer TLS; with --key. Both are read again when they change",
 		 offsetof(struct options, certificate), NULL},
 		{"key", 0, "FILE", "PEM: the certificate's private key",
 		 offsetof(struct options, key), NULL},
@@ -237,20 +238,6 @@ static bool has_key(const struct dp_config *config)
 	return error == QR_OK;
 }
 
-static void reload_certificate(struct options *options)
-{
-	struct ctl_certificate *loaded =
-		options->certificate != NULL
-			? ctl_certificate_reload(options->certificate, options->key)
-			: NULL;
-
-	if (loaded == NULL)
-		return;
-	ctl_certificate_release(options->policy.certificate);
-	options->policy.certificate = loaded;
-	ctl_certificate_announce(loaded, options->certificate);
-}
-
 static void drain(struct kafka_gateway *loop)
 {
 	bool is_busy = false;
@@ -311,10 +298,8 @@ static enum qr_error run_loops(struct kafka_gateway *loops, struct options *opti
 				failure = QR_BUSY;
 			}
 		}
-		if (atomic_exchange(&must_reload, false)) {
-			reload_certificate(options);
-			loops->policy.certificate = options->policy.certificate;
-		}
+		if (atomic_exchange(&must_reload, false))
+			ctl_tls_files_reload(options->policy.tls);
 	}
 	while (--count != 0)
 		(void)pthread_join(threads[count], NULL);
@@ -366,19 +351,16 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 static enum ctl_exit run(struct dp_config *config, const struct dp_node_config *node,
 			 struct options *options)
 {
-	enum qr_error error = QR_OK;
+	enum qr_error error;
 
 	if (!ctl_target_resolve_own(config, node->node))
 		return CTL_EXIT_FAILED;
 	prepare_process();
 	ctl_history_follow(config, node->node);
-	if (!ctl_client_ca_load(options->client_ca))
-		return CTL_EXIT_FAILED;
 	options->policy.is_secured = config->security_mode == SEAL_MODE_REQUIRED;
-	if (options->certificate != NULL) {
-		error = ctl_certificate_load(options->certificate, options->key,
-					     &options->policy.certificate);
-	}
+	error = ctl_tls_files_watch(
+		(struct ctl_tls_paths){options->certificate, options->key, options->client_ca},
+		&options->policy.tls);
 	if (error == QR_OK)
 		error = serve(config, node, options);
 	if (error == QR_DENIED && !options->policy.is_secured) {
@@ -388,7 +370,7 @@ static enum ctl_exit run(struct dp_config *config, const struct dp_node_config *
 		options->policy.is_secured = true;
 		error = serve(config, node, options);
 	}
-	ctl_certificate_release(options->policy.certificate);
+	ctl_tls_files_close(options->policy.tls);
 	return error == QR_OK ? CTL_EXIT_OK : (enum ctl_exit)dp_notify_exit_status(error);
 }
 

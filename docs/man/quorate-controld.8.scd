@@ -55,12 +55,12 @@ When the daemon serves its page, it prints:
 	contents while the daemon is stopped. It then rebuilds its state from the cluster's logs.
 
 *--certificate* _FILE_, *--key* _FILE_
-	Serve HTTPS (TLS 1.3) with this certificate and its private key, both in PEM. Send the daemon *SIGHUP* after you renew them. It
+	Serve HTTPS (TLS 1.3) with this certificate and its private key, both in PEM. The daemon reads them again when they change. It
 	warns once a day during the last 14 days of the certificate, or during the last quarter of its lifetime if that is shorter.
 
 *--client-ca* _FILE_
-	Let clients authenticate with certificates. _FILE_ has the certificates of their authorities in PEM, and optionally revocation lists. *SIGHUP* reads it
-	again, also for open connections. A certificate identifies the user or client that has its name as *--certificate*; see *quorate*(1).
+	Let clients authenticate with certificates. _FILE_ has the certificates of their authorities in PEM, and optionally revocation lists. A change
+	applies within two seconds, also to open connections. A certificate identifies the user or client that has its name as *--certificate*; see *quorate*(1).
 
 *--name* _NAME_[,...]
 	Host names, besides the machine's own, under which a browser may use the page to make changes. The daemon refuses changes under any other name,
@@ -107,8 +107,8 @@ _picture_, _control log_, _logs hosted_ and _services log_; *?verbose=1* lists t
 	End streams, answer pending requests, write a snapshot, and exit with 0.
 
 *SIGHUP*
-	Read the certificate and its key again, for new connections. Keep the old ones if the new ones are unusable or outside their dates. Without
-	*--certificate*, do nothing.
+	Read the files of *--certificate*, *--key* and *--client-ca* again, even if they seem unchanged. Keep the old contents if the new ones are
+	unusable or outside their dates. Without *--certificate*, do nothing.
 
 # FILES
 

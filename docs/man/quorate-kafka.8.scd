@@ -41,12 +41,12 @@ When it accepts connections, it prints:
 	Delete the offsets of a group that has had no members and no commits for this long. Give all gateways the same value. Default: 7d.
 
 *--certificate* _FILE_, *--key* _FILE_
-	Offer TLS with this certificate and its private key, both in PEM. *SIGHUP* reads them again, for new connections. The gateway keeps the old ones if the
+	Offer TLS with this certificate and its private key, both in PEM. The gateway reads them again when they change, or at *SIGHUP*. It keeps the old ones if the
 	new ones are unusable or outside their dates.
 
 *--client-ca* _FILE_
-	Let clients authenticate with certificates. _FILE_ has the certificates of their authorities in PEM, and optionally revocation lists. *SIGHUP* reads it
-	again, also for open connections. A certificate identifies the user or client that has its name as *--certificate*; see *quorate*(1).
+	Let clients authenticate with certificates. _FILE_ has the certificates of their authorities in PEM, and optionally revocation lists. A change
+	applies within two seconds, also to open connections. A certificate identifies the user or client that has its name as *--certificate*; see *quorate*(1).
 
 *--ca* _FILE_
 	When the daemons of this machine do not answer, ask those of the other machines by HTTPS. _FILE_ holds the authority that signed their certificates.

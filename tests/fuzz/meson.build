@@ -10,6 +10,7 @@ service_fields = {'deps': [ctl_api_dep], 'sources': files('../unit/control/fake_
 
 fuzz_targets = {
   'assembly': {'deps': [qr_transport_dep], 'long': true},
+  'authorities': {'deps': [ctl_tls_dep], 'rounds': 5000},
   'authorization': {'deps': [ctl_gate_dep], 'rounds': 100000},
   'archive_point': {'deps': [ctl_recovery_dep]},
   'volume': {'deps': [ctl_recovery_dep], 'rounds': 3000},

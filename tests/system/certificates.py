@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A control daemon's certificate: warnings before it expires, errors afterwards, and its renewal by SIGHUP."""
+"""A control daemon's certificate: warnings before it expires, errors afterwards, and its renewal."""
 
 import contextlib
 import ctypes.util
@@ -64,12 +64,22 @@ class World:
         self.openssl(f"ca -batch -notext -config ca.cnf -cert ca.pem -keyfile ca.key -in tls.csr -out tls.pem -startdate {start} -enddate {end}")
         return times[1]
 
-    def reload(self, words):
-        """SIGHUP, until the daemon has printed `words`. Returns what it has printed since."""
+    @contextlib.contextmanager
+    def reloading(self, words):
+        """What happens inside must make the daemon print `words`."""
         before = len(self.daemons.output(1))
-        self.daemons.processes[1].send_signal(signal.SIGHUP)
+        yield
         wait_for(lambda: words in self.daemons.output(1)[before:], PATIENCE_S, f"the daemon says: {words}")
-        return self.daemons.output(1)[before:]
+
+    def renew(self, first_day, last_day):
+        """Issue a certificate, and wait until it is served. Returns the expiry."""
+        def is_served():
+            with contextlib.suppress(ssl.SSLError):
+                return self.served_expiry() == expiry
+
+        expiry = self.issue(first_day, last_day)
+        wait_for(is_served, PATIENCE_S, "the new certificate")
+        return expiry
 
     def connect(self):
         connection = http.client.HTTPSConnection(self.api, context=ssl.create_default_context(cafile=self.path("ca.pem")), timeout=PATIENCE_S)
@@ -128,16 +138,16 @@ def an_expired_certificate_is_named(world):
             check(done.returncode == 1 and b"its certificate has expired" in done.stderr, f"{command}: {done.stderr}")
 
 
-def sighup_renews_it(world):
-    """SIGHUP gives new connections the new certificate, and keeps open ones"""
-    world.issue(-1, 50)
-    world.reload("reloaded")
+def new_files_renew_it(world):
+    """New connections get a renewed certificate, and open ones continue"""
+    world.renew(-1, 50)
     world.wait_status(None)
     world.nodes.quorate("--credentials", world.path("shop"), "append", "demo", input=b"x\n")
     with contextlib.closing(world.connect()) as old:
-        expiry = world.issue(-1, 90)
-        check("renew" not in world.reload("which expires in"), "a warning of a fresh certificate")
-        equal(world.served_expiry(), expiry, "the expiry of the served certificate")
+        before = len(world.daemons.output(1))
+        with world.reloading("which expires in 89d"):
+            world.renew(-1, 90)
+        check("renew" not in world.daemons.output(1)[before:], "a warning of a fresh certificate")
         old.request("GET", "/livez")
         equal(old.getresponse().status, 200, "the answer on the old connection")
 
@@ -145,21 +155,21 @@ def sighup_renews_it(world):
 def a_bad_one_keeps_the_old(world):
     """The daemon keeps its certificate if the new one is broken, missing, of another key or outside its dates"""
     expiry = world.served_expiry()
-    for spoil in (lambda: world.issue(-9, -1), lambda: world.issue(1, 9), lambda: shutil.copy(world.path("ca.key"), world.path("tls.key")),
-                  lambda: world.write("tls.pem", "-----BEGIN"), lambda: os.remove(world.path("tls.key"))):
-        spoil()
-        world.reload("tls.")
+    for spoil, words in ((lambda: world.issue(-9, -1), "has expired"), (lambda: world.issue(1, 9), "is not valid yet"),
+                         (lambda: shutil.copy(world.path("ca.key"), world.path("tls.key")), "do not match"),
+                         (lambda: world.write("tls.pem", "-----BEGIN"), "cannot use"), (lambda: os.remove(world.path("tls.key")), "cannot read")):
+        with world.reloading(words):
+            spoil()
         equal(world.served_expiry(), expiry, "the expiry of the served certificate")
 
 
 def warnings_come_ahead(world):
     """Warnings begin 14 days ahead, or in the last quarter of a short lifetime"""
-    expiry = world.issue(-2, 2)
-    world.reload("reloaded")
+    expiry = world.renew(-2, 2)
     wait_for(lambda: world.metric("expiry") == expiry, PATIENCE_S, "the expiry in /metrics")
     equal(world.metric("warning"), expiry - DAY_S, "the start of the warnings")
-    expiry = world.issue(-80, 10)
-    world.reload("the certificate expires in")
+    with world.reloading("the certificate expires in"):
+        expiry = world.renew(-80, 10)
     world.nodes.stop()
     world.nodes.start()
     world.wait_status("CERTIFICATE EXPIRES")
@@ -179,4 +189,4 @@ def sighup_ends_no_daemon(world):
 
 
 if __name__ == "__main__":
-    tap.run([an_expired_certificate_is_named, sighup_renews_it, a_bad_one_keeps_the_old, warnings_come_ahead, sighup_ends_no_daemon], make)
+    tap.run([an_expired_certificate_is_named, new_files_renew_it, a_bad_one_keeps_the_old, warnings_come_ahead, sighup_ends_no_daemon], make)

@@ -41,24 +41,30 @@ def moment(seconds):
   return datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=seconds)
 
 
-def issue(site, name, issuer, *extensions, life_s=(-DAY_S, DAY_S)):
+def issue(site, name, issuer, *extensions, life_s=(-DAY_S, DAY_S), has_key_ids=True):
   """Its file has the key and the chain. Without an issuer it signs itself."""
   name = x509.Name.from_rfc4514_string(name) if isinstance(name, str) else name
   key, serial = ec.generate_private_key(ec.SECP256R1()), x509.random_serial_number()
   builder = x509.CertificateBuilder(issuer.certificate.subject if issuer else name, name, key.public_key(), serial)
   for extension in extensions:
     builder = builder.add_extension(extension, True)
+  if has_key_ids:
+    builder = builder.add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
+    builder = builder.add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key((issuer.key if issuer else key).public_key()), False)
   certificate = builder.not_valid_before(moment(life_s[0])).not_valid_after(moment(life_s[1])).sign(issuer.key if issuer else key, hashes.SHA256())
   made = Identity(certificate, key, certificate.public_bytes(Encoding.PEM) + (issuer.chain if issuer else b""), path(site, f"{serial}.pem"))
   pathlib.Path(made.file).write_bytes(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()) + made.chain)
   return made
 
 
-def revocation(issuer, revoked):
+def revocation(issuer, *revoked, extensions=(), age_s=DAY_S, name=None):
   """The list is overdue, and still counts."""
-  entry = x509.RevokedCertificateBuilder().serial_number(revoked.certificate.serial_number).revocation_date(moment(-DAY_S)).build()
-  builder = x509.CertificateRevocationListBuilder(issuer.certificate.subject).last_update(moment(-DAY_S)).next_update(moment(-60))
-  return builder.add_revoked_certificate(entry).sign(issuer.key, hashes.SHA256()).public_bytes(Encoding.PEM)
+  builder = x509.CertificateRevocationListBuilder(x509.Name.from_rfc4514_string(name) if name else issuer.certificate.subject, moment(-age_s), moment(-60))
+  for one in revoked:
+    builder = builder.add_revoked_certificate(x509.RevokedCertificateBuilder(one.certificate.serial_number, moment(-DAY_S)).build())
+  for extension in extensions:
+    builder = builder.add_extension(extension, not isinstance(extension, x509.CRLNumber))
+  return builder.sign(issuer.key, hashes.SHA256()).public_bytes(Encoding.PEM)
 
 
 @contextlib.contextmanager
@@ -211,10 +217,12 @@ def cut_off(site, identity):
 
 
 def reload(site, contents, words="reloaded"):
-  pathlib.Path(path(site, "ca.pem")).write_bytes(contents)
-  for servers in (site.daemons, site.kafka):
-    before = len(servers.output(1))
+  printed = [(servers, len(servers.output(1))) for servers in (site.daemons, site.kafka)]
+  pathlib.Path(path(site, "next.pem")).write_bytes(contents)
+  os.replace(path(site, "next.pem"), path(site, "ca.pem"))
+  for servers, _ in printed:
     servers.processes[1].send_signal(signal.SIGHUP)
+  for servers, before in printed:
     wait_for(lambda servers=servers, before=before: f"{words} {path(site, 'ca.pem')}" in servers.output(1)[before:], 60, words)
 
 

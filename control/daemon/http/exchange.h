@@ -8,6 +8,7 @@
 #include "control/daemon/http/link.h"
 #include "control/daemon/http/route.h"
 #include "control/daemon/http/server.h"
+#include "control/shared/tls/files.h"
 
 #include <microhttpd.h>
 #include <stdatomic.h>
@@ -30,8 +31,7 @@ struct ctl_http_server {
 	struct ctl_http_port tcp;
 	struct ctl_http_port loopback;
 	struct ctl_http_port local;
-	pthread_mutex_t certificate_lock;
-	struct ctl_certificate *certificate; /* for new connections; NULL: no TLS */
+	struct ctl_tls_files *tls; /* NULL: no TLS */
 	atomic_bool ending;
 	_Atomic size_t large_bytes;	/* of all bodies above CTL_HTTP_BODY_MAX; orders nothing */
 	struct ctl_http_budget records; /* for parsed records, which may wait long for a quorum */

@@ -81,11 +81,8 @@ static void give_certificate(struct ctl_http_server *server, struct MHD_Connecti
 	gnutls_session_t session =
 		MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)
 			->tls_session;
-	struct ctl_certificate *certificate;
+	struct ctl_certificate *certificate = ctl_tls_files_certificate(server->tls);
 
-	(void)pthread_mutex_lock(&server->certificate_lock);
-	certificate = ctl_certificate_hold(server->certificate);
-	(void)pthread_mutex_unlock(&server->certificate_lock);
 	ctl_http_link_keep(link, certificate);
 	(void)gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, certificate->credentials);
 	ctl_client_ca_request(session);
@@ -106,30 +103,12 @@ static int refuse_handshake(gnutls_session_t session, const struct gnutls_cert_r
 
 void ctl_http_reload_certificate(struct ctl_http_server *server)
 {
-	const char *path = server->options.certificate;
-	struct ctl_certificate *loaded =
-		path != NULL ? ctl_certificate_reload(path, server->options.key) : NULL;
-	struct ctl_certificate *old;
-
-	if (loaded == NULL)
-		return;
-	(void)pthread_mutex_lock(&server->certificate_lock);
-	old = server->certificate;
-	server->certificate = loaded;
-	(void)pthread_mutex_unlock(&server->certificate_lock);
-	ctl_certificate_release(old);
-	ctl_certificate_announce(loaded, path);
+	ctl_tls_files_reload(server->tls);
 }
 
 struct ctl_certificate_dates ctl_http_certificate_dates(struct ctl_http_server *server)
 {
-	struct ctl_certificate_dates dates = {0};
-
-	(void)pthread_mutex_lock(&server->certificate_lock);
-	if (server->certificate != NULL)
-		dates = server->certificate->dates;
-	(void)pthread_mutex_unlock(&server->certificate_lock);
-	return dates;
+	return ctl_tls_files_dates(server->tls);
 }
 
 static bool has_tls(const struct ctl_http_port *port)
@@ -254,7 +233,7 @@ enum qr_error ctl_http_start(const struct ctl_http_options *options,
 			     struct ctl_http_server **ret_server)
 {
 	struct ctl_http_server *server = ctl_heap_take(1, sizeof(*server));
-	enum qr_error error = QR_OK;
+	enum qr_error error;
 
 	check_rules(options->tables);
 	server->options = *options;
@@ -266,11 +245,9 @@ enum qr_error ctl_http_start(const struct ctl_http_options *options,
 		server->options.connections_max = make_descriptors();
 	if (server->options.timeout_s == 0)
 		server->options.timeout_s = TIMEOUT_S;
-	(void)pthread_mutex_init(&server->certificate_lock, NULL);
-	if (options->certificate != NULL) {
-		error = ctl_certificate_load(options->certificate, options->key,
-					     &server->certificate);
-	}
+	error = ctl_tls_files_watch(
+		(struct ctl_tls_paths){options->certificate, options->key, options->client_ca},
+		&server->tls);
 	if (error == QR_OK && options->socket_path != NULL) {
 		server->socket_path = ctl_heap_print("%s", options->socket_path);
 		error = open_local(server);
@@ -322,8 +299,7 @@ void ctl_http_stop(struct ctl_http_server *server)
 		ctl_http_links_stop(&ports[i]->links);
 		(void)close(ports[i]->listener);
 	}
-	ctl_certificate_release(server->certificate);
-	(void)pthread_mutex_destroy(&server->certificate_lock);
+	ctl_tls_files_close(server->tls);
 	free(server->socket_path);
 	free(server);
 }

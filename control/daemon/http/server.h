@@ -243,6 +243,7 @@ struct ctl_http_options {
 	const struct ctl_http_table *const *tables; /* NULL at the end; outlive the server */
 	const struct ctl_http_guard *guard;	    /* or NULL */
 	void *context;
+	const char *client_ca;	  /* or NULL */
 };
 
 struct ctl_http_server;
@@ -253,10 +254,7 @@ struct ctl_http_server;
  */
 QR_MUST_USE enum qr_error ctl_http_start(const struct ctl_http_options *options,
 					 struct ctl_http_server **ret_server);
-/**
- * Read the certificate and its key again, for new connections. The old ones stay if the new ones
- * are unusable or outside their dates. Prints the outcome. Does nothing without TLS.
- */
+/** As ctl_tls_files_reload. */
 void ctl_http_reload_certificate(struct ctl_http_server *server);
 struct ctl_certificate_dates ctl_http_certificate_dates(struct ctl_http_server *server);
 /** Whether other local users may connect to the Unix socket. At first not. One thread. */

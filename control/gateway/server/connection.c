@@ -478,8 +478,7 @@ void kafka_connection_create(struct kafka_gateway *gateway, int fd, struct qr_ip
 	connection->watch = (struct kafka_watch){.fd = fd, .on_event = on_event};
 	connection->ip = ip;
 	connection->accepted_ns = ctl_clock_now();
-	if (certificate != NULL)
-		connection->tls.certificate = ctl_certificate_hold(certificate);
+	connection->tls.certificate = certificate;
 	STAILQ_INIT(&connection->requests);
 	hand_over(connection, gateway);
 }

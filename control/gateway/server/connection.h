@@ -55,7 +55,7 @@ struct kafka_connection {
 	struct kafka_buffer sequences; /* handlers/sequences.h */
 };
 
-/** Give a socket to a loop. Any thread. @param certificate  borrowed; NULL: no TLS. */
+/** Give a socket to a loop. Any thread. @param certificate  taken over; NULL: no TLS. */
 void kafka_connection_create(struct kafka_gateway *gateway, int fd, struct qr_ip ip,
 			     struct ctl_certificate *certificate);
 /** Take in the connections that are new, or come from other loops. */

@@ -17,7 +17,7 @@
 #include "control/gateway/server/security/sessions.h"
 #include "control/shared/base/gateway_figures.h"
 #include "control/shared/kafka/coordinator/classic.h"
-#include "control/shared/tls/certificate.h"
+#include "control/shared/tls/files.h"
 
 #include "consensus/base/assert.h"
 #include "dataplane/client/base/clock.h"
@@ -40,10 +40,10 @@ struct kafka_prefetches {
 /** How the gateway admits clients. Workers may read `ca`. */
 struct kafka_policy {
 	bool is_secured; /* clients must authenticate. Only then has the gateway's client the key */
-	bool is_insecure;   /* other machines may authenticate without TLS */
-	bool is_behind_nat; /* see nat.c */
-	const char *ca;	    /* the file that vouches for other machines' daemons; or NULL */
-	struct ctl_certificate *certificate; /* the first loop borrows it; NULL: no TLS */
+	bool is_insecure;	   /* other machines may authenticate without TLS */
+	bool is_behind_nat;	   /* see nat.c */
+	const char *ca;		   /* the file that vouches for other machines' daemons; or NULL */
+	struct ctl_tls_files *tls; /* NULL: no TLS */
 };
 
 struct kafka_gateway {

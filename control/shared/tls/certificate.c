@@ -4,10 +4,8 @@
  */
 #include "control/shared/tls/certificate.h"
 
-#include "control/shared/base/clock.h"
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
-#include "control/shared/base/units.h"
 #include "control/shared/tls/client_ca.h"
 
 #include <errno.h>
@@ -84,33 +82,6 @@ enum qr_error ctl_certificate_load(const char *chain_path, const char *key_path,
 	ctl_client_ca_announce(certificate->credentials);
 	*ret_certificate = certificate;
 	return QR_OK;
-}
-
-static struct ctl_text expiry_of(const struct ctl_certificate *certificate)
-{
-	return ctl_units_expiry(certificate->dates.expiry_s, ctl_clock_wall_ms() / 1000);
-}
-
-struct ctl_certificate *ctl_certificate_reload(const char *chain_path, const char *key_path)
-{
-	struct ctl_certificate *loaded;
-
-	ctl_client_ca_reload();
-	if (ctl_certificate_load(chain_path, key_path, &loaded) != QR_OK) {
-		ctl_complain("the daemon keeps its old certificate");
-		return NULL;
-	}
-	if (loaded->was_valid)
-		return loaded;
-	ctl_complain("%s is not valid now (it %s): the daemon keeps its old certificate",
-		     chain_path, expiry_of(loaded).text);
-	ctl_certificate_release(loaded);
-	return NULL;
-}
-
-void ctl_certificate_announce(const struct ctl_certificate *certificate, const char *chain_path)
-{
-	ctl_complain("reloaded %s, which %s", chain_path, expiry_of(certificate).text);
 }
 
 struct ctl_certificate *ctl_certificate_hold(struct ctl_certificate *certificate)

@@ -32,10 +32,6 @@ struct ctl_certificate {
  */
 QR_MUST_USE enum qr_error ctl_certificate_load(const char *chain_path, const char *key_path,
 					       struct ctl_certificate **ret_certificate);
-/** Load a replacement. NULL: it is unusable or outside its dates, which has been printed. */
-struct ctl_certificate *ctl_certificate_reload(const char *chain_path, const char *key_path);
-/** Print that a replacement is in use. */
-void ctl_certificate_announce(const struct ctl_certificate *certificate, const char *chain_path);
 /** Take another reference. @return `certificate`. */
 struct ctl_certificate *ctl_certificate_hold(struct ctl_certificate *certificate);
 /** Give up a reference. NULL is fine. */

@@ -5,7 +5,6 @@
 #include "control/shared/tls/client_ca.h"
 
 #include "control/shared/base/clock.h"
-#include "control/shared/base/complain.h"
 #include "control/shared/base/distinguished.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
@@ -20,76 +19,35 @@
 
 enum { UTF8_STRING = 12, PRINTABLE_STRING = 19, T61_STRING = 20, IA5_STRING = 22 }; /* ASN.1 */
 
-static const char *file;
 static struct ctl_memo *memo;
 static _Atomic unsigned edition;
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* of the two below */
-static gnutls_x509_trust_list_t trusted;
-static gnutls_datum_t contents;
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* of `current` */
+static struct ctl_authorities *current;
 
-/* ---- the file ---- */
-
-static int count_of(const gnutls_datum_t *text, const char *word)
+void ctl_client_ca_replace(struct ctl_authorities *authorities)
 {
-	int count = 0;
+	struct ctl_authorities *old;
 
-	for (const char *at = (const char *)text->data; (at = strstr(at, word)) != NULL; at++)
-		count++;
-	return count;
-}
-
-/* Every block must load: a skipped revocation list would admit the certificates that it names. */
-static bool parse(const gnutls_datum_t *text, gnutls_x509_trust_list_t list)
-{
-	const gnutls_datum_t *revoked = count_of(text, "-BEGIN X509 CRL-") != 0 ? text : NULL;
-	int count = count_of(text, "-----BEGIN");
-
-	return count != 0 && count == count_of(text, "-----END") &&
-	       strlen((const char *)text->data) == text->size &&
-	       gnutls_x509_trust_list_add_trust_mem(list, text, revoked, GNUTLS_X509_FMT_PEM, 0,
-						    0) == count;
-}
-
-bool ctl_client_ca_load(const char *path)
-{
-	gnutls_x509_trust_list_t list = NULL;
-	gnutls_datum_t text = {0};
-
-	if (path == NULL)
-		return true;
-	if (gnutls_load_file(path, &text) < 0 || gnutls_x509_trust_list_init(&list, 0) < 0 ||
-	    !parse(&text, list)) {
-		ctl_complain("cannot %s %s: --client-ca takes a PEM file with the certificates of "
-			     "authorities, and optionally their revocation lists",
-			     text.data == NULL ? "read" : "use", path);
-		gnutls_x509_trust_list_deinit(list, 1);
-		gnutls_free(text.data);
-		return false;
-	}
-	if (edition == 0) {
-		file = path;
+	if (edition == 0)
 		memo = ctl_memo_create();
-	}
 	(void)pthread_mutex_lock(&lock);
-	gnutls_x509_trust_list_deinit(trusted, 1);
-	gnutls_free(contents.data);
-	trusted = list;
-	contents = text;
+	old = current;
+	current = authorities;
 	edition++;
 	(void)pthread_mutex_unlock(&lock);
-	return true;
+	ctl_authorities_destroy(old);
 }
 
-void ctl_client_ca_reload(void)
+char *ctl_client_ca_describe(void)
 {
-	if (file == NULL)
-		return;
-	if (ctl_client_ca_load(
-		    file)) { /* the number keeps the line from being dropped as a repeat */
-		ctl_complain("reloaded %s, as edition %u", file, ctl_client_ca_edition());
-	} else {
-		ctl_complain("kept the old contents of %s", file);
-	}
+	char *text;
+
+	(void)pthread_mutex_lock(&lock);
+	text = ctl_heap_print("%u %s, %zu revoked", current->trusted_count,
+			      current->trusted_count == 1 ? "authority" : "authorities",
+			      current->revoked_count);
+	(void)pthread_mutex_unlock(&lock);
+	return text;
 }
 
 unsigned ctl_client_ca_edition(void)
@@ -103,7 +61,10 @@ void ctl_client_ca_announce(gnutls_certificate_credentials_t credentials)
 {
 	(void)pthread_mutex_lock(&lock);
 	if (edition != 0) {
-		(void)gnutls_certificate_set_x509_trust_mem(credentials, &contents,
+		const gnutls_datum_t text = {(unsigned char *)current->trusted_pem,
+					     (unsigned)strlen(current->trusted_pem)};
+
+		(void)gnutls_certificate_set_x509_trust_mem(credentials, &text,
 							    GNUTLS_X509_FMT_PEM);
 	}
 	(void)pthread_mutex_unlock(&lock);
@@ -239,7 +200,7 @@ static const char *find_refusal(gnutls_x509_crt_t *chain, unsigned count)
 		const char *text;
 	} refusals[] = {
 		{GNUTLS_CERT_SIGNER_NOT_FOUND, "it is not signed by an authority of --client-ca"},
-		{GNUTLS_CERT_REVOKED, "it is revoked"},
+		{GNUTLS_CERT_REVOKED, "it is revoked, or its authority is"},
 		{GNUTLS_CERT_EXPIRED, "it has expired, or its authority has"},
 		{GNUTLS_CERT_NOT_ACTIVATED, "it is not valid yet"},
 		{GNUTLS_CERT_PURPOSE_MISMATCH,
@@ -247,15 +208,10 @@ static const char *find_refusal(gnutls_x509_crt_t *chain, unsigned count)
 		{GNUTLS_CERT_INSECURE_ALGORITHM, "it has a weak key or signature"},
 		{~0u, "it has an invalid chain"},
 	};
-	gnutls_typed_vdata_st purpose = {GNUTLS_DT_KEY_PURPOSE_OID,
-					 (unsigned char *)GNUTLS_KP_TLS_WWW_CLIENT, 0};
-	unsigned status = 0;
+	unsigned status;
 
 	(void)pthread_mutex_lock(&lock);
-	if (gnutls_x509_trust_list_verify_crt2(trusted, chain, count, &purpose, 1,
-					       GNUTLS_PROFILE_TO_VFLAGS(GNUTLS_PROFILE_MEDIUM),
-					       &status, NULL) < 0)
-		status |= GNUTLS_CERT_INVALID;
+	status = ctl_authorities_verify(current, chain, count);
 	(void)pthread_mutex_unlock(&lock);
 	for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
 		if ((status & refusals[i].status) != 0)

@@ -8,20 +8,16 @@
 #ifndef CTL_HTTP_CLIENT_CA_H
 #define CTL_HTTP_CLIENT_CA_H
 
-#include "consensus/base/error.h"
-
-#include <gnutls/x509.h>
-#include <jansson.h>
-#include <stdbool.h>
+#include "control/shared/tls/authorities.h"
 
 /**
- * Load a PEM file, before the server's certificate. Returns false after printing the reason.
- * @param path  must outlive the process's servers; NULL: clients are not asked for certificates.
+ * Use this set from now on, and take it over. Until the first call, clients are not asked for
+ * certificates. One thread at a time.
  */
-QR_MUST_USE bool ctl_client_ca_load(const char *path);
-/** Read the file again, and print the result. The old contents stay if the new ones are bad. */
-void ctl_client_ca_reload(void);
-/** Rises with each load. Verdicts from before then are out of date. */
+void ctl_client_ca_replace(struct ctl_authorities *authorities);
+/** How many authorities and revoked certificates the set has, as a text to free(). */
+char *ctl_client_ca_describe(void);
+/** Rises with each new set. Verdicts from before then are out of date. */
 unsigned ctl_client_ca_edition(void);
 /** Let handshakes name the authorities, so that clients can choose a certificate. */
 void ctl_client_ca_announce(gnutls_certificate_credentials_t credentials);

@@ -211,14 +211,13 @@ static void *send_report(void *context)
 static json_t *figures_json(struct kafka_gateway *gateway)
 {
 	struct ctl_gateway_figures *figures = &gateway->figures;
-	const struct ctl_certificate *certificate = gateway->policy.certificate;
 	struct ctl_gateway_figures sums = {0};
 	json_t *object = json_object();
 
 	figures->groups = gateway->groups.group_count;
 	figures->gateways = qr_nodes_count(gateway->brokers.alive);
 	figures->certificate_expiry_time_seconds =
-		certificate != NULL ? certificate->dates.expiry_s : 0;
+		ctl_tls_files_dates(gateway->policy.tls).expiry_s;
 #define ADD(name, type, help) sums.name += gateway->loops[l].figures.name;
 	for (uint32_t l = 0; l < gateway->loop_count; l++) {
 		CTL_GATEWAY_FIGURES(ADD)

@@ -1,0 +1,35 @@
+/*
+ * Any bytes as the file of --client-ca. It is refused with a cause and a next step, or else every
+ * block counts, and the authorities that remain read back.
+ */
+#include "consensus/base/assert.h"
+#include "control/shared/tls/authorities.h"
+#include "tests/fuzz/fuzz.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
+{
+	static const char list[] = "-----BEGIN X509 CRL-----";
+	char *problem = NULL;
+	struct ctl_authorities *parsed =
+		ctl_authorities_parse((struct qr_span){data, size_bytes}, &problem);
+	struct ctl_authorities *again;
+
+	if (parsed == NULL) {
+		QR_ASSERT(strstr(problem, ": ") != NULL);
+		free(problem);
+		return 0;
+	}
+	QR_ASSERT((memmem(data, size_bytes, list, strlen(list)) != NULL) ==
+		  (json_object_size(parsed->revoked) != 0));
+	again = ctl_authorities_parse(
+		(struct qr_span){(const uint8_t *)parsed->trusted_pem, strlen(parsed->trusted_pem)},
+		&problem);
+	QR_ASSERT((again != NULL ? again->trusted_count : 0) == parsed->trusted_count);
+	ctl_authorities_destroy(again);
+	ctl_authorities_destroy(parsed);
+	free(problem);
+	return 0;
+}
