@@ -11,10 +11,15 @@
 #define SEAL_ACL_SHIFT 4 /* in the rights of a ticket's grant; older nodes ignore these bits */
 #define SEAL_GROUP_RIGHTS ((unsigned)(SEAL_GROUP | SEAL_GROUP << SEAL_ACL_SHIFT))
 
-/** False for the logs that hold the state of all Kafka clients. */
+/** True for the logs that hold the state of all Kafka clients. Only a whole name covers them. */
+static inline bool seal_is_internal_topic(const char *log)
+{
+	return wire_is_gateways_log(log) || strcmp(log, KAFKA_HOMES_LOG) == 0;
+}
+
 static inline bool seal_acl_may_cover(const char *log)
 {
-	return !wire_is_gateways_log(log) && strcmp(log, KAFKA_HOMES_LOG) != 0;
+	return !seal_is_internal_topic(log);
 }
 
 /** As seal_ticket_rights, but includes the rights from ACLs. */

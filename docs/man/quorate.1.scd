@@ -918,7 +918,7 @@ Shows the settings, the times that can be restored, and each node's last round. 
 
 ## archive disable [--yes] [--force]
 
-Stops the uploads, and deletes nothing. While records are only in the archive, it needs *--force*.
+Stops the uploads, and deletes nothing. While records are only in the archive, it needs *--force*. Like *archive enable*, it needs *admin* on *identity*.
 
 ## archive list URL, archive verify URL, archive retire URL
 

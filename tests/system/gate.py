@@ -87,6 +87,7 @@ def matrix(site):
     routes = [route for route in routes if route[2]["x-rule"] not in ("login", "oauth")]
     for route in routes:
         rule = route[2]["x-rule"]
+        check(route[0] != "/v1/archive" or route[1] == "get" or rule == "identity:admin", "enabling and disabling the archive differ")
         check(route[1] == "get" or not rule.endswith((":read", ":see")), f"{route[:2]} changes, by the rule {rule}")
         for name, api in apis.items():
             answer = try_route(api, route, site.values)
@@ -285,6 +286,23 @@ def rotation(site):
         site.api(header, 2).get("/v1/status?fresh=1")
 
 
+def warnings(site):
+    """A deletion's refusal and warning name another log only to those who may see it."""
+    leader = site.nodes.leader("_control")
+    away = leader % 3 + 1
+    for log in ("hidden", "orders-away"):
+        site.change("post", "/v1/logs", {"log": log, "nodes": [away]})
+    site.nodes.kill(away)
+    owner, operator = (site.api(site.tokens[name], leader) for name in ("owner", "operator"))
+    path = "/v1/logs/orders-away?confirm=orders-away&force=1"
+    cluster.wait_for(lambda: b"hidden/0" in operator.ask("delete", path + "&dry_run=1").body, 60, "the operator's refusal")
+    for query, status in (("", 409), ("&unchecked=1", 200)):
+        answer = owner.ask("delete", path + query)
+        check(answer.status == status and b"a log that you may not see" in answer.body and b"hidden" not in answer.body, repr(answer.body))
+    site.nodes.start(away)
+    site.nodes.wait_healthy()
+
+
 def no_quorum(site):
     """Without a quorum credentials count only for a look at the nodes."""
     admin, holder = site.api(site.tokens["admin"]), site.holder()
@@ -347,4 +365,4 @@ def steps():
 
 if __name__ == "__main__":
     tap.run([matrix, description, whoami, bad_credentials, tickets, lists, idempotency, streams, revocation,
-             local_users, rotation, no_quorum, steps], furnished)
+             local_users, rotation, warnings, no_quorum, steps], furnished)

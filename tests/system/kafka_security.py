@@ -302,7 +302,7 @@ def aliases(site):
 
 def own_logs(site):
   """No role allows writing or trimming the gateways' logs, or taking their leases"""
-  site.role("all", "logs:append,read,admin:*", "consumer-groups:consume:*")
+  site.role("all", "logs:append,read,admin:kafka.groups", "logs:append,read,admin:kafka.names", "consumer-groups:consume:*")
   secret, api = site.client("all", "all"), site.api(site.user("all", "all"))
   for log in ("kafka.groups", "kafka.names"):
     with site.append_as("all", secret, log) as append:

@@ -91,6 +91,11 @@ def rights(site):
                                  (tenant, "team.a", "team.c", 200), (tenant, "team.never", "team.c", 404),
                                  (site.holder(), "_control", "copy", 400), (site.holder(), "team.a", "kafka.groups", 400)):
     equal(api.ask("post", f"/v1/logs/{log}/restore?dry_run=1", {"as": name}).status, status, f"{log} as {name}")
+  site.role("heir", "logs:read:heirloom")
+  heir, operation = site.api(site.user("hugo", "heir")), site.change("post", "/v1/logs/team.a/restore", {"as": "heirloom"})["id"]
+  wait_for(lambda: heir.get(f"/v1/operations/{operation}?wait=10")["state"] == "done", 120, "the restore")
+  for route in (f"/v1/operations/{operation}", "/v1/operations"):
+    equal(["team.a" in str(api.get(route)) for api in (heir, site.holder())], [False, True], f"the source in {route}")
 
 
 @contextlib.contextmanager

@@ -214,6 +214,7 @@ cluster_tests = {
   'service_log': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'service_monitor': {'timeout': 300, 'tools': ['prometheus'], 'needs': [quorate_controld_exe]},
   'service_page': {'timeout': 300, 'tools': ['browser'], 'needs': [quorate_controld_exe]},
+  'tenants': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'service_rights': {'timeout': 300, 'tools': ['jose'], 'needs': [quorate_controld_exe]},
   'service_simple': {'timeout': 300, 'tools': ['soap'], 'needs': [quorate_controld_exe]},
   'setup': {'timeout': 120},
@@ -245,7 +246,7 @@ gate_tests = [
   'archive_restore', 'archive_sweep', 'backlog', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults',
   'compaction_limits', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
   'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics',
-  'partition', 'pause', 'recover', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox',
+  'partition', 'pause', 'recover', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'tenants',
   'transaction_faults', 'transaction_resolver', 'log_restore', 'full_disks',
 ]
 

@@ -3,12 +3,15 @@
 quotas, the allow-list of services, and the administration socket."""
 
 import base64
+import concurrent.futures
 import contextlib
+import gzip
 import os
 import select
 import shutil
 import subprocess
 import sys
+import time
 
 from kafka.protocol.admin import ListGroupsRequest, SaslAuthenticateRequest, SaslHandShakeRequest
 from kafka.protocol.metadata import MetadataRequest
@@ -136,6 +139,46 @@ def http_and_kafka_quotas(site):
     equal((producer.receive_produce()[0], poster.getresponse().status), (0, 200), "the late answers")
 
 
+def parallel_http_quotas(site):
+  """Parallel appends, pages, long polls and streams share one quota, whether or not their size is known in advance"""
+  rate, record, count = 100_000, b"x" * 50_000, 16
+
+  def request(method, query="", body=None, headers=None):
+    connection = api.connect()
+    connection.request(method, f"/v1/logs/orders/records{query}", body, {**api.credentials, **(headers or {})})
+    return connection
+
+  def poll(headers):
+    return request("GET", f"?from={end}&" + ("" if headers else "wait=60&limit=1"), headers=headers)
+
+  def wait_record(connection):
+    with contextlib.closing(connection):
+      response = connection.getresponse()
+      equal(response.status, 200, "the status")
+      check(any(record in line or b'"count"' in line for line in response), "the answer lacks the record")
+      return time.monotonic()
+
+  for name, begin in (("sized", lambda: request("POST", body=record)), ("chunked", lambda: request("POST", body=iter([record]))),
+                      ("compressed", lambda: request("POST", body=gzip.compress(record), headers={"Content-Encoding": "gzip"})),
+                      ("pages", lambda: request("GET", "?last=1")), ("polls", lambda: poll(None)), ("streams", lambda: poll({"Accept": "text/event-stream"}))):
+    api = site.api(site.user(name, "shop"))
+    quotas.set_quota(site, f"user:{name}", append=rate, read=rate)
+    end = site.local().ask("get", "/v1/logs/orders/records?from=end").headers["Quorate-Next"]
+    with concurrent.futures.ThreadPoolExecutor(count) as pool:
+      began = time.monotonic()
+      answers = [pool.submit(wait_record, begin()) for _ in range(count)]
+      if name in ("polls", "streams"):
+        time.sleep(0.5)  # they find nothing, and then all find the same record
+        began = time.monotonic()
+        site.local().ask("post", "/v1/logs/orders/records", record, {"Content-Type": "text/plain"})
+      wait_for(lambda answers=answers: sum(answer.done() for answer in answers) >= 3, 60, "three answers")
+      lifted = time.monotonic()
+      quotas.set_quota(site, f"user:{name}", append=None, read=None)
+      times = sorted(answer.result() for answer in answers)
+    for earlier, moment in enumerate(moment for moment in times if moment < lifted):
+      check(earlier * len(record) <= (moment - began + 0.25) * rate, f"{name}: {earlier + 1} answers within {moment - began:.2f} s")
+
+
 def allow_list(site):
   """An address outside the allow-list cannot be registered, and gets neither a call nor a check by its name"""
   api = site.local()
@@ -163,4 +206,4 @@ def administration_socket(site):
 if __name__ == "__main__":
   tap.run([wrong_credentials, kafka_security.strangers, kafka_security.each_request_needs_its_right, kafka_security.verbs_differ, kafka_security.aliases,
            kafka_security.own_logs, kafka_security.consumer_protocol, kafka_security.transactions, kafka_security.daemons_act_for_sessions, sessions_end,
-           other_logs_over_http, group_numbers, native_quotas, http_and_kafka_quotas, allow_list, administration_socket], running)
+           other_logs_over_http, group_numbers, native_quotas, http_and_kafka_quotas, parallel_http_quotas, allow_list, administration_socket], running)

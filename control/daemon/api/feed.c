@@ -15,6 +15,7 @@
 #define PAGE_MAX 1000
 #define PAGE 100
 #define SIGN_OF_LIFE (15 * CTL_API_SECOND) /* proxies and clients give up on who is silent */
+#define NOTHING_NEW ": nothing new\n\n"
 
 struct stream {
 	struct ctl_api_feed feed;
@@ -22,6 +23,7 @@ struct stream {
 	qr_ns last; /* when something was sent */
 	char *text; /* of events, of which some has gone; NULL: nothing waits */
 	size_t sent_bytes;
+	bool is_held; /* none of the text may be sent yet */
 };
 
 bool ctl_api_feed_window(const struct ctl_http_call *call, struct ctl_api_window *ret_window)
@@ -98,6 +100,7 @@ static bool print(struct stream *stream)
 		free(stream->text);
 		stream->text = NULL;
 	}
+	stream->is_held = stream->text != NULL && stream->feed.must_wait != NULL;
 	return continues;
 }
 
@@ -110,12 +113,15 @@ static ssize_t read_stream(void *context, char *buffer, size_t size_bytes)
 
 	if (stream->text == NULL && !(stream->feed.print != NULL ? print(stream) : look(stream)))
 		return -1;
-	if (stream->text == NULL && now - stream->last < SIGN_OF_LIFE)
-		return 0;
-	if (stream->text == NULL)
-		ctl_heap_add(&stream->text, ": nothing new\n\n");
+	stream->is_held = stream->is_held && stream->feed.must_wait(&stream->feed);
 	if (stream->feed.is_overdue != NULL && stream->feed.is_overdue(stream->feed.source))
 		return CTL_HTTP_BROKEN;
+	if (stream->text == NULL || stream->is_held) {
+		if (now - stream->last < SIGN_OF_LIFE || size_bytes < sizeof(NOTHING_NEW))
+			return 0;
+		stream->last = now;
+		return stpcpy(buffer, NOTHING_NEW) - buffer;
+	}
 	rest = stream->text + stream->sent_bytes;
 	if (stream->feed.expand != NULL) {
 		taken = stream->feed.expand(&rest, buffer, size_bytes);

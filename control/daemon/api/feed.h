@@ -42,6 +42,8 @@ struct ctl_api_feed {
 	bool (*print)(struct ctl_api_feed *feed, FILE *out);
 	/** Converts the next part of the printed text, and advances `text`. NULL: it is copied. */
 	size_t (*expand)(const char **text, char *buffer, size_t room_bytes);
+	/** Asked until printed text may be sent. It may wait for a second. May be NULL. */
+	bool (*must_wait)(struct ctl_api_feed *feed);
 	/** Asked while printed text is being sent. True breaks the connection. May be NULL. */
 	bool (*is_overdue)(void *source);
 	void *source;

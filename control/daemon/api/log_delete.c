@@ -84,9 +84,10 @@ static char *find_leaderless(const struct ctl_http_call *call, const char *excep
 
 		if (partition->name[0] != '_' && strcmp(partition->name, except_log) != 0 &&
 		    ctl_cluster_leader(cluster, partition->group) == NULL) {
-			name = sees_cluster(call) ? ctl_heap_print("%s/%u", partition->name,
-								   partition->partition)
-						  : ctl_heap_print("group %u", partition->group);
+			name = ctl_gate_allows(call, CTL_RULE_LOG_SEE, partition->name)
+				       ? ctl_heap_print("%s/%u", partition->name,
+							partition->partition)
+				       : ctl_heap_print("a log that you may not see");
 		}
 	}
 	ctl_watch_release(daemon->watch, picture);
@@ -295,21 +296,32 @@ static char *warning_of(const struct deletion *deletion)
 
 /* ---- transactions ---- */
 
-static void note_stuck(void *id, const struct quorate_undecided *part)
+struct stuck {
+	const struct ctl_http_call *call;
+	bool exists;
+	char id[QUORATE_TRANSACTION_ID_BYTES]; /* of one that the caller may see, or empty */
+};
+
+static void note_stuck(void *context, const struct quorate_undecided *part)
 {
-	if (part->state == QUORATE_TRANSACTION_PREPARED && part->age_ns >= CTL_API_SECOND)
-		(void)snprintf(id, QUORATE_TRANSACTION_ID_BYTES, "%s", part->id);
+	struct stuck *stuck = context;
+
+	if (part->state != QUORATE_TRANSACTION_PREPARED || part->age_ns < CTL_API_SECOND)
+		return;
+	stuck->exists = true;
+	if (ctl_gate_allows(stuck->call, CTL_RULE_LOG_SEE, part->log))
+		(void)snprintf(stuck->id, sizeof(stuck->id), "%s", part->id);
 }
 
 /* Returns false if the nodes do not list their parts. */
-static bool find_stuck(const struct ctl_daemon *daemon, char ret_id[QUORATE_TRANSACTION_ID_BYTES])
+static bool find_stuck(struct stuck *stuck)
 {
 	struct quorate_client *client;
 	int error;
 
-	if (ctl_ledger_connect(daemon->ledger, &client) != QR_OK)
+	if (ctl_ledger_connect(stuck->call->daemon->ledger, &client) != QR_OK)
 		return false;
-	error = quorate_transactions_undecided(client, note_stuck, ret_id);
+	error = quorate_transactions_undecided(client, note_stuck, stuck);
 	quorate_close(client);
 	return error == QUORATE_OK;
 }
@@ -323,10 +335,11 @@ static void refuse_stuck(const struct ctl_http_call *call, const char *name, con
 			       id);
 
 	ctl_http_problem(
-		call->answer, 409, "not-closed", advice,
-		"log '%s' was not deleted: it may hold the outcome of transaction %s, which is "
+		call->answer, 409, "not-closed",
+		id[0] != '\0' ? advice : "repeat the deletion later, or ask the cluster's operator",
+		"log '%s' was not deleted: it may hold the outcome of %s%s, which is "
 		"undecided and may have been acknowledged. Some partitions may be closed already",
-		name, id);
+		name, id[0] != '\0' ? "transaction " : "a transaction in another log", id);
 	free(advice);
 }
 
@@ -336,13 +349,13 @@ static void refuse_stuck(const struct ctl_http_call *call, const char *name, con
  */
 static bool check_transactions(const struct ctl_http_call *call, struct deletion *deletion)
 {
-	char id[QUORATE_TRANSACTION_ID_BYTES] = "";
-	bool is_listed = find_stuck(call->daemon, id);
+	struct stuck stuck = {.call = call};
+	bool is_listed = find_stuck(&stuck);
 
 	free(deletion->leaderless);
 	deletion->leaderless = find_leaderless(call, deletion->name);
-	if (id[0] != '\0') {
-		refuse_stuck(call, deletion->name, id);
+	if (stuck.exists) {
+		refuse_stuck(call, deletion->name, stuck.id);
 		return false;
 	}
 	if ((is_listed && deletion->leaderless == NULL) ||

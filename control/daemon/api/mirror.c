@@ -242,9 +242,7 @@ void ctl_mirror_get_names(const struct ctl_http_call *call)
 	(void)json_object_update_new(visible, ctl_names_kept());
 	json_object_foreach_safe(visible, next, alias, name)
 	{
-		if (!ctl_gate_allows(call, CTL_RULE_LOG_SEE, alias) &&
-		    (ctl_ledger_has_log(call->daemon->ledger, alias) ||
-		     !ctl_gate_allows(call, CTL_RULE_CONSUME, alias)))
+		if (!ctl_gate_may_see_name(call, alias))
 			(void)json_object_del(visible, alias);
 	}
 	call->answer->json = CTL_OBJECT(NAMES);

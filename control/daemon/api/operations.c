@@ -5,6 +5,7 @@
 #include "control/daemon/api/handlers.h"
 #include "control/shared/base/json.h"
 
+#include "control/daemon/gate/gate.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/membership/change.h"
 
@@ -73,9 +74,28 @@ static json_t *operation_json(const struct ctl_operation *operation,
 	return CTL_OBJECT(OPERATION);
 }
 
-/* One operation, as it is now; NULL: there is none. A new reference. */
-static json_t *find(const struct ctl_daemon *daemon, uint64_t id, bool *ret_running)
+/* A restore names the log that it copies, and its failure may name anything in the archive. */
+static json_t *redact(const struct ctl_http_call *call, json_t *operation)
 {
+	json_t *args = json_object_get(operation, "args");
+	const char *source = ctl_json_word(json_object_get(args, "source"), "log");
+
+	if (source[0] == '\0' || ctl_gate_allows(call, CTL_RULE_NODES_READ, NULL))
+		return operation;
+	if (strcmp(ctl_json_word(operation, "state"), "failed") == 0 ||
+	    !ctl_gate_allows(call, CTL_RULE_LOG_SEE, source)) {
+		ctl_json_set(operation, "text",
+			     json_sprintf("%s; the cluster's operator sees the details",
+					  ctl_json_word(operation, "state")));
+		(void)json_object_del(args, "source");
+	}
+	return operation;
+}
+
+/* One operation, as it is now; NULL: there is none. A new reference. */
+static json_t *find(const struct ctl_http_call *call, uint64_t id, bool *ret_running)
+{
+	const struct ctl_daemon *daemon = call->daemon;
 	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
 	const struct ctl_operation *operation =
 		ctl_state_find_operation(ctl_ledger_lock(daemon->ledger), id);
@@ -84,7 +104,7 @@ static json_t *find(const struct ctl_daemon *daemon, uint64_t id, bool *ret_runn
 	*ret_running = operation != NULL && operation->state == CTL_OPERATION_RUNNING;
 	ctl_ledger_unlock(daemon->ledger);
 	ctl_watch_release(daemon->watch, picture);
-	return object;
+	return redact(call, object);
 }
 
 static void no_operation(struct ctl_http_answer *answer, uint64_t id)
@@ -98,7 +118,7 @@ void ctl_api_began(const struct ctl_http_call *call, uint64_t operation)
 {
 	bool running;
 
-	call->answer->json = find(call->daemon, operation, &running);
+	call->answer->json = find(call, operation, &running);
 	if (call->answer->json == NULL) { /* a request that was repeated after long */
 		no_operation(call->answer, operation);
 		return;
@@ -142,6 +162,8 @@ void ctl_api_get_operations(const struct ctl_http_call *call)
 	}
 	ctl_ledger_unlock(call->daemon->ledger);
 	ctl_watch_release(call->daemon->watch, picture);
+	for (size_t i = 0; i < json_array_size(all); i++)
+		(void)redact(call, json_array_get(all, i));
 	call->answer->json = CTL_OBJECT(OPERATIONS);
 }
 
@@ -172,17 +194,17 @@ void ctl_api_get_operation(const struct ctl_http_call *call)
 	    !ctl_api_query_number(call, "wait", WAIT_MAX_S, &wait_s) || !ctl_api_catch_up(call))
 		return;
 	until = ctl_clock_now() + wait_s * CTL_API_SECOND;
-	call->answer->json = find(call->daemon, id, &running);
+	call->answer->json = find(call, id, &running);
 	if (call->answer->json == NULL) { /* another daemon may have taken it just now */
 		if (!catch_up_to(call, id))
 			return;
-		call->answer->json = find(call->daemon, id, &running);
+		call->answer->json = find(call, id, &running);
 	}
 	while (running && ctl_clock_now() < until && !ctl_http_is_ending(call->request)) {
 		(void)!ctl_ledger_wait(ledger, ctl_ledger_applied(call->daemon->ledger),
 				       CTL_API_SECOND / 2);
 		json_decref(call->answer->json);
-		call->answer->json = find(call->daemon, id, &running);
+		call->answer->json = find(call, id, &running);
 	}
 	if (call->answer->json == NULL)
 		no_operation(call->answer, id);

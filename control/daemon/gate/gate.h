@@ -76,6 +76,9 @@ bool ctl_gate_allows(const struct ctl_http_call *call, enum ctl_http_rule rule, 
 QR_MUST_USE bool ctl_gate_require(const struct ctl_http_call *call, enum ctl_http_rule rule,
 				  const char *log);
 
+/** Whether the caller may learn the full name of the log or consumer group with this alias. */
+bool ctl_gate_may_see_name(const struct ctl_http_call *call, const char *alias);
+
 /** Whether it has shown the cluster's key, or is a local user that can read it and is no other. */
 bool ctl_gate_holds_key(const struct ctl_http_caller *caller);
 /**

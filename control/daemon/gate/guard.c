@@ -287,10 +287,35 @@ static bool admit(const struct ctl_http_call *call, struct ctl_http_caller *call
 	return judge(call, caller);
 }
 
+/* A problem may repeat any alias that the request has. Its full name is not for everybody. */
+static bool may_show(const void *context, const char *alias)
+{
+	const struct ctl_http_call *call = context;
+	const char *of_gateway = ctl_http_header(call->request, "Quorate-Name");
+	const struct ctl_name full = ctl_names_find(alias);
+
+	return strstr(call->request->path, full.text) != NULL ||
+	       strstr(call->request->raw, full.text) != NULL ||
+	       (of_gateway != NULL && strcmp(of_gateway, full.text) == 0) ||
+	       ctl_gate_may_see_name(call, alias);
+}
+
+static void show_full_names(const struct ctl_http_call *call, const char *member)
+{
+	char *text = ctl_heap_print("%s", ctl_json_word(call->answer->json, member));
+
+	text = ctl_names_expand_if(text, may_show, call);
+	ctl_json_set(call->answer->json, member, ctl_json_string(text));
+	free(text);
+}
+
 static void finish(const struct ctl_http_call *call, bool handled)
 {
-	if (handled)
-		ctl_quota_finish(call);
+	ctl_quota_end_turn(call);
+	if (ctl_http_problem_code(call->answer)[0] != '\0') {
+		show_full_names(call, "detail");
+		show_full_names(call, "next");
+	}
 	ctl_gate_finish(call, handled);
 }
 

@@ -6,27 +6,46 @@
 
 #include "control/daemon/gate/gate.h"
 
-/** A wait for the debt that a caller had when the wait began. So callers take turns. */
+#include <pthread.h>
+#include <sys/queue.h>
+
+/** Bytes that wait for their caller's quota. It must not move while it is in line. */
 struct ctl_quota_wait {
 	struct ctl_gate *gate;
 	const struct ctl_http_caller *caller;
 	enum qr_traffic traffic;
 	struct qr_quota quota;
-	qr_ns until_ns; /* 0: there was no debt */
+	uint64_t size_bytes;
+
+	/* The rest belongs to quota.c. */
+	const void *unsized; /* a request whose size is not known yet; or NULL */
+	bool holds_memory;   /* it has passed once without a size, and now goes first */
+	bool is_in_line;
+	bool has_passed;
+	qr_ns deadline_ns;
+	pthread_cond_t woken;
+	TAILQ_ENTRY(ctl_quota_wait) link;
 };
 
 /** Anonymous callers and holders of the cluster's key have no quota. */
 struct qr_quota ctl_quota_in(const struct ctl_state *state, const struct ctl_http_caller *caller,
 			     enum qr_traffic traffic);
-/** Charge bytes, which may be none. The result borrows the caller. */
-struct ctl_quota_wait ctl_quota_charge(struct ctl_gate *gate, const struct ctl_http_caller *caller,
-				       enum qr_traffic traffic, size_t size_bytes);
-/** Sleep for a part of a struct ctl_quota_wait. Returns false, at once, if the wait is over. */
+/** A wait that has not begun. It borrows the caller. */
+struct ctl_quota_wait ctl_quota_wait_for(struct ctl_gate *gate,
+					 const struct ctl_http_caller *caller,
+					 enum qr_traffic traffic, uint64_t size_bytes);
+/**
+ * Sleep for a part of a struct ctl_quota_wait. Returns false, at once, if the wait is over: its
+ * bytes are then charged, and may pass.
+ */
 bool ctl_quota_nap(void *context);
+/** Give up a wait. Harmless if it is over, or has not begun. */
+void ctl_quota_leave(struct ctl_quota_wait *wait);
 
 /** As the guard's `throttle`. */
-bool ctl_quota_throttle(const struct ctl_http_call *call, struct ctl_http_caller *caller);
-/** Charge the records of a request that was handled. */
-void ctl_quota_finish(const struct ctl_http_call *call);
+bool ctl_quota_throttle(const struct ctl_http_call *call, struct ctl_http_caller *caller,
+			enum ctl_http_stage stage);
+/** Let the caller's next request begin, because this one moves no records for now. */
+void ctl_quota_end_turn(const struct ctl_http_call *call);
 
 #endif

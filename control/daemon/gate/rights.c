@@ -179,6 +179,16 @@ bool ctl_gate_allows(const struct ctl_http_call *call, enum ctl_http_rule rule, 
 	return ctl_gate_permits(call->daemon->gate, &call->request->caller, rule, log);
 }
 
+/* A role that reads every log sees every group anyway. */
+bool ctl_gate_may_see_name(const struct ctl_http_call *call, const char *alias)
+{
+	if (dp_config_log(call->daemon->config, alias) != NULL ||
+	    ctl_ledger_has_log(call->daemon->ledger, alias))
+		return ctl_gate_allows(call, CTL_RULE_LOG_SEE, alias);
+	return ctl_gate_allows(call, CTL_RULE_LAG_SEE, "*") ||
+	       ctl_gate_allows(call, CTL_RULE_CONSUME, alias);
+}
+
 bool ctl_gate_holds_key(const struct ctl_http_caller *caller)
 {
 	return caller->via == CTL_VIA_KEY ||

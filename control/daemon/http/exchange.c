@@ -716,6 +716,16 @@ void ctl_http_caller_fini(struct ctl_http_caller *caller)
 	*caller = (struct ctl_http_caller){0};
 }
 
+static bool pace(struct exchange *exchange, enum ctl_http_stage stage)
+{
+	const struct ctl_http_guard *guard = exchange->server->options.guard;
+	const struct ctl_http_call call = call_of(exchange);
+
+	exchange->is_paced = true;
+	return guard == NULL || guard->throttle == NULL ||
+	       guard->throttle(&call, &exchange->request.caller, stage);
+}
+
 static bool admit(struct exchange *exchange)
 {
 	const struct ctl_http_guard *guard = exchange->server->options.guard;
@@ -731,10 +741,7 @@ static bool admit(struct exchange *exchange)
 	}
 	is_admitted = guard == NULL || guard->admit(&call, &exchange->request.caller);
 	ctl_http_budget_return(&exchange->server->trees, token_bytes);
-	if (!is_admitted || guard == NULL || guard->throttle == NULL || exchange->is_paced)
-		return is_admitted;
-	exchange->is_paced = true;
-	return guard->throttle(&call, &exchange->request.caller);
+	return is_admitted && (exchange->is_paced || pace(exchange, CTL_STAGE_ADMITTED));
 }
 
 /* If the body names the log, the caller needs the right on any log first, and then on that one. */
@@ -752,7 +759,8 @@ static bool admit_and_parse(struct exchange *exchange)
 		ctl_http_answer_fini(&unused);
 		return false;
 	}
-	return decompress(exchange) && ctl_http_reserve(&call, ctl_http_intake_cost(request)) &&
+	return decompress(exchange) && pace(exchange, CTL_STAGE_BODY) &&
+	       ctl_http_reserve(&call, ctl_http_intake_cost(request)) &&
 	       ctl_http_intake_read(request, &exchange->answer) && (!names_log || admit(exchange));
 }
 
@@ -771,6 +779,7 @@ static void handle(struct exchange *exchange)
 		atomic_fetch_add_explicit(&server->seconds_ns, ctl_clock_now() - begun,
 					  memory_order_relaxed);
 	}
+	(void)pace(exchange, CTL_STAGE_ANSWER);
 }
 
 /* Fill the answer, unless the request is refused already. */

@@ -5,7 +5,6 @@
 #include "control/daemon/http/answer.h"
 
 #include "control/shared/base/heap.h"
-#include "control/shared/base/names.h"
 
 #include "consensus/base/assert.h"
 
@@ -62,12 +61,12 @@ void ctl_http_problem(struct ctl_http_answer *answer, unsigned status, const cha
 		      const char *next, const char *detail, ...)
 {
 	char *type = ctl_heap_print("https://quorate.invalid/problems/%s", code);
-	char *step = ctl_names_expand(ctl_heap_print("%s", next));
+	char *step = ctl_heap_print("%s", next); /* it may belong to the old answer */
 	va_list arguments;
 	char *text;
 
 	va_start(arguments, detail);
-	text = ctl_names_expand(ctl_heap_vprint(detail, arguments));
+	text = ctl_heap_vprint(detail, arguments);
 	va_end(arguments);
 	ctl_http_answer_fini(answer);
 	answer->status = status;

@@ -197,6 +197,13 @@ struct ctl_http_table {
 bool ctl_http_pause(const struct ctl_http_call *call, uint64_t account, bool (*nap)(void *context),
 		    void *context);
 
+/** The moments at which a request may wait for its caller's quota, in their order. */
+enum ctl_http_stage {
+	CTL_STAGE_ADMITTED, /* before a large body takes memory */
+	CTL_STAGE_BODY,	    /* the body is complete, and decompressed */
+	CTL_STAGE_ANSWER,   /* the handler has returned */
+};
+
 /** What stands between the server and the handlers. */
 struct ctl_http_guard {
 	/** Fills the caller, which is the request's. False: it is refused; in the answer. */
@@ -204,7 +211,8 @@ struct ctl_http_guard {
 	/** Sees every answer to a request that has a route. @param handled  its handler ran. */
 	void (*finish)(const struct ctl_http_call *call, bool handled);
 	/** Waits for an admitted caller's quota; or NULL. False: in the answer. */
-	bool (*throttle)(const struct ctl_http_call *call, struct ctl_http_caller *caller);
+	bool (*throttle)(const struct ctl_http_call *call, struct ctl_http_caller *caller,
+			 enum ctl_http_stage stage);
 };
 
 /**
@@ -235,6 +243,7 @@ struct ctl_http_options {
 	const char *socket_path; /* NULL: no Unix socket */
 	const char *certificate; /* PEM files; NULL: no TLS */
 	const char *key;
+	const char *client_ca;	  /* or NULL */
 	const char *cluster;	  /* whose daemon this is; NULL: nobody asks */
 	bool insecure;		  /* whoever reaches the port may change everything */
 	const char *names;	  /* that pages are opened by: "a.example,b"; or NULL */
@@ -243,7 +252,6 @@ struct ctl_http_options {
 	const struct ctl_http_table *const *tables; /* NULL at the end; outlive the server */
 	const struct ctl_http_guard *guard;	    /* or NULL */
 	void *context;
-	const char *client_ca;	  /* or NULL */
 };
 
 struct ctl_http_server;

@@ -101,7 +101,7 @@ struct ctl_identity_need {
 
 /**
  * Default deny. No role covers the cluster's own logs, but `read` on the audit covers reading
- * `_audit`.
+ * `_audit`. A prefix covers the gateways' logs only for a subject with `admin` on nodes.
  * @return the name of the first role that permits it, borrowed; NULL: none does.
  */
 const char *ctl_identity_may(const struct ctl_identity *identity,

@@ -156,9 +156,9 @@ static const json_t *role_at(const struct ctl_identity *identity, const json_t *
 	return ctl_identity_role(identity, json_string_value(json_array_get(names, at)));
 }
 
-const char *ctl_identity_may(const struct ctl_identity *identity,
+static const char *find_role(const struct ctl_identity *identity,
 			     const struct ctl_identity_who *who,
-			     const struct ctl_identity_need *need)
+			     const struct ctl_identity_need *need, bool needs_name)
 {
 	json_t *names = ctl_identity_roles(identity, who);
 	const char *found = NULL;
@@ -168,7 +168,10 @@ const char *ctl_identity_may(const struct ctl_identity *identity,
 		const json_t *grants = json_object_get(role, "grants");
 
 		for (size_t at = 0; found == NULL && at < json_array_size(grants); at++) {
-			if (permits(json_array_get(grants, at), need)) {
+			const json_t *grant = json_array_get(grants, at);
+
+			if (permits(grant, need) &&
+			    !(needs_name && is_prefix(ctl_json_word(grant, "pattern")))) {
 				found = role == ctl_identity_find_subject(identity, who->subject)
 						? who->subject
 						: ctl_json_word(role, "name");
@@ -177,6 +180,25 @@ const char *ctl_identity_may(const struct ctl_identity *identity,
 	}
 	json_decref(names);
 	return found;
+}
+
+/* Whoever looks after the nodes also looks after the gateways' logs, and need not name them. */
+static bool administers_nodes(const struct ctl_identity *identity,
+			      const struct ctl_identity_who *who)
+{
+	const struct ctl_identity_need need = {CTL_IDENTITY_ON_NODES, SEAL_ADMIN, NULL};
+
+	return find_role(identity, who, &need, false) != NULL;
+}
+
+const char *ctl_identity_may(const struct ctl_identity *identity,
+			     const struct ctl_identity_who *who,
+			     const struct ctl_identity_need *need)
+{
+	return find_role(identity, who, need,
+			 need->resource == CTL_IDENTITY_ON_LOGS && need->name != NULL &&
+				 seal_is_internal_topic(need->name) &&
+				 !administers_nodes(identity, who));
 }
 
 static bool needs_version_6(const json_t *thing)
@@ -258,6 +280,26 @@ static unsigned encode(const json_t *grant, unsigned rights, bool is_for_ticket)
 	return rights << (is_acl(grant) ? CTL_RIGHT_ACL_SHIFT : 0);
 }
 
+/* Nodes and gateways cannot tell an administrator, so its prefixes get these names beside them. */
+static void name_internal_topics(json_t *patterns, unsigned verbs)
+{
+	static const char *const logs[] = {KAFKA_HOMES_LOG, KAFKA_GROUPS_LOG, KAFKA_NAMES_LOG};
+
+	for (size_t i = 0; i < sizeof(logs) / sizeof(logs[0]); i++) {
+		uint64_t all = 0;
+		const char *pattern;
+		json_t *rights;
+
+		json_object_foreach(patterns, pattern, rights)
+		{
+			if (seal_pattern_covers(seal_text(pattern), logs[i]))
+				all |= (uint64_t)json_integer_value(rights);
+		}
+		if ((all & verbs) != 0)
+			add_rights(patterns, logs[i], all & verbs);
+	}
+}
+
 /* The rights of all its roles, by pattern; a new reference. Only tickets cover members. */
 static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl_identity_who *who,
 			   bool is_for_ticket)
@@ -287,6 +329,11 @@ static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl
 		}
 	}
 	json_decref(names);
+	if (administers_nodes(identity, who)) {
+		name_internal_topics(patterns, is_for_ticket
+						       ? SEAL_ALL_RIGHTS & ~SEAL_GROUP
+						       : CTL_IDENTITY_LOG_VERBS | CTL_RIGHT_CREATE);
+	}
 	return patterns;
 }
 
@@ -313,7 +360,7 @@ static unsigned rights_of_others(json_t *patterns, const char *name, const char 
 		if (seal_role_covers(pattern, name, seal_text(full)))
 			all |= (unsigned)json_integer_value(rights) & SEAL_ALL_RIGHTS;
 	}
-	return all;
+	return seal_is_internal_topic(name) ? all & SEAL_GROUP_RIGHTS : all;
 }
 
 static unsigned rights_on_log(json_t *patterns, const char *log)
@@ -351,6 +398,8 @@ bool ctl_identity_grant(const struct ctl_identity *identity, const struct ctl_id
 	const struct ctl_identity_need watch = {.resource = CTL_IDENTITY_ON_NODES,
 						.verb = SEAL_READ};
 	json_t *patterns = patterns_of(identity, who, true);
+	/* Those of name_internal_topics come last, and must not cost a subject its ticket. */
+	bool has_spare_names = logs == NULL && administers_nodes(identity, who);
 	const char *pattern;
 	bool fits = true;
 	json_t *value;
@@ -366,7 +415,8 @@ bool ctl_identity_grant(const struct ctl_identity *identity, const struct ctl_id
 		/* At a node, "_*" would cover the cluster's own logs. */
 		if (is_prefix(pattern) && (pattern[0] == '_' || strlen(pattern) > QR_NAME_MAX + 1))
 			continue;
-		fits = fits && (rights == 0 || seal_ticket_grant(ticket, pattern, rights));
+		fits = fits && (rights == 0 || seal_ticket_grant(ticket, pattern, rights) ||
+				(has_spare_names && seal_is_internal_topic(pattern)));
 	}
 	json_decref(patterns);
 	return fits;

@@ -366,10 +366,9 @@ static bool groups_are_free(const struct request *request, const struct ctl_stat
 
 		if (!deleted && find_group(request->state, group, &owner) == NULL)
 			continue;
-		return ctl_state_refuse(
-			request->outcome, "number-taken",
-			"group %u %s%s: the log cannot be adopted under this number", group,
-			deleted ? "was deleted" : "belongs to log ", deleted ? "" : owner->name);
+		return ctl_state_refuse(request->outcome, "number-taken",
+					"group %u %s: the log cannot be adopted under this number",
+					group, deleted ? "was deleted" : "belongs to another log");
 	}
 	return true;
 }

@@ -125,7 +125,8 @@ struct ctl_name ctl_names_show(const char *name)
 	return full;
 }
 
-char *ctl_names_expand(char *text)
+char *ctl_names_expand_if(char *text, bool (*may_show)(const void *context, const char *alias),
+			  const void *context)
 {
 	const char *rest = text;
 	char *expanded = NULL;
@@ -144,6 +145,8 @@ char *ctl_names_expand(char *text)
 		    isalnum((uint8_t)end[strspn(end, "._-")]))
 			continue;
 		memcpy(alias, start, (size_t)(end - start));
+		if (may_show != NULL && !may_show(context, alias))
+			continue;
 		ctl_heap_add(&expanded, "%.*s%s", (int)(start - rest), rest,
 			     ctl_names_show(alias).text);
 		rest = end;
@@ -153,6 +156,11 @@ char *ctl_names_expand(char *text)
 	ctl_heap_add(&expanded, "%s", rest);
 	free(text);
 	return expanded;
+}
+
+char *ctl_names_expand(char *text)
+{
+	return ctl_names_expand_if(text, NULL, NULL);
 }
 
 json_t *ctl_names_annotate(json_t *object)

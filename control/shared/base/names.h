@@ -37,6 +37,9 @@ struct ctl_name ctl_names_find(const char *alias);
 struct ctl_name ctl_names_show(const char *name);
 /** Replace the aliases in a text as ctl_names_show does. Takes the allocation, and returns one. */
 char *ctl_names_expand(char *text);
+/** The same for those aliases that `may_show` accepts. */
+char *ctl_names_expand_if(char *text, bool (*may_show)(const void *context, const char *alias),
+			  const void *context);
 /** Add `log_name` and `group_name` if the object's `log` and `group` are known aliases. */
 json_t *ctl_names_annotate(json_t *object);
 #define CTL_NAME_ROW(member)                                                                       \

@@ -167,7 +167,7 @@ static void a_log_that_is_not_known_is_taken_back(void **state)
 	(void)records_apply(&records, "log.create", "'name':'new','placement':[[1]],'group':70000");
 	expect_refused(records_apply(&records, "log.adopt",
 				     "'name':'old','placement':[[1,2],[2]],'group':69999"),
-		       "number-taken", "belongs to log new");
+		       "number-taken", "belongs to another log");
 	assert_int_equal(
 		first_group(records_apply(&records, "log.adopt",
 					  "'name':'old','placement':[[1,2],[2]],'group':65540,"

@@ -237,6 +237,57 @@ static void too_many_patterns_are_narrowed_or_covered(void **state)
 	json_decref(logs);
 }
 
+/* For every mix of grants, daemons and nodes agree: a prefix counts only beside admin on nodes. */
+static void the_gateways_logs_need_their_names(void **state)
+{
+	static const char *const grants[] = {
+		LOGS("*", "'read'"), LOGS("kafka.*", "'read'"), LOGS("kafka.groups", "'read'"),
+		"{'resource':'nodes','verbs':['admin']}", "{'resource':'nodes','verbs':['read']}"};
+	json_t *logs = rig_json("['kafka.groups']");
+
+	(void)state;
+	ACCEPTED("user.create", "'name':'ada'");
+	for (unsigned i = 0; i < 5; i++)
+		ACCEPTED("role.create", "'name':'r%u','grants':[%s]", i, grants[i]);
+	ACCEPTED("role.create", "'name':'g','grants':[" GROUPS("*", "'consume'") "]");
+	for (unsigned mix = 0; mix < 32; mix++) {
+		bool is_allowed = (mix & 4) != 0 || ((mix & 3) != 0 && (mix & 8) != 0);
+		char roles[64] = "'g'";
+
+		for (unsigned i = 0; i < 5; i++) {
+			if ((mix >> i & 1) != 0)
+				(void)snprintf(roles + strlen(roles), sizeof(",'r0'"), ",'r%u'", i);
+		}
+		ACCEPTED("user.alter", "'name':'ada','roles':[%s]", roles);
+		assert_int_equal(may(SEAL_READ, "kafka.groups")[0] != '\0', is_allowed);
+		for (int is_narrow = 0; is_narrow <= 1; is_narrow++) {
+			struct seal_ticket ticket = seal_ticket_for("user:ada", 1);
+
+			assert_true(ctl_identity_grant(rig_identity(), ADA, is_narrow ? logs : NULL,
+						       &ticket));
+			assert_int_equal(seal_ticket_rights(&ticket, "kafka.groups") &
+						 ~(unsigned)SEAL_ADMIN,
+					 SEAL_GROUP | (is_allowed ? SEAL_READ : 0));
+		}
+	}
+	json_decref(logs);
+}
+
+static void the_gateways_logs_cost_no_administrator_its_ticket(void **state)
+{
+	struct seal_ticket ticket = seal_ticket_for("user:ada", 1);
+
+	(void)state;
+	for (unsigned i = 0; i < 4; i++) {
+		ACCEPTED("role.create",
+			 "'name':'r%u','grants':[" LOGS(HASH HASH "-%u*", "'read'") "]", i, i);
+	}
+	ACCEPTED("user.create", "'name':'ada','roles':['r0','r1','r2','r3','operator']");
+	assert_true(ctl_identity_grant(rig_identity(), ADA, NULL, &ticket));
+	assert_int_equal(seal_ticket_rights(&ticket, HASH HASH "-3") & SEAL_READ, SEAL_READ);
+	assert_int_equal(seal_ticket_rights(&ticket, "kafka.transactions") & SEAL_ADMIN, 0);
+}
+
 static json_t *losses_by(const char *type, const char *args)
 {
 	struct ctl_identity *before = ctl_identity_copy(rig_identity());
@@ -318,6 +369,8 @@ int main(void)
 		RIG_TEST(an_admins_ticket_stays_out_of_the_control_log),
 		RIG_TEST(the_right_to_watch_nodes_opens_no_log),
 		RIG_TEST(too_many_patterns_are_narrowed_or_covered),
+		RIG_TEST(the_gateways_logs_need_their_names),
+		RIG_TEST(the_gateways_logs_cost_no_administrator_its_ticket),
 		RIG_TEST(a_loss_is_what_no_other_role_makes_up_for),
 		RIG_TEST(tickets_of_others_stay),
 		RIG_TEST(a_verifier_needs_version_5_and_ends_with_its_password),

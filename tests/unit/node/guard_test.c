@@ -245,6 +245,9 @@ static void only_a_holder_of_the_key_writes_a_log_of_the_gateways(void **state)
 	(void)state;
 	memcpy(rig_group(door.rig, 0)->config.name, KAFKA_GROUPS_LOG, sizeof(KAFKA_GROUPS_LOG));
 	assert_true(seal_ticket_grant(&ticket, "*", SEAL_ALL_RIGHTS));
+	assert_true(seal_ticket_grant(&ticket, "kafka.*", SEAL_ALL_RIGHTS));
+	assert_false(passes(ticket, message_of(READ)));
+	assert_true(seal_ticket_grant(&ticket, KAFKA_GROUPS_LOG, SEAL_ALL_RIGHTS));
 	assert_true(passes(ticket, message_of(READ)));
 	for (size_t w = 0; w < sizeof(writes) / sizeof(writes[0]); w++) {
 		assert_false(passes(ticket, message_of(writes[w])));

@@ -73,12 +73,15 @@ static int get(const struct ctl_http_call *call, struct ctl_groups_request *requ
 	return ctl_groups_list(request, false, groups);
 }
 
+bool ctl_records_require_offsets(const struct ctl_http_call *call, const char *group)
+{
+	return group == NULL || ctl_gate_allows(call, CTL_RULE_LAG_SEE, call->request->parts[0]) ||
+	       ctl_gate_require(call, CTL_RULE_CONSUME, group);
+}
+
 void ctl_records_get_groups(const struct ctl_http_call *call)
 {
-	const char *const *parts = call->request->parts;
-
-	if (parts[1] == NULL || ctl_gate_allows(call, CTL_RULE_LAG_SEE, parts[0]) ||
-	    ctl_gate_require(call, CTL_RULE_CONSUME, parts[1]))
+	if (ctl_records_require_offsets(call, call->request->parts[1]))
 		serve(call, get, NULL);
 	/* A right on the log alone does not reveal who else reads it. */
 	if (call->answer->status == 0 && call->request->parts[1] != NULL &&

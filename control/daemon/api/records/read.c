@@ -63,7 +63,7 @@ struct reading {
 	size_t size_bytes;	    /* likewise, as they are sent */
 	size_t escape_bytes;	    /* by which the records exceed their compact text */
 	bool has_moved;		    /* since the last id of a stream */
-	struct ctl_quota_wait wait; /* before the next burst of a stream */
+	struct ctl_quota_wait wait; /* of a stream, before it sends a burst */
 	struct ctl_http_budget *budget;
 	qr_ns in_line_ns;  /* since when it waits for a turn; 0: it does not */
 	size_t kept_bytes; /* of the budget, for the text that is being sent */
@@ -72,7 +72,8 @@ struct reading {
 	bool may_follow;
 	bool is_following;
 	bool uncommitted;
-	bool is_opaque; /* it has met a batch that it cannot print */
+	bool has_lost_right; /* while a burst waited for the quota */
+	bool is_opaque;	     /* it has met a batch that it cannot print */
 };
 
 /* ---- positions ---- */
@@ -207,6 +208,7 @@ static void close_reading(void *source)
 {
 	struct reading *reading = source;
 
+	ctl_quota_leave(&reading->wait);
 	quorate_consumer_close(reading->consumer);
 	ctl_http_budget_return(reading->budget, reading->kept_bytes);
 	if (reading->lease != NULL)
@@ -393,12 +395,12 @@ static bool print_events(struct ctl_api_feed *feed, FILE *out)
 	reading->count = 0;
 	reading->size_bytes = 0;
 	reading->escape_bytes = 0;
-	if (error == QUORATE_OK && !reading->has_moved && !ctl_quota_nap(&reading->wait)) {
+	if (error == QUORATE_OK && !reading->has_moved) {
 		error = print_records(reading, out, BURST_BYTES,
 				      ctl_clock_now() + CTL_API_FEED_WAIT);
-		reading->wait = ctl_quota_charge(feed->daemon->gate, &feed->caller, QR_READS,
-						 reading->size_bytes);
 	}
+	reading->wait = ctl_quota_wait_for(feed->daemon->gate, &feed->caller, QR_READS,
+					   reading->size_bytes);
 	if (reading->has_moved && !reading->is_opaque) { /* an id without data is no event */
 		print_id(reading, out);
 		(void)fputc('\n', out);
@@ -407,13 +409,25 @@ static bool print_events(struct ctl_api_feed *feed, FILE *out)
 	       may_still_read(feed->daemon->gate, &feed->caller, reading->lease->log);
 }
 
+static bool must_wait(struct ctl_api_feed *feed)
+{
+	struct reading *reading = feed->source;
+
+	if (reading->wait.size_bytes == 0 || !ctl_quota_nap(&reading->wait))
+		return false;
+	reading->has_lost_right =
+		!may_still_read(feed->daemon->gate, &feed->caller, reading->lease->log);
+	return true;
+}
+
 /* The server's own deadline starts again with each block of a stream that the client takes. */
 static bool is_overdue(void *source)
 {
 	const struct reading *reading = source;
 
-	return reading->kept_bytes != 0 && ctl_clock_now() > reading->printed_ns + SEND_NS &&
-	       ctl_http_budget_is_short(reading->budget);
+	return reading->has_lost_right ||
+	       (reading->kept_bytes != 0 && ctl_clock_now() > reading->printed_ns + SEND_NS &&
+		ctl_http_budget_is_short(reading->budget));
 }
 
 /* ---- a page ---- */
@@ -639,9 +653,9 @@ void ctl_records_read(const struct ctl_http_call *call)
 	uint64_t wait_s = 0;
 
 	reading->budget = ctl_http_read_budget(call);
-	reading->wait.quota =
-		ctl_quota_charge(call->daemon->gate, &call->request->caller, QR_READS, 0).quota;
+	reading->wait = ctl_quota_wait_for(call->daemon->gate, &call->request->caller, QR_READS, 0);
 	if (ctl_records_check_log(call) && take_query(call, reading, &wait_s) &&
+	    ctl_records_require_offsets(call, ctl_http_query(call->request, "group")) &&
 	    (!reading->may_follow || ctl_http_begin_wait(call))) {
 		reading->lease = ctl_clients_take(call, reading->may_follow ? CTL_LEASE_WAIT
 									    : CTL_LEASE_READ);
@@ -652,11 +666,14 @@ void ctl_records_read(const struct ctl_http_call *call)
 			ctl_api_feed_answer(call,
 					    &(struct ctl_api_feed){.print = print_events,
 								   .expand = ctl_format_expand,
+								   .must_wait = must_wait,
 								   .is_overdue = is_overdue,
 								   .source = reading,
 								   .close = close_reading});
 			return;
 		}
+		if (wait_s != 0 && !has_more(reading))
+			ctl_quota_end_turn(call);
 		answer_page(call, reading, wait_s);
 	}
 	close_reading(reading);

@@ -46,6 +46,8 @@ extern const struct ctl_resource ctl_records_appended;
 
 /* ---- groups.c ---- */
 
+/** Whether the caller may see this group's offsets in the log of the path. NULL passes. */
+bool ctl_records_require_offsets(const struct ctl_http_call *call, const char *group);
 /** All groups of the log, or the one in the path. */
 void ctl_records_get_groups(const struct ctl_http_call *call);
 /** The groups of all logs. Never waits for a node. */

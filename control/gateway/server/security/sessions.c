@@ -117,6 +117,8 @@ bool kafka_session_allows(const struct kafka_session *session, enum seal_right r
 		bool by_role = (role_rights(json_integer_value(rights)) & right) != 0;
 		bool by_acl = (json_integer_value(rights) >> CTL_RIGHT_ACL_SHIFT & right) != 0;
 
+		if (name != NULL && !is_group && seal_is_internal_topic(name))
+			by_role &= strcmp(pattern, name) == 0;
 		if (name == NULL) {
 			is_allowed = by_role || by_acl;
 		} else if (strcmp(pattern, WIRE_AUDIT_LOG) != 0) {
