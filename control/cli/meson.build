@@ -5,7 +5,7 @@
 #   cluster   commands for logs, members, nodes and operations
 #   config    commands for the configuration and for contexts
 #   dev       a cluster on this machine, for development
-#   doctor    what this machine can do
+#   doctor    what this machine can do, and the bundle for a request for help
 #   identity  commands for logins, users, clients, roles, tokens, keys and the audit
 #   records   append and read
 #   recover   rebuilds this machine's node after a disaster
@@ -62,6 +62,7 @@ ctl_cli_sources = files(
   'dev/dev.c',
   'dev/home.c',
   'dev/processes.c',
+  'doctor/bundle.c',
   'doctor/doctor.c',
   'doctor/doctor_cpu.c',
   'doctor/doctor_disk.c',
@@ -70,10 +71,13 @@ ctl_cli_sources = files(
   'doctor/doctor_memory.c',
   'doctor/doctor_network.c',
   'doctor/doctor_report.c',
+  'doctor/job.c',
   'doctor/machine.c',
   'doctor/paths.c',
   'doctor/paths_diagnose.c',
   'doctor/paths_measure.c',
+  'doctor/redact.c',
+  'doctor/tar.c',
   'identity/audit.c',
   'identity/auth.c',
   'identity/cluster_key.c',
@@ -129,5 +133,7 @@ ctl_cli_sources = files(
   'watch/top.c',
   'watch/top_view.c',
 )
+
+ctl_cli_libraries = [dependency('zlib')]
 
 quorate_sources = files('main.c')

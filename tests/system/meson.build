@@ -115,6 +115,7 @@ cluster_tests = {
   'keys': {'timeout': 300},
   'device_recovery': {'timeout': 300},
   'card_faults': {'timeout': 420, 'tools': ['nft', 'kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'bundle': {'timeout': 600, 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'doctor_network': {'timeout': 900, 'tools': ['nft']},
   'lab': {'timeout': 180, 'needs': [libquorate.get_shared_lib()]},
   'quotas': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
@@ -252,7 +253,7 @@ gate_tests = [
 # The gate runs these when tests/subjects.txt selects them, and if it has time.
 long_tests = [
   'advertised', 'api', 'archive_control', 'archive_disaster', 'archive_reads', 'archive_rounds', 'archive_timelines', 'audit', 'bare_metal',
-  'bench_packets', 'bench_peers', 'bindings', 'bonds', 'card_faults', 'cards', 'client_certificates', 'clocks', 'compaction_space', 'compose',
+  'bench_packets', 'bench_peers', 'bindings', 'bonds', 'bundle', 'card_faults', 'cards', 'client_certificates', 'clocks', 'compaction_space', 'compose',
   'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'device_recovery', 'directory', 'divergence', 'doctor_network', 'dynamic',
   'embed', 'errors', 'expiry', 'finding', 'flips', 'full_names', 'growth', 'http_limits', 'http_records', 'http_retries', 'identity', 'ipv6',
   'issuers', 'joining', 'kafka_applications', 'kafka_crowds', 'kafka_ecosystem', 'kafka_homes', 'kafka_java', 'kafka_moving', 'kafka_names',

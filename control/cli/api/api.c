@@ -86,6 +86,11 @@ static enum ctl_exit call(struct ctl_options *options, const struct ctl_api_requ
 		dp_response_fini(&result.response);
 		result = run(options->daemons, sent, request);
 	}
+	if (request->is_text && result.error == QR_OK) {
+		(void)fwrite(quorate_response_body(&result.response, NULL), 1,
+			     result.response.body.size_bytes, stdout);
+		result.response.body.size_bytes = 0; /* so that it is not taken for bad JSON */
+	}
 	outcome = ctl_api_conclude(options->daemons, request, &result,
 				   changes && strstr(path->data, "dry_run") == NULL, ret_answer);
 	dp_response_fini(&result.response);

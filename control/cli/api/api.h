@@ -28,6 +28,7 @@ struct ctl_api_request {
 	bool quiet;	 /* if nobody decides it, that is not told, and it is not tried again */
 	bool mute;	 /* a refusal is not told: it is asked again */
 	bool shows;	 /* the answer is what the command prints with -o json */
+	bool is_text;	 /* the answer is no JSON, and goes to standard output */
 };
 
 /**

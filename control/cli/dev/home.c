@@ -30,6 +30,7 @@
 #include <unistd.h>
 
 #define HEADING "# 'quorate dev' writes this file at each start.\n"
+#define OUTPUT "output"
 #define FIRST_PORT 7100u
 #define NODE_PORTS 100u /* from one node to the next */
 #define KAFKA_PORT 9092u
@@ -136,6 +137,28 @@ static char *read_line(const char *directory, const char *name)
 	return has_line ? ctl_heap_print("%s", line) : NULL;
 }
 
+static bool is_home(const char *directory)
+{
+	char *heading = read_line(directory, "quorate.ini");
+	bool is_ours = heading != NULL && strcmp(heading, HEADING) == 0;
+
+	free(heading);
+	return is_ours;
+}
+
+char *ctl_dev_home_find_output(const char *config_path)
+{
+	char *directory = config_path != NULL ? realpath(config_path, NULL) : NULL;
+	char *output = NULL;
+
+	if (directory != NULL) {
+		*strrchr(directory, '/') = '\0';
+		output = is_home(directory) ? ctl_heap_print("%s/" OUTPUT, directory) : NULL;
+	}
+	free(directory);
+	return output;
+}
+
 static bool make_directory(struct ctl_dev_home *home, const struct ctl_arguments *arguments)
 {
 	const char *scratch = ctl_options_environment("TMPDIR");
@@ -193,11 +216,7 @@ static bool is_unused(const struct ctl_dev_home *home)
 /* The directory must be empty or ours, because --fresh deletes its files. */
 static bool lock(struct ctl_dev_home *home)
 {
-	char *heading = read_line(home->directory, "quorate.ini");
-	bool is_ours = heading != NULL && strcmp(heading, HEADING) == 0;
-
-	free(heading);
-	if (!is_ours && !is_unused(home)) {
+	if (!is_home(home->directory) && !is_unused(home)) {
 		ctl_complain("%s has other files: give --data an empty directory", home->directory);
 		return false;
 	}
@@ -215,7 +234,7 @@ static bool lock(struct ctl_dev_home *home)
 
 static bool open_output(struct ctl_dev_home *home)
 {
-	home->output_path = ctl_heap_print("%s/output", home->directory);
+	home->output_path = ctl_heap_print("%s/" OUTPUT, home->directory);
 	home->output_fd = open(home->output_path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 	if (home->output_fd < 0) {
 		ctl_complain("%s cannot be written: %s", home->output_path, strerrordesc_np(errno));

@@ -29,5 +29,7 @@ struct ctl_dev_home {
 bool ctl_dev_home_open(struct ctl_dev_home *home, const struct ctl_arguments *arguments);
 /** Also after a failed open. Deletes a temporary directory, and its `run_dir` unless NULL. */
 void ctl_dev_home_close(struct ctl_dev_home *home, const char *run_dir);
+/** The path of the servers' output, to free. NULL unless `quorate dev` wrote that configuration. */
+char *ctl_dev_home_find_output(const char *config_path);
 
 #endif

@@ -4,6 +4,7 @@
  */
 #include "control/cli/doctor/doctor.h"
 #include "control/cli/command.h"
+#include "control/cli/doctor/bundle.h"
 #include "control/cli/doctor/paths.h"
 #include "control/cli/identity/cluster_key.h"
 #include "control/cli/watch/status_table.h"
@@ -22,9 +23,14 @@ static const char doc[] =
 	"Directories and profile come from the "
 	"configuration, if there is one. If its cluster answers within a second, its problems and "
 	"warnings follow, except with -o json.\n\n"
+	"--bundle collects versions, configuration, status, metrics, this report and recent "
+	"messages, without secrets or records. It waits 30 seconds at most, or --timeout, and "
+	"lists "
+	"what is missing. It exits with 0 if it has written the archive.\n\n"
 	"Examples:\n"
 	"  quorate doctor --dir /var/lib/quorate\n"
 	"  quorate doctor --network\n"
+	"  quorate doctor --bundle node1.tar.gz\n"
 	"  quorate doctor --profile bare-metal -o json";
 
 static void read_profile(void *field, char *text, struct argp_state *state)
@@ -53,8 +59,18 @@ static const struct ctl_usage_item items[] = {
 	 read_profile},
 	{"network", 0, NULL, "test the network between the running nodes instead",
 	 CTL_AT(tests_network), NULL},
+	{"bundle", 0, "FILE", "write a new .tar.gz for a request for help; '-': standard output",
+	 CTL_AT(file), NULL},
 	{0},
 };
+
+static void check(void *context, const struct argp_state *state)
+{
+	const struct ctl_arguments *arguments = context;
+
+	if (arguments->file != NULL && arguments->options->json)
+		ctl_usage_refuse(state, "--bundle writes an archive: leave out -o json");
+}
 
 /* Directories of one file system need one look: keep the first of each. */
 static size_t distinct(const char **directories, size_t count)
@@ -171,8 +187,10 @@ static enum ctl_exit check_machine(struct ctl_arguments *arguments)
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
+	if (arguments->file != NULL)
+		return ctl_bundle_run(arguments);
 	return arguments->tests_network ? ctl_paths_run(arguments->options)
 					: check_machine(arguments);
 }
 
-const struct ctl_verb ctl_doctor = {.doc = doc, .items = {items}, .run = run};
+const struct ctl_verb ctl_doctor = {.doc = doc, .items = {items}, .check = check, .run = run};

@@ -17,6 +17,7 @@ unit_tests += {
   'cli/plain': {'deps': [ctl_base_dep]},
   'cli/progress': {'deps': [ctl_cli_dep]},
   'cli/proof': {'deps': [ctl_cli_dep]},
+  'cli/redact': {'deps': [ctl_cli_dep]},
   'cli/redirect': {'deps': [ctl_cli_dep]},
   'cli/rows': {'deps': [ctl_cli_dep]},
   'cli/scrub_state': {'deps': [ctl_cli_dep]},

@@ -1,0 +1,12 @@
+/*
+ * `quorate doctor --bundle`: one archive that describes this machine and its cluster.
+ */
+#ifndef CTL_CLI_DOCTOR_BUNDLE_H
+#define CTL_CLI_DOCTOR_BUNDLE_H
+
+#include "control/cli/arguments.h"
+
+/** Write the archive `arguments->file`. The options must not be resolved yet. */
+enum ctl_exit ctl_bundle_run(struct ctl_arguments *arguments);
+
+#endif
