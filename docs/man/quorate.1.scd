@@ -1020,6 +1020,12 @@ profile cannot run.
 Has the running nodes probe each other, core by core, and shows loss, the largest frame and the round trip of each path. It names the cause and the fix of each
 fault, and needs no quorum. It exits with 3 if a path fails or a node cannot be tested.
 
+## doctor --bundle FILE [--network]
+
+Collects versions, configuration, status, metrics, the report of *doctor* and recent messages into a new _.tar.gz_ (*-*: standard output), without secrets or
+records. It waits for them for 30 seconds at most, or for *--timeout*, and lists what is missing. It exits with 0 if it has written the archive
+(_/usr/share/doc/quorate/operations/bundle.md_).
+
 ## scrub [--node NODE] [--rate SIZE] [--no-wait]
 
 Makes the nodes of this machine verify every byte of their logs now, up to the last entry that was committed when the pass started. A node repairs damaged entries
@@ -1067,7 +1073,7 @@ With *--listen 0.0.0.0*, the page and the gateway also serve other hosts, withou
 With a _COMMAND_, the cluster runs until that ends, and the exit status is the command's. Its environment has _$QUORATE_CONFIG_, and each member of the JSON
 line, such as _$QUORATE_DEV_KAFKA_.
 
-## setup [--device CARD[,CARD] [--no-iommu]] [--cpus LIST] [--huge-pages SIZE] [--disk DISK [--erase DISK]] [--undo] [--dry-run] [--yes]
+## setup [--device CARD[,CARD] [--no-iommu]] [--cpus LIST] [--huge-pages SIZE] [--disk DISK,... [--erase DISK,...]] [--undo] [--dry-run] [--yes]
 
 Prepares this machine for a node, through drop-in files that survive reboots. It needs root and systemd. It prints its plan and asks, unless *--yes* is given;
 *--dry-run* only prints the plan. Its last line says whether a reboot is needed. A second run does only what is missing. If it refuses any part, it changes
@@ -1080,7 +1086,8 @@ pages of 2 MiB; with *--device*, the default is 1G.
 Name two cards for a bond. *--no-iommu* binds them even on a machine without an IOMMU. The cards and the node can then read and write all of the machine's memory.
 
 *--disk* formats an empty disk, and mounts it at _/var/lib/quorate_, which must be empty. The data disk of an earlier setup keeps its data. A disk that holds
-anything else is formatted only if *--erase* names it too, and a disk in use never is.
+anything else is formatted only if *--erase* names it too, and a disk in use never is. Several disks with commas are striped into one array with
+*mdadm*(8); if one of them fails, the node loses all its records.
 
 *--encrypt* puts that disk on LUKS2, and prints its recovery key once. *--unlock* _tpm_|_file_ chooses what unlocks it at each boot. *--recovery-key* _FILE_ lets
 this machine unlock an encrypted disk again (_/usr/share/doc/quorate/operations/encryption.md_).

@@ -52,7 +52,8 @@ PROGRAMS = {
 }
 # The header has what wipefs reads. The slots for the passphrase and the TPM are files. A command fails if /played/fails names it.
 LUKS_PROGRAMS = {
-  "cryptsetup": r"""put() { printf "$2" | dd of=/dev/sdb bs=1 seek="$1" conv=notrunc status=none; }
+  "cryptsetup": r"""for disk; do :; done
+    put() { printf "$2" | dd of="$disk" bs=1 seek="$1" conv=notrunc status=none; }
     ! grep -qsxe "$1" /played/fails || exit 1
     for word; do
       case $1$word in
@@ -68,6 +69,22 @@ LUKS_PROGRAMS = {
   "sync": "true",
 }
 ENCRYPT = "--disk /dev/sdb --encrypt"
+# The superblocks have what wipefs reads. The array is the file md127, which keeps its content when it stops.
+MDADM = r"""put() { printf "$2" | dd of="$disk" bs=1 seek=$((4096 + $1)) conv=notrunc status=none; }
+    cd /sys/class/block
+    rm -rf md127 ./*/holders/md127
+    [ "$1" = --create ] || exit 0
+    mkdir -p md127/md md127/slaves /dev/md
+    for disk; do
+      case $disk in
+      --raid-devices=*) echo "${disk#*=}" >md127/md/raid_disks ;;
+      /dev/sd*)
+        put 0 '\374\116\053\251\1'; put 32 "any:${2##*/}"; put 144 '\10'
+        mkdir -p "${disk##*/}/holders/md127"; ln -s "../../${disk##*/}" md127/slaves/ ;;
+      esac
+    done
+    echo 9:127 >md127/dev; truncate -s 16M /dev/md127; ln -sf ../md127 "$2" """
+PAIR = "/dev/sdb,/dev/sdc"
 
 
 class Played:
@@ -95,9 +112,12 @@ class Played:
       self.link(f"{device}/driver", driver)
       self.link(f"sys/class/net/eth{number}/device", f"/{device}")
     for name, number in (("sda", "8:0"), ("sdb", "8:16")):
-      self.write(f"sys/class/block/{name}/dev", number)
-      self.write(f"sys/class/block/{name}/size", "32768")
-      os.truncate(self.write(f"dev/{name}", ""), 16 << 20)
+      self.disk(name, number)
+
+  def disk(self, name, number, mebibytes=16):
+    self.write(f"sys/class/block/{name}/dev", number)
+    self.write(f"sys/class/block/{name}/size", str(mebibytes << 11))
+    os.truncate(self.write(f"dev/{name}", ""), mebibytes << 20)
 
   def write(self, name, text):
     (self.root / name).parent.mkdir(parents=True, exist_ok=True)
@@ -393,6 +413,88 @@ def encryption_refuses():
       machine.unchanged(options, reason, 2)
 
 
+@contextlib.contextmanager
+def played_with_mdadm():
+  with played_with_luks() as machine:
+    machine.program("mdadm", MDADM)
+    machine.program("udevadm", "true")
+    machine.program("systemctl", PROGRAMS["systemctl"].replace("8:16", "9:127"))
+    machine.disk("sdc", "8:32")
+    machine.disk("sdd", "8:48", 20)
+    yield machine
+
+
+def stripes_plan():
+  """Several disks get one plan, with warnings, and one unfit disk refuses all of it"""
+  with played_with_mdadm() as machine:
+    said = machine.setup(f"--disk {PAIR} --dry-run")
+    check(all(text in said for text in ("Array of 2 disks (32", "--level=0", "--raid-devices=2 /dev/sdb /dev/sdc\n")) and "Warning" not in said, said)
+    machine.unchanged(f"--disk {PAIR},/dev/sdd --dry-run", "differ in size, so 4", 0)
+    machine.write("etc/mdadm/mdadm.conf", "AUTO -all\n")
+    machine.unchanged(f"--disk {PAIR} --dry-run", "restricts which arrays start", 0)
+    machine.link("dev/a,link", "sdb")
+    machine.unchanged("--disk /dev/a,link --dry-run", "Disk /dev/sdb (16", 0)
+    for disks, reason in ((f"{PAIR},/dev/sda", "/dev/sda is in use"), (f"{PAIR},/dev/a,link", "same disk"), ("/dev/sdb,", "'' is no disk"),
+                          (f"{PAIR} --erase /dev/sdb,/dev/sdd", "not '/dev/sdd'")):
+      machine.refuses(f"--disk {disks}", reason)
+    machine.disk("sdd1", "8:49")
+    machine.write("sys/class/block/sdd/sdd1/partition", "1")
+    machine.refuses("--disk /dev/sdd1,/dev/sdd", "same disk")
+    os.truncate(machine.write("dev/sdc", "no signature"), 16 << 20)
+    machine.refuses(f"--disk {PAIR},/dev/sdd --erase /dev/sdc", "/dev/sdd holds partitions: choose an empty disk, or add '--erase /dev/sdc,/dev/sdd'")
+    machine.write("sys/class/block/sdc/holders/md0", "")
+    machine.refuses(f"--disk {PAIR} --erase {PAIR}", "/dev/sdc is in use")
+    many = [f"sdx{letter}" for letter in "abcdefghijklmnopqrstuvwx"]
+    for number, name in enumerate(many):
+      machine.disk(name, f"65:{number}")
+    machine.setup(f"--yes --disk {','.join(f'/dev/{name}' for name in many)}")
+    equal(sorted(os.listdir(machine.root / "sys/class/block/md127/slaves")), many, "the members")
+
+
+def stripes_keep_their_data():
+  """No repeat formats the array, in any order or state of its disks; after --undo, its survivors and a new disk form another"""
+  with played_with_mdadm() as machine:
+    machine.setup(f"--disk {PAIR} --yes")
+    check("/dev/sd" not in (unit := machine.read(f"{UNITS}/var-lib-quorate.mount")) and "/dev/md" not in unit, unit)
+    for options in (PAIR, f"/dev/sdc,/dev/sdb --erase {PAIR}"):
+      machine.unchanged(f"--disk {options} --yes", "Nothing to change.", 0)
+    unmount(machine)
+    machine.unchanged(f"--disk {PAIR} --erase {PAIR} --yes", "keep its data", 0)
+    unmount(machine)
+    for disks in ("/dev/sdb", "/dev/sdb,/dev/sdd", f"{PAIR},/dev/sdd"):
+      machine.refuses(f"--disk {disks} --erase {disks}", "/dev/sdb holds this node's records")
+    state = machine.write("sys/class/block/md127/md/array_state", "inactive\n")
+    machine.refuses(f"--disk {PAIR} --erase {PAIR}", "form no running array")
+    state.unlink()
+    machine.setup("--undo --yes")
+    machine.unchanged(f"--disk {PAIR} --erase /dev/sdb --dry-run", "keep its data", 0)
+    replace = "--disk /dev/sdb,/dev/sdd"
+    machine.refuses(f"{replace} --erase /dev/sdb", "has further disks")
+    shutil.rmtree(machine.root / "sys/class/block/sdc")
+    machine.refuses(replace, "holds a part of a Quorate node's array")
+    holder = machine.write("sys/class/block/md127/holders/dm-0", "")
+    machine.refuses(f"{replace} --erase /dev/sdb", "/dev/md127 is in use")
+    holder.unlink()
+    machine.program("udevadm", "false")
+    check((said := machine.setup(f"{replace} --erase /dev/sdb --yes", 1)).index("mdadm --stop") < said.index("wipefs"), said)
+    machine.refuses(replace, "add '--erase /dev/sdb,/dev/sdd'")  # the old file system shows through the unfinished array
+    machine.program("udevadm", "true")
+    equal(machine.setup(f"{replace} --erase /dev/sdb,/dev/sdd --yes").count("mdadm --stop"), 1, "the stops of the array")
+    machine.unchanged(f"{replace} --yes", "Nothing to change.", 0)
+
+
+def stripes_are_encrypted_once():
+  """--encrypt puts one volume on the array, which its recovery key unlocks"""
+  with played_with_mdadm() as machine:
+    said = machine.setup(f"--disk {PAIR} --encrypt --yes")
+    check(len(re.findall(r"luksFormat .* /dev/md/quorate-0b5c1c5e\n", said)) == said.count("luksFormat") == 1, said)
+    unmount(machine)
+    machine.unchanged(f"--disk {PAIR} --encrypt --erase {PAIR} --dry-run", "keep its data", 0)
+    shutil.rmtree(machine.root / "etc/cryptsetup-keys.d")
+    machine.refuses(f"--disk {PAIR}", "does not unlock it")
+    check("keep its data" in machine.setup(f"--disk {PAIR} --recovery-key /played/passphrase --yes"), "the plan")
+
+
 def operators_files():
   """It neither replaces nor removes a file that it did not write"""
   with played() as machine:
@@ -436,4 +538,5 @@ def mistakes():
 
 if __name__ == "__main__":
   tap.run([asks_first, repeats_and_undoes, parts_are_independent, cards_in_use, other_cards, boots, bonds, clouds, disks, operators_files,
-           encryption_keeps_data_and_keys, encryption_recovers, encryption_refuses, configuration, mistakes])
+           encryption_keeps_data_and_keys, encryption_recovers, encryption_refuses, stripes_plan, stripes_keep_their_data,
+           stripes_are_encrypted_once, configuration, mistakes])

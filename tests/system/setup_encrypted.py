@@ -19,7 +19,6 @@ from tap import Skip, check, equal
 
 SETUP = f"quorate setup --yes --disk {DISK}"
 RECORD = "a-record-that-no-thief-may-read"
-CONFIG = re.sub(r"(profile|lcore_list|device|address) = .*\n", "", setup_machine.CONFIG).replace("adaptive", "thrifty")
 
 
 def encrypt(guest, options):
@@ -43,7 +42,7 @@ def tpm(guest):
   """The TPM unlocks the disk at a boot, the node has its record, and a second setup changes nothing"""
   encrypt(guest, f"--erase {DISK}")
   guest.run("mkdir /etc/quorate && ! grep -rf /root/recovery /etc/cryptsetup-keys.d")
-  guest.write("/etc/quorate/quorate.ini", CONFIG.encode())
+  guest.write("/etc/quorate/quorate.ini", setup_machine.PLAIN_CONFIG.encode())
   guest.run(f"systemctl enable --now quorated@1 && echo {RECORD} | quorate --timeout 300 append events", BOOT_S)
   reboot(guest)
   equal(guest.run("quorate --timeout 300 read events", BOOT_S), f"{RECORD}\n", "the log")

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """`quorate setup` on an emulated Debian that boots through GRUB and systemd, with an IOMMU, two cards and spare disks.
 
-The tests follow each other on one machine, which boots four times, so CI has no time for them. The first run also downloads the system
+The tests follow each other on one machine, which boots six times, so CI has no time for them. The first run also downloads the system
 into the build directory. The networks are those of metal.py, in a namespace of this test.
 """
 
 import contextlib
 import os
 import platform
+import re
 import shutil
 import struct
 import subprocess
@@ -25,10 +26,12 @@ from debian import output
 from tap import BUILD, SOURCE, Skip, check, equal
 
 CACHE = Path(BUILD, "setup-machine")
-SYSTEM = CACHE / "system-2"  # count up when its contents change
+SYSTEM = CACHE / "system-3"  # count up when its contents change
 BOOT_S = 600
 ADDRESS, CARD_ADDRESS = f"{lab.CLIENTS}.1", f"{lab.DATA}.1"
 DISK, SWAP = "/dev/disk/by-id/virtio-data", "/dev/disk/by-id/virtio-swap"
+LEFT, RIGHT = "/dev/disk/by-id/virtio-left", "/dev/disk/by-id/virtio-right"
+STRIPE = f"quorate setup --yes --disk {LEFT},{RIGHT}"
 SETUP = f"quorate setup --yes --device {metal.NIC} --cpus 1 --huge-pages 400M --disk {DISK} --erase {DISK}"
 UNITS = "quorated@1 quorate-controld@1"
 WORDS = f"{machine.WORDS} mitigations=off cryptomgr.notests net.ifnames=0 intel_iommu=off"
@@ -36,7 +39,7 @@ DRIVER = f"basename $(readlink /sys/bus/pci/devices/{metal.NIC}/driver)"
 LOGIN, SPARE = "ls /sys/bus/pci/devices/0000:00:03.0/virtio*/net", f"ls /sys/bus/pci/devices/{metal.NIC}/net"  # print the interfaces
 FILES = "find /etc -type f -o -type l | sort"
 
-PACKAGES = "linux-image-cloud-amd64 initramfs-tools grub2-common grub-pc-bin systemd-sysv udev kmod busybox e2fsprogs cryptsetup-bin tpm2-tools"
+PACKAGES = "linux-image-cloud-amd64 initramfs-tools grub2-common grub-pc-bin systemd-sysv udev kmod busybox e2fsprogs cryptsetup-bin tpm2-tools mdadm"
 # GRUB's first menu is written by hand, because update-grub needs the real disk.
 INSTALL = f"""
 mkdir -p /boot/grub; cp -r /usr/lib/grub/i386-pc /boot/grub/
@@ -81,6 +84,7 @@ device = {metal.NIC}
 address = {CARD_ADDRESS}/24
 [log events]
 """
+PLAIN_CONFIG = re.sub(r"(profile|lcore_list|device|address) = .*\n", "", CONFIG).replace("adaptive", "thrifty")  # without a card
 
 
 def fetch_system():
@@ -135,10 +139,10 @@ def write_disk(path, root):
   output("mkfs.ext4", "-q", "-F", "-L", "root", "-E", f"nodiscard,offset={start * 512}", "-d", root, path, f"{sectors // 2}k")
 
 
-def spare_disk(directory, name, slot):
+def spare_disk(directory, name, slot, gibibytes=4):
   """The firmware boots from the disk in the lowest slot."""
   with open(f"{directory}/{name}", "wb") as disk:
-    disk.truncate(4 << 30)
+    disk.truncate(gibibytes << 30)
   return ["-drive", f"file={directory}/{name},format=raw,if=none,id={name},cache=unsafe",
           "-device", f"virtio-blk-pci,drive={name},serial={name},addr={slot}"]
 
@@ -174,6 +178,62 @@ def client(*words, stdin=""):
   """The command line, from outside and through the card."""
   command = [f"{BUILD}/control/quorate", "--cluster", "metal", "--endpoints", f"{CARD_ADDRESS}:7100", "--timeout", "60", *words]
   return subprocess.run(command, input=stdin, check=True, timeout=120, stdout=subprocess.PIPE, text=True).stdout
+
+
+def swap_disks(guest):
+  """A power cut, after which the striped disks have each other's names."""
+  names = guest.run(f"sync; realpath {LEFT} {RIGHT}", BOOT_S).split()
+  guest.kill()
+  guest.devices = [re.sub(r"addr=([89])$", lambda slot: f"addr={17 - int(slot[1])}", word) for word in guest.devices]
+  guest.power_on()
+  await_boot(guest)
+  equal(guest.run(f"realpath {RIGHT} {LEFT}").split(), names, "the disks' names")
+
+
+def check_members(guest, *lines):
+  said = guest.ask("quorate doctor --dir /var/lib/quorate", BOOT_S)[1]
+  members = [f"{name} +{Path(disk).name}:" for disk in guest.run(f"realpath {LEFT} {RIGHT}").split() for name in ("write cache", "rotation", "scheduler")]
+  check(all(re.search(line, said) for line in (r"ok +array +md\d+: raid0 of 2 disks", *members, *lines)), said)
+
+
+def stripes(guest):
+  """A node on two unequal disks has its record after they and the host change names, and the bundle has its journal"""
+  said = guest.run(STRIPE, BOOT_S)
+  tap.diag(said)
+  check("differ in size" in said and int(guest.run("df --output=size -BM /var/lib/quorate | tr -cd 0-9")) > 8500, said)
+  guest.run("mkdir /etc/quorate; echo renamed >/etc/hostname")
+  guest.write("/etc/quorate/quorate.ini", PLAIN_CONFIG.encode())
+  guest.run("systemctl enable --now quorated@1 && echo striped | quorate --timeout 300 append events", BOOT_S)
+  swap_disks(guest)
+  equal(guest.run("quorate --timeout 300 read events", BOOT_S), "striped\n", "the log")
+  check("Nothing to change." in (said := guest.run(f"{STRIPE} --erase {RIGHT},{LEFT}", BOOT_S)), said)
+  check_members(guest)
+  said = guest.run("quorate doctor --bundle /root/help.tar.gz --timeout 300 && tar -xOf /root/help.tar.gz --wildcards '*/journal.txt' '*/disks.txt'", BOOT_S)
+  check("quorated[" in said and "raid0" in said and not re.search(r"(journal|units|space|addresses)\.txt:", said), said)
+
+
+def frozen_stripes(guest):
+  """The bundle ends although the data disk hangs, and no signal ends the processes that wait for it"""
+  guest.run("systemctl disable --now quorated@1 && fsfreeze --freeze /var/lib/quorate", BOOT_S)
+  status, said = guest.ask("quorate doctor --bundle /var/lib/quorate/help.tar.gz --timeout 10", BOOT_S)
+  guest.run("fsfreeze --unfreeze /var/lib/quorate", BOOT_S)
+  check(status == 1 and "doctor.txt: not finished" in said and "was not written in time" in said, said)
+
+
+def lost_stripe(guest):
+  """After the loss of one disk, the doctor says so, and setup erases the other only after --undo; the new array is encrypted"""
+  guest.run("systemctl stop var-lib-quorate.mount && mdadm --stop --scan", BOOT_S)
+  refused(guest, f"--disk {LEFT},{RIGHT} --erase {LEFT},{RIGHT}", "form no running array")
+  guest.run("mdadm --assemble --scan && udevadm wait --timeout=300 /dev/disk/by-label/quorate && udevadm settle && mdadm --stop --scan", BOOT_S)
+  guest.run(f"dd if=/dev/zero of={RIGHT} bs=1M count=1 conv=fsync && udevadm trigger --settle $(realpath {LEFT})", BOOT_S)
+  check("an array lacks a disk" in (said := guest.ask("quorate doctor", BOOT_S)[1]), said)
+  refused(guest, f"--disk {LEFT},{RIGHT} --erase {LEFT}", "holds this node's records")
+  tap.diag(guest.run(f"quorate setup --undo --yes && {STRIPE} --erase {LEFT} --encrypt && echo kept >/var/lib/quorate/file", BOOT_S))
+  swap_disks(guest)
+  equal(guest.run("ls /var/lib/quorate; cat /var/lib/quorate/file").split(), ["file", "lost+found", "kept"], "the new array")
+  check("Nothing to change." in (said := guest.run(f"{STRIPE} --encrypt --erase {LEFT},{RIGHT}", BOOT_S)), said)
+  check_members(guest, "ok +encryption +dm-crypt")
+  guest.run("quorate setup --undo --yes && rm -r /etc/quorate", BOOT_S)
 
 
 def refusals(guest):
@@ -259,7 +319,8 @@ def new_machine(*more_devices):
     # The kernel and libc copy memory with instructions that are slow to emulate, if the processor is newer.
     devices = ["-cpu", "Westmere,+rdrand", "-device", "intel-iommu,intremap=on",
                *metal.plug_in("client", "qclients", "virtio-net-pci,addr=0x3"),
-               *metal.plug_in("card", "qdata", f"vmxnet3,addr={metal.NIC[8:10]}"), *spare_disk(large, "data", 6), *spare_disk(large, "swap", 7)]
+               *metal.plug_in("card", "qdata", f"vmxnet3,addr={metal.NIC[8:10]}"), *spare_disk(large, "data", 6), *spare_disk(large, "swap", 7),
+               *spare_disk(large, "left", 8), *spare_disk(large, "right", 9, 5)]
     guest = machine.Machine("machine", directory, ADDRESS, [*devices, *more_devices])
     guest.disk = f"{large}/system"
     guest.data_disk = f"{large}/data"
@@ -282,4 +343,4 @@ def prepare():
 
 if __name__ == "__main__":
   prepare()
-  tap.run([refusals, first_boot, node, second_boot, undo, again, purge], new_machine)
+  tap.run([stripes, frozen_stripes, lost_stripe, refusals, first_boot, node, second_boot, undo, again, purge], new_machine)

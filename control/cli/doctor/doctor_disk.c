@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #define SPACE_BYTES (2ull << 30)
+#define REPLACE_DISK "see 'If a disk of the array fails' in " QUORATE_DOCDIR "/operations/setup.md"
 
 static const char *file_system_name(long type)
 {
@@ -129,6 +130,12 @@ static void check_direct(struct ctl_report *report, const char *directory, const
 			       "not supported by this file system\v"
 			       "put the data on ext4 or xfs, or set '[storage] direct_io = off' "
 			       "(shown in every banner)");
+	} else if (error == EROFS || error == EIO) {
+		ctl_report_bad(report, CTL_PROFILES_ALL, "O_DIRECT",
+			       "cannot write there: %s\v"
+			       "'journalctl --dmesg' shows whether a disk has failed; if none has, "
+			       "mount it writable",
+			       strerrordesc_np(error));
 	} else if (strcmp(directory, ".") == 0) {
 		ctl_report_bad(report, CTL_PROFILES_ALL, "O_DIRECT",
 			       "cannot write there: %s\vrun this command where the data will be",
@@ -209,31 +216,12 @@ void ctl_doctor_swap(struct ctl_report *report)
 	ctl_report_ok(report, "swap", "%s", verdict);
 }
 
-/* Returns the disk under an encrypted device, because it has the scheduler and the interrupts. */
-static struct ctl_machine_text check_encryption(struct ctl_report *report, const char *existing)
-{
-	struct ctl_machine_text device = device_of(existing);
-	glob_t lower = ctl_machine_list(report->root, "%s/slaves/*", device.text);
-	bool encrypted = is_encrypted(report->root, device.text);
-
-	ctl_report_ok(report, "encryption", "%s",
-		      encrypted ? "dm-crypt" : "none found; 'quorate setup --encrypt' adds it");
-	if (encrypted && lower.gl_pathc == 1)
-		device = ctl_machine_path("", "%s", lower.gl_pathv[0] + strlen(report->root));
-	globfree(&lower);
-	return device;
-}
-
 /* ---- the device ---- */
 
-/* A partition has no queue of its own. */
 static struct ctl_machine_text read_queue(const struct ctl_report *report, const char *device,
 					  const char *key)
 {
-	struct ctl_machine_text text = ctl_machine_read(report->root, "%s/queue/%s", device, key);
-
-	return text.text[0] != '\0' ? text
-				    : ctl_machine_read(report->root, "%s/../queue/%s", device, key);
+	return ctl_machine_read(report->root, "%s/queue/%s", device, key);
 }
 
 static void check_blocks(struct ctl_report *report, const char *device, const char *name)
@@ -259,16 +247,17 @@ static void check_cache(struct ctl_report *report, const char *device, const cha
 	if (cache.text[0] == '\0')
 		return;
 	if (strcmp(cache.text, "write back") != 0) {
-		ctl_report_ok(report, "write cache", "none that is volatile (%s)", cache.text);
+		ctl_report_ok(report, "write cache", "%s: none that is volatile (%s)", name,
+			      cache.text);
 	} else if (strcmp(read_queue(report, device, "fua").text, "1") == 0) {
 		ctl_report_ok(report, "write cache",
-			      "volatile, with FUA: a durable write is one command");
+			      "%s: volatile, with FUA: a durable write is one command", name);
 	} else {
 		ctl_report_bad(report, CTL_PROFILES_NONE, "write cache",
-			       "volatile, without FUA: every durable write waits for a flush\v"
+			       "%s: volatile, without FUA: every durable write waits for a flush\v"
 			       "only if the cache is safe from power loss: echo 'write through' "
 			       ">/sys/block/%s/queue/write_cache",
-			       name);
+			       name, name);
 	}
 }
 
@@ -280,38 +269,103 @@ static void check_scheduler(struct ctl_report *report, const char *device, const
 	if (text.text[0] == '\0')
 		return;
 	if (chosen == NULL || strncmp(chosen, "[none]", 6) == 0) {
-		ctl_report_ok(report, "scheduler", "none");
+		ctl_report_ok(report, "scheduler", "%s: none", name);
 	} else {
 		ctl_report_bad(report, CTL_PROFILES_NONE, "scheduler",
-			       "%.*s: it reorders writes that are already in order\v"
+			       "%s: %.*s reorders writes that are already in order\v"
 			       "echo none >/sys/block/%s/queue/scheduler",
-			       (int)strcspn(chosen + 1, "]"), chosen + 1, name);
+			       name, (int)strcspn(chosen + 1, "]"), chosen + 1, name);
 	}
 }
 
-static void check_device(struct ctl_report *report, const char *existing)
+static void check_rotation(struct ctl_report *report, const char *device, const char *name)
 {
-	struct ctl_machine_text device = check_encryption(report, existing);
-	struct ctl_machine_text name = ctl_machine_link(report->root, "%s", device.text);
+	struct ctl_machine_text rotates = read_queue(report, device, "rotational");
 
-	if (name.text[0] == '\0') {
+	if (strcmp(rotates.text, "0") == 0) {
+		ctl_report_ok(report, "rotation", "%s: none", name);
+	} else if (strncmp(name, "vd", 2) == 0) {
+		/* virtio reports that it rotates, whatever the host has. */
+		ctl_report_ok(report, "rotation", "%s: not known for a virtual disk", name);
+	} else if (rotates.text[0] != '\0') {
+		ctl_report_bad(report, CTL_PROFILES_NONE, "rotation",
+			       "%s reports that it rotates: a durable write then takes "
+			       "milliseconds\vput the data on an SSD",
+			       name);
+	}
+}
+
+static void check_array(struct ctl_report *report, const char *device, const char *name)
+{
+	struct ctl_machine_text folder = ctl_machine_path(report->root, "%s/md", device);
+	struct ctl_machine_text level = ctl_machine_read(folder.text, "/level");
+
+	if (level.text[0] == '\0')
+		return;
+	if (strcmp(ctl_machine_read(folder.text, "/array_state").text, "broken") == 0) {
+		ctl_report_bad(report, CTL_PROFILES_ALL, "array",
+			       "%s: a disk has failed, and the array with it\v" REPLACE_DISK, name);
+	} else if (strtoul(ctl_machine_read(folder.text, "/degraded").text, NULL, 10) != 0) {
+		ctl_report_bad(report, CTL_PROFILES_NONE, "array",
+			       "%s: %s that lacks a disk\v"
+			       "replace the disk that 'mdadm --detail /dev/%s' shows as missing",
+			       name, level.text, name);
+	} else {
+		ctl_report_ok(report, "array", "%s: %s of %s disks", name, level.text,
+			      ctl_machine_read(folder.text, "/raid_disks").text);
+	}
+}
+
+/*
+ * Judge the disks at the bottom of a stack. md and dm-crypt have no scheduler or interrupts, and md
+ * claims a write cache with FUA whatever its members have.
+ */
+/* NOLINTNEXTLINE(misc-no-recursion): devices stack without cycles */
+static void check_stack(struct ctl_report *report, const char *top)
+{
+	bool is_partition = ctl_machine_has(report->root, "%s/partition", top);
+	struct ctl_machine_text device =
+		ctl_machine_path("", "%s%s", top, is_partition ? "/.." : "");
+	char *real = realpath(ctl_machine_path(report->root, "%s", device.text).text, NULL);
+	const char *name = real != NULL ? strrchr(real, '/') + 1 : NULL;
+	glob_t lower;
+
+	if (name == NULL && strstr(top, "/slaves/") != NULL) {
+		ctl_report_bad(report, CTL_PROFILES_NONE, "device",
+			       "%s has disappeared\vconnect that disk and reboot, or replace it",
+			       strrchr(top, '/') + 1);
+		return;
+	}
+	if (name == NULL) {
 		ctl_report_bad(report, CTL_PROFILES_NONE, "device",
 			       "none known: the device under this file system cannot be checked\v"
 			       "put the data on ext4 or xfs on a local device");
 		return;
 	}
-	if (ctl_machine_has(report->root, "%s/partition", device.text)) {
-		char *disk =
-			realpath(ctl_machine_path(report->root, "%s/..", device.text).text, NULL);
-
-		if (disk != NULL)
-			name = ctl_machine_path("", "%s", strrchr(disk, '/') + 1);
-		free(disk);
+	check_array(report, device.text, name);
+	lower = ctl_machine_list(report->root, "%s/slaves/*", device.text);
+	for (size_t i = 0; i < lower.gl_pathc; i++)
+		check_stack(report, lower.gl_pathv[i] + strlen(report->root));
+	if (lower.gl_pathc == 0) {
+		check_blocks(report, device.text, name);
+		check_cache(report, device.text, name);
+		check_rotation(report, device.text, name);
+		check_scheduler(report, device.text, name);
+		ctl_doctor_interrupts(report, "disk irq", device.text);
 	}
-	check_blocks(report, device.text, name.text);
-	check_cache(report, device.text, name.text);
-	check_scheduler(report, device.text, name.text);
-	ctl_doctor_interrupts(report, "disk irq", device.text);
+	globfree(&lower);
+	free(real);
+}
+
+static void check_device(struct ctl_report *report, const char *existing)
+{
+	struct ctl_machine_text device = device_of(existing);
+
+	ctl_report_ok(report, "encryption", "%s",
+		      is_encrypted(report->root, device.text)
+			      ? "dm-crypt"
+			      : "none found; 'quorate setup --encrypt' adds it");
+	check_stack(report, device.text);
 }
 
 /* Without the disk of `quorate setup`, the other checks would describe the system's disk. */
@@ -330,6 +384,14 @@ void ctl_doctor_disk(struct ctl_report *report, const char *directory)
 {
 	char *existing;
 
+	if (lacks_data_disk(report, directory) &&
+	    ctl_machine_file_has(ctl_machine_path(report->root, "/proc/mdstat").text,
+				 " inactive ")) {
+		ctl_report_bad(report, CTL_PROFILES_ALL, "data disk",
+			       "missing, and an array lacks a disk: /proc/mdstat lists those that "
+			       "it has\v" REPLACE_DISK);
+		return;
+	}
 	if (lacks_data_disk(report, directory) &&
 	    ctl_machine_has(report->root, CTL_SETUP_UNITS CTL_SETUP_LUKS_UNIT)) {
 		ctl_report_bad(report, CTL_PROFILES_ALL, "data disk",

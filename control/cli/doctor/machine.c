@@ -110,6 +110,19 @@ glob_t ctl_machine_list(const char *root, const char *format, ...)
 	return found;
 }
 
+bool ctl_machine_has_match(const char *root, const char *format, ...)
+{
+	struct ctl_machine_text pattern;
+	glob_t found;
+	bool any;
+
+	PATH(root, format, pattern);
+	found = ctl_machine_list("", "%s", pattern.text);
+	any = found.gl_pathc > 0;
+	globfree(&found);
+	return any;
+}
+
 /* ---- CPUs ---- */
 
 cpu_set_t ctl_machine_cpus(const char *text)

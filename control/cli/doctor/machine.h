@@ -28,6 +28,9 @@ bool ctl_machine_has(const char *root, const char *format, ...)
 /** True if a line of this file contains `text`, and is no comment. */
 bool ctl_machine_file_has(const char *path, const char *text);
 
+/** True if a path matches this pattern. */
+bool ctl_machine_has_match(const char *root, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
 /** The paths that match a pattern; to globfree(). */
 glob_t ctl_machine_list(const char *root, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));

@@ -21,7 +21,6 @@
 #include <unistd.h>
 
 #define MARK "# Written by quorate setup; quorate setup --undo removes it.\n"
-#define WORDS_MAX 16
 
 /* The text that a variadic function's format and arguments yield, to free. */
 #define PRINT(format, ret_text)                                                                    \
@@ -63,14 +62,14 @@ static bool execute(const struct ctl_plan *plan, const char *command, int output
 {
 	int input_fd = memfd_create("input", MFD_CLOEXEC);
 	const char *input = plan->secret != NULL ? plan->secret : "";
-	char *words[WORDS_MAX + 1] = {NULL};
+	char **words = ctl_heap_take(strlen(command) + 2, sizeof(*words));
 	char *copy = ctl_heap_print("%s", command);
 	posix_spawn_file_actions_t actions;
 	char *rest = copy;
 	int status = -1;
 	pid_t child;
 
-	for (size_t i = 0; i < WORDS_MAX; i++)
+	for (size_t i = 0; rest != NULL; i++)
 		words[i] = strsep(&rest, " ");
 	if (fchmod(input_fd, 0600) == 0 &&
 	    pwrite(input_fd, input, strlen(input), 0) == (ssize_t)strlen(input) &&
@@ -83,6 +82,7 @@ static bool execute(const struct ctl_plan *plan, const char *command, int output
 		(void)posix_spawn_file_actions_destroy(&actions);
 	}
 	(void)close(input_fd);
+	free(words);
 	free(copy);
 	return status == 0;
 }

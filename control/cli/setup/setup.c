@@ -22,6 +22,7 @@ static const char doc[] =
 	"configuration. It refuses a card or a disk that the system uses.\n\n"
 	"Examples:\n"
 	"  quorate setup --device eth1 --cpus 2,3 --disk /dev/nvme1n1\n"
+	"  quorate setup --disk /dev/nvme1n1,/dev/nvme2n1 --encrypt\n"
 	"  quorate setup --huge-pages 4G --yes\n"
 	"  quorate setup --undo";
 
@@ -44,10 +45,12 @@ static const struct ctl_usage_item items[] = {
 	{"cpus", 0, "LIST", "isolate these CPUs, such as 2,3", CTL_AT(subject), NULL},
 	{"huge-pages", 0, "SIZE", "reserve this much memory; with --device, default 1G",
 	 CTL_AT(count), read_size},
-	{"disk", 0, "DISK", "format this empty disk, and mount it at /var/lib/quorate",
+	{"disk", 0, "DISK",
+	 "format this empty disk, and mount it at /var/lib/quorate; several with commas are "
+	 "striped",
 	 CTL_AT(path), NULL},
-	{"erase", 0, "DISK", "format the disk of --disk even if it is not empty", CTL_AT(name),
-	 NULL},
+	{"erase", 0, "DISK", "format these disks of --disk even if they are not empty",
+	 CTL_AT(name), NULL},
 	{"encrypt", 0, NULL, "put that disk on LUKS2, and print its recovery key", CTL_AT(encrypts),
 	 NULL},
 	{"unlock", 0, "HOW",

@@ -30,7 +30,7 @@
 #define CTL_SETUP_PAGES_DEFAULT UINT64_MAX
 
 struct ctl_setup_disk_options {
-	const char *erase; /* the disk that the operator permits to erase, or NULL */
+	const char *erase; /* the disks that the operator permits to erase, or NULL */
 	bool encrypts;
 	const char *unlock;	   /* "tpm", "file", or NULL to let setup choose */
 	const char *recovery_file; /* holds the recovery key of an encrypted disk, or NULL */
@@ -43,7 +43,8 @@ extern const struct ctl_verb ctl_setup;
  * @param no_iommu  the operator permits vfio's unsafe mode where there is no IOMMU.
  */
 void ctl_setup_cards(struct ctl_plan *plan, const char *names, bool no_iommu);
-void ctl_setup_disk(struct ctl_plan *plan, const char *path,
+/** @param paths  a disk, or several with commas, which become one striped array. */
+void ctl_setup_disk(struct ctl_plan *plan, const char *paths,
 		    const struct ctl_setup_disk_options *options);
 /**
  * Plan to unlock a disk at each boot, and to format a new one. Returns true if the unit changes.

@@ -3,29 +3,30 @@
  *
  * Setup recognizes a data disk by its label, and mounts it without formatting it. It never formats
  * the disk that its mount unit names, so a script that repeats --erase loses no records.
+ *
+ * Several disks become one array of mdadm, which is then the data disk. udev assembles it at each
+ * boot from the superblocks of its members, so no file names it or them. The array's name ends with
+ * the start of its data's UUID. So a member reveals whose records it holds even if the array cannot
+ * run, and an older file system that shows through a new array is not taken for the data.
  */
-#include "control/cli/doctor/machine.h"
+#include "control/cli/setup/disk.h"
 #include "control/cli/setup/setup.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/units.h"
 
-#include <errno.h>
-#include <fcntl.h>
+#include "consensus/base/assert.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #define DATA CTL_SETUP_DATA
-#define BLOCKS "/sys/class/block/"
-#define MOUNTS "/proc/self/mountinfo"
 #define UNIT CTL_SETUP_UNITS CTL_SETUP_DISK_UNIT
-#define OWN_SIGNATURE "ext4," CTL_SETUP_LABEL ","
-#define LUKS_SIGNATURE "crypto_LUKS," CTL_SETUP_LABEL ","
 #define NEEDS_LUKS "Requires=" CTL_SETUP_LUKS_UNIT "\nAfter=" CTL_SETUP_LUKS_UNIT "\n"
-#define UUID_LENGTH 36
-#define PROBE_BYTES (1u << 20)
+#define MDADM_CONFIG "/etc/mdadm/mdadm.conf"
+#define MANUAL QUORATE_DOCDIR "/operations/setup.md"
+#define UNEQUAL 1.01 /* disks whose sizes have a higher ratio get a warning */
 
 #define UNIT_TEXT                                                                                  \
 	"[Unit]\n"                                                                                 \
@@ -42,181 +43,126 @@
 	"[Install]\n"                                                                              \
 	"WantedBy=local-fs.target"
 
-struct disk {
-	char *path;		    /* without symbolic links */
-	const char *name;	    /* in /sys */
-	char *signatures;	    /* a line "TYPE,LABEL,UUID" for each */
-	char uuid[UUID_LENGTH + 1]; /* "" unless it is a data disk */
-	bool is_encrypted;
-};
-
-static bool has_match(glob_t found)
-{
-	bool any = found.gl_pathc > 0;
-
-	globfree(&found);
-	return any;
-}
-
-/* Note the UUID of a data disk. LUKS2 has a second signature, in the copy of its header. */
-static void recognize(struct disk *disk)
-{
-	bool is_luks = strncmp(disk->signatures, LUKS_SIGNATURE, strlen(LUKS_SIGNATURE)) == 0;
-	const char *uuid;
-
-	if (!is_luks && strncmp(disk->signatures, OWN_SIGNATURE, strlen(OWN_SIGNATURE)) != 0)
-		return;
-	uuid = disk->signatures + strlen(is_luks ? LUKS_SIGNATURE : OWN_SIGNATURE);
-	if (strspn(uuid, "0123456789abcdef-") == UUID_LENGTH &&
-	    (is_luks || strlen(uuid) == UUID_LENGTH + 1)) {
-		memcpy(disk->uuid, uuid, UUID_LENGTH);
-		disk->is_encrypted = is_luks;
-	}
-}
-
-/* The number of the device that maps this disk under that name, or "". */
-static struct ctl_machine_text find_mapping(const struct disk *disk, const char *name)
-{
-	glob_t holders = ctl_machine_list("", BLOCKS "%s/holders/*", disk->name);
-	struct ctl_machine_text number = {""};
-
-	if (holders.gl_pathc == 1 &&
-	    strcmp(ctl_machine_read(holders.gl_pathv[0], "/dm/name").text, name) == 0)
-		number = ctl_machine_read(holders.gl_pathv[0], "/dev");
-	globfree(&holders);
-	return number;
-}
-
-/* The number of the device with the disk's file system; "" while the disk is locked. */
-static struct ctl_machine_text data_device(const struct disk *disk)
-{
-	return disk->is_encrypted
-		       ? find_mapping(disk,
-				      ctl_machine_path("", CTL_SETUP_MAPPING, disk->uuid).text)
-		       : ctl_machine_read("", BLOCKS "%s/dev", disk->name);
-}
-
-/* True if this is a data disk, and its whole file system is mounted at DATA. */
-static bool is_mounted_as_data(const struct disk *disk)
-{
-	return disk->uuid[0] != '\0' &&
-	       ctl_machine_file_has(
-		       MOUNTS,
-		       ctl_machine_path("", " %s / " DATA " ", data_device(disk).text).text);
-}
-
 static bool check_directory(struct ctl_plan *plan)
 {
 	struct stat info;
 
-	if (ctl_machine_file_has(MOUNTS, " " DATA " ") ||
+	if (ctl_machine_file_has(CTL_DISK_MOUNTS, " " DATA " ") ||
 	    ctl_machine_file_has("/etc/fstab", DATA) ||
 	    (lstat(DATA, &info) == 0 && !S_ISDIR(info.st_mode))) {
 		return ctl_plan_refuse(plan, DATA " is already a mount, a link or in /etc/fstab: "
 						  "remove that first, or leave out --disk");
 	}
-	if (has_match(ctl_machine_list("", DATA "/*")) ||
-	    has_match(ctl_machine_list("", DATA "/.[!.]*"))) {
-		return ctl_plan_refuse(plan,
-				       "a mount would hide the files in " DATA ": " QUORATE_DOCDIR
-				       "/operations/setup.md says how to move them");
+	if (ctl_machine_has_match("", DATA "/*") || ctl_machine_has_match("", DATA "/.[!.]*")) {
+		return ctl_plan_refuse(plan, "a mount would hide the files in " DATA ": " MANUAL
+					     " says how to move them");
 	}
 	return true;
 }
 
-/* True if the disk or one of its partitions is mounted, or is part of another device. */
-static bool is_in_use(const struct disk *disk)
+/* ---- arrays ---- */
+
+/* How many of the first `count` disks that array holds. */
+static size_t count_members(const struct ctl_disks *disks, size_t count, const char *array)
 {
-	glob_t partitions = ctl_machine_list("", BLOCKS "%s/%s*", disk->name, disk->name);
-	struct ctl_machine_text whole = ctl_machine_path("", BLOCKS "%s", disk->name);
-	bool used = false;
+	size_t member_count = 0;
 
-	for (size_t i = 0; !used && i <= partitions.gl_pathc; i++) {
-		const char *folder = i < partitions.gl_pathc ? partitions.gl_pathv[i] : whole.text;
-		struct ctl_machine_text number = ctl_machine_read(folder, "/dev");
-
-		used = has_match(ctl_machine_list(folder, "/holders/*")) ||
-		       ctl_machine_file_has(MOUNTS, ctl_machine_path("", " %s ", number.text).text);
-	}
-	globfree(&partitions);
-	return used;
+	for (size_t i = 0; i < count; i++)
+		member_count += strcmp(ctl_disk_array(&disks->all[i]).text, array) == 0;
+	return member_count;
 }
 
-/* The exclusive open also detects swap, and mounts in other namespaces. */
-static bool check_unused(struct ctl_plan *plan, const struct disk *disk, bool *ret_is_zeroed)
+/* Examine the running array of exactly these disks. Returns false if there is none. */
+static bool find_array(struct ctl_plan *plan, const struct ctl_disks *disks, struct ctl_disk *array)
 {
-	int fd = open(disk->path, O_RDONLY | O_EXCL | O_CLOEXEC);
-	int error = fd < 0 ? errno : 0;
-	char *start = ctl_heap_take(PROBE_BYTES, 1);
+	struct ctl_machine_text name = ctl_disk_array(&disks->all[0]);
+	struct ctl_machine_text folder = ctl_machine_path("", CTL_DISK_BLOCKS "%s/md", name.text);
 
-	*ret_is_zeroed = fd >= 0 && read(fd, start, PROBE_BYTES) == PROBE_BYTES && start[0] == 0 &&
-			 memcmp(start, start + 1, PROBE_BYTES - 1) == 0;
-	free(start);
-	if (fd >= 0)
-		(void)close(fd);
-	if (find_mapping(disk, CTL_SETUP_UNFINISHED).text[0] != '\0') {
+	if (name.text[0] == '\0' || count_members(disks, disks->count, name.text) != disks->count ||
+	    strtoul(ctl_machine_read(folder.text, "/raid_disks").text, NULL, 10) != disks->count ||
+	    strcmp(ctl_machine_read(folder.text, "/array_state").text, "inactive") == 0 ||
+	    !ctl_disk_examine(plan, array, ctl_machine_path("", "/dev/%s", name.text).text))
+		return false;
+	array->may_erase = true;
+	for (size_t i = 0; i < disks->count; i++)
+		array->may_erase &= disks->all[i].may_erase;
+	return ctl_disk_is_current(array) ||
+	       strncmp(array->uuid, disks->all[0].array_id, CTL_DISK_ARRAY_ID_LENGTH) == 0;
+}
+
+/* Setup stops an array of its own only if nothing uses it, and it formats all of its disks. */
+static bool check_stoppable(struct ctl_plan *plan, const struct ctl_disks *disks, const char *name)
+{
+	/* A disk that has disappeared leaves a dangling link. */
+	glob_t members = ctl_machine_list("", CTL_DISK_BLOCKS "%s/slaves/*/dev", name);
+	struct ctl_machine_text path = ctl_machine_path("", "/dev/%s", name);
+	bool has_others = members.gl_pathc != count_members(disks, disks->count, name);
+
+	globfree(&members);
+	if (has_others) {
 		return ctl_plan_refuse(plan,
-				       "an interrupted setup left %s open: first run 'cryptsetup "
-				       "close " CTL_SETUP_UNFINISHED "'",
-				       disk->path);
+				       "the array %s has further disks, which 'lsblk' shows: name "
+				       "them all, or first run 'mdadm --stop %s'",
+				       path.text, path.text);
 	}
-	if (error == EBUSY || is_in_use(disk)) {
-		return ctl_plan_refuse(plan,
-				       "%s is in use: 'lsblk' shows by what; choose another disk",
-				       disk->path);
-	}
-	return error == 0 || ctl_plan_refuse(plan, "%s: %s", disk->path, strerrordesc_np(error));
+	return ctl_disk_check_unused(plan, &(struct ctl_disk){.path = path.text, .name = name});
 }
 
-/* wipefs has encoded the characters of a label that could harm a terminal. */
-static struct ctl_machine_text describe_signature(const struct disk *disk)
+static void plan_array(struct ctl_plan *plan, const struct ctl_disks *disks,
+		       const struct ctl_disk *array)
 {
-	int type_length = (int)strcspn(disk->signatures, ",\n");
-	const char *label = disk->signatures + type_length + (disk->signatures[type_length] == ',');
-	int label_length = (int)strcspn(label, ",\n");
+	double least_bytes = ctl_disk_size_bytes(&disks->all[0]);
+	double total_bytes = 0;
+	double most_bytes = 0;
+	char *members = NULL;
 
-	if (disk->uuid[0] != '\0')
-		return ctl_machine_path("", "%s", "the records of a Quorate node");
-	return ctl_machine_path("", "data of type %.*s%s%.*s", type_length, disk->signatures,
-				label_length > 0 ? " with the label " : "", label_length, label);
-}
+	QR_ASSERT(disks->count > 1);
+	for (size_t i = 0; i < disks->count; i++) {
+		double bytes = ctl_disk_size_bytes(&disks->all[i]);
 
-static bool plan_format(struct ctl_plan *plan, struct disk *disk, bool is_zeroed, bool may_erase)
-{
-	bool has_partitions = has_match(ctl_machine_list("", BLOCKS "%s/*/partition", disk->name));
-	bool is_empty = is_zeroed && !has_partitions && disk->signatures[0] == '\0';
-	struct ctl_machine_text content =
-		ctl_machine_path("", "%s", has_partitions ? "partitions" : "unknown data");
-	double sectors = strtod(ctl_machine_read("", BLOCKS "%s/size", disk->name).text, NULL);
-
-	if (!has_partitions && disk->signatures[0] != '\0')
-		content = describe_signature(disk);
-	if (!is_empty && !may_erase) {
-		return ctl_plan_refuse(plan,
-				       "%s holds %s: choose an empty disk, or add '--erase %s' to "
-				       "destroy all that is on it",
-				       disk->path, content.text, disk->path);
+		total_bytes += bytes;
+		least_bytes = bytes < least_bytes ? bytes : least_bytes;
+		most_bytes = bytes > most_bytes ? bytes : most_bytes;
+		ctl_heap_add(&members, " %s", disks->all[i].path);
 	}
-	ctl_plan_say(plan, "Disk %s (%s): %s%s, format it, and mount it at " DATA, disk->path,
-		     ctl_units_bytes(sectors * 512).text, is_empty ? "it is empty" : "ERASE ",
-		     is_empty ? "" : content.text);
-	(void)snprintf(disk->uuid, sizeof(disk->uuid), "%.36s",
-		       ctl_machine_read("", "/proc/sys/kernel/random/uuid").text);
-	if (!is_empty)
-		ctl_plan_run(plan, "wipefs --quiet --all %s", disk->path);
-	if (!disk->is_encrypted)
-		ctl_plan_run(plan, CTL_SETUP_MKFS " -U %s %s", disk->uuid, disk->path);
-	return true;
+	ctl_plan_say(plan,
+		     "Array of %zu disks (%s): stripe them, format it, and mount it at " DATA
+		     "; if one disk fails, this node loses all its records",
+		     disks->count, ctl_units_bytes(total_bytes).text);
+	if (most_bytes > UNEQUAL * least_bytes) {
+		ctl_plan_say(
+			plan,
+			"Warning: the disks differ in size, so %s of the array lies on fewer "
+			"disks, and is slower",
+			ctl_units_bytes(total_bytes - least_bytes * (double)disks->count).text);
+	}
+	if (ctl_machine_file_has(MDADM_CONFIG, "AUTO") ||
+	    ctl_machine_file_has(MDADM_CONFIG, "DEVICE")) {
+		ctl_plan_say(plan,
+			     "Warning: " MDADM_CONFIG " restricts which arrays start at a boot: "
+			     "permit these disks there, and add the output of 'mdadm --detail "
+			     "--brief %s'",
+			     array->path);
+	}
+	ctl_plan_run(plan,
+		     "mdadm --create %s --quiet --run --level=0 --metadata=1.2 "
+		     "--homehost=" CTL_DISK_ARRAY_HOST " --raid-devices=%zu%s",
+		     array->path, disks->count, members);
+	ctl_plan_run(plan, "udevadm wait --timeout=300 %s", array->path);
+	ctl_plan_run(plan, "wipefs --quiet --all %s", array->path);
+	free(members);
 }
 
-static void plan_units(struct ctl_plan *plan, const struct disk *disk,
+/* ---- the plan ---- */
+
+static void plan_units(struct ctl_plan *plan, const struct ctl_disk *disk,
 		       const struct ctl_setup_disk_options *options, bool is_new)
 {
 	struct ctl_machine_text device = ctl_machine_path(
 		"", disk->is_encrypted ? "/dev/mapper/" CTL_SETUP_MAPPING : "/dev/disk/by-uuid/%s",
 		disk->uuid);
 	bool was_encrypted = ctl_plan_owns(CTL_SETUP_UNITS CTL_SETUP_LUKS_UNIT);
-	bool is_mounted = is_mounted_as_data(disk);
+	bool is_mounted = ctl_disk_is_mounted(disk);
 	bool changed = false;
 
 	if (disk->is_encrypted) {
@@ -240,58 +186,147 @@ static void plan_units(struct ctl_plan *plan, const struct disk *disk,
 		ctl_plan_run(plan, "systemctl enable --quiet --now " CTL_SETUP_DISK_UNIT);
 }
 
-static void plan_disk(struct ctl_plan *plan, struct disk *disk,
-		      const struct ctl_setup_disk_options *options)
+/* True if the disk's file system stays. */
+static bool keeps_data(const struct ctl_disk *disk)
 {
-	bool is_mounted = is_mounted_as_data(disk);
-	bool is_open = is_mounted || (disk->is_encrypted && data_device(disk).text[0] != '\0');
-	bool is_zeroed = false;
+	return disk->uuid[0] != '\0' &&
+	       (ctl_disk_is_open(disk) || !disk->may_erase || ctl_disk_is_current(disk));
+}
 
-	if (options->recovery_file != NULL && !disk->is_encrypted) {
-		(void)ctl_plan_refuse(plan,
-				      "%s is no encrypted data disk: 'lsblk --fs' shows which is",
-				      disk->path);
-		return;
-	}
-	if ((!is_open && !check_unused(plan, disk, &is_zeroed)) ||
+static void plan_keeping(struct ctl_plan *plan, struct ctl_disk *disk,
+			 const struct ctl_setup_disk_options *options)
+{
+	bool is_mounted = ctl_disk_is_mounted(disk);
+
+	if ((!ctl_disk_is_open(disk) && !ctl_disk_check_unused(plan, disk)) ||
 	    (!is_mounted && !check_directory(plan)))
 		return;
 	if (!is_mounted)
 		ctl_setup_require_no_node(plan, false);
-	if (disk->uuid[0] != '\0' &&
-	    (is_open || options->erase == NULL || ctl_machine_file_has(UNIT, disk->uuid))) {
-		ctl_plan_say(plan, "Disk %s: keep its data, and mount it at " DATA, disk->path);
-		plan_units(plan, disk, options, false);
-		return;
-	}
-	disk->is_encrypted = options->encrypts;
-	if (plan_format(plan, disk, is_zeroed, options->erase != NULL))
-		plan_units(plan, disk, options, true);
+	ctl_plan_say(plan, "Disk %s: keep its data, and mount it at " DATA, disk->path);
+	plan_units(plan, disk, options, false);
 }
 
-void ctl_setup_disk(struct ctl_plan *plan, const char *path,
+static bool check_all_unused(struct ctl_plan *plan, struct ctl_disks *disks)
+{
+	for (size_t i = 0; i < disks->count; i++) {
+		struct ctl_disk *disk = &disks->all[i];
+		struct ctl_machine_text array = ctl_disk_array(disk);
+
+		if (ctl_disk_is_current(disk)) {
+			return ctl_plan_refuse(plan,
+					       "%s holds this node's records, and these disks form "
+					       "no running array with them: " MANUAL
+					       " says how to start, replace or add disks",
+					       disk->path);
+		}
+		if (array.text[0] != '\0' ? !check_stoppable(plan, disks, array.text)
+					  : !ctl_disk_check_unused(plan, disk))
+			return false;
+	}
+	return true;
+}
+
+static bool check_erasable(struct ctl_plan *plan, const struct ctl_disks *disks)
+{
+	const struct ctl_disk *kept = NULL;
+	char *used = NULL;
+
+	for (size_t i = 0; i < disks->count; i++) {
+		if (ctl_disk_describe(&disks->all[i]).text[0] == '\0')
+			continue;
+		ctl_heap_add(&used, "%s%s", used != NULL ? "," : "", disks->all[i].path);
+		if (kept == NULL && !disks->all[i].may_erase)
+			kept = &disks->all[i];
+	}
+	if (kept != NULL) {
+		(void)ctl_plan_refuse(plan,
+				      "%s holds %s: choose an empty disk, or add '--erase %s' to "
+				      "destroy all that is on %s",
+				      kept->path, ctl_disk_describe(kept).text, used,
+				      strchr(used, ',') != NULL ? "them" : "it");
+	}
+	if (kept != NULL && kept->array_id[0] != '\0') {
+		(void)ctl_plan_refuse(plan, "to keep that array's records, run 'mdadm --assemble "
+					    "--scan', and name exactly its disks");
+	}
+	free(used);
+	return kept == NULL;
+}
+
+static void plan_erasure(struct ctl_plan *plan, const struct ctl_disks *disks, size_t index)
+{
+	const struct ctl_disk *disk = &disks->all[index];
+	struct ctl_machine_text content = ctl_disk_describe(disk);
+	struct ctl_machine_text array = ctl_disk_array(disk);
+	bool is_empty = content.text[0] == '\0';
+
+	QR_ASSERT(is_empty || disk->may_erase);
+	ctl_plan_say(plan, "Disk %s (%s): %s%s%s", disk->path,
+		     ctl_units_bytes(ctl_disk_size_bytes(disk)).text,
+		     is_empty ? "it is empty" : "ERASE ", content.text,
+		     disks->count == 1 ? ", format it, and mount it at " DATA : "");
+	if (array.text[0] != '\0' && count_members(disks, index, array.text) == 0)
+		ctl_plan_run(plan, "mdadm --stop --quiet /dev/%s", array.text);
+	if (!is_empty)
+		ctl_plan_run(plan, "wipefs --quiet --all %s", disk->path);
+}
+
+static void plan_format(struct ctl_plan *plan, struct ctl_disks *disks,
+			const struct ctl_setup_disk_options *options)
+{
+	struct ctl_disk data = {.path = disks->all[0].path,
+				.name = disks->all[0].name,
+				.is_encrypted = options->encrypts};
+	struct ctl_machine_text array;
+
+	if (!check_all_unused(plan, disks) || !check_directory(plan))
+		return;
+	ctl_setup_require_no_node(plan, false);
+	if (!check_erasable(plan, disks))
+		return;
+	(void)snprintf(data.uuid, sizeof(data.uuid), "%.36s",
+		       ctl_machine_read("", "/proc/sys/kernel/random/uuid").text);
+	for (size_t i = 0; i < disks->count; i++)
+		plan_erasure(plan, disks, i);
+	if (disks->count > 1) {
+		array = ctl_machine_path("", "/dev/md/" CTL_DISK_ARRAY_NAME "%.*s",
+					 CTL_DISK_ARRAY_ID_LENGTH, data.uuid);
+		data.path = array.text;
+		data.name = strrchr(array.text, '/') + 1;
+		plan_array(plan, disks, &data);
+	}
+	if (!data.is_encrypted)
+		ctl_plan_run(plan, CTL_SETUP_MKFS " -U %s %s", data.uuid, data.path);
+	plan_units(plan, &data, options, true);
+}
+
+static void plan_disks(struct ctl_plan *plan, struct ctl_disks *disks, const char *paths,
+		       const struct ctl_setup_disk_options *options)
+{
+	struct ctl_disk array = {0};
+	struct ctl_disk *data = disks->count == 1 ? &disks->all[0] : NULL;
+
+	if (data == NULL && find_array(plan, disks, &array))
+		data = &array;
+	if (options->recovery_file != NULL && (data == NULL || !data->is_encrypted)) {
+		(void)ctl_plan_refuse(
+			plan, "%s is no encrypted data disk: 'lsblk --fs' shows which is", paths);
+	} else if (data != NULL && keeps_data(data)) {
+		plan_keeping(plan, data, options);
+	} else {
+		plan_format(plan, disks, options);
+	}
+	ctl_disk_fini(&array);
+}
+
+void ctl_setup_disk(struct ctl_plan *plan, const char *paths,
 		    const struct ctl_setup_disk_options *options)
 {
-	const char *erase = options->erase;
-	struct disk disk = {.path = realpath(path, NULL)};
-	char *erased = erase != NULL ? realpath(erase, NULL) : NULL;
+	struct ctl_disks disks = {0};
 
-	if (disk.path != NULL && strncmp(disk.path, "/dev/", 5) == 0)
-		disk.name = disk.path + 5;
-	if (disk.name == NULL || !ctl_machine_has("", BLOCKS "%s/dev", disk.name)) {
-		(void)ctl_plan_refuse(plan, "'%s' is no disk: 'lsblk --paths' lists them", path);
-	} else if (erase != NULL && (erased == NULL || strcmp(erased, disk.path) != 0)) {
-		(void)ctl_plan_refuse(plan, "--erase must name the same disk as --disk");
-	} else {
-		disk.signatures = ctl_plan_query(
-			plan, "wipefs --no-act --noheadings --parsable --output TYPE,LABEL,UUID %s",
-			disk.path);
-	}
-	if (disk.signatures != NULL) {
-		recognize(&disk);
-		plan_disk(plan, &disk, options);
-	}
-	free(disk.signatures);
-	free(disk.path);
-	free(erased);
+	if (ctl_disks_read(plan, &disks, paths, options->erase))
+		plan_disks(plan, &disks, paths, options);
+	for (size_t i = 0; i < disks.count; i++)
+		ctl_disk_fini(&disks.all[i]);
 }

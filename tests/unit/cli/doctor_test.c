@@ -99,6 +99,10 @@ static void a_missing_data_disk_is_named(void **state)
 	assert_string_equal(ctl_report_verdict(&report, find("data disk")), "fail");
 	assert_int_equal(report.count, 1);
 	begin();
+	file("/proc/mdstat", "md127 : inactive sdb[0](S)\n");
+	ctl_doctor_disk(&report, "/var/lib/quorate/1");
+	assert_non_null(strstr(find("data disk")->value, "an array lacks a disk"));
+	begin();
 	ctl_doctor_disk(&report, "/var/lib/quorate.old");
 	assert_non_null(find("file system"));
 	begin();
@@ -135,6 +139,75 @@ static void encryption_must_cover_every_disk_and_is_never_a_failure(void **state
 	expect_encryption("dm-crypt", "encrypted");
 	file(ctl_machine_path(lower.text, "/dm-1/dm/uuid").text, "CRYPT-INTEGRITY-b\n");
 	expect_encryption("none", "not encrypted");
+}
+
+static void link_to(const char *path, const char *target)
+{
+	struct ctl_machine_text full = ctl_machine_path(root, "%s", path);
+
+	make_parents(full.text);
+	assert_int_equal(symlink(ctl_machine_path(root, "%s", target).text, full.text), 0);
+}
+
+static void queue(const char *disk, const char *fua, const char *rotates, const char *scheduler)
+{
+	file(ctl_machine_path("", "/sys/block/%s/queue/write_cache", disk).text, "write back\n");
+	file(ctl_machine_path("", "/sys/block/%s/queue/fua", disk).text, fua);
+	file(ctl_machine_path("", "/sys/block/%s/queue/rotational", disk).text, rotates);
+	file(ctl_machine_path("", "/sys/block/%s/queue/scheduler", disk).text, scheduler);
+}
+
+/* The verdict of the one check of that name whose value begins with this device. */
+static const char *verdict_of(const char *name, const char *device)
+{
+	const char *verdict = "none";
+
+	for (size_t i = 0; i < report.count; i++) {
+		if (strcmp(report.checks[i].name, name) == 0 &&
+		    strncmp(report.checks[i].value, device, strlen(device)) == 0)
+			verdict = ctl_report_verdict(&report, &report.checks[i]);
+	}
+	return verdict;
+}
+
+static void an_encrypted_array_is_judged_by_its_members(void **state)
+{
+	static const char *const names[] = {"write cache", "rotation", "scheduler"};
+	struct stat info;
+
+	(void)state;
+	assert_int_equal(stat(root, &info), 0);
+	link_to(ctl_machine_path("", "/sys/dev/block/%u:%u", major(info.st_dev), minor(info.st_dev))
+			.text,
+		"/sys/block/dm-0");
+	file("/sys/block/dm-0/dm/uuid", "CRYPT-LUKS2-1-a\n");
+	link_to("/sys/block/dm-0/slaves/md127", "/sys/block/md127");
+	file("/sys/block/md127/md/level", "raid0\n");
+	file("/sys/block/md127/md/raid_disks", "2\n");
+	link_to("/sys/block/md127/slaves/nvme0n1", "/sys/block/nvme0n1");
+	link_to("/sys/block/md127/slaves/sda1", "/sys/block/sda/sda1");
+	file("/sys/block/sda/sda1/partition", "1\n");
+	queue("md127", "1", "0", "none");
+	queue("nvme0n1", "1", "0", "[none] mq-deadline");
+	queue("sda", "0", "1", "[mq-deadline] none");
+	ctl_doctor_disk(&report, root);
+	assert_string_equal(find("encryption")->value, "dm-crypt");
+	assert_string_equal(find("array")->value, "md127: raid0 of 2 disks");
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		assert_string_equal(verdict_of(names[i], "md127"), "none");
+		assert_string_equal(verdict_of(names[i], "nvme0n1"), "ok");
+		assert_string_equal(verdict_of(names[i], "sda"), "warn");
+	}
+	begin();
+	file("/sys/block/md127/md/degraded", "1\n");
+	ctl_doctor_disk(&report, root);
+	assert_string_equal(verdict_of("array", "md127"), "warn");
+	begin();
+	file("/sys/block/md127/md/array_state", "broken\n");
+	link_to("/sys/block/md127/slaves/nvme1n1", "/sys/block/nvme1n1");
+	ctl_doctor_disk(&report, root);
+	assert_string_equal(verdict_of("array", "md127"), "fail");
+	assert_string_equal(find("device")->value, "nvme1n1 has disappeared");
 }
 
 static void free_hugepages_are_counted(void **state)
@@ -376,6 +449,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_missing_data_disk_is_named, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(
 			encryption_must_cover_every_disk_and_is_never_a_failure, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(an_encrypted_array_is_judged_by_its_members, set_up,
+						tear_down),
 		cmocka_unit_test_setup_teardown(free_hugepages_are_counted, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(an_old_kernel_runs_nothing, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(the_first_kernel_that_serves_is_5_19, set_up,
