@@ -10,7 +10,6 @@
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/status_json.h"
 #include "control/shared/cluster/stopping.h"
-#include "control/shared/cluster/verdict.h"
 
 #include <poll.h>
 #include <stdlib.h>
@@ -123,19 +122,13 @@ void ctl_api_get_node(const struct ctl_http_call *call)
 
 /* ---- out of service and back ---- */
 
-/** The watch's pictures may be seconds old, so this takes its own. NULL: the look has failed. */
+/** Returns NULL if the look has failed. */
 static json_t *judge_stop(const struct ctl_http_call *call, struct ctl_stopping question)
 {
-	const struct ctl_picture *picture = ctl_watch_next(call->daemon->watch, CTL_API_PATIENCE);
-	struct ctl_cluster *cluster = picture != NULL ? ctl_watch_copy(picture->cluster) : NULL;
+	struct ctl_cluster *cluster = ctl_watch_survey(call->daemon->watch, CTL_API_PATIENCE);
 	json_t *answer = NULL;
 
-	if (picture == NULL)
-		return NULL;
-	ctl_watch_release(call->daemon->watch, picture);
-	if (ctl_cluster_member(cluster, question.node) != NULL &&
-	    ctl_cluster_ask(cluster, CTL_API_SECOND) == CTL_EXIT_OK &&
-	    ctl_verdict_settle(cluster, CTL_API_SECOND) == CTL_EXIT_OK)
+	if (cluster != NULL && ctl_cluster_member(cluster, question.node) != NULL)
 		answer = ctl_stopping_judge(cluster, question);
 	ctl_cluster_destroy(cluster);
 	return answer;

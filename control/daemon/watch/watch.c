@@ -51,7 +51,7 @@ struct ctl_watch {
 
 /* ---- pictures ---- */
 
-struct ctl_cluster *ctl_watch_copy(const struct ctl_cluster *configured)
+static struct ctl_cluster *copy_of(const struct ctl_cluster *configured)
 {
 	struct ctl_cluster *cluster = ctl_cluster_create();
 
@@ -127,7 +127,7 @@ static struct ctl_picture *take_picture(struct ctl_watch *watch, uint64_t number
 	*picture = (struct ctl_picture){
 		.number = number,
 		.taken_ns = ctl_clock_now(), /* nothing in it is older */
-		.cluster = ctl_watch_copy(watch->configured),
+		.cluster = copy_of(watch->configured),
 		.members.before = before != NULL ? &before->members : NULL,
 		.references = 1,
 	};
@@ -272,6 +272,22 @@ const struct ctl_picture *ctl_watch_settled(struct ctl_watch *watch, qr_ns timeo
 		picture = ctl_watch_next(watch, timeout);
 	}
 	return picture != NULL ? picture : ctl_watch_take(watch);
+}
+
+struct ctl_cluster *ctl_watch_survey(struct ctl_watch *watch, qr_ns timeout)
+{
+	const struct ctl_picture *picture = ctl_watch_next(watch, timeout);
+	struct ctl_cluster *cluster;
+
+	if (picture == NULL)
+		return NULL;
+	cluster = copy_of(picture->cluster);
+	ctl_watch_release(watch, picture);
+	if (ctl_cluster_ask(cluster, PATIENCE) == CTL_EXIT_OK &&
+	    ctl_verdict_settle(cluster, PATIENCE) == CTL_EXIT_OK)
+		return cluster;
+	ctl_cluster_destroy(cluster);
+	return NULL;
 }
 
 /* Until it is time for another one, or somebody wants it. False: the watch stops. */

@@ -29,9 +29,6 @@ static inline qr_ns ctl_watch_pause(const struct ctl_picture *picture)
 	return picture->cluster->partition_count * (qr_ns)500000;
 }
 
-/** The nodes and partitions of a picture, for looks of the caller's own; to ctl_cluster_destroy. */
-struct ctl_cluster *ctl_watch_copy(const struct ctl_cluster *configured);
-
 struct ctl_watch;
 
 /** @param target  read until return. Errors: QR_IO, QR_NO_MEMORY. The first picture is there. */
@@ -68,5 +65,10 @@ const struct ctl_picture *ctl_watch_next(struct ctl_watch *watch, qr_ns timeout)
  * `timeout`, the newest. To be released. Any thread.
  */
 const struct ctl_picture *ctl_watch_settled(struct ctl_watch *watch, qr_ns timeout);
+/**
+ * A look of the caller's own, in which every follower has just had to keep up (ctl_verdict_settle).
+ * To ctl_cluster_destroy; NULL if it has failed. Takes up to several seconds. Any thread.
+ */
+struct ctl_cluster *ctl_watch_survey(struct ctl_watch *watch, qr_ns timeout);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * The one verdict on replicas and nodes. The status, the page, /readyz, the metrics and
- * `node can-stop` all use it, and health.h explains each bad verdict in words.
+ * The one verdict on replicas and nodes. The status, the page, /readyz, the metrics,
+ * `node can-stop` and the autopilot all use it, and health.h explains each bad verdict in words.
  */
 #ifndef CTL_CLUSTER_VERDICT_H
 #define CTL_CLUSTER_VERDICT_H

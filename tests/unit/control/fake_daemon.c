@@ -454,6 +454,19 @@ void ctl_watch_release(struct ctl_watch *watch, const struct ctl_picture *pictur
 	free(taken.own);
 }
 
+struct ctl_cluster *ctl_watch_survey(struct ctl_watch *watch, qr_ns timeout)
+{
+	union {
+		const struct ctl_picture *given;
+		struct ctl_picture *own; /* this file has made it */
+	} taken = {.given = ctl_watch_next(watch, timeout)};
+	struct ctl_cluster *cluster = taken.own->cluster;
+
+	taken.own->cluster = NULL;
+	ctl_watch_release(watch, taken.given);
+	return cluster;
+}
+
 /* ---- the rest ---- */
 
 char *ctl_metrics_render(const struct ctl_http_call *call, bool open_metrics)
