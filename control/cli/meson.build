@@ -117,7 +117,7 @@ ctl_cli_sources = files(
   'services/service.c',
   'services/top.c',
   'services/watch.c',
-  'setup/disk.c',
+  'setup/drive.c',
   'setup/plan.c',
   'setup/setup.c',
   'setup/setup_card.c',

@@ -456,8 +456,7 @@ groups:
         annotations:
           summary: "the certificate of the control daemon of node {{ $labels.node }} has {{ $value | humanizeDuration }} left"
           description: >-
-            Clients get no tickets from a daemon whose certificate has expired. Renew the files, and run
-            'systemctl reload quorate-controld@{{ $labels.node }}'.
+            Clients get no tickets from a daemon whose certificate has expired. Renew the files; the daemon then reads them.
 
   - name: quorate-consumer-groups
     rules:

@@ -9,7 +9,7 @@
  * the start of its data's UUID. So a member reveals whose records it holds even if the array cannot
  * run, and an older file system that shows through a new array is not taken for the data.
  */
-#include "control/cli/setup/disk.h"
+#include "control/cli/setup/drive.h"
 #include "control/cli/setup/setup.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/units.h"
@@ -47,7 +47,7 @@ static bool check_directory(struct ctl_plan *plan)
 {
 	struct stat info;
 
-	if (ctl_machine_file_has(CTL_DISK_MOUNTS, " " DATA " ") ||
+	if (ctl_machine_file_has(CTL_DRIVE_MOUNTS, " " DATA " ") ||
 	    ctl_machine_file_has("/etc/fstab", DATA) ||
 	    (lstat(DATA, &info) == 0 && !S_ISDIR(info.st_mode))) {
 		return ctl_plan_refuse(plan, DATA " is already a mount, a link or in /etc/fstab: "
@@ -63,38 +63,39 @@ static bool check_directory(struct ctl_plan *plan)
 /* ---- arrays ---- */
 
 /* How many of the first `count` disks that array holds. */
-static size_t count_members(const struct ctl_disks *disks, size_t count, const char *array)
+static size_t count_members(const struct ctl_drives *disks, size_t count, const char *array)
 {
 	size_t member_count = 0;
 
 	for (size_t i = 0; i < count; i++)
-		member_count += strcmp(ctl_disk_array(&disks->all[i]).text, array) == 0;
+		member_count += strcmp(ctl_drive_array(&disks->all[i]).text, array) == 0;
 	return member_count;
 }
 
 /* Examine the running array of exactly these disks. Returns false if there is none. */
-static bool find_array(struct ctl_plan *plan, const struct ctl_disks *disks, struct ctl_disk *array)
+static bool find_array(struct ctl_plan *plan, const struct ctl_drives *disks,
+		       struct ctl_drive *array)
 {
-	struct ctl_machine_text name = ctl_disk_array(&disks->all[0]);
-	struct ctl_machine_text folder = ctl_machine_path("", CTL_DISK_BLOCKS "%s/md", name.text);
+	struct ctl_machine_text name = ctl_drive_array(&disks->all[0]);
+	struct ctl_machine_text folder = ctl_machine_path("", CTL_DRIVE_BLOCKS "%s/md", name.text);
 
 	if (name.text[0] == '\0' || count_members(disks, disks->count, name.text) != disks->count ||
 	    strtoul(ctl_machine_read(folder.text, "/raid_disks").text, NULL, 10) != disks->count ||
 	    strcmp(ctl_machine_read(folder.text, "/array_state").text, "inactive") == 0 ||
-	    !ctl_disk_examine(plan, array, ctl_machine_path("", "/dev/%s", name.text).text))
+	    !ctl_drive_examine(plan, array, ctl_machine_path("", "/dev/%s", name.text).text))
 		return false;
 	array->may_erase = true;
 	for (size_t i = 0; i < disks->count; i++)
 		array->may_erase &= disks->all[i].may_erase;
-	return ctl_disk_is_current(array) ||
-	       strncmp(array->uuid, disks->all[0].array_id, CTL_DISK_ARRAY_ID_LENGTH) == 0;
+	return ctl_drive_is_current(array) ||
+	       strncmp(array->uuid, disks->all[0].array_id, CTL_DRIVE_ARRAY_ID_LENGTH) == 0;
 }
 
 /* Setup stops an array of its own only if nothing uses it, and it formats all of its disks. */
-static bool check_stoppable(struct ctl_plan *plan, const struct ctl_disks *disks, const char *name)
+static bool check_stoppable(struct ctl_plan *plan, const struct ctl_drives *disks, const char *name)
 {
 	/* A disk that has disappeared leaves a dangling link. */
-	glob_t members = ctl_machine_list("", CTL_DISK_BLOCKS "%s/slaves/*/dev", name);
+	glob_t members = ctl_machine_list("", CTL_DRIVE_BLOCKS "%s/slaves/*/dev", name);
 	struct ctl_machine_text path = ctl_machine_path("", "/dev/%s", name);
 	bool has_others = members.gl_pathc != count_members(disks, disks->count, name);
 
@@ -105,20 +106,20 @@ static bool check_stoppable(struct ctl_plan *plan, const struct ctl_disks *disks
 				       "them all, or first run 'mdadm --stop %s'",
 				       path.text, path.text);
 	}
-	return ctl_disk_check_unused(plan, &(struct ctl_disk){.path = path.text, .name = name});
+	return ctl_drive_check_unused(plan, &(struct ctl_drive){.path = path.text, .name = name});
 }
 
-static void plan_array(struct ctl_plan *plan, const struct ctl_disks *disks,
-		       const struct ctl_disk *array)
+static void plan_array(struct ctl_plan *plan, const struct ctl_drives *disks,
+		       const struct ctl_drive *array)
 {
-	double least_bytes = ctl_disk_size_bytes(&disks->all[0]);
+	double least_bytes = ctl_drive_size_bytes(&disks->all[0]);
 	double total_bytes = 0;
 	double most_bytes = 0;
 	char *members = NULL;
 
 	QR_ASSERT(disks->count > 1);
 	for (size_t i = 0; i < disks->count; i++) {
-		double bytes = ctl_disk_size_bytes(&disks->all[i]);
+		double bytes = ctl_drive_size_bytes(&disks->all[i]);
 
 		total_bytes += bytes;
 		least_bytes = bytes < least_bytes ? bytes : least_bytes;
@@ -146,7 +147,7 @@ static void plan_array(struct ctl_plan *plan, const struct ctl_disks *disks,
 	}
 	ctl_plan_run(plan,
 		     "mdadm --create %s --quiet --run --level=0 --metadata=1.2 "
-		     "--homehost=" CTL_DISK_ARRAY_HOST " --raid-devices=%zu%s",
+		     "--homehost=" CTL_DRIVE_ARRAY_HOST " --raid-devices=%zu%s",
 		     array->path, disks->count, members);
 	ctl_plan_run(plan, "udevadm wait --timeout=300 %s", array->path);
 	ctl_plan_run(plan, "wipefs --quiet --all %s", array->path);
@@ -155,14 +156,14 @@ static void plan_array(struct ctl_plan *plan, const struct ctl_disks *disks,
 
 /* ---- the plan ---- */
 
-static void plan_units(struct ctl_plan *plan, const struct ctl_disk *disk,
+static void plan_units(struct ctl_plan *plan, const struct ctl_drive *disk,
 		       const struct ctl_setup_disk_options *options, bool is_new)
 {
 	struct ctl_machine_text device = ctl_machine_path(
 		"", disk->is_encrypted ? "/dev/mapper/" CTL_SETUP_MAPPING : "/dev/disk/by-uuid/%s",
 		disk->uuid);
 	bool was_encrypted = ctl_plan_owns(CTL_SETUP_UNITS CTL_SETUP_LUKS_UNIT);
-	bool is_mounted = ctl_disk_is_mounted(disk);
+	bool is_mounted = ctl_drive_is_mounted(disk);
 	bool changed = false;
 
 	if (disk->is_encrypted) {
@@ -187,18 +188,18 @@ static void plan_units(struct ctl_plan *plan, const struct ctl_disk *disk,
 }
 
 /* True if the disk's file system stays. */
-static bool keeps_data(const struct ctl_disk *disk)
+static bool keeps_data(const struct ctl_drive *disk)
 {
 	return disk->uuid[0] != '\0' &&
-	       (ctl_disk_is_open(disk) || !disk->may_erase || ctl_disk_is_current(disk));
+	       (ctl_drive_is_open(disk) || !disk->may_erase || ctl_drive_is_current(disk));
 }
 
-static void plan_keeping(struct ctl_plan *plan, struct ctl_disk *disk,
+static void plan_keeping(struct ctl_plan *plan, struct ctl_drive *disk,
 			 const struct ctl_setup_disk_options *options)
 {
-	bool is_mounted = ctl_disk_is_mounted(disk);
+	bool is_mounted = ctl_drive_is_mounted(disk);
 
-	if ((!ctl_disk_is_open(disk) && !ctl_disk_check_unused(plan, disk)) ||
+	if ((!ctl_drive_is_open(disk) && !ctl_drive_check_unused(plan, disk)) ||
 	    (!is_mounted && !check_directory(plan)))
 		return;
 	if (!is_mounted)
@@ -207,13 +208,13 @@ static void plan_keeping(struct ctl_plan *plan, struct ctl_disk *disk,
 	plan_units(plan, disk, options, false);
 }
 
-static bool check_all_unused(struct ctl_plan *plan, struct ctl_disks *disks)
+static bool check_all_unused(struct ctl_plan *plan, struct ctl_drives *disks)
 {
 	for (size_t i = 0; i < disks->count; i++) {
-		struct ctl_disk *disk = &disks->all[i];
-		struct ctl_machine_text array = ctl_disk_array(disk);
+		struct ctl_drive *disk = &disks->all[i];
+		struct ctl_machine_text array = ctl_drive_array(disk);
 
-		if (ctl_disk_is_current(disk)) {
+		if (ctl_drive_is_current(disk)) {
 			return ctl_plan_refuse(plan,
 					       "%s holds this node's records, and these disks form "
 					       "no running array with them: " MANUAL
@@ -221,19 +222,19 @@ static bool check_all_unused(struct ctl_plan *plan, struct ctl_disks *disks)
 					       disk->path);
 		}
 		if (array.text[0] != '\0' ? !check_stoppable(plan, disks, array.text)
-					  : !ctl_disk_check_unused(plan, disk))
+					  : !ctl_drive_check_unused(plan, disk))
 			return false;
 	}
 	return true;
 }
 
-static bool check_erasable(struct ctl_plan *plan, const struct ctl_disks *disks)
+static bool check_erasable(struct ctl_plan *plan, const struct ctl_drives *disks)
 {
-	const struct ctl_disk *kept = NULL;
+	const struct ctl_drive *kept = NULL;
 	char *used = NULL;
 
 	for (size_t i = 0; i < disks->count; i++) {
-		if (ctl_disk_describe(&disks->all[i]).text[0] == '\0')
+		if (ctl_drive_describe(&disks->all[i]).text[0] == '\0')
 			continue;
 		ctl_heap_add(&used, "%s%s", used != NULL ? "," : "", disks->all[i].path);
 		if (kept == NULL && !disks->all[i].may_erase)
@@ -243,7 +244,7 @@ static bool check_erasable(struct ctl_plan *plan, const struct ctl_disks *disks)
 		(void)ctl_plan_refuse(plan,
 				      "%s holds %s: choose an empty disk, or add '--erase %s' to "
 				      "destroy all that is on %s",
-				      kept->path, ctl_disk_describe(kept).text, used,
+				      kept->path, ctl_drive_describe(kept).text, used,
 				      strchr(used, ',') != NULL ? "them" : "it");
 	}
 	if (kept != NULL && kept->array_id[0] != '\0') {
@@ -254,16 +255,16 @@ static bool check_erasable(struct ctl_plan *plan, const struct ctl_disks *disks)
 	return kept == NULL;
 }
 
-static void plan_erasure(struct ctl_plan *plan, const struct ctl_disks *disks, size_t index)
+static void plan_erasure(struct ctl_plan *plan, const struct ctl_drives *disks, size_t index)
 {
-	const struct ctl_disk *disk = &disks->all[index];
-	struct ctl_machine_text content = ctl_disk_describe(disk);
-	struct ctl_machine_text array = ctl_disk_array(disk);
+	const struct ctl_drive *disk = &disks->all[index];
+	struct ctl_machine_text content = ctl_drive_describe(disk);
+	struct ctl_machine_text array = ctl_drive_array(disk);
 	bool is_empty = content.text[0] == '\0';
 
 	QR_ASSERT(is_empty || disk->may_erase);
 	ctl_plan_say(plan, "Disk %s (%s): %s%s%s", disk->path,
-		     ctl_units_bytes(ctl_disk_size_bytes(disk)).text,
+		     ctl_units_bytes(ctl_drive_size_bytes(disk)).text,
 		     is_empty ? "it is empty" : "ERASE ", content.text,
 		     disks->count == 1 ? ", format it, and mount it at " DATA : "");
 	if (array.text[0] != '\0' && count_members(disks, index, array.text) == 0)
@@ -272,12 +273,12 @@ static void plan_erasure(struct ctl_plan *plan, const struct ctl_disks *disks, s
 		ctl_plan_run(plan, "wipefs --quiet --all %s", disk->path);
 }
 
-static void plan_format(struct ctl_plan *plan, struct ctl_disks *disks,
+static void plan_format(struct ctl_plan *plan, struct ctl_drives *disks,
 			const struct ctl_setup_disk_options *options)
 {
-	struct ctl_disk data = {.path = disks->all[0].path,
-				.name = disks->all[0].name,
-				.is_encrypted = options->encrypts};
+	struct ctl_drive data = {.path = disks->all[0].path,
+				 .name = disks->all[0].name,
+				 .is_encrypted = options->encrypts};
 	struct ctl_machine_text array;
 
 	if (!check_all_unused(plan, disks) || !check_directory(plan))
@@ -290,8 +291,8 @@ static void plan_format(struct ctl_plan *plan, struct ctl_disks *disks,
 	for (size_t i = 0; i < disks->count; i++)
 		plan_erasure(plan, disks, i);
 	if (disks->count > 1) {
-		array = ctl_machine_path("", "/dev/md/" CTL_DISK_ARRAY_NAME "%.*s",
-					 CTL_DISK_ARRAY_ID_LENGTH, data.uuid);
+		array = ctl_machine_path("", "/dev/md/" CTL_DRIVE_ARRAY_NAME "%.*s",
+					 CTL_DRIVE_ARRAY_ID_LENGTH, data.uuid);
 		data.path = array.text;
 		data.name = strrchr(array.text, '/') + 1;
 		plan_array(plan, disks, &data);
@@ -301,11 +302,11 @@ static void plan_format(struct ctl_plan *plan, struct ctl_disks *disks,
 	plan_units(plan, &data, options, true);
 }
 
-static void plan_disks(struct ctl_plan *plan, struct ctl_disks *disks, const char *paths,
+static void plan_disks(struct ctl_plan *plan, struct ctl_drives *disks, const char *paths,
 		       const struct ctl_setup_disk_options *options)
 {
-	struct ctl_disk array = {0};
-	struct ctl_disk *data = disks->count == 1 ? &disks->all[0] : NULL;
+	struct ctl_drive array = {0};
+	struct ctl_drive *data = disks->count == 1 ? &disks->all[0] : NULL;
 
 	if (data == NULL && find_array(plan, disks, &array))
 		data = &array;
@@ -317,16 +318,16 @@ static void plan_disks(struct ctl_plan *plan, struct ctl_disks *disks, const cha
 	} else {
 		plan_format(plan, disks, options);
 	}
-	ctl_disk_fini(&array);
+	ctl_drive_fini(&array);
 }
 
 void ctl_setup_disk(struct ctl_plan *plan, const char *paths,
 		    const struct ctl_setup_disk_options *options)
 {
-	struct ctl_disks disks = {0};
+	struct ctl_drives disks = {0};
 
-	if (ctl_disks_read(plan, &disks, paths, options->erase))
+	if (ctl_drives_read(plan, &disks, paths, options->erase))
 		plan_disks(plan, &disks, paths, options);
 	for (size_t i = 0; i < disks.count; i++)
-		ctl_disk_fini(&disks.all[i]);
+		ctl_drive_fini(&disks.all[i]);
 }

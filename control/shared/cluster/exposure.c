@@ -120,12 +120,11 @@ static void find_expiring_certificates(const struct ctl_cluster *cluster,
 
 		if (!member->has_health || expiry_s == 0)
 			continue;
-		ctl_findings_add(
-			findings,
-			"CERTIFICATE %s: that of node %u's control daemon %s; renew it, and "
-			"run 'systemctl reload quorate-controld@%u' or send SIGHUP",
-			now_s > expiry_s ? "EXPIRED" : "EXPIRES", member->endpoint.node,
-			ctl_units_expiry(expiry_s, now_s).text, member->endpoint.node);
+		ctl_findings_add(findings,
+				 "CERTIFICATE %s: that of node %u's control daemon %s; renew its "
+				 "files, which a daemon before 0.5.0 reads only after SIGHUP",
+				 now_s > expiry_s ? "EXPIRED" : "EXPIRES", member->endpoint.node,
+				 ctl_units_expiry(expiry_s, now_s).text);
 	}
 }
 
