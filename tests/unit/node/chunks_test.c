@@ -104,7 +104,7 @@ static void expect_refusal(uint64_t session, const uint64_t nonce[2], enum qr_er
 	assert_int_equal(reply->chunk.session, session);
 	assert_true(nonce == mine || reply->chunk.expected == 0);
 	assert_int_equal(reply->chunk.owner, wire_session_owner(nonce));
-	assert_memory_equal(&reply->to, &to, sizeof(to));
+	assert_true(dp_address_is_same(&reply->to, &to));
 	rig_drain(rig);
 	assert_int_equal(rig->core->reply_count, 0);
 }
@@ -116,7 +116,7 @@ static void expect_answers_here(uint64_t session)
 
 	assert_true(row_address(group()->sessions, dp_sessions_find(group()->sessions, session),
 				&address));
-	assert_memory_equal(&address, &here, sizeof(here));
+	assert_true(dp_address_is_same(&address, &here));
 }
 
 static void an_entry_never_holds_more_records_than_it_can_count(void **state)

@@ -581,7 +581,7 @@ static void step_replies(void)
 
 	while (dp_sessions_next_reply(leader(), max, &reply, &to)) {
 		assert_in_range(reply.answer_count, 1, max);
-		assert_memory_equal(&to, &HERE, sizeof(to));
+		assert_true(dp_address_is_same(&to, &HERE));
 		check_reply(&reply);
 		if (below(50) == 0)
 			return;

@@ -87,7 +87,7 @@ static uint32_t next_reply(uint32_t max, struct wire_chunk_reply *reply)
 
 	if (!dp_sessions_next_reply(table, max, reply, &to))
 		return 0;
-	assert_memory_equal(&to, &HERE, sizeof(to));
+	assert_true(dp_address_is_same(&to, &HERE));
 	assert_int_equal(reply->status, QR_OK);
 	return reply->answer_count;
 }
