@@ -37,9 +37,10 @@ static void *write_test(void *context)
 {
 	struct dp_node_health *health = context;
 
-	if (health->fd <= 0)
+	if (health->fd <= 0) {
 		health->fd =
 			open(health->directory, O_TMPFILE | O_WRONLY | O_DSYNC | O_CLOEXEC, 0600);
+	}
 	health->error = health->fd < 0 || pwrite(health->fd, "", 1, 0) < 0 ? errno : 0;
 	return NULL;
 }

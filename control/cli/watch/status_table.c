@@ -25,9 +25,10 @@ json_t *ctl_status_node_state(const struct ctl_cluster *cluster, const struct ct
 
 	if (ctl_cluster_is_cut_off(member))
 		return json_string(wire_network_names[ctl_cluster_network(member)]);
-	if (verdict == CTL_VERDICT_PARTIAL)
+	if (verdict == CTL_VERDICT_PARTIAL) {
 		return json_sprintf("%u/%u cores", ctl_cluster_present(member),
 				    member->endpoint.cores);
+	}
 	return json_string(verdict == CTL_VERDICT_HEALTHY ? "up" : ctl_verdict_words[verdict]);
 }
 

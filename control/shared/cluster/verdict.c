@@ -92,9 +92,10 @@ enum ctl_verdict ctl_verdict_replica(const struct ctl_cluster *cluster, qr_group
 
 	if (member == NULL)
 		return CTL_VERDICT_AWAY;
-	if (replica == NULL)
+	if (replica == NULL) {
 		return ctl_verdict_lacks(cluster, member, group) ? CTL_VERDICT_STARTING
 								 : CTL_VERDICT_AWAY;
+	}
 	verdict = worse(judge_disk(member), judge_store(replica));
 	if (verdict != CTL_VERDICT_HEALTHY || leader == NULL || leader == replica)
 		return verdict;
@@ -126,9 +127,10 @@ static enum ctl_verdict judge_share(const struct ctl_cluster *cluster,
 
 	if (replica == NULL && !ctl_verdict_lacks(cluster, member, group))
 		return CTL_VERDICT_HEALTHY; /* The look has ended before the node's last page. */
-	if (members != NULL && qr_configuration_is_voter(members, node))
+	if (members != NULL && qr_configuration_is_voter(members, node)) {
 		return ctl_verdict_replica(cluster, group, ctl_cluster_leader(cluster, group),
 					   node);
+	}
 	if (replica == NULL || (members != NULL && replica->group.role == WIRE_ROLE_NON_VOTER))
 		return CTL_VERDICT_HEALTHY;
 	return replica->group.condition != QR_OK ? judge_store(replica) : CTL_VERDICT_HEALTHY;
