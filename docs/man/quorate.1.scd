@@ -309,12 +309,15 @@ another machine must serve https. Give *--ca*, or set _$QUORATE_API_CA_ for *quo
 *move* announces a node's new address to all nodes; its options are those of *node add*. A node that starts with a new _host_ does this by itself, through its control
 daemon. *remove* removes a drained node permanently. Both accept *--dry-run*.
 
-## node can-stop NODE [--wait] [--force]
+## node can-stop NODE [--wait] [--max-wait TIME] [--force]
 
 Says whether the node can stop now without stopping a partition. Exits with 0 if it can. Otherwise it prints the reasons, and exits with 3. It needs no control daemon.
 
 *--wait*
 	Wait until the node can stop. If a partition has too few voters to ever spare it, the command refuses at once.
+
+*--max-wait*=_TIME_
+	Likewise, but wait at most this long.
 
 *--force*
 	Ignore those partitions.

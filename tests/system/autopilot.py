@@ -9,6 +9,7 @@ import contextlib
 import json
 import os
 import random
+import subprocess
 
 import tap  # first: it makes scripts/ importable
 import cluster
@@ -97,7 +98,7 @@ def it_is_switched_on(site):
   """The autopilot is off at first; it can be paused, and says so at every daemon"""
   equal((site.autopilot()["on"], site.autopilot()["dead_after_ms"]), (False, 900000), "the defaults")
   equal(site.daemons.api(1).ask("patch", "/v1/autopilot", {"dead_after_ms": 1}).problem, "bad-argument", "a time that is too short")
-  site.nodes.quorate("member", "transfer", "orders/0", str(min(site.nodes.replicas("orders"))))
+  site.nodes.quorate("member", "transfer", "orders/0", str(site.nodes.leader("orders")))
   site.daemons.api(2).ask("patch", "/v1/autopilot", {"on": True, "pause_ms": 3600000})
   wait_for(lambda: b"paused for maintenance" in site.nodes.quorate("cluster", "autopilot").stdout, PATIENCE_S, "the pause")
   equal(site.actions(), [], "actions during the pause")
@@ -178,5 +179,16 @@ def the_dead_node_returns(site):
   site.nodes.wait_healthy()
 
 
+def a_disk_hangs(site):
+  """A disk hangs while its node runs, and the others re-create its replicas"""
+  node = next(node for node in (5, 6, 3) if node not in (site.dead, site.nodes.leader("_control")))
+  subprocess.run(["fsfreeze", "--freeze", site.disks[node].path], check=True)
+  try:
+    site.await_action("repair", f"node {node} has been missing")
+    wait_for(lambda: site.replicas()[node] == 0, PATIENCE_S, "the node is a voter of no partition")
+  finally:
+    subprocess.run(["fsfreeze", "--unfreeze", site.disks[node].path], check=True)
+
+
 tap.keep_mounts_private()
-tap.run([it_is_switched_on, a_node_dies, a_disk_nears_its_end, a_node_joins, it_ends_well, the_dead_node_returns], make_site)
+tap.run([it_is_switched_on, a_node_dies, a_disk_nears_its_end, a_node_joins, it_ends_well, the_dead_node_returns, a_disk_hangs], make_site)

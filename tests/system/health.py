@@ -135,6 +135,17 @@ def a_cut_link(site):
   expect(site, "healthy")
 
 
+def followers_lose_contact(site):
+  """Two followers do not hear each other, so their leader cannot stop"""
+  wait_for(lambda: not any(site.nodes.quorate("member", "transfer", log, "1", check=False).returncode and site.nodes.leader(log) != 1
+                           for log in ("demo", "_control")), PATIENCE_S, "node 1 leads")
+  site.nodes.link("down", 3, 2)
+  wait_for(lambda: "nodes 2 and 3 both run, but do not hear" in str(site.nodes.status().get("problems")), PATIENCE_S, "the problem")
+  equal(site.nodes.quorate("node", "can-stop", "1", "--max-wait", "1s", check=False).returncode, 3, "the leader's answer")
+  site.nodes.link("up", 3, 2)
+  expect(site, "healthy")
+
+
 def a_failing_archive(_):
   """A failing archive makes the cluster unhealthy, but no node"""
   with archiving.running(nodes=1) as (nodes, daemons, archive):
@@ -189,4 +200,4 @@ def a_backlog(site):
 
 if __name__ == "__main__":
   tap.keep_mounts_private()
-  tap.run([a_hung_disk, a_failed_disk, a_read_only_disk, a_cut_link, a_failing_archive, blocked_udp, a_backlog], running)
+  tap.run([a_hung_disk, a_failed_disk, a_read_only_disk, a_cut_link, followers_lose_contact, a_failing_archive, blocked_udp, a_backlog], running)

@@ -434,8 +434,11 @@ static bool is_done(const struct ctl_member_changes *change)
 static bool is_for_daemons(const struct command *command)
 {
 	const struct ctl_arguments *arguments = command->arguments;
+	/* The autopilot must also learn of a leader that is placed where it is already. */
+	bool places = command->order.change.verb == CTL_CHANGE_TRANSFER;
 
-	return !is_done(&command->change) && ctl_cluster_partition(command->cluster, 0) != NULL &&
+	return (places || !is_done(&command->change)) &&
+	       ctl_cluster_partition(command->cluster, 0) != NULL &&
 	       (is_made(command) || command->order.opens ||
 		(!arguments->no_wait && arguments->options->timeout == 0));
 }

@@ -2,6 +2,7 @@
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/clock.h"
 #include "control/shared/base/plain.h"
 #include "control/shared/cluster/stopping.h"
 
@@ -23,6 +24,8 @@ static const char doc[] =
 
 static const struct ctl_usage_item items[] = {
 	{"wait", 0, NULL, "wait until it can, unless it never will", CTL_AT(follow), NULL},
+	{"max-wait", 0, "TIME", "like --wait, but for at most this long", CTL_AT(retry),
+	 ctl_options_time},
 	{"force", 0, NULL, "ignore partitions that have too few voters to spare one", CTL_AT(force),
 	 NULL},
 	{0},
@@ -69,12 +72,15 @@ static void print_reasons(const json_t *answer, qr_node node, FILE *stream)
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
+	qr_ns until_ns = arguments->follow && arguments->retry == 0
+				 ? UINT64_MAX
+				 : ctl_clock_now() + arguments->retry;
 	json_t *answer = NULL;
 	enum ctl_exit result;
 	bool can_stop;
 
 	for (unsigned looks = 0; (result = ask(arguments, &answer)) == CTL_EXIT_OK; looks++) {
-		if (!arguments->follow || json_is_true(json_object_get(answer, "final")))
+		if (ctl_clock_now() >= until_ns || json_is_true(json_object_get(answer, "final")))
 			break;
 		if (looks % REMINDER_LOOKS == 0)
 			print_reasons(answer, arguments->node, stderr);

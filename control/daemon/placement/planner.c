@@ -159,7 +159,7 @@ static void watch_operation(struct deliberation *it)
 		if (is_maintained(view)) {
 			propose(it, CTL_AUTOPILOT_CANCEL, 0, "maintenance has begun");
 		} else if (gives_way) {
-			propose(it, CTL_AUTOPILOT_CANCEL, 0, "node %s is missing",
+			propose(it, CTL_AUTOPILOT_CANCEL, 0, "nodes are missing: %s",
 				ctl_units_nodes(view->missing).text);
 		}
 	}
@@ -245,7 +245,9 @@ static void even_out(struct deliberation *it)
 	}
 	if (fresh != 0 && lasting(fresh, memory->serving_ns, steady_ns(view)) == fresh) {
 		propose(it, CTL_AUTOPILOT_SHARE, fresh,
-			"node %s has not had its share of the replicas yet",
+			qr_nodes_count(fresh) == 1
+				? "node %s has not had its share of the replicas yet"
+				: "nodes %s have not had their share of the replicas yet",
 			ctl_units_nodes(fresh).text);
 	} else if (fresh != 0) {
 		await(it, "waiting until node %s has run for %s", ctl_units_nodes(fresh).text,

@@ -882,6 +882,23 @@ const struct ctl_replica *ctl_cluster_replica(const struct ctl_cluster *cluster,
 	return NULL;
 }
 
+bool ctl_cluster_can_store(const struct ctl_cluster *cluster, const struct ctl_replica *replica)
+{
+	const struct ctl_member *member = ctl_cluster_member(cluster, replica->node);
+
+	return replica->group.condition == QR_OK &&
+	       (member == NULL || member->delays.disk == WIRE_DISK_WORKS);
+}
+
+bool ctl_cluster_misses(const struct ctl_replica *replica, qr_node node)
+{
+	for (uint32_t i = 0; i < replica->group.peer_count; i++) {
+		if (replica->group.peers[i].node == node)
+			return !replica->group.peers[i].connected;
+	}
+	return false;
+}
+
 const struct ctl_replica *ctl_cluster_leader(const struct ctl_cluster *cluster, qr_group group)
 {
 	const struct ctl_replica *leader = NULL;

@@ -135,6 +135,10 @@ uint32_t ctl_cluster_count_groups(const struct ctl_cluster *cluster);
 /** A group on a node, or NULL. */
 const struct ctl_replica *ctl_cluster_replica(const struct ctl_cluster *cluster, qr_group group,
 					      qr_node node);
+/** False if the replica's store has a problem, or its node's disk stalls or fails. */
+bool ctl_cluster_can_store(const struct ctl_cluster *cluster, const struct ctl_replica *replica);
+/** True if the replica reports that it has no contact with this node. */
+bool ctl_cluster_misses(const struct ctl_replica *replica, qr_node node);
 /** The replica that leads the group, as a commit quorum of its voters says; NULL: none. */
 const struct ctl_replica *ctl_cluster_leader(const struct ctl_cluster *cluster, qr_group group);
 /**

@@ -119,6 +119,48 @@ static void tell_failure(const struct ctl_cluster *cluster, struct failure *fail
 	free(name);
 }
 
+/** Releases up to 0.4.0 report a short pause as a silence too. */
+static bool is_sure_of_links(const struct ctl_cluster *cluster, const struct ctl_replica *leader,
+			     const struct ctl_replica *replica)
+{
+	return replica != leader &&
+	       qr_configuration_is_voter(&replica->group.configuration, replica->node) &&
+	       ctl_verdict_replica(cluster, replica->group.group, leader, replica->node) ==
+		       CTL_VERDICT_HEALTHY &&
+	       ctl_cluster_member(cluster, replica->node)->level.newest != 0 &&
+	       ctl_health_uptime(cluster, replica) >= MEETING_NS;
+}
+
+/** Such a link carries no entries, so only the next election would show that it is dead. */
+static void find_dead_links(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	qr_nodes told[QR_NODE_MAX + 1] = {0};
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *one = &cluster->replicas[i];
+
+		CTL_FOR_REPLICAS (other, cluster, one->group.group) {
+			const struct ctl_replica *leader;
+
+			if (other->node <= one->node ||
+			    qr_nodes_has(told[one->node], other->node) ||
+			    !ctl_cluster_misses(one, other->node) ||
+			    !ctl_cluster_misses(other, one->node))
+				continue;
+			leader = ctl_cluster_leader(cluster, one->group.group);
+			if (!is_sure_of_links(cluster, leader, one) ||
+			    !is_sure_of_links(cluster, leader, other))
+				continue;
+			told[one->node] |= qr_nodes_of(other->node);
+			ctl_findings_add(findings,
+					 "nodes %u and %u both run, but do not hear each other, "
+					 "which can prevent an election; check 'quorate link list' "
+					 "and 'quorate doctor --network'",
+					 one->node, other->node);
+		}
+	}
+}
+
 void ctl_health_find_followers(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
 	struct failure failures[QR_NODE_MAX + 1][CTL_VERDICT_AWAY + 1] = {0};
@@ -154,4 +196,5 @@ void ctl_health_find_followers(const struct ctl_cluster *cluster, struct ctl_fin
 				tell_failure(cluster, &failures[node][verdict], verdict, findings);
 		}
 	}
+	find_dead_links(cluster, findings);
 }

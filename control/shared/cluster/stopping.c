@@ -13,6 +13,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define SCANT_BYTES (2u << 20) /* an idle disk with less room is full at the next appends */
+
 /** Partitions that have the same reason share one message. */
 struct obstacle {
 	uint32_t count;
@@ -22,6 +24,7 @@ struct obstacle {
 struct obstacles {
 	struct obstacle too_few_voters;
 	struct obstacle no_leader;
+	struct obstacle dead_link;
 	struct obstacle peers[QR_NODE_MAX + 1][CTL_VERDICT_AWAY + 1];
 };
 
@@ -51,6 +54,39 @@ static bool is_out(const struct ctl_cluster *cluster, qr_group group,
 	       (follower == NULL || !follower->follows);
 }
 
+/** True if one of the nodes has contact with enough of the others to lead them. */
+static bool can_elect(const struct ctl_cluster *cluster, const struct ctl_replica *leader,
+		      qr_nodes nodes)
+{
+	CTL_FOR_REPLICAS (candidate, cluster, leader->group.group) {
+		qr_nodes reached = nodes;
+
+		CTL_FOR_REPLICAS (voter, cluster, leader->group.group) {
+			if (ctl_cluster_misses(candidate, voter->node) ||
+			    ctl_cluster_misses(voter, candidate->node))
+				reached &= ~qr_nodes_of(voter->node);
+		}
+		if (qr_nodes_has(nodes, candidate->node) &&
+		    suffices(&leader->group.configuration, reached))
+			return true;
+	}
+	return false;
+}
+
+static qr_nodes nearly_full(const struct ctl_cluster *cluster)
+{
+	qr_nodes nodes = 0;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		const struct ctl_member *member = &cluster->members[i];
+
+		if (member->has_health && member->health.disk_total_bytes != 0 &&
+		    member->health.disk_free_bytes < SCANT_BYTES)
+			nodes |= qr_nodes_of(member->endpoint.node);
+	}
+	return nodes;
+}
+
 static void judge_group(const struct ctl_cluster *cluster, qr_group group, qr_nodes hosts,
 			struct ctl_stopping question, struct obstacles *obstacles)
 {
@@ -58,7 +94,7 @@ static void judge_group(const struct ctl_cluster *cluster, qr_group group, qr_no
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, group);
 	qr_nodes voters = members != NULL ? members->voters | members->voters_outgoing : hosts;
 	qr_nodes others = voters & ~qr_nodes_of(question.node);
-	qr_nodes in_sync = ctl_verdict_in_sync(cluster, group) & others;
+	qr_nodes in_sync = ctl_verdict_in_sync(cluster, group) & others & ~nearly_full(cluster);
 
 	if (others == voters || is_out(cluster, group, leader, question.node))
 		return;
@@ -70,11 +106,16 @@ static void judge_group(const struct ctl_cluster *cluster, qr_group group, qr_no
 	} else if (!suffices(&leader->group.configuration, in_sync)) {
 		for (qr_nodes left = others & ~in_sync; left != 0;) {
 			qr_node peer = qr_nodes_take(&left);
+			enum ctl_verdict verdict =
+				ctl_verdict_replica(cluster, group, leader, peer);
 
-			note(&obstacles->peers[peer]
-					      [ctl_verdict_replica(cluster, group, leader, peer)],
+			note(&obstacles->peers[peer][verdict != CTL_VERDICT_HEALTHY
+							     ? verdict
+							     : CTL_VERDICT_DISK_FULL],
 			     group);
 		}
+	} else if (!can_elect(cluster, leader, in_sync)) {
+		note(&obstacles->dead_link, group);
 	}
 }
 
@@ -100,6 +141,10 @@ static void explain_all(const struct ctl_cluster *cluster, const struct obstacle
 		"--replicas 3'), or accept the outage with --force",
 		reasons);
 	explain(cluster, &obstacles->no_leader, "has no leader; see 'quorate status'", reasons);
+	explain(cluster, &obstacles->dead_link,
+		"would have no quorum without it, because the other voters do not hear each other; "
+		"run 'quorate doctor --network'",
+		reasons);
 	for (unsigned peer = 1; peer <= QR_NODE_MAX; peer++) {
 		for (unsigned verdict = 0; verdict <= CTL_VERDICT_AWAY; verdict++) {
 			char reason[128];

@@ -47,21 +47,11 @@ static enum ctl_verdict judge_store(const struct ctl_replica *replica)
 	}
 }
 
-/** True unless the leader reports that it does not hear the node. */
-static bool is_connected(const struct ctl_replica *leader, qr_node node)
-{
-	for (uint32_t i = 0; i < leader->group.peer_count; i++) {
-		if (leader->group.peers[i].node == node)
-			return leader->group.peers[i].connected;
-	}
-	return true;
-}
-
 static enum ctl_verdict judge_follower(const struct ctl_replica *leader,
 				       const struct ctl_replica *replica)
 {
 	const struct wire_health_peer *follower = ctl_cluster_follower(leader, replica->node);
-	bool is_heard = is_connected(leader, replica->node);
+	bool is_heard = !ctl_cluster_misses(leader, replica->node);
 	bool hears =
 		replica->group.leader == leader->node && replica->group.term == leader->group.term;
 

@@ -233,7 +233,7 @@ char *ctl_member_change_ignorance(const struct ctl_member_changes *change,
 	CTL_FOR_REPLICAS (replica, cluster, view->group) {
 		qr_nodes known = qr_nodes_of(replica->node);
 
-		if (replica->group.condition != QR_OK ||
+		if (!ctl_cluster_can_store(cluster, replica) ||
 		    replica->group.peer_count >= WIRE_STATUS_PEERS ||
 		    !qr_nodes_has(view->members.configuration.voters, replica->node))
 			continue;

@@ -134,7 +134,7 @@ static void find_up(const struct ctl_cluster *cluster, struct ctl_member_view *v
 	CTL_FOR_REPLICAS (replica, cluster, view->group) {
 		view->present |= qr_nodes_of(replica->node);
 		/* One that comes back as a member gets its vote again by being filled. */
-		if (replica->group.condition != QR_OK ||
+		if (!ctl_cluster_can_store(cluster, replica) ||
 		    (replica->group.role == WIRE_ROLE_NON_VOTER &&
 		     qr_configuration_is_voter(&view->members.configuration, replica->node)))
 			continue;

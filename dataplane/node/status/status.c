@@ -61,6 +61,10 @@ static uint64_t lag_bytes(const struct dp_core *core, const struct dp_group *gro
 static void describe_peers(const struct dp_core *core, const struct dp_group *group,
 			   struct wire_status_group *status)
 {
+	/* A silence between followers counts as a problem, so a mere pause must not show. */
+	qr_ns silence_ns = qr_later(2 * core->config.election_timeout_ns,
+				    dp_group_is_leader(group) ? 0 : SILENCE_MIN_NS);
+
 	for (uint32_t p = 0; p < core->peer_count && status->peer_count < WIRE_STATUS_PEERS; p++) {
 		const struct dp_peer *peer = &core->peers[p];
 		struct wire_status_peer *out = &status->peers[status->peer_count];
@@ -73,8 +77,7 @@ static void describe_peers(const struct dp_core *core, const struct dp_group *gr
 			.node = peer->config.node,
 			.match = follower.match,
 			.connected =
-				peer->heard_ns != 0 && core->now_ns - peer->heard_ns <
-							       2 * core->config.election_timeout_ns,
+				peer->heard_ns != 0 && core->now_ns - peer->heard_ns < silence_ns,
 		};
 		if (follower.is_member)
 			out->lag_bytes = lag_bytes(core, group, &group->links[p], follower.match);

@@ -221,7 +221,8 @@ static void judge_follower(uint32_t at, bool follows, uint64_t lag_bytes)
 	health->peers[1] = (struct wire_health_peer){.node = 3, .follows = true};
 	health->peers[at].follows = follows;
 	health->peers[at].lag_bytes = lag_bytes;
-	replicas[1].group.peers[0].connected = replicas[1].group.peers[1].connected = true;
+	for (uint32_t i = 0; i < NODES; i++)
+		replicas[i].group.peers[0].connected = replicas[i].group.peers[1].connected = true;
 }
 
 /* It runs, it answers, and nothing of its leader reaches it. */
@@ -335,9 +336,30 @@ static void only_a_node_that_is_out_can_stop_without_a_leader(void **state)
 	expect_stop(3, false, NULL, true);
 }
 
+static void followers_that_do_not_hear_each_other_cannot_spare_their_leader(void **state)
+{
+	(void)state;
+	judge_follower(1, true, 0);
+	replicas[0].group.peers[1].connected = replicas[2].group.peers[0].connected = false;
+	expect_stop(2, true, "the other voters do not hear each other", false);
+	expect_stop(1, false, NULL, true);
+	expect_problem(""); /* of an older release */
+	cluster.members[0].level.newest = cluster.members[2].level.newest = WIRE_LEVEL_NEWEST;
+	expect_problem("nodes 1 and 3 both run, but do not hear each other");
+}
+
+static void an_idle_node_with_a_full_disk_cannot_stand_in(void **state)
+{
+	(void)state;
+	cluster.members[2].has_health = true;
+	cluster.members[2].health.disk_total_bytes = 1u << 30;
+	expect_stop(1, false, "(node 3: disk full)", false);
+}
+
 static void an_idle_node_with_a_bad_disk_is_no_sound_copy(void **state)
 {
 	(void)state;
+	judge_follower(1, true, 0);
 	cluster.members[1].delays.disk = WIRE_DISK_READ_ONLY;
 	expect_problem("the disk of node 2 has become read-only");
 	assert_int_equal(ctl_verdict_in_sync(&cluster, 1), 0xa);
@@ -810,6 +832,9 @@ int main(void)
 				       set_up),
 		cmocka_unit_test_setup(a_full_disk_names_the_archive_that_holds_it, set_up),
 		cmocka_unit_test_setup(clocks_and_disks_are_warned_of, set_up),
+		cmocka_unit_test_setup(
+			followers_that_do_not_hear_each_other_cannot_spare_their_leader, set_up),
+		cmocka_unit_test_setup(an_idle_node_with_a_full_disk_cannot_stand_in, set_up),
 		cmocka_unit_test_setup(a_voter_that_is_behind_keeps_the_others_running, set_up),
 		cmocka_unit_test_setup(a_learner_may_be_behind_and_two_voters_can_spare_none,
 				       set_up),
