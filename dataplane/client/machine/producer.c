@@ -173,14 +173,15 @@ bool dp_producer_close_chunk(struct dp_producer *producer)
 /**
  * A window of one-datagram chunks cannot fill a long path. So under load chunks grow, until a full
  * window of them is as large as the buffer. Nodes read the control log's chunks by their first
- * record, so those stay small.
+ * record, so those stay small. So do all chunks until the node has named its limit.
  */
 static uint32_t datagrams_per_chunk(const struct dp_producer *producer, uint32_t room_bytes)
 {
 	uint32_t bytes = producer->ring_bytes;
 
 	if (!dp_producer_has_receipts(producer) || producer->config.group == WIRE_CONTROL_GROUP ||
-	    producer->closed - producer->first < BACKLOG_CHUNKS)
+	    producer->closed - producer->first < BACKLOG_CHUNKS ||
+	    producer->node_max_bytes == UINT32_MAX)
 		return 1;
 	if (producer->config.window_bytes != 0 && producer->config.window_bytes < bytes)
 		bytes = producer->config.window_bytes;

@@ -267,6 +267,23 @@ static void who_was_never_open_leaves_without_a_word(void **state)
 	free(other);
 }
 
+/* Another partition's producer has shown that the node sends receipts. */
+static void chunks_grow_only_once_the_nodes_limit_is_known(void **state)
+{
+	const struct dp_producer_config config = fake_producer_config(on_done, NULL);
+	struct dp_flow flow = {.has_receipts = true};
+
+	(void)state;
+	fake = fake_create(1, 1452);
+	producer = fake_producer(fake, &config);
+	producer->flow = &flow;
+	appended = 0;
+	append(RECORDS_MAX);
+	assert_in_range(producer->closed, 10, RECORDS_MAX);
+	for (uint64_t c = 0; c < producer->closed; c++)
+		assert_in_range(dp_producer_chunk(producer, c)->body_bytes, 1, 1452);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -281,6 +298,7 @@ int main(void)
 		cmocka_unit_test_teardown(pauses_losses_and_expiries_lose_and_double_nothing,
 					  finish),
 		cmocka_unit_test_teardown(an_old_answer_leads_back_to_no_old_session, finish),
+		cmocka_unit_test_teardown(chunks_grow_only_once_the_nodes_limit_is_known, finish),
 		cmocka_unit_test_teardown(who_leaves_frees_its_session, finish),
 		cmocka_unit_test_teardown(who_was_never_open_leaves_without_a_word, finish),
 	};
