@@ -70,6 +70,12 @@ def clients(site):
   admin = AdminClient(site.config)
   equal(results(admin.create_topics([NewTopic(name, 1, 3) for name in TOPICS])), [None] * len(TOPICS), "the creations")
   equal(results(admin.create_partitions([NewPartitions(STREAMS, 2)])), [None], "the growth")
+
+  def knows_growth(node):
+    with site.connect(node) as connection:
+      return len(connection.ask(MetadataRequest[1]([STREAMS])).topics[0][3]) == 2
+
+  site.nodes.wait_everywhere(lambda node: all(knows_growth(node) for _ in range(site.loops)), "each loop knows the new partition")
   check("retention.ms" in results(admin.describe_configs([ConfigResource("topic", STREAMS)]))[0], "the settings")
   producer = confluent_kafka.Producer({**site.config, "transactional.id": "_writer 1"})
   producer.init_transactions(60)
