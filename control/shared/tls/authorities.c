@@ -419,7 +419,8 @@ struct ctl_authorities *ctl_authorities_parse(struct qr_span text, char **ret_pr
 {
 	struct ctl_authorities *authorities = ctl_heap_take(1, sizeof(*authorities));
 	char *copy = ctl_heap_print("%.*s", (int)text.size_bytes, (const char *)text.data);
-	struct parser parser = {.at = copy, .line = 1};
+	struct parser parser = {
+		.at = copy, .line = 1, .blocks = ctl_heap_take(1, sizeof(struct block))};
 	int error = gnutls_x509_trust_list_init(&authorities->trusted, 0);
 
 	QR_ASSERT(error >= 0);
