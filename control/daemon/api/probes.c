@@ -111,7 +111,7 @@ static char *look_at_reconciler(const struct ctl_daemon *daemon)
 			      health.unknown, health.unknown[0] != '\0' ? "\n" : "");
 }
 
-/* Likewise: another daemon would be of no more use. */
+/* The cluster's problems fail no check, because every daemon would fail at once. */
 static void look_at_cluster(const struct ctl_daemon *daemon, const struct ctl_picture *picture,
 			    char **text)
 {

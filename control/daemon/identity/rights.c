@@ -182,7 +182,7 @@ static const char *find_role(const struct ctl_identity *identity,
 	return found;
 }
 
-/* Whoever looks after the nodes also looks after the gateways' logs, and need not name them. */
+/* For a subject with admin on nodes, a pattern also covers the gateways' logs. */
 static bool administers_nodes(const struct ctl_identity *identity,
 			      const struct ctl_identity_who *who)
 {

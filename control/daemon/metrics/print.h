@@ -15,7 +15,7 @@ struct ctl_metrics_input {
 	const struct ctl_picture *picture;
 	const struct ctl_figures *figures; /* NULL: its quorated did not answer */
 	qr_ns now_ns;			   /* when this scrape began */
-	uint32_t archive_failures;	   /* these count as problems too */
+	uint32_t archive_failures;	   /* added to the cluster's problems */
 };
 
 /** What a daemon is, beside what it sees. */

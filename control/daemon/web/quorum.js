@@ -10,7 +10,7 @@ const NOT_VOTING = new Set(['learner', 'standby']);
 /** The control plane's own log: nobody appends to it, and its members are not changed here. */
 export const isOwn = log => ['_control', '_audit', '_services'].includes(log);
 
-/** Of a node or a replica. Older daemons give no verdict. */
+/** True if a node or a replica has a bad verdict. Older daemons send no verdict. */
 export const isUnhealthy = ({health = 'healthy'}) => health !== 'healthy';
 
 /* Whether a replica's word counts for a quorum. */
