@@ -266,6 +266,46 @@ static void a_slow_monotonic_clock_does_not_backdate_entries(void **state)
 	story_end(story);
 }
 
+/* Readings wait in a paused node's queue, and seem to come from clocks that are behind. */
+static void a_pause_moves_no_clock(void **state)
+{
+	(void)state;
+	for (qr_ns pause_s = 3; pause_s < 30; pause_s *= 2) {
+		struct story *story = begin(490 + pause_s, 3);
+		qr_node node = story_next(story, story_leader(story), 1);
+
+		story_run(story, 5 * STORY_SECOND);
+		(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_PAUSE, .a = node},
+				  pause_s * STORY_SECOND);
+		story_run(story, pause_s * STORY_SECOND);
+		for (unsigned step = 0; step < 500; step++) {
+			story_run(story, 10 * STORY_MS);
+			assert_in_range(view(story, node).offset_ns + 50 * (int64_t)STORY_MS, 0,
+					100 * STORY_MS);
+		}
+		story_end(story);
+	}
+}
+
+/* A core that is preempted before it receives a reading sees a clock that is ahead. */
+static void one_early_reading_postdates_no_entry(void **state)
+{
+	struct story *story = begin(489, 3);
+	const struct dp_core *core = story->world.nodes[1].core;
+	qr_ns heard_ns;
+
+	(void)state;
+	story_run(story, 5 * STORY_SECOND);
+	set_clock(story, core->peers[0].config.node, (int64_t)STORY_SECOND);
+	for (qr_ns ahead_ns = 0; ahead_ns <= STORY_SECOND; ahead_ns += STORY_SECOND) {
+		heard_ns = core->clock.readings[0].heard_ns;
+		STORY_AWAIT(story, core->clock.readings[0].heard_ns != heard_ns);
+		assert_in_range(dp_clock_stamp(core) - core->wall_ns - ahead_ns + 50 * STORY_MS, 0,
+				100 * STORY_MS);
+	}
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -279,6 +319,8 @@ int main(void)
 		cmocka_unit_test(a_group_outlasts_steps_and_full_disks),
 		cmocka_unit_test(times_go_on_after_a_start_with_clocks_that_are_behind),
 		cmocka_unit_test(a_slow_monotonic_clock_does_not_backdate_entries),
+		cmocka_unit_test(a_pause_moves_no_clock),
+		cmocka_unit_test(one_early_reading_postdates_no_entry),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

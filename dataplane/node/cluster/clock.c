@@ -254,6 +254,28 @@ static void learn_leap(struct dp_core *core, const struct wire_clock *told)
 		clock->stepped_ns = core->now_ns - told->steady_ns; /* may wrap */
 }
 
+/**
+ * A pause of either node between reading its clock and handling the datagram falsifies a sample.
+ * So a reading moves only as far as two successive samples agree, except in a forward leap.
+ */
+static void take_sample(struct dp_clock_reading *reading, uint64_t sample_ns, qr_ns now_ns)
+{
+	int64_t step_ns = difference_ns(sample_ns, reading->ahead_ns);
+	int64_t last_step_ns = difference_ns(reading->sample_ns, reading->ahead_ns);
+
+	if (now_ns - reading->heard_ns < SECOND_NS / 2)
+		return; /* Samples leave a second apart, so this one has waited in a queue. */
+	if (step_ns > (int64_t)DP_CLOCK_LIMIT_NS) {
+		reading->ahead_ns = sample_ns;
+	} else if ((step_ns < 0) == (last_step_ns < 0)) {
+		bool is_shorter = step_ns < 0 ? step_ns > last_step_ns : step_ns < last_step_ns;
+
+		reading->ahead_ns = is_shorter ? sample_ns : reading->sample_ns;
+	}
+	reading->sample_ns = sample_ns;
+	reading->heard_ns = now_ns;
+}
+
 bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
 		      const struct qr_reader *messages)
 {
@@ -271,13 +293,17 @@ bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
 	/* Later readings may name a second node with this number, if that one started later. */
 	if (reading->heard_ns == 0 && told.heard > core->heard)
 		core->heard = told.heard;
-	if (reading->heard_ns == 0 || reading->incarnation != peer->incarnation)
+	if (reading->heard_ns == 0 || reading->incarnation != peer->incarnation) {
 		clock->owed |= qr_nodes_of(peer->config.node); /* the peer has just started */
-	*reading = (struct dp_clock_reading){
-		.heard_ns = core->now_ns,
-		.ahead_ns = told.time_ns - core->now_ns,
-		.incarnation = peer->incarnation,
-	};
+		*reading = (struct dp_clock_reading){
+			.heard_ns = core->now_ns,
+			.ahead_ns = told.time_ns - core->now_ns,
+			.sample_ns = told.time_ns - core->now_ns,
+			.incarnation = peer->incarnation,
+		};
+	} else {
+		take_sample(reading, told.time_ns - core->now_ns, core->now_ns);
+	}
 	if (!clock->known && told.agreed_ns != 0) {
 		clock->known = true;
 		clock->since_ns = clock->stepped_ns = core->now_ns;

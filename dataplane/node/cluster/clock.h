@@ -39,6 +39,7 @@ struct dp_peer;
 struct dp_clock_reading {
 	qr_ns heard_ns; /* 0: never */
 	uint64_t ahead_ns;
+	uint64_t sample_ns;   /* the latest measurement of ahead_ns, which may be unconfirmed */
 	uint32_t incarnation; /* of the peer that sent the reading */
 };
 
