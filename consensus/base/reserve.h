@@ -4,7 +4,8 @@
 
 #include "consensus/base/types.h"
 
-#define QR_RESERVE_PART 64u /* the most that each reserve takes of a small disk */
+#define QR_RESERVE_PART 64u	 /* the most that each reserve takes of a small disk */
+#define QR_FULL_BYTES (2u << 20) /* a disk with less room is full at the next appends */
 
 /** For frames, snapshots, repairs and trim entries. */
 static inline uint64_t qr_reserve_bytes(uint64_t disk_bytes)

@@ -12,6 +12,8 @@
 #define REPLACED_MAX 7u
 #define REPLACED_BITS 3
 
+enum { DELAYS_SLOW = 1, DELAYS_FULL = 2 };
+
 const char *const wire_disk_texts[] = {
 	[WIRE_DISK_WORKS] = "works",
 	[WIRE_DISK_STALLS] = "takes over five seconds for a write, or hangs; check its load "
@@ -86,7 +88,8 @@ void wire_put_delays(struct qr_writer *writer, const struct wire_delays *delays)
 	uint8_t *header = wire_message_begin(writer, (enum wire_type)WIRE_DELAYS, 0);
 
 	qr_write_u16(writer, delays->election_ms);
-	qr_write_u8(writer, delays->is_slow);
+	qr_write_u8(writer,
+		    (delays->is_slow ? DELAYS_SLOW : 0) | (delays->is_full ? DELAYS_FULL : 0));
 	qr_write_u8(writer, delays->disk);
 	wire_message_end(writer, header, 0);
 }
@@ -98,9 +101,12 @@ struct wire_delays wire_next_delays(struct qr_reader *rest)
 
 	if (take_body(rest, WIRE_DELAYS, &body)) {
 		struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
+		uint8_t flags;
 
 		delays.election_ms = qr_read_u16(&reader);
-		delays.is_slow = qr_read_u8(&reader) != 0;
+		flags = qr_read_u8(&reader);
+		delays.is_slow = (flags & DELAYS_SLOW) != 0;
+		delays.is_full = (flags & DELAYS_FULL) != 0;
 		delays.disk = (uint8_t)qr_earlier(qr_read_u8(&reader), WIRE_DISK_FAILS);
 	}
 	return delays;

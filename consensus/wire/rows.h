@@ -34,6 +34,7 @@ struct wire_delays {
 	uint16_t election_ms; /* the longest election timeout of the page's replicas */
 	bool is_slow;	      /* other nodes have recently been much faster */
 	uint8_t disk;	      /* enum wire_disk */
+	bool is_full;	      /* the disk has no room for further appends */
 };
 
 /** One page, while it is written or read. Set `writer` or `reader`, and zero the rest. */

@@ -25,7 +25,7 @@ from tap import check, equal
 
 PATIENCE_S = 90
 SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2  # EXT4_IOC_SHUTDOWN, and its flag
-NUMBERS = {"healthy": 0, "behind": 2, "cut off": 7, "disk stalls": 8, "disk failed": 10, "away": 12}
+NUMBERS = {"healthy": 0, "behind": 2, "disk full": 6, "cut off": 7, "disk stalls": 8, "disk failed": 10, "away": 12}
 SETTINGS = {"control": {"nodes": "1,2,3"}, "storage": {"fill": "256K"}, "node 3": {"priority": "1"}}
 
 
@@ -68,14 +68,15 @@ def can_stop(site, node):
 def expect(site, verdict, problem=""):
   """Every place shows this verdict on node 3, and the other nodes are healthy."""
   is_healthy = verdict == "healthy"
+  serves = is_healthy or verdict == "disk full"
   status = (is_healthy, ["healthy", "healthy", verdict])
   places = {
       "status": (lambda: health_in(site.nodes.status()), status),
       "its problem": (lambda: problem in " ".join(site.nodes.status().get("problems", ())), True),
       "the page's status": (lambda: health_in(site.daemons.api(1).ask("get", "/v1/status?brief=1").json), status),
-      "/readyz": (lambda: [site.daemons.api(node).send("get", "/readyz").status for node in (1, 3)], [200, 200 if is_healthy else 503]),
+      "/readyz": (lambda: [site.daemons.api(node).send("get", "/readyz").status for node in (1, 3)], [200, 200 if serves else 503]),
       "the metrics": (lambda: (metric(site, "quorate_node_health", 'node="3"'), metric(site, "quorate_cluster_problems") == 0), (NUMBERS[verdict], is_healthy)),
-      "Kafka": (lambda: in_sync(site), [1, 2, 3] if is_healthy else [1, 2]),
+      "Kafka": (lambda: in_sync(site), [1, 2, 3] if serves else [1, 2]),
       "can-stop": (lambda: [can_stop(site, node) for node in (2, 3)], [(0, True) if is_healthy else (3, False), (0, True)]),
       "the daemon's output": (lambda: (re.findall(r"health of node 3 .* to '(.*)'", site.daemons.output(3)) or ["healthy"])[-1], verdict),
   }
@@ -96,6 +97,21 @@ def a_hung_disk(site):
     subprocess.run(["fsfreeze", "--unfreeze", site.disk.path], check=True)
   expect(site, "healthy")
   check(re.search("disk of node 3 takes over.*disk of node 3 works again", site.nodes.output(3), re.S), "the node's output")
+
+
+def a_full_disk(site):
+  """An idle node's disk is full, and clients hear that when the quorum needs it"""
+  site.disk.fill(1 << 20)
+  expect(site, "disk full", "the disk of node 3 is full")
+  site.nodes.stop(2)
+  done = site.nodes.quorate("append", "demo", "--timeout", "10", input=(b"x" * 999 + b"\n") * 100000, check=False)
+  check(b"space" in done.stderr, f"the client heard: {done.stderr}")
+  site.disk.free()
+  site.nodes.start(2)
+  site.nodes.stop(3)
+  site.nodes.quorate("append", "demo", "--timeout", str(PATIENCE_S), input=b"`fill` does not apply while a commit waits")
+  site.nodes.start(3)
+  expect(site, "healthy")
 
 
 def break_disk(site, how, problem):
@@ -200,4 +216,4 @@ def a_backlog(site):
 
 if __name__ == "__main__":
   tap.keep_mounts_private()
-  tap.run([a_hung_disk, a_failed_disk, a_read_only_disk, a_cut_link, followers_lose_contact, a_failing_archive, blocked_udp, a_backlog], running)
+  tap.run([a_hung_disk, a_full_disk, a_failed_disk, a_read_only_disk, a_cut_link, followers_lose_contact, a_failing_archive, blocked_udp, a_backlog], running)

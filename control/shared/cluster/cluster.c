@@ -65,11 +65,7 @@ void ctl_cluster_add(struct ctl_cluster *cluster, const struct wire_partition *p
 
 static struct ctl_member *find_member(struct ctl_cluster *cluster, qr_node node)
 {
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (cluster->members[i].endpoint.node == node)
-			return &cluster->members[i];
-	}
-	return NULL;
+	return (struct ctl_member *)ctl_cluster_member(cluster, node);
 }
 
 void ctl_cluster_add_node(struct ctl_cluster *cluster, const struct wire_endpoint *endpoint)
@@ -564,6 +560,7 @@ static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
 	if (ask->first >= WIRE_REPLICA_ROWS) {
 		member->level = answer->level;
 		member->delays.is_slow |= answer->delays.is_slow;
+		member->delays.is_full |= answer->delays.is_full;
 		member->delays.disk = answer->delays.disk;
 		if (member->delays.election_ms < answer->delays.election_ms)
 			member->delays.election_ms = answer->delays.election_ms;

@@ -104,10 +104,9 @@ static void find_behind(const struct ctl_cluster *cluster, const struct failure 
 static void tell_failure(const struct ctl_cluster *cluster, struct failure *failure,
 			 enum ctl_verdict verdict, struct ctl_findings *findings)
 {
-	char *name = ctl_health_group_name(cluster, failure->replica->group.group);
+	char *name = ctl_affected_name(
+		cluster, &(struct ctl_affected){failure->count, failure->replica->group.group});
 
-	if (failure->count > 1)
-		ctl_heap_add(&name, " (and %u more)", failure->count - 1);
 	failure->what = name;
 	if (verdict == CTL_VERDICT_CUT_OFF) {
 		find_deaf(cluster, failure, findings);

@@ -54,6 +54,21 @@ char *ctl_health_group_name(const struct ctl_cluster *cluster, qr_group group)
 	return group == 0 ? ctl_heap_print("control") : ctl_heap_print("group %u", group);
 }
 
+void ctl_affected_add(struct ctl_affected *affected, qr_group group)
+{
+	if (affected->count++ == 0)
+		affected->first = group;
+}
+
+char *ctl_affected_name(const struct ctl_cluster *cluster, const struct ctl_affected *affected)
+{
+	char *name = ctl_health_group_name(cluster, affected->first);
+
+	if (affected->count > 1)
+		ctl_heap_add(&name, " (and %u more)", affected->count - 1);
+	return name;
+}
+
 qr_ns ctl_health_uptime(const struct ctl_cluster *cluster, const struct ctl_replica *replica)
 {
 	const struct ctl_member *member = ctl_cluster_member(cluster, replica->node);
@@ -182,14 +197,6 @@ static void find_cut_off(const struct ctl_member *member, struct ctl_findings *f
 	ctl_findings_add(findings, "node %u %s%s; run 'quorate doctor --network'",
 			 member->endpoint.node, wire_network_texts[ctl_cluster_network(member)],
 			 cores < member->endpoint.cores ? " (on some of its cores)" : "");
-}
-
-static void find_bad_disk(const struct ctl_member *member, struct ctl_findings *findings)
-{
-	if (member->delays.disk != WIRE_DISK_WORKS) {
-		ctl_findings_add(findings, "the disk of node %u %s", member->endpoint.node,
-				 wire_disk_texts[member->delays.disk]);
-	}
 }
 
 /* The word in front of the numbers of these nodes. */
@@ -477,8 +484,14 @@ static void find_starting(const struct ctl_cluster *cluster, const struct ctl_re
 	free(name);
 }
 
-static const char *advice(enum qr_error condition)
+static const char *advice(const struct ctl_member *member, enum qr_error condition)
 {
+	if (condition == QR_NO_SPACE && member != NULL && member->has_health &&
+	    member->health.disk_free_bytes >
+		    qr_compaction_reserve_bytes(member->health.disk_total_bytes)) {
+		return "free space on its device; it resumes automatically. If the node has a "
+		       "large compacted partition, it keeps about that size free";
+	}
 	if (condition == QR_NO_SPACE)
 		return "free space on its device; it resumes automatically";
 	if (condition == QR_CORRUPT) {
@@ -492,24 +505,31 @@ static const char *advice(enum qr_error condition)
 	return "restart that node, and look at its disk (dmesg) if it happens again";
 }
 
-static bool looks_free(const struct ctl_cluster *cluster, qr_node node)
+static void find_bad_disk(const struct ctl_member *member, struct ctl_findings *findings)
 {
-	const struct ctl_member *member = ctl_cluster_member(cluster, node);
+	enum ctl_verdict verdict = ctl_verdict_disk(member);
 
-	return member != NULL && member->has_health &&
-	       member->health.disk_free_bytes >
-		       qr_compaction_reserve_bytes(member->health.disk_total_bytes);
+	if (verdict == CTL_VERDICT_DISK_FULL) {
+		ctl_findings_add(findings, "the disk of node %u is full; %s", member->endpoint.node,
+				 advice(member, QR_NO_SPACE));
+	} else if (verdict != CTL_VERDICT_HEALTHY) {
+		ctl_findings_add(findings, "the disk of node %u %s", member->endpoint.node,
+				 wire_disk_texts[member->delays.disk]);
+	}
 }
 
 static void find_conditions(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		const struct ctl_replica *replica = &cluster->replicas[i];
+		const struct ctl_member *member = ctl_cluster_member(cluster, replica->node);
 		enum qr_error condition = (enum qr_error)replica->group.condition;
 		char *name;
 
 		if (condition == QR_OK || replica->group.role == WIRE_ROLE_NON_VOTER)
 			continue;
+		if (member != NULL && ctl_verdict_disk(member) == CTL_VERDICT_DISK_FAILED)
+			continue; /* find_bad_disk names the cause, and a restart would not help. */
 		if (condition == QR_BUSY && is_founding(replica))
 			continue; /* it has been said for whom it waits */
 		if (condition == QR_BUSY) {
@@ -517,13 +537,8 @@ static void find_conditions(const struct ctl_cluster *cluster, struct ctl_findin
 			continue;
 		}
 		name = ctl_health_group_name(cluster, replica->group.group);
-		ctl_findings_add(
-			findings, "%s on node %u: %s; %s%s", name, replica->node,
-			qr_error_text(condition), advice(condition),
-			condition == QR_NO_SPACE && looks_free(cluster, replica->node)
-				? ". If the node has a large compacted partition, it keeps "
-				  "about that size free"
-				: "");
+		ctl_findings_add(findings, "%s on node %u: %s; %s", name, replica->node,
+				 qr_error_text(condition), advice(member, condition));
 		free(name);
 	}
 }
@@ -742,7 +757,7 @@ static void find_compactions(const struct ctl_cluster *cluster, struct ctl_findi
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		const struct ctl_replica *leader = &cluster->replicas[i];
 		uint8_t error = leader->health.compaction_error;
-		uint32_t more = 0;
+		struct ctl_affected failing = {1, leader->group.group};
 		char *cause;
 		char *name;
 
@@ -750,12 +765,10 @@ static void find_compactions(const struct ctl_cluster *cluster, struct ctl_findi
 			continue;
 		told[error] |= qr_nodes_of(leader->node);
 		for (uint32_t j = i + 1; j < cluster->replica_count; j++) {
-			more += cluster->replicas[j].node == leader->node &&
-				cluster->replicas[j].health.compaction_error == error;
+			failing.count += cluster->replicas[j].node == leader->node &&
+					 cluster->replicas[j].health.compaction_error == error;
 		}
-		name = ctl_health_group_name(cluster, leader->group.group);
-		if (more != 0)
-			ctl_heap_add(&name, " (and %u more)", more);
+		name = ctl_affected_name(cluster, &failing);
 		cause = ctl_health_compaction_cause((enum qr_error)error, leader->health.obstacle);
 		ctl_findings_add(findings, "the compaction of %s fails on node %u: %s", name,
 				 leader->node, cause);

@@ -25,6 +25,17 @@ void ctl_findings_fini(struct ctl_findings *findings);
 
 /** "demo/0" for a person; "group 7" where the log is not known; to free(). */
 char *ctl_health_group_name(const struct ctl_cluster *cluster, qr_group group);
+
+/** The partitions that one finding is about. */
+struct ctl_affected {
+	uint32_t count;
+	qr_group first;
+};
+
+void ctl_affected_add(struct ctl_affected *affected, qr_group group);
+/** Returns a text such as "demo/0 (and 3 more)", which the caller frees. */
+char *ctl_affected_name(const struct ctl_cluster *cluster, const struct ctl_affected *affected);
+
 /** The uptime of the core that has the replica. */
 qr_ns ctl_health_uptime(const struct ctl_cluster *cluster, const struct ctl_replica *replica);
 /** The part of ctl_health_problems about members that do not follow, or are behind. */

@@ -13,26 +13,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SCANT_BYTES (2u << 20) /* an idle disk with less room is full at the next appends */
-
 /** Partitions that have the same reason share one message. */
-struct obstacle {
-	uint32_t count;
-	qr_group group; /* the first of them */
-};
-
 struct obstacles {
-	struct obstacle too_few_voters;
-	struct obstacle no_leader;
-	struct obstacle dead_link;
-	struct obstacle peers[QR_NODE_MAX + 1][CTL_VERDICT_AWAY + 1];
+	struct ctl_affected too_few_voters;
+	struct ctl_affected no_leader;
+	struct ctl_affected dead_link;
+	struct ctl_affected peers[QR_NODE_MAX + 1][CTL_VERDICT_AWAY + 1];
 };
-
-static void note(struct obstacle *obstacle, qr_group group)
-{
-	if (obstacle->count++ == 0)
-		obstacle->group = group;
-}
 
 static bool suffices(const struct qr_configuration *members, qr_nodes nodes)
 {
@@ -73,20 +60,6 @@ static bool can_elect(const struct ctl_cluster *cluster, const struct ctl_replic
 	return false;
 }
 
-static qr_nodes nearly_full(const struct ctl_cluster *cluster)
-{
-	qr_nodes nodes = 0;
-
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		const struct ctl_member *member = &cluster->members[i];
-
-		if (member->has_health && member->health.disk_total_bytes != 0 &&
-		    member->health.disk_free_bytes < SCANT_BYTES)
-			nodes |= qr_nodes_of(member->endpoint.node);
-	}
-	return nodes;
-}
-
 static void judge_group(const struct ctl_cluster *cluster, qr_group group, qr_nodes hosts,
 			struct ctl_stopping question, struct obstacles *obstacles)
 {
@@ -94,41 +67,36 @@ static void judge_group(const struct ctl_cluster *cluster, qr_group group, qr_no
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, group);
 	qr_nodes voters = members != NULL ? members->voters | members->voters_outgoing : hosts;
 	qr_nodes others = voters & ~qr_nodes_of(question.node);
-	qr_nodes in_sync = ctl_verdict_in_sync(cluster, group) & others & ~nearly_full(cluster);
+	qr_nodes in_sync = ctl_verdict_in_sync(cluster, group) & others;
 
 	if (others == voters || is_out(cluster, group, leader, question.node))
 		return;
 	if (members != NULL && !suffices(members, others)) {
 		if (!question.is_forced)
-			note(&obstacles->too_few_voters, group);
+			ctl_affected_add(&obstacles->too_few_voters, group);
 	} else if (leader == NULL) {
-		note(&obstacles->no_leader, group);
+		ctl_affected_add(&obstacles->no_leader, group);
 	} else if (!suffices(&leader->group.configuration, in_sync)) {
 		for (qr_nodes left = others & ~in_sync; left != 0;) {
 			qr_node peer = qr_nodes_take(&left);
 			enum ctl_verdict verdict =
 				ctl_verdict_replica(cluster, group, leader, peer);
 
-			note(&obstacles->peers[peer][verdict != CTL_VERDICT_HEALTHY
-							     ? verdict
-							     : CTL_VERDICT_DISK_FULL],
-			     group);
+			ctl_affected_add(&obstacles->peers[peer][verdict], group);
 		}
 	} else if (!can_elect(cluster, leader, in_sync)) {
-		note(&obstacles->dead_link, group);
+		ctl_affected_add(&obstacles->dead_link, group);
 	}
 }
 
-static void explain(const struct ctl_cluster *cluster, const struct obstacle *obstacle,
+static void explain(const struct ctl_cluster *cluster, const struct ctl_affected *obstacle,
 		    const char *reason, struct ctl_findings *reasons)
 {
 	char *name;
 
 	if (obstacle->count == 0)
 		return;
-	name = ctl_health_group_name(cluster, obstacle->group);
-	if (obstacle->count > 1)
-		ctl_heap_add(&name, " (and %u more)", obstacle->count - 1);
+	name = ctl_affected_name(cluster, obstacle);
 	ctl_findings_add(reasons, "%s %s", name, reason);
 	free(name);
 }

@@ -36,6 +36,12 @@ void ctl_sync_take(struct ctl_sync *sync, const struct wire_status_group *leader
 		lacking |= peer->match < leader->commit ? node : 0;
 		reached |= peer->match >= sync->goal ? node : 0;
 		silent |= is_heard(peer, health) ? 0 : node;
+		members &= ~node;
+	}
+	/* The status has no room for further members, so these must lack nothing at some look. */
+	for (uint32_t p = 0; health != NULL && p < health->peer_count; p++) {
+		if (health->peers[p].lag_bytes != 0)
+			lacking |= qr_nodes_of(health->peers[p].node) & members;
 	}
 	sync->behind = ((sync->behind & ~(sync->pending & reached)) | silent) & lacking;
 	sync->pending &= lacking & ~reached & ~silent;

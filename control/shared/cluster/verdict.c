@@ -2,6 +2,8 @@
 #include "control/shared/cluster/verdict.h"
 #include "control/shared/base/clock.h"
 
+#include "consensus/base/reserve.h"
+
 #include <poll.h>
 
 #define FIRST_PAUSE_MS 5
@@ -18,10 +20,18 @@ static enum ctl_verdict worse(enum ctl_verdict one, enum ctl_verdict other)
 	return one > other ? one : other;
 }
 
-static enum ctl_verdict judge_disk(const struct ctl_member *member)
+/** Releases up to 0.4.0 report only their free space. */
+static bool is_full(const struct ctl_member *member)
+{
+	return member->delays.is_full ||
+	       (member->has_health && member->health.disk_total_bytes != 0 &&
+		member->health.disk_free_bytes < QR_FULL_BYTES);
+}
+
+enum ctl_verdict ctl_verdict_disk(const struct ctl_member *member)
 {
 	if (member->delays.disk == WIRE_DISK_WORKS)
-		return CTL_VERDICT_HEALTHY;
+		return is_full(member) ? CTL_VERDICT_DISK_FULL : CTL_VERDICT_HEALTHY;
 	return member->delays.disk == WIRE_DISK_STALLS ? CTL_VERDICT_DISK_STALLS
 						       : CTL_VERDICT_DISK_FAILED;
 }
@@ -86,7 +96,7 @@ enum ctl_verdict ctl_verdict_replica(const struct ctl_cluster *cluster, qr_group
 		return ctl_verdict_lacks(cluster, member, group) ? CTL_VERDICT_STARTING
 								 : CTL_VERDICT_AWAY;
 	}
-	verdict = worse(judge_disk(member), judge_store(replica));
+	verdict = worse(ctl_verdict_disk(member), judge_store(replica));
 	if (verdict != CTL_VERDICT_HEALTHY || leader == NULL || leader == replica)
 		return verdict;
 	return judge_follower(leader, replica);
@@ -131,7 +141,7 @@ enum ctl_verdict ctl_verdict_node(const struct ctl_cluster *cluster,
 {
 	qr_node node = member->endpoint.node;
 	uint32_t present = ctl_cluster_present(member);
-	enum ctl_verdict verdict = judge_disk(member);
+	enum ctl_verdict verdict = ctl_verdict_disk(member);
 
 	if (present == 0)
 		return ctl_cluster_uses(cluster, node) ? CTL_VERDICT_AWAY : CTL_VERDICT_UNUSED;

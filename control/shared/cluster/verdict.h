@@ -35,6 +35,7 @@ enum ctl_verdict {
 /** By verdict; ends with NULL. */
 extern const char *const ctl_verdict_words[];
 
+enum ctl_verdict ctl_verdict_disk(const struct ctl_member *member);
 enum ctl_verdict ctl_verdict_node(const struct ctl_cluster *cluster,
 				  const struct ctl_member *member);
 /** The verdict on a member's copy of a group. @param leader  NULL if the group has none. */

@@ -73,20 +73,19 @@ static bool warn_of_disk(const struct ctl_member *member, struct ctl_findings *f
 static void warn_of_hold(const struct ctl_cluster *cluster, qr_node node,
 			 struct ctl_findings *findings)
 {
-	uint32_t count = 0;
-	char *name = NULL;
+	struct ctl_affected affected = {0};
+	char *name;
 
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		const struct ctl_replica *leader = &cluster->replicas[i];
 
 		if (leader->health.archive_wanted != 0 &&
-		    ctl_cluster_replica(cluster, leader->group.group, node) != NULL && count++ == 0)
-			name = ctl_health_group_name(cluster, leader->group.group);
+		    ctl_cluster_replica(cluster, leader->group.group, node) != NULL)
+			ctl_affected_add(&affected, leader->group.group);
 	}
-	if (count == 0)
+	if (affected.count == 0)
 		return;
-	if (count > 1)
-		ctl_heap_add(&name, " (and %u more)", count - 1);
+	name = ctl_affected_name(cluster, &affected);
 	ctl_findings_add(findings,
 			 "ARCHIVE HOLDS SPACE: node %u keeps old records of %s until they are "
 			 "archived; if that lasts, repair the archive (quorate archive status), or "
@@ -118,20 +117,19 @@ static void warn_of_base(const struct ctl_cluster *cluster, struct ctl_findings 
 static void warn_of_retention(const struct ctl_cluster *cluster, qr_node node,
 			      struct ctl_findings *findings)
 {
-	uint32_t count = 0;
-	char *name = NULL;
+	struct ctl_affected affected = {0};
+	char *name;
 
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		const struct ctl_replica *leader = &cluster->replicas[i];
 		const struct wire_health_peer *follower = ctl_cluster_follower(leader, node);
 
-		if (follower != NULL && follower->lags_retention && count++ == 0)
-			name = ctl_health_group_name(cluster, leader->group.group);
+		if (follower != NULL && follower->lags_retention)
+			ctl_affected_add(&affected, leader->group.group);
 	}
-	if (count == 0)
+	if (affected.count == 0)
 		return;
-	if (count > 1)
-		ctl_heap_add(&name, " (and %u more)", count - 1);
+	name = ctl_affected_name(cluster, &affected);
 	ctl_findings_add(
 		findings,
 		"RETENTION DELAYED: %s on node %u lags so far that the other replicas keep "

@@ -27,7 +27,7 @@ enum qr_error dp_append_refusal(const struct dp_core *core, const struct dp_grou
 		return QR_BUSY;
 	if (group->partition->close_index != 0)
 		return QR_BUSY; /* until the close entry is committed or cut off */
-	return is_urgent || dp_room_in_quorum(core, group) ? QR_OK : QR_NO_SPACE;
+	return is_urgent || dp_room_in_live_quorum(core, group) ? QR_OK : QR_NO_SPACE;
 }
 
 enum qr_error dp_leader_readiness(const struct dp_group *group)

@@ -170,6 +170,8 @@ void dp_room_heard(const struct dp_core *core, struct dp_group *group, const str
 		   const struct qr_message *message);
 /** True if the members that have not recently reported a full disk form a quorum. */
 bool dp_room_in_quorum(const struct dp_core *core, const struct dp_group *group);
+/** Likewise without silent followers. This refuses appends, but must never hasten a deletion. */
+bool dp_room_in_live_quorum(const struct dp_core *core, const struct dp_group *group);
 /** True if this leader, or a quorum, has no space for records. */
 static inline bool dp_room_is_full(const struct dp_core *core, const struct dp_group *group)
 {

@@ -56,17 +56,36 @@ static bool counts_in_quorum(const struct dp_group *group, qr_node node)
 	return !qr_replica_follower(group->replica, node).amnesia;
 }
 
-bool dp_room_in_quorum(const struct dp_core *core, const struct dp_group *group)
+/** @param must_answer  beside a full follower, a silent one does not count either. */
+static bool has_room(const struct dp_core *core, const struct dp_group *group, bool must_answer)
 {
 	qr_nodes nodes = qr_configuration_members(&group->status->configuration);
+	qr_nodes silent = 0;
+	qr_nodes full = 0;
 
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		qr_node node = core->peers[p].config.node;
 
-		if (is_recent(core, group->links[p].full_ns) || !counts_in_quorum(group, node))
+		if (!counts_in_quorum(group, node)) {
 			nodes &= ~qr_nodes_of(node);
+		} else if (is_recent(core, group->links[p].full_ns)) {
+			full |= qr_nodes_of(node);
+		} else if (must_answer && !is_recent(core, core->peers[p].heard_ns)) {
+			silent |= qr_nodes_of(node);
+		}
 	}
-	return qr_configuration_can_commit(&group->status->configuration, nodes);
+	return qr_configuration_can_commit(&group->status->configuration,
+					   full != 0 ? nodes & ~full & ~silent : nodes);
+}
+
+bool dp_room_in_quorum(const struct dp_core *core, const struct dp_group *group)
+{
+	return has_room(core, group, false);
+}
+
+bool dp_room_in_live_quorum(const struct dp_core *core, const struct dp_group *group)
+{
+	return has_room(core, group, true);
 }
 
 /** The nodes that would lead better. None if this leader has led too briefly to hand over. */

@@ -1,6 +1,7 @@
 /* A core's reports about itself: replies to STATUS and DESCRIBE, and telemetry. */
 #include "dataplane/node/status/status.h"
 
+#include "consensus/base/reserve.h"
 #include "consensus/wire/rows.h"
 #include "dataplane/node/cluster/support.h"
 #include "dataplane/node/edge/send.h"
@@ -58,12 +59,25 @@ static uint64_t lag_bytes(const struct dp_core *core, const struct dp_group *gro
 	return qr_earlier(bytes_from(core, group, at), total_bytes);
 }
 
+/** If a report has no room for all peers, it leaves out those that do not vote. */
+static qr_nodes reported_peers(const struct dp_core *core, const struct dp_group *group)
+{
+	const struct qr_configuration *members = &group->status->configuration;
+	qr_nodes peers = group->config.replicas & ~qr_nodes_of(core->config.node);
+	qr_nodes spare = peers & ~(members->voters | members->voters_outgoing);
+
+	while (qr_nodes_count(peers) > WIRE_STATUS_PEERS && spare != 0)
+		peers &= ~qr_nodes_of(qr_nodes_take(&spare));
+	return peers;
+}
+
 static void describe_peers(const struct dp_core *core, const struct dp_group *group,
 			   struct wire_status_group *status)
 {
 	/* A silence between followers counts as a problem, so a mere pause must not show. */
 	qr_ns silence_ns = qr_later(2 * core->config.election_timeout_ns,
 				    dp_group_is_leader(group) ? 0 : SILENCE_MIN_NS);
+	qr_nodes reported = reported_peers(core, group);
 
 	for (uint32_t p = 0; p < core->peer_count && status->peer_count < WIRE_STATUS_PEERS; p++) {
 		const struct dp_peer *peer = &core->peers[p];
@@ -71,7 +85,7 @@ static void describe_peers(const struct dp_core *core, const struct dp_group *gr
 		struct qr_follower follower =
 			qr_replica_follower(group->replica, peer->config.node);
 
-		if (!qr_nodes_has(group->config.replicas, peer->config.node))
+		if (!qr_nodes_has(reported, peer->config.node))
 			continue;
 		*out = (struct wire_status_peer){
 			.node = peer->config.node,
@@ -476,7 +490,11 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 {
 	uint8_t bytes[REPLICA_ROWS_BYTES];
 	struct wire_rows rows = {.writer = qr_writer_over(bytes, sizeof(bytes))};
-	struct wire_delays delays = {.is_slow = dp_core_is_slow(core)};
+	struct wire_delays delays = {
+		.is_slow = dp_core_is_slow(core),
+		.is_full =
+			core->disk_total_bytes != 0 && dp_core_usable_bytes(core) < QR_FULL_BYTES,
+	};
 	struct wire_status_reply reply;
 
 	dp_status_fill(core, request, qr_writer_left(writer) - WIRE_MESSAGE_HEADER_BYTES, &reply);

@@ -354,6 +354,12 @@ static void an_idle_node_with_a_full_disk_cannot_stand_in(void **state)
 	cluster.members[2].has_health = true;
 	cluster.members[2].health.disk_total_bytes = 1u << 30;
 	expect_stop(1, false, "(node 3: disk full)", false);
+	expect_problem("the disk of node 3 is full");
+	cluster.members[2].health.disk_free_bytes = 1u << 29;
+	expect_problem("");
+	cluster.members[2].delays.is_full = true;
+	expect_stop(1, false, "(node 3: disk full)", false);
+	expect_problem("has a large compacted partition");
 }
 
 static void an_idle_node_with_a_bad_disk_is_no_sound_copy(void **state)
@@ -364,6 +370,9 @@ static void an_idle_node_with_a_bad_disk_is_no_sound_copy(void **state)
 	expect_problem("the disk of node 2 has become read-only");
 	assert_int_equal(ctl_verdict_in_sync(&cluster, 1), 0xa);
 	expect_stop(1, false, "(node 2: disk failed)", false);
+	replicas[1].group.condition = QR_POISONED;
+	expect_no_problem("restart that node");
+	replicas[1].group.condition = QR_OK;
 	expect_stop(2, false, NULL, true);
 }
 

@@ -60,11 +60,29 @@ static void a_follower_that_returns_cannot_use_an_old_goal(void **state)
 	assert_false(look(&sync, 9500, 9000, true, 500 * MS));
 }
 
+static void a_follower_beyond_the_status_can_be_behind(void **state)
+{
+	const struct wire_status_group report = {.commit = 9, .configuration.voters = 0x6};
+	struct wire_health_group health = {
+		.peer_count = 1, .peers = {{.node = 2, .follows = true, .lag_bytes = 4096}}};
+	struct ctl_sync sync = {0};
+
+	(void)state;
+	ctl_sync_take(&sync, &report, &health, MS);
+	assert_int_equal(sync.behind, 0);
+	ctl_sync_take(&sync, &report, &health, MS + CTL_SYNC_NS);
+	assert_int_equal(sync.behind, qr_nodes_of(2));
+	health.peers[0].lag_bytes = 0;
+	ctl_sync_take(&sync, &report, &health, 2 * MS + CTL_SYNC_NS);
+	assert_int_equal(sync.behind, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_delay_decides_however_often_one_looks),
 		cmocka_unit_test(a_follower_that_returns_cannot_use_an_old_goal),
+		cmocka_unit_test(a_follower_beyond_the_status_can_be_behind),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
