@@ -7,6 +7,7 @@
 #include "control/daemon/operations/rebalance.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/json.h"
+#include "control/shared/cluster/machines.h"
 #include "control/shared/cluster/upgrade.h"
 #include "control/shared/cluster/verdict.h"
 
@@ -64,6 +65,9 @@ static qr_nodes see_nodes(const struct ctl_cluster *cluster, struct ctl_planner_
 	unsigned level = ctl_upgrade_level(cluster);
 	qr_nodes all = 0;
 
+	ctl_machines_find(cluster, view->machine);
+	if (!ctl_machines_are_several(view->machine))
+		memset(view->machine, 0, sizeof(view->machine));
 	view->uptime_ns = UINT64_MAX;
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		const struct ctl_member *member = &cluster->members[i];
@@ -94,6 +98,26 @@ static qr_nodes members_among(const struct ctl_round *round,
 			found |= qr_nodes_of(node);
 	}
 	return found;
+}
+
+/* True if the partition has lost its quorum with a single machine, so that no repair can help. */
+static bool is_lost(const struct ctl_planner_view *view, const struct ctl_member_view *partition,
+		    qr_nodes down)
+{
+	const struct qr_configuration hosts = {.voters = partition->hosts};
+	const struct qr_configuration *now =
+		partition->source != 0 ? &partition->members.configuration : &hosts;
+
+	if (partition->leader != NULL && !qr_nodes_has(down, partition->leader->node))
+		return false;
+	for (qr_nodes left = down & qr_configuration_members(now); left != 0;) {
+		qr_node node = qr_nodes_take(&left);
+		qr_nodes failed = down & (view->machine[node] | qr_nodes_of(node));
+
+		if (!qr_configuration_has_quorum(now, qr_configuration_members(now) & ~failed))
+			return true;
+	}
+	return false;
 }
 
 /*
@@ -153,14 +177,20 @@ static void see_cluster(struct ctl_round *round, struct ctl_planner_view *view)
 	qr_nodes members = 0;
 
 	for (uint32_t i = 0; i < picture->members.count; i++) {
-		members |= members_among(round, &picture->members.views[i],
-					 (down | view->draining) & ~members, evicted);
+		const struct ctl_member_view *partition = &picture->members.views[i];
+		qr_nodes found = members_among(round, partition, down | view->draining, evicted);
+
+		members |= found;
+		if (is_lost(view, partition, down)) {
+			view->stranded |= found & down;
+		} else {
+			view->missing |= found & down;
+		}
 	}
-	view->missing = down & members;
 	view->held = view->draining & ~evicted & members;
 	view->is_paused = picture->taken_ms <
 			  view->autopilot->paused_until_ms + ctl_clock_ahead_ms(picture->taken_ms);
-	if (view->running != 0 || qr_nodes_count(view->missing) > 1)
+	if (view->running != 0 || ctl_planner_are_several(view, view->missing))
 		return;
 	see_repairs(round, view);
 	see_disks(round, view);

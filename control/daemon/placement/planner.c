@@ -36,6 +36,13 @@ static bool is_maintained(const struct ctl_planner_view *view)
 	return view->is_paused || view->is_upgrading || view->held != 0;
 }
 
+bool ctl_planner_are_several(const struct ctl_planner_view *view, qr_nodes nodes)
+{
+	qr_node first = nodes != 0 ? qr_nodes_take(&nodes) : 0;
+
+	return (nodes & ~view->machine[first]) != 0;
+}
+
 /* Those of the nodes whose condition has lasted long enough. */
 static qr_nodes lasting(qr_nodes nodes, const qr_ns lasted_ns[QR_NODE_MAX + 1], qr_ns least_ns)
 {
@@ -71,7 +78,7 @@ static void remember(const struct ctl_planner_view *view, struct ctl_planner_mem
 	qr_ns passed_ns =
 		memory->looked_ns != 0 ? qr_earlier(now_ns - memory->looked_ns, GAP_MAX_NS) : 0;
 	qr_nodes missing = is_maintained(view) ? 0 : view->missing;
-	bool are_several = qr_nodes_count(view->missing) > 1;
+	bool are_several = ctl_planner_are_several(view, view->missing);
 	bool is_idle = view->running == 0 && !is_maintained(view) && !are_several;
 	bool is_uneven = view->has_uneven_leaders && memory->had_uneven_leaders;
 	bool is_troubled;
@@ -81,7 +88,7 @@ static void remember(const struct ctl_planner_view *view, struct ctl_planner_mem
 	extend(memory->tight_ns, view->tight & memory->tight, passed_ns);
 	/* After an outage of the whole site, the last node to return gets its full time. */
 	extend(memory->missing_ns, missing & memory->missing,
-	       qr_nodes_count(view->missing | memory->missing) > 1 ? 0 : passed_ns);
+	       ctl_planner_are_several(view, view->missing | memory->missing) ? 0 : passed_ns);
 	is_troubled = are_several || (missing & memory->missing & ~dead_nodes(view, memory)) != 0;
 	memory->trouble_ns = is_troubled ? memory->trouble_ns + passed_ns : 0;
 	memory->uneven_ns = is_uneven ? memory->uneven_ns + passed_ns : 0;
@@ -120,13 +127,15 @@ __attribute__((format(printf, 2, 3))) static void await(struct deliberation *it,
 
 /*
  * Choose the action if it is due. After an attempt that fell short, the same kind of action rests
- * for as long as a node takes to count as dead.
+ * for as long as a node takes to count as dead. A node's first repair does not wait for that.
  */
 __attribute__((format(printf, 4, 5))) static void propose(struct deliberation *it,
 							  enum ctl_autopilot_action action,
 							  qr_nodes nodes, const char *format, ...)
 {
-	bool rests = it->view->has_failed[action] &&
+	bool is_first =
+		action == CTL_AUTOPILOT_REPAIR && (nodes & it->view->autopilot->evicted) == 0;
+	bool rests = !is_first && it->view->has_failed[action] &&
 		     it->memory->since_ns[action] < dead_after_ns(it->view);
 	char reason[sizeof(it->decision.text)];
 	va_list arguments;
@@ -137,33 +146,44 @@ __attribute__((format(printf, 4, 5))) static void propose(struct deliberation *i
 	(void)vsnprintf(reason, sizeof(reason), format, arguments);
 	va_end(arguments);
 	if (rests) {
-		await(it, "waiting %s, because the last attempt fell short; then: %s",
+		await(it,
+		      "waiting %s, because the last attempt did not finish ('quorate operation "
+		      "list' says why); then: %s",
 		      ctl_units_span(dead_after_ns(it->view)).text, reason);
 	} else if (action != CTL_AUTOPILOT_CANCEL && it->memory->idle_ns < steady_ns(it->view)) {
-		await(it, "waiting for the cluster to settle; then: %s", reason);
+		await(it,
+		      "waiting for %s without an operation, maintenance or a new controller; then: "
+		      "%s",
+		      ctl_units_span(steady_ns(it->view)).text, reason);
 	} else {
 		it->decision = (struct ctl_planner_decision){.action = action, .nodes = nodes};
 		await(it, "%s", reason);
 	}
 }
 
-/* A rebalance gives way to any trouble, and a repair to a second missing node. */
+/* A rebalance gives way to any trouble, and a repair to a second missing machine. */
 static void watch_operation(struct deliberation *it)
 {
 	const struct ctl_planner_view *view = it->view;
 	bool is_repair = view->purpose == CTL_AUTOPILOT_REPAIR;
 	bool gives_way = it->memory->trouble_ns >= GRACE_NS &&
-			 (!is_repair || qr_nodes_count(view->missing) > 1);
+			 (!is_repair || ctl_planner_are_several(view, view->missing));
 
 	if (view->purpose != CTL_AUTOPILOT_NONE && !view->is_stopping) {
 		if (is_maintained(view)) {
-			propose(it, CTL_AUTOPILOT_CANCEL, 0, "maintenance has begun");
+			propose(it, CTL_AUTOPILOT_CANCEL, 0,
+				"stopping operation %llu until a pause, a drain or an upgrade has "
+				"ended",
+				(unsigned long long)view->running);
 		} else if (gives_way) {
-			propose(it, CTL_AUTOPILOT_CANCEL, 0, "nodes are missing: %s",
+			propose(it, CTL_AUTOPILOT_CANCEL, 0,
+				"stopping operation %llu, because nodes are missing: start node %s",
+				(unsigned long long)view->running,
 				ctl_units_nodes(view->missing).text);
 		}
 	}
-	await(it, "waiting for operation %llu", (unsigned long long)view->running);
+	await(it, "waiting for operation %llu to end: 'quorate operation list' shows its progress",
+	      (unsigned long long)view->running);
 }
 
 static void tell_hold(struct deliberation *it)
@@ -171,16 +191,19 @@ static void tell_hold(struct deliberation *it)
 	const struct ctl_planner_view *view = it->view;
 
 	if (view->is_paused) {
-		await(it, "paused for maintenance");
+		await(it, "paused for maintenance: 'quorate cluster autopilot on' ends the pause");
 	} else if (view->is_upgrading) {
-		await(it, "waiting for 'quorate cluster upgrade'");
+		await(it, "an upgrade is not confirmed: upgrade all machines, and run 'quorate "
+			  "cluster upgrade'");
 	} else if (view->held != 0) {
 		await(it,
-		      "waiting for 'quorate node resume': node %s is drained, but still has "
-		      "replicas",
+		      "node %s is drained, but still has replicas, which counts as maintenance: "
+		      "run 'quorate node resume', or drain it again",
 		      ctl_units_nodes(view->held).text);
 	} else {
-		await(it, "nodes %s are missing; it does nothing while several are",
+		await(it,
+		      "nodes %s are missing, and it repairs only one failure at a time: start "
+		      "them, or run 'quorate node drain' for those that are lost",
 		      ctl_units_nodes(view->missing).text);
 	}
 }
@@ -189,32 +212,37 @@ static void mend_nodes(struct deliberation *it)
 {
 	const struct ctl_planner_view *view = it->view;
 	const struct ctl_text span = ctl_units_span(dead_after_ns(view));
-	const struct ctl_nodes_text missing = ctl_units_nodes(view->missing);
 	qr_nodes dead = dead_nodes(view, it->memory);
+	qr_nodes due = dead & view->repairable;
 	qr_nodes back = view->autopilot->evicted & view->serving;
 	qr_nodes trusted = lasting(back & ~view->autopilot->unreliable & ~view->repairable,
 				   it->memory->serving_ns, dead_after_ns(view));
 	qr_nodes half_drained = view->missing == dead ? back & view->repairable : 0;
 
-	if ((dead & view->repairable) != 0) {
-		propose(it, CTL_AUTOPILOT_REPAIR, dead,
-			"node %s has been missing for %s, so other nodes take its replicas",
-			missing.text, span.text);
+	if ((due & ~view->autopilot->evicted) != 0)
+		due &= ~view->autopilot->evicted;
+	if (due != 0) {
+		qr_node node = qr_nodes_take(&due);
+
+		propose(it, CTL_AUTOPILOT_REPAIR, qr_nodes_of(node),
+			"node %u has been missing for %s, so other nodes take its replicas", node,
+			span.text);
+	} else if (view->missing != dead) {
+		await(it,
+		      "node %s is missing: start it, or after %s other nodes take the replicas "
+		      "that they have room for",
+		      ctl_units_nodes(view->missing & ~dead).text, span.text);
 	} else if (dead != 0) {
 		await(it,
-		      "node %s is dead, and its remaining replicas cannot be re-created: add a "
-		      "node "
-		      "or free space; a partition without a leader needs recovery",
-		      missing.text);
-	} else if (view->missing != 0) {
-		await(it, "node %s is missing, and counts as dead after %s", missing.text,
-		      span.text);
+		      "node %s is dead, and its replicas cannot be re-created, because no other "
+		      "node has room or they have no leader: start it, add a node, or free space",
+		      ctl_units_nodes(dead).text);
 	}
 	if (half_drained != 0) {
 		qr_node node = qr_nodes_take(&half_drained);
 
 		propose(it, CTL_AUTOPILOT_REPAIR, qr_nodes_of(node),
-			"the drain of node %u has left a move unfinished", node);
+			"the drain of node %u has left a move unfinished, so it runs again", node);
 	}
 	if (trusted != 0) {
 		qr_node node = qr_nodes_take(&trusted);
@@ -239,8 +267,7 @@ static void even_out(struct deliberation *it)
 	} else if (tight != 0) {
 		await(it,
 		      "the disk of node %s is over %u%% full, and none of its replicas can move: "
-		      "add "
-		      "a node, or let logs keep less",
+		      "add a node, or let logs keep less",
 		      ctl_units_nodes(tight).text, CTL_DISK_TIGHT);
 	}
 	if (fresh != 0 && lasting(fresh, memory->serving_ns, steady_ns(view)) == fresh) {
@@ -250,10 +277,14 @@ static void even_out(struct deliberation *it)
 				: "nodes %s have not had their share of the replicas yet",
 			ctl_units_nodes(fresh).text);
 	} else if (fresh != 0) {
-		await(it, "waiting until node %s has run for %s", ctl_units_nodes(fresh).text,
-		      ctl_units_span(steady_ns(view)).text);
+		await(it,
+		      "waiting until node %s has run for %s; then it gets its share of the "
+		      "replicas",
+		      ctl_units_nodes(fresh).text, ctl_units_span(steady_ns(view)).text);
 	} else if (view->unfinished != 0) {
-		propose(it, CTL_AUTOPILOT_RELIEVE, 0, "operation %llu was left unfinished",
+		propose(it, CTL_AUTOPILOT_RELIEVE, 0,
+			"operation %llu failed or was cancelled, so a rebalance completes or "
+			"undoes its open moves",
 			(unsigned long long)view->unfinished);
 	}
 	/* Leaders that drift apart without a restart may do so again at once. */
@@ -270,11 +301,15 @@ static void tell_rest(struct deliberation *it)
 	qr_nodes evicted = view->autopilot->evicted;
 	qr_nodes unreliable = evicted & view->serving & view->autopilot->unreliable;
 
-	if (unreliable != 0) {
+	if (view->stranded != 0) {
+		await(it,
+		      "partitions that have lost their majority with node %s cannot be re-created: "
+		      "start it, or see " QUORATE_DOCDIR "/operations/lost-majority.md",
+		      ctl_units_nodes(view->stranded).text);
+	} else if (unreliable != 0) {
 		await(it,
 		      "node %s has failed again within a day, and stays drained: repair it, and "
-		      "run "
-		      "'quorate node resume'",
+		      "run 'quorate node resume'",
 		      ctl_units_nodes(unreliable).text);
 	} else if ((evicted & view->serving) != 0) {
 		await(it, "node %s is back, and serves again after %s",
@@ -296,9 +331,10 @@ static void check(const struct ctl_planner_view *view, const struct ctl_planner_
 		return;
 	QR_ASSERT(!is_maintained(view));
 	QR_ASSERT(view->running == 0);
-	QR_ASSERT(qr_nodes_count(view->missing) <= 1);
+	QR_ASSERT(!ctl_planner_are_several(view, view->missing));
 	QR_ASSERT(memory->idle_ns >= steady_ns(view));
 	if (decision->action == CTL_AUTOPILOT_REPAIR) {
+		QR_ASSERT(qr_nodes_count(decision->nodes) == 1);
 		QR_ASSERT((decision->nodes &
 			   ~(dead_nodes(view, memory) | view->autopilot->evicted)) == 0);
 	}
@@ -316,7 +352,7 @@ struct ctl_planner_decision ctl_planner_decide(const struct ctl_planner_view *vi
 	remember(view, memory, now_ns);
 	if (view->running != 0) {
 		watch_operation(&it);
-	} else if (is_maintained(view) || qr_nodes_count(view->missing) > 1) {
+	} else if (is_maintained(view) || ctl_planner_are_several(view, view->missing)) {
 		tell_hold(&it);
 	} else {
 		mend_nodes(&it);

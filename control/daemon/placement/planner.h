@@ -12,7 +12,9 @@ struct ctl_planner_view {
 	bool is_paused;
 	bool is_upgrading; /* a node runs a release that is not confirmed */
 	qr_nodes serving;  /* answer, reach their peers, and have a working disk */
-	qr_nodes missing;  /* do not serve, and are members of a partition */
+	qr_nodes missing;  /* do not serve, and are members of a partition that is not lost */
+	qr_nodes stranded; /* do not serve, and hold a partition that was lost with one machine */
+	qr_nodes machine[QR_NODE_MAX + 1]; /* the nodes that fail together with each node; or 0 */
 	qr_nodes draining;
 	qr_nodes held; /* an operator has drained them, and they are still members of a partition */
 	uint64_t running; /* the newest operation that runs; 0: none */
@@ -44,7 +46,7 @@ struct ctl_planner_memory {
 	qr_ns tight_ns[QR_NODE_MAX + 1];
 	qr_ns uneven_ns;
 	qr_ns trouble_ns; /* for this long, a node has been missing that was not given up */
-	qr_ns idle_ns;	  /* without an operation, maintenance or several missing nodes */
+	qr_ns idle_ns;	  /* without an operation, maintenance or several failures */
 	qr_ns since_ns[CTL_AUTOPILOT_ACTIONS]; /* since each action was last under way */
 };
 
@@ -55,6 +57,8 @@ struct ctl_planner_decision {
 	char text[CTL_AUTOPILOT_TEXT_MAX + 1];
 };
 
+/** True if the nodes are on more than one machine. */
+bool ctl_planner_are_several(const struct ctl_planner_view *view, qr_nodes nodes);
 /** @param now_ns  monotonic, and above 0. */
 struct ctl_planner_decision ctl_planner_decide(const struct ctl_planner_view *view,
 					       struct ctl_planner_memory *memory, qr_ns now_ns);

@@ -61,11 +61,25 @@ static unsigned led_by(qr_node node)
 	return count;
 }
 
+/* The nodes on the machine of the first of these nodes. */
+static qr_nodes machine_of(qr_nodes nodes)
+{
+	qr_node first = nodes != 0 ? qr_nodes_take(&nodes) : 0;
+	qr_nodes found = 0;
+
+	for (qr_node node = 1; node <= world.newest_node; node++) {
+		if (stage.machines[node].ipv4 == stage.machines[first].ipv4)
+			found |= qr_nodes_of(node);
+	}
+	return found;
+}
+
+/* The logs after the first LOGS are those that a test loses with one machine. */
 static qr_nodes missing_nodes(void)
 {
 	qr_nodes members = 0;
 
-	for (uint32_t i = 0; i < stage.group_count; i++)
+	for (uint32_t i = 0; i < LOGS; i++)
 		members |= qr_configuration_members(&stage.groups[i].now);
 	return members & ~stage.up;
 }
@@ -105,7 +119,7 @@ static void check_new_operation(void)
 			world.left[i] &= ~(nodes & ctl_state_autopilot(stage.state)->resumed);
 	}
 	assert_true(strlen(ctl_json_word(operation->args, "text")) > 20);
-	assert_true(qr_nodes_count(missing_nodes()) <= 1);
+	assert_int_equal(missing_nodes() & ~machine_of(missing_nodes()), 0);
 	assert_true(stage.now >= world.paused_until);
 	if (purpose == CTL_AUTOPILOT_REPAIR && !qr_nodes_has(stage.up, operation->node)) {
 		assert_true(stage.now >= world.down_since[operation->node] + DEAD_AFTER);
@@ -343,6 +357,44 @@ static void it_does_nothing_while_two_nodes_are_missing(void **state)
 	end();
 }
 
+static void a_lost_log_does_not_block_later_repairs(void **state)
+{
+	(void)state;
+	begin(5);
+	(void)stage_make("single", 0x20);
+	stop(5);
+	settle();
+	assert_int_equal(hosted_by(5), 1);
+	stop(4);
+	settle();
+	assert_int_equal(hosted_by(4), 0);
+	expect_text("lost their majority with node 5");
+	start(5);
+	settle();
+	assert_true(hosted_by(5) >= 9);
+	end();
+}
+
+static void the_nodes_of_a_machine_are_one_failure(void **state)
+{
+	(void)state;
+	begin(4);
+	join(5, 400);
+	join(6, 600);
+	stage.machines[6].ipv4 = stage.machines[5].ipv4;
+	settle();
+	(void)stage_make("crowded", 0x70);
+	stop(5);
+	stop(6);
+	pass(25 * MINUTE); /* the second repair does not rest after the first */
+	assert_int_equal(hosted_by(5) + hosted_by(6), 2);
+	stop(4);
+	settle();
+	assert_int_equal(hosted_by(4), 1);
+	assert_int_equal(world.begun[CTL_AUTOPILOT_REPAIR], 3);
+	end();
+}
+
 static void maintenance_and_a_new_controller_restart_the_wait(void **state)
 {
 	(void)state;
@@ -480,7 +532,7 @@ static void check_settled(void)
 {
 	qr_nodes serving = stage.up & ~ctl_state_draining(stage.state);
 
-	for (uint32_t i = 0; i < stage.group_count; i++) {
+	for (uint32_t i = 0; i < LOGS; i++) {
 		const struct stage_group *group = &stage.groups[i];
 
 		assert_int_equal(qr_nodes_count(group->now.voters), 3);
@@ -515,21 +567,50 @@ static void breathe(void)
 	}
 }
 
-static void lose_for_good(struct qr_prng *prng, qr_node node)
+/* The machine takes a single replica with it. A later failure must be repaired all the same. */
+static void lose_for_good(struct qr_prng *prng, qr_nodes nodes)
 {
-	stop(node);
-	pass(qr_prng_below(prng, 20) * MINUTE);
+	qr_node next;
+
+	(void)stage_make("single", qr_nodes_of(any_of(prng, nodes)));
+	for (qr_nodes left = nodes; left != 0;) {
+		stop(qr_nodes_take(&left));
+		pass(qr_prng_below(prng, 20) * MINUTE);
+	}
 	take_over();
 	settle();
 	check_settled();
-	do {
+	while (missing_nodes() != 0 || qr_nodes_count(stage.up) < 5) {
 		add_machine(prng);
 		settle();
-	} while (hosted_by(node) != 0);
-	if (!qr_nodes_has(ctl_state_draining(stage.state), node)) /* it had no replica */
+	}
+	next = any_of(prng, stage.up);
+	stop(next);
+	settle();
+	check_settled();
+	start(next);
+	settle();
+	(void)stage_ask("log.delete", "'name':'single'");
+	while (stage.group_count > LOGS)
+		stage_pass();
+	while (nodes != 0) {
+		qr_node node = qr_nodes_take(&nodes);
+
 		(void)stage_finish(stage_ask("node.drain", "'node':%u", node), 100);
-	(void)stage_ask("node.remove", "'node':%u", node);
-	stage.nodes &= ~qr_nodes_of(node);
+		(void)stage_ask("node.remove", "'node':%u", node);
+		stage.nodes &= ~qr_nodes_of(node);
+	}
+}
+
+static void lose_two_nodes_of_a_machine(struct qr_prng *prng)
+{
+	qr_node first = world.newest_node + 1;
+
+	join(first, 400);
+	join(first + 1, 600);
+	stage.machines[first + 1].ipv4 = stage.machines[first].ipv4;
+	settle();
+	lose_for_good(prng, machine_of(qr_nodes_of(first)));
 }
 
 static void happen(struct qr_prng *prng)
@@ -540,7 +621,9 @@ static void happen(struct qr_prng *prng)
 
 	disturb();
 	if (kind == 0 && qr_nodes_count(stage.nodes) < 12) {
-		lose_for_good(prng, node);
+		lose_for_good(prng, qr_nodes_of(node));
+	} else if (kind == 15 && qr_nodes_count(stage.nodes) < 12) {
+		lose_two_nodes_of_a_machine(prng);
 	} else if (kind == 1 && qr_nodes_count(stage.up) < 8) {
 		add_machine(prng);
 		pass(qr_prng_below(prng, 5) * MINUTE);
@@ -607,6 +690,8 @@ int main(void)
 		cmocka_unit_test(a_node_that_returns_during_its_repair_keeps_the_rest),
 		cmocka_unit_test(without_room_a_dead_node_waits_for_a_new_one),
 		cmocka_unit_test(it_does_nothing_while_two_nodes_are_missing),
+		cmocka_unit_test(a_lost_log_does_not_block_later_repairs),
+		cmocka_unit_test(the_nodes_of_a_machine_are_one_failure),
 		cmocka_unit_test(maintenance_and_a_new_controller_restart_the_wait),
 		cmocka_unit_test(an_operators_drain_is_maintenance),
 		cmocka_unit_test(a_pause_stops_its_operation_which_continues_afterwards),
