@@ -202,7 +202,9 @@ static void consider(struct ctl_drain *drain, struct ctl_round *round,
 		return;
 	if (choice->is_back && view->members.configuration.learners == 0 &&
 	    noted_newcomer(drain, round, view->group) == 0) {
-		ctl_drain_leave(drain, view->group, ctl_heap_print("the node is back"));
+		ctl_drain_leave(
+			drain, view->group,
+			ctl_heap_print("the node is back, so the autopilot stops the repair"));
 		return;
 	}
 	place = ctl_drain_find_place(drain, round, view);

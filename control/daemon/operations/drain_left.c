@@ -167,16 +167,19 @@ static char *obstacle(const struct ctl_drain *drain, struct ctl_round *round,
 	}
 	if (!ctl_member_view_is_certain(cluster, view)) {
 		return ctl_member_view_is_led(view)
-			       ? ctl_heap_print("its members are being changed")
+			       ? ctl_heap_print("a change of its members is not committed: start "
+						"the voters that 'quorate status' reports as down")
 			       : ctl_member_report_leaderless(cluster, view, false);
 	}
 	place = ctl_drain_find_place(drain, round, view);
-	if (place.away == 0)
-		return ctl_heap_print("the control log does not accept the result");
+	if (place.away == 0) {
+		return ctl_heap_print("the control log has not recorded its move: check '_control' "
+				      "in 'quorate status'");
+	}
 	return ctl_heap_print("node %u could take it, and %s", place.away,
 			      qr_nodes_has(view->present, place.away)
 				      ? "its replica is unhealthy: GET /v1/groups says more"
-				      : "does not answer");
+				      : "does not answer: start it");
 }
 
 /* What keeps a partition that is waited for; unlike at the end, a change of its members is fine. */
@@ -187,8 +190,10 @@ static char *wait_text(const struct ctl_drain *drain, struct ctl_round *round,
 	bool busy = ctl_round_has_group(round, view->group) &&
 		    ctl_member_view_is_certain(round->picture->cluster, view) &&
 		    ctl_drain_find_place(drain, round, view).busy;
-	char *why = busy ? ctl_heap_print("its members are being changed")
-			 : obstacle(drain, round, view);
+	char *why =
+		busy ? ctl_heap_print(
+			       "another operation changes its members: GET /v1/operations shows it")
+		     : obstacle(drain, round, view);
 	char *text = ctl_heap_print("partitions; %s has to wait: %s", name, why);
 
 	free(why);
@@ -237,8 +242,13 @@ void ctl_drain_give_up(struct ctl_drain *drain, struct ctl_round *round)
 			continue;
 		ctl_drain_fail(drain, view->group, obstacle(drain, round, view));
 	}
-	while ((unseen = ctl_drain_unseen(drain, round)) != 0)
-		ctl_drain_fail(drain, unseen, ctl_heap_print("no node reports it"));
+	while ((unseen = ctl_drain_unseen(drain, round)) != 0) {
+		ctl_drain_fail(
+			drain, unseen,
+			ctl_heap_print(
+				"no node reports it: start its nodes, and drain node %u again",
+				drain->node));
+	}
 }
 
 void ctl_drain_sum_up(struct ctl_drain *drain, const struct ctl_round *round)
@@ -258,8 +268,7 @@ void ctl_drain_sum_up(struct ctl_drain *drain, const struct ctl_round *round)
 	if (strncmp(why, name, length) == 0 && strncmp(why + length, ": ", 2) == 0)
 		why += length + 2; /* a change of members names its partition itself */
 	ctl_heap_set(&drain->text,
-		     "node %u leads nothing that another one can lead, but do not wipe it: %u %s "
-		     "on it, such as %s: %s",
+		     "node %u is not empty, so do not wipe it: %u %s on it, such as %s: %s",
 		     drain->node, drain->stay_count,
 		     drain->stay_count == 1 ? "partition stays" : "partitions stay", name, why);
 	free(name);

@@ -445,7 +445,7 @@ static void tell_success(struct ctl_rebalance *rebalance)
 		ctl_heap_set(&rebalance->text, "%s",
 			     rebalance->purpose == CTL_AUTOPILOT_LEAD
 				     ? "the leaders are spread"
-				     : "no more replicas need to leave a disk, or can");
+				     : "the disks are relieved as far as other nodes have room");
 		return;
 	}
 	ctl_heap_set(&rebalance->text, "the replicas are spread over node%s %s",
@@ -471,10 +471,13 @@ static enum ctl_operation_state finish(struct ctl_rebalance *rebalance, struct c
 	round->evens_leaders = !ctl_leaders_are_even(round, ~plan->placement.among);
 	if ((round->evens_leaders || unwell_count + blocked_count != 0) &&
 	    round->now - rebalance->progress < CTL_STALL_TIMEOUT) {
-		ctl_heap_set(&rebalance->text, "replicas; %s",
-			     round->evens_leaders ? "moving leaders"
-			     : blocked_count != 0 ? "waiting for disk space, or for voters that lag"
-						  : "waiting for voters that do not answer");
+		ctl_heap_set(
+			&rebalance->text, "replicas; %s",
+			round->evens_leaders ? "moving leaders"
+			: blocked_count != 0
+				? "waiting for disk space, or for voters that lag: see 'quorate "
+				  "status'"
+				: "waiting for voters that do not answer: see 'quorate status'");
 		return CTL_OPERATION_RUNNING;
 	}
 	if (blocked_count != 0) {
