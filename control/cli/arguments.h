@@ -105,6 +105,7 @@ struct ctl_arguments {
 	bool is_temporary;
 	bool is_open;
 	bool shows_head;
+	bool shows_steps;
 	bool tests_network;
 	bool renews; /* a password, a secret or a key */
 	struct ctl_append_choices appending;

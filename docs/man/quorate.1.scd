@@ -120,9 +120,10 @@ Shows the cluster live, on the whole terminal, and needs no control daemon. For 
 and the latency of each stage on its slowest core (median and 99th percentile). For each log, it shows the records per second and the lag of the slowest replica.
 *q* quits. *r* sorts the logs by records per second, *l* by lag, and *n* by number. Logs without a leader always come first.
 
-## events [-f|--follow] [--from OFFSET]
+## events [-f|--follow] [--from OFFSET] [--steps]
 
 Lists the records of the control log: each change, the subject that requested it, and the outcome. Without *--from*, it shows the newest events.
+The table shows the progress of operations (_operation.step_) only with *--steps*. JSON and CSV always have all events.
 
 ## group list; group describe GROUP|LOG/PARTITION
 

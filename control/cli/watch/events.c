@@ -18,16 +18,19 @@
 static const char doc[] =
 	"Show the changes to the cluster, each with its subject and outcome: the newest events, or "
 	"all from an offset on.\v"
+	"The table omits the progress of operations; JSON and CSV have all events. "
 	"With -o json, each event is an object on a line of its own.\n\n"
 	"Examples:\n"
 	"  quorate events --follow\n"
 	"  quorate events --from 0 -o json | jq 'select(.outcome.accepted | not)'";
 
-#define MARGIN 42 /* columns in front of an event's arguments */
+#define NEWEST 100 /* events that the table shows without --from */
+#define MARGIN 42  /* columns in front of an event's arguments */
 
 static const struct ctl_usage_item items[] = {
 	{"follow", 'f', NULL, "wait for new ones, until interrupted", CTL_AT(follow), NULL},
 	{"from", 0, "OFFSET", "begin with this one", CTL_AT(from), ctl_usage_number},
+	{"steps", 0, NULL, "also show the progress of operations", CTL_AT(shows_steps), NULL},
 	{0},
 };
 
@@ -121,6 +124,16 @@ static void print_line(const json_t *row, bool accepted)
 	free(text);
 }
 
+static bool hides_steps(const struct ctl_arguments *arguments)
+{
+	return !arguments->shows_steps && !arguments->options->json && !arguments->options->csv;
+}
+
+static bool is_step(const json_t *event)
+{
+	return strcmp(ctl_json_word(event, "type"), "operation.step") == 0;
+}
+
 static bool show(void *context, const json_t *event)
 {
 	const struct ctl_arguments *arguments = context;
@@ -128,6 +141,8 @@ static bool show(void *context, const json_t *event)
 	char *text;
 	json_t *row;
 
+	if (hides_steps(arguments) && is_step(event))
+		return true;
 	if (arguments->options->json) {
 		(void)ctl_json_print(event, stdout, JSON_COMPACT);
 		putchar('\n');
@@ -155,19 +170,41 @@ static bool show(void *context, const json_t *event)
 
 /* ---- all of them ---- */
 
+/* Steps may fill the newest page, so take the newest other events from the largest page. */
+static enum ctl_exit show_newest(struct ctl_arguments *arguments, uint64_t *ret_next)
+{
+	json_t *page;
+	enum ctl_exit result =
+		ctl_api_call(arguments->options, NULL, &page, "/v1/events?limit=1000");
+	const json_t *events = json_object_get(page, "events");
+	size_t at = json_array_size(events);
+
+	for (unsigned count = 0; at > 0 && count < NEWEST;)
+		count += !is_step(json_array_get(events, --at));
+	while (at < json_array_size(events) && show(arguments, json_array_get(events, at)))
+		at++;
+	if (result == CTL_EXIT_OK)
+		*ret_next = ctl_json_number(page, "next");
+	json_decref(page);
+	return result;
+}
+
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
-	const struct ctl_api_subscription feed = {.path = "/v1/events",
-						  .key = "events",
-						  .from = arguments->from,
-						  .follow = arguments->follow,
-						  .take = show,
-						  .context = arguments};
+	struct ctl_api_subscription feed = {.path = "/v1/events",
+					    .key = "events",
+					    .from = arguments->from,
+					    .follow = arguments->follow,
+					    .take = show,
+					    .context = arguments};
+	enum ctl_exit result = CTL_EXIT_OK;
 
 	ctl_interrupt_catch();
 	if (arguments->options->csv)
 		ctl_rows_print_csv_line(columns, NULL, stdout);
-	return ctl_api_read(arguments->options, &feed);
+	if (hides_steps(arguments) && feed.from == UINT64_MAX)
+		result = show_newest(arguments, &feed.from);
+	return result == CTL_EXIT_OK ? ctl_api_read(arguments->options, &feed) : result;
 }
 
 const struct ctl_verb ctl_events = {.doc = doc, .items = {items}, .run = run, .lists = true};

@@ -13,6 +13,7 @@
 #include "control/shared/cluster/archive_findings.h"
 #include "control/shared/cluster/gateways.h"
 #include "control/shared/cluster/status_json.h"
+#include "control/shared/cluster/verdict.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -80,12 +81,45 @@ static json_t *ask_archive(struct ctl_options *options, struct ctl_findings *pro
 	return status;
 }
 
+/*
+ * Returns NULL if no node is missing, or if no daemon answers at once. Without a leader of the
+ * control log, the autopilot does not run, and its text is stale.
+ */
+static json_t *ask_autopilot(struct ctl_options *options)
+{
+	const struct ctl_api_request briefly = {
+		.timeout = 300ull * QR_NS_PER_MS, .quiet = true, .mute = true};
+	const struct ctl_cluster *cluster = options->cluster;
+	bool is_missing = false;
+	json_t *autopilot = NULL;
+
+	for (uint32_t m = 0; m < cluster->member_count && !is_missing; m++)
+		is_missing = ctl_verdict_node(cluster, &cluster->members[m]) >= CTL_VERDICT_CUT_OFF;
+	if (is_missing && ctl_cluster_leader(cluster, 0) != NULL &&
+	    ctl_api_call(options, &briefly, &autopilot, "/v1/autopilot") == CTL_EXIT_OK)
+		return autopilot;
+	json_decref(autopilot);
+	return NULL;
+}
+
+static void print_autopilot(json_t *autopilot)
+{
+	const char *text;
+
+	ctl_json_make_plain(autopilot, stdout);
+	text = ctl_json_word(autopilot, "text");
+	if (!json_is_true(json_object_get(autopilot, "on")))
+		text = "off; 'quorate cluster autopilot on' lets it replace a dead node";
+	printf("\nAutopilot: %s\n", text[0] != '\0' ? text : "on");
+}
+
 /* Print one picture. Problems of a table go to stderr, or to the screen when it is redrawn. */
 static enum ctl_exit print(const struct ctl_cluster *cluster, struct ctl_options *options)
 {
 	struct ctl_findings problems;
 	struct ctl_findings warnings;
 	enum ctl_exit result;
+	json_t *autopilot;
 	json_t *gateways;
 	json_t *archive;
 
@@ -93,6 +127,7 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, struct ctl_options
 	ctl_health_warnings(cluster, &warnings);
 	gateways = probe_gateways(options, &warnings);
 	archive = ask_archive(options, &problems, &warnings);
+	autopilot = problems.count != 0 ? ask_autopilot(options) : NULL;
 	result = problems.count == 0 ? CTL_EXIT_OK : CTL_EXIT_UNHEALTHY;
 	if (options->json) {
 		json_t *object = ctl_status_json(cluster, &problems, &warnings, false);
@@ -101,6 +136,8 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, struct ctl_options
 			ctl_json_set(object, "gateways", json_incref(gateways));
 		if (archive != NULL)
 			ctl_json_set(object, "archive", json_incref(archive));
+		if (autopilot != NULL)
+			ctl_json_set(object, "autopilot", json_incref(autopilot));
 		ctl_rows_print_json(object, options);
 		json_decref(object);
 	} else {
@@ -115,12 +152,15 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, struct ctl_options
 			putchar('\n');
 			ctl_archive_print_line(archive);
 		}
+		if (autopilot != NULL)
+			print_autopilot(autopilot);
 		(void)fflush(stdout);
 		if (problems.count != 0)
 			fputc('\n', options->watch ? stdout : stderr);
 		ctl_status_print_findings(&problems, options->watch ? stdout : stderr,
 					  CTL_STYLE_BAD);
 	}
+	json_decref(autopilot);
 	json_decref(gateways);
 	json_decref(archive);
 	ctl_findings_fini(&problems);
