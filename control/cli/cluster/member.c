@@ -194,8 +194,8 @@ static void check(void *context, const struct argp_state *state)
 
 static const struct ctl_usage_item force[] = {
 	{"force", 0, "NODE",
-	 "make the change without a quorum, or with a node that does not answer: NODE is the one "
-	 "added or removed; can be repeated",
+	 "make the change without a quorum, or with a node that does not answer or lacks room: "
+	 "NODE is the one added or removed; can be repeated",
 	 CTL_AT(change.force), read_forced},
 	{0},
 };

@@ -4,6 +4,7 @@
  */
 #include "control/daemon/api/api.h"
 #include "control/daemon/api/handlers.h"
+#include "control/daemon/placement/disks.h"
 #include "control/shared/base/json.h"
 
 #include "control/shared/membership/change.h"
@@ -97,7 +98,7 @@ static const struct ctl_field change_fields[] = {
 	LATER(REAL, "kept_up_s", "How long a node keeps up before it votes; default 3"),
 	LATER(NODES, "force",
 	      "Repeat all of 'nodes' (replace: or 'old') to force the change even if they are "
-	      "unreachable; other numbers force nothing. The risk is in the plan"),
+	      "unreachable or lack room; other numbers force nothing. The risk is in the plan"),
 	{0}};
 const struct ctl_resource ctl_api_change = {
 	.name = "MemberChange", .fields = change_fields, .is_body = true};
@@ -157,6 +158,25 @@ static void answer_plan(const struct ctl_http_call *call, const struct ctl_membe
 	free(problem);
 }
 
+/* Returns NULL if the new replicas fit their disks. To free(). */
+static char *lack_of_room(const struct ctl_daemon *daemon, const struct ctl_member_order *order,
+			  const struct ctl_cluster *cluster)
+{
+	qr_nodes full =
+		ctl_disks_overfilled(daemon->config, cluster, ctl_ledger_lock(daemon->ledger),
+				     order->log, &order->change);
+
+	ctl_ledger_unlock(daemon->ledger);
+	full &= ~order->change.force;
+	if (full == 0)
+		return NULL;
+	return ctl_member_report_say(
+		full,
+		"the [disk of node|disks of nodes] %s would be over %u%% full: free space, choose "
+		"another node, or name [it|them] with --force",
+		ctl_units_nodes(full).text, CTL_DISK_FULL);
+}
+
 /* In one picture; it is released. */
 static char *mistake_in(const struct ctl_http_call *call, const struct ctl_member_order *order,
 			const struct ctl_picture *picture)
@@ -166,6 +186,8 @@ static char *mistake_in(const struct ctl_http_call *call, const struct ctl_membe
 	if (picture == NULL)
 		return NULL;
 	mistake = ctl_member_change_mistake(order, picture->cluster, &picture->members);
+	if (mistake == NULL)
+		mistake = lack_of_room(call->daemon, order, picture->cluster);
 	ctl_watch_release(call->daemon->watch, picture);
 	return mistake;
 }

@@ -5,6 +5,8 @@
 
 #include "consensus/base/assert.h"
 
+#include <string.h>
+
 #define AMPLE_MIN_BYTES (10ull << 30)
 #define AMPLE_COPIES (100 / (100 - CTL_DISK_TIGHT)) /* room for all logs once more is not tight */
 #define SAME_FREE_PART 100 /* two nodes read the free space of one disk at different times */
@@ -212,4 +214,32 @@ void ctl_disks_remove(struct ctl_disks *disks, qr_node node, struct ctl_footprin
 	disk->used_bytes -= qr_earlier(footprint->size_bytes, disk->used_bytes);
 	disk->rounds_bytes -= qr_earlier(footprint->round_bytes, disk->rounds_bytes);
 	footprint->counted &= ~qr_nodes_of(node);
+}
+
+qr_nodes ctl_disks_overfilled(const struct dp_config *config, const struct ctl_cluster *cluster,
+			      const struct ctl_state *state, const char *log,
+			      const struct ctl_change *change)
+{
+	struct ctl_disks disks;
+	qr_nodes growing = 0;
+
+	if (change->verb != CTL_CHANGE_ADD && change->verb != CTL_CHANGE_REPLACE)
+		return 0;
+	ctl_disks_find(config, cluster, state, &disks);
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		const struct wire_partition *partition = &cluster->partitions[i];
+		struct ctl_footprint footprint;
+
+		if (strcmp(partition->name, log) != 0 ||
+		    !ctl_change_covers(change, partition->partition))
+			continue;
+		footprint = ctl_disks_weigh(config, cluster, state, partition->group);
+		if (change->verb == CTL_CHANGE_REPLACE &&
+		    !qr_nodes_has(footprint.counted, change->old))
+			continue;
+		growing |= change->nodes & ~footprint.counted;
+		for (qr_nodes left = change->nodes; left != 0;)
+			ctl_disks_add(&disks, qr_nodes_take(&left), &footprint);
+	}
+	return growing & ~ctl_disks_within(&disks, growing, NULL, CTL_DISK_FULL);
 }

@@ -55,4 +55,9 @@ qr_nodes ctl_disks_within(const struct ctl_disks *disks, qr_nodes nodes,
 void ctl_disks_add(struct ctl_disks *disks, qr_node node, struct ctl_footprint *footprint);
 void ctl_disks_remove(struct ctl_disks *disks, qr_node node, struct ctl_footprint *footprint);
 
+/** The nodes whose disks a change of a log's members would fill beyond CTL_DISK_FULL. */
+qr_nodes ctl_disks_overfilled(const struct dp_config *config, const struct ctl_cluster *cluster,
+			      const struct ctl_state *state, const char *log,
+			      const struct ctl_change *change);
+
 #endif
