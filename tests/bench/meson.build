@@ -5,6 +5,7 @@
 bench_tests = {
   'port': {'main': false, 'sources': files('port_bench.c', '../unit/port/eal.c'), 'deps': [qr_port_dep]},
   'node': {'main': false, 'sources': files('node_bench.c'), 'deps': [qr_node_dep, qr_client_dep]},
+  'planning': {'main': false, 'sources': files('planning_bench.c'), 'deps': [ctl_operations_dep]},
   'raft_step': {'main': false, 'sources': files('raft_step_bench.c'), 'deps': [qr_raft_dep]},
   'seal': {'main': false, 'sources': files('seal_bench.c'), 'deps': [qr_seal_dep]},
   'store': {

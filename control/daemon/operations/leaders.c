@@ -171,7 +171,6 @@ void ctl_leaders_choose(const struct ctl_round *round, qr_node *to)
 	struct ctl_led *led = ctl_heap_take(members->count, sizeof(*led));
 	qr_node *preferred = list_preferred(round);
 	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));
-	struct ctl_transfer next;
 
 	ctl_ledger_unlock(round->daemon->ledger);
 	for (uint32_t i = 0; i < members->count; i++) {
@@ -187,8 +186,7 @@ void ctl_leaders_choose(const struct ctl_round *round, qr_node *to)
 			led[i].able = able_of(round, view);
 		}
 	}
-	while ((next = ctl_placement_even_out(led, members->count, draining)).to != 0)
-		note(led, members->count, &next);
+	ctl_placement_spread(led, members->count, draining);
 	for (uint32_t i = 0; i < members->count; i++)
 		to[i] = to[i] != 0 ? led[i].leader : 0;
 	free(preferred);

@@ -451,3 +451,29 @@ struct ctl_transfer ctl_placement_even_out(const struct ctl_led *led, uint32_t c
 	}
 	return best;
 }
+
+/* Each pass makes all transfers that gain at least `gain`, so the busiest nodes give first. */
+void ctl_placement_spread(struct ctl_led *led, uint32_t count, qr_nodes avoid)
+{
+	uint32_t leads[QR_NODE_MAX + 1];
+
+	count_leads(led, count, leads);
+	for (uint32_t gain = count; gain > 1;) {
+		bool has_moved = false;
+
+		for (uint32_t i = 0; i < count; i++) {
+			qr_node to = least_leading(led[i].able & ~avoid, leads);
+
+			QR_ASSERT(led[i].placed == 0);
+			if (led[i].leader == 0 || to == 0 ||
+			    leads[led[i].leader] < leads[to] + gain)
+				continue;
+			leads[led[i].leader]--;
+			leads[to]++;
+			led[i].leader = to;
+			has_moved = true;
+		}
+		if (!has_moved)
+			gain -= 1 + gain / 4;
+	}
+}

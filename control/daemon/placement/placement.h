@@ -130,5 +130,7 @@ struct ctl_transfer ctl_placement_relieve(const struct ctl_led *led, uint32_t co
  */
 struct ctl_transfer ctl_placement_even_out(const struct ctl_led *led, uint32_t count,
 					   qr_nodes avoid);
+/** Change the leaders in `led` until no transfer would even them out further. None is placed. */
+void ctl_placement_spread(struct ctl_led *led, uint32_t count, qr_nodes avoid);
 
 #endif

@@ -402,6 +402,21 @@ static void leaders_are_evened_out_and_then_stay(void **state)
 	assert_int_equal(leads[3], 3);
 }
 
+static void many_leaders_are_spread_at_once(void **state)
+{
+	static struct ctl_led led[30000];
+	uint32_t staying = 0;
+
+	(void)state;
+	for (unsigned i = 0; i < 30000; i++)
+		led[i] = (struct ctl_led){.group = i, .leader = 1 + i % 2, .able = 0x1e};
+	ctl_placement_spread(led, 30000, 0x10);
+	assert_int_equal(ctl_placement_even_out(led, 30000, 0x10).to, 0);
+	for (unsigned i = 0; i < 30000; i++)
+		staying += led[i].leader == 1 + i % 2;
+	assert_int_equal(staying, 20000);
+}
+
 static void one_more_than_another_is_even_enough(void **state)
 {
 	const struct ctl_led led[] = {{1, 1, 0x06, 0}, {2, 1, 0x06, 0}, {3, 2, 0x06, 0}};
@@ -456,6 +471,7 @@ int main(void)
 		cmocka_unit_test(who_is_to_rest_leads_nothing),
 		cmocka_unit_test(who_cannot_lead_is_not_asked),
 		cmocka_unit_test(leaders_are_evened_out_and_then_stay),
+		cmocka_unit_test(many_leaders_are_spread_at_once),
 		cmocka_unit_test(one_more_than_another_is_even_enough),
 	};
 

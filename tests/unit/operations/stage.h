@@ -14,7 +14,9 @@
 #include "control/daemon/ledger/ends.h"
 #include "control/daemon/operations/operations.h"
 
+#ifndef STAGE_GROUPS
 #define STAGE_GROUPS 320
+#endif
 #define STAGE_LOOK 500000000ull /* from one to the next */
 
 struct stage_group {
