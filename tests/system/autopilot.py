@@ -10,6 +10,7 @@ import json
 import os
 import random
 import subprocess
+import threading
 
 import tap  # first: it makes scripts/ importable
 import cluster
@@ -28,7 +29,7 @@ DEAD_AFTER_S = 15
 
 
 class Site:
-  """The cluster, a writer for each partition of `orders`, and a reader of them all."""
+  """The cluster, a writer for each partition of `orders`, and a reader of them all. Transactions write to `journal` and to the compacted `balances`."""
 
   def __init__(self, stack):
     settings = {"control": {"nodes": "1,2,3"}, "log demo": {"replicas": "1,2,3"},
@@ -60,6 +61,21 @@ class Site:
     stack.callback(self.reader.wait)
     stack.callback(self.reader.kill)
     self.dead = None
+    nodes.quorate("log", "create", "journal")
+    nodes.quorate("log", "create", "balances", "--compaction", "on", "--compact-every", "5s")
+    self.committed = []
+    self.stopping = threading.Event()
+    self.teller = threading.Thread(target=self.transact)
+    self.teller.start()
+    stack.callback(self.teller.join)
+    stack.callback(self.stopping.set)
+
+  def transact(self):
+    while not self.stopping.wait(0.5):
+      value = str(len(self.committed))
+      lines = "".join(json.dumps({"log": log, "key": "sum", "data": value}) + "\n" for log in ("journal", "balances"))
+      self.nodes.quorate("transaction", "run", input=lines.encode())
+      self.committed.append(value.encode())
 
   def autopilot(self):
     return self.daemons.api(4).ask("get", "/v1/autopilot").json
@@ -113,11 +129,16 @@ def a_node_dies(site):
   site.dead = site.nodes.leader("_control")
   site.daemons.kill(site.dead)
   site.nodes.kill(site.dead)
+  wait_for(lambda: f"Autopilot: node {site.dead} ".encode() in site.nodes.quorate("status", check=False).stdout, PATIENCE_S, "the status shows the autopilot")
   site.await_action("repair", f"node {site.dead} has been missing for {DEAD_AFTER_S}s")
   wait_for(site.rests, PATIENCE_S, "the autopilot rests")
   after = site.replicas()
   equal((after[site.dead], sum(after.values())), (0, sum(before.values())), "the replicas of the dead node, and of all")
   equal(site.autopilot()["drained"], [site.dead], "the drained nodes")
+  events = site.nodes.quorate("events").stdout
+  check(b"operation.step" not in events and b"autopilot.set" in events, "steps crowd the table of events")
+  for options in (["--steps"], ["-o", "json"], ["-o", "csv"]):
+    check(b"operation.step" in site.nodes.quorate("events", *options).stdout, f"no steps with {options}")
 
 
 def a_disk_nears_its_end(site):
@@ -125,6 +146,8 @@ def a_disk_nears_its_end(site):
   check(site.disks[4].fill(DISKS_MIB[4] * MIB // 8), "the disk is full already")
   site.await_action("relieve", "the disk of node 4")
   wait_for(lambda: site.free_percent(4) > 20 and site.rests(), PATIENCE_S, "the disk has room again")
+  refused = site.nodes.quorate("member", "add", "bulk", "4", check=False)
+  check(refused.returncode == 1 and b"node 4 would be over 90% full" in refused.stderr, f"a member without room: {refused.stderr}")
 
 
 def a_node_joins(site):
@@ -167,6 +190,15 @@ def it_ends_well(site):
     check(site.nodes.quorate("read", f"bulk/{partition}").stdout == site.bulk, f"the records of bulk/{partition} differ")
 
 
+def transactions_and_compaction_hold(site):
+  """Each transaction is there once, and compaction has kept the newest record"""
+  site.stopping.set()
+  site.teller.join()
+  check(len(site.committed) > 10, "hardly a transaction has committed")
+  for log, values in (("journal", site.committed), ("balances", site.committed[-1:])):
+    cluster.wait_for_data(lambda log=log, values=values: site.nodes.quorate("read", log).stdout.split() == values, PATIENCE_S, f"the records of {log}")
+
+
 def the_dead_node_returns(site):
   """The dead machine returns after all, is taken back into service, and gets its share"""
   site.nodes.start(site.dead)
@@ -191,4 +223,5 @@ def a_disk_hangs(site):
 
 
 tap.keep_mounts_private()
-tap.run([it_is_switched_on, a_node_dies, a_disk_nears_its_end, a_node_joins, it_ends_well, the_dead_node_returns, a_disk_hangs], make_site)
+tap.run([it_is_switched_on, a_node_dies, a_disk_nears_its_end, a_node_joins, it_ends_well, transactions_and_compaction_hold,
+         the_dead_node_returns, a_disk_hangs], make_site)
