@@ -142,6 +142,7 @@ enum ctl_verdict ctl_verdict_node(const struct ctl_cluster *cluster,
 	qr_node node = member->endpoint.node;
 	uint32_t present = ctl_cluster_present(member);
 	enum ctl_verdict verdict = ctl_verdict_disk(member);
+	qr_group judged = UINT32_MAX;
 
 	if (present == 0)
 		return ctl_cluster_uses(cluster, node) ? CTL_VERDICT_AWAY : CTL_VERDICT_UNUSED;
@@ -150,10 +151,14 @@ enum ctl_verdict ctl_verdict_node(const struct ctl_cluster *cluster,
 	if (ctl_cluster_is_cut_off(member))
 		verdict = worse(verdict, CTL_VERDICT_CUT_OFF);
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		qr_group group = cluster->replicas[i].group.group;
+		const struct wire_status_group *report = &cluster->replicas[i].group;
 
-		if (ctl_cluster_begins_group(cluster, i))
-			verdict = worse(verdict, judge_share(cluster, member, group));
+		if (report->group == judged ||
+		    (cluster->replicas[i].node != node &&
+		     !qr_configuration_is_voter(&report->configuration, node)))
+			continue;
+		judged = report->group;
+		verdict = worse(verdict, judge_share(cluster, member, judged));
 	}
 	return verdict;
 }
