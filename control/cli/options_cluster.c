@@ -215,6 +215,18 @@ enum ctl_exit ctl_options_look(struct ctl_options *options)
 	return result;
 }
 
+static bool lacks_ticket(const struct ctl_cluster *cluster)
+{
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		enum qr_error cause = cluster->members[i].cores[0].strange;
+
+		if (cause == QR_TIMED_OUT ||
+		    (cause == QR_DENIED && ctl_credentials_named() != NULL))
+			return ctl_cluster_is_silent(cluster);
+	}
+	return false;
+}
+
 enum ctl_exit ctl_options_judge(struct ctl_options *options)
 {
 	/* A watch goes on measuring from one look to the next. */
@@ -223,6 +235,12 @@ enum ctl_exit ctl_options_judge(struct ctl_options *options)
 
 	if (result != CTL_EXIT_OK || is_measuring)
 		return result;
+	/* The query has printed the cause. A script that asks for JSON still gets its document. */
+	if (!options->json && !options->watch && lacks_ticket(options->cluster)) {
+		ctl_complain("the state of the nodes is not known: this command got no ticket in "
+			     "time, or none that they accept");
+		return CTL_EXIT_UNHEALTHY;
+	}
 	return ctl_verdict_settle(options->cluster, ctl_options_timeout(options, LOOK_TIMEOUT));
 }
 

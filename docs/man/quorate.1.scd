@@ -815,6 +815,7 @@ Options of *client*, besides *--role* and *--scram*:
 *--write*=_FILE_
 	Write the secret and the daemons' addresses to a credentials file with mode 0600. A program finds it through _$QUORATE_CREDENTIALS_. Without this option,
 	the command shows the secret, once.
+	If the daemons use TLS, give *--ca* too, unless the program's machine trusts their certificate.
 
 *--new-secret*
 	With *alter*: replace the secret.

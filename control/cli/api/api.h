@@ -70,7 +70,7 @@ enum ctl_exit ctl_api_find_nodes(struct ctl_options *options);
  * Set `api` and `ca` to the daemons that have been asked, as far as credentials may go there.
  * @return false: to none, which has been told.
  */
-bool ctl_api_name_daemons(const struct ctl_options *options, struct dp_credentials *credentials);
+bool ctl_api_name_daemons(struct ctl_options *options, struct dp_credentials *credentials);
 
 /** The credentials file for the options' daemons, to free; NULL: there is none. */
 enum ctl_exit ctl_api_find_credentials(struct ctl_options *options, char **ret_path);

@@ -333,11 +333,43 @@ enum ctl_exit ctl_api_find_credentials(struct ctl_options *options, char **ret_p
 	return result;
 }
 
-bool ctl_api_name_daemons(const struct ctl_options *options, struct dp_credentials *credentials)
+/* An answer over a Unix socket does not show that the ports' scheme was guessed correctly. */
+static bool has_unexpected_tls(struct ctl_options *options)
+{
+	const struct ctl_api_request quietly = {.quiet = true, .mute = true};
+	const char *first = json_string_value(json_array_get(options->daemons->addresses, 0));
+	json_t *answer = NULL;
+	bool has_tls;
+
+	if (first != NULL && dp_daemon_is_socket(first))
+		(void)ctl_api_call(options, &quietly, &answer, "/v1/whoami");
+	has_tls = json_is_true(json_object_get(answer, "tls"));
+	json_decref(answer);
+	return has_tls;
+}
+
+/* Returns a new array. The sockets stay, because they work without trust in the certificate. */
+static json_t *with_tls(const json_t *addresses)
+{
+	json_t *changed = json_array();
+
+	for (size_t i = 0; i < json_array_size(addresses); i++) {
+		const char *address = json_string_value(json_array_get(addresses, i));
+
+		ctl_json_append(changed, dp_daemon_is_socket(address)
+						 ? json_string_nocheck(address)
+						 : json_sprintf("https%s", strstr(address, "://")));
+	}
+	return changed;
+}
+
+bool ctl_api_name_daemons(struct ctl_options *options, struct dp_credentials *credentials)
 {
 	const char *given_ca = options->daemons->daemons.identity.credentials.ca;
 	char *ca = given_ca != NULL ? realpath(given_ca, NULL) : NULL;
-	json_t *addresses = ctl_addresses_private(options->daemons->addresses);
+	bool lacks_ca = given_ca == NULL && has_unexpected_tls(options);
+	json_t *addresses = lacks_ca ? with_tls(options->daemons->addresses)
+				     : ctl_addresses_private(options->daemons->addresses);
 	char *list = ctl_json_join(addresses, ",");
 	bool is_named = list[0] != '\0' && dp_credentials_set(credentials, "api", list) == QR_OK &&
 			dp_credentials_set(credentials, "ca", ca) == QR_OK;
@@ -345,6 +377,9 @@ bool ctl_api_name_daemons(const struct ctl_options *options, struct dp_credentia
 	if (!is_named) {
 		ctl_complain("credentials are not sent to another machine unencrypted: use https "
 			     "(--ca FILE), or 'ssh -L' and --api http://localhost:PORT");
+	} else if (lacks_ca) {
+		ctl_complain("the daemons use TLS: if a program's machine does not trust their "
+			     "certificate, add 'ca = FILE' to the credentials");
 	}
 	json_decref(addresses);
 	free(list);

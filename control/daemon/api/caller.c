@@ -53,6 +53,7 @@ static json_t *endpoints_json(const struct ctl_http_call *call)
 	X(WHOLE, expires_ms, "Of that, since 1970; null: never",                                   \
 	  ctl_json_known(caller->expires_ms != 0, caller->expires_ms), .none = true)               \
 	X(TEXT, cluster, "", call->daemon->config->cluster)                                        \
+	X(FLAG, tls, "The daemon's port needs https", call->daemon->has_tls)                       \
 	X(TEXT, endpoints, "Where clients reach the nodes, separated by commas",                   \
 	  endpoints_json(call))
 const struct ctl_resource ctl_api_whoami = CTL_RESOURCE("Whoami", WHOAMI);

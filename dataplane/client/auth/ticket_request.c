@@ -160,6 +160,14 @@ static enum qr_error judge_failure(const struct dp_ticket_request *request, CURL
 				      "no ticket from %s: %s; check the settings api and ca",
 				      request->address, dp_curl.easy_strerror(code));
 	}
+	if ((code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR) &&
+	    strncmp(request->address, "http:", strlen("http:")) == 0) {
+		return dp_reason_give(
+			ret_reason, QR_TIMED_OUT,
+			"no control daemon issues a ticket; %s closed the connection. If it uses "
+			"TLS, write https:// in the setting api",
+			request->address);
+	}
 	return dp_reason_give(
 		ret_reason, QR_TIMED_OUT,
 		"no control daemon issues a ticket; at %s: %s. Start one, or name one "
