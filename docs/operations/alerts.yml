@@ -458,6 +458,16 @@ groups:
           description: >-
             Clients get no tickets from a daemon whose certificate has expired. Renew the files; the daemon then reads them.
 
+      - alert: QuorateClientCaRefused
+        expr: quorate_control_client_ca_refused == 1 or quorate_kafka_client_ca_refused == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the control daemon or the Kafka gateway of node {{ $labels.node }} cannot use its file of --client-ca"
+          description: >-
+            It may admit revoked certificates. Its output says what to correct; see "Renewal" in certificates.md.
+
   - name: quorate-consumer-groups
     rules:
       - alert: QuorateConsumerGroupNearRetention

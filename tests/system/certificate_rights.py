@@ -4,6 +4,7 @@
 import base64
 import os
 import pathlib
+import re
 import subprocess
 
 from cryptography import x509
@@ -11,7 +12,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 import tap
 from client_certificates import AUTHORITY, SHOP, connect, cut_off, expect_refusal, is_served, issue, other_credentials, refusals, reload, revocation
-from client_certificates import running, whoami
+from client_certificates import address, run, running, whoami
 from cluster import mortal, wait_for
 from kafka_security import new_certificate, path
 from tap import check, equal
@@ -83,7 +84,7 @@ def unusable_files(site):
 
 
 def renewals(site):
-  """Without a signal, new lists and certificates take effect, and bad ones are reported and change nothing"""
+  """Without a signal, new lists and certificates take effect, and bad ones are reported and lift no revocation"""
   def wait_said(words):
     for servers in (site.daemons, site.kafka):
       wait_for(lambda servers=servers: words in servers.output(1), 60, words)
@@ -111,6 +112,44 @@ def renewals(site):
   wait_for(is_renewed, 60, "the new certificate")
 
 
+def refused_renewal(site):
+  """A refused file shows in the daemon's status, the metrics and the doctor. Its intact lists apply, but admit nobody"""
+  def expect_warnings(count):
+    scrape = ("curl", "-sS", "--noproxy", "*", "--unix-socket", site.socket_path(), "http://localhost/metrics")
+    wait_for(lambda: str(site.local().ask("get", "/v1/status").json["warnings"]).count("CLIENT CA REFUSED") == count, 60, f"{count} warnings")
+    wait_for(lambda: len(re.findall(rb"_client_ca_refused{.*} 1\n", run(*scrape))) == count, 60, "the metrics")
+    equal(site.nodes.quorate("doctor", check=False).stdout.count(b"CLIENT CA REFUSED"), count, "the doctor's warnings")
+
+  root, middle, stranger = site.ca, issue(site, "CN=middle", site.ca, AUTHORITY), issue(site, "CN=root", None, AUTHORITY)
+  earlier, lost, below = issue(site, SHOP, root), issue(site, SHOP, root), issue(site, SHOP, middle._replace(chain=b""))
+  reload(site, own(root) + own(middle) + revocation(root, earlier))
+  with cut_off(site, lost):
+    reload(site, own(stranger) + revocation(stranger, site.shop) + revocation(root)[:-60] + b"\0" + revocation(root, lost, middle, extensions=DELTA),
+           "cannot use")
+  expect_warnings(2)
+  for identity in (earlier, lost, below):
+    expect_refusal(site, identity, "is revoked")
+  expect_refusal(site, issue(site, SHOP, stranger), "is refused")
+  expect_service(site, site.shop)
+  reload(site, own(root))
+  expect_warnings(0)
+
+
+def written_credentials(site):
+  """A new client's file names the daemon with https. With a wrong file, commands blame the file and not the nodes"""
+  file, url = pathlib.Path(path(site, "watcher.credentials")), f"https://{address(site, 1)}"
+  site.nodes.quorate("client", "create", "watcher", "--role", "operator", "--write", str(file))
+  written = file.read_text(encoding="utf-8")
+  check(url in written and "http:" not in written, written)
+  site.nodes.quorate("--credentials", str(file), "node", "can-stop", "1", "--force")
+  check(b"client:watcher" in site.nodes.quorate("--credentials", str(file), "whoami").stdout, "the subject")
+  for api, words in ((url.replace("https", "http"), "write https://"), (url, "api and ca")):
+    file.write_text(re.sub("api = .*", f"api = {api}", written), encoding="utf-8")
+    for command in (["status"], ["node", "can-stop", "1"]):
+      done = site.nodes.quorate("--credentials", str(file), "--timeout", "2", *command, check=False, text=True)
+      check(done.returncode == 3 and words in done.stderr and "node 1" not in done.stderr and not done.stdout, done)
+
+
 def endings(site):
   """A revocation list, or a subject's loss of its certificate, ends open connections and refuses new ones"""
   lost = issue(site, SHOP, site.ca)
@@ -122,4 +161,4 @@ def endings(site):
     site.nodes.quorate("client", "alter", "shop", "--certificate", "none")
 
 
-tap.run([other_credentials, refusals, all_lists_count, unusable_files, renewals, endings], lambda: running(1))
+tap.run([other_credentials, refusals, all_lists_count, unusable_files, renewals, refused_renewal, written_credentials, endings], lambda: running(1))

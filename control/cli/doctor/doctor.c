@@ -3,12 +3,14 @@
  * that mends it, and the profiles that are possible here come last.
  */
 #include "control/cli/doctor/doctor.h"
+#include "control/cli/api/api.h"
 #include "control/cli/command.h"
 #include "control/cli/doctor/bundle.h"
 #include "control/cli/doctor/paths.h"
 #include "control/cli/identity/cluster_key.h"
 #include "control/cli/watch/status_table.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 #include "control/shared/base/terminal.h"
 
 #include <stdlib.h>
@@ -147,13 +149,37 @@ static void print_cluster(const struct ctl_cluster *cluster)
 	ctl_findings_fini(&warnings);
 }
 
+/* Only a daemon knows this, for itself and its gateway. The daemon of this machine is asked first. */
+static void print_refused_files(struct ctl_options *options)
+{
+	const struct ctl_api_request quietly = {
+		.timeout = 4 * PATIENCE, .quiet = true, .mute = true};
+	struct ctl_findings refusals = {0};
+	json_t *status = NULL;
+	const json_t *texts;
+
+	(void)ctl_api_call(options, &quietly, &status, "/v1/status?brief=1");
+	texts = json_object_get(status, "warnings");
+	for (size_t i = 0; json_is_string(json_array_get(texts, i)); i++) {
+		const char *text = json_string_value(json_array_get(texts, i));
+
+		if (strstr(text, "CLIENT CA REFUSED") == text)
+			ctl_findings_add(&refusals, "%s", text);
+	}
+	ctl_status_print_findings(&refusals, stdout, CTL_STYLE_WARN);
+	ctl_findings_fini(&refusals);
+	json_decref(status);
+}
+
 /* A machine is looked at before its first node is started, too: that nobody answers is no finding.
  */
 static void examine_cluster(struct ctl_options *options)
 {
 	options->timeout = PATIENCE;
-	if (ctl_options_judge(options) == CTL_EXIT_OK && !ctl_cluster_is_silent(options->cluster))
+	if (ctl_options_judge(options) == CTL_EXIT_OK && !ctl_cluster_is_silent(options->cluster)) {
 		print_cluster(options->cluster);
+		print_refused_files(options);
+	}
 }
 
 static enum ctl_exit check_machine(struct ctl_arguments *arguments)

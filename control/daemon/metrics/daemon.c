@@ -3,6 +3,8 @@
  */
 #include "control/daemon/metrics/print.h"
 
+#include "control/shared/tls/client_ca.h"
+
 #include <math.h>
 #include <stdio.h>
 
@@ -22,6 +24,7 @@ enum daemon_value {
 	THROTTLED,
 	CERTIFICATE_EXPIRY,
 	CERTIFICATE_WARNING,
+	CLIENT_CA_REFUSED,
 	AUDIT_WRITTEN,
 	AUDIT_WAITING,
 	AUDIT_LOST,
@@ -65,6 +68,8 @@ static const struct ctl_family families[DAEMON_VALUES] = {
 	[CERTIFICATE_WARNING] = {"quorate_control_certificate_warning_time_seconds",
 				 CTL_FAMILY_GAUGE,
 				 "When the warnings of that expiry begin, since 1970."},
+	[CLIENT_CA_REFUSED] = {"quorate_control_client_ca_refused", CTL_FAMILY_GAUGE,
+			       "1 while the daemon refuses its file of --client-ca."},
 	[AUDIT_WRITTEN] = {"quorate_control_audit_records", CTL_FAMILY_COUNTER,
 			   "Records that this daemon has written to the audit log."},
 	[AUDIT_WAITING] = {"quorate_control_audit_waiting_records", CTL_FAMILY_GAUGE,
@@ -164,6 +169,7 @@ void ctl_metrics_daemon(struct ctl_page *page, const struct ctl_metrics_input *i
 			[THROTTLED] = (double)self->throttled_ns / 1e9,
 			[CERTIFICATE_EXPIRY] = has_tls ? (double)self->certificate.expiry_s : NAN,
 			[CERTIFICATE_WARNING] = has_tls ? (double)self->certificate.warning_s : NAN,
+			[CLIENT_CA_REFUSED] = ctl_client_ca_is_refused(),
 			[AUDIT_WRITTEN] = (double)self->audit_written,
 			[AUDIT_WAITING] = (double)self->audit_waiting,
 			[AUDIT_LOST] = (double)self->audit_lost,

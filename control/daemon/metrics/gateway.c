@@ -3,8 +3,6 @@
  */
 #include "control/daemon/metrics/print.h"
 
-#define SILENT_NS ((qr_ns)5000000000u)
-
 static void put(struct ctl_page *page, const struct ctl_metrics_input *input,
 		struct ctl_family family, uint64_t value)
 {
@@ -17,7 +15,7 @@ void ctl_metrics_gateway(struct ctl_page *page, const struct ctl_metrics_input *
 {
 	const struct dp_node_config *node = dp_config_node(input->config, input->node);
 	qr_ns heard_ns = tally->gateway_heard_ns;
-	bool is_up = heard_ns != 0 && heard_ns + SILENT_NS > input->now_ns;
+	bool is_up = heard_ns != 0 && heard_ns + CTL_GATEWAY_SILENT_NS > input->now_ns;
 
 	if (heard_ns == 0 && (node == NULL || node->kafka.port == 0))
 		return;

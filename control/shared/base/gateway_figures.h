@@ -20,8 +20,11 @@
 	X(groups, GAUGE, "Consumer groups with members that this gateway coordinates.")            \
 	X(producers, GAUGE, "Pairs of producer and partition.")                                    \
 	X(gateways, GAUGE, "Gateways that this one names to clients, with itself.")                \
+	X(client_ca_refused, GAUGE, "1 while the gateway refuses its file of --client-ca.")        \
 	X(certificate_expiry_time_seconds, GAUGE,                                                  \
 	  "When the gateway's certificate expires, since 1970; 0: it has none.")
+
+#define CTL_GATEWAY_SILENT_NS 5000000000u /* older figures no longer count */
 
 #define CTL_GATEWAY_FIELD(name, type, help) _Atomic uint64_t name;
 struct ctl_gateway_figures {

@@ -388,7 +388,7 @@ static void mark_revoked(struct parser *parser, const struct ctl_authorities *au
 	}
 }
 
-static bool fill(struct parser *parser, struct ctl_authorities *authorities)
+static bool add_lists(struct parser *parser, struct ctl_authorities *authorities)
 {
 	FOR_BLOCKS (block, parser, list) {
 		const char *problem = add_list(parser, block->list, authorities);
@@ -396,6 +396,11 @@ static bool fill(struct parser *parser, struct ctl_authorities *authorities)
 		if (problem != NULL)
 			return refuse(parser, block->line, problem);
 	}
+	return true;
+}
+
+static bool add_authorities(struct parser *parser, struct ctl_authorities *authorities)
+{
 	mark_revoked(parser, authorities);
 	FOR_BLOCKS (block, parser, certificate) {
 		if (block->is_revoked) {
@@ -415,33 +420,47 @@ static bool fill(struct parser *parser, struct ctl_authorities *authorities)
 	return true;
 }
 
-struct ctl_authorities *ctl_authorities_parse(struct qr_span text, char **ret_problem)
+static void free_blocks(struct parser *parser)
+{
+	for (size_t i = 0; i < parser->count; i++) {
+		gnutls_x509_crt_deinit(parser->blocks[i].certificate);
+		gnutls_x509_crl_deinit(parser->blocks[i].list);
+	}
+	free(parser->blocks);
+}
+
+static struct ctl_authorities *create(json_t *revoked, json_t *revoked_names)
 {
 	struct ctl_authorities *authorities = ctl_heap_take(1, sizeof(*authorities));
-	char *copy = ctl_heap_print("%.*s", (int)text.size_bytes, (const char *)text.data);
-	struct parser parser = {
-		.at = copy, .line = 1, .blocks = ctl_heap_take(1, sizeof(struct block))};
 	int error = gnutls_x509_trust_list_init(&authorities->trusted, 0);
 
 	QR_ASSERT(error >= 0);
+	QR_ASSERT(revoked != NULL && revoked_names != NULL);
 	authorities->trusted_pem = ctl_heap_print("%s", "");
-	authorities->revoked = json_object();
-	authorities->revoked_names = json_object();
+	authorities->revoked = revoked;
+	authorities->revoked_names = revoked_names;
+	return authorities;
+}
+
+struct ctl_authorities *ctl_authorities_parse(struct qr_span text, char **ret_problem)
+{
+	struct ctl_authorities *authorities = create(json_object(), json_object());
+	char *copy = ctl_heap_print("%.*s", (int)text.size_bytes, (const char *)text.data);
+	struct parser parser = {
+		.at = copy, .line = 1, .blocks = ctl_heap_take(1, sizeof(struct block))};
+
 	if (strlen(copy) != text.size_bytes) {
 		parser.problem = ctl_heap_print(
 			"it has binary data, such as DER or UTF-16: convert it to PEM in ASCII");
 	}
-	if (parser.problem != NULL || !read_blocks(&parser) || !fill(&parser, authorities)) {
+	if (parser.problem != NULL || !read_blocks(&parser) || !add_lists(&parser, authorities) ||
+	    !add_authorities(&parser, authorities)) {
 		QR_ASSERT(parser.problem != NULL);
 		ctl_authorities_destroy(authorities);
 		authorities = NULL;
 		*ret_problem = parser.problem;
 	}
-	for (size_t i = 0; i < parser.count; i++) {
-		gnutls_x509_crt_deinit(parser.blocks[i].certificate);
-		gnutls_x509_crl_deinit(parser.blocks[i].list);
-	}
-	free(parser.blocks);
+	free_blocks(&parser);
 	free(copy);
 	return authorities;
 }
@@ -463,6 +482,51 @@ struct ctl_authorities *ctl_authorities_load(const char *path)
 		ctl_complain("cannot use %s: %s", path, problem);
 		free(problem);
 	}
+	return authorities;
+}
+
+/* A NUL must follow the text. A delta list counts even without its full list. */
+static void add_intact_lists(const struct parser *signers, const gnutls_datum_t *text,
+			     struct ctl_authorities *authorities)
+{
+	static const char begin[] = BEGIN "X509 CRL" DASHES;
+	const char *at = (const char *)text->data;
+	const char *end = at + text->size;
+
+	for (; (at = memmem(at, (size_t)(end - at), begin, strlen(begin))) != NULL; at++) {
+		struct parser parser = {.at = at};
+
+		if (read_block(&parser) && !has_wrong_signature(signers, parser.blocks->list)) {
+			const struct extensions extensions = extensions_of(parser.blocks->list);
+
+			if (!extensions.is_indirect && !extensions.has_unknown)
+				(void)add_serials(authorities, parser.blocks->list);
+		}
+		free(parser.problem);
+		free_blocks(&parser);
+	}
+}
+
+struct ctl_authorities *ctl_authorities_salvage(const struct ctl_authorities *old, const char *path)
+{
+	struct ctl_authorities *authorities =
+		create(json_deep_copy(old->revoked), json_deep_copy(old->revoked_names));
+	struct parser parser = {.at = old->trusted_pem,
+				.blocks = ctl_heap_take(1, sizeof(struct block))};
+	gnutls_datum_t text;
+
+	authorities->revoked_count = old->revoked_count;
+	if (read_blocks(&parser) && gnutls_load_file(path, &text) >= 0) {
+		add_intact_lists(&parser, &text, authorities);
+		gnutls_free(text.data);
+	}
+	if (authorities->revoked_count == old->revoked_count ||
+	    !add_authorities(&parser, authorities)) {
+		ctl_authorities_destroy(authorities);
+		authorities = NULL;
+	}
+	free(parser.problem);
+	free_blocks(&parser);
 	return authorities;
 }
 

@@ -26,6 +26,12 @@ struct ctl_authorities {
 struct ctl_authorities *ctl_authorities_parse(struct qr_span text, char **ret_problem);
 /** Read and parse a file. Returns NULL after printing the reason. */
 struct ctl_authorities *ctl_authorities_load(const char *path);
+/**
+ * A copy of `old` with the revocations of the intact lists in a refused file. It admits nobody whom
+ * `old` refuses. Returns NULL if the file adds no revocation.
+ */
+struct ctl_authorities *ctl_authorities_salvage(const struct ctl_authorities *old,
+						const char *path);
 /** NULL is fine. */
 void ctl_authorities_destroy(struct ctl_authorities *authorities);
 /** Returns 0 for a valid chain of a client, else a sum of gnutls_certificate_status_t. */

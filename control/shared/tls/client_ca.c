@@ -21,10 +21,11 @@ enum { UTF8_STRING = 12, PRINTABLE_STRING = 19, T61_STRING = 20, IA5_STRING = 22
 
 static struct ctl_memo *memo;
 static _Atomic unsigned edition;
+static _Atomic bool is_refused;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* of `current` */
 static struct ctl_authorities *current;
 
-void ctl_client_ca_replace(struct ctl_authorities *authorities)
+static void install(struct ctl_authorities *authorities)
 {
 	struct ctl_authorities *old;
 
@@ -36,6 +37,27 @@ void ctl_client_ca_replace(struct ctl_authorities *authorities)
 	edition++;
 	(void)pthread_mutex_unlock(&lock);
 	ctl_authorities_destroy(old);
+}
+
+void ctl_client_ca_replace(struct ctl_authorities *authorities)
+{
+	install(authorities);
+	is_refused = false;
+}
+
+/* No lock: only this thread replaces `current`, and the others change nothing that is read here. */
+void ctl_client_ca_refuse(const char *path)
+{
+	struct ctl_authorities *stricter = ctl_authorities_salvage(current, path);
+
+	if (stricter != NULL)
+		install(stricter);
+	is_refused = true;
+}
+
+bool ctl_client_ca_is_refused(void)
+{
+	return is_refused;
 }
 
 char *ctl_client_ca_describe(void)

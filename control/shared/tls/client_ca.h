@@ -15,6 +15,10 @@
  * certificates. One thread at a time.
  */
 void ctl_client_ca_replace(struct ctl_authorities *authorities);
+/** Note that the file was refused, and apply its intact lists. Only for the thread that replaces. */
+void ctl_client_ca_refuse(const char *path);
+/** True from a refusal of the file until the next replacement. */
+bool ctl_client_ca_is_refused(void);
 /** How many authorities and revoked certificates the set has, as a text to free(). */
 char *ctl_client_ca_describe(void);
 /** Rises with each new set. Verdicts from before then are out of date. */

@@ -71,8 +71,12 @@ static bool renew_authorities(struct source *source)
 	struct ctl_authorities *loaded = ctl_authorities_load(source->paths[0]);
 	char *contents;
 
-	if (loaded == NULL)
-		ctl_complain("kept the old contents of %s", source->paths[0]);
+	if (loaded == NULL) {
+		ctl_client_ca_refuse(source->paths[0]);
+		ctl_complain("kept the old contents of %s; of the new ones, only intact revocation "
+			     "lists apply",
+			     source->paths[0]);
+	}
 	if (has_changed(source) || loaded == NULL) {
 		ctl_authorities_destroy(loaded);
 		return false;

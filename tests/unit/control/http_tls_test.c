@@ -3,6 +3,8 @@
 #include "tests/unit/control/http_client.h"
 #include "tests/unit/control/http_rig.h"
 
+#include "control/shared/tls/client_ca.h"
+#include "control/shared/tls/files.h"
 #include "tests/unit/unit.h"
 
 #include <curl/curl.h>
@@ -167,12 +169,56 @@ static void a_key_of_another_certificate_is_refused(void **state)
 	assert_null(server);
 }
 
+/* Do what a server's threads do, until the renewing thread has judged the authorities' file. */
+static void serve_until(struct ctl_tls_files *files, const char *chain, bool is_refused)
+{
+	time_t deadline = time(NULL) + 60;
+
+	ctl_tls_files_reload(files);
+	while (ctl_client_ca_is_refused() != is_refused) {
+		assert_true(time(NULL) < deadline);
+		assert_int_not_equal(ctl_tls_files_dates(files).expiry_s, 0);
+		json_decref(ctl_client_ca_judge(chain));
+		free(ctl_client_ca_describe());
+		(void)usleep(1000);
+	}
+}
+
+static void files_are_renewed_while_they_are_used(void **state)
+{
+	struct ctl_tls_files *files;
+	struct ctl_certificate *first;
+	char authorities[64];
+	gnutls_datum_t text;
+
+	(void)state;
+	(void)snprintf(authorities, sizeof(authorities), "%s/ca.pem", directory);
+	assert_int_equal(gnutls_load_file(certificate, &text), 0);
+	write_file(authorities, &text);
+	assert_int_equal(
+		ctl_tls_files_watch((struct ctl_tls_paths){certificate, key, authorities}, &files),
+		QR_OK);
+	first = ctl_tls_files_certificate(files);
+	for (unsigned round = 0; round < 2; round++) {
+		write_file(authorities, &(gnutls_datum_t){text.data, text.size / 2});
+		serve_until(files, (const char *)text.data, true);
+		write_file(authorities, &text);
+		serve_until(files, (const char *)text.data, false);
+	}
+	assert_int_equal(first->references, 1);
+	ctl_certificate_release(first);
+	ctl_tls_files_close(files);
+	gnutls_free(text.data);
+	assert_int_equal(unlink(authorities), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(tls_1_3_is_spoken_and_nothing_older),
 		cmocka_unit_test(a_silent_handshake_is_cut_off),
 		cmocka_unit_test(a_key_of_another_certificate_is_refused),
+		cmocka_unit_test(files_are_renewed_while_they_are_used),
 	};
 
 	return cmocka_run_group_tests(tests, make_files, remove_files);

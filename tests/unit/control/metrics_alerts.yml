@@ -282,6 +282,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateCertificateExpires",node="1"}', value: 1}
 
+  - name: a daemon and a gateway that refuse their authorities
+    interval: 30s
+    input_series:
+      - {series: 'quorate_control_client_ca_refused{cluster="c",node="1"}', values: '1x60'}
+      - {series: 'quorate_control_client_ca_refused{cluster="c",node="2"}', values: '0x60'}
+      - {series: 'quorate_kafka_client_ca_refused{cluster="c",node="2"}', values: '1x60'}
+      - {series: 'quorate_kafka_client_ca_refused{cluster="c",node="3"}', values: '0x60'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="QuorateClientCaRefused"}', value: 2}
+
   - name: replicas that are not what they should be
     interval: 30s
     input_series:

@@ -15,6 +15,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/base/rights.h"
+#include "control/shared/tls/client_ca.h"
 
 #include "consensus/base/crc.h"
 #include "consensus/seal/acl.h"
@@ -218,6 +219,7 @@ static json_t *figures_json(struct kafka_gateway *gateway)
 
 	figures->groups = gateway->groups.group_count;
 	figures->gateways = qr_nodes_count(gateway->brokers.alive);
+	figures->client_ca_refused = ctl_client_ca_is_refused();
 	figures->certificate_expiry_time_seconds =
 		ctl_tls_files_dates(gateway->policy.tls).expiry_s;
 #define ADD(name, type, help) sums.name += gateway->loops[l].figures.name;
