@@ -18,6 +18,7 @@ from cluster import Daemons, wait_for, wait_for_data
 from gateways import batch
 from kafka_admin import INVALID_TOPIC, SETTINGS, TIMED_OUT, UNKNOWN_TOPIC, ask, create, new_topic, results
 from tap import check, equal
+from transactional import Producer
 
 NAMES, LOADING = "kafka.names", 14
 STREAMS = "my-word-count-application-KSTREAM-AGGREGATE-STATE-STORE-0000000003-repartition"
@@ -70,12 +71,6 @@ def clients(site):
   admin = AdminClient(site.config)
   equal(results(admin.create_topics([NewTopic(name, 1, 3) for name in TOPICS])), [None] * len(TOPICS), "the creations")
   equal(results(admin.create_partitions([NewPartitions(STREAMS, 2)])), [None], "the growth")
-
-  def knows_growth(node):
-    with site.connect(node) as connection:
-      return len(connection.ask(MetadataRequest[1]([STREAMS])).topics[0][3]) == 2
-
-  site.nodes.wait_everywhere(lambda node: all(knows_growth(node) for _ in range(site.loops)), "each loop knows the new partition")
   check("retention.ms" in results(admin.describe_configs([ConfigResource("topic", STREAMS)]))[0], "the settings")
   producer = confluent_kafka.Producer({**site.config, "transactional.id": "_writer 1"})
   producer.init_transactions(60)
@@ -116,6 +111,27 @@ def restart(site):
   check(b"short lived" not in site.nodes.quorate("read", NAMES).stdout, "the log of names has the new group")
 
 
+def new_partitions(site):
+  """Every loop serves a partition as soon as another has added it, and still denies one that does not exist"""
+  def fetch(partition):
+    with site.connect(2) as connection:
+      connection.send_fetch("growing", {partition: 0})
+      return connection.receive_fetch()[partition][0]
+
+  def search(partition):
+    with site.connect(3) as connection:
+      return connection.search("growing", -1, partition)[0]
+
+  admin, old, new = AdminClient(site.config), Producer(site, "old"), Producer(site, "new", bumping=True)
+  equal((old.init(), new.init(), create(site, new_topic("growing"))[0][0]), (0, 0, 0), "the preparations")
+  uses = {"Fetch": fetch, "ListOffsets": search, "AddPartitionsToTxn": lambda partition: old.add("growing", partition).pop(),
+          "Produce": lambda partition: new.send("growing", b"x", partition)}
+  for partition, (name, use) in enumerate(uses.items(), 1):
+    equal(results(admin.create_partitions([NewPartitions("growing", partition + 1)])), [None], "the growth")
+    equal({use(partition) for _ in range(site.loops)} - {gateways.NOT_LEADER, 0}, set(), f"the errors of {name}")
+    equal(use(partition + 1), UNKNOWN_TOPIC, f"{name} beyond the last partition")
+
+
 def deletion(site):
   """Such topics and groups can be deleted. After the log of names was deleted, the daemons still know the names"""
   equal(ask(site, DeleteGroupsRequest[1]([GROUP]), site.coordinator(GROUP)).results, [(GROUP, 0)], "the group")
@@ -126,4 +142,4 @@ def deletion(site):
   wait_for(lambda: topics(site) == {"plain", CONFIGURED, *TOPICS[1:]}, 60, "the names are back")
 
 
-tap.run([without_a_daemon, clients, restart, deletion], running)
+tap.run([without_a_daemon, clients, restart, deletion, new_partitions], running)

@@ -170,8 +170,8 @@ def limits(site):
   equal((producer.add("wide", *range(140)), producer.produce("wide", b"wide", 139)[0], producer.end(True)), ({0}, 0, 0), "140 partitions")
   equal((visible(site, "wide", 139), producer.send("volatile", b"x"), producer.end(False)), ([b"wide"], POLICY_VIOLATION, 0), "the record, and a log in memory")
   site.nodes.quorate("log", "create", "doomed")
-  wait_for(lambda: producer.send("doomed", b"x") == 0, 60, "a batch for the new log")  # each loop of each gateway learns of the log by itself
-  equal(producer.send("wide", b"dropped", 139), 0, "a batch for another log")
+  equal(producer.add("doomed", 0), {0}, "the new log")
+  equal((producer.produce("doomed", b"x")[0], producer.send("wide", b"dropped", 139)), (0, 0), "two batches")
   site.nodes.quorate("log", "delete", "doomed", "--yes")
   equal(producer.end(True), FENCED, "the commit")
 

@@ -273,6 +273,13 @@ bool kafka_offset_delete(struct kafka_request *request, struct kafka_offset_dele
 {
 	struct deletion *deletion = deletion_of(request, KAFKA_GROUP_SUBSCRIBED_TO_TOPIC);
 
+	for (uint32_t t = 0; deletion->errors == NULL && t < in->topics.count; t++) {
+		for (uint32_t p = 0; p < in->topics.at[t].partitions.count; p++) {
+			if (kafka_request_awaits(request, in->topics.at[t].name,
+						 in->topics.at[t].partitions.at[p].value))
+				return false;
+		}
+	}
 	if (deletion->errors == NULL) {
 		deletion->group = in->group;
 		deletion->errors =

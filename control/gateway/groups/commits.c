@@ -540,13 +540,18 @@ bool kafka_offset_fetch(struct kafka_request *request, struct kafka_offset_fetch
 	bool has_list = request->dialect.version >= GROUP_LIST_VERSION;
 
 	if (request->state == NULL) {
-		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);
+		struct kafka_fanout *fanout;
 
-		if (!has_list) {
+		if (!has_list && in->groups.count == 0) {
 			KAFKA_LIST_TAKE(&request->pool, &in->groups, 1);
 			in->groups.at[0] = (struct kafka_wanted_group){
 				.group = in->group, .epoch = -1, .topics = in->topics};
 		}
+		for (uint32_t g = 0; g < in->groups.count; g++) {
+			if (kafka_request_awaits_any(request, &in->groups.at[g].topics))
+				return false;
+		}
+		fanout = kafka_fanout_create(request, &plan);
 		KAFKA_LIST_TAKE(&request->pool, &out->groups, in->groups.count);
 		for (uint32_t g = 0; g < in->groups.count; g++)
 			add_offsets(fanout, &in->groups.at[g], &out->groups.at[g]);

@@ -350,12 +350,21 @@ static bool should_wait(struct kafka_request *request, const struct kafka_fetch_
 	       kafka_request_may_wait(request, progress->linger_ns);
 }
 
-/** Another loop or gateway may have heard of a new topic first, and named it to the client. */
-static bool awaits_new_topic(struct kafka_request *request, const struct kafka_fetch_request *in)
+/** Another loop or gateway may have heard of a partition first, and named it to the client. */
+static bool awaits_partitions(struct kafka_request *request, const struct kafka_fetch_request *in)
 {
 	for (uint32_t t = 0; t < in->topics.count; t++) {
-		if (in->topics.at[t].name.size_bytes != 0 &&
-		    kafka_request_awaits(request, in->topics.at[t].name, 0))
+		const struct kafka_fetch_topic *wanted = &in->topics.at[t];
+		const struct kafka_topic *by_id =
+			kafka_topics_find_id(&request->gateway->topics, &wanted->id);
+		int32_t highest = 0;
+
+		for (uint32_t p = 0; p < wanted->partitions.count; p++) {
+			if (wanted->partitions.at[p].index > highest)
+				highest = wanted->partitions.at[p].index;
+		}
+		if (kafka_request_awaits(request, by_id != NULL ? by_id->name : wanted->name,
+					 highest))
 			return true;
 	}
 	return false;
@@ -376,7 +385,7 @@ bool kafka_fetch(struct kafka_request *request, struct kafka_fetch_request *in,
 			return true;
 		begin(request, in, out);
 	}
-	if (awaits_new_topic(request, in))
+	if (awaits_partitions(request, in))
 		return false;
 	progress = request->state;
 	for (uint32_t t = 0, p = 0; t < in->topics.count; p += in->topics.at[t++].partitions.count)

@@ -249,9 +249,12 @@ bool kafka_list_offsets(struct kafka_request *request, struct kafka_list_offsets
 {
 	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask, take};
 
-	for (uint32_t t = 0; t < in->topics.count && request->state == NULL; t++) {
-		if (kafka_request_awaits(request, in->topics.at[t].name, 0))
-			return false;
+	for (uint32_t t = 0; request->state == NULL && t < in->topics.count; t++) {
+		for (uint32_t p = 0; p < in->topics.at[t].partitions.count; p++) {
+			if (kafka_request_awaits(request, in->topics.at[t].name,
+						 in->topics.at[t].partitions.at[p].index))
+				return false;
+		}
 	}
 	if (request->state == NULL) {
 		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);

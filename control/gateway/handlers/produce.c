@@ -336,6 +336,20 @@ static void add_participants(struct kafka_request *request,
 	}
 }
 
+/** A transaction takes its participants before the first batch, so all must be known by then. */
+static bool awaits_participants(struct kafka_request *request,
+				const struct kafka_produce_request *in)
+{
+	for (uint32_t t = 0; t < in->topics.count; t++) {
+		for (uint32_t p = 0; p < in->topics.at[t].partitions.count; p++) {
+			if (kafka_request_awaits(request, in->topics.at[t].name,
+						 in->topics.at[t].partitions.at[p].index))
+				return true;
+		}
+	}
+	return false;
+}
+
 bool kafka_produce(struct kafka_request *request, struct kafka_produce_request *in,
 		   struct kafka_produce_response *out)
 {
@@ -344,6 +358,8 @@ bool kafka_produce(struct kafka_request *request, struct kafka_produce_request *
 	progress->has_worked = false;
 	if (out->topics.at == NULL) {
 		kafka_request_set_timeout(request, in->acks != 0 ? in->timeout_ms : 0);
+		if (in->transactional_id.data != NULL && awaits_participants(request, in))
+			return false;
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
 		for (uint32_t t = 0; in->transactional_id.data != NULL && t < in->topics.count; t++)
 			add_participants(request, &in->topics.at[t], progress);

@@ -356,3 +356,16 @@ bool kafka_request_awaits(struct kafka_request *request, struct qr_span topic, i
 	       dp_lookup_all(gateway->client, &request->lookup, DP_DEPTH_ALL) == QUORATE_AGAIN &&
 	       kafka_request_may_wait(request, KAFKA_SECOND);
 }
+
+bool kafka_request_awaits_any(struct kafka_request *request,
+			      const struct kafka_wanted_topic_list *topics)
+{
+	for (uint32_t t = 0; t < topics->count; t++) {
+		for (uint32_t p = 0; p < topics->at[t].partitions.count; p++) {
+			if (kafka_request_awaits(request, topics->at[t].name,
+						 topics->at[t].partitions.at[p].value))
+				return true;
+		}
+	}
+	return false;
+}

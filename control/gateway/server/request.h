@@ -86,7 +86,13 @@ void *kafka_request_state(struct kafka_request *request, size_t size_bytes);
 void kafka_request_set_timeout(struct kafka_request *request, int32_t timeout_ms);
 /** True if the request is younger than `age_ns` and its timeout. The handler runs again by then. */
 bool kafka_request_may_wait(struct kafka_request *request, qr_ns age_ns);
-/** True while a partition is unknown, but may have been created elsewhere a moment ago. */
+/**
+ * True while a partition is unknown, but may have been created elsewhere a moment ago. A request
+ * waits for one lookup, which it shares with the loop's other requests, and for a second at most.
+ */
 bool kafka_request_awaits(struct kafka_request *request, struct qr_span topic, int32_t index);
+/** The same for all partitions of a list. */
+bool kafka_request_awaits_any(struct kafka_request *request,
+			      const struct kafka_wanted_topic_list *topics);
 
 #endif

@@ -232,6 +232,13 @@ bool kafka_commit_in_transaction(struct kafka_request *request,
 	struct commit *commit = kafka_request_state(request, sizeof(*commit));
 	int16_t error = KAFKA_OK;
 
+	for (uint32_t t = 0; commit->fanout == NULL && t < in->topics.count; t++) {
+		for (uint32_t p = 0; p < in->topics.at[t].partitions.count; p++) {
+			if (kafka_request_awaits(request, in->topics.at[t].name,
+						 in->topics.at[t].partitions.at[p].index))
+				return false;
+		}
+	}
 	if (commit->fanout == NULL) {
 		commit->fanout = kafka_fanout_create(request, &plan);
 		commit->transaction = kafka_transaction_create(

@@ -103,6 +103,8 @@ bool kafka_add_partitions(struct kafka_request *request, struct kafka_add_partit
 	bool are_added = true;
 
 	if (transaction == NULL) {
+		if (kafka_request_awaits_any(request, &in->topics))
+			return false;
 		request->state = transaction =
 			kafka_transaction_create(request, &producer, KAFKA_GOAL_BEGIN);
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
