@@ -102,6 +102,9 @@ def the_file(site):
   check(re.search(r"^quorate-\d{8}T\d{6}Z/summary.txt$", done.stdout, re.MULTILINE) and not done.stderr, done)
   before = path.read_bytes()
   check(b"File exists" in site.run(*words, status=1).stderr and path.read_bytes() == before, "the earlier bundle")
+  for wrong in (path, site.home / "absent/help.tar.gz"):
+    lines = site.run(*words[:-1], wrong, status=1).stderr.splitlines()
+    check(len(lines) == 1 and b"cannot be written" in lines[0], f"parts were collected before the refusal: {lines}")
   check(b"leave out -o json" in site.run(*words, "-o", "json", status=2).stderr, "the refusal")
 
 

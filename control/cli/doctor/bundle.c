@@ -282,23 +282,28 @@ static enum ctl_exit write_archive(const struct bundle *bundle, const char *path
 	return CTL_EXIT_FAILED;
 }
 
-/* The file may be on the disk that hangs. */
+/* The file may be on the disk that hangs. An empty bundle only tries the path, and leaves no file. */
 static enum ctl_exit save(const struct bundle *bundle, const char *path, qr_ns deadline_ns)
 {
 	struct ctl_job job;
 	bool is_saved;
 
-	if (ctl_job_fork(&job))
-		ctl_job_exit((int)write_archive(bundle, path));
+	if (ctl_job_fork(&job)) {
+		enum ctl_exit result = write_archive(bundle, path);
+
+		if (result == CTL_EXIT_OK && bundle->count == 0)
+			(void)unlink(path);
+		ctl_job_exit((int)result);
+	}
 	ctl_job_wait(&job, ctl_clock_now() + deadline_ns);
 	(void)fputs(job.errors, stderr);
 	is_saved = job.status == 0;
-	if (is_saved) {
+	if (is_saved && bundle->count != 0) {
 		ctl_complain(
 			"wrote %s: it has no secrets or records, but it names your hosts, logs "
 			"and users",
 			path);
-	} else if (job.errors[0] == '\0') {
+	} else if (!is_saved && job.errors[0] == '\0') {
 		ctl_complain("%s was not written in time: name a file on another disk, or '-' for "
 			     "standard output",
 			     path);
@@ -323,6 +328,8 @@ enum ctl_exit ctl_bundle_run(struct ctl_arguments *arguments)
 	}
 	(void)strftime(bundle.folder, sizeof(bundle.folder), "quorate-%Y%m%dT%H%M%SZ",
 		       gmtime_r(&now, &moment));
+	if (!is_stream && save(&bundle, arguments->file, deadline_ns) != CTL_EXIT_OK)
+		return CTL_EXIT_FAILED;
 	gather(&bundle, arguments, deadline_ns);
 	add_summary(&bundle);
 	result = is_stream ? write_archive(&bundle, NULL)
