@@ -116,6 +116,7 @@ cluster_tests = {
   'keys': {'timeout': 300},
   'device_recovery': {'timeout': 300},
   'card_faults': {'timeout': 420, 'tools': ['nft', 'kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'image_update': {},
   'bundle': {'timeout': 600, 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'doctor_network': {'timeout': 900, 'tools': ['nft']},
   'lab': {'timeout': 180, 'needs': [libquorate.get_shared_lib()]},
