@@ -108,7 +108,11 @@ static void explain_all(const struct ctl_cluster *cluster, const struct obstacle
 		"has too few voters to spare one; add replicas ('quorate cluster rebalance "
 		"--replicas 3'), or accept the outage with --force",
 		reasons);
-	explain(cluster, &obstacles->no_leader, "has no leader; see 'quorate status'", reasons);
+	explain(cluster, &obstacles->no_leader,
+		ctl_cluster_is_silent(cluster) ? "cannot be judged, because no node has reported "
+						 "its state; see 'quorate status'"
+					       : "has no leader; see 'quorate status'",
+		reasons);
 	explain(cluster, &obstacles->dead_link,
 		"would have no quorum without it, because the other voters do not hear each other; "
 		"run 'quorate doctor --network'",
