@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 
 from cluster import Problem, scratch
 
-from . import host, report, rounds, systems
+from . import host, plots, report, rounds, systems
 from .command import SECONDS, Arguments, Parser, at_least, checked
 from .host import output
 from .report import say
@@ -59,8 +59,6 @@ DRAWN_BYTES = 64
 FIGURES = ("per_s", "p50_us", "p99_us")
 DEMANDS = {"busy_threads": "busy threads", "cpus": "CPUs used", "waiting_threads": "threads waiting for a CPU", "jit_cpus": "CPUs for JIT"}
 
-# The picture has no background, and its colours stand out from white and from black alike.
-INK = "#7b838c"
 PENS = {"embedded": "lc '#2f81f7' lw 3 pt 7 dt 2", "libraft-packed": "lc '#a371f7' lw 2 pt 13 dt 2",
         "libraft": "lc '#b58407' lw 2 pt 11 dt 2", "processes": "lc '#2f81f7' lw 3 pt 7",
         "kafka-flush": "lc '#db61a2' lw 2 pt 15", "kafka": "lc '#db61a2' lw 2 pt 14", "nats": "lc '#1b9aaa' lw 2 pt 3",
@@ -215,42 +213,19 @@ def demand_table(results: Results) -> str:
   return "\n\n" + report.table([["Aeron's members and client", *DEMANDS.values()], *rows], left=1) if rows else ""
 
 
-def tics(units: list[str], first: int) -> str:
-  """Powers of ten, in units that are a thousand apart."""
-  return ", ".join(f"'{10 ** (power % 3)}{units[power // 3]}' 1e{power + first}" for power in range(3 * len(units)))
-
-
 def plot(results: Results) -> str:
   """The picture, as a program for gnuplot."""
-  lines: dict[str, list[str]] = {}
+  lines: plots.Lines = {}
   drawn = {load.inflight: measured for load, measured in medians(results).items()
            if load.is_basic() and load.bytes == DRAWN_BYTES}
   if not drawn:
     raise Problem(f"--svg draws the closed loops with {DRAWN_BYTES} B records on one partition, and none was measured")
   for measured in drawn.values():
     for name, own in measured.items():
-      lines.setdefault(name, []).append(f"{own['per_s']} {own['p99_us']}")
+      lines.setdefault(f"{PENS[name]} title '{title(results, name)}'", []).append((own["per_s"], own["p99_us"]))
   counts = " / ".join(f"{inflight:,}" for inflight in drawn)
-  rates, waits = ([own[figure] for measured in drawn.values() for own in measured.values()]
-                  for figure in ("per_s", "p99_us"))
-  return "\n".join([
-    "set encoding utf8",
-    "set terminal svg size 860,540 dynamic noenhanced font 'sans-serif,14'",
-    f"set title 'Three replicas on one disk, {DRAWN_BYTES} B records, {counts} in flight' tc '{INK}'",
-    f"set xlabel 'acknowledged records a second (right is better)' tc '{INK}'",
-    f"set ylabel 'p99 latency (down is better)' tc '{INK}'",
-    "set logscale xy",
-    f"set xrange [{min(rates) / 2}:{max(rates) * 2}]",
-    f"set yrange [{10 ** math.floor(math.log10(min(waits) / 1.2)) * 0.999}:{max(waits) * 2}]",
-    f"set xtics nomirror tc '{INK}' ({tics(['', ' k', ' M'], 0)})",
-    f"set ytics nomirror tc '{INK}' ({tics([' µs', ' ms', ' s'], 0)})",
-    f"set border 3 lc '{INK}'",
-    f"set grid lt 1 lw 0.3 lc '{INK}'",
-    "set bmargin at screen 0.34",
-    f"set key at screen 0.55,0.01 center bottom Left reverse maxrows 5 samplen 4 tc '{INK}'",
-    "plot " + ", ".join(f"'-' with linespoints {PENS[name]} ps 0.9 title '{title(results, name)}'"
-                        for name in lines),
-    *(line for points in lines.values() for line in [*points, "e"]), ""])
+  return plots.latency(f"Three replicas on one disk, {DRAWN_BYTES} B records, {counts} in flight",
+                       "acknowledged records a second (right is better)", "p99 latency (down is better)", lines)
 
 
 def read(path: str) -> Results:
