@@ -63,7 +63,7 @@ enum dp_idle_action dp_idler_next(struct dp_idler *idler, qr_ns now_ns, qr_ns de
 	if (idler->policy == DP_IDLE_POLL)
 		return idler->isolated ? DP_IDLE_SPIN : DP_IDLE_YIELD;
 	if (idler->policy == DP_IDLE_ADAPTIVE && idle_ns < spin_ns && idler->lone_left == 0 &&
-	    !is_contended)
+	    !is_contended && !idler->expects_wait)
 		return DP_IDLE_YIELD;
 	if (sleep_ns < DP_IDLE_SLEEP_MIN_NS)
 		sleep_ns = DP_IDLE_SLEEP_MIN_NS;

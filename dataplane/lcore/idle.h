@@ -13,6 +13,7 @@
  *             DP_IDLE_WOKEN_MAX_NS at most, since ports have timers of their own.
  *             It also does so at once for DP_IDLE_LONE_TURNS after a pause of DP_IDLE_LONE_NS. So a
  *             light load costs only its work, and polling begins when the pauses cease.
+ *             It does not poll for slow writes, or while group commit is paced.
  *   thrifty   sleeps like adaptive, but at once: for machines where others need the CPU.
  *
  * A loop that always has work yields too, every DP_IDLE_BUSY_NS, on a CPU that is not isolated: its
@@ -29,6 +30,7 @@
 
 #define DP_IDLE_SPIN_NS 200000u
 #define DP_IDLE_WRITE_NS 1000000u
+#define DP_IDLE_SLOW_WRITE_NS 400000u /* a wake-up adds at most an eighth to such a write */
 #define DP_IDLE_SLEEP_MIN_NS 50000u
 #define DP_IDLE_BUSY_NS 50000u
 #define DP_IDLE_CONTENDED_NS 500000u
@@ -44,6 +46,7 @@ struct dp_idler {
 	bool isolated;	    /* the CPU serves nothing but this thread */
 	bool is_woken;	    /* by all that can come */
 	bool awaits_write;  /* a durable one */
+	bool expects_wait;  /* for a slow write or a paced entry, beside which a wake-up is cheap */
 	uint32_t lone_left; /* turns with work after which it sleeps at once */
 	qr_ns sleep_max_ns; /* lower when something without a deadline is polled */
 	qr_ns busy_at_ns;   /* the last turn that had work */

@@ -133,6 +133,7 @@ struct dp_runner {
 	qr_ns received_at_ns[DP_PORTS_MAX];
 	qr_ns busy_at_ns;
 	qr_ns decide_at_ns;
+	qr_ns write_ns;		 /* how long the latest durable write took */
 	uint32_t durable_writes; /* pending or in flight */
 	qr_ns tick_at_ns;
 	qr_ns disk_at_ns;

@@ -7,6 +7,7 @@
  * hand leadership over; when all cores of the process have stopped, or it was abandoned, it leaves.
  */
 #include "dataplane/client/base/time_slice.h"
+#include "dataplane/lcore/cgroup.h"
 #include "dataplane/lcore/internal.h"
 
 #include <urcu-qsbr.h>
@@ -91,6 +92,10 @@ static enum qr_error start(struct dp_lcore *lcore)
 	qr_prng_init(&lcore->prng, seed ^ lcore->number);
 	dp_idler_init(&lcore->idler, process->config.idle,
 		      process->environment.isolated[lcore->number], dp_clock_now());
+	/* Polling would use up the quota, and the kernel would then pause the whole node. */
+	if (process->config.idle == DP_IDLE_ADAPTIVE &&
+	    dp_cgroup_cpus("") <= process->environment.lcore_count)
+		lcore->idler.policy = DP_IDLE_THRIFTY;
 	if (lcore->poller_count > 0)
 		lcore->idler.sleep_max_ns = DP_IDLE_SLEEP_MIN_NS;
 	(void)prctl(PR_SET_TIMERSLACK, TIMER_SLACK_NS);
@@ -227,9 +232,15 @@ static void go_on(struct dp_lcore *lcore, qr_ns now_ns)
 	struct dp_idler *idler = &lcore->idler;
 	bool yields = dp_idler_busy(idler, now_ns);
 
-	idler->awaits_write = false;
-	for (uint32_t r = 0; r < lcore->runner_count; r++)
-		idler->awaits_write |= lcore->runners[r]->durable_writes != 0;
+	idler->awaits_write = idler->expects_wait = false;
+	for (uint32_t r = 0; r < lcore->runner_count; r++) {
+		const struct dp_runner *runner = lcore->runners[r];
+
+		idler->awaits_write |= runner->durable_writes != 0;
+		idler->expects_wait |=
+			dp_core_is_paced(runner->core) ||
+			(runner->durable_writes != 0 && runner->write_ns > DP_IDLE_SLOW_WRITE_NS);
+	}
 	if (idler->is_woken)
 		idler->is_woken = await(lcore, false);
 	if (yields)

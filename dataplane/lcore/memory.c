@@ -1,6 +1,8 @@
 /* Mapping the memory of arenas; see memory.h. A crash leaves nothing: the kernel takes it back. */
 #include "dataplane/lcore/memory.h"
 
+#include "dataplane/lcore/cgroup.h"
+
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,40 +12,14 @@
 
 #define HUGE_FOLDER "/sys/kernel/mm/hugepages/hugepages-2048kB"
 
-static FILE *open_in(const char *folder, const char *name)
-{
-	char path[PATH_MAX];
-
-	if (snprintf(path, sizeof(path), "%s/%s", folder, name) >= (int)sizeof(path))
-		return NULL;
-	return fopen(path, "re");
-}
-
-/** The number after `word` at the start of a line; 0: there is none. */
-static uint64_t read_number(const char *folder, const char *name, const char *word)
-{
-	FILE *file = open_in(folder, name);
-	uint64_t number = 0;
-	char line[128];
-
-	if (file == NULL)
-		return 0;
-	while (number == 0 && fgets(line, sizeof(line), file) != NULL) {
-		if (strncmp(line, word, strlen(word)) == 0)
-			number = strtoull(line + strlen(word), NULL, 10);
-	}
-	(void)fclose(file);
-	return number;
-}
-
 uint64_t dp_memory_huge_free(void)
 {
-	return read_number(HUGE_FOLDER, "free_hugepages", "");
+	return dp_kernel_number(HUGE_FOLDER, "free_hugepages", "");
 }
 
 uint64_t dp_memory_huge_taken(void)
 {
-	uint64_t all = read_number(HUGE_FOLDER, "nr_hugepages", "");
+	uint64_t all = dp_kernel_number(HUGE_FOLDER, "nr_hugepages", "");
 	uint64_t left = dp_memory_huge_free();
 
 	return all > left ? all - left : 0;
@@ -161,136 +137,10 @@ void dp_memory_give_back(const struct dp_memory *memory, struct qr_span span)
 
 /* ---- how much there is ---- */
 
-/** Where one version of cgroups keeps its figures. Each figure includes the descendants. */
-struct cgroup_version {
-	const char *file_system;
-	const char *controller; /* as /proc/self/cgroup and the mount's options name it */
-	const char *limit_file;
-	const char *limit_word;
-	const char *usage_file;
-	const char *cache_words[2]; /* of memory.stat; not "cache" or "file", which include tmpfs */
-};
-
-static const struct cgroup_version cgroup_versions[] = {
-	{"cgroup",
-	 "memory",
-	 "memory.stat",
-	 "hierarchical_memory_limit ",
-	 "memory.usage_in_bytes",
-	 {"total_active_file ", "total_inactive_file "}},
-	{"cgroup2", "", "memory.max", "", "memory.current", {"active_file ", "inactive_file "}},
-};
-
-/** Whether a list with commas has this item. Cuts the list up. */
-static bool has_item(char *list, const char *wanted)
-{
-	for (const char *item; (item = strsep(&list, ",")) != NULL;) {
-		if (strcmp(item, wanted) == 0)
-			return true;
-	}
-	return false;
-}
-
-/** Find the process's cgroup, in lines of the form ID:CONTROLLERS:PATH. */
-static bool find_cgroup(const char *root, const struct cgroup_version *version,
-			char ret_path[PATH_MAX])
-{
-	FILE *file = open_in(root, "proc/self/cgroup");
-	bool is_found = false;
-	char line[PATH_MAX];
-
-	if (file == NULL)
-		return false;
-	while (!is_found && fgets(line, sizeof(line), file) != NULL) {
-		char *path = line;
-		char *controllers;
-
-		(void)strsep(&path, ":");
-		controllers = strsep(&path, ":");
-		is_found = path != NULL && has_item(controllers, version->controller);
-		if (is_found)
-			(void)snprintf(ret_path, PATH_MAX, "%.*s", (int)strcspn(path, "\n"), path);
-	}
-	(void)fclose(file);
-	return is_found;
-}
-
-/**
- * Find the folder of a cgroup. A container may have mounted only a part of the hierarchy.
- * @return the length of the mount point within `ret_folder`; 0: no mount shows the cgroup.
- */
-static size_t find_folder(const char *root, const struct cgroup_version *version, const char *path,
-			  char ret_folder[PATH_MAX])
-{
-	FILE *file = open_in(root, "proc/self/mountinfo");
-	size_t mount_bytes = 0;
-	char line[2048];
-
-	if (file == NULL)
-		return 0;
-	while (mount_bytes == 0 && fgets(line, sizeof(line), file) != NULL) {
-		const char *tail = strstr(line, " - ");
-		char top[1024];
-		char point[1024];
-		char type[16];
-		char options[256];
-		size_t top_bytes;
-
-		if (tail == NULL || sscanf(line, "%*s %*s %*s %1023s %1023s", top, point) != 2 ||
-		    sscanf(tail, " - %15s %*s %255s", type, options) != 2 ||
-		    strcmp(type, version->file_system) != 0 ||
-		    (version->controller[0] != '\0' && !has_item(options, version->controller)))
-			continue;
-		top_bytes = strcmp(top, "/") == 0 ? 0 : strlen(top);
-		if (strncmp(path, top, top_bytes) == 0 &&
-		    (path[top_bytes] == '/' || path[top_bytes] == '\0') &&
-		    snprintf(ret_folder, PATH_MAX, "%s%s%s", root, point, path + top_bytes) <
-			    PATH_MAX)
-			mount_bytes = strlen(root) + strlen(point);
-	}
-	(void)fclose(file);
-	return mount_bytes;
-}
-
-/** What one cgroup has left: at least 1. UINT64_MAX: it has no limit. */
-static uint64_t cgroup_room(const struct cgroup_version *version, const char *folder)
-{
-	uint64_t limit = read_number(folder, version->limit_file, version->limit_word);
-	uint64_t usage;
-	uint64_t cache;
-
-	if (limit == 0)
-		return UINT64_MAX;
-	usage = read_number(folder, version->usage_file, "");
-	cache = read_number(folder, "memory.stat", version->cache_words[0]) +
-		read_number(folder, "memory.stat", version->cache_words[1]);
-	usage -= cache < usage ? cache : usage;
-	return usage < limit ? limit - usage : 1;
-}
-
 uint64_t dp_memory_available_below(const char *root)
 {
-	uint64_t least = read_number(root, "proc/meminfo", "MemAvailable:") << 10;
-
-	for (size_t i = 0; i < sizeof(cgroup_versions) / sizeof(cgroup_versions[0]); i++) {
-		const struct cgroup_version *version = &cgroup_versions[i];
-		char folder[PATH_MAX];
-		char path[PATH_MAX];
-		size_t mount_bytes = find_cgroup(root, version, path)
-					     ? find_folder(root, version, path, folder)
-					     : 0;
-
-		for (bool has_more = mount_bytes != 0; has_more;) {
-			uint64_t room = cgroup_room(version, folder);
-			char *slash = strrchr(folder + mount_bytes, '/');
-
-			least = room < least ? room : least;
-			has_more = slash != NULL;
-			if (has_more)
-				*slash = '\0';
-		}
-	}
-	return least;
+	return qr_earlier(dp_kernel_number(root, "proc/meminfo", "MemAvailable:") << 10,
+			  dp_cgroup_memory_room(root));
 }
 
 uint64_t dp_memory_available(void)
@@ -300,12 +150,12 @@ uint64_t dp_memory_available(void)
 
 uint64_t dp_memory_resident(void)
 {
-	return read_number("/proc/self", "status", "VmRSS:") << 10;
+	return dp_kernel_number("/proc/self", "status", "VmRSS:") << 10;
 }
 
 uint64_t dp_memory_dirty(void)
 {
-	return read_number("/proc", "meminfo", "Dirty:") << 10;
+	return dp_kernel_number("/proc", "meminfo", "Dirty:") << 10;
 }
 
 void dp_memory_unmap(struct dp_memory *memory)

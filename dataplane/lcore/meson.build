@@ -3,6 +3,7 @@
 qr_lcore_sources = files(
   'attach.c',
   'budget.c',
+  'cgroup.c',
   'clock.c',
   'cpus.c',
   'environment.c',

@@ -183,6 +183,7 @@ static void measure(struct dp_runner *runner, const struct store_completion *com
 	qr_ns took_ns = now_ns - completion->asked_ns;
 
 	if (is_durable_write(completion->kind)) {
+		runner->write_ns = took_ns;
 		qr_histogram_record(&runner->device_writes, took_ns);
 	} else if (completion->kind == STORE_OP_READ) {
 		qr_histogram_record(&runner->device_reads, took_ns);

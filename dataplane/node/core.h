@@ -291,6 +291,8 @@ void dp_core_set_disk(struct dp_core *core, uint64_t total_bytes, uint64_t free_
 void dp_core_set_headroom(struct dp_core *core, uint64_t size_bytes);
 /** True if peers have recently been much faster, so that the core hands its leaders over. */
 bool dp_core_is_slow(const struct dp_core *core);
+/** True while recurring stalls make the core space out its entries. */
+bool dp_core_is_paced(const struct dp_core *core);
 /**
  * The free space that one round of compaction in each of the core's partitions needs.
  * @param ret_peak_bytes  the same if each voter's daemon runs a round of the largest size.

@@ -41,6 +41,8 @@
 	     "Parts of transactions that a leader refused, mostly for a failed condition.") \
 	CORE(entries_closed, "closed_entries", 1, \
 	     "Entries that were proposed; records per entry show how well batching works.") \
+	CORE(entries_paced, "paced_entries", 1, \
+	     "Entries that were proposed while recurring stalls made the core space out its writes.") \
 	CORE(transfers, "leadership_transfers", 1, \
 	     "Attempts to hand leadership to a node that has room, or is much faster.") \
 	CORE(damaged_entries, "damaged_entries", 1, \

@@ -60,6 +60,7 @@ qr_node_sources = files(
   'hosted.c',
   'leader/append.c',
   'leader/archive.c',
+  'leader/cadence.c',
   'leader/cleaning.c',
   'leader/close.c',
   'leader/expire.c',

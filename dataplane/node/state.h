@@ -17,6 +17,7 @@
 #include "dataplane/node/edge/guard.h"
 #include "dataplane/node/group/pace.h"
 #include "dataplane/node/group/pack.h"
+#include "dataplane/node/leader/cadence.h"
 #include "dataplane/node/leader/cleaning.h"
 #include "dataplane/node/notices.h"
 #include "dataplane/node/repair/digest.h"
@@ -404,6 +405,7 @@ struct dp_core {
 	struct dp_layout_exchange layout;
 	struct dp_contact contact;
 	struct dp_delays delays;
+	struct dp_cadence cadence;
 	qr_ns rest_at_ns;			      /* the next WATCH */
 	struct wire_watch rest_sums[QR_NODE_MAX + 1]; /* checksums of resting groups, by node */
 	uint32_t sweep_left; /* groups that the sweep has yet to examine: rest.c */

@@ -24,6 +24,14 @@
 
 /* ---- a turn ---- */
 
+/** The time from which the open entry may close. */
+static qr_ns closing_time(const struct dp_core *core, const struct dp_group *group)
+{
+	return qr_later(group->leader.linger_until_ns,
+			dp_append_awaits_disk(group) ? dp_cadence_due(&core->cadence, core->now_ns)
+						     : 0);
+}
+
 static void visit_group(struct dp_core *core, struct dp_group *group)
 {
 	if (group->phase == DP_PHASE_NEW)
@@ -42,7 +50,7 @@ static void visit_group(struct dp_core *core, struct dp_group *group)
 	if (group->leader.wants_expiries)
 		dp_producers_expire(core, group);
 	if (store_entry_is_open(group->log) && store_log_can_write(group->log) &&
-	    core->now_ns >= group->leader.linger_until_ns)
+	    core->now_ns >= closing_time(core, group))
 		dp_append_flush(core, group);
 	/* With durability = memory, the entry that was just closed already counts as durable. */
 	dp_group_sync(core, group);
@@ -111,8 +119,8 @@ static void send_group(struct dp_core *core, struct dp_group *group)
 	deadline_ns = qr_earlier(deadline_ns, dp_pace_deadline(core, group));
 	if (group->follower.ack_due && group->status->role != QR_ROLE_LEADER)
 		deadline_ns = qr_earlier(deadline_ns, group->follower.ack_at_ns);
-	if (store_entry_is_open(group->log) && core->now_ns < group->leader.linger_until_ns)
-		deadline_ns = qr_earlier(deadline_ns, group->leader.linger_until_ns);
+	if (store_entry_is_open(group->log) && core->now_ns < closing_time(core, group))
+		deadline_ns = qr_earlier(deadline_ns, closing_time(core, group));
 	dp_group_set_deadline(core, group, deadline_ns);
 }
 

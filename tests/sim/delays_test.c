@@ -243,6 +243,38 @@ static void a_follower_with_readers_learns_each_commit_at_once(void **state)
 	finish(story);
 }
 
+static void a_paced_leader_loses_nothing_with_its_open_entry(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 90; seed < 94; seed++) {
+		struct story *story = story_create(seed, 3);
+		const struct dp_core *core;
+		qr_node leader;
+
+		story->plan.appends_per_second = 3000;
+		story->plan.burst = 1;
+		story_begin(story);
+		leader = story_leader(story);
+		core = story->world.nodes[leader].core;
+		story_run(story, STORY_SECOND);
+		assert_int_equal(core->stats.entries_paced, 0);
+		for (unsigned slice = 0; core->stats.entries_paced == 0; slice++) {
+			assert_in_range(slice, 0, 50);
+			for (qr_node node = 1; node <= 3; node++)
+				story->world.nodes[node].disk.stuck_until_ns =
+					story->world.now_ns + 30 * STORY_MS;
+			story_run(story, 100 * STORY_MS);
+		}
+		STORY_AWAIT_IN(story, STORY_MS / 10, STORY_SECOND,
+			       store_entry_is_open(story_group(story, leader)->log) &&
+				       core->now_ns < dp_cadence_due(&core->cadence, core->now_ns));
+		starve(story, qr_nodes_of(leader), 4 * STORY_ELECTION_NS, 1);
+		assert_int_not_equal(story_leader(story), leader);
+		story_run_acked(story, 100);
+		story_end(story);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -257,6 +289,7 @@ int main(void)
 		cmocka_unit_test(a_leader_with_a_slow_disk_hands_over),
 		cmocka_unit_test(a_leader_without_cpu_time_hands_over),
 		cmocka_unit_test(a_follower_with_readers_learns_each_commit_at_once),
+		cmocka_unit_test(a_paced_leader_loses_nothing_with_its_open_entry),
 	};
 
 	return cmocka_run_group_tests_name("sim/delays", tests, NULL, NULL);

@@ -79,6 +79,8 @@ static void record_quorum_latency(struct dp_core *core, struct dp_group *group, 
 	if (group->status->role != QR_ROLE_LEADER || closed_ns == 0)
 		return;
 	group->leader.quorum_ns = core->now_ns - closed_ns;
+	if (dp_append_awaits_disk(group))
+		dp_cadence_committed(&core->cadence, closed_ns, core->now_ns);
 	qr_histogram_record(&core->stats.stages[WIRE_STAGE_QUORUM], core->now_ns - closed_ns);
 	DP_PROBE_QUORUM(group->config.group, index, core->now_ns - closed_ns);
 }

@@ -2,8 +2,8 @@
  * The leader lays out entries at the tail of the log window, and proposes them.
  *
  * An entry of records stays open until it is full, or until the burst is drained and the disk can
- * take another write (turn.c). There is no timer: a lone record leaves at once, and under load the
- * batch is what arrived during the last write.
+ * take another write (turn.c). A lone record leaves at once, and under load the batch is what
+ * arrived during the last write. Only recurring stalls make entries wait longer (cadence.c).
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/edge/quota.h"
@@ -89,6 +89,11 @@ static uint64_t next_append_time(const struct dp_core *core, struct dp_group *gr
 	return group->leader.last_time_ns;
 }
 
+bool dp_core_is_paced(const struct dp_core *core)
+{
+	return core->cadence.gap_ns != 0 && core->cadence.waits_left != 0;
+}
+
 void dp_append_propose(struct dp_core *core, struct dp_group *group)
 {
 	uint32_t records = group->leader.open_records;
@@ -105,6 +110,9 @@ void dp_append_propose(struct dp_core *core, struct dp_group *group)
 	group->closed_ns[entry.index % DP_TIMES] = core->now_ns;
 	group->leader.open_records = 0;
 	core->stats.entries_closed++;
+	core->stats.entries_paced += dp_core_is_paced(core);
+	if (dp_append_awaits_disk(group))
+		dp_cadence_closed(&core->cadence, group->leader.opened_ns, core->now_ns);
 	dp_replicate_grew(core, group, STORE_ENTRY_HEADER_BYTES + entry.payload_bytes);
 	if (entry.kind == QR_ENTRY_DATA) {
 		qr_histogram_record(&core->stats.stages[WIRE_STAGE_BATCH],
@@ -144,8 +152,10 @@ static enum qr_error open_with(struct dp_core *core, struct dp_group *group,
 	/* The entry may have to skip the rest of a stride, which is then shorter than the entry. */
 	if (dp_window_claim(core, group, store_log_tail(group->log) + 2 * blocks - 1))
 		error = open(group->log, term, kind, room_bytes);
-	if (error == QR_OK)
+	if (error == QR_OK) {
 		group->leader.held_until_ns = 0;
+		dp_cadence_opened(&core->cadence);
+	}
 	group->leader.opened_ns = core->now_ns;
 	group->leader.linger_until_ns = 0;
 	group->leader.open_records = 0;

@@ -17,6 +17,11 @@ enum qr_error dp_leader_readiness(const struct dp_group *group);
 /** Write the next spill entry and return QR_BUSY, or else open the entry for the chunk. */
 QR_MUST_USE enum qr_error dp_append_spill(struct dp_core *core, struct dp_group *group,
 					  uint32_t room_bytes);
+static inline bool dp_append_awaits_disk(const struct dp_group *group)
+{
+	return group->config.settings.durability != WIRE_DURABLE_MEMORY;
+}
+
 /** Open an entry with room for `room_bytes`. Errors: QR_BUSY, QR_NO_SPACE, QR_POISONED. */
 QR_MUST_USE enum qr_error dp_append_open(struct dp_core *core, struct dp_group *group,
 					 enum qr_entry_kind kind, uint32_t room_bytes,

@@ -193,6 +193,19 @@ static void slow_yields_end_the_yielding_for_a_while(void **state)
 	assert_true(dp_idler_busy(&idler, 201 * MS));
 }
 
+static void a_long_wait_is_not_polled_for(void **state)
+{
+	struct dp_idler idler;
+	qr_ns sleep_ns = 0;
+
+	(void)state;
+	dp_idler_init(&idler, DP_IDLE_ADAPTIVE, false, 0);
+	idler.awaits_write = idler.expects_wait = true;
+	assert_int_equal(dp_idler_next(&idler, 0, NEVER, &sleep_ns), DP_IDLE_SLEEP);
+	idler.policy = DP_IDLE_POLL;
+	assert_int_equal(dp_idler_next(&idler, 0, NEVER, &sleep_ns), DP_IDLE_YIELD);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -209,6 +222,7 @@ int main(void)
 		cmocka_unit_test(lone_work_is_not_followed_by_spinning),
 		cmocka_unit_test(a_busy_loop_yields_now_and_then_unless_isolated),
 		cmocka_unit_test(slow_yields_end_the_yielding_for_a_while),
+		cmocka_unit_test(a_long_wait_is_not_polled_for),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,7 @@
 /* Which hugetlbfs serves, and how much memory is left, on made-up /proc and /sys trees. */
 #include "tests/unit/unit.h"
 
+#include "dataplane/lcore/cgroup.h"
 #include "dataplane/lcore/memory.h"
 
 #include <ftw.h>
@@ -124,6 +125,22 @@ static void version_1_counts_where_a_container_mounts_only_its_part(void **state
 
 #define ON_A_MACHINE(test) cmocka_unit_test_setup_teardown(test, create_machine, remove_machine)
 
+static void the_tightest_cpu_quota_counts_in_both_versions(void **state)
+{
+	(void)state;
+	put("proc/self/cgroup", "5:cpu,cpuacct:/a\n0::/b/c\n");
+	put("proc/self/mountinfo", "2 1 0:2 / /v1 rw - cgroup cgroup rw,cpu,cpuacct\n"
+				   "3 1 0:3 / /v2 rw - cgroup2 cgroup2 rw\n");
+	put("v1/a/cpu.cfs_quota_us", "-1\n");
+	put("v1/a/cpu.cfs_period_us", "100000\n");
+	put("v2/b/c/cpu.max", "max 100000\n");
+	assert_int_equal(dp_cgroup_cpus(root), UINT64_MAX);
+	put("v2/b/cpu.max", "175000 50000\n");
+	assert_int_equal(dp_cgroup_cpus(root), 3);
+	put("v1/a/cpu.cfs_quota_us", "50000\n");
+	assert_int_equal(dp_cgroup_cpus(root), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -132,6 +149,7 @@ int main(void)
 		ON_A_MACHINE(the_tightest_limit_of_a_unit_and_its_slices_counts),
 		ON_A_MACHINE(page_cache_is_free_and_tmpfs_is_not),
 		ON_A_MACHINE(version_1_counts_where_a_container_mounts_only_its_part),
+		ON_A_MACHINE(the_tightest_cpu_quota_counts_in_both_versions),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

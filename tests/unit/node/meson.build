@@ -14,6 +14,7 @@ unit_tests += {
   'node/assign': {'deps': [qr_node_dep]},
   'node/backlog': {'deps': [qr_node_dep], 'sources': files('../storage/disk.c'), 'gate': true},
   'node/cache': {'deps': [qr_node_dep]},
+  'node/cadence': {'deps': [qr_node_dep]},
   'node/base': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/formats': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/chunks': {'deps': [qr_node_dep], 'sources': node_rig},
