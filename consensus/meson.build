@@ -17,6 +17,7 @@ foreach row : [
   endforeach
   archive = static_library(row[0], row[1], include_directories: qr_include, dependencies: uses,
     implicit_include_directories: false)
+  set_variable(row[0] + '_archive', archive)
   set_variable(row[0] + '_dep', declare_dependency(link_with: archive,
     include_directories: qr_include, dependencies: uses))
 endforeach

@@ -41,9 +41,12 @@ foreach row : [
     archive = static_library(row[0], row[1], include_directories: qr_include, dependencies: uses,
       implicit_include_directories: false)
   endif
+  set_variable(row[0] + '_archive', archive)
   set_variable(row[0] + '_dep', declare_dependency(link_with: archive,
     include_directories: qr_include, dependencies: uses))
 endforeach
+
+subdir('bypass')
 
 quorated_exe = executable('quorated', quorated_sources,
   dependencies: [qr_admin_dep, qr_lcore_dep, qr_port_dep, qr_packet_dep, qr_node_dep, qr_store_io_dep, qr_base_dep,
@@ -54,7 +57,7 @@ quorated_exe = executable('quorated', quorated_sources,
 
 quorate_bench_exe = executable('quorate-bench', quorate_bench_sources,
   dependencies: [qr_admin_dep, qr_lcore_dep, qr_port_dep, qr_packet_dep, qr_node_dep, qr_client_dep, qr_client_socket_dep,
-    qr_hosts_dep, qr_store_io_dep, qr_base_dep, dpdk_dep, urcu_dep, jansson_dep, threads_dep],
+    qr_bypass_dep, qr_hosts_dep, qr_store_io_dep, qr_base_dep, dpdk_dep, urcu_dep, jansson_dep, threads_dep],
   implicit_include_directories: false,
   install: true,
 )

@@ -16,6 +16,7 @@ quorate_bench_pure_sources = files(
 quorate_bench_lane_sources = files('lane.c')
 
 quorate_bench_sources = quorate_bench_pure_sources + quorate_bench_lane_sources + files(
+  'bypass.c',
   'device.c',
   'embedded.c',
   'fabric.c',

@@ -53,6 +53,11 @@ enum key {
 	KEY_ENGINE,
 	KEY_COMMIT_QUORUM,
 	KEY_REPLICAS,
+	KEY_DEVICE,
+	KEY_LINK,
+	KEY_ADDRESS,
+	KEY_GATEWAY,
+	KEY_VLAN,
 };
 
 static const struct argp_option table[] = {
@@ -74,6 +79,12 @@ static const struct argp_option table[] = {
 	 1},
 	{"cluster", KEY_CLUSTER, "NAME", 0, "The cluster's name, with --endpoints", 1},
 	{"log", KEY_LOG, "NAME", 0, "The log of the running cluster to append to", 1},
+	{"device", KEY_DEVICE, "NAME", 0,
+	 "Bypass the kernel: reach --endpoints through this PCI address or interface", 1},
+	{"link", KEY_LINK, "WORD", 0, "With --device: pci (default), af_xdp or af_packet", 1},
+	{"address", KEY_ADDRESS, "IP[/BITS]", 0, "With --device: the client's own address", 1},
+	{"gateway", KEY_GATEWAY, "IP", 0, "With --device: the router to the nodes", 1},
+	{"vlan", KEY_VLAN, "N", 0, "With --device: the VLAN", 1},
 	{NULL, 0, NULL, 0, "What:", 2},
 	{"inflight", KEY_INFLIGHT, "N", 0,
 	 "Closed loop with N records in flight over all producers (default 16384)", 2},
@@ -225,6 +236,35 @@ static bool parse_where(struct dp_bench_options *options, int key, char *text)
 	}
 }
 
+static bool parse_bypass(struct quorate_dpdk_options *bypass, int key, char *text,
+			 struct argp_state *state)
+{
+	switch (key) {
+	case KEY_DEVICE:
+		bypass->device = text;
+		break;
+	case KEY_LINK:
+		bypass->link = text;
+		break;
+	case KEY_ADDRESS:
+		bypass->address = strsep(&text, "/");
+		bypass->prefix_bits =
+			text != NULL ? (uint32_t)whole(state, "address with the prefix", text, 128)
+				     : 0;
+		break;
+	case KEY_GATEWAY:
+		bypass->gateway = text;
+		break;
+	case KEY_VLAN:
+		bypass->vlan = (uint32_t)whole(state, "vlan", text, 4094);
+		break;
+	default:
+		return false;
+	}
+	bypass->size = sizeof(*bypass);
+	return true;
+}
+
 static bool parse_shape(struct dp_bench_options *options, int key, char *text,
 			struct argp_state *state)
 {
@@ -358,6 +398,10 @@ static void check(struct dp_bench_options *options, struct argp_state *state)
 {
 	uint64_t producers = (uint64_t)options->groups * options->sessions;
 
+	if (options->bypass.size != 0 &&
+	    (options->bypass.device == NULL || options->bypass.address == NULL ||
+	     options->endpoints == NULL))
+		argp_error(state, "to bypass the kernel, give --device, --address and --endpoints");
 	check_where(options, state);
 	check_rules(options, state);
 	if (options->mode == DP_BENCH_OPEN && options->inflight != 0)
@@ -403,7 +447,8 @@ static error_t parse(int key, char *text, struct argp_state *state)
 		return 0;
 	}
 	if (parse_where(options, key, text) || parse_shape(options, key, text, state) ||
-	    parse_what(options, key, text, state))
+	    parse_what(options, key, text, state) ||
+	    parse_bypass(&options->bypass, key, text, state))
 		return 0;
 	return ARGP_ERR_UNKNOWN;
 }

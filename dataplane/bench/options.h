@@ -6,6 +6,7 @@
 
 #include "consensus/base/configuration.h"
 #include "consensus/wire/client.h"
+#include "dataplane/client/quorate_dpdk.h"
 
 #define DP_BENCH_LCORES_MAX 64
 
@@ -34,12 +35,13 @@ static inline const char *dp_bench_engine_name(enum qr_engine engine)
 struct dp_bench_options {
 	/* where */
 	bool embedded;
-	bool secure;	       /* embedded: with a key, and everything sealed */
-	const char *dir;       /* embedded: data below it; NULL: a temporary one */
-	const char *config;    /* running cluster: its configuration file */
-	const char *endpoints; /* running cluster: ADDRESS:PORT,... */
-	const char *log;       /* running cluster: its log */
-	const char *cluster;   /* with endpoints: the cluster's name */
+	bool secure;			    /* embedded: with a key, and everything sealed */
+	const char *dir;		    /* embedded: data below it; NULL: a temporary one */
+	const char *config;		    /* running cluster: its configuration file */
+	const char *endpoints;		    /* running cluster: ADDRESS:PORT,... */
+	const char *log;		    /* running cluster: its log */
+	const char *cluster;		    /* with endpoints: the cluster's name */
+	struct quorate_dpdk_options bypass; /* running cluster; no device: the kernel's UDP */
 
 	/* what */
 	enum dp_bench_mode mode;

@@ -3,6 +3,7 @@
  */
 #include "dataplane/bench/remote.h"
 
+#include "dataplane/bench/bypass.h"
 #include "dataplane/bench/socket.h"
 #include "dataplane/config/hosts.h"
 #include "dataplane/config/text.h"
@@ -23,6 +24,7 @@ struct remote {
 	const char *cluster;
 	char *api;	  /* the control daemons, unless the credentials name some */
 	const char *disk; /* a directory on a disk of the cluster; NULL: none is here */
+	struct dp_bench_bypass bypass;
 	struct dp_bench_socket *sockets[DP_BENCH_LOADS_MAX];
 };
 
@@ -129,6 +131,8 @@ static uint32_t load_count(const struct dp_bench_options *options)
 		options->groups < DP_BENCH_LOADS_MAX ? options->groups : DP_BENCH_LOADS_MAX;
 	cpu_set_t cpus;
 
+	if (options->bypass.device != NULL)
+		return 1; /* a device serves one client */
 	if (sched_getaffinity(0, sizeof(cpus), &cpus) == 0 && count > (uint32_t)CPU_COUNT(&cpus))
 		count = (uint32_t)CPU_COUNT(&cpus);
 	return count;
@@ -161,6 +165,12 @@ static bool start_loads(struct remote *remote)
 
 	config.client.cluster = wire_cluster_id(remote->cluster);
 	config.client.datagram_max = DP_CLIENT_DATAGRAM_MAX;
+	if (run->options->bypass.device != NULL) {
+		if (!dp_bench_bypass_open(&remote->bypass, run->options, remote->problem))
+			return false;
+		remote->seeds.transport = *quorate_dpdk_transport(remote->bypass.dpdk);
+		config.client.datagram_max = remote->seeds.transport.datagram_bytes;
+	}
 	config.client.seed_count = remote->seeds.seed_count;
 	if (dp_bench_run_create_loads(run, load_count(run->options), &config, dp_time_now()) !=
 	    QR_OK)
@@ -198,6 +208,7 @@ bool dp_bench_remote_run(struct dp_bench_run *run, struct dp_bench_problem *ret_
 		dp_bench_run_execute(run);
 	for (uint32_t i = 0; i < DP_BENCH_LOADS_MAX; i++)
 		dp_bench_socket_stop(remote.sockets[i]);
+	dp_bench_bypass_close(&remote.bypass);
 	dp_bench_run_destroy_loads(run);
 	free(remote.api);
 	return whole;

@@ -1,10 +1,13 @@
 /*
  * The socket edge. A thread turns the load and the socket, and waits in the kernel for whichever
- * comes first: a datagram, a timer of the client, or the next record that is due.
+ * comes first: a datagram, a timer of the client, or the next record that is due. On a DPDK device
+ * it polls instead.
  */
 #include "dataplane/bench/socket.h"
 
 #include "dataplane/lcore/host.h"
+
+#include <rte_lcore.h>
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -39,11 +42,13 @@ static void *run(void *context)
 	struct dp_bench_socket *edge = context;
 
 	(void)prctl(PR_SET_TIMERSLACK, TIMER_SLACK_NS);
+	if (edge->udp.transport.send != NULL)
+		(void)rte_thread_register(); /* for a cache of packet buffers */
 	while (!__atomic_load_n(&edge->stop, __ATOMIC_RELAXED)) {
 		bool busy = dp_bench_load_turn(edge->load, dp_clock_now());
 
 		if (dp_udp_turn(&edge->udp, busy ? 0 : wait_for(edge)) != QR_OK) {
-			dp_bench_load_abandon(edge->load, "the socket is broken");
+			dp_bench_load_abandon(edge->load, "the socket or the device is broken");
 			break;
 		}
 	}
@@ -59,6 +64,7 @@ enum qr_error dp_bench_socket_start(struct dp_bench_load *load, const struct dp_
 	if (edge == NULL)
 		return QR_NO_MEMORY;
 	edge->load = load;
+	edge->udp.transport = seeds->transport;
 	edge->udp.fd = -1;
 	edge->udp.client = dp_bench_load_client(load);
 	edge->udp.seed_count = seeds->seed_count;

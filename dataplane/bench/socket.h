@@ -1,6 +1,6 @@
 /*
- * The edge of a load outside the cluster's processes: a thread with a kernel UDP socket, as any
- * client without DPDK has it.
+ * The edge of a load outside the cluster's processes: a thread with libquorate's UDP edge, on a
+ * socket or on a DPDK device.
  */
 #ifndef DP_BENCH_SOCKET_H
 #define DP_BENCH_SOCKET_H
@@ -12,7 +12,7 @@ struct dp_bench_socket;
 
 /**
  * Open a socket for `load` and turn it in a thread of its own.
- * @param seeds  addresses to ask first; read until return.
+ * @param seeds  addresses to ask first, and the transport, if any; read until return.
  * Errors: QR_IO, QR_NO_MEMORY.
  */
 QR_MUST_USE enum qr_error dp_bench_socket_start(struct dp_bench_load *load,

@@ -101,7 +101,7 @@ libquorate = both_libraries('quorate', libquorate_object,
   install: true,
 )
 
-libquorate_headers = ['quorate.h', 'quorate_groups.h', 'quorate_records.h', 'quorate_service.h', 'quorate_transactions.h']
+libquorate_headers = ['quorate.h', 'quorate_groups.h', 'quorate_records.h', 'quorate_service.h', 'quorate_transactions.h', 'quorate_transport.h']
 install_headers(libquorate_headers)
 
 import('pkgconfig').generate(libquorate,

@@ -106,8 +106,8 @@ static bool rest(struct dp_monitor *self, qr_ns pause_ns)
 
 static void tell(const struct dp_monitor *self, const char *text)
 {
-	(void)rte_log(RTE_LOG_WARNING, RTE_LOGTYPE_USER1, "quorated: device %s: %s\n",
-		      self->port->device, text);
+	(void)rte_log(RTE_LOG_WARNING, RTE_LOGTYPE_USER1, "%s: device %s: %s\n",
+		      program_invocation_short_name, self->port->device, text);
 }
 
 static void ask_for_new_process(struct dp_monitor *self)

@@ -1,7 +1,10 @@
 /* The process' mbuf pool: sizes, and a name that no other has. */
 #include "dataplane/port/pool.h"
 
+#include "consensus/base/assert.h"
+
 #include <rte_errno.h>
+#include <rte_malloc.h>
 #include <rte_mbuf_pool_ops.h>
 #include <rte_mempool.h>
 
@@ -45,25 +48,33 @@ struct rte_mempool *dp_pool_create(uint32_t count, uint32_t datagram_max, int so
 	return pool;
 }
 
+static void free_pages(struct rte_mempool_memhdr *chunk __rte_unused, void *pages)
+{
+	rte_free(pages);
+}
+
 struct rte_mempool *dp_pool_create_paged(uint32_t count)
 {
-	const struct rte_memzone *zone =
-		rte_memzone_reserve_aligned("quorate_pages", (size_t)count * DP_POOL_PAGE_BYTES,
-					    SOCKET_ID_ANY, 0, DP_POOL_PAGE_BYTES);
+	size_t size_bytes = (size_t)count * DP_POOL_PAGE_BYTES;
+	void *pages = rte_malloc(NULL, size_bytes, DP_POOL_PAGE_BYTES);
 	uint32_t element_bytes =
 		DP_POOL_PAGE_BYTES - rte_mempool_calc_obj_size(0, RTE_MEMPOOL_F_NO_SPREAD, NULL);
-	struct rte_mempool *pool = rte_mempool_create_empty(
-		"quorate_paged", count, element_bytes, RTE_MIN(count / 4, CACHE_COUNT),
-		sizeof(struct rte_pktmbuf_pool_private), SOCKET_ID_ANY, RTE_MEMPOOL_F_NO_SPREAD);
+	char name[RTE_MEMPOOL_NAMESIZE];
+	struct rte_mempool *pool;
 
-	if (zone == NULL || pool == NULL ||
+	(void)snprintf(name, sizeof(name), "paged_%p", pages);
+	pool = rte_mempool_create_empty(name, count, element_bytes, RTE_MIN(count / 4, CACHE_COUNT),
+					sizeof(struct rte_pktmbuf_pool_private), SOCKET_ID_ANY,
+					RTE_MEMPOOL_F_NO_SPREAD);
+	if (pages == NULL || pool == NULL ||
 	    rte_mempool_set_ops_byname(pool, rte_mbuf_best_mempool_ops(), NULL) != 0 ||
-	    rte_mempool_populate_iova(pool, zone->addr, zone->iova, zone->len, NULL, NULL) !=
-		    (int)count) {
+	    rte_mempool_populate_iova(pool, pages, rte_malloc_virt2iova(pages), size_bytes,
+				      free_pages, pages) <= 0) {
 		rte_mempool_free(pool);
-		(void)rte_memzone_free(zone);
+		rte_free(pages);
 		return NULL;
 	}
+	QR_ASSERT(pool->populated_size == count);
 	rte_pktmbuf_pool_init(pool, NULL);
 	(void)rte_mempool_obj_iter(pool, rte_pktmbuf_init, NULL);
 	return pool;

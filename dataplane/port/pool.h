@@ -44,7 +44,7 @@ struct rte_mempool *dp_pool_create(uint32_t count, uint32_t datagram_max, int so
 
 #define DP_POOL_PAGE_BYTES 4096u
 /**
- * The same for AF_XDP, once in a process: each buffer is one page. The driver tells the kernel of
+ * The same for AF_XDP: each buffer is one page. The driver tells the kernel of
  * only as many bytes as the buffers have, so an ordinary pool's gaps would leave buffers outside.
  */
 struct rte_mempool *dp_pool_create_paged(uint32_t count);

@@ -10,7 +10,9 @@ libquorate - append to and read from the logs of a Quorate cluster
 *#include <quorate_records.h>*++
 *#include <quorate_groups.h>*++
 *#include <quorate_transactions.h>*++
-*#include <quorate_service.h>*
+*#include <quorate_service.h>*++
+*#include <quorate_transport.h>*++
+*#include <quorate_dpdk.h>*
 
 *cc* _program.c_ *$(pkg-config --cflags --libs quorate)*
 
@@ -32,6 +34,12 @@ _quorate_transactions.h_
 
 _quorate_service.h_
 	Registration, lookup and calls of services.
+
+_quorate_transport.h_
+	Clients whose datagrams the application carries.
+
+_quorate_dpdk.h_
+	Such a transport on a DPDK device. Link it with *pkg-config quorate-dpdk*.
 
 Calls return *QUORATE_OK*, which is 0, or an error number. *quorate_strerror*() describes the number, and *quorate_reason*() names the cause and the next step.
 One thread at a time may use a client and everything opened from it.
@@ -71,4 +79,4 @@ int main(void)
 
 # SEE ALSO
 
-*quorate*(1), and _library.md_, _records.md_, _transactions.md_ and _bindings.md_ in _/usr/share/doc/quorate/develop_ (package quorate)
+*quorate*(1), and _library.md_, _records.md_, _transactions.md_, _bypass.md_ and _bindings.md_ in _/usr/share/doc/quorate/develop_ (package quorate)

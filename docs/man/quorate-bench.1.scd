@@ -40,6 +40,15 @@ Options marked _embedded_ do not apply to a running cluster.
 *--endpoints*=_HOST:PORT_,..., *--cluster*=_NAME_
 	The cluster's nodes and its name, instead of a configuration.
 
+*--device*=_NAME_, *--address*=_IP_[/_BITS_]
+	Bypass the kernel: reach *--endpoints* through this DPDK device, from an address that no machine has. One polling thread then runs all producers.
+
+*--link*=*pci*|*af_xdp*|*af_packet*
+	With *pci*, the default, the device is a card's PCI address. Otherwise it is an interface.
+
+*--gateway*=_IP_, *--vlan*=_N_
+	The device's router, which needs _BITS_, and its VLAN.
+
 ## Load
 
 *-n*, *--inflight*=_N_

@@ -24,6 +24,8 @@ from . import host, report, rounds
 from .command import SECONDS, Arguments, Parser
 
 PROGRAM = "tests/bench/packets_round"
+LIBRARY = "tests/bench/packets_library"
+LIBRARY_PATHS = [("kernel", "kernel"), ("memif", "kernel"), ("memif", "memif")]  # between the nodes, and from libquorate to the leader
 PATHS = {"kernel": ("host", 1500), "af_xdp": ("af_xdp", 1500), "memif": ("memif", 1500), "kernel-jumbo": ("host", 9000), "memif-jumbo": ("memif", 9000)}
 LOADS = {"lone": (1, 1, 64), "small": (512, 1, 64), "large": (256, 1, 1024), "streams": (4, 64, 1024)}  # clients, records in flight of each, bytes
 NETWORK = ["link set lo mtu 9000 up", f"addr add {lab.CLIENTS}.1/24 dev lo", "link add switch up type bridge",
@@ -61,6 +63,27 @@ def one_round(program: str, path: str, load: str, seconds: float, cpus: list[int
   with scratch() as folder:
     Path(folder, "q.ini").write_text(configuration(path, folder, cpus), "utf-8")
     return dict(json.loads(host.output(["unshare", "--net", "sh", "-c", script(program, f"{folder}/q.ini", seconds, load)], 60 + 2 * seconds)))
+
+
+def library_round(program: str, nodes: str, client: str, seconds: float, cpus: list[int]) -> Figures:
+  with scratch() as folder:
+    Path(folder, "q.ini").write_text(configuration(nodes, folder, cpus), "utf-8")
+    commands = "export CLIENT_ON_KERNEL=1; " * (client == "kernel") + script(program, f"{folder}/q.ini", seconds, "lone")
+    return dict(json.loads(host.output(["unshare", "--net", "sh", "-c", commands], 60 + 2 * seconds)))
+
+
+def compare_library(arguments: Arguments, cpus: list[int]) -> None:
+  if len(cpus) < 2 or os.geteuid() != 0:
+    raise Problem("this benchmark needs root and two CPUs")
+  program = host.built(arguments.build, LIBRARY)
+  results = report.medians([tuple(rounds.figures(f"{nodes}, {client}", lambda: library_round(program, nodes, client, arguments.seconds, cpus))
+                                  for nodes, client in LIBRARY_PATHS) for _ in range(arguments.runs)])
+  rows = [["nodes", "libquorate", "records/s", "p50 µs", "p99 µs"]]
+  rows += [[*case, f"{each['rate']:,.0f}", f"{each['p50_us']:,.1f}", f"{each['p99_us']:,.0f}"] for case, each in zip(LIBRARY_PATHS, results)]
+  kernel, mixed, polled = (each["p50_us"] for each in results)
+  print(report.table(rows, 2))
+  print(f"libquorate on a polled device against the kernel, p50 without the disk: {polled / kernel:.2f} ({polled / mixed:.2f} if only the client changes)")
+  report.save(arguments.json, [{"nodes": nodes, "client": client, **each} for (nodes, client), each in zip(LIBRARY_PATHS, results)])
 
 
 def device_limit(frame_bytes: int, seconds: float, cpus: list[int]) -> float:
@@ -119,6 +142,7 @@ def instructions(program: str, cases: list[tuple[str, str]]) -> list[Figures]:
 
 def options(parser: Parser) -> None:
   parser.runs(5)
+  parser.flag("--library", "measure one real libquorate instead, on the kernel and on a polled device")
   parser.option("--seconds S", SECONDS, 1, "length of a round")
   parser.subset("--paths", PATHS, "jumbo: frames of 9,000 bytes between the nodes, not 1,500")
   parser.subset("--loads", LOADS, "; ".join(f"{name}: {clients} x {window} in flight, {size} B" for name, (clients, window, size) in LOADS.items()))
@@ -128,6 +152,9 @@ def options(parser: Parser) -> None:
 
 def run(arguments: Arguments) -> None:
   program, cpus = host.built(arguments.build, PROGRAM), sorted(os.sched_getaffinity(0))[-2:]
+  if arguments.library:
+    compare_library(arguments, cpus)
+    return
   cases = [(load, path) for load in arguments.loads for path in arguments.paths]
   if arguments.instructions:
     results = instructions(program, cases)

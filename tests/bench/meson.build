@@ -24,3 +24,9 @@ packets_round_exe = executable('packets_round', # for `scripts/bench packets`
   files('packets/by_device.c', 'packets/by_kernel.c', 'packets/clients.c', 'packets/main.c', 'packets/no_disk.c'),
   link_args: '-Wl,--allow-multiple-definition', # no_disk.c comes first, and replaces the disk ring
   dependencies: qr_lcore_dep)
+
+packets_library_exe = executable('packets_library', # the same round, with libquorate as its client
+  files('packets/library.c', 'packets/main.c', 'packets/no_disk.c'),
+  link_args: '-Wl,--allow-multiple-definition',
+  link_with: libquorate.get_shared_lib(),
+  dependencies: [qr_bypass_dep, qr_lcore_dep])

@@ -21,5 +21,15 @@ def paths():
     check((result["bytes_sent"] / sent > 1500) == (mtu > 1500), f"{path} has frames of the wrong size")
 
 
+def library():
+  """libquorate appends on the kernel and on memif"""
+  if os.geteuid() != 0:
+    raise tap.Skip("network namespaces need root")
+  for nodes, client in packets_bench.LIBRARY_PATHS:
+    result = packets_bench.library_round(os.path.join(tap.BUILD, packets_bench.LIBRARY), nodes, client, 1, [min(os.sched_getaffinity(0))])
+    tap.diag(f"{nodes}, {client}: {result}")
+    check(result["rate"] > 0, f"nothing was acknowledged with {nodes} and {client}")
+
+
 if __name__ == "__main__":
-  tap.run([paths])
+  tap.run([paths, library])

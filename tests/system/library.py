@@ -149,9 +149,20 @@ def installed(nodes):
             try_it()
         source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../dataplane/client/example/greeter.c")
         build("cc", "-Wall", "-Wextra", "-Werror", static=True)
+        check_dpdk(directory, tree)
         check_symbols(find(tree, "libquorate.so"))
         for program in ("quorated", "quorate", "quorate-bench", "quorate-log"):
             find(tree, program)
+
+
+def check_dpdk(directory, tree):
+    """The DPDK client builds from what is installed, and its archive exports only the public functions."""
+    config = os.path.dirname(find(tree, "quorate-dpdk.pc"))
+    options = succeed("pkg-config", "--cflags", "--libs", "quorate-dpdk", env={**os.environ, "PKG_CONFIG_PATH": config}).split()
+    succeed("cc", "-Wall", "-Wextra", "-Werror", os.path.join(tap.SOURCE, "dataplane/client/example/dpdk_client.c"),
+            "-I", os.path.dirname(find(tree, "quorate_dpdk.h")), "-L", os.path.dirname(config), *options, "-o", f"{directory}/dpdk_client")
+    equal(succeed("nm", "-gj", "--defined-only", find(tree, "libquorate-dpdk.a")).split(),
+          ["quorate_dpdk_close", "quorate_dpdk_open", "quorate_dpdk_transport"], "global symbols")
 
 
 def check_symbols(library):

@@ -83,7 +83,8 @@ static enum qr_error open_event_fd(struct quorate_client *client)
 
 	client->event_fd = epoll_create1(EPOLL_CLOEXEC);
 	if (client->event_fd < 0 ||
-	    epoll_ctl(client->event_fd, EPOLL_CTL_ADD, client->udp.fd, &event) != 0)
+	    (client->udp.fd >= 0 &&
+	     epoll_ctl(client->event_fd, EPOLL_CTL_ADD, client->udp.fd, &event) != 0))
 		return QR_IO;
 	return QR_OK;
 }
@@ -95,6 +96,14 @@ static bool options_are_sound(const struct quorate_options *options)
 	       (options->ticket != NULL || options->ticket_bytes == 0) &&
 	       (options->datagram_bytes == 0 || (options->datagram_bytes >= WIRE_DATAGRAM_MIN &&
 						 options->datagram_bytes <= WIRE_DATAGRAM_MAX));
+}
+
+static bool transport_is_sound(const struct quorate_transport *transport)
+{
+	return transport->size >= sizeof(*transport) && transport->send != NULL &&
+	       transport->receive != NULL && transport->datagram_bytes >= WIRE_DATAGRAM_MIN &&
+	       transport->datagram_bytes <= WIRE_DATAGRAM_MAX &&
+	       (!transport->has_fd || transport->fd >= 0);
 }
 
 static void stop_connecting(void *context)
@@ -122,6 +131,9 @@ static void serve_connecting(void *context)
 static int open_client(struct quorate_client *client, const struct quorate_options *options,
 		       const struct dp_identity *identity)
 {
+	uint32_t wanted_bytes = dp_first_set(options->datagram_bytes, 0, DP_CLIENT_DATAGRAM_MAX);
+	uint32_t carried_bytes =
+		dp_first_set(client->udp.transport.datagram_bytes, 0, wanted_bytes);
 	enum qr_error error = dp_udp_resolve(&client->udp, options->endpoints);
 
 	if (error == QR_CONFIG) {
@@ -129,9 +141,8 @@ static int open_client(struct quorate_client *client, const struct quorate_optio
 				 "endpoints: expected 1 to 16 of HOST:PORT, separated by commas");
 	}
 	if (error == QR_OK) {
-		error = dp_udp_open(&client->udp, options->datagram_bytes != 0
-							  ? options->datagram_bytes
-							  : DP_CLIENT_DATAGRAM_MAX);
+		error = dp_udp_open(&client->udp,
+				    (uint32_t)qr_earlier(wanted_bytes, carried_bytes));
 	}
 	if (error == QR_OK)
 		error = open_event_fd(client);
@@ -140,8 +151,9 @@ static int open_client(struct quorate_client *client, const struct quorate_optio
 	return dp_explain((int)error);
 }
 
-int dp_connect_start(const struct quorate_options *options, const struct dp_identity *identity,
-		     struct quorate_client **ret_client)
+int dp_connect_through(const struct quorate_options *options, const struct dp_identity *identity,
+		       const struct quorate_transport *transport,
+		       struct quorate_client **ret_client)
 {
 	struct quorate_client *client;
 	uint32_t timeout_ms = options->timeout_ms != 0 ? options->timeout_ms : TIMEOUT_DEFAULT_MS;
@@ -152,11 +164,18 @@ int dp_connect_start(const struct quorate_options *options, const struct dp_iden
 				 "endpoints and cluster are required; a ticket has at most 256 "
 				 "bytes, and datagram_bytes is from 1280 to 65507");
 	}
+	if (transport != NULL && !transport_is_sound(transport)) {
+		return DP_REFUSE(QR_CONFIG,
+				 "a transport needs size, send, receive, datagram_bytes from 1280 "
+				 "to 65507, and an open fd if has_fd is set");
+	}
 	client = calloc(1, sizeof(*client));
 	if (client == NULL) {
 		(void)dp_explain(QUORATE_NO_MEMORY);
 		return QUORATE_NO_MEMORY;
 	}
+	if (transport != NULL)
+		client->udp.transport = *transport;
 	client->udp.fd = -1;
 	client->event_fd = -1;
 	client->process = getpid();
@@ -176,6 +195,12 @@ int dp_connect_start(const struct quorate_options *options, const struct dp_iden
 	serve_connecting(client);
 	*ret_client = client;
 	return QUORATE_OK;
+}
+
+int dp_connect_start(const struct quorate_options *options, const struct dp_identity *identity,
+		     struct quorate_client **ret_client)
+{
+	return dp_connect_through(options, identity, NULL, ret_client);
 }
 
 static int check_connected(void *context)

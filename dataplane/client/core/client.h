@@ -183,6 +183,10 @@ static inline uint32_t dp_first_set(uint32_t option, uint32_t setting, uint32_t 
 
 /* ---- client.c ---- */
 
+/** dp_connect_start with the application's transport; NULL: with a socket. */
+int dp_connect_through(const struct quorate_options *options, const struct dp_identity *identity,
+		       const struct quorate_transport *transport,
+		       struct quorate_client **ret_client);
 /** Block until `client` is connected, and return it. Closes it on an error. */
 int dp_connect_finish(struct quorate_client *client, struct quorate_client **ret_client);
 /** An arena over fresh memory, of the size that `measured` used. NULL base: out of memory. */

@@ -124,7 +124,9 @@ int quorate_config_set(struct quorate_config *config, const char *name, const ch
 	return (int)set_text(&config->ticket, value);
 }
 
-int quorate_connect_async(const struct quorate_config *config, struct quorate_client **ret_client)
+int quorate_connect_transport_async(const struct quorate_config *config,
+				    const struct quorate_transport *transport,
+				    struct quorate_client **ret_client)
 {
 	const struct quorate_options options = {
 		.endpoints = config->endpoints,
@@ -148,12 +150,17 @@ int quorate_connect_async(const struct quorate_config *config, struct quorate_cl
 	if (config->key_file != NULL && dp_keys_load(config->key_file, &ring, &problem) != QR_OK)
 		return DP_REFUSE(QR_CONFIG, "%s", problem.text);
 	seal_wipe(&ring, sizeof(ring));
-	error = dp_connect_start(&options, &identity, ret_client);
+	error = dp_connect_through(&options, &identity, transport, ret_client);
 	if (error != QUORATE_OK)
 		return error;
 	(*ret_client)->is_interruptible = !config->ignores_signals;
 	(*ret_client)->defaults = config->defaults;
 	return QUORATE_OK;
+}
+
+int quorate_connect_async(const struct quorate_config *config, struct quorate_client **ret_client)
+{
+	return quorate_connect_transport_async(config, NULL, ret_client);
 }
 
 int quorate_connect_config(const struct quorate_config *config, struct quorate_client **ret_client)

@@ -58,7 +58,8 @@ static const struct {
 	[QUORATE_NO_SPACE] = {"the cluster's disks are full",
 			      "free space on the nodes, or shorten the log's retention"},
 	[QUORATE_NO_MEMORY] = {"out of memory", "use smaller buffers, or raise the memory limit"},
-	[QUORATE_IO] = {"input or output failed", "check the process's limit of open files"},
+	[QUORATE_IO] = {"input or output failed", "check the process's limit of open files, and "
+						  "the client's transport if it has one"},
 	[QUORATE_CORRUPT] = {"the stored data is damaged", "see the nodes' output"},
 	[QUORATE_POISONED] = {"a node's disk failed a write", "see the nodes' output"},
 	[QUORATE_INTERRUPTED] = {"a signal interrupted the call", "repeat it to continue"},

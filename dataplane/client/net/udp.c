@@ -1,5 +1,6 @@
 /*
- * The kernel-UDP edge. Owns the socket and the buffers of a burst in each direction.
+ * The UDP edge. Owns the socket and the buffers of a burst in each direction. An application's
+ * transport replaces the socket and the receive buffers, and nothing else.
  *
  * A datagram that the kernel does not take is lost, as on any network: the state machine sends it
  * again. Only a broken socket is an error. A datagram that a node's kernel refuses is a hint that
@@ -7,6 +8,7 @@
  */
 #include "dataplane/client/net/udp.h"
 
+#include "consensus/base/assert.h"
 #include "consensus/base/burst.h"
 #include "consensus/base/refusal.h"
 
@@ -21,8 +23,14 @@
 #define SEND_WAIT_MS 1
 
 _Static_assert(DP_UDP_BURST <= QR_BURST_MAX, "one call sends a burst");
+_Static_assert(DP_UDP_BURST >= 32, "quorate_transport.h promises that");
 
 /* ---- set-up ---- */
+
+static bool has_transport(const struct dp_udp *udp)
+{
+	return udp->transport.send != NULL;
+}
 
 /**
  * An IPv6 socket reaches IPv4 addresses as well, and nodes that are described later can have either
@@ -47,9 +55,16 @@ enum qr_error dp_udp_open(struct dp_udp *udp, uint32_t datagram_max)
 	const int on = 1;
 
 	udp->datagram_max = datagram_max;
-	udp->rx = malloc((size_t)DP_UDP_BURST * WIRE_DATAGRAM_MAX);
 	udp->tx = malloc((size_t)DP_UDP_BURST * datagram_max);
-	if (udp->rx == NULL || udp->tx == NULL)
+	if (udp->tx == NULL)
+		return QR_NO_MEMORY;
+	if (has_transport(udp)) {
+		QR_ASSERT(datagram_max <= udp->transport.datagram_bytes);
+		udp->fd = udp->transport.has_fd ? udp->transport.fd : -1;
+		return QR_OK;
+	}
+	udp->rx = malloc((size_t)DP_UDP_BURST * WIRE_DATAGRAM_MAX);
+	if (udp->rx == NULL)
 		return QR_NO_MEMORY;
 	if (!open_socket(udp))
 		return QR_IO;
@@ -65,7 +80,7 @@ enum qr_error dp_udp_open(struct dp_udp *udp, uint32_t datagram_max)
 
 void dp_udp_close(struct dp_udp *udp)
 {
-	if (udp->fd >= 0)
+	if (udp->fd >= 0 && !has_transport(udp))
 		(void)close(udp->fd);
 	udp->fd = -1;
 	if (udp->endpoints != NULL)
@@ -80,6 +95,18 @@ void dp_udp_close(struct dp_udp *udp)
 
 /* ---- refusals ---- */
 
+static void note_refusal(struct dp_udp *udp, const struct dp_place *closed, qr_ns now_ns)
+{
+	if (udp->access != NULL)
+		dp_access_note_closed(udp->access, closed, now_ns);
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+		uint8_t core = (uint8_t)(closed->port - dp_udp_node(udp, node).port);
+
+		if (dp_udp_is_at(udp, node, closed))
+			dp_client_gone(udp->client, node, core, now_ns);
+	}
+}
+
 /** After a call that failed. */
 static void take_refusals(struct dp_udp *udp)
 {
@@ -87,16 +114,8 @@ static void take_refusals(struct dp_udp *udp)
 
 	for (unsigned i = 0;
 	     i < QR_REFUSALS_MAX && qr_refusal_take(udp->fd, &closed.ip, &closed.port); i++) {
-		if (closed.port == 0)
-			continue;
-		if (udp->access != NULL)
-			dp_access_note_closed(udp->access, &closed, dp_time_now());
-		for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
-			uint8_t core = (uint8_t)(closed.port - dp_udp_node(udp, node).port);
-
-			if (dp_udp_is_at(udp, node, &closed))
-				dp_client_gone(udp->client, node, core, dp_time_now());
-		}
+		if (closed.port != 0)
+			note_refusal(udp, &closed, dp_time_now());
 	}
 }
 
@@ -113,22 +132,61 @@ static socklen_t address_of(struct dp_udp *udp, const struct dp_client_tx *tx, q
 	return qr_address_to_socket(to.ip, to.port, udp->family, ret_address);
 }
 
-static void send_burst(struct dp_udp *udp, const struct mmsghdr *messages, unsigned count)
+static void send_to_socket(struct dp_udp *udp, const struct dp_client_tx *tx, unsigned count,
+			   qr_ns now_ns)
 {
 	struct qr_burst_socket socket = {
 		.fd = udp->fd, .can_segment = udp->can_segment, .wait_ms = SEND_WAIT_MS};
+	union qr_socket_address to[DP_UDP_BURST];
+	struct iovec spans[DP_UDP_BURST];
+	struct mmsghdr messages[DP_UDP_BURST];
 
+	for (unsigned i = 0; i < count; i++) {
+		spans[i] = (struct iovec){tx[i].data, tx[i].size_bytes};
+		messages[i] = (struct mmsghdr){
+			.msg_hdr = {.msg_name = &to[i],
+				    .msg_namelen = address_of(udp, &tx[i], now_ns, &to[i]),
+				    .msg_iov = &spans[i],
+				    .msg_iovlen = 1}};
+	}
 	(void)qr_burst_send(&socket, messages, count);
 	if (socket.has_failed)
 		take_refusals(udp);
 }
 
+static void send_to_transport(struct dp_udp *udp, const struct dp_client_tx *tx, unsigned count,
+			      qr_ns now_ns)
+{
+	struct quorate_datagram datagrams[DP_UDP_BURST];
+	size_t ready = 0;
+
+	for (unsigned i = 0; i < count; i++) {
+		struct dp_place to = dp_udp_destination(udp, &tx[i], now_ns);
+
+		QR_ASSERT(tx[i].size_bytes <= udp->transport.datagram_bytes);
+		datagrams[ready] = (struct quorate_datagram){
+			.data = tx[i].data, .size_bytes = tx[i].size_bytes, .port = to.port};
+		memcpy(datagrams[ready].ip, to.ip.bytes, sizeof(to.ip.bytes));
+		ready += to.port != 0;
+	}
+	if (ready != 0)
+		udp->transport.send(udp->transport.user, datagrams, ready);
+}
+
+static void send_burst(struct dp_udp *udp, const struct dp_client_tx *tx, unsigned count,
+		       qr_ns now_ns)
+{
+	QR_ASSERT(count <= DP_UDP_BURST);
+	if (has_transport(udp)) {
+		send_to_transport(udp, tx, count, now_ns);
+	} else {
+		send_to_socket(udp, tx, count, now_ns);
+	}
+}
+
 void dp_udp_flush(struct dp_udp *udp)
 {
 	struct dp_client_tx tx[DP_UDP_BURST];
-	union qr_socket_address to[DP_UDP_BURST];
-	struct iovec spans[DP_UDP_BURST];
-	struct mmsghdr messages[DP_UDP_BURST];
 	qr_ns now_ns = dp_time_now();
 	unsigned count;
 
@@ -141,40 +199,36 @@ void dp_udp_flush(struct dp_udp *udp)
 			};
 		}
 		count = dp_client_poll(udp->client, now_ns, tx, DP_UDP_BURST);
-		for (unsigned i = 0; i < count; i++) {
-			spans[i] = (struct iovec){tx[i].data, tx[i].size_bytes};
-			messages[i] = (struct mmsghdr){
-				.msg_hdr = {.msg_name = &to[i],
-					    .msg_namelen = address_of(udp, &tx[i], now_ns, &to[i]),
-					    .msg_iov = &spans[i],
-					    .msg_iovlen = 1}};
-		}
 		if (count != 0)
-			send_burst(udp, messages, count);
+			send_burst(udp, tx, count, now_ns);
 	} while (count == DP_UDP_BURST);
 }
 
 void dp_udp_leave(struct dp_udp *udp, struct dp_producer *producer)
 {
 	struct dp_client_tx tx = {.data = udp->tx, .capacity_bytes = udp->datagram_max};
-	union qr_socket_address to;
-	struct iovec span = {.iov_base = udp->tx};
-	struct mmsghdr message = {.msg_hdr = {.msg_name = &to, .msg_iov = &span, .msg_iovlen = 1}};
+	qr_ns now_ns = dp_time_now();
 
-	if (!dp_producer_leave(producer, dp_time_now(), &tx))
-		return;
-	span.iov_len = tx.size_bytes;
-	message.msg_hdr.msg_namelen = address_of(udp, &tx, dp_time_now(), &to);
 	/* One that is lost leaves a session behind, which expires when another one needs room. */
-	send_burst(udp, &message, 1);
+	if (dp_producer_leave(producer, now_ns, &tx))
+		send_burst(udp, &tx, 1, now_ns);
 }
 
 /* ---- receiving ---- */
 
-/** The kernel may deliver a run of datagrams from one sender at once (udp(7), UDP_GRO). */
-static void deliver(struct dp_udp *udp, const struct mmsghdr *message, qr_ns now_ns)
+static void deliver(struct dp_udp *udp, struct qr_span datagram, const struct dp_place *source,
+		    qr_ns now_ns)
 {
 	const struct dp_client_stats *stats = dp_client_stats(udp->client);
+	uint64_t drops = stats->drops;
+
+	dp_client_receive(udp->client, datagram, now_ns);
+	dp_udp_note_answer(udp, source, stats->drops == drops);
+}
+
+/** The kernel may deliver a run of datagrams from one sender at once (udp(7), UDP_GRO). */
+static void deliver_run(struct dp_udp *udp, const struct mmsghdr *message, qr_ns now_ns)
+{
 	struct qr_span rest = {message->msg_hdr.msg_iov->iov_base, message->msg_len};
 	uint32_t segment_bytes = qr_run_segment_bytes(message);
 	struct dp_place source;
@@ -182,17 +236,14 @@ static void deliver(struct dp_udp *udp, const struct mmsghdr *message, qr_ns now
 	qr_address_from_socket(message->msg_hdr.msg_name, &source.ip, &source.port);
 	do {
 		struct qr_span datagram = {rest.data, qr_earlier(rest.size_bytes, segment_bytes)};
-		uint64_t drops = stats->drops;
 
-		dp_client_receive(udp->client, datagram, now_ns);
-		dp_udp_note_answer(udp, &source, stats->drops == drops);
+		deliver(udp, datagram, &source, now_ns);
 		rest.data += datagram.size_bytes;
 		rest.size_bytes -= datagram.size_bytes;
 	} while (rest.size_bytes != 0);
 }
 
-/** Take a burst. @return how many came; ret_error QR_IO if the socket is broken. */
-static unsigned receive_burst(struct dp_udp *udp, enum qr_error *ret_error)
+static unsigned receive_from_socket(struct dp_udp *udp, enum qr_error *ret_error)
 {
 	_Alignas(struct cmsghdr) uint8_t controls[DP_UDP_BURST][CMSG_SPACE(sizeof(int))];
 	union qr_socket_address from[DP_UDP_BURST];
@@ -226,8 +277,39 @@ static unsigned receive_burst(struct dp_udp *udp, enum qr_error *ret_error)
 		return 0;
 	now_ns = dp_time_now();
 	for (int i = 0; i < count; i++)
-		deliver(udp, &messages[i], now_ns);
+		deliver_run(udp, &messages[i], now_ns);
 	return (unsigned)count;
+}
+
+static unsigned receive_from_transport(struct dp_udp *udp, enum qr_error *ret_error)
+{
+	struct quorate_datagram datagrams[DP_UDP_BURST];
+	int count = udp->transport.receive(udp->transport.user, datagrams, DP_UDP_BURST);
+	qr_ns now_ns;
+
+	*ret_error = count < 0 || count > DP_UDP_BURST ? QR_IO : QR_OK;
+	if (count == 0 || *ret_error != QR_OK)
+		return 0;
+	now_ns = dp_time_now();
+	for (const struct quorate_datagram *next = datagrams; next < datagrams + count; next++) {
+		struct dp_place source = {.port = next->port};
+
+		memcpy(source.ip.bytes, next->ip, sizeof(next->ip));
+		if (next->data == NULL) {
+			note_refusal(udp, &source, now_ns);
+		} else if (next->size_bytes <= WIRE_DATAGRAM_MAX) {
+			deliver(udp, (struct qr_span){next->data, next->size_bytes}, &source,
+				now_ns);
+		}
+	}
+	return (unsigned)count;
+}
+
+/** Take a burst. @return how many came; ret_error QR_IO if the socket or transport is broken. */
+static unsigned receive_burst(struct dp_udp *udp, enum qr_error *ret_error)
+{
+	return has_transport(udp) ? receive_from_transport(udp, ret_error)
+				  : receive_from_socket(udp, ret_error);
 }
 
 /** Take what has arrived, up to a limit. Returns true if there was anything. */
@@ -270,6 +352,18 @@ static bool wait_until(struct dp_udp *udp, qr_ns until_ns)
 	return count > 0;
 }
 
+/** Poll the transport until something has come, or until the machine has something to do. */
+static enum qr_error spin_until(struct dp_udp *udp, qr_ns until_ns)
+{
+	qr_ns deadline_ns = qr_earlier(dp_udp_deadline(udp), until_ns);
+	enum qr_error error;
+
+	while (!receive(udp, &error) && error == QR_OK && dp_time_now() < deadline_ns)
+		continue;
+	dp_udp_flush(udp);
+	return error;
+}
+
 enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
 {
 	qr_ns now_ns = dp_time_now();
@@ -294,6 +388,8 @@ enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
 		/* A timer may have ended what the caller waits for: nothing else may ever come. */
 		if (timeout_ns == 0 || dp_time_now() >= (due_ns < until_ns ? due_ns : until_ns))
 			return QR_OK;
+		if (udp->fd < 0)
+			return spin_until(udp, until_ns);
 		if (!wait_until(udp, until_ns)) {
 			dp_udp_flush(udp);
 			return QR_OK;

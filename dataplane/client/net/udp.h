@@ -1,6 +1,6 @@
 /*
- * The kernel-UDP edge of the client. Moves datagrams between a socket and the state machine, and
- * waits. Not for users.
+ * The UDP edge of the client. Moves datagrams between the state machine and a socket or the
+ * application's transport, and waits. Not for users.
  */
 #ifndef DP_CLIENT_NET_UDP_H
 #define DP_CLIENT_NET_UDP_H
@@ -9,13 +9,15 @@
 #include "dataplane/client/auth/access.h"
 #include "dataplane/client/base/clock.h"
 #include "dataplane/client/net/endpoints.h"
+#include "dataplane/client/quorate_transport.h"
 
 #include <signal.h>
 
 #define DP_UDP_BURST 32
 
 struct dp_udp {
-	int fd;
+	struct quorate_transport transport; /* all zeros: the edge has a socket of its own */
+	int fd;				    /* to sleep on; -1: the transport is polled */
 	int family;	  /* AF_INET6, which reaches both families, unless the machine has none */
 	bool can_segment; /* qr_burst_can_segment */
 	struct dp_client *client;
@@ -42,7 +44,10 @@ struct dp_udp {
 	bool has_reached_node; /* a node has answered at its announced address */
 };
 
-/** Open the socket. The client is set by the caller afterwards. Errors: QR_IO, QR_NO_MEMORY. */
+/**
+ * Open the socket, unless the caller has set `transport`. The caller sets the client afterwards.
+ * Errors: QR_IO, QR_NO_MEMORY.
+ */
 QR_MUST_USE enum qr_error dp_udp_open(struct dp_udp *udp, uint32_t datagram_max);
 /** Takes half-built ones. */
 void dp_udp_close(struct dp_udp *udp);

@@ -2,6 +2,7 @@ unit_tests += {
   'client/auth/credentials': {'deps': [qr_client_socket_dep]},
   'client/core/batches': {'deps': [qr_client_socket_dep, qr_client_dep], 'sources': client_fake},
   'client/core/quorate': {'deps': [qr_client_socket_dep, qr_client_dep]},
+  'client/core/transport': {'deps': [qr_client_socket_dep, qr_client_dep]},
   'client/machine/attributes': {'deps': [qr_client_dep], 'sources': client_fake},
   'client/machine/channels': {'deps': [qr_client_dep], 'sources': files('machine/echo.c')},
   'client/machine/datagram': {'deps': [qr_client_dep], 'sources': client_fake},
