@@ -1,6 +1,6 @@
 /*
- * libquorate-dpdk: a client's transport on an Ethernet port with one queue. Owns the device, its
- * pool, and the buffers of the last burst that it received.
+ * libquorate-dpdk: a client's transport on an Ethernet port with one queue. Owns the device, and
+ * the buffers of the last burst that it received.
  *
  * The port drops a datagram whose neighbour is still unknown, and asks for that neighbour at its
  * next tick. The client sends the datagram again, as after any other loss.
@@ -31,11 +31,18 @@ struct quorate_dpdk {
 	struct dp_vdev *vdev; /* NULL with the link "ethdev" */
 	struct dp_port *port;
 	uint64_t owner; /* of the device, for DPDK; RTE_ETH_DEV_NO_OWNER until it is claimed */
+	bool is_xdp;
 	bool is_v4;
 	qr_ns next_tick_ns;
 	unsigned received_count;
 	struct dp_rx received[DP_BURST];
 };
+
+/*
+ * A stopped card may hold buffers until rte_eal_cleanup closes it, as virtio does. So each port
+ * keeps its pool for the next transport. Only AF_XDP's special pool ends with its device.
+ */
+static struct rte_mempool *port_pools[RTE_MAX_ETHPORTS];
 
 /* ---- the transport ---- */
 
@@ -131,7 +138,7 @@ static enum qr_error read_network(const struct quorate_dpdk_options *options,
 	return QR_OK;
 }
 
-/** Plug the device in, and create a pool that suits it. */
+/** Plug the device in, and find the size of its datagrams. */
 static enum qr_error open_device(struct quorate_dpdk *self, const char *link, const char *device,
 				 const struct dp_port_problem *problem)
 {
@@ -156,18 +163,24 @@ static enum qr_error open_device(struct quorate_dpdk *self, const char *link, co
 				    device, WIRE_DATAGRAM_MIN - vdev.datagram_max);
 	}
 	self->transport.datagram_bytes = vdev.datagram_max;
-	self->pool = vdev.kind == DP_VDEV_AF_XDP
-			     ? dp_pool_create_paged(BUFFERS)
-			     : dp_pool_create(BUFFERS, vdev.datagram_max, SOCKET_ID_ANY);
-	if (self->pool == NULL &&
-	    dp_plugin_is_missing(DP_PLUGIN_MEMPOOL_RING, problem->text, problem->size_bytes))
-		return QR_UNSUPPORTED;
-	if (self->pool == NULL) {
-		return dp_port_fail(problem, QR_NO_MEMORY,
-				    "no packet buffers: give DPDK more memory");
-	}
+	self->is_xdp = vdev.kind == DP_VDEV_AF_XDP;
 	return is_plugged ? QR_OK
 			  : dp_vdev_open(&vdev, &self->vdev, problem->text, problem->size_bytes);
+}
+
+static enum qr_error take_pool(struct quorate_dpdk *self, uint16_t port_id,
+			       const struct dp_port_problem *problem)
+{
+	if (!self->is_xdp && port_pools[port_id] == NULL) {
+		port_pools[port_id] = dp_pool_create(
+			BUFFERS, dp_vdev_datagram_max(DP_VDEV_PCI, NULL, false), SOCKET_ID_ANY);
+	}
+	self->pool = self->is_xdp ? dp_pool_create_paged(BUFFERS) : port_pools[port_id];
+	if (self->pool != NULL)
+		return QR_OK;
+	if (dp_plugin_is_missing(DP_PLUGIN_MEMPOOL_RING, problem->text, problem->size_bytes))
+		return QR_UNSUPPORTED;
+	return dp_port_fail(problem, QR_NO_MEMORY, "no packet buffers: give DPDK more memory");
 }
 
 /** A second attempt to start a running device would fail, and stop it for its first user too. */
@@ -186,7 +199,7 @@ static enum qr_error claim_device(struct quorate_dpdk *self, const char *device,
 				    device);
 	}
 	self->owner = owner.id;
-	return QR_OK;
+	return take_pool(self, port_id, problem);
 }
 
 static enum qr_error open_port(struct quorate_dpdk *self,
@@ -252,6 +265,7 @@ void quorate_dpdk_close(struct quorate_dpdk *dpdk)
 	if (dpdk->owner != RTE_ETH_DEV_NO_OWNER)
 		(void)rte_eth_dev_owner_delete(dpdk->owner);
 	dp_vdev_close(dpdk->vdev);
-	rte_mempool_free(dpdk->pool);
+	if (dpdk->is_xdp)
+		rte_mempool_free(dpdk->pool);
 	free(dpdk);
 }

@@ -55,7 +55,7 @@ QUORATE_API int quorate_dpdk_open(const struct quorate_dpdk_options *options,
 				  size_t reason_bytes);
 /** Borrowed until quorate_dpdk_close. Any thread may poll the client, but an lcore is faster. */
 QUORATE_API const struct quorate_transport *quorate_dpdk_transport(const struct quorate_dpdk *dpdk);
-/** Stop the device. Close its client first. Accepts NULL. */
+/** Stop the device; its pool stays for the next open. Close its client first. Accepts NULL. */
 QUORATE_API void quorate_dpdk_close(struct quorate_dpdk *dpdk);
 
 #ifdef __cplusplus

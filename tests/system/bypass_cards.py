@@ -22,7 +22,7 @@ LINES = "n=0; until [ -e /tmp/stop ]; do n=$((n + 1)); printf '%04000d\\n' $n; d
 
 def through_failover(nodes, node):
   guest, start = nodes.machines[node], nodes.end()
-  guest.run(f"(({LINES}) | tee /tmp/sent | dpdk_client --in-memory -l 0 -a {NIC} -- demo device={NIC} address={lab.DATA}.1{node} "
+  guest.run(f"(({LINES}) | tee /tmp/sent | dpdk_client --in-memory --log-level=warning -l 0 -a {NIC} -- demo device={NIC} address={lab.DATA}.1{node} "
             f"endpoints={ENDPOINTS} cluster={nodes.name} timeout_ms=120000 >/tmp/read; echo $? >/tmp/status) >/tmp/errors 2>&1 &")
   try:
     nodes.wait_progress(timeout_s=120)
@@ -34,8 +34,9 @@ def through_failover(nodes, node):
     guest.run("touch /tmp/stop")
     equal(wait_for(lambda: guest.ask("cat /tmp/status 2>/dev/null")[1], 120, "the client's end"), "0\n", "its exit status")
   finally:
-    tap.diag(guest.ask("cat /tmp/errors")[1])
-  nodes.machines[old].plug(f"card{old}", True)
+    tap.diag(guest.ask("touch /tmp/stop; cat /tmp/errors")[1])
+    for number, each in nodes.machines.items():
+      each.plug(f"card{number}", True)
   nodes.wait_caught_up(old)
   equal(nodes.end() - start, int(guest.run("cmp /tmp/sent /tmp/read && wc -l </tmp/sent")), "records in the log")
 

@@ -27,7 +27,8 @@ static void a_device_has_one_transport_at_a_time(void **state)
 
 	(void)state;
 	assert_int_equal(rte_eal_hotplug_add("vdev", options.device, ""), 0);
-	for (int round = 0; round < 2; round++) {
+	/* DPDK's memory would not hold a pool for each round. */
+	for (int round = 0; round < 32; round++) {
 		assert_int_equal(quorate_dpdk_open(&options, &first, NULL, 0), QUORATE_OK);
 		assert_int_equal(quorate_dpdk_open(&options, &second, NULL, 0), QUORATE_LOCKED);
 		quorate_dpdk_close(first);
