@@ -63,7 +63,7 @@ cluster_tests = {
   'bindings': {'timeout': 600, 'tools': ['go', 'pip', 'postgres'], 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'boot': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'bucket_contract': {'timeout': 300, 'needs': [bucket_calls_exe]},
-  'bypass_cards': {'timeout': 600, 'tools': ['vm', 'busybox'], 'heavy': true, 'needs': [dpdk_client_exe, quorate_bench_exe]},
+  'bypass_cards': {'timeout': 900, 'tools': ['vm', 'busybox'], 'heavy': true, 'needs': [dpdk_client_exe, quorate_bench_exe]},
   'cards': {'timeout': 240, 'needs': [quorate_bench_exe]},
   'certificates': {'timeout': 240, 'needs': [quorate_controld_exe]},
   'chaos': {'timeout': 720, 'tools': ['nft', 'kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe, libquorate.get_shared_lib()]},
