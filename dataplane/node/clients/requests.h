@@ -154,6 +154,17 @@ struct dp_spilled {
 	bool uncommitted;
 };
 
+/**
+ * Where a read's last slice was in its entry, so that the next slice need not walk there again:
+ * slice.c. A committed entry may move in memory, but its bytes never change.
+ */
+struct dp_bookmark {
+	qr_offset chunk;       /* the offset of a chunk's first record */
+	qr_offset record;      /* the offset of a record */
+	uint32_t chunk_bytes;  /* from the start of the entry's payload to that chunk */
+	uint32_t record_bytes; /* from the first record of its chunk to that record */
+};
+
 /** A client's read. The reply is a series of slices. */
 struct dp_read {
 	bool used;
@@ -178,6 +189,7 @@ struct dp_read {
 	qr_ns burst_ns;	       /* when the current burst may begin */
 	bool awaits_recall;
 	uint32_t retry_us; /* for a refusal, while a recall is under way */
+	struct dp_bookmark bookmark;
 	struct dp_backlog backlog;
 	struct dp_cold_reader *reader; /* for a base, a spilled record or a lookahead */
 	struct dp_lookahead *ahead;    /* that the read waits for; NULL: none */

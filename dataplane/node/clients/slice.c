@@ -121,9 +121,17 @@ static void add_chunk(struct dp_slice *slice, struct dp_read *read, const struct
 		      struct qr_span body, qr_offset first)
 {
 	struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
+	struct dp_bookmark *bookmark = &read->bookmark;
 
-	for (qr_offset skipped = first; skipped < read->next && !reader.failed; skipped++)
+	QR_ASSERT(bookmark->record <= read->next);
+	if (bookmark->record > first) {
+		(void)qr_read_bytes(&reader, bookmark->record_bytes);
+	} else {
+		bookmark->record = first;
+	}
+	for (; bookmark->record < read->next && !reader.failed; bookmark->record++)
 		(void)qr_read_bytes(&reader, qr_read_u32(&reader));
+	bookmark->record_bytes = (uint32_t)(body.size_bytes - qr_reader_left(&reader));
 	if (chunk->kind == slice->records.kind) {
 		add_records(slice, read, reader);
 	} else {
@@ -205,9 +213,15 @@ void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first
 {
 	struct qr_reader payload = qr_reader_over(entry.data + STORE_ENTRY_HEADER_BYTES,
 						  entry.size_bytes - STORE_ENTRY_HEADER_BYTES);
+	const uint8_t *start = payload.at;
 	struct store_chunk chunk;
 	struct qr_span body;
 
+	QR_ASSERT(read->bookmark.chunk <= read->next);
+	if (read->bookmark.chunk > first) { /* so the chunk is in this entry */
+		first = read->bookmark.chunk;
+		(void)qr_read_bytes(&payload, read->bookmark.chunk_bytes);
+	}
 	slice->records.time_ns = read->attributes ? store_entry_time(entry.data) : 0;
 	slice->full = read->time_only;
 	for (; !slice->full && store_chunk_next(&payload, &chunk, &body) == QR_OK;
@@ -217,6 +231,8 @@ void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first
 
 		if (read->next >= end)
 			continue; /* as for every chunk that takes no offsets */
+		read->bookmark.chunk = first;
+		read->bookmark.chunk_bytes = (uint32_t)(body.data - STORE_CHUNK_HEADER_BYTES - start);
 		if (chunk.effect != STORE_EFFECT_PLAIN && !unwrap(slice, read, &chunk, &body, end))
 			return;
 		if (chunk.codec == STORE_CODEC_SPILLED) {
