@@ -362,6 +362,7 @@ struct wire_read {
 	/* A replica that has yet to apply this entry answers BUSY. With 0, a base gets VERSION. */
 	qr_index applied;
 	uint32_t resume_offset; /* within a spilled record, in which the last answer has ended */
+	uint64_t memory_id;	/* of the BORROW that follows (loan.h); 0: none */
 };
 
 /* As `applied`, asks for `after_base`. Every log with a base has this entry; 0.3.0 sends 1. */
@@ -388,6 +389,7 @@ struct wire_records {
 	qr_offset committed; /* the log's end as this replica knows it */
 	uint32_t after_base; /* a base ends at least this many offsets before `committed` */
 	struct qr_span bulk;
+	bool is_lent;	  /* the bulk is a loan of whole records (loan.h) */
 	bool has_time;	  /* it answers a READ with attributes */
 	uint64_t time_ns; /* the append time of the record at `offset`, and of all here */
 };

@@ -10,6 +10,7 @@ qr_wire_sources = files(
   'health.c',
   'layout.c',
   'level.c',
+  'loan.c',
   'members.c',
   'network.c',
   'peer.c',

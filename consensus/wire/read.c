@@ -4,10 +4,12 @@
  */
 #include "consensus/base/assert.h"
 #include "consensus/wire/client.h"
+#include "consensus/wire/loan.h"
 #include "consensus/wire/message.h"
 #include "consensus/wire/wait.h"
 
 #define RECORD_PREFIX_BYTES 4
+#define KIND_LENT 0x80u /* is added to the kind of a slice */
 
 _Static_assert(3 * 8 + 4 * 4 + 4 * 1 + 4 == WIRE_RECORDS_BYTES,
 	       "the fixed fields of a slice of records");
@@ -34,6 +36,7 @@ void wire_put_read(struct qr_writer *writer, qr_group group, const struct wire_r
 
 	while (copies-- > 0)
 		put_read(writer, group, read);
+	wire_put_borrow(writer, group, read->memory_id);
 }
 
 bool wire_next_read_repeated(struct qr_reader *rest, const struct wire_message *message)
@@ -87,7 +90,7 @@ void wire_put_records(struct qr_writer *writer, qr_group group, const struct wir
 	qr_write_u32(writer, records->piece_total);
 	qr_write_u32(writer, records->piece_offset);
 	qr_write_u8(writer, (uint8_t)records->status);
-	qr_write_u8(writer, (uint8_t)records->kind);
+	qr_write_u8(writer, (uint8_t)(records->kind | (records->is_lent ? KIND_LENT : 0)));
 	qr_write_u8(writer, records->last);
 	qr_write_u8(writer, records->has_time);
 	qr_write_u32(writer, records->after_base);
@@ -101,7 +104,14 @@ static bool slice_is_sound(const struct wire_records *records)
 {
 	size_t bulk_bytes = records->bulk.size_bytes;
 	bool native = records->kind != WIRE_CHUNK_OPAQUE;
+	struct wire_loan loan;
 
+	if (records->is_lent) {
+		if (records->kind > WIRE_CHUNK_ATTRIBUTED || records->piece_total != 0 ||
+		    wire_get_loan(records->bulk, &loan) != QR_OK)
+			return false;
+		bulk_bytes = loan.size_bytes;
+	}
 	if (records->offset > UINT64_MAX - records->count ||
 	    (records->kind >= WIRE_CHUNK_ATTRIBUTED && !records->has_time))
 		return false;
@@ -125,6 +135,7 @@ enum qr_error wire_get_records(const struct wire_message *message, struct wire_r
 {
 	struct qr_reader reader = wire_message_reader(message);
 	struct wire_records records;
+	uint8_t kind;
 
 	QR_ASSERT(message->type == WIRE_RECORDS);
 
@@ -136,7 +147,9 @@ enum qr_error wire_get_records(const struct wire_message *message, struct wire_r
 	records.piece_total = qr_read_u32(&reader);
 	records.piece_offset = qr_read_u32(&reader);
 	records.status = wire_read_status(&reader);
-	records.kind = (enum wire_chunk_kind)wire_read_at_most(&reader, WIRE_CHUNK_BASE);
+	kind = qr_read_u8(&reader);
+	records.kind = (enum wire_chunk_kind)(kind & ~KIND_LENT);
+	records.is_lent = (kind & KIND_LENT) != 0;
 	records.last = wire_read_bool(&reader);
 	records.has_time = wire_read_bool(&reader);
 	records.after_base = qr_read_u32(&reader);

@@ -136,6 +136,7 @@ void kafka_loop_fini(struct kafka_gateway *gateway)
 	kafka_senders_fini(gateway);
 	kafka_store_destroy(gateway->store);
 	quorate_close(gateway->client);
+	kafka_node_cache_fini(gateway);
 	kafka_upkeep_fini(gateway);
 	kafka_coordinator_fini(&gateway->groups);
 	kafka_peers_fini(&gateway->peers);
@@ -206,6 +207,7 @@ static void tick(struct kafka_gateway *gateway)
 {
 	gateway->tick_ns = gateway->now_ns + TICK_NS;
 	tick_connections(gateway);
+	kafka_node_cache_tick(gateway);
 	kafka_senders_tick(gateway);
 	gateway->figures.producers = gateway->sender_count;
 	if (kafka_gateway_is_first(gateway)) {

@@ -18,7 +18,7 @@
 #define KNOWN                                                                                      \
 	"links, link down|up NODE PEER, ports, scrub start NODE RATE, scrub status NODE N, "       \
 	"figures NODE N, node set|gone|list, log open|close|list|version|room|lost, "              \
-	"layout [set], policy set|get|certificate, denials"
+	"layout [set], policy set|get|certificate, denials, cache NODE"
 #define WORDS_MAX 4 /* of a command that is not `log`, `node` or `policy` */
 
 qr_node dp_node_of(const char *word)
@@ -255,15 +255,26 @@ static void run_short(struct dp_process *process, qr_nodes hosted, const char *f
 	}
 }
 
-void dp_command_run(const struct dp_command_server *server, char *command, char *answer)
+static int share_cache(struct dp_process *process, char *rest, char *answer)
+{
+	qr_node node = dp_node_of(dp_lines_word(&rest));
+	int fd = dp_lines_word(&rest)[0] == '\0' ? dp_process_cache_fd(process, node) : -1;
+
+	dp_say(answer, fd >= 0 ? "ok\n" : "error: no such node shares its cache here\n");
+	return fd;
+}
+
+int dp_command_run(const struct dp_command_server *server, char *command, char *answer)
 {
 	const char *first;
 
 	answer[0] = '\0';
 	command = check_instant(command, answer);
 	if (command == NULL)
-		return;
+		return -1;
 	first = dp_lines_word(&command);
+	if (is(first, "cache"))
+		return share_cache(server->process, command, answer);
 	if (first[0] == '\0') {
 		dp_say(answer, "error: not a command: " KNOWN "\n");
 	} else if (is(first, "log")) {
@@ -277,4 +288,5 @@ void dp_command_run(const struct dp_command_server *server, char *command, char 
 	} else {
 		run_short(server->process, server->hosted, first, command, answer);
 	}
+	return -1;
 }

@@ -9,6 +9,7 @@
  *   scrub start NODE RATE  read all logs of NODE now, RATE bytes a second (0: no bound)
  *   scrub status NODE N    what that pass has seen of the node's logs, from number N on
  *   figures NODE N         what NODE's cores have counted and measured, from item N on: figures.h
+ *   cache NODE             the answer carries a descriptor of NODE's read caches, for its gateway
  *   node set NODE IP PORT LINK_IP|-
  *                          another node came, or moved: clients find it at IP and PORT, and the
  *                          nodes of a network device at LINK_IP
@@ -105,8 +106,9 @@ struct dp_command_server {
 /**
  * Carry out one command, which is taken apart.
  * @param answer  DP_COMMAND_ANSWER_MAX bytes. Context: the main thread.
+ * @return a descriptor to send with the answer, which the caller must not close; or -1.
  */
-void dp_command_run(const struct dp_command_server *server, char *command, char *answer);
+int dp_command_run(const struct dp_command_server *server, char *command, char *answer);
 
 /** Errors: QR_IO, QR_PORT_TAKEN. */
 QR_MUST_USE enum qr_error dp_command_open(struct dp_command_server *server,

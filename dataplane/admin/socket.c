@@ -142,6 +142,25 @@ static bool has_hung_up(int fd)
 	return poll(&peer, 1, 0) > 0 && (peer.revents & (POLLHUP | POLLERR)) != 0;
 }
 
+/** @param passed_fd  travels with the answer, unless it is -1. */
+static bool send_answer(int fd, struct iovec answer, int passed_fd)
+{
+	_Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(int))] = {0};
+	struct msghdr message = {.msg_iov = &answer,
+				 .msg_iovlen = 1,
+				 .msg_control = control,
+				 .msg_controllen = passed_fd >= 0 ? sizeof(control) : 0};
+	struct cmsghdr *header = CMSG_FIRSTHDR(&message);
+
+	if (header != NULL) {
+		header->cmsg_len = CMSG_LEN(sizeof(int));
+		header->cmsg_level = SOL_SOCKET;
+		header->cmsg_type = SCM_RIGHTS;
+		memcpy(CMSG_DATA(header), &passed_fd, sizeof(int));
+	}
+	return sendmsg(fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
+}
+
 void dp_command_serve(struct dp_command_server *server, int fd)
 {
 	char command[DP_COMMAND_MAX + 1];
@@ -156,9 +175,11 @@ void dp_command_serve(struct dp_command_server *server, int fd)
 	if (received < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
 	if (received > 0 && !has_hung_up(fd)) {
+		int passed_fd;
+
 		command[received] = '\0';
-		dp_command_run(server, command, answer);
-		if (send(fd, answer, strlen(answer), MSG_DONTWAIT | MSG_NOSIGNAL) >= 0)
+		passed_fd = dp_command_run(server, command, answer);
+		if (send_answer(fd, (struct iovec){answer, strlen(answer)}, passed_fd))
 			return;
 	}
 	for (unsigned i = 0; i < DP_COMMAND_CLIENTS_MAX; i++) {

@@ -27,12 +27,14 @@
 size_t dp_plan_core_bytes(const struct dp_core_config *config, size_t *ret_sparse_bytes)
 {
 	struct dp_core_config measured = *config;
+	struct qr_arena shared = {0};
 	struct qr_arena sparse;
 	struct qr_arena arena;
 
 	qr_arena_init(&arena, NULL, 0);
 	qr_arena_init(&sparse, NULL, 0);
 	measured.sparse = &sparse;
+	measured.shared = config->shared != NULL ? &shared : NULL;
 	(void)dp_core_create(&arena, &measured, 0);
 	*ret_sparse_bytes = sparse.used_bytes;
 	return arena.used_bytes;
@@ -89,7 +91,7 @@ static void add_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 	uint64_t windows;
 
 	dp_plan_core(plan, node, core, &config);
-	(void)dp_cache_create(&cache, config.cache_blocks);
+	(void)dp_cache_create(&cache, config.cache_blocks, &cache, 0);
 	windows = (uint64_t)config.window_blocks * QR_BLOCK_BYTES * config.windows;
 	add_row(budget, dp_plan_core_bytes(&config, &sparse_bytes) - windows + cache.used_bytes,
 		"node %u core %u: readers, snapshots, requests", node, core);

@@ -73,6 +73,12 @@ struct dp_host {
 		qr_ns eager_until_ns;
 		qr_nodes told; /* the foreign peers that the operator knows of */
 	} history;	       /* history.c */
+	struct {
+		struct dp_memory memory; /* without a base, the caches are private */
+		struct qr_arena arena;
+		uint64_t id;
+		int fd;
+	} shared; /* the cores' read caches, which the gateway maps: node.c */
 	uint32_t incarnation;
 	bool support_is_unsaved; /* support.c, like the next two */
 	uint8_t daemon_level;

@@ -1,14 +1,18 @@
 /* Mapping the memory of arenas; see memory.h. A crash leaves nothing: the kernel takes it back. */
 #include "dataplane/lcore/memory.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 #define HUGE_FOLDER "/sys/kernel/mm/hugepages/hugepages-2048kB"
+#define OVERCOMMIT_NEVER 2
 
 static FILE *open_in(const char *folder, const char *name)
 {
@@ -109,10 +113,9 @@ enum qr_error dp_memory_map(size_t size_bytes, struct dp_memory *ret_memory)
 	return QR_OK;
 }
 
-enum qr_error dp_memory_reserve(size_t size_bytes, struct dp_memory *ret_memory)
+static enum qr_error map_sparse(size_t size_bytes, int flags, int fd, struct dp_memory *ret_memory)
 {
-	void *mapping = mmap(NULL, size_bytes, PROT_READ | PROT_WRITE,
-			     MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+	void *mapping = mmap(NULL, size_bytes, PROT_READ | PROT_WRITE, flags, fd, 0);
 
 	if (mapping == MAP_FAILED)
 		return QR_NO_MEMORY;
@@ -128,6 +131,36 @@ enum qr_error dp_memory_reserve(size_t size_bytes, struct dp_memory *ret_memory)
 		.locked = mlock2(mapping, size_bytes, MLOCK_ONFAULT) == 0,
 	};
 	return QR_OK;
+}
+
+enum qr_error dp_memory_reserve(size_t size_bytes, struct dp_memory *ret_memory)
+{
+	return map_sparse(size_bytes, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, ret_memory);
+}
+
+int dp_memory_share(size_t size_bytes, struct dp_memory *ret_memory)
+{
+	const int seals = F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_FUTURE_WRITE | F_SEAL_SEAL;
+	struct dp_memory memory = {0};
+	struct rlimit limit;
+	int fd;
+
+	/* `ulimit -f` would raise SIGXFSZ now, and strict accounting SIGBUS at a later page fault. */
+	if (getrlimit(RLIMIT_FSIZE, &limit) != 0 || limit.rlim_cur < size_bytes ||
+	    read_number("/proc/sys/vm", "overcommit_memory", "") == OVERCOMMIT_NEVER)
+		return -1;
+	fd = memfd_create("quorate-cache", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+	if (fd < 0)
+		return -1;
+	if (ftruncate(fd, (off_t)size_bytes) != 0 ||
+	    map_sparse(size_bytes, MAP_SHARED, fd, &memory) != QR_OK ||
+	    fcntl(fd, F_ADD_SEALS, seals) != 0) {
+		dp_memory_unmap(&memory);
+		(void)close(fd);
+		return -1;
+	}
+	*ret_memory = memory;
+	return fd;
 }
 
 bool dp_memory_can_reserve(size_t size_bytes)

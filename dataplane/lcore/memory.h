@@ -26,6 +26,11 @@ struct dp_memory {
 QR_MUST_USE enum qr_error dp_memory_map(size_t size_bytes, struct dp_memory *ret_memory);
 /** Zeros that take no memory until they are used, page by page. Errors: QR_NO_MEMORY. */
 QR_MUST_USE enum qr_error dp_memory_reserve(size_t size_bytes, struct dp_memory *ret_memory);
+/**
+ * Like dp_memory_reserve, but other processes can map the descriptor, and only for reading.
+ * dp_memory_give_back does not work on such memory. Returns the descriptor, or -1.
+ */
+int dp_memory_share(size_t size_bytes, struct dp_memory *ret_memory);
 /** True if `ulimit -v` and vm.overcommit_memory would now allow a reservation of this size. */
 bool dp_memory_can_reserve(size_t size_bytes);
 /** The content of whole pages may go; they are zeros again. */

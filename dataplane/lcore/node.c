@@ -6,6 +6,7 @@
  * start takes as they are.
  */
 #include "dataplane/lcore/internal.h"
+#include "dataplane/node/clients/cache.h"
 
 #include "dataplane/keys/keys.h"
 #include "dataplane/lcore/history.h"
@@ -89,6 +90,29 @@ static void fit_address_space(struct dp_core_config *config, uint32_t least, uin
 	}
 }
 
+/** Create the memory for all cores' caches, which begins with its id. A failure only costs speed. */
+static void share_caches(const struct dp_process *process, struct dp_host *host)
+{
+	struct qr_arena *arena = &host->shared.arena;
+	struct qr_arena indexes = {0};
+	struct dp_core_config config;
+	uint64_t id;
+
+	(void)qr_arena_take(arena, sizeof(id), sizeof(id));
+	for (uint8_t c = 0; c < process->config.cores; c++) {
+		dp_plan_core(&process->plan, host->node, c, &config);
+		(void)dp_cache_create(&indexes, config.cache_blocks, arena, 0);
+	}
+	host->shared.fd = dp_memory_share(arena->used_bytes, &host->shared.memory);
+	if (host->shared.fd < 0)
+		return;
+	qr_arena_init(arena, host->shared.memory.base, host->shared.memory.size_bytes);
+	arena->fresh = true;
+	dp_keys_random(&id, sizeof(id));
+	host->shared.id = id / 2 + 1;
+	memcpy(qr_arena_take(arena, sizeof(id), sizeof(id)), &host->shared.id, sizeof(id));
+}
+
 static enum qr_error build_core(struct dp_process *process, struct dp_host *host,
 				struct dp_runner *runner, struct dp_problem *problem)
 {
@@ -108,6 +132,8 @@ static enum qr_error build_core(struct dp_process *process, struct dp_host *host
 	config.made_first = DP_MADE_FIRST;
 	config.full_paths = host->full_paths;
 	config.vouched = host->config->new_cluster;
+	config.shared = host->shared.id != 0 ? &host->shared.arena : NULL;
+	config.shared_id = host->shared.id;
 	/* One share is for each core that is not built yet, and one for everything else. */
 	fit_address_space(&config,
 			  (uint32_t)qr_later(expected, dp_host_count_hosted(host, runner->number)),
@@ -188,6 +214,7 @@ enum qr_error dp_host_build(struct dp_process *process, struct dp_host *host,
 		return begun;
 	dp_host_load_support(process, host);
 	dp_host_begin_security(process, host);
+	share_caches(process, host);
 	for (uint8_t c = 0; c < process->config.cores; c++) {
 		struct dp_runner *runner = &host->runners[c];
 		enum qr_error error;
@@ -239,6 +266,9 @@ void dp_host_close(struct dp_process *process, struct dp_host *host)
 		dp_memory_unmap(&runner->memory);
 		dp_memory_unmap(&runner->sparse);
 	}
+	if (host->shared.memory.base != NULL)
+		(void)close(host->shared.fd);
+	dp_memory_unmap(&host->shared.memory);
 	dp_host_close_ports(host);
 	dp_host_close_layout(host);
 	dp_host_close_roster(host);

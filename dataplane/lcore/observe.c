@@ -161,6 +161,13 @@ qr_nodes dp_process_links(struct dp_process *process, qr_node node)
 	return host == NULL ? 0 : host->published->links_down;
 }
 
+int dp_process_cache_fd(struct dp_process *process, qr_node node)
+{
+	const struct dp_host *host = dp_process_host(process, node);
+
+	return host != NULL ? host->shared.fd : -1;
+}
+
 struct dp_scrub_request dp_process_scrub_of(struct dp_process *process, qr_node node,
 					    bool *ret_runs)
 {

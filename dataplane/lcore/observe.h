@@ -92,6 +92,8 @@ bool dp_process_is_turning(struct dp_process *process);
 uint32_t dp_process_ready_segments(struct dp_process *process);
 /** Links of a hosted node that are down by maintenance. */
 qr_nodes dp_process_links(struct dp_process *process, qr_node node);
+/** The descriptor of a hosted node's read caches, which stays the node's. -1: they are private. */
+int dp_process_cache_fd(struct dp_process *process, qr_node node);
 const char *dp_process_prefix(const struct dp_process *process);
 
 /** Banner and memory budget. @return bytes needed without the 0. */

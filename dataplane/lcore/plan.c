@@ -344,7 +344,8 @@ static uint32_t cache_blocks(const struct dp_config *config)
 {
 	uint64_t bytes = (uint64_t)CACHE_STRIDES * config->stride_bytes;
 
-	return qr_blocks_for(bytes < CACHE_BYTES_MAX ? bytes : CACHE_BYTES_MAX);
+	return qr_blocks_for(
+		qr_later(qr_earlier(bytes, CACHE_BYTES_MAX), config->stride_bytes + 1));
 }
 
 void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,

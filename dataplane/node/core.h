@@ -152,6 +152,10 @@ struct dp_core_config {
 	/* For what groups need, as they come: memory that costs nothing until it is used. NULL:
 	 * from the same arena as the rest. */
 	struct qr_arena *sparse;
+	/* For the cached entries, and nothing else: memory that the node's gateway can read. NULL:
+	 * they are in the sparse arena, and the core lends nothing. */
+	struct qr_arena *shared;
+	uint64_t shared_id; /* of that memory: random for each start, and from 1 to 2^63 */
 };
 
 /** A partition of a log, here or elsewhere. */

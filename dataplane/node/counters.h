@@ -45,6 +45,8 @@
 	     "Attempts to hand leadership to a node that has room, or is much faster.") \
 	CORE(damaged_entries, "damaged_entries", 1, \
 	     "Entries that the disk had lost or altered, and that were asked of other nodes.") \
+	CORE(lent_bytes, "lent_bytes", 1, \
+	     "Bytes of records that were lent to the node's gateway in shared memory.") \
 	CORE(recalled_bytes, "recalled_bytes", 1, \
 	     "Bytes of offloaded entries that were read from the archive.") \
 	CORE(failed_recalls, "failed_recalls", 1, \

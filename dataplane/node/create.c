@@ -123,7 +123,7 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 		core->config = *config;
 		core->history.own = config->history;
 		core->history.news.origin = config->history.origin;
-		core->config.sparse = NULL;
+		core->config.sparse = core->config.shared = NULL;
 		core->groups = groups;
 		core->tables = tables;
 		core->overflow = overflow;

@@ -132,8 +132,9 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 
 /** What may follow a request in its datagram, and completes it. */
 struct trailer {
-	bool is_repeated; /* a READ wants attributes */
-	bool combines;	  /* the READ has two more copies */
+	bool is_repeated;   /* a READ wants attributes */
+	bool combines;	    /* the READ has two more copies */
+	uint64_t memory_id; /* of a BORROW */
 	struct wire_fence fence;
 	struct wire_search search;
 };
@@ -167,6 +168,7 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 		error = wire_get_read(message, &read);
 		read.attributes = trailer->is_repeated;
 		read.combines = trailer->combines;
+		read.memory_id = trailer->memory_id;
 		if (error == QR_OK)
 			dp_read_request(core, group, &read, from);
 	} else if (message->type == WIRE_TAIL) {
@@ -301,6 +303,7 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 		trailer.combines = wire_next_read_repeated(rest, message);
 	if ((message->type == WIRE_SESSION_OPEN &&
 	     wire_next_fence(rest, &trailer.fence) != QR_OK) ||
+	    (trailer.combines && wire_next_borrow(rest, &trailer.memory_id) != QR_OK) ||
 	    (message->type == WIRE_STATUS && dp_level_confirm(core, rest, &from) != QR_OK) ||
 	    (message->type == WIRE_TAIL && wire_next_search(rest, &trailer.search) != QR_OK)) {
 		error = QR_MALFORMED;

@@ -5,7 +5,7 @@
  * Each loop is a thread with its own struct kafka_gateway and its own client of the cluster, so to
  * a producer another loop is like another gateway. The first loop also accepts the connections,
  * probes the other gateways, sends the report, and has all groups. Loops share only the sessions,
- * the peers, the partitions' health and the atomic members.
+ * the peers, the partitions' health, the mapping of the node's cache and the atomic members.
  */
 #ifndef CTL_KAFKA_SERVER_GATEWAY_H
 #define CTL_KAFKA_SERVER_GATEWAY_H
@@ -13,6 +13,7 @@
 #include "control/gateway/cluster/status_poller.h"
 #include "control/gateway/cluster/topics.h"
 #include "control/gateway/server/names.h"
+#include "control/gateway/server/node_cache.h"
 #include "control/gateway/server/peers.h"
 #include "control/gateway/server/security/sessions.h"
 #include "control/shared/base/gateway_figures.h"
@@ -76,6 +77,7 @@ struct kafka_gateway {
 	atomic_size_t connection_bytes;
 	atomic_size_t fetched_bytes; /* read ahead, or in unsent responses */
 	struct kafka_prefetches prefetches;
+	struct kafka_node_cache node_cache;
 	struct kafka_connection *_Atomic arrivals; /* a stack of those that are moving here */
 	struct kafka_topics topics;
 	struct kafka_status_poller poller; /* only the first loop's is used */

@@ -5,6 +5,7 @@ ctl_gateway_sources += files(
   'greeting.c',
   'names.c',
   'nat.c',
+  'node_cache.c',
   'peers.c',
   'prefetch.c',
   'request.c',

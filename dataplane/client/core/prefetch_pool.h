@@ -22,9 +22,10 @@ struct dp_pool_member {
 };
 
 struct dp_prefetch_pool {
-	/* The owner may change these two at any time. */
+	/* The owner may change these three at any time. */
 	uint64_t budget_bytes;
 	uint64_t unsent_bytes; /* have left the queues, but still take the owner's memory */
+	struct dp_lender lender;
 
 	/* The prefetchers keep these counts. */
 	uint64_t held_bytes;

@@ -465,6 +465,7 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 			(uint32_t)qr_earlier(config.read_bytes / 2, allowance(prefetcher));
 		config.on_activity = on_activity;
 		config.aligns_waits = true;
+		config.lender = &prefetcher->config.pool->lender;
 	}
 	config.reorder_bytes = prefetcher->share_bytes +
 			       (uint32_t)qr_earlier(config.record_max_bytes, SHARE_MAX_BYTES / 4);

@@ -21,6 +21,7 @@
  * large ones. A stalled fetcher asks for small datagrams. Nodes of 0.1.0 and 0.2.0 ignore that, so
  * if it stalls again, it asks for one small slice at a time.
  */
+#include "consensus/wire/loan.h"
 #include "consensus/wire/throttle.h"
 #include "dataplane/client/machine/internal.h"
 
@@ -29,8 +30,9 @@
 #define LAG_RETRIES 16u	 /* within config.lag_ms */
 #define SLICE_BYTES 512u /* the average for which slices can be kept */
 #define RESUME_MIN_BYTES (32u << 10)
-#define TRICKLE_BYTES 1000u  /* of records, which fit WIRE_DATAGRAM_SMALL */
-#define TRICKLE_REQUESTS 64u /* then a whole answer is tried again */
+#define BORROWED_BYTES (256u << 10) /* in one answer, which the client copies without a pause */
+#define TRICKLE_BYTES 1000u	    /* of records, which fit WIRE_DATAGRAM_SMALL */
+#define TRICKLE_REQUESTS 64u	    /* then a whole answer is tried again */
 
 struct dp_fetcher_config dp_fetcher_config_default(void)
 {
@@ -174,6 +176,11 @@ static qr_ns answer_time_ns(const struct dp_fetcher *fetcher)
 	return fetcher->route.rto > floor_ns ? fetcher->route.rto : floor_ns;
 }
 
+static bool is_lender(const struct dp_fetcher *fetcher, qr_node node)
+{
+	return fetcher->config.lender != NULL && fetcher->config.lender->node == node;
+}
+
 /** Choose the size and the pace of a request. */
 static void size_request(struct dp_fetcher *fetcher, struct wire_read *read)
 {
@@ -195,6 +202,10 @@ static void size_request(struct dp_fetcher *fetcher, struct wire_read *read)
 	if (read->resume_offset != 0 && read->max_bytes < RESUME_MIN_BYTES)
 		read->max_bytes = RESUME_MIN_BYTES;
 	units = dp_read_window_pause(&fetcher->window, read->max_bytes) / WIRE_READ_PAUSE_UNIT_NS;
+	if (read->memory_id != 0) { /* No network lies between, so nothing needs pacing. */
+		read->max_bytes = (uint32_t)qr_earlier(read->max_bytes, BORROWED_BYTES);
+		units = 0;
+	}
 	units = units < WIRE_READ_PAUSE_MASK ? units : WIRE_READ_PAUSE_MASK;
 	fetcher->pause_ns = units * WIRE_READ_PAUSE_UNIT_NS;
 	if (units != 0) {
@@ -222,6 +233,9 @@ static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 	fetcher->asked_small = dp_path_is_narrow(client, fetcher->route.target);
 	read.request = fetcher->request | (fetcher->asked_small ? WIRE_REQUEST_SMALL : 0) |
 		       (fetcher->config.uncommitted ? WIRE_REQUEST_UNCOMMITTED : 0);
+	if (is_lender(fetcher, fetcher->route.target) && !fetcher->lost_loan)
+		read.memory_id = fetcher->config.lender->memory_id;
+	fetcher->lost_loan = false;
 	size_request(fetcher, &read);
 	if (fetcher->config.aligns_waits && read.wait_ms >= 4)
 		read.wait_ms -= (uint32_t)(turn->now_ns / 1000000u % (read.wait_ms / 4));
@@ -486,8 +500,7 @@ static void note_base(struct dp_fetcher *fetcher, const struct wire_records *rec
 		fetcher->config.until = end;
 }
 
-void dp_fetcher_received(struct dp_fetcher *fetcher, qr_node from,
-			 const struct wire_records *records)
+static void take_slice(struct dp_fetcher *fetcher, qr_node from, const struct wire_records *records)
 {
 	struct dp_client *client = fetcher->client;
 	bool is_latest = (records->request & ~WIRE_REQUEST_FLAGS) == fetcher->request;
@@ -541,5 +554,33 @@ void dp_fetcher_received(struct dp_fetcher *fetcher, qr_node from,
 		finished(fetcher, is_end);
 	} else if (fetcher->progressed) { /* what is not merely overtaken is lost */
 		fetcher->route.timer_at = client->now_ns + fetcher->window.rtt_ns / 4;
+	}
+}
+
+/* A loan is copied at once, and parsed only after its generation has vouched for the copy. */
+static void take_loan(struct dp_fetcher *fetcher, qr_node from, struct wire_records records)
+{
+	const struct dp_lender *lender = fetcher->config.lender;
+	struct wire_loan loan;
+
+	if (is_lender(fetcher, from) && wire_get_loan(records.bulk, &loan) == QR_OK &&
+	    wire_loan_copy(lender->memory, &loan, lender->copy)) {
+		records.is_lent = false;
+		records.bulk = (struct qr_span){lender->copy, loan.size_bytes};
+		take_slice(fetcher, from, &records);
+		return;
+	}
+	fetcher->lost_loan = true;
+	if ((records.request & ~WIRE_REQUEST_FLAGS) == fetcher->request)
+		fetcher->route.timer_at = 0; /* Ask again now. */
+}
+
+void dp_fetcher_received(struct dp_fetcher *fetcher, qr_node from,
+			 const struct wire_records *records)
+{
+	if (records->is_lent) {
+		take_loan(fetcher, from, *records);
+	} else {
+		take_slice(fetcher, from, records);
 	}
 }

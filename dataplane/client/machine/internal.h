@@ -150,6 +150,7 @@ struct dp_fetcher {
 	qr_ns heard_ns;	  /* the last progress */
 	uint32_t trickle; /* this many more requests ask for one small slice */
 	bool asked_small; /* the current request has WIRE_REQUEST_SMALL */
+	bool lost_loan;	  /* so the next request asks for the bytes themselves */
 	bool first_slice; /* of the current request is still to come */
 	bool progressed;  /* the current request has brought something new */
 	bool last_known;  /* where the current answer ends */

@@ -281,6 +281,14 @@ struct dp_read_batch {
 
 typedef void (*dp_batch_fn)(void *context, const struct dp_read_batch *batch);
 
+/** A node whose read caches this process has mapped (consensus/wire/loan.h). */
+struct dp_lender {
+	qr_node node; /* 0: none */
+	uint64_t memory_id;
+	struct qr_span memory;
+	uint8_t *copy; /* WIRE_LENT_MAX_BYTES, for the loan that is being delivered */
+};
+
 struct dp_fetcher_config {
 	qr_group group;
 	qr_nodes replicas;
@@ -303,6 +311,8 @@ struct dp_fetcher_config {
 	uint32_t record_max_bytes; /* memory for one record in pieces; 0: such records are gaps */
 	uint32_t reorder_bytes;	   /* memory for slices that follow a lost one */
 	qr_ns timeout_ns;	   /* without progress */
+	const struct dp_lender
+		*lender; /* needs `attributes`, and may change between turns; or NULL */
 	dp_batch_fn on_batch;
 	void (*on_activity)(void *context); /* the fetcher's state may have changed; or NULL */
 	void *context;

@@ -33,14 +33,18 @@ static struct extent *extent_at(const struct dp_cache *cache, uint32_t offset_by
 	return (void *)(cache->memory + offset_bytes);
 }
 
-struct dp_cache *dp_cache_create(struct qr_arena *arena, uint32_t blocks)
+struct dp_cache *dp_cache_create(struct qr_arena *arena, uint32_t blocks, struct qr_arena *shared,
+				 uint64_t shared_id)
 {
 	struct dp_cache *cache = qr_arena_take(arena, sizeof(*cache), 64);
 	struct dp_cache built = {.size_bytes = blocks * QR_BLOCK_BYTES,
-				 .row_count = blocks * ROWS_PER_BLOCK};
+				 .row_count = blocks * ROWS_PER_BLOCK,
+				 .shared = shared->base,
+				 .last_generation = shared_id};
 
 	QR_ASSERT(blocks <= UINT32_MAX / QR_BLOCK_BYTES);
-	built.memory = qr_arena_take(arena, built.size_bytes, 64);
+	built.memory = qr_arena_take(shared, built.size_bytes, 64);
+	built.generations = qr_arena_take(shared, built.row_count * sizeof(uint64_t), 64);
 	built.rows = qr_arena_take(arena, built.row_count * sizeof(*built.rows), 64);
 	dp_row_map_init(&built.map, arena, built.row_count);
 	if (cache != NULL) {
@@ -104,6 +108,7 @@ static void evict(struct dp_cache *cache, struct dp_cached_entry *entry)
 	if (entry->data == NULL)
 		return;
 	dp_cache_mark_served(cache, entry);
+	wire_loan_revoke(&cache->generations[entry - cache->rows]);
 	((struct extent *)(void *)entry->data - 1)->row = DP_ROW_NONE;
 	entry->data = NULL;
 }
@@ -159,8 +164,8 @@ static struct dp_cached_entry *add_row(struct dp_cache *cache, struct dp_cached_
 	return entry;
 }
 
-void dp_cache_add(struct dp_cache *cache, struct dp_cached_log *log,
-		  const struct store_location *at, const uint8_t *data)
+struct dp_cached_entry *dp_cache_add(struct dp_cache *cache, struct dp_cached_log *log,
+				     const struct store_location *at, const uint8_t *data)
 {
 	struct dp_cached_entry *entry = dp_cache_find(cache, log, at->first_offset);
 
@@ -172,9 +177,10 @@ void dp_cache_add(struct dp_cache *cache, struct dp_cached_log *log,
 	if (entry == NULL)
 		entry = add_row(cache, log, at);
 	if (entry->data != NULL)
-		return;
+		return entry;
 	entry->data = allocate(cache, (uint32_t)(entry - cache->rows));
 	memcpy(entry->data, data, entry->at.bytes);
+	wire_loan_publish(&cache->generations[entry - cache->rows], ++cache->last_generation);
 	entry->digest = store_entry_digest(data);
 	entry->laps = LAPS;
 	cache->unserved_bytes += entry->at.bytes;
@@ -184,4 +190,20 @@ void dp_cache_add(struct dp_cache *cache, struct dp_cached_log *log,
 	}
 	log->blocks += at->blocks;
 	log->bytes += at->bytes;
+	return entry;
+}
+
+struct wire_loan dp_cache_lend(const struct dp_cache *cache, const struct dp_cached_entry *entry,
+			       size_t at_bytes, uint32_t size_bytes)
+{
+	const uint64_t *slot = &cache->generations[entry - cache->rows];
+
+	QR_ASSERT(entry->data != NULL);
+	QR_ASSERT(at_bytes + size_bytes <= entry->at.bytes);
+	return (struct wire_loan){
+		.generation = *slot,
+		.generation_at = (uint64_t)((const uint8_t *)slot - cache->shared),
+		.records_at = (uint64_t)(entry->data - cache->shared) + at_bytes,
+		.size_bytes = size_bytes,
+	};
 }

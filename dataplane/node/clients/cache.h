@@ -2,6 +2,7 @@
 #ifndef DP_NODE_CLIENTS_CACHE_H
 #define DP_NODE_CLIENTS_CACHE_H
 
+#include "consensus/wire/loan.h"
 #include "dataplane/partition/row_map.h"
 #include "storage/engine/log.h"
 
@@ -31,16 +32,27 @@ struct dp_cache {
 	uint64_t last_id;
 	struct dp_cached_entry *rows;
 	struct dp_row_map map;
+	const uint8_t *shared; /* the start of the arena that holds `memory` and `generations` */
+	uint64_t *generations; /* by row; 0 while the row has no bytes */
+	uint64_t last_generation;
 };
 
-/** `blocks` must exceed the largest entry. Returns NULL while the arena measures. */
-struct dp_cache *dp_cache_create(struct qr_arena *arena, uint32_t blocks);
+/**
+ * `blocks` must exceed the largest entry. Returns NULL while the arena measures.
+ * @param shared     for what borrowers read; may be `arena`.
+ * @param shared_id  generations count from it, so that a loan is void in any other memory.
+ */
+struct dp_cache *dp_cache_create(struct qr_arena *arena, uint32_t blocks, struct qr_arena *shared,
+				 uint64_t shared_id);
 /** The entry with this record, or NULL. The result is valid until the next dp_cache_add. */
 struct dp_cached_entry *dp_cache_find(const struct dp_cache *cache, const struct dp_cached_log *log,
 				      qr_offset offset);
-/** Copy a verified, committed entry that has records. */
-void dp_cache_add(struct dp_cache *cache, struct dp_cached_log *log,
-		  const struct store_location *at, const uint8_t *data);
+/** Copy a verified, committed entry that has records, unless the cache holds it. */
+struct dp_cached_entry *dp_cache_add(struct dp_cache *cache, struct dp_cached_log *log,
+				     const struct store_location *at, const uint8_t *data);
+/** A loan of a part of an entry. It is valid until the entry is evicted. */
+struct wire_loan dp_cache_lend(const struct dp_cache *cache, const struct dp_cached_entry *entry,
+			       size_t at_bytes, uint32_t size_bytes);
 /** A client has read the entry to its end, so eviction no longer spares the entry. */
 void dp_cache_mark_served(struct dp_cache *cache, struct dp_cached_entry *entry);
 

@@ -8,6 +8,9 @@
  * buffers that the turn has left, up to DP_READ_TURN_BYTES, so they never hold up appends. At the
  * end of the log, a read may be held until a record is committed or its wait ends.
  *
+ * The node's gateway gets loans of cached records instead of their bytes (consensus/wire/loan.h).
+ * Limits and quotas count lent bytes like sent ones.
+ *
  * A client that follows a log has one held read for each partition, often more than core->reads has
  * slots. A held read therefore yields its slot to a new read and is parked. Turns ignore a parked
  * read until its group commits or its wait ends.
@@ -29,6 +32,7 @@ _Static_assert(WIRE_MESSAGE_HEADER_BYTES + WIRE_RECORDS_BYTES + WIRE_RECORDS_TIM
 			       WIRE_ABORTED_BYTES <=
 		       SLICE_MIN_BYTES,
 	       "a slice for aborted records always fits");
+_Static_assert(WIRE_LOAN_BYTES <= WIRE_ABORTED_BYTES, "so does a lent slice");
 
 /** Where a read's next record is: in an entry, or in a piece if the read uses a base. */
 struct source {
@@ -77,9 +81,39 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_read *read, stru
 
 /* ---- a slice ---- */
 
+static uint64_t served_bytes(const struct dp_core *core)
+{
+	return core->stats.tx_bytes + core->stats.lent_bytes;
+}
+
+/** An entry of the window must first be copied to the cache, which a small one is not worth. */
+static bool may_lend(const struct dp_read *read, const struct source *source)
+{
+	return read->borrows &&
+	       (source->cached != NULL ||
+		(source->at.blocks > 1 && read->next >= store_log_start(read->group->log).offset));
+}
+
+/** Write the loan of a lent slice as its bulk. */
+static void lend(struct dp_core *core, struct dp_group *group, struct source *source,
+		 const struct dp_slice *slice)
+{
+	struct qr_writer bulk = qr_writer_over(slice->bulk, WIRE_LOAN_BYTES);
+	struct wire_loan loan;
+
+	QR_ASSERT(source->at.index <= group->partition->applied);
+	if (source->cached == NULL)
+		source->cached =
+			dp_cache_add(core->cache, &group->cached, &source->at, source->bytes.data);
+	loan = dp_cache_lend(core->cache, source->cached,
+			     (size_t)(slice->lent - source->bytes.data), slice->bytes);
+	wire_put_loan(&bulk, &loan);
+	core->stats.lent_bytes += slice->bytes;
+}
+
 /** Copy records straight into the datagram, after the room for the slice's fixed fields. */
-static struct dp_slice fill_slice(struct dp_core *core, struct dp_read *read,
-				  const struct source *source, const struct qr_writer *writer)
+static struct dp_slice fill_slice(struct dp_core *core, struct dp_read *read, struct source *source,
+				  const struct qr_writer *writer)
 {
 	uint32_t fixed_bytes = WIRE_MESSAGE_HEADER_BYTES + WIRE_RECORDS_BYTES +
 			       (read->attributes ? WIRE_RECORDS_TIME_BYTES : 0);
@@ -98,7 +132,10 @@ static struct dp_slice fill_slice(struct dp_core *core, struct dp_read *read,
 	} else if (read->base.end != 0) {
 		dp_slice_fill_base(&slice, read, &source->piece);
 	} else {
+		slice.may_lend = may_lend(read, source);
 		dp_slice_fill(&slice, read, source->at.first_offset, source->bytes);
+		if (slice.records.is_lent && slice.records.count != 0)
+			lend(core, read->group, source, &slice);
 	}
 	if (source->cached != NULL &&
 	    (read->time_only || read->next == source->at.first_offset + source->at.record_count))
@@ -124,9 +161,9 @@ static void put_slice(struct dp_read *read, struct dp_slice *slice, struct qr_wr
 	}
 	slice->records.last = (read->piece_offset == 0 || read->spilled.count != 0) &&
 			      (read->left_bytes == 0 || read->next >= end_of(read));
-	slice->records.bulk.size_bytes = slice->bytes;
+	slice->records.bulk.size_bytes = slice->records.is_lent ? WIRE_LOAN_BYTES : slice->bytes;
 	wire_put_records(writer, group->config.group, &slice->records);
-	bulk = qr_write_room(writer, slice->bytes);
+	bulk = qr_write_room(writer, slice->records.bulk.size_bytes);
 	QR_ASSERT(bulk == slice->bulk);
 }
 
@@ -255,7 +292,8 @@ static bool can_combine(const struct dp_read *read, const struct dp_slice *slice
 {
 	return read->combines && read->base.end == 0 && !slice->records.last &&
 	       read->spilled.count == 0 &&
-	       (!slice->full || slice->records.kind == WIRE_CHUNK_OPAQUE) &&
+	       (!slice->full || slice->records.is_lent ||
+		slice->records.kind == WIRE_CHUNK_OPAQUE) &&
 	       qr_writer_left(writer) >= SLICE_MIN_BYTES;
 }
 
@@ -306,7 +344,7 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 	do { /* The next call deals with whatever prevents a further slice. */
 		put_slice(read, &slice, &writer);
 		sent_bytes += slice.bytes;
-		if (!can_combine(read, &slice, &writer) ||
+		if (!can_combine(read, &slice, &writer) || sent_bytes >= WIRE_LENT_MAX_BYTES ||
 		    find_record(core, read, &source) != QR_OK)
 			break;
 		slice = fill_slice(core, read, &source, &writer);
@@ -318,14 +356,14 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 	return slice.records.last ? QR_NOT_FOUND : QR_OK;
 }
 
-/** Send slices until stats.tx_bytes reaches `until_bytes`. Returns when the read is next due. */
+/** Send slices until served_bytes reaches `until_bytes`. Returns when the read is next due. */
 static qr_ns pump_one(struct dp_core *core, struct dp_read *read, uint64_t until_bytes)
 {
 	enum qr_error error = QR_OK;
 
 	if (read->used && !dp_guard_reaches(core, &read->to))
 		finish(core, read);
-	while (read->used && error == QR_OK && core->stats.tx_bytes < until_bytes) {
+	while (read->used && error == QR_OK && served_bytes(core) < until_bytes) {
 		if (core->now_ns < read->burst_ns)
 			return read->burst_ns;
 		error = serve(core, read);
@@ -356,9 +394,10 @@ void dp_read_create(struct dp_core *core, struct qr_arena *arena,
 	struct dp_lookahead *slots = qr_arena_take(arena, DP_READS_MAX * sizeof(*slots), 64);
 	struct dp_unpacker *unpacker = dp_unpacker_create(arena);
 	uint32_t stride_blocks = config->geometry.stride_blocks;
-	struct dp_cache *cache =
-		dp_cache_create(arena, config->cache_blocks > stride_blocks ? config->cache_blocks
-									    : stride_blocks + 1);
+	struct dp_cache *cache = dp_cache_create(
+		arena,
+		config->cache_blocks > stride_blocks ? config->cache_blocks : stride_blocks + 1,
+		config->shared != NULL ? config->shared : arena, config->shared_id);
 
 	if (core != NULL) {
 		core->cache = cache;
@@ -506,7 +545,7 @@ void dp_read_end(struct dp_core *core, const struct dp_group *group)
 /** Returns when one of the slots is next due. */
 static qr_ns pump_slots(struct dp_core *core)
 {
-	uint64_t until_bytes = core->stats.tx_bytes + DP_READ_TURN_BYTES;
+	uint64_t until_bytes = served_bytes(core) + DP_READ_TURN_BYTES;
 	uint32_t first = core->read_cursor++;
 	qr_ns due_ns = UINT64_MAX;
 
@@ -514,7 +553,7 @@ static qr_ns pump_slots(struct dp_core *core)
 	for (uint32_t n = 0; n < DP_READS_MAX; n++) {
 		uint32_t r = (first + n) % DP_READS_MAX;
 
-		if (core->stats.tx_bytes >= until_bytes) {
+		if (served_bytes(core) >= until_bytes) {
 			core->read_cursor = r; /* the remaining reads go first in the next turn */
 			return core->now_ns;
 		}
@@ -603,6 +642,7 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 			request->max_bytes == 0 && !request->attributes ? 1 : request->max_bytes,
 		.attributes = request->attributes,
 		.combines = request->combines,
+		.borrows = request->memory_id != 0 && request->memory_id == core->config.shared_id,
 		.time_only = request->attributes && request->max_bytes == 0,
 		.uncommitted = (request->request & WIRE_REQUEST_UNCOMMITTED) != 0 ||
 			       (request->attributes && request->max_bytes == 0),

@@ -182,6 +182,7 @@ struct dp_read {
 	bool wants_base_end;   /* WIRE_READ_BASE_END */
 	bool is_small;	       /* WIRE_REQUEST_SMALL */
 	bool combines;	       /* the client accepts several slices in a datagram */
+	bool borrows;	       /* the client has mapped the cache */
 	bool waits;	       /* the client asked to wait for new records */
 	qr_ns until_ns;	       /* when that wait ends */
 	uint32_t pause_ns;     /* from the start of one burst to the next: WIRE_REQUEST_PACED */

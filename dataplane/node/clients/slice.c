@@ -5,6 +5,8 @@
  * A read that did not ask for attributes gets the values alone, as plain records. A value is always
  * shorter than its stored record, so it fits every limit that the stored record fits.
  *
+ * A lent slice copies nothing, and so holds records of only one chunk.
+ *
  * The leader checked every record, and checksums have protected it since. A record that is
  * malformed anyway ends the slice, and is never served.
  */
@@ -15,11 +17,20 @@
 #include "dataplane/node/clients/clients.h"
 
 #define LENGTH_BYTES WIRE_RECORD_PREFIX_BYTES
+#define LENT_OPAQUE_MIN_BYTES (4 * WIRE_LOAN_BYTES)
+/* A gateway turns each slice of native records into a batch, which should be of a usual size. */
+#define LENT_NATIVE_MIN_BYTES (1u << 10)
+#define LENT_NATIVE_BYTES (16u << 10)
 
 static void add_bytes(struct dp_slice *slice, const void *data, uint32_t size_bytes)
 {
 	QR_ASSERT(size_bytes <= slice->room - slice->bytes);
-	memcpy(slice->bulk + slice->bytes, data, size_bytes);
+	if (slice->records.is_lent) {
+		QR_ASSERT(slice->bytes == 0);
+		slice->lent = data;
+	} else {
+		memcpy(slice->bulk + slice->bytes, data, size_bytes);
+	}
 	slice->bytes += size_bytes;
 }
 
@@ -208,6 +219,21 @@ static bool unwrap(struct dp_slice *slice, struct dp_read *read, struct store_ch
 	return verdict == QR_OK;
 }
 
+/** Make an empty slice a lent one, if the size of the chunk suits a loan. */
+static void consider_loan(struct dp_slice *slice, const struct dp_read *read, struct qr_span body)
+{
+	uint32_t min_bytes = slice->records.kind == WIRE_CHUNK_OPAQUE ? LENT_OPAQUE_MIN_BYTES
+								      : LENT_NATIVE_MIN_BYTES;
+
+	if (!slice->may_lend || slice->records.count != 0 || read->piece_offset != 0 ||
+	    body.size_bytes < min_bytes || body.size_bytes > WIRE_LENT_MAX_BYTES)
+		return;
+	QR_ASSERT(read->attributes); /* so no record is converted */
+	slice->records.is_lent = slice->full = true;
+	slice->room = WIRE_LENT_MAX_BYTES;
+	slice->limit = (uint32_t)qr_earlier(read->left_bytes, LENT_NATIVE_BYTES);
+}
+
 void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first,
 		   struct qr_span entry)
 {
@@ -232,7 +258,8 @@ void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first
 		if (read->next >= end)
 			continue; /* as for every chunk that takes no offsets */
 		read->bookmark.chunk = first;
-		read->bookmark.chunk_bytes = (uint32_t)(body.data - STORE_CHUNK_HEADER_BYTES - start);
+		read->bookmark.chunk_bytes =
+			(uint32_t)(body.data - STORE_CHUNK_HEADER_BYTES - start);
 		if (chunk.effect != STORE_EFFECT_PLAIN && !unwrap(slice, read, &chunk, &body, end))
 			return;
 		if (chunk.codec == STORE_CODEC_SPILLED) {
@@ -248,6 +275,7 @@ void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first
 		if (slice->records.count != 0 && kind != slice->records.kind)
 			return;
 		slice->records.kind = kind;
+		consider_loan(slice, read, body);
 		if (kind == WIRE_CHUNK_OPAQUE) {
 			add_opaque(slice, read, &chunk, body, first);
 		} else {

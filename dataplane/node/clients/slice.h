@@ -8,10 +8,12 @@
 struct dp_slice {
 	struct wire_records records;
 	uint8_t *bulk;	 /* where the records go in the datagram */
-	uint32_t bytes;	 /* written to `bulk` so far */
+	uint32_t bytes;	 /* of records so far */
 	uint32_t room;	 /* the capacity of `bulk` */
 	uint32_t limit;	 /* the client's limit on `bytes`; the first record may exceed it */
 	bool is_further; /* another slice precedes it in the datagram, so it takes no pieces */
+	bool may_lend;
+	const uint8_t *lent; /* with records.is_lent: the records, which stay in their entry */
 	bool full;
 	bool is_too_wide;	   /* the client could not decode the next record */
 	bool lacks_verdict;	   /* on the next records, so the read must look ahead */
