@@ -4,6 +4,9 @@
  *
  * Kafka returns all that a partition holds, up to the request's limits. So a fetch that has enough
  * bytes still lingers briefly for records that existed when it first looked.
+ *
+ * Building a large response takes several turns. Batches that arrive meanwhile are left for the next
+ * fetch, so the response fits its buffer, and has no record beyond the ends that it reports.
  */
 #include "control/gateway/handlers/convert.h"
 #include "control/gateway/server/prefetch.h"
@@ -23,6 +26,8 @@ struct part {
 	struct kafka_fetched_partition *result;
 	struct kafka_source *source; /* NULL until the leader has told the ends */
 	bool has_goal;
+	bool is_draining;
+	qr_offset fetched; /* the end of the batches at the last look */
 	qr_offset goal;	   /* the visible end at the first look */
 	size_t records_at; /* in the request's scratch buffer */
 };
@@ -30,6 +35,9 @@ struct part {
 struct progress {
 	qr_ns linger_ns; /* the request's age at which lingering ends; 0: it has not begun */
 	qr_nodes rack;	 /* the brokers in the client's rack */
+	bool is_answering;
+	uint32_t first; /* the part that is answered first */
+	uint32_t answered_count;
 	uint32_t count;
 	struct part parts[];
 };
@@ -89,6 +97,7 @@ static void add_part(const struct kafka_request *request, struct part *part,
 	if (!part->has_goal)
 		part->goal = source->at.visible_end;
 	part->has_goal = true;
+	part->fetched = source->at.fetched;
 	available->lacks_backlog |=
 		source->at.fetched < part->goal &&
 		dp_queue_bytes(source->queue) < at_most(part->wanted->max_bytes, RESPONSE_BYTES);
@@ -208,81 +217,105 @@ static void seek_topic(struct kafka_request *request, const struct kafka_fetch_t
 	}
 }
 
-/** Append a source's batches, up to `limit` in the buffer. The first of a response always fits. */
-static void drain(struct kafka_source *source, struct kafka_buffer *buffer, size_t limit)
+/**
+ * Append a part's batches, within the request's limits. The first of a response always fits.
+ * Returns false if the next turn must continue.
+ */
+static bool drain(struct kafka_request *request, const struct part *part)
 {
-	size_t start = buffer->size_bytes;
+	const struct kafka_fetch_request *in = request->in;
+	struct kafka_buffer *buffer = &request->scratch;
+	struct kafka_source *source = part->source;
+	size_t limit =
+		qr_earlier(part->records_at + at_most(part->wanted->max_bytes, RESPONSE_BYTES),
+			   at_most(in->max_bytes, RESPONSE_BYTES));
 	const struct dp_read_batch *batch;
 
-	while ((batch = dp_queue_peek(source->queue)) != NULL) {
+	while ((batch = dp_queue_peek(source->queue)) != NULL &&
+	       dp_queue_from(source->queue) < part->fetched) {
 		size_t before = buffer->size_bytes;
 
 		/* A base may end inside a batch, whose earlier records the client must skip. */
 		if (before != 0 && batch->kind == WIRE_CHUNK_OPAQUE &&
 		    (before + batch->body.size_bytes > limit ||
-		     (before != start && batch->offset < source->next)))
-			return;
+		     (before != part->records_at && batch->offset < source->next)))
+			break;
+		if (kafka_connection_portion(request->connection) == 0)
+			return false;
 		(source->has_append_time ? kafka_convert_stamped : kafka_convert)(buffer, batch);
+		kafka_connection_spend(request->connection, buffer->size_bytes - before);
 		if (before != 0 && buffer->size_bytes > limit) {
 			buffer->size_bytes = before;
-			return;
+			break;
 		}
 		kafka_source_advance(source);
 	}
+	return true;
 }
 
-static void answer(struct kafka_request *request, const struct kafka_fetch_partition *wanted,
-		   struct kafka_source *source, struct kafka_fetched_partition *result)
+/** Fill in a part's result, except for its batches. Returns true if it may have some. */
+static bool begin_answer(struct kafka_request *request, struct part *part)
 {
-	const struct kafka_fetch_request *in = request->in;
-	struct kafka_buffer *buffer = &request->scratch;
-	size_t start = buffer->size_bytes;
+	struct kafka_fetched_partition *result = part->result;
+	struct kafka_source *source = part->source;
 
-	result->index = wanted->index;
+	part->records_at = request->scratch.size_bytes;
+	result->index = part->wanted->index;
 	result->high_watermark = result->last_stable_offset = result->log_start_offset = -1;
 	if (result->preferred_read_replica > 0)
-		return;
+		return false;
 	/* A request that names a partition twice may have moved the source since. */
-	if (source == NULL || source->next != (qr_offset)wanted->offset) {
+	if (source == NULL || source->next != (qr_offset)part->wanted->offset) {
 		if (result->error == KAFKA_OK) /* the leader has not told the ends */
 			result->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
-		return;
+		return false;
 	}
 	if (dp_queue_peek(source->queue) == NULL && source->at.error != QUORATE_OK) {
 		result->error = explain(source->at.error);
 		kafka_source_stop(source);
-		return;
+		return false;
 	}
 	if (needs_marker(request, source)) {
-		kafka_convert_gap(buffer, source->at.fetched - 1);
+		kafka_convert_gap(&request->scratch, source->at.fetched - 1);
 		source->next = source->at.fetched;
 	}
-	drain(source, buffer,
-	      qr_earlier(start + at_most(wanted->max_bytes, RESPONSE_BYTES),
-			 at_most(in->max_bytes, RESPONSE_BYTES)));
-	result->records.size_bytes = buffer->size_bytes - start;
 	result->high_watermark = (int64_t)source->at.end;
 	result->last_stable_offset = (int64_t)source->at.visible_end;
 	result->log_start_offset = (int64_t)source->at.start;
+	return true;
 }
 
 /* Incremental fetches begin with each partition in turn. Clients rotate full ones themselves. */
-static void answer_all(struct kafka_request *request, const struct kafka_fetch_request *in,
-		       const struct available *available)
+static void begin_response(struct kafka_request *request, const struct kafka_fetch_request *in,
+			   const struct available *available)
 {
 	struct progress *progress = request->state;
-	struct kafka_buffer *records = &request->scratch;
-	uint32_t first = in->session_epoch > 0 ? request->connection->fetch_turn : 0;
 	size_t size_bytes =
 		qr_earlier(available->fitting_bytes, at_most(in->max_bytes, RESPONSE_BYTES));
 
-	(void)kafka_buffer_reserve(records, size_bytes + size_bytes / 8); /* native records grow */
-	for (uint32_t i = 0; i < progress->count; i++) {
-		uint32_t p = (first + i) % progress->count;
+	progress->is_answering = true;
+	progress->first = in->session_epoch > 0 ? request->connection->fetch_turn : 0;
+	/* Native records grow. */
+	(void)kafka_buffer_reserve(&request->scratch, size_bytes + size_bytes / 8);
+	kafka_request_set_unsent(request, kafka_request_bytes(request));
+}
+
+/** Returns false if the next turn must continue. */
+static bool continue_response(struct kafka_request *request)
+{
+	struct progress *progress = request->state;
+	struct kafka_buffer *records = &request->scratch;
+
+	for (; progress->answered_count < progress->count; progress->answered_count++) {
+		uint32_t p = (progress->first + progress->answered_count) % progress->count;
 		struct part *part = &progress->parts[p];
 
-		part->records_at = records->size_bytes;
-		answer(request, part->wanted, part->source, part->result);
+		part->is_draining = part->is_draining || begin_answer(request, part);
+		if (part->is_draining && !drain(request, part)) {
+			kafka_gateway_wake_at(request->gateway, 0);
+			return false;
+		}
+		part->result->records.size_bytes = records->size_bytes - part->records_at;
 		if (part->records_at == 0 && records->size_bytes != 0)
 			request->connection->fetch_turn = p + 1;
 	}
@@ -290,6 +323,9 @@ static void answer_all(struct kafka_request *request, const struct kafka_fetch_r
 		progress->parts[p].result->records.data =
 			records->data + progress->parts[p].records_at;
 	}
+	kafka_prefetches_await(request->connection, false);
+	kafka_fetch_session_reduce(&request->connection->fetch_session, request->in, request->out);
+	return true;
 }
 
 /** The id for a new session; 0 while the loop's connections take much memory. */
@@ -376,9 +412,11 @@ bool kafka_fetch(struct kafka_request *request, struct kafka_fetch_request *in,
 			return true;
 		begin(request, in, out);
 	}
+	progress = request->state;
+	if (progress->is_answering)
+		return continue_response(request);
 	if (awaits_new_topic(request, in))
 		return false;
-	progress = request->state;
 	for (uint32_t t = 0, p = 0; t < in->topics.count; p += in->topics.at[t++].partitions.count)
 		seek_topic(request, &in->topics.at[t], &progress->parts[p], &available);
 	kafka_prefetches_await(connection, true);
@@ -387,8 +425,6 @@ bool kafka_fetch(struct kafka_request *request, struct kafka_fetch_request *in,
 	request->is_asleep = progress->count != 0 && should_wait(request, in, &available);
 	if (request->is_asleep)
 		return false;
-	answer_all(request, in, &available);
-	kafka_prefetches_await(connection, false);
-	kafka_fetch_session_reduce(&connection->fetch_session, in, out);
-	return true;
+	begin_response(request, in, &available);
+	return continue_response(request);
 }

@@ -11,6 +11,9 @@
  * A connection with requests is busy, or else it sleeps: while its Fetch waits for records, or for
  * room in the socket. It also sleeps while its next request waits for a quota.
  *
+ * A large Fetch response is built and sent in portions, one in each turn of the loop, so that the
+ * other connections' appends and acknowledgements pass in between.
+ *
  * Before its first request that needs the groups, a connection moves to the first loop, and stays.
  */
 #include "control/gateway/server/connection.h"
@@ -31,6 +34,8 @@
 #define SIZE_BYTES 4u
 #define REQUEST_MAX_BYTES (100u << 20) /* as in Kafka */
 #define READ_BYTES (128u << 10)
+#define PORTION_BYTES (256u << 10)
+#define CROWDED_PORTION_BYTES (64u << 10) /* once the turn has had a whole portion */
 #define DOUBTFUL_MAX 3u
 #define TOOL_NS KAFKA_SECOND /* for any number of doubtful responses on a new connection */
 #define PIPELINE_MAX 64u
@@ -307,7 +312,29 @@ static bool start_request(struct kafka_connection *connection)
 
 /* ---- output ---- */
 
-/** Returns false while the socket has no room for the rest of the response. */
+size_t kafka_connection_portion(struct kafka_connection *connection)
+{
+	const struct kafka_gateway *gateway = connection->gateway;
+
+	if (connection->portion_ns != gateway->now_ns) {
+		connection->portion_ns = gateway->now_ns;
+		connection->portion_bytes = gateway->crowded_ns == gateway->now_ns
+						    ? CROWDED_PORTION_BYTES
+						    : PORTION_BYTES;
+	}
+	return connection->portion_bytes;
+}
+
+void kafka_connection_spend(struct kafka_connection *connection, size_t size_bytes)
+{
+	size_t left_bytes = kafka_connection_portion(connection);
+
+	connection->portion_bytes = left_bytes - qr_earlier(size_bytes, left_bytes);
+	if (connection->portion_bytes == 0)
+		connection->gateway->crowded_ns = connection->gateway->now_ns;
+}
+
+/** Returns false while the socket or the turn has no room for the rest of the response. */
 static bool send_response(struct kafka_connection *connection, const struct kafka_request *request)
 {
 	const struct kafka_request *next = STAILQ_NEXT(request, link);
@@ -318,15 +345,20 @@ static bool send_response(struct kafka_connection *connection, const struct kafk
 		kafka_connection_close(connection, NULL);
 	while (connection->watch.fd >= 0 && connection->written_bytes < request->frame_bytes) {
 		struct qr_span part = kafka_request_output(request, connection->written_bytes);
-		bool is_last = !has_more &&
-			       connection->written_bytes + part.size_bytes == request->frame_bytes;
-		ssize_t result =
-			connection->tls.session != NULL
-				? kafka_tls_send(&connection->tls, part.data, part.size_bytes)
-				: send(connection->watch.fd, part.data, part.size_bytes,
-				       MSG_NOSIGNAL | (is_last ? 0 : MSG_MORE));
+		ssize_t result;
+		bool is_last;
 
+		part.size_bytes = qr_earlier(part.size_bytes, kafka_connection_portion(connection));
+		if (part.size_bytes == 0)
+			return false; /* EPOLLOUT brings the next turn */
+		is_last = !has_more &&
+			  connection->written_bytes + part.size_bytes == request->frame_bytes;
+		result = connection->tls.session != NULL
+				 ? kafka_tls_send(&connection->tls, part.data, part.size_bytes)
+				 : send(connection->watch.fd, part.data, part.size_bytes,
+					MSG_NOSIGNAL | (is_last ? 0 : MSG_MORE));
 		if (result > 0) {
+			kafka_connection_spend(connection, (size_t)result);
 			connection->written_bytes += (size_t)result;
 			connection->gateway->figures.sent_bytes += (size_t)result;
 			connection->active_ns = connection->gateway->now_ns;

@@ -46,7 +46,9 @@ struct kafka_connection {
 	struct kafka_buffer input;
 	size_t taken_bytes; /* of the input, by requests */
 	STAILQ_HEAD(, kafka_request) requests;
-	size_t written_bytes;		/* of the first request's response */
+	size_t written_bytes; /* of the first request's response */
+	size_t portion_bytes; /* that are left in the turn of `portion_ns` */
+	qr_ns portion_ns;
 	struct kafka_buffer prefetches; /* prefetch.h */
 	size_t prefetch_bytes;		/* of those, without their batches */
 	struct kafka_fetch_session fetch_session;
@@ -68,6 +70,10 @@ qr_ns kafka_connections_deadline(const struct kafka_gateway *gateway, qr_ns limi
 void kafka_connection_wake(struct kafka_connection *connection);
 /** Start, advance and answer the requests. This may free the connection, or give it away. */
 void kafka_connection_advance(struct kafka_connection *connection);
+/** The bytes of responses that the connection may still build or send in this turn. */
+size_t kafka_connection_portion(struct kafka_connection *connection);
+/** Subtract from that portion. One batch may exceed it. */
+void kafka_connection_spend(struct kafka_connection *connection, size_t size_bytes);
 /** Close the socket, and drop the unread input. @param problem  to tell the operator, or NULL. */
 void kafka_connection_close(struct kafka_connection *connection, const char *problem);
 /** Tell the operator why a connection is about to be closed. */

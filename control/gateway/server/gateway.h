@@ -62,7 +62,8 @@ struct kafka_gateway {
 	qr_ns now_ns;
 	qr_ns wake_ns; /* the earliest time at which a waiting request wants another look */
 	qr_ns tick_ns;
-	qr_ns leased_ns; /* when the first lease of a serving home ends; 0: no home serves */
+	qr_ns crowded_ns; /* the last turn in which a connection used up its portion */
+	qr_ns leased_ns;  /* when the first lease of a serving home ends; 0: no home serves */
 	struct kafka_watch workers; /* an eventfd, by which other threads wake the loop */
 	uint32_t worker_count;
 	atomic_bool is_stopped; /* workers should give up */

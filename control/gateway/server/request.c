@@ -161,11 +161,19 @@ void kafka_request_set_in_line(struct kafka_request *request, bool is_in_line)
 	request->is_in_line = is_in_line;
 }
 
+void kafka_request_set_unsent(struct kafka_request *request, size_t size_bytes)
+{
+	struct dp_prefetch_pool *pool = &request->gateway->prefetches.pool;
+
+	QR_ASSERT(pool->unsent_bytes >= request->unsent_bytes);
+	pool->unsent_bytes = pool->unsent_bytes - request->unsent_bytes + size_bytes;
+	request->unsent_bytes = size_bytes;
+}
+
 void kafka_request_destroy(struct kafka_request *request)
 {
 	kafka_request_set_in_line(request, false);
-	if (request->key == KAFKA_KEY_fetch && request->is_done)
-		request->gateway->prefetches.pool.unsent_bytes -= kafka_request_bytes(request);
+	kafka_request_set_unsent(request, 0);
 	kafka_worker_join(request);
 	kafka_buffer_fini(&request->splices);
 	kafka_aliases_fini(&request->aliases);
@@ -313,7 +321,7 @@ void kafka_request_advance(struct kafka_request *request)
 	if (request->splices.size_bytes == 0)
 		kafka_buffer_fini(&request->scratch);
 	if (request->key == KAFKA_KEY_fetch)
-		request->gateway->prefetches.pool.unsent_bytes += kafka_request_bytes(request);
+		kafka_request_set_unsent(request, kafka_request_bytes(request));
 }
 
 size_t kafka_request_bytes(const struct kafka_request *request)

@@ -51,6 +51,7 @@ struct kafka_request {
 	struct kafka_buffer response; /* the frame, without the splices */
 	struct kafka_buffer splices;  /* of a Fetch; they point into `scratch` */
 	size_t frame_bytes;
+	size_t unsent_bytes; /* a Fetch's part of the pool's count */
 };
 
 #define KAFKA_HANDLER(name, key, first, last, flexible)                                            \
@@ -70,6 +71,8 @@ struct kafka_request *kafka_request_create(struct kafka_gateway *gateway, struct
 void kafka_request_destroy(struct kafka_request *request);
 /** Join or leave the loop's line of Produce requests. */
 void kafka_request_set_in_line(struct kafka_request *request, bool is_in_line);
+/** Count the memory of a Fetch's response against the budget for reading ahead. */
+void kafka_request_set_unsent(struct kafka_request *request, size_t size_bytes);
 /** Call the handler, unless the request is done. */
 void kafka_request_advance(struct kafka_request *request);
 /** True if the client has left, and would have waited for the response if it wanted the work. */
