@@ -44,6 +44,12 @@ struct options {
 	bool version;
 };
 
+/*
+ * By default, jemalloc returns adjacent free blocks to the kernel as soon as they reach 8 MiB. Two
+ * Fetch responses do, and the next ones would then fault on every page.
+ */
+__attribute__((visibility("default"))) const char *malloc_conf = "oversize_threshold:33554432";
+
 static atomic_bool is_stopped;
 static atomic_bool is_idle[LOOPS_MAX]; /* a stopping loop has no request under way */
 static atomic_bool has_drained;

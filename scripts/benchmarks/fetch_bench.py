@@ -12,7 +12,7 @@ import statistics
 import struct
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import lab
@@ -127,16 +127,18 @@ def appends_beside(kafka: Any, seconds: float, partitions: int, end: int) -> Fig
     consumer.join()
 
 
-def measure(build: str, arguments: Arguments) -> dict[str, list[Figures]]:
-  results = {}
-  with running(build, arguments) as kafka:
-    for partitions in arguments.partitions:
-      name, end = f"backlog of {partitions:,}", fill(kafka, partitions, arguments.mib)
-      results[name] = rounds.series(name, arguments.runs, lambda: cost(kafka, partitions, end))
-    if arguments.seconds:
-      results["appends alone"] = rounds.series("alone", arguments.runs, lambda: appends(kafka, arguments.seconds))
-      results[f"appends beside the {name}"] = rounds.series("beside", arguments.runs, lambda: appends_beside(kafka, arguments.seconds, partitions, end))
-  return results
+def measure(sites: list[Any], arguments: Arguments) -> Iterator[list[str]]:
+  """The rows of the table. The builds take turns."""
+  def rows(load: str, action: Callable[[Any], Figures]) -> list[list[str]]:
+    runs = [[rounds.measure(load, lambda: action(kafka)) for kafka in sites] for _ in range(arguments.runs)]
+    return [[load, name, *(f"{statistics.median(one[name] for one in own):,.0f}" for own in zip(*runs))] for name in runs[0][0]]
+
+  for partitions in arguments.partitions:
+    end = max(fill(kafka, partitions, arguments.mib) for kafka in sites)
+    yield from rows(f"backlog of {partitions:,}", lambda kafka: cost(kafka, partitions, end))
+  if arguments.seconds:
+    yield from rows("appends alone", lambda kafka: appends(kafka, arguments.seconds))
+    yield from rows("appends beside the last backlog", lambda kafka: appends_beside(kafka, arguments.seconds, partitions, end))
 
 
 def options(parser: Parser) -> None:
@@ -144,7 +146,7 @@ def options(parser: Parser) -> None:
   parser.option("--partitions N,...", several(COUNT), "1,64", "of each backlog")
   parser.option("--mib N", COUNT, 400, "MiB of records in each backlog")
   parser.option("--seconds S", at_least(0, float), 2, "length of each round of appends; 0 leaves them out")
-  parser.option("--against DIR", os.path.abspath, None, "another build directory, measured after the first")
+  parser.option("--against DIR", os.path.abspath, None, "another build directory, measured in turns with the first")
   parser.add_argument("--card", action="store_true", help="give the node a network device")
 
 
@@ -158,7 +160,6 @@ def run(arguments: Arguments) -> None:
     for words in ("add card type veth peer name cable", "set card up", "set cable up", "set lo up"):
       lab.ip("link", *words.split())
   builds = [arguments.build] + ([arguments.against] if arguments.against else [])
-  results = [measure(build, arguments) for build in builds]
-  print(f"{host.description()}; medians of {arguments.runs} runs\n")
-  print(report.table([["load", "figure", *builds], *([load, name, *(f"{statistics.median(one[name] for one in result[load]):,.0f}" for result in results)]
-                                                     for load, runs in results[0].items() for name in runs[0])]))
+  with contextlib.ExitStack() as stack:
+    rows = list(measure([stack.enter_context(running(build, arguments)) for build in builds], arguments))
+  print(f"{host.description()}; medians of {arguments.runs} runs\n\n{report.table([['load', 'figure', *builds], *rows])}")

@@ -12,7 +12,7 @@
 #include "control/gateway/server/prefetch.h"
 #include "control/gateway/server/security/rights.h"
 
-/* At most, unless the first batch is larger. From 8 MiB on, jemalloc reuses no pages. */
+/* At most, unless the first batch is larger. */
 #define RESPONSE_BYTES (4u << 20)
 #define WAIT_MAX_MS 30000
 #define UNREAD_NS KAFKA_SECOND	    /* even max_wait_ms = 0 waits so long for records that exist */
@@ -234,6 +234,7 @@ static bool drain(struct kafka_request *request, const struct part *part)
 	while ((batch = dp_queue_peek(source->queue)) != NULL &&
 	       dp_queue_from(source->queue) < part->fetched) {
 		size_t before = buffer->size_bytes;
+		struct dp_read_batch whole;
 
 		/* A base may end inside a batch, whose earlier records the client must skip. */
 		if (before != 0 && batch->kind == WIRE_CHUNK_OPAQUE &&
@@ -242,7 +243,9 @@ static bool drain(struct kafka_request *request, const struct part *part)
 			break;
 		if (kafka_connection_portion(request->connection) == 0)
 			return false;
-		(source->has_append_time ? kafka_convert_stamped : kafka_convert)(buffer, batch);
+		if (!dp_queue_read(source->queue, &whole))
+			break;
+		(source->has_append_time ? kafka_convert_stamped : kafka_convert)(buffer, &whole);
 		kafka_connection_spend(request->connection, buffer->size_bytes - before);
 		if (before != 0 && buffer->size_bytes > limit) {
 			buffer->size_bytes = before;

@@ -58,6 +58,13 @@ static inline bool dp_pool_is_full(const struct dp_prefetch_pool *pool)
 	return pool->held_bytes >= pool->budget_bytes;
 }
 
+/**
+ * The oldest batch of a pool's queue, with the bytes that dp_queue_peek lacks if they are lent. They
+ * are valid until the next such call, or turn of the client.
+ * Returns false if the node has revoked the loan. The queue is then empty, and fetches again.
+ */
+QR_MUST_USE bool dp_queue_read(struct dp_queue *queue, struct dp_read_batch *ret_batch);
+
 /* ---- between a pool and its prefetchers ---- */
 
 /** The bytes that one prefetcher may hold. 0: it must not read a backlog now. */

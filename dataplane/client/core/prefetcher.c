@@ -15,8 +15,11 @@
  *
  * In a pool, backlogs always take turns, each with one of the pool's slots. Up to FETCHES_MAX
  * partitions that have caught up keep their fetches, while the pool has few such fetches.
+ * Batches that the pool's lender has lent stay in its cache until they are read. Once a reader has
+ * been too slow for that, its prefetcher copies loans as they arrive.
  */
 #include "consensus/base/assert.h"
+#include "consensus/wire/loan.h"
 #include "dataplane/client/core/client.h"
 #include "dataplane/client/core/prefetch_pool.h"
 #include "dataplane/client/machine/waitset.h"
@@ -45,7 +48,7 @@ struct block {
 	struct block *next;
 	qr_offset from;
 	struct dp_read_batch batch;
-	uint8_t body[];
+	_Alignas(struct wire_loan) uint8_t body[]; /* or the loan */
 };
 
 struct dp_queue {
@@ -89,6 +92,7 @@ struct dp_prefetcher {
 	struct dp_prefetch_config config;
 	struct dp_pool_member member;
 	bool is_awaited;
+	bool has_lost_loan;
 	qr_ns due_ns;
 	struct fetch fetches[2 * FETCHES_MAX]; /* only a pool uses the second half */
 	uint32_t fetch_count;
@@ -276,15 +280,19 @@ static void on_probe(void *context, const struct dp_read_batch *batch)
 static int keep(struct fetch *fetch, const struct dp_read_batch *batch, uint32_t count)
 {
 	struct dp_queue *queue = fetch->queue;
-	struct block *block = malloc(sizeof(*block) + batch->body.size_bytes);
+	size_t size_bytes = batch->loan != NULL ? sizeof(*batch->loan) : batch->body.size_bytes;
+	struct block *block = malloc(sizeof(*block) + size_bytes);
 
 	if (block == NULL)
 		return QUORATE_NO_MEMORY;
 	*block = (struct block){.from = queue->at->fetched, .batch = *batch};
 	block->batch.count = count;
-	block->batch.body.data = block->body;
-	if (batch->body.size_bytes != 0)
-		memcpy(block->body, batch->body.data, batch->body.size_bytes);
+	block->batch.body.data = batch->loan != NULL ? NULL : block->body;
+	if (batch->loan != NULL) {
+		block->batch.loan = memcpy(block->body, batch->loan, size_bytes);
+	} else if (size_bytes != 0) {
+		memcpy(block->body, batch->body.data, size_bytes);
+	}
 	*(queue->first == NULL ? &queue->first : &queue->last->next) = block;
 	queue->last = block;
 	queue->queued_bytes += cost_of(block);
@@ -466,6 +474,7 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 		config.on_activity = on_activity;
 		config.aligns_waits = true;
 		config.lender = &prefetcher->config.pool->lender;
+		config.takes_loans = !prefetcher->has_lost_loan;
 	}
 	config.reorder_bytes = prefetcher->share_bytes +
 			       (uint32_t)qr_earlier(config.record_max_bytes, SHARE_MAX_BYTES / 4);
@@ -804,6 +813,27 @@ void dp_queue_stop(struct dp_queue *queue)
 	while (queue->first != NULL)
 		dp_queue_pop(queue);
 	queue->at->until = 0;
+}
+
+bool dp_queue_read(struct dp_queue *queue, struct dp_read_batch *ret_batch)
+{
+	const struct dp_lender *lender = &queue->prefetcher->config.pool->lender;
+	const struct dp_read_batch *batch = &queue->first->batch;
+	qr_offset until = queue->at->until;
+
+	if (batch->loan == NULL || wire_loan_copy(lender->memory, batch->loan, lender->copy)) {
+		*ret_batch = *batch;
+		if (batch->loan != NULL)
+			ret_batch->body.data = lender->copy;
+		return true;
+	}
+	queue->prefetcher->has_lost_loan = true;
+	queue->at->fetched = queue->first->from;
+	queue->at->error = QUORATE_OK; /* An error would be about a later offset. */
+	dp_queue_stop(queue);
+	dp_prefetcher_release(queue->prefetcher);
+	queue->at->until = until;
+	return false;
 }
 
 void dp_queue_prefer(struct dp_queue *queue, struct dp_location location)

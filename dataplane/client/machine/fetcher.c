@@ -30,7 +30,7 @@
 #define LAG_RETRIES 16u	 /* within config.lag_ms */
 #define SLICE_BYTES 512u /* the average for which slices can be kept */
 #define RESUME_MIN_BYTES (32u << 10)
-#define BORROWED_BYTES (256u << 10) /* in one answer, which the client copies without a pause */
+#define COPIED_BYTES (256u << 10) /* of loans in one answer, if the fetcher copies them at once */
 #define TRICKLE_BYTES 1000u	    /* of records, which fit WIRE_DATAGRAM_SMALL */
 #define TRICKLE_REQUESTS 64u	    /* then a whole answer is tried again */
 
@@ -202,8 +202,9 @@ static void size_request(struct dp_fetcher *fetcher, struct wire_read *read)
 	if (read->resume_offset != 0 && read->max_bytes < RESUME_MIN_BYTES)
 		read->max_bytes = RESUME_MIN_BYTES;
 	units = dp_read_window_pause(&fetcher->window, read->max_bytes) / WIRE_READ_PAUSE_UNIT_NS;
-	if (read->memory_id != 0) { /* No network lies between, so nothing needs pacing. */
-		read->max_bytes = (uint32_t)qr_earlier(read->max_bytes, BORROWED_BYTES);
+	if (read->memory_id != 0 && fetcher->borrow_bytes != 0 && !fetcher->is_repair) {
+		/* Loans congest nothing, so they need neither the window nor pacing. */
+		read->max_bytes = (uint32_t)qr_earlier(fetcher->config.read_bytes, fetcher->borrow_bytes);
 		units = 0;
 	}
 	units = units < WIRE_READ_PAUSE_MASK ? units : WIRE_READ_PAUSE_MASK;
@@ -235,8 +236,9 @@ static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 		       (fetcher->config.uncommitted ? WIRE_REQUEST_UNCOMMITTED : 0);
 	if (is_lender(fetcher, fetcher->route.target) && !fetcher->lost_loan)
 		read.memory_id = fetcher->config.lender->memory_id;
-	fetcher->lost_loan = false;
 	size_request(fetcher, &read);
+	fetcher->lost_loan = false;
+	fetcher->borrow_bytes = 0;
 	if (fetcher->config.aligns_waits && read.wait_ms >= 4)
 		read.wait_ms -= (uint32_t)(turn->now_ns / 1000000u % (read.wait_ms / 4));
 	wire_put_read(&writer, fetcher->config.group, &read);
@@ -557,30 +559,37 @@ static void take_slice(struct dp_fetcher *fetcher, qr_node from, const struct wi
 	}
 }
 
-/* A loan is copied at once, and parsed only after its generation has vouched for the copy. */
-static void take_loan(struct dp_fetcher *fetcher, qr_node from, struct wire_records records)
+/**
+ * Replace a loan by a copy of its records, unless the owner wants the loan itself. Nothing is parsed
+ * in the node's memory, which may change at any time. Returns false if the loan is void.
+ */
+static bool borrow(struct dp_fetcher *fetcher, qr_node from, struct wire_records *records)
 {
 	const struct dp_lender *lender = fetcher->config.lender;
 	struct wire_loan loan;
 
-	if (is_lender(fetcher, from) && wire_get_loan(records.bulk, &loan) == QR_OK &&
-	    wire_loan_copy(lender->memory, &loan, lender->copy)) {
-		records.is_lent = false;
-		records.bulk = (struct qr_span){lender->copy, loan.size_bytes};
-		take_slice(fetcher, from, &records);
+	if (!is_lender(fetcher, from) || wire_get_loan(records->bulk, &loan) != QR_OK)
+		return false;
+	if (fetcher->config.takes_loans && records->kind == WIRE_CHUNK_OPAQUE && records->offset <= fetcher->next) {
+		fetcher->borrow_bytes = WIRE_LENT_MAX_BYTES;
+		return true;
+	}
+	fetcher->borrow_bytes = COPIED_BYTES;
+	records->is_lent = false;
+	records->bulk = (struct qr_span){lender->copy, loan.size_bytes};
+	return wire_loan_copy(lender->memory, &loan, lender->copy);
+}
+
+void dp_fetcher_received(struct dp_fetcher *fetcher, qr_node from, const struct wire_records *records)
+{
+	struct wire_records slice = *records;
+
+	fetcher->borrow_bytes = 0;
+	if (!slice.is_lent || borrow(fetcher, from, &slice)) {
+		take_slice(fetcher, from, &slice);
 		return;
 	}
 	fetcher->lost_loan = true;
-	if ((records.request & ~WIRE_REQUEST_FLAGS) == fetcher->request)
+	if ((slice.request & ~WIRE_REQUEST_FLAGS) == fetcher->request)
 		fetcher->route.timer_at = 0; /* Ask again now. */
-}
-
-void dp_fetcher_received(struct dp_fetcher *fetcher, qr_node from,
-			 const struct wire_records *records)
-{
-	if (records->is_lent) {
-		take_loan(fetcher, from, *records);
-	} else {
-		take_slice(fetcher, from, records);
-	}
 }

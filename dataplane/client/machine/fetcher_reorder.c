@@ -6,6 +6,7 @@
  * checked before anything of a slice is delivered.
  */
 #include "consensus/wire/base.h"
+#include "consensus/wire/loan.h"
 #include "dataplane/client/machine/internal.h"
 
 enum verdict { TAKEN, TOO_EARLY, USELESS };
@@ -13,8 +14,16 @@ enum verdict { TAKEN, TOO_EARLY, USELESS };
 static void deliver(struct dp_fetcher *fetcher, qr_offset offset, uint32_t count,
 		    const struct wire_records *records, struct qr_span body)
 {
-	const struct dp_read_batch batch = {offset, count, records->kind, body, records->time_ns};
+	struct dp_read_batch batch = {offset, count, records->kind, body, records->time_ns, NULL};
+	struct wire_loan loan;
 
+	if (records->is_lent) {
+		enum qr_error error = wire_get_loan(body, &loan);
+
+		QR_ASSERT(error == QR_OK); /* fetcher.c has checked the loan */
+		batch.body = (struct qr_span){NULL, loan.size_bytes};
+		batch.loan = &loan;
+	}
 	QR_ASSERT(!fetcher->done);
 	QR_ASSERT(count != 0);
 	QR_ASSERT(offset <= fetcher->next);

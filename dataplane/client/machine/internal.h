@@ -151,6 +151,7 @@ struct dp_fetcher {
 	uint32_t trickle; /* this many more requests ask for one small slice */
 	bool asked_small; /* the current request has WIRE_REQUEST_SMALL */
 	bool lost_loan;	  /* so the next request asks for the bytes themselves */
+	uint32_t borrow_bytes; /* to ask for next, if the latest slice was lent; otherwise 0 */
 	bool first_slice; /* of the current request is still to come */
 	bool progressed;  /* the current request has brought something new */
 	bool last_known;  /* where the current answer ends */

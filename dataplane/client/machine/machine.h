@@ -277,6 +277,7 @@ struct dp_read_batch {
 	struct qr_span body;
 	uint64_t time_ns; /* the append time of all of them, since 1970; 0 without `attributes`, and
 			     from a node of release 0.1.0 */
+	const struct wire_loan *loan; /* only with `takes_loans`; the body then has just a size */
 };
 
 typedef void (*dp_batch_fn)(void *context, const struct dp_read_batch *batch);
@@ -313,6 +314,7 @@ struct dp_fetcher_config {
 	qr_ns timeout_ns;	   /* without progress */
 	const struct dp_lender
 		*lender; /* needs `attributes`, and may change between turns; or NULL */
+	bool takes_loans; /* on_batch gets lent opaque batches without their bytes */
 	dp_batch_fn on_batch;
 	void (*on_activity)(void *context); /* the fetcher's state may have changed; or NULL */
 	void *context;
