@@ -299,6 +299,6 @@ enum qr_error dp_kafka_expand(const struct dp_read_batch *chunk, qr_offset from,
 					     chunk->count - skip,
 					     WIRE_CHUNK_ATTRIBUTED,
 					     {body, size_bytes},
-					     chunk->time_ns};
+					     chunk->time_ns, NULL};
 	return QR_OK;
 }
