@@ -6,6 +6,10 @@
  * for the same load. A load ends with a whole entry and the next one starts exactly there, so no
  * block is read twice, however many logs take turns.
  *
+ * A frame is read whole, so it brings entries that no read has asked for yet. As the cache fills with
+ * unserved entries, loads keep fewer of those and read less ahead. Otherwise each log's entries
+ * would evict those that the next log is about to need.
+ *
  * Only applied entries are cached. read.c checks the log's start and cutoff before every slice,
  * and group/reader.c drops a log's entries and loads whenever the log is rewritten.
  */
@@ -16,6 +20,7 @@
 #define AHEAD_BLOCKS_MAX 256u /* of log that is loaded ahead of a read's position */
 #define AHEAD_REQUESTS 4u     /* that are loaded in advance for a sequential client, */
 #define AHEAD_SHARE 64u	      /* but at most this fraction of the cache's spare half */
+#define LEAST_SHARE 256u      /* a load may take this fraction of the cache, however full that is */
 #define SEEK_BLOCKS 16u	      /* are read at a time on the way to a load's first record */
 
 static qr_offset end_of(const struct store_location *at)
@@ -48,12 +53,22 @@ static void end_load(struct dp_core *core, struct dp_cold_reader *reader, enum q
 	dp_reader_end_load(core, reader);
 }
 
+/** What a load may keep beyond its range: half of the room. An eighth is left for the ranges. */
+static uint64_t surplus_limit(const struct dp_cache *cache)
+{
+	uint32_t usable_bytes = cache->size_bytes / 8 * 7;
+
+	return qr_later((usable_bytes - qr_earlier(cache->unserved_bytes, usable_bytes)) / 2,
+			cache->size_bytes / LEAST_SHARE / 2);
+}
+
 static void pump_load(struct dp_core *core, struct dp_cold_reader *reader)
 {
 	const struct store_location *at = &reader->location;
 	struct dp_group *group = reader->group;
 	struct dp_load *load = &reader->load;
 	enum qr_error error = QR_OK;
+	uint64_t surplus_bytes = 0;
 
 	while (store_reader_index(reader->reader) <= group->partition->applied &&
 	       (error = dp_reader_next(core, reader)) == QR_OK) {
@@ -64,7 +79,9 @@ static void pump_load(struct dp_core *core, struct dp_cold_reader *reader)
 			load->next = end_of(at);
 			load->has_begun = true;
 			core->slots_due_ns = 0;
-			if (is_in_memory(core, group, load->next))
+			surplus_bytes += load->left_blocks == 0 ? at->bytes : 0;
+			if (is_in_memory(core, group, load->next) ||
+			    surplus_bytes > surplus_limit(core->cache))
 				break;
 		}
 		if (load->has_begun)
@@ -162,7 +179,7 @@ static uint32_t wanted_blocks(const struct dp_cache *cache, const struct dp_read
 	uint64_t bytes =
 		read->left_bytes + qr_earlier(read->backlog.ahead_bytes, spare_bytes / AHEAD_SHARE);
 
-	bytes = qr_earlier(bytes, half_bytes / 4);
+	bytes = qr_earlier(bytes, qr_later(spare_bytes / 4, cache->size_bytes / LEAST_SHARE));
 	return (uint32_t)qr_earlier(1 + bytes * (log->blocks + 1) / (log->bytes + QR_BLOCK_BYTES),
 				    AHEAD_BLOCKS_MAX);
 }

@@ -19,7 +19,7 @@
 
 #define ROWS_PER_BLOCK 8u
 #define LAPS 16u
-#define SPARED_MAX 64u	    /* entries that one allocation passes over */
+#define SPARED_MAX 2048u    /* entries that one allocation passes over: those of 16 frames */
 #define RECENT_BLOCKS 1024u /* over which a log's share of padding is averaged */
 
 struct extent {
