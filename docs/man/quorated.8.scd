@@ -186,6 +186,11 @@ The control daemon uses these commands of the administration socket:
 *denials*
 	Print and clear the recent refusals, one per line: _NODE KIND COUNT TIME_MS ADDRESS GROUP_ [_SUBJECT_]. The node keeps only a few; the metrics count all.
 
+The Kafka gateway uses this command:
+
+*cache* _NODE_
+	Pass a descriptor of the node's read caches, which cannot be written. They hold entries of any log, and none of the node's keys.
+
 # PRIVILEGES
 
 After it has opened its ports, memory and disk rings, and before it receives a datagram, *quorated* drops its capabilities on all threads, sets

@@ -6,6 +6,7 @@
 #include "consensus/base/crc.h"
 #include "consensus/wire/history.h"
 #include "consensus/wire/layout.h"
+#include "consensus/wire/loan.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/wire/sample.h"
 
@@ -64,6 +65,33 @@ static void check_search(struct qr_reader rest)
 	QR_ASSERT(memcmp(again + WIRE_MESSAGE_HEADER_BYTES, rest.end - 16, 16) == 0);
 }
 
+static void check_borrow(struct qr_reader rest)
+{
+	uint8_t again[WIRE_MESSAGE_HEADER_BYTES + 8];
+	struct qr_writer writer = qr_writer_over(again, sizeof(again));
+	uint64_t memory_id;
+
+	if (wire_next_borrow(&rest, &memory_id) != QR_OK || memory_id == 0)
+		return;
+	wire_put_borrow(&writer, 0, memory_id);
+	QR_ASSERT(memcmp(again + WIRE_MESSAGE_HEADER_BYTES, rest.end - 8, 8) == 0);
+}
+
+static void check_loan(const struct wire_message *message)
+{
+	static const uint64_t memory[] = {1, 1, 1, 1};
+	struct wire_records records;
+	uint8_t copy[sizeof(memory)];
+	struct wire_loan loan;
+
+	if (message->type != WIRE_RECORDS || wire_get_records(message, &records) != QR_OK ||
+	    !records.is_lent)
+		return;
+	QR_ASSERT(wire_get_loan(records.bulk, &loan) == QR_OK);
+	if (wire_loan_copy((struct qr_span){(const void *)memory, sizeof(memory)}, &loan, copy))
+		QR_ASSERT(loan.generation == 1 && loan.records_at < sizeof(memory));
+}
+
 static void check_messages(struct qr_reader *messages)
 {
 	static uint8_t again[WIRE_DATAGRAM_MAX];
@@ -80,6 +108,8 @@ static void check_messages(struct qr_reader *messages)
 		if (message.type == WIRE_SESSION_OPEN || message.type == WIRE_SESSION_REPLY)
 			check_fence(messages);
 		check_search(*messages);
+		check_borrow(*messages);
+		check_loan(&message);
 		if (sample_reencode(&message, &writer) != QR_OK)
 			continue;
 		QR_ASSERT(!writer.failed);

@@ -595,8 +595,8 @@ void sim_oracle_read(struct sim_world *world, const struct sim_consumer *consume
 void sim_check_served(struct sim_world *world, qr_node node, qr_group group,
 		      const struct wire_records *records)
 {
-	const struct dp_read_batch batch = {records->offset, records->count, records->kind,
-					    records->bulk, records->time_ns, NULL};
+	const struct dp_read_batch batch = {records->offset, records->count,   records->kind,
+					    records->bulk,   records->time_ns, NULL};
 	char who[32];
 
 	if (records->kind == WIRE_CHUNK_BASE)

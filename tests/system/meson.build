@@ -132,6 +132,7 @@ cluster_tests = {
   'kafka_ecosystem': {'timeout': 1200, 'tools': ['kafka', 'go', 'pip', 'node', 'rsyslog'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_exactly_once': {'timeout': 600, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_crowds': {'timeout': 1200, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
+  'kafka_loans': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_fetches': {'timeout': 900, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_way_back': {'timeout': 900, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe, libquorate.get_shared_lib()]},
   'kafka_eviction': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},

@@ -142,7 +142,7 @@ static bool ask(void *context, const char *path)
 	char command[16];
 	int fd;
 
-	if (!ctl_admin_is_socket_of(basename(path), gateway->brokers.self) ||
+	if (!ctl_admin_is_socket_of(strrchr(path, '/') + 1, gateway->brokers.self) ||
 	    strlen(path) >= sizeof(address.sun_path))
 		return true;
 	memcpy(address.sun_path, path, strlen(path) + 1);

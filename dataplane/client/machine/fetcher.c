@@ -31,8 +31,8 @@
 #define SLICE_BYTES 512u /* the average for which slices can be kept */
 #define RESUME_MIN_BYTES (32u << 10)
 #define COPIED_BYTES (256u << 10) /* of loans in one answer, if the fetcher copies them at once */
-#define TRICKLE_BYTES 1000u	    /* of records, which fit WIRE_DATAGRAM_SMALL */
-#define TRICKLE_REQUESTS 64u	    /* then a whole answer is tried again */
+#define TRICKLE_BYTES 1000u	  /* of records, which fit WIRE_DATAGRAM_SMALL */
+#define TRICKLE_REQUESTS 64u	  /* then a whole answer is tried again */
 
 struct dp_fetcher_config dp_fetcher_config_default(void)
 {
@@ -204,7 +204,8 @@ static void size_request(struct dp_fetcher *fetcher, struct wire_read *read)
 	units = dp_read_window_pause(&fetcher->window, read->max_bytes) / WIRE_READ_PAUSE_UNIT_NS;
 	if (read->memory_id != 0 && fetcher->borrow_bytes != 0 && !fetcher->is_repair) {
 		/* Loans congest nothing, so they need neither the window nor pacing. */
-		read->max_bytes = (uint32_t)qr_earlier(fetcher->config.read_bytes, fetcher->borrow_bytes);
+		read->max_bytes =
+			(uint32_t)qr_earlier(fetcher->config.read_bytes, fetcher->borrow_bytes);
 		units = 0;
 	}
 	units = units < WIRE_READ_PAUSE_MASK ? units : WIRE_READ_PAUSE_MASK;
@@ -570,7 +571,8 @@ static bool borrow(struct dp_fetcher *fetcher, qr_node from, struct wire_records
 
 	if (!is_lender(fetcher, from) || wire_get_loan(records->bulk, &loan) != QR_OK)
 		return false;
-	if (fetcher->config.takes_loans && records->kind == WIRE_CHUNK_OPAQUE && records->offset <= fetcher->next) {
+	if (fetcher->config.takes_loans && records->kind == WIRE_CHUNK_OPAQUE &&
+	    records->offset <= fetcher->next) {
 		fetcher->borrow_bytes = WIRE_LENT_MAX_BYTES;
 		return true;
 	}
@@ -580,7 +582,8 @@ static bool borrow(struct dp_fetcher *fetcher, qr_node from, struct wire_records
 	return wire_loan_copy(lender->memory, &loan, lender->copy);
 }
 
-void dp_fetcher_received(struct dp_fetcher *fetcher, qr_node from, const struct wire_records *records)
+void dp_fetcher_received(struct dp_fetcher *fetcher, qr_node from,
+			 const struct wire_records *records)
 {
 	struct wire_records slice = *records;
 

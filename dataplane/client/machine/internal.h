@@ -147,14 +147,14 @@ struct dp_fetcher {
 	qr_ns asked_ns;
 	uint32_t wait_ms; /* for which the replica may hold that request */
 	struct dp_rhythm rhythm;
-	qr_ns heard_ns;	  /* the last progress */
-	uint32_t trickle; /* this many more requests ask for one small slice */
-	bool asked_small; /* the current request has WIRE_REQUEST_SMALL */
-	bool lost_loan;	  /* so the next request asks for the bytes themselves */
+	qr_ns heard_ns;	       /* the last progress */
+	uint32_t trickle;      /* this many more requests ask for one small slice */
+	bool asked_small;      /* the current request has WIRE_REQUEST_SMALL */
+	bool lost_loan;	       /* so the next request asks for the bytes themselves */
 	uint32_t borrow_bytes; /* to ask for next, if the latest slice was lent; otherwise 0 */
-	bool first_slice; /* of the current request is still to come */
-	bool progressed;  /* the current request has brought something new */
-	bool last_known;  /* where the current answer ends */
+	bool first_slice;      /* of the current request is still to come */
+	bool progressed;       /* the current request has brought something new */
+	bool last_known;       /* where the current answer ends */
 	qr_offset last_end;
 	qr_offset last_offset;	 /* of the answer's last slice */
 	uint32_t last_piece_end; /* if that slice ends inside a spilled record; otherwise 0 */

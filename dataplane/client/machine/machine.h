@@ -312,9 +312,8 @@ struct dp_fetcher_config {
 	uint32_t record_max_bytes; /* memory for one record in pieces; 0: such records are gaps */
 	uint32_t reorder_bytes;	   /* memory for slices that follow a lost one */
 	qr_ns timeout_ns;	   /* without progress */
-	const struct dp_lender
-		*lender; /* needs `attributes`, and may change between turns; or NULL */
-	bool takes_loans; /* on_batch gets lent opaque batches without their bytes */
+	const struct dp_lender *lender; /* or NULL; it may change, and needs `attributes` */
+	bool takes_loans;		/* on_batch gets lent opaque batches without their bytes */
 	dp_batch_fn on_batch;
 	void (*on_activity)(void *context); /* the fetcher's state may have changed; or NULL */
 	void *context;

@@ -295,10 +295,8 @@ enum qr_error dp_kafka_expand(const struct dp_read_batch *chunk, qr_offset from,
 	writer = qr_writer_over(body, size_bytes);
 	error = convert(records, skip, &writer, &size_bytes);
 	QR_ASSERT(error == QR_OK && !writer.failed);
-	*ret_native = (struct dp_read_batch){chunk->offset + skip,
-					     chunk->count - skip,
-					     WIRE_CHUNK_ATTRIBUTED,
-					     {body, size_bytes},
-					     chunk->time_ns, NULL};
+	*ret_native = (struct dp_read_batch){chunk->offset + skip,  chunk->count - skip,
+					     WIRE_CHUNK_ATTRIBUTED, {body, size_bytes},
+					     chunk->time_ns,	    NULL};
 	return QR_OK;
 }

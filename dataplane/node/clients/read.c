@@ -102,9 +102,11 @@ static void lend(struct dp_core *core, struct dp_group *group, struct source *so
 	struct wire_loan loan;
 
 	QR_ASSERT(source->at.index <= group->partition->applied);
-	if (source->cached == NULL)
+	if (source->cached == NULL) {
 		source->cached =
 			dp_cache_add(core->cache, &group->cached, &source->at, source->bytes.data);
+		dp_cache_mark_served(core->cache, source->cached); /* The window still has it. */
+	}
 	loan = dp_cache_lend(core->cache, source->cached,
 			     (size_t)(slice->lent - source->bytes.data), slice->bytes);
 	wire_put_loan(&bulk, &loan);

@@ -119,6 +119,8 @@ static void forget_cached(struct dp_core *core, struct dp_group *group)
 	for (uint32_t s = 0; s < DP_READS_MAX; s++) {
 		if (core->spilled[s].group == group)
 			core->spilled[s].group = NULL;
+		if (core->reads[s].group == group)
+			core->reads[s].bookmark = (struct dp_bookmark){0};
 	}
 	for (uint32_t r = 0; r < core->reader_count; r++) {
 		if (core->readers[r].group == group && core->readers[r].load.is_running)

@@ -13,8 +13,9 @@
 #define TIMEOUT_NS 20000000u
 #define TX_BYTES 16384u
 #define TX_MAX 32
-#define TURNS_MAX 100000
+#define TURNS_MAX 400000
 #define REQUESTS_MAX 32
+#define MEMORY_ID 77u
 #define HUGE_BYTES ((size_t)2 << 20)
 
 struct shape {
@@ -44,12 +45,26 @@ static struct bench {
 	void *memory;
 	size_t memory_bytes;
 	qr_ns now_ns;
+	uint8_t *frames[GROUPS_MAX];
 	bool combines;
+	uint64_t memory_id;
 	uint32_t waiting;
 	uint64_t read_blocks;
 	uint32_t inflight_max_blocks;
 	uint64_t datagrams;
 } * bench;
+
+static struct qr_span borrow(struct qr_span bulk)
+{
+	static uint8_t copy[WIRE_LENT_MAX_BYTES];
+	const struct qr_span memory = {bench->core->cache->shared,
+				       bench->memory_bytes - HUGE_BYTES};
+	struct wire_loan loan;
+
+	assert_int_equal(wire_get_loan(bulk, &loan), QR_OK);
+	assert_true(wire_loan_copy(memory, &loan, copy));
+	return (struct qr_span){copy, loan.size_bytes};
+}
 
 static void take_records(const struct wire_message *message)
 {
@@ -58,6 +73,8 @@ static void take_records(const struct wire_message *message)
 	struct qr_reader reader;
 
 	assert_int_equal(wire_get_records(message, &records), QR_OK);
+	if (records.is_lent)
+		records.bulk = borrow(records.bulk);
 	consumer = &bench->consumers[records.request];
 	reader = qr_reader_over(records.bulk.data, records.bulk.size_bytes);
 	assert_true(records.count == 0 || records.offset == consumer->next);
@@ -92,6 +109,31 @@ static void hear(const struct dp_tx *tx)
 	}
 }
 
+/** The simulated disk knows no frames, so they are kept here. */
+static struct store_completion carry_out(const struct store_op *op)
+{
+	struct disk *disk = &bench->disks[op->group - 1];
+	uint8_t **frames = &bench->frames[op->group - 1];
+	size_t segment_bytes = (size_t)disk->segment_blocks * QR_BLOCK_BYTES;
+	size_t at = op->segment * segment_bytes + op->offset_bytes;
+
+	if (!op->is_frame && !op->is_packed) {
+		disk_start(disk, op);
+		return disk_finish(disk, 0);
+	}
+	if (*frames == NULL)
+		*frames = calloc(DISK_SEGMENTS_MAX, segment_bytes);
+	QR_ASSERT(*frames != NULL);
+	if (op->kind == STORE_OP_READ) {
+		memcpy(op->data, *frames + at, op->size_bytes);
+	} else if (op->kind == STORE_OP_WRITE) {
+		memcpy(*frames + at, op->data, op->size_bytes);
+	} else if (op->is_packed) {
+		memset(disk_block(disk, at / QR_BLOCK_BYTES), 0, op->size_bytes);
+	}
+	return (struct store_completion){.kind = op->kind, .group = op->group, .tag = op->tag};
+}
+
 static void turn(void)
 {
 	static uint8_t bytes[TX_MAX][TX_BYTES];
@@ -110,12 +152,9 @@ static void turn(void)
 		hear(&tx[t]);
 	count = dp_core_poll_disk(bench->core, ops, 64);
 	for (unsigned o = 0; o < count; o++) {
-		struct disk *disk = &bench->disks[ops[o].group - 1];
-		struct store_completion done;
+		const struct store_completion done = carry_out(&ops[o]);
 
 		blocks += ops[o].kind == STORE_OP_READ ? ops[o].blocks : 0;
-		disk_start(disk, &ops[o]);
-		done = disk_finish(disk, 0);
 		dp_core_complete(bench->core, &done, bench->now_ns);
 	}
 	bench->read_blocks += blocks;
@@ -181,6 +220,7 @@ static void begin(struct shape shape)
 		.sessions_max = 8,
 		.readers = 4,
 		.cache_blocks = shape.cache_blocks,
+		.shared_id = MEMORY_ID,
 		.entrances = {{.datagram_max = TX_BYTES}},
 		.places = shape.groups + 1,
 	};
@@ -219,8 +259,10 @@ static void begin(struct shape shape)
 static int end(void **state)
 {
 	(void)state;
-	for (uint32_t g = 0; g <= bench->shape.groups; g++)
+	for (uint32_t g = 0; g <= bench->shape.groups; g++) {
 		disk_fini(&bench->disks[g]);
+		free(bench->frames[g]);
+	}
 	assert_int_equal(munmap(bench->memory, bench->memory_bytes), 0);
 	free(bench);
 	return 0;
@@ -233,7 +275,8 @@ static void ask(uint32_t c, uint32_t max_bytes)
 				       .offset = bench->consumers[c].next,
 				       .max_bytes = max_bytes,
 				       .attributes = true,
-				       .combines = bench->combines};
+				       .combines = bench->combines,
+				       .memory_id = bench->memory_id};
 	uint8_t bytes[WIRE_DATAGRAM_MIN];
 	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
 
@@ -371,6 +414,55 @@ static void damage_ends_a_read_only_at_the_damaged_entry(void **state)
 	assert_int_equal(bench->consumers[0].error, QR_CORRUPT);
 }
 
+static void only_a_client_that_names_the_memory_gets_loans(void **state)
+{
+	(void)state;
+	begin((struct shape){1, 30, 50, 996, 64, 1024});
+	bench->combines = true;
+	bench->memory_id = MEMORY_ID + 1;
+	(void)drain(1, 70000);
+	assert_int_equal(bench->core->stats.lent_bytes, 0);
+	bench->memory_id = MEMORY_ID;
+	(void)drain(1, 70000);
+	assert_int_equal(bench->core->stats.lent_bytes, 1500000);
+	assert_int_equal(bench->datagrams, 22); /* one for each request, within its limit */
+}
+
+static void pack(void)
+{
+	bench->core->config.pack_delay_ns = 1;
+	for (uint32_t round = 0; round < 100; round++) {
+		bench->now_ns += 10 * (qr_ns)TIMEOUT_NS;
+		for (uint32_t g = 0; g < bench->shape.groups; g++) {
+			struct dp_group *group = dp_core_find_group(bench->core, g + 1);
+
+			store_pack_allow(group->log);
+			dp_group_touch(group);
+			dp_pack_offer(bench->core, group);
+		}
+		for (turn(); bench->core->pack.first != NULL;)
+			turn();
+	}
+	assert_true(bench->core->stats.packed_bytes != 0);
+}
+
+/* The cache holds 21 of these frames. */
+static void reading_ahead_evicts_no_frames_that_fit_the_cache(void **state)
+{
+	(void)state;
+	begin((struct shape){10, 520, 3, 1000, 128, 2048});
+	pack();
+	assert_in_range(drain(10, 1 << 20), 100, 110);
+}
+
+static void twice_as_many_frames_as_fit_are_read_about_twice(void **state)
+{
+	(void)state;
+	begin((struct shape){40, 520, 3, 1000, 128, 2048});
+	pack();
+	assert_in_range(drain(40, 64 << 10), 100, 220);
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, end)
 
 int main(void)
@@ -385,6 +477,9 @@ int main(void)
 		TEST(a_repair_or_a_cut_makes_reads_go_to_the_disk_again),
 		TEST(a_new_log_in_the_place_of_a_deleted_one_has_its_own_records),
 		TEST(damage_ends_a_read_only_at_the_damaged_entry),
+		TEST(only_a_client_that_names_the_memory_gets_loans),
+		TEST(reading_ahead_evicts_no_frames_that_fit_the_cache),
+		TEST(twice_as_many_frames_as_fit_are_read_about_twice),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,20 +3,29 @@
 #include "dataplane/node/clients/cache.h"
 #include "tests/unit/unit.h"
 
+#include <signal.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #define BLOCKS 8u
 #define ENTRY_MAX_BYTES ((BLOCKS - 1) * QR_BLOCK_BYTES)
 #define LOGS 3u
 #define ENTRIES 60u
 
+static _Alignas(QR_BLOCK_BYTES) uint8_t memory[2 * BLOCKS * QR_BLOCK_BYTES];
+static _Alignas(QR_BLOCK_BYTES) uint8_t copy[ENTRY_MAX_BYTES];
+
+static bool borrow(const struct wire_loan *loan)
+{
+	return wire_loan_copy((struct qr_span){memory, sizeof(memory)}, loan, copy);
+}
+
 static struct dp_cache *create(void)
 {
-	static _Alignas(QR_BLOCK_BYTES) uint8_t memory[2 * BLOCKS * QR_BLOCK_BYTES];
 	struct qr_arena arena;
 
 	qr_arena_init(&arena, memory, sizeof(memory));
-	return dp_cache_create(&arena, BLOCKS);
+	return dp_cache_create(&arena, BLOCKS, &arena, 1);
 }
 
 static const uint8_t *content_of(const struct store_location *at)
@@ -97,10 +106,77 @@ static void an_unserved_entry_stays_for_some_laps_and_its_position_for_longer(vo
 	assert_null(dp_cache_find(cache, &log, 0)->data);
 }
 
+static void a_loan_gives_its_own_bytes_or_none(void **state)
+{
+	struct store_location model[ENTRIES];
+	struct wire_loan loans[ENTRIES] = {0};
+	struct dp_cached_log log = {0};
+	struct dp_cache *cache = create();
+	uint32_t valid_count = 0;
+	struct qr_prng prng;
+
+	(void)state;
+	qr_prng_init(&prng, 2);
+	draw_log(&prng, model);
+	for (uint32_t step = 0; step < 20000; step++) {
+		uint64_t e = qr_prng_below(&prng, ENTRIES);
+		const struct store_location *at = &model[e];
+
+		if (step % 100 == 0)
+			log = (struct dp_cached_log){0}; /* so that rows are reused */
+		if (loans[e].generation != 0 && borrow(&loans[e])) {
+			valid_count++;
+		} else {
+			loans[e] = dp_cache_lend(
+				cache, dp_cache_add(cache, &log, at, content_of(at)), 0, at->bytes);
+			assert_true(borrow(&loans[e]));
+		}
+		assert_int_equal(memcmp(copy, content_of(at), at->bytes), 0);
+	}
+	assert_in_range(valid_count, 1000, 19000);
+}
+
+static struct dp_cache *racing_cache;
+
+static struct wire_loan replace_everything(void)
+{
+	const struct store_location at = {.record_count = 1, .bytes = ENTRY_MAX_BYTES};
+	struct dp_cached_log log = {0};
+
+	return dp_cache_lend(racing_cache, dp_cache_add(racing_cache, &log, &at, content_of(&at)),
+			     0, at.bytes);
+}
+
+static void on_fault(int number)
+{
+	(void)number;
+	(void)replace_everything();
+	(void)mprotect(copy, sizeof(copy), PROT_READ | PROT_WRITE);
+}
+
+/* A protected page interrupts the copy, so the race needs no luck. */
+static void an_eviction_during_the_copy_voids_the_loan(void **state)
+{
+	const struct sigaction action = {.sa_handler = on_fault};
+	struct sigaction before;
+	struct wire_loan loan;
+
+	(void)state;
+	racing_cache = create();
+	loan = replace_everything();
+	assert_true(borrow(&loan));
+	assert_int_equal(sigaction(SIGSEGV, &action, &before), 0);
+	assert_int_equal(mprotect(copy + QR_BLOCK_BYTES, QR_BLOCK_BYTES, PROT_NONE), 0);
+	assert_false(borrow(&loan));
+	assert_int_equal(sigaction(SIGSEGV, &before, NULL), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(finds_only_what_the_log_has_now),
+		cmocka_unit_test(a_loan_gives_its_own_bytes_or_none),
+		cmocka_unit_test(an_eviction_during_the_copy_voids_the_loan),
 		cmocka_unit_test(an_unserved_entry_stays_for_some_laps_and_its_position_for_longer),
 	};
 

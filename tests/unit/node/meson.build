@@ -33,6 +33,7 @@ unit_tests += {
   'node/layout': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/parts': {'deps': [qr_node_dep]},
   'node/recent': {'deps': [qr_node_dep]},
+  'node/slice': {'deps': [qr_node_dep]},
   'node/hosted': {'deps': [qr_node_dep], 'sources': files('hosted_world.c', '../storage/disk.c')},
   'node/wait': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/pull': {'deps': [qr_node_dep]},

@@ -1,3 +1,4 @@
+#include "consensus/wire/loan.h"
 #include "dataplane/client/machine/internal.h"
 #include "tests/unit/client/machine/fake.h"
 #include "tests/unit/unit.h"
@@ -635,6 +636,60 @@ static void a_consumer_that_needs_a_leader_tries_each_replica_once(void **state)
 	assert_true(fake->received[2] != 0 && fake->received[3] != 0);
 }
 
+/** Answer the current request with a loan of one empty record. */
+static void lend(qr_node from, uint64_t generation, uint64_t records_at)
+{
+	uint8_t bulk[WIRE_LOAN_BYTES];
+	struct qr_writer writer = qr_writer_over(bulk, sizeof(bulk));
+
+	wire_put_loan(&writer, &(struct wire_loan){generation, 0, records_at, 4});
+	dp_fetcher_received(consumer, from,
+			    &(struct wire_records){.request = consumer->request,
+						   .offset = seen_next,
+						   .count = 1,
+						   .committed = 9,
+						   .last = true,
+						   .is_lent = true,
+						   .bulk = {bulk, sizeof(bulk)}});
+}
+
+/** True if the request that is due now ends with a BORROW. */
+static bool asks_for_loans(void)
+{
+	uint8_t bytes[1452];
+	struct dp_client_tx tx = {.data = bytes, .capacity_bytes = sizeof(bytes)};
+
+	dp_scheduler_renew(&fake->client->scheduler, consumer);
+	assert_int_equal(dp_client_poll(fake->client, fake->now_ns, &tx, 1), 1);
+	return bytes[tx.size_bytes - 16] == WIRE_BORROW;
+}
+
+static void a_void_loan_is_followed_by_an_ordinary_read(void **state)
+{
+	static const uint64_t memory[] = {5, 0};
+	static uint8_t copy[4];
+	static const struct dp_lender lender = {
+		1, 77, {(const void *)memory, sizeof(memory)}, copy};
+
+	(void)state;
+	start(1, 9, 0);
+	config.prefer = 1;
+	config.attributes = true;
+	config.lender = &lender;
+	open_consumer();
+	assert_true(asks_for_loans());
+	lend(1, 4, 8); /* revoked */
+	assert_false(asks_for_loans());
+	lend(2, 5, 8); /* of another node */
+	assert_false(asks_for_loans());
+	lend(1, 5, UINT64_MAX - 1);
+	assert_false(asks_for_loans());
+	assert_int_equal(seen_records, 0);
+	lend(1, 5, 8);
+	assert_int_equal(seen_records, 1);
+	assert_true(asks_for_loans());
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -669,6 +724,7 @@ int main(void)
 					  finish),
 		cmocka_unit_test_teardown(useless_slices_do_not_extend_the_timeout, finish),
 		cmocka_unit_test_teardown(a_long_round_trip_is_learnt, finish),
+		cmocka_unit_test_teardown(a_void_loan_is_followed_by_an_ordinary_read, finish),
 		cmocka_unit_test_teardown(one_lagging_replica_proves_no_wrong_offset, finish),
 		cmocka_unit_test_teardown(one_damaged_replica_proves_no_corruption, finish),
 		cmocka_unit_test_teardown(a_stuck_replica_does_not_hide_known_records, finish),

@@ -1,0 +1,121 @@
+#!/usr/bin/python3
+"""A node lends its read caches to its gateway, which reads normally whenever that fails."""
+
+import contextlib
+import glob
+import mmap
+import os
+import random
+import re
+import socket
+from pathlib import Path
+
+import gateways
+import tap
+from cluster import wait_for
+from tap import check, equal
+
+COUNT = 200
+PRNG = random.Random(1)
+LINES = [PRNG.randbytes(PRNG.choice((5, 500, 9000))).hex().encode() for _ in range(COUNT)]
+
+
+@contextlib.contextmanager
+def running():
+  with gateways.running(("batches", "native", "flood:partitions=2"), {"dataplane": {"cores": "2"}}, nodes=1, security="key") as site:
+    site.nodes.wait_healthy()
+    site.nodes.quorate("append", "native", input=b"\n".join(LINES) + b"\n")
+    fill(site, "batches", 0, map(gateways.batch, LINES))
+    yield site
+
+
+def fill(site, topic, partition, batches):
+  with site.connect() as connection:
+    for data in batches:
+      connection.send_produce(topic, data, partition)
+    while connection.expected:
+      equal(connection.receive_produce()[0], 0, "the error of an append")
+
+
+def ask_node(site, command):
+  """The answer, and its descriptors."""
+  with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as admin:
+    admin.settimeout(60)
+    admin.connect(glob.glob(f"{site.nodes.directory}/run/admin-*.sock")[0])
+    admin.send(command.encode())
+    return socket.recv_fds(admin, 1 << 16, 1)[:2]
+
+
+def lent_bytes(site):
+  total, item = 0, [b"0"]
+  while item:
+    answer = ask_node(site, f"figures 1 {int(item[0])}")[0]
+    total, item = total + sum(map(int, re.findall(rb"\blent_bytes (\d+)", answer))), re.findall(rb"\nnext (\d+)", answer)
+  return total
+
+
+def mappings(site):
+  return Path(f"/proc/{site.processes[1].pid}/maps").read_text("utf-8").count("quorate-cache")
+
+
+def is_lent(site, topic):
+  before = lent_bytes(site)
+  with site.connect() as connection:
+    check(connection.read(topic, COUNT) == LINES, f"{topic} has other records")
+  return lent_bytes(site) - before > sum(map(len, LINES)) / 2
+
+
+def lending(site):
+  """every loop borrows batches and native records, through one mapping"""
+  for topic in ("batches", "native"):
+    wait_for(lambda topic=topic: all(is_lent(site, topic) for _ in range(site.loops)), 60, f"loans of {topic}")
+  equal(mappings(site), 1, "the mappings")
+
+
+def sealed(site):
+  """the shared memory holds records but no key, and a borrower cannot change it"""
+  equal([ask_node(site, command)[1] for command in ("cache", "cache 2", "cache 1 1")], [[]] * 3, "the descriptors of wrong commands")
+  with open(ask_node(site, "cache 1")[1][0], "rb") as memory:
+    content, fd = memory.read(), memory.fileno()
+    check(max(LINES, key=len) in content and bytes.fromhex(site.nodes.keys()[0]) not in content, "the content is wrong")
+    for change in (lambda: os.pwrite(fd, b"x", 0), lambda: os.ftruncate(fd, 0), lambda: mmap.mmap(fd, 0)):
+      with contextlib.suppress(PermissionError):
+        change()
+        check(False, "the memory is writable")
+
+
+def read_around(site, interruption):
+  """Read one batch, while the gateway holds loans of the next ones. Read the rest after the interruption."""
+  with site.connect() as connection:
+    records = gateways.records_of(connection.fetch("batches", 0, max_bytes=1)[2])
+    interruption()
+    while len(records) < COUNT:
+      error, _, data = connection.fetch("batches", len(records))
+      equal(error, 0, "the error of a fetch")
+      records += gateways.records_of(data)
+  check(records == list(enumerate(LINES)), "the consumer got other records")
+
+
+def eviction(site):
+  """a slow consumer gets its own records after another topic has taken their place"""
+  def flood():
+    for partition in (0, 1):
+      fill(site, "flood", partition, [gateways.batch(bytes(200000))] * 60)
+      with site.connect() as connection:
+        connection.read("flood", 60, partition)
+
+  read_around(site, flood)
+
+
+def restart(site):
+  """the gateway lets go of a dead node's memory, and borrows from its successor"""
+  def replace_node():
+    site.nodes.kill(1)
+    wait_for(lambda: mappings(site) == 0, 60, "no mapping")
+    site.nodes.start()
+    lending(site)
+
+  read_around(site, replace_node)
+
+
+tap.run([lending, sealed, eviction, restart], running)
