@@ -6,6 +6,7 @@ The requests and batches are encoded by Debian's python3-kafka, so these tests r
 import contextlib
 import io
 import os
+import re
 import socket
 import struct
 import subprocess
@@ -118,6 +119,21 @@ class Gateways:
     if self.credentials:
       equal(connection.authenticate("PLAIN", "\0".join(("", *self.credentials)).encode()).error_code, 0, "the login")
     return connection
+
+  def ask_node(self, node, command):
+    """The answer of the node's administration socket, and its descriptors."""
+    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as admin:
+      admin.settimeout(60)
+      admin.connect(f"{self.nodes.directory}/run/admin-node{node}.sock")
+      admin.send(command.encode())
+      return socket.recv_fds(admin, 1 << 16, 1)[:2]
+
+  def lent_bytes(self, node):
+    total, item = 0, [b"0"]
+    while item:
+      answer = self.ask_node(node, f"figures {node} {int(item[0])}")[0]
+      total, item = total + sum(map(int, re.findall(rb"\blent_bytes (\d+)", answer))), re.findall(rb"\nnext (\d+)", answer)
+    return total
 
   def coordinator(self, group):
     """The node, which is also the broker's id."""

@@ -124,8 +124,10 @@ def racks(site):
     """The gateway reads from its own node, and sends the record to the consumer."""
     nft("add table racks", "add chain racks input { type filter hook input priority 1; }", "flush table racks",
         *(f"add rule racks input ip saddr {site.host(near)} ip daddr 127.0.0.1 meta l4proto {kind} meta length > 1200 counter" for kind in ("udp", "tcp")))
+    before = site.lent_bytes(near)
     round_trip()
-    return min(map(int, re.findall(r"bytes (\d+)", subprocess.check_output(["nft", "list", "table", "racks"], text=True, timeout=60)))) > 90000
+    udp_bytes, tcp_bytes = map(int, re.findall(r"bytes (\d+)", subprocess.check_output(["nft", "list", "table", "racks"], text=True, timeout=60)))
+    return min(udp_bytes + site.lent_bytes(near) - before, tcp_bytes) > 90000
 
   site.heal()
   leader = site.nodes.leader("events")

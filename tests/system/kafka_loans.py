@@ -2,12 +2,9 @@
 """A node lends its read caches to its gateway, which reads normally whenever that fails."""
 
 import contextlib
-import glob
 import mmap
 import os
 import random
-import re
-import socket
 from pathlib import Path
 
 import gateways
@@ -37,32 +34,15 @@ def fill(site, topic, partition, batches):
       equal(connection.receive_produce()[0], 0, "the error of an append")
 
 
-def ask_node(site, command):
-  """The answer, and its descriptors."""
-  with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as admin:
-    admin.settimeout(60)
-    admin.connect(glob.glob(f"{site.nodes.directory}/run/admin-*.sock")[0])
-    admin.send(command.encode())
-    return socket.recv_fds(admin, 1 << 16, 1)[:2]
-
-
-def lent_bytes(site):
-  total, item = 0, [b"0"]
-  while item:
-    answer = ask_node(site, f"figures 1 {int(item[0])}")[0]
-    total, item = total + sum(map(int, re.findall(rb"\blent_bytes (\d+)", answer))), re.findall(rb"\nnext (\d+)", answer)
-  return total
-
-
 def mappings(site):
   return Path(f"/proc/{site.processes[1].pid}/maps").read_text("utf-8").count("quorate-cache")
 
 
 def is_lent(site, topic):
-  before = lent_bytes(site)
+  before = site.lent_bytes(1)
   with site.connect() as connection:
     check(connection.read(topic, COUNT) == LINES, f"{topic} has other records")
-  return lent_bytes(site) - before > sum(map(len, LINES)) / 2
+  return site.lent_bytes(1) - before > sum(map(len, LINES)) / 2
 
 
 def lending(site):
@@ -74,8 +54,8 @@ def lending(site):
 
 def sealed(site):
   """the shared memory holds records but no key, and a borrower cannot change it"""
-  equal([ask_node(site, command)[1] for command in ("cache", "cache 2", "cache 1 1")], [[]] * 3, "the descriptors of wrong commands")
-  with open(ask_node(site, "cache 1")[1][0], "rb") as memory:
+  equal([site.ask_node(1, command)[1] for command in ("cache", "cache 2", "cache 1 1")], [[]] * 3, "the descriptors of wrong commands")
+  with open(site.ask_node(1, "cache 1")[1][0], "rb") as memory:
     content, fd = memory.read(), memory.fileno()
     check(max(LINES, key=len) in content and bytes.fromhex(site.nodes.keys()[0]) not in content, "the content is wrong")
     for change in (lambda: os.pwrite(fd, b"x", 0), lambda: os.ftruncate(fd, 0), lambda: mmap.mmap(fd, 0)):
