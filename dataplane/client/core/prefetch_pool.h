@@ -22,9 +22,10 @@ struct dp_pool_member {
 };
 
 struct dp_prefetch_pool {
-	/* The owner may change these two at any time. */
+	/* The owner may change these three at any time. */
 	uint64_t budget_bytes;
 	uint64_t unsent_bytes; /* have left the queues, but still take the owner's memory */
+	struct dp_lender lender;
 
 	/* The prefetchers keep these counts. */
 	uint64_t held_bytes;
@@ -56,6 +57,13 @@ static inline bool dp_pool_is_full(const struct dp_prefetch_pool *pool)
 {
 	return pool->held_bytes >= pool->budget_bytes;
 }
+
+/**
+ * The oldest batch of a pool's queue, with the bytes that dp_queue_peek lacks if they are lent. They
+ * are valid until the next such call, or turn of the client.
+ * Returns false if the node has revoked the loan. The queue is then empty, and fetches again.
+ */
+QR_MUST_USE bool dp_queue_read(struct dp_queue *queue, struct dp_read_batch *ret_batch);
 
 /* ---- between a pool and its prefetchers ---- */
 
