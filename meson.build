@@ -98,6 +98,7 @@ subdir('consensus')
 foreach folder : ['storage/format', 'storage/engine', 'storage/journal', 'storage/io', 'dataplane', 'control', 'storage']
   subdir(folder)
 endforeach
+subdir('tests/bench/packets')
 if with_tests
   subdir('tests')
 endif

@@ -21,6 +21,6 @@ bench_tests = {
 
 wire_exe = executable('wire', 'wire.c', dependencies: qr_base_dep) # for `scripts/bench network`
 packets_round_exe = executable('packets_round', # for `scripts/bench packets`
-  files('packets/by_device.c', 'packets/by_kernel.c', 'packets/clients.c', 'packets/main.c', 'packets/no_disk.c'),
+  packets_sources, files('packets/by_kernel.c', 'packets/main.c'),
   link_args: '-Wl,--allow-multiple-definition', # no_disk.c comes first, and replaces the disk ring
   dependencies: qr_lcore_dep)

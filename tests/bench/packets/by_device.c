@@ -73,6 +73,11 @@ static void poll_device(qr_ns now_ns)
 		flush();
 }
 
+struct dp_port *access_device_port(void)
+{
+	return &self.device->port;
+}
+
 /** Open one end of the link between the leader and the clients. */
 static struct dp_port *open_end(struct dp_process *process, qr_node node, qr_node peer)
 {

@@ -14,6 +14,7 @@
 
 struct client {
 	struct seal_handshake handshake;
+	qr_group group;
 	uint64_t counter;
 	uint64_t session;
 	uint64_t sent;
@@ -31,7 +32,7 @@ static struct {
 	struct tally tally;
 	struct seal_pass pass;
 	struct wire_chunk chunk;
-	qr_group group;
+	bool reads_back;
 	uint32_t turn;
 	uint8_t body[CLIENT_DATAGRAM_MAX];
 	struct client clients[CLIENTS_MAX];
@@ -70,8 +71,18 @@ static void send_record(uint32_t number, uint64_t sequence)
 	all.chunk.sequence = sequence;
 	all.chunk.serial = (uint16_t)all.clients[number].counter;
 	all.chunk.wants_receipt = (sequence + number) % RECEIPT_EVERY == 0;
-	wire_put_chunk(&writer, all.group, &all.chunk);
+	wire_put_chunk(&writer, all.clients[number].group, &all.chunk);
 	qr_write_bytes(&writer, all.body, all.chunk.total_bytes);
+	finish(number, &writer);
+}
+
+static void send_read(uint32_t number, qr_offset offset)
+{
+	const struct wire_read read = {
+		.request = offset + 1, .offset = offset, .max_bytes = 1, .attributes = true};
+	struct qr_writer writer = begin();
+
+	wire_put_read(&writer, all.clients[number].group, &read);
 	finish(number, &writer);
 }
 
@@ -87,7 +98,7 @@ static void advance(uint32_t number, qr_ns now_ns)
 	} else if (client->session == 0) {
 		struct qr_writer writer = begin();
 
-		wire_put_session_open(&writer, all.group,
+		wire_put_session_open(&writer, client->group,
 				      &(struct wire_session_open){.nonce = {number + 1, 2}});
 		finish(number, &writer);
 	}
@@ -112,6 +123,8 @@ static void take_answers(uint32_t number, const struct wire_chunk_reply *reply)
 		client->end = a->offset + 1;
 		client->acknowledged++;
 		all.tally.records++;
+		if (all.reads_back)
+			send_read(number, a->offset);
 	}
 	advance(number, now_ns);
 }
@@ -123,6 +136,7 @@ void clients_receive(uint32_t number, struct qr_span datagram)
 	struct qr_reader messages = qr_reader_over(opened, datagram.size_bytes - WIRE_HEADER_BYTES);
 	struct wire_session_reply session;
 	struct wire_chunk_reply reply;
+	struct wire_records slice;
 	struct wire_message message;
 
 	QR_ASSERT(number < all.load.clients && datagram.size_bytes <= sizeof(opened));
@@ -139,6 +153,9 @@ void clients_receive(uint32_t number, struct qr_span datagram)
 		if (message.type == WIRE_CHUNK_REPLY &&
 		    wire_get_chunk_reply(&message, &reply) == QR_OK) {
 			take_answers(number, &reply);
+		} else if (message.type == WIRE_RECORDS &&
+			   wire_get_records(&message, &slice) == QR_OK) {
+			all.tally.records_read += slice.count;
 		} else if (message.type == WIRE_SESSION_REPLY && client->session == 0 &&
 			   wire_get_session_reply(&message, &session) == QR_OK &&
 			   session.status == QR_OK) {
@@ -147,6 +164,11 @@ void clients_receive(uint32_t number, struct qr_span datagram)
 			advance(number, dp_clock_now());
 		}
 	}
+}
+
+void clients_read_back(void)
+{
+	all.reads_back = true;
 }
 
 void clients_poll(qr_ns now_ns)
@@ -174,8 +196,7 @@ const struct tally *clients_start(const struct dp_process *process, struct acces
 	QR_ASSERT(load.clients - 1 < CLIENTS_MAX && load.window - 1 < WINDOW_MAX);
 	all.access = access;
 	all.load = load;
-	all.group = log->first_group;
-	QR_ASSERT(seal_ticket_grant(&ticket, log->name, SEAL_APPEND));
+	QR_ASSERT(seal_ticket_grant(&ticket, log->name, SEAL_APPEND | SEAL_READ));
 	ticket.expires_ms = now_ms + TICKET_LIFE_MS;
 	all.pass = seal_pass_make(&process->keys.ring, &ticket, now_ms, &(struct seal_luck){0});
 	qr_write_u32(&body, load.record_bytes);
@@ -189,6 +210,7 @@ const struct tally *clients_start(const struct dp_process *process, struct acces
 		.is_numbered = true,
 	};
 	for (uint32_t number = 0; number < load.clients; number++) {
+		all.clients[number].group = log->first_group + number % log->partitions;
 		all.clients[number].handshake.cluster = wire_cluster_id(process->config.cluster);
 		memcpy(all.clients[number].handshake.client_random, &number, sizeof(number));
 	}

@@ -4,7 +4,6 @@
  *
  *	packets_round CONFIGURATION MILLISECONDS CLIENTS WINDOW RECORD_BYTES
  */
-#include "dataplane/keys/keys.h"
 #include "tests/bench/packets/packets.h"
 
 #include <err.h>
@@ -116,30 +115,6 @@ static bool poll_clients(void *context __rte_unused, qr_ns now_ns)
 	return true;
 }
 
-static void create_nodes(const char *path)
-{
-	static struct dp_config config;
-	struct dp_process_options options = {.config = &config, .quiet = true};
-	struct dp_config_problem wrong;
-	struct dp_keys_problem no_key;
-	struct dp_problem problem;
-	struct seal_keyring ring;
-
-	dp_config_defaults(&config);
-	if (dp_config_load(&config, path, &wrong) != QR_OK ||
-	    dp_config_finish(&config, &wrong) != QR_OK)
-		errx(1, "%s", wrong.text);
-	if (dp_keys_create(config.security_key, &ring, &no_key) != QR_OK)
-		errx(1, "%s", no_key.text);
-	options.nodes = dp_config_founders(&config);
-	if (dp_process_create(&options, &run.process, &problem) != QR_OK)
-		errx(1, "%s", problem.text);
-	for (uint32_t l = 0; l < run.process->environment.lcore_count; l++) {
-		run.process->environment.isolated[l] =
-			true; /* As with isolcpus, no lcore yields. */
-	}
-}
-
 static uint32_t number(const char *text)
 {
 	return (uint32_t)strtoul(text, NULL, 10);
@@ -154,7 +129,7 @@ int main(int argc, char **argv)
 		errx(2, "run scripts/bench packets");
 	run.length_ns = (qr_ns)number(argv[2]) * 1000000u;
 	run.load = (struct load){number(argv[3]), number(argv[4]), number(argv[5])};
-	create_nodes(argv[1]);
+	run.process = nodes_create(argv[1]);
 	access = run.process->plan.link == DP_LINK_HOST ? access_by_kernel(run.process)
 							: access_by_device(run.process);
 	run.tally = clients_start(run.process, access, run.load);

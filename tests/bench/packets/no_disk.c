@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 struct store_io {
+	struct written written;
 	unsigned count;
 	struct store_completion done[DP_DISK_BATCH];
 };
@@ -24,6 +25,11 @@ void store_io_destroy(struct store_io *io)
 	free(io);
 }
 
+struct written no_disk_written(const struct store_io *io)
+{
+	return io->written;
+}
+
 unsigned store_io_submit(struct store_io *io, const struct store_op *ops, unsigned count)
 {
 	QR_ASSERT(io->count + count <= DP_DISK_BATCH);
@@ -31,6 +37,11 @@ unsigned store_io_submit(struct store_io *io, const struct store_op *ops, unsign
 		QR_ASSERT(op->kind != STORE_OP_READ); /* No follower falls out of the window. */
 		if (op->kind == STORE_OP_READ_SLOTS)
 			memset(op->data, 0, op->size_bytes);
+		if (op->kind == STORE_OP_WRITE || op->kind == STORE_OP_WRITE_LAZY ||
+		    op->kind == STORE_OP_WRITE_SLOT || op->kind == STORE_OP_WRITE_SNAPSHOT) {
+			io->written.writes++;
+			io->written.bytes += op->size_bytes;
+		}
 		io->done[io->count++] = (struct store_completion){
 			.kind = op->kind,
 			.group = op->group,

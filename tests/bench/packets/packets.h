@@ -9,6 +9,17 @@
 #define WINDOW_MAX 64u
 #define CLIENT_DATAGRAM_MAX 1472u
 
+/** Exits after printing the reason if the configuration file is unusable. */
+struct dp_process *nodes_create(const char *path);
+
+struct written {
+	uint64_t writes;
+	uint64_t bytes;
+};
+
+/** What the core has asked to write to its logs, slots and snapshots. */
+struct written no_disk_written(const struct store_io *io);
+
 /** All clients share one socket or device, but the leader sees an address for each. */
 struct access {
 	/** Room for the next datagram. */
@@ -22,6 +33,8 @@ struct access {
 struct access access_by_kernel(const struct dp_process *process);
 /** With AF_XDP the clients use the interface "clients". With memif the leader gets another link. */
 struct access access_by_device(struct dp_process *process);
+/** The clients' end of that link. */
+struct dp_port *access_device_port(void);
 
 struct load {
 	uint32_t clients;
@@ -32,12 +45,15 @@ struct load {
 struct tally {
 	uint32_t sessions;
 	uint64_t records; /* acknowledged */
+	uint64_t records_read;
 	uint64_t timeouts;
 	struct qr_histogram latency;
 };
 
 const struct tally *clients_start(const struct dp_process *process, struct access access,
 				  struct load load);
+/** From now on, clients also read each record once it is acknowledged. */
+void clients_read_back(void);
 void clients_poll(qr_ns now_ns);
 void clients_receive(uint32_t number, struct qr_span datagram);
 

@@ -1,0 +1,7 @@
+# `scripts/bench counts` also trains the compiler for the packages, so its program exists in a build without tests.
+
+packets_sources = files('by_device.c', 'clients.c', 'no_disk.c', 'nodes.c')
+packets_count_exe = executable('count', packets_sources, 'count.c', 'no_noise.c',
+  link_args: '-Wl,--allow-multiple-definition', # no_disk.c comes first, and replaces the disk ring
+  build_by_default: with_tests,
+  dependencies: qr_lcore_dep)
