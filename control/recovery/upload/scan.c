@@ -49,7 +49,7 @@ static bool read_until(struct tool_scan *scan, qr_block end, bool is_frame)
 	return scan->end == end;
 }
 
-/** Have the segment's `blocks` from `block` on in memory. */
+/** Have the segment's `blocks` from `block` on in memory. Loaded blocks may move. */
 static bool load_segment(struct tool_scan *scan, qr_block block, uint32_t blocks)
 {
 	qr_block settled = scan->replica->slot.settled.block;
@@ -60,6 +60,10 @@ static bool load_segment(struct tool_scan *scan, qr_block block, uint32_t blocks
 		scan->first = scan->end = block;
 	if (block + blocks <= scan->end)
 		return true;
+	/* Discard the earlier blocks, because each new page of the memory costs a fault. */
+	memmove(scan->memory, scan->memory + (block - scan->first) * QR_BLOCK_BYTES,
+		(scan->end - block) * QR_BLOCK_BYTES);
+	scan->first = block;
 	return block + blocks <= next_stride(scan, block) &&
 	       read_until(scan,
 			  qr_earlier(qr_later(block + blocks, scan->end + ahead_blocks),
@@ -112,8 +116,10 @@ static bool take_at(struct tool_scan *scan, qr_block block, struct qr_span *ret_
 	    store_entry_check_place(&entry, &expected) != QR_OK ||
 	    (entry.index == slot->settled.index &&
 	     store_entry_digest(bytes) != slot->settled.chain) ||
-	    !load_segment(scan, block, entry.blocks) ||
-	    store_entry_check_payload(bytes, &entry) != QR_OK)
+	    !load_segment(scan, block, entry.blocks))
+		return false;
+	bytes = scan->memory + (block - scan->first) * QR_BLOCK_BYTES;
+	if (store_entry_check_payload(bytes, &entry) != QR_OK)
 		return false;
 	scan->last = (struct store_prefix){entry.index, entry.term, block + entry.blocks,
 					   entry.first_offset + entry.record_count,

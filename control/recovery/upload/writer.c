@@ -1,4 +1,4 @@
-/* Each write has a thread, which owns its `struct tool_write` until it is joined. */
+/* Each write has a thread, which owns its `struct tool_write` until it sets `is_done`. */
 #include "control/recovery/upload/writer.h"
 
 #include "consensus/base/assert.h"
@@ -20,6 +20,8 @@ static void *run(void *argument)
 			write->timeline->bucket,
 			archive_name(write->timeline, &write->object, name), &write->problem);
 	}
+	/* W1: release; the thread no longer uses `plain`. Pairs with W2. */
+	__atomic_store_n(&write->is_done, true, __ATOMIC_RELEASE);
 	return NULL;
 }
 
@@ -54,12 +56,30 @@ static void start(struct tool_writer *writer, struct tool_write *write,
 	if (writer->error != QR_OK)
 		return;
 	write->object = object;
+	write->is_done = false;
 	write->timeline = writer->timeline;
 	if (pthread_create(&write->thread, NULL, run, write) != 0) {
 		write->timeline = NULL;
 		writer->error =
 			store_problem_set(&writer->problem, QR_NO_MEMORY, "cannot start a thread");
 	}
+}
+
+/** Swap `spare` for the largest buffer of a finished write, whose pages cause no more faults. */
+static void reuse_buffer(struct tool_writer *writer, struct archive_buffer *spare)
+{
+	for (uint32_t w = 0; w < TOOL_WRITES_MAX; w++) {
+		struct tool_write *write = &writer->writes[w];
+		const struct archive_buffer smaller = *spare;
+
+		/* W2: acquire; pairs with W1. */
+		if (__atomic_load_n(&write->is_done, __ATOMIC_ACQUIRE) &&
+		    write->plain.room_bytes > smaller.room_bytes) {
+			*spare = write->plain;
+			write->plain = smaller;
+		}
+	}
+	spare->size_bytes = 0;
 }
 
 void tool_writer_put(struct tool_writer *writer, struct archive_object object,
@@ -72,6 +92,7 @@ void tool_writer_put(struct tool_writer *writer, struct archive_object object,
 	write->plain = *plain;
 	*plain = spare;
 	start(writer, write, object);
+	reuse_buffer(writer, plain);
 }
 
 void tool_writer_delete(struct tool_writer *writer, struct archive_object object)

@@ -25,6 +25,7 @@ struct tool_writer {
 		struct archive_object object;
 		struct archive_buffer plain; /* empty: delete or check the object */
 		bool is_check;
+		bool is_done;
 		enum qr_error error;
 		struct store_problem problem;
 	} writes[TOOL_WRITES_MAX];
