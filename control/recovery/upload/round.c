@@ -302,6 +302,8 @@ static void publish_point(struct tool_round *round)
 
 static void run_steps(struct tool_round *round)
 {
+	qr_ns began_ns = dp_time_now();
+
 	if (!load_point(round))
 		return;
 	if (round->table.listed_ns != 0 &&
@@ -322,6 +324,7 @@ static void run_steps(struct tool_round *round)
 	choose_served(round);
 	tool_round_audit(round);
 	tool_round_begin_step(round, round->interval_ns);
+	tool_round_plan_pauses(round, began_ns);
 	tool_round_upload(round);
 	if (!put_report(round))
 		return;

@@ -64,7 +64,8 @@ struct tool_round {
 	uint64_t bundle_ns;	       /* of this node's last bundle; 0: none is known */
 	struct tool_writer writer;
 	struct tool_directory directory;
-	qr_ns deadline_ns; /* of the current step, by the monotonic clock */
+	qr_ns deadline_ns;   /* of the current step, by the monotonic clock */
+	qr_ns pauses_end_ns; /* by the same clock; 0: the round never pauses */
 };
 
 void tool_round_run(struct tool_round *round);
@@ -82,6 +83,11 @@ bool tool_round_may_continue(const struct tool_round *round);
 uint64_t tool_round_pick(const struct tool_round *round, uint64_t choice, uint64_t bound);
 /** Returns NULL unless this node uploads the partition in this round. */
 const struct tool_partition *tool_round_find_served(const struct tool_round *round, qr_group group);
+
+/** Decide from `served` and `table` whether the round, which began at `began_ns`, may pause. */
+void tool_round_plan_pauses(struct tool_round *round, qr_ns began_ns);
+/** How long to pause after reading since `began_ns`. The sum is at most 1/8 of the interval. */
+qr_ns tool_round_pause_ns(const struct tool_round *round, qr_ns began_ns, qr_ns now_ns);
 
 /** Check a sample of the archive, and repair it or record its losses. */
 void tool_round_audit(struct tool_round *round);

@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #define AHEAD_BLOCKS_MIN 4u
-#define AHEAD_BLOCKS_MAX 64u
 
 static size_t memory_bytes(const struct tool_scan *scan)
 {
@@ -54,7 +53,7 @@ static bool load_segment(struct tool_scan *scan, qr_block block, uint32_t blocks
 {
 	qr_block settled = scan->replica->slot.settled.block;
 	qr_block distance = qr_later(settled, block) - qr_earlier(settled, block);
-	qr_block ahead_blocks = qr_earlier(distance + AHEAD_BLOCKS_MIN, AHEAD_BLOCKS_MAX);
+	qr_block ahead_blocks = qr_earlier(distance + AHEAD_BLOCKS_MIN, TOOL_SCAN_AHEAD_BLOCKS);
 
 	if (block < scan->first || block >= scan->end)
 		scan->first = scan->end = block;

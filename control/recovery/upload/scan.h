@@ -4,6 +4,8 @@
 
 #include "control/recovery/replica/replica.h"
 
+#define TOOL_SCAN_AHEAD_BLOCKS 64u /* the most that a scan reads ahead */
+
 struct tool_scan {
 	const struct tool_replica *replica; /* after tool_replica_look */
 	struct store_prefix last;	    /* ends with the entry that was returned last */

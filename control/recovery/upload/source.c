@@ -6,8 +6,10 @@
 
 #include "consensus/base/assert.h"
 #include "control/recovery/upload/scan.h"
+#include "dataplane/client/base/clock.h"
 
 #include <inttypes.h>
+#include <time.h>
 
 enum qr_error tool_source_open(struct tool_source *source)
 {
@@ -38,11 +40,23 @@ static enum qr_error refuse(struct tool_source *source, qr_index index)
 				 source->partition->name, source->partition->number, index);
 }
 
+static void pause_after_reading(const struct tool_round *round, qr_ns began_ns)
+{
+	qr_ns pause_ns = tool_round_pause_ns(round, began_ns, dp_time_now());
+	const struct timespec pause = {(time_t)(pause_ns / TOOL_NS_PER_S),
+				       (long)(pause_ns % TOOL_NS_PER_S)};
+
+	if (pause_ns != 0)
+		(void)nanosleep(&pause, NULL);
+}
+
 /* Without `out`, this only moves `last`. */
 enum qr_error tool_source_read(struct tool_source *source, struct store_prefix *last,
 			       qr_index until, struct archive_buffer *out)
 {
 	struct tool_scan scan = {&source->replica, .last = *last};
+	qr_block pause_block = last->block + TOOL_SCAN_AHEAD_BLOCKS;
+	qr_ns began_ns = dp_time_now();
 	bool is_found = true;
 	struct qr_span bytes;
 
@@ -51,6 +65,11 @@ enum qr_error tool_source_read(struct tool_source *source, struct store_prefix *
 	       (is_found = tool_scan_next(&scan, &bytes))) {
 		if (out != NULL)
 			archive_buffer_add(out, bytes.data, bytes.size_bytes);
+		if (scan.last.block >= pause_block) {
+			pause_after_reading(source->round, began_ns);
+			pause_block = scan.last.block + TOOL_SCAN_AHEAD_BLOCKS;
+			began_ns = dp_time_now();
+		}
 	}
 	tool_scan_fini(&scan);
 	*last = scan.last;

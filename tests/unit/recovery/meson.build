@@ -9,6 +9,7 @@ unit_tests += {
   'recovery/bounds': {'deps': [ctl_recovery_dep]},
   'recovery/choice': {'deps': [ctl_recovery_dep], 'sources': files('../storage/backup_sample.c')},
   'recovery/cut/cut': {'deps': [ctl_cut_dep], 'sources': cut_rig},
+  'recovery/pace': {'deps': [ctl_recovery_dep]},
   'recovery/point': {'deps': [ctl_recovery_dep]},
   'recovery/s3_parse': {'deps': [ctl_recovery_dep]},
   'recovery/sealed': {'deps': [ctl_recovery_dep]},
