@@ -94,23 +94,31 @@ static inline uint8_t *qr_write_room(struct qr_writer *writer, size_t size_bytes
 #pragma GCC diagnostic ignored "-Wstringop-overflow"
 #endif
 
+/* Through qr_read_bytes and qr_write_room, each field would also cost a test for NULL. */
 #define QR_CODEC_INTEGER(bits, from_le, to_le)                                                     \
 	static inline uint##bits##_t qr_read_u##bits(struct qr_reader *reader)                     \
 	{                                                                                          \
-		const uint8_t *at = qr_read_bytes(reader, sizeof(uint##bits##_t));                 \
-		uint##bits##_t value = 0;                                                          \
+		uint##bits##_t value;                                                              \
                                                                                                    \
-		if (at != NULL)                                                                    \
-			memcpy(&value, at, sizeof(value));                                         \
+		if (reader->failed || (size_t)(reader->end - reader->at) < sizeof(value)) {        \
+			reader->failed = true;                                                     \
+			return 0;                                                                  \
+		}                                                                                  \
+		memcpy(&value, reader->at, sizeof(value));                                         \
+		reader->at += sizeof(value);                                                       \
 		return from_le(value);                                                             \
 	}                                                                                          \
 	static inline void qr_write_u##bits(struct qr_writer *writer, uint##bits##_t value)        \
 	{                                                                                          \
-		uint8_t *at = qr_write_room(writer, sizeof(value));                                \
+		uint8_t *at = writer->at;                                                          \
                                                                                                    \
+		if (writer->failed || (size_t)(writer->end - at) < sizeof(value)) {                \
+			writer->failed = true;                                                     \
+			return;                                                                    \
+		}                                                                                  \
 		value = to_le(value);                                                              \
-		if (at != NULL)                                                                    \
-			memcpy(at, &value, sizeof(value));                                         \
+		memcpy(at, &value, sizeof(value));                                                 \
+		writer->at = at + sizeof(value);                                                   \
 	}
 
 #include <endian.h>

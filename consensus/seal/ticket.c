@@ -69,7 +69,6 @@ bool seal_ticket_grant(struct seal_ticket *ticket, const char *pattern, unsigned
 static unsigned covering_rights(const struct seal_ticket *ticket, const char *log)
 {
 	struct qr_reader grants = qr_reader_over(ticket->grants, ticket->grants_bytes);
-	bool needs_name = ticket->issued != SEAL_OF_KEY && seal_is_internal_topic(log);
 	unsigned all = 0;
 
 	while (qr_reader_left(&grants) != 0) {
@@ -79,7 +78,8 @@ static unsigned covering_rights(const struct seal_ticket *ticket, const char *lo
 		pattern.data = qr_read_bytes(&grants, pattern.size_bytes);
 		if (grants.failed || !seal_pattern_covers(pattern, log))
 			continue;
-		if (needs_name && pattern.data[pattern.size_bytes - 1] == '*')
+		if (pattern.data[pattern.size_bytes - 1] == '*' && ticket->issued != SEAL_OF_KEY &&
+		    seal_is_internal_topic(log))
 			rights &= SEAL_GROUP_RIGHTS; /* a consumer group may have the same name */
 		if (rights > SEAL_ALL_RIGHTS && !seal_pattern_covers_stored(pattern, log, false))
 			rights &= SEAL_ALL_RIGHTS;

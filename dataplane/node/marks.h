@@ -46,17 +46,13 @@ static inline void dp_group_set_deadline(struct dp_core *core, const struct dp_g
 	core->deadline_ns = qr_earlier(core->deadline_ns, at_ns);
 }
 
-static inline bool dp_has_mark(const uint8_t *marks, uint32_t count, uint8_t mark)
+/** The mark's bit in each of eight flag bytes, the first of them in the lowest byte. */
+static inline uint64_t dp_eight_marks(const uint8_t *marks, uint8_t mark)
 {
-	uint64_t all = 0;
+	uint64_t eight;
 
-	for (uint32_t at = 0; at < count; at += sizeof(all)) {
-		uint64_t eight;
-
-		memcpy(&eight, &marks[at], sizeof(eight));
-		all |= eight;
-	}
-	return (all & 0x0101010101010101u * mark) != 0;
+	memcpy(&eight, marks, sizeof(eight));
+	return le64toh(eight) & 0x0101010101010101u * mark;
 }
 
 /** The first position at or after `from` whose group has the mark; group_count if there is none. */
@@ -64,21 +60,23 @@ static inline uint32_t dp_next_marked(const struct dp_core *core, uint32_t from,
 {
 	while (from < core->group_count) {
 		uint8_t *line = &core->line_marks[from / DP_MARKS_LINE];
+		bool is_whole_line = from % DP_MARKS_LINE == 0;
 
 		if ((*line & mark) == 0) {
-			from = (from / DP_MARKS_LINE + (dp_has_mark(line, 8, mark) ? 1 : 8)) *
+			from = (from / DP_MARKS_LINE + (dp_eight_marks(line, mark) != 0 ? 1 : 8)) *
 			       DP_MARKS_LINE;
-		} else if (from % DP_MARKS_LINE == 0 &&
-			   !dp_has_mark(&core->marks[from], DP_MARKS_LINE, mark)) {
-			*line &= (uint8_t)~mark; /* only a scan clears the summary */
-			from += DP_MARKS_LINE;
-		} else if (!dp_has_mark(&core->marks[from & ~7u], 8, mark)) {
-			from = (from | 7u) + 1;
-		} else if ((core->marks[from] & mark) == 0) {
-			from++;
-		} else {
-			return from;
+			continue;
 		}
+		do {
+			uint64_t found =
+				dp_eight_marks(&core->marks[from & ~7u], mark) >> from % 8 * 8;
+
+			if (found != 0)
+				return from + (uint32_t)__builtin_ctzll(found) / 8;
+			from = (from | 7u) + 1;
+		} while (from % DP_MARKS_LINE != 0 && from < core->group_count);
+		if (is_whole_line)
+			*line &= (uint8_t)~mark; /* only a scan clears the summary */
 	}
 	return core->group_count;
 }

@@ -499,6 +499,7 @@ struct dp_core {
 	uint32_t open_end; /* no open from here on is used */
 	uint64_t tail_context;
 	struct dp_tail tails[DP_TAILS_MAX];
+	uint32_t tail_end; /* no tail from here on is used */
 	struct dp_paths paths;
 	struct dp_parts parts;
 	struct dp_parts large_parts;		 /* the chunks that must be spilled */

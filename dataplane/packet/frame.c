@@ -90,7 +90,11 @@ static bool ipv4_checksum_holds(const struct rte_ipv4_hdr *ip, size_t header_byt
 {
 	int verdict = verdict_of(flags, RTE_MBUF_F_RX_IP_CKSUM_GOOD, RTE_MBUF_F_RX_IP_CKSUM_BAD);
 
-	return verdict >= 0 ? verdict == 1 : rte_raw_cksum(ip, header_bytes) == 0xffff;
+	if (verdict >= 0)
+		return verdict == 1;
+	if (header_bytes == sizeof(*ip)) /* a constant length needs no loop */
+		return rte_raw_cksum(ip, sizeof(*ip)) == 0xffff;
+	return rte_raw_cksum(ip, header_bytes) == 0xffff;
 }
 
 /** An IPv4 address as it stands in a packet. */

@@ -406,6 +406,15 @@ static inline uint32_t store_stride_rest(const struct store_log *log, qr_block b
 	return log->stride_blocks - (uint32_t)(block % log->stride_blocks);
 }
 
+/** Zero the rest of an entry's last block. Above 2 KiB, glibc would use a slower `rep stosb`. */
+static inline void store_pad(uint8_t *bytes, size_t used_bytes, uint32_t blocks)
+{
+	size_t padding_bytes = (size_t)blocks * QR_BLOCK_BYTES - used_bytes;
+
+	memset(bytes + used_bytes, 0, padding_bytes / 2);
+	memset(bytes + used_bytes + padding_bytes / 2, 0, padding_bytes - padding_bytes / 2);
+}
+
 static inline qr_block store_segment_block(const struct store_log *log, uint64_t segment)
 {
 	return segment * log->parameters.geometry.segment_blocks;

@@ -206,7 +206,7 @@ struct store_entry store_entry_close(struct store_log *log, uint32_t record_coun
 	if (log->hashed_from != 0 && !store_entry_is_hashed(&entry))
 		entry.format = STORE_FORMAT_HASHED;
 	entry.payload_hash = store_entry_hash(&entry, bytes + STORE_ENTRY_HEADER_BYTES);
-	memset(bytes + used, 0, (size_t)entry.blocks * QR_BLOCK_BYTES - used);
+	store_pad(bytes, used, entry.blocks);
 	store_entry_encode(bytes, &entry);
 	store_index_append(log, &entry, store_entry_digest(bytes));
 	log->open.active = false;

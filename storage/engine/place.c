@@ -117,7 +117,7 @@ enum qr_error store_accept(struct store_log *log, qr_block block, uint32_t entry
 	if (error != QR_OK)
 		return error;
 	/* Padding is part of the layout but does not travel. */
-	memset(bytes + entry_bytes, 0, (size_t)entry.blocks * QR_BLOCK_BYTES - entry_bytes);
+	store_pad(bytes, entry_bytes, entry.blocks);
 	store_window_touch(log, block + entry.blocks);
 	store_index_append(log, &entry, store_entry_digest(bytes));
 	*ret_entry = entry;

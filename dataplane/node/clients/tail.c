@@ -52,6 +52,7 @@ void dp_tail_confirm(struct dp_core *core, const struct dp_tail *request)
 	}
 	*tail = *request;
 	tail->used = true;
+	core->tail_end = (uint32_t)qr_later(core->tail_end, (uint64_t)(tail - core->tails) + 1);
 	tail->term = group->status->term;
 	tail->context = ++core->tail_context;
 	event.context = tail->context;
@@ -91,7 +92,9 @@ void dp_tail_done(struct dp_core *core, const struct qr_read_done *done)
 
 void dp_tail_applied(struct dp_core *core, struct dp_group *group)
 {
-	for (uint32_t t = 0; t < DP_TAILS_MAX; t++) {
+	while (core->tail_end != 0 && !core->tails[core->tail_end - 1].used)
+		core->tail_end--;
+	for (uint32_t t = 0; t < core->tail_end; t++) {
 		struct dp_tail *tail = &core->tails[t];
 		bool is_deposed;
 

@@ -210,12 +210,13 @@ static void answer_questions(struct dp_core *core)
 {
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		struct dp_lookup *lookup = &core->digests.questions[p].own;
-		struct wire_digest answer = {.kind = WIRE_DIGEST_ANSWERED, .index = lookup->index};
+		struct wire_digest answer;
 		struct store_prefix own;
 		enum qr_error error;
 
 		if (lookup->group == NULL)
 			continue;
+		answer = (struct wire_digest){.kind = WIRE_DIGEST_ANSWERED, .index = lookup->index};
 		error = look_up(core, lookup, &own);
 		if (error == QR_AGAIN)
 			continue;

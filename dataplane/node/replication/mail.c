@@ -153,29 +153,31 @@ static void pack(struct dp_core *core, struct dp_peer *peer, uint32_t *next, uin
 	}
 }
 
-static bool has_ack_due(const struct dp_core *core, const struct dp_peer *peer)
+static qr_nodes find_due_acks(const struct dp_core *core)
 {
+	qr_nodes receivers = 0;
+
 	DP_FOR_MARKED(core, g, DP_MARK_TOUCHED)
 	{
 		const struct dp_group *group = &core->groups[g];
+		qr_node source = group->follower.stream_from;
 
-		if (group->follower.stream_from == peer->config.node && dp_ack_is_due(core, group))
-			return true;
+		if (source != 0 && !qr_nodes_has(receivers, source) && dp_ack_is_due(core, group))
+			receivers |= qr_nodes_of(source);
 	}
-	return false;
+	return receivers;
 }
 
-static void flush_peer(struct dp_core *core, struct dp_peer *peer)
+static void flush_peer(struct dp_core *core, struct dp_peer *peer, bool has_acks)
 {
 	uint32_t next = 0;
-	uint32_t next_group = dp_next_marked(core, 0, DP_MARK_TOUCHED);
+	uint32_t next_group =
+		has_acks ? dp_next_marked(core, 0, DP_MARK_TOUCHED) : core->group_count;
 
 	if (dp_core_link_is_down(core, peer->config.node)) {
 		peer->mail_count = 0;
 		return;
 	}
-	if (!has_ack_due(core, peer))
-		next_group = core->group_count;
 	while (next < peer->mail_count || next_group < core->group_count) {
 		struct qr_writer writer;
 		struct dp_tx *tx = dp_send_begin_peer(core, peer, &writer);
@@ -193,8 +195,12 @@ static void flush_peer(struct dp_core *core, struct dp_peer *peer)
 
 void dp_mail_flush(struct dp_core *core)
 {
+	qr_nodes ack_receivers = find_due_acks(core);
+
 	for (uint32_t p = 0; p < core->peer_count; p++) {
-		if (core->peers[p].mail_count != 0 || has_ack_due(core, &core->peers[p]))
-			flush_peer(core, &core->peers[p]);
+		bool has_acks = qr_nodes_has(ack_receivers, core->peers[p].config.node);
+
+		if (core->peers[p].mail_count != 0 || has_acks)
+			flush_peer(core, &core->peers[p], has_acks);
 	}
 }

@@ -15,6 +15,7 @@ unit_tests += {
   'node/backlog': {'deps': [qr_node_dep], 'sources': files('../storage/disk.c'), 'gate': true},
   'node/cache': {'deps': [qr_node_dep]},
   'node/base': {'deps': [qr_node_dep], 'sources': node_rig},
+  'node/marks': {'deps': [qr_node_dep]},
   'node/formats': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/chunks': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/cleaning': {'deps': [qr_node_dep], 'sources': node_rig},
