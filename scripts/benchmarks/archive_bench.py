@@ -20,7 +20,7 @@ import controld
 from cluster import Cluster, wait_for
 
 from . import host, report, rounds
-from .command import COUNT, Arguments, Parser
+from .command import COUNT, Arguments, Parser, checked
 
 DELAY_S = 0.03
 INTERVAL_S = 30
@@ -43,16 +43,20 @@ def appends(build: str, is_archiving: bool, *load: str) -> Any:
   with tempfile.TemporaryDirectory(dir="/dev/shm") as directory, serving(build, directory) as (nodes, _, archive):
     if is_archiving:
       archive.enable(interval="5s")
-    return rounds.measure("appends", lambda: dict(nodes.bench("--size", "1024", *load)), repeatable=False)
+    result = rounds.measure("appends", lambda: dict(nodes.bench("--size", "1024", *load)), repeatable=False)
+    if is_archiving:
+      result["lag_s"] = time.time() - archive.status().get("newest_ms", 0) / 1000
+    return result
 
 
 def latency(arguments: Arguments) -> list[list[str]]:
-  rate = int(appends(arguments.build, False, "--inflight", "8192", "--seconds", "3")["throughput_per_s"] / 2)
-  pairs = [{on: appends(arguments.build, on, "--rate", str(rate), "--warmup", "5", "--seconds", "10")["latency_us"] for on in (pair % 2 == 0, pair % 2 == 1)}
+  rate = int(appends(arguments.build, False, "--inflight", "8192", "--seconds", "3")["throughput_per_s"] * arguments.share)
+  pairs = [{on: appends(arguments.build, on, "--rate", str(rate), "--warmup", "5", "--seconds", "10") for on in (pair % 2 == 0, pair % 2 == 1)}
            for pair in range(arguments.runs)]
-  return [[f"{name} at {rate >> 10} MiB/s: without, with, ratios",
-           ", ".join([*(f"{statistics.median(pair[on][name] for pair in pairs) / 1000:.1f} ms" for on in (False, True)),
-                      *(f"{pair[True][name] / pair[False][name]:.2f}" for pair in pairs)])] for name in ("p50", "p99")]
+  rows = [[f"{name} at {rate >> 10} MiB/s: without, with, ratios",
+           ", ".join([*(f"{statistics.median(pair[on]['latency_us'][name] for pair in pairs) / 1000:.1f} ms" for on in (False, True)),
+                      *(f"{pair[True]['latency_us'][name] / pair[False]['latency_us'][name]:.2f}" for pair in pairs)])] for name in ("p50", "p99")]
+  return [*rows, ["the archive's lag at the end, with rounds every 5 s", ", ".join(f"{pair[True]['lag_s']:.1f} s" for pair in pairs)]]
 
 
 def requests(arguments: Arguments) -> list[list[str]]:
@@ -144,6 +148,7 @@ def reads(arguments: Arguments) -> list[list[str]]:
 def options(parser: Parser) -> None:
   parser.runs(3)
   parser.option("--partitions N", COUNT, 10000, "quiet partitions")
+  parser.option("--share X", checked(float, "above 0 and at most 1", lambda share: 0 < share <= 1), 0.25, "the latency case's share of the highest rate")
   parser.option("--cases LIST", str, "latency,requests,memory,reads", "what to measure")
 
 

@@ -32,7 +32,8 @@ static qr_ns sum_pauses(uint64_t seed, uint64_t confirmed_ns, qr_index wanted)
 		assert_true(pause_ns <= read_ns);
 		assert_true(pause_ns == 0 || now_ns <= BEGAN_NS + INTERVAL_NS / 4);
 	}
-	tool_round_fini(&round);
+	archive_buffer_fini(&round.served);
+	archive_buffer_fini(&round.table.rows);
 	return sum_ns;
 }
 
