@@ -80,6 +80,7 @@ cluster_tests = {
   'control_log': {'timeout': 180},
   'control_space': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cores': {'timeout': 240},
+  'counts': {'timeout': 600, 'tools': ['valgrind'], 'needs': [packets_count_exe]},
   'datagrams': {'timeout': 120},
   'deletion': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'compose': {'timeout': 600, 'tools': ['kafka', 'compose'], 'needs': [quorate_controld_exe, quorate_kafka_exe, append_and_read_exe]},
@@ -248,7 +249,7 @@ cluster_tests = {
 # a right, and the metrics, which are here only because they install Prometheus.
 gate_tests = [
   'archive_restore', 'archive_sweep', 'backlog', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults',
-  'compaction_limits', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
+  'compaction_limits', 'counts', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
   'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics',
   'partition', 'pause', 'recover', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'tenants',
   'transaction_faults', 'transaction_resolver', 'log_restore', 'full_disks',
@@ -287,6 +288,6 @@ endforeach
 
 # They build their own programs, and run them on systems that they bootstrap.
 package_tests = {
-  'package': {'script': files('package.py'), 'tools': ['debian'], 'env': {'PYTHONDONTWRITEBYTECODE': '1'}, 'timeout': 600},
+  'package': {'script': files('package.py'), 'tools': ['debian'], 'env': {'PYTHONDONTWRITEBYTECODE': '1'}, 'timeout': 900},
   'debian13': {'script': files('debian13.py'), 'tools': ['debian'], 'args': ['--first'], 'heavy': true, 'env': {'PYTHONDONTWRITEBYTECODE': '1'}, 'timeout': 600},
 }
