@@ -16,6 +16,7 @@ unit_tests += {
   'node/cache': {'deps': [qr_node_dep]},
   'node/cadence': {'deps': [qr_node_dep]},
   'node/base': {'deps': [qr_node_dep], 'sources': node_rig},
+  'node/marks': {'deps': [qr_node_dep]},
   'node/formats': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/chunks': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/cleaning': {'deps': [qr_node_dep], 'sources': node_rig},
