@@ -28,7 +28,7 @@ packets_round_exe = executable('packets_round', # for `scripts/bench packets`
   dependencies: qr_lcore_dep)
 
 packets_library_exe = executable('packets_library', # the same round, with libquorate as its client
-  files('packets/library.c', 'packets/main.c', 'packets/no_disk.c'),
+  files('packets/library.c', 'packets/main.c', 'packets/no_disk.c', 'packets/nodes.c'),
   link_args: '-Wl,--allow-multiple-definition',
   link_with: libquorate.get_shared_lib(),
   dependencies: [qr_bypass_dep, qr_lcore_dep])
