@@ -287,6 +287,7 @@ struct store_slots {
 	bool mirror; /* the twin has yet to get the same bytes */
 	bool inflight;
 	bool inflight_mirror;
+	bool written_allows_frames;
 	uint64_t routine_serial; /* of a change that only housekeeping has asked for */
 };
 
@@ -317,6 +318,8 @@ struct store_packing {
 	qr_block redo_end;
 	qr_block inflated_end; /* the spans before this block may have lost their holes */
 	bool has_begun;	       /* a span, since the log was opened */
+	bool is_enabled; /* a packer serves the log, and would punch what a journal has framed */
+	qr_block replay_floor; /* of the latest write's completion */
 };
 
 /** True if the block is more likely to be in a frame than in its segment. */
@@ -325,6 +328,10 @@ bool store_pack_is_likely(const struct store_log *log, qr_block block);
 void store_pack_again(struct store_log *log, qr_block block);
 /** Recovery is done: pack again what a copy of the files has inflated. */
 void store_pack_recovered(struct store_log *log, const struct store_extent *found);
+/** A write of entries has completed. */
+void store_pack_note_write(struct store_log *log, const struct store_completion *completion);
+/** Decide store_op.allows_frames for the current slot. If true, readers will look for frames. */
+bool store_pack_admit_frames(struct store_log *log);
 bool store_pack_is_inflight(const struct store_log *log);
 unsigned store_pack_poll(struct store_log *log, struct store_op *ret_op);
 void store_pack_complete(struct store_log *log, enum qr_error result);

@@ -158,6 +158,7 @@ void store_log_complete(struct store_log *log, const struct store_completion *co
 	case STORE_PART_WRITE:
 		store_writes_complete(log, number, completion->result);
 		log->zeros.is_journaled = completion->journaled || completion->is_shared;
+		store_pack_note_write(log, completion);
 		if (!completion->journaled)
 			store_zeros_observe(log, &log->writes.ring[number], took_ns);
 		break;

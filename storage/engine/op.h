@@ -63,6 +63,7 @@ struct store_op {
 	bool keeps;	     /* PREPARE: the file of `recycled` keeps its old content */
 	bool is_vote;	     /* WRITE_SLOT: the first copy of a new hard state, such as a vote */
 	bool is_routine;     /* WRITE_SLOT: nothing waits for it, so it may take a moment longer */
+	bool allows_frames;  /* WRITE_SLOT: a journal may store the settled spans as frames */
 	bool is_frame;	     /* of the segment's file of frames, which WRITE creates */
 	bool is_packed;	     /* FREE: a frame has these blocks. WRITE: they may be a hole */
 	bool grows;	     /* PREPARE, FILL: fails unless the node's reserves are complete */
@@ -91,6 +92,7 @@ struct store_completion {
 	bool written;	/* PREPARE, FILL: the space is as good as written, whatever `zeros` said */
 	bool journaled; /* WRITE: durable in a journal, so it has not waited for its own file */
 	bool is_shared; /* WRITE: many groups write to this disk */
+	qr_block replay_floor; /* `journaled`: store_journal_floor of the group */
 	qr_ns asked_ns;
 };
 

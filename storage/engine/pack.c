@@ -5,7 +5,8 @@
  *
  * - A frame holds all entries that lie wholly within its span, so rewriting it changes no byte.
  * - A frame is written only if all its entries were read from the segment. Otherwise the existing
- *   frame is synced and checked, which finishes a punch that a crash has interrupted.
+ *   frame is synced and checked, which finishes a punch that a crash has interrupted. A journal's
+ *   frames (journal/frames.c) get their punch in the same way.
  * - The slots name format 4 before a frame exists. Older releases would take holes for damage.
  * - The last settled block stays in its segment, so the end of the written space (io/written.c)
  *   never moves back.
@@ -212,6 +213,53 @@ void store_pack_end(struct store_packer *packer, struct store_log *log)
 	packer->inflight = false;
 }
 
+/* ---- frames that a journal writes ---- */
+
+void store_pack_enable(struct store_log *log, bool is_enabled)
+{
+	log->packing.is_enabled = is_enabled;
+}
+
+static bool wants_journal_frames(const struct store_log *log)
+{
+	const struct store_slot *slot = &log->slots.current;
+
+	return log->packing.is_enabled && log->zeros.is_journaled && log->condition == QR_OK &&
+	       !log->segments.full && slot->format >= STORE_FORMAT_PACKED && !slot->reset &&
+	       slot->settled.block != 0 && log->index.checkpoint_count != 0 &&
+	       is_padded(log, interval_of(log, slot->settled.block - 1));
+}
+
+bool store_pack_admit_frames(struct store_log *log)
+{
+	qr_block settled = log->slots.current.settled.block;
+
+	if (!wants_journal_frames(log))
+		return false;
+	log->frames.end = qr_later(log->frames.end,
+				   (settled - 1) / log->parameters.geometry.segment_blocks + 1);
+	return true;
+}
+
+/* A busy journal cannot keep a full span until the next tick, so the slots settle it at once. */
+void store_pack_note_write(struct store_log *log, const struct store_completion *completion)
+{
+	qr_block end = qr_earlier(log->committed_block, log->writes.flushed.block);
+
+	log->packing.replay_floor = completion->replay_floor;
+	if (completion->journaled && end != 0 &&
+	    store_span_of(log->stride_blocks, end - 1).first >= log->slots.current.settled.block &&
+	    wants_journal_frames(log))
+		store_slots_tick(log);
+}
+
+qr_block store_pack_journal_limit(const struct store_log *log)
+{
+	return log->packing.replay_floor != 0 && wants_journal_frames(log)
+		       ? log->packing.replay_floor
+		       : UINT64_MAX;
+}
+
 /* ---- packing it ---- */
 
 void store_pack_add(struct store_log *log, const struct store_reader *reader, const uint8_t *bytes)
@@ -330,7 +378,7 @@ void store_pack_complete(struct store_log *log, enum qr_error result)
 		packer->check = store_unpack_begin(frame->block, memory, memory);
 		packer->phase = STORE_PACK_CHECK;
 	} else {
-		if (!packer->has_frame)
+		if (!packer->has_frame || packer->span.first >= log->slots.current.packed_end)
 			packer->freed_blocks += frame->blocks - qr_blocks_for(frame->size_bytes);
 		finish_span(log, qr_blocks_for(packer->check.frame.size_bytes));
 	}

@@ -38,6 +38,10 @@ void store_packer_init(struct store_packer *packer, struct qr_arena *arena, uint
 bool store_pack_is_due(struct store_log *log);
 /** Raise the slots to format 4 before the log's own switch has arrived. */
 void store_pack_allow(struct store_log *log);
+/** Say whether a packer serves the log. Only then may a journal write its entries as frames. */
+void store_pack_enable(struct store_log *log, bool is_enabled);
+/** Packing beyond this block would make a journal write entries back before they fill a frame. */
+qr_block store_pack_journal_limit(const struct store_log *log);
 /** Begin the next span that is due, if it ends before the block `goal`. The log needs format 4. */
 bool store_pack_begin(struct store_packer *packer, struct store_log *log, qr_block goal);
 /** Add the entry `packer->next`, which `reader` has just returned. */

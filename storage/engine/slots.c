@@ -151,6 +151,7 @@ unsigned store_slots_poll(struct store_log *log, struct store_op *ret_op)
 		slots->written_settled = slots->current.settled.index;
 		slots->written_start = slots->current.start;
 		slots->written_origin = slots->current.origin.index;
+		slots->written_allows_frames = store_pack_admit_frames(log);
 		slots->dirty = false;
 		slots->inflight_mirror = false;
 		slot = slots->current.serial % STORE_SLOTS;
@@ -169,6 +170,7 @@ unsigned store_slots_poll(struct store_log *log, struct store_op *ret_op)
 				  .blocks = 1,
 				  .is_vote = slots->written_generation != slots->durable_generation,
 				  .tag = store_tag(STORE_PART_SLOTS, 1)};
+	ret_op->allows_frames = slots->written_allows_frames;
 	ret_op->is_routine = !ret_op->is_vote && slots->routine_serial == slots->current.serial;
 	return 1;
 }

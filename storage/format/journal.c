@@ -93,6 +93,11 @@ struct qr_span store_record_trim(const uint8_t block[QR_BLOCK_BYTES])
 	return (struct qr_span){block, size_bytes};
 }
 
+void store_record_link(uint8_t *bytes, uint32_t next)
+{
+	store_put_u32(bytes + 20, next);
+}
+
 uint32_t store_record_encode(uint8_t *bytes, const struct store_record *record)
 {
 	store_put_u16(bytes, (uint16_t)record->kind);
@@ -100,7 +105,7 @@ uint32_t store_record_encode(uint8_t *bytes, const struct store_record *record)
 	store_put_u32(bytes + 4, record->group);
 	store_put_u64(bytes + 8, record->segment);
 	store_put_u32(bytes + 16, record->block);
-	store_put_u32(bytes + 20, record->previous);
+	store_record_link(bytes, record->next);
 	if (record->bytes.size_bytes != 0) {
 		memcpy(bytes + STORE_RECORD_HEADER_BYTES, record->bytes.data,
 		       record->bytes.size_bytes);
@@ -123,7 +128,7 @@ static enum qr_error decode_record(struct qr_reader *reader, bool is_echo,
 	record.group = qr_read_u32(reader);
 	record.segment = qr_read_u64(reader);
 	record.block = qr_read_u32(reader);
-	record.previous = qr_read_u32(reader);
+	record.next = qr_read_u32(reader);
 	has_bytes = !is_echo || kind != STORE_RECORD_SEGMENT;
 	if (kind < STORE_RECORD_SEGMENT || kind > STORE_RECORD_VOID ||
 	    size_bytes > QR_BLOCK_BYTES || (has_bytes && size_bytes > qr_reader_left(reader)) ||

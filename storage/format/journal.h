@@ -46,8 +46,8 @@ struct store_record {
 	enum store_record_kind kind;
 	qr_group group;
 	uint64_t segment;
-	uint32_t block;	      /* in the file */
-	uint32_t previous;    /* the byte offset in the journal of the group's previous record */
+	uint32_t block; /* in the file */
+	uint32_t next;	/* in the writer's memory: the byte offset of the group's next record */
 	struct qr_span bytes; /* the block's beginning; zeros follow */
 };
 
@@ -80,6 +80,8 @@ QR_MUST_USE enum qr_error store_echo_next(struct qr_reader *reader,
 struct qr_span store_record_trim(const uint8_t block[QR_BLOCK_BYTES]);
 /** @return the bytes that the record takes. */
 uint32_t store_record_encode(uint8_t *bytes, const struct store_record *record);
+/** Set `next` in an encoded record. */
+void store_record_link(uint8_t *bytes, uint32_t next);
 /** Errors: QR_AGAIN (the end), QR_MALFORMED. */
 QR_MUST_USE enum qr_error store_record_next(struct qr_reader *reader,
 					    struct store_record *ret_record);

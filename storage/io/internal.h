@@ -241,7 +241,7 @@ struct store_io {
 	uint32_t buffer_count;
 	uint8_t *zeros;
 
-	/* File table: the node's directory, a folder for each request, and then the cache. */
+	/* File table: the node's directory, a folder for each request and writeback, the cache. */
 	struct io_file *files; /* of the cache only */
 	uint32_t file_count;
 	uint32_t hand; /* the next candidate for replacement */
@@ -279,7 +279,7 @@ uint32_t io_group_find(const struct store_io *io, qr_group group);
 /** The table's number of a cached file. */
 static inline int io_file_number(const struct store_io *io, uint32_t file)
 {
-	return (int)(1 + io->depth + file);
+	return (int)(1 + io->depth + STORE_WRITEBACKS_MAX + file);
 }
 
 /** The file of an operation, as in io_file.segment. */

@@ -126,7 +126,7 @@ void io_sync_folder(struct store_io *io, uint32_t number)
 	struct io_request *request = &io->requests[number];
 	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_FOLDER, number);
 
-	QR_ASSERT(number < io->depth);
+	QR_ASSERT(number < io->depth + STORE_WRITEBACKS_MAX);
 	store_group_name(request->name, request->op.group);
 	io_uring_prep_openat_direct(sqe, io->directory_fd, request->name, O_RDONLY | O_DIRECTORY, 0,
 				    1 + number);
@@ -197,7 +197,7 @@ void io_request_finish(struct store_io *io, uint32_t number, enum qr_error resul
 	if (request->file != IO_NONE)
 		io_files_release(io, request->file);
 	request->file = IO_NONE;
-	if (io_reserve_release(io, number, result))
+	if (number < io->depth && io_reserve_release(io, number, result))
 		return;
 	if (number >= io->depth) {
 		io->inflight--;
@@ -428,6 +428,9 @@ unsigned store_io_reap(struct store_io *io, struct store_completion *completions
 			.written = request->written,
 			.journaled = request->journaled,
 			.is_shared = io->journal != NULL && store_journal_is_shared(io->journal),
+			.replay_floor = request->journaled
+						? store_journal_floor(io->journal, request->group)
+						: 0,
 			.asked_ns = request->op.asked_ns,
 		};
 		request->next = io->free;

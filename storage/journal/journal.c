@@ -2,7 +2,8 @@
  * Group commit across the groups of a core. While many groups write, their small writes become
  * records of one journal, and complete when a batch of records is durable. The records go to their
  * own files later, group by group (writeback.c). After a crash, the next start does that
- * (replay.c). The engine notices none of this: operations mean what engine/op.h says.
+ * (replay.c). Operations still mean what engine/op.h says, except that settled entries may turn up
+ * in a frame instead of their segment if a slot allows that (frames.c).
  *
  * The journal's memory has the layout of its file, and a record stays there until it has been
  * written back. A write that finds no room goes straight to its file.
@@ -27,8 +28,9 @@
 #include "consensus/base/assert.h"
 
 #define WRITE_BLOCKS_MAX 4u /* larger writes would gain less than their second copy costs */
-#define DIRECT_WRITES 8u    /* small writes that follow a large one straight to the files */
-#define SLOTS_PART 8u	    /* of the ring is kept for slots, which cannot bypass it */
+#define SPARSE_BLOCKS_MAX (STORE_BATCH_BLOCKS_MAX / 2) /* the limit if mostly padding */
+#define DIRECT_WRITES 8u /* small writes that follow a large one straight to the files */
+#define SLOTS_PART 8u	 /* of the ring is kept for slots, which cannot bypass it */
 #define FLIGHT_BYTES ((size_t)STORE_BATCH_BLOCKS_MAX * QR_BLOCK_BYTES)
 #define MARK_NUMBER STORE_BATCHES_INFLIGHT /* follows the numbers of the batches */
 #define ECHO_NS 100000000u    /* without records, until an empty batch echoes the last ones */
@@ -52,6 +54,10 @@ struct store_journal *store_journal_create(struct qr_arena *arena,
 		qr_arena_take(arena, parameters->places * sizeof(*fresh.groups), sizeof(uint64_t));
 	fresh.memory = qr_arena_take(arena, store_journal_mark_offset(parameters->blocks, 0),
 				     QR_BLOCK_BYTES);
+	fresh.positions = qr_arena_take(
+		arena, (parameters->blocks + STORE_BATCH_BLOCKS_MAX) * sizeof(uint64_t),
+		sizeof(uint64_t));
+	fresh.scratch = qr_arena_take(arena, STORE_SPAN_BYTES, QR_BLOCK_BYTES);
 	fresh.sectors =
 		qr_arena_take(arena, MARK_NUMBER * FLIGHT_BYTES + QR_BLOCK_BYTES, QR_BLOCK_BYTES);
 	for (uint32_t w = 0; w < STORE_WRITEBACKS_MAX; w++) {
@@ -95,7 +101,11 @@ static bool pop(const struct store_journal *journal, struct store_journal_list *
 
 static void complete(struct store_journal *journal, uint32_t request)
 {
-	journal->requests[request].result = journal->has_failed ? QR_IO : QR_OK;
+	struct store_journal_request *done = &journal->requests[request];
+
+	done->result = journal->has_failed ? QR_IO : QR_OK;
+	if (done->result == QR_OK && done->op->kind == STORE_OP_WRITE_SLOT)
+		journal->groups[done->place].range = store_frame_range_of(done->op);
 	push(journal, &journal->completed, request);
 }
 
@@ -134,6 +144,7 @@ static uint32_t put_record(struct store_journal *journal, const struct store_rec
 	uint32_t offset = open_offset(journal) + journal->header.size_bytes;
 
 	journal->header.size_bytes += store_record_encode(journal->memory + offset, record);
+	journal->positions[offset / QR_BLOCK_BYTES] = journal->head;
 	return offset;
 }
 
@@ -287,10 +298,9 @@ static struct store_journal_effect write_mark(struct store_journal *journal, qr_
 
 /* ---- a group's records ---- */
 
-/** Blocks of all of a group's segments, in one order. */
 static uint64_t op_start(const struct store_op *op)
 {
-	return op->segment * (STORE_SEGMENT_BLOCKS_MAX + 1) + op->offset_bytes / QR_BLOCK_BYTES;
+	return store_journal_block(op->segment, op->offset_bytes / QR_BLOCK_BYTES);
 }
 
 static uint64_t op_end(const struct store_op *op)
@@ -333,6 +343,16 @@ static uint64_t floor_of(const struct store_journal *journal,
 	return group->floor_tail <= journal->proven.tail ? group->next_floor : group->floor;
 }
 
+qr_block store_journal_floor(const struct store_journal *journal, uint32_t place)
+{
+	const struct store_journal_group *group = &journal->groups[place];
+	uint32_t segment_blocks = group->range.geometry.segment_blocks;
+	uint64_t floor = segment_blocks != 0 ? floor_of(journal, group) : 0;
+
+	return floor / STORE_JOURNAL_SEGMENT_STEP * segment_blocks +
+	       floor % STORE_JOURNAL_SEGMENT_STEP;
+}
+
 /** The group is about to get a record for this block. */
 static void raise_floor(const struct store_journal *journal, struct store_journal_group *group,
 			uint64_t block)
@@ -361,6 +381,7 @@ static void put_write(struct store_journal *journal, uint32_t number, qr_ns now_
 		group->first = journal->head;
 		group->since_ns = now_ns;
 		group->low = UINT64_MAX;
+		group->range.end = 0; /* a slot vouches only for earlier records */
 		TAILQ_INSERT_TAIL(&journal->dirty, group, link);
 	}
 	if (!is_slot) {
@@ -369,10 +390,15 @@ static void put_write(struct store_journal *journal, uint32_t number, qr_ns now_
 		group->high = op_end(op);
 	}
 	for (uint32_t at = 0; at < op->size_bytes; at += QR_BLOCK_BYTES, record.block++) {
-		record.previous = group->newest;
+		uint32_t previous = group->newest;
+
 		record.bytes = store_record_trim(op->data + at);
 		group->newest = put_record(journal, &record);
-		group->dirty++;
+		if (group->dirty++ == 0) {
+			group->oldest = group->newest;
+		} else {
+			store_record_link(journal->memory + previous, group->newest);
+		}
 	}
 	journal->records_end = group->records_end = journal->head + 1;
 	group->void_end = 0;
@@ -392,7 +418,7 @@ static void withdraw(struct store_journal *journal, uint32_t number)
 	struct store_journal_group *group = &journal->groups[number];
 
 	if (group->dirty != 0) {
-		store_writeback_begin(journal, number);
+		store_writeback_begin(journal, number, false);
 	} else if (group->void_end == 0 && has_room(journal, 0)) {
 		(void)put_record(journal, &(struct store_record){.kind = STORE_RECORD_VOID,
 								 .group = group->group});
@@ -424,8 +450,10 @@ static bool is_read(enum store_op_kind kind)
 static bool conflicts(const struct store_journal *journal, const struct store_journal_group *group,
 		      const struct store_op *op)
 {
-	if (op->is_frame) /* deleting frames relies on slots, which may be in the journal */
-		return op->data == NULL && is_replayable(journal, group);
+	if (op->is_frame) { /* deleting frames relies on slots, which may be in the journal */
+		return (op->kind == STORE_OP_FREE || op->kind == STORE_OP_DROP) &&
+		       is_replayable(journal, group);
+	}
 	if (op->kind == STORE_OP_FREE && op->is_packed && op_end(op) <= floor_of(journal, group))
 		return false;
 	if (op->kind == STORE_OP_READ)
@@ -436,6 +464,21 @@ static bool conflicts(const struct store_journal *journal, const struct store_jo
 	    op->kind == STORE_OP_FILL || (op->kind == STORE_OP_FREE && op->offset_bytes != 0))
 		return is_replayable(journal, group) && op_start(op) < group->high;
 	return is_replayable(journal, group); /* freeing a prefix depends on the slots, too */
+}
+
+/** A lagging replica merges small entries. Bypassing the journal would store their padding. */
+static bool is_large(const struct store_journal_group *group, const struct store_op *op)
+{
+	uint32_t blocks = op->size_bytes / QR_BLOCK_BYTES;
+	size_t used_bytes = 0;
+
+	if (blocks <= WRITE_BLOCKS_MAX)
+		return false;
+	if (blocks > SPARSE_BLOCKS_MAX || group->range.end == 0)
+		return true;
+	for (uint32_t at = 0; at < op->size_bytes; at += QR_BLOCK_BYTES)
+		used_bytes += store_record_trim(op->data + at).size_bytes;
+	return used_bytes * STORE_JOURNAL_SHRINKS_TIMES > op->size_bytes;
 }
 
 /**
@@ -455,7 +498,7 @@ static bool may_take(struct store_journal *journal, struct store_journal_group *
 		return false;
 	if (op->is_frame || op->is_packed) /* a writeback must never lack space */
 		return false;
-	if (blocks > WRITE_BLOCKS_MAX) {
+	if (is_large(group, op)) {
 		group->direct_left = DIRECT_WRITES + 1;
 	} else if (group->direct_left != 0) {
 		group->direct_left--;

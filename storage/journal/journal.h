@@ -29,7 +29,7 @@ enum store_journal_effect_kind {
 	STORE_JOURNAL_ISSUE,	  /* request `number` has waited, and may go to its file now */
 	STORE_JOURNAL_COMPLETE,	  /* request `number` ends with `result` */
 	STORE_JOURNAL_WRITE,	  /* write `op` durably to the journal's file */
-	STORE_JOURNAL_WRITE_BACK, /* carry `op` out for place `number` */
+	STORE_JOURNAL_WRITE_BACK, /* carry `op` out for place `number`, without reserves */
 };
 
 struct store_journal_effect {
@@ -65,6 +65,11 @@ void store_journal_written_back(struct store_journal *journal, uint64_t tag, enu
 bool store_journal_release(struct store_journal *journal, uint32_t place);
 /** True if so many groups have lately written that small writes use the journal. */
 bool store_journal_is_shared(const struct store_journal *journal);
+/**
+ * No replay reaches below this block of the group's log, so packing there forces no writeback.
+ * Returns 0 unless the group's slots allow frames.
+ */
+qr_block store_journal_floor(const struct store_journal *journal, uint32_t place);
 /** The positions whose records may be missing from their files. False if there are none. */
 bool store_journal_dirty_range(const struct store_journal *journal, uint64_t *ret_first,
 			       uint64_t *ret_last);

@@ -1,6 +1,7 @@
 # A core's journal: its writer, its writeback and the decisions of its replay. Pure.
 
 qr_store_journal_sources = files(
+  'frames.c',
   'journal.c',
   'replay.c',
   'writeback.c',

@@ -3,9 +3,14 @@
  * a time, so that the journal's batches find the disk free. The fuller the journal, the more groups
  * overlap. A group for which an operation waits does not queue behind the others.
  *
- * Records link backwards, so the newest go first. Neighbouring blocks become one write. The slots
- * go last, one after the other: a tool that reads a running node's files then finds every entry
- * that the slots name, and one sound slot. A crash may tear any of these writes; replay repeats it.
+ * The oldest records go first. Neighbouring blocks become one write, and a settled span may become
+ * a frame (frames.c). The slots go last, one after the other: a tool that reads a running node's
+ * files then finds every entry that the slots name, and one sound slot. A crash may tear any of
+ * these writes; replay repeats it.
+ *
+ * Even if the journal is lost, no frame lies beyond the end of the recovered log: all earlier
+ * entries are in their files before a frame is written, and so is one block beyond it, because
+ * recovery searches a segment only as far as it is written (io/written.c).
  */
 #include "storage/journal/internal.h"
 
@@ -17,9 +22,10 @@
  */
 #define AGE_NS ((qr_ns)180 * 1000000000)
 #define IDLE_NS 1000000000u
+#define DUE_PERCENT 50u
 #define URGENT_PERCENT 60u /* of the ring: pauses end, and each further percent adds a writeback */
 
-static struct store_record record_at(const struct store_journal *journal, uint32_t offset)
+struct store_record store_journal_record(const struct store_journal *journal, uint32_t offset)
 {
 	struct qr_reader reader = qr_reader_over(journal->memory + offset,
 						 STORE_RECORD_HEADER_BYTES + QR_BLOCK_BYTES);
@@ -30,67 +36,72 @@ static struct store_record record_at(const struct store_journal *journal, uint32
 	return record;
 }
 
-/** Fill the run from its end, and note the newest record of each slot. @return its blocks. */
+/** Fill the run with neighbouring blocks, up to a span that may become a frame. Returns a count. */
 static uint32_t gather_run(const struct store_journal *journal, struct store_writeback *writeback,
-			   struct store_record *ret_lowest)
+			   struct store_record *ret_first)
 {
 	uint32_t blocks = 0;
 
-	for (; writeback->records_left != 0 && blocks < STORE_WRITEBACK_BLOCKS;
-	     writeback->records_left--) {
-		struct store_record record = record_at(journal, writeback->next);
+	while (writeback->cursor.count < writeback->count && blocks < STORE_WRITEBACK_BLOCKS) {
+		struct store_record record =
+			store_journal_record(journal, writeback->cursor.offset);
 
 		if (record.kind == STORE_RECORD_SEGMENT) {
-			if (blocks != 0 && (record.segment != ret_lowest->segment ||
-					    record.block + 1 != ret_lowest->block))
+			if (blocks == 0)
+				*ret_first = record;
+			if (record.segment != ret_first->segment ||
+			    record.block != ret_first->block + blocks ||
+			    store_writeback_may_frame(writeback, &record))
 				break;
-			blocks++;
 			store_record_expand(&record,
-					    writeback->run +
-						    (size_t)(STORE_WRITEBACK_BLOCKS - blocks) *
-							    QR_BLOCK_BYTES);
-			*ret_lowest = record;
-		} else if (writeback->slots[record.block] == STORE_JOURNAL_NONE) {
-			writeback->slots[record.block] = writeback->next;
+					    writeback->run + (size_t)blocks++ * QR_BLOCK_BYTES);
 		}
-		writeback->next = record.previous;
+		(void)store_cursor_next(journal, &writeback->cursor, &writeback->range);
 	}
 	return blocks;
 }
 
-static uint32_t gather_slot(const struct store_journal *journal, struct store_writeback *writeback,
-			    struct store_record *ret_record)
+/** Put the record at `*offset` into the run, and clear the offset. Returns the run's blocks. */
+static uint32_t gather_one(const struct store_journal *journal, struct store_writeback *writeback,
+			   uint32_t *offset, struct store_record *ret_record)
 {
-	for (unsigned slot = 0; slot < STORE_SLOTS; slot++) {
-		if (writeback->slots[slot] == STORE_JOURNAL_NONE)
-			continue;
-		*ret_record = record_at(journal, writeback->slots[slot]);
-		store_record_expand(ret_record,
-				    writeback->run +
-					    (size_t)(STORE_WRITEBACK_BLOCKS - 1) * QR_BLOCK_BYTES);
-		writeback->slots[slot] = STORE_JOURNAL_NONE;
-		return 1;
-	}
-	return 0;
+	if (*offset == STORE_JOURNAL_NONE)
+		return 0;
+	*ret_record = store_journal_record(journal, *offset);
+	store_record_expand(ret_record, writeback->run);
+	*offset = STORE_JOURNAL_NONE;
+	return 1;
 }
 
 /** @return false: nothing is left to write. */
 static bool write_next(struct store_journal *journal, uint64_t tag)
 {
 	struct store_writeback *writeback = &journal->writebacks[tag];
-	struct store_record lowest;
-	uint32_t blocks = gather_run(journal, writeback, &lowest);
+	struct store_record first = {0};
+	uint32_t blocks = gather_run(journal, writeback, &first);
+	bool is_frame = false;
 
-	if (blocks == 0)
-		blocks = gather_slot(journal, writeback, &lowest);
+	if (blocks == 0 && writeback->cursor.count < writeback->count) { /* a span begins */
+		blocks = gather_one(journal, writeback, &writeback->end_block, &first);
+		if (blocks == 0) {
+			blocks = store_writeback_build_frame(journal, writeback, &first);
+			is_frame = blocks != 0;
+		}
+		if (blocks == 0)
+			blocks = gather_run(journal, writeback, &first);
+	}
+	QR_ASSERT(blocks != 0 || writeback->cursor.count == writeback->count);
+	for (unsigned slot = 0; blocks == 0 && slot < STORE_SLOTS; slot++)
+		blocks = gather_one(journal, writeback, &writeback->slots[slot], &first);
 	if (blocks == 0)
 		return false;
 	writeback->op = (struct store_op){
-		.kind = lowest.kind == STORE_RECORD_SLOT ? STORE_OP_WRITE_SLOT : STORE_OP_WRITE,
-		.group = lowest.group,
-		.segment = lowest.segment,
-		.offset_bytes = (uint64_t)lowest.block * QR_BLOCK_BYTES,
-		.data = writeback->run + (size_t)(STORE_WRITEBACK_BLOCKS - blocks) * QR_BLOCK_BYTES,
+		.kind = first.kind == STORE_RECORD_SLOT ? STORE_OP_WRITE_SLOT : STORE_OP_WRITE,
+		.is_frame = is_frame,
+		.group = first.group,
+		.segment = first.segment,
+		.offset_bytes = (uint64_t)first.block * QR_BLOCK_BYTES,
+		.data = writeback->run,
 		.size_bytes = blocks * QR_BLOCK_BYTES,
 		.blocks = blocks,
 		.tag = tag};
@@ -98,7 +109,30 @@ static bool write_next(struct store_journal *journal, uint64_t tag)
 	return true;
 }
 
-void store_writeback_begin(struct store_journal *journal, uint32_t number)
+/** Let the writeback cover the group's records before the first entry that ends beyond `end`. */
+static void choose_records(const struct store_journal *journal, struct store_writeback *writeback,
+			   qr_block end)
+{
+	struct store_journal_cursor cursor = writeback->cursor;
+
+	while (cursor.count < journal->groups[writeback->group].dirty) {
+		uint32_t offset = cursor.offset;
+		struct store_record record = store_cursor_next(journal, &cursor, &writeback->range);
+
+		if (record.kind == STORE_RECORD_SLOT) {
+			writeback->slots[record.block] = offset;
+		} else {
+			writeback->end_block = offset;
+			if (cursor.entry.end > end)
+				return;
+			writeback->high = store_journal_block(record.segment, record.block) + 1;
+		}
+		writeback->last = offset;
+		writeback->count = cursor.count;
+	}
+}
+
+void store_writeback_begin(struct store_journal *journal, uint32_t number, bool may_keep)
 {
 	unsigned tag = (unsigned)__builtin_ctz(~journal->running);
 	struct store_writeback *writeback = journal->writebacks + tag;
@@ -109,29 +143,57 @@ void store_writeback_begin(struct store_journal *journal, uint32_t number)
 		return;
 	journal->running |= 1u << tag;
 	group->has_writeback = true;
-	writeback->group = number;
-	writeback->next = group->newest;
-	writeback->records_left = writeback->count = group->dirty;
-	writeback->head = journal->head;
-	writeback->high = group->high;
-	for (unsigned slot = 0; slot < STORE_SLOTS; slot++)
-		writeback->slots[slot] = STORE_JOURNAL_NONE;
+	*writeback = (struct store_writeback){.group = number,
+					      .cursor.offset = group->oldest,
+					      .slots = {STORE_JOURNAL_NONE, STORE_JOURNAL_NONE},
+					      .end_block = STORE_JOURNAL_NONE,
+					      .range = group->range,
+					      .run = writeback->run};
+	/* A group with fewer records would not fill its open span before that is due too. */
+	if (may_keep &&
+	    group->dirty >= qr_earlier(group->range.geometry.stride_blocks, STORE_SPAN_BLOCKS))
+		choose_records(journal, writeback, group->range.end);
+	if (writeback->count == 0)
+		choose_records(journal, writeback, UINT64_MAX);
+	writeback->keeps = writeback->count < group->dirty;
 	has_begun = write_next(journal, tag);
 	QR_ASSERT(has_begun);
 }
 
-/** Move a group to its place in the dirty list. Only the groups of the last moments are newer. */
+/** Move a dirty group back to its place in the list. */
 static void requeue(struct store_journal *journal, struct store_journal_group *group)
 {
 	struct store_journal_group *older = TAILQ_LAST(&journal->dirty, store_journal_groups);
 
 	while (older->first > group->first)
 		older = TAILQ_PREV(older, store_journal_groups, link);
-	if (group->dirty != 0 && older == group)
+	if (older == group)
 		return;
 	TAILQ_REMOVE(&journal->dirty, group, link);
-	if (group->dirty != 0)
-		TAILQ_INSERT_AFTER(&journal->dirty, older, group, link);
+	TAILQ_INSERT_AFTER(&journal->dirty, older, group, link);
+}
+
+/** The writeback's records are durable in their files. */
+static void drop_records(struct store_journal *journal, const struct store_writeback *writeback,
+			 qr_ns now_ns)
+{
+	struct store_journal_group *group = &journal->groups[writeback->group];
+	uint64_t position;
+
+	group->dirty -= writeback->count;
+	if (group->dirty == 0) {
+		TAILQ_REMOVE(&journal->dirty, group, link);
+		return;
+	}
+	group->oldest = store_journal_record(journal, writeback->last).next;
+	position = journal->positions[group->oldest / QR_BLOCK_BYTES];
+	QR_ASSERT(position >= group->first && position <= journal->head);
+	group->first = position;
+	if (!writeback->keeps)
+		group->since_ns = now_ns;
+	if (group->low < writeback->high)
+		group->low = writeback->high;
+	requeue(journal, group);
 }
 
 void store_journal_written_back(struct store_journal *journal, uint64_t tag, enum qr_error result,
@@ -139,18 +201,22 @@ void store_journal_written_back(struct store_journal *journal, uint64_t tag, enu
 {
 	struct store_writeback *writeback = &journal->writebacks[tag];
 	struct store_journal_group *group = &journal->groups[writeback->group];
+	struct store_op *op = &writeback->op;
 
-	if (result != QR_OK) {
+	if (op->is_frame && op->kind == STORE_OP_WRITE && result == QR_OK) {
+		op->kind = STORE_OP_READ;
+		journal->unpolled |= 1u << tag;
+		return;
+	}
+	if (op->kind == STORE_OP_READ && result == QR_OK)
+		store_writeback_skip_framed(journal, writeback);
+	/* Without a frame, as on a full disk, the records go to their segment, which has space. */
+	if (op->is_frame ? op->kind == STORE_OP_WRITE && result == QR_IO : result != QR_OK) {
 		journal->has_failed = true;
 	} else if (write_next(journal, tag)) {
 		return;
-	} else { /* the group's remaining records have come since the writeback began */
-		group->dirty -= writeback->count;
-		group->first = writeback->head;
-		group->since_ns = now_ns;
-		if (group->low < writeback->high)
-			group->low = writeback->high;
-		requeue(journal, group);
+	} else {
+		drop_records(journal, writeback, now_ns);
 	}
 	journal->running &= ~(1u << tag);
 	group->has_writeback = false;
@@ -167,6 +233,14 @@ static const struct store_journal_group *find_next(const struct store_journal *j
 	return group;
 }
 
+/** How much of the ring lies between the group's oldest record and the head. */
+static uint64_t used_percent(const struct store_journal *journal,
+			     const struct store_journal_group *group)
+{
+	return 100 * (journal->head - group->first) /
+	       (journal->parameters.blocks - STORE_JOURNAL_MARGIN_BLOCKS);
+}
+
 qr_ns store_writeback_deadline(const struct store_journal *journal)
 {
 	const struct store_journal_group *group = find_next(journal);
@@ -175,8 +249,7 @@ qr_ns store_writeback_deadline(const struct store_journal *journal)
 
 	if (group == NULL || journal->has_failed || 4 * running / 3 >= STORE_WRITEBACKS_MAX)
 		return UINT64_MAX;
-	percent = 100 * (journal->head - group->first) /
-		  (journal->parameters.blocks - STORE_JOURNAL_MARGIN_BLOCKS);
+	percent = used_percent(journal, group);
 	if (percent >= URGENT_PERCENT + running ||
 	    (running == 0 && group->first < journal->flush_end))
 		return 0;
@@ -184,7 +257,7 @@ qr_ns store_writeback_deadline(const struct store_journal *journal)
 		return UINT64_MAX;
 	return qr_later(journal->paced_ns,
 			qr_earlier(group->since_ns + AGE_NS,
-				   journal->sealed_ns + (percent < 50 ? IDLE_NS : 0)));
+				   journal->sealed_ns + (percent < DUE_PERCENT ? IDLE_NS : 0)));
 }
 
 bool store_journal_dirty_range(const struct store_journal *journal, uint64_t *ret_first,
@@ -207,9 +280,14 @@ bool store_writeback_poll(struct store_journal *journal, qr_ns now_ns,
 	qr_ns due_ns = store_writeback_deadline(journal);
 
 	if (due_ns <= now_ns) {
+		const struct store_journal_group *group = find_next(journal);
+		bool only_needs_room = used_percent(journal, group) >= DUE_PERCENT &&
+				       group->first >= journal->flush_end && group->waiters == 0;
+
 		if (due_ns != 0) /* pacing from the due time lets a core catch up after a sleep */
 			journal->paced_ns = due_ns + STORE_WRITEBACK_PAUSE_NS;
-		store_writeback_begin(journal, (uint32_t)(find_next(journal) - journal->groups));
+		store_writeback_begin(journal, (uint32_t)(group - journal->groups),
+				      only_needs_room);
 	}
 	if (journal->unpolled == 0)
 		return false;

@@ -31,6 +31,7 @@
 #define RECLAIM_NS 5000000
 #define RETENTION_HOLD_NS 10000000 /* one that was down for longer gets a snapshot */
 #define PACK_DELAY_NS 1000000
+#define SPARSE_PACK_DELAY_NS 200000000 /* the journal comes first */
 #define SPANS_MAX 32
 
 static qr_ns clock_of(clockid_t id)
@@ -80,6 +81,8 @@ void cluster_init(struct cluster *cluster, const struct tape_round *round, const
 static struct dp_core_config config_of(struct cluster *cluster, qr_node node)
 {
 	const struct tape_round *round = &cluster->round;
+	qr_ns pack_delay_ns =
+		cluster->is_sparse ? cluster_ns(cluster, SPARSE_PACK_DELAY_NS) : PACK_DELAY_NS;
 	struct dp_core_config config = {
 		.cluster = CLUSTER_ID,
 		.node = node,
@@ -89,7 +92,7 @@ static struct dp_core_config config_of(struct cluster *cluster, qr_node node)
 		.election_timeout_ns = cluster_ns(cluster, ELECTION_NS),
 		.heartbeat_interval_ns = cluster_ns(cluster, HEARTBEAT_NS),
 		.retransmit_min_ns = cluster_ns(cluster, RETRANSMIT_NS),
-		.pack_delay_ns = cluster->packs ? PACK_DELAY_NS : 0,
+		.pack_delay_ns = cluster->packs ? pack_delay_ns : 0,
 		.retention_hold_ns = cluster_ns(cluster, RETENTION_HOLD_NS),
 		.reclaim_ns = round->segment_blocks > round->stride_blocks
 				      ? cluster_ns(cluster, RECLAIM_NS)

@@ -62,6 +62,7 @@ typedef void (*cluster_receive)(void *context, struct qr_span datagram, qr_ns no
 
 struct cluster {
 	bool packs;
+	bool is_sparse; /* story_options.sparse */
 	struct tape_round round;
 	struct media *media; /* [1..TAPE_NODES] */
 	struct dp_group_config groups[CLUSTER_GROUPS_MAX];

@@ -5,7 +5,7 @@
 set -euo pipefail
 
 tool=$QUORATE_BUILD/tests/crash/${1:-quorate-crash}
-rounds=${QUORATE_CRASH_ROUNDS:-6}
+rounds=${QUORATE_CRASH_ROUNDS:-7}
 images=${QUORATE_CRASH_IMAGES:-${2:-10000}}
 work=$(mktemp -d "$QUORATE_BUILD/crash-images-XXXXXX")
 memory=$work # for images as real directories, thousands of them: in memory where that is possible
@@ -46,8 +46,11 @@ covers_all() {
 # Some seeds draw no round that packs. A few images show that, and the next seed then takes over.
 record() {
 	for _ in 1 2 3 4 5; do
-		try "$tool" record "$work/tape" --rounds "$rounds" --seed "$seed" && check 200 || return 1
-		covers_all && return
+		try "$tool" record "$work/tape" --rounds "$rounds" --seed "$seed" || return 1
+		if ((rounds < 7)) || grep -qE '^[1-9][0-9]* frames written by journals$' "$work/out"; then # every seventh round has them
+			check 200 || return 1
+			covers_all && return
+		fi
 		seed=$((seed + 1))
 	done
 	return 1

@@ -194,6 +194,8 @@ static uint32_t draw_size(struct load *load)
 	static const uint32_t bounds[] = {64, 64, 300, 300, 1500, 4500, 9000, 20000};
 	uint32_t bound = bounds[qr_prng_below(&load->prng, sizeof(bounds) / sizeof(bounds[0]))];
 
+	if (load->cluster->is_sparse && qr_prng_below(&load->prng, 16) != 0)
+		bound = 600;
 	if (bound > load->record_max)
 		bound = load->record_max;
 	if (has_collisions(load->cluster->round.seed)) {
@@ -252,7 +254,8 @@ void load_turn(struct load *load)
 
 		while (count-- > 0 && producer->error == QR_OK &&
 		       producer->bytes < load->bytes_max &&
-		       producer->appended - producer->answered < LOAD_PENDING_MAX) {
+		       producer->appended - producer->answered <
+			       (load->cluster->is_sparse ? 1 : LOAD_PENDING_MAX)) {
 			if (!append(load, producer))
 				break;
 		}

@@ -4,6 +4,7 @@
 #include "consensus/base/assert.h"
 #include "tests/crash/check.h"
 #include "tests/crash/story.h"
+#include "tests/crash/tap.h"
 
 #include <argp.h>
 #include <errno.h>
@@ -164,6 +165,8 @@ static void keep_tape(const char *expression, const char *file, int line)
 		      expression, saved ? "; recorded up to there: " : "", saved ? tape_path : "");
 }
 
+#define SPARSE_ONE_IN 7 /* rounds; it shares no factor with the periods of their shapes */
+
 static int record(const struct arguments *arguments)
 {
 	struct story_outcome sum = {0};
@@ -179,6 +182,7 @@ static int record(const struct arguments *arguments)
 		struct story_outcome outcome;
 
 		story.seed = arguments->check.seed * 1000003 + round;
+		story.sparse = round % SPARSE_ONE_IN == SPARSE_ONE_IN - 1;
 		if (!story_record(&tape_now, &story, &outcome))
 			status = complain("recording", outcome.problem);
 		sum.records += outcome.records;
@@ -194,6 +198,7 @@ static int record(const struct arguments *arguments)
 	       " records answered; %u power cuts, %u kills, %u leaders cut off; %.1f s\n",
 	       arguments->rounds, tape_now.count, sum.operations, sum.records, sum.cuts, sum.kills,
 	       sum.isolations, seconds_since(&start));
+	printf("%" PRIu64 " frames written by journals\n", tap_journal_frames());
 	tape_fini(&tape_now);
 	return status;
 }

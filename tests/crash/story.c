@@ -89,6 +89,24 @@ static struct tape_round shape(uint64_t seed)
 	return round;
 }
 
+/** New segments and snapshots force writebacks, so both are rarer. */
+static void make_sparse(struct tape_round *round)
+{
+	round->journal_writers = 1;
+	round->lazy_groups = 0;
+	round->clock_rate = CLOCK_RATE;
+	round->segment_blocks = 128;
+	round->snapshot_blocks *= 16;
+	round->retention_blocks *= 4;
+}
+
+static uint64_t bytes_per_group(const struct story_options *options, const struct tape_round *round)
+{
+	if (options->sparse) /* each record is an entry, and a batch of the journal */
+		return options->bytes_per_group / 2 / round->group_count;
+	return (round->retention_blocks != 0 ? 3 : 1) * options->bytes_per_group;
+}
+
 /* ---- the run ---- */
 
 static bool is_over(const struct story *story)
@@ -257,7 +275,7 @@ static void tell(struct story *story)
 	for (qr_node node = 1; node <= TAPE_NODES; node++)
 		start(story, node);
 	while (!is_over(story) && !load_is_done(&story->load)) {
-		go_on(story, 5 + below(story, 25), ROUND_NS_MAX);
+		go_on(story, 5 + below(story, story->cluster.is_sparse ? 300 : 25), ROUND_NS_MAX);
 		if (!is_over(story) && !load_is_done(&story->load) && !story->calm)
 			go_wrong(story);
 	}
@@ -273,6 +291,8 @@ bool story_record(struct tape *tape, const struct story_options *options,
 	QR_ASSERT(story != NULL);
 	if (!options->calm && options->seed % 4 >= 2)
 		round.journal_writers = options->seed % 3 == 0 ? round.group_count : 1;
+	if (options->sparse)
+		make_sparse(&round);
 	*ret_outcome = (struct story_outcome){0};
 	story->outcome = ret_outcome;
 	story->calm = options->calm;
@@ -287,13 +307,13 @@ bool story_record(struct tape *tape, const struct story_options *options,
 	tap_attach(tape, media);
 	tap_put(&(struct tape_event){.kind = TAPE_ROUND, .round = round});
 	cluster_init(&story->cluster, &round, options->path, media);
-	story->cluster.packs = !options->calm && round.seed % 3 != 0;
+	story->cluster.packs = options->sparse || (!options->calm && round.seed % 3 != 0);
+	story->cluster.is_sparse = options->sparse;
 	story->cluster.slow = (qr_node)below(story, TAPE_NODES + 1);
 	story->cluster.loss_permille = (uint32_t)below(story, 3) * 10;
 	story->start_ns = story->cluster.now_ns;
 	load_init(&story->load, &story->cluster,
-		  (round.retention_blocks != 0 ? 3 : 1) * options->bytes_per_group /
-			  LOAD_PRODUCERS_PER_GROUP);
+		  bytes_per_group(options, &round) / LOAD_PRODUCERS_PER_GROUP);
 	tell(story);
 	ret_outcome->records = load_answered(&story->load);
 	ret_outcome->operations = tap_count();

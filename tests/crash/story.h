@@ -11,6 +11,7 @@ struct story_options {
 	uint64_t seed;	  /* decides the cluster's shape and the faults; time decides the rest */
 	uint64_t bytes_per_group; /* of records, roughly */
 	bool calm;		  /* nothing goes wrong */
+	bool sparse; /* entries are small and faults are rare, so the journal writes frames */
 };
 
 struct story_outcome {

@@ -33,5 +33,7 @@ void tap_forget(qr_node node);
 void tap_put(const struct tape_event *event);
 /** Disk operations taken down so far. */
 uint64_t tap_count(void);
+/** Frames that the journals' writebacks have begun to write, on all tapes. */
+uint64_t tap_journal_frames(void);
 
 #endif

@@ -9,7 +9,9 @@
 #include "tests/crash/tap_internal.h"
 
 #include "consensus/base/assert.h"
+#include "storage/format/frame.h"
 #include "storage/io/threads.h"
+#include "tests/crash/cluster.h"
 
 #include <liburing.h>
 
@@ -35,6 +37,12 @@ struct tapped_ring {
 };
 
 static struct tapped_ring rings[TAPE_NODES + 1];
+static uint64_t journal_frames;
+
+uint64_t tap_journal_frames(void)
+{
+	return journal_frames;
+}
 
 void tap_ring_forget(qr_node node)
 {
@@ -84,6 +92,9 @@ static struct tape_op write_of(const struct tapped_ring *tapped, const struct io
 
 	/* NOLINTNEXTLINE(performance-no-int-to-ptr): the kernel's interface has it as a number */
 	op.data = (const uint8_t *)(uintptr_t)sqe->addr;
+	/* The numbers of writebacks follow those of the engine's requests. */
+	journal_frames += (uint32_t)sqe->user_data >= CLUSTER_DEPTH &&
+			  store_frame_decode(op.data, &(struct store_frame){0}) == QR_OK;
 	return op;
 }
 

@@ -23,6 +23,9 @@ struct sim_journal_count {
 	uint64_t damaged;      /* journals */
 	uint64_t lost_entries; /* replicas */
 	uint64_t lost_votes;
+	uint64_t padded; /* blocks that writebacks have written to segments */
+	uint64_t framed; /* blocks that they have stored only in frames */
+	uint64_t failed_frames;
 };
 
 struct sim_frames_count {

@@ -110,8 +110,10 @@ static void punch(struct sim_world *world, struct sim_disk *disk, const struct s
 			sim_fail(world, 9, "a frame of group %u differs from its entries",
 				 op->group);
 		}
-		segment->packed[place.block].is_hole |=
-			percent == 100 || sim_percent(world, percent);
+		if (percent == 100 || sim_percent(world, percent)) {
+			segment->packed[place.block].is_hole = true;
+			segment->packed[place.block].has_space = false;
+		}
 	}
 	for (uint32_t b = 0; b < op->blocks; b++)
 		(void)sim_media_spread(&disk->media, sim_disk_place(op, b));

@@ -5,6 +5,7 @@
 #include "dataplane/node/state.h"
 #include "storage/journal/internal.h"
 #include "storage/journal/replay.h"
+#include "tests/sim/frames.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"
 
@@ -196,7 +197,7 @@ bool sim_journal_take(struct sim_world *world, qr_node node, struct sim_disk_op 
 	if (!is_running(disk))
 		return false;
 	check_vote(world, node, &op->op);
-	if (sim_percent(world, 1)) /* as for a backup */
+	if (!world->plan->spares_journal && sim_percent(world, 1)) /* as for a backup */
 		store_journal_flush(disk->journal->writer);
 	while (disk->journal->requests[request] != NULL)
 		request++;
@@ -283,7 +284,51 @@ static void land(struct sim_world *world, struct sim_disk *disk, const struct st
 	disk->journal->writes[op->tag] = NULL;
 }
 
-void sim_journal_finish(struct sim_world *world, qr_node node, struct sim_disk_op *op)
+/** Turn the lagging blocks of a frame that was read into holes. Returns false if it is unsound. */
+static bool accept_frame(struct sim_world *world, struct sim_disk *disk, const struct store_op *op)
+{
+	static uint8_t entries[STORE_SPAN_BLOCKS][QR_BLOCK_BYTES];
+	struct sim_packed *packed = disk->media.groups[op->group].segments[op->segment].packed;
+	struct store_frame frame;
+
+	memcpy(entries, op->data, op->size_bytes);
+	if (store_frame_decode(entries[0], &frame) != QR_OK ||
+	    store_frame_unpack(&frame, (uint8_t *)entries) != QR_OK)
+		return false;
+	for (uint32_t b = 0; b < frame.blocks; b++) {
+		struct sim_place place = sim_media_place(&disk->media, op->group, frame.block + b);
+		struct shadow *shadow = shadow_of(disk, place);
+
+		if (memcmp(entries[b], sim_media_promised(&disk->media, place), QR_BLOCK_BYTES) !=
+		    0) {
+			sim_fail(world, 9, "a journal frames other entries than group %u has",
+				 op->group);
+		}
+		if (lags(disk, shadow)) {
+			packed[place.block].is_hole = packed[place.block].has_space = true;
+			world->count.journal.framed++;
+		}
+		drop_shadow(disk->journal, shadow);
+	}
+	return true;
+}
+
+static void finish_frame(struct sim_world *world, qr_node node, const struct store_op *op)
+{
+	struct sim_disk *disk = &world->nodes[node].disk;
+	enum qr_error result = sim_frames_carry_out(world, node, op, 100);
+	bool is_read = op->kind == STORE_OP_READ;
+
+	disk->lied |= result == QR_IO;
+	disk->has_failed_journal |= result == QR_IO && !is_read;
+	if (result != QR_OK || (is_read && !accept_frame(world, disk, op)))
+		world->count.journal.failed_frames++;
+	disk->journal->writes[op->tag] = NULL;
+	store_journal_written_back(disk->journal->writer, op->tag - WRITE_BACK, result,
+				   clock_of(world, node));
+}
+
+static void finish_write(struct sim_world *world, qr_node node, const struct sim_disk_op *op)
 {
 	struct sim_disk *disk = &world->nodes[node].disk;
 	/* On a full disk, a file system that copies on write can refuse an overwrite. */
@@ -296,13 +341,28 @@ void sim_journal_finish(struct sim_world *world, qr_node node, struct sim_disk_o
 	world->count.journal.errors += fails;
 	land(world, disk, &op->op, fails ? 50 : 100, false);
 	if (op->op.tag >= WRITE_BACK) {
+		world->count.journal.padded += op->op.kind == STORE_OP_WRITE ? op->op.blocks : 0;
 		store_journal_written_back(disk->journal->writer, op->op.tag - WRITE_BACK,
 					   fails ? QR_IO : QR_OK, clock_of(world, node));
 	} else {
 		store_journal_written(disk->journal->writer, (uint32_t)op->op.tag,
 				      fails ? 0 : op->op.size_bytes);
 	}
+}
+
+void sim_journal_finish(struct sim_world *world, qr_node node, struct sim_disk_op *op)
+{
+	if (op->op.is_frame) {
+		finish_frame(world, node, &op->op);
+	} else {
+		finish_write(world, node, op);
+	}
 	sim_disk_op_free(op);
+}
+
+qr_block sim_journal_floor(const struct sim_disk *disk, qr_group group)
+{
+	return store_journal_floor(disk->journal->writer, group);
 }
 
 bool sim_journal_release(struct sim_world *world, qr_node node, qr_group group)
@@ -419,7 +479,7 @@ static void replay(struct sim_world *world, qr_node node)
 
 			if (record->kind == STORE_RECORD_SLOT)
 				place.segment = SIM_SLOTS_SEGMENT;
-			if (sim_media_is_hole(&disk->media, place)) {
+			if (!sim_media_replay_to(&disk->media, place)) {
 				sim_fail(world, 21, "node %u's replay needs space for a hole",
 					 node);
 			}
@@ -475,6 +535,11 @@ void sim_journal_crash(struct sim_world *world, qr_node node, bool power)
 					   : 100 * sim_between(world, 0, 1));
 		journal->writes[w]->cancelled = true;
 		world->count.journal.torn += percent % 100 != 0;
+		if (journal->writes[w]->op.is_frame) {
+			(void)sim_frames_carry_out(world, node, &journal->writes[w]->op, percent);
+			journal->writes[w] = NULL;
+			continue;
+		}
 		land(world, disk, &journal->writes[w]->op, percent,
 		     power && sim_percent(world, 20));
 	}

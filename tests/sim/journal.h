@@ -4,6 +4,7 @@
  * The media always show what the disk has promised, and the oracle judges by them. While a block of
  * a file lags behind that promise, a *shadow* holds what the file really has. No read may meet such
  * a block. A crash replays the journal over the shadows at once, and must arrive at the promise.
+ * A shadow also ends when the journal has read back a frame that holds the promised block.
  */
 #ifndef QR_TEST_SIM_JOURNAL_H
 #define QR_TEST_SIM_JOURNAL_H
@@ -26,6 +27,7 @@ void sim_journal_fini(struct sim_disk *disk);
 bool sim_journal_take(struct sim_world *world, qr_node node, struct sim_disk_op *op);
 /** Carry out the journal's effects. @return its deadline on the node's clock. */
 qr_ns sim_journal_poll(struct sim_world *world, qr_node node);
+qr_block sim_journal_floor(const struct sim_disk *disk, qr_group group);
 /** One of the journal's own writes ends. */
 void sim_journal_finish(struct sim_world *world, qr_node node, struct sim_disk_op *op);
 /** @return false: the group's files are still needed. */

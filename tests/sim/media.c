@@ -70,6 +70,14 @@ static void fill_hole(const struct sim_media *media, struct sim_place place)
 		packed->is_hole = false;
 }
 
+bool sim_media_replay_to(const struct sim_media *media, struct sim_place place)
+{
+	if (sim_media_is_hole(media, place) && !packed_of(media, place)->has_space)
+		return false;
+	fill_hole(media, place);
+	return true;
+}
+
 static void free_segment(const struct sim_media *media, struct sim_segment *segment)
 {
 	for (uint32_t b = 0; b < media->segment_blocks; b++)

@@ -29,6 +29,7 @@ struct sim_place {
 struct sim_packed {
 	uint32_t frame; /* one more than the block at which the covering frame lies; 0: none */
 	bool is_hole;
+	bool has_space; /* of a hole: the journal has skipped the block, and nobody has punched it */
 };
 
 struct sim_segment {
@@ -135,6 +136,8 @@ void sim_media_lose(struct sim_media *media, struct sim_place place, const uint8
 bool sim_media_spread(struct sim_media *media, struct sim_place place);
 /** True if the block was packed and punched, so that the node reads zeros there (frames.c). */
 bool sim_media_is_hole(const struct sim_media *media, struct sim_place place);
+/** A replay writes the block. Returns false if that needs space. */
+bool sim_media_replay_to(const struct sim_media *media, struct sim_place place);
 void sim_media_drop_frames(struct sim_segment *segment);
 /** Damage that nobody has overwritten since. */
 uint32_t sim_media_damage_count(const struct sim_media *media);

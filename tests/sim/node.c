@@ -307,6 +307,8 @@ static void take_completions(struct sim_world *world, struct sim_node *node, qr_
 						      .journaled = op->is_journaled,
 						      .result = op->result};
 
+		if (op->is_journaled)
+			completion.replay_floor = sim_journal_floor(disk, op->op.group);
 		dp_core_complete(node->core, &completion, clock_ns);
 		sim_disk_op_free(disk->done[d]);
 	}

@@ -1,5 +1,6 @@
 /* Stories of packing. frames.c checks every punch, and the oracle checks every record. */
 #include "storage/engine/internal.h"
+#include "tests/sim/journal.h"
 #include "tests/sim/rot.h"
 
 static struct story *create(uint64_t seed, qr_node nodes)
@@ -300,17 +301,101 @@ static void no_replay_reaches_a_hole(void **state)
 	(void)state;
 	story->plan.group_count = 3;
 	story->plan.journal_writers = 1;
+	story->plan.spares_journal = true;
 	story->plan.pack_delay_ns = STORY_MS;
 	story->plan.geometry.segment_blocks = 960;
 	story_begin(story);
-	for (uint32_t round = 0; round < 6; round++) {
-		uint64_t goal = story->world.count.frames.packed + 1 + (uint64_t)3 * round;
+	for (uint32_t round = 0; round < 18; round++) {
+		uint64_t goal = story->world.count.frames.packed + 1 + round;
 
 		STORY_AWAIT_IN(story, STORY_MS / 4, 60 * STORY_SECOND,
 			       story->world.count.frames.packed >= goal);
 		restart(story, 1);
 	}
 	story_end(story);
+}
+
+/** Three busy groups, each of which fills a few spans while the journal fills by half. */
+static struct story *create_journaled(uint64_t seed, qr_node nodes)
+{
+	struct story *story = create(seed, nodes);
+
+	story->plan.group_count = 3;
+	story->plan.journal_writers = 1;
+	story->plan.spares_journal = true;
+	story->plan.geometry.segment_blocks = 4096;
+	story->plan.appends_per_second = 1000;
+	story->plan.pack_delay_ns = STORY_SECOND;
+	return story;
+}
+
+static void run_until_framed(struct story *story, uint64_t blocks)
+{
+	uint64_t goal = story->world.count.journal.framed + blocks;
+
+	STORY_AWAIT_IN(story, STORY_MS / 4, 60 * STORY_SECOND,
+		       story->world.count.journal.framed >= goal);
+}
+
+static uint32_t count_unpunched(const struct story *story)
+{
+	const struct sim_media *media = &story->world.nodes[1].disk.media;
+	const struct sim_packed *packed = media->groups[1].segments[0].packed;
+	uint32_t count = 0;
+
+	for (uint32_t b = 0; b < media->segment_blocks; b++)
+		count += packed[b].has_space;
+	return count;
+}
+
+static void busy_logs_are_written_back_as_frames_and_punched_later(void **state)
+{
+	struct story *story = create_journaled(1, 1);
+	struct sim_journal_count *count = &story->world.count.journal;
+
+	(void)state;
+	story_begin(story);
+	run_until_framed(story, 1000);
+	count->padded = 0;
+	run_until_framed(story, 4000);
+	assert_in_range(count->padded, 0, 4000 / 16);
+	assert_int_not_equal(count_unpunched(story), 0);
+	story->world.quiet = true;
+	STORY_AWAIT(story, count_unpunched(story) == 0);
+	story_end(story);
+}
+
+static void a_sole_copy_survives_crashes_while_the_journal_writes_frames(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 1; seed <= 4; seed += SEED_STEP) {
+		struct story *story = create_journaled(seed, 1);
+
+		story->plan.lost_frames_percent = 20;
+		story_begin(story);
+		for (uint64_t round = 0; round < 8; round++) {
+			run_until_framed(story, 1 + 20 * round);
+			restart(story, 1);
+		}
+		assert_int_not_equal(story->world.count.journal.failed_frames, 0);
+		story_end(story);
+	}
+}
+
+static void frames_outlive_a_damaged_journal(void **state)
+{
+	(void)state;
+	for (unsigned damage = SIM_JOURNAL_BLOCK; damage <= SIM_JOURNAL_MISSING; damage++) {
+		struct story *story = create_journaled(damage, 3);
+
+		story_begin(story);
+		run_until_framed(story, 1000);
+		sim_journal_plan_damage(&story->world.nodes[2].disk, damage);
+		restart(story, 2);
+		assert_int_equal(story->world.count.journal.damaged, 1);
+		run_until_framed(story, 1000);
+		story_end(story);
+	}
 }
 
 /** A punch that reached the disk late would hit the new entries in a reused file. */
@@ -360,6 +445,9 @@ int main(void)
 		cmocka_unit_test(a_full_disk_is_packed_from_the_reserve),
 		cmocka_unit_test(a_new_replica_never_holds_the_whole_log_unpacked),
 		cmocka_unit_test(commits_do_not_wait_for_the_packer_of_a_lagging_voter),
+		cmocka_unit_test(busy_logs_are_written_back_as_frames_and_punched_later),
+		cmocka_unit_test(a_sole_copy_survives_crashes_while_the_journal_writes_frames),
+		cmocka_unit_test(frames_outlive_a_damaged_journal),
 		cmocka_unit_test(retention_overtakes_the_packer),
 		cmocka_unit_test(a_file_system_without_holes_gets_one_frame),
 	};

@@ -455,6 +455,17 @@ static void choose_packing(struct sim_plan *plan)
 	plan->pack_delay_ns = spread(&prng, 20, 4000) * MS;
 	plan->lost_frames_percent = one_in(&prng, 2) ? 0 : 5;
 	plan->cannot_punch = one_in(&prng, 8) ? qr_nodes_of(1) : 0;
+	plan->spares_journal = plan->journal_writers != 0 && one_in(&prng, 2);
+}
+
+/** Many small entries, and few reasons for a writeback, so that the journal writes frames. */
+static void favour_journal_frames(struct sim_plan *plan)
+{
+	plan->journal_writers = 1;
+	plan->geometry.segment_blocks *= 4;
+	plan->snapshot_blocks *= 4;
+	plan->burst = 2;
+	plan->record_bytes = (uint32_t)qr_earlier(plan->record_bytes, 500);
 }
 
 static void choose_spills(struct sim_plan *plan)
@@ -487,6 +498,8 @@ void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds, bool 
 	choose_clients(plan, &prng);
 	if (one_in(&prng, 40))
 		choose_haste(plan, &prng);
+	if (plan->spares_journal)
+		favour_journal_frames(plan);
 	plan->calm_at_ns = between(&prng, 30, 70) * SECOND / (has_transactions ? 4 : 1);
 	if (seconds != 0)
 		plan->calm_at_ns = seconds * SECOND;

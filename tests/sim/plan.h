@@ -162,6 +162,7 @@ struct sim_plan {
 	uint64_t disk_bytes_per_second; /* of each disk, in order; 0: no limit */
 	uint32_t disk_late_percent;	/* of operations take much longer */
 	uint32_t journal_writers; /* so many writing groups use the journal; 0: there is none */
+	bool spares_journal;	  /* no backup asks for writebacks */
 	uint32_t journal_damage_percent; /* of crashes */
 	uint32_t drift_ppm;		 /* clocks run up to this much too fast or too slow */
 

@@ -87,6 +87,9 @@ static void print_journal(const struct sim_journal_count *count)
 	line("  errors of a journal", count->errors);
 	line("  torn writes of a journal", count->torn);
 	line("  records replayed", count->replayed);
+	line("  blocks written back padded", count->padded);
+	line("  blocks written back in frames", count->framed);
+	line("  failed frames of a journal", count->failed_frames);
 	line("  damaged journals", count->damaged);
 	line("  replicas lost entries", count->lost_entries);
 	line("  replicas lost votes", count->lost_votes);

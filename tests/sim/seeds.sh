@@ -27,6 +27,8 @@ has_replayed() { [[ $(grep -cE '^ +((errors|torn writes) of a journal|records re
 ((count < 100)) || result 'journals have failed, torn and lost records' has_replayed
 has_packed() { [[ $(grep -cE '^ +frames (packed|found damaged|without space|deleted) +[1-9]' <<<"$output") == 4 ]]; }
 ((count < 100)) || result 'frames were packed, damaged, refused by full disks and deleted' has_packed
+has_framed() { grep -qE '^ +blocks written back in frames +[1-9]' <<<"$output"; }
+((count < 100)) || result 'journals have written frames' has_framed
 has_spilled() { grep -qE '^ +records spilled +[1-9]' <<<"$output"; }
 ((count < 100)) || result 'records were spilled' has_spilled
 has_changed() { [[ $(grep -cE '^  (changes of the (engine|commit quorum)|commits without a majority) +[1-9]' <<<"$output") == 3 ]]; }

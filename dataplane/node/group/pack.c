@@ -3,7 +3,8 @@
  *
  * A group with a span to pack waits in a queue for `pack_delay_ns`, and then packs what was settled
  * when it joined. By then the journal has usually dropped those entries, so packing does not
- * disturb the group's appends. Nothing here is durable.
+ * disturb the group's appends. A busy group skips what the journal still has, and joins again.
+ * Nothing here is durable.
  *
  * A new replica receives its entries unpacked. It waits while the packer is late, so a core holds
  * only the padding that arrives within a few delays.
@@ -55,6 +56,8 @@ void dp_pack_offer(struct dp_core *core, struct dp_group *group)
 	qr_nodes unsure =
 		group->config.replicas & ~core->formats.support.nodes[STORE_FORMAT_PACKED];
 
+	store_pack_enable(group->log,
+			  core->config.pack_delay_ns != 0 && !pack->packer.cannot_punch);
 	/* The switch may lie beyond what the disk holds unpacked. Leaders have the same rule. */
 	if (group->phase == DP_PHASE_RUNNING && unsure == 0 &&
 	    (is_filling(core, group) || store_log_condition(group->log) == QR_NO_SPACE) &&
@@ -145,6 +148,16 @@ static void gather(struct dp_core *core, struct dp_group *group)
 	}
 }
 
+/** A log that has grown by a span during its wait leaves its newest spans to the journal. */
+static qr_block reachable_goal(const struct dp_core *core, const struct dp_group *group)
+{
+	qr_block goal = group->packing.goal;
+
+	if (store_log_tail(group->log) < goal + STORE_SPAN_BLOCKS || is_filling(core, group))
+		return goal;
+	return qr_earlier(goal, store_pack_journal_limit(group->log));
+}
+
 void dp_pack_pump(struct dp_core *core)
 {
 	struct store_packer *packer = &core->pack.packer;
@@ -156,7 +169,7 @@ void dp_pack_pump(struct dp_core *core)
 	if (group->phase != DP_PHASE_RUNNING || group->status->failed ||
 	    packer->phase == STORE_PACK_FAILED ||
 	    (packer->phase == STORE_PACK_IDLE &&
-	     !store_pack_begin(packer, group->log, group->packing.goal))) {
+	     !store_pack_begin(packer, group->log, reachable_goal(core, group)))) {
 		dp_pack_forget(core, group);
 		dp_pack_offer(core, group);
 	} else if (packer->phase == STORE_PACK_GATHER) {

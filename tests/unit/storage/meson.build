@@ -13,6 +13,7 @@ endforeach
 unit_tests += {
   'storage/engine/crash': {'deps': [qr_store_engine_dep], 'sources': store_rig, 'timeout': 300, 'gate': true},
   'storage/engine/timestamps': {'deps': [qr_store_engine_dep], 'sources': store_rig},
+  'storage/journal/frames': {'deps': [qr_store_journal_dep]},
   'storage/journal/cost': {'deps': [qr_store_journal_dep]},
   'storage/journal/replay': {'deps': [qr_store_journal_dep], 'timeout': 300},
   'storage/io/copies': {'deps': [qr_store_io_dep], 'sources': store_files},

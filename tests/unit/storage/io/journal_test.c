@@ -153,6 +153,23 @@ static void land(struct flight *flight, bool has_succeeded)
 	flight->is_used = false;
 }
 
+/** Copy a batch from the journal's memory, without the links to later batches' records. */
+static struct qr_span copy_as_sealed(size_t at, const struct store_batch *batch)
+{
+	static uint8_t copy[STORE_BATCH_BLOCKS_MAX * QR_BLOCK_BYTES];
+	struct qr_reader records = store_batch_records(copy, batch);
+	struct store_record record;
+
+	memcpy(copy, io->journal->memory + at, batch->size_bytes);
+	while (store_record_next(&records, &record) == QR_OK) {
+		if (record.next < at || record.next >= at + batch->size_bytes) {
+			store_record_link(
+				copy + (record.bytes.data - copy) - STORE_RECORD_HEADER_BYTES, 0);
+		}
+	}
+	return (struct qr_span){copy, batch->size_bytes};
+}
+
 static void note_durable_batches(void)
 {
 	while (durable_end < io->journal->durable.end) {
@@ -160,8 +177,9 @@ static void note_durable_batches(void)
 		struct qr_span bytes = {io->journal->memory + at, JOURNAL_BYTES - at};
 		struct store_batch batch;
 
+		assert_true(store_batch_decode_header(bytes, &batch));
+		bytes = copy_as_sealed(at, &batch);
 		assert_true(store_batch_decode(bytes, journal.secret, &batch));
-		bytes.size_bytes = batch.size_bytes;
 		durable_end +=
 			store_sectors_wrap(durable_journal + at, bytes,
 					   (struct store_stamp){journal.secret, durable_end});
