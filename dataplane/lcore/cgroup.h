@@ -8,7 +8,7 @@
 uint64_t dp_cgroup_memory_room(const char *root);
 /** The CPU quota, rounded down to whole CPUs. */
 uint64_t dp_cgroup_cpus(const char *root);
-/** The number after `word` at the start of a line in one of the kernel's files; 0: there is none. */
+/** The number after `word` at the start of a line in a kernel's file; 0: there is none. */
 uint64_t dp_kernel_number(const char *folder, const char *name, const char *word);
 
 #endif

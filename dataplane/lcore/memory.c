@@ -121,7 +121,7 @@ int dp_memory_share(size_t size_bytes, struct dp_memory *ret_memory)
 	struct rlimit limit;
 	int fd;
 
-	/* `ulimit -f` would raise SIGXFSZ now, and strict accounting SIGBUS at a later page fault. */
+	/* `ulimit -f` would raise SIGXFSZ now, and strict accounting SIGBUS at a page fault. */
 	if (getrlimit(RLIMIT_FSIZE, &limit) != 0 || limit.rlim_cur < size_bytes ||
 	    dp_kernel_number("/proc/sys/vm", "overcommit_memory", "") == OVERCOMMIT_NEVER)
 		return -1;

@@ -90,7 +90,7 @@ static void fit_address_space(struct dp_core_config *config, uint32_t least, uin
 	}
 }
 
-/** Create the memory for all cores' caches, which begins with its id. A failure only costs speed. */
+/** Create the caches' memory, which begins with its id. A failure only costs speed. */
 static void share_caches(const struct dp_process *process, struct dp_host *host)
 {
 	struct qr_arena *arena = &host->shared.arena;

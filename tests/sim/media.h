@@ -29,7 +29,7 @@ struct sim_place {
 struct sim_packed {
 	uint32_t frame; /* one more than the block at which the covering frame lies; 0: none */
 	bool is_hole;
-	bool has_space; /* of a hole: the journal has skipped the block, and nobody has punched it */
+	bool has_space; /* of a hole: the journal has skipped the block, which is not punched */
 };
 
 struct sim_segment {

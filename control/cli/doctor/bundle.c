@@ -282,7 +282,7 @@ static enum ctl_exit write_archive(const struct bundle *bundle, const char *path
 	return CTL_EXIT_FAILED;
 }
 
-/* The file may be on the disk that hangs. An empty bundle only tries the path, and leaves no file. */
+/* The file may be on the disk that hangs. An empty bundle only tests the path. */
 static enum ctl_exit save(const struct bundle *bundle, const char *path, qr_ns deadline_ns)
 {
 	struct ctl_job job;

@@ -149,7 +149,7 @@ static void print_cluster(const struct ctl_cluster *cluster)
 	ctl_findings_fini(&warnings);
 }
 
-/* Only a daemon knows this, for itself and its gateway. The daemon of this machine is asked first. */
+/* Only a daemon knows this, for itself and its gateway. The local daemon is asked first. */
 static void print_refused_files(struct ctl_options *options)
 {
 	const struct ctl_api_request quietly = {

@@ -5,7 +5,7 @@
  * Kafka returns all that a partition holds, up to the request's limits. So a fetch that has enough
  * bytes still lingers briefly for records that existed when it first looked.
  *
- * Building a large response takes several turns. Batches that arrive meanwhile are left for the next
+ * Building a large response takes several turns. Batches that arrive meanwhile wait for the next
  * fetch, so the response fits its buffer, and has no record beyond the ends that it reports.
  */
 #include "control/gateway/handlers/convert.h"

@@ -341,7 +341,7 @@ void kafka_prefetches_prune(struct kafka_connection *connection, qr_ns now_ns)
 	for (uint32_t r = 0; r < count_rows(connection); r++) {
 		struct kafka_prefetch *prefetch = rows[r].prefetch;
 
-		/* A fetch that is being answered points to the sources, however long a turn takes. */
+		/* An unfinished response points to the sources, however long a turn takes. */
 		if (now_ns - prefetch->used_ns >= UNUSED_NS &&
 		    (!prefetch->is_awaited || STAILQ_EMPTY(&connection->requests))) {
 			destroy(prefetch);

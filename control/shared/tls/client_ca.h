@@ -15,7 +15,7 @@
  * certificates. One thread at a time.
  */
 void ctl_client_ca_replace(struct ctl_authorities *authorities);
-/** Note that the file was refused, and apply its intact lists. Only for the thread that replaces. */
+/** Note that the file was refused, and apply its intact lists. Context: the renewing thread. */
 void ctl_client_ca_refuse(const char *path);
 /** True from a refusal of the file until the next replacement. */
 bool ctl_client_ca_is_refused(void);

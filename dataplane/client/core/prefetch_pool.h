@@ -59,7 +59,7 @@ static inline bool dp_pool_is_full(const struct dp_prefetch_pool *pool)
 }
 
 /**
- * The oldest batch of a pool's queue, with the bytes that dp_queue_peek lacks if they are lent. They
+ * The oldest batch of a pool's queue, with the lent bytes that dp_queue_peek lacks. They
  * are valid until the next such call, or turn of the client.
  * Returns false if the node has revoked the loan. The queue is then empty, and fetches again.
  */

@@ -561,7 +561,7 @@ static void take_slice(struct dp_fetcher *fetcher, qr_node from, const struct wi
 }
 
 /**
- * Replace a loan by a copy of its records, unless the owner wants the loan itself. Nothing is parsed
+ * Replace a loan by a copy of its records, unless the owner wants the loan. Nothing is parsed
  * in the node's memory, which may change at any time. Returns false if the loan is void.
  */
 static bool borrow(struct dp_fetcher *fetcher, qr_node from, struct wire_records *records)

@@ -6,7 +6,7 @@
  * for the same load. A load ends with a whole entry and the next one starts exactly there, so no
  * block is read twice, however many logs take turns.
  *
- * A frame is read whole, so it brings entries that no read has asked for yet. As the cache fills with
+ * A frame is read whole, so it brings entries that no read wants yet. As the cache fills with
  * unserved entries, loads keep fewer of those and read less ahead. Otherwise each log's entries
  * would evict those that the next log is about to need.
  *

@@ -108,11 +108,11 @@ void dp_append_propose(struct dp_core *core, struct dp_group *group)
 	if (entry.kind == QR_ENTRY_CONFIGURATION)
 		event.propose.configuration = &group->partition->membership.configuration;
 	group->closed_ns[entry.index % DP_TIMES] = core->now_ns;
-	group->leader.open_records = 0;
-	core->stats.entries_closed++;
 	core->stats.entries_paced += dp_core_is_paced(core);
 	if (dp_append_awaits_disk(group))
 		dp_cadence_closed(&core->cadence, group->leader.opened_ns, core->now_ns);
+	group->leader.open_records = 0;
+	core->stats.entries_closed++;
 	dp_replicate_grew(core, group, STORE_ENTRY_HEADER_BYTES + entry.payload_bytes);
 	if (entry.kind == QR_ENTRY_DATA) {
 		qr_histogram_record(&core->stats.stages[WIRE_STAGE_BATCH],

@@ -5,7 +5,7 @@
  *
  * - Entries close at once until stalls recur, and add more latency than a wider gap would.
  * - The rounds that a stalled period has achieved show the budget. The gap is a quarter wider than
- *   their mean distance. It grows while the stalls last, by no more than the delay that they caused.
+ *   their mean distance. It grows while the stalls last, by at most the delay that they caused.
  * - Unless that halves the delay, the stalls have another cause. Pacing then rests, ever longer.
  * - After calm periods the gap shrinks. If the stalls then return, the next gap holds for longer.
  * - An entry waits only while appends overlap. A client that awaits each answer cannot fill a gap.
