@@ -594,7 +594,7 @@ static void note_snapshot(int folder, const char *name, struct store_extent *fou
 	found->snapshot_bytes = qr_later(found->snapshot_bytes, (uint64_t)status.st_size);
 }
 
-/** A segment and its frames together take more than its length only if a copy filled the holes. */
+/** A segment and its frames exceed its length if a copy filled the holes, or before a punch. */
 static void note_frames(int folder, const char *name, uint64_t segment, struct store_extent *found)
 {
 	char segment_name[STORE_NAME_BYTES];

@@ -381,7 +381,7 @@ static void put_write(struct store_journal *journal, uint32_t number, qr_ns now_
 		group->first = journal->head;
 		group->since_ns = now_ns;
 		group->low = UINT64_MAX;
-		group->range.end = 0; /* a slot vouches only for earlier records */
+		group->range.end = 0; /* the log may have been reset since its last slot here */
 		TAILQ_INSERT_TAIL(&journal->dirty, group, link);
 	}
 	if (!is_slot) {

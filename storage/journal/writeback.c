@@ -149,7 +149,7 @@ void store_writeback_begin(struct store_journal *journal, uint32_t number, bool 
 					      .end_block = STORE_JOURNAL_NONE,
 					      .range = group->range,
 					      .run = writeback->run};
-	/* A group with fewer records would not fill its open span before that is due too. */
+	/* A group with fewer records would not fill its open span before its next writeback. */
 	if (may_keep &&
 	    group->dirty >= qr_earlier(group->range.geometry.stride_blocks, STORE_SPAN_BLOCKS))
 		choose_records(journal, writeback, group->range.end);

@@ -270,6 +270,8 @@ static void a_paced_leader_loses_nothing_with_its_open_entry(void **state)
 				       core->now_ns < dp_cadence_due(&core->cadence, core->now_ns));
 		starve(story, qr_nodes_of(leader), 4 * STORY_ELECTION_NS, 1);
 		assert_int_not_equal(story_leader(story), leader);
+		story_run(story, STORY_SECOND / 4);
+		assert_false(dp_core_is_paced(core));
 		story_run_acked(story, 100);
 		story_end(story);
 	}

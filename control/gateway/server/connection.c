@@ -36,6 +36,7 @@
 #define READ_BYTES (128u << 10)
 #define PORTION_BYTES (256u << 10)
 #define CROWDED_PORTION_BYTES (64u << 10) /* once the turn has had a whole portion */
+#define TLS_RECORD_BYTES (16u << 10)	  /* a repeated send must offer its whole record again */
 #define DOUBTFUL_MAX 3u
 #define TOOL_NS KAFKA_SECOND /* for any number of doubtful responses on a new connection */
 #define PIPELINE_MAX 64u
@@ -345,12 +346,14 @@ static bool send_response(struct kafka_connection *connection, const struct kafk
 		kafka_connection_close(connection, NULL);
 	while (connection->watch.fd >= 0 && connection->written_bytes < request->frame_bytes) {
 		struct qr_span part = kafka_request_output(request, connection->written_bytes);
+		size_t portion_bytes = kafka_connection_portion(connection);
 		ssize_t result;
 		bool is_last;
 
-		part.size_bytes = qr_earlier(part.size_bytes, kafka_connection_portion(connection));
-		if (part.size_bytes == 0)
+		if (portion_bytes == 0)
 			return false; /* EPOLLOUT brings the next turn */
+		part.size_bytes =
+			qr_earlier(part.size_bytes, qr_later(portion_bytes, TLS_RECORD_BYTES));
 		is_last = !has_more &&
 			  connection->written_bytes + part.size_bytes == request->frame_bytes;
 		result = connection->tls.session != NULL

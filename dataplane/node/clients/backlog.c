@@ -53,7 +53,7 @@ static void end_load(struct dp_core *core, struct dp_cold_reader *reader, enum q
 	dp_reader_end_load(core, reader);
 }
 
-/** What a load may keep beyond its range: half of the room. An eighth is left for the ranges. */
+/** A load may cache half of the free space beyond its request. Requests keep an eighth. */
 static uint64_t surplus_limit(const struct dp_cache *cache)
 {
 	uint32_t usable_bytes = cache->size_bytes / 8 * 7;

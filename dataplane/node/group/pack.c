@@ -68,6 +68,7 @@ void dp_pack_offer(struct dp_core *core, struct dp_group *group)
 	    slot->format < STORE_FORMAT_PACKED || !store_pack_is_due(group->log))
 		return;
 	group->packing = (struct dp_pack_job){.goal = slot->settled.block,
+					      .tail = store_log_tail(group->log),
 					      .at_ns = core->now_ns + core->config.pack_delay_ns};
 	if (!is_filling(core, group)) {
 		group->packing.goal =
@@ -153,7 +154,8 @@ static qr_block reachable_goal(const struct dp_core *core, const struct dp_group
 {
 	qr_block goal = group->packing.goal;
 
-	if (store_log_tail(group->log) < goal + STORE_SPAN_BLOCKS || is_filling(core, group))
+	if (store_log_tail(group->log) < group->packing.tail + STORE_SPAN_BLOCKS ||
+	    is_filling(core, group))
 		return goal;
 	return qr_earlier(goal, store_pack_journal_limit(group->log));
 }

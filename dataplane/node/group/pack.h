@@ -10,6 +10,7 @@ struct dp_group;
 struct dp_pack_job {
 	struct dp_group *next;
 	qr_block goal; /* where this job ends; 0: the group is not queued */
+	qr_block tail; /* of the log, when the job was queued */
 	qr_ns at_ns;
 };
 

@@ -91,7 +91,8 @@ static uint64_t next_append_time(const struct dp_core *core, struct dp_group *gr
 
 bool dp_core_is_paced(const struct dp_core *core)
 {
-	return core->cadence.gap_ns != 0 && core->cadence.waits_left != 0;
+	return core->cadence.gap_ns != 0 && core->cadence.waits_left != 0 &&
+	       core->now_ns - core->cadence.round_ns <= 2 * DP_GAP_MAX_NS;
 }
 
 void dp_append_propose(struct dp_core *core, struct dp_group *group)
@@ -108,9 +109,10 @@ void dp_append_propose(struct dp_core *core, struct dp_group *group)
 	if (entry.kind == QR_ENTRY_CONFIGURATION)
 		event.propose.configuration = &group->partition->membership.configuration;
 	group->closed_ns[entry.index % DP_TIMES] = core->now_ns;
-	core->stats.entries_paced += dp_core_is_paced(core);
-	if (dp_append_awaits_disk(group))
+	if (dp_append_awaits_disk(group)) {
+		core->stats.entries_paced += dp_core_is_paced(core);
 		dp_cadence_closed(&core->cadence, group->leader.opened_ns, core->now_ns);
+	}
 	group->leader.open_records = 0;
 	core->stats.entries_closed++;
 	dp_replicate_grew(core, group, STORE_ENTRY_HEADER_BYTES + entry.payload_bytes);
@@ -152,10 +154,10 @@ static enum qr_error open_with(struct dp_core *core, struct dp_group *group,
 	/* The entry may have to skip the rest of a stride, which is then shorter than the entry. */
 	if (dp_window_claim(core, group, store_log_tail(group->log) + 2 * blocks - 1))
 		error = open(group->log, term, kind, room_bytes);
-	if (error == QR_OK) {
+	if (error == QR_OK)
 		group->leader.held_until_ns = 0;
+	if (error == QR_OK && dp_append_awaits_disk(group))
 		dp_cadence_opened(&core->cadence);
-	}
 	group->leader.opened_ns = core->now_ns;
 	group->leader.linger_until_ns = 0;
 	group->leader.open_records = 0;
