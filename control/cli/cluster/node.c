@@ -50,26 +50,17 @@ static const char balance_doc[] = "Set whether the cluster moves leadership auto
 static json_t *node_row(const struct ctl_cluster *cluster, const struct ctl_member *member)
 {
 	uint32_t present = ctl_cluster_present(member);
-	json_int_t leads = 0;
-	json_int_t hosts = 0;
+	const struct ctl_node_share share = ctl_verdict_share(cluster, member->endpoint.node);
 
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		const struct ctl_replica *replica = &cluster->replicas[i];
-
-		if (replica->node != member->endpoint.node)
-			continue;
-		hosts++;
-		leads += ctl_cluster_leader(cluster, replica->group.group) == replica;
-	}
-	return json_pack("{s:I, s:s, s:s, s:s, s:n, s:I, s:I, s:n, s:n}", "node",
-			 (json_int_t)member->endpoint.node, "address",
-			 ctl_units_address(member->endpoint.ip, member->endpoint.port).text,
-			 "state",
-			 present == 0			    ? "away"
-			 : present < member->endpoint.cores ? "partial"
-							    : "up",
-			 "health", ctl_verdict_words[ctl_verdict_node(cluster, member)], "draining",
-			 "leads", leads, "hosts", hosts, "control", "rack");
+	return json_pack(
+		"{s:I, s:s, s:s, s:s, s:n, s:I, s:I, s:n, s:n}", "node",
+		(json_int_t)member->endpoint.node, "address",
+		ctl_units_address(member->endpoint.ip, member->endpoint.port).text, "state",
+		present == 0			   ? "away"
+		: present < member->endpoint.cores ? "partial"
+						   : "up",
+		"health", ctl_verdict_words[ctl_verdict_node(cluster, member)], "draining", "leads",
+		(json_int_t)share.leads, "hosts", (json_int_t)share.hosts, "control", "rack");
 }
 
 static enum ctl_exit list(struct ctl_arguments *arguments)

@@ -108,6 +108,8 @@ static void print_autopilot(json_t *autopilot)
 
 	ctl_json_make_plain(autopilot, stdout);
 	text = ctl_json_word(autopilot, "text");
+	if (strstr(text, "nothing to do") == text) /* That may be from before the fault. */
+		text = "on, but it has not reacted to these problems";
 	if (!json_is_true(json_object_get(autopilot, "on")))
 		text = "off; 'quorate cluster autopilot on' lets it replace a dead node";
 	printf("\nAutopilot: %s\n", text[0] != '\0' ? text : "on");

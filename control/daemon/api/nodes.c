@@ -10,6 +10,7 @@
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/status_json.h"
 #include "control/shared/cluster/stopping.h"
+#include "control/shared/cluster/verdict.h"
 
 #include <poll.h>
 #include <stdlib.h>
@@ -19,21 +20,6 @@
 
 /* ---- looking ---- */
 
-static void count_groups(const struct ctl_cluster *cluster, qr_node node, uint64_t *ret_leads,
-			 uint64_t *ret_hosts)
-{
-	*ret_leads = 0;
-	*ret_hosts = 0;
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		const struct ctl_replica *replica = &cluster->replicas[i];
-
-		if (replica->node != node)
-			continue;
-		++*ret_hosts;
-		*ret_leads += ctl_cluster_leader(cluster, replica->group.group) == replica;
-	}
-}
-
 #define NODE(X)                                                                                    \
 	X(TEXT, control, "The HTTP address of its control daemon",                                 \
 	  node != NULL && node->control_port != 0                                                  \
@@ -41,8 +27,8 @@ static void count_groups(const struct ctl_cluster *cluster, qr_node node, uint64
 		  : NULL,                                                                          \
 	  .none = true)                                                                            \
 	X(FLAG, draining, "It is being emptied, or has been", qr_nodes_has(draining, number))      \
-	X(WHOLE, leads, "Groups", leads)                                                           \
-	X(WHOLE, hosts, "Groups", hosts)                                                           \
+	X(WHOLE, leads, "Groups", share.leads)                                                     \
+	X(WHOLE, hosts, "Groups", share.hosts)                                                     \
 	X(TEXT, rack, "Its rack or availability zone",                                             \
 	  node != NULL && node->rack[0] != '\0' ? node->rack : NULL, .none = true)
 const struct ctl_resource ctl_api_node = CTL_RESOURCE("Node", NODE, .base = &ctl_status_node);
@@ -53,10 +39,8 @@ static void complete(const struct dp_config *config, const struct ctl_picture *p
 {
 	qr_node number = (qr_node)json_integer_value(json_object_get(object, "node"));
 	const struct dp_node_config *node = dp_config_node(config, number);
-	uint64_t leads;
-	uint64_t hosts;
+	const struct ctl_node_share share = ctl_verdict_share(picture->cluster, number);
 
-	count_groups(picture->cluster, number, &leads, &hosts);
 	NODE(CTL_SET);
 }
 

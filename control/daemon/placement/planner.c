@@ -225,12 +225,15 @@ static void mend_nodes(struct deliberation *it)
 		qr_node node = qr_nodes_take(&due);
 
 		propose(it, CTL_AUTOPILOT_REPAIR, qr_nodes_of(node),
-			"node %u has been missing for %s, so other nodes take its replicas", node,
-			span.text);
+			"node %u has been missing for %s or more, so other nodes take its replicas",
+			node, span.text);
 	} else if (view->missing != dead) {
 		await(it,
-		      "node %s is missing: start it, or after %s other nodes take the replicas "
-		      "that they have room for",
+		      qr_nodes_count(view->missing & ~dead) == 1
+			      ? "node %s is missing: start it, or after %s other nodes take the "
+				"replicas that they have room for"
+			      : "nodes %s are missing: start them, or after %s other nodes take "
+				"the replicas that they have room for",
 		      ctl_units_nodes(view->missing & ~dead).text, span.text);
 	} else if (dead != 0) {
 		await(it,
@@ -278,8 +281,10 @@ static void even_out(struct deliberation *it)
 			ctl_units_nodes(fresh).text);
 	} else if (fresh != 0) {
 		await(it,
-		      "waiting until node %s has run for %s; then it gets its share of the "
-		      "replicas",
+		      qr_nodes_count(fresh) == 1 ? "waiting until node %s has run for %s; then it "
+						   "gets its share of the replicas"
+						 : "waiting until nodes %s have run for %s; then "
+						   "they get their share of the replicas",
 		      ctl_units_nodes(fresh).text, ctl_units_span(steady_ns(view)).text);
 	} else if (view->unfinished != 0) {
 		propose(it, CTL_AUTOPILOT_RELIEVE, 0,
@@ -304,7 +309,8 @@ static void tell_rest(struct deliberation *it)
 	if (view->stranded != 0) {
 		await(it,
 		      "partitions that have lost their majority with node %s cannot be re-created: "
-		      "start it, or see " QUORATE_DOCDIR "/operations/lost-majority.md",
+		      "start it, or delete the logs that 'quorate status' names ('quorate log "
+		      "delete --force'), or see " QUORATE_DOCDIR "/operations/lost-majority.md",
 		      ctl_units_nodes(view->stranded).text);
 	} else if (unreliable != 0) {
 		await(it,

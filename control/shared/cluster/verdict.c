@@ -163,6 +163,32 @@ enum ctl_verdict ctl_verdict_node(const struct ctl_cluster *cluster,
 	return verdict;
 }
 
+struct ctl_node_share ctl_verdict_share(const struct ctl_cluster *cluster, qr_node node)
+{
+	struct ctl_node_share share = {0};
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *replica = &cluster->replicas[i];
+
+		if (replica->node != node)
+			continue;
+		share.hosts++;
+		share.leads += ctl_cluster_leader(cluster, replica->group.group) == replica;
+	}
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		const struct wire_partition *partition = &cluster->partitions[i];
+		const struct qr_configuration *members;
+
+		if (!qr_nodes_has(partition->replicas, node) ||
+		    ctl_verdict_replica(cluster, partition->group, NULL, node) != CTL_VERDICT_AWAY)
+			continue;
+		members = ctl_cluster_members(cluster, partition->group);
+		share.hosts +=
+			members == NULL || qr_nodes_has(qr_configuration_members(members), node);
+	}
+	return share;
+}
+
 static bool is_settled(const struct ctl_cluster *cluster)
 {
 	for (uint32_t i = 0; i < cluster->sync_count; i++) {

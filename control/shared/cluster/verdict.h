@@ -47,6 +47,13 @@ bool ctl_verdict_lacks(const struct ctl_cluster *cluster, const struct ctl_membe
 /** The members whose copies are healthy. The set is empty while the group has no leader. */
 qr_nodes ctl_verdict_in_sync(const struct ctl_cluster *cluster, qr_group group);
 
+struct ctl_node_share {
+	uint32_t leads;
+	uint32_t hosts; /* includes the replicas that an unreachable node should have */
+};
+
+struct ctl_node_share ctl_verdict_share(const struct ctl_cluster *cluster, qr_node node);
+
 /**
  * One look cannot tell a follower that is behind from one that is merely busy. So look again until
  * all voters have what was committed at the latest look, or for CTL_SYNC_NS.

@@ -323,8 +323,10 @@ char *ctl_member_report_unknown(const struct ctl_cluster *cluster,
 			standby |= qr_nodes_of(replica->node);
 	}
 	if (view->present == 0) {
-		return ctl_heap_print("none of its nodes %s answers: start them",
-				      ctl_units_nodes(view->hosts).text);
+		return ctl_member_report_say(view->hosts,
+					     "it is only on [node|nodes] %s, which [does|do] not "
+					     "answer: start [it|them]",
+					     ctl_units_nodes(view->hosts).text);
 	}
 	if ((view->hosts & ~view->present) == 0) {
 		return ctl_heap_print("its nodes %s answer, and none knows the members: see "

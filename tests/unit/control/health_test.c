@@ -817,6 +817,20 @@ static void a_setting_that_is_not_in_force_names_the_old_node(void **state)
 	assert_int_equal(warnings.count, 0);
 }
 
+static void an_unreachable_node_does_not_look_empty(void **state)
+{
+	(void)state;
+	assert_int_equal(ctl_verdict_share(&cluster, 2).leads, 1);
+	assert_int_equal(ctl_verdict_share(&cluster, 2).hosts, 1);
+	cluster.members[2].cores[0].answered = false;
+	cluster.replica_count = 2;
+	assert_int_equal(ctl_verdict_share(&cluster, 3).hosts, 1);
+	replicas[0].group.configuration.voters = replicas[1].group.configuration.voters = 0x6;
+	assert_int_equal(ctl_verdict_share(&cluster, 3).hosts, 0);
+	cluster.replica_count = 0;
+	assert_int_equal(ctl_verdict_share(&cluster, 3).hosts, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -866,6 +880,7 @@ int main(void)
 		cmocka_unit_test_setup(json_has_what_the_tables_have, set_up),
 		cmocka_unit_test_setup(a_leader_with_only_a_commit_quorum_is_irreplaceable, set_up),
 		cmocka_unit_test_setup(a_setting_that_is_not_in_force_names_the_old_node, set_up),
+		cmocka_unit_test_setup(an_unreachable_node_does_not_look_empty, set_up),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
