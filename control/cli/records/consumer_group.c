@@ -93,7 +93,9 @@ static enum ctl_exit list_all_logs(struct ctl_groups_request *request, json_t *g
 
 		request->log = log;
 		error = ctl_groups_list(request, false, groups);
-		if (error != QUORATE_OK && error != QUORATE_DENIED && error != QUORATE_NOT_FOUND)
+		if (error == QUORATE_NOT_FOUND || error == QUORATE_UNKNOWN_GROUP)
+			continue; /* The log has been deleted since the description. */
+		if (error != QUORATE_OK && error != QUORATE_DENIED)
 			result = exit_of(request, error);
 	}
 	json_decref(logs);
