@@ -98,7 +98,9 @@ subdir('consensus')
 foreach folder : ['storage/format', 'storage/engine', 'storage/journal', 'storage/io', 'dataplane', 'control', 'storage']
   subdir(folder)
 endforeach
-subdir('tests/bench/packets')
+if with_tests or get_option('b_pgo') != 'off'
+  subdir('tests/bench/packets')
+endif
 if with_tests
   subdir('tests')
 endif

@@ -320,7 +320,7 @@ enum qr_error wire_next_addresses(struct qr_reader *messages, struct wire_descri
 	for (uint32_t i = 0; i < description->node_count; i++) {
 		const uint8_t *ip = qr_read_bytes(messages, sizeof(struct qr_ip));
 
-		if (ip != NULL)
+		if (!messages->failed)
 			memcpy(nodes[i].ip.bytes, ip, sizeof(struct qr_ip));
 		nodes[i].datagram_max = qr_read_u16(messages);
 		wire_require(messages, nodes[i].datagram_max >= WIRE_DATAGRAM_MIN);

@@ -63,7 +63,7 @@ static void prepare(const char *directory)
 static void submit(struct replica *replica, uint64_t due, uint64_t record_bytes)
 {
 	uint64_t count = qr_earlier(due - replica->submitted, WRITE_MAX_BYTES / record_bytes);
-	uint64_t size_bytes = qr_blocks_for(count * record_bytes) * QR_BLOCK_BYTES;
+	uint64_t size_bytes = (uint64_t)qr_blocks_for(count * record_bytes) * QR_BLOCK_BYTES;
 	struct io_uring_sqe *sqe;
 
 	if (count == 0 || replica->submitted != replica->durable)
@@ -120,9 +120,10 @@ int main(int argc, char **argv)
 
 		for (unsigned r = 0; r < REPLICAS; r++)
 			submit(&replicas[r], (uint64_t)(elapsed_s * rate) + 1, record_bytes);
-		for (; done < durable; done++)
+		for (; done < durable; done++) {
 			qr_histogram_record(&latency,
 					    (qr_ns)((elapsed_s - (double)done / rate) * 1e9));
+		}
 		(void)sched_yield();
 	}
 	printf("{\"per_s\": %f, \"p50\": %f, \"p90\": %f, \"p99\": %f, \"p999\": %f}\n",

@@ -260,9 +260,10 @@ static void a_paced_leader_loses_nothing_with_its_open_entry(void **state)
 		assert_int_equal(core->stats.entries_paced, 0);
 		for (unsigned slice = 0; core->stats.entries_paced == 0; slice++) {
 			assert_in_range(slice, 0, 50);
-			for (qr_node node = 1; node <= 3; node++)
+			for (qr_node node = 1; node <= 3; node++) {
 				story->world.nodes[node].disk.stuck_until_ns =
 					story->world.now_ns + 30 * STORY_MS;
+			}
 			story_run(story, 100 * STORY_MS);
 		}
 		STORY_AWAIT_IN(story, STORY_MS / 10, STORY_SECOND,

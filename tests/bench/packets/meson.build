@@ -1,4 +1,4 @@
-# `scripts/bench counts` also trains the compiler for the packages, so its program exists in a build without tests.
+# `scripts/bench counts` also trains the compiler for the packages, so its program exists in every build with PGO.
 
 packets_sources = files('by_device.c', 'clients.c', 'no_disk.c', 'nodes.c')
 packets_count_exe = executable('count', packets_sources, 'count.c', 'no_noise.c',

@@ -63,24 +63,28 @@ static void close_entry(const struct model *model, struct run *run)
 		run->closed};
 }
 
+static void commit_oldest(struct run *run)
+{
+	const struct write *oldest = &run->writes[run->completed % DEPTH];
+
+	if (run->completed == run->issued || oldest->done_ns > run->now_ns)
+		return;
+	dp_cadence_committed(&run->cadence, oldest->closed_ns, run->now_ns);
+	run->completed++;
+	for (; run->committed < oldest->end; run->committed++) {
+		qr_ns arrived_ns = run->arrivals_ns[run->committed % RECORDS_MAX];
+
+		if (run->now_ns > 4 * SECOND)
+			qr_histogram_record(&run->latency, run->now_ns - arrived_ns);
+	}
+}
+
 static void simulate(const struct model *model, struct run *run)
 {
 	*run = (struct run){.now_ns = SECOND};
 	qr_prng_init(&run->prng, model->seed);
 	for (; run->now_ns < 40 * SECOND; run->now_ns += TICK_NS) {
-		const struct write *oldest = &run->writes[run->completed % DEPTH];
-
-		if (run->completed < run->issued && oldest->done_ns <= run->now_ns) {
-			dp_cadence_committed(&run->cadence, oldest->closed_ns, run->now_ns);
-			run->completed++;
-			for (; run->committed < oldest->end; run->committed++) {
-				if (run->now_ns > 4 * SECOND)
-					qr_histogram_record(
-						&run->latency,
-						run->now_ns - run->arrivals_ns[run->committed %
-									       RECORDS_MAX]);
-			}
-		}
+		commit_oldest(run);
 		if (qr_prng_below(&run->prng, SECOND / TICK_NS) < model->rate &&
 		    (model->clients == 0 || run->arrived - run->committed < model->clients)) {
 			if (run->arrived == run->closed)
