@@ -140,7 +140,7 @@ int quorate_next_timeout(const struct quorate_client *client)
 	qr_ns wait_ns = time_until(machine_ns < tasks_ns ? machine_ns : tasks_ns);
 
 	if (client->udp.fd < 0)
-		return 0; /* a polled transport wakes nobody */
+		return 0; /* a polled transport has no descriptor to sleep on */
 	if (wait_ns == UINT64_MAX)
 		return -1;
 	return wait_ns / DP_MS < NEXT_TIMEOUT_MAX_MS ? (int)((wait_ns + DP_MS - 1) / DP_MS)
