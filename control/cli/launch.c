@@ -17,7 +17,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -189,12 +188,6 @@ static enum ctl_exit launch_for(const char *program, const char *build_folder, c
 	return result;
 }
 
-/* Whoever asked for it is gone, or goes while this is said. */
-static bool is_orphan(pid_t parent)
-{
-	return prctl(PR_SET_PDEATHSIG, SIGTERM) != 0 || getppid() != parent;
-}
-
 /*
  * Keep a control daemon running as long as quorated does, whatever that dies of. The one of an
  * earlier start may take a moment to end, and keeps others from its place until then.
@@ -202,20 +195,17 @@ static bool is_orphan(pid_t parent)
 static void keep_daemon(const char *config, qr_node node)
 {
 	pid_t parent = getpid();
-	pid_t keeper = fork();
+	pid_t keeper = ctl_programs_fork(SIGTERM);
 
 	if (keeper < 0)
 		ctl_complain("the control daemon is not started: %s", strerrordesc_np(errno));
 	if (keeper != 0)
 		return;
-	while (!is_orphan(parent)) {
-		pid_t self = getpid();
-		pid_t daemon = fork();
+	while (getppid() == parent) {
+		pid_t daemon = ctl_programs_fork(SIGTERM);
 
-		if (daemon == 0 && !is_orphan(self))
-			(void)launch_for("quorate-controld", "control", config, node);
 		if (daemon == 0)
-			_exit(CTL_EXIT_FAILED);
+			_exit((int)launch_for("quorate-controld", "control", config, node));
 		if (daemon > 0)
 			(void)waitpid(daemon, NULL, 0);
 		(void)nanosleep(&(struct timespec){.tv_sec = 1}, NULL);

@@ -8,6 +8,7 @@
 
 #include "control/cli/command.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/shared/base/programs.h"
 
 #include "consensus/base/assert.h"
 
@@ -16,7 +17,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -63,12 +63,11 @@ bool ctl_dev_processes_init(struct ctl_dev_processes *processes, const struct ct
 /** @param orphan_signal  what the child gets if this process ends first. */
 static pid_t fork_child(int orphan_signal)
 {
-	pid_t parent = getpid();
 	pid_t child;
 
 	/* The inherited handler would swallow an early SIGTERM, and the child would never stop. */
 	(void)mask(SIG_BLOCK, SIGTERM);
-	child = fork();
+	child = ctl_programs_fork(orphan_signal);
 	if (child < 0)
 		ctl_complain("no process can be started: %s", strerrordesc_np(errno));
 	if (child == 0)
@@ -79,8 +78,6 @@ static pid_t fork_child(int orphan_signal)
 	(void)signal(SIGINT, SIG_DFL);
 	(void)signal(SIGPIPE, SIG_DFL);
 	(void)mask(SIG_UNBLOCK, SIGCHLD);
-	if (prctl(PR_SET_PDEATHSIG, orphan_signal) != 0 || getppid() != parent)
-		_exit(CTL_EXIT_FAILED);
 	return 0;
 }
 

@@ -10,6 +10,7 @@
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/plain.h"
+#include "control/shared/base/programs.h"
 
 #include "consensus/base/assert.h"
 
@@ -19,7 +20,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -34,20 +34,18 @@ bool ctl_job_fork(struct ctl_job *ret_job)
 	struct ctl_job job = {.output_fd = memfd_create("output", MFD_CLOEXEC),
 			      .error_fd = memfd_create("errors", MFD_CLOEXEC),
 			      .status = CTL_EXIT_FAILED};
-	pid_t parent = getpid();
 	pid_t child;
 
 	(void)signal(SIGCHLD, SIG_DFL); /* an inherited SIG_IGN would hide the exit status */
 	(void)fflush(NULL);
-	child = job.output_fd >= 0 && job.error_fd >= 0 ? fork() : -1;
+	child = job.output_fd >= 0 && job.error_fd >= 0 ? ctl_programs_fork(SIGKILL) : -1;
 	if (child < 0)
 		job.errors = ctl_heap_print("no process can start: %s\n", strerrordesc_np(errno));
 	job.pid = child > 0 ? child : 0;
 	*ret_job = job;
 	if (child != 0)
 		return false;
-	if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent ||
-	    dup2(memfd_create("input", MFD_CLOEXEC), STDIN_FILENO) < 0 ||
+	if (dup2(memfd_create("input", MFD_CLOEXEC), STDIN_FILENO) < 0 ||
 	    dup2(job.output_fd, STDOUT_FILENO) < 0 || dup2(job.error_fd, STDERR_FILENO) < 0)
 		_exit(CTL_EXIT_FAILED);
 	(void)signal(SIGXFSZ, SIG_IGN);

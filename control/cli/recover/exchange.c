@@ -10,6 +10,7 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/base/programs.h"
 #include "control/shared/base/units.h"
 
 #include "consensus/base/address.h"
@@ -21,7 +22,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -125,7 +125,6 @@ static void send_backup(const struct ctl_exchange *exchange, int peer, int file)
 /** Runs in a child, until its parent ends it. */
 static _Noreturn void serve(const struct ctl_exchange *exchange, int listener, int file)
 {
-	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	(void)signal(SIGPIPE, SIG_IGN);
 	for (;;) {
 		int peer = accept(listener, NULL, NULL);
@@ -243,7 +242,7 @@ bool ctl_exchange_run(const struct ctl_exchange *exchange)
 	file = open(path, O_RDONLY | O_CLOEXEC);
 	listener = file >= 0 ? open_socket(exchange, exchange->own) : -1;
 	if (listener >= 0)
-		server = fork();
+		server = ctl_programs_fork(SIGKILL);
 	if (server == 0)
 		serve(exchange, listener, file);
 	if (server < 0) {

@@ -8,6 +8,7 @@
 #include "control/cli/recover/place.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/base/programs.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/access.h"
 #include "control/shared/cluster/history.h"
@@ -23,7 +24,6 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -105,11 +105,9 @@ static bool run_command(struct recovery *recovery)
 
 	recovery->words[recovery->word_count] = NULL;
 	(void)fflush(stdout);
-	child = fork();
-	if (child == 0) {
-		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+	child = ctl_programs_fork(SIGKILL);
+	if (child == 0)
 		_exit((int)ctl_launch_program("storage", (const char *const *)recovery->words));
-	}
 	if (child < 0 || waitpid(child, &status, 0) < 0)
 		ctl_complain("quorate-log cannot be run: %s", strerrordesc_np(errno));
 	while (recovery->word_count != 0)

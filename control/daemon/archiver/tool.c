@@ -15,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -36,16 +35,14 @@ static void add_credentials(const struct dp_config *config, json_t *input)
 /* Other threads may hold locks at the fork, so the child makes only system calls. */
 static pid_t spawn(const char *path, const char *verb, int input, int output)
 {
-	pid_t parent = getpid();
-	pid_t child = fork();
+	pid_t child = ctl_programs_fork(SIGKILL);
 	sigset_t none;
 
 	if (child != 0)
 		return child;
 	(void)sigemptyset(&none);
 	(void)pthread_sigmask(SIG_SETMASK, &none, NULL);
-	if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent &&
-	    dup2(input, STDIN_FILENO) >= 0 && dup2(output, STDOUT_FILENO) >= 0) {
+	if (dup2(input, STDIN_FILENO) >= 0 && dup2(output, STDOUT_FILENO) >= 0) {
 		closefrom(STDERR_FILENO + 1);
 		(void)execl(path, "quorate-log", "archive", verb, NULL);
 	}

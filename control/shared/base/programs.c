@@ -1,10 +1,11 @@
-/* Finds Quorate's other programs. Owns nothing. */
+/* Finds Quorate's other programs, and creates processes for them. Owns nothing. */
 #include "control/shared/base/programs.h"
 
 #include "control/shared/base/heap.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 char *ctl_programs_own_folder(void)
@@ -36,4 +37,14 @@ char *ctl_programs_find(const char *program, const char *build_folder)
 	}
 	free(folder);
 	return found;
+}
+
+pid_t ctl_programs_fork(int orphan_signal)
+{
+	pid_t parent = getpid();
+	pid_t child = fork();
+
+	if (child == 0 && (prctl(PR_SET_PDEATHSIG, orphan_signal) != 0 || getppid() != parent))
+		_exit(EXIT_FAILURE);
+	return child;
 }
