@@ -38,6 +38,7 @@ class Site:
     self.history = {}  # (timeline, time of a round): the records of each log
     self.timeline, self.now_s = None, 0
     self.unserved = None  # a log of which the rounds upload nothing, as if its nodes' daemons were down
+    self.replicas = {}  # by log: the status that the latest round was given
     self.cut = self.offloaded_end = 0  # offsets of the log `long`: whole volumes lie before the first, and between the two
 
   def append(self, log, count=1, size=10):
@@ -92,7 +93,9 @@ class Site:
       local = 0 if log == self.unserved else min(replica["commit"], replica["durable"])
       return [self.groups[log], log, 0, 0, local, replica["term"], replica["commit"], wanted, kept, offloaded_end]
 
-    return sorted(row(group["log"], group["replicas"][0]) for group in self.nodes.status()["groups"] if group["log"] in ("_control", *self.starts))
+    # A client does not wait for its session to close. That entry may come after the last round that served the log, and no round could confirm it.
+    self.replicas |= {group["log"]: group["replicas"][0] for group in self.nodes.status()["groups"] if group["log"] != self.unserved}
+    return sorted(row(log, self.replicas[log]) for log in ("_control", *self.starts))
 
   def round(self, timeline, count=1, wanted=0):
     partitions = self.partitions(wanted)
