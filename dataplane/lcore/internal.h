@@ -88,8 +88,9 @@ struct dp_host {
 	struct dp_port *ports[DP_PORTS_MAX];
 	struct dp_vdev *vdevs[DP_PORTS_MAX]; /* of the port at the same position, or NULL */
 	struct dp_route routes[QR_NODE_MAX + 1];
-	uint16_t card_peer_port;		/* 0: the node has no card */
-	qr_nodes full_paths[DP_PORT_CORES_MAX]; /* as in struct dp_core_config */
+	uint16_t card_peer_port;			 /* 0: the node has no card */
+	qr_nodes full_paths[DP_PORT_CORES_MAX];		 /* as in struct dp_core_config */
+	struct dp_disk_use disk_uses[DP_PORT_CORES_MAX]; /* likewise */
 
 	struct dp_host_nodes *nodes;   /* what it was told of the cluster's nodes */
 	struct dp_host_roster *roster; /* the logs that it knows */

@@ -90,6 +90,13 @@ struct dp_nodes {
 	struct wire_endpoint endpoints[DP_ENTRANCES_MAX][DP_PEERS_MAX + 1]; /* by entrance */
 };
 
+/** How a core uses its node's disk: group/budget.c. Only that core writes it. */
+struct dp_disk_use {
+	qr_ns appending_until_ns;
+	qr_ns reading_until_ns;
+	uint64_t append_blocks; /* that wait for the disk, on average */
+};
+
 struct dp_core_config {
 	uint64_t cluster;
 	struct qr_history history; /* at the start; dp_published has the later ones */
@@ -146,6 +153,7 @@ struct dp_core_config {
 
 	/* By core of the node: the peers whose paths it fills. NULL: there is one core. */
 	qr_nodes *full_paths;
+	struct dp_disk_use *disk_uses; /* likewise by core, or NULL */
 
 	struct dp_nodes nodes;
 	uint32_t places; /* for groups: so many can be here at a time */

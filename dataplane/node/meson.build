@@ -45,6 +45,7 @@ qr_node_sources = files(
   'edge/quota.c',
   'edge/send.c',
   'group/apply.c',
+  'group/budget.c',
   'group/group.c',
   'group/pace.c',
   'group/pack.c',

@@ -41,6 +41,7 @@
 #define DP_LINGER_NS 10000000u /* a stopping leader still redirects clients for this long */
 #define DP_READ_TURN_BYTES (128u << 10) /* of records for readers, in one turn */
 #define DP_IDLE_READ_BLOCKS 256u	/* of cold reads in flight, on a node without appends */
+#define DP_SHORT_READ_BLOCKS 16u	/* a core may always have these in flight */
 #define DP_READER_KEEP_NS 10000000u	/* a base's client keeps its cold reader this long, */
 #define DP_READER_IDLE_NS 2000000u	/* unless the client pauses for this long */
 
@@ -460,9 +461,9 @@ struct dp_core {
 
 	uint32_t reader_count;
 	struct dp_cold_reader *readers;
-	uint32_t reader_cursor;	  /* the first to read from the disk: round robin */
-	uint32_t load_count;	  /* readers that are filling the cache */
-	qr_ns appending_until_ns; /* few reads may be in flight until then: turn.c */
+	uint32_t reader_cursor; /* the first to read from the disk: round robin */
+	uint32_t load_count;	/* readers that are filling the cache */
+	struct dp_disk_use disk_use;
 	struct dp_cache *cache;
 
 	struct dp_fetch fetches[DP_PEERS_MAX]; /* by peer position */

@@ -18,9 +18,8 @@
 #include "dataplane/node/replication/replication.h"
 
 #define TICKS_PER_TURN 128u
-#define IDLE_BATCH 8u		 /* idle groups that are polled for disk work at a time */
-#define IDLE_POLL_NS 1000000u	 /* the period of that polling */
-#define APPENDING_NS 1000000000u /* after an append, further ones are expected for this long */
+#define IDLE_BATCH 8u	      /* idle groups that are polled for disk work at a time */
+#define IDLE_POLL_NS 1000000u /* the period of that polling */
 
 /* ---- a turn ---- */
 
@@ -225,59 +224,6 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	return core->tx_used;
 }
 
-/**
- * An append's write queues behind the cold reads in flight, so only a core without recent appends
- * may have several. The node's cores share one disk, and therefore that larger allowance.
- */
-static uint32_t inflight_limit(const struct dp_core *core)
-{
-	uint32_t blocks = DP_IDLE_READ_BLOCKS / core->config.cores;
-
-	return core->now_ns < core->appending_until_ns || blocks < STORE_READ_BLOCKS_MAX
-		       ? STORE_READ_BLOCKS_MAX
-		       : blocks;
-}
-
-/** Each reader's own state lies beside its buffer, so asking the readers misses the caches. */
-static bool has_reader_in_use(const struct dp_core *core)
-{
-	for (uint32_t r = 0; r < core->reader_count; r++) {
-		if (core->readers[r].busy || core->readers[r].has_entry)
-			return true;
-	}
-	return false;
-}
-
-/** Start cold reads in round robin. */
-static unsigned poll_readers(struct dp_core *core, struct store_op *ops, unsigned max)
-{
-	uint32_t first = core->reader_cursor;
-	uint32_t inflight = 0;
-	unsigned count = 0;
-
-	if (!has_reader_in_use(core))
-		return 0;
-	for (uint32_t r = 0; r < core->reader_count; r++)
-		inflight += store_reader_inflight(core->readers[r].reader);
-	for (uint32_t n = 0; n < core->reader_count && count < max; n++) {
-		uint32_t r = (first + n) % core->reader_count;
-		struct store_reader *reader = core->readers[r].reader;
-		uint32_t wanted = store_reader_wanted(reader);
-		unsigned taken;
-
-		if (wanted == 0)
-			continue;
-		if (inflight != 0 && inflight + wanted > inflight_limit(core))
-			break; /* this reader goes first next time */
-		inflight += wanted;
-		taken = store_reader_poll(reader, &ops[count]);
-		core->readers[r].group->inflight += taken;
-		count += taken;
-		core->reader_cursor = (r + 1) % core->reader_count;
-	}
-	return count;
-}
-
 /** Collect the disk operations that a group wants to start. */
 static unsigned poll_group(const struct dp_core *core, struct dp_group *group, struct store_op *ops,
 			   unsigned max)
@@ -317,17 +263,16 @@ static void mark_idle_groups(struct dp_core *core)
 /** Add what waits for the disk now to the average. Groups with ops in flight keep their mark. */
 static void note_backlog(struct dp_core *core)
 {
-	core->backlog -= core->backlog / DP_BACKLOG_TURNS;
+	uint64_t blocks = 0;
+
 	DP_FOR_MARKED(core, g, DP_MARK_DISK)
 	{
-		const struct dp_group *group = &core->groups[g];
-		uint64_t blocks =
-			group->phase == DP_PHASE_RUNNING ? store_log_backlog(group->log) : 0;
-
-		core->backlog += blocks;
-		if (blocks != 0)
-			core->appending_until_ns = core->now_ns + APPENDING_NS;
+		if (core->groups[g].phase == DP_PHASE_RUNNING)
+			blocks += store_log_backlog(core->groups[g].log);
 	}
+	core->backlog += blocks - core->backlog / DP_BACKLOG_TURNS;
+	if (blocks != 0)
+		dp_budget_note_appends(core);
 }
 
 unsigned dp_core_poll_disk(struct dp_core *core, struct store_op *ops, unsigned max)
@@ -340,7 +285,7 @@ unsigned dp_core_poll_disk(struct dp_core *core, struct store_op *ops, unsigned 
 		count += poll_group(core, &core->groups[g], &ops[count], max - count);
 	if (count != 0)
 		note_backlog(core);
-	count += poll_readers(core, ops + count, max - count);
+	count += dp_budget_poll_readers(core, ops + count, max - count);
 	if (core->inflight == 0)
 		core->answered_ns = core->now_ns; /* the disk was idle, not hanging */
 	core->inflight += count;

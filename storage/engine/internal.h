@@ -333,6 +333,8 @@ void store_pack_note_write(struct store_log *log, const struct store_completion 
 /** Decide store_op.allows_frames for the current slot. If true, readers will look for frames. */
 bool store_pack_admit_frames(struct store_log *log);
 bool store_pack_is_inflight(const struct store_log *log);
+/** The blocks of the frame that is being written or read back, or 0. */
+uint32_t store_pack_inflight_blocks(const struct store_log *log);
 unsigned store_pack_poll(struct store_log *log, struct store_op *ret_op);
 void store_pack_complete(struct store_log *log, enum qr_error result);
 

@@ -296,6 +296,8 @@ bool store_log_can_write(const struct store_log *log);
 unsigned store_log_pending(const struct store_log *log);
 /** Blocks of entries that are not durable yet. */
 uint64_t store_log_backlog(const struct store_log *log);
+/** Blocks of zeros and frames that are in flight. No append needs them, but may wait behind them. */
+uint32_t store_log_background(const struct store_log *log);
 /** Before a poll: the usual backlog of all logs that share this log's core, and so its disk. */
 void store_log_set_core_backlog(struct store_log *log, uint64_t blocks);
 /** True if further calls of store_log_retry will make a quiet log return space. */

@@ -295,6 +295,13 @@ bool store_pack_is_inflight(const struct store_log *log)
 	return log->packing.packer != NULL && log->packing.packer->inflight;
 }
 
+uint32_t store_pack_inflight_blocks(const struct store_log *log)
+{
+	return store_pack_is_inflight(log) && log->packing.packer->phase <= STORE_PACK_CHECK
+		       ? qr_blocks_for(log->packing.packer->builder.frame.size_bytes)
+		       : 0;
+}
+
 /** True if the span's files may have been deleted or reused. */
 static bool has_expired(const struct store_log *log, const struct store_packer *packer)
 {

@@ -324,6 +324,16 @@ uint32_t store_reader_inflight(const struct store_reader *reader)
 	return is_inflight(reader) ? reader->read_blocks : 0;
 }
 
+void store_reader_shorten(struct store_reader *reader, uint32_t blocks)
+{
+	QR_ASSERT(blocks != 0);
+	if (store_reader_wanted(reader) <= blocks)
+		return;
+	reader->read_blocks = blocks;
+	if (reader->unpack.wanted_blocks != 0)
+		reader->unpack.wanted_blocks = blocks;
+}
+
 unsigned store_reader_poll(struct store_reader *reader, struct store_op *ret_op)
 {
 	qr_block at = reader->high;

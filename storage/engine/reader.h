@@ -37,6 +37,8 @@ void store_reader_seek(struct store_reader *reader, qr_index index);
 /** Of the op that it needs next, and of the one that is in flight; 0: none. */
 uint32_t store_reader_wanted(const struct store_reader *reader);
 uint32_t store_reader_inflight(const struct store_reader *reader);
+/** Let the op that the reader needs next take at most `blocks`. A later one reads the rest. */
+void store_reader_shorten(struct store_reader *reader, uint32_t blocks);
 /** The next op that it needs: 0 or 1. */
 unsigned store_reader_poll(struct store_reader *reader, struct store_op *ret_op);
 void store_reader_complete(struct store_reader *reader, const struct store_completion *completion);

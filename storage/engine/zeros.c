@@ -70,6 +70,15 @@ uint64_t store_log_backlog(const struct store_log *log)
 	return log->last.block - log->writes.flushed.block;
 }
 
+uint32_t store_log_background(const struct store_log *log)
+{
+	const struct store_segments *segments = &log->segments;
+	bool fills = segments->preparing && segments->written && !segments->recycling;
+
+	return (log->zeros.inflight ? log->zeros.piece : 0) + (fills ? segments->step : 0) +
+	       store_pack_inflight_blocks(log);
+}
+
 void store_log_set_core_backlog(struct store_log *log, uint64_t blocks)
 {
 	log->zeros.core_backlog = blocks;

@@ -396,7 +396,7 @@ static void check_cold_reads(const struct dp_core *core, uint32_t before_blocks,
 static bool poll_disk(struct sim_world *world, struct sim_node *node, uint32_t *ret_started)
 {
 	struct store_op ops[OPS_BURST];
-	bool was_appending = node->core->now_ns < node->core->appending_until_ns;
+	bool was_appending = node->core->now_ns < node->core->disk_use.appending_until_ns;
 	uint32_t before_blocks = cold_blocks(node->core);
 	unsigned count = OPS_BURST;
 

@@ -201,6 +201,13 @@ void dp_window_release(struct dp_core *core, struct dp_group *group);
 /** Lend a window to a waiting group, or choose a window to drain. */
 void dp_windows_turn(struct dp_core *core);
 
+/* ---- budget.c ---- */
+
+/** Entries wait for the disk, so all cores of the node keep their background work short. */
+void dp_budget_note_appends(struct dp_core *core);
+/** Start cold reads in round robin, as far as the budget allows. Returns their number. */
+unsigned dp_budget_poll_readers(struct dp_core *core, struct store_op *ops, unsigned max);
+
 /* ---- reader.c ---- */
 
 void dp_reader_create(struct dp_core *core, struct qr_arena *arena,

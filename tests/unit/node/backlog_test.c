@@ -463,6 +463,57 @@ static void twice_as_many_frames_as_fit_are_read_about_twice(void **state)
 	assert_in_range(drain(40, 64 << 10), 100, 220);
 }
 
+/** Let the core be the first of `count`. All others use the disk as `use` says. */
+static void add_cores(uint8_t count, struct dp_disk_use use)
+{
+	static struct dp_disk_use uses[16];
+
+	for (uint8_t c = 0; c < count; c++)
+		uses[c] = use;
+	uses[0] = bench->core->disk_use = (struct dp_disk_use){0};
+	bench->core->config.cores = count;
+	bench->core->config.disk_uses = uses;
+}
+
+static uint32_t most_in_flight(uint8_t cores, struct dp_disk_use use)
+{
+	add_cores(cores, use);
+	for (uint32_t g = 0; g < bench->shape.groups; g++)
+		dp_reader_forget(bench->core, dp_core_find_group(bench->core, g + 1));
+	assert_in_range(drain(bench->shape.groups, 1 << 20), 90, 115);
+	return bench->inflight_max_blocks;
+}
+
+static void the_cores_of_a_node_share_one_budget(void **state)
+{
+	const struct dp_disk_use appends = {.appending_until_ns = UINT64_MAX};
+	const struct dp_disk_use reads = {.reading_until_ns = UINT64_MAX};
+	struct dp_disk_use both = {UINT64_MAX, UINT64_MAX, 0};
+
+	(void)state;
+	begin((struct shape){4, 200, 16, 1000, 128, 1024});
+	assert_in_range(most_in_flight(8, (struct dp_disk_use){0}), 2 * STORE_READ_BLOCKS_MAX,
+			DP_IDLE_READ_BLOCKS);
+	assert_true(bench->core->config.disk_uses[0].reading_until_ns > bench->now_ns);
+	assert_int_equal(most_in_flight(8, reads), DP_IDLE_READ_BLOCKS / 8);
+	assert_int_equal(most_in_flight(8, appends), STORE_READ_BLOCKS_MAX);
+	assert_int_equal(most_in_flight(2, both), STORE_READ_BLOCKS_MAX / 2);
+	assert_int_equal(most_in_flight(16, both), DP_SHORT_READ_BLOCKS);
+	both.append_blocks = 48;
+	assert_int_equal(most_in_flight(16, both), 15 * 48 / 16);
+	both.append_blocks = 1000;
+	assert_int_equal(most_in_flight(16, both), STORE_READ_BLOCKS_MAX);
+}
+
+static void a_frame_is_read_within_the_share(void **state)
+{
+	(void)state;
+	begin((struct shape){4, 520, 3, 1000, 128, 2048});
+	pack();
+	assert_int_equal(most_in_flight(16, (struct dp_disk_use){UINT64_MAX, UINT64_MAX, 0}),
+			 DP_SHORT_READ_BLOCKS);
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, end)
 
 int main(void)
@@ -480,6 +531,8 @@ int main(void)
 		TEST(only_a_client_that_names_the_memory_gets_loans),
 		TEST(reading_ahead_evicts_no_frames_that_fit_the_cache),
 		TEST(twice_as_many_frames_as_fit_are_read_about_twice),
+		TEST(the_cores_of_a_node_share_one_budget),
+		TEST(a_frame_is_read_within_the_share),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

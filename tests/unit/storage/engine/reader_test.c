@@ -17,6 +17,7 @@ static qr_block bad_block;
 static unsigned read_count;
 static uint32_t read_blocks;
 static uint32_t read_longest;
+static uint32_t read_limit;
 
 static void make_reader(uint32_t blocks)
 {
@@ -43,6 +44,7 @@ static int set_up_with(const struct store_log_parameters *parameters, uint32_t b
 	rig_drain(&rig);
 	make_reader(buffer_blocks);
 	bad_block = UINT64_MAX;
+	read_limit = STORE_READ_BLOCKS_MAX;
 	reads_forget();
 	return 0;
 }
@@ -100,9 +102,10 @@ static void append_one(uint32_t blocks)
 /** Start the read that it wants, if there is one. */
 static bool poll_read(struct store_op *ret_op)
 {
-	uint32_t wanted = store_reader_wanted(reader);
+	uint32_t wanted = (uint32_t)qr_earlier(store_reader_wanted(reader), read_limit);
 	qr_block block;
 
+	store_reader_shorten(reader, read_limit);
 	assert_int_equal(store_reader_inflight(reader), 0);
 	if (store_reader_poll(reader, ret_op) == 0)
 		return false;
@@ -494,6 +497,13 @@ static void a_block_that_cannot_be_read_costs_its_entry_only(void **state)
 	}
 }
 
+static void reads_shorter_than_an_entry_find_the_same_damage(void **state)
+{
+	read_limit = 2;
+	a_block_that_cannot_be_read_costs_its_entry_only(state);
+	assert_int_equal(read_longest, 2);
+}
+
 static void an_entry_that_is_cut_off_while_it_is_read_is_forgotten(void **state)
 {
 	struct store_location location;
@@ -631,6 +641,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_bit_in_a_later_part_of_an_entry_is_damage,
 						set_up_long, tear_down),
 		cmocka_unit_test_setup_teardown(a_block_that_cannot_be_read_costs_its_entry_only,
+						set_up_long, tear_down),
+		cmocka_unit_test_setup_teardown(reads_shorter_than_an_entry_find_the_same_damage,
 						set_up_long, tear_down),
 		cmocka_unit_test_setup_teardown(
 			an_entry_that_is_cut_off_while_it_is_read_is_forgotten, set_up_long,
