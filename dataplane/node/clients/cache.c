@@ -184,6 +184,7 @@ struct dp_cached_entry *dp_cache_add(struct dp_cache *cache, struct dp_cached_lo
 	entry->digest = store_entry_digest(data);
 	entry->laps = LAPS;
 	cache->unserved_bytes += entry->at.bytes;
+	cache->added_bytes += entry->at.bytes;
 	if (log->blocks > RECENT_BLOCKS) {
 		log->blocks /= 2;
 		log->bytes /= 2;

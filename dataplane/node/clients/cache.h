@@ -27,6 +27,7 @@ struct dp_cache {
 	uint32_t size_bytes;
 	uint32_t hand; /* the offset in `memory` at which eviction continues */
 	uint32_t unserved_bytes;
+	uint64_t added_bytes; /* in total */
 	uint32_t row_count;
 	uint32_t next_row;
 	uint64_t last_id;

@@ -81,9 +81,10 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_read *read, stru
 
 /* ---- a slice ---- */
 
+/** A short loan may cost the copy of a long entry, so copies count too. */
 static uint64_t served_bytes(const struct dp_core *core)
 {
-	return core->stats.tx_bytes + core->stats.lent_bytes;
+	return core->stats.tx_bytes + core->stats.lent_bytes + core->cache->added_bytes;
 }
 
 /** An entry of the window must first be copied to the cache, which a small one is not worth. */
@@ -302,6 +303,7 @@ static bool can_combine(const struct dp_read *read, const struct dp_slice *slice
 /** Send a datagram. Errors: QR_AGAIN  not yet; QR_BUSY  no buffer; QR_NOT_FOUND  the read ended. */
 static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 {
+	uint64_t until_bytes = served_bytes(core) + WIRE_LENT_MAX_BYTES;
 	uint32_t sent_bytes = 0;
 	struct source source = {0};
 	struct qr_writer writer;
@@ -346,7 +348,7 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 	do { /* The next call deals with whatever prevents a further slice. */
 		put_slice(read, &slice, &writer);
 		sent_bytes += slice.bytes;
-		if (!can_combine(read, &slice, &writer) || sent_bytes >= WIRE_LENT_MAX_BYTES ||
+		if (!can_combine(read, &slice, &writer) || served_bytes(core) >= until_bytes ||
 		    find_record(core, read, &source) != QR_OK)
 			break;
 		slice = fill_slice(core, read, &source, &writer);

@@ -46,6 +46,7 @@ static struct bench {
 	size_t memory_bytes;
 	qr_ns now_ns;
 	uint8_t *frames[GROUPS_MAX];
+	uint32_t first_group; /* that consumers read */
 	bool combines;
 	uint64_t memory_id;
 	uint32_t waiting;
@@ -281,7 +282,7 @@ static void ask(uint32_t c, uint32_t max_bytes)
 	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
 
 	wire_begin(&writer);
-	wire_put_read(&writer, bench->partitions[c % bench->shape.groups].config.group, &read);
+	wire_put_read(&writer, 1 + bench->first_group + c % bench->shape.groups, &read);
 	dp_core_receive(bench->core, (struct qr_span){bytes, wire_finish(&writer, &header)},
 			(struct dp_address){.udp = 2}, bench->now_ns);
 	bench->consumers[c].is_waiting = true;
@@ -428,6 +429,27 @@ static void only_a_client_that_names_the_memory_gets_loans(void **state)
 	assert_int_equal(bench->datagrams, 22); /* one for each request, within its limit */
 }
 
+static void short_loans_from_the_window_copy_little_in_one_turn(void **state)
+{
+	(void)state;
+	begin((struct shape){1, 8, 100, 996, 128, 1024});
+	bench->first_group = 1;
+	bench->combines = true;
+	bench->memory_id = MEMORY_ID;
+	for (uint32_t c = 0; c < 8; c++) {
+		bench->consumers[c].next = (qr_offset)100 * c;
+		ask(c, 2000);
+	}
+	while (bench->waiting != 0) {
+		uint64_t before_bytes = bench->core->cache->added_bytes;
+
+		turn();
+		assert_in_range(bench->core->cache->added_bytes - before_bytes, 0,
+				2 * DP_READ_TURN_BYTES);
+	}
+	assert_in_range(bench->core->cache->added_bytes, 800000, 810000);
+}
+
 static void pack(void)
 {
 	bench->core->config.pack_delay_ns = 1;
@@ -529,6 +551,7 @@ int main(void)
 		TEST(a_new_log_in_the_place_of_a_deleted_one_has_its_own_records),
 		TEST(damage_ends_a_read_only_at_the_damaged_entry),
 		TEST(only_a_client_that_names_the_memory_gets_loans),
+		TEST(short_loans_from_the_window_copy_little_in_one_turn),
 		TEST(reading_ahead_evicts_no_frames_that_fit_the_cache),
 		TEST(twice_as_many_frames_as_fit_are_read_about_twice),
 		TEST(the_cores_of_a_node_share_one_budget),
