@@ -9,6 +9,7 @@ from pathlib import Path
 
 import gateways
 import tap
+import wire
 from cluster import wait_for
 from tap import check, equal
 
@@ -19,7 +20,7 @@ LINES = [PRNG.randbytes(PRNG.choice((5, 500, 9000))).hex().encode() for _ in ran
 
 @contextlib.contextmanager
 def running():
-  with gateways.running(("batches", "native", "flood:partitions=2"), {"dataplane": {"cores": "2"}}, nodes=1, security="key") as site:
+  with gateways.running(("batches", "native", "mixed", "flood:partitions=2"), {"dataplane": {"cores": "2"}}, nodes=1, security="key") as site:
     site.nodes.wait_healthy()
     site.nodes.quorate("append", "native", input=b"\n".join(LINES) + b"\n")
     fill(site, "batches", 0, map(gateways.batch, LINES))
@@ -50,6 +51,20 @@ def lending(site):
   for topic in ("batches", "native"):
     wait_for(lambda topic=topic: all(is_lent(site, topic) for _ in range(site.loops)), 60, f"loans of {topic}")
   equal(mappings(site), 1, "the mappings")
+
+
+def foreign(site):
+  """a lent chunk that is no Kafka batch becomes one record, between batches that stay as they are"""
+  group, (host, _, port) = site.nodes.group("mixed")["group"], site.nodes.host(1).rpartition(":")
+  values = [bytes([letter]) * 6000 for letter in b"abc"]
+  fill(site, "mixed", 0, [gateways.batch(values[0])])
+  with contextlib.closing(wire.Client((host, int(port) + group % 2), site.nodes.name)) as client:
+    client.ask(wire.batch(client.open_session(5, group), 5, 0, 1, values[1], group, is_opaque=True), wire.CHUNK_REPLY)
+  fill(site, "mixed", 0, [gateways.batch(values[2])])
+  before = site.lent_bytes(1)
+  with site.connect() as connection:
+    check(connection.read("mixed", 3) == values, "the consumer got other records")
+  check(site.lent_bytes(1) - before >= 18000, "the records were not lent")
 
 
 def sealed(site):
@@ -98,4 +113,4 @@ def restart(site):
   read_around(site, replace_node)
 
 
-tap.run([lending, sealed, eviction, restart], running)
+tap.run([lending, foreign, sealed, eviction, restart], running)

@@ -3,6 +3,8 @@
  */
 #include "control/gateway/handlers/convert.h"
 
+#include "consensus/base/assert.h"
+
 #include <stdlib.h>
 
 #define STAMP_SLACK_MS 60000 /* between a gateway's stamp and the append */
@@ -127,6 +129,19 @@ void kafka_convert(struct kafka_buffer *buffer, const struct dp_read_batch *chun
 	} else {
 		add_batch(buffer, chunk, 0);
 	}
+}
+
+bool kafka_convert_in_place(struct kafka_buffer *buffer, const struct dp_read_batch *chunk)
+{
+	struct dp_kafka_batch batch;
+
+	QR_ASSERT(chunk->body.data == buffer->data + buffer->size_bytes);
+	QR_ASSERT(chunk->body.size_bytes <= buffer->room_bytes - buffer->size_bytes);
+	if (!dp_kafka_batch_of(chunk, &batch))
+		return false;
+	kafka_buffer_add_int(buffer, (int64_t)chunk->offset, 8);
+	buffer->size_bytes += chunk->body.size_bytes - 8;
+	return true;
 }
 
 /*

@@ -18,6 +18,8 @@
 void kafka_convert(struct kafka_buffer *buffer, const struct dp_read_batch *chunk);
 /** The same for a topic with LogAppendTime, where native records may need several batches. */
 void kafka_convert_stamped(struct kafka_buffer *buffer, const struct dp_read_batch *chunk);
+/** The same for a Kafka batch that lies at the buffer's end already. False for any other chunk. */
+bool kafka_convert_in_place(struct kafka_buffer *buffer, const struct dp_read_batch *chunk);
 /** Append a control batch, which moves a consumer past a gap whose last offset is `last`. */
 void kafka_convert_gap(struct kafka_buffer *buffer, qr_offset last);
 /** The timestamp that Kafka's clients see: the producer's, or else the append time. */

@@ -217,6 +217,25 @@ static void seek_topic(struct kafka_request *request, const struct kafka_fetch_t
 	}
 }
 
+/** Append the source's oldest batch. Returns false if the node has revoked its loan. */
+static bool add_oldest(struct kafka_buffer *buffer, const struct kafka_source *source)
+{
+	const struct dp_read_batch *oldest = dp_queue_peek(source->queue);
+	struct dp_read_batch whole;
+
+	if (oldest->loan != NULL) {
+		if (!dp_queue_read(source->queue,
+				   kafka_buffer_reserve(buffer, oldest->body.size_bytes), &whole))
+			return false;
+		if (kafka_convert_in_place(buffer, &whole))
+			return true;
+	}
+	if (!dp_queue_read(source->queue, NULL, &whole))
+		return false;
+	(source->has_append_time ? kafka_convert_stamped : kafka_convert)(buffer, &whole);
+	return true;
+}
+
 /**
  * Append a part's batches, within the request's limits. The first of a response always fits.
  * Returns false if the next turn must continue.
@@ -234,18 +253,17 @@ static bool drain(struct kafka_request *request, const struct part *part)
 	while ((batch = dp_queue_peek(source->queue)) != NULL &&
 	       dp_queue_from(source->queue) < part->fetched) {
 		size_t before = buffer->size_bytes;
-		struct dp_read_batch whole;
 
+		if (before != 0 && before + batch->body.size_bytes > limit)
+			break;
 		/* A base may end inside a batch, whose earlier records the client must skip. */
-		if (before != 0 && batch->kind == WIRE_CHUNK_OPAQUE &&
-		    (before + batch->body.size_bytes > limit ||
-		     (before != part->records_at && batch->offset < source->next)))
+		if (before != part->records_at && batch->kind == WIRE_CHUNK_OPAQUE &&
+		    batch->offset < source->next)
 			break;
 		if (kafka_connection_portion(request->connection) == 0)
 			return false;
-		if (!dp_queue_read(source->queue, &whole))
+		if (!add_oldest(buffer, source))
 			break;
-		(source->has_append_time ? kafka_convert_stamped : kafka_convert)(buffer, &whole);
 		kafka_connection_spend(request->connection, buffer->size_bytes - before);
 		if (before != 0 && buffer->size_bytes > limit) {
 			buffer->size_bytes = before;

@@ -59,11 +59,12 @@ static inline bool dp_pool_is_full(const struct dp_prefetch_pool *pool)
 }
 
 /**
- * The oldest batch of a pool's queue, with the lent bytes that dp_queue_peek lacks. They
- * are valid until the next such call, or turn of the client.
+ * The oldest batch of a pool's queue, with the lent bytes that dp_queue_peek lacks. Those are
+ * copied to `room`. If `room` is NULL, they are valid until the next such call or client's turn.
  * Returns false if the node has revoked the loan. The queue is then empty, and fetches again.
  */
-QR_MUST_USE bool dp_queue_read(struct dp_queue *queue, struct dp_read_batch *ret_batch);
+QR_MUST_USE bool dp_queue_read(struct dp_queue *queue, uint8_t *room,
+			       struct dp_read_batch *ret_batch);
 
 /* ---- between a pool and its prefetchers ---- */
 

@@ -15,8 +15,8 @@
  *
  * In a pool, backlogs always take turns, each with one of the pool's slots. Up to FETCHES_MAX
  * partitions that have caught up keep their fetches, while the pool has few such fetches.
- * Batches that the pool's lender has lent stay in its cache until they are read. Once a reader has
- * been too slow for that, its prefetcher copies loans as they arrive.
+ * Batches that the pool's lender has lent stay in its cache until they are read. After a reader has
+ * been too slow for that, its prefetcher copies the next CAUTION_BYTES as they arrive.
  */
 #include "consensus/base/assert.h"
 #include "consensus/wire/loan.h"
@@ -38,9 +38,10 @@
 #define TURN_BYTES (1u << 20) /* the least share, so that a turn takes whole entries */
 #define ALLOWANCE_MIN_BYTES (32u << 10)
 #define OWN_SLOTS 4u
-#define SLOT_BYTES (256u << 10)	 /* that a fetch with a slot asks for at first */
-#define STALLED_NS (100 * DP_MS) /* without a batch: the fetch gives up its slot */
-#define STALLED_MAX 4u		 /* such fetches of a partition: more would overload a slow node */
+#define SLOT_BYTES (256u << 10)	  /* that a fetch with a slot asks for at first */
+#define STALLED_NS (100 * DP_MS)  /* without a batch: the fetch gives up its slot */
+#define STALLED_MAX 4u		  /* such fetches of a partition: more would overload a slow node */
+#define CAUTION_BYTES (64u << 20) /* a lost loan costs a refetch of up to two shares */
 #define POOL_FOLLOWS_MAX 1024u
 #define POOL_TURNS_MAX 48u /* beyond them, even a turn at a partition's end needs a slot */
 
@@ -92,7 +93,7 @@ struct dp_prefetcher {
 	struct dp_prefetch_config config;
 	struct dp_pool_member member;
 	bool is_awaited;
-	bool has_lost_loan;
+	uint64_t caution_bytes; /* left to copy, before loans are kept again */
 	qr_ns due_ns;
 	struct fetch fetches[2 * FETCHES_MAX]; /* only a pool uses the second half */
 	uint32_t fetch_count;
@@ -474,7 +475,7 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 		config.on_activity = on_activity;
 		config.aligns_waits = true;
 		config.lender = &prefetcher->config.pool->lender;
-		config.takes_loans = !prefetcher->has_lost_loan;
+		config.takes_loans = prefetcher->caution_bytes == 0;
 	}
 	config.reorder_bytes = prefetcher->share_bytes +
 			       (uint32_t)qr_earlier(config.record_max_bytes, SHARE_MAX_BYTES / 4);
@@ -815,23 +816,28 @@ void dp_queue_stop(struct dp_queue *queue)
 	queue->at->until = 0;
 }
 
-bool dp_queue_read(struct dp_queue *queue, struct dp_read_batch *ret_batch)
+bool dp_queue_read(struct dp_queue *queue, uint8_t *room, struct dp_read_batch *ret_batch)
 {
-	const struct dp_lender *lender = &queue->prefetcher->config.pool->lender;
+	struct dp_prefetcher *prefetcher = queue->prefetcher;
+	const struct dp_lender *lender = &prefetcher->config.pool->lender;
+	uint8_t *copy = room != NULL ? room : lender->copy;
 	const struct dp_read_batch *batch = &queue->first->batch;
 	qr_offset until = queue->at->until;
 
-	if (batch->loan == NULL || wire_loan_copy(lender->memory, batch->loan, lender->copy)) {
+	QR_ASSERT(batch->loan == NULL || batch->loan->size_bytes == batch->body.size_bytes);
+	if (batch->loan == NULL || wire_loan_copy(lender->memory, batch->loan, copy)) {
 		*ret_batch = *batch;
 		if (batch->loan != NULL)
-			ret_batch->body.data = lender->copy;
+			ret_batch->body.data = copy;
+		prefetcher->caution_bytes -=
+			qr_earlier(batch->body.size_bytes, prefetcher->caution_bytes);
 		return true;
 	}
-	queue->prefetcher->has_lost_loan = true;
+	prefetcher->caution_bytes = CAUTION_BYTES;
 	queue->at->fetched = queue->first->from;
 	queue->at->error = QUORATE_OK; /* An error would be about a later offset. */
 	dp_queue_stop(queue);
-	dp_prefetcher_release(queue->prefetcher);
+	dp_prefetcher_release(prefetcher);
 	queue->at->until = until;
 	return false;
 }
