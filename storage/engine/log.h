@@ -296,7 +296,7 @@ bool store_log_can_write(const struct store_log *log);
 unsigned store_log_pending(const struct store_log *log);
 /** Blocks of entries that are not durable yet. */
 uint64_t store_log_backlog(const struct store_log *log);
-/** Blocks of zeros and frames that are in flight. No append needs them, but may wait behind them. */
+/** Blocks of zeros and frames that are in flight, behind which an append may wait. */
 uint32_t store_log_background(const struct store_log *log);
 /** Before a poll: the usual backlog of all logs that share this log's core, and so its disk. */
 void store_log_set_core_backlog(struct store_log *log, uint64_t blocks);
