@@ -5,8 +5,8 @@
  * There are two signs of a dead controller. The first is a port that refuses connections after it
  * has accepted one, which shows within seconds. A port that has always refused proves nothing: it
  * may be behind a firewall, or open only to its own machine. The second sign is that no operation
- * has reported progress for a long time, or that the archive gets no points. That also finds a hung
- * or firewalled controller.
+ * has reported progress for a long time, that the autopilot ignores a failed node for as long, or
+ * that the archive gets no points. That also finds a hung or firewalled controller.
  *
  * Either sign can be wrong. A needless failover costs little, because the new controller continues.
  * But the leadership must not circulate for ever, so each daemon backs off exponentially.
@@ -18,6 +18,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <string.h>
 #include <unistd.h>
 
 #define SECOND 1000000000ull
@@ -75,12 +76,50 @@ static bool is_gone(const struct ctl_round *round, struct ctl_failover *failover
 	return failover->missed >= MISSED_MAX;
 }
 
-/* True if operations are running, and no daemon has reported progress for a long time. */
+/* Any voter may lead next, and its daemon may be dead by then. So try those that never answered. */
+static void reach_voters(const struct ctl_round *round, struct ctl_failover *failover,
+			 const struct ctl_member_view *view)
+{
+	qr_nodes left = view->members.configuration.voters & view->up & ~failover->reached &
+			~qr_nodes_of(view->leader->node) & ~qr_nodes_of(round->daemon->node);
+
+	failover->voters_probed_at = round->now;
+	while (left != 0) {
+		qr_node node = qr_nodes_take(&left);
+
+		if (probe(round->daemon, node) == PORT_OPEN)
+			failover->reached |= qr_nodes_of(node);
+	}
+}
+
+/* True if a member has failed, and the autopilot says that it has nothing to do, or nothing. */
+static bool ignores_failure(const struct ctl_picture *picture, const struct ctl_state *state)
+{
+	const struct ctl_autopilot *autopilot = ctl_state_autopilot(state);
+	qr_nodes members = 0;
+
+	if (autopilot == NULL || !autopilot->on ||
+	    (autopilot->text[0] != '\0' &&
+	     strstr(autopilot->text, CTL_AUTOPILOT_IDLE) != autopilot->text))
+		return false;
+	for (uint32_t i = 0; i < picture->members.count; i++) {
+		const struct ctl_member_view *view = &picture->members.views[i];
+
+		members |= view->members.configuration.voters & ~view->up;
+	}
+	for (members &= ~ctl_state_draining(state); members != 0;) {
+		if (!ctl_autopilot_serves(picture->cluster, qr_nodes_take(&members)))
+			return true;
+	}
+	return false;
+}
+
+/* True if the controller has work, and no daemon has reported progress for a long time. */
 static bool is_silent(const struct ctl_round *round, struct ctl_failover *failover)
 {
 	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
 	uint64_t stepped = 0;
-	bool runs = false;
+	bool runs = ignores_failure(round->picture, state);
 
 	for (uint32_t i = 0; i < ctl_state_operation_count(state); i++) {
 		const struct ctl_operation *operation = ctl_state_operation(state, i);
@@ -164,6 +203,8 @@ void ctl_failover_advance(const struct ctl_round *round, struct ctl_failover *fa
 		failover->missed = 0;
 		return;
 	}
+	if (round->now - failover->voters_probed_at >= PROBE_INTERVAL)
+		reach_voters(round, failover, view);
 	if (!wanted && round->now - failover->probed_at < PROBE_INTERVAL)
 		return;
 	gone = is_gone(round, failover, view->leader->node);

@@ -245,7 +245,8 @@ void ctl_autopilot_advance(struct ctl_round *round, struct ctl_pilot *pilot);
 
 /** Begins as zeros. */
 struct ctl_failover {
-	qr_ns probed_at;  /* when the controller's port was tried last */
+	qr_ns probed_at; /* when the controller's port was tried last */
+	qr_ns voters_probed_at;
 	qr_nodes reached; /* whose daemon has answered this one: if its port refuses, it is gone */
 	unsigned missed;  /* times that it refused in a row */
 	qr_ns looked;	  /* at operations */

@@ -167,6 +167,32 @@ static void a_port_that_has_always_refused_says_nothing(void **state)
 	assert_int_equal(stage.transfers, 0);
 }
 
+static void a_daemon_that_died_before_its_node_led_is_replaced_too(void **state)
+{
+	(void)state;
+	look(1, true);
+	shut_door(3);
+	look(60, true);
+	control->leader = 3;
+	look(3, true);
+	assert_int_equal(control->leader, 1);
+}
+
+static void a_controller_whose_autopilot_ignores_a_dead_node_is_replaced(void **state)
+{
+	(void)state;
+	shut_door(1);
+	(void)stage_ask("autopilot.set", "'on':true");
+	look(600, true);
+	stage.up &= ~qr_nodes_of(3);
+	(void)stage_ask("autopilot.act", "'action':'wait','text':'node 3 is missing'");
+	look(600, true);
+	assert_int_equal(stage.transfers, 0);
+	(void)stage_ask("autopilot.act", "'action':'wait','text':'" CTL_AUTOPILOT_IDLE "'");
+	look(181, true);
+	assert_int_equal(control->leader, 2);
+}
+
 static void nobody_is_replaced_while_there_is_nothing_to_do(void **state)
 {
 	(void)state;
@@ -229,6 +255,8 @@ int main(void)
 		TEST(who_is_drained_is_passed_over),
 		TEST(who_is_drained_is_better_than_nobody),
 		TEST(a_port_that_has_always_refused_says_nothing),
+		TEST(a_daemon_that_died_before_its_node_led_is_replaced_too),
+		TEST(a_controller_whose_autopilot_ignores_a_dead_node_is_replaced),
 		TEST(nobody_is_replaced_while_there_is_nothing_to_do),
 		TEST(a_controller_that_hangs_is_replaced_in_the_end),
 		TEST(who_was_held_up_itself_replaces_nobody),
