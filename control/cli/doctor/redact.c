@@ -15,7 +15,22 @@
 
 #define HIDDEN "(hidden)"
 #define GAPS " \t\n\""
-#define KEY_DIGITS 40 /* a key has 64, but a message may quote only its start */
+#define KEY_DIGITS 40	 /* a key has 64, but a message may quote only its start */
+#define SECRET_LENGTH 43 /* of a client's secret: 32 bytes in base64url */
+#define LOWER "abcdefghijklmnopqrstuvwxyz"
+#define UPPER "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+
+/* A name of the same length rarely has both cases. */
+static bool has_secret(const char *word)
+{
+	for (size_t length; *word != '\0'; word += length + (word[length] != '\0')) {
+		length = strspn(word, LOWER UPPER "0123456789-_");
+		if (length == SECRET_LENGTH && strspn(word, LOWER "0123456789-_") < length &&
+		    strspn(word, UPPER "0123456789-_") < length)
+			return true;
+	}
+	return false;
+}
 
 static bool has_key(const char *word)
 {
@@ -35,7 +50,7 @@ static char *copy_word(char *to, const char *word)
 	const char *at = strrchr(rest, '@');
 
 	/* "eyJ" is the start of a JSON object in base64. */
-	if (has_key(word) || strstr(word, "eyJ") != NULL ||
+	if (has_key(word) || has_secret(word) || strstr(word, "eyJ") != NULL ||
 	    (at != NULL && query != NULL && query < at))
 		return stpcpy(to, HIDDEN);
 	to = mempcpy(to, word, (size_t)(rest - word));

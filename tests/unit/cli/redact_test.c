@@ -22,6 +22,8 @@ static void only_secrets_are_hidden(void **state)
 		{"http://ann:pass?word@host", "(hidden)"},
 		{"key = " KEY "\n", "key = (hidden)\n"},
 		{"Bearer eyJhbGciOiJFUzI1NiJ9.e30.c2ln", "Bearer (hidden)"},
+		{"mode = 'Qm9-d2l0aF9vbmx5_2Zvcl90ZXN0c19vZl9yZWRhY3Q' is", "mode = (hidden) is"},
+		{"quorate_a_long_name_of_exactly_43_letters_x 1", NULL},
 		{"://@?", "://(hidden)@?(hidden)"},
 		{"quorated@1.service: see /readyz?verbose=1 at http://[::1]:7180/ \\", NULL},
 		{"quorate_group_term{log=\"a\",timeline=\"0123456789abcdef\"} 3\n", NULL},
