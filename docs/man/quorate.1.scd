@@ -298,7 +298,7 @@ directory is _./quorate-data_. With *--start*, it then runs *quorated* and a con
 or give a different *--host* to move it. *--advertise* and *--advertise-control* say where clients outside a NAT reach the node and its control daemon.
 The command also takes the options of *node expose*.
 
-With the *--code* of *node invite*, the machine also receives the cluster's key, and then its share of the replicas unless you give *--no-rebalance*.
+With the *--code* of *node invite*, the machine also receives the cluster's key, and then its share of the replicas unless you give *--no-rebalance*. The autopilot gives a new node its share in either case.
 *--code -* reads the code from standard input, where other users of the machine cannot see it.
 As root on a packaged machine, and without *--data* or *--start*, the command writes to _/etc/quorate_ and starts the units.
 

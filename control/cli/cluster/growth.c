@@ -275,7 +275,7 @@ static void print_room(const json_t *plan, const struct ctl_options *options)
 	static const struct ctl_row_column unfit_columns[] = {
 		{"DOES NOT FIT", "partition", CTL_ROW_WORD, 0},
 		{"SIZE", "size_bytes", CTL_ROW_BYTES, 0},
-		{"ON NODE", "nodes", CTL_ROW_NODES, 0},
+		{"TO NODE", "nodes", CTL_ROW_NODES, 0},
 		{0},
 	};
 	json_t *nodes = json_object_get(plan, "nodes");

@@ -22,6 +22,7 @@
 #define TIMEOUT 30000000000ull			    /* for an append or a read, retries included */
 #define FOREVER ((qr_ns)UINT32_MAX / 1000 * SECOND) /* 49 days: the most that the library takes */
 #define TROUBLE_PATIENCE 2000000000ull		    /* before a command reports what it waits for */
+#define TROUBLE_QUIET 10000000000ull		    /* before it reports the same trouble again */
 
 _Static_assert((int)QUORATE_OK == (int)QR_OK && (int)QUORATE_POISONED == (int)QR_POISONED,
 	       "the library's errors are those of the project");
@@ -104,13 +105,14 @@ static void on_trouble(void *context, int error)
 	if (trouble != connection->trouble) {
 		connection->trouble = trouble;
 		connection->trouble_since = now;
-		connection->trouble_told = false;
 	}
 	if (trouble == QR_OK || trouble == QR_BUSY || trouble == QR_LOCKED ||
-	    connection->trouble_told ||
+	    (trouble == connection->told_trouble &&
+	     connection->trouble_since < connection->told_at + TROUBLE_QUIET) ||
 	    (trouble != QR_NO_SPACE && now - connection->trouble_since < TROUBLE_PATIENCE))
 		return;
-	connection->trouble_told = true;
+	connection->told_trouble = trouble;
+	connection->told_at = now;
 	place = place_of(connection, connection->partition);
 	if (connection->timeout == FOREVER) {
 		ctl_complain("%s: %s; trying again", place, qr_error_text(trouble));

@@ -21,7 +21,8 @@ struct ctl_connection {
 	qr_ns timeout;
 	enum qr_error trouble; /* of an append or a read that the library retries */
 	qr_ns trouble_since;
-	bool trouble_told;
+	enum qr_error told_trouble; /* the last one that was printed, */
+	qr_ns told_at;		    /* and when */
 };
 
 /** Reads the value of --retry into a qr_ns. */

@@ -102,17 +102,22 @@ static json_t *ask_autopilot(struct ctl_options *options)
 	return NULL;
 }
 
-static void print_autopilot(json_t *autopilot)
+static void print_autopilot(json_t *autopilot, const struct ctl_cluster *cluster)
 {
+	const struct ctl_replica *controller = ctl_cluster_leader(cluster, 0);
 	const char *text;
 
 	ctl_json_make_plain(autopilot, stdout);
 	text = ctl_json_word(autopilot, "text");
-	if (strstr(text, "nothing to do") == text) /* That may be from before the fault. */
-		text = "on, but it has not reacted to these problems";
 	if (!json_is_true(json_object_get(autopilot, "on")))
 		text = "off; 'quorate cluster autopilot on' lets it replace a dead node";
-	printf("\nAutopilot: %s\n", text[0] != '\0' ? text : "on");
+	if (controller == NULL || (text[0] != '\0' && strcmp(text, "nothing to do") != 0)) {
+		printf("\nAutopilot: %s\n", text);
+		return;
+	}
+	printf("\nAutopilot: on, but it has not reacted to these problems; if that lasts, check "
+	       "the control daemon of node %u\n",
+	       controller->node);
 }
 
 /* Print one picture. Problems of a table go to stderr, or to the screen when it is redrawn. */
@@ -155,7 +160,7 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, struct ctl_options
 			ctl_archive_print_line(archive);
 		}
 		if (autopilot != NULL)
-			print_autopilot(autopilot);
+			print_autopilot(autopilot, cluster);
 		(void)fflush(stdout);
 		if (problems.count != 0)
 			fputc('\n', options->watch ? stdout : stderr);

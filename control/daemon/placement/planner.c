@@ -112,6 +112,21 @@ struct deliberation {
 	struct ctl_planner_decision decision;
 };
 
+struct subject {
+	char text[sizeof(struct ctl_nodes_text) + sizeof("nodes  are")];
+};
+
+/* "node 3 is", or "nodes 3,5 are". */
+static struct subject nodes_are(qr_nodes nodes)
+{
+	struct subject subject;
+
+	(void)snprintf(subject.text, sizeof(subject.text),
+		       qr_nodes_count(nodes) == 1 ? "node %s is" : "nodes %s are",
+		       ctl_units_nodes(nodes).text);
+	return subject;
+}
+
 /* Say what the autopilot waits for, unless something more urgent has been said. */
 __attribute__((format(printf, 2, 3))) static void await(struct deliberation *it, const char *format,
 							...)
@@ -151,9 +166,7 @@ __attribute__((format(printf, 4, 5))) static void propose(struct deliberation *i
 		      "list' says why); then: %s",
 		      ctl_units_span(dead_after_ns(it->view)).text, reason);
 	} else if (action != CTL_AUTOPILOT_CANCEL && it->memory->idle_ns < steady_ns(it->view)) {
-		await(it,
-		      "waiting for %s without an operation, maintenance or a new controller; then: "
-		      "%s",
+		await(it, "waiting until the cluster has been calm for %s; then: %s",
 		      ctl_units_span(steady_ns(it->view)).text, reason);
 	} else {
 		it->decision = (struct ctl_planner_decision){.action = action, .nodes = nodes};
@@ -197,9 +210,9 @@ static void tell_hold(struct deliberation *it)
 			  "cluster upgrade'");
 	} else if (view->held != 0) {
 		await(it,
-		      "node %s is drained, but still has replicas, which counts as maintenance: "
-		      "run 'quorate node resume', or drain it again",
-		      ctl_units_nodes(view->held).text);
+		      "%s drained but not empty, which counts as maintenance: "
+		      "run 'quorate node resume', or drain again",
+		      nodes_are(view->held).text);
 	} else {
 		await(it,
 		      "nodes %s are missing, and it repairs only one failure at a time: start "
@@ -229,17 +242,13 @@ static void mend_nodes(struct deliberation *it)
 			node, span.text);
 	} else if (view->missing != dead) {
 		await(it,
-		      qr_nodes_count(view->missing & ~dead) == 1
-			      ? "node %s is missing: start it, or after %s other nodes take the "
-				"replicas that they have room for"
-			      : "nodes %s are missing: start them, or after %s other nodes take "
-				"the replicas that they have room for",
-		      ctl_units_nodes(view->missing & ~dead).text, span.text);
+		      "%s missing: after %s, other nodes take the replicas that they have room for",
+		      nodes_are(view->missing & ~dead).text, span.text);
 	} else if (dead != 0) {
 		await(it,
-		      "node %s is dead, and its replicas cannot be re-created, because no other "
-		      "node has room or they have no leader: start it, add a node, or free space",
-		      ctl_units_nodes(dead).text);
+		      "%s dead, and the replicas cannot be re-created, because no other "
+		      "node has room or they have no leader: add a node, or free space",
+		      nodes_are(dead).text);
 	}
 	if (half_drained != 0) {
 		qr_node node = qr_nodes_take(&half_drained);
@@ -270,7 +279,8 @@ static void even_out(struct deliberation *it)
 	} else if (tight != 0) {
 		await(it,
 		      "the disk of node %s is over %u%% full, and none of its replicas can move: "
-		      "add a node, or let logs keep less",
+		      "delete other files there, let logs keep less, or add a node. Logs of the "
+		      "configuration file never move for this",
 		      ctl_units_nodes(tight).text, CTL_DISK_TIGHT);
 	}
 	if (fresh != 0 && lasting(fresh, memory->serving_ns, steady_ns(view)) == fresh) {
@@ -314,19 +324,20 @@ static void tell_rest(struct deliberation *it)
 		      ctl_units_nodes(view->stranded).text);
 	} else if (unreliable != 0) {
 		await(it,
-		      "node %s has failed again within a day, and stays drained: repair it, and "
+		      "%s drained for having failed again within a day: find the cause, and "
 		      "run 'quorate node resume'",
-		      ctl_units_nodes(unreliable).text);
+		      nodes_are(unreliable).text);
 	} else if ((evicted & view->serving) != 0) {
-		await(it, "node %s is back, and serves again after %s",
-		      ctl_units_nodes(evicted & view->serving).text,
+		await(it, "%s back, and will return to service after %s",
+		      nodes_are(evicted & view->serving).text,
 		      ctl_units_span(dead_after_ns(view)).text);
 	} else if (evicted != 0) {
 		await(it,
-		      "nothing to do; node %s was replaced: start it, or run 'quorate node remove'",
-		      ctl_units_nodes(evicted).text);
+		      CTL_AUTOPILOT_IDLE
+		      "; %s replaced: repair and restart, or run 'quorate node remove'",
+		      nodes_are(evicted).text);
 	}
-	await(it, "nothing to do");
+	await(it, CTL_AUTOPILOT_IDLE);
 }
 
 static void check(const struct ctl_planner_view *view, const struct ctl_planner_memory *memory,
