@@ -96,7 +96,7 @@ static void add_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 	add_row(budget, dp_plan_core_bytes(&config, &sparse_bytes) - windows + cache.used_bytes,
 		"node %u core %u: readers, snapshots, requests", node, core);
 	add_row(budget, windows, "node %u core %u: log windows (%u)", node, core, config.windows);
-	if (plan->config->journal_partitions != 0 && expected >= plan->config->journal_partitions) {
+	if (plan->config->journal_partitions != 0 && expected != 0) {
 		add_row(budget, (uint64_t)dp_plan_journal_blocks(plan->config) * QR_BLOCK_BYTES,
 			"node %u core %u: journal", node, core);
 	}

@@ -121,7 +121,7 @@ static enum qr_error open_files(const struct dp_host *host, struct dp_replica *r
 	return error;
 }
 
-/** A core gets its journal with the partition that could make it worth using. */
+/** A core gets its journal with its first partition. */
 static const struct store_journal_file *find_journal(const struct dp_process *process,
 						     struct dp_host *host, qr_group group)
 {
@@ -135,7 +135,6 @@ static const struct store_journal_file *find_journal(const struct dp_process *pr
 		.cores = (uint8_t)config->cores};
 
 	if (runner->journal.fd == 0 && journal.writers_min != 0 &&
-	    host->roster->core_counts[runner->number] >= journal.writers_min &&
 	    store_journal_open(&host->directory, runner->number, &journal))
 		runner->journal = journal;
 	return runner->journal.fd != 0 ? &runner->journal : NULL;

@@ -39,21 +39,23 @@ struct store_frame_range {
 struct store_journal_group {
 	TAILQ_ENTRY(store_journal_group) link;
 	qr_group group;
-	uint32_t dirty;	      /* records that are not yet durable in their files */
-	uint32_t oldest;      /* the byte offset of the first one, */
-	uint32_t newest;      /* and of the last one */
-	uint64_t first;	      /* no dirty record lies before this position, */
-	uint64_t low;	      /* or is for a block below this one */
-	uint64_t high;	      /* one past the highest block of the replayable records */
-	uint64_t floor;	      /* no replayable record is for a block below this one, */
-	uint64_t next_floor;  /* or below this one, */
-	uint64_t floor_tail;  /* once the proven tail has reached this position */
-	uint64_t records_end; /* one past the position of the last record; 0: none */
-	uint64_t void_end;    /* the same for a VOID record after that one */
-	qr_ns since_ns;	      /* when it became dirty */
-	uint64_t period;      /* in which it last wrote */
-	uint32_t waiters;     /* its requests in `waiting` */
-	uint32_t direct_left; /* not 0: its writes go straight to their files */
+	uint32_t dirty;		/* records that are not yet durable in their files */
+	uint32_t oldest;	/* the byte offset of the first one, */
+	uint32_t newest;	/* and of the last one */
+	uint64_t first;		/* no dirty record lies before this position, */
+	uint64_t low;		/* or is for a block below this one */
+	uint64_t high;		/* one past the highest block of the replayable records */
+	uint64_t floor;		/* no replayable record is for a block below this one, */
+	uint64_t next_floor;	/* or below this one, */
+	uint64_t floor_tail;	/* once the proven tail has reached this position */
+	uint64_t records_end;	/* one past the position of the last record; 0: none */
+	uint64_t void_end;	/* the same for a VOID record after that one */
+	qr_ns since_ns;		/* when it became dirty */
+	uint64_t period;	/* in which it last wrote */
+	uint32_t padded;	/* its writes in that period that were mostly padding, */
+	uint32_t padded_before; /* and in the one before; both stop at the count that suffices */
+	uint32_t waiters;	/* its requests in `waiting` */
+	uint32_t direct_left;	/* not 0: its writes go straight to their files */
 	bool has_writeback;
 	struct store_frame_range range; /* by its newest durable slot */
 };

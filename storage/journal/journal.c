@@ -5,6 +5,9 @@
  * (replay.c). Operations still mean what engine/op.h says, except that settled entries may turn up
  * in a frame instead of their segment if a slot allows that (frames.c).
  *
+ * A single group uses the journal too while it often writes blocks that are mostly padding.
+ * Overwriting the ring is faster than writing new space, and the padding never reaches the segment.
+ *
  * The journal's memory has the layout of its file, and a record stays there until it has been
  * written back. A write that finds no room goes straight to its file.
  *
@@ -36,7 +39,8 @@
 #define ECHO_NS 100000000u    /* without records, until an empty batch echoes the last ones */
 #define MARK_NS 1000000000u   /* between two marks, */
 #define MARK_BLOCKS 128u      /* unless the journal grows by so much */
-#define PERIOD_NS 1000000000u /* in which writing groups are counted */
+#define PERIOD_NS 1000000000u /* in which writing groups and padded writes are counted */
+#define PADDED_WRITES_MIN (2 * STORE_SPAN_BLOCKS) /* fewer would often miss their frames */
 
 struct store_journal *store_journal_create(struct qr_arena *arena,
 					   const struct store_journal_parameters *parameters)
@@ -321,9 +325,21 @@ bool store_journal_is_shared(const struct store_journal *journal)
 	       journal->writers_before >= journal->parameters.writers_min;
 }
 
-/** True if enough groups have written in this period or the last one. */
-static bool count_writer(struct store_journal *journal, struct store_journal_group *group,
-			 qr_ns now_ns)
+/** True if the write is short, and a frame would take at most half of its blocks. */
+static bool is_mostly_padding(const struct store_op *op)
+{
+	size_t used_bytes = 0;
+
+	if (op->kind != STORE_OP_WRITE || op->size_bytes > SPARSE_BLOCKS_MAX * QR_BLOCK_BYTES)
+		return false;
+	for (uint32_t at = 0; at < op->size_bytes; at += QR_BLOCK_BYTES)
+		used_bytes += store_record_trim(op->data + at).size_bytes;
+	return used_bytes * STORE_JOURNAL_SHRINKS_TIMES <= op->size_bytes;
+}
+
+/** True if the writes of this period or the last one make the journal worthwhile for the group. */
+static bool count_write(struct store_journal *journal, struct store_journal_group *group,
+			const struct store_op *op, qr_ns now_ns)
 {
 	uint64_t period = now_ns / PERIOD_NS + 1;
 
@@ -332,9 +348,16 @@ static bool count_writer(struct store_journal *journal, struct store_journal_gro
 		journal->writers = 0;
 		journal->period = period;
 	}
-	journal->writers += group->period != period;
-	group->period = period;
-	return store_journal_is_shared(journal);
+	if (period != group->period) {
+		group->padded_before = period == group->period + 1 ? group->padded : 0;
+		group->padded = 0;
+		group->period = period;
+		journal->writers++;
+	}
+	if (group->padded < PADDED_WRITES_MIN)
+		group->padded += is_mostly_padding(op);
+	return store_journal_is_shared(journal) || group->padded == PADDED_WRITES_MIN ||
+	       group->padded_before == PADDED_WRITES_MIN;
 }
 
 static uint64_t floor_of(const struct store_journal *journal,
@@ -469,16 +492,8 @@ static bool conflicts(const struct store_journal *journal, const struct store_jo
 /** A lagging replica merges small entries. Bypassing the journal would store their padding. */
 static bool is_large(const struct store_journal_group *group, const struct store_op *op)
 {
-	uint32_t blocks = op->size_bytes / QR_BLOCK_BYTES;
-	size_t used_bytes = 0;
-
-	if (blocks <= WRITE_BLOCKS_MAX)
-		return false;
-	if (blocks > SPARSE_BLOCKS_MAX || group->range.end == 0)
-		return true;
-	for (uint32_t at = 0; at < op->size_bytes; at += QR_BLOCK_BYTES)
-		used_bytes += store_record_trim(op->data + at).size_bytes;
-	return used_bytes * STORE_JOURNAL_SHRINKS_TIMES > op->size_bytes;
+	return op->size_bytes > WRITE_BLOCKS_MAX * QR_BLOCK_BYTES &&
+	       (group->range.end == 0 || !is_mostly_padding(op));
 }
 
 /**
@@ -503,7 +518,7 @@ static bool may_take(struct store_journal *journal, struct store_journal_group *
 	} else if (group->direct_left != 0) {
 		group->direct_left--;
 	}
-	if (!count_writer(journal, group, now_ns) || group->waiters != 0 ||
+	if (!count_write(journal, group, op, now_ns) || group->waiters != 0 ||
 	    (group->direct_left != 0 && !(is_slot && group->dirty != 0)))
 		return false;
 	if (!is_slot && !has_room_for(journal, journal->parameters.blocks / SLOTS_PART))

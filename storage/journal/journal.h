@@ -18,7 +18,7 @@ struct store_journal;
 
 struct store_journal_parameters {
 	uint32_t blocks;      /* of the file's ring */
-	uint32_t writers_min; /* so many groups must write within a second to use the journal */
+	uint32_t writers_min; /* if so many groups write within a second, all use the journal */
 	uint64_t secret;
 	uint32_t requests;
 	uint32_t places;
@@ -63,7 +63,7 @@ void store_journal_written_back(struct store_journal *journal, uint64_t tag, enu
  * @return false: a replay would still write to the group's files; poll, and ask again later.
  */
 bool store_journal_release(struct store_journal *journal, uint32_t place);
-/** True if so many groups have lately written that small writes use the journal. */
+/** True if so many groups have lately written that all small writes use the journal. */
 bool store_journal_is_shared(const struct store_journal *journal);
 /**
  * No replay reaches below this block of the group's log, so packing there forces no writeback.

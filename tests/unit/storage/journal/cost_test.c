@@ -30,15 +30,16 @@ static void write_slot(qr_group group, uint64_t slot)
 	assert_true(store_journal_take(journal, SLOT_REQUEST(group), group, op, now_ns));
 }
 
-static void write_entry(qr_group group)
+/** Returns true if the journal takes the write. */
+static bool write_entry(qr_group group, uint8_t *data)
 {
 	ops[group] = (struct store_op){.kind = STORE_OP_WRITE,
 				       .group = group,
 				       .offset_bytes = ops[group].offset_bytes + QR_BLOCK_BYTES,
-				       .data = block,
+				       .data = data,
 				       .size_bytes = QR_BLOCK_BYTES,
 				       .asked_ns = now_ns};
-	assert_true(store_journal_take(journal, group, group, &ops[group], now_ns));
+	return store_journal_take(journal, group, group, &ops[group], now_ns);
 }
 
 static void run_disk(void)
@@ -61,26 +62,34 @@ static void run_disk(void)
 	}
 }
 
-/** Like the engine, each group notes its new entries in both slots, at most once a second. */
-static uint64_t bytes_per_record(uint32_t rate)
+/** The caller frees the result. */
+static void *create_journal(uint32_t writers_min)
 {
 	const struct store_journal_parameters parameters = {
-		STORE_JOURNAL_BLOCKS_MAX, 1, 1, 2 * GROUPS, GROUPS, ROUTINE_NS};
+		STORE_JOURNAL_BLOCKS_MAX, writers_min, 1, 2 * GROUPS, GROUPS, ROUTINE_NS};
 	struct qr_arena arena = {0};
-	struct qr_prng prng;
-	uint64_t count = 0;
-	uint64_t unused;
 
 	(void)store_journal_create(&arena, &parameters);
 	qr_arena_init(&arena, aligned_alloc(QR_BLOCK_BYTES, arena.used_bytes), arena.used_bytes);
 	journal = store_journal_create(&arena, &parameters);
+	return arena.base;
+}
+
+/** Like the engine, each group notes its new entries in both slots, at most once a second. */
+static uint64_t bytes_per_record(uint32_t rate)
+{
+	void *memory = create_journal(1);
+	struct qr_prng prng;
+	uint64_t count = 0;
+	uint64_t unused;
+
 	qr_prng_init(&prng, rate);
 	written_bytes = 0;
 	for (uint32_t ms = 0; ms < 1205000; ms++, now_ns += MS) {
 		qr_group group = ms % 1000 / 4;
 
 		if (ms < 1200000 && qr_prng_below(&prng, 1000) < rate) {
-			write_entry((qr_group)qr_prng_below(&prng, GROUPS));
+			assert_true(write_entry((qr_group)qr_prng_below(&prng, GROUPS), block));
 			count++;
 		}
 		if (ms % 4 == 0 && group < GROUPS &&
@@ -89,7 +98,7 @@ static uint64_t bytes_per_record(uint32_t rate)
 		run_disk();
 	}
 	assert_false(store_journal_dirty_range(journal, &unused, &unused));
-	free(arena.base);
+	free(memory);
 	return written_bytes / qr_later(count, 1);
 }
 
@@ -100,10 +109,40 @@ static void a_lone_record_costs_little_more_than_two_blocks(void **state)
 	assert_in_range(bytes_per_record(300), 2 * QR_BLOCK_BYTES, 9000);
 }
 
+/** The writes of group 0 that the journal takes in one second. Group 1 writes only once. */
+static uint32_t count_journaled(uint32_t rate, uint8_t *data)
+{
+	uint32_t count = 0;
+
+	assert_false(write_entry(1, block));
+	for (uint32_t w = 0; w < rate; w++, now_ns += 1000 * MS / rate) {
+		count += write_entry(0, data);
+		run_disk();
+	}
+	return count;
+}
+
+static void one_group_uses_the_journal_while_it_often_writes_padding(void **state)
+{
+	static uint8_t dense[QR_BLOCK_BYTES] = {[QR_BLOCK_BYTES / 2] = 1};
+	void *memory = create_journal(8);
+
+	(void)state;
+	now_ns = 0;
+	assert_int_equal(count_journaled(200, block), 0);
+	assert_int_equal(count_journaled(2000, dense), 0);
+	assert_in_range(count_journaled(2000, block), 1700, 1800);
+	assert_int_equal(count_journaled(2000, block), 2000);
+	assert_int_equal(count_journaled(200, block), 200);
+	assert_int_equal(count_journaled(200, block), 0);
+	free(memory);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_lone_record_costs_little_more_than_two_blocks),
+		cmocka_unit_test(one_group_uses_the_journal_while_it_often_writes_padding),
 	};
 
 	return cmocka_run_group_tests_name("storage/journal/cost", tests, NULL, NULL);
