@@ -38,6 +38,7 @@ static void widen(struct dp_cadence *cadence, qr_ns gap_ns, qr_ns delay_ns)
 			.first_gap_ns = gap_ns, .unpaced_ns = delay_ns, .paced_ns = delay_ns};
 	} else if (cadence->attempt.calm_periods > cadence->attempt.hold_periods) {
 		cadence->attempt.hold_periods = doubled(cadence->attempt.hold_periods);
+		cadence->attempt.periods = 0; /* The narrower gap has failed, not the attempt. */
 	}
 	cadence->attempt.calm_periods = 0;
 	gap_ns = qr_earlier(gap_ns, cadence->attempt.first_gap_ns + cadence->attempt.unpaced_ns);

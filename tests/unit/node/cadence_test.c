@@ -171,6 +171,37 @@ static void pacing_ends_with_the_limit(void **state)
 	assert_int_equal(paced.cadence.gap_ns, 0);
 }
 
+/** Commit an entry every 500 us or gap, for periods of 200 ms that each begin with a stall. */
+static void play_periods(uint32_t count, qr_ns stall_ns)
+{
+	for (; count != 0; count--) {
+		qr_ns end_ns = paced.now_ns + 2 * SLICE_NS;
+
+		for (qr_ns extra_ns = stall_ns; paced.now_ns < end_ns; extra_ns = 0) {
+			qr_ns closed_ns = paced.now_ns;
+
+			dp_cadence_closed(&paced.cadence, closed_ns, closed_ns);
+			dp_cadence_committed(&paced.cadence, closed_ns,
+					     closed_ns + 500 * US + extra_ns);
+			paced.now_ns += qr_later(500 * US + extra_ns, paced.cadence.gap_ns);
+		}
+	}
+}
+
+static void stalls_after_a_narrower_gap_do_not_end_the_pacing(void **state)
+{
+	(void)state;
+	paced = (struct run){.now_ns = SECOND};
+	play_periods(2, 0);
+	play_periods(3, 20 * MS);
+	play_periods(10, 0);
+	assert_int_not_equal(paced.cadence.gap_ns, 0);
+	play_periods(5, 20 * MS);
+	assert_int_equal(paced.cadence.rest_periods, 0);
+	play_periods(8, 20 * MS); /* No gap helps any more. */
+	assert_int_not_equal(paced.cadence.rest_periods, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -179,6 +210,7 @@ int main(void)
 		cmocka_unit_test(a_lone_append_never_waits),
 		cmocka_unit_test(pauses_of_another_cause_cost_little),
 		cmocka_unit_test(pacing_ends_with_the_limit),
+		cmocka_unit_test(stalls_after_a_narrower_gap_do_not_end_the_pacing),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
