@@ -30,6 +30,8 @@ void raft_commit_advance(struct raft_group *group, struct qr_effects *effects)
 	qr_index index;
 
 	QR_ASSERT(group->role == QR_ROLE_LEADER);
+	if (group->commit == group->last)
+		return;
 	reached[group->parameters.self] = group->durable.index;
 	for (uint32_t i = 0; i < group->progress_count; i++) {
 		const struct raft_progress *progress = &group->progress[i];

@@ -493,8 +493,11 @@ static bool decide(struct dp_runner *runner, qr_ns now_ns, uint32_t random)
 		dp_runner_settle(runner);
 	busy = submit(runner, now_ns) || busy;
 	busy = dp_recall_sockets_poll(&runner->recalls, runner->core, now_ns) || busy;
-	if (now_ns >= runner->tick_at_ns)
+	if (now_ns >= runner->tick_at_ns) {
 		tick(runner, now_ns);
+	} else if (busy) {
+		return true; /* A sign that a peer has ended can wait for an idle turn or a tick. */
+	}
 	return dp_runner_tell_gone(runner, now_ns) || busy;
 }
 

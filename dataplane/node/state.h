@@ -461,6 +461,7 @@ struct dp_core {
 
 	uint32_t reader_count;
 	struct dp_cold_reader *readers;
+	bool has_used_readers;	/* false: no reader is busy or keeps an entry */
 	uint32_t reader_cursor; /* the first to read from the disk: round robin */
 	uint32_t load_count;	/* readers that are filling the cache */
 	struct dp_disk_use disk_use;

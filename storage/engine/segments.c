@@ -499,7 +499,7 @@ unsigned store_segments_poll(struct store_log *log, struct store_op *ret_op)
 	if (segments->has_borrowed)
 		store_log_ask(log, segments->ready + 1);
 	judge(log);
-	if (unneeded > count_kept(log) && !segments->stuck)
+	if (unneeded != 0 && unneeded > count_kept(log) && !segments->stuck)
 		return store_segments_drop(log, ret_op);
 	if (log->frames.end != 0 && is_origin_stable(log) && !store_slots_is_busy(log) &&
 	    delete_frames(log, store_origin_block(log), ret_op))

@@ -100,7 +100,8 @@ unsigned dp_budget_poll_readers(struct dp_core *core, struct store_op *ops, unsi
 	uint32_t room = 0;
 	unsigned count = 0;
 
-	if (!has_reader_in_use(core))
+	core->has_used_readers = core->has_used_readers && has_reader_in_use(core);
+	if (!core->has_used_readers)
 		return 0;
 	for (uint32_t r = 0; r < core->reader_count; r++)
 		inflight += store_reader_inflight(core->readers[r].reader);

@@ -41,7 +41,7 @@ bool dp_reader_of_tag(struct dp_core *core, uint64_t tag, struct dp_cold_reader 
 
 static void take(struct dp_core *core, struct dp_cold_reader *reader)
 {
-	reader->busy = true;
+	reader->busy = core->has_used_readers = true;
 	reader->used_turn = core->turn;
 	reader->used_ns = core->now_ns;
 }
