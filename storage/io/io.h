@@ -133,7 +133,7 @@ QR_MUST_USE enum qr_error store_directory_inspect(const char *path, bool running
  * moment, in which a start would be refused. */
 bool store_directory_is_in_use(const struct store_directory *directory);
 /**
- * Wait until the running node has written back what its journals held a moment ago.
+ * Wait until the running node has written back all that its journals hold now.
  * @return false: the node has ended, or has made no progress for 30 seconds.
  */
 bool store_directory_await_files(const struct store_directory *directory);

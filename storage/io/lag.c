@@ -52,20 +52,23 @@ void io_lag_publish(struct store_io *io, qr_ns now_ns)
 	}
 }
 
+/** The first range may be a period old and lack the newest records, so the next one counts. */
 static bool await_journal(int fd)
 {
 	const struct timespec period = {.tv_nsec = PERIOD_NS};
 	struct flock dirty = find_lock(fd, 1, 0);
-	off_t end = dirty.l_start + dirty.l_len;
+	off_t end = INT64_MAX;
 	unsigned stalled = 0;
 
 	set_lock(fd, F_RDLCK, 0, 1);
 	while (dirty.l_type == F_RDLCK && dirty.l_start < end && stalled < STALLED_PERIODS) {
-		off_t start = dirty.l_start;
+		const struct flock before = dirty;
 
 		(void)nanosleep(&period, NULL);
 		dirty = find_lock(fd, 1, 0);
-		stalled = dirty.l_start == start ? stalled + 1 : 0;
+		stalled = dirty.l_start == before.l_start ? stalled + 1 : 0;
+		if (end == INT64_MAX && (stalled == 0 || dirty.l_len != before.l_len))
+			end = dirty.l_start + dirty.l_len;
 	}
 	return stalled < STALLED_PERIODS;
 }

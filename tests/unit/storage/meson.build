@@ -20,6 +20,7 @@ unit_tests += {
   'storage/io/device': {'deps': [qr_store_io_dep]},
   'storage/io/directory': {'deps': [qr_store_io_dep], 'sources': store_files},
   'storage/io/journal': {'deps': [qr_store_io_dep], 'sources': store_files, 'timeout': 300, 'gate': true},
+  'storage/io/lag': {'deps': [qr_store_io_dep, declare_dependency(link_args: '-Wl,--wrap=nanosleep')], 'sources': store_files},
   'storage/io/nodes': {'deps': [qr_store_io_dep], 'sources': store_files},
   'storage/io/roster': {'deps': [qr_store_io_dep], 'sources': store_files, 'timeout': 120},
   'storage/io/starts': {'deps': [qr_store_io_dep], 'sources': store_files},
