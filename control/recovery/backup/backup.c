@@ -330,7 +330,9 @@ static void warn_of_absent_partitions(void)
 static bool back_up_all(const struct tool_options *options, struct tool_output *output)
 {
 	const struct store_identity *identity = &directories[0].identity;
-	bool is_running = store_directory_is_in_use(&directories[0].directory);
+	/* A node that has crashed since the inspection has journals that nobody has read. */
+	bool is_running = store_directory_is_in_use(&directories[0].directory) ||
+			  (identity->journals != 0 && directories[0].directory.replay == NULL);
 	bool sound;
 
 	write_header(output, identity);
