@@ -122,7 +122,7 @@ static const struct dp_config_key keys[] = {
 	{PROCESS("storage", "journal", NUMBER, journal_partitions), .min = 0, .max = 4096,
 	 .fallback = "8",
 	 .help = "when so many partitions of a core are written within a second, their small "
-		 "writes share a journal; 0: never"},
+		 "writes share its journal; 0: no journal"},
 	{PROCESS("storage", "write_depth", NUMBER, write_depth), .min = 1, .max = 32,
 	 .fallback = "4", .help = "disk writes in flight of a group"},
 	{PROCESS("storage", "write_max", SIZE, write_max_bytes), .min = QR_BLOCK_BYTES,

@@ -15,7 +15,7 @@
  *   DIR/nodes, DIR/nodes-2              nodes that came, moved or left since: nodes.h
  *   DIR/policy, DIR/policy-2            the security mode and the revoked tickets: policy.h
  *   DIR/formats, DIR/formats-2          the log formats that other nodes support: support.h
- *   DIR/journal-%u                      a core's small writes, while many groups write: journal.c
+ *   DIR/journal-%u                      a core's small writes: journal.c
  *   DIR/group-%08x/state                two hard-state slots
  *   DIR/group-%08x/snapshot-%u          snapshots, by turns; created when they are first used
  *   DIR/group-%08x/%016x.seg            segments, by number
@@ -182,8 +182,9 @@ QR_MUST_USE bool store_directory_create_groups(const struct store_directory *dir
 struct store_journal_file {
 	int fd;		      /* the caller closes it, after the ring */
 	uint32_t blocks;      /* of its ring */
-	uint32_t writers_min; /* so many groups must write within a second to use it */
+	uint32_t writers_min; /* if so many groups write within a second, all use it */
 	qr_ns routine_ns;     /* as in struct store_journal_parameters */
+	bool needs_writers;   /* likewise */
 	uint8_t cores;	      /* of the node */
 	uint64_t secret;
 };

@@ -145,6 +145,7 @@ void io_journal_begin(struct store_io *io, const struct store_journal_file *file
 		return;
 	parameters.blocks = file->blocks;
 	parameters.writers_min = file->writers_min;
+	parameters.needs_writers = file->needs_writers;
 	parameters.routine_ns = file->routine_ns;
 	parameters.secret = file->secret;
 	qr_arena_init(arena, NULL, 0);

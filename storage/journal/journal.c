@@ -354,7 +354,7 @@ static bool count_write(struct store_journal *journal, struct store_journal_grou
 		group->period = period;
 		journal->writers++;
 	}
-	if (group->padded < PADDED_WRITES_MIN)
+	if (group->padded < PADDED_WRITES_MIN && !journal->parameters.needs_writers)
 		group->padded += is_mostly_padding(op);
 	return store_journal_is_shared(journal) || group->padded == PADDED_WRITES_MIN ||
 	       group->padded_before == PADDED_WRITES_MIN;

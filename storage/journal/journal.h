@@ -22,7 +22,8 @@ struct store_journal_parameters {
 	uint64_t secret;
 	uint32_t requests;
 	uint32_t places;
-	qr_ns routine_ns; /* the longest wait of a routine slot; well below an election timeout */
+	qr_ns routine_ns;   /* the longest wait of a routine slot; well below an election timeout */
+	bool needs_writers; /* fewer than writers_min never use the journal, whatever they write */
 };
 
 enum store_journal_effect_kind {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Nodes with many busy partitions, whose newest records are only in the journal when they are killed."""
+"""Nodes with busy partitions, whose newest records are only in the journal when they are killed."""
 
 import concurrent.futures
 import os
@@ -186,7 +186,28 @@ def a_single_node_reports_its_loss(_):
         equal(records(nodes), written, "the records of another log")
 
 
+def lone_appends_use_the_journal(_):
+    """one busy partition's lone appends use the journal and survive kill -9; with erase_expired they stay out of it"""
+    lines = b"".join(b"lone-%d-\n" % number for number in range(3000))
+    for erases, expected in (("off", {"journal"}), ("on", {"seg"})):
+        with tap.small_cluster({"storage": {"erase_expired": erases}}, nodes=1, logs=("demo",)) as nodes:
+            start(nodes)
+            began = time.monotonic()
+            nodes.quorate("append", "demo", "--window", "1", input=lines, timeout=PATIENCE_S)
+            is_busy = time.monotonic() - began < 3  # A slower disk may stay below the journal's threshold.
+            nodes.kill_all()
+            if is_busy:
+                check(files_with(nodes, 1, b"lone-2999-") >= expected, f"the last record is in no {expected}")
+            check(erases == "off" or "journal" not in files_with(nodes, 1, b"lone-"), "the journal has records")
+            nodes.quorate_log("backup", nodes.data(1), "-o", backup := os.path.join(nodes.directory, "crashed.backup"))
+            with open(backup, "rb") as file:
+                check(b"lone-2999-" in file.read(), "the backup lacks the last record")
+            start(nodes)
+            equal(nodes.quorate("read", "demo").stdout, lines, "the records")
+
+
 if __name__ == "__main__":
     tap.run([records_survive_a_kill_of_all_nodes, a_clean_stop_needs_no_journal, a_flipped_bit_loses_nothing, a_zeroed_journal_is_repaired,
-             a_single_node_reports_its_loss, a_single_node_continues_without_its_journal, a_backup_has_what_the_journal_holds],
+             a_single_node_reports_its_loss, a_single_node_continues_without_its_journal, a_backup_has_what_the_journal_holds,
+             lone_appends_use_the_journal],
             lambda: tap.small_cluster(logs=(f"demo:partitions={PARTITIONS}",)))

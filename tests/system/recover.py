@@ -127,7 +127,7 @@ def test_interrupted(nodes):
   data = nodes.data(3)
   os.makedirs(f"{data}/recovery-cleared/new")
   os.mkdir(f"{data}/group-unfinished")
-  for name in ("node", "history", "history-2", "group-00000001"):
+  for name in ("node", "journal-0", "history", "history-2", "group-00000001"):
     os.rename(f"{data}/{name}", f"{data}/recovery-cleared/new/{name}")
   done = subprocess.run([nodes.binary("quorated"), "--config", nodes.config, "--node", "3"], capture_output=True, timeout=60, check=False)
   check(done.returncode != 0, "the node has started")

@@ -66,7 +66,7 @@ static void run_disk(void)
 static void *create_journal(uint32_t writers_min)
 {
 	const struct store_journal_parameters parameters = {
-		STORE_JOURNAL_BLOCKS_MAX, writers_min, 1, 2 * GROUPS, GROUPS, ROUTINE_NS};
+		STORE_JOURNAL_BLOCKS_MAX, writers_min, 1, 2 * GROUPS, GROUPS, ROUTINE_NS, false};
 	struct qr_arena arena = {0};
 
 	(void)store_journal_create(&arena, &parameters);
