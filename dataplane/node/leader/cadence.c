@@ -7,7 +7,7 @@
  * - The rounds that a stalled period has achieved show the budget. The gap is a quarter wider than
  *   their mean distance. It grows while the stalls last, by at most the delay that they caused.
  * - Unless that halves the delay, the stalls have another cause. Pacing then rests, ever longer.
- * - After calm periods the gap shrinks. If the stalls then return, the next gap holds for longer.
+ * - After calm or idle periods the gap shrinks. If the stalls return, the next gap holds longer.
  * - An entry waits only while appends overlap. A client that awaits each answer cannot fill a gap.
  *
  * The signal is the time to commit, so the followers' budgets count too. Safety depends on nothing
@@ -71,6 +71,9 @@ static void end_period(struct dp_cadence *cadence, qr_ns now_ns)
 	qr_ns earlier_ns = cadence->stalled_ns;
 
 	cadence->period = (struct dp_cadence_period){.began_ns = now_ns};
+	for (qr_ns ns = now_ns - period.began_ns; ns >= 2 * PERIOD_NS && cadence->gap_ns != 0;
+	     ns -= PERIOD_NS)
+		shrink(cadence); /* for each period without a round */
 	/* A record waits for half of the gap on average. */
 	cadence->stalled_ns =
 		period.delay_ns > step_ns / 2 && distance_ns <= DP_GAP_MAX_NS ? period.delay_ns : 0;

@@ -202,6 +202,18 @@ static void stalls_after_a_narrower_gap_do_not_end_the_pacing(void **state)
 	assert_int_not_equal(paced.cadence.rest_periods, 0);
 }
 
+static void a_gap_does_not_outlast_a_long_pause_of_the_load(void **state)
+{
+	(void)state;
+	paced = (struct run){.now_ns = SECOND};
+	play_periods(2, 0);
+	play_periods(4, 20 * MS);
+	assert_int_not_equal(paced.cadence.gap_ns, 0);
+	paced.now_ns += 20 * SECOND;
+	dp_cadence_closed(&paced.cadence, paced.now_ns, paced.now_ns);
+	assert_int_equal(paced.cadence.gap_ns, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -211,6 +223,7 @@ int main(void)
 		cmocka_unit_test(pauses_of_another_cause_cost_little),
 		cmocka_unit_test(pacing_ends_with_the_limit),
 		cmocka_unit_test(stalls_after_a_narrower_gap_do_not_end_the_pacing),
+		cmocka_unit_test(a_gap_does_not_outlast_a_long_pause_of_the_load),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
