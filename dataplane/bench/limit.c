@@ -14,6 +14,7 @@
 #define THREAD_FULL 0.85   /* of its time */
 #define MOST 0.5	   /* of a latency */
 #define STALLED 1.5	   /* the mean, in medians */
+#define QUEUED 10.0	   /* the median append of an open loop, in median writes */
 #define SLOW 3.0	   /* a write, in those of the device alone */
 #define REFUSED 0.01	   /* of the answers */
 #define HELD_BACK 0.75	   /* in flight, of what was asked for */
@@ -90,8 +91,9 @@ static bool thread(struct facts *facts)
 static bool disk_stalls(struct facts *facts)
 {
 	double p99_us = dp_bench_latency_us(&facts->step->latency, 0.99);
+	bool delays_most = facts->keeps_up && facts->p50_us >= QUEUED * facts->disk->p50_us;
 
-	return facts->is_durable && facts->mean_us >= STALLED * facts->p50_us &&
+	return facts->is_durable && (facts->mean_us >= STALLED * facts->p50_us || delays_most) &&
 	       facts->disk->p99_us >= MOST * p99_us &&
 	       name(facts, "disk_latency",
 		    "The disk's latency: one write in a hundred took %s or more, so an append took "

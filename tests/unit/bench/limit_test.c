@@ -115,6 +115,16 @@ static void rare_stalls_of_the_disk_count_by_their_length(void **state)
 	expect("disk_latency", "one write in a hundred took 11.0 ms");
 }
 
+static void a_throttled_disk_may_stall_most_appends_of_an_open_loop(void **state)
+{
+	(void)state;
+	load(200, 40000);
+	step.inflight = 0;
+	report.rate = 5000.0;
+	step.stages[WIRE_STAGE_DISK] = (struct dp_bench_stage){650.0, 80000.0};
+	expect("disk_latency", "one write in a hundred took 80.0 ms");
+}
+
 static void producers_may_hold_fewer_than_asked(void **state)
 {
 	(void)state;
@@ -164,6 +174,8 @@ int main(void)
 		cmocka_unit_test_setup(a_full_thread_is_blamed_on_who_uses_most_of_it, setup),
 		cmocka_unit_test_setup(a_slow_disk_is_the_cause_of_a_full_window, setup),
 		cmocka_unit_test_setup(rare_stalls_of_the_disk_count_by_their_length, setup),
+		cmocka_unit_test_setup(a_throttled_disk_may_stall_most_appends_of_an_open_loop,
+				       setup),
 		cmocka_unit_test_setup(producers_may_hold_fewer_than_asked, setup),
 		cmocka_unit_test_setup(an_open_loop_is_judged_by_whether_it_keeps_up, setup),
 		cmocka_unit_test_setup(what_is_not_seen_is_not_named, setup),
