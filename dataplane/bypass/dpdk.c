@@ -116,11 +116,11 @@ static enum qr_error read_network(const struct quorate_dpdk_options *options,
 				  struct dp_ether_config *ether,
 				  const struct dp_port_problem *problem)
 {
-	if (!qr_ip_read(options->address, &ether->ip) || qr_ip_is_none(ether->ip) ||
-	    options->prefix_bits > (qr_ip_is_v4(ether->ip) ? 32 : 128)) {
+	if (!qr_ip_read(options->address, &ether->ip) || qr_ip_is_none(ether->ip))
+		return dp_port_fail(problem, QR_CONFIG, "address: expected an IP address alone");
+	if (options->prefix_bits > (qr_ip_is_v4(ether->ip) ? 32 : 128)) {
 		return dp_port_fail(problem, QR_CONFIG,
-				    "address: expected IPv4 with a prefix of at most 32 bits, or "
-				    "IPv6 with at most 128");
+				    "prefix_bits: expected at most 32 for IPv4, or 128 for IPv6");
 	}
 	if (options->vlan >= RTE_ETHER_MAX_VLAN_ID)
 		return dp_port_fail(problem, QR_CONFIG, "vlan: expected a number below 4095");

@@ -65,12 +65,11 @@ static enum qr_error check_interface(const char *interface, const struct dp_port
 				    interface);
 	}
 	if (if_nametoindex(interface) == 0) {
-		return dp_port_fail(
-			problem, QR_NOT_FOUND,
-			"there is no interface %s (`ip link` lists them): correct "
-			"`device =`, or make a pair with `ip link add %s type veth peer "
-			"name %sp`",
-			interface, interface, interface);
+		return dp_port_fail(problem, QR_NOT_FOUND,
+				    "there is no interface %s (`ip link` lists them): correct "
+				    "`device`, or make a pair with `ip link add %s type veth peer "
+				    "name %sp`",
+				    interface, interface, interface);
 	}
 	fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
 	if (fd < 0) {
@@ -289,14 +288,15 @@ enum qr_error dp_vdev_check_pci(const char *address, char *problem, size_t probl
 		return dp_port_fail(
 			&words, QR_CONFIG,
 			"'%s' is not a PCI address such as 0000:01:00.0: `dpdk-devbind.py "
-			"--status-dev net` lists the NICs; set `device =` of the node",
+			"--status-dev net` lists the NICs; correct `device`, or choose another "
+			"`link`",
 			address != NULL ? address : "");
 	}
 	(void)snprintf(path, sizeof(path), "/sys/bus/pci/devices/%s", name);
 	if (access(path, F_OK) != 0 || !pci_is_nic(name)) {
 		return dp_port_fail(&words, QR_NOT_FOUND,
 				    "there is no %s %s: `dpdk-devbind.py --status-dev net` lists "
-				    "the NICs; correct `device =` of the node",
+				    "the NICs; correct `device`",
 				    access(path, F_OK) != 0 ? "PCI device" : "NIC at", name);
 	}
 	pci_link(name, "driver", driver, sizeof(driver));

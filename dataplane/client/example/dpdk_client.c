@@ -17,6 +17,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Other text becomes a number that quorate_dpdk_open refuses. */
+static uint32_t number_of(const char *text)
+{
+	char *end;
+	unsigned long number = strtoul(text, &end, 10);
+
+	return end != text && *end == '\0' && number < UINT32_MAX ? (uint32_t)number : UINT32_MAX;
+}
+
 static int set(struct quorate_dpdk_options *options, struct quorate_config *config, char *argument)
 {
 	char *value = argument + strcspn(argument, "=");
@@ -32,9 +41,9 @@ static int set(struct quorate_dpdk_options *options, struct quorate_config *conf
 	} else if (strcmp(argument, "gateway") == 0) {
 		options->gateway = value;
 	} else if (strcmp(argument, "prefix_bits") == 0) {
-		options->prefix_bits = (uint32_t)strtoul(value, NULL, 10);
+		options->prefix_bits = number_of(value);
 	} else if (strcmp(argument, "vlan") == 0) {
-		options->vlan = (uint32_t)strtoul(value, NULL, 10);
+		options->vlan = number_of(value);
 	} else {
 		return quorate_config_set(config, argument, value);
 	}
@@ -114,8 +123,11 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	error = quorate_config_create(&config);
-	for (int i = eal_count + 2; i < argc && error == QUORATE_OK; i++)
+	for (int i = eal_count + 2; i < argc && error == QUORATE_OK; i++) {
 		error = set(&options, config, argv[i]);
+		if (error != QUORATE_OK)
+			(void)fprintf(stderr, "%s: ", argv[i]);
+	}
 	if (error == QUORATE_OK)
 		error = quorate_dpdk_open(&options, &dpdk, reason, sizeof(reason));
 	if (error == QUORATE_OK)

@@ -50,7 +50,7 @@ static void names_a_missing_nic(void **state)
 	config.device = "eth0";
 	fails(&config, QR_CONFIG, "'eth0' is not a PCI address", "dpdk-devbind.py");
 	config.device = NULL;
-	fails(&config, QR_CONFIG, "is not a PCI address", "device =");
+	fails(&config, QR_CONFIG, "is not a PCI address", "`device`");
 }
 
 static void refuses_a_run_dir_that_cannot_serve(void **state)
