@@ -95,18 +95,14 @@ static void hand_over(struct dp_runner *runner, const struct dp_rx *rx)
 static void take_burst(struct dp_runner *runner, const struct dp_rx *rx, unsigned received,
 		       qr_ns now_ns)
 {
-	struct rte_mbuf *done[DP_BURST];
-	unsigned done_count = 0;
-
 	for (unsigned i = 0; i < received; i++) {
 		if (rx[i].core != runner->number) {
 			hand_over(runner, &rx[i]);
 			continue;
 		}
 		dp_core_receive(runner->core, rx[i].bytes, rx[i].from, now_ns);
-		done[done_count++] = rx[i].mbuf;
+		rte_pktmbuf_free(rx[i].mbuf);
 	}
-	rte_pktmbuf_free_bulk(done, done_count);
 }
 
 /**

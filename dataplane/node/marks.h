@@ -81,10 +81,17 @@ static inline uint32_t dp_next_marked(const struct dp_core *core, uint32_t from,
 	return core->group_count;
 }
 
+/** Most cores have few groups, so the last one saves the scan. */
+static inline uint32_t dp_marked_after(const struct dp_core *core, uint32_t position, uint8_t mark)
+{
+	return position + 1 < core->group_count ? dp_next_marked(core, position + 1, mark)
+						: core->group_count;
+}
+
 /** Visit each position whose group has the mark, in order. The body may clear marks. */
 #define DP_FOR_MARKED(core, position, mark)                                                        \
 	for (uint32_t position = dp_next_marked((core), 0, (mark));                                \
 	     (position) < (core)->group_count;                                                     \
-	     (position) = dp_next_marked((core), (position) + 1, (mark)))
+	     (position) = dp_marked_after((core), (position), (mark)))
 
 #endif

@@ -154,7 +154,7 @@ static void visit_groups(struct dp_core *core)
 static void send_groups_in(struct dp_core *core, uint32_t first, uint32_t end)
 {
 	for (uint32_t g = dp_next_marked(core, first, DP_MARK_TOUCHED); g < end;
-	     g = dp_next_marked(core, g + 1, DP_MARK_TOUCHED)) {
+	     g = dp_marked_after(core, g, DP_MARK_TOUCHED)) {
 		struct dp_group *group = &core->groups[g];
 
 		if (group->phase == DP_PHASE_RUNNING) {
@@ -171,7 +171,8 @@ static void send_groups(struct dp_core *core)
 	uint32_t first = core->group_count != 0 ? (uint32_t)(core->turn % core->group_count) : 0;
 
 	send_groups_in(core, first, core->group_count);
-	send_groups_in(core, 0, first);
+	if (first != 0)
+		send_groups_in(core, 0, first);
 }
 
 unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct dp_tx *tx,
@@ -281,7 +282,7 @@ unsigned dp_core_poll_disk(struct dp_core *core, struct store_op *ops, unsigned 
 
 	mark_idle_groups(core);
 	for (uint32_t g = dp_next_marked(core, 0, DP_MARK_DISK);
-	     g < core->group_count && count < max; g = dp_next_marked(core, g + 1, DP_MARK_DISK))
+	     g < core->group_count && count < max; g = dp_marked_after(core, g, DP_MARK_DISK))
 		count += poll_group(core, &core->groups[g], &ops[count], max - count);
 	if (count != 0)
 		note_backlog(core);

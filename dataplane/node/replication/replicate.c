@@ -394,7 +394,7 @@ bool dp_replicate_pump(struct dp_core *core, struct dp_group *group)
 		uint32_t p = (uint32_t)((first + n) % core->peer_count);
 		struct dp_peer *peer = &core->peers[p];
 		struct dp_peer_link *link = &group->links[p];
-		enum qr_error error = QR_OK;
+		enum qr_error error;
 
 		if (!link->stream.active || link->waiter != NULL ||
 		    dp_core_link_is_down(core, peer->config.node))
@@ -403,8 +403,10 @@ bool dp_replicate_pump(struct dp_core *core, struct dp_group *group)
 			dp_reader_release(&link->reader);
 			continue;
 		}
-		while (error == QR_OK)
+		do {
 			error = send_next(core, group, peer, link);
+		} while (error == QR_OK &&
+			 (link->reader != NULL || !dp_stream_has_sent_all(&link->stream)));
 		more = more || error == QR_BUSY ||
 		       (link->reader != NULL && link->waiter == NULL &&
 			!is_paced(core, group, link));
