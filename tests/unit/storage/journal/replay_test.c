@@ -149,8 +149,8 @@ static void step(void)
 static void run(uint64_t seed)
 {
 	static _Alignas(QR_BLOCK_BYTES) uint8_t memory[4 * FILE_BYTES];
-	const struct store_journal_parameters parameters = {RING_BLOCKS, 1,	 seed,
-							    GROUPS,	 GROUPS, 50000000};
+	const struct store_journal_parameters parameters = {RING_BLOCKS, 1,	   seed, GROUPS,
+							    GROUPS,	 50000000, false};
 	struct qr_arena arena;
 
 	qr_prng_init(&prng, seed);
