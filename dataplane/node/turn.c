@@ -349,6 +349,11 @@ void dp_core_stop(struct dp_core *core)
 		struct dp_group *group = &core->groups[g];
 		struct qr_event event = {.kind = QR_EVENT_TRANSFER, .peer = 0};
 
+		if (group->phase ==
+		    DP_PHASE_RUNNING) { /* A backup ends at the commit in the slots. */
+			store_log_retry(group->log);
+			dp_group_mark(group, DP_MARK_DISK);
+		}
 		if (dp_group_is_leader(group)) {
 			group->leader.resigns = true;
 			dp_append_flush(core, group);
@@ -370,7 +375,8 @@ bool dp_core_is_stopped(const struct dp_core *core)
 			continue;
 		leading = leading || group->status->role == QR_ROLE_LEADER;
 		writing = writing || (store_log_condition(group->log) == QR_OK &&
-				      store_log_pending(group->log) != 0);
+				      (store_log_pending(group->log) != 0 ||
+				       store_log_is_writing_slots(group->log)));
 	}
 	return core->stopping && !writing && (!leading || core->now_ns >= core->stop_at_ns);
 }

@@ -335,6 +335,11 @@ bool store_log_can_write(const struct store_log *log)
 	       store_writes_have_room(log);
 }
 
+bool store_log_is_writing_slots(const struct store_log *log)
+{
+	return store_slots_is_busy(log);
+}
+
 unsigned store_log_pending(const struct store_log *log)
 {
 	const struct store_writes *writes = &log->writes;

@@ -292,6 +292,8 @@ enum qr_error store_log_condition(const struct store_log *log);
  * than one write waits.
  */
 bool store_log_can_write(const struct store_log *log);
+/** True while a write of the slots is wanted or in flight. */
+bool store_log_is_writing_slots(const struct store_log *log);
 /** Writes queued or in flight. */
 unsigned store_log_pending(const struct store_log *log);
 /** Blocks of entries that are not durable yet. */

@@ -137,6 +137,20 @@ def of_nodes_that_were_killed():
         stop_and_compare(nodes)
 
 
+def of_a_node_that_has_just_stopped():
+    """the backup of a node that was stopped right after an append has that record"""
+    with tap.running_cluster() as nodes:
+        # The producer stays, because the entry that closes its session would prove the record's commit.
+        with subprocess.Popen([nodes.binary("quorate"), "--config", nodes.config, "append", "demo"], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as producer:
+            for node in nodes.nodes:
+                os.write(producer.stdin.fileno(), b"a record\n")
+                wait_for(lambda: nodes.quorate("read", "demo").stdout.count(b"\n") == node, 60, "the record is committed")
+                nodes.wait_caught_up(node)
+                nodes.stop(node)
+                equal(back_up(nodes, node, f"backup-{node}")[1].end, node, "the end of the backup")
+                nodes.start(node)
+
+
 def segment_files(nodes, node):
     """Names of the log's segments, the oldest first."""
     return sorted(os.path.basename(path)
@@ -306,5 +320,5 @@ def full_disks():
 
 if __name__ == "__main__":
     tap.keep_mounts_private()
-    tap.run([of_a_running_node, of_nodes_that_were_killed, of_a_log_that_begins_later,
+    tap.run([of_a_running_node, of_nodes_that_were_killed, of_a_node_that_has_just_stopped, of_a_log_that_begins_later,
              no_whole_backup, encrypted, full_disks])
