@@ -29,8 +29,9 @@ static void publish(void)
 	assert_true(dirty.l_len == 0 || fcntl(journal_fd, F_OFD_SETLK, &dirty) == 0);
 }
 
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's name */
-int __wrap_nanosleep(const struct timespec *duration, struct timespec *ret_left);
+/* NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming): the linker's name */
+__typeof__(nanosleep) __wrap_nanosleep;
+
 int __wrap_nanosleep(const struct timespec *duration, struct timespec *ret_left)
 {
 	(void)duration;
@@ -39,7 +40,7 @@ int __wrap_nanosleep(const struct timespec *duration, struct timespec *ret_left)
 	publish();
 	return 0;
 }
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+/* NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming) */
 
 /** Returns the step at which the files count as current, or -1 if the backup gives up. */
 static int await_node(const struct range *ranges, size_t count)
