@@ -1,12 +1,13 @@
 """Play a busy hour through Kafka's Java client, with Quorate and with Apache Kafka: backlogs, and many keyed producers.
 
 The three machines are network namespaces with default settings, so Kafka does not flush. Quorate restarts after storing a backlog, and reads it from the disk;
-Kafka serves it from the page cache. A number in --rows is a backlog of so many partitions. In `ten`, ten consumers read the backlog of 64 together. In
-`beside`, a producer appends lone records to another topic while that backlog drains. In `keyed`, 50 producers write 300 partitions at their retention limit.
-Needs root, nftables, python3-kafka, the JDK and Maven.
+Kafka serves it from the page cache, unless --cold is given. A number in --rows is a backlog of so many partitions. In `ten`, ten consumers read the backlog
+of 64 together. In `beside`, a producer appends lone records to another topic while that backlog drains. In `keyed`, 50 producers write 300 partitions at
+their retention limit. Needs root, nftables, python3-kafka, the JDK and Maven.
 """
 import json
 import os
+import pathlib
 import sys
 import time
 from typing import Any
@@ -47,6 +48,9 @@ class Hour:
       self.site.heal()
       self.java.run("drain", topic, 1)  # warms up
     os.sync()
+    for path in pathlib.Path(self.site.directory).glob(f"**/{topic}-*/*.log") if self.arguments.cold else ():  # Kafka's segments
+      with path.open("rb") as segment:
+        os.posix_fadvise(segment.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
     return topic
 
   def usage(self) -> list[float]:
@@ -62,7 +66,7 @@ class Hour:
     seconds = self.timed(load, "drain", topic, readers)
     cpu_s, read_bytes = (now - then for now, then in zip(self.usage(), before))
     figures = {(load, "records/s"): count / seconds, (load, "servers' CPU, µs a record"): 1e6 * cpu_s / count}
-    if "node" in self.site.PROGRAMS:
+    if "node" in self.site.PROGRAMS or self.arguments.cold:
       figures[load, "bytes read for each byte of the backlog"] = read_bytes / self.count / RECORD_BYTES
     return figures
 
@@ -92,6 +96,7 @@ def options(parser: Parser) -> None:
   parser.subset("--rows", ROWS, "the loads")
   parser.option("--mib N", COUNT, 400, "MiB of records in each load")
   parser.option("--seconds S", SECONDS, 5, "seconds of appends alone, and again beside a backlog")
+  parser.add_argument("--cold", action="store_true", help="drop Kafka's backlog from the page cache before each round")
 
 
 def run(arguments: Arguments) -> None:
