@@ -141,7 +141,8 @@ def of_a_node_that_has_just_stopped():
     """the backup of a node that was stopped right after an append has that record"""
     with tap.running_cluster() as nodes:
         # The producer stays, because the entry that closes its session would prove the record's commit.
-        with subprocess.Popen([nodes.binary("quorate"), "--config", nodes.config, "append", "demo"], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as producer:
+        with subprocess.Popen([nodes.binary("quorate"), "--config", nodes.config, "append", "demo"], stdin=subprocess.PIPE,
+                              stdout=subprocess.DEVNULL) as producer:
             for node in nodes.nodes:
                 os.write(producer.stdin.fileno(), b"a record\n")
                 wait_for(lambda: nodes.quorate("read", "demo").stdout.count(b"\n") == node, 60, "the record is committed")
