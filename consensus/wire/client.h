@@ -6,6 +6,7 @@
 #define QR_WIRE_CLIENT_H
 
 #include "consensus/base/ip.h"
+#include "consensus/wire/election.h"
 #include "consensus/wire/members.h"
 #include "consensus/wire/status.h"
 #include "consensus/wire/wire.h"
@@ -446,6 +447,7 @@ struct wire_tail_reply {
 	qr_offset start;
 	qr_offset end; /* one past the last committed record */
 	struct wire_interval interval;
+	struct wire_holder holder; /* only in answer to a CAMPAIGN, and never with an interval */
 };
 
 void wire_put_tail(struct qr_writer *writer, qr_group group, const struct wire_tail *tail);

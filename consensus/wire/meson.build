@@ -6,6 +6,7 @@ qr_wire_sources = files(
   'control.c',
   'datagram.c',
   'describe.c',
+  'election.c',
   'groups.c',
   'health.c',
   'layout.c',

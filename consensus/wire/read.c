@@ -224,8 +224,11 @@ void wire_put_tail_reply(struct qr_writer *writer, qr_group group,
 	qr_write_u64(writer, reply->end);
 	qr_write_u8(writer, (uint8_t)reply->status);
 	qr_write_u8(writer, reply->leader);
-	qr_write_zeros(writer, 6);
-	if (reply->interval.is_present) {
+	qr_write_u8(writer, reply->holder.is_present);
+	qr_write_zeros(writer, 5);
+	if (reply->holder.is_present) {
+		wire_write_holder(writer, &reply->holder);
+	} else if (reply->interval.is_present) {
 		qr_write_u64(writer, reply->interval.first);
 		qr_write_u64(writer, reply->interval.end);
 		qr_write_u64(writer, reply->interval.skipped_end_ms);
@@ -238,6 +241,7 @@ enum qr_error wire_get_tail_reply(const struct wire_message *message,
 {
 	struct qr_reader reader = wire_message_reader(message);
 	struct wire_tail_reply reply = {0};
+	uint8_t has_holder;
 
 	QR_ASSERT(message->type == WIRE_TAIL_REPLY);
 
@@ -246,8 +250,12 @@ enum qr_error wire_get_tail_reply(const struct wire_message *message,
 	reply.end = qr_read_u64(&reader);
 	reply.status = wire_read_status(&reader);
 	reply.leader = wire_read_node(&reader);
-	wire_read_zeros(&reader, 6);
-	reply.interval.is_present = qr_reader_left(&reader) != 0;
+	has_holder = qr_read_u8(&reader);
+	wire_require(&reader, has_holder <= 1);
+	wire_read_zeros(&reader, 5);
+	if (has_holder != 0)
+		reply.holder = wire_read_holder(&reader);
+	reply.interval.is_present = has_holder == 0 && qr_reader_left(&reader) != 0;
 	if (reply.interval.is_present) {
 		reply.interval.first = qr_read_u64(&reader);
 		reply.interval.end = qr_read_u64(&reader);

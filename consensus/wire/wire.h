@@ -99,6 +99,7 @@ enum wire_type {
 	/* 47 is WIRE_SEARCH, which completes a TAIL */
 	WIRE_PATH = 48,
 	WIRE_PATH_REPLY = 49,
+	/* 55 is WIRE_CAMPAIGN, which completes a TAIL */
 };
 
 /**

@@ -1,6 +1,7 @@
 # libquorate: its state machine is pure (qr_client), its sockets are apart (qr_client_socket).
 
 qr_client_sources = files(
+  'machine/candidate.c',
   'machine/channels.c',
   'machine/channels_receive.c',
   'machine/fetcher.c',
@@ -101,7 +102,7 @@ libquorate = both_libraries('quorate', libquorate_object,
   install: true,
 )
 
-libquorate_headers = ['quorate.h', 'quorate_groups.h', 'quorate_records.h', 'quorate_service.h', 'quorate_transactions.h', 'quorate_transport.h']
+libquorate_headers = ['quorate.h', 'quorate_elections.h', 'quorate_groups.h', 'quorate_records.h', 'quorate_service.h', 'quorate_transactions.h', 'quorate_transport.h']
 install_headers(libquorate_headers)
 
 import('pkgconfig').generate(libquorate,

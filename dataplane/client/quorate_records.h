@@ -118,6 +118,8 @@ struct quorate_result {
  *   record_max_bytes  key, headers and value together; 33619968. The log's limit applies too
  *   window_chunks, window_bytes
  *                     for each partition, as in struct quorate_producer_options
+ *   epoch             of an election or a fence: the log takes the records only while that epoch
+ *                     holds its fence. The log must have one partition
  *
  * Errors: CONFIG, NO_MEMORY.
  */

@@ -137,7 +137,30 @@ struct trailer {
 	uint64_t memory_id; /* of a BORROW */
 	struct wire_fence fence;
 	struct wire_search search;
+	struct wire_campaign campaign;
 };
+
+static enum qr_error receive_tail(struct dp_core *core, struct dp_group *group,
+				  const struct wire_message *message, const struct trailer *trailer,
+				  struct dp_address from)
+{
+	struct dp_tail request = {.group = group,
+				  .to = from,
+				  .search = trailer->search,
+				  .campaign = trailer->campaign};
+	struct wire_tail tail;
+	enum qr_error error = wire_get_tail(message, &tail);
+
+	if (error != QR_OK)
+		return error;
+	request.step.request = tail.request;
+	if (request.campaign.op != WIRE_CAMPAIGN_NONE) {
+		dp_election_request(core, &request);
+	} else {
+		dp_tail_confirm(core, &request);
+	}
+	return QR_OK;
+}
 
 static enum qr_error receive_group_request(struct dp_core *core, struct dp_group *group,
 					   const struct wire_message *message,
@@ -172,15 +195,7 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 		if (error == QR_OK)
 			dp_read_request(core, group, &read, from);
 	} else if (message->type == WIRE_TAIL) {
-		struct wire_tail tail;
-
-		error = wire_get_tail(message, &tail);
-		if (error == QR_OK) {
-			dp_tail_confirm(core, &(struct dp_tail){.group = group,
-								.to = from,
-								.step.request = tail.request,
-								.search = trailer->search});
-		}
+		error = receive_tail(core, group, message, trailer, from);
 	} else if (message->type == WIRE_MEMBERS) {
 		struct wire_members members;
 
@@ -279,7 +294,8 @@ static bool is_permitted(struct dp_core *core, const struct dp_group *group,
 	const struct wire_message fence = {.type = WIRE_FENCE, .group = message->group};
 	struct wire_read read;
 
-	if (trailer->fence.fencing != WIRE_FENCING_NONE) /* which an ACL does not allow */
+	if (trailer->fence.fencing != WIRE_FENCING_NONE || /* which an ACL does not allow */
+	    trailer->campaign.op > WIRE_CAMPAIGN_OBSERVE)
 		message = &fence;
 	if (trailer->is_repeated && wire_get_read(message, &read) == QR_OK && read.max_bytes == 0)
 		message = &tail;
@@ -305,7 +321,9 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 	     wire_next_fence(rest, &trailer.fence) != QR_OK) ||
 	    (trailer.combines && wire_next_borrow(rest, &trailer.memory_id) != QR_OK) ||
 	    (message->type == WIRE_STATUS && dp_level_confirm(core, rest, &from) != QR_OK) ||
-	    (message->type == WIRE_TAIL && wire_next_search(rest, &trailer.search) != QR_OK)) {
+	    (message->type == WIRE_TAIL &&
+	     (wire_next_search(rest, &trailer.search) != QR_OK ||
+	      wire_next_campaign(rest, &trailer.campaign) != QR_OK))) {
 		error = QR_MALFORMED;
 	} else if (message->type == WIRE_WAIT) {
 		error = dp_wait_request(core, message, from);

@@ -138,6 +138,14 @@ struct dp_expiry {
 	struct dp_cold_reader *reader;
 };
 
+/** What a leader knows of its clients' election, beyond the stored grant: clients/lease.c. */
+struct dp_election {
+	qr_ns renewed_ns;
+	qr_index spare_epoch; /* of a fence that this leader took for a grant not yet stored */
+	bool has_waiter;
+	struct dp_address waiter; /* the candidate that has lost most recently */
+};
+
 /** What a group needs while it leads. */
 struct dp_leader {
 	bool resigns; /* led when the core was told to stop; accepts no more entries */
@@ -160,6 +168,7 @@ struct dp_leader {
 	struct dp_cold_reader
 		*time_reader; /* reads that time from the disk; NULL: no read is pending */
 	struct dp_format_gate gate;
+	struct dp_election election;
 	struct dp_expiry expiry;
 	struct dp_offloaded_expiry {
 		qr_offset next; /* to read */

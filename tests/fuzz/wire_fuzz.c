@@ -65,6 +65,21 @@ static void check_search(struct qr_reader rest)
 	QR_ASSERT(memcmp(again + WIRE_MESSAGE_HEADER_BYTES, rest.end - 16, 16) == 0);
 }
 
+static void check_campaign(struct qr_reader rest)
+{
+	uint8_t again[WIRE_MESSAGE_HEADER_BYTES + QR_NOTE_MAX];
+	struct qr_writer writer = qr_writer_over(again, sizeof(again));
+	const uint8_t *start = rest.at;
+	struct wire_campaign campaign;
+
+	if (wire_next_campaign(&rest, &campaign) != QR_OK || campaign.op == WIRE_CAMPAIGN_NONE)
+		return;
+	wire_put_campaign(&writer, 0, &campaign);
+	QR_ASSERT(start + qr_writer_size(&writer) == rest.end);
+	QR_ASSERT(memcmp(again + WIRE_MESSAGE_HEADER_BYTES, start + WIRE_MESSAGE_HEADER_BYTES,
+			 qr_writer_size(&writer) - WIRE_MESSAGE_HEADER_BYTES) == 0);
+}
+
 static void check_borrow(struct qr_reader rest)
 {
 	uint8_t again[WIRE_MESSAGE_HEADER_BYTES + 8];
@@ -108,6 +123,7 @@ static void check_messages(struct qr_reader *messages)
 		if (message.type == WIRE_SESSION_OPEN || message.type == WIRE_SESSION_REPLY)
 			check_fence(messages);
 		check_search(*messages);
+		check_campaign(*messages);
 		check_borrow(*messages);
 		check_loan(&message);
 		if (sample_reencode(&message, &writer) != QR_OK)

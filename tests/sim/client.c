@@ -11,6 +11,7 @@
 #include "tests/sim/bases.h"
 #include "tests/sim/cleaners.h"
 #include "tests/sim/control.h"
+#include "tests/sim/electors.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/rivals.h"
 #include "tests/sim/workers.h"
@@ -197,6 +198,12 @@ static bool may_transact(const struct sim_world *world)
 	       (!world->calm || world->plan->transacts_in_calm);
 }
 
+static bool is_elector(const struct sim_client *client)
+{
+	return client->is_rival && client->world->plan->has_electors &&
+	       sim_groups_count(client->groups) != 0;
+}
+
 static void begin(struct sim_world *world, struct sim_client *client)
 {
 	struct qr_arena arena;
@@ -227,6 +234,8 @@ static void begin(struct sim_world *world, struct sim_client *client)
 	sim_security_equip(world, client, &arena);
 	if (client->is_rival)
 		sim_workers_begin(world, client);
+	if (is_elector(client))
+		sim_electors_begin(world, client);
 	client->transactor = (struct sim_transactor){0};
 	if (may_transact(world))
 		sim_transactor_begin(world, client, &arena);
@@ -326,6 +335,8 @@ static bool append_one(struct sim_world *world, struct sim_producer *producer)
 	uint64_t sequence;
 	enum qr_error error;
 
+	if (is_elector(producer->client) && sim_between(world, 0, 1000) != 0)
+		return false; /* an append meets the fence, which ends the client */
 	if (producer->is_conditional)
 		return sim_rivals_append(world, producer);
 	dp_producer_allow(producer->machine, sim_plan_log_max(world->plan));
@@ -601,6 +612,8 @@ void sim_client_turn(struct sim_world *world, uint32_t id)
 		ask_anything(world, client);
 	if (client->is_rival)
 		next_ns = sim_workers_turn(world, client);
+	if (is_elector(client))
+		next_ns = qr_earlier(next_ns, sim_electors_turn(world, client));
 	if (client->transactor.is_running)
 		next_ns = qr_earlier(next_ns, sim_transactor_turn(world, client));
 	next_ns = qr_earlier(next_ns, sim_cleaner_turn(world, client));

@@ -5,6 +5,7 @@
 #ifndef QR_TEST_SIM_CLIENT_H
 #define QR_TEST_SIM_CLIENT_H
 
+#include "dataplane/client/machine/candidate.h"
 #include "dataplane/client/machine/member.h"
 #include "tests/sim/logs.h"
 #include "tests/sim/net.h"
@@ -69,6 +70,7 @@ struct sim_client {
 	struct dp_member member; /* of a rival: workers.c */
 	struct dp_partition_claim claims[SIM_GROUPS_MAX];
 	uint64_t tenures[SIM_GROUPS_MAX]; /* of the claims, as last seen */
+	struct dp_candidate candidate;	  /* of a rival: electors.c */
 	struct sim_transactor transactor;
 	struct sim_cleaner *cleaner;  /* or NULL */
 	struct dp_resolver *resolver; /* of a node's client, which does nothing else */

@@ -7,6 +7,7 @@
 #include "storage/engine/internal.h"
 #include "tests/sim/attributes.h"
 #include "tests/sim/bases.h"
+#include "tests/sim/electors.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/rivals.h"
 #include "tests/sim/spills.h"
@@ -427,6 +428,7 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 	if (decoded.kind == QR_ENTRY_SESSION)
 		add_session_changes(world, log, payload);
 	if (!sim_bases_entry(world, group, &decoded, payload) && decoded.kind == QR_ENTRY_CURSOR &&
+	    !sim_electors_committed(world, group, payload) &&
 	    !sim_verdicts_cursor(world, group, payload))
 		sim_workers_committed(world, group, payload);
 	if (decoded.kind == QR_ENTRY_TRIM)

@@ -207,6 +207,8 @@ static bool begin_host(struct sim_world *world, uint32_t number, qr_ns until_ns)
 		sim_net_garbage(world, fault->a);
 		return true;
 	case SIM_FAULT_CLOCK:
+		if (world->plan->has_electors) /* a lease needs clocks that only drift */
+			return false;
 		sim_node_set_clock(world, fault->a, paces_ppm[fault->amount % 5]);
 		return true;
 	case SIM_FAULT_CHANGE:

@@ -27,6 +27,7 @@ enum {
 	OPTION_SHRINK,
 	OPTION_PLAN,
 	OPTION_RIVALS,
+	OPTION_ELECTIONS,
 	OPTION_COMPACTION,
 	OPTION_TRANSACTIONS,
 	OPTION_RATE
@@ -41,6 +42,7 @@ static const struct argp_option options[] = {
 	 "Simulated seconds of faults per seed (default: 30 to 70, as the seed says)", 0},
 	{"rivals", OPTION_RIVALS, NULL, 0,
 	 "Let the clients compete with conditions and fences, and in a consumer group", 0},
+	{"elections", OPTION_ELECTIONS, NULL, 0, "Let those rivals hold an election, too", 0},
 	{"transactions", OPTION_TRANSACTIONS, NULL, 0,
 	 "Let the clients run transactions, too; the faults last a quarter as long", 0},
 	{"compaction", OPTION_COMPACTION, NULL, 0,
@@ -109,6 +111,9 @@ static error_t parse(int key, char *argument, struct argp_state *state)
 		return 0;
 	case OPTION_RIVALS:
 		request->rivals = true;
+		return 0;
+	case OPTION_ELECTIONS:
+		request->elections = true;
 		return 0;
 	case OPTION_TRANSACTIONS:
 		request->transactions = true;

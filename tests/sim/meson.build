@@ -38,6 +38,7 @@ sim_sources = files(
   'registry_judge.c',
   'report.c',
   'resolvers.c',
+  'electors.c',
   'rivals.c',
   'runner.c',
   'security.c',

@@ -95,7 +95,12 @@ struct sim_log {
 	struct sim_session *sessions;
 	qr_index epoch; /* of the latest change of the fence */
 	bool is_fenced;
-	struct qr_cursor cursor;  /* of the workers */
+	struct qr_cursor cursor; /* of the workers */
+	struct sim_lease {
+		uint64_t candidate; /* of the latest grant; 0: it has resigned */
+		qr_index epoch;
+		qr_ns until_ns; /* as that candidate believes; 0: it does not hold the lease */
+	} lease;
 	qr_offset processed_end;  /* a worker has processed every record before it */
 	struct store_start start; /* as agreed in the log */
 	qr_index archived;	  /* the archive's mark */

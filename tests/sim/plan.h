@@ -178,6 +178,7 @@ struct sim_plan {
 	uint32_t burst;		      /* records appended at a time, at most */
 	uint32_t record_bytes;	      /* at most, usually */
 	qr_ns append_timeout_ns;
+	bool has_electors;	     /* the rivals also hold an election: electors.c */
 	bool has_rivals;	     /* producers use conditions and fences: rivals.c */
 	uint32_t attributed_percent; /* of records; if not 0, clients also search for times */
 	qr_ns nap_ns;		     /* now and then all clients are quiet for so long; 0: never */

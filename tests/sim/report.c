@@ -190,6 +190,8 @@ void sim_report_print(const struct sim_count *count, double wall_seconds, double
 	line("committed offsets", count->offsets);
 	line("handovers of a partition", count->handovers);
 	line("takeovers of a partition", count->takeovers);
+	line("leases of clients", count->leases);
+	line("renewals of those leases", count->renewals);
 	print_transactions(&count->transactions);
 	print_compaction(&count->compaction);
 	line("elections won", count->elections);

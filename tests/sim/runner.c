@@ -48,11 +48,12 @@ static unsigned failed_property; /* of a run that is shrunk: told to the parent 
 static void tell(const struct sim_world *world, const char *property, const char *text)
 {
 	uint64_t first = world->step_count > SHOWN_STEPS ? world->step_count - SHOWN_STEPS : 0;
+	const char *rivals = world->plan->has_rivals ? " --rivals" : "";
 
 	printf("seed %" PRIu64 ": property %s: %s\n", world->plan->seed, property, text);
 	printf("  at %.3f ms, commit %s; again: quorate-sim --seed %" PRIu64 "%s%s%s\n",
 	       (double)(world->now_ns - world->start_ns) / 1e6, sim_git, world->plan->seed,
-	       world->plan->has_rivals ? " --rivals" : "",
+	       world->plan->has_electors ? " --elections" : rivals,
 	       sim_plan_compacts(world->plan) ? " --compaction" : "",
 	       world->plan->has_transactions ? " --transactions" : "");
 	if (shows_steps) {
@@ -167,7 +168,8 @@ static void make_plan(const struct sim_request *request, uint64_t seed)
 		      request->transactions || (request->compaction && seed % 5 < 2));
 	if (request->compaction)
 		sim_cleaners_plan(&plan);
-	plan.has_rivals |= request->rivals;
+	plan.has_rivals |= request->rivals || request->elections;
+	plan.has_electors = request->elections;
 }
 
 int sim_run_one(const struct sim_request *request)

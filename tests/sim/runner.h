@@ -17,6 +17,7 @@ struct sim_request {
 	uint32_t seconds;
 	uint32_t rate_min; /* UINT32_MAX: the default */
 	bool rivals;
+	bool elections;
 	bool compaction;
 	bool transactions;
 	bool trace;

@@ -42,6 +42,11 @@ result 'conditions and fences have both passed and refused writers' has_competed
 has_shared() { [[ $(grep -cE '^  (committed offsets|(hand|take)overs of a partition) +[1-9]' <<<"$output") == 3 ]]; }
 result 'members have committed, handed over and taken over' has_shared
 
+output=$("$sim" --seeds "$rivals" --elections --seconds 20 --min-rate 0 --jobs 2 2>&1)
+result "seeds $rivals find nothing with an election" test $? == 0
+has_elected() { [[ $(grep -cE '^  (leases of clients|renewals of those leases) +[1-9]' <<<"$output") == 2 ]]; }
+result 'candidates have won and renewed leases' has_elected
+
 transactions=${seeds%..*}..$((${seeds%..*} + count / 4))
 output=$("$sim" --seeds "$transactions" --transactions --jobs 2 2>&1)
 result "seeds $transactions find nothing with transactions" test $? == 0

@@ -151,6 +151,8 @@ struct sim_count {
 	uint64_t offsets; /* that workers committed */
 	uint64_t handovers;
 	uint64_t takeovers;
+	uint64_t leases; /* that candidates have held */
+	uint64_t renewals;
 	uint64_t elections;
 	uint64_t ballots; /* elections won under Paxos */
 	struct sim_adoptions adoptions;

@@ -220,7 +220,9 @@ struct dp_pending {
 	uint64_t counter; /* by this datagram */
 	uint32_t refused; /* seeds, by bit: they are of another version or cluster */
 	bool searches;	  /* for a time: TAIL first, then READ */
+	bool campaigns;
 	union {
+		struct wire_campaign campaign;
 		struct dp_search search;
 		struct wire_cursor cursor_request;
 		struct wire_heartbeat heartbeat;

@@ -423,6 +423,10 @@ QR_MUST_USE enum qr_error dp_client_ask_cursor(struct dp_client *client,
 QR_MUST_USE enum qr_error dp_client_ask_heartbeat(struct dp_client *client,
 						  const struct dp_question *question,
 						  const struct wire_heartbeat *heartbeat);
+/** Takes the fields of TAIL, and the answer is a TAIL's. */
+QR_MUST_USE enum qr_error dp_client_ask_campaign(struct dp_client *client,
+						 const struct dp_question *question,
+						 const struct wire_campaign *campaign);
 /** Takes only the group of a question: the locator knows its replicas, or all nodes are asked. */
 QR_MUST_USE enum qr_error dp_client_ask_step(struct dp_client *client,
 					     const struct dp_question *question,

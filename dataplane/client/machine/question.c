@@ -104,6 +104,18 @@ enum qr_error dp_client_ask_heartbeat(struct dp_client *client, const struct dp_
 	return QR_OK;
 }
 
+enum qr_error dp_client_ask_campaign(struct dp_client *client, const struct dp_question *question,
+				     const struct wire_campaign *campaign)
+{
+	struct dp_pending *pending = start(client, WIRE_TAIL, question);
+
+	if (pending == NULL)
+		return QR_AGAIN;
+	pending->campaigns = true;
+	pending->campaign = *campaign;
+	return QR_OK;
+}
+
 static qr_nodes known_nodes(const struct dp_client *client)
 {
 	qr_nodes nodes = 0;
@@ -227,6 +239,8 @@ static void put(struct qr_writer *writer, const struct dp_pending *pending)
 	} else {
 		wire_put_tail(writer, pending->question.group, &tail);
 		wire_put_search(writer, pending->question.group, &pending->question.search);
+		if (pending->campaigns)
+			wire_put_campaign(writer, pending->question.group, &pending->campaign);
 	}
 }
 
@@ -424,7 +438,8 @@ static enum qr_error receive_tail(struct dp_client *client, qr_node from,
 		return QR_STALE;
 	if (tail->status == QR_OK && pending->searches) {
 		dp_search_begin(client, pending, tail);
-	} else if (tail->status == QR_OK || tail->status == QR_DENIED) {
+	} else if (tail->status == QR_OK || tail->status == QR_DENIED ||
+		   (pending->campaigns && tail->status == QR_UNSUPPORTED)) {
 		dp_pending_end(client, pending, tail->status);
 	} else {
 		return ask_again(client, pending, from, tail->status, tail->leader);

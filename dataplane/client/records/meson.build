@@ -4,6 +4,7 @@ qr_client_records_sources = files(
   'consumer.c',
   'consumer_group.c',
   'consumer_start.c',
+  'election.c',
   'groups.c',
   'handle.c',
   'idempotency.c',

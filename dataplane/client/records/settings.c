@@ -9,7 +9,10 @@
 #include "consensus/wire/transactions.h"
 
 #include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define BUFFER_DEFAULT_BYTES (32u << 20)
 #define BUFFER_MIN_BYTES (64u << 10)
@@ -168,9 +171,12 @@ static enum qr_error take_for_writer(const struct pair *pair, void *context)
 		return take_number(pair, 1, WIRE_WINDOW_CHUNKS, &settings->window_chunks);
 	if (sets(pair, "window_bytes", &is_known))
 		return take_number(pair, 1, UINT32_MAX, &settings->window_bytes);
+	if (is(pair, "epoch")) /* an empty value must not turn the protection off */
+		return take_number(pair, 1, OFFSET_MAX, &settings->epoch);
 	return is_known ? QR_OK
-			: refuse_name(pair, "results, buffer_bytes, pending_records, "
-					    "record_max_bytes, window_chunks or window_bytes");
+			: refuse_name(pair,
+				      "results, buffer_bytes, pending_records, "
+				      "record_max_bytes, window_chunks, window_bytes or epoch");
 }
 
 enum qr_error dp_writer_settings_parse(const char *const *list,
@@ -417,4 +423,45 @@ enum qr_error dp_transactor_settings_parse(const char *const *list,
 		return error;
 	return dp_reason_give(ret_reason, QR_CONFIG,
 			      "a log keeps the transactor's name: set both name and name_log");
+}
+
+/* ---- elections ---- */
+
+static bool is_candidate_name(const char *name)
+{
+	return wire_candidate_name_is_valid((struct qr_span){(const uint8_t *)name, strlen(name)});
+}
+
+static enum qr_error take_for_election(const struct pair *pair, void *context)
+{
+	struct dp_candidate_config *config = context;
+	bool is_known = false;
+
+	if (sets(pair, "lease_ms", &is_known)) {
+		uint64_t lease_ms = 0;
+		enum qr_error error = take_number(pair, WIRE_ELECTION_LEASE_MIN_MS,
+						  WIRE_ELECTION_LEASE_MAX_MS, &lease_ms);
+
+		config->lease_ms = (uint32_t)lease_ms;
+		return error;
+	}
+	if (sets(pair, "name", &is_known)) {
+		if (!is_candidate_name(pair->value))
+			return refuse(pair, "up to 100 printable ASCII characters, without spaces");
+		(void)snprintf(config->name, sizeof(config->name), "%s", pair->value);
+	}
+	return is_known ? QR_OK : refuse_name(pair, "name or lease_ms");
+}
+
+enum qr_error dp_election_settings_parse(const char *const *list,
+					 struct dp_candidate_config *ret_config,
+					 struct dp_reason *ret_reason)
+{
+	char host[HOST_NAME_MAX + 1] = "";
+
+	*ret_config = (struct dp_candidate_config){.lease_ms = 5000};
+	(void)gethostname(host, HOST_NAME_MAX);
+	(void)snprintf(ret_config->name, sizeof(ret_config->name), "%s:%d",
+		       is_candidate_name(host) ? host : "unknown", (int)getpid());
+	return take_list(list, take_for_election, ret_config, ret_reason);
 }

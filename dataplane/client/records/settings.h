@@ -8,6 +8,7 @@
 #include "consensus/wire/groups.h"
 #include "dataplane/client/auth/credentials.h"
 #include "dataplane/client/core/batches.h"
+#include "dataplane/client/machine/candidate.h"
 
 struct dp_writer_settings {
 	bool keeps_all; /* results */
@@ -16,6 +17,7 @@ struct dp_writer_settings {
 	uint64_t record_max_bytes;
 	uint64_t window_chunks;
 	uint64_t window_bytes;
+	uint64_t epoch; /* of the fence that the writer holds from the start; 0: none */
 };
 
 enum dp_start { DP_START_FIRST, DP_START_END, DP_START_OFFSET, DP_START_SINCE, DP_START_LAST };
@@ -68,6 +70,11 @@ QR_MUST_USE enum qr_error dp_consumer_settings_parse(const char *const *list,
 QR_MUST_USE enum qr_error dp_transactor_settings_parse(const char *const *list,
 						       struct dp_transactor_settings *ret_settings,
 						       struct dp_reason *ret_reason);
+
+/** As dp_writer_settings_parse. Sets the lease and the name, and zeroes the other fields. */
+QR_MUST_USE enum qr_error dp_election_settings_parse(const char *const *list,
+						     struct dp_candidate_config *ret_config,
+						     struct dp_reason *ret_reason);
 
 /** Copy the name of a consumer group. Errors: QR_CONFIG, with a reason. */
 QR_MUST_USE enum qr_error dp_settings_group(const char *name, char ret_name[QR_NAME_MAX + 1],

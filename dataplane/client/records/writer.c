@@ -135,6 +135,12 @@ static int create_sinks(struct quorate_writer *writer)
 	uint32_t count = writer->handle.partition_count;
 	int error;
 
+	if (writer->settings.epoch != 0 && count != 1) {
+		return DP_REFUSE(QR_CONFIG,
+				 "log '%s' has %u partitions, and an epoch protects only one: use "
+				 "the log of the election",
+				 writer->handle.log, count);
+	}
 	writer->sinks = malloc(DP_LOG_PARTITIONS_MAX * sizeof(*writer->sinks));
 	if (writer->sinks == NULL)
 		return dp_handle_lack_memory();
@@ -142,6 +148,10 @@ static int create_sinks(struct quorate_writer *writer)
 	if (error != QUORATE_OK) {
 		free(writer->sinks);
 		writer->sinks = NULL;
+	} else if (writer->settings.epoch != 0) {
+		writer->sinks[0].fence =
+			(struct dp_fence_claim){WIRE_FENCING_HOLD, writer->settings.epoch};
+		writer->sinks[0].has_conditions = writer->has_conditions = true;
 	}
 	/* Programs that write one record each must not all choose partition 0. */
 	writer->turn = (uint32_t)(dp_time_now() / 1000 % count);

@@ -132,6 +132,8 @@ void dp_producers_open(struct dp_core *core, struct dp_group *group,
 		       const struct wire_session_open *open, struct dp_address from);
 /** Handle the empty chunk with which a producer ends its session. No reply is sent. */
 void dp_producers_end(struct dp_group *group, const struct wire_chunk *chunk);
+/** Append an entry that takes the fence. Errors: those with which a SESSION_OPEN is refused. */
+QR_MUST_USE enum qr_error dp_producers_take_fence(struct dp_core *core, struct dp_group *group);
 /** Expire the sessions whose clients have left. A later turn retries if the log has no room. */
 void dp_producers_expire(struct dp_core *core, struct dp_group *group);
 
@@ -162,6 +164,9 @@ QR_MUST_USE enum qr_error dp_cursors_replace(struct dp_core *core, struct dp_gro
 QR_MUST_USE enum qr_error dp_cursors_find_room(struct dp_core *core, struct dp_group *group,
 					       const char *name, qr_offset offset,
 					       uint32_t *ret_slot);
+/** Write a cursor that has only a name and a note. Errors: QR_BUSY; those of dp_append_open. */
+QR_MUST_USE enum qr_error dp_cursors_set_note(struct dp_core *core, struct dp_group *group,
+					      uint32_t slot, const char *name, struct qr_note note);
 /** The log format that a write or a claim of this cursor needs. */
 enum store_format dp_cursors_format(const struct dp_partition_state *state, const char *name,
 				    qr_offset offset);
@@ -182,6 +187,25 @@ void dp_coordinator_heartbeat(struct dp_core *core, struct dp_group *group,
 void dp_coordinator_turn(struct dp_core *core);
 /** This node no longer leads the group: send its members to the next leader. */
 void dp_coordinator_resign(struct dp_core *core, struct dp_group *group);
+
+/* ---- election.c ---- */
+
+/** Answer a TAIL that has a campaign. This sets `written`. */
+void dp_election_request(struct dp_core *core, struct dp_tail *request);
+
+/* ---- lease.c ---- */
+
+/** The election's cursor in the appended view. */
+const struct qr_cursor *dp_lease_cursor(const struct dp_group *group);
+/** How long the grant still excludes other candidates. */
+qr_ns dp_lease_left_ns(const struct dp_core *core, const struct dp_group *group,
+		       const struct wire_grant *grant);
+/** Returns true if the campaign holds the lease, which then begins anew. */
+bool dp_lease_renew(const struct dp_core *core, struct dp_group *group,
+		    const struct wire_grant *grant, const struct wire_campaign *campaign);
+/** Judge a campaign after the leader was confirmed. Errors: QR_BUSY. */
+QR_MUST_USE enum qr_error dp_lease_answer(struct dp_core *core, const struct dp_tail *tail,
+					  struct wire_holder *ret_holder);
 
 /* ---- receipts.c ---- */
 
@@ -225,10 +249,11 @@ void dp_backlog_pump(struct dp_core *core);
 
 /**
  * Answer a step once the leader is confirmed, and the entry `written` is committed, unless that is
- * 0. A step without an id stands for a TAIL. The caller sets `group`, `to`, `step`, `search` and
- * `written`.
+ * 0. A step without an id stands for a TAIL. The caller sets `group`, `to`, `step`, `search`,
+ * `campaign` and `written`.
  */
 void dp_tail_confirm(struct dp_core *core, const struct dp_tail *request);
+void dp_tail_reply(struct dp_core *core, const struct dp_tail *tail, enum qr_error status);
 void dp_tail_done(struct dp_core *core, const struct qr_read_done *done);
 void dp_tail_applied(struct dp_core *core, struct dp_group *group);
 /** The group is being removed: fail its pending TAIL requests with QR_UNKNOWN_GROUP. */

@@ -194,7 +194,7 @@ static uint32_t find_unused(const struct dp_core *core, const struct dp_group *g
 		if (cursor->index < before && cursor->name[0] != '\0' &&
 		    (takes_groups || cursor->name[0] == QR_NAME_OF_TRANSACTOR) &&
 		    qr_is_older(&clock, cursor->time_ns, UNUSED_NS) &&
-		    !wire_is_base_cursor(cursor->name) &&
+		    !wire_is_base_cursor(cursor->name) && !wire_is_election_cursor(cursor->name) &&
 		    !dp_transactions_have_claim(group->partition, cursor->name)) {
 			before = cursor->index;
 			unused = s;
@@ -215,8 +215,9 @@ static uint32_t find_vacant(const struct dp_cursors *cursors)
 
 /**
  * Find a slot for a new cursor. A claim keeps its cursor's slot, or a free one, so the commit of
- * its transaction always finds room. The base's cursor may exceed the limit. Nobody can delete the
- * names of transactors, so a new name replaces an unused one as soon as the table is half full.
+ * its transaction always finds room. The cursors of the base and the election may exceed the limit.
+ * Nobody can delete the names of transactors, so a new name replaces an unused one as soon as the
+ * table is half full.
  * Errors: QR_BUSY  a slot becomes free soon; QR_TOO_LARGE; those of `append`.
  */
 static enum qr_error make_room(struct dp_core *core, struct dp_group *group, const char *name,
@@ -236,7 +237,8 @@ static enum qr_error make_room(struct dp_core *core, struct dp_group *group, con
 	*ret_slot = find_vacant(cursors);
 	if (*ret_slot == cursors->slots.capacity)
 		return QR_TOO_LARGE;
-	if (wire_is_base_cursor(name) || dp_transactions_have_claim(group->partition, name))
+	if (wire_is_base_cursor(name) || wire_is_election_cursor(name) ||
+	    dp_transactions_have_claim(group->partition, name))
 		return QR_OK;
 	is_full = error != QR_OK || taken >= limit ||
 		  is_over_quota(cursors, creator, DP_SUBJECT_QUOTA(limit));
@@ -272,7 +274,7 @@ static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *grou
 		       : (struct qr_cursor){.index = partition->cursors.freed, .creator = subject};
 	enum qr_error error;
 
-	if (dp_group_is_internal(group))
+	if (dp_group_is_internal(group) || wire_is_election_cursor(request->name))
 		return QR_DENIED;
 	if (wire_is_base_cursor(request->name) &&
 	    group->config.settings.compaction == QR_COMPACTION_OFF)
@@ -346,6 +348,16 @@ enum qr_error dp_cursors_replace(struct dp_core *core, struct dp_group *group,
 	cursor.offset = claim->until;
 	cursor.note = claim->note;
 	return append(core, group, slot, cursor, true);
+}
+
+enum qr_error dp_cursors_set_note(struct dp_core *core, struct dp_group *group, uint32_t slot,
+				  const char *name, struct qr_note note)
+{
+	struct qr_cursor cursor = {.note = note};
+
+	QR_ASSERT(strlen(name) <= QR_NAME_MAX);
+	memcpy(cursor.name, name, strlen(name));
+	return append(core, group, slot, cursor, false);
 }
 
 bool dp_cursors_delete(struct dp_core *core, struct dp_group *group, const char *name)

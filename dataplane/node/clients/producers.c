@@ -155,6 +155,27 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 	return QR_OK;
 }
 
+/* Only the opening of a session can take the fence. Nobody uses this one, so it expires soon. */
+enum qr_error dp_producers_take_fence(struct dp_core *core, struct dp_group *group)
+{
+	const struct wire_session_open open = {
+		.nonce = {core->config.node, core->now_ns},
+		.fence = {.fencing = WIRE_FENCING_TAKE, .epoch = group->partition->fence.epoch},
+	};
+	enum qr_error error = dp_append_refusal(core, group, false);
+
+	if (error == QR_OK &&
+	    dp_sessions_find_nonce(group->sessions, open.nonce) != DP_SESSION_NONE)
+		error = QR_BUSY;
+	if (error == QR_OK)
+		error = append_open(core, group, &open, false);
+	if (error != QR_OK)
+		return error;
+	dp_sessions_note_left(group->sessions, dp_sessions_find_nonce(group->sessions, open.nonce));
+	group->leader.wants_expiries = true;
+	return QR_OK;
+}
+
 /** The row of a session whose client has left, or DP_SESSION_NONE. */
 static uint32_t find_abandoned(const struct dp_group *group)
 {

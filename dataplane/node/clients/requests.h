@@ -240,10 +240,11 @@ struct dp_tail {
 	struct dp_address to;
 	struct wire_step step; /* of a TAIL, only `request` is set */
 	struct wire_search search;
+	struct wire_campaign campaign;
 	uint64_t context; /* identifies the request to consensus */
 	bool ready;	  /* leadership is confirmed: answer once `index` is applied */
 	qr_index index;
-	qr_index written; /* the step has written this entry, in this term; or 0 */
+	qr_index written; /* the answer waits for this entry of this term; or 0 */
 	qr_term term;
 };
 

@@ -1,7 +1,7 @@
 /*
  * Answers TAIL, a linearizable read of where a log ends (ReadIndex, Raft thesis §6.4). The leader
  * confirms that it still leads, and first applies all that was committed when the request arrived.
- * The steps of transactions (steps.c) wait here for the same confirmation.
+ * The steps of transactions (steps.c) and campaigns (election.c) wait for the same confirmation.
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
@@ -10,20 +10,24 @@
 
 _Static_assert(DP_TAILS_MAX <= QR_READS_MAX, "consensus takes all tails of one group");
 
-static void tail_reply(struct dp_core *core, const struct dp_tail *tail, enum qr_error status)
+void dp_tail_reply(struct dp_core *core, const struct dp_tail *tail, enum qr_error status)
 {
 	const struct dp_group *group = tail->group;
+	struct wire_holder holder = {0};
 	struct dp_reply *reply;
 
 	if (tail->step.id.number != 0) {
 		dp_steps_reply(core, group, &tail->step, status, tail->to);
 		return;
 	}
+	if (status == QR_OK && tail->campaign.op != WIRE_CAMPAIGN_NONE)
+		status = dp_lease_answer(core, tail, &holder);
 	reply = dp_reply_post(core, DP_REPLY_TAIL, group->config.group, tail->to);
 	if (reply == NULL)
 		return;
 	reply->tail = (struct wire_tail_reply){
 		.request = tail->step.request,
+		.holder = holder,
 		.status = status,
 		.leader = status == QR_NOT_LEADER ? group->status->leader : 0,
 		.start = status == QR_OK ? dp_group_start(group) : 0,
@@ -47,7 +51,7 @@ void dp_tail_confirm(struct dp_core *core, const struct dp_tail *request)
 	if (error == QR_OK && tail == NULL)
 		error = QR_BUSY;
 	if (error != QR_OK) {
-		tail_reply(core, request, error);
+		dp_tail_reply(core, request, error);
 		return;
 	}
 	*tail = *request;
@@ -67,7 +71,7 @@ void dp_tail_end(struct dp_core *core, const struct dp_group *group)
 		if (!tail->used || tail->group != group)
 			continue;
 		tail->used = false;
-		tail_reply(core, tail, QR_UNKNOWN_GROUP);
+		dp_tail_reply(core, tail, QR_UNKNOWN_GROUP);
 	}
 }
 
@@ -80,7 +84,7 @@ void dp_tail_done(struct dp_core *core, const struct qr_read_done *done)
 			continue;
 		if (done->failed) {
 			tail->used = false;
-			tail_reply(core, tail, QR_NOT_LEADER);
+			dp_tail_reply(core, tail, QR_NOT_LEADER);
 			return;
 		}
 		tail->ready = true;
@@ -106,6 +110,6 @@ void dp_tail_applied(struct dp_core *core, struct dp_group *group)
 		if (tail->written > group->partition->applied && !is_deposed)
 			continue;
 		tail->used = false;
-		tail_reply(core, tail, is_deposed ? QR_BUSY : QR_OK);
+		dp_tail_reply(core, tail, is_deposed ? QR_BUSY : QR_OK);
 	}
 }

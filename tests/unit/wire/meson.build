@@ -2,6 +2,7 @@ unit_tests += {
   'wire/append': {'deps': [qr_wire_dep], 'sources': wire_sample},
   'wire/datagram': {'deps': [qr_wire_dep], 'sources': wire_sample},
   'wire/describe': {'deps': [qr_wire_dep], 'sources': wire_sample},
+  'wire/election': {'deps': [qr_wire_dep]},
   'wire/health': {'deps': [qr_wire_dep]},
   'wire/message': {'deps': [qr_wire_dep], 'sources': wire_sample},
   'wire/peer': {'deps': [qr_wire_dep], 'sources': wire_sample},

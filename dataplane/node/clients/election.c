@@ -1,0 +1,94 @@
+/*
+ * Acts on CAMPAIGN: the leader of a partition grants its lease (lease.c) to one client, and takes
+ * the fence for that client. The answer waits until the write is committed (tail.c).
+ *
+ * A crash between a grant's two entries leaves a fence without a holder, until the next grant.
+ */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
+
+/** A candidate makes a new attempt only after it has given up the lease of its previous one. */
+static bool may_win(const struct dp_core *core, const struct dp_group *group,
+		    const struct wire_grant *grant, const struct wire_campaign *campaign)
+{
+	if (campaign->candidate == grant->winner.candidate)
+		return campaign->attempt > grant->winner.attempt;
+	return dp_lease_left_ns(core, group, grant) == 0;
+}
+
+static enum qr_error append_grant(struct dp_core *core, struct dp_group *group,
+				  const struct wire_campaign *campaign)
+{
+	struct dp_election *election = &group->leader.election;
+	const struct dp_fence *fence = &group->partition->fence;
+	uint32_t slot;
+	enum qr_error error = dp_cursors_find_room(core, group, WIRE_ELECTION_CURSOR, 0, &slot);
+
+	if (error == QR_OK && (election->spare_epoch == 0 || election->spare_epoch != fence->epoch))
+		error = dp_producers_take_fence(core, group);
+	if (error != QR_OK)
+		return error;
+	QR_ASSERT(fence->is_held);
+	election->spare_epoch = fence->epoch;
+	error = dp_cursors_set_note(core, group, slot, WIRE_ELECTION_CURSOR,
+				    wire_grant_note(&(struct wire_grant){*campaign, fence->epoch}));
+	if (error == QR_OK)
+		*election = (struct dp_election){.renewed_ns = core->now_ns};
+	return error;
+}
+
+static enum qr_error append_resignation(struct dp_core *core, struct dp_group *group,
+					struct wire_grant grant)
+{
+	const struct dp_partition_state *partition = group->partition;
+
+	grant.winner.op = WIRE_CAMPAIGN_RESIGN;
+	return dp_cursors_set_note(
+		core, group,
+		dp_cursors_find(&partition->cursors, WIRE_ELECTION_CURSOR, partition->last),
+		WIRE_ELECTION_CURSOR, wire_grant_note(&grant));
+}
+
+/** Make the write that the campaign needs, if any. */
+static enum qr_error act(struct dp_core *core, const struct dp_tail *tail)
+{
+	const struct wire_campaign *campaign = &tail->campaign;
+	struct dp_group *group = tail->group;
+	const struct wire_grant grant = wire_grant_of(dp_lease_cursor(group));
+	bool is_settled = dp_lease_cursor(group)->index <= group->partition->applied;
+	enum qr_error error = QR_OK;
+
+	QR_ASSERT(campaign->op != WIRE_CAMPAIGN_NONE);
+	if (campaign->op != WIRE_CAMPAIGN_OBSERVE && dp_group_is_internal(group))
+		return QR_DENIED;
+	if (campaign->op == WIRE_CAMPAIGN_RUN && !dp_lease_renew(core, group, &grant, campaign)) {
+		if (may_win(core, group, &grant, campaign)) {
+			error = is_settled ? append_grant(core, group, campaign) : QR_BUSY;
+		} else {
+			group->leader.election.waiter = tail->to;
+			group->leader.election.has_waiter = true;
+		}
+	} else if (campaign->op == WIRE_CAMPAIGN_RESIGN && grant.winner.op == WIRE_CAMPAIGN_RUN &&
+		   campaign->candidate == grant.winner.candidate &&
+		   campaign->attempt >= grant.winner.attempt) {
+		error = is_settled ? append_resignation(core, group, grant) : QR_BUSY;
+	}
+	return error;
+}
+
+void dp_election_request(struct dp_core *core, struct dp_tail *request)
+{
+	const struct dp_group *group = request->group;
+	enum qr_error error = dp_leader_readiness(group);
+
+	if (error == QR_OK)
+		error = act(core, request);
+	if (error != QR_OK) {
+		dp_tail_reply(core, request, error);
+		return;
+	}
+	if (dp_lease_cursor(group)->index > group->partition->applied)
+		request->written = dp_lease_cursor(group)->index;
+	dp_tail_confirm(core, request);
+}
