@@ -77,7 +77,7 @@ struct ctl_arguments {
 	uint64_t window;     /* records unanswered; 0: as many as fit */
 	uint64_t rate;	     /* bytes a second; 0: no bound */
 	qr_ns retry;	     /* how long an outage may last; 0: as --timeout says */
-	qr_ns life;	     /* of an invitation; 0: the default */
+	qr_ns life;	     /* of an invitation or a lease; 0: the default */
 	qr_ns max_open;	     /* how long a transaction may stay open; 0: the default */
 	const char *verdict; /* to force on a transaction: "commit" or "abort"; or NULL */
 	bool from_end;	     /* the newest record, and not the first one */

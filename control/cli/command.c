@@ -57,6 +57,7 @@ const struct ctl_command ctl_commands[] = {
 	 &ctl_transaction_describe},
 	{"transaction", "resolve", "decide one now, or learn its outcome", CTL_TO_USE,
 	 &ctl_transaction_resolve},
+	{"elect", NULL, "run a command on one machine at a time", CTL_TO_USE, &ctl_elect},
 
 	{"service", "register", "announce an instance; keep it while a command runs", CTL_TO_USE,
 	 &ctl_service_register},

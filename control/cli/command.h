@@ -88,6 +88,7 @@ extern const struct ctl_verb ctl_context_remove;
 extern const struct ctl_verb ctl_context_use;
 extern const struct ctl_verb ctl_dev;
 extern const struct ctl_verb ctl_doctor;
+extern const struct ctl_verb ctl_elect;
 extern const struct ctl_verb ctl_events;
 extern const struct ctl_verb ctl_group_describe;
 extern const struct ctl_verb ctl_group_list;

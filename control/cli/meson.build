@@ -96,6 +96,8 @@ ctl_cli_sources = files(
   'records/append_usage.c',
   'records/connection.c',
   'records/consumer_group.c',
+  'records/elect.c',
+  'records/leased.c',
   'records/lines.c',
   'records/output.c',
   'records/read.c',

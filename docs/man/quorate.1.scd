@@ -494,6 +494,9 @@ the CR of CR LF.
 *--lift-fence*
 	Lift the partition's fence before the first line, even if another writer holds it.
 
+*--epoch*=_N_
+	Append only while the epoch _N_ of *elect* or *--fence* holds the fence. The log must have one partition.
+
 *-w*, *--window*=_N_
 	Keep at most _N_ records unacknowledged. Default: as many as fit, up to 65536.
 
@@ -672,6 +675,18 @@ before it aborts an open transaction, unless you give *--yes*. It exits with 6 i
 *--force*=*commit*|*abort*
 	For a transaction with a partition that is lost for good. If the nodes cannot decide, give this verdict to the parts in all other partitions. The
 	transaction is then no longer atomic. You have to type the verdict again, or give *--yes*.
+
+## elect LOG [--lease SECONDS] [--name TEXT] -- COMMAND...
+
+Wait for the lease of the log's election, and run the command while the lease lasts. The log needs one partition, and from then on refuses writers without the epoch,
+which the command gets in *QUORATE_EPOCH*. The exit status is the command's, or 4 if the lease ended first. The command's process group then gets SIGTERM, and SIGKILL
+a sixteenth of the lease later. SIGINT, SIGTERM and SIGHUP reach the command as SIGTERM. The command cannot read from a terminal. See _develop/elections.md_.
+
+*--lease*=_SECONDS_
+	A silent holder is replaced after so long; 50ms to 10m. Default: 5.
+
+*--name*=_TEXT_
+	How *log describe* shows this candidate: up to 100 printable ASCII characters, without spaces. Default: _HOST_:_PID_.
 
 ## service register SERVICE ADDRESS:PORT [-- COMMAND...]
 

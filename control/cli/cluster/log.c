@@ -4,12 +4,16 @@
 #include "control/cli/api/api.h"
 #include "control/cli/cluster/member.h"
 #include "control/cli/command.h"
+#include "control/cli/records/connection.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/json.h"
+#include "control/shared/cluster/holder.h"
 #include "control/shared/cluster/rules.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+#define HOLDER_TIMEOUT_NS 2000000000ull
 
 static const char list_doc[] = "List the logs of the cluster."
 			       "\v"
@@ -249,6 +253,49 @@ static void print_rules(const json_t *rows)
 	}
 }
 
+/** The holder of the log's election, or JSON's null. A failure to ask is printed. */
+static json_t *find_holder(const struct ctl_arguments *arguments, const json_t *rows,
+			   bool asks_daemon)
+{
+	const json_t *first = json_array_get(rows, 0);
+	const struct ctl_replica *leader = ctl_cluster_leader(
+		arguments->options->cluster, (qr_group)ctl_json_number(first, "group"));
+	struct ctl_arguments briefly = *arguments;
+	struct ctl_connection connection;
+	json_t *holder = json_null();
+	json_t *election = NULL;
+
+	if (json_array_size(rows) != 1 || ctl_json_number(first, "partition") != 0 ||
+	    ctl_json_number(first, "leader") == 0 || arguments->log.log[0] == '_')
+		return holder;
+	if (asks_daemon) {
+		/* A daemon of release 0.4.0 lacks the route. */
+		(void)ctl_api_call(arguments->options, &(struct ctl_api_request){.may_lack = true},
+				   &election, "/v1/logs/%s/election",
+				   ctl_api_quote(arguments->log.log).text);
+		if (election != NULL)
+			holder = json_incref(json_object_get(election, "holder"));
+		json_decref(election);
+	} else if (leader != NULL && leader->has_consumers) { /* a grant is stored as a cursor */
+		briefly.retry = ctl_options_timeout(arguments->options, HOLDER_TIMEOUT_NS);
+		if (ctl_connection_init(&connection, &briefly) == CTL_EXIT_OK &&
+		    ctl_holder_find(connection.client, connection.log, &holder) != QUORATE_OK)
+			ctl_complain("%s", quorate_reason());
+		ctl_connection_fini(&connection);
+	}
+	return holder;
+}
+
+static void print_holder(const json_t *holder)
+{
+	if (json_is_object(holder)) {
+		printf("\nelected: %s, with epoch %llu and a lease of %llu ms\n",
+		       ctl_json_word(holder, "name"),
+		       (unsigned long long)ctl_json_number(holder, "epoch"),
+		       (unsigned long long)ctl_json_number(holder, "lease_ms"));
+	}
+}
+
 static enum ctl_exit describe(struct ctl_arguments *arguments)
 {
 	static const struct ctl_row_column columns[] = {
@@ -265,20 +312,28 @@ static enum ctl_exit describe(struct ctl_arguments *arguments)
 	struct ctl_options *options = arguments->options;
 	enum ctl_exit result = ctl_options_discover(options);
 	const char *durability = "quorum";
+	bool asks_daemon;
 	json_t *rows;
 
 	if (result != CTL_EXIT_OK)
 		return result;
 	rows = json_array();
-	result = ctl_options_lacks_status(options) ? ask_daemon(arguments, rows, &durability)
-						   : ask_nodes(arguments, rows, &durability);
+	asks_daemon = ctl_options_lacks_status(options);
+	result = asks_daemon ? ask_daemon(arguments, rows, &durability)
+			     : ask_nodes(arguments, rows, &durability);
 	if (result == CTL_EXIT_OK) {
+		json_t *holder = find_holder(arguments, rows, asks_daemon);
+
 		ctl_rows_print_of(columns,
-				  json_pack("{s:s, s:s, s:O}", "log", arguments->log.log,
-					    "durability", durability, "partitions", rows),
+				  json_pack("{s:s, s:s, s:O?, s:O}", "log", arguments->log.log,
+					    "durability", durability, "holder", holder,
+					    "partitions", rows),
 				  "partitions", options);
-		if (!options->json && !options->csv)
+		if (!options->json && !options->csv) {
 			print_rules(rows);
+			print_holder(holder);
+		}
+		json_decref(holder);
 	}
 	json_decref(rows);
 	return result;

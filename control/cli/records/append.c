@@ -506,7 +506,10 @@ static enum ctl_exit open_writer(struct append *append)
 	(void)snprintf(buffer, sizeof(buffer), "%u",
 		       2 * connection->record_max_bytes + BUFFER_BYTES);
 	error = quorate_writer_open(connection->client, connection->log,
-				    QUORATE_LIST("buffer_bytes", buffer), &append->writer);
+				    QUORATE_LIST("buffer_bytes", buffer,
+						 choices->epoch != NULL ? "epoch" : NULL,
+						 choices->epoch),
+				    &append->writer);
 	if (error != QUORATE_OK) {
 		ctl_connection_complain(connection, connection->partition, (enum qr_error)error);
 		return CTL_EXIT_FAILED;

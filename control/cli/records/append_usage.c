@@ -114,6 +114,10 @@ static void check(void *context, const struct argp_state *state)
 		ctl_usage_refuse(state, "--raw keeps lines as they are: leave out --input json");
 	if (choices->takes_fence && choices->lifts_fence)
 		ctl_usage_refuse(state, "--fence and --lift-fence contradict each other: give one");
+	if (choices->epoch != NULL && (choices->takes_fence || choices->lifts_fence)) {
+		ctl_usage_refuse(state,
+				 "--epoch keeps the fence: leave out --fence and --lift-fence");
+	}
 	if (choices->has_expected_offset && arguments->window != 0) {
 		ctl_usage_refuse(state,
 				 "--expect-offset sends all lines at once: leave out --window");
@@ -140,6 +144,8 @@ static const struct ctl_usage_item items[] = {
 	 CTL_AT(appending.takes_fence), NULL},
 	{"lift-fence", 0, NULL, "lift the partition's fence, so that all may write again",
 	 CTL_AT(appending.lifts_fence), NULL},
+	{"epoch", 0, "N", "append only while this epoch of an election or a fence lasts",
+	 CTL_AT(appending.epoch), NULL},
 	{"window", 'w', "N", "keep at most N records unacknowledged; default: as many as fit",
 	 CTL_AT(window), ctl_usage_number},
 	{"retry", 0, "SECONDS|forever", CTL_CONNECTION_RETRY_HELP, CTL_AT(retry),

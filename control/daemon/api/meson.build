@@ -39,6 +39,7 @@ ctl_api_sources = files(
   'records/body.c',
   'records/clients.c',
   'records/commit.c',
+  'records/election.c',
   'records/groups.c',
   'records/read.c',
   'records/receipts.c',

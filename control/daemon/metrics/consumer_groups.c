@@ -1,10 +1,11 @@
 /*
- * The lag of consumer groups, and the transactions that hold readers back, from the daemon's newest
- * survey. Owns nothing.
+ * The lag of consumer groups, the transactions that hold readers back, and the holders of
+ * elections, from the daemon's newest survey. Owns nothing.
  */
 #include "control/daemon/metrics/lag.h"
 #include "control/daemon/metrics/print.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/base/json.h"
 #include "control/shared/base/names.h"
 
 #include <stdlib.h>
@@ -59,6 +60,30 @@ static void print_holds(struct ctl_page *page, const struct ctl_metrics_input *i
 	free(rows);
 }
 
+static void print_holders(struct ctl_page *page, const struct ctl_metrics_input *input,
+			  json_t *holders)
+{
+	static const struct ctl_family family = {
+		"quorate_election_epoch", CTL_FAMILY_GAUGE,
+		"The epoch of the client that holds the log's election; no series if none does."};
+	struct ctl_row *rows = ctl_heap_take(json_object_size(holders) + 1, sizeof(*rows));
+	uint32_t count = 0;
+	const char *log;
+	json_t *holder;
+
+	json_object_foreach(holders, log, holder)
+	{
+		struct ctl_row *row = &rows[count++];
+
+		*row = (struct ctl_row){ctl_metrics_labels(input, 0),
+					{(double)ctl_json_number(holder, "epoch")}};
+		ctl_labels_add(&row->labels, "log", ctl_names_show(log).text);
+		ctl_labels_add(&row->labels, "holder", ctl_json_word(holder, "name"));
+	}
+	ctl_page_rows(page, &family, 1, rows, count);
+	free(rows);
+}
+
 void ctl_metrics_consumer_groups(struct ctl_page *page, const struct ctl_metrics_input *input,
 				 struct ctl_lag *lag)
 {
@@ -83,7 +108,7 @@ void ctl_metrics_consumer_groups(struct ctl_page *page, const struct ctl_metrics
 				   {survey.omitted_groups, survey.failed_logs}};
 	ctl_page_rows(page, of_survey, sizeof(of_survey) / sizeof(of_survey[0]), rows, 1);
 	print_holds(page, input, &survey);
+	print_holders(page, input, survey.holders);
 	free(rows);
-	free(survey.groups);
-	free(survey.holds);
+	ctl_lag_survey_fini(&survey);
 }

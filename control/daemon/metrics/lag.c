@@ -12,6 +12,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/thread.h"
 #include "control/shared/cluster/consumer_groups.h"
+#include "control/shared/cluster/holder.h"
 
 #include "dataplane/client/quorate_transactions.h"
 
@@ -130,11 +131,16 @@ static void survey_log(struct ctl_lag *lag, const struct ctl_cluster *cluster, c
 {
 	struct ctl_groups_request request = {.client = lag->client, .log = name};
 	json_t *groups = json_array();
+	json_t *holder = NULL;
 	struct log log = find_log(lag->daemon, cluster, name);
 	int error = lag->client != NULL ? QUORATE_OK : QUORATE_TIMED_OUT;
 
 	if (error == QUORATE_OK && log.may_have_groups)
 		error = ctl_groups_list(&request, true, groups);
+	if (error == QUORATE_OK && log.may_have_groups && log.partition_count == 1)
+		error = ctl_holder_find(lag->client, name, &holder);
+	if (json_is_object(holder))
+		ctl_json_set(survey->holders, name, holder);
 	if (error != QUORATE_OK && error != QUORATE_NOT_FOUND) /* else just deleted */
 		survey->failed_logs++;
 	if (json_array_size(groups) != 0)
@@ -189,6 +195,7 @@ static qr_ns survey_cluster(struct ctl_lag *lag, struct ctl_lag_survey *survey)
 	qr_ns pause_ns = MAX(PAUSE_NS, cluster->partition_count * PAUSE_PER_PARTITION_NS);
 
 	survey->taken_ms = ctl_clock_wall_ms();
+	survey->holders = json_object();
 	if (lag->client == NULL && ctl_ledger_connect(lag->daemon->ledger, &lag->client) != QR_OK)
 		lag->client = NULL;
 	for (uint32_t i = 0; i < cluster->partition_count && !lag->thread.is_stopping; i++) {
@@ -227,8 +234,7 @@ static void *run(void *context)
 			next_ns += ctl_clock_now();
 			(void)pthread_mutex_lock(&lag->thread.lock);
 		}
-		free(lag->survey.groups);
-		free(lag->survey.holds);
+		ctl_lag_survey_fini(&lag->survey);
 		lag->survey = survey;
 		if (!is_wanted)
 			(void)pthread_cond_wait(&lag->thread.changed, &lag->thread.lock);
@@ -253,6 +259,7 @@ struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag, uint32_t groups_max)
 	copy.holds = ctl_heap_take(copy.hold_count + 1, sizeof(*copy.holds));
 	for (uint32_t i = 0; i < copy.hold_count; i++)
 		copy.holds[i] = lag->survey.holds[i];
+	copy.holders = json_deep_copy(lag->survey.holders);
 	(void)pthread_mutex_unlock(&lag->thread.lock);
 	return copy;
 }
@@ -278,7 +285,6 @@ void ctl_lag_stop(struct ctl_lag *lag)
 		return;
 	ctl_thread_stop(&lag->thread);
 	quorate_close(lag->client);
-	free(lag->survey.groups);
-	free(lag->survey.holds);
+	ctl_lag_survey_fini(&lag->survey);
 	free(lag);
 }

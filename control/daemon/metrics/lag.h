@@ -1,5 +1,5 @@
 /*
- * The lag of all consumer groups and the undecided transactions, for the metrics and the page. A
+ * The lag of all consumer groups, the undecided transactions and the holders of elections. A
  * thread asks the nodes every few seconds while requests take its results, so a request never waits
  * for a node. Any thread.
  */
@@ -7,6 +7,8 @@
 #define CTL_METRICS_LAG_H
 
 #include "control/daemon/runtime/daemon.h"
+
+#include <stdlib.h>
 
 /** One consumer group, over all partitions of its log. */
 struct ctl_lag_group {
@@ -38,13 +40,21 @@ struct ctl_lag_survey {
 	uint32_t failed_logs; /* whose groups are unknown */
 	struct ctl_lag_hold *holds;
 	uint32_t hold_count;
+	json_t *holders; /* a ctl_holder for the name of each log that has one; or NULL */
 };
 
 /** Sets daemon->lag. Prints the cause of an error. */
 QR_MUST_USE enum qr_error ctl_lag_start(struct ctl_daemon *daemon);
 /** NULL is fine. */
 void ctl_lag_stop(struct ctl_lag *lag);
-/** A copy of the newest survey; free its arrays. It is empty after a long time without a call. */
+/** A copy of the newest survey. It is empty after a long time without a call. */
 struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag, uint32_t groups_max);
+
+static inline void ctl_lag_survey_fini(struct ctl_lag_survey *survey)
+{
+	free(survey->groups);
+	free(survey->holds);
+	json_decref(survey->holders);
+}
 
 #endif

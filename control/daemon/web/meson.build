@@ -10,6 +10,7 @@ ctl_web_files = files(
   'dialog.js',
   'dialogs.js',
   'dom.js',
+  'election.js',
   'groups.js',
   'history.js',
   'icon.svg',

@@ -9,6 +9,7 @@ import * as charts from './charts.js';
 import {close} from './dialog.js';
 import {act} from './dialogs.js';
 import {byId, fill, h} from './dom.js';
+import {election} from './election.js';
 import * as groups from './groups.js';
 import {event, operations as operationList, withEvent} from './history.js';
 import * as identity from './identity.js';
@@ -121,7 +122,7 @@ const VIEWS = {
 	}},
 	logs: {title: () => 'Logs', asks: [askLogs], draw: () => fill(byId('logs'), logTable(view))},
 	log: {title: () => titleOf(route.log), tab: 'logs', asks: [askLog, askOperations], draw: drawLog,
-	      panels: () => isOwn(route.log) ? [] : [groups.ofLog], look: () => !access.may.nodes && records.look()},
+	      panels: () => isOwn(route.log) ? [] : [election, groups.ofLog], look: () => !access.may.nodes && records.look()},
 	groups: {title: () => 'Consumer groups', panels: () => [groups.ofCluster]},
 	group: {title: () => route.group, tab: 'groups', panels: () => [groups.one]},
 	nodes: {title: () => 'Nodes', asks: [askNodes, askOperations], draw: drawNodes},

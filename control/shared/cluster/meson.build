@@ -10,6 +10,7 @@ ctl_cluster_sources = files(
   'gateways.c',
   'health.c',
   'history.c',
+  'holder.c',
   'machines.c',
   'positions.c',
   'query.c',

@@ -38,6 +38,7 @@ struct ctl_append_choices {
 	uint64_t expected_offset;
 	bool takes_fence;
 	bool lifts_fence;
+	const char *epoch; /* of the fence to append behind; NULL: none */
 };
 
 struct ctl_read_choices {

@@ -119,8 +119,7 @@ void ctl_records_get_survey(const struct ctl_http_call *call)
 		ctl_json_append(groups, ctl_names_annotate(row));
 	}
 	call->answer->json = CTL_OBJECT(SURVEY);
-	free(survey.groups);
-	free(survey.holds);
+	ctl_lag_survey_fini(&survey);
 }
 
 /* ---- PUT ---- */

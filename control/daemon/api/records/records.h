@@ -44,6 +44,11 @@ void ctl_records_append(const struct ctl_http_call *call);
 void ctl_records_read(const struct ctl_http_call *call);
 extern const struct ctl_resource ctl_records_appended;
 
+/* ---- election.c ---- */
+
+void ctl_records_get_election(const struct ctl_http_call *call);
+extern const struct ctl_resource ctl_records_election;
+
 /* ---- groups.c ---- */
 
 /** Whether the caller may see this group's offsets in the log of the path. NULL passes. */

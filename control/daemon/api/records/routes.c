@@ -59,6 +59,9 @@ static const struct ctl_http_route routes[] = {
 	 TEXT("deleteConsumerGroup", "records", "Delete a consumer group's offsets",
 	      ANSWERS(OBJECT(200, "The group as it was; or a dry run", ctl_groups_group)),
 	      .problems = GROUP_PROBLEMS " group-active no-such-consumer-group unsupported", .is_routine = true)},
+	{CTL_HTTP_GET, "/v1/logs/{log}/election", ctl_records_get_election, CTL_RULE_LOG_SEE, NULL, "",
+	 TEXT("getElection", "records", "The client that has won the log's election",
+	      ANSWERS(OBJECT(200, "As the log's leader has confirmed it", ctl_records_election)), .problems = GROUP_PROBLEMS)},
 
 	{CTL_HTTP_POST, "/v1/transactions", ctl_records_run_transaction, CTL_RULE_TRANSACT, NULL, "",
 	 TEXT("runTransaction", "records", "Append records to several logs: all or none",
