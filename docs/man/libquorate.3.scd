@@ -10,6 +10,7 @@ libquorate - append to and read from the logs of a Quorate cluster
 *#include <quorate_records.h>*++
 *#include <quorate_groups.h>*++
 *#include <quorate_transactions.h>*++
+*#include <quorate_elections.h>*++
 *#include <quorate_service.h>*++
 *#include <quorate_transport.h>*++
 *#include <quorate_dpdk.h>*
@@ -31,6 +32,9 @@ _quorate_groups.h_
 
 _quorate_transactions.h_
 	Transactions, which append to several partitions together, and their outcomes.
+
+_quorate_elections.h_
+	Elections, which let one of several programs act at a time.
 
 _quorate_service.h_
 	Registration, lookup and calls of services.

@@ -71,7 +71,7 @@ def run(*command, must=True, cwd=None, timeout_s=280, **environment):
   return done.stdout
 
 
-HEADERS = "".join(read(CLIENT, f"quorate{name}.h") for name in ("", "_records", "_groups", "_transactions"))
+HEADERS = "".join(read(CLIENT, f"quorate{name}.h") for name in ("", "_records", "_groups", "_transactions", "_elections"))
 ERRORS = {name: int(number) for name, number in re.findall(r"^\tQUORATE_(?!TRANSACTION_)(\w+) = (\d+)", HEADERS, re.M)}
 
 
@@ -128,7 +128,7 @@ def python_matches_the_headers():
   claims += [f"QUORATE_NOTICE_{kind.upper()} == {flag}" for flag, kind in _native.NOTICES.items()]
   claims += [f"QUORATE_TRANSACTION_{state.name} == {state.value}" for state in quorate.State]
   claims += [f"QUORATE_TRANSACTION_ID_BYTES == {_native.TRANSACTION_ID_BYTES}"]
-  for mirror in (_native.Header, _native.Record, _native.Result, _native.Position, _native.Part, _native.Undecided):
+  for mirror in (_native.Header, _native.Record, _native.Result, _native.Position, _native.Part, _native.Undecided, _native.Holder):
     name = f"struct quorate_{mirror.__name__.lower()}"
     claims.append(f"sizeof({name}) == {ctypes.sizeof(mirror)}")
     letters = getattr(_native, f"{mirror.__name__.upper()}_FORMAT", None)
@@ -138,7 +138,7 @@ def python_matches_the_headers():
       claims.append(f"offsetof({name}, {member}) == {field.offset} && sizeof((({name} *)0)->{member}) == {field.size}")
       if letters:
         equal((struct.calcsize(letters[:index + 1]), struct.calcsize(letters[index])), (field.offset + field.size, field.size), f"the format of {member}")
-  source = "#include <quorate_transactions.h>\n" + "".join(f'_Static_assert({claim}, "{claim}");\n' for claim in claims)
+  source = "#include <quorate_elections.h>\n#include <quorate_transactions.h>\n" + "".join(f'_Static_assert({claim}, "{claim}");\n' for claim in claims)
   run("cc", "-fsyntax-only", f"-I{CLIENT}", write("claims.c", source))
   equal({code.name: code.value for code in quorate.Code}, ERRORS, "error numbers")
   for name, (_, *parameters) in _native.FUNCTIONS.items():
@@ -479,7 +479,7 @@ def measure(nodes):
 @contextlib.contextmanager
 def make():
   logs = ("demo", "orders:partitions=4", "there", "back", "fenced:partitions=2", "jobs:partitions=2", "left:partitions=2", "right", "rows:partitions=2",
-          "accounts:partitions=2", "words", "shouts", "signups")
+          "accounts:partitions=2", "words", "shouts", "signups", "elected")
   with tap.running_cluster(logs=logs, security="required") as nodes, CLEANUP:
     os.environ.pop("QUORATE_CREDENTIALS", None)
     os.environ.update(QUORATE_TEST_ENDPOINTS=nodes.endpoints(), QUORATE_TEST_CLUSTER=nodes.name, QUORATE_TEST_KEY_FILE=nodes.key_file,

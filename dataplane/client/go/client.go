@@ -11,8 +11,8 @@ package quorate
 #include <quorate.h>
 #include <sys/eventfd.h>
 
-#if !defined(QUORATE_VERSION_NUMBER) || QUORATE_VERSION_NUMBER < 3000
-#error "this package needs libquorate-dev 0.3.0 or later"
+#if !defined(QUORATE_VERSION_NUMBER) || QUORATE_VERSION_NUMBER < 5000
+#error "this package needs libquorate-dev 0.5.0 or later"
 #endif
 
 // A signal only causes an early poll.
@@ -50,6 +50,7 @@ type Client struct {
 	producers   map[*Producer]struct{}
 	members     map[*Consumer]struct{} // of groups
 	transactors map[*Transactor]struct{}
+	elections   map[*Election]struct{}
 	closing     bool  // no more producers open
 	err         error // why the goroutine stops
 }
@@ -64,7 +65,7 @@ func Connect(ctx context.Context, endpoints, cluster string, options ...Option) 
 }
 
 func open(ctx context.Context, options []Option) (*Client, error) {
-	c := &Client{stopped: make(chan struct{}), options: options,
+	c := &Client{stopped: make(chan struct{}), options: options, elections: map[*Election]struct{}{},
 		producers: map[*Producer]struct{}{}, members: map[*Consumer]struct{}{}, transactors: map[*Transactor]struct{}{}}
 	for _, option := range options {
 		if option.name == "cluster" { // the last one counts
@@ -89,8 +90,9 @@ func (c *Client) Offsets(ctx context.Context, log string) ([]Position, error) {
 	return consumer.Positions()
 }
 
-// Close closes the transactors and the producers, lets the members of groups Leave, and then closes
-// everything else. It returns the first error of those steps. The client is closed in any case.
+// Close closes the transactors and the producers, lets the members of groups Leave, resigns from
+// elections, and then closes everything else. It returns the first error of those steps. The client
+// is closed in any case.
 func (c *Client) Close(ctx context.Context) (err error) {
 	var steps []func(context.Context) error
 	c.lock.Lock()
@@ -105,6 +107,10 @@ func (c *Client) Close(ctx context.Context) (err error) {
 	}
 	for r := range c.members {
 		steps = append(steps, r.Leave)
+	}
+	for e := range c.elections {
+		e := e
+		steps = append(steps, func(context.Context) error { e.Close(); return nil })
 	}
 	c.lock.Unlock()
 	for _, step := range steps {

@@ -19,8 +19,8 @@ type Option struct {
 	onNotice    func(Notice)
 }
 
-// Set is any setting of quorate_config_set, quorate_writer_open, quorate_consumer_open or
-// quorate_transactor_open.
+// Set is any setting of quorate_config_set, quorate_writer_open, quorate_consumer_open,
+// quorate_transactor_open or quorate_election_open.
 func Set(name string, value any) Option {
 	if on, isBool := value.(bool); isBool {
 		value = map[bool]string{true: "yes", false: "no"}[on]

@@ -132,6 +132,26 @@ func TestConditionsAndFences(t *testing.T) {
 	equal(t, values(client, "fenced", quorate.Partitions(1), quorate.From(first.End)), []string{"a", "b", "d"})
 }
 
+func TestElections(t *testing.T) {
+	one, other := connect(t), connect(t)
+	ada := must(one.Election(ctx, "elected", quorate.Set("name", "ada"), quorate.Lease(10*time.Minute)))
+	bob := must(other.Election(ctx, "elected"))
+	first := must(ada.Campaign(ctx))
+	tenure, cancel := ada.WhileElected(ctx)
+	defer cancel()
+	is(t, second(bob.Campaign(brief(t))), context.DeadlineExceeded)
+	equal(t, must(bob.Observe(ctx)), quorate.Holder{"ada", first.Epoch, 10 * time.Minute})
+	equal(t, tenure.Err() == nil && ada.Left() > 0 && bob.Left() == 0, true)
+	equal(t, ada.Resign(ctx), nil)
+	<-tenure.Done()
+	equal(t, must(bob.Observe(ctx)), quorate.Holder{}) // bob's campaign has ended with its context
+	equal(t, must(bob.Campaign(ctx)).Epoch > first.Epoch, true)
+	stale := must(one.Producer(ctx, "elected", quorate.Set("epoch", first.Epoch)))
+	is(t, second(must(stale.Send(ctx, text("late"))).Wait(ctx)), quorate.ErrFenced)
+	bob.Close()
+	is(t, second(bob.Campaign(ctx)), quorate.ErrClosed)
+}
+
 func TestAttributesSurvive(t *testing.T) {
 	client := connect(t)
 	producer := must(client.Producer(ctx, "orders"))

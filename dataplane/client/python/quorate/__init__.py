@@ -11,6 +11,7 @@ Any thread may call any method. A timeout is in seconds. None waits until the cl
 
 from ._client import Client
 from ._consumer import Consumer, Position, Record
+from ._election import Election, Holder
 from ._errors import (Aborted, Code, ConfigError, Conflict, Denied, Error, Fenced, InDoubt, LibraryError, NotFound, OutOfRange, Timeout, TooLarge, Unavailable,
                       Unsupported, UsageError)
 from ._member import Member, Notice
@@ -18,6 +19,6 @@ from ._native import library_version
 from ._producer import Delivery, Fence, Producer, Stored
 from ._transactor import Part, State, Transaction, Transactor, Undecided
 
-__all__ = ["Aborted", "Client", "Code", "ConfigError", "Conflict", "Consumer", "Delivery", "Denied", "Error", "Fence", "Fenced", "InDoubt", "LibraryError",
-           "Member", "NotFound", "Notice", "OutOfRange", "Part", "Position", "Producer", "Record", "State", "Stored", "Timeout", "TooLarge", "Transaction",
-           "Transactor", "Unavailable", "Undecided", "Unsupported", "UsageError", "library_version"]
+__all__ = ["Aborted", "Client", "Code", "ConfigError", "Conflict", "Consumer", "Delivery", "Denied", "Election", "Error", "Fence", "Fenced", "Holder",
+           "InDoubt", "LibraryError", "Member", "NotFound", "Notice", "OutOfRange", "Part", "Position", "Producer", "Record", "State", "Stored", "Timeout",
+           "TooLarge", "Transaction", "Transactor", "Unavailable", "Undecided", "Unsupported", "UsageError", "library_version"]

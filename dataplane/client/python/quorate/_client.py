@@ -11,6 +11,7 @@ from types import TracebackType
 from typing import Any, Literal, overload
 
 from ._consumer import Consumer, Position
+from ._election import Election
 from ._errors import ConfigError, Error, UsageError, doubt_of
 from ._member import Member, Notice
 from ._native import UNDECIDED_FN, Setting, to_ns, to_text, to_unsigned
@@ -36,6 +37,7 @@ class Client:
     self._producers: weakref.WeakValueDictionary[int, Producer] = weakref.WeakValueDictionary()
     self._members: weakref.WeakValueDictionary[int, Member] = weakref.WeakValueDictionary()
     self._transactors: weakref.WeakValueDictionary[int, Transactor] = weakref.WeakValueDictionary()
+    self._elections: weakref.WeakValueDictionary[int, Election] = weakref.WeakValueDictionary()
     self._cluster = to_text("cluster", cluster).decode()
     self._closing = False
     self._pump = pump = Pump({to_text(name, name): to_text(name, value) for name, value in named.items()})
@@ -107,6 +109,12 @@ class Client:
     self._transactors[id(transactor)] = transactor
     return transactor
 
+  def election(self, log: str, *, name: str | None = None, lease: float | None = None) -> Election:
+    """Join the election of a log with one partition. A holder whose process is silent for `lease` seconds is replaced."""
+    election = Election(self, self._pump, log, {"name": name, "lease_ms": None if lease is None else _to_ms("lease", lease)})
+    self._elections[id(election)] = election
+    return election
+
   def outcome(self, id: str, timeout: float | None = None) -> State:
     """The final outcome of a transaction: COMMITTED, ABORTED or FORGOTTEN. This call decides an undecided transaction."""
     return self._ask(self._pump.library.quorate_transaction_outcome, timeout, to_text("id", id))
@@ -156,7 +164,7 @@ class Client:
     return State(state.value)
 
   def close(self) -> None:
-    """Close the transactors and producers, then the members of groups, and then everything else. This may raise the errors of their flushes and commits."""
+    """Close the transactors and producers, then members and elections, and then everything else. This may raise the errors of flushes and commits."""
     self.__exit__(None, None, None)
 
   def __enter__(self) -> "Client":
@@ -166,6 +174,9 @@ class Client:
     self._closing = True
     stack = contextlib.ExitStack()  # it runs every step, last first, even if one raises
     stack.callback(self._pump.stop, True)
+    for election_reference in self._elections.valuerefs():
+      if election := election_reference():
+        stack.push(election)
     for member_reference in self._members.valuerefs():
       if member := member_reference():
         stack.push(member._close_beside)

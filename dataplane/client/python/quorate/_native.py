@@ -12,7 +12,7 @@ from ._errors import ConfigError, LibraryError, error_of
 Data = str | bytes | bytearray | memoryview
 Setting = str | int | os.PathLike[str] | Iterable[str | int] | None
 
-VERSION_NUMBER = 3000  # the oldest library that has the functions and structures below
+VERSION_NUMBER = 5000  # the oldest library that has the functions and structures below
 RECORD_PARTITION = 1
 RECORD_OPAQUE = 2
 RECORD_OFFSET = 4
@@ -48,6 +48,10 @@ class Part(ctypes.Structure):
 class Undecided(ctypes.Structure):
   _fields_ = [("size", c_size_t), ("id", c_char_p), ("name", c_char_p), ("log", c_char_p), ("partition", c_uint32), ("state", c_int32), ("offset", c_uint64),
               ("end", c_uint64), ("age_ns", c_uint64)]
+
+
+class Holder(ctypes.Structure):
+  _fields_ = [("size", c_size_t), ("epoch", c_uint64), ("name", c_char_p), ("lease_ms", c_uint32)]
 
 
 UNDECIDED_FN = ctypes.CFUNCTYPE(None, c_void_p, POINTER(Undecided))
@@ -104,6 +108,13 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "transaction_state": (c_int, c_void_p, c_char_p, POINTER(c_int)),
   "transaction_force": (c_int, c_void_p, c_char_p, c_char_p, c_uint32, c_int, POINTER(c_int)),
   "transactions_undecided": (c_int, c_void_p, UNDECIDED_FN, c_void_p),
+  "election_open": (c_int, c_void_p, c_char_p, c_void_p, c_void_p),
+  "election_close": (None, c_void_p),
+  "election_campaign": (c_int, c_void_p, c_int, POINTER(c_uint64), POINTER(c_uint64)),
+  "election_left_ns": (c_uint64, c_void_p),
+  "election_await_loss": (c_int, c_void_p, c_int),
+  "election_resign": (c_int, c_void_p, c_int),
+  "election_observe": (c_int, c_void_p, c_int, POINTER(Holder)),
 }
 # These release the interpreter's lock. The others return sooner than another thread could use it.
 _SLOW = ("connect_async", "poll", "close", "transaction_outcome", "transaction_state", "transaction_force", "transactions_undecided")

@@ -1,0 +1,93 @@
+"""A candidate or an observer of a log's election. The client's thread renews the lease."""
+
+import contextlib
+from collections.abc import Mapping
+from ctypes import byref, c_uint64, sizeof
+from typing import NamedTuple
+
+from . import _native
+from ._errors import Error, Timeout
+from ._native import Setting
+from ._producer import Fence
+from ._pump import Handle, Pump
+
+RESIGN_S = 1.0  # then the lease expires by itself
+
+
+class Holder(NamedTuple):
+  name: str
+  epoch: int
+  lease: float  # in seconds
+
+
+class Election:
+  """Comes from Client.election. Closing it resigns."""
+
+  def __init__(self, client: object, pump: Pump, log: str, settings: Mapping[str, Setting]) -> None:
+    self.log = log
+    self._client, self._pump, self._library = client, pump, pump.library  # the reference keeps the client open
+    self._handle = Handle(self._library.quorate_election_close)
+    self._election = self._handle.pointer
+    pump.call(None, lambda: self._library.quorate_election_open(pump.client, _native.to_text("log", log), _native.to_list(settings), byref(self._election)))
+
+  def campaign(self, timeout: float | None = None) -> Fence:
+    """Wait until this candidate holds the lease. Any exception, also Timeout, ends the campaign."""
+    epoch, end = c_uint64(), c_uint64()
+    try:
+      self._pump.call(self._handle, lambda: self._library.quorate_election_campaign(self._election, 0, epoch, end), timeout)
+      return Fence(epoch.value, end.value)
+    except BaseException:
+      with contextlib.suppress(Error):  # or the client's thread would win a lease that nobody uses
+        self.resign(0)
+      raise
+
+  @property
+  def left(self) -> float:
+    """For how many seconds this candidate still holds the lease; 0 if it does not."""
+    left_ns = [0]
+    with contextlib.suppress(Error):  # a closed or failed client renews nothing
+      self._pump.call(self._handle, lambda: left_ns.append(self._library.quorate_election_left_ns(self._election)))
+    return left_ns[-1] / 1e9
+
+  def await_loss(self, timeout: float | None = None) -> bool:
+    """Wait until this candidate does not hold the lease. Return False if it still does after the timeout."""
+    try:
+      self._pump.call(self._handle, lambda: self._library.quorate_election_await_loss(self._election, 0), timeout)
+    except Timeout:
+      return False
+    except Error:  # as in `left`
+      pass
+    return True
+
+  def resign(self, timeout: float | None = None) -> None:
+    """Give up the lease or the campaign at once, and wait until another candidate can win. Stop your work first."""
+    self._pump.call(self._handle, lambda: self._library.quorate_election_resign(self._election, 0), timeout)
+
+  def observe(self, timeout: float | None = None) -> Holder | None:
+    """The first call returns the present holder, or None without one. Each later call waits for a change."""
+    raw, holders = _native.Holder(sizeof(_native.Holder)), []
+
+    def attempt() -> int:
+      code: int = self._library.quorate_election_observe(self._election, 0, raw)
+      if not code and raw.epoch:
+        holders.append(Holder(raw.name.decode(), raw.epoch, raw.lease_ms / 1000))
+      return code
+
+    self._pump.call(self._handle, attempt, timeout)
+    return holders[0] if holders else None
+
+  def close(self) -> None:
+    try:
+      with contextlib.suppress(Error):
+        self.resign(RESIGN_S)
+    finally:
+      self._pump.release(self._handle)
+
+  def __enter__(self) -> "Election":
+    return self
+
+  def __exit__(self, *_: object) -> None:
+    self.close()
+
+  def __del__(self) -> None:
+    self._pump.release(self._handle)
