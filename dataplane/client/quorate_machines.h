@@ -1,0 +1,229 @@
+/*
+ * libquorate: replicated state machines. The conventions of quorate_records.h apply.
+ *
+ * Each copy of a program is an *instance*. Any instance submits commands, and all instances apply
+ * them in the same order. The program takes events, and applies, saves and loads as they say:
+ *
+ *	error = quorate_machine_open(client, "counter", NULL, &machine);
+ *	error = quorate_machine_submit(machine, QUORATE_COMMAND(.data = "+1", .size_bytes = 2), -1,
+ *				       &ticket);
+ *	while ((error = quorate_machine_next(machine, -1, &event)) == QUORATE_OK)
+ *		switch (event->kind) { ... }
+ *
+ * The log needs three partitions, and no retention or compaction: the instances trim it. Its
+ * partition 0 holds the election, 1 the commands, and 2 the snapshots.
+ *
+ * The state may change only during APPLY, TIMER and LOAD. In the first two, it may depend only on
+ * the state before, and on the event's `data`, `offset` and `time_ns`.
+ *
+ * Leases, outputs and snapshots advance in every call that polls, even while no events are taken.
+ */
+#ifndef QUORATE_MACHINES_H
+#define QUORATE_MACHINES_H
+
+#include "quorate_records.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define QUORATE_MACHINE_PARTITIONS 3
+#define QUORATE_COMMAND_BYTES_MAX ((1u << 20) - 64) /* the log's limit applies too */
+#define QUORATE_REPLY_BYTES_MAX (64u << 10)
+#define QUORATE_OUTPUT_BYTES_MAX (4u << 20) /* of one command and the timer before it */
+
+struct quorate_machine;
+
+/**
+ *   name, lease_ms  as in quorate_election_open
+ *   candidate       "no": this instance is never elected
+ *   snapshot_bytes  an instance saves after so many bytes of commands, each counted with 64 more,
+ *                   but not before they outweigh the last snapshot; 16777216. The elected instance
+ *                   waits twice as long, so that it saves only if no other one does
+ *
+ * Errors: CONFIG, NO_MEMORY.
+ */
+QUORATE_API int quorate_machine_open(struct quorate_client *client, const char *log,
+				     const char *const *settings,
+				     struct quorate_machine **ret_machine);
+/**
+ * Before closing: publish the outputs of the applied commands if this instance is elected, finish a
+ * snapshot that has all its bytes, and resign. Successors then need not wait for a lease to end.
+ * The instance applies nothing more. Errors: AGAIN, INTERRUPTED.
+ */
+QUORATE_API int quorate_machine_leave(struct quorate_machine *machine, int timeout_ms);
+/** Commands without an event may still apply. NULL is fine. Does not block. */
+QUORATE_API void quorate_machine_close(struct quorate_machine *machine);
+
+/* ---- commands and reads ---- */
+
+struct quorate_command {
+	size_t size;
+	const void *data;
+	size_t size_bytes;
+	/*
+	 * Optional, for a caller that may submit a command again, at any instance. A command
+	 * applies only if its `sequence` is above all earlier ones of its sender, so a sender waits
+	 * for each result before it sends the next. The machine remembers the latest 65536 senders.
+	 */
+	const char *sender; /* any text; NULL: none */
+	uint64_t sequence;
+};
+
+#ifndef __cplusplus
+#define QUORATE_COMMAND(...) QUORATE_SIZED(quorate_command, __VA_ARGS__)
+#endif
+
+/**
+ * Copy a command, waiting for room if need be. The next call that polls sends it. Exactly one later
+ * event has its ticket: APPLY, DUPLICATE or FAILED. Those events come in the order of the tickets.
+ * Waiting for room needs no event to be taken.
+ *
+ * @param ret_ticket  counts this instance's commands, from 1; NULL is fine.
+ * Errors, after which the command is not taken: AGAIN, INTERRUPTED, TOO_LARGE, CONFIG; the error
+ *         that has ended the instance.
+ */
+QUORATE_API int quorate_machine_submit(struct quorate_machine *machine,
+				       const struct quorate_command *command, int timeout_ms,
+				       uint64_t *ret_ticket);
+/**
+ * Ask for a SYNCED event. At that event and later, the state has every command that any instance
+ * had applied before this call, so reading the state is linearizable. This writes nothing, and does
+ * not block. The events come in the order of the calls.
+ *
+ * @return the event's ticket, which counts these calls, from 1.
+ */
+QUORATE_API uint64_t quorate_machine_sync(struct quorate_machine *machine);
+
+/* ---- events ---- */
+
+/** Ignore a kind that is not listed here. */
+enum quorate_event_kind {
+	/* Apply the command in `data`. `ticket` is 0 unless this instance has submitted it. */
+	QUORATE_EVENT_APPLY = 1,
+	/* The time of quorate_machine_set_timer has come. The timer is now unset. */
+	QUORATE_EVENT_TIMER = 2,
+	/*
+	 * The command of `ticket` does not apply, because of its sender and sequence. With `error`
+	 * OK it has applied before, and `data` is that reply. With STALE the reply is forgotten, or
+	 * the sender has used a higher sequence.
+	 */
+	QUORATE_EVENT_DUPLICATE = 3,
+	/* The command of `ticket` gets no result here, because of `error`. It may still apply. */
+	QUORATE_EVENT_FAILED = 4,
+	/* Answers quorate_machine_sync. With an `error`, the state may be old. */
+	QUORATE_EVENT_SYNCED = 5,
+	/* Pass the state, as it is now, to quorate_machine_save. */
+	QUORATE_EVENT_SAVE = 6,
+	/* Replace the whole state by what quorate_machine_load returns. */
+	QUORATE_EVENT_LOAD = 7,
+	/* This instance now runs the timer and publishes the outputs, with the lease of `epoch`. */
+	QUORATE_EVENT_ELECTED = 8,
+	QUORATE_EVENT_DEPOSED = 9,
+	/* Something fails with `error`, and the library keeps trying. Log the text in `data`. */
+	QUORATE_EVENT_WARNING = 10
+};
+
+/** With an `error`, `data` is a text that names the cause, and has a NUL after `size_bytes`. */
+struct quorate_event {
+	size_t size;
+	int32_t kind;
+	int32_t error;
+	const void *data;
+	size_t size_bytes;
+	uint64_t ticket;
+	uint64_t offset; /* APPLY, TIMER: in the commands' partition; SAVE, LOAD: of the next one */
+	uint64_t time_ns; /* APPLY, TIMER: the cluster's, since 1970; it never falls */
+	uint64_t epoch;	  /* ELECTED: the fencing token */
+	bool wants_reply; /* APPLY: the command has a sender, so call quorate_machine_reply */
+};
+
+/**
+ * Finish the previous event, and take the next one.
+ *
+ * @param ret_event  borrowed, with its data, until the next call of this function or the close.
+ * Errors: AGAIN, INTERRUPTED. Any other ends the instance, and leaves its tickets without events:
+ *         NOT_FOUND, UNKNOWN_GROUP, DENIED, UNSUPPORTED; CONFIG: the log is no state machine's;
+ *         OUT_OF_RANGE: commands are deleted, and no snapshot covers them; CONFLICT: a recovery has
+ *         taken back commands that this instance has applied; CORRUPT: its digest differs from the
+ *         elected instance's, and the reason names the offset.
+ */
+QUORATE_API int quorate_machine_next(struct quorate_machine *machine, int timeout_ms,
+				     const struct quorate_event **ret_event);
+
+/* ---- during APPLY and TIMER; these calls do not block, and return CONFIG at any other time ---- */
+
+/**
+ * Append a record to another log, exactly once. Every instance makes the same calls, and the
+ * elected one publishes the records, those of one command in one transaction. While 11 MiB of
+ * outputs are unpublished, no instance applies further commands.
+ * Errors, which are alike in all instances: CONFIG; TOO_LARGE: see QUORATE_OUTPUT_BYTES_MAX.
+ */
+QUORATE_API int quorate_machine_emit(struct quorate_machine *machine, const char *log,
+				     const struct quorate_record *record);
+/**
+ * Set the machine's one timer, which is part of its snapshots. The TIMER event comes in all
+ * instances, before the first later command whose time is `time_ns` or more. 0 unsets the timer.
+ */
+QUORATE_API int quorate_machine_set_timer(struct quorate_machine *machine, uint64_t time_ns);
+/**
+ * Keep the command's result, for a DUPLICATE. Does nothing unless the event wants a reply.
+ * Errors: TOO_LARGE: see QUORATE_REPLY_BYTES_MAX; a duplicate then gets STALE.
+ */
+QUORATE_API int quorate_machine_reply(struct quorate_machine *machine, const void *data,
+				      size_t size_bytes);
+/**
+ * Give a hash of the state after this event. The instance ends if the elected one has given another
+ * hash at the same offset. If a hash is costly, give one only at some offsets, the same everywhere.
+ */
+QUORATE_API int quorate_machine_digest(struct quorate_machine *machine, uint64_t digest);
+
+/* ---- snapshots ---- */
+
+/**
+ * After SAVE: add bytes to the snapshot. The program may take further events in between, if it
+ * saves from a copy of the state. No LOAD or SAVE comes before quorate_machine_end_save.
+ *
+ * @param ret_taken  how many bytes were taken, also after AGAIN and INTERRUPTED; NULL is fine if
+ *                   the program does not repeat the call.
+ * Errors: AGAIN, INTERRUPTED; ABORTED: the snapshot has failed, so end it; CONFIG: there is none.
+ */
+QUORATE_API int quorate_machine_save(struct quorate_machine *machine, const void *data,
+				     size_t size_bytes, int timeout_ms, size_t *ret_taken);
+/**
+ * Every SAVE needs this call. If the snapshot is complete and has not failed, the library makes it
+ * durable, and then trims the log behind the previous one. Does not block.
+ */
+QUORATE_API void quorate_machine_end_save(struct quorate_machine *machine, bool is_complete);
+/**
+ * After LOAD: take the snapshot's next bytes, in pieces of any size. The next event skips the rest.
+ *
+ * @param ret_data        borrowed until the next call of this function or of quorate_machine_next.
+ * @param ret_size_bytes  0 at the end.
+ * Errors: AGAIN, INTERRUPTED; ABORTED: the snapshot cannot be read any further, so take events, and
+ *         do not use the state before another LOAD; CONFIG: the event is no LOAD.
+ */
+QUORATE_API int quorate_machine_load(struct quorate_machine *machine, int timeout_ms,
+				     const void **ret_data, size_t *ret_size_bytes);
+/** Let this instance save soon, unless a snapshot has all that it has applied. Does not block. */
+QUORATE_API void quorate_machine_request_snapshot(struct quorate_machine *machine);
+
+struct quorate_machine_status {
+	size_t size;
+	uint64_t applied;  /* the offset of the next command to apply */
+	uint64_t end;	   /* of the commands, as last heard */
+	uint64_t snapshot; /* `applied` of the latest complete snapshot, as last heard; 0: none */
+	uint64_t epoch;	   /* of this instance's lease; 0: it is not elected */
+	uint64_t left_ns;  /* of that lease */
+	uint64_t unpublished_bytes; /* of outputs, as far as this instance knows */
+};
+
+/** @param ret_status  set its `size`. Errors: CONFIG. */
+QUORATE_API int quorate_machine_status(const struct quorate_machine *machine,
+				       struct quorate_machine_status *ret_status);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
