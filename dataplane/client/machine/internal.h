@@ -6,6 +6,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/prng.h"
+#include "consensus/wire/members.h"
 #include "dataplane/client/machine/flow.h"
 #include "dataplane/client/machine/machine.h"
 #include "dataplane/client/machine/read_window.h"
@@ -226,6 +227,7 @@ struct dp_pending {
 		struct dp_search search;
 		struct wire_cursor cursor_request;
 		struct wire_heartbeat heartbeat;
+		struct wire_members members;
 		struct wire_step step;
 		struct wire_undecided undecided;
 	};

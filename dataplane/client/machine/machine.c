@@ -282,8 +282,8 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 	case WIRE_ASSIGNMENT:
 	case WIRE_STEP_REPLY:
 	case WIRE_UNDECIDED_REPLY:
-		return dp_client_answered(client, from, message, rest);
 	case WIRE_MEMBERS_REPLY:
+		return dp_client_answered(client, from, message, rest);
 	case WIRE_RAFT:
 	case WIRE_FRAGMENT:
 	case WIRE_ACK:

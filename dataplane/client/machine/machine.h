@@ -427,6 +427,12 @@ QR_MUST_USE enum qr_error dp_client_ask_heartbeat(struct dp_client *client,
 QR_MUST_USE enum qr_error dp_client_ask_campaign(struct dp_client *client,
 						 const struct dp_question *question,
 						 const struct wire_campaign *campaign);
+/**
+ * Delete the records before an offset. Takes the fields of TAIL. The answer may also be
+ * QR_OUT_OF_RANGE; QR_LOCKED: an undecided transaction is in the way; or QR_UNSUPPORTED.
+ */
+QR_MUST_USE enum qr_error dp_client_ask_trim(struct dp_client *client,
+					     const struct dp_question *question, qr_offset before);
 /** Takes only the group of a question: the locator knows its replicas, or all nodes are asked. */
 QR_MUST_USE enum qr_error dp_client_ask_step(struct dp_client *client,
 					     const struct dp_question *question,

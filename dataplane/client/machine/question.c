@@ -116,6 +116,18 @@ enum qr_error dp_client_ask_campaign(struct dp_client *client, const struct dp_q
 	return QR_OK;
 }
 
+enum qr_error dp_client_ask_trim(struct dp_client *client, const struct dp_question *question,
+				 qr_offset before)
+{
+	struct dp_pending *pending = start(client, WIRE_MEMBERS, question);
+
+	if (pending == NULL)
+		return QR_AGAIN;
+	pending->members = (struct wire_members){
+		.request = pending->request, .op = WIRE_MEMBERS_TRIM, .known = before};
+	return QR_OK;
+}
+
 static qr_nodes known_nodes(const struct dp_client *client)
 {
 	qr_nodes nodes = 0;
@@ -236,6 +248,8 @@ static void put(struct qr_writer *writer, const struct dp_pending *pending)
 		wire_put_step(writer, pending->question.group, &pending->step);
 	} else if (pending->type == WIRE_UNDECIDED) {
 		wire_put_undecided(writer, &pending->undecided);
+	} else if (pending->type == WIRE_MEMBERS) {
+		wire_put_members(writer, pending->question.group, &pending->members);
 	} else {
 		wire_put_tail(writer, pending->question.group, &tail);
 		wire_put_search(writer, pending->question.group, &pending->question.search);
@@ -532,6 +546,25 @@ static enum qr_error receive_undecided(struct dp_client *client, const struct wi
 	return QR_OK;
 }
 
+static enum qr_error receive_trim(struct dp_client *client, qr_node from,
+				  const struct wire_message *message)
+{
+	struct wire_members_reply reply;
+	enum qr_error error = wire_get_members_reply(message, &reply);
+	struct dp_pending *pending;
+
+	if (error != QR_OK)
+		return error;
+	pending = dp_pending_find(client, WIRE_MEMBERS, reply.request);
+	if (pending == NULL || pending->question.group != message->group)
+		return QR_STALE;
+	if (reply.status != QR_OK && reply.status != QR_DENIED && reply.status != QR_LOCKED &&
+	    reply.status != QR_OUT_OF_RANGE && reply.status != QR_UNSUPPORTED)
+		return ask_again(client, pending, from, reply.status, reply.leader);
+	dp_pending_end(client, pending, reply.status);
+	return QR_OK;
+}
+
 enum qr_error dp_client_answered(struct dp_client *client, qr_node from,
 				 const struct wire_message *message, struct qr_reader *rest)
 {
@@ -545,5 +578,7 @@ enum qr_error dp_client_answered(struct dp_client *client, qr_node from,
 		return receive_step(client, from, message);
 	if (message->type == WIRE_UNDECIDED_REPLY)
 		return receive_undecided(client, message);
+	if (message->type == WIRE_MEMBERS_REPLY)
+		return receive_trim(client, from, message);
 	return receive_group_reply(client, from, message);
 }
