@@ -297,6 +297,20 @@ foreach name, fields : cluster_tests
   }}
 endforeach
 
+# One test for each driver of languages.py.
+language_tests = {
+  'python': {},
+}
+
+foreach name, fields : language_tests
+  system_tests += {'languages_' + name: {'timeout': 300} + fields + {
+    'script': files('languages.py'),
+    'args': [name],
+    'needs': cluster_programs + [libquorate.get_shared_lib()] + fields.get('needs', []),
+    'env': {'PYTHONDONTWRITEBYTECODE': '1'},
+  }}
+endforeach
+
 # They build their own programs, and run them on systems that they bootstrap.
 package_tests = {
   'package': {'script': files('package.py'), 'tools': ['debian'], 'env': {'PYTHONDONTWRITEBYTECODE': '1'}, 'timeout': 900},

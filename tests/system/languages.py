@@ -1,0 +1,519 @@
+#!/usr/bin/env python3
+"""languages.py NAME [WORD...]: the scenarios that every binding passes, through its driver. See languages/README.md."""
+
+import contextlib
+import functools
+import os
+import random
+import select
+import signal
+import subprocess
+import sys
+import time
+from typing import NamedTuple
+
+import tap
+from cluster import Timeout, freeze, wait_for
+from tap import check, equal
+
+HERE = os.path.join(tap.SOURCE, "tests/system/languages")
+WORK = os.path.join(tap.BUILD, "languages")  # for what the drivers' builds write
+LIBRARY = os.path.join(tap.BUILD, "dataplane/client")
+PYTHON = os.path.join(tap.SOURCE, "dataplane/client/python")
+LONG = 60_000_000  # a WAIT that does not end
+SEED = int(os.environ.get("QUORATE_TEST_SEED", "1"))
+
+os.environ.update(QUORATE_LIBRARY=f"{LIBRARY}/libquorate.so.0", LD_LIBRARY_PATH=LIBRARY, PYTHONPATH=PYTHON, PKG_CONFIG_PATH=f"{tap.BUILD}/meson-uninstalled")
+sys.path.insert(0, PYTHON)
+
+from quorate import Code  # noqa: E402
+
+# Each function builds a driver, and returns its command. It raises tap.Skip if a tool is missing.
+DRIVERS = {
+  "python": lambda: [sys.executable, "-W", "error", f"{HERE}/python_driver.py"],
+}
+
+
+@functools.cache
+def command_of(language):
+  os.makedirs(WORK, exist_ok=True)
+  return DRIVERS[language]()
+
+
+class Refusal(tap.Failure):
+  """A driver's answer `error`."""
+
+  def __init__(self, line, code, doubt, *text):
+    super().__init__(f"{line[:200]}: error {code} {doubt} {' '.join(text)}")
+    self.code, self.in_doubt, self.text = int(code), doubt == "doubt", " ".join(text)
+
+
+class Record(NamedTuple):
+  value: bytes
+  key: bytes | None = None
+  partition: int | None = None
+  time_ns: int = 0
+  headers: tuple = ()  # name, value, name, value, ...
+
+  def words(self):
+    return self.partition, self.key, self.value, self.time_ns, *self.headers
+
+
+def to_word(item):
+  return "-" if item is None else "x" + item.hex() if isinstance(item, bytes) else str(item)
+
+
+def to_bytes(word):
+  return None if word == "-" else bytes.fromhex(word[1:])
+
+
+class Driver:
+  """A driver's process. Calling it runs one command, and returns the words after `ok`."""
+
+  def __init__(self, nodes, language, arguments=None, **environment):
+    arguments = (nodes.endpoints(), nodes.name) if arguments is None else arguments
+    self.process = nodes.popen_other(*command_of(language), *arguments, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=None, text=True,
+                                     env={**os.environ, **environment})
+    self.line = "the connection"
+
+  def __enter__(self):
+    with contextlib.ExitStack() as stack:
+      stack.callback(self.kill)
+      self.answer()
+      stack.pop_all()
+    return self
+
+  def __exit__(self, kind, *_):
+    try:
+      if kind is None and self.process.returncode is None:
+        self.process.stdin.close()
+        equal(self.process.wait(60), 0, "the driver's exit status")
+    finally:
+      self.kill()
+
+  def kill(self):
+    with contextlib.suppress(BrokenPipeError), self.process:
+      self.process.kill()
+
+  def tell(self, *items):
+    self.line = " ".join(map(to_word, items))
+    print(self.line, file=self.process.stdin, flush=True)
+
+  def answer(self):
+    if not select.select([self.process.stdout], [], [], 90)[0]:
+      raise Timeout(f"{self.line[:200]}: no answer")
+    status, *words = self.process.stdout.readline().split() or ["nothing"]
+    if status == "error":
+      raise Refusal(self.line, *words)
+    equal(status, "ok", f"the answer to {self.line[:200]}")
+    return words
+
+  def __call__(self, *items):
+    self.tell(*items)
+    return self.answer()
+
+  def numbers(self, *items):
+    return tuple(map(int, self(*items)))
+
+  def append(self, value, **fields):
+    self("send", *Record(value, **fields).words())
+    return self.numbers("result", LONG)
+
+  def next(self, wait=LONG):
+    """The next record, or None at the end."""
+    if not (words := self("next", wait)):
+      return None
+    self.offset, self.append_time_ns, partition, key, value, time_ns, *headers = words
+    return Record(to_bytes(value), to_bytes(key), int(partition), int(time_ns), tuple(map(to_bytes, headers)))
+
+  def take(self, count):
+    return [self.next().value for _ in range(count)]
+
+  def rest(self):
+    """The values up to the consumer's end. This closes the consumer."""
+    values = [record.value for record in iter(self.next, None)]
+    self("close", "consumer")
+    return values
+
+  def read_log(self, log):
+    self("consumer", log, "start", "stop")
+    return self.rest()
+
+
+@contextlib.contextmanager
+def refused(code, in_doubt=False):
+  """The block must end with this error. `in_doubt` may be None for either."""
+  try:
+    yield
+  except Refusal as refusal:
+    check(refusal.code == code and in_doubt in (None, refusal.in_doubt), f"{refusal}; expected {code!r}, in doubt: {in_doubt}")
+  else:
+    raise tap.Failure(f"no error, expected {code!r}")
+
+
+@contextlib.contextmanager
+def frozen(*processes):
+  try:
+    for process in processes:
+      freeze(process)
+    yield
+  finally:
+    for process in processes:
+      process.send_signal(signal.SIGCONT)
+
+
+class World:
+  """One node, and two drivers that all scenarios share."""
+
+  def __init__(self, nodes, language, stack):
+    self.nodes, self.language = nodes, language
+    self.one, self.two = (stack.enter_context(self.driver()) for _ in range(2))
+
+  def driver(self, **options):
+    return Driver(self.nodes, self.language, **options)
+
+  def silence(self):
+    return frozen(*self.nodes.processes.values())
+
+
+SCENARIOS, LOGS = [], ["demo"]
+
+
+def scenario(*logs):
+  """Register a scenario with the logs that it needs. It gets the world and its drivers, whose objects are closed afterwards."""
+  def register(function):
+    def test(world):
+      try:
+        function(world, world.one, world.two)
+      finally:
+        for driver in (world.one, world.two):
+          for kind in ("transactor", "producer", "consumer", "election", "machine"):
+            with contextlib.suppress(Refusal):
+              driver("close", kind)
+
+    test.__name__, test.__doc__ = function.__name__, function.__doc__
+    SCENARIOS.append(test)
+    LOGS.extend(logs)
+  return register
+
+
+def numbered(count):
+  return [b"%d" % number for number in range(count)]
+
+
+def fill(driver, log, values):
+  driver("producer", log)
+  for value in values:
+    driver("send", *Record(value).words())
+  driver("close", "producer")
+
+
+@scenario("plain")
+def records_return_unchanged(world, one, two):
+  """keys, headers, times, and empty and large values return unchanged"""
+  records = [Record(b""), Record(b"\0\xff", b""), Record(b"v", b"\0k\xfe", time_ns=1_700_000_000_123_456_789),
+             Record(b"h", headers=("ü".encode(), b"\xff\0", b"twice", b"", b"twice", b"2")), Record(random.Random(SEED).randbytes(200_000), b"large")]
+  start_ns = time.time_ns()
+  one("producer", "plain")
+  for record in records:
+    one("send", *record.words())
+  equal([one.numbers("result", LONG) for _ in records], [(0, offset) for offset in range(len(records))], "the places")
+  two("consumer", "plain", "start", "stop")
+  for offset, record in enumerate(records):
+    check(two.next() == record._replace(partition=0) and int(two.offset) == offset, f"record {offset} has changed")
+    check(abs(int(two.append_time_ns) - start_ns) < 600e9, f"the append time is {two.append_time_ns}")
+  equal((two.next(), two.next()), (None, None), "the end")
+
+
+@scenario("keyed:partitions=4")
+def records_find_their_partitions(world, one, two):
+  """a key chooses the partition unless the record names one, and a consumer that follows from the end gets only later records"""
+  one("producer", "keyed")
+  places = {key: one.append(b"early", key=key)[0] for key in numbered(12)}
+  check(len(set(places.values())) > 1, f"all keys share a partition: {places}")
+  two("consumer", "keyed", "end", "follow")
+  for key, partition in places.items():
+    equal((one.append(b"late", key=key)[0], two.next()), (partition, Record(b"late", key, partition)), "a key's second record")
+  for partition in range(4):
+    equal((one.append(b"", key=b"0", partition=partition)[0], two.next().partition), (partition, partition), "a named partition")
+  one("flood", 1000, 10)
+  equal(two.take(1000), [bytes(10)] * 1000, "a flood")
+
+
+@scenario("errors")
+def errors_have_codes(world, one, two):
+  """a missing log, a missing partition and a record that is too large have their codes"""
+  with refused(Code.NOT_FOUND):
+    one("producer", "absent")
+    one.append(b"")
+  with refused(Code.NOT_FOUND):
+    one.read_log("absent")
+  two("producer", "errors")
+  with refused(Code.NOT_FOUND):
+    two.append(b"", partition=1)
+  with refused(Code.TOO_LARGE):
+    two.append(bytes(300_000))
+  two("resume")
+  equal(two.append(b"fits"), (0, 0), "the next record")
+
+
+@scenario("doubted")
+def a_delivery_outlives_its_wait(world, one, two):
+  """a record arrives once, although a wait for its delivery has ended early"""
+  one("producer", "doubted")
+  one.append(b"first")
+  with world.silence():
+    one("send", *Record(b"second").words())
+    with refused(Code.AGAIN, in_doubt=None):
+      one("result", 20_000)
+  equal((one.numbers("result", LONG), two.read_log("doubted")), ((0, 1), [b"first", b"second"]), "the record")
+
+
+@scenario("conditional:partitions=2")
+def conditions_hold(world, one, two):
+  """a conditional batch is stored whole at its offset, or not at all"""
+  one("producer", "conditional")
+  one("send-at", 1, 0, b"a", b"b")
+  equal(one.numbers("result", LONG), (1, 0), "the first batch")
+  with refused(Code.CONFLICT):
+    one("send-at", 1, 1, b"c", b"d")
+    one("result", LONG)
+  with refused(Code.CONFLICT):
+    one("flush")
+  one("resume")
+  one("send-at", 1, 2, b"e")
+  one("flush")
+  equal(two.read_log("conditional"), [b"a", b"b", b"e"], "the log")
+
+
+@scenario("fenced")
+def fences_hold(world, one, two):
+  """a fence stops the earlier writer, until it is lifted"""
+  one("producer", "fenced")
+  two("producer", "fenced")
+  first, _ = one.numbers("fence", 0)
+  one.append(b"one")
+  second, end = two.numbers("fence", 0)
+  check(second > first and end == 1, f"the epochs are {first} and {second}, and the end is {end}")
+  with refused(Code.FENCED):
+    one.append(b"late")
+  with refused(Code.FENCED):
+    one("close", "producer")
+  two.append(b"two")
+  two("lift", 0)
+  fill(one, "fenced", [b"anybody"])
+  equal(one.read_log("fenced"), [b"one", b"two", b"anybody"], "the log")
+
+
+@scenario("jobs")
+def groups_resume_at_their_commits(world, one, two):
+  """a group resumes after its marks, and after all records that an automatic member has committed"""
+  fill(one, "jobs", numbered(6))
+  one("member", "jobs", "workers", "explicit", "follow")
+  one.take(2)
+  one("mark")
+  one("commit-marks")
+  one.take(1)
+  one("mark")  # closing commits this mark
+  one.take(1)
+  one("close", "consumer")
+  two("member", "jobs", "workers", "auto", "follow")
+  equal(two.take(3), numbered(6)[3:], "the second member's records")
+  two("commit-marks")
+  two("close", "consumer")
+  for group, values in (("workers", []), ("others", numbered(6))):
+    one("member", "jobs", group, "auto", "stop")
+    equal(one.rest(), values, f"what is left for {group}")
+
+
+def try_next(driver, wait):
+  """The next record, or None if the wait ends first."""
+  try:
+    return driver.next(wait)
+  except Refusal as refusal:
+    if refusal.code != Code.AGAIN or refusal.in_doubt:
+      raise
+    return None
+
+
+@scenario("shared:partitions=2")
+def groups_hand_partitions_over(world, one, two):
+  """a second member gets a partition, and the group sees each record once"""
+  got, sent = {one: [], two: []}, []
+
+  def exchange():
+    for partition in range(2):
+      sent.append(b"%d" % len(sent))
+      one.append(sent[-1], partition=partition)
+    wait_for(receive, 60, "the records")
+    return got[two]
+
+  def receive():
+    for member in members:
+      while record := try_next(member, 5000):
+        got[member].append(record.value)
+    return len(got[one] + got[two]) >= len(sent)
+
+  one("producer", "shared")
+  members = []
+  for member in (one, two):
+    member("member", "shared", "pair", "auto", "follow")
+    members.append(member)
+    exchange()
+  wait_for(exchange, 60, "a record for the second member")
+  members.remove(one)
+  one("commit-marks")
+  one("close", "consumer")
+  exchange()
+  equal(sorted(got[one] + got[two], key=int), sent, "the records")
+
+
+def take_with_short_waits(reader, writer, values):
+  """Let each record arrive at about the time at which a wait ends."""
+  chance, got = random.Random(SEED), []
+  with refused(Code.AGAIN):
+    reader.next(20_000)
+  for value in values:
+    reader.tell("next", chance.choice([0, 1, 100, 300, 1000, 3000]))
+    writer("send", *Record(value).words())
+    try:
+      got.append(to_bytes(reader.answer()[4]))
+    except Refusal as refusal:
+      equal((refusal.code, refusal.in_doubt), (Code.AGAIN, False), "the end of a wait")
+    if chance.randrange(2):
+      writer("flush")
+      got += reader.take(values.index(value) + 1 - len(got))
+  equal(got + reader.take(len(values) - len(got)), values, "the records")
+
+
+@scenario("awaited")
+def cancelled_waits_of_a_consumer(world, one, two):
+  """a consumer loses no record to a wait that ends early"""
+  one("consumer", "awaited", "start", "follow")
+  two("producer", "awaited")
+  take_with_short_waits(one, two, numbered(150))
+
+
+@scenario("awaited-jobs")
+def cancelled_waits_of_a_member(world, one, two):
+  """a member loses no record to a wait that ends early, and does not commit a record that nobody has got"""
+  one("member", "awaited-jobs", "workers", "auto", "follow")
+  two("producer", "awaited-jobs")
+  take_with_short_waits(one, two, numbered(150))
+  with refused(Code.AGAIN):
+    one.next(20_000)
+  two("send", *Record(b"unseen").words())
+  two("flush")
+  one("commit-marks")
+  one("close", "consumer")
+  two("member", "awaited-jobs", "workers", "auto", "stop")
+  equal(two.rest(), [b"unseen"], "the successor's records")
+
+
+@scenario("left", "right:partitions=2")
+def transactions_commit_or_abort(world, one, two):
+  """a transaction's records appear in all logs, or in none"""
+  record = Record(b"committed", b"key", 1, 5, (b"name", b"value"))
+  one("transactor", None, None)
+  for end, added in (("abort", Record(b"aborted")), ("commit", record)):
+    one("begin")
+    one("add", "left", *Record(added.value).words())
+    one("add", "right", *added.words())
+    one(end)
+  equal(two.read_log("left"), [b"committed"], "the first log")
+  two("consumer", "right", "start", "stop")
+  equal((two.next(), two.next()), (record, None), "the second log")
+
+
+@scenario("guarded", "beside", "names")
+def transactions_meet_conditions(world, one, two):
+  """a wrong offset, a lost fence or a successor with the same name aborts a transaction"""
+  def attempt(driver, value, *condition):
+    try:
+      driver("begin")
+      driver(*condition)
+      for log in ("guarded", "beside"):
+        driver("add", log, *Record(value).words())
+      driver("commit")
+    finally:
+      with contextlib.suppress(Refusal):
+        driver("abort")
+
+  one("transactor", "writer", "names")
+  attempt(one, b"expected", "expect", "guarded", 0, 0)
+  with refused(Code.CONFLICT):
+    attempt(one, b"unexpected", "expect", "guarded", 0, 0)
+  two("producer", "guarded")
+  epoch, _ = two.numbers("fence", 0)
+  attempt(one, b"holder", "hold-fence", "guarded", 0, epoch)
+  two("lift", 0)
+  later, _ = two.numbers("fence", 0)
+  with refused(Code.FENCED):
+    attempt(one, b"deposed", "hold-fence", "guarded", 0, epoch)
+  two("transactor", "writer", "names")
+  attempt(two, b"successor", "hold-fence", "guarded", 0, later)
+  with refused(Code.FENCED):
+    attempt(one, b"replaced", "hold-fence", "guarded", 0, later)
+  equal(one.read_log("beside"), [b"expected", b"holder", b"successor"], "the log")
+
+
+@scenario("inputs", "outputs")
+def transactions_consume(world, one, two):
+  """a transaction commits a member's offsets with its records, and an abort returns the member's records again"""
+  fill(two, "inputs", [b"input"])
+  one("member", "inputs", "copiers", "explicit", "follow")
+  one("transactor", None, None)
+  for end in ("abort", "commit"):
+    equal(one.take(1), [b"input"], f"the record before the {end}")
+    one("begin")
+    one("consume")
+    one("add", "outputs", *Record(end.encode()).words())
+    one(end)
+  one("close", "consumer")
+  two("member", "inputs", "copiers", "auto", "stop")
+  equal((two.rest(), two.read_log("outputs")), ([], [b"commit"]), "the inputs that are left, and the outputs")
+
+
+@scenario("elected")
+def elections_have_one_holder(world, one, two):
+  """one candidate holds the lease until it resigns or closes, and a campaign that ends early never wins"""
+  one("election", "elected", "one", 60_000)
+  two("election", "elected", "two", 60_000)
+  equal((two("observe", LONG), one("holds")), ([], ["no"]), "before the first campaign")
+  first, _ = one.numbers("campaign", LONG)
+  equal((two("observe", LONG), one("holds")), (["one", str(first)], ["yes"]), "after it")
+  for driver, wait in ((two, "campaign"), (two, "observe"), (one, "await-loss")):
+    with refused(Code.AGAIN):
+      driver(wait, 50_000)
+  one("resign")
+  one("await-loss", LONG)
+  equal((two("observe", LONG), one("holds"), two("holds")), ([], ["no"], ["no"]), "after the resignation")
+  second, _ = one.numbers("campaign", LONG // 2)
+  two.tell("campaign", LONG // 2)
+  one("close", "election")
+  check(first < second < int(two.answer()[0]), "the epochs do not grow")
+
+
+@scenario("paused")
+def elections_replace_a_paused_holder(world, one, two):
+  """a paused holder is replaced, and knows it when it wakes"""
+  one("election", "paused", "one", 500)
+  two("election", "paused", "two", 60_000)
+  first, _ = one.numbers("campaign", LONG)
+  with frozen(one.process):
+    check(two.numbers("campaign", LONG)[0] > first, "the epoch has not grown")
+  equal(one("holds"), ["no"], "the lease")
+  one("await-loss", LONG)
+
+
+@contextlib.contextmanager
+def make(language):
+  command_of(language)
+  with tap.running_cluster(nodes=1, logs=LOGS) as nodes, contextlib.ExitStack() as stack:
+    yield World(nodes, language, stack)
+
+
+if __name__ == "__main__":
+  if len(sys.argv) < 2 or sys.argv[1] not in DRIVERS:
+    sys.exit(f"usage: languages.py {'|'.join(DRIVERS)} [WORD...]")
+  tap.run([test for test in SCENARIOS if any(word in test.__name__ for word in sys.argv[2:] or [""])], lambda: make(sys.argv[1]))
