@@ -16,7 +16,7 @@ type Fence struct {
 }
 
 // Fence takes a partition's fence. All other writers then get ErrFenced, until one of them takes or
-// lifts the fence.
+// lifts the fence. If the context ends the wait, the producer may still take the fence: call again.
 func (p *Producer) Fence(ctx context.Context, partition uint32) (Fence, error) {
 	var epoch, end C.uint64_t
 	err := p.client.call(ctx, &p.closing, func() C.int {

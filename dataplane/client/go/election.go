@@ -15,6 +15,7 @@ type Election struct {
 	client *Client
 	handle *C.struct_quorate_election
 	closed bool
+	epoch  C.uint64_t // of the latest win
 }
 
 // Holder has won an election. Its Epoch is 0 if nobody holds the lease.
@@ -44,11 +45,18 @@ func (c *Client) Election(ctx context.Context, log string, options ...Option) (*
 	return e, nil
 }
 
-// Campaign waits until this candidate holds the lease. Any error ends the campaign.
+// Campaign waits until this candidate holds the lease. Any error ends the campaign, but takes no
+// lease away that the candidate held before the call.
 func (e *Election) Campaign(ctx context.Context) (Fence, error) {
 	var epoch, end C.uint64_t
-	err := e.client.call(ctx, &e.closed, func() C.int { return C.quorate_election_campaign(e.handle, 0, &epoch, &end) })
-	if err != nil { // or the client's goroutine would win a lease that nobody uses
+	var code C.int
+	err := e.client.call(ctx, &e.closed, func() C.int {
+		if code = C.quorate_election_campaign(e.handle, 0, &epoch, &end); code == C.QUORATE_OK {
+			e.epoch = epoch
+		}
+		return code
+	})
+	if code == C.QUORATE_AGAIN { // or the client's goroutine would win a lease that nobody uses
 		e.client.try(&e.closed, e.resign)
 	}
 	return Fence{uint64(epoch), uint64(end)}, err
@@ -63,15 +71,22 @@ func (e *Election) Left() (left time.Duration) {
 	return left
 }
 
-// WhileElected returns a context that ends when this candidate does not hold the lease.
+// WhileElected returns a context that ends with this candidate's present lease, or at once without one.
 func (e *Election) WhileElected(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(parent)
+	var epoch C.uint64_t
+	e.client.try(&e.closed, func() C.int { epoch = e.epoch; return C.QUORATE_OK })
 	if e.Left() == 0 {
 		cancel()
 	}
 	go func() {
 		defer cancel()
-		e.client.call(ctx, &e.closed, func() C.int { return C.quorate_election_await_loss(e.handle, 0) })
+		e.client.call(ctx, &e.closed, func() C.int {
+			if e.epoch != epoch { // the candidate has lost and won again before this goroutine ran
+				return C.QUORATE_OK
+			}
+			return C.quorate_election_await_loss(e.handle, 0)
+		})
 	}()
 	return ctx, cancel
 }

@@ -66,6 +66,12 @@ func brief(t *testing.T) context.Context {
 	return limited
 }
 
+func cancelled() context.Context {
+	over, cancel := context.WithCancel(ctx)
+	cancel()
+	return over
+}
+
 func text(value string) quorate.Record { return quorate.Record{Value: []byte(value)} }
 
 func values(client *quorate.Client, log string, options ...quorate.Option) (all []string) {
@@ -141,6 +147,7 @@ func TestElections(t *testing.T) {
 	defer cancel()
 	is(t, second(bob.Campaign(brief(t))), context.DeadlineExceeded)
 	equal(t, must(bob.Observe(ctx)), quorate.Holder{"ada", first.Epoch, 10 * time.Minute})
+	is(t, second(ada.Campaign(cancelled())), context.Canceled) // the holder keeps its lease
 	equal(t, tenure.Err() == nil && ada.Left() > 0 && bob.Left() == 0, true)
 	equal(t, ada.Resign(ctx), nil)
 	<-tenure.Done()
@@ -277,6 +284,26 @@ func TestContextsEndWaitsAndLoseNothing(t *testing.T) {
 	equal(t, must(consumer.Next(ctx)).Offset, must(delivery.Wait(ctx)).Offset)
 }
 
+func TestContextsThatEndAsRecordsArriveLoseNone(t *testing.T) {
+	client := connect(t)
+	producer := must(client.Producer(ctx, "demo"))
+	for _, options := range [][]quorate.Option{nil, {quorate.Group("go-hasty")}} {
+		consumer := must(client.Consumer(ctx, "demo", append(options, quorate.FromEnd(), quorate.Follow())...))
+		for n, limit := 0, time.Duration(0); n < 200; n, limit = n+1, 0 {
+			must(producer.Send(ctx, text(strconv.Itoa(n))))
+			record, err := consumer.Next(cancelled())
+			for ; err != nil; limit += limit/4 + 10*time.Microsecond {
+				equal(t, errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded), limit < time.Minute)
+				hasty, cancel := context.WithTimeout(ctx, limit)
+				record, err = consumer.Next(hasty)
+				cancel()
+			}
+			equal(t, string(record.Value), strconv.Itoa(n))
+		}
+		consumer.Close()
+	}
+}
+
 func TestCloseReportsAbandonedRecords(t *testing.T) {
 	client := connect(t)
 	producer := must(client.Producer(ctx, "demo"))
@@ -354,9 +381,7 @@ func TestMemberCommitsOnlyProcessedRecords(t *testing.T) {
 	equal(t, member.Leave(ctx), nil)
 	other := connect(t)
 	member, _ = take(other, "cd")
-	ended, cancel := context.WithCancel(ctx)
-	cancel()
-	is(t, second(member.Next(ended)), context.Canceled)
+	is(t, second(member.Next(cancelled())), context.Canceled)
 	equal(t, other.Close(ctx), nil)
 	member, records := take(client, "efgh", quorate.ExplicitCommits())
 	equal(t, member.Mark(records[1]), nil)
@@ -438,8 +463,6 @@ func TestCommitReturnsTheFirstFailure(t *testing.T) {
 	client := connect(t)
 	before := ends(client, "right")
 	transactor := must(client.Transactor(ctx, quorate.Name("go", "right")))
-	ended, cancel := context.WithCancel(ctx)
-	cancel()
 	producer := must(client.Producer(ctx, "left"))
 	epoch := must(producer.Fence(ctx, 0)).Epoch
 	equal(t, producer.LiftFence(ctx, 0), nil)
@@ -452,7 +475,7 @@ func TestCommitReturnsTheFirstFailure(t *testing.T) {
 		{quorate.ErrNotFound, func(tx *quorate.Transaction) { tx.Send(ctx, "missing", text("")) }},
 		{quorate.ErrConfig, func(tx *quorate.Transaction) { tx.Send(ctx, "left", quorate.Record{Timestamp: time.Unix(-1, 0)}) }},
 		{quorate.ErrConfig, func(tx *quorate.Transaction) { tx.Consume(must(client.Consumer(ctx, "demo"))) }},
-		{context.Canceled, func(tx *quorate.Transaction) { tx.Send(ended, "left", text("")) }},
+		{context.Canceled, func(tx *quorate.Transaction) { tx.Send(cancelled(), "left", text("")) }},
 		{quorate.ErrFenced, func(*quorate.Transaction) { must(must(client.Transactor(ctx, quorate.Name("go", "right"))).Begin(ctx)) }},
 		{quorate.ErrClosed, func(*quorate.Transaction) { transactor.Close(ctx) }},
 	} {
