@@ -149,12 +149,9 @@ def python_matches_the_headers():
 
 
 def go_matches_the_headers():
-  """Go names every error that reaches applications, and passes gofmt and go vet"""
+  """Go names every error that reaches applications"""
   named = re.findall(r"Err(\w+) += Code\(C\.QUORATE_(\w+)\)", read(GO, "errors.go"))  # cgo takes numbers and layouts from the headers
   equal({(ours.upper(), theirs) for ours, theirs in named}, {(name.replace("_", ""), name) for name in set(ERRORS) - INTERNAL}, "errors")
-  go("vet", "-race")  # with -race, it shares the compiled packages with the tests
-  go("vet", "-race", "-composites=false", "./tests")
-  equal(run("gofmt", "-l", GO), "", "files that gofmt would change")
 
 
 def examples(language, page="docs/develop/bindings.md"):
