@@ -103,7 +103,7 @@ def go_test():
 
 @functools.cache
 def python_report():
-  return run(sys.executable, "-W", "error", "-m", "unittest", "-v", "test_quorate", must=False, cwd=f"{PYTHON}/tests")
+  return run(sys.executable, "-W", "error", "-m", "unittest", "-v", "test_quorate", "test_aio", must=False, cwd=f"{PYTHON}/tests")
 
 
 @functools.cache
@@ -204,7 +204,7 @@ def pip_installs(nodes):
   python = functools.partial(run, f"{venv}/bin/python", PYTHONPATH="")
   offline_pip = 'pip() { "$0/bin/python" -m pip "$@" --no-index --no-build-isolation --no-cache-dir; }'
   run("sh", "-ec", offline_pip + commands("pip install"), venv, URL=url, PYTHONPATH="")
-  program = "import quorate, sys; quorate.Client(*sys.argv[1:]).close(); print(quorate.__file__)"
+  program = "import quorate.aio, sys; quorate.Client(*sys.argv[1:]).close(); print(quorate.__file__)"
   check(python("-c", program, nodes.endpoints(), nodes.name).startswith(venv), "the package is not the installed one")
   said = python("-c", program, nodes.endpoints(), nodes.name, must=False, QUORATE_LIBRARY="libabsent.so.0")
   check("LibraryError: cannot load libquorate" in said and "install the libquorate0" in said, said)
@@ -476,7 +476,7 @@ def measure(nodes):
 @contextlib.contextmanager
 def make():
   logs = ("demo", "orders:partitions=4", "there", "back", "fenced:partitions=2", "jobs:partitions=2", "left:partitions=2", "right", "rows:partitions=2",
-          "accounts:partitions=2", "words", "shouts", "signups", "elected")
+          "accounts:partitions=2", "words", "shouts", "signups", "elected", "awaited")
   with tap.running_cluster(logs=logs, security="required") as nodes, CLEANUP:
     os.environ.pop("QUORATE_CREDENTIALS", None)
     os.environ.update(QUORATE_TEST_ENDPOINTS=nodes.endpoints(), QUORATE_TEST_CLUSTER=nodes.name, QUORATE_TEST_KEY_FILE=nodes.key_file,
@@ -490,7 +490,8 @@ if __name__ == "__main__":
   go_compiling()
   tap.run([
     python_matches_the_headers, python_manual, pip_installs,
-    *own_tests("Python", re.findall(r"def (test_\w+)", read(PYTHON, "tests/test_quorate.py")), python_report, r"^NAME .* ok$"),
+    *own_tests("Python", re.findall(r"def (test_\w+)", read(PYTHON, "tests/test_quorate.py") + read(PYTHON, "tests/test_aio.py")), python_report,
+               r"^NAME .* ok$"),
     *own_tests("Go", re.findall(r"func (Test(?!Echo|Growth)\w+)", read(GO, "tests/quorate_test.go")), go_report, r"^--- PASS: NAME "),
     go_matches_the_headers, go_manual, go_earlier_path, transactions_manual, both_halves_end_alike, a_sweep_finishes_the_database, a_sweep_never_guesses,
     python_connections, go_connections, kills, growth, echo_under_failover], make)

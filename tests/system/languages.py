@@ -1,12 +1,17 @@
 #!/usr/bin/env python3
-"""languages.py NAME [WORD...]: the scenarios that every binding passes, through its driver. See languages/README.md."""
+"""languages.py NAME [WORD...]: the scenarios that every binding passes, through its driver. See languages/README.md.
+
+languages.py --measure NAME... compares the bindings' rates of pipelined appends with the rate of C.
+"""
 
 import contextlib
 import functools
 import os
 import random
+import re
 import select
 import signal
+import statistics
 import subprocess
 import sys
 import time
@@ -31,6 +36,7 @@ from quorate import Code  # noqa: E402
 # Each function builds a driver, and returns its command. It raises tap.Skip if a tool is missing.
 DRIVERS = {
   "python": lambda: [sys.executable, "-W", "error", f"{HERE}/python_driver.py"],
+  "asyncio": lambda: [sys.executable, "-W", "error", f"{HERE}/asyncio_driver.py"],
 }
 
 
@@ -513,7 +519,39 @@ def make(language):
     yield World(nodes, language, stack)
 
 
+def rate_of_c(nodes, count):
+  command = [f"{tap.BUILD}/tests/system/records-driver", "measure", "demo", f"client.endpoints={nodes.endpoints()}", f"client.cluster={nodes.name}"]
+  output = subprocess.run([*command, f"test.count={count}"], stdout=subprocess.PIPE, text=True, check=True, timeout=300).stdout
+  return int(re.search(r"measured writer: (\d+)", output)[1])
+
+
+def rate_of_driver(driver, count):
+  start = time.monotonic()
+  driver("flood", count, 100)
+  return count / (time.monotonic() - start)
+
+
+def measure(nodes):
+  """pipelined appends of 100 bytes: the median of five turns, after one that warms up"""
+  seconds = float(os.environ.get("QUORATE_TEST_SECONDS", "1"))
+  with contextlib.ExitStack() as stack:
+    runs = {"C": functools.partial(rate_of_c, nodes)}
+    for language in sys.argv[2:]:
+      driver = stack.enter_context(Driver(nodes, language))
+      driver("producer", "demo")
+      runs[language] = functools.partial(rate_of_driver, driver)
+    rates = {name: [run(int(100_000 * seconds))] for name, run in runs.items()}
+    for _ in range(5):
+      for name, run in runs.items():
+        rates[name].append(run(int(rates[name][-1] * seconds)))
+  medians = {name: statistics.median(turns[1:]) for name, turns in rates.items()}
+  for name, turns in rates.items():
+    tap.diag(f"{name}: {medians[name]:.0f} records/s ({min(turns[1:]):.0f} to {max(turns[1:]):.0f}), {medians[name] / medians['C']:.2f} of C")
+
+
 if __name__ == "__main__":
+  if sys.argv[1:2] == ["--measure"] and set(sys.argv[2:]) <= set(DRIVERS):
+    tap.run([measure], lambda: tap.running_cluster(settings={"storage": {"segment": "64M", "window": "32M"}}))
   if len(sys.argv) < 2 or sys.argv[1] not in DRIVERS:
-    sys.exit(f"usage: languages.py {'|'.join(DRIVERS)} [WORD...]")
+    sys.exit(f"usage: languages.py {'|'.join(DRIVERS)} [WORD...], or languages.py --measure NAME...")
   tap.run([test for test in SCENARIOS if any(word in test.__name__ for word in sys.argv[2:] or [""])], lambda: make(sys.argv[1]))

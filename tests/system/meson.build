@@ -300,6 +300,7 @@ endforeach
 # One test for each driver of languages.py.
 language_tests = {
   'python': {},
+  'asyncio': {},
 }
 
 foreach name, fields : language_tests

@@ -17,7 +17,7 @@ from ._member import Member, Notice
 from ._native import UNDECIDED_FN, Setting, to_ns, to_text, to_unsigned
 from ._postgres import Database
 from ._producer import Producer
-from ._pump import Pump
+from ._pump import Pump, block
 from ._transactor import State, Transactor, Undecided
 
 
@@ -31,6 +31,9 @@ class Client:
   """Connects at once. `timeout` limits how long the cluster may fail to serve any operation. `settings` are those of quorate_config_set."""
 
   def __init__(self, endpoints: str | Iterable[str], cluster: str, *, timeout: float | None = None, **settings: Setting) -> None:
+    block(self._connect(Pump, endpoints, cluster, timeout, settings))
+
+  async def _connect(self, kind: type[Pump], endpoints: Setting, cluster: str, timeout: float | None, settings: dict[str, Setting]) -> None:
     if timeout is not None:
       settings["timeout_ms"] = _to_ms("timeout", timeout)
     named: dict[str, Setting] = {"endpoints": endpoints, "cluster": cluster, **settings}
@@ -40,10 +43,10 @@ class Client:
     self._elections: weakref.WeakValueDictionary[int, Election] = weakref.WeakValueDictionary()
     self._cluster = to_text("cluster", cluster).decode()
     self._closing = False
-    self._pump = pump = Pump({to_text(name, name): to_text(name, value) for name, value in named.items()})
+    self._pump = pump = kind({to_text(name, name): to_text(name, value) for name, value in named.items()})
     weakref.finalize(self, pump.stop, False).atexit = False
     try:
-      pump.call(None, lambda: pump.library.quorate_connect_wait(pump.client, 0))
+      await pump.wait(None, lambda: pump.library.quorate_connect_wait(pump.client, 0))
     except BaseException:
       pump.stop(False)
       raise
@@ -51,9 +54,13 @@ class Client:
 
   def producer(self, log: str, **settings: Setting) -> Producer:
     """Open a producer for all partitions of a log. `settings` are those of quorate_writer_open, except `results`."""
+    return block(self._open_producer(log, settings))
+
+  async def _open_producer(self, log: str, settings: Mapping[str, Setting]) -> Producer:
     if "results" in settings:
       raise ConfigError("results is not a setting here: use the Delivery that send returns")
     producer = Producer(self, self._pump, log, {**settings, "results": "all"})
+    await producer._open()
     self._producers[id(producer)] = producer
     if self._closing:  # in another thread, which may have missed this producer
       raise UsageError("the client is closed: open a new one")
@@ -77,6 +84,12 @@ class Client:
 
     With `group`, the consumer is a Member of that group, which replaces it if its process is silent for `lease` seconds.
     """
+    return block(self._open_consumer(log, start=start, since=since, last=last, offsets=offsets, follow=follow, group=group, commit=commit, lease=lease,
+                                     on_notice=on_notice, **settings))
+
+  async def _open_consumer(self, log: str, *, start: Setting = None, since: datetime | int | None = None, last: int | None = None,
+                           offsets: Mapping[int, int | Position] | None = None, follow: bool = False, group: Any = None, commit: Any = None,
+                           lease: Any = None, on_notice: Any = None, **settings: Setting) -> Consumer:
     resume = ",".join(f"{partition}:{at.next if isinstance(at, Position) else at}" for partition, at in (offsets or {}).items())
     log_ids = {at.log_id for at in (offsets or {}).values() if isinstance(at, Position)} - {0}
     if len(log_ids) > 1:
@@ -86,17 +99,23 @@ class Client:
     if group is None:
       if (commit, lease, on_notice) != (None, None, None):
         raise ConfigError("commit, lease and on_notice apply to a member of a group: add group")
-      return Consumer(self, self._pump, log, {**named, **settings})
+      consumer = Consumer(self, self._pump, log, {**named, **settings})
+      await consumer._open()
+      return consumer
     if group == "":  # the library would read that as no group
       raise ConfigError("group is empty: give a name such as 'billing'")
     named |= {"group": group, "commit": commit, "lease_ms": None if lease is None else _to_ms("lease", lease)}
     member = Member(self, self._pump, log, {**named, **settings}, on_notice)
+    await member._open()
     self._members[id(member)] = member
     return member
 
   def offsets(self, log: str) -> dict[int, range]:
     """By partition: the offsets of the records that the log has now."""
-    with self.consumer(log, start="end") as consumer:
+    return block(self._offsets(log))
+
+  async def _offsets(self, log: str) -> dict[int, range]:
+    with await self._open_consumer(log, start="end") as consumer:
       return {partition: range(at.start, at.end) for partition, at in consumer.positions().items()}
 
   def transactor(self, *, name: str | None = None, name_log: str | None = None, timeout: float | None = None, **settings: Setting) -> Transactor:
@@ -117,22 +136,27 @@ class Client:
 
   def outcome(self, id: str, timeout: float | None = None) -> State:
     """The final outcome of a transaction: COMMITTED, ABORTED or FORGOTTEN. This call decides an undecided transaction."""
-    return self._ask(self._pump.library.quorate_transaction_outcome, timeout, to_text("id", id))
+    return block(self._ask("outcome", timeout, id))
 
   def state(self, id: str, timeout: float | None = None) -> State:
     """The present state of a transaction. ABORTED is not final here: it also stands for a transaction that has not reached the nodes yet."""
-    return self._ask(self._pump.library.quorate_transaction_state, timeout, to_text("id", id))
+    return block(self._ask("state", timeout, id))
 
   def force(self, id: str, log: str, partition: int, *, commit: bool, timeout: float | None = None) -> State:
     """For an operator, when another partition of the transaction is lost for good: commit or abort this part, whatever the others do."""
-    arguments = to_text("id", id), to_text("log", log), to_unsigned("partition", partition, 32), bool(commit)
-    return self._ask(self._pump.library.quorate_transaction_force, timeout, *arguments)
+    return block(self._force(id, log, partition, commit, timeout))
+
+  async def _force(self, id: str, log: str, partition: int, commit: bool, timeout: float | None) -> State:
+    return await self._ask("force", timeout, id, to_text("log", log), to_unsigned("partition", partition, 32), bool(commit))
 
   def undecided(self, timeout: float | None = None) -> list[Undecided]:
     """The parts of all undecided transactions, ordered by id. The call needs the right to monitor."""
+    return block(self._undecided(timeout))
+
+  async def _undecided(self, timeout: float | None) -> list[Undecided]:
     parts: list[Undecided] = []
     each = UNDECIDED_FN(lambda _, part: parts.append(Undecided._copy(part.contents)))
-    self._pump.call_aside(lambda client: int(self._pump.library.quorate_transactions_undecided(client, each, None)), timeout)
+    await self._pump.call_aside(lambda client: int(self._pump.library.quorate_transactions_undecided(client, each, None)), timeout)
     return parts
 
   def sweep(self, connection: Any, older_than: float = 0) -> dict[str, State]:
@@ -158,9 +182,9 @@ class Client:
       raise doubts[0]
     return finished
 
-  def _ask(self, function: Callable[..., int], timeout: float | None, *arguments: object) -> State:
-    state = c_int()
-    self._pump.call_aside(lambda client: function(client, *arguments, state), timeout)
+  async def _ask(self, name: str, timeout: float | None, id: str, *arguments: object) -> State:
+    function, text, state = getattr(self._pump.library, f"quorate_transaction_{name}"), to_text("id", id), c_int()
+    await self._pump.call_aside(lambda client: int(function(client, text, *arguments, state)), timeout)
     return State(state.value)
 
   def close(self) -> None:
@@ -171,22 +195,25 @@ class Client:
     return self
 
   def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
+    block(self._exit(kind, error, traceback))
+
+  async def _exit(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
     self._closing = True
-    stack = contextlib.ExitStack()  # it runs every step, last first, even if one raises
-    stack.callback(self._pump.stop, True)
+    stack = contextlib.AsyncExitStack()  # it runs every step, last first, even if one raises
+    stack.push_async_callback(self._pump.close)
     for election_reference in self._elections.valuerefs():
       if election := election_reference():
-        stack.push(election)
+        stack.push_async_callback(election._close)
     for member_reference in self._members.valuerefs():
       if member := member_reference():
-        stack.push(member._close_beside)
+        stack.push_async_exit(member._close_beside)
     for reference in self._producers.valuerefs():
       if producer := reference():
-        stack.push(producer)
+        stack.push_async_exit(producer._exit)
     for transactor_reference in self._transactors.valuerefs():
       if transactor := transactor_reference():
-        stack.push(transactor)
-    stack.__exit__(kind, error, traceback)
+        stack.push_async_callback(transactor._close)
+    await stack.__aexit__(kind, error, traceback)
 
 
 _clients: weakref.WeakValueDictionary[int, Client] = weakref.WeakValueDictionary()

@@ -78,8 +78,6 @@ class Consumer:
     self._ended = False
     try:
       pump.call(None, lambda: self._library.quorate_consumer_open(pump.client, _native.to_text("log", log), _native.to_list(settings), byref(self._consumer)))
-      pump.call(self._handle, self._check_ready)
-      pump.call(self._handle, self._identify)
     except BaseException:
       pump.release(self._handle)
       raise
@@ -134,7 +132,19 @@ class Consumer:
     self.close()
 
   def __del__(self) -> None:
-    self.close()
+    self._drop()
+
+  async def _open(self) -> None:
+    try:
+      await self._pump.wait(self._handle, self._check_ready)
+      self._pump.call(self._handle, self._identify)
+    except BaseException:
+      self._drop()
+      raise
+
+  def _drop(self) -> None:
+    """Close without waiting."""
+    self._pump.release(self._handle)
 
   def _await_records(self, most: int, timeout: float | None) -> None:
     with contextlib.suppress(Timeout):

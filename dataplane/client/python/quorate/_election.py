@@ -9,7 +9,7 @@ from . import _native
 from ._errors import Error, Timeout
 from ._native import Setting
 from ._producer import Fence
-from ._pump import Handle, Pump
+from ._pump import Handle, Pump, block
 
 RESIGN_S = 1.0  # then the lease expires by itself
 
@@ -32,14 +32,7 @@ class Election:
 
   def campaign(self, timeout: float | None = None) -> Fence:
     """Wait until this candidate holds the lease. Any exception, also Timeout, ends the campaign."""
-    epoch, end = c_uint64(), c_uint64()
-    try:
-      self._pump.call(self._handle, lambda: self._library.quorate_election_campaign(self._election, 0, epoch, end), timeout)
-      return Fence(epoch.value, end.value)
-    except BaseException:
-      with contextlib.suppress(Error):  # or the client's thread would win a lease that nobody uses
-        self.resign(0)
-      raise
+    return block(self._campaign(timeout))
 
   @property
   def left(self) -> float:
@@ -51,17 +44,11 @@ class Election:
 
   def await_loss(self, timeout: float | None = None) -> bool:
     """Wait until this candidate does not hold the lease. Return False if it still does after the timeout."""
-    try:
-      self._pump.call(self._handle, lambda: self._library.quorate_election_await_loss(self._election, 0), timeout)
-    except Timeout:
-      return False
-    except Error:  # as in `left`
-      pass
-    return True
+    return block(self._await_loss(timeout))
 
   def resign(self, timeout: float | None = None) -> None:
     """Give up the lease or the campaign at once, and wait until another candidate can win. Stop your work first."""
-    self._pump.call(self._handle, lambda: self._library.quorate_election_resign(self._election, 0), timeout)
+    self._pump.call(self._handle, self._try_resign, timeout)
 
   def observe(self, timeout: float | None = None) -> Holder | None:
     """The first call returns the present holder, or None without one. Each later call waits for a change."""
@@ -77,11 +64,7 @@ class Election:
     return holders[0] if holders else None
 
   def close(self) -> None:
-    try:
-      with contextlib.suppress(Error):
-        self.resign(RESIGN_S)
-    finally:
-      self._pump.release(self._handle)
+    block(self._close())
 
   def __enter__(self) -> "Election":
     return self
@@ -91,3 +74,32 @@ class Election:
 
   def __del__(self) -> None:
     self._pump.release(self._handle)
+
+  async def _campaign(self, timeout: float | None) -> Fence:
+    epoch, end = c_uint64(), c_uint64()
+    try:
+      await self._pump.wait(self._handle, lambda: self._library.quorate_election_campaign(self._election, 0, epoch, end), timeout)
+      return Fence(epoch.value, end.value)
+    except BaseException:
+      with contextlib.suppress(Error):  # or the client's thread would win a lease that nobody uses
+        self.resign(0)
+      raise
+
+  async def _await_loss(self, timeout: float | None) -> bool:
+    try:
+      await self._pump.wait(self._handle, lambda: self._library.quorate_election_await_loss(self._election, 0), timeout)
+    except Timeout:
+      return False
+    except Error:  # as in `left`
+      pass
+    return True
+
+  async def _close(self) -> None:
+    try:
+      with contextlib.suppress(Error):
+        await self._pump.wait(self._handle, self._try_resign, RESIGN_S)
+    finally:
+      self._pump.release(self._handle)
+
+  def _try_resign(self) -> object:
+    return self._library.quorate_election_resign(self._election, 0)

@@ -10,13 +10,13 @@ import logging
 import operator
 import time
 from collections.abc import Callable, Mapping
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from . import _native
 from ._consumer import Consumer, Record
 from ._errors import Error, Fenced, UsageError
 from ._native import Setting
-from ._pump import AGAIN, Pump
+from ._pump import AGAIN, Pump, block, is_interruption, time_left
 
 INTERRUPTED_LEAVE_S = 1.0
 
@@ -51,36 +51,45 @@ class Member(Consumer):
 
     Raise Fenced if the member has lost a partition with uncommitted records since the last call. The member remains usable.
     """
-    self._pump.call(self._handle, self._mark_taken)
-    self._pump.call(self._handle, lambda: self._library.quorate_consumer_commit(self._consumer, 0), timeout)
+    block(self._commit(timeout))
 
   def close(self, timeout: float | None = None) -> None:
     """Commit the marks, and leave the group. This marks nothing, because it may follow a failure to process the last record."""
+    block(self._close(timeout))
+
+  def __enter__(self) -> "Member":
+    return self
+
+  def __exit__(self, kind: Any = None, *_: object) -> None:
+    block(self._exit(kind))
+
+  def _drop(self) -> None:
+    if self._pump.is_open(self._handle):
+      self._pump.add_chore(self._leave)  # this keeps the member alive until it has left
+
+  async def _commit(self, timeout: float | None) -> None:
+    self._pump.call(self._handle, self._mark_taken)
+    await self._pump.wait(self._handle, lambda: self._library.quorate_consumer_commit(self._consumer, 0), timeout)
+
+  async def _close(self, timeout: float | None) -> None:
     try:
       with contextlib.suppress(Fenced):  # the next member has those records
-        self._pump.call(self._handle, lambda: self._library.quorate_consumer_leave(self._consumer, 0), timeout)
+        await self._pump.wait(self._handle, lambda: self._library.quorate_consumer_leave(self._consumer, 0), timeout)
     except UsageError:
       if self._pump.is_open(self._handle):
         raise
     finally:
       self._pump.release(self._handle)
 
-  def __enter__(self) -> "Member":
-    return self
-
-  def __exit__(self, kind: object = None, *_: object) -> None:
+  async def _exit(self, kind: type[BaseException] | None) -> None:
     if kind is None and self._pump.is_open(self._handle):
       self._pump.call(self._handle, self._mark_taken)
-    self._close_beside(kind)
+    await self._close_beside(kind)
 
-  def __del__(self) -> None:
-    if self._pump.is_open(self._handle):
-      self._pump.add_chore(self._leave)  # this keeps the member alive until it has left
-
-  def _close_beside(self, kind: object, *_: object) -> None:
+  async def _close_beside(self, kind: type[BaseException] | None, *_: object) -> None:
     """Close without hiding an exception of this kind, which ends a `with` block."""
     try:
-      self.close(INTERRUPTED_LEAVE_S if kind is KeyboardInterrupt else None)
+      await self._close(INTERRUPTED_LEAVE_S if is_interruption(kind) else None)
     except Error as error:
       if kind is None:
         raise
@@ -91,7 +100,7 @@ class Member(Consumer):
     while True:
       while self._on_notice and (notice := self._next_notice()):
         self._on_notice(notice)  # without the lock, so that it can mark and commit
-      super()._await_records(most, None if timeout is None else timeout - (time.monotonic() - start))
+      super()._await_records(most, time_left(timeout, start))
       if not self._notices:
         return
 

@@ -4,14 +4,14 @@ import contextlib
 import logging
 import struct
 from collections.abc import Iterable, Mapping
-from ctypes import byref, c_size_t, c_uint32, c_uint64, sizeof
+from ctypes import Array, byref, c_size_t, c_uint32, c_uint64, sizeof
 from datetime import datetime
 from typing import Any, NamedTuple
 
 from . import _native
 from ._errors import ConfigError, Error, NotFound, Timeout, UsageError, error_of
 from ._native import Data, Setting, to_bytes
-from ._pump import AGAIN, Handle, Pump
+from ._pump import AGAIN, Handle, Pump, block, is_interruption
 
 Headers = Mapping[str, Data] | Iterable[tuple[str, Data]]
 Failure = tuple[int, str, bool, int]  # the arguments of error_of
@@ -62,18 +62,21 @@ class Delivery:
 
   def result(self, timeout: float | None = None) -> Stored:
     """Wait for the record. The in_doubt of any error says whether the record may be in the log."""
-    try:
-      if self._outcome is None:
-        self._pump.call(None, lambda: None if self._outcome else AGAIN, timeout)
-    except Error as error:
-      if self._outcome is None:  # else the client closed just after the result
-        error.in_doubt = True
-        raise
+    if self._outcome is None:
+      block(self._wait(timeout))
     assert self._outcome
     partition, offset, failure = self._outcome
     if failure:
       raise error_of(*failure)
     return Stored(partition, offset)
+
+  async def _wait(self, timeout: float | None) -> None:
+    try:
+      await self._pump.wait(None, lambda: None if self._outcome else AGAIN, timeout, self)
+    except Error as error:
+      if self._outcome is None:  # else the client closed just after the result
+        error.in_doubt = True
+        raise
 
 
 class Producer:
@@ -91,12 +94,7 @@ class Producer:
     self._results = (_native.Result * 1024)()
     self._results[0].size = sizeof(_native.Result)
     self._partitions = c_uint32()
-    try:
-      pump.call(None, lambda: self._library.quorate_writer_open(pump.client, _native.to_text("log", log), _native.to_list(settings), byref(self._writer)))
-      pump.call(self._handle, self._count_partitions)
-    except BaseException:
-      pump.release(self._handle)
-      raise
+    pump.call(None, lambda: self._library.quorate_writer_open(pump.client, _native.to_text("log", log), _native.to_list(settings), byref(self._writer)))
 
   @property
   def partitions(self) -> int:
@@ -108,26 +106,15 @@ class Producer:
   def send(self, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
            partition: int | None = None, timeout: float | None = None) -> Delivery:
     """Queue a record, waiting only if the buffer is full. A str becomes UTF-8. After an Error, the producer has not taken the record."""
-    record = _native.Record()
-    _fill(record, value, key=key, headers=headers, timestamp=timestamp)
-    if partition is not None:
-      record.flags, record.partition = _native.RECORD_PARTITION, self._checked(partition)
-    return self._send(record, 1, timeout)
+    return self._send(self._to_record(value, key, headers, timestamp, partition), 1, timeout)
 
   def send_at(self, offset: int, records: Iterable[Data | Mapping[str, Any]], *, partition: int | None = None, timeout: float | None = None) -> Delivery:
     """Queue records that the log stores all from `offset` on, or not at all: then the delivery raises Conflict.
 
     A record is a value, or a dict with `value` and any of `key`, `headers` and `timestamp`. A log with several partitions needs `partition`.
     """
-    if isinstance(records, (str, bytes, bytearray, memoryview, Mapping)) or not (listed := list(records)):
-      raise ConfigError("records must be a list of at least one record")
-    batch = (_native.Record * len(listed))()
-    for record, given in zip(batch, listed):
-      _fill(record, **(given if isinstance(given, Mapping) else {"value": given}))
-    batch[0].flags, batch[0].offset = _native.RECORD_OFFSET, _native.to_unsigned("offset", offset, 63)
-    if partition is not None:
-      batch[0].flags, batch[0].partition = _native.RECORD_OFFSET | _native.RECORD_PARTITION, self._checked(partition)
-    return self._send(batch, len(listed), timeout)
+    batch = self._to_batch(offset, records, partition)
+    return self._send(batch, len(batch), timeout)
 
   def fence(self, partition: int = 0, timeout: float | None = None) -> Fence:
     """Take the partition's fence. All other writers then get Fenced, until one of them takes or lifts the fence."""
@@ -147,9 +134,7 @@ class Producer:
 
   def flush(self, timeout: float | None = None) -> None:
     """Wait until every record sent so far has its result. Raise an error if a record has failed since the last resume."""
-    self._wait(self._handle, timeout)
-    if failure := self._failure:
-      raise error_of(*failure)
+    block(self._flush(timeout))
 
   def resume(self) -> None:
     """Accept the failures so far, and let failed partitions take records again."""
@@ -162,39 +147,77 @@ class Producer:
 
   def close(self, timeout: float | None = None) -> None:
     """Refuse further records, flush, and close. Raise an error if a record has failed, or if the timeout makes it abandon one."""
-    if not self._pump.is_open(self._handle):
-      return
-    self._closing = True
-    try:
-      with contextlib.suppress(Timeout):
-        self._wait(None, timeout)
-      self._pump.call(None, self._release)
-    except UsageError:
-      if not self._handle.closed:  # else another thread closed the producer, and then the client
-        raise
-    except KeyboardInterrupt:
-      self._pump.call(None, self._release)
-      if self._failure:
-        _warn("%s", self._failure[1])
-      raise
-    if self._failure:
-      raise error_of(*self._failure)
+    block(self._close(timeout))
 
   def __enter__(self) -> "Producer":
     return self
 
   def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-    if kind is not KeyboardInterrupt:
-      return self.close()
-    try:
-      self.close(INTERRUPTED_FLUSH_S)
-    except Error as error:
-      _warn("%s", error)
+    block(self._exit(kind))
 
   def __del__(self) -> None:
     if self._failure and self._pump.is_open(self._handle):
       _warn("records for log %r failed, and the producer was never closed: %s", self.log, self._failure[1])
     self._pump.release(self._handle)
+
+  async def _open(self) -> None:
+    try:
+      await self._pump.wait(self._handle, self._count_partitions)
+    except BaseException:
+      self._pump.release(self._handle)
+      raise
+
+  async def _flush(self, timeout: float | None) -> None:
+    await self._wait(self._handle, timeout)
+    if failure := self._failure:
+      raise error_of(*failure)
+
+  async def _close(self, timeout: float | None) -> None:
+    if not self._pump.is_open(self._handle):
+      return
+    self._closing = True
+    try:
+      with contextlib.suppress(Timeout):
+        await self._wait(None, timeout)
+      self._pump.call(None, self._release)
+    except UsageError:
+      if not self._handle.closed:  # else another thread closed the producer, and then the client
+        raise
+    except BaseException as error:
+      if is_interruption(type(error)):
+        with contextlib.suppress(UsageError):  # as above
+          self._pump.call(None, self._release)
+        if self._failure:
+          _warn("%s", self._failure[1])
+      raise
+    if self._failure:
+      raise error_of(*self._failure)
+
+  async def _exit(self, kind: type[BaseException] | None, *_: object) -> None:
+    if not is_interruption(kind):
+      return await self._close(None)
+    try:
+      await self._close(INTERRUPTED_FLUSH_S)
+    except Error as error:
+      _warn("%s", error)
+
+  def _to_record(self, value: Data, key: Data | None, headers: Headers | None, timestamp: datetime | int | None, partition: int | None) -> _native.Record:
+    record = _native.Record()
+    _fill(record, value, key=key, headers=headers, timestamp=timestamp)
+    if partition is not None:
+      record.flags, record.partition = _native.RECORD_PARTITION, self._checked(partition)
+    return record
+
+  def _to_batch(self, offset: int, records: Iterable[Data | Mapping[str, Any]], partition: int | None) -> "Array[_native.Record]":
+    if isinstance(records, (str, bytes, bytearray, memoryview, Mapping)) or not (listed := list(records)):
+      raise ConfigError("records must be a list of at least one record")
+    batch = (_native.Record * len(listed))()
+    for record, given in zip(batch, listed):
+      _fill(record, **(given if isinstance(given, Mapping) else {"value": given}))
+    batch[0].flags, batch[0].offset = _native.RECORD_OFFSET, _native.to_unsigned("offset", offset, 63)
+    if partition is not None:
+      batch[0].flags, batch[0].partition = _native.RECORD_OFFSET | _native.RECORD_PARTITION, self._checked(partition)
+    return batch
 
   def _checked(self, partition: int) -> int:
     if not 0 <= partition < 1 << 32:  # ctypes would wrap it
@@ -220,7 +243,7 @@ class Producer:
     self._pump.call(self._handle, attempt, timeout)
     return deliveries[0]
 
-  def _wait(self, handle: Handle | None, timeout: float | None) -> None:
+  async def _wait(self, handle: Handle | None, timeout: float | None) -> None:
     """Not quorate_writer_flush, which never finishes while other threads send."""
     earlier: list[Delivery] = []
 
@@ -230,7 +253,7 @@ class Producer:
       return AGAIN if earlier else 0
 
     self._pump.call(handle, lambda: earlier.extend(self._pending.values()))
-    self._pump.call(None, attempt, timeout)
+    await self._pump.wait(None, attempt, timeout)
 
   # The rest runs under the pump's lock.
 
@@ -242,6 +265,7 @@ class Producer:
       self._failure = (AGAIN, f"the producer of log {self.log!r} closed before {count} records had a result: read the log to see whether it has them", True, 0)
     for delivery in self._pending.values():
       delivery._outcome = (0, 0, self._failure)
+      self._pump.wake(delivery)
     self._pending.clear()
     self._pump.release(self._handle)
 
@@ -257,6 +281,8 @@ class Producer:
           failure = (error, reason, bool(in_doubt), offset)
           if in_doubt or not self._failure:
             self._failure = failure
-        self._pending.pop(sequence)._outcome = (partition, offset, failure)
+        delivery = self._pending.pop(sequence)
+        delivery._outcome = (partition, offset, failure)
+        self._pump.wake(delivery)
     if not self._pending:
       self._pump.chores.discard(self._collect)

@@ -2,6 +2,9 @@
 
 No call waits inside the library. A caller tries with timeout 0, and sleeps until the thread has polled. So Ctrl-C ends any wait, threads can
 share a client, and records leave while the application does something else. Only the thread frees what the library allocated.
+
+An operation with several steps is a coroutine that awaits Pump.wait, so that quorate.aio can share it. Here that wait blocks, and `block` runs
+the coroutine without an event loop.
 """
 
 import collections
@@ -13,15 +16,38 @@ import signal
 import threading
 import time
 import weakref
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Coroutine, Mapping
 from ctypes import byref, c_void_p
-from typing import Any
+from typing import Any, TypeVar
 
-from ._errors import Code, UsageError, error_of
+from ._errors import Code, Error, Timeout, UsageError, error_of
 from ._native import check, library, reason
 
 AGAIN = int(Code.AGAIN)
 STOP_S = 2.0  # the thread cannot end while a signal handler that closes the client holds the lock
+T = TypeVar("T")
+
+
+def block(steps: Coroutine[Any, Any, T]) -> T:
+  try:
+    steps.send(None)
+  except StopIteration as end:
+    result: T = end.value
+    return result
+  raise AssertionError("a blocking call has awaited an event loop")
+
+
+def is_interruption(kind: type[BaseException] | None) -> bool:
+  """True for Ctrl-C and for the cancellation of a task, after which a `with` block must end soon."""
+  return kind is not None and (kind is KeyboardInterrupt or kind.__name__ == "CancelledError")  # blocking programs need not import asyncio
+
+
+def timeout_error(timeout: float | None) -> Error:
+  return error_of(AGAIN, f"not finished within {timeout} s: repeat the call to wait longer")
+
+
+def time_left(timeout: float | None, start: float) -> float | None:
+  return None if timeout is None else timeout - (time.monotonic() - start)
 
 
 class Handle:
@@ -34,12 +60,12 @@ class Handle:
 
 
 class Pump:
-  def __init__(self, settings: Mapping[bytes, bytes]) -> None:
+  def __init__(self, settings: Mapping[bytes, bytes], on_end: Callable[[], None] = lambda: None) -> None:
     self.library = library()
     self.client = c_void_p()
     self.chores: set[Callable[[], None]] = set()  # the thread runs them after each poll
     self.pid = os.getpid()
-    self._settings = settings
+    self._settings, self._on_end = settings, on_end
     self._lock = threading.RLock()  # a signal handler that calls the client must not wait for it
     self._waiters: list[threading.Lock] = []  # each poll releases them; Ctrl-C could break the wait of a Condition halfway
     self._in_call = False
@@ -55,8 +81,7 @@ class Pump:
 
   def call(self, handle: Handle | None, attempt: Callable[[], Any], timeout: float | None = None) -> None:
     """Run `attempt` under the lock while `handle` is open, and again after each poll as long as it returns AGAIN. Raise any other error."""
-    if self.pid != os.getpid():  # before the lock, which may be held for ever in a child process
-      raise UsageError("this client belongs to the parent process: create a new Client after fork()")
+    self._check_process()
     deadline = math.inf if timeout is None else time.monotonic() + timeout
     while True:
       with self._lock:
@@ -64,16 +89,23 @@ class Pump:
           return
         left = deadline - time.monotonic()
         if not left > 0:
-          raise error_of(AGAIN, f"not finished within {timeout} s: repeat the call to wait longer")
+          raise timeout_error(timeout)
         waiter = threading.Lock()
         waiter.acquire()
         self._waiters.append(waiter)
       waiter.acquire(timeout=min(left, threading.TIMEOUT_MAX))
 
-  def call_aside(self, blocking: Callable[[c_void_p], int], timeout: float | None) -> None:
+  async def wait(self, handle: Handle | None, attempt: Callable[[], Any], timeout: float | None = None, cause: object = None) -> None:
+    """As `call`. With a `cause`, the attempt need not be repeated before wake(cause)."""
+    self.call(handle, attempt, timeout)
+
+  def wake(self, cause: object) -> None:
+    """Call this under the lock. It does nothing here, because every poll wakes all blocking callers."""
+
+  async def call_aside(self, blocking: Callable[[c_void_p], int], timeout: float | None) -> None:
     """Run a call that blocks inside the library. It gets a client and a thread of its own, so that it delays no other call, and Ctrl-C ends the wait."""
     self.call(None, lambda: None)  # this fails if the client is closed
-    aside = Pump(self._settings)
+    aside = type(self)(self._settings, self._ring)
     codes: list[tuple[int, str]] = []
 
     def chore() -> None:
@@ -83,11 +115,12 @@ class Pump:
 
     start = time.monotonic()
     try:
-      aside.call(None, lambda: self.library.quorate_connect_wait(aside.client, 0), timeout)
+      await aside.wait(None, lambda: self.library.quorate_connect_wait(aside.client, 0), timeout)
       aside.add_chore(chore)
-      aside._thread.join(None if timeout is None else min(timeout - (time.monotonic() - start), threading.TIMEOUT_MAX))
+      with contextlib.suppress(Timeout):
+        await self.wait(None, lambda: None if codes or aside._failure else AGAIN, time_left(timeout, start))
       if not codes:
-        raise aside._failure or error_of(AGAIN, f"not finished within {timeout} s: repeat the call to wait longer")
+        raise aside._failure or timeout_error(timeout)
     finally:
       aside.stop(False)
     if codes[0][0]:
@@ -114,6 +147,14 @@ class Pump:
       self._ring()
       if wait and threading.current_thread() is not self._thread:
         self._thread.join(STOP_S)
+
+  async def close(self) -> None:
+    self.stop(True)
+
+  def _check_process(self) -> None:
+    """Call this before taking the lock, which may be held for ever in a child process."""
+    if self.pid != os.getpid():
+      raise UsageError("this client belongs to the parent process: create a new Client after fork()")
 
   def _ring(self) -> None:
     with contextlib.suppress(BlockingIOError):  # a full pipe wakes the thread too
@@ -161,6 +202,7 @@ class Pump:
       self.client.value = None
       self.chores.clear()
       self._wake_callers()
+    self._on_end()
 
   def _connect(self, settings: Mapping[bytes, bytes]) -> None:
     """In the thread, because nothing can interrupt the lookup of a host name."""

@@ -18,7 +18,7 @@ from ._member import Member
 from ._native import Data, Setting, to_text, to_unsigned
 from ._postgres import Database
 from ._producer import Headers, _fill
-from ._pump import AGAIN, Handle, Pump
+from ._pump import AGAIN, Handle, Pump, block
 
 SETTLE_S = 1.0
 _warn = logging.getLogger("quorate").warning
@@ -91,13 +91,7 @@ class Transactor:
 
   def close(self) -> None:
     """Abort an open transaction, and wait up to a second until all partitions know the outcomes. The nodes finish the rest."""
-    try:
-      for transaction in list(self._running):
-        transaction.abort()
-      with contextlib.suppress(Error):
-        self._pump.call(self._handle, lambda: self._library.quorate_transactor_settle(self._handle.pointer, 0), SETTLE_S)
-    finally:
-      self._pump.release(self._handle)
+    block(self._close())
 
   def __enter__(self) -> "Transactor":
     return self
@@ -107,6 +101,15 @@ class Transactor:
 
   def __del__(self) -> None:
     self._pump.release(self._handle)
+
+  async def _close(self) -> None:
+    try:
+      for transaction in list(self._running):
+        transaction.abort()
+      with contextlib.suppress(Error):
+        await self._pump.wait(self._handle, lambda: self._library.quorate_transactor_settle(self._handle.pointer, 0), SETTLE_S)
+    finally:
+      self._pump.release(self._handle)
 
 
 class Transaction:
@@ -171,15 +174,7 @@ class Transaction:
 
   def commit(self, timeout: float | None = None) -> list[Part]:
     """End the transaction, and return its parts. After InDoubt or KeyboardInterrupt it may be committed; after any other error it is aborted."""
-    if not self._claim():
-      raise UsageError("the transaction has ended, or its transactor is closed: begin a new one")
-    try:
-      if self._database:
-        self._prepare(self._database, timeout)
-      self._decide(timeout)
-    finally:
-      self._end()
-    return self.parts
+    return block(self._commit(timeout))
 
   def abort(self) -> None:
     """End the transaction without its records. This does nothing once a commit has begun."""
@@ -190,10 +185,24 @@ class Transaction:
     return self
 
   def __exit__(self, kind: object, *_: object) -> None:
+    block(self._exit(kind))
+
+  async def _exit(self, kind: object) -> None:
     if kind is not None:
       self.abort()
     elif self._is_open or not self._pump.is_open(self._handle) and self._result is None:  # an abort by close must not look like a commit
-      self.commit()
+      await self._commit(None)
+
+  async def _commit(self, timeout: float | None) -> list[Part]:
+    if not self._claim():
+      raise UsageError("the transaction has ended, or its transactor is closed: begin a new one")
+    try:
+      if self._database:
+        self._prepare(self._database, timeout)
+      await self._decide(timeout)
+    finally:
+      self._end()
+    return self.parts
 
   def _call(self, function: Callable[..., int], timeout: float | None, *arguments: object) -> None:
     def attempt() -> int:
@@ -213,9 +222,9 @@ class Transaction:
     if not database.prepare(self.id()):
       raise error_of(Code.ABORTED, "the database has rolled back, because a statement failed or a sweep came first: run the transaction again")
 
-  def _decide(self, timeout: float | None) -> None:
+  async def _decide(self, timeout: float | None) -> None:
     try:
-      self._pump.call(self._handle, self._try_commit, timeout)
+      await self._pump.wait(self._handle, self._try_commit, timeout)
     except BaseException as error:
       if self._result not in (Code.OK, AGAIN, Code.IN_DOUBT) and isinstance(error, Error):
         raise
