@@ -62,7 +62,7 @@ endforeach
 compression_dep = declare_dependency(dependencies: compression_headers)
 
 if not with_programs
-  foreach folder : ['consensus/base', 'consensus/wire', 'consensus/seal', 'dataplane/keys', 'dataplane/client']
+  foreach folder : ['consensus/base', 'consensus/wire', 'consensus/seal', 'dataplane/config', 'dataplane/keys', 'dataplane/client']
     subdir(folder)
   endforeach
   subdir_done()
@@ -76,7 +76,6 @@ zstd_dep = dependency('libzstd', version: '>=1.5')
 urcu_dep = dependency('liburcu-qsbr', version: '>=0.13')
 jemalloc_dep = dependency('jemalloc', version: '>=5.3')
 expat_dep = dependency('expat', version: '>=2.4')
-inih_dep = dependency('inih', version: '>=55')
 microhttpd_dep = dependency('libmicrohttpd', version: '>=0.9.75')
 cmocka_dep = dependency('cmocka', version: '>=1.1.5', required: get_option('tests').disable_auto_if(meson.is_subproject()))
 with_tests = cmocka_dep.found()

@@ -16,14 +16,14 @@ node_uses = ['qr_base', 'qr_raft', 'qr_wire', 'qr_seal', 'qr_store_format', 'qr_
 
 # [archive, sources, what it may use]: one row per folder. The child's meson.build lists the sources.
 foreach row : [
-  ['qr_config', qr_config_sources, ['qr_base', 'qr_wire', 'qr_seal', 'inih']],
+  ['qr_config', qr_config_sources, ['qr_base', 'qr_wire', 'qr_seal']],
   ['qr_keys', qr_keys_sources, ['qr_base', 'qr_seal']],
   ['qr_lines', qr_lines_sources, ['qr_base', 'qr_seal', 'qr_config']],
   ['qr_transport', qr_transport_sources, ['qr_base', 'qr_wire']],
   ['qr_partition', qr_partition_sources, ['qr_base', 'qr_wire', 'qr_store_format']],
   ['qr_node', qr_node_sources, node_uses + ['qr_partition', 'zstd']],
   ['qr_client', qr_client_sources, ['qr_base', 'qr_wire', 'qr_seal', 'qr_store_format', 'qr_transport']],
-  ['qr_client_socket', qr_client_socket_sources, ['qr_base', 'qr_wire', 'qr_client', 'qr_keys', 'threads', 'curl', 'compression']],
+  ['qr_client_socket', qr_client_socket_sources, ['qr_base', 'qr_wire', 'qr_client', 'qr_config', 'qr_keys', 'threads', 'curl', 'compression']],
   ['qr_hosts', qr_hosts_sources, ['qr_config', 'qr_client_socket']],
   ['qr_packet', qr_packet_sources, ['qr_base', 'dpdk']],
   ['qr_port', qr_port_sources, ['qr_base', 'qr_wire', 'qr_transport', 'qr_packet', 'dpdk']],
@@ -50,7 +50,7 @@ subdir('bypass')
 
 quorated_exe = executable('quorated', quorated_sources,
   dependencies: [qr_admin_dep, qr_lcore_dep, qr_port_dep, qr_packet_dep, qr_node_dep, qr_store_io_dep, qr_base_dep,
-    qr_client_socket_dep, qr_hosts_dep, dpdk_dep, inih_dep, seccomp_dep, urcu_dep, threads_dep],
+    qr_client_socket_dep, qr_hosts_dep, dpdk_dep, seccomp_dep, urcu_dep, threads_dep],
   implicit_include_directories: false,
   install: true,
 )

@@ -14,7 +14,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define LOCAL_CONFIG "./quorate.ini"
 #define TIME_MIN 1000000ull
 #define TIME_MAX (86400ull * 1000000000)
 
@@ -78,9 +77,7 @@ const struct ctl_usage_item *const ctl_options_items = &ctl_options_watch_items[
 
 const char *ctl_options_environment(const char *name)
 {
-	const char *value = secure_getenv(name);
-
-	return value != NULL && value[0] != '\0' ? value : NULL;
+	return dp_choice_variable(name);
 }
 
 const char *ctl_options_ca(const struct ctl_options *options)
@@ -88,73 +85,59 @@ const char *ctl_options_ca(const struct ctl_options *options)
 	return options->ca != NULL ? options->ca : ctl_options_environment("QUORATE_API_CA");
 }
 
-/* What the line says goes first; a configuration does not mix with the endpoints of a context. */
-static void take_context(struct ctl_options *options, const json_t *context, bool is_named)
+struct dp_context ctl_options_choice(const struct ctl_options *options)
 {
-	struct {
-		const char **field;
-		bool is_free;
-	} const fields[] = {
-		/* as in ctl_context_keys */
-		{&options->target.config, true},
-		{&options->target.endpoints, true},
-		{&options->target.cluster, true},
-		{&options->api, is_named || ctl_options_environment("QUORATE_API") == NULL},
-		{&options->ca, ctl_options_ca(options) == NULL},
-	};
-
-	if (options->target.config != NULL)
-		return;
-	for (size_t i = 0; ctl_context_keys[i] != NULL; i++) {
-		if (*fields[i].field == NULL && fields[i].is_free) {
-			*fields[i].field =
-				json_string_value(json_object_get(context, ctl_context_keys[i]));
-		}
-	}
+	return (struct dp_context){.name = options->context,
+				   .config = options->target.config,
+				   .endpoints = options->target.endpoints,
+				   .cluster = options->target.cluster,
+				   .api = options->api,
+				   .ca = options->ca};
 }
 
-/*
- * Whether the file here goes before the context in use: whoever works in a directory with a
- * configuration means that cluster, and the context was chosen elsewhere, perhaps long ago.
- */
-static bool is_overruled_here(const json_t *context, const char *name)
+/* Suggests the nearest name. */
+static void complain_of_context(const char *name)
 {
-	char *here = access(LOCAL_CONFIG, R_OK) == 0 ? realpath(LOCAL_CONFIG, NULL) : NULL;
-	bool is_other = here != NULL && strcmp(ctl_json_word(context, "config"), here) != 0;
+	struct ctl_contexts contexts;
 
-	free(here);
-	if (is_other) {
-		ctl_complain(LOCAL_CONFIG " says which cluster is meant, and not the context '%s' "
-					  "in use: for that one use --context %s",
-			     name, name);
-	}
-	return is_other;
+	if (ctl_contexts_load(&contexts) == CTL_EXIT_OK)
+		(void)ctl_contexts_need(&contexts, name);
+	ctl_contexts_fini(&contexts);
 }
 
-/* The context that counts, if any does, and how it was chosen. */
-static enum ctl_exit resolve_context(struct ctl_options *options, const char *name,
-				     const char *variable)
+/* Sets `chosen_by` if a context names the cluster. */
+static enum ctl_exit resolve_context(struct ctl_options *options)
 {
-	const json_t *context;
-	enum ctl_exit result = ctl_contexts_load(&options->contexts);
-	bool is_named = name != NULL;
+	struct dp_context choice = ctl_options_choice(options);
+	struct dp_config_problem problem;
+	enum dp_choice_source source;
+	enum qr_error error = dp_choice_resolve(&choice, &options->contexts, &source, &problem);
 
-	if (result != CTL_EXIT_OK)
-		return result;
-	if (name == NULL)
-		name = options->contexts.used;
-	if (name == NULL)
-		return CTL_EXIT_OK;
-	context = ctl_contexts_need(&options->contexts, name);
-	if (context == NULL)
+	if (error == QR_NOT_FOUND) {
+		complain_of_context(choice.name);
 		return CTL_EXIT_USAGE;
-	if (!is_named && is_overruled_here(context, name))
-		return CTL_EXIT_OK;
-	if (options->target.config == NULL) {
-		options->chosen_by = is_named ? ctl_heap_print("%s%s", variable, name)
-					      : ctl_heap_print("the context '%s' in use", name);
 	}
-	take_context(options, context, is_named);
+	if (error != QR_OK) {
+		ctl_complain("%s", problem.text);
+		return error == QR_CONFIG ? CTL_EXIT_USAGE : CTL_EXIT_FAILED;
+	}
+	if (source == DP_CHOICE_OVERRULED) {
+		ctl_complain(DP_CONFIG_LOCAL
+			     " says which cluster is meant, and not the context '%s' "
+			     "in use: for that one use --context %s",
+			     choice.name, choice.name);
+	} else if (source == DP_CHOICE_IN_USE) {
+		options->chosen_by = ctl_heap_print("the context '%s' in use", choice.name);
+	} else if (source != DP_CHOICE_NO_CONTEXT && options->target.config == NULL) {
+		options->chosen_by = ctl_heap_print(
+			"%s%s",
+			source == DP_CHOICE_NAMED ? "--context " : "QUORATE_CONTEXT=", choice.name);
+	}
+	options->target.config = choice.config;
+	options->target.endpoints = choice.endpoints;
+	options->target.cluster = choice.cluster;
+	options->api = choice.api;
+	options->ca = choice.ca;
 	return CTL_EXIT_OK;
 }
 
@@ -182,21 +165,11 @@ static char *find_reason(const struct ctl_options *options)
 
 enum ctl_exit ctl_options_resolve(struct ctl_options *options)
 {
-	const struct ctl_target_choice *target = &options->target;
-	bool said = target->config != NULL || target->endpoints != NULL ||
-		    target->cluster != NULL || options->api != NULL;
-	const char *name = options->context;
-	const char *variable = "--context ";
-	enum ctl_exit result = CTL_EXIT_OK;
+	enum ctl_exit result;
 
 	if (options->chosen_by != NULL)
 		return CTL_EXIT_OK;
-	if (name == NULL && !said) { /* else half of another cluster would be asked */
-		name = ctl_options_environment("QUORATE_CONTEXT");
-		variable = "QUORATE_CONTEXT=";
-	}
-	if (name != NULL || (!said && ctl_options_environment("QUORATE_CONFIG") == NULL))
-		result = resolve_context(options, name, variable);
+	result = resolve_context(options);
 	if (result != CTL_EXIT_OK)
 		return result;
 	if (options->chosen_by == NULL)

@@ -8,6 +8,8 @@
 #include "control/shared/base/usage.h"
 #include "control/shared/cluster/cluster.h"
 
+#include "dataplane/config/choice.h"
+
 struct ctl_api;
 
 struct ctl_options {
@@ -22,14 +24,14 @@ struct ctl_options {
 	bool is_local_user;   /* without credentials or key, tickets come from a daemon's socket */
 	bool json;
 	bool csv;
-	bool watch;		      /* again every second */
-	bool destroys;		      /* the command does: which cluster it changes is told */
-	char *chosen_by;	      /* what says which cluster is meant; NULL: not resolved yet */
-	struct ctl_contexts contexts; /* what it filled in borrows from here */
-	json_t *found;		      /* what a control daemon told of the cluster */
-	struct ctl_api *daemons;      /* NULL: none was asked yet */
-	struct ctl_cluster *cluster;  /* NULL: no node was asked yet */
-	qr_ns timeout;		      /* 0: the command's own */
+	bool watch;		     /* again every second */
+	bool destroys;		     /* the command does: which cluster it changes is told */
+	char *chosen_by;	     /* what says which cluster is meant; NULL: not resolved yet */
+	struct dp_contexts contexts; /* what it filled in borrows from here */
+	json_t *found;		     /* what a control daemon told of the cluster */
+	struct ctl_api *daemons;     /* NULL: none was asked yet */
+	struct ctl_cluster *cluster; /* NULL: no node was asked yet */
+	qr_ns timeout;		     /* 0: the command's own */
 };
 
 /** Their items, with a heading. */
@@ -40,11 +42,9 @@ extern const struct ctl_usage_item ctl_options_watch_items[];
 /** Reads seconds, or a time with its unit, up to a day, into a qr_ns. */
 ctl_usage_reader ctl_options_time;
 
-/**
- * Fill what the line left open from a context: the one that was named (--context, QUORATE_CONTEXT),
- * or, where neither the line nor the environment nor a ./quorate.ini says anything of a cluster,
- * the one in use.
- */
+/** What the options say about the cluster so far. */
+struct dp_context ctl_options_choice(const struct ctl_options *options);
+/** Fill what the line left open from the context that applies: see dp_choice_resolve. */
 enum ctl_exit ctl_options_resolve(struct ctl_options *options);
 /** A message: `what`, the cluster, and what has chosen it. Nothing before it is resolved. */
 void ctl_options_tell_place(const struct ctl_options *options, const char *what);

@@ -13,7 +13,6 @@
 #include "dataplane/client/auth/daemon_address.h"
 
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define LOOK_TIMEOUT 1000000000ull
@@ -29,37 +28,14 @@ void ctl_options_fini(struct ctl_options *options)
 	options->chosen_by = NULL;
 	json_decref(options->found);
 	options->found = NULL;
-	ctl_contexts_fini(&options->contexts);
+	dp_contexts_fini(&options->contexts);
 }
 
-/* A daemon that the environment names goes behind a configuration that is there. */
 static bool names_daemon_only(const struct ctl_options *options)
 {
-	const struct ctl_target_choice *target = &options->target;
+	struct dp_context choice = ctl_options_choice(options);
 
-	if (target->config != NULL || target->endpoints != NULL || target->cluster != NULL ||
-	    ctl_options_environment("QUORATE_CONFIG") != NULL)
-		return false;
-	return options->api != NULL || ((ctl_options_environment("QUORATE_API") != NULL ||
-					 ctl_credentials_named() != NULL) &&
-					ctl_target_config_path(target) == NULL);
-}
-
-/* A daemon opens its socket to all while the cluster has users with a uid. To free; NULL: none. */
-static char *find_shared_sockets(const struct dp_config *config)
-{
-	char *list = NULL;
-
-	for (uint32_t i = 0; i < config->node_count; i++) {
-		char *path = ctl_heap_print("%s/control-%u.sock", config->run_dir,
-					    config->nodes[i].node);
-		struct stat status;
-
-		if (stat(path, &status) == 0 && (status.st_mode & S_IWOTH) != 0)
-			ctl_heap_add(&list, "%s%s", list != NULL ? "," : "", path);
-		free(path);
-	}
-	return list;
+	return dp_choice_is_daemon_only(&choice, ctl_credentials_named() != NULL);
 }
 
 /* On its Unix socket, a daemon knows the caller by uid. The library asks there as a last resort. */
@@ -73,7 +49,7 @@ static void introduce_by_uid(struct ctl_options *options, const struct dp_config
 	if (api != NULL && dp_daemon_is_socket(api)) {
 		sockets = ctl_heap_print("%s", api);
 	} else if (api == NULL && config != NULL) {
-		sockets = find_shared_sockets(config);
+		sockets = dp_config_shared_sockets(config);
 	}
 	options->is_local_user = sockets != NULL && ctl_access_set("api", sockets);
 	free(sockets);

@@ -42,6 +42,7 @@ qr_client_socket_sources = qr_client_records_sources + files(
   'core/batches.c',
   'core/client.c',
   'core/config.c',
+  'core/discovery.c',
   'core/error.c',
   'core/layout.c',
   'core/lookup.c',
@@ -66,7 +67,7 @@ qr_client_socket_sources = qr_client_records_sources + files(
 
 # What is installed stands alone: it is made of the sources, not of the archives.
 libquorate_parts = static_library('quorate_parts',
-  qr_base_sources, qr_wire_sources, qr_seal_sources, qr_keys_sources, files('../transport/cubic.c', '../transport/replay.c'),
+  qr_base_sources, qr_wire_sources, qr_seal_sources, qr_config_sources, qr_keys_sources, files('../transport/cubic.c', '../transport/replay.c'),
   qr_client_sources, qr_client_socket_sources,
   include_directories: qr_include,
   implicit_include_directories: false,

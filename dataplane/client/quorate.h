@@ -111,7 +111,23 @@ QUORATE_API const char *quorate_reason(void);
 /* ---- connecting ---- */
 
 /*
- * A secured cluster requires credentials. The library uses the first of these that it finds:
+ * A program that names no endpoints finds its cluster as the command `quorate` does. The library
+ * uses the first of these that is set:
+ *
+ *   1. the control daemon in the setting api;
+ *   2. the context that $QUORATE_CONTEXT names;
+ *   3. the configuration file that $QUORATE_CONFIG names, as under `quorate dev -- COMMAND`;
+ *   4. ./quorate.ini;
+ *   5. the context in use (`quorate context use`);
+ *   6. the user's running `quorate dev`;
+ *   7. /etc/quorate/quorate.ini;
+ *   8. the control daemon in the credentials file, or else in $QUORATE_API.
+ *
+ * If the program names a cluster, only the files count, and the first one must describe that
+ * cluster. Without credentials of its own, such a program uses the login of `quorate login`, or
+ * else the configuration's key file if it may read that. A setuid program must name its endpoints.
+ *
+ * Otherwise, if the cluster is secured, the library uses the first of these that it finds:
  *
  *   1. credentials among the settings (quorate_config_set);
  *   2. the credentials file that $QUORATE_CREDENTIALS names;
@@ -144,9 +160,9 @@ struct quorate_options {
  * its addresses, and one that does not resolve is skipped; if none exists, the error is CONFIG.
  * This call, and the client's calls without a timeout_ms, never return INTERRUPTED.
  *
- * @param options  read until return.
+ * @param options  read until return. If it or its endpoints are NULL, the library finds them.
  * Errors: CONFIG, DENIED, TIMED_OUT, FOREIGN, WRONG_VERSION, NO_MEMORY, IO. Blocks for at most the
- *         timeout.
+ *         timeout; twice that if a control daemon must first name the nodes.
  */
 QUORATE_API int quorate_connect(const struct quorate_options *options,
 				struct quorate_client **ret_client);
@@ -189,19 +205,23 @@ QUORATE_API int quorate_config_set(struct quorate_config *config, const char *na
 				   const char *value);
 /** Accepts NULL. Clients that connected with it continue to work. */
 QUORATE_API void quorate_config_destroy(struct quorate_config *config);
-/** As quorate_connect. @param config  read until return. Errors: also INTERRUPTED. */
+/** As quorate_connect. @param config  read until return; may be NULL. Errors: also INTERRUPTED. */
 QUORATE_API int quorate_connect_config(const struct quorate_config *config,
 				       struct quorate_client **ret_client);
 
 /**
  * Start to connect. The client accepts other calls at once. Host names are resolved in the
- * background.
- * Errors: CONFIG, NO_MEMORY, IO.
+ * background. It blocks in one case: if only a control daemon is known (1 or 8 above), it asks
+ * that daemon for the nodes.
+ * Errors: CONFIG, NO_MEMORY, IO; in that case also DENIED, TIMED_OUT and UNSUPPORTED.
  */
 QUORATE_API int quorate_connect_async(const struct quorate_config *config,
 				      struct quorate_client **ret_client);
 /** Errors: AGAIN, INTERRUPTED; those of quorate_connect, which are final: close the client. */
 QUORATE_API int quorate_connect_wait(struct quorate_client *client, int timeout_ms);
+
+/** The name that the program gave, or that the library found. Borrowed until quorate_close. */
+QUORATE_API const char *quorate_cluster_name(const struct quorate_client *client);
 
 /** Also closes everything that is still open from the client. Accepts NULL. */
 QUORATE_API void quorate_close(struct quorate_client *client);

@@ -59,7 +59,8 @@ struct quorate_services;
  * Get ready to ask the control daemons. It sends nothing yet.
  *
  * The daemons are the first of: the setting api; `api` in the file of credentials; the setting
- * endpoints, at their port + 80; $QUORATE_API. There are at most 64.
+ * endpoints, at their port + 80; $QUORATE_API. There are at most 64. Without any of these, the
+ * library finds the cluster and its credentials as quorate_connect does without endpoints.
  *
  * A secured cluster gets the first of: credentials among the settings; the file that the setting
  * credentials or $QUORATE_CREDENTIALS names; the setting key_file; a pass from a node among the

@@ -124,8 +124,7 @@ static const char *find_running_dev(void)
 
 const char *dp_config_find(void)
 {
-	const char *const places[] = {"./quorate.ini", find_running_dev(),
-				      "/etc/quorate/quorate.ini"};
+	const char *const places[] = {DP_CONFIG_LOCAL, find_running_dev(), DP_CONFIG_SYSTEM};
 	const char *named = secure_getenv("QUORATE_CONFIG");
 
 	if (named != NULL && named[0] != '\0')

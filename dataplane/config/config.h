@@ -23,6 +23,8 @@
 #define DP_CONFIG_ENTRY_MAX_BYTES (4u << 20)
 #define DP_CONFIG_STRIDE_MAX_BYTES (64u << 20)
 #define DP_CONFIG_SEGMENT_MAX_BYTES (2u << 30)
+#define DP_CONFIG_LOCAL "./quorate.ini"
+#define DP_CONFIG_SYSTEM "/etc/quorate/quorate.ini"
 #define DP_CONFIG_CONTROL_LOG "_control" /* names of users' logs do not begin with '_' */
 
 enum dp_profile { DP_PROFILE_DEV, DP_PROFILE_LAB, DP_PROFILE_BARE_METAL };
@@ -199,6 +201,9 @@ QR_MUST_USE enum qr_error dp_config_environment(struct dp_config *config,
 /** Check everything that needs more than one key, and fill what profiles decide. */
 QR_MUST_USE enum qr_error dp_config_finish(struct dp_config *config,
 					   struct dp_config_problem *ret_problem);
+/** All steps for a client: the defaults, the file, the environment, and dp_config_finish. */
+QR_MUST_USE enum qr_error dp_config_open(struct dp_config *config, const char *path,
+					 struct dp_config_problem *ret_problem);
 /** Whether a log can be as it is described, beside what is configured: what _finish checks. */
 QR_MUST_USE enum qr_error dp_config_check_log(const struct dp_config *config,
 					      const struct dp_log_config *log,
@@ -260,6 +265,13 @@ struct dp_config_endpoint {
 struct dp_config_endpoint dp_config_endpoint(const struct dp_node_config *node, const char *key);
 /** Where the control daemons listen, as "HOST:PORT," each; to free(). NULL: out of memory. */
 char *dp_config_daemons(const struct dp_config *config);
+/** Where the nodes listen for clients, separated by commas; to free(). NULL: out of memory. */
+char *dp_config_endpoints(const struct dp_config *config);
+/**
+ * The Unix sockets of this machine's daemons that all users may open, as they may while the cluster
+ * has users with a uid. Separated by commas; to free(). NULL: there is none.
+ */
+char *dp_config_shared_sockets(const struct dp_config *config);
 
 const char *dp_profile_name(enum dp_profile profile);
 const char *dp_link_name(enum dp_link link);

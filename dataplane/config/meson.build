@@ -2,6 +2,7 @@
 
 qr_config_sources = files(
   'address.c',
+  'choice.c',
   'config.c',
   'control.c',
   'daemons.c',

@@ -2,35 +2,27 @@
  * From text to fields: the INI file. Settings end in dp_config_value_parse, as those of the
  * environment and of flags do, so that all three say the same about a bad value.
  *
- * inih splits the lines; it is fed through a reader of ours, which counts them (the packaged inih
- * does not tell its handler), refuses what inih would cut off in silence, and keeps the section
- * itself, because inih cuts its name after 49 bytes. Indentation means nothing here, so the reader
- * takes it away: inih would read an indented line as the continuation of the one before.
+ * libquorate contains this file, so it uses no other library. Indentation means nothing.
  *
  * The first problem is the one that is reported; nothing is applied after it.
  */
 #include "dataplane/config/config.h"
 
-#include "consensus/base/assert.h"
 #include "dataplane/config/keys.h"
 #include "dataplane/config/text.h"
 
-#include <ini.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#define SPACES " \t\r\v\f"
 #define WHERE_MAX (DP_CONFIG_PATH_MAX + 16)
-#define LINE_MAX_BYTES 512 /* more than inih reads of one */
+#define LINE_MAX_BYTES 198 /* without its indentation */
 
 struct parse {
 	struct dp_config *config;
 	struct dp_config_problem *problem;
-	const char *name; /* of the file */
-	const char *at;
-	unsigned line;
-	unsigned failed_line;				      /* 0: no problem yet */
 	struct dp_config_target target;			      /* section NULL: none yet */
 	bool seen[DP_CONFIG_TARGETS_MAX][DP_CONFIG_KEYS_MAX]; /* which keys each target was given */
 };
@@ -38,16 +30,6 @@ struct parse {
 static bool is_letter(char c)
 {
 	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
-
-static void fail_here(struct parse *parse)
-{
-	char where[WHERE_MAX];
-
-	QR_ASSERT(parse->failed_line == 0);
-	parse->failed_line = parse->line;
-	(void)snprintf(where, sizeof(where), "%s:%u", parse->name, parse->line);
-	dp_config_locate(parse->problem, where);
 }
 
 /**
@@ -74,62 +56,17 @@ static void tidy_section(char *text, char *ret_section, size_t section_bytes)
 	}
 }
 
-/** A line that begins with '[': remember the section. What is wrong with its form inih finds. */
-static void enter_section(struct parse *parse, const char *line, size_t length)
+static enum qr_error enter_section(struct parse *parse, char *text)
 {
-	char text[LINE_MAX_BYTES];
 	char section[DP_CONFIG_SECTION_MAX + 2];
-	const char *end = memchr(line, ']', length);
-	size_t size;
 
-	if (end == NULL || parse->failed_line != 0)
-		return;
-	size = (size_t)(end - line) - 1;
-	QR_ASSERT(size < sizeof(text));
-	memcpy(text, line + 1, size);
-	text[size] = '\0';
 	tidy_section(text, section, sizeof(section));
 	if (strlen(section) > DP_CONFIG_SECTION_MAX) {
-		(void)dp_config_complain(parse->problem,
-					 "a section's name is longer than %d bytes: shorten it",
-					 DP_CONFIG_SECTION_MAX);
-		fail_here(parse);
-		return;
+		return dp_config_complain(parse->problem,
+					  "a section's name is longer than %d bytes: shorten it",
+					  DP_CONFIG_SECTION_MAX);
 	}
-	if (dp_config_target_find(parse->config, section, ' ', &parse->target, parse->problem) !=
-	    QR_OK)
-		fail_here(parse);
-}
-
-/** inih's fgets: one line of the text without its indentation. */
-static char *read_line(char *buffer, int buffer_bytes, void *context)
-{
-	struct parse *parse = context;
-	size_t length;
-	size_t indent;
-
-	if (*parse->at == '\0' || parse->failed_line != 0)
-		return NULL;
-	parse->line++;
-	while ((indent = dp_config_blank(parse->at)) != 0)
-		parse->at += indent;
-	length = strcspn(parse->at, "\n");
-	if (length + 2 > (size_t)buffer_bytes) {
-		(void)dp_config_complain(parse->problem,
-					 "the line is longer than %d bytes: shorten it",
-					 buffer_bytes - 2);
-		fail_here(parse);
-		return NULL;
-	}
-	memcpy(buffer, parse->at, length);
-	buffer[length] = '\n';
-	buffer[length + 1] = '\0';
-	if (buffer[0] == '[')
-		enter_section(parse, buffer, length);
-	parse->at += length;
-	if (*parse->at == '\n')
-		parse->at++;
-	return buffer;
+	return dp_config_target_find(parse->config, section, ' ', &parse->target, parse->problem);
 }
 
 static enum qr_error take_setting(struct parse *parse, const char *name, const char *value)
@@ -154,7 +91,7 @@ static enum qr_error take_setting(struct parse *parse, const char *name, const c
 	return dp_config_value_parse(key, parse->target.object, value, parse->problem);
 }
 
-/** Where a comment begins: at '#' or ';', first or after a blank; inih knows only some of them. */
+/** Where a comment begins: at '#' or ';', first or after a blank. */
 static size_t comment_at(const char *value)
 {
 	size_t at = 0;
@@ -169,46 +106,85 @@ static size_t comment_at(const char *value)
 	return at;
 }
 
-/** inih's handler: 0 marks the line as wrong. */
-static int handle(void *context, const char *section, const char *name, const char *value)
+/** Remove ASCII white space from both ends, in place. */
+static char *strip(char *text)
 {
-	struct parse *parse = context;
-	char text[LINE_MAX_BYTES];
-	char key[LINE_MAX_BYTES];
-	size_t length = comment_at(value);
+	size_t length = strlen(text);
 
-	(void)section;
-	if (parse->failed_line != 0)
-		return 0;
-	while (length > 0 && (value[length - 1] == ' ' || value[length - 1] == '\t'))
-		length--;
-	QR_ASSERT(length < sizeof(text) && strlen(name) < sizeof(key));
-	memcpy(text, value, length);
-	text[length] = '\0';
-	memcpy(key, name, strlen(name) + 1);
-	if (take_setting(parse, dp_config_trim(key), text) == QR_OK)
-		return 1;
-	fail_here(parse);
-	return 0;
+	while (length > 0 && strchr(SPACES, text[length - 1]) != NULL)
+		text[--length] = '\0';
+	return text + strspn(text, SPACES);
+}
+
+/** The first of `marks` in a line; NULL: there is none before a comment that begins with ';'. */
+static char *find_mark(char *line, const char *marks)
+{
+	for (char *at = line; *at != '\0'; at++) {
+		if (strchr(marks, *at) != NULL)
+			return at;
+		if (at[1] == ';' && strchr(SPACES, *at) != NULL)
+			break;
+	}
+	return NULL;
+}
+
+static enum qr_error take_line(struct parse *parse, char *line)
+{
+	char *mark = find_mark(line, line[0] == '[' ? "]" : "=:");
+	char *value;
+
+	if (line[0] == '\0' || line[0] == '#' || line[0] == ';')
+		return QR_OK;
+	if (mark == NULL) {
+		return dp_config_complain(parse->problem,
+					  "neither 'key = value' nor [section]: fix the line");
+	}
+	*mark = '\0';
+	if (line[0] == '[')
+		return enter_section(parse, line + 1);
+	value = strip(mark + 1);
+	value[comment_at(value)] = '\0';
+	return take_setting(parse, dp_config_trim(strip(line)), strip(value));
+}
+
+/** Apply the line at `*at`, and move to the next one. */
+static enum qr_error read_line(struct parse *parse, const char **at)
+{
+	char line[LINE_MAX_BYTES + 1];
+	size_t length;
+	size_t indent;
+
+	while ((indent = dp_config_blank(*at)) != 0)
+		*at += indent;
+	length = strcspn(*at, "\n");
+	if (length > LINE_MAX_BYTES) {
+		return dp_config_complain(parse->problem,
+					  "the line is longer than %d bytes: shorten it",
+					  LINE_MAX_BYTES);
+	}
+	memcpy(line, *at, length);
+	line[length] = '\0';
+	*at += length + ((*at)[length] == '\n');
+	return take_line(parse, strip(line));
 }
 
 enum qr_error dp_config_parse(struct dp_config *config, const char *text, const char *name,
 			      struct dp_config_problem *ret_problem)
 {
-	struct parse parse = {.config = config, .problem = ret_problem, .name = name, .at = text};
-	int line = ini_parse_stream(read_line, &parse, handle, &parse);
+	struct parse parse = {.config = config, .problem = ret_problem};
+	enum qr_error error = QR_OK;
+	char where[WHERE_MAX];
+	unsigned line = 0;
 
+	for (; error == QR_OK && *text != '\0'; line++)
+		error = read_line(&parse, &text);
 	(void)snprintf(config->source, sizeof(config->source), "%s", name);
 	config->source_is_file = false;
-	/* inih goes on after a line that it does not understand, so its line may be the earlier. */
-	if (line > 0 && (parse.failed_line == 0 || (unsigned)line < parse.failed_line)) {
-		parse.failed_line = 0;
-		parse.line = (unsigned)line;
-		(void)dp_config_complain(ret_problem,
-					 "neither 'key = value' nor [section]: fix the line");
-		fail_here(&parse);
-	}
-	return parse.failed_line == 0 ? QR_OK : QR_CONFIG;
+	if (error == QR_OK)
+		return QR_OK;
+	(void)snprintf(where, sizeof(where), "%s:%u", name, line);
+	dp_config_locate(ret_problem, where);
+	return QR_CONFIG;
 }
 
 enum qr_error dp_config_load(struct dp_config *config, const char *path,
@@ -223,4 +199,16 @@ enum qr_error dp_config_load(struct dp_config *config, const char *path,
 	config->source_is_file = strcmp(config->source, path) == 0;
 	free(text);
 	return error;
+}
+
+enum qr_error dp_config_open(struct dp_config *config, const char *path,
+			     struct dp_config_problem *ret_problem)
+{
+	enum qr_error error;
+
+	dp_config_defaults(config);
+	error = dp_config_load(config, path, ret_problem);
+	if (error == QR_OK)
+		error = dp_config_environment(config, ret_problem);
+	return error == QR_OK ? dp_config_finish(config, ret_problem) : error;
 }

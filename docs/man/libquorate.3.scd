@@ -52,9 +52,24 @@ An acknowledged record is on stable media on a commit quorum of the replicas, by
 
 The library loads libcurl and libjansson when it first needs a control daemon: for a ticket, or for services.
 
+# WHICH CLUSTER
+
+A program that names no endpoints, as in *quorate_connect*(NULL, &client), finds its cluster and its credentials as *quorate*(1) does. It uses the first of these that is set:
+
+. the control daemon in the setting _api_
+. the context in _$QUORATE_CONTEXT_
+. _$QUORATE_CONFIG_, which *quorate dev -- COMMAND* sets
+. _./quorate.ini_
+. the context in use (*quorate context use*)
+. your *quorate dev*, while it runs in its usual directory
+. _/etc/quorate/quorate.ini_
+. the control daemon in the file _$QUORATE_CREDENTIALS_, or else in _$QUORATE_API_
+
+Unless it has credentials of its own, it uses _$QUORATE_CREDENTIALS_, your login, or the key file of the configuration, which has every right. A setuid program must name its endpoints.
+
 # EXAMPLES
 
-This program appends one record to the node of the example configuration. Run it as root or as the user _quorate_; other users need credentials.
+This program appends one record to the log _events_. Run it with *quorate dev -- ./program*, or as root on a node's machine.
 
 ```
 #include <stdio.h>
@@ -62,12 +77,10 @@ This program appends one record to the node of the example configuration. Run it
 
 int main(void)
 {
-	struct quorate_options options = {
-		.endpoints = "127.0.0.1:7100", .cluster = "local"};
 	struct quorate_client *client = NULL;
 	struct quorate_producer *producer;
 	uint64_t offset;
-	int error = quorate_connect(&options, &client);
+	int error = quorate_connect(NULL, &client);
 
 	if (!error)
 		error = quorate_producer_open(client, "events", 0,

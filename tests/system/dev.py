@@ -24,7 +24,7 @@ from tap import check, equal
 
 NOBODY = 65534
 PROGRAMS = ("control/quorate", "control/quorate-controld", "control/quorate-kafka", "dataplane/quorated", "dataplane/client/append_and_read",
-            "dataplane/client/libquorate.so.0")
+            "dataplane/client/keyed", "dataplane/client/greeter", "dataplane/client/libquorate.so.0")
 KCAT = ('kcat -b "$QUORATE_DEV_KAFKA" -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN -X "sasl.username=$QUORATE_DEV_USER" '
         '-X "sasl.password=$QUORATE_DEV_PASSWORD"')
 
@@ -91,6 +91,14 @@ def first_run(user):
     check(json.load(urllib.request.urlopen(dev.facts["page"] + "v1/login", timeout=60))["secured"], "the cluster is open")
     user.shell("quorate log create orders")
     check(user.run("append_and_read", dev.facts["endpoints"], "dev", "orders", "3").startswith("3 appended, 3 read back"), "the library's example fails")
+    check(user.run("append_and_read").startswith("1000 appended, 1000 read back"), "the example does not find the cluster")
+    with user.start("greeter") as greeter:
+      try:
+        wait_for(lambda: "Hello from port" in user.shell("quorate service call greeter || true"), 60, "the greeter's answer")
+      finally:
+        greeter.terminate()
+    check("ada paid" in user.run("quorate", "dev", "--temporary", "--", "keyed"), "the example does not find a temporary cluster")
+    check("ada" not in user.shell("quorate read events"), "the example has used the wrong cluster")
     check("already runs" in user.run("quorate", "dev", "--fresh", status=1), "a second start does not name the cause")
   check("my home" not in user.shell("quorate config check 2>&1 || true"), "commands still choose the stopped cluster")
 
@@ -102,7 +110,7 @@ def data_stays(user):
     first.wait(60)
   with socket.create_server(("127.0.0.1", 9092)), user.dev() as second:
     equal((second.facts["kafka"], second.facts["password"]), ("127.0.0.1:7292", first.facts["password"]), "the port and the password")
-    equal(user.shell("quorate read events; quorate read orders --count 1"), "hello\nrecord 0\n", "the logs")
+    equal(user.shell("quorate read events --count 1; quorate read orders --count 1"), "hello\nrecord 0\n", "the logs")
   equal(user.run("quorate", "dev", "--fresh", "--", "quorate", "read", "events"), "", "the log of a fresh cluster")
 
 

@@ -152,7 +152,6 @@ def registering(daemons):
             equal(daemons.api(1).send("post", "/v1/service-registrations", {"instances": batch}).status, 200, "a batch")
         equal([one[0] for one in handle.lookup("many")], ids, "the ids of all pages")
     equal(services.lookup(daemons.api(2), "注文 ?"), {}, "instances after the close")
-    Services(CONFIG, "QUORATE_API")
 
 
 def replacing(daemons):

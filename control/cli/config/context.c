@@ -1,28 +1,24 @@
 /*
- * The file of contexts. It is small and belongs to one person, so it is read whole, changed in
- * memory, and written anew beside the old one, which it replaces by rename: a crash leaves either.
- *
- *     use = prod              the context that is taken when none is named; may be missing
- *     [prod]                  then one section for each
- *     endpoints = 10.0.0.1:7000,10.0.0.2:7000
- *     cluster = prod
+ * Edits the file of contexts, which dataplane/config/choice.c parses. The file is small and belongs
+ * to one person, so it is read whole, changed in memory, and written anew beside the old one, which
+ * it replaces by rename: a crash leaves either.
  */
 #include "control/cli/config/context.h"
 #include "control/shared/base/folders.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/suggest.h"
 
-#include "dataplane/config/keys.h"
-#include "dataplane/config/text.h"
+#include "dataplane/config/choice.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
-const char *const ctl_context_keys[] = {"config", "endpoints", "cluster", "api", "ca", NULL};
+#define NAME(key) #key,
+const char *const ctl_context_keys[] = {DP_CONTEXT_KEYS(NAME) NULL};
+#undef NAME
 
 void ctl_contexts_fini(struct ctl_contexts *contexts)
 {
@@ -61,115 +57,36 @@ const json_t *ctl_contexts_need(const struct ctl_contexts *contexts, const char 
 
 /* ---- the file ---- */
 
-static char *find_path(void)
+static json_t *json_of(const struct dp_context *context)
 {
-	const char *home = secure_getenv("XDG_CONFIG_HOME");
+	json_t *object = json_object();
 
-	if (home != NULL && home[0] == '/')
-		return ctl_heap_print("%s/quorate/contexts.ini", home);
-	home = secure_getenv("HOME");
-	return home != NULL && home[0] == '/'
-		       ? ctl_heap_print("%s/.config/quorate/contexts.ini", home)
-		       : NULL;
-}
-
-/* Keep a value; an empty one is none. `context` NULL: it stands in front of all sections. */
-static bool take_value(struct ctl_contexts *contexts, json_t *context, const char *key,
-		       const char *value)
-{
-	const char *const *known = ctl_context_keys;
-
-	if (context == NULL) {
-		free(contexts->used);
-		contexts->used = value[0] != '\0' ? ctl_heap_print("%s", value) : NULL;
-		return strcasecmp(key, "use") == 0;
-	}
-	while (*known != NULL && strcasecmp(key, *known) != 0)
-		known++;
-	if (*known == NULL)
-		return false;
-	(void)json_object_del(context, *known);
-	if (value[0] != '\0')
-		(void)json_object_set_new_nocheck(context, *known, json_string_nocheck(value));
-	return true;
-}
-
-/* A value without its quotes and without a comment behind it; NULL: half of the quotes is missing.
- */
-static char *value_of(char *text)
-{
-	char *end;
-
-	text = dp_config_trim(text);
-	end = text[0] == '"' ? strchr(text + 1, '"') : NULL;
-	for (char *at = end != NULL ? end : text; *at != '\0'; at++) {
-		if (strchr("#;", *at) != NULL && (at == text || strchr(" \t", at[-1]) != NULL)) {
-			*at = '\0';
-			break;
-		}
-	}
-	return dp_config_unquote(text);
-}
-
-/* False: nobody can tell what the line means. */
-static bool take_line(struct ctl_contexts *contexts, json_t **context, char *line)
-{
-	char *equals = strchr(line, '=');
-	char *end = strchr(line, ']');
-	const char *value;
-
-	if (line[0] == '\0' || line[0] == '#' || line[0] == ';')
-		return true;
-	if (line[0] == '[' && end != NULL) {
-		const char *rest = dp_config_trim(end + 1);
-		const char *name;
-
-		*end = '\0';
-		name = dp_config_unquote(line + 1);
-		if (name == NULL || !dp_config_name_is_valid(name) || strchr("#;", *rest) == NULL)
-			return false;
-		*context = json_object();
-		(void)json_object_set_new(contexts->all, name, *context);
-		return true;
-	}
-	if (equals == NULL)
-		return false;
-	*equals = '\0';
-	value = value_of(equals + 1);
-	return value != NULL && take_value(contexts, *context, dp_config_trim(line), value);
+#define ADD(key)                                                                                   \
+	if (context->key != NULL)                                                                  \
+		(void)json_object_set_new_nocheck(object, #key, json_string_nocheck(context->key));
+	DP_CONTEXT_KEYS(ADD)
+#undef ADD
+	return object;
 }
 
 enum ctl_exit ctl_contexts_load(struct ctl_contexts *ret_contexts)
 {
-	json_t *context = NULL;
 	struct dp_config_problem problem;
-	enum ctl_exit result = CTL_EXIT_OK;
-	unsigned number = 0;
-	char *text;
-	char *rest;
-	char *line;
+	struct dp_contexts file;
+	enum qr_error error = dp_contexts_load(&file, &problem);
 
-	*ret_contexts = (struct ctl_contexts){.path = find_path(), .all = json_object()};
-	if (ret_contexts->path == NULL ||
-	    (access(ret_contexts->path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR)))
+	*ret_contexts = (struct ctl_contexts){
+		.path = file.path != NULL ? ctl_heap_print("%s", file.path) : NULL,
+		.used = file.used != NULL ? ctl_heap_print("%s", file.used) : NULL,
+		.all = json_object()};
+	for (size_t i = 0; i < file.count; i++)
+		(void)json_object_set_new(ret_contexts->all, file.all[i].name,
+					  json_of(&file.all[i]));
+	dp_contexts_fini(&file);
+	if (error == QR_OK)
 		return CTL_EXIT_OK;
-	if (dp_config_read(ret_contexts->path, &text, &problem) != QR_OK) {
-		ctl_complain("%s", problem.text);
-		return CTL_EXIT_FAILED;
-	}
-	rest = text;
-	while (result == CTL_EXIT_OK && (line = strsep(&rest, "\n")) != NULL) {
-		number++;
-		if (!take_line(ret_contexts, &context, dp_config_trim(line))) {
-			ctl_complain(
-				"%s:%u: neither [NAME] nor one of 'use', 'config', 'endpoints', "
-				"'cluster', 'api', 'ca' = VALUE: fix the line, or remove it",
-				ret_contexts->path, number);
-			result = CTL_EXIT_USAGE;
-		}
-	}
-	free(text);
-	return result;
+	ctl_complain("%s", problem.text);
+	return error == QR_CONFIG ? CTL_EXIT_USAGE : CTL_EXIT_FAILED;
 }
 
 static void print_field(FILE *file, const char *key, const char *value)

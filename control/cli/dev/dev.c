@@ -28,7 +28,8 @@
 static const char doc[] =
 	"Run a secured cluster of three nodes on this machine, with its page and a Kafka port, "
 	"until Ctrl-C. It needs no configuration and no privileges.\v"
-	"Other commands find the cluster while it runs. Its records stay in "
+	"Other commands, and programs that name no endpoints, find the cluster while it runs. Its "
+	"records stay in "
 	"~/.local/state/quorate/dev.\n\n"
 	"With a COMMAND, the cluster stops when that ends, and its exit status is returned. The "
 	"command gets QUORATE_CONFIG, and QUORATE_DEV_ENDPOINTS, _CLUSTER, _PAGE, _KAFKA, _USER, "
@@ -132,15 +133,9 @@ static json_t *describe(const struct ctl_dev_home *home, const struct dp_config 
 				    home->node != 0 ? wire_daemon_port(first->advertise.port)
 						    : first->control_port);
 	struct ctl_address_text kafka = ctl_units_address(first->kafka.ip, first->kafka.port);
-	char *endpoints = NULL;
+	char *endpoints = dp_config_endpoints(config);
 	json_t *facts;
 
-	for (uint32_t n = 0; n < config->node_count; n++) {
-		const struct dp_node_config *node = &config->nodes[n];
-
-		ctl_heap_add(&endpoints, "%s%s", n == 0 ? "" : ",",
-			     dp_config_endpoint(node, "host").text);
-	}
 	facts = json_pack("{s:s, s:s, s:s, s:s, s:s*, s:s*, s:o}", "cluster", config->cluster,
 			  "endpoints", endpoints, "page", page, "kafka",
 			  first->advertise_kafka[0] != '\0' ? first->advertise_kafka : kafka.text,

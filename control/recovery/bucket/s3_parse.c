@@ -130,7 +130,7 @@ static char *find_command(char *line)
 	return line + 1 + strspn(line + 1, " \t");
 }
 
-/* This does without inih, whose lines end after 200 bytes: a session token is longer. */
+/* The configuration's parser ends a line after 198 bytes, and a session token is longer. */
 unsigned archive_s3_parse_credentials(char *text, const char *profile,
 				      const char *values[ARCHIVE_CREDENTIALS])
 {

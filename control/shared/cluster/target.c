@@ -38,12 +38,7 @@ static struct dp_config *load(const char *path, enum qr_error *ret_error,
 {
 	struct dp_config *config = ctl_heap_take(1, sizeof(*config));
 
-	dp_config_defaults(config);
-	*ret_error = dp_config_load(config, path, ret_problem);
-	if (*ret_error == QR_OK)
-		*ret_error = dp_config_environment(config, ret_problem);
-	if (*ret_error == QR_OK)
-		*ret_error = dp_config_finish(config, ret_problem);
+	*ret_error = dp_config_open(config, path, ret_problem);
 	if (*ret_error == QR_OK) {
 		dp_hosts_resolve(config, 0);
 		return config;

@@ -7,6 +7,7 @@
 #include "dataplane/client/quorate.h"
 
 #include "dataplane/client/core/client.h"
+#include "dataplane/client/core/discovery.h"
 
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -91,7 +92,7 @@ static enum qr_error open_event_fd(struct quorate_client *client)
 
 static bool options_are_sound(const struct quorate_options *options)
 {
-	return options->endpoints != NULL && options->cluster != NULL &&
+	return (options->endpoints == NULL || options->cluster != NULL) &&
 	       options->ticket_bytes <= WIRE_TICKET_MAX &&
 	       (options->ticket != NULL || options->ticket_bytes == 0) &&
 	       (options->datagram_bytes == 0 || (options->datagram_bytes >= WIRE_DATAGRAM_MIN &&
@@ -113,17 +114,30 @@ static void stop_connecting(void *context)
 	dp_task_detach(client, &client->connecting);
 }
 
+/** The user may not know which cluster was found, so a failure names it. */
+static void explain_choice(const struct quorate_client *client, int error)
+{
+	struct dp_reason cause;
+
+	if (error == QUORATE_OK || error == QUORATE_AGAIN || client->chosen_by == NULL)
+		return;
+	cause = *quorate_own_reason();
+	(void)DP_REFUSE(QR_OK, "%s (cluster '%s', chosen by %s)", cause.text, client->cluster,
+			client->chosen_by);
+}
+
 static void serve_connecting(void *context)
 {
 	struct quorate_client *client = context;
+	int error = QUORATE_CONFIG;
 
 	if (dp_endpoints_are_unknown(client->udp.endpoints)) {
 		(void)dp_endpoints_explain(client->udp.endpoints, quorate_own_reason());
-		dp_outcome_set(&client->connected, QUORATE_CONFIG);
 	} else {
-		dp_outcome_set(&client->connected,
-			       dp_lookup_all(client, &client->first_lookup, DP_DEPTH_FIRST));
+		error = dp_lookup_all(client, &client->first_lookup, DP_DEPTH_FIRST);
 	}
+	explain_choice(client, error);
+	dp_outcome_set(&client->connected, error);
 	if (client->connected.error != QUORATE_AGAIN)
 		stop_connecting(client);
 }
@@ -140,6 +154,9 @@ static int open_client(struct quorate_client *client, const struct quorate_optio
 		return DP_REFUSE(QR_CONFIG,
 				 "endpoints: expected 1 to 16 of HOST:PORT, separated by commas");
 	}
+	client->cluster = strdup(options->cluster);
+	if (client->cluster == NULL)
+		error = QR_NO_MEMORY;
 	if (error == QR_OK) {
 		error = dp_udp_open(&client->udp,
 				    (uint32_t)qr_earlier(wanted_bytes, carried_bytes));
@@ -149,6 +166,23 @@ static int open_client(struct quorate_client *client, const struct quorate_optio
 	if (error == QR_OK)
 		error = create_machine(client, options, identity);
 	return dp_explain((int)error);
+}
+
+static int discover_and_open(struct quorate_client *client, struct quorate_options options,
+			     const struct dp_identity *identity)
+{
+	struct dp_discovery found;
+	int error = (int)dp_discovery_init(&found, options.cluster, identity, client->timeout_ns,
+					   quorate_own_reason());
+
+	if (error == QUORATE_OK) {
+		options.endpoints = found.endpoints;
+		options.cluster = found.cluster;
+		client->chosen_by = strdup(found.chosen_by);
+		error = open_client(client, &options, &found.identity);
+	}
+	dp_discovery_fini(&found);
+	return error;
 }
 
 int dp_connect_through(const struct quorate_options *options, const struct dp_identity *identity,
@@ -161,7 +195,7 @@ int dp_connect_through(const struct quorate_options *options, const struct dp_id
 
 	if (!options_are_sound(options)) {
 		return DP_REFUSE(QR_CONFIG,
-				 "endpoints and cluster are required; a ticket has at most 256 "
+				 "endpoints need a cluster's name; a ticket has at most 256 "
 				 "bytes, and datagram_bytes is from 1280 to 65507");
 	}
 	if (transport != NULL && !transport_is_sound(transport)) {
@@ -184,7 +218,8 @@ int dp_connect_through(const struct quorate_options *options, const struct dp_id
 	if (options->ticket_bytes != 0)
 		memcpy(client->ticket, options->ticket, options->ticket_bytes);
 
-	error = open_client(client, options, identity);
+	error = options->endpoints != NULL ? open_client(client, options, identity)
+					   : discover_and_open(client, *options, identity);
 	if (error != QUORATE_OK) {
 		quorate_close(client);
 		return error;
@@ -238,7 +273,13 @@ int dp_admin_connect(const struct quorate_options *options, const struct dp_iden
 
 int quorate_connect(const struct quorate_options *options, struct quorate_client **ret_client)
 {
-	return dp_admin_connect(options, &(struct dp_identity){0}, ret_client);
+	return dp_admin_connect(options != NULL ? options : &(struct quorate_options){0},
+				&(struct dp_identity){0}, ret_client);
+}
+
+const char *quorate_cluster_name(const struct quorate_client *client)
+{
+	return client->cluster;
 }
 
 struct dp_client *dp_admin_machine(const struct quorate_client *client)
@@ -261,6 +302,8 @@ void quorate_close(struct quorate_client *client)
 	dp_udp_close(&client->udp);
 	dp_access_destroy(client->udp.access);
 	free(client->machine); /* the arena's memory begins with it */
+	free(client->cluster);
+	free(client->chosen_by);
 	free(client->partitions);
 	free(client->metadata.by_name);
 	free(client->metadata.partitions);

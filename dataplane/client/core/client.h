@@ -97,6 +97,8 @@ struct dp_metadata {
 
 /** Everything of one client: the machine in memory of its own, the socket, what is open. */
 struct quorate_client {
+	char *cluster;	 /* its name */
+	char *chosen_by; /* what led to the cluster; NULL: the program named its endpoints */
 	struct dp_client *machine;
 	struct dp_udp udp;
 	int event_fd; /* of quorate_fd */

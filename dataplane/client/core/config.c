@@ -124,9 +124,9 @@ int quorate_config_set(struct quorate_config *config, const char *name, const ch
 	return (int)set_text(&config->ticket, value);
 }
 
-int quorate_connect_transport_async(const struct quorate_config *config,
-				    const struct quorate_transport *transport,
-				    struct quorate_client **ret_client)
+static int start_connecting(const struct quorate_config *config,
+			    const struct quorate_transport *transport,
+			    struct quorate_client **ret_client)
 {
 	const struct quorate_options options = {
 		.endpoints = config->endpoints,
@@ -156,6 +156,15 @@ int quorate_connect_transport_async(const struct quorate_config *config,
 	(*ret_client)->is_interruptible = !config->ignores_signals;
 	(*ret_client)->defaults = config->defaults;
 	return QUORATE_OK;
+}
+
+int quorate_connect_transport_async(const struct quorate_config *config,
+				    const struct quorate_transport *transport,
+				    struct quorate_client **ret_client)
+{
+	static const struct quorate_config defaults;
+
+	return start_connecting(config != NULL ? config : &defaults, transport, ret_client);
 }
 
 int quorate_connect_async(const struct quorate_config *config, struct quorate_client **ret_client)

@@ -2,10 +2,12 @@
  * Append some records to a log and read them back.
  *
  *	cc append_and_read.c $(pkg-config --cflags --libs quorate) -o append_and_read
+ *	quorate dev -- ./append_and_read
  *	./append_and_read 127.0.0.1:7400,[fd00::2]:7400 dev events 1000
  *
- * Arguments: ENDPOINTS CLUSTER LOG [COUNT]. Exits 0 when every record came back where its
- * acknowledgement said, as it was.
+ * Arguments: [ENDPOINTS CLUSTER LOG [COUNT]]. Without them, it uses the log "events" of the cluster
+ * that `quorate` would use. Exits 0 when every record came back where its acknowledgement said, as
+ * it was.
  */
 #include <inttypes.h>
 #include <quorate.h>
@@ -22,7 +24,7 @@ struct run {
 
 static int complain(const char *what, int error)
 {
-	(void)fprintf(stderr, "%s: %s\n", what, quorate_strerror(error));
+	(void)fprintf(stderr, "%s: %s: %s\n", what, quorate_strerror(error), quorate_reason());
 	return 1;
 }
 
@@ -120,26 +122,27 @@ static int find_leader(struct quorate_client *client, const char *log, char *add
 
 int main(int argc, char **argv)
 {
+	const char *log = argc > 3 ? argv[3] : "events";
 	char leader[64];
 	struct run run = {.count = argc > 4 ? strtoull(argv[4], NULL, 10) : 1000};
 	struct quorate_options options = {0};
 	struct quorate_client *client;
 	int error;
 
-	if (argc < 4 || run.count == 0) {
-		(void)fprintf(stderr, "usage: %s ENDPOINTS CLUSTER LOG [COUNT]\n", argv[0]);
+	if (argc == 2 || argc == 3 || run.count == 0) {
+		(void)fprintf(stderr, "usage: %s [ENDPOINTS CLUSTER LOG [COUNT]]\n", argv[0]);
 		return 2;
 	}
-	options.endpoints = argv[1];
-	options.cluster = argv[2];
+	if (argc > 3)
+		options = (struct quorate_options){.endpoints = argv[1], .cluster = argv[2]};
 	error = quorate_connect(&options, &client);
 	if (error != QUORATE_OK)
 		return complain("connect", error);
-	error = append_all(client, argv[3], &run);
+	error = append_all(client, log, &run);
 	if (error == QUORATE_OK)
-		error = read_all(client, argv[3], &run);
+		error = read_all(client, log, &run);
 	if (error == QUORATE_OK)
-		error = find_leader(client, argv[3], leader, sizeof(leader));
+		error = find_leader(client, log, leader, sizeof(leader));
 	quorate_close(client);
 	if (error != QUORATE_OK)
 		return complain("append and read", error);

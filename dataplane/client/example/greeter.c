@@ -3,11 +3,11 @@
  * service "clock" (clock.sh). SIGINT or SIGTERM deregisters it.
  *
  *	cc greeter.c $(pkg-config --cflags --libs quorate) -o greeter
- *	export QUORATE_API=127.0.0.1:7180
- *	./greeter 9001 &
+ *	./greeter &
  *	quorate service call greeter
  *
- * In a secured cluster, name a file of credentials in QUORATE_CREDENTIALS.
+ * It uses the cluster that `quorate` would use, such as that of `quorate dev`, or the daemon in
+ * QUORATE_API. It listens at the port in its argument, or else at any free one.
  */
 #include <arpa/inet.h>
 #include <signal.h>
@@ -27,7 +27,7 @@ static void stop(int number)
 }
 
 /* All of HTTP that this needs: skip the request's head, answer, and close. */
-static void greet(struct quorate_services *services, int connection, const char *port)
+static void greet(struct quorate_services *services, int connection, uint16_t port)
 {
 	FILE *request = fdopen(connection, "r");
 	struct quorate_response *time = NULL;
@@ -40,7 +40,7 @@ static void greet(struct quorate_services *services, int connection, const char 
 						 .timeout_ms = 5000),
 				 &time) != QUORATE_OK)
 		fprintf(stderr, "greeter: %s\n", quorate_reason());
-	dprintf(connection, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\nHello from port %s. %s",
+	dprintf(connection, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\nHello from port %u. %s",
 		port, time != NULL ? quorate_response_body(time, NULL) : "I have no clock.\n");
 	quorate_response_free(time);
 	(void)fclose(request);
@@ -57,11 +57,13 @@ int main(int argc, char **argv)
 
 	listener = socket(AF_INET, SOCK_STREAM, 0);
 	(void)setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
-	if (port == 0 || bind(listener, (struct sockaddr *)&own, sizeof(own)) != 0 ||
-	    listen(listener, 64) != 0) {
-		fprintf(stderr, "usage: greeter PORT, where the port is free\n");
+	if ((argc > 1 && port == 0) || bind(listener, (struct sockaddr *)&own, sizeof(own)) != 0 ||
+	    listen(listener, 64) != 0 ||
+	    getsockname(listener, (struct sockaddr *)&own, &(socklen_t){sizeof(own)}) != 0) {
+		fprintf(stderr, "usage: greeter [PORT], where the port is free\n");
 		return 2;
 	}
+	port = ntohs(own.sin_port);
 	(void)signal(SIGINT, stop);
 	(void)signal(SIGTERM, stop);
 	(void)signal(SIGPIPE, SIG_IGN);
@@ -76,7 +78,7 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	while ((connection = accept(listener, NULL, NULL)) >= 0)
-		greet(services, connection, argv[1]);
+		greet(services, connection, port);
 	quorate_services_close(services); /* which deregisters it */
 	return 0;
 }

@@ -2,7 +2,10 @@
  * Write three records with keys to a log, and print the log's last three.
  *
  *	cc keyed.c $(pkg-config --cflags --libs quorate) -o keyed
+ *	quorate dev -- ./keyed
  *	./keyed 127.0.0.1:7400 dev orders
+ *
+ * Without arguments, it uses the log "events" of the cluster that `quorate` would use.
  */
 #include <inttypes.h>
 #include <quorate_records.h>
@@ -59,19 +62,22 @@ static int print_last(struct quorate_client *client, const char *log)
 
 int main(int argc, char **argv)
 {
+	const char *log = argc == 4 ? argv[3] : "events";
+	struct quorate_options options = {0};
 	struct quorate_client *client = NULL;
 	int error;
 
-	if (argc != 4) {
-		(void)fprintf(stderr, "usage: %s ENDPOINTS CLUSTER LOG\n", argv[0]);
+	if (argc == 4) {
+		options = (struct quorate_options){.endpoints = argv[1], .cluster = argv[2]};
+	} else if (argc != 1) {
+		(void)fprintf(stderr, "usage: %s [ENDPOINTS CLUSTER LOG]\n", argv[0]);
 		return 2;
 	}
-	error = quorate_connect(&(struct quorate_options){.endpoints = argv[1], .cluster = argv[2]},
-				&client);
+	error = quorate_connect(&options, &client);
 	if (error == QUORATE_OK)
-		error = write_orders(client, argv[3]);
+		error = write_orders(client, log);
 	if (error == QUORATE_OK)
-		error = print_last(client, argv[3]);
+		error = print_last(client, log);
 	if (error != QUORATE_OK)
 		(void)fprintf(stderr, "%s: %s\n", quorate_strerror(error), quorate_reason());
 	quorate_close(client);

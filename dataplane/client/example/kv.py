@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""A replicated key-value store whose standby takes over. Start it twice, with different ports:
+"""A replicated key-value store whose standby takes over. Start it twice beside `quorate dev`; each copy prints its port:
 
-  python3 kv.py 127.0.0.1:7400 dev settings 8001
+  python3 kv.py                                  # or: python3 kv.py 127.0.0.1:7400 dev settings 8001
   curl -X PUT -d blue http://127.0.0.1:8001/colour && curl http://127.0.0.1:8001/colour
 
 The log is the store: every copy applies its records in order. The primary holds the fence of partition 0, and
@@ -92,7 +92,7 @@ class Handler(BaseHTTPRequestHandler):
     self.answer(200, b"")
 
 
-def main(endpoints: str, cluster: str, log: str, port: str) -> None:
+def main(endpoints: str = "", cluster: str = "", log: str = "events", port: str = "0") -> None:
   with quorate.Client(endpoints, cluster) as client, HTTPServer(("127.0.0.1", int(port)), Handler) as server:
     Handler.store, server.timeout = Store(client, log), TICK_S
     print(f"standby: listening on port {server.server_port}", flush=True)

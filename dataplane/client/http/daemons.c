@@ -91,6 +91,19 @@ static enum qr_error add_list(struct dp_daemons *daemons, char *list, struct dp_
 	return error;
 }
 
+bool dp_daemons_are_named(const struct dp_identity *identity)
+{
+	const char *variable = secure_getenv("QUORATE_API");
+	struct dp_credentials found = {0};
+	struct dp_reason unused;
+	bool are_named =
+		dp_access_find_credentials(identity, "", false, &found, &unused) == QR_OK &&
+		found.api != NULL;
+
+	dp_credentials_fini(&found);
+	return are_named || (variable != NULL && variable[0] != '\0');
+}
+
 enum qr_error dp_daemons_find(struct dp_daemons *daemons, const char *endpoints,
 			      struct dp_reason *ret_reason)
 {

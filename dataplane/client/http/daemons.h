@@ -109,6 +109,8 @@ void dp_daemons_fini(struct dp_daemons *daemons);
 /** Before the first request. Errors: QR_CONFIG, QR_NO_MEMORY. */
 QR_MUST_USE enum qr_error dp_daemons_add(struct dp_daemons *daemons, const char *address,
 					 bool gets_key, struct dp_reason *ret_reason);
+/** True if the credentials or $QUORATE_API name a daemon. */
+bool dp_daemons_are_named(const struct dp_identity *identity);
 /** Add those of the credentials, else those beside `endpoints` (or NULL), else $QUORATE_API. */
 QR_MUST_USE enum qr_error dp_daemons_find(struct dp_daemons *daemons, const char *endpoints,
 					  struct dp_reason *ret_reason);

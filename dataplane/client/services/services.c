@@ -4,6 +4,7 @@
 #include "dataplane/client/quorate_service.h"
 
 #include "dataplane/client/core/client.h"
+#include "dataplane/client/core/discovery.h"
 #include "dataplane/client/http/call.h"
 #include "dataplane/client/services/json.h"
 #include "dataplane/client/services/services.h"
@@ -23,6 +24,35 @@ static int lack_memory(void)
 	return DP_REFUSE(QR_NO_MEMORY, "out of memory");
 }
 
+static enum qr_error open_daemons(struct quorate_services *services,
+				  const struct dp_identity *identity, const char *cluster,
+				  const char *endpoints)
+{
+	struct dp_reason *reason = quorate_own_reason();
+	enum qr_error error = dp_daemons_init(&services->daemons, identity, cluster, reason);
+
+	return error == QR_OK ? dp_daemons_find(&services->daemons, endpoints, reason) : error;
+}
+
+static enum qr_error find_daemons(struct quorate_services *services,
+				  const struct quorate_config *config)
+{
+	const struct dp_identity identity = {.credentials = config->credentials,
+					     .credentials_file = config->credentials_file,
+					     .key_file = config->key_file};
+	struct dp_discovery found;
+	enum qr_error error;
+
+	if (config->endpoints != NULL || dp_daemons_are_named(&identity))
+		return open_daemons(services, &identity, config->cluster, config->endpoints);
+	error = dp_discovery_init(&found, config->cluster, &identity, services->timeout_ns,
+				  quorate_own_reason());
+	if (error == QR_OK)
+		error = open_daemons(services, &found.identity, found.cluster, found.endpoints);
+	dp_discovery_fini(&found);
+	return error;
+}
+
 int quorate_services_open(const struct quorate_config *config,
 			  struct quorate_services **ret_services)
 {
@@ -36,15 +66,7 @@ int quorate_services_open(const struct quorate_config *config,
 	services->process = getpid();
 	services->timeout_ns =
 		(config->timeout_ms != 0 ? config->timeout_ms : TIMEOUT_DEFAULT_MS) * DP_MS;
-	error = dp_daemons_init(&services->daemons,
-				&(struct dp_identity){.credentials = config->credentials,
-						      .credentials_file = config->credentials_file,
-						      .key_file = config->key_file},
-				config->cluster, quorate_own_reason());
-	if (error == QR_OK) {
-		error = dp_daemons_find(&services->daemons, config->endpoints,
-					quorate_own_reason());
-	}
+	error = find_daemons(services, config);
 	if (error != QR_OK) {
 		quorate_services_close(services);
 		return (int)error;

@@ -172,10 +172,10 @@ static void a_setting_that_is_none_is_refused_with_its_reason(void **state)
 				 QUORATE_CONFIG);
 		assert_non_null(strstr(quorate_reason(), wrong[i][2]));
 	}
-	assert_int_equal(quorate_config_set(config, "cluster", "demo"), QUORATE_OK);
+	assert_int_equal(quorate_config_set(config, "endpoints", "127.0.0.1:1"), QUORATE_OK);
 	assert_int_equal(quorate_config_set(config, "timeout_ms", NULL), QUORATE_OK);
 	assert_int_equal(quorate_connect_config(config, &client), QUORATE_CONFIG);
-	assert_non_null(strstr(quorate_reason(), "endpoints"));
+	assert_non_null(strstr(quorate_reason(), "need a cluster's name"));
 	quorate_config_destroy(config);
 	quorate_config_destroy(NULL);
 }
