@@ -6,7 +6,7 @@ import struct
 from collections.abc import Iterable, Mapping
 from ctypes import Array, byref, c_size_t, c_uint32, c_uint64, sizeof
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from . import _native
 from ._errors import ConfigError, Error, NotFound, Timeout, UsageError, error_of
@@ -15,6 +15,7 @@ from ._pump import AGAIN, Handle, Pump, block, is_interruption
 
 Headers = Mapping[str, Data] | Iterable[tuple[str, Data]]
 Failure = tuple[int, str, bool, int]  # the arguments of error_of
+AnyDelivery = TypeVar("AnyDelivery", bound="Delivery")
 INTERRUPTED_FLUSH_S = 1.0
 _warn = logging.getLogger("quorate").warning
 
@@ -106,7 +107,7 @@ class Producer:
   def send(self, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
            partition: int | None = None, timeout: float | None = None) -> Delivery:
     """Queue a record, waiting only if the buffer is full. A str becomes UTF-8. After an Error, the producer has not taken the record."""
-    return self._send(self._to_record(value, key, headers, timestamp, partition), 1, timeout)
+    return self._send(self._to_record(value, key, headers, timestamp, partition), 1, timeout, Delivery)
 
   def send_at(self, offset: int, records: Iterable[Data | Mapping[str, Any]], *, partition: int | None = None, timeout: float | None = None) -> Delivery:
     """Queue records that the log stores all from `offset` on, or not at all: then the delivery raises Conflict.
@@ -114,7 +115,7 @@ class Producer:
     A record is a value, or a dict with `value` and any of `key`, `headers` and `timestamp`. A log with several partitions needs `partition`.
     """
     batch = self._to_batch(offset, records, partition)
-    return self._send(batch, len(batch), timeout)
+    return self._send(batch, len(batch), timeout, Delivery)
 
   def fence(self, partition: int = 0, timeout: float | None = None) -> Fence:
     """Take the partition's fence. All other writers then get Fenced, until one of them takes or lifts the fence."""
@@ -224,9 +225,9 @@ class Producer:
       raise NotFound(f"log {self.log!r} has no partition {partition}: use 0 to {self.partitions - 1}")
     return partition
 
-  def _send(self, records: object, count: int, timeout: float | None) -> Delivery:
+  def _send(self, records: object, count: int, timeout: float | None, kind: type[AnyDelivery]) -> AnyDelivery:
     """The library takes all these records or none. They share the first one's fate, so its delivery stands for all."""
-    deliveries = [Delivery(self._pump) for _ in range(count)]
+    deliveries = [kind(self._pump) for _ in range(count)]
 
     def attempt() -> object:
       if self._closing:

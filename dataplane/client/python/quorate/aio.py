@@ -16,6 +16,7 @@ import collections
 import contextlib
 import inspect
 import time
+import weakref
 from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping
 from datetime import datetime
 from types import TracebackType
@@ -34,7 +35,7 @@ from ._transactor import Part, State, Undecided
 
 __all__ = ["Client", "Consumer", "Delivery", "Election", "Member", "Opening", "Producer", "Transaction", "Transactor", "connect"]
 
-TURN_CALLS = 256
+TURN_CALLS = 512  # see _share_loop
 Kind = type[BaseException] | None
 Self = TypeVar("Self")
 Opened = TypeVar("Opened", bound="_Mirror[Any]", covariant=True)
@@ -57,7 +58,8 @@ class _Mirror(Generic[T]):
 
   async def _share_loop(self) -> None:
     """Let other tasks run if one task keeps calling, as it may never have to wait. Tasks that call only once keep their order."""
-    earlier, self._caller, self._calls_left = self._caller, id(asyncio.current_task()), TURN_CALLS
+    earlier, task = self._caller, asyncio.current_task()
+    self._caller, self._calls_left = task and weakref.ref(task), TURN_CALLS
     if earlier == self._caller:
       await asyncio.sleep(0)
 
@@ -83,21 +85,15 @@ async def _at_once(function: Callable[[], T]) -> T:
   return function()
 
 
-class Delivery:
+class Delivery(_producer.Delivery):
   """The future result of one record. Await it, any number of times. Cancelling that wait does not withdraw the record."""
 
-  __slots__ = ("_inner",)
+  __slots__ = ()
 
-  def __init__(self, inner: _producer.Delivery) -> None:
-    self._inner = inner
-
-  def done(self) -> bool:
-    return self._inner.done()
-
-  async def result(self, timeout: float | None = None) -> Stored:
-    if not self._inner.done():
-      await self._inner._wait(timeout)
-    return self._inner.result()
+  async def result(self, timeout: float | None = None) -> Stored:  # type: ignore[override]
+    if self._outcome is None:
+      await self._wait(timeout)
+    return super().result()
 
   def __await__(self) -> Generator[Any, None, Stored]:
     return self.result().__await__()
@@ -118,11 +114,19 @@ class Producer(_Mirror[_producer.Producer]):
   async def send(self, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
                  partition: int | None = None, timeout: float | None = None) -> Delivery:
     """Queue a record, waiting only if the buffer is full. Await the delivery for the record's place."""
-    return await self._send(self._inner._to_record(value, key, headers, timestamp, partition), 1, timeout)
+    record = self._inner._to_record(value, key, headers, timestamp, partition)
+    self._calls_left -= 1
+    if self._calls_left >= 0 and not self._queue:  # the usual case avoids the cost of _send
+      try:
+        return self._inner._send(record, 1, 0, Delivery)
+      except Timeout:
+        pass
+    return await self._send(record, 1, timeout)
 
   async def send_at(self, offset: int, records: Iterable[Data | Mapping[str, Any]], *, partition: int | None = None,
                     timeout: float | None = None) -> Delivery:
     batch = self._inner._to_batch(offset, records, partition)
+    self._calls_left -= 1
     return await self._send(batch, len(batch), timeout)
 
   async def append(self, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
@@ -155,22 +159,13 @@ class Producer(_Mirror[_producer.Producer]):
       await self.close()
 
   async def _send(self, records: object, count: int, timeout: float | None) -> Delivery:
-    self._calls_left -= 1
-    if self._calls_left < 0:
-      await self._share_loop()
-    if not self._queue:
-      try:
-        return Delivery(self._inner._send(records, count, 0))
-      except Timeout:
-        pass
-    return await self._send_in_turn(records, count, timeout)
-
-  async def _send_in_turn(self, records: object, count: int, timeout: float | None) -> Delivery:
     def attempt() -> Delivery:
       if next(iter(self._queue)) is not ticket and self._pump.is_open():
         raise Timeout
-      return Delivery(self._inner._send(records, count, 0))
+      return self._inner._send(records, count, 0, Delivery)
 
+    if self._calls_left < 0:
+      await self._share_loop()
     ticket = object()
     self._queue[ticket] = None
     try:
