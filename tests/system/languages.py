@@ -10,6 +10,7 @@ import os
 import random
 import re
 import select
+import shutil
 import signal
 import statistics
 import subprocess
@@ -17,6 +18,7 @@ import sys
 import time
 from typing import NamedTuple
 
+import java_build
 import tap
 from cluster import Timeout, freeze, wait_for
 from tap import check, equal
@@ -33,10 +35,19 @@ sys.path.insert(0, PYTHON)
 
 from quorate import Code  # noqa: E402
 
+
+def java_driver():
+  if not shutil.which("javac"):
+    raise tap.Skip("the JDK is not installed")
+  java_build.compile_with_binding(tap.BUILD, f"{WORK}/java", f"{HERE}/JavaDriver.java")
+  return ["java", *java_build.QUICK_START, "-ea", "-cp", f"{WORK}/java", "JavaDriver"]
+
+
 # Each function builds a driver, and returns its command. It raises tap.Skip if a tool is missing.
 DRIVERS = {
   "python": lambda: [sys.executable, "-W", "error", f"{HERE}/python_driver.py"],
   "asyncio": lambda: [sys.executable, "-W", "error", f"{HERE}/asyncio_driver.py"],
+  "java": java_driver,
 }
 
 

@@ -302,6 +302,7 @@ endforeach
 language_tests = {
   'python': {},
   'asyncio': {},
+  'java': {'long': true, 'tools': ['java']},
 }
 
 foreach name, fields : language_tests

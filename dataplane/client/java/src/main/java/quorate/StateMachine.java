@@ -1,0 +1,59 @@
+package quorate;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.OptionalLong;
+
+/**
+ * The application's part of a replicated state machine. A {@link Machine} calls one method at a time, and none of them
+ * delays the renewal of its lease. They must not wait for a machine's futures. An exception ends the instance.
+ */
+public interface StateMachine {
+  /** What a command or the timer may use besides the state. It is valid only during that call. */
+  interface Context {
+    /** {@return the offset of the command} */
+    long offset();
+
+    /** {@return the cluster's time in nanoseconds since 1970, which is the same in all instances and never falls} */
+    long timeNanos();
+
+    /** Appends a record to another log, exactly once. */
+    void emit(String log, LogRecord record);
+
+    /** Sets the machine's one timer to a time as of {@link #timeNanos}. 0 unsets it. */
+    void setTimer(long timeNanos);
+  }
+
+  /**
+   * Applies a command. The effect may depend only on the state, the command and the context.
+   *
+   * @return the result for the submitter; null means an empty one
+   */
+  byte[] apply(byte[] command, Context context);
+
+  /** Writes the whole state. The stream is buffered, and need not be closed. */
+  void save(OutputStream out) throws IOException;
+
+  /** Replaces the whole state with what {@link #save} wrote. If the stream fails, another load follows. */
+  void load(InputStream in) throws IOException;
+
+  /** Runs in all instances when the timer's time has come, under the rules of {@link #apply}. */
+  default void onTimer(Context context) { }
+
+  /** {@return a hash of the state, or none} An instance ends if its hash differs from the elected instance's. */
+  default OptionalLong digest() {
+    return OptionalLong.empty();
+  }
+
+  /** This instance now runs the timer and publishes the outputs. It must not change the state here. */
+  default void onElected(long epoch) { }
+
+  /** This instance is no longer elected. */
+  default void onDeposed() { }
+
+  /** Something fails, and the library keeps trying. By default, the logger "quorate" gets the message. */
+  default void onWarning(QuorateException warning) {
+    Poller.LOG.log(System.Logger.Level.WARNING, warning.getMessage());
+  }
+}
