@@ -6,7 +6,7 @@
 #define ELECTION(X)                                                                                \
 	X(OBJECT, holder, "Null: no client holds the lease", holder, .of = &ctl_holder,            \
 	  .none = true)
-const struct ctl_resource ctl_records_election = CTL_RESOURCE("Election", ELECTION);
+const struct ctl_resource ctl_records_election = CTL_RESOURCE("LogElection", ELECTION);
 
 void ctl_records_get_election(const struct ctl_http_call *call)
 {
