@@ -112,7 +112,7 @@ def errors():
   """Wrong options are named, and a removed device ends the waiting call"""
   with cluster() as (nodes, _), machine() as place:
     for name, value, words in (("link", "memif", "link:"), ("device", "nosuch0", "no interface nosuch0"), ("address", "10.99.0", "address:"),
-                               ("prefix_bits", 33, "address:"), ("gateway", f"{lab.DATA}.254", "gateway:"), ("vlan", 4095, "vlan:")):
+                               ("prefix_bits", 33, "prefix_bits:"), ("gateway", f"{lab.DATA}.254", "gateway:"), ("vlan", 4095, "vlan:")):
       with client(nodes, place, **{name: value}) as program:
         fails(program, words)
     with client(nodes, place) as program:

@@ -286,7 +286,7 @@ def polling(on):
     browser, _ = on.open()
     look(browser, "live", "#events-state")
     browser.run("const real = fetch; window.paths = []; window.fetch = (path, options) => (paths.push(path), real(path, options))")
-    for address, wanted in [("log=orders", ["status?brief=1", "logs/orders", "logs/orders/consumer-groups", "operations"]),
+    for address, wanted in [("log=orders", ["status?brief=1", "logs/orders", "logs/orders/consumer-groups", "logs/orders/election", "operations"]),
                             ("view=groups", ["consumer-groups"])]:
         visit(browser, address)
         browser.run("paths.length = 0")

@@ -386,6 +386,8 @@ ROUTES = [(method, re.compile(f"^{path}$"), handler) for method, path, handler i
     ("GET", "/v1/logs/_control/members", control_members),
     ("GET", "/v1/logs/([^/]+)", lambda world, request: log_of(world, request.parts[0])),
     ("GET", "/v1/logs/([^/]+)/records", lambda world, _: {"records": [], "next": "0:0", "more": False}),
+    ("GET", "/v1/logs/([^/]+)/election",
+     lambda _, request: {"holder": {"name": "10.0.0.5:8080", "epoch": 7, "lease_ms": 5000} if request.parts[0] == "orders" else None}),
     ("GET", "/v1/logs/([^/]+)/consumer-groups", lambda _, request: {"groups": [consumer_group(request.parts[0])]}),
     ("GET", "/v1/logs/([^/]+)/consumer-groups/billing", lambda _, request: consumer_group(request.parts[0])),
     ("GET", "/v1/consumer-groups", lambda world, _: {"taken_ms": world.taken_ms, "unanswered_logs": 0, "omitted_groups": 0,
