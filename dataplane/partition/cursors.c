@@ -7,6 +7,7 @@
  * lags further drops committed writes, and cannot save the table until it has applied them.
  */
 #include "consensus/base/crc.h"
+#include "consensus/wire/election.h"
 #include "dataplane/partition/table.h"
 
 #define WRITES_MAX ((size_t)2 * DP_CURSORS_UNCOMMITTED_MAX)
@@ -86,6 +87,11 @@ uint32_t dp_cursors_find(const struct dp_cursors *cursors, const char *name, qr_
 const struct qr_cursor *dp_cursor_named(const struct dp_cursors *cursors, const char *name)
 {
 	return dp_cursor_newest(cursors, dp_cursors_find(cursors, name, UINT64_MAX));
+}
+
+bool dp_cursors_mark_machine(const struct dp_cursors *cursors)
+{
+	return dp_cursor_named(cursors, WIRE_MACHINE_CURSOR)->name[0] != '\0';
 }
 
 bool dp_cursors_can_write(const struct dp_cursors *cursors, qr_index commit)

@@ -57,6 +57,8 @@ uint32_t dp_cursors_find(const struct dp_cursors *cursors, const char *name, qr_
 const struct qr_cursor *dp_cursor_newest(const struct dp_cursors *cursors, uint32_t slot);
 /** The same for the cursor of this name. */
 const struct qr_cursor *dp_cursor_named(const struct dp_cursors *cursors, const char *name);
+/** True if the partition holds the commands or the snapshots of a state machine. */
+bool dp_cursors_mark_machine(const struct dp_cursors *cursors);
 /** The slot's cursor after the entry `applied`, or the oldest one that is remembered. */
 const struct qr_cursor *dp_cursor_at(const struct dp_cursors *cursors, uint32_t slot,
 				     qr_index applied);

@@ -179,6 +179,13 @@ static bool is_over_quota(const struct dp_cursors *cursors, uint64_t creator, ui
 	return count >= quota;
 }
 
+/** True for the cursors that the table never gives up, and that may exceed its limit. */
+static bool is_permanent(const char *name)
+{
+	return wire_is_base_cursor(name) || wire_is_election_cursor(name) ||
+	       strcmp(name, WIRE_MACHINE_CURSOR) == 0;
+}
+
 /** The slot that has been unused for longest, and for at least UNUSED_NS; or DP_ROW_NONE. */
 static uint32_t find_unused(const struct dp_core *core, const struct dp_group *group,
 			    bool takes_groups)
@@ -194,7 +201,7 @@ static uint32_t find_unused(const struct dp_core *core, const struct dp_group *g
 		if (cursor->index < before && cursor->name[0] != '\0' &&
 		    (takes_groups || cursor->name[0] == QR_NAME_OF_TRANSACTOR) &&
 		    qr_is_older(&clock, cursor->time_ns, UNUSED_NS) &&
-		    !wire_is_base_cursor(cursor->name) && !wire_is_election_cursor(cursor->name) &&
+		    !is_permanent(cursor->name) &&
 		    !dp_transactions_have_claim(group->partition, cursor->name)) {
 			before = cursor->index;
 			unused = s;
@@ -215,7 +222,7 @@ static uint32_t find_vacant(const struct dp_cursors *cursors)
 
 /**
  * Find a slot for a new cursor. A claim keeps its cursor's slot, or a free one, so the commit of
- * its transaction always finds room. The cursors of the base and the election may exceed the limit.
+ * its transaction always finds room.
  * Nobody can delete the names of transactors, so a new name replaces an unused one as soon as the
  * table is half full.
  * Errors: QR_BUSY  a slot becomes free soon; QR_TOO_LARGE; those of `append`.
@@ -237,8 +244,7 @@ static enum qr_error make_room(struct dp_core *core, struct dp_group *group, con
 	*ret_slot = find_vacant(cursors);
 	if (*ret_slot == cursors->slots.capacity)
 		return QR_TOO_LARGE;
-	if (wire_is_base_cursor(name) || wire_is_election_cursor(name) ||
-	    dp_transactions_have_claim(group->partition, name))
+	if (is_permanent(name) || dp_transactions_have_claim(group->partition, name))
 		return QR_OK;
 	is_full = error != QR_OK || taken >= limit ||
 		  is_over_quota(cursors, creator, DP_SUBJECT_QUOTA(limit));
@@ -277,7 +283,8 @@ static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *grou
 	if (dp_group_is_internal(group) || wire_is_election_cursor(request->name))
 		return QR_DENIED;
 	if (wire_is_base_cursor(request->name) &&
-	    group->config.settings.compaction == QR_COMPACTION_OFF)
+	    (group->config.settings.compaction == QR_COMPACTION_OFF ||
+	     dp_cursors_mark_machine(&partition->cursors)))
 		return QR_CONFIG;
 	if (request->seen > partition->applied)
 		return QR_NOT_LEADER; /* the client knows a later commit than this leader does */
