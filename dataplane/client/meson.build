@@ -23,6 +23,15 @@ qr_client_sources = files(
   'machine/time_search.c',
   'machine/transactor.c',
   'machine/waitset.c',
+  'replicated/duties.c',
+  'replicated/follower.c',
+  'replicated/format.c',
+  'replicated/instance.c',
+  'replicated/loader.c',
+  'replicated/outbox.c',
+  'replicated/requests.c',
+  'replicated/saver.c',
+  'replicated/senders.c',
 )
 
 subdir('records')
@@ -103,7 +112,7 @@ libquorate = both_libraries('quorate', libquorate_object,
   install: true,
 )
 
-libquorate_headers = ['quorate.h', 'quorate_elections.h', 'quorate_groups.h', 'quorate_records.h', 'quorate_service.h', 'quorate_transactions.h', 'quorate_transport.h']
+libquorate_headers = ['quorate.h', 'quorate_elections.h', 'quorate_groups.h', 'quorate_machines.h', 'quorate_records.h', 'quorate_service.h', 'quorate_transactions.h', 'quorate_transport.h']
 install_headers(libquorate_headers)
 
 import('pkgconfig').generate(libquorate,
@@ -125,7 +134,7 @@ if meson.is_subproject()
 endif
 
 # The examples are built as a user would build them, against the shared library and the public headers.
-foreach name : ['append_and_read', 'greeter', 'keyed']
+foreach name : ['append_and_read', 'greeter', 'keyed', 'store']
   set_variable(name + '_exe', executable(name, 'example' / name + '.c',
     include_directories: include_directories('.'),
     implicit_include_directories: false,

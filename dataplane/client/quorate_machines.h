@@ -10,8 +10,8 @@
  *	while ((error = quorate_machine_next(machine, -1, &event)) == QUORATE_OK)
  *		switch (event->kind) { ... }
  *
- * The log needs three partitions, and no retention or compaction: the instances trim it. Its
- * partition 0 holds the election, 1 the commands, and 2 the snapshots.
+ * The log needs three partitions: 0 for the election, 1 for the commands, and 2 for the snapshots.
+ * The instances trim it, and retention does not apply.
  *
  * The state may change only during APPLY, TIMER and LOAD. In the first two, it may depend only on
  * the state before, and on the event's `data`, `offset` and `time_ns`.
@@ -47,7 +47,7 @@ QUORATE_API int quorate_machine_open(struct quorate_client *client, const char *
 				     const char *const *settings,
 				     struct quorate_machine **ret_machine);
 /**
- * Before closing: publish the outputs of the applied commands if this instance is elected, finish a
+ * Before closing: publish the outputs of the finished events if this instance is elected, finish a
  * snapshot that has all its bytes, and resign. Successors then need not wait for a lease to end.
  * The instance applies nothing more. Errors: AGAIN, INTERRUPTED.
  */
@@ -155,7 +155,7 @@ QUORATE_API int quorate_machine_next(struct quorate_machine *machine, int timeou
 
 /**
  * Append a record to another log, exactly once. Every instance makes the same calls, and the
- * elected one publishes the records, those of one command in one transaction. While 11 MiB of
+ * elected one publishes the records, those of one command in one transaction. While 8 MiB of
  * outputs are unpublished, no instance applies further commands.
  * Errors, which are alike in all instances: CONFIG; TOO_LARGE: see QUORATE_OUTPUT_BYTES_MAX.
  */
@@ -196,7 +196,8 @@ QUORATE_API int quorate_machine_save(struct quorate_machine *machine, const void
  */
 QUORATE_API void quorate_machine_end_save(struct quorate_machine *machine, bool is_complete);
 /**
- * After LOAD: take the snapshot's next bytes, in pieces of any size. The next event skips the rest.
+ * After LOAD: take the snapshot's next bytes, in pieces of any size. Repeat the call after AGAIN.
+ * Otherwise the next event skips the rest.
  *
  * @param ret_data        borrowed until the next call of this function or of quorate_machine_next.
  * @param ret_size_bytes  0 at the end.

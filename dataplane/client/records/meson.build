@@ -10,6 +10,8 @@ qr_client_records_sources = files(
   'idempotency.c',
   'kafka_batch.c',
   'kafka_compression.c',
+  'machine.c',
+  'machine_reasons.c',
   'merge.c',
   'outcomes.c',
   'partitioner.c',

@@ -465,3 +465,31 @@ enum qr_error dp_election_settings_parse(const char *const *list,
 		       is_candidate_name(host) ? host : "unknown", (int)getpid());
 	return take_list(list, take_for_election, ret_config, ret_reason);
 }
+
+/* ---- state machines ---- */
+
+static enum qr_error take_for_machine(const struct pair *pair, void *context)
+{
+	struct dp_instance_config *config = context;
+	bool is_known = false;
+
+	if (is(pair, "name") || is(pair, "lease_ms"))
+		return take_for_election(pair, &config->candidacy);
+	if (sets(pair, "candidate", &is_known))
+		return take_switch(pair, "no", "yes", &config->is_candidate);
+	if (sets(pair, "snapshot_bytes", &is_known))
+		return take_number(pair, 1, BUFFER_MAX_BYTES, &config->snapshot_bytes);
+	return is_known ? QR_OK : refuse_name(pair, "name, lease_ms, candidate or snapshot_bytes");
+}
+
+enum qr_error dp_machine_settings_parse(const char *const *list,
+					struct dp_instance_config *ret_config,
+					struct dp_reason *ret_reason)
+{
+	enum qr_error error;
+
+	*ret_config =
+		(struct dp_instance_config){.is_candidate = true, .snapshot_bytes = 16u << 20};
+	error = dp_election_settings_parse(NULL, &ret_config->candidacy, ret_reason);
+	return error == QR_OK ? take_list(list, take_for_machine, ret_config, ret_reason) : error;
+}

@@ -8,7 +8,7 @@
 #include "consensus/wire/groups.h"
 #include "dataplane/client/auth/credentials.h"
 #include "dataplane/client/core/batches.h"
-#include "dataplane/client/machine/candidate.h"
+#include "dataplane/client/replicated/instance.h"
 
 struct dp_writer_settings {
 	bool keeps_all; /* results */
@@ -75,6 +75,11 @@ QR_MUST_USE enum qr_error dp_transactor_settings_parse(const char *const *list,
 QR_MUST_USE enum qr_error dp_election_settings_parse(const char *const *list,
 						     struct dp_candidate_config *ret_config,
 						     struct dp_reason *ret_reason);
+
+/** As dp_election_settings_parse, for the fields that a state machine's settings name. */
+QR_MUST_USE enum qr_error dp_machine_settings_parse(const char *const *list,
+						    struct dp_instance_config *ret_config,
+						    struct dp_reason *ret_reason);
 
 /** Copy the name of a consumer group. Errors: QR_CONFIG, with a reason. */
 QR_MUST_USE enum qr_error dp_settings_group(const char *name, char ret_name[QR_NAME_MAX + 1],

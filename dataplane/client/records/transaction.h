@@ -66,6 +66,12 @@ uint32_t dp_transaction_partition_of(const struct dp_transaction_log *log,
 /** Add a partition without records or conditions. Blocks. */
 int dp_transaction_enlist(struct quorate_transactor *transactor, const char *log,
 			  uint32_t partition);
+/** As quorate_transaction_send with timeout 0. @param partition  UINT32_MAX: by the key. */
+int dp_transaction_send_decoded(struct quorate_transactor *transactor, const char *log,
+				uint32_t partition, const struct wire_record *record);
+/** Let the commit move a cursor in a log that the caller has found. Does not block. */
+int dp_transaction_claim(struct quorate_transactor *transactor, const struct dp_handle *known,
+			 uint32_t partition, const struct wire_claim *claim);
 /** Between transactions: free the partitions of deleted logs, or all but the name's if too many. */
 void dp_transaction_drop_partitions(struct quorate_transactor *transactor, bool drops_all);
 

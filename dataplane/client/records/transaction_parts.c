@@ -346,6 +346,22 @@ int quorate_transaction_send(struct quorate_transactor *transactor, const char *
 	return add(&addition, timeout_ms);
 }
 
+int dp_transaction_send_decoded(struct quorate_transactor *transactor, const char *log,
+				uint32_t partition, const struct wire_record *record)
+{
+	const struct quorate_record routing = {
+		.key = record->has_key ? record->key.data : NULL,
+		.key_bytes = record->key.size_bytes,
+		.flags = partition != UINT32_MAX ? QUORATE_RECORD_PARTITION : 0,
+		.partition = partition};
+	struct addition addition = {transactor,		log,
+				    partition,		WIRE_ANY_OFFSET,
+				    .record = &routing, .encoded.record = *record};
+	int error = (int)wire_record_measure(record, &addition.encoded.size_bytes);
+
+	return error == QUORATE_OK ? add(&addition, 0) : dp_explain(error);
+}
+
 int quorate_transaction_expect(struct quorate_transactor *transactor, const char *log,
 			       uint32_t partition, uint64_t offset, int timeout_ms)
 {
@@ -369,11 +385,10 @@ int quorate_transaction_hold_fence(struct quorate_transactor *transactor, const 
 
 /* ---- a group's offsets ---- */
 
-/** The consumer has found its log, so the transactor takes it over without a lookup. */
-static int adopt_log(struct quorate_transactor *transactor, const struct quorate_consumer *consumer,
-		     struct dp_transaction_log **ret_log)
+/** Another handle has found the log, so the transactor takes it over without a lookup. */
+static int adopt_log(struct quorate_transactor *transactor, const struct dp_handle *known,
+		     uint32_t partition_count, struct dp_transaction_log **ret_log)
 {
-	const struct dp_handle *known = &consumer->handle;
 	int error = dp_transaction_find_log(transactor, known->log, ret_log);
 	struct dp_transaction_log *log = transactor->logs;
 
@@ -386,16 +401,30 @@ static int adopt_log(struct quorate_transactor *transactor, const struct quorate
 	log->is_gone = log->handle.first_group != known->first_group;
 	if (log->is_gone)
 		return dp_handle_explain(known, 0, QUORATE_UNKNOWN_GROUP);
-	if (log->handle.partition_count < consumer->source_count)
-		log->handle.partition_count = consumer->source_count;
+	if (log->handle.partition_count < partition_count)
+		log->handle.partition_count = partition_count;
 	*ret_log = log;
 	return QUORATE_OK;
+}
+
+int dp_transaction_claim(struct quorate_transactor *transactor, const struct dp_handle *known,
+			 uint32_t partition, const struct wire_claim *claim)
+{
+	struct dp_used_partition *used = NULL;
+	struct dp_transaction_log *log = NULL;
+	int error = adopt_log(transactor, known, known->partition_count, &log);
+
+	if (error == QUORATE_OK)
+		error = enlist(transactor, log, partition, &used);
+	if (error == QUORATE_OK)
+		used->participant->claim = *claim;
+	return dp_transaction_conclude(transactor, error);
 }
 
 static int add_offsets(struct quorate_transactor *transactor, struct quorate_consumer *consumer)
 {
 	struct dp_transaction_log *log = NULL;
-	int error = adopt_log(transactor, consumer, &log);
+	int error = adopt_log(transactor, &consumer->handle, consumer->source_count, &log);
 
 	for (uint32_t p = 0; error == QUORATE_OK && p < consumer->member->partitions; p++) {
 		struct dp_used_partition *partition = NULL;

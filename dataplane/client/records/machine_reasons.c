@@ -1,0 +1,77 @@
+/* What a state machine's errors and warnings say. Owns nothing. */
+#include "dataplane/client/records/machine.h"
+
+#include <inttypes.h>
+
+/* A message is "log 'NAME': " and the text. With `names_offset`, " at offset N" splits the text. */
+static const struct {
+	enum dp_activity activity;
+	enum qr_error error;
+	const char *cause;
+	bool names_offset;
+	const char *step;
+} texts[] = {
+	{DP_OPENING, QR_CONFIG, "it has records, and is no state machine's", false,
+	 "create a new log with 'quorate log create NAME --partitions 3'"},
+	{DP_READING, QR_CONFIG, "its commands were compacted", false, "restore the log"},
+	{DP_READING, QR_CONFLICT,
+	 "a recovery has taken back commands that this instance has applied", false,
+	 "restart the instance"},
+	{DP_READING, QR_UNSUPPORTED, "a later release has written a command", false,
+	 "upgrade libquorate"},
+	{DP_SKIPPING, QR_UNSUPPORTED,
+	 "all instances skip a Kafka batch or an oversized record that ends", true,
+	 "submit commands through an instance"},
+	{DP_CHECKING, QR_CORRUPT, "this instance's digest differs from the elected instance's",
+	 true, "apply is not deterministic, or the instances run different code"},
+	{DP_LOADING, QR_OUT_OF_RANGE, "commands were deleted, and no snapshot holds them", false,
+	 "restore the log, and let only its instances trim it"},
+	{DP_LOADING, QR_UNSUPPORTED, "a later release has written the snapshot", false,
+	 "upgrade libquorate"},
+	{DP_LOADING, QR_CONFIG, "the program has left a load that was waiting for bytes", false,
+	 "repeat quorate_machine_load after QUORATE_AGAIN"},
+	{DP_LOADING, QR_IN_DOUBT, "this instance fell behind, and a snapshot replaces its commands",
+	 false, "submit the command again only with the same sender and sequence"},
+	{DP_SUBMITTING, QR_STALE,
+	 "the command has applied before, or its sender has sent a later one", false,
+	 "its reply is no longer known"},
+	{DP_ELECTING, QR_EXPIRED, "the lease is nearly over when the leader's answer arrives",
+	 false, "choose a longer lease, and poll more often"},
+	{DP_STALLING, QR_BUSY, "the machine waits for its outputs to be published", false,
+	 "look at the warnings of the elected instance, or start a candidate"},
+	{DP_SAVING, QR_ABORTED, "the program has given up a snapshot", false,
+	 "the log grows until one is complete"},
+	{DP_SAVING, QR_FENCED, "another instance has taken over a snapshot", false,
+	 "poll more often while saving, or choose a longer lease"},
+	{DP_TRIMMING, QR_DENIED, "these credentials have no right to trim it, so it keeps growing",
+	 false, "ask an administrator for a role with --trim on this log"},
+};
+
+int dp_machine_explain(const struct quorate_machine *machine, const struct dp_trouble *trouble)
+{
+	static const char *const verbs[DP_ACTIVITIES] = {
+		[DP_SUBMITTING] = "submit to",
+		[DP_ELECTING] = "hold an election in",
+		[DP_SAVING] = "save a snapshot in",
+		[DP_TRIMMING] = "trim",
+		[DP_OPENING] = "read and append to",
+		[DP_CLAIMING] = "use consumer group '" DP_OUTPUTS_GROUP "' on"};
+	const char *log = machine->handle.log;
+
+	for (size_t t = 0; t < sizeof(texts) / sizeof(texts[0]); t++) {
+		if (texts[t].activity != trouble->activity || texts[t].error != trouble->error)
+			continue;
+		if (!texts[t].names_offset)
+			return DP_REFUSE(trouble->error, "log '%s': %s; %s", log, texts[t].cause,
+					 texts[t].step);
+		return DP_REFUSE(trouble->error, "log '%s': %s at offset %" PRIu64 "; %s", log,
+				 texts[t].cause, trouble->offset, texts[t].step);
+	}
+	if (trouble->activity == DP_PUBLISHING) {
+		return DP_REFUSE(trouble->error, "the outputs of '%s' wait: %s", log,
+				 machine->publishing.text);
+	}
+	return quorate_explain(machine->handle.client, (int)trouble->error,
+			       verbs[trouble->activity] != NULL ? verbs[trouble->activity] : "read",
+			       log);
+}

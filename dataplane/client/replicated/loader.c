@@ -1,0 +1,223 @@
+/*
+ * Finds the state from which an instance applies commands: the initial one, or a snapshot.
+ *
+ * The first instance gives the partitions of commands and snapshots the machine's cursor. The cursor
+ * tells a machine's log from any other, and keeps retention from deleting its records.
+ *
+ * A restore cuts each partition by itself, so the latest snapshot may lack its last chunks. The
+ * instance then loads the previous one, whose commands are still in the log.
+ */
+#include "dataplane/client/replicated/internal.h"
+
+#define HEAD_SIZE_BYTES sizeof(uint32_t)
+
+/* ---- choosing ---- */
+
+/** Errors: QR_AGAIN; QR_CONFIG  the log has other records; those of a question. */
+static enum qr_error open_log(struct dp_follower *follower)
+{
+	static const struct {
+		enum dp_machine_partition partition;
+		enum wire_cursor_op op;
+	} steps[] = {
+		{DP_COMMANDS, WIRE_CURSOR_GET},	 {DP_ELECTION, WIRE_CURSOR_GET},
+		{DP_SNAPSHOTS, WIRE_CURSOR_GET}, {DP_SNAPSHOTS, WIRE_CURSOR_SET},
+		{DP_COMMANDS, WIRE_CURSOR_GET},	 {DP_COMMANDS, WIRE_CURSOR_SET},
+	};
+	const struct wire_cursor_reply *reply = &follower->inquiry.reply;
+	enum dp_machine_partition partition = steps[follower->opening_step].partition;
+	bool writes = steps[follower->opening_step].op == WIRE_CURSOR_SET;
+	const struct wire_cursor request = {.op = steps[follower->opening_step].op,
+					    .seen = writes ? reply->applied : 0};
+	enum qr_error error =
+		dp_inquiry_cursor(&follower->inquiry, partition, WIRE_MACHINE_CURSOR, request);
+	bool has_cursor = reply->cursor.name[0] != '\0';
+
+	if (error != QR_OK || (has_cursor && partition == DP_COMMANDS))
+		return error;
+	if (!has_cursor && reply->end != 0)
+		return QR_CONFIG;
+	follower->opening_step += has_cursor || !writes;
+	return QR_AGAIN;
+}
+
+static bool is_readable(const struct dp_follower *follower, const struct dp_snapshot *snapshot)
+{
+	return snapshot->id != 0 && snapshot->id != follower->unreadable[0] &&
+	       snapshot->id != follower->unreadable[1];
+}
+
+static void choose(struct dp_instance *instance, const struct dp_catalog *catalog, qr_offset start)
+{
+	struct dp_follower *follower = &instance->follower;
+	const struct dp_snapshot *snapshot =
+		is_readable(follower, &catalog->latest) ? &catalog->latest : &catalog->previous;
+
+	if (is_readable(follower, snapshot) && snapshot->offset > start &&
+	    (snapshot->offset > instance->applied || follower->is_spoilt)) {
+		/* The snapshot may hold pending commands, whose results only its saver has had. */
+		dp_instance_fail_pending(instance, DP_LOADING, QR_IN_DOUBT);
+		dp_saver_stop(instance);
+		follower->snapshot = *snapshot;
+		dp_follower_enter(instance, DP_FOLLOWER_PROBING);
+	} else if (!follower->is_spoilt && (start == 0 || start < instance->applied)) {
+		dp_follower_enter(instance, DP_FOLLOWER_APPLYING);
+	} else if (follower->confirmed_leader == follower->inquiry.from) {
+		dp_instance_end(instance, DP_LOADING, QR_OUT_OF_RANGE);
+	} else {
+		follower->must_confirm = true; /* A deposed leader may have an old catalog. */
+	}
+	follower->confirmed_leader = 0;
+}
+
+/** Errors: QR_AGAIN; those of a question. */
+static enum qr_error read_catalog(struct dp_instance *instance)
+{
+	struct dp_follower *follower = &instance->follower;
+
+	if (follower->must_confirm) {
+		enum qr_error error = dp_inquiry_tail(&follower->inquiry);
+
+		if (error != QR_OK)
+			return error;
+		follower->must_confirm = false;
+		follower->confirmed_leader = follower->inquiry.from;
+	}
+	return dp_inquiry_cursor(&follower->inquiry, DP_COMMANDS, WIRE_MACHINE_CURSOR,
+				 (struct wire_cursor){0});
+}
+
+void dp_loader_search(struct dp_instance *instance)
+{
+	struct dp_follower *follower = &instance->follower;
+	const struct wire_cursor_reply *reply = &follower->inquiry.reply;
+	struct dp_catalog catalog;
+	enum qr_error error;
+
+	if (!dp_instance_await(instance, follower->retry_ns))
+		return;
+	error = follower->phase == DP_FOLLOWER_OPENING ? open_log(follower)
+						       : read_catalog(instance);
+	if (error == QR_OK)
+		error = dp_catalog_decode(&reply->cursor.note, &catalog);
+	if (error == QR_OK) {
+		if (!dp_inquiry_is_open(&instance->saver.inquiry) &&
+		    instance->saver.phase == DP_SAVER_IDLE)
+			instance->saver.catalog = catalog;
+		follower->end = qr_later(follower->end, reply->end);
+		choose(instance, &catalog, reply->start);
+	} else if (error == QR_CONFIG ||
+		   (error != QR_AGAIN && follower->phase == DP_FOLLOWER_OPENING)) {
+		dp_instance_end(instance, DP_OPENING, error);
+	} else if (error != QR_AGAIN) {
+		dp_instance_warn(instance, DP_LOADING, error);
+		dp_instance_fail_pending(instance, DP_READING, error);
+		follower->retry_ns = instance->now_ns + DP_INSTANCE_RETRY_NS;
+	}
+}
+
+void dp_loader_reject(struct dp_instance *instance)
+{
+	struct dp_follower *follower = &instance->follower;
+
+	follower->unreadable[1] = follower->unreadable[0];
+	follower->unreadable[0] = follower->snapshot.id;
+	dp_follower_enter(instance, DP_FOLLOWER_CHOOSING);
+}
+
+/* ---- reading ---- */
+
+/** Take up to `max_bytes` of the snapshot, borrowed until the next call. Errors: QR_AGAIN. */
+static enum qr_error take_bytes(struct dp_follower *follower, size_t max_bytes,
+				struct qr_span *ret_bytes)
+{
+	const struct dp_received *chunk = dp_fifo_peek(&follower->inbox);
+
+	while (chunk != NULL && follower->chunk_at == chunk->size_bytes) {
+		dp_fifo_pop(&follower->inbox);
+		follower->chunk_at = 0;
+		chunk = dp_fifo_peek(&follower->inbox);
+	}
+	if (chunk == NULL) {
+		*ret_bytes = (struct qr_span){0};
+		return follower->received == follower->snapshot.first + follower->snapshot.count
+			       ? QR_OK
+			       : QR_AGAIN;
+	}
+	*ret_bytes =
+		(struct qr_span){chunk->bytes + follower->chunk_at,
+				 qr_earlier(max_bytes, chunk->size_bytes - follower->chunk_at)};
+	follower->chunk_at += (uint32_t)ret_bytes->size_bytes;
+	return QR_OK;
+}
+
+/** Collect the library's part in the stage, and load that. Errors: QR_AGAIN, QR_UNSUPPORTED. */
+static enum qr_error load_head(struct dp_instance *instance)
+{
+	struct dp_follower *follower = &instance->follower;
+	struct qr_reader reader;
+
+	for (;;) {
+		size_t size_bytes = HEAD_SIZE_BYTES;
+		struct qr_span bytes;
+
+		reader = qr_reader_over(instance->stage, follower->head_bytes);
+		if (follower->head_bytes >= HEAD_SIZE_BYTES)
+			size_bytes += qr_read_u32(&reader);
+		if (follower->head_bytes == size_bytes)
+			break;
+		if (take_bytes(follower, size_bytes - follower->head_bytes, &bytes) != QR_OK)
+			return QR_AGAIN;
+		if (size_bytes > instance->stage_bytes || bytes.size_bytes == 0)
+			return QR_UNSUPPORTED;
+		memcpy(instance->stage + follower->head_bytes, bytes.data, bytes.size_bytes);
+		follower->head_bytes += (uint32_t)bytes.size_bytes;
+	}
+	follower->is_spoilt = true;
+	instance->applied = follower->snapshot.offset;
+	instance->volume = follower->snapshot.volume;
+	instance->time_ns = qr_read_u64(&reader);
+	instance->timer_ns = qr_read_u64(&reader);
+	dp_senders_load(&instance->senders, &reader);
+	dp_fifo_clear(&instance->digests);
+	return reader.failed || qr_reader_left(&reader) != 0 ? QR_UNSUPPORTED : QR_OK;
+}
+
+enum qr_error dp_instance_load(struct dp_instance *instance, struct qr_span *ret_bytes)
+{
+	if (instance->event.kind != QUORATE_EVENT_LOAD)
+		return QR_CONFIG;
+	if (instance->follower.phase != DP_FOLLOWER_LOADING || instance->end.error != QR_OK)
+		return QR_ABORTED;
+	instance->follower.awaits_bytes =
+		take_bytes(&instance->follower, SIZE_MAX, ret_bytes) != QR_OK;
+	return instance->follower.awaits_bytes ? QR_AGAIN : QR_OK;
+}
+
+bool dp_loader_next(struct dp_instance *instance)
+{
+	struct dp_follower *follower = &instance->follower;
+	enum qr_error error;
+
+	if (follower->phase == DP_FOLLOWER_PROBING && dp_fifo_bytes(&follower->inbox) != 0) {
+		follower->head_bytes = 0;
+		dp_follower_enter(instance, DP_FOLLOWER_HEADING);
+	} else if (follower->phase == DP_FOLLOWER_LOADING && follower->awaits_bytes) {
+		dp_instance_end(instance, DP_LOADING, QR_CONFIG);
+	} else if (follower->phase == DP_FOLLOWER_LOADING) {
+		follower->is_spoilt = false;
+		dp_follower_enter(instance, DP_FOLLOWER_APPLYING);
+	}
+	if (follower->phase != DP_FOLLOWER_HEADING || instance->saver.is_with_program)
+		return false;
+	error = load_head(instance);
+	if (error == QR_OK) {
+		follower->phase = DP_FOLLOWER_LOADING;
+		follower->awaits_bytes = false;
+		instance->event = (struct quorate_event){.kind = QUORATE_EVENT_LOAD,
+							 .offset = instance->applied};
+	} else if (error != QR_AGAIN) {
+		dp_instance_end(instance, DP_LOADING, error);
+	}
+	return error == QR_OK;
+}
