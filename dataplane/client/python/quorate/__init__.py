@@ -14,11 +14,13 @@ from ._consumer import Consumer, Position, Record
 from ._election import Election, Holder
 from ._errors import (Aborted, Code, ConfigError, Conflict, Denied, Error, Fenced, InDoubt, LibraryError, NotFound, OutOfRange, Timeout, TooLarge, Unavailable,
                       Unsupported, UsageError)
+from ._machine import Context, Machine, MachineStatus, Outcome, StateMachine
 from ._member import Member, Notice
 from ._native import library_version
 from ._producer import Delivery, Fence, Producer, Stored
 from ._transactor import Part, State, Transaction, Transactor, Undecided
 
-__all__ = ["Aborted", "Client", "Code", "ConfigError", "Conflict", "Consumer", "Delivery", "Denied", "Election", "Error", "Fence", "Fenced", "Holder",
-           "InDoubt", "LibraryError", "Member", "NotFound", "Notice", "OutOfRange", "Part", "Position", "Producer", "Record", "State", "Stored", "Timeout",
-           "TooLarge", "Transaction", "Transactor", "Unavailable", "Undecided", "Unsupported", "UsageError", "library_version"]
+__all__ = ["Aborted", "Client", "Code", "ConfigError", "Conflict", "Consumer", "Context", "Delivery", "Denied", "Election", "Error", "Fence", "Fenced",
+           "Holder", "InDoubt", "LibraryError", "Machine", "MachineStatus", "Member", "NotFound", "Notice", "OutOfRange", "Outcome", "Part", "Position",
+           "Producer", "Record", "State", "StateMachine", "Stored", "Timeout", "TooLarge", "Transaction", "Transactor", "Unavailable", "Undecided",
+           "Unsupported", "UsageError", "library_version"]

@@ -13,6 +13,7 @@ from typing import Any, Literal, overload
 from ._consumer import Consumer, Position
 from ._election import Election
 from ._errors import ConfigError, Error, UsageError, doubt_of
+from ._machine import Machine, S
 from ._member import Member, Notice
 from ._native import UNDECIDED_FN, Setting, to_ns, to_text, to_unsigned
 from ._postgres import Database
@@ -41,6 +42,7 @@ class Client:
     self._members: weakref.WeakValueDictionary[int, Member] = weakref.WeakValueDictionary()
     self._transactors: weakref.WeakValueDictionary[int, Transactor] = weakref.WeakValueDictionary()
     self._elections: weakref.WeakValueDictionary[int, Election] = weakref.WeakValueDictionary()
+    self._machines: weakref.WeakValueDictionary[int, Machine[Any]] = weakref.WeakValueDictionary()
     self._cluster = to_text("cluster", cluster).decode()
     self._closing = False
     self._pump = pump = kind({to_text(name, name): to_text(name, value) for name, value in named.items()})
@@ -134,6 +136,14 @@ class Client:
     self._elections[id(election)] = election
     return election
 
+  def machine(self, log: str, state: S, *, name: str | None = None, lease: float | None = None, candidate: bool = True,
+              snapshot_bytes: int | None = None) -> Machine[S]:
+    """Run an instance of the state machine in a log with three partitions. `state` must be the initial one, and only the machine may use it from now on."""
+    settings = {"name": name, "lease_ms": None if lease is None else _to_ms("lease", lease), "candidate": candidate, "snapshot_bytes": snapshot_bytes}
+    machine = Machine(self, self._pump, log, state, settings)
+    self._machines[id(machine)] = machine
+    return machine
+
   def outcome(self, id: str, timeout: float | None = None) -> State:
     """The final outcome of a transaction: COMMITTED, ABORTED or FORGOTTEN. This call decides an undecided transaction."""
     return block(self._ask("outcome", timeout, id))
@@ -188,7 +198,7 @@ class Client:
     return State(state.value)
 
   def close(self) -> None:
-    """Close the transactors and producers, then members and elections, and then everything else. This may raise the errors of flushes and commits."""
+    """Close the machines, transactors and producers, then members and elections, and then the rest. This may raise the errors of flushes and commits."""
     self.__exit__(None, None, None)
 
   def __enter__(self) -> "Client":
@@ -213,6 +223,9 @@ class Client:
     for transactor_reference in self._transactors.valuerefs():
       if transactor := transactor_reference():
         stack.push_async_callback(transactor._close)
+    for machine_reference in self._machines.valuerefs():
+      if machine := machine_reference():
+        stack.push_async_callback(machine._close)
     await stack.__aexit__(kind, error, traceback)
 
 

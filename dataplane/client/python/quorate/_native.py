@@ -4,7 +4,7 @@ import ctypes
 import functools
 import os
 from collections.abc import Iterable, Mapping
-from ctypes import POINTER, c_char_p, c_int, c_int32, c_size_t, c_uint32, c_uint64, c_void_p
+from ctypes import POINTER, c_bool, c_char_p, c_int, c_int32, c_size_t, c_uint32, c_uint64, c_void_p
 from datetime import datetime, timedelta, timezone
 
 from ._errors import ConfigError, LibraryError, error_of
@@ -52,6 +52,20 @@ class Undecided(ctypes.Structure):
 
 class Holder(ctypes.Structure):
   _fields_ = [("size", c_size_t), ("epoch", c_uint64), ("name", c_char_p), ("lease_ms", c_uint32)]
+
+
+class Command(ctypes.Structure):
+  _fields_ = [("size", c_size_t), ("data", c_char_p), ("size_bytes", c_size_t), ("sender", c_char_p), ("sequence", c_uint64)]
+
+
+class Event(ctypes.Structure):
+  _fields_ = [("size", c_size_t), ("kind", c_int32), ("error", c_int32), ("data", c_void_p), ("size_bytes", c_size_t), ("ticket", c_uint64),
+              ("offset", c_uint64), ("time_ns", c_uint64), ("epoch", c_uint64), ("wants_reply", c_bool)]
+
+
+class MachineStatus(ctypes.Structure):
+  _fields_ = [("size", c_size_t), ("applied", c_uint64), ("end", c_uint64), ("snapshot", c_uint64), ("epoch", c_uint64), ("left_ns", c_uint64),
+              ("unpublished_bytes", c_uint64)]
 
 
 UNDECIDED_FN = ctypes.CFUNCTYPE(None, c_void_p, POINTER(Undecided))
@@ -115,6 +129,21 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "election_await_loss": (c_int, c_void_p, c_int),
   "election_resign": (c_int, c_void_p, c_int),
   "election_observe": (c_int, c_void_p, c_int, POINTER(Holder)),
+  "machine_open": (c_int, c_void_p, c_char_p, c_void_p, c_void_p),
+  "machine_leave": (c_int, c_void_p, c_int),
+  "machine_close": (None, c_void_p),
+  "machine_submit": (c_int, c_void_p, POINTER(Command), c_int, POINTER(c_uint64)),
+  "machine_sync": (c_uint64, c_void_p),
+  "machine_next": (c_int, c_void_p, c_int, c_void_p),
+  "machine_emit": (c_int, c_void_p, c_char_p, POINTER(Record)),
+  "machine_set_timer": (c_int, c_void_p, c_uint64),
+  "machine_reply": (c_int, c_void_p, c_char_p, c_size_t),
+  "machine_digest": (c_int, c_void_p, c_uint64),
+  "machine_save": (c_int, c_void_p, c_char_p, c_size_t, c_int, POINTER(c_size_t)),
+  "machine_end_save": (None, c_void_p, c_bool),
+  "machine_load": (c_int, c_void_p, c_int, c_void_p, POINTER(c_size_t)),
+  "machine_request_snapshot": (None, c_void_p),
+  "machine_status": (c_int, c_void_p, POINTER(MachineStatus)),
 }
 # These release the interpreter's lock. The others return sooner than another thread could use it.
 _SLOW = ("connect_async", "poll", "close", "transaction_outcome", "transaction_state", "transaction_force", "transactions_undecided")
