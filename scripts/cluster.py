@@ -325,6 +325,11 @@ class Cluster:
         parser.read(self.config, encoding="utf-8")
         return parser
 
+    def environment(self) -> dict[str, str]:
+        """Ours, changed so that a client without arguments finds this cluster and no other."""
+        kept = {name: value for name, value in os.environ.items() if name not in ("QUORATE_CONTEXT", "QUORATE_API", "QUORATE_CREDENTIALS")}
+        return {**kept, "QUORATE_CONFIG": self.config, "XDG_CONFIG_HOME": self.directory}
+
     def endpoints(self):
         """Where clients reach the nodes: HOST:PORT,..."""
         configured = self._configured()

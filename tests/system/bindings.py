@@ -164,7 +164,7 @@ def examples(language, page="docs/develop/bindings.md"):
 def python_manual(nodes):
   """the manual's Python programs print what it says"""
   for source, output in examples("python"):
-    equal(run(sys.executable, write("example.py", source), nodes.endpoints(), nodes.name), output, "the output")
+    equal(run(sys.executable, write("example.py", source), **nodes.environment()), output, "the output")
 
 
 def go_program(name, source, *flags, module=GO_MODULE):
@@ -457,7 +457,7 @@ def transactions_manual(nodes):
   """the programs of the page on transactions print what it says"""
   database()
   for source, output in examples("python", "docs/develop/transactions.md"):
-    equal(run(DEBIAN_PYTHON, write("example.py", source), nodes.endpoints(), nodes.name), output, "the output")
+    equal(run(DEBIAN_PYTHON, write("example.py", source), **nodes.environment()), output, "the output")
 
 
 def measure(nodes):
@@ -476,11 +476,13 @@ def measure(nodes):
 @contextlib.contextmanager
 def make():
   logs = ("demo", "orders:partitions=4", "there", "back", "fenced:partitions=2", "jobs:partitions=2", "left:partitions=2", "right", "rows:partitions=2",
-          "accounts:partitions=2", "words", "shouts", "signups", "elected", "awaited")
+          "accounts:partitions=2", "words", "shouts", "signups", "elected", "awaited", "events")
   with tap.running_cluster(logs=logs, security="required") as nodes, CLEANUP:
-    os.environ.pop("QUORATE_CREDENTIALS", None)
+    for name in ("QUORATE_CREDENTIALS", "QUORATE_CONTEXT", "QUORATE_API"):
+      os.environ.pop(name, None)
     os.environ.update(QUORATE_TEST_ENDPOINTS=nodes.endpoints(), QUORATE_TEST_CLUSTER=nodes.name, QUORATE_TEST_KEY_FILE=nodes.key_file,
-                      QUORATE_TEST_PIDS=" ".join(str(process.pid) for process in nodes.processes.values()), XDG_CONFIG_HOME=nodes.directory)
+                      QUORATE_TEST_PIDS=" ".join(str(process.pid) for process in nodes.processes.values()), XDG_CONFIG_HOME=nodes.directory,
+                      QUORATE_TEST_CONFIG=nodes.config)
     yield nodes
 
 

@@ -190,7 +190,7 @@ def the_manual(nodes):
   with open(f"{tap.SOURCE}/docs/develop/conditions.md", encoding="utf-8") as page:
     source, = re.findall(r"^```python\n(.*?)^```", page.read(), re.M | re.S)
   for wanted in ("", "the account has 2 events already\n"):
-    done = subprocess.run(mortal([sys.executable, "-c", source, nodes.endpoints(), nodes.name]), capture_output=True, text=True, timeout=120, check=False)
+    done = subprocess.run(mortal([sys.executable, "-c", source]), capture_output=True, text=True, timeout=120, check=False, env=nodes.environment())
     equal((done.returncode, done.stdout, done.stderr), (0, wanted, ""), "the program's status and output")
   equal(nodes.quorate("read", "account", "--show", "key").stdout, b"\topened\nada\tdeposited 10\n", "the records")
 

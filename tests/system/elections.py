@@ -226,7 +226,7 @@ def the_manual(nodes):
   """the manual's program prints what the manual says"""
   with open(os.path.join(tap.SOURCE, "docs/develop/elections.md"), encoding="utf-8") as page:
     source, output = re.search(r"^```python\n(.*?)^```\n.*?^```text\n(.*?)^```", page.read(), re.M | re.S).groups()
-  equal(subprocess.run(mortal([sys.executable, "-c", source, nodes.endpoints(), nodes.name]), capture_output=True, text=True, timeout=60).stdout, output, "it")
+  equal(subprocess.run(mortal([sys.executable, "-c", source]), capture_output=True, text=True, timeout=60, env=nodes.environment()).stdout, output, "it")
 
 
 def measure():

@@ -90,7 +90,7 @@ class Driver:
   def __init__(self, nodes, language, arguments=None, **environment):
     arguments = (nodes.endpoints(), nodes.name) if arguments is None else arguments
     self.process = nodes.popen_other(*command_of(language), *arguments, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=None, text=True,
-                                     env={**os.environ, **environment})
+                                     env={**nodes.environment(), **environment})
     self.line = "the connection"
 
   def __enter__(self):
@@ -272,6 +272,16 @@ def errors_have_codes(world, one, two):
     two.append(bytes(300_000))
   two("resume")
   equal(two.append(b"fits"), (0, 0), "the next record")
+
+
+@scenario("found")
+def a_client_finds_its_cluster(world, one, two):
+  """a client without arguments finds the cluster as the CLI does, and reports a bad configuration"""
+  with world.driver(arguments=()) as finder:
+    fill(finder, "found", [b"here"])
+  equal(one.read_log("found"), [b"here"], "the log")
+  with refused(Code.CONFIG), world.driver(arguments=(), QUORATE_CONFIG=f"{world.nodes.directory}/absent.ini"):
+    pass
 
 
 @scenario("doubted")

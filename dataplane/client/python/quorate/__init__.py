@@ -1,12 +1,13 @@
 """Append to and read from the logs of a Quorate cluster, through libquorate.
 
-  with quorate.Client("10.0.0.1:7400,10.0.0.2:7400", "prod") as client:
+  with quorate.Client() as client:  # or Client("10.0.0.1:7400,10.0.0.2:7400", "prod")
     with client.producer("orders") as producer:
       producer.send("paid", key="ada")
     for record in client.consumer("orders", last=10):
       print(record.key, record.value)
 
 Any thread may call any method. A timeout is in seconds. None waits until the cluster answers or the client's own timeout reports a failure.
+The module quorate.aio offers the same for asyncio.
 """
 
 from ._client import Client

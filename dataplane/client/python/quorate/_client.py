@@ -29,23 +29,27 @@ def _to_ms(name: str, seconds: float) -> int:
 
 
 class Client:
-  """Connects at once. `timeout` limits how long the cluster may fail to serve any operation. `settings` are those of quorate_config_set."""
+  """Connects at once. Without endpoints, it finds its cluster as the command `quorate` does.
 
-  def __init__(self, endpoints: str | Iterable[str], cluster: str, *, timeout: float | None = None, **settings: Setting) -> None:
+  `timeout` limits how long the cluster may fail to serve any operation. `settings` are those of quorate_config_set.
+  """
+
+  def __init__(self, endpoints: str | Iterable[str] | None = None, cluster: str | None = None, *, timeout: float | None = None, **settings: Setting) -> None:
     block(self._connect(Pump, endpoints, cluster, timeout, settings))
 
-  async def _connect(self, kind: type[Pump], endpoints: Setting, cluster: str, timeout: float | None, settings: dict[str, Setting]) -> None:
+  async def _connect(self, kind: type[Pump], endpoints: Setting, cluster: Setting, timeout: float | None, settings: dict[str, Setting]) -> None:
     if timeout is not None:
       settings["timeout_ms"] = _to_ms("timeout", timeout)
-    named: dict[str, Setting] = {"endpoints": endpoints, "cluster": cluster, **settings}
+    if endpoints == "":  # as from an unset variable; the library would search, and might find another cluster
+      raise ConfigError("endpoints is empty: give HOST:PORT, or omit it to find the cluster as the CLI does")
+    named: dict[str, Setting] = {name: value for name, value in (("endpoints", endpoints), ("cluster", cluster)) if value is not None}
     self._producers: weakref.WeakValueDictionary[int, Producer] = weakref.WeakValueDictionary()
     self._members: weakref.WeakValueDictionary[int, Member] = weakref.WeakValueDictionary()
     self._transactors: weakref.WeakValueDictionary[int, Transactor] = weakref.WeakValueDictionary()
     self._elections: weakref.WeakValueDictionary[int, Election] = weakref.WeakValueDictionary()
     self._machines: weakref.WeakValueDictionary[int, Machine[Any]] = weakref.WeakValueDictionary()
-    self._cluster = to_text("cluster", cluster).decode()
     self._closing = False
-    self._pump = pump = kind({to_text(name, name): to_text(name, value) for name, value in named.items()})
+    self._pump = pump = kind({to_text(name, name): to_text(name, value) for name, value in (named | settings).items()})
     weakref.finalize(self, pump.stop, False).atexit = False
     try:
       await pump.wait(None, lambda: pump.library.quorate_connect_wait(pump.client, 0))
@@ -126,7 +130,7 @@ class Client:
       settings["timeout_ms"] = _to_ms("timeout", timeout)
     if name == "":  # the library would read that as no name, and fence nobody
       raise ConfigError("name is empty: give a name such as 'billing-1'")
-    transactor = Transactor(self, self._pump, self._cluster, {"name": name, "name_log": name_log, **settings})
+    transactor = Transactor(self, self._pump, {"name": name, "name_log": name_log, **settings})
     self._transactors[id(transactor)] = transactor
     return transactor
 
@@ -175,7 +179,7 @@ class Client:
     A sweep may abort a live transaction that has been prepared for `older_than` seconds. If an outcome is forgotten or unavailable, that
     transaction stays prepared, and the sweep raises InDoubt after it has finished the others.
     """
-    database, doubts = Database(connection, self._cluster), []
+    database, doubts = Database(connection, self._pump.cluster), []
     finished: dict[str, State] = {}
     for id in database.prepared(older_than):
       try:

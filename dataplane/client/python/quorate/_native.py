@@ -82,6 +82,7 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "config_destroy": (None, c_void_p),
   "connect_async": (c_int, c_void_p, c_void_p),
   "connect_wait": (c_int, c_void_p, c_int),
+  "cluster_name": (c_char_p, c_void_p),
   "close": (None, c_void_p),
   "poll": (c_int, c_void_p, c_int),
   "fd": (c_int, c_void_p),

@@ -63,6 +63,7 @@ class Pump:
   def __init__(self, settings: Mapping[bytes, bytes], on_end: Callable[[], None] = lambda: None) -> None:
     self.library = library()
     self.client = c_void_p()
+    self.cluster = ""  # its name, once the client exists
     self.chores: set[Callable[[], None]] = set()  # the thread runs them after each poll
     self.pid = os.getpid()
     self._settings, self._on_end = settings, on_end
@@ -116,6 +117,8 @@ class Pump:
     start = time.monotonic()
     try:
       await aside.wait(None, lambda: self.library.quorate_connect_wait(aside.client, 0), timeout)
+      if aside.cluster != self.cluster:  # a client without endpoints has searched again
+        raise error_of(Code.FOREIGN, f"the configuration now leads to cluster {aside.cluster!r} instead of {self.cluster!r}: give the client endpoints")
       aside.add_chore(chore)
       with contextlib.suppress(Timeout):
         await self.wait(None, lambda: None if codes or aside._failure else AGAIN, time_left(timeout, start))
@@ -215,6 +218,7 @@ class Pump:
       check(self.library.quorate_connect_async(config, byref(client)))
     finally:
       self.library.quorate_config_destroy(config)
+    self.cluster = self.library.quorate_cluster_name(client).decode()
     self.client.value = client.value
 
   def _turn(self) -> int:

@@ -66,8 +66,7 @@ class Undecided(NamedTuple):
 class Transactor:
   """Comes from Client.transactor, and runs one transaction at a time. Give each thread its own."""
 
-  def __init__(self, client: object, pump: Pump, cluster: str, settings: Mapping[str, Setting]) -> None:
-    self._cluster = cluster
+  def __init__(self, client: object, pump: Pump, settings: Mapping[str, Setting]) -> None:
     self._client, self._pump, self._library = client, pump, pump.library  # the reference keeps the client open
     self._handle = Handle(self._library.quorate_transactor_close)
     self._running: weakref.WeakSet[Transaction] = weakref.WeakSet()  # at most one
@@ -156,7 +155,7 @@ class Transaction:
 
   def enlist(self, connection: Any) -> None:
     """Commit the open transaction of a DB-API connection to PostgreSQL together with this one. Do not commit or roll back the connection yourself."""
-    database = Database(connection, self._transactor._cluster)
+    database = Database(connection, self._pump.cluster)
     if database.is_autocommit() or self._database or not self._is_open:
       raise UsageError("an open transaction can enlist one connection, whose autocommit is off")
     self._database, self._transactor._enlisting = database, self

@@ -392,7 +392,7 @@ class Client(_Mirror[_client.Client]):
     await self._inner._exit(kind, error, traceback)
 
 
-def connect(endpoints: str | Iterable[str], cluster: str, *, timeout: float | None = None, **settings: Setting) -> Opening[Client]:
+def connect(endpoints: str | Iterable[str] | None = None, cluster: str | None = None, *, timeout: float | None = None, **settings: Setting) -> Opening[Client]:
   """Takes the arguments of quorate.Client."""
   async def open_client() -> _client.Client:
     client = _client.Client.__new__(_client.Client)

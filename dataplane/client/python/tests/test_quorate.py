@@ -14,7 +14,7 @@ import sys
 import tempfile
 import threading
 import time
-import unittest
+import unittest.mock
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 
@@ -417,6 +417,13 @@ class Test(unittest.TestCase):
     self.client.close()
     committed = [value for value, outcome in zip([b"timed", b"interrupted"], outcomes) if outcome == quorate.State.COMMITTED]
     self.assertEqual(values(connect().consumer("right", offsets=before)), committed + [b"later"] * 2)
+
+  def test_a_found_cluster_stays_the_same(self):
+    with unittest.mock.patch.dict(os.environ, QUORATE_CONFIG=os.environ["QUORATE_TEST_CONFIG"]), quorate.Client() as client:
+      self.assertIsInstance(client.undecided(), list)
+      client._pump.cluster = "earlier"  # as if the configuration had changed since
+      self.assertRaisesRegex(quorate.ConfigError, f"'{CLUSTER}' instead of 'earlier'", client.undecided)
+      self.assertRaises(quorate.ConfigError, quorate.Client, "", "")
 
   def test_credentials(self):
     with connect(key_file=os.environ["QUORATE_TEST_KEY_FILE"]) as client:
