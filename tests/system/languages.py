@@ -33,7 +33,7 @@ SEED = int(os.environ.get("QUORATE_TEST_SEED", "1"))
 os.environ.update(QUORATE_LIBRARY=f"{LIBRARY}/libquorate.so.0", LD_LIBRARY_PATH=LIBRARY, PYTHONPATH=PYTHON, PKG_CONFIG_PATH=f"{tap.BUILD}/meson-uninstalled")
 sys.path.insert(0, PYTHON)
 
-from quorate import Code  # noqa: E402
+from quorate import Client, Code  # noqa: E402
 
 
 def java_driver():
@@ -74,6 +74,14 @@ class Record(NamedTuple):
 
   def words(self):
     return self.partition, self.key, self.value, self.time_ns, *self.headers
+
+
+class Status(NamedTuple):
+  applied: int
+  end: int
+  snapshot: int
+  epoch: int
+  is_elected: bool
 
 
 def to_word(item):
@@ -156,14 +164,31 @@ class Driver:
     self("consumer", log, "start", "stop")
     return self.rest()
 
+  def open_machine(self, log, name, candidate=True, lease_ms=60_000):
+    self("machine", log, name, lease_ms, 1 << 30, "yes" if candidate else "no")
+
+  def submit(self, command, sender=None, sequence=0, wait=LONG):
+    return to_bytes(self("submit", wait, sender, sequence, command)[0]).decode()
+
+  def read(self, key, wait=LONG):
+    return to_bytes(self("read", wait, key)[0]).decode()
+
+  def status(self):
+    *numbers, is_elected = self("status")
+    return Status(*map(int, numbers), is_elected == "yes")
+
+  def await_election(self):
+    wait_for(lambda: self.status().is_elected, 60, "the instance's election")
+
 
 @contextlib.contextmanager
 def refused(code, in_doubt=False):
-  """The block must end with this error. `in_doubt` may be None for either."""
+  """The block must end with this error. None stands for any code but AGAIN, and for either doubt."""
   try:
     yield
   except Refusal as refusal:
-    check(refusal.code == code and in_doubt in (None, refusal.in_doubt), f"{refusal}; expected {code!r}, in doubt: {in_doubt}")
+    is_right = refusal.code != Code.AGAIN if code is None else refusal.code == code
+    check(is_right and in_doubt in (None, refusal.in_doubt), f"{refusal}; expected {code!r}, in doubt: {in_doubt}")
   else:
     raise tap.Failure(f"no error, expected {code!r}")
 
@@ -531,6 +556,134 @@ def elections_replace_a_paused_holder(world, one, two):
     check(two.numbers("campaign", LONG)[0] > first, "the epoch has not grown")
   equal(one("holds"), ["no"], "the lease")
   one("await-loss", LONG)
+
+
+@scenario("store:partitions=3")
+def machines_agree(world, one, two):
+  """all instances apply the same commands with the same offsets and times, and a read sees every earlier result"""
+  one.open_machine("store", "one")
+  two.open_machine("store", "two", candidate=False)
+  equal([two.read("k"), one.submit("put k a"), two.submit("put k b"), one.submit("get k")], ["", "", "a", "b"], "the results")
+  for number in range(1, 40):
+    writer, reader = (one, two) if number % 3 else (two, one)
+    equal((writer.submit("add sum -2"), reader.read("sum")), (str(-2 * number),) * 2, "the sum")
+  stamp = one.submit("stamp when")
+  offset, time_ns = map(int, stamp.split(":"))
+  check(two.read("when") == stamp and abs(time_ns - time.time_ns()) < 600e9, f"the stamp is {stamp}")
+  one.await_election()
+  wait_for(lambda: two.status().applied > offset, 60, "the status")
+  check(one.status().epoch > 0 and two.status()[2:] == (0, 0, False), f"the statuses are {one.status()} and {two.status()}")
+  with refused(Code.AGAIN):
+    one("await-end", 20_000)
+  with refused(Code.TOO_LARGE):
+    one.submit("put k " + "x" * (1 << 20))
+  equal(one.submit("get k"), "b", "the value after a refusal")
+
+
+@scenario("once:partitions=3")
+def machines_apply_once(world, one, two):
+  """a repeated command gets the kept reply at any instance, and a command applies once although the wait for it has ended early"""
+  one.open_machine("once", "one")
+  two.open_machine("once", "two")
+  equal([driver.submit("add n 1", "ada", 1) for driver in (one, two, one)], ["1"] * 3, "the replies")
+  equal([two.submit("add n 1", "ada", 2), one.submit("add n 1", "bob", 1)], ["2", "3"], "the results of other commands")
+  with refused(Code.STALE):
+    one.submit("add n 1", "ada", 1)
+  with world.silence():
+    with refused(Code.AGAIN, in_doubt=None):
+      one.submit("add n 10", wait=20_000)
+    with refused(Code.AGAIN, in_doubt=None):
+      one.read("absent", wait=20_000)
+  equal([one.submit("add n 100"), one.read("n"), two.read("n")], ["113"] * 3, "the sum")
+
+
+@scenario("emitting:partitions=3", "emitted")
+def machines_fail_over(world, one, two):
+  """outputs appear once and the timer runs once, although the elected instance dies of kill -9"""
+  one("consumer", "emitted", "start", "follow")
+  with world.driver() as doomed:
+    doomed.open_machine("emitting", "doomed", lease_ms=500)
+    doomed.await_election()
+    two.open_machine("emitting", "two")
+    two.submit("timer 1")
+    wait_for(lambda: two.read("timers") == "1", 60, "the timer")
+    two.submit("emit emitted 0")
+    equal(one.take(1), [b"0"], "the first output")
+    two.submit("timer 300")
+    doomed.submit("emit emitted 1")
+    doomed.kill()
+  two.submit("emit emitted 2")
+  two.await_election()
+  wait_for(lambda: two.read("timers") == "2", 60, "the timer after the failover")
+  two.submit("emit emitted 3")
+  two("close", "machine")  # this publishes the last output
+  equal(one.take(3), numbered(4)[1:], "the later outputs")
+  equal(two.read_log("emitted"), numbered(4), "all outputs")
+
+
+@scenario("saved:partitions=3")
+def machines_load_snapshots(world, one, two):
+  """after a trim, new instances load a snapshot of several megabytes, with its kept replies, also from and in Python"""
+  def save(driver):
+    offset = int(driver.submit("stamp saved").split(":")[0])
+    driver("snapshot")
+    wait_for(lambda: driver.status().snapshot > offset, 60, "the snapshot")
+
+  def first_command():
+    with Client(world.nodes.endpoints(), world.nodes.name) as client:
+      return client.offsets("saved")[1].start
+
+  def take_over(earlier, later, name):
+    """Two snapshots trim all earlier commands, so the later instance must load."""
+    end = earlier.status().applied
+    save(earlier)
+    save(earlier)
+    wait_for(lambda: first_command() >= end, 60, "the trim")
+    earlier("close", "machine")
+    later.open_machine("saved", name)
+    check(all(later.read(key) == value for key, value in values.items()), f"the state of {name} differs")
+    equal(later.submit("add n 1", "ada", 1), "1", "the kept reply")
+
+  chance = random.Random(SEED)
+  values = {f"k{number}": chance.randbytes(50_000).hex() for number in range(25)}
+  one.open_machine("saved", "one")
+  for key, value in values.items():
+    one.submit(f"put {key} {value}")
+  one.submit("add n 1", "ada", 1)
+  with Driver(world.nodes, "python") as python:
+    take_over(one, python, "python")
+    take_over(python, two, "two")
+
+
+@scenario("differing:partitions=3")
+def machines_notice_a_difference(world, one, two):
+  """an instance whose digest differs from the elected one's ends, and fails all later calls with that cause"""
+  one.open_machine("differing", "one")
+  two.open_machine("differing", "two", candidate=False)
+  one.await_election()
+  two.submit("put k v")
+  one.submit("differ two")
+  with refused(Code.CORRUPT):
+    two("await-end", LONG)
+  for call in (lambda: two.submit("get k"), lambda: two.read("k")):
+    with refused(Code.CORRUPT):
+      call()
+  equal(one.submit("get k"), "v", "the elected instance's value")
+
+
+@scenario("failing:partitions=3", "narrow")
+def machines_end_on_a_failure(world, one, two):
+  """a failure in apply ends only that instance, and a log of one partition is refused"""
+  one.open_machine("failing", "one", candidate=False)
+  two.open_machine("failing", "two")
+  for call in (lambda: one.submit("fail one"), lambda: one("await-end", LONG), lambda: one.submit("get k"), lambda: one.read("k")):
+    with refused(None, in_doubt=None):
+      call()
+  equal(two.submit("add n 1"), "1", "the other instance's result")
+  two("close", "machine")
+  with refused(Code.CONFIG):
+    two.open_machine("narrow", "two")
+    two("await-end", LONG)
 
 
 @contextlib.contextmanager

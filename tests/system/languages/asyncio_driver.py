@@ -104,6 +104,18 @@ class Driver(python_driver.Driver):
     holder = await within(wait, self.election.observe())
     return holder and (holder.name, holder.epoch)
 
+  async def do_machine(self, *words):
+    self.machine = await self.open_machine(*words)
+
+  async def do_submit(self, wait, sender, sequence, *words):
+    return [await within(wait, await self.machine.submit(" ".join(words), sender=optional(sender), sequence=int(sequence)))]
+
+  async def do_read(self, wait, key):
+    return [(await within(wait, self.machine.read(lambda store: store.values.get(key, "")))).encode()]
+
+  async def do_await_end(self, wait):
+    await within(wait, self.machine.wait())
+
 
 async def main():
   try:

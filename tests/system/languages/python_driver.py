@@ -195,6 +195,27 @@ class Driver:
     holder = self.election.observe(seconds(wait))
     return holder and (holder.name, holder.epoch)
 
+  def open_machine(self, log, name, lease_ms, snapshot_bytes, candidate):
+    return self.client.machine(log, Store(name), name=name, lease=int(lease_ms) / 1000, snapshot_bytes=int(snapshot_bytes), candidate=candidate == "yes")
+
+  def do_machine(self, *words):
+    self.machine = self.open_machine(*words)
+
+  def do_submit(self, wait, sender, sequence, *words):
+    return [self.machine.submit(" ".join(words), sender=optional(sender), sequence=int(sequence)).result(seconds(wait))]
+
+  def do_read(self, wait, key):
+    return [self.machine.read(lambda store: store.values.get(key, ""), seconds(wait)).encode()]
+
+  def do_snapshot(self):
+    self.machine.request_snapshot()
+
+  def do_status(self):
+    return *self.machine.status()[:4], self.machine.is_elected
+
+  def do_await_end(self, wait):
+    self.machine.wait(seconds(wait))
+
 
 def main():
   try:

@@ -61,6 +61,12 @@ class LoopPump(Pump):
     if cause in self._sleepers:
       self._woken += self._sleepers.pop(cause)
 
+  def wake_now(self, cause: object) -> None:
+    """As `wake`, but from any thread, and without waiting for a poll."""
+    with self._lock:
+      self.wake(cause)
+      self._notify_loops()
+
   async def close(self) -> None:
     self.stop(not _has_loop())
 
@@ -94,6 +100,9 @@ class LoopPump(Pump):
     if not self.client:
       for cause in list(self._sleepers):
         self.wake(cause)
+    self._notify_loops()
+
+  def _notify_loops(self) -> None:
     by_loop = collections.defaultdict(list)
     for future in self._woken:
       by_loop[future.get_loop()].append(future)

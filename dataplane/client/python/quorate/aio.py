@@ -22,18 +22,19 @@ from datetime import datetime
 from types import TracebackType
 from typing import Any, Generic, Literal, TypeVar, cast, overload
 
-from . import _client, _consumer, _election, _member, _producer, _transactor
+from . import _client, _consumer, _election, _machine, _member, _producer, _transactor
 from ._consumer import Position, Record
 from ._election import Holder
 from ._errors import Timeout
 from ._loop import LoopPump
+from ._machine import MachineStatus, S
 from ._member import Notice
 from ._native import Data, Setting
 from ._producer import Fence, Headers, Stored
 from ._pump import T, is_interruption, time_left
 from ._transactor import Part, State, Undecided
 
-__all__ = ["Client", "Consumer", "Delivery", "Election", "Member", "Opening", "Producer", "Transaction", "Transactor", "connect"]
+__all__ = ["Client", "Consumer", "Delivery", "Election", "Machine", "Member", "Opening", "Outcome", "Producer", "Transaction", "Transactor", "connect"]
 
 TURN_CALLS = 512  # see _share_loop
 Kind = type[BaseException] | None
@@ -343,6 +344,67 @@ class Election(_Mirror[_election.Election]):
     await self._inner._close()
 
 
+class Outcome(Generic[T]):
+  """The future result of a command. Await it, any number of times. Cancelling that wait does not withdraw the command."""
+
+  def __init__(self, inner: _machine.Outcome[T], pump: LoopPump) -> None:
+    self._inner, self._pump = inner, pump
+    inner.add_done_callback(pump.wake_now)
+
+  def done(self) -> bool:
+    return self._inner.done()
+
+  async def result(self, timeout: float | None = None) -> T:
+    def attempt() -> None:
+      if not self.done():
+        raise Timeout
+
+    try:
+      await self._pump.repeat(attempt, timeout, self._inner)
+    except Timeout as error:
+      error.in_doubt = self._inner._is_command
+      raise
+    return self._inner.result()
+
+  def __await__(self) -> Generator[Any, None, T]:
+    return self.result().__await__()
+
+
+class Machine(_Mirror[_machine.Machine[S]]):
+  """The state's methods and the functions of `read` are plain functions. They run in the machine's own thread, so they never delay the event loop."""
+
+  def __init__(self, inner: _machine.Machine[S]) -> None:
+    super().__init__(inner)
+    self.log = inner.log
+    self._end = Outcome(inner._end, self._pump)
+
+  async def submit(self, command: Data, *, sender: str | None = None, sequence: int = 0, timeout: float | None = None) -> Outcome[Any]:
+    """Queue a command, waiting only for room. Await the outcome for the command's result."""
+    self._calls_left -= 1
+    if self._calls_left < 0:
+      await self._share_loop()
+    return Outcome(await self._inner._submit(command, sender, sequence, timeout), self._pump)
+
+  async def read(self, function: Callable[[S], T], timeout: float | None = None) -> T:
+    return await Outcome(self._inner._read(function), self._pump).result(timeout)
+
+  @property
+  def is_elected(self) -> bool:
+    return self._inner.is_elected
+
+  def status(self) -> MachineStatus:
+    return self._inner.status()
+
+  def request_snapshot(self) -> None:
+    self._inner.request_snapshot()
+
+  async def wait(self, timeout: float | None = None) -> None:
+    await self._end.result(timeout)
+
+  async def close(self) -> None:
+    await self._inner._close()
+
+
 class Client(_Mirror[_client.Client]):
   """Comes from `connect`. Use its objects in one event loop at a time."""
 
@@ -371,6 +433,10 @@ class Client(_Mirror[_client.Client]):
 
   def election(self, log: str, *, name: str | None = None, lease: float | None = None) -> Opening[Election]:
     return Opening(_at_once(lambda: self._inner.election(log, name=name, lease=lease)), Election)
+
+  def machine(self, log: str, state: S, *, name: str | None = None, lease: float | None = None, candidate: bool = True,
+              snapshot_bytes: int | None = None) -> Opening[Machine[S]]:
+    return Opening(_at_once(lambda: self._inner.machine(log, state, name=name, lease=lease, candidate=candidate, snapshot_bytes=snapshot_bytes)), Machine)
 
   async def outcome(self, id: str, timeout: float | None = None) -> State:
     return await self._inner._ask("outcome", timeout, id)

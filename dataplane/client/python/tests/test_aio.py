@@ -60,7 +60,7 @@ class Test(unittest.IsolatedAsyncioTestCase):
       return [(parameter.name, parameter.kind, parameter.default) for parameter in inspect.signature(function).parameters.values()]
 
     self.assertEqual(parameters(aio.connect), parameters(quorate.Client))
-    for kind in set(aio.__all__) & set(quorate.__all__):
+    for kind in set(aio.__all__) & set(quorate.__all__) - {"Outcome"}:  # the blocking one is a whole Future
       theirs, ours = getattr(quorate, kind), getattr(aio, kind)
       for name in {name for name in dir(theirs) if name[0] != "_"} - {"sweep", "enlist", "consumer"}:
         method, mirror = getattr(theirs, name), getattr(ours, name)
