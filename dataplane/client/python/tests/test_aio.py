@@ -226,6 +226,32 @@ class Test(unittest.IsolatedAsyncioTestCase):
     expected = {quorate.State.COMMITTED: [b"doubted"], quorate.State.ABORTED: []}[await self.client.outcome(id)]
     self.assertEqual(await self.written(), expected + [b"later"])
 
+  async def test_aio_a_machine_survives_cancellations_and_a_slow_state(self):
+    class Commands(list):
+      save = load = print  # too few commands for a snapshot
+
+      def apply(self, command, _):
+        if command == b"slow":
+          is_slow.set()
+          go_on.wait(60)
+        self.append(command)
+        return len(self)
+
+    chance, outcomes, is_slow, go_on = random.Random(SEED), {}, threading.Event(), threading.Event()
+    async with self.client.machine("awaited-store", Commands()) as machine:
+      for command in (b"%d" % number for number in range(200)):
+        if (outcome := await cancel_soon(machine.submit(command), chance)) is not CANCELLED:
+          outcomes[command] = outcome
+          await cancel_soon(chance.choice([outcome.result, machine.wait, lambda: machine.read(len)])(), chance)
+      self.assertEqual((await asyncio.gather(*outcomes.values()), await machine.read(list)), (list(range(1, len(outcomes) + 1)), list(outcomes)))
+      slow, ending = await machine.submit("slow"), asyncio.create_task(machine.wait())
+      await until(is_slow.is_set)
+      with self.assertRaises(quorate.Timeout) as caught:
+        await slow.result(0.01)
+      go_on.set()
+      self.assertEqual((caught.exception.in_doubt, await slow, ending.done()), (True, len(outcomes) + 1, False))
+    await asyncio.wait_for(ending, 60)
+
   async def test_aio_closing_ends_the_waits_of_other_tasks(self):
     consumers = [await self.client.consumer("awaited", start="end", follow=True) for _ in range(2)]
     waits = [asyncio.ensure_future(anext(consumer)) for consumer in consumers]
