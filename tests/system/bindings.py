@@ -223,6 +223,15 @@ def go_manual(nodes):
     equal(run(f"{folder}/example", nodes.endpoints(), nodes.name, GORACE="atexit_sleep_ms=0"), output, "the output")
 
 
+def go_example():
+  """Go's example of a state machine finds the cluster of quorate dev, and runs as its comment says"""
+  program = go_program("counter", source := read(GO, "example/main.go"), "-race")
+  script = re.search(r"quorate dev -- sh -c '(.*)'", source)[1].replace("go run .", '"$0"')
+  said = run(f"{tap.BUILD}/control/quorate", "dev", "--temporary", "--", "sh", "-c", script, program, GORACE="atexit_sleep_ms=0",
+             PATH=f"{tap.BUILD}/control:{os.environ['PATH']}")
+  check(said.endswith("before: 0\nafter: 1\nbefore: 1\nafter: 2\n"), said)
+
+
 def go_earlier_path():
   """a Go program that imports "quorate" through a replace, as with 0.2.0, still passes a dry build and go mod tidy"""
   program = go_program("earlier", examples("go")[0][0].replace(GO_MODULE, "quorate"), "-n", module="quorate")
@@ -476,7 +485,8 @@ def measure(nodes):
 @contextlib.contextmanager
 def make():
   logs = ("demo", "orders:partitions=4", "there", "back", "fenced:partitions=2", "jobs:partitions=2", "left:partitions=2", "right", "rows:partitions=2",
-          "accounts:partitions=2", "words", "shouts", "signups", "elected", "awaited", "events", "awaited-store:partitions=3")
+          "accounts:partitions=2", "words", "shouts", "signups", "elected", "awaited", "events", "awaited-store:partitions=3", "emitted", "unpublished",
+          *(f"{name}:partitions=3" for name in ("crowded", "slow", "failing", "large")))
   with tap.running_cluster(logs=logs, security="required") as nodes, CLEANUP:
     for name in ("QUORATE_CREDENTIALS", "QUORATE_CONTEXT", "QUORATE_API"):
       os.environ.pop(name, None)
@@ -494,6 +504,7 @@ if __name__ == "__main__":
     python_matches_the_headers, python_manual, pip_installs,
     *own_tests("Python", re.findall(r"def (test_\w+)", read(PYTHON, "tests/test_quorate.py") + read(PYTHON, "tests/test_aio.py")), python_report,
                r"^NAME .* ok$"),
-    *own_tests("Go", re.findall(r"func (Test(?!Echo|Growth)\w+)", read(GO, "tests/quorate_test.go")), go_report, r"^--- PASS: NAME "),
-    go_matches_the_headers, go_manual, go_earlier_path, transactions_manual, both_halves_end_alike, a_sweep_finishes_the_database, a_sweep_never_guesses,
-    python_connections, go_connections, kills, growth, echo_under_failover], make)
+    *own_tests("Go", re.findall(r"func (Test(?!Echo|Growth)\w+)", read(GO, "tests/quorate_test.go") + read(GO, "tests/machine_test.go")), go_report,
+               r"^--- PASS: NAME "),
+    go_matches_the_headers, go_manual, go_example, go_earlier_path, transactions_manual, both_halves_end_alike, a_sweep_finishes_the_database,
+    a_sweep_never_guesses, python_connections, go_connections, kills, growth, echo_under_failover], make)

@@ -51,6 +51,7 @@ type Client struct {
 	members     map[*Consumer]struct{} // of groups
 	transactors map[*Transactor]struct{}
 	elections   map[*Election]struct{}
+	machines    map[*Machine]struct{}
 	closing     bool  // no more producers open
 	err         error // why the goroutine stops
 }
@@ -58,20 +59,15 @@ type Client struct {
 // Version is that of the library that the program runs with, such as "0.2.0".
 func Version() string { return C.GoString(C.quorate_version_string()) }
 
-// Connect tries the endpoints, "host:port,host:port", until one describes the named cluster. The
-// context limits only this call.
+// Connect tries the endpoints, "host:port,host:port", until one describes the named cluster. If
+// both are empty, it finds the cluster as the quorate command does. The context limits only this call.
 func Connect(ctx context.Context, endpoints, cluster string, options ...Option) (*Client, error) {
 	return open(ctx, append([]Option{Set("endpoints", endpoints), Set("cluster", cluster)}, options...))
 }
 
 func open(ctx context.Context, options []Option) (*Client, error) {
-	c := &Client{stopped: make(chan struct{}), options: options, elections: map[*Election]struct{}{},
+	c := &Client{stopped: make(chan struct{}), options: options, elections: map[*Election]struct{}{}, machines: map[*Machine]struct{}{},
 		producers: map[*Producer]struct{}{}, members: map[*Consumer]struct{}{}, transactors: map[*Transactor]struct{}{}}
-	for _, option := range options {
-		if option.name == "cluster" { // the last one counts
-			c.cluster = option.value
-		}
-	}
 	go c.run(options)
 	if err := c.call(ctx, nil, func() C.int { return C.quorate_connect_wait(c.handle, 0) }); err != nil {
 		c.stop(ErrClosed)
@@ -90,13 +86,16 @@ func (c *Client) Offsets(ctx context.Context, log string) ([]Position, error) {
 	return consumer.Positions()
 }
 
-// Close closes the transactors and the producers, lets the members of groups Leave, resigns from
-// elections, and then closes everything else. It returns the first error of those steps. The client
-// is closed in any case.
+// Close closes the machines, the transactors and the producers, lets the members of groups Leave,
+// resigns from elections, and then closes everything else. It returns the first error of those steps.
+// The client is closed in any case.
 func (c *Client) Close(ctx context.Context) (err error) {
 	var steps []func(context.Context) error
 	c.lock.Lock()
 	c.closing = true
+	for m := range c.machines {
+		steps = append(steps, m.Close)
+	}
 	for t := range c.transactors {
 		t := t
 		steps = append(steps, func(ctx context.Context) error { t.Close(ctx); return nil })
@@ -216,7 +215,7 @@ func (c *Client) run(options []Option) {
 	}
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	c.handle, c.bell = handle, bell
+	c.handle, c.bell, c.cluster = handle, bell, C.GoString(C.quorate_cluster_name(handle))
 	for fd := C.quorate_fd(handle); c.err == nil; {
 		timeoutMs := c.poll()
 		c.lock.Unlock()

@@ -44,7 +44,7 @@ func Group(name string) Option {
 // ExplicitCommits leaves marking to Mark. Goroutines that share a member need it.
 func ExplicitCommits() Option { return Set("commit", "explicit") }
 
-// Lease is how long a member's process may be silent before the group replaces it.
+// Lease is how long the process of a member, a holder or an elected instance may be silent before it is replaced.
 func Lease(limit time.Duration) Option { return Set("lease_ms", limit.Milliseconds()) }
 
 // OnNotice reports a member's changing partitions. Next and Read run the callback, which may call

@@ -20,7 +20,7 @@ type Option struct {
 }
 
 // Set is any setting of quorate_config_set, quorate_writer_open, quorate_consumer_open,
-// quorate_transactor_open or quorate_election_open.
+// quorate_transactor_open, quorate_election_open or quorate_machine_open.
 func Set(name string, value any) Option {
 	if on, isBool := value.(bool); isBool {
 		value = map[bool]string{true: "yes", false: "no"}[on]

@@ -34,6 +34,7 @@ import "C"
 
 import (
 	"context"
+	"fmt"
 	"time"
 	"unsafe"
 )
@@ -126,6 +127,11 @@ func aside[T any](ctx context.Context, c *Client, call func(*C.struct_quorate_cl
 	other, err := open(ctx, c.options)
 	if err != nil {
 		return none, err
+	}
+	if other.cluster != c.cluster { // the program's directory or context has changed
+		other.stop(ErrClosed)
+		return none, &Error{Err: ErrForeign, Reason: fmt.Sprintf(
+			"this call needs a second connection, which has found the cluster %q instead of %q: pass endpoints to Connect", other.cluster, c.cluster)}
 	}
 	var result T
 	done := make(chan error, 1)

@@ -54,16 +54,23 @@ func (d *Delivery) Done() <-chan struct{} { return d.done }
 
 // Wait returns the result. The end of the context does not withdraw the record.
 func (d *Delivery) Wait(ctx context.Context) (Stored, error) {
+	if err := await(ctx, d.done, "the record has no result yet, and may still reach the log"); err != nil {
+		return Stored{}, err
+	}
+	return d.stored, d.err
+}
+
+// await prefers a result to the end of the context. Its error is in doubt.
+func await(ctx context.Context, done <-chan struct{}, doubt string) error {
 	select {
-	case <-d.done:
+	case <-done:
 	case <-ctx.Done():
 	}
 	select {
-	case <-d.done:
-		return d.stored, d.err
+	case <-done:
+		return nil
 	default:
-		reason := fmt.Sprintf("%v: the record has no result yet, and may still reach the log", ctx.Err())
-		return Stored{}, &Error{Err: ctx.Err(), Reason: reason, inDoubt: true}
+		return &Error{Err: ctx.Err(), Reason: fmt.Sprintf("%v: %s", ctx.Err(), doubt), inDoubt: true}
 	}
 }
 

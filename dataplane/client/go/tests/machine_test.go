@@ -1,0 +1,161 @@
+// What the shared scenarios of tests/system/languages.py cannot ask of a state machine.
+package quorate_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"quorate.invalid/quorate.git/dataplane/client/go"
+)
+
+// journal appends each command to its text. A test may replace its methods.
+type journal struct {
+	text   []byte
+	before func(step *quorate.Step, command string)
+	save   func(io.Writer) error
+	load   func(io.Reader) error
+	epochs chan uint64
+}
+
+func (j *journal) Apply(step *quorate.Step, command []byte) []byte {
+	if j.before != nil {
+		j.before(step, string(command))
+	}
+	j.text = append(j.text, command...)
+	return command
+}
+
+func (j *journal) Save(snapshot io.Writer) error {
+	if j.save != nil {
+		return j.save(snapshot)
+	}
+	return second(snapshot.Write(j.text))
+}
+
+func (j *journal) Load(snapshot io.Reader) (err error) {
+	if j.load != nil {
+		return j.load(snapshot)
+	}
+	j.text, err = io.ReadAll(snapshot)
+	return err
+}
+
+func (j *journal) OnElected(epoch uint64) {
+	if j.epochs != nil {
+		j.epochs <- epoch
+	}
+}
+
+func eventually(t *testing.T, condition func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); !condition(); time.Sleep(5 * time.Millisecond) {
+		equal(t, time.Now().Before(deadline), true)
+	}
+}
+
+func TestAMachineServesManyGoroutines(t *testing.T) {
+	state := &journal{}
+	machine := must(connect(t).Machine(ctx, "crowded", state, quorate.Set("snapshot_bytes", 4096)))
+	var group sync.WaitGroup
+	for _, letter := range strings.Split("abcdefgh", "") {
+		group.Add(1)
+		go func(letter string) {
+			defer group.Done()
+			for n, count := 1, 0; n <= 50; n++ {
+				reply := must(machine.Submit(ctx, []byte(letter)))
+				err := machine.Read(ctx, func() { count = strings.Count(string(state.text), letter) })
+				if err != nil || string(reply) != letter || count != n {
+					t.Errorf("command %d of %s got %q, and then read %d: %v", n, letter, reply, count, err)
+				}
+			}
+		}(letter)
+	}
+	group.Wait()
+	equal(t, len(must(machine.Submit(ctx, nil))), 0)
+}
+
+func TestASlowApplyKeepsTheLeaseAndCloseWaitsForIt(t *testing.T) {
+	client, entered, release := connect(t), make(chan bool), make(chan bool)
+	state := &journal{epochs: make(chan uint64, 9), before: func(step *quorate.Step, _ string) {
+		step.Emit("emitted", text("first"))
+		entered <- true
+		<-release
+		step.EmitTo("emitted", 0, text("second"))
+	}}
+	machine := must(client.Machine(ctx, "slow", state, quorate.Lease(time.Minute)))
+	epoch := <-state.epochs
+	result := must(machine.Send(ctx, quorate.Command{Data: []byte("a")}))
+	<-entered
+	left := must(machine.Status()).Left
+	eventually(t, func() bool { // until a renewal
+		earlier := left
+		left = must(machine.Status()).Left
+		return left > earlier
+	})
+	equal(t, must(machine.Status()).Epoch, epoch)
+	is(t, second(result.Wait(brief(t))), quorate.ErrInDoubt)
+	is(t, machine.Read(brief(t), func() { t.Error("a read during Apply") }), context.DeadlineExceeded)
+	is(t, machine.Close(brief(t)), context.DeadlineExceeded)
+	close(release)
+	equal(t, machine.Close(ctx), nil)
+	equal(t, string(must(result.Wait(ctx))), "a")
+	equal(t, values(client, "emitted"), []string{"first", "second"})
+	equal(t, machine.IsElected(), false)
+	is(t, second(machine.Submit(ctx, nil)), quorate.ErrClosed)
+}
+
+func TestAFailureOfTheStateEndsTheInstance(t *testing.T) {
+	client, broken := connect(t), errors.New("broken")
+	sound := must(client.Machine(ctx, "failing", &journal{}))
+	must(sound.Submit(ctx, []byte("saved")))
+	equal(t, sound.RequestSnapshot(), nil)
+	eventually(t, func() bool { return must(sound.Status()).Snapshot != 0 })
+	equal(t, sound.Close(ctx), nil)
+	failOn := func(wanted string, fail func()) *journal {
+		return &journal{before: func(step *quorate.Step, command string) {
+			if command == wanted {
+				step.Emit("unpublished", text("half"))
+				fail()
+			}
+		}}
+	}
+	for _, failing := range []struct {
+		words string
+		state *journal
+	}{
+		{"cannot be loaded: broken", &journal{load: func(io.Reader) error { return broken }}},
+		{"panicked: broken", failOn("panicked: broken", func() { panic(broken) })},
+		{"ended its goroutine", failOn("ended its goroutine", runtime.Goexit)},
+		{"cannot be saved: broken", &journal{save: func(io.Writer) error { return broken }}},
+	} {
+		machine := must(client.Machine(ctx, "failing", failing.state, quorate.Lease(200*time.Millisecond)))
+		eventually(t, func() bool { return machine.IsElected() || machine.Err() != nil })
+		if _, err := machine.Submit(ctx, []byte(failing.words)); failing.state.before != nil {
+			is(t, err, quorate.ErrInDoubt, failing.words)
+		}
+		machine.RequestSnapshot()
+		<-machine.Done()
+		is(t, machine.Read(ctx, func() { t.Error("a read after the end") }), machine.Err(), failing.words)
+		err := second(machine.Submit(ctx, nil))
+		equal(t, err == machine.Err() && !errors.Is(err, quorate.ErrInDoubt), true)
+	}
+	equal(t, len(values(client, "unpublished")), 0)
+}
+
+func TestALargeSnapshotReturnsUnchanged(t *testing.T) {
+	client, large := connect(t), []byte(strings.Repeat("0123456789abcde", 1<<20)) // more than the library buffers
+	saver := must(client.Machine(ctx, "large", &journal{save: func(snapshot io.Writer) error { return second(snapshot.Write(large)) }}))
+	must(saver.Submit(ctx, nil))
+	equal(t, saver.RequestSnapshot(), nil)
+	eventually(t, func() bool { return must(saver.Status()).Snapshot != 0 })
+	state := &journal{}
+	equal(t, must(client.Machine(ctx, "large", state)).Read(ctx, func() { equal(t, string(state.text) == string(large), true) }), nil)
+	equal(t, client.Close(ctx), nil)
+	is(t, saver.Err(), quorate.ErrClosed)
+}
