@@ -18,6 +18,7 @@ import sys
 import time
 from typing import NamedTuple
 
+import golang
 import java_build
 import tap
 from cluster import Timeout, freeze, wait_for
@@ -48,6 +49,7 @@ DRIVERS = {
   "python": lambda: [sys.executable, "-W", "error", f"{HERE}/python_driver.py"],
   "asyncio": lambda: [sys.executable, "-W", "error", f"{HERE}/asyncio_driver.py"],
   "java": java_driver,
+  "go": lambda: [golang.build(f"{HERE}/go", f"{WORK}/go-driver")],
 }
 
 

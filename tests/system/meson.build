@@ -303,6 +303,7 @@ language_tests = {
   'python': {},
   'asyncio': {},
   'java': {'long': true, 'tools': ['java']},
+  'go': {'tools': ['go'], 'long': true},
 }
 
 foreach name, fields : language_tests
