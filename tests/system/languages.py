@@ -41,7 +41,8 @@ def java_driver():
   if not shutil.which("javac"):
     raise tap.Skip("the JDK is not installed")
   java_build.compile_with_binding(tap.BUILD, f"{WORK}/java", f"{HERE}/JavaDriver.java")
-  return ["java", *java_build.QUICK_START, "-ea", "-cp", f"{WORK}/java", "JavaDriver"]
+  flags = [] if "--measure" in sys.argv else [*java_build.QUICK_START, "-ea"]
+  return ["java", *flags, "-cp", f"{WORK}/java", "JavaDriver"]
 
 
 # Each function builds a driver, and returns its command. It raises tap.Skip if a tool is missing.

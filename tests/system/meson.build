@@ -149,6 +149,7 @@ cluster_tests = {
   'kafka_groups': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_own_logs': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_homes': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'java_binding': {'timeout': 600, 'tools': ['java'], 'needs': [libquorate.get_shared_lib()]},
   'kafka_java': {'timeout': 600, 'tools': ['kafka', 'java'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_isolation': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_late': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
@@ -280,7 +281,7 @@ long_tests = [
   'named_nodes', 'oauth', 'operating', 'packed_disks', 'packing', 'page', 'partition_costs', 'quotas', 'read_memory', 'records', 'repair', 'resizing', 'reuse',
   'scrub', 'seaweedfs', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files', 'service_health',
   'service_library', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets', 'transaction_cli',
-  'transaction_outcomes', 'truth', 'tutorial', 'upgrade', 'log_restore_faults', 'narrow_link', 'health',
+  'transaction_outcomes', 'truth', 'tutorial', 'upgrade', 'log_restore_faults', 'narrow_link', 'health', 'java_binding',
 ]
 
 system_tests = {

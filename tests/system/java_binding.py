@@ -1,0 +1,128 @@
+#!/usr/bin/env python3
+"""The Java binding: its agreement with the headers, its own tests, its jar and its manual. languages.py runs the shared scenarios."""
+
+import contextlib
+import functools
+import os
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import tap
+from java_build import PROJECT, QUICK_START, compile_with_binding
+from tap import Skip, check, equal
+
+CLIENT = os.path.dirname(PROJECT)
+WORK = os.path.join(tap.BUILD, "java")
+LIBRARY = os.path.join(tap.BUILD, "dataplane/client")
+OWN_TESTS = re.findall(r"^  void (test\w+)", Path(PROJECT, "tests/BindingTest.java").read_text("utf-8"), re.M)
+INTERNAL = {"OK", "NOT_LEADER", "AGAIN", "GAP", "NO_DIRECT_IO", "PORT_TAKEN"}
+
+os.environ.pop("QUORATE_LIBRARY", None)
+os.environ.update(LD_LIBRARY_PATH=LIBRARY, PKG_CONFIG_PATH=f"{tap.BUILD}/meson-uninstalled")
+
+
+def run(*command, must=True, cwd=None, **environment):
+  done = subprocess.run(tap.cluster.mortal(list(map(str, command))), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=500, cwd=cwd,
+                        env={**os.environ, **environment})
+  check(done.returncode == 0 or not must, f"{command}: exit {done.returncode}: {done.stdout}")
+  return done.stdout
+
+
+def write(name, text):
+  Path(WORK, name).write_text(text, "utf-8")
+  return os.path.join(WORK, name)
+
+
+def source(name):
+  return Path(PROJECT, "src/main/java/quorate", name).read_text("utf-8")
+
+
+@functools.cache
+def classes():
+  compile_with_binding(tap.BUILD, f"{WORK}/classes", f"{PROJECT}/tests/BindingTest.java")
+  return f"{WORK}/classes"
+
+
+def matches_the_headers():
+  """the constants, struct layouts, error numbers and version are those of the headers"""
+  native, header = source("Native.java"), Path(CLIENT, "quorate.h").read_text("utf-8")
+  pair = r"\b([A-Z_]+) = (\w+)"
+  claims = [f"QUORATE_{name} == {value}" for line in re.findall(r"^  static final int .*", native, re.M) for name, value in re.findall(pair, line)]
+  for mirror, body in re.findall(r"interface (\w+) \{(.*?)\}", native, re.S):
+    struct = "struct quorate" + re.sub("[A-Z]", lambda letter: "_" + letter[0].lower(), mirror)
+    claims += [f"sizeof({struct}) == {value}" if name == "SIZEOF" else f"offsetof({struct}, {name.lower()}) == {value}"
+               for name, value in re.findall(pair, body)]
+  claims.append(f"QUORATE_VERSION_NUMBER >= {re.search(r'OLDEST_VERSION = ([0-9]+)', native)[1]}")
+  equal(len(claims), len(re.findall(r"\b[A-Z_]+ = \d", native)), "the numbers in Native.java that are checked")
+  includes = "".join(f"#include <quorate_{name}.h>\n" for name in ("elections", "machines", "transactions"))
+  run("cc", "-fsyntax-only", f"-I{CLIENT}", write("claims.c", includes + "".join(f'_Static_assert({claim}, "{claim}");\n' for claim in claims)))
+  errors = {name: number for name, number in re.findall(r"^\tQUORATE_(\w+) = (\d+)", header, re.M) if name not in INTERNAL}
+  equal(dict(re.findall(r"^  (\w+)\((\d+)\)", source("ErrorCode.java"), re.M)), errors, "error numbers")
+  version = ".".join(re.findall(r"#define QUORATE_VERSION_[A-Z]+ (\d+)", header))
+  equal(re.search("<version>(.*)</version>", Path(PROJECT, "pom.xml").read_text("utf-8"))[1], version, "the version in pom.xml")
+
+
+def explains_a_bad_library(nodes):
+  """a missing or old libquorate is explained, and QUORATE_LIBRARY names another one"""
+  def start(**environment):
+    return run("java", *QUICK_START, "-cp", classes(), "BindingTest", nodes.endpoints(), nodes.name, "EndsTheThreads", LD_LIBRARY_PATH="", **environment)
+
+  check("PASS" in start(QUORATE_LIBRARY=f"{LIBRARY}/libquorate.so.0"), "the named library does not work")
+  absent = [start(QUORATE_LIBRARY="/absent/libquorate.so.0")] + ([] if "libquorate.so.0" in run("/sbin/ldconfig", "-p") else [start()])
+  for said in absent:
+    check(re.search(r"QuorateException: cannot load libquorate \(.*libquorate.so.0.*install libquorate0", said), said)
+  for version, text in (("0.4.0", "int quorate_version(void) { return 4000; }"), ("0.1.0", "int unused;")):
+    run("cc", "-shared", "-fPIC", "-Wl,-soname,libquorate.so.0", "-o", f"{WORK}/old.so", write("old.c", text))
+    said = start(QUORATE_LIBRARY=f"{WORK}/old.so")
+    check(f"QuorateException: libquorate {version} is too old" in said, said)
+
+
+@functools.cache
+def report(nodes):
+  # Without escape analysis, which the first tier lacks, the compiler cannot hide an allocation.
+  said = run("java", *QUICK_START, "-ea", "-Xcheck:jni", "-cp", classes(), "BindingTest", nodes.endpoints(), nodes.name)
+  check("WARNING in native method" not in said, said)
+  tap.diag("".join(re.findall("bytes allocated.*", said)))
+  return said
+
+
+def own_test(name):
+  def test(nodes):
+    check(f"PASS {name}\n" in report(nodes), report(nodes))
+  test.__doc__ = name
+  return test
+
+
+def manual(nodes):
+  """Maven builds the jar, and with it the manual's programs print what it says"""
+  if not shutil.which("mvn"):
+    raise Skip("Maven is not installed")
+  project = shutil.copytree(PROJECT, f"{WORK}/the project", ignore=shutil.ignore_patterns("target"))
+  said = run("mvn", "--quiet", "--batch-mode", "--strict-checksums", "package", must=False, cwd=project, MAVEN_OPTS=" ".join(QUICK_START))
+  if "Could not transfer" in said and "Checksum validation" not in said:
+    raise Skip(f"Maven cannot download its plugins: {said[:300]}")
+  page = Path(tap.SOURCE, "docs/develop/java.md").read_text("utf-8")
+  jar = os.path.join(project, re.search(r"target/[\w.-]+\.jar", page)[0])
+  check(os.path.exists(jar), said)
+  examples = re.findall(r"^```java\n(.*?)^```\n.*?^```text\n(.*?)^```", page, re.M | re.S)
+  equal(len(examples), page.count("```java\n") or None, "examples with an output")
+  for text, output in examples:
+    printed = run("java", *QUICK_START, "-cp", jar, write("Example.java", text), QUORATE_CONFIG=nodes.config, QUORATE_CONTEXT="")
+    equal(printed, output, "the output")
+
+
+@contextlib.contextmanager
+def make():
+  if not shutil.which("javac"):
+    raise Skip("the JDK is not installed")
+  shutil.rmtree(WORK, ignore_errors=True)
+  os.makedirs(WORK)
+  logs = ["demo", "orders", "counter:partitions=3", *(name.lower() + ":partitions=3" * name.startswith("testMachine") for name in OWN_TESTS)]
+  with tap.running_cluster(nodes=1, logs=logs) as nodes:
+    yield nodes
+
+
+if __name__ == "__main__":
+  tap.run([matches_the_headers, *map(own_test, OWN_TESTS), explains_a_bad_library, manual], make)
