@@ -382,8 +382,12 @@ def aeron_properties(overrides: Sequence[str]) -> dict[str, str]:
   return properties
 
 
-def start_aeron(place: Place) -> Process:
-  """Start three members and their client, and return the client."""
+def aeron_java(place: Place, harness: str) -> list[str]:
+  return ["java", "-cp", f"{place.harness(harness)}:{place.harness(AERON_JAR)}", *AERON_JVM]
+
+
+def start_aeron(place: Place, harness: str = "aeron", member_main: str = "AeronMember", client_main: str = "AeronClient", candidates: int = 1) -> Process:
+  """Start three members and their client, and return the client. It knows the first `candidates` members; member 0 is the appointed leader."""
   for limit in ("rmem_max", "wmem_max"):
     if int(Path("/proc/sys/net/core", limit).read_bytes()) < AERON_SOCKET_BYTES:
       raise Problem(f"small socket buffers would slow it down: run `sysctl net.core.{limit}={AERON_SOCKET_BYTES}`")
@@ -394,19 +398,18 @@ def start_aeron(place: Place) -> Process:
 
   def java(number: int, main: str, own: dict[str, Any]) -> list[str]:
     properties = {"aeron.dir": f"{memory}/{number}", **own, **aeron_properties(place.aeron_settings)}
-    return ["java", "-cp", f"{place.harness('aeron')}:{place.harness(AERON_JAR)}", *AERON_JVM,
-            *(f"-D{name}={value}" for name, value in properties.items()), main]
+    return [*aeron_java(place, harness), *(f"-D{name}={value}" for name, value in properties.items()), main]
 
   for member in range(3):
-    place.serve(member, java(member, "AeronMember", {
+    place.serve(member, java(member, member_main, {
       "aeron.cluster.member.id": member, "aeron.cluster.members": "|".join(f"{other},{','.join(members[other])}" for other in range(3)),
       "aeron.cluster.dir": f"{place.data(member)}/cluster", "aeron.archive.dir": place.data(member),
       "aeron.cluster.mark.file.dir": f"{memory}/marks-{member}", "aeron.archive.mark.file.dir": f"{memory}/marks-{member}",
       "aeron.archive.control.channel": f"aeron:udp?endpoint={members[member][-1]}"}))
-  return place.serve(3, java(3, "AeronClient", {
+  return place.serve(3, java(3, client_main, {
     "archives": ":".join(map(place.data, range(3))),
     "aeron.cluster.egress.channel": f"aeron:udp?term-length=1m|mtu=8k|endpoint=127.0.0.1:{ports.base + 15}",
-    "aeron.cluster.ingress.endpoints": f"0={members[0][0]}"}), piped=True)  # the appointed leader
+    "aeron.cluster.ingress.endpoints": ",".join(f"{member}={members[member][0]}" for member in range(candidates))}), piped=True)
 
 
 def ask(program: Process, command: str) -> str:

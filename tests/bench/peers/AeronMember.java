@@ -20,11 +20,15 @@ import org.agrona.DirectBuffer;
 import org.agrona.ErrorHandler;
 import org.agrona.concurrent.UnsafeBuffer;
 
-public final class AeronMember implements ClusteredService {
+public class AeronMember implements ClusteredService {
   private final UnsafeBuffer reply = new UnsafeBuffer(new byte[Long.BYTES]);
-  private Cluster cluster;
+  protected Cluster cluster;
 
   public static void main(String[] arguments) {
+    launch(new AeronMember());
+  }
+
+  static void launch(ClusteredService service) {
     ErrorHandler print = System.err::println;
     Thread.setDefaultUncaughtExceptionHandler((thread, problem) -> {
       print.onError(problem);
@@ -32,7 +36,7 @@ public final class AeronMember implements ClusteredService {
     });
     ClusteredMediaDriver.launch(new MediaDriver.Context().errorHandler(print), new Archive.Context(),
                                 new ConsensusModule.Context().errorHandler(print));
-    ClusteredServiceContainer.launch(new ClusteredServiceContainer.Context().errorHandler(print).clusteredService(new AeronMember()));
+    ClusteredServiceContainer.launch(new ClusteredServiceContainer.Context().errorHandler(print).clusteredService(service));
   }
 
   public void onStart(Cluster cluster, Image snapshot) {
