@@ -1,0 +1,298 @@
+//! The thread of a state machine's instance. It takes the library's events, and calls the
+//! application with no lock held.
+
+use std::collections::VecDeque;
+use std::convert::Infallible;
+use std::io::{self, BufRead, BufWriter, Cursor, Write};
+use std::panic::{self, AssertUnwindSafe};
+use std::sync::{Arc, Mutex};
+use std::task::{Poll, ready};
+use std::time::SystemTime;
+use std::{mem, ptr};
+
+use crate::builder::c_string;
+use crate::connection::{FINISH_LIMIT, Handle};
+use crate::error::{check, progress};
+use crate::machine::Waiting;
+use crate::promise::lock;
+use crate::record::{borrow, nanoseconds, time_of};
+use crate::sys::{self, quorate_event, quorate_machine};
+use crate::{Error, ErrorKind, Message, Result, Wait};
+
+/// The application's part of a [`Machine`](crate::Machine).
+///
+/// `apply` and `on_timer` must be deterministic: they may depend only on the state, the command and
+/// the [`Context`]. Beware of the order of a `HashMap`. No method may wait for its own machine.
+pub trait StateMachine: Send + 'static {
+    /// Applies a command. The instance that has submitted it gets the result.
+    fn apply(&mut self, command: &[u8], context: &mut Context<'_>) -> Vec<u8>;
+
+    /// Writes the whole state. Return an error of `output`; any other error ends the instance.
+    fn save(&self, output: &mut dyn Write) -> io::Result<()>;
+
+    /// Replaces the whole state by what `save` has written. Return an error of `input`, and another
+    /// load follows. Any other error ends the instance.
+    fn load(&mut self, input: &mut dyn BufRead) -> io::Result<()>;
+
+    /// The time of [`Context::set_timer`] has come. The timer is now unset.
+    fn on_timer(&mut self, _context: &mut Context<'_>) {}
+
+    /// A hash of the state, asked after each command and timer. The instance ends with
+    /// [`ErrorKind::Corrupt`] if the elected one has given another hash at the same offset.
+    fn digest(&self) -> Option<u64> {
+        None
+    }
+
+    /// This instance now runs the timer and publishes the outputs, with this fencing token.
+    fn on_elected(&self, _epoch: u64) {}
+
+    /// This instance is no longer elected.
+    fn on_deposed(&self) {}
+
+    /// Something fails, and the library keeps trying. By default, this prints to stderr.
+    fn on_warning(&self, warning: &Error) {
+        _ = writeln!(io::stderr(), "quorate: {warning}");
+    }
+}
+
+/// What a command or the timer may use besides the state. It is alike in all instances.
+#[derive(Debug)]
+pub struct Context<'a> {
+    handle: &'a Handle<quorate_machine>,
+    event: &'a quorate_event,
+}
+
+impl Context<'_> {
+    /// The offset in the partition of the commands.
+    pub fn offset(&self) -> u64 {
+        self.event.offset
+    }
+
+    /// The cluster's time of this event. It never falls.
+    pub fn time(&self) -> SystemTime {
+        time_of(self.event.time_ns)
+    }
+
+    /// Appends a record to another log, exactly once. It fails alike in all instances.
+    pub fn emit<'a>(&mut self, log: &str, message: impl Into<Message<'a>>) -> Result<()> {
+        let (log, message) = (c_string(log)?, message.into());
+        // SAFETY: Locked. The message borrows what it points to.
+        self.handle.with(|raw, _| check(unsafe { sys::quorate_machine_emit(raw, log.as_ptr(), message.raw()) }))
+    }
+
+    /// Sets or unsets the machine's one timer, which is part of its snapshots.
+    pub fn set_timer(&mut self, time: Option<SystemTime>) {
+        let ns = time.map_or(0, |time| nanoseconds(time).unwrap_or(0).max(1));
+        // SAFETY: Locked. The call fails only outside a command or timer.
+        self.handle.with(|raw, _| unsafe { sys::quorate_machine_set_timer(raw, ns) });
+    }
+}
+
+pub(crate) struct Instance<S> {
+    pub handle: Arc<Handle<quorate_machine>>,
+    pub waiting: Arc<Mutex<Waiting<S>>>,
+}
+
+impl<S: StateMachine> Instance<S> {
+    pub fn run(self, state: S) {
+        let Err(cause) = catch(|| self.serve(state));
+        let mut waiting = lock(&self.waiting);
+        let (commands, reads) = (mem::take(&mut waiting.commands), mem::take(&mut waiting.reads));
+        waiting.end = Some(cause.clone());
+        drop(waiting);
+        commands.into_iter().for_each(|command| command.fulfil(Err(cause.clone().in_doubt(true))));
+        reads.into_iter().for_each(|read| read(Err(cause.clone())));
+        // After a panic the event stays unfinished, so this publishes nothing of half a command.
+        _ = self.handle.finish().wait_timeout(FINISH_LIMIT); // or the lease ends by itself
+        drop(self.handle); // this also wakes the commands that wait for room
+        let watchers = lock(&self.waiting).watchers.take();
+        watchers.into_iter().flatten().for_each(|watcher| watcher.fulfil(Ok(())));
+    }
+
+    fn serve(&self, mut state: S) -> Result<Infallible> {
+        let mut data = Vec::new();
+        let mut is_whole = true; // false from an aborted load until the next complete one
+        let mut synced = VecDeque::new();
+        loop {
+            let event = self.next(&mut data).inspect_err(|_| self.finish_event())?;
+            let error = (event.error != sys::QUORATE_OK).then(|| Error::from_code(event.error, &data));
+            match event.kind {
+                sys::QUORATE_EVENT_APPLY | sys::QUORATE_EVENT_TIMER => self.apply(&mut state, &event, &data),
+                sys::QUORATE_EVENT_DUPLICATE => self.answer(error.map_or_else(|| Ok(data.clone()), Err)),
+                sys::QUORATE_EVENT_FAILED => self.answer(Err(Error::from_code(event.error, &data).in_doubt(true))),
+                sys::QUORATE_EVENT_SYNCED => synced.push_back(error),
+                sys::QUORATE_EVENT_SAVE => self.save(&state)?,
+                sys::QUORATE_EVENT_LOAD => is_whole = self.load(&mut state)?,
+                sys::QUORATE_EVENT_ELECTED => state.on_elected(event.epoch),
+                sys::QUORATE_EVENT_DEPOSED => state.on_deposed(),
+                sys::QUORATE_EVENT_WARNING => state.on_warning(&Error::from_code(event.error, &data)),
+                _ => {}
+            }
+            while synced.front().is_some_and(|error| is_whole || error.is_some()) {
+                let read = lock(&self.waiting).reads.pop_front().expect("each sync has a read");
+                read(synced.pop_front().flatten().map_or(Ok(&state), Err));
+            }
+        }
+    }
+
+    /// Blocks until `attempt` is ready, or the machine is closed.
+    fn retry<R>(&self, mut attempt: impl FnMut(*mut quorate_machine) -> Poll<Result<R>>) -> Result<R> {
+        let unless_closed = |machine, _: &mut _| {
+            let end = lock(&self.waiting).end.clone();
+            end.map_or_else(|| attempt(machine), |closed| Poll::Ready(Err(closed)))
+        };
+        self.handle.retry(unless_closed).wait()
+    }
+
+    fn next(&self, data: &mut Vec<u8>) -> Result<quorate_event> {
+        // SAFETY: Locked. The event and its data are valid until the next call.
+        self.retry(|machine| unsafe {
+            let mut event = ptr::null();
+            ready!(progress(sys::quorate_machine_next(machine, 0, &mut event)))?;
+            borrow((*event).data.cast(), (*event).size_bytes).clone_into(data);
+            Poll::Ready(Ok(*event))
+        })
+    }
+
+    /// Only a further call for an event finishes the last one, and so lets its outputs be published.
+    fn finish_event(&self) {
+        // SAFETY: Locked. The event is valid until the next call.
+        self.handle.with(|machine, _| unsafe {
+            let mut event = ptr::null();
+            sys::quorate_machine_leave(machine, 0);
+            let has_event = sys::quorate_machine_next(machine, 0, &mut event) == sys::QUORATE_OK;
+            if has_event && (*event).kind == sys::QUORATE_EVENT_SAVE {
+                sys::quorate_machine_end_save(machine, false);
+            }
+        });
+    }
+
+    fn answer(&self, result: Result<Vec<u8>>) {
+        let command = lock(&self.waiting).commands.pop_front();
+        command.expect("each ticket has a command").fulfil(result);
+    }
+
+    fn apply(&self, state: &mut S, event: &quorate_event, command: &[u8]) {
+        let mut context = Context { handle: &self.handle, event };
+        let reply = if event.kind == sys::QUORATE_EVENT_APPLY {
+            state.apply(command, &mut context)
+        } else {
+            state.on_timer(&mut context);
+            Vec::new()
+        };
+        if event.wants_reply {
+            // SAFETY: Locked. If the reply is too large, a duplicate gets STALE.
+            self.handle.with(|raw, _| unsafe { sys::quorate_machine_reply(raw, reply.as_ptr().cast(), reply.len()) });
+        }
+        if let Some(digest) = state.digest() {
+            // SAFETY: Locked.
+            self.handle.with(|raw, _| unsafe { sys::quorate_machine_digest(raw, digest) });
+        }
+        if event.ticket != 0 {
+            self.answer(Ok(reply));
+        }
+    }
+
+    fn save(&self, state: &S) -> Result<()> {
+        let mut output = BufWriter::with_capacity(1 << 16, Snapshot::new(self));
+        let result = catch(|| Ok(state.save(&mut output).and_then(|()| output.flush())));
+        let (snapshot, _unwritten) = output.into_parts();
+        let is_complete = result.and_then(|result| snapshot.conclude("save", result));
+        // SAFETY: Locked.
+        self.handle.with(|raw, _| unsafe { sys::quorate_machine_end_save(raw, matches!(is_complete, Ok(true))) });
+        is_complete.map(drop)
+    }
+
+    fn load(&self, state: &mut S) -> Result<bool> {
+        let mut input = Snapshot::new(self);
+        let result = state.load(&mut input);
+        input.conclude("load", result)
+    }
+}
+
+fn application(what: &str) -> Error {
+    Error::new(ErrorKind::Application, format!("the state machine has {what}"))
+}
+
+/// Turns a panic into an error.
+fn catch<R>(work: impl FnOnce() -> Result<R>) -> Result<R> {
+    panic::catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|payload| {
+        let text = payload.downcast_ref::<String>().map(String::as_str).or(payload.downcast_ref().copied());
+        Err(application(&format!("panicked: {}", text.unwrap_or("no message"))))
+    })
+}
+
+/// The stream of one save or load. It remembers its failure, which the application might swallow.
+struct Snapshot<'a, S> {
+    instance: &'a Instance<S>,
+    piece: Cursor<Vec<u8>>,
+    failure: Option<Error>,
+}
+
+impl<'a, S: StateMachine> Snapshot<'a, S> {
+    fn new(instance: &'a Instance<S>) -> Self {
+        Self { instance, piece: Cursor::default(), failure: None }
+    }
+
+    fn retry<R>(&mut self, attempt: impl FnMut(*mut quorate_machine) -> Poll<Result<R>>) -> io::Result<R> {
+        let result = self.instance.retry(attempt);
+        result.map_err(|error| io::Error::other(self.failure.get_or_insert(error).clone()))
+    }
+
+    /// Returns false if the library has aborted the stream. An error ends the instance.
+    fn conclude(self, verb: &str, result: io::Result<()>) -> Result<bool> {
+        match (self.failure, result) {
+            (Some(failure), _) if failure.kind() == ErrorKind::Aborted => Ok(false),
+            (Some(failure), _) => Err(failure),
+            (None, Err(error)) => Err(application(&format!("failed to {verb}: {error}"))),
+            (None, Ok(())) => Ok(true),
+        }
+    }
+}
+
+impl<S: StateMachine> Write for Snapshot<'_, S> {
+    fn write(&mut self, data: &[u8]) -> io::Result<usize> {
+        let data = &data[..data.len().min(1 << 20)]; // hold the lock only briefly
+        self.retry(|machine| {
+            let mut taken = 0;
+            // SAFETY: Locked.
+            match progress(unsafe {
+                sys::quorate_machine_save(machine, data.as_ptr().cast(), data.len(), 0, &mut taken)
+            }) {
+                Poll::Pending if taken != 0 => Poll::Ready(Ok(taken)),
+                result => result.map_ok(|()| data.len()),
+            }
+        })
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl<S: StateMachine> BufRead for Snapshot<'_, S> {
+    fn fill_buf(&mut self) -> io::Result<&[u8]> {
+        if self.piece.fill_buf()?.is_empty() {
+            let mut piece = mem::take(&mut self.piece).into_inner();
+            // SAFETY: Locked. The bytes are valid until the next call.
+            self.retry(|machine| unsafe {
+                let (mut data, mut size) = (ptr::null(), 0);
+                let result = progress(sys::quorate_machine_load(machine, 0, &mut data, &mut size));
+                result.map_ok(|()| borrow(data.cast(), size).clone_into(&mut piece))
+            })?;
+            self.piece = Cursor::new(piece);
+        }
+        self.piece.fill_buf()
+    }
+
+    fn consume(&mut self, count: usize) {
+        self.piece.consume(count);
+    }
+}
+
+impl<S: StateMachine> io::Read for Snapshot<'_, S> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.fill_buf()?;
+        self.piece.read(buffer)
+    }
+}
