@@ -18,6 +18,7 @@ import sys
 import time
 from typing import NamedTuple
 
+import cargo
 import golang
 import java_build
 import tap
@@ -51,6 +52,8 @@ DRIVERS = {
   "asyncio": lambda: [sys.executable, "-W", "error", f"{HERE}/asyncio_driver.py"],
   "java": java_driver,
   "go": lambda: [golang.build(f"{HERE}/go", f"{WORK}/go-driver")],
+  "rust": lambda: cargo.driver("blocking"),
+  "tokio": lambda: cargo.driver("async"),
 }
 
 

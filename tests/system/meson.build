@@ -213,6 +213,7 @@ cluster_tests = {
   'runner_choice': {'timeout': 60},
   'runner_repeats': {'timeout': 60},
   'rotten_tail': {'timeout': 240},
+  'rust': {'timeout': 600, 'tools': ['rust'], 'needs': [libquorate.get_shared_lib()]},
   'sandbox': {'timeout': 240, 'tools': ['gdb'], 'all_drivers': true},
   'rights': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'roles': {'timeout': 240, 'needs': [quorate_controld_exe]},
@@ -270,7 +271,7 @@ gate_tests = [
 
 # The gate runs these when tests/subjects.txt selects them, and if it has time.
 long_tests = [
-  'autopilot', 'bypass_cards', 'lab_bypass',
+  'rust', 'autopilot', 'bypass_cards', 'lab_bypass',
   'advertised', 'api', 'archive_control', 'archive_disaster', 'archive_reads', 'archive_rounds', 'archive_timelines', 'audit', 'bare_metal',
   'bench_packets', 'bench_peers', 'bindings', 'bonds', 'bundle', 'card_faults', 'cards', 'client_certificates', 'clocks', 'compaction_space', 'compose',
   'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'device_recovery', 'directory', 'divergence', 'doctor_network', 'dynamic',
@@ -305,6 +306,8 @@ language_tests = {
   'asyncio': {},
   'java': {'long': true, 'tools': ['java']},
   'go': {'tools': ['go'], 'long': true},
+  'rust': {'timeout': 600, 'tools': ['rust'], 'long': true},
+  'tokio': {'timeout': 600, 'tools': ['rust'], 'long': true},
 }
 
 foreach name, fields : language_tests
