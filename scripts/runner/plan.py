@@ -15,7 +15,7 @@ from schedule import Job, Lane
 PLAIN = ("unit", "paper", "scenario", "sim", "fuzz", "system")
 SUITES = ("checks", *PLAIN, "package", "debug", "asan", "tsan", "libfuzzer")
 CHECKS = ("includes", "links", "mutants", "wording")
-LINTERS = ("style", "shell", "python", "javascript", "java", "go")  # each needs the group of packages with its name
+LINTERS = ("style", "shell", "python", "javascript", "java", "go", "rust")  # each needs the group of packages with its name
 TEST_PREFIXES = ("unit-", "paper-", "scenario-", "sim-", "fuzz-", "bench-")
 FUZZ_SECONDS = 3
 SHORT_SEEDS = "1..100"  # of the simulator, in the gate
