@@ -82,13 +82,13 @@ def interrupted(daemons):
   backup, restored = (os.path.join(nodes.directory, name) for name in ("backup", "restored"))
   group = str(nodes.group("half")["group"])
 
-  def has_close_entry():  # a backup can lack the entries of the last second
+  def has_close_entry():  # a backup can lack the last two seconds, and so even the log
     shutil.rmtree(restored, ignore_errors=True)
     with contextlib.suppress(FileNotFoundError):
       os.remove(backup)
     nodes.quorate("backup", nodes.data(1), "-o", backup)
     nodes.quorate("restore", backup, restored, "--node", "1")
-    return b" close " in nodes.quorate("dump", restored, "--group", group).stdout
+    return b" close " in nodes.quorate("dump", restored, "--group", group, check=False).stdout
 
   wait_for(has_close_entry, 30, "a close entry in the restored log")
   with open(os.path.join(restored, f"group-{int(group):08x}", "state"), "rb") as slots:
