@@ -24,7 +24,7 @@ qr_client_sources = files(
   'machine/transactor.c',
   'machine/waitset.c',
   'replicated/duties.c',
-  'replicated/follower.c',
+  'replicated/feed.c',
   'replicated/format.c',
   'replicated/instance.c',
   'replicated/loader.c',

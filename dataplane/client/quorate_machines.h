@@ -80,8 +80,8 @@ struct quorate_command {
  * Waiting for room needs no event to be taken.
  *
  * @param ret_ticket  counts this instance's commands, from 1; NULL is fine.
- * Errors, after which the command is not taken: AGAIN, INTERRUPTED, TOO_LARGE, CONFIG; the error
- *         that has ended the instance.
+ * Errors, after which the command is not taken: AGAIN, INTERRUPTED, TOO_LARGE, CONFIG, NO_QUORUM,
+ *         TIMED_OUT; the error that has ended the instance.
  */
 QUORATE_API int quorate_machine_submit(struct quorate_machine *machine,
 				       const struct quorate_command *command, int timeout_ms,
@@ -143,7 +143,8 @@ struct quorate_event {
  *
  * @param ret_event  borrowed, with its data, until the next call of this function or the close.
  * Errors: AGAIN, INTERRUPTED. Any other ends the instance, and leaves its tickets without events:
- *         NOT_FOUND, UNKNOWN_GROUP, DENIED, UNSUPPORTED; CONFIG: the log is no state machine's;
+ *         NOT_FOUND, or TIMED_OUT and NO_QUORUM while it looks for the log's name; UNKNOWN_GROUP,
+ *         DENIED, UNSUPPORTED; CONFIG: the log is no state machine's;
  *         OUT_OF_RANGE: commands are deleted, and no snapshot covers them; CONFLICT: a recovery has
  *         taken back commands that this instance has applied; CORRUPT: its digest differs from the
  *         elected instance's, and the reason names the offset.

@@ -492,7 +492,7 @@ int quorate_machine_status(const struct quorate_machine *machine,
 	const struct dp_instance *instance = machine->instance;
 	struct quorate_machine_status status = {
 		.applied = instance->applied,
-		.end = qr_later(instance->applied, instance->follower.end),
+		.end = qr_later(instance->applied, instance->feed.end),
 		.snapshot = instance->saver.catalog.latest.offset,
 		.left_ns = dp_candidate_left_ns(&instance->candidate, dp_time_now()),
 		.unpublished_bytes = dp_fifo_bytes(&instance->outbox.outputs),

@@ -24,12 +24,11 @@ static bool is_fit(struct dp_instance *instance)
 		       (dp_outbox_has_any_before(&instance->outbox, instance->applied) ||
 			instance->saver.phase != DP_SAVER_IDLE);
 	}
-	if (!instance->config.is_candidate || instance->follower.phase != DP_FOLLOWER_APPLYING)
+	if (!instance->config.is_candidate || instance->feed.phase != DP_FEED_APPLYING)
 		return false;
 	if (!dp_outbox_has_room(instance))
 		return true; /* Only publishing lets this instance continue. */
-	return instance->follower.has_caught_up &&
-	       (is_elected || !instance->saver.is_with_program) &&
+	return instance->feed.has_caught_up && (is_elected || !instance->saver.is_with_program) &&
 	       instance->now_ns < instance->progress_ns + qr_later(lease_ns, STUCK_NS);
 }
 

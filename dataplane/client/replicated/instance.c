@@ -34,7 +34,7 @@ struct dp_instance *dp_instance_create(struct qr_arena *arena, struct dp_client 
 	dp_senders_init(&parts.senders, arena, config->senders_max, config->replies_bytes);
 	dp_appender_init(&parts.appender, arena, config);
 	dp_appender_init(&parts.saver.appender, arena, config);
-	dp_follower_init(&parts, arena);
+	dp_feed_init(&parts, arena);
 	parts.digests = dp_fifo_create(arena, 2 * (size_t)config->command_max_bytes);
 	parts.outbox.outputs = dp_fifo_create(arena, 4 * (size_t)config->outputs_max_bytes);
 	parts.stage_bytes = (uint32_t)dp_senders_image_bytes(&parts.senders) + STAGE_SPARE_BYTES;
@@ -44,7 +44,7 @@ struct dp_instance *dp_instance_create(struct qr_arena *arena, struct dp_client 
 	*instance = parts;
 	instance->author = qr_prng_next(&client->prng) | 1;
 	instance->outbox.member = qr_prng_next(&client->prng) | 1;
-	instance->tail.instance = instance->follower.inquiry.instance = instance;
+	instance->tail.instance = instance->feed.inquiry.instance = instance;
 	instance->outbox.inquiry.instance = instance->saver.inquiry.instance = instance;
 	return instance;
 }
@@ -60,11 +60,11 @@ void dp_instance_start(struct dp_instance *instance,
 /** Stop all work but the resignations. */
 static void halt(struct dp_instance *instance)
 {
-	dp_follower_stop(instance);
+	dp_feed_stop(instance);
 	dp_saver_stop(instance);
 	dp_appender_close(&instance->appender, &instance->config.places[DP_COMMANDS]);
 	dp_inquiry_cancel(&instance->tail);
-	dp_inquiry_cancel(&instance->follower.inquiry);
+	dp_inquiry_cancel(&instance->feed.inquiry);
 	dp_inquiry_cancel(&instance->outbox.inquiry);
 	if (instance->candidate.campaign.op == WIRE_CAMPAIGN_RUN)
 		dp_candidate_resign(&instance->candidate);
@@ -89,8 +89,9 @@ enum qr_error dp_instance_submit(struct dp_instance *instance, struct dp_label l
 	if (command.size_bytes > instance->config.command_max_bytes - DP_COMMAND_OVERHEAD_BYTES)
 		return QR_TOO_LARGE;
 	/* The snapshot that is chosen next could hold the command. */
-	if (instance->follower.phase <= DP_FOLLOWER_CHOOSING)
-		return QR_AGAIN;
+	if (instance->feed.phase <= DP_FEED_CHOOSING)
+		return instance->feed.search_error != QR_OK ? instance->feed.search_error
+							    : QR_AGAIN;
 	error = dp_instance_append(instance, label, command);
 	instance->submitted += error == QR_OK;
 	return error;
@@ -142,7 +143,7 @@ void dp_instance_turn(struct dp_instance *instance, qr_ns now_ns)
 					 dp_producer_error(appender->producer));
 		instance->duties_ns = now_ns + DP_INSTANCE_RETRY_NS;
 	}
-	if (dp_fifo_bytes(&instance->follower.inbox) == 0 || instance->has_progressed)
+	if (dp_fifo_bytes(&instance->feed.inbox) == 0 || instance->has_progressed)
 		instance->progress_ns = now_ns;
 	instance->has_progressed = false;
 	if (!dp_outbox_has_room(instance) &&
@@ -152,7 +153,7 @@ void dp_instance_turn(struct dp_instance *instance, qr_ns now_ns)
 		dp_instance_fail_pending(instance, DP_STALLING, QR_BUSY);
 		instance->progress_ns = now_ns;
 	}
-	dp_follower_turn(instance);
+	dp_feed_turn(instance);
 	confirm_syncs(instance);
 	dp_duties_turn(instance);
 	dp_outbox_turn(instance);
@@ -163,7 +164,7 @@ void dp_instance_turn(struct dp_instance *instance, qr_ns now_ns)
 
 static void finish_record(struct dp_instance *instance)
 {
-	const struct dp_received *record = dp_fifo_peek(&instance->follower.inbox);
+	const struct dp_received *record = dp_fifo_peek(&instance->feed.inbox);
 
 	QR_ASSERT(record->offset >= instance->applied);
 	dp_duties_note_time(instance, record);
@@ -172,16 +173,16 @@ static void finish_record(struct dp_instance *instance)
 	instance->outbox.record_bytes = 0;
 	instance->has_begun = false;
 	instance->has_progressed = true;
-	dp_fifo_pop(&instance->follower.inbox);
+	dp_fifo_pop(&instance->feed.inbox);
 }
 
 /** Returns false if the command is a duplicate of another instance, which needs no event. */
 static bool begin_command(struct dp_instance *instance, const struct dp_received *record)
 {
 	const struct dp_label *label = &record->label;
-	const struct dp_sender *known = label->kind == DP_LABEL_SENT
-						? dp_senders_find(&instance->senders, label->sender)
-						: NULL;
+	const struct dp_sender_row *known =
+		label->kind == DP_LABEL_SENT ? dp_senders_find(&instance->senders, label->sender)
+					     : NULL;
 	struct quorate_event *event = &instance->event;
 	struct qr_span data = {record->bytes, record->size_bytes};
 
@@ -214,7 +215,7 @@ static bool begin_command(struct dp_instance *instance, const struct dp_received
 static bool apply(struct dp_instance *instance)
 {
 	for (;;) {
-		const struct dp_received *record = dp_fifo_peek(&instance->follower.inbox);
+		const struct dp_received *record = dp_fifo_peek(&instance->feed.inbox);
 		bool begins = !instance->has_begun;
 
 		if (begins && dp_saver_begin(instance))
@@ -284,8 +285,7 @@ static bool notify(struct dp_instance *instance)
 		return report(instance, QUORATE_EVENT_FAILED, ++instance->answered,
 			      instance->failure);
 	if (instance->syncs_answered < instance->syncs_confirmed &&
-	    (instance->sync_error != QR_OK ||
-	     dp_follower_has_applied(instance, instance->sync_end))) {
+	    (instance->sync_error != QR_OK || dp_feed_has_applied(instance, instance->sync_end))) {
 		return report(
 			instance, QUORATE_EVENT_SYNCED, ++instance->syncs_answered,
 			(struct dp_trouble){instance->sync_error, DP_SYNCING, instance->applied});
@@ -306,7 +306,7 @@ enum qr_error dp_instance_next(struct dp_instance *instance)
 	dp_instance_finish_event(instance);
 	if (instance->end.error == QR_OK &&
 	    (dp_loader_next(instance) || notify(instance) ||
-	     (instance->follower.phase == DP_FOLLOWER_APPLYING && !instance->is_leaving &&
+	     (instance->feed.phase == DP_FEED_APPLYING && !instance->is_leaving &&
 	      (apply(instance) || (instance->end.error == QR_OK && notify(instance))))))
 		return QR_OK;
 	return instance->end.error != QR_OK ? instance->end.error : QR_AGAIN;

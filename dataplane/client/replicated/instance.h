@@ -96,19 +96,20 @@ struct dp_appender {
 	bool is_open;
 };
 
-enum dp_follower_phase {
-	DP_FOLLOWER_OPENING,  /* it makes sure that the log is a state machine's */
-	DP_FOLLOWER_CHOOSING, /* a snapshot, or none */
-	DP_FOLLOWER_PROBING,  /* it reads the snapshot's last chunk */
-	DP_FOLLOWER_HEADING,  /* it reads the library's part of the snapshot */
-	DP_FOLLOWER_LOADING,  /* the program reads its part */
-	DP_FOLLOWER_APPLYING,
+enum dp_feed_phase {
+	DP_FEED_OPENING,  /* it makes sure that the log is a state machine's */
+	DP_FEED_CHOOSING, /* a snapshot, or none */
+	DP_FEED_PROBING,  /* it reads the snapshot's last chunk */
+	DP_FEED_HEADING,  /* it reads the library's part of the snapshot */
+	DP_FEED_LOADING,  /* the program reads its part */
+	DP_FEED_APPLYING,
 };
 
-/** Reads commands or a snapshot into the inbox: follower.c, loader.c. */
-struct dp_follower {
-	enum dp_follower_phase phase;
+/** Reads commands or a snapshot into the inbox: feed.c, loader.c. */
+struct dp_feed {
+	enum dp_feed_phase phase;
 	uint32_t opening_step;
+	enum qr_error search_error; /* of the latest question in the first two phases */
 	struct dp_inquiry inquiry;
 	qr_ns retry_ns;
 
@@ -201,11 +202,11 @@ struct dp_instance {
 
 	/* the program's event */
 	struct quorate_event event;
-	struct dp_trouble trouble; /* of that event */
-	struct dp_sender *sender;  /* of that event's command, or NULL */
-	bool has_begun;		   /* the inbox's oldest record */
-	bool has_progressed;	   /* since the latest turn */
-	qr_ns progress_ns;	   /* a record was finished, or none was waiting */
+	struct dp_trouble trouble;    /* of that event */
+	struct dp_sender_row *sender; /* of that event's command, or NULL */
+	bool has_begun;		      /* the inbox's oldest record */
+	bool has_progressed;	      /* since the latest turn */
+	qr_ns progress_ns;	      /* a record was finished, or none was waiting */
 	struct dp_trouble warnings[DP_ACTIVITIES];
 	qr_ns warned_ns[DP_ACTIVITIES];
 	uint32_t warning_bits; /* by activity: the program has yet to get the warning */
@@ -234,7 +235,7 @@ struct dp_instance {
 	qr_offset digests_sent; /* those of earlier records */
 	qr_ns digests_ns;
 
-	struct dp_follower follower;
+	struct dp_feed feed;
 	struct dp_outbox outbox;
 	struct dp_saver saver;
 	uint8_t *stage; /* for the library's part of a snapshot, and for a chunk being filled */

@@ -39,7 +39,7 @@ static inline bool dp_instance_is_elected(const struct dp_instance *instance)
 /** True if the state follows from the log as it is now, so that the instance may act on it. */
 static inline bool dp_instance_is_sound(const struct dp_instance *instance)
 {
-	return instance->follower.phase == DP_FOLLOWER_APPLYING && instance->follower.is_verified;
+	return instance->feed.phase == DP_FEED_APPLYING && instance->feed.is_verified;
 }
 
 /* requests.c */
@@ -79,16 +79,16 @@ void dp_appender_close(struct dp_appender *appender, struct dp_machine_place *pl
 /** The most bytes of a value that an open appender takes at present. */
 uint32_t dp_appender_room_bytes(const struct dp_appender *appender);
 
-/* follower.c */
-void dp_follower_init(struct dp_instance *instance, struct qr_arena *arena);
-void dp_follower_turn(struct dp_instance *instance);
+/* feed.c */
+void dp_feed_init(struct dp_instance *instance, struct qr_arena *arena);
+void dp_feed_turn(struct dp_instance *instance);
 /** Stop fetching, empty the inbox, and begin that phase. */
-void dp_follower_enter(struct dp_instance *instance, enum dp_follower_phase phase);
-void dp_follower_stop(struct dp_instance *instance);
+void dp_feed_enter(struct dp_instance *instance, enum dp_feed_phase phase);
+void dp_feed_stop(struct dp_instance *instance);
 /** True if all records before this offset are applied. */
-bool dp_follower_has_applied(const struct dp_instance *instance, qr_offset end);
+bool dp_feed_has_applied(const struct dp_instance *instance, qr_offset end);
 /** A leader of the commands' partition has answered. */
-void dp_follower_hear_leader(struct dp_instance *instance, qr_node leader);
+void dp_feed_hear_leader(struct dp_instance *instance, qr_node leader);
 
 /* loader.c */
 /** A turn in the phases OPENING and CHOOSING. */

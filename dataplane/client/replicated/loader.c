@@ -14,7 +14,7 @@
 /* ---- choosing ---- */
 
 /** Errors: QR_AGAIN; QR_CONFIG  the log has other records; those of a question. */
-static enum qr_error open_log(struct dp_follower *follower)
+static enum qr_error open_log(struct dp_feed *feed)
 {
 	static const struct {
 		enum dp_machine_partition partition;
@@ -24,158 +24,156 @@ static enum qr_error open_log(struct dp_follower *follower)
 		{DP_SNAPSHOTS, WIRE_CURSOR_GET}, {DP_SNAPSHOTS, WIRE_CURSOR_SET},
 		{DP_COMMANDS, WIRE_CURSOR_GET},	 {DP_COMMANDS, WIRE_CURSOR_SET},
 	};
-	const struct wire_cursor_reply *reply = &follower->inquiry.reply;
-	enum dp_machine_partition partition = steps[follower->opening_step].partition;
-	bool writes = steps[follower->opening_step].op == WIRE_CURSOR_SET;
-	const struct wire_cursor request = {.op = steps[follower->opening_step].op,
+	const struct wire_cursor_reply *reply = &feed->inquiry.reply;
+	enum dp_machine_partition partition = steps[feed->opening_step].partition;
+	bool writes = steps[feed->opening_step].op == WIRE_CURSOR_SET;
+	const struct wire_cursor request = {.op = steps[feed->opening_step].op,
 					    .seen = writes ? reply->applied : 0};
 	enum qr_error error =
-		dp_inquiry_cursor(&follower->inquiry, partition, WIRE_MACHINE_CURSOR, request);
+		dp_inquiry_cursor(&feed->inquiry, partition, WIRE_MACHINE_CURSOR, request);
 	bool has_cursor = reply->cursor.name[0] != '\0';
 
 	if (error != QR_OK || (has_cursor && partition == DP_COMMANDS))
 		return error;
 	if (!has_cursor && reply->end != 0)
 		return QR_CONFIG;
-	follower->opening_step += has_cursor || !writes;
+	feed->opening_step += has_cursor || !writes;
 	return QR_AGAIN;
 }
 
-static bool is_readable(const struct dp_follower *follower, const struct dp_snapshot *snapshot)
+static bool is_readable(const struct dp_feed *feed, const struct dp_snapshot *snapshot)
 {
-	return snapshot->id != 0 && snapshot->id != follower->unreadable[0] &&
-	       snapshot->id != follower->unreadable[1];
+	return snapshot->id != 0 && snapshot->id != feed->unreadable[0] &&
+	       snapshot->id != feed->unreadable[1];
 }
 
 static void choose(struct dp_instance *instance, const struct dp_catalog *catalog, qr_offset start)
 {
-	struct dp_follower *follower = &instance->follower;
+	struct dp_feed *feed = &instance->feed;
 	const struct dp_snapshot *snapshot =
-		is_readable(follower, &catalog->latest) ? &catalog->latest : &catalog->previous;
+		is_readable(feed, &catalog->latest) ? &catalog->latest : &catalog->previous;
 
-	if (is_readable(follower, snapshot) && snapshot->offset > start &&
-	    (snapshot->offset > instance->applied || follower->is_spoilt)) {
+	if (is_readable(feed, snapshot) && snapshot->offset > start &&
+	    (snapshot->offset > instance->applied || feed->is_spoilt)) {
 		/* The snapshot may hold pending commands, whose results only its saver has had. */
 		dp_instance_fail_pending(instance, DP_LOADING, QR_IN_DOUBT);
 		dp_saver_stop(instance);
-		follower->snapshot = *snapshot;
-		dp_follower_enter(instance, DP_FOLLOWER_PROBING);
-	} else if (!follower->is_spoilt && (start == 0 || start < instance->applied)) {
-		dp_follower_enter(instance, DP_FOLLOWER_APPLYING);
-	} else if (follower->confirmed_leader == follower->inquiry.from) {
+		feed->snapshot = *snapshot;
+		dp_feed_enter(instance, DP_FEED_PROBING);
+	} else if (!feed->is_spoilt && (start == 0 || start < instance->applied)) {
+		dp_feed_enter(instance, DP_FEED_APPLYING);
+	} else if (feed->confirmed_leader == feed->inquiry.from) {
 		dp_instance_end(instance, DP_LOADING, QR_OUT_OF_RANGE);
 	} else {
-		follower->must_confirm = true; /* A deposed leader may have an old catalog. */
+		feed->must_confirm = true; /* A deposed leader may have an old catalog. */
 	}
-	follower->confirmed_leader = 0;
+	feed->confirmed_leader = 0;
 }
 
 /** Errors: QR_AGAIN; those of a question. */
 static enum qr_error read_catalog(struct dp_instance *instance)
 {
-	struct dp_follower *follower = &instance->follower;
+	struct dp_feed *feed = &instance->feed;
 
-	if (follower->must_confirm) {
-		enum qr_error error = dp_inquiry_tail(&follower->inquiry);
+	if (feed->must_confirm) {
+		enum qr_error error = dp_inquiry_tail(&feed->inquiry);
 
 		if (error != QR_OK)
 			return error;
-		follower->must_confirm = false;
-		follower->confirmed_leader = follower->inquiry.from;
+		feed->must_confirm = false;
+		feed->confirmed_leader = feed->inquiry.from;
 	}
-	return dp_inquiry_cursor(&follower->inquiry, DP_COMMANDS, WIRE_MACHINE_CURSOR,
+	return dp_inquiry_cursor(&feed->inquiry, DP_COMMANDS, WIRE_MACHINE_CURSOR,
 				 (struct wire_cursor){0});
 }
 
 void dp_loader_search(struct dp_instance *instance)
 {
-	struct dp_follower *follower = &instance->follower;
-	const struct wire_cursor_reply *reply = &follower->inquiry.reply;
+	struct dp_feed *feed = &instance->feed;
+	const struct wire_cursor_reply *reply = &feed->inquiry.reply;
 	struct dp_catalog catalog;
 	enum qr_error error;
 
-	if (!dp_instance_await(instance, follower->retry_ns))
+	if (!dp_instance_await(instance, feed->retry_ns))
 		return;
-	error = follower->phase == DP_FOLLOWER_OPENING ? open_log(follower)
-						       : read_catalog(instance);
+	error = feed->phase == DP_FEED_OPENING ? open_log(feed) : read_catalog(instance);
 	if (error == QR_OK)
 		error = dp_catalog_decode(&reply->cursor.note, &catalog);
 	if (error == QR_OK) {
 		if (!dp_inquiry_is_open(&instance->saver.inquiry) &&
 		    instance->saver.phase == DP_SAVER_IDLE)
 			instance->saver.catalog = catalog;
-		follower->end = qr_later(follower->end, reply->end);
+		feed->end = qr_later(feed->end, reply->end);
+		feed->search_error = QR_OK;
 		choose(instance, &catalog, reply->start);
-	} else if (error == QR_CONFIG ||
-		   (error != QR_AGAIN && follower->phase == DP_FOLLOWER_OPENING)) {
+	} else if (error == QR_CONFIG) {
 		dp_instance_end(instance, DP_OPENING, error);
 	} else if (error != QR_AGAIN) {
-		dp_instance_warn(instance, DP_LOADING, error);
+		feed->search_error = error;
+		dp_instance_warn(instance, feed->phase == DP_FEED_OPENING ? DP_OPENING : DP_LOADING,
+				 error);
 		dp_instance_fail_pending(instance, DP_READING, error);
-		follower->retry_ns = instance->now_ns + DP_INSTANCE_RETRY_NS;
+		feed->retry_ns = instance->now_ns + DP_INSTANCE_RETRY_NS;
 	}
 }
 
 void dp_loader_reject(struct dp_instance *instance)
 {
-	struct dp_follower *follower = &instance->follower;
+	struct dp_feed *feed = &instance->feed;
 
-	follower->unreadable[1] = follower->unreadable[0];
-	follower->unreadable[0] = follower->snapshot.id;
-	dp_follower_enter(instance, DP_FOLLOWER_CHOOSING);
+	feed->unreadable[1] = feed->unreadable[0];
+	feed->unreadable[0] = feed->snapshot.id;
+	dp_feed_enter(instance, DP_FEED_CHOOSING);
 }
 
 /* ---- reading ---- */
 
 /** Take up to `max_bytes` of the snapshot, borrowed until the next call. Errors: QR_AGAIN. */
-static enum qr_error take_bytes(struct dp_follower *follower, size_t max_bytes,
-				struct qr_span *ret_bytes)
+static enum qr_error take_bytes(struct dp_feed *feed, size_t max_bytes, struct qr_span *ret_bytes)
 {
-	const struct dp_received *chunk = dp_fifo_peek(&follower->inbox);
+	const struct dp_received *chunk = dp_fifo_peek(&feed->inbox);
 
-	while (chunk != NULL && follower->chunk_at == chunk->size_bytes) {
-		dp_fifo_pop(&follower->inbox);
-		follower->chunk_at = 0;
-		chunk = dp_fifo_peek(&follower->inbox);
+	while (chunk != NULL && feed->chunk_at == chunk->size_bytes) {
+		dp_fifo_pop(&feed->inbox);
+		feed->chunk_at = 0;
+		chunk = dp_fifo_peek(&feed->inbox);
 	}
 	if (chunk == NULL) {
 		*ret_bytes = (struct qr_span){0};
-		return follower->received == follower->snapshot.first + follower->snapshot.count
-			       ? QR_OK
-			       : QR_AGAIN;
+		return feed->received == feed->snapshot.first + feed->snapshot.count ? QR_OK
+										     : QR_AGAIN;
 	}
-	*ret_bytes =
-		(struct qr_span){chunk->bytes + follower->chunk_at,
-				 qr_earlier(max_bytes, chunk->size_bytes - follower->chunk_at)};
-	follower->chunk_at += (uint32_t)ret_bytes->size_bytes;
+	*ret_bytes = (struct qr_span){chunk->bytes + feed->chunk_at,
+				      qr_earlier(max_bytes, chunk->size_bytes - feed->chunk_at)};
+	feed->chunk_at += (uint32_t)ret_bytes->size_bytes;
 	return QR_OK;
 }
 
 /** Collect the library's part in the stage, and load that. Errors: QR_AGAIN, QR_UNSUPPORTED. */
 static enum qr_error load_head(struct dp_instance *instance)
 {
-	struct dp_follower *follower = &instance->follower;
+	struct dp_feed *feed = &instance->feed;
 	struct qr_reader reader;
 
 	for (;;) {
 		size_t size_bytes = HEAD_SIZE_BYTES;
 		struct qr_span bytes;
 
-		reader = qr_reader_over(instance->stage, follower->head_bytes);
-		if (follower->head_bytes >= HEAD_SIZE_BYTES)
+		reader = qr_reader_over(instance->stage, feed->head_bytes);
+		if (feed->head_bytes >= HEAD_SIZE_BYTES)
 			size_bytes += qr_read_u32(&reader);
-		if (follower->head_bytes == size_bytes)
+		if (feed->head_bytes == size_bytes)
 			break;
-		if (take_bytes(follower, size_bytes - follower->head_bytes, &bytes) != QR_OK)
+		if (take_bytes(feed, size_bytes - feed->head_bytes, &bytes) != QR_OK)
 			return QR_AGAIN;
 		if (size_bytes > instance->stage_bytes || bytes.size_bytes == 0)
 			return QR_UNSUPPORTED;
-		memcpy(instance->stage + follower->head_bytes, bytes.data, bytes.size_bytes);
-		follower->head_bytes += (uint32_t)bytes.size_bytes;
+		memcpy(instance->stage + feed->head_bytes, bytes.data, bytes.size_bytes);
+		feed->head_bytes += (uint32_t)bytes.size_bytes;
 	}
-	follower->is_spoilt = true;
-	instance->applied = follower->snapshot.offset;
-	instance->volume = follower->snapshot.volume;
+	feed->is_spoilt = true;
+	instance->applied = feed->snapshot.offset;
+	instance->volume = feed->snapshot.volume;
 	instance->time_ns = qr_read_u64(&reader);
 	instance->timer_ns = qr_read_u64(&reader);
 	dp_senders_load(&instance->senders, &reader);
@@ -187,33 +185,32 @@ enum qr_error dp_instance_load(struct dp_instance *instance, struct qr_span *ret
 {
 	if (instance->event.kind != QUORATE_EVENT_LOAD)
 		return QR_CONFIG;
-	if (instance->follower.phase != DP_FOLLOWER_LOADING || instance->end.error != QR_OK)
+	if (instance->feed.phase != DP_FEED_LOADING || instance->end.error != QR_OK)
 		return QR_ABORTED;
-	instance->follower.awaits_bytes =
-		take_bytes(&instance->follower, SIZE_MAX, ret_bytes) != QR_OK;
-	return instance->follower.awaits_bytes ? QR_AGAIN : QR_OK;
+	instance->feed.awaits_bytes = take_bytes(&instance->feed, SIZE_MAX, ret_bytes) != QR_OK;
+	return instance->feed.awaits_bytes ? QR_AGAIN : QR_OK;
 }
 
 bool dp_loader_next(struct dp_instance *instance)
 {
-	struct dp_follower *follower = &instance->follower;
+	struct dp_feed *feed = &instance->feed;
 	enum qr_error error;
 
-	if (follower->phase == DP_FOLLOWER_PROBING && dp_fifo_bytes(&follower->inbox) != 0) {
-		follower->head_bytes = 0;
-		dp_follower_enter(instance, DP_FOLLOWER_HEADING);
-	} else if (follower->phase == DP_FOLLOWER_LOADING && follower->awaits_bytes) {
+	if (feed->phase == DP_FEED_PROBING && dp_fifo_bytes(&feed->inbox) != 0) {
+		feed->head_bytes = 0;
+		dp_feed_enter(instance, DP_FEED_HEADING);
+	} else if (feed->phase == DP_FEED_LOADING && feed->awaits_bytes) {
 		dp_instance_end(instance, DP_LOADING, QR_CONFIG);
-	} else if (follower->phase == DP_FOLLOWER_LOADING) {
-		follower->is_spoilt = false;
-		dp_follower_enter(instance, DP_FOLLOWER_APPLYING);
+	} else if (feed->phase == DP_FEED_LOADING) {
+		feed->is_spoilt = false;
+		dp_feed_enter(instance, DP_FEED_APPLYING);
 	}
-	if (follower->phase != DP_FOLLOWER_HEADING || instance->saver.is_with_program)
+	if (feed->phase != DP_FEED_HEADING || instance->saver.is_with_program)
 		return false;
 	error = load_head(instance);
 	if (error == QR_OK) {
-		follower->phase = DP_FOLLOWER_LOADING;
-		follower->awaits_bytes = false;
+		feed->phase = DP_FEED_LOADING;
+		feed->awaits_bytes = false;
 		instance->event = (struct quorate_event){.kind = QUORATE_EVENT_LOAD,
 							 .offset = instance->applied};
 	} else if (error != QR_AGAIN) {

@@ -32,7 +32,7 @@ void dp_instance_warn(struct dp_instance *instance, enum dp_activity activity, e
 	} else if (instance->warnings[activity].error != error ||
 		   instance->now_ns >= instance->warned_ns[activity] + WARN_AGAIN_NS) {
 		instance->warnings[activity] =
-			(struct dp_trouble){error, activity, instance->follower.received - 1};
+			(struct dp_trouble){error, activity, instance->feed.received - 1};
 		instance->warned_ns[activity] = instance->now_ns;
 		instance->warning_bits |= 1u << activity;
 	}
@@ -65,7 +65,7 @@ static void on_answer(void *context, const struct dp_answer *answer)
 	if (answer->error != QR_OK)
 		return;
 	if (inquiry->partition == DP_COMMANDS)
-		dp_follower_hear_leader(inquiry->instance, answer->from);
+		dp_feed_hear_leader(inquiry->instance, answer->from);
 	inquiry->instance->config.places[inquiry->partition].leader = answer->from;
 	inquiry->instance->config.places[inquiry->partition].replicas |= qr_nodes_of(answer->from);
 	if (answer->type == WIRE_CURSOR_REPLY) {
@@ -205,7 +205,7 @@ static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset 
 
 	(void)sequence, (void)count, (void)offset;
 	if (error == QR_OK)
-		dp_follower_hear_leader(instance, dp_producer_leader(instance->appender.producer));
+		dp_feed_hear_leader(instance, dp_producer_leader(instance->appender.producer));
 }
 
 enum qr_error dp_instance_append(struct dp_instance *instance, struct dp_label label,

@@ -58,7 +58,7 @@ static bool wants_snapshot(const struct dp_instance *instance)
 	uint64_t due_bytes = qr_later(instance->config.snapshot_bytes, latest->size_bytes);
 
 	if (instance->applied <= latest->offset || instance->is_leaving || saver->is_with_program ||
-	    !instance->follower.has_caught_up)
+	    !instance->feed.has_caught_up)
 		return false;
 	return saver->is_requested ||
 	       instance->volume - latest->volume >= due_bytes << dp_instance_is_elected(instance);
@@ -101,12 +101,11 @@ static void decide(struct dp_instance *instance)
 	saver->look_ns = instance->now_ns + LOOK_NS;
 	if (error == QR_OK)
 		error = dp_catalog_decode(&saver->inquiry.reply.cursor.note, &saver->catalog);
-	saver->is_requested &= instance->applied > saver->catalog.latest.offset ||
-			       !instance->follower.has_caught_up;
+	saver->is_requested &=
+		instance->applied > saver->catalog.latest.offset || !instance->feed.has_caught_up;
 	if (error != QR_OK) {
 		saver->retry_ns = saver->look_ns;
-		dp_saver_stop(
-			instance); /* The follower reports what is wrong with this partition. */
+		dp_saver_stop(instance); /* The feed reports what is wrong with this partition. */
 	} else if (!wants_snapshot(instance) || instance->now_ns < saver->retry_ns) {
 		dp_saver_stop(instance);
 	} else if (saver->epoch == 0) {
@@ -305,7 +304,7 @@ void dp_saver_turn(struct dp_instance *instance)
 	if (saver->phase == DP_SAVER_CAMPAIGNING && saver->candidate.error != QR_OK) {
 		fail(instance, DP_SAVING, saver->candidate.error);
 	} else if (saver->phase <= DP_SAVER_CAMPAIGNING) {
-		if (instance->follower.phase == DP_FOLLOWER_APPLYING)
+		if (instance->feed.phase == DP_FEED_APPLYING)
 			decide(instance);
 	} else if (saver->phase >= DP_SAVER_LISTING) {
 		if (!dp_instance_is_sound(instance)) {

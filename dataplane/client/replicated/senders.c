@@ -16,7 +16,7 @@ void dp_senders_init(struct dp_senders *senders, struct qr_arena *arena, uint32_
 	senders->ring = qr_arena_take(arena, ring_bytes, 64);
 	for (size_t g = 0; g < 2; g++) {
 		generations[g]->rows =
-			qr_arena_take(arena, capacity * sizeof(struct dp_sender), 64);
+			qr_arena_take(arena, capacity * sizeof(struct dp_sender_row), 64);
 		generations[g]->slots = qr_arena_take(arena, sizeof(uint32_t) * 2 * capacity, 64);
 	}
 }
@@ -34,7 +34,8 @@ static uint32_t *find_slot(const struct dp_senders *senders,
 	return &generation->slots[at];
 }
 
-const struct dp_sender *dp_senders_find(const struct dp_senders *senders, struct dp_sender_id id)
+const struct dp_sender_row *dp_senders_find(const struct dp_senders *senders,
+					    struct dp_sender_id id)
 {
 	uint32_t slot = *find_slot(senders, &senders->newer, id);
 
@@ -55,8 +56,8 @@ static void drop_older(struct dp_senders *senders)
 	senders->newer = emptied;
 }
 
-struct dp_sender *dp_senders_add(struct dp_senders *senders, struct dp_sender_id id,
-				 uint64_t sequence)
+struct dp_sender_row *dp_senders_add(struct dp_senders *senders, struct dp_sender_id id,
+				     uint64_t sequence)
 {
 	struct dp_sender_generation *newer = &senders->newer;
 	uint32_t *slot = find_slot(senders, newer, id);
@@ -68,11 +69,12 @@ struct dp_sender *dp_senders_add(struct dp_senders *senders, struct dp_sender_id
 	if (*slot == 0)
 		*slot = ++newer->count;
 	QR_ASSERT(newer->count <= senders->capacity);
-	newer->rows[*slot - 1] = (struct dp_sender){.id = id, .sequence = sequence};
+	newer->rows[*slot - 1] = (struct dp_sender_row){.id = id, .sequence = sequence};
 	return &newer->rows[*slot - 1];
 }
 
-void dp_senders_keep_reply(struct dp_senders *senders, struct dp_sender *row, struct qr_span reply)
+void dp_senders_keep_reply(struct dp_senders *senders, struct dp_sender_row *row,
+			   struct qr_span reply)
 {
 	uint64_t left_bytes = senders->ring_bytes - senders->ring_end % senders->ring_bytes;
 
@@ -85,7 +87,7 @@ void dp_senders_keep_reply(struct dp_senders *senders, struct dp_sender *row, st
 			reply.size_bytes);
 }
 
-struct qr_span dp_senders_reply(const struct dp_senders *senders, const struct dp_sender *row)
+struct qr_span dp_senders_reply(const struct dp_senders *senders, const struct dp_sender_row *row)
 {
 	if (row->reply_at == 0 || senders->ring_end - row->reply_at > senders->ring_bytes)
 		return (struct qr_span){0};
@@ -106,7 +108,7 @@ void dp_senders_save(const struct dp_senders *senders, struct qr_writer *writer)
 	for (size_t g = 0; g < 2; g++) {
 		qr_write_u32(writer, generations[g]->count);
 		for (uint32_t r = 0; r < generations[g]->count; r++) {
-			const struct dp_sender *row = &generations[g]->rows[r];
+			const struct dp_sender_row *row = &generations[g]->rows[r];
 			struct qr_span reply = dp_senders_reply(senders, row);
 
 			qr_write_u64(writer, row->id.words[0]);
@@ -121,7 +123,7 @@ void dp_senders_save(const struct dp_senders *senders, struct qr_writer *writer)
 static void load_row(struct dp_senders *senders, struct qr_reader *reader)
 {
 	struct dp_sender_id id;
-	struct dp_sender *row;
+	struct dp_sender_row *row;
 	struct qr_span reply;
 
 	id.words[0] = qr_read_u64(reader);

@@ -12,7 +12,7 @@
 #include "consensus/base/arena.h"
 #include "dataplane/client/replicated/format.h"
 
-struct dp_sender {
+struct dp_sender_row {
 	struct dp_sender_id id;
 	uint64_t sequence;
 	uint64_t reply_at; /* a position in the ring; 0: there is no reply */
@@ -20,7 +20,7 @@ struct dp_sender {
 };
 
 struct dp_sender_generation {
-	struct dp_sender *rows;
+	struct dp_sender_row *rows;
 	uint32_t *slots; /* a hash table of twice the capacity: a row's number plus 1 */
 	uint32_t count;
 };
@@ -36,14 +36,16 @@ struct dp_senders {
 void dp_senders_init(struct dp_senders *senders, struct qr_arena *arena, uint32_t capacity,
 		     uint32_t ring_bytes);
 /** Returns NULL for an unknown sender. */
-const struct dp_sender *dp_senders_find(const struct dp_senders *senders, struct dp_sender_id id);
+const struct dp_sender_row *dp_senders_find(const struct dp_senders *senders,
+					    struct dp_sender_id id);
 /** Note a command that applies. The row is valid until the next call of this function. */
-struct dp_sender *dp_senders_add(struct dp_senders *senders, struct dp_sender_id id,
-				 uint64_t sequence);
+struct dp_sender_row *dp_senders_add(struct dp_senders *senders, struct dp_sender_id id,
+				     uint64_t sequence);
 /** The reply must not be larger than the ring. */
-void dp_senders_keep_reply(struct dp_senders *senders, struct dp_sender *row, struct qr_span reply);
+void dp_senders_keep_reply(struct dp_senders *senders, struct dp_sender_row *row,
+			   struct qr_span reply);
 /** The span's `data` is NULL if the reply is lost. */
-struct qr_span dp_senders_reply(const struct dp_senders *senders, const struct dp_sender *row);
+struct qr_span dp_senders_reply(const struct dp_senders *senders, const struct dp_sender_row *row);
 
 /** The most that dp_senders_save writes. */
 size_t dp_senders_image_bytes(const struct dp_senders *senders);
