@@ -192,6 +192,10 @@ static void add_chunks(struct sim_world *world, struct sim_log *log, qr_group gr
 
 		if (chunk.session != 0 || count != 0) /* a resolver's mark has no session */
 			add_to_session(world, log, &chunk);
+		if (world->plan->has_machines) {
+			log->visible_end = log->record_count += count;
+			continue;
+		}
 		if (chunk.kind == WIRE_CHUNK_PART)
 			sim_verdicts_chunk(world, group, &chunk, &records);
 		for (uint32_t r = 0; r < count; r++) {
@@ -428,7 +432,7 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 	if (decoded.kind == QR_ENTRY_SESSION)
 		add_session_changes(world, log, payload);
 	if (!sim_bases_entry(world, group, &decoded, payload) && decoded.kind == QR_ENTRY_CURSOR &&
-	    !sim_electors_committed(world, group, payload) &&
+	    !sim_electors_committed(world, group, payload) && !world->plan->has_machines &&
 	    !sim_verdicts_cursor(world, group, payload))
 		sim_workers_committed(world, group, payload);
 	if (decoded.kind == QR_ENTRY_TRIM)
@@ -601,8 +605,8 @@ void sim_check_served(struct sim_world *world, qr_node node, qr_group group,
 					    records->bulk,   records->time_ns, NULL};
 	char who[32];
 
-	if (records->kind == WIRE_CHUNK_BASE)
-		return; /* its reader checks the survivors and the gaps */
+	if (records->kind == WIRE_CHUNK_BASE || world->plan->has_machines)
+		return; /* their readers check them */
 	(void)snprintf(who, sizeof(who), "node %u serves", node);
 	if (batch.count != 0 && check_verdicts(world, group, &batch))
 		check_records(world, group, &batch, records->has_time, who);

@@ -481,7 +481,8 @@ static void check_clocks(struct sim_world *world, qr_node id)
 		    sim_is_quorum(&running->status->configuration, SIM_MAJORITY, jumped))
 			past.logs[group].excused = true;
 		check_times(world, id, group);
-		if (past.logs[group].start != world->oracle.logs[group].deleted_before)
+		if (past.logs[group].start != world->oracle.logs[group].deleted_before &&
+		    !world->plan->has_machines)
 			check_ages(world, group);
 	}
 }

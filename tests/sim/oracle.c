@@ -203,7 +203,8 @@ static void check_commit(struct sim_world *world, qr_node node, qr_group number,
 			 (unsigned long)raft_term_at(raft, raft->commit));
 	}
 	sim_committed(world, node, number, raft->commit);
-	sim_verdicts_check_table(world, node, number);
+	if (!world->plan->has_machines)
+		sim_verdicts_check_table(world, node, number);
 	sim_trace(world, SIM_TRACE_COMMIT, node, number, raft->commit, 0);
 }
 

@@ -119,6 +119,7 @@ struct sim_plan {
 	uint32_t sessions_max;
 	uint32_t table_rows;
 	bool has_gateways; /* The clients also relay opaque batches: relayed_test.c. */
+	bool has_machines; /* The oracle leaves all records to machines_test.c. */
 	uint32_t snapshot_blocks;
 	uint32_t retention_blocks;
 	qr_ns retention_ns;

@@ -90,8 +90,13 @@ void story_end(struct story *story)
 
 	story->plan.calm_at_ns = world->now_ns - world->start_ns;
 	sim_world_run(world);
+	story_abandon(story);
+}
+
+void story_abandon(struct story *story)
+{
 	told = NULL;
-	sim_world_fini(world);
+	sim_world_fini(&story->world);
 	sim_free(story);
 }
 

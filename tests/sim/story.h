@@ -31,6 +31,8 @@ void story_start(struct story *story);
 void story_begin(struct story *story);
 /** The end that every story has; frees it. */
 void story_end(struct story *story);
+/** Free the story without that end. */
+void story_abandon(struct story *story);
 
 void story_run(struct story *story, qr_ns for_ns);
 /** Until so many more records are acknowledged than now. */

@@ -76,6 +76,7 @@ cluster_tests = {
   'clocks': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cluster_key': {'timeout': 240},
   'conditions': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
+  'machines': {'timeout': 600, 'gate': true, 'needs': [libquorate.get_shared_lib(), store_exe]},
   'elections': {'timeout': 420, 'gate': true, 'needs': [libquorate.get_shared_lib()]},
   'groups': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
   'address_space': {'timeout': 120},

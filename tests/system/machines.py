@@ -1,0 +1,238 @@
+#!/usr/bin/env python3
+"""State machines through Python and the C example: their guards, their rights, the features that they meet, and their manual.
+
+With --measure it prints the library's memory while it saves and loads a snapshot of 1 GiB.
+"""
+
+import contextlib
+import hashlib
+import json
+import logging.handlers
+import os
+import re
+import subprocess
+import sys
+import time
+
+import tap
+import callers
+from cluster import mortal, wait_for
+from tap import check, equal
+
+CLIENT = os.path.join(tap.SOURCE, "dataplane/client")
+os.environ.update(QUORATE_LIBRARY=f"{tap.BUILD}/dataplane/client/libquorate.so.0", PYTHONPATH=f"{CLIENT}/python")
+sys.path.insert(0, f"{CLIENT}/python")
+
+import quorate  # noqa: E402
+
+MACHINES = ("used", "trimmed", "foreign", "large", "store", "book", "counter", "kept")
+LOGS = ("demo", "trades", *(f"{name}:partitions=3" for name in MACHINES))
+WARNINGS = logging.handlers.BufferingHandler(1000)
+logging.getLogger("quorate").addHandler(WARNINGS)
+
+
+class Tally:
+  """Counts its commands. One that begins with '>' names a log to which it emits."""
+
+  def __init__(self):
+    self.count = self.loads = 0
+
+  def apply(self, command, context):
+    self.count += 1
+    if command.startswith(b">"):
+      context.emit(command[1:].decode(), str(self.count), key="k", headers={"h": "v"}, timestamp=7)
+    return self.count
+
+  def save(self, stream):
+    stream.write(str(self.count).encode())
+
+  def load(self, stream):
+    self.count, self.loads = int(stream.read()), self.loads + 1
+
+
+class Ballast(Tally):
+  """Its snapshot has so many MiB, none of which it keeps."""
+
+  def __init__(self, mebibytes):
+    super().__init__()
+    self.mebibytes, self.hash = mebibytes, hashlib.md5()
+
+  def save(self, stream):
+    for number in range(self.mebibytes):
+      piece = number.to_bytes(4, "little") * (1 << 18)
+      self.hash.update(piece)
+      stream.write(piece)
+
+  def load(self, stream):
+    while piece := stream.read(1 << 20):
+      self.hash.update(piece)
+
+
+def connect(nodes):
+  return quorate.Client(nodes.endpoints(), nodes.name)
+
+
+def error_of(call):
+  try:
+    call()
+  except quorate.Error as error:
+    return error
+  raise tap.Failure("the call has succeeded")
+
+
+def count_in(client, log):
+  with client.machine(log, Tally(), candidate=False) as machine:
+    return machine.read(lambda state: state.count, 60)
+
+
+def snapshot(machine, timeout_s=60):
+  machine.submit("x").result(60)
+  applied = machine.read(lambda _: machine.status().applied, 60)
+  machine.request_snapshot()
+  wait_for(lambda: machine.status().snapshot >= applied, timeout_s, "a snapshot")
+
+
+def await_warning(words):
+  wait_for(lambda: any(words in record.getMessage() for record in WARNINGS.buffer), 60, f"a warning with '{words}'")
+
+
+def refusals(nodes):
+  """a log that is no machine's is refused and left alone, and so are bad commands"""
+  nodes.quorate("append", "used", "-p", "2", input=b"a record\n")
+  with connect(nodes) as client:
+    for log, words in (("demo", "--partitions 3"), ("used", "has records"), ("none", "none")):
+      check(words in str(error := error_of(lambda: client.machine(log, Tally()).wait(60))), f"{log}: {error}")
+    for partition in "012":
+      nodes.quorate("append", "used", "-p", partition, input=b"not fenced\n")
+    machine = client.machine("trimmed", Tally())
+    check(isinstance(error_of(lambda: machine.submit(bytes(1 << 20))), quorate.TooLarge), "a large command")
+    check(isinstance(error_of(lambda: machine.submit("x", sequence=1)), quorate.ConfigError), "a sequence without a sender")
+    equal(machine.submit(bytes((1 << 20) - 64)).result(60), 1, "the largest command's result")
+    machine.submit("x").result(60)
+    nodes.quorate("log", "trim", "trimmed", "-p", "1", "--before", "1", "--yes")
+    check("no snapshot holds them" in str(error := error_of(lambda: count_in(client, "trimmed"))), f"after an operator's trim: {error}")
+
+
+def foreign_records(nodes):
+  """records of other writers are commands, unless they are aborted"""
+  with connect(nodes) as client, client.transactor() as transactor:
+    equal(count_in(client, "foreign"), 0, "the first count")
+    nodes.quorate("append", "foreign", "-p", "1", input=b"one\ntwo\n")
+    transaction = transactor.transaction()
+    transaction.send("foreign", "aborted", partition=1)
+    transaction.flush()
+    transaction.abort()
+    equal(count_in(client, "foreign"), 2, "the count")
+
+
+def a_large_snapshot(nodes, mebibytes=24, timeout_s=120):
+  """a snapshot that exceeds all buffers is loaded as it was saved, and the elected instance continues meanwhile"""
+  saver, loader = Ballast(mebibytes), Ballast(0)
+  with connect(nodes) as client, client.machine("large", Tally()) as elected, client.machine("large", saver, candidate=False) as standby:
+    standby.submit("x").result(60)
+    wait_for(lambda: elected.is_elected, 60, "an election")
+    standby.request_snapshot()
+    start, served = time.monotonic(), 0
+    while not standby.status().snapshot:
+      check(time.monotonic() - start < timeout_s, "no snapshot")
+      served = elected.submit("x").result(60)
+    saved = time.monotonic()
+    with client.machine("large", loader) as late:
+      late.read(lambda _: None, timeout_s)
+  check(served > 2 and loader.hash.digest() == saver.hash.digest(), f"{served} commands, or other bytes")
+  return saved - start, time.monotonic() - saved
+
+
+def retention(_):
+  """retention deletes none of a machine's records, and outputs wait for their log"""
+  with callers.site() as site, contextlib.ExitStack() as stack:
+    nodes = site.nodes
+    for log in ("machine", "plain"):
+      site.change("post", "/v1/logs", {"name": log, "partitions": 3, "retention_age_ms": 1000})
+    client = stack.enter_context(quorate.Client(nodes.endpoints(), nodes.name, key_file=nodes.key_file))
+    machine = client.machine("machine", Tally())
+    snapshot(machine)
+    machine.submit(">later").result(60)
+    await_warning("the outputs of 'machine' wait")
+    site.change("post", "/v1/logs", {"name": "later"})
+    record = next(client.consumer("later", follow=True))
+    equal((record.value, record.key, record.headers, record.timestamp_ns), (b"2", b"k", (("h", b"v"),), 7), "the output")
+    with client.producer("plain") as producer:
+      producer.append("x", partition=1)
+    wait_for(lambda: client.offsets("plain")[1].start == 1, 120, "the expiry of a later record")
+    equal(([offsets.start for offsets in client.offsets("machine").values()], count_in(client, "machine")), ([0, 0, 0], 2), "the starts and the count")
+
+
+def rights(_):
+  """a machine needs to append and read, warns without the right to trim, and trims with it"""
+  with callers.site() as site:
+    site.change("post", "/v1/logs", {"name": "machine", "partitions": 3})
+    for name, verbs in (("reads", "read"), ("grows", "append,read"), ("trims", "append,read,trim")):
+      site.role(name, f"logs:{verbs}:machine")
+      with quorate.Client(site.nodes.endpoints(), site.nodes.name, api=f"http://{site.daemons.address(1)}", client_id=name,
+                          client_secret=site.client(name, name)) as client, client.machine("machine", Tally()) as machine:
+        if name == "reads":
+          check(isinstance(error_of(lambda: machine.wait(60)), quorate.Denied), "another error")
+          continue
+        for _ in range(3):
+          snapshot(machine)
+        if name == "grows":
+          await_warning("no right to trim")
+        wait_for(lambda: [offsets.start != 0 for offsets in client.offsets("machine").values()] == [False, name == "trims", name == "trims"], 60, "the starts")
+
+
+def shell(nodes, script):
+  environment = {name: value for name, value in os.environ.items() if not name.startswith("QUORATE_") or name == "QUORATE_LIBRARY"}
+  environment.update(QUORATE_CONFIG=nodes.config, HOME=nodes.directory, XDG_CONFIG_HOME=nodes.directory,
+                     PATH=f"{tap.BUILD}/control:{tap.BUILD}/dataplane/client:{os.environ['PATH']}")
+  with open(os.path.join(nodes.directory, "output"), "w+", encoding="utf-8") as output:  # Background jobs would keep a pipe open.
+    done = subprocess.run(mortal(["bash", "-ec", f"trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n{script}"]), stdout=output, stderr=subprocess.PIPE,
+                          cwd=nodes.directory, env=environment, text=True, timeout=200)
+    check(done.returncode == 0, f"exit {done.returncode}: {done.stderr}")
+    output.seek(0)
+    return output.read()
+
+
+def page(path):
+  with open(os.path.join(tap.SOURCE, path), encoding="utf-8") as text:
+    return text.read()
+
+
+def blocks(text, language):
+  return re.findall(rf"^```{language}\n(.*?)^```", text, re.M | re.S)
+
+
+def the_examples(nodes):
+  """the stores of the README, the manual and store.c work as written, within 30 and 80 lines"""
+  manual = page("docs/develop/machines.md")
+  source = blocks(manual, "python")[0]
+  check(source.count("\n") <= 30 and page("dataplane/client/example/store.c").count("\n") <= 80, "an example has grown")
+  equal(shell(nodes, "store a 1; store b 2; store a 3; store a; store b"), "1\n2\n3\n3\n2\n", "the C store's output")
+  equal(shell(nodes, f"python3 - <<'END'\n{source.replace(json.dumps('store'), json.dumps('kept'))}END"), blocks(manual, "text")[0], "the manual's output")
+  equal(shell(nodes, f"python3 - <<'END'\n{blocks(page('README.md'), 'python')[0]}END"), "5\n5\n", "the README's output")
+
+
+def the_tutorial(nodes):
+  """the tutorial's order book prints what the tutorial says"""
+  text = page("docs/start/order-book.md")
+  for name, source in zip(re.findall(r"Save this (?:one )?as `(\S+)`", text), blocks(text, "python"), strict=True):
+    with open(os.path.join(nodes.directory, name), "w", encoding="utf-8") as out:
+      out.write(source)
+  equal(shell(nodes, "".join(blocks(text, "sh")[1:])), "".join(blocks(text, "text")), "the output")
+
+
+def measure():
+  def peak_mebibytes():
+    return int(re.search(r"VmHWM:\s+(\d+)", page("/proc/self/status"))[1]) / 1024
+
+  with tap.running_cluster(logs=LOGS) as nodes:
+    before = peak_mebibytes()
+    save_s, load_s = a_large_snapshot(nodes, 1024, 600)
+    print(f"1 GiB: saved in {save_s:.1f} s, loaded in {load_s:.1f} s; the process with three instances has grown by {peak_mebibytes() - before:.0f} MiB")
+
+
+if __name__ == "__main__":
+  if sys.argv[1:] == ["--measure"]:
+    measure()
+  else:
+    tap.run([refusals, foreign_records, a_large_snapshot, the_examples, the_tutorial, retention, rights], lambda: tap.running_cluster(logs=LOGS))
