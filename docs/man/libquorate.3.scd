@@ -11,6 +11,7 @@ libquorate - append to and read from the logs of a Quorate cluster
 *#include <quorate_groups.h>*++
 *#include <quorate_transactions.h>*++
 *#include <quorate_elections.h>*++
+*#include <quorate_machines.h>*++
 *#include <quorate_service.h>*++
 *#include <quorate_transport.h>*++
 *#include <quorate_dpdk.h>*
@@ -35,6 +36,9 @@ _quorate_transactions.h_
 
 _quorate_elections.h_
 	Elections, which let one of several programs act at a time.
+
+_quorate_machines.h_
+	Replicated state machines.
 
 _quorate_service.h_
 	Registration, lookup and calls of services.
