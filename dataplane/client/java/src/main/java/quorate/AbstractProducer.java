@@ -65,7 +65,7 @@ abstract class AbstractProducer extends Handle {
     Native.check(code);
     long first = sent;
     sent += count;
-    poller.send(first == delivered);
+    poller.send(first - delivered);
     return first;
   }
 

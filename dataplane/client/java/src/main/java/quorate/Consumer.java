@@ -30,7 +30,7 @@ public final class Consumer extends Handle implements Iterable<LogRecord> {
   private final ByteBuffer record = Arena.allocate(Native.Record.SIZEOF).putLong(0, Native.Record.SIZEOF);
   private final long recordAddress = Native.address(record);
   private boolean held; // the library has returned `record`, and the application has not got it yet
-  private boolean readsAhead;
+  private CompletableFuture<Void> readable; // the latest one
   private boolean ended;
   private int unmarkedPartition = -1;
   private long unmarkedNext;
@@ -131,13 +131,15 @@ public final class Consumer extends Handle implements Iterable<LogRecord> {
 
   /**
    * {@return a future that completes when a record, a notice or the end has arrived} Then poll with a timeout of zero.
-   * The future carries no record, so cancelling or dropping it cannot lose one.
+   * The future carries no record, so cancelling or dropping it cannot lose one. Callers share a pending future.
    */
   public CompletableFuture<Void> whenReadable() {
     synchronized (poller) {
-      readsAhead = true;
       markReturned(enter());
-      return callAsync(this::fetch, () -> null);
+      if (readable == null || readable.isDone()) {
+        readable = callAsync(this::fetch, () -> null);
+      }
+      return readable;
     }
   }
 
@@ -256,7 +258,7 @@ public final class Consumer extends Handle implements Iterable<LogRecord> {
 
   /** The pointer for a transaction, which commits all that the library has returned. */
   long enterToConsume(Poller transactors) {
-    if (transactors != poller || !member || automatic || readsAhead) {
+    if (transactors != poller || !member || automatic || readable != null) {
       throw new IllegalArgumentException("the consumer needs the transactor's client, a group and commit=explicit,"
           + " and must not use whenReadable");
     }

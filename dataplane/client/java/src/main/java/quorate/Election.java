@@ -11,6 +11,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class Election extends Handle {
   private CompletableFuture<Fence> campaign; // the latest one; null after a resignation
+  private CompletableFuture<Void> loss; // shared, so that repeated calls do not slow every poll
 
   /** The holder of the lease. The epoch is 0 if there is none. */
   public record Holder(String name, long epoch, Duration lease) { }
@@ -49,7 +50,12 @@ public final class Election extends Handle {
 
   /** {@return a future that completes when this candidate does not hold the lease} Closing completes it too. */
   public CompletableFuture<Void> whenLost() {
-    return this.<Void>callAsync(Native::electionAwaitLoss, () -> null).exceptionally(closed -> null);
+    synchronized (poller) {
+      if (loss == null || loss.isDone()) {
+        loss = callAsync(Native::electionAwaitLoss, () -> null);
+      }
+      return loss.exceptionally(closed -> null);
+    }
   }
 
   /** Returns the present holder at the first call. Each later call waits for a change. */

@@ -137,7 +137,7 @@ abstract class Handle implements AutoCloseable {
       }
       pointer = 0;
       poller.handles.remove(this);
-      poller.send(true);
+      poller.send(0);
       poller.announce();
     }
   }

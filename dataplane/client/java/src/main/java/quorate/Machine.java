@@ -127,7 +127,7 @@ public final class Machine<S extends StateMachine> extends Handle {
       }
       Native.check(code);
       commands.add(future);
-      poller.send(commands.size() == 1);
+      poller.send(commands.size() - 1);
     }
     return future;
   }
@@ -141,7 +141,7 @@ public final class Machine<S extends StateMachine> extends Handle {
     synchronized (poller) {
       Native.machineSync(running());
       reads.add(read);
-      poller.send(reads.size() == 1);
+      poller.send(reads.size() - 1);
     }
     return read.future;
   }
@@ -168,7 +168,7 @@ public final class Machine<S extends StateMachine> extends Handle {
   public void requestSnapshot() {
     synchronized (poller) {
       Native.machineRequestSnapshot(running());
-      poller.send(true);
+      poller.send(0);
     }
   }
 

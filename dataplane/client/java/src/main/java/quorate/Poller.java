@@ -22,6 +22,7 @@ final class Poller {
   /** Has as many threads as tasks, so that a future's blocking stage delays no other future. */
   static final Executor POOL = Executors.newCachedThreadPool(task -> daemon(new Thread(task, "quorate-futures")));
   private static final int SLEEP_MAX_MS = 50; // so that the workers are watched
+  private static final int PIPELINE_MIN = 256;
 
   final Arena arena = new Arena();
   /** For the outputs of one call. */
@@ -35,6 +36,8 @@ final class Poller {
   private final long client;
   private final int bell;
   private boolean asleep;
+  private boolean pipelined; // a send since the last turn had a long pipeline
+  private boolean napping; // therefore this sleep lasts at most a millisecond
   private long wakeNanos;
   private RuntimeException stopped;
 
@@ -100,9 +103,12 @@ final class Poller {
     if (stopped != null) {
       return -1;
     }
+    napping = pipelined;
+    pipelined = false;
+    int limitMs = napping ? 1 : SLEEP_MAX_MS;
     int timeoutMs = Native.nextTimeout(client);
-    if (timeoutMs < 0 || timeoutMs > SLEEP_MAX_MS) {
-      timeoutMs = SLEEP_MAX_MS;
+    if (timeoutMs < 0 || timeoutMs > limitMs) {
+      timeoutMs = limitMs;
     }
     asleep = timeoutMs > 0;
     wakeNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMs);
@@ -130,9 +136,20 @@ final class Poller {
     notifyAll();
   }
 
-  /** Sends what a call has queued. A lone request leaves from this thread; others gather until the poller wakes. */
-  void send(boolean lone) {
-    if (lone && asleep) {
+  /**
+   * Sends what a call has queued, behind so many unanswered requests. A lone request leaves from this thread, and
+   * others when the poller has woken. In a long pipeline they wait for the next answer, for any wait, or for a
+   * millisecond, because waking the poller for a few records would keep it contending for the lock.
+   */
+  void send(long unanswered) {
+    if (unanswered >= PIPELINE_MIN) {
+      pipelined = true;
+      if (!napping) {
+        wake();
+      }
+      return;
+    }
+    if (unanswered == 0 && asleep) {
       poll();
     }
     wakeIfDue();
