@@ -48,7 +48,7 @@ os.environ.update(QUORATE_LIBRARY=f"{LIBRARY}/libquorate.so.0", LD_LIBRARY_PATH=
 sys.path.insert(0, PYTHON)
 
 import quorate  # noqa: E402
-from quorate import _native  # noqa: E402
+from quorate import _machine, _native  # noqa: E402
 
 
 def read(*path):
@@ -71,8 +71,8 @@ def run(*command, must=True, cwd=None, timeout_s=280, **environment):
   return done.stdout
 
 
-HEADERS = "".join(read(CLIENT, f"quorate{name}.h") for name in ("", "_records", "_groups", "_transactions", "_elections"))
-ERRORS = {name: int(number) for name, number in re.findall(r"^\tQUORATE_(?!TRANSACTION_)(\w+) = (\d+)", HEADERS, re.M)}
+HEADERS = "".join(read(CLIENT, f"quorate{name}.h") for name in ("", "_records", "_groups", "_transactions", "_elections", "_machines"))
+ERRORS = {name: int(number) for name, number in re.findall(r"^\tQUORATE_(?!TRANSACTION_|EVENT_)(\w+) = (\d+)", HEADERS, re.M)}
 
 
 @functools.cache
@@ -127,9 +127,11 @@ def python_matches_the_headers():
             f"QUORATE_RECORD_OFFSET == {_native.RECORD_OFFSET}", f"QUORATE_VERSION_NUMBER >= {_native.VERSION_NUMBER}"]
   claims += [f"QUORATE_NOTICE_{kind.upper()} == {flag}" for flag, kind in _native.NOTICES.items()]
   claims += [f"QUORATE_TRANSACTION_{state.name} == {state.value}" for state in quorate.State]
+  claims += [f"QUORATE_EVENT_{kind} == {getattr(_machine, kind)}" for kind in re.findall(r"^\tQUORATE_EVENT_(\w+)", HEADERS, re.M)]
   claims += [f"QUORATE_TRANSACTION_ID_BYTES == {_native.TRANSACTION_ID_BYTES}"]
-  for mirror in (_native.Header, _native.Record, _native.Result, _native.Position, _native.Part, _native.Undecided, _native.Holder):
-    name = f"struct quorate_{mirror.__name__.lower()}"
+  for mirror in (_native.Header, _native.Record, _native.Result, _native.Position, _native.Part, _native.Undecided, _native.Holder, _native.Command,
+                 _native.Event, _native.MachineStatus):
+    name = "struct quorate" + re.sub("(?=[A-Z])", "_", mirror.__name__).lower()
     claims.append(f"sizeof({name}) == {ctypes.sizeof(mirror)}")
     letters = getattr(_native, f"{mirror.__name__.upper()}_FORMAT", None)
     claims += [f"sizeof({name}) == {struct.calcsize(letters)}"] if letters else []
@@ -138,12 +140,13 @@ def python_matches_the_headers():
       claims.append(f"offsetof({name}, {member}) == {field.offset} && sizeof((({name} *)0)->{member}) == {field.size}")
       if letters:
         equal((struct.calcsize(letters[:index + 1]), struct.calcsize(letters[index])), (field.offset + field.size, field.size), f"the format of {member}")
-  source = "#include <quorate_elections.h>\n#include <quorate_transactions.h>\n" + "".join(f'_Static_assert({claim}, "{claim}");\n' for claim in claims)
+  source = "".join(f"#include <quorate_{name}.h>\n" for name in ("elections", "machines", "transactions"))
+  source += "".join(f'_Static_assert({claim}, "{claim}");\n' for claim in claims)
   run("cc", "-fsyntax-only", f"-I{CLIENT}", write("claims.c", source))
   equal({code.name: code.value for code in quorate.Code}, ERRORS, "error numbers")
   for name, (_, *parameters) in _native.FUNCTIONS.items():
     declared = re.search(rf"QUORATE_API [^(;]*\bquorate_{name}\(([^)]*)\)", HEADERS)[1]
-    numbers = (ctypes.c_int, ctypes.c_uint32, ctypes.c_uint64, ctypes.c_size_t)
+    numbers = (ctypes.c_bool, ctypes.c_int, ctypes.c_uint32, ctypes.c_uint64, ctypes.c_size_t)
     equal([bool(re.search(r"[*[]|_fn ", text)) for text in declared.split(",") if text != "void"], [kind not in numbers for kind in parameters], name)
   check(f'version = "{quorate.library_version()}"' in read(PYTHON, "pyproject.toml"), "pyproject.toml has another version than the library")
 
@@ -220,7 +223,7 @@ def go_manual(nodes):
     with tempfile.TemporaryDirectory() as modules, unittest.mock.patch.dict(os.environ, own, GOMODCACHE=modules, GOFLAGS="-modcacherw -buildvcs=false"):
       run("env", "-u", "GOPRIVATE", "sh", "-ec", commands("go get"), cwd=folder, URL=repository())
       go("build", "-ldflags=-s -w", "-race", cwd=folder)
-    equal(run(f"{folder}/example", nodes.endpoints(), nodes.name, GORACE="atexit_sleep_ms=0"), output, "the output")
+    equal(run(f"{folder}/example", **{**nodes.environment(), "GORACE": "atexit_sleep_ms=0"}), output, "the output")
 
 
 def go_example():
