@@ -49,7 +49,8 @@ QUORATE_API int quorate_machine_open(struct quorate_client *client, const char *
 /**
  * Before closing: publish the outputs of the finished events if this instance is elected, finish a
  * snapshot that has all its bytes, and resign. Successors then need not wait for a lease to end.
- * The instance applies nothing more. Errors: AGAIN, INTERRUPTED.
+ * The instance applies nothing more. The current event stays unfinished, as a failed one must; to
+ * finish it, call quorate_machine_next after the first call. Errors: AGAIN, INTERRUPTED.
  */
 QUORATE_API int quorate_machine_leave(struct quorate_machine *machine, int timeout_ms);
 /** Commands without an event may still apply. NULL is fine. Does not block. */
