@@ -133,7 +133,7 @@ struct quorate_event {
 	const void *data;
 	size_t size_bytes;
 	uint64_t ticket;
-	uint64_t offset; /* APPLY, TIMER: in the commands' partition; SAVE, LOAD: of the next one */
+	uint64_t offset;  /* APPLY, TIMER: of the record; SAVE, LOAD: of the next command */
 	uint64_t time_ns; /* APPLY, TIMER: the cluster's, since 1970; it never falls */
 	uint64_t epoch;	  /* ELECTED: the fencing token */
 	bool wants_reply; /* APPLY: the command has a sender, so call quorate_machine_reply */

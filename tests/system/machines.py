@@ -25,8 +25,9 @@ sys.path.insert(0, f"{CLIENT}/python")
 
 import quorate  # noqa: E402
 
-MACHINES = ("used", "trimmed", "foreign", "large", "store", "book", "counter", "kept")
-LOGS = ("demo", "trades", *(f"{name}:partitions=3" for name in MACHINES))
+MACHINES = ("used", "foreign", "large", "store", "book", "counter", "kept")
+LOGS = ("demo", "trades", "wide:partitions=3,record_max=2M", "narrow:partitions=3,record_max=4K",
+        *(f"{name}:partitions=3" for name in MACHINES))
 WARNINGS = logging.handlers.BufferingHandler(1000)
 logging.getLogger("quorate").addHandler(WARNINGS)
 
@@ -104,13 +105,14 @@ def refusals(nodes):
       check(words in str(error := error_of(lambda: client.machine(log, Tally()).wait(60))), f"{log}: {error}")
     for partition in "012":
       nodes.quorate("append", "used", "-p", partition, input=b"not fenced\n")
-    machine = client.machine("trimmed", Tally())
+    machine = client.machine("wide", Tally())
     check(isinstance(error_of(lambda: machine.submit(bytes(1 << 20))), quorate.TooLarge), "a large command")
     check(isinstance(error_of(lambda: machine.submit("x", sequence=1)), quorate.ConfigError), "a sequence without a sender")
     equal(machine.submit(bytes((1 << 20) - 64)).result(60), 1, "the largest command's result")
-    machine.submit("x").result(60)
-    nodes.quorate("log", "trim", "trimmed", "-p", "1", "--before", "1", "--yes")
-    check("no snapshot holds them" in str(error := error_of(lambda: count_in(client, "trimmed"))), f"after an operator's trim: {error}")
+    narrow = client.machine("narrow", Tally())
+    first = narrow.submit("x")
+    check(isinstance(error_of(lambda: narrow.submit(bytes(4096))), quorate.TooLarge), "a command over the log's limit")
+    equal((first.result(60), narrow.submit(bytes(4096 - 64)).result(60)), (1, 2), "the results of the other commands")
 
 
 def foreign_records(nodes):
@@ -125,7 +127,7 @@ def foreign_records(nodes):
     equal(count_in(client, "foreign"), 2, "the count")
 
 
-def a_large_snapshot(nodes, mebibytes=24, timeout_s=120):
+def a_large_snapshot(nodes, *, mebibytes=24, timeout_s=120):
   """a snapshot that exceeds all buffers is loaded as it was saved, and the elected instance continues meanwhile"""
   saver, loader = Ballast(mebibytes), Ballast(0)
   with connect(nodes) as client, client.machine("large", Tally()) as elected, client.machine("large", saver, candidate=False) as standby:
@@ -144,29 +146,31 @@ def a_large_snapshot(nodes, mebibytes=24, timeout_s=120):
 
 
 def retention(_):
-  """retention deletes none of a machine's records, and outputs wait for their log"""
+  """retention deletes none of a machine's records, outputs wait for their log, and an operator's trim is noticed"""
   with callers.site() as site, contextlib.ExitStack() as stack:
     nodes = site.nodes
     for log in ("machine", "plain"):
-      site.change("post", "/v1/logs", {"name": log, "partitions": 3, "retention_age_ms": 1000})
+      site.change("post", "/v1/logs", {"log": log, "partitions": 3, "retention_age_ms": 1000})
     client = stack.enter_context(quorate.Client(nodes.endpoints(), nodes.name, key_file=nodes.key_file))
     machine = client.machine("machine", Tally())
     snapshot(machine)
     machine.submit(">later").result(60)
     await_warning("the outputs of 'machine' wait")
-    site.change("post", "/v1/logs", {"name": "later"})
+    site.change("post", "/v1/logs", {"log": "later"})
     record = next(client.consumer("later", follow=True))
     equal((record.value, record.key, record.headers, record.timestamp_ns), (b"2", b"k", (("h", b"v"),), 7), "the output")
     with client.producer("plain") as producer:
       producer.append("x", partition=1)
     wait_for(lambda: client.offsets("plain")[1].start == 1, 120, "the expiry of a later record")
     equal(([offsets.start for offsets in client.offsets("machine").values()], count_in(client, "machine")), ([0, 0, 0], 2), "the starts and the count")
+    nodes.quorate("log", "trim", "machine", "-p", "1", "--before", "2", "--yes")
+    check("no snapshot holds them" in str(error := error_of(lambda: count_in(client, "machine"))), f"after an operator's trim: {error}")
 
 
 def rights(_):
   """a machine needs to append and read, warns without the right to trim, and trims with it"""
   with callers.site() as site:
-    site.change("post", "/v1/logs", {"name": "machine", "partitions": 3})
+    site.change("post", "/v1/logs", {"log": "machine", "partitions": 3})
     for name, verbs in (("reads", "read"), ("grows", "append,read"), ("trims", "append,read,trim")):
       site.role(name, f"logs:{verbs}:machine")
       with quorate.Client(site.nodes.endpoints(), site.nodes.name, api=f"http://{site.daemons.address(1)}", client_id=name,
@@ -227,7 +231,7 @@ def measure():
 
   with tap.running_cluster(logs=LOGS) as nodes:
     before = peak_mebibytes()
-    save_s, load_s = a_large_snapshot(nodes, 1024, 600)
+    save_s, load_s = a_large_snapshot(nodes, mebibytes=1024, timeout_s=600)
     print(f"1 GiB: saved in {save_s:.1f} s, loaded in {load_s:.1f} s; the process with three instances has grown by {peak_mebibytes() - before:.0f} MiB")
 
 

@@ -100,8 +100,11 @@ static void turn(struct quorate_machine *machine, qr_ns now_ns)
 {
 	if (!machine->is_found)
 		find_log(machine, now_ns);
-	if (machine->is_found)
-		dp_instance_turn(machine->instance, now_ns);
+	if (!machine->is_found)
+		return;
+	(void)dp_handle_watch(&machine->handle);
+	machine->instance->log_max_bytes = machine->handle.record_max_bytes;
+	dp_instance_turn(machine->instance, now_ns);
 }
 
 static void serve(void *context)
@@ -240,15 +243,17 @@ static int check_submitted(void *context)
 
 	if (error == QUORATE_OK && !machine->is_found)
 		return QUORATE_AGAIN;
-	if (error == QUORATE_OK) {
-		error = dp_handle_check_record(&machine->handle,
-					       (uint32_t)submission->command.size_bytes +
-						       DP_COMMAND_OVERHEAD_BYTES);
-	}
 	if (error != QUORATE_OK)
 		return error;
-	return dp_explain(
-		(int)dp_instance_submit(machine->instance, submission->label, submission->command));
+	error = (int)dp_instance_submit(machine->instance, submission->label, submission->command);
+	if (error == QUORATE_TOO_LARGE) {
+		return DP_REFUSE(
+			QR_TOO_LARGE,
+			"the command with 64 more bytes is over the limit for records: shorten "
+			"it, or use 'quorate log alter %s --record-max'",
+			machine->handle.log);
+	}
+	return quorate_explain(machine->handle.client, error, "submit to", machine->handle.log);
 }
 
 static struct dp_sender_id hash_sender(const char *sender)

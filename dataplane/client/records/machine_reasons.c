@@ -39,7 +39,7 @@ static const struct {
 	 false, "choose a longer lease, and poll more often"},
 	{DP_STALLING, QR_BUSY, "the machine waits for its outputs to be published", false,
 	 "look at the warnings of the elected instance, or start a candidate"},
-	{DP_SAVING, QR_ABORTED, "the program has given up a snapshot", false,
+	{DP_SAVING, QR_ABORTED, "the program has abandoned a snapshot", false,
 	 "the log grows until one is complete"},
 	{DP_SAVING, QR_FENCED, "another instance has taken over a snapshot", false,
 	 "poll more often while saving, or choose a longer lease"},

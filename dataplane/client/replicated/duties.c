@@ -2,7 +2,7 @@
  * An instance's candidacy, and the records that only the elected instance appends: ticks and
  * digests. Owns the queue of digests.
  *
- * Both kinds of record are harmless if they come twice, or from an instance that has lost its lease.
+ * Both kinds are harmless if they come twice, or from an instance that has lost its lease.
  */
 #include "dataplane/client/replicated/internal.h"
 
@@ -138,10 +138,7 @@ static void send_digests(struct dp_instance *instance)
 	    (dp_fifo_bytes(&instance->digests) < DIGESTS_MAX_BYTES &&
 	     !dp_instance_await(instance, instance->digests_ns)))
 		return;
-	/* Only an open session knows the nodes' limit for records. */
-	room_bytes = instance->appender.is_open && dp_producer_is_open(instance->appender.producer)
-			     ? dp_appender_room_bytes(&instance->appender)
-			     : DP_COMMAND_OVERHEAD_BYTES;
+	room_bytes = dp_appender_room_bytes(&instance->appender, instance->log_max_bytes);
 	writer = qr_writer_over(bytes, qr_earlier(sizeof(bytes), room_bytes));
 	while (qr_writer_left(&writer) >= DIGEST_BYTES &&
 	       (own = dp_fifo_step(&instance->digests, &position)) != NULL &&

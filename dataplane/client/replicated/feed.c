@@ -282,7 +282,7 @@ void dp_feed_turn(struct dp_instance *instance)
 		take_error(instance, fetcher->error);
 	} else if (fetcher == NULL || feed->must_restart) {
 		dp_feed_stop(instance);
-		/* An instance with a full inbox verifies too, so that it can publish its outputs. */
+		/* An instance with a full inbox verifies too, in order to publish outputs. */
 		if (!(is_full && feed->is_verified) && dp_instance_await(instance, feed->retry_ns))
 			start(instance);
 	} else {

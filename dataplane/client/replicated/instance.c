@@ -314,7 +314,7 @@ enum qr_error dp_instance_next(struct dp_instance *instance)
 
 bool dp_instance_leave(struct dp_instance *instance)
 {
-	/* The program may leave because it could not apply the command, so that stays unfinished. */
+	/* The event stays unfinished, because the program may have failed to apply it. */
 	if (!instance->is_leaving)
 		instance->due_ns = 0;
 	instance->is_leaving = true;

@@ -192,6 +192,7 @@ struct dp_instance {
 	qr_ns due_ns;
 	struct dp_trouble end; /* that has ended the instance */
 	bool is_leaving;
+	uint32_t log_max_bytes; /* as for dp_producer_allow; the owner keeps it current */
 
 	/* the replicated state, besides the program's */
 	qr_offset applied; /* one past the latest finished record */

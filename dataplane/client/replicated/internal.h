@@ -76,8 +76,8 @@ void dp_appender_init(struct dp_appender *appender, struct qr_arena *arena,
 bool dp_appender_open(struct dp_appender *appender, struct dp_instance *instance,
 		      enum dp_machine_partition partition, struct dp_producer_config config);
 void dp_appender_close(struct dp_appender *appender, struct dp_machine_place *place);
-/** The most bytes of a value that an open appender takes at present. */
-uint32_t dp_appender_room_bytes(const struct dp_appender *appender);
+/** The most bytes of a value. That is very few until an open session has told the nodes' limit. */
+uint32_t dp_appender_room_bytes(const struct dp_appender *appender, uint32_t log_max_bytes);
 
 /* feed.c */
 void dp_feed_init(struct dp_instance *instance, struct qr_arena *arena);

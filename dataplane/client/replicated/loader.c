@@ -1,8 +1,8 @@
 /*
  * Finds the state from which an instance applies commands: the initial one, or a snapshot.
  *
- * The first instance gives the partitions of commands and snapshots the machine's cursor. The cursor
- * tells a machine's log from any other, and keeps retention from deleting its records.
+ * The first instance gives the partitions of commands and snapshots the machine's cursor. That
+ * cursor tells a machine's log from any other, and keeps retention from deleting its records.
  *
  * A restore cuts each partition by itself, so the latest snapshot may lack its last chunks. The
  * instance then loads the previous one, whose commands are still in the log.

@@ -5,6 +5,7 @@
  * A session stores its records once and in order, so the n-th command with the present `author` has
  * the n-th ticket. When a session fails, its successor has another author.
  */
+#include "consensus/base/log_settings.h"
 #include "dataplane/client/replicated/internal.h"
 
 #define WARN_AGAIN_NS (30000 * DP_INSTANCE_MS)
@@ -190,10 +191,16 @@ void dp_appender_close(struct dp_appender *appender, struct dp_machine_place *pl
 	appender->is_open = false;
 }
 
-uint32_t dp_appender_room_bytes(const struct dp_appender *appender)
+uint32_t dp_appender_room_bytes(const struct dp_appender *appender, uint32_t log_max_bytes)
 {
-	uint32_t limit_bytes = appender->producer->config.record_max_bytes;
+	uint64_t limit_bytes = 0;
 
+	if (appender->is_open && dp_producer_is_open(appender->producer)) {
+		dp_producer_allow(appender->producer, log_max_bytes);
+		limit_bytes =
+			qr_record_limit(log_max_bytes, appender->producer->config.record_max_bytes);
+		limit_bytes = qr_earlier(limit_bytes, appender->producer->config.record_max_bytes);
+	}
 	return (uint32_t)qr_later(limit_bytes, 2 * (uint64_t)DP_COMMAND_OVERHEAD_BYTES) -
 	       DP_COMMAND_OVERHEAD_BYTES;
 }
@@ -223,6 +230,9 @@ enum qr_error dp_instance_append(struct dp_instance *instance, struct dp_label l
 	    !dp_appender_open(appender, instance, DP_COMMANDS,
 			      (struct dp_producer_config){.on_done = on_done}))
 		return QR_AGAIN;
+	/* A record that the nodes refuse would end the session, with all other pending commands. */
+	if (value.size_bytes > dp_appender_room_bytes(appender, instance->log_max_bytes))
+		return dp_producer_is_open(appender->producer) ? QR_TOO_LARGE : QR_AGAIN;
 	label.author = instance->author;
 	header.value = dp_label_encode(&label, bytes);
 	error = dp_producer_append_record(appender->producer, &record, &sequence);

@@ -154,8 +154,9 @@ bool dp_saver_begin(struct dp_instance *instance)
 static uint32_t append_chunks(struct dp_instance *instance)
 {
 	struct dp_saver *saver = &instance->saver;
-	uint32_t chunk_bytes = (uint32_t)qr_earlier(qr_earlier(CHUNK_BYTES, instance->stage_bytes),
-						    dp_appender_room_bytes(&saver->appender));
+	uint32_t chunk_bytes = (uint32_t)qr_earlier(
+		qr_earlier(CHUNK_BYTES, instance->stage_bytes),
+		dp_appender_room_bytes(&saver->appender, instance->log_max_bytes));
 	uint32_t left_bytes;
 
 	while ((left_bytes = saver->staged_end - saver->staged_at) >=
@@ -242,7 +243,7 @@ static void write_chunks(struct dp_instance *instance)
 		if (instance->is_leaving)
 			dp_saver_stop(instance);
 	} else if (!dp_outbox_has_any_before(&instance->outbox, saver->snapshot.offset)) {
-		/* An instance that loads the snapshot never sees the outputs of earlier commands. */
+		/* A loader of the snapshot never sees the outputs of earlier commands. */
 		saver->phase = DP_SAVER_LISTING;
 		instance->due_ns = 0;
 	}

@@ -212,7 +212,8 @@ class Machine(Generic[S]):
 
   async def _submit(self, command: Data, sender: str | None, sequence: int, timeout: float | None) -> Outcome[Any]:
     data, ticket, outcome = to_bytes(command), c_uint64(), Outcome[Any](self._thread, True)
-    raw = _native.Command(sizeof(_native.Command), data, len(data), None if sender is None else to_text("sender", sender), to_unsigned("sequence", sequence, 64))
+    raw = _native.Command(sizeof(_native.Command), data, len(data), None if sender is None else to_text("sender", sender),
+                          to_unsigned("sequence", sequence, 64))
 
     def attempt() -> object:
       self._check_running()
@@ -308,7 +309,7 @@ class Machine(Generic[S]):
     if (digest := self._notify("digest")) is not None:
       self._call("digest", digest % (1 << 64))
     error = None
-    if event.wants_reply and isinstance(result, Data | None):
+    if event.wants_reply and (result is None or isinstance(result, (str, bytes, bytearray, memoryview))):
       result = to_bytes(result or b"")
       with contextlib.suppress(ValueError):  # A duplicate then learns that the reply is lost.
         self._call("reply", result, len(result))
