@@ -148,14 +148,35 @@ func TestAFailureOfTheStateEndsTheInstance(t *testing.T) {
 	equal(t, len(values(client, "unpublished")), 0)
 }
 
-func TestALargeSnapshotReturnsUnchanged(t *testing.T) {
-	client, large := connect(t), []byte(strings.Repeat("0123456789abcde", 1<<20)) // more than the library buffers
+func TestALoadBeginsAgainIfItsSnapshotIsTrimmed(t *testing.T) {
+	client, large := connect(t), []byte(strings.Repeat("0123456789abcde", 1<<19)) // more than the library buffers
 	saver := must(client.Machine(ctx, "large", &journal{save: func(snapshot io.Writer) error { return second(snapshot.Write(large)) }}))
-	must(saver.Submit(ctx, nil))
-	equal(t, saver.RequestSnapshot(), nil)
-	eventually(t, func() bool { return must(saver.Status()).Snapshot != 0 })
+	save := func() {
+		earlier := must(saver.Status()).Snapshot
+		must(saver.Submit(ctx, nil))
+		equal(t, saver.RequestSnapshot(), nil)
+		eventually(t, func() bool { return must(saver.Status()).Snapshot > earlier })
+	}
+	save()
+	entered, release, results := make(chan bool, 9), make(chan bool), make(chan error, 9)
 	state := &journal{}
-	equal(t, must(client.Machine(ctx, "large", state)).Read(ctx, func() { equal(t, string(state.text) == string(large), true) }), nil)
+	state.load = func(snapshot io.Reader) (err error) {
+		entered <- true
+		<-release
+		state.text, err = io.ReadAll(snapshot)
+		results <- err
+		return err
+	}
+	loader := must(client.Machine(ctx, "large", state))
+	<-entered
+	save()
+	save()
+	eventually(t, func() bool { return ends(client, "large")[2].Start != 0 })
+	release <- true
+	is(t, <-results, quorate.ErrAborted)
+	is(t, loader.Read(brief(t), func() { t.Error("a read of half a state") }), context.DeadlineExceeded)
+	close(release)
+	equal(t, loader.Read(ctx, func() { equal(t, string(state.text) == string(large), true) }), nil)
 	equal(t, client.Close(ctx), nil)
 	is(t, saver.Err(), quorate.ErrClosed)
 }
