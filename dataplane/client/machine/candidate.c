@@ -4,6 +4,9 @@
  *
  * Invariant: a lease counts from before its question was first sent, and never resumes after it
  * has run out. A crash leaves the lease to expire.
+ *
+ * After a lease without an answer, a candidate only observes until it gets one. Otherwise a
+ * candidate that can send but not receive would win unawares, and renew its lease for ever.
  */
 #include "dataplane/client/machine/candidate.h"
 
@@ -96,11 +99,14 @@ static void on_answer(void *context, const struct dp_answer *answer)
 	const struct wire_holder *holder = &answer->tail.holder;
 	qr_ns now_ns = candidate->client->now_ns;
 	qr_ns pause_ns = qr_earlier(lease_ns(candidate) / 4, PAUSE_MAX_NS);
+	bool has_only_observed = now_ns >= candidate->run_until_ns && !holder->is_own;
 
 	QR_ASSERT(candidate->is_asking);
 	candidate->is_asking = false;
 	candidate->error =
 		answer->error == QR_OK && !holder->is_present ? QR_UNSUPPORTED : answer->error;
+	if (candidate->error == QR_OK)
+		candidate->run_until_ns = 0;
 	/* A resignation that fails leaves the lease to expire. */
 	if (candidate->campaign.op == WIRE_CAMPAIGN_RESIGN) {
 		candidate->resignation = candidate->error;
@@ -119,8 +125,13 @@ static void on_answer(void *context, const struct dp_answer *answer)
 		candidate->due_ns =
 			qr_earlier(candidate->due_ns, now_ns + (qr_ns)holder->left_ms * MS);
 	}
-	if (candidate->campaign.op == WIRE_CAMPAIGN_RUN)
+	if (candidate->campaign.op != WIRE_CAMPAIGN_RUN)
+		return;
+	if (has_only_observed) {
+		candidate->due_ns = 0;
+	} else {
 		take_verdict(candidate, &answer->tail);
+	}
 }
 
 static qr_ns question_due_ns(const struct dp_candidate *candidate)
@@ -154,8 +165,10 @@ void dp_candidate_turn(struct dp_candidate *candidate, qr_ns now_ns)
 		return;
 	if (campaign->op == WIRE_CAMPAIGN_OBSERVE)
 		campaign = &observe;
-	candidate->is_asking =
-		dp_client_ask_campaign(candidate->client, &question, campaign) == QR_OK;
+	if (candidate->run_until_ns == 0)
+		candidate->run_until_ns = now_ns + lease_ns(candidate);
+	candidate->is_asking = dp_client_ask_campaign(candidate->client, &question, campaign,
+						      candidate->run_until_ns) == QR_OK;
 	candidate->nudges = candidate->client->nudges;
 	candidate->asked_ns = now_ns;
 	candidate->due_ns = now_ns + RETRY_NS;

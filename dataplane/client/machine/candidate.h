@@ -40,8 +40,9 @@ struct dp_candidate {
 	uint32_t late_wins;
 	bool is_asking;
 	qr_ns asked_ns;
-	qr_ns due_ns;	 /* of the next question */
-	uint64_t nudges; /* of the client, at the latest question */
+	qr_ns run_until_ns; /* a lease after the first unanswered question; 0: there is none */
+	qr_ns due_ns;	    /* of the next question */
+	uint64_t nudges;    /* of the client, at the latest question */
 };
 
 void dp_candidate_init(struct dp_candidate *candidate, struct dp_client *client,

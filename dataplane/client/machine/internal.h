@@ -222,6 +222,7 @@ struct dp_pending {
 	uint32_t refused; /* seeds, by bit: they are of another version or cluster */
 	bool searches;	  /* for a time: TAIL first, then READ */
 	bool campaigns;
+	qr_ns run_until_ns; /* of a campaign */
 	union {
 		struct wire_campaign campaign;
 		struct dp_search search;

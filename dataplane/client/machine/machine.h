@@ -423,10 +423,14 @@ QR_MUST_USE enum qr_error dp_client_ask_cursor(struct dp_client *client,
 QR_MUST_USE enum qr_error dp_client_ask_heartbeat(struct dp_client *client,
 						  const struct dp_question *question,
 						  const struct wire_heartbeat *heartbeat);
-/** Takes the fields of TAIL, and the answer is a TAIL's. */
+/**
+ * Takes the fields of TAIL, and the answer is a TAIL's.
+ * @param run_until_ns  from then on, OBSERVE is sent instead of RUN.
+ */
 QR_MUST_USE enum qr_error dp_client_ask_campaign(struct dp_client *client,
 						 const struct dp_question *question,
-						 const struct wire_campaign *campaign);
+						 const struct wire_campaign *campaign,
+						 qr_ns run_until_ns);
 /**
  * Delete the records before an offset. Takes the fields of TAIL. The answer may also be
  * QR_OUT_OF_RANGE; QR_LOCKED: an undecided transaction is in the way; or QR_UNSUPPORTED.

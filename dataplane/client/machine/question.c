@@ -105,7 +105,7 @@ enum qr_error dp_client_ask_heartbeat(struct dp_client *client, const struct dp_
 }
 
 enum qr_error dp_client_ask_campaign(struct dp_client *client, const struct dp_question *question,
-				     const struct wire_campaign *campaign)
+				     const struct wire_campaign *campaign, qr_ns run_until_ns)
 {
 	struct dp_pending *pending = start(client, WIRE_TAIL, question);
 
@@ -113,6 +113,7 @@ enum qr_error dp_client_ask_campaign(struct dp_client *client, const struct dp_q
 		return QR_AGAIN;
 	pending->campaigns = true;
 	pending->campaign = *campaign;
+	pending->run_until_ns = run_until_ns;
 	return QR_OK;
 }
 
@@ -274,6 +275,9 @@ static void ask(struct dp_pending *pending, struct dp_client_turn *turn)
 	}
 	if (dp_client_turn_is_full(turn))
 		return;
+	if (pending->campaigns && pending->campaign.op == WIRE_CAMPAIGN_RUN &&
+	    turn->now_ns >= pending->run_until_ns)
+		pending->campaign = (struct wire_campaign){.op = WIRE_CAMPAIGN_OBSERVE};
 	writer = dp_client_turn_begin(turn);
 	put(&writer, pending);
 	turn->tx[turn->count].seed = seed;
