@@ -209,6 +209,7 @@ cluster_tests = {
   'restart': {'timeout': 180},
   'expiry': {'timeout': 400},
   'retention': {'timeout': 300},
+  'linearizable': {'timeout': 600, 'tools': ['go', 'nft'], 'needs': [libquorate.get_shared_lib()]},
   'links': {'timeout': 60},
   'runner': {'timeout': 60},
   'runner_choice': {'timeout': 60},
@@ -283,7 +284,7 @@ long_tests = [
   'named_nodes', 'oauth', 'operating', 'packed_disks', 'packing', 'page', 'partition_costs', 'quotas', 'read_memory', 'records', 'repair', 'resizing', 'reuse',
   'scrub', 'seaweedfs', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files', 'service_health',
   'service_library', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets', 'transaction_cli',
-  'transaction_outcomes', 'truth', 'tutorial', 'upgrade', 'log_restore_faults', 'narrow_link', 'health', 'java_binding',
+  'transaction_outcomes', 'truth', 'tutorial', 'upgrade', 'log_restore_faults', 'narrow_link', 'health', 'java_binding', 'linearizable',
 ]
 
 system_tests = {

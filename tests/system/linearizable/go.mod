@@ -1,0 +1,10 @@
+module linearizable
+
+go 1.19
+
+require (
+	github.com/anishathalye/porcupine v1.3.1
+	quorate.invalid/quorate.git/dataplane/client/go v0.0.0
+)
+
+replace quorate.invalid/quorate.git/dataplane/client/go => ../../../dataplane/client/go
