@@ -141,6 +141,10 @@ def named_cluster(nodes):
   program = ["/usr/bin/python3", "-c", "import quorate, sys; quorate.Client('', sys.argv[1]).close()"]
   equal(user.run(*program, nodes.name, **paths).stderr, "", "the errors with the right name")
   check(f"describes cluster '{nodes.name}', not 'other'" in user.run(*program, "other", **paths).stderr, "another name is accepted")
+  (user.home / "quorate.ini").unlink()
+  user.contexts("near")
+  equal(user.run(*program, nodes.name, **paths).stderr, "", "the errors with the right name and a context")
+  check("the context 'near' describes" in user.run(*program, "other", **paths).stderr, "a context of another cluster is accepted")
 
 
 if __name__ == "__main__":

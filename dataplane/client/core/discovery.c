@@ -25,11 +25,18 @@ static char *join(const char *first, const char *second, const char *third)
 	return asprintf(&text, "%s%s%s", first, second, third) >= 0 ? text : NULL;
 }
 
-/** Copy the results. The first `chosen_by` stays. */
+/** Copy the results, unless the program demands another cluster. The first `chosen_by` stays. */
 static enum qr_error take_nodes(struct dp_discovery *found, const char *endpoints,
 				const char *cluster, const char *chosen_by,
 				struct dp_reason *reason)
 {
+	if (found->demanded != NULL && strcmp(found->demanded, cluster) != 0) {
+		return dp_reason_give(reason, QR_CONFIG,
+				      "%s describes cluster '%s', not '%s': give the program "
+				      "endpoints, or set QUORATE_CONTEXT or QUORATE_CONFIG",
+				      found->chosen_by != NULL ? found->chosen_by : chosen_by,
+				      cluster, found->demanded);
+	}
 	found->endpoints = strdup(endpoints);
 	found->cluster = strdup(cluster);
 	if (found->chosen_by == NULL)
@@ -131,17 +138,9 @@ static enum qr_error refuse_nothing_found(struct dp_reason *reason)
 static enum qr_error take_config(struct dp_discovery *found, const struct dp_context *choice,
 				 const struct dp_config *config, struct dp_reason *reason)
 {
-	char *endpoints;
+	char *endpoints = dp_config_endpoints(config);
 	enum qr_error error;
 
-	/* The credentials of one cluster must not reach the daemons of another. */
-	if (choice->cluster != NULL && strcmp(choice->cluster, config->cluster) != 0) {
-		return dp_reason_give(reason, QR_CONFIG,
-				      "%s describes cluster '%s', not '%s': give the program "
-				      "endpoints, or set QUORATE_CONFIG to the right file",
-				      config->source, config->cluster, choice->cluster);
-	}
-	endpoints = dp_config_endpoints(config);
 	if (endpoints == NULL)
 		return lack_memory(reason);
 	error = take_nodes(found, choice->endpoints != NULL ? choice->endpoints : endpoints,
@@ -211,7 +210,7 @@ static enum qr_error ask_daemon(struct dp_discovery *found, const struct dp_cont
 	if (!dp_daemons_are_named(&found->identity))
 		return refuse_nothing_found(reason);
 	dp_bytes_add_text(&path, "/v1/whoami");
-	error = dp_daemons_init(&daemons, &found->identity, NULL, reason);
+	error = dp_daemons_init(&daemons, &found->identity, found->demanded, reason);
 	if (error == QR_OK)
 		error = dp_daemons_find(&daemons, NULL, reason);
 	if (error == QR_OK)
@@ -247,13 +246,13 @@ enum qr_error dp_discovery_init(struct dp_discovery *found, const char *cluster,
 				const struct dp_identity *identity, qr_ns timeout_ns,
 				struct dp_reason *ret_reason)
 {
-	struct dp_context choice = {.cluster = cluster, .api = identity->credentials.api};
+	struct dp_context choice = {.api = identity->credentials.api};
 	struct dp_contexts contexts = {0};
 	struct dp_config_problem problem;
 	enum dp_choice_source source;
 	enum qr_error error;
 
-	*found = (struct dp_discovery){0};
+	*found = (struct dp_discovery){.demanded = cluster};
 	if (!dp_identity_copy(&found->identity, identity))
 		return lack_memory(ret_reason);
 	/* The user who starts such a program controls its working directory and its environment. */

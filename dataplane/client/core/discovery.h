@@ -7,8 +7,8 @@
 
 #include "dataplane/client/auth/access.h"
 
-/** Owns its texts. */
 struct dp_discovery {
+	const char *demanded; /* the program's name of the cluster; borrowed, unlike the rest */
 	char *endpoints;
 	char *cluster;
 	char *chosen_by;	     /* for messages: a file, a context or a daemon */
