@@ -123,9 +123,9 @@ QUORATE_API const char *quorate_reason(void);
  *   7. /etc/quorate/quorate.ini;
  *   8. the control daemon in the credentials file, or else in $QUORATE_API.
  *
- * If the program names a cluster, only the files count, and the first one must describe that
- * cluster. Without credentials of its own, such a program uses the login of `quorate login`, or
- * else the configuration's key file if it may read that. A setuid program must name its endpoints.
+ * If the program names a cluster, the one that is found must have that name. Without credentials of
+ * its own, such a program uses the login of `quorate login`, or else the configuration's key file
+ * if it may read that. A setuid program must name its endpoints.
  *
  * Otherwise, if the cluster is secured, the library uses the first of these that it finds:
  *
@@ -250,7 +250,7 @@ QUORATE_API int quorate_fd(const struct quorate_client *client);
  */
 QUORATE_API int quorate_next_timeout(const struct quorate_client *client);
 
-/* ---- describing the cluster, and finding the end of a partition ---- */
+/* ---- describing the cluster, finding the end of a partition, and trimming it ---- */
 
 struct quorate_partition {
 	char log[64];
@@ -303,7 +303,20 @@ QUORATE_API int quorate_node_address(const struct quorate_client *client, uint8_
 QUORATE_API int quorate_tail(struct quorate_client *client, const char *log, uint32_t partition,
 			     uint64_t *ret_start, uint64_t *ret_end);
 
-/** A running or finished describe or tail. A client may have 4096 open. */
+/**
+ * Delete a partition's records before the offset `before`, on all replicas and for good. The other
+ * records keep their offsets. After QUORATE_OK the trim is committed; the nodes free the space
+ * later. Repeating it changes nothing. It needs the right `trim` or `admin` on the log.
+ *
+ * Errors: OUT_OF_RANGE: the partition ends before that offset; LOCKED: an undecided transaction
+ *         has records before it; UNSUPPORTED: the log's format cannot be raised now; NOT_FOUND,
+ *         DENIED, NO_MEMORY. After NO_QUORUM, TIMED_OUT, BUSY, INTERRUPTED or IO it may still take
+ *         effect. Blocks for at most the timeout.
+ */
+QUORATE_API int quorate_trim(struct quorate_client *client, const char *log, uint32_t partition,
+			     uint64_t before);
+
+/** A running or finished describe, tail or trim. A client may have 4096 open. */
 struct quorate_query;
 /** The cluster's partitions and nodes at one time. It never changes; any thread may read it. */
 struct quorate_layout;
@@ -314,6 +327,12 @@ QUORATE_API int quorate_tail_async(struct quorate_client *client, const char *lo
 /** Errors: AGAIN, INTERRUPTED; those of quorate_tail; CONFIG: the query is not a tail. */
 QUORATE_API int quorate_tail_wait(struct quorate_query *query, int timeout_ms, uint64_t *ret_start,
 				  uint64_t *ret_end);
+/** Start a quorate_trim. Closing the query does not undo it. Errors: as quorate_tail_async. */
+QUORATE_API int quorate_trim_async(struct quorate_client *client, const char *log,
+				   uint32_t partition, uint64_t before,
+				   struct quorate_query **ret_query);
+/** Errors: AGAIN, INTERRUPTED; those of quorate_trim; CONFIG: the query is not a trim. */
+QUORATE_API int quorate_trim_wait(struct quorate_query *query, int timeout_ms);
 /** Start a quorate_describe. Errors: CONFIG: too many queries are open; NO_MEMORY. */
 QUORATE_API int quorate_describe_async(struct quorate_client *client,
 				       struct quorate_query **ret_query);

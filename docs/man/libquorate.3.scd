@@ -23,7 +23,7 @@ libquorate - append to and read from the logs of a Quorate cluster
 The headers document every call, with its errors and limits.
 
 _quorate.h_
-	Clients, errors, and plain records of single partitions.
+	Clients, errors, and plain records of single partitions. *quorate_trim*() deletes a partition's oldest records.
 
 _quorate_records.h_
 	Writers and consumers of whole logs; records with keys, headers and timestamps.

@@ -226,7 +226,7 @@ Brings a log back from the archive, with its records, offsets, consumer groups a
 ## log trim LOG[/PARTITION] --before OFFSET|TIME
 
 Deletes the records before an offset or an append time, on all nodes and for good. The other records keep their offsets. The records become unreadable
-at once; the nodes free their space later. It needs a control daemon.
+at once; the nodes free their space later. It needs a control daemon, and the right *trim*, *delete* or *admin* on the log.
 
 *--before*=_OFFSET_|_TIME_
 	The first record to keep. A plain number is an offset, at most the end, and needs a partition if the log has several. A time is written as for
@@ -789,7 +789,7 @@ the subjects that have access. Clients with credentials are not affected. You ca
 If a node lacks the key file, the command says what to copy where, and exits with 3. Run it again then: it continues where it stopped. With
 *--mode both* it stops before the last step, so that programs can get their credentials first.
 
-## auth can-i append|read|admin|register|call|consume|describe|create|delete|transact [RESOURCE] [--as SUBJECT]
+## auth can-i append|read|admin|register|call|consume|describe|create|delete|transact|trim [RESOURCE] [--as SUBJECT]
 
 Reports whether you, or the subject _user:NAME_ or _client:NAME_, have this right, and through which role. Exits with 1 if not. _RESOURCE_ is the name of a log, or
 *nodes*, *services*, *identity* or *audit*; *logs:*_NAME_ is always a log, and *services:*_NAME_ a service. With *consume*, or as *consumer-groups:*_NAME_, it is a consumer group.
@@ -844,8 +844,8 @@ Options of *role*, which can all be repeated:
 *--append*=_LOGS_, *--read*=_LOGS_, *--admin*=_LOGS_
 	Grant the verb on one log, or on all logs with a prefix: _orders\*_. No verb implies another.
 
-*--describe*=_LOGS_, *--create*=_LOGS_, *--delete*=_LOGS_, *--describe-group*=_GROUPS_
-	Narrow rights: only to see logs, to create them, or to trim and delete them; and to see groups in Kafka's protocol.
+*--describe*=_LOGS_, *--create*=_LOGS_, *--trim*=_LOGS_, *--delete*=_LOGS_, *--describe-group*=_GROUPS_
+	Narrow rights: only to see logs, to create them, to trim them, or to trim and delete them; and to see groups in Kafka's protocol.
 
 *--consume*=_GROUPS_
 	Likewise for consumer groups: to join them, commit, reset and delete their offsets, on the logs that the subject may read.

@@ -489,7 +489,7 @@ def measure(nodes):
 def make():
   logs = ("demo", "orders:partitions=4", "there", "back", "fenced:partitions=2", "jobs:partitions=2", "left:partitions=2", "right", "rows:partitions=2",
           "accounts:partitions=2", "words", "shouts", "signups", "elected", "awaited", "events", "awaited-store:partitions=3", "emitted", "unpublished",
-          *(f"{name}:partitions=3" for name in ("crowded", "slow", "failing", "large")))
+          "trimmed:partitions=2", *(f"{name}:partitions=3" for name in ("crowded", "slow", "failing", "large")))
   with tap.running_cluster(logs=logs, security="required") as nodes, CLEANUP:
     for name in ("QUORATE_CREDENTIALS", "QUORATE_CONTEXT", "QUORATE_API"):
       os.environ.pop(name, None)

@@ -217,7 +217,7 @@ cluster_tests = {
   'rotten_tail': {'timeout': 240},
   'rust': {'timeout': 600, 'tools': ['rust'], 'needs': [libquorate.get_shared_lib()]},
   'sandbox': {'timeout': 240, 'tools': ['gdb'], 'all_drivers': true},
-  'rights': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'rights': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe, libquorate.get_shared_lib()]},
   'roles': {'timeout': 240, 'needs': [quorate_controld_exe]},
   'month': {'timeout': 1800, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'packed_disks': {'timeout': 1200, 'tools': ['xfs']},
@@ -253,7 +253,7 @@ cluster_tests = {
   'typed': {'timeout': 300, 'needs': [quorate_controld_exe]},
   # The first run builds a release.
   'unmounted': {'timeout': 240, 'needs': [quorate_controld_exe]},
-  'upgrade_level': {'timeout': 180},
+  'upgrade_level': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'log_restore': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'log_restore_faults': {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'upgrade': {'timeout': 1500, 'needs': [quorate_controld_exe, records_driver_exe, libquorate.get_shared_lib()]},

@@ -1,10 +1,11 @@
 #!/usr/bin/python3
 """A short case for each check of a right that otherwise only long tests reach, on one machine: Kafka's logins and sessions,
-quotas, the allow-list of services, and the administration socket."""
+quotas, trims, the allow-list of services, and the administration socket."""
 
 import base64
 import concurrent.futures
 import contextlib
+import ctypes
 import gzip
 import os
 import select
@@ -13,7 +14,7 @@ import subprocess
 import sys
 import time
 
-from kafka.protocol.admin import ListGroupsRequest, SaslAuthenticateRequest, SaslHandShakeRequest
+from kafka.protocol.admin import DeleteTopicsRequest, ListGroupsRequest, SaslAuthenticateRequest, SaslHandShakeRequest
 from kafka.protocol.metadata import MetadataRequest
 
 import tap
@@ -21,11 +22,14 @@ import callers
 import kafka_security
 import quotas
 import services
+import tickets
 from cluster import wait_for
 from gateways import batch
+from kafka_admin import DeleteRecordsRequest
 from kafka_security import FAILED, PASSWORD, bearer, log_in, plain, refusal, stranger, topics
 from tap import check, equal
 
+OUT_OF_RANGE, NOT_FOUND, TOPIC_AUTHORIZATION_FAILED = 16, 19, 29
 SETTINGS = {"control": {"nodes": "1", "spare": "16"}, "services": {"allow": "127.0.0.2/32"}}
 ASK_NODE = """import contextlib, socket
 with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as node:
@@ -92,6 +96,55 @@ def other_logs_over_http(site):
     equal(response.status, 200, "the stream")
     site.change("patch", "/v1/users/bob", {"roles": []})
     wait_for(lambda: not response.read1(), 60, "the stream's end")
+
+
+def trimming(site):
+  """The verb trim allows a trim through the CLI, Kafka and the library, but neither a deletion nor a trim of another log"""
+  nodes = site.nodes
+  nodes.quorate("log", "create", "journal")
+  nodes.quorate("append", "journal", input=b"record\n" * 10)
+  nodes.quorate("role", "create", "trimmer", "--trim", "j*", "--trim", "kafka.groups", "--append", "orders", "--read", "orders")
+  secret, path = site.client("trimmer", "trimmer"), kafka_security.path(site, "trimmer.credentials")
+  tickets.write(nodes, path, f"api = http://{site.daemons.address(1)}\nclient_id = trimmer\nclient_secret = {secret}\n")
+
+  def command(*words):
+    done = nodes.quorate(*words, check=False, env={**os.environ, "QUORATE_CREDENTIALS": path})
+    return done.returncode, (done.stdout + done.stderr).decode()
+
+  def first_offset():
+    return 10 - len(nodes.quorate("read", "journal").stdout.split())
+
+  equal([command("auth", "can-i", *words)[0] for words in (("trim", "journal"), ("delete", "journal"), ("trim", "orders"), ("trim", "kafka.groups"))],
+        [0, 1, 1, 1], "the answers of can-i")
+  nodes.quorate("auth", "can-i", "trim", "journal")  # as an admin
+  equal((command("log", "trim", "journal", "--before", "2", "--yes")[0], first_offset()), (0, 2), "the CLI's trim")
+  for words, need in ((("delete", "journal"), "admin on"), (("trim", "orders", "--before", "0"), "trim or admin on"),
+                      (("trim", "kafka.groups/0", "--before", "0"), "trim or admin on")):
+    status, said = command("log", *words, "--yes")
+    check(status == 1 and need in said, f"{words} said {said!r}")
+
+  with log_in(site, *plain("trimmer", secret)) as connection:
+    wait_for(lambda: topics(connection).get("journal") == 0, 60, "the gateway knows the log")
+    answers = [connection.ask(DeleteRecordsRequest([(log, [(0, 4)])], 30000)).f1[0][1][0][1:] for log in ("journal", "orders")]
+    equal(answers, [(4, 0), (-1, TOPIC_AUTHORIZATION_FAILED)], "the answers to DeleteRecords")
+    equal(connection.ask(DeleteTopicsRequest[1](["journal"], 30000)).topic_error_codes, [("journal", TOPIC_AUTHORIZATION_FAILED)], "DeleteTopics")
+
+  with tickets.connected(nodes, credentials=path) as client:
+    def trim(log, before, partition=0):
+      return tickets.lib.quorate_trim(client, log.encode(), partition, ctypes.c_uint64(before))
+
+    equal((trim("journal", 6), trim("journal", 5), trim("journal", 11), trim("journal", 7, 1), first_offset()), (0, 0, OUT_OF_RANGE, NOT_FOUND, 6),
+          "the library's trims")
+    equal([trim(log, 0) for log in ("kafka.groups", "_audit", "orders")], [tickets.DENIED] * 3, "the trims of other logs")
+    check(b"no right to trim 'orders'" in tickets.lib.quorate_reason(), tickets.lib.quorate_reason())
+    query = ctypes.c_void_p()
+    tickets.call(tickets.lib.quorate_trim_async, client, b"journal", 0, ctypes.c_uint64(8), ctypes.byref(query))
+    equal((tickets.lib.quorate_tail_wait(query, 0, None, None), tickets.lib.quorate_trim_wait(query, -1), first_offset()), (tickets.CONFIG, 0, 8),
+          "a trim in an event loop")
+    nodes.quorate("log", "delete", "journal", "--yes")
+    nodes.quorate("log", "create", "journal")
+    nodes.quorate("append", "journal", input=b"record\n" * 10)
+    equal((trim("journal", 9), first_offset()), (NOT_FOUND, 0), "a trim that was meant for the deleted log")
 
 
 def group_numbers(site):
@@ -206,4 +259,4 @@ def administration_socket(site):
 if __name__ == "__main__":
   tap.run([wrong_credentials, kafka_security.strangers, kafka_security.each_request_needs_its_right, kafka_security.verbs_differ, kafka_security.aliases,
            kafka_security.own_logs, kafka_security.consumer_protocol, kafka_security.transactions, kafka_security.daemons_act_for_sessions, sessions_end,
-           other_logs_over_http, group_numbers, native_quotas, http_and_kafka_quotas, parallel_http_quotas, allow_list, administration_socket], running)
+           other_logs_over_http, trimming, group_numbers, native_quotas, http_and_kafka_quotas, parallel_http_quotas, allow_list, administration_socket], running)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A cluster without control daemons keeps its formats until `quorate cluster upgrade`. upgrade.py does the same with real releases."""
+"""A cluster keeps its formats until `quorate cluster upgrade`. upgrade.py does the same with real releases."""
 
 import glob
 import os
@@ -7,7 +7,7 @@ import shutil
 import time
 
 import tap
-from cluster import wait_for
+from cluster import Daemons, wait_for
 from tap import check, equal
 
 NEWEST = 5
@@ -65,4 +65,22 @@ def confirmation():
     check(not reminds(nodes), "a reminder after the confirmation")
 
 
-tap.run([confirmation])
+def trim_in_a_role():
+  """A role gets the verb trim only after the confirmation, because older daemons would stop at its record"""
+  with tap.small_cluster({"control": {"nodes": "1"}}, nodes=1, security="required") as nodes, Daemons(nodes) as daemons:
+    nodes.start()
+    wait_for(lambda: stored_level(nodes, 1) == NEWEST, 60, "the new cluster is confirmed")
+    nodes.quorate("append", "demo", input=b"first\n")
+    nodes.stop()
+    for path in glob.glob(f"{nodes.directory}/**/formats*", recursive=True):
+      os.remove(path)
+    nodes.start()
+    daemons.start()
+    nodes.quorate("role", "create", "app", "--read", "demo")
+    refused = nodes.quorate("role", "alter", "app", "--trim", "demo", check=False)
+    check(refused.returncode == 1 and b"needs a confirmed release" in refused.stderr, str(refused))
+    nodes.quorate("cluster", "upgrade")
+    nodes.quorate("role", "alter", "app", "--trim", "demo")
+
+
+tap.run([confirmation, trim_in_a_role])

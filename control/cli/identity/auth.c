@@ -320,13 +320,14 @@ static enum ctl_exit can_i(struct ctl_arguments *arguments)
 	return result == CTL_EXIT_OK && !may ? CTL_EXIT_FAILED : result;
 }
 
-#define VERBS "append, read, admin, register, call, consume, describe, create, delete or transact"
+#define VERBS                                                                                      \
+	"append, read, admin, register, call, consume, describe, create, delete, transact or trim"
 
 static void read_right(void *field, char *text, struct argp_state *state)
 {
 	static const char *const verbs[] = {"append", "read",	  "admin",    "register",
 					    "call",   "consume",  "describe", "create",
-					    "delete", "transact", NULL};
+					    "delete", "transact", "trim",     NULL};
 	size_t at = 0;
 
 	while (verbs[at] != NULL && strcmp(verbs[at], text) != 0)
@@ -338,7 +339,7 @@ static void read_right(void *field, char *text, struct argp_state *state)
 }
 
 static const struct ctl_usage_item can_items[] = {
-	{NULL, 0, "append|read|admin|register|call|consume|describe|create|delete|transact",
+	{NULL, 0, "append|read|admin|register|call|consume|describe|create|delete|transact|trim",
 	 "which verb? give " VERBS, CTL_AT(right), read_right},
 	{NULL, 0, "[LOG|RESOURCE]", NULL, CTL_AT(name), NULL},
 	{"as", 0, "SUBJECT", "for another: user:NAME, client:NAME", CTL_AT(subject), NULL},

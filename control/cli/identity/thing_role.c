@@ -67,6 +67,7 @@ READER(read, "read", "logs")
 READER(admin, "admin", "logs")
 READER(describe, "describe", "logs")
 READER(create, "create", "logs")
+READER(trim, "trim", "logs")
 READER(delete, "delete", "logs")
 READER(describe_group, "describe", "consumer-groups")
 READER(consume, "consume", "consumer-groups")
@@ -99,6 +100,7 @@ static const struct ctl_usage_item items[] = {
 	 CTL_AT(body), read_admin},
 	{"describe", 0, "LOGS", "only see them" REPEATS, CTL_AT(body), read_describe},
 	{"create", 0, "LOGS", "only create them" REPEATS, CTL_AT(body), read_create},
+	{"trim", 0, "LOGS", "only trim them" REPEATS, CTL_AT(body), read_trim},
 	{"delete", 0, "LOGS", "only trim and delete them" REPEATS, CTL_AT(body), read_delete},
 	{"consume", 0, "GROUPS",
 	 "join, reset and delete the consumer groups of this pattern, on logs that it may "

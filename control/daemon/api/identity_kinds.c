@@ -46,7 +46,7 @@ static const struct ctl_resource loss = CTL_RESOURCE("Loss", LOSS);
 #define GRANT(X) \
 	X(WORD, resource, "", NULL, .words = ctl_identity_resources) \
 	X(TEXT, pattern, "Of logs, consumer groups or services: a name, or its beginning and '*'", NULL, .optional = true) \
-	X(LIST, verbs, "append, create and transact (logs only), describe and delete (logs and consumer-groups), read, admin (not the audit), register and call (services only), consume (consumer-groups only); none implies another", NULL)
+	X(LIST, verbs, "append, create, transact and trim (logs only), describe and delete (logs and consumer-groups), read, admin (not the audit), register and call (services only), consume (consumer-groups only); none implies another", NULL)
 static const struct ctl_resource grant = CTL_RESOURCE("Grant", GRANT);
 
 #define OWN_GRANT(X) \

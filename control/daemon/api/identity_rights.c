@@ -40,7 +40,7 @@ static bool read_need(const struct ctl_http_call *call, struct ctl_identity_need
 
 	if (verb < 0) {
 		wrong = "'verb' has to be append, read, admin, register, call, consume, describe, "
-			"create, delete or transact";
+			"create, delete, transact or trim";
 	} else if (on < 0) {
 		wrong = "'resource' has to be logs, consumer-groups, nodes, services, identity or "
 			"audit";
@@ -63,6 +63,8 @@ static bool read_need(const struct ctl_http_call *call, struct ctl_identity_need
 					       log != NULL	 ? log
 					       : service != NULL ? service
 								 : group};
+	if (ret_need->verb == CTL_IDENTITY_TRIM && on == CTL_IDENTITY_ON_LOGS)
+		ret_need->verb = CTL_IDENTITY_TRIM_VERBS;
 	return true;
 }
 

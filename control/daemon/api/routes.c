@@ -136,7 +136,7 @@ static const struct ctl_http_route routes[] = {
 	 TEXT("deleteLog", "logs", "Delete a log and its records, for good",
 	      ANSWERS(OBJECT(200, "It is deleted; or a dry run", ctl_api_deleted_log)),
 	      .problems = "not-confirmed not-closed not-archived log-of-the-cluster log-of-the-file")},
-	{CTL_HTTP_POST, "/v1/logs/{log}/trim", ctl_api_trim_log, CTL_RULE_LOG_DELETE, &ctl_api_trim, "confirm dry_run?",
+	{CTL_HTTP_POST, "/v1/logs/{log}/trim", ctl_api_trim_log, CTL_RULE_LOG_TRIM, &ctl_api_trim, "confirm dry_run?",
 	 TEXT("trimLog", "logs", "Delete the records before an offset or a time, for good",
 	      ANSWERS(OBJECT(200, "They can no longer be read; or a dry run", ctl_api_trimmed_log)),
 	      .about = "Repeating it deletes nothing more. The nodes free the space later.",

@@ -39,15 +39,11 @@ static struct demand on_group(unsigned verbs)
 static unsigned verbs_of_acls(enum ctl_http_rule rule)
 {
 	static const unsigned verbs[] = {
-		[CTL_RULE_LOG_SEE] = ~0u,
-		[CTL_RULE_LOG_APPEND] = ~0u,
-		[CTL_RULE_LOG_READ] = ~0u,
-		[CTL_RULE_LOG_ALTER] = ~0u,
-		[CTL_RULE_LOG_CREATE] = ~0u,
-		[CTL_RULE_LOG_DELETE] = ~0u,
-		[CTL_RULE_OFFSETS_SEE] = ~0u,
-		[CTL_RULE_CONSUME] = ~0u,
-		[CTL_RULE_GROUP_DELETE] = CTL_RIGHT_DELETE,
+		[CTL_RULE_LOG_SEE] = ~0u,    [CTL_RULE_LOG_APPEND] = ~0u,
+		[CTL_RULE_LOG_READ] = ~0u,   [CTL_RULE_LOG_ALTER] = ~0u,
+		[CTL_RULE_LOG_CREATE] = ~0u, [CTL_RULE_LOG_DELETE] = ~0u,
+		[CTL_RULE_LOG_TRIM] = ~0u,   [CTL_RULE_OFFSETS_SEE] = ~0u,
+		[CTL_RULE_CONSUME] = ~0u,    [CTL_RULE_GROUP_DELETE] = CTL_RIGHT_DELETE,
 	};
 
 	return rule < sizeof(verbs) / sizeof(verbs[0]) ? verbs[rule] : 0;
@@ -84,6 +80,8 @@ static struct demand demand_of(enum ctl_http_rule rule)
 	case CTL_RULE_LOG_DELETE:
 		return (struct demand){.is_waivable = true,
 				       .on_log = SEAL_ADMIN | CTL_RIGHT_DELETE};
+	case CTL_RULE_LOG_TRIM:
+		return (struct demand){.is_waivable = true, .on_log = CTL_IDENTITY_TRIM_VERBS};
 	case CTL_RULE_LAG_SEE:
 	case CTL_RULE_OFFSETS_SEE:
 		return (struct demand){.is_waivable = true, .on_log = SEAL_READ, ON(NODES, READ)};
@@ -233,6 +231,8 @@ char *ctl_gate_need_text(enum ctl_http_rule rule, const char *log)
 		ctl_heap_add(&text, "the cluster's key");
 		return text;
 	}
+	if (rule == CTL_RULE_LOG_TRIM)
+		verb = "trim or admin";
 	demand.verb &= ~(unsigned)CTL_RIGHT_DELETE; /* roles have `consume` for that */
 	/* Which log an operation is of is not for everybody to know. */
 	if (demand.on_log != 0 && is_of_operation(rule)) {

@@ -23,6 +23,7 @@
 	X(LOG_ADMIN, "log:admin")     /* of the log in the path */                                 \
 	X(LOG_ALTER, "log:alter")     /* likewise, also by an ACL */                               \
 	X(LOG_DELETE, "log:delete")   /* likewise, or delete */                                    \
+	X(LOG_TRIM, "log:trim")	      /* likewise, or trim */                                      \
 	X(LOG_CREATE, "log:create")   /* admin or create of `log` in the body */                   \
 	X(LAG_SEE, "lag:see")	      /* read of that log, or of nodes */                          \
 	X(OFFSETS_SEE, "offsets:see") /* likewise; for an ACL, the handler adds CONSUME */         \

@@ -120,14 +120,15 @@ static bool is_grant(const json_t *grant)
 	return pattern == NULL || on == CTL_IDENTITY_ON_SERVICES;
 }
 
-/* A label alone stands for an ACL that needs no right here. */
+/* A label alone stands for an ACL that needs no right here. No ACL stands for `trim`. */
 static bool is_own_grant(const json_t *grant)
 {
 	const char *on = ctl_json_word(grant, "resource");
 
 	return json_object_size(grant) == 1 ||
 	       ((strcmp(on, "logs") == 0 || strcmp(on, "consumer-groups") == 0) &&
-		ctl_grant_rights(grant) != 0 && is_grant(grant));
+		ctl_grant_rights(grant) != 0 &&
+		(ctl_grant_rights(grant) & CTL_IDENTITY_TRIM) == 0 && is_grant(grant));
 }
 
 /* No private half, and no numbers: nothing here depends on how a machine reads a fraction. */
@@ -179,16 +180,16 @@ const struct form ctl_form_public_key = {JSON_OBJECT, "the public half of a JWK"
 const struct form ctl_form_public_keys = LIST(ctl_form_public_key, 0, 64, "a list of up to 64 JWKs, each once");
 
 static const struct form resource = WORD(ctl_identity_resources, "logs, consumer-groups, nodes, services, identity or audit");
-static const struct form verb = WORD(ctl_identity_verbs, "append, read, admin, register, call, consume, describe, create, delete or transact");
-static const struct form verbs = LIST(verb, 1, 7, "a list of one to seven verbs, each once");
+static const struct form verb = WORD(ctl_identity_verbs, "append, read, admin, register, call, consume, describe, create, delete, transact or trim");
+static const struct form verbs = LIST(verb, 1, 8, "a list of one to eight verbs, each once");
 static const struct form pattern = TEXT(1, 255,
 	"the name of a log, consumer group or service, or its beginning and '*'", .holds = is_pattern);
 static const struct form grant = {JSON_OBJECT,
-	"objects with 'resource' and 'verbs' (logs and consumer-groups need a 'pattern' of their names, other than the cluster's own logs, and services may have one; only logs take 'append', 'create' and 'transact', only services 'register' and 'call', consumer-groups take only 'consume', 'describe' and 'delete', and the audit takes only 'read')",
+	"objects with 'resource' and 'verbs' (logs and consumer-groups need a 'pattern' of their names, other than the cluster's own logs, and services may have one; only logs take 'append', 'create', 'transact' and 'trim', only services 'register' and 'call', consumer-groups take only 'consume', 'describe' and 'delete', and the audit takes only 'read')",
 	.members = MEMBERS({"resource", &resource, NEEDED}, {"verbs", &verbs, NEEDED}, {"pattern", &pattern, 0}),
 	.holds = is_grant};
 const struct form ctl_form_grants = LIST(grant, 0, 32, "a list of up to 32 grants, each once");
-static const struct form own_grant = {JSON_OBJECT, "objects with a 'label', alone or with the members of a role's grant on logs or consumer-groups",
+static const struct form own_grant = {JSON_OBJECT, "objects with a 'label', alone or with the members of a role's grant on logs or consumer-groups, without 'trim'",
 	.members = MEMBERS({"label", &ctl_form_long_line, NEEDED}, {"resource", &resource, 0}, {"verbs", &verbs, 0}, {"pattern", &pattern, 0}),
 	.holds = is_own_grant};
 const struct form ctl_form_own_grants = LIST(own_grant, 0, 512, "a list of up to 512 grants, each once");

@@ -74,9 +74,14 @@ enum ctl_identity_resource {
 	CTL_IDENTITY_ON_CONSUMER_GROUPS,
 };
 
+/** The verb `trim`. It becomes SEAL_TRIM in a ticket, and CTL_RIGHT_TRIM in a gateway's session. */
+#define CTL_IDENTITY_TRIM (1u << 10)
+#define CTL_IDENTITY_VERSION_TRIM 7 /* the control state that knows this verb */
+/** The verbs that allow a trim through a daemon. */
+#define CTL_IDENTITY_TRIM_VERBS (SEAL_ADMIN | CTL_RIGHT_DELETE | CTL_IDENTITY_TRIM)
 /** The verbs that let a subject see a log. `create` and `transact` do not. */
 #define CTL_IDENTITY_LOG_VERBS                                                                     \
-	(SEAL_APPEND | SEAL_READ | SEAL_ADMIN | CTL_RIGHT_DESCRIBE | CTL_RIGHT_DELETE)
+	(SEAL_APPEND | SEAL_READ | CTL_RIGHT_DESCRIBE | CTL_IDENTITY_TRIM_VERBS)
 /** The other verbs. In a ticket, CTL_IDENTITY_CONSUME becomes SEAL_GROUP. */
 enum { CTL_IDENTITY_REGISTER = 1 << 3, CTL_IDENTITY_CALL = 1 << 4, CTL_IDENTITY_CONSUME = 1 << 5 };
 /** Beside the verbs of a need: the grants that stand for ACLs do not count. */

@@ -17,7 +17,7 @@ const char *const ctl_identity_resources[] = {"logs",  "nodes",		  "services", "
 					      "audit", "consumer-groups", NULL};
 const char *const ctl_identity_verbs[] = {"append", "read",	"admin",    "register",
 					  "call",   "consume",	"describe", "create",
-					  "delete", "transact", NULL};
+					  "delete", "transact", "trim",	    NULL};
 
 _Static_assert(SEAL_APPEND == 1 << 0 && SEAL_READ == 1 << 1 && SEAL_ADMIN == 1 << 2,
 	       "verbs are in the order of their rights");
@@ -105,6 +105,7 @@ static bool covers_service(const json_t *grant, const char *service)
 static bool permits(const json_t *grant, const struct ctl_identity_need *need)
 {
 	bool fits = is_on(grant, need->resource);
+	unsigned verbs = ctl_grant_rights(grant);
 
 	if (is_acl(grant) && (need->verb & CTL_IDENTITY_NO_ACLS) != 0)
 		return false;
@@ -115,6 +116,8 @@ static bool permits(const json_t *grant, const struct ctl_identity_need *need)
 			    SEAL_APPEND &&
 		    wire_is_gateways_log(need->name))
 			return false;
+		if (seal_is_internal_topic(need->name))
+			verbs &= ~CTL_IDENTITY_TRIM;
 		fits = strcmp(need->name, WIRE_AUDIT_LOG) == 0 ? is_on(grant, CTL_IDENTITY_ON_AUDIT)
 							       : fits && covers(grant, need);
 	}
@@ -122,7 +125,7 @@ static bool permits(const json_t *grant, const struct ctl_identity_need *need)
 		fits = fits && covers_service(grant, need->name);
 	if (need->resource == CTL_IDENTITY_ON_CONSUMER_GROUPS && need->name != NULL)
 		fits = fits && covers(grant, need);
-	return fits && (ctl_grant_rights(grant) & need->verb) != 0;
+	return fits && (verbs & need->verb) != 0;
 }
 
 json_t *ctl_identity_roles(const struct ctl_identity *identity, const struct ctl_identity_who *who)
@@ -225,6 +228,10 @@ int ctl_identity_thing_version(const json_t *thing)
 	const json_t *grants = json_object_get(thing, "grants");
 	int version = 3;
 
+	for (size_t i = 0; i < json_array_size(grants); i++) {
+		if ((ctl_grant_rights(json_array_get(grants, i)) & CTL_IDENTITY_TRIM) != 0)
+			return CTL_IDENTITY_VERSION_TRIM;
+	}
 	if (needs_version_6(thing))
 		return 6;
 	if (json_object_get(thing, "scram") != NULL)
@@ -280,6 +287,15 @@ static unsigned encode(const json_t *grant, unsigned rights, bool is_for_ticket)
 	return rights << (is_acl(grant) ? CTL_RIGHT_ACL_SHIFT : 0);
 }
 
+/* Likewise for a grant on logs. Only roles have `trim`, and its bit means another right there. */
+static unsigned encode_on_logs(const json_t *grant, unsigned verbs, bool is_for_ticket)
+{
+	unsigned trim = is_for_ticket ? SEAL_TRIM : CTL_RIGHT_TRIM;
+
+	return encode(grant, verbs & ~CTL_IDENTITY_TRIM, is_for_ticket) |
+	       ((verbs & CTL_IDENTITY_TRIM) != 0 ? trim : 0);
+}
+
 /* Nodes and gateways cannot tell an administrator, so its prefixes get these names beside them. */
 static void name_internal_topics(json_t *patterns, unsigned verbs)
 {
@@ -317,7 +333,8 @@ static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl
 			const char *pattern = stored_form(ctl_json_word(grant, "pattern"), room);
 
 			if (is_on(grant, CTL_IDENTITY_ON_LOGS)) {
-				add_rights(patterns, pattern, encode(grant, rights, is_for_ticket));
+				add_rights(patterns, pattern,
+					   encode_on_logs(grant, rights, is_for_ticket));
 			} else if (is_on(grant, CTL_IDENTITY_ON_NODES) && is_for_ticket) {
 				add_rights(patterns, "*", rights & SEAL_ADMIN);
 			} else if (is_on(grant, CTL_IDENTITY_ON_AUDIT)) {
@@ -330,9 +347,10 @@ static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl
 	}
 	json_decref(names);
 	if (administers_nodes(identity, who)) {
-		name_internal_topics(patterns, is_for_ticket
-						       ? SEAL_ALL_RIGHTS & ~SEAL_GROUP
-						       : CTL_IDENTITY_LOG_VERBS | CTL_RIGHT_CREATE);
+		name_internal_topics(patterns,
+				     is_for_ticket ? SEAL_ALL_RIGHTS & ~SEAL_GROUP
+						   : (CTL_IDENTITY_LOG_VERBS & ~CTL_IDENTITY_TRIM) |
+							     CTL_RIGHT_CREATE);
 	}
 	return patterns;
 }

@@ -349,6 +349,8 @@ int ctl_state_content_version(const struct ctl_state *state)
 		state->log_count != 0 && ctl_state_is_seed(state->made[0]->partitions[0].group);
 	int of_identity = ctl_identity_version(state->identity);
 
+	if (of_identity >= CTL_IDENTITY_VERSION_TRIM)
+		return of_identity;
 	if (state->autopilot != NULL)
 		return CTL_STATE_VERSION_AUTOPILOT;
 	if (state->origin[0] != '\0')

@@ -388,7 +388,7 @@ static void queue_trims(struct kafka_request *request, const struct kafka_trim_t
 {
 	int16_t error = KAFKA_OK;
 	struct kafka_task task = {.request = request, .perform = trim_partition, .error = &error};
-	const struct kafka_topic *topic = kafka_task_find(&task, KAFKA_DELETE, wanted->name);
+	const struct kafka_topic *topic = kafka_task_find(&task, KAFKA_TRIM, wanted->name);
 
 	result->name = wanted->name;
 	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);

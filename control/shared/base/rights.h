@@ -12,6 +12,7 @@ enum {
 	CTL_RIGHT_TRANSACT = 1 << 9,
 	CTL_RIGHT_DESCRIBE_GROUP = 1 << 10,
 	CTL_RIGHT_DELETE_GROUP = 1 << 11,
+	CTL_RIGHT_TRIM = 1 << 12,
 };
 
 #define CTL_RIGHT_ACL_SHIFT 16 /* of the rights from ACLs (consensus/seal/acl.h) in a session */

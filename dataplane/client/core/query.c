@@ -1,5 +1,5 @@
 /*
- * The public interface: describe and tail. Owns the memory of queries.
+ * The public interface: describe, tail and trim. Owns the memory of queries.
  *
  * A blocking call keeps its query on the stack, and cancels it before it returns. After a signal, a
  * repeated call therefore asks again: an answer to the earlier question could be stale.
@@ -11,19 +11,23 @@
 
 #define QUERIES_MAX 4096u
 
+enum kind { DESCRIBE, TAIL, TRIM };
+
 struct quorate_query {
 	struct quorate_client *client;
 	struct dp_task task;
 	struct dp_lookup_state lookup;
 	struct dp_outcome outcome;
-	bool is_tail;
+	enum kind kind;
 	struct quorate_layout *layout; /* the result of a describe */
 
-	/* of a tail */
+	/* of a tail or a trim */
 	char log[DP_LOG_BYTES];
 	uint32_t partition;
+	qr_offset before; /* the first offset that a trim keeps */
 	qr_ns until_ns;
 	struct dp_question question; /* on_answer is NULL until the partition is found */
+	bool was_found;
 	bool is_asked;
 	qr_ns retry_ns; /* the machine had no room for the question; else UINT64_MAX */
 	uint64_t start;
@@ -98,11 +102,14 @@ static struct quorate_query *allocate(struct quorate_client *client, int *ret_er
 	return query;
 }
 
-static int wait_for(struct quorate_query *query, bool is_tail, int timeout_ms)
+static int wait_for(struct quorate_query *query, enum kind kind, int timeout_ms)
 {
-	if (query->is_tail != is_tail) {
-		return DP_REFUSE(QR_CONFIG, "this query is of the other kind: call quorate_%s_wait",
-				 query->is_tail ? "tail" : "describe");
+	static const char *const names[] = {
+		[DESCRIBE] = "describe", [TAIL] = "tail", [TRIM] = "trim"};
+
+	if (query->kind != kind) {
+		return DP_REFUSE(QR_CONFIG, "this query is of another kind: call quorate_%s_wait",
+				 names[query->kind]);
 	}
 	return dp_wait(query->client, timeout_ms, check, query);
 }
@@ -139,7 +146,7 @@ int quorate_describe_async(struct quorate_client *client, struct quorate_query *
 int quorate_describe_wait(struct quorate_query *query, int timeout_ms,
 			  const struct quorate_layout **ret_layout)
 {
-	int error = wait_for(query, false, timeout_ms);
+	int error = wait_for(query, DESCRIBE, timeout_ms);
 
 	if (error == QUORATE_OK)
 		*ret_layout = query->layout;
@@ -169,9 +176,29 @@ int quorate_describe(struct quorate_client *client, struct quorate_description *
 	return QUORATE_OK;
 }
 
-/* ---- tail ---- */
+/* ---- tail and trim ---- */
 
-static void on_tail(void *context, const struct dp_answer *answer)
+static int explain(const struct quorate_query *query, enum qr_error error)
+{
+	const char *cause = NULL;
+
+	if (query->kind == TAIL)
+		return quorate_explain(query->client, (int)error, "use", query->log);
+	if (error == QR_OUT_OF_RANGE) {
+		cause = "the partition ends before that offset: quorate_tail returns its end";
+	} else if (error == QR_LOCKED) {
+		cause = "an undecided transaction has records before that offset: repeat the trim "
+			"when it has ended";
+	} else if (error == QR_UNSUPPORTED) {
+		cause = "a replica is unreachable or too old, or an upgrade is not confirmed: "
+			"'quorate log trim --dry-run' names the obstacle";
+	} else {
+		return quorate_explain(query->client, (int)error, "trim", query->log);
+	}
+	return DP_REFUSE(error, "cannot trim '%s': %s", query->log, cause);
+}
+
+static void on_answer(void *context, const struct dp_answer *answer)
 {
 	struct quorate_query *query = context;
 	struct quorate_client *client = query->client;
@@ -183,9 +210,8 @@ static void on_tail(void *context, const struct dp_answer *answer)
 		query->is_asked = false;
 		return;
 	}
-	dp_outcome_set(&query->outcome,
-		       quorate_explain(client, (int)answer->error, "use", query->log));
-	if (answer->error != QR_OK)
+	dp_outcome_set(&query->outcome, explain(query, answer->error));
+	if (answer->error != QR_OK || query->kind == TRIM)
 		return;
 	query->start = answer->tail.start;
 	query->end = answer->tail.end;
@@ -201,39 +227,51 @@ static bool find_partition(struct quorate_query *query)
 	int error = dp_lookup_partition(query->client, &query->lookup, query->log, query->partition,
 					&found);
 
+	/* The offset belongs to the log that the client knew, not to a new one of the same name. */
+	if (error == QUORATE_OK && query->kind == TRIM && query->was_found &&
+	    found->group != query->question.group) {
+		error = DP_REFUSE(QR_NOT_FOUND,
+				  "cannot trim '%s': it was deleted and created again; check the "
+				  "offset against the new log",
+				  query->log);
+	}
 	if (error != QUORATE_OK) {
 		dp_outcome_set(&query->outcome, error);
 		return false;
 	}
+	query->was_found = true;
 	query->question = (struct dp_question){.group = found->group,
 					       .replicas = found->replicas,
 					       .node = found->leader,
-					       .on_answer = on_tail,
+					       .on_answer = on_answer,
 					       .context = query};
 	return true;
 }
 
-static void serve_tail(void *context)
+static void serve_partition(void *context)
 {
 	struct quorate_query *query = context;
+	struct dp_client *machine = query->client->machine;
+	enum qr_error error;
 
 	if (query->outcome.error != QUORATE_AGAIN || query->is_asked)
 		return;
 	if (query->question.on_answer == NULL && !find_partition(query))
 		return;
 	query->question.timeout_ns = dp_time_left(query->until_ns);
-	query->is_asked = dp_client_ask_tail(query->client->machine, &query->question) == QR_OK;
+	error = query->kind == TRIM ? dp_client_ask_trim(machine, &query->question, query->before)
+				    : dp_client_ask_tail(machine, &query->question);
+	query->is_asked = error == QR_OK;
 	query->retry_ns = query->is_asked ? UINT64_MAX : dp_time_now() + DP_RETRY_NS;
 }
 
-static void start_tail(struct quorate_query *query, struct quorate_client *client, const char *log,
-		       uint32_t partition)
+static void start_on_partition(struct quorate_query *query, struct quorate_client *client,
+			       const char *log, uint32_t partition)
 {
-	query->is_tail = true;
 	(void)snprintf(query->log, sizeof(query->log), "%s", log);
 	query->partition = partition;
 	query->until_ns = dp_time_now() + client->timeout_ns;
-	start(query, client, serve_tail);
+	start(query, client, serve_partition);
 }
 
 int quorate_tail_async(struct quorate_client *client, const char *log, uint32_t partition,
@@ -244,7 +282,8 @@ int quorate_tail_async(struct quorate_client *client, const char *log, uint32_t 
 
 	if (query == NULL)
 		return error;
-	start_tail(query, client, log, partition);
+	query->kind = TAIL;
+	start_on_partition(query, client, log, partition);
 	*ret_query = query;
 	return QUORATE_OK;
 }
@@ -252,7 +291,7 @@ int quorate_tail_async(struct quorate_client *client, const char *log, uint32_t 
 int quorate_tail_wait(struct quorate_query *query, int timeout_ms, uint64_t *ret_start,
 		      uint64_t *ret_end)
 {
-	int error = wait_for(query, true, timeout_ms);
+	int error = wait_for(query, TAIL, timeout_ms);
 
 	if (error != QUORATE_OK)
 		return error;
@@ -264,11 +303,43 @@ int quorate_tail_wait(struct quorate_query *query, int timeout_ms, uint64_t *ret
 int quorate_tail(struct quorate_client *client, const char *log, uint32_t partition,
 		 uint64_t *ret_start, uint64_t *ret_end)
 {
-	struct quorate_query query = {0};
+	struct quorate_query query = {.kind = TAIL};
 	int error;
 
-	start_tail(&query, client, log, partition);
+	start_on_partition(&query, client, log, partition);
 	error = dp_block(client, check, &query);
 	cancel(&query);
 	return error == QUORATE_OK ? quorate_tail_wait(&query, 0, ret_start, ret_end) : error;
+}
+
+int quorate_trim_async(struct quorate_client *client, const char *log, uint32_t partition,
+		       uint64_t before, struct quorate_query **ret_query)
+{
+	int error;
+	struct quorate_query *query = allocate(client, &error);
+
+	if (query == NULL)
+		return error;
+	query->kind = TRIM;
+	query->before = before;
+	start_on_partition(query, client, log, partition);
+	*ret_query = query;
+	return QUORATE_OK;
+}
+
+int quorate_trim_wait(struct quorate_query *query, int timeout_ms)
+{
+	return wait_for(query, TRIM, timeout_ms);
+}
+
+int quorate_trim(struct quorate_client *client, const char *log, uint32_t partition,
+		 uint64_t before)
+{
+	struct quorate_query query = {.kind = TRIM, .before = before};
+	int error;
+
+	start_on_partition(&query, client, log, partition);
+	error = dp_block(client, check, &query);
+	cancel(&query);
+	return error;
 }

@@ -105,6 +105,15 @@ func (c *Client) Undecided(ctx context.Context) ([]Undecided, error) {
 	})
 }
 
+// Trim deletes a partition's records before an offset, for good. If the context ends first, the trim may
+// still take effect.
+func (c *Client) Trim(ctx context.Context, log string, partition uint32, before uint64) error {
+	_, err := c.ask(ctx, "", log, func(client *C.struct_quorate_client, _, log *C.char, _ *C.int) C.int {
+		return C.quorate_trim(client, log, C.uint32_t(partition), C.uint64_t(before))
+	})
+	return err
+}
+
 func takeText(text *C.char) string {
 	defer C.free(unsafe.Pointer(text))
 	return C.GoString(text)

@@ -260,21 +260,22 @@ static bool may_monitor(const struct seal_ticket *ticket, const struct wire_mess
 	return ticket->monitors;
 }
 
-static bool is_metadata_query(const struct wire_message *message)
-{
-	struct wire_members members;
-
-	return message->type == WIRE_TAIL ||
-	       (message->type == WIRE_MEMBERS && wire_get_members(message, &members) == QR_OK &&
-		members.op == WIRE_MEMBERS_TELL);
-}
-
-static bool is_archive_mark(const struct wire_message *message)
+static bool is_members_op(const struct wire_message *message, enum wire_members_op op)
 {
 	struct wire_members members;
 
 	return message->type == WIRE_MEMBERS && wire_get_members(message, &members) == QR_OK &&
-	       members.op == WIRE_MEMBERS_MARK;
+	       members.op == op;
+}
+
+static bool is_metadata_query(const struct wire_message *message)
+{
+	return message->type == WIRE_TAIL || is_members_op(message, WIRE_MEMBERS_TELL);
+}
+
+static bool is_archive_mark(const struct wire_message *message)
+{
+	return is_members_op(message, WIRE_MEMBERS_MARK);
 }
 
 /** Whether the ticket allows a CURSOR or a HEARTBEAT. `rights` are those to the log. */
@@ -301,12 +302,9 @@ static bool may_use_group(const struct seal_ticket *ticket, const struct wire_me
 static bool is_for_gateways(const struct wire_message *message)
 {
 	struct wire_heartbeat heartbeat;
-	struct wire_members members;
 
-	if (message->type == WIRE_MEMBERS) {
-		return wire_get_members(message, &members) == QR_OK &&
-		       members.op == WIRE_MEMBERS_TRIM;
-	}
+	if (message->type == WIRE_MEMBERS)
+		return is_members_op(message, WIRE_MEMBERS_TRIM);
 	if (message->type == WIRE_HEARTBEAT)
 		return wire_get_heartbeat(message, &heartbeat) == QR_OK && heartbeat.member != 0;
 	return message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN ||
@@ -347,7 +345,7 @@ static bool is_permitted(const struct seal_ticket *ticket, const struct wire_mes
 	return (rights & SEAL_ADMIN) != 0;
 }
 
-/** ACLs allow plain appends, reads, and consuming in the groups that they name. */
+/** ACLs allow plain appends, reads, trims, and consuming in the groups that they name. */
 static bool is_permitted_by_acl(const struct seal_ticket *ticket,
 				const struct wire_message *message, const char *log)
 {
@@ -365,6 +363,8 @@ static bool is_permitted_by_acl(const struct seal_ticket *ticket,
 		return (rights & SEAL_READ) != 0;
 	if (is_metadata_query(message))
 		return (rights & ~(unsigned)SEAL_GROUP) != 0;
+	if (is_members_op(message, WIRE_MEMBERS_TRIM)) /* a role's `trim` has this bit too */
+		return (rights & (SEAL_TRIM >> SEAL_ACL_SHIFT)) != 0;
 	if (message->type == WIRE_HEARTBEAT && wire_get_heartbeat(message, &heartbeat) == QR_OK)
 		group = heartbeat.name;
 	if (message->type == WIRE_CURSOR && wire_get_cursor(message, &cursor) == QR_OK &&

@@ -47,6 +47,8 @@ struct ctl_outcome records_repeat(struct records *records, const char *id, const
 	if (strstr(args, "'grant'") != NULL || strstr(args, "'revoke'") != NULL ||
 	    strstr(args, "'scram_sha_") != NULL)
 		version = 6;
+	if (strstr(args, "'trim'") != NULL)
+		version = CTL_IDENTITY_VERSION_TRIM;
 	return apply(records,
 		     ctl_heap_print("{'v':%d,'type':'%s','id':'%s','by':'operator',"
 				    "'at_ms':%llu,'args':{%s}}",

@@ -177,6 +177,37 @@ static void own_grants_change_one_by_one(void **state)
 		"'name':'p','public':true,'grant':[{'label':'x'}]");
 }
 
+static void trim_is_a_right_of_its_own(void **state)
+{
+	struct seal_ticket ticket = seal_ticket_for("user:ada", 1);
+	json_t *session;
+
+	(void)state;
+	ACCEPTED("role.create", "'name':'t','grants':[%s,%s]", LOGS("a*", "'trim'"),
+		 LOGS("kafka.groups", "'trim'"));
+	assert_int_equal(ctl_state_saved_version(records.state), 7);
+	ACCEPTED("user.create", "'name':'ada','roles':['t']");
+	assert_string_equal(may(CTL_IDENTITY_TRIM, "ab"), "t");
+	assert_string_equal(may(SEAL_ADMIN | CTL_RIGHT_DELETE, "ab"), "");
+	assert_string_equal(may(CTL_IDENTITY_TRIM, "b"), "");
+	assert_string_equal(may(CTL_IDENTITY_TRIM, "kafka.groups"), "");
+
+	assert_true(ctl_identity_grant(rig_identity(), ADA, NULL, &ticket));
+	assert_int_equal(seal_ticket_rights(&ticket, "ab"), 0);
+	assert_int_equal(seal_ticket_rights_with_acls(&ticket, "ab") << SEAL_ACL_SHIFT, SEAL_TRIM);
+	session = ctl_identity_patterns(rig_identity(), ADA);
+	assert_int_equal(json_integer_value(json_object_get(session, "a*")), CTL_RIGHT_TRIM);
+	json_decref(session);
+
+	REFUSED("bad-argument", "user.alter",
+		"'name':'ada','grant':[" OWN("t", "logs", "'trim'") "]");
+	REFUSED("bad-argument", "role.create", "'name':'x','grants':[" GROUPS("a", "'trim'") "]");
+	assert_int_equal(ctl_identity_policy(rig_identity())->count, 0);
+	ACCEPTED("role.alter", "'name':'t','grants':[]");
+	assert_int_equal(ctl_identity_policy(rig_identity())->count, 1);
+	assert_int_equal(ctl_identity_version(rig_identity()), 3);
+}
+
 static void a_replaced_credential_ends_the_logins(void **state)
 {
 	(void)state;
@@ -365,6 +396,7 @@ int main(void)
 		RIG_TEST(services_have_their_own_verbs_and_patterns),
 		RIG_TEST(consumer_groups_are_granted_apart_from_logs),
 		RIG_TEST(own_grants_change_one_by_one),
+		RIG_TEST(trim_is_a_right_of_its_own),
 		RIG_TEST(a_replaced_credential_ends_the_logins),
 		RIG_TEST(an_admins_ticket_stays_out_of_the_control_log),
 		RIG_TEST(the_right_to_watch_nodes_opens_no_log),

@@ -197,7 +197,8 @@ static bool should_pass_by_acl(enum request request, unsigned rights)
 {
 	if (request == LOOK || request == COUNT || request == COMMIT || request == JOIN)
 		return should_pass(JOIN, rights, false);
-	return (request <= TAIL || request == TELL) && should_pass(request, rights, false);
+	return (request <= TAIL || request == TELL || request == TRIM) &&
+	       should_pass(request, rights, false);
 }
 
 static void every_request_needs_its_right_on_its_log(void **state)
@@ -252,6 +253,23 @@ static void only_a_holder_of_the_key_writes_a_log_of_the_gateways(void **state)
 	for (size_t w = 0; w < sizeof(writes) / sizeof(writes[0]); w++) {
 		assert_false(passes(ticket, message_of(writes[w])));
 		assert_true(passes(seal_ticket_of_key("gateway"), message_of(writes[w])));
+	}
+}
+
+static void the_right_to_trim_covers_no_log_of_the_gateways(void **state)
+{
+	static const char *const logs[] = {"orders", KAFKA_GROUPS_LOG, KAFKA_NAMES_LOG,
+					   KAFKA_HOMES_LOG};
+
+	(void)state;
+	for (size_t l = 0; l < sizeof(logs) / sizeof(logs[0]); l++) {
+		struct seal_ticket ticket = seal_ticket_for("ann", 1);
+
+		memcpy(rig_group(door.rig, 0)->config.name, logs[l], strlen(logs[l]) + 1);
+		assert_true(seal_ticket_grant(&ticket, "*", SEAL_TRIM));
+		assert_true(seal_ticket_grant(&ticket, logs[l], SEAL_TRIM));
+		assert_int_equal(passes(ticket, message_of(TRIM)), l == 0);
+		assert_false(passes(ticket, message_of(CLOSE)));
 	}
 }
 
@@ -584,6 +602,7 @@ int main(void)
 		cmocka_unit_test_setup(every_request_needs_its_right_on_its_log, set_up),
 		cmocka_unit_test_setup(only_a_holder_of_the_key_writes_a_log_of_the_gateways,
 				       set_up),
+		cmocka_unit_test_setup(the_right_to_trim_covers_no_log_of_the_gateways, set_up),
 		cmocka_unit_test_setup(only_a_holder_of_the_key_lists_overdue_transactions, set_up),
 		cmocka_unit_test_setup(a_request_without_the_right_is_denied_and_audited, set_up),
 		cmocka_unit_test_setup(strangers_get_a_bare_header_and_hide_nobody_from_the_audit,

@@ -16,9 +16,10 @@
 /** Any verb on a log but `create` and `transact` allows describing it. */
 #define KAFKA_DESCRIBE                                                                             \
 	((enum seal_right)(SEAL_APPEND | SEAL_READ | SEAL_ADMIN | CTL_RIGHT_DESCRIBE |             \
-			   CTL_RIGHT_DELETE))
+			   CTL_RIGHT_DELETE | CTL_RIGHT_TRIM))
 #define KAFKA_CREATE ((enum seal_right)(SEAL_ADMIN | CTL_RIGHT_CREATE))
 #define KAFKA_DELETE ((enum seal_right)(SEAL_ADMIN | CTL_RIGHT_DELETE))
+#define KAFKA_TRIM ((enum seal_right)(KAFKA_DELETE | CTL_RIGHT_TRIM))
 #define KAFKA_DELETE_GROUP ((enum seal_right)CTL_RIGHT_DELETE_GROUP)
 #define KAFKA_TRANSACT ((enum seal_right)CTL_RIGHT_TRANSACT)
 #define KAFKA_SEE_OFFSETS ((enum seal_right)(SEAL_READ | CTL_RIGHT_DESCRIBE))

@@ -181,6 +181,14 @@ func TestAttributesSurvive(t *testing.T) {
 	}
 }
 
+func TestTrim(t *testing.T) {
+	client := connect(t)
+	stored := must(must(must(client.Producer(ctx, "trimmed")).SendTo(ctx, 1, text("a"))).Wait(ctx))
+	is(t, client.Trim(ctx, "trimmed", 1, stored.Offset+2), quorate.ErrOutOfRange, "ends before")
+	is(t, client.Trim(ctx, "trimmed", 1, stored.Offset+1), nil)
+	equal(t, must(client.Offsets(ctx, "trimmed"))[1].Start, stored.Offset+1)
+}
+
 func TestStartsAndResume(t *testing.T) {
 	client := connect(t)
 	producer := must(client.Producer(ctx, "demo"))

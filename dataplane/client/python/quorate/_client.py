@@ -124,6 +124,14 @@ class Client:
     with await self._open_consumer(log, start="end") as consumer:
       return {partition: range(at.start, at.end) for partition, at in consumer.positions().items()}
 
+  def trim(self, log: str, partition: int, before: int, timeout: float | None = None) -> None:
+    """Delete a partition's records before an offset, for good. After a timeout the trim may still take effect."""
+    block(self._trim(log, partition, before, timeout))
+
+  async def _trim(self, log: str, partition: int, before: int, timeout: float | None) -> None:
+    arguments = to_text("log", log), to_unsigned("partition", partition, 32), to_unsigned("before", before, 64)
+    await self._pump.call_aside(lambda client: int(self._pump.library.quorate_trim(client, *arguments)), timeout)
+
   def transactor(self, *, name: str | None = None, name_log: str | None = None, timeout: float | None = None, **settings: Setting) -> Transactor:
     """Open a transactor. `timeout` limits a transaction that streams its records. `settings` are those of quorate_transactor_open."""
     if timeout is not None:

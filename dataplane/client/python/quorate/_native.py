@@ -121,6 +121,7 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "transaction_part": (c_int, c_void_p, c_size_t, POINTER(Part)),
   "transaction_outcome": (c_int, c_void_p, c_char_p, POINTER(c_int)),
   "transaction_state": (c_int, c_void_p, c_char_p, POINTER(c_int)),
+  "trim": (c_int, c_void_p, c_char_p, c_uint32, c_uint64),
   "transaction_force": (c_int, c_void_p, c_char_p, c_char_p, c_uint32, c_int, POINTER(c_int)),
   "transactions_undecided": (c_int, c_void_p, UNDECIDED_FN, c_void_p),
   "election_open": (c_int, c_void_p, c_char_p, c_void_p, c_void_p),
@@ -147,7 +148,7 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "machine_status": (c_int, c_void_p, POINTER(MachineStatus)),
 }
 # These release the interpreter's lock. The others return sooner than another thread could use it.
-_SLOW = ("connect_async", "poll", "close", "transaction_outcome", "transaction_state", "transaction_force", "transactions_undecided")
+_SLOW = ("connect_async", "poll", "close", "trim", "transaction_outcome", "transaction_state", "transaction_force", "transactions_undecided")
 
 
 @functools.cache

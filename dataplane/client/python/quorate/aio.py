@@ -428,6 +428,9 @@ class Client(_Mirror[_client.Client]):
   async def offsets(self, log: str) -> dict[int, range]:
     return await self._inner._offsets(log)
 
+  async def trim(self, log: str, partition: int, before: int, timeout: float | None = None) -> None:
+    await self._inner._trim(log, partition, before, timeout)
+
   def transactor(self, *, name: str | None = None, name_log: str | None = None, timeout: float | None = None, **settings: Setting) -> Opening[Transactor]:
     return Opening(_at_once(lambda: self._inner.transactor(name=name, name_log=name_log, timeout=timeout, **settings)), Transactor)
 

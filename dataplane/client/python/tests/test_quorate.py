@@ -301,6 +301,12 @@ class Test(unittest.TestCase):
     self.assertRaisesRegex(quorate.ConfigError, "not the id", self.client.outcome, "nonsense")
     self.assertRaises(quorate.ConfigError, self.client.transactor, name="")
 
+  def test_trim(self):
+    end = self.client.producer("trimmed").append("a", partition=1).offset + 1
+    self.assertRaisesRegex(quorate.OutOfRange, "ends before", self.client.trim, "trimmed", 1, end + 1)
+    self.client.trim("trimmed", 1, end)
+    self.assertEqual(self.client.offsets("trimmed")[1].start, end)
+
   def test_a_transaction_commits_the_offsets_of_a_group(self):
     def member(commit="explicit"):
       return self.client.consumer("demo", group="py-pipeline", start="end", commit=commit)
