@@ -138,7 +138,7 @@ def named_cluster(nodes):
   user = User(nodes)
   user.copy_config("quorate.ini")
   paths = {"PYTHONPATH": f"{tap.SOURCE}/dataplane/client/python", "LD_LIBRARY_PATH": f"{tap.BUILD}/dataplane/client", "PYTHONDONTWRITEBYTECODE": "1"}
-  program = ["/usr/bin/python3", "-c", "import quorate, sys; quorate.Client('', sys.argv[1]).close()"]
+  program = ["/usr/bin/python3", "-c", "import quorate, sys; quorate.Client(cluster=sys.argv[1]).close()"]
   equal(user.run(*program, nodes.name, **paths).stderr, "", "the errors with the right name")
   check(f"describes cluster '{nodes.name}', not 'other'" in user.run(*program, "other", **paths).stderr, "another name is accepted")
   (user.home / "quorate.ini").unlink()

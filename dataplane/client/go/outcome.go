@@ -133,7 +133,8 @@ func aside[T any](ctx context.Context, c *Client, call func(*C.struct_quorate_cl
 	if err = c.call(ctx, nil, func() C.int { return C.QUORATE_OK }); err != nil {
 		return none, err
 	}
-	other, err := open(ctx, c.options)
+	// Without its name, a new search might find another cluster.
+	other, err := open(ctx, append(append([]Option{}, c.options...), Set("cluster", c.cluster)))
 	if err != nil {
 		return none, err
 	}

@@ -106,7 +106,7 @@ class Pump:
   async def call_aside(self, blocking: Callable[[c_void_p], int], timeout: float | None) -> None:
     """Run a call that blocks inside the library. It gets a client and a thread of its own, so that it delays no other call, and Ctrl-C ends the wait."""
     self.call(None, lambda: None)  # this fails if the client is closed
-    aside = type(self)(self._settings, self._ring)
+    aside = type(self)({**self._settings, b"cluster": self.cluster.encode()}, self._ring)  # a new search might find another cluster
     codes: list[tuple[int, str]] = []
 
     def chore() -> None:
