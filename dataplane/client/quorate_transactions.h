@@ -36,7 +36,7 @@ struct quorate_transactor;
  *   name_log          needed with a name: partition 0 of this log keeps the name, and takes part in
  *                     every transaction. All instances of a program must choose the same log
  *   record_max_bytes  key, headers and value together; 33619968. The log's limit applies too,
- *                     or else that of the nodes less 2 KiB
+ *                     or else that of the nodes
  *
  * Errors: CONFIG, NO_MEMORY.
  */

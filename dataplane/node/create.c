@@ -147,7 +147,7 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	dp_windows_create(core, arena, config);
 	dp_reader_create(core, arena, config);
 	dp_parts_create(core != NULL ? &core->parts : NULL, arena, HELD_CHUNKS,
-			dp_chunk_max_bytes(config));
+			dp_chunk_max_bytes(config) + WIRE_PART_HEADER_MAX);
 	dp_parts_create(core != NULL ? &core->large_parts : NULL, sparse, LARGE_CHUNKS,
 			config->spill_max_bytes + DP_SPILL_HEAD_MAX_BYTES);
 	dp_snapshot_create(core, arena, config);

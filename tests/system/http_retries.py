@@ -62,6 +62,19 @@ def other_daemons(site):
     expect(site, "demo", b"both")
 
 
+def largest_records(site):
+    """A request with records of the largest size stores nothing if it fails halfway."""
+    log = Log(site, "largest", 2)
+    bodies = [b"x" * size for size in (RECORD_MAX, RECORD_MAX - 1, RECORD_MAX - 1000)]
+    equal(post(site, 1, log.path, "all", b"\n".join(bodies)).json["count"], 3, "the stored records")
+    site.nodes.quorate("append", "largest/1", "--fence", input=b"")
+    halves = b"".join(b"%d:%s\n" % (key, b"y" * (RECORD_MAX - 100)) for key in range(4))
+    for node in (1, 2):
+        answer = site.local(node).ask("post", log.url({"key_separator": ":"}), halves, {**TEXT, "Idempotency-Key": "half"})
+        check(answer.problem in ("fenced", "undecided"), repr(answer))
+    expect(site, "largest", *bodies)
+
+
 def concurrent_copies(site):
     """Of copies that race at three daemons one is stored, at the offsets that its answer names."""
     log = Log(site, "race", 3)
@@ -182,5 +195,5 @@ def few_transactors(site):
 
 
 if __name__ == "__main__":
-    tap.run([other_daemons, concurrent_copies, killed_daemon, fenced_home, few_transactors, later_fence, compacted_and_restored, offline_partition],
-            callers.site)
+    tap.run([other_daemons, largest_records, concurrent_copies, killed_daemon, fenced_home, few_transactors, later_fence,
+             compacted_and_restored, offline_partition], callers.site)

@@ -265,6 +265,9 @@ static bool queue(struct dp_participant *participant, struct wire_part *header,
 {
 	uint8_t bytes[WIRE_PART_HEADER_MAX];
 	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+	uint64_t max_bytes = participant->config.log_max_bytes != 0
+				     ? participant->config.log_max_bytes
+				     : participant->producer->node_max_bytes;
 	enum qr_error error;
 
 	QR_ASSERT(participant->has_session);
@@ -273,11 +276,8 @@ static bool queue(struct dp_participant *participant, struct wire_part *header,
 		header->forgets[f] = participant->kept[f].number;
 	wire_put_part(&writer, header);
 	QR_ASSERT(!writer.failed);
-	if (participant->config.log_max_bytes != 0) {
-		dp_producer_allow(participant->producer, participant->config.log_max_bytes +
-								 (uint32_t)qr_writer_size(&writer) +
-								 DP_PREFIX_BYTES + 1);
-	}
+	max_bytes += qr_writer_size(&writer) + DP_PREFIX_BYTES + 1;
+	dp_producer_allow(participant->producer, (uint32_t)qr_earlier(max_bytes, UINT32_MAX));
 	error = dp_producer_append_part(participant->producer,
 					(struct qr_span){bytes, qr_writer_size(&writer)}, records,
 					count);

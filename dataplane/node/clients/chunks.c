@@ -21,6 +21,11 @@ static enum qr_error check_records(const struct dp_core *core, const struct dp_g
 {
 	struct qr_reader reader = qr_reader_over(body, chunk->total_bytes);
 	uint64_t log_max_bytes = group->config.settings.record_max_bytes;
+	bool is_part = chunk->kind == WIRE_CHUNK_PART;
+	/* A plain record gains a byte of flags among records with attributes. */
+	uint64_t max_bytes = log_max_bytes != 0
+				     ? log_max_bytes + (chunk->kind != WIRE_CHUNK_RECORDS)
+				     : core->config.record_max_bytes + is_part;
 	struct wire_part header;
 
 	if (chunk->kind == WIRE_CHUNK_RELAYED &&
@@ -36,13 +41,7 @@ static enum qr_error check_records(const struct dp_core *core, const struct dp_g
 	for (uint32_t r = 0; r < chunk->count; r++) {
 		uint32_t size_bytes = qr_read_u32(&reader);
 
-		if (log_max_bytes == 0 && size_bytes > core->config.record_max_bytes)
-			return QR_TOO_LARGE;
-		/* The log's limit spares a transaction's header, and the byte of flags that a plain
-		 * record gains among records with attributes. */
-		if (log_max_bytes != 0 &&
-		    size_bytes > log_max_bytes + (chunk->kind != WIRE_CHUNK_RECORDS) &&
-		    (chunk->kind != WIRE_CHUNK_PART || r != 0))
+		if (size_bytes > max_bytes && (!is_part || r != 0)) /* or else it is the header */
 			return QR_TOO_LARGE;
 		if (qr_read_bytes(&reader, size_bytes) == NULL)
 			return QR_MALFORMED;

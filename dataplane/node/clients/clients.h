@@ -8,7 +8,10 @@
 
 /* ---- intake.c ---- */
 
-/** The size limit of a chunk's body: a full entry, or a piece of a base with the largest record. */
+/**
+ * The size limit of a chunk's body: a full entry, or a piece of a base with the largest record. A
+ * part of a transaction may exceed it by its header.
+ */
 static inline uint32_t dp_chunk_max_bytes(const struct dp_core_config *config)
 {
 	return (config->entry_max_bytes > config->record_max_bytes ? config->entry_max_bytes
@@ -17,7 +20,9 @@ static inline uint32_t dp_chunk_max_bytes(const struct dp_core_config *config)
 }
 static inline bool dp_chunk_must_spill(const struct dp_core *core, const struct wire_chunk *chunk)
 {
-	return chunk->total_bytes > dp_chunk_max_bytes(&core->config);
+	return chunk->total_bytes >
+	       dp_chunk_max_bytes(&core->config) +
+		       (chunk->kind == WIRE_CHUNK_PART ? WIRE_PART_HEADER_MAX : 0);
 }
 void dp_intake_chunk(struct dp_core *core, struct dp_group *group, const struct wire_chunk *chunk,
 		     struct dp_address from);

@@ -39,7 +39,7 @@ struct appending {
 	int error;    /* the first one */
 	char *reason;
 	bool has_used_writer;
-	bool has_conflict; /* a transaction has met one, and cannot tell where the partition ends */
+	bool needs_writer;  /* a transaction was refused, and the writer must try */
 	bool lacks_offsets; /* the records are stored, but the runs do not cover them */
 };
 
@@ -287,11 +287,9 @@ static bool fits_transaction(const struct appending *appending, const struct ctl
 	    body->encoded_bytes + WIRE_PART_HEADER_MAX >
 		    qr_earlier(WIRE_PART_CHUNK_BYTES, body->record_max_bytes))
 		return false;
-	return (body->log_max_bytes != 0 ||
-		body->largest_bytes + WIRE_PART_HEADER_MAX <= body->record_max_bytes) &&
-	       dp_transaction_count_partitions(lease->transactor, body->batch.records,
+	return dp_transaction_count_partitions(lease->transactor, body->batch.records,
 					       body->batch.count) <=
-		       (appending->expected != UINT64_MAX ? 1 : WIRE_PARTICIPANTS_MAX);
+	       (appending->expected != UINT64_MAX ? 1 : WIRE_PARTICIPANTS_MAX);
 }
 
 /* Records that fit no transaction go through the writer, while the transaction holds their key. */
@@ -303,7 +301,7 @@ static int fill(struct ctl_commit *commit)
 	if (appending->has_used_writer)
 		return appending->error;
 	appending->stored = appending->run_count = 0;
-	if (!appending->has_conflict && fits_transaction(appending, commit->lease))
+	if (!appending->needs_writer && fits_transaction(appending, commit->lease))
 		return ctl_commit_add_body(commit);
 	error = quorate_transaction_flush(commit->lease->transactor, -1);
 	if (error != QUORATE_OK)
@@ -320,16 +318,26 @@ static bool append_once(struct appending *appending, struct ctl_lease *lease,
 	size_t total = appending->body.batch.count;
 	int error = ctl_commit_run(&commit);
 
-	if (error == QUORATE_CONFLICT && !appending->has_used_writer) {
+	/*
+	 * Only the writer learns where a partition ends. And a leader of release 0.4.0 has no room
+	 * for a transaction's header beside the largest records.
+	 */
+	if ((error == QUORATE_CONFLICT || error == QUORATE_TOO_LARGE) &&
+	    !appending->has_used_writer) {
 		ctl_commit_settle(&commit, error);
-		appending->has_conflict = true;
+		appending->needs_writer = true;
 		error = ctl_commit_run(&commit);
 	}
 	if (appending->has_used_writer || commit.verdict == DP_KEY_UNSUPPORTED) {
 		if (!appending->has_used_writer)
 			append(appending, lease);
-		if (error != QUORATE_OK)
+		if (error != QUORATE_OK) {
 			appending->body.note = "only this daemon remembers the Idempotency-Key";
+		} else if (appending->expected == UINT64_MAX) {
+			appending->body.note =
+				"the body fits no transaction, so after a failure its "
+				"Idempotency-Key may not prevent duplicates";
+		}
 	} else if (ctl_receipts_answer(appending->call->answer, commit.verdict) ||
 		   error == QUORATE_OK) {
 		appending->lacks_offsets = appending->stored != total;
