@@ -148,7 +148,7 @@ disk space for it, or if its own node lacks the memory. If another node lacks th
 
 *log alter --partitions* adds partitions to a log that was created while the cluster ran; they are never removed. Most keys then go to another partition,
 while their older records stay where they are. Running writers and readers follow within seconds. The command exits with 1 if a partition has no leader
-after ten seconds.
+after ten seconds. A compacted log needs *--force*, because a key that moves keeps its last record in its old partition.
 
 *log delete* first closes every partition, so that no node can acknowledge another append. If it cannot close one, it says which and why, and exits with 1.
 The name then stays taken, and the same command continues. It warns if it deleted the log but could not confirm that. While the archive is on, the command

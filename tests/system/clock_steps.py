@@ -113,7 +113,7 @@ def added_partitions(nodes):
   nodes.quorate("log", "create", "grown", *COMPACTED, "--retention-age", "7d")
   nodes.quorate("append", "grown", "-K", ":", input=b"a:1\n")
   step(nodes, 30)
-  nodes.quorate("log", "alter", "grown", "--partitions", "2")
+  nodes.quorate("log", "alter", "grown", "--partitions", "2", "--force")
   nodes.quorate("append", "grown", "-p", "1", "-K", ":", input=b"a:1\n")
   for days, newest in ((30, 2), (0, 4)):
     step(nodes, days)

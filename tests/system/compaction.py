@@ -7,7 +7,7 @@ import os
 import subprocess
 import urllib.request
 
-import confluent_kafka
+import confluent_kafka.admin
 from kafka import KafkaConsumer
 from kafka.record.memory_records import MemoryRecords
 
@@ -211,7 +211,7 @@ def groups(site):
 
 
 def added_partitions(site):
-  """Added partitions are compacted too; a key's former partition keeps its last record until a tombstone goes there"""
+  """Partitions are added only by force, and are compacted too; a key's former partition keeps its last record until a tombstone goes there"""
   def table(partition):
     return sorted((record["key"], record["data"]) for record in read(site, f"grown/{partition}"))
 
@@ -219,7 +219,10 @@ def added_partitions(site):
   create(site, "grown", "--compaction", "on", "--compact-every", "1s", "--tombstone-age", "1s")
   append(site, "grown", [{"key": key, "data": "old"} for key in keys * 2])
   await_offsets(site, "grown", list(range(16, 32)))
-  alter(site, "grown", "--partitions", "2")
+  done = site.nodes.quorate("log", "alter", "grown", "--partitions", "2", check=False)
+  check(done.returncode == 1 and b"--force" in done.stderr, f"growth without force: {done.stderr}")
+  alter(site, "grown", "--partitions", "1")
+  alter(site, "grown", "--partitions", "2", "--force")
   site.nodes.wait_healthy()
   append(site, "grown", [{"key": key, "data": "new"} for key in keys * 2])
   moved = sorted({key for key, _ in table(1)})
@@ -235,6 +238,10 @@ def wide_records(site):
   def post(path, record):
     url, body = f"http://{site.daemons.address(1)}/v1/{path}", json.dumps(record).encode()
     urllib.request.urlopen(urllib.request.Request(url, body, {"Content-Type": "application/json"}), timeout=60).close()
+  admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": site.bootstrap()})
+  admin.create_partitions([confluent_kafka.admin.NewPartitions("grown", 3)])["grown"].result(60)
+  for log, warns in (("grown", True), ("users", False)):
+    equal(b"old partition" in site.nodes.quorate("log", "alter", log, "--compaction", "on").stderr, warns, f"a warning for {log}")
 
   def pairs(record):
     return [(one["name"], one["value"].encode()) for one in record["headers"]]

@@ -336,6 +336,21 @@ static void tell_of_growth(const struct ctl_arguments *arguments, size_t before,
 	       "readers follow within seconds.\n");
 }
 
+static void warn_of_moved_keys(const struct ctl_arguments *arguments, const json_t *log)
+{
+	const json_t *partitions = json_object_get(log, "partitions");
+	size_t last = count_partitions(log) - 1;
+
+	/* Added partitions leave a gap in the log's group numbers. */
+	if (log != NULL && json_object_get(arguments->body, "compaction") != NULL &&
+	    strcmp(ctl_json_word(log, "compaction"), "off") != 0 &&
+	    ctl_json_number(json_array_get(partitions, last), "group") !=
+		    ctl_json_number(json_array_get(partitions, 0), "group") + last) {
+		ctl_complain("this log has gained partitions, so a key that moved keeps its last "
+			     "record in its old partition until you append a tombstone there");
+	}
+}
+
 static void tell_of_record_limit(const struct ctl_arguments *arguments)
 {
 	uint32_t max_bytes =
@@ -362,9 +377,11 @@ static enum ctl_exit alter(struct ctl_arguments *arguments)
 				      name.text);
 	}
 	if (result == CTL_EXIT_OK) {
-		result = ctl_api_call(arguments->options, &request, &log, "/v1/logs/%s%s",
-				      name.text, arguments->dry_run ? "?dry_run=1" : "");
+		result = ctl_api_call(arguments->options, &request, &log,
+				      "/v1/logs/%s?dry_run=%d%s", name.text, arguments->dry_run,
+				      arguments->force ? "&force=1" : "");
 	}
+	warn_of_moved_keys(arguments, log);
 	wait_for_rules(arguments, &log);
 	kept = retention_text(log);
 	obstacle = wanted != 0 ? obstacle_of(log) : NULL;
@@ -579,6 +596,7 @@ static const struct ctl_usage_item alter_items[] = {
 	 read_partitions},
 	{"nodes", 0, "N,M,...", "the nodes that may host the added partitions; default all",
 	 CTL_AT(body), read_nodes},
+	{"force", 0, NULL, "add partitions even to a compacted log", CTL_AT(force), NULL},
 	QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, OPTION){0}};
 static const struct ctl_usage_item create_items[] = {
 	{NULL, 0, "NAME", "the log needs a name", 0, read_new_name},

@@ -898,6 +898,16 @@ static bool prepare_growth(const struct ctl_http_call *call, struct log_request 
 		return true;
 	(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
 	count_missing(call->daemon, request);
+	if (request->partitions != 0 && request->settings.compaction != QR_COMPACTION_OFF &&
+	    !ctl_http_flag(call->request, "force")) {
+		ctl_http_problem(call->answer, 409, "log-compacted",
+				 "copy it to a log with more partitions, or use --force (force=1) "
+				 "and append tombstones to the old partitions",
+				 "log '%s' is compacted, and a key that moves would keep its last "
+				 "record in its old partition, even after a tombstone",
+				 request->log);
+		return false;
+	}
 	placement = place(call, request, &first);
 	if (placement == NULL)
 		return false;

@@ -229,8 +229,9 @@ static void grow_log(struct kafka_task *task)
 	task->invalid = KAFKA_INVALID_PARTITIONS;
 	if (task->nodes != 0)
 		ctl_json_set(body, "nodes", ctl_json_nodes(task->nodes));
-	json_decref(kafka_task_ask(task, "PATCH", body, "/v1/logs/%s%s", task->log,
-				   task->is_dry_run ? "?dry_run=1" : ""));
+	/* Kafka adds partitions to compacted topics too. */
+	json_decref(kafka_task_ask(task, "PATCH", body, "/v1/logs/%s?force=1%s", task->log,
+				   task->is_dry_run ? "&dry_run=1" : ""));
 	json_decref(body);
 	if (*task->error == KAFKA_OK && !task->is_dry_run)
 		task->awaited_partitions = (uint32_t)wanted->partitions;
