@@ -12,6 +12,7 @@
  *   notices             "yes": the consumer reports its changing partitions, as described below
  *
  * `from` ("start" or "end") and `since_ns` say where a partition without a committed offset starts.
+ * But a group that exists already reads partitions that were added to the log from their start.
  * partitions, offsets, last, until and order=time do not combine with a group. Without `follow`, a
  * member ends when it has read its share up to the ends that those partitions had when it got them.
  * quorate_consumer_position covers all partitions of the log; `error` is QUORATE_NOT_FOUND for
@@ -37,7 +38,10 @@ extern "C" {
 #define QUORATE_NOTICE_GAINED 0x100u
 /** The next call that takes records hands the partition over. Mark what you have processed. */
 #define QUORATE_NOTICE_REVOKED 0x200u
-/** The member has lost the partition without a handover. It had read up to `offset`. */
+/**
+ * The member has lost the partition without a handover, or could not renew its lease. It had read
+ * up to `offset`.
+ */
 #define QUORATE_NOTICE_LOST 0x400u
 #define QUORATE_NOTICES (QUORATE_NOTICE_GAINED | QUORATE_NOTICE_REVOKED | QUORATE_NOTICE_LOST)
 

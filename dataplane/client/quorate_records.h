@@ -224,14 +224,17 @@ struct quorate_consumer;
  * Begin to read a log. Each partition's records come in order, and partitions take turns.
  *
  *   partitions        such as "0,2,5-7"; by default all
- *   from              "start" (default): the first kept record; "end"; or an offset
+ *   from              "start" (default): the first kept record; an offset; or "end", which lies
+ *                     before the records of undecided transactions, unless they are read too
  *   since_ns          start at the first record with this append time or a later one
  *   last              start at the N newest records, by append time, of these partitions together
  *   offsets           such as "0:15,2:40": start these partitions here, to resume. The others
  *                     start as from or since_ns says
  *   log_id            the quorate_consumer_log_id of the offsets. If the name belongs to another
  *                     log by now, the consumer fails with UNKNOWN_GROUP. 0 (default): any log
- *   until             stop each partition before this offset, waiting for it if need be
+ *   until             stop each partition before this offset, waiting for it if need be. If
+ *                     compaction has passed it, and keys may be missing, the consumer ends with
+ *                     OUT_OF_RANGE after the last record, unless `deleted` is "skip"
  *   follow            "yes": wait for new records. By default the consumer stops at the ends that
  *                     the partitions had when it started
  *   order             "partition" (default), or "time": merge by append time; not with follow

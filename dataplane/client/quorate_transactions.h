@@ -91,7 +91,9 @@ QUORATE_API int quorate_transaction_hold_fence(struct quorate_transactor *transa
  * commit=explicit and the same client, and the program must not mark records itself. Take no
  * further records before the transaction has ended, and give the consumer to no other transaction
  * until then. Does not block.
- * Errors: CONFIG, TOO_LARGE, NO_MEMORY; FENCED: the member has lost a partition of those records.
+ * Errors: CONFIG, TOO_LARGE, NO_MEMORY; FENCED: the member has lost a partition of those records;
+ *         ABORTED: an earlier transaction failed before this call, and the program has asked for
+ *         more records since. After these errors too, the consumer returns the records again.
  */
 QUORATE_API int quorate_transaction_consume(struct quorate_transactor *transactor,
 					    struct quorate_consumer *consumer);

@@ -13,6 +13,7 @@ from kafka.record.memory_records import MemoryRecords
 
 import gateways
 import tap
+import transacting
 from cluster import Daemons, wait_for, wait_for_data
 from tap import check, equal
 
@@ -80,7 +81,13 @@ def survivors(site):
   for start in range(len(history) + 1):
     equal(read(site, "users", "--from", str(start)), [history[offset] for offset in kept if offset >= start], f"the records from {start}")
   equal(read(site, "users", "--since", history[6]["append_time"]), [history[offset] for offset in kept[3:]], "the records since a time")
-  equal(read(site, "users", "--until", "9"), [history[offset] for offset in kept[:4]], "the records before a gap")
+  for until, count, lacks_keys in ((2, 2, False), (9, 4, True), (15, 8, False), (history[10]["append_time"], 4, True), ("2099-01-01", 8, False)):
+    done = site.nodes.quorate("read", "users", "-o", "json", "--show", "time", "--until", str(until), check=False)
+    equal(list(map(json.loads, done.stdout.splitlines())), [history[offset] for offset in kept[:count]], f"the records before {until}")
+    equal((done.returncode, b"may lack keys" in done.stderr), (int(lacks_keys), lacks_keys), f"the verdict on {until}")
+  with transacting.connect(site.nodes) as client:
+    equal([len(client.values("users", **settings)) for settings in ({"until": 2}, {"until": 15}, {"until": 9, "deleted": "skip"})], [2, 8, 4], "the library")
+    check("may lack keys" in transacting.refusal("OUT_OF_RANGE", lambda: client.values("users", until=9)), "the library's reason")
   with urllib.request.urlopen(f"http://{site.daemons.address(1)}/v1/logs/users/records?limit=2", timeout=60) as page:
     check(page.read() == b"plain\n" + b"p" * RECORD_MAX + b"\n", "the records over HTTP differ")
   equal(len(read(site, "users", "--consumer-group", "mailer")), len(kept), "the records of a group")
@@ -231,6 +238,10 @@ def added_partitions(site):
   wait_for_data(lambda: (table(0), table(1)) == wanted, 120, "each partition has one record for each of its keys")
   append(site, "grown/0", [{"key": key, **TOMBSTONE} for key in moved])
   wait_for_data(lambda: sorted(table(0) + table(1)) == [(key, "new") for key in keys], 120, "only the new values are left")
+  admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": site.bootstrap()})
+  admin.create_partitions([confluent_kafka.admin.NewPartitions("grown", 3)])["grown"].result(60)
+  for log, warns in (("grown", True), ("users", False)):
+    equal(b"old partition" in site.nodes.quorate("log", "alter", log, "--compaction", "on").stderr, warns, f"a warning for {log}")
 
 
 def wide_records(site):
@@ -238,10 +249,6 @@ def wide_records(site):
   def post(path, record):
     url, body = f"http://{site.daemons.address(1)}/v1/{path}", json.dumps(record).encode()
     urllib.request.urlopen(urllib.request.Request(url, body, {"Content-Type": "application/json"}), timeout=60).close()
-  admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": site.bootstrap()})
-  admin.create_partitions([confluent_kafka.admin.NewPartitions("grown", 3)])["grown"].result(60)
-  for log, warns in (("grown", True), ("users", False)):
-    equal(b"old partition" in site.nodes.quorate("log", "alter", log, "--compaction", "on").stderr, warns, f"a warning for {log}")
 
   def pairs(record):
     return [(one["name"], one["value"].encode()) for one in record["headers"]]

@@ -4,6 +4,7 @@
 import contextlib
 import ctypes
 import os
+import signal
 import sys
 import time
 from ctypes import byref, c_char_p, c_size_t, c_uint32, c_uint64, c_void_p
@@ -20,7 +21,7 @@ LIBRARY = ctypes.CDLL(f"{tap.BUILD}/dataplane/client/libquorate.so.0")
 LIBRARY.quorate_reason.restype = c_char_p
 AGAIN, TOO_LARGE, OUT_OF_RANGE, CONFIG, LOCKED, NOT_FOUND, FENCED = 5, 15, 16, 17, 18, 19, 30
 GAINED, REVOKED, LOST = 0x100, 0x200, 0x400
-LOGS = ("demo", "shared:partitions=6,engine=paxos", "paused", "wide:partitions=40,engine=paxos", "crowded")
+LOGS = ("demo", "shared:partitions=6,engine=paxos", "paused", "wide:partitions=40,engine=paxos", "crowded", "outage")
 
 
 class Offset(ctypes.Structure):
@@ -202,6 +203,32 @@ def a_paused_member(nodes):
     equal(first.records[10:], [], "records after the pause")
 
 
+def an_outage(nodes):
+  """a member that reaches no node hears that its lease has run out, and then resumes at its mark; one without notices loses nothing"""
+  fill(nodes, "outage", 10)
+  with contextlib.ExitStack() as stack:
+    members = finished, unfinished, deaf = [stack.enter_context(Member(nodes, "outage", group=group, lease_ms=3000, commit="explicit", notices=group != "c"))
+                                            for group in "abc"]
+    deaf.held = {0}
+    run(members, lambda: all(len(member.records) == 10 for member in members), "all records")
+    for node in nodes.nodes:
+      nodes.signal(node, signal.SIGSTOP)
+    try:
+      finished.mark(0, 10)
+      unfinished.mark(0, 4)
+      run(members, lambda: not finished.held and not unfinished.held, "the notices")
+      unfinished.mark(0, 5, FENCED)
+    finally:
+      for node in nodes.nodes:
+        nodes.signal(node, signal.SIGCONT)
+    deaf.mark(0, 10)
+    run(members, lambda: finished.held and len(unfinished.records) == 16, "the partition returns")
+    equal([member.notices[1:] for member in members], [[(LOST, 0, 10), (GAINED, 0, 10)], [(LOST, 0, 10), (GAINED, 0, 4)], []], "the notices")
+    for member, result in zip(members, (0, FENCED, 0)):
+      member.commit(result)
+    equal((deaf.offsets(), [len(member.records) for member in members]), ([10, 4, 10], [10, 16, 10]), "the offsets, and the numbers of records")
+
+
 def many_groups(nodes):
   """a partition lists 300 groups in pages, without a deleted one"""
   with Client(nodes, "crowded") as operator:
@@ -237,5 +264,5 @@ def the_coordinator_dies(nodes):
 
 
 if __name__ == "__main__":
-  tap.run([explicit_commits, first_offsets, rebalancing, members_that_only_wait, a_paused_member, many_groups, the_coordinator_dies],
+  tap.run([explicit_commits, first_offsets, rebalancing, members_that_only_wait, a_paused_member, an_outage, many_groups, the_coordinator_dies],
           lambda: tap.running_cluster(logs=LOGS))

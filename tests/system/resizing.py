@@ -11,6 +11,7 @@ import pty
 import shutil
 import subprocess
 import time
+import urllib.request
 
 import tap
 import wire
@@ -116,6 +117,52 @@ def following(daemons):
       append(nodes, "feed", numbers(first, end))
       wait_for_data(lambda end=end: have(end), 30, f"the records of {partitions} partitions")
   nodes.quorate("log", "delete", "feed", "--yes")
+
+
+def stopped_group(daemons):
+  """A group that began at the end reads a partition that was added while it was stopped; a new group still begins at the end"""
+  def read(group, *start):
+    return sorted(values(nodes, "tail", "--consumer-group", group, *start), key=int)
+
+  def page(group):
+    with urllib.request.urlopen(f"http://{daemons.address(1)}/v1/logs/tail/records?group={group}&from=end", timeout=60) as answer:
+      return sorted(answer.read().split(), key=int)
+
+  nodes = daemons.cluster
+  nodes.quorate("log", "create", "tail", "--nodes", "2")
+  equal([read(group, "--from", "end") for group in ("end", "time")], [[], []], "the first runs")
+  nodes.quorate("log", "alter", "tail", "--partitions", "3", "--nodes", "2")
+  append(nodes, "tail", numbers(0, 9))
+  equal((page("end"), page("new")), (numbers(0, 9), []), "the pages")
+  equal((read("end", "--from", "end"), read("time", "--since", "2099-01-01"), read("new", "--from", "end")), (numbers(0, 9), numbers(0, 9), []), "the records")
+  nodes.quorate("log", "delete", "tail", "--yes")
+
+
+def offline_partition(daemons):
+  """A partition without a quorum ends a reader after its timeout, with positions to resume at; patient readers get the other partition meanwhile"""
+  def expect(readers, line):
+    equal([reader.stdout.readline() for reader in readers], [line + b"\n"] * len(readers), "the next records")
+
+  nodes = daemons.cluster
+  nodes.quorate("log", "create", "apart", "--nodes", "2")
+  nodes.quorate("log", "alter", "apart", "--partitions", "2", "--nodes", "3")
+  with contextlib.ExitStack() as stack:
+    hasty, *patient = [stack.enter_context(running(nodes, "read", "apart", "--follow", "--retry", *options, stdout=subprocess.PIPE))
+                       for options in (["3"], ["forever"], ["forever", "--consumer-group", "billing"])]
+    append(nodes, "apart/1", [b"before"])
+    expect([hasty, *patient], b"before")
+    nodes.kill(3)
+    try:
+      said = hasty.communicate(timeout=60)[1].decode()
+      check(hasty.returncode == 1 and "partition 1" in said and "--from 0:0,1:1@" in said, said)
+      append(nodes, "apart/0", [b"beside"])
+      expect(patient, b"beside")
+    finally:
+      nodes.start(3)
+    append(nodes, "apart/1", [b"after"])
+    expect(patient, b"after")
+  nodes.wait_healthy()
+  nodes.quorate("log", "delete", "apart", "--yes")
 
 
 def fenced_growth(daemons):
@@ -281,4 +328,5 @@ def make():
 
 
 if __name__ == "__main__":
-  tap.run([growth, following, fenced_growth, refused_growth, trim_by_offset, trim_by_time, space, retention, older_control_log], make)
+  tap.run([growth, following, stopped_group, offline_partition, fenced_growth, refused_growth, trim_by_offset, trim_by_time,
+           space, retention, older_control_log], make)

@@ -9,6 +9,7 @@ import signal
 import subprocess
 
 import tap
+import transacting
 import callers
 import controld
 import webdriver
@@ -190,6 +191,24 @@ def readers(site):
     equal(read(site, "gaps/0", "--follow", "--idle", "0.1"), ["behind"], "after a trim into aborted records")
 
 
+def starts_at_the_end(site):
+    """a reader or a group that starts at the end gets the records of a transaction that commits afterwards"""
+    log = Log(site, "late")
+    log.add(b"old")
+    with held(site, "late", before=lines({"log": "late", "data": "undecided"})) as (process, _):
+        equal(read(site, "late", "--from", "end"), [], "the records")
+        with transacting.connect(site.nodes) as client:
+            member = client.consumer("late", group="new", **{"from": "end"})
+            transacting.call("consumer_ready", member, -1)
+            transacting.call("consumer_leave", member, -1)
+        site.nodes.quorate("consumer-group", "reset", "late", "moved", "--to-end", "--yes")
+        page, uncommitted = log.get(**{"from": "end"}).json, log.get(uncommitted=1, **{"from": "end"}).json
+        equal((page["records"], page["more"], uncommitted["more"]), ([], True, False), "the pages")
+        ends(process, 0, "")
+    for start in (("--consumer-group", "new"), ("--consumer-group", "moved"), ("--from", page["next"])):
+        equal(read(site, "late", "--count", "1", *start), ["undecided"], f"the first record with {start}")
+
+
 def over_http(site):
     """POST commits all records or none, needs the right to each log, and survives a log that is created anew"""
     def post(*objects, api=site.local(), **headers):
@@ -310,4 +329,4 @@ def on_the_page():
 
 
 if __name__ == "__main__":
-    tap.run([commits, refusals, undecided, readers, over_http, growth_over_http, doubt_over_http, lost_partition, on_the_page], make)
+    tap.run([commits, refusals, undecided, readers, starts_at_the_end, over_http, growth_over_http, doubt_over_http, lost_partition, on_the_page], make)

@@ -41,7 +41,8 @@ struct reading {
 	bool is_opaque;		       /* it stopped at a batch that it cannot print */
 	bool is_silent;		       /* no record came within --idle or --timeout */
 	bool has_told_of_hold;
-	bool is_done; /* it has reached --until */
+	bool is_done;	    /* it has reached --until */
+	bool may_lack_keys; /* compaction has replaced records by ones beyond --until */
 };
 
 static bool is_member(const struct reading *reading)
@@ -186,6 +187,16 @@ static bool has_key(const struct quorate_record *record, const char *key)
 	       memcmp(record->key, key, record->key_bytes) == 0;
 }
 
+/* The command leaves out a partition's records from `offset` on, because of --until. */
+static void note_stop(struct reading *reading, uint32_t partition, uint64_t offset)
+{
+	const struct ctl_read_choices *choices = &reading->arguments->reading;
+
+	reading->may_lack_keys |= dp_admin_may_lack_keys(
+		reading->consumer, partition,
+		choices->until_kind == CTL_UNTIL_OFFSET ? choices->until : offset);
+}
+
 /* Apply --until and --key. Returns the number of records that are left. */
 static size_t choose(struct reading *reading, struct quorate_record *records, size_t count)
 {
@@ -194,13 +205,16 @@ static size_t choose(struct reading *reading, struct quorate_record *records, si
 
 	if (choices->key == NULL && choices->until_kind == CTL_UNTIL_NONE)
 		return count;
-	for (size_t i = 0; i < count && !reading->is_done; i++) {
+	for (size_t i = 0; i < count; i++) {
 		const struct quorate_record *record = &records[i];
 		bool by_offset = choices->until_kind == CTL_UNTIL_OFFSET;
 		bool is_late =
-			choices->until_kind != CTL_UNTIL_NONE &&
-			(by_offset ? record->offset : record->append_time_ns) >= choices->until;
+			reading->is_done ||
+			(choices->until_kind != CTL_UNTIL_NONE &&
+			 (by_offset ? record->offset : record->append_time_ns) >= choices->until);
 
+		if (is_late)
+			note_stop(reading, record->partition, record->offset);
 		reading->is_done = is_late || (by_offset && record->offset + 1 == choices->until);
 		if (!is_late && (choices->key == NULL || has_key(record, choices->key) ||
 				 (record->flags & QUORATE_RECORD_OPAQUE) != 0))
@@ -245,6 +259,8 @@ static int print_some(struct reading *reading, size_t *ret_count)
 	/* The records just before --until may be aborted, so that none of them ends the command. */
 	if (choices->until_kind == CTL_UNTIL_OFFSET && position_at(reading, 0, &at))
 		reading->is_done |= at.next >= choices->until;
+	for (size_t i = 0; reading->is_done && position_at(reading, i, &at); i++)
+		note_stop(reading, at.partition, at.next);
 	return error;
 }
 
@@ -364,6 +380,13 @@ static enum ctl_exit finish(const struct reading *reading, int error)
 		ctl_complain("log '%s' holds batches in another producer's format: read it with "
 			     "libquorate",
 			     reading->connection.log);
+		return CTL_EXIT_FAILED;
+	}
+	if (reading->may_lack_keys) {
+		ctl_complain(
+			"log '%s' is compacted beyond --until, so these records may lack keys: "
+			"read to the end to get all of them",
+			reading->connection.log);
 		return CTL_EXIT_FAILED;
 	}
 	if (is_timed_out) {

@@ -60,12 +60,14 @@ struct dp_fetch_position {
 	qr_offset visible_end; /* no record before it is undecided, unless `uncommitted` is set */
 	qr_offset fetched;     /* the offset after the last batch or gap that has arrived */
 	qr_offset until;       /* 0: the queue is stopped; UINT64_MAX: it follows the partition */
-	uint64_t skipped;      /* offsets that retention had deleted */
-	uint64_t since_ns;     /* older batches are left out */
-	uint32_t lag_ms;       /* as in dp_fetcher_config, for the node of `location` */
-	int error;	       /* ends the fetches of this queue only; its batches remain */
-	bool is_blocked;       /* the latest fetch has met an undecided record */
-	bool is_loose;	       /* nothing is read yet, and retention may move the start */
+	qr_offset base_end;    /* no compacted base that has served the queue ends later */
+	qr_offset first_dropped_end; /* one past the first offset that a base lacked; 0: none */
+	uint64_t skipped;	     /* offsets that retention had deleted */
+	uint64_t since_ns;	     /* older batches are left out */
+	uint32_t lag_ms;	     /* as in dp_fetcher_config, for the node of `location` */
+	int error;		     /* ends the fetches of this queue only; its batches remain */
+	bool is_blocked;	     /* the latest fetch has met an undecided record */
+	bool is_loose;		     /* nothing is read yet, and retention may move the start */
 };
 
 struct dp_prefetch_config {

@@ -308,6 +308,7 @@ static void follow_base(const struct fetch *fetch)
 	struct dp_queue *queue = fetch->queue;
 	qr_offset end = dp_fetcher_base_end(fetch->fetcher);
 
+	queue->at->base_end = qr_later(queue->at->base_end, end);
 	if (queue->at->end < end)
 		queue->at->end = end;
 	if (queue->at->until < end && queue->prefetcher->config.until_is_end)
@@ -355,6 +356,9 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 	if (fetch->has_dropped)
 		return;
 	follow_base(fetch);
+	if (batch->kind == WIRE_CHUNK_GAP && batch->offset < queue->at->base_end &&
+	    queue->at->first_dropped_end == 0)
+		queue->at->first_dropped_end = batch->offset + 1;
 	if (batch->kind != WIRE_CHUNK_OPAQUE && count > queue->at->until - batch->offset)
 		count = (uint32_t)(queue->at->until - batch->offset);
 	if (needs_time && batch->time_ns == 0) {

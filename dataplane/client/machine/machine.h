@@ -405,6 +405,7 @@ QR_MUST_USE enum qr_error dp_client_ask_tail(struct dp_client *client,
 					     const struct dp_question *question);
 QR_MUST_USE enum qr_error dp_client_ask_status(struct dp_client *client,
 					       const struct dp_question *question);
+#define DP_TIME_END UINT64_MAX /* finds the first undecided record, or else the end */
 /**
  * Find the first record whose append time is at or after `time_ns`. Takes the fields of TAIL. The
  * timeout applies to each of the search's steps, which are at most 1 + log2 of the log's records.

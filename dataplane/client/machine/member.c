@@ -16,6 +16,7 @@
 #define QUESTIONS_MAX 64u /* at once, which leaves the client room for others */
 #define RETRY_NS 1000000u
 #define BEAT_MAX_NS 500000000u
+#define MARGIN_DIVISOR 8u /* a lease lapses early by this part, for drift and scheduling */
 #define REFRESH_NS ((qr_ns)24 * 3600 * 1000000000) /* or a full partition may drop the cursor */
 
 static qr_ns lease_ns(const struct dp_member *member)
@@ -65,7 +66,9 @@ static struct dp_question question_for(const struct dp_partition_claim *claim)
 static void continue_claim(struct dp_partition_claim *claim, const struct qr_cursor *cursor)
 {
 	const struct dp_member *member = claim->member;
-	bool is_added = claim - member->claims >= member->first_added;
+	uint32_t partition = (uint32_t)(claim - member->claims);
+	bool is_added = partition >= member->first_added ||
+			(member->group_existed && partition >= member->config.original_partitions);
 	uint64_t since_ns = is_added ? 0 : member->config.since_ns;
 
 	claim->committed = cursor->offset;
@@ -76,7 +79,8 @@ static void continue_claim(struct dp_partition_claim *claim, const struct qr_cur
 		return;
 	}
 	claim->is_new = cursor->name[0] == '\0';
-	claim->lacks_offset = claim->is_new && since_ns != 0 && since_ns != UINT64_MAX;
+	claim->lacks_offset = claim->is_new && since_ns != 0 &&
+			      !(since_ns == DP_TIME_END && member->config.uncommitted);
 	if (claim->is_new)
 		claim->committed = since_ns == 0 ? claim->start : claim->end;
 }
@@ -95,7 +99,8 @@ static void take_cursor(struct dp_partition_claim *claim, const struct wire_curs
 		continue_claim(claim, cursor);
 	} else if (cursor->member != member->id) {
 		member->has_lost |=
-			claim->state == DP_CLAIM_RELEASING && cursor->offset < claim->mark;
+			claim->mark >
+			(claim->state == DP_CLAIM_RELEASING ? cursor->offset : claim->committed);
 		set_state(claim, DP_CLAIM_NONE);
 	} else {
 		claim->committed = cursor->offset;
@@ -239,6 +244,41 @@ static enum qr_error beat(struct dp_member *member, const struct wire_share *hel
 	return QR_OK;
 }
 
+/* ---- before the first heartbeat ---- */
+
+/** True if the start of an added partition depends on whether the group exists already. */
+static bool must_look(const struct dp_member *member)
+{
+	return !member->has_looked && member->config.since_ns != 0 &&
+	       member->config.original_partitions != 0 &&
+	       member->config.original_partitions < member->first_added;
+}
+
+static void on_look(void *context, const struct dp_answer *answer)
+{
+	struct dp_member *member = context;
+
+	member->is_beating = false;
+	member->due_ns = 0;
+	member->has_looked = answer->error == QR_OK;
+	member->group_existed = member->has_looked && answer->cursor.cursor.name[0] != '\0';
+	if (answer->error != QR_OK)
+		fail(member, &member->claims[0], answer->error);
+}
+
+/** This question takes the place of a heartbeat. Returns false if the client has no room. */
+static bool look(struct dp_member *member)
+{
+	struct dp_question question = question_for(&member->claims[0]);
+	struct wire_cursor request = {.op = WIRE_CURSOR_GET};
+
+	question.on_answer = on_look;
+	question.context = member;
+	memcpy(request.name, member->config.name, sizeof(request.name));
+	member->is_beating = dp_client_ask_cursor(member->client, &question, &request) == QR_OK;
+	return member->is_beating;
+}
+
 /* ---- a turn ---- */
 
 static bool is_nudged(const struct dp_member *member)
@@ -287,7 +327,9 @@ void dp_member_turn(struct dp_member *member, qr_ns now_ns)
 		member->questions += claim->is_asked;
 		member->turn = p + 1;
 	}
-	if (!member->is_beating && now_ns >= member->beat_at_ns) {
+	if (!member->is_beating && must_look(member)) {
+		lacks_room |= !look(member);
+	} else if (!member->is_beating && now_ns >= member->beat_at_ns) {
 		lacks_room |=
 			beat(member, &held, member->is_leaving && !holds_any, now_ns) != QR_OK;
 	}
@@ -337,6 +379,28 @@ void dp_member_restart(struct dp_member *member)
 bool dp_member_is_current(const struct dp_member *member, qr_ns now_ns)
 {
 	return now_ns < member->lease_until_ns && member->unchecked == 0;
+}
+
+qr_ns dp_member_lapse_ns(const struct dp_member *member)
+{
+	qr_ns margin_ns = lease_ns(member) / MARGIN_DIVISOR;
+
+	if (!member->is_beating || member->beat_ns == 0)
+		return DP_NEVER;
+	/* An owner that has paused beyond its lease first gives one heartbeat time to renew it. */
+	return qr_later(member->lease_until_ns, member->beat_ns + 3 * margin_ns) - margin_ns;
+}
+
+bool dp_member_has_lapsed(const struct dp_member *member)
+{
+	return member->client->now_ns >= dp_member_lapse_ns(member);
+}
+
+void dp_member_expire(struct dp_member *member)
+{
+	member->lease_until_ns = 0;
+	for (uint32_t p = 0; p < member->partitions; p++)
+		member->claims[p].is_new &= !dp_claim_is_held(&member->claims[p]);
 }
 
 bool dp_member_is_settled(const struct dp_member *member)

@@ -45,8 +45,11 @@ struct dp_member_config {
 	uint32_t lease_ms;
 	qr_ns commit_interval_ns;
 	qr_ns timeout_ns; /* of each question */
-	/* The append time at which a new cursor begins; 0: the start; UINT64_MAX: the end. */
+	/* The append time at which a new cursor begins; 0: the start; or DP_TIME_END. */
 	uint64_t since_ns;
+	bool uncommitted; /* the end lies after the records of undecided transactions */
+	/* That the log was created with; 0: all. A group that exists reads the others in full. */
+	uint32_t original_partitions;
 };
 
 struct dp_member {
@@ -56,12 +59,14 @@ struct dp_member {
 	struct dp_partition_claim *claims; /* the owner's memory, for every possible partition */
 	uint32_t partitions;
 	uint32_t first_added; /* partitions from here on are newer than the member */
+	bool has_looked;    /* for the group's cursor in partition 0, before its first heartbeat */
+	bool group_existed; /* that cursor was there */
 
 	enum qr_error error; /* that stops the member, until dp_member_restart */
 	uint32_t error_partition;
 	qr_ns due_ns;
 	uint64_t changes; /* counts the changes of claims' states */
-	bool has_lost;	  /* the owner's to clear: a release failed to commit its mark */
+	bool has_lost;	  /* the owner's to clear: a claim ended with an uncommitted mark */
 	bool lacks_space; /* the latest commit met a full disk, and is being repeated */
 	bool is_leaving;
 	bool has_left;
@@ -94,6 +99,15 @@ qr_ns dp_member_deadline(const struct dp_member *member);
 
 /** False while the member must assume that it was replaced. Its owner then processes nothing. */
 bool dp_member_is_current(const struct dp_member *member, qr_ns now_ns);
+/**
+ * When the coordinator's silence means that a successor may be about to begin; DP_NEVER while no
+ * heartbeat is unanswered.
+ */
+qr_ns dp_member_lapse_ns(const struct dp_member *member);
+/** True if that time had come at the client's last poll. Later answers may wait in its socket. */
+bool dp_member_has_lapsed(const struct dp_member *member);
+/** End the lease now. The member keeps its claims and marks, and checks them after a renewal. */
+void dp_member_expire(struct dp_member *member);
 /** True if the member holds exactly its share. */
 bool dp_member_is_settled(const struct dp_member *member);
 /** The partition is held or revoked, and its records before `next` are processed. */

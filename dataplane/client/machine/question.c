@@ -65,6 +65,8 @@ enum qr_error dp_client_ask_time(struct dp_client *client, const struct dp_quest
 	if (pending == NULL)
 		return QR_AGAIN;
 	pending->searches = true;
+	pending->question.search =
+		(struct wire_search){question->time_ns == DP_TIME_END, 0, UINT64_MAX};
 	return QR_OK;
 }
 
@@ -454,7 +456,8 @@ static enum qr_error receive_tail(struct dp_client *client, qr_node from,
 	pending = dp_pending_find(client, WIRE_TAIL, tail->request);
 	if (pending == NULL || pending->question.group != message->group)
 		return QR_STALE;
-	if (tail->status == QR_OK && pending->searches) {
+	if (pending->searches && (tail->status == QR_OK || (tail->status == QR_DENIED &&
+							    pending->question.search.is_present))) {
 		dp_search_begin(client, pending, tail);
 	} else if (tail->status == QR_OK || tail->status == QR_DENIED ||
 		   (pending->campaigns && tail->status == QR_UNSUPPORTED)) {

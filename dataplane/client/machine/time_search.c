@@ -7,6 +7,9 @@
  * `low`.
  *
  * Offloaded records are probed last, so a recent time is found even while the archive is down.
+ *
+ * The search for DP_TIME_END reads no record. It adds a SEARCH for an impossible timestamp to its
+ * TAIL, because the leader's intervals stop at the first undecided record.
  */
 #include "dataplane/client/machine/internal.h"
 
@@ -32,6 +35,15 @@ void dp_search_put(struct qr_writer *writer, const struct dp_pending *pending)
 	wire_put_read(writer, pending->question.group, &read);
 }
 
+static void ask_anew(struct dp_client *client, struct dp_pending *pending)
+{
+	pending->request = ++client->serial << DP_SLOT_BITS | (pending->request & DP_SLOT_MASK);
+	pending->deadline_ns = 0;
+	pending->route.timer_at = 0;
+	pending->route.hold_until = 0;
+	dp_route_progress(client, &pending->route);
+}
+
 /** End the search, or prepare its next step. */
 static void step(struct dp_client *client, struct dp_pending *pending)
 {
@@ -49,20 +61,33 @@ static void step(struct dp_client *client, struct dp_pending *pending)
 		return;
 	}
 	pending->type = WIRE_READ;
-	pending->request = ++client->serial << DP_SLOT_BITS | (pending->request & DP_SLOT_MASK);
-	pending->deadline_ns = 0;
-	pending->route.timer_at = 0;
-	pending->route.hold_until = 0;
-	dp_route_progress(client, &pending->route);
+	ask_anew(client, pending);
 }
 
 void dp_search_begin(struct dp_client *client, struct dp_pending *pending,
 		     const struct wire_tail_reply *tail)
 {
+	const struct wire_interval *interval = &tail->interval;
+	struct wire_search *wanted = &pending->question.search;
+	struct dp_search *search = &pending->search;
+
 	QR_ASSERT(pending->type == WIRE_TAIL);
-	pending->search = (struct dp_search){
+	*search = (struct dp_search){
 		.start = tail->start, .end = tail->end, .low = tail->start, .high = tail->end};
-	step(client, pending);
+	if (interval->is_present && wanted->is_present)
+		search->high = qr_earlier(qr_later(interval->end, tail->start), tail->end);
+	if (tail->status == QR_DENIED) { /* a client that may not read can miss no record */
+		wanted->is_present = false;
+		ask_anew(client, pending);
+	} else if (search->high < tail->end &&
+		   qr_later(interval->first, wanted->from) < interval->end) {
+		wanted->from = interval->end; /* the interval may end at a hole in the index */
+		ask_anew(client, pending);
+	} else {
+		if (pending->question.time_ns == DP_TIME_END)
+			search->low = search->high;
+		step(client, pending);
+	}
 }
 
 /** The replica cannot answer this step: it lags, is busy, or runs release 0.1.0. */

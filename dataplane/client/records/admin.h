@@ -6,6 +6,14 @@
 
 /** Whether the consumer waits for an undecided transaction. One that follows may not know. */
 bool dp_admin_is_held_back(struct quorate_consumer *consumer);
+/** Whether the partition was added after its log was created. The consumer must be ready. */
+bool dp_admin_is_added(const struct quorate_consumer *consumer, uint32_t partition);
+/**
+ * Whether compaction has dropped a record that the consumer has passed before offset `until`, and
+ * may have done so in favour of one from `until` on.
+ */
+bool dp_admin_may_lack_keys(const struct quorate_consumer *consumer, uint32_t partition,
+			    uint64_t until);
 
 /**
  * Let consumers take turns with large records, and with batches that decompress to a large size.

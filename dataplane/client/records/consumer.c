@@ -393,13 +393,42 @@ static bool has_notice(const struct quorate_consumer *consumer)
 	return consumer->notice_count != 0 && consumer->handle.error == QUORATE_OK;
 }
 
+static bool may_lack_keys(const struct dp_source *source, qr_offset until)
+{
+	const struct dp_fetch_position *at = &source->at;
+
+	return at->first_dropped_end != 0 && at->first_dropped_end <= until && until < at->base_end;
+}
+
+/** All partitions have reached their ends. A bound of the caller's own may have cut off keys. */
+static int check_keys(struct quorate_consumer *consumer)
+{
+	for (uint32_t i = 0; !consumer->settings.skips_deleted && i < consumer->source_count; i++) {
+		struct dp_source *source = &consumer->sources[i];
+
+		if (!may_lack_keys(source, consumer->settings.until))
+			continue;
+		source->at.error = QUORATE_OUT_OF_RANGE;
+		dp_handle_end(
+			&consumer->handle,
+			DP_REFUSE(QR_OUT_OF_RANGE,
+				  "partition %u is compacted up to offset %" PRIu64
+				  ", so the records before until may lack keys: read that far, "
+				  "or set deleted=skip",
+				  source->partition, source->at.base_end));
+	}
+	return dp_handle_error(&consumer->handle);
+}
+
 static int check_record_or_end(void *context)
 {
 	struct quorate_consumer *consumer = context;
 	const struct dp_member *member = consumer->member;
 	bool may_gain = member != NULL && consumer->settings.follows && !member->is_leaving;
+	int error;
 
 	dp_share_hand_over(consumer);
+	dp_share_check_lease(consumer);
 	if (has_notice(consumer) || has_record(consumer))
 		return QUORATE_OK;
 	if (consumer->refuses_large && dp_admin_needs_large(consumer))
@@ -407,7 +436,8 @@ static int check_record_or_end(void *context)
 	if (consumer->handle.error == QUORATE_OK &&
 	    (consumer->starved != 0 || may_gain || awaited_source(consumer) != NULL))
 		return QUORATE_AGAIN;
-	return check_ready(context);
+	error = check_ready(context);
+	return error == QUORATE_OK ? check_keys(consumer) : error;
 }
 
 /** End the caller's loan, and wait for a record, a notice or the end. */
@@ -570,8 +600,7 @@ static qr_ns deadline(const void *context)
 	const struct quorate_consumer *consumer = context;
 	qr_ns due_ns = qr_earlier(consumer->due_ns, dp_prefetcher_deadline(consumer->prefetcher));
 
-	return consumer->member != NULL ? qr_earlier(due_ns, dp_member_deadline(consumer->member))
-					: due_ns;
+	return consumer->member != NULL ? qr_earlier(due_ns, dp_share_deadline(consumer)) : due_ns;
 }
 
 static int trouble(void *context)
@@ -585,6 +614,21 @@ static int trouble(void *context)
 bool dp_admin_is_held_back(struct quorate_consumer *consumer)
 {
 	return trouble(consumer) == QUORATE_LOCKED;
+}
+
+bool dp_admin_is_added(const struct quorate_consumer *consumer, uint32_t partition)
+{
+	return partition >= dp_handle_count_original(&consumer->handle);
+}
+
+bool dp_admin_may_lack_keys(const struct quorate_consumer *consumer, uint32_t partition,
+			    uint64_t until)
+{
+	for (uint32_t i = 0; i < consumer->source_count; i++) {
+		if (consumer->sources[i].partition == partition)
+			return may_lack_keys(&consumer->sources[i], until);
+	}
+	return false;
 }
 
 bool dp_admin_needs_large(const struct quorate_consumer *consumer)

@@ -75,9 +75,13 @@ struct quorate_consumer {
 	uint32_t notice_count;	    /* of sources that have notices */
 	bool has_revoked;	    /* a source may wait for its handover */
 	bool is_current;	    /* dp_member_is_current, as last checked */
-	bool has_lost;		    /* uncommitted records, since the last commit */
+	bool has_lapsed;  /* the sources have given up their claims until the lease is renewed */
+	bool has_lost;	  /* uncommitted records, since the last commit */
 	bool has_dropped; /* a partition with unmarked records, since the last transaction */
-	struct quorate_transactor *transactor; /* that commits its offsets now; NULL: none */
+	bool has_failed;  /* a transaction has failed without the offsets of taken records */
+	bool has_read_on; /* the caller has asked for more records since that failure */
+	struct quorate_transactor *transactor;	  /* that commits its offsets now; NULL: none */
+	const struct quorate_transactor *partner; /* that asked for them last; NULL: none */
 };
 
 /* consumer.c */
@@ -104,6 +108,10 @@ void dp_share_resume(struct quorate_consumer *consumer, bool may_poll);
 void dp_share_pass_gap(struct dp_source *source);
 /** Hand over the revoked partitions, unless the caller has yet to hear of them. */
 void dp_share_hand_over(struct quorate_consumer *consumer);
+/** When the member has work, or its lease lapses, if nothing arrives. */
+qr_ns dp_share_deadline(const struct quorate_consumer *consumer);
+/** If the lease has lapsed, report all partitions as lost. Only in a call that takes notices. */
+void dp_share_check_lease(struct quorate_consumer *consumer);
 /** Take one of the waiting notices. */
 void dp_share_take_notice(struct quorate_consumer *consumer, struct quorate_record *ret_record);
 
@@ -113,6 +121,9 @@ bool dp_share_claim(const struct quorate_consumer *consumer, uint32_t partition,
 /** The transaction with that claim has ended with `error`. */
 void dp_share_end_transaction(struct quorate_consumer *consumer, uint32_t partition,
 			      const struct wire_claim *claim, int error);
+/** Tell the client's consumers that a transaction has failed, or that its transactor closes. */
+void dp_share_note_failure(struct quorate_client *client,
+			   const struct quorate_transactor *transactor, bool closes);
 /** Return the records after the marks again. */
 void dp_share_rewind(struct quorate_consumer *consumer);
 

@@ -4,6 +4,10 @@
  * A source reads only under the claim that it began with. When that claim is revoked or lost, the
  * source forgets what it has read ahead. If the caller has unmarked records of a revoked partition,
  * the release waits for a call that takes records: the caller has then finished with them.
+ *
+ * When the lease lapses, a caller with notices hears that it has lost its partitions. The member
+ * keeps the claims, so it still commits their marks unless a successor has come. The sources then
+ * resume at the marks.
  */
 #include "consensus/base/assert.h"
 #include "dataplane/client/records/consumer.h"
@@ -23,7 +27,9 @@ int dp_share_join(struct quorate_consumer *consumer)
 		.lease_ms = (uint32_t)settings->lease_ms,
 		.commit_interval_ns = settings->commit_interval_ms * DP_MS,
 		.timeout_ns = consumer->handle.client->timeout_ns,
-		.since_ns = settings->start == DP_START_END ? UINT64_MAX : settings->start_value,
+		.since_ns = settings->start == DP_START_END ? DP_TIME_END : settings->start_value,
+		.uncommitted = settings->uncommitted,
+		.original_partitions = dp_handle_count_original(&consumer->handle),
 	};
 
 	consumer->member = claims != NULL ? malloc(sizeof(*consumer->member)) : NULL;
@@ -66,7 +72,8 @@ static void start_reading(struct dp_source *source, const struct dp_partition_cl
 	source->at.location.node = claim->leader;
 	source->at.start = claim->start;
 	source->at.end = claim->end;
-	source->next = source->at.fetched = source->taken = source->settled = claim->committed;
+	source->next = source->at.fetched = source->taken = source->settled =
+		qr_later(claim->mark, claim->committed);
 	source->at.until = source->consumer->settings.follows ? UINT64_MAX : claim->end;
 	source->at.since_ns = 0; /* the claim has applied the start */
 	source->at.is_loose = claim->is_new;
@@ -83,6 +90,13 @@ static void release(struct dp_source *source)
 	dp_member_release(source->consumer->member, source->partition);
 }
 
+static void lose(struct dp_source *source, uint32_t notice)
+{
+	source->consumer->has_dropped |= source->taken > source->settled;
+	stop_reading(source, notice);
+	source->tenure = 0;
+}
+
 static void follow_claim(struct dp_source *source, const struct dp_partition_claim *claim)
 {
 	struct quorate_consumer *consumer = source->consumer;
@@ -92,11 +106,10 @@ static void follow_claim(struct dp_source *source, const struct dp_partition_cla
 	if (source->tenure != 0 && (!dp_claim_is_held(claim) || claim->tenure != source->tenure)) {
 		if (claim->state != DP_CLAIM_RELEASING || !is_leaving)
 			consumer->has_lost |= source->next > claim->committed;
-		consumer->has_dropped |= source->taken > source->settled;
-		stop_reading(source, is_leaving ? 0 : QUORATE_NOTICE_LOST);
-		source->tenure = 0;
+		lose(source, is_leaving ? 0 : QUORATE_NOTICE_LOST);
 	}
-	if (source->tenure == 0 && claim->state == DP_CLAIM_HELD && !is_leaving)
+	if (source->tenure == 0 && claim->state == DP_CLAIM_HELD && !is_leaving &&
+	    !consumer->has_lapsed)
 		start_reading(source, claim);
 	if (claim->state != DP_CLAIM_REVOKED)
 		return;
@@ -127,8 +140,9 @@ void dp_share_serve(struct quorate_consumer *consumer, qr_ns now_ns)
 						      member->error_partition, (int)member->error));
 	}
 	consumer->is_current = dp_member_is_current(member, now_ns);
-	if (consumer->changes == member->changes)
+	if (consumer->changes == member->changes && !(consumer->has_lapsed && consumer->is_current))
 		return;
+	consumer->has_lapsed &= !consumer->is_current;
 	consumer->changes = member->changes;
 	for (uint32_t p = 0; p < consumer->source_count; p++)
 		follow_claim(&consumer->sources[p], &member->claims[p]);
@@ -185,6 +199,7 @@ void dp_share_resume(struct quorate_consumer *consumer, bool may_poll)
 	qr_ns now_ns = dp_time_now();
 
 	mark_taken(consumer);
+	consumer->has_read_on |= consumer->has_failed;
 	consumer->is_current = dp_member_is_current(consumer->member, now_ns);
 	if (may_poll && now_ns >= consumer->handle.served_ns + POLL_NS) {
 		(void)dp_turn(consumer->handle.client, 0); /* receive */
@@ -193,6 +208,38 @@ void dp_share_resume(struct quorate_consumer *consumer, bool may_poll)
 		(void)dp_turn(consumer->handle.client, 0); /* send */
 	}
 	dp_share_hand_over(consumer);
+}
+
+static bool watches_lease(const struct quorate_consumer *consumer)
+{
+	return consumer->member != NULL && consumer->settings.wants_notices &&
+	       !consumer->has_lapsed && !consumer->member->is_leaving;
+}
+
+qr_ns dp_share_deadline(const struct quorate_consumer *consumer)
+{
+	const struct dp_member *member = consumer->member;
+
+	if (!watches_lease(consumer) || dp_member_has_lapsed(member))
+		return dp_member_deadline(member);
+	return qr_earlier(dp_member_deadline(member), dp_member_lapse_ns(member));
+}
+
+void dp_share_check_lease(struct quorate_consumer *consumer)
+{
+	if (!watches_lease(consumer) || !dp_member_has_lapsed(consumer->member))
+		return;
+	dp_member_expire(consumer->member);
+	consumer->has_lapsed = true;
+	consumer->is_current = false;
+	for (uint32_t p = 0; p < consumer->member->partitions; p++) {
+		struct dp_source *source = &consumer->sources[p];
+
+		if (source->tenure == 0)
+			continue;
+		consumer->has_lost |= source->next > consumer->member->claims[p].mark;
+		lose(source, QUORATE_NOTICE_LOST);
+	}
 }
 
 void dp_share_take_notice(struct quorate_consumer *consumer, struct quorate_record *ret_record)
@@ -319,10 +366,37 @@ bool dp_share_claim(const struct quorate_consumer *consumer, uint32_t partition,
 	return true;
 }
 
+static bool has_unsettled(const struct quorate_consumer *consumer)
+{
+	for (uint32_t p = 0; p < consumer->source_count; p++) {
+		if (consumer->sources[p].tenure != 0 &&
+		    consumer->sources[p].taken > consumer->sources[p].settled)
+			return true;
+	}
+	return false;
+}
+
+void dp_share_note_failure(struct quorate_client *client,
+			   const struct quorate_transactor *transactor, bool closes)
+{
+	for (struct dp_task *task = client->first_task; task != NULL; task = task->next) {
+		struct quorate_consumer *consumer = task->context;
+
+		if (task->serve != dp_consumer_serve ||
+		    (consumer->partner != NULL && consumer->partner != transactor))
+			continue;
+		if (closes) {
+			consumer->partner = NULL;
+		} else if (consumer->transactor == NULL) {
+			consumer->has_failed |= has_unsettled(consumer);
+		}
+	}
+}
+
 void dp_share_rewind(struct quorate_consumer *consumer)
 {
 	dp_prefetcher_cancel(consumer->prefetcher);
-	consumer->has_dropped = false;
+	consumer->has_dropped = consumer->has_failed = consumer->has_read_on = false;
 	consumer->due_ns = 0;
 	for (uint32_t p = 0; p < consumer->member->partitions; p++) {
 		struct dp_source *source = &consumer->sources[p];

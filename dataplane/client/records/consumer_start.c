@@ -101,10 +101,26 @@ static void add_new_sources(struct quorate_consumer *consumer)
 
 /* ---- questions ---- */
 
+static bool starts_at_end(const struct dp_source *source)
+{
+	const struct dp_consumer_settings *settings = &source->consumer->settings;
+
+	return settings->start == DP_START_END && !settings->has_offset[source->partition];
+}
+
+/** The time at which the source starts; 0: it needs no search. */
+static uint64_t start_time_ns(const struct dp_source *source)
+{
+	return starts_at_end(source) && !source->consumer->settings.uncommitted
+		       ? DP_TIME_END
+		       : source->at.since_ns;
+}
+
 static void on_answer(void *context, const struct dp_answer *answer)
 {
 	struct dp_source *source = context;
 	const struct dp_handle *handle = &source->consumer->handle;
+	bool has_searched = start_time_ns(source) != 0;
 
 	source->is_asked = false;
 	if (dp_was_absent(handle->client, dp_time_now() - handle->served_ns))
@@ -116,9 +132,9 @@ static void on_answer(void *context, const struct dp_answer *answer)
 		return;
 	}
 	source->at.location.node = answer->from;
-	source->at.start = source->at.since_ns != 0 ? answer->found.start : answer->tail.start;
-	source->at.end = source->at.since_ns != 0 ? answer->found.end : answer->tail.end;
-	source->next = source->at.since_ns != 0 ? answer->found.offset : source->at.start;
+	source->at.start = has_searched ? answer->found.start : answer->tail.start;
+	source->at.end = has_searched ? answer->found.end : answer->tail.end;
+	source->next = has_searched ? answer->found.offset : source->at.start;
 }
 
 static void ask(struct quorate_consumer *consumer)
@@ -132,7 +148,7 @@ static void ask(struct quorate_consumer *consumer)
 			dp_question_for(client, source->at.location, on_answer, source);
 		enum qr_error error;
 
-		question.time_ns = source->at.since_ns;
+		question.time_ns = start_time_ns(source);
 		error = question.time_ns != 0 ? dp_client_ask_time(client->machine, &question)
 					      : dp_client_ask_tail(client->machine, &question);
 		if (error != QR_OK) { /* other handles use all of the client's questions */
@@ -166,15 +182,17 @@ static void place(struct dp_source *source, const struct dp_seek *seek)
 	} else if (settings->start == DP_START_OFFSET) {
 		source->next = settings->start_value;
 	} else if (settings->start == DP_START_END) {
-		source->next = source->at.end;
+		if (settings->uncommitted)
+			source->next = source->at.end;
 	} else {
 		if (settings->start == DP_START_LAST)
 			source->next = seek->high;
 		source->at.is_loose = true;
 	}
 	source->at.fetched = source->next;
-	source->at.until = settings->until != UINT64_MAX || settings->follows ? settings->until
-									      : source->at.end;
+	source->at.until = settings->until;
+	if (settings->until == UINT64_MAX && !settings->follows)
+		source->at.until = starts_at_end(source) ? source->next : source->at.end;
 	if (source->next > source->at.end)
 		source->at.error = QUORATE_OUT_OF_RANGE;
 	dp_queue_skip_deleted(source->queue);

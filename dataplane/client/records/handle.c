@@ -104,6 +104,22 @@ uint32_t dp_handle_watch(struct dp_handle *handle)
 							     : handle->partition_count;
 }
 
+uint32_t dp_handle_count_original(const struct dp_handle *handle)
+{
+	uint32_t count = handle->partition_count;
+
+	for (; count != 0; count--) {
+		const struct quorate_partition *last =
+			dp_lookup_known(handle->client, handle->log, count - 1);
+
+		if (last == NULL)
+			return 0;
+		if (last->group == handle->first_group + count - 1)
+			break;
+	}
+	return count;
+}
+
 int dp_handle_locate(const struct dp_handle *handle, uint32_t partition,
 		     struct dp_location *ret_location)
 {

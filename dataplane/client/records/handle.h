@@ -42,6 +42,8 @@ int dp_handle_check_found(void *context);
  *         turn, dp_handle_locate finds those from `partition_count` on. The caller raises that.
  */
 uint32_t dp_handle_watch(struct dp_handle *handle);
+/** The partitions that the log was created with: growth leaves a gap in its groups. 0: unknown. */
+uint32_t dp_handle_count_original(const struct dp_handle *handle);
 /** Errors: NOT_FOUND, with a reason. */
 int dp_handle_locate(const struct dp_handle *handle, uint32_t partition,
 		     struct dp_location *ret_location);

@@ -35,23 +35,6 @@ static int check_found(void *context)
 	return dp_transaction_find_log(search->transactor, search->name, &search->log);
 }
 
-/* The partitions that a log was created with: growth leaves a gap in its groups. 0: unknown. */
-static uint32_t count_original(const struct dp_handle *handle)
-{
-	uint32_t count = handle->partition_count;
-
-	for (; count != 0; count--) {
-		const struct quorate_partition *last =
-			dp_lookup_known(handle->client, handle->log, count - 1);
-
-		if (last == NULL)
-			return 0;
-		if (last->group == handle->first_group + count - 1)
-			break;
-	}
-	return count;
-}
-
 /* The home is the first record's partition in the original log, so that growth never moves it. */
 static int enlist_home(struct search *search, uint64_t hash, const struct quorate_record *first)
 {
@@ -64,7 +47,7 @@ static int enlist_home(struct search *search, uint64_t hash, const struct quorat
 		return error;
 	log->chosen = (uint32_t)(hash % log->handle.partition_count);
 	if ((first->flags & QUORATE_RECORD_PARTITION) == 0) {
-		count = count_original(&log->handle);
+		count = dp_handle_count_original(&log->handle);
 		if (count == 0)
 			return dp_handle_explain(&log->handle, 0, QUORATE_UNKNOWN_GROUP);
 		home = first->key != NULL

@@ -90,6 +90,8 @@ static void take_result(struct quorate_transactor *transactor, int error)
 		}
 		part->consumer = NULL;
 	}
+	if (error != QUORATE_OK)
+		dp_share_note_failure(transactor->client, transactor, false);
 }
 
 static void serve(void *context)
@@ -167,6 +169,8 @@ int quorate_transaction_begin(struct quorate_transactor *transactor, int timeout
 		return DP_REFUSE(QR_CONFIG, "a transaction is under way: commit or abort it first");
 	dp_transaction_drop_partitions(transactor, false);
 	error = dp_wait(transactor->client, timeout_ms, check_named, transactor);
+	if (error != QUORATE_OK && error != QUORATE_AGAIN && error != QUORATE_INTERRUPTED)
+		dp_share_note_failure(transactor->client, transactor, false);
 	if (error != QUORATE_OK)
 		return error;
 	dp_transactor_begin(&transactor->machine, dp_time_read(CLOCK_REALTIME));
@@ -361,6 +365,7 @@ void quorate_transactor_close(struct quorate_transactor *transactor)
 		return;
 	dp_transactor_abort(&transactor->machine, QR_ABORTED);
 	end_transaction(transactor, transactor->client->process == getpid());
+	dp_share_note_failure(transactor->client, transactor, true);
 	dp_task_detach(transactor->client, &transactor->task);
 	dp_transaction_drop_partitions(transactor, true);
 	free(transactor);

@@ -470,8 +470,18 @@ int quorate_transaction_consume(struct quorate_transactor *transactor,
 		error = DP_REFUSE(QR_FENCED, "the member has lost a partition of these records: "
 					     "read on, and process them again");
 	}
-	if (error == QUORATE_OK)
+	/* The program may have dropped the records of the failed transaction, or have kept them. */
+	if (error == QUORATE_OK && consumer->has_read_on) {
+		error = DP_REFUSE(
+			QR_ABORTED,
+			"an earlier transaction failed before it had the group's offsets, "
+			"so the member goes back: read on, and add the offsets first");
+	}
+	if (error == QUORATE_OK) {
+		consumer->has_failed = false;
 		error = add_offsets(transactor, consumer);
+	}
+	consumer->partner = transactor;
 	/* A transaction that has the offsets may still commit them, and rewinds if it does not. */
 	if (error != QUORATE_OK && consumer->transactor == NULL)
 		dp_share_rewind(consumer);

@@ -12,6 +12,7 @@ unit_tests += {
   'client/machine/participant': {'deps': [qr_client_dep], 'sources': client_fake},
   'client/machine/producer': {'deps': [qr_client_dep], 'sources': client_fake},
   'client/machine/question': {'deps': [qr_client_dep], 'sources': client_fake},
+  'client/machine/time_search': {'deps': [qr_client_dep]},
   'client/machine/route': {'deps': [qr_client_dep]},
   'client/machine/session': {'deps': [qr_client_dep], 'sources': client_fake},
   'client/machine/waitset': {'deps': [qr_client_dep], 'sources': client_fake},

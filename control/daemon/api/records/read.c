@@ -167,17 +167,22 @@ static int follow(struct reading *reading)
 struct places {
 	uint64_t *offsets;
 	size_t count;
+	bool has_group;
 };
 
 static void take_committed(void *user, const struct quorate_group_offset *committed)
 {
 	struct places *places = user;
 
+	places->has_group = true;
 	if (committed->partition < places->count)
 		places->offsets[committed->partition] = committed->offset;
 }
 
-/* Partitions in which the group has no offset keep the start that the consumer has found. */
+/*
+ * Partitions in which the group has no offset keep the start that the consumer has found. But those
+ * that were added may be newer than the group, so it reads them in full.
+ */
 static int move_to_group(struct reading *reading, const char *group)
 {
 	size_t count = quorate_consumer_partitions(reading->consumer);
@@ -187,14 +192,18 @@ static int move_to_group(struct reading *reading, const char *group)
 
 	places.offsets = ctl_heap_take(places.count, sizeof(*places.offsets));
 	for (size_t i = 0; i < count; i++)
-		places.offsets[position_at(reading, i).partition] = position_at(reading, i).next;
+		places.offsets[position_at(reading, i).partition] = UINT64_MAX;
 	error = quorate_group_offsets(reading->lease->client, reading->lease->log, group,
 				      take_committed, &places);
 	for (size_t i = 0; i < count; i++) {
-		uint32_t partition = position_at(reading, i).partition;
+		struct quorate_position at = position_at(reading, i);
 
-		ctl_heap_add(&position, "%s%u:%" PRIu64, i > 0 ? "," : "", partition,
-			     places.offsets[partition]);
+		if (places.offsets[at.partition] != UINT64_MAX) {
+			at.next = places.offsets[at.partition];
+		} else if (places.has_group && dp_admin_is_added(reading->consumer, at.partition)) {
+			at.next = at.start;
+		}
+		ctl_heap_add(&position, "%s%u:%" PRIu64, i > 0 ? "," : "", at.partition, at.next);
 	}
 	ctl_heap_add(&position, "@%" PRIu64, quorate_consumer_log_id(reading->consumer));
 	if (error == QUORATE_OK)
@@ -632,6 +641,8 @@ static bool start(const struct ctl_http_call *call, struct reading *reading)
 		error = open_consumer(reading, "", last != NULL ? "last" : "since_ns",
 				      last != NULL ? last : since);
 	}
+	/* Finding the end is progress, even if an undecided transaction begins there. */
+	reading->has_moved = group == NULL && from != NULL && strcmp(from, "end") == 0;
 	if (error == QUORATE_OK && group != NULL && !resumes)
 		error = move_to_group(reading, group);
 	if (error != QUORATE_OK) {

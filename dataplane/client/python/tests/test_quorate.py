@@ -325,6 +325,36 @@ class Test(unittest.TestCase):
           end(transaction)
     self.assertEqual(values(member()), [])
 
+  def test_a_failure_before_consume_skips_no_records(self):
+    def fail(transactor):
+      with self.assertRaises(quorate.NotFound), transactor.transaction() as transaction:
+        transaction.send("missing", "")
+
+    def commit():
+      with transactor.transaction() as transaction:
+        transaction.consume(member)
+
+    def take(value):
+      producer.append(value)
+      self.assertEqual(next(member).value, value)
+
+    producer, transactor = self.client.producer("demo"), self.client.transactor()
+    with self.client.consumer("demo", group="py-early", start="end", commit="explicit", follow=True) as member:
+      for failing in (self.client.transactor(name="py", name_log="missing"), transactor):
+        take(b"dropped")
+        fail(failing)
+        take(b"next")
+        self.assertRaisesRegex(quorate.Aborted, "before it had", commit)
+        self.assertEqual([next(member).value for _ in range(2)], [b"dropped", b"next"])
+        commit()
+      take(b"retried")
+      fail(transactor)
+      commit()
+      take(b"first half")
+      fail(self.client.transactor())  # an unrelated one
+      take(b"second half")
+      commit()
+
   def test_a_group_passes_aborted_records(self):
     def member(group, commit):
       return self.client.consumer("demo", group=f"py-gap-{group}", start="end", commit=commit, follow=True)
