@@ -78,6 +78,7 @@ struct run {
 	uint64_t outputs_read;
 	bool is_quiet;
 	bool expects_ends;
+	bool refuses_outputs;
 };
 
 static struct run *run;
@@ -113,7 +114,7 @@ static enum qr_error transact(struct program *program, uint32_t participant)
 static enum qr_error send_output(void *context, const struct dp_output *output)
 {
 	struct program *program = context;
-	enum qr_error error = transact(program, 0);
+	enum qr_error error = run->refuses_outputs ? QR_NOT_FOUND : transact(program, 0);
 
 	REQUIRE(strcmp(output->log, "outputs") == 0);
 	return error == QR_OK ? dp_transactor_add(&program->transactor, program->participants[0],
@@ -737,6 +738,25 @@ static void a_torn_snapshot_gives_way_to_the_previous_one(void **state)
 	}
 }
 
+static void no_snapshot_replaces_commands_with_unpublished_outputs(void **state)
+{
+	(void)state;
+	(void)begin(8);
+	await_events(10);
+	settle();
+	run->refuses_outputs = true;
+	story_run(run->story, STORY_SECOND);
+	assert_true(run->outputs > run->outputs_read);
+	dp_instance_request_snapshot(run->programs[1].instance);
+	story_run(run->story, 15 * STORY_SECOND);
+	assert_true(world->oracle.logs[COMMANDS_GROUP + 1].record_count != 0);
+	for (uint32_t id = 1; id <= INSTANCES; id++)
+		restart(id);
+	run->refuses_outputs = false;
+	settle();
+	end(run);
+}
+
 static void a_differing_digest_names_its_offset(void **state)
 {
 	struct program *program;
@@ -765,6 +785,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(an_instance_ends_after_a_restore_has_shortened_its_log),
 		cmocka_unit_test(an_instance_ends_after_a_restore_has_replaced_its_commands),
 		cmocka_unit_test(a_torn_snapshot_gives_way_to_the_previous_one),
+		cmocka_unit_test(no_snapshot_replaces_commands_with_unpublished_outputs),
 		cmocka_unit_test(a_differing_digest_names_its_offset),
 	};
 
