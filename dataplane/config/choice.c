@@ -8,6 +8,7 @@
  */
 #include "dataplane/config/choice.h"
 
+#include "consensus/base/assert.h"
 #include "dataplane/config/keys.h"
 #include "dataplane/config/text.h"
 
@@ -156,6 +157,7 @@ void dp_contexts_fini(struct dp_contexts *contexts)
 static const struct dp_context *find_context(const struct dp_contexts *contexts, const char *name)
 {
 	for (size_t i = contexts->count; i-- > 0;) {
+		QR_ASSERT(contexts->all[i].name != NULL);
 		if (strcmp(contexts->all[i].name, name) == 0)
 			return &contexts->all[i];
 	}

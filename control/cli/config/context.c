@@ -79,9 +79,10 @@ enum ctl_exit ctl_contexts_load(struct ctl_contexts *ret_contexts)
 		.path = file.path != NULL ? ctl_heap_print("%s", file.path) : NULL,
 		.used = file.used != NULL ? ctl_heap_print("%s", file.used) : NULL,
 		.all = json_object()};
-	for (size_t i = 0; i < file.count; i++)
+	for (size_t i = 0; i < file.count; i++) {
 		(void)json_object_set_new(ret_contexts->all, file.all[i].name,
 					  json_of(&file.all[i]));
+	}
 	dp_contexts_fini(&file);
 	if (error == QR_OK)
 		return CTL_EXIT_OK;

@@ -113,9 +113,10 @@ static enum qr_error complete_identity(struct dp_discovery *found, const struct 
 		daemons = dp_config_shared_sockets(config);
 	if (config != NULL && daemons == NULL)
 		daemons = dp_config_daemons(config);
-	if (error == QR_OK)
+	if (error == QR_OK) {
 		error = take_daemons(identity, api_of(choice) != NULL ? api_of(choice) : daemons,
 				     reason);
+	}
 	free(daemons);
 	return error;
 }

@@ -92,7 +92,7 @@ class Handler(BaseHTTPRequestHandler):
     self.answer(200, b"")
 
 
-def main(endpoints: str = "", cluster: str = "", log: str = "events", port: str = "0") -> None:
+def main(endpoints: str | None = None, cluster: str | None = None, log: str = "events", port: str = "0") -> None:
   with quorate.Client(endpoints, cluster) as client, HTTPServer(("127.0.0.1", int(port)), Handler) as server:
     Handler.store, server.timeout = Store(client, log), TICK_S
     print(f"standby: listening on port {server.server_port}", flush=True)

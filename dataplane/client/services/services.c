@@ -68,7 +68,8 @@ int quorate_services_open(const struct quorate_config *config,
 		(config->timeout_ms != 0 ? config->timeout_ms : TIMEOUT_DEFAULT_MS) * DP_MS;
 	error = find_daemons(services, config);
 	if (error != QR_OK) {
-		quorate_services_close(services);
+		dp_daemons_fini(&services->daemons);
+		free(services);
 		return (int)error;
 	}
 	*ret_services = services;
