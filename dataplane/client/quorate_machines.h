@@ -165,7 +165,8 @@ QUORATE_API int quorate_machine_emit(struct quorate_machine *machine, const char
 				     const struct quorate_record *record);
 /**
  * Set the machine's one timer, which is part of its snapshots. The TIMER event comes in all
- * instances, before the first later command whose time is `time_ns` or more. 0 unsets the timer.
+ * instances, before the first later command whose time is `time_ns` or more. At most one comes
+ * before each command, so handle all deadlines up to the event's time. 0 unsets the timer.
  */
 QUORATE_API int quorate_machine_set_timer(struct quorate_machine *machine, uint64_t time_ns);
 /**

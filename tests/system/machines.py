@@ -25,7 +25,7 @@ sys.path.insert(0, f"{CLIENT}/python")
 
 import quorate  # noqa: E402
 
-MACHINES = ("used", "foreign", "large", "store", "book", "counter", "kept")
+MACHINES = ("used", "foreign", "copied", "large", "store", "book", "counter", "kept")
 LOGS = ("demo", "trades", "wide:partitions=3,record_max=2M", "narrow:partitions=3,record_max=4K",
         *(f"{name}:partitions=3" for name in MACHINES))
 WARNINGS = logging.handlers.BufferingHandler(1000)
@@ -125,6 +125,48 @@ def foreign_records(nodes):
     transaction.flush()
     transaction.abort()
     equal(count_in(client, "foreign"), 2, "the count")
+
+
+def copied_commands(nodes):
+  """a copy of a command, with its headers, is a further command and no own one"""
+  with connect(nodes) as client, client.machine("copied", Tally()) as machine, client.producer("copied") as producer:
+    machine.submit("x").result(60)
+    record = next(client.consumer("copied", partitions=[1]))
+    producer.append(record.value, headers=record.headers, partition=1)
+    equal(machine.submit("x").result(60), 3, "the next command's result")
+
+
+def wide_outputs(_):
+  """outputs that together touch more partitions than a transaction can are published"""
+  class Spray(Tally):
+    def apply(self, command, context):
+      context.emit("broad", command, partition=int(command) % 300)
+
+  with tap.running_cluster(nodes=1, logs=("demo", "spray:partitions=3", "broad:partitions=300")) as nodes, connect(nodes) as client:
+    with client.machine("spray", Spray(), candidate=False) as machine:
+      [machine.submit(str(number)) for number in range(3000)][-1].result(60)
+    with client.machine("spray", Spray()) as machine:
+      wait_for(lambda: machine.is_elected and not machine.status().unpublished_bytes, 120, "the outputs")
+    records = sorted(client.consumer("broad"), key=lambda record: int(record.value))
+    equal([int(record.value) for record in records], list(range(3000)), "the outputs")
+
+
+def an_outage(_):
+  """without a quorum, commands of any size and reads fail within the client's timeout, and the instance continues afterwards"""
+  with tap.running_cluster(logs=("demo", "idle:partitions=3",)) as nodes, quorate.Client(nodes.endpoints(), nodes.name, timeout=2) as client:
+    machine = client.machine("idle", Tally(), candidate=False)
+    machine.read(lambda _: None, 60)
+    for node in (1, 2):
+      nodes.kill(node)
+    for call in (lambda: machine.submit(bytes(1000), timeout=60), lambda: machine.submit("x").result(60), lambda: machine.read(lambda _: None, 60)):
+      check(isinstance(error := error_of(call), quorate.Unavailable), f"another error: {error}")
+    nodes.start(1)
+
+    def serves():
+      with contextlib.suppress(quorate.Unavailable):
+        return machine.submit(bytes(1000)).result(60)
+
+    wait_for(serves, 60, "a result")
 
 
 def a_large_snapshot(nodes, *, mebibytes=24, timeout_s=120):
@@ -239,4 +281,5 @@ if __name__ == "__main__":
   if sys.argv[1:] == ["--measure"]:
     measure()
   else:
-    tap.run([refusals, foreign_records, a_large_snapshot, the_examples, the_tutorial, retention, rights], lambda: tap.running_cluster(logs=LOGS))
+    tap.run([refusals, foreign_records, copied_commands, wide_outputs, an_outage, a_large_snapshot, the_examples, the_tutorial, retention, rights],
+            lambda: tap.running_cluster(logs=LOGS))

@@ -55,11 +55,14 @@ static enum qr_error commit_outputs(void *context, const struct wire_claim *clai
 {
 	struct quorate_machine *machine = context;
 	const struct dp_reason callers = enter_transaction(machine->transactor);
-	int error = machine->transactor->machine.phase == DP_TRANSACTOR_OPEN
-			    ? dp_transaction_claim(machine->transactor, &machine->handle,
+	bool is_open = machine->transactor->machine.phase == DP_TRANSACTOR_OPEN;
+	int error = is_open ? dp_transaction_claim(machine->transactor, &machine->handle,
 						   DP_COMMANDS, claim)
 			    : QUORATE_OK;
 
+	if (error == QUORATE_OK && is_open && claim->name[0] == '\0')
+		error = dp_transaction_claim(machine->transactor, &machine->handle, DP_SNAPSHOTS,
+					     claim);
 	if (error == QUORATE_OK)
 		error = quorate_transaction_commit(machine->transactor, 0);
 	return exit_transaction(machine, error, &callers);

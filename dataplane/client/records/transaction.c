@@ -176,7 +176,7 @@ int quorate_transaction_begin(struct quorate_transactor *transactor, int timeout
 	dp_transactor_begin(&transactor->machine, dp_time_read(CLOCK_REALTIME));
 	transactor->is_running = true;
 	transactor->result.error = QUORATE_AGAIN;
-	transactor->size_bytes = 0;
+	transactor->size_bytes = transactor->blocked_bytes = 0;
 	return QUORATE_OK;
 }
 

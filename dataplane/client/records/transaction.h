@@ -37,6 +37,7 @@ struct quorate_transactor {
 	bool is_running;	  /* from the caller's begin to its commit or abort */
 	struct dp_outcome result; /* of the latest transaction; AGAIN while the machine works */
 	uint64_t size_bytes;
+	uint64_t blocked_bytes;		      /* `size_bytes` when a record last had to wait */
 	const struct dp_idempotency_key *key; /* valid while the machine's transaction has a key */
 	struct dp_used_partition *parts[WIRE_PARTICIPANTS_MAX]; /* as the machine's participants */
 };

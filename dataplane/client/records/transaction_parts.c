@@ -292,8 +292,11 @@ static int check_added(void *context)
 	partition->participant->config.log_max_bytes = log->handle.record_max_bytes;
 	error = (int)dp_transactor_add(&transactor->machine, partition->participant,
 				       &addition->encoded.record);
-	if (error == QUORATE_AGAIN)
-		transactor->machine.due_ns = 0; /* the next turn streams what is staged */
+	/* The next turn streams what is staged. If that makes no room, only an answer can. */
+	if (error == QUORATE_AGAIN && transactor->blocked_bytes != transactor->size_bytes) {
+		transactor->blocked_bytes = transactor->size_bytes;
+		transactor->machine.due_ns = 0;
+	}
 	transactor->size_bytes += error == QUORATE_OK ? addition->encoded.size_bytes : 0;
 	return dp_explain(error);
 }

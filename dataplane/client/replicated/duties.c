@@ -61,26 +61,26 @@ void dp_instance_set_timer(struct dp_instance *instance, uint64_t time_ns)
 /** An own tick corrects the estimate in both directions, because clocks drift and step. */
 void dp_duties_note_time(struct dp_instance *instance, const struct dp_received *record)
 {
-	int64_t lead_ns = (int64_t)(record->time_ns - record->arrived_ns);
+	int64_t clock_offset_ns = (int64_t)(record->time_ns - record->arrived_ns);
 
 	if (record->label.kind == DP_LABEL_TICK && record->label.author == instance->author) {
 		instance->is_ticking = false;
-		instance->knows_lead = true;
-		instance->lead_ns = lead_ns;
+		instance->knows_clock = true;
+		instance->clock_offset_ns = clock_offset_ns;
 		instance->duties_ns = record->arrived_ns + DP_INSTANCE_MS;
-	} else if (lead_ns > instance->lead_ns) {
-		instance->lead_ns = lead_ns;
+	} else if (clock_offset_ns > instance->clock_offset_ns) {
+		instance->clock_offset_ns = clock_offset_ns;
 	}
 }
 
 /** The instance needs no wall clock: its first tick tells it the cluster's time. */
 static void tick(struct dp_instance *instance)
 {
-	uint64_t time_ns = instance->now_ns + (uint64_t)instance->lead_ns;
+	uint64_t time_ns = instance->now_ns + (uint64_t)instance->clock_offset_ns;
 	uint64_t left_ns = qr_earlier(qr_later(instance->timer_ns, time_ns) - time_ns, INT64_MAX);
 
 	if (instance->timer_ns != 0 && !instance->is_ticking &&
-	    (!instance->knows_lead || dp_instance_await(instance, instance->now_ns + left_ns))) {
+	    (!instance->knows_clock || dp_instance_await(instance, instance->now_ns + left_ns))) {
 		instance->is_ticking =
 			dp_instance_append(instance, (struct dp_label){.kind = DP_LABEL_TICK},
 					   (struct qr_span){0}) == QR_OK;
@@ -157,7 +157,7 @@ static void send_digests(struct dp_instance *instance)
 void dp_duties_turn(struct dp_instance *instance)
 {
 	campaign(instance);
-	instance->knows_lead &= dp_instance_is_elected(instance);
+	instance->knows_clock &= dp_instance_is_elected(instance);
 	if (dp_instance_is_elected(instance) && dp_instance_is_sound(instance) &&
 	    !instance->is_leaving && dp_instance_await(instance, instance->duties_ns)) {
 		tick(instance);

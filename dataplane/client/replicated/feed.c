@@ -54,8 +54,7 @@ static void take_chunk(struct dp_instance *instance, qr_offset offset,
 	if (record == NULL || record->key.size_bytes != key.size_bytes ||
 	    memcmp(record->key.data, key.data, key.size_bytes) != 0 ||
 	    record->value.size_bytes > instance->config.command_max_bytes) {
-		instance->feed.fetcher->done =
-			false; /* It is done at the last chunk, also a wrong one. */
+		instance->feed.fetcher->done = false; /* The last chunk has finished the fetcher. */
 		dp_fetcher_end(instance->feed.fetcher, QR_OUT_OF_RANGE);
 	} else {
 		(void)enqueue(instance, offset, record->value);

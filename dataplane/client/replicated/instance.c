@@ -37,6 +37,7 @@ struct dp_instance *dp_instance_create(struct qr_arena *arena, struct dp_client 
 	dp_feed_init(&parts, arena);
 	parts.digests = dp_fifo_create(arena, 2 * (size_t)config->command_max_bytes);
 	parts.outbox.outputs = dp_fifo_create(arena, 4 * (size_t)config->outputs_max_bytes);
+	parts.outbox.batch_bytes = DP_OUTPUTS_BATCH_BYTES;
 	parts.stage_bytes = (uint32_t)dp_senders_image_bytes(&parts.senders) + STAGE_SPARE_BYTES;
 	parts.stage = qr_arena_take(arena, parts.stage_bytes, 64);
 	if (instance == NULL)
@@ -92,9 +93,12 @@ enum qr_error dp_instance_submit(struct dp_instance *instance, struct dp_label l
 	if (instance->feed.phase <= DP_FEED_CHOOSING)
 		return instance->feed.search_error != QR_OK ? instance->feed.search_error
 							    : QR_AGAIN;
+	label.author = instance->author + instance->submitted + 1;
 	error = dp_instance_append(instance, label, command);
 	instance->submitted += error == QR_OK;
-	return error;
+	return error == QR_AGAIN && instance->now_ns < instance->refuses_until_ns
+		       ? instance->failure.error
+		       : error;
 }
 
 uint64_t dp_instance_sync(struct dp_instance *instance)
@@ -142,6 +146,8 @@ void dp_instance_turn(struct dp_instance *instance, qr_ns now_ns)
 		dp_instance_fail_pending(instance, DP_SUBMITTING,
 					 dp_producer_error(appender->producer));
 		instance->duties_ns = now_ns + DP_INSTANCE_RETRY_NS;
+		if (appender->producer->session == 0)
+			instance->refuses_until_ns = instance->duties_ns;
 	}
 	if (dp_fifo_bytes(&instance->feed.inbox) == 0 || instance->has_progressed)
 		instance->progress_ns = now_ns;
@@ -187,10 +193,9 @@ static bool begin_command(struct dp_instance *instance, const struct dp_received
 	struct qr_span data = {record->bytes, record->size_bytes};
 
 	event->kind = QUORATE_EVENT_APPLY;
-	if (label->author == instance->author) {
+	if (instance->answered < instance->submitted &&
+	    label->author == instance->author + instance->answered + 1)
 		event->ticket = ++instance->answered;
-		QR_ASSERT(instance->answered <= instance->submitted);
-	}
 	if (known != NULL && label->sequence <= known->sequence) {
 		event->kind = QUORATE_EVENT_DUPLICATE;
 		data = label->sequence == known->sequence

@@ -26,7 +26,10 @@ struct dp_output {
 struct dp_publisher {
 	/* Add an output, and begin a transaction first if there is none. */
 	enum qr_error (*send)(void *context, const struct dp_output *output);
-	/* Likewise add the claim, in the commands' partition, and commit. */
+	/*
+	 * Likewise add the commands' partition with the claim, and commit. With an empty claim,
+	 * also add the snapshots' partition.
+	 */
 	enum qr_error (*commit)(void *context, const struct wire_claim *claim);
 	void *context;
 };
@@ -97,11 +100,11 @@ struct dp_appender {
 };
 
 enum dp_feed_phase {
-	DP_FEED_OPENING,  /* it makes sure that the log is a state machine's */
-	DP_FEED_CHOOSING, /* a snapshot, or none */
-	DP_FEED_PROBING,  /* it reads the snapshot's last chunk */
-	DP_FEED_HEADING,  /* it reads the library's part of the snapshot */
-	DP_FEED_LOADING,  /* the program reads its part */
+	DP_FEED_OPENING,      /* it makes sure that the log is a state machine's */
+	DP_FEED_CHOOSING,     /* a snapshot, or none */
+	DP_FEED_PROBING,      /* it reads the snapshot's last chunk */
+	DP_FEED_READING_HEAD, /* it reads the library's part of the snapshot */
+	DP_FEED_LOADING,      /* the program reads its part */
 	DP_FEED_APPLYING,
 };
 
@@ -127,9 +130,9 @@ struct dp_feed {
 
 	struct dp_snapshot snapshot; /* that it loads */
 	uint64_t unreadable[2];	     /* ids of snapshots */
-	bool is_spoilt;		     /* the program has begun to load a state, and not finished */
-	bool awaits_bytes;	     /* the program's latest call for them has found none */
-	qr_node confirmed_leader;    /* since the instance has found nothing to load; 0: none */
+	bool is_partly_loaded;	     /* the program has begun to load a state, and not finished */
+	bool awaits_bytes;	     /* the latest dp_instance_load has returned QR_AGAIN */
+	qr_node confirmed_leader;    /* it answered a TAIL after no snapshot was loadable */
 	bool must_confirm;
 	uint32_t head_bytes; /* of the library's part, in the stage so far */
 	uint32_t chunk_at;   /* the bytes of the inbox's oldest chunk that are taken */
@@ -149,11 +152,17 @@ struct dp_outbox {
 	bool has_cursor;
 	bool is_claimed;
 	bool has_failed;
+	uint64_t batch_bytes; /* the most for one transaction, unless one record has more */
 	qr_ns committed_ns;
 
 	/* the transaction under way */
 	qr_offset until; /* 0: there is none */
 	uint64_t position;
+
+	/* The saver's transaction without records, which shares the publisher. */
+	bool wants_tie;
+	bool is_tying;
+	enum qr_error tie_error;
 };
 
 enum dp_saver_phase {
@@ -161,6 +170,7 @@ enum dp_saver_phase {
 	DP_SAVER_CAMPAIGNING,
 	DP_SAVER_READY,	  /* the program gets SAVE at the next chance */
 	DP_SAVER_WRITING, /* chunks */
+	DP_SAVER_TYING,	  /* both partitions together, by a transaction */
 	DP_SAVER_LISTING, /* the snapshot in the catalog */
 	DP_SAVER_TRIMMING_COMMANDS,
 	DP_SAVER_TRIMMING_SNAPSHOTS,
@@ -174,13 +184,13 @@ struct dp_saver {
 	qr_ns look_ns;	/* for the catalog */
 	qr_ns retry_ns; /* after a failure */
 	bool is_requested;
-	qr_index epoch; /* that it had when the present question began */
+	qr_index epoch; /* the saver's, when it began to read the catalog */
 	struct dp_candidate candidate;
 	struct dp_appender appender;
 	bool is_with_program; /* between SAVE and the program's end of it */
 	struct dp_snapshot snapshot;
-	bool is_torn; /* its chunks are not contiguous */
-	qr_ns ended_ns;
+	bool is_torn;	    /* its chunks are not contiguous */
+	qr_ns step_ns;	    /* of the program's latest step in this snapshot */
 	uint32_t staged_at; /* the staged bytes that are in no chunk yet */
 	uint32_t staged_end;
 };
@@ -217,6 +227,7 @@ struct dp_instance {
 	uint64_t author; /* in the labels of this appender */
 	uint64_t submitted, answered, failed;
 	struct dp_trouble failure;
+	qr_ns refuses_until_ns; /* a command that waits for a session gets that failure */
 
 	/* syncs; the four counts are tickets */
 	struct dp_inquiry tail;
@@ -227,10 +238,10 @@ struct dp_instance {
 	/* the elected instance's work: duties.c */
 	struct dp_candidate candidate;
 	qr_index reported_epoch;
-	qr_ns duties_ns; /* after a failed append */
-	int64_t lead_ns; /* the cluster's time is at least so far ahead of the instance's clock */
-	bool knows_lead; /* from a tick of this lease */
-	bool is_ticking; /* a tick is on its way */
+	qr_ns duties_ns;	 /* after a failed append */
+	int64_t clock_offset_ns; /* the cluster's time is at least so far ahead of the instance's clock */
+	bool knows_clock;	 /* from a tick of this lease */
+	bool is_ticking;	 /* a tick is on its way */
 	struct dp_fifo digests; /* own ones that no record has confirmed */
 	struct dp_digest *latest_digest;
 	qr_offset digests_sent; /* those of earlier records */

@@ -7,6 +7,7 @@
 
 #define DP_INSTANCE_MS ((qr_ns)1000000)
 #define DP_INSTANCE_RETRY_NS (250 * DP_INSTANCE_MS)
+#define DP_OUTPUTS_BATCH_BYTES (128u << 10) /* A larger transaction would stream, in more rounds. */
 
 /** An entry of the inbox: a record of the commands' partition, or a snapshot's chunk. */
 struct dp_received {

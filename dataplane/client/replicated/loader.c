@@ -4,8 +4,8 @@
  * The first instance gives the partitions of commands and snapshots the machine's cursor. That
  * cursor tells a machine's log from any other, and keeps retention from deleting its records.
  *
- * A restore cuts each partition by itself, so the latest snapshot may lack its last chunks. The
- * instance then loads the previous one, whose commands are still in the log.
+ * A recovery without a majority may cut the last chunks off the latest snapshot. The instance then
+ * loads the previous one, whose commands are still in the log.
  */
 #include "dataplane/client/replicated/internal.h"
 
@@ -54,13 +54,13 @@ static void choose(struct dp_instance *instance, const struct dp_catalog *catalo
 		is_readable(feed, &catalog->latest) ? &catalog->latest : &catalog->previous;
 
 	if (is_readable(feed, snapshot) && snapshot->offset > start &&
-	    (snapshot->offset > instance->applied || feed->is_spoilt)) {
+	    (snapshot->offset > instance->applied || feed->is_partly_loaded)) {
 		/* The snapshot may hold pending commands, whose results only its saver has had. */
 		dp_instance_fail_pending(instance, DP_LOADING, QR_IN_DOUBT);
 		dp_saver_stop(instance);
 		feed->snapshot = *snapshot;
 		dp_feed_enter(instance, DP_FEED_PROBING);
-	} else if (!feed->is_spoilt && (start == 0 || start < instance->applied)) {
+	} else if (!feed->is_partly_loaded && (start == 0 || start < instance->applied)) {
 		dp_feed_enter(instance, DP_FEED_APPLYING);
 	} else if (feed->confirmed_leader == feed->inquiry.from) {
 		dp_instance_end(instance, DP_LOADING, QR_OUT_OF_RANGE);
@@ -171,7 +171,7 @@ static enum qr_error load_head(struct dp_instance *instance)
 		memcpy(instance->stage + feed->head_bytes, bytes.data, bytes.size_bytes);
 		feed->head_bytes += (uint32_t)bytes.size_bytes;
 	}
-	feed->is_spoilt = true;
+	feed->is_partly_loaded = true;
 	instance->applied = feed->snapshot.offset;
 	instance->volume = feed->snapshot.volume;
 	instance->time_ns = qr_read_u64(&reader);
@@ -198,14 +198,14 @@ bool dp_loader_next(struct dp_instance *instance)
 
 	if (feed->phase == DP_FEED_PROBING && dp_fifo_bytes(&feed->inbox) != 0) {
 		feed->head_bytes = 0;
-		dp_feed_enter(instance, DP_FEED_HEADING);
+		dp_feed_enter(instance, DP_FEED_READING_HEAD);
 	} else if (feed->phase == DP_FEED_LOADING && feed->awaits_bytes) {
 		dp_instance_end(instance, DP_LOADING, QR_CONFIG);
 	} else if (feed->phase == DP_FEED_LOADING) {
-		feed->is_spoilt = false;
+		feed->is_partly_loaded = false;
 		dp_feed_enter(instance, DP_FEED_APPLYING);
 	}
-	if (feed->phase != DP_FEED_HEADING || instance->saver.is_with_program)
+	if (feed->phase != DP_FEED_READING_HEAD || instance->saver.is_with_program)
 		return false;
 	error = load_head(instance);
 	if (error == QR_OK) {

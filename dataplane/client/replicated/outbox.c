@@ -9,10 +9,8 @@
  */
 #include "dataplane/client/replicated/internal.h"
 
-#define BATCH_BYTES (128u << 10) /* A larger transaction would stream, which takes a round more. */
 #define LOOK_NS (100 * DP_INSTANCE_MS)
-#define IDLE_NS                                                                                    \
-	(5000 * DP_INSTANCE_MS) /* Then the cursor moves, so that the group's lag is true. */
+#define IDLE_NS (5000 * DP_INSTANCE_MS) /* Without outputs, the cursor moves this often. */
 
 /** The log's name follows the record. */
 struct queued_output {
@@ -118,7 +116,8 @@ static qr_offset batch_end(const struct dp_instance *instance)
 
 	while ((queued = dp_fifo_step(&outbox->outputs, &position)) != NULL) {
 		if (queued->offset != previous &&
-		    (outbox->has_failed || (position - outbox->outputs.head) * 8 > BATCH_BYTES))
+		    (outbox->has_failed ||
+		     (position - outbox->outputs.head) * 8 > outbox->batch_bytes))
 			return qr_earlier(queued->offset, instance->applied);
 		previous = queued->offset;
 	}
@@ -181,10 +180,32 @@ static void publish(struct dp_instance *instance)
 		dp_instance_warn(instance, DP_PUBLISHING, error);
 		outbox->ask_ns = instance->now_ns + DP_INSTANCE_RETRY_NS;
 	}
+	/* A batch may touch more partitions than a transaction can. */
+	outbox->batch_bytes = error == QR_TOO_LARGE ? outbox->batch_bytes / 2
+						    : qr_earlier(outbox->batch_bytes + 64,
+								 DP_OUTPUTS_BATCH_BYTES);
 	outbox->has_failed = error != QR_OK;
 	outbox->committed_ns = instance->now_ns;
 	outbox->until = 0;
 	instance->due_ns = 0;
+}
+
+/** Returns true while the saver's transaction has the publisher. */
+static bool tie(struct dp_instance *instance)
+{
+	const struct dp_publisher *publisher = &instance->config.publisher;
+	struct dp_outbox *outbox = &instance->outbox;
+
+	if (!outbox->is_tying) {
+		if (!outbox->wants_tie || outbox->until != 0)
+			return false;
+		outbox->wants_tie = false;
+	}
+	outbox->tie_error = publisher->commit(publisher->context, &(struct wire_claim){0});
+	outbox->is_tying = outbox->tie_error == QR_AGAIN;
+	if (!outbox->is_tying)
+		instance->due_ns = 0;
+	return true;
 }
 
 void dp_outbox_turn(struct dp_instance *instance)
@@ -194,6 +215,8 @@ void dp_outbox_turn(struct dp_instance *instance)
 	bool leads = dp_instance_is_elected(instance) && dp_instance_is_sound(instance);
 	bool claims = leads && (has_outputs || outbox->has_cursor);
 
+	if (tie(instance))
+		return;
 	outbox->is_claimed &= dp_instance_is_elected(instance);
 	if (outbox->until == 0 && leads && outbox->is_claimed &&
 	    !dp_inquiry_is_open(&outbox->inquiry) &&

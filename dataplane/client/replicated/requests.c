@@ -2,8 +2,8 @@
  * What an instance sends to the nodes, and what it makes of their errors. Owns the session of the
  * instance's commands.
  *
- * A session stores its records once and in order, so the n-th command with the present `author` has
- * the n-th ticket. When a session fails, its successor has another author.
+ * A session stores its records once and in order. A command's label has the session's `author` plus
+ * the command's ticket. When a session fails, its successor has another author.
  */
 #include "consensus/base/log_settings.h"
 #include "dataplane/client/replicated/internal.h"
@@ -233,7 +233,8 @@ enum qr_error dp_instance_append(struct dp_instance *instance, struct dp_label l
 	/* A record that the nodes refuse would end the session, with all other pending commands. */
 	if (value.size_bytes > dp_appender_room_bytes(appender, instance->log_max_bytes))
 		return dp_producer_is_open(appender->producer) ? QR_TOO_LARGE : QR_AGAIN;
-	label.author = instance->author;
+	if (label.kind >= DP_LABEL_TICK)
+		label.author = instance->author;
 	header.value = dp_label_encode(&label, bytes);
 	error = dp_producer_append_record(appender->producer, &record, &sequence);
 	/* The next turn replaces a producer that has ended. */

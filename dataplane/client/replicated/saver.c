@@ -6,12 +6,17 @@
  * since the win. Then it trims both partitions to the previous snapshot, so that readers which are
  * a little behind can continue.
  *
+ * A restore keeps transactions whole, and otherwise cuts each partition by itself. So an empty
+ * transaction ties the two partitions before the listing: a restored catalog then has its chunks,
+ * and a restored trim has a catalog that it spares.
+ *
  * A crash leaves chunks that no catalog lists, or a log that is not trimmed. The next snapshots
  * remove both.
  */
 #include "dataplane/client/replicated/internal.h"
 
 #define CHUNK_BYTES (32u << 10)
+#define STUCK_NS (600000 * DP_INSTANCE_MS)
 #define LOOK_NS (1000 * DP_INSTANCE_MS)
 #define DIGESTS_WAIT_NS (10000 * DP_INSTANCE_MS) /* The elected instance may give no digests. */
 
@@ -116,6 +121,7 @@ static void decide(struct dp_instance *instance)
 			   (struct dp_producer_config){.fence = {WIRE_FENCING_HOLD, saver->epoch},
 						       .on_done = on_done})) {
 		saver->phase = DP_SAVER_READY;
+		saver->step_ns = instance->now_ns;
 	} else {
 		fail(instance, DP_SAVING, QR_NO_MEMORY);
 	}
@@ -193,6 +199,7 @@ enum qr_error dp_instance_save(struct dp_instance *instance, struct qr_span *byt
 	if (saver->phase != DP_SAVER_WRITING || instance->end.error != QR_OK ||
 	    dp_producer_error(saver->appender.producer) != QR_OK)
 		return QR_ABORTED;
+	saver->step_ns = instance->now_ns;
 	while (bytes->size_bytes != 0) {
 		uint32_t size_bytes =
 			(uint32_t)qr_earlier(append_chunks(instance), bytes->size_bytes);
@@ -213,7 +220,7 @@ void dp_instance_end_save(struct dp_instance *instance, bool is_complete)
 	if (!saver->is_with_program)
 		return;
 	saver->is_with_program = false;
-	saver->ended_ns = instance->now_ns;
+	saver->step_ns = instance->now_ns;
 	instance->due_ns = 0;
 	if (!is_complete && saver->phase == DP_SAVER_WRITING && instance->end.error == QR_OK)
 		fail(instance, DP_SAVING, QR_ABORTED);
@@ -226,7 +233,7 @@ static bool is_confirmed(struct dp_instance *instance)
 
 	return oldest == NULL || oldest->offset >= instance->saver.snapshot.offset ||
 	       dp_instance_is_elected(instance) ||
-	       dp_instance_await(instance, instance->saver.ended_ns + DIGESTS_WAIT_NS);
+	       dp_instance_await(instance, instance->saver.step_ns + DIGESTS_WAIT_NS);
 }
 
 static void write_chunks(struct dp_instance *instance)
@@ -244,12 +251,26 @@ static void write_chunks(struct dp_instance *instance)
 			dp_saver_stop(instance);
 	} else if (!dp_outbox_has_any_before(&instance->outbox, saver->snapshot.offset)) {
 		/* A loader of the snapshot never sees the outputs of earlier commands. */
-		saver->phase = DP_SAVER_LISTING;
+		saver->phase = DP_SAVER_TYING;
+		instance->outbox.wants_tie = true;
 		instance->due_ns = 0;
 	}
 }
 
 /* ---- listing and trimming ---- */
+
+static void await_tie(struct dp_instance *instance)
+{
+	const struct dp_outbox *outbox = &instance->outbox;
+
+	if (outbox->wants_tie || outbox->is_tying)
+		return;
+	if (outbox->tie_error != QR_OK) {
+		fail(instance, DP_SAVING, outbox->tie_error);
+	} else {
+		instance->saver.phase = DP_SAVER_LISTING;
+	}
+}
 
 static void list(struct dp_instance *instance)
 {
@@ -307,6 +328,8 @@ void dp_saver_turn(struct dp_instance *instance)
 	} else if (saver->phase <= DP_SAVER_CAMPAIGNING) {
 		if (instance->feed.phase == DP_FEED_APPLYING)
 			decide(instance);
+	} else if (saver->phase == DP_SAVER_TYING) {
+		await_tie(instance);
 	} else if (saver->phase >= DP_SAVER_LISTING) {
 		if (!dp_instance_is_sound(instance)) {
 			dp_inquiry_cancel(&saver->inquiry); /* There may have been a recovery. */
@@ -318,6 +341,9 @@ void dp_saver_turn(struct dp_instance *instance)
 	} else if (instance->is_leaving &&
 		   (saver->phase == DP_SAVER_READY || saver->is_with_program)) {
 		dp_saver_stop(instance);
+	} else if ((saver->phase == DP_SAVER_READY || saver->is_with_program) &&
+		   dp_instance_await(instance, saver->step_ns + STUCK_NS)) {
+		fail(instance, DP_SAVING, QR_STALE);
 	} else if (saver->phase == DP_SAVER_WRITING) {
 		write_chunks(instance);
 	}

@@ -195,6 +195,8 @@ static uint32_t find_unused(const struct dp_core *core, const struct dp_group *g
 	qr_index before = group->partition->applied + 1;
 	uint32_t unused = DP_ROW_NONE;
 
+	/* An idle state machine needs its group, which says what it has published. */
+	takes_groups &= !dp_cursors_mark_machine(cursors);
 	for (uint32_t s = 0; s < cursors->slots.used; s++) {
 		const struct qr_cursor *cursor = dp_cursor_newest(cursors, s);
 
