@@ -153,7 +153,7 @@ struct quorate_event {
 QUORATE_API int quorate_machine_next(struct quorate_machine *machine, int timeout_ms,
 				     const struct quorate_event **ret_event);
 
-/* ---- during APPLY and TIMER; these calls do not block, and return CONFIG at any other time ---- */
+/* ---- during APPLY and TIMER; none of these blocks, and at other times they return CONFIG ---- */
 
 /**
  * Append a record to another log, exactly once. Every instance makes the same calls, and the

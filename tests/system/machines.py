@@ -210,21 +210,24 @@ def retention(_):
 
 
 def rights(_):
-  """a machine needs to append and read, warns without the right to trim, and trims with it"""
-  with callers.site() as site:
+  """only an instance with the right to trim can make a log a machine's, or list a snapshot"""
+  with callers.site() as site, contextlib.ExitStack() as stack:
     site.change("post", "/v1/logs", {"log": "machine", "partitions": 3})
-    for name, verbs in (("reads", "read"), ("grows", "append,read"), ("trims", "append,read,trim")):
+    clients = {}
+    for name, verbs in (("reads", "read"), ("appends", "append,read"), ("trims", "append,read,trim")):
       site.role(name, f"logs:{verbs}:machine")
-      with quorate.Client(site.nodes.endpoints(), site.nodes.name, api=f"http://{site.daemons.address(1)}", client_id=name,
-                          client_secret=site.client(name, name)) as client, client.machine("machine", Tally()) as machine:
-        if name == "reads":
-          check(isinstance(error_of(lambda: machine.wait(60)), quorate.Denied), "another error")
-          continue
-        for _ in range(3):
-          snapshot(machine)
-        if name == "grows":
-          await_warning("no right to trim")
-        wait_for(lambda: [offsets.start != 0 for offsets in client.offsets("machine").values()] == [False, name == "trims", name == "trims"], 60, "the starts")
+      clients[name] = stack.enter_context(quorate.Client(site.nodes.endpoints(), site.nodes.name, api=f"http://{site.daemons.address(1)}", client_id=name,
+                                                         client_secret=site.client(name, name)))
+    for name in ("reads", "appends"):
+      check(isinstance(error := error_of(lambda: clients[name].machine("machine", Tally()).wait(30)), quorate.Denied), f"{name}: {error}")
+    with clients["trims"].machine("machine", Tally()) as machine:
+      for _ in range(3):
+        snapshot(machine)
+      wait_for(lambda: [offsets.start != 0 for offsets in clients["reads"].offsets("machine").values()] == [False, True, True], 60, "the trims")
+    with clients["appends"].machine("machine", Tally()) as machine:
+      equal(machine.submit("x").result(60), 4, "the result")
+      machine.request_snapshot()
+      await_warning("no right to trim")
 
 
 def shell(nodes, script):

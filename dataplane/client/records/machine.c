@@ -261,7 +261,7 @@ static int check_submitted(void *context)
 
 static struct dp_sender_id hash_sender(const char *sender)
 {
-	uint8_t hash[sizeof(struct dp_sender_id)];
+	uint8_t hash[sizeof(struct dp_sender_id)] = {0};
 	struct qr_reader reader = qr_reader_over(hash, sizeof(hash));
 	struct sha256_ctx context;
 	struct dp_sender_id id;

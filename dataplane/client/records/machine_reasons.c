@@ -47,7 +47,7 @@ static const struct {
 	 "upgrade all nodes"},
 	{DP_SAVING, QR_FENCED, "another instance has taken over a snapshot", false,
 	 "poll more often while saving, or choose a longer lease"},
-	{DP_TRIMMING, QR_DENIED, "these credentials have no right to trim it, so it keeps growing",
+	{DP_SAVING, QR_DENIED, "these credentials have no right to trim it, so it keeps growing",
 	 false, "ask an administrator for a role with --trim on this log"},
 };
 
@@ -58,7 +58,7 @@ int dp_machine_explain(const struct quorate_machine *machine, const struct dp_tr
 		[DP_ELECTING] = "hold an election in",
 		[DP_SAVING] = "save a snapshot in",
 		[DP_TRIMMING] = "trim",
-		[DP_OPENING] = "read and append to",
+		[DP_OPENING] = "append to, read and trim",
 		[DP_CLAIMING] = "use consumer group '" DP_OUTPUTS_GROUP "' on"};
 	const char *log = machine->handle.log;
 

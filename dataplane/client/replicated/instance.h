@@ -239,10 +239,10 @@ struct dp_instance {
 	struct dp_candidate candidate;
 	qr_index reported_epoch;
 	qr_ns duties_ns;	 /* after a failed append */
-	int64_t clock_offset_ns; /* the cluster's time is at least so far ahead of the instance's clock */
+	int64_t clock_offset_ns; /* a lower bound of the cluster's time less the instance's */
 	bool knows_clock;	 /* from a tick of this lease */
 	bool is_ticking;	 /* a tick is on its way */
-	struct dp_fifo digests; /* own ones that no record has confirmed */
+	struct dp_fifo digests;	 /* own ones that no record has confirmed */
 	struct dp_digest *latest_digest;
 	qr_offset digests_sent; /* those of earlier records */
 	qr_ns digests_ns;

@@ -65,6 +65,7 @@ static void choose(struct dp_instance *instance, const struct dp_catalog *catalo
 	} else if (feed->confirmed_leader == feed->inquiry.from) {
 		dp_instance_end(instance, DP_LOADING, QR_OUT_OF_RANGE);
 	} else {
+		feed->phase = DP_FEED_CHOOSING;
 		feed->must_confirm = true; /* A deposed leader may have an old catalog. */
 	}
 	feed->confirmed_leader = 0;

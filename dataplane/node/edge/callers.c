@@ -278,10 +278,12 @@ static bool is_archive_mark(const struct wire_message *message)
 	return is_members_op(message, WIRE_MEMBERS_MARK);
 }
 
-/** Whether the ticket allows a CURSOR or a HEARTBEAT. `rights` are those to the log. */
+/** Whether the ticket allows a CURSOR or a HEARTBEAT. */
 static bool may_use_group(const struct seal_ticket *ticket, const struct wire_message *message,
-			  unsigned rights)
+			  const char *log)
 {
+	unsigned rights = seal_ticket_rights(ticket, log);
+	bool may_trim = (seal_ticket_rights_with_acls(ticket, log) & SEAL_ADMIN) != 0;
 	struct wire_heartbeat heartbeat = {0};
 	struct wire_cursor cursor = {0};
 	bool is_cursor = message->type == WIRE_CURSOR;
@@ -291,6 +293,9 @@ static bool may_use_group(const struct seal_ticket *ticket, const struct wire_me
 
 	if (wire_is_base_cursor(cursor.name))
 		return ticket->issued == SEAL_OF_KEY;
+	/* This cursor takes a partition's retention from its administrators. */
+	if (cursor.op >= WIRE_CURSOR_SET && strcmp(cursor.name, WIRE_MACHINE_CURSOR) == 0)
+		return may_trim && (rights & SEAL_APPEND) != 0;
 	if (cursor.name[0] == QR_NAME_OF_TRANSACTOR)
 		return (rights & SEAL_APPEND) != 0;
 	if (error != QR_OK || (cursor.op < WIRE_CURSOR_SET && heartbeat.member == 0))
@@ -334,7 +339,7 @@ static bool is_permitted(const struct seal_ticket *ticket, const struct wire_mes
 	if (message->type == WIRE_READ)
 		return (rights & SEAL_READ) != 0;
 	if (message->type == WIRE_CURSOR || message->type == WIRE_HEARTBEAT)
-		return may_use_group(ticket, message, rights);
+		return may_use_group(ticket, message, log);
 	if (message->type == WIRE_STEP)
 		return may_step(ticket, message, rights);
 	if (is_metadata_query(message))
