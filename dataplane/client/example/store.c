@@ -17,7 +17,7 @@ static struct pair {
 static void check(int error)
 {
 	if (error != QUORATE_OK)
-		exit(fprintf(stderr, "store: %s\n", quorate_reason()) != 0);
+		_Exit(fprintf(stderr, "store: %s\n", quorate_reason()) != 0);
 }
 
 /** The key's pair, or else a free one. If the store is full, the last pair is replaced. */
@@ -48,6 +48,7 @@ int main(int argc, char **argv)
 	struct quorate_machine *machine = NULL;
 	struct quorate_client *client = NULL;
 	struct pair own = {0};
+	const struct quorate_command command = {sizeof(command), &own, sizeof(own), NULL, 0};
 
 	check(quorate_connect(&(struct quorate_options){0}, &client));
 	check(quorate_machine_open(client, "store", NULL, &machine));
@@ -56,19 +57,18 @@ int main(int argc, char **argv)
 	if (argc == 2)
 		(void)quorate_machine_sync(machine);
 	if (argc > 2)
-		check(quorate_machine_submit(
-			machine, QUORATE_COMMAND(.data = &own, .size_bytes = sizeof(own)), -1,
-			NULL));
+		check(quorate_machine_submit(machine, &command, -1, NULL));
 	while (event->ticket == 0) {
 		check(quorate_machine_next(machine, -1, &event));
 		if (event->kind == QUORATE_EVENT_APPLY && event->size_bytes == sizeof(own))
 			memcpy(find(event->data), event->data, sizeof(own));
 		if (event->kind == QUORATE_EVENT_LOAD)
 			load(machine);
-		if (event->kind == QUORATE_EVENT_SAVE) /* A failed save brings a warning. */
-			quorate_machine_end_save(
-				machine,
-				!quorate_machine_save(machine, pairs, sizeof(pairs), -1, NULL));
+		if (event->kind == QUORATE_EVENT_SAVE) { /* A failed save brings a warning. */
+			int error = quorate_machine_save(machine, pairs, sizeof(pairs), -1, NULL);
+
+			quorate_machine_end_save(machine, error == QUORATE_OK);
+		}
 		if (event->error != QUORATE_OK)
 			(void)fprintf(stderr, "store: %s\n", (const char *)event->data);
 	}

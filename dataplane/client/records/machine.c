@@ -23,9 +23,10 @@ static struct dp_reason enter_transaction(struct quorate_transactor *transactor)
 	const struct dp_reason callers = *quorate_own_reason();
 
 	transactor->task.serve(transactor);
-	if (!transactor->is_running)
+	if (!transactor->is_running) {
 		(void)quorate_transaction_begin(transactor,
 						0); /* Only a name makes it wait or fail. */
+	}
 	return callers;
 }
 
@@ -60,9 +61,10 @@ static enum qr_error commit_outputs(void *context, const struct wire_claim *clai
 						   DP_COMMANDS, claim)
 			    : QUORATE_OK;
 
-	if (error == QUORATE_OK && is_open && claim->name[0] == '\0')
+	if (error == QUORATE_OK && is_open && claim->name[0] == '\0') {
 		error = dp_transaction_claim(machine->transactor, &machine->handle, DP_SNAPSHOTS,
 					     claim);
+	}
 	if (error == QUORATE_OK)
 		error = quorate_transaction_commit(machine->transactor, 0);
 	return exit_transaction(machine, error, &callers);
@@ -282,9 +284,10 @@ int quorate_machine_submit(struct quorate_machine *machine, const struct quorate
 
 	if (error != QUORATE_OK)
 		return error;
-	if (command->size_bytes > QUORATE_COMMAND_BYTES_MAX)
+	if (command->size_bytes > QUORATE_COMMAND_BYTES_MAX) {
 		return DP_REFUSE(QR_TOO_LARGE, "a command has at most %u bytes: split it",
 				 QUORATE_COMMAND_BYTES_MAX);
+	}
 	if (command->data == NULL && command->size_bytes != 0)
 		return DP_REFUSE(QR_CONFIG, "the command has a size, and its data is NULL");
 	if (command->sender == NULL ? command->sequence != 0 : command->sender[0] == '\0')
@@ -367,14 +370,16 @@ int quorate_machine_emit(struct quorate_machine *machine, const char *log,
 
 	if (error == QUORATE_OK)
 		error = dp_handle_init(&target, NULL, log, NULL);
-	if (error == QUORATE_OK && strcmp(target.stored, machine->handle.stored) == 0)
+	if (error == QUORATE_OK && strcmp(target.stored, machine->handle.stored) == 0) {
 		error = DP_REFUSE(QR_CONFIG,
 				  "a state machine cannot emit to its own log: set its timer");
+	}
 	if (error == QUORATE_OK)
 		error = dp_handle_check_size(record->size, sizeof(*record));
-	if (error == QUORATE_OK)
+	if (error == QUORATE_OK) {
 		error = dp_record_encode(record, record->size, false, QUORATE_OUTPUT_BYTES_MAX,
 					 &encoded);
+	}
 	if (error != QUORATE_OK)
 		return error;
 	if (dp_instance_emit(machine->instance,
@@ -382,9 +387,10 @@ int quorate_machine_emit(struct quorate_machine *machine, const char *log,
 						 (record->flags & QUORATE_RECORD_PARTITION) != 0
 							 ? record->partition
 							 : DP_ANY_PARTITION,
-						 encoded.record}) != QR_OK)
+						 encoded.record}) != QR_OK) {
 		return DP_REFUSE(QR_TOO_LARGE,
 				 "a command emits at most 4 MiB: use the timer for the rest");
+	}
 	return QUORATE_OK;
 }
 
@@ -427,9 +433,10 @@ struct transfer {
 
 static int explain_transfer(enum qr_error error)
 {
-	if (error == QR_CONFIG)
+	if (error == QR_CONFIG) {
 		return DP_REFUSE(error,
 				 "no snapshot is under way: wait for the event SAVE or LOAD");
+	}
 	if (error == QR_ABORTED)
 		return DP_REFUSE(error, "the snapshot was abandoned: take the next event");
 	return (int)error;

@@ -59,15 +59,16 @@ int dp_machine_explain(const struct quorate_machine *machine, const struct dp_tr
 		[DP_SAVING] = "save a snapshot in",
 		[DP_TRIMMING] = "trim",
 		[DP_OPENING] = "append to, read and trim",
-		[DP_CLAIMING] = "use consumer group '" DP_OUTPUTS_GROUP "' on"};
+		[DP_CLAIMING] = ("use consumer group '" DP_OUTPUTS_GROUP "' on")};
 	const char *log = machine->handle.log;
 
 	for (size_t t = 0; t < sizeof(texts) / sizeof(texts[0]); t++) {
 		if (texts[t].activity != trouble->activity || texts[t].error != trouble->error)
 			continue;
-		if (!texts[t].names_offset)
+		if (!texts[t].names_offset) {
 			return DP_REFUSE(trouble->error, "log '%s': %s; %s", log, texts[t].cause,
 					 texts[t].step);
+		}
 		return DP_REFUSE(trouble->error, "log '%s': %s at offset %" PRIu64 "; %s", log,
 				 texts[t].cause, trouble->offset, texts[t].step);
 	}

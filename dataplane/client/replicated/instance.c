@@ -90,9 +90,10 @@ enum qr_error dp_instance_submit(struct dp_instance *instance, struct dp_label l
 	if (command.size_bytes > instance->config.command_max_bytes - DP_COMMAND_OVERHEAD_BYTES)
 		return QR_TOO_LARGE;
 	/* The snapshot that is chosen next could hold the command. */
-	if (instance->feed.phase <= DP_FEED_CHOOSING)
+	if (instance->feed.phase <= DP_FEED_CHOOSING) {
 		return instance->feed.search_error != QR_OK ? instance->feed.search_error
 							    : QR_AGAIN;
+	}
 	label.author = instance->author + instance->submitted + 1;
 	error = dp_instance_append(instance, label, command);
 	instance->submitted += error == QR_OK;
@@ -140,9 +141,10 @@ void dp_instance_turn(struct dp_instance *instance, qr_ns now_ns)
 	}
 	instance->due_ns = DP_NEVER;
 	if (appender->is_open && dp_producer_error(appender->producer) != QR_OK) {
-		if (instance->submitted == instance->answered)
+		if (instance->submitted == instance->answered) {
 			dp_instance_warn(instance, DP_SUBMITTING,
 					 dp_producer_error(appender->producer));
+		}
 		dp_instance_fail_pending(instance, DP_SUBMITTING,
 					 dp_producer_error(appender->producer));
 		instance->duties_ns = now_ns + DP_INSTANCE_RETRY_NS;
@@ -286,9 +288,10 @@ static bool notify(struct dp_instance *instance)
 		instance->reported_epoch = is_deposed ? 0 : epoch;
 		return true;
 	}
-	if (instance->answered < instance->failed)
+	if (instance->answered < instance->failed) {
 		return report(instance, QUORATE_EVENT_FAILED, ++instance->answered,
 			      instance->failure);
+	}
 	if (instance->syncs_answered < instance->syncs_confirmed &&
 	    (instance->sync_error != QR_OK || dp_feed_has_applied(instance, instance->sync_end))) {
 		return report(

@@ -92,9 +92,10 @@ static struct dp_question question_for(struct dp_inquiry *inquiry,
 
 static enum qr_error take_answer(struct dp_inquiry *inquiry)
 {
-	if (!dp_inquiry_is_open(inquiry)) /* Other handles use all of the client's questions. */
+	if (!dp_inquiry_is_open(inquiry)) { /* Other handles use all of the client's questions. */
 		(void)dp_instance_await(inquiry->instance,
 					inquiry->instance->now_ns + DP_INSTANCE_MS);
+	}
 	if (!inquiry->has_answer)
 		return QR_AGAIN;
 	inquiry->has_answer = false;

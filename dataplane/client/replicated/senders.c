@@ -82,9 +82,10 @@ void dp_senders_keep_reply(struct dp_senders *senders, struct dp_sender_row *row
 	row->reply_at = senders->ring_end + (reply.size_bytes > left_bytes ? left_bytes : 0);
 	row->reply_bytes = (uint32_t)reply.size_bytes;
 	senders->ring_end = row->reply_at + reply.size_bytes;
-	if (reply.size_bytes != 0)
+	if (reply.size_bytes != 0) {
 		memmove(senders->ring + row->reply_at % senders->ring_bytes, reply.data,
 			reply.size_bytes);
+	}
 }
 
 struct qr_span dp_senders_reply(const struct dp_senders *senders, const struct dp_sender_row *row)
@@ -115,7 +116,8 @@ void dp_senders_save(const struct dp_senders *senders, struct qr_writer *writer)
 			qr_write_u64(writer, row->id.words[1]);
 			qr_write_u64(writer, row->sequence);
 			qr_write_u32(writer, reply.data != NULL ? row->reply_bytes : NO_REPLY);
-			qr_write_bytes(writer, reply.data, reply.size_bytes);
+			if (reply.data != NULL)
+				qr_write_bytes(writer, reply.data, reply.size_bytes);
 		}
 	}
 }
