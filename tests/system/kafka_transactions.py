@@ -268,7 +268,7 @@ def restored(site):
     check(producer.send("restored", b"torn", 1) != 0, "the old producer goes on")
     equal(patiently(lambda old=producer: old.end(True)), FENCED, "the old producer's commit")
     heir = started(site, producer.name, producer.bumping)
-    equal((heir.send("restored", b"new", 1), heir.end(True)), (0, 0), "a new producer's transaction")
+    equal((patiently(lambda new=heir: new.send("restored", b"new", 1)), heir.end(True)), (0, 0), "a new producer's transaction")
   equal(visible(site, "restored", 1), [b"new", b"new"], "the records")
 
 
