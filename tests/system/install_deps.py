@@ -37,7 +37,7 @@ def kinds():
 
 def groups():
     """a group of the tests' packages comes without the others"""
-    equal(asked_for("test:gdb test:java") - asked_for("build"), {"gdb", "default-jdk-headless", "maven"}, "two groups")
+    equal(asked_for("test:gdb test:java") - asked_for("build"), {"gdb", "default-jdk-headless", "maven", "checkstyle"}, "two groups")
     check(asked_for("package") < asked_for("test:debian"), "the test of the packages must build them")
 
 

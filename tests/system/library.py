@@ -87,7 +87,7 @@ def example(nodes):
     for count in (1, 1000, 200000):
         said = succeed(program, endpoints(nodes), name, "demo", str(count))
         check(f"{count} appended, {count} read back" in said, f"it said {said}")
-    equal(run(program)[0], 2, "exit status without arguments")
+    equal(run(program, endpoints(nodes))[0], 2, "exit status with too few arguments")
     status, said = run(program, endpoints(nodes), name, "none", "1")
     check(status == 1 and "not exist" in said, f"{status}: {said}")
 

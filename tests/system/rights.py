@@ -259,4 +259,5 @@ def administration_socket(site):
 if __name__ == "__main__":
   tap.run([wrong_credentials, kafka_security.strangers, kafka_security.each_request_needs_its_right, kafka_security.verbs_differ, kafka_security.aliases,
            kafka_security.own_logs, kafka_security.consumer_protocol, kafka_security.transactions, kafka_security.daemons_act_for_sessions, sessions_end,
-           other_logs_over_http, trimming, group_numbers, native_quotas, http_and_kafka_quotas, parallel_http_quotas, allow_list, administration_socket], running)
+           other_logs_over_http, trimming, group_numbers, native_quotas, http_and_kafka_quotas, parallel_http_quotas, allow_list, administration_socket],
+          running)
