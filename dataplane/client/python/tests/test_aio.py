@@ -138,6 +138,10 @@ class Test(unittest.IsolatedAsyncioTestCase):
       if (member := await cancel_soon(self.member(lease=600), chance)) is not CANCELLED:
         await member.close()
     async with await asyncio.wait_for(self.member(follow=True), 60) as member:
+      for _ in range(600):  # A member opens before its share has arrived. An abandoned member would keep that for ten minutes.
+        if member.positions():
+          break
+        await asyncio.sleep(0.05)
       self.assertEqual(list(member.positions()), [0])
 
   async def test_aio_a_notice_outlives_a_cancelled_wait(self):

@@ -458,7 +458,7 @@ class Test(unittest.TestCase):
     with unittest.mock.patch.dict(os.environ, QUORATE_CONFIG=os.environ["QUORATE_TEST_CONFIG"]), quorate.Client() as client:
       self.assertIsInstance(client.undecided(), list)
       client._pump.cluster = "earlier"  # as if the configuration had changed since
-      self.assertRaisesRegex(quorate.ConfigError, f"'{CLUSTER}' instead of 'earlier'", client.undecided)
+      self.assertRaisesRegex(quorate.ConfigError, f"'{CLUSTER}', not 'earlier'", client.undecided)
       self.assertRaises(quorate.ConfigError, quorate.Client, "", "")
 
   def test_credentials(self):
