@@ -117,8 +117,6 @@ class Pump:
     start = time.monotonic()
     try:
       await aside.wait(None, lambda: self.library.quorate_connect_wait(aside.client, 0), timeout)
-      if aside.cluster != self.cluster:  # a client without endpoints has searched again
-        raise error_of(Code.FOREIGN, f"the configuration now leads to cluster {aside.cluster!r} instead of {self.cluster!r}: give the client endpoints")
       aside.add_chore(chore)
       with contextlib.suppress(Timeout):
         await self.wait(None, lambda: None if codes or aside._failure else AGAIN, time_left(timeout, start))
