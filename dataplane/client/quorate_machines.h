@@ -100,7 +100,10 @@ QUORATE_API uint64_t quorate_machine_sync(struct quorate_machine *machine);
 
 /** Ignore a kind that is not listed here. */
 enum quorate_event_kind {
-	/* Apply the command in `data`. `ticket` is 0 unless this instance has submitted it. */
+	/*
+	 * Apply the command in `data`, which is aligned to eight bytes. `ticket` is 0 unless this
+	 * instance has submitted the command.
+	 */
 	QUORATE_EVENT_APPLY = 1,
 	/* The time of quorate_machine_set_timer has come. The timer is now unset. */
 	QUORATE_EVENT_TIMER = 2,

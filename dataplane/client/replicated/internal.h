@@ -16,7 +16,7 @@ struct dp_received {
 	qr_ns arrived_ns;
 	struct dp_label label;
 	uint32_t size_bytes;
-	uint8_t bytes[];
+	_Alignas(8) uint8_t bytes[];
 };
 
 struct dp_digest {
