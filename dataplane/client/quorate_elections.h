@@ -64,7 +64,7 @@ QUORATE_API int quorate_election_resign(struct quorate_election *election, int t
 
 struct quorate_holder {
 	size_t size;
-	uint64_t epoch;	  /* 0: nobody holds the lease */
+	uint64_t epoch;	  /* 0: no candidate holds the lease */
 	const char *name; /* borrowed until the next call of this client; empty without a holder */
 	uint32_t lease_ms;
 };

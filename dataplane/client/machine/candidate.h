@@ -28,7 +28,7 @@ struct dp_candidate {
 	/* What the next question asks. After a loss or a resignation, `op` becomes OBSERVE. */
 	struct wire_campaign campaign;
 	bool observes; /* the owner's to set: ask even while `op` is OBSERVE */
-	/* Of the latest question. Only QR_EXPIRED ends the attempt: its wins arrive too late. */
+	/* The latest question's result. Only QR_EXPIRED, for late wins, ends the attempt. */
 	enum qr_error error;
 	enum qr_error resignation; /* the result of the latest one */
 

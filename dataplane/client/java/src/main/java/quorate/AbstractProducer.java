@@ -175,7 +175,7 @@ abstract class AbstractProducer extends Handle {
         () -> new Fence(out.getLong(0), out.getLong(Long.BYTES)));
   }
 
-  /** Lifts a partition's fence, whoever holds it. */
+  /** Lifts a partition's fence, even another producer's. */
   public void liftFence(int partition) {
     call(writer -> Native.writerLiftFence(writer, partition(partition)));
   }

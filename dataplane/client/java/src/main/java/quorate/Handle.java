@@ -82,7 +82,7 @@ abstract class Handle implements AutoCloseable {
     call(attempt, () -> null);
   }
 
-  /** As {@link #call}, but the poller makes the later attempts. They end when somebody else completes the future. */
+  /** As {@link #call}, but the poller makes the later attempts. The attempts end if other code completes the future. */
   final <T> CompletableFuture<T> callAsync(LongToIntFunction attempt, Supplier<T> result) {
     CompletableFuture<T> future = new CompletableFuture<>();
     BooleanSupplier watch = () -> {

@@ -25,7 +25,7 @@ final class Poller {
   private static final int PIPELINE_MIN = 256;
 
   final Arena arena = new Arena();
-  /** For the outputs of one call. */
+  /** Memory for the outputs of one native call. */
   final ByteBuffer out = Arena.allocate(128);
   final long outAddress = Native.address(out);
   /** The open handles, oldest first. */
