@@ -68,6 +68,19 @@ def priorities(_):
         equal(leads(nodes, "demo"), {1: 3, 3: 3}, "leaders")
 
 
+def absent_controller(_):
+    """A transfer ends in seconds although the node that leads the control log never had a daemon"""
+    with tap.small_cluster(SETTINGS) as nodes, Daemons(nodes) as daemons:
+        nodes.start()
+        nodes.wait_healthy()
+        nodes.quorate("member", "transfer", "_control", "1")
+        daemons.start(2, 3)
+        daemons.wait_ready(2, 3)
+        successor = nodes.leader() % 3 + 1
+        nodes.quorate("member", "transfer", "demo", str(successor), timeout=PATIENCE_S)
+        equal(nodes.leader(), successor, "leader")
+
+
 def slow_node(_):
     """Balancing gives no leaders to a node whose disk has just been slow, and a metric names that node"""
     if reason := smalldisk.unavailable():
@@ -101,4 +114,4 @@ def slow_node(_):
 if __name__ == "__main__":
     tap.keep_mounts_private()
     os.environ.pop("QUORATE_API", None)
-    tap.run([configured_logs, created_log, drained_node, priorities, slow_node], make)
+    tap.run([configured_logs, created_log, drained_node, priorities, absent_controller, slow_node], make)

@@ -4,9 +4,10 @@
  *
  * There are two signs of a dead controller. The first is a port that refuses connections after it
  * has accepted one, which shows within seconds. A port that has always refused proves nothing: it
- * may be behind a firewall, or open only to its own machine. The second sign is that no operation
- * has reported progress for a long time, that the autopilot ignores a failed node for as long, or
- * that the archive gets no points. That also finds a hung or firewalled controller.
+ * may be behind a firewall, or open only to its own machine. The second sign is that nobody
+ * begins a new operation, that no operation has reported progress for a long time, that the
+ * autopilot ignores a failed node for as long, or that the archive gets no points. That sign also
+ * finds a controller that hangs, is behind a firewall, or was never started.
  *
  * Either sign can be wrong. A needless failover costs little, because the new controller continues.
  * But the leadership must not circulate for ever, so each daemon backs off exponentially.
@@ -26,7 +27,8 @@
 #define MISSED_MAX 3		     /* looks, a second from one to the next */
 #define PROBE_INTERVAL (10 * SECOND) /* while there is nothing to carry out */
 #define SILENCE_MAX (3 * CTL_OPERATION_HEARTBEAT)
-#define GAP (10 * SECOND) /* between two looks */
+#define FIRST_REPORT_MAX (10 * SECOND) /* a controller reports a new operation in its next round */
+#define GAP (10 * SECOND)	       /* between two looks */
 #define REQUEST_TIMEOUT (SECOND / 2)
 #define PAUSE_MIN (20 * SECOND)
 #define PAUSE_MAX (3600 * SECOND)
@@ -119,23 +121,28 @@ static bool is_silent(const struct ctl_round *round, struct ctl_failover *failov
 {
 	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
 	uint64_t stepped = 0;
+	qr_ns patience = SILENCE_MAX;
 	bool runs = ignores_failure(round->picture, state);
 
 	for (uint32_t i = 0; i < ctl_state_operation_count(state); i++) {
 		const struct ctl_operation *operation = ctl_state_operation(state, i);
 
 		runs |= operation->state == CTL_OPERATION_RUNNING;
+		if (operation->state == CTL_OPERATION_RUNNING && operation->stepped == 0)
+			patience = FIRST_REPORT_MAX;
 		if (operation->stepped > stepped)
 			stepped = operation->stepped;
 	}
 	ctl_ledger_unlock(round->daemon->ledger);
 	/* after a gap the state may be as old as that: this daemon was held up, or the controller
 	 */
-	if (!runs || stepped != failover->stepped || round->now - failover->looked >= GAP)
+	if (!runs || stepped != failover->stepped || patience != failover->patience ||
+	    round->now - failover->looked >= GAP)
 		failover->stepped_at = round->now;
+	failover->patience = patience;
 	failover->stepped = stepped;
 	failover->looked = round->now;
-	return round->now - failover->stepped_at >= SILENCE_MAX;
+	return round->now - failover->stepped_at >= patience;
 }
 
 /*

@@ -252,6 +252,7 @@ struct ctl_failover {
 	qr_ns looked;	  /* at operations */
 	uint64_t stepped; /* the newest step of one */
 	qr_ns stepped_at; /* when that was seen */
+	qr_ns patience;	  /* how long the silence since then may last */
 	qr_ns next;	  /* when somebody is asked again */
 	qr_ns pause;	  /* from then to the time after */
 };

@@ -217,11 +217,28 @@ static void a_controller_that_hangs_is_replaced_in_the_end(void **state)
 	assert_int_equal(control->leader, 2);
 }
 
+static void an_operation_that_nobody_begins_waits_ten_seconds(void **state)
+{
+	uint64_t id = stage_ask("node.drain", "'node':3");
+
+	(void)state;
+	shut_door(1);
+	(void)stage_ask("operation.step", "'operation':%llu", (unsigned long long)id);
+	look(50, true);
+	(void)stage_ask("node.drain", "'node':1");
+	look(10, true);
+	assert_int_equal(stage.transfers, 0);
+	look(1, true);
+	assert_int_equal(control->leader, 2);
+}
+
 /* Its state may be as old as the pause: it cannot know. */
 static void who_was_held_up_itself_replaces_nobody(void **state)
 {
+	uint64_t id = stage_ask("node.drain", "'node':3");
+
 	(void)state;
-	(void)stage_ask("node.drain", "'node':3");
+	(void)stage_ask("operation.step", "'operation':%llu", (unsigned long long)id);
 	look(60, true);
 	stage.now += 3600 * SECOND;
 	look(60, true);
@@ -259,6 +276,7 @@ int main(void)
 		TEST(a_controller_whose_autopilot_ignores_a_dead_node_is_replaced),
 		TEST(nobody_is_replaced_while_there_is_nothing_to_do),
 		TEST(a_controller_that_hangs_is_replaced_in_the_end),
+		TEST(an_operation_that_nobody_begins_waits_ten_seconds),
 		TEST(who_was_held_up_itself_replaces_nobody),
 		TEST(the_control_log_does_not_go_round_for_ever),
 	};
