@@ -21,6 +21,7 @@ import tap
 import callers
 from cluster import freeze, mortal, wait_for
 from controld import Daemons
+from forwarder import Forwarder
 from tap import check, equal
 
 CLIENT = os.path.join(tap.SOURCE, "dataplane/client")
@@ -105,6 +106,23 @@ def without_a_quorum(nodes):
       nodes.signal(node, signal.SIGCONT)
     equal(left, 0, "the time left")
     check(election.campaign(60).epoch > first.epoch, "a lost lease has resumed")
+
+
+def a_one_way_cut(_):
+  """a holder whose requests or answers are lost is told before its successor begins"""
+  with Forwarder() as link, tap.small_cluster(nodes=1) as nodes, ThreadPoolExecutor() as pool:
+    address = link.udp(nodes.host(1))
+    nodes.start(flags=[f"--set=node.1.advertise={address}"])
+    with quorate.Client(address, nodes.name) as far, connect(nodes) as near:
+      for cut in ("drops_requests", "drops_answers"):
+        with far.election("demo", lease=1) as holder, near.election("demo", lease=1) as successor:
+          first = holder.campaign(60)
+          setattr(link, cut, True)
+          told = pool.submit(holder.await_loss, 60)
+          second = successor.campaign(60)
+          equal((holder.left, holder.await_loss(0), told.result()), (0, True, True), f"the holder's view at its successor's win, with {cut}")
+          check(second.epoch > first.epoch, f"{second} follows {first}")
+          setattr(link, cut, False)
 
 
 def a_new_leader_waits(nodes):
@@ -259,5 +277,5 @@ if __name__ == "__main__":
   if sys.argv[1:] == ["--measure"]:
     measure()
   else:
-    tap.run([taking_turns, an_abandoned_campaign, refusals, signals, the_manual, the_holder_is_shown, without_a_quorum, a_new_leader_waits, one_at_a_time,
-             rights], lambda: tap.running_cluster(logs=LOGS))
+    tap.run([taking_turns, an_abandoned_campaign, refusals, signals, the_manual, the_holder_is_shown, without_a_quorum, a_one_way_cut, a_new_leader_waits,
+             one_at_a_time, rights], lambda: tap.running_cluster(logs=LOGS))

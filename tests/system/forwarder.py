@@ -40,7 +40,7 @@ class Forwarder(threading.Thread):
         self.create = (lambda kind: outside.run(socket.socket, type=kind)) if outside else lambda kind: socket.socket(type=kind)
         self.selector = selectors.DefaultSelector()
         self.stops = False
-        self.drops_answers = False  # of UDP
+        self.drops_requests = self.drops_answers = False  # of UDP
 
     def _listen(self, kind, address):
         front = self.create(kind)
@@ -61,7 +61,8 @@ class Forwarder(threading.Thread):
             if client not in backs:
                 back = backs[client] = socket.socket(type=socket.SOCK_DGRAM)
                 self.selector.register(back, selectors.EVENT_READ, lambda: answer(back.recv(65536), client))
-            backs[client].sendto(datagram, split(target))
+            if not self.drops_requests:
+                backs[client].sendto(datagram, split(target))
 
         self.selector.register(front, selectors.EVENT_READ, relay)
         return address
