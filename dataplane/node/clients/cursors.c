@@ -401,6 +401,10 @@ void dp_cursors_request(struct dp_core *core, struct dp_group *group,
 
 	if (wire_is_base_cursor(request->name))
 		dp_cleaning_hear(core, group, request);
+	/* A leader of an older release would apply retention to a state machine's records. */
+	if (status == QR_OK && dp_level_is_below(core, WIRE_LEVEL_0_5_0) &&
+	    strcmp(request->name, WIRE_MACHINE_CURSOR) == 0)
+		status = QR_UNSUPPORTED;
 	if (status == QR_OK && writes && asker.is_claimed)
 		status = QR_BUSY;
 	if (status == QR_OK && writes) {

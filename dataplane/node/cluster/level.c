@@ -24,6 +24,15 @@ bool dp_level_includes(const struct dp_core *core, enum store_format format)
 	       format <= wire_level_row(core->levels.learned)->log_format;
 }
 
+bool dp_level_is_below(const struct dp_core *core, uint8_t level)
+{
+	uint64_t known = core->published == NULL
+				 ? WIRE_LEVEL_UNKNOWN
+				 : qr_later(core->published->level.confirmed, core->levels.learned);
+
+	return known != WIRE_LEVEL_UNKNOWN && known < level;
+}
+
 static void learn(struct dp_core *core, uint8_t level)
 {
 	level = (uint8_t)qr_earlier(level, WIRE_LEVEL_NEWEST);

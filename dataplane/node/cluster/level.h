@@ -20,6 +20,8 @@ struct dp_levels {
 uint8_t dp_core_learned_level(const struct dp_core *core);
 /** True if the confirmed level lets logs switch to this format by themselves. */
 bool dp_level_includes(const struct dp_core *core, enum store_format format);
+/** True if the cluster is known to have confirmed only an earlier level, so older nodes may run. */
+bool dp_level_is_below(const struct dp_core *core, uint8_t level);
 
 /** The peer has its turn: send it this node's level, if that is due. */
 void dp_level_tell(struct dp_core *core, const struct dp_peer *peer);
