@@ -22,20 +22,20 @@ import org.agrona.concurrent.UnsafeBuffer;
 
 public class AeronMember implements ClusteredService {
   private final UnsafeBuffer reply = new UnsafeBuffer(new byte[Long.BYTES]);
+  protected final ConsensusModule.Context consensus = new ConsensusModule.Context();
   protected Cluster cluster;
 
   public static void main(String[] arguments) {
     launch(new AeronMember());
   }
 
-  static void launch(ClusteredService service) {
+  static void launch(AeronMember service) {
     ErrorHandler print = System.err::println;
     Thread.setDefaultUncaughtExceptionHandler((thread, problem) -> {
       print.onError(problem);
       Runtime.getRuntime().halt(1);
     });
-    ClusteredMediaDriver.launch(new MediaDriver.Context().errorHandler(print), new Archive.Context(),
-                                new ConsensusModule.Context().errorHandler(print));
+    ClusteredMediaDriver.launch(new MediaDriver.Context().errorHandler(print), new Archive.Context(), service.consensus.errorHandler(print));
     ClusteredServiceContainer.launch(new ClusteredServiceContainer.Context().errorHandler(print).clusteredService(service));
   }
 

@@ -1,13 +1,16 @@
 // The service and the load of `scripts/bench machines`, once on Quorate and once on Aeron Cluster.
 //
-// A command puts a value of 56 bytes under one of 65,536 keys. The value begins with the command's number. The result is that
-// number and the one of the replaced value, so the client sees a lost or reordered command.
+// A command puts a value of 56 bytes under one of 65,536 keys. The value begins with the command's number. The result has three
+// numbers: of the command, of the replaced value, and of the command that was applied before. So the client sees a lost, repeated
+// or reordered command.
 //
 // A member prints "elected NANOS" when it becomes the leader. A client prints an empty line when it has connected. For each
 // line "IN_FLIGHT WARMUP_SECONDS SECONDS" of its input, it prints its figures as JSON and an empty line.
 
 import io.aeron.Aeron;
+import io.aeron.Image;
 import io.aeron.Publication;
+import io.aeron.cluster.ConsensusModule;
 import io.aeron.cluster.client.AeronCluster;
 import io.aeron.cluster.client.EgressListener;
 import io.aeron.cluster.service.ClientSession;
@@ -27,6 +30,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Random;
 import java.util.Scanner;
+import java.util.concurrent.TimeUnit;
 import org.agrona.DirectBuffer;
 import org.agrona.concurrent.AgentInvoker;
 import org.agrona.concurrent.IdleStrategy;
@@ -37,20 +41,24 @@ import quorate.Machine;
 import quorate.StateMachine;
 
 public final class KeyValue implements StateMachine {
-  private static final int KEYS = 1 << 16, COMMAND_BYTES = 64, RESULT_BYTES = 16;
+  private static final int KEYS = 1 << 16, COMMAND_BYTES = 64, RESULT_BYTES = 24;
 
   private final Map<Long, byte[]> values = new HashMap<>();
+  private long lastNumber = -1;
 
   @Override
   public byte[] apply(byte[] command, Context unused) {
     ByteBuffer words = ByteBuffer.wrap(command);
     byte[] replaced = values.put(words.getLong(0), Arrays.copyOfRange(command, Long.BYTES, COMMAND_BYTES));
-    return ByteBuffer.allocate(RESULT_BYTES).putLong(words.getLong(Long.BYTES)).putLong(replaced == null ? -1 : ByteBuffer.wrap(replaced).getLong()).array();
+    long previous = lastNumber;
+    lastNumber = words.getLong(Long.BYTES);
+    return ByteBuffer.allocate(RESULT_BYTES).putLong(lastNumber).putLong(replaced == null ? -1 : ByteBuffer.wrap(replaced).getLong()).putLong(previous).array();
   }
 
   @Override
   public void save(OutputStream out) throws IOException {
     DataOutputStream data = new DataOutputStream(out);
+    data.writeLong(lastNumber);
     data.writeInt(values.size());
     for (Map.Entry<Long, byte[]> entry : values.entrySet()) {
       data.writeLong(entry.getKey());
@@ -62,6 +70,7 @@ public final class KeyValue implements StateMachine {
   public void load(InputStream in) throws IOException {
     DataInputStream data = new DataInputStream(in);
     values.clear();
+    lastNumber = data.readLong();
     for (int left = data.readInt(); left > 0; left--)
       values.put(data.readLong(), data.readNBytes(COMMAND_BYTES - Long.BYTES));
   }
@@ -83,6 +92,7 @@ public final class KeyValue implements StateMachine {
     private final int[] microseconds = new int[1_000_000];
     private long beginNs, endNs, lastNs, longestGapNs;
     long sent, answered;
+    long resent = -1; // the only command that may be applied twice
     int inFlightMax;
 
     // Returns when `isOver`.
@@ -102,19 +112,17 @@ public final class KeyValue implements StateMachine {
     }
 
     void onResult(byte[] result) {
-      long nowNs = System.nanoTime(), number = ByteBuffer.wrap(result).getLong(0), replaced = ByteBuffer.wrap(result).getLong(Long.BYTES);
-      if (replaced != Math.max(-1, number - KEYS) && !(replaced == number && mayRepeat()))
-        fail("command " + number + " has replaced the value of command " + replaced);
+      ByteBuffer words = ByteBuffer.wrap(result);
+      long nowNs = System.nanoTime(), number = words.getLong(), replaced = words.getLong(), previous = words.getLong();
+      boolean isFirst = replaced == Math.max(-1, number - KEYS) && previous == number - 1;
+      if (number != answered || !(isFirst || number == resent && replaced == number && previous == number))
+        fail("expected the result of command " + answered + ", but " + number + " followed " + previous + " and replaced " + replaced);
       if (nowNs >= beginNs && nowNs < endNs)
         microseconds[(int) Math.min((nowNs - sentNs[(int) (number % KEYS)]) / 1000, microseconds.length - 1)]++;
       if (nowNs >= beginNs)
         longestGapNs = Math.max(longestGapNs, nowNs - lastNs);
       lastNs = nowNs;
       answered++;
-    }
-
-    boolean mayRepeat() {
-      return false;
     }
 
     private int percentile(long count, int rank) {
@@ -139,8 +147,8 @@ public final class KeyValue implements StateMachine {
           endNs = beginNs + (long) (seconds * 1e9);
           drive();
           long count = Arrays.stream(microseconds).asLongStream().sum();
-          System.out.println("{\"per_s\": " + count / seconds + ", \"p50_us\": " + percentile(count, 50) + ", \"p99_us\": " + percentile(count, 99)
-                             + ", \"gap_ms\": " + longestGapNs / 1e6 + "}\n");
+          System.out.println("{\"samples\": " + count + ", \"per_s\": " + count / seconds + ", \"p50_us\": " + percentile(count, 50)
+                             + ", \"p99_us\": " + percentile(count, 99) + ", \"gap_ms\": " + longestGapNs / 1e6 + "}\n");
         }
       }
     }
@@ -195,6 +203,14 @@ public final class KeyValue implements StateMachine {
       launch(new AeronService());
     }
 
+    // Cold JVMs cannot finish an election within a short timeout, so the first election has its own timeouts. An election reads
+    // them from the context whenever it needs them, while the failure detector has already copied the configured one.
+    @Override
+    public void onStart(Cluster cluster, Image snapshot) {
+      super.onStart(cluster, snapshot);
+      consensus.leaderHeartbeatTimeoutNs(TimeUnit.SECONDS.toNanos(10)).electionTimeoutNs(TimeUnit.MILLISECONDS.toNanos(500));
+    }
+
     @Override
     public void onSessionMessage(ClientSession session, long time, DirectBuffer buffer, int offset, int length, Header header) {
       buffer.getBytes(offset, command);
@@ -204,9 +220,12 @@ public final class KeyValue implements StateMachine {
         cluster.idleStrategy().idle();
     }
 
+    // onRoleChange is too early: it also reports a leader whose term no follower joins, and which never serves.
     @Override
-    public void onRoleChange(Cluster.Role role) {
-      if (role == Cluster.Role.LEADER)
+    public void onNewLeadershipTermEvent(long term, long position, long time, long termBase, int leader, int session, TimeUnit unit, int version) {
+      consensus.leaderHeartbeatTimeoutNs(ConsensusModule.Configuration.leaderHeartbeatTimeoutNs());
+      consensus.electionTimeoutNs(ConsensusModule.Configuration.electionTimeoutNs());
+      if (cluster.role() == Cluster.Role.LEADER && leader == cluster.memberId())
         store.onElected(0);
     }
   }
@@ -216,7 +235,7 @@ public final class KeyValue implements StateMachine {
     private final IdleStrategy idle = Configuration.sharedIdleStrategy(null);
     private final UnsafeBuffer message = new UnsafeBuffer(command.array());
     private final byte[] result = new byte[RESULT_BYTES];
-    private boolean isUnsent, hasRepeated;
+    private boolean isUnsent;
     private AgentInvoker driver, conductor;
     private AeronCluster cluster;
 
@@ -234,7 +253,8 @@ public final class KeyValue implements StateMachine {
     @Override
     public void onMessage(long session, long time, DirectBuffer buffer, int offset, int length, Header header) {
       buffer.getBytes(offset, result);
-      if (ByteBuffer.wrap(result).getLong() >= answered) // else it answers a repeated command for the second time
+      long number = ByteBuffer.wrap(result).getLong();
+      if (number != resent || number == answered) // else this is the second result of the resent command
         onResult(result);
     }
 
@@ -244,12 +264,8 @@ public final class KeyValue implements StateMachine {
       if (sent - answered > 1)
         fail("the leader has changed under a pipelined load");
       isUnsent = sent > answered;
-      hasRepeated = true;
-    }
-
-    @Override
-    boolean mayRepeat() {
-      return hasRepeated;
+      if (isUnsent)
+        resent = answered;
     }
 
     @Override
