@@ -248,6 +248,12 @@ def restarts(site):
   wait_for_data(lambda: producer.fetch_offset("crash", "input") == (0, 3, "note"), 60, "the group's offset")
 
 
+def knows_leaders(site, node, *logs):
+  with site.connect(node) as connection:
+    topics = connection.ask(MetadataRequest[1](logs)).topics
+  return all(partitions and all(leader > 0 for _, _, leader, *_ in partitions) for *_, partitions in topics)
+
+
 def restored(site):
   """A producer from before a restore cannot commit a transaction whose first records the restore has lost"""
   nodes, backup = site.nodes, f"{site.nodes.directory}/backup"
@@ -263,12 +269,14 @@ def restored(site):
   nodes.start()
   site.daemons.start()
   nodes.wait_healthy()
-  started(site, "waits for the homes")
+  # The homes get their leaders last, and each gateway learns of those at its own next poll. Until then it refuses a batch at once
+  # with the retriable TIMED_OUT. Kafka also answers with a retriable error while a transaction's coordinator is unavailable.
+  nodes.wait_everywhere(lambda node: knows_leaders(site, node, HOMES, "restored"), "each gateway knows the leaders")
   for producer in producers:
-    check(producer.send("restored", b"torn", 1) != 0, "the old producer goes on")
-    equal(patiently(lambda old=producer: old.end(True)), FENCED, "the old producer's commit")
+    equal(producer.send("restored", b"torn", 1), INVALID_EPOCH if producer.bumping else FENCED, "the old producer's batch")
+    equal(producer.end(True), FENCED, "the old producer's commit")
     heir = started(site, producer.name, producer.bumping)
-    equal((patiently(lambda new=heir: new.send("restored", b"new", 1)), heir.end(True)), (0, 0), "a new producer's transaction")
+    equal((heir.send("restored", b"new", 1), heir.end(True)), (0, 0), "a new producer's transaction")
   equal(visible(site, "restored", 1), [b"new", b"new"], "the records")
 
 
