@@ -125,7 +125,8 @@ static const struct command commands[] = {
 	{"backup", 1, TOOL_DIRECTORIES_MAX, tool_backup, "DIR [DIR...]",
 	 " group output majority-lost up-to-damage local-only archive" ARCHIVE_OPTIONS,
 	 "Write a node's committed logs to standard output, or to a file.\v"
-	 "The backup of a running node lacks about the last second, and more if the node lags. "
+	 "The node may be running. The command reports last entries that it cannot prove "
+	 "committed. "
 	 "Further directories are replicas, which supply what is damaged in the first. Offloaded "
 	 "records come from the node's archive.\n\n"
 	 "Example:\n  quorate backup /var/lib/quorate/1 -o events.backup"},

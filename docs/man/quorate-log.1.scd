@@ -34,8 +34,8 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 	Print the entries of one group, one per line.
 
 *backup* _DIR_...
-	Write the entries that the first directory proves committed to standard output. The node may be running; the backup then lacks about the newest second,
-	or more if the node lags. One line per group reports the age of its newest entry. Further directories are replicas, which supply what is damaged in the first.
+	Write the entries that the first directory proves committed to standard output. The node may be running; the command then waits for it to note its latest commits.
+	*LEFT OUT* reports unproven entries that may have been acknowledged. One line per group reports the age of its newest entry. Further directories are replicas, which supply what is damaged in the first.
 	Offloaded records come from the node's archive, or from *--archive*.
 
 *restore* _FILE_... _DIR_

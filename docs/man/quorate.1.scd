@@ -964,8 +964,8 @@ These run *quorate-log*(1), which also describes *restore --archive*, and *--arc
 ## backup DIR [DIR...] [-o FILE]
 
 Runs *quorate-log backup*. It writes the logs of a node's data directory to one file or to standard output, up to the last entry that the
-directory proves to be committed. The node may be running, and the command writes nothing into its directory. The backup includes what was committed a second
-before the command read each group, or less if the node lags. For each partition, a line on standard error names the log, counts the
+directory proves to be committed. The node may be running, and the command writes nothing into its directory. It waits some seconds at most for a running node
+to note its latest commits, and prints *LEFT OUT* if entries that may have been acknowledged stay unproven. A node that lags has less. For each partition, a line on standard error names the log, counts the
 entries, records and bytes, and gives the age of the newest entry. The names of configured logs come from the configuration, if there is one
 (*quorate --config* _FILE_ *backup* ...).
 

@@ -7,6 +7,7 @@ records at the same offsets, knows what producers have appended, and goes on. Wh
 backup leaves nothing.
 """
 
+import contextlib
 import glob
 import os
 import random
@@ -140,16 +141,45 @@ def of_nodes_that_were_killed():
 def of_a_node_that_has_just_stopped():
     """the backup of a node that was stopped right after an append has that record"""
     with tap.running_cluster() as nodes:
-        # The producer stays, because the entry that closes its session would prove the record's commit.
-        with subprocess.Popen([nodes.binary("quorate"), "--config", nodes.config, "append", "demo"], stdin=subprocess.PIPE,
-                              stdout=subprocess.DEVNULL) as producer:
+        with appending(nodes) as append_one:
             for node in nodes.nodes:
-                os.write(producer.stdin.fileno(), b"a record\n")
-                wait_for(lambda: nodes.quorate("read", "demo").stdout.count(b"\n") == node, 60, "the record is committed")
+                append_one(b"record %d" % node)
                 nodes.wait_caught_up(node)
                 nodes.stop(node)
                 equal(back_up(nodes, node, f"backup-{node}")[1].end, node, "the end of the backup")
                 nodes.start(node)
+
+
+@contextlib.contextmanager
+def appending(nodes):
+    """Yield a function that appends a record. No later entry proves its commit, because the session stays open."""
+    with subprocess.Popen(mortal([nodes.binary("quorate"), "--config", nodes.config, "append", "demo"]), stdin=subprocess.PIPE,
+                          stdout=subprocess.DEVNULL) as producer:
+        def append_one(record):
+            os.write(producer.stdin.fileno(), record + b"\n")
+            wait_for(lambda: record in nodes.quorate("read", "demo").stdout, 60, "the record is committed")
+
+        try:
+            yield append_one
+        finally:
+            producer.kill()
+
+
+def has_or_reports_the_last_record():
+    """a running node's backup has the last record, and so has a crashed sole voter's; another crashed node's has it or says so"""
+    for count in (1, 3):
+        with tap.small_cluster(nodes=count) as nodes:
+            nodes.start()
+            node = nodes.leader()
+            with appending(nodes) as append_one:
+                append_one(b"first")
+                equal(back_up(nodes, node, "live")[1].end, 1, "the end of a running node's backup")
+                append_one(b"second")
+                nodes.wait_caught_up(node)
+                nodes.kill_all()
+            said = tool(nodes, "backup", nodes.data(node), "-o", os.path.join(nodes.directory, "crashed"))
+            is_reported = "LEFT OUT: 1 later entry" in said
+            equal(Extent(said).end, 1 if count == 3 and is_reported else 2, f"the end of a crashed node's backup: {said}")
 
 
 def segment_files(nodes, node):
@@ -321,5 +351,5 @@ def full_disks():
 
 if __name__ == "__main__":
     tap.keep_mounts_private()
-    tap.run([of_a_running_node, of_nodes_that_were_killed, of_a_node_that_has_just_stopped, of_a_log_that_begins_later,
-             no_whole_backup, encrypted, full_disks])
+    tap.run([of_a_running_node, of_nodes_that_were_killed, of_a_node_that_has_just_stopped, has_or_reports_the_last_record,
+             of_a_log_that_begins_later, no_whole_backup, encrypted, full_disks])

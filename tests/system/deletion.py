@@ -4,7 +4,6 @@
 import contextlib
 import json
 import os
-import shutil
 import subprocess
 
 import tap
@@ -81,16 +80,11 @@ def interrupted(daemons):
 
   backup, restored = (os.path.join(nodes.directory, name) for name in ("backup", "restored"))
   group = str(nodes.group("half")["group"])
-
-  def has_close_entry():  # a backup can lack the last two seconds, and so even the log
-    shutil.rmtree(restored, ignore_errors=True)
-    with contextlib.suppress(FileNotFoundError):
-      os.remove(backup)
-    nodes.quorate("backup", nodes.data(1), "-o", backup)
-    nodes.quorate("restore", backup, restored, "--node", "1")
-    return b" close " in nodes.quorate("dump", restored, "--group", group, check=False).stdout
-
-  wait_for(has_close_entry, 30, "a close entry in the restored log")
+  nodes.quorate("backup", nodes.data(1), "-o", backup)
+  nodes.quorate("restore", backup, restored, "--node", "1")
+  check(b" close " in nodes.quorate("dump", restored, "--group", group).stdout, "the restored log has no close entry")
+  with open(backup, "rb") as file:
+    check(b"still open" in file.read(), "the backup lacks the last record")
   with open(os.path.join(restored, f"group-{int(group):08x}", "state"), "rb") as slots:
     equal(slots.read(5)[4], 3, "the format of the restored slots")
   check(b"not confirmed" not in nodes.quorate("log", "delete", "half", "--yes").stderr, "the deletion is not confirmed")

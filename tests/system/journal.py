@@ -188,7 +188,7 @@ def a_single_node_reports_its_loss(_):
 
 def lone_appends_use_the_journal(_):
     """one busy partition's lone appends use the journal and survive kill -9; with erase_expired they stay out of it"""
-    lines = b"".join(b"lone-%d-\n" % number for number in range(3000)) + b"an entry that proves the commit of the one before it\n"
+    lines = b"".join(b"lone-%d-\n" % number for number in range(3000))
     for erases, expected in (("off", {"journal"}), ("on", {"seg"})):
         with tap.small_cluster({"storage": {"erase_expired": erases}}, nodes=1, logs=("demo",)) as nodes:
             start(nodes)

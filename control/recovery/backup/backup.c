@@ -3,8 +3,9 @@
  * as one stream (docs/formats/backup.md). The node may run: nothing is written, and nothing locked.
  *
  * What an entry needs to be taken is that it is settled, or that a sound entry behind it, in the
- * same chain, says that it was committed. What is above may still lose an election, and nobody was
- * told of it: it is held back until a header behind it speaks for it, and left out if none does.
+ * same chain, says that it was committed, or that its stopped node is the only voter. Later entries
+ * may have been acknowledged, but may also lose an election. The backup waits for a running node
+ * to settle them (recent.c). It leaves out those that stay unproven, and reports them.
  *
  * A group begins where the log does, with the snapshot that stands for what was in front of it. If
  * retention moves on and takes what was to be read, the group begins again, in the same stream; a
@@ -24,6 +25,7 @@
  */
 #include "storage/format/backup.h"
 #include "control/recovery/backup/backup.h"
+#include "control/recovery/backup/recent.h"
 #include "control/recovery/tool.h"
 #include "storage/journal/journal.h"
 
@@ -43,6 +45,7 @@ struct copy {
 	struct store_backup_group begin;
 	struct store_backup_end end; /* with the blocks of all rounds */
 	const char *survivor;	     /* the directory that had its last entries */
+	uint64_t unproven_count;
 	bool has_offloaded;
 	bool is_deleted;
 };
@@ -55,6 +58,7 @@ static struct {
 	uint32_t passes;    /* over all groups */
 	uint64_t newest_ns; /* the latest append time */
 	uint64_t point_ns;
+	uint64_t begun_ns; /* as in struct tool_backup */
 	bool has_transactions;
 	bool has_new_start; /* this pass has met a deleted log, or a log's deleted beginning */
 } stream;
@@ -139,8 +143,11 @@ static enum qr_error copy_group(struct tool_backup *backup)
 		memmove(copy + 1, copy, (stream.count++ - at) * sizeof(*copy));
 	if (backup->continues)
 		backup->end.blocks += copy->end.blocks;
-	*copy = (struct copy){backup->group, backup->begin, backup->end,
+	*copy = (struct copy){backup->group,
+			      backup->begin,
+			      backup->end,
 			      directories[backup->survivors.best].path,
+			      .unproven_count = backup->unproven_count,
 			      .has_offloaded = backup->has_offloaded};
 	stream.ends++;
 	stream.has_transactions |= backup->has_transactions;
@@ -170,6 +177,7 @@ static bool back_up_group(const struct tool_options *options, struct tool_output
 		.majority_lost = options->majority_lost,
 		.up_to_damage = options->up_to_damage,
 		.round = stream.round,
+		.begun_ns = stream.begun_ns,
 		.offloaded = options->local_only ? NULL : &offloaded,
 	};
 	uint64_t before_bytes = output->size_bytes;
@@ -282,6 +290,17 @@ static bool await_files(const struct tool_options *options)
 	return false;
 }
 
+/** Wait until the running node's files prove its commits so far. Returns as await_files does. */
+static bool await_commits(const struct tool_options *options)
+{
+	stream.begun_ns = tool_wall_ns();
+	if (!await_files(options))
+		return false;
+	tool_directory_list(&directories[0]);
+	tool_recent_await(&directories[0], options);
+	return await_files(options);
+}
+
 /** Choose the backup's point in time, and wait until the node's files show all earlier commits. */
 static void await_point(void)
 {
@@ -297,6 +316,8 @@ static void await_point(void)
 
 static void print_copies(const struct tool_options *options)
 {
+	bool has_unproven = false;
+
 	for (const struct copy *copy = stream.copies; copy != stream.copies + stream.count;
 	     copy++) {
 		char name[TOOL_NAME_BYTES];
@@ -307,6 +328,20 @@ static void print_copies(const struct tool_options *options)
 			(void)fprintf(stderr, "group %u: its last entries are from %s\n",
 				      copy->group, copy->survivor);
 		}
+		if (copy->unproven_count != 0 && !copy->is_deleted) {
+			(void)fprintf(stderr,
+				      "group %u: %sLEFT OUT: %llu later %s that may have been "
+				      "acknowledged\n",
+				      copy->group, name, (unsigned long long)copy->unproven_count,
+				      copy->unproven_count == 1 ? "entry" : "entries");
+			has_unproven = true;
+		}
+	}
+	if (has_unproven) {
+		tool_complain(
+			"this node does not know whether the entries that were left out are "
+			"committed: repeat the backup while it runs with a quorum. If the other "
+			"nodes are lost, use --majority-lost");
 	}
 }
 
@@ -336,7 +371,7 @@ static bool back_up_all(const struct tool_options *options, struct tool_output *
 	bool sound;
 
 	write_header(output, identity);
-	if (is_running && !await_files(options))
+	if (is_running && !await_commits(options))
 		return false;
 	sound = back_up_round(options, output);
 	/* The point must lie after the start of every log. */

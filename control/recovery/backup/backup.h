@@ -30,6 +30,10 @@ struct tool_backup {
 	bool has_left;			  /* the latest configuration lacks the directory's node */
 	bool has_close;			  /* a close entry was written */
 	bool has_transactions;		  /* an entry that was written has a transaction's chunk */
+	struct qr_configuration members;  /* the latest one that was read */
+	uint64_t
+		begun_ns; /* wall clock at the start of a running node's backup; 0: it is stopped */
+	uint64_t unproven_count; /* entries that were left out, but may have been acknowledged */
 	struct store_problem problem;
 };
 

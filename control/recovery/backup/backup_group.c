@@ -17,6 +17,7 @@
 #include "control/recovery/backup/access.h"
 #include "control/recovery/backup/backup.h"
 #include "control/recovery/backup/kept.h"
+#include "control/recovery/backup/members.h"
 #include "control/recovery/backup/run.h"
 #include "control/recovery/tool.h"
 
@@ -200,6 +201,7 @@ static void write_snapshot_bytes(struct tool_backup *backup, struct store_snapsh
 	if (header.format >= STORE_FORMAT_PACKED)
 		header.retained_records = header.base.offset - qr_earlier(kept, header.base.offset);
 	store_snapshot_encode(bytes, &header);
+	(void)tool_members_read_snapshot(&backup->members, &header, bytes);
 	tool_output_write(backup->output,
 			  (struct qr_span){bytes, store_snapshot_file_bytes(&header)});
 }
@@ -269,6 +271,7 @@ static enum qr_error write_beginning(struct tool_backup *backup, const struct to
 	uint32_t count;
 
 	backup->has_offloaded = false;
+	backup->members = group->configuration;
 	if (error == QR_OK && group->snapshot_count != 0)
 		kept = find_kept(backup, source, files);
 	if (error == QR_OK && kept < group->start.offset && backup->offloaded != NULL)
@@ -389,14 +392,39 @@ static void let_go(struct tool_backup *backup, struct held *held, qr_index commi
 static void note_members(struct tool_backup *backup, const struct store_entry *entry,
 			 const uint8_t *bytes)
 {
-	const struct qr_span payload = {bytes + STORE_ENTRY_HEADER_BYTES, entry->payload_bytes};
-	struct qr_configuration next;
-
-	if (entry->kind == QR_ENTRY_CONFIGURATION &&
-	    store_configuration_decode(payload, &next) == QR_OK) {
-		backup->has_left = !qr_nodes_has(next.voters | next.learners,
+	if (tool_members_read_entry(&backup->members, entry, bytes)) {
+		backup->has_left = !qr_nodes_has(backup->members.voters | backup->members.learners,
 						 backup->directories[0].identity.node);
 	}
+}
+
+/**
+ * True if the entry that was just read is committed because its node is the only voter, and has
+ * elected itself. A running node's entry may not be durable yet, so the slots decide there.
+ */
+static bool is_sole_voters_entry(const struct tool_backup *backup, const struct tool_source *source)
+{
+	const struct store_slot *slot = &source->replica.slot;
+
+	return backup->begun_ns == 0 && source->current == source->first &&
+	       backup->members.voters == qr_nodes_of(slot->node) &&
+	       !qr_configuration_is_joint(&backup->members) && slot->state.vote == slot->node &&
+	       !slot->state.amnesia;
+}
+
+/** Count the held entries that a client may have seen acknowledged before the backup began. */
+static uint64_t count_unproven(const struct tool_backup *backup, const struct held *held)
+{
+	struct store_entry entry;
+	uint64_t count = 0;
+
+	for (size_t at_bytes = 0; at_bytes < held->used_bytes &&
+				  store_entry_decode(held->bytes + at_bytes, &entry) == QR_OK;
+	     at_bytes += (size_t)entry.blocks * QR_BLOCK_BYTES) {
+		count += entry.kind != QR_ENTRY_NOOP &&
+			 (backup->begun_ns == 0 || entry.time_ns < backup->begun_ns);
+	}
+	return count;
 }
 
 static enum qr_error write_entries(struct tool_backup *backup, struct tool_source *source,
@@ -414,6 +442,8 @@ static enum qr_error write_entries(struct tool_backup *backup, struct tool_sourc
 		if (entry.term > backup->begin.term)
 			return QR_OK;
 		note_members(backup, &entry, bytes.data);
+		if (is_sole_voters_entry(backup, source))
+			source->commit = qr_later(source->commit, entry.index);
 		let_go(backup, held, source->commit);
 		if (entry.index <= source->commit) {
 			write_entry(backup, &entry, bytes.data);
@@ -495,6 +525,7 @@ static bool take_offloaded(void *context, const struct store_entry *entry, const
 
 	if (entry->term > backup->begin.term || tool_output_has_failed(backup->output))
 		return false;
+	(void)tool_members_read_entry(&backup->members, entry, bytes);
 	write_entry(backup, entry, bytes);
 	return true;
 }
@@ -540,6 +571,7 @@ static enum qr_error write_rest(struct tool_backup *backup, struct tool_source *
 	} else if (error == QR_OK) {
 		error = write_entries(backup, source, &held);
 	}
+	backup->unproven_count = count_unproven(backup, &held);
 	free(held.bytes);
 	return error;
 }

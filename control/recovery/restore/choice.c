@@ -4,15 +4,10 @@
  */
 #include "control/recovery/restore/choice.h"
 
-#include "consensus/base/configuration.h"
+#include "control/recovery/backup/members.h"
 
 #include <stdio.h>
 #include <string.h>
-
-/* Of a snapshot's state: docs/formats/snapshot.md. */
-#define TERM_RUN_BYTES 16
-#define SESSION_REST_BYTES 32 /* between the id and the number of chunks */
-#define CHUNK_BYTES 28
 
 /** The backup that is being read. */
 struct reading {
@@ -83,22 +78,6 @@ static enum qr_error weigh(struct tool_choice *choice, const struct reading *rea
 
 /* ---- a session that is open ---- */
 
-/** Read a snapshot's state to the end of its producer table. Returns any session in it; 0: none. */
-static uint64_t read_sessions(struct qr_reader *state)
-{
-	uint64_t first = 0;
-
-	(void)qr_read_bytes(state, (size_t)qr_read_u32(state) * TERM_RUN_BYTES);
-	for (uint32_t left = qr_read_u32(state); left != 0 && !state->failed; left--) {
-		uint64_t session = qr_read_u64(state);
-
-		first = first != 0 ? first : session;
-		(void)qr_read_bytes(state, SESSION_REST_BYTES);
-		(void)qr_read_bytes(state, (size_t)qr_read_u32(state) * CHUNK_BYTES);
-	}
-	return first;
-}
-
 /** What was opened last is open. Behind an expiry there is room, until something is opened. */
 static void note_changes(struct reading *reading, struct qr_span payload)
 {
@@ -111,40 +90,21 @@ static void note_changes(struct reading *reading, struct qr_span payload)
 
 /* ---- who belongs to a group ---- */
 
-/**
- * Where the log begins, the snapshot knows who belonged to the group then. A snapshot whose state
- * ends with the producer table is older than any change of members.
- */
+/** Where the log begins, the snapshot knows who belonged to the group then. */
 static void note_snapshot(struct reading *reading, const struct store_snapshot *snapshot,
 			  const uint8_t *bytes)
 {
-	struct qr_reader state =
-		qr_reader_over(bytes + STORE_SNAPSHOT_HEADER_BYTES, snapshot->state_bytes);
-	struct qr_span members = {.size_bytes = STORE_CONFIGURATION_BYTES};
-	struct qr_configuration found;
-
 	if (snapshot->base.index != reading->group.before.index)
 		return;
-	reading->session = read_sessions(&state);
-	(void)qr_read_u64(&state); /* the configuration's index */
-	members.data = qr_read_bytes(&state, members.size_bytes);
-	if (state.failed || store_configuration_decode(members, &found) != QR_OK)
-		return;
-	if (qr_read_u32(&state) >= STORE_FORMAT_CLOSABLE)
-		found.rules = store_rules_get(&state);
-	if (qr_configuration_is_valid(&found))
-		reading->configuration = found;
+	reading->session = tool_members_read_snapshot(&reading->configuration, snapshot, bytes);
 }
 
 static void note_entry(struct reading *reading, const struct store_entry *entry,
 		       const uint8_t *bytes)
 {
 	const struct qr_span payload = {bytes + STORE_ENTRY_HEADER_BYTES, entry->payload_bytes};
-	struct qr_configuration found;
 
-	if (entry->kind == QR_ENTRY_CONFIGURATION &&
-	    store_configuration_decode(payload, &found) == QR_OK)
-		reading->configuration = found;
+	(void)tool_members_read_entry(&reading->configuration, entry, bytes);
 	if (entry->kind == QR_ENTRY_SESSION)
 		note_changes(reading, payload);
 }

@@ -102,10 +102,29 @@ static void what_is_not_committed_is_left_out(void **state)
 	(void)state;
 	logs_make_settled(0, 100, 120, 150);
 	back_up("entries 1 to 120");
+	back_up("group 3: LEFT OUT: 30 later entries that may have been acknowledged");
 	restore(1);
 	assert_int_equal(LOGS_RUN("diff", logs_paths[0], logs_paths[1]), 0);
 	said("identical up to entry 120");
 	opens_with(1, 120);
+}
+
+static void a_stopped_sole_voter_proves_all_its_entries(void **state)
+{
+	struct store_log_parameters alone = logs_parameters;
+	struct store_problem problem;
+	struct files_log files;
+
+	(void)state;
+	alone.configuration.voters = qr_nodes_of(FILES_NODE);
+	assert_int_equal(files_open(&files, logs_paths[0], &alone, &problem), QR_OK);
+	store_save_state(files.log,
+			 &(struct qr_hard_state){.term = 1, .vote = FILES_NODE, .generation = 1});
+	files_drain(&files);
+	assert_int_equal(files_append(&files, 5000, 9), QR_OK);
+	files_drain(&files);
+	files_close(&files);
+	back_up("entries 1 to 1,");
 }
 
 static void a_log_of_which_nothing_is_committed_begins_as_a_new_one(void **state)
@@ -711,6 +730,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(what_is_restored_is_the_same),
 		TEST(what_is_not_committed_is_left_out),
+		TEST(a_stopped_sole_voter_proves_all_its_entries),
 		TEST(a_log_of_which_nothing_is_committed_begins_as_a_new_one),
 		TEST(a_log_without_its_beginning_comes_with_its_snapshots),
 		TEST(a_node_that_runs_is_backed_up),

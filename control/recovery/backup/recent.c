@@ -1,0 +1,59 @@
+/*
+ * A node acknowledges an entry at once, but notes the commit in its slots about a second later.
+ * Until then, nothing on its disk proves that a log's last entries are committed.
+ *
+ * Writes nothing. Errors only end the wait: the backup meets them again, and reports them.
+ */
+#include "control/recovery/backup/recent.h"
+
+#include "control/recovery/backup/source.h"
+
+#include <time.h>
+
+#define PAUSE_NS 50000000
+#define PATIENCE_NS (2 * TOOL_LAG_NS) /* allows for a busy disk */
+
+static uint64_t monotonic_ns(void)
+{
+	struct timespec now = {0};
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &now);
+	return (uint64_t)now.tv_sec * TOOL_NS_PER_S + (uint64_t)now.tv_nsec;
+}
+
+static void await_group(struct tool_source *source, uint64_t deadline_ns)
+{
+	const struct timespec pause = {.tv_nsec = PAUSE_NS};
+	struct store_slot slot = source->replica.slot;
+	struct store_entry entry;
+	struct qr_span bytes;
+
+	/* The slots of a log in memory never note a commit. */
+	if (slot.lazy || slot.reset || tool_source_begin(source, &slot.settled) != QR_OK)
+		return;
+	while (monotonic_ns() < deadline_ns && tool_source_next(source, &entry, &bytes) == QR_OK)
+		continue;
+	while (slot.settled.index < source->last.index && monotonic_ns() < deadline_ns) {
+		(void)nanosleep(&pause, NULL);
+		if (!store_directory_await_files(&source->directories->directory) ||
+		    tool_replica_slot(&source->replica, &slot) != QR_OK)
+			return;
+	}
+}
+
+void tool_recent_await(const struct tool_directory *directory, const struct tool_options *options)
+{
+	uint64_t begun_ns = monotonic_ns();
+
+	/* After TOOL_LAG_NS, the slots of all remaining groups have noted the earlier commits. */
+	for (uint32_t g = 0; g < directory->group_count && monotonic_ns() < begun_ns + TOOL_LAG_NS;
+	     g++) {
+		struct tool_source source;
+
+		if ((options->group_given && options->group != directory->groups[g]) ||
+		    tool_source_look(&source, directory, 1, 0, directory->groups[g]) != QR_OK)
+			continue;
+		await_group(&source, begun_ns + PATIENCE_NS);
+		tool_source_close(&source);
+	}
+}
