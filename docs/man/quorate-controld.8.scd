@@ -21,7 +21,7 @@ secured cluster get no new tickets.
 
 The daemon of the node that leads _\_control_ carries out long operations: changes of members, drains, and the balancing of leaders. If that daemon or its node
 dies, another daemon continues within seconds. If it hangs, or dies while a firewall hides its port from the others, another daemon takes over after
-three minutes without a report on a running operation, or after ten seconds if nobody has begun a new one. An operation fails if no daemon has reported on it for 15 minutes by the machines' clocks, because
+three minutes without a report on a running operation, or after ten seconds if no daemon has begun a new one. An operation fails if no daemon has reported on it for 15 minutes by the machines' clocks, because
 the control log may have been restored to an earlier state.
 
 Each daemon also makes its *quorated* host the logs that were created at run time, as long as the node is a member of them. A node that
