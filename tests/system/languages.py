@@ -363,6 +363,16 @@ def fences_hold(world, one, two):
   equal(one.read_log("fenced"), [b"one", b"two", b"anybody"], "the log")
 
 
+@scenario("trimmed")
+def trims_delete_the_start(world, one, two):
+  """a trim deletes the records before its offset, which must not lie beyond the end"""
+  fill(one, "trimmed", numbered(3))
+  one("trim", "trimmed", 0, 2)
+  with refused(Code.OUT_OF_RANGE):
+    one("trim", "trimmed", 0, 4)
+  wait_for(lambda: two.read_log("trimmed") == numbered(3)[2:], 60, "the trim")
+
+
 @scenario("jobs")
 def groups_resume_at_their_commits(world, one, two):
   """a group resumes after its marks, and after all records that an automatic member has committed"""

@@ -250,6 +250,7 @@ public final class JavaDriver {
       case "resume" -> producer.resume();
       case "fence" -> say(producer.fence(partition(1)));
       case "lift" -> producer.liftFence(partition(1));
+      case "trim" -> client.trim(words[1], partition(2), number(3));
       case "flood" -> flood();
       case "consumer", "member" -> {
         explicit = words[3].equals("explicit");

@@ -44,6 +44,9 @@ class Driver(python_driver.Driver):
   async def do_flush(self):
     await self.producer.flush()
 
+  async def do_trim(self, log, partition, before):
+    await self.client.trim(log, int(partition), int(before))
+
   async def do_fence(self, partition):
     return await self.producer.fence(int(partition))
 

@@ -117,6 +117,9 @@ class Driver:
   def do_resume(self):
     self.producer.resume()
 
+  def do_trim(self, log, partition, before):
+    self.client.trim(log, int(partition), int(before))
+
   def do_fence(self, partition):
     return self.producer.fence(int(partition))
 

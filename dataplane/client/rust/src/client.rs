@@ -1,12 +1,18 @@
 //! The client, from which all other handles are opened.
 
+use std::ffi::c_int;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::builder::Settings;
-use crate::connection::Connection;
-use crate::{Builder, Result};
+use crate::builder::{Settings, c_string};
+use crate::connection::{Connection, Handle, Object};
+use crate::{Builder, Result, sys};
+
+impl Object for sys::quorate_query {
+    const FINISH: unsafe extern "C" fn(*mut Self, c_int) -> c_int = sys::quorate_trim_wait;
+    const CLOSE: unsafe extern "C" fn(*mut Self) = sys::quorate_query_close;
+}
 
 /// A connection to a cluster. Clones share it, and it stays open while any of its handles exists.
 #[derive(Clone)]
@@ -31,6 +37,18 @@ impl Client {
     /// The name of the cluster.
     pub fn cluster(&self) -> String {
         self.connection.cluster()
+    }
+
+    /// Deletes a partition's records before an offset, for good.
+    ///
+    /// After a dropped future or a timeout, the trim may still take effect. Repeating it is safe.
+    pub async fn trim(&self, log: &str, partition: u32, before: u64) -> Result<()> {
+        let (connection, log) = (self.connection.clone(), c_string(log)?);
+        // SAFETY: Locked. The call opens a query.
+        let query = unsafe {
+            Handle::create(connection, |raw, ret| sys::quorate_trim_async(raw, log.as_ptr(), partition, before, ret))
+        }?;
+        query.finish().await
     }
 }
 

@@ -316,9 +316,18 @@ impl<T: Object> Handle<T> {
         let texts = settings.iter().flat_map(|(name, value)| [c_string(name), c_string(value)]);
         let texts = texts.collect::<Result<Vec<_>>>()?;
         let list = Vec::from_iter(texts.iter().map(|text| text.as_ptr()).chain([ptr::null()]));
-        let mut object = ptr::null_mut();
         // SAFETY: Locked. The list ends with NULL, and `texts` outlives the call.
-        connection.with(|client| check(unsafe { open(client, log.as_ptr(), list.as_ptr(), &mut object) }))?;
+        unsafe { Self::create(connection, |client, object| open(client, log.as_ptr(), list.as_ptr(), object)) }
+    }
+
+    /// # Safety
+    /// If `create` returns `OK`, it must have stored an open object of this client.
+    pub unsafe fn create(
+        connection: Arc<Connection>,
+        create: impl FnOnce(*mut sys::quorate_client, *mut *mut T) -> c_int,
+    ) -> Result<Self> {
+        let mut object = ptr::null_mut();
+        connection.with(|client| check(create(client, &mut object)))?;
         Ok(Self { connection, object: Pointer(object), finish_limit: FINISH_LIMIT })
     }
 

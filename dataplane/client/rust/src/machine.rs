@@ -6,7 +6,6 @@ use std::future::poll_fn;
 use std::panic::{self, AssertUnwindSafe};
 use std::pin::pin;
 use std::sync::{Arc, Mutex, Weak};
-
 use std::time::Duration;
 use std::{fmt, ptr};
 

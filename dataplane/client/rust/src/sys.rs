@@ -38,7 +38,7 @@ macro_rules! opaque {
 }
 
 opaque!(quorate_client, quorate_config, quorate_consumer, quorate_election);
-opaque!(quorate_machine, quorate_transactor, quorate_writer);
+opaque!(quorate_machine, quorate_query, quorate_transactor, quorate_writer);
 
 /// Declares structs that begin with their `size`. `new` sets that, and zeroes the rest.
 macro_rules! sized {
@@ -119,6 +119,9 @@ unsafe extern "C" {
     pub fn quorate_poll(client: *mut quorate_client, timeout_ms: c_int) -> c_int;
     pub fn quorate_fd(client: *const quorate_client) -> c_int;
     pub fn quorate_next_timeout(client: *const quorate_client) -> c_int;
+    pub fn quorate_trim_async(client: *mut quorate_client, log: *const c_char, partition: u32, before: u64, ret_query: *mut *mut quorate_query) -> c_int;
+    pub fn quorate_trim_wait(query: *mut quorate_query, timeout_ms: c_int) -> c_int;
+    pub fn quorate_query_close(query: *mut quorate_query);
     pub fn quorate_writer_open(client: *mut quorate_client, log: *const c_char, settings: *const *const c_char, ret_writer: *mut *mut quorate_writer) -> c_int;
     pub fn quorate_writer_close(writer: *mut quorate_writer);
     pub fn quorate_writer_send(writer: *mut quorate_writer, record: *const quorate_record, timeout_ms: c_int, ret_sequence: *mut u64) -> c_int;

@@ -189,6 +189,8 @@ func run(command string, words []string) []any {
 	case "fence":
 		fence := must(producer.Fence(ctx, partition(words[0])))
 		return []any{fence.Epoch, fence.End}
+	case "trim":
+		check(client.Trim(ctx, words[0], partition(words[1]), number(words[2])))
 	case "lift":
 		check(producer.LiftFence(ctx, partition(words[0])))
 	case "consumer":

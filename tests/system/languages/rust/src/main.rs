@@ -205,6 +205,9 @@ impl Objects {
                 return Ok(pair(fence.epoch, fence.end));
             }
             ["lift", partition] => style.finish(open(&mut self.producer).lift_fence(number(partition))).await?,
+            ["trim", log, partition, before] => {
+                style.finish(client.trim(log, number(partition), number(before))).await?
+            }
             ["flood", count, size] => {
                 let (producer, value) = (open(&mut self.producer), vec![0; number(size)]);
                 for _ in 0..number::<u64>(count) {

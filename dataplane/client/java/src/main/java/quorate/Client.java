@@ -98,6 +98,14 @@ public final class Client implements AutoCloseable {
     return open(() -> new Machine<>(poller, log, machineSettings, state));
   }
 
+  /** Deletes a partition's records before an offset, for good. After a timeout the trim may still take effect. */
+  public void trim(String log, int partition, long before) {
+    try (Handle query = open(() -> new Handle(poller, client -> Native.trimAsync(client, poller.arena.text(log),
+        Handle.partition(partition), Handle.notNegative(before, "offset"), poller.outAddress), Native::queryClose))) {
+      query.call(Native::trimWait);
+    }
+  }
+
   /** {@return the final outcome of the transaction with this id} It decides a transaction that is undecided. */
   public CompletableFuture<Transaction.Outcome> outcome(String id) {
     synchronized (poller) {

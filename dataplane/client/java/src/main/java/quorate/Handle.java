@@ -11,7 +11,7 @@ import java.util.function.Supplier;
  * An object of libquorate that belongs to a client. Only {@link #enter} gives out its pointer, which is valid until the
  * caller releases the lock, so no thread can use it after it is freed.
  */
-abstract class Handle implements AutoCloseable {
+class Handle implements AutoCloseable {
   final Poller poller;
   final Arena arena;
   final ByteBuffer out;
@@ -32,7 +32,9 @@ abstract class Handle implements AutoCloseable {
   }
 
   @Override
-  public abstract void close();
+  public void close() {
+    free();
+  }
 
   static long notNegative(long number, String name) {
     if (number < 0) {

@@ -140,6 +140,9 @@ final class Native {
   static native int poll(long handle);
   static native int fd(long handle);
   static native int nextTimeout(long handle);
+  static native int trimAsync(long handle, long log, int partition, long before, long out);
+  static native int trimWait(long handle);
+  static native void queryClose(long handle);
 
   static native int writerOpen(long handle, long log, long settings, long out);
   static native void writerClose(long handle);
