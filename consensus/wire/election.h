@@ -14,6 +14,7 @@
 #define WIRE_CAMPAIGN 55
 #define WIRE_ELECTION_CURSOR "@quorate.election" /* keeps the latest grant */
 #define WIRE_MACHINE_CURSOR "@quorate.machine"	 /* marks a partition of a state machine */
+#define WIRE_OUTPUTS_GROUP "quorate.outputs"	 /* has the offset of a state machine's outputs */
 #define WIRE_ELECTION_LEASE_MIN_MS 50u
 #define WIRE_ELECTION_LEASE_MAX_MS 600000u
 #define WIRE_CANDIDATE_NAME_MAX 100

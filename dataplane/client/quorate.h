@@ -309,9 +309,9 @@ QUORATE_API int quorate_tail(struct quorate_client *client, const char *log, uin
  * later. Repeating it changes nothing. It needs the right `trim` or `admin` on the log.
  *
  * Errors: OUT_OF_RANGE: the partition ends before that offset; LOCKED: an undecided transaction
- *         has records before it; UNSUPPORTED: the log's format cannot be raised now; NOT_FOUND,
- *         DENIED, NO_MEMORY. After NO_QUORUM, TIMED_OUT, BUSY, INTERRUPTED or IO it may still take
- *         effect. Blocks for at most the timeout.
+ *         has records before it; CONFIG: a state machine needs the records; UNSUPPORTED: the log's
+ *         format cannot be raised now; NOT_FOUND, DENIED, NO_MEMORY. After NO_QUORUM, TIMED_OUT,
+ *         BUSY, INTERRUPTED or IO it may still take effect. Blocks for at most the timeout.
  */
 QUORATE_API int quorate_trim(struct quorate_client *client, const char *log, uint32_t partition,
 			     uint64_t before);

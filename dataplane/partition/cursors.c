@@ -94,6 +94,11 @@ bool dp_cursors_mark_machine(const struct dp_cursors *cursors)
 	return dp_cursor_named(cursors, WIRE_MACHINE_CURSOR)->name[0] != '\0';
 }
 
+bool dp_cursors_guard_outputs(const struct dp_cursors *cursors, const char *name)
+{
+	return strcmp(name, WIRE_OUTPUTS_GROUP) == 0 && dp_cursors_mark_machine(cursors);
+}
+
 bool dp_cursors_can_write(const struct dp_cursors *cursors, qr_index commit)
 {
 	return cursors->write_count < DP_CURSORS_UNCOMMITTED_MAX ||

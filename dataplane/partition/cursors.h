@@ -59,6 +59,8 @@ const struct qr_cursor *dp_cursor_newest(const struct dp_cursors *cursors, uint3
 const struct qr_cursor *dp_cursor_named(const struct dp_cursors *cursors, const char *name);
 /** True if the partition holds the commands or the snapshots of a state machine. */
 bool dp_cursors_mark_machine(const struct dp_cursors *cursors);
+/** True for the group that records which outputs this partition's state machine has published. */
+bool dp_cursors_guard_outputs(const struct dp_cursors *cursors, const char *name);
 /** The slot's cursor after the entry `applied`, or the oldest one that is remembered. */
 const struct qr_cursor *dp_cursor_at(const struct dp_cursors *cursors, uint32_t slot,
 				     qr_index applied);

@@ -69,6 +69,7 @@ static enum qr_error check_claim(const struct dp_partition_state *state,
 {
 	const struct dp_transactions *table = &state->transactions;
 	const struct qr_cursor *cursor;
+	qr_offset reached;
 
 	if (claim->name[0] == '\0')
 		return QR_OK;
@@ -77,13 +78,17 @@ static enum qr_error check_claim(const struct dp_partition_state *state,
 	cursor = dp_cursor_named(&state->cursors, claim->name);
 	if (cursor->name[0] == '\0' || cursor->member != claim->member)
 		return QR_FENCED;
+	reached = cursor->offset;
 	for (uint32_t p = 0; p < table->count; p++) {
 		const struct wire_claim *other = claim_of(table->parts[p], claim->name);
 
-		if (table->parts[p]->marked == 0 && other != NULL && other->until > claim->from)
-			return QR_CONFLICT;
+		if (table->parts[p]->marked == 0 && other != NULL)
+			reached = qr_later(reached, other->until);
 	}
-	return cursor->offset > claim->from || claim->until > end ? QR_CONFLICT : QR_OK;
+	/* A state machine's transaction that has outlasted a restore would skip outputs. */
+	if (reached < claim->from && dp_cursors_guard_outputs(&state->cursors, claim->name))
+		return QR_CONFLICT;
+	return reached > claim->from || claim->until > end ? QR_CONFLICT : QR_OK;
 }
 
 static enum qr_error check_room(const struct dp_partition_state *state)

@@ -496,6 +496,16 @@ groups:
             The group's members stop at the gap, unless they skip deleted records. See "When retention overtakes a group" in
             consumer-groups.md.
 
+      - alert: QuorateMachineOutputsWait
+        expr: max by (cluster, log) (quorate_consumer_group_lag_seconds{consumer_group="quorate.outputs"}) > 60
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the state machine of log {{ $labels.log }} has published no outputs for {{ $value | humanizeDuration }}"
+          description: >-
+            'quorate log describe' names the elected instance, whose warnings give the cause. If there is none, start an instance.
+
   - name: quorate-transactions
     rules:
       - alert: QuorateTransactionUndecided

@@ -686,6 +686,45 @@ static void an_instance_ends_after_a_restore_has_replaced_its_commands(void **st
 	restore_under_an_instance(70);
 }
 
+static bool have_all_ended(void)
+{
+	for (uint32_t id = 1; id <= INSTANCES; id++) {
+		if (run->programs[id].instance->end.error != QR_CONFLICT)
+			return false;
+	}
+	return true;
+}
+
+/** The instances remember a history in which their last outputs were published. */
+static void instances_end_after_a_restore_has_taken_back_only_outputs(void **state)
+{
+	(void)state;
+	(void)begin(8);
+	await_events(10);
+	settle();
+	run->refuses_outputs = true;
+	await_events(10);
+	run->is_quiet = run->expects_ends = true;
+	story_run(run->story, STORY_SECOND);
+	assert_true(run->outputs > run->outputs_read);
+	(void)story_fault(run->story, (struct sim_fault){.kind = SIM_FAULT_POWER_ALL},
+			  3 * STORY_SECOND);
+	story_run(run->story, 2 * STORY_SECOND);
+	for (uint32_t id = 1; id <= INSTANCES; id++) {
+		struct dp_instance *instance = run->programs[id].instance;
+
+		instance->outbox.published = instance->applied;
+		dp_fifo_clear(&instance->outbox.outputs);
+		dp_instance_request_snapshot(instance);
+	}
+	run->refuses_outputs = false;
+	STORY_AWAIT_IN(run->story, 10 * STORY_MS, 30 * STORY_SECOND, have_all_ended());
+	for (uint32_t id = 1; id <= INSTANCES; id++)
+		restart(id);
+	settle();
+	end(run);
+}
+
 static void on_catalog(void *context, const struct dp_answer *answer)
 {
 	*(struct wire_cursor_reply *)context = answer->cursor;
@@ -787,6 +826,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(instances_agree_through_faults),
 		cmocka_unit_test(an_instance_ends_after_a_restore_has_shortened_its_log),
 		cmocka_unit_test(an_instance_ends_after_a_restore_has_replaced_its_commands),
+		cmocka_unit_test(instances_end_after_a_restore_has_taken_back_only_outputs),
 		cmocka_unit_test(a_torn_snapshot_gives_way_to_the_previous_one),
 		cmocka_unit_test(no_snapshot_replaces_commands_with_unpublished_outputs),
 		cmocka_unit_test(a_differing_digest_names_its_offset),

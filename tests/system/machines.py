@@ -5,6 +5,7 @@ With --measure it prints the library's memory while it saves and loads a snapsho
 """
 
 import contextlib
+import functools
 import hashlib
 import json
 import logging.handlers
@@ -25,7 +26,7 @@ sys.path.insert(0, f"{CLIENT}/python")
 
 import quorate  # noqa: E402
 
-MACHINES = ("used", "foreign", "copied", "large", "store", "book", "counter", "kept")
+MACHINES = ("guarded", "stray", "used", "foreign", "copied", "large", "store", "book", "counter", "kept")
 LOGS = ("demo", "trades", "wide:partitions=3,record_max=2M", "narrow:partitions=3,record_max=4K",
         *(f"{name}:partitions=3" for name in MACHINES))
 WARNINGS = logging.handlers.BufferingHandler(1000)
@@ -127,6 +128,25 @@ def foreign_records(nodes):
     equal(count_in(client, "foreign"), 2, "the count")
 
 
+def stray_records(nodes):
+  """a record for the snapshots' partition is refused even before the first snapshot, and so are methods that need an event loop"""
+  class Async(Tally):
+    async def on_timer(self, context):
+      pass
+
+  def is_fenced():
+    with contextlib.suppress(quorate.Fenced), client.producer("stray") as producer:
+      return producer.append("x", partition=2) is None
+    return True
+
+  with connect(nodes) as client, client.machine("stray", Tally()) as machine:
+    machine.read(lambda _: None, 60)
+    wait_for(is_fenced, 60, "the fence")
+    with contextlib.suppress(TypeError):
+      client.machine("stray", Async())
+      check(False, "async def is accepted")
+
+
 def copied_commands(nodes):
   """a copy of a command, with its headers, is a further command and no own one"""
   with connect(nodes) as client, client.machine("copied", Tally()) as machine, client.producer("copied") as producer:
@@ -134,6 +154,30 @@ def copied_commands(nodes):
     record = next(client.consumer("copied", partitions=[1]))
     producer.append(record.value, headers=record.headers, partition=1)
     equal(machine.submit("x").result(60), 3, "the next command's result")
+
+
+def guarded_outputs(nodes):
+  """the group that records the published outputs cannot be deleted or moved back"""
+  class Echo(Tally):
+    def apply(self, command, context):
+      if command == b"emit":
+        context.emit("demo", command)
+
+  with connect(nodes) as client, client.machine("guarded", Echo()) as machine:
+    machine.submit("emit").result(60)
+    wait_for(lambda: not machine.status().unpublished_bytes, 60, "the output")
+    for _ in range(3):  # Idle instances move the group only every few seconds, so these trims pass it.
+      snapshot(machine)
+    wait_for(lambda: client.offsets("guarded")[1].start > 1, 60, "the trim")
+    nodes.quorate("consumer-group", "reset", "guarded/2", "quorate.outputs", "--to-start", "--yes")
+    snapshot(machine)
+    group = json.loads(nodes.quorate("consumer-group", "describe", "guarded", "quorate.outputs", "-o", "json").stdout)
+    equal(group["lost_records"], 0, "records that count as lost")
+    machine.submit("emit").result(60)
+    wait_for(lambda: not machine.status().unpublished_bytes, 60, "the second output")
+  for words in (["delete", "guarded", "quorate.outputs"], ["reset", "guarded", "quorate.outputs", "--to-start"]):
+    refused = nodes.quorate("consumer-group", *words, "--yes", check=False)
+    check(refused.returncode == 2 and b"would publish outputs twice" in refused.stderr, f"{words}: {refused}")
 
 
 def wide_outputs(_):
@@ -188,7 +232,7 @@ def a_large_snapshot(nodes, *, mebibytes=24, timeout_s=120):
 
 
 def retention(_):
-  """retention deletes none of a machine's records, outputs wait for their log, and an operator's trim is noticed"""
+  """retention deletes none of a machine's records, outputs wait for their log, and an operator's trim is refused"""
   with callers.site() as site, contextlib.ExitStack() as stack:
     nodes = site.nodes
     for log in ("machine", "plain"):
@@ -205,8 +249,11 @@ def retention(_):
       producer.append("x", partition=1)
     wait_for(lambda: client.offsets("plain")[1].start == 1, 120, "the expiry of a later record")
     equal(([offsets.start for offsets in client.offsets("machine").values()], count_in(client, "machine")), ([0, 0, 0], 2), "the starts and the count")
-    nodes.quorate("log", "trim", "machine", "-p", "1", "--before", "2", "--yes")
-    check("no snapshot holds them" in str(error := error_of(lambda: count_in(client, "machine"))), f"after an operator's trim: {error}")
+    for partition in (1, 2):
+      refused = nodes.quorate("log", "trim", f"machine/{partition}", "--before", "1", "--yes", check=False)
+      check(refused.returncode != 0 and b"its state machine needs" in refused.stderr, f"an operator's trim: {refused}")
+      check("a state machine needs" in str(error := error_of(functools.partial(client.trim, "machine", partition, 1))), f"a program's trim: {error}")
+    check(b"elected: " in nodes.quorate("log", "describe", "machine").stdout, "the description names the elected instance")
 
 
 def rights(_):
@@ -284,5 +331,6 @@ if __name__ == "__main__":
   if sys.argv[1:] == ["--measure"]:
     measure()
   else:
-    tap.run([refusals, foreign_records, copied_commands, wide_outputs, an_outage, a_large_snapshot, the_examples, the_tutorial, retention, rights],
+    tap.run([refusals, foreign_records, stray_records, copied_commands, guarded_outputs, wide_outputs, an_outage, a_large_snapshot, the_examples,
+             the_tutorial, retention, rights],
             lambda: tap.running_cluster(logs=LOGS))

@@ -265,8 +265,8 @@ static json_t *find_holder(const struct ctl_arguments *arguments, const json_t *
 	json_t *holder = json_null();
 	json_t *election = NULL;
 
-	if (json_array_size(rows) != 1 || ctl_json_number(first, "partition") != 0 ||
-	    ctl_json_number(first, "leader") == 0 || arguments->log.log[0] == '_')
+	if (ctl_json_number(first, "partition") != 0 || ctl_json_number(first, "leader") == 0 ||
+	    arguments->log.log[0] == '_')
 		return holder;
 	if (asks_daemon) {
 		/* A daemon of release 0.4.0 lacks the route. */

@@ -180,6 +180,14 @@ static bool advance(const struct ctl_http_call *call, struct trim *trim, enum ct
 
 		if (state == CTL_CLOSE_READY || state == CTL_CLOSE_DONE)
 			continue;
+		if (trim->closings[i].status == QR_CONFIG) {
+			ctl_http_problem(call->answer, 409, "not-trimmed",
+					 "let an instance take a snapshot, which trims the log",
+					 "%s/%u cannot be trimmed, because its state machine needs "
+					 "those records",
+					 trim->log, trim->numbers[i]);
+			return false;
+		}
 		cause = is_undecided
 				? ctl_heap_print(
 					  "an undecided transaction has records before that point")

@@ -35,7 +35,7 @@ static void take_leaders_answer(struct ctl_closing *partition,
 	} else if (reply->status == QR_UNSUPPORTED) {
 		partition->node = reply->obstacle;
 		partition->state = reply->is_unreachable ? CTL_CLOSE_FAILED : CTL_CLOSE_OLD;
-	} else if (reply->status == QR_DENIED) {
+	} else if (reply->status == QR_DENIED || reply->status == QR_CONFIG) {
 		partition->state = CTL_CLOSE_FAILED;
 	} else if (reply->status == QR_OK) {
 		partition->state = CTL_CLOSE_READY;

@@ -189,6 +189,8 @@ static int explain(const struct quorate_query *query, enum qr_error error)
 	} else if (error == QR_LOCKED) {
 		cause = "an undecided transaction has records before that offset: repeat the trim "
 			"when it has ended";
+	} else if (error == QR_CONFIG) {
+		cause = "a state machine needs those records: its snapshots trim the log";
 	} else if (error == QR_UNSUPPORTED) {
 		cause = "a replica is unreachable or too old, or an upgrade is not confirmed: "
 			"'quorate log trim --dry-run' names the obstacle";

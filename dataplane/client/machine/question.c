@@ -566,7 +566,8 @@ static enum qr_error receive_trim(struct dp_client *client, qr_node from,
 	if (pending == NULL || pending->question.group != message->group)
 		return QR_STALE;
 	if (reply.status != QR_OK && reply.status != QR_DENIED && reply.status != QR_LOCKED &&
-	    reply.status != QR_OUT_OF_RANGE && reply.status != QR_UNSUPPORTED)
+	    reply.status != QR_OUT_OF_RANGE && reply.status != QR_UNSUPPORTED &&
+	    reply.status != QR_CONFIG)
 		return ask_again(client, pending, from, reply.status, reply.leader);
 	dp_pending_end(client, pending, reply.status);
 	return QR_OK;

@@ -8,7 +8,9 @@
 #include "dataplane/client/quorate_groups.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/wire/election.h"
 #include "dataplane/client/records/handle.h"
+#include "dataplane/client/replicated/format.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -88,6 +90,12 @@ int dp_handle_explain_group(const struct dp_handle *handle, const char *group, u
 
 static int explain_failure(const struct fanout *fanout)
 {
+	if (fanout->failure == QUORATE_CONFIG && strcmp(fanout->group, WIRE_OUTPUTS_GROUP) == 0) {
+		return DP_REFUSE(QR_CONFIG,
+				 "the state machine of '%s' would publish outputs twice: its group "
+				 "can only be moved forwards",
+				 fanout->handle.log);
+	}
 	return dp_handle_explain_group(&fanout->handle, fanout->group, fanout->failed_partition,
 				       fanout->failure);
 }
@@ -259,6 +267,12 @@ static bool add_row(struct query *query, const struct wire_cursor_reply *reply)
 						    .commit_time_ns = reply->cursor.time_ns};
 	if (row->offset.offset > reply->end) /* Kafka's consumers may commit any offset. */
 		row->offset.offset = reply->end;
+	/* A state machine reads one partition, and trims only what it has published. */
+	if (strcmp(row->name, WIRE_OUTPUTS_GROUP) == 0) {
+		row->offset.offset = query->partition == DP_COMMANDS
+					     ? qr_later(row->offset.offset, reply->start)
+					     : reply->end;
+	}
 	return true;
 }
 

@@ -23,10 +23,9 @@ static struct dp_reason enter_transaction(struct quorate_transactor *transactor)
 	const struct dp_reason callers = *quorate_own_reason();
 
 	transactor->task.serve(transactor);
-	if (!transactor->is_running) {
-		(void)quorate_transaction_begin(transactor,
-						0); /* Only a name makes it wait or fail. */
-	}
+	/* Only a transactor with a name can wait or fail here. */
+	if (!transactor->is_running)
+		(void)quorate_transaction_begin(transactor, 0);
 	return callers;
 }
 
@@ -180,6 +179,7 @@ int quorate_machine_open(struct quorate_client *client, const char *log,
 		quorate_machine_close(machine);
 		return error;
 	}
+	machine->transactor->is_machines = true;
 	serve(machine);
 	*ret_machine = machine;
 	return QUORATE_OK;

@@ -12,7 +12,9 @@ static const struct {
 	const char *step;
 } texts[] = {
 	{DP_OPENING, QR_CONFIG, "it has records, and is no state machine's", false,
-	 "create a new log with 'quorate log create NAME --partitions 3'"},
+	 "create a log with 'quorate log create NAME --partitions 3', and start an instance first"},
+	{DP_OPENING, QR_UNSUPPORTED, "state machines need release 0.5.0 on all nodes", false,
+	 "upgrade them, and run 'quorate cluster upgrade'"},
 	{DP_READING, QR_CONFIG, "its commands were compacted", false, "restore the log"},
 	{DP_READING, QR_CONFLICT,
 	 "a recovery has taken back commands that this instance has applied", false,
@@ -25,11 +27,13 @@ static const struct {
 	{DP_CHECKING, QR_CORRUPT, "this instance's digest differs from the elected instance's",
 	 true, "apply is not deterministic, or the instances run different code"},
 	{DP_LOADING, QR_OUT_OF_RANGE, "commands were deleted, and no snapshot holds them", false,
-	 "restore the log, and let only its instances trim it"},
+	 "request a snapshot from an instance that still runs, or restore the log"},
 	{DP_LOADING, QR_UNSUPPORTED, "a later release has written the snapshot", false,
 	 "upgrade libquorate"},
 	{DP_LOADING, QR_CONFIG, "the program has left a load that was waiting for bytes", false,
 	 "repeat quorate_machine_load after QUORATE_AGAIN"},
+	{DP_LOADING, QR_STALE, "the log is trimmed again before this instance can catch up", false,
+	 "raise snapshot_bytes in all instances, or speed up load and apply"},
 	{DP_LOADING, QR_IN_DOUBT, "this instance fell behind, and a snapshot replaces its commands",
 	 false, "submit the command again only with the same sender and sequence"},
 	{DP_SUBMITTING, QR_STALE,
@@ -37,6 +41,9 @@ static const struct {
 	 "its reply is no longer known"},
 	{DP_ELECTING, QR_EXPIRED, "the lease is nearly over when the leader's answer arrives",
 	 false, "choose a longer lease, and poll more often"},
+	{DP_CLAIMING, QR_CONFLICT,
+	 "a recovery has taken back outputs that this instance has dropped", false,
+	 "restart the instance"},
 	{DP_STALLING, QR_BUSY, "the machine waits for its outputs to be published", false,
 	 "look at the warnings of the elected instance, or start a candidate"},
 	{DP_SAVING, QR_ABORTED, "the program has abandoned a snapshot", false,
@@ -58,8 +65,8 @@ int dp_machine_explain(const struct quorate_machine *machine, const struct dp_tr
 		[DP_ELECTING] = "hold an election in",
 		[DP_SAVING] = "save a snapshot in",
 		[DP_TRIMMING] = "trim",
-		[DP_OPENING] = "append to, read and trim",
-		[DP_CLAIMING] = ("use consumer group '" DP_OUTPUTS_GROUP "' on")};
+		[DP_OPENING] = "append to and read (the first instance must also trim)",
+		[DP_CLAIMING] = ("use consumer group '" WIRE_OUTPUTS_GROUP "' on")};
 	const char *log = machine->handle.log;
 
 	for (size_t t = 0; t < sizeof(texts) / sizeof(texts[0]); t++) {

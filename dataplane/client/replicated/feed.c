@@ -292,5 +292,7 @@ void dp_feed_turn(struct dp_instance *instance)
 			feed->end = qr_later(feed->end, fetcher->committed);
 		feed->has_caught_up |= dp_fetcher_was_served(fetcher) &&
 				       dp_feed_has_applied(instance, fetcher->committed);
+		if (feed->has_caught_up)
+			feed->load_count = 0;
 	}
 }

@@ -10,7 +10,6 @@
 #define DP_LABEL_NAME "quorate.sm" /* of a record's header */
 #define DP_LABEL_MAX_BYTES (1 + 8 + 16 + 8)
 #define DP_COMMAND_OVERHEAD_BYTES 64u /* covers the label and its framing */
-#define DP_OUTPUTS_GROUP "quorate.outputs"
 
 enum dp_machine_partition { DP_ELECTION, DP_COMMANDS, DP_SNAPSHOTS, DP_MACHINE_PARTITIONS };
 

@@ -118,12 +118,13 @@ static void confirm_syncs(struct dp_instance *instance)
 		return;
 	if (!dp_inquiry_is_open(&instance->tail))
 		instance->syncs_asked = instance->syncs;
-	error = dp_inquiry_tail(&instance->tail);
+	error = dp_inquiry_tail(&instance->tail, WIRE_CAMPAIGN_NONE);
 	if (error == QR_AGAIN)
 		return;
 	instance->syncs_confirmed = instance->syncs_asked;
 	instance->sync_end = instance->tail.end;
 	instance->sync_error = error;
+	instance->sync_activity = DP_SYNCING;
 }
 
 void dp_instance_turn(struct dp_instance *instance, qr_ns now_ns)
@@ -294,9 +295,9 @@ static bool notify(struct dp_instance *instance)
 	}
 	if (instance->syncs_answered < instance->syncs_confirmed &&
 	    (instance->sync_error != QR_OK || dp_feed_has_applied(instance, instance->sync_end))) {
-		return report(
-			instance, QUORATE_EVENT_SYNCED, ++instance->syncs_answered,
-			(struct dp_trouble){instance->sync_error, DP_SYNCING, instance->applied});
+		return report(instance, QUORATE_EVENT_SYNCED, ++instance->syncs_answered,
+			      (struct dp_trouble){instance->sync_error, instance->sync_activity,
+						  instance->applied});
 	}
 	return false;
 }

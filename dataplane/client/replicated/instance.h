@@ -89,6 +89,7 @@ struct dp_inquiry {
 	enum qr_error error;
 	qr_node from;
 	qr_offset end;			/* of a TAIL */
+	bool knows_elections;		/* the node that has answered an observing TAIL */
 	struct wire_cursor_reply reply; /* of a CURSOR */
 };
 
@@ -111,7 +112,10 @@ enum dp_feed_phase {
 /** Reads commands or a snapshot into the inbox: feed.c, loader.c. */
 struct dp_feed {
 	enum dp_feed_phase phase;
+	bool has_checked_release;
 	uint32_t opening_step;
+	bool creates_cursor;	    /* that step's partition lacks one */
+	bool is_marked;		    /* the log was a state machine's before this instance came */
 	enum qr_error search_error; /* of the latest question in the first two phases */
 	struct dp_inquiry inquiry;
 	qr_ns retry_ns;
@@ -126,7 +130,8 @@ struct dp_feed {
 	uint64_t received_time_ns; /* of that record */
 	bool is_verified; /* the log still has that record: no recovery has taken it back */
 	bool has_caught_up;
-	qr_offset end; /* of the commands, as last heard */
+	uint32_t load_count; /* since it has last caught up */
+	qr_offset end;	     /* of the commands, as last heard */
 
 	struct dp_snapshot snapshot; /* that it loads */
 	uint64_t unreadable[2];	     /* ids of snapshots */
@@ -151,6 +156,7 @@ struct dp_outbox {
 	uint64_t member;
 	bool has_cursor;
 	bool is_claimed;
+	bool is_verified; /* the cursor has shown `published` since the latest silence */
 	bool has_failed;
 	uint64_t batch_bytes; /* the most for one transaction, unless one record has more */
 	qr_ns committed_ns;
@@ -159,8 +165,8 @@ struct dp_outbox {
 	qr_offset until; /* 0: there is none */
 	uint64_t position;
 
-	/* The saver's transaction without records, which shares the publisher. */
-	bool wants_tie;
+	/* The saver's transactions without records, which share the publisher. */
+	uint32_t ties_wanted;
 	bool is_tying;
 	enum qr_error tie_error;
 };
@@ -168,10 +174,12 @@ struct dp_outbox {
 enum dp_saver_phase {
 	DP_SAVER_IDLE,
 	DP_SAVER_CAMPAIGNING,
-	DP_SAVER_READY,	  /* the program gets SAVE at the next chance */
-	DP_SAVER_WRITING, /* chunks */
-	DP_SAVER_TYING,	  /* both partitions together, by a transaction */
-	DP_SAVER_LISTING, /* the snapshot in the catalog */
+	DP_SAVER_READY,		 /* the program gets SAVE at the next chance */
+	DP_SAVER_WRITING,	 /* chunks */
+	DP_SAVER_TYING,		 /* both partitions together, by a transaction */
+	DP_SAVER_LISTING,	 /* the snapshot in the catalog */
+	DP_SAVER_FINDING_CURSOR, /* of the snapshots' partition, after the commands' trim */
+	DP_SAVER_RELEASING_CHUNKS,
 	DP_SAVER_TRIMMING_COMMANDS,
 	DP_SAVER_TRIMMING_SNAPSHOTS,
 };
@@ -184,7 +192,8 @@ struct dp_saver {
 	qr_ns look_ns;	/* for the catalog */
 	qr_ns retry_ns; /* after a failure */
 	bool is_requested;
-	qr_index epoch; /* the saver's, when it began to read the catalog */
+	bool must_fence; /* The first instance wins once, so that plain producers get FENCED. */
+	qr_index epoch;	 /* the saver's, when it began to read the catalog */
 	struct dp_candidate candidate;
 	struct dp_appender appender;
 	bool is_with_program; /* between SAVE and the program's end of it */
@@ -234,6 +243,7 @@ struct dp_instance {
 	uint64_t syncs, syncs_asked, syncs_confirmed, syncs_answered;
 	qr_offset sync_end;
 	enum qr_error sync_error;
+	enum dp_activity sync_activity; /* that has met that error */
 
 	/* the elected instance's work: duties.c */
 	struct dp_candidate candidate;

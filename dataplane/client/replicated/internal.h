@@ -61,7 +61,7 @@ QR_MUST_USE enum qr_error dp_instance_append(struct dp_instance *instance, struc
 QR_MUST_USE enum qr_error dp_inquiry_cursor(struct dp_inquiry *inquiry,
 					    enum dp_machine_partition partition, const char *name,
 					    struct wire_cursor request);
-QR_MUST_USE enum qr_error dp_inquiry_tail(struct dp_inquiry *inquiry);
+QR_MUST_USE enum qr_error dp_inquiry_tail(struct dp_inquiry *inquiry, enum wire_campaign_op op);
 QR_MUST_USE enum qr_error dp_inquiry_trim(struct dp_inquiry *inquiry,
 					  enum dp_machine_partition partition, qr_offset before);
 void dp_inquiry_cancel(struct dp_inquiry *inquiry);

@@ -10,34 +10,54 @@
 #include "dataplane/client/replicated/internal.h"
 
 #define HEAD_SIZE_BYTES sizeof(uint32_t)
+#define LOADS_TO_WARN 3u
 
 /* ---- choosing ---- */
 
-/** Errors: QR_AGAIN; QR_CONFIG  the log has other records; those of a question. */
+/** A node of an older release would take the cursors, and ignore their meaning. */
+static enum qr_error check_release(struct dp_feed *feed)
+{
+	enum qr_error error = dp_inquiry_tail(&feed->inquiry, WIRE_CAMPAIGN_OBSERVE);
+
+	if (error != QR_OK)
+		return error;
+	feed->has_checked_release = feed->inquiry.knows_elections;
+	return feed->has_checked_release ? QR_AGAIN : QR_UNSUPPORTED;
+}
+
+/**
+ * Create the cursors that the log lacks. A restore may have kept only the second one.
+ * Errors: QR_AGAIN; QR_CONFIG  the log has other records; those of a question.
+ */
 static enum qr_error open_log(struct dp_feed *feed)
 {
 	static const struct {
 		enum dp_machine_partition partition;
-		enum wire_cursor_op op;
-	} steps[] = {
-		{DP_COMMANDS, WIRE_CURSOR_GET},	 {DP_ELECTION, WIRE_CURSOR_GET},
-		{DP_SNAPSHOTS, WIRE_CURSOR_GET}, {DP_SNAPSHOTS, WIRE_CURSOR_SET},
-		{DP_COMMANDS, WIRE_CURSOR_GET},	 {DP_COMMANDS, WIRE_CURSOR_SET},
-	};
+		bool needs_cursor;
+	} steps[] = {{DP_COMMANDS, false},
+		     {DP_ELECTION, false},
+		     {DP_SNAPSHOTS, true},
+		     {DP_COMMANDS, true}};
 	const struct wire_cursor_reply *reply = &feed->inquiry.reply;
-	enum dp_machine_partition partition = steps[feed->opening_step].partition;
-	bool writes = steps[feed->opening_step].op == WIRE_CURSOR_SET;
-	const struct wire_cursor request = {.op = steps[feed->opening_step].op,
-					    .seen = writes ? reply->applied : 0};
-	enum qr_error error =
-		dp_inquiry_cursor(&feed->inquiry, partition, WIRE_MACHINE_CURSOR, request);
-	bool has_cursor = reply->cursor.name[0] != '\0';
+	const struct wire_cursor creation = {.op = WIRE_CURSOR_SET, .seen = reply->applied};
+	enum qr_error error;
+	bool has_cursor;
 
-	if (error != QR_OK || (has_cursor && partition == DP_COMMANDS))
+	if (!feed->has_checked_release)
+		return check_release(feed);
+	error = dp_inquiry_cursor(&feed->inquiry, steps[feed->opening_step].partition,
+				  WIRE_MACHINE_CURSOR,
+				  feed->creates_cursor ? creation : (struct wire_cursor){0});
+	if (error != QR_OK)
 		return error;
-	if (!has_cursor && reply->end != 0)
+	has_cursor = reply->cursor.name[0] != '\0';
+	feed->is_marked |= has_cursor && feed->opening_step == 0;
+	if (!feed->is_marked && !has_cursor && reply->end != 0)
 		return QR_CONFIG;
-	feed->opening_step += has_cursor || !writes;
+	feed->creates_cursor = steps[feed->opening_step].needs_cursor && !has_cursor;
+	if (!feed->creates_cursor && feed->opening_step + 1 == sizeof(steps) / sizeof(steps[0]))
+		return QR_OK;
+	feed->opening_step += !feed->creates_cursor;
 	return QR_AGAIN;
 }
 
@@ -59,6 +79,8 @@ static void choose(struct dp_instance *instance, const struct dp_catalog *catalo
 		dp_instance_fail_pending(instance, DP_LOADING, QR_IN_DOUBT);
 		dp_saver_stop(instance);
 		feed->snapshot = *snapshot;
+		if (++feed->load_count >= LOADS_TO_WARN)
+			dp_instance_warn(instance, DP_LOADING, QR_STALE);
 		dp_feed_enter(instance, DP_FEED_PROBING);
 	} else if (!feed->is_partly_loaded && (start == 0 || start < instance->applied)) {
 		dp_feed_enter(instance, DP_FEED_APPLYING);
@@ -77,7 +99,7 @@ static enum qr_error read_catalog(struct dp_instance *instance)
 	struct dp_feed *feed = &instance->feed;
 
 	if (feed->must_confirm) {
-		enum qr_error error = dp_inquiry_tail(&feed->inquiry);
+		enum qr_error error = dp_inquiry_tail(&feed->inquiry, WIRE_CAMPAIGN_NONE);
 
 		if (error != QR_OK)
 			return error;
@@ -106,6 +128,7 @@ void dp_loader_search(struct dp_instance *instance)
 			instance->saver.catalog = catalog;
 		feed->end = qr_later(feed->end, reply->end);
 		feed->search_error = QR_OK;
+		instance->saver.must_fence |= feed->phase == DP_FEED_OPENING && !feed->is_marked;
 		choose(instance, &catalog, reply->start);
 	} else if (error == QR_CONFIG) {
 		dp_instance_end(instance, DP_OPENING, error);

@@ -3,9 +3,12 @@
  * outbox.
  *
  * The elected instance publishes outputs in a transaction that also moves the cursor of the group
- * DP_OUTPUTS_GROUP past their commands. The cursor alone makes each output appear once: a commit
+ * WIRE_OUTPUTS_GROUP past their commands. The cursor alone makes each output appear once: a commit
  * needs its publisher to hold the cursor, and a new holder learns the offset only after the earlier
  * transactions are decided. The lease only keeps instances from competing.
+ *
+ * Only a restore moves the cursor back. An instance that outlives one has dropped outputs that are
+ * unpublished again. So after each silence it must see the cursor at its former offset or beyond.
  */
 #include "dataplane/client/replicated/internal.h"
 
@@ -73,6 +76,13 @@ static void note_published(struct dp_outbox *outbox, qr_offset offset)
 
 /* ---- the cursor ---- */
 
+static void forget_claim(struct dp_instance *instance)
+{
+	instance->outbox.member = qr_prng_next(&instance->client->prng) | 1;
+	instance->outbox.is_claimed = false;
+	instance->outbox.seen = 0;
+}
+
 /** Read the cursor, and as the elected instance also claim it. */
 static void look(struct dp_instance *instance, bool claims)
 {
@@ -84,10 +94,10 @@ static void look(struct dp_instance *instance, bool claims)
 	if (claims && outbox->seen != 0) {
 		request = (struct wire_cursor){.op = WIRE_CURSOR_SET,
 					       .seen = outbox->seen,
-					       .offset = outbox->published,
+					       .offset = reply->cursor.offset,
 					       .member = outbox->member};
 	}
-	error = dp_inquiry_cursor(&outbox->inquiry, DP_COMMANDS, DP_OUTPUTS_GROUP, request);
+	error = dp_inquiry_cursor(&outbox->inquiry, DP_COMMANDS, WIRE_OUTPUTS_GROUP, request);
 	if (error == QR_AGAIN)
 		return;
 	outbox->looked_epoch = instance->candidate.epoch;
@@ -97,9 +107,13 @@ static void look(struct dp_instance *instance, bool claims)
 		outbox->ask_ns = instance->now_ns + DP_INSTANCE_RETRY_NS;
 		return;
 	}
-	note_published(outbox, reply->cursor.offset);
-	outbox->has_cursor = reply->cursor.name[0] != '\0';
+	outbox->has_cursor |= reply->cursor.name[0] != '\0';
 	outbox->is_claimed = reply->cursor.member == outbox->member;
+	outbox->is_verified |= reply->cursor.offset >= outbox->published;
+	/* Only a claim is sure to show the latest offset. */
+	if (outbox->is_claimed && reply->cursor.offset < outbox->published)
+		dp_instance_end(instance, DP_CLAIMING, QR_CONFLICT);
+	note_published(outbox, reply->cursor.offset);
 	outbox->looked_ns = instance->now_ns;
 }
 
@@ -136,7 +150,7 @@ static enum qr_error transact(struct dp_instance *instance)
 {
 	const struct dp_publisher *publisher = &instance->config.publisher;
 	struct dp_outbox *outbox = &instance->outbox;
-	const struct wire_claim claim = {.name = DP_OUTPUTS_GROUP,
+	const struct wire_claim claim = {.name = WIRE_OUTPUTS_GROUP,
 					 .member = outbox->member,
 					 .from = outbox->published,
 					 .until = outbox->until};
@@ -172,9 +186,7 @@ static void publish(struct dp_instance *instance)
 		note_published(outbox, outbox->until);
 	} else {
 		/* The transaction may still commit. A claim as another member decides it. */
-		outbox->member = qr_prng_next(&instance->client->prng) | 1;
-		outbox->is_claimed = false;
-		outbox->seen = 0;
+		forget_claim(instance);
 	}
 	if (error != QR_OK && outbox->has_failed) {
 		dp_instance_warn(instance, DP_PUBLISHING, error);
@@ -197,14 +209,16 @@ static bool tie(struct dp_instance *instance)
 	struct dp_outbox *outbox = &instance->outbox;
 
 	if (!outbox->is_tying) {
-		if (!outbox->wants_tie || outbox->until != 0)
+		if (outbox->ties_wanted == 0 || outbox->until != 0)
 			return false;
-		outbox->wants_tie = false;
+		outbox->ties_wanted--;
 	}
 	outbox->tie_error = publisher->commit(publisher->context, &(struct wire_claim){0});
 	outbox->is_tying = outbox->tie_error == QR_AGAIN;
 	if (!outbox->is_tying)
 		instance->due_ns = 0;
+	if (!outbox->is_tying && outbox->tie_error != QR_OK)
+		outbox->ties_wanted = 0;
 	return true;
 }
 
@@ -215,9 +229,16 @@ void dp_outbox_turn(struct dp_instance *instance)
 	bool leads = dp_instance_is_elected(instance) && dp_instance_is_sound(instance);
 	bool claims = leads && (has_outputs || outbox->has_cursor);
 
+	if (!dp_instance_is_sound(instance)) {
+		if (outbox->seen != 0) /* A claim may be under way, with an outdated offset. */
+			dp_inquiry_cancel(&outbox->inquiry);
+		outbox->is_verified = false;
+		outbox->seen = 0;
+	}
+	if (outbox->is_claimed && outbox->until == 0 && !(leads && outbox->is_verified))
+		forget_claim(instance);
 	if (tie(instance))
 		return;
-	outbox->is_claimed &= dp_instance_is_elected(instance);
 	if (outbox->until == 0 && leads && outbox->is_claimed &&
 	    !dp_inquiry_is_open(&outbox->inquiry) &&
 	    (has_outputs || (instance->applied > outbox->published &&
@@ -232,10 +253,11 @@ void dp_outbox_turn(struct dp_instance *instance)
 		look(instance, claims);
 	} else if (leads) {
 		if (!outbox->is_claimed &&
-		    (claims || outbox->looked_epoch != instance->candidate.epoch) &&
+		    (claims || !outbox->is_verified ||
+		     outbox->looked_epoch != instance->candidate.epoch) &&
 		    dp_instance_await(instance, outbox->ask_ns))
 			look(instance, claims);
-	} else if (has_outputs) {
+	} else if (has_outputs || (dp_instance_is_sound(instance) && !outbox->is_verified)) {
 		qr_ns pause_ns = dp_outbox_has_room(instance) ? LOOK_NS : DP_INSTANCE_MS;
 
 		if (dp_instance_await(instance,

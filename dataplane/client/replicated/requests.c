@@ -48,8 +48,10 @@ void dp_instance_fail_pending(struct dp_instance *instance, enum dp_activity act
 	instance->failure = (struct dp_trouble){error, activity, instance->applied};
 	instance->is_ticking = false;
 	instance->digests_sent = 0;
-	if (activity != DP_LOADING && instance->syncs_answered < instance->syncs_confirmed)
+	if (activity != DP_LOADING && instance->syncs_answered < instance->syncs_confirmed) {
 		instance->sync_error = error;
+		instance->sync_activity = activity;
+	}
 }
 
 /* ---- questions ---- */
@@ -73,6 +75,7 @@ static void on_answer(void *context, const struct dp_answer *answer)
 		inquiry->reply = answer->cursor;
 	} else if (answer->type == WIRE_TAIL_REPLY) {
 		inquiry->end = answer->tail.end;
+		inquiry->knows_elections = answer->tail.holder.is_present;
 	}
 }
 
@@ -116,13 +119,17 @@ enum qr_error dp_inquiry_cursor(struct dp_inquiry *inquiry, enum dp_machine_part
 	return take_answer(inquiry);
 }
 
-enum qr_error dp_inquiry_tail(struct dp_inquiry *inquiry)
+enum qr_error dp_inquiry_tail(struct dp_inquiry *inquiry, enum wire_campaign_op op)
 {
 	if (!dp_inquiry_is_open(inquiry)) {
 		const struct dp_question question = question_for(inquiry, DP_COMMANDS);
+		const struct wire_campaign campaign = {.op = op};
+		struct dp_client *client = inquiry->instance->client;
 
 		inquiry->is_asking =
-			dp_client_ask_tail(inquiry->instance->client, &question) == QR_OK;
+			(op == WIRE_CAMPAIGN_NONE ? dp_client_ask_tail(client, &question)
+						  : dp_client_ask_campaign(client, &question,
+									   &campaign, 0)) == QR_OK;
 	}
 	return take_answer(inquiry);
 }

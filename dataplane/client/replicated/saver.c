@@ -8,7 +8,8 @@
  *
  * A restore keeps transactions whole, and otherwise cuts each partition by itself. So an empty
  * transaction ties the two partitions before the listing: a restored catalog then has its chunks,
- * and a restored trim has a catalog that it spares.
+ * and a restored trim has a catalog that it spares. A cut sees only a transaction's marks, which
+ * follow its commit. A second transaction therefore proves that they are stored.
  *
  * A crash leaves chunks that no catalog lists, or a log that is not trimmed. The next snapshots
  * remove both.
@@ -69,6 +70,11 @@ static bool wants_snapshot(const struct dp_instance *instance)
 	       instance->volume - latest->volume >= due_bytes << dp_instance_is_elected(instance);
 }
 
+static bool wants_lease(const struct dp_instance *instance)
+{
+	return wants_snapshot(instance) || (instance->saver.must_fence && !instance->is_leaving);
+}
+
 static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
 		    enum qr_error error)
 {
@@ -92,7 +98,7 @@ static void decide(struct dp_instance *instance)
 
 	if (!dp_inquiry_is_open(&saver->inquiry)) {
 		saver->epoch = saver->candidate.epoch;
-		if (!(is_idle ? wants_snapshot(instance) &&
+		if (!(is_idle ? wants_lease(instance) &&
 					dp_instance_await(instance, saver->retry_ns)
 			      : saver->epoch != 0 || instance->is_leaving) &&
 		    (instance->applied <= saver->catalog.latest.offset ||
@@ -108,10 +114,11 @@ static void decide(struct dp_instance *instance)
 		error = dp_catalog_decode(&saver->inquiry.reply.cursor.note, &saver->catalog);
 	saver->is_requested &=
 		instance->applied > saver->catalog.latest.offset || !instance->feed.has_caught_up;
+	saver->must_fence &= saver->epoch == 0;
 	if (error != QR_OK) {
 		saver->retry_ns = saver->look_ns;
 		dp_saver_stop(instance); /* The feed reports what is wrong with this partition. */
-	} else if (!wants_snapshot(instance) || instance->now_ns < saver->retry_ns) {
+	} else if (!wants_lease(instance) || instance->now_ns < saver->retry_ns) {
 		dp_saver_stop(instance);
 	} else if (saver->epoch == 0) {
 		dp_candidate_campaign(&saver->candidate);
@@ -252,7 +259,7 @@ static void write_chunks(struct dp_instance *instance)
 	} else if (!dp_outbox_has_any_before(&instance->outbox, saver->snapshot.offset)) {
 		/* A loader of the snapshot never sees the outputs of earlier commands. */
 		saver->phase = DP_SAVER_TYING;
-		instance->outbox.wants_tie = true;
+		instance->outbox.ties_wanted = 2;
 		instance->due_ns = 0;
 	}
 }
@@ -263,7 +270,7 @@ static void await_tie(struct dp_instance *instance)
 {
 	const struct dp_outbox *outbox = &instance->outbox;
 
-	if (outbox->wants_tie || outbox->is_tying)
+	if (outbox->ties_wanted != 0 || outbox->is_tying)
 		return;
 	if (outbox->tie_error != QR_OK) {
 		fail(instance, DP_SAVING, outbox->tie_error);
@@ -272,12 +279,24 @@ static void await_tie(struct dp_instance *instance)
 	}
 }
 
+/** The last record of a snapshot stays, so that its loaders can verify the log. */
+static qr_offset first_needed_command(const struct dp_catalog *catalog)
+{
+	return qr_later(catalog->previous.offset, 1) - 1;
+}
+
+static qr_offset first_needed_chunk(const struct dp_catalog *catalog)
+{
+	return qr_earlier(catalog->previous.first, catalog->latest.first);
+}
+
 static void list(struct dp_instance *instance)
 {
 	struct dp_saver *saver = &instance->saver;
 	const struct dp_catalog listed = {saver->snapshot, saver->catalog.latest};
 	const struct wire_cursor request = {.op = WIRE_CURSOR_SET,
 					    .seen = saver->inquiry.reply.applied,
+					    .offset = first_needed_command(&listed),
 					    .note = dp_catalog_encode(&listed)};
 	enum qr_error error =
 		dp_inquiry_cursor(&saver->inquiry, DP_COMMANDS, WIRE_MACHINE_CURSOR, request);
@@ -295,15 +314,32 @@ static void list(struct dp_instance *instance)
 	}
 }
 
+/** Move the cursor of the snapshots' partition, without which the nodes refuse its trim. */
+static void release_chunks(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+	const struct wire_cursor_reply *reply = &saver->inquiry.reply;
+	const struct wire_cursor release = {.op = WIRE_CURSOR_SET,
+					    .seen = reply->applied,
+					    .offset = first_needed_chunk(&saver->catalog)};
+	enum qr_error error = dp_inquiry_cursor(
+		&saver->inquiry, DP_SNAPSHOTS, WIRE_MACHINE_CURSOR,
+		saver->phase == DP_SAVER_RELEASING_CHUNKS ? release : (struct wire_cursor){0});
+
+	if (error == QR_OK) {
+		saver->phase = reply->cursor.offset >= release.offset ? DP_SAVER_TRIMMING_SNAPSHOTS
+								      : DP_SAVER_RELEASING_CHUNKS;
+	} else if (error != QR_AGAIN) {
+		fail(instance, DP_TRIMMING, error);
+	}
+}
+
 static void trim(struct dp_instance *instance)
 {
 	struct dp_saver *saver = &instance->saver;
 	const struct dp_catalog *catalog = &saver->catalog;
 	bool trims_commands = saver->phase == DP_SAVER_TRIMMING_COMMANDS;
-	/* The last record of a snapshot stays, so that its loaders can verify the log. */
-	qr_offset before = trims_commands
-				   ? qr_later(catalog->previous.offset, 1) - 1
-				   : qr_earlier(catalog->previous.first, catalog->latest.first);
+	qr_offset before = (trims_commands ? first_needed_command : first_needed_chunk)(catalog);
 	enum qr_error error;
 
 	QR_ASSERT(catalog->latest.id == saver->snapshot.id);
@@ -311,11 +347,11 @@ static void trim(struct dp_instance *instance)
 	error = dp_inquiry_trim(&saver->inquiry, trims_commands ? DP_COMMANDS : DP_SNAPSHOTS,
 				before);
 	if (error == QR_OK && trims_commands) {
-		saver->phase = DP_SAVER_TRIMMING_SNAPSHOTS;
-	} else if (error != QR_AGAIN) {
+		saver->phase = DP_SAVER_FINDING_CURSOR;
+	} else if (error == QR_OK) {
 		dp_saver_stop(instance);
-		if (error != QR_OK)
-			dp_instance_warn(instance, DP_TRIMMING, error);
+	} else if (error != QR_AGAIN) {
+		fail(instance, DP_TRIMMING, error);
 	}
 }
 
@@ -331,10 +367,14 @@ void dp_saver_turn(struct dp_instance *instance)
 	} else if (saver->phase == DP_SAVER_TYING) {
 		await_tie(instance);
 	} else if (saver->phase >= DP_SAVER_LISTING) {
-		if (!dp_instance_is_sound(instance)) {
+		if (!dp_instance_is_sound(instance) || !instance->outbox.is_verified) {
 			dp_inquiry_cancel(&saver->inquiry); /* There may have been a recovery. */
+		} else if (saver->phase == DP_SAVER_LISTING) {
+			list(instance);
+		} else if (saver->phase >= DP_SAVER_TRIMMING_COMMANDS) {
+			trim(instance);
 		} else {
-			(saver->phase == DP_SAVER_LISTING ? list : trim)(instance);
+			release_chunks(instance);
 		}
 	} else if (dp_producer_error(saver->appender.producer) != QR_OK) {
 		fail(instance, DP_SAVING, dp_producer_error(saver->appender.producer));

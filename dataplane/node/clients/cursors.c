@@ -292,6 +292,10 @@ static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *grou
 		return QR_NOT_LEADER; /* the client knows a later commit than this leader does */
 	if (request->seen < cursor.index)
 		return QR_OK;
+	/* The instances would publish outputs again. */
+	if (exists && dp_cursors_guard_outputs(&partition->cursors, request->name) &&
+	    (request->op == WIRE_CURSOR_DELETE || request->offset < cursor.offset))
+		return QR_CONFIG;
 	if (request->op == WIRE_CURSOR_DELETE)
 		return exists ? append(core, group, *slot, (struct qr_cursor){0}, false) : QR_OK;
 	if (request->offset > partition->committed_end &&

@@ -271,6 +271,10 @@ enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group, qr
 		return QR_OK;
 	if (before > partition->committed_end)
 		return QR_OUT_OF_RANGE;
+	/* A state machine's cursor says which records a snapshot has replaced. */
+	if (dp_cursors_mark_machine(&partition->cursors) &&
+	    before > dp_cursor_named(&partition->cursors, WIRE_MACHINE_CURSOR)->offset)
+		return QR_CONFIG;
 	if (before > partition->transactions.visible_end)
 		return QR_LOCKED;
 	error = dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);

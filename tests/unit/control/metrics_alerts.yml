@@ -427,6 +427,20 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateConsumerGroupOvertaken"}', value: 1}
 
+  - name: a state machine's outputs wait; an ordinary group may lag
+    interval: 30s
+    input_series:
+      - {series: 'quorate_consumer_group_lag_seconds{cluster="c",log="book",consumer_group="quorate.outputs"}', values: '0+30x10'}
+      - {series: 'quorate_consumer_group_lag_seconds{cluster="c",log="orders",consumer_group="a"}', values: '500x10'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="QuorateMachineOutputsWait"}', value: 1}
+
   - name: a transaction stays undecided; those of a busy partition are always young
     interval: 30s
     input_series:

@@ -7,6 +7,7 @@ application, so a slow command does not cost the lease.
 import collections
 import concurrent.futures
 import contextlib
+import inspect
 import io
 import logging
 import threading
@@ -24,6 +25,7 @@ from ._pump import AGAIN, Handle, Pump, T, block, timeout_error
 APPLY, TIMER, DUPLICATE, FAILED, SYNCED, SAVE, LOAD, ELECTED, DEPOSED, WARNING = range(1, 11)
 LEAVE_S = 2.0  # then the leases expire by themselves
 PIECE_BYTES = 1 << 18
+METHODS = ("apply", "save", "load", "on_timer", "digest", "on_elected", "on_deposed")
 _logger = logging.getLogger("quorate")
 
 
@@ -157,6 +159,8 @@ class Machine(Generic[S]):
     self._end: Outcome[None] = Outcome(self._thread, False)
     if missing := [name for name in ("apply", "save", "load") if not callable(getattr(state, name, None))]:
       raise TypeError(f"the state needs the methods apply, save and load, and lacks {', '.join(missing)}")
+    if coroutines := [name for name in METHODS if inspect.iscoroutinefunction(getattr(state, name, None))]:
+      raise TypeError(f"the machine's own thread calls {', '.join(coroutines)} without an event loop: use def instead of async def")
     pump.call(None, lambda: self._library.quorate_machine_open(pump.client, to_text("log", log), _native.to_list(settings), byref(self._handle.pointer)))
     self._thread.start()
 
@@ -179,11 +183,13 @@ class Machine(Generic[S]):
 
   def status(self) -> MachineStatus:
     raw = _native.MachineStatus(sizeof(_native.MachineStatus))
+    self._check_running()
     self._call("status", raw)
     return MachineStatus(raw.applied, raw.end, raw.snapshot, raw.epoch, raw.left_ns / 1e9, raw.unpublished_bytes)
 
   def request_snapshot(self) -> None:
     """Let this instance save soon. `status().snapshot` rises when the snapshot is complete."""
+    self._check_running()
     self._call("request_snapshot")
 
   def wait(self, timeout: float | None = None) -> None:
@@ -205,7 +211,7 @@ class Machine(Generic[S]):
     self._pump.call(self._handle, lambda: function(self._handle.pointer, *arguments))
 
   def _check_running(self) -> None:
-    """Call this under the lock, before adding an outcome."""
+    """Before adding an outcome, call this under the lock."""
     if self._is_stopping:
       cause = self._end.exception() if self._end.done() else None
       raise _end_error(cause, False)
@@ -253,7 +259,8 @@ class Machine(Generic[S]):
     except BaseException as error:
       cause = None if self._is_stopping and isinstance(error, UsageError) else error
     if cause:
-      _logger.error("the state machine of log %r has ended: %s", self.log, cause, exc_info=None if isinstance(cause, Error) else cause)
+      place = f" at offset {self._context.offset}" if self._context else ""
+      _logger.error("the state machine of log %r has ended%s: %s", self.log, place, cause, exc_info=None if isinstance(cause, Error) else cause)
       self._end.set_exception(cause)
     self._is_stopping = True
     with contextlib.suppress(Error):
@@ -307,6 +314,8 @@ class Machine(Generic[S]):
     result = self._state.apply(command, self._context) if event.kind == APPLY else self._notify("on_timer", self._context)
     self._context = None
     if (digest := self._notify("digest")) is not None:
+      if not isinstance(digest, int):
+        raise TypeError(f"digest has returned a {type(digest).__name__}: return an int, such as int.from_bytes(hash)")
       self._call("digest", digest % (1 << 64))
     error = None
     if event.wants_reply and (result is None or isinstance(result, (str, bytes, bytearray, memoryview))):
