@@ -77,6 +77,8 @@ cluster_tests = {
   'cluster_key': {'timeout': 240},
   'conditions': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
   'machines': {'timeout': 600, 'gate': true, 'needs': [libquorate.get_shared_lib(), store_exe]},
+  'machine_restores': {'timeout': 900, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
+  'machine_survivors': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
   'elections': {'timeout': 420, 'gate': true, 'needs': [libquorate.get_shared_lib()]},
   'groups': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
   'address_space': {'timeout': 120},
@@ -273,7 +275,7 @@ gate_tests = [
 
 # The gate runs these when tests/subjects.txt selects them, and if it has time.
 long_tests = [
-  'rust', 'autopilot', 'bypass_cards', 'lab_bypass',
+  'machine_restores', 'machine_survivors', 'rust', 'autopilot', 'bypass_cards', 'lab_bypass',
   'advertised', 'api', 'archive_control', 'archive_disaster', 'archive_reads', 'archive_rounds', 'archive_timelines', 'audit', 'bare_metal',
   'bench_packets', 'bench_peers', 'bindings', 'bonds', 'bundle', 'card_faults', 'cards', 'client_certificates', 'clocks', 'compaction_space', 'compose',
   'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'device_recovery', 'directory', 'divergence', 'doctor_network', 'dynamic',

@@ -23,6 +23,7 @@ import time
 import archiving
 import journal
 import keyed
+import machines
 import retention
 import tap
 import wire
@@ -315,6 +316,46 @@ def transactions_wait_for_the_upgrade():
                 check(b"another producer's format" in said, said.decode())
                 done = nodes.quorate("read", "demo", "--from", "3", "--count", "1")
                 equal(done.stdout, b"committed\n", "what a released CLI reads behind the aborted records")
+
+
+def machines_wait_for_the_upgrade():
+    """A node of 0.4.0 refuses elections, and would let a state machine's commands expire. So machines wait for the confirmation"""
+    def is_refused(call, *words):
+        said = str(error := machines.error_of(call))
+        check(isinstance(error, machines.quorate.Unsupported) and all(word in said for word in words), said)
+
+    def lead(node):
+        for partition in ("demo", "machine/0", "machine/1", "machine/2"):
+            nodes.wait_caught_up(node, partition.split("/")[0], int(partition.partition("/")[2] or 0))
+            nodes.quorate("member", "transfer", partition, str(node))
+
+    def submit(candidate):
+        with client.machine("machine", machines.Tally(), candidate=candidate, lease=1) as machine:
+            return machine.submit("x").result(20)
+
+    with tap.small_cluster(logs=("demo", "machine:partitions=3,retention_age=1s", "plain:retention_age=1s")) as nodes:
+        nodes.build = released_build(COMMIT_0_4_0)
+        nodes.start()
+        nodes.build = tap.BUILD
+        with machines.connect(nodes) as client:
+            for upgraded, leader in (((), 1), ((1,), 1), ((), 2), ((2, 3), 2)):
+                for node in upgraded:
+                    nodes.stop(node)
+                    nodes.start(node)
+                nodes.wait_healthy()
+                lead(leader)
+                with client.election("demo", lease=1) as election:
+                    if upgraded:
+                        election.campaign(20)
+                    else:
+                        is_refused(lambda: election.campaign(20), "upgrade all nodes")
+                for candidate in (False, True):
+                    is_refused(lambda: submit(candidate), "0.5.0", "cluster upgrade")
+            nodes.quorate("cluster", "upgrade")
+            equal(submit(True), 1, "the first result")
+            nodes.quorate("append", "plain", input=b"later\n")
+            wait_for(lambda: client.offsets("plain")[0].start == 1, 120, "the expiry of a later record")
+            equal(submit(False), 2, "the next instance's result")
 
 
 def paxos_waits_for_the_upgrade():
@@ -681,4 +722,5 @@ if __name__ == "__main__":
              transactions_wait_for_the_upgrade, paxos_waits_for_the_upgrade, nothing_waits_for_0_3_0, journals_pass_between_builds,
              the_way_back_stays_open,
              an_upgraded_cluster_shrinks, old_leaders_show_who_is_behind,
-             a_small_retention_beside_a_dead_node, idempotency_keys_wait_for_the_upgrade, wide_records_wait_for_the_upgrade])
+             a_small_retention_beside_a_dead_node, idempotency_keys_wait_for_the_upgrade, wide_records_wait_for_the_upgrade,
+             machines_wait_for_the_upgrade])
