@@ -105,7 +105,7 @@ enum wire_step_op {
 	/* only for relayed transactions */
 	WIRE_STEP_WITHDRAW = 5,
 	WIRE_STEP_JOIN = 6, /* open the part, or add participants or a group's offset to it */
-	WIRE_STEP_LIST = 7, /* look at the home's first part whose number is at least the id's */
+	WIRE_STEP_LIST = 7, /* look at the next part after the id; see the protocol */
 };
 
 struct wire_step {
@@ -134,7 +134,7 @@ struct wire_step_reply {
 	uint64_t memo;	     /* the part's holder, or else what the home remembers; 0: nothing */
 	uint64_t transactor; /* this and the rest are 0 without a part */
 	uint64_t number;
-	uint64_t tag; /* `from` of the holder's claim */
+	uint64_t tag; /* `from` of the holder's claim; a participant's LIST: the first offset */
 	uint64_t time_ns;
 	struct qr_note note; /* LIST: the holder's, instead of the participants */
 };

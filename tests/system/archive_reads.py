@@ -15,6 +15,7 @@ import gateways
 import tap
 from cluster import wait_for, wait_for_data
 from confluent_kafka.admin import AdminClient, NewTopic
+from kafka_requests import bound
 from restoring import connect, rebuild, source
 from tap import check, equal
 
@@ -87,6 +88,12 @@ def offloading(site):
   site.archive.enable("--window", "1h", interval="1s")
   push_out(site)
   await_old_segments_gone(nodes)
+  with site.connect() as kafka:
+    def has_tiers():
+      local = site.archive.status()["offloaded_records"]
+      return [bound(kafka, LOG, time_ms)[1] for time_ms in (-2, -4, -5, -6)] == [0, local, local - 1, local]
+
+    wait_for(has_tiers, 60, "ListOffsets shows where the local log begins")
   check(b"restorable up to" in nodes.quorate("status", check=False).stdout, "the status lacks the archive")
   for words in (["disable", "--yes"], ["enable", site.server.url("bucket/other")]):
     check(b"only the current archive" in nodes.quorate("archive", *words, check=False).stderr, f"{words} is not refused")

@@ -19,7 +19,7 @@ TOOLS = {"topics": "org.apache.kafka.tools.TopicCommand", "configs": "kafka.admi
          "delete-records": "org.apache.kafka.tools.DeleteRecordsCommand", "log-dirs": "org.apache.kafka.tools.LogDirsCommand",
          "transactions": "org.apache.kafka.tools.TransactionsCommand", "acls": "org.apache.kafka.tools.AclCommand",
          "reassign-partitions": "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
-         "leader-election": "org.apache.kafka.tools.LeaderElectionCommand"}
+         "get-offsets": "org.apache.kafka.tools.GetOffsetShell", "leader-election": "org.apache.kafka.tools.LeaderElectionCommand"}
 
 
 def read(path):

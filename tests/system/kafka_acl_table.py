@@ -38,7 +38,8 @@ def table(rows):
 # What each request needs. Those that need nothing change nothing, or show only what is the subject's own or visible to it.
 KAFKA = table([
   ("api_versions describe_cluster list_groups describe_log_dirs alter_replica_log_dirs describe_transactions list_transactions end_transaction",),
-  ("metadata list_offsets describe_configs", (T, DESCRIBE)), ("produce", (T, WRITE)), ("fetch", (T, READ)), ("create_topics", (T, CREATE)),
+  ("metadata describe_topic_partitions list_offsets describe_configs", (T, DESCRIBE)), ("produce", (T, WRITE)),
+  ("fetch describe_producers", (T, READ)), ("create_topics", (T, CREATE)),
   ("delete_topics delete_records", (T, DELETE)), ("alter_configs incremental_alter_configs create_partitions", (T, ALL)),
   ("find_coordinator describe_groups consumer_group_describe", (G, DESCRIBE)), ("offset_fetch", (G, DESCRIBE), (T, DESCRIBE)),
   ("join_group sync_group heartbeat leave_group consumer_group_heartbeat", (G, READ)), ("offset_commit", (G, READ), (T, READ)),
@@ -56,7 +57,7 @@ for macro, expansion in re.findall(r"#define (\w+)\(first\) (.*)", SOURCE):
   SOURCE = re.sub(macro + r"\((\d+)\)", expansion.replace("first", r"\1"), SOURCE)
 SOURCE = re.sub(r"FIXED\(INT(\d+)", r"INT(\1", re.sub(r"LIST_AS\(\w+, ", "LIST(", SOURCE)).replace("FIXED(STRING, ", "STRING(").replace("FIXED(LIST", "LIST(")
 SHAPES = {name: (kind, re.findall(r"([A-Z]+)\((.*?)\)", body)) for kind, name, body in re.findall(r"^(STRUCT|BARE)\((\w+)\)(.*?)\bEND\b", SOURCE, re.S | re.M)}
-NUMBERS = {"acks": -1, "type": TOPIC, "timeout_ms": 30000, "validate_only": 1, "time_ms": -1, "generation": -1, "removes": 1}
+NUMBERS = {"acks": -1, "type": TOPIC, "timeout_ms": 30000, "validate_only": 1, "time_ms": -1, "generation": -1, "removes": 1, "null": -1}
 TEXTS = {"member": b"", "quota_entity.type": b"client-id", "quota_operation.key": b"producer_byte_rate"}
 
 
@@ -67,12 +68,13 @@ class Request:
     self.name, self.key, self.version = name, int(key), int(version)
     self.is_flexible = first_flexible.isdigit() and self.version >= int(first_flexible)
     self.topic = "order-absent" if name in ("delete_topics", "create_topics") else "orders"
+    self.group = "billing-absent" if name == "delete_groups" else "billing"  # kafka_requests.py deletes a group that has offsets
 
   def fields(self, shape):
     for kind, words in SHAPES[shape][1]:
       detail, name, first, last = (([] if kind in ("INT", "LIST") else [""]) + re.sub(r"\b[A-Z_]+\b", "99", words).split(", "))[:4]
-      if int(first) <= self.version <= int(last) and "NULLABLE_STRUCT" not in words:
-        yield kind, detail, name
+      if int(first) <= self.version <= int(last):
+        yield ("INT", "8", "null") if "NULLABLE_STRUCT" in words else (kind, detail, name)
     if self.is_flexible and SHAPES[shape][0] == "STRUCT":
       yield "INT", "8", "tags"
 
@@ -86,7 +88,7 @@ class Request:
       elif (self.name, kind) == ("produce", "STRING"):
         count, data = -1, b""
       else:
-        data = {"TOPIC": self.topic.encode(), "GROUP": b"billing", "BYTES": batch(b"x")}.get(kind, TEXTS.get(name, TEXTS.get(f"{shape}.{name}", b"x")))
+        data = {"TOPIC": self.topic.encode(), "GROUP": self.group.encode(), "BYTES": batch(b"x")}.get(kind, TEXTS.get(name, TEXTS.get(f"{shape}.{name}", b"x")))
         count = len(data)
       yield (varint(count + 1) if self.is_flexible else struct.pack(">i" if kind in ("LIST", "BYTES") else ">h", count)) + data
 

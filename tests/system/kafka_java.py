@@ -127,6 +127,30 @@ def transactions(site):
   equal(sorted(line.split()[2] for line in site.java.run("consume", "copies", "auditor", len(originals)).splitlines()), originals, "what a consumer reads")
 
 
+def inspection(site):
+  """kafka-transactions describes, finds and aborts a transaction by its partition, and Java reads pages of topics and the bounds of tiers"""
+  def transactions_tool(command, *arguments, **options):
+    return site.java.tool("transactions", command, "--topic", "inspected", "--partition", 1, *arguments, **options)
+
+  site.java.tool("topics", "--create", "--topic", "inspected", "--partitions", "3")
+  site.java.run("begin", "stuck", "inspected")
+  producer, *_, first = transactions_tool("describe-producers").splitlines()[1].split()
+  equal(first, "0", "the transaction's first offset")
+  has(site.java.tool("transactions", "list", "--transactional-id-pattern", "st.*"), "stuck", producer)
+  check("stuck" not in site.java.tool("transactions", "list", "--transactional-id-pattern", "st"), "a part of the id matches")
+  equal(transactions_tool("find-hanging", "--max-transaction-timeout", 0).splitlines()[1:], [], "the hanging transactions")
+  transactions_tool("abort", "--start-offset", 0)
+  has(site.java.run("commit", status=1), "ProducerFenced")
+  unlisted = "x" * 200
+  site.java.run("begin", unlisted, "inspected")
+  equal(transactions_tool("find-hanging", "--max-transaction-timeout", 0).splitlines()[1].split()[5], "1", "the offset of a transaction that no list shows")
+  site.java.run("commit")
+  equal([record["offset"] for record in read_json(site, "inspected")], [1], "the committed records")
+  described = site.java.tool("topics", "--describe", "--topic", "inspected|orders", "--partition-size-limit-per-response", 2)
+  equal(described.count("Partition: "), 6, "the partitions of all pages")
+  has(site.java.tool("get-offsets", "--topic", "inspected", "--time", "earliest-local"), "inspected:1:0")
+
+
 def consumer_protocol(site):
   """A Java consumer with group.protocol=consumer joins a running classic group by a pattern, commits, and leaves the group classic again"""
   equal(site.java.run("migrate", "orders", "migrating").splitlines(), ["Classic [false]", "Consumer [false, true]", "in a transaction", "Classic [false]"],
@@ -140,4 +164,5 @@ def overload(site):
   equal(len(read_json(site, "keyed")), 60000, "stored records")
 
 
-tap.run([produce_and_consume, same_lag, topics_and_configs, admin_client, streams, groups_and_records, transactions, consumer_protocol, overload], running)
+tap.run([produce_and_consume, same_lag, topics_and_configs, admin_client, streams, groups_and_records, transactions, inspection, consumer_protocol,
+         overload], running)

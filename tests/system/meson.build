@@ -163,6 +163,7 @@ cluster_tests = {
   'kafka_oracle': {'timeout': 900, 'tools': ['nft', 'kafka', 'java'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_partitions': {'timeout': 900, 'parallel': false, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_records': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, libquorate.get_shared_lib()]},
+  'kafka_requests': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_search': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_security': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'large_records': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe, quorate_log_exe]},

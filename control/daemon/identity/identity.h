@@ -117,7 +117,7 @@ const char *ctl_identity_may(const struct ctl_identity *identity,
  * client are a role of its own, which is named like the subject.
  */
 json_t *ctl_identity_roles(const struct ctl_identity *identity, const struct ctl_identity_who *who);
-/** Its rights on logs and consumer groups: {pattern: sum of enum seal_right}, a new reference. */
+/** Its rights in a gateway: {pattern: sum of enum seal_right and CTL_RIGHT_*}, a new reference. */
 json_t *ctl_identity_patterns(const struct ctl_identity *identity,
 			      const struct ctl_identity_who *who);
 /**

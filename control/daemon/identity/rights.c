@@ -358,7 +358,22 @@ static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl
 json_t *ctl_identity_patterns(const struct ctl_identity *identity,
 			      const struct ctl_identity_who *who)
 {
-	return patterns_of(identity, who, false);
+	static const struct {
+		struct ctl_identity_need need;
+		unsigned right;
+	} rows[] = {
+		{{CTL_IDENTITY_ON_NODES, SEAL_READ, NULL}, CTL_RIGHT_READ_CLUSTER},
+		{{CTL_IDENTITY_ON_IDENTITY, SEAL_READ, NULL}, CTL_RIGHT_READ_CLUSTER},
+		{{CTL_IDENTITY_ON_NODES, SEAL_ADMIN, NULL}, CTL_RIGHT_ADMIN_NODES},
+		{{CTL_IDENTITY_ON_IDENTITY, SEAL_ADMIN, NULL}, CTL_RIGHT_ADMIN_IDENTITY},
+	};
+	json_t *patterns = patterns_of(identity, who, false);
+
+	for (size_t r = 0; r < sizeof(rows) / sizeof(rows[0]); r++) {
+		if (ctl_identity_may(identity, who, &rows[r].need) != NULL)
+			add_rights(patterns, "*", rows[r].right);
+	}
+	return patterns;
 }
 
 /* What the patterns give to a name or a pattern, other than one that is spelled the same. */

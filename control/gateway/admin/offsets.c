@@ -3,6 +3,9 @@
  * the topics for members of Quorate's own protocol, and deletes only where there are none. A crash
  * leaves some cursors deleted, and the same request deletes the others. In an offline partition
  * the deletion is deferred, as a commit is, if the group is known to use that partition.
+ *
+ * Deleting an offset needs `read` on its log. So DeleteGroups also first searches the other logs,
+ * and deletes nothing if the group has an offset there.
  */
 #include "control/gateway/server/fanout.h"
 #include "control/gateway/server/security/rights.h"
@@ -14,7 +17,7 @@
 #define TIMEOUT_NS (10 * KAFKA_SECOND)
 
 struct deletion {
-	struct kafka_fanout *fanout; /* an item's `out` is its error */
+	struct kafka_fanout *fanout; /* an item's `out` is its error; see also `unreadable` */
 	struct qr_span group;
 	bool is_deleting; /* otherwise the fanout counts members */
 	bool has_found;	  /* a cursor */
@@ -22,6 +25,8 @@ struct deletion {
 	uint32_t done;	  /* groups */
 	int16_t *errors;  /* of OffsetDelete's topics */
 };
+
+static const char unreadable; /* is the `in` of a partition that the subject may not read */
 
 static struct kafka_position *position_of(const struct kafka_query *query)
 {
@@ -55,6 +60,30 @@ static enum kafka_step ask_deletion(struct kafka_query *query, const struct dp_q
 	return KAFKA_FINISHED;
 }
 
+/** The group has an offset in a partition that the subject may not read. */
+static void refuse(const struct kafka_query *query)
+{
+	struct kafka_request *request = query->fanout->request;
+	const struct quorate_partition *partition =
+		kafka_topics_find_group(&request->gateway->topics, query->item->location.group);
+
+	if (partition != NULL && !kafka_may(request, SEAL_READ, kafka_text(partition->log)))
+		*(int16_t *)query->item->out = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+}
+
+static enum kafka_step ask_unreadable(struct kafka_query *query, const struct dp_question *question,
+				      bool is_offline)
+{
+	const struct deletion *deletion = query->fanout->request->state;
+	const struct kafka_position *position = position_of(query);
+
+	if (!is_offline && (position == NULL || position->state != KAFKA_DEFERRED))
+		return kafka_fanout_ask_cursor(query, question, deletion->group);
+	if (position != NULL && position->offset >= 0)
+		refuse(query);
+	return KAFKA_FINISHED;
+}
+
 static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
 {
 	const struct deletion *deletion = query->fanout->request->state;
@@ -67,6 +96,8 @@ static enum kafka_step ask(struct kafka_query *query, const struct dp_question *
 		*(int16_t *)query->item->out = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 		return KAFKA_FINISHED;
 	}
+	if (query->item->in == &unreadable)
+		return ask_unreadable(query, question, is_offline);
 	if (deletion->is_deleting)
 		return ask_deletion(query, question, is_offline);
 	if (is_offline) /* Quorate's own members stop without partition 0. */
@@ -86,6 +117,9 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 	if (answer->error != QR_OK) {
 		if (answer->error != QR_UNKNOWN_GROUP)
 			*error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	} else if (query->item->in == &unreadable) {
+		if (answer->cursor.cursor.name[0] != '\0')
+			refuse(query);
 	} else if (!deletion->is_deleting) {
 		if (answer->assignment.members > answer->assignment.granted.words[0]) /* Kafka's */
 			*error = deletion->busy;
@@ -142,12 +176,12 @@ static void add_group(struct deletion *deletion, struct kafka_deleted_group *res
 		result->error = KAFKA_NON_EMPTY_GROUP;
 	for (uint32_t t = 0; result->error == KAFKA_OK && t < topics->count; t++) {
 		const struct kafka_topic *topic = &topics->all[t];
+		bool may_read = kafka_may_quietly(request, SEAL_READ, topic->name);
+		uint32_t count = may_read && !deletion->is_deleting ? 1 : topic->count;
 
-		if (!kafka_may_quietly(request, SEAL_READ, topic->name))
-			continue;
-		for (uint32_t p = 0; p < (deletion->is_deleting ? topic->count : 1); p++) {
-			kafka_fanout_add(deletion->fanout, &topic->partitions[p], NULL,
-					 &result->error);
+		for (uint32_t p = 0; p < count && (may_read || !deletion->is_deleting); p++) {
+			kafka_fanout_add(deletion->fanout, &topic->partitions[p],
+					 may_read ? NULL : &unreadable, &result->error);
 		}
 	}
 }

@@ -19,7 +19,8 @@ struct kafka_partition_health {
 	qr_nodes lagging;  /* the followers that lack the commit of the leader's previous report */
 	qr_nodes failed;   /* the replicas that are recovering or damaged */
 	qr_ns leaderless_ns;
-	qr_index commit; /* of the latest report */
+	qr_index commit;	 /* of the latest report */
+	qr_offset offloaded_end; /* the leader has offloaded the records before it; 0: none */
 	struct ctl_sync sync;
 };
 

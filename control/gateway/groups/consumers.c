@@ -397,8 +397,13 @@ bool kafka_consumer_group_describe(struct kafka_request *request,
 {
 	KAFKA_LIST_TAKE(&request->pool, &out->groups, in->groups.count);
 	for (uint32_t g = 0; g < in->groups.count; g++) {
-		out->groups.at[g].group = in->groups.at[g].value;
-		out->groups.at[g].error = describe_group(request, &out->groups.at[g]);
+		struct kafka_described_consumer_group *described = &out->groups.at[g];
+
+		described->group = in->groups.at[g].value;
+		described->error = describe_group(request, described);
+		described->operations = in->wants_operations != 0 && described->error == KAFKA_OK
+						? kafka_group_operations(request, described->group)
+						: KAFKA_OPERATIONS_UNKNOWN;
 	}
 	return true;
 }

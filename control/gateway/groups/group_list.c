@@ -82,6 +82,7 @@ bool kafka_describe_groups(struct kafka_request *request, struct kafka_describe_
 		struct kafka_group *group;
 
 		described->group = in->groups.at[g].value;
+		described->operations = KAFKA_OPERATIONS_UNKNOWN;
 		described->error =
 			kafka_group_find(&request->gateway->groups, described->group, &group);
 		if (!kafka_may(request, KAFKA_SEE_GROUP, described->group))
@@ -90,6 +91,8 @@ bool kafka_describe_groups(struct kafka_request *request, struct kafka_describe_
 			described->error = KAFKA_INVALID_REQUEST;
 		if (described->error != KAFKA_OK)
 			continue;
+		if (in->wants_operations != 0)
+			described->operations = kafka_group_operations(request, described->group);
 		described->state = state_of(group);
 		described->protocol_type = protocol_type_of(group);
 		if (group != NULL)

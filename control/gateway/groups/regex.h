@@ -1,7 +1,7 @@
 /*
- * The regular expressions of subscriptions: RE2's syntax without Unicode classes, for names in
- * ASCII. Clients supply them, so matching never backtracks. It takes at most one step for each pair
- * of an instruction and a byte of the name.
+ * The regular expressions of subscriptions and of ListTransactions: RE2's syntax without Unicode
+ * classes, for names in ASCII. Clients supply them, so matching never backtracks. It takes at most
+ * one step for each pair of an instruction and a byte of the name.
  */
 #ifndef CTL_KAFKA_GROUPS_REGEX_H
 #define CTL_KAFKA_GROUPS_REGEX_H

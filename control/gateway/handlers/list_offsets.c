@@ -11,7 +11,9 @@
 
 #define LATEST (-1)
 #define EARLIEST (-2)
-#define MAX_TIMESTAMP_VERSION 7
+#define EARLIEST_LOCAL (-4)
+#define LATEST_TIERED (-5)
+#define EARLIEST_PENDING_UPLOAD (-6)
 #define TIMEOUT_NS (20 * KAFKA_SECOND)
 #define SCANS_BYTES (64u << 20)
 
@@ -169,6 +171,40 @@ static enum kafka_step continue_search(struct kafka_query *query, struct dp_ques
 
 /* ---- the fanout ---- */
 
+/** True if the timestamp stands for one of the partition's bounds, and needs no search. */
+static bool is_bound(int64_t time_ms)
+{
+	return time_ms < 0 && time_ms != KAFKA_MAX_TIMESTAMP;
+}
+
+/** The lowest timestamp that has a meaning in this version of the request. */
+static int64_t lowest_time(int16_t version)
+{
+	static const int8_t lowest[] = {[7] = KAFKA_MAX_TIMESTAMP,
+					EARLIEST_LOCAL,
+					LATEST_TIERED,
+					LATEST_TIERED,
+					EARLIEST_PENDING_UPLOAD};
+
+	QR_ASSERT((size_t)version < sizeof(lowest));
+	return lowest[version] != 0 ? lowest[version] : EARLIEST;
+}
+
+/** Gateways do not know how far the archive has come, so only offloaded records count as tiered. */
+static int64_t bound_of(const struct kafka_query *query, const struct wire_tail_reply *tail)
+{
+	const struct kafka_search_partition *wanted = query->item->in;
+	const struct kafka_health *health = query->fanout->request->gateway->topics.health;
+	qr_offset local;
+
+	if (wanted->time_ms == LATEST || wanted->time_ms == EARLIEST)
+		return (int64_t)(wanted->time_ms == LATEST ? tail->end : tail->start);
+	local = kafka_health_of(health, query->item->location.group).offloaded_end;
+	if (local <= tail->start)
+		return wanted->time_ms == EARLIEST_LOCAL ? (int64_t)tail->start : -1;
+	return (int64_t)local - (wanted->time_ms == LATEST_TIERED);
+}
+
 static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
 {
 	const struct kafka_list_offsets_request *in = query->fanout->request->in;
@@ -176,7 +212,7 @@ static enum kafka_step ask(struct kafka_query *query, const struct dp_question *
 	struct dp_client *machine = query->fanout->request->gateway->machine;
 	enum qr_error error;
 
-	if (wanted->time_ms != LATEST && wanted->time_ms != EARLIEST)
+	if (!is_bound(wanted->time_ms))
 		return continue_search(query, *question);
 	if (wanted->time_ms == LATEST &&
 	    in->is_committed_only != 0) { /* any step tells the visible end */
@@ -191,7 +227,6 @@ static enum kafka_step ask(struct kafka_query *query, const struct dp_question *
 
 static bool take(struct kafka_query *query, const struct dp_answer *answer)
 {
-	const struct kafka_search_partition *wanted = query->item->in;
 	struct kafka_found_partition *result = query->item->out;
 
 	if (answer->error != QR_OK) {
@@ -203,8 +238,7 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 	} else if (answer->type == WIRE_STEP_REPLY) {
 		result->offset = (int64_t)answer->step.visible_end;
 	} else {
-		result->offset = (int64_t)(wanted->time_ms == LATEST ? answer->tail.end
-								     : answer->tail.start);
+		result->offset = bound_of(query, &answer->tail);
 	}
 	return true;
 }
@@ -215,8 +249,7 @@ static void add_topic(struct kafka_fanout *fanout, const struct kafka_search_top
 	struct kafka_request *request = fanout->request;
 	const struct kafka_topic *topic =
 		kafka_topics_find(&request->gateway->topics, wanted->name);
-	int64_t lowest =
-		request->dialect.version >= MAX_TIMESTAMP_VERSION ? KAFKA_MAX_TIMESTAMP : EARLIEST;
+	int64_t lowest = lowest_time(request->dialect.version);
 
 	result->name = wanted->name;
 	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
@@ -225,12 +258,12 @@ static void add_topic(struct kafka_fanout *fanout, const struct kafka_search_top
 		const struct quorate_partition *partition =
 			kafka_topic_partition(topic, search->index);
 		struct kafka_found_partition *found = &result->partitions.at[p];
-		bool is_bound = search->time_ms == LATEST || search->time_ms == EARLIEST;
 
 		*found = (struct kafka_found_partition){
 			.index = search->index, .time_ms = -1, .offset = -1};
 		/* Any verb shows a partition's bounds, but a search reads records. */
-		if (!kafka_may(request, is_bound ? KAFKA_DESCRIBE : SEAL_READ, wanted->name)) {
+		if (!kafka_may(request, is_bound(search->time_ms) ? KAFKA_DESCRIBE : SEAL_READ,
+			       wanted->name)) {
 			found->error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
 		} else if (partition == NULL) {
 			found->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
@@ -259,6 +292,7 @@ bool kafka_list_offsets(struct kafka_request *request, struct kafka_list_offsets
 	if (request->state == NULL) {
 		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);
 
+		kafka_request_set_timeout(request, in->timeout_ms);
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
 		for (uint32_t t = 0; t < in->topics.count; t++)
 			add_topic(fanout, &in->topics.at[t], &out->topics.at[t]);

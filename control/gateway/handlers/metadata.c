@@ -1,7 +1,7 @@
 /*
- * Answers Metadata and DescribeCluster. A partition's leader is the gateway beside its leading
- * node, which spares its records a hop. That is only advice, because every gateway serves every
- * partition.
+ * Answers Metadata, DescribeTopicPartitions and DescribeCluster. A partition's leader is the
+ * gateway beside its leading node, which spares its records a hop. That is only advice, because
+ * every gateway serves every partition.
  *
  * A leader's epoch is its term, by which clients ignore a gateway whose view is older. Records and
  * offsets carry no epoch, so clients never check for truncation, which committed records rule out.
@@ -11,6 +11,8 @@
 #include "control/gateway/server/nat.h"
 #include "control/gateway/transactions/home.h"
 #include "control/shared/base/assignment.h"
+
+#include <stdlib.h>
 
 #define FRESH_NS (200 * KAFKA_MS) /* a description is reused for so long */
 #define PATIENCE_NS KAFKA_SECOND  /* then the older description answers */
@@ -196,6 +198,15 @@ static bool renew(struct kafka_request *request, const struct kafka_metadata_req
 	return kafka_tasks_run(request);
 }
 
+static int32_t operations_of(const struct kafka_request *request,
+			     const struct kafka_metadata_topic *topic, bool is_wanted)
+{
+	if (!is_wanted || topic->name.size_bytes == 0 ||
+	    topic->error == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+		return KAFKA_OPERATIONS_UNKNOWN;
+	return kafka_topic_operations(request, topic->name);
+}
+
 bool kafka_metadata(struct kafka_request *request, struct kafka_metadata_request *in,
 		    struct kafka_metadata_response *out)
 {
@@ -229,6 +240,76 @@ bool kafka_metadata(struct kafka_request *request, struct kafka_metadata_request
 	} else {
 		describe_wanted(request, in, out, is_current);
 	}
+	for (uint32_t t = 0; t < out->topics.count; t++) {
+		out->topics.at[t].operations =
+			operations_of(request, &out->topics.at[t], in->wants_topic_operations != 0);
+	}
+	out->operations = in->wants_cluster_operations != 0 ? kafka_cluster_operations(request)
+							    : KAFKA_OPERATIONS_UNKNOWN;
+	return true;
+}
+
+/** Compare two topics by their full names, which is the order of DescribeTopicPartitions. */
+static int compare_topics(const void *one, const void *other, void *aliases)
+{
+	struct qr_span names[] = {((const struct kafka_metadata_topic *)one)->name,
+				  ((const struct kafka_metadata_topic *)other)->name};
+	int order;
+
+	for (size_t n = 0; n < 2; n++) {
+		struct qr_span full = kafka_aliases_find(aliases, names[n]);
+
+		names[n] = full.data != NULL ? full : names[n];
+	}
+	order = memcmp(names[0].data, names[1].data,
+		       qr_earlier(names[0].size_bytes, names[1].size_bytes));
+	return order != 0 ? order : (int)names[0].size_bytes - (int)names[1].size_bytes;
+}
+
+/* The response is a page of what Metadata would say. */
+bool kafka_describe_topic_partitions(struct kafka_request *request,
+				     struct kafka_describe_topic_partitions_request *in,
+				     struct kafka_describe_topic_partitions_response *out)
+{
+	struct kafka_metadata_request wanted = {.topics = in->topics};
+	const struct kafka_topic_cursor from =
+		in->cursor.count != 0 ? *in->cursor.at
+				      : (struct kafka_topic_cursor){.name = kafka_text("")};
+	uint32_t room = in->partitions_max > 0 ? (uint32_t)in->partitions_max : 1;
+	struct kafka_metadata_response all = {0};
+
+	wanted.topics.is_null = in->topics.count == 0;
+	if (!kafka_metadata(request, &wanted, &all))
+		return false;
+	qsort_r(all.topics.at, all.topics.count, sizeof(*all.topics.at), compare_topics,
+		&request->aliases);
+	out->topics.at = all.topics.at;
+	for (uint32_t t = 0; t < all.topics.count && out->cursor.count == 0; t++) {
+		struct kafka_metadata_topic topic = all.topics.at[t];
+		int order =
+			compare_topics(&topic, &(struct kafka_metadata_topic){.name = from.name},
+				       &request->aliases);
+		uint32_t first = order == 0 && from.index > 0 ? (uint32_t)from.index : 0;
+
+		if (order < 0)
+			continue;
+		if (first != 0 && topic.error == KAFKA_OK) {
+			first = (uint32_t)qr_earlier(first, topic.partitions.count);
+			topic.partitions.at += first;
+			topic.partitions.count -= first;
+		}
+		if (topic.partitions.count > room) {
+			KAFKA_LIST_TAKE(&request->pool, &out->cursor, 1);
+			out->cursor.at->name = topic.name;
+			out->cursor.at->index = (int32_t)(first + room);
+			topic.partitions.count = room;
+			if (room == 0)
+				break;
+		}
+		room -= topic.partitions.count;
+		topic.operations = operations_of(request, &topic, true);
+		out->topics.at[out->topics.count++] = topic;
+	}
 	return true;
 }
 
@@ -241,5 +322,7 @@ bool kafka_describe_cluster(struct kafka_request *request,
 	list_brokers(request, request->gateway->brokers.alive, &out->brokers);
 	out->cluster = kafka_text(request->gateway->config->cluster);
 	out->controller = choose_controller(&request->gateway->brokers);
+	out->operations = in->wants_operations != 0 ? kafka_cluster_operations(request)
+						    : KAFKA_OPERATIONS_UNKNOWN;
 	return true;
 }

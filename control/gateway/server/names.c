@@ -268,7 +268,10 @@ static bool store(struct kafka_request *request, int16_t key)
 static bool is_list(const struct kafka_request *request, int16_t key)
 {
 	const struct kafka_metadata_request *metadata = request->in;
+	const struct kafka_describe_topic_partitions_request *page = request->in;
 
+	if (key == KAFKA_KEY_describe_topic_partitions)
+		return page->topics.count == 0;
 	if (key == KAFKA_KEY_metadata)
 		return metadata->topics.count == 0 || metadata->topics.at[0].name.size_bytes == 0;
 	return key == KAFKA_KEY_offset_fetch || key == KAFKA_KEY_list_groups ||

@@ -3,6 +3,7 @@
  * while a transaction is under way, so only those are listed. Tools ask every gateway, and each
  * lists the ids that FindCoordinator gives it.
  */
+#include "control/gateway/groups/regex.h"
 #include "control/gateway/server/fanout.h"
 #include "control/gateway/transactions/transaction.h"
 #include "control/shared/base/clock.h"
@@ -121,6 +122,14 @@ bool kafka_describe_transactions(struct kafka_request *request,
 
 /* ---- listing ---- */
 
+struct listing {
+	struct kafka_fanout *fanout;
+	uint64_t latest[KAFKA_HOMES]; /* the number that each home has listed last */
+	struct kafka_regex *regex;    /* NULL: the request has no pattern */
+	uint32_t tried_count;	      /* of the listed ids, against the pattern */
+	uint32_t matched_count;
+};
+
 static enum kafka_step ask_next(struct kafka_query *query, const struct dp_question *question)
 {
 	const uint64_t *latest = query->item->out;
@@ -175,22 +184,65 @@ static bool take_next(struct kafka_query *query, const struct dp_answer *answer)
 	return false;
 }
 
+/** The matcher knows only ASCII. It gets DEL for any other character, which `.` then matches. */
+static bool matches(const struct kafka_regex *regex, struct qr_span name)
+{
+	uint8_t ascii[QR_NOTE_MAX];
+	size_t size_bytes = 0;
+
+	QR_ASSERT(name.size_bytes <= sizeof(ascii));
+	for (size_t at = 0; at < name.size_bytes; at++) {
+		if ((name.data[at] & 0xc0) != 0x80) /* not a continuation byte of UTF-8 */
+			ascii[size_bytes++] = (uint8_t)qr_earlier(name.data[at], 0x7f);
+	}
+	return kafka_regex_matches(regex, (struct qr_span){ascii, size_bytes});
+}
+
+/** Keep the ids that match the pattern. Returns false if the work continues in the next turn. */
+static bool filter(struct kafka_request *request, struct listing *listing,
+		   struct kafka_list_transactions_response *out)
+{
+	struct kafka_listed_transaction *all = out->transactions.at;
+
+	while (listing->tried_count < out->transactions.count) {
+		if (!kafka_request_may_wait(request, TIMEOUT_NS)) {
+			out->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+			break;
+		}
+		if (matches(listing->regex, all[listing->tried_count].name))
+			all[listing->matched_count++] = all[listing->tried_count];
+		listing->tried_count++;
+		if (kafka_gateway_must_yield(request->gateway))
+			return false;
+	}
+	out->transactions.count = listing->matched_count;
+	return true;
+}
+
 bool kafka_list_transactions(struct kafka_request *request,
 			     struct kafka_list_transactions_request *in,
 			     struct kafka_list_transactions_response *out)
 {
 	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask_next, take_next};
 	const struct kafka_topic *homes = kafka_homes(&request->gateway->topics);
+	struct listing *listing = kafka_request_state(request, sizeof(*listing));
 
-	(void)in;
-	if (request->state == NULL) {
-		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);
-		uint64_t *latest = kafka_pool_take(&request->pool, KAFKA_HOMES, sizeof(*latest));
-
+	if (listing->regex == NULL && in->pattern.size_bytes != 0) {
+		listing->regex = kafka_pool_take(&request->pool, 1, sizeof(*listing->regex));
+		if (!kafka_regex_compile(listing->regex, in->pattern)) {
+			out->error = KAFKA_INVALID_REGULAR_EXPRESSION;
+			return true;
+		}
+	}
+	if (listing->fanout == NULL) {
+		listing->fanout = kafka_fanout_create(request, &plan);
 		out->transactions.at =
 			kafka_pool_take(&request->pool, LISTED_MAX, sizeof(*out->transactions.at));
-		for (uint32_t h = 0; homes != NULL && h < KAFKA_HOMES; h++)
-			kafka_fanout_add(fanout, &homes->partitions[h], NULL, &latest[h]);
+		for (uint32_t h = 0; homes != NULL && h < KAFKA_HOMES; h++) {
+			kafka_fanout_add(listing->fanout, &homes->partitions[h], NULL,
+					 &listing->latest[h]);
+		}
 	}
-	return kafka_fanout_run(request->state);
+	return kafka_fanout_run(listing->fanout) &&
+	       (listing->regex == NULL || filter(request, listing, out));
 }

@@ -13,6 +13,10 @@ enum {
 	CTL_RIGHT_DESCRIBE_GROUP = 1 << 10,
 	CTL_RIGHT_DELETE_GROUP = 1 << 11,
 	CTL_RIGHT_TRIM = 1 << 12,
+	/* Gateways only report these three. The daemon checks the requests that need them. */
+	CTL_RIGHT_READ_CLUSTER = 1 << 13, /* `read` on nodes or on identity */
+	CTL_RIGHT_ADMIN_NODES = 1 << 14,
+	CTL_RIGHT_ADMIN_IDENTITY = 1 << 15,
 };
 
 #define CTL_RIGHT_ACL_SHIFT 16 /* of the rights from ACLs (consensus/seal/acl.h) in a session */

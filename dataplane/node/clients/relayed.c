@@ -63,6 +63,29 @@ enum qr_error dp_relayed_append(struct dp_core *core, struct dp_group *group,
 
 /* ---- steps ---- */
 
+static bool is_before(const struct dp_transaction_key *key, uint64_t number, uint64_t transactor)
+{
+	return key->number != number ? key->number < number : key->transactor < transactor;
+}
+
+/** A participant lists its parts from the newest down, so that new ones cannot prolong a list. */
+static const struct dp_transaction *find_previous(const struct dp_transactions *table,
+						  const struct wire_transaction_id *id)
+{
+	const struct dp_transaction *found = NULL;
+
+	for (uint32_t p = 0; p < table->count; p++) {
+		const struct dp_transaction *part = table->parts[p];
+
+		if (dp_transaction_is_relayed(part) && !dp_transaction_has_memo(part) &&
+		    is_before(&part->key, id->number, id->transactor) &&
+		    (found == NULL ||
+		     is_before(&found->key, part->key.number, part->key.transactor)))
+			found = part;
+	}
+	return found;
+}
+
 const struct dp_transaction *dp_relayed_find(const struct dp_group *group,
 					     const struct wire_step *step)
 {
@@ -70,6 +93,8 @@ const struct dp_transaction *dp_relayed_find(const struct dp_group *group,
 	bool is_any = step->id.number == WIRE_ANY_NUMBER &&
 		      (step->op == WIRE_STEP_LOOK || step->op == WIRE_STEP_JOIN);
 
+	if (step->op == WIRE_STEP_LIST && step->id.home != group->config.group)
+		return find_previous(table, &step->id);
 	if (step->op != WIRE_STEP_LIST && !is_any) {
 		return dp_transactions_find(table, &(struct dp_transaction_key){step->id.transactor,
 										step->id.number,
@@ -112,6 +137,10 @@ void dp_relayed_describe(const struct dp_group *group, const struct wire_step *s
 	reply->time_ns = part->time_ns;
 	if (step->op == WIRE_STEP_LIST)
 		reply->note = part->holder.note;
+	if (step->op == WIRE_STEP_LIST && !dp_transaction_has_memo(part)) {
+		reply->memo = part->home;
+		reply->tag = part->filled != 0 ? part->first : WIRE_ANY_OFFSET;
+	}
 }
 
 /** Add the header's participants that the part lacks. Errors: QR_TOO_LARGE; those of a write. */

@@ -6,6 +6,8 @@
 #include "control/gateway/server/connection.h"
 #include "control/shared/base/names.h"
 
+#include "consensus/wire/known.h"
+
 /* One byte more than any pattern has, so that a cut name cannot equal a pattern. */
 struct name {
 	char text[WIRE_NAME_MAX + 2];
@@ -65,6 +67,59 @@ bool kafka_may(struct kafka_request *request, enum seal_right right, struct qr_s
 	kafka_sessions_deny(&request->gateway->loops->sessions, kafka_subject(request),
 			    request->connection->ip, verb_of(right), printable(name).text);
 	return false;
+}
+
+/* ---- authorized operations ---- */
+
+/* The protocol's own numbers. */
+enum operation {
+	READ = 3,
+	WRITE,
+	CREATE,
+	DELETE,
+	ALTER,
+	DESCRIBE,
+	CLUSTER_ACTION,
+	DESCRIBE_CONFIGS,
+	ALTER_CONFIGS,
+	IDEMPOTENT_WRITE
+};
+
+#define BIT(operation) (1 << (operation))
+
+static int32_t bits_if(const struct kafka_request *request, unsigned right, struct qr_span name,
+		       int32_t bits)
+{
+	return kafka_may_quietly(request, (enum seal_right)right, name) ? bits : 0;
+}
+
+int32_t kafka_topic_operations(const struct kafka_request *request, struct qr_span name)
+{
+	return bits_if(request, SEAL_READ, name, BIT(READ)) |
+	       bits_if(request, SEAL_APPEND, name, BIT(WRITE)) |
+	       bits_if(request, KAFKA_CREATE, name, BIT(CREATE)) |
+	       bits_if(request, KAFKA_DELETE, name, BIT(DELETE)) |
+	       bits_if(request, SEAL_ADMIN, name, BIT(ALTER) | BIT(ALTER_CONFIGS)) |
+	       bits_if(request, KAFKA_DESCRIBE, name, BIT(DESCRIBE) | BIT(DESCRIBE_CONFIGS));
+}
+
+int32_t kafka_group_operations(const struct kafka_request *request, struct qr_span name)
+{
+	return bits_if(request, SEAL_GROUP, name, BIT(READ)) |
+	       bits_if(request, KAFKA_DELETE_GROUP, name, BIT(DELETE)) |
+	       bits_if(request, KAFKA_SEE_GROUP, name, BIT(DESCRIBE));
+}
+
+int32_t kafka_cluster_operations(const struct kafka_request *request)
+{
+	const struct qr_span all = kafka_text("*"); /* only the pattern `*` covers this name */
+
+	return BIT(DESCRIBE_CONFIGS) | BIT(IDEMPOTENT_WRITE) |
+	       bits_if(request, KAFKA_CREATE, all, BIT(CREATE)) |
+	       bits_if(request, CTL_RIGHT_READ_CLUSTER, all, BIT(DESCRIBE)) |
+	       bits_if(request, CTL_RIGHT_ADMIN_NODES, all, BIT(ALTER) | BIT(ALTER_CONFIGS)) |
+	       bits_if(request, CTL_RIGHT_ADMIN_IDENTITY, all, BIT(ALTER)) |
+	       bits_if(request, SEAL_ADMIN, kafka_text(KAFKA_HOMES_LOG), BIT(CLUSTER_ACTION));
 }
 
 const char *kafka_subject(const struct kafka_request *request)

@@ -41,6 +41,13 @@ static inline bool kafka_may_list(const struct kafka_request *request, enum seal
 	return kafka_may_quietly(request, right, name) &&
 	       kafka_names_have(&request->gateway->names, name);
 }
+
+#define KAFKA_OPERATIONS_UNKNOWN INT32_MIN /* the client has not asked, or may not know */
+/** The subject's authorized operations (KIP-430), with a bit for each. */
+int32_t kafka_topic_operations(const struct kafka_request *request, struct qr_span name);
+int32_t kafka_group_operations(const struct kafka_request *request, struct qr_span name);
+int32_t kafka_cluster_operations(const struct kafka_request *request);
+
 /** Such as "client:shop"; "" if there is none. It lasts as long as the request. */
 const char *kafka_subject(const struct kafka_request *request);
 

@@ -111,10 +111,12 @@ struct qr_span kafka_read_string(struct qr_reader *reader)
 static int64_t read_length(struct decoder *decoder, const struct kafka_field *field)
 {
 	struct qr_reader *reader = decoder->reader;
-	int64_t length = decoder->dialect.is_flexible
-				 ? (int64_t)(dp_kafka_read_varint(reader) - 1)
-				 : dp_kafka_read(reader, length_bytes(field->type));
+	int64_t length;
 
+	if (field->value == KAFKA_NULLABLE_STRUCT)
+		return dp_kafka_read(reader, 1) < 0 ? NULL_LENGTH : 1;
+	length = decoder->dialect.is_flexible ? (int64_t)(dp_kafka_read_varint(reader) - 1)
+					      : dp_kafka_read(reader, length_bytes(field->type));
 	if (length == NULL_LENGTH) {
 		reader->failed |= decoder->dialect.version < field->value;
 	} else {

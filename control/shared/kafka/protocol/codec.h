@@ -10,7 +10,7 @@
 
 #define KAFKA_ELEMENTS_MAX 65536u /* in all lists of one request */
 #define KAFKA_RESPONSE_MAX_BYTES (64u << 20)
-/* As the `null` of a list in a response: the wire has the list's only element, or null. */
+/* As the `null` of a list: the wire has the list's only element, or null. */
 #define KAFKA_NULLABLE_STRUCT (-1)
 
 /* The value of an integer's type is its size. */

@@ -12,6 +12,7 @@
  *                                           responses. For text and lists, `value` is `null`
  *
  * Each file lists its requests as X(name, key, first version, last version, first flexible version).
+ * A comment after a row gives Kafka's name for the request, if that differs.
  * `first` and `last` are the versions that have the field. A BARE element has no tagged fields.
  */
 

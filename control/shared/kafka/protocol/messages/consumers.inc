@@ -52,7 +52,7 @@ END
 
 STRUCT(consumer_group_describe_request)
 	LIST(group_name, groups, 0, ON, NEVER)
-	FIXED(INT8, include_authorized_operations, 0, ON, 0)
+	INT(8, wants_operations, 0, ON, 0)
 END
 STRUCT(described_consumer)
 	STRING(member, 0, ON, NEVER)
@@ -78,7 +78,7 @@ STRUCT(described_consumer_group)
 	INT(32, assignment_epoch, 0, ON, 0)
 	STRING(assignor, 0, ON, NEVER)
 	LIST(described_consumer, members, 0, ON, NEVER)
-	FIXED(INT32, authorized_operations, 0, ON, INT32_MIN)
+	INT(32, operations, 0, ON, 0)
 END
 STRUCT(consumer_group_describe_response)
 	THROTTLE(0)

@@ -199,7 +199,7 @@ END
 
 STRUCT(describe_groups_request)
 	LIST(group_name, groups, 0, ON, NEVER)
-	FIXED(INT8, include_authorized_operations, 3, ON, 0)
+	INT(8, wants_operations, 3, ON, 0)
 END
 STRUCT(described_member)
 	STRING(member, 0, ON, NEVER)
@@ -216,7 +216,7 @@ STRUCT(described_group)
 	STRING(protocol_type, 0, ON, NEVER)
 	STRING(protocol, 0, ON, NEVER)
 	LIST(described_member, members, 0, ON, NEVER)
-	FIXED(INT32, authorized_operations, 3, ON, INT32_MIN)
+	INT(32, operations, 3, ON, 0)
 END
 STRUCT(describe_groups_response)
 	THROTTLE(1)

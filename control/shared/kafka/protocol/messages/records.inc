@@ -4,7 +4,7 @@
 #define KAFKA_RECORDS_APIS(X) \
 	X(produce, 0, 3, 12, 9) \
 	X(fetch, 1, 4, 13, 12) \
-	X(list_offsets, 2, 1, 7, 6)
+	X(list_offsets, 2, 1, 11, 6)
 
 /* ---- producing ---- */
 
@@ -107,6 +107,7 @@ STRUCT(list_offsets_request)
 	FIXED(INT32, replica, 0, ON, -1)
 	INT(8, is_committed_only, 2, ON, 0)
 	LIST(search_topic, topics, 0, ON, NEVER)
+	INT(32, timeout_ms, 10, ON, 0)
 END
 STRUCT(found_partition)
 	INT(32, index, 0, ON, 0)

@@ -9,8 +9,8 @@
 	X(sasl_authenticate, 36, 0, 2, 2) \
 	X(describe_client_quotas, 48, 0, 1, 1) \
 	X(alter_client_quotas, 49, 0, 1, 1) \
-	X(describe_credentials, 50, 0, 0, 0) \
-	X(alter_credentials, 51, 0, 0, 0)
+	X(describe_credentials, 50, 0, 0, 0) /* DescribeUserScramCredentials */ \
+	X(alter_credentials, 51, 0, 0, 0) /* AlterUserScramCredentials */
 
 STRUCT(sasl_handshake_request)
 	STRING(mechanism, 0, ON, NEVER)
