@@ -360,6 +360,7 @@ struct wire_read {
 	uint32_t wait_ms;   /* at the end of the log: hold the request this long for new records */
 	bool attributes;    /* and append times; with max_bytes 0, one time and no records */
 	bool combines;	    /* several slices may share a datagram; only with `attributes` */
+	bool undecided;	    /* also undecided records, but no aborted ones; only with `combines` */
 	/* A replica that has yet to apply this entry answers BUSY. With 0, a base gets VERSION. */
 	qr_index applied;
 	uint32_t resume_offset; /* within a spilled record, in which the last answer has ended */
@@ -420,6 +421,7 @@ struct wire_search {
 	bool is_present;
 	qr_offset from;
 	uint64_t time_ms;
+	bool undecided; /* such records count too; travels as WIRE_REQUEST_UNCOMMITTED */
 };
 
 /** The offsets [first, end) may hold such a record. If they are empty, no visible offset does. */

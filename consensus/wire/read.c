@@ -31,9 +31,10 @@ static void put_read(struct qr_writer *writer, qr_group group, const struct wire
 
 void wire_put_read(struct qr_writer *writer, qr_group group, const struct wire_read *read)
 {
-	/* Older nodes take the second pair for a duplicate; a third copy alone would differ. */
-	unsigned copies = read->attributes ? 2 + 2u * read->combines : 1;
+	/* Older nodes take a further pair for a duplicate; a lone copy would differ. */
+	unsigned copies = read->attributes ? 2 + 2u * read->combines + 2u * read->undecided : 1;
 
+	QR_ASSERT(read->combines || !read->undecided);
 	while (copies-- > 0)
 		put_read(writer, group, read);
 	wire_put_borrow(writer, group, read->memory_id);

@@ -36,7 +36,7 @@
  * `max_bytes` give that time, so a node that ignores the flag merely sends a little more.
  */
 #define WIRE_REQUEST_PACED ((uint64_t)1 << 62)
-/* In the request number of a READ or a WAIT: undecided and aborted records count, too. */
+/* In a READ, WAIT or TAIL: go past the visible end. In RECORDS: the reported end is past it. */
 #define WIRE_REQUEST_UNCOMMITTED ((uint64_t)1 << 61)
 #define WIRE_REQUEST_FLAGS (WIRE_REQUEST_SMALL | WIRE_REQUEST_PACED | WIRE_REQUEST_UNCOMMITTED)
 #define WIRE_READ_BURST_BYTES (64u << 10)

@@ -36,6 +36,7 @@ struct options {
 	uint32_t loop_count;
 	uint64_t initial_delay_ms;
 	bool auto_create;
+	enum kafka_uncommitted uncommitted;
 	qr_ns retention_ns;
 	const char *certificate;
 	const char *key;
@@ -75,6 +76,16 @@ static void read_retention(void *field, char *text, struct argp_state *state)
 {
 	if (!dp_config_duration(text, field) || *(qr_ns *)field < KAFKA_SECOND)
 		ctl_usage_refuse(state, "--offsets-retention: give 1s or more, such as 30d");
+}
+
+static void read_uncommitted(void *field, char *text, struct argp_state *state)
+{
+	bool is_strict = strcmp(text, "strict") == 0;
+
+	if (!is_strict && strcmp(text, "kafka") != 0)
+		ctl_usage_refuse(state, "--read-uncommitted: give 'kafka' or 'strict'");
+	*(enum kafka_uncommitted *)field =
+		is_strict ? KAFKA_UNCOMMITTED_STRICT : KAFKA_UNCOMMITTED_KAFKA;
 }
 
 /* The other half of the cores is for the node, and for the kernel's work on both their sockets. */
@@ -119,6 +130,10 @@ static void read_options(int argc, char **argv, struct options *options)
 		{"offsets-retention", 0, "TIME",
 		 "Delete the offsets of a group that has been empty this long; default: 7d",
 		 offsetof(struct options, retention_ns), read_retention},
+		{"read-uncommitted", 0, "MODE",
+		 "kafka: such consumers get undecided records; strict: they wait. Default: kafka, "
+		 "but strict in a cluster that was restored, or upgraded from 0.4.0",
+		 offsetof(struct options, uncommitted), read_uncommitted},
 		{"certificate", 0, "FILE",
 		 "PEM: offer TLS; with --key. Both are read again when they change",
 		 offsetof(struct options, certificate), NULL},
@@ -331,6 +346,7 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 			.config = config,
 			.policy = options->policy,
 			.creates_topics = options->auto_create,
+			.uncommitted = options->uncommitted,
 			.groups.retention_ns = options->retention_ns,
 			.client = start_client(config, node->node, is_secured),
 			.groups.initial_delay_ns = options->initial_delay_ms * KAFKA_MS,

@@ -134,6 +134,7 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 struct trailer {
 	bool is_repeated;   /* a READ wants attributes */
 	bool combines;	    /* the READ has two more copies */
+	bool undecided;	    /* the READ has six copies in all */
 	uint64_t memory_id; /* of a BORROW */
 	struct wire_fence fence;
 	struct wire_search search;
@@ -154,6 +155,7 @@ static enum qr_error receive_tail(struct dp_core *core, struct dp_group *group,
 	if (error != QR_OK)
 		return error;
 	request.step.request = tail.request;
+	request.search.undecided = (tail.request & WIRE_REQUEST_UNCOMMITTED) != 0;
 	if (request.campaign.op != WIRE_CAMPAIGN_NONE) {
 		dp_election_request(core, &request);
 	} else {
@@ -191,6 +193,7 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 		error = wire_get_read(message, &read);
 		read.attributes = trailer->is_repeated;
 		read.combines = trailer->combines;
+		read.undecided = trailer->undecided;
 		read.memory_id = trailer->memory_id;
 		if (error == QR_OK)
 			dp_read_request(core, group, &read, from);
@@ -317,6 +320,8 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 
 	if (trailer.is_repeated && wire_next_read_repeated(rest, message))
 		trailer.combines = wire_next_read_repeated(rest, message);
+	if (trailer.combines && wire_next_read_repeated(rest, message))
+		trailer.undecided = wire_next_read_repeated(rest, message);
 	if ((message->type == WIRE_SESSION_OPEN &&
 	     wire_next_fence(rest, &trailer.fence) != QR_OK) ||
 	    (trailer.combines && wire_next_borrow(rest, &trailer.memory_id) != QR_OK) ||

@@ -40,6 +40,10 @@ When it accepts connections, it prints:
 *--offsets-retention* _TIME_
 	Delete the offsets of a group that has had no members and no commits for this long. Give all gateways the same value. Default: 7d.
 
+*--read-uncommitted* _MODE_
+	With _kafka_, consumers with _read_uncommitted_ get the records of undecided transactions. With _strict_, they wait for the outcome. Give all gateways the
+	same mode. Default: _kafka_, but _strict_ in a cluster that was restored, or upgraded from 0.4.0 or earlier.
+
 *--certificate* _FILE_, *--key* _FILE_
 	Offer TLS with this certificate and its private key, both in PEM. The gateway reads them again when they change, or at *SIGHUP*. It keeps the old ones if the
 	new ones are unusable or outside their dates.

@@ -12,6 +12,7 @@ import time
 
 from kafka.protocol.admin import ApiVersionResponse
 from kafka.protocol.metadata import MetadataRequest
+from kafka.protocol.offset import OffsetRequest
 from kafka.protocol.produce import ProduceRequest
 
 import gateways
@@ -228,6 +229,7 @@ def aborted_records_are_skipped(site):
     transactor.commit("kept", "aborted")
     transactor.stream("dropped", "aborted", "aborted")
     transactor.abort()
+    wait_for(lambda: connection.ask(OffsetRequest[2](-1, 1, [("aborted", [(0, -1)])])).topics[0][1][0][3] == 3, 60, "the abort's mark")
     equal(records_of(connection.fetch("aborted", 0)[2]), [(0, b"kept")], "the records")
     data = connection.fetch("aborted", 1)[2]
     equal((struct.unpack_from(">h", data, ATTRIBUTES_AT), records_of(data)), ((0x30,), [(2, bytes(6))]), "a marker at the end of the gap")

@@ -169,6 +169,7 @@ cluster_tests = {
   'large_records': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe, quorate_log_exe]},
   'kafka_topics': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_tools': {'timeout': 900, 'tools': ['kafka', 'java'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'kafka_uncommitted': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_transactions': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'lab_bypass': {'timeout': 420, 'needs': [dpdk_client_exe, quorate_bench_exe]},
   'lab_clients': {'timeout': 180},

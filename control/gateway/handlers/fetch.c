@@ -1,6 +1,6 @@
 /*
- * Answers Fetch from the connection's prefetches. Clients get only committed and decided records,
- * whatever isolation they ask for, so a response never lists aborted transactions.
+ * Answers Fetch from the connection's prefetches. The nodes leave out aborted records, so no
+ * response lists aborted transactions. Only read_uncommitted can get undecided records.
  *
  * Kafka returns all that a partition holds, up to the request's limits. So a fetch that has enough
  * bytes still lingers briefly for records that existed when it first looked.
@@ -35,6 +35,7 @@ struct part {
 struct progress {
 	qr_ns linger_ns; /* the request's age at which lingering ends; 0: it has not begun */
 	qr_nodes rack;	 /* the brokers in the client's rack */
+	bool undecided;	 /* the client gets such records */
 	bool is_answering;
 	uint32_t first; /* the part that is answered first */
 	uint32_t answered_count;
@@ -114,8 +115,8 @@ static int16_t find_prefetch(struct kafka_request *request, const struct kafka_f
 			     struct kafka_prefetch **ret_prefetch)
 {
 	const struct kafka_topics *topics = &request->gateway->topics;
-	qr_nodes rack = ((const struct progress *)request->state)->rack;
-	bool is_near = qr_nodes_has(rack, request->gateway->brokers.self);
+	const struct progress *progress = request->state;
+	bool is_near = qr_nodes_has(progress->rack, request->gateway->brokers.self);
 	bool has_id = request->dialect.version >= KAFKA_FETCH_ID_VERSION;
 
 	*ret_topic = has_id ? kafka_topics_find_id(topics, &wanted->id)
@@ -130,7 +131,8 @@ static int16_t find_prefetch(struct kafka_request *request, const struct kafka_f
 		return KAFKA_TOPIC_AUTHORIZATION_FAILED;
 	if (*ret_topic == NULL)
 		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-	*ret_prefetch = kafka_prefetch_of(request->connection, *ret_topic, is_near ? rack : 0);
+	*ret_prefetch = kafka_prefetch_of(request->connection, *ret_topic,
+					  is_near ? progress->rack : 0, progress->undecided);
 	return explain(*ret_prefetch != NULL ? QUORATE_OK : QUORATE_NO_MEMORY);
 }
 
@@ -301,7 +303,7 @@ static bool begin_answer(struct kafka_request *request, struct part *part)
 		source->next = source->at.fetched;
 	}
 	result->high_watermark = (int64_t)source->at.end;
-	result->last_stable_offset = (int64_t)source->at.visible_end;
+	result->last_stable_offset = (int64_t)kafka_source_stable_end(source);
 	result->log_start_offset = (int64_t)source->at.start;
 	return true;
 }
@@ -367,6 +369,7 @@ static void begin(struct kafka_request *request, const struct kafka_fetch_reques
 		count += in->topics.at[t].partitions.count;
 	progress = kafka_request_state(request, sizeof(*progress) + count * sizeof(struct part));
 	progress->rack = kafka_peers_in_rack(request->gateway, in->rack);
+	progress->undecided = kafka_gateway_serves_undecided(request->gateway, in->isolation_level);
 	KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
 	for (uint32_t t = 0; t < in->topics.count; t++) {
 		const struct kafka_fetch_topic *wanted = &in->topics.at[t];

@@ -96,6 +96,7 @@ static void start_scan(struct kafka_query *query)
 	config.until = query->scan->search.until;
 	config.known_end = query->scan->search.end;
 	config.attributes = true;
+	config.undecided = query->scan->search.undecided;
 	config.record_max_bytes = query->scan->room_bytes;
 	config.on_batch = on_batch;
 	config.context = query;
@@ -145,6 +146,7 @@ static enum kafka_step continue_search(struct kafka_query *query, struct dp_ques
 	const struct kafka_search_partition *wanted = query->item->in;
 	struct kafka_found_partition *result = query->item->out;
 	struct kafka_request *request = query->fanout->request;
+	const struct kafka_list_offsets_request *in = request->in;
 	const struct kafka_time_search *search;
 
 	if (query->scan == NULL) {
@@ -152,6 +154,8 @@ static enum kafka_step continue_search(struct kafka_query *query, struct dp_ques
 		query->scan->gateway = request->gateway;
 		query->scan->room_bytes = DP_USUAL_BYTES;
 		query->scan->search = kafka_time_search_begin(wanted->time_ms);
+		query->scan->search.undecided =
+			kafka_gateway_serves_undecided(request->gateway, in->is_committed_only);
 		kafka_request_on_abandon(request, stop_scan, query->scan);
 	}
 	search = &query->scan->search;

@@ -30,7 +30,8 @@ struct wire_search kafka_time_search_question(const struct kafka_time_search *se
 
 	return (struct wire_search){true, search->from,
 				    is_past ? (uint64_t)search->time_ms + 1
-					    : (uint64_t)search->least_ms};
+					    : (uint64_t)search->least_ms,
+				    search->undecided};
 }
 
 static void end_pass(struct kafka_time_search *search)

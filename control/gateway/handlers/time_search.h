@@ -17,6 +17,7 @@ struct kafka_time_search {
 	qr_offset until; /* UINT64_MAX: all that are visible */
 	qr_offset end;	 /* of the log when the search began */
 
+	bool undecided; /* such records count too; the caller sets it */
 	bool wants_max;
 	int64_t least_ms;	 /* this pass over the log skips lower timestamps */
 	uint64_t skipped_end_ms; /* above all timestamps that this pass has skipped */

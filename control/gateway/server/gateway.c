@@ -4,6 +4,7 @@
 #include "control/gateway/server/gateway.h"
 
 #include "control/shared/base/clock.h"
+#include "control/shared/cluster/history.h"
 
 #include <sys/epoll.h>
 
@@ -29,4 +30,13 @@ bool kafka_gateway_must_yield(struct kafka_gateway *gateway)
 		return false;
 	kafka_gateway_wake_at(gateway, 0);
 	return true;
+}
+
+bool kafka_gateway_serves_undecided(const struct kafka_gateway *gateway, int8_t isolation_level)
+{
+	if (isolation_level != 0)
+		return false;
+	return gateway->uncommitted == KAFKA_UNCOMMITTED_DEFAULT
+		       ? ctl_history_is_recent_founding()
+		       : gateway->uncommitted == KAFKA_UNCOMMITTED_KAFKA;
 }

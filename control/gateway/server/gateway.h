@@ -47,12 +47,20 @@ struct kafka_policy {
 	struct ctl_tls_files *tls; /* NULL: no TLS */
 };
 
+/** What a client with read_uncommitted gets. It never gets records that are known to be aborted. */
+enum kafka_uncommitted {
+	KAFKA_UNCOMMITTED_DEFAULT, /* depends on the release that has founded the cluster */
+	KAFKA_UNCOMMITTED_STRICT,  /* only committed records */
+	KAFKA_UNCOMMITTED_KAFKA,   /* undecided records too */
+};
+
 struct kafka_gateway {
 	struct kafka_gateway *loops; /* all of the process, with this one */
 	uint32_t loop_count;
 	const struct dp_config *config;
 	struct kafka_policy policy;
 	bool creates_topics; /* when a client asks for one that does not exist */
+	enum kafka_uncommitted uncommitted;
 	struct quorate_client *client;
 
 	struct dp_client *machine; /* the client's, for single questions */
@@ -102,6 +110,9 @@ void kafka_gateway_watch(struct kafka_gateway *gateway, struct kafka_watch *watc
 
 /** True if this turn has taken long. The caller then pauses its work, and the next turn is due. */
 bool kafka_gateway_must_yield(struct kafka_gateway *gateway);
+
+/** True if a request with this isolation level gets the records of undecided transactions. */
+bool kafka_gateway_serves_undecided(const struct kafka_gateway *gateway, int8_t isolation_level);
 
 static inline bool kafka_gateway_is_first(const struct kafka_gateway *gateway)
 {

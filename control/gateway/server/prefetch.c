@@ -26,14 +26,15 @@ struct kafka_prefetch {
 	qr_ns used_ns;
 	qr_ns aimed_ns; /* when the sources last moved to their preferred replicas */
 	qr_nodes rack;
+	bool undecided;
 	bool is_awaited;
 	uint32_t count;
 	struct kafka_source sources[]; /* with room for all that the topic may get */
 };
 
-/** A connection's table of prefetches is sorted by the group of each topic's first partition. */
+/** A connection's table of prefetches is sorted by key. */
 struct row {
-	qr_group group;
+	uint64_t key; /* twice the group of the topic's first partition, plus 1 for `undecided` */
 	struct kafka_prefetch *prefetch;
 };
 
@@ -47,11 +48,12 @@ static void on_change(void *context)
 	kafka_connection_wake(context);
 }
 
-static struct kafka_prefetch *create(struct kafka_connection *connection)
+static struct kafka_prefetch *create(struct kafka_connection *connection, bool undecided)
 {
 	const struct dp_prefetch_config config = {.buffer_bytes = BUFFER_BYTES,
 						  .record_max_bytes = QR_RECORD_MAX_BYTES,
 						  .pool = &connection->gateway->prefetches.pool,
+						  .undecided = undecided,
 						  .on_change = on_change};
 	struct kafka_gateway *gateway = connection->gateway;
 	struct dp_prefetcher *prefetcher = dp_prefetcher_create(gateway->client, &config);
@@ -61,8 +63,10 @@ static struct kafka_prefetch *create(struct kafka_connection *connection)
 		return NULL;
 	prefetch = ctl_heap_resize(
 		NULL, 1, sizeof(*prefetch) + DP_LOG_PARTITIONS_MAX * sizeof(struct kafka_source));
-	*prefetch = (struct kafka_prefetch){
-		.connection = connection, .gateway = gateway, .prefetcher = prefetcher};
+	*prefetch = (struct kafka_prefetch){.connection = connection,
+					    .gateway = gateway,
+					    .prefetcher = prefetcher,
+					    .undecided = undecided};
 	connection->prefetch_bytes += BASE_BYTES;
 	return prefetch;
 }
@@ -112,22 +116,23 @@ static void aim(struct kafka_prefetch *prefetch, const struct kafka_topic *topic
 }
 
 struct kafka_prefetch *kafka_prefetch_of(struct kafka_connection *connection,
-					 const struct kafka_topic *topic, qr_nodes rack)
+					 const struct kafka_topic *topic, qr_nodes rack,
+					 bool undecided)
 {
 	const struct row *rows = (const void *)connection->prefetches.data;
-	qr_group group = topic->partitions[0].group;
-	uint32_t r = QR_SEARCH(rows, count_rows(connection), group, group);
-	bool is_new = r == count_rows(connection) || rows[r].group != group;
+	uint64_t key = 2 * (uint64_t)topic->partitions[0].group + undecided;
+	uint32_t r = QR_BISECT(i, count_rows(connection), rows[i].key < key);
+	bool is_new = r == count_rows(connection) || rows[r].key != key;
 	struct kafka_prefetch *prefetch;
 
 	if (topic->count > DP_LOG_PARTITIONS_MAX)
 		return NULL;
-	prefetch = is_new ? create(connection) : rows[r].prefetch;
+	prefetch = is_new ? create(connection, undecided) : rows[r].prefetch;
 	if (prefetch == NULL)
 		return NULL;
 	if (is_new) {
 		kafka_buffer_insert(&connection->prefetches, r * sizeof(*rows),
-				    &(struct row){group, prefetch}, sizeof(*rows));
+				    &(struct row){key, prefetch}, sizeof(*rows));
 	}
 	QR_ASSERT(prefetch->gateway == connection->gateway); /* a move closes all prefetches */
 	for (; prefetch->count < topic->count; prefetch->count++) {
@@ -170,6 +175,12 @@ void kafka_source_stop(struct kafka_source *source)
 	source->at.error = QUORATE_OK;
 }
 
+qr_offset kafka_source_stable_end(const struct kafka_source *source)
+{
+	return source->prefetch->undecided ? qr_earlier(source->at.decided_end, source->at.end)
+					   : source->at.visible_end;
+}
+
 bool kafka_source_is_full(const struct kafka_source *source)
 {
 	return dp_queue_peek(source->queue) != NULL &&
@@ -201,8 +212,12 @@ static void on_range(void *context, const struct dp_answer *answer)
 	shared->question_count--;
 	kafka_connection_wake(source->prefetch->connection);
 	if (has_started(source)) {
-		if (answer->error == QR_OK && answer->tail.end > source->at.end)
-			source->at.end = answer->tail.end;
+		if (answer->error == QR_OK && answer->type == WIRE_STEP_REPLY) {
+			source->at.decided_end =
+				qr_later(source->at.decided_end, answer->step.visible_end);
+		} else if (answer->error == QR_OK) {
+			source->at.end = qr_later(source->at.end, answer->tail.end);
+		}
 		return;
 	}
 	source->at.error = (int)answer->error;
@@ -210,7 +225,7 @@ static void on_range(void *context, const struct dp_answer *answer)
 		return;
 	source->at.location.node = answer->from;
 	if (!source->has_visible_end) {
-		source->at.visible_end = answer->step.visible_end;
+		source->at.visible_end = source->at.decided_end = answer->step.visible_end;
 		source->has_visible_end = true;
 		source->question = KAFKA_QUESTION_QUEUED;
 		TAILQ_INSERT_HEAD(&shared->unasked, source, link);
@@ -219,12 +234,17 @@ static void on_range(void *context, const struct dp_answer *answer)
 	source->at.location.node = choose_replica(source, answer->from);
 	source->at.start = answer->tail.start;
 	source->at.end = answer->tail.end;
+	if (source->prefetch->undecided)
+		source->at.visible_end = source->at.end;
 	if (source->next < source->at.start || source->next > source->at.end)
 		source->at.error = QUORATE_OUT_OF_RANGE;
 	source->at.until = UINT64_MAX;
 }
 
-/* Ask for the visible end first, which any step tells, so that it cannot exceed the end. */
+/*
+ * Ask for the visible end first, which any step tells, so that it cannot exceed the end. A source
+ * that has started asks only for the end that its reads do not tell.
+ */
 void kafka_prefetches_ask(struct kafka_gateway *gateway)
 {
 	const struct wire_step look = {.id.number = WIRE_ANY_NUMBER,
@@ -235,10 +255,11 @@ void kafka_prefetches_ask(struct kafka_gateway *gateway)
 		struct kafka_source *source = TAILQ_FIRST(&shared->unasked);
 		const struct dp_question question =
 			dp_question_for(gateway->client, source->at.location, on_range, source);
+		bool asks_end = source->has_visible_end &&
+				!(source->prefetch->undecided && has_started(source));
 
-		if ((source->has_visible_end
-			     ? dp_client_ask_tail(gateway->machine, &question)
-			     : dp_client_ask_step(gateway->machine, &question, &look)) != QR_OK)
+		if ((asks_end ? dp_client_ask_tail(gateway->machine, &question)
+			      : dp_client_ask_step(gateway->machine, &question, &look)) != QR_OK)
 			return;
 		TAILQ_REMOVE(&shared->unasked, source, link);
 		shared->question_count++;
@@ -260,7 +281,9 @@ struct kafka_source *kafka_prefetch_seek(struct kafka_prefetch *prefetch, uint32
 					 qr_offset offset)
 {
 	struct kafka_source *source = &prefetch->sources[partition];
-	bool is_behind = source->at.is_blocked || source->at.fetched < source->at.end;
+	bool is_behind = source->at.is_blocked ||
+			 (prefetch->undecided ? source->at.decided_end : source->at.fetched) <
+				 source->at.end;
 
 	QR_ASSERT(partition < prefetch->count);
 	source->wanted_ns = prefetch->used_ns;
@@ -268,7 +291,7 @@ struct kafka_source *kafka_prefetch_seek(struct kafka_prefetch *prefetch, uint32
 		kafka_source_stop(source);
 	if (is_behind && prefetch->used_ns >= source->asked_ns + BEHIND_NS &&
 	    prefetch->gateway->prefetches.question_count < QUESTIONS_MAX / 2)
-		ask_range(source); /* reads tell only the visible end */
+		ask_range(source); /* reads tell only the end at which they stop */
 	if (has_started(source))
 		return source;
 	source->next = source->at.fetched = offset;

@@ -1,5 +1,6 @@
 /*
  * A prefetch reads one topic ahead for one connection, from the offsets that its fetches name.
+ * Fetches that get undecided records have prefetches of their own.
  */
 #ifndef CTL_KAFKA_SERVER_PREFETCH_H
 #define CTL_KAFKA_SERVER_PREFETCH_H
@@ -27,9 +28,11 @@ qr_node kafka_prefetch_replica(const struct kafka_gateway *gateway, qr_group gro
 /**
  * Find or open the connection's prefetch of a topic. Returns NULL if there is no room for it.
  * @param rack  the nodes that reads prefer to the leader.
+ * @param undecided  as in dp_fetcher_config.
  */
 struct kafka_prefetch *kafka_prefetch_of(struct kafka_connection *connection,
-					 const struct kafka_topic *topic, qr_nodes rack);
+					 const struct kafka_topic *topic, qr_nodes rack,
+					 bool undecided);
 /** Make a partition continue at `offset`. Returns NULL until the source has started or failed. */
 struct kafka_source *kafka_prefetch_seek(struct kafka_prefetch *prefetch, uint32_t partition,
 					 qr_offset offset);
@@ -39,6 +42,8 @@ bool kafka_prefetch_is_starting(const struct kafka_prefetch *prefetch, uint32_t 
 void kafka_source_advance(struct kafka_source *source);
 /** Stop reading a partition, and forget its records and its error. */
 void kafka_source_stop(struct kafka_source *source);
+/** Kafka's last stable offset, as last heard. */
+qr_offset kafka_source_stable_end(const struct kafka_source *source);
 /** True if the source has batches, and gets no more until the client takes some. */
 bool kafka_source_is_full(const struct kafka_source *source);
 /**

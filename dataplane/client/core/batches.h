@@ -57,7 +57,8 @@ struct dp_fetch_position {
 	struct dp_location location;
 	qr_offset start; /* of the partition, as last heard */
 	qr_offset end;
-	qr_offset visible_end; /* no record before it is undecided, unless `uncommitted` is set */
+	qr_offset visible_end; /* a fetch gets this far without waiting for a transaction */
+	qr_offset decided_end; /* with `undecided`: no record before it is undecided */
 	qr_offset fetched;     /* the offset after the last batch or gap that has arrived */
 	qr_offset until;       /* 0: the queue is stopped; UINT64_MAX: it follows the partition */
 	qr_offset base_end;    /* no compacted base that has served the queue ends later */
@@ -75,6 +76,7 @@ struct dp_prefetch_config {
 	uint32_t record_max_bytes;
 	struct dp_prefetch_pool *pool; /* drives the prefetcher; NULL: the owner does */
 	bool uncommitted;	       /* as in dp_fetcher_config */
+	bool undecided;		       /* likewise */
 	bool until_is_end;	       /* likewise */
 	bool skips_deleted;
 	bool by_time; /* the caller merges by append time, and so needs every queue's next time */

@@ -401,7 +401,7 @@ static struct dp_waitset *create_waitset(struct dp_prefetcher *prefetcher)
 	const struct dp_waitset_config config = {
 		.count = prefetcher->queue_count,
 		.renew_ms = hold_ms(prefetcher),
-		.uncommitted = prefetcher->config.uncommitted,
+		.uncommitted = prefetcher->config.uncommitted || prefetcher->config.undecided,
 		.on_release = on_release,
 		.context = prefetcher,
 	};
@@ -441,6 +441,7 @@ static struct dp_fetcher_config configure(struct fetch *fetch)
 	config.attributes = true;
 	/* A probe delivers only a time, so it need not wait for a transaction. */
 	config.uncommitted = prefetcher->config.uncommitted || fetch->is_probe;
+	config.undecided = prefetcher->config.undecided;
 	config.record_max_bytes = fetch->room_bytes;
 	config.known_end = queue->at->end;
 	config.timeout_ns = prefetcher->client->timeout_ns;
@@ -703,6 +704,7 @@ static void note_ends(struct dp_fetch_position *at, const struct dp_fetcher *fet
 		at->end = dp_fetcher_committed(fetcher);
 	if (at->visible_end < dp_fetcher_committed(fetcher))
 		at->visible_end = dp_fetcher_committed(fetcher);
+	at->decided_end = qr_later(at->decided_end, dp_fetcher_decided_end(fetcher));
 	at->is_blocked = dp_fetcher_trouble(fetcher) == QR_LOCKED;
 }
 

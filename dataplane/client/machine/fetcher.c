@@ -90,6 +90,11 @@ qr_offset dp_fetcher_committed(const struct dp_fetcher *fetcher)
 	return fetcher->committed;
 }
 
+qr_offset dp_fetcher_decided_end(const struct dp_fetcher *fetcher)
+{
+	return fetcher->decided_end;
+}
+
 qr_offset dp_fetcher_base_end(const struct dp_fetcher *fetcher)
 {
 	return fetcher->base_end;
@@ -226,6 +231,7 @@ static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 		.wait_ms = wait_ms_of(fetcher, turn->now_ns),
 		.attributes = fetcher->config.attributes,
 		.combines = fetcher->config.attributes,
+		.undecided = fetcher->config.undecided,
 		.applied = fetcher->config.applied,
 		.resume_offset = fetcher->can_resume ? fetcher->piece_filled : 0,
 	};
@@ -503,6 +509,12 @@ static void note_base(struct dp_fetcher *fetcher, const struct wire_records *rec
 		fetcher->config.until = end;
 }
 
+static void note_decided(struct dp_fetcher *fetcher, const struct wire_records *records)
+{
+	if ((records->request & WIRE_REQUEST_UNCOMMITTED) == 0)
+		fetcher->decided_end = qr_later(fetcher->decided_end, records->committed);
+}
+
 static void take_slice(struct dp_fetcher *fetcher, qr_node from, const struct wire_records *records)
 {
 	struct dp_client *client = fetcher->client;
@@ -528,6 +540,7 @@ static void take_slice(struct dp_fetcher *fetcher, qr_node from, const struct wi
 		note_current(fetcher, records);
 		fetcher->is_blocked = is_blocked && records->offset >= fetcher->next;
 	}
+	note_decided(fetcher, records);
 	note_base(fetcher, records);
 	if (!fetcher->config.follow && fetcher->next >= fetcher->config.until) {
 		fetcher->done = true; /* the range is empty */

@@ -176,6 +176,7 @@ struct dp_fetcher {
 
 	qr_offset next;
 	qr_offset committed;
+	qr_offset decided_end;
 	qr_offset known_end; /* the highest end that any replica reported */
 	qr_offset base_end;  /* no base that has served the fetcher ends later */
 	qr_offset start;     /* that a refusal named; 0 none */

@@ -304,6 +304,7 @@ struct dp_fetcher_config {
 				the fetcher ends with QR_AGAIN */
 	bool attributes;      /* deliver attributes and append times; false: values alone */
 	bool uncommitted;     /* deliver undecided and aborted records, too */
+	bool undecided;	      /* deliver undecided records, too; needs `attributes` */
 	uint32_t read_bytes;  /* the most that one request asks for */
 	uint32_t first_bytes; /* the most that the first request asks for */
 	uint32_t wait_ms;     /* how long a replica may hold a request at the end of the log */
@@ -329,6 +330,8 @@ void dp_fetcher_remove(struct dp_fetcher *fetcher);
 qr_offset dp_fetcher_next(const struct dp_fetcher *fetcher);
 /** The log's end as the replica last said. */
 qr_offset dp_fetcher_committed(const struct dp_fetcher *fetcher);
+/** With `undecided`: the highest end that a replica has reported while it had no such records. */
+qr_offset dp_fetcher_decided_end(const struct dp_fetcher *fetcher);
 /**
  * Compaction may have dropped records that the fetcher has passed, in favour of records below this
  * offset. A reader that stops earlier can lack keys.

@@ -32,7 +32,8 @@ static struct dp_pending *start(struct dp_client *client, enum wire_type type,
 	*pending = (struct dp_pending){
 		.used = true,
 		.type = type,
-		.request = ++client->serial << DP_SLOT_BITS | (DP_CLIENT_FETCHERS_MAX + slot),
+		.request = ++client->serial << DP_SLOT_BITS | (DP_CLIENT_FETCHERS_MAX + slot) |
+			   (question->search.undecided ? WIRE_REQUEST_UNCOMMITTED : 0),
 		.question = *question,
 		.cursor = client->describe_cursor,
 	};
@@ -65,8 +66,8 @@ enum qr_error dp_client_ask_time(struct dp_client *client, const struct dp_quest
 	if (pending == NULL)
 		return QR_AGAIN;
 	pending->searches = true;
-	pending->question.search =
-		(struct wire_search){question->time_ns == DP_TIME_END, 0, UINT64_MAX};
+	pending->question.search = (struct wire_search){
+		.is_present = question->time_ns == DP_TIME_END, .time_ms = UINT64_MAX};
 	return QR_OK;
 }
 

@@ -2,7 +2,7 @@
  * Tells a reader whether a transaction's records were aborted. The partition's index of aborts
  * usually knows. Where the index may lack a range, the read scans ahead in the log for the mark,
  * but only as far as the index says. Committed entries never change, so the results stay true, and
- * other reads use them until their room is needed.
+ * other reads use them until their room is needed. An undecided record counts as not aborted.
  *
  * A scan has no bound before a snapshot of format 3, which has no index. A core runs one long scan
  * at a time, so that such scans cannot take all its cold readers.
@@ -37,6 +37,20 @@ static struct dp_transaction_key key_of(const struct store_chunk *chunk, struct 
 	return (struct dp_transaction_key){header.id.transactor, header.id.number, chunk->subject};
 }
 
+/** True if the table holds the part with this record. A committed abort would have removed it. */
+static bool is_in_table(const struct dp_transactions *table, const struct dp_transaction_key *key,
+			qr_offset offset)
+{
+	for (uint32_t p = 0; p < table->count; p++) {
+		const struct dp_transaction *part = table->parts[p];
+
+		if (part->filled != 0 && part->first <= offset &&
+		    dp_transaction_is_same(&part->key, key))
+			return true;
+	}
+	return false;
+}
+
 enum qr_error dp_lookahead_verdict(struct dp_lookaheads *all, const struct dp_read *read,
 				   const struct store_chunk *chunk, struct qr_span body)
 {
@@ -44,13 +58,17 @@ enum qr_error dp_lookahead_verdict(struct dp_lookaheads *all, const struct dp_re
 	struct dp_transaction_key key;
 	struct dp_lookahead *ahead;
 
-	if (read->uncommitted || read->next >= table->aborted_end)
+	if (read->gets_aborted || read->next >= table->aborted_end)
 		return QR_OK;
 	key = key_of(chunk, body);
+	if (read->piece_offset != 0)
+		return QR_OK; /* Finish a record that was begun, even after an abort. */
 	if (dp_aborts_find(&table->aborts, &key, read->next) != NULL)
 		return QR_ABORTED;
 	if (dp_aborts_scan_blocks(&table->aborts, read->next) == 0)
 		return QR_OK;
+	if (read->next >= table->visible_end && is_in_table(table, &key, read->next))
+		return QR_OK; /* A scan might find no mark. */
 	ahead = find_result(all, read);
 	if (ahead == NULL)
 		return QR_AGAIN;
@@ -64,7 +82,7 @@ enum qr_error dp_lookahead_verdict(struct dp_lookaheads *all, const struct dp_re
 
 bool dp_lookahead_is_pending(const struct dp_lookaheads *all, const struct dp_read *read)
 {
-	if (all->longest == NULL || read->uncommitted || read->ahead != NULL)
+	if (all->longest == NULL || read->gets_aborted || read->ahead != NULL)
 		return false;
 	for (const struct dp_lookahead *ahead = all->slots; ahead < all->slots + all->used;
 	     ahead++) {
@@ -204,9 +222,16 @@ static enum qr_error read_cold(struct dp_core *core, struct dp_read *read, qr_in
 	return error;
 }
 
+/** Recovery can retire a part before the entry with its mark is applied. */
+static enum qr_error status_without_mark(const struct dp_partition_state *partition)
+{
+	return partition->transactions.retired > partition->applied ? QR_BUSY : QR_CORRUPT;
+}
+
 enum qr_error dp_lookahead_continue(struct dp_core *core, struct dp_read *read)
 {
-	const struct dp_aborts *aborts = &read->group->partition->transactions.aborts;
+	const struct dp_partition_state *partition = read->group->partition;
+	const struct dp_aborts *aborts = &partition->transactions.aborts;
 	/* The next scan repeats the last `evicted_blocks` of this one. */
 	uint64_t wanted_blocks = AHEAD_BLOCKS + 2 * aborts->evicted_blocks;
 	struct dp_lookaheads *all = &core->lookaheads;
@@ -225,8 +250,8 @@ enum qr_error dp_lookahead_continue(struct dp_core *core, struct dp_read *read)
 		struct qr_span bytes;
 		enum qr_error error;
 
-		if (ahead->index > read->group->partition->applied)
-			return has_result ? QR_OK : QR_CORRUPT;
+		if (ahead->index > partition->applied)
+			return has_result ? QR_OK : status_without_mark(partition);
 		if (has_result &&
 		    (ahead->read_blocks >= wanted_blocks || ahead->until == ahead->limit))
 			return QR_OK;

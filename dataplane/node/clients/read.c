@@ -47,6 +47,15 @@ static qr_offset end_of(const struct dp_read *read)
 	return dp_readable_end(read->group, read->uncommitted);
 }
 
+/** The request number of a reply. It tells a reader of undecided records whether there are any. */
+static uint64_t reply_number(const struct dp_read *read)
+{
+	bool has_undecided =
+		!read->gets_aborted && end_of(read) > dp_readable_end(read->group, false);
+
+	return read->request | (has_undecided ? WIRE_REQUEST_UNCOMMITTED : 0);
+}
+
 /* ---- finding the entry ---- */
 
 static enum qr_error find_entry(struct dp_core *core, struct dp_read *read, struct source *source)
@@ -154,7 +163,7 @@ static void put_slice(struct dp_read *read, struct dp_slice *slice, struct qr_wr
 	read->left_bytes -= slice->bytes < read->left_bytes ? slice->bytes : read->left_bytes;
 	if (read->next == read->base.end && read->base.end != 0)
 		read->left_bytes = 0; /* the client's next request finds the log itself */
-	slice->records.request = read->request;
+	slice->records.request = reply_number(read);
 	slice->records.slice = read->slice++;
 	slice->records.committed = end_of(read);
 	if (read->wants_base_end && slice->records.kind >= WIRE_CHUNK_BASE &&
@@ -213,7 +222,7 @@ static void refuse(struct dp_core *core, const struct dp_read *read, enum qr_err
 	if (reply == NULL)
 		return;
 	reply->records = (struct wire_records){
-		.request = read->request,
+		.request = reply_number(read),
 		.has_time = read->attributes,
 		.status = status,
 		.slice = status == QR_BUSY ? read->retry_us : 0,
@@ -629,6 +638,8 @@ static bool throttle(struct dp_core *core, struct dp_read *read)
 void dp_read_request(struct dp_core *core, struct dp_group *group, const struct wire_read *request,
 		     struct dp_address from)
 {
+	bool time_only = request->attributes && request->max_bytes == 0;
+	bool gets_aborted = time_only || (request->request & WIRE_REQUEST_UNCOMMITTED) != 0;
 	struct dp_read wanted = {
 		.group = group,
 		.to = from,
@@ -647,9 +658,9 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 		.attributes = request->attributes,
 		.combines = request->combines,
 		.borrows = request->memory_id != 0 && request->memory_id == core->config.shared_id,
-		.time_only = request->attributes && request->max_bytes == 0,
-		.uncommitted = (request->request & WIRE_REQUEST_UNCOMMITTED) != 0 ||
-			       (request->attributes && request->max_bytes == 0),
+		.time_only = time_only,
+		.uncommitted = gets_aborted || request->undecided,
+		.gets_aborted = gets_aborted,
 		.waits = request->wait_ms != 0,
 		.until_ns = core->now_ns + (qr_ns)request->wait_ms * 1000000u,
 	};

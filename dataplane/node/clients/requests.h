@@ -178,7 +178,8 @@ struct dp_read {
 	uint32_t piece_offset; /* within a record that is larger than a datagram */
 	bool attributes;       /* the client wants attributes and append times */
 	bool time_only;	       /* the client wants one append time and no records */
-	bool uncommitted;      /* WIRE_REQUEST_UNCOMMITTED, or `time_only` */
+	bool uncommitted;      /* the read goes past the visible end */
+	bool gets_aborted;     /* WIRE_REQUEST_UNCOMMITTED, or `time_only` */
 	bool wants_base_end;   /* WIRE_READ_BASE_END */
 	bool is_small;	       /* WIRE_REQUEST_SMALL */
 	bool combines;	       /* the client accepts several slices in a datagram */

@@ -118,7 +118,8 @@ struct wire_interval dp_timestamps_search(const struct dp_group *group,
 					  const struct wire_search *search)
 {
 	const struct wire_base base = dp_group_base(group);
-	qr_offset visible_end = group->partition->transactions.visible_end;
+	qr_offset end = search->undecided ? group->partition->committed_end
+					  : group->partition->transactions.visible_end;
 	struct store_time_search found = {.time_ms = search->time_ms,
 					  .first = qr_later(search->from, dp_group_start(group)),
 					  .end = base.end};
@@ -126,7 +127,7 @@ struct wire_interval dp_timestamps_search(const struct dp_group *group,
 	if (found.first < found.end)
 		store_timestamps_narrow_base(group->log, base.id, &found);
 	if (found.first >= found.end) {
-		found.end = qr_later(found.first, visible_end);
+		found.end = qr_later(found.first, end);
 		if (found.first < found.end)
 			store_timestamps_narrow(group->log, &found);
 	}

@@ -6,7 +6,7 @@ static struct qr_prng prng;
 
 static void reads_come_back(void **state)
 {
-	const struct wire_read put = {1, 2, 3, 4, false, false, 0, 0, 0};
+	const struct wire_read put = {.request = 1, .offset = 2, .max_bytes = 3, .wait_ms = 4};
 	struct wire_read got;
 
 	(void)state;
