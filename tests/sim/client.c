@@ -127,6 +127,7 @@ static struct dp_fetcher_config consumer_config(struct sim_world *world,
 	consumer->attributes = world->plan->attributed_percent != 0 && sim_percent(world, 50);
 	consumer->attributes |= sim_plan_compacts(world->plan);
 	config.attributes = consumer->attributes;
+	config.undecided = world->plan->reads_undecided && consumer->attributes;
 	config.follow = true;
 	config.read_bytes = READ_BYTES;
 	config.wait_ms = 2000;

@@ -570,7 +570,7 @@ static void check_records(struct sim_world *world, qr_group group,
 
 /** Returns false if the batch only stands for aborted records. */
 static bool check_verdicts(struct sim_world *world, qr_group group,
-			   const struct dp_read_batch *batch)
+			   const struct dp_read_batch *batch, bool may_be_undecided)
 {
 	bool is_aborted = batch->kind == WIRE_CHUNK_GAP ||
 			  (batch->kind == WIRE_CHUNK_OPAQUE && wire_is_aborted_body(batch->body));
@@ -579,8 +579,13 @@ static bool check_verdicts(struct sim_world *world, qr_group group,
 	    !(world->plan->has_transactions || sim_plan_compacts(world->plan)))
 		return true;
 	for (uint32_t r = 0; r < batch->count; r++) {
-		if (!is_aborted || !sim_bases_have_dropped(world, group, batch->offset + r))
+		if (is_aborted && sim_bases_have_dropped(world, group, batch->offset + r))
+			continue;
+		if (!may_be_undecided) {
 			sim_verdicts_read(world, group, batch->offset + r, is_aborted);
+		} else if (is_aborted) {
+			sim_verdicts_skip(world, group, batch->offset + r);
+		}
 	}
 	return !is_aborted;
 }
@@ -588,7 +593,8 @@ static bool check_verdicts(struct sim_world *world, qr_group group,
 void sim_oracle_read(struct sim_world *world, const struct sim_consumer *consumer,
 		     const struct dp_read_batch *batch)
 {
-	if (!check_verdicts(world, consumer->group, batch))
+	if (!check_verdicts(world, consumer->group, batch,
+			    world->plan->reads_undecided && consumer->attributes))
 		return;
 	check_records(world, consumer->group, batch, consumer->attributes, "a reader gets");
 	if (batch->offset >= world->oracle.logs[consumer->group].base.end) {
@@ -608,7 +614,8 @@ void sim_check_served(struct sim_world *world, qr_node node, qr_group group,
 	if (records->kind == WIRE_CHUNK_BASE || world->plan->has_machines)
 		return; /* their readers check them */
 	(void)snprintf(who, sizeof(who), "node %u serves", node);
-	if (batch.count != 0 && check_verdicts(world, group, &batch))
+	if (batch.count != 0 && check_verdicts(world, group, &batch,
+					       (records->request & WIRE_REQUEST_UNCOMMITTED) != 0))
 		check_records(world, group, &batch, records->has_time, who);
 }
 

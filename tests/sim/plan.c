@@ -352,13 +352,17 @@ static void choose_hints(struct sim_plan *plan, struct qr_prng *prng)
 
 static void choose_transactions(struct sim_plan *plan, struct qr_prng *prng)
 {
+	uint64_t isolation;
+
 	plan->transaction_timeout_ns = spread(prng, 200, 6000) * MS;
 	plan->open_timeout_ms = (uint32_t)between(prng, 100, 3000);
 	plan->stream_bytes = one_in(prng, 3) ? 512 : 32768;
 	plan->think_ms = (uint32_t)between(prng, 20, 100) * plan->client_count;
 	plan->death_permille = one_in(prng, 4) ? 0 : (uint32_t)spread(prng, 2, 30);
 	plan->transacts_in_calm = one_in(prng, 3);
-	plan->reads_uncommitted = one_in(prng, 12);
+	isolation = qr_prng_below(prng, 12);
+	plan->reads_uncommitted = isolation == 0;
+	plan->reads_undecided = isolation == 1 || isolation == 2;
 	plan->has_rivals = one_in(prng, 6);
 	plan->closes_logs = plan->spare_places != 0 && !one_in(prng, 8);
 	plan->sessions_max += 2 * plan->client_count;

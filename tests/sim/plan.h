@@ -194,6 +194,7 @@ struct sim_plan {
 	uint32_t
 		death_permille; /* of a client's datagrams: the client dies instead of sending it */
 	bool reads_uncommitted;
+	bool reads_undecided;	/* consumers with attributes get such records */
 	bool transacts_in_calm; /* otherwise all transactors die when the faults end */
 
 	/* cleaners.h */

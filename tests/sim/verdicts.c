@@ -370,6 +370,14 @@ void sim_verdicts_entry(struct sim_world *world, qr_group group, struct sim_entr
 
 /* ---- readers and replicas ---- */
 
+void sim_verdicts_skip(struct sim_world *world, qr_group group, qr_offset offset)
+{
+	if (fate_at(world, group, offset) != SIM_FATE_ABORTED) {
+		sim_fail(world, 33, "a reader misses the record at offset %" PRIu64 " of group %u",
+			 offset, group);
+	}
+}
+
 void sim_verdicts_read(struct sim_world *world, qr_group group, qr_offset offset, bool is_aborted)
 {
 	if (offset >= world->oracle.logs[group].visible_end) {

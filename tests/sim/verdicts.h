@@ -61,6 +61,8 @@ bool sim_verdicts_cursor(struct sim_world *world, qr_group group, struct qr_read
 /** Note in a committed entry what every replica's table must hold after it. */
 void sim_verdicts_entry(struct sim_world *world, qr_group group, struct sim_entry *entry);
 
+/** A reader of undecided records is told that the record at this offset is aborted. */
+void sim_verdicts_skip(struct sim_world *world, qr_group group, qr_offset offset);
 /** A reader of committed records gets this offset: its record, or the news that it is aborted. */
 void sim_verdicts_read(struct sim_world *world, qr_group group, qr_offset offset, bool is_aborted);
 /** Compare a replica's table with the committed log. */
