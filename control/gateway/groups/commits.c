@@ -8,8 +8,10 @@
 #include "control/gateway/server/fanout.h"
 #include "control/gateway/server/security/rights.h"
 #include "control/shared/base/clock.h"
+#include "control/shared/base/complain.h"
 #include "control/shared/kafka/coordinator/consumer.h"
 
+#include <inttypes.h>
 #include <nettle/base16.h>
 #include <nettle/sha2.h>
 #include <stdlib.h>
@@ -43,6 +45,26 @@ static bool is_offline(const struct kafka_query *query)
 {
 	return kafka_topics_is_offline(&query->fanout->request->gateway->topics,
 				       query->item->location.group);
+}
+
+void kafka_commit_check_given(const struct kafka_topics *topics, struct kafka_position *position,
+			      const struct wire_cursor_reply *reply)
+{
+	const struct quorate_partition *partition;
+
+	if (position == NULL || position->given == 0 || reply->applied < position->index)
+		return;
+	partition = kafka_topics_find_group(topics, position->partition);
+	if (partition != NULL && reply->cursor.name[0] != '\0' &&
+	    reply->cursor.offset < position->given) {
+		ctl_complain("group %s was reset to offset %" PRIu64
+			     " in %s/%u, but a consumer got %" PRIu64
+			     " while that partition was offline: stop the consumer, and reset the "
+			     "group again",
+			     reply->cursor.name, reply->cursor.offset, partition->log,
+			     partition->partition, position->given);
+	}
+	position->given = 0;
 }
 
 /* ---- committing ---- */
@@ -219,6 +241,7 @@ static bool take_commit(struct kafka_query *query, const struct dp_answer *answe
 	}
 	position = kafka_position_use(&request->gateway->groups, in->group,
 				      query->item->location.group);
+	kafka_commit_check_given(&request->gateway->topics, position, &answer->cursor);
 	kafka_position_learn(position, &answer->cursor);
 	metadata = metadata_of(position, &cursor->note);
 	is_fresh = query->cursor.seen != 0 ||
@@ -344,6 +367,8 @@ static enum kafka_step answer_from_row(struct kafka_query *query, const struct k
 			result->error = request->dialect.version >= UNSTABLE_VERSION
 						? KAFKA_UNSTABLE_OFFSET_COMMIT
 						: KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+		} else {
+			kafka_position_give(position);
 		}
 	}
 	if (position == NULL)

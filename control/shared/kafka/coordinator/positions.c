@@ -353,6 +353,13 @@ void kafka_position_provide(struct kafka_position *position)
 		enter(position, KAFKA_PROVISIONAL);
 }
 
+void kafka_position_give(struct kafka_position *position)
+{
+	QR_ASSERT(position->offset >= 0);
+	position->given = (qr_offset)position->offset;
+	review_within(position, 0);
+}
+
 /* A known offset can lag behind the cursor, unless the row is unused since its review. */
 bool kafka_position_is_safe(const struct kafka_position *position)
 {

@@ -60,6 +60,7 @@ struct kafka_position {
 	bool is_saving;	 /* the same, but requests go on if the home can store nothing */
 	bool is_writing; /* a review has begun to write a deferred offset */
 	bool is_missing; /* the gateway did not know the partition at the last review */
+	qr_offset given; /* to a consumer that is no member, and not yet checked; 0: none */
 	qr_ns review_ns;
 	int32_t generation; /* in which `limit` was fetched */
 	qr_offset limit;    /* see kafka_position */
@@ -100,6 +101,8 @@ bool kafka_position_begin_write(struct kafka_position *position, bool is_transac
 bool kafka_position_is_safe(const struct kafka_position *position);
 /** Note that a member gets the row's offset in place of the cursor's. */
 void kafka_position_provide(struct kafka_position *position);
+/** The same for a consumer that is no member. The row's offset must be safe. */
+void kafka_position_give(struct kafka_position *position);
 /** Commit an offset in the row alone; -1 deletes the offset. Returns false if the row cannot. */
 bool kafka_position_defer(struct kafka_position *position, int64_t offset,
 			  const struct qr_note *note, uint64_t wall_ms);
