@@ -41,8 +41,8 @@ struct kafka_consumer_member {
 	int32_t acknowledged_epoch; /* from the latest heartbeat */
 	int32_t settled_epoch;	    /* the member owns exactly its targets of this epoch; 0: none */
 	bool is_confirmed;	    /* the member has reported exactly its assignment */
-	int16_t position;	    /* scratch for saving an image */
-	uint32_t load;		    /* the assignor's count of the member's target partitions */
+	int16_t position;	    /* scratch for saving an image, and for assigning */
+	bool must_revoke;	    /* scratch for advancing all members at once */
 	qr_ns deadline_ns;	    /* for revoking partitions or for joining again; 0: none */
 	qr_ns resolved_ns;	    /* when `topics` was last computed */
 	uint64_t topics_version;    /* of the cluster's topics at that time */
@@ -67,12 +67,19 @@ struct kafka_consumer_group {
 /** Returns NULL if the group has no row for this partition. */
 struct kafka_ownership *kafka_assignment_find(const struct kafka_group *group, qr_group topic,
 					      uint32_t index);
-/** Add the rows that the group lacks for a topic. Returns false if there is no room. */
-bool kafka_assignment_cover(struct kafka_group *group, struct kafka_topic_size topic);
+/**
+ * Add the rows that the group lacks for these topics, whose ids must rise. This can move all rows,
+ * so pass many topics in one call. Returns false, and adds nothing, if there is no room.
+ */
+bool kafka_assignment_cover(struct kafka_group *group, const struct kafka_topic_size *topics,
+			    uint32_t topic_count);
 bool kafka_assignment_subscribes(const struct kafka_member *member, qr_group topic);
 /** True if more members ask for the assignor `range` than for `uniform`. */
 bool kafka_assignment_uses_range(const struct kafka_group *group);
-/** Compute every row's target, and drop the topics that have neither owners nor subscribers. */
-void kafka_assignment_compute(struct kafka_group *group);
+/**
+ * Compute every row's target, and drop the topics that have neither owners nor subscribers.
+ * Returns the work done, in steps of constant cost. 0 means that there is no memory.
+ */
+uint64_t kafka_assignment_compute(struct kafka_group *group);
 
 #endif

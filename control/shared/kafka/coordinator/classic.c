@@ -551,7 +551,7 @@ static void expire_members(struct kafka_group *group, qr_ns now_ns)
 /** A consumer group that has only classic members returns to their own assignor. */
 static void tick_consumer_group(struct kafka_group *group)
 {
-	kafka_consumer_assign(group);
+	(void)kafka_consumer_assign(group); /* or at the next tick */
 	if (!is_empty(group) && kafka_migration_is_over(group)) {
 		kafka_migration_downgrade(group);
 		prepare_rebalance(group);

@@ -10,7 +10,6 @@
 #include "control/shared/kafka/coordinator/migration.h"
 
 #include "consensus/base/assert.h"
-#include "consensus/base/search.h"
 
 #define WAITING_INTERVAL_MS 500 /* between the heartbeats of a member that is not settled */
 /* Each member finds a new topic in its own heartbeat. The first must not get all partitions. */
@@ -37,28 +36,43 @@ bool kafka_consumer_has_work(const struct kafka_member *member)
 	return false;
 }
 
-/** Bring a member to the targets' epoch. Returns false while it may hold what it must revoke. */
-static bool advance(struct kafka_member *member, bool has_reported)
+/** Give a member the targets' epoch. It must hold nothing that it has to revoke. */
+static void enter_epoch(struct kafka_member *member)
 {
 	struct kafka_consumer_member *state = &member->consumer;
 	struct kafka_group *group = member->group;
 
-	KAFKA_EACH_OWNERSHIP (row, group) {
-		if (must_revoke(row, member) && (row->is_marked || !has_reported))
-			return false;
-	}
 	if (state->epoch != group->consumer.assignment_epoch)
 		kafka_group_changed(group);
 	state->epoch = group->consumer.assignment_epoch;
 	state->deadline_ns = 0;
 	if (state->commit_epoch == 0)
 		state->commit_epoch = state->epoch;
+}
+
+/** Take a revoked partition from its owner, whose earlier epochs can then no longer commit. */
+static void release(struct kafka_ownership *row)
+{
+	struct kafka_consumer_member *state = &row->owner->consumer;
+
+	row->owner = NULL;
+	row->is_revoking = false;
+	state->commit_epoch = state->epoch;
+}
+
+/** Bring a member to the targets' epoch. Returns false while it may hold what it must revoke. */
+static bool advance(struct kafka_member *member, bool has_reported)
+{
+	struct kafka_group *group = member->group;
+
 	KAFKA_EACH_OWNERSHIP (row, group) {
-		if (must_revoke(row, member)) {
-			row->owner = NULL;
-			row->is_revoking = false;
-			state->commit_epoch = state->epoch;
-		}
+		if (must_revoke(row, member) && (row->is_marked || !has_reported))
+			return false;
+	}
+	enter_epoch(member);
+	KAFKA_EACH_OWNERSHIP (row, group) {
+		if (must_revoke(row, member))
+			release(row);
 	}
 	return true;
 }
@@ -107,21 +121,40 @@ void kafka_consumer_bump(struct kafka_group *group, qr_ns delay_ns)
 	kafka_group_changed(group);
 }
 
-void kafka_consumer_assign(struct kafka_group *group)
+/** Members that lose nothing advance together, so their heartbeats cause no writes. */
+static void advance_all(struct kafka_group *group)
 {
 	struct kafka_member *member;
 
+	KAFKA_EACH_OWNERSHIP (row, group) {
+		if (row->owner != NULL && must_revoke(row, row->owner))
+			row->owner->consumer.must_revoke = true;
+	}
+	TAILQ_FOREACH (member, &group->members, link) {
+		struct kafka_consumer_member *state = &member->consumer;
+
+		if (state->is_upgraded && (state->has_left || !state->must_revoke))
+			enter_epoch(member);
+		state->must_revoke = false;
+	}
+	KAFKA_EACH_OWNERSHIP (row, group) { /* a static member that is away reads nothing */
+		if (row->owner != NULL && row->owner->consumer.has_left &&
+		    must_revoke(row, row->owner))
+			release(row);
+	}
+}
+
+bool kafka_consumer_assign(struct kafka_group *group)
+{
 	if (group->consumer.assignment_epoch == group->generation ||
 	    group->coordinator->now_ns < group->consumer.assign_ns)
-		return;
-	kafka_assignment_compute(group);
+		return true;
+	if (kafka_assignment_compute(group) == 0)
+		return false;
 	group->consumer.assignment_epoch = group->generation;
-	/* Members that lose nothing advance together, so their heartbeats cause no writes. */
-	TAILQ_FOREACH (member, &group->members, link) {
-		if (member->consumer.is_upgraded)
-			(void)advance(member, member->consumer.has_left);
-	}
+	advance_all(group);
 	kafka_group_changed(group);
+	return true;
 }
 
 void kafka_consumer_remove(struct kafka_member *member)
@@ -141,16 +174,21 @@ void kafka_consumer_remove(struct kafka_member *member)
 
 /* ---- subscribing ---- */
 
-/** Add a topic to a sorted set, and return the set's new size. */
-static uint32_t add_topic(qr_group *topics, uint32_t count, qr_group topic)
+/** Sort topics by their ids, a byte at a time. `spare` has room for as many topics. */
+static void sort_topics(struct kafka_topic_size *topics, struct kafka_topic_size *spare,
+			uint32_t count)
 {
-	uint32_t at = QR_BISECT(i, count, topics[i] < topic);
+	for (uint32_t shift = 0; count > 1 && shift < 8 * sizeof(qr_group); shift += 8) {
+		uint32_t starts[UINT8_MAX + 2] = {0};
 
-	if (at < count && topics[at] == topic)
-		return count;
-	memmove(&topics[at + 1], &topics[at], (count - at) * sizeof(*topics));
-	topics[at] = topic;
-	return count + 1;
+		for (uint32_t t = 0; t < count; t++)
+			starts[(uint8_t)(topics[t].id >> shift) + 1]++;
+		for (uint32_t byte = 0; byte < UINT8_MAX; byte++)
+			starts[byte + 1] += starts[byte];
+		for (uint32_t t = 0; t < count; t++)
+			spare[starts[(uint8_t)(topics[t].id >> shift)]++] = topics[t];
+		memcpy(topics, spare, count * sizeof(*topics));
+	}
 }
 
 /** Replace a member's topics, unless they are the same. Returns false if there is no room. */
@@ -174,20 +212,27 @@ bool kafka_consumer_resolve(struct kafka_member *member, const struct kafka_topi
 	struct kafka_coordinator *coordinator = group->coordinator;
 	struct kafka_topic_reader names = kafka_subscribed_names(member);
 	uint32_t total = match_count + names.left;
-	qr_group *topics = coordinator->resize(NULL, total + 1, sizeof(*topics));
+	struct kafka_topic_size *topics =
+		coordinator->resize(NULL, total + 1, 2 * sizeof(*topics) + sizeof(qr_group));
 	uint32_t old_row_count = group->consumer.row_count;
-	bool has_room = topics != NULL;
 	uint32_t count = 0;
+	qr_group *ids;
+	bool has_room;
 
-	for (uint32_t t = 0; has_room && t < total; t++) {
-		struct kafka_topic_size topic =
-			t < match_count ? matches[t] : kafka_read_topic(coordinator, &names);
-
-		if (topic.partition_count != 0)
-			count = add_topic(topics, count, topic.id);
-		has_room = kafka_assignment_cover(group, topic);
+	if (topics == NULL)
+		return false;
+	ids = (void *)(topics + 2 * (size_t)total);
+	for (uint32_t t = 0; t < total; t++)
+		topics[t] = t < match_count ? matches[t] : kafka_read_topic(coordinator, &names);
+	sort_topics(topics, topics + total, total);
+	for (uint32_t t = 0; t < total; t++) { /* drop unknown and repeated topics */
+		if (topics[t].partition_count != 0 &&
+		    (count == 0 || topics[t].id != ids[count - 1])) {
+			ids[count] = topics[t].id;
+			topics[count++] = topics[t];
+		}
 	}
-	has_room = has_room && set_topics(member, topics, count);
+	has_room = kafka_assignment_cover(group, topics, count) && set_topics(member, ids, count);
 	coordinator->release(topics);
 	if (group->consumer.row_count != old_row_count &&
 	    group->consumer.assignment_epoch == group->generation)
@@ -358,7 +403,8 @@ int16_t kafka_consumer_heartbeat(struct kafka_coordinator *coordinator,
 			kafka_consumer_remove(member);
 		return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	}
-	kafka_consumer_assign(member->group);
+	if (!kafka_consumer_assign(member->group))
+		return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	member->consumer.acknowledged_epoch = in->epoch;
 	is_fenced = !mark_reported(member, &in->owned) && in->epoch < member->consumer.commit_epoch;
 	if (!in->owned.is_null || !is_settled(member))

@@ -56,8 +56,8 @@ static inline bool kafka_consumer_is_assigned(const struct kafka_ownership *row,
 int16_t kafka_consumer_validate(struct kafka_member *member, int32_t epoch);
 /** Begin a new epoch of the group, whose targets are computed after at most this delay. */
 void kafka_consumer_bump(struct kafka_group *group, qr_ns delay_ns);
-/** Compute the targets, if they are outdated and due. */
-void kafka_consumer_assign(struct kafka_group *group);
+/** Compute the targets, if they are outdated and due. False means there is no memory. */
+bool kafka_consumer_assign(struct kafka_group *group);
 /** Set a member's topics to these, and to those that it names. False means there is no room. */
 bool kafka_consumer_resolve(struct kafka_member *member, const struct kafka_topic_size *matches,
 			    uint32_t match_count);

@@ -92,16 +92,18 @@ void kafka_read_assigned(struct qr_span assignment, struct qr_span topic,
 	}
 }
 
-/** Mark the partitions in a list. Returns false if the group has no row for one of them. */
-static bool mark_partitions(struct kafka_group *group, struct kafka_topic_reader *reader)
+/** Call `take` for the partitions in a member's list. Returns false if one of them has no row. */
+static bool read_partitions(struct kafka_member *member, struct kafka_topic_reader *reader,
+			    void (*take)(struct kafka_ownership *row, struct kafka_member *member))
 {
+	struct kafka_group *group = member->group;
 	bool knows_all = true;
 
 	while (reader->left != 0) {
 		struct kafka_topic_size topic = kafka_read_topic(group->coordinator, reader);
 
 		if (group->state != KAFKA_CONSUMER) /* the group is being converted */
-			reader->lacks_room |= !kafka_assignment_cover(group, topic);
+			reader->lacks_room |= !kafka_assignment_cover(group, &topic, 1);
 		for (uint32_t left = read_int32(&reader->bytes); left != 0 && !reader->bytes.failed;
 		     left--) {
 			struct kafka_ownership *row =
@@ -109,10 +111,16 @@ static bool mark_partitions(struct kafka_group *group, struct kafka_topic_reader
 
 			knows_all &= row != NULL;
 			if (row != NULL)
-				row->is_marked = true;
+				take(row, member);
 		}
 	}
 	return knows_all && !reader->bytes.failed;
+}
+
+static void mark(struct kafka_ownership *row, struct kafka_member *member)
+{
+	(void)member;
+	row->is_marked = true;
 }
 
 /** Write the member's partitions of a topic, and mark them. Returns false if there are none. */
@@ -198,8 +206,9 @@ int16_t kafka_migration_join(struct kafka_member *member)
 		return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	/* The assignment can list only subscribed topics, so the targets must be up to date. */
 	group->consumer.assign_ns = 0;
-	kafka_consumer_assign(group);
-	kafka_consumer_reconcile(member, mark_partitions(group, &owned));
+	if (!kafka_consumer_assign(group))
+		return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	kafka_consumer_reconcile(member, read_partitions(member, &owned, mark));
 	return write_assignment(member) ? KAFKA_OK : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 }
 
@@ -222,7 +231,7 @@ int16_t kafka_migration_heartbeat(struct kafka_member *member)
 	if (state->is_upgraded)
 		return KAFKA_UNKNOWN_MEMBER_ID;
 	(void)kafka_consumer_resolve(member, NULL, 0);
-	kafka_consumer_assign(group);
+	(void)kafka_consumer_assign(group);
 	/* An eager member stops reading to join, so a new epoch alone is no reason to join. */
 	if (!kafka_consumer_has_work(member) &&
 	    (state->epoch == group->generation || !is_all_classic(group))) {
@@ -236,16 +245,17 @@ int16_t kafka_migration_heartbeat(struct kafka_member *member)
 
 /* ---- converting ---- */
 
-/** Make a member the owner of those marked partitions that have none, and clear the marks. */
-static void adopt_marked(struct kafka_member *member, bool is_revoking)
+static void adopt_assigned(struct kafka_ownership *row, struct kafka_member *member)
 {
-	KAFKA_EACH_OWNERSHIP (row, member->group) {
-		if (row->is_marked && row->owner == NULL) {
-			row->owner = member;
-			row->target = is_revoking ? NULL : member;
-			row->is_revoking = is_revoking;
-		}
-		row->is_marked = false;
+	if (row->owner == NULL)
+		row->owner = row->target = member;
+}
+
+static void adopt_revoked(struct kafka_ownership *row, struct kafka_member *member)
+{
+	if (row->owner == NULL) {
+		row->owner = member;
+		row->is_revoking = true;
 	}
 }
 
@@ -258,8 +268,7 @@ static int16_t adopt_assignment(struct kafka_member *member)
 	if (member->assignment.size_bytes == 0)
 		return KAFKA_OK;
 	assigned = open_message(member->assignment);
-	knows_all = mark_partitions(group, &assigned);
-	adopt_marked(member, false);
+	knows_all = read_partitions(member, &assigned, adopt_assigned);
 	/* A custom assignor, such as that of Streams, needs its user data. Sticky ones do not. */
 	if (assigned.bytes.failed ||
 	    ((int32_t)read_int32(&assigned.bytes) > 0 &&
@@ -275,6 +284,11 @@ static int16_t adopt_members(struct kafka_group *group)
 	struct kafka_member *member;
 	int16_t error = KAFKA_OK;
 
+	/* This comes first, because it adds the rows of many topics at once. */
+	TAILQ_FOREACH (member, &group->members, link) {
+		if (!member->is_pending && !kafka_consumer_resolve(member, NULL, 0))
+			return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	}
 	TAILQ_FOREACH (member, &group->members, link) {
 		if (error == KAFKA_OK)
 			error = adopt_assignment(member);
@@ -286,12 +300,10 @@ static int16_t adopt_members(struct kafka_group *group)
 		if (member->is_pending)
 			continue;
 		owned = open_owned(member->protocols.at[0].metadata);
-		(void)mark_partitions(group, &owned);
-		adopt_marked(member, true);
+		(void)read_partitions(member, &owned, adopt_revoked);
 		member->consumer.epoch = group->consumer.assignment_epoch;
 		member->consumer.commit_epoch = member->consumer.epoch;
-		if (error == KAFKA_OK &&
-		    (owned.lacks_room || !kafka_consumer_resolve(member, NULL, 0)))
+		if (error == KAFKA_OK && owned.lacks_room)
 			error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	}
 	return error;

@@ -189,7 +189,7 @@ static bool restore_consumers(struct kafka_group *group, const struct kafka_grou
 		const struct kafka_topic_size topic = {(qr_group)image->topics.at[t].id,
 						       saved->count};
 
-		if (!kafka_assignment_cover(group, topic))
+		if (!kafka_assignment_cover(group, &topic, 1))
 			return false;
 		for (uint32_t p = 0; p < saved->count; p++) {
 			struct kafka_ownership *row = kafka_assignment_find(group, topic.id, p);

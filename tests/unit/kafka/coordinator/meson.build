@@ -3,6 +3,7 @@ kafka_consumer_test = {'deps': [ctl_kafka_dep], 'sources': files('consumer_rig.c
 kafka_journal_test = {'deps': [ctl_kafka_dep], 'sources': files('disk.c', 'rig.c')}
 
 unit_tests += {
+  'kafka/coordinator/assignment': kafka_coordinator_test,
   'kafka/coordinator/brokers': {'deps': [ctl_kafka_coordinator_dep]},
   'kafka/coordinator/classic': kafka_coordinator_test,
   'kafka/coordinator/classic_model': kafka_journal_test,

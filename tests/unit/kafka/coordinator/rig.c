@@ -9,6 +9,7 @@ static void *resize(void *memory, size_t count, size_t size_bytes)
 	if (qr_prng_below(&rig.prng, 100) < rig.failure_percent)
 		return NULL;
 	rig.allocation_count += memory == NULL;
+	rig.resize_count++;
 	return reallocarray(memory, count, size_bytes);
 }
 

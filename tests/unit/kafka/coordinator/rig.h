@@ -18,6 +18,7 @@ struct rig {
 	struct qr_prng prng;
 	unsigned failure_percent; /* of allocations */
 	size_t allocation_count;
+	size_t resize_count; /* of all successful calls */
 };
 
 struct client {
