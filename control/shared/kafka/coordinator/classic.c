@@ -26,7 +26,6 @@
 /** Requests that wait in the old state get their answers, so their members' sessions run again. */
 static void transition(struct kafka_group *group, enum kafka_group_state state)
 {
-	qr_ns now_ns = group->coordinator->now_ns;
 	struct kafka_member *member;
 
 	QR_ASSERT(state == KAFKA_PREPARING_REBALANCE || state == group->state + 1);
@@ -38,8 +37,9 @@ static void transition(struct kafka_group *group, enum kafka_group_state state)
 	TAILQ_FOREACH (member, &group->members, link) {
 		QR_ASSERT(!(member->is_waiting && member->is_pending));
 		if (member->is_waiting)
-			member->heartbeat_ns = now_ns;
+			kafka_member_renew_session(member);
 		member->is_waiting = false;
+		kafka_member_end_stall(member);
 	}
 	kafka_coordinator_wake(group->coordinator);
 }
@@ -164,7 +164,7 @@ static void try_complete_join(struct kafka_group *group)
 	if (group->state != KAFKA_PREPARING_REBALANCE || is_delayed(group))
 		return;
 	TAILQ_FOREACH (member, &group->members, link) {
-		if (!member->is_waiting && now_ns < group->deadline_ns)
+		if (!member->is_waiting && !member->is_overdue && now_ns < group->deadline_ns)
 			return;
 	}
 	if (group->leader != NULL && !group->leader->is_waiting)
@@ -257,6 +257,7 @@ static void await_generation(struct kafka_group *group, struct kafka_member *mem
 	}
 	prepare_rebalance(group);
 	member->is_waiting = true;
+	kafka_member_end_stall(member);
 	try_complete_join(group);
 }
 
@@ -294,7 +295,7 @@ static int16_t start_join(struct kafka_coordinator *coordinator, struct kafka_jo
 		coordinator->version++;
 	}
 	member->host = join->host;
-	member->heartbeat_ns = coordinator->now_ns;
+	kafka_member_renew_session(member);
 	join->ending = stays ? -1 : member->group->generation;
 	if (member->group->state == KAFKA_CONSUMER) {
 		join->ending = -1;
@@ -407,7 +408,7 @@ static int16_t validate(struct kafka_coordinator *coordinator, struct kafka_call
 		return KAFKA_ILLEGAL_GENERATION;
 	QR_ASSERT(group->state == KAFKA_PREPARING_REBALANCE || group->leader != NULL);
 	QR_ASSERT(group->state != KAFKA_STABLE || !(*ret_member)->is_waiting);
-	(*ret_member)->heartbeat_ns = coordinator->now_ns;
+	kafka_member_renew_session(*ret_member);
 	return KAFKA_OK;
 }
 
@@ -531,10 +532,62 @@ void kafka_classic_evict_all(struct kafka_group *group)
 		remove_member(TAILQ_FIRST(&group->members));
 }
 
+static bool holds_up_rebalance(const struct kafka_member *member)
+{
+	const struct kafka_group *group = member->group;
+
+	if (group->state == KAFKA_PREPARING_REBALANCE)
+		return !member->is_waiting;
+	if (group->state == KAFKA_COMPLETING_REBALANCE)
+		return member == group->leader;
+	return member->consumer.deadline_ns != 0;
+}
+
+/** Add a step to a wait, if it counts. Returns true if the wait has then reached the timeout. */
+static bool extend_wait(struct kafka_group *group, struct kafka_wait *wait, qr_ns timeout_ns)
+{
+	if (!wait->is_counting)
+		return false;
+	wait->total_ns += KAFKA_TAKEOVER_NS;
+	group->count_ns = group->coordinator->now_ns + KAFKA_TAKEOVER_NS;
+	kafka_group_changed(group);
+	return wait->total_ns >= timeout_ns;
+}
+
+/**
+ * Extend the waits that have lasted since the home resumed. Only a whole step of service counts, so
+ * an outage costs a member nothing, and each coordinator gives every member time for a heartbeat.
+ */
+static void count_waits(struct kafka_group *group)
+{
+	struct kafka_member *next;
+
+	QR_ASSERT(group->home->state == KAFKA_HOME_SERVING);
+	group->count_ns = 0;
+	for (struct kafka_member *member = TAILQ_FIRST(&group->members); member != NULL;
+	     member = next) {
+		/* While a classic group's stalls count, it has its deadline from the resumption. */
+		qr_ns timeout_ns = group->state == KAFKA_CONSUMER
+					   ? member->rebalance_timeout_ns
+					   : group->deadline_ns - group->home->entered_ns;
+
+		next = TAILQ_NEXT(member, link);
+		if (holds_up_rebalance(member))
+			member->is_overdue = extend_wait(group, &member->stall, timeout_ns);
+		/* try_complete_join decides what becomes of a member that has not joined. */
+		if ((member->is_overdue && group->state != KAFKA_PREPARING_REBALANCE) ||
+		    (!member->is_waiting &&
+		     extend_wait(group, &member->silence, member->session_timeout_ns)))
+			remove_member(member);
+	}
+}
+
 static void expire_members(struct kafka_group *group, qr_ns now_ns)
 {
 	struct kafka_member *next;
 
+	if (group->count_ns != 0 && now_ns >= group->count_ns)
+		count_waits(group);
 	/* A leader that never assigns must not hold the others up for ever. */
 	if (group->state == KAFKA_COMPLETING_REBALANCE && now_ns >= group->deadline_ns)
 		remove_member(group->leader);

@@ -46,6 +46,7 @@ static void enter_epoch(struct kafka_member *member)
 		kafka_group_changed(group);
 	state->epoch = group->consumer.assignment_epoch;
 	state->deadline_ns = 0;
+	kafka_member_end_stall(member);
 	if (state->commit_epoch == 0)
 		state->commit_epoch = state->epoch;
 }
@@ -105,8 +106,10 @@ void kafka_consumer_reconcile(struct kafka_member *member, bool has_reported)
 		member->consumer.deadline_ns =
 			group->coordinator->now_ns + member->rebalance_timeout_ns;
 	}
-	if (has_changed)
+	if (has_changed) {
+		kafka_member_end_stall(member);
 		kafka_group_changed(group);
+	}
 }
 
 void kafka_consumer_bump(struct kafka_group *group, qr_ns delay_ns)
@@ -388,7 +391,7 @@ int16_t kafka_consumer_heartbeat(struct kafka_coordinator *coordinator,
 	}
 	if (error != KAFKA_OK)
 		return error;
-	member->heartbeat_ns = coordinator->now_ns;
+	kafka_member_renew_session(member);
 	member->host = call->host;
 	if (in->epoch < 0) {
 		leave(member, in->epoch);
@@ -428,7 +431,7 @@ int16_t kafka_consumer_validate(struct kafka_member *member, int32_t epoch)
 	if (state->has_left || epoch < state->commit_epoch || epoch > state->epoch)
 		return state->is_upgraded ? KAFKA_STALE_MEMBER_EPOCH : KAFKA_ILLEGAL_GENERATION;
 	if (!state->is_upgraded) /* every request renews a classic member's session */
-		member->heartbeat_ns = member->group->coordinator->now_ns;
+		kafka_member_renew_session(member);
 	return KAFKA_OK;
 }
 

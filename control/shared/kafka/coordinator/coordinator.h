@@ -50,6 +50,15 @@ struct kafka_home {
 	uint64_t durable_count;
 };
 
+/**
+ * Each timeout begins again when a home resumes service. So that repeated faults cannot keep a
+ * member for ever, a second count adds up the time that coordinators have waited for that member.
+ */
+struct kafka_wait {
+	qr_ns total_ns;	  /* is durable, and grows in steps of KAFKA_TAKEOVER_NS */
+	bool is_counting; /* the wait may have begun before the home last resumed */
+};
+
 struct kafka_member {
 	TAILQ_ENTRY(kafka_member) link;
 	struct kafka_group *group;
@@ -59,6 +68,9 @@ struct kafka_member {
 	qr_ns heartbeat_ns;
 	qr_ns session_timeout_ns;
 	qr_ns rebalance_timeout_ns;
+	struct kafka_wait silence; /* for any request */
+	struct kafka_wait stall;   /* for the member to join, assign or revoke */
+	bool is_overdue;	   /* `stall` has reached the rebalance timeout */
 	struct qr_ip host;
 	struct qr_span assignment;
 	struct kafka_consumer_member consumer;
@@ -87,6 +99,7 @@ struct kafka_group {
 	int32_t generation;
 	qr_ns deadline_ns; /* ends the present state, unless that is stable */
 	qr_ns delayed_ns;  /* the first rebalance waits until then for more members */
+	qr_ns count_ns;	   /* when the members' waits grow by their next step; 0: never */
 	bool has_newcomer; /* a member has joined during that wait, which is then repeated */
 	TAILQ_HEAD(, kafka_member) members; /* the oldest first */
 	uint32_t member_count;
@@ -207,6 +220,10 @@ void kafka_member_renew_id(struct kafka_member *member, struct qr_span label);
 /** Copy what a member says of itself. */
 bool kafka_member_update(struct kafka_member *member, const struct kafka_join_group_request *in,
 			 struct qr_span client);
+/** Call this for each request that shows that the member is alive. */
+void kafka_member_renew_session(struct kafka_member *member);
+/** Call this when the member no longer holds up a rebalance, or gets a new timeout for that. */
+void kafka_member_end_stall(struct kafka_member *member);
 bool kafka_member_assign(struct kafka_member *member, struct qr_span assignment);
 bool kafka_member_set_topics(struct kafka_member *member, const qr_group *topics, uint32_t count);
 void kafka_group_clear_ownerships(struct kafka_group *group);

@@ -67,6 +67,25 @@ void kafka_home_written(struct kafka_coordinator *coordinator, struct kafka_home
 	kafka_coordinator_wake(coordinator);
 }
 
+static void end_wait(struct kafka_group *group, struct kafka_wait *wait)
+{
+	if (wait->total_ns != 0)
+		kafka_group_changed(group);
+	*wait = (struct kafka_wait){0};
+}
+
+void kafka_member_renew_session(struct kafka_member *member)
+{
+	member->heartbeat_ns = member->group->coordinator->now_ns;
+	end_wait(member->group, &member->silence);
+}
+
+void kafka_member_end_stall(struct kafka_member *member)
+{
+	member->is_overdue = false;
+	end_wait(member->group, &member->stall);
+}
+
 /** Members could not reach a coordinator for a while, so their timeouts begin again. */
 static void resume(struct kafka_group *group)
 {
@@ -75,7 +94,9 @@ static void resume(struct kafka_group *group)
 	TAILQ_FOREACH (member, &group->members, link) {
 		member->heartbeat_ns = group->coordinator->now_ns;
 		member->consumer.deadline_ns = 0;
+		member->silence.is_counting = member->stall.is_counting = true;
 	}
+	group->count_ns = group->coordinator->now_ns + KAFKA_TAKEOVER_NS;
 	kafka_group_renew_deadline(group);
 }
 

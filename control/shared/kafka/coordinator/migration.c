@@ -236,6 +236,7 @@ int16_t kafka_migration_heartbeat(struct kafka_member *member)
 	if (!kafka_consumer_has_work(member) &&
 	    (state->epoch == group->generation || !is_all_classic(group))) {
 		state->deadline_ns = 0;
+		kafka_member_end_stall(member);
 		return KAFKA_OK;
 	}
 	if (state->deadline_ns == 0)

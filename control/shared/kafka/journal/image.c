@@ -1,5 +1,6 @@
 /*
- * Owns no state. An image holds what members have been told, but no timers and no pending members.
+ * Owns no state. An image holds what members have been told, and how long coordinators have
+ * waited for them, but no deadlines and no pending members.
  * In an open cluster any client can write to a home, so an image is checked like a request.
  */
 #include "control/shared/kafka/journal/image.h"
@@ -97,6 +98,26 @@ static void save_position(const struct kafka_position *position, struct kafka_po
 		ret_image->texts.at[ret_image->texts.count++].value = position->texts[t];
 }
 
+static void save_waits(const struct kafka_group *group, struct kafka_buffer *buffer,
+		       struct kafka_pool *pool)
+{
+	struct kafka_waits_image image = {0};
+	const struct kafka_member *member;
+	bool has_any = false;
+
+	image.members.at = kafka_pool_take(pool, group->member_count, sizeof(*image.members.at));
+	TAILQ_FOREACH (member, &group->members, link) {
+		if (member->is_pending)
+			continue;
+		has_any |= member->silence.total_ns != 0 || member->stall.total_ns != 0;
+		image.members.at[image.members.count++] = (struct kafka_wait_image){
+			.silence_ms = (int32_t)(member->silence.total_ns / KAFKA_MS),
+			.stall_ms = (int32_t)(member->stall.total_ns / KAFKA_MS)};
+	}
+	if (has_any)
+		(void)kafka_encode(buffer, kafka_waits_image_shape(), dialect, &image);
+}
+
 void kafka_image_save(const struct kafka_group *group, struct kafka_buffer *buffer)
 {
 	struct kafka_group_image image = {
@@ -123,6 +144,7 @@ void kafka_image_save(const struct kafka_group *group, struct kafka_buffer *buff
 		save_position(&group->positions[p], &pool, &image.positions.at[p]);
 	kafka_buffer_add_int(buffer, KAFKA_IMAGE_VERSION, 1);
 	(void)kafka_encode(buffer, kafka_group_image_shape(), dialect, &image);
+	save_waits(group, buffer, &pool);
 	kafka_pool_fini(&pool);
 }
 
@@ -227,6 +249,23 @@ static bool restore_group(struct kafka_group *group, const struct kafka_group_im
 	return kafka_group_set_protocol(group, image->protocol) && kafka_classic_is_valid(group);
 }
 
+/** Without valid waits, the members just get their whole timeouts. */
+static void restore_waits(struct kafka_group *group, struct qr_reader *reader,
+			  struct kafka_pool *pool)
+{
+	const struct kafka_waits_image *image =
+		kafka_decode(reader, kafka_waits_image_shape(), dialect, pool);
+	struct kafka_member *member;
+	uint32_t m = 0;
+
+	if (image == NULL || image->members.count != group->member_count)
+		return;
+	TAILQ_FOREACH (member, &group->members, link) {
+		member->silence.total_ns = (uint32_t)image->members.at[m].silence_ms * KAFKA_MS;
+		member->stall.total_ns = (uint32_t)image->members.at[m++].stall_ms * KAFKA_MS;
+	}
+}
+
 bool kafka_image_restore(struct kafka_coordinator *coordinator, const struct kafka_home *home,
 			 struct qr_span bytes)
 {
@@ -244,6 +283,8 @@ bool kafka_image_restore(struct kafka_coordinator *coordinator, const struct kaf
 		group = kafka_group_create(coordinator, image->name);
 	}
 	is_restored = group != NULL && restore_group(group, image);
+	if (is_restored)
+		restore_waits(group, &reader, &pool);
 	if (!is_restored || kafka_group_is_vacant(group))
 		kafka_group_destroy(group);
 	kafka_pool_fini(&pool);

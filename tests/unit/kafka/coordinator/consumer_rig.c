@@ -101,6 +101,8 @@ static struct qr_span text_or_null(const char *text)
 
 int consumer_heartbeat(struct consumer *consumer)
 {
+	int32_t timeout_ms =
+		consumer->rebalance_timeout_ms != 0 ? consumer->rebalance_timeout_ms : REBALANCE_MS;
 	struct kafka_consumer_topic owned[TOPICS] = {0};
 	struct kafka_number numbers[TOPICS][8];
 	uint8_t room[MESSAGE_BYTES];
@@ -112,7 +114,7 @@ int consumer_heartbeat(struct consumer *consumer)
 		.member = kafka_text(consumer->id),
 		.epoch = consumer->epoch,
 		.instance = text_or_null(consumer->instance),
-		.rebalance_timeout_ms = consumer->is_brief ? -1 : REBALANCE_MS,
+		.rebalance_timeout_ms = consumer->is_brief ? -1 : timeout_ms,
 		.owned = {owned, consumer->is_brief ? 0 : TOPICS, consumer->is_brief},
 	};
 	struct kafka_consumer_group_heartbeat_response out = {0};

@@ -16,6 +16,7 @@ struct consumer {
 	const char *instance; /* or NULL */
 	const char *assignor; /* or NULL */
 	unsigned topics;
+	int32_t rebalance_timeout_ms; /* 0 stands for REBALANCE_MS */
 	int32_t epoch;
 	uint32_t assigned;
 	uint32_t held;

@@ -72,10 +72,11 @@ static void a_pause_expires_nobody_and_writes_nothing(void **state)
 	rig_pass(SESSION_MS);
 	assert_int_equal(client_heartbeat(&a), KAFKA_NOT_COORDINATOR);
 	kafka_home_enter(&rig.coordinator, disk.journal.home, KAFKA_HOME_SERVING);
-	rig_pass(SESSION_MS - 1);
-	assert_int_equal(client_heartbeat(&a), KAFKA_OK);
+	rig_pass(TAKEOVER_MS - 1); /* a longer silence is stored */
 	disk_step();
 	assert_int_equal(disk.end, disk.durable_end);
+	rig_pass(SESSION_MS - TAKEOVER_MS);
+	assert_int_equal(client_heartbeat(&a), KAFKA_OK);
 }
 
 static void a_deleted_group_does_not_return(void **state)

@@ -12,6 +12,7 @@ unit_tests += {
   'kafka/coordinator/coordinator': kafka_coordinator_test,
   'kafka/coordinator/journal': kafka_journal_test,
   'kafka/coordinator/positions': kafka_journal_test,
+  'kafka/coordinator/takeover': {'deps': [ctl_kafka_dep], 'sources': files('consumer_rig.c', 'disk.c', 'rig.c')},
   'kafka/coordinator/tenure': {
     'deps': [ctl_gateway_dep, declare_dependency(
       link_args: '-Wl,--wrap=dp_producer_error,--wrap=dp_producer_pending,--wrap=dp_producer_trouble,--wrap=dp_producer_append')],

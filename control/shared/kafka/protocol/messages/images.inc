@@ -64,3 +64,10 @@ STRUCT(group_image)
 	LIST(position_image, positions, 0, ON, NEVER)
 	STRING(full_name, 0, ON, NEVER) /* empty unless `name` is an alias */
 END
+STRUCT(wait_image)
+	INT(32, silence_ms, 0, ON, 0)
+	INT(32, stall_ms, 0, ON, 0)
+END
+STRUCT(waits_image) /* follows group_image, unless all is 0; release 0.4.0 ignores it */
+	LIST(wait_image, members, 0, ON, NEVER)
+END
