@@ -26,7 +26,8 @@ from tap import check, equal
 KEYS, PAUSE_S, TRANSACTION_S = 40, 0.1, 10
 # The errors of librdkafka that faults explain, besides rdkafka.OUTAGES:
 REBALANCED = {"ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID", "REBALANCE_IN_PROGRESS"}  # a member of the copiers' group was killed or paused
-EXPIRED = {"_FENCED", "INVALID_PRODUCER_EPOCH", "_TIMED_OUT", "_MSG_TIMED_OUT", "_STATE", "_FATAL"}  # produce() reports an earlier error as the last two
+EXPIRED = {"_FENCED", "INVALID_PRODUCER_EPOCH", "UNKNOWN_PRODUCER_ID", "_TIMED_OUT", "_MSG_TIMED_OUT",
+           "_STATE", "_FATAL"}  # produce() reports an earlier error as the last two
 PURGED = {"_PURGE_QUEUE", "_PURGE_INFLIGHT"}  # the records of a transaction that has failed, or is being aborted
 LEADERLESS = {"_ALL_BROKERS_DOWN", "_UNKNOWN_PARTITION", "LEADER_NOT_AVAILABLE", "NOT_LEADER_FOR_PARTITION"}  # a query for offsets is not retried
 # Shorter than the longest fault, so that clients give requests up, and repeat them at another gateway.

@@ -31,6 +31,12 @@ NO_PRODUCER = (-1, -1, -1)
 NOT_LEADER = 6
 
 
+def as_librdkafka(connection):
+  connection.send_frame(struct.pack(">hhih", 18, 3, 0, -1) + b"\0\x0blibrdkafka\x022\0")  # ApiVersions
+  connection.receive_frame()
+  return connection
+
+
 class Gateways:
   def __init__(self, nodes, flags=(), loops=3):
     """Consecutive connections go to different loops. `loops=None` leaves their number to the gateway."""

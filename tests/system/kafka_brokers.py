@@ -21,7 +21,7 @@ from chaos_faults import Faults, nft
 from chaos_operator import address_of
 from chaos_protocols import MachineGateways
 from cluster import wait_for
-from gateways import Connection
+from gateways import Connection, as_librdkafka
 from tap import check, diag, equal
 
 ALL = {1, 2, 3}
@@ -197,12 +197,6 @@ def stopped(site):
   equal(set(admin.list_topics("events", 60).brokers), ALL, "the brokers beside a topic")
   check(order[0] not in admin.list_topics(timeout=60).brokers, "a tool sees the stopped gateway")
   check(order[0] not in [broker[0] for broker in site.metadata(order[1]).brokers], "another client sees the stopped gateway")
-
-
-def as_librdkafka(connection):
-  connection.send_frame(struct.pack(">hhih", 18, 3, 0, -1) + b"\0\x0blibrdkafka\x022\0")  # ApiVersions
-  connection.receive_frame()
-  return connection
 
 
 def returned(site):

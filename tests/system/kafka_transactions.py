@@ -17,16 +17,17 @@ import gateways
 import tap
 import wire
 from cluster import Daemons, freeze, wait_for, wait_for_data
-from gateways import batch
+from gateways import as_librdkafka, batch
 from tap import check, equal
 from transactional import INIT, Producer
 
-LOGS = ("plain", "fenced", "late", "input", "crowded", "model:partitions=3", "wide:partitions=140", "crash:partitions=2",
+LOGS = ("plain", "fenced", "late", "expired", "input", "crowded", "model:partitions=3", "wide:partitions=140", "crash:partitions=2",
         "restored:partitions=2", "volatile:durability=memory")
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}}
 HOMES, RELAYED_SUBJECT, STEP_LOOK, STEP_COMMIT, COMMITTED, FORGOTTEN = "kafka.transactions", 1, 0, 2, 2, 4
 UNKNOWN_TOPIC, TIMED_OUT, METADATA_TOO_LARGE, LOADING, ILLEGAL_GENERATION, UNKNOWN_MEMBER = 3, 7, 12, 14, 22, 25
 POLICY_VIOLATION, INVALID_EPOCH, INVALID_STATE, INVALID_MAPPING, INVALID_TIMEOUT, NOT_ATTEMPTED, UNSTABLE, FENCED = 44, 47, 48, 49, 50, 55, 88, 90
+UNKNOWN_PRODUCER = 59
 
 
 @contextlib.contextmanager
@@ -117,6 +118,52 @@ def late_requests(site):
   equal((slow.add("late", 0), slow.end(True), slow.init(8000), slow.end(True)), ({FENCED}, FENCED, 0, 0), "the slow producer")
   equal((bumping.end(True), bumping.end(False), bumping.send("late", b"third"), bumping.end(True)), (FENCED, 0, 0, 0), "the slow producer of KIP-890")
   equal(visible(site, "late"), [b"first", b"second", b"third"], "the records")
+
+
+def expired(site):
+  """After a timeout, librdkafka is told to renew its epoch, unless it has a rival or may have committed"""
+  with contextlib.ExitStack() as stack:
+    def reconnect(producer):
+      producer.connection = stack.enter_context(as_librdkafka(site.connect(site.coordinator("expired"))))
+
+    producers = steady, interrupted, replaced = [started(site, f"expired {number}", timeout_ms=8000) for number in range(3)]
+    for producer in producers:
+      reconnect(producer)
+      equal(producer.send("expired", b"dropped"), 0, "the batch before the timeout")
+    with site.connect() as connection:
+      wait_for_data(lambda: stable_end(connection, "expired") == 3, 60, "the nodes have aborted the transactions")
+    for _ in range(2):  # an abort, which may be a late one, does not let the producer continue in its epoch
+      errors = steady.produce("expired", b"torn")[0], steady.add("expired", 0).pop(), steady.end(True), steady.end(False)
+      equal(errors, (UNKNOWN_PRODUCER,) * 4, "a batch, a partition, the first commit and the abort")
+    equal((steady.add_offsets("expired"), steady.claim_offset("expired", "expired", 1)), (0, UNKNOWN_PRODUCER), "an offset")
+    equal((steady.end(True), steady.end(True)), (UNKNOWN_PRODUCER, FENCED), "a commit, and its repeat")
+    reconnect(interrupted)
+    equal((interrupted.end(True), interrupted.end(False)), (FENCED, UNKNOWN_PRODUCER), "a commit and an abort on a new connection")
+    for producer in (steady, interrupted):
+      equal((patiently(lambda: producer.init(8000)), producer.send("expired", b"kept"), producer.end(True)), (0, 0, 0), "the next epoch")
+    equal((steady.end(False), steady.add("expired", 1), steady.end(False)), (INVALID_STATE, {UNKNOWN_TOPIC}, 0), "aborts after a commit and a failed start")
+    started(site, replaced.name)
+    equal((replaced.add("expired", 0), replaced.end(False), replaced.init(8000)), ({FENCED}, FENCED, FENCED), "a producer with a rival")
+  equal(visible(site, "expired"), [b"kept"] * 2, "the records")
+
+
+def repeated_renewals(site):
+  """A repeated InitProducerId does not fence its own producer, neither as a late copy nor after the home has forgotten the id"""
+  def count_entries():
+    return sum(max(replica["commit"] for replica in site.nodes.group(HOMES, home)["replicas"]) for home in range(4))
+
+  producer = started(site, "renewed")
+  late = producer.clone()
+  equal(patiently(producer.init), 0, "the renewal")
+  before = count_entries()
+  for copy in [late.clone() for _ in range(30)]:
+    equal((patiently(copy.init), copy.identity), (0, producer.identity), "a late copy")
+  check(count_entries() < before + 30, "the copies open transactions, which fence the producer while they last")
+  producer.name = "forgotten"
+  retry, stranger = producer.clone(), producer.clone()
+  stranger.identity = (producer.identity[0], producer.identity[1] + 1)
+  equal((patiently(producer.init), patiently(retry.init), retry.identity), (0, 0, producer.identity), "a forgotten producer's renewal, and its retry")
+  equal((stranger.init(), producer.add("plain", 0), producer.end(False)), (FENCED, {0}, 0), "another forgotten producer, and the first one")
 
 
 def offsets(site):
@@ -248,6 +295,19 @@ def restarts(site):
   wait_for_data(lambda: producer.fetch_offset("crash", "input") == (0, 3, "note"), 60, "the group's offset")
 
 
+def unused_connection(site):
+  """After a gateway's return, librdkafka loses a connection that it does not use, which ends its wait for a dropped broker"""
+  site.kill(1)
+  site.start(1)
+  with as_librdkafka(site.connect(1)) as used, site.connect(1) as other:
+    used.ask(MetadataRequest[1]([]))
+    with as_librdkafka(site.connect(1)) as unused:
+      unused.socket.settimeout(120)
+      equal(unused.receive_frame(), None, "what the unused connection receives")
+    for connection in (used, other):
+      connection.ask(MetadataRequest[1]([]))
+
+
 def knows_leaders(site, node, *logs):
   with site.connect(node) as connection:
     topics = connection.ask(MetadataRequest[1](logs)).topics
@@ -280,5 +340,5 @@ def restored(site):
   equal(visible(site, "restored", 1), [b"new", b"new"], "the records")
 
 
-tap.run([restored, commit_and_abort, fencing, rivals, late_requests, offsets, last_place, members, limits, model, abandoned_commit, deserted_init,
-         restarts], running)
+tap.run([restored, commit_and_abort, fencing, rivals, late_requests, expired, repeated_renewals, offsets, last_place, members, limits, model,
+         abandoned_commit, deserted_init, unused_connection, restarts], running)

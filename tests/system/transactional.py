@@ -111,8 +111,11 @@ class Producer:
     """Add the partition if the protocol asks for that, and produce. Returns the first error."""
     return (0 if self.bumping else self.add(topic, partition).pop()) or self.produce(topic, value, partition)[0]
 
+  def add_offsets(self, group):
+    return self.ask(ADD_OFFSETS, 3, text(self.name) + self.claim() + text(group)).take(">4xh")[0]
+
   def commit_offset(self, group, topic, offset, metadata="", member=("", -1)):
-    error = 0 if self.bumping else self.ask(ADD_OFFSETS, 3, text(self.name) + self.claim() + text(group)).take(">4xh")[0]
+    error = 0 if self.bumping else self.add_offsets(group)
     return error or self.claim_offset(group, topic, offset, metadata, member)
 
   def claim_offset(self, group, topic, offset, metadata="", member=("", -1)):

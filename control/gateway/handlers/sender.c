@@ -18,6 +18,7 @@
 #include "control/gateway/handlers/sender.h"
 
 #include "control/gateway/handlers/sequences.h"
+#include "control/gateway/server/connection.h"
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
 
@@ -108,8 +109,6 @@ static int16_t explain(const struct kafka_sender *sender, enum qr_error error)
 	case QR_FENCED:
 	case QR_CONFIG: /* a log in memory takes no transactions */
 		return KAFKA_POLICY_VIOLATION;
-	case QR_ABORTED:
-		return KAFKA_INVALID_PRODUCER_EPOCH;
 	default:
 		return KAFKA_REQUEST_TIMED_OUT;
 	}
@@ -131,6 +130,8 @@ static void answer(struct kafka_senders *senders, struct pending_batch *batch, i
 		senders->young_counts[batch->tick % YOUNG_TICKS]--;
 	QR_ASSERT(batch->request->pending_batches != 0);
 	batch->request->pending_batches--;
+	if (error == QR_ABORTED)
+		code = kafka_connection_abort_error(batch->request->connection);
 	batch->request = NULL;
 	batch->result->error = code;
 	batch->result->base_offset = offset;

@@ -46,6 +46,9 @@
 #define SLEEP_MAX_NS KAFKA_SECOND      /* then a Fetch checks its topics and rights again */
 #define HUNG_NS (2 * KAFKA_SECOND)
 #define CACHED_NS (900 * KAFKA_SECOND) /* librdkafka remembers an unused coordinator so long */
+#define RETURN_NS (15 * KAFKA_SECOND)  /* librdkafka reconnects within this time after an outage */
+#define UNUSED_NS (5 * KAFKA_SECOND)
+#define QUIET_NS (65 * KAFKA_SECOND) /* librdkafka reports no close after a minute of silence */
 
 static void set_busy(struct kafka_connection *connection, bool is_busy)
 {
@@ -402,6 +405,9 @@ static bool end_request(struct kafka_connection *connection)
 		turn_away(connection);
 	if (request->key == KAFKA_KEY_produce || request->key == KAFKA_KEY_commit_in_transaction)
 		connection->is_producer = true;
+	connection->is_used |= request->key != KAFKA_KEY_api_versions &&
+			       request->key != KAFKA_KEY_sasl_handshake &&
+			       request->key != KAFKA_KEY_sasl_authenticate;
 	kafka_request_destroy(request);
 	connection->written_bytes = 0;
 	return true;
@@ -562,6 +568,19 @@ static bool may_hang(const struct kafka_connection *connection, qr_ns now_ns)
 	       now_ns < connection->gateway->brokers.changed_ns + CACHED_NS;
 }
 
+/*
+ * If an outage interrupts that wait, the producer connects to its transaction's coordinator again,
+ * and then sends nothing. librdkafka opens its other connections only when it has a request.
+ */
+static bool may_hang_after_outage(const struct kafka_connection *connection, qr_ns now_ns)
+{
+	bool is_returning =
+		connection->accepted_ns < connection->gateway->brokers.changed_ns + RETURN_NS;
+
+	return connection->is_librdkafka && !connection->is_used &&
+	       now_ns >= connection->active_ns + (is_returning ? UNUSED_NS : QUIET_NS);
+}
+
 void kafka_connection_tick(struct kafka_connection *connection)
 {
 	qr_ns now_ns = connection->gateway->now_ns;
@@ -570,7 +589,8 @@ void kafka_connection_tick(struct kafka_connection *connection)
 	if (has_work && now_ns >= connection->active_ns + STALLED_NS) {
 		kafka_connection_close(connection, "a client that stalled for 30 seconds");
 	} else if (now_ns >= connection->active_ns + IDLE_NS || kafka_sasl_is_over(connection) ||
-		   may_hang(connection, now_ns)) {
+		   may_hang(connection, now_ns) ||
+		   (!has_work && may_hang_after_outage(connection, now_ns))) {
 		kafka_connection_close(connection, NULL);
 	}
 	kafka_certificate_review(connection);

@@ -37,6 +37,8 @@ struct kafka_connection {
 	bool is_librdkafka;
 	bool is_producer;	 /* the client has sent a request that consumers do not send */
 	bool has_added_offsets;	 /* to a transaction that has not ended yet */
+	bool has_begun;		 /* a transaction, since the latest response to a commit */
+	bool is_used;		 /* the client has done more than ask for versions and log in */
 	uint32_t doubtful_count; /* responses in a row that another gateway may know better */
 	struct kafka_tls tls;
 	struct kafka_sasl sasl;
@@ -86,5 +88,14 @@ bool kafka_connection_has_input(const struct kafka_connection *connection);
 void kafka_connection_tick(struct kafka_connection *connection);
 /** Free a connection at once. Only when the gateway ends, and no answer can arrive any more. */
 void kafka_connection_destroy(struct kafka_connection *connection);
+
+/**
+ * The error for a write to a transaction that the nodes have aborted. librdkafka takes Kafka's
+ * error as fatal. After the other one it renews its epoch (KIP-360), which fails if it has a rival.
+ */
+static inline int16_t kafka_connection_abort_error(const struct kafka_connection *connection)
+{
+	return connection->is_librdkafka ? KAFKA_UNKNOWN_PRODUCER_ID : KAFKA_INVALID_PRODUCER_EPOCH;
+}
 
 #endif

@@ -8,6 +8,7 @@
  * While a group has two coordinators, a partition refuses the member that lags (positions.c).
  */
 #include "control/gateway/groups/commits.h"
+#include "control/gateway/server/connection.h"
 #include "control/gateway/server/fanout.h"
 #include "control/gateway/transactions/transaction.h"
 #include "control/shared/base/clock.h"
@@ -149,7 +150,7 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 	} else if (answer->error != QR_OK) {
 		result->error = kafka_commit_explain(answer->error);
 	} else if (answer->step.state != WIRE_TRANSACTION_OPEN) {
-		result->error = KAFKA_INVALID_PRODUCER_EPOCH;
+		result->error = kafka_connection_abort_error(request->connection);
 	} else if (wanted == NULL && !commit->has_held) {
 		result->error = hold(request, true);
 		commit->has_held = true;

@@ -102,6 +102,7 @@ bool kafka_add_partitions(struct kafka_request *request, struct kafka_add_partit
 	struct kafka_transaction *transaction = request->state;
 	bool are_added = true;
 
+	request->connection->has_begun = true;
 	if (transaction == NULL) {
 		if (kafka_request_awaits_any(request, &in->topics))
 			return false;
@@ -135,6 +136,7 @@ bool kafka_add_offsets(struct kafka_request *request, struct kafka_add_offsets_r
 	if (!kafka_transaction_run(request->state))
 		return false;
 	out->error = error_for(request->state, FENCED_VERSION);
+	request->connection->has_begun = true;
 	request->connection->has_added_offsets = out->error == KAFKA_OK;
 	return true;
 }
@@ -154,6 +156,7 @@ bool kafka_end_transaction(struct kafka_request *request, struct kafka_end_trans
 	}
 	if (!kafka_transaction_run(transaction))
 		return false;
+	request->connection->has_begun &= in->commits == 0;
 	out->error = error_for(transaction, FENCED_VERSION);
 	out->producer = transaction->next_id;
 	out->epoch = transaction->next_epoch;

@@ -184,14 +184,18 @@ static bool means_open(const struct kafka_transaction *transaction)
 
 /* ---- what the home's answer means ---- */
 
-/** The token of the empty transaction that follows the home's memo. */
-static uint64_t choose_token(const struct kafka_transaction *transaction)
+/** The token of the empty transaction that follows a memo. */
+static uint64_t choose_token(const struct kafka_transaction *transaction, uint64_t memo)
 {
-	uint64_t memo = transaction->home.memo;
+	const struct kafka_producer *producer = &transaction->producer;
 	uint64_t serial = (memo >> ENDING_BITS) + FOREIGN_JUMP;
+	struct qr_prng prng;
 
 	if (memo == 0) { /* a producer whose id the home has forgotten must not guess the new one */
-		dp_keys_random(&serial, sizeof(serial));
+		/* A renewal gets the same number each time, so that it recognizes its attempts. */
+		qr_prng_init(&prng, transaction->id.transactor ^ (uint64_t)producer->id << 16 ^
+					    (uint16_t)producer->epoch);
+		serial = producer->id >= 0 ? qr_prng_next(&prng) : transaction->tag;
 		serial =
 			(serial & SERIAL_MASK >> 1) | ((1u << EPOCH_BITS) - 1); /* before epoch 0 */
 	} else if (transaction->producer.id >= 0) {
@@ -206,6 +210,9 @@ static void continue_init(struct kafka_transaction *transaction)
 	uint64_t own = token_of(&transaction->producer);
 	uint64_t token = home->memo >> ENDING_BITS;
 	bool is_own = home->number != 0 && home->tag == transaction->tag;
+	/* The memo is from an attempt of this producer to renew its epoch. */
+	bool is_renewal = transaction->producer.id >= 0 &&
+			  (token == own + OWN_JUMP || token == choose_token(transaction, 0));
 
 	transaction->has_opened |= is_own;
 	if (is_own) {
@@ -213,8 +220,12 @@ static void continue_init(struct kafka_transaction *transaction)
 	} else if (transaction->has_opened &&
 		   home->memo == memo_of(transaction->token, WIRE_ENDING_WITHDRAWN)) {
 		decide(transaction, KAFKA_OK);
+	} else if (is_renewal && kafka_memo_ending(home->memo) == WIRE_ENDING_WITHDRAWN) {
+		/* The producer may be using the epoch already, and another part would fence it. */
+		transaction->token = token;
+		decide(transaction, KAFKA_OK);
 	} else if (transaction->producer.id >= 0 && home->memo != 0 && token != own &&
-		   token != own - 1 && token != own + OWN_JUMP) {
+		   token != own - 1 && !is_renewal) {
 		decide(transaction, KAFKA_PRODUCER_FENCED);
 	} else if (home->memo != 0 && !bind_connection(transaction, token)) {
 		decide(transaction, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
@@ -222,7 +233,7 @@ static void continue_init(struct kafka_transaction *transaction)
 		plan(transaction,
 		     home->state == WIRE_TRANSACTION_OPEN ? WIRE_STEP_ABORT : WIRE_STEP_LOOK);
 	} else {
-		transaction->token = choose_token(transaction);
+		transaction->token = is_renewal ? token : choose_token(transaction, home->memo);
 		transaction->has_opened = false;
 		plan_join(transaction, home->memo);
 	}
@@ -245,6 +256,22 @@ static void continue_open(struct kafka_transaction *transaction)
 	}
 }
 
+/**
+ * The response to a producer whose own transaction has expired. Kafka fences such a producer, and
+ * Java's frameworks expect that. librdkafka would stop for good, so it is told to renew its epoch.
+ */
+static int16_t explain_expiry(const struct kafka_transaction *transaction)
+{
+	const struct kafka_request *request = transaction->request;
+
+	/* A repeated commit may have succeeded, before a late request opened what has expired. */
+	if (!request->connection->is_librdkafka ||
+	    (transaction->goal == KAFKA_GOAL_COMMIT && !request->connection->has_begun))
+		return KAFKA_PRODUCER_FENCED;
+	/* After an error in AddOffsetsToTxn, librdkafka would neither send EndTxn nor renew. */
+	return request->key == KAFKA_KEY_add_offsets ? KAFKA_OK : KAFKA_UNKNOWN_PRODUCER_ID;
+}
+
 /** The latest transaction has ended, in the way that `memo` says. */
 static void continue_ended(struct kafka_transaction *transaction, uint64_t memo)
 {
@@ -264,8 +291,14 @@ static void continue_ended(struct kafka_transaction *transaction, uint64_t memo)
 	} else if (is_own && ends && ending != WIRE_ENDING_EXPIRED) {
 		bool is_same = (transaction->goal == KAFKA_GOAL_COMMIT) ==
 			       (ending == WIRE_ENDING_COMMITTED);
+		/* A producer also aborts a transaction whose first request has failed. */
+		bool is_unopened = transaction->goal == KAFKA_GOAL_ABORT &&
+				   !transaction->producer.is_bumping &&
+				   transaction->request->connection->has_begun;
 
-		decide(transaction, is_same ? KAFKA_OK : KAFKA_INVALID_TXN_STATE);
+		decide(transaction, is_same || is_unopened ? KAFKA_OK : KAFKA_INVALID_TXN_STATE);
+	} else if (is_own && !transaction->producer.is_bumping && !may_begin) {
+		decide(transaction, explain_expiry(transaction));
 	} else if (!may_begin && !may_recover) {
 		decide(transaction, KAFKA_PRODUCER_FENCED);
 	} else if (transaction->goal == KAFKA_GOAL_CONTINUE) {
