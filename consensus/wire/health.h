@@ -32,7 +32,7 @@ enum wire_health_stage {
 enum wire_table {
 	WIRE_TABLE_CURSORS,
 	WIRE_TABLE_LEASES,
-	WIRE_TABLE_PARTS,
+	WIRE_TABLE_PARTS, /* Its use is at least 1% while a part holds readers back. */
 	WIRE_TABLE_SESSIONS,
 	WIRE_TABLE_OUTCOMES,
 	WIRE_TABLE_EVICTED,

@@ -7,18 +7,16 @@
 #define HAS_EXPECTED 2u
 #define ID_BYTES 20
 #define CLAIM_MAX_BYTES (1 + QR_NOTE_MAX + 1 + QR_NAME_MAX + 3 * 8)
-#define PARTICIPANTS_MAX_BYTES ((WIRE_PARTICIPANTS_MAX - 1) * sizeof(qr_group))
 
-_Static_assert(4 + ID_BYTES + 15 + 2 * CLAIM_MAX_BYTES + 8 * WIRE_FORGETS_MAX +
-			       PARTICIPANTS_MAX_BYTES <=
+_Static_assert(4 + ID_BYTES + 15 + 2 * CLAIM_MAX_BYTES + 8 * WIRE_FORGETS_MAX + WIRE_PAGE_BYTES <=
 		       WIRE_PART_HEADER_MAX,
 	       "the largest header");
 _Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + 9 +
 			       WIRE_UNDECIDED_PARTS * (ID_BYTES + 38 + QR_NAME_MAX) <=
 		       WIRE_DATAGRAM_SMALL,
 	       "every path carries a full reply");
-_Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + 14 + PARTICIPANTS_MAX_BYTES +
-			       6 * sizeof(uint64_t) <=
+_Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + 14 + WIRE_PAGE_BYTES +
+			       6 * sizeof(uint64_t) + 7 <=
 		       WIRE_DATAGRAM_SMALL,
 	       "and the reply to a step");
 
@@ -50,7 +48,7 @@ static struct qr_span read_participants(struct qr_reader *reader)
 	struct qr_span groups = wire_read_rest(reader);
 
 	wire_require(reader, groups.size_bytes % sizeof(qr_group) == 0 &&
-				     groups.size_bytes <= PARTICIPANTS_MAX_BYTES);
+				     groups.size_bytes <= WIRE_PAGE_BYTES);
 	return groups;
 }
 
@@ -140,7 +138,7 @@ enum qr_error wire_next_part(struct qr_reader *body, struct wire_part *ret_part)
 	for (uint32_t f = 0; f < ret_part->forget_count; f++)
 		ret_part->forgets[f] = qr_read_u64(&reader);
 	ret_part->participants = read_participants(&reader);
-	wire_require(&reader, ret_part->timeout_ms <= WIRE_OPEN_MAX_MS);
+	wire_require(&reader, ret_part->timeout_ms <= WIRE_RELAYED_OPEN_MAX_MS);
 	wire_require(&reader, ret_part->holder.name[0] == '\0' ||
 				      ret_part->holder.name[0] == QR_NAME_OF_TRANSACTOR);
 	wire_require(&reader, ret_part->offset.name[0] != QR_NAME_OF_TRANSACTOR);
@@ -162,6 +160,8 @@ void wire_put_step(struct qr_writer *writer, qr_group group, const struct wire_s
 		qr_write_u64(writer, step->memo);
 		qr_write_u16(writer, (uint16_t)step->header.size_bytes);
 		qr_write_bytes(writer, step->header.data, step->header.size_bytes);
+	} else if (step->page != 0) {
+		qr_write_u32(writer, step->page);
 	}
 	wire_message_end(writer, header, 0);
 }
@@ -181,6 +181,9 @@ enum qr_error wire_get_step(const struct wire_message *message, struct wire_step
 		step.memo = qr_read_u64(&reader);
 		step.header.size_bytes = qr_read_u16(&reader);
 		step.header.data = qr_read_bytes(&reader, step.header.size_bytes);
+	} else if (step.op == WIRE_STEP_LOOK && qr_reader_left(&reader) != 0) {
+		step.page = qr_read_u32(&reader);
+		wire_require(&reader, step.page != 0);
 	}
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
@@ -210,6 +213,11 @@ void wire_put_step_reply(struct qr_writer *writer, qr_group group,
 		qr_note_write(writer, &reply->note);
 		qr_write_u8(writer, 0); /* where the name of a note would begin */
 	}
+	if (reply->listed_count != 0) {
+		QR_ASSERT(reply->is_relayed && reply->listed_count > WIRE_PAGE_GROUPS);
+		qr_write_u32(writer, reply->listed_count);
+		qr_write_u8(writer, reply->has_joined);
+	}
 	wire_message_end(writer, header, 0);
 }
 
@@ -236,6 +244,11 @@ enum qr_error wire_get_step_reply(const struct wire_message *message,
 		reply.time_ns = qr_read_u64(&reader);
 		qr_note_read(&reader, &reply.note);
 		wire_read_zeros(&reader, 1);
+	}
+	if (reply.is_relayed && qr_reader_left(&reader) != 0) {
+		reply.listed_count = qr_read_u32(&reader);
+		reply.has_joined = wire_read_bool(&reader);
+		wire_require(&reader, reply.listed_count > WIRE_PAGE_GROUPS);
 	}
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;

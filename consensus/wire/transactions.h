@@ -15,11 +15,15 @@
 #include "consensus/base/cursor.h"
 #include "consensus/wire/wire.h"
 
-#define WIRE_PARTICIPANTS_MAX 256u
+#define WIRE_PARTICIPANTS_MAX 256u /* unless the transaction is relayed */
+/* A header or a reply lists at most one page of participants. */
+#define WIRE_PAGE_GROUPS (WIRE_PARTICIPANTS_MAX - 1)
+#define WIRE_PAGE_BYTES (WIRE_PAGE_GROUPS * sizeof(qr_group))
 #define WIRE_FORGETS_MAX 8u
 #define WIRE_PART_HEADER_MAX 1600u	  /* bytes, with its length */
 #define WIRE_PART_CHUNK_BYTES (64u << 10) /* as transactors cut them, unless one record is larger */
 #define WIRE_OPEN_MAX_MS 900000u
+#define WIRE_RELAYED_OPEN_MAX_MS 604800000u /* at a home of log format 5 */
 #define WIRE_ANY_OFFSET UINT64_MAX
 /* The answer to a part has this bit beside its offset, or the next one beside an enum qr_error. */
 #define WIRE_PART_ANSWER ((uint64_t)1 << 63)
@@ -111,11 +115,14 @@ enum wire_step_op {
 struct wire_step {
 	uint64_t request;
 	enum wire_step_op op;
+	uint32_t
+		page; /* of the participants in the reply; only after a reply with `listed_count` */
 	struct wire_transaction_id id;
 	uint64_t subject; /* whose transaction it is; 0: anyone's. Only administrators may choose */
 	union {
 		uint64_t memo;	 /* JOIN opens a part at the home only if the home remembers this */
 		qr_offset limit; /* JOIN elsewhere needs a group that has not come further */
+		uint64_t joined; /* in the node: the number of the part that has taken this JOIN */
 	};
 	struct qr_span header; /* JOIN: from wire_put_part; borrowed until the answer */
 };
@@ -137,6 +144,10 @@ struct wire_step_reply {
 	uint64_t tag; /* `from` of the holder's claim; a participant's LIST: the first offset */
 	uint64_t time_ns;
 	struct qr_note note; /* LIST: the holder's, instead of the participants */
+
+	/* The rest is sent only if the participants exceed a page. */
+	uint32_t listed_count;
+	bool has_joined; /* the part lists all participants of this JOIN */
 };
 
 /** Ask one core for the parts in the groups that it leads. */

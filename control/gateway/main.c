@@ -29,6 +29,7 @@
 #define LOOPS_MAX 16u
 #define INITIAL_DELAY_MS 3000u			    /* as in Kafka */
 #define RETENTION_NS (KAFKA_SECOND * 3600 * 24 * 7) /* as Kafka's offsets.retention.minutes */
+#define TRANSACTION_MAX_NS (KAFKA_SECOND * 3600)    /* Flink asks for so much by default. */
 
 struct options {
 	const char *config;
@@ -38,6 +39,7 @@ struct options {
 	bool auto_create;
 	enum kafka_uncommitted uncommitted;
 	qr_ns retention_ns;
+	qr_ns transaction_max_ns;
 	const char *certificate;
 	const char *key;
 	const char *client_ca;
@@ -88,6 +90,13 @@ static void read_uncommitted(void *field, char *text, struct argp_state *state)
 		is_strict ? KAFKA_UNCOMMITTED_STRICT : KAFKA_UNCOMMITTED_KAFKA;
 }
 
+static void read_transaction_max(void *field, char *text, struct argp_state *state)
+{
+	if (!dp_config_duration(text, field) || *(qr_ns *)field < KAFKA_SECOND ||
+	    *(qr_ns *)field > WIRE_RELAYED_OPEN_MAX_MS * KAFKA_MS)
+		ctl_usage_refuse(state, "--transaction-max-timeout: give from 1s to 7d");
+}
+
 /* The other half of the cores is for the node, and for the kernel's work on both their sockets. */
 static uint32_t default_loop_count(void)
 {
@@ -134,6 +143,9 @@ static void read_options(int argc, char **argv, struct options *options)
 		 "kafka: such consumers get undecided records; strict: they wait. Default: kafka, "
 		 "but strict in a cluster that was restored, or upgraded from 0.4.0",
 		 offsetof(struct options, uncommitted), read_uncommitted},
+		{"transaction-max-timeout", 0, "TIME",
+		 "The longest transaction.timeout.ms of a producer, up to 7d; default: 1h",
+		 offsetof(struct options, transaction_max_ns), read_transaction_max},
 		{"certificate", 0, "FILE",
 		 "PEM: offer TLS; with --key. Both are read again when they change",
 		 offsetof(struct options, certificate), NULL},
@@ -347,6 +359,7 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 			.policy = options->policy,
 			.creates_topics = options->auto_create,
 			.uncommitted = options->uncommitted,
+			.transaction_max_ns = options->transaction_max_ns,
 			.groups.retention_ns = options->retention_ns,
 			.client = start_client(config, node->node, is_secured),
 			.groups.initial_delay_ns = options->initial_delay_ms * KAFKA_MS,
@@ -400,7 +413,8 @@ int main(int argc, char **argv)
 {
 	struct options options = {.loop_count = default_loop_count(),
 				  .initial_delay_ms = INITIAL_DELAY_MS,
-				  .retention_ns = RETENTION_NS};
+				  .retention_ns = RETENTION_NS,
+				  .transaction_max_ns = TRANSACTION_MAX_NS};
 	const struct dp_node_config *node;
 	struct dp_config *config;
 	enum ctl_exit result;

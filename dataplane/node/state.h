@@ -506,7 +506,8 @@ struct dp_core {
 	struct dp_lookaheads lookaheads;
 	struct dp_recalls recalls;
 	struct dp_waits waits;
-	qr_ns undecided_at_ns; /* the next look at the parts of transactions */
+	qr_ns undecided_at_ns;	/* the next look at the parts of transactions */
+	uint32_t overdue_group; /* the index of the group whose overdue parts were listed last */
 	struct dp_coordinator coordinator;
 	struct dp_open opens[DP_OPENS_MAX];
 	uint32_t open_end; /* no open from here on is used */

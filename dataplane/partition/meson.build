@@ -11,6 +11,7 @@ qr_partition_sources = files(
   'idempotency.c',
   'members.c',
   'outcomes.c',
+  'participants.c',
   'partition.c',
   'row_map.c',
   'rows.c',

@@ -63,6 +63,7 @@ static void free_row(struct dp_transactions *table, uint32_t position)
 {
 	struct dp_transaction *row = table->parts[position];
 
+	dp_participants_truncate(table, row, 0);
 	table->count--;
 	memmove(&table->parts[position], &table->parts[position + 1],
 		(table->count - position) * sizeof(void *));
@@ -120,18 +121,11 @@ static struct dp_transaction *find_exactly(const struct dp_transactions *table,
 	return NULL;
 }
 
-/** The new part is all zeros, up to its list of participants. */
-static struct dp_transaction *take_row(struct dp_transactions *table)
+/** Recovery learns of commits late, and must not spread over all rows meanwhile. */
+static void reclaim_rows(struct dp_transactions *table, qr_index commit)
 {
-	if (table->count == table->used) {
-		table->parts[table->used] =
-			table->used < DP_TRANSACTIONS_SMALL
-				? &table->rows[table->used]
-				: &table->far_rows[table->used - DP_TRANSACTIONS_SMALL];
-		table->used++;
-	}
-	return memset(table->parts[table->count++], 0,
-		      offsetof(struct dp_transaction, participants));
+	if (dp_transactions_taken(table) == table->used && table->used >= DP_TRANSACTIONS_SMALL)
+		retire(table, commit);
 }
 
 static struct dp_transaction *open_part(struct dp_transactions *table,
@@ -140,12 +134,11 @@ static struct dp_transaction *open_part(struct dp_transactions *table,
 {
 	struct dp_transaction *part;
 
-	/* Recovery learns of commits late, and must not spread over all rows meanwhile. */
-	if (table->count == table->used && table->used >= DP_TRANSACTIONS_SMALL)
-		retire(table, placed->entry.commit);
-	if (table->count == table->capacity)
+	reclaim_rows(table, placed->entry.commit);
+	if (!dp_transactions_provide_row(table))
 		return NULL;
-	part = take_row(table);
+	part = memset(table->parts[table->count++], 0,
+		      offsetof(struct dp_transaction, participants));
 	part->key = (struct dp_transaction_key){header->id.transactor, header->id.number,
 						placed->chunk->subject};
 	part->home = header->id.home;
@@ -158,33 +151,32 @@ static struct dp_transaction *open_part(struct dp_transactions *table,
 }
 
 /** Add the header's participants to a relayed part, and replace its group's offset. */
-static bool amend(struct dp_transaction *part, struct dp_session_entry entry,
-		  const struct wire_part *header)
+static bool amend(struct dp_transactions *table, struct dp_transaction *part,
+		  struct dp_session_entry entry, const struct wire_part *header)
 {
+	const struct dp_unamended before = {part->amended, part->participants_bytes, part->offset};
 	struct qr_span added = header->participants;
 
 	if (added.size_bytes == 0 && header->offset.name[0] == '\0')
 		return true;
-	if (part->amended > entry.commit ||
-	    added.size_bytes > sizeof(part->participants) - part->participants_bytes)
+	if (dp_participants_need_page(part, added.size_bytes))
+		reclaim_rows(table, entry.commit);
+	if (part->amended > entry.commit || !dp_participants_add(table, part, added))
 		return false;
-	part->before = (struct dp_unamended){part->amended, part->participants_bytes, part->offset};
+	part->before = before;
 	part->amended = entry.index;
-	if (added.size_bytes != 0)
-		memcpy(part->participants + part->participants_bytes, added.data, added.size_bytes);
-	part->participants_bytes += (uint32_t)added.size_bytes;
 	if (header->offset.name[0] != '\0')
 		part->offset = header->offset;
 	return true;
 }
 
-static bool join(struct dp_transaction *part, const struct dp_placed_part *placed,
-		 const struct wire_part *header)
+static bool join(struct dp_transactions *table, struct dp_transaction *part,
+		 const struct dp_placed_part *placed, const struct wire_part *header)
 {
 	if (part == NULL || part->prepared != 0 || header->op > WIRE_PART_PREPARE)
 		return false;
 	if (dp_transaction_is_relayed(part) &&
-	    (header->op != WIRE_PART_ADD || !amend(part, placed->entry, header)))
+	    (header->op != WIRE_PART_ADD || !amend(table, part, placed->entry, header)))
 		return false;
 	if (part->filled == 0 && store_chunk_offsets(placed->chunk) != 0) {
 		part->filled = placed->entry.index;
@@ -234,7 +226,8 @@ bool dp_transactions_apply(struct dp_transactions *table, const struct dp_placed
 	    (key.subject == WIRE_RELAYED_SUBJECT ? part == NULL : header.is_first))
 		part = part == NULL ? open_part(table, placed, &header) : NULL;
 	if (effect != STORE_EFFECT_NONE &&
-	    !(effect == STORE_EFFECT_JOIN ? join(part, placed, &header) : mark(part, placed)))
+	    !(effect == STORE_EFFECT_JOIN ? join(table, part, placed, &header)
+					  : mark(part, placed)))
 		return false;
 	if (effect == STORE_EFFECT_ABORT)
 		part->is_withdrawn = header.op == WIRE_PART_WITHDRAW;
@@ -272,7 +265,7 @@ static void undo(struct dp_partition_state *state, qr_index to)
 	struct dp_transactions *table = &state->transactions;
 
 	while (table->count != 0 && table->parts[table->count - 1]->opened > to)
-		table->count--;
+		free_row(table, table->count - 1);
 	for (uint32_t p = 0; p < table->count; p++) {
 		struct dp_transaction *part = table->parts[p];
 		qr_index *moves[] = {&part->filled, &part->prepared, &part->marked,
@@ -284,7 +277,7 @@ static void undo(struct dp_partition_state *state, qr_index to)
 		}
 		if (part->amended > to) {
 			part->amended = part->before.amended;
-			part->participants_bytes = part->before.participants_bytes;
+			dp_participants_truncate(table, part, part->before.participants_bytes);
 			part->offset = part->before.offset;
 		}
 	}
@@ -337,6 +330,15 @@ struct dp_transaction_key dp_transaction_key_read(struct qr_reader *reader)
 	return key;
 }
 
+static uint32_t listed_bytes(const struct dp_transaction *part, qr_index applied)
+{
+	if (part->amended > applied)
+		return part->before.participants_bytes;
+	return dp_index_is_within(part->prepared, applied) || dp_transaction_is_relayed(part)
+		       ? part->participants_bytes
+		       : 0;
+}
+
 /** A part is saved as the header of one chunk that would create it, and what that lacks. */
 static void save_part(const struct dp_transaction *part, qr_index applied, struct qr_writer *writer)
 {
@@ -349,22 +351,36 @@ static void save_part(const struct dp_transaction *part, qr_index applied, struc
 		.timeout_ms = part->timeout_ms,
 		.expected = part->is_locking ? 0 : WIRE_ANY_OFFSET,
 		.holder = part->holder,
+		.participants = {part->participants,
+				 qr_earlier(listed_bytes(part, applied), WIRE_PAGE_BYTES)},
 	};
 
 	if (part->amended > applied) {
 		header.offset = part->before.offset;
-		header.participants =
-			(struct qr_span){part->participants, part->before.participants_bytes};
 	} else if (is_prepared || dp_transaction_is_relayed(part)) {
 		header.offset = part->offset;
-		header.participants =
-			(struct qr_span){part->participants, part->participants_bytes};
 	}
 	wire_put_part(writer, &header);
 	qr_write_u64(writer, part->key.subject);
 	qr_write_u64(writer, part->time_ns);
 	qr_write_u64(writer, is_filled ? part->first : WIRE_ANY_OFFSET);
 	qr_write_u8(writer, dp_index_is_within(part->marked, applied));
+}
+
+static void save_pages(const struct dp_transaction *part, qr_index applied,
+		       struct qr_writer *writer)
+{
+	size_t left_bytes =
+		qr_later(listed_bytes(part, applied), WIRE_PAGE_BYTES) - WIRE_PAGE_BYTES;
+
+	qr_write_u32(writer, (uint32_t)(left_bytes / sizeof(qr_group)));
+	for (const struct dp_transaction *page = part->next_page; left_bytes != 0;
+	     page = page->next_page) {
+		size_t page_bytes = qr_earlier(left_bytes, WIRE_PAGE_BYTES);
+
+		qr_write_bytes(writer, page->participants, page_bytes);
+		left_bytes -= page_bytes;
+	}
 }
 
 static void save(const struct dp_partition_state *state, struct qr_writer *writer)
@@ -379,8 +395,11 @@ static void save(const struct dp_partition_state *state, struct qr_writer *write
 	qr_write_u64(writer, table->outcomes.dropped_number);
 	dp_outcomes_save(&table->outcomes, has_guests ? &state->evicted : NULL, writer);
 	qr_write_u16(writer, (uint16_t)count);
-	for (uint32_t p = 0; p < count; p++)
+	for (uint32_t p = 0; p < count; p++) {
 		save_part(table->parts[p], state->applied, writer);
+		if (dp_partition_format(state, state->applied) >= STORE_FORMAT_PAGED)
+			save_pages(table->parts[p], state->applied, writer);
+	}
 }
 
 static bool restore_part(struct dp_transactions *table, const struct store_prefix *base,
@@ -400,7 +419,7 @@ static bool restore_part(struct dp_transactions *table, const struct store_prefi
 	is_committed = qr_read_u8(reader);
 	chunk.count = placed.offset != WIRE_ANY_OFFSET ? 2 : 1;
 	part = open_part(table, &placed, &header);
-	if (!join(part, &placed, &header) || find_exactly(table, &part->key) != part ||
+	if (!join(table, part, &placed, &header) || find_exactly(table, &part->key) != part ||
 	    (part->filled != 0 && part->first >= base->offset) || is_committed > 1)
 		return false;
 	part->amended = 0; /* the next entries may know of no commit as late as the snapshot */
@@ -408,11 +427,32 @@ static bool restore_part(struct dp_transactions *table, const struct store_prefi
 	return is_committed == 0 || mark(part, &placed);
 }
 
+/** Continue the list of the newest part. */
+static bool restore_pages(struct dp_transactions *table, struct qr_reader *reader)
+{
+	struct dp_transaction *part = table->parts[table->count - 1];
+	size_t left_bytes = qr_read_u32(reader) * sizeof(qr_group);
+
+	if (left_bytes != 0 &&
+	    (!dp_transaction_has_memo(part) || part->participants_bytes != WIRE_PAGE_BYTES))
+		return false;
+	while (left_bytes != 0) {
+		struct qr_span page = {.size_bytes = qr_earlier(left_bytes, WIRE_PAGE_BYTES)};
+
+		page.data = qr_read_bytes(reader, page.size_bytes);
+		if (page.data == NULL || !dp_participants_add(table, part, page))
+			return false;
+		left_bytes -= page.size_bytes;
+	}
+	return true;
+}
+
 static bool restore(struct dp_partition_state *state, const struct store_prefix *base,
 		    struct qr_reader *reader)
 {
 	struct dp_transactions *table = &state->transactions;
 	bool has_guests = dp_partition_format(state, base->index) < dp_evicted_table.since;
+	bool has_pages = dp_partition_format(state, base->index) >= STORE_FORMAT_PAGED;
 
 	table->aborted_end = qr_read_u64(reader);
 	table->outcomes.dropped_number = qr_read_u64(reader);
@@ -421,7 +461,8 @@ static bool restore(struct dp_partition_state *state, const struct store_prefix 
 		return false;
 	table->aborts.unindexed_end = table->aborted_end; /* Format 3 has no index. */
 	for (uint32_t count = qr_read_u16(reader); count != 0; count--) {
-		if (!restore_part(table, base, reader))
+		if (!restore_part(table, base, reader) ||
+		    (has_pages && !restore_pages(table, reader)))
 			return false;
 	}
 	return true;

@@ -54,8 +54,9 @@ struct dp_transaction {
 	struct wire_claim holder;
 	struct wire_claim
 		offset; /* this and the rest count once it is prepared, or if it is relayed */
-	uint32_t participants_bytes;
-	uint8_t participants[(WIRE_PARTICIPANTS_MAX - 1) * sizeof(qr_group)];
+	uint32_t participants_bytes;	  /* of all pages */
+	struct dp_transaction *next_page; /* a row that has only this field and the next one */
+	uint8_t participants[WIRE_PAGE_BYTES];
 };
 
 struct dp_transactions {
@@ -64,8 +65,9 @@ struct dp_transactions {
 	qr_index retired;      /* the newest entry that forgot a part which has left the table */
 	uint32_t capacity;
 	uint32_t count;
+	uint32_t page_count;	       /* rows that continue a list of participants */
 	uint32_t used;		       /* later rows were never taken, and are untouched */
-	struct dp_transaction **parts; /* oldest first; from `count` to `used`, free rows */
+	struct dp_transaction **parts; /* oldest first; the free rows follow */
 	struct dp_transaction *rows;
 	struct dp_transaction *far_rows; /* from DP_TRANSACTIONS_SMALL on, in the overflow arena */
 
@@ -117,6 +119,28 @@ static inline bool dp_index_is_within(qr_index index, qr_index applied)
 {
 	return index != 0 && index <= applied;
 }
+
+static inline uint32_t dp_transactions_taken(const struct dp_transactions *table)
+{
+	return table->count + table->page_count;
+}
+
+/* ---- participants.c ---- */
+
+/** Make `parts[count]` a free row. Returns false if the table is full. */
+QR_MUST_USE bool dp_transactions_provide_row(struct dp_transactions *table);
+bool dp_participants_need_page(const struct dp_transaction *part, size_t added_bytes);
+/** Append at most a page to the part's list. Returns false if the table is full. */
+QR_MUST_USE bool dp_participants_add(struct dp_transactions *table, struct dp_transaction *part,
+				     struct qr_span added);
+void dp_participants_truncate(struct dp_transactions *table, struct dp_transaction *part,
+			      uint32_t size_bytes);
+/** Pages count from 0, and are empty beyond the list's end. */
+struct qr_span dp_participants_page(const struct dp_transaction *part, uint32_t number);
+/** Those of at most a page of groups that the part lacks, each once. `part` may be NULL. */
+struct qr_span dp_participants_find_missing(const struct dp_transaction *part,
+					    struct qr_span wanted,
+					    uint8_t ret_list[WIRE_PAGE_BYTES]);
 
 /* ---- idempotency.c ---- */
 

@@ -96,8 +96,9 @@ static enum qr_error check_room(const struct dp_partition_state *state)
 	const struct dp_transactions *table = &state->transactions;
 	bool is_small = state->switched[STORE_FORMAT_PACKED] == 0;
 
-	return table->count < (is_small ? DP_TRANSACTIONS_SMALL : table->capacity) ? QR_OK
-										   : QR_BUSY;
+	return dp_transactions_taken(table) < (is_small ? DP_TRANSACTIONS_SMALL : table->capacity)
+		       ? QR_OK
+		       : QR_BUSY;
 }
 
 static enum qr_error check_first(const struct dp_partition_state *state, qr_offset expected,
@@ -144,8 +145,13 @@ enum qr_error dp_transactions_check_relayed(const struct dp_partition_state *sta
 		return QR_MALFORMED;
 	if (part != NULL && part->marked != 0)
 		return QR_ABORTED;
-	if (part != NULL)
-		return amends && part->amended > state->applied ? QR_BUSY : QR_OK;
+	if (part != NULL && amends && part->amended > state->applied)
+		return QR_BUSY;
+	if (part != NULL) {
+		return dp_participants_need_page(part, header->participants.size_bytes)
+			       ? check_room(state)
+			       : QR_OK;
+	}
 	latest = header->holder.member == 0 ? dp_transactions_outcome(table, &key) : NULL;
 	if (latest != NULL && latest->number >= key.number)
 		return QR_ABORTED;

@@ -44,6 +44,9 @@ When it accepts connections, it prints:
 	With _kafka_, consumers with _read_uncommitted_ get the records of undecided transactions. With _strict_, they wait for the outcome. Give all gateways the
 	same mode. Default: _kafka_, but _strict_ in a cluster that was restored, or upgraded from 0.4.0 or earlier.
 
+*--transaction-max-timeout* _TIME_
+	The longest _transaction.timeout.ms_ that a producer may ask for, up to 7d. Give all gateways the same value. Default: 1h.
+
 *--certificate* _FILE_, *--key* _FILE_
 	Offer TLS with this certificate and its private key, both in PEM. The gateway reads them again when they change, or at *SIGHUP*. It keeps the old ones if the
 	new ones are unusable or outside their dates.

@@ -21,9 +21,10 @@
 /* One row for each version, from 1: its name, and the kinds of entries that can carry it. */
 #define STORE_FORMATS(X)                                                                           \
 	X(FIRST, STORE_FIRST_KINDS)                                                                \
-	X(ATTRIBUTED, STORE_KIND(DATA))	  /* release 0.2.0 */                                      \
-	X(CLOSABLE, STORE_CLOSABLE_KINDS) /* release 0.3.0 */                                      \
-	X(PACKED, STORE_CLOSABLE_KINDS | STORE_KIND(SPILL))
+	X(ATTRIBUTED, STORE_KIND(DATA))			    /* release 0.2.0 */                    \
+	X(CLOSABLE, STORE_CLOSABLE_KINDS)		    /* release 0.3.0 */                    \
+	X(PACKED, STORE_CLOSABLE_KINDS | STORE_KIND(SPILL)) /* release 0.4.0 */                    \
+	X(PAGED, STORE_KIND(DATA))
 
 enum store_format {
 	STORE_FORMAT_UNSET, /* is encoded as STORE_FORMAT_FIRST */

@@ -141,6 +141,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	struct kafka_request *waiting[WAITING_MAX] = {0};
 
 	gateway = (struct kafka_gateway){
+		.transaction_max_ns = WIRE_RELAYED_OPEN_MAX_MS * KAFKA_MS,
 		.loops = &gateway,
 		.now_ns = (qr_ns)1 << 62, /* beyond the real clock, so that no handler yields */
 		.topics.all = topics,

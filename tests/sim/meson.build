@@ -103,7 +103,8 @@ sim_tests = {
   'machines': {'deps': [sim_world_dep, declare_dependency(link_args: '-Wl,--wrap=sim_client_turn')], 'sources': files('story.c'), 'timeout': 300, 'gate': true},
   'network': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'passing': {
-    'deps': [sim_world_dep, declare_dependency(link_args: '-Wl,--wrap=dp_steps_request,--wrap=sim_verdicts_chunk,--wrap=sim_verdicts_cursor')],
+    'deps': [sim_world_dep, declare_dependency(link_args:
+      '-Wl,--wrap=dp_steps_request,--wrap=dp_client_ask_step,--wrap=sim_verdicts_chunk,--wrap=sim_verdicts_cursor')],
     'sources': files('story.c'),
     'timeout': 300,
   },

@@ -3,6 +3,8 @@
  *
  * The test takes a gateway's steps, and leaves most marks to the nodes' resolvers. Each mark must
  * agree with the producer's choice, and neither a cursor nor the home's memo may go back.
+ *
+ * A wide transaction also lists phantoms, for which a group without parts answers.
  */
 #include "dataplane/node/clients/clients.h"
 #include "tests/sim/story.h"
@@ -13,6 +15,9 @@
 #define CLIENT 1u
 #define HOME 1u
 #define GROUPS 4u
+#define STAND_IN (GROUPS + 1)
+#define FIRST_PHANTOM 100u
+#define MINUTE (60 * STORY_SECOND)
 #define ENDINGS 4u /* The member of transaction t is t * ENDINGS. */
 
 static struct transaction {
@@ -27,12 +32,17 @@ static struct sim_world *world;
 static qr_group absent;
 static struct dp_answer answer;
 static bool is_answered;
+static uint32_t timeout_ms = WIRE_OPEN_MAX_MS;
+static uint32_t wide_percent;
+static uint32_t widest;	 /* the longest list that the home has had */
 static uint32_t deepest; /* the most parts that the home has held at once */
 
 /* ---- what the nodes and the oracle call; the linker dictates the names ---- */
 
 __typeof__(dp_steps_request) serve_step __asm__("__real_dp_steps_request");
 __typeof__(dp_steps_request) filter_step __asm__("__wrap_dp_steps_request");
+__typeof__(dp_client_ask_step) ask_step __asm__("__real_dp_client_ask_step");
+__typeof__(dp_client_ask_step) redirect_step __asm__("__wrap_dp_client_ask_step");
 void check_chunk(struct sim_world *checked, qr_group group, const struct store_chunk *chunk,
 		 struct qr_reader *body) __asm__("__wrap_sim_verdicts_chunk");
 bool check_cursor(struct sim_world *checked, qr_group group,
@@ -45,6 +55,16 @@ void filter_step(struct dp_core *core, struct dp_group *group, struct wire_step 
 		deepest = group->partition->transactions.count;
 	if (group->config.group != absent)
 		serve_step(core, group, step, from);
+}
+
+enum qr_error redirect_step(struct dp_client *client, const struct dp_question *question,
+			    const struct wire_step *step)
+{
+	struct dp_question redirected = *question;
+
+	if (question->group >= FIRST_PHANTOM)
+		redirected.group = STAND_IN;
+	return ask_step(client, &redirected, step);
 }
 
 void check_chunk(struct sim_world *checked, qr_group group, const struct store_chunk *chunk,
@@ -141,10 +161,28 @@ static void begin(uint64_t t, struct qr_span participants)
 	join(HOME,
 	     (struct wire_part){{HOME, TRANSACTOR, WIRE_ANY_NUMBER},
 				.is_first = true,
-				.timeout_ms = WIRE_OPEN_MAX_MS,
+				.timeout_ms = timeout_ms,
 				.holder = {"@kafka", .member = t * ENDINGS},
 				.participants = participants},
 	     transactions[t - 1].memo);
+}
+
+/** Begin the transaction with up to three pages of phantoms. Neighbouring joins overlap. */
+static void list_phantoms(uint32_t t)
+{
+	uint64_t count = sim_between(world, WIRE_PAGE_GROUPS - 3, 3 * (uint64_t)WIRE_PAGE_GROUPS);
+
+	for (uint32_t first = 0; first < count; first += 100) {
+		uint8_t listed[128 * sizeof(qr_group)];
+		struct qr_writer writer = qr_writer_over(listed, sizeof(listed));
+
+		for (uint32_t g = first; g < qr_earlier(first + 128, count); g++)
+			qr_write_u32(&writer, FIRST_PHANTOM + g);
+		begin(t, (struct qr_span){listed, qr_writer_size(&writer)});
+	}
+	assert_int_equal(answer.step.listed_count, count > WIRE_PAGE_GROUPS ? count : 0);
+	assert_int_equal(answer.step.has_joined, count > WIRE_PAGE_GROUPS);
+	widest = (uint32_t)qr_later(widest, count);
 }
 
 /* A listed participant may get no part, so several transactions can wait for the absent one. */
@@ -160,6 +198,8 @@ static void open_parts(uint32_t t)
 		qr_write_u32(&writer, group);
 		transaction->awaits_mark[group] = group != absent;
 	}
+	if (wide_percent != 0 && sim_percent(world, wide_percent))
+		list_phantoms(t);
 	begin(t, (struct qr_span){listed, qr_writer_size(&writer)});
 	assert_int_equal(answer.step.state, WIRE_TRANSACTION_OPEN);
 	transaction->id = (struct wire_transaction_id){HOME, TRANSACTOR, answer.step.number};
@@ -214,19 +254,27 @@ static bool are_all_marked(void)
 	return true;
 }
 
-static void run_world(uint64_t seed)
+static void begin_world(uint64_t seed)
 {
 	memset(transactions, 0, sizeof(transactions));
 	memset(cursors, 0, sizeof(cursors));
 	story = story_create(seed, 3);
 	world = &story->world;
-	story->plan.group_count = GROUPS;
+	story->plan.group_count = wide_percent != 0 ? STAND_IN : GROUPS;
 	story->plan.appends_per_second = 40;
+	if (timeout_ms >
+	    WIRE_OPEN_MAX_MS) /* Simulated nodes compare clocks only for a retention. */
+		story->plan.retention_ns = 60 * MINUTE;
 	story_begin(story);
+}
+
+static void run_world(uint64_t seed)
+{
+	begin_world(seed);
 	for (uint32_t t = 1; t <= TRANSACTIONS; t++) {
 		open_parts(t);
 		if (sim_percent(world, 25))
-			absent = (qr_group)sim_between(world, HOME + 1, GROUPS + 1);
+			absent = (qr_group)sim_between(world, HOME + 1, GROUPS + 1) % STAND_IN;
 		end(t);
 		if (sim_percent(world, 20))
 			story_run(story, 3 * STORY_SECOND);
@@ -248,10 +296,46 @@ static void passed_transactions_end_as_their_producer_chose(void **state)
 	assert_true(deepest >= 3);
 }
 
+static void wide_transactions_end_as_their_producer_chose(void **state)
+{
+	(void)state;
+	wide_percent = 15;
+	for (uint64_t seed = 1; seed <= 3; seed++)
+		run_world(seed);
+	wide_percent = 0;
+	assert_true(widest > 2 * WIRE_PAGE_GROUPS);
+}
+
+/* A leader that counted the timeout anew would end the transaction after 26 minutes. */
+static void a_long_timeout_continues_at_the_next_leader(void **state)
+{
+	qr_ns opened_ns;
+
+	(void)state;
+	timeout_ms = 20 * 60000;
+	begin_world(1);
+	world->quiet = true;
+	opened_ns = world->now_ns;
+	while (are_all_marked())
+		open_parts(1);
+	story_run(story, 6 * MINUTE);
+	(void)story_fault(story,
+			  (struct sim_fault){.kind = SIM_FAULT_KILL, .a = story_leader(story)},
+			  10 * STORY_SECOND);
+	story_run(story, opened_ns + 20 * MINUTE - world->now_ns);
+	assert_false(are_all_marked());
+	STORY_AWAIT_IN(story, STORY_SECOND, 2 * MINUTE, are_all_marked());
+	timeout_ms = WIRE_OPEN_MAX_MS;
+	world->quiet = false;
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(passed_transactions_end_as_their_producer_chose),
+		cmocka_unit_test(wide_transactions_end_as_their_producer_chose),
+		cmocka_unit_test(a_long_timeout_continues_at_the_next_leader),
 	};
 
 	return cmocka_run_group_tests_name("sim/passing", tests, NULL, NULL);

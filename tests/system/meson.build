@@ -171,6 +171,7 @@ cluster_tests = {
   'kafka_tools': {'timeout': 900, 'tools': ['kafka', 'java'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_uncommitted': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_transactions': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'kafka_wide': {'timeout': 900, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'lab_bypass': {'timeout': 420, 'needs': [dpdk_client_exe, quorate_bench_exe]},
   'lab_clients': {'timeout': 180},
   'late_replica': {'timeout': 180},
@@ -277,7 +278,7 @@ gate_tests = [
 
 # The gate runs these when tests/subjects.txt selects them, and if it has time.
 long_tests = [
-  'machine_restores', 'machine_survivors', 'rust', 'autopilot', 'bypass_cards', 'lab_bypass',
+  'kafka_wide', 'machine_restores', 'machine_survivors', 'rust', 'autopilot', 'bypass_cards', 'lab_bypass',
   'advertised', 'api', 'archive_control', 'archive_disaster', 'archive_reads', 'archive_rounds', 'archive_timelines', 'audit', 'bare_metal',
   'bench_packets', 'bench_peers', 'bindings', 'bonds', 'bundle', 'card_faults', 'cards', 'client_certificates', 'clocks', 'compaction_space', 'compose',
   'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'device_recovery', 'directory', 'divergence', 'doctor_network', 'dynamic',

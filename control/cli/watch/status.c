@@ -6,6 +6,7 @@
 #include "control/cli/cluster/archive.h"
 #include "control/cli/command.h"
 #include "control/cli/identity/cluster_key.h"
+#include "control/cli/records/connection.h"
 #include "control/cli/terminal/rows.h"
 #include "control/cli/watch/status_table.h"
 #include "control/shared/base/terminal.h"
@@ -13,11 +14,15 @@
 #include "control/shared/cluster/archive_findings.h"
 #include "control/shared/cluster/gateways.h"
 #include "control/shared/cluster/status_json.h"
+#include "control/shared/cluster/transactions.h"
 #include "control/shared/cluster/verdict.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define UNDECIDED_LONG_MS 60000u /* as in the alert QuorateTransactionUndecided */
+#define UNDECIDED_TIMEOUT_NS (500ull * QR_NS_PER_MS)
 
 static const char doc[] =
 	"Show the nodes, the groups, the latency of each stage, and what was dropped.\v"
@@ -120,9 +125,54 @@ static void print_autopilot(json_t *autopilot, const struct ctl_cluster *cluster
 	       controller->node);
 }
 
-/* Print one picture. Problems of a table go to stderr, or to the screen when it is redrawn. */
-static enum ctl_exit print(const struct ctl_cluster *cluster, struct ctl_options *options)
+static bool has_waiting_readers(const struct ctl_cluster *cluster)
 {
+	for (uint32_t r = 0; r < cluster->replica_count; r++) {
+		if (cluster->replicas[r].health.used_percent[WIRE_TABLE_PARTS] != 0)
+			return true;
+	}
+	return false;
+}
+
+/** Name the oldest transaction that has held readers back for long. */
+static void warn_of_transaction(const struct ctl_arguments *arguments,
+				struct ctl_findings *warnings)
+{
+	struct ctl_arguments briefly = *arguments;
+	struct ctl_connection connection;
+	json_t *transactions = json_array();
+	const json_t *transaction;
+	size_t t;
+
+	briefly.retry = UNDECIDED_TIMEOUT_NS;
+	/* After an error, the list has the parts of the nodes that answer. */
+	if (ctl_connection_init(&connection, &briefly) == CTL_EXIT_OK)
+		(void)ctl_transactions_list(connection.client, NULL, transactions);
+	ctl_connection_fini(&connection);
+	json_array_foreach(transactions, t, transaction)
+	{
+		uint64_t age_ms = ctl_json_number(transaction, "age_ms");
+		uint64_t held = ctl_json_number(transaction, "held_records");
+
+		if (held == 0 || age_ms < UNDECIDED_LONG_MS)
+			continue;
+		ctl_findings_add(
+			warnings,
+			"READERS WAIT: transaction %s has been undecided for %s, and holds "
+			"back %s record%s; 'quorate transaction list' names its program "
+			"and its logs",
+			ctl_json_word(transaction, "id"),
+			ctl_units_span(age_ms * QR_NS_PER_MS).text, ctl_units_count(held).text,
+			held == 1 ? "" : "s");
+		break;
+	}
+	json_decref(transactions);
+}
+
+/* Print one picture. Problems of a table go to stderr, or to the screen when it is redrawn. */
+static enum ctl_exit print(const struct ctl_cluster *cluster, const struct ctl_arguments *arguments)
+{
+	struct ctl_options *options = arguments->options;
 	struct ctl_findings problems;
 	struct ctl_findings warnings;
 	enum ctl_exit result;
@@ -132,6 +182,8 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, struct ctl_options
 
 	ctl_health_problems(cluster, &problems);
 	ctl_health_warnings(cluster, &warnings);
+	if (has_waiting_readers(cluster))
+		warn_of_transaction(arguments, &warnings);
 	gateways = probe_gateways(options, &warnings);
 	archive = ask_archive(options, &problems, &warnings);
 	autopilot = problems.count != 0 ? ask_autopilot(options) : NULL;
@@ -230,7 +282,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 		return result;
 	if (result != CTL_EXIT_OK)
 		return result;
-	result = print(options->cluster, arguments->options);
+	result = print(options->cluster, arguments);
 	arguments->count = 0;
 	for (uint32_t i = 0; i < options->cluster->member_count; i++)
 		arguments->count += ctl_status_traffic(&options->cluster->members[i]).acked;

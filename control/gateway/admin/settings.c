@@ -398,6 +398,8 @@ struct kafka_config_entry_list kafka_settings_of_broker(struct kafka_request *re
 	const struct ctl_text partitions = text_of(config->default_partitions);
 	const struct ctl_text bytes = text_of((int64_t)config->default_retention_bytes);
 	const struct ctl_text age = text_of((int64_t)config->default_retention_age_ms);
+	const struct ctl_text transaction_max =
+		text_of((int64_t)(gateway->transaction_max_ns / KAFKA_MS));
 	const struct ctl_text replicas =
 		text_of((int64_t)qr_earlier(dp_admin_view(gateway->client).node_count, REPLICAS));
 	const struct kafka_setting own[] = {
@@ -411,6 +413,7 @@ struct kafka_config_entry_list kafka_settings_of_broker(struct kafka_request *re
 		{"message.max.bytes", record_max.text, .type = KAFKA_AS_INT},
 		{"node.id", node.text, .type = KAFKA_AS_INT},
 		{"num.partitions", partitions.text, .type = KAFKA_AS_INT},
+		{"transaction.max.timeout.ms", transaction_max.text, .type = KAFKA_AS_INT},
 	};
 	struct kafka_config_entry_list list = {0};
 

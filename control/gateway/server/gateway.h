@@ -61,6 +61,7 @@ struct kafka_gateway {
 	struct kafka_policy policy;
 	bool creates_topics; /* when a client asks for one that does not exist */
 	enum kafka_uncommitted uncommitted;
+	qr_ns transaction_max_ns; /* as Kafka's transaction.max.timeout.ms */
 	struct quorate_client *client;
 
 	struct dp_client *machine; /* the client's, for single questions */

@@ -8,6 +8,8 @@
 #include "control/gateway/transactions/transaction.h"
 #include "control/shared/base/clock.h"
 
+#include <stdlib.h>
+
 #define TIMEOUT_NS (10 * KAFKA_SECOND)
 #define LISTED_MAX 16384u /* as many transactions as the homes can have open */
 
@@ -33,27 +35,43 @@ static struct qr_span state_of(const struct wire_step_reply *home)
 
 /* ---- describing ---- */
 
+/** A wide transaction takes one step for each page of its participants. */
+struct description {
+	struct kafka_described_transaction *result;
+	struct wire_step step;
+	qr_group *groups;
+	uint32_t count;
+	uint32_t listed_count; /* at the first step; the list only grows */
+};
+
 static enum kafka_step ask_one(struct kafka_query *query, const struct dp_question *question)
 {
-	const struct wire_transaction_id *id = query->item->in;
-
-	return ask_home(query, question, (struct wire_step){.op = WIRE_STEP_LOOK, .id = *id});
+	return ask_home(query, question, ((const struct description *)query->item->out)->step);
 }
 
-static void describe_participants(struct kafka_request *request, struct qr_span participants,
-				  struct kafka_wanted_topic_list *list)
+static int compare_groups(const void *left, const void *right)
+{
+	return (*(const qr_group *)left > *(const qr_group *)right) -
+	       (*(const qr_group *)left < *(const qr_group *)right);
+}
+
+static void describe_participants(struct kafka_request *request,
+				  const struct description *description)
 {
 	const struct kafka_topics *topics = &request->gateway->topics;
-	size_t count = participants.size_bytes / sizeof(qr_group);
+	struct kafka_wanted_topic_list *list = &description->result->topics;
+	size_t count = description->count;
 	struct kafka_number *numbers = kafka_pool_take(&request->pool, count, sizeof(*numbers));
 
+	qsort(description->groups, count, sizeof(qr_group), compare_groups);
 	list->at = kafka_pool_take(&request->pool, count, sizeof(*list->at));
 	for (const struct kafka_topic *topic = topics->all; topic < topics->all + topics->count;
 	     topic++) {
 		struct kafka_number *first = numbers;
 
 		for (uint32_t p = 0; p < topic->count; p++) {
-			if (wire_is_participant(participants, topic->partitions[p].group))
+			if (bsearch(&topic->partitions[p].group, description->groups, count,
+				    sizeof(qr_group), compare_groups) != NULL)
 				numbers++->value = (int32_t)p;
 		}
 		if (numbers != first) {
@@ -65,9 +83,33 @@ static void describe_participants(struct kafka_request *request, struct qr_span 
 	}
 }
 
+/** Returns false if a further page follows. */
+static bool take_page(struct kafka_request *request, struct description *description,
+		      const struct wire_step_reply *home)
+{
+	struct qr_reader page =
+		qr_reader_over(home->participants.data, home->participants.size_bytes);
+
+	if (description->step.page == 0) {
+		description->step.id.number = home->number;
+		description->listed_count = (uint32_t)qr_later(
+			home->listed_count, qr_reader_left(&page) / sizeof(qr_group));
+		description->groups = kafka_pool_take(&request->pool, description->listed_count,
+						      sizeof(qr_group));
+	}
+	while (qr_reader_left(&page) != 0 && description->count < description->listed_count)
+		description->groups[description->count++] = qr_read_u32(&page);
+	description->step.page++;
+	if (description->count < description->listed_count)
+		return false;
+	describe_participants(request, description);
+	return true;
+}
+
 static bool take_one(struct kafka_query *query, const struct dp_answer *answer)
 {
-	struct kafka_described_transaction *result = query->item->out;
+	struct description *description = query->item->out;
+	struct kafka_described_transaction *result = description->result;
 	const struct wire_step_reply *home = &answer->step;
 	struct kafka_producer producer;
 
@@ -82,24 +124,26 @@ static bool take_one(struct kafka_query *query, const struct dp_answer *answer)
 	result->start_ms = home->number != 0 ? (int64_t)(home->time_ns / KAFKA_MS) : -1;
 	result->producer = producer.id;
 	result->epoch = producer.epoch;
-	if (home->participants.size_bytes != 0)
-		describe_participants(query->fanout->request, home->participants, &result->topics);
-	return true;
+	return home->participants.size_bytes == 0 ||
+	       take_page(query->fanout->request, description, home);
 }
 
 static void add_description(struct kafka_fanout *fanout, struct kafka_described_transaction *result)
 {
 	struct kafka_request *request = fanout->request;
 	const struct kafka_topic *homes = kafka_homes(&request->gateway->topics);
-	struct wire_transaction_id *id;
+	struct description *description;
 
 	result->error = KAFKA_TRANSACTIONAL_ID_NOT_FOUND;
 	if (homes == NULL)
 		return;
-	id = kafka_pool_take(&request->pool, 1, sizeof(*id));
-	*id = kafka_home_of(request, homes, result->name);
-	id->number = WIRE_ANY_NUMBER;
-	kafka_fanout_add(fanout, &(struct quorate_partition){.group = id->home}, id, result);
+	description = kafka_pool_take(&request->pool, 1, sizeof(*description));
+	description->result = result;
+	description->step = (struct wire_step){.op = WIRE_STEP_LOOK,
+					       .id = kafka_home_of(request, homes, result->name)};
+	description->step.id.number = WIRE_ANY_NUMBER;
+	kafka_fanout_add(fanout, &(struct quorate_partition){.group = description->step.id.home},
+			 NULL, description);
 }
 
 bool kafka_describe_transactions(struct kafka_request *request,
@@ -108,6 +152,8 @@ bool kafka_describe_transactions(struct kafka_request *request,
 {
 	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask_one, take_one};
 
+	if (request->state == NULL && kafka_request_awaits(request, kafka_text(KAFKA_HOMES_LOG), 0))
+		return false;
 	if (request->state == NULL) {
 		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);
 

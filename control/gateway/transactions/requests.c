@@ -19,9 +19,10 @@ static int16_t error_for(const struct kafka_transaction *transaction, int16_t fe
 	return transaction->error;
 }
 
-static int16_t check_init(const struct kafka_init_producer_id_request *in)
+static int16_t check_init(const struct kafka_gateway *gateway,
+			  const struct kafka_init_producer_id_request *in)
 {
-	if (in->timeout_ms <= 0 || (uint32_t)in->timeout_ms > WIRE_OPEN_MAX_MS)
+	if (in->timeout_ms <= 0 || (qr_ns)in->timeout_ms * KAFKA_MS > gateway->transaction_max_ns)
 		return KAFKA_INVALID_TRANSACTION_TIMEOUT;
 	return (in->producer < 0) != (in->epoch < 0) ? KAFKA_INVALID_REQUEST : KAFKA_OK;
 }
@@ -41,7 +42,7 @@ bool kafka_init_producer_id(struct kafka_request *request,
 	}
 	out->producer = out->epoch = -1;
 	if (transaction == NULL) {
-		out->error = check_init(in);
+		out->error = check_init(request->gateway, in);
 		if (out->error != KAFKA_OK)
 			return true;
 		request->state = transaction =

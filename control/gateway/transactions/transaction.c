@@ -30,6 +30,7 @@
 #define SERIAL_MASK (((uint64_t)1 << SERIAL_BITS) - 1)
 #define NO_TOKEN (UINT64_MAX >> 1)
 #define NO_MEMO UINT64_MAX
+#define COARSE_MS 5000u /* A token has a timeout beyond WIRE_OPEN_MAX_MS in these units. */
 
 /* A producer that renews its own epoch must recognize its earlier attempt, and no other's. */
 #define OWN_JUMP 2
@@ -55,11 +56,29 @@ static uint64_t id_mask(void)
 	return origin != 0 ? top | (origin >> 1) % top : 0;
 }
 
+/** Rounds up. */
+static uint64_t encode_timeout(uint64_t timeout_ms)
+{
+	return timeout_ms <= WIRE_OPEN_MAX_MS
+		       ? timeout_ms
+		       : WIRE_OPEN_MAX_MS +
+				 (timeout_ms - WIRE_OPEN_MAX_MS + COARSE_MS - 1) / COARSE_MS;
+}
+
+static uint32_t timeout_ms_of(uint64_t token)
+{
+	uint64_t code = token >> SERIAL_BITS;
+
+	return (uint32_t)(code <= WIRE_OPEN_MAX_MS
+				  ? code
+				  : WIRE_OPEN_MAX_MS + (code - WIRE_OPEN_MAX_MS) * COARSE_MS);
+}
+
 static uint64_t token_of(const struct kafka_producer *producer)
 {
-	uint64_t timeout_ms = (uint64_t)producer->id >> (SERIAL_BITS - EPOCH_BITS);
+	uint64_t code = (uint64_t)producer->id >> (SERIAL_BITS - EPOCH_BITS);
 
-	if (timeout_ms == 0 || timeout_ms > WIRE_OPEN_MAX_MS ||
+	if (code == 0 || code > encode_timeout(WIRE_RELAYED_OPEN_MAX_MS) ||
 	    (uint16_t)producer->epoch >> EPOCH_BITS != 0)
 		return NO_TOKEN;
 	return ((uint64_t)producer->id ^ id_mask()) << EPOCH_BITS | (uint16_t)producer->epoch;
@@ -71,7 +90,7 @@ struct kafka_producer kafka_memo_producer(uint64_t memo)
 
 	return (struct kafka_producer){.id = (int64_t)(token >> EPOCH_BITS ^ id_mask()),
 				       .epoch = (int16_t)(token % (1u << EPOCH_BITS)),
-				       .timeout_ms = (int32_t)(token >> SERIAL_BITS)};
+				       .timeout_ms = (int32_t)timeout_ms_of(token)};
 }
 
 enum wire_ending kafka_memo_ending(uint64_t memo)
@@ -102,22 +121,39 @@ static void plan(struct kafka_transaction *transaction, enum wire_step_op op)
 	transaction->step = (struct wire_step){.op = op, .subject = WIRE_RELAYED_SUBJECT};
 }
 
-/** The wanted participants that the home's part lacks, as many as fit a step. */
-static struct qr_span find_missing(const struct kafka_transaction *transaction,
+/** The wanted participants that the home's part may lack, as many as fit a step. */
+static struct qr_span find_missing(struct kafka_transaction *transaction,
 				   uint8_t ret_list[STEP_PARTICIPANTS * sizeof(qr_group)])
 {
 	struct qr_writer writer = qr_writer_over(ret_list, STEP_PARTICIPANTS * sizeof(qr_group));
 	size_t known_bytes =
 		transaction->home.number != 0 ? transaction->home.participants.size_bytes : 0;
+	uint32_t w;
 
-	for (uint32_t w = 0; w < transaction->wanted_count &&
-			     qr_writer_size(&writer) < STEP_PARTICIPANTS * sizeof(qr_group);
-	     w++) {
+	if (transaction->joined_number != transaction->home.number)
+		transaction->joined_count = 0;
+	for (w = transaction->joined_count;
+	     w < transaction->wanted_count && qr_writer_left(&writer) != 0; w++) {
 		if (!wire_is_participant((struct qr_span){transaction->participants, known_bytes},
 					 transaction->wanted[w]))
 			qr_write_u32(&writer, transaction->wanted[w]);
 	}
+	transaction->joined_number = transaction->home.number;
+	transaction->joining_count = w;
 	return (struct qr_span){ret_list, qr_writer_size(&writer)};
+}
+
+static bool has_long_timeout(const struct kafka_transaction *transaction)
+{
+	return timeout_ms_of(transaction->token) > WIRE_OPEN_MAX_MS;
+}
+
+/** An empty transaction lets InitProducerId fail if the home cannot take a long timeout. */
+static uint32_t part_timeout_ms(const struct kafka_transaction *transaction)
+{
+	if (transaction->goal != KAFKA_GOAL_INIT)
+		return timeout_ms_of(transaction->token);
+	return has_long_timeout(transaction) ? WIRE_OPEN_MAX_MS + 1 : EMPTY_TIMEOUT_MS;
 }
 
 /** Open a part if the home remembers `memo`, and add the missing participants to the part. */
@@ -129,9 +165,7 @@ static void plan_join(struct kafka_transaction *transaction, uint64_t memo)
 	struct wire_part header = {
 		.id.number = WIRE_ANY_NUMBER,
 		.is_first = transaction->may_pass,
-		.timeout_ms = transaction->goal == KAFKA_GOAL_INIT
-				      ? EMPTY_TIMEOUT_MS
-				      : (uint32_t)(transaction->token >> SERIAL_BITS),
+		.timeout_ms = part_timeout_ms(transaction),
 		.expected = WIRE_ANY_OFFSET,
 		.holder = {"@kafka", memo_of(transaction->token, WIRE_ENDING_EXPIRED),
 			   transaction->tag, transaction->tag, kafka_note_of(name)},
@@ -201,7 +235,8 @@ static uint64_t choose_token(const struct kafka_transaction *transaction, uint64
 	} else if (transaction->producer.id >= 0) {
 		return token_of(&transaction->producer) + OWN_JUMP;
 	}
-	return (uint64_t)transaction->producer.timeout_ms << SERIAL_BITS | (serial & SERIAL_MASK);
+	return encode_timeout((uint64_t)transaction->producer.timeout_ms) << SERIAL_BITS |
+	       (serial & SERIAL_MASK);
 }
 
 static void continue_init(struct kafka_transaction *transaction)
@@ -333,7 +368,18 @@ static bool has_offline_participant(const struct kafka_transaction *transaction)
 					    qr_read_u32(&reader)))
 			return true;
 	}
-	return false;
+	/* The later pages are not known here. */
+	return transaction->home.listed_count != 0 &&
+	       transaction->request->gateway->topics.health->offline_count != 0;
+}
+
+static int16_t error_of(const struct kafka_transaction *transaction, enum qr_error error)
+{
+	/* A node of release 0.4.0 takes a long timeout for a malformed one. */
+	if (transaction->goal == KAFKA_GOAL_INIT && has_long_timeout(transaction) &&
+	    (error == QR_UNSUPPORTED || error == QR_MALFORMED))
+		return KAFKA_INVALID_TRANSACTION_TIMEOUT;
+	return error == QR_TOO_LARGE ? KAFKA_POLICY_VIOLATION : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 }
 
 static void on_answer(void *context, const struct dp_answer *answer)
@@ -346,12 +392,16 @@ static void on_answer(void *context, const struct dp_answer *answer)
 
 	transaction->is_asked = false;
 	if (answer->error != QR_OK) {
-		decide(transaction, answer->error == QR_TOO_LARGE
-					    ? KAFKA_POLICY_VIOLATION
-					    : KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+		decide(transaction, error_of(transaction, answer->error));
 		return;
 	}
 	*home = answer->step;
+	/* The join has left out what the gateway knew of the part `joined_number`. */
+	if (home->has_joined &&
+	    (transaction->joined_number == 0 || transaction->joined_number == home->number)) {
+		transaction->joined_number = home->number;
+		transaction->joined_count = transaction->joining_count;
+	}
 	if (home->number != 0) {
 		transaction->id.number = home->number;
 		listed_bytes = home->participants.size_bytes;
@@ -415,15 +465,18 @@ struct kafka_transaction *kafka_transaction_create(struct kafka_request *request
 
 void kafka_transaction_add(struct kafka_transaction *transaction, qr_group group)
 {
-	uint32_t w = 0;
+	if (transaction->wanted_count == transaction->wanted_max) {
+		qr_group *wanted;
 
-	while (w < transaction->wanted_count && transaction->wanted[w] != group)
-		w++;
-	if (w == WIRE_PARTICIPANTS_MAX - 1) {
-		decide(transaction, KAFKA_POLICY_VIOLATION);
-	} else if (w == transaction->wanted_count) {
-		transaction->wanted[transaction->wanted_count++] = group;
+		transaction->wanted_max = 2 * transaction->wanted_max + STEP_PARTICIPANTS;
+		wanted = kafka_pool_take(&transaction->request->pool, transaction->wanted_max,
+					 sizeof(*wanted));
+		if (transaction->wanted_count != 0)
+			memcpy(wanted, transaction->wanted,
+			       transaction->wanted_count * sizeof(*wanted));
+		transaction->wanted = wanted;
 	}
+	transaction->wanted[transaction->wanted_count++] = group;
 }
 
 /** Returns false while the home is not known. */

@@ -41,7 +41,13 @@ struct kafka_transaction {
 	bool has_opened; /* the home has shown a part with that tag */
 	bool may_pass;	 /* the home's committed part waits for an offline participant */
 	uint32_t wanted_count;
-	qr_group wanted[WIRE_PARTICIPANTS_MAX - 1];
+	uint32_t wanted_max;
+	qr_group *wanted; /* may repeat a group */
+
+	/* A reply has only the first page of a list, so these track a wide transaction's joins. */
+	uint64_t joined_number; /* the part that lists the first `joined_count` wanted groups */
+	uint32_t joined_count;
+	uint32_t joining_count; /* that count if the part takes the latest join */
 
 	struct kafka_home_search search;
 	bool is_asked;
@@ -49,7 +55,7 @@ struct kafka_transaction {
 	struct wire_step step;
 	uint8_t header[WIRE_PART_HEADER_MAX];
 	struct wire_step_reply home; /* its participants are those of the latest part */
-	uint8_t participants[(WIRE_PARTICIPANTS_MAX - 1) * sizeof(qr_group)];
+	uint8_t participants[WIRE_PAGE_BYTES];
 	struct dp_resolution marks;
 };
 
@@ -62,7 +68,7 @@ void kafka_transaction_add(struct kafka_transaction *transaction, qr_group group
 /**
  * Do what can be done now. Returns true once `error` is the result.
  * Errors: KAFKA_PRODUCER_FENCED, KAFKA_INVALID_PRODUCER_ID_MAPPING, KAFKA_INVALID_TXN_STATE;
- *         KAFKA_POLICY_VIOLATION  the participants are too many;
+ *         KAFKA_POLICY_VIOLATION, KAFKA_INVALID_TRANSACTION_TIMEOUT  the home needs log format 5;
  *         KAFKA_COORDINATOR_LOAD_IN_PROGRESS, KAFKA_NOT_COORDINATOR  the client should retry.
  */
 bool kafka_transaction_run(struct kafka_transaction *transaction);

@@ -279,14 +279,15 @@ bool dp_cut_next_witness(const struct dp_cut *cut, size_t *position, qr_group *r
 
 /* ---- snapshots ---- */
 
-static void add_saved_part(struct dp_cut *cut, struct dp_cut_log *log,
-			   const struct dp_transaction *saved, const struct dp_cursors *cursors)
+static void add_saved_page(struct dp_cut *cut, struct dp_cut_log *log,
+			   const struct dp_transaction *saved, uint32_t page,
+			   const struct dp_cursors *cursors)
 {
 	const struct wire_part header = {
 		.id.home = saved->home,
 		.op = saved->prepared != 0 ? WIRE_PART_PREPARE : WIRE_PART_ADD,
 		.offset = saved->offset,
-		.participants = {saved->participants, saved->participants_bytes},
+		.participants = dp_participants_page(saved, page),
 	};
 	struct dp_cut_row *part = join(cut, log, saved->key, &header);
 	const struct qr_cursor *cursor = dp_cursor_named(cursors, saved->offset.name);
@@ -319,9 +320,14 @@ enum qr_error dp_cut_add_snapshot(struct dp_cut *cut, struct dp_cut_log *log,
 		row = outcome->newer;
 	}
 	for (uint32_t p = 0; p < table->count; p++) {
-		if (!reserve(cut))
-			return QR_NO_MEMORY;
-		add_saved_part(cut, log, table->parts[p], &state->cursors);
+		const struct dp_transaction *part = table->parts[p];
+
+		for (uint32_t page = 0;
+		     page == 0 || dp_participants_page(part, page).size_bytes != 0; page++) {
+			if (!reserve(cut))
+				return QR_NO_MEMORY;
+			add_saved_page(cut, log, part, page, &state->cursors);
+		}
 	}
 	return QR_OK;
 }

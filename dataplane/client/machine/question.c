@@ -532,7 +532,8 @@ static enum qr_error receive_step(struct dp_client *client, qr_node from,
 	if (pending == NULL || pending->question.group != message->group)
 		return QR_STALE;
 	is_refused = pending->step.op == WIRE_STEP_JOIN &&
-		     (step->status == QR_STALE || qr_error_class(step->status) == QR_CLASS_CONFIG);
+		     (step->status == QR_STALE || step->status == QR_MALFORMED ||
+		      qr_error_class(step->status) == QR_CLASS_CONFIG);
 	if (step->status != QR_OK && step->status != QR_DENIED && !is_refused)
 		return ask_again(client, pending, from, step->status, step->leader);
 	client->step_leaders[message->group % DP_BUCKETS] = from;

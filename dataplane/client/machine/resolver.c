@@ -8,6 +8,7 @@
 #include "dataplane/client/machine/internal.h"
 
 #define QUESTIONS_MAX 8u /* of one resolution at once */
+#define WIDE_QUESTIONS_MAX 64u
 #define RETRY_NS 1000000u
 #define ROUND_NS 50000000u
 #define STEP_NS 2000000000u /* then the resolver turns to other transactions for a while */
@@ -24,19 +25,25 @@ static void enter(struct dp_resolution *resolution, enum dp_resolution_phase pha
 static uint32_t question_count(const struct dp_resolution *resolution)
 {
 	if (resolution->phase == DP_RESOLUTION_MARK)
-		return resolution->count + resolution->has_stray;
+		return resolution->count +
+		       (resolution->has_stray && resolution->page == resolution->last_page);
 	return resolution->phase == DP_RESOLUTION_VOTES ? resolution->count : 1;
 }
 
-static void take_participants(struct dp_resolution *resolution, struct qr_span participants)
+static void take_participants(struct dp_resolution *resolution, const struct wire_step_reply *home)
 {
 	const struct wire_undecided_part *part = &resolution->part;
 	struct qr_reader reader;
 
-	resolution->has_stray = part->group != part->id.home;
-	if (participants.size_bytes == 0)
+	if (resolution->page == 0) {
+		resolution->has_stray = part->group != part->id.home;
+		resolution->last_page =
+			(uint32_t)(qr_later(home->listed_count, 1) - 1) / WIRE_PAGE_GROUPS;
+	}
+	resolution->count = 0;
+	if (home->participants.size_bytes == 0)
 		return; /* a deleted home has no list at all */
-	reader = qr_reader_over(participants.data, participants.size_bytes);
+	reader = qr_reader_over(home->participants.data, home->participants.size_bytes);
 	while (qr_reader_left(&reader) != 0) {
 		qr_group group = qr_read_u32(&reader);
 
@@ -61,7 +68,8 @@ static void take_state(struct dp_resolution *resolution, const struct wire_step_
 		enter(resolution, reply->state == WIRE_TRANSACTION_OPEN ? DP_RESOLUTION_DONE
 									: DP_RESOLUTION_HOME);
 	} else if (phase == DP_RESOLUTION_HOME) {
-		take_participants(resolution, reply->participants);
+		take_participants(resolution, reply);
+		resolution->lacks_home = reply->state > WIRE_TRANSACTION_COMMITTED;
 		resolution->state = WIRE_TRANSACTION_COMMITTED; /* until a vote says otherwise */
 		if (reply->state == WIRE_TRANSACTION_PREPARED) {
 			enter(resolution, DP_RESOLUTION_VOTES);
@@ -73,6 +81,11 @@ static void take_state(struct dp_resolution *resolution, const struct wire_step_
 		enter(resolution, DP_RESOLUTION_DECIDE);
 	} else if (phase == DP_RESOLUTION_DECIDE) {
 		take_verdict(resolution, reply->state);
+	} else if (phase == DP_RESOLUTION_PAGE) {
+		take_participants(resolution, reply);
+		/* Without a list, another resolution has finished all parts. */
+		enter(resolution,
+		      reply->listed_count != 0 ? DP_RESOLUTION_MARK : DP_RESOLUTION_DONE);
 	}
 }
 
@@ -109,7 +122,7 @@ static enum wire_step_op next_op(const struct dp_resolution *resolution)
 {
 	bool commits = resolution->state == WIRE_TRANSACTION_COMMITTED;
 
-	if (resolution->phase == DP_RESOLUTION_LOOK)
+	if (resolution->phase == DP_RESOLUTION_LOOK || resolution->phase == DP_RESOLUTION_PAGE)
 		return WIRE_STEP_LOOK;
 	if (resolution->phase <= DP_RESOLUTION_VOTES)
 		return WIRE_STEP_PROBE;
@@ -125,13 +138,15 @@ static enum qr_error ask_next(struct dp_resolution *resolution)
 {
 	const struct wire_undecided_part *part = &resolution->part;
 	const struct wire_step step = {
-		.op = next_op(resolution), .id = part->id, .subject = part->subject};
+		.op = next_op(resolution),
+		.page = resolution->phase == DP_RESOLUTION_PAGE ? resolution->page : 0,
+		.id = part->id,
+		.subject = part->subject};
 	struct dp_question question = {.group = part->id.home,
 				       .timeout_ns = resolution->timeout_ns,
 				       .on_answer = on_step,
 				       .context = resolution};
 
-	QR_ASSERT(resolution->asked < QUESTIONS_MAX);
 	if (resolution->phase == DP_RESOLUTION_VOTES || resolution->phase == DP_RESOLUTION_MARK) {
 		question.group = resolution->next < resolution->count
 					 ? resolution->groups[resolution->next]
@@ -144,7 +159,9 @@ void dp_resolution_turn(struct dp_resolution *resolution)
 {
 	while (resolution->phase != DP_RESOLUTION_DONE) {
 		if (resolution->next < question_count(resolution)) {
-			if (resolution->asked == QUESTIONS_MAX || ask_next(resolution) != QR_OK)
+			if (resolution->asked == (resolution->last_page != 0 ? WIDE_QUESTIONS_MAX
+									     : QUESTIONS_MAX) ||
+			    ask_next(resolution) != QR_OK)
 				return;
 			resolution->next++;
 			resolution->asked++;
@@ -152,6 +169,10 @@ void dp_resolution_turn(struct dp_resolution *resolution)
 			return;
 		} else if (resolution->error == QR_OK && resolution->phase == DP_RESOLUTION_VOTES) {
 			enter(resolution, DP_RESOLUTION_DECIDE);
+		} else if (resolution->phase == DP_RESOLUTION_MARK &&
+			   resolution->page < resolution->last_page) {
+			resolution->page++;
+			enter(resolution, DP_RESOLUTION_PAGE);
 		} else if (resolution->error == QR_OK && resolution->phase == DP_RESOLUTION_MARK &&
 			   resolution->state == WIRE_TRANSACTION_COMMITTED) {
 			enter(resolution, DP_RESOLUTION_FORGET);
@@ -190,7 +211,7 @@ void dp_resolution_finish(struct dp_resolution *resolution, struct dp_client *cl
 		.phase = DP_RESOLUTION_MARK,
 		.state = home->state,
 	};
-	take_participants(resolution, home->participants);
+	take_participants(resolution, home);
 }
 
 void dp_resolution_cancel(struct dp_resolution *resolution)
@@ -210,17 +231,28 @@ static uint32_t count_idle(const struct dp_resolver *resolver)
 	return count;
 }
 
+static bool is_of_transaction(const struct dp_resolution *resolution,
+			      const struct wire_undecided_part *part)
+{
+	const struct wire_transaction_id *id = &resolution->part.id;
+
+	return id->transactor == part->id.transactor && id->number == part->id.number &&
+	       id->home == part->id.home && resolution->part.subject == part->subject;
+}
+
 static void start(struct dp_resolver *resolver, const struct wire_undecided_part *part)
 {
 	struct dp_resolution *idle = NULL;
+	bool lacks_home = false;
 
 	for (uint32_t r = 0; r < DP_RESOLUTIONS_MAX; r++) {
 		struct dp_resolution *resolution = &resolver->resolutions[r];
+		bool is_same = is_of_transaction(resolution, part);
 
+		lacks_home |= is_same && resolution->lacks_home;
 		if (resolution->phase == DP_RESOLUTION_DONE) {
 			idle = resolution;
-		} else if (resolution->part.id.transactor == part->id.transactor &&
-			   resolution->part.id.number == part->id.number &&
+		} else if (is_same &&
 			   (resolution->phase != DP_RESOLUTION_MARK || resolution->count != 0 ||
 			    resolution->part.group == part->group)) {
 			return; /* Without the home's list, a resolution marks only its own part. */
@@ -233,6 +265,12 @@ static void start(struct dp_resolver *resolver, const struct wire_undecided_part
 				       .phase = part->state == WIRE_TRANSACTION_OPEN
 							? DP_RESOLUTION_LOOK
 							: DP_RESOLUTION_HOME};
+	/* The parts of a wide, aborted transaction would otherwise ask the home one at a time. */
+	if (lacks_home) {
+		idle->lacks_home = true;
+		idle->has_stray = part->group != part->id.home;
+		take_verdict(idle, WIRE_TRANSACTION_ABORTED);
+	}
 	resolver->resolved++;
 }
 

@@ -18,6 +18,7 @@ enum dp_resolution_phase {
 	DP_RESOLUTION_VOTES,  /* probe the other participants */
 	DP_RESOLUTION_DECIDE, /* give the home its verdict */
 	DP_RESOLUTION_MARK,   /* finish or abort the other parts */
+	DP_RESOLUTION_PAGE,   /* get the next participants of a wide transaction, to mark those */
 	DP_RESOLUTION_FORGET, /* finish the home's part */
 };
 
@@ -33,9 +34,12 @@ struct dp_resolution {
 	enum wire_transaction_state state; /* once done without an error: the home's */
 	uint32_t next;			   /* question of this phase */
 	uint32_t asked;			   /* questions under way */
+	bool lacks_home;		   /* the home has no part, and never will */
+	bool has_stray;			   /* the pages so far do not list `part` */
+	uint32_t page;
+	uint32_t last_page;
 	uint32_t count;
-	bool has_stray; /* the home does not list `part` */
-	qr_group groups[WIRE_PARTICIPANTS_MAX];
+	qr_group groups[WIRE_PAGE_GROUPS]; /* of that page */
 };
 
 /** Find the final outcome, and leave the marks to the nodes. */

@@ -263,6 +263,10 @@ enum qr_error dp_chunks_append_part(struct dp_core *core, struct dp_group *group
 	if (wants_packed(core, group, header, chunk) &&
 	    dp_format_is_ready(core, group, STORE_FORMAT_PACKED))
 		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
+	/* Only relayed.c lets such a chunk come here, after it has asked the gate. */
+	if (chunk->effect == STORE_EFFECT_JOIN && (header->timeout_ms > WIRE_OPEN_MAX_MS ||
+						   group->partition->transactions.page_count != 0))
+		store_entry_raise_format(group->log, STORE_FORMAT_PAGED);
 	core->stats.committed_parts += chunk->effect == STORE_EFFECT_COMMIT;
 	core->stats.aborted_parts += chunk->effect == STORE_EFFECT_ABORT;
 	core->stats.refused_parts += chunk->refusal != QR_OK && header->op != WIRE_PART_FORGET;
@@ -302,6 +306,8 @@ static enum qr_error add_part(struct dp_core *core, struct dp_group *group,
 	QR_ASSERT(error == QR_OK); /* dp_chunks_check has accepted the body */
 	if (dp_group_is_internal(group))
 		return QR_DENIED; /* not even as a vote, which would switch the log's format */
+	if (header.timeout_ms > WIRE_OPEN_MAX_MS)
+		return QR_MALFORMED;
 	if (chunk->kind == WIRE_CHUNK_RELAYED)
 		return dp_relayed_append(core, group, &stored, body, from);
 	stored.subject = dp_callers_subject(core, from);

@@ -135,40 +135,49 @@ void dp_relayed_describe(const struct dp_group *group, const struct wire_step *s
 	reply->number = part->key.number;
 	reply->tag = part->holder.from;
 	reply->time_ns = part->time_ns;
-	if (step->op == WIRE_STEP_LIST)
+	if (step->op == WIRE_STEP_LIST) {
 		reply->note = part->holder.note;
+	} else if (part->next_page != NULL) {
+		reply->listed_count = part->participants_bytes / sizeof(qr_group);
+		reply->has_joined = step->joined == part->key.number;
+	}
 	if (step->op == WIRE_STEP_LIST && !dp_transaction_has_memo(part)) {
 		reply->memo = part->home;
 		reply->tag = part->filled != 0 ? part->first : WIRE_ANY_OFFSET;
 	}
 }
 
-/** Add the header's participants that the part lacks. Errors: QR_TOO_LARGE; those of a write. */
+/** The gate for a format that no client can ask for before the upgrade is confirmed. */
+static enum qr_error format_refusal(struct dp_core *core, struct dp_group *group,
+				    enum store_format format)
+{
+	return dp_format_is_confirmed(core, group, format) ? dp_format_refusal(core, group, format)
+							   : QR_UNSUPPORTED;
+}
+
+/**
+ * Add the header's participants that the part lacks.
+ * Errors: those of a write. Without log format 5, QR_TOO_LARGE for a second page, and
+ *         QR_UNSUPPORTED for a long timeout.
+ */
 static enum qr_error enlist(struct dp_core *core, struct dp_group *group,
 			    const struct dp_transaction *part, struct wire_part header)
 {
-	uint8_t list[sizeof(part->participants)];
-	size_t known_bytes = part != NULL ? part->participants_bytes : 0;
-	size_t size_bytes = known_bytes;
-	enum qr_error error;
+	uint8_t missing[WIRE_PAGE_BYTES];
+	enum qr_error error = QR_OK;
+	bool needs_page;
 
-	if (part != NULL)
-		memcpy(list, part->participants, known_bytes);
-	for (size_t at = 0; at < header.participants.size_bytes; at += sizeof(qr_group)) {
-		struct qr_reader next =
-			qr_reader_over(header.participants.data + at, sizeof(qr_group));
-
-		if (wire_is_participant((struct qr_span){list, size_bytes}, qr_read_u32(&next)))
-			continue;
-		if (size_bytes == sizeof(list))
-			return QR_TOO_LARGE;
-		memcpy(list + size_bytes, header.participants.data + at, sizeof(qr_group));
-		size_bytes += sizeof(qr_group);
-	}
-	if (part != NULL && size_bytes == known_bytes)
+	header.participants = dp_participants_find_missing(part, header.participants, missing);
+	if (part != NULL && header.participants.size_bytes == 0)
 		return QR_OK;
-	header.participants = (struct qr_span){list + known_bytes, size_bytes - known_bytes};
-	error = refusal(core, group, &header);
+	needs_page =
+		part != NULL && dp_participants_need_page(part, header.participants.size_bytes);
+	if (needs_page || header.timeout_ms > WIRE_OPEN_MAX_MS)
+		error = format_refusal(core, group, STORE_FORMAT_PAGED);
+	if (error == QR_UNSUPPORTED && needs_page)
+		return QR_TOO_LARGE;
+	if (error == QR_OK)
+		error = refusal(core, group, &header);
 	return error == QR_OK ? dp_steps_write(core, group, &header, WIRE_RELAYED_SUBJECT) : error;
 }
 
@@ -193,9 +202,7 @@ static enum qr_error join_home(struct dp_core *core, struct dp_group *group,
 	header->is_first &= part != NULL && part->marked != 0 &&
 			    part->holder.member + WIRE_ENDING_COMMITTED == step->memo;
 	if (header->is_first) {
-		enum qr_error error = dp_format_is_confirmed(core, group, STORE_FORMAT_PACKED)
-					      ? dp_format_refusal(core, group, STORE_FORMAT_PACKED)
-					      : QR_UNSUPPORTED;
+		enum qr_error error = format_refusal(core, group, STORE_FORMAT_PACKED);
 
 		header->id.number = next_number(core, group);
 		return error == QR_OK ? enlist(core, group, NULL, *header) : error;
@@ -248,7 +255,7 @@ static enum qr_error claim(struct dp_core *core, struct dp_group *group,
 	uint32_t slot;
 
 	if (header->holder.member != 0 || header->participants.size_bytes != 0 ||
-	    header->id.number == WIRE_ANY_NUMBER)
+	    header->id.number == WIRE_ANY_NUMBER || header->timeout_ms > WIRE_OPEN_MAX_MS)
 		return QR_MALFORMED;
 	if (has_predecessor(&group->partition->transactions, header->id))
 		return QR_BUSY;
@@ -286,8 +293,10 @@ enum qr_error dp_relayed_join(struct dp_core *core, struct dp_group *group, stru
 	error = step->id.home == group->config.group
 			? join_home(core, group, step, part, &header)
 			: claim(core, group, part, &header, step->limit);
-	if (error == QR_OK)
+	if (error == QR_OK) {
 		step->op = WIRE_STEP_LOOK;
+		step->joined = header.id.number;
+	}
 	step->header = (struct qr_span){0}; /* it lies in the datagram */
 	return error;
 }

@@ -83,9 +83,8 @@ static enum qr_error judge(const struct dp_group *group, const struct wire_step 
 		if (!dp_transaction_is_applied(part, group->partition->applied))
 			return QR_BUSY;
 		reply->state = dp_transaction_state(part);
-		reply->participants.data = part->participants;
 		if (dp_transaction_may_commit(part) && step->op != WIRE_STEP_LIST)
-			reply->participants.size_bytes = part->participants_bytes;
+			reply->participants = dp_participants_page(part, step->page);
 		return needs_mark(part, step->op) ? QR_AGAIN : QR_OK;
 	}
 	latest = dp_transactions_outcome(table, &key);

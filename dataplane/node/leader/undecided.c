@@ -1,7 +1,8 @@
 /*
  * A leader watches the parts of transactions in its groups. It aborts open parts that are late or
  * fenced off, and lists overdue parts for the node's resolver. Only groups with DP_MARK_PARTS cost
- * anything. All times are this leader's own, so a new leader starts them again.
+ * anything. All times are this leader's own, so a new leader starts them again. Only a timeout
+ * beyond WIRE_OPEN_MAX_MS counts the part's age too.
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
@@ -31,6 +32,28 @@ static bool has_promised(const struct dp_group *group, const struct dp_transacti
 	return dp_transaction_is_relayed(part) && part->home != group->config.group;
 }
 
+/** How long this leader lets a home's part stay open. A restore has fenced Kafka's producers. */
+static qr_ns timeout_ns(const struct dp_core *core, const struct dp_transaction *part)
+{
+	const struct qr_history *history = &core->history.own;
+	bool is_restored = history->origin != 0 && part->time_ns < history->begun_ns &&
+			   history->begun_ns <= dp_clock_stamp(core);
+
+	return is_restored && dp_transaction_is_relayed(part) ? 0 : part->timeout_ms * MS;
+}
+
+/** A long timeout also ends by the part's age, or changes of leaders could extend it for weeks. */
+static bool is_late(const struct dp_core *core, const struct dp_group *group,
+		    const struct dp_transaction *part)
+{
+	struct qr_guarded_clock clock;
+
+	if (part->due_ns <= core->now_ns || core->now_ns - part->seen_ns < WIRE_OPEN_MAX_MS * MS)
+		return part->due_ns <= core->now_ns;
+	clock = dp_clock_guarded(core, group);
+	return qr_age(&clock, part->time_ns) >= part->timeout_ms * MS;
+}
+
 /** Returns true if the part needs a resolver. */
 static bool watch(struct dp_core *core, struct dp_group *group, struct dp_transaction *part)
 {
@@ -44,10 +67,10 @@ static bool watch(struct dp_core *core, struct dp_group *group, struct dp_transa
 	if (part->seen_ns == 0)
 		part->seen_ns = core->now_ns;
 	if (part->due_ns == 0)
-		part->due_ns = core->now_ns + (has_timeout ? part->timeout_ms * MS : PATIENCE_NS);
+		part->due_ns = core->now_ns + (has_timeout ? timeout_ns(core, part) : PATIENCE_NS);
 	if (is_open && !has_promised(group, part) &&
 	    (part->is_hurried || is_orphan || is_fenced_off(group->partition, part) ||
-	     (is_home && part->due_ns <= core->now_ns))) {
+	     (is_home && is_late(core, group, part)))) {
 		(void)!dp_steps_mark(core, group, part, WIRE_STEP_ABORT); /* or at the next look */
 		return false;
 	}
@@ -124,34 +147,43 @@ static struct wire_undecided_part describe(const struct dp_core *core, const str
 }
 
 /** Take the part that has been overdue for longest, so that stuck ones starve no other. */
-static bool take_overdue(struct dp_core *core, struct wire_undecided_part *ret_part)
+static bool take_overdue(struct dp_core *core, const struct dp_group *group,
+			 struct wire_undecided_part *ret_part)
 {
 	struct dp_transaction *oldest = NULL;
 
-	DP_FOR_MARKED(core, g, DP_MARK_PARTS)
-	{
-		const struct dp_group *group = &core->groups[g];
+	for (uint32_t p = 0; p < group->partition->transactions.count; p++) {
+		struct dp_transaction *part = group->partition->transactions.parts[p];
 
-		for (uint32_t p = 0;
-		     dp_group_is_leader(group) && p < group->partition->transactions.count; p++) {
-			struct dp_transaction *part = group->partition->transactions.parts[p];
-
-			if (part->due_ns != 0 && part->due_ns <= core->now_ns &&
-			    (part->prepared != 0 || part->marked != 0 ||
-			     part->home != group->config.group) &&
-			    (oldest == NULL || part->due_ns < oldest->due_ns)) {
-				oldest = part;
-				*ret_part = describe(core, group, part);
-			}
-		}
+		if (part->due_ns != 0 && part->due_ns <= core->now_ns &&
+		    (part->prepared != 0 || part->marked != 0 ||
+		     part->home != group->config.group) &&
+		    (oldest == NULL || part->due_ns < oldest->due_ns))
+			oldest = part;
 	}
 	if (oldest == NULL)
 		return false;
+	*ret_part = describe(core, group, oldest);
 	oldest->due_ns = core->now_ns + PATIENCE_NS;
 	/* A resolver makes a prepared part's home decide, but waits for that of an open one. */
 	if (dp_transaction_is_relayed(oldest) && oldest->marked == 0 && !oldest->is_hurried)
 		ret_part->state = WIRE_TRANSACTION_OPEN;
 	return true;
+}
+
+/** The groups take turns, so the replies for a wide transaction together pass them only once. */
+static void list_overdue(struct dp_core *core, struct wire_undecided_reply *reply)
+{
+	for (uint32_t left = core->group_count; left != 0 && reply->count < WIRE_UNDECIDED_PARTS;
+	     left--) {
+		uint32_t g = core->overdue_group = (core->overdue_group + 1) % core->group_count;
+
+		while ((core->marks[g] & DP_MARK_PARTS) != 0 &&
+		       dp_group_is_leader(&core->groups[g]) &&
+		       reply->count < WIRE_UNDECIDED_PARTS &&
+		       take_overdue(core, &core->groups[g], &reply->parts[reply->count]))
+			reply->count++;
+	}
 }
 
 static void list(const struct dp_core *core, uint32_t skip, struct wire_undecided_reply *reply)
@@ -180,10 +212,10 @@ void dp_undecided_put(struct dp_core *core, struct qr_writer *writer,
 {
 	struct wire_undecided_reply reply = {.request = request->request};
 
-	if (!request->is_overdue)
+	if (request->is_overdue) {
+		list_overdue(core, &reply);
+	} else {
 		list(core, request->skip, &reply);
-	while (request->is_overdue && reply.count < WIRE_UNDECIDED_PARTS &&
-	       take_overdue(core, &reply.parts[reply.count]))
-		reply.count++;
+	}
 	wire_put_undecided_reply(writer, &reply);
 }

@@ -281,9 +281,10 @@ static void fill_table_use(const struct dp_core *core, const struct dp_group *gr
 			  (is_small ? QR_CURSORS_SMALL : limits.table_rows));
 	if (group->lease_count != 0)
 		ret_percent[WIRE_TABLE_LEASES] = percent_of(&core->coordinator.leases);
-	ret_percent[WIRE_TABLE_PARTS] =
-		(uint8_t)(100 * state->transactions.count /
-			  (is_small ? DP_TRANSACTIONS_SMALL : state->transactions.capacity));
+	ret_percent[WIRE_TABLE_PARTS] = (uint8_t)qr_later(
+		100 * dp_transactions_taken(&state->transactions) /
+			(is_small ? DP_TRANSACTIONS_SMALL : state->transactions.capacity),
+		state->transactions.visible_end < state->committed_end);
 	ret_percent[WIRE_TABLE_SESSIONS] = (uint8_t)(100 * active / limits.sessions);
 	dp_partition_expire(group->partition, &clock); /* An idle log takes no snapshot to do so. */
 	ret_percent[WIRE_TABLE_OUTCOMES] = percent_of(&state->transactions.outcomes.rows);

@@ -13,16 +13,19 @@
 
 struct logged {
 	struct store_entry header;
-	uint8_t payload[256];
+	uint8_t payload[256 + WIRE_PAGE_BYTES];
 	uint64_t number;
 	uint64_t subject;
 	enum store_effect effect;
 	struct wire_part part; /* without its participants */
 	uint32_t participants;
+	qr_group first_participant; /* the others count up */
 };
 
 static struct logged entries[ENTRIES_MAX]; /* by index */
 static struct dp_partition_state *leader, *replica;
+static enum store_format format;
+static uint64_t pages_seen;
 
 static qr_offset end_after(qr_index index)
 {
@@ -48,7 +51,7 @@ static int begin(void **state)
 	struct entry open = entry_of(1, QR_ENTRY_SESSION, STORE_FENCE_KEEP);
 
 	(void)state;
-	open.header.format = STORE_FORMAT_CLOSABLE;
+	open.header.format = format = STORE_FORMAT_CLOSABLE;
 	leader = state_create(2);
 	replica = state_create(2);
 	assert_int_equal(state_append(leader, open), QR_OK);
@@ -105,7 +108,7 @@ static struct store_chunk propose_as(uint64_t subject, struct wire_part part, ui
 		.index = leader->last + 1,
 		.block = leader->last,
 		.term = 1,
-		.format = STORE_FORMAT_CLOSABLE,
+		.format = format,
 		.commit = leader->applied,
 		.first_offset = end_after(leader->last),
 		.record_count = store_chunk_offsets(&chunk),
@@ -116,6 +119,8 @@ static struct store_chunk propose_as(uint64_t subject, struct wire_part part, ui
 	entry->effect = chunk.effect;
 	entry->part = part;
 	entry->participants = (uint32_t)(part.participants.size_bytes / sizeof(qr_group));
+	if (entry->participants != 0)
+		memcpy(&entry->first_participant, part.participants.data, sizeof(qr_group));
 	append_to(leader, entry->header.index);
 	append_to(replica, entry->header.index);
 	return chunk;
@@ -241,7 +246,13 @@ static void propose_relayed(struct qr_prng *prng, uint64_t oldest)
 	qr_group participant = (qr_group)qr_prng_next(prng);
 	uint64_t choice = qr_prng_below(prng, 12);
 	bool is_home = part.id.number % 2 != 0;
+	uint64_t count = format == STORE_FORMAT_PAGED
+				 ? 51 * (1 + qr_prng_below(prng, 5)) - qr_prng_below(prng, 4) / 3
+				 : 1;
+	qr_group listed[WIRE_PAGE_GROUPS];
 
+	for (uint32_t g = 0; g < count; g++)
+		listed[g] = participant + g;
 	if (choice < 3) {
 		part.op = marks[choice];
 		part.forget_count = (uint32_t)qr_prng_below(prng, 2);
@@ -250,29 +261,71 @@ static void propose_relayed(struct qr_prng *prng, uint64_t oldest)
 		part.holder = (struct wire_claim){
 			.name = "@id", .member = 4 * part.id.number, .note = {2, "id"}};
 		part.participants =
-			(struct qr_span){(const uint8_t *)&participant, sizeof(participant)};
+			(struct qr_span){(const uint8_t *)listed, count * sizeof(participant)};
 	} else if (choice < 8) {
 		part.offset =
 			(struct wire_claim){"group", 1, 0, participant, {1, {(uint8_t)choice}}};
 	}
-	if (choice < 3 || dp_transactions_check_relayed(leader, &part) == QR_OK)
-		propose_as(WIRE_RELAYED_SUBJECT, part, choice >= 8 && !is_home ? 2 : 0);
+	/* The index of aborts, which later formats save, has distances that vary by replica. */
+	if (choice < 3 || dp_transactions_check_relayed(leader, &part) == QR_OK) {
+		propose_as(WIRE_RELAYED_SUBJECT, part,
+			   choice >= 8 && !is_home && format == STORE_FORMAT_CLOSABLE ? 2 : 0);
+	}
+}
+
+/** The latest mark of this number. After an abort, the test may use the number again. */
+static qr_index last_end(uint64_t number, qr_index index)
+{
+	while (index != 0 &&
+	       (entries[index].number != number || entries[index].effect < STORE_EFFECT_COMMIT))
+		index--;
+	return index;
+}
+
+/** The entry's participants follow `before` others in the part's list. */
+static void expect_listed(const struct dp_transaction *part, const struct logged *entry,
+			  uint32_t before)
+{
+	uint8_t missing[WIRE_PAGE_BYTES];
+	const qr_group wanted[] = {entry->first_participant - 1, entry->first_participant,
+				   entry->first_participant - 1};
+
+	for (uint32_t g = 0; g < entry->participants; g++) {
+		struct qr_span page = dp_participants_page(part, (before + g) / WIRE_PAGE_GROUPS);
+		qr_group group = entry->first_participant + g;
+
+		assert_memory_equal(page.data + (before + g) % WIRE_PAGE_GROUPS * sizeof(group),
+				    &group, sizeof(group));
+	}
+	assert_int_equal(
+		dp_participants_find_missing(
+			part, (struct qr_span){(const uint8_t *)wanted, sizeof(wanted)}, missing)
+			.size_bytes,
+		sizeof(qr_group));
+	assert_memory_equal(missing, wanted, sizeof(qr_group));
 }
 
 /** An unmarked relayed part holds what its chunks in the log have brought. */
 static void expect_amendments(const struct dp_partition_state *state)
 {
+	uint32_t page_count = 0;
+
 	for (uint32_t p = 0; p < state->transactions.count; p++) {
 		const struct dp_transaction *part = state->transactions.parts[p];
 		struct wire_claim offset = {0};
 		uint32_t participants = 0;
 
+		page_count +=
+			(uint32_t)((qr_later(part->participants_bytes, 1) - 1) / WIRE_PAGE_BYTES);
 		if (!dp_transaction_is_relayed(part) || part->marked != 0)
 			continue;
 		for (qr_index i = 2; i <= state->last; i++) {
 			if (entries[i].number != part->key.number ||
 			    entries[i].effect == STORE_EFFECT_NONE)
 				continue;
+			if (i > last_end(part->key.number, state->last) &&
+			    entries[i].participants != 0)
+				expect_listed(part, &entries[i], participants);
 			participants = entries[i].effect == STORE_EFFECT_JOIN
 					       ? participants + entries[i].participants
 					       : 0;
@@ -283,6 +336,8 @@ static void expect_amendments(const struct dp_partition_state *state)
 		assert_int_equal(part->participants_bytes, participants * sizeof(qr_group));
 		assert_memory_equal(&part->offset, &offset, sizeof(offset));
 	}
+	assert_int_equal(state->transactions.page_count, page_count);
+	pages_seen += page_count;
 }
 
 static void take_step(struct qr_prng *prng, uint64_t oldest, bool is_relayed)
@@ -312,6 +367,7 @@ static void all_replicas_follow_the_model(void **state)
 		struct qr_prng prng;
 
 		qr_prng_init(&prng, seed);
+		format = seed % 6 == 0 ? STORE_FORMAT_PAGED : STORE_FORMAT_CLOSABLE;
 		for (unsigned step = 0; step < STEPS; step++) {
 			take_step(&prng, 4 + step / 40, seed % 3 == 0);
 			expect_amendments(leader);
@@ -326,6 +382,7 @@ static void all_replicas_follow_the_model(void **state)
 	}
 	for (unsigned e = STORE_EFFECT_NONE; e <= STORE_EFFECT_ABORT; e++)
 		assert_true(effects[e] > SEEDS);
+	assert_true(pages_seen > STEPS);
 }
 
 /* ---- votes and limits ---- */

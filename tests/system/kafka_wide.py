@@ -1,0 +1,129 @@
+#!/usr/bin/python3
+"""Kafka's transactions over more partitions than one page of a home's list, and with timeouts beyond 15 minutes."""
+
+import contextlib
+import json
+
+import gateways
+import tap
+from cluster import Daemons, wait_for
+from tap import check, equal
+from transactional import Producer
+
+WIDTH = 600
+LOGS = ("held", f"wide:partitions={WIDTH}")
+SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}, "storage": {"sessions": "16"}}
+WRITTEN = (0, 254, 255, 256, 509, 510, WIDTH - 1)  # the edges of the pages
+TIMED_OUT, LOADING, INVALID_TIMEOUT, FENCED = 7, 14, 50, 90
+DESCRIBE_TRANSACTIONS = 65
+HOUR_MS, WEEK_MS = 3_600_000, 604_800_000
+
+
+@contextlib.contextmanager
+def running():
+  with gateways.running(LOGS, SETTINGS) as site, Daemons(site.nodes) as site.daemons:
+    site.daemons.start()
+    yield site
+
+
+def patiently(request):
+  """Repeat a request while its error asks for that, as a client does."""
+  return wait_for(lambda: [error] if (error := request()) not in (LOADING, TIMED_OUT) else None, 120, "an answer")[0]
+
+
+def started(site, name, bumping=False, timeout_ms=HOUR_MS):
+  producer = Producer(site, name, bumping)
+  equal(patiently(lambda: producer.init(timeout_ms)), 0, "InitProducerId")
+  return producer
+
+
+def fill(producer, value, written=WRITTEN):
+  """Add all partitions, some of them twice, and write to a few."""
+  equal(patiently(lambda: max(producer.add("wide", *range(WIDTH), *WRITTEN))), 0, "adding the partitions")
+  equal({patiently(lambda partition=partition: producer.produce("wide", value, partition)[0]) for partition in written}, {0}, "the batches")
+
+
+def count(site, value):
+  """This waits until no transaction is undecided."""
+  return site.nodes.quorate("read", "wide", "--timeout", "60").stdout.split().count(value)
+
+
+def described(producer):
+  """The transaction's timeout, and the number of its partitions."""
+  name = producer.name.encode()
+  response = producer.ask(DESCRIBE_TRANSACTIONS, 0, bytes([2, len(name) + 1]) + name)
+  equal((response.take(">4xxh")[0], response.text(), response.text()), (0, producer.name, "Ongoing"), "the description")
+  timeout_ms = response.take(">i18x")[0]
+  return timeout_ms, len(set(response.take(f">{response.enter_topic()}i")))
+
+
+def begin_holding(site):
+  """A producer may ask for an hour by default, and no more"""
+  equal(Producer(site, "holder").init(HOUR_MS + 1), INVALID_TIMEOUT, "more than an hour")
+  site.holder = started(site, "holder")
+  equal((site.holder.send("held", b"held"), described(site.holder)), (0, (HOUR_MS, 1)), "the batch, and the description")
+
+
+def commit_and_abort(site):
+  """A wide transaction commits or aborts in all its partitions, also when a successor aborts it"""
+  producer = started(site, "wide")
+  fill(producer, b"first", range(WIDTH))
+  equal((described(producer), producer.end(True), count(site, b"first")), ((HOUR_MS, WIDTH), 0, WIDTH), "the description, the commit, and its records")
+  fill(producer, b"withdrawn", range(WIDTH))
+  equal((producer.end(False), count(site, b"withdrawn")), (0, 0), "the abort, and its records")
+  fill(producer, b"fenced")
+  heir = started(site, "wide", bumping=True)
+  equal((producer.end(True), count(site, b"fenced")), (FENCED, 0), "the old producer's commit, and its records")
+  equal({heir.produce("wide", b"joined", partition)[0] for partition in (*range(300), 0, 299)}, {0}, "batches that add their partitions")
+  equal((described(heir)[1], heir.end(True), count(site, b"joined")), (300, 0, 302), "their partitions, their commit, and their records")
+
+
+def status(site):
+  """The status names a transaction that has held readers back for a minute"""
+  warning = wait_for(lambda: next((text for text in site.nodes.status()["warnings"] if text.startswith("READERS WAIT")), None), 120, "the warning")
+  listed = json.loads(site.nodes.quorate("transaction", "list", "-o", "json").stdout)
+  check(listed[0]["id"] in warning and "1 record;" in warning, f"{warning} for {listed}")
+  equal(site.holder.end(True), 0, "the commit")
+  wait_for(lambda: not any(text.startswith("READERS WAIT") for text in site.nodes.status()["warnings"]), 60, "the end of the warning")
+
+
+def restarts(site):
+  """An operator may allow a week. Such a transaction survives the death of all gateways and nodes, and commits afterwards"""
+  def restart_gateways():
+    for node in site.nodes.nodes:
+      site.kill(node)
+    site.start()
+
+  site.flags = ["--transaction-max-timeout=7d"]
+  restart_gateways()
+  producer = started(site, "week", timeout_ms=WEEK_MS)
+  fill(producer, b"survivor")
+  site.nodes.kill_all()
+  site.nodes.start()
+  restart_gateways()
+  site.nodes.wait_healthy()
+  equal((described(producer), patiently(lambda: producer.end(True)), count(site, b"survivor")), ((WEEK_MS, WIDTH), 0, len(WRITTEN)),
+        "the description, the commit, and its records")
+
+
+def restored(site):
+  """A restore keeps a committed wide transaction whole. It aborts an open one at once, whose producer it has fenced"""
+  nodes, backup = site.nodes, f"{site.nodes.directory}/backup"
+  done, undone = started(site, "done"), started(site, "undone")
+  fill(done, b"done", range(WIDTH))
+  equal(done.end(True), 0, "the commit")
+  fill(undone, b"undone")
+  nodes.quorate_log("backup", nodes.data(1), "-o", backup)
+  for node in nodes.nodes:
+    site.daemons.kill(node)
+  nodes.kill_all()
+  for node in nodes.nodes:
+    nodes.quorate("recover", backup, "--node", str(node), "--yes", "--cut", "partial")
+  nodes.start()
+  site.daemons.start()
+  nodes.wait_healthy()
+  equal((count(site, b"done"), count(site, b"undone"), patiently(lambda: undone.end(True))), (WIDTH, 0, FENCED), "the records, and the late commit")
+
+
+if __name__ == "__main__":
+  tap.run([restored, begin_holding, commit_and_abort, status, restarts], running)
