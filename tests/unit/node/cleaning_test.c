@@ -214,8 +214,8 @@ static void claim(uint64_t number, const char *name, qr_offset offset, enum qr_e
 				   .offset = {.member = 1, .until = offset}};
 	uint8_t bytes[WIRE_PART_HEADER_MAX];
 	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
-	struct wire_step step = {1, WIRE_STEP_JOIN, header.id, WIRE_RELAYED_SUBJECT,
-				 .limit = offset};
+	struct wire_step step = {1,	    WIRE_STEP_JOIN,	  0,
+				 header.id, WIRE_RELAYED_SUBJECT, .limit = offset};
 
 	(void)snprintf(header.offset.name, sizeof(header.offset.name), "%s", name);
 	wire_put_part(&writer, &header);

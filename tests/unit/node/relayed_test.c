@@ -28,7 +28,8 @@ static enum qr_error join(struct wire_part header, uint64_t memo)
 {
 	uint8_t bytes[WIRE_PART_HEADER_MAX];
 	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
-	struct wire_step step = {1, WIRE_STEP_JOIN, header.id, WIRE_RELAYED_SUBJECT, .memo = memo};
+	struct wire_step step = {1,	    WIRE_STEP_JOIN,	  0,
+				 header.id, WIRE_RELAYED_SUBJECT, .memo = memo};
 	enum qr_error error;
 
 	header.expected = WIRE_ANY_OFFSET;

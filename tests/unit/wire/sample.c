@@ -612,7 +612,7 @@ static void sample_of_transaction(struct qr_prng *prng, enum wire_type type, uni
 		ret_it->step_reply = (struct wire_step_reply){
 			any(prng),	     any_error(prng), any_node(prng), state,	 groups,
 			up_to(prng, 1) != 0, any(prng),	      any(prng),      any(prng), any(prng),
-			any(prng),	     any(prng),	      any_note(prng)};
+			any(prng),	     any(prng),	      any_note(prng), 0,	 false};
 	} else if (type == WIRE_UNDECIDED) {
 		ret_it->undecided = (struct wire_undecided){any(prng), state % 2 != 0, any32(prng)};
 	} else {
