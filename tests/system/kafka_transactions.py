@@ -90,7 +90,7 @@ def fencing(site):
   equal(visible(site, "fenced"), [b"heir", b"heir"], "the records")
   stranger = Producer(site, "never seen")
   stranger.identity = heir.identity
-  equal((stranger.end(True), stranger.init(0), stranger.init(3600001)), (INVALID_MAPPING, INVALID_TIMEOUT, INVALID_TIMEOUT), "an unknown id, and wrong timeouts")
+  equal((stranger.end(True), stranger.init(0), stranger.init(3600001)), (INVALID_MAPPING, INVALID_TIMEOUT, INVALID_TIMEOUT), "an unknown id, and bad timeouts")
 
 
 def rivals(site):

@@ -471,9 +471,8 @@ void kafka_transaction_add(struct kafka_transaction *transaction, qr_group group
 		transaction->wanted_max = 2 * transaction->wanted_max + STEP_PARTICIPANTS;
 		wanted = kafka_pool_take(&transaction->request->pool, transaction->wanted_max,
 					 sizeof(*wanted));
-		if (transaction->wanted_count != 0)
-			memcpy(wanted, transaction->wanted,
-			       transaction->wanted_count * sizeof(*wanted));
+		for (uint32_t w = 0; w < transaction->wanted_count; w++)
+			wanted[w] = transaction->wanted[w];
 		transaction->wanted = wanted;
 	}
 	transaction->wanted[transaction->wanted_count++] = group;

@@ -24,9 +24,10 @@ static void enter(struct dp_resolution *resolution, enum dp_resolution_phase pha
 
 static uint32_t question_count(const struct dp_resolution *resolution)
 {
+	bool is_last_page = resolution->page == resolution->last_page;
+
 	if (resolution->phase == DP_RESOLUTION_MARK)
-		return resolution->count +
-		       (resolution->has_stray && resolution->page == resolution->last_page);
+		return resolution->count + (resolution->has_stray && is_last_page);
 	return resolution->phase == DP_RESOLUTION_VOTES ? resolution->count : 1;
 }
 

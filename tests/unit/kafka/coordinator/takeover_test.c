@@ -271,7 +271,23 @@ static void the_image_of_an_absent_member_only_grows_at_its_end(void **state)
 	kafka_buffer_fini(&after);
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+static int set_up_takeovers(void **state)
+{
+	is_pausing = false;
+	return set_up(state);
+}
+
+static int set_up_pauses(void **state)
+{
+	is_pausing = true;
+	return set_up(state);
+}
+
+#define CASE_WITH(name, way)                                                                       \
+	{                                                                                          \
+#name ", with " #way, name, set_up_##way, tear_down, NULL                          \
+	}
+#define CASE(name) CASE_WITH(name, takeovers), CASE_WITH(name, pauses)
 
 int main(void)
 {
@@ -287,8 +303,6 @@ int main(void)
 		CASE(a_member_that_has_joined_is_not_blamed_for_the_wait),
 		CASE(the_image_of_an_absent_member_only_grows_at_its_end),
 	};
-	int failure_count = cmocka_run_group_tests_name("takeovers", tests, NULL, NULL);
 
-	is_pausing = true;
-	return failure_count + cmocka_run_group_tests_name("pauses", tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, NULL, NULL);
 }
