@@ -88,7 +88,7 @@ def everywhere(nodes):
         one.finish()
     for node in (1, 2):
         keys = [(node, f"{log}/0") for log in LOGS]
-        check(met[node] - met_before[node] >= sum(map(wanted.get, keys)), f"node {node} has met too few damaged entries: {met}, of {wanted}")
+        check(met[node] - met_before[node] >= sum(map(wanted.get, keys)), f"node {node} has met too few damaged entries: {met_before}, {met}, of {wanted}")
         for key in keys:
             check(wanted[key] // 2 <= seen[key]["damaged"] <= wanted[key], f"{key} had {wanted[key]} damaged entries: {seen[key]}")
             wanted[key] = seen[key]["damaged"]

@@ -146,6 +146,9 @@ static void pump_repair(struct dp_core *core)
 			give_up(core);
 		} else if (!store_repair_is_busy(repair->group->log)) {
 			core->stats.repaired_entries++;
+			/* Later damage of that entry must count anew. */
+			if (repair->group->loss.lost_index == repair->missing.before.index + 1)
+				repair->group->loss.lost_index = 0;
 			dp_reader_forget(core, repair->group);
 			end_repair(repair);
 		}
