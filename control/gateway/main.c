@@ -29,7 +29,7 @@
 #define LOOPS_MAX 16u
 #define INITIAL_DELAY_MS 3000u			    /* as in Kafka */
 #define RETENTION_NS (KAFKA_SECOND * 3600 * 24 * 7) /* as Kafka's offsets.retention.minutes */
-#define TRANSACTION_MAX_NS (KAFKA_SECOND * 3600)    /* Flink asks for so much by default. */
+#define TRANSACTION_MAX_NS (KAFKA_SECOND * 3600)    /* An hour is Flink's default timeout. */
 
 struct options {
 	const char *config;

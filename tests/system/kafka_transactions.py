@@ -340,5 +340,6 @@ def restored(site):
   equal(visible(site, "restored", 1), [b"new", b"new"], "the records")
 
 
-tap.run([restored, commit_and_abort, fencing, rivals, late_requests, expired, repeated_renewals, offsets, last_place, members, limits, model,
-         abandoned_commit, deserted_init, unused_connection, restarts], running)
+if __name__ == "__main__":
+  tap.run([restored, commit_and_abort, fencing, rivals, late_requests, expired, repeated_renewals, offsets, last_place, members, limits, model,
+           abandoned_commit, deserted_init, unused_connection, restarts], running)

@@ -5,8 +5,10 @@ import contextlib
 import json
 
 import gateways
+import kafka_transactions
 import tap
 from cluster import Daemons, wait_for
+from kafka_transactions import FENCED, INVALID_TIMEOUT, patiently
 from tap import check, equal
 from transactional import Producer
 
@@ -14,7 +16,6 @@ WIDTH = 600
 LOGS = ("held", f"wide:partitions={WIDTH}")
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}, "storage": {"sessions": "16"}}
 WRITTEN = (0, 254, 255, 256, 509, 510, WIDTH - 1)  # the edges of the pages
-TIMED_OUT, LOADING, INVALID_TIMEOUT, FENCED = 7, 14, 50, 90
 DESCRIBE_TRANSACTIONS = 65
 HOUR_MS, WEEK_MS = 3_600_000, 604_800_000
 
@@ -26,15 +27,8 @@ def running():
     yield site
 
 
-def patiently(request):
-  """Repeat a request while its error asks for that, as a client does."""
-  return wait_for(lambda: [error] if (error := request()) not in (LOADING, TIMED_OUT) else None, 120, "an answer")[0]
-
-
 def started(site, name, bumping=False, timeout_ms=HOUR_MS):
-  producer = Producer(site, name, bumping)
-  equal(patiently(lambda: producer.init(timeout_ms)), 0, "InitProducerId")
-  return producer
+  return kafka_transactions.started(site, name, bumping, timeout_ms)
 
 
 def fill(producer, value, written=WRITTEN):

@@ -1,7 +1,7 @@
 /* Reads configurations out of verified snapshots and entries. Owns nothing. */
 #include "control/recovery/backup/members.h"
 
-/* Of a snapshot's state: docs/formats/snapshot.md. */
+/* These are sizes of fields in a snapshot's state (docs/formats/snapshot.md). */
 #define TERM_RUN_BYTES 16
 #define SESSION_REST_BYTES 32 /* between the id and the number of chunks */
 #define CHUNK_BYTES 28

@@ -179,7 +179,7 @@ int quorate_machine_open(struct quorate_client *client, const char *log,
 		quorate_machine_close(machine);
 		return error;
 	}
-	machine->transactor->is_machines = true;
+	machine->transactor->is_of_machine = true;
 	serve(machine);
 	*ret_machine = machine;
 	return QUORATE_OK;

@@ -90,7 +90,7 @@ static void take_result(struct quorate_transactor *transactor, int error)
 		}
 		part->consumer = NULL;
 	}
-	if (error != QUORATE_OK && !transactor->is_machines)
+	if (error != QUORATE_OK && !transactor->is_of_machine)
 		dp_share_note_failure(transactor->client, transactor, false);
 }
 

@@ -34,8 +34,8 @@ struct quorate_transactor {
 	uint32_t partition_count; /* in use, of all logs */
 
 	bool has_name;
-	bool is_machines; /* It publishes a state machine's outputs, and serves no consumer. */
-	bool is_running;  /* from the caller's begin to its commit or abort */
+	bool is_of_machine;	  /* A state machine's transactor serves no consumer. */
+	bool is_running;	  /* from the caller's begin to its commit or abort */
 	struct dp_outcome result; /* of the latest transaction; AGAIN while the machine works */
 	uint64_t size_bytes;
 	uint64_t blocked_bytes;		      /* `size_bytes` when a record last had to wait */
