@@ -71,7 +71,7 @@ endforeach
 compression_dep = declare_dependency(dependencies: compression_headers)
 
 if not with_programs
-  foreach folder : ['consensus/base', 'consensus/wire', 'consensus/seal', 'dataplane/config', 'dataplane/keys', 'dataplane/client']
+  foreach folder : ['consensus/base', 'consensus/wire', 'consensus/seal', 'dataplane/host', 'dataplane/config', 'dataplane/keys', 'dataplane/client']
     subdir(folder)
   endforeach
   subdir_done()

@@ -12,7 +12,7 @@ ctl_api_libraries = ctl_simple_libraries
 # that it alone uses in ARCHIVE_libraries.
 foreach row : [
   ['ctl_base', ctl_base_sources, ['qr_base', 'qr_wire', 'qr_seal', 'qr_client_socket', 'jansson', 'curl', 'threads']],
-  ['ctl_cluster', ctl_cluster_sources, ['ctl_base', 'qr_config', 'qr_keys'] + client_uses + ['qr_hosts']],
+  ['ctl_cluster', ctl_cluster_sources, ['ctl_base', 'qr_config', 'qr_keys'] + client_uses],
   ['ctl_membership', ctl_membership_sources, ['ctl_base', 'ctl_cluster']],
   ['ctl_token', ctl_token_sources, ['ctl_base', 'threads']],
   ['ctl_tls', ctl_tls_sources, ['ctl_base', 'qr_keys', 'threads']],

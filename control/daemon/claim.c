@@ -6,7 +6,7 @@
 #include "control/shared/base/complain.h"
 
 #include "consensus/base/address.h"
-#include "dataplane/client/base/listener.h"
+#include "dataplane/host/listener.h"
 
 #include <errno.h>
 #include <fcntl.h>

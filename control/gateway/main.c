@@ -14,9 +14,9 @@
 #include "control/shared/tls/files.h"
 
 #include "dataplane/client/auth/access.h"
-#include "dataplane/client/base/time_slice.h"
 #include "dataplane/config/hosts.h"
 #include "dataplane/config/quantity.h"
+#include "dataplane/host/time_slice.h"
 #include "dataplane/keys/keys.h"
 #include "dataplane/notify/notify.h"
 

@@ -11,7 +11,7 @@
 #include "dataplane/bench/ledger.h"
 #include "dataplane/bench/options.h"
 #include "dataplane/bench/schedule.h"
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
 
 #define DP_BENCH_BURSTS 65536u /* a power of two */
 

@@ -8,7 +8,7 @@
 #include "consensus/seal/alias.h"
 #include "dataplane/bench/content.h"
 #include "dataplane/bench/schedule.h"
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
 #include "dataplane/config/config.h"
 #include "dataplane/config/quantity.h"
 

@@ -9,7 +9,7 @@
 
 #include "consensus/base/address.h"
 #include "consensus/base/assert.h"
-#include "dataplane/client/base/clock.h"
+#include "dataplane/host/clock.h"
 #include "dataplane/packet/fragments.h"
 #include "dataplane/port/internal.h"
 #include "dataplane/port/plugin.h"

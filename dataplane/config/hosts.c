@@ -4,10 +4,10 @@
  */
 #include "dataplane/config/hosts.h"
 
-#include "dataplane/client/base/clock.h"
-#include "dataplane/client/base/hostname.h"
-#include "dataplane/client/base/listener.h"
 #include "dataplane/config/keys.h"
+#include "dataplane/host/clock.h"
+#include "dataplane/host/hostname.h"
+#include "dataplane/host/listener.h"
 
 #include <poll.h>
 #include <pthread.h>

@@ -8,6 +8,7 @@ qr_config_sources = files(
   'daemons.c',
   'devices.c',
   'finish.c',
+  'hosts.c',
   'keys.c',
   'nodes.c',
   'parse.c',
@@ -19,6 +20,3 @@ qr_config_sources = files(
   'tree.c',
   'value.c',
 )
-
-# Apart from the rest, because it needs the library's resolver.
-qr_hosts_sources = files('hosts.c')

@@ -1,6 +1,6 @@
 /*
  * A node's records as lines of its administration socket, and back. The node and the control daemon
- * both use these functions, so neither knows the words. dataplane/admin/commands.h has the
+ * both use these functions, so neither knows the words. dataplane/quorated/commands.h has the
  * commands.
  *
  *   log     65536 events 0 1,2,3 1,2,3 quorum 0 - [old]

@@ -15,7 +15,7 @@
  */
 #include "consensus/base/assert.h"
 #include "consensus/base/crc.h"
-#include "dataplane/client/machine/channels.h"
+#include "dataplane/client/protocol/channels.h"
 #include "dataplane/node/core.h"
 
 #include <stdio.h>

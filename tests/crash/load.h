@@ -5,7 +5,7 @@
 #ifndef QR_TESTS_CRASH_LOAD_H
 #define QR_TESTS_CRASH_LOAD_H
 
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
 #include "tests/crash/cluster.h"
 
 #define LOAD_PRODUCERS_PER_GROUP 2

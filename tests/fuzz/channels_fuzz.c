@@ -5,7 +5,7 @@
  */
 #include "consensus/base/assert.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/unit/client/machine/echo.h"
+#include "tests/unit/client/protocol/echo.h"
 
 #define STEP_BYTES 4
 #define STEPS_MAX 200

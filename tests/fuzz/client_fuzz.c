@@ -10,8 +10,8 @@
  */
 #include "consensus/base/assert.h"
 #include "consensus/wire/wait.h"
-#include "dataplane/client/machine/internal.h"
-#include "dataplane/client/machine/waitset.h"
+#include "dataplane/client/protocol/internal.h"
+#include "dataplane/client/protocol/waitset.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

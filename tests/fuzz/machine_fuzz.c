@@ -1,6 +1,6 @@
 /* Any bytes as a state machine's label, catalog and senders. What is accepted must encode alike. */
 #include "consensus/base/assert.h"
-#include "dataplane/client/replicated/senders.h"
+#include "dataplane/client/state_machine/senders.h"
 #include "tests/fuzz/fuzz.h"
 
 #define SENDERS 4

@@ -22,7 +22,7 @@ fuzz_targets = {
   },
   'base': {'deps': [qr_node_dep], 'rounds': 50000},
   'body': {'deps': [ctl_api_dep], 'rounds': 30000},
-  'channels': {'deps': [qr_client_dep], 'sources': files('../unit/client/machine/echo.c'), 'rounds': 10000},
+  'channels': {'deps': [qr_client_dep], 'sources': files('../unit/client/protocol/echo.c'), 'rounds': 10000},
   'machine': {'deps': [qr_client_dep]},
   'client': {'deps': [qr_client_dep], 'rounds': 50000},
   'config': {'deps': [qr_config_dep, qr_wire_dep], 'long': true},

@@ -4,7 +4,7 @@
  */
 #include "tests/sim/attributes.h"
 
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
 #include "tests/sim/bases.h"
 #include "tests/sim/world.h"
 

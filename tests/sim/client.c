@@ -6,7 +6,7 @@
 #include "tests/sim/client.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/client/machine/internal.h"
+#include "dataplane/client/protocol/internal.h"
 #include "tests/sim/attributes.h"
 #include "tests/sim/bases.h"
 #include "tests/sim/cleaners.h"

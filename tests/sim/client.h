@@ -5,8 +5,8 @@
 #ifndef QR_TEST_SIM_CLIENT_H
 #define QR_TEST_SIM_CLIENT_H
 
-#include "dataplane/client/machine/candidate.h"
-#include "dataplane/client/machine/member.h"
+#include "dataplane/client/protocol/candidate.h"
+#include "dataplane/client/protocol/member.h"
 #include "tests/sim/logs.h"
 #include "tests/sim/net.h"
 #include "tests/sim/transactors.h"

@@ -2,7 +2,7 @@
  * The committed logs, and everything that is compared with them.
  */
 #include "consensus/base/assert.h"
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
 #include "dataplane/node/state.h"
 #include "storage/engine/internal.h"
 #include "tests/sim/attributes.h"

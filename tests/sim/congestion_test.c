@@ -1,5 +1,5 @@
 /* Clients append more than the links between the nodes can carry. */
-#include "dataplane/client/machine/internal.h"
+#include "dataplane/client/protocol/internal.h"
 #include "tests/sim/story.h"
 
 #define LINK_BYTES_PER_SECOND 2500000u /* 20 Mbit/s */

@@ -6,7 +6,7 @@
 #include "tests/sim/story.h"
 
 #include "consensus/base/crc.h"
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
 
 /* ---- leaders without a quorum ---- */
 

@@ -1,13 +1,13 @@
 /*
- * Replicated state machines (dataplane/client/replicated) in the simulator. Each client is an
+ * Replicated state machines (dataplane/client/state_machine) in the simulator. Each client is an
  * instance of one program, which records what it does and compares that with the other instances.
  * The last client only reads the outputs. Groups 1 to 3 are the machine's, and group 4 has its
  * outputs. Property 47.
  *
  * Usage: sim-machines [FIRST_SEED COUNT]
  */
-#include "dataplane/client/machine/internal.h"
-#include "dataplane/client/replicated/instance.h"
+#include "dataplane/client/protocol/internal.h"
+#include "dataplane/client/state_machine/instance.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/story.h"
 

@@ -4,7 +4,7 @@
  * it leaves, every write once it is there.
  */
 #include "consensus/wire/rows.h"
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
 #include "dataplane/node/state.h"
 #include "storage/engine/internal.h"
 #include "tests/sim/oracle.h"

@@ -2,7 +2,7 @@
 #ifndef QR_TEST_SIM_RIVALS_H
 #define QR_TEST_SIM_RIVALS_H
 
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
 #include "tests/sim/world.h"
 
 /** Choose how a new producer competes. Once the faults are over, all lift the fence. */

@@ -4,8 +4,8 @@
 #include "tests/sim/security.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/client/machine/channels.h"
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/channels.h"
+#include "dataplane/client/protocol/machine.h"
 #include "dataplane/node/state.h"
 #include "tests/sim/world.h"
 

@@ -1,7 +1,7 @@
 /*
  * A cluster is secured and its key replaced while clients append: nobody notices.
  */
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
 #include "tests/sim/story.h"
 
 #define STEP_NS STORY_SECOND

@@ -2,7 +2,7 @@
 #ifndef QR_TEST_SIM_TRANSACTORS_H
 #define QR_TEST_SIM_TRANSACTORS_H
 
-#include "dataplane/client/machine/transactor.h"
+#include "dataplane/client/protocol/transactor.h"
 #include "tests/sim/logs.h"
 
 struct sim_client;

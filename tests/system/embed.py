@@ -27,7 +27,7 @@ executable('user', 'append_and_read.c', 'names.c', dependencies: dependency('quo
 
 # A program's own names may be those that the library uses inside.
 NAMES = """
-#if __has_include("machine/machine.h") || __has_include("consensus/base/error.h")
+#if __has_include("protocol/machine.h") || __has_include("consensus/base/error.h")
 #error "internal headers are in reach"
 #endif
 int dp_client_poll = 1, qr_crc32c = 2, quorate_arena = 3;

@@ -4,7 +4,7 @@
 
 port_eal = files('port/eal.c')
 packet_flat = files('packet/flat.c')
-client_fake = files('client/machine/fake.c')
+client_fake = files('client/protocol/fake.c')
 wire_sample = files('wire/sample.c')
 control_fake_node = files('control/fake_node.c')
 control_http_rig = files('control/http_client.c', 'control/http_rig.c')
@@ -22,7 +22,7 @@ api_fake_exe = executable('api-fake', files('control/api_fake.c', 'control/fake_
 
 unit_tests = {}
 
-subdir('admin')
+subdir('quorated')
 subdir('base')
 subdir('bench')
 subdir('check')

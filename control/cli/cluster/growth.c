@@ -14,8 +14,8 @@
 #include "control/shared/token/secret.h"
 
 #include "consensus/base/address.h"
-#include "dataplane/client/base/listener.h"
 #include "dataplane/config/text.h"
+#include "dataplane/host/listener.h"
 #include "dataplane/keys/keys.h"
 
 #include <stdlib.h>

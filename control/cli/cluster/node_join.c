@@ -23,7 +23,7 @@
 #include "control/shared/token/secret.h"
 
 #include "consensus/base/address.h"
-#include "dataplane/client/base/listener.h"
+#include "dataplane/host/listener.h"
 #include "dataplane/keys/keys.h"
 
 #include <dirent.h>

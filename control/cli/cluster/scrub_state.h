@@ -1,6 +1,6 @@
 /*
  * What the nodes of this machine say of a pass of their scrub: the answers to "scrub start" and
- * "scrub status" of their administration sockets (dataplane/admin/commands.h).
+ * "scrub status" of their administration sockets (dataplane/quorated/commands.h).
  */
 #ifndef CTL_CLI_SCRUB_STATE_H
 #define CTL_CLI_SCRUB_STATE_H

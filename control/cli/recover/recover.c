@@ -16,8 +16,8 @@
 #include "control/shared/records/moment.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/client/base/listener.h"
 #include "dataplane/config/hosts.h"
+#include "dataplane/host/listener.h"
 
 #include <errno.h>
 #include <signal.h>

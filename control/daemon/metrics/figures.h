@@ -1,7 +1,7 @@
 /*
  * What the quorated of this machine has counted and measured: the `figures` of its administration
- * socket (dataplane/admin/figures.h), taken apart. Names that are not known here are kept or passed
- * over, so either side can be the newer one.
+ * socket (dataplane/quorated/figures.h), taken apart. Names that are not known here are kept or
+ * passed over, so either side can be the newer one.
  */
 #ifndef CTL_METRICS_FIGURES_H
 #define CTL_METRICS_FIGURES_H

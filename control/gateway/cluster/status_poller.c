@@ -6,8 +6,8 @@
 #include "control/shared/cluster/history.h"
 
 #include "consensus/wire/rows.h"
-#include "dataplane/client/base/clock.h"
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
+#include "dataplane/host/clock.h"
 
 #define PAUSE_NS (150 * DP_MS)
 #define PAUSE_PER_GROUP_NS (DP_MS / 20) /* between hurried passes, which would slow elections */

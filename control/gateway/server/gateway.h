@@ -21,8 +21,8 @@
 #include "control/shared/tls/files.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/client/base/clock.h"
 #include "dataplane/client/core/prefetch_pool.h"
+#include "dataplane/host/clock.h"
 
 #include <stdatomic.h>
 #include <sys/queue.h>

@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "dataplane/client/base/clock.h"
+#include "dataplane/host/clock.h"
 
 #define REUSE_MAX_S 300 /* after this long, the credential process runs again */
 

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "dataplane/client/base/clock.h"
+#include "dataplane/host/clock.h"
 
 #define SMALL_BYTES 1000u
 #define MEDIUM_BYTES ((size_t)1 << 20)

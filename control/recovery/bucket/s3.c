@@ -20,8 +20,8 @@
 #include <nettle/sha2.h>
 
 #include "control/recovery/bucket/credentials.h"
-#include "dataplane/client/base/clock.h"
-#include "dataplane/client/base/loaded.h"
+#include "dataplane/host/clock.h"
+#include "dataplane/host/loaded.h"
 
 #define XML_MAX_BYTES ((size_t)16 << 20)
 #define FIRST_TRIES 4 /* until a request has succeeded, so that a wrong URL fails quickly */

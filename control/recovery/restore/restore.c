@@ -430,8 +430,8 @@ static enum qr_error write_mark(struct restore *restore, int folder)
 }
 
 /**
- * The node refuses a configuration that contradicts this list (dataplane/admin/sections.c). Backups
- * have no names, and an empty list makes the node ask its peers instead.
+ * The node refuses a configuration that contradicts this list (dataplane/quorated/sections.c).
+ * Backups have no names, and an empty list makes the node ask its peers instead.
  */
 static enum qr_error write_sections(struct restore *restore, int folder)
 {

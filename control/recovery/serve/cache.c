@@ -6,7 +6,7 @@
 
 #include "control/recovery/archive/catalog.h"
 #include "control/recovery/archive/gaps.h"
-#include "dataplane/client/base/clock.h"
+#include "dataplane/host/clock.h"
 
 #include <pthread.h>
 #include <stdio.h>

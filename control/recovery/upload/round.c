@@ -7,7 +7,7 @@
 #include "consensus/base/prng.h"
 #include "consensus/base/search.h"
 #include "control/recovery/archive/catalog.h"
-#include "dataplane/client/base/clock.h"
+#include "dataplane/host/clock.h"
 
 #include <stdio.h>
 

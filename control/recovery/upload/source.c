@@ -6,7 +6,7 @@
 
 #include "consensus/base/assert.h"
 #include "control/recovery/upload/scan.h"
-#include "dataplane/client/base/clock.h"
+#include "dataplane/host/clock.h"
 
 #include <inttypes.h>
 #include <time.h>

@@ -5,7 +5,7 @@
 #include "control/shared/base/curl.h"
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
-#include "dataplane/client/base/loaded.h"
+#include "dataplane/host/loaded.h"
 
 #include "consensus/base/verify_result.h"
 

@@ -1,7 +1,7 @@
 /*
  * The administration sockets of the quorated processes of this machine: RUN_DIR/admin-PREFIX.sock,
- * SOCK_SEQPACKET, one text command and one text answer a packet; dataplane/admin/commands.h has the
- * commands.
+ * SOCK_SEQPACKET, one text command and one text answer a packet; dataplane/quorated/commands.h has
+ * the commands.
  */
 #ifndef CTL_CLUSTER_ADMIN_H
 #define CTL_CLUSTER_ADMIN_H

@@ -21,8 +21,8 @@
 
 #include "consensus/seal/policy.h"
 #include "dataplane/client/auth/credentials.h"
-#include "dataplane/client/machine/channels.h"
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/channels.h"
+#include "dataplane/client/protocol/machine.h"
 
 #define DP_ACCESS_DAEMONS_MAX WIRE_DESCRIPTION_NODES
 

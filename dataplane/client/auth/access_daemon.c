@@ -6,7 +6,7 @@
 
 #include "consensus/base/address.h"
 #include "consensus/base/assert.h"
-#include "dataplane/client/base/listener.h"
+#include "dataplane/host/listener.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -8,7 +8,7 @@
 #include "dataplane/client/auth/access.h"
 #include "dataplane/client/auth/daemon_address.h"
 #include "dataplane/client/auth/ticket_request.h"
-#include "dataplane/client/base/clock.h"
+#include "dataplane/host/clock.h"
 
 #define NODES_MAX (2 * DP_CLIENT_SEEDS_MAX)
 #define NO_CREDENTIALS                                                                             \

@@ -4,7 +4,7 @@
  */
 #include "dataplane/client/auth/access_internal.h"
 
-#include "dataplane/client/base/listener.h"
+#include "dataplane/host/listener.h"
 #include "dataplane/keys/keys.h"
 #include "dataplane/keys/local.h"
 

@@ -8,7 +8,7 @@
 #define DP_CLIENT_AUTH_CREDENTIALS_H
 
 #include "consensus/base/codec.h"
-#include "dataplane/client/base/reason.h"
+#include "dataplane/host/reason.h"
 
 #include <limits.h>
 

@@ -6,8 +6,8 @@
 #define DP_CLIENT_AUTH_DAEMON_ADDRESS_H
 
 #include "dataplane/client/auth/credentials.h"
-#include "dataplane/client/base/hostname.h"
-#include "dataplane/client/base/loaded.h"
+#include "dataplane/host/hostname.h"
+#include "dataplane/host/loaded.h"
 
 #define DP_ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define DP_DAEMON_ADDRESS_MAX 256

@@ -11,7 +11,7 @@
 #ifndef DP_CLIENT_CORE_BATCHES_H
 #define DP_CLIENT_CORE_BATCHES_H
 
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
 #include "dataplane/client/quorate.h"
 
 #define DP_LOG_PARTITIONS_MAX 1024u /* of one log, as the configuration of nodes has it */

@@ -22,7 +22,7 @@
 #include "consensus/wire/loan.h"
 #include "dataplane/client/core/client.h"
 #include "dataplane/client/core/prefetch_pool.h"
-#include "dataplane/client/machine/waitset.h"
+#include "dataplane/client/protocol/waitset.h"
 
 #include <stdlib.h>
 

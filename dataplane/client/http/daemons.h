@@ -12,8 +12,8 @@
 
 #include "dataplane/client/auth/access.h"
 #include "dataplane/client/auth/daemon_address.h"
-#include "dataplane/client/base/clock.h"
 #include "dataplane/client/http/response.h"
+#include "dataplane/host/clock.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

@@ -7,7 +7,7 @@
 
 #include "consensus/base/address.h"
 #include "consensus/wire/known.h"
-#include "dataplane/client/base/listener.h"
+#include "dataplane/host/listener.h"
 #include "dataplane/keys/keys.h"
 #include "dataplane/keys/local.h"
 

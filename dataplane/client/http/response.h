@@ -6,8 +6,8 @@
 #define DP_CLIENT_HTTP_RESPONSE_H
 
 #include "dataplane/client/auth/credentials.h"
-#include "dataplane/client/base/loaded.h"
 #include "dataplane/client/quorate_service.h"
+#include "dataplane/host/loaded.h"
 
 /** Zeroed memory is an empty one. */
 struct dp_bytes {

@@ -4,7 +4,7 @@
  */
 #include "dataplane/client/net/endpoints.h"
 
-#include "dataplane/client/base/clock.h"
+#include "dataplane/host/clock.h"
 
 #include <poll.h>
 #include <stdlib.h>

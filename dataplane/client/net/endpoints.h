@@ -7,9 +7,9 @@
 #ifndef DP_CLIENT_NET_ENDPOINTS_H
 #define DP_CLIENT_NET_ENDPOINTS_H
 
-#include "dataplane/client/base/hostname.h"
-#include "dataplane/client/base/reason.h"
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
+#include "dataplane/host/hostname.h"
+#include "dataplane/host/reason.h"
 
 struct dp_endpoints {
 	uint32_t count;

@@ -7,9 +7,9 @@
 
 #include "consensus/base/address.h"
 #include "dataplane/client/auth/access.h"
-#include "dataplane/client/base/clock.h"
 #include "dataplane/client/net/endpoints.h"
 #include "dataplane/client/quorate_transport.h"
+#include "dataplane/host/clock.h"
 
 #include <signal.h>
 

@@ -4,7 +4,7 @@
 #ifndef DP_CLIENT_RECORDS_CONSUMER_H
 #define DP_CLIENT_RECORDS_CONSUMER_H
 
-#include "dataplane/client/machine/member.h"
+#include "dataplane/client/protocol/member.h"
 #include "dataplane/client/quorate_groups.h"
 #include "dataplane/client/records/handle.h"
 #include "dataplane/client/records/kafka_batch.h"

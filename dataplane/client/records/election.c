@@ -1,8 +1,8 @@
 /*
- * The public interface of elections. Owns a candidate (machine/candidate.h), which exists once the
+ * The public interface of elections. Owns a candidate (protocol/candidate.h), which exists once the
  * log is found. A crash leaves the lease to expire.
  */
-#include "dataplane/client/machine/candidate.h"
+#include "dataplane/client/protocol/candidate.h"
 #include "dataplane/client/quorate_elections.h"
 #include "dataplane/client/records/handle.h"
 

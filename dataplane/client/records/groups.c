@@ -11,7 +11,7 @@
 #include "consensus/wire/election.h"
 #include "dataplane/client/records/admin.h"
 #include "dataplane/client/records/handle.h"
-#include "dataplane/client/replicated/format.h"
+#include "dataplane/client/state_machine/format.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
 #ifndef DP_CLIENT_RECORDS_KAFKA_BATCH_H
 #define DP_CLIENT_RECORDS_KAFKA_BATCH_H
 
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
 
 #define DP_KAFKA_HEADER_BYTES 61u
 #define DP_KAFKA_EXPANDED_MAX_BYTES (33u << 20) /* of one batch's records, once decompressed */

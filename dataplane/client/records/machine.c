@@ -1,5 +1,5 @@
 /*
- * The public interface of state machines. Owns an instance (replicated/instance.h), and the
+ * The public interface of state machines. Owns an instance (state_machine/instance.h), and the
  * transactor that publishes its outputs.
  */
 #include "dataplane/client/records/machine.h"

@@ -3,7 +3,7 @@
 #define DP_CLIENT_RECORDS_MACHINE_H
 
 #include "dataplane/client/records/transaction.h"
-#include "dataplane/client/replicated/instance.h"
+#include "dataplane/client/state_machine/instance.h"
 
 struct quorate_machine {
 	struct dp_handle handle;

@@ -8,7 +8,7 @@
 #include "consensus/wire/groups.h"
 #include "dataplane/client/auth/credentials.h"
 #include "dataplane/client/core/batches.h"
-#include "dataplane/client/replicated/instance.h"
+#include "dataplane/client/state_machine/instance.h"
 
 struct dp_writer_settings {
 	bool keeps_all; /* results */

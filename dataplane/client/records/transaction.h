@@ -2,7 +2,7 @@
 #ifndef DP_CLIENT_RECORDS_TRANSACTION_H
 #define DP_CLIENT_RECORDS_TRANSACTION_H
 
-#include "dataplane/client/machine/transactor.h"
+#include "dataplane/client/protocol/transactor.h"
 #include "dataplane/client/quorate_transactions.h"
 #include "dataplane/client/records/consumer.h"
 

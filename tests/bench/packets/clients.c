@@ -8,7 +8,7 @@
 
 #include <time.h>
 
-#define RECEIPT_EVERY 16 /* as in dataplane/client/machine/flow.c */
+#define RECEIPT_EVERY 16 /* as in dataplane/client/protocol/flow.c */
 #define PATIENCE_NS 100000000u
 #define TICKET_LIFE_MS 3600000u
 

@@ -4,7 +4,7 @@
 #include "control/gateway/cluster/status_poller.h"
 
 #include "consensus/wire/rows.h"
-#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/protocol/machine.h"
 #include "tests/unit/unit.h"
 
 static struct kafka_status_poller poller;

@@ -26,7 +26,7 @@
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/units.h"
-#include "dataplane/client/base/loaded.h"
+#include "dataplane/host/loaded.h"
 
 #define MILLISECOND 1000000u
 #define RAISE "raise the daemon's limits"

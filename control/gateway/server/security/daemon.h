@@ -6,7 +6,7 @@
 
 #include "control/gateway/server/request.h"
 
-#include "dataplane/client/base/reason.h"
+#include "dataplane/host/reason.h"
 
 #include <jansson.h>
 

@@ -3,7 +3,7 @@
  */
 #include "dataplane/client/core/client.h"
 #include "dataplane/client/core/prefetch_pool.h"
-#include "tests/unit/client/machine/fake.h"
+#include "tests/unit/client/protocol/fake.h"
 #include "tests/unit/unit.h"
 
 #define QUEUES_MAX 40u /* more than can fetch at once */

@@ -1,6 +1,6 @@
 /* The contract of quorate_transport.h, against a transport that reaches nobody. */
 #include "dataplane/client/core/client.h"
-#include "dataplane/client/machine/internal.h"
+#include "dataplane/client/protocol/internal.h"
 #include "tests/unit/unit.h"
 
 #include <poll.h>

@@ -1,0 +1,166 @@
+/*
+ * An instance's candidacy, and the records that only the elected instance appends: ticks and
+ * digests. Owns the queue of digests.
+ *
+ * Both kinds are harmless if they come twice, or from an instance that has lost its lease.
+ */
+#include "dataplane/client/state_machine/internal.h"
+
+#define STUCK_NS (5000 * DP_INSTANCE_MS)
+#define DIGESTS_NS (100 * DP_INSTANCE_MS)
+#define DIGEST_BYTES 16u
+#define DIGESTS_MAX_BYTES (16u << 10) /* in one record */
+
+/* ---- the candidacy ---- */
+
+/** An instance that lags, or takes no events, would hold up the timer and the outputs. */
+static bool is_fit(struct dp_instance *instance)
+{
+	qr_ns lease_ns = instance->config.candidacy.lease_ms * DP_INSTANCE_MS;
+	bool is_elected = dp_instance_is_elected(instance);
+
+	if (instance->is_leaving) {
+		return is_elected &&
+		       (dp_outbox_has_any_before(&instance->outbox, instance->applied) ||
+			instance->saver.phase != DP_SAVER_IDLE);
+	}
+	if (!instance->config.is_candidate || instance->feed.phase != DP_FEED_APPLYING)
+		return false;
+	if (!dp_outbox_has_room(instance))
+		return true; /* Only publishing lets this instance continue. */
+	return instance->feed.has_caught_up && (is_elected || !instance->saver.is_with_program) &&
+	       instance->now_ns < instance->progress_ns + qr_later(lease_ns, STUCK_NS);
+}
+
+static void campaign(struct dp_instance *instance)
+{
+	struct dp_candidate *candidate = &instance->candidate;
+
+	if (candidate->error != QR_OK)
+		dp_instance_warn(instance, DP_ELECTING, candidate->error);
+	candidate->error = QR_OK;
+	dp_candidate_turn(candidate, instance->now_ns);
+	if (!is_fit(instance)) {
+		if (candidate->campaign.op == WIRE_CAMPAIGN_RUN)
+			dp_candidate_resign(candidate);
+	} else if (candidate->campaign.op == WIRE_CAMPAIGN_OBSERVE) {
+		dp_candidate_campaign(candidate);
+	}
+	dp_candidate_turn(candidate, instance->now_ns);
+	instance->due_ns = qr_earlier(instance->due_ns, dp_candidate_deadline(candidate));
+}
+
+/* ---- the timer ---- */
+
+void dp_instance_set_timer(struct dp_instance *instance, uint64_t time_ns)
+{
+	QR_ASSERT(dp_instance_is_applying(instance));
+	instance->timer_ns = time_ns;
+}
+
+/** An own tick corrects the estimate in both directions, because clocks drift and step. */
+void dp_duties_note_time(struct dp_instance *instance, const struct dp_received *record)
+{
+	int64_t clock_offset_ns = (int64_t)(record->time_ns - record->arrived_ns);
+
+	if (record->label.kind == DP_LABEL_TICK && record->label.author == instance->author) {
+		instance->is_ticking = false;
+		instance->knows_clock = true;
+		instance->clock_offset_ns = clock_offset_ns;
+		instance->duties_ns = record->arrived_ns + DP_INSTANCE_MS;
+	} else if (clock_offset_ns > instance->clock_offset_ns) {
+		instance->clock_offset_ns = clock_offset_ns;
+	}
+}
+
+/** The instance needs no wall clock: its first tick tells it the cluster's time. */
+static void tick(struct dp_instance *instance)
+{
+	uint64_t time_ns = instance->now_ns + (uint64_t)instance->clock_offset_ns;
+	uint64_t left_ns = qr_earlier(qr_later(instance->timer_ns, time_ns) - time_ns, INT64_MAX);
+
+	if (instance->timer_ns != 0 && !instance->is_ticking &&
+	    (!instance->knows_clock || dp_instance_await(instance, instance->now_ns + left_ns))) {
+		instance->is_ticking =
+			dp_instance_append(instance, (struct dp_label){.kind = DP_LABEL_TICK},
+					   (struct qr_span){0}) == QR_OK;
+	}
+}
+
+/* ---- digests ---- */
+
+void dp_instance_digest(struct dp_instance *instance, uint64_t digest)
+{
+	struct dp_fifo *digests = &instance->digests;
+
+	QR_ASSERT(dp_instance_is_applying(instance));
+	if (dp_fifo_bytes(digests) == 0 ||
+	    instance->latest_digest->offset != instance->event.offset) {
+		while ((instance->latest_digest =
+				dp_fifo_push(digests, sizeof(struct dp_digest))) == NULL)
+			dp_fifo_pop(digests);
+	}
+	*instance->latest_digest = (struct dp_digest){instance->event.offset, digest};
+}
+
+void dp_duties_check_digests(struct dp_instance *instance, struct qr_span digests)
+{
+	struct qr_reader reader = qr_reader_over(digests.data, digests.size_bytes);
+
+	while (qr_reader_left(&reader) >= DIGEST_BYTES) {
+		qr_offset offset = qr_read_u64(&reader);
+		uint64_t value = qr_read_u64(&reader);
+		const struct dp_digest *own;
+
+		while ((own = dp_fifo_peek(&instance->digests)) != NULL && own->offset <= offset) {
+			if (own->offset == offset && own->value != value) {
+				dp_instance_end(instance, DP_CHECKING, QR_CORRUPT);
+				instance->end.offset = offset;
+				return;
+			}
+			dp_fifo_pop(&instance->digests);
+		}
+	}
+}
+
+/** One record of digests is under way at a time, and its return empties the front of the queue. */
+static void send_digests(struct dp_instance *instance)
+{
+	const struct dp_digest *own = dp_fifo_peek(&instance->digests);
+	uint64_t position = instance->digests.head;
+	uint8_t bytes[DIGESTS_MAX_BYTES];
+	struct qr_writer writer;
+	size_t room_bytes;
+	qr_offset end = 0;
+
+	if (own == NULL || own->offset < instance->digests_sent ||
+	    own->offset >= instance->applied ||
+	    (dp_fifo_bytes(&instance->digests) < DIGESTS_MAX_BYTES &&
+	     !dp_instance_await(instance, instance->digests_ns)))
+		return;
+	room_bytes = dp_appender_room_bytes(&instance->appender, instance->log_max_bytes);
+	writer = qr_writer_over(bytes, qr_earlier(sizeof(bytes), room_bytes));
+	while (qr_writer_left(&writer) >= DIGEST_BYTES &&
+	       (own = dp_fifo_step(&instance->digests, &position)) != NULL &&
+	       own->offset < instance->applied) {
+		qr_write_u64(&writer, own->offset);
+		qr_write_u64(&writer, own->value);
+		end = own->offset + 1;
+	}
+	if (dp_instance_append(instance, (struct dp_label){.kind = DP_LABEL_DIGESTS},
+			       (struct qr_span){bytes, qr_writer_size(&writer)}) == QR_OK) {
+		instance->digests_sent = end;
+		instance->digests_ns = instance->now_ns + DIGESTS_NS;
+	}
+}
+
+void dp_duties_turn(struct dp_instance *instance)
+{
+	campaign(instance);
+	instance->knows_clock &= dp_instance_is_elected(instance);
+	if (dp_instance_is_elected(instance) && dp_instance_is_sound(instance) &&
+	    !instance->is_leaving && dp_instance_await(instance, instance->duties_ns)) {
+		tick(instance);
+		send_digests(instance);
+	}
+}

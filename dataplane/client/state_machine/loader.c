@@ -1,0 +1,244 @@
+/*
+ * Finds the state from which an instance applies commands: the initial one, or a snapshot.
+ *
+ * The first instance gives the partitions of commands and snapshots the machine's cursor. That
+ * cursor tells a machine's log from any other, and keeps retention from deleting its records.
+ *
+ * A recovery without a majority may cut the last chunks off the latest snapshot. The instance then
+ * loads the previous one, whose commands are still in the log.
+ */
+#include "dataplane/client/state_machine/internal.h"
+
+#define HEAD_SIZE_BYTES sizeof(uint32_t)
+#define LOADS_TO_WARN 3u
+
+/* ---- choosing ---- */
+
+/** A node of an older release would take the cursors, and ignore their meaning. */
+static enum qr_error check_release(struct dp_feed *feed)
+{
+	enum qr_error error = dp_inquiry_tail(&feed->inquiry, WIRE_CAMPAIGN_OBSERVE);
+
+	if (error != QR_OK)
+		return error;
+	feed->has_checked_release = feed->inquiry.knows_elections;
+	return feed->has_checked_release ? QR_AGAIN : QR_UNSUPPORTED;
+}
+
+/**
+ * Create the cursors that the log lacks. A restore may have kept only the second one.
+ * Errors: QR_AGAIN; QR_CONFIG  the log has other records; those of a question.
+ */
+static enum qr_error open_log(struct dp_feed *feed)
+{
+	static const struct {
+		enum dp_machine_partition partition;
+		bool needs_cursor;
+	} steps[] = {{DP_COMMANDS, false},
+		     {DP_ELECTION, false},
+		     {DP_SNAPSHOTS, true},
+		     {DP_COMMANDS, true}};
+	const struct wire_cursor_reply *reply = &feed->inquiry.reply;
+	const struct wire_cursor creation = {.op = WIRE_CURSOR_SET, .seen = reply->applied};
+	enum qr_error error;
+	bool has_cursor;
+
+	if (!feed->has_checked_release)
+		return check_release(feed);
+	error = dp_inquiry_cursor(&feed->inquiry, steps[feed->opening_step].partition,
+				  WIRE_MACHINE_CURSOR,
+				  feed->creates_cursor ? creation : (struct wire_cursor){0});
+	if (error != QR_OK)
+		return error;
+	has_cursor = reply->cursor.name[0] != '\0';
+	feed->is_marked |= has_cursor && feed->opening_step == 0;
+	if (!feed->is_marked && !has_cursor && reply->end != 0)
+		return QR_CONFIG;
+	feed->creates_cursor = steps[feed->opening_step].needs_cursor && !has_cursor;
+	if (!feed->creates_cursor && feed->opening_step + 1 == sizeof(steps) / sizeof(steps[0]))
+		return QR_OK;
+	feed->opening_step += !feed->creates_cursor;
+	return QR_AGAIN;
+}
+
+static bool is_readable(const struct dp_feed *feed, const struct dp_snapshot *snapshot)
+{
+	return snapshot->id != 0 && snapshot->id != feed->unreadable[0] &&
+	       snapshot->id != feed->unreadable[1];
+}
+
+static void choose(struct dp_instance *instance, const struct dp_catalog *catalog, qr_offset start)
+{
+	struct dp_feed *feed = &instance->feed;
+	const struct dp_snapshot *snapshot =
+		is_readable(feed, &catalog->latest) ? &catalog->latest : &catalog->previous;
+
+	if (is_readable(feed, snapshot) && snapshot->offset > start &&
+	    (snapshot->offset > instance->applied || feed->is_partly_loaded)) {
+		/* The snapshot may hold pending commands, whose results only its saver has had. */
+		dp_instance_fail_pending(instance, DP_LOADING, QR_IN_DOUBT);
+		dp_saver_stop(instance);
+		feed->snapshot = *snapshot;
+		if (++feed->load_count >= LOADS_TO_WARN)
+			dp_instance_warn(instance, DP_LOADING, QR_STALE);
+		dp_feed_enter(instance, DP_FEED_PROBING);
+	} else if (!feed->is_partly_loaded && (start == 0 || start < instance->applied)) {
+		dp_feed_enter(instance, DP_FEED_APPLYING);
+	} else if (feed->confirmed_leader == feed->inquiry.from) {
+		dp_instance_end(instance, DP_LOADING, QR_OUT_OF_RANGE);
+	} else {
+		feed->phase = DP_FEED_CHOOSING;
+		feed->must_confirm = true; /* A deposed leader may have an old catalog. */
+	}
+	feed->confirmed_leader = 0;
+}
+
+/** Errors: QR_AGAIN; those of a question. */
+static enum qr_error read_catalog(struct dp_instance *instance)
+{
+	struct dp_feed *feed = &instance->feed;
+
+	if (feed->must_confirm) {
+		enum qr_error error = dp_inquiry_tail(&feed->inquiry, WIRE_CAMPAIGN_NONE);
+
+		if (error != QR_OK)
+			return error;
+		feed->must_confirm = false;
+		feed->confirmed_leader = feed->inquiry.from;
+	}
+	return dp_inquiry_cursor(&feed->inquiry, DP_COMMANDS, WIRE_MACHINE_CURSOR,
+				 (struct wire_cursor){0});
+}
+
+void dp_loader_search(struct dp_instance *instance)
+{
+	struct dp_feed *feed = &instance->feed;
+	const struct wire_cursor_reply *reply = &feed->inquiry.reply;
+	struct dp_catalog catalog;
+	enum qr_error error;
+
+	if (!dp_instance_await(instance, feed->retry_ns))
+		return;
+	error = feed->phase == DP_FEED_OPENING ? open_log(feed) : read_catalog(instance);
+	if (error == QR_OK)
+		error = dp_catalog_decode(&reply->cursor.note, &catalog);
+	if (error == QR_OK) {
+		if (!dp_inquiry_is_open(&instance->saver.inquiry) &&
+		    instance->saver.phase == DP_SAVER_IDLE)
+			instance->saver.catalog = catalog;
+		feed->end = qr_later(feed->end, reply->end);
+		feed->search_error = QR_OK;
+		instance->saver.must_fence |= feed->phase == DP_FEED_OPENING && !feed->is_marked;
+		choose(instance, &catalog, reply->start);
+	} else if (error == QR_CONFIG) {
+		dp_instance_end(instance, DP_OPENING, error);
+	} else if (error != QR_AGAIN) {
+		feed->search_error = error;
+		dp_instance_warn(instance, feed->phase == DP_FEED_OPENING ? DP_OPENING : DP_LOADING,
+				 error);
+		dp_instance_fail_pending(instance, DP_READING, error);
+		feed->retry_ns = instance->now_ns + DP_INSTANCE_RETRY_NS;
+	}
+}
+
+void dp_loader_reject(struct dp_instance *instance)
+{
+	struct dp_feed *feed = &instance->feed;
+
+	feed->unreadable[1] = feed->unreadable[0];
+	feed->unreadable[0] = feed->snapshot.id;
+	dp_feed_enter(instance, DP_FEED_CHOOSING);
+}
+
+/* ---- reading ---- */
+
+/** Take up to `max_bytes` of the snapshot, borrowed until the next call. Errors: QR_AGAIN. */
+static enum qr_error take_bytes(struct dp_feed *feed, size_t max_bytes, struct qr_span *ret_bytes)
+{
+	const struct dp_received *chunk = dp_fifo_peek(&feed->inbox);
+
+	while (chunk != NULL && feed->chunk_at == chunk->size_bytes) {
+		dp_fifo_pop(&feed->inbox);
+		feed->chunk_at = 0;
+		chunk = dp_fifo_peek(&feed->inbox);
+	}
+	if (chunk == NULL) {
+		*ret_bytes = (struct qr_span){0};
+		return feed->received == feed->snapshot.first + feed->snapshot.count ? QR_OK
+										     : QR_AGAIN;
+	}
+	*ret_bytes = (struct qr_span){chunk->bytes + feed->chunk_at,
+				      qr_earlier(max_bytes, chunk->size_bytes - feed->chunk_at)};
+	feed->chunk_at += (uint32_t)ret_bytes->size_bytes;
+	return QR_OK;
+}
+
+/** Collect the library's part in the stage, and load that. Errors: QR_AGAIN, QR_UNSUPPORTED. */
+static enum qr_error load_head(struct dp_instance *instance)
+{
+	struct dp_feed *feed = &instance->feed;
+	struct qr_reader reader;
+
+	for (;;) {
+		size_t size_bytes = HEAD_SIZE_BYTES;
+		struct qr_span bytes;
+
+		reader = qr_reader_over(instance->stage, feed->head_bytes);
+		if (feed->head_bytes >= HEAD_SIZE_BYTES)
+			size_bytes += qr_read_u32(&reader);
+		if (feed->head_bytes == size_bytes)
+			break;
+		if (take_bytes(feed, size_bytes - feed->head_bytes, &bytes) != QR_OK)
+			return QR_AGAIN;
+		if (size_bytes > instance->stage_bytes || bytes.size_bytes == 0)
+			return QR_UNSUPPORTED;
+		memcpy(instance->stage + feed->head_bytes, bytes.data, bytes.size_bytes);
+		feed->head_bytes += (uint32_t)bytes.size_bytes;
+	}
+	feed->is_partly_loaded = true;
+	instance->applied = feed->snapshot.offset;
+	instance->volume = feed->snapshot.volume;
+	instance->time_ns = qr_read_u64(&reader);
+	instance->timer_ns = qr_read_u64(&reader);
+	dp_senders_load(&instance->senders, &reader);
+	dp_fifo_clear(&instance->digests);
+	return reader.failed || qr_reader_left(&reader) != 0 ? QR_UNSUPPORTED : QR_OK;
+}
+
+enum qr_error dp_instance_load(struct dp_instance *instance, struct qr_span *ret_bytes)
+{
+	if (instance->event.kind != QUORATE_EVENT_LOAD)
+		return QR_CONFIG;
+	if (instance->feed.phase != DP_FEED_LOADING || instance->end.error != QR_OK)
+		return QR_ABORTED;
+	instance->feed.awaits_bytes = take_bytes(&instance->feed, SIZE_MAX, ret_bytes) != QR_OK;
+	return instance->feed.awaits_bytes ? QR_AGAIN : QR_OK;
+}
+
+bool dp_loader_next(struct dp_instance *instance)
+{
+	struct dp_feed *feed = &instance->feed;
+	enum qr_error error;
+
+	if (feed->phase == DP_FEED_PROBING && dp_fifo_bytes(&feed->inbox) != 0) {
+		feed->head_bytes = 0;
+		dp_feed_enter(instance, DP_FEED_READING_HEAD);
+	} else if (feed->phase == DP_FEED_LOADING && feed->awaits_bytes) {
+		dp_instance_end(instance, DP_LOADING, QR_CONFIG);
+	} else if (feed->phase == DP_FEED_LOADING) {
+		feed->is_partly_loaded = false;
+		dp_feed_enter(instance, DP_FEED_APPLYING);
+	}
+	if (feed->phase != DP_FEED_READING_HEAD || instance->saver.is_with_program)
+		return false;
+	error = load_head(instance);
+	if (error == QR_OK) {
+		feed->phase = DP_FEED_LOADING;
+		feed->awaits_bytes = false;
+		instance->event = (struct quorate_event){.kind = QUORATE_EVENT_LOAD,
+							 .offset = instance->applied};
+	} else if (error != QR_AGAIN) {
+		dp_instance_end(instance, DP_LOADING, error);
+	}
+	return error == QR_OK;
+}

@@ -1,0 +1,392 @@
+/*
+ * Saves an instance's state, and trims the log. Owns the stage while it writes.
+ *
+ * The saver wins the election of the snapshots' partition, whose fence keeps its chunks together.
+ * When all chunks are durable, it lists the snapshot in the catalog, unless the catalog has changed
+ * since the win. Then it trims both partitions to the previous snapshot, so that readers which are
+ * a little behind can continue.
+ *
+ * A restore keeps transactions whole, and otherwise cuts each partition by itself. So an empty
+ * transaction ties the two partitions before the listing: a restored catalog then has its chunks,
+ * and a restored trim has a catalog that it spares. A cut sees only a transaction's marks, which
+ * follow its commit. A second transaction therefore proves that they are stored.
+ *
+ * A crash leaves chunks that no catalog lists, or a log that is not trimmed. The next snapshots
+ * remove both.
+ */
+#include "dataplane/client/state_machine/internal.h"
+
+#define CHUNK_BYTES (32u << 10)
+#define STUCK_NS (600000 * DP_INSTANCE_MS)
+#define LOOK_NS (1000 * DP_INSTANCE_MS)
+#define DIGESTS_WAIT_NS (10000 * DP_INSTANCE_MS) /* The elected instance may give no digests. */
+
+void dp_instance_request_snapshot(struct dp_instance *instance)
+{
+	instance->saver.is_requested = true;
+	instance->due_ns = 0;
+}
+
+void dp_saver_stop(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+
+	dp_appender_close(&saver->appender, &instance->config.places[DP_SNAPSHOTS]);
+	dp_inquiry_cancel(&saver->inquiry);
+	if (saver->phase != DP_SAVER_IDLE)
+		dp_candidate_resign(&saver->candidate);
+	saver->phase = DP_SAVER_IDLE;
+	instance->due_ns = 0;
+}
+
+static void fail(struct dp_instance *instance, enum dp_activity activity, enum qr_error error)
+{
+	struct dp_saver *saver = &instance->saver;
+	uint32_t *lease_ms = &saver->candidate.config.lease_ms;
+
+	dp_saver_stop(instance);
+	dp_instance_warn(instance, activity, error);
+	saver->retry_ns = instance->now_ns + *lease_ms * DP_INSTANCE_MS / 4;
+	/* Programs that save for longer than a lease without a poll would replace each other. */
+	if (error == QR_FENCED) {
+		*lease_ms =
+			(uint32_t)qr_earlier(2 * (uint64_t)*lease_ms, WIRE_ELECTION_LEASE_MAX_MS);
+		saver->candidate.campaign.lease_ms = *lease_ms;
+	}
+}
+
+/* ---- deciding ---- */
+
+static bool wants_snapshot(const struct dp_instance *instance)
+{
+	const struct dp_saver *saver = &instance->saver;
+	const struct dp_snapshot *latest = &saver->catalog.latest;
+	uint64_t due_bytes = qr_later(instance->config.snapshot_bytes, latest->size_bytes);
+
+	if (instance->applied <= latest->offset || instance->is_leaving || saver->is_with_program ||
+	    !instance->feed.has_caught_up)
+		return false;
+	return saver->is_requested ||
+	       instance->volume - latest->volume >= due_bytes << dp_instance_is_elected(instance);
+}
+
+static bool wants_lease(const struct dp_instance *instance)
+{
+	return wants_snapshot(instance) || (instance->saver.must_fence && !instance->is_leaving);
+}
+
+static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
+		    enum qr_error error)
+{
+	struct dp_saver *saver = &((struct dp_instance *)context)->saver;
+
+	(void)count;
+	if (error != QR_OK)
+		return;
+	if (sequence == 0)
+		saver->snapshot.first = offset;
+	/* Only a writer that was given the saver's epoch could append between the chunks. */
+	saver->is_torn |= offset != saver->snapshot.first + sequence;
+}
+
+/** Follow the catalog. The saver needs one that was read after its win. */
+static void decide(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+	bool is_idle = saver->phase == DP_SAVER_IDLE;
+	enum qr_error error;
+
+	if (!dp_inquiry_is_open(&saver->inquiry)) {
+		saver->epoch = saver->candidate.epoch;
+		if (!(is_idle ? wants_lease(instance) &&
+					dp_instance_await(instance, saver->retry_ns)
+			      : saver->epoch != 0 || instance->is_leaving) &&
+		    (instance->applied <= saver->catalog.latest.offset ||
+		     !dp_instance_await(instance, saver->look_ns)))
+			return;
+	}
+	error = dp_inquiry_cursor(&saver->inquiry, DP_COMMANDS, WIRE_MACHINE_CURSOR,
+				  (struct wire_cursor){0});
+	if (error == QR_AGAIN)
+		return;
+	saver->look_ns = instance->now_ns + LOOK_NS;
+	if (error == QR_OK)
+		error = dp_catalog_decode(&saver->inquiry.reply.cursor.note, &saver->catalog);
+	saver->is_requested &=
+		instance->applied > saver->catalog.latest.offset || !instance->feed.has_caught_up;
+	saver->must_fence &= saver->epoch == 0;
+	if (error != QR_OK) {
+		saver->retry_ns = saver->look_ns;
+		dp_saver_stop(instance); /* The feed reports what is wrong with this partition. */
+	} else if (!wants_lease(instance) || instance->now_ns < saver->retry_ns) {
+		dp_saver_stop(instance);
+	} else if (saver->epoch == 0) {
+		dp_candidate_campaign(&saver->candidate);
+		saver->phase = DP_SAVER_CAMPAIGNING;
+	} else if (dp_appender_open(
+			   &saver->appender, instance, DP_SNAPSHOTS,
+			   (struct dp_producer_config){.fence = {WIRE_FENCING_HOLD, saver->epoch},
+						       .on_done = on_done})) {
+		saver->phase = DP_SAVER_READY;
+		saver->step_ns = instance->now_ns;
+	} else {
+		fail(instance, DP_SAVING, QR_NO_MEMORY);
+	}
+}
+
+/* ---- writing ---- */
+
+bool dp_saver_begin(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+	struct qr_writer writer, size;
+
+	if (saver->phase != DP_SAVER_READY || !dp_producer_is_open(saver->appender.producer))
+		return false;
+	writer = qr_writer_over(instance->stage, instance->stage_bytes);
+	size = qr_writer_over(qr_write_room(&writer, sizeof(uint32_t)), sizeof(uint32_t));
+	qr_write_u64(&writer, instance->time_ns);
+	qr_write_u64(&writer, instance->timer_ns);
+	dp_senders_save(&instance->senders, &writer);
+	QR_ASSERT(!writer.failed);
+	qr_write_u32(&size, (uint32_t)(qr_writer_size(&writer) - sizeof(uint32_t)));
+	saver->staged_at = 0;
+	saver->staged_end = (uint32_t)qr_writer_size(&writer);
+	saver->snapshot = (struct dp_snapshot){.id = qr_prng_next(&instance->client->prng) | 1,
+					       .offset = instance->applied,
+					       .volume = instance->volume};
+	saver->phase = DP_SAVER_WRITING;
+	saver->is_with_program = true;
+	saver->is_requested = saver->is_torn = false;
+	instance->event =
+		(struct quorate_event){.kind = QUORATE_EVENT_SAVE, .offset = instance->applied};
+	return true;
+}
+
+/** Append the staged bytes, but no short chunk before the end. Returns the room in the stage. */
+static uint32_t append_chunks(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+	uint32_t chunk_bytes = (uint32_t)qr_earlier(
+		qr_earlier(CHUNK_BYTES, instance->stage_bytes),
+		dp_appender_room_bytes(&saver->appender, instance->log_max_bytes));
+	uint32_t left_bytes;
+
+	while ((left_bytes = saver->staged_end - saver->staged_at) >=
+	       (saver->is_with_program ? chunk_bytes : 1)) {
+		uint8_t key[DP_CHUNK_KEY_BYTES];
+		const struct wire_record record = {
+			.value = {instance->stage + saver->staged_at,
+				  qr_earlier(left_bytes, chunk_bytes)},
+			.key = dp_chunk_key(saver->snapshot.id, saver->snapshot.count, key),
+			.has_key = true};
+		uint64_t sequence;
+
+		if (dp_producer_append_record(saver->appender.producer, &record, &sequence) !=
+		    QR_OK)
+			return 0;
+		QR_ASSERT(sequence == saver->snapshot.count);
+		saver->snapshot.count++;
+		saver->snapshot.size_bytes += record.value.size_bytes;
+		saver->staged_at += (uint32_t)record.value.size_bytes;
+	}
+	if (saver->staged_at != 0)
+		memmove(instance->stage, instance->stage + saver->staged_at, left_bytes);
+	saver->staged_at = 0;
+	saver->staged_end = left_bytes;
+	return chunk_bytes - left_bytes;
+}
+
+enum qr_error dp_instance_save(struct dp_instance *instance, struct qr_span *bytes)
+{
+	struct dp_saver *saver = &instance->saver;
+
+	if (!saver->is_with_program)
+		return QR_CONFIG;
+	if (saver->phase != DP_SAVER_WRITING || instance->end.error != QR_OK ||
+	    dp_producer_error(saver->appender.producer) != QR_OK)
+		return QR_ABORTED;
+	saver->step_ns = instance->now_ns;
+	while (bytes->size_bytes != 0) {
+		uint32_t size_bytes =
+			(uint32_t)qr_earlier(append_chunks(instance), bytes->size_bytes);
+
+		if (size_bytes == 0)
+			return QR_AGAIN;
+		memcpy(instance->stage + saver->staged_end, bytes->data, size_bytes);
+		saver->staged_end += size_bytes;
+		*bytes = (struct qr_span){bytes->data + size_bytes, bytes->size_bytes - size_bytes};
+	}
+	return QR_OK;
+}
+
+void dp_instance_end_save(struct dp_instance *instance, bool is_complete)
+{
+	struct dp_saver *saver = &instance->saver;
+
+	if (!saver->is_with_program)
+		return;
+	saver->is_with_program = false;
+	saver->step_ns = instance->now_ns;
+	instance->due_ns = 0;
+	if (!is_complete && saver->phase == DP_SAVER_WRITING && instance->end.error == QR_OK)
+		fail(instance, DP_SAVING, QR_ABORTED);
+}
+
+/** True if the elected instance has confirmed the saved state, or cannot be expected to. */
+static bool is_confirmed(struct dp_instance *instance)
+{
+	const struct dp_digest *oldest = dp_fifo_peek(&instance->digests);
+
+	return oldest == NULL || oldest->offset >= instance->saver.snapshot.offset ||
+	       dp_instance_is_elected(instance) ||
+	       dp_instance_await(instance, instance->saver.step_ns + DIGESTS_WAIT_NS);
+}
+
+static void write_chunks(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+
+	(void)append_chunks(instance);
+	if (saver->is_with_program || saver->staged_end != 0 ||
+	    dp_producer_pending(saver->appender.producer) != 0)
+		return;
+	if (saver->is_torn) {
+		fail(instance, DP_SAVING, QR_CONFLICT);
+	} else if (!is_confirmed(instance)) {
+		if (instance->is_leaving)
+			dp_saver_stop(instance);
+	} else if (!dp_outbox_has_any_before(&instance->outbox, saver->snapshot.offset)) {
+		/* A loader of the snapshot never sees the outputs of earlier commands. */
+		saver->phase = DP_SAVER_TYING;
+		instance->outbox.ties_wanted = 2;
+		instance->due_ns = 0;
+	}
+}
+
+/* ---- listing and trimming ---- */
+
+static void await_tie(struct dp_instance *instance)
+{
+	const struct dp_outbox *outbox = &instance->outbox;
+
+	if (outbox->ties_wanted != 0 || outbox->is_tying)
+		return;
+	if (outbox->tie_error != QR_OK) {
+		fail(instance, DP_SAVING, outbox->tie_error);
+	} else {
+		instance->saver.phase = DP_SAVER_LISTING;
+	}
+}
+
+/** The last record of a snapshot stays, so that its loaders can verify the log. */
+static qr_offset first_needed_command(const struct dp_catalog *catalog)
+{
+	return qr_later(catalog->previous.offset, 1) - 1;
+}
+
+static qr_offset first_needed_chunk(const struct dp_catalog *catalog)
+{
+	return qr_earlier(catalog->previous.first, catalog->latest.first);
+}
+
+static void list(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+	const struct dp_catalog listed = {saver->snapshot, saver->catalog.latest};
+	const struct wire_cursor request = {.op = WIRE_CURSOR_SET,
+					    .seen = saver->inquiry.reply.applied,
+					    .offset = first_needed_command(&listed),
+					    .note = dp_catalog_encode(&listed)};
+	enum qr_error error =
+		dp_inquiry_cursor(&saver->inquiry, DP_COMMANDS, WIRE_MACHINE_CURSOR, request);
+
+	QR_ASSERT(listed.latest.offset > listed.previous.offset);
+	if (error == QR_OK)
+		error = dp_catalog_decode(&saver->inquiry.reply.cursor.note, &saver->catalog);
+	if (error == QR_OK && saver->catalog.latest.id == listed.latest.id) {
+		saver->phase = DP_SAVER_TRIMMING_COMMANDS;
+	} else if (error == QR_OK && saver->catalog.latest.id != listed.previous.id) {
+		dp_saver_stop(
+			instance); /* Another saver was first, and may have trimmed these chunks. */
+	} else if (error != QR_OK && error != QR_AGAIN) {
+		fail(instance, DP_SAVING, error);
+	}
+}
+
+/** Move the cursor of the snapshots' partition, without which the nodes refuse its trim. */
+static void release_chunks(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+	const struct wire_cursor_reply *reply = &saver->inquiry.reply;
+	const struct wire_cursor release = {.op = WIRE_CURSOR_SET,
+					    .seen = reply->applied,
+					    .offset = first_needed_chunk(&saver->catalog)};
+	enum qr_error error = dp_inquiry_cursor(
+		&saver->inquiry, DP_SNAPSHOTS, WIRE_MACHINE_CURSOR,
+		saver->phase == DP_SAVER_RELEASING_CHUNKS ? release : (struct wire_cursor){0});
+
+	if (error == QR_OK) {
+		saver->phase = reply->cursor.offset >= release.offset ? DP_SAVER_TRIMMING_SNAPSHOTS
+								      : DP_SAVER_RELEASING_CHUNKS;
+	} else if (error != QR_AGAIN) {
+		fail(instance, DP_TRIMMING, error);
+	}
+}
+
+static void trim(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+	const struct dp_catalog *catalog = &saver->catalog;
+	bool trims_commands = saver->phase == DP_SAVER_TRIMMING_COMMANDS;
+	qr_offset before = (trims_commands ? first_needed_command : first_needed_chunk)(catalog);
+	enum qr_error error;
+
+	QR_ASSERT(catalog->latest.id == saver->snapshot.id);
+	QR_ASSERT(before <= (trims_commands ? catalog->latest.offset - 1 : catalog->latest.first));
+	error = dp_inquiry_trim(&saver->inquiry, trims_commands ? DP_COMMANDS : DP_SNAPSHOTS,
+				before);
+	if (error == QR_OK && trims_commands) {
+		saver->phase = DP_SAVER_FINDING_CURSOR;
+	} else if (error == QR_OK) {
+		dp_saver_stop(instance);
+	} else if (error != QR_AGAIN) {
+		fail(instance, DP_TRIMMING, error);
+	}
+}
+
+void dp_saver_turn(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+
+	if (saver->phase == DP_SAVER_CAMPAIGNING && saver->candidate.error != QR_OK) {
+		fail(instance, DP_SAVING, saver->candidate.error);
+	} else if (saver->phase <= DP_SAVER_CAMPAIGNING) {
+		if (instance->feed.phase == DP_FEED_APPLYING)
+			decide(instance);
+	} else if (saver->phase == DP_SAVER_TYING) {
+		await_tie(instance);
+	} else if (saver->phase >= DP_SAVER_LISTING) {
+		if (!dp_instance_is_sound(instance) || !instance->outbox.is_verified) {
+			dp_inquiry_cancel(&saver->inquiry); /* There may have been a recovery. */
+		} else if (saver->phase == DP_SAVER_LISTING) {
+			list(instance);
+		} else if (saver->phase >= DP_SAVER_TRIMMING_COMMANDS) {
+			trim(instance);
+		} else {
+			release_chunks(instance);
+		}
+	} else if (dp_producer_error(saver->appender.producer) != QR_OK) {
+		fail(instance, DP_SAVING, dp_producer_error(saver->appender.producer));
+	} else if (instance->is_leaving &&
+		   (saver->phase == DP_SAVER_READY || saver->is_with_program)) {
+		dp_saver_stop(instance);
+	} else if ((saver->phase == DP_SAVER_READY || saver->is_with_program) &&
+		   dp_instance_await(instance, saver->step_ns + STUCK_NS)) {
+		fail(instance, DP_SAVING, QR_STALE);
+	} else if (saver->phase == DP_SAVER_WRITING) {
+		write_chunks(instance);
+	}
+	dp_candidate_turn(&saver->candidate, instance->now_ns);
+	instance->due_ns = qr_earlier(instance->due_ns, dp_candidate_deadline(&saver->candidate));
+}

@@ -1,0 +1,22 @@
+/* What the files of the administration socket share. Nobody outside includes this. */
+#ifndef DP_QUORATED_INTERNAL_H
+#define DP_QUORATED_INTERNAL_H
+
+#include "dataplane/quorated/commands.h"
+
+/** Append to the answer, as far as there is room. */
+void dp_say(char *answer, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/** A node's number, or 0. */
+qr_node dp_node_of(const char *word);
+/** CLOCK_MONOTONIC, as senders read it; the poll loops' clock is another one. */
+qr_ns dp_command_now(void);
+
+/** `log ...` and `node ...`. @param rest  behind that word; is taken apart. */
+void dp_command_log(const struct dp_command_server *server, char *rest, char *answer);
+void dp_command_node(const struct dp_command_server *server, char *rest, char *answer);
+/** `layout ...` and `policy ...`, likewise, and `denials`. */
+void dp_command_layout(const struct dp_command_server *server, char *rest, char *answer);
+void dp_command_policy(const struct dp_command_server *server, char *rest, char *answer);
+void dp_command_denials(struct dp_process *process, char *answer);
+
+#endif

@@ -1,0 +1,96 @@
+/*
+ * The `layout` commands of the administration socket; see commands.h. Owns no state. With several
+ * hosted nodes, the first one answers and all of them take a new version.
+ */
+#include "dataplane/lcore/layout.h"
+
+#include "dataplane/quorated/internal.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void set_layout(const struct dp_command_server *server, uint64_t version, char *lines,
+		       char *answer)
+{
+	struct dp_lines_layout *layout = malloc(sizeof(*layout));
+	struct dp_problem problem = {"expected lines of the form: deleted FIRST LAST"};
+	enum qr_error error = QR_MALFORMED;
+
+	if (layout == NULL) {
+		dp_say(answer, "error: out of memory\n");
+		return;
+	}
+	if (dp_lines_read_layout(lines, layout) && layout->log_count + layout->node_count == 0)
+		error = QR_OK;
+	for (qr_nodes left = server->hosted; left != 0 && error == QR_OK;) {
+		const struct store_roster_ranges deleted = {layout->deleted, layout->deleted_count};
+
+		error = dp_process_set_layout(server->process, qr_nodes_take(&left), version,
+					      &deleted, &problem);
+	}
+	if (error == QR_OK) {
+		dp_say(answer, "ok\n");
+	} else {
+		dp_say(answer, "error: %s\n", problem.text);
+	}
+	free(layout);
+}
+
+static void run_archive(const struct dp_command_server *server, const char *word, char *answer)
+{
+	struct dp_problem problem = {"expected: layout archive [TIMELINE]"};
+	qr_nodes left = server->hosted;
+	uint64_t timeline = 0;
+	bool is_ok = dp_lines_number(word, UINT64_MAX, &timeline);
+
+	while (is_ok && left != 0) {
+		is_ok = dp_process_set_timeline(server->process, qr_nodes_take(&left), timeline,
+						&problem) == QR_OK;
+	}
+	if (word[0] == '\0')
+		timeline = dp_process_timeline(server->process, qr_nodes_take(&left));
+	if (is_ok || word[0] == '\0') {
+		dp_say(answer, "ok\n%llu\n", (unsigned long long)timeline);
+	} else {
+		dp_say(answer, "error: %s\n", problem.text);
+	}
+}
+
+static void run_daemon(const struct dp_command_server *server, const char *word, char *answer)
+{
+	uint64_t level;
+
+	if (!dp_lines_number(word, UINT8_MAX, &level)) {
+		dp_say(answer, "error: expected: layout daemon LEVEL\n");
+		return;
+	}
+	for (qr_nodes left = server->hosted; left != 0;)
+		dp_process_note_daemon(server->process, qr_nodes_take(&left), (uint8_t)level);
+	dp_say(answer, "ok\n");
+}
+
+void dp_command_layout(const struct dp_command_server *server, char *rest, char *answer)
+{
+	qr_nodes hosted = server->hosted;
+	uint64_t current = dp_process_layout_version(server->process, qr_nodes_take(&hosted));
+	const char *verb = dp_lines_word(&rest);
+	uint64_t version;
+	uint64_t seen;
+
+	if (verb[0] == '\0') {
+		dp_say(answer, "ok\n%llu\n", (unsigned long long)current);
+	} else if (strcmp(verb, "archive") == 0) {
+		run_archive(server, dp_lines_word(&rest), answer);
+	} else if (strcmp(verb, "daemon") == 0) {
+		run_daemon(server, dp_lines_word(&rest), answer);
+	} else if (strcmp(verb, "set") != 0 ||
+		   !dp_lines_number(dp_lines_word(&rest), STORE_ROSTER_VERSION_MAX, &seen) ||
+		   !dp_lines_number(dp_lines_word(&rest), STORE_ROSTER_VERSION_MAX, &version)) {
+		dp_say(answer, "error: not a command: layout, layout set SEEN VERSION\n");
+	} else if (seen != current) {
+		dp_say(answer, "error: the version is %llu by now: compare the logs again\n",
+		       (unsigned long long)current);
+	} else {
+		set_layout(server, version, rest, answer);
+	}
+}

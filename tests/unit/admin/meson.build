@@ -1,3 +1,0 @@
-unit_tests += {
-  'admin/options': {'deps': [qr_config_dep], 'sources': files('../../../dataplane/admin/options.c')},
-}
