@@ -9,8 +9,7 @@
 #include <stdatomic.h>
 
 #define WAYS 8u
-#define SECOND_NS ((qr_ns)1000000000)
-#define DEBT_MAX_NS (86400 * SECOND_NS)
+#define DEBT_MAX_NS (86400 * QR_SECOND)
 #define PORTIONS_PER_SECOND 5u /* enough for the full rate over a round trip of 200 ms */
 
 struct qr_quota qr_quota_of(uint64_t owner_hash, enum qr_traffic traffic, uint64_t rate)
@@ -66,7 +65,7 @@ void qr_limiter_charge(struct qr_limiter *limiter, struct qr_quota quota, uint32
 	before_ns = account->paid_ns;
 	do {
 		after_ns = (before_ns > floor_ns ? before_ns : floor_ns) +
-			   size_bytes * SECOND_NS / quota.rate;
+			   size_bytes * QR_SECOND / quota.rate;
 	} while (!atomic_compare_exchange_weak(&account->paid_ns, &before_ns,
 					       qr_earlier(after_ns, now_ns + DEBT_MAX_NS)));
 }

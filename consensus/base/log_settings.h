@@ -78,8 +78,7 @@
 
 /* No log takes a larger record: 32 MiB, and room for a key, headers and Kafka's framing. */
 #define QR_RECORD_MAX_BYTES ((32u << 20) + (64u << 10))
-#define QR_NS_PER_MS 1000000u
-#define QR_SPAN_MAX_MS (UINT64_MAX / QR_NS_PER_MS)
+#define QR_SPAN_MAX_MS (UINT64_MAX / QR_MS)
 #define QR_CENTURY_MS (36500 * (uint64_t)86400000)
 #define QR_CREATED_FIRST 65536	    /* lower groups belong to logs of the configuration file */
 #define QR_AS_CONFIGURED UINT64_MAX /* a value of such a log that no command has changed */

@@ -24,6 +24,13 @@ typedef uint64_t qr_nodes;  /* a set of nodes: bit n stands for node n; bit 0 is
 #define QR_PARTITIONS_MAX 32768u /* of a cluster; one core may host them all */
 #define QR_BLOCK_BYTES 4096u
 
+/* Units of time, as durations. */
+#define QR_MS ((qr_ns)1000000)
+#define QR_SECOND (1000 * QR_MS)
+#define QR_MINUTE (60 * QR_SECOND)
+#define QR_HOUR (60 * QR_MINUTE)
+#define QR_DAY (24 * QR_HOUR)
+
 #define QR_MUST_USE __attribute__((warn_unused_result))
 
 static inline qr_nodes qr_nodes_of(qr_node node)

@@ -16,7 +16,6 @@
 #include <string.h>
 
 #define COMMANDS_MAX 128
-#define SECOND 1000000000ull
 
 /* In the order of the help. */
 const struct ctl_command ctl_commands[] = {
@@ -322,7 +321,7 @@ static enum ctl_exit repeat(const struct ctl_verb *verb, struct ctl_arguments *a
 		result = verb->run(arguments);
 		if (fflush(stdout) != 0 || result == CTL_EXIT_USAGE || result == CTL_EXIT_FAILED)
 			break; /* or whoever read it has gone */
-		next += SECOND;
+		next += QR_SECOND;
 	}
 	return result;
 }
@@ -330,8 +329,10 @@ static enum ctl_exit repeat(const struct ctl_verb *verb, struct ctl_arguments *a
 /* This can happen in the middle of the command's own request, so it uses another connection. */
 static void load_names(void *context)
 {
-	const struct ctl_api_request quietly = {
-		.timeout = ctl_options_timeout(context, 2 * SECOND), .quiet = true, .mute = true};
+	const struct ctl_api_request quietly = {.timeout =
+							ctl_options_timeout(context, 2 * QR_SECOND),
+						.quiet = true,
+						.mute = true};
 	struct ctl_options options = *(const struct ctl_options *)context;
 	json_t *answer = NULL;
 

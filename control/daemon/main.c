@@ -49,9 +49,8 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#define SECOND 1000000000ull
 #define TURN_MS 1000
-#define STUCK (45 * SECOND) /* without a picture: a thread hangs */
+#define STUCK (45 * QR_SECOND) /* without a picture: a thread hangs */
 
 struct process {
 	struct ctl_daemon_options options;

@@ -27,8 +27,8 @@
 #include <unistd.h>
 
 #define EVENTS_MAX 256
-#define TICK_NS (100 * KAFKA_MS)
-#define SWEEP_NS (500 * KAFKA_MS)
+#define TICK_NS (100 * QR_MS)
+#define SWEEP_NS (500 * QR_MS)
 #define FETCHED_BYTES                                                                              \
 	(KAFKA_BUDGET_BYTES / 2) /* so unsent responses cannot fill the other budget */
 

@@ -27,9 +27,9 @@
 #include <sys/resource.h>
 
 #define LOOPS_MAX 16u
-#define INITIAL_DELAY_MS 3000u			    /* as in Kafka */
-#define RETENTION_NS (KAFKA_SECOND * 3600 * 24 * 7) /* as Kafka's offsets.retention.minutes */
-#define TRANSACTION_MAX_NS (KAFKA_SECOND * 3600)    /* An hour is Flink's default timeout. */
+#define INITIAL_DELAY_MS 3000u			 /* as in Kafka */
+#define RETENTION_NS (QR_SECOND * 3600 * 24 * 7) /* as Kafka's offsets.retention.minutes */
+#define TRANSACTION_MAX_NS (QR_SECOND * 3600)	 /* An hour is Flink's default timeout. */
 
 struct options {
 	const char *config;
@@ -76,7 +76,7 @@ static void read_initial_delay(void *field, char *text, struct argp_state *state
 
 static void read_retention(void *field, char *text, struct argp_state *state)
 {
-	if (!dp_config_duration(text, field) || *(qr_ns *)field < KAFKA_SECOND)
+	if (!dp_config_duration(text, field) || *(qr_ns *)field < QR_SECOND)
 		ctl_usage_refuse(state, "--offsets-retention: give 1s or more, such as 30d");
 }
 
@@ -92,8 +92,8 @@ static void read_uncommitted(void *field, char *text, struct argp_state *state)
 
 static void read_transaction_max(void *field, char *text, struct argp_state *state)
 {
-	if (!dp_config_duration(text, field) || *(qr_ns *)field < KAFKA_SECOND ||
-	    *(qr_ns *)field > WIRE_RELAYED_OPEN_MAX_MS * KAFKA_MS)
+	if (!dp_config_duration(text, field) || *(qr_ns *)field < QR_SECOND ||
+	    *(qr_ns *)field > WIRE_RELAYED_OPEN_MAX_MS * QR_MS)
 		ctl_usage_refuse(state, "--transaction-max-timeout: give from 1s to 7d");
 }
 
@@ -323,7 +323,7 @@ static enum qr_error run_loops(struct kafka_gateway *loops, struct options *opti
 		failure = QR_IO;
 	}
 	while (take_turn(loops)) {
-		if (loops->now_ns > checked_ns + KAFKA_SECOND) {
+		if (loops->now_ns > checked_ns + QR_SECOND) {
 			checked_ns = loops->now_ns;
 			ctl_history_follow(loops->config, own->node);
 			if (dp_hosts_has_moved(own)) {
@@ -362,7 +362,7 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 			.transaction_max_ns = options->transaction_max_ns,
 			.groups.retention_ns = options->retention_ns,
 			.client = start_client(config, node->node, is_secured),
-			.groups.initial_delay_ns = options->initial_delay_ms * KAFKA_MS,
+			.groups.initial_delay_ns = options->initial_delay_ms * QR_MS,
 		};
 		error = loops[count].client != NULL ? kafka_loop_init(&loops[count++], node->node)
 						    : QR_IO;

@@ -122,8 +122,8 @@ static bool read_order(const json_t *order, struct tool_round *round)
 	round->timeline.path = json_string_value(json_object_get(order, "timeline"));
 	round->path = json_string_value(json_object_get(order, "directory"));
 	round->time_ns = number_of(json_object_get(order, "time_ns"));
-	round->interval_ns = number_of(json_object_get(order, "interval_ms")) * QR_NS_PER_MS;
-	round->window_ns = number_of(json_object_get(order, "window_ms")) * QR_NS_PER_MS;
+	round->interval_ns = number_of(json_object_get(order, "interval_ms")) * QR_MS;
+	round->window_ns = number_of(json_object_get(order, "window_ms")) * QR_MS;
 	round->is_controller = json_is_true(json_object_get(order, "is_controller"));
 	return round->timeline.path != NULL && round->path != NULL && round->time_ns != 0 &&
 	       round->window_ns != 0 &&

@@ -8,10 +8,9 @@
 #define TOOL_DIRECTORIES_MAX 16
 #define TOOL_CREATED_FIRST 65536 /* groups of logs that were created while the cluster ran */
 #define TOOL_FIRST_GROUP_MAX 4000000000u /* the most that the API accepts for a restored log */
-#define TOOL_NS_PER_S UINT64_C(1000000000)
 /* A running node notes a commit in its slots within a second, and the journal adds another. */
-#define TOOL_LAG_NS (3 * TOOL_NS_PER_S)
-#define TOOL_RECENT_NS (300 * TOOL_NS_PER_S) /* a restore asks before it cuts further back */
+#define TOOL_LAG_NS (3 * QR_SECOND)
+#define TOOL_RECENT_NS (300 * QR_SECOND) /* a restore asks before it cuts further back */
 
 /** What a restore does for whole transactions. */
 enum tool_cut {

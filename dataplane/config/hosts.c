@@ -12,9 +12,9 @@
 #include <poll.h>
 #include <pthread.h>
 
-#define REFRESH_NS (1000 * DP_MS)
-#define GRACE_NS (300 * DP_MS)
-#define PATIENCE_NS (30000 * DP_MS)
+#define REFRESH_NS (1000 * QR_MS)
+#define GRACE_NS (300 * QR_MS)
+#define PATIENCE_NS (30000 * QR_MS)
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct {

@@ -14,8 +14,6 @@
 #define MIB ((uint64_t)1 << 20)
 #define GIB ((uint64_t)1 << 30)
 #define TIB ((uint64_t)1 << 40)
-#define MS ((uint64_t)1000000)
-#define DAY (86400000 * MS)
 
 #define DISTANCE_MAX 3 /* edits between a mistyped name and the one that was meant */
 
@@ -48,7 +46,8 @@ _Static_assert(DP_PROFILE_BARE_METAL == 2 && DP_IDLE_THRIFTY == 2 && DP_LINK_PCI
 #define LIMITS_WORD(limit)
 #define LIMITS_NUMBER(limit) .max = AT_MOST(limit, UINT32_MAX)
 #define LIMITS_SIZE(limit) .max = AT_MOST(limit, 1024 * TIB), .multiple = 1
-#define LIMITS_DURATION(limit) .max = AT_MOST(limit, 36500 * DAY / MS) * MS, .multiple = MS
+#define LIMITS_DURATION(limit)                                                                     \
+	.max = AT_MOST(limit, 36500 * QR_DAY / QR_MS) * QR_MS, .multiple = QR_MS
 #define SETTING(name, kind, choices, limit, version, key, option, title, text)                     \
 	{LOG(key, kind, settings.name), .words = (choices), .help = (text), LIMITS_##kind(limit)},
 
@@ -164,7 +163,7 @@ static const struct dp_config_key keys[] = {
 	 .max = 1024 * TIB, .multiple = 1, .fallback = "0",
 	 .help = "retention_bytes of a new log whose creator names none"},
 	{PROCESS("control", "default_retention_age", DURATION, default_retention_age_ms),
-	 .max = 36500 * DAY, .multiple = MS, .fallback = "0",
+	 .max = 36500 * QR_DAY, .multiple = QR_MS, .fallback = "0",
 	 .help = "retention_age of a new log whose creator names none"},
 	{PROCESS("control", "archive_credentials", PATH, archive_credentials), .fallback = "",
 	 .help = "the file with the credentials of the archive's bucket; by default "
@@ -177,8 +176,8 @@ static const struct dp_config_key keys[] = {
 	 .computed = "required with a [security] section, off without one",
 	 .help = "off: nodes serve any client; both: nodes encrypt, and still serve any client; "
 		 "required: nodes serve only holders of the key or of a ticket"},
-	{PROCESS("security", "ticket_life", DURATION, ticket_life_ms), .min = 1000 * MS,
-	 .max = 7 * DAY, .multiple = MS, .fallback = "1h",
+	{PROCESS("security", "ticket_life", DURATION, ticket_life_ms), .min = 1000 * QR_MS,
+	 .max = 7 * QR_DAY, .multiple = QR_MS, .fallback = "1h",
 	 .help = "how long a client's ticket lasts; the library renews it"},
 	{PROCESS("security", "url", TEXT, security_url), .fallback = "",
 	 .help = "the public address of the control daemons, which their tokens name as issuer"},

@@ -39,22 +39,33 @@ static const struct unit sizes[] = {
 	{NULL, 0},
 };
 
-#define MS ((uint64_t)1000000)
-#define SECOND (1000 * MS)
-#define MINUTE (60 * SECOND)
-#define HOUR (60 * MINUTE)
-#define DAY (24 * HOUR)
-
 static const struct unit times[] = {
-	{"ms", MS},	  {"s", SECOND},       {"sec", SECOND},
-	{"secs", SECOND}, {"second", SECOND},  {"m", MINUTE},
-	{"min", MINUTE},  {"mins", MINUTE},    {"minute", MINUTE},
-	{"h", HOUR},	  {"hr", HOUR},	       {"hrs", HOUR},
-	{"hour", HOUR},	  {"d", DAY},	       {"day", DAY},
-	{"w", 7 * DAY},	  {"week", 7 * DAY},   {"wk", 7 * DAY},
-	{"wks", 7 * DAY}, {"seconds", SECOND}, {"minutes", MINUTE},
-	{"hours", HOUR},  {"days", DAY},       {"weeks", 7 * DAY},
-	{"", 0},	  {NULL, 0},
+	{"ms", QR_MS},
+	{"s", QR_SECOND},
+	{"sec", QR_SECOND},
+	{"secs", QR_SECOND},
+	{"second", QR_SECOND},
+	{"m", QR_MINUTE},
+	{"min", QR_MINUTE},
+	{"mins", QR_MINUTE},
+	{"minute", QR_MINUTE},
+	{"h", QR_HOUR},
+	{"hr", QR_HOUR},
+	{"hrs", QR_HOUR},
+	{"hour", QR_HOUR},
+	{"d", QR_DAY},
+	{"day", QR_DAY},
+	{"w", 7 * QR_DAY},
+	{"week", 7 * QR_DAY},
+	{"wk", 7 * QR_DAY},
+	{"wks", 7 * QR_DAY},
+	{"seconds", QR_SECOND},
+	{"minutes", QR_MINUTE},
+	{"hours", QR_HOUR},
+	{"days", QR_DAY},
+	{"weeks", 7 * QR_DAY},
+	{"", 0},
+	{NULL, 0},
 };
 
 static void skip_blanks(const char **text)

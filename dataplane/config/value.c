@@ -15,7 +15,6 @@
 #include <unistd.h>
 
 #define VALUE_MAX 511 /* bytes of a value as it was given; no key takes as much */
-#define MS 1000000u
 
 enum qr_error dp_config_complain(struct dp_config_problem *problem, const char *format, ...)
 {
@@ -253,11 +252,8 @@ struct duration_unit {
 };
 
 static const struct duration_unit duration_units[] = {
-	{"d", 86400000000000u},
-	{"h", 3600000000000u},
-	{"m", 60000000000u},
-	{"s", 1000000000u},
-	{"ms", MS},
+	{"d", 86400000000000u}, {"h", 3600000000000u}, {"m", 60000000000u},
+	{"s", 1000000000u},	{"ms", QR_MS},
 };
 
 #define DURATION_UNITS (sizeof(duration_units) / sizeof(duration_units[0]))
@@ -295,7 +291,7 @@ static enum qr_error parse_duration(const struct dp_config_key *key, void *objec
 					  "and w, d, h, m or s, such as 7d or 12h, or 0",
 					  key->name, text, max);
 	}
-	store_integer(object, key->field, (ns - ns % MS) / key->multiple);
+	store_integer(object, key->field, (ns - ns % QR_MS) / key->multiple);
 	return QR_OK;
 }
 

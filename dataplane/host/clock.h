@@ -6,15 +6,12 @@
 
 #include <time.h>
 
-#define DP_MS ((qr_ns)1000000)
-#define DP_SECOND (1000 * DP_MS)
-
 static inline uint64_t dp_time_read(clockid_t id)
 {
 	struct timespec time = {0};
 
 	(void)clock_gettime(id, &time); /* fails for unknown clocks only */
-	return (uint64_t)time.tv_sec * DP_SECOND + (uint64_t)time.tv_nsec;
+	return (uint64_t)time.tv_sec * QR_SECOND + (uint64_t)time.tv_nsec;
 }
 
 static inline qr_ns dp_time_now(void)
@@ -27,7 +24,7 @@ static inline qr_ns dp_time_left(qr_ns until_ns)
 {
 	qr_ns now_ns = dp_time_now();
 
-	return until_ns > now_ns + DP_MS ? until_ns - now_ns : DP_MS;
+	return until_ns > now_ns + QR_MS ? until_ns - now_ns : QR_MS;
 }
 
 #endif

@@ -131,8 +131,8 @@ static const struct store_journal_file *find_journal(const struct dp_process *pr
 		.blocks = dp_plan_journal_blocks(config),
 		.writers_min = config->journal_partitions,
 		.needs_writers = config->erase_expired, /* nothing erases the journal */
-		.routine_ns = (qr_ns)(config->election_timeout_ms - config->heartbeat_ms) *
-			      QR_NS_PER_MS / 2,
+		.routine_ns =
+			(qr_ns)(config->election_timeout_ms - config->heartbeat_ms) * QR_MS / 2,
 		.cores = (uint8_t)config->cores};
 
 	if (runner->journal.fd == 0 && journal.writers_min != 0 &&

@@ -336,7 +336,7 @@ void dp_core_set_wall_clock(struct dp_core *core, uint64_t time_ns, qr_ns now_ns
 
 /* ---- stopping ---- */
 
-#define HANDOVER_MAX_NS ((qr_ns)2000 * QR_NS_PER_MS) /* quorated allows five seconds for a stop */
+#define HANDOVER_MAX_NS ((qr_ns)2000 * QR_MS) /* quorated allows five seconds for a stop */
 
 void dp_core_stop(struct dp_core *core)
 {

@@ -18,11 +18,10 @@
 
 #include <string.h>
 
-#define MS 1000000ull
-#define ASK_MIN_NS (10 * MS)
-#define ASK_MAX_NS (1000 * MS)
-#define CONFIRM_NS (30000 * MS)
-#define FORGET_NS (120000 * MS)
+#define ASK_MIN_NS (10 * QR_MS)
+#define ASK_MAX_NS (1000 * QR_MS)
+#define CONFIRM_NS (30000 * QR_MS)
+#define FORGET_NS (120000 * QR_MS)
 #define ASKED_MAX 3u
 #define MASK (DP_NEIGHBOURS_MAX - 1)
 

@@ -1,7 +1,6 @@
 /* The table of outcomes (outcomes.h). A crash forgets it; snapshots and the log bring it back. */
 #include "dataplane/partition/transactions.h"
 
-#define SECOND_NS ((uint64_t)1000000000)
 #define NEAR_ROWS 256
 #define LARGE_FORM                                                                                 \
 	UINT16_MAX /* in place of the count: a longer count follows, and rows have times */
@@ -76,7 +75,7 @@ void dp_outcomes_put(struct dp_outcomes *outcomes, struct dp_transaction_key key
 	dp_rows_occupy(&outcomes->rows, row, dp_row_hash(key.transactor));
 	outcome = dp_outcome_at(outcomes, row);
 	outcome->key = key;
-	outcome->time_s = (uint32_t)(time_ns / SECOND_NS);
+	outcome->time_s = (uint32_t)(time_ns / QR_SECOND);
 	if (outcomes->rows.count == 1)
 		outcomes->oldest = outcome->older = row;
 	outcome->newer = outcomes->oldest;
@@ -88,7 +87,7 @@ void dp_outcomes_put(struct dp_outcomes *outcomes, struct dp_transaction_key key
 void dp_outcomes_expire(struct dp_outcomes *outcomes, const struct qr_guarded_clock *clock,
 			qr_ns age_ns)
 {
-	uint32_t now_s = (uint32_t)(clock->now_ns / SECOND_NS);
+	uint32_t now_s = (uint32_t)(clock->now_ns / QR_SECOND);
 
 	while (outcomes->rows.count > DP_OUTCOMES_SMALL && now_s != 0) {
 		struct dp_outcome_row *oldest = dp_outcome_at(outcomes, outcomes->oldest);
@@ -97,7 +96,7 @@ void dp_outcomes_expire(struct dp_outcomes *outcomes, const struct qr_guarded_cl
 		for (struct dp_outcome_row *outcome = oldest; outcome->time_s == 0;
 		     outcome = dp_outcome_at(outcomes, outcome->newer))
 			outcome->time_s = now_s;
-		if (qr_age(clock, oldest->time_s * SECOND_NS) < age_ns)
+		if (qr_age(clock, oldest->time_s * QR_SECOND) < age_ns)
 			return;
 		dp_outcomes_trim(outcomes, outcomes->rows.count - 1);
 	}
@@ -155,7 +154,7 @@ bool dp_outcomes_restore(struct dp_outcomes *outcomes, struct dp_outcomes *guest
 				key.subject == WIRE_RELAYED_SUBJECT && key.transactor % 2 == 0;
 
 		dp_outcomes_put(is_guest ? guests : outcomes, key,
-				is_large ? qr_read_u32(reader) * SECOND_NS : 0);
+				is_large ? qr_read_u32(reader) * QR_SECOND : 0);
 	}
 	return outcomes->rows.count + (guests != NULL ? guests->rows.count : 0) == count;
 }

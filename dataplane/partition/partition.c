@@ -11,7 +11,6 @@ static const struct dp_table *const tables[] = {
 };
 
 #define TABLES (sizeof(tables) / sizeof(tables[0]))
-#define DAY_NS ((qr_ns)24 * 3600 * 1000000000)
 
 struct dp_partition_state *dp_partition_create(struct qr_arena *arena, struct qr_arena *overflow,
 					       struct dp_partition_limits limits)
@@ -117,9 +116,9 @@ void dp_partition_commit(struct dp_partition_state *state, const struct dp_commi
 
 void dp_partition_expire(struct dp_partition_state *state, const struct qr_guarded_clock *clock)
 {
-	dp_outcomes_expire(&state->transactions.outcomes, clock, 7 * DAY_NS);
-	dp_outcomes_expire(&state->transactions.keys, clock, DAY_NS);
-	dp_outcomes_expire(&state->evicted, clock, DAY_NS);
+	dp_outcomes_expire(&state->transactions.outcomes, clock, 7 * QR_DAY);
+	dp_outcomes_expire(&state->transactions.keys, clock, QR_DAY);
+	dp_outcomes_expire(&state->evicted, clock, QR_DAY);
 }
 
 bool dp_partition_fills_format_3(const struct dp_partition_state *state)

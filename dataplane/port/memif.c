@@ -36,10 +36,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define MS 1000000ull
-#define RETRY_NS (10 * MS)
-#define JOIN_NS (3000 * MS)
-#define PART_NS (2000 * MS)
+#define RETRY_NS (10 * QR_MS)
+#define JOIN_NS (3000 * QR_MS)
+#define PART_NS (2000 * QR_MS)
 #define BACKLOG 4
 #define DETACH_TURNS 20
 #define DETACH_TURN_MS 50

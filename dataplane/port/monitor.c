@@ -23,16 +23,14 @@
 #include <semaphore.h>
 #include <stdlib.h>
 
-#define MS ((qr_ns)1000000)
-#define SECOND (1000 * MS)
-#define LOOK_NS (100 * MS)
-#define RETRY_MAX_NS (1600 * MS)
-#define PRESENT_LOOKS 10u	      /* a card that we have released stays visible for a moment */
-#define PATIENCE_MIN_NS (10 * SECOND) /* a link may take seconds to come up */
-#define PATIENCE_MAX_NS (320 * SECOND)
-#define CALM_NS (60 * SECOND)	    /* without a suspicion, which ends a series of them */
-#define UNLINKED_NS (3600 * SECOND) /* between restarts while the link stays down */
-#define FIRMWARE_NS (60 * SECOND)   /* for a driver that recovers by itself */
+#define LOOK_NS (100 * QR_MS)
+#define RETRY_MAX_NS (1600 * QR_MS)
+#define PRESENT_LOOKS 10u /* a card that we have released stays visible for a moment */
+#define PATIENCE_MIN_NS (10 * QR_SECOND) /* a link may take seconds to come up */
+#define PATIENCE_MAX_NS (320 * QR_SECOND)
+#define CALM_NS (60 * QR_SECOND)       /* without a suspicion, which ends a series of them */
+#define UNLINKED_NS (3600 * QR_SECOND) /* between restarts while the link stays down */
+#define FIRMWARE_NS (60 * QR_SECOND)   /* for a driver that recovers by itself */
 
 struct dp_monitor {
 	struct ether_port *port;
@@ -98,8 +96,8 @@ static bool rest(struct dp_monitor *self, qr_ns pause_ns)
 
 	(void)clock_gettime(CLOCK_MONOTONIC, &until);
 	pause_ns += (qr_ns)until.tv_nsec;
-	until.tv_sec += (time_t)(pause_ns / SECOND);
-	until.tv_nsec = (long)(pause_ns % SECOND);
+	until.tv_sec += (time_t)(pause_ns / QR_SECOND);
+	until.tv_nsec = (long)(pause_ns % QR_SECOND);
 	if (!__atomic_load_n(&self->is_ending, __ATOMIC_RELAXED))
 		(void)sem_clockwait(&self->wake, CLOCK_MONOTONIC, &until);
 	return !__atomic_load_n(&self->is_ending, __ATOMIC_RELAXED);
@@ -197,7 +195,7 @@ static bool close_gate(struct dp_monitor *self)
 {
 	dp_ether_set_gate(self->port, false);
 	while (!dp_ether_is_quiet(self->port)) {
-		if (!rest(self, MS))
+		if (!rest(self, QR_MS))
 			return false;
 	}
 	return true;

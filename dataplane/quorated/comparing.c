@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RETRY_NS ((qr_ns)200 * QR_NS_PER_MS)
-#define TIMEOUT_NS ((qr_ns)1000 * QR_NS_PER_MS)
+#define RETRY_NS ((qr_ns)200 * QR_MS)
+#define TIMEOUT_NS ((qr_ns)1000 * QR_MS)
 
 /** The section that has the partition's name or its group, but not both; or NULL. */
 static const struct dp_log_config *find_conflict(const struct dp_config *config,

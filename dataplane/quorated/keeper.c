@@ -12,7 +12,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define NS_PER_MS 1000000u
 #define SHORTAGE_MS 20 /* between two looks whether a descriptor is free again */
 
 void dp_keeper_init(struct dp_keeper *keeper, struct dp_process *process,
@@ -90,8 +89,8 @@ int dp_keeper_tend(struct dp_keeper *keeper)
 			      dp_process_describe_security(keeper->process).text);
 	}
 	if (now_ns < keeper->look_at_ns)
-		return (int)((keeper->look_at_ns - now_ns) / NS_PER_MS) + 1;
-	keeper->look_at_ns = now_ns + (qr_ns)DP_SECURITY_WATCH_MS * NS_PER_MS;
+		return (int)((keeper->look_at_ns - now_ns) / QR_MS) + 1;
+	keeper->look_at_ns = now_ns + (qr_ns)DP_SECURITY_WATCH_MS * QR_MS;
 	dp_process_watch_security(keeper->process, &news);
 	/*
 	 * While the mode is off other nodes may lack the key, and a pass would be of no use there.

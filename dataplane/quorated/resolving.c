@@ -15,8 +15,8 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#define LINE_BYTES 64u			     /* the alignment of an arena */
-#define RENEW_NS ((qr_ns)200 * QR_NS_PER_MS) /* between two passes, at least */
+#define LINE_BYTES 64u		      /* the alignment of an arena */
+#define RENEW_NS ((qr_ns)200 * QR_MS) /* between two passes, at least */
 
 struct dp_resolving {
 	struct dp_process *process;
@@ -133,7 +133,7 @@ static void follow_keys(struct dp_resolving *resolving, qr_ns now_ns)
 	if (ring->count == 0 || age_ns < RENEW_NS)
 		return;
 	if (dp_channels_take_hint(resolving->channels) == DP_HINT_NONE &&
-	    resolving->key == ring->keys[0].id && age_ns < (qr_ns)life_ms * QR_NS_PER_MS / 2)
+	    resolving->key == ring->keys[0].id && age_ns < (qr_ns)life_ms * QR_MS / 2)
 		return;
 	(void)snprintf(subject, sizeof(subject), "node:%u", resolving->self);
 	ticket = seal_ticket_of_key(subject);
@@ -170,5 +170,5 @@ int dp_resolving_tend(struct dp_resolving *resolving, int *ret_fd)
 	dp_udp_flush(&resolving->udp);
 	*ret_fd = resolving->udp.fd;
 	due_ns = qr_earlier(due_ns, dp_udp_deadline(&resolving->udp));
-	return due_ns > now_ns ? (int)((due_ns - now_ns) / QR_NS_PER_MS) + 1 : 0;
+	return due_ns > now_ns ? (int)((due_ns - now_ns) / QR_MS) + 1 : 0;
 }

@@ -17,14 +17,14 @@
 
 #include "consensus/base/assert.h"
 
-#define MS ((qr_ns)1000000)
 #define INITIAL_DATAGRAMS 10u
 #define PROBE_DATAGRAMS 4u
 #define OUTAGE_TIMEOUTS 4u
-#define MINIMUM_NS (10000 * MS) /* A shortest round trip that does not recur is of another route. */
-#define BURST_NS MS		/* of the pace may be used at once, since timers are no finer */
-#define QUEUE_MIN_NS (4 * MS)	/* RFC 9406: slow start ends once a queue delays by this much, */
-#define QUEUE_MAX_NS (16 * MS)	/* or by an eighth of the round trip, up to this much */
+#define MINIMUM_NS                                                                                 \
+	(10000 * QR_MS) /* A shortest round trip that does not recur is of another route. */
+#define BURST_NS QR_MS	/* of the pace may be used at once, since timers are no finer */
+#define QUEUE_MIN_NS (4 * QR_MS)  /* RFC 9406: slow start ends once a queue delays by this much, */
+#define QUEUE_MAX_NS (16 * QR_MS) /* or by an eighth of the round trip, up to this much */
 
 void dp_path_init(struct dp_path *path, qr_ns timeout_min_ns, qr_ns timeout_max_ns)
 {

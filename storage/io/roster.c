@@ -157,7 +157,7 @@ static void put_log(uint8_t *at, const struct store_roster_log *log)
 	store_put_u64(at + 8, log->hosts);
 	store_put_u64(at + 16, log->founders);
 	store_put_u64(at + 24, log->settings.retention_bytes);
-	store_put_u64(at + 32, age_ms == QR_AS_CONFIGURED ? age_ms : age_ms * QR_NS_PER_MS);
+	store_put_u64(at + 32, age_ms == QR_AS_CONFIGURED ? age_ms : age_ms * QR_MS);
 	at[40] = (uint8_t)log->settings.durability;
 	at[41] = log->waits;
 	at[42] = log->left;
@@ -212,8 +212,7 @@ static void read_log(struct qr_reader *reader, struct store_roster_log *log)
 	log->settings = qr_settings_unset(log->settings, log->group);
 	log->settings.retention_bytes = qr_read_u64(reader);
 	age_ns = qr_read_u64(reader);
-	log->settings.retention_age_ms =
-		age_ns == QR_AS_CONFIGURED ? age_ns : age_ns / QR_NS_PER_MS;
+	log->settings.retention_age_ms = age_ns == QR_AS_CONFIGURED ? age_ns : age_ns / QR_MS;
 	log->settings.durability = qr_read_u8(reader);
 	log->waits = qr_read_u8(reader) != 0;
 	log->left = qr_read_u8(reader) != 0;

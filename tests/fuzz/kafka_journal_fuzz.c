@@ -95,7 +95,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	home->is_volatile = true;
 	for (unsigned turn = 0; turn < 3 && !LIST_EMPTY(&coordinator.groups); turn++) {
 		join(LIST_FIRST(&coordinator.groups));
-		kafka_coordinator_begin(&coordinator, coordinator.now_ns + 5 * KAFKA_SECOND);
+		kafka_coordinator_begin(&coordinator, coordinator.now_ns + 5 * QR_SECOND);
 		kafka_classic_tick(&coordinator);
 	}
 	kafka_journal_fini(&journal);

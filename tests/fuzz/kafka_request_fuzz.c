@@ -141,7 +141,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	struct kafka_request *waiting[WAITING_MAX] = {0};
 
 	gateway = (struct kafka_gateway){
-		.transaction_max_ns = WIRE_RELAYED_OPEN_MAX_MS * KAFKA_MS,
+		.transaction_max_ns = WIRE_RELAYED_OPEN_MAX_MS * QR_MS,
 		.loops = &gateway,
 		.now_ns = (qr_ns)1 << 62, /* beyond the real clock, so that no handler yields */
 		.topics.all = topics,
@@ -161,7 +161,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 
 		frame.data = qr_read_bytes(&reader, frame.size_bytes);
 		if (frame.size_bytes == 0) {
-			gateway.now_ns += 4 * KAFKA_SECOND;
+			gateway.now_ns += 4 * QR_SECOND;
 			kafka_coordinator_begin(&gateway.groups, gateway.now_ns);
 			kafka_classic_tick(&gateway.groups);
 		} else if (frame.data != NULL) {

@@ -120,7 +120,7 @@ static void as_query(const struct ctl_registry *registry, char *text)
 	QR_ASSERT(answer.status == (good ? 0 : 400));
 	if (good) {
 		QR_ASSERT(query.lookup.limit >= 1 && query.lookup.limit <= CTL_LOOKUP_LIMIT_MAX);
-		QR_ASSERT(query.lookup.wait_ns <= CTL_LOOKUP_WAIT_MAX_S * CTL_API_SECOND);
+		QR_ASSERT(query.lookup.wait_ns <= CTL_LOOKUP_WAIT_MAX_S * QR_SECOND);
 		turn_pages(registry, &query.lookup);
 	} else {
 		QR_ASSERT(ctl_json_word(answer.json, "detail")[0] != '\0');

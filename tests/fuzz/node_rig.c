@@ -36,7 +36,7 @@ static void configure(struct rig *rig)
 		group->priority = 100;
 		group->settings.record_max_bytes = g == 0 ? 4 * RIG_RECORD_MAX : 0;
 		group->settings.retention_bytes = (uint64_t)RIG_KEEP_BLOCKS * QR_BLOCK_BYTES;
-		group->settings.retention_age_ms = RIG_TIMEOUT_NS / QR_NS_PER_MS;
+		group->settings.retention_age_ms = RIG_TIMEOUT_NS / QR_MS;
 		memcpy(group->name, "log", sizeof("log"));
 	}
 	rig->config = (struct dp_core_config){

@@ -28,8 +28,7 @@ static bool is_aborted(const struct sim_world *world, const struct sim_record *r
 
 static bool may_have_aged(const struct sim_world *world, qr_ns since_ns, uint64_t age_ms)
 {
-	return world->has_lost_time ||
-	       since_ns + age_ms * QR_NS_PER_MS <= world->now_ns + INEXACT_NS;
+	return world->has_lost_time || since_ns + age_ms * QR_MS <= world->now_ns + INEXACT_NS;
 }
 
 /** The log space of the entries that hold the offsets [from, end). */

@@ -247,7 +247,7 @@ static void publish(struct sim_world *world, struct sim_node *node)
 					   (uint64_t)plan->retention_blocks * QR_BLOCK_BYTES,
 				   .settings.local_bytes =
 					   (uint64_t)plan->local_blocks * QR_BLOCK_BYTES,
-				   .settings.retention_age_ms = plan->retention_ns / QR_NS_PER_MS},
+				   .settings.retention_age_ms = plan->retention_ns / QR_MS},
 			.here = true,
 			.segments = segments,
 			.doubted = segments.count == 0 && group <= plan->group_count,

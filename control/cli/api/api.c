@@ -20,11 +20,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-#define READ_TIMEOUT (5 * SECOND)
-#define CHANGE_TIMEOUT (30 * SECOND)
-#define TELL_AFTER (3 * SECOND)
-#define READY_TIMEOUT (2 * SECOND)
+#define READ_TIMEOUT (5 * QR_SECOND)
+#define CHANGE_TIMEOUT (30 * QR_SECOND)
+#define TELL_AFTER (3 * QR_SECOND)
+#define READY_TIMEOUT (2 * QR_SECOND)
 #define ACCEPT "Accept: application/json"
 
 static const struct ctl_api_request plain_get;
@@ -77,7 +76,7 @@ static enum ctl_exit call(struct ctl_options *options, const struct ctl_api_requ
 	enum ctl_exit outcome;
 
 	if (changes && !request->quiet)
-		transfer.tell_at = ctl_clock_now() + request->wait_s * SECOND + TELL_AFTER;
+		transfer.tell_at = ctl_clock_now() + request->wait_s * QR_SECOND + TELL_AFTER;
 	result = run(options->daemons, sent, request);
 	while (result.response.status == 409 &&
 	       ctl_clock_now() + 2 * CTL_API_PAUSE < request->conflict_until &&
@@ -139,7 +138,7 @@ static void gather_all(const struct ctl_options *options, const char *path, json
 
 	for (uint32_t i = 0; i < daemons->count; i++) {
 		/* With one answer in hand, a daemon that hangs is not worth a long wait. */
-		qr_ns timeout = json_array_size(answers) != 0 ? SECOND : READ_TIMEOUT / 2;
+		qr_ns timeout = json_array_size(answers) != 0 ? QR_SECOND : READ_TIMEOUT / 2;
 		const struct dp_request request = {
 			.method = "GET",
 			.path = &(struct dp_bytes){.data = (char *)path},

@@ -14,15 +14,15 @@
 #include "dataplane/client/http/call.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define MILLISECOND 1000000ull
-#define ALIVE_TIMEOUT (1000 * MILLISECOND)
-#define VERDICT (1000 * MILLISECOND) /* after the deadline, for the daemon to say who was late */
+#define ALIVE_TIMEOUT (1000 * QR_MS)
+#define VERDICT (1000 * QR_MS) /* after the deadline, for the daemon to say who was late */
 #define BUFFER_BYTES (256L << 10)
 
 #define SET(option, value) (void)dp_curl.easy_setopt(handle, CURLOPT_##option, value)
@@ -209,9 +209,9 @@ static const char **headers_of(const struct ctl_api_relay *relay, qr_ns timeout,
 	if (!has_type) /* or libcurl would label a text as a form */
 		headers[count++] = "Content-Type:";
 	for (int i = 0; i < 2 && timeout != 0; i++) {
-		(void)snprintf(timeouts[i], sizeof(timeouts[i]), "%s: %llu",
+		(void)snprintf(timeouts[i], sizeof(timeouts[i]), "%s: %" PRIu64,
 			       i == 0 ? DP_CALL_DEADLINE : "Quorate-Idle-Timeout-Ms",
-			       timeout / MILLISECOND);
+			       timeout / QR_MS);
 		headers[count++] = timeouts[i];
 	}
 	return headers;

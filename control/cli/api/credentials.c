@@ -27,7 +27,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SECOND 1000000000ull
 #define YOUNG_MS 5000u	      /* so young a token is good, whatever the clocks say */
 #define USUAL_LIFE_MS 120000u /* of a token that does not say when it was made */
 
@@ -215,7 +214,7 @@ static bool ask_provider(struct dp_credentials *credentials, struct dp_reason *r
 	if (is_given) {
 		ctl_secret_free(token);
 		token = ctl_heap_print("%s", credentials->token);
-		until = ctl_clock_now() + 60 * SECOND;
+		until = ctl_clock_now() + 60 * QR_SECOND;
 	}
 	return is_given;
 }
@@ -262,7 +261,7 @@ static void *keep(void *unused)
 	while (is_read && !keeper.rests) {
 		struct dp_credentials credentials;
 
-		if (ctl_clock_await(&keeper.changed, &keeper.lock, ctl_clock_now() + SECOND))
+		if (ctl_clock_await(&keeper.changed, &keeper.lock, ctl_clock_now() + QR_SECOND))
 			continue;
 		(void)pthread_mutex_unlock(&keeper.lock);
 		is_read = ctl_credentials_read(keeper.path, &credentials) &&

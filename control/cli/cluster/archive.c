@@ -16,9 +16,8 @@
 
 #include <string.h>
 
-#define SECOND_NS ((qr_ns)1000000000)
-#define CHECK_NS (70 * SECOND_NS)
-#define FIRST_ROUNDS_NS (30 * SECOND_NS)
+#define CHECK_NS (70 * QR_SECOND)
+#define FIRST_ROUNDS_NS (30 * QR_SECOND)
 
 static const char enable_doc[] =
 	"Copy all logs continuously to a bucket or a directory, or change the archive's settings.\v"
@@ -42,9 +41,9 @@ static bool is_enabled(const json_t *status)
 
 static struct ctl_text span_of(const json_t *status, const char *name)
 {
-	qr_ns span_ns = ctl_json_number(status, name) * QR_NS_PER_MS;
+	qr_ns span_ns = ctl_json_number(status, name) * QR_MS;
 
-	return span_ns < SECOND_NS ? ctl_units_duration(span_ns) : ctl_units_span(span_ns);
+	return span_ns < QR_SECOND ? ctl_units_duration(span_ns) : ctl_units_span(span_ns);
 }
 
 void ctl_archive_print_line(const json_t *status)
@@ -164,7 +163,7 @@ static enum ctl_exit enable(struct ctl_arguments *arguments)
 	until = ctl_clock_now() +
 		(arguments->no_wait ? 0 : ctl_options_timeout(options, FIRST_ROUNDS_NS));
 	while (result == CTL_EXIT_OK && is_starting(status) && ctl_clock_now() < until &&
-	       !ctl_interrupt_wait_until(ctl_clock_now() + SECOND_NS / 5)) {
+	       !ctl_interrupt_wait_until(ctl_clock_now() + QR_SECOND / 5)) {
 		json_decref(status);
 		result = ctl_api_call(options, NULL, &status, "/v1/archive?fresh=1");
 	}
@@ -212,7 +211,7 @@ static json_t *milliseconds_of(const char *text, const struct argp_state *state)
 
 	if (!dp_config_duration(text, &span_ns))
 		ctl_usage_refuse(state, "'%s' is not a duration: give one such as 30s or 7d", text);
-	return ctl_json_whole(span_ns / QR_NS_PER_MS);
+	return ctl_json_whole(span_ns / QR_MS);
 }
 
 static void read_url(void *body, char *text, struct argp_state *state)

@@ -56,7 +56,7 @@ static void print(json_t *answer)
 	if (until_ms != 0)
 		printf("%-12suntil %s\n", "paused", ctl_rows_time(until_ms).text);
 	printf("%-12s%s\n", "dead after",
-	       ctl_units_span(ctl_json_number(answer, "dead_after_ms") * QR_NS_PER_MS).text);
+	       ctl_units_span(ctl_json_number(answer, "dead_after_ms") * QR_MS).text);
 	if (since_ms != 0) {
 		printf("%-12s%s\n", "state", ctl_json_word(answer, "text"));
 		printf("%-12s%s\n", "since", ctl_rows_time(since_ms).text);
@@ -92,10 +92,10 @@ static json_t *read_time(const char *text, const struct argp_state *state)
 {
 	qr_ns time_ns = 0;
 
-	if (!dp_config_duration(text, &time_ns) || time_ns / QR_NS_PER_MS < 5000 ||
-	    time_ns / QR_NS_PER_MS > 30 * 86400000ull)
+	if (!dp_config_duration(text, &time_ns) || time_ns / QR_MS < 5000 ||
+	    time_ns / QR_MS > 30 * 86400000ull)
 		ctl_usage_refuse(state, "'%s' is not a time from 5s to 30d, such as 15m", text);
-	return ctl_json_whole(time_ns / QR_NS_PER_MS);
+	return ctl_json_whole(time_ns / QR_MS);
 }
 
 static void read_dead_after(void *body, char *text, struct argp_state *state)

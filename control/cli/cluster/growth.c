@@ -22,8 +22,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SECOND 1000000000ull
-#define LIFE (900 * SECOND)
+#define LIFE (900 * QR_SECOND)
 
 static const char expose_doc[] =
 	"Let other machines reach the only node of a cluster, so that they can join it. The "
@@ -186,7 +185,7 @@ static void print_invitation(const struct ctl_arguments *arguments, const struct
 			     const char *seed, const struct seal_key *key)
 {
 	qr_ns life = arguments->life != 0 ? arguments->life : LIFE;
-	uint64_t expiry_s = ctl_clock_wall_ms() / 1000 + (life + SECOND - 1) / SECOND;
+	uint64_t expiry_s = ctl_clock_wall_ms() / 1000 + (life + QR_SECOND - 1) / QR_SECOND;
 	struct ctl_invitation invitation = ctl_invitation_issue(key, expiry_s);
 	char *code = ctl_invitation_print(&invitation);
 

@@ -27,12 +27,11 @@ static const char create_doc[] =
 	"  quorate log create orders --partitions 3 --nodes 1,2,3 --retention-age 7d\n"
 	"  quorate log create ledger --replicas 4 --engine paxos --commit-quorum 2";
 
-#define SECOND 1000000000ull
-#define FIRST_WAIT_S 2		  /* then it is told what is waited for */
-#define LED_TIMEOUT (60 * SECOND) /* until all partitions have a leader */
-#define OPENING_TIME (5 * SECOND) /* for members that nobody needs for that */
-#define TELL_AGAIN (10 * SECOND)
-#define LOOK_AGAIN (SECOND / 2)
+#define FIRST_WAIT_S 2		     /* then it is told what is waited for */
+#define LED_TIMEOUT (60 * QR_SECOND) /* until all partitions have a leader */
+#define OPENING_TIME (5 * QR_SECOND) /* for members that nobody needs for that */
+#define TELL_AGAIN (10 * QR_SECOND)
+#define LOOK_AGAIN (QR_SECOND / 2)
 
 static const char alter_doc[] =
 	"Change how much of a log is kept at least, its compaction, engine or commit quorum, or "

@@ -12,11 +12,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SECOND_NS ((qr_ns)1000000000)
-#define REQUEST_NS (150 * SECOND_NS)
-#define ARCHIVE_WAIT_NS (600 * SECOND_NS)
-#define LEADERS_NS (30 * SECOND_NS)
-#define OPENING_NS (5 * SECOND_NS) /* for the last replica */
+#define REQUEST_NS (150 * QR_SECOND)
+#define ARCHIVE_WAIT_NS (600 * QR_SECOND)
+#define LEADERS_NS (30 * QR_SECOND)
+#define OPENING_NS (5 * QR_SECOND) /* for the last replica */
 #define LOOK_AGAIN_MS 100
 
 static const char doc[] =

@@ -26,15 +26,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MILLISECOND 1000000ull
-#define TIMEOUT (30000 * MILLISECOND) /* without anything moving */
-#define FIRST_LOOK_TIMEOUT (1000 * MILLISECOND)
-#define LOOK_TIMEOUT (500 * MILLISECOND)
-#define LOOK_AGAIN (100 * MILLISECOND)
-#define LOOK_AT_FILL (500 * MILLISECOND)  /* also the lag that keeping up allows */
-#define DRY_RUN_WAIT (3000 * MILLISECOND) /* for a leader */
-#define OFFER_TIMEOUT (5000 * MILLISECOND)
-#define LOOK_OTHERS_TIMEOUT (2000 * MILLISECOND)
+#define TIMEOUT (30000 * QR_MS) /* without anything moving */
+#define FIRST_LOOK_TIMEOUT (1000 * QR_MS)
+#define LOOK_TIMEOUT (500 * QR_MS)
+#define LOOK_AGAIN (100 * QR_MS)
+#define LOOK_AT_FILL (500 * QR_MS)  /* also the lag that keeping up allows */
+#define DRY_RUN_WAIT (3000 * QR_MS) /* for a leader */
+#define OFFER_TIMEOUT (5000 * QR_MS)
+#define LOOK_OTHERS_TIMEOUT (2000 * QR_MS)
 
 struct command {
 	const struct ctl_arguments *arguments;

@@ -13,8 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-#define SETTLES (10 * SECOND) /* a drained node gives up its replicas within this */
+#define SETTLES (10 * QR_SECOND) /* a drained node gives up its replicas within this */
 
 static const char add_doc[] =
 	"Add a new machine to the running cluster. It gets a number, which all nodes learn at "
@@ -137,7 +136,7 @@ static enum ctl_exit remove_node(struct ctl_arguments *arguments)
 		result = ctl_api_call(arguments->options, &request, NULL, "/v1/nodes/%u%s",
 				      arguments->node, arguments->dry_run ? "?dry_run=1" : "");
 	} while (result != CTL_EXIT_OK && request.mute &&
-		 !ctl_interrupt_wait_until(ctl_clock_now() + SECOND / 2));
+		 !ctl_interrupt_wait_until(ctl_clock_now() + QR_SECOND / 2));
 	if (result == CTL_EXIT_OK && !arguments->options->json) {
 		printf(arguments->dry_run ? "node %u can be removed\n"
 					  : "node %u is removed: stop it and its control daemon, "

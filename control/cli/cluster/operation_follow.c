@@ -17,9 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
 #define LOOK_S 1
-#define TELL_AGAIN (10 * SECOND) /* what has not changed */
+#define TELL_AGAIN (10 * QR_SECOND) /* what has not changed */
 
 static json_int_t number_of(const json_t *operation, const char *key)
 {
@@ -130,7 +129,7 @@ static enum ctl_exit judge(const json_t *operation)
 
 enum ctl_exit ctl_operation_wait_for(json_t **operation, struct ctl_options *options)
 {
-	const struct ctl_api_request request = {.timeout = (LOOK_S + 30) * SECOND};
+	const struct ctl_api_request request = {.timeout = (LOOK_S + 30) * QR_SECOND};
 	long long id = (long long)number_of(*operation, "id");
 	enum ctl_exit result = CTL_EXIT_OK;
 	struct shown shown = {0};

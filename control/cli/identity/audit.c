@@ -32,7 +32,7 @@ static void read_since(void *field, char *text, struct argp_state *state)
 
 	if (problem != NULL)
 		ctl_usage_refuse(state, "--since: '%s' %s", text, problem);
-	*(uint64_t *)field = moment / QR_NS_PER_MS + 1;
+	*(uint64_t *)field = moment / QR_MS + 1;
 }
 
 static const struct ctl_usage_item items[] = {

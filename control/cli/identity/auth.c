@@ -18,9 +18,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-#define LOOK_AGAIN (SECOND / 5)
-#define PATIENCE (30 * SECOND)
+#define LOOK_AGAIN (QR_SECOND / 5)
+#define PATIENCE (30 * QR_SECOND)
 
 static const char enable_doc[] =
 	"Secure a running cluster: give all nodes a key, let them seal what they send, and then "

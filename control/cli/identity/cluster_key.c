@@ -24,10 +24,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SECOND 1000000000ull
-#define LOOK_AGAIN (SECOND / 5)
-#define NOTICE (SECOND + SECOND / 2) /* within that a process has read a changed file */
-#define PATIENCE (30 * SECOND)	     /* for those who should have this very file */
+#define LOOK_AGAIN (QR_SECOND / 5)
+#define NOTICE (QR_SECOND + QR_SECOND / 2) /* within that a process has read a changed file */
+#define PATIENCE (30 * QR_SECOND)	   /* for those who should have this very file */
 
 static const char doc[] =
 	"Create the cluster's key file if there is none, and show which keys the nodes have. With "

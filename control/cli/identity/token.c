@@ -16,8 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-
 static const char create_doc[] =
 	"Print an access token for yourself, or for a user or a client."
 	"\v"
@@ -90,11 +88,11 @@ static void read_life(void *body, char *text, struct argp_state *state)
 {
 	qr_ns life = 0;
 
-	if (!dp_config_duration(text, &life) || life < SECOND) {
+	if (!dp_config_duration(text, &life) || life < QR_SECOND) {
 		ctl_usage_refuse(state, "'%s' is not a lifetime: give a time such as 10m or 30d",
 				 text);
 	}
-	ctl_thing_set(body, "life_s", ctl_json_whole(life / SECOND), state);
+	ctl_thing_set(body, "life_s", ctl_json_whole(life / QR_SECOND), state);
 }
 
 static enum ctl_exit create(struct ctl_arguments *arguments)

@@ -28,7 +28,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SECOND 1000000000ull
 #define REDRAW_MS 100
 #define SPLIT_IT "split it, or use 'quorate log alter --record-max'"
 #define BUFFER_BYTES (32u << 20) /* for unanswered records, besides two of the largest size */
@@ -424,7 +423,7 @@ static enum ctl_exit finish(struct append *append)
 		.connection = &append->connection,
 		.tracker = &append->tracker,
 		.sent_bytes = append->sent_bytes,
-		.seconds = (double)(ctl_clock_now() - append->started) / (double)SECOND,
+		.seconds = (double)(ctl_clock_now() - append->started) / (double)QR_SECOND,
 		.epoch = append->epoch,
 	};
 

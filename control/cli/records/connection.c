@@ -17,12 +17,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-#define RECORD_MAX_BYTES (1u << 20)		    /* without a configuration */
-#define TIMEOUT 30000000000ull			    /* for an append or a read, retries included */
-#define FOREVER ((qr_ns)UINT32_MAX / 1000 * SECOND) /* 49 days: the most that the library takes */
-#define TROUBLE_PATIENCE 2000000000ull		    /* before a command reports what it waits for */
-#define TROUBLE_QUIET 10000000000ull		    /* before it reports the same trouble again */
+#define RECORD_MAX_BYTES (1u << 20) /* without a configuration */
+#define TIMEOUT 30000000000ull	    /* for an append or a read, retries included */
+#define FOREVER                                                                                    \
+	((qr_ns)UINT32_MAX / 1000 * QR_SECOND) /* 49 days: the most that the library takes */
+#define TROUBLE_PATIENCE 2000000000ull	       /* before a command reports what it waits for */
+#define TROUBLE_QUIET 10000000000ull	       /* before it reports the same trouble again */
 
 _Static_assert((int)QUORATE_OK == (int)QR_OK && (int)QUORATE_POISONED == (int)QR_POISONED,
 	       "the library's errors are those of the project");
@@ -58,8 +58,8 @@ static const char *advice(const struct ctl_connection *connection, enum qr_error
 
 struct ctl_text ctl_connection_timeout_text(const struct ctl_connection *connection)
 {
-	return connection->timeout % SECOND == 0 ? ctl_units_span(connection->timeout)
-						 : ctl_units_duration(connection->timeout);
+	return connection->timeout % QR_SECOND == 0 ? ctl_units_span(connection->timeout)
+						    : ctl_units_duration(connection->timeout);
 }
 
 /* "log 'events', partition 2"; to free. */

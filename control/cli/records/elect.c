@@ -14,10 +14,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define MS ((qr_ns)QR_NS_PER_MS)
-#define LEASE_NS (5000 * MS)
-#define LEASE_MIN_NS (50 * MS)
-#define LEASE_MAX_NS (600000 * MS)
+#define LEASE_NS (5000 * QR_MS)
+#define LEASE_MIN_NS (50 * QR_MS)
+#define LEASE_MAX_NS (600000 * QR_MS)
 #define GRACE_DIVISOR 16 /* half of the margin that the library leaves before a successor */
 #define TURN_MS 100
 #define RESIGN_MS 2000 /* then the lease expires by itself */
@@ -60,7 +59,7 @@ static bool campaign(struct quorate_election *election, uint64_t *ret_epoch)
 		if (is_outage(error)) {
 			ctl_complain("%s; trying again", quorate_reason());
 			(void)quorate_election_resign(election, RESIGN_MS);
-			(void)ctl_interrupt_wait_until(ctl_clock_now() + RESIGN_MS * MS);
+			(void)ctl_interrupt_wait_until(ctl_clock_now() + RESIGN_MS * QR_MS);
 		} else if (!ctl_connection_is_passing(error)) {
 			ctl_complain("%s", quorate_reason());
 			return false;
@@ -132,7 +131,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	enum ctl_exit result = ctl_connection_init(&connection, arguments);
 	char lease_ms[24];
 
-	(void)snprintf(lease_ms, sizeof(lease_ms), "%" PRIu64, arguments->life / MS);
+	(void)snprintf(lease_ms, sizeof(lease_ms), "%" PRIu64, arguments->life / QR_MS);
 	if (result == CTL_EXIT_OK &&
 	    quorate_election_open(connection.client, connection.log,
 				  QUORATE_LIST("lease_ms", lease_ms, "name",

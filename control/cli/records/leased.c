@@ -18,7 +18,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define SECOND 1000000000ull
 #define TERMINATE 0	 /* sent in place of a deadline */
 #define EXIT_NOT_RUN 126 /* as a shell has them */
 #define EXIT_NOT_FOUND 127
@@ -100,10 +99,10 @@ static bool await_exit(struct watchdog *watchdog)
 		if (now_ns >= watchdog->until_ns)
 			return false;
 		left_ns = watchdog->until_ns - now_ns;
-		(void)ppoll(
-			&cli, 1,
-			&(struct timespec){(time_t)(left_ns / SECOND), (long)(left_ns % SECOND)},
-			&watchdog->sleep_mask);
+		(void)ppoll(&cli, 1,
+			    &(struct timespec){(time_t)(left_ns / QR_SECOND),
+					       (long)(left_ns % QR_SECOND)},
+			    &watchdog->sleep_mask);
 	}
 }
 

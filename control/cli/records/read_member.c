@@ -23,7 +23,7 @@
 #include <unistd.h>
 
 #define TURN_MS 100
-#define LEAVE_PATIENCE ((qr_ns)5000 * QR_NS_PER_MS) /* after a signal */
+#define LEAVE_PATIENCE ((qr_ns)5000 * QR_MS) /* after a signal */
 
 static void mark_written(struct ctl_read_member *member)
 {
@@ -93,7 +93,7 @@ int ctl_read_member_join(struct ctl_read_member *member, const struct ctl_connec
 	output->context = member;
 	if (choices->lease != 0) {
 		(void)snprintf(lease_ms, sizeof(lease_ms), "%" PRIu64,
-			       (uint64_t)(choices->lease / QR_NS_PER_MS));
+			       (uint64_t)(choices->lease / QR_MS));
 	}
 	(void)snprintf(log_id, sizeof(log_id), "%" PRIu64, choices->log_id);
 	return quorate_consumer_open(connection->client, connection->log,

@@ -227,8 +227,8 @@ static void check(void *context, const struct argp_state *state)
 		ctl_usage_refuse(state, "--consumer-group does not combine with %s",
 				 conflict_with_group(arguments));
 	}
-	if (choices->lease != 0 && (choices->lease / QR_NS_PER_MS < WIRE_LEASE_MIN_MS ||
-				    choices->lease / QR_NS_PER_MS > WIRE_LEASE_MAX_MS)) {
+	if (choices->lease != 0 && (choices->lease / QR_MS < WIRE_LEASE_MIN_MS ||
+				    choices->lease / QR_MS > WIRE_LEASE_MAX_MS)) {
 		ctl_usage_refuse(state, "--lease is out of range: give 100ms to 10m");
 	}
 	if (choices->group == NULL && choices->lease != 0) {

@@ -20,9 +20,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SECOND 1000000000ull
-#define OPEN_NS (60 * SECOND)
-#define OPEN_MAX_NS (900 * SECOND)
+#define OPEN_NS (60 * QR_SECOND)
+#define OPEN_MAX_NS (900 * QR_SECOND)
 #define TURN_MS 100
 #define SETTLE_MS 2000 /* then the nodes finish the transaction themselves */
 #define NOTHING "; nothing was committed"
@@ -266,7 +265,7 @@ static void check(void *fields, const struct argp_state *state)
 	const struct ctl_arguments *arguments = fields;
 
 	if (arguments->max_open > OPEN_MAX_NS ||
-	    (arguments->max_open != 0 && arguments->max_open < QR_NS_PER_MS))
+	    (arguments->max_open != 0 && arguments->max_open < QR_MS))
 		ctl_usage_refuse(state, "--max-open is out of range: give 1ms to 15m");
 }
 

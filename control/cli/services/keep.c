@@ -19,11 +19,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define MILLISECOND 1000000ull
-#define SECOND 1000000000ull
-#define ROUND_MAX (4 * SECOND) /* of the daemons; the first gets half of it */
-#define FAREWELL (5 * SECOND)
-#define IDLE (3600 * SECOND)
+#define ROUND_MAX (4 * QR_SECOND) /* of the daemons; the first gets half of it */
+#define FAREWELL (5 * QR_SECOND)
+#define IDLE (3600 * QR_SECOND)
 #define EXIT_NOT_RUN 126 /* as a shell has them */
 #define EXIT_NOT_FOUND 127
 #define EXIT_SIGNAL 128
@@ -91,9 +89,10 @@ static bool wait_until(struct keeping *keeping, qr_ns until)
 		}
 		if (ctl_interrupt_is_wanted() || left == 0)
 			return !ctl_interrupt_is_wanted();
-		(void)ppoll(&signalled, 1,
-			    &(struct timespec){(time_t)(left / SECOND), (long)(left % SECOND)},
-			    &keeping->waiting);
+		(void)ppoll(
+			&signalled, 1,
+			&(struct timespec){(time_t)(left / QR_SECOND), (long)(left % QR_SECOND)},
+			&keeping->waiting);
 	}
 }
 
@@ -155,7 +154,7 @@ enum ctl_exit ctl_service_keep(struct ctl_arguments *arguments, const char *id)
 		.arguments = arguments,
 		.path = ctl_heap_print("/v1/services/%s/instances/%s",
 				       ctl_api_quote(arguments->name).text, ctl_api_quote(id).text),
-		.ttl = ctl_json_number(check, "ttl_ms") * MILLISECOND,
+		.ttl = ctl_json_number(check, "ttl_ms") * QR_MS,
 	};
 	qr_ns period = keeping.ttl != 0 ? keeping.ttl / 3 : IDLE;
 	qr_ns due = ctl_clock_now() + period;
@@ -166,7 +165,7 @@ enum ctl_exit ctl_service_keep(struct ctl_arguments *arguments, const char *id)
 	while (is_started && wait_until(&keeping, due)) {
 		due = ctl_clock_now() + period;
 		if (keeping.ttl != 0 && !renew(&keeping))
-			due = ctl_clock_now() + qr_earlier(keeping.ttl / 10, SECOND);
+			due = ctl_clock_now() + qr_earlier(keeping.ttl / 10, QR_SECOND);
 	}
 	ctl_interrupt_accept();
 	result = ctl_api_call(arguments->options, &farewell, NULL, "%s", keeping.path);

@@ -14,7 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MILLISECOND 1000000ull
 #define PERIOD_MIN_MS 100
 #define PERIOD_MAX_MS 86400000
 
@@ -124,7 +123,7 @@ static json_t *time_of(const char *text, const struct argp_state *state)
 		ctl_usage_refuse(state, "'%s' is not a time: give one such as 500ms, 10s or 2m",
 				 text);
 	}
-	return ctl_json_whole(time / MILLISECOND);
+	return ctl_json_whole(time / QR_MS);
 }
 
 static json_t *period_of(const char *text, const struct argp_state *state)

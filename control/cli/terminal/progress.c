@@ -9,8 +9,7 @@
 
 #include <string.h>
 
-#define SECOND 1000000000ull
-#define REDRAW (SECOND / 10)
+#define REDRAW (QR_SECOND / 10)
 #define BAR_MAX 30
 
 void ctl_progress_init(struct ctl_progress *progress, FILE *stream, const char *verb,
@@ -56,10 +55,10 @@ size_t ctl_progress_format(const struct ctl_progress *progress, uint64_t count, 
 		double left = (double)progress->total_bytes * (1 - part) / progress->rate;
 
 		/* In a stall the rate decays, and the time left can exceed the range of qr_ns. */
-		if (left * (double)SECOND < 0x1p64) {
+		if (left * (double)QR_SECOND < 0x1p64) {
 			used = strlen(tail);
 			(void)snprintf(tail + used, sizeof(tail) - used, "  eta %s",
-				       ctl_units_span((qr_ns)(left * (double)SECOND)).text);
+				       ctl_units_span((qr_ns)(left * (double)QR_SECOND)).text);
 		}
 	}
 	used = (size_t)sprintf(ret_line, "%s  ", progress->verb);
@@ -84,7 +83,7 @@ void ctl_progress_update(struct ctl_progress *progress, uint64_t count, uint64_t
 
 	if (progress->stream == NULL || now - progress->drawn < REDRAW)
 		return;
-	seconds = (double)(now - progress->drawn) / (double)SECOND;
+	seconds = (double)(now - progress->drawn) / (double)QR_SECOND;
 	uint64_t more = bytes > progress->rated_bytes ? bytes - progress->rated_bytes : 0;
 	double sample = (double)more / seconds;
 	double weight = progress->rate < 1 ? 1 : seconds / (seconds + 2);

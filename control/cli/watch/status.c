@@ -22,7 +22,7 @@
 #include <string.h>
 
 #define UNDECIDED_LONG_MS 60000u /* as in the alert QuorateTransactionUndecided */
-#define UNDECIDED_TIMEOUT_NS (500ull * QR_NS_PER_MS)
+#define UNDECIDED_TIMEOUT_NS (500ull * QR_MS)
 
 static const char doc[] =
 	"Show the nodes, the groups, the latency of each stage, and what was dropped.\v"
@@ -93,7 +93,7 @@ static json_t *ask_archive(struct ctl_options *options, struct ctl_findings *pro
 static json_t *ask_autopilot(struct ctl_options *options)
 {
 	const struct ctl_api_request briefly = {
-		.timeout = 300ull * QR_NS_PER_MS, .quiet = true, .mute = true};
+		.timeout = 300ull * QR_MS, .quiet = true, .mute = true};
 	const struct ctl_cluster *cluster = options->cluster;
 	bool is_missing = false;
 	json_t *autopilot = NULL;
@@ -162,7 +162,7 @@ static void warn_of_transaction(const struct ctl_arguments *arguments,
 			"READERS WAIT: transaction %s%s%s has been undecided for %s, and holds "
 			"back %s record%s; 'quorate transaction list' names its logs",
 			ctl_json_word(transaction, "id"), name[0] != '\0' ? " of " : "", name,
-			ctl_units_span(age_ms * QR_NS_PER_MS).text, ctl_units_count(held).text,
+			ctl_units_span(age_ms * QR_MS).text, ctl_units_count(held).text,
 			held == 1 ? "" : "s");
 		break;
 	}

@@ -15,7 +15,6 @@
 #include <termios.h>
 #include <unistd.h>
 
-#define SECOND 1000000000ull
 #define LINES_OTHERWISE 24
 
 static const char doc[] =
@@ -139,7 +138,7 @@ static enum ctl_exit show(struct top *top)
 		top->span = top->at != 0 ? ctl_clock_now() - top->at : 0;
 		top->at = ctl_clock_now();
 		draw(top);
-		wait_for_keys(top, begun + SECOND);
+		wait_for_keys(top, begun + QR_SECOND);
 	}
 	return result;
 }

@@ -15,8 +15,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#define CTL_API_SECOND 1000000000ull
-#define CTL_API_PATIENCE (10 * CTL_API_SECOND) /* for the control log and for leaders */
+#define CTL_API_PATIENCE (10 * QR_SECOND) /* for the control log and for leaders */
 
 /* ---- call.c: what there is ---- */
 

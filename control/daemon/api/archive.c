@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CHECK_NS (50 * CTL_API_SECOND)
+#define CHECK_NS (50 * QR_SECOND)
 #define KEY_DIGITS 64
 
 struct settings {

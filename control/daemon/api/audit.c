@@ -63,7 +63,7 @@ static enum qr_error open_trail(struct trail *trail)
 static enum qr_error skip_older(struct trail *trail, uint64_t since_ms,
 				struct ctl_api_window *window)
 {
-	struct ctl_positions_query query = {WIRE_AUDIT_LOG, 0, since_ms * QR_NS_PER_MS, NULL};
+	struct ctl_positions_query query = {WIRE_AUDIT_LOG, 0, since_ms * QR_MS, NULL};
 	struct ctl_positions found;
 	int error = ctl_positions_find(trail->client, query, &found);
 
@@ -168,7 +168,7 @@ void ctl_api_get_audit(const struct ctl_http_call *call)
 	enum qr_error error;
 
 	if (!ctl_api_feed_window(call, &window) ||
-	    !ctl_api_query_number(call, "since_ms", INT64_MAX / QR_NS_PER_MS, &since_ms))
+	    !ctl_api_query_number(call, "since_ms", INT64_MAX / QR_MS, &since_ms))
 		return;
 	trail = ctl_heap_take(1, sizeof(*trail));
 	*trail = (struct trail){.daemon = call->daemon, .records = json_array()};

@@ -151,7 +151,7 @@ bool ctl_api_catch_up(const struct ctl_http_call *call)
 	if (!ctl_http_flag(call->request, "fresh")) {
 		/* A daemon that has just started has not replayed the control log yet. */
 		if (health.confirmed == 0)
-			(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
+			(void)!ctl_ledger_catch_up(call->daemon->ledger, QR_SECOND);
 		return true;
 	}
 	error = ctl_ledger_catch_up(call->daemon->ledger, CTL_API_PATIENCE);

@@ -10,7 +10,7 @@
 
 #include <stdlib.h>
 
-#define PATIENCE_NS (10 * CTL_API_SECOND)
+#define PATIENCE_NS (10 * QR_SECOND)
 #define TRANSFERS_MAX 256u /* at once */
 
 #define WANTED(X) X(WHOLE, group, "", NULL)
@@ -59,7 +59,7 @@ static json_t *plan(const struct ctl_http_call *call, const json_t *chosen)
 /* Mark the finished transfers, and request others. Returns true if any is under way. */
 static bool advance(struct ctl_watch *watch, json_t *groups, qr_ns until_ns)
 {
-	const struct ctl_picture *picture = ctl_watch_settled(watch, CTL_API_SECOND);
+	const struct ctl_picture *picture = ctl_watch_settled(watch, QR_SECOND);
 	uint32_t count = 0;
 	qr_node from;
 	json_t *row;
@@ -79,7 +79,7 @@ static bool advance(struct ctl_watch *watch, json_t *groups, qr_ns until_ns)
 		} else if (ctl_clock_now() < until_ns && count++ < TRANSFERS_MAX &&
 			   view->leader != NULL) {
 			(void)!ctl_member_view_request(picture->cluster, view, &transfer,
-						       CTL_API_SECOND / 5, &from);
+						       QR_SECOND / 5, &from);
 		}
 	}
 	ctl_watch_release(watch, picture);

@@ -14,7 +14,7 @@
 
 #define PAGE_MAX 1000
 #define PAGE 100
-#define SIGN_OF_LIFE (15 * CTL_API_SECOND) /* proxies and clients give up on who is silent */
+#define SIGN_OF_LIFE (15 * QR_SECOND) /* proxies and clients give up on who is silent */
 #define NOTHING_NEW ": nothing new\n\n"
 
 struct stream {

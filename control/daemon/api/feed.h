@@ -10,7 +10,7 @@
 
 #include <stdio.h>
 
-#define CTL_API_FEED_WAIT (CTL_API_SECOND / 2)
+#define CTL_API_FEED_WAIT (QR_SECOND / 2)
 
 /** What is asked for. */
 struct ctl_api_window {

@@ -22,7 +22,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REMEMBER_NS (600 * CTL_API_SECOND) /* a right password; clients open many connections */
+#define REMEMBER_NS (600 * QR_SECOND) /* a right password; clients open many connections */
 #define NAME_LOCKS 64u
 
 /*

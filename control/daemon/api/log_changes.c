@@ -27,8 +27,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define OPENING_TIME (5 * CTL_API_SECOND) /* a control daemon looks each second */
-#define LOOK_NS (CTL_API_SECOND / 10)
+#define OPENING_TIME (5 * QR_SECOND) /* a control daemon looks each second */
+#define LOOK_NS (QR_SECOND / 10)
 #define REPLICAS 3 /* unless told */
 
 /* ---- what is asked for ---- */
@@ -388,8 +388,7 @@ static qr_ns preferred_wait(const struct ctl_http_call *call)
 	const char *wait = prefer != NULL ? strcasestr(prefer, "wait=") : NULL;
 	unsigned long seconds = wait != NULL ? strtoul(wait + 5, NULL, 10) : CTL_API_PATIENCE;
 
-	return seconds < CTL_API_PATIENCE / CTL_API_SECOND ? seconds * CTL_API_SECOND
-							   : CTL_API_PATIENCE;
+	return seconds < CTL_API_PATIENCE / QR_SECOND ? seconds * QR_SECOND : CTL_API_PATIENCE;
 }
 
 /* A picture costs the nodes work for each partition, so waiting requests share a few pictures. */
@@ -417,7 +416,7 @@ static bool answer_led(const struct ctl_http_call *call, const struct log_reques
 
 		if (log != NULL)
 			await_next_look();
-		picture = ctl_watch_next(call->daemon->watch, CTL_API_SECOND);
+		picture = ctl_watch_next(call->daemon->watch, QR_SECOND);
 		if (picture == NULL)
 			picture = ctl_watch_take(call->daemon->watch);
 		json_decref(log);
@@ -615,7 +614,7 @@ static json_t *place(const struct ctl_http_call *call, struct log_request *reque
 	bool fits;
 
 	/* The state must know the picture's logs. Without a quorum, the record fails too. */
-	(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
+	(void)!ctl_ledger_catch_up(call->daemon->ledger, QR_SECOND);
 	ctl_reservations_lock();
 	placement = look_around(call->daemon, picture, &request->reservation);
 	*ret_first = placement.next;
@@ -905,7 +904,7 @@ static bool prepare_growth(const struct ctl_http_call *call, struct log_request 
 		return false;
 	if (repeated) /* the state answers with the first outcome */
 		return true;
-	(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
+	(void)!ctl_ledger_catch_up(call->daemon->ledger, QR_SECOND);
 	if (count_missing(call->daemon, request) && !ctl_http_flag(call->request, "force") &&
 	    !ctl_records_spares_election(call))
 		return false;

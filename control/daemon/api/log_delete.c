@@ -21,8 +21,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PATIENCE (3 * CTL_API_SECOND) /* without progress, beyond two election timeouts */
-#define UPLOAD_NS (8 * CTL_API_SECOND)
+#define PATIENCE (3 * QR_SECOND) /* without progress, beyond two election timeouts */
+#define UPLOAD_NS (8 * QR_SECOND)
 #define UPLOAD_POLL_MS 200
 
 struct deletion {
@@ -306,7 +306,7 @@ static void note_stuck(void *context, const struct quorate_undecided *part)
 {
 	struct stuck *stuck = context;
 
-	if (part->state != QUORATE_TRANSACTION_PREPARED || part->age_ns < CTL_API_SECOND)
+	if (part->state != QUORATE_TRANSACTION_PREPARED || part->age_ns < QR_SECOND)
 		return;
 	stuck->exists = true;
 	if (ctl_gate_allows(stuck->call, CTL_RULE_LOG_SEE, part->log))
@@ -412,7 +412,7 @@ static uint32_t count_listed(const struct ctl_http_call *call, const struct dele
 	uint32_t count = 0;
 
 	/* Without a quorum the record fails too. */
-	(void)!ctl_ledger_catch_up(ledger, CTL_API_SECOND);
+	(void)!ctl_ledger_catch_up(ledger, QR_SECOND);
 	log = ctl_state_find_log(ctl_ledger_lock(ledger), deletion->name);
 	if (log != NULL && log->partitions[0].group == deletion->partitions[0].group)
 		count = log->partition_count;

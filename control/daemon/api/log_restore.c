@@ -84,7 +84,7 @@ static bool check_request(const struct ctl_http_call *call, const struct restore
 				 "log '%s' exists", restore->as);
 		return false;
 	}
-	if (restore->at_ns / QR_NS_PER_MS > ctl_clock_wall_ms() + 60000) {
+	if (restore->at_ns / QR_MS > ctl_clock_wall_ms() + 60000) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "check it, and its time zone",
 				 "the time is in the future");
 		return false;
@@ -180,14 +180,14 @@ static void adapt_settings(struct restore *restore)
 	if (restore->no_retention)
 		settings->retention_age_ms = settings->retention_bytes = 0;
 	if (retains && settings->retention_age_ms != 0) {
-		bool is_all = restore->past.time_ns / QR_NS_PER_MS + settings->retention_age_ms <=
+		bool is_all = restore->past.time_ns / QR_MS + settings->retention_age_ms <=
 			      ctl_clock_wall_ms();
 
 		warn(restore,
 		     json_sprintf("RETENTION: %s records older than %s are deleted at once, unless "
 				  "you restore with --no-retention",
 				  is_all ? "ALL RECORDS HAVE EXPIRED;" : "its",
-				  ctl_units_span(settings->retention_age_ms * QR_NS_PER_MS).text));
+				  ctl_units_span(settings->retention_age_ms * QR_MS).text));
 	}
 	if (retains && settings->retention_bytes != 0) {
 		warn(restore,

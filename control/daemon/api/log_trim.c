@@ -17,8 +17,8 @@
 #include <string.h>
 #include <time.h>
 
-#define PATIENCE (3 * CTL_API_SECOND) /* without progress, beyond two election timeouts */
-#define SKEW_S 60		      /* by which a caller's clock may be ahead */
+#define PATIENCE (3 * QR_SECOND) /* without progress, beyond two election timeouts */
+#define SKEW_S 60		 /* by which a caller's clock may be ahead */
 #define UNSET UINT64_MAX
 
 struct trim {
@@ -72,8 +72,7 @@ static bool read_request(const struct ctl_http_call *call, struct trim *trim)
 	}
 	if ((trim->before_offset == UNSET) == (trim->before_ns == UNSET))
 		return refuse(call, "a trim needs one point: give 'before_offset' or 'before_ns'");
-	if (trim->before_ns != UNSET &&
-	    trim->before_ns / CTL_API_SECOND > (uint64_t)time(NULL) + SKEW_S)
+	if (trim->before_ns != UNSET && trim->before_ns / QR_SECOND > (uint64_t)time(NULL) + SKEW_S)
 		return refuse(call, "that time is in the future: give one that has passed");
 	if (!ctl_http_flag(call->request, "dry_run") &&
 	    (confirmed == NULL || strcmp(SEAL_LOG_NAME(confirmed), trim->log) != 0)) {

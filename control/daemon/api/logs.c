@@ -233,7 +233,7 @@ bool ctl_api_made_log(const struct ctl_http_call *call, const char *name,
 
 	for (unsigned tries = 0; log == NULL && tries < 2; tries++) {
 		if (tries > 0)
-			(void)!ctl_ledger_catch_up(ledger, CTL_API_SECOND);
+			(void)!ctl_ledger_catch_up(ledger, QR_SECOND);
 		log = ctl_state_find_log(ctl_ledger_lock(ledger), name);
 		if (log != NULL && ret_settings != NULL) {
 			*ret_settings =

@@ -216,7 +216,7 @@ static bool is_mistaken(const struct ctl_http_call *call, const struct ctl_membe
 	mistake = mistake_in(call, order, ctl_watch_take(watch));
 	if (mistake != NULL) {
 		free(mistake);
-		mistake = mistake_in(call, order, ctl_watch_next(watch, CTL_API_SECOND));
+		mistake = mistake_in(call, order, ctl_watch_next(watch, QR_SECOND));
 	}
 	if (mistake == NULL)
 		return false;

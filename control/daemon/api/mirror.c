@@ -24,7 +24,7 @@
 
 #include <stdlib.h>
 
-#define TURN_NS (500 * KAFKA_MS)
+#define TURN_NS (500 * QR_MS)
 #define SILENCE_MS 50
 
 static struct {
@@ -155,7 +155,7 @@ static bool store_name(const char *log, const char *name)
 	const struct ctl_ledger_record record = {"log.alter", NULL, "the controller", args};
 	struct ctl_ledger_result result;
 	enum qr_error error =
-		ctl_ledger_submit(mirror.daemon->ledger, &record, 2 * KAFKA_SECOND, &result);
+		ctl_ledger_submit(mirror.daemon->ledger, &record, 2 * QR_SECOND, &result);
 
 	if (error == QR_OK && !result.accepted)
 		ctl_json_set(mirror.refused, log, json_true());

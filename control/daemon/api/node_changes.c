@@ -115,7 +115,7 @@ bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_addres
 	bool fits;
 
 	/* A daemon that has just started may not know that a node has moved. */
-	(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
+	(void)!ctl_ledger_catch_up(call->daemon->ledger, QR_SECOND);
 	config = ctl_api_config_now(call);
 	fits = moving != 0 || config->node_count < DP_CONFIG_NODES_MAX;
 	for (uint32_t i = 0; i < config->node_count; i++) {
@@ -249,7 +249,7 @@ void ctl_api_remove_node(const struct ctl_http_call *call)
 
 	if (node == 0 || is_member(call, node))
 		return;
-	(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
+	(void)!ctl_ledger_catch_up(call->daemon->ledger, QR_SECOND);
 	draining = ctl_state_draining(ctl_ledger_lock(call->daemon->ledger));
 	ctl_ledger_unlock(call->daemon->ledger);
 	/* whoever hosts what: in vain, the control log does not answer, which the command tells */

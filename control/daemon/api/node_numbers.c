@@ -77,8 +77,7 @@ static struct survey ask_nodes(const struct ctl_http_call *call)
 					   .context = &survey};
 		survey.listed |= qr_nodes_of(node->node);
 	}
-	(void)!ctl_query(config->cluster, asks, config->node_count, CTL_API_SECOND,
-			 take_description);
+	(void)!ctl_query(config->cluster, asks, config->node_count, QR_SECOND, take_description);
 	survey.awaited |= survey.listed & ~config->removed & ~survey.answered;
 	survey.vacant = ~(survey.listed | dp_config_named(config) | qr_nodes_of(0));
 	free(config);

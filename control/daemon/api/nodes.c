@@ -127,7 +127,7 @@ void ctl_api_can_stop_node(const struct ctl_http_call *call)
 
 	if (question.node == 0 || !ctl_api_query_number(call, "wait", WAIT_MAX_S, &wait_s))
 		return;
-	until = ctl_clock_now() + wait_s * CTL_API_SECOND;
+	until = ctl_clock_now() + wait_s * QR_SECOND;
 	while ((call->answer->json = judge_stop(call, question)) != NULL) {
 		if (json_is_true(json_object_get(call->answer->json, "final")) ||
 		    ctl_clock_now() >= until || ctl_http_is_ending(call->request))

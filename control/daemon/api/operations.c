@@ -170,7 +170,7 @@ void ctl_api_get_operations(const struct ctl_http_call *call)
 /* An operation's number is the offset of its record. @return false with a problem in the answer. */
 static bool catch_up_to(const struct ctl_http_call *call, uint64_t id)
 {
-	enum qr_error error = ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
+	enum qr_error error = ctl_ledger_catch_up(call->daemon->ledger, QR_SECOND);
 
 	if (error == QR_OK || error == QR_NOT_FOUND ||
 	    id < ctl_ledger_applied(call->daemon->ledger))
@@ -193,7 +193,7 @@ void ctl_api_get_operation(const struct ctl_http_call *call)
 	if (!ctl_api_number(call, "operation", UINT64_MAX, &id) ||
 	    !ctl_api_query_number(call, "wait", WAIT_MAX_S, &wait_s) || !ctl_api_catch_up(call))
 		return;
-	until = ctl_clock_now() + wait_s * CTL_API_SECOND;
+	until = ctl_clock_now() + wait_s * QR_SECOND;
 	call->answer->json = find(call, id, &running);
 	if (call->answer->json == NULL) { /* another daemon may have taken it just now */
 		if (!catch_up_to(call, id))
@@ -202,7 +202,7 @@ void ctl_api_get_operation(const struct ctl_http_call *call)
 	}
 	while (running && ctl_clock_now() < until && !ctl_http_is_ending(call->request)) {
 		(void)!ctl_ledger_wait(ledger, ctl_ledger_applied(call->daemon->ledger),
-				       CTL_API_SECOND / 2);
+				       QR_SECOND / 2);
 		json_decref(call->answer->json);
 		call->answer->json = find(call, id, &running);
 	}

@@ -18,7 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PICTURE_OLD (5 * CTL_API_SECOND) /* they are made every 3 s at least */
+#define PICTURE_OLD (5 * QR_SECOND) /* they are made every 3 s at least */
 #define UNTOLD "failed; callers with read on nodes see the reason"
 
 static void answer_text(struct ctl_http_answer *answer, char *text)
@@ -70,7 +70,7 @@ static char *check_watch(const struct ctl_daemon *daemon, const struct ctl_pictu
 		return NULL;
 	return ctl_heap_print("the daemon's view of the cluster is %llu seconds old; restart "
 			      "quorate-controld if this persists",
-			      (unsigned long long)(age / CTL_API_SECOND));
+			      (unsigned long long)(age / QR_SECOND));
 }
 
 static char *problem_of(const struct ctl_ledger_health *health)

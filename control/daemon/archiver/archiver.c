@@ -22,15 +22,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SECOND_NS ((qr_ns)1000000000)
-#define POLL_NS (SECOND_NS / 2)
-#define PATIENCE_NS (2 * SECOND_NS)
-#define MARGIN_NS (SECOND_NS / 10)   /* the nodes' readings of their agreed time differ slightly */
-#define CATCH_UP_NS (SECOND_NS / 10) /* for a replica to reach a commit index */
-#define REWORD_NS (60 * SECOND_NS)   /* between reports of a problem whose text changes */
-#define UNREADABLE_NS (120 * SECOND_NS) /* so long a failed read shows in the status */
-#define HANG_NS (1800 * SECOND_NS)
-#define POINT_GRACE_NS (15 * SECOND_NS)
+#define POLL_NS (QR_SECOND / 2)
+#define PATIENCE_NS (2 * QR_SECOND)
+#define MARGIN_NS (QR_SECOND / 10)   /* the nodes' readings of their agreed time differ slightly */
+#define CATCH_UP_NS (QR_SECOND / 10) /* for a replica to reach a commit index */
+#define REWORD_NS (60 * QR_SECOND)   /* between reports of a problem whose text changes */
+#define UNREADABLE_NS (120 * QR_SECOND) /* so long a failed read shows in the status */
+#define HANG_NS (1800 * QR_SECOND)
+#define POINT_GRACE_NS (15 * QR_SECOND)
 #define EXTRA_ROUNDS_MAX 20 /* in an interval, for logs that are being deleted */
 
 struct ctl_archiver {
@@ -294,7 +293,7 @@ static json_t *run_tool(struct ctl_archiver *archiver, const struct ctl_picture 
 	const struct ctl_state_archive *archive = &archiver->archive;
 	struct ctl_archive_job job = {.verb = "round",
 				      .input = name_archive(archiver),
-				      .timeout_ns = HANG_NS + archive->interval_ms * QR_NS_PER_MS,
+				      .timeout_ns = HANG_NS + archive->interval_ms * QR_MS,
 				      .is_wanted = is_round_wanted,
 				      .context = archiver};
 
@@ -335,9 +334,8 @@ static void publish(struct ctl_archiver *archiver, const json_t *answer)
 		qr_text_copy(next.gap, sizeof(next.gap), ctl_json_word(answer, "gap"));
 	}
 	if (ctl_json_number(answer, "newest_ns") != 0) {
-		next.oldest_ms =
-			(ctl_json_number(answer, "oldest_ns") + QR_NS_PER_MS - 1) / QR_NS_PER_MS;
-		next.newest_ms = ctl_json_number(answer, "newest_ns") / QR_NS_PER_MS;
+		next.oldest_ms = (ctl_json_number(answer, "oldest_ns") + QR_MS - 1) / QR_MS;
+		next.newest_ms = ctl_json_number(answer, "newest_ns") / QR_MS;
 	}
 	(void)pthread_mutex_lock(&archiver->thread.lock);
 	archiver->progress = next;
@@ -360,8 +358,8 @@ static void take_answer(struct ctl_archiver *archiver, const json_t *answer, qr_
 		archiver->point_seen_ns = ctl_clock_now();
 	archiver->listed_ns = ctl_json_number(answer, "listed_ns");
 	archiver->daemon->lacks_points =
-		started_ns > archiver->point_seen_ns +
-				     archiver->archive.interval_ms * QR_NS_PER_MS + POINT_GRACE_NS;
+		started_ns >
+		archiver->point_seen_ns + archiver->archive.interval_ms * QR_MS + POINT_GRACE_NS;
 	if (!own->has_result || has_failed != (own->problem[0] != '\0') ||
 	    (strcmp(problem, own->problem) != 0 &&
 	     ctl_clock_now() - archiver->reported_ns >= REWORD_NS))
@@ -377,7 +375,7 @@ static void run_round(struct ctl_archiver *archiver, const struct ctl_picture *p
 {
 	qr_ns taken_ns = ctl_clock_now();
 	uint64_t agreed_ns = ctl_survey_time(picture->cluster);
-	qr_ns interval_ns = archiver->archive.interval_ms * QR_NS_PER_MS;
+	qr_ns interval_ns = archiver->archive.interval_ms * QR_MS;
 	qr_ns phase_ns = ctl_daemon_is_controller(archiver->daemon, picture) ? interval_ns / 3 : 0;
 	qr_ns slack_ns = interval_ns / 10; /* so a round that began early does not run twice */
 	json_t *answer;

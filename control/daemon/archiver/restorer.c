@@ -33,9 +33,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define SECOND_NS ((qr_ns)1000000000)
-#define PATIENCE_NS (2 * SECOND_NS)
-#define PROGRESS_NS (10 * SECOND_NS)
+#define PATIENCE_NS (2 * QR_SECOND)
+#define PROGRESS_NS (10 * QR_SECOND)
 #define ATTEMPTS_MAX 3
 #define SPARED_PART 20			     /* A restore leaves this part of the disk free, */
 #define SPARED_MAX_BYTES ((uint64_t)1 << 30) /* or this much if that is less. */
@@ -369,7 +368,7 @@ static void *run(void *context)
 	struct job job;
 
 	(void)pthread_setname_np(pthread_self(), "restorer");
-	while (ctl_thread_sleep(&restorer->thread, SECOND_NS)) {
+	while (ctl_thread_sleep(&restorer->thread, QR_SECOND)) {
 		bool has_work = find_job(restorer, &job) || access(restorer->folder, F_OK) == 0;
 
 		json_decref(job.source);

@@ -17,13 +17,13 @@ static uint64_t surplus(uint64_t value, uint64_t amount)
 static uint64_t retention_ns(const struct qr_log_settings *settings)
 {
 	return settings->compaction == QR_COMPACTION_WITH_RETENTION
-		       ? settings->retention_age_ms * QR_NS_PER_MS
+		       ? settings->retention_age_ms * QR_MS
 		       : 0;
 }
 
 static qr_ns tombstone_age_ns(const struct qr_log_settings *settings)
 {
-	return QR_NS_PER_MS *
+	return QR_MS *
 	       (settings->tombstone_age_ms != 0 ? settings->tombstone_age_ms : TOMBSTONE_AGE_MS);
 }
 
@@ -46,7 +46,7 @@ struct ctl_cleaning ctl_compaction_plan(const struct qr_log_settings *settings,
 				    .overdue_ns = qr_age_limit(clock, tombstone_ns)};
 
 	if (settings->compact_after_ms != 0)
-		plan.young_ns = qr_age_limit(clock, settings->compact_after_ms * QR_NS_PER_MS);
+		plan.young_ns = qr_age_limit(clock, settings->compact_after_ms * QR_MS);
 	if (base.tombstones != 0 && qr_is_older(clock, base.horizon_ns, tombstone_ns))
 		plan.horizon = base.horizon;
 	/* As without compaction, retention may keep an eighth more. */
@@ -93,7 +93,7 @@ bool ctl_compaction_is_due(const struct qr_log_settings *settings,
 	/* A long pause stems from a compact_after that may have been lowered since. */
 	if (settings->compaction == QR_COMPACTION_OFF ||
 	    (idle_ns < base.pause_ns &&
-	     idle_ns < CTL_COMPACTION_PAUSE_MAX_NS + settings->compact_after_ms * QR_NS_PER_MS / 2))
+	     idle_ns < CTL_COMPACTION_PAUSE_MAX_NS + settings->compact_after_ms * QR_MS / 2))
 		return false;
 	if (ctl_compaction_plan(settings, state).is_urgent)
 		return true;
@@ -101,7 +101,6 @@ bool ctl_compaction_is_due(const struct qr_log_settings *settings,
 		return false;
 	return (backlog_bytes >= least_bytes && backlog_bytes >= base.size_bytes / 2) ||
 	       has_waited(settings, state) ||
-	       (settings->compact_every_ms != 0 &&
-		idle_ns >= settings->compact_every_ms * QR_NS_PER_MS) ||
+	       (settings->compact_every_ms != 0 && idle_ns >= settings->compact_every_ms * QR_MS) ||
 	       (retention_ns(settings) != 0 && idle_ns >= retention_ns(settings));
 }

@@ -138,8 +138,7 @@ static void publish(struct ctl_cleaner_round *round)
 	if (base->id == round->old.id) /* the old pieces lie before the new tail */
 		left_blocks += base->size_bytes / QR_BLOCK_BYTES;
 	base->tail = state->tail - qr_earlier(left_blocks, state->tail);
-	base->pause_ns =
-		round->is_young ? round->job.settings.compact_after_ms * QR_NS_PER_MS / 2 : 0;
+	base->pause_ns = round->is_young ? round->job.settings.compact_after_ms * QR_MS / 2 : 0;
 	if (round->result != QR_OK)
 		base->pause_ns = round->old.pause_ns;
 	if (round->result != QR_OK &&

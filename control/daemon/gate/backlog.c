@@ -9,8 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-#define HOLD (600 * SECOND)
+#define HOLD (600 * QR_SECOND)
 
 static const struct {
 	uint32_t places;
@@ -18,9 +17,9 @@ static const struct {
 	bool holds_repeats;
 } limits[CTL_BACKLOG_LANES] = {
 	[CTL_BACKLOG_CHANGES] = {4096, 0, false},
-	[CTL_BACKLOG_GRANTED] = {256, 5 * SECOND, false},
-	[CTL_BACKLOG_KNOWN] = {256, 5 * SECOND, true},
-	[CTL_BACKLOG_STRANGERS] = {64, 60 * SECOND, true},
+	[CTL_BACKLOG_GRANTED] = {256, 5 * QR_SECOND, false},
+	[CTL_BACKLOG_KNOWN] = {256, 5 * QR_SECOND, true},
+	[CTL_BACKLOG_STRANGERS] = {64, 60 * QR_SECOND, true},
 };
 
 static const char *or_none(const char *text)
@@ -116,8 +115,8 @@ static qr_ns due_of(const struct ctl_backlog *backlog, unsigned lane)
 
 	if (limits[lane].pause == 0 || queue->taken == 0)
 		return release;
-	turn = queue->rested > queue->taken + SECOND + credit ? queue->rested - credit
-							      : queue->taken + SECOND;
+	turn = queue->rested > queue->taken + QR_SECOND + credit ? queue->rested - credit
+								 : queue->taken + QR_SECOND;
 	return turn > release ? turn : release;
 }
 

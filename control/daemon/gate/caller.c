@@ -30,7 +30,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define REMEMBER (5 * CTL_GATE_SECOND) /* that a token was good */
+#define REMEMBER (5 * QR_SECOND) /* that a token was good */
 
 const char ctl_gate_issuer_away[] = "the keys of the token's issuer cannot be fetched now";
 static const char revoked[] = "the token was revoked, or its subject was deleted";

@@ -22,9 +22,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TURN (CTL_GATE_SECOND / 2) /* at most until a wish to stop, or a new key file, is seen */
-#define VISIT CTL_GATE_SECOND	   /* the node may have begun anew, with another directory */
-#define PATIENCE (2 * CTL_GATE_SECOND)
+#define TURN (QR_SECOND / 2) /* at most until a wish to stop, or a new key file, is seen */
+#define VISIT QR_SECOND	     /* the node may have begun anew, with another directory */
+#define PATIENCE (2 * QR_SECOND)
 
 struct envoy {
 	struct ctl_gate *gate;

@@ -10,9 +10,8 @@
 
 #include <pthread.h>
 
-#define CTL_GATE_SECOND 1000000000ull
-#define CTL_GATE_STALE (3 * CTL_GATE_SECOND)	/* a state that was not confirmed for so long */
-#define CTL_GATE_PATIENCE (2 * CTL_GATE_SECOND) /* for the control log to confirm it */
+#define CTL_GATE_STALE (3 * QR_SECOND)	  /* a state that was not confirmed for so long */
+#define CTL_GATE_PATIENCE (2 * QR_SECOND) /* for the control log to confirm it */
 
 struct ctl_gate {
 	struct ctl_daemon *daemon;

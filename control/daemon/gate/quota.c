@@ -22,8 +22,8 @@
 
 #include <stdlib.h>
 
-#define NAP_NS (CTL_GATE_SECOND / 4)
-#define HOLD_NS (60 * CTL_GATE_SECOND) /* the longest wait of a body or a page that is in memory */
+#define NAP_NS (QR_SECOND / 4)
+#define HOLD_NS (60 * QR_SECOND) /* the longest wait of a body or a page that is in memory */
 #define TURNS_MAX 4u
 /* A turn lapses in the time that these bytes take, so a slow request stops no other. */
 #define TURN_BYTES (64u << 10)
@@ -129,8 +129,7 @@ static void drop_turns(const void *request, qr_ns now_ns)
 /* Returns 0 if the request has taken a turn, else the time until one lapses. */
 static qr_ns take_turn(const struct ctl_quota_wait *wait, qr_ns now_ns)
 {
-	qr_ns length_ns =
-		qr_earlier(TURN_BYTES * CTL_GATE_SECOND / wait->quota.rate, CTL_GATE_SECOND);
+	qr_ns length_ns = qr_earlier(TURN_BYTES * QR_SECOND / wait->quota.rate, QR_SECOND);
 	qr_ns soonest_ns = UINT64_MAX;
 	unsigned count = 0;
 	struct turn *turn;

@@ -17,7 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TRY_AGAIN (CTL_GATE_SECOND / 2)
+#define TRY_AGAIN (QR_SECOND / 2)
 #define RETENTION_BYTES ((uint64_t)1 << 30)
 
 struct scribe {
@@ -143,7 +143,7 @@ static void try_writing(struct scribe *scribe)
 
 	if (error == QR_OK || scribe->failing == 0)
 		scribe->failing = error == QR_OK ? 0 : ctl_clock_now();
-	if (error != QR_OK && ctl_clock_now() - scribe->failing > 30 * CTL_GATE_SECOND) {
+	if (error != QR_OK && ctl_clock_now() - scribe->failing > 30 * QR_SECOND) {
 		ctl_complain("the audit log cannot be written (%s), and records wait: check that "
 			     "all nodes have the key, and 'quorate status'",
 			     qr_error_text(error));

@@ -10,17 +10,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-
 static const struct {
 	bool by_name;
 	bool by_address;
 	unsigned burst;
 	qr_ns cost;
 } limits[CTL_THROTTLE_LIMITS] = {
-	{true, true, 5, 30 * SECOND},
-	{true, false, 20, 10 * SECOND},
-	{false, true, 50, SECOND},
+	{true, true, 5, 30 * QR_SECOND},
+	{true, false, 20, 10 * QR_SECOND},
+	{false, true, 50, QR_SECOND},
 };
 
 static qr_ns *slot_of(struct ctl_throttle *throttle, unsigned limit, const char *name,
@@ -54,7 +52,7 @@ unsigned ctl_throttle_take(struct ctl_throttle *throttle, const char *name, cons
 	}
 	for (unsigned i = 0; wait == 0 && i < CTL_THROTTLE_LIMITS; i++)
 		*slots[i] = (*slots[i] > now ? *slots[i] : now) + limits[i].cost;
-	return (unsigned)((wait + SECOND - 1) / SECOND);
+	return (unsigned)((wait + QR_SECOND - 1) / QR_SECOND);
 }
 
 void ctl_throttle_return(struct ctl_throttle *throttle, const char *name, const char *from)

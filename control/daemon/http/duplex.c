@@ -20,10 +20,9 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define MS 1000000ull
-#define GRACE_NS (20 * MS)    /* an answer waits so long for the end of the body */
-#define SEND_NS (60000 * MS)  /* for the client to take a block */
-#define LINGER_NS (5000 * MS) /* for it to read the answer, before a reset may destroy that */
+#define GRACE_NS (20 * QR_MS)	 /* an answer waits so long for the end of the body */
+#define SEND_NS (60000 * QR_MS)	 /* for the client to take a block */
+#define LINGER_NS (5000 * QR_MS) /* for it to read the answer, before a reset may destroy that */
 #define BLOCK_BYTES ((size_t)32 << 10)
 
 struct ctl_http_flow {

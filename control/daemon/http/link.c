@@ -24,7 +24,6 @@
 #define REQUESTS_MAX 1024
 #define CALLS_PER_FREE 3
 #define HALF_CLOSED_MS 1000u
-#define SECOND 1000000000ull
 
 struct ctl_http_link {
 	struct ctl_http_link *next;
@@ -106,8 +105,8 @@ void ctl_http_links_drain(struct ctl_http_links *links)
 {
 	(void)pthread_mutex_lock(&links->lock);
 	links->ending = true;
-	hurry_calls(links, 2 * SECOND, SHUT_RD);
-	hurry_calls(links, SECOND, SHUT_RDWR);
+	hurry_calls(links, 2 * QR_SECOND, SHUT_RD);
+	hurry_calls(links, QR_SECOND, SHUT_RDWR);
 	while (count_busy(links) > 0)
 		(void)pthread_cond_wait(&links->changed, &links->lock);
 	(void)pthread_mutex_unlock(&links->lock);
@@ -181,7 +180,7 @@ bool ctl_http_link_is_abandoned(const struct ctl_http_link *link)
 		return true;
 	return getsockopt(link->descriptor, IPPROTO_TCP, TCP_INFO, &info, &size_bytes) == 0 &&
 	       (info.tcpi_last_data_recv >= HALF_CLOSED_MS ||
-		ctl_clock_now() - link->begun >= HALF_CLOSED_MS * (SECOND / 1000));
+		ctl_clock_now() - link->begun >= HALF_CLOSED_MS * (QR_SECOND / 1000));
 }
 
 /* Under the lock. */

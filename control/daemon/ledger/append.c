@@ -11,10 +11,9 @@
 #include "control/daemon/ledger/internal.h"
 #include "control/shared/base/clock.h"
 
-#define MILLISECOND 1000000ull
 #define GATHER_EACH 50000ull /* ns for a reader to come back */
-#define GATHER_MAX (MILLISECOND / 2)
-#define TRY_AGAIN (100 * MILLISECOND)
+#define GATHER_MAX (QR_MS / 2)
+#define TRY_AGAIN (100 * QR_MS)
 
 struct appender {
 	struct ctl_ledger *ledger;
@@ -130,7 +129,7 @@ static enum qr_error look(struct appender *appender)
 /* Instead of a look: a client renews its ticket only inside its calls. */
 static enum qr_error stay_awake(struct appender *appender)
 {
-	appender->next_look = ctl_clock_now() + 1000 * MILLISECOND;
+	appender->next_look = ctl_clock_now() + 1000 * QR_MS;
 	return (enum qr_error)quorate_poll(appender->client, 0);
 }
 

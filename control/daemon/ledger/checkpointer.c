@@ -10,9 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-#define TURN (SECOND / 2)
-#define PATIENCE (2 * SECOND)
+#define TURN (QR_SECOND / 2)
+#define PATIENCE (2 * QR_SECOND)
 #define RANKS 8 /* nodes take turns in the order of their numbers */
 
 /* One piece at a time: records that come between them wait for no more than that. */

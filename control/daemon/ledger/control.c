@@ -9,8 +9,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define SECOND 1000000000ull
-
 static void *create(void)
 {
 	return ctl_state_create();
@@ -69,9 +67,9 @@ static const struct ctl_ledger_machine machine = {
 		"daemon looks for a checkpoint: if this lasts, update quorate on this machine",
 	.record_max_bytes = CTL_STATE_RECORD_MAX,
 	.snapshot_records = 1000,
-	.snapshot_age = 60 * SECOND,
-	.poll_interval = SECOND,
-	.stall_timeout = 3 * SECOND,
+	.snapshot_age = 60 * QR_SECOND,
+	.poll_interval = QR_SECOND,
+	.stall_timeout = 3 * QR_SECOND,
 	.keeps_events = true,
 	.version_of = ctl_state_version_of,
 	.create = create,

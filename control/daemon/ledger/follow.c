@@ -11,9 +11,8 @@
 
 #include <string.h>
 
-#define MILLISECOND 1000000ull
 #define TURN_MS 200 /* the longest delay before the thread stops */
-#define TRY_AGAIN (200 * MILLISECOND)
+#define TRY_AGAIN (200 * QR_MS)
 
 struct follower {
 	struct ctl_ledger *ledger;
@@ -254,7 +253,7 @@ static void wait_for_check(struct ctl_ledger *ledger)
 {
 	(void)pthread_mutex_lock(&ledger->lock);
 	while (!ledger->stop && !ledger->is_checked && ctl_ledger_next(ledger) > 0)
-		(void)ctl_ledger_await(ledger, ctl_clock_now() + 1000 * MILLISECOND);
+		(void)ctl_ledger_await(ledger, ctl_clock_now() + 1000 * QR_MS);
 	(void)pthread_mutex_unlock(&ledger->lock);
 }
 

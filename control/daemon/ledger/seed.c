@@ -13,8 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-#define TIMEOUT (2 * SECOND)
+#define TIMEOUT (2 * QR_SECOND)
 
 /* @param gone  do not host it any more. */
 static json_t *arguments_of(const struct dp_log_config *log, qr_nodes gone)

@@ -20,12 +20,11 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define SECOND 1000000000ull
-#define PAUSE_NS (3 * SECOND)
-#define PAUSE_PER_PARTITION_NS (SECOND / 100)
-#define PAUSE_PER_GROUP_NS (SECOND / 500)
+#define PAUSE_NS (3 * QR_SECOND)
+#define PAUSE_PER_PARTITION_NS (QR_SECOND / 100)
+#define PAUSE_PER_GROUP_NS (QR_SECOND / 500)
 #define ACTIVE_MS 86400000
-#define WANTED_NS (600 * SECOND) /* after a request */
+#define WANTED_NS (600 * QR_SECOND) /* after a request */
 
 struct ctl_lag {
 	const struct ctl_daemon *daemon;

@@ -8,8 +8,7 @@
 
 #include <string.h>
 
-#define SECOND 1000000000ull
-#define COST (CTL_PACE_COST_S * SECOND)
+#define COST (CTL_PACE_COST_S * QR_SECOND)
 
 static struct ctl_pace_login *place_of(struct ctl_pace *pace, const char *family)
 {
@@ -35,7 +34,7 @@ unsigned ctl_pace_take(struct ctl_pace *pace, const char *family, qr_ns now)
 	qr_ns credit = now + (CTL_PACE_BURST - 1) * COST;
 
 	if (login->paid_until > credit)
-		return (unsigned)((login->paid_until - credit + SECOND - 1) / SECOND);
+		return (unsigned)((login->paid_until - credit + QR_SECOND - 1) / QR_SECOND);
 	login->paid_until = (login->paid_until > now ? login->paid_until : now) + COST;
 	return 0;
 }

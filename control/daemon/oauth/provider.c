@@ -10,8 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-#define PATIENCE (5 * SECOND)
+#define PATIENCE (5 * QR_SECOND)
 
 static bool is_answered(const struct ctl_http_call *call, enum qr_error error)
 {
@@ -32,7 +31,7 @@ bool ctl_oauth_is_ready(const struct ctl_http_call *call)
 
 void ctl_oauth_try_to_catch_up(const struct ctl_http_call *call)
 {
-	enum qr_error error = ctl_ledger_catch_up(call->daemon->ledger, SECOND);
+	enum qr_error error = ctl_ledger_catch_up(call->daemon->ledger, QR_SECOND);
 
 	(void)error;
 }

@@ -14,13 +14,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MILLISECOND 1000000ull
-#define SECOND (1000 * MILLISECOND)
-#define LOOK_AGAIN (100 * MILLISECOND)	 /* while something runs */
-#define LOOK_AT_FILL (500 * MILLISECOND) /* also the lag that keeping up allows */
-#define LEADERS_AGAIN (2 * SECOND)	 /* a transfer shows by then */
-#define NETWORK_AGAIN (5 * SECOND)	 /* a flapping link must not flood the control log */
-#define REST_STEPS 8			 /* an operation ends the rest after one of them */
+#define LOOK_AGAIN (100 * QR_MS)      /* while something runs */
+#define LOOK_AT_FILL (500 * QR_MS)    /* also the lag that keeping up allows */
+#define LEADERS_AGAIN (2 * QR_SECOND) /* a transfer shows by then */
+#define NETWORK_AGAIN (5 * QR_SECOND) /* a flapping link must not flood the control log */
+#define REST_STEPS 8		      /* an operation ends the rest after one of them */
 
 _Static_assert(CTL_CLUSTER_MADE_FIRST == CTL_STATE_GROUP_FIRST, "one range of numbers");
 
@@ -148,7 +146,7 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 		.now = ctl_clock_now(),
 	};
 	bool controls = ctl_daemon_is_controller(daemon, picture);
-	bool current = controls && ctl_ledger_catch_up(daemon->ledger, SECOND) == QR_OK;
+	bool current = controls && ctl_ledger_catch_up(daemon->ledger, QR_SECOND) == QR_OK;
 	struct work work = read_work(daemon->ledger);
 	bool wanted = work.runs || work.draining != 0 || work.balances || work.has_autopilot;
 
@@ -172,11 +170,11 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 	if (!controls || !work.has_autopilot)
 		driver->pilot = (struct ctl_pilot){0};
 	if (controls != current)
-		return SECOND;
+		return QR_SECOND;
 	if (!controls)
 		ctl_failover_advance(&round, &driver->failover, wanted || work.archives);
 	if (!controls || !wanted)
-		return SECOND;
+		return QR_SECOND;
 	if (work.runs)
 		ctl_operations_advance(driver->operations, &round);
 	ctl_autopilot_advance(&round, &driver->pilot);
@@ -186,7 +184,7 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 		driver->leaders_at = round.now + LEADERS_AGAIN;
 	}
 	if (!work.runs)
-		return SECOND;
+		return QR_SECOND;
 	return round.filling ? LOOK_AT_FILL : LOOK_AGAIN;
 }
 
@@ -200,7 +198,7 @@ static void wait(struct ctl_driver *driver, qr_ns until, qr_ns rest_ns)
 	uint64_t applied = ctl_ledger_applied(ledger);
 	qr_ns now;
 
-	for (unsigned i = 0; i < REST_STEPS && rest_ns >= SECOND / 4; i++) {
+	for (unsigned i = 0; i < REST_STEPS && rest_ns >= QR_SECOND / 4; i++) {
 		(void)ctl_thread_sleep(&driver->thread, rest_ns / REST_STEPS);
 		if (driver->hosts.count != 0 || read_work(ledger).runs)
 			break;
@@ -217,9 +215,9 @@ static void *run(void *context)
 
 	while (!driver->thread.is_stopping) {
 		const struct ctl_picture *picture =
-			driver->idle ? ctl_watch_peek(watch) : ctl_watch_next(watch, SECOND);
+			driver->idle ? ctl_watch_peek(watch) : ctl_watch_next(watch, QR_SECOND);
 		qr_ns started = ctl_clock_now();
-		qr_ns pause = SECOND;
+		qr_ns pause = QR_SECOND;
 		qr_ns rest_ns = 0;
 
 		if (picture != NULL) {

@@ -22,16 +22,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SECOND 1000000000ull
 #define ANSWER_MS 300
-#define MISSED_MAX 3		     /* looks, a second from one to the next */
-#define PROBE_INTERVAL (10 * SECOND) /* while there is nothing to carry out */
+#define MISSED_MAX 3			/* looks, a second from one to the next */
+#define PROBE_INTERVAL (10 * QR_SECOND) /* while there is nothing to carry out */
 #define SILENCE_MAX (3 * CTL_OPERATION_HEARTBEAT)
-#define FIRST_REPORT_MAX (10 * SECOND) /* a controller reports a new operation in its next round */
-#define GAP (10 * SECOND)	       /* between two looks */
-#define REQUEST_TIMEOUT (SECOND / 2)
-#define PAUSE_MIN (20 * SECOND)
-#define PAUSE_MAX (3600 * SECOND)
+#define FIRST_REPORT_MAX                                                                           \
+	(10 * QR_SECOND)     /* a controller reports a new operation in its next round */
+#define GAP (10 * QR_SECOND) /* between two looks */
+#define REQUEST_TIMEOUT (QR_SECOND / 2)
+#define PAUSE_MIN (20 * QR_SECOND)
+#define PAUSE_MAX (3600 * QR_SECOND)
 
 enum port_state { PORT_OPEN, PORT_CLOSED, PORT_UNKNOWN };
 

@@ -19,9 +19,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-#define SUBMIT_TIMEOUT (2 * SECOND)
-#define TELL_AGAIN SECOND
+#define SUBMIT_TIMEOUT (2 * QR_SECOND)
+#define TELL_AGAIN QR_SECOND
 #define TELL_PARTS 20
 
 struct running {

@@ -14,15 +14,14 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define SECOND_NS 1000000000ull
-#define GRACE_NS (5 * SECOND_NS)       /* a node may miss a few looks on a busy machine */
-#define STEADY_MAX_NS (60 * SECOND_NS) /* by then the files of a moved replica are deleted */
+#define GRACE_NS (5 * QR_SECOND)       /* a node may miss a few looks on a busy machine */
+#define STEADY_MAX_NS (60 * QR_SECOND) /* by then the files of a moved replica are deleted */
 #define STEADY_PART 15		       /* of the time after which a node counts as dead */
-#define GAP_MAX_NS (60 * SECOND_NS)    /* anything may have happened between looks further apart */
+#define GAP_MAX_NS (60 * QR_SECOND)    /* anything may have happened between looks further apart */
 
 static qr_ns dead_after_ns(const struct ctl_planner_view *view)
 {
-	return view->autopilot->dead_after_ms * QR_NS_PER_MS;
+	return view->autopilot->dead_after_ms * QR_MS;
 }
 
 /* How long a lesser condition must last, and the pause between two actions. */

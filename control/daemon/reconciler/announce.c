@@ -27,9 +27,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-#define GLANCE (SECOND / 2)
-#define PATIENCE (2 * SECOND) /* for a record, and for a node that may be at its old address */
+#define GLANCE (QR_SECOND / 2)
+#define PATIENCE (2 * QR_SECOND) /* for a record, and for a node that may be at its old address */
 
 /* ---- asking nodes ---- */
 

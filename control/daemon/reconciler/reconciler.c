@@ -16,13 +16,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-#define ADMIN_TIMEOUT (5 * SECOND) /* for an answer: opening a log makes files */
-#define TURN (SECOND / 2)	   /* the longest delay before the thread stops */
-#define LOOK_AGAIN (5 * SECOND)
-#define TRY_AGAIN SECOND
-#define FRESH SECOND	   /* so long a comparison holds */
-#define NEWER (2 * SECOND) /* for a picture, behind one that waits for a node that is away */
+#define ADMIN_TIMEOUT (5 * QR_SECOND) /* for an answer: opening a log makes files */
+#define TURN (QR_SECOND / 2)	      /* the longest delay before the thread stops */
+#define LOOK_AGAIN (5 * QR_SECOND)
+#define TRY_AGAIN QR_SECOND
+#define FRESH QR_SECOND	      /* so long a comparison holds */
+#define NEWER (2 * QR_SECOND) /* for a picture, behind one that waits for a node that is away */
 #define PAGES_MAX QR_PARTITIONS_MAX
 #define NO_LAYOUT UINT64_MAX /* the node does not run, or its release has no layout versions */
 
@@ -361,7 +360,7 @@ static void adopt_services(struct ctl_reconciler *reconciler)
 	char *refusal = NULL;
 
 	if (args != NULL) {
-		(void)ctl_daemon_submit(reconciler->daemon, "services.adopt", args, SECOND,
+		(void)ctl_daemon_submit(reconciler->daemon, "services.adopt", args, QR_SECOND,
 					&refusal);
 	}
 	if (refusal != NULL) {
@@ -489,7 +488,7 @@ static qr_ns reconcile(struct ctl_reconciler *reconciler, const struct baseline 
 static bool is_current(struct ctl_reconciler *reconciler, uint64_t *ret_next)
 {
 	struct ctl_reconciler_health health = {.is_in_sync = false};
-	bool caught_up = ctl_ledger_catch_up(reconciler->daemon->ledger, SECOND) == QR_OK;
+	bool caught_up = ctl_ledger_catch_up(reconciler->daemon->ledger, QR_SECOND) == QR_OK;
 	const struct ctl_state *state = ctl_ledger_lock(reconciler->daemon->ledger);
 	uint32_t later = ctl_state_later(state);
 

@@ -20,15 +20,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define MILLISECOND 1000000ull
-#define INTERVAL (500 * MILLISECOND)
-#define PER_PARTITION (2 * MILLISECOND) /* more: the nodes have to tell of each of them */
-#define INTERVAL_MAX (3000 * MILLISECOND)
-#define ATTENTION (10000 * MILLISECOND) /* somebody has looked within it; else: */
-#define UNATTENDED_PER_PARTITION (20 * MILLISECOND)
-#define UNATTENDED_MAX (25000 * MILLISECOND)
-#define PATIENCE (400 * MILLISECOND) /* for a node that neither answers nor refuses */
-#define DOUBTFUL_MAX 8u /* pictures that such a node may miss before it counts as gone */
+#define INTERVAL (500 * QR_MS)
+#define PER_PARTITION (2 * QR_MS) /* more: the nodes have to tell of each of them */
+#define INTERVAL_MAX (3000 * QR_MS)
+#define ATTENTION (10000 * QR_MS) /* somebody has looked within it; else: */
+#define UNATTENDED_PER_PARTITION (20 * QR_MS)
+#define UNATTENDED_MAX (25000 * QR_MS)
+#define PATIENCE (400 * QR_MS) /* for a node that neither answers nor refuses */
+#define DOUBTFUL_MAX 8u	       /* pictures that such a node may miss before it counts as gone */
 
 struct ctl_watch {
 	qr_nodes old; /* nodes stay old while they do not answer; only take_picture uses this */

@@ -14,7 +14,7 @@
 
 #include "dataplane/client/records/kafka_batch.h"
 
-#define TIMEOUT_NS (10 * KAFKA_SECOND)
+#define TIMEOUT_NS (10 * QR_SECOND)
 
 struct deletion {
 	struct kafka_fanout *fanout; /* an item's `out` is its error; see also `unreadable` */

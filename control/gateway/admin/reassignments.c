@@ -5,8 +5,8 @@
 #include "control/gateway/admin/tasks.h"
 #include "control/shared/base/assignment.h"
 
-#define BATCH_MAX 512u		     /* partitions in one call; so many fit a record */
-#define SPREAD_NS (3 * KAFKA_SECOND) /* until each gateway has learned the replicas' new order */
+#define BATCH_MAX 512u		  /* partitions in one call; so many fit a record */
+#define SPREAD_NS (3 * QR_SECOND) /* until each gateway has learned the replicas' new order */
 
 /** A partition of the request. Only the loop may use the index of topics, so it prepares these. */
 struct item {

@@ -399,7 +399,7 @@ struct kafka_config_entry_list kafka_settings_of_broker(struct kafka_request *re
 	const struct ctl_text bytes = text_of((int64_t)config->default_retention_bytes);
 	const struct ctl_text age = text_of((int64_t)config->default_retention_age_ms);
 	const struct ctl_text transaction_max =
-		text_of((int64_t)(gateway->transaction_max_ns / KAFKA_MS));
+		text_of((int64_t)(gateway->transaction_max_ns / QR_MS));
 	const struct ctl_text replicas =
 		text_of((int64_t)qr_earlier(dp_admin_view(gateway->client).node_count, REPLICAS));
 	const struct kafka_setting own[] = {

@@ -16,10 +16,10 @@
 
 #define TASKS_MAX 1024u
 #define HELPERS_MAX 127u /* threads of all requests together; each has a connection to a daemon */
-#define START_NS (20 * KAFKA_SECOND) /* no task starts later, because clients wait 30 seconds */
-#define SPREAD_NS (5 * KAFKA_SECOND) /* for a change to reach the nodes' descriptions */
-#define LOOKUP_NS (20 * KAFKA_MS)
-#define COMPLAINT_NS (10 * KAFKA_SECOND)
+#define START_NS (20 * QR_SECOND) /* no task starts later, because clients wait 30 seconds */
+#define SPREAD_NS (5 * QR_SECOND) /* for a change to reach the nodes' descriptions */
+#define LOOKUP_NS (20 * QR_MS)
+#define COMPLAINT_NS (10 * QR_SECOND)
 
 bool kafka_task_fail(struct kafka_task *task, int16_t error, const char *format, ...)
 {
@@ -152,7 +152,7 @@ bool kafka_tasks_await_topics(struct kafka_request *request)
 	if (tasks->has_looked)
 		return false;
 	error = dp_lookup_all(request->gateway->client, &tasks->lookup, DP_DEPTH_ALL);
-	if (error == QUORATE_AGAIN && kafka_request_may_wait(request, KAFKA_SECOND))
+	if (error == QUORATE_AGAIN && kafka_request_may_wait(request, QR_SECOND))
 		return true;
 	tasks->has_looked = true;
 	tasks->is_current = error == QUORATE_OK && request->gateway->topics.is_known;

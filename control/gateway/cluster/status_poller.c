@@ -9,10 +9,10 @@
 #include "dataplane/client/protocol/machine.h"
 #include "dataplane/host/clock.h"
 
-#define PAUSE_NS (150 * DP_MS)
-#define PAUSE_PER_GROUP_NS (DP_MS / 20) /* between hurried passes, which would slow elections */
+#define PAUSE_NS (150 * QR_MS)
+#define PAUSE_PER_GROUP_NS (QR_MS / 20) /* between hurried passes, which would slow elections */
 #define GROUPS_MIN 16u			/* between pauses */
-#define TIMEOUT_NS (400 * DP_MS)
+#define TIMEOUT_NS (400 * QR_MS)
 #define MISSES_MAX 4u /* a count, so that a pause of this process silences no node */
 #define OFFLINE_MS 2000u
 #define OFFLINE_ELECTIONS 4u
@@ -118,7 +118,7 @@ void kafka_status_poller_tick(struct kafka_status_poller *poller, struct quorate
 			      const struct dp_config *config)
 {
 	const struct dp_cluster_view view = dp_admin_view(client);
-	qr_ns patience_ns = (OFFLINE_MS + OFFLINE_ELECTIONS * config->election_timeout_ms) * DP_MS;
+	qr_ns patience_ns = (OFFLINE_MS + OFFLINE_ELECTIONS * config->election_timeout_ms) * QR_MS;
 	qr_nodes was_silent = poller->health.silent;
 	qr_ns now_ns = dp_time_now();
 	size_t prompt_count = 0;

@@ -16,8 +16,8 @@
 #include <nettle/sha2.h>
 #include <stdlib.h>
 
-#define TIMEOUT_NS (5 * KAFKA_SECOND) /* the member's heartbeats wait behind the request */
-#define GROUP_LIST_VERSION 8	      /* of OffsetFetch */
+#define TIMEOUT_NS (5 * QR_SECOND) /* the member's heartbeats wait behind the request */
+#define GROUP_LIST_VERSION 8	   /* of OffsetFetch */
 #define UNSTABLE_VERSION 7
 #define DIGEST_PREFIX "quorate.digest: "
 #define PREFIX_BYTES (sizeof(DIGEST_PREFIX) - 1)
@@ -193,7 +193,7 @@ static enum kafka_step ask_commit(struct kafka_query *query, const struct dp_que
 	}
 	/* A partition may keep refusing a deferred offset, so a commit waits only briefly. */
 	if (is_offline(query) || (position != NULL && position->state == KAFKA_DEFERRED &&
-				  !kafka_request_may_wait(request, KAFKA_SECOND)))
+				  !kafka_request_may_wait(request, QR_SECOND)))
 		return defer_commit(query, in->group);
 	if (kafka_commit_must_read(query))
 		return kafka_fanout_ask_cursor(query, question, in->group);
@@ -245,8 +245,8 @@ static bool take_commit(struct kafka_query *query, const struct dp_answer *answe
 	kafka_position_learn(position, &answer->cursor);
 	metadata = metadata_of(position, &cursor->note);
 	is_fresh = query->cursor.seen != 0 ||
-		   llabs((int64_t)(ctl_clock_wall_ms() - cursor->time_ns / KAFKA_MS)) <
-			   (int64_t)(KAFKA_CURSOR_RENEW_NS / KAFKA_MS);
+		   llabs((int64_t)(ctl_clock_wall_ms() - cursor->time_ns / QR_MS)) <
+			   (int64_t)(KAFKA_CURSOR_RENEW_NS / QR_MS);
 	query->cursor.seen = answer->cursor.applied;
 	if (position != NULL &&
 	    (position->state != KAFKA_SETTLED || !kafka_position_is_durable(position)))

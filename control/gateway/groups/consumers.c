@@ -14,7 +14,7 @@
 
 #include <inttypes.h>
 
-#define RESOLVE_NS (30 * KAFKA_SECOND) /* a change of rights reaches a subscription in this time */
+#define RESOLVE_NS (30 * QR_SECOND) /* a change of rights reaches a subscription in this time */
 #define SUBSCRIPTION_VERSION 3
 #define OWN_ID_VERSION 1 /* from this version on, a client chooses its member id (KIP-1082) */
 

@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#define TIMEOUT_NS (10 * KAFKA_SECOND)
-#define VACANT_NS (3 * KAFKA_SECOND)
+#define TIMEOUT_NS (10 * QR_SECOND)
+#define VACANT_NS (3 * QR_SECOND)
 #define NAME_BYTES (QR_NAME_MAX + 1)
 #define UNSORTED_MIN_BYTES ((size_t)1024 * NAME_BYTES)
 

@@ -16,10 +16,10 @@
 #include "control/shared/base/complain.h"
 
 #define LEASE_MS 1000u
-#define RENEW_NS (200 * KAFKA_MS)
-#define SEARCH_NS (500 * KAFKA_MS)
-#define HURRY_NS (25 * KAFKA_MS) /* between heartbeats while a home changes hands */
-#define VACANT_NS (2 * KAFKA_SECOND)
+#define RENEW_NS (200 * QR_MS)
+#define SEARCH_NS (500 * QR_MS)
+#define HURRY_NS (25 * QR_MS) /* between heartbeats while a home changes hands */
+#define VACANT_NS (2 * QR_SECOND)
 
 enum { DECOY, TOKEN, SHARES }; /* when a rival joins, the leader moves the lowest share */
 
@@ -61,7 +61,7 @@ static void on_claim(void *context, const struct dp_answer *answer)
 	if (answer->error != QR_OK)
 		return;
 	lease->is_granted = wire_share_has(&answer->assignment.granted, TOKEN);
-	lease->until_ns = lease->claim.asked_ns + LEASE_MS * KAFKA_MS;
+	lease->until_ns = lease->claim.asked_ns + LEASE_MS * QR_MS;
 }
 
 static void on_announcement(void *context, const struct dp_answer *answer)
@@ -99,7 +99,7 @@ static void send_beat(struct kafka_lease *lease, struct kafka_beat *beat, bool s
 	struct dp_question question =
 		dp_question_for(gateway->client, lease->location, on_answer, lease);
 
-	question.timeout_ns = LEASE_MS * KAFKA_MS;
+	question.timeout_ns = LEASE_MS * QR_MS;
 	heartbeat->lease_ms = stays ? LEASE_MS : 0;
 	heartbeat->partitions = SHARES;
 	if (dp_client_ask_heartbeat(gateway->machine, &question, heartbeat) == QR_OK)

@@ -16,12 +16,12 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#define CALL_PAUSE_NS (5 * KAFKA_SECOND)
-#define CARRY_NS (10 * KAFKA_SECOND) /* then a carrier is ignored, and gives up */
-#define FRESH_NS (500 * KAFKA_MS)
-#define LOOK_NS (20 * KAFKA_MS)
-#define MOVING_NS KAFKA_SECOND	     /* FindCoordinator waits so long for the preferred holder, */
-#define VACANT_NS (5 * KAFKA_SECOND) /* and so long for any holder */
+#define CALL_PAUSE_NS (5 * QR_SECOND)
+#define CARRY_NS (10 * QR_SECOND) /* then a carrier is ignored, and gives up */
+#define FRESH_NS (500 * QR_MS)
+#define LOOK_NS (20 * QR_MS)
+#define MOVING_NS QR_SECOND	  /* FindCoordinator waits so long for the preferred holder, */
+#define VACANT_NS (5 * QR_SECOND) /* and so long for any holder */
 
 struct kafka_store {
 	struct kafka_gateway *gateway;

@@ -13,7 +13,7 @@
 #include "control/shared/base/complain.h"
 #include "control/shared/kafka/journal/image.h"
 
-#define RETRY_NS (500 * KAFKA_MS)
+#define RETRY_NS (500 * QR_MS)
 #define BUFFER_BYTES (1u << 20)
 
 static void enter(const struct kafka_tenure *tenure, enum kafka_home_state state)

@@ -11,12 +11,12 @@
 #include <stdlib.h>
 
 #define RUNNING_MAX 32u
-#define REVIEWS_MAX 1024u	 /* routine ones in a scan, so that urgent jobs start soon */
-#define SCAN_NS (100 * KAFKA_MS) /* for the groups with members */
-#define FULL_SCAN_NS (500 * KAFKA_MS)
-#define TIMEOUT_NS (2 * KAFKA_SECOND)
-#define RETRY_NS (500 * KAFKA_MS)
-#define ANNOUNCE_NS (3 * KAFKA_SECOND)
+#define REVIEWS_MAX 1024u     /* routine ones in a scan, so that urgent jobs start soon */
+#define SCAN_NS (100 * QR_MS) /* for the groups with members */
+#define FULL_SCAN_NS (500 * QR_MS)
+#define TIMEOUT_NS (2 * QR_SECOND)
+#define RETRY_NS (500 * QR_MS)
+#define ANNOUNCE_NS (3 * QR_SECOND)
 #define LEASE_MS 10000
 #define SKEW_MS 10000 /* between the gateway's clock and append times */
 
@@ -115,7 +115,7 @@ static void ask(struct kafka_gateway *gateway, struct job *job)
 	if (job->step == CONFIRM) {
 		job->is_asked = dp_client_ask_tail(machine, &question) == QR_OK;
 	} else if (job->step == SEARCH) {
-		question.time_ns = (job->changed_ms + SKEW_MS) * KAFKA_MS;
+		question.time_ns = (job->changed_ms + SKEW_MS) * QR_MS;
 		job->is_asked = dp_client_ask_time(machine, &question) == QR_OK;
 	} else if (job->step == OUTCOME) {
 		const struct wire_step look = {.id = job->id, .subject = WIRE_RELAYED_SUBJECT};

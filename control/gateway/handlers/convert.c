@@ -14,7 +14,7 @@ int64_t kafka_record_time_ms(const struct wire_record *record, uint64_t append_t
 {
 	return (record->has_timestamp && record->timestamp_ns >= 0 ? record->timestamp_ns
 								   : (int64_t)append_time_ns) /
-	       DP_KAFKA_NS_PER_MS;
+	       (int64_t)QR_MS;
 }
 
 static void add_zigzag(struct kafka_buffer *buffer, int64_t value)
@@ -162,7 +162,7 @@ void kafka_convert_stamped(struct kafka_buffer *buffer, const struct dp_read_bat
 	for (bool has_more = wire_record_next(&reader, is_attributed, &record) == QR_OK;
 	     has_more;) {
 		int64_t time_ms = kafka_record_time_ms(&record, chunk->time_ns);
-		int64_t apart_ms = llabs(time_ms - (int64_t)(chunk->time_ns / DP_KAFKA_NS_PER_MS));
+		int64_t apart_ms = llabs(time_ms - (int64_t)(chunk->time_ns / (int64_t)QR_MS));
 
 		for (run.count = 0;
 		     has_more && kafka_record_time_ms(&record, chunk->time_ns) == time_ms;

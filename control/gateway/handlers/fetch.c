@@ -15,9 +15,9 @@
 /* At most, unless the first batch is larger. */
 #define RESPONSE_BYTES (4u << 20)
 #define WAIT_MAX_MS 30000
-#define UNREAD_NS KAFKA_SECOND	    /* even max_wait_ms = 0 waits so long for records that exist */
-#define PATIENT_NS (100 * KAFKA_MS) /* UNREAD_NS does not apply from this max_wait_ms on */
-#define LINGER_NS (100 * KAFKA_MS)
+#define UNREAD_NS QR_SECOND	 /* even max_wait_ms = 0 waits so long for records that exist */
+#define PATIENT_NS (100 * QR_MS) /* UNREAD_NS does not apply from this max_wait_ms on */
+#define LINGER_NS (100 * QR_MS)
 #define MARKER_VERSION 5 /* python3-kafka 2.0 asks in version 4, and takes a marker for a record */
 
 /** One partition of a fetch. */
@@ -389,7 +389,7 @@ static void begin(struct kafka_request *request, const struct kafka_fetch_reques
 static bool should_wait(struct kafka_request *request, const struct kafka_fetch_request *in,
 			const struct available *available)
 {
-	qr_ns wait_ns = at_most(in->max_wait_ms, WAIT_MAX_MS) * KAFKA_MS;
+	qr_ns wait_ns = at_most(in->max_wait_ms, WAIT_MAX_MS) * QR_MS;
 	struct progress *progress = request->state;
 
 	if (available->is_starting && kafka_request_may_wait(request, KAFKA_STARTING_NS))

@@ -14,7 +14,7 @@
 #define EARLIEST_LOCAL (-4)
 #define LATEST_TIERED (-5)
 #define EARLIEST_PENDING_UPLOAD (-6)
-#define TIMEOUT_NS (20 * KAFKA_SECOND)
+#define TIMEOUT_NS (20 * QR_SECOND)
 #define SCANS_BYTES (64u << 20)
 
 struct kafka_scan {
@@ -42,7 +42,7 @@ static void scan_kafka(struct kafka_query *query, const struct dp_kafka_batch *b
 	     offset++) {
 		if (record.has_timestamp) {
 			kafka_time_search_record(search, offset,
-						 record.timestamp_ns / DP_KAFKA_NS_PER_MS);
+						 record.timestamp_ns / (int64_t)QR_MS);
 		}
 	}
 	query->scan->is_unreadable |= error != QR_AGAIN;

@@ -14,9 +14,9 @@
 
 #include <stdlib.h>
 
-#define FRESH_NS (200 * KAFKA_MS) /* a description is reused for so long */
-#define PATIENCE_NS KAFKA_SECOND  /* then the older description answers */
-#define BRIEF_NS (100 * KAFKA_MS) /* the patience for known topics while a node is silent */
+#define FRESH_NS (200 * QR_MS) /* a description is reused for so long */
+#define PATIENCE_NS QR_SECOND  /* then the older description answers */
+#define BRIEF_NS (100 * QR_MS) /* the patience for known topics while a node is silent */
 #define ENDPOINT_OF_BROKER 1
 
 static void describe_partition(struct kafka_request *request, const json_t *assignments,

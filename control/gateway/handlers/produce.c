@@ -16,7 +16,7 @@
 #define AHEAD_MS 3600000 /* the default of kafka_ahead */
 #define ZSTD_VERSION 7	 /* of Produce */
 #define BUMPING_VERSION 12
-#define QUEUE_NS (60 * KAFKA_SECOND) /* a batch waits for room in its sender at most this long */
+#define QUEUE_NS (60 * QR_SECOND) /* a batch waits for room in its sender at most this long */
 
 struct progress {
 	uint32_t topic; /* the next batch */
@@ -105,7 +105,7 @@ static bool check_records(struct kafka_gateway *gateway, const struct wire_polic
 	enum qr_error error = dp_kafka_records_open(&records, &append->batch, &gateway->scratch);
 
 	while (error == QR_OK && (error = dp_kafka_records_next(&records, &record)) == QR_OK) {
-		int64_t time_ms = record.timestamp_ns / DP_KAFKA_NS_PER_MS;
+		int64_t time_ms = record.timestamp_ns / (int64_t)QR_MS;
 
 		if (record.has_timestamp) {
 			min_ms = time_ms < min_ms ? time_ms : min_ms;

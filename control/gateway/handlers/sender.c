@@ -28,10 +28,10 @@
 #define SENDERS_USUAL 4000u			   /* any loop may have so many */
 #define SENDERS_SHARED 32768u			   /* a loop may also have its share of these */
 #define BUCKETS 8192u
-#define CROWDED_IDLE_NS (10 * KAFKA_SECOND) /* replaces IDLE_NS beyond SENDERS_USUAL */
-#define RING_EXTRA_BYTES (2u << 20)	    /* beside the largest batch */
-#define IDLE_NS (60 * KAFKA_SECOND)
-#define SHRINK_NS KAFKA_SECOND /* an idle sender that has used much memory gives it back */
+#define CROWDED_IDLE_NS (10 * QR_SECOND) /* replaces IDLE_NS beyond SENDERS_USUAL */
+#define RING_EXTRA_BYTES (2u << 20)	 /* beside the largest batch */
+#define IDLE_NS (60 * QR_SECOND)
+#define SHRINK_NS QR_SECOND /* an idle sender that has used much memory gives it back */
 #define SMALL_BYTES (64u << 10)
 #define PENDING_MAX 384u /* batches, beyond which the senders are crowded, */
 #define YOUNG_MIN 16u	 /* unless so few are young: stuck partitions must not stop the others */
@@ -159,7 +159,7 @@ static void fail_all(struct kafka_sender *sender, enum qr_error error)
 /** The first batch does not fit its session. The next tick resends the batches that remain. */
 static void on_misfit(struct kafka_sender *sender, uint64_t sequence, enum qr_error error)
 {
-	qr_ns patience_ns = sender->gateway->config->election_timeout_ms * KAFKA_MS * GAP_TIMEOUTS;
+	qr_ns patience_ns = sender->gateway->config->election_timeout_ms * QR_MS * GAP_TIMEOUTS;
 	uint64_t expected = dp_producer_expected(sender->machine);
 	bool is_first_try = sender->gap_ns == 0;
 

@@ -38,17 +38,17 @@
 #define CROWDED_PORTION_BYTES (64u << 10) /* once the turn has had a whole portion */
 #define TLS_RECORD_BYTES (16u << 10)	  /* a repeated send must offer its whole record again */
 #define DOUBTFUL_MAX 3u
-#define TOOL_NS KAFKA_SECOND /* for any number of doubtful responses on a new connection */
+#define TOOL_NS QR_SECOND /* for any number of doubtful responses on a new connection */
 #define PIPELINE_MAX 64u
 #define PIPELINE_MAX_BYTES (8u << 20)
-#define STALLED_NS (30 * KAFKA_SECOND) /* in the middle of a request or a response */
-#define IDLE_NS (600 * KAFKA_SECOND)   /* as Kafka's connections.max.idle.ms */
-#define SLEEP_MAX_NS KAFKA_SECOND      /* then a Fetch checks its topics and rights again */
-#define HUNG_NS (2 * KAFKA_SECOND)
-#define CACHED_NS (900 * KAFKA_SECOND) /* librdkafka remembers an unused coordinator so long */
-#define RETURN_NS (15 * KAFKA_SECOND)  /* librdkafka reconnects within this time after an outage */
-#define UNUSED_NS (5 * KAFKA_SECOND)
-#define QUIET_NS (65 * KAFKA_SECOND) /* librdkafka reports no close after a minute of silence */
+#define STALLED_NS (30 * QR_SECOND) /* in the middle of a request or a response */
+#define IDLE_NS (600 * QR_SECOND)   /* as Kafka's connections.max.idle.ms */
+#define SLEEP_MAX_NS QR_SECOND	    /* then a Fetch checks its topics and rights again */
+#define HUNG_NS (2 * QR_SECOND)
+#define CACHED_NS (900 * QR_SECOND) /* librdkafka remembers an unused coordinator so long */
+#define RETURN_NS (15 * QR_SECOND)  /* librdkafka reconnects within this time after an outage */
+#define UNUSED_NS (5 * QR_SECOND)
+#define QUIET_NS (65 * QR_SECOND) /* librdkafka reports no close after a minute of silence */
 
 static void set_busy(struct kafka_connection *connection, bool is_busy)
 {
@@ -65,7 +65,7 @@ static void set_busy(struct kafka_connection *connection, bool is_busy)
 static void sleep_until(struct kafka_connection *connection, qr_ns wake_ns)
 {
 	struct kafka_gateway *gateway = connection->gateway;
-	uint64_t wake_ms = qr_earlier(wake_ns, gateway->now_ns + SLEEP_MAX_NS) / KAFKA_MS + 1;
+	uint64_t wake_ms = qr_earlier(wake_ns, gateway->now_ns + SLEEP_MAX_NS) / QR_MS + 1;
 
 	QR_ASSERT(wake_ms > gateway->wheel_ms);
 	set_busy(connection, false);
@@ -81,7 +81,7 @@ void kafka_connection_wake(struct kafka_connection *connection)
 
 void kafka_connections_wake(struct kafka_gateway *gateway, bool wakes_all)
 {
-	uint64_t now_ms = gateway->now_ns / KAFKA_MS;
+	uint64_t now_ms = gateway->now_ns / QR_MS;
 
 	for (uint64_t i = 0; i < KAFKA_WHEEL_MS && (wakes_all || gateway->wheel_ms + i < now_ms);
 	     i++) {
@@ -95,9 +95,9 @@ void kafka_connections_wake(struct kafka_gateway *gateway, bool wakes_all)
 
 qr_ns kafka_connections_deadline(const struct kafka_gateway *gateway, qr_ns limit_ns)
 {
-	for (uint64_t ms = gateway->wheel_ms + 1; ms * KAFKA_MS < limit_ns; ms++) {
+	for (uint64_t ms = gateway->wheel_ms + 1; ms * QR_MS < limit_ns; ms++) {
 		if (!LIST_EMPTY(&gateway->wheel[ms % KAFKA_WHEEL_MS]))
-			return ms * KAFKA_MS;
+			return ms * QR_MS;
 	}
 	return limit_ns;
 }

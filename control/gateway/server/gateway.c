@@ -8,7 +8,7 @@
 
 #include <sys/epoll.h>
 
-#define TURN_NS (20 * KAFKA_MS)
+#define TURN_NS (20 * QR_MS)
 
 void kafka_gateway_watch(struct kafka_gateway *gateway, struct kafka_watch *watch, uint32_t events)
 {

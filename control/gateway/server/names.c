@@ -14,9 +14,9 @@
 #include "control/shared/base/names.h"
 
 #define KNOWN_MAX_BYTES ((size_t)8 << 20)
-#define LOAD_NS (10 * KAFKA_SECOND)
-#define STORE_NS (10 * KAFKA_SECOND)
-#define LOOKUP_NS (50 * KAFKA_MS)
+#define LOAD_NS (10 * QR_SECOND)
+#define STORE_NS (10 * QR_SECOND)
+#define LOOKUP_NS (50 * QR_MS)
 
 /* ---- reading ---- */
 
@@ -70,7 +70,7 @@ static void begin_reading(struct kafka_gateway *gateway)
 		return;
 	quorate_query_close(names->tail);
 	names->tail = NULL;
-	names->retry_ns = gateway->now_ns + KAFKA_SECOND;
+	names->retry_ns = gateway->now_ns + QR_SECOND;
 	if (names->next > options.from && names->next <= names->end)
 		options.from = names->next;
 	if (error == QUORATE_OK) {
@@ -82,7 +82,7 @@ static void begin_reading(struct kafka_gateway *gateway)
 /** Only the daemons know the name of a log that was created without a gateway. */
 static void adopt_names(struct kafka_gateway *gateway)
 {
-	gateway->names.adopt_ns = gateway->now_ns + KAFKA_SECOND;
+	gateway->names.adopt_ns = gateway->now_ns + QR_SECOND;
 	for (uint32_t t = 0; t < gateway->topics.count; t++) {
 		struct qr_span alias = gateway->topics.all[t].name;
 		struct ctl_name name = {""};
@@ -294,7 +294,7 @@ bool kafka_names_await(struct kafka_request *request, int16_t key)
 	if (request->aliases.names == NULL || request->storing.has_ended)
 		return false;
 	/* Metadata must keep a topic's clients going while the log has no quorum. */
-	if (kafka_request_may_wait(request, key == KAFKA_KEY_metadata ? KAFKA_SECOND : STORE_NS) &&
+	if (kafka_request_may_wait(request, key == KAFKA_KEY_metadata ? QR_SECOND : STORE_NS) &&
 	    is_reachable(gateway) && store(request, key))
 		return true;
 	renew(request);

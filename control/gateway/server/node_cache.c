@@ -167,7 +167,7 @@ void kafka_node_cache_tick(struct kafka_gateway *gateway)
 	if (!kafka_gateway_is_first(gateway)) {
 		adopt(gateway, &gateway->loops->node_cache.mapping);
 	} else if (!cache->is_asking && gateway->now_ns >= cache->ask_ns) {
-		cache->ask_ns = gateway->now_ns + KAFKA_SECOND;
+		cache->ask_ns = gateway->now_ns + QR_SECOND;
 		ctl_admin_ask_all(gateway->config->run_dir, ask, gateway);
 		if (!cache->is_asking)
 			leave(gateway); /* A mapping would keep a dead node's memory allocated. */

@@ -21,7 +21,7 @@
 #include <unistd.h>
 
 #define ANSWER_MAX_BYTES 4096u
-#define RING_NS (5 * KAFKA_SECOND)
+#define RING_NS (5 * QR_SECOND)
 
 /* Guards the first loop's `peers` and `brokers`. That loop may read `brokers` without it. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;

@@ -14,10 +14,10 @@
 #define BASE_BYTES (12u << 10)	/* the estimated memory of an idle prefetch */
 #define QUESTIONS_MAX (DP_CLIENT_REQUESTS_MAX * 3 / 4) /* commits need the rest */
 /* Java's consumer leaves a partition out of its fetches while it still has records of it. */
-#define UNWANTED_NS (5 * KAFKA_SECOND)
-#define BEHIND_NS (500 * KAFKA_MS) /* between questions for an end that reads do not reach */
-#define AIM_NS KAFKA_SECOND
-#define UNUSED_NS (30 * KAFKA_SECOND)
+#define UNWANTED_NS (5 * QR_SECOND)
+#define BEHIND_NS (500 * QR_MS) /* between questions for an end that reads do not reach */
+#define AIM_NS QR_SECOND
+#define UNUSED_NS (30 * QR_SECOND)
 
 struct kafka_prefetch {
 	struct kafka_connection *connection;

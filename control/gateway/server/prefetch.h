@@ -7,7 +7,7 @@
 
 #include "control/gateway/server/connection.h"
 
-#define KAFKA_STARTING_NS (250 * KAFKA_MS) /* a fetch waits so long for a leader's first answer */
+#define KAFKA_STARTING_NS (250 * QR_MS) /* a fetch waits so long for a leader's first answer */
 
 /** One partition of a prefetch. It is stopped, asks its leader for its range, or is fetched. */
 struct kafka_source {

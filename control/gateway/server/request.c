@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #define SIZE_BYTES 4
-#define HOME_WAIT_NS (3 * KAFKA_SECOND)
+#define HOME_WAIT_NS (3 * QR_SECOND)
 
 struct kafka_api {
 	int16_t key;
@@ -353,7 +353,7 @@ void *kafka_request_state(struct kafka_request *request, size_t size_bytes)
 void kafka_request_set_timeout(struct kafka_request *request, int32_t timeout_ms)
 {
 	if (timeout_ms > 0)
-		request->timeout_ns = (qr_ns)(timeout_ms > 1000 ? timeout_ms : 1000) * KAFKA_MS;
+		request->timeout_ns = (qr_ns)(timeout_ms > 1000 ? timeout_ms : 1000) * QR_MS;
 }
 
 bool kafka_request_may_wait(struct kafka_request *request, qr_ns age_ns)
@@ -372,7 +372,7 @@ bool kafka_request_awaits(struct kafka_request *request, struct qr_span topic, i
 
 	return kafka_topic_partition(kafka_topics_find(&gateway->topics, topic), index) == NULL &&
 	       dp_lookup_all(gateway->client, &request->lookup, DP_DEPTH_ALL) == QUORATE_AGAIN &&
-	       kafka_request_may_wait(request, KAFKA_SECOND);
+	       kafka_request_may_wait(request, QR_SECOND);
 }
 
 bool kafka_request_awaits_any(struct kafka_request *request,

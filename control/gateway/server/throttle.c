@@ -102,7 +102,7 @@ void kafka_throttle_begin(struct kafka_request *request, size_t frame_bytes)
 static int32_t report_ms(struct kafka_gateway *gateway, const struct kafka_throttle *throttle)
 {
 	qr_ns wait_ms =
-		(throttle->until_ns - qr_earlier(throttle->until_ns, gateway->now_ns)) / KAFKA_MS;
+		(throttle->until_ns - qr_earlier(throttle->until_ns, gateway->now_ns)) / QR_MS;
 
 	if (wait_ms != 0)
 		gateway->figures.throttled_requests++;

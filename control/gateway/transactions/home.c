@@ -10,7 +10,7 @@
 
 #include <nettle/sha2.h>
 
-#define PAUSE_NS (50 * KAFKA_MS)
+#define PAUSE_NS (50 * QR_MS)
 
 static void create(struct kafka_request *request)
 {

@@ -10,7 +10,7 @@
 
 #include <stdlib.h>
 
-#define TIMEOUT_NS (10 * KAFKA_SECOND)
+#define TIMEOUT_NS (10 * QR_SECOND)
 #define LISTED_MAX 16384u /* as many transactions as the homes can have open */
 
 static enum kafka_step ask_home(struct kafka_query *query, const struct dp_question *question,
@@ -121,7 +121,7 @@ static bool take_one(struct kafka_query *query, const struct dp_answer *answer)
 	result->error = KAFKA_OK;
 	result->state = state_of(home);
 	result->timeout_ms = producer.timeout_ms;
-	result->start_ms = home->number != 0 ? (int64_t)(home->time_ns / KAFKA_MS) : -1;
+	result->start_ms = home->number != 0 ? (int64_t)(home->time_ns / QR_MS) : -1;
 	result->producer = producer.id;
 	result->epoch = producer.epoch;
 	return home->participants.size_bytes == 0 ||
@@ -223,7 +223,7 @@ static bool take_next(struct kafka_query *query, const struct dp_answer *answer)
 	    kafka_brokers_coordinator(brokers, kafka_alias_of(listed.name, alias)) ==
 		    brokers->self &&
 	    is_wanted(request->in, &listed,
-		      (int64_t)(ctl_clock_wall_ms() - home->time_ns / KAFKA_MS))) {
+		      (int64_t)(ctl_clock_wall_ms() - home->time_ns / QR_MS))) {
 		listed.name = kafka_pool_copy(&request->pool, listed.name);
 		out->transactions.at[out->transactions.count++] = listed;
 	}

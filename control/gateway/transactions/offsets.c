@@ -13,7 +13,7 @@
 #include "control/gateway/transactions/transaction.h"
 #include "control/shared/base/clock.h"
 
-#define TIMEOUT_NS (20 * KAFKA_SECOND)
+#define TIMEOUT_NS (20 * QR_SECOND)
 #define BUMPING_VERSION 5
 
 struct commit {

@@ -13,7 +13,7 @@
 
 #include <inttypes.h>
 
-#define TIMEOUT_NS (10 * KAFKA_SECOND)
+#define TIMEOUT_NS (10 * QR_SECOND)
 
 /** The search of one partition, which is the `out` of its item. */
 struct search {
@@ -78,7 +78,7 @@ static bool take_part(struct kafka_query *query, const struct wire_step_reply *p
 	search->id =
 		(struct wire_transaction_id){(qr_group)part->memo, part->transactor, part->number};
 	search->found.first_offset = (int64_t)part->tag;
-	search->found.time_ms = (int64_t)(part->time_ns / KAFKA_MS);
+	search->found.time_ms = (int64_t)(part->time_ns / QR_MS);
 	return proceed(query,
 		       part->state == WIRE_TRANSACTION_COMMITTED ? WIRE_STEP_LIST : WIRE_STEP_LOOK);
 }

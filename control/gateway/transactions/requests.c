@@ -22,7 +22,7 @@ static int16_t error_for(const struct kafka_transaction *transaction, int16_t fe
 static int16_t check_init(const struct kafka_gateway *gateway,
 			  const struct kafka_init_producer_id_request *in)
 {
-	if (in->timeout_ms <= 0 || (qr_ns)in->timeout_ms * KAFKA_MS > gateway->transaction_max_ns)
+	if (in->timeout_ms <= 0 || (qr_ns)in->timeout_ms * QR_MS > gateway->transaction_max_ns)
 		return KAFKA_INVALID_TRANSACTION_TIMEOUT;
 	return (in->producer < 0) != (in->epoch < 0) ? KAFKA_INVALID_REQUEST : KAFKA_OK;
 }

@@ -37,10 +37,10 @@
 #define FOREIGN_JUMP 4
 
 #define STEP_PARTICIPANTS 128u /* so that a step fits any datagram */
-#define TIMEOUT_NS (10 * KAFKA_SECOND)
-#define MARK_TIMEOUT_NS (2 * KAFKA_SECOND) /* then the nodes' resolvers continue */
+#define TIMEOUT_NS (10 * QR_SECOND)
+#define MARK_TIMEOUT_NS (2 * QR_SECOND) /* then the nodes' resolvers continue */
 #define EMPTY_TIMEOUT_MS 10000
-#define FRESH_NS (500 * KAFKA_MS) /* no client gives a request up, and moves on, so soon */
+#define FRESH_NS (500 * QR_MS) /* no client gives a request up, and moves on, so soon */
 
 /* ---- tokens ---- */
 

@@ -14,14 +14,14 @@
 
 struct tool_time_text tool_time_text(uint64_t time_ns)
 {
-	time_t seconds = (time_t)(time_ns / TOOL_NS_PER_S);
+	time_t seconds = (time_t)(time_ns / QR_SECOND);
 	struct tool_time_text shown;
 	struct tm fields;
 	size_t used =
 		strftime(shown.text, sizeof(shown.text), "%FT%T", gmtime_r(&seconds, &fields));
 
 	(void)snprintf(shown.text + used, sizeof(shown.text) - used, ".%09uZ",
-		       (unsigned)(time_ns % TOOL_NS_PER_S));
+		       (unsigned)(time_ns % QR_SECOND));
 	return shown;
 }
 

@@ -306,10 +306,10 @@ static void await_point(void)
 {
 	/* A node of release 0.3.0 writes its journals back at this pace, and cannot be asked. */
 	uint64_t lag_ns = TOOL_LAG_NS + qr_earlier(stream.count, 4096) * STORE_WRITEBACK_PAUSE_NS;
-	struct timespec lag = {(time_t)(lag_ns / TOOL_NS_PER_S), (long)(lag_ns % TOOL_NS_PER_S)};
+	struct timespec lag = {(time_t)(lag_ns / QR_SECOND), (long)(lag_ns % QR_SECOND)};
 
 	stream.point_ns = tool_wall_ns();
-	if (stream.newest_ns > stream.point_ns + TOOL_NS_PER_S)
+	if (stream.newest_ns > stream.point_ns + QR_SECOND)
 		stream.point_ns = 0; /* this machine's clock says nothing about append times */
 	(void)nanosleep(&lag, NULL);
 }

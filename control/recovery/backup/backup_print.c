@@ -11,7 +11,7 @@ uint64_t tool_wall_ns(void)
 	struct timespec now = {0};
 
 	(void)clock_gettime(CLOCK_REALTIME, &now);
-	return (uint64_t)now.tv_sec * TOOL_NS_PER_S + (uint64_t)now.tv_nsec;
+	return (uint64_t)now.tv_sec * QR_SECOND + (uint64_t)now.tv_nsec;
 }
 
 void tool_backup_print(FILE *stream, const char *name, const struct store_backup_group *begin,
@@ -34,7 +34,7 @@ void tool_backup_print(FILE *stream, const char *name, const struct store_backup
 		(double)end->blocks * QR_BLOCK_BYTES / MIB, (unsigned long long)end->last.term);
 	if (end->time_ns != 0 && end->time_ns <= now_ns) {
 		(void)fprintf(stream, ", the newest %.1f s old",
-			      (double)(now_ns - end->time_ns) / TOOL_NS_PER_S);
+			      (double)(now_ns - end->time_ns) / QR_SECOND);
 	}
 	(void)fprintf(stream, "%s\n",
 		      tool_backup_has_left(end) ? "; ENDS EARLY: the node had left this log" : "");

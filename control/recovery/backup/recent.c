@@ -18,7 +18,7 @@ static uint64_t monotonic_ns(void)
 	struct timespec now = {0};
 
 	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * TOOL_NS_PER_S + (uint64_t)now.tv_nsec;
+	return (uint64_t)now.tv_sec * QR_SECOND + (uint64_t)now.tv_nsec;
 }
 
 static void await_group(struct tool_source *source, uint64_t deadline_ns)

@@ -142,7 +142,7 @@ static enum qr_error ask_process(struct archive_credential_source *source,
 
 		if (reuse_s > 0) {
 			source->fresh_until_ns =
-				dp_time_now() + qr_earlier((qr_ns)reuse_s, REUSE_MAX_S) * DP_SECOND;
+				dp_time_now() + qr_earlier((qr_ns)reuse_s, REUSE_MAX_S) * QR_SECOND;
 		}
 	}
 	return QR_OK;

@@ -119,7 +119,7 @@ enum qr_error archive_bucket_probe(struct archive_bucket *bucket, const char *fo
 	started_ns = dp_time_now();
 	put(&probe, "a", MEDIUM_BYTES);
 	/* Proxies often limit an upload's size. On a slow link, a large one would take too long. */
-	if (bucket->is_server && dp_time_now() - started_ns < DP_SECOND)
+	if (bucket->is_server && dp_time_now() - started_ns < QR_SECOND)
 		put(&probe, "a", LARGE_BYTES);
 	require(&probe, reads(&probe, (struct archive_range){700, 200}, 200),
 		"return a range of a new object");

@@ -25,7 +25,7 @@
 
 #define XML_MAX_BYTES ((size_t)16 << 20)
 #define FIRST_TRIES 4 /* until a request has succeeded, so that a wrong URL fails quickly */
-#define PAUSE_FIRST_NS (50 * DP_MS)
+#define PAUSE_FIRST_NS (50 * QR_MS)
 #define PAUSE_DOUBLINGS 5U
 #define STALL_BYTES_PER_S 1024L
 #define REQUEST_MAX_S 3600L
@@ -420,7 +420,7 @@ static enum qr_error perform(struct archive_bucket *bucket, struct request *requ
 			error = attempt(s3, request, credentials.values, &problem);
 		now_ns = dp_time_now();
 		if (repeats == 0)
-			until_ns = now_ns + (qr_ns)s3->place.timeout_s * DP_SECOND;
+			until_ns = now_ns + (qr_ns)s3->place.timeout_s * QR_SECOND;
 		if (error == QR_DENIED && may_renew &&
 		    credentials.values[ARCHIVE_PROCESS][0] != '\0') {
 			s3->source.fresh_until_ns = 0; /* the process may have newer credentials */

@@ -9,7 +9,7 @@
 
 #define WINDOW_SPEED 10u /* the window's start moves at most so many intervals in a round */
 #define PAUSES_SAMPLED 32u
-#define PAUSE_MAX_NS (3600 * TOOL_NS_PER_S) /* the longest interval */
+#define PAUSE_MAX_NS (3600 * QR_SECOND) /* the longest interval */
 #define PAUSES_AWAITED 4u
 
 /* ---- the window ---- */

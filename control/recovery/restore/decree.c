@@ -22,7 +22,6 @@
 #include <string.h>
 
 #define CONTROL_GROUP 0
-#define NS_PER_MS 1000000u
 #define PAYLOAD_MAX (QR_BLOCK_BYTES - STORE_ENTRY_HEADER_BYTES)
 #define NODES_TEXT_BYTES 256
 
@@ -157,8 +156,7 @@ static enum qr_error append_hosts(const struct appending *appending, qr_nodes ho
 				    "\"by\":\"quorate restore --members\",\"at_ms\":%llu,"
 				    "\"args\":{\"group\":%u,\"nodes\":[%s]}}",
 				    group, (unsigned long long)appending->last->index + 1,
-				    (unsigned long long)(appending->time_ns / NS_PER_MS), group,
-				    nodes);
+				    (unsigned long long)(appending->time_ns / QR_MS), group, nodes);
 	for (unsigned i = 0; i < sizeof(length); i++) /* little-endian */
 		body[i] = (uint8_t)(length >> 8 * i);
 	chunk.body_bytes = (uint32_t)sizeof(length) + length;

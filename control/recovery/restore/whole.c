@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #define SESSIONS_MAX 65536 /* the most that a configuration allows */
-#define SKEW_NS (10 * TOOL_NS_PER_S)
+#define SKEW_NS (10 * QR_SECOND)
 
 void tool_whole_fini(struct tool_whole *whole)
 {
@@ -185,7 +185,7 @@ void tool_whole_solve(struct tool_whole *whole)
 
 static double seconds_between(uint64_t from_ns, uint64_t to_ns)
 {
-	return from_ns < to_ns ? (double)(to_ns - from_ns) / TOOL_NS_PER_S : 0;
+	return from_ns < to_ns ? (double)(to_ns - from_ns) / QR_SECOND : 0;
 }
 
 void tool_whole_print_cut(const struct dp_cut_log *log, const struct store_backup_end *end,

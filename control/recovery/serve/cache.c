@@ -15,9 +15,9 @@
 #define ITEMS_MAX 2048u
 #define BYTES_MAX ((size_t)256 << 20)
 #define UNREAD_MAX 96u
-#define UNREAD_NS (10 * DP_SECOND) /* after this, the reader has probably left */
-#define RELOAD_NS DP_SECOND	   /* after this, a listing or a failure is out of date */
-#define COMPLAIN_NS (10 * DP_SECOND)
+#define UNREAD_NS (10 * QR_SECOND) /* after this, the reader has probably left */
+#define RELOAD_NS QR_SECOND	   /* after this, a listing or a failure is out of date */
+#define COMPLAIN_NS (10 * QR_SECOND)
 
 static const struct archive_timeline *source;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;

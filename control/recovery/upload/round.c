@@ -11,8 +11,8 @@
 
 #include <stdio.h>
 
-#define STEP_MIN_NS TOOL_NS_PER_S
-#define PATIENCE_NS (10 * TOOL_NS_PER_S) /* of a follower, beyond some intervals */
+#define STEP_MIN_NS QR_SECOND
+#define PATIENCE_NS (10 * QR_SECOND) /* of a follower, beyond some intervals */
 
 bool tool_round_note(struct tool_round *round, enum qr_error error,
 		     const struct store_problem *problem)

@@ -11,7 +11,6 @@
 #include <stdlib.h>
 
 #define HELD_BLOCKS_MAX 1024u
-#define DAY_NS (86400 * TOOL_NS_PER_S)
 #define JITTER_NS 1000000u
 
 struct job {
@@ -34,7 +33,7 @@ struct upload {
 /** Each partition's day ends at another time, which spreads the requests. */
 static bool has_day_ended(const struct tool_round *round, const struct archive_row *row)
 {
-	qr_ns day_ns = qr_earlier(round->window_ns, DAY_NS);
+	qr_ns day_ns = qr_earlier(round->window_ns, QR_DAY);
 	qr_ns shift_ns = row->group * UINT64_C(0x9e3779b97f4a7c15) % day_ns;
 
 	return row->bundled_ns != 0 &&

@@ -9,8 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND 1000000000ull
-
 /* snprintf into a ctl_text: everything here fits by construction, a cut one is still a string. */
 #define PRINT(out, ...) ((void)snprintf((out).text, sizeof((out).text), __VA_ARGS__))
 
@@ -50,7 +48,7 @@ struct ctl_text ctl_units_duration(qr_ns duration)
 
 struct ctl_text ctl_units_span(qr_ns duration)
 {
-	unsigned long long seconds = duration / SECOND;
+	unsigned long long seconds = duration / QR_SECOND;
 	struct ctl_text out;
 
 	if (seconds < 60) {
@@ -70,9 +68,10 @@ struct ctl_text ctl_units_expiry(uint64_t expiry_s, uint64_t now_s)
 	struct ctl_text out;
 
 	if (now_s <= expiry_s) {
-		PRINT(out, "expires in %.16s", ctl_units_span((expiry_s - now_s) * SECOND).text);
+		PRINT(out, "expires in %.16s", ctl_units_span((expiry_s - now_s) * QR_SECOND).text);
 	} else {
-		PRINT(out, "expired %.16s ago", ctl_units_span((now_s - expiry_s) * SECOND).text);
+		PRINT(out, "expired %.16s ago",
+		      ctl_units_span((now_s - expiry_s) * QR_SECOND).text);
 	}
 	return out;
 }
@@ -198,6 +197,6 @@ enum qr_error ctl_units_parse_seconds(const char *text, qr_ns *ret_duration)
 		return QR_MALFORMED;
 	if (value < 0.001 || value > 86400)
 		return QR_OUT_OF_RANGE;
-	*ret_duration = (qr_ns)(value * (double)SECOND);
+	*ret_duration = (qr_ns)(value * (double)QR_SECOND);
 	return QR_OK;
 }

@@ -38,7 +38,7 @@ static uint64_t age_ms(uint64_t time_ns)
 {
 	uint64_t now_ms = ctl_clock_wall_ms();
 
-	return time_ns != 0 ? now_ms - MIN(now_ms, time_ns / QR_NS_PER_MS) : 0;
+	return time_ns != 0 ? now_ms - MIN(now_ms, time_ns / QR_MS) : 0;
 }
 
 static json_t *member_of(const struct quorate_group_offset *at)
@@ -64,7 +64,7 @@ static json_t *member_of(const struct quorate_group_offset *at)
 	  "clients; null: none holds it",                                                          \
 	  member_of(at), .none = true)                                                             \
 	X(WHOLE, commit_ms, "Time of the last commit or claim, since 1970",                        \
-	  at->commit_time_ns / QR_NS_PER_MS)
+	  at->commit_time_ns / QR_MS)
 static const struct ctl_resource partition_resource = CTL_RESOURCE("ConsumerPartition", PARTITION);
 
 /* The sums and maximums start at 0, and add_offset raises them. */

@@ -28,8 +28,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define MILLISECOND 1000000ull
-#define REPEAT (100 * MILLISECOND) /* the first repetition; then twice as long each time */
+#define REPEAT (100 * QR_MS) /* the first repetition; then twice as long each time */
 #define REPEAT_DOUBLINGS 4
 #define PAGING_TIMEOUTS 10
 #define FRESH_MAX 128 /* questions under way that were asked once: their answers fit the socket */

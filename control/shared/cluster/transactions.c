@@ -59,7 +59,7 @@ static void add_part(void *user, const struct quorate_undecided *at)
 	struct listing *listing = user;
 	bool is_open = at->state == QUORATE_TRANSACTION_OPEN;
 	uint64_t held = at->end - MIN(at->end, at->offset);
-	uint64_t age_ms = at->age_ns / QR_NS_PER_MS;
+	uint64_t age_ms = at->age_ns / QR_MS;
 	json_t *last = listing->last;
 
 	if (listing->id != NULL && strcmp(listing->id, at->id) != 0)
@@ -146,8 +146,7 @@ int ctl_transactions_open(struct quorate_client *client, qr_ns timeout,
 {
 	char timeout_ms[24];
 
-	(void)snprintf(timeout_ms, sizeof(timeout_ms), "%" PRIu64,
-		       (uint64_t)(timeout / QR_NS_PER_MS));
+	(void)snprintf(timeout_ms, sizeof(timeout_ms), "%" PRIu64, (uint64_t)(timeout / QR_MS));
 	return quorate_transactor_open(client, QUORATE_LIST("timeout_ms", timeout_ms),
 				       ret_transactor);
 }

@@ -14,10 +14,9 @@
 #include <poll.h>
 #include <stdlib.h>
 
-#define SECOND_NS ((qr_ns)1000000000)
-#define DAEMON_REPORT_NS (7 * SECOND_NS) /* A daemon reports to its node every five seconds. */
-#define FOUNDING_NS (30 * SECOND_NS)	 /* By then a new node has usually learned the level. */
-#define CONFIRM_NS (8 * SECOND_NS)
+#define DAEMON_REPORT_NS (7 * QR_SECOND) /* A daemon reports to its node every five seconds. */
+#define FOUNDING_NS (30 * QR_SECOND)	 /* By then a new node has usually learned the level. */
+#define CONFIRM_NS (8 * QR_SECOND)
 #define ASK_AGAIN_MS 100
 
 unsigned ctl_upgrade_level(const struct ctl_cluster *cluster)
@@ -162,7 +161,7 @@ static qr_nodes confirm(const struct ctl_cluster *cluster)
 						   .context = &left,
 						   .done = !qr_nodes_has(left, node->node)};
 		}
-		(void)!ctl_query(cluster->name, asks, cluster->member_count, SECOND_NS,
+		(void)!ctl_query(cluster->name, asks, cluster->member_count, QR_SECOND,
 				 take_status);
 	} while (left != 0 && ctl_clock_now() < until_ns && poll(NULL, 0, ASK_AGAIN_MS) == 0);
 	return left;

@@ -9,13 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MINUTE_NS 60000000000u
 #define CLOCK_OFFSET_NS 1000000000 /* clocks that are further apart deserve a word */
-#define SECOND_NS 1000000000ull
-#define DISK_SOON_S 86400     /* likewise a half-full disk that will be full within a day, */
-#define DISK_IMMINENT_S 3600  /* any disk that will be full within an hour, */
-#define DISK_FREE_SHARE 10    /* and a disk of which less than a tenth is free */
-#define TABLE_FULL_PERCENT 75 /* below the quota of one subject */
+#define DISK_SOON_S 86400	   /* likewise a half-full disk that will be full within a day, */
+#define DISK_IMMINENT_S 3600	   /* any disk that will be full within an hour, */
+#define DISK_FREE_SHARE 10	   /* and a disk of which less than a tenth is free */
+#define TABLE_FULL_PERCENT 75	   /* below the quota of one subject */
 
 /* True if the previous partition belongs to the same log. */
 static bool is_repeated(const struct ctl_cluster *cluster, uint32_t partition)
@@ -34,7 +32,7 @@ static void warn_of_clock(const struct ctl_member *member, struct ctl_findings *
 				 "CLOCK: the clock of node %u is %s %s the others; set it (chronyc "
 				 "makestep), and see that a time service runs there",
 				 member->endpoint.node,
-				 apart_ns < MINUTE_NS ? ctl_units_duration(apart_ns).text
+				 apart_ns < QR_MINUTE ? ctl_units_duration(apart_ns).text
 						      : ctl_units_span(apart_ns).text,
 				 offset_ns < 0 ? "behind" : "ahead of");
 	}
@@ -65,7 +63,7 @@ static bool warn_of_disk(const struct ctl_member *member, struct ctl_findings *f
 			 ctl_units_bytes((double)health->disk_free_bytes).text,
 			 ctl_units_bytes((double)health->disk_total_bytes).text,
 			 is_filling ? ", which at the recent rate lasts " : "",
-			 is_filling ? ctl_units_span(health->disk_full_in_s * SECOND_NS).text : "");
+			 is_filling ? ctl_units_span(health->disk_full_in_s * QR_SECOND).text : "");
 	return true;
 }
 

@@ -14,7 +14,6 @@
 #include <strings.h>
 #include <time.h>
 
-#define SECOND 1000000000ull
 #define DAY_SECONDS 86400
 #define TEXT_MAX 64
 #define DIGITS "0123456789"
@@ -61,7 +60,7 @@ static qr_ns take_fraction(const char **at)
 	if ((**at != '.' && **at != ',') || strspn(*at + 1, DIGITS) == 0)
 		return 0;
 	(*at)++;
-	for (qr_ns unit = SECOND / 10; **at >= '0' && **at <= '9'; unit /= 10)
+	for (qr_ns unit = QR_SECOND / 10; **at >= '0' && **at <= '9'; unit /= 10)
 		fraction += unit * (qr_ns)(*(*at)++ - '0');
 	return fraction;
 }
@@ -157,16 +156,16 @@ static const char *resolve(struct written *written, bool is_day, qr_ns *ret_mome
 	if (problem != NULL)
 		return problem;
 	seconds -= written->zone_seconds;
-	if (seconds < 0 || (qr_ns)seconds >= CTL_MOMENT_MAX / SECOND)
+	if (seconds < 0 || (qr_ns)seconds >= CTL_MOMENT_MAX / QR_SECOND)
 		return out_of_range;
-	*ret_moment = (qr_ns)seconds * SECOND + written->fraction;
+	*ret_moment = (qr_ns)seconds * QR_SECOND + written->fraction;
 	return NULL;
 }
 
 /* Midnight of the local day that is `days_back` before `now`. */
 static struct written day_of(qr_ns now, int days_back)
 {
-	time_t seconds = (time_t)(now / SECOND);
+	time_t seconds = (time_t)(now / QR_SECOND);
 	struct written written = {0};
 
 	seconds += local_offset(seconds) - (time_t)days_back * DAY_SECONDS;
@@ -185,9 +184,9 @@ static const char *parse_epoch(const char *at, qr_ns *ret_moment)
 	fraction = take_fraction(&at);
 	if (digits == 0 || *at != '\0')
 		return no_time;
-	if (seconds >= CTL_MOMENT_MAX / SECOND)
+	if (seconds >= CTL_MOMENT_MAX / QR_SECOND)
 		return "is out of range: after '@', give seconds since 1970, not milliseconds";
-	*ret_moment = seconds * SECOND + fraction;
+	*ret_moment = seconds * QR_SECOND + fraction;
 	return NULL;
 }
 
@@ -256,7 +255,7 @@ const char *ctl_moment_parse(const char *text, qr_ns now, qr_ns *ret_moment)
 
 struct ctl_moment_text ctl_moment_text(qr_ns moment, unsigned digits, bool is_local)
 {
-	time_t seconds = (time_t)(moment / SECOND);
+	time_t seconds = (time_t)(moment / QR_SECOND);
 	long minutes = is_local ? local_offset(seconds) / 60 : 0;
 	struct ctl_moment_text shown;
 	struct tm fields;
@@ -267,7 +266,7 @@ struct ctl_moment_text ctl_moment_text(qr_ns moment, unsigned digits, bool is_lo
 	(void)gmtime_r(&seconds, &fields);
 	used = strftime(shown.text, sizeof(shown.text), "%Y-%m-%dT%H:%M:%S.", &fields);
 	(void)snprintf(shown.text + used, sizeof(shown.text) - used, "%09u",
-		       (unsigned)(moment % SECOND));
+		       (unsigned)(moment % QR_SECOND));
 	used += digits;
 	if (minutes == 0) {
 		memcpy(shown.text + used, "Z", 2);
@@ -283,5 +282,5 @@ qr_ns ctl_moment_now(void)
 	struct timespec now;
 
 	(void)clock_gettime(CLOCK_REALTIME, &now);
-	return (qr_ns)now.tv_sec * SECOND + (qr_ns)now.tv_nsec;
+	return (qr_ns)now.tv_sec * QR_SECOND + (qr_ns)now.tv_nsec;
 }

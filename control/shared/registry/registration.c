@@ -17,7 +17,6 @@
 
 #define HOST_LABEL_MAX 63
 #define REMOVE_AFTER_MAX_MS ((uint64_t)365 * 86400000)
-#define NS_PER_MS 1000000
 
 #define REFUSE(refusal, ...) ctl_registry_refuse(refusal, "bad-argument", __VA_ARGS__)
 
@@ -112,7 +111,7 @@ static bool parse_number(const char *text, bool may_be_digits, bool may_be_durat
 		return true;
 	if (!may_be_duration || !dp_config_duration(text, &ns))
 		return false;
-	*ret_value = ns / NS_PER_MS + (ns % NS_PER_MS != 0);
+	*ret_value = ns / (int64_t)QR_MS + (ns % (int64_t)QR_MS != 0);
 	return true;
 }
 

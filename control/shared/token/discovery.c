@@ -13,8 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MILLISECOND ((qr_ns)1000000)
-
 struct visit {
 	const json_t *issuer;
 	qr_ns until;
@@ -25,8 +23,7 @@ struct visit {
 static struct visit begin(const json_t *issuer)
 {
 	return (struct visit){.issuer = issuer,
-			      .until = ctl_clock_now() +
-				       MILLISECOND * 1000 * CTL_ISSUERS_PATIENCE_S};
+			      .until = ctl_clock_now() + QR_MS * 1000 * CTL_ISSUERS_PATIENCE_S};
 }
 
 static json_t *document_of(struct visit *visit, const char *url,
@@ -61,7 +58,7 @@ static json_t *get(struct visit *visit, const char *url)
 {
 	const char *ca = ctl_json_word(visit->issuer, "ca");
 	qr_ns now = ctl_clock_now();
-	qr_ns left = visit->until > now + MILLISECOND ? visit->until - now : MILLISECOND;
+	qr_ns left = visit->until > now + QR_MS ? visit->until - now : QR_MS;
 	const struct ctl_curl_request request = {
 		.method = "GET",
 		.url = url,

@@ -19,8 +19,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND ((qr_ns)1000000000)
-
 struct source {
 	const char *what;
 	json_t *(*fetch)(const json_t *issuer, char **ret_problem);
@@ -93,7 +91,7 @@ static struct entry *entry_of(struct ctl_issuers *issuers, const struct source *
 		const struct entry *entry = *link;
 
 		if (!entry->fetching && entry->waiters == 0 &&
-		    now > entry->quiet_until + SECOND * CTL_ISSUERS_STALE_S) {
+		    now > entry->quiet_until + QR_SECOND * CTL_ISSUERS_STALE_S) {
 			drop(link);
 		} else {
 			link = &(*link)->next;
@@ -113,7 +111,7 @@ static struct entry *entry_of(struct ctl_issuers *issuers, const struct source *
 
 static bool is_younger(const struct ctl_issuers *issuers, const struct entry *entry, qr_ns age_s)
 {
-	return entry->value != NULL && issuers->clock() - entry->fetched_at < age_s * SECOND;
+	return entry->value != NULL && issuers->clock() - entry->fetched_at < age_s * QR_SECOND;
 }
 
 /* Called with the lock, which it gives up meanwhile. */
@@ -139,7 +137,7 @@ static void fetch(struct ctl_issuers *issuers, struct entry *entry, const struct
 	(void)pthread_mutex_lock(&issuers->lock);
 	entry->fetching = false;
 	entry->failed = value == NULL;
-	entry->quiet_until = issuers->clock() + SECOND * CTL_ISSUERS_PAUSE_S;
+	entry->quiet_until = issuers->clock() + QR_SECOND * CTL_ISSUERS_PAUSE_S;
 	if (value != NULL) {
 		json_decref(entry->value);
 		entry->value = value;

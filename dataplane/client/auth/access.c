@@ -13,11 +13,11 @@
 #include <stdlib.h>
 
 #define NEVER UINT64_MAX
-#define PAUSE_NS (100 * DP_MS)	    /* between two looks; it grows while they fail */
-#define PAUSE_MAX_NS (800 * DP_MS)  /* and when a node lacks the key, which an operator must fix */
-#define OPEN_GRACE_NS (500 * DP_MS) /* a node that starts serves datagrams before it gives passes */
-#define KEY_GRACE_NS (1500 * DP_MS) /* nodes take a second to notice a new key */
-#define REFUSALS_APART_NS (2000 * DP_MS) /* then they are not one series */
+#define PAUSE_NS (100 * QR_MS)	    /* between two looks; it grows while they fail */
+#define PAUSE_MAX_NS (800 * QR_MS)  /* and when a node lacks the key, which an operator must fix */
+#define OPEN_GRACE_NS (500 * QR_MS) /* a node that starts serves datagrams before it gives passes */
+#define KEY_GRACE_NS (1500 * QR_MS) /* nodes take a second to notice a new key */
+#define REFUSALS_APART_NS (2000 * QR_MS) /* then they are not one series */
 #define NO_LOCAL_NODE                                                                              \
 	"the node on this machine issues no ticket: check that it is running, or use credentials"
 
@@ -144,7 +144,7 @@ bool dp_access_allows_open(const struct dp_access *access)
 
 enum qr_error dp_access_take_pass(struct dp_access *access, struct seal_pass *pass, qr_ns now_ns)
 {
-	qr_ns life_ns = pass->life_ms * DP_MS;
+	qr_ns life_ns = pass->life_ms * QR_MS;
 
 	dp_channels_set_pass(access->channels, pass, now_ns);
 	seal_wipe(pass, sizeof(*pass));
@@ -210,7 +210,7 @@ static enum qr_error look(struct dp_access *access, qr_ns now_ns)
 	if (dp_access_take_own_pass(access, !access->identity.never_waits, now_ns))
 		return QR_OK;
 	if (access->local_fd >= 0) {
-		access->look_ns = now_ns + DP_MS / 4 + (now_ns - access->local_ns) / 8;
+		access->look_ns = now_ns + QR_MS / 4 + (now_ns - access->local_ns) / 8;
 		access->is_urged = was_refused;
 		return QR_OK;
 	}

@@ -136,7 +136,7 @@ enum qr_error dp_access_poll_daemon(struct dp_access *access, qr_ns now_ns)
 	enum qr_error error = dp_ticket_request_poll(access->request, &pass, &reason);
 
 	access->poll_ns =
-		now_ns + qr_earlier(DP_MS / 4 + (now_ns - access->looked_ns) / 8, 20 * DP_MS);
+		now_ns + qr_earlier(QR_MS / 4 + (now_ns - access->looked_ns) / 8, 20 * QR_MS);
 	if (error == QR_AGAIN && (access->leave_ns == 0 || now_ns < access->leave_ns))
 		return QR_OK;
 	if (error == QR_AGAIN) {

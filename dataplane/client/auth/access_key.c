@@ -11,9 +11,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define STAMP_NS (250 * DP_MS) /* between two looks at the key file */
+#define STAMP_NS (250 * QR_MS) /* between two looks at the key file */
 #define LOCAL_MS 200
-#define DOWN_NS (2000 * DP_MS) /* so long a closed port counts; a node that starts needs a moment */
+#define DOWN_NS (2000 * QR_MS) /* so long a closed port counts; a node that starts needs a moment */
 #define LIFE_DEFAULT_MS 3600000u
 
 /** A file that is gone or damaged leaves the keys that were read before, as it does at a node. */
@@ -67,7 +67,7 @@ static enum qr_error ask_node(struct dp_access *access, uint32_t index, bool may
 		access->local_ns = now_ns;
 	}
 	error = dp_keys_local_take(access->local_fd, may_wait ? LOCAL_MS : 0, ret_pass);
-	if (error == QR_TIMED_OUT && !may_wait && now_ns < access->local_ns + LOCAL_MS * DP_MS)
+	if (error == QR_TIMED_OUT && !may_wait && now_ns < access->local_ns + LOCAL_MS * QR_MS)
 		return QR_AGAIN;
 	dp_access_close_local(access);
 	return error;

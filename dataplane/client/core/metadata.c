@@ -20,11 +20,11 @@
 #include <stdlib.h>
 
 #define PARTITIONS_MAX 65536u
-#define GRACE_NS (200 * DP_MS)	     /* from the first answer on, for the other nodes */
-#define PAGE_NS (1000 * DP_MS)	     /* then the round starts again, with whichever nodes answer */
-#define STALE_PAUSE_NS (100 * DP_MS) /* between the rounds that stale hints cause */
-#define MAX_AGE_NS (5000 * DP_MS)
-#define WATCHED_AGE_NS (2000 * DP_MS)
+#define GRACE_NS (200 * QR_MS)	     /* from the first answer on, for the other nodes */
+#define PAGE_NS (1000 * QR_MS)	     /* then the round starts again, with whichever nodes answer */
+#define STALE_PAUSE_NS (100 * QR_MS) /* between the rounds that stale hints cause */
+#define MAX_AGE_NS (5000 * QR_MS)
+#define WATCHED_AGE_NS (2000 * QR_MS)
 
 /* ---- the client's description ---- */
 

@@ -39,7 +39,7 @@
 #define ALLOWANCE_MIN_BYTES (32u << 10)
 #define OWN_SLOTS 4u
 #define SLOT_BYTES (256u << 10)	  /* that a fetch with a slot asks for at first */
-#define STALLED_NS (100 * DP_MS)  /* without a batch: the fetch gives up its slot */
+#define STALLED_NS (100 * QR_MS)  /* without a batch: the fetch gives up its slot */
 #define STALLED_MAX 4u		  /* such fetches of a partition: more would overload a slow node */
 #define CAUTION_BYTES (64u << 20) /* a lost loan costs a refetch of up to two shares */
 #define POOL_FOLLOWS_MAX 1024u
@@ -246,7 +246,7 @@ static void count_fetch(const struct fetch *fetch, int step)
 /** How long a node may hold a read or a wait. That must not look like an absent program. */
 static uint32_t hold_ms(const struct dp_prefetcher *prefetcher)
 {
-	uint64_t quarter_ms = prefetcher->client->timeout_ns / 4 / DP_MS;
+	uint64_t quarter_ms = prefetcher->client->timeout_ns / 4 / QR_MS;
 	uint32_t usual_ms = dp_fetcher_config_default().wait_ms;
 
 	return usual_ms > quarter_ms ? (uint32_t)quarter_ms + 1 : usual_ms;

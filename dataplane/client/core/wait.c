@@ -123,7 +123,7 @@ int dp_turn(struct quorate_client *client, qr_ns timeout_ns)
 
 int quorate_poll(struct quorate_client *client, int timeout_ms)
 {
-	int error = dp_turn(client, timeout_ms < 0 ? UINT64_MAX : (qr_ns)timeout_ms * DP_MS);
+	int error = dp_turn(client, timeout_ms < 0 ? UINT64_MAX : (qr_ns)timeout_ms * QR_MS);
 
 	return error == QUORATE_INTERRUPTED ? QUORATE_OK : error;
 }
@@ -143,7 +143,7 @@ int quorate_next_timeout(const struct quorate_client *client)
 		return 0; /* a polled transport has no descriptor to sleep on */
 	if (wait_ns == UINT64_MAX)
 		return -1;
-	return wait_ns / DP_MS < NEXT_TIMEOUT_MAX_MS ? (int)((wait_ns + DP_MS - 1) / DP_MS)
+	return wait_ns / QR_MS < NEXT_TIMEOUT_MAX_MS ? (int)((wait_ns + QR_MS - 1) / QR_MS)
 						     : NEXT_TIMEOUT_MAX_MS;
 }
 
@@ -156,7 +156,7 @@ int dp_wait(struct quorate_client *client, int timeout_ms, dp_check_fn check, vo
 
 	if (result != QUORATE_AGAIN || timeout_ms == 0)
 		return result;
-	until_ns = timeout_ms < 0 ? UINT64_MAX : dp_time_now() + (qr_ns)timeout_ms * DP_MS;
+	until_ns = timeout_ms < 0 ? UINT64_MAX : dp_time_now() + (qr_ns)timeout_ms * QR_MS;
 	do {
 		int error = dp_turn(client, time_until(until_ns));
 

@@ -9,7 +9,7 @@
 #include <poll.h>
 #include <stdlib.h>
 
-#define PAUSE_NS (200 * DP_MS) /* between two rounds */
+#define PAUSE_NS (200 * QR_MS) /* between two rounds */
 
 /* ---- the list ---- */
 
@@ -344,7 +344,7 @@ static bool wait_for_round(const struct dp_daemons *daemons, const struct dp_req
 
 	if (daemons->cli != NULL)
 		return pause_ns < left_ns && !daemons->cli->wait_until(dp_time_now() + pause_ns);
-	(void)poll(NULL, 0, (int)((left_ns < PAUSE_NS ? left_ns : PAUSE_NS) / DP_MS + 1));
+	(void)poll(NULL, 0, (int)((left_ns < PAUSE_NS ? left_ns : PAUSE_NS) / QR_MS + 1));
 	return true;
 }
 

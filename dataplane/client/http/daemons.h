@@ -20,7 +20,7 @@
 
 #define DP_DAEMONS_MAX 64
 #define DP_DAEMONS_IDLE_MAX 16
-#define DP_DAEMONS_PATIENCE (2000 * DP_MS) /* with a silent daemon, in a first round */
+#define DP_DAEMONS_PATIENCE (2000 * QR_MS) /* with a silent daemon, in a first round */
 
 struct dp_attempt;
 

@@ -19,7 +19,7 @@
 #define PASS_LIFE_MS 60000
 #define LOCAL_MS 200
 #define LOCAL_CLI_MS 1000 /* a command is more patient: it may have only one round */
-#define TOKEN_CLI_NS (5 * DP_SECOND)
+#define TOKEN_CLI_NS (5 * QR_SECOND)
 #define KEY_TOKEN_BYTES (sizeof("qk.") + 2 * (size_t)SEAL_PASS_MAX)
 #define SERVICE_DIRECTORY "/run/quorate" /* belongs to the user of the systemd units */
 
@@ -116,7 +116,7 @@ static enum qr_error take_token(struct dp_daemons *daemons, struct dp_attempt *a
 		show(attempt, token);
 		replace_token(daemons, strdup(token), since_ns,
 			      (qr_ns)(life_s < TOKEN_LIFE_MAX_S ? life_s : TOKEN_LIFE_MAX_S) *
-				      DP_SECOND);
+				      QR_SECOND);
 	}
 	dp_json_free(grant);
 	dp_response_fini(&attempt->result.response);
@@ -171,7 +171,7 @@ static bool show_token(struct dp_daemons *daemons, struct dp_attempt *attempt, b
 	if (attempt->has_own_token) {
 		show(attempt, daemons->token);
 	} else {
-		daemons->token_refresh_ns = now_ns + DP_SECOND;
+		daemons->token_refresh_ns = now_ns + QR_SECOND;
 	}
 	(void)pthread_mutex_unlock(&daemons->lock);
 	return attempt->has_own_token;

@@ -110,7 +110,7 @@ static bool prepare(CURL *handle, struct dp_attempt *attempt)
 	const struct dp_request *request = attempt->request;
 	qr_ns now_ns = dp_time_now();
 	qr_ns left_ns = attempt->until_ns > now_ns ? attempt->until_ns - now_ns : 0;
-	long timeout_ms = attempt->until_ns == UINT64_MAX ? 0 : (long)(left_ns / DP_MS + 1);
+	long timeout_ms = attempt->until_ns == UINT64_MAX ? 0 : (long)(left_ns / QR_MS + 1);
 	struct dp_bytes url = {0};
 	bool is_set;
 
@@ -227,6 +227,6 @@ enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *att
 		retry_after_s = 0;
 	result->retry_after_ns =
 		(qr_ns)(retry_after_s < RETRY_AFTER_MAX_S ? retry_after_s : RETRY_AFTER_MAX_S) *
-		1000 * DP_MS;
+		1000 * QR_MS;
 	return code == CURLE_OK ? QR_OK : explain(attempt, code);
 }

@@ -9,8 +9,8 @@
 #include <poll.h>
 #include <stdlib.h>
 
-#define GRACE_NS (300 * DP_MS) /* for slow lookups, once another one has given a seed */
-#define RETRY_NS (500 * DP_MS)
+#define GRACE_NS (300 * QR_MS) /* for slow lookups, once another one has given a seed */
+#define RETRY_NS (500 * QR_MS)
 
 /** Parse "host:port" or "[ipv6]:port", which has `length` bytes. */
 static bool parse(const char *text, size_t length, struct dp_hostname *ret_host, uint16_t *ret_port)

@@ -344,8 +344,8 @@ static bool wait_until(struct dp_udp *udp, qr_ns until_ns)
 	int count;
 
 	wait_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
-	timeout.tv_sec = (time_t)(wait_ns / DP_SECOND);
-	timeout.tv_nsec = (long)(wait_ns % DP_SECOND);
+	timeout.tv_sec = (time_t)(wait_ns / QR_SECOND);
+	timeout.tv_nsec = (long)(wait_ns % QR_SECOND);
 	/* After SIGSTOP and SIGCONT the kernel restarts ppoll; only a handler ends it. */
 	count = ppoll(&readable, 1, deadline_ns == UINT64_MAX ? NULL : &timeout, udp->sleep_mask);
 	udp->was_interrupted = count < 0 && errno == EINTR;

@@ -12,12 +12,12 @@
 
 #include <stdlib.h>
 
-#define SILENT_NS (250 * DP_MS) /* after so long, a datagram counts as unanswered */
+#define SILENT_NS (250 * QR_MS) /* after so long, a datagram counts as unanswered */
 #define LATELY_NS                                                                                  \
-	(5000 * DP_MS) /* an error names only the nodes that were asked within this time */
-#define RESOLVE_SILENT_NS (1000 * DP_MS)
-#define RESOLVE_ANSWERED_NS (30000 * DP_MS)
-#define POLL_MAX_NS (20 * DP_MS) /* between two looks at a running lookup */
+	(5000 * QR_MS) /* an error names only the nodes that were asked within this time */
+#define RESOLVE_SILENT_NS (1000 * QR_MS)
+#define RESOLVE_ANSWERED_NS (30000 * QR_MS)
+#define POLL_MAX_NS (20 * QR_MS) /* between two looks at a running lookup */
 
 /* ---- seeds ---- */
 
@@ -52,7 +52,7 @@ static void resolve_again(struct dp_udp *udp, qr_ns now_ns)
 
 static void take_lookups(struct dp_udp *udp, qr_ns now_ns)
 {
-	qr_ns pause_ns = DP_MS / 4 + (now_ns - udp->resolved_ns) / 8;
+	qr_ns pause_ns = QR_MS / 4 + (now_ns - udp->resolved_ns) / 8;
 	bool is_running = dp_endpoints_poll(udp->endpoints);
 
 	udp->lookup_ns =

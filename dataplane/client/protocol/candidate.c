@@ -12,14 +12,13 @@
 
 #include "dataplane/client/protocol/internal.h"
 
-#define MS 1000000u
 #define RETRY_NS 1000000u /* while other handles use all of the client's questions */
 #define LATE_WINS_MAX 4
 #define PAUSE_MAX_NS 500000000u /* between two questions */
 
 static qr_ns lease_ns(const struct dp_candidate *candidate)
 {
-	return (qr_ns)candidate->config.lease_ms * MS;
+	return (qr_ns)candidate->config.lease_ms * QR_MS;
 }
 
 void dp_candidate_init(struct dp_candidate *candidate, struct dp_client *client,
@@ -123,7 +122,7 @@ static void on_answer(void *context, const struct dp_answer *answer)
 	candidate->due_ns = candidate->asked_ns + pause_ns;
 	if (holder->left_ms != 0) { /* a successor begins as soon as the lease has ended */
 		candidate->due_ns =
-			qr_earlier(candidate->due_ns, now_ns + (qr_ns)holder->left_ms * MS);
+			qr_earlier(candidate->due_ns, now_ns + (qr_ns)holder->left_ms * QR_MS);
 	}
 	if (candidate->campaign.op != WIRE_CAMPAIGN_RUN)
 		return;

@@ -12,7 +12,6 @@
 
 #include "dataplane/client/protocol/internal.h"
 
-#define MS 1000000u
 #define QUESTIONS_MAX 64u /* at once, which leaves the client room for others */
 #define RETRY_NS 1000000u
 #define BEAT_MAX_NS 500000000u
@@ -21,7 +20,7 @@
 
 static qr_ns lease_ns(const struct dp_member *member)
 {
-	return (qr_ns)member->config.lease_ms * MS;
+	return (qr_ns)member->config.lease_ms * QR_MS;
 }
 
 static void set_state(struct dp_partition_claim *claim, enum dp_claim_state state)

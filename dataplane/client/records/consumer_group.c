@@ -25,7 +25,7 @@ int dp_share_join(struct quorate_consumer *consumer)
 	struct dp_partition_claim *claims = calloc(WIRE_SHARE_PARTITIONS, sizeof(*claims));
 	struct dp_member_config config = {
 		.lease_ms = (uint32_t)settings->lease_ms,
-		.commit_interval_ns = settings->commit_interval_ms * DP_MS,
+		.commit_interval_ns = settings->commit_interval_ms * QR_MS,
 		.timeout_ns = consumer->handle.client->timeout_ns,
 		.since_ns = settings->start == DP_START_END ? DP_TIME_END : settings->start_value,
 		.uncommitted = settings->uncommitted,

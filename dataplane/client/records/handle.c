@@ -6,7 +6,7 @@
 #include "consensus/base/assert.h"
 #include "consensus/base/log_settings.h"
 
-#define POLICY_AGE_NS (1000 * DP_MS) /* an older description refuses no record */
+#define POLICY_AGE_NS (1000 * QR_MS) /* an older description refuses no record */
 #define USUAL_MAX_BYTES (1u << 20)   /* of a record, unless the log or the nodes set a limit */
 #define STRUCTURE_MAX_BYTES 4096u
 

@@ -13,7 +13,7 @@
 #define CRC_AT 17u
 #define CRC_END 21u /* the checksum covers the bytes from here on */
 #define NO_LEADER_EPOCH (-1)
-#define TIMESTAMP_MAX_MS (INT64_MAX / DP_KAFKA_NS_PER_MS)
+#define TIMESTAMP_MAX_MS (INT64_MAX / (int64_t)QR_MS)
 
 /* ---- integers ---- */
 
@@ -183,7 +183,7 @@ static void read_timestamp(struct qr_reader *reader, const struct dp_kafka_recor
 	record->has_timestamp = time_ms >= 0;
 	if (time_ms > TIMESTAMP_MAX_MS)
 		time_ms = TIMESTAMP_MAX_MS;
-	record->timestamp_ns = record->has_timestamp ? time_ms * DP_KAFKA_NS_PER_MS : 0;
+	record->timestamp_ns = record->has_timestamp ? time_ms * (int64_t)QR_MS : 0;
 }
 
 /** After a record's own headers comes the one that stands for a null value. */

@@ -11,7 +11,6 @@
 
 #define DP_KAFKA_HEADER_BYTES 61u
 #define DP_KAFKA_EXPANDED_MAX_BYTES (33u << 20) /* of one batch's records, once decompressed */
-#define DP_KAFKA_NS_PER_MS 1000000
 
 enum dp_kafka_attributes {
 	DP_KAFKA_GZIP = 1,

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define POLL_NS (5 * DP_MS) /* A program that works through many events polls at least so often. */
+#define POLL_NS (5 * QR_MS) /* A program that works through many events polls at least so often. */
 
 _Static_assert(QUORATE_MACHINE_PARTITIONS == DP_MACHINE_PARTITIONS, "the header names the count");
 

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define RETRY_MAX_NS DP_SECOND
+#define RETRY_MAX_NS QR_SECOND
 
 struct quorate_registration {
 	struct quorate_services *services;
@@ -86,8 +86,8 @@ static enum qr_error renew(struct quorate_registration *registration)
 /* With the lock. @return false: it was stopped. */
 static bool rest_until(struct quorate_registration *registration, qr_ns until_ns)
 {
-	const struct timespec until = {(time_t)(until_ns / DP_SECOND),
-				       (long)(until_ns % DP_SECOND)};
+	const struct timespec until = {(time_t)(until_ns / QR_SECOND),
+				       (long)(until_ns % QR_SECOND)};
 
 	while (!atomic_load(&registration->is_stopped)) {
 		if (pthread_cond_clockwait(&registration->stopped,
@@ -293,7 +293,7 @@ int quorate_service_register(struct quorate_services *services,
 	if (registration == NULL)
 		return DP_REFUSE(QR_NO_MEMORY, "out of memory");
 	*registration = (struct quorate_registration){.services = services,
-						      .ttl_ns = own.ttl_ms * DP_MS,
+						      .ttl_ns = own.ttl_ms * QR_MS,
 						      .is_well = own.is_well,
 						      .user = own.user,
 						      .is_held = ret_registration != NULL,

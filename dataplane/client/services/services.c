@@ -15,8 +15,8 @@
 
 #define TIMEOUT_DEFAULT_MS 30000u
 #define TIMEOUT_MAX_MS 86400000u
-#define CLOSE_NS (5000 * DP_MS)
-#define VERDICT_NS (500 * DP_MS) /* after a call's deadline, for the daemon to say who was late */
+#define CLOSE_NS (5000 * QR_MS)
+#define VERDICT_NS (500 * QR_MS) /* after a call's deadline, for the daemon to say who was late */
 #define STRUCTURE_MAX 4096
 
 static int lack_memory(void)
@@ -65,7 +65,7 @@ int quorate_services_open(const struct quorate_config *config,
 	config = config != NULL ? config : &defaults;
 	services->process = getpid();
 	services->timeout_ns =
-		(config->timeout_ms != 0 ? config->timeout_ms : TIMEOUT_DEFAULT_MS) * DP_MS;
+		(config->timeout_ms != 0 ? config->timeout_ms : TIMEOUT_DEFAULT_MS) * QR_MS;
 	error = find_daemons(services, config);
 	if (error != QR_OK) {
 		dp_daemons_fini(&services->daemons);
@@ -236,7 +236,7 @@ static enum qr_error send_call(struct quorate_services *services,
 			       const struct quorate_request *call,
 			       struct quorate_response *response)
 {
-	qr_ns timeout_ns = call->timeout_ms != 0 ? call->timeout_ms * DP_MS : services->timeout_ns;
+	qr_ns timeout_ns = call->timeout_ms != 0 ? call->timeout_ms * QR_MS : services->timeout_ns;
 	struct dp_bytes path = {0};
 	char deadline[64] = "";
 	const char **headers = headers_of(call, deadline);
@@ -256,7 +256,7 @@ static enum qr_error send_call(struct quorate_services *services,
 	if (headers == NULL)
 		return (enum qr_error)lack_memory();
 	(void)snprintf(deadline, sizeof(deadline), DP_CALL_DEADLINE ": %llu",
-		       (unsigned long long)(timeout_ns / DP_MS));
+		       (unsigned long long)(timeout_ns / QR_MS));
 	dp_bytes_add_quoted(&path, "/v1/services/", call->service);
 	dp_bytes_add_text(&path, "/call/");
 	dp_bytes_add_text(&path, call->path + (call->path[0] == '/'));

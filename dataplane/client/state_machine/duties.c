@@ -6,8 +6,8 @@
  */
 #include "dataplane/client/state_machine/internal.h"
 
-#define STUCK_NS (5000 * DP_INSTANCE_MS)
-#define DIGESTS_NS (100 * DP_INSTANCE_MS)
+#define STUCK_NS (5000 * QR_MS)
+#define DIGESTS_NS (100 * QR_MS)
 #define DIGEST_BYTES 16u
 #define DIGESTS_MAX_BYTES (16u << 10) /* in one record */
 
@@ -16,7 +16,7 @@
 /** An instance that lags, or takes no events, would hold up the timer and the outputs. */
 static bool is_fit(struct dp_instance *instance)
 {
-	qr_ns lease_ns = instance->config.candidacy.lease_ms * DP_INSTANCE_MS;
+	qr_ns lease_ns = instance->config.candidacy.lease_ms * QR_MS;
 	bool is_elected = dp_instance_is_elected(instance);
 
 	if (instance->is_leaving) {
@@ -67,7 +67,7 @@ void dp_duties_note_time(struct dp_instance *instance, const struct dp_received 
 		instance->is_ticking = false;
 		instance->knows_clock = true;
 		instance->clock_offset_ns = clock_offset_ns;
-		instance->duties_ns = record->arrived_ns + DP_INSTANCE_MS;
+		instance->duties_ns = record->arrived_ns + QR_MS;
 	} else if (clock_offset_ns > instance->clock_offset_ns) {
 		instance->clock_offset_ns = clock_offset_ns;
 	}

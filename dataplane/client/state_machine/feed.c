@@ -8,7 +8,7 @@
 #include "dataplane/client/state_machine/internal.h"
 
 #define WAIT_MS 250u
-#define SILENCE_NS (1000 * DP_INSTANCE_MS)
+#define SILENCE_NS (1000 * QR_MS)
 #define INBOX_RECORDS 4u /* of the largest size; the fetcher pauses at the first one */
 
 static bool reads_commands(const struct dp_feed *feed)

@@ -5,8 +5,7 @@
 #include "dataplane/client/protocol/internal.h"
 #include "dataplane/client/state_machine/instance.h"
 
-#define DP_INSTANCE_MS ((qr_ns)1000000)
-#define DP_INSTANCE_RETRY_NS (250 * DP_INSTANCE_MS)
+#define DP_INSTANCE_RETRY_NS (250 * QR_MS)
 #define DP_OUTPUTS_BATCH_BYTES (128u << 10) /* A larger transaction would stream, in more rounds. */
 
 /** An entry of the inbox: a record of the commands' partition, or a snapshot's chunk. */

@@ -12,8 +12,8 @@
  */
 #include "dataplane/client/state_machine/internal.h"
 
-#define LOOK_NS (100 * DP_INSTANCE_MS)
-#define IDLE_NS (5000 * DP_INSTANCE_MS) /* Without outputs, the cursor moves this often. */
+#define LOOK_NS (100 * QR_MS)
+#define IDLE_NS (5000 * QR_MS) /* Without outputs, the cursor moves this often. */
 
 /** The log's name follows the record. */
 struct queued_output {
@@ -258,7 +258,7 @@ void dp_outbox_turn(struct dp_instance *instance)
 		    dp_instance_await(instance, outbox->ask_ns))
 			look(instance, claims);
 	} else if (has_outputs || (dp_instance_is_sound(instance) && !outbox->is_verified)) {
-		qr_ns pause_ns = dp_outbox_has_room(instance) ? LOOK_NS : DP_INSTANCE_MS;
+		qr_ns pause_ns = dp_outbox_has_room(instance) ? LOOK_NS : QR_MS;
 
 		if (dp_instance_await(instance,
 				      qr_later(outbox->ask_ns, outbox->looked_ns + pause_ns)))

@@ -8,7 +8,7 @@
 #include "consensus/base/log_settings.h"
 #include "dataplane/client/state_machine/internal.h"
 
-#define WARN_AGAIN_NS (30000 * DP_INSTANCE_MS)
+#define WARN_AGAIN_NS (30000 * QR_MS)
 #define BUFFER_RECORDS 3u /* of the largest size */
 
 /* ---- errors ---- */
@@ -96,8 +96,7 @@ static struct dp_question question_for(struct dp_inquiry *inquiry,
 static enum qr_error take_answer(struct dp_inquiry *inquiry)
 {
 	if (!dp_inquiry_is_open(inquiry)) { /* Other handles use all of the client's questions. */
-		(void)dp_instance_await(inquiry->instance,
-					inquiry->instance->now_ns + DP_INSTANCE_MS);
+		(void)dp_instance_await(inquiry->instance, inquiry->instance->now_ns + QR_MS);
 	}
 	if (!inquiry->has_answer)
 		return QR_AGAIN;

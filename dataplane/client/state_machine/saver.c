@@ -17,9 +17,9 @@
 #include "dataplane/client/state_machine/internal.h"
 
 #define CHUNK_BYTES (32u << 10)
-#define STUCK_NS (600000 * DP_INSTANCE_MS)
-#define LOOK_NS (1000 * DP_INSTANCE_MS)
-#define DIGESTS_WAIT_NS (10000 * DP_INSTANCE_MS) /* The elected instance may give no digests. */
+#define STUCK_NS (600000 * QR_MS)
+#define LOOK_NS (1000 * QR_MS)
+#define DIGESTS_WAIT_NS (10000 * QR_MS) /* The elected instance may give no digests. */
 
 void dp_instance_request_snapshot(struct dp_instance *instance)
 {
@@ -46,7 +46,7 @@ static void fail(struct dp_instance *instance, enum dp_activity activity, enum q
 
 	dp_saver_stop(instance);
 	dp_instance_warn(instance, activity, error);
-	saver->retry_ns = instance->now_ns + *lease_ms * DP_INSTANCE_MS / 4;
+	saver->retry_ns = instance->now_ns + *lease_ms * QR_MS / 4;
 	/* Programs that save for longer than a lease without a poll would replace each other. */
 	if (error == QR_FENCED) {
 		*lease_ms =

@@ -15,7 +15,6 @@
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-#define MS 1000000u
 #define SWEEP_REST_NS 4000u /* for each lease, so that sweeps take a small share of the core */
 
 /** The members of one consumer group. */
@@ -192,7 +191,7 @@ static void join(struct dp_group *group, struct roll *roll, struct dp_consumer_l
 	if (roll->count != 0) {
 		lease->grace_ns = roll->leases[0]->grace_ns;
 	} else if (was_active(group, heartbeat)) {
-		lease->grace_ns = group->leader.tenure_ns + (qr_ns)heartbeat->lease_ms * MS;
+		lease->grace_ns = group->leader.tenure_ns + (qr_ns)heartbeat->lease_ms * QR_MS;
 	}
 	roll->leases[roll->count++] = lease;
 }
@@ -206,7 +205,7 @@ static void renew(struct dp_core *core, struct dp_consumer_lease *lease,
 		lease->latest = *heartbeat;
 	lease->client = from;
 	lease->heard_ns = core->now_ns;
-	lease->until_ns = core->now_ns + (qr_ns)heartbeat->lease_ms * MS;
+	lease->until_ns = core->now_ns + (qr_ns)heartbeat->lease_ms * QR_MS;
 	coordinator->due_ns = qr_earlier(coordinator->due_ns, lease->until_ns);
 	if (lease->grace_ns > core->now_ns)
 		coordinator->due_ns = qr_earlier(coordinator->due_ns, lease->grace_ns);

@@ -17,8 +17,8 @@
 
 #define RETRIES_PER_TURN 64
 #define LARGE_RETRY_US 20000u
-#define SLOW_COMMIT_NS ((qr_ns)100 * QR_NS_PER_MS)
-#define STUCK_COMMIT_NS ((qr_ns)10000 * QR_NS_PER_MS)
+#define SLOW_COMMIT_NS ((qr_ns)100 * QR_MS)
+#define STUCK_COMMIT_NS ((qr_ns)10000 * QR_MS)
 #define RETRY_NS ((qr_ns)DP_BUSY_RETRY_US * 1000)
 
 /* ---- refusals ---- */

@@ -12,8 +12,6 @@
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
 
-#define MS 1000000u
-
 const struct qr_cursor *dp_lease_cursor(const struct dp_group *group)
 {
 	return dp_cursor_named(&group->partition->cursors, WIRE_ELECTION_CURSOR);
@@ -28,7 +26,7 @@ qr_ns dp_lease_left_ns(const struct dp_core *core, const struct dp_group *group,
 		       const struct wire_grant *grant)
 {
 	qr_ns until_ns = qr_later(group->leader.election.renewed_ns, group->leader.tenure_ns) +
-			 (qr_ns)grant->winner.lease_ms * MS;
+			 (qr_ns)grant->winner.lease_ms * QR_MS;
 
 	return grant->winner.op == WIRE_CAMPAIGN_RUN && until_ns > core->now_ns
 		       ? until_ns - core->now_ns
@@ -70,7 +68,7 @@ static struct wire_holder holder_of(const struct dp_core *core, const struct dp_
 {
 	struct wire_holder holder = {
 		.is_present = true,
-		.left_ms = (uint32_t)((dp_lease_left_ns(core, group, grant) + MS - 1) / MS),
+		.left_ms = (uint32_t)((dp_lease_left_ns(core, group, grant) + QR_MS - 1) / QR_MS),
 	};
 
 	if (holder.left_ms != 0 && has_fence(group, grant)) {

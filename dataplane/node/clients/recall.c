@@ -7,12 +7,10 @@
  */
 #include "dataplane/node/group/life.h"
 
-#define KEEP_NS                                                                                    \
-	((qr_ns)200 * QR_NS_PER_MS) /* an unread answer or a failure keeps its slot so long */
-#define REPLY_NS ((qr_ns)10 * QR_NS_PER_MS) /* a used one does, because a reply takes many turns */
-#define STAY_NS                                                                                    \
-	((qr_ns)3000 * QR_NS_PER_MS) /* after this wait, a client should try other replicas */
-#define RETRY_PART 8u		     /* of the wait so far */
+#define KEEP_NS ((qr_ns)200 * QR_MS)  /* an unread answer or a failure keeps its slot so long */
+#define REPLY_NS ((qr_ns)10 * QR_MS)  /* a used one does, because a reply takes many turns */
+#define STAY_NS ((qr_ns)3000 * QR_MS) /* after this wait, a client should try other replicas */
+#define RETRY_PART 8u		      /* of the wait so far */
 #define RETRY_MAX_NS (KEEP_NS / 4)
 #define WAITING_SCANS_MAX 8u
 

@@ -19,11 +19,10 @@
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/lookup.h"
 
-#define SECOND_NS ((qr_ns)1000000000)
-#define READING_VALID_NS (86400 * SECOND_NS)	  /* a silent peer's reading lasts this long */
-#define SETTLED_NS (3600 * SECOND_NS)		  /* longest wait before records expire */
-#define PLAUSIBLE_MIN_NS (1577836800 * SECOND_NS) /* the year 2020 */
-#define PLAUSIBLE_MAX_NS (4102444800 * SECOND_NS) /* the year 2100 */
+#define READING_VALID_NS (86400 * QR_SECOND)	  /* a silent peer's reading lasts this long */
+#define SETTLED_NS (3600 * QR_SECOND)		  /* longest wait before records expire */
+#define PLAUSIBLE_MIN_NS (1577836800 * QR_SECOND) /* the year 2020 */
+#define PLAUSIBLE_MAX_NS (4102444800 * QR_SECOND) /* the year 2100 */
 
 struct reading {
 	uint64_t ahead_ns;
@@ -207,7 +206,7 @@ static void choose_peers(struct dp_core *core)
 	bool next = core->now_ns >= clock->next_at_ns;
 
 	if (next) {
-		clock->next_at_ns = core->now_ns + SECOND_NS;
+		clock->next_at_ns = core->now_ns + QR_SECOND;
 		clock->next++;
 	}
 	for (uint32_t p = 0; p < core->peer_count; p++) {
@@ -230,7 +229,7 @@ void dp_clock_pump(struct dp_core *core)
 		compare_clocks(core);
 		choose_peers(core);
 		clock->look_at_ns = core->now_ns +
-				    (clock->known ? SECOND_NS : core->config.heartbeat_interval_ns);
+				    (clock->known ? QR_SECOND : core->config.heartbeat_interval_ns);
 	}
 	if (is_plausible(core->wall_ns))
 		send_owed_clocks(core);
@@ -263,7 +262,7 @@ static void take_sample(struct dp_clock_reading *reading, uint64_t sample_ns, qr
 	int64_t step_ns = difference_ns(sample_ns, reading->ahead_ns);
 	int64_t last_step_ns = difference_ns(reading->sample_ns, reading->ahead_ns);
 
-	if (now_ns - reading->heard_ns < SECOND_NS / 2)
+	if (now_ns - reading->heard_ns < QR_SECOND / 2)
 		return; /* Samples leave a second apart, so this one has waited in a queue. */
 	if (step_ns > (int64_t)DP_CLOCK_LIMIT_NS) {
 		reading->ahead_ns = sample_ns;
@@ -371,7 +370,7 @@ struct qr_guarded_clock dp_clock_guarded(const struct dp_core *core, const struc
 uint64_t dp_clock_age_limit(const struct dp_core *core, const struct dp_group *group)
 {
 	const struct qr_guarded_clock clock = dp_clock_guarded(core, group);
-	qr_ns retention_ns = group->config.settings.retention_age_ms * QR_NS_PER_MS;
+	qr_ns retention_ns = group->config.settings.retention_age_ms * QR_MS;
 
 	return retention_ns != 0 ? qr_age_limit(&clock, retention_ns) : 0;
 }

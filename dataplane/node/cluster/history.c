@@ -11,13 +11,12 @@
 
 #include "dataplane/node/edge/send.h"
 
-#define SECOND_NS ((qr_ns)1000000000)
-#define PAUSE_MIN_NS (SECOND_NS / 20)
-#define PAUSE_MAX_NS (64 * SECOND_NS) /* peers of 0.4.0 never reply */
-#define OVERLAP_NS SECOND_NS	      /* datagrams with the open history's tag may be under way */
+#define PAUSE_MIN_NS (QR_SECOND / 20)
+#define PAUSE_MAX_NS (64 * QR_SECOND) /* peers of 0.4.0 never reply */
+#define OVERLAP_NS QR_SECOND	      /* datagrams with the open history's tag may be under way */
 #define LEVEL_ROOM 16		      /* for the message that may follow in a status */
-#define FOREIGN_NS (25 * SECOND_NS)
-#define REPLY_NS (5 * SECOND_NS)
+#define FOREIGN_NS (25 * QR_SECOND)
+#define REPLY_NS (5 * QR_SECOND)
 
 static qr_nodes all_nodes(const struct dp_core *core)
 {

@@ -12,14 +12,13 @@
 #include "consensus/base/crc.h"
 #include "dataplane/node/edge/send.h"
 
-#define MS ((qr_ns)1000000)
-#define POLL_NS (20 * MS)
-#define HEAD_START_NS (100 * MS) /* for the node's own daemon, which makes a fetch needless */
-#define RESEND_NS (50 * MS)
+#define POLL_NS (20 * QR_MS)
+#define HEAD_START_NS (100 * QR_MS) /* for the node's own daemon, which makes a fetch needless */
+#define RESEND_NS (50 * QR_MS)
 #define RESENDS_MAX 20
-#define REFETCH_NS (2000 * MS) /* after a text that the main thread could not apply */
-#define OFFER_PAUSE_MAX_NS (1000 * MS)
-#define OLD_OFFER_PAUSE_MAX_NS (10000 * MS) /* earlier releases count each offer as malformed */
+#define REFETCH_NS (2000 * QR_MS) /* after a text that the main thread could not apply */
+#define OFFER_PAUSE_MAX_NS (1000 * QR_MS)
+#define OLD_OFFER_PAUSE_MAX_NS (10000 * QR_MS) /* earlier releases count each offer as malformed */
 
 const struct dp_layout_fetched *dp_core_layout_fetched(const struct dp_core *core)
 {

@@ -14,7 +14,6 @@
 
 #define POSITION_BITS 16
 #define POSITION_MASK ((1u << POSITION_BITS) - 1)
-#define NS_PER_MS 1000000u
 
 /* ---- tickets ---- */
 
@@ -30,7 +29,7 @@ static enum seal_refusal check_ticket(const struct dp_security *security,
 /** Uses the time that the nodes agree on, because this node's own clock may be wrong. */
 static bool has_expired(const struct dp_core *core, const struct seal_ticket *ticket)
 {
-	return dp_clock_time(core) / NS_PER_MS >= ticket->expires_ms;
+	return dp_clock_time(core) / QR_MS >= ticket->expires_ms;
 }
 
 /** Why the channel has ended, or SEAL_REFUSED_NOT. A channel that has ended stays ended. */

@@ -13,7 +13,7 @@
 #include "dataplane/node/cluster/peers.h"
 #include "dataplane/node/group/life.h"
 
-#define PERMIT_MIN_NS ((qr_ns)300 * QR_NS_PER_MS)
+#define PERMIT_MIN_NS ((qr_ns)300 * QR_MS)
 #define FUTILE_PART 10u	  /* without a reachable quorum, a permit lasts only this part as long */
 #define BACKOFF_PART 8u	  /* of the permits is withheld after each failure */
 #define EXAMINED_MAX 512u /* queued groups in one turn */
@@ -162,7 +162,7 @@ void dp_pace_turn(struct dp_core *core)
 		queue_resting(core);
 	if (core->now_ns < pace->next_ns)
 		return;
-	pace->next_ns = core->now_ns + QR_NS_PER_MS;
+	pace->next_ns = core->now_ns + QR_MS;
 	for (uint32_t i = pace->count; i-- > 0;) {
 		if (review(core, &pace->permits[i]))
 			pace->permits[i] = pace->permits[--pace->count];

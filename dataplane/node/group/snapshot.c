@@ -18,7 +18,7 @@
 #define URGENT_PART 60u	   /* of reclaim_ns: the pause after which an urgent snapshot is taken */
 #define SHARES 4u	   /* of retention_bytes */
 #define SHARE_MIN_PART 16u /* of snapshot_blocks */
-#define RETRY_NS ((qr_ns)16 * QR_NS_PER_MS)
+#define RETRY_NS ((qr_ns)16 * QR_MS)
 #define GROUPS_PER_RETRY 16u /* the more groups may want the buffer, the rarer each one asks */
 
 void dp_snapshot_create(struct dp_core *core, struct qr_arena *arena,

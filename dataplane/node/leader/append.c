@@ -13,7 +13,7 @@
 #include "dataplane/node/probe.h"
 #include "dataplane/node/replication/replication.h"
 
-#define HOLD_NS ((qr_ns)100 * QR_NS_PER_MS)
+#define HOLD_NS ((qr_ns)100 * QR_MS)
 #define GAP_PART 4u /* of a spill's duration, for which the group then serves other requests */
 
 enum qr_error dp_append_refusal(const struct dp_core *core, const struct dp_group *group,

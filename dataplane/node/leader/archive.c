@@ -22,11 +22,11 @@
 #include "storage/engine/snapshot.h"
 
 #define LATE_PART 100u /* Offloaded records may outlive the retention age by this fraction. */
-#define MARK_LIFE_NS ((qr_ns)60000 * QR_NS_PER_MS)
+#define MARK_LIFE_NS ((qr_ns)60000 * QR_MS)
 #define SCARCE_PART 20u	    /* of the disk; the status warns at a tenth */
 #define PATIENCE_PERIODS 5u /* of reclaim_ns: a working archive gives a mark sooner */
 #define ENTRIES_PER_TICK 256u
-#define RECALL_PAUSE_NS ((qr_ns)8 * QR_NS_PER_MS)
+#define RECALL_PAUSE_NS ((qr_ns)8 * QR_MS)
 
 static qr_index mark_of(const struct dp_core *core, const struct dp_group *group)
 {
@@ -131,7 +131,7 @@ bool dp_archive_find_offload(struct dp_core *core, struct dp_group *group, bool 
 	}
 	local.keep_blocks = dp_expire_kept_blocks(core, group, settings->local_bytes);
 	if (settings->local_age_ms != 0)
-		local.before_ns = qr_age_limit(&clock, settings->local_age_ms * QR_NS_PER_MS);
+		local.before_ns = qr_age_limit(&clock, settings->local_age_ms * QR_MS);
 	return find_archived(core, group, local, ret_start) &&
 	       ret_start->offset > store_log_start(group->log).offset;
 }
@@ -167,7 +167,7 @@ static void scan_expired(struct dp_core *core, struct dp_group *group, qr_offset
 qr_offset dp_archive_expired_end(struct dp_core *core, struct dp_group *group)
 {
 	const struct dp_offloaded_expiry *scan = &group->leader.offloaded_expiry;
-	qr_ns late_ns = group->config.settings.retention_age_ms * QR_NS_PER_MS / LATE_PART;
+	qr_ns late_ns = group->config.settings.retention_age_ms * QR_MS / LATE_PART;
 	uint64_t limit_ns = dp_clock_age_limit(core, group);
 	struct store_checkpoint old;
 	uint64_t old_ns; /* by the index, no record after `end` is older */

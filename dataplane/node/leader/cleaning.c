@@ -13,16 +13,15 @@
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-#define MINUTE_NS ((qr_ns)60 * 1000000000)
 #define FAILURES_MAX 3
-#define RETRY_NS (120 * MINUTE_NS) /* twice a cleaner's longest pause */
-#define ABSENT_NS (10 * MINUTE_NS) /* a cleaner may be busy with other partitions */
+#define RETRY_NS (120 * QR_MINUTE) /* twice a cleaner's longest pause */
+#define ABSENT_NS (10 * QR_MINUTE) /* a cleaner may be busy with other partitions */
 
 /* ---- ages ---- */
 
 static bool has_age(const struct dp_core *core, const struct dp_age_mark *mark, uint64_t age_ms)
 {
-	return age_ms != 0 && core->now_ns - mark->at_ns >= age_ms * QR_NS_PER_MS;
+	return age_ms != 0 && core->now_ns - mark->at_ns >= age_ms * QR_MS;
 }
 
 static void move_marks(const struct dp_core *core, const struct dp_group *group,
@@ -116,7 +115,7 @@ static uint64_t round_bytes(const struct dp_core *core, const struct dp_group *g
 	qr_block from = qr_earlier(qr_later(base.tail, store_log_origin(group->log).block), tail);
 	uint64_t size_bytes = (tail - from) * QR_BLOCK_BYTES - store_log_padding(group->log, from);
 	bool is_running = wire_session_index(pieces->session) > base.last &&
-			  dp_clock_stamp(core) < pieces->time_ns + MINUTE_NS;
+			  dp_clock_stamp(core) < pieces->time_ns + QR_MINUTE;
 	uint64_t written_bytes = is_running ? qr_earlier(pieces->size_bytes, size_bytes) : 0;
 	uint64_t needed_bytes = (size_bytes - written_bytes) / 9 * 8;
 
@@ -164,13 +163,13 @@ void dp_cleaning_hear(const struct dp_core *core, struct dp_group *group,
 static bool keeps_failing(const struct dp_core *core, const struct dp_group *group)
 {
 	const struct dp_cleaning *cleaning = &group->cleaning;
-	uint64_t quiet_ms = (core->now_ns - cleaning->failed_ns) / QR_NS_PER_MS;
+	uint64_t quiet_ms = (core->now_ns - cleaning->failed_ns) / QR_MS;
 
 	if (cleaning->failures != 0 && cleaning->obstacle != UINT64_MAX)
 		return cleaning->obstacle >= dp_group_start(group); /* every round will meet it */
 	/* If the cleaner has stopped trying, no round is due any more. */
 	return cleaning->failures >= FAILURES_MAX &&
-	       quiet_ms < RETRY_NS / QR_NS_PER_MS + group->config.settings.compact_every_ms;
+	       quiet_ms < RETRY_NS / QR_MS + group->config.settings.compact_every_ms;
 }
 
 /** True if the log has grown by its live data and a quarter of a segment, unseen by any cleaner. */

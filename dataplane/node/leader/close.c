@@ -14,7 +14,7 @@
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-#define DELETION_WAIT_NS ((qr_ns)30000 * QR_NS_PER_MS) /* longer than a daemon waits */
+#define DELETION_WAIT_NS ((qr_ns)30000 * QR_MS) /* longer than a daemon waits */
 
 #define DRAINING_NS 5000000000u /* after the last request, in case the deletion is given up */
 

@@ -19,11 +19,11 @@
 #define SEARCHES_PER_PERIOD 600u /* of a core, within reclaim_ns, before its steps grow */
 #define READ_BLOCKS_MAX 512u
 #define EXCESS_PART 16u /* of retention_bytes: a smaller excess is not worth a cutoff */
-#define READ_PAUSE_NS (4 * QR_NS_PER_MS)
+#define READ_PAUSE_NS (4 * QR_MS)
 
 static qr_ns longest_step_ns(const struct dp_core *core, const struct dp_group *group)
 {
-	qr_ns share_ns = group->config.settings.retention_age_ms * QR_NS_PER_MS / STEPS_PER_AGE;
+	qr_ns share_ns = group->config.settings.retention_age_ms * QR_MS / STEPS_PER_AGE;
 
 	return qr_later(core->config.reclaim_ns / STEP_MIN_PART,
 			qr_earlier(share_ns, core->config.reclaim_ns * STEP_MAX_TIMES));

@@ -34,7 +34,7 @@
 
 #define HELD_STEPS_MIN 2       /* a follower may always delay this many deletions */
 #define HOMES_KEPT_PERIODS 60u /* of reclaim_ns */
-#define CATCH_UP_MAX_NS ((qr_ns)WIRE_RELAYED_OPEN_MAX_MS * QR_NS_PER_MS)
+#define CATCH_UP_MAX_NS ((qr_ns)WIRE_RELAYED_OPEN_MAX_MS * QR_MS)
 
 /** Followers watch too, so that a new leader keeps the holds. */
 static void watch_stalls(struct dp_stalls *stalls, const struct dp_partition_state *partition,

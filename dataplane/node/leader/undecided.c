@@ -8,10 +8,9 @@
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-#define MS ((qr_ns)1000000)
-#define PATIENCE_NS (400 * MS) /* for a live transactor to finish its work */
-#define BLOCKED_NS (3000 * MS) /* for a resolver to find the proof that a partition was closed */
-#define LOOK_NS (50 * MS)
+#define PATIENCE_NS (400 * QR_MS) /* for a live transactor to finish its work */
+#define BLOCKED_NS (3000 * QR_MS) /* for a resolver to find the proof that a partition was closed */
+#define LOOK_NS (50 * QR_MS)
 
 void dp_undecided_note(struct dp_core *core, struct dp_group *group)
 {
@@ -39,7 +38,7 @@ static qr_ns timeout_ns(const struct dp_core *core, const struct dp_transaction 
 	bool is_restored = history->origin != 0 && part->time_ns < history->begun_ns &&
 			   history->begun_ns <= dp_clock_stamp(core);
 
-	return is_restored && dp_transaction_is_relayed(part) ? 0 : part->timeout_ms * MS;
+	return is_restored && dp_transaction_is_relayed(part) ? 0 : part->timeout_ms * QR_MS;
 }
 
 /** A long timeout also ends by the part's age, or changes of leaders could extend it for weeks. */
@@ -48,10 +47,10 @@ static bool is_late(const struct dp_core *core, const struct dp_group *group,
 {
 	struct qr_guarded_clock clock;
 
-	if (part->due_ns <= core->now_ns || core->now_ns - part->seen_ns < WIRE_OPEN_MAX_MS * MS)
+	if (part->due_ns <= core->now_ns || core->now_ns - part->seen_ns < WIRE_OPEN_MAX_MS * QR_MS)
 		return part->due_ns <= core->now_ns;
 	clock = dp_clock_guarded(core, group);
-	return qr_age(&clock, part->time_ns) >= part->timeout_ms * MS;
+	return qr_age(&clock, part->time_ns) >= part->timeout_ms * QR_MS;
 }
 
 /** Returns true if the part needs a resolver. */

@@ -5,7 +5,6 @@
  */
 #include "dataplane/node/status/forecast.h"
 
-#define NS_PER_S 1000000000u
 #define HALF_PERIODS_MIN 2 /* the fewest sampling periods in each half */
 
 static const struct dp_disk_sample *sample_before(const struct dp_forecast *forecast,
@@ -27,7 +26,7 @@ static uint64_t bytes_per_second(const struct dp_disk_sample *from, const struct
 {
 	if (to->free_bytes >= from->free_bytes)
 		return 0;
-	return (from->free_bytes - to->free_bytes) / ((to->at_ns - from->at_ns) / NS_PER_S);
+	return (from->free_bytes - to->free_bytes) / ((to->at_ns - from->at_ns) / QR_SECOND);
 }
 
 uint64_t dp_forecast_full_in_s(const struct dp_forecast *forecast, uint64_t free_bytes)

@@ -504,7 +504,7 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 		qr_ns election_ns =
 			put_replica_rows(core, request->first - WIRE_REPLICA_ROWS, &rows);
 
-		delays.election_ms = (uint16_t)qr_earlier(election_ns / QR_NS_PER_MS, UINT16_MAX);
+		delays.election_ms = (uint16_t)qr_earlier(election_ns / QR_MS, UINT16_MAX);
 	}
 	reply.role_changes = core->role_changes;
 	reply.rows = wire_rows_written(&rows);

@@ -59,7 +59,7 @@ static void await_links(void)
 	qr_ns start_ns = dp_clock_now();
 	bool are_up = false;
 
-	for (qr_ns now_ns = 0; !are_up; now_ns += QR_NS_PER_MS) {
+	for (qr_ns now_ns = 0; !are_up; now_ns += QR_MS) {
 		if (now_ns >= start_ns)
 			errx(1, "the memif links do not come up");
 		are_up = tick_port(access_device_port(), now_ns);

@@ -35,10 +35,10 @@ static struct kafka_partition_health lead(qr_node node, qr_term term, qr_index c
 
 static bool is_offline_after(unsigned seconds, qr_nodes reported)
 {
-	now_ns += seconds * KAFKA_SECOND;
+	now_ns += seconds * QR_SECOND;
 	while (reported != 0)
 		health.reported_ns[qr_nodes_take(&reported)] = now_ns;
-	(void)kafka_health_judge(&health, 3 * KAFKA_SECOND, now_ns);
+	(void)kafka_health_judge(&health, 3 * QR_SECOND, now_ns);
 	assert_int_equal(health.offline_count, kafka_health_of(&health, GROUP).is_offline);
 	return health.offline_count != 0;
 }
@@ -49,7 +49,7 @@ static int start(void **state)
 						    .replicas = ALL | qr_nodes_of(4)};
 
 	(void)state;
-	now_ns = 60 * KAFKA_SECOND;
+	now_ns = 60 * QR_SECOND;
 	free(health.partitions);
 	health = (struct kafka_health){0};
 	kafka_health_list(&health,

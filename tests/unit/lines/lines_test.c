@@ -42,8 +42,7 @@ static struct store_roster_log any_log(void)
 	log.settings.durability = (uint8_t)any(1);
 	log.left = any(1) != 0;
 	log.settings.retention_bytes = any(QR_AS_CONFIGURED);
-	log.settings.retention_age_ms =
-		any(1) != 0 ? QR_AS_CONFIGURED : any(UINT64_MAX / QR_NS_PER_MS);
+	log.settings.retention_age_ms = any(1) != 0 ? QR_AS_CONFIGURED : any(UINT64_MAX / QR_MS);
 	any_text(log.name, 1 + any(STORE_ROSTER_NAME_MAX - 1), "azAZ09_-");
 	return log;
 }

@@ -9,7 +9,7 @@
 
 #define NODES 3
 #define GROUPS 600u
-#define STEP_NS ((qr_ns)QR_NS_PER_MS)
+#define STEP_NS ((qr_ns)QR_MS)
 #define OPS_PER_STEP 4u
 #define TIMEOUT_STEPS 40u
 #define PATIENCE_STEPS 20000u

@@ -3,9 +3,9 @@
 #include "control/recovery/upload/round.h"
 #include "tests/unit/unit.h"
 
-#define TIME_NS (1800000000 * TOOL_NS_PER_S)
-#define BEGAN_NS (5 * TOOL_NS_PER_S)
-#define INTERVAL_NS (30 * TOOL_NS_PER_S)
+#define TIME_NS (1800000000 * QR_SECOND)
+#define BEGAN_NS (5 * QR_SECOND)
+#define INTERVAL_NS (30 * QR_SECOND)
 
 /** The sum of the pauses of a round that reads throughout. The arguments describe one partition. */
 static qr_ns sum_pauses(uint64_t seed, uint64_t confirmed_ns, qr_index wanted)

@@ -23,13 +23,13 @@
 #include <string.h>
 
 #define TIMEOUT_MS 10000u /* long enough for an election */
-#define IDLE_NS (30 * CTL_API_SECOND)
+#define IDLE_NS (30 * QR_SECOND)
 #define IDLE_MAX 64u
 #define QUEUE_MAX 256u
 #define IDENTITIES_MAX 256u
 /* A large body is streamed, and readers wait for so long if the daemon dies meanwhile. */
-#define TRANSACTION_NS (30 * CTL_API_SECOND)
-#define APPEND_NS (10 * CTL_API_SECOND)
+#define TRANSACTION_NS (30 * QR_SECOND)
+#define APPEND_NS (10 * QR_SECOND)
 
 static const struct {
 	unsigned all;

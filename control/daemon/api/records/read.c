@@ -34,13 +34,13 @@
 
 #define PAGE_BYTES ((size_t)1 << 20)
 #define BURST_BYTES ((size_t)64 << 10) /* of a stream, between two checks of the caller's rights */
-#define SEARCH_NS (2 * CTL_API_SECOND) /* then a page ends, though its filter has found little */
+#define SEARCH_NS (2 * QR_SECOND)      /* then a page ends, though its filter has found little */
 #define WAIT_MAX_S 300
 #define CONTAINS_MAX_BYTES 256
 #define SLICE_MS 250
 #define TURN_BYTES ((size_t)128 << 20)	  /* the largest record, its copies and its text */
 #define LARGE_TEXT_BYTES (2 * PAGE_BYTES) /* a longer text stays in the budget until it is sent */
-#define SEND_NS (60 * CTL_API_SECOND)	  /* for such a text of a stream, while others wait */
+#define SEND_NS (60 * QR_SECOND)	  /* for such a text of a stream, while others wait */
 #define HEADER_BYTES 32			  /* of JSON around a header */
 #define EXACT_PARTITIONS 64 /* with more, the position is too long to send with every event */
 
@@ -498,7 +498,7 @@ static bool is_stalled(const struct reading *reading)
 static bool fill_page(const struct ctl_http_call *call, struct reading *reading, FILE *out,
 		      uint64_t wait_s)
 {
-	qr_ns deadline = ctl_clock_now() + wait_s * CTL_API_SECOND;
+	qr_ns deadline = ctl_clock_now() + wait_s * QR_SECOND;
 	struct ctl_http_caller caller;
 	bool may_read;
 	int error;

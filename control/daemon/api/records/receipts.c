@@ -17,7 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LIFE_NS (3600 * CTL_API_SECOND)
+#define LIFE_NS (3600 * QR_SECOND)
 #define MEMORY_MAX ((size_t)64 << 20)
 #define OVERHEAD_BYTES 1024u /* of a receipt, besides its answer */
 

@@ -241,7 +241,7 @@ static void log_trips(struct ctl_balance *balance, struct lines *lines, qr_ns no
 	uint64_t first;
 	uint64_t end = ctl_balance_trips_end(balance, &first);
 
-	if (now - lines->minute_ns >= 60 * CTL_USAGE_SECOND) {
+	if (now - lines->minute_ns >= 60 * QR_SECOND) {
 		if (lines->skipped > 0) {
 			ctl_complain(
 				"breakers opened or closed %llu more times in the last minute; "
@@ -275,7 +275,7 @@ static void *tend(void *context)
 
 	(void)pthread_setname_np(pthread_self(), "balance");
 	(void)ctl_balance_trips_end(balance, &lines.next);
-	while (ctl_thread_sleep(&balance->thread, CTL_USAGE_SECOND)) {
+	while (ctl_thread_sleep(&balance->thread, QR_SECOND)) {
 		(void)ctl_balance_lock(balance, &now);
 		ctl_balance_unlock(balance);
 		log_trips(balance, &lines, now.ns);

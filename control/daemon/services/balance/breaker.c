@@ -38,7 +38,7 @@ qr_ns ctl_breaker_back_off(unsigned level)
 {
 	static const uint8_t seconds[CTL_BREAKER_LEVELS] = {1, 2, 4, 8, 16, 30};
 
-	return seconds[level] * CTL_USAGE_SECOND;
+	return seconds[level] * QR_SECOND;
 }
 
 enum ctl_breaker_state ctl_breaker_state(const struct ctl_breaker *breaker)

@@ -13,7 +13,7 @@
 #define CTL_BREAKER_FAILURES 5	      /* open it, if the last one was a status of 500 or more */
 #define CTL_BREAKER_LEVELS 6
 /** A breaker that opens again within this time continues with the back-off that it had. */
-#define CTL_BREAKER_MEMORY (60 * CTL_USAGE_SECOND)
+#define CTL_BREAKER_MEMORY (60 * QR_SECOND)
 
 enum ctl_breaker_state { CTL_BREAKER_CLOSED, CTL_BREAKER_OPEN, CTL_BREAKER_HALF_OPEN };
 

@@ -6,8 +6,7 @@
 
 #include "consensus/base/types.h"
 
-#define CTL_USAGE_SECOND ((qr_ns)1000000000u)
-#define CTL_USAGE_PERIOD (5 * CTL_USAGE_SECOND)
+#define CTL_USAGE_PERIOD (5 * QR_SECOND)
 #define CTL_USAGE_BUCKETS 18
 #define CTL_USAGE_ERROR_BYTES 96
 

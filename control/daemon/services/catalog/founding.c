@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PATIENCE (CTL_CATALOG_SECOND / 2) /* for a node or daemon to show its version */
+#define PATIENCE (QR_SECOND / 2) /* for a node or daemon to show its version */
 #define RETENTION_MIN ((uint64_t)32 << 20)
 #define RETENTION_STEPS 4 /* of what a log deletes at a time */
 

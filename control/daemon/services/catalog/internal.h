@@ -15,7 +15,6 @@
 
 #include <pthread.h>
 
-#define CTL_CATALOG_SECOND 1000000000ull
 #define CTL_CATALOG_BELLS 256
 #define CTL_CATALOG_NOTIFIED_MAX 8
 

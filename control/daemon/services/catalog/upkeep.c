@@ -7,8 +7,8 @@
  */
 #include "control/daemon/services/catalog/internal.h"
 
-#define KEEPERS_TIME (CTL_CATALOG_SECOND / 2)
-#define PATIENCE (2 * CTL_CATALOG_SECOND)
+#define KEEPERS_TIME (QR_SECOND / 2)
+#define PATIENCE (2 * QR_SECOND)
 #define CHECKPOINTS_KEPT 8 /* the retention is at least so many times a checkpoint */
 
 static uint64_t retention_of(struct ctl_catalog *catalog)

@@ -26,14 +26,13 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#define SECOND 1000000000ull
-#define AGE_MAX (15 * SECOND)	 /* of the registry; then a resolver should ask another daemon */
-#define CLIENTS_MAX 64		 /* over TCP; one more takes the place of the one idle longest */
-#define CLIENT_TIME (5 * SECOND) /* to send a whole query and take its reply */
-#define BURST 32		 /* datagrams between two looks at TCP */
-#define WAITING_MAX 64		 /* datagrams that wait for a lookup; further ones get SERVFAIL */
-#define LOOKUP_TIME SECOND	 /* that a query may wait for all its lookups */
-#define RETRY_TIME (SECOND / 200)
+#define AGE_MAX (15 * QR_SECOND)    /* of the registry; then a resolver should ask another daemon */
+#define CLIENTS_MAX 64		    /* over TCP; one more takes the place of the one idle longest */
+#define CLIENT_TIME (5 * QR_SECOND) /* to send a whole query and take its reply */
+#define BURST 32		    /* datagrams between two looks at TCP */
+#define WAITING_MAX 64	      /* datagrams that wait for a lookup; further ones get SERVFAIL */
+#define LOOKUP_TIME QR_SECOND /* that a query may wait for all its lookups */
+#define RETRY_TIME (QR_SECOND / 200)
 #define LENGTH_BYTES 2 /* in front of a message over TCP */
 
 enum { POLL_STOP, POLL_UDP, POLL_TCP, POLL_CLIENTS };

@@ -5,7 +5,6 @@
 
 #include "consensus/base/prng.h"
 
-#define SECOND 1000000000ull
 #define V6_PREFIX_BYTES 7
 
 static size_t bucket_of(const struct ctl_dns_limit *limit, struct qr_ip ip)
@@ -22,11 +21,11 @@ static size_t bucket_of(const struct ctl_dns_limit *limit, struct qr_ip ip)
 bool ctl_dns_limit_take(struct ctl_dns_limit *limit, struct qr_ip to, size_t extra_bytes, qr_ns now)
 {
 	qr_ns *paid = &limit->paid[bucket_of(limit, to)];
-	qr_ns then = (*paid > now ? *paid : now) + extra_bytes * SECOND / CTL_DNS_LIMIT_BYTES;
+	qr_ns then = (*paid > now ? *paid : now) + extra_bytes * QR_SECOND / CTL_DNS_LIMIT_BYTES;
 
 	if (qr_ip_is_loopback(to))
 		return true;
-	if (then > now + SECOND)
+	if (then > now + QR_SECOND)
 		return false;
 	*paid = then;
 	return true;

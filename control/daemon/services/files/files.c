@@ -20,10 +20,10 @@
 
 #include <stdlib.h>
 
-#define SECOND 1000000000ull
-#define SCAN_PAUSE (SECOND / 2)
-#define PATIENCE (2 * SECOND)	    /* for the log; a daemon that stops waits so long */
-#define REFUSED_PAUSE (10 * SECOND) /* a full registry may get room without a change that we see */
+#define SCAN_PAUSE (QR_SECOND / 2)
+#define PATIENCE (2 * QR_SECOND) /* for the log; a daemon that stops waits so long */
+#define REFUSED_PAUSE                                                                              \
+	(10 * QR_SECOND) /* a full registry may get room without a change that we see */
 #define NEVER UINT64_MAX
 #define BATCH_BYTES (CTL_REGISTRY_RECORD_MAX / 2)
 

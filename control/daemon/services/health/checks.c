@@ -9,12 +9,12 @@
 
 #include "control/shared/base/heap.h"
 
-#define FIRST_SPREAD (100 * CTL_WARDEN_MS) /* a new instance is of no use until its first check */
-#define AGAIN (1000 * CTL_WARDEN_MS)
+#define FIRST_SPREAD (100 * QR_MS) /* a new instance is of no use until its first check */
+#define AGAIN (1000 * QR_MS)
 
 static qr_ns interval_of(const struct ctl_track *track)
 {
-	return track->instance->check.interval_ms * CTL_WARDEN_MS;
+	return track->instance->check.interval_ms * QR_MS;
 }
 
 /* A result was of no use. With a long interval, the instance should not wait for all of it. */
@@ -96,7 +96,7 @@ bool ctl_warden_probe(struct ctl_warden *warden, qr_ns now, enum ctl_probe_room 
 		.instance = ctl_instance_keep(track->instance),
 		.is_slow = track->notes.is_slow,
 		.started = now,
-		.timeout = track->instance->check.timeout_ms * CTL_WARDEN_MS,
+		.timeout = track->instance->check.timeout_ms * QR_MS,
 	};
 	return true;
 }

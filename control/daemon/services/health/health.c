@@ -25,10 +25,10 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 
-#define LOG_TIMEOUT (1000 * CTL_WARDEN_MS)
-#define RETRY (200 * CTL_WARDEN_MS) /* after a report that failed */
-#define GATHER (50 * CTL_WARDEN_MS) /* after a small one, so that changes share the next */
-#define BATCH_ENOUGH 50		    /* items */
+#define LOG_TIMEOUT (1000 * QR_MS)
+#define RETRY (200 * QR_MS) /* after a report that failed */
+#define GATHER (50 * QR_MS) /* after a small one, so that changes share the next */
+#define BATCH_ENOUGH 50	    /* items */
 #define SLOTS_MAX 1024
 #define STARTS_MAX 64 /* of probes, between two turns */
 

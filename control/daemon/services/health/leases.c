@@ -14,7 +14,7 @@
 
 static qr_ns ttl_of(const struct ctl_track *track)
 {
-	return track->instance->check.ttl_ms * CTL_WARDEN_MS;
+	return track->instance->check.ttl_ms * QR_MS;
 }
 
 static bool is_settled(const struct ctl_warden *warden, const struct ctl_track *track)

@@ -8,9 +8,9 @@
  */
 #include "control/daemon/services/health/internal.h"
 
-#define PROBE_EVERY (1000 * CTL_WARDEN_MS)
-#define PAUSE_MIN (4000 * CTL_WARDEN_MS)
-#define PAUSE_MAX (64000 * CTL_WARDEN_MS)
+#define PROBE_EVERY (1000 * QR_MS)
+#define PAUSE_MIN (4000 * QR_MS)
+#define PAUSE_MAX (64000 * QR_MS)
 
 static qr_nodes others_of(const struct ctl_warden *warden, qr_nodes nodes)
 {

@@ -28,7 +28,6 @@
 #include "control/shared/base/units.h"
 #include "dataplane/host/loaded.h"
 
-#define MILLISECOND 1000000u
 #define RAISE "raise the daemon's limits"
 #define NEVER UINT64_MAX
 #define CURL_TOO_LARGE 100 /* CURLE_TOO_LARGE, which Debian 12's header lacks */
@@ -176,8 +175,7 @@ static int set_timer(CURLM *multi, long timeout_ms, void *context)
 	struct ctl_prober *prober = context;
 
 	(void)multi;
-	prober->curl_due =
-		timeout_ms < 0 ? NEVER : ctl_clock_now() + (qr_ns)timeout_ms * MILLISECOND;
+	prober->curl_due = timeout_ms < 0 ? NEVER : ctl_clock_now() + (qr_ns)timeout_ms * QR_MS;
 	return 0;
 }
 
@@ -300,7 +298,7 @@ static struct ctl_probe_result judge_timeout(const struct transfer *transfer)
 		what = "the instance did not answer";
 	}
 	return result_of(CTL_PROBE_TIMED_OUT, "%s within %llu ms", what,
-			 (unsigned long long)(transfer->probe.timeout / MILLISECOND));
+			 (unsigned long long)(transfer->probe.timeout / QR_MS));
 }
 
 /* ---- transfers ---- */
@@ -483,7 +481,7 @@ void ctl_prober_work(struct ctl_prober *prober)
 	collect(prober);
 	/* An answer that waits for this thread came in time; a flood gets a second of mercy. */
 	if (prober->deadline <= now &&
-	    (count < EVENTS_MAX || now - prober->deadline > 1000ull * MILLISECOND))
+	    (count < EVENTS_MAX || now - prober->deadline > 1000ull * QR_MS))
 		expire(prober, now);
 }
 

@@ -93,7 +93,7 @@ struct ctl_wish ctl_warden_removal(const struct ctl_warden *warden, const struct
 	    !ctl_warden_is_assigned(warden, track))
 		return (struct ctl_wish){.due = CTL_WARDEN_NEVER};
 	return (struct ctl_wish){.kind = CTL_WISH_REMOVAL,
-				 .due = track->since + instance->remove_after_ms * CTL_WARDEN_MS};
+				 .due = track->since + instance->remove_after_ms * QR_MS};
 }
 
 static struct ctl_track_queue *queue_for(struct ctl_warden *warden, const struct ctl_track *track,
@@ -265,6 +265,6 @@ void ctl_warden_count(const struct ctl_warden *warden, qr_ns now,
 	figures->checks_running = warden->figures.checks_running;
 	figures->check_delay_ms =
 		ctl_warden_later(delay_of(&warden->quick, now), delay_of(&warden->slow, now)) /
-		CTL_WARDEN_MS;
+		QR_MS;
 	figures->live_daemons = qr_nodes_count(warden->daemons.live);
 }

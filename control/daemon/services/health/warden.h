@@ -15,14 +15,13 @@
 #include "control/daemon/services/health/probe.h"
 #include "control/shared/registry/registry.h"
 
-#define CTL_WARDEN_MS ((qr_ns)1000000)
 #define CTL_WARDEN_NEVER UINT64_MAX
-#define CTL_WARDEN_TICK (100 * CTL_WARDEN_MS)	 /* between turns, at most */
-#define CTL_WARDEN_STALL (400 * CTL_WARDEN_MS)	 /* without a turn: the daemon was held up */
-#define CTL_WARDEN_SLACK (500 * CTL_WARDEN_MS)	 /* hides the stalls that are too short to notice */
-#define CTL_WARDEN_FRESH (2000 * CTL_WARDEN_MS)	 /* an older registry: out of touch with the log */
-#define CTL_WARDEN_ANSWER (2000 * CTL_WARDEN_MS) /* for a doubted daemon to report */
-#define CTL_WARDEN_GRACE (60000 * CTL_WARDEN_MS) /* after an interruption, or one TTL if less */
+#define CTL_WARDEN_TICK (100 * QR_MS)	 /* between turns, at most */
+#define CTL_WARDEN_STALL (400 * QR_MS)	 /* without a turn: the daemon was held up */
+#define CTL_WARDEN_SLACK (500 * QR_MS)	 /* hides the stalls that are too short to notice */
+#define CTL_WARDEN_FRESH (2000 * QR_MS)	 /* an older registry: out of touch with the log */
+#define CTL_WARDEN_ANSWER (2000 * QR_MS) /* for a doubted daemon to report */
+#define CTL_WARDEN_GRACE (60000 * QR_MS) /* after an interruption, or one TTL if less */
 
 struct ctl_warden;
 

@@ -21,11 +21,11 @@
 #include <sys/param.h>
 #include <sys/socket.h>
 
-#define TIMEOUT_NS (CTL_TRIP_TIMEOUT_MS * CTL_TRIP_MS)
-#define FRESH_NS (1000 * CTL_TRIP_MS)
-#define CONTINUE_NS (1000 * CTL_TRIP_MS) /* then the body is sent without "100 Continue" */
-#define REVIEW_NS (2000 * CTL_TRIP_MS)	 /* between two looks at the caller's right */
-#define CATCH_UP_NS (2000 * CTL_TRIP_MS)
+#define TIMEOUT_NS (CTL_TRIP_TIMEOUT_MS * QR_MS)
+#define FRESH_NS (1000 * QR_MS)
+#define CONTINUE_NS (1000 * QR_MS) /* then the body is sent without "100 Continue" */
+#define REVIEW_NS (2000 * QR_MS)   /* between two looks at the caller's right */
+#define CATCH_UP_NS (2000 * QR_MS)
 
 static bool has_failed(const struct ctl_trip *trip)
 {
@@ -48,7 +48,7 @@ static bool is_flowing(const struct ctl_trip *trip)
 static qr_ns limit_of(const struct ctl_trip *trip)
 {
 	if (is_flowing(trip))
-		return qr_earlier(trip->deadline, trip->moved + trip->plan.idle_ms * CTL_TRIP_MS);
+		return qr_earlier(trip->deadline, trip->moved + trip->plan.idle_ms * QR_MS);
 	return trip->plan.timeout_ms != 0 ? trip->deadline : trip->sent + TIMEOUT_NS;
 }
 
@@ -241,10 +241,9 @@ static enum ctl_channel_result send_request(struct ctl_trip *trip, struct ctl_ch
 
 	ctl_wording_add_field(head, "Host", trip->authority);
 	if (trip->plan.timeout_ms != 0) {
-		qr_ns now = qr_earlier(ctl_clock_now(), trip->deadline - CTL_TRIP_MS);
+		qr_ns now = qr_earlier(ctl_clock_now(), trip->deadline - QR_MS);
 
-		ctl_wording_add_number(head, CTL_HEADER_TIMEOUT,
-				       (trip->deadline - now) / CTL_TRIP_MS);
+		ctl_wording_add_number(head, CTL_HEADER_TIMEOUT, (trip->deadline - now) / QR_MS);
 	}
 	if (trip->is_collecting) {
 		ctl_wording_add_number(head, "Content-Length", trip->collected.size_bytes);
@@ -382,7 +381,7 @@ bool ctl_trip_start(struct ctl_trip *trip)
 	const struct ctl_trip_plan *plan = &trip->plan;
 	qr_ns now = ctl_clock_now();
 
-	trip->deadline = plan->timeout_ms != 0 ? now + plan->timeout_ms * CTL_TRIP_MS : UINT64_MAX;
+	trip->deadline = plan->timeout_ms != 0 ? now + plan->timeout_ms * QR_MS : UINT64_MAX;
 	trip->next_review = now + REVIEW_NS;
 	trip->sent = plan->is_streamed ? 0 : now;
 	trip->balance.service = plan->service;

@@ -10,7 +10,6 @@
 #include "control/daemon/services/proxy/reply.h"
 #include "control/daemon/services/proxy/trace.h"
 
-#define CTL_TRIP_MS 1000000ull
 #define CTL_TRIP_TIMEOUT_MS                                                                        \
 	30000 /* for the head of the answer, unless the caller sets a deadline */
 #define CTL_TRIP_IDLE_MS 300000

@@ -278,12 +278,12 @@ static bool follow(struct ctl_api_feed *feed, FILE *out)
 	 */
 	if (source->told != UINT64_MAX) {
 		(void)!ctl_catalog_wait_for(catalog, source->service, (feed->next - 1) % SPAN,
-					    CTL_API_SECOND);
+					    QR_SECOND);
 	}
 	if (!take(catalog, source->service, &feed->next, PORTION, &portion)) {
 		/* A daemon that reads its log anew must not present half a registry. */
 		source->phase = RESETTING;
-		return ctl_catalog_catch_up(catalog, CTL_API_SECOND) == QR_OK;
+		return ctl_catalog_catch_up(catalog, QR_SECOND) == QR_OK;
 	}
 	continues = may_follow(feed) && (portion.count > 0 || ctl_services_is_in_touch(catalog));
 	for (size_t i = 0; continues && i < portion.count; i++) {

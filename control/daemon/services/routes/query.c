@@ -123,7 +123,7 @@ bool ctl_services_query_take(struct ctl_services_query *query, const char *name,
 		if (!read_number(&pair, 0, CTL_LOOKUP_WAIT_MAX_S, &wait_s))
 			return false;
 		query->has_wait = true;
-		lookup->wait_ns = wait_s * CTL_API_SECOND;
+		lookup->wait_ns = wait_s * QR_SECOND;
 	} else if (strcmp(name, "service") == 0) {
 		lookup->service = value;
 	} else if (strcmp(name, "zone") == 0) {
@@ -145,7 +145,7 @@ bool ctl_services_query_end(struct ctl_services_query *query, struct ctl_http_an
 		return false;
 	}
 	if (query->has_index && !query->has_wait)
-		lookup->wait_ns = CTL_LOOKUP_WAIT_S * CTL_API_SECOND;
+		lookup->wait_ns = CTL_LOOKUP_WAIT_S * QR_SECOND;
 	if (lookup->limit == 0)
 		lookup->limit = CTL_LOOKUP_LIMIT;
 	return lookup->service == NULL || ctl_services_check_names(lookup->service, NULL, answer);

@@ -10,8 +10,8 @@
 
 #include <string.h>
 
-#define FIRST_CONFIRMATION (2 * CTL_API_SECOND) /* that a local lookup waits for after a start */
-#define AGE_MAX (10 * CTL_API_SECOND)
+#define FIRST_CONFIRMATION (2 * QR_SECOND) /* that a local lookup waits for after a start */
+#define AGE_MAX (10 * QR_SECOND)
 
 /* ---- how recent ---- */
 
@@ -47,7 +47,7 @@ static qr_ns last_confirmed(struct ctl_catalog *catalog, qr_ns timeout)
 
 bool ctl_services_is_in_touch(struct ctl_catalog *catalog)
 {
-	qr_ns confirmed = last_confirmed(catalog, CTL_API_SECOND);
+	qr_ns confirmed = last_confirmed(catalog, QR_SECOND);
 
 	return confirmed != 0 && ctl_clock_now() - confirmed < AGE_MAX;
 }
@@ -147,8 +147,7 @@ static bool await_change(const struct ctl_http_call *call, const struct ctl_look
 		seen = index > seen ? index : seen;
 		has_waited = true;
 		(void)!ctl_catalog_wait_for(catalog, lookup->service, index,
-					    until - now < CTL_API_SECOND ? until - now
-									 : CTL_API_SECOND);
+					    until - now < QR_SECOND ? until - now : QR_SECOND);
 	}
 }
 

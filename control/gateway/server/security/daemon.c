@@ -22,9 +22,9 @@
 #include <unistd.h>
 
 /* The first daemon gets half of each. */
-#define ASK_NS (30 * KAFKA_SECOND)
-#define POST_NS (8 * KAFKA_SECOND)
-#define REPORT_NS (5 * KAFKA_SECOND)
+#define ASK_NS (30 * QR_SECOND)
+#define POST_NS (8 * QR_SECOND)
+#define REPORT_NS (5 * QR_SECOND)
 #define JSON_HEADER "Content-Type: application/json"
 
 static int check_stop(void *is_stopped, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
@@ -193,7 +193,7 @@ struct kafka_daemon_answer kafka_daemon_post(const struct kafka_request *request
 
 void kafka_daemon_load_names(const struct kafka_gateway *gateway)
 {
-	const struct dp_request get = {.method = "GET", .until_ns = ctl_clock_now() + KAFKA_SECOND};
+	const struct dp_request get = {.method = "GET", .until_ns = ctl_clock_now() + QR_SECOND};
 	json_t *answer = run(gateway, get, "/v1/names", NULL).json;
 
 	ctl_names_keep(json_incref(json_object_get(answer, "names")));

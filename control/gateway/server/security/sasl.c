@@ -19,7 +19,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define DEADLINE_NS (10 * KAFKA_SECOND)
+#define DEADLINE_NS (10 * QR_SECOND)
 #define LIFE_MAX_MS ((uint64_t)INT32_MAX) /* some clients count in 32 bits */
 
 struct kafka_mechanism {
@@ -230,8 +230,7 @@ static void admit(struct kafka_request *request, const json_t *verdict)
 	}
 	end_exchange(sasl);
 	sasl->session = kafka_session_take(request->gateway, verdict);
-	sasl->expires_ns =
-		life_ms != 0 ? request->gateway->now_ns + life_ms * KAFKA_MS : UINT64_MAX;
+	sasl->expires_ns = life_ms != 0 ? request->gateway->now_ns + life_ms * QR_MS : UINT64_MAX;
 	sasl->deadline_ns = UINT64_MAX;
 	kafka_session_release(request->gateway, old);
 	out->session_lifetime_ms = (int64_t)life_ms;

@@ -25,8 +25,8 @@
 #include <stdlib.h>
 #include <sys/eventfd.h>
 
-#define INTERVAL_NS (500 * KAFKA_MS)
-#define FIGURES_NS (2 * KAFKA_SECOND) /* a daemon counts a gateway as up for five seconds */
+#define INTERVAL_NS (500 * QR_MS)
+#define FIGURES_NS (2 * QR_SECOND) /* a daemon counts a gateway as up for five seconds */
 #define BATCH_MAX 128u
 #define BATCH_BYTES (24u << 10) /* with one more session and the denials, it fits a request */
 
@@ -325,7 +325,7 @@ static void take_failure(struct kafka_gateway *gateway, const struct kafka_repor
 		ctl_complain("revocations do not reach the gateway: %s",
 			     report->answer.refusal.text);
 	}
-	if (gateway->now_ns < sessions->answered_ns + gateway->config->ticket_life_ms * KAFKA_MS)
+	if (gateway->now_ns < sessions->answered_ns + gateway->config->ticket_life_ms * QR_MS)
 		return;
 	TAILQ_FOREACH (session, &sessions->all, link)
 		set_grants(session, NULL, 0);

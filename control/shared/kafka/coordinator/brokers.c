@@ -13,20 +13,20 @@
 #include "consensus/base/crc.h"
 #include "consensus/base/prng.h"
 
-#define PROBE_NS (200 * KAFKA_MS)
-#define START_NS (600 * KAFKA_MS)
-#define SEARCH_NS (2 * KAFKA_SECOND) /* between probes of a node without a known gateway */
+#define PROBE_NS (200 * QR_MS)
+#define START_NS (600 * QR_MS)
+#define SEARCH_NS (2 * QR_SECOND) /* between probes of a node without a known gateway */
 /* Told that there is no leader, franz-go would not ask another gateway for five seconds. */
-#define FALLBACK_NS (8 * KAFKA_SECOND)
-#define BACKOFF_NS (10 * KAFKA_SECOND) /* librdkafka's reconnect.backoff.max.ms */
+#define FALLBACK_NS (8 * QR_SECOND)
+#define BACKOFF_NS (10 * QR_SECOND) /* librdkafka's reconnect.backoff.max.ms */
 /* These count probes and not time, in case this process has paused. */
 #define MISSES_MAX 15u
 #define MACHINE_MISSES_MAX 7u /* if the broker's node is silent too */
 #define BETTER_MIN 6u	      /* gateways notice a node's death or return at different times */
 /* The phases of a clean stop, from its beginning. */
-#define NOTICE_NS (400 * KAFKA_MS)
-#define DRAINED_NS (800 * KAFKA_MS)
-#define END_NS (3 * KAFKA_SECOND)
+#define NOTICE_NS (400 * QR_MS)
+#define DRAINED_NS (800 * QR_MS)
+#define END_NS (3 * QR_SECOND)
 
 void kafka_brokers_init(struct kafka_brokers *brokers, qr_node self, qr_nodes configured,
 			qr_ns now_ns)

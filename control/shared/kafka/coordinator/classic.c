@@ -272,9 +272,9 @@ static int16_t start_join(struct kafka_coordinator *coordinator, struct kafka_jo
 
 	if (error != KAFKA_OK)
 		return error;
-	member->session_timeout_ns = (qr_ns)in->session_timeout_ms * KAFKA_MS;
+	member->session_timeout_ns = (qr_ns)in->session_timeout_ms * QR_MS;
 	member->rebalance_timeout_ns = in->rebalance_timeout_ms >= 0
-					       ? (qr_ns)in->rebalance_timeout_ms * KAFKA_MS
+					       ? (qr_ns)in->rebalance_timeout_ms * QR_MS
 					       : member->session_timeout_ns;
 	stays = keeps_generation(member->group, member, in);
 	if (is_new && member->is_pending) { /* assignors sort the members by their ids */

@@ -13,7 +13,7 @@
 
 #define WAITING_INTERVAL_MS 500 /* between the heartbeats of a member that is not settled */
 /* Each member finds a new topic in its own heartbeat. The first must not get all partitions. */
-#define DISCOVERY_NS ((KAFKA_CONSUMER_INTERVAL_MS + WAITING_INTERVAL_MS) * KAFKA_MS)
+#define DISCOVERY_NS ((KAFKA_CONSUMER_INTERVAL_MS + WAITING_INTERVAL_MS) * QR_MS)
 
 /* ---- reconciling ---- */
 
@@ -308,7 +308,7 @@ static int16_t join(struct kafka_coordinator *coordinator, struct kafka_group *g
 	member->id[in->member.size_bytes] = '\0';
 	member->group->state = KAFKA_CONSUMER;
 	member->consumer.has_left = false;
-	member->session_timeout_ns = KAFKA_CONSUMER_SESSION_MS * KAFKA_MS;
+	member->session_timeout_ns = KAFKA_CONSUMER_SESSION_MS * QR_MS;
 	kafka_group_changed(member->group);
 	*ret_member = member;
 	return KAFKA_OK;
@@ -400,7 +400,7 @@ int16_t kafka_consumer_heartbeat(struct kafka_coordinator *coordinator,
 		return KAFKA_OK;
 	}
 	if (is_full)
-		member->rebalance_timeout_ns = (qr_ns)in->rebalance_timeout_ms * KAFKA_MS;
+		member->rebalance_timeout_ns = (qr_ns)in->rebalance_timeout_ms * QR_MS;
 	if (call->subscription.metadata.data != NULL && !subscribe(member, call, in->instance)) {
 		if (in->epoch == KAFKA_EPOCH_JOIN)
 			kafka_consumer_remove(member);

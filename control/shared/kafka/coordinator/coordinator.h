@@ -18,7 +18,7 @@
 
 #include <sys/queue.h>
 
-#define KAFKA_TAKEOVER_NS (3500 * KAFKA_MS) /* clients send a heartbeat every 3 s by default */
+#define KAFKA_TAKEOVER_NS (3500 * QR_MS) /* clients send a heartbeat every 3 s by default */
 #define KAFKA_GROUPS_MAX 200000u
 #define KAFKA_GROUP_BUCKETS 16384u
 #define KAFKA_MEMBERS_MAX 1024u			    /* in one group */

@@ -9,8 +9,7 @@
 #include "consensus/base/assert.h"
 #include "consensus/base/search.h"
 
-#define MINUTE_NS (60 * KAFKA_SECOND)
-#define IDLE_NS (5 * MINUTE_NS)				 /* between two reviews of an unused row */
+#define IDLE_NS (5 * QR_MINUTE)				 /* between two reviews of an unused row */
 #define ROWS_MAX_BYTES (KAFKA_MEMBERS_MAX_BYTES / 4 * 3) /* empty groups leave room for members */
 
 /* ---- rows ---- */
@@ -26,7 +25,7 @@ struct qr_note kafka_note_of(struct qr_span bytes)
 
 qr_ns kafka_review_interval(const struct kafka_coordinator *coordinator)
 {
-	return qr_earlier(MINUTE_NS, coordinator->retention_ns / 4);
+	return qr_earlier(QR_MINUTE, coordinator->retention_ns / 4);
 }
 
 static void review_within(struct kafka_position *position, qr_ns delay_ns)
@@ -332,7 +331,7 @@ void kafka_position_learn(struct kafka_position *position, const struct wire_cur
 	} else if (position->offset < 0) { /* a cursor without a stored row would never expire */
 		kafka_group_changed(position->group);
 	} else if (position->group->save_ns == 0) {
-		position->group->save_ns = position->group->coordinator->now_ns + MINUTE_NS;
+		position->group->save_ns = position->group->coordinator->now_ns + QR_MINUTE;
 	}
 	position->offset = offset_of(cursor);
 	position->note = cursor->note;
@@ -481,7 +480,7 @@ static bool is_overtaken(const struct kafka_position *position, const struct qr_
 
 	return position->state == KAFKA_DEFERRED && cursor->index > position->index &&
 	       (offset_of(cursor) > position->offset || is_reset) &&
-	       (cursor->time_ns / KAFKA_MS > position->deferred_ms ||
+	       (cursor->time_ns / QR_MS > position->deferred_ms ||
 		(is_reset && position->group->member_count != 0));
 }
 
@@ -503,7 +502,7 @@ static enum kafka_review review_age(struct kafka_position *position, const struc
 
 	position->is_used = false;
 	position->review_ns = UINT64_MAX;
-	review_within(position, qr_earlier(was_used ? MINUTE_NS : IDLE_NS, retention_ns / 4));
+	review_within(position, qr_earlier(was_used ? QR_MINUTE : IDLE_NS, retention_ns / 4));
 	if (position->is_early) { /* A late write must not pass for a native client's commit. */
 		position->is_early = position->is_exact = false;
 		review_within(position, kafka_review_interval(position->group->coordinator));

@@ -17,7 +17,7 @@
 #define KAFKA_DIGEST_BYTES 48u	       /* of a note that stands for longer metadata */
 #define KAFKA_TEXTS_MAX 3u /* the cursor's metadata, and that of two commits under way */
 /* A full partition evicts cursors that are not rewritten. */
-#define KAFKA_CURSOR_RENEW_NS (KAFKA_SECOND * 3600 * 24)
+#define KAFKA_CURSOR_RENEW_NS (QR_SECOND * 3600 * 24)
 
 /* Images hold these numbers. Requests write a cursor only after a review has settled its row. */
 enum kafka_position_state {

@@ -19,8 +19,8 @@ static void save_member(const struct kafka_member *member, struct kafka_member_i
 		.id = kafka_text(member->id),
 		.instance = member->instance,
 		.client = member->client,
-		.session_timeout_ms = (int32_t)(member->session_timeout_ns / KAFKA_MS),
-		.rebalance_timeout_ms = (int32_t)(member->rebalance_timeout_ns / KAFKA_MS),
+		.session_timeout_ms = (int32_t)(member->session_timeout_ns / QR_MS),
+		.rebalance_timeout_ms = (int32_t)(member->rebalance_timeout_ns / QR_MS),
 		.protocol_type = member->protocol_type,
 		.protocols = member->protocols,
 		.assignment = member->assignment,
@@ -111,8 +111,8 @@ static void save_waits(const struct kafka_group *group, struct kafka_buffer *buf
 			continue;
 		has_any |= member->silence.total_ns != 0 || member->stall.total_ns != 0;
 		image.members.at[image.members.count++] = (struct kafka_wait_image){
-			.silence_ms = (int32_t)(member->silence.total_ns / KAFKA_MS),
-			.stall_ms = (int32_t)(member->stall.total_ns / KAFKA_MS)};
+			.silence_ms = (int32_t)(member->silence.total_ns / QR_MS),
+			.stall_ms = (int32_t)(member->stall.total_ns / QR_MS)};
 	}
 	if (has_any)
 		(void)kafka_encode(buffer, kafka_waits_image_shape(), dialect, &image);
@@ -167,8 +167,8 @@ static bool restore_member(struct kafka_group *group, const struct kafka_member_
 	member->id[image->id.size_bytes] = '\0';
 	memcpy(member->host.bytes, image->host.bytes, sizeof(member->host.bytes));
 	member->is_pending = false;
-	member->session_timeout_ns = (qr_ns)image->session_timeout_ms * KAFKA_MS;
-	member->rebalance_timeout_ns = (qr_ns)image->rebalance_timeout_ms * KAFKA_MS;
+	member->session_timeout_ns = (qr_ns)image->session_timeout_ms * QR_MS;
+	member->rebalance_timeout_ns = (qr_ns)image->rebalance_timeout_ms * QR_MS;
 	return kafka_member_update(member, &join, image->client) &&
 	       kafka_member_assign(member, image->assignment);
 }
@@ -261,8 +261,8 @@ static void restore_waits(struct kafka_group *group, struct qr_reader *reader,
 	if (image == NULL || image->members.count != group->member_count)
 		return;
 	TAILQ_FOREACH (member, &group->members, link) {
-		member->silence.total_ns = (uint32_t)image->members.at[m].silence_ms * KAFKA_MS;
-		member->stall.total_ns = (uint32_t)image->members.at[m++].stall_ms * KAFKA_MS;
+		member->silence.total_ns = (uint32_t)image->members.at[m].silence_ms * QR_MS;
+		member->stall.total_ns = (uint32_t)image->members.at[m++].stall_ms * QR_MS;
 	}
 }
 

@@ -6,9 +6,6 @@
 
 #include "control/shared/kafka/protocol/codec.h"
 
-#define KAFKA_MS ((qr_ns)1000000)
-#define KAFKA_SECOND (1000 * KAFKA_MS)
-
 #define KAFKA_APIS(X)                                                                              \
 	KAFKA_CLUSTER_APIS(X)                                                                      \
 	KAFKA_RECORDS_APIS(X)                                                                      \

@@ -59,7 +59,7 @@ static void run(uint32_t turns)
 	while (turns-- != 0) {
 		dp_prefetcher_collect(prefetcher, fake->now_ns);
 		dp_prefetcher_start(prefetcher, fake->now_ns);
-		fake_run(fake, DP_MS);
+		fake_run(fake, QR_MS);
 	}
 }
 
@@ -295,7 +295,7 @@ static void run_pool(uint32_t first, uint32_t turns)
 	while (turns-- != 0) {
 		if (dp_pool_deadline(&pool) <= fake->now_ns)
 			dp_pool_serve(&pool, &client, fake->now_ns);
-		fake_run(fake, DP_MS);
+		fake_run(fake, QR_MS);
 		assert_true(pool.held_bytes < POOL_BYTES + POOL_BYTES / 2);
 		for (uint32_t r = first; r < READERS; r++) {
 			if (readers[r].is_woken && (dp_prefetcher_is_full(readers[r].prefetcher) ||

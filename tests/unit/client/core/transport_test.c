@@ -122,7 +122,7 @@ static void a_refusal_moves_a_question_before_its_timer(void **state)
 {
 	const struct dp_question question = {.group = 1,
 					     .replicas = qr_nodes_of(1) | qr_nodes_of(2),
-					     .timeout_ns = 60 * DP_SECOND,
+					     .timeout_ns = 60 * QR_SECOND,
 					     .on_answer = on_answer};
 	struct quorate_client *client = start(&polled, QUORATE_OK);
 	struct dp_client_config *config = &client->machine->config;

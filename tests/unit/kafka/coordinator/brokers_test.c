@@ -20,7 +20,7 @@ static qr_ns now_ns;
 static void start(uint64_t seed)
 {
 	qr_prng_init(&prng, seed);
-	now_ns = 60 * KAFKA_SECOND;
+	now_ns = 60 * QR_SECOND;
 	memset(in_flight, 0, sizeof(in_flight));
 	memset(links, 0, sizeof(links));
 	for (qr_node n = 1; n <= NODES; n++) {
@@ -32,7 +32,7 @@ static void start(uint64_t seed)
 /** After so many milliseconds, broker 1 has an event of its connection to broker 2. */
 static enum kafka_probe_effect after(uint64_t ms, enum kafka_probe_event event)
 {
-	now_ns += ms * KAFKA_MS;
+	now_ns += ms * QR_MS;
 	return kafka_brokers_step(&views[1], 2, event, now_ns);
 }
 
@@ -114,7 +114,7 @@ static void a_broker_settles_ten_seconds_after_its_return(void **state)
 	(void)after(9999, KAFKA_PROBE_ANSWERED);
 	assert_int_equal(views[1].alive, ALL);
 	assert_int_equal(kafka_brokers_settled(&views[1], now_ns), others);
-	assert_int_equal(kafka_brokers_settled(&views[1], now_ns + KAFKA_MS), ALL);
+	assert_int_equal(kafka_brokers_settled(&views[1], now_ns + QR_MS), ALL);
 }
 
 /* A dying process may still accept a connection, and be back before the next probe. */
@@ -198,7 +198,7 @@ static void run_link(qr_node from, qr_node to)
 static void run(qr_nodes up)
 {
 	for (int turn = 0; turn < 100; turn++) {
-		now_ns += 100 * KAFKA_MS;
+		now_ns += 100 * QR_MS;
 		for (unsigned pair = 0; pair < NODES * NODES; pair++) {
 			qr_node from = (qr_node)(1 + pair / NODES);
 			qr_node to = (qr_node)(1 + pair % NODES);
@@ -253,7 +253,7 @@ static void brokers_agree_once_faults_stop(void **state)
 static void pass(unsigned ms)
 {
 	for (unsigned turn = 0; turn < ms / 100; turn++) {
-		now_ns += 100 * KAFKA_MS;
+		now_ns += 100 * QR_MS;
 		for (unsigned pair = 0; pair < NODES * NODES; pair++) {
 			if (pair / NODES != pair % NODES)
 				run_link((qr_node)(1 + pair / NODES), (qr_node)(1 + pair % NODES));
@@ -365,9 +365,9 @@ static void a_stopping_broker_serves_until_the_others_know(void **state)
 	pass(100);
 	assert_true(views[1].is_withdrawn);
 	assert_false(kafka_brokers_may_end(&views[1], false, now_ns));
-	assert_true(kafka_brokers_may_end(&views[1], false, now_ns + KAFKA_SECOND));
-	assert_false(kafka_brokers_may_end(&views[1], true, now_ns + KAFKA_SECOND));
-	assert_true(kafka_brokers_may_end(&views[1], true, now_ns + 3 * KAFKA_SECOND));
+	assert_true(kafka_brokers_may_end(&views[1], false, now_ns + QR_SECOND));
+	assert_false(kafka_brokers_may_end(&views[1], true, now_ns + QR_SECOND));
+	assert_true(kafka_brokers_may_end(&views[1], true, now_ns + 3 * QR_SECOND));
 }
 
 static void a_legacy_broker_counts_while_it_answers(void **state)

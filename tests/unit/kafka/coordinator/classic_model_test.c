@@ -23,7 +23,7 @@
 #define TURN_MS 100
 #define FAULTY_TURNS 1200
 #define CALM_TURNS 400
-#define ANSWER_NS ((TAKEOVER_MS + 2 * REBALANCE_MS) * KAFKA_MS)
+#define ANSWER_NS ((TAKEOVER_MS + 2 * REBALANCE_MS) * QR_MS)
 #define CHECK(claim) check(claim, #claim)
 
 /** The bytes of an assignment. */
@@ -62,7 +62,7 @@ static void check(bool holds, const char *claim)
 {
 	if (!holds) {
 		fail_msg("seed %" PRIu64 ", %" PRIu64 " ms: %s", seed,
-			 rig.coordinator.now_ns / KAFKA_MS, claim);
+			 rig.coordinator.now_ns / QR_MS, claim);
 	}
 }
 
@@ -230,8 +230,7 @@ static void inject_fault(size_t c)
 		consumer->phase = consumer->phase == SYNCING ? MUST_SYNC : MUST_JOIN;
 		break;
 	case 3:
-		consumer->stalled_until_ns =
-			rig.coordinator.now_ns + 2 * draw(SESSION_MS) * KAFKA_MS;
+		consumer->stalled_until_ns = rig.coordinator.now_ns + 2 * draw(SESSION_MS) * QR_MS;
 		break;
 	case 4:
 		consumer->client.offers[1].metadata = kafka_text(&"payments"[draw(9)]);
@@ -295,7 +294,7 @@ static void run_seed(void)
 	int32_t generation;
 
 	rig_init(seed);
-	rig.coordinator.initial_delay_ns = draw(2) * KAFKA_SECOND;
+	rig.coordinator.initial_delay_ns = draw(2) * QR_SECOND;
 	told.nonce = 0;
 	if (has_home)
 		disk_init(200 + (uint32_t)draw(1000), 4 + (uint32_t)draw(8));

@@ -253,7 +253,7 @@ static void commits_need_the_current_generation(void **state)
 static void the_first_rebalance_waits_for_more_members(void **state)
 {
 	(void)state;
-	rig.coordinator.initial_delay_ns = 3 * KAFKA_SECOND;
+	rig.coordinator.initial_delay_ns = 3 * QR_SECOND;
 	assert_int_equal(client_join(&a), DELAYED);
 	rig_pass(2999);
 	assert_int_equal(client_join(&b), DELAYED);

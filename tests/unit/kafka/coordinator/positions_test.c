@@ -5,7 +5,7 @@
 #include "control/shared/kafka/journal/image.h"
 #include "tests/unit/kafka/coordinator/rig.h"
 
-#define DAY_NS (KAFKA_SECOND * 3600 * 24)
+#define DAY_NS (QR_SECOND * 3600 * 24)
 
 static const struct qr_note no_note;
 static struct wire_cursor_reply reply;
@@ -51,7 +51,7 @@ static void commit(int64_t offset, struct qr_note note)
 
 static bool defer(int64_t offset)
 {
-	return kafka_position_defer(row(), offset, &no_note, reply.ages.clock.now_ns / KAFKA_MS);
+	return kafka_position_defer(row(), offset, &no_note, reply.ages.clock.now_ns / QR_MS);
 }
 
 static enum kafka_review review_after(unsigned days)
@@ -168,7 +168,7 @@ static void an_unnoticed_reset_overtakes_a_commit_after_a_provisional_offset(voi
 
 static void a_deferred_commit_skips_no_record_after_a_restore(void **state)
 {
-	uint64_t changed_ms = reply.ages.clock.now_ns / KAFKA_MS;
+	uint64_t changed_ms = reply.ages.clock.now_ns / QR_MS;
 
 	(void)state;
 	join();
@@ -238,7 +238,7 @@ static void a_later_reset_overtakes_a_deferred_commit(void **state)
 	assert_true(defer(20));
 	flush();
 	change_coordinator();
-	reply.ages.clock.now_ns += KAFKA_SECOND;
+	reply.ages.clock.now_ns += QR_SECOND;
 	write_cursor(3, no_note);
 	assert_int_equal(review_after(0), KAFKA_REVIEW_DONE);
 	assert_int_equal(row()->offset, 3);
@@ -306,7 +306,7 @@ static void look(const struct pipeline *pipeline, struct wire_transaction_id id)
 		state = id.number == pipeline->latest ? WIRE_TRANSACTION_COMMITTED
 						      : WIRE_TRANSACTION_FORGOTTEN;
 	}
-	kafka_position_resolve(row(), id, state, reply.ages.clock.now_ns / KAFKA_MS);
+	kafka_position_resolve(row(), id, state, reply.ages.clock.now_ns / QR_MS);
 }
 
 static void a_stable_offset_is_that_of_the_latest_commit(void **state)
@@ -319,7 +319,7 @@ static void a_stable_offset_is_that_of_the_latest_commit(void **state)
 	for (unsigned step = 0; step < 200000; step++) {
 		uint64_t choice = qr_prng_below(&rig.prng, 20);
 
-		reply.ages.clock.now_ns += KAFKA_MS;
+		reply.ages.clock.now_ns += QR_MS;
 		(void)kafka_position_use(&rig.coordinator, client.join.group, 1);
 		if (choice < 8) {
 			send_offset(&pipeline);
@@ -355,7 +355,7 @@ static void a_late_write_of_a_review_overtakes_nothing(void **state)
 	assert_int_equal(review_after(0), KAFKA_REVIEW_WRITE);
 	assert_true(defer(5));
 	flush();
-	reply.ages.clock.now_ns += KAFKA_SECOND;
+	reply.ages.clock.now_ns += QR_SECOND;
 	write_cursor(20, no_note);
 	assert_int_equal(review_after(0), KAFKA_REVIEW_WRITE);
 	assert_int_equal(row()->offset, 5);

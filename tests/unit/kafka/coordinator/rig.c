@@ -38,7 +38,7 @@ void rig_fini(void)
 
 void rig_pass(uint64_t ms)
 {
-	kafka_coordinator_begin(&rig.coordinator, rig.coordinator.now_ns + ms * KAFKA_MS);
+	kafka_coordinator_begin(&rig.coordinator, rig.coordinator.now_ns + ms * QR_MS);
 	kafka_classic_tick(&rig.coordinator);
 }
 

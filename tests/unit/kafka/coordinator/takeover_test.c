@@ -176,7 +176,7 @@ static void short_tenures_expel_nobody_and_live_members_cause_no_writes(void **s
 /** Both clients join, and the first becomes the leader. Nobody has synced yet. */
 static void join(struct client *leader, struct client *follower)
 {
-	rig.coordinator.initial_delay_ns = TICK_MS * KAFKA_MS;
+	rig.coordinator.initial_delay_ns = TICK_MS * QR_MS;
 	assert_int_equal(client_join(leader), DELAYED);
 	assert_int_equal(client_join(follower), DELAYED);
 	serve(3 * TICK_MS, NULL);

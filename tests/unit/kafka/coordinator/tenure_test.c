@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-#define LEASE_NS (3 * KAFKA_SECOND)
+#define LEASE_NS (3 * QR_SECOND)
 #define WRAP(name) __asm__("__wrap_dp_producer_" #name)
 
 static struct kafka_gateway gateway;

@@ -61,7 +61,7 @@ static struct archive_harm run_rounds(uint32_t count)
 	struct archive_harm harm = {0};
 
 	for (uint32_t r = 0; r < count; r++) {
-		world.now_ns += TOOL_NS_PER_S / 10;
+		world.now_ns += QR_SECOND / 10;
 		(void)world_round(world.clusters, 2);
 		harm = world_round(world.clusters, 1);
 	}

@@ -503,7 +503,7 @@ void world_begin(uint64_t seed)
 {
 	struct cluster *cluster;
 
-	world = (struct world){seed, .now_ns = 1800000000 * TOOL_NS_PER_S,
+	world = (struct world){seed, .now_ns = 1800000000 * QR_SECOND,
 			       .loses_objects = seed % 2 != 0, .has_full_disks = seed % 3 == 0};
 	qr_prng_init(&world.prng, seed);
 	(void)archive_buffer_reserve(&world.objects, 1);
@@ -584,7 +584,7 @@ void world_settle(void)
 		if (cluster->timeline->is_retired || cluster->timeline->usurped_ns != 0)
 			begin_timeline(cluster, cluster->timeline->may_lack);
 		for (uint32_t tick = 0; tick < CALM_TICKS_MAX && why != NULL; tick++) {
-			world.now_ns += 5 * TOOL_NS_PER_S;
+			world.now_ns += 5 * QR_SECOND;
 			why = settle(cluster);
 		}
 		if (why != NULL)

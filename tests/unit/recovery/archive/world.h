@@ -15,7 +15,7 @@
 #define CLUSTERS_MAX 4
 #define TIMELINES_MAX 16
 #define SNAPSHOT_ENTRIES 4 /* from one snapshot to the next */
-#define INTERVAL_NS (100 * TOOL_NS_PER_S)
+#define INTERVAL_NS (100 * QR_SECOND)
 #define WINDOW_NS (6 * INTERVAL_NS)
 
 struct entry {

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#define AT(seconds) ((struct ctl_moment){(seconds)*CTL_USAGE_SECOND, (uint64_t)(seconds)*1000})
+#define AT(seconds) ((struct ctl_moment){(seconds)*QR_SECOND, (uint64_t)(seconds)*1000})
 
 static void recent_figures_fade_and_totals_stay(void **state)
 {

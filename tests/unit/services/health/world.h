@@ -8,7 +8,7 @@
 #include "consensus/base/prng.h"
 #include "control/daemon/services/health/warden.h"
 
-#define MS CTL_WARDEN_MS
+#define MS QR_MS
 #define SECOND (1000 * MS)
 #define WORLD_DAEMONS 4
 #define WORLD_CLIENTS_MAX 64
