@@ -51,7 +51,7 @@ extern "C" {
 /* ---- versions and errors ---- */
 
 #define QUORATE_VERSION_MAJOR 0
-#define QUORATE_VERSION_MINOR 5
+#define QUORATE_VERSION_MINOR 6
 #define QUORATE_VERSION_PATCH 0
 /** The version of this header, for #if: 1.2.3 is 1002003. Version 0.1.0 does not define it. */
 #define QUORATE_VERSION_NUMBER                                                                     \

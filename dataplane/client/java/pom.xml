@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>quorate</groupId>
   <artifactId>quorate-client</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <name>Quorate client</name>
   <description>The Java binding of libquorate</description>
 
