@@ -217,7 +217,7 @@ static const struct ctl_http_route routes[] = {
 	{CTL_HTTP_PUT, "/v1/archive", put_archive, CTL_RULE_IDENTITY_ADMIN, &settings_body, "force? dry_run?",
 	 TEXT("enableArchive", "cluster", "Enable the archive, or change its settings", CHANGED,
 	      .about = "The daemon first writes a test object to the URL, except in a dry run.",
-	      .problems = "archive-needed archive-unusable old-node")},
+	      .problems = "archive-needed archive-unusable")},
 	{CTL_HTTP_DELETE, "/v1/archive", delete_archive, CTL_RULE_IDENTITY_ADMIN, NULL, "force? dry_run?",
 	 TEXT("disableArchive", "cluster", "Stop archiving, and keep the objects", CHANGED, .problems = "archive-needed")},
 };
