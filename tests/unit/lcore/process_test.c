@@ -6,6 +6,7 @@
 #include "tests/unit/unit.h"
 
 #include "dataplane/lcore/observe.h"
+#include "tests/unit/ports.h"
 
 #include <ftw.h>
 #include <glob.h>
@@ -34,6 +35,7 @@ static int remove_entry(const char *path, const struct stat *status, int type, s
 static void configure(void)
 {
 	struct dp_config_problem problem = {""};
+	unsigned port = test_claim_ports();
 	char text[2048];
 
 	(void)snprintf(text, sizeof(text),
@@ -41,11 +43,11 @@ static void configure(void)
 		       "[storage]\ndirect_io = off\nentry_max = 64K\nrecord_max = 64K\n"
 		       "stride = 256K\nsegment = 1M\nwindow = 512K\nsegments_ahead = 1\n"
 		       "sessions = 64\nwrite_max = 64K\n"
-		       "[node 1]\ndata = %s/1\nhost = 127.0.0.1:27100\n"
-		       "[node 2]\ndata = %s/2\nhost = 127.0.0.1:27200\n"
-		       "[node 3]\ndata = %s/3\nhost = 127.0.0.1:27300\n"
+		       "[node 1]\ndata = %s/1\nhost = 127.0.0.1:%u\n"
+		       "[node 2]\ndata = %s/2\nhost = 127.0.0.1:%u\n"
+		       "[node 3]\ndata = %s/3\nhost = 127.0.0.1:%u\n"
 		       "[log events]\npartitions = 2\n",
-		       directory, directory, directory, directory);
+		       directory, directory, port, directory, port + 16, directory, port + 32);
 	dp_config_defaults(&config);
 	assert_int_equal(dp_config_parse(&config, text, "test.ini", &problem), QR_OK);
 	assert_int_equal(dp_config_finish(&config, &problem), QR_OK);
@@ -339,19 +341,28 @@ static void it_stops_in_order(void **state)
 	assert_false(has_interrupt_thread());
 }
 
+/** Without a process, the later tests fail instead of crashing. */
+static int needs_process(void **state)
+{
+	(void)state;
+	return process != NULL ? 0 : -1;
+}
+
+#define PROCESS_TEST(name) cmocka_unit_test_setup(name, needs_process)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_process_that_hosts_nobody_is_refused),
 		cmocka_unit_test(it_starts_and_recovers),
-		cmocka_unit_test(groups_of_both_cores_elect_a_leader),
-		cmocka_unit_test(a_leader_whose_links_are_down_is_replaced),
-		cmocka_unit_test(publishing_often_disturbs_nobody),
-		cmocka_unit_test(a_scrub_reads_all_cores_of_its_node),
-		cmocka_unit_test(links_and_scrubs_do_not_forget_each_other),
-		cmocka_unit_test(ports_are_seen),
-		cmocka_unit_test(the_loops_measure_what_they_do),
-		cmocka_unit_test(it_stops_in_order),
+		PROCESS_TEST(groups_of_both_cores_elect_a_leader),
+		PROCESS_TEST(a_leader_whose_links_are_down_is_replaced),
+		PROCESS_TEST(publishing_often_disturbs_nobody),
+		PROCESS_TEST(a_scrub_reads_all_cores_of_its_node),
+		PROCESS_TEST(links_and_scrubs_do_not_forget_each_other),
+		PROCESS_TEST(ports_are_seen),
+		PROCESS_TEST(the_loops_measure_what_they_do),
+		PROCESS_TEST(it_stops_in_order),
 	};
 
 	return cmocka_run_group_tests(tests, make_directory, remove_directory);

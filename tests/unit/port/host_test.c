@@ -1,6 +1,7 @@
 #include "dataplane/port/pool.h"
 #include "dataplane/port/port.h"
 #include "tests/unit/port/eal.h"
+#include "tests/unit/ports.h"
 #include "tests/unit/unit.h"
 
 #include <arpa/inet.h>
@@ -30,18 +31,18 @@ static struct dp_host_config config_at(uint16_t udp_base, uint8_t cores)
 	};
 }
 
-/** Two neighbouring UDP ports that nobody has; ports are below the kernel's ephemeral range. */
+/** Open a port with two cores. The UDP port below `base` is the test's too. */
 static int open_two(void **state)
 {
+	struct dp_host_config config;
 	char problem[256] = "";
 
 	(void)state;
-	for (base = (uint16_t)(20000 + getpid() % 10000); base < 32000; base += 2) {
-		const struct dp_host_config config = config_at(base, 2);
-
-		if (dp_host_open(&config, &port, problem, sizeof(problem)) == QR_OK)
-			return 0;
-	}
+	if (base == 0)
+		base = test_claim_ports() + 1;
+	config = config_at(base, 2);
+	if (dp_host_open(&config, &port, problem, sizeof(problem)) == QR_OK)
+		return 0;
 	(void)fprintf(stderr, "%s\n", problem);
 	return -1;
 }
