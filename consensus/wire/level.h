@@ -14,11 +14,14 @@
 	X(0, 2, 0, 2, 4)                                                                           \
 	X(0, 3, 0, 3, 5)                                                                           \
 	X(0, 4, 0, 4, 6)                                                                           \
-	X(0, 5, 0, 5, 7)
+	X(0, 5, 0, 5, 7)                                                                           \
+	X(0, 6, 0, 5, 7)
 
 #define WIRE_LEVEL_NAME(major, minor, patch, ...) WIRE_LEVEL_##major##_##minor##_##patch,
 enum { WIRE_LEVEL_UNKNOWN, WIRE_LEVELS(WIRE_LEVEL_NAME) WIRE_LEVEL_END };
 #define WIRE_LEVEL_NEWEST (WIRE_LEVEL_END - 1)
+/* The previous release. A node runs at this level or higher, however old its data is. */
+#define WIRE_LEVEL_OLDEST (WIRE_LEVEL_NEWEST - 1)
 
 struct wire_level_row {
 	const char *release;

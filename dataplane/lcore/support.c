@@ -75,13 +75,16 @@ static void update(const struct dp_process *process, struct dp_host *host,
  */
 void dp_host_load_support(const struct dp_process *process, struct dp_host *host)
 {
+	const struct qr_history *history = &host->published->history;
 	uint8_t level;
 
 	host->published->support = store_support_load(&host->directory, &level);
 	/* A restore founds a cluster, and so does a single node with an empty directory. */
-	if (host->published->history.origin != 0 ||
+	if ((history->origin != 0 && qr_history_is_open(history)) ||
 	    (level == WIRE_LEVEL_UNKNOWN && process->config.node_count == 1))
 		level = WIRE_LEVEL_NEWEST;
+	if (level != WIRE_LEVEL_UNKNOWN)
+		level = (uint8_t)qr_later(level, WIRE_LEVEL_OLDEST);
 	host->published->level =
 		(struct wire_level){.confirmed = (uint8_t)qr_earlier(level, WIRE_LEVEL_NEWEST),
 				    .newest = WIRE_LEVEL_NEWEST};
