@@ -295,7 +295,6 @@ struct ctl_usage ctl_command_usage(const struct ctl_verb *verb)
 	struct ctl_usage usage = {
 		.doc = verb->doc,
 		.check = verb->check,
-		.abbreviations = verb->abbreviations,
 		.others = verb->watches ? ctl_options_watch_items : ctl_options_items,
 	};
 

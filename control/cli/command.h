@@ -22,7 +22,6 @@ struct ctl_verb {
 	const char *doc; /* NULL: another program reads the line */
 	const struct ctl_usage_item *items[CTL_USAGE_PARTS];		/* as in ctl_usage, */
 	void (*check)(void *arguments, const struct argp_state *state); /* and likewise */
-	const struct ctl_usage_abbreviation *abbreviations;		/* likewise */
 	enum ctl_exit (*run)(struct ctl_arguments *arguments);
 	const struct ctl_thing_kind *kind; /* that `run` works on; or NULL */
 	bool lists;			   /* what it prints is rows, and can be CSV */

@@ -199,20 +199,6 @@ def refusals(nodes):
   equal(sorted(nodes.quorate("read", "wide", *begin).stdout.split()), [b"1", b"2", b"3", b"4"], "records")
 
 
-def abbreviations(nodes):
-  """every abbreviation that release 0.1.0 accepts for an option still means that option"""
-  shared = ["api", "ca", "cluster", "config", "context", "endpoints", "help", "null", "output", "partition", "raw", "timeout", "usage", "version"]
-  for command, names in (("append", [*shared, "acks", "file", "window"]), ("read", [*shared, "count", "follow", "from", "offsets"])):
-    for name in names:
-      wanted = nodes.quorate(command, f"--{name}", check=False)
-      for start in (name[:length] for length in range(1, len(name))):
-        if sum(other.startswith(start) for other in [*names, "program-name"]) == 1:  # argp adds that one
-          done = nodes.quorate(command, f"--{start}", check=False)
-          equal((done.returncode, done.stdout, done.stderr.replace(f"'--{start}'".encode(), f"'--{name}'".encode())),
-                (wanted.returncode, wanted.stdout, wanted.stderr), f"{command} --{start}")
-  refused(nodes, USAGE, "give seconds", "append", "demo", "--time", "now")
-
-
 def one_partition_fails(nodes):
   """when one partition fails, append names exactly the lines that the others did not store"""
   with Daemons(nodes) as daemons:
@@ -348,4 +334,4 @@ def cluster():
 
 if __name__ == "__main__":
   tap.run([attributes, partition_by_key, json_round_trip, last_and_since, resume_reading, interrupted_append, text_stays_text, refusals,
-           abbreviations, some_partitions, positions_name_their_log, encodings, key_field, key_and_until, outage, one_partition_fails, lines_in_doubt], cluster)
+           some_partitions, positions_name_their_log, encodings, key_field, key_and_until, outage, one_partition_fails, lines_in_doubt], cluster)

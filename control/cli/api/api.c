@@ -215,54 +215,27 @@ char *ctl_api_ask_unready(struct ctl_options *options, qr_node node)
 	return why;
 }
 
-/* "10.0.0.1:7000,10.0.0.2:7000"; NULL: the status lists no node. */
-static char *addresses_of(const json_t *nodes)
-{
-	char *list = NULL;
-	const json_t *node;
-	size_t i;
-
-	json_array_foreach(nodes, i, node)
-	{
-		const char *address = json_string_value(json_object_get(node, "address"));
-
-		if (address != NULL)
-			ctl_heap_add(&list, "%s%s", list != NULL ? "," : "", address);
-	}
-	return list;
-}
-
 enum ctl_exit ctl_api_find_nodes(struct ctl_options *options)
 {
 	const struct ctl_api_request request = {.may_lack = true};
-	json_t *status;
-	enum ctl_exit result = ctl_api_call(options, &request, &status, "/v1/whoami");
-	char *endpoints = NULL;
+	json_t *caller;
+	enum ctl_exit result = ctl_api_call(options, &request, &caller, "/v1/whoami");
+	const char *cluster = ctl_json_word(caller, "cluster");
+	const char *endpoints = ctl_json_word(caller, "endpoints");
 
-	/* Not every subject may see the status, but older daemons have nothing else. */
-	if (ctl_json_word(status, "endpoints")[0] != '\0') {
-		endpoints = ctl_heap_print("%s", ctl_json_word(status, "endpoints"));
-	} else if (result == CTL_EXIT_OK) {
-		json_decref(status);
-		result = ctl_api_call(options, NULL, &status, "/v1/status");
-		endpoints = addresses_of(json_object_get(status, "nodes"));
-	}
-	if (result == CTL_EXIT_OK &&
-	    (endpoints == NULL || ctl_json_word(status, "cluster")[0] == '\0')) {
-		ctl_complain("the server there reports no cluster: is --api the address of a "
-			     "control daemon?");
-		result = CTL_EXIT_FAILED;
+	if (cluster[0] != '\0' && endpoints[0] != '\0') {
+		json_decref(options->found);
+		options->found = caller;
+		options->target.cluster = cluster;
+		options->target.endpoints = endpoints;
+		return CTL_EXIT_OK;
 	}
 	if (result == CTL_EXIT_OK) {
-		options->found =
-			json_pack("{s:O, s:s}", "cluster", json_object_get(status, "cluster"),
-				  "endpoints", endpoints);
-		options->target.cluster = ctl_json_word(options->found, "cluster");
-		options->target.endpoints = ctl_json_word(options->found, "endpoints");
+		ctl_complain("the server there reports no cluster: check that --api is the address "
+			     "of a control daemon, and upgrade an old one");
 	}
-	free(endpoints);
-	json_decref(status);
-	return result;
+	json_decref(caller);
+	return result == CTL_EXIT_OK ? CTL_EXIT_FAILED : result;
 }
 
 struct ctl_api_name ctl_api_quote(const char *name)

@@ -260,7 +260,7 @@ const struct ctl_verb ctl_node_invite = {.doc = invite_doc, .items = {invite_ite
 
 /* ---- rebalance ---- */
 
-/* The tables after the moves. A daemon of 0.4.0 sends neither. */
+/* The tables after the moves. */
 static void print_room(const json_t *plan, const struct ctl_options *options)
 {
 	static const struct ctl_row_column node_columns[] = {

@@ -269,9 +269,7 @@ static json_t *find_holder(const struct ctl_arguments *arguments, const json_t *
 	    arguments->log.log[0] == '_')
 		return holder;
 	if (asks_daemon) {
-		/* A daemon of release 0.4.0 lacks the route. */
-		(void)ctl_api_call(arguments->options, &(struct ctl_api_request){.may_lack = true},
-				   &election, "/v1/logs/%s/election",
+		(void)ctl_api_call(arguments->options, NULL, &election, "/v1/logs/%s/election",
 				   ctl_api_quote(arguments->log.log).text);
 		if (election != NULL)
 			holder = json_incref(json_object_get(election, "holder"));

@@ -97,8 +97,7 @@ static void complain_of(const struct ctl_cluster *cluster, const struct waiter *
 		cause = "needs the right to administer its log: log in as an administrator, or run "
 			"the command on a node's machine";
 	} else if (waiter->status == QR_TIMED_OUT) {
-		cause = "does not answer: repeat the command, and upgrade the node if it runs "
-			"release 0.4.0";
+		cause = "does not answer: repeat the command";
 	}
 	ctl_complain("%s on node %u %s", name, waiter->node, cause);
 	free(name);

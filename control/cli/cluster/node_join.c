@@ -609,12 +609,8 @@ static const struct ctl_usage_item items[] = {
 	{0},
 };
 
-/* Earlier releases accept this, because they have fewer options. */
-static const struct ctl_usage_abbreviation abbreviations[] = {{"s", "start"}, {0}};
-
 const struct ctl_verb ctl_node_join = {.doc = doc,
 				       .items = {items, ctl_own_items},
 				       .check = ctl_own_check,
-				       .abbreviations = abbreviations,
 				       .run = run,
 				       .has_no_json = true};

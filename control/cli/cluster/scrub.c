@@ -52,7 +52,7 @@ static bool ask(struct scrub *scrub, struct ctl_scrub_node *node, const char *ve
 	bool taken = text != NULL && ctl_scrub_node_parse(node, text);
 
 	if (text != NULL)
-		error = "its quorated is too old for 'scrub'";
+		error = "its answer cannot be read: upgrade its quorated";
 	if (!taken) {
 		ctl_complain("node %u: %s", node->node, error);
 		node->gone = scrub->failed = true;

@@ -55,14 +55,14 @@ static void print(const json_t *answer, bool is_dry_run)
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
 	const struct ctl_api_request request = {
-		.method = "POST", .timeout = TIMEOUT_NS, .quiet = true, .may_lack = true};
+		.method = "POST", .timeout = TIMEOUT_NS, .quiet = true};
 	json_t *answer = NULL;
 	enum ctl_exit result = ctl_api_call(arguments->options, &request, &answer,
 					    "/v1/upgrade?dry_run=%d&force=%d", arguments->dry_run,
 					    arguments->force);
 
-	/* No daemon has answered, or only one of an older release. */
-	if (result == CTL_EXIT_UNHEALTHY || (result == CTL_EXIT_OK && answer == NULL))
+	/* No daemon has answered. */
+	if (result == CTL_EXIT_UNHEALTHY)
 		result = ask_nodes(arguments, &answer);
 	if (result == CTL_EXIT_OK && arguments->options->json) {
 		ctl_rows_print_json(answer, arguments->options);

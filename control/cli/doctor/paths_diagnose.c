@@ -202,9 +202,8 @@ static void judge_path(const struct subject *pair, const struct ctl_path *path)
 		add(pair, "warn", "round-trip",
 		    "round trips are long for an election timeout of %s, so the nodes lengthen "
 		    "it, and a failover takes longer\v"
-		    "check whether the link is full; while a node runs release 0.4.0, raise "
-		    "[dataplane] election_timeout_ms to at least %d round trips",
-		    ctl_units_duration(path->sender.election_timeout_ns).text, TRIPS_PER_TIMEOUT);
+		    "check whether the link is full",
+		    ctl_units_duration(path->sender.election_timeout_ns).text);
 	}
 }
 

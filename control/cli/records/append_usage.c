@@ -156,23 +156,7 @@ static const struct ctl_usage_item items[] = {
 	{0},
 };
 
-/* Earlier releases accept these, because they have fewer options. */
-static const struct ctl_usage_abbreviation abbreviations[] = {
-	{"e", "endpoints"},
-	{"f", "file"},
-	{"h", "help"},
-	{"he", "help"},
-	{"key-", "key-separator"},
-	{"r", "raw"},
-	{"t", "timeout"},
-	{"ti", "timeout"},
-	{"tim", "timeout"},
-	{"time", "timeout"},
-	{0},
-};
-
 const struct ctl_verb ctl_append = {.doc = doc,
 				    .items = {ctl_takes_log, ctl_takes_partition, items},
 				    .check = check,
-				    .abbreviations = abbreviations,
 				    .run = ctl_append_run};

@@ -282,13 +282,8 @@ static const struct ctl_usage_item items[] = {
 	{0},
 };
 
-/* Earlier releases accept these, because they have fewer options. */
-static const struct ctl_usage_abbreviation abbreviations[] = {
-	{"l", "last"}, {"r", "raw"}, {"u", "usage"}, {"un", "until"}, {0}};
-
 const struct ctl_verb ctl_read = {.doc = doc,
 				  .items = {ctl_takes_log, items},
 				  .check = check,
-				  .abbreviations = abbreviations,
 				  .run = ctl_read_run,
 				  .lists = true};

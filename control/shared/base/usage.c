@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define KEY_USAGE 1	 /* for an abbreviation of argp's own --usage */
 #define KEY_FIRST 0x2000 /* of options without a letter */
 
 struct reading {
@@ -124,10 +123,6 @@ static error_t parse(int key, char *text, struct argp_state *state)
 		/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread yet */
 		argp_state_help(state, stdout, ARGP_HELP_STD_HELP);
 		return 0;
-	case KEY_USAGE:
-		/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread yet */
-		argp_state_help(state, stdout, ARGP_HELP_USAGE | ARGP_HELP_EXIT_OK);
-		return 0;
 	case ARGP_KEY_ARG:
 		return set(ctl_usage_word(usage, state->arg_num), reading, text, state);
 	case ARGP_KEY_END:
@@ -136,25 +131,6 @@ static error_t parse(int key, char *text, struct argp_state *state)
 	default:
 		return set(find_option(usage, key), reading, text, state);
 	}
-}
-
-/* A hidden option of its own, because getopt prefers an exact name to any longer one. */
-static struct argp_option abbreviate(const struct ctl_usage *usage,
-				     const struct ctl_usage_abbreviation *abbreviation)
-{
-	struct argp_option option = {.name = abbreviation->text,
-				     .key = strcmp(abbreviation->option, "usage") == 0 ? KEY_USAGE
-										       : 'h',
-				     .flags = OPTION_HIDDEN};
-	const struct ctl_usage_item *item;
-
-	for (size_t i = 0; (item = ctl_usage_item_at(usage, i)) != NULL; i++) {
-		if (item->name != NULL && strcmp(item->name, abbreviation->option) == 0) {
-			option.key = key_of(item, i);
-			option.arg = item->value;
-		}
-	}
-	return option;
 }
 
 void ctl_usage_read(const struct ctl_usage *usage, int argc, char **argv, void *fields,
@@ -178,11 +154,6 @@ void ctl_usage_read(const struct ctl_usage *usage, int argc, char **argv, void *
 					     .key = item->name != NULL ? key_of(item, i) : 0,
 					     .arg = item->value,
 					     .doc = item->help};
-	}
-	for (size_t i = 0; usage->abbreviations != NULL && usage->abbreviations[i].text != NULL;
-	     i++) {
-		options = ctl_heap_resize(options, count + 3, sizeof(*options));
-		options[count++] = abbreviate(usage, &usage->abbreviations[i]);
 	}
 	options[count++] = (struct argp_option){.key = 'h', .flags = OPTION_HIDDEN, .group = -1};
 	options[count] = (struct argp_option){0};

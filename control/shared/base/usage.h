@@ -26,12 +26,6 @@ struct ctl_usage_item {
 	ctl_usage_reader *read; /* NULL: a text as it is, or, without a value, a bool */
 };
 
-/** An abbreviation that keeps its meaning although a newer option starts with it too. */
-struct ctl_usage_abbreviation {
-	const char *text;
-	const char *option; /* the name of an item, or "help" */
-};
-
 #define CTL_USAGE_PARTS 9
 
 struct ctl_usage {
@@ -41,8 +35,7 @@ struct ctl_usage {
 	/** Whether all of it goes together, or it is refused. NULL: it does. */
 	void (*check)(void *fields, const struct argp_state *state);
 	const struct ctl_usage_item *others; /* options with fields of their own; NULL: none */
-	const struct ctl_usage_abbreviation *abbreviations; /* up to one of zeros; or NULL */
-	bool in_order; /* options behind the first word belong to it */
+	bool in_order;			     /* options behind the first word belong to it */
 };
 
 /**
