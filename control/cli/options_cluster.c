@@ -10,7 +10,7 @@
 #include "control/shared/cluster/access.h"
 #include "control/shared/cluster/verdict.h"
 
-#include "dataplane/client/auth/daemon_address.h"
+#include "dataplane/client/internal/http.h"
 
 #include <stdlib.h>
 #include <unistd.h>

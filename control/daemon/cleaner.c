@@ -92,9 +92,9 @@ static void tell_leader(const struct ctl_cleaner *cleaner, const struct wire_par
 					    .member = error,
 					    .offset = obstacle};
 
-	if (dp_client_ask_cursor(cleaner->client->machine, &question, &outcome) == QR_OK)
+	if (dp_client_ask_cursor(dp_admin_machine(cleaner->client), &question, &outcome) == QR_OK)
 		(void)dp_wait(cleaner->client, TIMEOUT_MS, check_told, &result);
-	dp_client_cancel(cleaner->client->machine, &result);
+	dp_client_cancel(dp_admin_machine(cleaner->client), &result);
 }
 
 static void report(const struct ctl_cleaner *cleaner, const struct wire_partition *partition,

@@ -13,7 +13,7 @@
 #include "control/shared/cluster/target.h"
 #include "control/shared/tls/files.h"
 
-#include "dataplane/client/auth/access.h"
+#include "dataplane/client/internal/credentials.h"
 #include "dataplane/config/hosts.h"
 #include "dataplane/config/quantity.h"
 #include "dataplane/host/time_slice.h"

@@ -63,6 +63,7 @@ qr_client_socket_sources = qr_client_records_sources + files(
   'http/daemons_send.c',
   'http/response.c',
   'net/endpoints.c',
+  'net/node_client.c',
   'net/udp.c',
   'net/udp_addresses.c',
   'services/json.c',

@@ -6,7 +6,7 @@
 #ifndef DP_QUORATED_COMPARING_H
 #define DP_QUORATED_COMPARING_H
 
-#include "dataplane/client/protocol/resolver.h"
+#include "dataplane/client/internal/resolver.h"
 #include "dataplane/config/config.h"
 
 /** All zeros: there is nothing to compare. */

@@ -1,12 +1,12 @@
 /*
- * The resolver in the main loop; see resolving.h. Owns a client's socket, machine and channels.
- * Addresses, replicas and keys come from the process, so the client needs no description, no key
- * file and no daemon. Nothing here is durable: after a crash the parts become overdue again.
+ * The resolver in the main loop; see resolving.h. Owns a client, which gets addresses, replicas
+ * and keys from the process. Nothing here is durable: after a crash the parts become overdue again.
  */
 #include "dataplane/quorated/resolving.h"
 
-#include "dataplane/client/net/udp.h"
-#include "dataplane/client/protocol/resolver.h"
+#include "dataplane/client/internal/node_client.h"
+#include "dataplane/client/internal/resolver.h"
+#include "dataplane/host/clock.h"
 #include "dataplane/keys/keys.h"
 #include "dataplane/lcore/layout.h"
 #include "dataplane/lcore/observe.h"
@@ -15,15 +15,13 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#define LINE_BYTES 64u		      /* the alignment of an arena */
 #define RENEW_NS ((qr_ns)200 * QR_MS) /* between two passes, at least */
 
 struct dp_resolving {
 	struct dp_process *process;
 	const struct dp_config *config;
-	uint8_t *memory; /* of the machine and the channels */
-	struct dp_udp udp;
-	struct dp_channels *channels;
+	struct dp_node_client *client;
+	struct dp_client *machine; /* of `client` */
 	struct dp_resolver resolver;
 	struct dp_comparison *comparison;
 	qr_nodes nodes; /* of the cluster, now */
@@ -41,28 +39,12 @@ static qr_nodes locate(void *context, qr_group group)
 	return (hosts & resolving->nodes) != 0 ? hosts & resolving->nodes : resolving->nodes;
 }
 
-static void carve(struct dp_resolving *resolving, struct qr_arena *arena)
-{
-	struct dp_client_config machine = dp_client_config_default();
-	struct dp_channels_config channels = {.places = DP_CHANNELS_PLACES_ALL};
-
-	dp_keys_random(&machine.random_seed, sizeof(machine.random_seed));
-	dp_keys_random(&machine.incarnation, sizeof(machine.incarnation));
-	dp_keys_random(&channels.entropy, sizeof(channels.entropy));
-	channels.cluster = machine.cluster = wire_cluster_id(resolving->config->cluster);
-	channels.incarnation = machine.incarnation;
-	resolving->udp.client = dp_client_create(arena, &machine, dp_time_now());
-	resolving->channels = dp_channels_create(arena, &channels);
-	seal_wipe(&channels, sizeof(channels));
-}
-
 enum qr_error dp_resolving_create(struct dp_process *process, const struct dp_config *config,
 				  qr_nodes hosted, struct dp_comparison *comparison,
 				  struct dp_resolving **ret_resolving)
 {
 	struct dp_resolving *resolving = calloc(1, sizeof(*resolving));
 	qr_nodes rest = hosted;
-	struct qr_arena arena;
 	enum qr_error error;
 
 	if (resolving == NULL)
@@ -71,27 +53,14 @@ enum qr_error dp_resolving_create(struct dp_process *process, const struct dp_co
 	resolving->config = config;
 	resolving->comparison = comparison;
 	resolving->self = qr_nodes_take(&rest);
-	resolving->udp.fd = -1;
-	resolving->udp.side = DP_SIDE_INSIDE;
-	qr_arena_init(&arena, NULL, 0);
-	carve(resolving, &arena);
-	resolving->memory =
-		calloc(1, arena.used_bytes + LINE_BYTES); /* most of it stays untouched */
-	error = resolving->memory != NULL
-			? dp_udp_open(&resolving->udp, dp_client_config_default().datagram_max)
-			: QR_NO_MEMORY;
+	error = dp_node_client_create(config->cluster, &resolving->client);
 	if (error != QR_OK) {
-		resolving->channels = NULL;
-		dp_resolving_destroy(resolving);
+		free(resolving);
 		return error;
 	}
-	qr_arena_init(&arena, resolving->memory + (-(uintptr_t)resolving->memory % LINE_BYTES),
-		      arena.used_bytes);
-	arena.fresh = true;
-	carve(resolving, &arena);
-	dp_client_set_channels(resolving->udp.client, resolving->channels);
-	dp_client_set_locator(resolving->udp.client, locate, resolving);
-	dp_resolver_init(&resolving->resolver, resolving->udp.client, hosted);
+	resolving->machine = dp_node_client_machine(resolving->client);
+	dp_client_set_locator(resolving->machine, locate, resolving);
+	dp_resolver_init(&resolving->resolver, resolving->machine, hosted);
 	*ret_resolving = resolving;
 	return QR_OK;
 }
@@ -100,10 +69,7 @@ void dp_resolving_destroy(struct dp_resolving *resolving)
 {
 	if (resolving == NULL)
 		return;
-	if (resolving->channels != NULL)
-		dp_channels_set_pass(resolving->channels, NULL, 0);
-	dp_udp_close(&resolving->udp);
-	free(resolving->memory);
+	dp_node_client_destroy(resolving->client);
 	free(resolving);
 }
 
@@ -113,7 +79,7 @@ static void follow_nodes(struct dp_resolving *resolving)
 
 	resolving->nodes = 0;
 	for (uint32_t n = 0; (endpoint = dp_process_endpoint(resolving->process, n)) != NULL; n++) {
-		dp_client_set_node(resolving->udp.client, endpoint);
+		dp_client_set_node(resolving->machine, endpoint);
 		resolving->nodes |= qr_nodes_of(endpoint->node);
 	}
 }
@@ -128,17 +94,17 @@ static void follow_keys(struct dp_resolving *resolving, qr_ns now_ns)
 	struct seal_ticket ticket;
 	struct seal_pass pass;
 
-	dp_channels_allow_open(resolving->channels,
-			       dp_process_mode(resolving->process) == SEAL_MODE_OFF);
+	dp_node_client_allow_open(resolving->client,
+				  dp_process_mode(resolving->process) == SEAL_MODE_OFF);
 	if (ring->count == 0 || age_ns < RENEW_NS)
 		return;
-	if (dp_channels_take_hint(resolving->channels) == DP_HINT_NONE &&
-	    resolving->key == ring->keys[0].id && age_ns < (qr_ns)life_ms * QR_MS / 2)
+	if (!dp_node_client_needs_pass(resolving->client) && resolving->key == ring->keys[0].id &&
+	    age_ns < (qr_ns)life_ms * QR_MS / 2)
 		return;
 	(void)snprintf(subject, sizeof(subject), "node:%u", resolving->self);
 	ticket = seal_ticket_of_key(subject);
 	pass = dp_keys_pass(ring, &ticket, life_ms);
-	dp_channels_set_pass(resolving->channels, &pass, now_ns);
+	dp_node_client_set_pass(resolving->client, &pass, now_ns);
 	seal_wipe(&pass, sizeof(pass));
 	resolving->key = ring->keys[0].id;
 	resolving->pass_ns = now_ns;
@@ -160,15 +126,13 @@ int dp_resolving_tend(struct dp_resolving *resolving, int *ret_fd)
 		return INT_MAX;
 	follow_nodes(resolving);
 	follow_keys(resolving, now_ns);
-	(void)!dp_udp_turn(&resolving->udp, 0); /* it fails only if the socket was closed */
-	dp_comparison_turn(resolving->comparison, resolving->udp.client, resolving->nodes, now_ns);
+	dp_node_client_receive(resolving->client);
+	dp_comparison_turn(resolving->comparison, resolving->machine, resolving->nodes, now_ns);
 	due_ns = now_ns + RENEW_NS;
 	if (must_resolve(resolving)) {
 		dp_resolver_turn(&resolving->resolver, now_ns);
 		due_ns = qr_earlier(due_ns, dp_resolver_deadline(&resolving->resolver));
 	}
-	dp_udp_flush(&resolving->udp);
-	*ret_fd = resolving->udp.fd;
-	due_ns = qr_earlier(due_ns, dp_udp_deadline(&resolving->udp));
+	due_ns = qr_earlier(due_ns, dp_node_client_flush(resolving->client, ret_fd));
 	return due_ns > now_ns ? (int)((due_ns - now_ns) / QR_MS) + 1 : 0;
 }

@@ -4,7 +4,7 @@
  * and path. Nothing is sent.
  */
 #include "consensus/base/assert.h"
-#include "dataplane/client/http/call.h"
+#include "dataplane/client/internal/call.h"
 #include "dataplane/client/services/json.h"
 #include "tests/fuzz/fuzz.h"
 

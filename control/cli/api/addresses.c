@@ -6,7 +6,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 
-#include "dataplane/client/auth/daemon_address.h"
+#include "dataplane/client/internal/http.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /*
  * The command line's layer over libquorate's client for control daemons. That client
- * (dataplane/client/http/daemons.h) sends requests, fails over, and decides who may see a secret.
+ * (client/internal/daemons.h) sends requests, fails over, and decides who may see a secret.
  *
  *   api_transfer.c  runs a transfer so that signals end it and bodies can stream
  *   api_open.c      chooses the daemons and the credentials from the options
@@ -12,7 +12,7 @@
 
 #include "control/cli/api/api.h"
 
-#include "dataplane/client/http/daemons.h"
+#include "dataplane/client/internal/daemons.h"
 
 #define CTL_API_PAUSE 250000000ull /* before another attempt */
 
@@ -38,7 +38,8 @@ struct ctl_api_transfer {
 };
 
 /** The hook `perform` of struct dp_daemons_cli. */
-CURLcode ctl_api_perform(CURL *handle, struct dp_attempt *attempt);
+CURLcode ctl_api_perform(CURL *handle, const struct dp_request *request,
+			 struct quorate_response *response);
 /** For a write callback: keep a part of a daemon's refusal. Returns what the callback returns. */
 size_t ctl_api_add_refusal(struct quorate_response *response, const char *bytes, size_t size_bytes);
 /** Set `daemons` of the options, once. Prints a message if it fails. */

@@ -11,7 +11,7 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 
-#include "dataplane/client/http/call.h"
+#include "dataplane/client/internal/call.h"
 
 #include <errno.h>
 #include <inttypes.h>

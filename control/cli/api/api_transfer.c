@@ -30,11 +30,11 @@ static void tell_waiting(struct ctl_api_transfer *transfer, qr_ns until)
 		     ctl_units_span(until - now).text);
 }
 
-CURLcode ctl_api_perform(CURL *handle, struct dp_attempt *attempt)
+CURLcode ctl_api_perform(CURL *handle, const struct dp_request *request,
+			 struct quorate_response *response)
 {
 	struct ctl_api_transfer plain = {0};
-	struct ctl_api_transfer *transfer =
-		attempt->request->context != NULL ? attempt->request->context : &plain;
+	struct ctl_api_transfer *transfer = request->context != NULL ? request->context : &plain;
 	CURLM *multi = dp_curl.multi_init();
 	const CURLMsg *message;
 	CURLcode result;
@@ -42,16 +42,16 @@ CURLcode ctl_api_perform(CURL *handle, struct dp_attempt *attempt)
 	int count = 1;
 
 	/* Web application firewalls refuse requests without it. A call has the user's headers. */
-	if (!attempt->request->is_call)
+	if (!request->is_call)
 		(void)dp_curl.easy_setopt(handle, CURLOPT_USERAGENT, "quorate/" QUORATE_VERSION);
 	if (transfer->begin != NULL)
-		transfer->begin(transfer->context, handle, &attempt->result.response);
+		transfer->begin(transfer->context, handle, response);
 	code = dp_curl.multi_add_handle(multi, handle);
 	while (code == CURLM_OK && !ctl_interrupt_is_wanted()) {
 		struct curl_waitfd others[] = {{ctl_interrupt_fd(), CURL_WAIT_POLLIN, 0},
 					       {transfer->fd, CURL_WAIT_POLLIN, 0}};
 
-		tell_waiting(transfer, attempt->request->until_ns);
+		tell_waiting(transfer, request->until_ns);
 		code = dp_curl.multi_perform(multi, &count);
 		if (code != CURLM_OK || count == 0)
 			break;

@@ -1,11 +1,11 @@
 /*
- * The credentials file (dataplane/client/auth/credentials.h), as far as the command line writes it:
+ * The credentials file (client/internal/credentials.h), as far as the command line writes it:
  * after a login, for a program, and whenever a refresh token has been exchanged for a new one.
  */
 #ifndef CTL_CLI_CREDENTIALS_H
 #define CTL_CLI_CREDENTIALS_H
 
-#include "dataplane/client/auth/credentials.h"
+#include "dataplane/client/internal/credentials.h"
 
 /** The file of --credentials or QUORATE_CREDENTIALS; NULL: none is named. */
 const char *ctl_credentials_named(void);

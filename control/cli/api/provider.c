@@ -10,7 +10,7 @@
 #include "control/shared/token/issuer.h"
 #include "control/shared/token/secret.h"
 
-#include "dataplane/client/auth/daemon_address.h"
+#include "dataplane/client/internal/http.h"
 
 #include <stdlib.h>
 #include <string.h>

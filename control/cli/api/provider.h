@@ -6,7 +6,7 @@
 #ifndef CTL_CLI_PROVIDER_H
 #define CTL_CLI_PROVIDER_H
 
-#include "dataplane/client/auth/credentials.h"
+#include "dataplane/client/internal/credentials.h"
 
 enum ctl_provider_outcome {
 	CTL_PROVIDER_DONE,

@@ -10,7 +10,7 @@
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/access.h"
 
-#include "dataplane/client/core/admin.h"
+#include "dataplane/client/internal/client.h"
 #include "dataplane/client/quorate.h"
 
 #include <stdio.h>

@@ -18,8 +18,8 @@
 #include "control/shared/base/units.h"
 #include "control/shared/records/moment.h"
 
-#include "dataplane/client/core/admin.h"
-#include "dataplane/client/records/admin.h"
+#include "dataplane/client/internal/client.h"
+#include "dataplane/client/internal/records.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -11,7 +11,7 @@
 #include "control/cli/terminal/rows.h"
 #include "control/shared/cluster/transactions.h"
 #include "control/shared/records/input.h"
-#include "dataplane/client/records/admin.h"
+#include "dataplane/client/internal/records.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -11,7 +11,7 @@
 #include "control/shared/base/plain.h"
 #include "control/shared/base/terminal.h"
 
-#include "dataplane/client/http/call.h"
+#include "dataplane/client/internal/call.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -7,7 +7,7 @@
 #define CTL_COMPACTION_ROUND_H
 
 #include "consensus/base/log_settings.h"
-#include "dataplane/client/protocol/machine.h"
+#include "dataplane/client/internal/protocol.h"
 
 struct ctl_compaction {
 	qr_group group;

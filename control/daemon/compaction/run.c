@@ -1,14 +1,15 @@
 /* Owns a round for the length of one call. */
 #include "control/daemon/compaction/run.h"
 
+#include "dataplane/client/internal/batches.h"
 #include "dataplane/config/config.h"
 #include "dataplane/keys/keys.h"
 
 #define STRETCH_BYTES (4u << 20) /* small enough that few other entries lie between two pieces */
 
-static void leave(void *udp, struct dp_producer *producer)
+static void leave(void *client, struct dp_producer *producer)
 {
-	dp_udp_leave(udp, producer);
+	dp_producer_end_session(client, producer);
 }
 
 static int check_ended(void *round)
@@ -19,12 +20,12 @@ static int check_ended(void *round)
 enum qr_error ctl_compact(struct quorate_client *client, const atomic_bool *is_stopped,
 			  const struct ctl_compaction *job, qr_offset *ret_obstacle)
 {
-	struct ctl_round_host host = {.client = client->machine,
-				      .timeout_ns = client->timeout_ns,
+	struct ctl_round_host host = {.client = dp_admin_machine(client),
+				      .timeout_ns = dp_admin_timeout_ns(client),
 				      .stretch_bytes = STRETCH_BYTES,
 				      .stored_max_bytes = QR_RECORD_MAX_BYTES,
 				      .leave = leave,
-				      .context = &client->udp};
+				      .context = client};
 	struct ctl_cleaner_round *round;
 	int error = QUORATE_AGAIN;
 

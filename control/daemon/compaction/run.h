@@ -3,7 +3,7 @@
 #define CTL_COMPACTION_RUN_H
 
 #include "control/daemon/compaction/round.h"
-#include "dataplane/client/core/client.h"
+#include "dataplane/client/internal/client.h"
 
 #include <stdatomic.h>
 

@@ -3,7 +3,7 @@
 
 #include "consensus/base/assert.h"
 #include "control/shared/base/heap.h"
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
 #define CTL_COMPACTION_SCAN_H
 
 #include "consensus/wire/base.h"
-#include "dataplane/client/protocol/machine.h"
+#include "dataplane/client/internal/protocol.h"
 
 /**
  * `stored->record` is empty for a plain record. Returns false to end the pass before the record.

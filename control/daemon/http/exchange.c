@@ -28,7 +28,7 @@
 #include "control/shared/tls/client_ca.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -8,7 +8,7 @@
 #include "control/shared/base/percent.h"
 #include "control/shared/base/resource.h"
 
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #include <string.h>
 

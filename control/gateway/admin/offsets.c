@@ -12,7 +12,7 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/kafka/coordinator/positions.h"
 
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #define TIMEOUT_NS (10 * QR_SECOND)
 

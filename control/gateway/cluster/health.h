@@ -7,7 +7,7 @@
 
 #include "control/shared/cluster/sync.h"
 
-#include "dataplane/client/core/admin.h"
+#include "dataplane/client/internal/client.h"
 
 struct kafka_partition_health {
 	qr_group group;

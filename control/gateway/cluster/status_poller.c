@@ -6,7 +6,7 @@
 #include "control/shared/cluster/history.h"
 
 #include "consensus/wire/rows.h"
-#include "dataplane/client/protocol/machine.h"
+#include "dataplane/client/internal/protocol.h"
 #include "dataplane/host/clock.h"
 
 #define PAUSE_NS (150 * QR_MS)

@@ -5,7 +5,7 @@
 
 #include "consensus/base/search.h"
 #include "consensus/wire/known.h"
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #include <stdlib.h>
 

@@ -8,7 +8,7 @@
 #include "control/gateway/cluster/health.h"
 #include "control/shared/kafka/protocol/codec.h"
 
-#include "dataplane/client/core/admin.h"
+#include "dataplane/client/internal/client.h"
 
 struct kafka_topic {
 	struct qr_span name; /* a NUL follows it */

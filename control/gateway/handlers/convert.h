@@ -6,7 +6,7 @@
 
 #include "control/shared/kafka/protocol/memory.h"
 
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 /**
  * Append one batch that takes the chunk's offsets.

@@ -7,7 +7,7 @@
 
 #include "control/gateway/server/request.h"
 
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 /** A checked batch, and where its result goes. */
 struct kafka_append {

@@ -6,7 +6,7 @@
 
 #include "consensus/base/crc.h"
 #include "consensus/base/search.h"
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #define ROWS_MAX 32768u
 #define PRODUCER_AT 43 /* in a batch; the epoch, the sequence and the count follow */

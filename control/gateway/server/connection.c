@@ -23,7 +23,7 @@
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
 
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #include <errno.h>
 #include <stdlib.h>

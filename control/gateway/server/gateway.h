@@ -21,7 +21,7 @@
 #include "control/shared/tls/files.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/client/core/prefetch_pool.h"
+#include "dataplane/client/internal/batches.h"
 #include "dataplane/host/clock.h"
 
 #include <stdatomic.h>

@@ -5,7 +5,7 @@
 #include "control/gateway/server/greeting.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #include <gnutls/crypto.h>
 

@@ -10,7 +10,7 @@
 #include "control/shared/cluster/gateways.h"
 
 #include "control/shared/cluster/history.h"
-#include "dataplane/client/net/endpoints.h"
+#include "dataplane/client/internal/endpoints.h"
 #include "dataplane/config/hosts.h"
 #include "dataplane/keys/keys.h"
 

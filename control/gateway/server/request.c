@@ -7,7 +7,7 @@
 #include "control/gateway/server/worker.h"
 #include "control/shared/base/heap.h"
 
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #include <stdlib.h>
 

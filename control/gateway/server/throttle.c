@@ -8,7 +8,7 @@
 #include "control/gateway/server/connection.h"
 #include "control/shared/base/quotas.h"
 
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #include <pthread.h>
 

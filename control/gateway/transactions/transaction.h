@@ -7,7 +7,7 @@
 
 #include "control/gateway/transactions/home.h"
 
-#include "dataplane/client/protocol/resolver.h"
+#include "dataplane/client/internal/resolver.h"
 
 enum kafka_goal {
 	KAFKA_GOAL_INIT,     /* end the id's transaction, and fence its earlier producers */

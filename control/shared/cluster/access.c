@@ -8,7 +8,7 @@
 #include "control/shared/cluster/history.h"
 
 #include "dataplane/client/auth/access.h"
-#include "dataplane/client/core/admin.h"
+#include "dataplane/client/internal/client.h"
 #include "storage/format/policy.h"
 
 #include <fcntl.h>

@@ -29,7 +29,7 @@ void ctl_access_raise_mode(enum seal_mode mode);
 
 struct dp_access;
 
-/** An access (dataplane/client/auth/access.h), as this process. Errors: QR_NO_MEMORY. */
+/** An access (dataplane/client/internal/credentials.h), as this process. Errors: QR_NO_MEMORY. */
 QR_MUST_USE enum qr_error ctl_access_create(const char *cluster, uint32_t incarnation,
 					    struct dp_access **ret_access);
 /** The timeout that the person has named, or 0. Before the first question. */

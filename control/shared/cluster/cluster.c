@@ -11,7 +11,7 @@
 #include "consensus/base/assert.h"
 #include "consensus/base/search.h"
 #include "consensus/wire/rows.h"
-#include "dataplane/client/auth/credentials.h"
+#include "dataplane/client/internal/credentials.h"
 
 #include <stdlib.h>
 #include <string.h>

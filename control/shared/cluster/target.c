@@ -7,7 +7,7 @@
 #include "control/shared/base/units.h"
 
 #include "consensus/base/address.h"
-#include "dataplane/client/net/endpoints.h"
+#include "dataplane/client/internal/endpoints.h"
 #include "dataplane/config/hosts.h"
 #include "dataplane/config/text.h"
 

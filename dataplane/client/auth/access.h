@@ -19,35 +19,13 @@
 #ifndef DP_CLIENT_AUTH_ACCESS_H
 #define DP_CLIENT_AUTH_ACCESS_H
 
-#include "consensus/seal/policy.h"
-#include "dataplane/client/auth/credentials.h"
+#include "dataplane/client/internal/credentials.h"
 #include "dataplane/client/protocol/channels.h"
 #include "dataplane/client/protocol/machine.h"
 
 #define DP_ACCESS_DAEMONS_MAX WIRE_DESCRIPTION_NODES
 
 struct dp_access;
-
-/** A client's identity. Zeroed memory is a program without settings. */
-struct dp_identity {
-	struct dp_credentials credentials;
-	const char *credentials_file; /* NULL: dp_credentials_path, unless a secret is given */
-	bool prefers_login;	      /* a person's command: the login counts as if it was named */
-	const char *default_api;      /* where credentials that name no `api` go */
-
-	const char *key_file; /* NULL: none. It need not be there yet */
-	qr_node daemon_of;    /* it is `node:N` and uses the key alone; 0: it is `uid:N` */
-	uint32_t life_ms;     /* of the passes that it makes; 0: an hour */
-	/*
-	 * While it is `off`, and no node of this machine says otherwise, a holder of the key talks
-	 * in the open to nodes that lack it. Read atomically, as long as the access lives; NULL:
-	 * required.
-	 */
-	const enum seal_mode *mode;
-	const uint64_t *history_tag; /* as in struct dp_channels_config */
-	bool is_anonymous;	     /* it takes no pass, so a secured cluster refuses it */
-	bool never_waits;	     /* for a node of this machine: later turns collect its pass */
-};
 
 /** Make a deep copy. Returns false without memory; call dp_identity_fini in either case. */
 bool dp_identity_copy(struct dp_identity *identity, const struct dp_identity *from);

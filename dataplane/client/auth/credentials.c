@@ -2,7 +2,7 @@
  * Settings by name and their file. Owns the texts; each is wiped before it is freed. It only reads:
  * whoever writes a file replaces it by a rename, so that it is never seen in part.
  */
-#include "dataplane/client/auth/credentials.h"
+#include "dataplane/client/internal/credentials.h"
 
 #include "consensus/wire/known.h"
 

@@ -6,7 +6,7 @@
 #define DP_CLIENT_AUTH_TICKET_REQUEST_H
 
 #include "consensus/seal/ticket.h"
-#include "dataplane/client/auth/credentials.h"
+#include "dataplane/client/internal/credentials.h"
 
 struct dp_ticket_request;
 

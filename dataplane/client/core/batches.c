@@ -2,7 +2,7 @@
  * Opens and closes producers and fetchers. Each owns a mapping, which is mostly room for large
  * records and lost datagrams, and takes no memory until they come.
  */
-#include "dataplane/client/core/batches.h"
+#include "dataplane/client/internal/batches.h"
 
 #include "consensus/base/assert.h"
 #include "dataplane/client/core/client.h"
@@ -68,13 +68,24 @@ int dp_producer_open(struct quorate_client *client, struct dp_location location,
 	return QUORATE_CONFIG;
 }
 
+void dp_producer_end_session(struct quorate_client *client, struct dp_producer *producer)
+{
+	if (client->process == getpid())
+		dp_udp_leave(&client->udp, producer);
+}
+
+qr_ns dp_admin_timeout_ns(const struct quorate_client *client)
+{
+	return client->timeout_ns;
+}
+
 void dp_producer_close(struct quorate_client *client, struct dp_producer *producer,
 		       bool ends_session)
 {
 	if (producer == NULL)
 		return;
-	if (ends_session && client->process == getpid())
-		dp_udp_leave(&client->udp, producer);
+	if (ends_session)
+		dp_producer_end_session(client, producer);
 	dp_producer_remove(producer);
 	dp_arena_unmap(producer);
 }

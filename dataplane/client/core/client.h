@@ -5,8 +5,8 @@
 #define DP_CLIENT_CORE_CLIENT_H
 
 #include "consensus/seal/alias.h"
-#include "dataplane/client/core/admin.h"
-#include "dataplane/client/core/batches.h"
+#include "dataplane/client/core/prefetcher.h"
+#include "dataplane/client/internal/client.h"
 #include "dataplane/client/net/udp.h"
 #include "dataplane/client/quorate.h"
 
@@ -205,15 +205,6 @@ bool dp_was_absent(const struct quorate_client *client, qr_ns gap_ns);
 /** One turn of the machine and the tasks. UINT64_MAX: no limit. Errors: INTERRUPTED, IO. */
 int dp_turn(struct quorate_client *client, qr_ns timeout_ns);
 
-/** @return QUORATE_AGAIN while the caller has to wait; anything else ends the wait. */
-typedef int (*dp_check_fn)(void *context);
-/**
- * Poll until `check` returns a result. It runs first, and after every turn.
- * @param timeout_ms  0: only check, and do not poll; -1: no limit.
- * @return that result; AGAIN after the timeout; INTERRUPTED after a signal; IO. The last two set
- *         quorate_reason.
- */
-int dp_wait(struct quorate_client *client, int timeout_ms, dp_check_fn check, void *context);
 /** dp_wait without a limit. Only an interruptible client returns INTERRUPTED. */
 int dp_block(struct quorate_client *client, dp_check_fn check, void *context);
 /**

@@ -8,7 +8,7 @@
  * prefetchers may hold more than their part, and so may those with large batches. The other half
  * is therefore only for prefetchers whose readers wait, and will take the batches at once.
  */
-#include "dataplane/client/core/prefetch_pool.h"
+#include "dataplane/client/core/prefetcher.h"
 
 #include "dataplane/client/core/client.h"
 

@@ -18,10 +18,10 @@
  * Batches that the pool's lender has lent stay in its cache until they are read. After a reader has
  * been too slow for that, its prefetcher copies the next CAUTION_BYTES as they arrive.
  */
+#include "dataplane/client/core/prefetcher.h"
 #include "consensus/base/assert.h"
 #include "consensus/wire/loan.h"
 #include "dataplane/client/core/client.h"
-#include "dataplane/client/core/prefetch_pool.h"
 #include "dataplane/client/protocol/waitset.h"
 
 #include <stdlib.h>

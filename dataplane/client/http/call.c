@@ -2,7 +2,7 @@
  * libcurl sends methods and headers as they are, so a line break in one would begin another
  * request.
  */
-#include "dataplane/client/http/call.h"
+#include "dataplane/client/internal/call.h"
 
 #include <string.h>
 #include <strings.h>

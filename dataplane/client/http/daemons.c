@@ -4,7 +4,7 @@
  */
 #include "dataplane/client/http/daemons.h"
 
-#include "dataplane/client/http/call.h"
+#include "dataplane/client/internal/call.h"
 
 #include <poll.h>
 #include <stdlib.h>

@@ -204,8 +204,9 @@ enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *att
 	if (handle != NULL && make_headers(daemons, attempt, &headers) &&
 	    DP_CURL_SET(handle, HTTPHEADER, headers) &&
 	    DP_CURL_SET(handle, CONNECT_TO, connect_to) && prepare(handle, attempt)) {
-		code = daemons->cli != NULL ? daemons->cli->perform(handle, attempt)
-					    : dp_curl.easy_perform(handle);
+		code = daemons->cli != NULL
+			       ? daemons->cli->perform(handle, attempt->request, &result->response)
+			       : dp_curl.easy_perform(handle);
 		/* It counts a first copy too, which libcurl sent on a connection that then died. */
 		(void)dp_curl.easy_getinfo(handle, CURLINFO_REQUEST_SIZE, &sent_bytes);
 		(void)dp_curl.easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &status);

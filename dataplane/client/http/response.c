@@ -3,7 +3,7 @@
  */
 #include "dataplane/client/http/response.h"
 
-#include "dataplane/client/http/call.h"
+#include "dataplane/client/internal/call.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * Owns the names of a list of endpoints, and their running lookups. No address is among the seeds
  * twice.
  */
-#include "dataplane/client/net/endpoints.h"
+#include "dataplane/client/internal/endpoints.h"
 
 #include "dataplane/host/clock.h"
 

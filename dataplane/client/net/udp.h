@@ -7,7 +7,7 @@
 
 #include "consensus/base/address.h"
 #include "dataplane/client/auth/access.h"
-#include "dataplane/client/net/endpoints.h"
+#include "dataplane/client/internal/endpoints.h"
 #include "dataplane/client/quorate_transport.h"
 #include "dataplane/host/clock.h"
 

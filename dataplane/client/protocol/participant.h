@@ -2,6 +2,7 @@
 #ifndef DP_CLIENT_PROTOCOL_PARTICIPANT_H
 #define DP_CLIENT_PROTOCOL_PARTICIPANT_H
 
+#include "dataplane/client/protocol/machine.h"
 #include "dataplane/client/protocol/transactor.h"
 
 /** The participant needs turns. */

@@ -3,7 +3,7 @@
  * each phase asks one step of the home, or of the other participants. It owns no durable state:
  * after a crash or an error, the parts that are left become overdue again.
  */
-#include "dataplane/client/protocol/resolver.h"
+#include "dataplane/client/internal/resolver.h"
 
 #include "dataplane/client/protocol/internal.h"
 

@@ -8,7 +8,7 @@
 #ifndef DP_CLIENT_PROTOCOL_TRANSACTOR_H
 #define DP_CLIENT_PROTOCOL_TRANSACTOR_H
 
-#include "dataplane/client/protocol/resolver.h"
+#include "dataplane/client/internal/resolver.h"
 
 struct dp_participant_config {
 	qr_group group;

@@ -13,7 +13,7 @@
 #include "dataplane/client/records/consumer.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/client/records/admin.h"
+#include "dataplane/client/internal/records.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -4,10 +4,10 @@
 #ifndef DP_CLIENT_RECORDS_CONSUMER_H
 #define DP_CLIENT_RECORDS_CONSUMER_H
 
+#include "dataplane/client/internal/kafka_batch.h"
 #include "dataplane/client/protocol/member.h"
 #include "dataplane/client/quorate_groups.h"
 #include "dataplane/client/records/handle.h"
-#include "dataplane/client/records/kafka_batch.h"
 #include "dataplane/client/records/merge.h"
 #include "dataplane/client/records/seek.h"
 

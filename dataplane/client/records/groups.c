@@ -9,7 +9,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/wire/election.h"
-#include "dataplane/client/records/admin.h"
+#include "dataplane/client/internal/records.h"
 #include "dataplane/client/records/handle.h"
 #include "dataplane/client/state_machine/format.h"
 

@@ -1,5 +1,5 @@
 /* Transactions with an idempotency key (idempotency.h). Owns nothing. */
-#include "dataplane/client/records/idempotency.h"
+#include "dataplane/client/internal/records.h"
 
 #include "dataplane/client/records/transaction.h"
 

@@ -1,7 +1,7 @@
 /*
  * Decodes and checks Kafka's record batches. Owns no state, and trusts no length.
  */
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #include "consensus/base/assert.h"
 #include "consensus/base/crc.h"

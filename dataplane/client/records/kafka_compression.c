@@ -2,7 +2,7 @@
  * Decompresses the records of Kafka's batches. Owns the functions of the four libraries, which are
  * loaded at the first compressed batch, so that other programs need none of them.
  */
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 #include "dataplane/host/loaded.h"
 
 #if !__has_include(<lz4frame.h>) || !__has_include(<snappy-c.h>) ||                                \

@@ -6,8 +6,8 @@
 #define DP_CLIENT_RECORDS_SETTINGS_H
 
 #include "consensus/wire/groups.h"
-#include "dataplane/client/auth/credentials.h"
-#include "dataplane/client/core/batches.h"
+#include "dataplane/client/internal/batches.h"
+#include "dataplane/client/internal/credentials.h"
 #include "dataplane/client/state_machine/instance.h"
 
 struct dp_writer_settings {

@@ -4,7 +4,7 @@
  */
 #include "dataplane/client/records/transaction.h"
 
-#include "dataplane/client/records/admin.h"
+#include "dataplane/client/internal/records.h"
 #include "dataplane/client/records/writer.h"
 
 #include "consensus/base/assert.h"

@@ -3,7 +3,7 @@
  * partition's ring. A conditional batch is checked whole, so the ring takes all of it or nothing.
  */
 #include "consensus/base/assert.h"
-#include "dataplane/client/records/admin.h"
+#include "dataplane/client/internal/records.h"
 #include "dataplane/client/records/writer.h"
 
 #include <inttypes.h>

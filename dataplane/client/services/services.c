@@ -5,7 +5,7 @@
 
 #include "dataplane/client/core/client.h"
 #include "dataplane/client/core/discovery.h"
-#include "dataplane/client/http/call.h"
+#include "dataplane/client/internal/call.h"
 #include "dataplane/client/services/json.h"
 #include "dataplane/client/services/services.h"
 

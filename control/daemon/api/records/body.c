@@ -8,7 +8,7 @@
 #include "control/shared/base/json.h"
 #include "control/shared/base/json_size.h"
 #include "control/shared/base/surrogates.h"
-#include "dataplane/client/records/admin.h"
+#include "dataplane/client/internal/records.h"
 
 #include <stdio.h>
 #include <stdlib.h>

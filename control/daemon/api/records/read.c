@@ -25,8 +25,8 @@
 #include "control/shared/records/format.h"
 
 #include "consensus/base/assert.h"
+#include "dataplane/client/internal/records.h"
 #include "dataplane/client/quorate_groups.h"
-#include "dataplane/client/records/admin.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -9,7 +9,7 @@
 #include "control/daemon/api/api.h"
 #include "control/shared/base/resource.h"
 
-#include "dataplane/client/records/idempotency.h"
+#include "dataplane/client/internal/records.h"
 
 #define CTL_RECORDS_SLICE_MS 100 /* a write that waits looks this often for its client */
 

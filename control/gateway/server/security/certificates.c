@@ -11,7 +11,7 @@
 #include "control/shared/base/json.h"
 #include "control/shared/tls/client_ca.h"
 
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #include <stdlib.h>
 

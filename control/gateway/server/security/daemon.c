@@ -13,7 +13,7 @@
 #include "control/shared/base/json.h"
 #include "control/shared/base/names.h"
 
-#include "dataplane/client/http/daemons.h"
+#include "dataplane/client/internal/daemons.h"
 #include "dataplane/keys/keys.h"
 
 #include <inttypes.h>
@@ -33,10 +33,12 @@ static int check_stop(void *is_stopped, curl_off_t a, curl_off_t b, curl_off_t c
 	return atomic_load((const atomic_bool *)is_stopped);
 }
 
-static CURLcode perform(CURL *handle, struct dp_attempt *attempt)
+static CURLcode perform(CURL *handle, const struct dp_request *request,
+			struct quorate_response *response)
 {
+	(void)response;
 	(void)dp_curl.easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, check_stop);
-	(void)dp_curl.easy_setopt(handle, CURLOPT_XFERINFODATA, attempt->request->is_stopped);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_XFERINFODATA, request->is_stopped);
 	(void)dp_curl.easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
 	return dp_curl.easy_perform(handle);
 }

@@ -4,7 +4,7 @@
  */
 #include "control/shared/kafka/protocol/codec.h"
 
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #define NULL_LENGTH (-1)
 #define SPLICE_MIN_BYTES (64u << 10) /* a splice costs two system calls */

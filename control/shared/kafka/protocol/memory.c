@@ -5,7 +5,7 @@
 
 #include "control/shared/base/heap.h"
 
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #include <stddef.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * The interface for batches, on a client without sockets. Every queue reads the fake's one log.
  */
 #include "dataplane/client/core/client.h"
-#include "dataplane/client/core/prefetch_pool.h"
+#include "dataplane/client/core/prefetcher.h"
 #include "tests/unit/client/protocol/fake.h"
 #include "tests/unit/unit.h"
 

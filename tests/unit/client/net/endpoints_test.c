@@ -1,5 +1,5 @@
 /* Lists of endpoints and their names. getaddrinfo(3) is replaced, so no query leaves the test. */
-#include "dataplane/client/net/endpoints.h"
+#include "dataplane/client/internal/endpoints.h"
 
 #include "consensus/base/address.h"
 #include "consensus/base/prng.h"

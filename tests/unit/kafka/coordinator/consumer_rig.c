@@ -1,6 +1,6 @@
 #include "tests/unit/kafka/coordinator/consumer_rig.h"
 
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 
 #define FIRST_ID 9u /* the ids fall, so that their order is not that of the names */
 

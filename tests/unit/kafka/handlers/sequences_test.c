@@ -5,7 +5,7 @@
 #include "control/gateway/handlers/sequences.h"
 
 #include "consensus/base/prng.h"
-#include "dataplane/client/records/kafka_batch.h"
+#include "dataplane/client/internal/kafka_batch.h"
 #include "tests/unit/unit.h"
 
 #define STREAMS 8 /* two each of producers, topics and partitions */

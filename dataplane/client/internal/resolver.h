@@ -6,10 +6,10 @@
  * The owner calls the turn function after the client has received, and when the deadline has
  * passed, but not from a completion. It may read all fields.
  */
-#ifndef DP_CLIENT_PROTOCOL_RESOLVER_H
-#define DP_CLIENT_PROTOCOL_RESOLVER_H
+#ifndef DP_CLIENT_INTERNAL_RESOLVER_H
+#define DP_CLIENT_INTERNAL_RESOLVER_H
 
-#include "dataplane/client/protocol/machine.h"
+#include "dataplane/client/internal/protocol.h"
 
 enum dp_resolution_phase {
 	DP_RESOLUTION_DONE,

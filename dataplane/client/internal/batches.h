@@ -2,17 +2,19 @@
  * Appending and fetching batches: the interface on which the public calls and the Kafka gateway
  * stand. It knows partitions by their groups, and nothing of names or of the records in a batch.
  *
- *   producer    one session that appends to one partition (machine.h)
- *   fetcher     one pass over one partition, which lends each batch to a callback (machine.h)
+ *   producer    one session that appends to one partition (protocol.h)
+ *   fetcher     one pass over one partition, which lends each batch to a callback (protocol.h)
  *   prefetcher  fetchers that fill a queue for each of many partitions, within a budget of memory
  *
  * Use the client's thread. A callback may only read a queue or change a position.
  */
-#ifndef DP_CLIENT_CORE_BATCHES_H
-#define DP_CLIENT_CORE_BATCHES_H
+#ifndef DP_CLIENT_INTERNAL_BATCHES_H
+#define DP_CLIENT_INTERNAL_BATCHES_H
 
-#include "dataplane/client/protocol/machine.h"
+#include "dataplane/client/internal/protocol.h"
 #include "dataplane/client/quorate.h"
+
+#include <sys/queue.h>
 
 #define DP_LOG_PARTITIONS_MAX 1024u /* of one log, as the configuration of nodes has it */
 #define DP_FRAMING_BYTES 1024u
@@ -43,6 +45,8 @@ struct dp_question dp_question_for(const struct quorate_client *client, struct d
  */
 int dp_producer_open(struct quorate_client *client, struct dp_location location,
 		     struct dp_producer_config config, struct dp_producer **ret_producer);
+/** Tell the node that the session ends. Nothing may be appended afterwards. */
+void dp_producer_end_session(struct quorate_client *client, struct dp_producer *producer);
 /** Free a producer without completing its pending batches. Accepts NULL. */
 void dp_producer_close(struct quorate_client *client, struct dp_producer *producer,
 		       bool ends_session);
@@ -87,9 +91,6 @@ struct dp_prefetch_config {
 	bool (*is_next)(void *context); /* the caller takes nothing before this deferred queue */
 };
 
-/** When a prefetcher without a pool fetches large records. */
-enum dp_large_records { DP_LARGE_AHEAD, DP_LARGE_WHEN_NEXT, DP_LARGE_REFUSED };
-
 /** Returns NULL if memory is short. */
 struct dp_prefetcher *dp_prefetcher_create(struct quorate_client *client,
 					   const struct dp_prefetch_config *config);
@@ -98,52 +99,74 @@ void dp_prefetcher_destroy(struct dp_prefetcher *prefetcher);
 /** Add one of at most DP_LOG_PARTITIONS_MAX queues. `position` must outlive the prefetcher. */
 struct dp_queue *dp_prefetcher_add(struct dp_prefetcher *prefetcher,
 				   struct dp_fetch_position *position, void *context);
-/** The default is DP_LARGE_AHEAD. Fetches that have started continue. */
-void dp_prefetcher_treat_large(struct dp_prefetcher *prefetcher, enum dp_large_records large);
 /** Tell the pool whether a reader waits for batches. Repeat the call whenever the reader looks. */
 void dp_prefetcher_await(struct dp_prefetcher *prefetcher, bool is_awaited);
-/** End the fetches that are over, and resume those that have room. */
-void dp_prefetcher_collect(struct dp_prefetcher *prefetcher, qr_ns now_ns);
-/** Start fetches for the queues that need one, in turn. */
-void dp_prefetcher_start(struct dp_prefetcher *prefetcher, qr_ns now_ns);
-/** When those two have work even if nothing arrives; UINT64_MAX: never. */
-qr_ns dp_prefetcher_deadline(const struct dp_prefetcher *prefetcher);
-/** End all fetches and waits. The next dp_prefetcher_start continues at the positions. */
-void dp_prefetcher_cancel(struct dp_prefetcher *prefetcher);
 /** Free the batches that have left their queues. Until then they are valid, and fill the buffer. */
 void dp_prefetcher_release(struct dp_prefetcher *prefetcher);
-/** What delays a fetch that is still trying, or QUORATE_OK. */
-int dp_prefetcher_trouble(const struct dp_prefetcher *prefetcher);
 /** True if the batches fill buffer_bytes, or what the pool allows. */
 bool dp_prefetcher_is_full(const struct dp_prefetcher *prefetcher);
-/** An estimate of the memory in use. */
-size_t dp_prefetcher_bytes(const struct dp_prefetcher *prefetcher);
 
 /** The oldest batch, or NULL. Gaps are not queued. */
 const struct dp_read_batch *dp_queue_peek(const struct dp_queue *queue);
 /** The first wanted offset of the oldest batch. An opaque batch may begin before it. */
 qr_offset dp_queue_from(const struct dp_queue *queue);
-/**
- * True if the queue is empty, and may get no batch until `is_next` names it.
- * @param ret_time_ns  in a merge, that batch is no older than this.
- */
-bool dp_queue_is_deferred(const struct dp_queue *queue, uint64_t *ret_time_ns);
-/** True if the next fetch needs room for a large record. */
-bool dp_queue_expects_large(const struct dp_queue *queue);
-/** True if the queue holds a large record, or its fetch has room for one. */
-bool dp_queue_has_large(const struct dp_queue *queue);
 void dp_queue_pop(struct dp_queue *queue);
 /** Pop all batches, and set `until` to 0. */
 void dp_queue_stop(struct dp_queue *queue);
 /** Continue at the location's node, unless a fetch is catching up. The queue keeps its batches. */
 void dp_queue_prefer(struct dp_queue *queue, struct dp_location location);
-/** Fetch only the append time of one record, for on_probe. The queue must be stopped. */
-void dp_queue_probe(struct dp_queue *queue, qr_offset offset);
-/** If `fetched` is below `start`, skip the deleted records, or fail with OUT_OF_RANGE. */
-void dp_queue_skip_deleted(struct dp_queue *queue);
 /** The size of the queued batches, with their descriptors. */
 uint64_t dp_queue_bytes(const struct dp_queue *queue);
 /** True if the queue holds its share of the buffer, and so has paused. */
 bool dp_queue_is_full(const struct dp_queue *queue);
+
+/* ---- a pool drives many prefetchers of one client, and shares memory and fetches ---- */
+
+#define DP_POOL_BUCKETS 4096u
+
+struct dp_prefetch_pool {
+	/* The owner may change these three at any time. */
+	uint64_t budget_bytes;
+	uint64_t unsent_bytes; /* have left the queues, but still take the owner's memory */
+	struct dp_lender lender;
+
+	/* The prefetchers keep these counts. */
+	uint64_t held_bytes;
+	uint64_t batch_bytes;  /* the size of the largest recent batch */
+	uint32_t holder_count; /* prefetchers that hold batches */
+	uint32_t fetch_count;
+	uint32_t follow_count; /* fetches that stay at the end of their partitions */
+	uint32_t slot_count;   /* fetches that have a slot */
+	/*
+	 * Fetches that gave up their slots, by group. Those that wait for the archive count apart.
+	 */
+	uint32_t stalled_counts[2][DP_POOL_BUCKETS];
+
+	TAILQ_HEAD(, dp_pool_member) due;  /* prefetchers that have a deadline */
+	TAILQ_HEAD(, dp_pool_member) line; /* prefetchers that wait for a slot */
+	uint32_t line_count;
+	qr_ns served_ns;
+	qr_ns resumed_ns; /* when the program last polled after a long absence */
+};
+
+void dp_pool_init(struct dp_prefetch_pool *pool, uint64_t budget_bytes);
+/** Call this after each turn of the client, and at the deadline. */
+void dp_pool_serve(struct dp_prefetch_pool *pool, const struct quorate_client *client,
+		   qr_ns now_ns);
+qr_ns dp_pool_deadline(const struct dp_prefetch_pool *pool);
+
+/** True if the owner should drop the batches of full prefetchers for which no reader waits. */
+static inline bool dp_pool_is_full(const struct dp_prefetch_pool *pool)
+{
+	return pool->held_bytes >= pool->budget_bytes;
+}
+
+/**
+ * The oldest batch of a pool's queue, with the lent bytes that dp_queue_peek lacks. Those are
+ * copied to `room`. If `room` is NULL, they are valid until the next such call or client's turn.
+ * Returns false if the node has revoked the loan. The queue is then empty, and fetches again.
+ */
+QR_MUST_USE bool dp_queue_read(struct dp_queue *queue, uint8_t *room,
+			       struct dp_read_batch *ret_batch);
 
 #endif

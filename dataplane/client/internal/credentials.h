@@ -4,10 +4,12 @@
  *
  * Any thread. No problem's text repeats a value or an unknown name: either may be a secret.
  */
-#ifndef DP_CLIENT_AUTH_CREDENTIALS_H
-#define DP_CLIENT_AUTH_CREDENTIALS_H
+#ifndef DP_CLIENT_INTERNAL_CREDENTIALS_H
+#define DP_CLIENT_INTERNAL_CREDENTIALS_H
 
 #include "consensus/base/codec.h"
+#include "consensus/base/types.h"
+#include "consensus/seal/policy.h"
 #include "dataplane/host/reason.h"
 
 #include <limits.h>
@@ -73,5 +75,26 @@ QR_MUST_USE enum qr_error dp_credentials_load_token(struct dp_credentials *crede
 bool dp_credentials_path(const char *cluster, char ret_path[PATH_MAX], bool *ret_is_named);
 /** The control daemons beside these endpoints, at port + 80; to free(). NULL: out of memory. */
 char *dp_credentials_default_api(const char *endpoints);
+
+/** A client's identity. Zeroed memory is a program without settings. */
+struct dp_identity {
+	struct dp_credentials credentials;
+	const char *credentials_file; /* NULL: dp_credentials_path, unless a secret is given */
+	bool prefers_login;	      /* a person's command: the login counts as if it was named */
+	const char *default_api;      /* where credentials that name no `api` go */
+
+	const char *key_file; /* NULL: none. It need not be there yet */
+	qr_node daemon_of;    /* it is `node:N` and uses the key alone; 0: it is `uid:N` */
+	uint32_t life_ms;     /* of the passes that it makes; 0: an hour */
+	/*
+	 * While it is `off`, and no node of this machine says otherwise, a holder of the key talks
+	 * in the open to nodes that lack it. Read atomically, as long as the access lives; NULL:
+	 * required.
+	 */
+	const enum seal_mode *mode;
+	const uint64_t *history_tag; /* as in struct dp_channels_config */
+	bool is_anonymous;	     /* it takes no pass, so a secured cluster refuses it */
+	bool never_waits;	     /* for a node of this machine: later turns collect its pass */
+};
 
 #endif

@@ -4,10 +4,10 @@
  *
  * One thread at a time. Not for users.
  */
-#ifndef DP_CLIENT_NET_ENDPOINTS_H
-#define DP_CLIENT_NET_ENDPOINTS_H
+#ifndef DP_CLIENT_INTERNAL_ENDPOINTS_H
+#define DP_CLIENT_INTERNAL_ENDPOINTS_H
 
-#include "dataplane/client/protocol/machine.h"
+#include "dataplane/client/internal/protocol.h"
 #include "dataplane/host/hostname.h"
 #include "dataplane/host/reason.h"
 

@@ -1,8 +1,8 @@
 /*
  * What a call of a service may say, for the library and the command line. Pure. Not for users.
  */
-#ifndef DP_CLIENT_HTTP_CALL_H
-#define DP_CLIENT_HTTP_CALL_H
+#ifndef DP_CLIENT_INTERNAL_CALL_H
+#define DP_CLIENT_INTERNAL_CALL_H
 
 #include <stdbool.h>
 

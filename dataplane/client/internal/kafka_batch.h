@@ -4,10 +4,10 @@
  *
  * An opaque chunk counts as such a batch if its length, magic, checksum and count all agree.
  */
-#ifndef DP_CLIENT_RECORDS_KAFKA_BATCH_H
-#define DP_CLIENT_RECORDS_KAFKA_BATCH_H
+#ifndef DP_CLIENT_INTERNAL_KAFKA_BATCH_H
+#define DP_CLIENT_INTERNAL_KAFKA_BATCH_H
 
-#include "dataplane/client/protocol/machine.h"
+#include "dataplane/client/internal/protocol.h"
 
 #define DP_KAFKA_HEADER_BYTES 61u
 #define DP_KAFKA_EXPANDED_MAX_BYTES (33u << 20) /* of one batch's records, once decompressed */

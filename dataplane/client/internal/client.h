@@ -1,8 +1,8 @@
 /*
  * What Quorate's own programs ask of a client, beyond the public interface.
  */
-#ifndef DP_CLIENT_CORE_ADMIN_H
-#define DP_CLIENT_CORE_ADMIN_H
+#ifndef DP_CLIENT_INTERNAL_CLIENT_H
+#define DP_CLIENT_INTERNAL_CLIENT_H
 
 #include "consensus/wire/client.h"
 #include "dataplane/client/quorate.h"
@@ -42,13 +42,14 @@ struct wire_policy dp_lookup_policy(const struct quorate_client *client, qr_grou
 /** Fetch a new description. Zero `lookup`, and call again after each turn while this is AGAIN. */
 int dp_lookup_all(struct quorate_client *client, struct dp_lookup_state *lookup,
 		  enum dp_depth depth);
-/** The state machine that takes the client's single questions (machine.h). */
+/** The state machine that takes the client's single questions (protocol.h). */
 struct dp_client *dp_admin_machine(const struct quorate_client *client);
+qr_ns dp_admin_timeout_ns(const struct quorate_client *client);
 
 /** Create a client that is not interruptible, and start to connect. Errors set quorate_reason. */
 int dp_connect_start(const struct quorate_options *options, const struct dp_identity *identity,
 		     struct quorate_client **ret_client);
-/** quorate_connect with an identity (access.h), which is read until return. */
+/** quorate_connect with an identity (credentials.h), which is read until return. */
 int dp_admin_connect(const struct quorate_options *options, const struct dp_identity *identity,
 		     struct quorate_client **ret_client);
 
@@ -68,5 +69,15 @@ typedef void (*dp_trouble_fn)(void *context, int error);
 
 /** Report this client's trouble to `on_trouble`. */
 void dp_admin_watch(struct quorate_client *client, dp_trouble_fn on_trouble, void *context);
+
+/** @return QUORATE_AGAIN while the caller has to wait; anything else ends the wait. */
+typedef int (*dp_check_fn)(void *context);
+/**
+ * Poll until `check` returns a result. It runs first, and after every turn.
+ * @param timeout_ms  0: only check, and do not poll; -1: no limit.
+ * @return that result; AGAIN after the timeout; INTERRUPTED after a signal; IO. The last two set
+ *         quorate_reason.
+ */
+int dp_wait(struct quorate_client *client, int timeout_ms, dp_check_fn check, void *context);
 
 #endif
