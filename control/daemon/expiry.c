@@ -21,7 +21,6 @@ static void tell_node(struct ctl_expiry *last, const struct ctl_daemon *daemon)
 	char *answer =
 		ctl_admin_ask_node(daemon->config->run_dir, daemon->node, command, PATIENCE_NS);
 
-	/* An older node refuses the command, and reports no expiry either. */
 	last->is_node_clear = last->expiry_s == 0 && answer != NULL;
 	free(answer);
 	free(command);

@@ -179,7 +179,7 @@ static void put_archive(const struct ctl_http_call *call)
 	json_t *args;
 
 	if (!ctl_api_body(call, &settings_body, &settings) || !check_url(call, settings.url) ||
-	    !ctl_api_allows_version_6(call) || !ctl_api_find_repeated(call, &is_repeated))
+	    !ctl_api_find_repeated(call, &is_repeated))
 		return;
 	args = json_copy(call->request->body);
 	ctl_json_set(args, "cluster", json_string(call->daemon->config->cluster));
@@ -194,7 +194,7 @@ static void put_archive(const struct ctl_http_call *call)
 	json_decref(args);
 }
 
-/* While the archive is off, write no record: an older daemon would stop at it. */
+/* While the archive is off, there is nothing to record. */
 static void delete_archive(const struct ctl_http_call *call)
 {
 	bool is_on;

@@ -145,7 +145,7 @@ void ctl_api_reassign(const struct ctl_http_call *call)
 	bool is_valid = true;
 	json_t *table;
 
-	if (!ctl_api_body(call, &ctl_api_reassignment, NULL) || !ctl_api_allows_version_6(call) ||
+	if (!ctl_api_body(call, &ctl_api_reassignment, NULL) ||
 	    (!ctl_http_flag(call->request, "dry_run") && !ctl_api_may_submit(call)))
 		return;
 	table = json_object();

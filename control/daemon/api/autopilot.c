@@ -1,6 +1,6 @@
 /* /v1/autopilot: its settings, and what the controller has recorded of it. Owns nothing. */
+#include "control/daemon/api/api.h"
 #include "control/daemon/api/handlers.h"
-#include "control/daemon/api/old_nodes.h"
 
 #include "control/daemon/state/autopilot.h"
 #include "control/shared/base/clock.h"
@@ -88,12 +88,6 @@ void ctl_api_set_autopilot(const struct ctl_http_call *call)
 {
 	if (!ctl_api_body(call, &ctl_api_autopilot_change, &(struct change){0}))
 		return;
-	if (!ctl_api_is_confirmed(call->daemon, CTL_STATE_VERSION_AUTOPILOT)) {
-		ctl_http_problem(call->answer, 409, "old-node",
-				 "upgrade all machines, and run 'quorate cluster upgrade'",
-				 "the autopilot is off, and needs a confirmed release after 0.4.0");
-		return;
-	}
 	if (ctl_api_command(call, "autopilot.set", json_copy(call->request->body), NULL))
 		answer(call);
 }

@@ -11,7 +11,6 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/cluster/health.h"
-#include "control/shared/cluster/rules.h"
 #include "control/shared/membership/report.h"
 #include "control/shared/token/invitation.h"
 #include "control/shared/token/secret.h"
@@ -20,23 +19,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-
-/* Older daemons stop at these records. False: in the answer. */
-static bool has_no_old_node(const struct ctl_http_call *call)
-{
-	const struct ctl_picture *picture = ctl_watch_take(call->daemon->watch);
-	qr_nodes old = ctl_rules_old_nodes(picture->cluster);
-
-	ctl_watch_release(call->daemon->watch, picture);
-	if (old != 0) {
-		ctl_http_problem(
-			call->answer, 409, "old-node",
-			"upgrade quorated and quorate-controld there",
-			"this needs release 0.3.0 on all nodes, and node %s runs an older one",
-			ctl_units_nodes(old).text);
-	}
-	return old == 0;
-}
 
 /* ---- joining ---- */
 
@@ -205,8 +187,7 @@ void ctl_api_join(const struct ctl_http_call *call)
 		return;
 	if (!ctl_gate_keyring(call->daemon->gate, &ring))
 		ring.count = 0; /* no code is valid */
-	if (is_invited(call, &ring, &invitation) && has_no_old_node(call) &&
-	    can_start(call, &application))
+	if (is_invited(call, &ring, &invitation) && can_start(call, &application))
 		admit(call, &ring, &invitation, &application.host);
 	seal_wipe(&invitation, sizeof(invitation));
 	seal_wipe(&ring, sizeof(ring));
@@ -323,7 +304,7 @@ void ctl_api_post_rebalance(const struct ctl_http_call *call)
 	unsigned replicas = 0;
 	json_t *plan;
 
-	if (!ctl_api_body(call, &ctl_api_rebalance, &replicas) || !has_no_old_node(call))
+	if (!ctl_api_body(call, &ctl_api_rebalance, &replicas))
 		return;
 	plan = rehearse(call, replicas);
 	if (plan == NULL || ctl_http_flag(call->request, "dry_run")) {

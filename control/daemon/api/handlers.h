@@ -39,8 +39,9 @@ ctl_api_handler ctl_api_get_autopilot;
 ctl_api_handler ctl_api_set_autopilot;
 extern const struct ctl_resource ctl_api_autopilot, ctl_api_autopilot_change;
 
-/** Daemons of 0.3.0 stop at a record of version 6. False: in the answer. In old_nodes.c. */
-bool ctl_api_allows_version_6(const struct ctl_http_call *call);
+/* upgrade.c */
+/** A new picture, in which all running daemons have reported their levels. To be released. */
+const struct ctl_picture *ctl_api_picture_of_daemons(const struct ctl_daemon *daemon);
 ctl_api_handler ctl_api_post_upgrade;
 
 /* assignments.c and elections.c */

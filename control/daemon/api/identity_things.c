@@ -7,7 +7,6 @@
 #include "control/daemon/api/identity.h"
 
 #include "control/daemon/api/api.h"
-#include "control/daemon/api/old_nodes.h"
 #include "control/daemon/identity/record.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/token/secret.h"
@@ -140,17 +139,8 @@ static bool judge(const struct ctl_http_call *call, struct change *change)
 {
 	const struct ctl_api_kind *kind = ctl_api_kind_of(call);
 	const struct ctl_identity_outcome *outcome = &change->outcome;
-	int version = ctl_state_version_of(change->type, change->args);
 	char *problem = NULL;
 
-	if (version >= CTL_IDENTITY_VERSION_TRIM && !ctl_api_is_confirmed(call->daemon, version)) {
-		ctl_http_problem(call->answer, 409, "old-node",
-				 "upgrade all machines, and run 'quorate cluster upgrade'",
-				 "the verb 'trim' needs a confirmed release after 0.4.0");
-		return false;
-	}
-	if (version >= 6 && !ctl_api_allows_version_6(call))
-		return false;
 	/* What it names may have been made a moment ago, at another daemon. */
 	if (!rehearse(call, change) &&
 	    (ctl_ledger_catch_up(call->daemon->ledger, CTL_API_PATIENCE) != QR_OK ||

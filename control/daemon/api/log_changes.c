@@ -5,7 +5,6 @@
  */
 #include "control/daemon/api/api.h"
 #include "control/daemon/api/handlers.h"
-#include "control/daemon/api/old_nodes.h"
 #include "control/daemon/api/records/records.h"
 #include "control/daemon/api/reservations.h"
 #include "control/daemon/placement/placement.h"
@@ -115,7 +114,7 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 	(void)snprintf(section.name, sizeof(section.name), "%s", log);
 	if (dp_config_check_log(config, &section, &problem) == QR_OK &&
 	    dp_config_check_rules(&section, voters, &problem) == QR_OK)
-		return ctl_api_suits_old_nodes(call, settings->retention_bytes);
+		return true;
 	if (strstr(cause, "] ") != NULL) /* behind the section, which there is none of */
 		cause = strstr(cause, "] ") + 2;
 	ctl_api_refuse(call->answer, 400, "bad-argument", cause);
@@ -519,7 +518,7 @@ static uint32_t count_needed(const struct ctl_state *state, const struct log_req
 	}
 	return (uint32_t)request->partitions +
 	       ctl_reservations_sum(state, &request->reservation).partitions +
-	       (is_own || request->adopt || ctl_state_version(state) == 1 ? 0 : reserved);
+	       (is_own || request->adopt ? 0 : reserved);
 }
 
 /* The number of partitions that the state must allow for the request; 0 if it does so already. */
@@ -541,8 +540,8 @@ static uint32_t limit_needed(struct ctl_ledger *ledger, const struct log_request
 	return is_refused || request->partitions == 0 ? 0 : needed;
 }
 
-/* Every node lists all partitions, so none may be too old for that. False: in the answer. */
-static bool can_reach(const struct ctl_http_call *call, uint32_t limit, qr_nodes outdated)
+/* False: in the answer. */
+static bool can_reach(const struct ctl_http_call *call, uint32_t limit)
 {
 	if (limit > CTL_STATE_GROUPS_MAX) {
 		ctl_http_problem(call->answer, 409, "too-many-partitions",
@@ -550,22 +549,12 @@ static bool can_reach(const struct ctl_http_call *call, uint32_t limit, qr_nodes
 				 "a cluster has at most %u partitions, and this one would have %u, "
 				 "with those kept for its own logs and other requests",
 				 CTL_STATE_GROUPS_MAX, limit);
-		return false;
 	}
-	if (limit <= CTL_STATE_GROUPS_SMALL || outdated == 0)
-		return true;
-	ctl_http_problem(
-		call->answer, 409, "too-many-partitions",
-		"upgrade and start quorated and quorate-controld there, or remove the node",
-		"a cluster passes %d partitions only if all nodes run a release after "
-		"0.3.0, and node %u has not reported one",
-		CTL_STATE_GROUPS_SMALL, qr_nodes_take(&outdated));
-	return false;
+	return limit <= CTL_STATE_GROUPS_MAX;
 }
 
 /* Seed the configured logs, and if that is not enough, enlarge the cluster. */
-static void raise_limit(const struct ctl_daemon *daemon, const struct log_request *request,
-			bool may_enlarge)
+static void raise_limit(const struct ctl_daemon *daemon, const struct log_request *request)
 {
 	static pthread_mutex_t lock =
 		PTHREAD_MUTEX_INITIALIZER; /* a burst appends each record once */
@@ -575,8 +564,7 @@ static void raise_limit(const struct ctl_daemon *daemon, const struct log_reques
 	(void)pthread_mutex_lock(&lock);
 	if (ctl_clock_now() < until && request->reservation.first == 0)
 		(void)!ctl_seed_logs(daemon->ledger, daemon->config);
-	if (ctl_clock_now() < until && may_enlarge &&
-	    limit_needed(daemon->ledger, request) > CTL_STATE_GROUPS_SMALL) {
+	if (ctl_clock_now() < until && limit_needed(daemon->ledger, request) != 0) {
 		(void)ctl_daemon_submit(daemon, "cluster.enlarge", json_object(), CTL_API_PATIENCE,
 					&refusal);
 	}
@@ -585,22 +573,21 @@ static void raise_limit(const struct ctl_daemon *daemon, const struct log_reques
 }
 
 /*
- * Raise the state's limit if the request needs that. Older releases cannot follow, so this comes
- * after all other checks. If a record fails, the state refuses the log. False: in the answer.
+ * Raise the state's limit if the request needs that. If a record fails, the state refuses the log.
+ * False: in the answer.
  */
 static bool make_room(const struct ctl_http_call *call, const struct log_request *request)
 {
 	uint32_t limit = limit_needed(call->daemon->ledger, request);
-	qr_nodes outdated = limit != 0 ? ctl_api_find_outdated(call->daemon->watch) : 0;
 
-	if (!can_reach(call, limit, outdated))
+	if (!can_reach(call, limit))
 		return false;
 	if (limit == 0 || ctl_http_flag(call->request, "dry_run"))
 		return true;
 	if (!ctl_api_may_submit(call))
 		return false;
-	raise_limit(call->daemon, request, outdated == 0);
-	return can_reach(call, limit_needed(call->daemon->ledger, request), outdated);
+	raise_limit(call->daemon, request);
+	return can_reach(call, limit_needed(call->daemon->ledger, request));
 }
 
 /* Choose nodes that have room, and reserve it. Returns the lists of choose_nodes, or NULL. */
@@ -647,7 +634,7 @@ static void take_default(const struct ctl_http_call *call, struct log_request *r
 
 	if (json_object_get(body, qr_settings[row].name) == NULL)
 		request->settings.values[row] = value;
-	if (value == 0 || !ctl_api_allows_properties(call->daemon))
+	if (value == 0)
 		return;
 	(void)snprintf(name, sizeof(name), "default.%s", qr_settings[row].name);
 	set_property(body, name, json_sprintf("%llu", (unsigned long long)value));
@@ -658,9 +645,7 @@ static void take_defaults(const struct ctl_http_call *call, struct log_request *
 	const struct dp_config *config = call->daemon->config;
 	const struct ctl_name full = ctl_names_find(request->log);
 
-	/* A gateway sends the alias. It has stored the name itself, so the property can wait. */
-	if (request->log == request->alias ||
-	    (full.text[0] != '\0' && ctl_api_allows_properties(call->daemon)))
+	if (request->log == request->alias || full.text[0] != '\0')
 		set_property(call->request->body, CTL_NAME_PROPERTY, json_string(full.text));
 	if (json_object_get(call->request->body, "partitions") == NULL)
 		request->partitions = config->default_partitions;
@@ -704,7 +689,7 @@ static json_t *make_arguments(const struct ctl_http_call *call, struct log_reque
 		ctl_json_set(args, "group", json_integer((json_int_t)request->first_group));
 		(void)json_object_del(args, "partitions");
 	}
-	if (ctl_api_spares_old_nodes(call, args) && make_room(call, request))
+	if (make_room(call, request))
 		return args;
 	json_decref(args);
 	return NULL;
@@ -827,8 +812,7 @@ static json_t *alter_arguments(const struct ctl_http_call *call, struct log_requ
 	/* of one that is not there the state says so */
 	if (!ctl_api_body(call, &ctl_api_log_change, request) ||
 	    (known &&
-	     !are_valid_settings(call, name, &request->settings, voters_to_suit(call, request))) ||
-	    !ctl_api_spares_old_nodes(call, call->request->body))
+	     !are_valid_settings(call, name, &request->settings, voters_to_suit(call, request))))
 		return NULL;
 	args = json_pack("{s:s}", "name", name);
 	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
@@ -923,7 +907,7 @@ static bool prepare_growth(const struct ctl_http_call *call, struct log_request 
 		return false;
 	ctl_json_set(args, "placement", placement);
 	ctl_json_set(args, "group", json_integer(first));
-	/* Older daemons stop at this record even if it is refused. */
+	/* A request that the state refuses must not raise the limit. */
 	return ctl_api_would_accept(call, "log.grow", args) && make_room(call, request);
 }
 
@@ -938,8 +922,7 @@ static void grow(const struct ctl_http_call *call, struct log_request *request, 
 
 static void change_settings(const struct ctl_http_call *call, const char *name, json_t *args)
 {
-	/* Only for a change: older daemons stop at these records. In vain: the state says that
-	 * there is no such log. */
+	/* If the seeding fails, the state answers that there is no such log. */
 	if (dp_config_log(call->daemon->config, name) != NULL && json_object_size(args) > 1 &&
 	    !ctl_http_flag(call->request, "dry_run"))
 		(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);

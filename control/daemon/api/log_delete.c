@@ -103,7 +103,7 @@ static uint32_t count_in(const struct deletion *deletion, enum ctl_close_state s
 	return count;
 }
 
-/* The partitions that may end with parts of transactions. Older releases have no such parts. */
+/* The partitions that may end with parts of transactions. */
 static uint32_t count_unclosable(const struct deletion *deletion)
 {
 	return count_in(deletion, CTL_CLOSE_FAILED) + count_in(deletion, CTL_CLOSE_ABSENT);
@@ -208,17 +208,11 @@ static bool check_archived(const struct ctl_http_call *call, const struct deleti
 
 char *ctl_api_close_cause(const struct ctl_closing *partition)
 {
-	if (partition->state == CTL_CLOSE_OLD)
-		return ctl_heap_print("node %u runs an older release", partition->node);
 	if (partition->state == CTL_CLOSE_ABSENT)
 		return ctl_heap_print("none of its nodes has a replica of it");
 	if (partition->status == QR_NOT_LEADER) {
 		return ctl_heap_print("it has no leader that answers (its nodes: %s)",
 				      ctl_units_nodes(partition->hosts).text);
-	}
-	if (partition->status == QR_UNSUPPORTED) {
-		return ctl_heap_print("node %u does not answer, and may run an older release",
-				      partition->node);
 	}
 	if (partition->status == QR_BUSY) {
 		return ctl_heap_print(
@@ -285,8 +279,6 @@ static char *warning_of(const struct deletion *deletion)
 {
 	char *text = describe(deletion, CTL_CLOSE_FAILED);
 
-	if (text == NULL)
-		text = describe(deletion, CTL_CLOSE_OLD);
 	if (text == NULL)
 		text = describe(deletion, CTL_CLOSE_ABSENT);
 	if (text != NULL)

@@ -2,8 +2,8 @@
  * Begins the restore of one log from the archive: checks the rights, reads what the log was like,
  * and chooses its nodes. Owns nothing; control/daemon/state/log_restore.c describes the operation.
  */
+#include "control/daemon/api/api.h"
 #include "control/daemon/api/handlers.h"
-#include "control/daemon/api/old_nodes.h"
 
 #include "consensus/base/configuration.h"
 #include "control/daemon/archiver/archiver.h"
@@ -13,7 +13,6 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/names.h"
-#include "control/shared/cluster/upgrade.h"
 #include "dataplane/config/keys.h"
 
 #include <stdlib.h>
@@ -29,7 +28,6 @@ struct restore {
 	struct ctl_past_log past;
 	qr_nodes nodes;
 	qr_group first;
-	bool ends_way_back;
 	json_t *warnings;
 };
 
@@ -131,27 +129,20 @@ static bool place(const struct ctl_http_call *call, struct restore *restore)
 {
 	const struct ctl_daemon *daemon = call->daemon;
 	const struct ctl_picture *picture = ctl_api_picture_of_daemons(daemon);
-	qr_nodes current = ctl_upgrade_current_daemons(picture->cluster);
 	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
 	struct ctl_placement placement =
 		ctl_placement_now(daemon->config, picture->cluster, state, NULL);
-	qr_nodes unknown = 0;
+	qr_nodes with_daemon = 0;
 
 	restore->first = ctl_daemon_first_group(daemon, picture, state);
 	ctl_ledger_unlock(daemon->ledger);
-	for (uint32_t i = 0; i < picture->cluster->member_count; i++)
-		unknown |= qr_nodes_of(picture->cluster->members[i].endpoint.node) & ~current;
-	ctl_watch_release(daemon->watch, picture);
-	restore->ends_way_back = !ctl_api_is_confirmed(daemon, CTL_STATE_VERSION_RESTORE);
-	if (restore->ends_way_back && unknown != 0) {
-		ctl_http_problem(call->answer, 409, "old-node",
-				 "upgrade and start quorated and quorate-controld there",
-				 "this needs a release after 0.4.0 on node %s",
-				 ctl_units_nodes(unknown).text);
-		return false;
+	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
+		if (picture->cluster->members[i].level.daemon != 0)
+			with_daemon |= qr_nodes_of(picture->cluster->members[i].endpoint.node);
 	}
+	ctl_watch_release(daemon->watch, picture);
 	for (uint32_t i = 0; i < qr_earlier(restore->past.replicas, QR_VOTERS_MAX); i++) {
-		qr_nodes candidates = placement.among & current & ~restore->nodes;
+		qr_nodes candidates = placement.among & with_daemon & ~restore->nodes;
 
 		if (candidates != 0) {
 			restore->nodes |= qr_nodes_of(
@@ -206,10 +197,6 @@ static void adapt_settings(struct restore *restore)
 		warn(restore,
 		     json_string("INCOMPLETE: the archive may lack the last records of some "
 				 "partitions"));
-	}
-	if (restore->ends_way_back) {
-		warn(restore, json_string("NO WAY BACK: control daemons of 0.4.0 or older cannot "
-					  "run this cluster after a restore"));
 	}
 }
 

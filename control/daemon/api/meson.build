@@ -32,7 +32,6 @@ ctl_api_sources = files(
   'node_changes.c',
   'node_numbers.c',
   'nodes.c',
-  'old_nodes.c',
   'operations.c',
   'probes.c',
   'records/append.c',
@@ -51,6 +50,7 @@ ctl_api_sources = files(
   'status.c',
   'tables.c',
   'tokens.c',
+  'upgrade.c',
 ) + [
   custom_target('openapi',
     input: 'openapi.json',

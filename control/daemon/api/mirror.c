@@ -10,7 +10,6 @@
 
 #include "consensus/base/address.h"
 #include "control/daemon/api/api.h"
-#include "control/daemon/api/old_nodes.h"
 #include "control/daemon/gate/gate.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
@@ -168,7 +167,7 @@ static bool store_name(const char *log, const char *name)
 static void store_names(void)
 {
 	const struct ctl_picture *picture = ctl_watch_peek(mirror.daemon->watch);
-	bool may = picture->outdated == 0 && ctl_daemon_is_controller(mirror.daemon, picture);
+	bool may = ctl_daemon_is_controller(mirror.daemon, picture);
 	const char *log;
 	json_t *name;
 
@@ -179,8 +178,7 @@ static void store_names(void)
 		    json_object_get(mirror.refused, log) != NULL ||
 		    !ctl_ledger_has_log(mirror.daemon->ledger, log))
 			continue;
-		may = ctl_api_allows_properties(mirror.daemon) &&
-		      store_name(log, json_string_value(name));
+		may = store_name(log, json_string_value(name));
 	}
 }
 

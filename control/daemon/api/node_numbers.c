@@ -4,14 +4,13 @@
  */
 #include "control/daemon/api/api.h"
 
-#include "control/daemon/api/old_nodes.h"
 #include "control/shared/base/json.h"
 #include "control/shared/cluster/query.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#define UNUSED_MIN 8 /* A release needs state version 6, so it waits until so few are unused. */
+#define UNUSED_MIN 8 /* Numbers are released in advance once so few are unused. */
 
 /*
  * The highest node that the state may not know: one of the file, or one that joined a cluster whose
@@ -39,7 +38,7 @@ static json_int_t highest_node(const struct ctl_daemon *daemon)
 struct survey {
 	qr_nodes answered;
 	qr_nodes listed;     /* by any node that has answered */
-	qr_nodes awaited;    /* nodes that run 0.3.0 or older, or have not answered */
+	qr_nodes awaited;    /* nodes that have not answered */
 	qr_nodes vacant;     /* numbers that no node and no log of the file uses */
 	qr_group generation; /* for a new holder */
 };
@@ -61,7 +60,7 @@ static struct survey ask_nodes(const struct ctl_http_call *call)
 	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
 	struct dp_config *config = ctl_api_config_now(call);
 	struct ctl_ask asks[DP_CONFIG_NODES_MAX];
-	struct survey survey = {.awaited = picture->outdated & ~config->removed};
+	struct survey survey = {0};
 
 	survey.generation =
 		ctl_daemon_first_group(daemon, picture, ctl_ledger_lock(daemon->ledger));
@@ -78,7 +77,7 @@ static struct survey ask_nodes(const struct ctl_http_call *call)
 		survey.listed |= qr_nodes_of(node->node);
 	}
 	(void)!ctl_query(config->cluster, asks, config->node_count, QR_SECOND, take_description);
-	survey.awaited |= survey.listed & ~config->removed & ~survey.answered;
+	survey.awaited = survey.listed & ~config->removed & ~survey.answered;
 	survey.vacant = ~(survey.listed | dp_config_named(config) | qr_nodes_of(0));
 	free(config);
 	return survey;
@@ -117,8 +116,7 @@ static struct survey release(const struct ctl_http_call *call, unsigned unused_m
 
 void ctl_api_release_numbers(const struct ctl_http_call *call)
 {
-	if (ctl_api_is_confirmed(call->daemon, CTL_STATE_VERSION_REUSE))
-		(void)release(call, UNUSED_MIN);
+	(void)release(call, UNUSED_MIN);
 }
 
 /* The state remembers refusals too, so a join with the same code would be refused for ever. */
@@ -139,12 +137,9 @@ bool ctl_api_number_node(const struct ctl_http_call *call, const char *type, jso
 			 struct ctl_ledger_result *ret_result)
 {
 	struct survey survey = release(call, 0);
-	int version = ctl_state_version(ctl_ledger_lock(call->daemon->ledger));
 
-	ctl_ledger_unlock(call->daemon->ledger);
 	ctl_json_set(args, "above", json_integer(highest_node(call->daemon)));
-	/* Older daemons would stop at these arguments. */
-	if (survey.vacant != 0 && version >= CTL_STATE_VERSION_REUSE) {
+	if (survey.vacant != 0) {
 		ctl_json_set(args, "reuse", ctl_json_nodes(survey.vacant));
 		ctl_json_set(args, "group", ctl_json_whole(survey.generation));
 	}
@@ -152,10 +147,9 @@ bool ctl_api_number_node(const struct ctl_http_call *call, const char *type, jso
 		return ctl_api_command(call, type, args, ret_result);
 	json_decref(args);
 	if (survey.awaited != 0) {
-		ctl_http_problem(call->answer, 409, "nodes-exhausted",
-				 "start, upgrade or remove that node",
+		ctl_http_problem(call->answer, 409, "nodes-exhausted", "start or remove that node",
 				 "all node numbers have been used, and reusing one needs an answer "
-				 "from node %s with a release after 0.3.0",
+				 "from node %s",
 				 ctl_units_nodes(survey.awaited).text);
 	} else {
 		ctl_http_problem(call->answer, 409, "nodes-exhausted",

@@ -226,7 +226,7 @@ static bool judge(const struct ctl_http_call *call, struct ctl_http_caller *call
 		ctl_gate_refuse_keyless(call);
 		return false;
 	}
-	/* A gateway creates a log by its alias, which older daemons need, and adds the name. */
+	/* A gateway creates a log by its alias, and adds the full name in a header. */
 	if (rule == CTL_RULE_LOG_CREATE && ctl_http_header(call->request, "Quorate-Name") != NULL)
 		ctl_names_learn(seal_text(ctl_http_header(call->request, "Quorate-Name")));
 	return ctl_gate_require(call, rule, ctl_gate_log_of(call, room)) &&

@@ -154,7 +154,7 @@ static qr_nodes standby_for(const struct ctl_state *state, const struct ctl_plac
 
 /*
  * Only a log that the state knows can get a new host. A move seeds a durable log of the
- * configuration file when it needs to (task.c), but the oldest daemons would stop at that record.
+ * configuration file when it needs to (task.c).
  */
 static bool can_gain_hosts(const struct ctl_state *state, const struct ctl_cluster *cluster,
 			   qr_group group)
@@ -162,7 +162,7 @@ static bool can_gain_hosts(const struct ctl_state *state, const struct ctl_clust
 	uint32_t number;
 
 	return ctl_state_find_group(state, group, &number) != NULL ||
-	       (group < CTL_STATE_GROUP_FIRST && ctl_rules_old_nodes(cluster) == 0 &&
+	       (group < CTL_STATE_GROUP_FIRST &&
 		ctl_cluster_partition(cluster, group)->durability == WIRE_DURABLE_QUORUM);
 }
 

@@ -125,7 +125,7 @@ static void record_network(struct ctl_driver *driver, const struct ctl_picture *
 		if (cluster->members[i].endpoint.node == node)
 			state = ctl_cluster_network(&cluster->members[i]);
 	}
-	if (state == driver->network || state == WIRE_NETWORK_STATES || picture->outdated != 0 ||
+	if (state == driver->network || state == WIRE_NETWORK_STATES ||
 	    ctl_clock_now() < driver->network_at || ctl_cluster_leader(cluster, 0) == NULL)
 		return;
 	driver->network_at = ctl_clock_now() + NETWORK_AGAIN;

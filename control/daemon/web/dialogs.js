@@ -31,7 +31,7 @@ const settingFields = (settings, log) => settings.map(({name, title, description
 	: field(title + unit, name, {type: 'number', min: 0, step: 'any', inputmode: 'decimal', placeholder: log ? 0 : 'default',
 				     value: log?.[name] ? log[name] / scale : ''}, description));
 
-/* Only changed members are sent, because older daemons stop at a record with a newer setting. A new log's empty fields get the defaults. */
+/* Only changed members are sent, so that the others keep their values. A new log's empty fields get the defaults. */
 const changed = (settings, values, log) => Object.fromEntries(settings.map(({name, enum: words, unit: [, scale]}) =>
 	[name, words ? values[name]?.[0] : Math.round(Number(values[name]?.[0] || 0) * scale)]
 ).filter(([name, value]) => log ? value !== log[name] : values[name]?.[0]));

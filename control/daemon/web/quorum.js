@@ -10,7 +10,7 @@ const NOT_VOTING = new Set(['learner', 'standby']);
 /** The control plane's own log: nobody appends to it, and its members are not changed here. */
 export const isOwn = log => ['_control', '_audit', '_services'].includes(log);
 
-/** True if a node or a replica has a bad verdict. Older daemons send no verdict. */
+/** True if a node or a replica has a bad verdict. */
 export const isUnhealthy = ({health = 'healthy'}) => health !== 'healthy';
 
 /* Whether a replica's word counts for a quorum. */
@@ -74,7 +74,7 @@ export const survival = ({appends_survive: appends, elections_survive: elections
 /** The engine and the commit quorum. */
 export const engineOf = ({engine, commit_quorum, voters}) => `${engine}, commit quorum ${commit_quorum} of ${voters}`;
 
-/** True for Raft with majorities that is in force. Older daemons report no rules. */
+/** True for Raft with majorities that is in force. So is a log without rules. */
 export const isPlain = rules => !rules ||
 	(rules.engine === 'raft' && rules.commit_quorum === Math.floor(rules.voters / 2) + 1 && rules.in_force);
 

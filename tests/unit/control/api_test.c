@@ -173,11 +173,8 @@ static void users_cannot_take_the_last_partitions(void **state)
 		made += count;
 	}
 	assert_true(made > 4080);
-	atomic_store(&fake.watch.old, qr_nodes_of(2));
-	expect_problem("POST /v1/logs", "{\"log\": \"more\"}", 409, "too-many-partitions");
 	json_decref(ask(200, "POST /v1/logs?dry_run=1", JSON,
 			"{\"log\": \"kafka.transactions\", \"partitions\": 4}"));
-	atomic_store(&fake.watch.old, 0);
 	expect_problem("POST /v1/logs", "{\"log\": \"more\", \"partitions\": 1025}", 400,
 		       "bad-argument");
 	json_decref(ask(200, "POST /v1/logs?dry_run=1", JSON,
@@ -190,9 +187,9 @@ static void users_cannot_take_the_last_partitions(void **state)
 	expect_problem("POST /v1/logs", "{\"log\": \"more\"}", 503, "undecided");
 	assert_int_equal(atomic_load(&fake.ledger.unanswered), 0);
 	atomic_store(&fake.ledger.silent, false);
-	assert_true(ctl_state_version(fake.ledger.state) < CTL_STATE_VERSION_LARGE);
+	assert_true(ctl_state_room(fake.ledger.state) < CTL_STATE_GROUPS_SMALL);
 	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"more\", \"partitions\": 99}"));
-	assert_int_equal(ctl_state_version(fake.ledger.state), CTL_STATE_VERSION_LARGE);
+	assert_true(ctl_state_room(fake.ledger.state) > CTL_STATE_GROUPS_SMALL);
 }
 
 /* One partition on each of the nodes. */
@@ -234,8 +231,7 @@ static void a_deletion_closes_all_partitions_or_keeps_the_name(void **state)
 	atomic_store(&fake.watch.away, 0);
 
 	create_spread_log();
-	atomic_store(&fake.watch.old, qr_nodes_of(3));
-	expect_deletion("DELETE /v1/logs/a?confirm=a", "", "false", 2);
+	expect_deletion("DELETE /v1/logs/a?confirm=a", "", "true", 3);
 }
 
 static void submit(const char *type, const char *arguments)
@@ -312,18 +308,6 @@ static void retention_bytes_has_no_minimum(void **state)
 	(void)state;
 	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"a\", \"retention_bytes\": 10}"));
 	json_decref(ask(200, "PATCH /v1/logs/a", JSON, "{\"retention_bytes\": 1}"));
-	atomic_store(&fake.watch.old, qr_nodes_of(4));
-	expect_problem("PATCH /v1/logs/a", "{\"retention_bytes\": 2}", 409, "old-node");
-}
-
-static void nothing_of_version_6_is_written_beside_an_old_node(void **state)
-{
-	(void)state;
-	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"a\"}"));
-	atomic_store(&fake.watch.old, qr_nodes_of(4));
-	expect_problem("PATCH /v1/logs/a", "{\"properties\": {\"x\": \"1\"}}", 409, "old-node");
-	expect_problem("POST /v1/logs", "{\"log\": \"b\", \"record_max_bytes\": 9}", 409,
-		       "old-node");
 }
 
 /* As the command line and the configuration take them. */
@@ -718,7 +702,7 @@ static void a_refused_log_is_told_what_is_missing(void **state)
 	ctl_reservations_lock();
 	ctl_reservations_unlock(&later);
 	assert_int_equal(ctl_reservations_sum(fake.ledger.state, &earlier).partitions, 0);
-	expect_missing("detail", "at most 32768 partitions, and this one would have 32778");
+	expect_missing("detail", "at most 32768 partitions, and this one would have 32788");
 	ctl_reservations_release(&earlier);
 	ctl_reservations_release(&later);
 }
@@ -915,11 +899,6 @@ static void unsafe_rules_are_refused_before_they_are_written(void **state)
 		       "with 3 replicas");
 	expect_refusal("PATCH /v1/logs/made", "{\"commit_quorum\": 1}", 400, "one disk");
 	expect_refusal("PATCH /v1/logs/made", "{\"commit_quorum\": 3}", 400, "with 3 replicas");
-	atomic_store(&fake.watch.old, qr_nodes_of(4));
-	expect_refusal("POST /v1/logs", "{\"log\": \"a\", \"engine\": \"paxos\"}", 409,
-		       "node 4 runs an older one");
-	expect_refusal("PATCH /v1/logs/made", "{\"engine\": \"raft\"}", 409,
-		       "node 4 runs an older one");
 	assert_int_equal(json_array_size(fake.ledger.events), 1);
 	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"a\", \"engine\": \"raft\"}"));
 }
@@ -960,7 +939,6 @@ int main(void)
 		TEST(a_repeated_deletion_spares_a_new_log_of_that_name),
 		TEST(a_retention_that_nodes_refuse_is_refused_before_it_is_written),
 		TEST(retention_bytes_has_no_minimum),
-		TEST(nothing_of_version_6_is_written_beside_an_old_node),
 		TEST(quantities_are_taken_as_people_type_them),
 		TEST(a_name_that_is_none_is_refused_before_it_is_written),
 		TEST(a_new_log_has_no_name_like_an_option),

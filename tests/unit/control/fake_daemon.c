@@ -138,7 +138,7 @@ enum qr_error ctl_ledger_events(struct ctl_ledger *ledger, uint64_t offset, uint
 	return error;
 }
 
-/* ---- closing: a partition needs a leader, and no old host ---- */
+/* ---- closing: a partition needs a leader ---- */
 
 static struct ctl_watch *running_watch;
 
@@ -148,7 +148,6 @@ void ctl_close_advance(const struct ctl_cluster *cluster, struct ctl_closing *pa
 	(void)patience;
 	for (struct ctl_closing *partition = partitions; partition < partitions + count;
 	     partition++) {
-		qr_nodes old = partition->hosts & atomic_load(&running_watch->old);
 
 		if (partition->state != from)
 			continue;
@@ -159,9 +158,6 @@ void ctl_close_advance(const struct ctl_cluster *cluster, struct ctl_closing *pa
 			   (partition->hosts & atomic_load(&running_watch->busy)) != 0) {
 			partition->state = CTL_CLOSE_FAILED;
 			partition->status = QR_BUSY;
-		} else if (old != 0) {
-			partition->state = CTL_CLOSE_OLD;
-			partition->node = qr_nodes_take(&old);
 		} else {
 			partition->state =
 				from == CTL_CLOSE_READY ? CTL_CLOSE_DONE : CTL_CLOSE_READY;
@@ -374,7 +370,6 @@ static void see(struct ctl_watch *watch, struct ctl_picture *picture)
 			.node = node, .cores = 1, .ip = qr_ip_of_v4(INADDR_LOOPBACK), .port = 7100};
 		member->cores[0].answered = qr_nodes_has(up, node);
 		member->cores[0].status.direct_io = 1;
-		member->is_old = qr_nodes_has(atomic_load(&watch->old), node);
 		if (qr_nodes_has(atomic_load(&watch->cramped), node)) {
 			member->has_health = true;
 			member->health.disk_total_bytes = (uint64_t)1 << 30;
@@ -416,7 +411,6 @@ const struct ctl_picture *ctl_watch_take(struct ctl_watch *watch)
 	picture->cluster = ctl_cluster_create();
 	memcpy(picture->cluster->name, "demo", 5);
 	see(watch, picture);
-	picture->outdated = atomic_load(&watch->old);
 	ctl_health_problems(picture->cluster, &picture->problems);
 	ctl_health_warnings(picture->cluster, &picture->warnings);
 	atomic_fetch_add(&watch->taken, 1);

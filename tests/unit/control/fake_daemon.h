@@ -29,7 +29,6 @@ struct ctl_watch {
 	_Atomic qr_nodes away;
 	_Atomic qr_group stranger; /* hosted as "lost/0", and the state does not know it; 0: none */
 	_Atomic qr_nodes cramped;  /* have 1 MiB of their disks free; the others do not tell */
-	_Atomic qr_nodes old;	   /* run an older release */
 	_Atomic qr_nodes busy;	   /* Their partitions have leaders, but do not close. */
 	atomic_uint uploads;	   /* requests that the archive fulfils before it fails */
 	atomic_bool lacks_end;	   /* The archive has not fulfilled the latest request. */

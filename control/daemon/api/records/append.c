@@ -318,10 +318,7 @@ static bool append_once(struct appending *appending, struct ctl_lease *lease,
 	size_t total = appending->body.batch.count;
 	int error = ctl_commit_run(&commit);
 
-	/*
-	 * Only the writer learns where a partition ends. And a leader of release 0.4.0 has no room
-	 * for a transaction's header beside the largest records.
-	 */
+	/* Only the writer learns where a partition ends, or exceeds the limits of a transaction. */
 	if ((error == QUORATE_CONFLICT || error == QUORATE_TOO_LARGE) &&
 	    !appending->has_used_writer) {
 		ctl_commit_settle(&commit, error);
