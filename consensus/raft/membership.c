@@ -99,8 +99,11 @@ static void give_up(struct raft_group *group, struct qr_effects *effects)
 	bool has_left_paxos = paxos_proposer_is_active(&group->proposer) &&
 			      group->configuration.rules.engine != QR_ENGINE_PAXOS;
 
-	if (has_left_paxos || (group->role != QR_ROLE_FOLLOWER && !raft_membership_may_lead(group)))
-		raft_role_follow(group, effects, group->state.term, 0);
+	if (!has_left_paxos && (group->role == QR_ROLE_FOLLOWER || raft_membership_may_lead(group)))
+		return;
+	raft_role_follow(group, effects, group->state.term, 0);
+	/* A source's snapshot can cut off the configuration that allowed the adoption. */
+	effects->wants_snapshot = false;
 }
 
 /* After every step: what a committed configuration asks of whoever leads, or wants to. */

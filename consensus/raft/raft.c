@@ -301,6 +301,7 @@ void raft_step(struct raft_group *group, const struct qr_event *event, struct qr
 	if (raft_is_in_doubt(group))
 		raft_doubt_try(group, effects);
 	raft_membership_settle(group, effects);
+	QR_ASSERT(!effects->wants_snapshot || raft_source(group) != 0);
 }
 
 bool raft_can_propose(const struct raft_group *group)

@@ -4,6 +4,7 @@
  * Most stories use a star of five nodes. The leader is cut off, and the three leaves reach only the
  * hub. So only the hub reaches a quorum, and its log is behind.
  */
+#include "consensus/raft/internal.h"
 #include "dataplane/node/cluster/clock.h"
 #include "dataplane/node/group/life.h"
 #include "tests/sim/memory.h"
@@ -223,6 +224,37 @@ static void a_former_leader_adopts_a_log_over_its_own_suffix(void **state)
 	expect_hub_to_serve(&star, 4 * STORY_ELECTION_NS);
 	assert_int_equal(story->world.count.adoptions.truncations, 1);
 	assert_int_equal(story->world.count.adoptions.led, 1);
+	story_end(story);
+}
+
+/* The hub is then under Raft's rules again, and has no source from which to fetch the snapshot. */
+static void a_snapshot_can_cut_off_the_entry_that_chose_paxos(void **state)
+{
+	struct story *story = begin(story_create(4, 5), QR_ENGINE_RAFT, 0);
+	struct sim_world *world = &story->world;
+	struct star star = {.story = story, .hub = story_leader(story)};
+	const struct qr_replica_status *hub = status_of(story, star.hub);
+	struct sim_fault split = {.kind = SIM_FAULT_SPLIT, .amount = 1u << star.hub};
+	struct qr_message offer = {.kind = QR_MESSAGE_SNAPSHOT, .to = star.hub, .supply = true};
+	struct qr_event event = {.kind = QR_EVENT_MESSAGE, .message = &offer};
+
+	(void)state;
+	sim_logs_set_rules(world, 1, (struct qr_rules){.engine = QR_ENGINE_PAXOS});
+	STORY_AWAIT_IN(story, FINE_STEP_NS / 10, 10 * STORY_SECOND,
+		       story_group(story, star.hub)->config.settings.engine == QR_ENGINE_PAXOS);
+	star.absence = story_fault(story, split, STORY_FOR_EVER);
+	story_run_acked(story, 2000);
+	assert_int_equal(hub->configuration.rules.engine, QR_ENGINE_PAXOS);
+	assert_true(hub->configuration_index > hub->commit);
+	form(&star);
+	offer.from = await_source(&star);
+	offer.term = hub->term;
+	offer.index = hub->configuration_index;
+	offer.log_term = raft_term_at(&story_group(story, offer.from)->replica->raft, offer.index);
+	dp_group_step(world->nodes[star.hub].core, story_group(story, star.hub), &event);
+	assert_int_equal(hub->configuration.rules.engine, QR_ENGINE_RAFT);
+	assert_int_equal(hub->role, QR_ROLE_FOLLOWER);
+	assert_null(world->nodes[star.hub].core->install.group);
 	story_end(story);
 }
 
@@ -570,6 +602,7 @@ int main(void)
 		cmocka_unit_test(a_long_adoption_from_the_segments_needs_one_ballot),
 		cmocka_unit_test(a_hub_adopts_a_log_through_its_snapshot),
 		cmocka_unit_test(a_former_leader_adopts_a_log_over_its_own_suffix),
+		cmocka_unit_test(a_snapshot_can_cut_off_the_entry_that_chose_paxos),
 		cmocka_unit_test(a_hub_that_adopts_other_members_needs_a_new_ballot),
 		cmocka_unit_test(adoption_survives_a_power_cut_of_either_side),
 		cmocka_unit_test(a_late_supply_makes_nobody_a_leader),
