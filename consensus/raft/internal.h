@@ -75,6 +75,7 @@ void raft_role_record_founding(struct raft_group *group, struct qr_effects *effe
 
 /* timer.c */
 void raft_timer_arm(struct raft_group *group);
+void raft_timer_shorten(struct raft_group *group);
 void raft_timer_start(struct raft_group *group);
 
 /* What a member is told of itself, for one that has nothing (found.c). A vote that it is about to

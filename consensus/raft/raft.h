@@ -107,6 +107,7 @@ struct raft_group {
 	/* elections (vote.c, tick.c) */
 	qr_ns lease_until_ns; /* vote requests are ignored until then (thesis §4.2.3, §6.2) */
 	qr_ns election_at_ns;
+	qr_ns armed_ns;	      /* the timeouts on which election_at_ns is based (timer.c) */
 	qr_ns eager_since_ns; /* a new group's first voter stands often from this time, */
 	qr_ns eager_until_ns; /* until this one */
 	qr_ns ticked_ns;

@@ -75,6 +75,7 @@ void qr_replica_set_timeouts(struct qr_replica *replica, qr_ns election_timeout_
 	QR_ASSERT(election_timeout_ns + disk_ns < (qr_ns)1 << 40);
 	replica->raft.parameters.election_timeout_ns = election_timeout_ns;
 	replica->raft.disk_ns = disk_ns;
+	raft_timer_shorten(&replica->raft);
 }
 
 bool qr_replica_can_propose(const struct qr_replica *replica)

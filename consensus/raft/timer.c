@@ -12,6 +12,7 @@
 
 /* Nodes create a new group at different times, and the fastest must not win all first elections. */
 #define HEAD_START_MIN_NS ((qr_ns)1000000000)
+#define SCALE ((qr_ns)1 << 16) /* of a fixed-point fraction */
 #define EAGER_PAUSE_MIN_NS ((qr_ns)2000000)
 
 /* The voters that may stand: all but the known leader. */
@@ -71,12 +72,22 @@ static qr_ns random_wait_ns(const struct raft_group *group)
 	return timeout + spread + timeout / 100 * (100u - group->parameters.priority);
 }
 
+/* An election that has begun needs the time to write its votes. */
+static qr_ns vote_write_ns(const struct raft_group *group)
+{
+	bool has_begun = group->leader == 0 && group->role != QR_ROLE_PRE_CANDIDATE &&
+			 group->state.vote != 0;
+
+	return has_begun ? group->disk_ns : 0;
+}
+
 /* Set the time at which this replica stands, unless it hears a leader before. */
 void raft_timer_arm(struct raft_group *group)
 {
 	bool ordered = is_in_order(group) &&
 		       (group->leader != 0 || (group->state.term == 0 && position(group) == 0));
 
+	group->armed_ns = group->parameters.election_timeout_ns + vote_write_ns(group);
 	/* The other nodes may not have created the group yet, so the pauses grow. */
 	if (group->state.term == 0 && group->now_ns < group->eager_until_ns) {
 		group->election_at_ns =
@@ -90,11 +101,25 @@ void raft_timer_arm(struct raft_group *group)
 		group->election_at_ns = group->now_ns + group->parameters.election_timeout_ns;
 		return;
 	}
-	group->election_at_ns =
-		group->now_ns + (ordered ? ordered_wait_ns(group) : random_wait_ns(group));
-	/* An election that has begun needs the time to write its votes. */
-	if (group->leader == 0 && group->role != QR_ROLE_PRE_CANDIDATE && group->state.vote != 0)
-		group->election_at_ns += group->disk_ns;
+	group->election_at_ns = group->now_ns + vote_write_ns(group) +
+				(ordered ? ordered_wait_ns(group) : random_wait_ns(group));
+}
+
+/*
+ * The timeouts follow the delays of links and disks. When they fall, the rest of the wait falls in
+ * proportion, which keeps the order of the voters. Without a leader, nothing else arms the timer
+ * again, so the only voter that can win might wait many timeouts after the delays have ended.
+ */
+void raft_timer_shorten(struct raft_group *group)
+{
+	qr_ns timeout_ns = group->parameters.election_timeout_ns + vote_write_ns(group);
+	qr_ns left_ns = group->election_at_ns - group->now_ns;
+
+	if (timeout_ns >= group->armed_ns || group->election_at_ns <= group->now_ns)
+		return;
+	group->election_at_ns -= left_ns / SCALE * (SCALE - timeout_ns * SCALE / group->armed_ns);
+	group->armed_ns = timeout_ns;
+	QR_ASSERT(group->election_at_ns >= group->now_ns);
 }
 
 /* The replica begins to take part. In a new group, the first in the order gets a head start. */

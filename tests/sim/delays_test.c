@@ -1,4 +1,5 @@
 /* Busy is not dead: a leader is replaced when another replica would do better, and only then. */
+#include "dataplane/node/lookup.h"
 #include "tests/sim/story.h"
 
 #define TIMEOUT_NS (10 * STORY_MS) /* of the profile bare-metal */
@@ -135,6 +136,39 @@ static void round_trips_may_be_longer_than_the_timeout(void **state)
 	story_run(story, 11 * STORY_SECOND);
 	assert_in_range(story_group(story, 1)->delays.election_ns, timeout_ns / 3, timeout_ns / 2);
 	finish(story);
+}
+
+/* Only the former leader has a log that can win, and it stepped down under a long timeout. */
+static void a_wait_from_a_slow_peer_ends_when_a_fast_peer_returns(void **state)
+{
+	(void)state;
+	for (unsigned is_disk = 0; is_disk <= 1; is_disk++) {
+		struct story *story = create(20, STORY_ELECTION_NS);
+		struct sim_fault isolate = {.kind = SIM_FAULT_ISOLATE};
+		const struct dp_group *group;
+		struct dp_peer *slow;
+		qr_node leader;
+		uint32_t cut;
+
+		story_begin(story);
+		leader = story_leader(story);
+		group = story_group(story, leader);
+		isolate.a = story_next(story, leader, 1);
+		cut = story_fault(story, isolate, STORY_FOR_EVER);
+		story_run(story, 4 * STORY_SECOND);
+		isolate.a = story_next(story, leader, 2);
+		(void)story_fault(story, isolate, STORY_FOR_EVER);
+		story_run(story, STORY_MS);
+		slow = dp_core_find_peer(story->world.nodes[leader].core, isolate.a);
+		*(is_disk ? &slow->delays.disk_ns : &slow->delays.trip.value_ns) =
+			(1 + 2 * is_disk) * STORY_SECOND;
+		STORY_AWAIT(story, group->status->role != QR_ROLE_LEADER);
+		assert_true(group->delays.write_ns > 4 * STORY_ELECTION_NS);
+		story_heal(story, cut);
+		STORY_AWAIT_IN(story, STORY_MS, 7 * STORY_ELECTION_NS,
+			       group->status->role == QR_ROLE_LEADER);
+		finish(story);
+	}
 }
 
 /** The nodes pause one after the other. */
@@ -287,6 +321,7 @@ int main(void)
 		cmocka_unit_test(all_writes_may_take_many_seconds),
 		cmocka_unit_test(a_single_voter_learns_to_wait_for_its_disk),
 		cmocka_unit_test(round_trips_may_be_longer_than_the_timeout),
+		cmocka_unit_test(a_wait_from_a_slow_peer_ends_when_a_fast_peer_returns),
 		cmocka_unit_test(pauses_of_all_nodes_soon_cause_no_election),
 		cmocka_unit_test(one_long_pause_does_not_delay_a_failover),
 		cmocka_unit_test(a_leader_with_a_slow_disk_hands_over),
