@@ -93,6 +93,39 @@ static void loss_and_duplicates_only_slow_it_down(void **state)
 	story_end(story);
 }
 
+/* The clients have receipts for these chunks, so only a query can reveal that they are gone. */
+static void chunks_that_the_leader_has_dropped_cost_one_timeout(void **state)
+{
+	struct story *story = story_create(30, 3);
+	struct sim_world *world = &story->world;
+	struct dp_parts *parts;
+	uint32_t cut;
+
+	(void)state;
+	story->plan.election_timeout_ns = 2 * STORY_SECOND;
+	story->plan.retransmit_min_ns = 200 * STORY_MS;
+	story->plan.record_bytes = 40;
+	story->plan.burst = 1;
+	story->plan.appends_per_second = 100;
+	story->plan.uses_receipts = true;
+	story->plan.client_count = 1;
+	story->plan.window_blocks = 32;
+	story_begin(story);
+	parts = &world->nodes[story_leader(story)].core->parts;
+	cut = story_fault(
+		story,
+		(struct sim_fault){.kind = SIM_FAULT_SPLIT, .amount = 1u << story_leader(story)},
+		STORY_FOR_EVER);
+	STORY_AWAIT_IN(story, STORY_MS, 2 * STORY_SECOND, parts->count >= 20);
+	world->quiet = true;
+	story_run(story, 5 * STORY_MS);
+	dp_parts_forget(parts, 1);
+	story_heal(story, cut);
+	STORY_AWAIT_IN(story, STORY_MS, 3 * STORY_SECOND / 2, sim_client_is_idle(world, 1));
+	world->quiet = false;
+	story_end(story);
+}
+
 static void garbage_is_dropped_and_counted(void **state)
 {
 	struct story *story = story_create(12, 3);
@@ -489,6 +522,7 @@ int main(void)
 		cmocka_unit_test(a_crashed_leader_is_replaced_and_comes_back),
 		cmocka_unit_test(a_follower_far_behind_is_filled_from_the_segments),
 		cmocka_unit_test(loss_and_duplicates_only_slow_it_down),
+		cmocka_unit_test(chunks_that_the_leader_has_dropped_cost_one_timeout),
 		cmocka_unit_test(garbage_is_dropped_and_counted),
 		cmocka_unit_test(flipped_bits_are_caught_by_the_checksum),
 		cmocka_unit_test(another_clusters_datagrams_change_nothing),

@@ -257,6 +257,23 @@ static enum qr_error answer_query(struct dp_core *core, const struct dp_group *g
 	return QR_OK;
 }
 
+/**
+ * A query has delivered a chunk that the pool had dropped, so the later chunks may be gone too. Ask
+ * for them now: the client has their receipts, and would otherwise resend one for each timeout.
+ */
+static void ask_for_successors(struct dp_core *core, const struct dp_group *group,
+			       const struct wire_chunk *query, struct dp_address from)
+{
+	uint32_t row = dp_sessions_find_owned(group->sessions, query->session, query->owner);
+	struct wire_chunk next = *query;
+
+	if (row == DP_SESSION_NONE)
+		return; /* the chunk has ended its session */
+	next.sequence = dp_sessions_expected(group->sessions, row);
+	if (dp_parts_find(&core->parts, group->config.group, next.session, next.sequence) == NULL)
+		(void)refuse(core, group, &next, QR_GAP, from);
+}
+
 /** Append or hold a piece of the session's next chunk. Errors: refusals, and those of hold. */
 static enum qr_error take_next(struct dp_core *core, struct dp_group *group,
 			       const struct wire_chunk *chunk, struct dp_address from)
@@ -275,6 +292,8 @@ static enum qr_error take_next(struct dp_core *core, struct dp_group *group,
 		error = dp_chunks_append(core, group, chunk, chunk->bulk.data, &from);
 	if (error == QR_OK)
 		drain(core, group, part_after(core, group, chunk));
+	if (error == QR_OK && chunk->is_query)
+		ask_for_successors(core, group, chunk, from);
 	return error == QR_BUSY && chunk->is_numbered ? hold(core, group, chunk, from, false)
 						      : error;
 }
