@@ -285,23 +285,28 @@ static enum qr_error prepare(struct sim_world *world, struct sim_disk *disk,
 	return QR_OK;
 }
 
+/** True if the origin in both slots is at this place or later. */
+static bool is_given_up_before(const struct sim_disk *disk, struct sim_place end)
+{
+	for (uint32_t s = 0; s < STORE_SLOTS; s++) {
+		const struct sim_place place = {end.group, SIM_SLOTS_SEGMENT, s};
+		struct store_slot slot;
+
+		if (store_slot_decode(sim_media_promised(&disk->media, place), &slot) == QR_OK &&
+		    slot.origin.block < sim_disk_block(disk, &end))
+			return false;
+	}
+	return true;
+}
+
 /** Both slots must have given the blocks up. The hole is not durable: they may come back. */
 static void free_prefix(struct sim_world *world, struct sim_disk *disk, const struct store_op *op)
 {
 	static const uint8_t zeros[QR_BLOCK_BYTES];
 	struct sim_segment *segment = &disk->media.groups[op->group].segments[op->segment];
-	const struct sim_place end = sim_disk_place(op, op->blocks);
 
-	for (uint32_t s = 0; s < STORE_SLOTS; s++) {
-		const struct sim_place place = {op->group, SIM_SLOTS_SEGMENT, s};
-		struct store_slot slot;
-
-		if (store_slot_decode(sim_media_promised(&disk->media, place), &slot) == QR_OK &&
-		    slot.origin.block < sim_disk_block(disk, &end)) {
-			sim_fail(world, 9, "group %u frees blocks that slot %u keeps", op->group,
-				 s);
-		}
-	}
+	if (!is_given_up_before(disk, sim_disk_place(op, op->blocks)))
+		sim_fail(world, 9, "group %u frees blocks that a slot keeps", op->group);
 	if (sim_media_damage_count(&disk->media) != 0)
 		world->mended_ns = world->now_ns;
 	for (uint32_t b = 0; b < op->blocks; b++)
@@ -344,8 +349,13 @@ static enum qr_error fill(struct sim_world *world, struct sim_disk *disk, const 
 		return QR_OK;
 	}
 	if (from > segment->filled) {
-		sim_fail(world, 9, "a hole is left in segment %lu of group %u",
-			 (unsigned long)op->segment, op->group);
+		/* A snapshot can move the origin beyond the space that the segment has taken. */
+		if (!is_given_up_before(disk, sim_disk_place(op, 0))) {
+			sim_fail(world, 9, "a hole is left in segment %lu of group %u",
+				 (unsigned long)op->segment, op->group);
+		}
+		segment->freed += segment->whole ? 0 : from - segment->filled;
+		segment->filled = from;
 	}
 	if (end <= segment->filled)
 		return QR_OK;

@@ -4,7 +4,7 @@
 #include "dataplane/node/leader/leader.h"
 #include "storage/engine/internal.h"
 #include "tests/sim/attributes.h"
-#include "tests/sim/story.h"
+#include "tests/sim/rot.h"
 
 #define RECLAIM_NS (12 * STORY_SECOND)
 #define KEPT_NS (30 * STORY_SECOND)
@@ -231,6 +231,36 @@ static void a_follower_is_filled_from_inside_a_segment(void **state)
 		assert_int_equal(story->world.count.repairs, 0);
 		story_end(story);
 	}
+}
+
+/* Recovery keeps the segment, so the blocks between its old space and the origin stay a hole. */
+static void a_damaged_follower_begins_beyond_the_space_of_its_segment(void **state)
+{
+	struct story *story = create(40);
+	struct sim_world *world = &story->world;
+	qr_block taken;
+	qr_node away;
+
+	(void)state;
+	story->plan.retention_ns = 4 * STORY_SECOND;
+	story->plan.reclaim_ns = 2 * STORY_SECOND;
+	story_start(story);
+	append(story, 5);
+	away = story_next(story, story_leader(story), 1);
+	STORY_AWAIT(story, sim_disk_settled(&world->nodes[away].disk, 1) > 3);
+	assert_true(rot_flip(story, away, 2));
+	assert_true(sim_node_crash(world, away, false, STORY_FOR_EVER));
+	taken = taken_blocks(story, away);
+	append(story, 3 * taken);
+	STORY_AWAIT(story,
+		    store_log_origin(story_group(story, story_leader(story))->log).block > taken);
+	sim_node_start(world, away);
+	STORY_AWAIT(story, story_all_run(story));
+	assert_int_equal(world->nodes[away].core->stats.installs, 1);
+	append(story, 10);
+	restart(story, away);
+	append(story, 10);
+	story_end(story);
 }
 
 /* Older snapshots are still on the disk, but their entries are freed. */
@@ -683,6 +713,7 @@ int main(void)
 		cmocka_unit_test(a_formerly_busy_log_returns_its_spare_space),
 		cmocka_unit_test(the_limit_counts_bytes_without_padding),
 		cmocka_unit_test(a_follower_is_filled_from_inside_a_segment),
+		cmocka_unit_test(a_damaged_follower_begins_beyond_the_space_of_its_segment),
 		cmocka_unit_test(a_damaged_snapshot_does_not_move_the_origin_back),
 		cmocka_unit_test(full_disks_recover_when_the_records_expire),
 		cmocka_unit_test(a_quiet_log_on_full_disks_expires_from_the_reserve),

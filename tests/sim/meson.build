@@ -99,7 +99,7 @@ sim_tests = {
   'journal': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'leaders': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'logs': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'gate': true, 'asan_by_name': true},
-  'expiry': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'gate': true},
+  'expiry': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'gate': true},
   'machines': {'deps': [sim_world_dep, declare_dependency(link_args: '-Wl,--wrap=sim_client_turn')], 'sources': files('story.c'), 'timeout': 300, 'gate': true},
   'network': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'passing': {
