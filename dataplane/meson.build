@@ -43,7 +43,7 @@ node_uses = ['qr_base', 'qr_raft', 'qr_wire', 'qr_seal', 'qr_store_format', 'qr_
 foreach row : [
   ['qr_host', qr_host_sources, ['qr_base', 'threads', 'curl']],
   ['qr_config', qr_config_sources, ['qr_base', 'qr_wire', 'qr_seal', 'qr_host']],
-  ['qr_keys', qr_keys_sources, ['qr_base', 'qr_seal']],
+  ['qr_keys', qr_keys_sources, ['qr_base', 'qr_seal', 'qr_host']],
   ['qr_lines', qr_lines_sources, ['qr_base', 'qr_seal', 'qr_config']],
   ['qr_transport', qr_transport_sources, ['qr_base', 'qr_wire']],
   ['qr_partition', qr_partition_sources, ['qr_base', 'qr_wire', 'qr_store_format']],

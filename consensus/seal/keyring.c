@@ -1,6 +1,6 @@
 /*
  * A ring of keys and its text. Owns no state. The text may have been through an editor or a mail:
- * a byte order mark, any line ends, blanks and capitals are all taken.
+ * any line ends, blanks and capitals are all taken.
  */
 #include "consensus/seal/keyring.h"
 
@@ -111,8 +111,6 @@ enum qr_error seal_keyring_read(struct qr_span text, struct seal_keyring *ret_ri
 	uint32_t number = 0;
 
 	ret_ring->count = 0;
-	if (text.size_bytes >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0)
-		reader.at += 3;
 	while (error == QR_OK && qr_reader_left(&reader) != 0) {
 		struct qr_span line = next_line(&reader);
 

@@ -66,7 +66,7 @@ unsigned ctl_read_nodes(const char *word, const struct argp_state *state,
 			qr_node ret_nodes[QR_NODE_MAX])
 {
 	char *copy = ctl_heap_print("%s", word);
-	char *list = dp_config_trim(copy);
+	char *list = dp_text_trim(copy);
 	size_t length = strlen(list);
 	const char *at = list;
 	struct dp_config_range range;

@@ -11,6 +11,7 @@
 #include "consensus/base/assert.h"
 #include "dataplane/config/keys.h"
 #include "dataplane/config/text.h"
+#include "dataplane/host/ini.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -58,48 +59,26 @@ static const char **field_of(struct dp_contexts *contexts, const char *key)
 	return NULL;
 }
 
-/** A value without its quotes and its comment; NULL: a quote has no counterpart. */
-static char *value_of(char *text)
-{
-	char *end;
-
-	text = dp_config_trim(text);
-	end = text[0] == '"' ? strchr(text + 1, '"') : NULL;
-	for (char *at = end != NULL ? end : text; *at != '\0'; at++) {
-		if (strchr("#;", *at) != NULL && (at == text || strchr(" \t", at[-1]) != NULL)) {
-			*at = '\0';
-			break;
-		}
-	}
-	return dp_config_unquote(text);
-}
-
 /** Returns false if the line is invalid. */
-static bool take_line(struct dp_contexts *contexts, char *line)
+static bool take_line(struct dp_contexts *contexts, char *text)
 {
-	char *equals = strchr(line, '=');
-	char *end = strchr(line, ']');
+	const struct dp_ini_line line = dp_ini_split(text, false);
 	const char **field;
 	const char *value;
 
-	if (line[0] == '\0' || line[0] == '#' || line[0] == ';')
-		return true;
-	if (line[0] == '[' && end != NULL) {
-		const char *rest = dp_config_trim(end + 1);
-		const char *name;
+	if (line.kind == DP_INI_SECTION) {
+		const char *name = dp_config_unquote(line.name);
 
-		*end = '\0';
-		name = dp_config_unquote(line + 1);
-		if (name == NULL || !dp_config_name_is_valid(name) || strchr("#;", *rest) == NULL)
+		if (name == NULL || !dp_config_name_is_valid(name) ||
+		    dp_ini_setting(line.rest)[0] != '\0')
 			return false;
 		contexts->all[contexts->count++].name = name;
 		return true;
 	}
-	if (equals == NULL)
-		return false;
-	*equals = '\0';
-	value = value_of(equals + 1);
-	field = field_of(contexts, dp_config_trim(line));
+	if (line.kind != DP_INI_PAIR)
+		return line.kind == DP_INI_EMPTY;
+	value = dp_config_unquote(dp_ini_setting(line.rest));
+	field = field_of(contexts, line.name);
 	if (value == NULL || field == NULL)
 		return false;
 	*field = value[0] != '\0' ? value : NULL;
@@ -133,7 +112,7 @@ enum qr_error dp_contexts_load(struct dp_contexts *ret_contexts,
 	if (ret_contexts->all == NULL)
 		return lack_memory(ret_problem);
 	for (char *rest = ret_contexts->text; (line = strsep(&rest, "\n")) != NULL; number++) {
-		if (!take_line(ret_contexts, dp_config_trim(line))) {
+		if (!take_line(ret_contexts, line)) {
 			return dp_config_complain(
 				ret_problem,
 				"%s:%u: neither [NAME] nor one of 'use', 'config', 'endpoints', "

@@ -24,7 +24,7 @@ struct dp_devices dp_config_devices(const char *text)
 	if (snprintf(copy, sizeof(copy), "%s", text) >= (int)sizeof(copy))
 		return devices;
 	for (char *rest = copy; rest != NULL; devices.count++) {
-		const char *name = dp_config_trim(strsep(&rest, ","));
+		const char *name = dp_text_trim(strsep(&rest, ","));
 
 		if (name[0] == '\0' || devices.count == DP_CONFIG_DEVICES_MAX ||
 		    is_same(name, devices.names[0]))

@@ -10,13 +10,13 @@
 
 #include "dataplane/config/keys.h"
 #include "dataplane/config/text.h"
+#include "dataplane/host/ini.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-#define SPACES " \t\r\v\f"
 #define WHERE_MAX (DP_CONFIG_PATH_MAX + 16)
 #define LINE_MAX_BYTES 198 /* without its indentation */
 
@@ -36,16 +36,15 @@ static bool is_letter(char c)
  * A section's text with one blank between its kind and its name, which may stand in quotes: as
  * "[ node  1 ]", "[node1]" and "[log "orders"]" are meant.
  */
-static void tidy_section(char *text, char *ret_section, size_t section_bytes)
+static void tidy_section(char *kind, char *ret_section, size_t section_bytes)
 {
-	char *kind = dp_config_trim(text);
 	size_t length = 0;
 	bool is_apart;
 	char *name;
 
 	while (is_letter(kind[length]))
 		length++;
-	is_apart = dp_config_blank(kind + length) != 0 ||
+	is_apart = dp_text_blank(kind + length) != 0 ||
 		   (length == strlen("node") && strncasecmp(kind, "node", length) == 0 &&
 		    kind[length] >= '0' && kind[length] <= '9');
 	name = is_apart ? dp_config_unquote(kind + length) : NULL;
@@ -91,60 +90,18 @@ static enum qr_error take_setting(struct parse *parse, const char *name, const c
 	return dp_config_value_parse(key, parse->target.object, value, parse->problem);
 }
 
-/** Where a comment begins: at '#' or ';', first or after a blank. */
-static size_t comment_at(const char *value)
+static enum qr_error take_line(struct parse *parse, char *text)
 {
-	size_t at = 0;
-	size_t blank;
-	bool is_behind_blank = true;
+	const struct dp_ini_line line = dp_ini_split(text, false);
 
-	while (value[at] != '\0' && !(is_behind_blank && strchr("#;", value[at]) != NULL)) {
-		blank = dp_config_blank(value + at);
-		is_behind_blank = blank != 0;
-		at += blank != 0 ? blank : 1;
-	}
-	return at;
-}
-
-/** Remove ASCII white space from both ends, in place. */
-static char *strip(char *text)
-{
-	size_t length = strlen(text);
-
-	while (length > 0 && strchr(SPACES, text[length - 1]) != NULL)
-		text[--length] = '\0';
-	return text + strspn(text, SPACES);
-}
-
-/** The first of `marks` in a line; NULL: there is none before a comment that begins with ';'. */
-static char *find_mark(char *line, const char *marks)
-{
-	for (char *at = line; *at != '\0'; at++) {
-		if (strchr(marks, *at) != NULL)
-			return at;
-		if (at[1] == ';' && strchr(SPACES, *at) != NULL)
-			break;
-	}
-	return NULL;
-}
-
-static enum qr_error take_line(struct parse *parse, char *line)
-{
-	char *mark = find_mark(line, line[0] == '[' ? "]" : "=:");
-	char *value;
-
-	if (line[0] == '\0' || line[0] == '#' || line[0] == ';')
+	if (line.kind == DP_INI_SECTION)
+		return enter_section(parse, line.name);
+	if (line.kind == DP_INI_PAIR)
+		return take_setting(parse, line.name, dp_ini_setting(line.rest));
+	if (line.kind == DP_INI_EMPTY)
 		return QR_OK;
-	if (mark == NULL) {
-		return dp_config_complain(parse->problem,
-					  "neither 'key = value' nor [section]: fix the line");
-	}
-	*mark = '\0';
-	if (line[0] == '[')
-		return enter_section(parse, line + 1);
-	value = strip(mark + 1);
-	value[comment_at(value)] = '\0';
-	return take_setting(parse, dp_config_trim(strip(line)), strip(value));
+	return dp_config_complain(parse->problem,
+				  "neither 'key = value' nor [section]: fix the line");
 }
 
 /** Apply the line at `*at`, and move to the next one. */
@@ -154,7 +111,7 @@ static enum qr_error read_line(struct parse *parse, const char **at)
 	size_t length;
 	size_t indent;
 
-	while ((indent = dp_config_blank(*at)) != 0)
+	while (**at != '\n' && (indent = dp_text_blank(*at)) != 0)
 		*at += indent;
 	length = strcspn(*at, "\n");
 	if (length > LINE_MAX_BYTES) {
@@ -165,7 +122,7 @@ static enum qr_error read_line(struct parse *parse, const char **at)
 	memcpy(line, *at, length);
 	line[length] = '\0';
 	*at += length + ((*at)[length] == '\n');
-	return take_line(parse, strip(line));
+	return take_line(parse, line);
 }
 
 enum qr_error dp_config_parse(struct dp_config *config, const char *text, const char *name,

@@ -72,7 +72,7 @@ static void skip_blanks(const char **text)
 {
 	size_t blank;
 
-	while ((blank = dp_config_blank(*text)) != 0)
+	while ((blank = dp_text_blank(*text)) != 0)
 		*text += blank;
 }
 

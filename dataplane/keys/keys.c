@@ -7,6 +7,7 @@
 #include "dataplane/keys/keys.h"
 
 #include "consensus/base/assert.h"
+#include "dataplane/host/text.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -69,12 +70,10 @@ static bool is_mounted_secret(int fd, const struct stat *status)
 	       (errno == ENODATA || errno == ENOTSUP);
 }
 
-/** @param ret_text  takes one byte more than a key file has. */
-static enum qr_error read_text(int fd, const char *path, uint8_t *ret_text, size_t *ret_bytes,
-			       struct dp_keys_problem *problem)
+/** Check the type and the mode of an open key file. */
+static enum qr_error check_file(int fd, const char *path, struct dp_keys_problem *problem)
 {
 	struct stat status;
-	ssize_t got;
 
 	if (fstat(fd, &status) != 0)
 		return explain_unread(path, errno, problem);
@@ -89,15 +88,6 @@ static enum qr_error read_text(int fd, const char *path, uint8_t *ret_text, size
 		    status.st_mode & ALLPERMS);
 		return QR_CONFIG;
 	}
-	got = read(fd, ret_text, DP_KEYS_FILE_MAX + 1);
-	if (got < 0)
-		return explain_unread(path, errno, problem);
-	if (got > DP_KEYS_FILE_MAX) {
-		say(problem, path, "has more than %d bytes: is it the right file?",
-		    DP_KEYS_FILE_MAX);
-		return QR_CONFIG;
-	}
-	*ret_bytes = (size_t)got;
 	return QR_OK;
 }
 
@@ -126,8 +116,6 @@ static enum qr_error parse(const char *path, struct qr_span text, struct seal_ke
 		return explain_unusable(path, error, problem);
 	} else if (line == 0) {
 		say(problem, path, "holds no key: %s", mend);
-	} else if (memchr(text.data, 0, text.size_bytes) != NULL) {
-		say(problem, path, "is not text in ASCII or UTF-8: %s", mend);
 	} else {
 		say(problem, path, "has no key of 64 hexadecimal digits in line %u: %s", line,
 		    mend);
@@ -138,8 +126,7 @@ static enum qr_error parse(const char *path, struct qr_span text, struct seal_ke
 enum qr_error dp_keys_load(const char *path, struct seal_keyring *ret_ring,
 			   struct dp_keys_problem *ret_problem)
 {
-	uint8_t text[DP_KEYS_FILE_MAX + 1];
-	size_t size_bytes = 0;
+	struct dp_text_file file;
 	enum qr_error error;
 	int fd;
 
@@ -152,11 +139,19 @@ enum qr_error dp_keys_load(const char *path, struct seal_keyring *ret_ring,
 	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 	if (fd < 0)
 		return explain_unread(path, errno, ret_problem);
-	error = read_text(fd, path, text, &size_bytes, ret_problem);
-	(void)close(fd);
-	if (error == QR_OK)
-		error = parse(path, (struct qr_span){text, size_bytes}, ret_ring, ret_problem);
-	seal_wipe(text, sizeof(text));
+	error = check_file(fd, path, ret_problem);
+	if (error != QR_OK) {
+		(void)close(fd);
+		return error;
+	}
+	error = dp_text_read(fd, DP_KEYS_FILE_MAX, &file);
+	if (error != QR_OK) {
+		say(ret_problem, path, "%s", file.problem);
+		return error;
+	}
+	error = parse(path, (struct qr_span){(const uint8_t *)file.text, strlen(file.text)},
+		      ret_ring, ret_problem);
+	dp_text_fini(&file);
 	return error;
 }
 

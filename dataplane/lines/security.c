@@ -99,6 +99,7 @@ struct dp_line dp_lines_print_denial(qr_node node, const struct dp_denial *denia
 				       denial->time_ms, qr_ip_print(denial->ip, ip), denial->group,
 				       denial->subject[0] != '\0' ? " " : "");
 
+	/* This is not a URL's encoding: daemons read only lower-case digits here. */
 	for (size_t i = 0; i < SEAL_SUBJECT_MAX && denial->subject[i] != '\0'; i++) {
 		uint8_t byte = (uint8_t)denial->subject[i];
 		bool is_plain = byte > ' ' && byte != '%' && byte != 0x7f;

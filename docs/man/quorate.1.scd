@@ -454,7 +454,7 @@ to fill a batch.
 If the log has several partitions and you name none, a record's key chooses its partition, as Kafka's default partitioner does. So records with the same
 key keep their order. Records without a key go to each partition in turn. Keys, headers and timestamps count towards the size of a record.
 
-The command refuses text in UTF-16, except with *--raw*. It prints a note if the input only resembles UTF-16, or if the values keep a byte order mark or
+The command refuses input that begins with the byte order mark of UTF-16, except with *--raw*. It prints a note if the values keep the mark of UTF-8 or
 the CR of CR LF.
 
 *-f*, *--file*=_FILE_

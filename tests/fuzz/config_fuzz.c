@@ -56,10 +56,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	if (size_bytes > TEXT_MAX)
 		return 0;
 	problem.text[0] = '\0';
-	if (dp_config_decode(data, size_bytes, text, &problem) != QR_OK) {
-		QR_ASSERT(problem.text[0] != '\0');
+	if (dp_text_decode((struct qr_span){data, size_bytes}, text) != NULL)
 		return 0;
-	}
 	error = read_text();
 	QR_ASSERT(error == QR_OK || problem.text[0] != '\0');
 	if (error != QR_OK || dp_config_print(&config, printed, sizeof(printed)) >= sizeof(printed))

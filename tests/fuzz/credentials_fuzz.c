@@ -45,7 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	QR_ASSERT(text != NULL);
 	if (size_bytes != 0)
 		memcpy(text, data, size_bytes);
-	if (dp_credentials_parse(&credentials, (struct qr_span){data, size_bytes}, &line) != QR_OK)
+	if (dp_credentials_parse(&credentials, strdupa(text), &line) != QR_OK)
 		QR_ASSERT(line >= 1 && line <= size_bytes);
 #define CHECK(name) QR_ASSERT(has_none_below(credentials.name, ' '));
 	DP_CREDENTIALS(CHECK)

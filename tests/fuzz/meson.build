@@ -64,6 +64,7 @@ fuzz_targets = {
     'rounds': 50000,
   },
   'record': {'deps': [qr_wire_dep]},
+  'text': {'deps': [qr_host_dep], 'rounds': 20000},
   'rows': {'deps': [qr_wire_dep], 'rounds': 20000},
   'recover': {
     'deps': [qr_store_engine_dep, qr_wire_dep],

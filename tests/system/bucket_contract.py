@@ -213,7 +213,7 @@ def test_credentials():
         ("\ufeff" + good.replace("\n", " # note\r\n") + "[other]\naws_access_key_id = x", "OK", ""), (good.replace("\n", "\r"), "OK", ""),
         (f"export AWS_ACCESS_KEY_ID={buckets.KEY_ID}\nexport\tAWS_SECRET_ACCESS_KEY='{buckets.SECRET}'\nexport AWS_SESSION_TOKEN=\"{server.token}\"", "OK", ""),
         (good.replace("0123", ""), "DENIED", "wrong"), (good.replace("QUORATE", ""), "DENIED", "wrong"), (good + "oops", "DENIED", ":5: expected"),
-        (good.replace("=t/", "=t\rx:"), "DENIED", "AWS_SESSION_TOKEN"), (good * 20, "DENIED", "64 KiB"), (good.replace("default", "backup"), "DENIED",
+        (good.replace("=t/", "=t\vx:"), "DENIED", "AWS_SESSION_TOKEN"), (good * 20, "DENIED", "64 KiB"), (good.replace("default", "backup"), "DENIED",
                                                                                                           "[default]")):
       file.write_bytes(text.encode())
       bucket("put a 1", error, words)

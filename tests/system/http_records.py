@@ -114,6 +114,22 @@ def bodies(site):
     check("got no key" in log.post(b"{}", NDJSON, key_field="u").json["note"], "no note of a missing key")
 
 
+def encodings(site):
+    """UTF-16 is refused by its mark or its declared charset, in every writing system. Other bytes are stored as they came."""
+    log = Log(site, "encodings")
+    for text in ("paid\r\n", "Оплачен\r\n", "大阪上町\r\n"):
+        for kind in ("text/plain", "application/x-ndjson", "application/json"):
+            answer = log.post(text.encode("utf-16"), {"Content-Type": kind})
+            check(answer.status == 400 and b"is UTF-16" in answer.body, repr(answer))
+        for charset in ("utf-16le", '"UTF-16BE"', "utf-32le"):
+            answer = log.post(text.encode(charset.strip('"')), {"Content-Type": f"text/plain; charset={charset}"})
+            check(answer.status == 415 and b"UTF-8" in answer.body, repr(answer))
+    equal(log.values(), [], "the records")
+    log.add(b"\xff\xfea\0", {"Content-Type": "application/octet-stream; charset=utf-16"})
+    log.add(b"gr\xf6\xdfer\na\0b\0c\0d\0\n", {"Content-Type": "text/plain; charset=ISO-8859-1"})
+    equal(log.get({"Accept": "text/plain"}).body, b"\xff\xfea\0\ngr\xf6\xdfer\na\0b\0c\0d\0\n", "the bytes")
+
+
 def shippers(site):
     """Concatenated JSON, lone surrogates and +json types are stored as they came; Accept's weights count."""
     log, cut = Log(site, "shippers"), r'{"k":"\udce9\ud83d\ude00","m":"cut \ud83d"}'
@@ -479,5 +495,5 @@ def outage(site):
 
 
 if __name__ == "__main__":
-    tap.run([curl, bodies, shippers, compressed, client_secret, refusals, pages, conditions, idempotency, created_again, waiting, groups,
+    tap.run([curl, bodies, encodings, shippers, compressed, client_secret, refusals, pages, conditions, idempotency, created_again, waiting, groups,
              groups_from_the_end, more_partitions, lost_right, strangers, bounds, on_the_page, outage], lambda: callers.site("both"))

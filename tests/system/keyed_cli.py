@@ -271,12 +271,15 @@ def encodings(nodes):
   """plain `append` refuses UTF-16, and names what else it keeps of a Windows file"""
   begin = ends(nodes, "demo")
   for encoding in ("utf-16-le", "utf-16-be"):
-    refused(nodes, FAILED, "is UTF-16", "append", "demo", data="\ufeffpaid\r\n".encode(encoding))
+    for word in ("paid", "Оплачен", "大阪上町"):
+      refused(nodes, FAILED, "is UTF-16", "append", "demo", data=f"\ufeff{word}\r\n".encode(encoding))
   equal(ends(nodes, "demo"), begin, "the end of the log")
   nodes.quorate("append", "demo", "--raw", input="paid\n".encode("utf-16"))
   equal(nodes.quorate("read", "demo", "--raw", *begin).stdout, "paid\n".encode("utf-16"), "the raw bytes")
-  for data, note in (("paid\n".encode("utf-16-be"), "looks like UTF-16"), (b"\xff\xfe\x00binary\n", "looks like UTF-16"),
-                     ("paid\n".encode("utf-8-sig"), "byte order mark"), (b"paid\r\n", "CR LF")):
+  binary, begin = b"p\0a\0i\0d\0\n\xff\xfe\0\n", ends(nodes, "demo")
+  nodes.quorate("append", "demo", input=binary)
+  equal(nodes.quorate("read", "demo", *begin).stdout, binary, "lines that only resemble UTF-16")
+  for data, note in (("paid\n".encode("utf-8-sig"), "byte order mark"), (b"paid\r\n", "CR LF")):
     refused(nodes, OK, note, "append", "demo", data=data)
 
 

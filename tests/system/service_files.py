@@ -72,7 +72,7 @@ def follows(machines):
     machines.expect("web", 8001)
     instance = services.lookup(machines.api(1), "web")["127.0.0.1:8001"]
     equal((instance["owner"], instance["source"], instance["remove_after_ms"]), ("files", "files:1:web.json", 0), "it")
-    machines.save(1, "web.json", [{"service": "web", "port": 8002}, {"service": "заказы", "port": 8003}], "utf-16")
+    machines.save(1, "web.json", [{"service": "web", "port": 8002}, {"service": "заказы", "port": 8003}], "utf-8-sig")
     machines.expect("web", 8002)
     machines.expect("заказы", 8003)
 

@@ -72,9 +72,9 @@ def run(nodes, program, *arguments, directory=None, **environment):
 
 
 def configuration_as_it_is_saved(nodes):
-    """a file in UTF-16, with quotes, blanks and units: both programs read the same, by QUORATE_CONFIG"""
+    """a file from Windows, with quotes, blanks and units: both programs read the same, by QUORATE_CONFIG"""
     path = os.path.join(nodes.directory, "typed.ini")
-    with open(path, "w", encoding="utf-16", newline="\r\n") as out:
+    with open(path, "w", encoding="utf-8-sig", newline="\r\n") as out:
         out.write(TYPED % nodes.directory)
     for command in (("quorated", "--check"), ("quorate", "config", "show")):
         status, said = run(nodes, *command, QUORATE_CONFIG=path)

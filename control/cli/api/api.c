@@ -14,6 +14,7 @@
 #include "control/shared/base/json.h"
 #include "control/shared/token/secret.h"
 
+#include "dataplane/host/percent.h"
 #include "dataplane/keys/keys.h"
 
 #include <ctype.h>
@@ -240,15 +241,9 @@ enum ctl_exit ctl_api_find_nodes(struct ctl_options *options)
 
 struct ctl_api_name ctl_api_quote(const char *name)
 {
-	struct ctl_api_name quoted = {""};
-	size_t used = 0;
+	struct ctl_api_name quoted;
 
-	for (const char *at = name; *at != '\0' && used + 3 < sizeof(quoted.text); at++) {
-		unsigned char byte = (unsigned char)*at;
-
-		used += (size_t)sprintf(quoted.text + used,
-					isalnum(byte) || strchr("-._~", byte) ? "%c" : "%%%02X",
-					byte);
-	}
+	(void)dp_percent_encode(quoted.text, name, strnlen(name, (sizeof(quoted.text) - 1) / 3),
+				DP_PERCENT_UNRESERVED);
 	return quoted;
 }

@@ -74,11 +74,10 @@ char *ctl_credentials_subject(const char *cluster)
 
 static bool put(int fd, const char *name, const char *value)
 {
-	/* Older libraries know no quotes, so only a value that needs them gets them. */
-	const char *quote =
-		value != NULL && (strspn(value, "\"'") != 0 || strstr(value, " #") != NULL) ? "\""
-											    : "";
+	const char *quote = "";
 
+	if (value != NULL && (strspn(value, "\"'") != 0 || strstr(value, " #") != NULL))
+		quote = strstr(value, "\" ") == NULL ? "\"" : "'";
 	return value == NULL || dprintf(fd, "%s = %s%s%s\n", name, quote, value, quote) > 0;
 }
 

@@ -53,7 +53,7 @@ static bool begins_section(const char *line)
 {
 	size_t blank;
 
-	while ((blank = dp_config_blank(line)) != 0)
+	while ((blank = dp_text_blank(line)) != 0)
 		line += blank;
 	return *line == '[';
 }

@@ -8,6 +8,7 @@
 #include "control/cli/terminal/interrupt.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
+#include "control/shared/base/percent.h"
 #include "control/shared/base/plain.h"
 #include "control/shared/base/terminal.h"
 
@@ -79,12 +80,7 @@ static char *path_of(const struct ctl_arguments *arguments)
 	const char *at = arguments->path != NULL ? arguments->path : "";
 	char *path = ctl_heap_print("/v1/services/%s/call/", ctl_api_quote(arguments->name).text);
 
-	for (at += *at == '/'; *at != '\0'; at++) {
-		unsigned char byte = (unsigned char)*at;
-
-		ctl_heap_add(&path, byte <= ' ' || byte >= 0x7f || byte == '#' ? "%%%02X" : "%c",
-			     byte);
-	}
+	ctl_percent_add(&path, "", at + (*at == '/'), "!\"$%&'()*+,-./:;<=>?@[\\]^_`{|}~");
 	return path;
 }
 

@@ -7,6 +7,7 @@
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/token/secret.h"
+#include "dataplane/host/text.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,22 +20,25 @@
 static char *read_line(int fd, const char *source, const char *what)
 {
 	char *line = ctl_heap_take(CTL_SECRETS_MAX + 2, 1);
+	struct qr_span text;
 	size_t length = 0;
 	ssize_t got = 0;
 
 	while (length <= CTL_SECRETS_MAX && (got = read(fd, &line[length], 1)) == 1 &&
 	       line[length] != '\n' && line[length] != '\0')
 		length++;
+	text = (struct qr_span){(uint8_t *)line, length};
 	if (got < 0) {
 		ctl_complain("no %s from %s: %s", what, source, strerrordesc_np(errno));
+	} else if (!dp_text_skip_mark(&text)) {
+		ctl_complain("%s " DP_TEXT_UTF16, source);
 	} else if (length > CTL_SECRETS_MAX || (got == 1 && line[length] == '\0')) {
 		ctl_complain("%s holds no %s: give one line of text, of %d bytes at most", source,
 			     what, CTL_SECRETS_MAX);
 	} else {
-		length -= length > 0 && line[length - 1] == '\r';
-		line[length] = '\0';
-		if (strncmp(line, "\xef\xbb\xbf", 3) == 0) /* an editor's byte order mark */
-			memmove(line, line + 3, length - 2);
+		length = text.size_bytes - (text.size_bytes > 0 && line[length - 1] == '\r');
+		memmove(line, text.data, length);
+		explicit_bzero(line + length, CTL_SECRETS_MAX + 2 - length);
 		if (line[0] != '\0')
 			return line;
 		ctl_complain("no %s came from %s: give it as the first line", what, source);

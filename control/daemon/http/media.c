@@ -5,6 +5,7 @@
 
 #include "control/daemon/http/server.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,6 +28,31 @@ bool ctl_http_is_json(const char *type)
 	return ctl_http_is_type(type, "application/json") ||
 	       (length > strlen(JSON_SUFFIX) &&
 		ctl_http_is_type(type + length - strlen(JSON_SUFFIX), JSON_SUFFIX));
+}
+
+const char *ctl_http_charset(const char *type, char room[CTL_HTTP_CHARSET_BYTES])
+{
+	const char *at = type != NULL ? strcasestr(type, "charset=") : NULL;
+
+	if (at == NULL)
+		return NULL;
+	at += strlen("charset=");
+	at += *at == '"';
+	(void)snprintf(room, CTL_HTTP_CHARSET_BYTES, "%.*s", (int)strcspn(at, "\";" BLANKS), at);
+	return strcasecmp(room, "utf8") == 0 ? "UTF-8" : room;
+}
+
+bool ctl_http_is_wide(const char *type)
+{
+	static const char *const families[] = {"utf-16", "utf16", "utf-32", "utf32", "ucs"};
+	char room[CTL_HTTP_CHARSET_BYTES];
+	const char *charset = ctl_http_charset(type, room);
+
+	for (size_t i = 0; charset != NULL && i < sizeof(families) / sizeof(families[0]); i++) {
+		if (strcasestr(charset, families[i]) != NULL)
+			return true;
+	}
+	return charset != NULL && strcasecmp(charset, "unicode") == 0; /* Microsoft's UTF-16 */
 }
 
 static enum precision match(const char *range, const char *type)

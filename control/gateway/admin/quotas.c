@@ -7,6 +7,7 @@
 #include "control/shared/base/distinguished.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
+#include "dataplane/host/percent.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -165,7 +166,7 @@ static char *name_of(struct kafka_task *task, const struct kafka_quota_entity *e
 	bool is_id = is(entity->type, "client-id");
 	char subject[KAFKA_SUBJECT_BYTES];
 	struct qr_span name = entity->name;
-	char *text;
+	char encoded[3 * (CTL_QUOTA_NAME_MAX + 1) + 1];
 
 	if (name.data == NULL)
 		return ctl_heap_print("%s", is_id ? CTL_QUOTA_DEFAULT_ID : CTL_QUOTA_DEFAULT);
@@ -187,10 +188,9 @@ static char *name_of(struct kafka_task *task, const struct kafka_quota_entity *e
 			return NULL;
 		name = kafka_text(subject);
 	}
-	text = ctl_heap_print("%s", is_id ? CTL_QUOTA_ID_PREFIX : "");
-	for (size_t i = 0; i < name.size_bytes && i <= CTL_QUOTA_NAME_MAX; i++)
-		ctl_heap_add(&text, isalnum(name.data[i]) ? "%c" : "%%%02X", name.data[i]);
-	return text;
+	(void)dp_percent_encode(encoded, name.data,
+				qr_earlier(name.size_bytes, CTL_QUOTA_NAME_MAX + 1), "");
+	return ctl_heap_print("%s%s", is_id ? CTL_QUOTA_ID_PREFIX : "", encoded);
 }
 
 static void alter_entity(struct kafka_task *task, const struct kafka_quota_change *change,

@@ -11,11 +11,11 @@
 #include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "dataplane/host/clock.h"
+#include "dataplane/host/text.h"
 
 #define REUSE_MAX_S 300 /* after this long, the credential process runs again */
 
@@ -23,26 +23,18 @@ static enum qr_error read_file(const struct archive_credential_source *source,
 			       struct archive_credentials *credentials,
 			       struct store_problem *problem)
 {
-	char *text = credentials->file;
-	int fd = open(source->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	struct stat status = {0};
-	ssize_t size_bytes = fd < 0 || fstat(fd, &status) != 0
-				     ? -1
-				     : pread(fd, text, ARCHIVE_CREDENTIALS_BYTES, 0);
-	const char *why =
-		size_bytes < 0 ? strerrordesc_np(errno) : "it is not UTF-8 text below 64 KiB";
+	struct dp_text_file file;
 	unsigned line;
 
-	if (fd >= 0)
-		(void)close(fd);
-	if (size_bytes < 0 || size_bytes == ARCHIVE_CREDENTIALS_BYTES ||
-	    memchr(text, 0, (size_t)size_bytes)) {
-		return store_problem_set(problem, QR_DENIED,
-					 "cannot read the credentials %.150s: %s", source->path,
-					 why);
+	if (dp_text_read(open(source->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC),
+			 sizeof(credentials->file) - 1, &file) != QR_OK) {
+		return store_problem_set(problem, QR_DENIED, "the credentials file %.150s %s",
+					 source->path, file.problem);
 	}
-	text[size_bytes] = '\0';
-	line = archive_s3_parse_credentials(text, source->place->profile, credentials->values);
+	memcpy(credentials->file, file.text, strlen(file.text) + 1);
+	dp_text_fini(&file);
+	line = archive_s3_parse_credentials(credentials->file, source->place->profile,
+					    credentials->values);
 	if (line != 0) {
 		return store_problem_set(problem, QR_DENIED,
 					 "%.150s:%u: expected [PROFILE] or KEY = VALUE",
@@ -51,8 +43,8 @@ static enum qr_error read_file(const struct archive_credential_source *source,
 	if (credentials->values[ARCHIVE_KEY_ID][0] != '\0') /* as in AWS's tools, keys come first */
 		credentials->values[ARCHIVE_PROCESS] = "";
 	if (credentials->values[ARCHIVE_PROCESS][0] != '\0' &&
-	    ((status.st_mode & (S_IWGRP | S_IWOTH)) != 0 ||
-	     (status.st_uid != 0 && status.st_uid != geteuid()))) {
+	    ((file.status.st_mode & (S_IWGRP | S_IWOTH)) != 0 ||
+	     (file.status.st_uid != 0 && file.status.st_uid != geteuid()))) {
 		return store_problem_set(
 			problem, QR_DENIED,
 			"another user could change the credential_process of "

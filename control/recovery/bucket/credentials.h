@@ -22,7 +22,7 @@ struct archive_credential_source {
 /** The credentials for one request. The caller wipes them. */
 struct archive_credentials {
 	const char *values[ARCHIVE_CREDENTIALS]; /* each may be empty */
-	char file[ARCHIVE_CREDENTIALS_BYTES];
+	char file[ARCHIVE_CREDENTIALS_BYTES + 1];
 	char output[ARCHIVE_CREDENTIALS_BYTES];
 };
 

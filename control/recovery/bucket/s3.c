@@ -22,6 +22,7 @@
 #include "control/recovery/bucket/credentials.h"
 #include "dataplane/host/clock.h"
 #include "dataplane/host/loaded.h"
+#include "dataplane/host/percent.h"
 
 #define XML_MAX_BYTES ((size_t)16 << 20)
 #define FIRST_TRIES 4 /* until a request has succeeded, so that a wrong URL fails quickly */
@@ -370,9 +371,11 @@ static enum qr_error attempt(struct s3 *s3, struct request *request, const char 
 
 static void escape(struct archive_buffer *url, const char *plain, const char *value)
 {
+	char *end;
+
 	print(url, "%s", plain);
-	for (; *value != '\0'; value++)
-		print(url, strchr(ARCHIVE_PLAIN "~", *value) ? "%c" : "%%%02X", (uint8_t)*value);
+	end = (char *)archive_buffer_reserve(url, 3 * strlen(value) + 1);
+	url->size_bytes += dp_percent_encode(end, value, strlen(value), DP_PERCENT_UNRESERVED);
 }
 
 /** The query has the form that is signed: sorted and escaped. */

@@ -1,7 +1,8 @@
 /* The parsers of s3.h. They make no system calls. */
 #include "control/recovery/bucket/s3.h"
 
-#include <ctype.h>
+#include "dataplane/host/ini.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -10,7 +11,6 @@
 
 #define TIMEOUT_S 15
 #define TIMEOUT_MAX_S 3600
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define LIST "/ListBucketResult"
 
 const char *const archive_s3_credentials[] = {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY",
@@ -99,73 +99,28 @@ const char *archive_s3_parse_url(const char *url, struct archive_s3_place *place
 	return NULL;
 }
 
-/** Remove a comment, and surrounding blanks and quotes. */
-static char *trim(char *text)
-{
-	char *end = text += strspn(text, " \t\"'");
-
-	for (char *at = text; *at != '\0'; at++) {
-		if (at != text && strchr("#;", *at) != NULL && isblank((unsigned char)at[-1]))
-			break;
-		if (strchr(" \t\r\"'", *at) == NULL)
-			end = at + 1;
-	}
-	*end = '\0';
-	return text;
-}
-
-/** Returns the command if the line names a credential process. A shell reads its quotes. */
-static char *find_command(char *line)
-{
-	const char *key = archive_s3_credentials[ARCHIVE_PROCESS];
-
-	line += strspn(line, " \t");
-	if (strncasecmp(line, key, strlen(key)) != 0)
-		return NULL;
-	line += strlen(key);
-	line += strspn(line, " \t");
-	if (*line != '=' && *line != ':')
-		return NULL;
-	line[strcspn(line, "\r")] = '\0';
-	return line + 1 + strspn(line + 1, " \t");
-}
-
-/* The configuration's parser ends a line after 198 bytes, and a session token is longer. */
 unsigned archive_s3_parse_credentials(char *text, const char *profile,
 				      const char *values[ARCHIVE_CREDENTIALS])
 {
-	const char *line_end = strchr(text, '\n') != NULL ? "\n" : "\r";
 	const char *section = "default";
 
-	if (strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
-		text += strlen(BYTE_ORDER_MARK);
 	for (unsigned number = 1; text != NULL; number++) {
-		char *line = strsep(&text, line_end);
-		const char *command = find_command(line);
-		bool is_section;
-		const char *name;
+		const struct dp_ini_line line = dp_ini_split(strsep(&text, "\n"), true);
 
-		if (command != NULL) {
-			if (strcmp(section, profile) == 0)
-				values[ARCHIVE_PROCESS] = command;
-			continue;
-		}
-		line = trim(line);
-		is_section = line[0] == '[';
-		if (line[0] == '\0' || line[0] == '#' || line[0] == ';')
-			continue;
-		if (strncmp(line, "export", strlen("export")) == 0 &&
-		    isblank((unsigned char)line[strlen("export")]))
-			line += strlen("export");
-		name = trim(strsep(&line, is_section ? "]" : "=:") + is_section);
-		if (line == NULL)
+		if (line.kind == DP_INI_SECTION)
+			section = dp_ini_secret(line.name, "");
+		if (line.kind == DP_INI_MALFORMED || section == NULL)
 			return number;
-		if (is_section)
-			section = name;
-		for (unsigned i = 0; i < ARCHIVE_PROCESS; i++) {
-			if (strcmp(section, profile) == 0 &&
-			    strcasecmp(name, archive_s3_credentials[i]) == 0)
-				values[i] = trim(line);
+		if (line.kind != DP_INI_PAIR || strcmp(section, profile) != 0)
+			continue;
+		for (unsigned i = 0; i < ARCHIVE_CREDENTIALS; i++) {
+			if (strcasecmp(line.name, archive_s3_credentials[i]) != 0)
+				continue;
+			/* A shell reads the quotes and the comment of a command. */
+			values[i] =
+				i == ARCHIVE_PROCESS ? line.rest : dp_ini_secret(line.rest, "#;");
+			if (values[i] == NULL)
+				return number;
 		}
 	}
 	return 0;

@@ -8,6 +8,7 @@
 #include "dataplane/host/loaded.h"
 
 #include "consensus/base/verify_result.h"
+#include "control/shared/base/percent.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -167,18 +168,6 @@ void ctl_curl_answer_fini(struct ctl_curl_answer *answer)
 
 void ctl_curl_form_add(char **form, const char *name, const char *value)
 {
-	static const char unreserved[] = /* RFC 3986 section 2.3 */
-		"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~";
-	char *escaped = ctl_heap_take(3 * strlen(value) + 1, 1);
-	char *out = escaped;
-
-	for (const char *at = value; *at != '\0'; at++) {
-		if (strchr(unreserved, *at) != NULL) {
-			*out++ = *at;
-		} else {
-			out += snprintf(out, 4, "%%%02X", (unsigned char)*at);
-		}
-	}
-	ctl_heap_add(form, "%s%s=%s", *form != NULL ? "&" : "", name, escaped);
-	free(escaped);
+	ctl_heap_add(form, "%s%s", *form != NULL ? "&" : "", name);
+	ctl_percent_add(form, "=", value, DP_PERCENT_UNRESERVED);
 }

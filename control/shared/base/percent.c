@@ -10,6 +10,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+void ctl_percent_add(char **text, const char *before, const char *value, const char *plain)
+{
+	char *encoded = ctl_heap_take(3 * strlen(value) + 1, 1);
+
+	(void)dp_percent_encode(encoded, value, strlen(value), plain);
+	ctl_heap_add(text, "%s%s", before, encoded);
+	free(encoded);
+}
+
 static int hex_digit(char digit)
 {
 	if (digit >= '0' && digit <= '9')

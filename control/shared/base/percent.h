@@ -5,6 +5,8 @@
 #ifndef CTL_BASE_PERCENT_H
 #define CTL_BASE_PERCENT_H
 
+#include "dataplane/host/percent.h"
+
 #include <jansson.h>
 #include <stdbool.h>
 
@@ -13,6 +15,8 @@ enum ctl_percent_rule {
 	CTL_PERCENT_ANY,   /* control characters too, but for 0 */
 };
 
+/** Add `before` and the encoded `value` to a text of the heap. See dp_percent_encode. */
+void ctl_percent_add(char **text, const char *before, const char *value, const char *plain);
 /**
  * A segment of a path.
  * @param text  takes `size_bytes` and a zero at most; it may be `segment`.

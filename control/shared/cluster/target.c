@@ -120,7 +120,7 @@ static enum ctl_exit check_endpoints(const char *list)
 	char *word;
 
 	for (char *rest = copy; result == CTL_EXIT_OK && (word = strsep(&rest, ",")) != NULL;) {
-		word = dp_config_trim(word); /* "a:1, b:2" */
+		word = dp_text_trim(word); /* "a:1, b:2" */
 		if (++count > CTL_TARGET_NODES_MAX) {
 			ctl_complain("more than %u endpoints: a few are enough",
 				     CTL_TARGET_NODES_MAX);

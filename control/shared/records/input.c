@@ -11,6 +11,7 @@
 #include "control/shared/records/moment.h"
 
 #include "dataplane/config/keys.h"
+#include "dataplane/host/text.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -18,8 +19,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define UTF8_MARK "\xef\xbb\xbf"
-#define CONVERT_UTF16 "convert the input with 'iconv -f UTF-16 -t UTF-8'"
 #define JSON_BYTES_PER_BYTE 14	     /* an empty header takes 2 bytes, and 27 as JSON */
 #define JSON_FRAME_BYTES (64u << 10) /* the members' names */
 #define EXACT_MAX 0x1p53	     /* a double holds every integer below this */
@@ -361,11 +360,6 @@ static bool parse_text(struct ctl_input *input, struct qr_span line)
 						 : parse_keyed(input, line);
 }
 
-static bool starts_with(struct qr_span line, const char *mark)
-{
-	return line.size_bytes >= strlen(mark) && memcmp(line.data, mark, strlen(mark)) == 0;
-}
-
 static bool is_blank(struct qr_span line)
 {
 	for (size_t i = 0; i < line.size_bytes; i++) {
@@ -375,39 +369,23 @@ static bool is_blank(struct qr_span line)
 	return true;
 }
 
-/* True if the line has `least` or more ASCII characters in UTF-16, and they fill half of it. */
-static bool has_utf16_ascii(struct qr_span line, size_t least)
-{
-	size_t counts[2] = {0}; /* little-endian, big-endian */
-	size_t count;
-
-	for (size_t i = 0; i + 1 < line.size_bytes; i += 2) {
-		counts[0] += isprint(line.data[i]) && line.data[i + 1] == 0;
-		counts[1] += line.data[i] == 0 && isprint(line.data[i + 1]);
-	}
-	count = counts[0] > counts[1] ? counts[0] : counts[1];
-	return count >= least && 2 * count >= line.size_bytes / 2;
-}
-
 /*
- * Look at the first line. Cutting UTF-16 at newline bytes garbles every record, so it is refused.
- * But a plain line may hold any bytes, and gets only a note unless the evidence is clear.
+ * Look for a byte order mark in the first line. Cutting UTF-16 at newline bytes would garble every
+ * record, so it is refused. A plain line is stored unchanged, even with the mark of UTF-8.
  */
-static bool check_encoding(struct ctl_input *input, struct qr_span line)
+static bool check_encoding(struct ctl_input *input, struct qr_span *line)
 {
-	bool has_mark = starts_with(line, "\xff\xfe") || starts_with(line, "\xfe\xff");
+	struct qr_span text = *line;
 
 	if (input->is_plain && input->is_raw)
 		return true;
-	if (has_mark && !input->is_plain)
-		return refuse(input, "is UTF-16: " CONVERT_UTF16);
-	if (has_mark && has_utf16_ascii(line, 2))
-		return refuse(input, "is UTF-16: " CONVERT_UTF16 ", or keep its bytes with --raw");
-	if (has_mark || has_utf16_ascii(line, 4)) {
-		input->note =
-			"the input looks like UTF-16, and was cut at its newline bytes: if it "
-			"is text, " CONVERT_UTF16;
-	} else if (input->is_plain && starts_with(line, UTF8_MARK)) {
+	if (!dp_text_skip_mark(&text)) {
+		return refuse(input, DP_TEXT_UTF16 "%s",
+			      input->is_plain ? ", or keep its bytes with --raw" : "");
+	}
+	if (!input->is_plain) {
+		*line = text;
+	} else if (text.data != line->data) {
 		input->note = "the input starts with a byte order mark, and the first value keeps "
 			      "it ('tail -c +4' removes it from the input)";
 	}
@@ -432,12 +410,10 @@ enum qr_error ctl_input_parse_slowly(struct ctl_input *input, struct qr_span lin
 	}
 	input->is_plain = !choices->is_json && choices->separator.size_bytes == 0 &&
 			  choices->key_field == NULL;
-	if (is_first && !check_encoding(input, line))
+	if (is_first && !check_encoding(input, &line))
 		return QR_MALFORMED;
 	if (input->is_plain)
 		return ctl_input_take_plain(input, line);
-	if (is_first && starts_with(line, UTF8_MARK))
-		line = (struct qr_span){.data = line.data + 3, .size_bytes = line.size_bytes - 3};
 	if (parse_text(input, line))
 		return QR_OK;
 	return is_blank(line) ? QR_AGAIN : QR_MALFORMED;

@@ -1,5 +1,5 @@
 /*
- * From the bytes that an editor saved to registrations. A file counts as a whole or not at all.
+ * From the text of a file to registrations. A file counts as a whole or not at all.
  * Owns nothing.
  */
 #include "control/shared/services/document.h"
@@ -8,83 +8,17 @@
 #include "control/shared/base/json.h"
 #include "control/shared/registry/instance.h"
 
-#include <iconv.h>
 #include <stdlib.h>
 
-#define UTF8_MARK "\xef\xbb\xbf"
 #define SPACES " \t\r\n"
-
-/* ---- text ---- */
-
-/*
- * JSON begins with ASCII or a byte order mark, so its first bytes name the encoding: RFC 4627 §3.
- */
-static const char *encoding_of(struct qr_span bytes)
-{
-	const uint8_t *at = bytes.data;
-
-	if (bytes.size_bytes < 4)
-		return NULL;
-	if (at[0] == 0 && at[1] == 0)
-		return at[3] != 0 ? "UTF-32BE" : NULL;
-	if (at[0] == 0 || (at[0] == 0xfe && at[1] == 0xff))
-		return "UTF-16BE";
-	if (at[1] == 0 || (at[0] == 0xff && at[1] == 0xfe))
-		return at[2] == 0 && at[3] == 0 ? "UTF-32LE" : "UTF-16LE";
-	return NULL;
-}
 
 static unsigned line_at(const char *text, const char *place)
 {
 	unsigned line = 1;
 
 	for (; text < place; text++)
-		line += text[0] == '\n' || (text[0] == '\r' && text[1] != '\n');
+		line += text[0] == '\n';
 	return line;
-}
-
-/* @param text  takes twice the bytes. @return false: it stops at what is not of this encoding. */
-static bool convert(struct qr_span bytes, const char *encoding, char *text, size_t *ret_bytes)
-{
-	iconv_t converter = iconv_open("UTF-8", encoding);
-	char *from = memcpy(ctl_heap_take(bytes.size_bytes, 1), bytes.data, bytes.size_bytes);
-	char *next = from;
-	char *end = text;
-	size_t room_bytes = 2 * bytes.size_bytes;
-
-	if ((intptr_t)converter != -1) {
-		(void)iconv(converter, &next, &bytes.size_bytes, &end, &room_bytes);
-		(void)iconv_close(converter);
-	}
-	free(from);
-	*ret_bytes = (size_t)(end - text);
-	return bytes.size_bytes == 0;
-}
-
-/* UTF-8 without a byte order mark and without zeros, to free(); or NULL and the problem. */
-static char *text_of(struct qr_span bytes, char **ret_problem)
-{
-	const char *encoding = encoding_of(bytes);
-	char *text = ctl_heap_take(2 * bytes.size_bytes + sizeof(UTF8_MARK), 1);
-	size_t size_bytes = bytes.size_bytes;
-
-	if (encoding == NULL && size_bytes > 0)
-		memcpy(text, bytes.data, size_bytes);
-	if (encoding != NULL && !convert(bytes, encoding, text, &size_bytes)) {
-		*ret_problem = ctl_heap_print("line %u: the file begins as %s, but is not valid "
-					      "%s here; save it as UTF-8",
-					      line_at(text, text + size_bytes), encoding, encoding);
-	} else if (strlen(text) != size_bytes) {
-		*ret_problem = ctl_heap_print("line %u: the file has a zero byte, so it is damaged "
-					      "or not text; save it again as UTF-8",
-					      line_at(text, text + strlen(text)));
-	} else {
-		if (strncmp(text, UTF8_MARK, strlen(UTF8_MARK)) == 0)
-			memset(text, ' ', strlen(UTF8_MARK));
-		return text;
-	}
-	free(text);
-	return NULL;
 }
 
 /* ---- JSON ---- */
@@ -241,14 +175,12 @@ static json_t *take_all(const char *text, json_t *value, const struct ctl_files_
 	return normals;
 }
 
-json_t *ctl_files_document_read(struct qr_span bytes, const struct ctl_files_machine *machine,
+json_t *ctl_files_document_read(const char *text, const struct ctl_files_machine *machine,
 				char **ret_problem)
 {
-	char *text = text_of(bytes, ret_problem);
-	json_t *value = text != NULL ? parse(text, ret_problem) : NULL;
+	json_t *value = parse(text, ret_problem);
 	json_t *normals = value != NULL ? take_all(text, value, machine, ret_problem) : NULL;
 
 	json_decref(value);
-	free(text);
 	return normals;
 }

@@ -1,6 +1,5 @@
 /*
- * One file of the directory: a registration, a list of them, or {"instances": [...]}, in UTF-8,
- * UTF-16 or UTF-32. No I/O.
+ * One file of the directory: a registration, a list of them, or {"instances": [...]}. No I/O.
  */
 #ifndef CTL_SERVICES_FILES_DOCUMENT_H
 #define CTL_SERVICES_FILES_DOCUMENT_H
@@ -23,7 +22,7 @@ struct ctl_files_machine {
  * @param ret_problem  "line N: cause; next step", to free(), if NULL is returned.
  * @return a list of normal forms (ctl_registration_check), each instance once.
  */
-json_t *ctl_files_document_read(struct qr_span bytes, const struct ctl_files_machine *machine,
+json_t *ctl_files_document_read(const char *text, const struct ctl_files_machine *machine,
 				char **ret_problem);
 
 #endif

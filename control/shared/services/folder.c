@@ -7,6 +7,7 @@
 
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
+#include "dataplane/host/text.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -75,36 +76,13 @@ static char *list(DIR *directory, json_t *stamps)
 			  : NULL;
 }
 
-/* @return the problem, to free(); or NULL. */
-static char *load(int file, uint8_t *room, size_t *ret_bytes)
-{
-	struct stat status;
-	size_t size_bytes = 0;
-	ssize_t got = 0;
-
-	if (fstat(file, &status) != 0 || !S_ISREG(status.st_mode)) {
-		return ctl_heap_print(
-			"it is not a regular file; the daemon reads no subdirectories");
-	}
-	while ((got = read(file, room + size_bytes, CTL_FILES_FILE_MAX + 1 - size_bytes)) > 0)
-		size_bytes += (size_t)got;
-	if (got < 0)
-		return ctl_heap_print("%s; check its file system", strerrordesc_np(errno));
-	if (size_bytes > CTL_FILES_FILE_MAX) {
-		return ctl_heap_print("it has more than %zu MiB; split it",
-				      CTL_FILES_FILE_MAX >> 20);
-	}
-	*ret_bytes = size_bytes;
-	return NULL;
-}
-
 /* As ctl_files_document_read. */
 static json_t *read_file(const struct ctl_files_folder *folder, int directory, const char *name,
 			 char **ret_problem)
 {
 	json_t *instances = NULL;
-	size_t size_bytes = 0;
-	uint8_t *room;
+	struct dp_text_file content;
+	struct stat status;
 	int file;
 
 	if (!ends_in(name, ".json")) {
@@ -127,14 +105,16 @@ static json_t *read_file(const struct ctl_files_folder *folder, int directory, c
 						       : "if it is a link, correct its target");
 		return NULL;
 	}
-	room = ctl_heap_resize(NULL, CTL_FILES_FILE_MAX + 1, 1);
-	*ret_problem = load(file, room, &size_bytes);
-	(void)close(file);
-	if (*ret_problem == NULL) {
-		instances = ctl_files_document_read((struct qr_span){room, size_bytes},
-						    &folder->machine, ret_problem);
+	if (fstat(file, &status) != 0 || !S_ISREG(status.st_mode)) {
+		*ret_problem = ctl_heap_print(
+			"it is not a regular file; the daemon reads no subdirectories");
+		(void)close(file);
+	} else if (dp_text_read(file, CTL_FILES_FILE_MAX, &content) != QR_OK) {
+		*ret_problem = ctl_heap_print("it %s", content.problem);
+	} else {
+		instances = ctl_files_document_read(content.text, &folder->machine, ret_problem);
+		dp_text_fini(&content);
 	}
-	free(room);
 	return instances;
 }
 

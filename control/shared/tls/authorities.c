@@ -11,6 +11,7 @@
 #include "control/shared/base/heap.h"
 
 #include "consensus/base/assert.h"
+#include "dataplane/host/text.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -447,14 +448,13 @@ static struct ctl_authorities *create(json_t *revoked, json_t *revoked_names)
 struct ctl_authorities *ctl_authorities_parse(struct qr_span text, char **ret_problem)
 {
 	struct ctl_authorities *authorities = create(json_object(), json_object());
-	char *copy = ctl_heap_print("%.*s", (int)text.size_bytes, (const char *)text.data);
+	char *copy = ctl_heap_take(text.size_bytes + 1, 1);
+	const char *problem = dp_text_decode(text, copy);
 	struct parser parser = {
 		.at = copy, .line = 1, .blocks = ctl_heap_take(1, sizeof(struct block))};
 
-	if (strlen(copy) != text.size_bytes) {
-		parser.problem = ctl_heap_print(
-			"it has binary data, such as DER or UTF-16: convert it to PEM in ASCII");
-	}
+	if (problem != NULL)
+		parser.problem = ctl_heap_print("it %s; it must be PEM, and not DER", problem);
 	if (parser.problem != NULL || !read_blocks(&parser) || !add_lists(&parser, authorities) ||
 	    !add_authorities(&parser, authorities)) {
 		QR_ASSERT(parser.problem != NULL);

@@ -4,13 +4,13 @@
 #include "dataplane/client/http/response.h"
 
 #include "dataplane/client/internal/call.h"
+#include "dataplane/host/percent.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
 #define HEAD_MAX ((size_t)256 << 10)
-#define UNRESERVED "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~"
 
 /* ---- bytes ---- */
 
@@ -45,10 +45,9 @@ void dp_bytes_add_quoted(struct dp_bytes *bytes, const char *plain, const char *
 		return;
 	dp_bytes_add_text(bytes, plain);
 	for (; *text != '\0'; text++) {
-		char piece[4] = {*text};
+		char piece[4];
 
-		if (strchr(UNRESERVED, *text) == NULL)
-			(void)snprintf(piece, sizeof(piece), "%%%02X", (unsigned char)*text);
+		(void)dp_percent_encode(piece, text, 1, DP_PERCENT_UNRESERVED);
 		dp_bytes_add_text(bytes, piece);
 	}
 }

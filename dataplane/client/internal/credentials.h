@@ -51,11 +51,11 @@ void dp_credentials_fini(struct dp_credentials *credentials);
 bool dp_credentials_have_secret(const struct dp_credentials *credentials);
 
 /**
- * Set what the text of a file says. After an error some may be set.
+ * Set what the decoded text of a file says, and overwrite that text. After an error some are set.
  * Errors: QR_CONFIG, with the line from 1; QR_NO_MEMORY.
  */
-QR_MUST_USE enum qr_error dp_credentials_parse(struct dp_credentials *credentials,
-					       struct qr_span text, uint32_t *ret_line);
+QR_MUST_USE enum qr_error dp_credentials_parse(struct dp_credentials *credentials, char *text,
+					       uint32_t *ret_line);
 /**
  * The same of a file, which must not be open to all users.
  * Errors: QR_NOT_FOUND; QR_CONFIG; QR_IO; QR_NO_MEMORY.

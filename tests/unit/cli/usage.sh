@@ -118,7 +118,7 @@ machines() {
 machines 10.0.0.1 10.0.0.2 10.0.0.2
 expect 'a majority on one machine' 0 'nodes 2,3 are on the same machine' config check machines.ini
 expect 'problems as JSON' 2 '"line": 5' config check bad.ini -o json
-expect 'a configuration that is no file' 2 'reading failed: is it a file?' config check .
+expect 'a configuration that is no file' 2 'cannot be read: Is a directory' config check .
 printf '[services]\ndirectory = %s/services\n' "$work" | cat good.ini - >services.ini
 expect 'a missing directory of services is named' 0 'services was not checked' config check services.ini
 mkdir services

@@ -134,7 +134,7 @@ static void what_is_no_key_file_is_told_without_its_text(void **state)
 	memset(large, '\n', sizeof(large));
 	memcpy(large + DP_KEYS_FILE_MAX - sizeof(KEY), KEY, sizeof(KEY) - 1);
 	write_file(large, sizeof(large));
-	assert_refused(QR_CONFIG, "more than 8192 bytes");
+	assert_refused(QR_CONFIG, "more than 8 KiB");
 	write_file(large, DP_KEYS_FILE_MAX);
 	assert_int_equal(dp_keys_load(path, &ring, &problem), QR_OK);
 	assert_int_equal(chmod(path, 0640), 0);

@@ -11,7 +11,7 @@ static void a_key_is_read_however_it_was_saved(void **state)
 		SAMPLE_KEY,
 		SAMPLE_KEY "\n",
 		"# keys\r" SAMPLE_KEY "\r",
-		"\xef\xbb\xbf# keys\r\n\r\n \t" SAMPLE_KEY " # ours\r\n",
+		"# keys\r\n\r\n \t" SAMPLE_KEY " # ours\r\n",
 		"000102030405060708090A0B0C0D0E0F101112131415161718191A1B1C1D1E1F",
 	};
 	uint32_t line;

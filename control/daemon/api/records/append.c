@@ -140,8 +140,16 @@ bool ctl_records_parse(const struct ctl_http_call *call, struct ctl_body *body)
 {
 	const struct qr_span bytes = {(const uint8_t *)call->request->raw,
 				      call->request->raw_bytes};
+	const char *type = ctl_http_header(call->request, "Content-Type");
 	enum qr_error error;
 
+	if (body->type != CTL_BODY_BINARY && ctl_http_is_wide(type)) {
+		ctl_http_problem(call->answer, 415, "type-unknown",
+				 "convert the body to UTF-8, or send application/octet-stream for "
+				 "one record",
+				 "a body of the type '%.64s' cannot be cut into records", type);
+		return false;
+	}
 	body->reserve = reserve;
 	body->context = call;
 	error = ctl_body_parse(body, bytes);

@@ -9,13 +9,13 @@
 #include "control/shared/base/json_size.h"
 #include "control/shared/base/surrogates.h"
 #include "dataplane/client/internal/records.h"
+#include "dataplane/host/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define BATCH_MAX_BYTES ((size_t)16 << 20) /* with the query's key and headers in every record */
-#define UTF8_MARK "\xef\xbb\xbf"	   /* which a reader of JSON may ignore: RFC 8259 8.1 */
 /* A byte is copied to replace surrogates, by the lexer, into the tree, to decode, and to store. */
 #define COPIES 5
 #define ENVELOPE_TREE_BYTES ((size_t)64 << 20)		       /* room for about 87,000 headers */
@@ -260,9 +260,10 @@ enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes)
 	enum qr_error error = QR_OK;
 	uint8_t *lines = NULL;
 
+	/* A reader of JSON may ignore the mark of UTF-8: RFC 8259 §8.1. */
 	if ((body->type == CTL_BODY_JSON || body->type == CTL_BODY_NDJSON) &&
-	    bytes.size_bytes >= 3 && memcmp(bytes.data, UTF8_MARK, 3) == 0)
-		bytes = (struct qr_span){bytes.data + 3, bytes.size_bytes - 3};
+	    !dp_text_skip_mark(&bytes))
+		return refuse(body, QR_MALFORMED, 1, DP_TEXT_UTF16);
 	if (body->type == CTL_BODY_JSON) {
 		lines = ctl_heap_take(2 * bytes.size_bytes + 1, 1);
 		bytes = (struct qr_span){lines, flatten(bytes, lines)};

@@ -13,6 +13,7 @@
 #include "control/daemon/services/health/health.h"
 #include "control/daemon/services/reach/reach.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/base/percent.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -296,16 +297,6 @@ json_t *ctl_services_register(const struct ctl_http_call *call, const char *serv
 	return registered;
 }
 
-static void add_segment(char **url, const char *before, const char *name)
-{
-	ctl_heap_add(url, "%s", before);
-	for (const unsigned char *at = (const unsigned char *)name; *at != '\0'; at++) {
-		bool is_plain = *at < 0x80 && (isalnum(*at) || strchr("-._~:", *at) != NULL);
-
-		ctl_heap_add(url, is_plain ? "%c" : "%%%02X", *at);
-	}
-}
-
 void ctl_services_put_instance(const struct ctl_http_call *call)
 {
 	const struct ctl_http_request *request = call->request;
@@ -319,8 +310,9 @@ void ctl_services_put_instance(const struct ctl_http_call *call)
 	if (strcmp(ctl_json_word(registered, "result"), "created") != 0 ||
 	    ctl_http_flag(request, "dry_run"))
 		return;
-	add_segment(&url, "/v1/services/", request->parts[0]);
-	add_segment(&url, "/instances/", ctl_json_word(registered, "id"));
+	ctl_percent_add(&url, "/v1/services/", request->parts[0], DP_PERCENT_UNRESERVED ":");
+	ctl_percent_add(&url, "/instances/", ctl_json_word(registered, "id"),
+			DP_PERCENT_UNRESERVED ":");
 	call->answer->status = 201;
 	ctl_http_answer_header(call->answer, "Location", url);
 	free(url);

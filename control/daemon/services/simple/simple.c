@@ -5,6 +5,7 @@
 #include "control/daemon/api/routes.h"
 
 #include "control/daemon/gate/life.h"
+#include "control/daemon/http/media.h"
 #include "control/daemon/http/text.h"
 #include "control/daemon/services/routes/handlers.h"
 #include "control/daemon/services/routes/monitor.h"
@@ -15,7 +16,6 @@
 #include <stdlib.h>
 
 #define XML "text/xml; charset=utf-8"
-#define CHARSET_MAX 40
 
 /* The first rows of the routes, too. */
 enum { REGISTER, LOOKUP, CALL, MONITOR, ACTIONS };
@@ -68,19 +68,6 @@ static void get_monitor(const struct ctl_http_call *call)
 
 /* ---- SOAP ---- */
 
-static const char *charset_of(const struct ctl_http_request *request, char room[CHARSET_MAX])
-{
-	const char *type = ctl_http_header(request, "Content-Type");
-	const char *at = type != NULL ? strcasestr(type, "charset=") : NULL;
-
-	if (at == NULL)
-		return NULL;
-	at += strlen("charset=");
-	at += *at == '"';
-	(void)snprintf(room, CHARSET_MAX, "%.*s", (int)strcspn(at, "\"; \t"), at);
-	return strcasecmp(room, "utf8") == 0 ? "UTF-8" : room;
-}
-
 /* A fault has the status 500, whatever its cause: SOAP 1.1 §6.2. Takes `xml` over. */
 static void answer_xml(struct ctl_http_answer *answer, char *xml)
 {
@@ -98,10 +85,10 @@ static void post_soap(const struct ctl_http_call *call)
 	struct ctl_http_request request = *call->request;
 	struct ctl_http_answer *answer = call->answer;
 	const struct ctl_http_call inner = {call->daemon, &request, answer};
-	char charset[CHARSET_MAX];
+	char charset[CTL_HTTP_CHARSET_BYTES];
 	struct ctl_soap_request soap = ctl_soap_read(
 		operations, (struct qr_span){(const uint8_t *)request.raw, request.raw_bytes},
-		charset_of(&request, charset));
+		ctl_http_charset(ctl_http_header(&request, "Content-Type"), charset));
 
 	if (soap.operation == NULL) {
 		ctl_http_problem(answer, 400, "bad-argument",

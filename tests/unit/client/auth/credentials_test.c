@@ -4,6 +4,7 @@
 #include "dataplane/client/auth/daemon_address.h"
 #include "dataplane/client/auth/ticket_request.h"
 #include "dataplane/client/quorate.h"
+#include "dataplane/host/text.h"
 #include "tests/unit/unit.h"
 
 #include <stdio.h>
@@ -15,8 +16,11 @@
 
 static enum qr_error parse(struct dp_credentials *credentials, const char *text, uint32_t *ret_line)
 {
-	return dp_credentials_parse(
-		credentials, (struct qr_span){(const uint8_t *)text, strlen(text)}, ret_line);
+	char decoded[128];
+
+	assert_true(strlen(text) < sizeof(decoded));
+	assert_null(dp_text_decode((struct qr_span){(const uint8_t *)text, strlen(text)}, decoded));
+	return dp_credentials_parse(credentials, decoded, ret_line);
 }
 
 static void a_file_is_lines_of_names_and_values(void **state)

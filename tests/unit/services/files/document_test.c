@@ -5,7 +5,6 @@
 
 #include "control/shared/base/json.h"
 
-#include <iconv.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -23,11 +22,10 @@ static const char *refuse_port_1(const void *context, const char *address, uint1
 
 static const struct ctl_files_machine machine = {"10.0.0.1", refuse_port_1, NULL};
 
-static void expect_web(const void *bytes, size_t size_bytes)
+static void expect_web(const char *text)
 {
 	char *problem = NULL;
-	json_t *instances =
-		ctl_files_document_read((struct qr_span){bytes, size_bytes}, &machine, &problem);
+	json_t *instances = ctl_files_document_read(text, &machine, &problem);
 	const json_t *web = json_array_get(instances, 0);
 
 	if (problem != NULL)
@@ -39,11 +37,11 @@ static void expect_web(const void *bytes, size_t size_bytes)
 	json_decref(instances);
 }
 
-static void expect_problem(struct qr_span bytes, const char *line, const char *cause)
+static void expect_problem(const char *text, const char *line, const char *cause)
 {
 	char *problem = NULL;
 
-	assert_null(ctl_files_document_read(bytes, &machine, &problem));
+	assert_null(ctl_files_document_read(text, &machine, &problem));
 	if (strstr(problem, line) == NULL || strstr(problem, cause) == NULL)
 		fail_msg("'%s' lacks '%s' or '%s'", problem, line, cause);
 	free(problem);
@@ -56,32 +54,7 @@ static void shapes(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
-		expect_web(texts[i], strlen(texts[i]));
-}
-
-static void encodings(void **state)
-{
-	static const char *const names[] = {"UTF-8", "UTF-16LE", "UTF-16BE", "UTF-32LE",
-					    "UTF-32BE"};
-
-	(void)state;
-	for (size_t i = 0; i < 2 * sizeof(names) / sizeof(names[0]); i++) {
-		iconv_t converter = iconv_open(names[i / 2], "UTF-8");
-		char text[] = "\xef\xbb\xbf" WEB;
-		char *from = text + (i % 2) * 3;
-		size_t from_bytes = strlen(from);
-		char room[256];
-		char *to = room;
-		size_t room_bytes = sizeof(room);
-
-		assert_int_equal(iconv(converter, &from, &from_bytes, &to, &room_bytes), 0);
-		assert_int_equal(iconv_close(converter), 0);
-		expect_web(room, (size_t)(to - room));
-		if (i >= 2) {
-			expect_problem((struct qr_span){(uint8_t *)room, (size_t)(to - room) - 1},
-				       "line 1", names[i / 2]);
-		}
-	}
+		expect_web(texts[i]);
 }
 
 static void mistakes(void **state)
@@ -89,7 +62,7 @@ static void mistakes(void **state)
 	static const char *const rows[][3] = {
 		{" \n", "line 1", "empty"},
 		{"{\n\"service\": \"gr\xf6\xdf\"}", "line 2", "save it as UTF-8"},
-		{"{\r\"service\": \"a\",\r\"port\": 80,\r}", "line 4", "remove the comma"},
+		{"{\n\"service\": \"a\",\n\"port\": 80,\n}", "line 4", "remove the comma"},
 		{"{\n// the shop\n}", "line 2", "no comments"},
 		{"```json\n" WEB, "line 1", "code fence"},
 		{"{'service': 'a'}", "line 1", "straight double quotes"},
@@ -113,11 +86,8 @@ static void mistakes(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		expect_problem((struct qr_span){(const uint8_t *)rows[i][0], strlen(rows[i][0])},
-			       rows[i][1], rows[i][2]);
+		expect_problem(rows[i][0], rows[i][1], rows[i][2]);
 	}
-	expect_problem((struct qr_span){(const uint8_t *)WEB "\n", sizeof(WEB) + 1}, "line 2",
-		       "zero byte");
 }
 
 static void no_beginning_of_a_file_counts(void **state)
@@ -126,14 +96,13 @@ static void no_beginning_of_a_file_counts(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < strlen(text); i++)
-		expect_problem((struct qr_span){(const uint8_t *)text, i}, "line 1", "");
+		expect_problem(strndupa(text, i), "line 1", "");
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(shapes),
-		cmocka_unit_test(encodings),
 		cmocka_unit_test(mistakes),
 		cmocka_unit_test(no_beginning_of_a_file_counts),
 	};

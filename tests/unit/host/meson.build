@@ -1,0 +1,3 @@
+unit_tests += {
+  'host/text': {'deps': [qr_host_dep]},
+}
