@@ -37,7 +37,7 @@ struct options {
 	uint32_t loop_count;
 	uint64_t initial_delay_ms;
 	bool auto_create;
-	enum kafka_uncommitted uncommitted;
+	bool is_strict;
 	qr_ns retention_ns;
 	qr_ns transaction_max_ns;
 	const char *certificate;
@@ -86,8 +86,7 @@ static void read_uncommitted(void *field, char *text, struct argp_state *state)
 
 	if (!is_strict && strcmp(text, "kafka") != 0)
 		ctl_usage_refuse(state, "--read-uncommitted: give 'kafka' or 'strict'");
-	*(enum kafka_uncommitted *)field =
-		is_strict ? KAFKA_UNCOMMITTED_STRICT : KAFKA_UNCOMMITTED_KAFKA;
+	*(bool *)field = is_strict;
 }
 
 static void read_transaction_max(void *field, char *text, struct argp_state *state)
@@ -140,9 +139,8 @@ static void read_options(int argc, char **argv, struct options *options)
 		 "Delete the offsets of a group that has been empty this long; default: 7d",
 		 offsetof(struct options, retention_ns), read_retention},
 		{"read-uncommitted", 0, "MODE",
-		 "kafka: such consumers get undecided records; strict: they wait. Default: kafka, "
-		 "but strict in a cluster that was upgraded from 0.4.0",
-		 offsetof(struct options, uncommitted), read_uncommitted},
+		 "kafka: such consumers get undecided records; strict: they wait. Default: kafka",
+		 offsetof(struct options, is_strict), read_uncommitted},
 		{"transaction-max-timeout", 0, "TIME",
 		 "The longest transaction.timeout.ms of a producer, up to 7d; default: 1h",
 		 offsetof(struct options, transaction_max_ns), read_transaction_max},
@@ -358,7 +356,7 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 			.config = config,
 			.policy = options->policy,
 			.creates_topics = options->auto_create,
-			.uncommitted = options->uncommitted,
+			.is_strict = options->is_strict,
 			.transaction_max_ns = options->transaction_max_ns,
 			.groups.retention_ns = options->retention_ns,
 			.client = start_client(config, node->node, is_secured),

@@ -21,7 +21,7 @@ static const char *const profile_words[] = {"dev", "lab", "bare-metal", NULL};
 static const char *const idle_words[] = {"adaptive", "poll", "thrifty", NULL};
 static const char *const link_words[] = {"ring",   "memif", "host", "af_packet",
 					 "af_xdp", "pci",   NULL};
-/* The default is empty, and so is not printed: older releases would refuse the key. */
+/* The default is empty, and so a node with one device prints no bond. */
 static const char *const bond_words[] = {"", "active-backup", "lacp", NULL};
 static const char *const mode_words[] = {"off", "both", "required", NULL};
 

@@ -42,7 +42,7 @@ When it accepts connections, it prints:
 
 *--read-uncommitted* _MODE_
 	With _kafka_, consumers with _read_uncommitted_ get the records of undecided transactions. With _strict_, they wait for the outcome. Give all gateways the
-	same mode. Default: _kafka_, but _strict_ in a cluster that was upgraded from 0.4.0 or earlier.
+	same mode. Default: _kafka_.
 
 *--transaction-max-timeout* _TIME_
 	The longest _transaction.timeout.ms_ that a producer may ask for, up to 7d. Give all gateways the same value. Default: 1h.

@@ -226,8 +226,8 @@ def large_records(site):
   equal(search(site, "large", UNCOMMITTED, 1), -1, "the search after the abort")
 
 
-def upgraded_clusters_choose(site):
-  """The option overrides the default, which is strict in a cluster that 0.4.0 has founded; the latest offset is the same in both modes"""
+def modes(site):
+  """The default is kafka, whatever the cluster's past, and the option chooses; the latest offset is the same in both modes"""
   def expect(values, *flags):
     site.stop()
     site.flags = flags
@@ -242,12 +242,12 @@ def upgraded_clusters_choose(site):
   expect([b"plain"], "--read-uncommitted", "strict")
   site.stop()
   site.nodes.stop()
-  for node in site.nodes.nodes:  # Release 0.4.0 wrote no such files.
+  for node in site.nodes.nodes:  # The oldest clusters have no such files.
     for path in glob.glob(f"{site.nodes.data(node)}/history*"):
       os.remove(path)
   site.nodes.start()
   site.nodes.wait_healthy()
-  expect([b"plain"])
+  expect([b"plain", b"open"])
   expect([b"plain", b"open"], "--read-uncommitted", "kafka")
   refused = subprocess.run(site.command("--read-uncommitted", "yes"), capture_output=True, check=False, timeout=60)
   equal((refused.returncode, b"'kafka' or 'strict'" in refused.stderr), (2, True), "a wrong mode")
@@ -255,4 +255,4 @@ def upgraded_clusters_choose(site):
 
 if __name__ == "__main__":
   tap.run([clients_reach_the_end, levels_share_a_session, aborts_beyond_the_index, long_polls_wake, followers, large_records,
-           upgraded_clusters_choose], running)
+           modes], running)

@@ -327,7 +327,7 @@ void kafka_settings_translate(const json_t *own, const json_t *log, json_t *body
 				     text != NULL ? json_incref(text) : json_null());
 		}
 	}
-	if (json_object_size(patch) != 0) /* first, so that an older daemon's refusal names it */
+	if (json_object_size(patch) != 0)
 		ctl_json_set(body, "properties", json_incref(patch));
 	json_decref(patch);
 	for (const struct kafka_setting *setting = settings; setting->row != 0; setting++) {

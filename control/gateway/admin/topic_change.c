@@ -112,7 +112,7 @@ void kafka_change_replace(struct kafka_change *change, const struct kafka_config
 	}
 }
 
-static json_t *ask_once(const struct kafka_change *change, const char *query)
+static json_t *ask(const struct kafka_change *change, const char *query)
 {
 	struct kafka_task *task = change->task;
 
@@ -121,27 +121,6 @@ static json_t *ask_once(const struct kafka_change *change, const char *query)
 	if (json_object_size(change->body) == 0)
 		return json_incref(change->log);
 	return kafka_task_ask(task, "PATCH", change->body, "/v1/logs/%s%s", task->log, query);
-}
-
-/** Daemons refuse properties during an upgrade from 0.3.0. Then omit what that release ignored. */
-static json_t *ask(const struct kafka_change *change, const char *query)
-{
-	static const char refused[] = "'properties'";
-	struct kafka_task *task = change->task;
-	json_t *answer = ask_once(change, query);
-
-	if (answer != NULL || task->message == NULL || *task->error == KAFKA_REQUEST_TIMED_OUT ||
-	    memmem(task->message->data, task->message->size_bytes, refused, strlen(refused)) ==
-		    NULL)
-		return answer;
-	(void)json_object_del(change->body, "properties");
-	if (ctl_json_number(change->log, "record_max_bytes") == 0 &&
-	    ctl_json_number(change->body, "record_max_bytes") >=
-		    task->request->gateway->config->record_max_bytes)
-		(void)json_object_del(change->body, "record_max_bytes");
-	*task->error = KAFKA_OK;
-	*task->message = (struct qr_span){0};
-	return ask_once(change, query);
 }
 
 static long long number_of(const struct kafka_change *change, const char *name)

@@ -1,6 +1,6 @@
 /*
  * Owns the lease and the tenure of each home, and a thread that asks a control daemon to create or
- * trim the log. Without the log, or beside a gateway of 0.3.0, the homes are absent.
+ * trim the log. Without the log, which only a daemon can create, the homes are absent.
  *
  * When the log comes into use, each gateway that has groups in memory is a carrier. The carriers
  * hold the homes in turn and store those groups. No home serves until the last carrier is done.
@@ -185,8 +185,7 @@ void kafka_store_turn(struct kafka_store *store)
 {
 	struct kafka_gateway *gateway = store->gateway;
 	const struct kafka_topic *log = find_log(gateway);
-	bool is_barred =
-		gateway->brokers.legacy != 0 || (log != NULL && log->count < KAFKA_GROUP_HOMES);
+	bool is_barred = log != NULL && log->count < KAFKA_GROUP_HOMES;
 	bool is_usable = log != NULL && !is_barred;
 	qr_group first = is_usable ? log->partitions[0].group : 0;
 	qr_node carrier;
@@ -205,7 +204,7 @@ void kafka_store_turn(struct kafka_store *store)
 								  : KAFKA_HOME_LOADING);
 		}
 	}
-	if (log == NULL && !is_barred && gateway->topics.is_known)
+	if (log == NULL && gateway->topics.is_known)
 		seek_log(store);
 	store->is_absent = is_barred || (log == NULL && store->cannot_create);
 }

@@ -9,8 +9,7 @@
  * that does not fit gets a retriable error, unless it is its producer's oldest (sequences.h). If
  * the oldest one finds an empty session, the partition is new or has forgotten the producer, and
  * the sender skips the sequences before the batch. Any other gap is reported after it has lasted,
- * because a deposed leader sees gaps that do not exist. So is a gap under a leader of release
- * 0.3.0, which takes a skip for malformed.
+ * because a deposed leader sees gaps that do not exist.
  *
  * Kafka's sequences wrap after 31 bits, and those of sessions do not. A sender assumes the full
  * sequence that is nearest to the last one it knows, and learns the session's own from a refusal.
@@ -64,7 +63,6 @@ struct kafka_sender {
 	uint64_t next;	     /* the sequence after the latest batch */
 	qr_ns gap_ns;	     /* when the oldest pending batch first met a gap; 0: it has not */
 	qr_ns started_ns;    /* of the machine */
-	uint64_t skip_end;   /* the sequence of the first batch after the skip */
 	bool is_skipping;    /* a skip comes before the pending batches */
 
 	/* If the machine has ended while batches are pending, the next tick sends them again. */
@@ -173,9 +171,8 @@ static void on_misfit(struct kafka_sender *sender, uint64_t sequence, enum qr_er
 		return; /* the sender had guessed the sequence's upper bits wrong */
 	} else if (!pending_at(sender, 0)->is_oldest) {
 		fail_all(sender, error);
-	} else if (expected == 0 && error != QR_MALFORMED) {
+	} else if (expected == 0) {
 		sender->is_skipping = sender->next != 0;
-		sender->skip_end = sender->next;
 	} else if (error == QR_STALE ? !is_first_try
 				     : sender->started_ns >= sender->gap_ns + patience_ns) {
 		finish_first(sender, KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER, error, -1);
@@ -199,9 +196,6 @@ static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset 
 	} else if ((error == QR_GAP || error == QR_STALE) && sender->producer >= 0 &&
 		   sender->count != 0 && !sender->is_skipping) {
 		on_misfit(sender, sequence, error);
-	} else if (error == QR_MALFORMED && sender->is_skipping &&
-		   dp_producer_expected(sender->machine) == 0) {
-		on_misfit(sender, sender->skip_end, error);
 	} else {
 		if (error == QR_CONFLICT && sender->count != 0) /* with an evicted session */
 			finish_first(sender, KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER, QR_STALE, -1);

@@ -4,7 +4,6 @@
 #include "control/gateway/server/gateway.h"
 
 #include "control/shared/base/clock.h"
-#include "control/shared/cluster/history.h"
 
 #include <sys/epoll.h>
 
@@ -34,9 +33,5 @@ bool kafka_gateway_must_yield(struct kafka_gateway *gateway)
 
 bool kafka_gateway_serves_undecided(const struct kafka_gateway *gateway, int8_t isolation_level)
 {
-	if (isolation_level != 0)
-		return false;
-	return gateway->uncommitted == KAFKA_UNCOMMITTED_DEFAULT
-		       ? ctl_history_is_recent_founding()
-		       : gateway->uncommitted == KAFKA_UNCOMMITTED_KAFKA;
+	return isolation_level == 0 && !gateway->is_strict;
 }

@@ -47,20 +47,13 @@ struct kafka_policy {
 	struct ctl_tls_files *tls; /* NULL: no TLS */
 };
 
-/** What a client with read_uncommitted gets. It never gets records that are known to be aborted. */
-enum kafka_uncommitted {
-	KAFKA_UNCOMMITTED_DEFAULT, /* depends on the release that has founded the cluster */
-	KAFKA_UNCOMMITTED_STRICT,  /* only committed records */
-	KAFKA_UNCOMMITTED_KAFKA,   /* undecided records too */
-};
-
 struct kafka_gateway {
 	struct kafka_gateway *loops; /* all of the process, with this one */
 	uint32_t loop_count;
 	const struct dp_config *config;
 	struct kafka_policy policy;
-	bool creates_topics; /* when a client asks for one that does not exist */
-	enum kafka_uncommitted uncommitted;
+	bool creates_topics;	  /* when a client asks for one that does not exist */
+	bool is_strict;		  /* even clients with read_uncommitted get no undecided records */
 	qr_ns transaction_max_ns; /* as Kafka's transaction.max.timeout.ms */
 	struct quorate_client *client;
 

@@ -4,7 +4,7 @@
  * last loop that leaves a mapping unmaps it.
  *
  * A stale mapping is harmless, because a node lends only to reads that name its memory's id. No
- * failure is reported: the node may be down, of an older release, or run as another user.
+ * failure is reported: the node may be down, or run as another user.
  */
 #include "control/gateway/server/node_cache.h"
 

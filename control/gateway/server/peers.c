@@ -119,11 +119,20 @@ static void step(struct kafka_gateway *gateway, qr_node node, enum kafka_probe_e
 /** Returns false if the answer does not come from the node's gateway. */
 static bool take_answer(struct kafka_gateway *gateway, qr_node node, struct qr_span bytes)
 {
-	struct kafka_greeting greeting = {.state.is_legacy = true};
+	struct kafka_greeting greeting;
 	struct kafka_peer *peer = &gateway->peers.all[node];
 
-	if (kafka_greeting_read(bytes, &gateway->peers.ring, &greeting) &&
-	    (greeting.cluster != cluster_of(gateway) || greeting.node != node))
+	if (!kafka_greeting_read(bytes, &gateway->peers.ring, &greeting)) {
+		if (peer->address.port != 0 && !peer->is_reported) {
+			ctl_complain(
+				"node %u's Kafka address answers, but not as a gateway of this "
+				"release or the previous one: upgrade that gateway",
+				node);
+			peer->is_reported = true;
+		}
+		return false;
+	}
+	if (greeting.cluster != cluster_of(gateway) || greeting.node != node)
 		return false;
 	greeting.address.listener = peer->dialed; /* the way there may lead through a NAT */
 	if (greeting.is_authentic)

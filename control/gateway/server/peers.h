@@ -24,6 +24,7 @@ struct kafka_peer {
 	struct wire_address hint; /* where the gateway's own probes say that it listens */
 	struct wire_address dialed;
 	bool tries_hint;
+	bool is_reported; /* the operator has been told that the peer sends no greeting */
 	struct kafka_buffer input;
 };
 

@@ -379,9 +379,9 @@ static bool has_offline_participant(const struct kafka_transaction *transaction)
 
 static int16_t error_of(const struct kafka_transaction *transaction, enum qr_error error)
 {
-	/* A node of release 0.4.0 takes a long timeout for a malformed one. */
+	/* The cluster's confirmed level does not allow a long timeout yet. */
 	if (transaction->goal == KAFKA_GOAL_INIT && has_long_timeout(transaction) &&
-	    (error == QR_UNSUPPORTED || error == QR_MALFORMED))
+	    error == QR_UNSUPPORTED)
 		return KAFKA_INVALID_TRANSACTION_TIMEOUT;
 	return error == QR_TOO_LARGE ? KAFKA_POLICY_VIOLATION : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 }

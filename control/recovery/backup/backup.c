@@ -304,7 +304,7 @@ static bool await_commits(const struct tool_options *options)
 /** Choose the backup's point in time, and wait until the node's files show all earlier commits. */
 static void await_point(void)
 {
-	/* A node of release 0.3.0 writes its journals back at this pace, and cannot be asked. */
+	/* Allow for the paced write-back of journals, in case the node's locks are invisible. */
 	uint64_t lag_ns = TOOL_LAG_NS + qr_earlier(stream.count, 4096) * STORE_WRITEBACK_PAUSE_NS;
 	struct timespec lag = {(time_t)(lag_ns / QR_SECOND), (long)(lag_ns % QR_SECOND)};
 

@@ -15,7 +15,6 @@ static _Atomic uint64_t heard_origin;
 static atomic_bool has_heard;
 static atomic_bool has_own;
 static atomic_bool is_recent_founding;
-static atomic_bool has_recent_source;
 static _Atomic uint32_t flags;
 static atomic_bool is_blank; /* the node began empty, and has met no history yet */
 
@@ -61,14 +60,9 @@ void ctl_history_hear(uint64_t origin)
 	has_heard = true;
 }
 
-void ctl_history_hear_founding(bool is_recent)
-{
-	has_recent_source = is_recent;
-}
-
 bool ctl_history_is_recent_founding(void)
 {
-	return is_recent_founding || has_recent_source;
+	return is_recent_founding;
 }
 
 bool ctl_history_is_known(void)

@@ -12,8 +12,6 @@
 void ctl_history_follow(const struct dp_config *config, qr_node node);
 /** A node has reported its origin. That counts while the own node's is not known. Any thread. */
 void ctl_history_hear(uint64_t origin);
-/** A daemon has told which release founded the cluster, also if that was restored since. */
-void ctl_history_hear_founding(bool is_recent);
 /** For struct dp_identity. The tag is 0 until a history is known. */
 const uint64_t *ctl_history_tag(void);
 /** Any thread, like the next functions. */

@@ -15,7 +15,6 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/base/rights.h"
-#include "control/shared/cluster/history.h"
 #include "control/shared/tls/client_ca.h"
 
 #include "consensus/base/crc.h"
@@ -277,7 +276,7 @@ static void start_report(struct kafka_gateway *gateway)
 		json_pack("{s:i, s:o, s:o*, s:o*}", "node", (int)gateway->brokers.self, "figures",
 			  figures_json(gateway), "denials", sessions->denials, "sessions",
 			  !TAILQ_EMPTY(&sessions->all) ? take_batch(sessions, report) : NULL);
-	if (sessions->wants_assignments) /* a daemon of 0.3.0 would refuse the member */
+	if (sessions->wants_assignments)
 		ctl_json_set(report->body, "wants_assignments", json_true());
 	sessions->wants_assignments = false;
 	sessions->denials = NULL;
@@ -344,8 +343,6 @@ void kafka_sessions_turn(struct kafka_gateway *gateway)
 		if (report->answer.status == 200) {
 			take_review(gateway, report);
 			take_assignments(&gateway->sessions, report);
-			ctl_history_hear_founding(json_is_true(
-				json_object_get(report->answer.json, "recent_founding")));
 		} else {
 			take_failure(gateway, report);
 		}

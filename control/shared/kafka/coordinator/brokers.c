@@ -82,13 +82,10 @@ static void decide(struct kafka_brokers *brokers, qr_ns now_ns)
 			       (brokers->known & missing_nodes(brokers) & ~brokers->answering) != 0;
 	brokers->is_withdrawn = brokers->is_in_doubt && 2 * silent_count > node_count;
 	brokers->is_withdrawn |= brokers->is_stopping && now_ns >= brokers->stopping_ns + NOTICE_NS;
-	brokers->legacy = 0;
 	for (qr_nodes left = brokers->answering; left != 0;) {
 		qr_node node = qr_nodes_take(&left);
 		const struct kafka_probe *probe = &brokers->probes[node];
 
-		if (probe->said.is_legacy)
-			brokers->legacy |= qr_nodes_of(node);
 		if (probe->said.is_leaving)
 			continue;
 		alive |= qr_nodes_of(node);

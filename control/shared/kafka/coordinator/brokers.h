@@ -24,7 +24,6 @@ struct kafka_broker_state {
 	qr_nodes heard;	  /* the nodes that answer the broker */
 	bool is_leaving;  /* clients should not be sent to the broker */
 	bool is_carrying; /* the broker has groups that it served without their homes */
-	bool is_legacy;	  /* a gateway of 0.3.0, which says nothing */
 };
 
 struct kafka_probe {
@@ -43,10 +42,9 @@ struct kafka_brokers {
 	qr_nodes alive;	  /* the brokers to send clients to; `self` if there is no other */
 	qr_ns changed_ns; /* when `alive` last changed */
 	uint64_t version; /* counts those changes */
-	qr_nodes known;	  /* all other brokers; the next four sets are parts of this one */
+	qr_nodes known;	  /* all other brokers; the next three sets are parts of this one */
 	qr_nodes answering;
 	qr_nodes refusing;
-	qr_nodes legacy;   /* the live brokers that have answered as gateways of 0.3.0 */
 	qr_nodes unheard;  /* the brokers that count as alive, but have not answered a probe yet */
 	qr_nodes nodes;	   /* of the cluster; the caller keeps this set and the next two current */
 	qr_nodes heard;	   /* the nodes that answer this gateway */

@@ -370,18 +370,6 @@ static void a_stopping_broker_serves_until_the_others_know(void **state)
 	assert_true(kafka_brokers_may_end(&views[1], true, now_ns + 3 * QR_SECOND));
 }
 
-static void a_legacy_broker_counts_while_it_answers(void **state)
-{
-	(void)state;
-	start(1);
-	assert_true(qr_nodes_has(views[1].unheard, 2));
-	views[1].probes[2].said.is_legacy = true;
-	(void)after(0, KAFKA_PROBE_ANSWERED);
-	assert_int_equal(views[1].legacy & ~views[1].unheard, qr_nodes_of(2));
-	(void)after(0, KAFKA_PROBE_REFUSED);
-	assert_int_equal(views[1].legacy, 0);
-}
-
 static void a_broker_that_starts_cut_off_is_in_doubt(void **state)
 {
 	(void)state;
@@ -409,7 +397,6 @@ int main(void)
 		cmocka_unit_test(a_broker_that_is_cut_off_names_the_silent_ones_at_first),
 		cmocka_unit_test(dead_nodes_make_no_broker_withdraw),
 		cmocka_unit_test(a_stopping_broker_serves_until_the_others_know),
-		cmocka_unit_test(a_legacy_broker_counts_while_it_answers),
 		cmocka_unit_test(a_broker_that_starts_cut_off_is_in_doubt),
 	};
 

@@ -253,7 +253,7 @@ static void a_member_that_has_joined_is_not_blamed_for_the_wait(void **state)
 
 /* ---- images ---- */
 
-/* Release 0.4.0 reads an image up to the end of its first message. */
+/* Stored images may end with their first message. */
 static void the_image_of_an_absent_member_only_grows_at_its_end(void **state)
 {
 	struct kafka_buffer before = {0};

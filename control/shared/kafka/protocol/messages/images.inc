@@ -68,6 +68,6 @@ STRUCT(wait_image)
 	INT(32, silence_ms, 0, ON, 0)
 	INT(32, stall_ms, 0, ON, 0)
 END
-STRUCT(waits_image) /* follows group_image, unless all is 0; release 0.4.0 ignores it */
+STRUCT(waits_image) /* follows group_image, unless all is 0 */
 	LIST(wait_image, members, 0, ON, NEVER)
 END
