@@ -125,8 +125,6 @@ def roles(site):
     equal(site.nodes.quorate("read", "orders", check=False, **options).returncode, 1, "the operator's read")
     for name, status in [("billing", 0), ("orders", 1)]:
         equal(site.nodes.quorate("auth", "can-i", "consume", name, check=False, **worker).returncode, status, name)
-    events = site.local().ask("get", "/v1/events?from=0&limit=1000", headers=callers.PAGE).json["events"]
-    equal([event["v"] for event in events if event["type"] == "role.create"], [5], "the version of the role's record")
 
 
 def over_http(site):

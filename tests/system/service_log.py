@@ -3,13 +3,11 @@
 daemons, their directories, nodes, their majority and the control log."""
 
 import concurrent.futures
-import http.server
 import itertools
 import json
 import os
 import shutil
 import signal
-import threading
 
 import services
 import tap
@@ -84,35 +82,11 @@ def start_of(daemons):
     return int(first.split(b"\t")[0])
 
 
-class OlderDaemon(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):  # pylint: disable=invalid-name
-        self.send_response(200)
-        self.end_headers()
-        self.wfile.write(b'{"paths":{"/v1/logs":{}}}')
-
-    def log_message(self, *_):
-        pass
-
-
 def nothing_before_the_first(daemons):
     """Lookups answer without the log, and write nothing"""
     for node in daemons.cluster.nodes:
         equal(lookup(daemons.api(node), "orders"), {}, "instances")
-    equal([record for record in control_records(daemons) if record["v"] > 3], [], "records of version 4")
-
-
-def an_older_daemon_is_named(daemons):
-    """The first registration is refused while a daemon without services runs"""
-    host, port = daemons.address(3).rsplit(":", 1)
-    daemons.stop(3)
-    with http.server.HTTPServer((host, int(port)), OlderDaemon) as older:
-        threading.Thread(target=older.serve_forever, args=(0.05,), daemon=True).start()
-        answer = daemons.api(1).ask("put", services.path("orders", "a"), {"address": "127.0.0.1", "port": 80})
-        older.shutdown()
-    daemons.start(3)
-    equal((answer.status, answer.problem), (503, "services-unavailable"), repr(answer))
-    check("daemon of node 3" in answer.json["detail"], repr(answer))
-    equal([record for record in control_records(daemons) if record["v"] > 3], [], "records of version 4")
+    equal([record for record in control_records(daemons) if record["type"] == "services.create"], [], "records that create the log")
 
 
 def daemons_race(daemons):
@@ -344,7 +318,7 @@ def it_moves_and_is_taken_back():
 
 
 if __name__ == "__main__":
-    tap.run([nothing_before_the_first, an_older_daemon_is_named, daemons_race, it_is_the_clusters_own,
+    tap.run([nothing_before_the_first, daemons_race, it_is_the_clusters_own,
              reads_are_linearizable, kills_lose_nothing, it_is_bounded, retention_never_came_near,
              writers_wait_for_a_checkpoint, retention_grows_with_the_state, everything_restarts,
              a_backup_has_it, one_node_is_left, a_later_version_stops_it,

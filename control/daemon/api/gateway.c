@@ -45,8 +45,7 @@ static const struct ctl_resource quota_table = {.name = "QuotaTable"};
 #define REVIEW(X)                                                                                  \
 	X(WHOLE, position, "Of the control state. No grant changes while it stays", position)      \
 	X(WHOLE, edition, "Of the assignments and the quotas", edition)                            \
-	X(FLAG, recent_founding, "Release 0.5.0 or a later one has founded the cluster",           \
-	  is_recent)                                                                               \
+	X(FLAG, recent_founding, "Decides a default of the gateways of release 0.5.0", is_recent)  \
 	X(OBJECT, quotas, "Empty unless the assignments are wanted", quotas, .of = &quota_table)   \
 	X(OBJECT, assignments, "Empty unless wanted",                                              \
 	  from.wants_assignments &&table != NULL ? json_deep_copy(table) : json_object(),          \

@@ -32,19 +32,6 @@ struct scribe {
 
 /* ---- making the log ---- */
 
-/* The record is of a version at which older daemons stop, so no node may be without a key. */
-static bool have_keys(const struct ctl_cluster *cluster)
-{
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		const struct ctl_member *member = &cluster->members[i];
-
-		if (ctl_cluster_present(member) > 0 &&
-		    (!member->has_health || member->health.key_count == 0))
-			return false;
-	}
-	return true;
-}
-
 /* On the voters of the control log. NULL: not now, or not by this daemon. */
 static json_t *plan_log(const struct ctl_daemon *daemon, const struct ctl_picture *picture)
 {
@@ -53,7 +40,7 @@ static json_t *plan_log(const struct ctl_daemon *daemon, const struct ctl_pictur
 	qr_nodes voters;
 	qr_group group;
 
-	if (!ctl_daemon_is_controller(daemon, picture) || !have_keys(picture->cluster))
+	if (!ctl_daemon_is_controller(daemon, picture))
 		return NULL;
 	voters = ctl_cluster_leader(picture->cluster, 0)->group.configuration.voters;
 	group = ctl_daemon_first_group(daemon, picture, ctl_ledger_lock(daemon->ledger));

@@ -46,11 +46,6 @@ void ctl_identity_destroy(struct ctl_identity *identity)
 	free(identity);
 }
 
-bool ctl_identity_is_used(const struct ctl_identity *identity)
-{
-	return identity->is_used;
-}
-
 const struct seal_policy *ctl_identity_policy(const struct ctl_identity *identity)
 {
 	return &identity->policy;

@@ -12,7 +12,6 @@
 #include "control/shared/base/json.h"
 
 struct ctl_identity {
-	bool is_used;
 	struct seal_policy policy;
 	json_t *things[CTL_IDENTITY_KINDS];   /* objects: by name */
 	json_t *built_in[CTL_IDENTITY_KINDS]; /* likewise, or NULL */

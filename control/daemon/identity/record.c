@@ -127,15 +127,7 @@ bool ctl_identity_apply(struct ctl_identity *identity, const struct ctl_identity
 	outcome->problem[0] = outcome->detail[0] = '\0';
 	if (type->arguments != NULL && !ctl_form_check(type->arguments, 0, record->args, outcome))
 		return false;
-	if (!type->apply(&deed))
-		return false;
-	identity->is_used = true;
-	return true;
-}
-
-void ctl_identity_use(struct ctl_identity *identity)
-{
-	identity->is_used = true;
+	return type->apply(&deed);
 }
 
 void ctl_identity_hide(json_t *record)

@@ -73,14 +73,9 @@ bool ctl_identity_apply(struct ctl_identity *identity, const struct ctl_identity
  */
 void ctl_identity_hide(json_t *record);
 
-/** The lowest version, from 3, that has all members of a thing or of any record's arguments. */
-int ctl_identity_thing_version(const json_t *thing);
-/** The highest such version among the things that records have created. */
-int ctl_identity_version(const struct ctl_identity *identity);
+/** The lowest version, from 3, that a record with this type and these arguments can have. */
+int ctl_identity_record_version(const char *type, const json_t *args);
 
-/** Whether a record was ever accepted. */
-bool ctl_identity_is_used(const struct ctl_identity *identity);
-void ctl_identity_use(struct ctl_identity *identity);
 /** As one JSON object: a new reference. */
 json_t *ctl_identity_save(const struct ctl_identity *identity);
 /** NULL: not what save made. */

@@ -51,7 +51,7 @@ static bool is_prefix(const char *pattern)
 	return pattern[0] != '\0' && pattern[strlen(pattern) - 1] == '*';
 }
 
-/* True for the patterns that release 0.3.0 allows. Only those go into tickets as they are. */
+/* True for the patterns that a ticket can hold as they are. */
 static bool suits_nodes(const char *pattern)
 {
 	return pattern[0] != '_' && strlen(pattern) <= QR_NAME_MAX &&
@@ -223,18 +223,20 @@ static bool needs_version_6(const json_t *thing)
 	       json_object_get(thing, CTL_IDENTITY_SCRAM(true)) != NULL;
 }
 
-int ctl_identity_thing_version(const json_t *thing)
+int ctl_identity_record_version(const char *type, const json_t *args)
 {
-	const json_t *grants = json_object_get(thing, "grants");
+	const json_t *grants = json_object_get(args, "grants");
 	int version = 3;
 
+	if (strcmp(type, "quota.alter") == 0)
+		return 6;
 	for (size_t i = 0; i < json_array_size(grants); i++) {
 		if ((ctl_grant_rights(json_array_get(grants, i)) & CTL_IDENTITY_TRIM) != 0)
 			return CTL_IDENTITY_VERSION_TRIM;
 	}
-	if (needs_version_6(thing))
+	if (needs_version_6(args))
 		return 6;
-	if (json_object_get(thing, "scram") != NULL)
+	if (json_object_get(args, "scram") != NULL)
 		return 5;
 	for (size_t i = 0; i < json_array_size(grants); i++) {
 		const json_t *grant = json_array_get(grants, i);
@@ -245,22 +247,6 @@ int ctl_identity_thing_version(const json_t *thing)
 		    (json_is_string(json_object_get(grant, "pattern")) ||
 		     (ctl_grant_rights(grant) & (CTL_IDENTITY_REGISTER | CTL_IDENTITY_CALL)) != 0))
 			version = 4;
-	}
-	return version;
-}
-
-int ctl_identity_version(const struct ctl_identity *identity)
-{
-	const char *name;
-	int version = json_object_size(ctl_identity_quotas(identity)) != 0 ? 6 : 3;
-	json_t *thing;
-
-	for (unsigned kind = CTL_IDENTITY_USER; kind <= CTL_IDENTITY_ROLE; kind++) {
-		json_object_foreach(identity->things[kind], name, thing)
-		{
-			if (ctl_identity_thing_version(thing) > version)
-				version = ctl_identity_thing_version(thing);
-		}
 	}
 	return version;
 }

@@ -22,7 +22,8 @@ json_t *ctl_identity_save(const struct ctl_identity *identity)
 			     json_deep_copy(identity->things[kind]));
 	}
 	if (json_object_size(ctl_identity_quotas(identity)) == 0)
-		(void)json_object_del(saved, "quotas"); /* as older daemons expect it */
+		(void)json_object_del(saved,
+				      "quotas"); /* the format has no empty table of quotas */
 	for (uint32_t i = 0; i < policy->count; i++) {
 		char hash[HASH_LENGTH + 1];
 
@@ -66,7 +67,6 @@ struct ctl_identity *ctl_identity_restore(const json_t *saved)
 	bool whole = json_object_size(saved) == CTL_IDENTITY_KINDS + 2u + has_quotas &&
 		     read_policy(saved, &identity->policy);
 
-	identity->is_used = true;
 	for (enum ctl_identity_kind kind = 0; whole && kind < CTL_IDENTITY_KINDS; kind++) {
 		if (kind == CTL_IDENTITY_QUOTA && !has_quotas)
 			continue;

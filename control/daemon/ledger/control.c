@@ -35,7 +35,7 @@ static bool was_last(const void *state, const void *record, size_t size_bytes)
 	return ctl_state_was_last(state, record, size_bytes);
 }
 
-/** A restored state is its source's until cluster.restore, and an old node's daemon has no say. */
+/** A restored state is its source's until cluster.restore. */
 static bool is_own(const void *state)
 {
 	return ctl_history_includes(ctl_state_origin(state));
@@ -71,7 +71,7 @@ static const struct ctl_ledger_machine machine = {
 	.poll_interval = QR_SECOND,
 	.stall_timeout = 3 * QR_SECOND,
 	.keeps_events = true,
-	.version_of = ctl_state_version_of,
+	.version = CTL_STATE_VERSION,
 	.create = create,
 	.destroy = destroy,
 	.apply = apply,

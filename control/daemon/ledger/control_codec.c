@@ -1,8 +1,8 @@
 /*
  * The pieces are consecutive slices of the snapshot's JSON, each as a JSON string.
  *
- * Each string begins with U+0000. Daemons of release 0.2.0 show every record that they can parse
- * in /v1/events, and a piece may hold password hashes. Their parser refuses that character.
+ * Each string begins with U+0000, which the format requires. A piece may hold password hashes, and
+ * that character keeps a parser of ordinary records from accepting and showing it.
  */
 #include "control/daemon/ledger/control_codec.h"
 

@@ -160,7 +160,7 @@ static char *text_of(struct ctl_ledger *ledger, const struct ctl_ledger_record *
 		     bool *ret_is_urgent)
 {
 	const struct ctl_ledger_machine *machine = ledger->machine;
-	char *text = ctl_ledger_text_as(record, machine->version_of(record->type, record->args));
+	char *text = ctl_ledger_text_as(record, machine->version);
 	char *marked;
 
 	if (text == NULL || machine->is_urgent == NULL)

@@ -23,7 +23,8 @@ struct ctl_ledger_machine {
 	bool keeps_events;
 	bool skips_history; /* without a state, start from a checkpoint even if all records exist */
 
-	int (*version_of)(const char *type, const json_t *args);
+	int version; /* of the records that a daemon writes */
+
 	void *(*create)(void);
 	void (*destroy)(void *state);
 	/** A record that answers no request leaves `ret_outcome` as it is. */

@@ -71,5 +71,5 @@ char *ctl_ledger_text_as(const struct ctl_ledger_record *record, int version)
 
 char *ctl_ledger_text(const struct ctl_ledger_record *record)
 {
-	return ctl_ledger_text_as(record, ctl_state_version_of(record->type, record->args));
+	return ctl_ledger_text_as(record, CTL_STATE_VERSION);
 }

@@ -315,13 +315,8 @@ void ctl_announce_history(const struct ctl_daemon *daemon)
 	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
 	uint64_t origin = ctl_history_origin();
 	bool is_recorded = ctl_state_origin(state) == origin;
-	bool has_founding = ctl_state_is_recent_founding(state);
 
 	ctl_ledger_unlock(daemon->ledger);
-	/* A gateway's default depends on the founding, and only the state outlives a restore. */
-	if (!has_founding && ctl_history_is_recent_founding() &&
-	    daemon->tally.gateway_heard_ns != 0)
-		(void)write_record(daemon->ledger, daemon->node, "cluster.found", json_object());
 	if (origin == 0 || is_recorded)
 		return;
 	(void)write_record(

@@ -248,7 +248,7 @@ void ctl_diff_fini(struct ctl_diff *diff)
 }
 
 /* The loss ends before anything is opened, and what goes makes room. */
-char *ctl_diff_command(const struct ctl_diff *diff, bool many, uint32_t *done)
+char *ctl_diff_command(const struct ctl_diff *diff, uint32_t *done)
 {
 	uint32_t closes_from = diff->lost_below != 0;
 	uint32_t opens_from = closes_from + diff->close_count;
@@ -262,7 +262,7 @@ char *ctl_diff_command(const struct ctl_diff *diff, bool many, uint32_t *done)
 		++*done;
 		return ctl_heap_print("log lost %u", diff->lost_below);
 	}
-	for (uint32_t n = 0; n < (many ? most : 1) && *done < end; n++, ++*done) {
+	for (uint32_t n = 0; n < most && *done < end; n++, ++*done) {
 		if (command != NULL && strlen(command) > COMMAND_BYTES)
 			break;
 		if (closes) {

@@ -58,10 +58,9 @@ static inline uint32_t ctl_diff_size(const struct ctl_diff *diff)
 
 /**
  * The next command that applies the diff, to free().
- * @param many  the node takes many partitions in one command; release 0.1.0 does not.
  * @param done  the number of changes in earlier commands; below ctl_diff_size.
  */
-char *ctl_diff_command(const struct ctl_diff *diff, bool many, uint32_t *done);
+char *ctl_diff_command(const struct ctl_diff *diff, uint32_t *done);
 
 /**
  * The version of the layout that a node has once it matches the state. Versions never fall: if the

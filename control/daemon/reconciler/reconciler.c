@@ -23,7 +23,7 @@
 #define FRESH QR_SECOND	      /* so long a comparison holds */
 #define NEWER (2 * QR_SECOND) /* for a picture, behind one that waits for a node that is away */
 #define PAGES_MAX QR_PARTITIONS_MAX
-#define NO_LAYOUT UINT64_MAX /* the node does not run, or its release has no layout versions */
+#define NO_LAYOUT UINT64_MAX /* the node does not run */
 
 struct ctl_reconciler {
 	const struct ctl_daemon *daemon;
@@ -33,7 +33,7 @@ struct ctl_reconciler {
 	bool has_corrected_peers;
 	bool has_changed_node; /* since the node last got a layout version */
 	char *deleted;	   /* the deleted logs that came with that version; NULL before the first */
-	uint64_t capacity; /* for ctl_reconciler_lacks_room; 0: the release does not tell */
+	uint64_t capacity; /* for ctl_reconciler_lacks_room*/
 	char *refusal;	   /* of so many more partitions, by `log room`; or NULL */
 	unsigned refused_count;
 	qr_ns capacity_until_ns;
@@ -132,10 +132,6 @@ static void send_command(struct ctl_reconciler *reconciler, const char *command,
 	if (reply.text == NULL) {
 		int length = (int)strcspn(command, "\n");
 
-		if (strstr(reply.error, WIRE_SERVICES_LOG ": names of users' logs") != NULL) {
-			reply.error = "this version of quorated has no services: restart it with "
-				      "the new version";
-		}
 		health->is_in_sync = false;
 		(void)snprintf(health->problem, sizeof(health->problem), "'%.*s': %s", length,
 			       command, reply.error);
@@ -146,15 +142,16 @@ static void send_command(struct ctl_reconciler *reconciler, const char *command,
 	free(reply.answer);
 }
 
-static uint64_t ask_layout(const struct ctl_reconciler *reconciler)
+/* Returns UINT64_MAX if the node gives no number. */
+static uint64_t ask_number(const struct ctl_reconciler *reconciler, const char *command)
 {
-	struct reply reply = ask(reconciler, "layout");
-	uint64_t version = NO_LAYOUT;
+	struct reply reply = ask(reconciler, command);
+	uint64_t number = UINT64_MAX;
 
 	if (reply.text != NULL)
-		(void)!dp_lines_number(dp_lines_word(&reply.text), UINT64_MAX, &version);
+		(void)!dp_lines_number(dp_lines_word(&reply.text), UINT64_MAX, &number);
 	free(reply.answer);
-	return version;
+	return number;
 }
 
 /* The node passes this on, so that `quorate cluster upgrade` need not reach every daemon. */
@@ -297,9 +294,8 @@ static char *ask_room(const struct ctl_reconciler *reconciler, unsigned more)
 {
 	char *command = ctl_heap_print("log room %u", more);
 	struct reply reply = ask(reconciler, command);
-	bool known = reply.answer != NULL && reply.text == NULL &&
-		     strstr(reply.error, "not a command") == NULL; /* of an older release */
-	char *lacks = known ? ctl_heap_print("%s", reply.error) : NULL;
+	bool is_refused = reply.answer != NULL && reply.text == NULL;
+	char *lacks = is_refused ? ctl_heap_print("%s", reply.error) : NULL;
 
 	free(command);
 	free(reply.answer);
@@ -310,16 +306,9 @@ static char *ask_room(const struct ctl_reconciler *reconciler, unsigned more)
 char *ctl_reconciler_lacks_room(struct ctl_reconciler *reconciler, unsigned more, unsigned total)
 {
 	if (ctl_clock_now() >= reconciler->capacity_until_ns) {
-		struct reply reply = ask(reconciler, "log capacity");
-
-		reconciler->capacity = reply.answer == NULL ? UINT64_MAX : 0;
-		if (reply.text != NULL) {
-			(void)!dp_lines_number(dp_lines_word(&reply.text), UINT64_MAX,
-					       &reconciler->capacity);
-		}
+		reconciler->capacity = ask_number(reconciler, "log capacity");
 		reconciler->refused_count = 0;
 		reconciler->capacity_until_ns = ctl_clock_now() + FRESH;
-		free(reply.answer);
 	}
 	if (total <= reconciler->capacity)
 		return NULL;
@@ -330,8 +319,6 @@ char *ctl_reconciler_lacks_room(struct ctl_reconciler *reconciler, unsigned more
 	}
 	if (reconciler->refusal != NULL)
 		return ctl_heap_print("%s", reconciler->refusal);
-	if (reconciler->capacity == 0)
-		return NULL;
 	return ctl_heap_print("node %u would have %u partitions, and has the memory for %llu",
 			      reconciler->daemon->node, total,
 			      (unsigned long long)reconciler->capacity);
@@ -403,7 +390,7 @@ static void reconcile_nodes(struct ctl_reconciler *reconciler, struct ctl_reconc
 	free(reply.answer);
 }
 
-/* Tell the node whether to keep entries for the archive. Older releases refuse the question. */
+/* Tell the node whether to keep entries for the archive. */
 static void reconcile_archive(struct ctl_reconciler *reconciler, qr_ns since,
 			      struct ctl_reconciler_health *health)
 {
@@ -422,11 +409,10 @@ static void reconcile_archive(struct ctl_reconciler *reconciler, qr_ns since,
 static bool apply_diff(struct ctl_reconciler *reconciler, const struct ctl_diff *diff, qr_ns since,
 		       struct ctl_reconciler_health *health)
 {
-	bool many = reconciler->version[0] != '\0';
 	uint32_t done = 0;
 
 	while (done < ctl_diff_size(diff) && (done == 0 || is_fresh(reconciler, diff, since))) {
-		char *command = ctl_diff_command(diff, many, &done);
+		char *command = ctl_diff_command(diff, &done);
 
 		send_command(reconciler, command, since, health);
 		free(command);
@@ -449,7 +435,7 @@ static qr_ns reconcile(struct ctl_reconciler *reconciler, const struct baseline 
 	reconcile_nodes(reconciler, &health);
 	if (!list(reconciler, &health)) {
 		health.is_in_sync = false;
-	} else if (ask_layout(reconciler) != baseline->layout) {
+	} else if (ask_number(reconciler, "layout") != baseline->layout) {
 		return 0; /* a peer's layout has come, which may be newer than the state */
 	} else if (!compare_now(reconciler, baseline->next, &diff, &since)) {
 		health.is_in_sync = false;
@@ -529,7 +515,7 @@ static void *run(void *context)
 		}
 		seen = applied;
 		report_level(reconciler);
-		baseline.layout = ask_layout(reconciler);
+		baseline.layout = ask_number(reconciler, "layout");
 		next = is_current(reconciler, &baseline.next) ? reconcile(reconciler, &baseline)
 							      : TRY_AGAIN;
 		next += ctl_clock_now();

@@ -1,7 +1,4 @@
-/*
- * The autopilot's settings and actions. Older daemons stop at its first record. Until then the
- * state has no autopilot, so all other records have the same effect as in those daemons.
- */
+/* The autopilot's settings and actions. Until its first record, the state has no autopilot. */
 #include "control/daemon/state/autopilot.h"
 #include "control/daemon/state/internal.h"
 

@@ -19,7 +19,8 @@
 #define STATE_DETAIL_MAX 511
 #define STATE_GROUPS_MAX_1 1024u /* in version 1 */
 #define STATE_INVITATIONS_MAX 64
-#define STATE_VERSION_GROWN 5 /* knows logs whose groups are not consecutive */
+#define STATE_VERSION_EXTENDED 3 /* see ctl_state.is_extended */
+#define STATE_VERSION_GROWN 5	 /* knows logs whose groups are not consecutive */
 
 struct outcome {
 	char id[CTL_STATE_ID_MAX + 1];
@@ -44,6 +45,12 @@ struct ctl_state {
 	uint64_t skipped;
 	uint32_t later;
 	bool balance;
+	/*
+	 * The identity has accepted a record, or the state has once held something that needs
+	 * version 3 or later. That lifts the first limit of partitions for good, so every daemon
+	 * must derive it in the same way. A snapshot keeps it in its version.
+	 */
+	bool is_extended;
 	bool large;				 /* cluster.enlarge was applied */
 	bool founded;				 /* cluster.found was applied */
 	char origin[sizeof("0123456789abcdef")]; /* of the latest restore; "": there was none */
@@ -77,8 +84,8 @@ static inline bool ctl_state_is_seed(qr_group group)
 	return group < CTL_STATE_GROUP_FIRST;
 }
 
-/** As ctl_state_version, but the mere use of the identity does not count. */
-int ctl_state_content_version(const struct ctl_state *state);
+/** True if the state holds something, besides its identity, that needs version 3 or later. */
+bool ctl_state_has_extended_content(const struct ctl_state *state);
 
 static inline uint32_t ctl_state_groups_max(const struct ctl_state *state)
 {

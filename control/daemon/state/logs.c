@@ -248,23 +248,19 @@ void ctl_state_enlarge(struct request *request)
 
 void ctl_state_assume_large(struct ctl_state *copy)
 {
-	copy->large = true;
+	copy->large = copy->is_extended = true;
 }
 
-static uint32_t room_in(const struct ctl_state *state, int version)
-{
-	return (version == 1 ? STATE_GROUPS_MAX_1 : ctl_state_groups_max(state)) -
-	       state->group_count;
-}
-
-/* Daemons up to 0.3.0 may differ on whether the identity is used, so do not rely on that. */
 uint32_t ctl_state_room(const struct ctl_state *state)
 {
-	int version = ctl_state_saved_version(state);
+	bool has_seed =
+		state->log_count != 0 && ctl_state_is_seed(state->made[0]->partitions[0].group);
+	/* A log that has grown lifts the limit, and may be deleted since. */
+	bool has_first_limit = !state->is_extended && state->node_count == 0 && !has_seed &&
+			       state->group_count <= STATE_GROUPS_MAX_1;
 
-	return room_in(state, version < CTL_STATE_VERSION_PROPERTIES
-				      ? ctl_state_content_version(state)
-				      : version);
+	return (has_first_limit ? STATE_GROUPS_MAX_1 : ctl_state_groups_max(state)) -
+	       state->group_count;
 }
 
 /*
@@ -490,8 +486,7 @@ void ctl_state_log_create(struct request *request)
 				       listed, (unsigned long long)partitions);
 		return;
 	}
-	log = make(request, name, first,
-		   room_in(request->state, ctl_state_version(request->state)));
+	log = make(request, name, first, ctl_state_room(request->state));
 	if (log != NULL)
 		give_groups(request, log);
 }
@@ -517,8 +512,7 @@ void ctl_state_log_adopt(struct request *request)
 	}
 	log = find(request->state, name);
 	if (from == 0) {
-		log = make(request, name, first,
-			   room_in(request->state, ctl_state_version(request->state)));
+		log = make(request, name, first, ctl_state_room(request->state));
 	} else if (log != NULL && log->partition_count == from) {
 		log = can_grow(request, log) ? extend(request, log, from + count, first) : NULL;
 	} else {

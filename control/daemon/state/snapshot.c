@@ -334,81 +334,49 @@ static bool has_grown_log(const struct ctl_state *state)
 	return false;
 }
 
-static bool has_rebalance(const struct ctl_state *state)
+static bool has_extended_operation(const struct ctl_state *state)
 {
 	for (uint32_t i = 0; i < state->operation_count; i++) {
-		if (state->operations[i]->kind == CTL_OPERATION_REBALANCE ||
-		    state->operations[i]->change.parent != 0)
+		const struct ctl_operation *operation = state->operations[i];
+
+		if (operation->kind == CTL_OPERATION_REBALANCE ||
+		    operation->kind == CTL_OPERATION_RESTORE || operation->change.parent != 0)
 			return true;
 	}
 	return false;
 }
 
-int ctl_state_content_version(const struct ctl_state *state)
+static bool is_extended_log(const struct ctl_state_log *log)
 {
-	bool has_seed =
-		state->log_count != 0 && ctl_state_is_seed(state->made[0]->partitions[0].group);
-	int of_identity = ctl_identity_version(state->identity);
-
-	if (of_identity >= CTL_IDENTITY_VERSION_TRIM)
-		return of_identity;
-	if (state->autopilot != NULL)
-		return CTL_STATE_VERSION_AUTOPILOT;
-	if (state->origin[0] != '\0' || state->founded)
-		return CTL_STATE_VERSION_RESTORE;
-	for (uint32_t i = 0; i < state->operation_count; i++) {
-		if (state->operations[i]->kind == CTL_OPERATION_RESTORE)
-			return CTL_STATE_VERSION_RESTORE;
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
+		if (qr_settings[row].version >= STATE_VERSION_EXTENDED &&
+		    !qr_settings_omit(&log->settings, row, log->partitions[0].group))
+			return true;
 	}
-	if (state->large)
-		return CTL_STATE_VERSION_LARGE;
+	return log->properties != NULL || wire_is_daemons_log(log->name);
+}
+
+bool ctl_state_has_extended_content(const struct ctl_state *state)
+{
 	for (uint32_t i = 0; i < state->node_count; i++) {
 		if (needs_reuse(&state->nodes[i]))
-			return CTL_STATE_VERSION_REUSE;
+			return true;
 	}
-	if (of_identity == 6 || state->assignments != NULL || state->archive != NULL)
-		return 6;
-	if (find_advertised(state, 0) != NULL || of_identity == 5 || has_grown_log(state) ||
-	    state->invitation_count != 0 || has_rebalance(state))
-		return 5;
-	if (ctl_state_find_log(state, WIRE_SERVICES_LOG) != NULL || of_identity == 4)
-		return 4;
-	if (ctl_state_find_log(state, WIRE_AUDIT_LOG) != NULL)
-		return 3;
-	/* A log that has grown lifts the limit, and may be deleted since. */
-	return state->node_count != 0 || has_seed || state->group_count > STATE_GROUPS_MAX_1 ? 2
-											     : 1;
-}
-
-int ctl_state_version(const struct ctl_state *state)
-{
-	int version = ctl_state_content_version(state);
-
-	return version < 3 && ctl_identity_is_used(state->identity) ? 3 : version;
-}
-
-int ctl_state_saved_version(const struct ctl_state *state)
-{
-	int version = ctl_state_version(state);
-
 	for (uint32_t i = 0; i < state->log_count; i++) {
-		const struct ctl_state_log *log = state->logs[i];
-
-		if (log->properties != NULL && version < CTL_STATE_VERSION_PROPERTIES)
-			version = CTL_STATE_VERSION_PROPERTIES;
-		for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
-			if (qr_settings[row].version > version &&
-			    !qr_settings_omit(&log->settings, row, log->partitions[0].group))
-				version = qr_settings[row].version;
-		}
+		if (is_extended_log(state->logs[i]))
+			return true;
 	}
-	return version;
+	return state->autopilot != NULL || state->origin[0] != '\0' || state->founded ||
+	       state->large || state->assignments != NULL || state->archive != NULL ||
+	       state->invitation_count != 0 || find_advertised(state, 0) != NULL ||
+	       has_grown_log(state) || has_extended_operation(state);
 }
 
 json_t *ctl_state_save(const struct ctl_state *state)
 {
 	json_t *saved = ctl_fields_json(state_fields, state);
-	int version = ctl_state_saved_version(state);
+	/* A reader takes any later version for an extended state, with its higher limit. */
+	int version = state->is_extended ? CTL_STATE_VERSION : STATE_VERSION_EXTENDED - 1;
 
 	if (state->large)
 		ctl_json_set(saved, "large", json_true());
@@ -423,9 +391,7 @@ json_t *ctl_state_save(const struct ctl_state *state)
 
 		for (uint32_t at = 0; (one = lists[i].one(state, at)) != NULL; at++)
 			ctl_json_append(list, one);
-		if (lists[i].version <= version)
-			ctl_json_set(saved, lists[i].name, json_incref(list));
-		json_decref(list);
+		ctl_json_set(saved, lists[i].name, list);
 	}
 	if (state->assignments != NULL)
 		ctl_json_set(saved, "assignments", json_deep_copy(state->assignments));
@@ -433,7 +399,7 @@ json_t *ctl_state_save(const struct ctl_state *state)
 		ctl_json_set(saved, "archive", ctl_state_archive_save(state->archive));
 	if (state->autopilot != NULL)
 		ctl_json_set(saved, "autopilot", ctl_state_autopilot_save(state->autopilot));
-	if (version >= 3)
+	if (state->is_extended)
 		ctl_json_set(saved, "identity", ctl_identity_save(state->identity));
 	return saved;
 }
@@ -445,8 +411,9 @@ static bool read_all(struct ctl_state *state, const json_t *saved)
 	size_t others = 1u + (identity != NULL); /* and "v" */
 	qr_group least;
 
-	/* Without it the cluster would be open again. */
-	if ((identity != NULL) != (version >= 3))
+	state->is_extended = version >= STATE_VERSION_EXTENDED;
+	/* Without the identity the cluster would be open again. */
+	if ((identity != NULL) != state->is_extended)
 		return false;
 	if (identity != NULL) {
 		ctl_identity_destroy(state->identity);

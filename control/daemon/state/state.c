@@ -48,7 +48,7 @@ static const struct type types[] = {
 	{"operation.end", ctl_state_operation_end, {"operation", "result"}, {"text"}, 1},
 	{"operation.cancel", ctl_state_operation_cancel, {"operation"}, {NULL}, 1},
 	{"balance", ctl_state_balance, {"on"}, {NULL}, 1},
-	/* Only an event. It has version 1, because older daemons may safely skip it. */
+	/* Only an event. */
 	{"node.network", NULL, {NULL}, {NULL}, 1},
 	{"log.seed", ctl_state_log_seed, {"name", "group", "placement"}, {"hosts"}, 2},
 	{"node.add", ctl_state_node_add, {"host"}, {"control", "link", "above"}, 2},
@@ -165,14 +165,17 @@ static void apply_identity(struct request *request)
 		request->type, request->args, request->offset, request->at_ms,
 		(uint64_t)json_integer_value(json_object_get(request->root, "ahead_ms"))};
 	struct ctl_identity_outcome outcome = {.values = request->outcome->values};
+	int version = ctl_identity_record_version(request->type, request->args);
 
-	/* An older daemon has refused it, and may have done so long ago. */
-	if (request->version < ctl_state_version_of(request->type, request->args)) {
+	/* Its writer's release has refused it, so a replay must refuse it too. */
+	if (request->version < version) {
 		(void)ctl_state_refuse(request->outcome, "bad-argument",
 				       "this change needs a record of version %d: update "
 				       "quorate-controld, and repeat the request",
-				       ctl_state_version_of(request->type, request->args));
-	} else if (!ctl_identity_apply(request->state->identity, &record, &outcome)) {
+				       version);
+	} else if (ctl_identity_apply(request->state->identity, &record, &outcome)) {
+		request->state->is_extended = true;
+	} else {
 		(void)ctl_state_refuse(request->outcome, outcome.problem, "%s", outcome.detail);
 	}
 }
@@ -210,23 +213,6 @@ static int setting_version(const struct type *type, const char *name)
 			return row->version;
 	}
 	return 0;
-}
-
-int ctl_state_version_of(const char *type, const json_t *args)
-{
-	const struct type *known = find_type(type);
-	int version = known != NULL ? known->version : 1;
-	const char *name;
-	json_t *value;
-
-	if (known == &identity_type)
-		return strcmp(type, "quota.alter") == 0 ? 6 : ctl_identity_thing_version(args);
-	json_object_foreach((json_t *)args, name, value)
-	{
-		if (known != NULL && setting_version(known, name) > version)
-			version = setting_version(known, name);
-	}
-	return version;
 }
 
 static bool is_among(const char *name, const char *const *names, size_t max)
@@ -304,10 +290,8 @@ static void carry_out(struct request *request, const struct type *type)
 
 	if (type == &identity_type || has_arguments(request, type))
 		type->apply(request);
-	/* A snapshot would now have the identity, which a restoring daemon counts as used. */
-	if (!ctl_identity_is_used(request->state->identity) && request->version >= 3 &&
-	    ctl_state_saved_version(request->state) >= 3)
-		ctl_identity_use(request->state->identity);
+	if (!request->state->is_extended && request->version >= STATE_VERSION_EXTENDED)
+		request->state->is_extended = ctl_state_has_extended_content(request->state);
 	memcpy(outcome->id, request->id, strlen(request->id) + 1);
 	outcome->request = request_of(request, type);
 	outcome->step = type->apply == ctl_state_operation_step;
@@ -319,7 +303,7 @@ static void apply(struct request *request, struct ctl_outcome *ret_outcome)
 	const struct type *type = find_type(request->type);
 	const struct outcome *earlier = ctl_state_outcome_find(request->state, request->id);
 
-	/* An older daemon would not have known it by this version. */
+	/* A record's version must know its type. */
 	if (type == NULL || request->version < type->version) {
 		(void)ctl_state_refuse(request->outcome, "unknown-type",
 				       "no record has the type '%s': correct it",
@@ -327,7 +311,7 @@ static void apply(struct request *request, struct ctl_outcome *ret_outcome)
 		request->state->skipped++;
 		pass(request, ret_outcome);
 	} else if (type->apply == NULL) {
-		pass(request, ret_outcome); /* so it evicts no outcome that an older daemon keeps */
+		pass(request, ret_outcome); /* an event evicts no outcome */
 	} else if (earlier == NULL) {
 		carry_out(request, type);
 		ctl_state_outcome_show(request->outcome, false, ret_outcome);

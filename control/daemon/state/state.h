@@ -150,16 +150,6 @@ struct ctl_state;
 
 /** Whether a request can be named so: 1 to 64 printable characters of ASCII. NULL cannot. */
 bool ctl_state_is_id(const char *id);
-/** The lowest version whose daemons know such a record: what stands in its "v". */
-int ctl_state_version_of(const char *type, const json_t *args);
-
-/**
- * The version whose records the state has come from: what an earlier one can read is written for
- * it, and its limits hold, as long as it has to know no more.
- */
-int ctl_state_version(const struct ctl_state *state);
-/** The version of its snapshots, which also counts the settings and properties of logs. */
-int ctl_state_saved_version(const struct ctl_state *state);
 /** The number of partitions of all logs, and each by its position in the order of groups. */
 uint32_t ctl_state_group_count(const struct ctl_state *state);
 const struct ctl_state_owner *ctl_state_owner(const struct ctl_state *state, uint32_t position);
@@ -183,7 +173,7 @@ void ctl_state_apply(struct ctl_state *state, uint64_t offset, const void *recor
 uint64_t ctl_state_next(const struct ctl_state *state);
 /** The origin of the history that the latest restore began; 0: there was none. */
 uint64_t ctl_state_origin(const struct ctl_state *state);
-/** True if the state records that release 0.5.0 or a later one began its first history. */
+/** True after cluster.found, which only release 0.5.0 writes. */
 bool ctl_state_is_recent_founding(const struct ctl_state *state);
 /** Whether a record can be the last one that was applied: by its checksum. */
 bool ctl_state_was_last(const struct ctl_state *state, const void *record, size_t size_bytes);

@@ -40,20 +40,9 @@ static bool apply(const char *type, json_t *args, unsigned row)
 	ctl_json_set(args, qr_settings[row].name, ctl_json_setting(&settings, row));
 	text = ctl_ledger_text(&(struct ctl_ledger_record){.type = type, .args = args});
 	accepted = records_apply_raw(&records, text).accepted;
-	if (accepted)
-		assert_int_equal(ctl_state_version_of(type, args), qr_settings[row].version);
 	free(text);
 	json_decref(args);
 	return accepted;
-}
-
-static uint64_t snapshot_version(void)
-{
-	json_t *saved = ctl_state_save(records.state);
-	uint64_t version = ctl_json_number(saved, "v");
-
-	json_decref(saved);
-	return version;
 }
 
 /* The settings that the log has after a restart, and that its node is told to use. */
@@ -142,7 +131,7 @@ static void a_record_that_creates_a_log_carries_each_setting(void **state)
 {
 	(void)state;
 	assert_true(records_apply(&records, "log.create", "'name':'-','placement':[[1]]").accepted);
-	assert_int_equal(snapshot_version(), 1);
+	assert_int_equal(records_snapshot_version(&records), 2);
 	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
 		const struct qr_log_settings settings = settings_sample(row);
 		const char *name = qr_settings[row].name;
@@ -150,7 +139,8 @@ static void a_record_that_creates_a_log_carries_each_setting(void **state)
 
 		assert_int_equal(apply("log.create", args, row),
 				 qr_settings[row].when != QR_SET_IN_FILE);
-		assert_int_equal(snapshot_version(), qr_settings[row].version);
+		assert_int_equal(records_snapshot_version(&records),
+				 qr_settings[row].version == 1 ? 2 : CTL_STATE_VERSION);
 		if (qr_settings[row].when != QR_SET_IN_FILE)
 			expect_settings(name, &settings);
 	}
@@ -163,7 +153,7 @@ static void a_change_of_a_configured_log_leaves_the_rest_to_the_file(void **stat
 	(void)state;
 	assert_true(records_apply(&records, "log.seed", "'name':'a','group':1,'placement':[[1]]")
 			    .accepted);
-	assert_int_equal(snapshot_version(), 2);
+	assert_int_equal(records_snapshot_version(&records), 2);
 	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
 		bool changes = qr_settings[row].when == QR_SET_ANY_TIME;
 
@@ -215,14 +205,13 @@ static void properties_are_patched_whole_or_not_at_all(void **state)
 	expect_settings("a", &(struct qr_log_settings){0});
 	assert_int_equal(ctl_state_room(records.state), room);
 	assert_string_equal(ctl_json_word(ctl_state_log(records.state, 0)->properties, "x"), "1");
-	assert_int_equal(snapshot_version(), CTL_STATE_VERSION_PROPERTIES);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
 	assert_true(records_apply(&records, "log.alter", "'name':'a','properties':{'x':null}")
 			    .accepted);
-	assert_true(snapshot_version() < CTL_STATE_VERSION_PROPERTIES);
-	assert_int_equal(ctl_state_version(records.state), 3); /* as if it was never restored */
+	assert_int_equal(ctl_state_room(records.state), room);
 }
 
-static void a_restored_state_has_the_version_of_a_running_one(void **state)
+static void a_restored_state_has_the_limit_of_a_running_one(void **state)
 {
 	static const char *const settings[] = {"'compaction':'on'", "'record_max_bytes':2000",
 					       "'properties':{'x':'1'}"};
@@ -241,10 +230,8 @@ static void a_restored_state_has_the_version_of_a_running_one(void **state)
 		assert_true(records_apply_raw(&records, text).accepted);
 		saved = ctl_state_save(records.state);
 		assert_int_equal(ctl_state_restore(saved, &restored), QR_OK);
-		assert_int_equal(ctl_state_version(restored), ctl_state_version(records.state));
-		/* A running daemon of release 0.3.0 still has the first limit. */
-		assert_int_equal(ctl_state_room(restored),
-				 s == 0 ? 1023 : CTL_STATE_GROUPS_SMALL - 1);
+		assert_int_equal(ctl_state_room(records.state), CTL_STATE_GROUPS_SMALL - 1);
+		assert_int_equal(ctl_state_room(restored), CTL_STATE_GROUPS_SMALL - 1);
 		ctl_state_destroy(restored);
 		json_decref(saved);
 	}
@@ -262,7 +249,7 @@ int main(void)
 		TEST(a_record_that_creates_a_log_carries_each_setting),
 		TEST(a_change_of_a_configured_log_leaves_the_rest_to_the_file),
 		TEST(a_record_has_no_setting_of_a_later_version),
-		TEST(a_restored_state_has_the_version_of_a_running_one),
+		TEST(a_restored_state_has_the_limit_of_a_running_one),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -35,24 +35,11 @@ struct ctl_outcome records_apply_raw(struct records *records, const char *text)
 struct ctl_outcome records_repeat(struct records *records, const char *id, const char *type,
 				  const char *args)
 {
-	int version = strstr(args, "'services'") != NULL ? 4 : ctl_state_version_of(type, NULL);
-
-	if (strstr(args, "'consumer-groups'") != NULL || strstr(args, "'groups':[") != NULL ||
-	    strstr(args, "'scram'") != NULL)
-		version = 5;
-	if (strstr(args, "'reuse'") != NULL)
-		version = CTL_STATE_VERSION_REUSE;
-	if (strstr(args, "'properties'") != NULL && version < CTL_STATE_VERSION_PROPERTIES)
-		version = CTL_STATE_VERSION_PROPERTIES;
-	if (strstr(args, "'grant'") != NULL || strstr(args, "'revoke'") != NULL ||
-	    strstr(args, "'scram_sha_") != NULL)
-		version = 6;
-	if (strstr(args, "'trim'") != NULL)
-		version = CTL_IDENTITY_VERSION_TRIM;
 	return apply(records,
 		     ctl_heap_print("{'v':%d,'type':'%s','id':'%s','by':'operator',"
 				    "'at_ms':%llu,'args':{%s}}",
-				    version, type, id, (unsigned long long)records->at_ms, args));
+				    records->version != 0 ? records->version : CTL_STATE_VERSION,
+				    type, id, (unsigned long long)records->at_ms, args));
 }
 
 struct ctl_outcome records_apply(struct records *records, const char *type, const char *args, ...)
@@ -82,4 +69,13 @@ void records_restart(struct records *records)
 	QR_ASSERT(error == QR_OK);
 	QR_ASSERT(ctl_state_digest(records->state) == digest);
 	json_decref(saved);
+}
+
+uint64_t records_snapshot_version(const struct records *records)
+{
+	json_t *saved = ctl_state_save(records->state);
+	uint64_t version = (uint64_t)json_integer_value(json_object_get(saved, "v"));
+
+	json_decref(saved);
+	return version;
 }

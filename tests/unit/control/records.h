@@ -9,6 +9,7 @@
 
 struct records {
 	struct ctl_state *state;
+	int version;	 /* of the records that follow; 0: the newest */
 	uint64_t at_ms;	 /* of the next record */
 	unsigned number; /* of ids that were made up */
 };
@@ -24,5 +25,6 @@ struct ctl_outcome records_apply_raw(struct records *records, const char *text);
 
 /** The state after a snapshot of it was taken and restored. */
 void records_restart(struct records *records);
+uint64_t records_snapshot_version(const struct records *records);
 
 #endif

@@ -82,13 +82,11 @@ static void services_have_their_own_verbs_and_patterns(void **state)
 
 	(void)state;
 	ACCEPTED("role.create", "'name':'all','grants':[{'resource':'services','verbs':['read']}]");
-	assert_int_equal(ctl_identity_version(rig_identity()), 3);
-	assert_int_equal(ctl_identity_thing_version(of_version_3), 3);
+	assert_int_equal(ctl_identity_record_version("role.create", of_version_3), 3);
 	json_decref(of_version_3);
 	ACCEPTED("role.create", "'name':'r','grants':[{'resource':'services','pattern':'заказ*','"
 				"verbs':['register']},"
 				"{'resource':'services','pattern':'pay','verbs':['call']}]");
-	assert_int_equal(ctl_identity_version(rig_identity()), 4);
 	ACCEPTED("user.create", "'name':'ada','roles':['r','all']");
 	assert_true(may_on_service(SEAL_READ, "anything"));
 	assert_true(may_on_service(CTL_IDENTITY_REGISTER, "заказы"));
@@ -125,7 +123,6 @@ static void consumer_groups_are_granted_apart_from_logs(void **state)
 	assert_false(may_consume(NULL));
 	ACCEPTED("role.create", "'name':'r','grants':[" LOGS("orders", "'read'") "," GROUPS(
 					"bill*", "'consume'") "]");
-	assert_int_equal(ctl_identity_version(rig_identity()), 5);
 	ACCEPTED("user.alter", "'name':'ada','roles':['r']");
 	assert_true(may_consume("billing"));
 	assert_false(may_consume("orders"));
@@ -141,8 +138,10 @@ static void consumer_groups_are_granted_apart_from_logs(void **state)
 	REFUSED("bad-argument", "role.create", "'name':'x','grants':[" LOGS("a", "'consume'") "]");
 	REFUSED("bad-argument", "role.create", "'name':'x','grants':[" LOGS("a", "'register'") "]");
 	REFUSED("bad-argument", "role.create", "'name':'x','grants':[" GROUPS("a", "'read'") "]");
+	records.version = 5; /* such a pattern needs version 6, also in a replay */
 	REFUSED("bad-argument", "role.create",
 		"'name':'x','grants':[" GROUPS("_*", "'consume'") "]");
+	records.version = 0;
 	REFUSED("bad-argument", "role.create",
 		"'name':'x','grants':[{'resource':'consumer-groups','verbs':['consume']}]");
 }
@@ -156,7 +155,6 @@ static void own_grants_change_one_by_one(void **state)
 
 	(void)state;
 	ACCEPTED("user.create", "'name':'ada','grant':[" OWN("r", "logs", "'read'") "]");
-	assert_int_equal(ctl_identity_version(rig_identity()), 6);
 	ACCEPTED("user.alter", "'name':'ada','grant':[" OWN("c", "logs", "'create'") "]");
 	ACCEPTED("user.alter",
 		 "'name':'ada','grant':[" OWN("d", "consumer-groups", "'describe'") "]");
@@ -185,7 +183,7 @@ static void trim_is_a_right_of_its_own(void **state)
 	(void)state;
 	ACCEPTED("role.create", "'name':'t','grants':[%s,%s]", LOGS("a*", "'trim'"),
 		 LOGS("kafka.groups", "'trim'"));
-	assert_int_equal(ctl_state_saved_version(records.state), 7);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
 	ACCEPTED("user.create", "'name':'ada','roles':['t']");
 	assert_string_equal(may(CTL_IDENTITY_TRIM, "ab"), "t");
 	assert_string_equal(may(SEAL_ADMIN | CTL_RIGHT_DELETE, "ab"), "");
@@ -205,7 +203,6 @@ static void trim_is_a_right_of_its_own(void **state)
 	assert_int_equal(ctl_identity_policy(rig_identity())->count, 0);
 	ACCEPTED("role.alter", "'name':'t','grants':[]");
 	assert_int_equal(ctl_identity_policy(rig_identity())->count, 1);
-	assert_int_equal(ctl_identity_version(rig_identity()), 3);
 }
 
 static void a_replaced_credential_ends_the_logins(void **state)
@@ -383,9 +380,7 @@ static void a_verifier_needs_version_5_and_ends_with_its_password(void **state)
 	(void)state;
 	ACCEPTED("user.create", "'name':'ada','password':'" PASSWORD "a','scram':'verifier'");
 	ACCEPTED("user.alter", "'name':'ada','roles':['reader']");
-	assert_int_equal(ctl_identity_version(rig_identity()), 5);
 	ACCEPTED("user.alter", "'name':'ada','password':'" PASSWORD "b'");
-	assert_int_equal(ctl_identity_version(rig_identity()), 3);
 }
 
 int main(void)

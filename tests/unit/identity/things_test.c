@@ -28,14 +28,14 @@ static void the_version_rises_with_the_first_record_only(void **state)
 				    .problem,
 			    "unknown-type");
 	saved = ctl_state_save(records.state);
-	assert_int_equal(json_integer_value(json_object_get(saved, "v")), 1);
+	assert_int_equal(json_integer_value(json_object_get(saved, "v")), 2);
 	assert_null(json_object_get(saved, "identity"));
 	json_decref(saved);
 	ACCEPTED("node.add", "'host':'10.0.0.4:7100'");
-	assert_int_equal(ctl_state_version(records.state), 2);
+	assert_int_equal(records_snapshot_version(&records), 2);
 	ACCEPTED("user.create", "'name':'ada'");
 	ACCEPTED("user.delete", "'name':'ada'");
-	assert_int_equal(ctl_state_version(records.state), 3);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
 }
 
 static void the_audit_log_has_records_of_its_own(void **state)
@@ -45,7 +45,7 @@ static void the_audit_log_has_records_of_its_own(void **state)
 	REFUSED("bad-name", "log.adopt", "'name':'_audit','group':70000,'placement':[[1]]");
 	REFUSED("bad-name", "audit.create", "'name':'_other','placement':[[1]]");
 	ACCEPTED("audit.adopt", "'name':'_audit','group':70000,'placement':[[1]]");
-	assert_int_equal(ctl_state_version(records.state), 3);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
 	REFUSED("log-exists", "audit.create", "'name':'_audit','placement':[[1]]");
 	ACCEPTED("log.alter", "'name':'_audit','retention_bytes':1000000");
 	REFUSED("log-of-the-cluster", "log.delete", "'name':'_audit'");
@@ -127,8 +127,6 @@ static void grants_and_redirects_are_narrow(void **state)
 {
 	static const char *const grants[] = {
 		"'resource':'logs','verbs':['read']",
-		"'resource':'logs','pattern':'_control','verbs':['append']",
-		"'resource':'logs','pattern':'_*','verbs':['read']",
 		"'resource':'logs','pattern':'a*b','verbs':['read']",
 		"'resource':'logs','pattern':'a','verbs':[]",
 		"'resource':'logs','pattern':'a','verbs':['write']",
@@ -151,6 +149,13 @@ static void grants_and_redirects_are_narrow(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(grants) / sizeof(grants[0]); i++)
 		REFUSED("bad-argument", "role.create", "'name':'r','grants':[{%s}]", grants[i]);
+	records.version = 3; /* these patterns need version 6, also in a replay */
+	REFUSED("bad-argument", "role.create",
+		"'name':'r','grants':[{'resource':'logs','pattern':'_control','verbs':['append']}"
+		"]");
+	REFUSED("bad-argument", "role.create",
+		"'name':'r','grants':[{'resource':'logs','pattern':'_*','verbs':['read']}]");
+	records.version = 0;
 	for (size_t i = 0; i < sizeof(urls) / sizeof(urls[0]); i++) {
 		REFUSED("bad-argument", "client.create",
 			"'name':'c','public':true,'redirects':['%s']", urls[i]);
@@ -297,7 +302,6 @@ static void a_quota_exists_while_it_has_a_rate(void **state)
 	ACCEPTED("quota.alter", "'name':'user:ada','append_rate':null");
 	ACCEPTED("quota.alter", "'name':'user:bob','append_rate':null");
 	assert_int_equal(json_object_size(quotas), 2);
-	assert_int_equal(ctl_identity_version(rig_identity()), 6);
 }
 
 int main(void)

@@ -270,7 +270,7 @@ static void a_reassignment_keeps_its_voters_until_it_is_undone(void **state)
 	expect(id, CTL_OPERATION_DONE, "");
 	assert_int_equal(qr_configuration_members(&stage.groups[1].now), 0xe);
 	saved = ctl_state_save(stage.state);
-	assert_int_equal(ctl_json_number(saved, "v"), 6);
+	assert_int_equal(ctl_json_number(saved, "v"), CTL_STATE_VERSION);
 	assert_int_equal(ctl_state_restore(saved, &restored), QR_OK);
 	assert_true(
 		json_equal(ctl_state_assignments(restored), ctl_state_assignments(stage.state)));

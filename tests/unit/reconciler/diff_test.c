@@ -73,12 +73,12 @@ static void compare(const char *listed)
 }
 
 /* All commands that apply the diff, with "; " between them. */
-static void assert_commands(bool many, const char *expected)
+static void assert_commands(const char *expected)
 {
 	char *all = ctl_heap_print("%s", "");
 
 	for (uint32_t done = 0; done < ctl_diff_size(&diff);) {
-		char *command = ctl_diff_command(&diff, many, &done);
+		char *command = ctl_diff_command(&diff, &done);
 
 		ctl_heap_add(&all, "%s%s", all[0] != '\0' ? "; " : "", command);
 		free(command);
@@ -91,14 +91,14 @@ static void a_new_node_is_told_everything(void **context)
 {
 	(void)context;
 	compare("spare 8 of 8\n");
-	assert_commands(true, "log open " SECOND_ONE "\n" FIRST);
+	assert_commands("log open " SECOND_ONE "\n" FIRST);
 }
 
 static void who_has_it_all_is_told_nothing(void **context)
 {
 	(void)context;
 	compare("spare 6 of 8\n" FIRST " state open\n" SECOND_ONE " state open\n");
-	assert_commands(true, "");
+	assert_commands("");
 	assert_int_equal(diff.failed, 0);
 }
 
@@ -108,7 +108,7 @@ static void other_hosts_are_told(void **context)
 	apply(1, "{\"v\":1,\"type\":\"group.host\",\"id\":\"b\",\"by\":\"\",\"at_ms\":1,\"args\":"
 		 "{\"group\":65536,\"nodes\":[1,2,3,4]}}");
 	compare(FIRST " state open\n" SECOND_ONE " state open\n");
-	assert_commands(true, "log open 65536 events 0 1,2,3,4 1,2,3 quorum 0 0");
+	assert_commands("log open 65536 events 0 1,2,3,4 1,2,3 quorum 0 0");
 }
 
 static void what_was_deleted_is_closed_once(void **context)
@@ -117,7 +117,7 @@ static void what_was_deleted_is_closed_once(void **context)
 	apply(1, "{\"v\":1,\"type\":\"log.delete\",\"id\":\"b\",\"by\":\"\",\"at_ms\":1,\"args\":"
 		 "{\"name\":\"events\"}}");
 	compare(FIRST " state open\n" SECOND_ONE " state closing\n");
-	assert_commands(true, "log close 65536");
+	assert_commands("log close 65536");
 }
 
 /*
@@ -131,15 +131,15 @@ static void who_belongs_to_a_partition_hosts_it_whatever_the_state_says(void **c
 
 	(void)context;
 	compare(others); /* nobody leads: nobody knows who can go */
-	assert_commands(true, "");
+	assert_commands("");
 	assert_int_equal(diff.leaving, 1);
 	members = 0x1c;
 	compare(others);
-	assert_commands(true, "");
+	assert_commands("");
 	assert_int_equal(diff.leaving, 1);
 	members = 0x0c;
 	compare(others);
-	assert_commands(true, "log open " FIRST);
+	assert_commands("log open " FIRST);
 	assert_int_equal(diff.leaving, 1); /* the picture said so */
 	compare(FIRST " state open\n" SECOND_ONE " state open\n");
 	assert_int_equal(diff.leaving, 0);
@@ -153,9 +153,9 @@ static void the_retention_of_the_services_log_only_rises(void **context)
 	apply(1, "{\"v\":4,\"type\":\"services.create\",\"id\":\"b\",\"by\":\"\",\"at_ms\":1,"
 		 "\"args\":{\"name\":\"_services\",\"placement\":[[1]],\"retention_bytes\":200}}");
 	compare(BOTH "65538 _services 0 1 1 quorum 800 0 state open\n");
-	assert_commands(true, "");
+	assert_commands("");
 	compare(BOTH "65538 _services 0 1 1 quorum 100 0 state open\n");
-	assert_commands(true, "log open 65538 _services 0 1 1 quorum 200 0");
+	assert_commands("log open 65538 _services 0 1 1 quorum 200 0");
 }
 
 /* Who is new is told of at once, also while somebody else has to stay. */
@@ -165,7 +165,7 @@ static void hosts_are_added_while_others_stay(void **context)
 	apply(1, "{\"v\":1,\"type\":\"group.host\",\"id\":\"b\",\"by\":\"\",\"at_ms\":1,\"args\":"
 		 "{\"group\":65536,\"nodes\":[2,3,4]}}");
 	compare(FIRST " state open\n" SECOND_ONE " state open\n");
-	assert_commands(true, "log open 65536 events 0 1,2,3,4 1,2,3 quorum 0 0");
+	assert_commands("log open 65536 events 0 1,2,3,4 1,2,3 quorum 0 0");
 }
 
 static void a_log_that_is_not_known_stays_and_can_be_taken_back(void **context)
@@ -178,7 +178,7 @@ static void a_log_that_is_not_known_stays_and_can_be_taken_back(void **context)
 		      "70001 orders 1 2,3 1,2 quorum 7 8 state open\n"
 		      "70000 orders 0 1,2 1,2 quorum 7 8 state failed no space\n"
 		      "70002 gone 0 1 1 quorum 0 0 state closing\n");
-	assert_commands(true, "");
+	assert_commands("");
 	assert_int_equal(diff.unknown_count, 2);
 	args = ctl_diff_find_unknown(diff.unknown, 2, "orders", 0);
 	text = json_dumps(args, JSON_COMPACT | JSON_SORT_KEYS);
@@ -201,10 +201,10 @@ static void who_lacks_a_log_that_was_taken_back_is_told_that_it_is_old(void **co
 	apply(1, "{\"v\":1,\"type\":\"log.adopt\",\"id\":\"b\",\"by\":\"\",\"at_ms\":1,\"args\":"
 		 "{\"name\":\"orders\",\"group\":70000,\"placement\":[[1,2]]}}");
 	compare(FIRST " state open\n" SECOND_ONE " state open\n");
-	assert_commands(true, "log open 70000 orders 0 1,2 1,2 quorum 0 0 old");
+	assert_commands("log open 70000 orders 0 1,2 1,2 quorum 0 0 old");
 	compare(FIRST " state open\n" SECOND_ONE " state open\n"
 		      "70000 orders 0 1,2 1,2 quorum 0 0 state open\n");
-	assert_commands(true, "");
+	assert_commands("");
 }
 
 /* Only what was given out and deleted goes: a number that is not known here may be newer. */
@@ -213,7 +213,7 @@ static void what_is_not_known_stays(void **context)
 	(void)context;
 	compare(FIRST " state open\n" SECOND_ONE " state open\n"
 		      "65538 later 0 1 1 quorum 0 0 state open\n");
-	assert_commands(true, "");
+	assert_commands("");
 }
 
 static void a_retention_that_only_the_node_has_is_told(void **context)
@@ -229,7 +229,7 @@ static void a_partition_that_failed_is_a_problem(void **context)
 {
 	(void)context;
 	compare(FIRST " state failed no space left\n" SECOND_ONE " state open\n");
-	assert_commands(true, "");
+	assert_commands("");
 	assert_int_equal(diff.failed, 1);
 	assert_string_equal(diff.problem, "events/0 does not work here: no space left");
 }
@@ -239,7 +239,7 @@ static void a_node_that_lost_its_data_is_told_what_is_new(void **context)
 {
 	(void)context;
 	compare("spare 8 of 8 lost 4294967295\n");
-	assert_commands(true, "log lost 65538; log open " SECOND_ONE "\n" FIRST);
+	assert_commands("log lost 65538; log open " SECOND_ONE "\n" FIRST);
 	compare("spare 8 of 8 lost 65538\n");
 	assert_int_equal(diff.lost_below, 0);
 }
@@ -277,11 +277,8 @@ static void a_released_node_gets_one_partition_at_a_time(void **context)
 	apply(2, "{\"v\":1,\"type\":\"log.create\",\"id\":\"c\",\"by\":\"\",\"at_ms\":1,\"args\":"
 		 "{\"name\":\"b\",\"partitions\":2,\"placement\":[[1],[2]]}}");
 	compare(FIRST " state open\n" SECOND_ONE " state open\n");
-	assert_commands(true, "log close 65536\n65537; "
-			      "log open 65539 b 1 2 2 quorum 0 0\n65538 b 0 1 1 quorum 0 0");
-	assert_commands(false,
-			"log close 65536; log close 65537; "
-			"log open 65539 b 1 2 2 quorum 0 0; log open 65538 b 0 1 1 quorum 0 0");
+	assert_commands("log close 65536\n65537; "
+			"log open 65539 b 1 2 2 quorum 0 0\n65538 b 0 1 1 quorum 0 0");
 }
 
 /* Were the line passed over, the node would get hosts that nobody has compared with its own. */

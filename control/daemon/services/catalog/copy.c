@@ -87,13 +87,6 @@ static void unlink_file(const char *path)
 
 /* ---- the machine ---- */
 
-static int version_of(const char *type, const json_t *args)
-{
-	(void)type;
-	(void)args;
-	return CTL_REGISTRY_VERSION;
-}
-
 static void *create(void)
 {
 	return ctl_copy_create();
@@ -152,8 +145,8 @@ const struct ctl_ledger_machine ctl_catalog_machine = {
 	.log = WIRE_SERVICES_LOG,
 	.title = "services log",
 	.file = "services",
-	.if_unhosted = "no node hosts the services log yet: update quorated and start "
-		       "quorate-controld on the nodes of the control log",
+	.if_unhosted = "no node hosts the services log yet: start quorate-controld "
+		       "on the nodes of the control log",
 	.if_trimmed = "the services log has no checkpoint that this daemon can use: start a daemon "
 		      "that has the registry, which writes a new one",
 	.record_max_bytes = CTL_REGISTRY_RECORD_MAX,
@@ -163,7 +156,7 @@ const struct ctl_ledger_machine ctl_catalog_machine = {
 	.stall_timeout = QR_SECOND,
 	.has_asker = true,
 	.skips_history = true,
-	.version_of = version_of,
+	.version = CTL_REGISTRY_VERSION,
 	.create = create,
 	.destroy = destroy,
 	.apply = apply,

@@ -6,16 +6,13 @@
 #include "control/daemon/services/catalog/internal.h"
 
 #include "control/daemon/reconciler/reconciler.h"
-#include "control/shared/base/curl.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
-#include "control/shared/cluster/admin.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define PATIENCE (QR_SECOND / 2) /* for a node or daemon to show its version */
 #define RETENTION_MIN ((uint64_t)32 << 20)
 #define RETENTION_STEPS 4 /* of what a log deletes at a time */
 
@@ -45,17 +42,6 @@ bool ctl_catalog_is_on_nodes(const struct ctl_daemon *daemon, qr_ns until)
 	return is_there;
 }
 
-/* Only a node's own daemon can ask it. False also if it does not answer. */
-static bool is_older_node(const struct ctl_daemon *daemon)
-{
-	char *answer =
-		ctl_admin_ask_node(daemon->config->run_dir, daemon->node, "log own", PATIENCE);
-	bool is_older = answer != NULL && strstr(answer, "not a command") != NULL;
-
-	free(answer);
-	return is_older;
-}
-
 /* Why this cluster can have no such log; NULL: it can. */
 static char *obstacle(const struct ctl_daemon *daemon)
 {
@@ -68,54 +54,6 @@ static char *obstacle(const struct ctl_daemon *daemon)
 		return ctl_heap_print(
 			"services need records of 64 KiB: raise record_max in [storage] on all "
 			"nodes, and restart them and their daemons one by one");
-	}
-	if (is_older_node(daemon)) {
-		return ctl_heap_print("node %u runs a version of quorated without services: "
-				      "restart all nodes one by one with the new version",
-				      daemon->node);
-	}
-	return NULL;
-}
-
-/* By its description of the API, which needs no credentials. False also if it does not answer. */
-static bool is_older_daemon(const struct ctl_daemon *daemon, struct ctl_address address)
-{
-	char *url = ctl_heap_print("%s://%s/openapi.json", daemon->has_tls ? "https" : "http",
-				   ctl_units_address(address.ip, address.port).text);
-	const struct ctl_curl_request request = {
-		.method = "GET",
-		.url = url,
-		.cluster = daemon->target->cluster,
-		.timeout = PATIENCE,
-		.answer_max_bytes = (size_t)4 << 20,
-	};
-	struct ctl_curl_answer answer;
-	bool is_older = false;
-
-	if (ctl_curl_ask(&request, &answer)) {
-		is_older = answer.status == 200 && strstr(answer.text, "\"/v1/logs\"") != NULL &&
-			   strstr(answer.text, "\"/v1/services\"") == NULL;
-		ctl_curl_answer_fini(&answer);
-	}
-	free(url);
-	return is_older;
-}
-
-/* An older daemon stops acting at the record that creates the log. NULL: none is known. */
-static char *find_older(const struct ctl_daemon *daemon, const struct ctl_cluster *cluster)
-{
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		qr_node node = cluster->members[i].endpoint.node;
-		struct ctl_address address = ctl_daemon_address_of(daemon, node);
-
-		if (node != daemon->node && address.port != 0 &&
-		    ctl_cluster_present(&cluster->members[i]) > 0 &&
-		    is_older_daemon(daemon, address)) {
-			return ctl_heap_print("the control daemon of node %u runs a version "
-					      "without services: update quorate on all machines, "
-					      "and restart nodes and daemons one by one",
-					      node);
-		}
 	}
 	return NULL;
 }
@@ -155,11 +93,9 @@ enum qr_error ctl_catalog_found(const struct ctl_daemon *daemon, qr_ns until, ch
 		if (picture == NULL)
 			return QR_TIMED_OUT;
 		args = plan(daemon, picture);
-		if (args != NULL)
-			*ret_refusal = find_older(daemon, picture->cluster);
 		ctl_watch_release(daemon->watch, picture);
 	}
-	if (error != QR_OK || *ret_refusal != NULL || ctl_catalog_is_on_nodes(daemon, until)) {
+	if (error != QR_OK || ctl_catalog_is_on_nodes(daemon, until)) {
 		json_decref(args);
 		return error;
 	}
