@@ -53,13 +53,13 @@ extern "C" {
 #define QUORATE_VERSION_MAJOR 0
 #define QUORATE_VERSION_MINOR 6
 #define QUORATE_VERSION_PATCH 0
-/** The version of this header, for #if: 1.2.3 is 1002003. Version 0.1.0 does not define it. */
+/** The version of this header, for #if: 1.2.3 is 1002003. */
 #define QUORATE_VERSION_NUMBER                                                                     \
 	(QUORATE_VERSION_MAJOR * 1000000 + QUORATE_VERSION_MINOR * 1000 + QUORATE_VERSION_PATCH)
 
 /** The version of the library that the program runs with, as QUORATE_VERSION_NUMBER. Any thread. */
 QUORATE_API int quorate_version(void);
-/** The same as text, such as "0.2.0". Any thread. */
+/** The same as text, such as "1.2.3". Any thread. */
 QUORATE_API const char *quorate_version_string(void);
 
 /** Treat a number that is not listed here as a failure. */
@@ -149,7 +149,7 @@ struct quorate_client;
 struct quorate_options {
 	const char *endpoints; /* "host:port,[ipv6]:port": up to 16 nodes, core 0's port */
 	const char *cluster;   /* the cluster's name */
-	const void *ticket;    /* nodes ignore it; may be NULL. At most 256 bytes */
+	const void *ticket;    /* it has no effect; may be NULL */
 	size_t ticket_bytes;
 	uint32_t datagram_bytes; /* largest one to send, 1280..65507; 0: what the nodes accept */
 	uint32_t timeout_ms;	 /* limit of every operation and every append; 0: 30000 */

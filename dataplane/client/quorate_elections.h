@@ -47,7 +47,7 @@ QUORATE_API void quorate_election_close(struct quorate_election *election);
  * @param ret_end    one past the last record of the earlier holders; NULL is fine.
  * Errors: AGAIN, INTERRUPTED; NOT_FOUND, which ends the handle. Any other ends the campaign:
  *         CONFIG: the log has several partitions; DENIED, NO_QUORUM, TIMED_OUT, NO_SPACE,
- *         UNKNOWN_GROUP; UNSUPPORTED: a node is older than 0.5.0.
+ *         UNKNOWN_GROUP; UNSUPPORTED: a node needs an upgrade.
  */
 QUORATE_API int quorate_election_campaign(struct quorate_election *election, int timeout_ms,
 					  uint64_t *ret_epoch, uint64_t *ret_end);

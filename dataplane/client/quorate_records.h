@@ -87,7 +87,7 @@ struct quorate_record {
 
 	/* A consumer sets these. A writer ignores them, except with QUORATE_RECORD_OFFSET. */
 	uint64_t offset;
-	uint64_t append_time_ns; /* the cluster's, since 1970; 0: the node is of release 0.1.0 */
+	uint64_t append_time_ns; /* the cluster's, since 1970 */
 	uint64_t count;		 /* 1, unless the record is opaque */
 };
 
@@ -244,8 +244,7 @@ struct quorate_consumer;
  *   buffer_bytes      for records read ahead, of all partitions together; 33554432
  *   record_max_bytes  the largest record that it can read; 33619968
  *
- * Only one of from, since_ns and last may be set. Nodes of release 0.1.0 do not report append
- * times, so that since_ns, and last and order=time over several partitions, fail with UNSUPPORTED.
+ * Only one of from, since_ns and last may be set.
  *
  * Errors: CONFIG, NO_MEMORY.
  */

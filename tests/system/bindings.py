@@ -170,11 +170,11 @@ def python_manual(nodes):
     equal(run(sys.executable, write("example.py", source), **nodes.environment()), output, "the output")
 
 
-def go_program(name, source, *flags, module=GO_MODULE):
+def go_program(name, source, *flags):
   """Build it with this checkout's binding."""
   folder = os.path.dirname(write(f"{name}/main.go", source))
   write(f"{name}/go.mod", f"module {name}\n\ngo 1.19\n")
-  go("mod", "edit", f"-require={module}@v0.3.0", f"-replace={module}={GO}", cwd=folder)
+  go("mod", "edit", f"-require={GO_MODULE}@v0.3.0", f"-replace={GO_MODULE}={GO}", cwd=folder)
   if "lib/pq" in source:
     go("mod", "edit", "-require=github.com/lib/pq@v1.0.0", f"-replace=github.com/lib/pq={DEBIAN_PQ}", cwd=folder)
   go("build", "-ldflags=-s -w", *flags, cwd=folder)
@@ -233,12 +233,6 @@ def go_example():
   said = run(f"{tap.BUILD}/control/quorate", "dev", "--temporary", "--", "sh", "-c", script, program, GORACE="atexit_sleep_ms=0",
              PATH=f"{tap.BUILD}/control:{os.environ['PATH']}")
   check(said.endswith("before: 0\nafter: 1\nbefore: 1\nafter: 2\n"), said)
-
-
-def go_earlier_path():
-  """a Go program that imports "quorate" through a replace, as with 0.2.0, still passes a dry build and go mod tidy"""
-  program = go_program("earlier", examples("go")[0][0].replace(GO_MODULE, "quorate"), "-n", module="quorate")
-  go("mod", "tidy", cwd=os.path.dirname(program))
 
 
 def echo_under_failover(nodes):
@@ -509,5 +503,5 @@ if __name__ == "__main__":
                r"^NAME .* ok$"),
     *own_tests("Go", re.findall(r"func (Test(?!Echo|Growth)\w+)", read(GO, "tests/quorate_test.go") + read(GO, "tests/machine_test.go")), go_report,
                r"^--- PASS: NAME "),
-    go_matches_the_headers, go_manual, go_example, go_earlier_path, transactions_manual, both_halves_end_alike, a_sweep_finishes_the_database,
+    go_matches_the_headers, go_manual, go_example, transactions_manual, both_halves_end_alike, a_sweep_finishes_the_database,
     a_sweep_never_guesses, python_connections, go_connections, kills, growth, echo_under_failover], make)

@@ -73,10 +73,9 @@ def explains_a_bad_library(nodes):
   absent = [start(QUORATE_LIBRARY="/absent/libquorate.so.0")] + ([] if "libquorate.so.0" in run("/sbin/ldconfig", "-p") else [start()])
   for said in absent:
     check(re.search(r"QuorateException: cannot load libquorate \(.*libquorate.so.0.*install libquorate0", said), said)
-  for version, text in (("0.4.0", "int quorate_version(void) { return 4000; }"), ("0.1.0", "int unused;")):
-    run("cc", "-shared", "-fPIC", "-Wl,-soname,libquorate.so.0", "-o", f"{WORK}/old.so", write("old.c", text))
-    said = start(QUORATE_LIBRARY=f"{WORK}/old.so")
-    check(f"QuorateException: libquorate {version} is too old" in said, said)
+  run("cc", "-shared", "-fPIC", "-Wl,-soname,libquorate.so.0", "-o", f"{WORK}/old.so", write("old.c", "int quorate_version(void) { return 4000; }"))
+  said = start(QUORATE_LIBRARY=f"{WORK}/old.so")
+  check("QuorateException: libquorate 0.4.0 is too old" in said, said)
 
 
 @functools.cache

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What libquorate promises over time: old programs keep working, event loops never block, and signals lose nothing.
+"""What libquorate promises over time: its headers suit old compilers, event loops never block, and signals lose nothing.
 
 The C programs are in library/. Each test has a partition of its own, in one secured cluster.
 """
@@ -113,9 +113,9 @@ def headers():
               input=f"#include <{header}>\n#if QUORATE_VERSION_NUMBER != {lib.quorate_version()}\n#error\n#endif\n")
 
 
-def released_program(nodes):
-  """A program compiled against the header of 0.1.0 runs with this library, and no signal makes a call fail"""
-  equal(run_program(nodes, "released", "demo", 0), f"{PARTITIONS} partitions; out of memory", "its output")
+def uninterrupted(nodes):
+  """No signal makes a call fail in a client of quorate_connect"""
+  equal(run_program(nodes, "uninterrupted", "demo", 0), f"{PARTITIONS} partitions; out of memory", "its output")
 
 
 def event_loop(nodes):
@@ -225,4 +225,4 @@ def make():
 
 
 if __name__ == "__main__":
-  tap.run([headers, released_program, event_loop, new_log, repeated_calls, interrupted_append, abandoned_append, ctrl_c], make)
+  tap.run([headers, uninterrupted, event_loop, new_log, repeated_calls, interrupted_append, abandoned_append, ctrl_c], make)

@@ -57,7 +57,6 @@ int dp_producer_open(struct quorate_client *client, struct dp_location location,
 	config.leader = location.node;
 	config.shares_path = true;
 	config.timeout_ns = client->timeout_ns;
-	config.ticket = (struct qr_span){client->ticket, client->ticket_bytes};
 	(void)dp_producer_create(&arena, client->machine, &config);
 	if (!dp_arena_map(&arena))
 		return QUORATE_NO_MEMORY;

@@ -57,7 +57,6 @@ static enum qr_error create_machine(struct quorate_client *client,
 
 	config.cluster = wire_cluster_id(options->cluster);
 	config.datagram_max = client->udp.datagram_max;
-	config.datagram_untold = options->datagram_bytes;
 	config.seed_count = dp_first_set(client->udp.seed_count, 0, 1); /* names may be pending */
 	if (getentropy(&config.random_seed, sizeof(config.random_seed)) != 0 ||
 	    getentropy(&config.incarnation, sizeof(config.incarnation)) != 0)
@@ -93,8 +92,6 @@ static enum qr_error open_event_fd(struct quorate_client *client)
 static bool options_are_sound(const struct quorate_options *options)
 {
 	return (options->endpoints == NULL || options->cluster != NULL) &&
-	       options->ticket_bytes <= WIRE_TICKET_MAX &&
-	       (options->ticket != NULL || options->ticket_bytes == 0) &&
 	       (options->datagram_bytes == 0 || (options->datagram_bytes >= WIRE_DATAGRAM_MIN &&
 						 options->datagram_bytes <= WIRE_DATAGRAM_MAX));
 }
@@ -194,9 +191,8 @@ int dp_connect_through(const struct quorate_options *options, const struct dp_id
 	int error;
 
 	if (!options_are_sound(options)) {
-		return DP_REFUSE(QR_CONFIG,
-				 "endpoints need a cluster's name; a ticket has at most 256 "
-				 "bytes, and datagram_bytes is from 1280 to 65507");
+		return DP_REFUSE(QR_CONFIG, "endpoints need a cluster's name; and datagram_bytes "
+					    "is from 1280 to 65507");
 	}
 	if (transport != NULL && !transport_is_sound(transport)) {
 		return DP_REFUSE(QR_CONFIG,
@@ -214,9 +210,6 @@ int dp_connect_through(const struct quorate_options *options, const struct dp_id
 	client->event_fd = -1;
 	client->process = getpid();
 	client->timeout_ns = (qr_ns)timeout_ms * 1000000u;
-	client->ticket_bytes = options->ticket_bytes;
-	if (options->ticket_bytes != 0)
-		memcpy(client->ticket, options->ticket, options->ticket_bytes);
 
 	error = options->endpoints != NULL ? open_client(client, options, identity)
 					   : discover_and_open(client, *options, identity);
@@ -309,6 +302,5 @@ void quorate_close(struct quorate_client *client)
 	free(client->metadata.partitions);
 	free(client->metadata.policies);
 	free(client->metadata.next_policies);
-	explicit_bzero(client->ticket, sizeof(client->ticket));
 	free(client);
 }

@@ -25,7 +25,6 @@ struct dp_defaults {
 struct quorate_config {
 	char *endpoints;
 	char *cluster;
-	char *ticket;
 	char *credentials_file;
 	char *key_file;
 	uint32_t datagram_bytes;
@@ -104,8 +103,6 @@ struct quorate_client {
 	int event_fd; /* of quorate_fd */
 	qr_ns timeout_ns;
 	pid_t process; /* that connected: a child that closes its copy does not end the sessions */
-	uint8_t ticket[WIRE_TICKET_MAX];
-	size_t ticket_bytes;
 	bool is_interruptible;
 	bool is_in_turn; /* then a call of the program comes from one of its callbacks */
 	struct dp_defaults defaults;

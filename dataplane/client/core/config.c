@@ -22,7 +22,6 @@ void quorate_config_destroy(struct quorate_config *config)
 		return;
 	free(config->endpoints);
 	free(config->cluster);
-	free(config->ticket);
 	free(config->credentials_file);
 	free(config->key_file);
 	dp_credentials_fini(&config->credentials);
@@ -117,11 +116,8 @@ int quorate_config_set(struct quorate_config *config, const char *name, const ch
 		return (int)set_text(&config->credentials_file, value);
 	if (strcmp(name, "key_file") == 0)
 		return (int)set_text(&config->key_file, value);
-	if (strcmp(name, "ticket") != 0)
-		return (int)set_credential(config, name, value);
-	if (strlen(value) > WIRE_TICKET_MAX)
-		return (int)dp_reason_give(reason, QR_CONFIG, "ticket: expected at most 256 bytes");
-	return (int)set_text(&config->ticket, value);
+	/* quorate.h lists this name, and says that it has no effect. */
+	return strcmp(name, "ticket") == 0 ? QUORATE_OK : (int)set_credential(config, name, value);
 }
 
 static int start_connecting(const struct quorate_config *config,
@@ -131,8 +127,6 @@ static int start_connecting(const struct quorate_config *config,
 	const struct quorate_options options = {
 		.endpoints = config->endpoints,
 		.cluster = config->cluster,
-		.ticket = config->ticket,
-		.ticket_bytes = config->ticket != NULL ? strlen(config->ticket) : 0,
 		.datagram_bytes = config->datagram_bytes,
 		.timeout_ms = config->timeout_ms,
 	};

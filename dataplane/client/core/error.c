@@ -32,7 +32,7 @@ static const struct {
 	[QUORATE_MALFORMED] = {"a message is malformed", NULL},
 	[QUORATE_CHECKSUM] = {"the network damaged the data", "check the network"},
 	[QUORATE_WRONG_VERSION] = {"the cluster uses another protocol version",
-				   "use the library of the cluster's release"},
+				   "upgrade the nodes, or use the library of their release"},
 	[QUORATE_FOREIGN] = {"the nodes belong to another cluster",
 			     "check the cluster's name and the endpoints"},
 	[QUORATE_UNKNOWN_GROUP] = {"the nodes no longer have the partition",

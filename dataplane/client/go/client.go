@@ -11,7 +11,7 @@ package quorate
 #include <quorate.h>
 #include <sys/eventfd.h>
 
-#if !defined(QUORATE_VERSION_NUMBER) || QUORATE_VERSION_NUMBER < 5000
+#if QUORATE_VERSION_NUMBER < 5000
 #error "this package needs libquorate-dev 0.5.0 or later"
 #endif
 
@@ -56,7 +56,7 @@ type Client struct {
 	err         error // why the goroutine stops
 }
 
-// Version is that of the library that the program runs with, such as "0.2.0".
+// Version is that of the library that the program runs with, such as "1.2.3".
 func Version() string { return C.GoString(C.quorate_version_string()) }
 
 // Connect tries the endpoints, "host:port,host:port", until one describes the named cluster. If

@@ -25,7 +25,7 @@ type Record struct {
 	// A consumer sets these; a producer ignores them.
 	Partition   uint32
 	Offset      uint64
-	AppendTime  time.Time // the cluster's; zero: the node is of release 0.1.0
+	AppendTime  time.Time // the cluster's
 	OpaqueCount uint64    // not 0: Value is a producer's verbatim batch, which takes so many offsets
 }
 

@@ -40,7 +40,7 @@ struct dp_question dp_question_for(const struct quorate_client *client, struct d
 				   dp_answer_fn on_answer, void *context);
 
 /**
- * Create a producer with the client's timeout, ticket and congestion control.
+ * Create a producer with the client's timeout and congestion control.
  * Errors, without a reason: NO_MEMORY; CONFIG: the client has too many.
  */
 int dp_producer_open(struct quorate_client *client, struct dp_location location,

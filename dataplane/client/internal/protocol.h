@@ -61,8 +61,7 @@ struct dp_producer_config {
 	uint32_t window_bytes;	/* unanswered at most; 0: no bound of its own */
 	bool shares_path;	/* with other senders: use congestion control (flow.h) */
 	uint32_t record_max_bytes;
-	qr_ns timeout_ns;      /* for one append, retries included */
-	struct qr_span ticket; /* copied; at most WIRE_TICKET_MAX */
+	qr_ns timeout_ns; /* for one append, retries included */
 	struct dp_fence_claim fence;
 	uint64_t transactor; /* not 0: the producer sends its parts, and never changes sessions */
 	bool is_guest;	     /* wire_session_is_guest */
@@ -138,8 +137,7 @@ struct dp_read_batch {
 	uint32_t count;
 	enum wire_chunk_kind kind;
 	struct qr_span body;
-	uint64_t time_ns; /* the append time of all of them, since 1970; 0 without `attributes`, and
-			     from a node of release 0.1.0 */
+	uint64_t time_ns; /* the append time of all of them, since 1970; 0 without `attributes` */
 	const struct wire_loan *loan; /* only with `takes_loans`; the body then has just a size */
 };
 
@@ -254,7 +252,6 @@ QR_MUST_USE enum qr_error dp_client_ask_status(struct dp_client *client,
 /**
  * Find the first record whose append time is at or after `time_ns`. Takes the fields of TAIL. The
  * timeout applies to each of the search's steps, which are at most 1 + log2 of the log's records.
- * The answer is QR_UNSUPPORTED if the replicas run release 0.1.0.
  */
 QR_MUST_USE enum qr_error dp_client_ask_time(struct dp_client *client,
 					     const struct dp_question *question);

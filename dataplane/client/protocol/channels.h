@@ -40,7 +40,7 @@ enum dp_hint {
 	DP_HINT_NONE,
 	DP_HINT_NO_PASS, /* a datagram waits, and there is no pass or it has expired */
 	DP_HINT_OPEN,	 /* a node takes nothing that is not sealed */
-	DP_HINT_KEYLESS, /* a node has no key, or is of a release without keys */
+	DP_HINT_KEYLESS, /* a node has no key */
 	DP_HINT_KEY,	 /* a node lacks the key of the pass */
 	DP_HINT_EXPIRED,
 	DP_HINT_REVOKED,

@@ -18,8 +18,7 @@
  *
  * The timeout counts from the last progress: new bytes, or word that the fetcher has all records
  * that it knows of. Slices that cannot be used are no progress, because a path may lose only the
- * large ones. A stalled fetcher asks for small datagrams. Nodes of 0.1.0 and 0.2.0 ignore that, so
- * if it stalls again, it asks for one small slice at a time.
+ * large ones. A stalled fetcher asks for small datagrams.
  */
 #include "consensus/wire/loan.h"
 #include "consensus/wire/throttle.h"
@@ -31,8 +30,6 @@
 #define SLICE_BYTES 512u /* the average for which slices can be kept */
 #define RESUME_MIN_BYTES (32u << 10)
 #define COPIED_BYTES (256u << 10) /* of loans in one answer, if the fetcher copies them at once */
-#define TRICKLE_BYTES 1000u	  /* of records, which fit WIRE_DATAGRAM_SMALL */
-#define TRICKLE_REQUESTS 64u	  /* then a whole answer is tried again */
 
 struct dp_fetcher_config dp_fetcher_config_default(void)
 {
@@ -200,10 +197,6 @@ static void size_request(struct dp_fetcher *fetcher, struct wire_read *read)
 	read->max_bytes = dp_read_window_bytes(&fetcher->window);
 	if (fetcher->is_repair && lacking_bytes < read->max_bytes)
 		read->max_bytes = (uint32_t)lacking_bytes;
-	if (fetcher->trickle != 0) {
-		fetcher->trickle--;
-		read->max_bytes = read->max_bytes < TRICKLE_BYTES ? read->max_bytes : TRICKLE_BYTES;
-	}
 	if (read->resume_offset != 0 && read->max_bytes < RESUME_MIN_BYTES)
 		read->max_bytes = RESUME_MIN_BYTES;
 	units = dp_read_window_pause(&fetcher->window, read->max_bytes) / WIRE_READ_PAUSE_UNIT_NS;
@@ -238,8 +231,8 @@ static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 
 	QR_ASSERT(fetcher->route.timer_at == 0);
 	fetcher->request = ++client->serial << DP_SLOT_BITS | fetcher->slot;
-	fetcher->asked_small = dp_path_is_narrow(client, fetcher->route.target);
-	read.request = fetcher->request | (fetcher->asked_small ? WIRE_REQUEST_SMALL : 0) |
+	read.request = fetcher->request |
+		       (dp_path_is_narrow(client, fetcher->route.target) ? WIRE_REQUEST_SMALL : 0) |
 		       (fetcher->config.uncommitted ? WIRE_REQUEST_UNCOMMITTED : 0);
 	if (is_lender(fetcher, fetcher->route.target) && !fetcher->lost_loan)
 		read.memory_id = fetcher->config.lender->memory_id;
@@ -258,16 +251,6 @@ static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 	fetcher->last_known = false;
 	fetcher->route.timer_at =
 		turn->now_ns + answer_time_ns(fetcher) + (qr_ns)read.wait_ms * 1000000u;
-}
-
-/** The current request has brought nothing. */
-static void stalled(struct dp_fetcher *fetcher, qr_ns now_ns)
-{
-	if (fetcher->asked_small &&
-	    !qr_nodes_has(fetcher->client->small_senders, fetcher->route.target))
-		fetcher->trickle = TRICKLE_REQUESTS;
-	dp_path_stalled(fetcher->client, fetcher->route.target, now_ns - fetcher->heard_ns);
-	dp_route_timeout(fetcher->client, &fetcher->route, now_ns);
 }
 
 void dp_fetcher_poll(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
@@ -292,7 +275,9 @@ void dp_fetcher_poll(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 		if (fetcher->progressed) {
 			route->timer_at = 0; /* a loss on the way, not a silent replica */
 		} else {
-			stalled(fetcher, turn->now_ns);
+			dp_path_stalled(fetcher->client, route->target,
+					turn->now_ns - fetcher->heard_ns);
+			dp_route_timeout(fetcher->client, route, turn->now_ns);
 		}
 	}
 	if (!fetcher->paused && route->timer_at == 0 && turn->now_ns >= route->hold_until &&
@@ -391,7 +376,7 @@ static void refused(struct dp_fetcher *fetcher, const struct wire_records *recor
 	enum qr_error status = records->status;
 
 	if (status == QR_VERSION && fetcher->config.attributes && fetcher->config.applied == 0) {
-		/* Only the long form of READ gets a base, but older nodes drop that form. */
+		/* Only a READ that names this entry gets a base. An empty log lacks it. */
 		fetcher->config.applied = WIRE_READ_BASE_END;
 		fetcher->route.timer_at = 0;
 	} else if (status == QR_DENIED || status == QR_VERSION) {
@@ -474,10 +459,6 @@ static void note_current(struct dp_fetcher *fetcher, const struct wire_records *
 			dp_route_sample(client, &fetcher->route, rtt_ns);
 		dp_read_window_sample(&fetcher->window, rtt_ns);
 		client->read_rto_floor_ns = qr_earlier(client->read_rto_floor_ns, 2 * rtt_ns);
-	}
-	if (fetcher->asked_small && (records->request & WIRE_REQUEST_SMALL) == 0) {
-		client->small_senders |= qr_nodes_of(fetcher->route.target);
-		fetcher->trickle = 0;
 	}
 	fetcher->first_slice = false;
 	fetcher->route.timer_at = client->now_ns + answer_time_ns(fetcher) + fetcher->pause_ns;

@@ -13,8 +13,7 @@
 #define ASK_EVERY 16
 #define BURST_NS 1000000u /* of the pace may be used at once, since timers are no finer */
 #define SILENT_PINGS 6
-#define FORGET_NS 1000000000u /* of silence: the node may be of another release by then */
-#define OLD_NODE_NS ((qr_ns)30 * 1000000000) /* between PINGs that a node counts as malformed */
+#define FORGET_NS QR_SECOND /* of silence: then the path may have changed */
 
 _Static_assert(ASK_EVERY *DP_FLOWS_MAX <= DP_FLIGHTS_MAX / 2, "idle flows leave flights free");
 _Static_assert(DP_FLIGHTS_MAX < INT16_MAX / 2, "serials in flight can be compared");
@@ -215,7 +214,7 @@ static bool ping(struct dp_flow *flow, struct dp_client_turn *turn)
 	return true;
 }
 
-void dp_flow_probe(struct dp_flow *flow, struct dp_client_turn *turn, bool node_serves)
+void dp_flow_probe(struct dp_flow *flow, struct dp_client_turn *turn)
 {
 	qr_ns first_ns = dp_rtt_timeout(turn->client, &flow->rtt);
 
@@ -225,11 +224,8 @@ void dp_flow_probe(struct dp_flow *flow, struct dp_client_turn *turn, bool node_
 		retire(&turn->client->flows, pop(&flow->sent));
 	if (!ping(flow, turn))
 		return;
-	if (flow->pings < SILENT_PINGS) {
-		flow->probe_at_ns = turn->now_ns + first_ns * flow->pings;
-	} else {
-		flow->probe_at_ns = turn->now_ns + (node_serves ? OLD_NODE_NS : FORGET_NS);
-	}
+	flow->probe_at_ns =
+		turn->now_ns + (flow->pings < SILENT_PINGS ? first_ns * flow->pings : FORGET_NS);
 }
 
 /** Send lost pieces again, as far as the window allows. */

@@ -9,7 +9,7 @@
 #include "dataplane/client/protocol/route.h"
 #include "dataplane/transport/cubic.h"
 
-#define DP_FLOWS_MAX 256    /* producers that find none send as to a node without receipts */
+#define DP_FLOWS_MAX 256    /* producers that find none send without receipts */
 #define DP_FLIGHTS_MAX 8192 /* datagrams of all flows that wait for a receipt */
 
 struct dp_client_turn;
@@ -41,10 +41,10 @@ struct dp_flight_list {
 struct dp_flow {
 	qr_node node;
 	uint8_t core;
-	bool has_receipts; /* false: the node may be of an earlier release, and gets only PINGs */
-	bool is_paced;	   /* a sender waits for pace_ns */
-	uint16_t serial;   /* of the last datagram */
-	uint16_t asked;	   /* the last serial that wanted a receipt */
+	bool has_receipts;	     /* false until the first one tells the credit */
+	bool is_paced;		     /* a sender waits for pace_ns */
+	uint16_t serial;	     /* of the last datagram */
+	uint16_t asked;		     /* the last serial that wanted a receipt */
 	struct wire_receipt receipt; /* the newest */
 	struct dp_flight_list sent;  /* ascending by serial */
 	struct dp_flight_list lost;  /* to be sent again */
@@ -80,8 +80,8 @@ struct dp_flows {
 
 /** The flow to a core, created if necessary. NULL if there are too many. */
 struct dp_flow *dp_flow_to(struct dp_client *client, qr_node node, uint8_t core);
-/** A producer is about to use the flow: find out whether the node sends receipts. */
-void dp_flow_probe(struct dp_flow *flow, struct dp_client_turn *turn, bool node_serves);
+/** A producer is about to use the flow: send PINGs until the first receipt arrives. */
+void dp_flow_probe(struct dp_flow *flow, struct dp_client_turn *turn);
 /** True if window and pace allow a new datagram. Otherwise the flow will cause a later turn. */
 bool dp_flow_has_room(struct dp_client *client, struct dp_flow *flow);
 /** Number a CHUNK that leaves now, and watch over its piece. */

@@ -85,9 +85,8 @@ struct dp_producer {
 	uint64_t lower_session; /* an answer named this one, which is older, */
 	uint32_t lower_times;	/* so often in a row */
 	qr_ns heard_ns;		/* the last answer of the session */
-	uint8_t ticket[WIRE_TICKET_MAX];
-	qr_ns created_ns; /* 0 until the first turn */
-	qr_ns asked_ns;	  /* for the session, last */
+	qr_ns created_ns;	/* 0 until the first turn */
+	qr_ns asked_ns;		/* for the session, last */
 
 	uint8_t *ring;
 	uint32_t ring_bytes;
@@ -149,8 +148,6 @@ struct dp_fetcher {
 	uint32_t wait_ms; /* for which the replica may hold that request */
 	struct dp_rhythm rhythm;
 	qr_ns heard_ns;	       /* the last progress */
-	uint32_t trickle;      /* this many more requests ask for one small slice */
-	bool asked_small;      /* the current request has WIRE_REQUEST_SMALL */
 	bool lost_loan;	       /* so the next request asks for the bytes themselves */
 	uint32_t borrow_bytes; /* to ask for next, if the latest slice was lent; otherwise 0 */
 	bool first_slice;      /* of the current request is still to come */
@@ -159,7 +156,7 @@ struct dp_fetcher {
 	qr_offset last_end;
 	qr_offset last_offset;	 /* of the answer's last slice */
 	uint32_t last_piece_end; /* if that slice ends inside a spilled record; otherwise 0 */
-	bool can_resume;	 /* an answer has ended there, so no replica is too old for that */
+	bool can_resume;	 /* an answer has ended inside the record, so it is spilled */
 
 	struct dp_read_window window;
 	qr_node window_node; /* whose round trip the window knows */
@@ -206,8 +203,7 @@ struct dp_search {
 	uint64_t time_ns;	 /* of the latest probe */
 	qr_offset offloaded_end; /* the records before it are known to be only in the archive */
 	qr_ns recalled_ns;	 /* when that last rose */
-	bool may_lack_time;   /* the question is for one record, and does not outwait the archive */
-	uint32_t old_answers; /* to this step, from nodes of release 0.1.0 */
+	bool may_lack_time; /* the question is for one record, and does not outwait the archive */
 };
 
 struct dp_pending {
@@ -269,7 +265,6 @@ struct dp_client {
 	struct dp_pending pending[DP_PENDING_MAX];
 	struct wire_endpoint nodes[QR_NODE_MAX + 1];
 	qr_ns narrow_until_ns[QR_NODE_MAX + 1]; /* path_mtu.c */
-	qr_nodes small_senders;			/* nodes that have obeyed WIRE_REQUEST_SMALL */
 	qr_ns read_rto_floor_ns;		/* the least time that a READ has for its answer */
 	uint64_t nodes_version;	  /* of the description that `nodes` last came from, */
 	qr_node nodes_source;	  /* and its sender */

@@ -148,10 +148,8 @@ uint32_t dp_client_datagram_max(const struct dp_client *client, qr_node node)
 
 	if (dp_path_is_narrow(client, node))
 		return WIRE_DATAGRAM_SMALL;
-	if (theirs == 0) {
-		theirs = client->config.datagram_untold != 0 ? client->config.datagram_untold
-							     : DATAGRAM_ANYWHERE;
-	}
+	if (theirs == 0)
+		theirs = DATAGRAM_ANYWHERE;
 	return theirs < client->config.datagram_max ? theirs : client->config.datagram_max;
 }
 

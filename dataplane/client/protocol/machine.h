@@ -29,16 +29,14 @@
 struct dp_channels;
 
 struct dp_client_config {
-	uint64_t cluster;	  /* wire_cluster_id */
-	uint32_t incarnation;	  /* drawn at random by the caller */
-	uint64_t random_seed;	  /* nonces and back-off; from the kernel's generator, or the
+	uint64_t cluster;	 /* wire_cluster_id */
+	uint32_t incarnation;	 /* drawn at random by the caller */
+	uint64_t random_seed;	 /* nonces and back-off; from the kernel's generator, or the
 				     simulator's */
-	uint32_t datagram_max;	  /* bytes, WIRE_DATAGRAM_MIN..WIRE_DATAGRAM_MAX; a node may take
+	uint32_t datagram_max;	 /* bytes, WIRE_DATAGRAM_MIN..WIRE_DATAGRAM_MAX; a node may take
 				     less, and says so */
-	uint32_t datagram_untold; /* for nodes that do not say what they take, as those of release
-				     0.1.0; 0: 1452 bytes, which fit everywhere */
-	uint32_t seed_count;	  /* addresses to ask before any node is known */
-	qr_ns retransmit_min_ns;  /* floor of the timer that follows the round trip */
+	uint32_t seed_count;	 /* addresses to ask before any node is known */
+	qr_ns retransmit_min_ns; /* floor of the timer that follows the round trip */
 	qr_ns retransmit_max_ns;
 	qr_ns backoff_min_ns; /* between asking replicas that know no leader */
 	qr_ns backoff_max_ns;
@@ -118,8 +116,8 @@ bool dp_producer_leave(struct dp_producer *producer, qr_ns now_ns, struct dp_cli
  * The same for a record that may have attributes; both calls can be mixed. record_max_bytes counts
  * what wire_record_measure does, or the value of a record without attributes.
  *
- * While a member of the group runs release 0.1.0, the first record with attributes ends the
- * producer with QR_UNSUPPORTED, after all earlier records have been completed.
+ * If the log's format cannot switch yet, the first record with attributes ends the producer with
+ * QR_UNSUPPORTED, after all earlier records have been completed.
  */
 QR_MUST_USE enum qr_error dp_producer_append_record(struct dp_producer *producer,
 						    const struct wire_record *record,

@@ -79,7 +79,6 @@ static struct dp_producer_config producer_config(const struct dp_transactor_conf
 		.shares_path = config->shares_path,
 		.record_max_bytes = chunk_max_bytes,
 		.timeout_ns = transactor->timeout_ns,
-		.ticket = config->ticket,
 		.on_done = on_done,
 	};
 }

@@ -38,7 +38,6 @@ static void check_config(const struct dp_producer_config *config)
 		  config->record_max_bytes + DP_PREFIX_BYTES + 2 * RING_ALIGN + WIRE_DATAGRAM_MIN);
 	QR_ASSERT(config->buffer_bytes >= config->chunk_bytes);
 	QR_ASSERT(config->buffer_bytes % RING_ALIGN == 0);
-	QR_ASSERT(config->ticket.size_bytes <= WIRE_TICKET_MAX);
 	QR_ASSERT(config->on_done != NULL && config->timeout_ns != 0);
 }
 
@@ -67,9 +66,6 @@ bool dp_producer_init(struct dp_producer *producer, uint8_t *ring, struct dp_cli
 	memset(producer, 0, offsetof(struct dp_producer, chunks));
 	producer->client = client;
 	producer->config = *config;
-	if (config->ticket.size_bytes != 0)
-		memcpy(producer->ticket, config->ticket.data, config->ticket.size_bytes);
-	producer->config.ticket.data = producer->ticket;
 	producer->ring = ring;
 	producer->ring_bytes = config->buffer_bytes;
 	producer->record_room_bytes = config->record_max_bytes;

@@ -289,14 +289,6 @@ static void open_anew(struct dp_producer *producer)
 	producer->state = DP_PRODUCER_OPENING;
 }
 
-/** A node of release 0.1.0 takes a chunk with attributes for too large, and names no limit. */
-static bool is_unsupported(const struct dp_chunk *chunk, const struct wire_chunk_reply *reply)
-{
-	return chunk->kind >= WIRE_CHUNK_ATTRIBUTED &&
-	       (reply->status == QR_UNSUPPORTED ||
-		(reply->status == QR_TOO_LARGE && reply->refusal.record_max_bytes == 0));
-}
-
 /**
  * The group does not take this chunk. Send nothing from it on, and wait for the answers to the
  * earlier ones: they may well be committed.
@@ -320,10 +312,9 @@ static void refused(struct dp_producer *producer, qr_node from,
 
 	if (number >= producer->closed)
 		return; /* of a copy that was answered meanwhile */
-	if (is_unsupported(dp_producer_chunk(producer, number), reply)) {
-		producer->obstacle = reply->status == QR_UNSUPPORTED
-					     ? reply->refusal.obstacle
-					     : (struct wire_obstacle){.node = from};
+	if (reply->status == QR_UNSUPPORTED &&
+	    dp_producer_chunk(producer, number)->kind >= WIRE_CHUNK_ATTRIBUTED) {
+		producer->obstacle = reply->refusal.obstacle;
 		stop_before(producer, number, QR_UNSUPPORTED);
 	} else if (reply->status == QR_CONFLICT || reply->status == QR_FENCED) {
 		if (reply->refusal.end > producer->known_end)

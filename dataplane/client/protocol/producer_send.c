@@ -180,7 +180,6 @@ static void send_open(struct dp_producer *producer, struct dp_client_turn *turn)
 {
 	const struct wire_session_open open = {
 		.nonce = {producer->nonce[0], producer->nonce[1]},
-		.ticket = producer->config.ticket,
 		.fence = dp_conditions_request(producer),
 	};
 	struct qr_writer writer = dp_client_turn_begin(turn);
@@ -435,7 +434,7 @@ void dp_producer_poll(struct dp_producer *producer, struct dp_client_turn *turn)
 	check_timer(producer, turn->now_ns);
 	dp_producer_charge(producer);
 	if (producer->flow != NULL)
-		dp_flow_probe(producer->flow, turn, producer->route.confirmed);
+		dp_flow_probe(producer->flow, turn);
 	if (wants_to_ask(producer, turn->now_ns)) {
 		producer->state = DP_PRODUCER_OPENING;
 		producer->route.timer_at = 0; /* of what was answered */

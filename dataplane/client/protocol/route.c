@@ -305,7 +305,7 @@ enum qr_error dp_route_verdict(const struct dp_client *client, const struct dp_l
 
 	if (client->is_barred)
 		return QR_DENIED;
-	/* Earlier releases send no DELETED, and neither does a node whose [log] section is gone. */
+	/* A node whose [log] section is gone sends no DELETED. */
 	if (hosts == 0)
 		return locate(client, route) == 0 ? QR_UNKNOWN_GROUP : QR_NO_QUORUM;
 	if (route->refusers != 0 && route->trouble == route->refusal && route->trouble != QR_BUSY &&

@@ -90,11 +90,10 @@ void dp_search_begin(struct dp_client *client, struct dp_pending *pending,
 	}
 }
 
-/** The replica cannot answer this step: it lags, is busy, or runs release 0.1.0. */
+/** The replica cannot answer this step: it lags or is busy. */
 static void ask_another(struct dp_client *client, struct dp_pending *pending,
 			const struct wire_records *records)
 {
-	bool is_old = records->status == QR_OK && !records->has_time;
 	bool lags = records->status == QR_OK || records->status == QR_OUT_OF_RANGE;
 	enum qr_error why = lags ? QR_BUSY : records->status;
 
@@ -102,11 +101,7 @@ static void ask_another(struct dp_client *client, struct dp_pending *pending,
 		dp_route_await_recall(client, &pending->route, records->slice);
 		return;
 	}
-	if (is_old && ++pending->search.old_answers >= qr_nodes_count(pending->route.replicas)) {
-		dp_pending_end(client, pending, QR_UNSUPPORTED);
-		return;
-	}
-	dp_route_refused(client, &pending->route, is_old ? QR_UNSUPPORTED : why, client->now_ns);
+	dp_route_refused(client, &pending->route, why, client->now_ns);
 }
 
 void dp_search_received(struct dp_client *client, struct dp_pending *pending, qr_node from,
@@ -123,7 +118,6 @@ void dp_search_received(struct dp_client *client, struct dp_pending *pending, qr
 		} else {
 			search->low = probe + 1;
 		}
-		search->old_answers = 0;
 		search->time_ns = records->time_ns;
 		step(client, pending);
 	} else if (records->status == QR_OUT_OF_RANGE && records->offset > probe) {

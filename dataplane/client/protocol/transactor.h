@@ -17,7 +17,6 @@ struct dp_participant_config {
 	uint32_t record_max_bytes;
 	uint32_t log_max_bytes; /* as for dp_producer_allow; the owner keeps it current */
 	bool shares_path;	/* as in struct dp_producer_config */
-	struct qr_span ticket;	/* borrowed */
 };
 
 /** A committed part that its participant must keep until all participants have their marks. */

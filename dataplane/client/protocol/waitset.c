@@ -7,10 +7,9 @@
  *   out -> unsent -> sent -> held -> unsent (renewal) or out (release)
  *   out -> polled -> out
  *
- * A node that leaves a WAIT unanswered is down, or runs a release without WAIT. Its entries are
- * released, and the caller's reads tell the two cases apart. Entries that return to such a node are
- * polled: the set releases them after a pause. An empty WAIT at each renewal finds out when the
- * node takes waits again.
+ * A node that leaves a WAIT unanswered, or has no room for it, gets its entries released. Entries
+ * that return to such a node are polled: the set releases them after a pause. An empty WAIT at each
+ * renewal finds out when the node takes waits again.
  */
 #include "dataplane/client/protocol/waitset.h"
 

@@ -48,13 +48,6 @@ static int explain(const struct dp_source *source)
 				 "%" PRIu64 " or before",
 				 source->next, source->partition, source->at.end);
 	}
-	if (source->at.error == QUORATE_UNSUPPORTED) {
-		return DP_REFUSE(
-			QR_UNSUPPORTED,
-			"a node of partition %u runs release 0.1.0, which reports no append "
-			"times: upgrade the nodes, or read by offsets",
-			source->partition);
-	}
 	if (source->at.error == QUORATE_TOO_LARGE) {
 		return DP_REFUSE(QR_TOO_LARGE,
 				 "partition %u has a record of over %" PRIu64

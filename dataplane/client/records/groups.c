@@ -65,11 +65,10 @@ int dp_handle_explain_group(const struct dp_handle *handle, const char *group, u
 			    int error)
 {
 	if (error == QUORATE_TOO_LARGE) {
-		return DP_REFUSE(
-			QR_TOO_LARGE,
-			"no room for group '%s': a partition takes %d groups (%d if a node runs "
-			"release 0.3.0), and a group 1024 members; delete unused groups",
-			group, QR_CURSORS_MAX, QR_CURSORS_SMALL);
+		return DP_REFUSE(QR_TOO_LARGE,
+				 "no room for group '%s': a partition takes %d groups, "
+				 "and a group 1024 members; delete unused groups",
+				 group, QR_CURSORS_MAX);
 	}
 	if (error == QUORATE_DENIED && handle->stored[0] == '_')
 		return DP_REFUSE(QR_DENIED, "the cluster's own logs take no consumer groups");
@@ -78,12 +77,6 @@ int dp_handle_explain_group(const struct dp_handle *handle, const char *group, u
 
 		(void)snprintf(verb, sizeof(verb), "use consumer group '%s' on", group);
 		return quorate_explain(handle->client, error, verb, handle->log);
-	}
-	if (error == QUORATE_TIMED_OUT && dp_admin_outage(handle->client, error) == NULL) {
-		return DP_REFUSE(QR_TIMED_OUT,
-				 "partition %u of '%s' does not answer: check that its nodes are "
-				 "running, and have release 0.3.0, which consumer groups need",
-				 partition, handle->log);
 	}
 	return dp_handle_explain(handle, partition, error);
 }

@@ -207,3 +207,14 @@ void dp_handle_put(void *array, size_t size, size_t index, const void *own, size
 		memset(element + own_bytes, 0, size - own_bytes);
 	memcpy(element, &size, sizeof(size));
 }
+
+int dp_handle_explain_obstacle(const struct dp_handle *handle, uint32_t partition,
+			       struct wire_obstacle obstacle)
+{
+	return DP_REFUSE(
+		QR_UNSUPPORTED,
+		"partition %u of '%s' must switch its format for this request, and node %u %s",
+		partition, handle->log, obstacle.node,
+		obstacle.is_unreachable ? "does not answer: start or replace that node"
+					: "runs an older release: upgrade all nodes");
+}

@@ -65,4 +65,8 @@ int dp_handle_check_size(size_t size, size_t least_bytes);
 /** Write element `index` of a caller's array, whose elements have `size` bytes. */
 void dp_handle_put(void *array, size_t size, size_t index, const void *own, size_t own_bytes);
 
+/** Name the node that keeps a partition in an old format. Returns UNSUPPORTED. */
+int dp_handle_explain_obstacle(const struct dp_handle *handle, uint32_t partition,
+			       struct wire_obstacle obstacle);
+
 #endif

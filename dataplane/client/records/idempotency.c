@@ -101,7 +101,7 @@ enum dp_key_verdict dp_transaction_key_verdict(const struct quorate_transactor *
 		return DP_KEY_REPEATED;
 	if (refusal == WIRE_KEY_TAKEN)
 		return DP_KEY_TAKEN;
-	/* A leader of release 0.3.0 takes the key for a name that the transactor does not hold. */
+	/* FENCED comes from a leader that is too old, CONFIG from a log without transactions. */
 	if (refusal == QR_FENCED || refusal == QR_CONFIG || machine->error == QR_UNSUPPORTED)
 		return DP_KEY_UNSUPPORTED;
 	return DP_KEY_NO_OBSTACLE;

@@ -139,7 +139,6 @@ static int create_instance(struct quorate_machine *machine, struct dp_instance_c
 
 	config.candidacy.timeout_ns = client->timeout_ns;
 	config.publisher = (struct dp_publisher){send_output, commit_outputs, machine};
-	config.ticket = (struct qr_span){client->ticket, client->ticket_bytes};
 	config.command_max_bytes = QUORATE_COMMAND_BYTES_MAX + DP_COMMAND_OVERHEAD_BYTES;
 	config.record_max_bytes = QR_RECORD_MAX_BYTES;
 	config.outputs_max_bytes = QUORATE_OUTPUT_BYTES_MAX;

@@ -290,8 +290,7 @@ int quorate_transactions_undecided(struct quorate_client *client, quorate_undeci
 	if (error == QUORATE_OK && !listing.has_answer) {
 		error = DP_REFUSE(
 			QR_TIMED_OUT,
-			"no node lists its transactions: that needs the right to monitor, "
-			"and nodes of release 0.3.0");
+			"no node lists its transactions: that needs the right to monitor");
 	}
 	if (listing.count != 0)
 		qsort(listing.parts, listing.count, sizeof(*listing.parts), compare_parts);

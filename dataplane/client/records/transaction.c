@@ -20,17 +20,9 @@ static int explain(const struct quorate_transactor *transactor,
 	enum qr_error error = transactor->machine.error;
 	const char *cause = NULL;
 
-	if (error == QR_UNSUPPORTED) {
-		struct wire_obstacle obstacle = transactor->machine.obstacle;
-
-		return DP_REFUSE(
-			error,
-			"partition %u of '%s' takes no such transaction yet, because node %u %s",
-			culprit->partition, handle->log, obstacle.node,
-			obstacle.is_unreachable ? "does not answer, and may run an older release: "
-						  "start or replace that node"
-						: "runs an older release: upgrade all nodes");
-	}
+	if (error == QR_UNSUPPORTED)
+		return dp_handle_explain_obstacle(handle, culprit->partition,
+						  transactor->machine.obstacle);
 	if (error == QR_FENCED && participant->has_refused) {
 		cause = participant->claim.name[0] != '\0' &&
 					participant != transactor->machine.keeper

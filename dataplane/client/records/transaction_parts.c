@@ -108,7 +108,6 @@ static int create_participant(struct quorate_transactor *transactor, const struc
 		.leader = at->node,
 		.record_max_bytes = record_room_bytes(transactor, partition->log),
 		.shares_path = true,
-		.ticket = {transactor->client->ticket, transactor->client->ticket_bytes},
 	};
 	struct qr_arena arena = {0};
 

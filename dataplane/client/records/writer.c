@@ -151,7 +151,7 @@ static int create_sinks(struct quorate_writer *writer)
 	} else if (writer->settings.epoch != 0) {
 		writer->sinks[0].fence =
 			(struct dp_fence_claim){WIRE_FENCING_HOLD, writer->settings.epoch};
-		writer->sinks[0].has_conditions = writer->has_conditions = true;
+		writer->has_conditions = true;
 	}
 	/* Programs that write one record each must not all choose partition 0. */
 	writer->turn = (uint32_t)(dp_time_now() / 1000 % count);
@@ -232,7 +232,7 @@ static int check_changed(void *context)
 		dp_sink_close(sink);
 		sink->fence = (struct dp_fence_claim){.fencing = change->fencing};
 		sink->changing = change->fencing;
-		sink->has_conditions = writer->has_conditions = true;
+		writer->has_conditions = true;
 	}
 	if (sink->machine == NULL && (error = dp_sink_open(sink, 0)) != QUORATE_OK)
 		return error;

@@ -36,7 +36,6 @@ struct dp_sink {
 	qr_offset conflict_end;	       /* the partition's end at its last CONFLICT */
 	struct dp_fence_claim fence;   /* for the next machine */
 	enum wire_fencing changing; /* the TAKE or LIFT whose result the caller still waits for */
-	bool has_conditions;	    /* it has used a fence or a batch */
 };
 
 struct quorate_writer {
@@ -47,7 +46,7 @@ struct quorate_writer {
 	uint32_t turn;		      /* the partition of the next record without a key */
 	uint32_t share_bytes;	      /* the ring that a partition starts with */
 	uint32_t proven_bytes;	      /* the cluster takes records of this size */
-	bool has_conditions;	      /* one of its sinks has */
+	bool has_conditions;	      /* it has used a fence or a batch */
 	uint64_t rings_bytes;	      /* of all machines */
 	uint64_t next_sequence;
 	uint64_t pending;

@@ -170,42 +170,11 @@ void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_of
 
 /* ---- results ---- */
 
-static int explain_obstacle(const struct dp_sink *sink)
-{
-	struct wire_obstacle obstacle = sink->obstacle;
-	uint32_t partition = sink->partition;
-
-	if (sink->has_conditions && obstacle.is_unreachable) {
-		return DP_REFUSE(
-			QR_UNSUPPORTED,
-			"partition %u needs all its nodes for its first fence or key, and node %u "
-			"does not answer: start or replace that node",
-			partition, obstacle.node);
-	}
-	if (sink->has_conditions) {
-		return DP_REFUSE(
-			QR_UNSUPPORTED,
-			"partition %u takes no fences or conditions, or no such keys and headers, "
-			"because node %u runs an older release: upgrade all nodes",
-			partition, obstacle.node);
-	}
-	if (obstacle.is_unreachable) {
-		return DP_REFUSE(QR_UNSUPPORTED,
-				 "partition %u needs all its nodes for its first key, header or "
-				 "timestamp, and node %u does not answer: start or replace that "
-				 "node, or send values alone",
-				 partition, obstacle.node);
-	}
-	return DP_REFUSE(QR_UNSUPPORTED,
-			 "partition %u takes no such keys, headers or timestamps, because node %u "
-			 "runs an older release: upgrade all nodes, or send values alone",
-			 partition, obstacle.node);
-}
-
 int dp_writer_explain(const struct quorate_writer *writer, uint32_t partition, int error)
 {
 	if (error == QUORATE_UNSUPPORTED)
-		return explain_obstacle(&writer->sinks[partition]);
+		return dp_handle_explain_obstacle(&writer->handle, partition,
+						  writer->sinks[partition].obstacle);
 	if (error == QUORATE_CONFLICT) {
 		return DP_REFUSE(QR_CONFLICT,
 				 "partition %u ends at offset %" PRIu64

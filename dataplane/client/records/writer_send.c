@@ -305,7 +305,7 @@ static int send_batch(struct sending *sending)
 	if (error != QUORATE_OK)
 		return error;
 	sink = &sending->writer->sinks[batch.partition];
-	sink->has_conditions = sending->writer->has_conditions = true;
+	sending->writer->has_conditions = true;
 	error = prepare(sink, sending->count, batch.size_bytes);
 	if (error == QUORATE_OK) {
 		error = conclude(

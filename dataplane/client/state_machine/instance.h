@@ -46,7 +46,6 @@ struct dp_instance_config {
 	bool is_candidate;
 	uint64_t snapshot_bytes;
 	struct dp_publisher publisher;
-	struct qr_span ticket; /* borrowed */
 
 	/* All instances of a machine need the same limits. */
 	uint32_t command_max_bytes; /* with DP_COMMAND_OVERHEAD_BYTES */

@@ -14,7 +14,7 @@
 
 /* ---- choosing ---- */
 
-/** A node of an older release would take the cursors, and ignore their meaning. */
+/** Refuse a leader without elections: it would take the cursors, and still delete commands. */
 static enum qr_error check_release(struct dp_feed *feed)
 {
 	enum qr_error error = dp_inquiry_tail(&feed->inquiry, WIRE_CAMPAIGN_OBSERVE);

@@ -181,7 +181,6 @@ bool dp_appender_open(struct dp_appender *appender, struct dp_instance *instance
 	config.shares_path = true;
 	config.record_max_bytes = instance->config.command_max_bytes;
 	config.timeout_ns = instance->config.candidacy.timeout_ns;
-	config.ticket = instance->config.ticket;
 	config.context = instance;
 	appender->is_open =
 		dp_producer_init(appender->producer, appender->ring, instance->client, &config);

@@ -26,7 +26,7 @@ class Record(NamedTuple):
   partition: int
   offset: int
   timestamp_ns: int  # 0: the producer set none
-  append_time_ns: int  # 0: the node is of release 0.1.0
+  append_time_ns: int
   opaque_count: int  # not 0: the value is a producer's verbatim batch, which takes this many offsets
 
   @property

@@ -173,7 +173,7 @@ def library() -> ctypes.CDLL:
 
 
 def library_version() -> str:
-  """The version of the loaded libquorate, such as "0.2.0"."""
+  """The version of the loaded libquorate, such as "1.2.3"."""
   return str(library().quorate_version_string(), "ascii")
 
 

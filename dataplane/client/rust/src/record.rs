@@ -98,7 +98,7 @@ pub struct Record {
     pub headers: Vec<(Vec<u8>, Vec<u8>)>,
     /// The time that the producer has chosen.
     pub timestamp: Option<SystemTime>,
-    /// The cluster's time of the append. Nodes of release 0.1.0 do not report it.
+    /// The cluster's time of the append.
     pub append_time: Option<SystemTime>,
     /// The partition.
     pub partition: u32,

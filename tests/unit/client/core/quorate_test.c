@@ -14,8 +14,6 @@
 #include <time.h>
 #include <unistd.h>
 
-_Static_assert(QUORATE_INTERRUPTED == 28, "programs of 0.2.0 compare with it");
-
 static int silent; /* a socket that takes what the tests send, and says nothing */
 static unsigned port;
 

@@ -1,4 +1,4 @@
-/* Attributes and times against a cluster of release 0.1.0, and a client of many partitions. */
+/* Attributes in a log that cannot switch its format, and a client of many partitions. */
 #include "dataplane/client/protocol/internal.h"
 #include "tests/unit/client/protocol/fake.h"
 #include "tests/unit/unit.h"
@@ -15,7 +15,6 @@ static struct fake *fake;
 static struct dp_producer *producer;
 static uint64_t done_ok;
 static enum qr_error done_error;
-static struct dp_read_batch batch_seen;
 static struct dp_answer answer_seen;
 
 static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
@@ -26,12 +25,6 @@ static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset 
 	(void)offset;
 	done_ok += error == QR_OK ? count : 0;
 	done_error = error;
-}
-
-static void on_batch(void *context, const struct dp_read_batch *batch)
-{
-	(void)context;
-	batch_seen = *batch;
 }
 
 static void on_answer(void *context, const struct dp_answer *answer)
@@ -46,13 +39,12 @@ static int start(void **state)
 
 	(void)state;
 	fake = fake_create(1, 1452);
-	fake->is_old = true;
+	fake->refuses_attributes = true;
 	config.record_max_bytes = 100;
 	producer = fake_producer(fake, &config);
 	fake_run(fake, SECOND / 10);
 	done_ok = 0;
 	done_error = QR_OK;
-	batch_seen = (struct dp_read_batch){0};
 	answer_seen.error = QR_AGAIN;
 	return 0;
 }
@@ -72,7 +64,7 @@ static enum qr_error append_plain(struct dp_producer *to, uint32_t size_bytes)
 	return dp_producer_append(to, value, size_bytes, &sequence);
 }
 
-static void an_old_leader_ends_the_producer_after_its_plain_records(void **state)
+static void a_refused_format_ends_the_producer_after_its_plain_records(void **state)
 {
 	uint64_t sequence;
 
@@ -123,22 +115,6 @@ static void alternating_records_share_a_chunk_and_obey_the_limit(void **state)
 	assert_true(producer->closed == 1 && producer->open_kind == WIRE_CHUNK_RECORDS);
 }
 
-static void old_nodes_deliver_records_without_times(void **state)
-{
-	struct dp_fetcher_config config = fake_consumer_config(on_batch, NULL);
-	struct dp_fetcher *consumer;
-
-	(void)state;
-	fake_put(fake, "one", 3);
-	config.attributes = true;
-	consumer = fake_consumer(fake, &config);
-	fake_run(fake, SECOND / 10);
-	assert_true(dp_fetcher_is_done(consumer) && dp_fetcher_error(consumer) == QR_OK);
-	assert_true(batch_seen.count == 1 && batch_seen.time_ns == 0);
-	dp_fetcher_remove(consumer);
-	free(consumer);
-}
-
 static void search(void)
 {
 	const struct dp_question question = {.group = FAKE_GROUP,
@@ -151,16 +127,13 @@ static void search(void)
 	assert_int_equal(dp_client_ask_time(fake->client, &question), QR_OK);
 }
 
-static void a_search_ends_quickly_at_old_nodes_unless_the_log_is_empty(void **state)
+static void a_search_ends_in_an_empty_log_or_when_it_is_cancelled(void **state)
 {
 	(void)state;
 	search();
 	fake_run(fake, SECOND / 10);
 	assert_true(answer_seen.error == QR_OK && answer_seen.found.end == 0);
 	fake_put(fake, "one", 3);
-	search();
-	fake_run(fake, SECOND / 10);
-	assert_int_equal(answer_seen.error, QR_UNSUPPORTED);
 	search();
 	dp_client_cancel(fake->client, fake);
 	fake_run(fake, 40 * SECOND);
@@ -201,11 +174,10 @@ static void idle_producers_leave_the_turn_and_return_with_a_record(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		STORY(an_old_leader_ends_the_producer_after_its_plain_records),
+		STORY(a_refused_format_ends_the_producer_after_its_plain_records),
 		STORY(only_what_was_sent_is_in_doubt),
 		STORY(alternating_records_share_a_chunk_and_obey_the_limit),
-		STORY(old_nodes_deliver_records_without_times),
-		STORY(a_search_ends_quickly_at_old_nodes_unless_the_log_is_empty),
+		STORY(a_search_ends_in_an_empty_log_or_when_it_is_cancelled),
 		STORY(idle_producers_leave_the_turn_and_return_with_a_record),
 	};
 

@@ -162,7 +162,7 @@ static void chunks_follow_the_leader(void **state)
 }
 
 /** What a user says goes for nodes that say nothing, and is a bound for the others. */
-static void a_size_that_was_asked_for_counts_where_nodes_are_silent(void **state)
+static void a_node_without_a_known_size_gets_datagrams_that_fit_anywhere(void **state)
 {
 	struct dp_client_config config = dp_client_config_default();
 	struct qr_arena arena;
@@ -173,7 +173,6 @@ static void a_size_that_was_asked_for_counts_where_nodes_are_silent(void **state
 	start(LARGE);
 	open_producer(0);
 	config.datagram_max = 9000;
-	config.datagram_untold = 9000;
 	config.random_seed = 1;
 	qr_arena_init(&arena, NULL, 0);
 	(void)dp_client_create(&arena, &config, 1);
@@ -188,7 +187,7 @@ static void a_size_that_was_asked_for_counts_where_nodes_are_silent(void **state
 								   .cores = 1,
 								   .datagram_max = told[node]});
 	}
-	assert_int_equal(dp_client_datagram_max(client, 1), 9000);
+	assert_int_equal(dp_client_datagram_max(client, 1), 1452);
 	assert_int_equal(dp_client_datagram_max(client, 2), 9000);
 	assert_int_equal(dp_client_datagram_max(client, 3), SMALL);
 	free(memory);
@@ -276,8 +275,8 @@ int main(void)
 					  finish),
 		cmocka_unit_test_teardown(only_a_node_itself_lowers_its_limit, finish),
 		cmocka_unit_test_teardown(chunks_follow_the_leader, finish),
-		cmocka_unit_test_teardown(a_size_that_was_asked_for_counts_where_nodes_are_silent,
-					  finish),
+		cmocka_unit_test_teardown(
+			a_node_without_a_known_size_gets_datagrams_that_fit_anywhere, finish),
 		cmocka_unit_test_teardown(a_copy_that_is_not_needed_any_more_leaves_no_trace,
 					  finish),
 		cmocka_unit_test_teardown(

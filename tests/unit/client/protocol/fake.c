@@ -132,6 +132,7 @@ static void refuse(struct fake *fake, qr_node node, const struct wire_chunk *chu
 		.status = status,
 		.refusal = {.leader = status == QR_NOT_LEADER ? fake->hint : 0,
 			    .retry_us = status == QR_BUSY ? 300 : 0,
+			    .obstacle.node = status == QR_UNSUPPORTED ? node : 0,
 			    .quiet_us = fake->quiet_us},
 		.sequence = chunk->sequence,
 		.expected = session != NULL ? session->expected : 0,
@@ -290,8 +291,8 @@ static void on_chunk(struct fake *fake, qr_node node, const struct wire_message 
 	} else if (fake->busy_left != 0) {
 		fake->busy_left--;
 		refuse(fake, node, &chunk, QR_BUSY);
-	} else if (fake->is_old && chunk.kind == WIRE_CHUNK_ATTRIBUTED) {
-		refuse(fake, node, &chunk, QR_TOO_LARGE);
+	} else if (fake->refuses_attributes && chunk.kind == WIRE_CHUNK_ATTRIBUTED) {
+		refuse(fake, node, &chunk, QR_UNSUPPORTED);
 	} else if (fake->refuse_with != QR_OK) {
 		refuse(fake, node, &chunk, fake->refuse_with);
 		fake->refuse_with = QR_OK;
@@ -369,7 +370,7 @@ static void send_pieces(struct fake *fake, qr_node node, struct wire_records *re
 static void serve(struct fake *fake, qr_node node, const struct wire_read *read, qr_offset end)
 {
 	static uint8_t slice[2 * WIRE_DATAGRAM_MAX + FAKE_PARTS_BYTES];
-	uint64_t small = fake->ignores_small ? 0 : read->request & WIRE_REQUEST_SMALL;
+	uint64_t small = read->request & WIRE_REQUEST_SMALL;
 	uint32_t room = (small != 0 ? WIRE_DATAGRAM_SMALL : fake->datagram_max) -
 			WIRE_HEADER_BYTES - WIRE_MESSAGE_HEADER_BYTES - WIRE_RECORDS_BYTES;
 	struct wire_records records = {.request = read->request & ~small, .committed = end};

@@ -66,7 +66,6 @@ struct fake {
 	bool node_alone[FAKE_NODES + 1];	  /* it hears no leader */
 	enum qr_error read_error[FAKE_NODES + 1]; /* its answer to every READ, unless QR_OK */
 	uint32_t path_max;			  /* larger datagrams are lost; 0: no limit */
-	bool ignores_small;			  /* WIRE_REQUEST_SMALL, as release 0.2.0 does */
 	uint32_t datagram_max;
 	uint32_t takes[FAKE_NODES + 1]; /* the largest datagram for a node; 0: any */
 	uint32_t packet_count;
@@ -76,9 +75,9 @@ struct fake {
 	qr_node leader; /* 0: none */
 	qr_node hint;	/* what the others say; 0: they do not know */
 	bool hold_commits;
-	bool is_old;	    /* it refuses attributes as release 0.1.0 does; it never tells times */
-	uint32_t quiet_us;  /* said with EXPIRED */
-	unsigned busy_left; /* chunks and opens to refuse with BUSY */
+	bool refuses_attributes;   /* the leader cannot switch the log's format */
+	uint32_t quiet_us;	   /* said with EXPIRED */
+	unsigned busy_left;	   /* chunks and opens to refuse with BUSY */
 	enum qr_error refuse_with; /* chunks, once */
 	uint32_t record_max_bytes;
 	uint32_t window_chunks;

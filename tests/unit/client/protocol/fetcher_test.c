@@ -156,7 +156,7 @@ static void the_end_moves_past_a_base_and_no_further(void **state)
 	read_past_a_base(true, 70);
 	assert_int_equal(seen_next, 30);
 	(void)finish(state);
-	read_past_a_base(true, 0); /* a node of 0.3.0 */
+	read_past_a_base(true, 0); /* the base reaches the end */
 	assert_int_equal(seen_next, 100);
 	(void)finish(state);
 	read_past_a_base(false, 70);
@@ -503,18 +503,6 @@ static void small_datagrams_pass_where_large_ones_are_lost(void **state)
 	assert_true(seen_next == 2000);
 }
 
-static void an_old_node_is_asked_for_one_small_slice_at_a_time(void **state)
-{
-	(void)state;
-	start(41, 2000, 100);
-	fake->path_max = 1232;
-	fake->ignores_small = true;
-	open_consumer();
-	run_to_the_end(5 * SECOND);
-	assert_int_equal(dp_fetcher_error(consumer), QR_OK);
-	assert_true(seen_next == 2000);
-}
-
 /* Only the short last slice of each answer passes. */
 static void useless_slices_do_not_extend_the_timeout(void **state)
 {
@@ -720,8 +708,6 @@ int main(void)
 					  finish),
 		cmocka_unit_test_teardown(a_slice_that_does_not_add_up_is_dropped, finish),
 		cmocka_unit_test_teardown(small_datagrams_pass_where_large_ones_are_lost, finish),
-		cmocka_unit_test_teardown(an_old_node_is_asked_for_one_small_slice_at_a_time,
-					  finish),
 		cmocka_unit_test_teardown(useless_slices_do_not_extend_the_timeout, finish),
 		cmocka_unit_test_teardown(a_long_round_trip_is_learnt, finish),
 		cmocka_unit_test_teardown(a_void_loan_is_followed_by_an_ordinary_read, finish),

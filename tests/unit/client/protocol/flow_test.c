@@ -70,7 +70,7 @@ static void start(uint64_t seed, struct link_shape shape, uint32_t size_bytes, b
 		config.group = l + 1;
 		config.replicas = 2;
 		config.shares_path = shares_path;
-		config.window_bytes = shares_path ? 0 : 128 * KIB; /* as in release 0.2.0 */
+		config.window_bytes = shares_path ? 0 : 128 * KIB;
 		config.on_done = on_done;
 		config.context = &lanes[l];
 		lanes[l] =
@@ -303,7 +303,7 @@ static void an_outage_ends_when_the_link_is_back(void **state)
 }
 
 /** Their chunks used to evict each other from the node's buffers until they timed out. */
-static void released_clients_get_large_records_through(void **state)
+static void clients_without_receipts_get_large_records_through(void **state)
 {
 	struct link_shape shape = usual;
 
@@ -463,7 +463,8 @@ int main(void)
 		cmocka_unit_test_teardown(a_path_that_loses_large_datagrams_gets_small_ones,
 					  finish),
 		cmocka_unit_test_teardown(an_outage_ends_when_the_link_is_back, finish),
-		cmocka_unit_test_teardown(released_clients_get_large_records_through, finish),
+		cmocka_unit_test_teardown(clients_without_receipts_get_large_records_through,
+					  finish),
 		cmocka_unit_test_teardown(a_consumer_fills_short_and_long_links, finish),
 		cmocka_unit_test_teardown(a_consumer_repairs_losses_as_quickly_as_tcp, finish),
 		cmocka_unit_test_teardown(a_follower_repairs_a_loss_quickly_and_is_cheap_when_idle,

@@ -228,7 +228,7 @@ static void check_polling_until_the_node_answers(void)
 	assert_true(groups[1].is_released);
 }
 
-static void a_node_of_an_older_release_is_polled_until_it_is_upgraded(void **state)
+static void a_node_that_drops_waits_is_polled_until_it_takes_them(void **state)
 {
 	(void)state;
 	manners[2] = IS_SILENT;
@@ -276,7 +276,7 @@ int main(void)
 		TEST(a_busy_set_soon_repairs_lost_news),
 		TEST(a_replica_that_declines_is_left_at_the_next_renewal),
 		TEST(a_node_that_has_ended_is_left_at_once),
-		TEST(a_node_of_an_older_release_is_polled_until_it_is_upgraded),
+		TEST(a_node_that_drops_waits_is_polled_until_it_takes_them),
 		TEST(a_full_node_is_polled_until_it_has_room),
 		TEST(no_record_is_missed_for_long_whatever_is_lost),
 	};

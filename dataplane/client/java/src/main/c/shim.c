@@ -16,8 +16,6 @@
 #error "the Java binding needs libquorate-dev 0.5.0 or later"
 #endif
 
-#pragma weak quorate_version /* release 0.1.0 lacks it */
-
 #define P(address) ((void *)(intptr_t)(address))
 #define NATIVE(type, name, ...)                                                                    \
 	JNIEXPORT type JNICALL Java_quorate_Native_##name(JNIEnv *env, jclass owner, ##__VA_ARGS__)
@@ -63,7 +61,7 @@ INT(bellOpen, eventfd(0, EFD_CLOEXEC))
 VOID(bellRing, eventfd_write(bell, 1), jint bell)
 VOID(bellClose, close(bell), jint bell)
 
-INT(version, quorate_version != NULL ? quorate_version() : 1000)
+INT(version, quorate_version())
 LONG(reason, quorate_reason())
 INT(configCreate, quorate_config_create(P(out)), jlong out)
 INT(configSet, quorate_config_set(P(h), P(name), P(value)), jlong h, jlong name, jlong value)

@@ -1,10 +1,8 @@
 /*
- * A program of release 0.1.0: it calls every function of that header, while signals arrive all the
- * time. No call may fail. Arguments: ENDPOINTS CLUSTER LOG PARTITION, which must be empty.
+ * A client of quorate_connect, which no signal interrupts: it makes the basic calls while signals
+ * arrive all the time. Arguments: ENDPOINTS CLUSTER LOG PARTITION, which must be empty.
  */
-#include "tests/system/library/0.1.0/quorate.h"
-/* after the released header */
-#include "tests/system/library/frozen.h"
+#include "dataplane/client/quorate.h"
 #include "tests/system/library/program.h"
 
 #define WAITED 50
