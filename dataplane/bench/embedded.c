@@ -157,7 +157,7 @@ struct qr_rules dp_bench_embedded_rules(const struct dp_bench_embedded *embedded
 static bool are_rules_in_force(const struct dp_bench_embedded *embedded)
 {
 	const struct qr_rules wanted = dp_bench_embedded_rules(embedded);
-	struct wire_status_group group;
+	struct dp_group_view group;
 	struct dp_core_view view;
 	uint32_t count = 0;
 
@@ -166,10 +166,12 @@ static bool are_rules_in_force(const struct dp_bench_embedded *embedded)
 	for (unsigned i = 0; dp_process_view(embedded->process, i, &view); i++) {
 		for (uint32_t place = 0; place < view.place_count; place++) {
 			count += dp_process_view_group(embedded->process, i, place, &group) &&
-				 group.leader == view.node && group.commit == group.last &&
-				 !qr_configuration_is_joint(&group.configuration) &&
-				 group.configuration.rules.engine == wanted.engine &&
-				 group.configuration.rules.commit_quorum == wanted.commit_quorum;
+				 group.status.leader == view.node &&
+				 group.status.commit == group.status.last &&
+				 !qr_configuration_is_joint(&group.status.configuration) &&
+				 group.status.configuration.rules.engine == wanted.engine &&
+				 group.status.configuration.rules.commit_quorum ==
+					 wanted.commit_quorum;
 		}
 	}
 	return count >= embedded->options->groups;
@@ -234,18 +236,18 @@ bool dp_bench_embedded_recycles(const struct dp_bench_embedded *embedded)
 
 uint64_t dp_bench_embedded_lag_bytes(const struct dp_bench_embedded *embedded)
 {
-	struct wire_status_group group;
+	struct dp_group_view group;
 	struct dp_core_view view;
 	uint64_t most = 0;
 
 	for (unsigned i = 0; dp_process_view(embedded->process, i, &view); i++) {
 		for (uint32_t place = 0; place < view.place_count; place++) {
 			if (!dp_process_view_group(embedded->process, i, place, &group) ||
-			    group.leader != view.node)
+			    group.status.leader != view.node)
 				continue;
-			for (uint32_t p = 0; p < group.peer_count; p++) {
-				if (group.peers[p].lag_bytes > most)
-					most = group.peers[p].lag_bytes;
+			for (uint32_t p = 0; p < group.status.peer_count; p++) {
+				if (group.status.peers[p].lag_bytes > most)
+					most = group.status.peers[p].lag_bytes;
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-/* The library's clock. The state machine never reads it, and gets the time as an argument. */
+/* The machine's clocks. Pure code never reads them, and gets the time as an argument. */
 #ifndef DP_HOST_CLOCK_H
 #define DP_HOST_CLOCK_H
 
@@ -17,6 +17,14 @@ static inline uint64_t dp_time_read(clockid_t id)
 static inline qr_ns dp_time_now(void)
 {
 	return dp_time_read(CLOCK_MONOTONIC);
+}
+
+/** The time of CLOCK_MONOTONIC after this timeout, for sem_clockwait. */
+static inline struct timespec dp_time_deadline(qr_ns timeout_ns)
+{
+	qr_ns until_ns = dp_time_now() + timeout_ns;
+
+	return (struct timespec){(time_t)(until_ns / QR_SECOND), (long)(until_ns % QR_SECOND)};
 }
 
 /** The timeout for a request that must end at `until_ns`; at least a millisecond. */

@@ -114,17 +114,15 @@ static void add_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 
 void dp_plan_budget(const struct dp_plan *plan, struct dp_budget *ret_budget)
 {
-	uint32_t room = plan->peer_datagram_bytes > plan->client_datagram_bytes
-				? plan->peer_datagram_bytes
-				: plan->client_datagram_bytes;
 	qr_nodes left = plan->hosted;
 	uint64_t buffers;
 
 	*ret_budget = (struct dp_budget){.mbuf_count = count_buffers(plan)};
-	ret_budget->is_paged =
-		plan->link == DP_LINK_AF_XDP && room <= DP_VDEV_AF_XDP_DATAGRAM_MAX(false);
-	buffers = ret_budget->is_paged ? (uint64_t)ret_budget->mbuf_count * DP_POOL_PAGE_BYTES
-				       : dp_pool_size_bytes(ret_budget->mbuf_count, room);
+	ret_budget->is_paged = plan->link == DP_LINK_AF_XDP &&
+			       plan->datagram_bytes <= DP_VDEV_AF_XDP_DATAGRAM_MAX(false);
+	buffers = ret_budget->is_paged
+			  ? (uint64_t)ret_budget->mbuf_count * DP_POOL_PAGE_BYTES
+			  : dp_pool_size_bytes(ret_budget->mbuf_count, plan->datagram_bytes);
 	ret_budget->dpdk_bytes = buffers + DPDK_BYTES;
 	add_row(ret_budget, buffers, "packet buffers (%u)", ret_budget->mbuf_count);
 	add_row(ret_budget, DPDK_BYTES, "DPDK: rings, drivers");
@@ -136,19 +134,14 @@ void dp_plan_budget(const struct dp_plan *plan, struct dp_budget *ret_budget)
 	}
 }
 
-size_t dp_budget_print(const struct dp_budget *budget, char *text, size_t text_bytes)
+static void print_row(const char *name, uint64_t bytes, FILE *to)
 {
-	size_t used = 0;
+	(void)fprintf(to, "  %-44s %8.1f MiB\n", name, (double)bytes / (double)MIB);
+}
 
-	for (uint32_t i = 0; i <= budget->row_count; i++) {
-		bool is_total = i == budget->row_count;
-		const char *name = is_total ? "total" : budget->rows[i].name;
-		uint64_t bytes = is_total ? budget->total_bytes : budget->rows[i].bytes;
-		int written = snprintf(used < text_bytes ? text + used : NULL,
-				       used < text_bytes ? text_bytes - used : 0,
-				       "  %-44s %8.1f MiB\n", name, (double)bytes / (double)MIB);
-
-		used += written > 0 ? (size_t)written : 0;
-	}
-	return used;
+void dp_budget_print(const struct dp_budget *budget, FILE *to)
+{
+	for (uint32_t i = 0; i < budget->row_count; i++)
+		print_row(budget->rows[i].name, budget->rows[i].bytes, to);
+	print_row("total", budget->total_bytes, to);
 }

@@ -70,27 +70,6 @@ void dp_cpus_reachable(struct dp_cpus *ret_cpus)
 	(void)sched_setaffinity(0, sizeof(before), &before);
 }
 
-bool dp_cpus_refused(const struct dp_cpus *cpus, uint16_t *ret_cpu)
-{
-	cpu_set_t before;
-	bool refused = false;
-
-	CPU_ZERO(&before);
-	if (sched_getaffinity(0, sizeof(before), &before) != 0)
-		return false;
-	for (uint32_t i = 0; i < cpus->count && !refused; i++) {
-		cpu_set_t one;
-
-		CPU_ZERO(&one);
-		CPU_SET(cpus->list[i], &one);
-		refused = sched_setaffinity(0, sizeof(one), &one) != 0;
-		if (refused)
-			*ret_cpu = cpus->list[i];
-	}
-	(void)sched_setaffinity(0, sizeof(before), &before);
-	return refused;
-}
-
 void dp_cpus_isolated(struct dp_cpus *ret_cpus)
 {
 	char line[1024] = "";

@@ -21,9 +21,6 @@ void dp_cpus_allowed(struct dp_cpus *ret_cpus);
 /** CPUs that this thread could move to: isolated ones, too, where nothing runs that does not ask.
  */
 void dp_cpus_reachable(struct dp_cpus *ret_cpus);
-/** The first one that the kernel does not let this thread move to, such as one outside its cpuset.
- * @return false: it may move to all of them, also to isolated ones. */
-QR_MUST_USE bool dp_cpus_refused(const struct dp_cpus *cpus, uint16_t *ret_cpu);
 /** CPUs that the kernel keeps everything else away from. */
 void dp_cpus_isolated(struct dp_cpus *ret_cpus);
 /** CPUs for threads that block: if possible, neither those of pinned lcores nor isolated ones. */

@@ -7,8 +7,8 @@
  */
 #include "dataplane/lcore/environment.h"
 
+#include "consensus/base/assert.h"
 #include "dataplane/lcore/cpus.h"
-#include "dataplane/lcore/internal.h"
 #include "dataplane/lcore/memory.h"
 #include "dataplane/lcore/plan.h"
 #include "dataplane/port/plugin.h"
@@ -39,9 +39,6 @@
 #define ALARM_POLL_US 100u
 #define ALARM_POLLS_MAX 10000u /* a second */
 
-_Static_assert(sizeof(((struct dp_environment *)NULL)->lcores) / sizeof(unsigned) == DP_LCORES_MAX,
-	       "a thread for every lcore that can be configured");
-
 struct arguments {
 	int count;
 	char *list[ARGUMENTS_MAX + 1]; /* EAL may reorder them, but does not write to them */
@@ -58,27 +55,27 @@ enum qr_error dp_environment_run_dir(const char *path, struct dp_problem *ret_pr
 	struct stat status;
 
 	if (!dp_config_make_path(path) || lstat(path, &status) != 0) {
-		dp_complain(ret_problem,
-			    "%s: cannot be created (%s): set [dataplane] run_dir to a directory "
-			    "that you may write",
-			    path, strerrordesc_np(errno));
-		return errno == EACCES || errno == EPERM ? QR_DENIED : QR_IO;
+		return dp_refuse(
+			ret_problem, errno == EACCES || errno == EPERM ? QR_DENIED : QR_IO,
+			"%s: cannot be created (%s): set [dataplane] run_dir to a directory "
+			"that you may write",
+			path, strerrordesc_np(errno));
 	}
 	if (S_ISDIR(status.st_mode) && geteuid() == 0 && status.st_uid != 0) {
-		dp_complain(ret_problem,
-			    "%s belongs to user %u, who could pose as a node: if that is the user "
-			    "of the units, start it with 'runuser -u quorate -- quorated ...'; "
-			    "otherwise set [dataplane] run_dir to a directory of your own",
-			    path, status.st_uid);
-		return QR_DENIED;
+		return dp_refuse(
+			ret_problem, QR_DENIED,
+			"%s belongs to user %u, who could pose as a node: if that is the user "
+			"of the units, start it with 'runuser -u quorate -- quorated ...'; "
+			"otherwise set [dataplane] run_dir to a directory of your own",
+			path, status.st_uid);
 	}
 	if (!S_ISDIR(status.st_mode) || status.st_uid != geteuid() ||
 	    (status.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
-		dp_complain(ret_problem,
-			    "%s: others may write there, and could pose as a node: remove it, or "
-			    "set [dataplane] run_dir to a directory of your own",
-			    path);
-		return QR_DENIED;
+		return dp_refuse(
+			ret_problem, QR_DENIED,
+			"%s: others may write there, and could pose as a node: remove it, or "
+			"set [dataplane] run_dir to a directory of your own",
+			path);
 	}
 	return QR_OK;
 }
@@ -107,27 +104,27 @@ static void name_prefix(qr_nodes hosted, char *text, size_t text_bytes)
 static enum qr_error check_pinned(const struct dp_plan *plan, const struct dp_cpus *pinned,
 				  struct dp_problem *problem)
 {
-	uint16_t refused = 0;
 	struct dp_cpus reachable;
 	char text[256];
 
 	if (pinned->count != 0 && pinned->count < plan->lcores) {
-		dp_complain(problem,
-			    "[dataplane] lcore_list names %u CPU%s for %u polling threads: name "
-			    "more, or set lcores = %u",
-			    pinned->count, pinned->count == 1 ? "" : "s", plan->lcores,
-			    pinned->count);
-		return QR_CONFIG;
+		return dp_refuse(
+			problem, QR_CONFIG,
+			"[dataplane] lcore_list names %u CPU%s for %u polling threads: name "
+			"more, or set lcores = %u",
+			pinned->count, pinned->count == 1 ? "" : "s", plan->lcores, pinned->count);
 	}
-	if (dp_cpus_refused(pinned, &refused)) {
-		dp_cpus_reachable(&reachable);
-		dp_complain(problem,
-			    "[dataplane] lcore_list names CPU %u, where this process may not run: "
-			    "choose from %s, or widen its cpuset (AllowedCPUs= of systemd, "
-			    "--cpuset-cpus of a container)",
-			    refused,
-			    dp_cpus_print(&reachable, text, sizeof(text)) ? text : "the others");
-		return QR_CONFIG;
+	dp_cpus_reachable(&reachable);
+	for (uint32_t i = 0; i < pinned->count; i++) {
+		if (dp_cpus_has(&reachable, pinned->list[i]))
+			continue;
+		return dp_refuse(
+			problem, QR_CONFIG,
+			"[dataplane] lcore_list names CPU %u, where this process may not run: "
+			"choose from %s, or widen its cpuset (AllowedCPUs= of systemd, "
+			"--cpuset-cpus of a container)",
+			pinned->list[i],
+			dp_cpus_print(&reachable, text, sizeof(text)) ? text : "the others");
 	}
 	return QR_OK;
 }
@@ -159,7 +156,6 @@ static enum qr_error map_lcores(const struct dp_plan *plan, struct arguments *ar
 		char *at = arguments->lcores + used;
 		size_t left = sizeof(arguments->lcores) - used;
 
-		environment->lcores[i] = i + 1;
 		environment->isolated[i] =
 			pinned.count != 0 && dp_cpus_has(&isolated, pinned.list[i]);
 		if (pinned.count != 0) {
@@ -172,9 +168,9 @@ static enum qr_error map_lcores(const struct dp_plan *plan, struct arguments *ar
 	environment->spare_cpus = dp_cpus_spare(&pinned, &isolated);
 	if (used < sizeof(arguments->lcores))
 		return QR_OK;
-	dp_complain(problem, "too many lcores for a machine of %u CPUs: lower [dataplane] lcores",
-		    allowed.count);
-	return QR_CONFIG;
+	return dp_refuse(problem, QR_CONFIG,
+			 "too many lcores for a machine of %u CPUs: lower [dataplane] lcores",
+			 allowed.count);
 }
 
 /**
@@ -287,32 +283,32 @@ static enum qr_error explain(int error, const struct dp_environment *environment
 			     const struct dp_plan *plan, struct dp_problem *problem)
 {
 	if (error == EAGAIN && lacks_modules()) {
-		dp_complain(problem, "this build of DPDK needs /sys/module: mount it, as with "
-				     "'systemd-nspawn --bind-ro=/sys/module'");
-		return QR_UNSUPPORTED;
+		return dp_refuse(problem, QR_UNSUPPORTED,
+				 "this build of DPDK needs /sys/module: mount it, as with "
+				 "'systemd-nspawn --bind-ro=/sys/module'");
 	}
 	if (error == EAGAIN || error == EALREADY || error == EEXIST) {
-		dp_complain(problem, "DPDK in %s is in use by another process (prefix %s): end it",
-			    plan->config->run_dir, environment->prefix);
-		return QR_LOCKED;
+		return dp_refuse(problem, QR_LOCKED,
+				 "DPDK in %s is in use by another process (prefix %s): end it",
+				 plan->config->run_dir, environment->prefix);
 	}
 	if (error == ENOMEM) {
-		dp_complain(problem, "DPDK found no memory: lower [dataplane] cores or lcores");
-		return QR_NO_MEMORY;
+		return dp_refuse(problem, QR_NO_MEMORY,
+				 "DPDK found no memory: lower [dataplane] cores or lcores");
 	}
 	if (error == EINVAL && plan->link == DP_LINK_PCI && rte_eal_iova_mode() == RTE_IOVA_PA) {
-		dp_complain(problem, "without an IOMMU, a NIC needs physical addresses: %s",
-			    environment->huge ? "start as root, or give the unit device.conf"
-					      : "reserve huge pages, as `quorate doctor` advises");
-		return QR_UNSUPPORTED;
+		return dp_refuse(problem, QR_UNSUPPORTED,
+				 "without an IOMMU, a NIC needs physical addresses: %s",
+				 environment->huge
+					 ? "start as root, or give the unit device.conf"
+					 : "reserve huge pages, as `quorate doctor` advises");
 	}
 	/* Without the bus, EAL cannot parse the address of the NIC. */
 	if (error == ENODEV && plan->link == DP_LINK_PCI &&
 	    dp_plugin_is_missing(DP_PLUGIN_BUS_PCI, problem->text, sizeof(problem->text)))
 		return QR_UNSUPPORTED;
-	dp_complain(problem, "DPDK did not start%s%s: see its messages above",
-		    error != 0 ? ": " : "", error != 0 ? rte_strerror(error) : "");
-	return QR_UNSUPPORTED;
+	return dp_refuse(problem, QR_UNSUPPORTED, "DPDK did not start%s%s: see its messages above",
+			 error != 0 ? ": " : "", error != 0 ? rte_strerror(error) : "");
 }
 
 enum qr_error dp_environment_start(const struct dp_plan *plan, uint64_t memory_bytes,

@@ -9,16 +9,17 @@
 
 #include <sched.h>
 
+#define DP_LCORES_MAX 64
+
 struct dp_plan;
 
 struct dp_environment {
 	bool started;
-	bool huge;	      /* DPDK's memory is on huge pages */
-	char prefix[32];      /* of its files below run_dir: dpdk-telemetry.py -f PREFIX */
-	uint32_t lcore_count; /* polling threads */
-	unsigned lcores[64];  /* their EAL numbers */
-	bool isolated[64];    /* pinned to a CPU that serves nothing else */
-	cpu_set_t spare_cpus; /* for the threads that stand in for io_uring */
+	bool huge;		      /* DPDK's memory is on huge pages */
+	char prefix[32];	      /* of its files below run_dir: dpdk-telemetry.py -f PREFIX */
+	uint32_t lcore_count;	      /* polling threads; EAL numbers them from 1 */
+	bool isolated[DP_LCORES_MAX]; /* pinned to a CPU that serves nothing else */
+	cpu_set_t spare_cpus;	      /* for the threads that stand in for io_uring */
 };
 
 /**

@@ -41,25 +41,22 @@ struct seen {
 };
 
 /** The next one. @param position  counts over all places of the node. @return false: no more. */
-static bool next_seen(const struct dp_process *process, const struct dp_host *host,
-		      uint32_t *position, struct seen *ret_seen)
+static bool next_seen(const struct dp_host *host, uint32_t *position, struct seen *ret_seen)
 {
-	for (uint32_t at = 0, c = 0; c < process->config.cores; c++) {
+	for (uint32_t at = 0, c = 0; c < host->process->config.cores; c++) {
 		const struct dp_runner *runner = &host->runners[c];
 
 		for (uint32_t g = 0; g < dp_runner_places(runner); g++, at++) {
-			const struct dp_partition *partition;
 			struct dp_group_view view;
 
 			if (at < *position || !dp_seqlock_read(&runner->views[g], &view) ||
 			    view.vacant || !is_as_configured(host, view.status.group))
 				continue;
-			partition = dp_roster_partition(host->published->roster, view.status.group);
-			if (partition == NULL)
-				continue;
 			*position = at + 1;
-			*ret_seen = (struct seen){&partition->config, view.founding};
-			return true;
+			*ret_seen = (struct seen){dp_host_group(host, view.status.group),
+						  view.founding};
+			if (ret_seen->config != NULL)
+				return true;
 		}
 	}
 	return false;
@@ -78,7 +75,7 @@ static uint32_t count_here(const struct dp_host *host)
 }
 
 /** Of all replicas of the configuration. */
-static struct dp_founding judge(const struct dp_process *process, const struct dp_host *host)
+static struct dp_founding judge(const struct dp_host *host)
 {
 	struct dp_founding all = {.proof = DP_PROOF_NONE};
 	bool is_open = false;
@@ -86,7 +83,7 @@ static struct dp_founding judge(const struct dp_process *process, const struct d
 	uint32_t count = 0;
 	struct seen seen;
 
-	while (next_seen(process, host, &position, &seen)) {
+	while (next_seen(host, &position, &seen)) {
 		if (seen.founding.proof == DP_PROOF_ALONE && !is_held(host, seen.config))
 			seen.founding.proof = DP_PROOF_OPEN;
 		is_open = is_open || seen.founding.proof == DP_PROOF_OPEN;
@@ -113,7 +110,7 @@ static void list_nodes(char *text, size_t size_bytes, qr_nodes nodes)
 	}
 }
 
-static void say_whom_it_awaits(struct dp_host *host, qr_nodes awaits, struct dp_problem *news)
+static void say_whom_it_awaits(struct dp_host *host, qr_nodes awaits)
 {
 	qr_ns now_ns = dp_clock_now();
 	char nodes[4 * QR_NODE_MAX];
@@ -126,87 +123,70 @@ static void say_whom_it_awaits(struct dp_host *host, qr_nodes awaits, struct dp_
 	host->founding.last_ns = now_ns;
 	host->founding.told = awaits;
 	list_nodes(nodes, sizeof(nodes), awaits);
-	dp_complain(news,
-		    "node %u has an empty data directory and cannot tell whether it is new: it "
-		    "waits until it has heard from node %s. Start it. If %s should hold data, "
-		    "mount it and start this node again. If no node of this cluster has ever "
-		    "served, start this one with --new-cluster to continue without node %s",
-		    host->node, nodes, host->config->data, nodes);
+	dp_warn("node %u has an empty data directory and cannot tell whether it is new: it "
+		"waits until it has heard from node %s. Start it. If %s should hold data, "
+		"mount it and start this node again. If no node of this cluster has ever "
+		"served, start this one with --new-cluster to continue without node %s",
+		host->node, nodes, host->config->data, nodes);
 }
 
 static enum qr_error lose_group(struct dp_host *host, const struct dp_group_config *config,
-				struct dp_problem *news)
+				struct dp_problem *problem)
 {
 	bool had_others = config->replicas != qr_nodes_of(host->node); /* on standby, at first */
-	struct store_problem store = {""};
 	char folder[STORE_NAME_BYTES];
 
-	if (store_directory_lose_group(&host->directory, config->group, &store) != QR_OK)
-		return dp_refuse(news, QR_IO, "node %u: %s", host->node, store.text);
+	if (store_directory_lose_group(&host->directory, config->group, &host->cause) != QR_OK)
+		return dp_host_explain(host, QR_IO, problem);
 	store_group_name(folder, config->group);
-	(void)fprintf(stderr,
-		      "quorated: log %s/%u %s on node %u alone, and is not served%s: it was lost, "
-		      "or %s is not mounted. To recreate it empty, remove %s/%s before a start\n",
-		      config->name, config->partition, had_others ? "began" : "was", host->node,
-		      had_others ? " unless another node leads it now" : "", host->config->data,
-		      host->config->data, folder);
+	dp_warn("log %s/%u %s on node %u alone, and is not served%s: it was lost, "
+		"or %s is not mounted. To recreate it empty, remove %s/%s before a start",
+		config->name, config->partition, had_others ? "began" : "was", host->node,
+		had_others ? " unless another node leads it now" : "", host->config->data,
+		host->config->data, folder);
 	return QR_OK;
 }
 
 /** The logs that only this node had. */
-static enum qr_error lose_groups(struct dp_process *process, struct dp_host *host,
-				 struct dp_problem *news)
+static enum qr_error lose_groups(struct dp_host *host, struct dp_problem *problem)
 {
 	enum qr_error error = QR_OK;
 	uint32_t position = 0;
 	struct seen seen;
 
-	while (error == QR_OK && next_seen(process, host, &position, &seen)) {
+	while (error == QR_OK && next_seen(host, &position, &seen)) {
 		if (seen.founding.proof == DP_PROOF_ALONE && is_held(host, seen.config))
-			error = lose_group(host, seen.config, news);
+			error = lose_group(host, seen.config, problem);
 	}
-	return error == QR_OK ? dp_host_lose_made(host, news) : error;
+	return error == QR_OK ? dp_host_lose_made(host, problem) : error;
 }
 
 /** What is lost is said once: `doubt` ends with it, for all starts. */
-static enum qr_error begin_anew(struct dp_process *process, struct dp_host *host,
-				struct dp_problem *news)
+static enum qr_error begin_anew(struct dp_host *host, struct dp_problem *problem)
 {
-	enum qr_error error = lose_groups(process, host, news);
+	enum qr_error error = lose_groups(host, problem);
 
 	if (error != QR_OK)
 		return error;
 	if (host->directory.has_damaged_journal) {
-		dp_complain(news,
-			    "node %u may have lost records with its journal, so logs without "
-			    "other replicas may stay without a leader: see 'A journal is damaged' "
-			    "in " QUORATE_DOCDIR "/operations/recovery.md",
-			    host->node);
+		dp_warn("node %u may have lost records with its journal, so logs without "
+			"other replicas may stay without a leader: see 'A journal is damaged' "
+			"in " QUORATE_DOCDIR "/operations/recovery.md",
+			host->node);
 		return QR_OK;
 	}
-	dp_complain(news,
-		    "node %u began with an empty data directory, but it has served before: the "
-		    "others fill it, and it votes again when all of them have answered. If %s was "
-		    "merely not mounted, stop this node now, mount it and start again",
-		    host->node, host->config->data);
+	dp_warn("node %u began with an empty data directory, but it has served before: the "
+		"others fill it, and it votes again when all of them have answered. If %s was "
+		"merely not mounted, stop this node now, mount it and start again",
+		host->node, host->config->data);
 	return QR_OK;
 }
 
-static enum qr_error prove(struct dp_host *host, struct dp_problem *news)
-{
-	struct store_problem store = {""};
-	enum qr_error error = store_directory_prove(&host->directory, &store);
-
-	if (error != QR_OK)
-		dp_complain(news, "node %u: %s", host->node, store.text);
-	return error;
-}
-
-static void conclude(struct dp_process *process, struct dp_host *host, enum dp_proof proof,
-		     struct dp_problem *news)
+static void conclude(struct dp_host *host, enum dp_proof proof)
 {
 	struct dp_published next = *host->published;
 	enum qr_error error = QR_OK;
+	struct dp_problem problem;
 
 	if (proof < DP_PROOF_NEW && next.doubt == DP_DOUBT_FOUNDER) {
 		next.doubt = DP_DOUBT_LONE;
@@ -215,14 +195,17 @@ static void conclude(struct dp_process *process, struct dp_host *host, enum dp_p
 	}
 	host->founding.over = true;
 	if (proof == DP_PROOF_LOST && next.doubt != DP_DOUBT_NONE) {
-		error = begin_anew(process, host, news);
+		error = begin_anew(host, &problem);
 	} else if (proof == DP_PROOF_NEW) {
-		dp_host_assume_support(process, host);
+		dp_host_assume_support(host->process, host);
 		next = *host->published;
-		error = prove(host, news);
+		error = dp_host_explain(host, store_directory_prove(&host->directory, &host->cause),
+					&problem);
 	}
-	if (error != QR_OK)
+	if (error != QR_OK) {
+		dp_warn("%s", problem.text);
 		return;
+	}
 	next.proven = proof == DP_PROOF_NEW;
 	next.doubt = DP_DOUBT_NONE;
 	dp_host_publish(host, next);
@@ -230,11 +213,11 @@ static void conclude(struct dp_process *process, struct dp_host *host, enum dp_p
 
 /* ---- a wiped directory has forgotten how often the node had started ---- */
 
-static uint32_t heard_of(const struct dp_process *process, const struct dp_host *host)
+static uint32_t heard_of(const struct dp_host *host)
 {
 	uint32_t highest = 0;
 
-	for (uint8_t c = 0; c < process->config.cores; c++) {
+	for (uint8_t c = 0; c < host->process->config.cores; c++) {
 		uint32_t heard = __atomic_load_n(&host->runners[c].heard, __ATOMIC_RELAXED);
 
 		highest = heard > highest ? heard : highest;
@@ -246,40 +229,44 @@ static uint32_t heard_of(const struct dp_process *process, const struct dp_host 
  * Its clock was ahead before, so peers take what it says now for the past. It goes on with a higher
  * incarnation. Not every peer remembers the highest one: those that have started since do not.
  */
-static void be_heard(struct dp_process *process, struct dp_host *host, struct dp_problem *news)
+static void be_heard(struct dp_host *host)
 {
-	uint32_t heard = heard_of(process, host);
+	uint32_t heard = heard_of(host);
 	struct dp_published next = *host->published;
+	struct dp_problem problem;
 
 	if (heard <= host->heard)
 		return;
 	host->heard = heard;
-	if (heard <= host->incarnation || dp_host_begin(host, heard, news) != QR_OK)
+	if (heard <= host->incarnation)
 		return;
+	if (dp_host_begin(host, heard, &problem) != QR_OK) {
+		dp_warn("%s", problem.text);
+		return;
+	}
 	next.incarnation = host->incarnation;
 	dp_host_publish(host, next);
 }
 
-bool dp_process_watch_founding(struct dp_process *process, struct dp_problem *ret_news)
+bool dp_process_watch_founding(struct dp_process *process)
 {
 	bool again = false;
 
-	ret_news->text[0] = '\0';
-	for (uint32_t h = 0; h < process->host_count && ret_news->text[0] == '\0'; h++) {
+	for (uint32_t h = 0; h < process->host_count; h++) {
 		struct dp_host *host = &process->hosts[h];
 		struct dp_founding founding;
 
 		dp_host_watch_support(process, host);
-		again |= dp_host_watch_history(process, host, ret_news);
+		again |= dp_host_watch_history(host);
 		if (host->heard != 0 || host->directory.is_first || host->directory.unproven)
-			be_heard(process, host, ret_news);
-		if (!host->directory.unproven || host->founding.over || ret_news->text[0] != '\0')
+			be_heard(host);
+		if (!host->directory.unproven || host->founding.over)
 			continue;
-		founding = judge(process, host);
+		founding = judge(host);
 		if (founding.proof == DP_PROOF_OPEN) {
-			say_whom_it_awaits(host, founding.awaits, ret_news);
+			say_whom_it_awaits(host, founding.awaits);
 		} else {
-			conclude(process, host, founding.proof, ret_news);
+			conclude(host, founding.proof);
 		}
 		again = true;
 	}

@@ -13,32 +13,27 @@
 #include "dataplane/node/cluster/history.h"
 #include "storage/io/history.h"
 
-#include <time.h>
-
 #define EAGER_NS ((qr_ns)10000000000u) /* so long after its start a node expects news soon */
 
-enum qr_error dp_host_load_history(const struct dp_process *process, struct dp_host *host,
-				   struct dp_problem *problem)
+enum qr_error dp_host_load_history(struct dp_host *host, struct dp_problem *problem)
 {
-	struct store_problem store = {""};
 	enum qr_error error =
-		store_history_load(&host->directory, &host->published->history, &store);
+		store_history_load(&host->directory, &host->published->history, &host->cause);
 
 	if (error != QR_OK)
-		return dp_refuse(problem, error, "node %u: %s", host->node, store.text);
-	store_history_share(process->config.run_dir, host->node, &host->published->history);
+		return dp_host_explain(host, error, problem);
+	store_history_share(host->process->config.run_dir, host->node, &host->published->history);
 	host->history.eager_until_ns = dp_clock_now() + EAGER_NS;
 	return QR_OK;
 }
 
 /** Every core hears the same peers, but each has groups of its own. */
-static struct dp_history_news take_news(const struct dp_process *process,
-					const struct dp_host *host)
+static struct dp_history_news take_news(const struct dp_host *host)
 {
 	uint64_t origin = host->published->history.origin;
 	struct dp_history_news news = dp_core_take_history_news(host->runners[0].core, origin);
 
-	for (uint8_t c = 1; c < process->config.cores; c++) {
+	for (uint8_t c = 1; c < host->process->config.cores; c++) {
 		const struct dp_history_news more =
 			dp_core_take_history_news(host->runners[c].core, origin);
 
@@ -50,14 +45,12 @@ static struct dp_history_news take_news(const struct dp_process *process,
 
 static struct qr_history with_new_id(struct qr_history history, uint64_t latest_ns)
 {
-	struct timespec wall;
-
-	(void)clock_gettime(CLOCK_REALTIME, &wall);
 	dp_keys_random(&history.id, sizeof(history.id));
 	history.id |= 1;
 	history.flags &= ~(uint32_t)QR_HISTORY_OPEN;
-	history.begun_ns = history.origin == 0 ? (uint64_t)wall.tv_sec * 1000000000u
-					       : qr_later(history.begun_ns, latest_ns);
+	history.begun_ns = history.origin == 0
+				   ? dp_time_read(CLOCK_REALTIME) / QR_SECOND * QR_SECOND
+				   : qr_later(history.begun_ns, latest_ns);
 	return history;
 }
 
@@ -79,43 +72,39 @@ static bool choose(const struct dp_host *host, const struct dp_history_news *hea
 	return true;
 }
 
-static void report_foreign(struct dp_host *host, qr_nodes foreign, struct dp_problem *news)
+static void report_foreign(struct dp_host *host, qr_nodes foreign)
 {
 	qr_nodes untold = foreign & ~host->history.told;
 
 	host->history.told = foreign;
 	if (untold == 0)
 		return;
-	dp_complain(news,
-		    "nodes %u and %u ignore each other, because they belong to different histories "
-		    "of this cluster: 'quorate status' names the next step",
-		    host->node, qr_nodes_take(&untold));
+	dp_warn("nodes %u and %u ignore each other, because they belong to different histories "
+		"of this cluster: 'quorate status' names the next step",
+		host->node, qr_nodes_take(&untold));
 }
 
-bool dp_host_watch_history(const struct dp_process *process, struct dp_host *host,
-			   struct dp_problem *news)
+bool dp_host_watch_history(struct dp_host *host)
 {
 	struct dp_published next = *host->published;
-	struct store_problem store = {""};
-	struct dp_history_news heard = take_news(process, host);
+	struct dp_history_news heard = take_news(host);
 	bool is_open = qr_history_is_open(&next.history);
 
 	if (is_open && choose(host, &heard, &next.history)) {
-		if (store_history_save(&host->directory, &next.history, &store) != QR_OK)
+		if (store_history_save(&host->directory, &next.history, &host->cause) != QR_OK)
 			return false; /* The logs report a full or failing disk. */
 		dp_host_publish(host, next);
-		store_history_share(process->config.run_dir, host->node, &next.history);
+		store_history_share(host->process->config.run_dir, host->node, &next.history);
 	} else if (is_open && next.history.origin == 0 && !heard.has_entries) {
 		/* The node joins the next history that is offered. */
 	} else if (heard.successors != 0 && !next.is_replaced) {
 		next.is_replaced = true;
 		dp_host_publish(host, next);
-		dp_complain(news,
-			    "node %u serves no client: it was declared lost when node %u was "
-			    "recovered. Stop it, move %s aside, and start it again",
-			    host->node, qr_nodes_take(&heard.successors), host->config->data);
+		dp_warn("node %u serves no client: it was declared lost when node %u was "
+			"recovered. Stop it, move %s aside, and start it again",
+			host->node, qr_nodes_take(&heard.successors), host->config->data);
 	} else if (!next.is_replaced) {
-		report_foreign(host, heard.foreign, news);
+		report_foreign(host, heard.foreign);
 	}
 	return dp_clock_now() < host->history.eager_until_ns;
 }

@@ -5,10 +5,8 @@
 #include "dataplane/lcore/internal.h"
 
 /** Read the history from the directory, before any core or group is created. */
-QR_MUST_USE enum qr_error dp_host_load_history(const struct dp_process *process,
-					       struct dp_host *host, struct dp_problem *problem);
+QR_MUST_USE enum qr_error dp_host_load_history(struct dp_host *host, struct dp_problem *problem);
 /** Act on what the node's peers have introduced. Returns true to be called again soon. */
-bool dp_host_watch_history(const struct dp_process *process, struct dp_host *host,
-			   struct dp_problem *news);
+bool dp_host_watch_history(struct dp_host *host);
 
 #endif

@@ -22,6 +22,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/prng.h"
+#include "dataplane/host/clock.h"
 #include "dataplane/lcore/environment.h"
 #include "dataplane/lcore/handover.h"
 #include "dataplane/lcore/host.h"
@@ -37,7 +38,6 @@
 
 #include <semaphore.h>
 
-#define DP_LCORES_MAX 64
 #define DP_POLLERS_MAX 8     /* of a lcore */
 #define DP_HANDOVER_SIZE 512 /* mbufs underway from one core of a node to another */
 #define DP_RING_SIZE 1024    /* of an in-process endpoint */
@@ -58,12 +58,14 @@ struct dp_host_nodes;	 /* nodes.c */
 struct dp_host_security; /* security.c */
 
 struct dp_host {
+	struct dp_process *process;
 	qr_node node;
 	struct dp_node_config own;
 	const struct dp_node_config *config; /* `own`: nodes come and go in that of the process */
 	bool has_directory;
 	struct store_directory directory;
-	uint32_t heard; /* of its incarnations, the highest that a peer has told of */
+	struct store_problem cause; /* of the latest error in that directory */
+	uint32_t heard;		    /* of its incarnations, the highest that a peer has told of */
 	struct {
 		bool over;     /* what it shows is known, or nothing shows it */
 		qr_nodes told; /* who was said to be waited for */
@@ -238,16 +240,9 @@ struct dp_process {
 	int abandoned; /* leave now */
 };
 
-/** Fill `problem` by a format. */
-void dp_complain(struct dp_problem *problem, const char *format, ...)
-	__attribute__((format(printf, 2, 3)));
-
-/** The same. @return `error`. */
-enum qr_error dp_refuse(struct dp_problem *problem, enum qr_error error, const char *format, ...)
-	__attribute__((format(printf, 3, 4)));
-
-/** A hosted node; NULL: it is not hosted here. */
-struct dp_host *dp_process_host(const struct dp_process *process, qr_node node);
+/** Return the result of a call to the store. If it is an error, `problem` gets host.cause. */
+enum qr_error dp_host_explain(const struct dp_host *host, enum qr_error error,
+			      struct dp_problem *problem);
 
 /** Print the banner and the budget to standard output. */
 void dp_process_show(const struct dp_process *process);
@@ -255,8 +250,7 @@ void dp_process_show(const struct dp_process *process);
 /* ---- node.c: a hosted node ---- */
 
 /** Open its data directory. Before EAL: this is where most mistakes are found. */
-QR_MUST_USE enum qr_error dp_host_open_directory(struct dp_process *process, struct dp_host *host,
-						 struct dp_problem *problem);
+QR_MUST_USE enum qr_error dp_host_open_directory(struct dp_host *host, struct dp_problem *problem);
 /**
  * A start, by which peers tell this life of the node from earlier ones.
  * @param above  an incarnation that they have heard; 0: none is known.
@@ -264,10 +258,9 @@ QR_MUST_USE enum qr_error dp_host_open_directory(struct dp_process *process, str
 QR_MUST_USE enum qr_error dp_host_begin(struct dp_host *host, uint32_t above,
 					struct dp_problem *problem);
 /** Its cores: arenas, groups, inboxes. */
-QR_MUST_USE enum qr_error dp_host_build(struct dp_process *process, struct dp_host *host,
-					struct dp_problem *problem);
+QR_MUST_USE enum qr_error dp_host_build(struct dp_host *host, struct dp_problem *problem);
 /** Takes half-built ones. */
-void dp_host_close(struct dp_process *process, struct dp_host *host);
+void dp_host_close(struct dp_host *host);
 
 /** Have every turn from now on see this; returns after a grace period. */
 void dp_host_publish(struct dp_host *host, struct dp_published published);
@@ -275,8 +268,7 @@ void dp_host_publish(struct dp_host *host, struct dp_published published);
 /* ---- nodes.c: the nodes that it knows ---- */
 
 /** What the node remembers of them becomes part of the configuration. Before the plan is made. */
-QR_MUST_USE enum qr_error dp_host_load_nodes(struct dp_process *process, struct dp_host *host,
-					     struct dp_problem *problem);
+QR_MUST_USE enum qr_error dp_host_load_nodes(struct dp_host *host, struct dp_problem *problem);
 void dp_host_close_nodes(struct dp_host *host);
 
 /* ---- keys.c, security.c: its keys and its policy ---- */
@@ -284,14 +276,14 @@ void dp_host_close_nodes(struct dp_host *host);
 /** What the node remembers. Before the keys are loaded. */
 QR_MUST_USE enum qr_error dp_host_load_policy(struct dp_host *host, struct dp_problem *problem);
 /** The higher one of the configuration's and of what it was told. */
-enum seal_mode dp_host_mode(const struct dp_process *process, const struct dp_host *host);
+enum seal_mode dp_host_mode(const struct dp_host *host);
 /** A missing or damaged key file is an error if a hosted node has a mode above off. */
 QR_MUST_USE enum qr_error dp_process_load_keys(struct dp_process *process,
 					       struct dp_problem *problem);
 /** The first `security` of host.published, for the cores that are to be made; NULL without keys. */
-void dp_host_begin_security(const struct dp_process *process, struct dp_host *host);
+void dp_host_begin_security(struct dp_host *host);
 /** The keys or the policy have changed. */
-void dp_host_publish_security(const struct dp_process *process, struct dp_host *host);
+void dp_host_publish_security(struct dp_host *host);
 void dp_host_close_security(struct dp_host *host);
 /** In the poll loop. While nobody takes them they stay with the core, which counts them. */
 void dp_runner_pass_denials(struct dp_runner *runner, qr_ns now_ns);
@@ -299,13 +291,11 @@ void dp_runner_pass_denials(struct dp_runner *runner, qr_ns now_ns);
 /* ---- roster.c: the logs that it knows ---- */
 
 /** Those of the configuration and what the node remembers, in force with the first turn. */
-QR_MUST_USE enum qr_error dp_host_load_roster(struct dp_process *process, struct dp_host *host,
-					      struct dp_problem *problem);
+QR_MUST_USE enum qr_error dp_host_load_roster(struct dp_host *host, struct dp_problem *problem);
 /** How many of those partitions a core has to host. */
 uint32_t dp_host_count_hosted(const struct dp_host *host, uint8_t core);
 /** Open their replicas, once the cores exist. */
-QR_MUST_USE enum qr_error dp_host_open_replicas(struct dp_process *process, struct dp_host *host,
-						struct dp_problem *problem);
+QR_MUST_USE enum qr_error dp_host_open_replicas(struct dp_host *host, struct dp_problem *problem);
 void dp_host_close_roster(struct dp_host *host);
 /** The node's data was lost: so were logs that it is told of from here on (roster.c). */
 QR_MUST_USE enum qr_error dp_host_lose_made(struct dp_host *host, struct dp_problem *problem);
@@ -313,8 +303,7 @@ QR_MUST_USE enum qr_error dp_host_lose_made(struct dp_host *host, struct dp_prob
 /* ---- layout.c: what it exchanges with its peers ---- */
 
 /** After the nodes and the roster are loaded. */
-QR_MUST_USE enum qr_error dp_host_open_layout(struct dp_process *process, struct dp_host *host,
-					      struct dp_problem *problem);
+QR_MUST_USE enum qr_error dp_host_open_layout(struct dp_host *host, struct dp_problem *problem);
 void dp_host_close_layout(struct dp_host *host);
 /** In the poll loop: wake the main thread if the core has fetched a layout. */
 void dp_runner_pass_layout(struct dp_runner *runner);
@@ -328,11 +317,10 @@ void dp_runner_settle(struct dp_runner *runner);
 
 /* ---- links.c: its ports and routes ---- */
 
-QR_MUST_USE enum qr_error dp_host_open_ports(struct dp_process *process, struct dp_host *host,
-					     struct dp_problem *problem);
+QR_MUST_USE enum qr_error dp_host_open_ports(struct dp_host *host, struct dp_problem *problem);
 void dp_host_close_ports(struct dp_host *host);
 /** A node has come or moved. No core sends to it yet, or it is where nobody hears it. */
-void dp_host_route(const struct dp_process *process, struct dp_host *host, qr_node peer);
+void dp_host_route(struct dp_host *host, qr_node peer);
 /** Pass the ports' hints that a peer has ended on to the core. @return whether there were any. */
 bool dp_runner_tell_gone(struct dp_runner *runner, qr_ns now_ns);
 

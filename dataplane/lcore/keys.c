@@ -82,7 +82,7 @@ enum qr_error dp_process_load_keys(struct dp_process *process, struct dp_problem
 		return QR_OK;
 	}
 	for (uint32_t h = 0; h < process->host_count; h++)
-		is_needed |= dp_host_mode(process, &process->hosts[h]) != SEAL_MODE_OFF;
+		is_needed |= dp_host_mode(&process->hosts[h]) != SEAL_MODE_OFF;
 	if (!is_needed)
 		return QR_OK; /* what is wrong with a file is told when it is looked at again */
 	doubt = error == QR_NOT_FOUND ? doubt_new_key(config, process->plan.hosted) : NULL;
@@ -112,14 +112,14 @@ static void take(struct dp_process *process, const struct seal_keyring *ring)
 	dp_keys_hide();
 	process->keys.ring = *ring;
 	for (uint32_t h = 0; h < process->host_count; h++)
-		dp_host_publish_security(process, &process->hosts[h]);
+		dp_host_publish_security(&process->hosts[h]);
 }
 
 /**
  * A file is read again one look after it has changed: its times may be too coarse to show a second
  * change, and one that is being copied is not complained of.
  */
-void dp_process_watch_security(struct dp_process *process, struct dp_problem *ret_news)
+void dp_process_watch_security(struct dp_process *process)
 {
 	struct dp_process_keys *keys = &process->keys;
 	uint64_t stamp = dp_keys_stamp(process->config.security_key);
@@ -128,7 +128,6 @@ void dp_process_watch_security(struct dp_process *process, struct dp_problem *re
 	struct seal_keyring ring;
 	enum qr_error error;
 
-	ret_news->text[0] = '\0';
 	if (!has_changed && keys->is_settled)
 		return;
 	error = dp_keys_load(process->config.security_key, &ring, &problem);
@@ -138,15 +137,15 @@ void dp_process_watch_security(struct dp_process *process, struct dp_problem *re
 	if (error == QR_OK && (keys->is_behind || !is_same_ring(&ring, &keys->ring))) {
 		take(process, &ring);
 		keys->is_behind = false;
-		dp_complain(ret_news, "key file %s was read: key %08x is in use, of %u",
-			    process->config.security_key, ring.keys[0].id, ring.count);
+		dp_warn("key file %s was read: key %08x is in use, of %u",
+			process->config.security_key, ring.keys[0].id, ring.count);
 	} else if (error != QR_OK && !has_changed && !keys->is_told &&
 		   (stamp != 0 || keys->ring.count != 0)) {
 		keys->is_told = keys->is_behind = true;
-		dp_complain(ret_news, "%s: %s",
-			    keys->ring.count != 0 ? "the keys stay as they were"
-						  : "continuing without a key",
-			    problem.text);
+		dp_warn("%s: %s",
+			keys->ring.count != 0 ? "the keys stay as they were"
+					      : "continuing without a key",
+			problem.text);
 	}
 	seal_wipe(&ring, sizeof(ring));
 }

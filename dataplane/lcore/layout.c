@@ -31,8 +31,7 @@ struct dp_host_layout {
 /* ---- publishing ---- */
 
 /** Returns NULL if there is no memory. */
-static char *print_layout(const struct dp_process *process, const struct dp_host *host,
-			  size_t *ret_size_bytes)
+static char *print_layout(const struct dp_host *host, size_t *ret_size_bytes)
 {
 	const struct store_roster *saved = &host->roster->saved;
 	char *text = NULL;
@@ -43,7 +42,7 @@ static char *print_layout(const struct dp_process *process, const struct dp_host
 		return NULL;
 	if (saved->timeline != 0)
 		(void)fprintf(stream, "archive %llu\n", (unsigned long long)saved->timeline);
-	for (uint32_t n = 0; dp_process_view_node(process, host->node, n, &node); n++) {
+	for (uint32_t n = 0; dp_host_view_node(host, n, &node); n++) {
 		if (node.node != host->node || node.is_gone) /* Its own entry misses its moves. */
 			(void)fprintf(stream, "node %s\n", dp_lines_print_node(&node).text);
 	}
@@ -80,11 +79,10 @@ static void publish(struct dp_host *host, const struct dp_layout *layout)
 }
 
 /** Returns the text, which `layout` borrows. Without memory, returns NULL and changes nothing. */
-static char *fill(const struct dp_process *process, const struct dp_host *host,
-		  struct dp_layout *layout)
+static char *fill(const struct dp_host *host, struct dp_layout *layout)
 {
 	size_t size_bytes = 0;
-	char *text = print_layout(process, host, &size_bytes);
+	char *text = print_layout(host, &size_bytes);
 
 	if (text != NULL) {
 		layout->version = store_roster_version(&host->roster->saved);
@@ -94,8 +92,7 @@ static char *fill(const struct dp_process *process, const struct dp_host *host,
 	return text;
 }
 
-enum qr_error dp_host_open_layout(struct dp_process *process, struct dp_host *host,
-				  struct dp_problem *problem)
+enum qr_error dp_host_open_layout(struct dp_host *host, struct dp_problem *problem)
 {
 	struct dp_host_layout *layout = calloc(1, sizeof(*layout));
 
@@ -104,13 +101,13 @@ enum qr_error dp_host_open_layout(struct dp_process *process, struct dp_host *ho
 		layout->inbox = malloc(TEXT_BYTES_MAX + 1);
 		layout->published[0] =
 			(struct dp_layout){.inbox = layout->inbox, .inbox_bytes = TEXT_BYTES_MAX};
-		layout->text = fill(process, host, &layout->published[0]);
+		layout->text = fill(host, &layout->published[0]);
 	}
 	if (layout == NULL || layout->inbox == NULL || layout->text == NULL)
 		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
 	host->published->layout = &layout->published[0];
-	for (uint8_t c = 0; c < process->config.cores; c++)
-		host->runners[c].wake_fd = process->wake_fd;
+	for (uint8_t c = 0; c < host->process->config.cores; c++)
+		host->runners[c].wake_fd = host->process->wake_fd;
 	return QR_OK;
 }
 
@@ -124,27 +121,22 @@ void dp_host_close_layout(struct dp_host *host)
 	host->layout = NULL;
 }
 
-uint64_t dp_process_layout_version(const struct dp_process *process, qr_node node)
+uint64_t dp_host_layout_version(const struct dp_host *host)
 {
-	const struct dp_host *host = dp_process_host(process, node);
-
-	return host != NULL ? host->published->layout->version : 0;
+	return host->published->layout->version;
 }
 
-qr_nodes dp_process_hosts_of(const struct dp_process *process, qr_node node, qr_group group)
+qr_nodes dp_host_replicas_of(const struct dp_host *host, qr_group group)
 {
-	const struct dp_host *host = dp_process_host(process, node);
-	const struct store_roster_log *log =
-		host != NULL ? dp_roster_known(host->roster, group) : NULL;
+	const struct store_roster_log *log = dp_roster_known(host->roster, group);
 
 	return log != NULL ? log->hosts : 0;
 }
 
-static enum qr_error republish(const struct dp_process *process, struct dp_host *host,
-			       struct dp_problem *problem)
+static enum qr_error republish(struct dp_host *host, struct dp_problem *problem)
 {
 	struct dp_layout *next = next_layout(host);
-	char *text = fill(process, host, next);
+	char *text = fill(host, next);
 
 	if (text == NULL)
 		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
@@ -154,36 +146,32 @@ static enum qr_error republish(const struct dp_process *process, struct dp_host 
 	return QR_OK;
 }
 
-enum qr_error dp_process_set_layout(struct dp_process *process, qr_node node, uint64_t version,
-				    const struct store_roster_ranges *deleted,
-				    struct dp_problem *ret_problem)
+enum qr_error dp_host_set_layout(struct dp_host *host, uint64_t version,
+				 const struct store_roster_ranges *deleted,
+				 struct dp_problem *ret_problem)
 {
-	struct dp_host *host = dp_process_host(process, node);
 	enum qr_error error;
 
-	if (host == NULL)
-		return dp_refuse(ret_problem, QR_NOT_FOUND, "node %u is not hosted here", node);
 	error = dp_roster_close_ranges(host, deleted, version, ret_problem);
 	if (error != QR_OK || version <= host->published->layout->version)
 		return error;
-	return republish(process, host, ret_problem);
+	return republish(host, ret_problem);
 }
 
-uint64_t dp_process_timeline(const struct dp_process *process, qr_node node)
+uint64_t dp_host_timeline(const struct dp_host *host)
 {
-	return dp_process_host(process, node)->published->timeline;
+	return host->published->timeline;
 }
 
-enum qr_error dp_process_set_timeline(struct dp_process *process, qr_node node, uint64_t timeline,
-				      struct dp_problem *ret_problem)
+enum qr_error dp_host_set_timeline(struct dp_host *host, uint64_t timeline,
+				   struct dp_problem *ret_problem)
 {
-	struct dp_host *host = dp_process_host(process, node);
 	enum qr_error error;
 
 	if (timeline == host->published->timeline)
 		return QR_OK;
 	error = dp_roster_set_timeline(host, timeline, ret_problem);
-	return error == QR_OK ? republish(process, host, ret_problem) : error;
+	return error == QR_OK ? republish(host, ret_problem) : error;
 }
 
 /* ---- learning from a peer ---- */
@@ -204,26 +192,24 @@ int dp_process_wake_fd(const struct dp_process *process)
 	return process->wake_fd;
 }
 
-static bool knows_node(const struct dp_process *process, qr_node hosted,
-		       const struct store_node *node)
+static bool knows_node(const struct dp_host *host, const struct store_node *node)
 {
 	struct store_node known;
 
-	for (uint32_t n = 0; dp_process_view_node(process, hosted, n, &known); n++) {
+	for (uint32_t n = 0; dp_host_view_node(host, n, &known); n++) {
 		if (known.node == node->node) {
 			return store_node_is_stale(node, &known) ||
 			       dp_lines_is_same_node(&known, node);
 		}
 	}
-	return node->node == hosted && !node->is_gone; /* its configuration has its address */
+	return node->node == host->node && !node->is_gone; /* its configuration has its address */
 }
 
 /**
  * Adapt a peer's record of a partition to this node.
  * Errors: QR_STALE  the record does not concern this node; QR_BUSY  only a daemon can decide.
  */
-static enum qr_error adapt(const struct dp_process *process, const struct dp_host *host,
-			   struct store_roster_log *log)
+static enum qr_error adapt(const struct dp_host *host, struct store_roster_log *log)
 {
 	const struct dp_host_roster *roster = host->roster;
 	const struct store_roster_log *known = dp_roster_known(roster, log->group);
@@ -236,7 +222,7 @@ static enum qr_error adapt(const struct dp_process *process, const struct dp_hos
 		return QR_BUSY;
 	if (known != NULL && qr_nodes_has(known->hosts, host->node))
 		log->hosts |= known->hosts;
-	log->hosts &= ~process->config.removed;
+	log->hosts &= ~host->process->config.removed;
 	/* A lower retention could delete the last checkpoint. */
 	if (known != NULL && strcmp(log->name, WIRE_SERVICES_LOG) == 0 &&
 	    known->settings.retention_bytes > log->settings.retention_bytes)
@@ -256,8 +242,8 @@ static bool changes_settings(const struct dp_host *host, const struct store_rost
  * Settings change last, and only if the node accepts everything else. A node that refuses a log
  * gets no version from its daemon either, so its settings may be newer than its version says.
  */
-static enum qr_error open_logs(struct dp_process *process, const struct dp_host *host,
-			       struct dp_lines_layout *layout, struct dp_problem *problem)
+static enum qr_error open_logs(struct dp_host *host, struct dp_lines_layout *layout,
+			       struct dp_problem *problem)
 {
 	struct store_roster_log *logs = layout->logs;
 	bool needs_daemon = false;
@@ -268,7 +254,7 @@ static enum qr_error open_logs(struct dp_process *process, const struct dp_host 
 	for (uint32_t l = 0; l < layout->log_count; l++) {
 		struct store_roster_log log = logs[l];
 
-		error = adapt(process, host, &log);
+		error = adapt(host, &log);
 		needs_daemon = needs_daemon || error == QR_BUSY;
 		if (error != QR_OK)
 			continue;
@@ -278,7 +264,7 @@ static enum qr_error open_logs(struct dp_process *process, const struct dp_host 
 			logs[early++] = log;
 		}
 	}
-	error = dp_process_open_logs(process, host->node, logs, early, problem);
+	error = dp_host_open_logs(host, logs, early, problem);
 	if (error == QR_OK && needs_daemon) {
 		return dp_refuse(problem, QR_BUSY,
 				 "the node has lost its data before, so only its control daemon "
@@ -286,26 +272,26 @@ static enum qr_error open_logs(struct dp_process *process, const struct dp_host 
 	}
 	if (error != QR_OK)
 		return error;
-	return dp_process_open_logs(process, host->node, logs + early, count - early, problem);
+	return dp_host_open_logs(host, logs + early, count - early, problem);
 }
 
 /** Deletions come first, because a new log may have the name of a deleted one. */
-static enum qr_error apply(struct dp_process *process, const struct dp_host *host, uint64_t version,
-			   struct dp_lines_layout *layout, struct dp_problem *problem)
+static enum qr_error apply(struct dp_host *host, uint64_t version, struct dp_lines_layout *layout,
+			   struct dp_problem *problem)
 {
 	const struct store_roster_ranges deleted = {layout->deleted, layout->deleted_count};
-	enum qr_error error = dp_process_set_layout(process, host->node, 0, &deleted, problem);
+	enum qr_error error = dp_host_set_layout(host, 0, &deleted, problem);
 
 	/* A hold for the archive begins even if the node refuses the rest, and ends last. */
 	if (error == QR_OK && layout->timeline != 0)
-		error = dp_process_set_timeline(process, host->node, layout->timeline, problem);
+		error = dp_host_set_timeline(host, layout->timeline, problem);
 	/* Nodes that left make room for those that came. */
 	for (int is_gone = 1; is_gone >= 0; is_gone--) {
 		for (uint32_t n = 0; n < layout->node_count && error == QR_OK; n++) {
 			const struct store_node *node = &layout->nodes[n];
 
-			if (node->is_gone == is_gone && !knows_node(process, host->node, node))
-				error = dp_process_set_node(process, host->node, node, problem);
+			if (node->is_gone == is_gone && !knows_node(host, node))
+				error = dp_host_set_node(host, node, problem);
 		}
 	}
 	/* A changed log no longer shows whether an empty directory is new (founding.c). */
@@ -314,16 +300,13 @@ static enum qr_error apply(struct dp_process *process, const struct dp_host *hos
 				  "the node cannot tell yet whether it has lost its data");
 	}
 	if (error == QR_OK)
-		error = open_logs(process, host, layout, problem);
+		error = open_logs(host, layout, problem);
 	if (error == QR_OK)
-		error = dp_process_set_timeline(process, host->node, layout->timeline, problem);
-	return error == QR_OK
-		       ? dp_process_set_layout(process, host->node, version, &deleted, problem)
-		       : error;
+		error = dp_host_set_timeline(host, layout->timeline, problem);
+	return error == QR_OK ? dp_host_set_layout(host, version, &deleted, problem) : error;
 }
 
-static void learn(struct dp_process *process, struct dp_host *host,
-		  const struct dp_layout_fetched *fetched, struct dp_problem *news)
+static void learn(struct dp_host *host, const struct dp_layout_fetched *fetched)
 {
 	struct dp_lines_layout *layout = malloc(sizeof(*layout));
 	char *text = (char *)host->layout->inbox;
@@ -333,7 +316,7 @@ static void learn(struct dp_process *process, struct dp_host *host,
 	text[fetched->size_bytes] = '\0';
 	if (layout != NULL && fetched->version <= STORE_ROSTER_VERSION_MAX &&
 	    dp_lines_read_layout(text, layout)) {
-		error = apply(process, host, fetched->version, layout, &problem);
+		error = apply(host, fetched->version, layout, &problem);
 	} else if (layout != NULL) {
 		error = dp_refuse(&problem, QR_MALFORMED, "this release cannot read the list");
 	}
@@ -345,16 +328,14 @@ static void learn(struct dp_process *process, struct dp_host *host,
 	host->layout->refused = fetched->version;
 	if (++host->layout->refusals != 2) /* the node's daemon may just have been slower */
 		return;
-	dp_complain(news,
-		    "node %u cannot adopt the list of logs of node %u, and tries again: %.400s",
-		    host->node, fetched->source, problem.text);
+	dp_warn("node %u cannot adopt the list of logs of node %u, and tries again: %.400s",
+		host->node, fetched->source, problem.text);
 }
 
-void dp_process_learn_layouts(struct dp_process *process, struct dp_problem *ret_news)
+void dp_process_learn_layouts(struct dp_process *process)
 {
 	eventfd_t signals;
 
-	ret_news->text[0] = '\0';
 	(void)eventfd_read(process->wake_fd, &signals);
 	for (uint32_t h = 0; h < process->host_count; h++) {
 		struct dp_host *host = &process->hosts[h];
@@ -367,7 +348,7 @@ void dp_process_learn_layouts(struct dp_process *process, struct dp_problem *ret
 		if (count == host->published->layout->released)
 			continue;
 		if (fetched->version > host->published->layout->version)
-			learn(process, host, fetched, ret_news);
+			learn(host, fetched);
 		next = next_layout(host);
 		next->released = count;
 		publish(host, next);

@@ -10,38 +10,36 @@
 
 #include "dataplane/lcore/host.h"
 
-/** 0 if the node has never had a layout, or is not hosted here. */
-uint64_t dp_process_layout_version(const struct dp_process *process, qr_node node);
+/** 0 if the node has never had a layout. */
+uint64_t dp_host_layout_version(const struct dp_host *host);
 
 /**
  * Delete the logs in these ranges of groups, and raise the node's version to `version`.
  * Durability: the node remembers both when this returns QR_OK.
- * Errors: QR_NOT_FOUND, QR_NO_SPACE, QR_IO.
+ * Errors: QR_NO_SPACE, QR_IO.
  */
-QR_MUST_USE enum qr_error dp_process_set_layout(struct dp_process *process, qr_node node,
-						uint64_t version,
-						const struct store_roster_ranges *deleted,
-						struct dp_problem *ret_problem);
+QR_MUST_USE enum qr_error dp_host_set_layout(struct dp_host *host, uint64_t version,
+					     const struct store_roster_ranges *deleted,
+					     struct dp_problem *ret_problem);
 
 /** The timeline of the archive for which a hosted node keeps entries; 0: the archive is off. */
-uint64_t dp_process_timeline(const struct dp_process *process, qr_node node);
-/** Change it durably. The node must be hosted. Errors: QR_NO_SPACE, QR_IO, QR_NO_MEMORY. */
-QR_MUST_USE enum qr_error dp_process_set_timeline(struct dp_process *process, qr_node node,
-						  uint64_t timeline,
-						  struct dp_problem *ret_problem);
+uint64_t dp_host_timeline(const struct dp_host *host);
+/** Change it durably. Errors: QR_NO_SPACE, QR_IO, QR_NO_MEMORY. */
+QR_MUST_USE enum qr_error dp_host_set_timeline(struct dp_host *host, uint64_t timeline,
+					       struct dp_problem *ret_problem);
 
 /** The node's control daemon has reported its newest level. The node must be hosted. */
 void dp_process_note_daemon(struct dp_process *process, qr_node node, uint8_t level);
 
 /** The replicas of a group, as a hosted node knows them; 0 if it knows no such group. */
-qr_nodes dp_process_hosts_of(const struct dp_process *process, qr_node node, qr_group group);
+qr_nodes dp_host_replicas_of(const struct dp_host *host, qr_group group);
 
 /**
  * An eventfd that is readable when dp_process_learn_layouts has work, which also resets it, and
  * again and again while dp_process_has_overdue.
  */
 int dp_process_wake_fd(const struct dp_process *process);
-/** Apply the layouts that the cores have fetched. @param ret_news  for the operator; or empty. */
-void dp_process_learn_layouts(struct dp_process *process, struct dp_problem *ret_news);
+/** Apply the layouts that the cores have fetched. */
+void dp_process_learn_layouts(struct dp_process *process);
 
 #endif

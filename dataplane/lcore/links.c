@@ -22,24 +22,23 @@ static struct qr_ip memif_ip(qr_node node, qr_node peer)
 	return qr_ip_of_v4(10u << 24 | low << 16 | high << 8 | (node < peer ? 1u : 2u));
 }
 
-static struct dp_port_common common_of(const struct dp_process *process, const struct dp_host *host,
-				       uint16_t udp_base, uint32_t datagram_bytes)
+static struct dp_port_common common_of(const struct dp_host *host, uint16_t udp_base,
+				       uint32_t datagram_bytes)
 {
 	return (struct dp_port_common){
 		.number = (uint8_t)host->port_count,
-		.cores = process->config.cores,
+		.cores = host->process->config.cores,
 		.udp_base = udp_base,
-		.pool = process->pool,
+		.pool = host->process->pool,
 		.datagram_max = datagram_bytes,
 	};
 }
 
-static enum qr_error open_host(struct dp_process *process, struct dp_host *host,
-			       struct dp_problem *problem)
+static enum qr_error open_host(struct dp_host *host, struct dp_problem *problem)
 {
 	struct dp_host_config config = {
-		.common = common_of(process, host, host->config->host_port,
-				    process->plan.client_datagram_bytes),
+		.common = common_of(host, host->config->host_port,
+				    host->process->plan.client_datagram_bytes),
 		.ip = host->config->host_ip,
 		.loopback = host->config->loopback,
 	};
@@ -52,24 +51,21 @@ static enum qr_error open_host(struct dp_process *process, struct dp_host *host,
 	return error;
 }
 
-static enum qr_error open_ring(struct dp_process *process, struct dp_host *host,
-			       struct dp_problem *problem)
+static enum qr_error open_ring(struct dp_host *host, struct dp_problem *problem)
 {
-	const struct dp_config *config = &process->config;
-	struct dp_port_common common =
-		common_of(process, host, 0, process->plan.peer_datagram_bytes);
-	enum qr_error error =
-		dp_ring_open(process->fabric, host->node, &common, &host->ports[host->port_count]);
+	const struct dp_config *config = &host->process->config;
+	struct dp_port_common common = common_of(host, 0, host->process->plan.peer_datagram_bytes);
+	enum qr_error error = dp_ring_open(host->process->fabric, host->node, &common,
+					   &host->ports[host->port_count]);
 
 	if (error != QR_OK) {
-		dp_complain(problem, "node %u: the in-process link failed: %s", host->node,
-			    qr_error_text(error));
-		return error;
+		return dp_refuse(problem, error, "node %u: the in-process link failed: %s",
+				 host->node, qr_error_text(error));
 	}
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		qr_node peer = config->nodes[i].node;
 
-		if (!dp_plan_is_by_host(&process->plan, &config->nodes[i])) {
+		if (!dp_plan_is_by_host(&host->process->plan, &config->nodes[i])) {
 			host->routes[peer] = (struct dp_route){.port = (uint8_t)host->port_count,
 							       .ip = qr_ip_of_v4(peer)};
 		}
@@ -100,21 +96,20 @@ static enum qr_error open_ether(struct dp_host *host, const struct dp_vdev_confi
 	return error;
 }
 
-static enum qr_error open_memif(struct dp_process *process, struct dp_host *host, qr_node peer,
-				struct dp_problem *problem)
+static enum qr_error open_memif(struct dp_host *host, qr_node peer, struct dp_problem *problem)
 {
-	uint16_t udp_base = process->config.peer_port;
+	uint16_t udp_base = host->process->config.peer_port;
 	struct qr_ip peer_ip = memif_ip(peer, host->node);
 	struct dp_vdev_config vdev = {
 		.kind = DP_VDEV_MEMIF,
-		.cores = process->config.cores,
-		.datagram_max = process->plan.peer_datagram_bytes,
-		.run_dir = process->config.run_dir,
+		.cores = host->process->config.cores,
+		.datagram_max = host->process->plan.peer_datagram_bytes,
+		.run_dir = host->process->config.run_dir,
 		.node = host->node,
 		.peer = peer,
 	};
 	struct dp_ether_config ether = {
-		.common = common_of(process, host, udp_base, process->plan.peer_datagram_bytes),
+		.common = common_of(host, udp_base, host->process->plan.peer_datagram_bytes),
 		.ip = memif_ip(host->node, peer),
 		.prefix_bits = MEMIF_NETWORK_BITS,
 		.peers = &peer_ip,
@@ -129,17 +124,16 @@ static enum qr_error open_memif(struct dp_process *process, struct dp_host *host
 	return open_ether(host, &vdev, &ether, problem);
 }
 
-static enum qr_error open_memifs(struct dp_process *process, struct dp_host *host,
-				 struct dp_problem *problem)
+static enum qr_error open_memifs(struct dp_host *host, struct dp_problem *problem)
 {
 	_Static_assert(DP_CONFIG_NODES_MAX <= DP_PORTS_MAX, "a host port, and one for each peer");
-	for (uint32_t i = 0; i < process->config.node_count; i++) {
-		qr_node peer = process->config.nodes[i].node;
+	for (uint32_t i = 0; i < host->process->config.node_count; i++) {
+		qr_node peer = host->process->config.nodes[i].node;
 		enum qr_error error = QR_OK;
 
 		if (peer != host->node &&
-		    !dp_plan_is_by_host(&process->plan, &process->config.nodes[i]))
-			error = open_memif(process, host, peer, problem);
+		    !dp_plan_is_by_host(&host->process->plan, &host->process->config.nodes[i]))
+			error = open_memif(host, peer, problem);
 		if (error != QR_OK)
 			return error;
 	}
@@ -147,16 +141,15 @@ static enum qr_error open_memifs(struct dp_process *process, struct dp_host *hos
 }
 
 /** Clients on the node's device. */
-static enum qr_error open_card(struct dp_process *process, struct dp_host *host,
-			       struct dp_problem *problem)
+static enum qr_error open_card(struct dp_host *host, struct dp_problem *problem)
 {
-	const struct wire_endpoint *card = dp_plan_card(&process->plan, host->node);
+	const struct wire_endpoint *card = dp_plan_card(&host->process->plan, host->node);
 	struct dp_port_common common;
 	enum qr_error error;
 
-	if (card->port == process->config.peer_port)
+	if (card->port == host->process->config.peer_port)
 		return QR_OK; /* they share the peers' */
-	common = common_of(process, host, card->port, card->datagram_max);
+	common = common_of(host, card->port, card->datagram_max);
 	QR_ASSERT(host->port_count == DP_CARD_PORT_NUMBER);
 	error = dp_ether_serve(host->ports[DP_DEVICE_PORT_NUMBER], &common,
 			       &host->ports[DP_CARD_PORT_NUMBER], problem->text, PROBLEM_BYTES);
@@ -164,26 +157,23 @@ static enum qr_error open_card(struct dp_process *process, struct dp_host *host,
 	return error;
 }
 
-static enum qr_error open_device(struct dp_process *process, struct dp_host *host,
-				 struct dp_problem *problem)
+static enum qr_error open_device(struct dp_host *host, struct dp_problem *problem)
 {
-	const struct dp_config *config = &process->config;
+	const struct dp_config *config = &host->process->config;
 	const struct dp_devices devices = dp_config_devices(host->config->device);
 	struct qr_ip peers[DP_CONFIG_NODES_MAX];
 	struct dp_vdev_config vdev = {
-		.kind = process->plan.link == DP_LINK_PCI      ? DP_VDEV_PCI
-			: process->plan.link == DP_LINK_AF_XDP ? DP_VDEV_AF_XDP
-							       : DP_VDEV_AF_PACKET,
+		.kind = dp_plan_vdev_kind(&host->process->plan),
 		.cores = config->cores,
-		.datagram_max = process->plan.peer_datagram_bytes,
+		.datagram_max = host->process->plan.peer_datagram_bytes,
 		.run_dir = config->run_dir,
 		.node = host->node,
 		.is_ipv6 = !qr_ip_is_v4(host->config->ip),
 		.device = host->config->device,
 	};
 	struct dp_ether_config ether = {
-		.common = common_of(process, host, config->peer_port,
-				    process->plan.peer_datagram_bytes),
+		.common =
+			common_of(host, config->peer_port, host->process->plan.peer_datagram_bytes),
 		.device = host->config->device,
 		.members = {devices.count > 1 ? devices.names[0] : NULL, devices.names[1]},
 		.is_lacp = host->config->bond == DP_BOND_LACP,
@@ -192,7 +182,7 @@ static enum qr_error open_device(struct dp_process *process, struct dp_host *hos
 		.gateway = host->config->gateway,
 		.vlan = host->config->vlan,
 		.peers = peers,
-		.udp_clients = dp_plan_card(&process->plan, host->node)->port,
+		.udp_clients = dp_plan_card(&host->process->plan, host->node)->port,
 	};
 	enum qr_error error;
 
@@ -203,48 +193,47 @@ static enum qr_error open_device(struct dp_process *process, struct dp_host *hos
 			peers[ether.peer_count++] = config->nodes[i].ip;
 	}
 	error = open_ether(host, &vdev, &ether, problem);
-	return error == QR_OK ? open_card(process, host, problem) : error;
+	return error == QR_OK ? open_card(host, problem) : error;
 }
 
-void dp_host_route(const struct dp_process *process, struct dp_host *host, qr_node peer)
+void dp_host_route(struct dp_host *host, qr_node peer)
 {
-	const struct dp_node_config *node = dp_config_node(&process->config, peer);
+	const struct dp_node_config *node = dp_config_node(&host->process->config, peer);
 
 	if (node == NULL)
 		return;
-	if (dp_plan_is_by_host(&process->plan, node)) {
+	if (dp_plan_is_by_host(&host->process->plan, node)) {
 		host->routes[peer] = (struct dp_route){.port = DP_HOST_PORT_NUMBER,
 						       .udp_base = node->host_port,
 						       .ip = node->host_ip};
-	} else if (process->plan.link > DP_LINK_HOST) {
+	} else if (host->process->plan.link > DP_LINK_HOST) {
 		host->routes[peer] = (struct dp_route){.port = DP_DEVICE_PORT_NUMBER,
-						       .udp_base = process->config.peer_port,
+						       .udp_base = host->process->config.peer_port,
 						       .ip = node->ip};
 	}
 }
 
-enum qr_error dp_host_open_ports(struct dp_process *process, struct dp_host *host,
-				 struct dp_problem *problem)
+enum qr_error dp_host_open_ports(struct dp_host *host, struct dp_problem *problem)
 {
-	enum qr_error error = open_host(process, host, problem);
+	enum qr_error error = open_host(host, problem);
 
 	if (error != QR_OK)
 		return error;
-	for (uint32_t i = 0; i < process->config.node_count; i++)
-		dp_host_route(process, host, process->config.nodes[i].node);
-	switch (process->plan.link) {
+	for (uint32_t i = 0; i < host->process->config.node_count; i++)
+		dp_host_route(host, host->process->config.nodes[i].node);
+	switch (host->process->plan.link) {
 	case DP_LINK_HOST:
 		return QR_OK;
 	case DP_LINK_RING:
-		return open_ring(process, host, problem);
+		return open_ring(host, problem);
 	case DP_LINK_MEMIF:
-		return open_memifs(process, host, problem);
+		return open_memifs(host, problem);
 	case DP_LINK_AF_PACKET:
 	case DP_LINK_AF_XDP:
 	case DP_LINK_PCI:
 		break;
 	}
-	return open_device(process, host, problem);
+	return open_device(host, problem);
 }
 
 /** Whether a hint of a port is about the node at the end of this route. */

@@ -4,7 +4,6 @@ qr_lcore_sources = files(
   'attach.c',
   'budget.c',
   'cgroup.c',
-  'clock.c',
   'cpus.c',
   'environment.c',
   'founding.c',

@@ -52,21 +52,3 @@ void dp_runner_check_network(struct dp_runner *runner, qr_ns now_ns)
 		check_card(runner, runner->host->ports[DP_DEVICE_PORT_NUMBER]);
 	__atomic_store_n(&runner->network, dp_core_network(runner->core), __ATOMIC_RELAXED);
 }
-
-bool dp_process_watch_network(struct dp_process *process, struct dp_problem *ret_news)
-{
-	for (uint32_t r = 0; r < process->runner_count; r++) {
-		struct dp_runner *runner = &process->runners[r];
-		uint32_t state = __atomic_load_n(&runner->network, __ATOMIC_RELAXED);
-
-		if (state == runner->logged_network)
-			continue;
-		runner->logged_network = state;
-		dp_complain(ret_news, "node %u (core %u) %s%s", runner->host->node, runner->number,
-			    wire_network_texts[state],
-			    state == WIRE_NETWORK_UP ? " any more"
-						     : "; run 'quorate doctor --network'");
-		return true;
-	}
-	return false;
-}

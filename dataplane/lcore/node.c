@@ -18,7 +18,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 static bool is_anothers(const char *path)
@@ -28,53 +27,43 @@ static bool is_anothers(const char *path)
 	return geteuid() != 0 && stat(path, &status) == 0 && status.st_uid != geteuid();
 }
 
-static void report_journal(const struct dp_host *host, const struct store_problem *store)
+static void report_journal(const struct dp_host *host)
 {
 	if (host->directory.has_damaged_journal || host->directory.has_repaired_journal)
-		(void)fprintf(stderr, "quorated: node %u: %s\n", host->node, store->text);
+		dp_warn("node %u: %s", host->node, host->cause.text);
 }
 
-enum qr_error dp_host_open_directory(struct dp_process *process, struct dp_host *host,
-				     struct dp_problem *problem)
+enum qr_error dp_host_open_directory(struct dp_host *host, struct dp_problem *problem)
 {
-	struct store_problem store = {""};
-	uint64_t cluster = wire_cluster_id(process->config.cluster);
-	enum qr_error error =
-		store_directory_open(host->config->data, cluster, host->node,
-				     process->config.direct_io, &host->directory, &store);
+	uint64_t cluster = wire_cluster_id(host->process->config.cluster);
+	enum qr_error error = store_directory_open(host->config->data, cluster, host->node,
+						   host->process->config.direct_io,
+						   &host->directory, &host->cause);
 
 	if (error != QR_OK) {
-		dp_complain(
-			problem, "node %u: %s%s", host->node, store.text,
+		return dp_refuse(
+			problem, error, "node %u: %s%s", host->node, host->cause.text,
 			is_anothers(host->config->data)
 				? "; the directory belongs to another user: change its owner to "
 				  "the node's user ('chown -R'; under systemd that is 'quorate')"
 				: "");
-		return error;
 	}
 	host->has_directory = true;
-	report_journal(host, &store);
+	report_journal(host);
 	if (host->config->lost_data)
-		error = store_directory_lose(&host->directory, host->config->data, &store);
-	if (error != QR_OK)
-		dp_complain(problem, "node %u: %s", host->node, store.text);
-	return error;
+		error = store_directory_lose(&host->directory, host->config->data, &host->cause);
+	return dp_host_explain(host, error, problem);
 }
 
 /* ---- cores ---- */
 
 enum qr_error dp_host_begin(struct dp_host *host, uint32_t above, struct dp_problem *problem)
 {
-	struct store_problem store = {""};
-	struct timespec wall;
-	enum qr_error error;
+	uint64_t wall_s = dp_time_read(CLOCK_REALTIME) / QR_SECOND;
+	enum qr_error error = store_directory_begin(&host->directory, wall_s, above,
+						    &host->incarnation, &host->cause);
 
-	(void)clock_gettime(CLOCK_REALTIME, &wall);
-	error = store_directory_begin(&host->directory, (uint64_t)wall.tv_sec, above,
-				      &host->incarnation, &store);
-	if (error != QR_OK)
-		dp_complain(problem, "node %u: %s", host->node, store.text);
-	return error;
+	return dp_host_explain(host, error, problem);
 }
 
 /** Where address space is limited, lower the places until `shares` such cores would fit. */
@@ -91,7 +80,7 @@ static void fit_address_space(struct dp_core_config *config, uint32_t least, uin
 }
 
 /** Create the caches' memory, which begins with its id. A failure only costs speed. */
-static void share_caches(const struct dp_process *process, struct dp_host *host)
+static void share_caches(struct dp_host *host)
 {
 	struct qr_arena *arena = &host->shared.arena;
 	struct qr_arena indexes = {0};
@@ -99,8 +88,8 @@ static void share_caches(const struct dp_process *process, struct dp_host *host)
 	uint64_t id;
 
 	(void)qr_arena_take(arena, sizeof(id), sizeof(id));
-	for (uint8_t c = 0; c < process->config.cores; c++) {
-		dp_plan_core(&process->plan, host->node, c, &config);
+	for (uint8_t c = 0; c < host->process->config.cores; c++) {
+		dp_plan_core(&host->process->plan, host->node, c, &config);
 		(void)dp_cache_create(&indexes, config.cache_blocks, arena, 0);
 	}
 	host->shared.fd = dp_memory_share(arena->used_bytes, &host->shared.memory);
@@ -113,10 +102,10 @@ static void share_caches(const struct dp_process *process, struct dp_host *host)
 	memcpy(qr_arena_take(arena, sizeof(id), sizeof(id)), &host->shared.id, sizeof(id));
 }
 
-static enum qr_error build_core(struct dp_process *process, struct dp_host *host,
-				struct dp_runner *runner, struct dp_problem *problem)
+static enum qr_error build_core(struct dp_host *host, struct dp_runner *runner,
+				struct dp_problem *problem)
 {
-	const struct dp_plan *plan = &process->plan;
+	const struct dp_plan *plan = &host->process->plan;
 	uint32_t expected = dp_plan_expected(plan, host->node, runner->number);
 	struct dp_core_config config;
 	struct qr_arena sparse;
@@ -144,13 +133,12 @@ static enum qr_error build_core(struct dp_process *process, struct dp_host *host
 	bytes = dp_plan_core_bytes(&config, &sparse_bytes);
 	if (dp_memory_map(bytes, &runner->memory) != QR_OK ||
 	    dp_memory_reserve(sparse_bytes, &runner->sparse) != QR_OK) {
-		dp_complain(
-			problem,
+		return dp_refuse(
+			problem, QR_NO_MEMORY,
 			"node %u: no memory for a core: %zu MiB, and %zu MiB of address space for "
 			"partitions: lower [storage] window or sessions, or allow more "
 			"(vm.overcommit_memory, ulimit -v)",
 			host->node, bytes >> 20, sparse_bytes >> 20);
-		return QR_NO_MEMORY;
 	}
 	qr_arena_init(&runner->arena, runner->memory.base, runner->memory.size_bytes);
 	runner->arena.fresh = true;
@@ -163,22 +151,9 @@ static enum qr_error build_core(struct dp_process *process, struct dp_host *host
 	qr_arena_seal(&runner->arena);
 	runner->views = calloc(config.places, sizeof(*runner->views));
 	runner->attached = calloc(config.places + 1, sizeof(*runner->attached));
-	if (runner->views == NULL || runner->attached == NULL) {
-		dp_complain(problem, "out of memory");
-		return QR_NO_MEMORY;
-	}
+	if (runner->views == NULL || runner->attached == NULL)
+		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
 	return QR_OK;
-}
-
-/** What was lost is marked as lost, group by group. */
-static enum qr_error all_are_there(struct dp_host *host, struct dp_problem *problem)
-{
-	struct store_problem store = {""};
-	enum qr_error error = store_directory_found(&host->directory, &store);
-
-	if (error != QR_OK)
-		dp_complain(problem, "node %u: %s", host->node, store.text);
-	return error;
 }
 
 static enum qr_error build_inboxes(struct dp_runner *runner, struct dp_problem *problem)
@@ -193,51 +168,52 @@ static enum qr_error build_inboxes(struct dp_runner *runner, struct dp_problem *
 		runner->inboxes[from] = rte_ring_create(name, DP_HANDOVER_SIZE, SOCKET_ID_ANY,
 							RING_F_SP_ENQ | RING_F_SC_DEQ);
 		if (runner->inboxes[from] == NULL) {
-			dp_complain(problem, "no memory for the hand-over rings (%s)",
-				    rte_strerror(rte_errno));
-			return QR_NO_MEMORY;
+			return dp_refuse(problem, QR_NO_MEMORY,
+					 "no memory for the hand-over rings (%s)",
+					 rte_strerror(rte_errno));
 		}
 	}
 	return QR_OK;
 }
 
-enum qr_error dp_host_build(struct dp_process *process, struct dp_host *host,
-			    struct dp_problem *problem)
+enum qr_error dp_host_build(struct dp_host *host, struct dp_problem *problem)
 {
-	const struct dp_plan *plan = &process->plan;
+	const struct dp_plan *plan = &host->process->plan;
 	enum qr_error begun = dp_host_begin(host, 0, problem);
 
 	host->published = &host->versions[0];
 	if (begun == QR_OK)
-		begun = dp_host_load_history(process, host, problem);
+		begun = dp_host_load_history(host, problem);
 	if (begun == QR_OK)
-		begun = dp_host_load_roster(process, host, problem);
+		begun = dp_host_load_roster(host, problem);
 	if (begun != QR_OK)
 		return begun;
-	dp_host_load_support(process, host);
-	dp_host_begin_security(process, host);
-	share_caches(process, host);
-	for (uint8_t c = 0; c < process->config.cores; c++) {
+	dp_host_load_support(host->process, host);
+	dp_host_begin_security(host);
+	share_caches(host);
+	for (uint8_t c = 0; c < host->process->config.cores; c++) {
 		struct dp_runner *runner = &host->runners[c];
 		enum qr_error error;
 
 		runner->host = host;
 		runner->number = c;
-		runner->cores = process->config.cores;
-		runner->pool = process->pool;
-		runner->datagram_bytes = plan->peer_datagram_bytes > plan->client_datagram_bytes
-						 ? plan->peer_datagram_bytes
-						 : plan->client_datagram_bytes;
-		error = build_core(process, host, runner, problem);
+		runner->cores = host->process->config.cores;
+		runner->pool = host->process->pool;
+		runner->datagram_bytes = plan->datagram_bytes;
+		error = build_core(host, runner, problem);
 		if (error == QR_OK)
 			error = build_inboxes(runner, problem);
 		if (error != QR_OK)
 			return error;
 	}
-	begun = dp_host_open_replicas(process, host, problem);
+	begun = dp_host_open_replicas(host, problem);
 	if (begun == QR_OK)
-		begun = dp_host_open_layout(process, host, problem);
-	return begun == QR_OK ? all_are_there(host, problem) : begun;
+		begun = dp_host_open_layout(host, problem);
+	if (begun != QR_OK)
+		return begun;
+	/* Every group that was lost is marked as lost by now. */
+	return dp_host_explain(host, store_directory_found(&host->directory, &host->cause),
+			       problem);
 }
 
 static void drain_inbox(struct rte_ring *inbox)
@@ -248,11 +224,9 @@ static void drain_inbox(struct rte_ring *inbox)
 		rte_pktmbuf_free(mbuf);
 }
 
-void dp_host_close(struct dp_process *process, struct dp_host *host)
+void dp_host_close(struct dp_host *host)
 {
-	struct store_problem store = {""};
-
-	for (uint8_t c = 0; host->runners != NULL && c < process->config.cores; c++) {
+	for (uint8_t c = 0; host->runners != NULL && c < host->process->config.cores; c++) {
 		struct dp_runner *runner = &host->runners[c];
 
 		for (uint8_t from = 0; from < runner->cores; from++) {
@@ -278,11 +252,12 @@ void dp_host_close(struct dp_process *process, struct dp_host *host)
 	dp_host_close_security(host);
 	if (!host->has_directory)
 		return;
-	if (store_journal_replay(&host->directory, host->config->data, &store) != QR_OK) {
-		(void)fprintf(stderr, "quorated: node %u: the next start needs the journal: %s\n",
-			      host->node, store.text);
+	host->cause.text[0] = '\0';
+	if (store_journal_replay(&host->directory, host->config->data, &host->cause) != QR_OK) {
+		dp_warn("node %u: the next start needs the journal: %s", host->node,
+			host->cause.text);
 	} else {
-		report_journal(host, &store);
+		report_journal(host);
 	}
 	store_directory_close(&host->directory);
 }

@@ -44,7 +44,6 @@ static enum qr_error check_own(struct dp_host *host, struct dp_problem *problem)
 	const struct dp_node_config *config = host->config;
 	struct store_nodes *known = &host->nodes->known;
 	const struct store_node *own = store_nodes_find(known, host->node);
-	struct store_problem store = {""};
 	enum qr_error error;
 
 	if (own != NULL ? !own->is_gone && own->generation == config->generation
@@ -62,23 +61,20 @@ static enum qr_error check_own(struct dp_host *host, struct dp_problem *problem)
 						    .host_ip = config->host_ip,
 						    .host_port = config->host_port,
 						    .ip = config->ip});
-	error = store_nodes_save(&host->directory, known, &store);
-	return error == QR_OK ? QR_OK
-			      : dp_refuse(problem, error, "node %u: %s", host->node, store.text);
+	error = store_nodes_save(&host->directory, known, &host->cause);
+	return dp_host_explain(host, error, problem);
 }
 
-enum qr_error dp_host_load_nodes(struct dp_process *process, struct dp_host *host,
-				 struct dp_problem *problem)
+enum qr_error dp_host_load_nodes(struct dp_host *host, struct dp_problem *problem)
 {
-	struct store_problem store = {""};
 	enum qr_error error;
 
 	host->nodes = calloc(1, sizeof(*host->nodes));
 	if (host->nodes == NULL)
 		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
-	error = store_nodes_load(&host->directory, &host->nodes->known, &store);
+	error = store_nodes_load(&host->directory, &host->nodes->known, &host->cause);
 	if (error != QR_OK)
-		return dp_refuse(problem, error, "node %u: %s", host->node, store.text);
+		return dp_host_explain(host, error, problem);
 	error = check_own(host, problem);
 	if (error != QR_OK)
 		return error;
@@ -86,19 +82,20 @@ enum qr_error dp_host_load_nodes(struct dp_process *process, struct dp_host *hos
 	for (uint32_t n = 0; n < host->nodes->known.count; n++) {
 		const struct store_node *node = &host->nodes->known.list[n];
 
-		if (node->is_gone && dp_process_host(process, node->node) == NULL)
-			(void)apply(&process->config, node);
+		if (node->is_gone && dp_process_host(host->process, node->node) == NULL)
+			(void)apply(&host->process->config, node);
 	}
 	for (uint32_t n = 0; n < host->nodes->known.count; n++) {
 		struct store_node node = host->nodes->known.list[n];
-		const struct dp_node_config *section = dp_config_node(&process->config, node.node);
+		const struct dp_node_config *section =
+			dp_config_node(&host->process->config, node.node);
 
 		/* A name that has just been resolved is newer than the stored address. */
 		if (section != NULL && section->named != 0 &&
 		    section->generation == node.generation && !qr_ip_is_none(section->host_ip))
 			node.host_ip = section->host_ip;
-		if (dp_process_host(process, node.node) == NULL &&
-		    !apply(&process->config, &node)) {
+		if (dp_process_host(host->process, node.node) == NULL &&
+		    !apply(&host->process->config, &node)) {
 			return dp_refuse(
 				problem, QR_CONFIG,
 				"node %u knows more than %u nodes: remove sections of nodes "
@@ -117,19 +114,19 @@ void dp_host_close_nodes(struct dp_host *host)
 
 /* ---- while it runs ---- */
 
-static void publish(struct dp_process *process, struct dp_host *host)
+static void publish(struct dp_host *host)
 {
 	struct dp_published next = *host->published;
 	struct dp_nodes *nodes = &host->nodes->published[++host->nodes->version % 2];
 
-	dp_plan_nodes(&process->plan, host->node, nodes);
+	dp_plan_nodes(&host->process->plan, host->node, nodes);
 	nodes->version = host->nodes->version;
 	next.nodes = nodes;
 	dp_host_publish(host, next);
 }
 
-static enum qr_error check(const struct dp_process *process, struct dp_host *host,
-			   const struct store_node *node, struct dp_problem *problem)
+static enum qr_error check(struct dp_host *host, const struct store_node *node,
+			   struct dp_problem *problem)
 {
 	const struct store_node *known = store_nodes_find(&host->nodes->known, node->node);
 
@@ -137,44 +134,39 @@ static enum qr_error check(const struct dp_process *process, struct dp_host *hos
 		return dp_refuse(problem, QR_CONFIG, "node %u was removed, and cannot return",
 				 node->node);
 	}
-	if (!node->is_gone && process->config.node_count == DP_CONFIG_NODES_MAX &&
-	    dp_config_node(&process->config, node->node) == NULL) {
+	if (!node->is_gone && host->process->config.node_count == DP_CONFIG_NODES_MAX &&
+	    dp_config_node(&host->process->config, node->node) == NULL) {
 		return dp_refuse(problem, QR_CONFIG, "there are %u nodes: remove one first",
 				 DP_CONFIG_NODES_MAX);
 	}
 	return QR_OK;
 }
 
-enum qr_error dp_process_set_node(struct dp_process *process, qr_node hosted,
-				  const struct store_node *node, struct dp_problem *ret_problem)
+enum qr_error dp_host_set_node(struct dp_host *host, const struct store_node *node,
+			       struct dp_problem *ret_problem)
 {
-	struct dp_host *host = dp_process_host(process, hosted);
-	struct store_problem store = {""};
 	struct store_nodes next;
-	enum qr_error error;
+	enum qr_error error = check(host, node, ret_problem);
 
-	if (host == NULL)
-		return dp_refuse(ret_problem, QR_NOT_FOUND, "node %u is not hosted here", hosted);
-	error = check(process, host, node, ret_problem);
 	if (error != QR_OK)
 		return error;
 	next = host->nodes->known;
 	store_nodes_set(&next, node);
-	error = store_nodes_save(&host->directory, &next, &store);
+	error = store_nodes_save(&host->directory, &next, &host->cause);
 	if (error != QR_OK)
-		return dp_refuse(ret_problem, error, "node %u: %s", hosted, store.text);
+		return dp_host_explain(host, error, ret_problem);
 	host->nodes->known = next;
-	if (dp_process_host(process, node->node) == NULL) {
-		(void)apply(&process->config, node);
-		dp_plan_endpoints(&process->plan);
-	} else if (node->node == hosted &&
+	if (dp_process_host(host->process, node->node) == NULL) {
+		(void)apply(&host->process->config, node);
+		dp_plan_endpoints(&host->process->plan);
+	} else if (node->node == host->node &&
 		   (node->is_gone || node->generation > host->config->generation)) {
 		return dp_refuse(ret_problem, QR_BUSY,
 				 "node %u runs here, and was removed from the cluster: stop it",
 				 node->node);
 	}
-	dp_host_route(process, host, node->node);
-	publish(process, host);
+	dp_host_route(host, node->node);
+	publish(host);
 	return QR_OK;
 }
 
@@ -192,8 +184,8 @@ void dp_process_set_resolved(struct dp_process *process, qr_node node, struct qr
 	dp_config_set_named(section, ip);
 	dp_plan_endpoints(&process->plan);
 	for (uint32_t h = 0; h < process->host_count; h++) {
-		dp_host_route(process, &process->hosts[h], node);
-		publish(process, &process->hosts[h]);
+		dp_host_route(&process->hosts[h], node);
+		publish(&process->hosts[h]);
 	}
 }
 
@@ -202,12 +194,9 @@ bool dp_process_has_moved(const struct dp_process *process)
 	return process->has_moved;
 }
 
-bool dp_process_view_node(const struct dp_process *process, qr_node hosted, uint32_t position,
-			  struct store_node *ret_node)
+bool dp_host_view_node(const struct dp_host *host, uint32_t position, struct store_node *ret_node)
 {
-	const struct dp_host *host = dp_process_host(process, hosted);
-
-	if (host == NULL || position >= host->nodes->known.count)
+	if (position >= host->nodes->known.count)
 		return false;
 	*ret_node = host->nodes->known.list[position];
 	return true;

@@ -2,8 +2,7 @@
 #include "dataplane/node/notices.h"
 
 #include "dataplane/lcore/internal.h"
-
-#include <stdio.h>
+#include "dataplane/node/cluster/contact.h"
 
 /* Each notice is the partition, `before`, the offset and `after`. */
 static const struct {
@@ -32,23 +31,34 @@ static const struct {
 		 "lost"},
 };
 
+static void print_network(struct dp_runner *runner)
+{
+	uint32_t state = __atomic_load_n(&runner->network, __ATOMIC_RELAXED);
+
+	if (state == runner->logged_network)
+		return;
+	runner->logged_network = state;
+	dp_warn("node %u (core %u) %s%s", runner->host->node, runner->number,
+		wire_network_texts[state],
+		state == WIRE_NETWORK_UP ? " any more" : "; run 'quorate doctor --network'");
+}
+
 void dp_process_print_notices(struct dp_process *process)
 {
 	for (uint32_t r = 0; r < process->runner_count; r++) {
-		const struct dp_runner *runner = &process->runners[r];
+		struct dp_runner *runner = &process->runners[r];
 		struct dp_notice notice;
 
+		print_network(runner);
 		while (dp_notices_take(runner->core, &notice)) {
-			(void)fprintf(stderr, "quorated: %s/%u on node %u %s %llu%s\n", notice.log,
-				      notice.partition, runner->host->node,
-				      texts[notice.kind].before, (unsigned long long)notice.offset,
-				      texts[notice.kind].after);
+			dp_warn("%s/%u on node %u %s %llu%s", notice.log, notice.partition,
+				runner->host->node, texts[notice.kind].before,
+				(unsigned long long)notice.offset, texts[notice.kind].after);
 			if (notice.omitted == 0)
 				continue;
-			(void)fprintf(stderr,
-				      "quorated: node %u omits %u more such messages: see 'quorate "
-				      "status'\n",
-				      runner->host->node, notice.omitted);
+			dp_warn("node %u omits %u more such messages: see 'quorate "
+				"status'",
+				runner->host->node, notice.omitted);
 		}
 	}
 }

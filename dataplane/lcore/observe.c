@@ -1,14 +1,12 @@
 /* What a process shows of itself; see observe.h. Reads only. */
 #include "dataplane/lcore/observe.h"
 
-#include "dataplane/config/text.h"
 #include "dataplane/lcore/internal.h"
 #include "dataplane/lcore/security.h"
 #include "storage/io/uring.h"
 
 #include <linux/magic.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
 
@@ -65,64 +63,25 @@ bool dp_process_is_turning(struct dp_process *process)
 	return all;
 }
 
-bool dp_process_view_group(struct dp_process *process, unsigned number, uint32_t group,
-			   struct wire_status_group *ret_status)
+bool dp_process_view_group(const struct dp_process *process, unsigned number, uint32_t place,
+			   struct dp_group_view *ret_view)
 {
-	struct dp_group_view view;
-
-	if (number >= process->runner_count || group >= dp_runner_places(&process->runners[number]))
-		return false;
-	if (!dp_seqlock_read(&process->runners[number].views[group], &view) || view.vacant)
-		return false;
-	*ret_status = view.status;
-	return true;
+	return number < process->runner_count &&
+	       place < dp_runner_places(&process->runners[number]) &&
+	       dp_seqlock_read(&process->runners[number].views[place], ret_view) &&
+	       !ret_view->vacant;
 }
 
-bool dp_process_view_use(struct dp_process *process, unsigned number, uint32_t group,
-			 struct dp_group_use *ret_use)
+const struct dp_group_config *dp_host_group(const struct dp_host *host, qr_group group)
 {
-	struct dp_group_view view;
+	const struct dp_partition *partition = dp_roster_partition(host->published->roster, group);
 
-	if (number >= process->runner_count || group >= dp_runner_places(&process->runners[number]))
-		return false;
-	if (!dp_seqlock_read(&process->runners[number].views[group], &view) || view.vacant)
-		return false;
-	*ret_use = view.use;
-	return true;
+	return partition != NULL ? &partition->config : NULL;
 }
 
-bool dp_process_view_scrub(struct dp_process *process, unsigned number, uint32_t group,
-			   struct dp_scrub_view *ret_view)
+bool dp_host_view_port(const struct dp_host *host, uint32_t number, struct dp_port_view *ret_view)
 {
-	const struct dp_partition *partition;
-	const struct dp_published *published;
-	struct dp_group_view view;
-	struct dp_runner *runner;
-
-	if (number >= process->runner_count || group >= dp_runner_places(&process->runners[number]))
-		return false;
-	runner = &process->runners[number];
-	published = runner->host->published;
-	if (!dp_seqlock_read(&runner->views[group], &view) || view.vacant)
-		return false;
-	partition = dp_roster_partition(published->roster, view.status.group);
-	if (partition == NULL)
-		return false;
-	if (view.scrub.pass != published->scrub.pass)
-		view.scrub = (struct dp_scrub_group){.pass = published->scrub.pass};
-	*ret_view = (struct dp_scrub_view){.group = partition->config.group,
-					   .partition = partition->config.partition,
-					   .name = partition->config.name,
-					   .seen = view.scrub};
-	return true;
-}
-
-bool dp_process_view_port(struct dp_process *process, qr_node node, uint32_t number,
-			  struct dp_port_view *ret_view)
-{
-	const struct dp_host *host = dp_process_host(process, node);
-
-	if (host == NULL || number >= host->port_count)
+	if (number >= host->port_count)
 		return false;
 	ret_view->name = dp_port_name(host->ports[number]);
 	ret_view->is_up = dp_port_is_up(host->ports[number]);
@@ -153,32 +112,23 @@ uint32_t dp_process_ready_segments(struct dp_process *process)
 	return fewest;
 }
 
-qr_nodes dp_process_links(struct dp_process *process, qr_node node)
+qr_nodes dp_host_links(const struct dp_host *host)
 {
-	const struct dp_host *host = dp_process_host(process, node);
-
 	/* The main thread is the only one that publishes. */
-	return host == NULL ? 0 : host->published->links_down;
+	return host->published->links_down;
 }
 
-int dp_process_cache_fd(struct dp_process *process, qr_node node)
+int dp_host_cache_fd(const struct dp_host *host)
 {
-	const struct dp_host *host = dp_process_host(process, node);
-
-	return host != NULL ? host->shared.fd : -1;
+	return host->shared.fd;
 }
 
-struct dp_scrub_request dp_process_scrub_of(struct dp_process *process, qr_node node,
-					    bool *ret_runs)
+struct dp_scrub_request dp_host_scrub_of(const struct dp_host *host, bool *ret_runs)
 {
-	const struct dp_host *host = dp_process_host(process, node);
-	struct dp_scrub_request request = {0};
+	struct dp_scrub_request request = host->published->scrub;
 
 	*ret_runs = false;
-	if (host == NULL)
-		return request;
-	request = host->published->scrub;
-	for (uint8_t c = 0; c < process->config.cores; c++) {
+	for (uint8_t c = 0; c < host->process->config.cores; c++) {
 		/* L2: acquire. Pairs with L3 in runner.c. */
 		*ret_runs = *ret_runs || __atomic_load_n(&host->runners[c].scrub_ended,
 							 __ATOMIC_ACQUIRE) != request.pass;
@@ -193,43 +143,42 @@ const char *dp_process_prefix(const struct dp_process *process)
 
 /* ---- for a person ---- */
 
-static void put_durability(struct dp_page *page, const struct dp_config *config)
+static void put_durability(const struct dp_config *config)
 {
 	uint32_t lazy = 0;
 
 	for (uint32_t i = 0; i < config->log_count; i++)
 		lazy += config->logs[i].settings.durability == WIRE_DURABLE_MEMORY;
 	if (lazy == 0) {
-		dp_put(page, "durability   quorum on disk\n");
+		(void)printf("durability   quorum on disk\n");
 	} else {
-		dp_put(page,
-		       "durability   MEMORY ONLY for %u of %u logs: an acknowledged record can be "
-		       "lost\n",
-		       lazy, config->log_count);
+		(void)printf(
+			"durability   MEMORY ONLY for %u of %u logs: an acknowledged record can be "
+			"lost\n",
+			lazy, config->log_count);
 	}
 }
 
-static void put_device(struct dp_page *page, const struct dp_host *host)
+static void put_device(const struct dp_host *host)
 {
 	struct store_device device = {.name = ""};
 	struct statfs about;
 
 	/* Recent kernels let tmpfs accept O_DIRECT, so nothing else gives tmpfs away. */
 	if (statfs(host->config->data, &about) == 0 && about.f_type == TMPFS_MAGIC) {
-		dp_put(page, "node %-2u      %s, MEMORY ONLY: a reboot empties tmpfs\n", host->node,
-		       host->config->data);
+		(void)printf("node %-2u      %s, MEMORY ONLY: a reboot empties tmpfs\n", host->node,
+			     host->config->data);
 		return;
 	}
 	store_device_probe(host->config->data, &device);
-	dp_put(page, "node %-2u      %s%s, device %s: volatile cache %s, FUA %s\n", host->node,
-	       host->config->data, host->directory.direct ? "" : ", DIRECT I/O OFF",
-	       device.name[0] != '\0' ? device.name : "unknown",
-	       device.volatile_cache ? "yes" : "no", device.fua ? "yes" : "no");
+	(void)printf("node %-2u      %s%s, device %s: volatile cache %s, FUA %s\n", host->node,
+		     host->config->data, host->directory.direct ? "" : ", DIRECT I/O OFF",
+		     device.name[0] != '\0' ? device.name : "unknown",
+		     device.volatile_cache ? "yes" : "no", device.fua ? "yes" : "no");
 }
 
 /** A partition that finds no space takes no records: the node says so before anybody tries. */
-static void put_room(struct dp_page *page, const struct dp_process *process,
-		     const struct dp_host *host)
+static void put_room(const struct dp_process *process, const struct dp_host *host)
 {
 	const struct dp_roster *roster = host->published->roster;
 	uint64_t each_bytes = store_log_new_bytes(qr_blocks_for(process->config.ready_bytes));
@@ -244,29 +193,28 @@ static void put_room(struct dp_page *page, const struct dp_process *process,
 	free_bytes = disk.f_bavail * disk.f_frsize;
 	if (empty * each_bytes <= free_bytes)
 		return;
-	dp_put(page,
-	       "             DISK FULL: %llu new partitions need %llu KiB, and %llu KiB are free; "
-	       "until there is more, some of them take no records\n",
-	       (unsigned long long)empty, (unsigned long long)(empty * each_bytes >> 10),
-	       (unsigned long long)(free_bytes >> 10));
+	(void)printf(
+		"             DISK FULL: %llu new partitions need %llu KiB, and %llu KiB are free; "
+		"until there is more, some of them take no records\n",
+		(unsigned long long)empty, (unsigned long long)(empty * each_bytes >> 10),
+		(unsigned long long)(free_bytes >> 10));
 }
 
 /** A NIC of its own is for speed, which ordinary pages cost. */
-static void put_pages_advice(struct dp_page *page, const struct dp_process *process)
+static void put_pages_advice(const struct dp_process *process)
 {
 	/* The command is told how many there shall be in all. Each arena takes whole pages. */
 	uint64_t pages = dp_memory_huge_taken() + process->runner_count + 1 +
 			 process->budget.total_bytes / DP_HUGE_PAGE_BYTES;
 
-	dp_put(page,
-	       "             faster on huge pages: `dpdk-hugepages.py --setup %lluM`, and start "
-	       "again\n",
-	       (unsigned long long)(pages * DP_HUGE_PAGE_BYTES >> 20));
+	(void)printf(
+		"             faster on huge pages: `dpdk-hugepages.py --setup %lluM`, and start "
+		"again\n",
+		(unsigned long long)(pages * DP_HUGE_PAGE_BYTES >> 20));
 }
 
-size_t dp_process_print(const struct dp_process *process, char *text, size_t text_bytes)
+void dp_process_show(const struct dp_process *process)
 {
-	struct dp_page page = {.text = text, .size_bytes = text_bytes};
 	const struct dp_config *config = &process->config;
 	bool huge = true;
 	bool locked = true;
@@ -275,32 +223,28 @@ size_t dp_process_print(const struct dp_process *process, char *text, size_t tex
 		huge = huge && process->runners[r].memory.huge;
 		locked = locked && process->runners[r].memory.locked;
 	}
-	dp_put(&page, "quorated %s, cluster %s, profile %s, link %s, idle %s, %u lcores\n",
-	       QUORATE_VERSION, config->cluster, dp_profile_name(config->profile),
-	       dp_link_name(process->plan.link), dp_idle_name(config->idle),
-	       process->environment.lcore_count);
-	dp_put(&page, "security     %s\n", dp_process_describe_security(process).text);
-	put_durability(&page, config);
-	dp_put(&page, "direct I/O   %s\n",
-	       config->direct_io ? "on" : "OFF: through the page cache");
+	(void)printf("quorated %s, cluster %s, profile %s, link %s, idle %s, %u lcores\n",
+		     QUORATE_VERSION, config->cluster, dp_profile_name(config->profile),
+		     dp_link_name(process->plan.link), dp_idle_name(config->idle),
+		     process->environment.lcore_count);
+	(void)printf("security     %s\n", dp_process_describe_security(process).text);
+	put_durability(config);
+	(void)printf("direct I/O   %s\n", config->direct_io ? "on" : "OFF: through the page cache");
 	if (store_uring_refusal() != 0)
-		dp_put(&page, "             " STORE_THREADS_NOTICE "\n");
+		(void)printf("             " STORE_THREADS_NOTICE "\n");
 	for (uint32_t h = 0; h < process->host_count; h++) {
-		put_device(&page, &process->hosts[h]);
-		put_room(&page, process, &process->hosts[h]);
+		put_device(&process->hosts[h]);
+		put_room(process, &process->hosts[h]);
 	}
-	dp_put(&page, "telemetry    RUNTIME_DIRECTORY=%s dpdk-telemetry.py -f %s\n",
-	       config->run_dir, process->environment.prefix);
-	dp_put(&page, "memory       packet buffers on %s pages, arenas on %s pages, %s\n",
-	       process->environment.huge ? "huge" : "ordinary", huge ? "huge" : "ordinary",
-	       locked ? "locked" : "not locked");
+	(void)printf("telemetry    RUNTIME_DIRECTORY=%s dpdk-telemetry.py -f %s\n", config->run_dir,
+		     process->environment.prefix);
+	(void)printf("memory       packet buffers on %s pages, arenas on %s pages, %s\n",
+		     process->environment.huge ? "huge" : "ordinary", huge ? "huge" : "ordinary",
+		     locked ? "locked" : "not locked");
 	if (process->plan.link == DP_LINK_PCI && !(process->environment.huge && huge))
-		put_pages_advice(&page, process);
-	if (page.used_bytes < text_bytes) {
-		page.used_bytes += dp_budget_print(&process->budget, text + page.used_bytes,
-						   text_bytes - page.used_bytes);
-	}
-	return page.used_bytes;
+		put_pages_advice(process);
+	dp_budget_print(&process->budget, stdout);
+	(void)fflush(stdout);
 }
 
 const struct wire_endpoint *dp_process_card(const struct dp_process *process, qr_node node)
@@ -320,17 +264,4 @@ bool dp_process_has_overdue(struct dp_process *process)
 			return true;
 	}
 	return false;
-}
-
-void dp_process_show(const struct dp_process *process)
-{
-	static const size_t text_bytes = 65536;
-	char *text = malloc(text_bytes);
-
-	if (text == NULL)
-		return;
-	(void)dp_process_print(process, text, text_bytes);
-	(void)fputs(text, stdout);
-	(void)fflush(stdout);
-	free(text);
 }

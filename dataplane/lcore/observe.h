@@ -9,6 +9,7 @@
 #define DP_LCORE_OBSERVE_H
 
 #include "dataplane/lcore/host.h"
+#include "dataplane/lcore/seqlock.h"
 #include "dataplane/port/port.h"
 
 /** Of the loop around a core; the core's own are in dp_core_stats. */
@@ -38,29 +39,12 @@ struct dp_core_view {
 QR_MUST_USE bool dp_process_view(struct dp_process *process, unsigned number,
 				 struct dp_core_view *ret_view);
 /** A group of that core as it was a moment ago. @return false: nothing is known, or there. */
-QR_MUST_USE bool dp_process_view_group(struct dp_process *process, unsigned number, uint32_t group,
-				       struct wire_status_group *ret_status);
-/** What it takes, from the same moment. */
-QR_MUST_USE bool dp_process_view_use(struct dp_process *process, unsigned number, uint32_t group,
-				     struct dp_group_use *ret_use);
-
-/** What the latest pass of the scrub that was asked for has seen of a group. */
-struct dp_scrub_view {
-	qr_group group;
-	uint32_t partition;
-	const char *name; /* of the log */
-	struct dp_scrub_group seen;
-};
-
-/**
- * The same of the scrub; `seen` is of the latest pass, also when that has just begun.
- * Threads: the main thread, which begins passes; so for dp_process_scrub_of.
- */
-QR_MUST_USE bool dp_process_view_scrub(struct dp_process *process, unsigned number, uint32_t group,
-				       struct dp_scrub_view *ret_view);
-/** The latest pass that was asked for of a hosted node. */
-struct dp_scrub_request dp_process_scrub_of(struct dp_process *process, qr_node node,
-					    bool *ret_runs);
+QR_MUST_USE bool dp_process_view_group(const struct dp_process *process, unsigned number,
+				       uint32_t place, struct dp_group_view *ret_view);
+/** A group that the node knows, or NULL. Threads: the main thread, as for the next function. */
+const struct dp_group_config *dp_host_group(const struct dp_host *host, qr_group group);
+/** The latest pass of the scrub that was asked for. */
+struct dp_scrub_request dp_host_scrub_of(const struct dp_host *host, bool *ret_runs);
 
 struct dp_port_view {
 	const char *name;
@@ -68,9 +52,9 @@ struct dp_port_view {
 	struct dp_port_stats stats;
 };
 
-/** A port of a hosted node. @return false beyond the last, or when the node is not hosted. */
-QR_MUST_USE bool dp_process_view_port(struct dp_process *process, qr_node node, uint32_t number,
-				      struct dp_port_view *ret_view);
+/** A port of a hosted node. @return false beyond the last. */
+QR_MUST_USE bool dp_host_view_port(const struct dp_host *host, uint32_t number,
+				   struct dp_port_view *ret_view);
 
 /** Where clients reach a node on its own device; NULL: the link has none. */
 const struct wire_endpoint *dp_process_card(const struct dp_process *process, qr_node node);
@@ -91,13 +75,10 @@ bool dp_process_is_turning(struct dp_process *process);
 /** The fewest ready segments in front of any group's tail; UINT32_MAX without groups. */
 uint32_t dp_process_ready_segments(struct dp_process *process);
 /** Links of a hosted node that are down by maintenance. */
-qr_nodes dp_process_links(struct dp_process *process, qr_node node);
+qr_nodes dp_host_links(const struct dp_host *host);
 /** The descriptor of a hosted node's read caches, which stays the node's. -1: they are private. */
-int dp_process_cache_fd(struct dp_process *process, qr_node node);
+int dp_host_cache_fd(const struct dp_host *host);
 const char *dp_process_prefix(const struct dp_process *process);
-
-/** Banner and memory budget. @return bytes needed without the 0. */
-size_t dp_process_print(const struct dp_process *process, char *text, size_t text_bytes);
 
 /** Read a counter that a core writes. This orders nothing else. */
 static inline uint64_t dp_load(const uint64_t *counter)

@@ -8,7 +8,6 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/cursor.h"
-#include "dataplane/port/vdev.h"
 #include "dataplane/transport/assembly.h"
 #include "storage/format/journal.h"
 
@@ -51,9 +50,9 @@ static qr_ns retransmit_floor_ns(enum dp_link link)
 	return 2000000;
 }
 
-static enum dp_vdev_kind vdev_kind(enum dp_link link)
+enum dp_vdev_kind dp_plan_vdev_kind(const struct dp_plan *plan)
 {
-	switch (link) {
+	switch (plan->link) {
 	case DP_LINK_AF_PACKET:
 		return DP_VDEV_AF_PACKET;
 	case DP_LINK_AF_XDP:
@@ -101,7 +100,7 @@ static uint32_t link_datagram_bytes(const struct dp_plan *plan)
 								: frame_bytes(node->host_ip);
 		}
 
-		bytes = dp_vdev_datagram_max(vdev_kind(plan->link), node->device,
+		bytes = dp_vdev_datagram_max(dp_plan_vdev_kind(plan), node->device,
 					     !qr_ip_is_v4(node->ip));
 		least = bytes < least ? bytes : least;
 	}
@@ -198,6 +197,7 @@ void dp_plan_endpoints(struct dp_plan *plan)
 		    local_datagram_bytes(plan, node->host_ip) > plan->client_datagram_bytes)
 			plan->client_datagram_bytes = local_datagram_bytes(plan, node->host_ip);
 	}
+	plan->datagram_bytes = RTE_MAX(plan->peer_datagram_bytes, plan->client_datagram_bytes);
 }
 
 void dp_plan_init(struct dp_plan *plan, const struct dp_config *config, qr_nodes hosted,

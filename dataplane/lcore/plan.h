@@ -8,7 +8,10 @@
 
 #include "dataplane/config/config.h"
 #include "dataplane/node/core.h"
+#include "dataplane/port/vdev.h"
 #include "storage/io/roster.h"
+
+#include <stdio.h>
 
 #define DP_HOST_PORT_NUMBER 0	/* a node's port for clients is its first */
 #define DP_DEVICE_PORT_NUMBER 1 /* its device, where the link has one */
@@ -22,6 +25,7 @@ struct dp_plan {
 	uint32_t fabric_extra; /* endpoints besides the nodes' */
 	uint32_t peer_datagram_bytes;
 	uint32_t client_datagram_bytes; /* the largest that a hosted node takes from clients */
+	uint32_t datagram_bytes;	/* the larger of those two */
 	uint32_t lcores;		/* polling threads */
 	uint32_t group_count;
 	struct wire_endpoint endpoints[DP_CONFIG_NODES_MAX]; /* at the hosts' kernels */
@@ -40,6 +44,8 @@ void dp_plan_endpoints(struct dp_plan *plan);
  * linked by something that only the processes of one machine share.
  */
 bool dp_plan_is_by_host(const struct dp_plan *plan, const struct dp_node_config *peer);
+/** The kind of device that the link uses; memif for a link without one. */
+enum dp_vdev_kind dp_plan_vdev_kind(const struct dp_plan *plan);
 /** What `node` is told of all nodes. */
 void dp_plan_nodes(const struct dp_plan *plan, qr_node node, struct dp_nodes *ret_nodes);
 /** All partitions of the configuration as `node` knows them, plan->group_count of them, ascending.
@@ -88,7 +94,7 @@ struct dp_budget {
  */
 size_t dp_plan_core_bytes(const struct dp_core_config *config, size_t *ret_sparse_bytes);
 void dp_plan_budget(const struct dp_plan *plan, struct dp_budget *ret_budget);
-/** The table for a person. @return bytes needed without the 0. */
-size_t dp_budget_print(const struct dp_budget *budget, char *text, size_t text_bytes);
+/** The table for a person. */
+void dp_budget_print(const struct dp_budget *budget, FILE *to);
 
 #endif

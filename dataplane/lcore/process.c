@@ -33,17 +33,17 @@ static enum qr_error check_options(const struct dp_process_options *options,
 	if (options->nodes == 0 || (options->nodes & ~known) != 0) {
 		qr_nodes unknown = options->nodes & ~known;
 
-		dp_complain(problem,
-			    options->nodes == 0
-				    ? "no node to host: name one with --node N%.0u"
-				    : "the configuration has no [node %u]: add it, or name another",
-			    unknown == 0 ? 0 : qr_nodes_take(&unknown));
-		return QR_CONFIG;
+		return dp_refuse(
+			problem, QR_CONFIG,
+			options->nodes == 0
+				? "no node to host: name one with --node N%.0u"
+				: "the configuration has no [node %u]: add it, or name another",
+			unknown == 0 ? 0 : qr_nodes_take(&unknown));
 	}
 	if (dp_config_link(config, options->nodes) == DP_LINK_RING && options->nodes != known) {
-		dp_complain(problem, "[dataplane] link = ring connects nodes of one process only: "
-				     "host all of them here, or use link = memif");
-		return QR_CONFIG;
+		return dp_refuse(problem, QR_CONFIG,
+				 "[dataplane] link = ring connects nodes of one process only: "
+				 "host all of them here, or use link = memif");
 	}
 	return QR_OK;
 }
@@ -66,6 +66,7 @@ static enum qr_error make_objects(struct dp_process *process)
 	while (left != 0) {
 		struct dp_host *host = &process->hosts[process->host_count];
 
+		host->process = process;
 		host->node = qr_nodes_take(&left);
 		host->own = *dp_config_node(&process->config, host->node);
 		host->config = &host->own;
@@ -79,13 +80,11 @@ static enum qr_error make_objects(struct dp_process *process)
 static enum qr_error make_shared(struct dp_process *process, struct dp_problem *problem)
 {
 	const struct dp_plan *plan = &process->plan;
-	uint32_t room = plan->peer_datagram_bytes > plan->client_datagram_bytes
-				? plan->peer_datagram_bytes
-				: plan->client_datagram_bytes;
 
 	process->pool = process->budget.is_paged
 				? dp_pool_create_paged(process->budget.mbuf_count)
-				: dp_pool_create(process->budget.mbuf_count, room, SOCKET_ID_ANY);
+				: dp_pool_create(process->budget.mbuf_count, plan->datagram_bytes,
+						 SOCKET_ID_ANY);
 	if (process->pool == NULL &&
 	    dp_plugin_is_missing(DP_PLUGIN_MEMPOOL_RING, problem->text, sizeof(problem->text)))
 		return QR_UNSUPPORTED;
@@ -94,11 +93,10 @@ static enum qr_error make_shared(struct dp_process *process, struct dp_problem *
 			dp_fabric_create(dp_plan_fabric(plan), process->config.cores, DP_RING_SIZE);
 	}
 	if (process->pool == NULL || (plan->link == DP_LINK_RING && process->fabric == NULL)) {
-		dp_complain(problem,
-			    "no memory for %u packet buffers: free some, or lower "
-			    "[dataplane] cores",
-			    process->budget.mbuf_count);
-		return QR_NO_MEMORY;
+		return dp_refuse(problem, QR_NO_MEMORY,
+				 "no memory for %u packet buffers: free some, or lower "
+				 "[dataplane] cores",
+				 process->budget.mbuf_count);
 	}
 	return QR_OK;
 }
@@ -132,9 +130,9 @@ static enum qr_error build_hosts(struct dp_process *process, struct dp_problem *
 	enum qr_error error = QR_OK;
 
 	for (uint32_t h = 0; h < process->host_count && error == QR_OK; h++)
-		error = dp_host_open_ports(process, &process->hosts[h], problem);
+		error = dp_host_open_ports(&process->hosts[h], problem);
 	for (uint32_t h = 0; h < process->host_count && error == QR_OK; h++)
-		error = dp_host_build(process, &process->hosts[h], problem);
+		error = dp_host_build(&process->hosts[h], problem);
 	return error;
 }
 
@@ -142,14 +140,14 @@ static enum qr_error build(struct dp_process *process, struct dp_problem *proble
 {
 	enum qr_error error;
 
-	dp_complain(problem, "out of memory");
+	*problem = (struct dp_problem){"out of memory"};
 	error = make_objects(process);
 	if (error == QR_OK)
 		error = dp_environment_run_dir(process->config.run_dir, problem);
 	for (uint32_t h = 0; h < process->host_count && error == QR_OK; h++)
-		error = dp_host_open_directory(process, &process->hosts[h], problem);
+		error = dp_host_open_directory(&process->hosts[h], problem);
 	for (uint32_t h = 0; h < process->host_count && error == QR_OK; h++)
-		error = dp_host_load_nodes(process, &process->hosts[h], problem);
+		error = dp_host_load_nodes(&process->hosts[h], problem);
 	for (uint32_t h = 0; h < process->host_count && error == QR_OK; h++)
 		error = dp_host_load_policy(&process->hosts[h], problem);
 	if (error == QR_OK)
@@ -179,10 +177,8 @@ enum qr_error dp_process_create(const struct dp_process_options *options,
 	if (error != QR_OK)
 		return error;
 	process = calloc(1, sizeof(*process));
-	if (process == NULL) {
-		dp_complain(ret_problem, "out of memory");
-		return QR_NO_MEMORY;
-	}
+	if (process == NULL)
+		return dp_refuse(ret_problem, QR_NO_MEMORY, "out of memory");
 	process->config = *options->config;
 	process->before_polling = options->before_polling;
 	process->context = options->context;
@@ -217,7 +213,7 @@ void dp_process_add_poller(struct dp_process *process, unsigned lcore, dp_poller
 /** Wait for threads to end until the deadline (CLOCK_MONOTONIC). @return whether all have. */
 static bool wait_for_threads(struct dp_process *process, qr_ns timeout_ns)
 {
-	struct timespec until = dp_clock_deadline(timeout_ns);
+	struct timespec until = dp_time_deadline(timeout_ns);
 
 	while (process->running > 0) {
 		if (sem_clockwait(&process->ended, CLOCK_MONOTONIC, &until) == 0) {
@@ -250,11 +246,10 @@ static enum qr_error first_start_error(const struct dp_process *process, struct 
 
 		if (lcore->start_error == QR_OK)
 			continue;
-		dp_complain(problem, "lcore %u: %s", l,
-			    lcore->start_problem.text[0] != '\0'
-				    ? lcore->start_problem.text
-				    : qr_error_text(lcore->start_error));
-		return lcore->start_error;
+		return dp_refuse(problem, lcore->start_error, "lcore %u: %s", l,
+				 lcore->start_problem.text[0] != '\0'
+					 ? lcore->start_problem.text
+					 : qr_error_text(lcore->start_error));
 	}
 	return QR_OK;
 }
@@ -264,10 +259,8 @@ enum qr_error dp_process_start(struct dp_process *process, struct dp_problem *re
 	enum qr_error error = QR_OK;
 
 	for (uint32_t l = 0; l < process->environment.lcore_count; l++) {
-		if (rte_eal_remote_launch(dp_lcore_run, &process->lcores[l],
-					  process->environment.lcores[l]) != 0) {
-			dp_complain(ret_problem, "lcore %u cannot be launched", l);
-			error = QR_LOCKED;
+		if (rte_eal_remote_launch(dp_lcore_run, &process->lcores[l], l + 1) != 0) {
+			error = dp_refuse(ret_problem, QR_LOCKED, "lcore %u cannot be launched", l);
 			break;
 		}
 		process->running++;
@@ -310,7 +303,7 @@ void dp_process_destroy(struct dp_process *process)
 	if (process->environment.started)
 		rte_eal_mp_wait_lcore();
 	for (uint32_t h = 0; h < process->host_count; h++)
-		dp_host_close(process, &process->hosts[h]);
+		dp_host_close(&process->hosts[h]);
 	if (process->fabric != NULL)
 		dp_fabric_destroy(process->fabric);
 	/* The pool goes with DPDK's memory. rte_mempool_free would zero every page of it first. */
@@ -349,41 +342,30 @@ struct rte_mempool *dp_process_pool(struct dp_process *process)
 	return process->pool;
 }
 
-enum qr_error dp_process_set_links(struct dp_process *process, qr_node node, qr_nodes links_down)
+void dp_host_set_links(struct dp_host *host, qr_nodes links_down)
 {
-	struct dp_host *host = dp_process_host(process, node);
-	struct dp_published next;
+	struct dp_published next = *host->published;
 
-	if (host == NULL)
-		return QR_NOT_FOUND;
-	next = *host->published;
 	next.links_down = links_down;
 	dp_host_publish(host, next);
-	return QR_OK;
 }
 
-void dp_process_set_disk(struct dp_process *process, qr_node node, uint8_t disk)
+void dp_host_set_disk(struct dp_host *host, uint8_t disk)
 {
-	__atomic_store_n(&dp_process_host(process, node)->disk_state, disk, __ATOMIC_RELAXED);
+	__atomic_store_n(&host->disk_state, disk, __ATOMIC_RELAXED);
 }
 
-enum qr_error dp_process_scrub(struct dp_process *process, qr_node node, uint64_t bytes_per_second,
-			       bool *ret_joined)
+bool dp_host_scrub(struct dp_host *host, uint64_t bytes_per_second)
 {
-	struct dp_host *host = dp_process_host(process, node);
-	struct dp_published next;
+	struct dp_published next = *host->published;
 	bool runs;
 
-	if (host == NULL)
-		return QR_NOT_FOUND;
-	(void)dp_process_scrub_of(process, node, &runs);
-	*ret_joined = runs;
+	(void)dp_host_scrub_of(host, &runs);
 	if (runs)
-		return QR_OK;
-	next = *host->published;
+		return false;
 	/* A name that no earlier pass had, also of an earlier life of this process. */
 	next.scrub = (struct dp_scrub_request){.pass = dp_clock_now(),
 					       .bytes_per_second = bytes_per_second};
 	dp_host_publish(host, next);
-	return QR_OK;
+	return true;
 }

@@ -106,26 +106,22 @@ bool dp_replicas_create(const struct dp_host *host, const struct store_roster_lo
 	return is_synced;
 }
 
-static enum qr_error open_files(const struct dp_host *host, struct dp_replica *replica, bool lost,
+static enum qr_error open_files(struct dp_host *host, struct dp_replica *replica, bool lost,
 				struct dp_problem *problem)
 {
 	struct store_directory directory = host->directory;
-	struct store_problem store = {""};
 	qr_group group = replica->log.group;
 	enum qr_error error;
 
 	directory.lost_data = lost || dp_roster_is_inherited(host, &replica->log);
-	error = store_directory_group(&directory, group, &replica->segments, &store);
-	if (error != QR_OK)
-		dp_complain(problem, "node %u: %s", host->node, store.text);
-	return error;
+	error = store_directory_group(&directory, group, &replica->segments, &host->cause);
+	return dp_host_explain(host, error, problem);
 }
 
 /** A core gets its journal with its first partition. */
-static const struct store_journal_file *find_journal(const struct dp_process *process,
-						     struct dp_host *host, qr_group group)
+static const struct store_journal_file *find_journal(struct dp_host *host, qr_group group)
 {
-	const struct dp_config *config = &process->config;
+	const struct dp_config *config = &host->process->config;
 	struct dp_runner *runner = &host->runners[group % config->cores];
 	struct store_journal_file journal = {
 		.blocks = dp_plan_journal_blocks(config),
@@ -170,32 +166,30 @@ static uint64_t room_bytes(const struct dp_process *process)
 	return qr_earlier(available_bytes, total_bytes - qr_earlier(promised_bytes, total_bytes));
 }
 
-enum qr_error dp_replicas_have_memory(const struct dp_process *process, const struct dp_host *host,
-				      uint32_t more, struct dp_problem *problem)
+enum qr_error dp_host_has_room(const struct dp_host *host, uint32_t more,
+			       struct dp_problem *ret_problem)
 {
-	uint64_t left_bytes = more != 0 ? room_bytes(process) : 0;
+	uint64_t left_bytes = more != 0 ? room_bytes(host->process) : 0;
 
 	if (more * dp_partition_bytes() <= left_bytes)
 		return QR_OK;
 	return dp_refuse(
-		problem, QR_NO_MEMORY,
+		ret_problem, QR_NO_MEMORY,
 		"node %u: %u more partitions may need up to %llu MiB of memory, and %llu MiB are "
 		"left: create fewer, delete some, or add memory",
 		host->node, more, (unsigned long long)(more * dp_partition_bytes() >> 20) + 1,
 		(unsigned long long)(left_bytes >> 20));
 }
 
-uint64_t dp_process_capacity(const struct dp_process *process, qr_node node)
+uint64_t dp_host_capacity(const struct dp_host *host)
 {
-	return dp_process_host(process, node)->roster->replica_count +
-	       room_bytes(process) / dp_partition_bytes();
+	return host->roster->replica_count + room_bytes(host->process) / dp_partition_bytes();
 }
 
-enum qr_error dp_replica_open(struct dp_process *process, struct dp_host *host,
-			      const struct store_roster_log *log, bool lost,
+enum qr_error dp_replica_open(struct dp_host *host, const struct store_roster_log *log, bool lost,
 			      struct dp_problem *problem)
 {
-	uint32_t cores = process->config.cores;
+	uint32_t cores = host->process->config.cores;
 	const struct dp_runner *runner = &host->runners[log->group % cores];
 	struct dp_replica *replica;
 	enum qr_error error;
@@ -218,7 +212,7 @@ enum qr_error dp_replica_open(struct dp_process *process, struct dp_host *host,
 		free(replica);
 		return error;
 	}
-	replica->journal = find_journal(process, host, log->group);
+	replica->journal = find_journal(host, log->group);
 	return QR_OK;
 }
 
@@ -235,10 +229,10 @@ void dp_replica_close(struct dp_host *host, struct dp_replica *replica)
 }
 
 /** @return whether it is gone. */
-static bool remove_closed(struct dp_process *process, struct dp_host *host,
-			  struct dp_replica *replica)
+static bool remove_closed(struct dp_host *host, struct dp_replica *replica)
 {
-	const struct dp_runner *runner = &host->runners[replica->log.group % process->config.cores];
+	const struct dp_runner *runner =
+		&host->runners[replica->log.group % host->process->config.cores];
 
 	/* L5: acquire. Pairs with L4 in attach.c. */
 	if (__atomic_load_n(&runner->settled, __ATOMIC_ACQUIRE) < replica->without)
@@ -246,7 +240,7 @@ static bool remove_closed(struct dp_process *process, struct dp_host *host,
 	return !store_directory_discard_some(&host->directory, replica->log.group);
 }
 
-bool dp_replicas_tend(struct dp_process *process, struct dp_host *host)
+bool dp_replicas_tend(struct dp_host *host)
 {
 	struct dp_host_roster *roster = host->roster;
 	uint32_t removed = 0;
@@ -254,8 +248,7 @@ bool dp_replicas_tend(struct dp_process *process, struct dp_host *host)
 	for (uint32_t r = 0;
 	     r < roster->replica_count && roster->closing_count != 0 && removed < REMOVED_AT_ONCE;
 	     r++) {
-		if (roster->replicas[r]->closing &&
-		    remove_closed(process, host, roster->replicas[r])) {
+		if (roster->replicas[r]->closing && remove_closed(host, roster->replicas[r])) {
 			take_out(roster, r--);
 			removed++;
 		}
@@ -264,11 +257,9 @@ bool dp_replicas_tend(struct dp_process *process, struct dp_host *host)
 }
 
 /* A command is saved before it shows. Between two saves replicas only go, once they are closed. */
-uint64_t dp_process_logs_version(struct dp_process *process, qr_node node)
+uint64_t dp_host_logs_version(const struct dp_host *host)
 {
-	const struct dp_host *host = dp_process_host(process, node);
-
-	return host == NULL ? 0 : host->roster->saved.serial << 32 | host->roster->replica_count;
+	return host->roster->saved.serial << 32 | host->roster->replica_count;
 }
 
 void dp_replicas_fini(struct dp_host_roster *roster)

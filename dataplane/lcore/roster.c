@@ -276,20 +276,18 @@ static void publish(struct dp_host *host)
 static enum qr_error save(struct dp_host *host, struct dp_problem *problem)
 {
 	struct dp_host_roster *roster = host->roster;
-	struct store_problem store = {""};
-	enum qr_error error = store_roster_save(&host->directory, &roster->next, &store);
+	enum qr_error error = store_roster_save(&host->directory, &roster->next, &host->cause);
 
 	if (error == QR_OK) {
 		store_roster_copy(&roster->saved, &roster->next);
 		learn(roster);
 		roster->save_again_ns = 0;
 	} else {
-		dp_complain(problem, "node %u: %s", host->node, store.text);
 		/* For want of space nothing was replaced; otherwise one of the files may be. */
 		if (error == QR_IO || roster->save_again_ns != 0)
 			roster->save_again_ns = dp_clock_now() + SAVE_AGAIN_NS;
 	}
-	return error;
+	return dp_host_explain(host, error, problem);
 }
 
 /** One file may have what was refused, and the next start would go by it. @return it still may. */
@@ -329,8 +327,7 @@ static void note_failure(struct dp_host_roster *roster, const struct store_roste
 
 	failure->group = log->group;
 	(void)snprintf(failure->reason, sizeof(failure->reason), "%.127s", problem->text);
-	(void)fprintf(stderr, "quorated: log %s/%u is not served: %s\n", log->name, log->partition,
-		      problem->text);
+	dp_warn("log %s/%u is not served: %s", log->name, log->partition, problem->text);
 }
 
 /**
@@ -338,8 +335,7 @@ static void note_failure(struct dp_host_roster *roster, const struct store_roste
  * remembers only those that were here: whatever is missing was lost. With a log of the
  * configuration that cannot be opened it does not start, and says why.
  */
-static enum qr_error open_all(struct dp_process *process, struct dp_host *host,
-			      struct dp_problem *problem)
+static enum qr_error open_all(struct dp_host *host, struct dp_problem *problem)
 {
 	struct dp_host_roster *roster = host->roster;
 
@@ -349,7 +345,7 @@ static enum qr_error open_all(struct dp_process *process, struct dp_host *host,
 		enum qr_error error = QR_OK;
 
 		if (qr_nodes_has(log->hosts, host->node))
-			error = dp_replica_open(process, host, log, lost, problem);
+			error = dp_replica_open(host, log, lost, problem);
 		if (error != QR_OK && is_seed(log->group))
 			return error;
 		if (error != QR_OK)
@@ -366,44 +362,42 @@ enum qr_error dp_host_lose_made(struct dp_host *host, struct dp_problem *problem
 }
 
 /** From the configuration and the node's files. */
-static enum qr_error load(struct dp_process *process, struct dp_host *host,
-			  struct dp_problem *problem)
+static enum qr_error load(struct dp_host *host, struct dp_problem *problem)
 {
 	struct dp_host_roster *roster = host->roster;
-	struct store_problem store = {""};
 	enum qr_error error;
 
-	dp_plan_logs(&process->plan, host->node, roster->seeds);
-	error = store_roster_load(&host->directory, &roster->saved, &store);
+	dp_plan_logs(&host->process->plan, host->node, roster->seeds);
+	error = store_roster_load(&host->directory, &roster->saved, &host->cause);
 	if (error != QR_OK)
-		return dp_refuse(problem, error, "node %u: %s", host->node, store.text);
+		return dp_host_explain(host, error, problem);
 	learn(roster);
-	error = dp_roster_check_names(&process->config, host->node, &roster->saved, problem);
+	error = dp_roster_check_names(&host->process->config, host->node, &roster->saved, problem);
 	if (error == QR_OK)
 		error = dp_roster_check_places(roster, host->node, problem);
 	if (error == QR_OK && host->directory.lost_data)
 		error = dp_host_lose_made(host, problem);
 	/* On a full disk, only files that exist already can record a lower retention. */
-	if (error == QR_OK && roster->saved.serial == 0 && process->config.control_nodes != 0) {
+	if (error == QR_OK && roster->saved.serial == 0 &&
+	    host->process->config.control_nodes != 0) {
 		store_roster_copy(&roster->next, &roster->saved);
 		(void)save(host, &(struct dp_problem){""});
 	}
 	return error;
 }
 
-enum qr_error dp_host_load_roster(struct dp_process *process, struct dp_host *host,
-				  struct dp_problem *problem)
+enum qr_error dp_host_load_roster(struct dp_host *host, struct dp_problem *problem)
 {
 	struct dp_host_roster *roster = calloc(1, sizeof(*roster));
 
 	host->roster = roster;
 	if (roster != NULL) {
-		roster->config = &process->config;
-		roster->seed_count = process->plan.group_count;
+		roster->config = &host->process->config;
+		roster->seed_count = host->process->plan.group_count;
 	}
 	if (roster == NULL || !allocate(roster))
 		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
-	return load(process, host, problem);
+	return load(host, problem);
 }
 
 uint32_t dp_host_count_hosted(const struct dp_host *host, uint8_t core)
@@ -418,8 +412,7 @@ uint32_t dp_host_count_hosted(const struct dp_host *host, uint8_t core)
 	return count;
 }
 
-enum qr_error dp_host_open_replicas(struct dp_process *process, struct dp_host *host,
-				    struct dp_problem *problem)
+enum qr_error dp_host_open_replicas(struct dp_host *host, struct dp_problem *problem)
 {
 	const struct dp_host_roster *roster = host->roster;
 	uint32_t count = dp_replicas_count_new(host, roster->known, roster->known_count);
@@ -430,7 +423,7 @@ enum qr_error dp_host_open_replicas(struct dp_process *process, struct dp_host *
 	store_directory_sweep(&host->directory, 0, is_kept, host);
 	host->directory.is_synced =
 		dp_replicas_share_flush(count) && store_directory_sync(&host->directory);
-	error = open_all(process, host, problem);
+	error = open_all(host, problem);
 	host->published->roster = make_roster(host);
 	host->published->timeline = roster->saved.timeline;
 	return error;
@@ -474,11 +467,12 @@ static void forget_failure(struct dp_host_roster *roster, qr_group group)
 }
 
 /** Whether the node can be told this now. */
-static enum qr_error check(const struct dp_process *process, const struct dp_host *host,
-			   const struct store_roster_log *log, struct dp_problem *problem)
+static enum qr_error check(const struct dp_host *host, const struct store_roster_log *log,
+			   struct dp_problem *problem)
 {
 	const struct dp_replica *replica = dp_replica_find(host->roster, log->group);
-	enum qr_error error = dp_roster_check_log(&process->config, host->roster, log, problem);
+	enum qr_error error =
+		dp_roster_check_log(&host->process->config, host->roster, log, problem);
 
 	if (error == QR_OK)
 		error = dp_roster_check_known(host->roster, log, problem);
@@ -489,7 +483,7 @@ static enum qr_error check(const struct dp_process *process, const struct dp_hos
 				 log->group);
 	}
 	if (replica == NULL && host->published->doubt != DP_DOUBT_NONE &&
-	    log->hosts == qr_nodes_of(host->node) && process->config.node_count > 1) {
+	    log->hosts == qr_nodes_of(host->node) && host->process->config.node_count > 1) {
 		return dp_refuse(problem, QR_BUSY,
 				 "node %u cannot tell yet whether it has lost group %u: try again",
 				 host->node, log->group);
@@ -501,14 +495,13 @@ static enum qr_error check(const struct dp_process *process, const struct dp_hos
  * Up to the moment when the node remembers it.
  * @param ret_changes  something is to be remembered.
  */
-static enum qr_error prepare(struct dp_process *process, struct dp_host *host,
-			     const struct store_roster_log *log, bool *ret_changes,
-			     struct dp_problem *problem)
+static enum qr_error prepare(struct dp_host *host, const struct store_roster_log *log,
+			     bool *ret_changes, struct dp_problem *problem)
 {
 	struct dp_host_roster *roster = host->roster;
 	const struct store_roster_log *known = dp_roster_known(roster, log->group);
 	struct store_roster_log wanted = *log;
-	enum qr_error error = check(process, host, log, problem);
+	enum qr_error error = check(host, log, problem);
 	bool opens =
 		dp_replica_find(roster, log->group) == NULL && qr_nodes_has(log->hosts, host->node);
 	bool lost;
@@ -527,7 +520,7 @@ static enum qr_error prepare(struct dp_process *process, struct dp_host *host,
 	lost = log->left || log->group < roster->saved.lost_below ||
 	       (known != NULL && (known->left || qr_nodes_has(known->hosts, host->node)));
 	if (opens)
-		error = dp_replica_open(process, host, log, lost, problem);
+		error = dp_replica_open(host, log, lost, problem);
 	if (error != QR_OK)
 		return error;
 	if (opens)
@@ -559,35 +552,20 @@ static void carry_out(struct dp_host *host, const struct store_roster_log *logs,
 	}
 }
 
-enum qr_error dp_process_has_room(struct dp_process *process, qr_node node, uint32_t more,
-				  struct dp_problem *ret_problem)
+enum qr_error dp_host_open_logs(struct dp_host *host, const struct store_roster_log *logs,
+				uint32_t count, struct dp_problem *ret_problem)
 {
-	const struct dp_host *host = dp_process_host(process, node);
-
-	if (host == NULL)
-		return dp_refuse(ret_problem, QR_NOT_FOUND, "node %u is not hosted here", node);
-	return dp_replicas_have_memory(process, host, more, ret_problem);
-}
-
-enum qr_error dp_process_open_logs(struct dp_process *process, qr_node node,
-				   const struct store_roster_log *logs, uint32_t count,
-				   struct dp_problem *ret_problem)
-{
-	struct dp_host *host = dp_process_host(process, node);
-	enum qr_error first = QR_OK;
+	enum qr_error first =
+		dp_host_has_room(host, dp_replicas_count_new(host, logs, count), ret_problem);
 	bool changes = false;
 
-	if (host == NULL)
-		return dp_refuse(ret_problem, QR_NOT_FOUND, "node %u is not hosted here", node);
-	first = dp_replicas_have_memory(process, host, dp_replicas_count_new(host, logs, count),
-					ret_problem);
 	if (first != QR_OK)
 		return first;
 	host->directory.is_synced = dp_replicas_create(host, logs, count);
 	store_roster_copy(&host->roster->next, &host->roster->saved);
 	for (uint32_t l = 0; l < count; l++) {
 		struct dp_problem problem;
-		enum qr_error error = prepare(process, host, &logs[l], &changes, &problem);
+		enum qr_error error = prepare(host, &logs[l], &changes, &problem);
 
 		if (error != QR_OK && first == QR_OK) {
 			first = error;
@@ -621,16 +599,12 @@ static void let_go(struct dp_host *host, qr_group group)
 	}
 }
 
-enum qr_error dp_process_close_logs(struct dp_process *process, qr_node node,
-				    const qr_group *groups, uint32_t count,
-				    struct dp_problem *ret_problem)
+enum qr_error dp_host_close_logs(struct dp_host *host, const qr_group *groups, uint32_t count,
+				 struct dp_problem *ret_problem)
 {
-	struct dp_host *host = dp_process_host(process, node);
 	bool changes = false;
 	enum qr_error error;
 
-	if (host == NULL)
-		return dp_refuse(ret_problem, QR_NOT_FOUND, "node %u is not hosted here", node);
 	store_roster_copy(&host->roster->next, &host->roster->saved);
 	for (uint32_t g = 0; g < count; g++) {
 		if (is_seed(groups[g]) || groups[g] == UINT32_MAX) {
@@ -691,13 +665,8 @@ enum qr_error dp_roster_set_timeline(struct dp_host *host, uint64_t timeline,
 	return error;
 }
 
-enum qr_error dp_process_end_loss(struct dp_process *process, qr_node node, qr_group group,
-				  struct dp_problem *ret_problem)
+enum qr_error dp_host_end_loss(struct dp_host *host, qr_group group, struct dp_problem *ret_problem)
 {
-	struct dp_host *host = dp_process_host(process, node);
-
-	if (host == NULL)
-		return dp_refuse(ret_problem, QR_NOT_FOUND, "node %u is not hosted here", node);
 	if (group >= host->roster->saved.lost_below)
 		return QR_OK;
 	store_roster_copy(&host->roster->next, &host->roster->saved);
@@ -711,7 +680,7 @@ bool dp_process_tend(struct dp_process *process)
 
 	for (uint32_t h = 0; h < process->host_count; h++) {
 		left = undo_failed_save(&process->hosts[h]) || left;
-		left = dp_replicas_tend(process, &process->hosts[h]) || left;
+		left = dp_replicas_tend(&process->hosts[h]) || left;
 	}
 	return left;
 }
@@ -742,15 +711,10 @@ static void view_known(const struct dp_host_roster *roster, uint32_t position,
 	}
 }
 
-bool dp_process_view_log(struct dp_process *process, qr_node node, uint32_t position,
-			 struct dp_log_view *ret_view)
+bool dp_host_view_log(const struct dp_host *host, uint32_t position, struct dp_log_view *ret_view)
 {
-	const struct dp_host *host = dp_process_host(process, node);
-	const struct dp_host_roster *roster;
+	const struct dp_host_roster *roster = host->roster;
 
-	if (host == NULL)
-		return false;
-	roster = host->roster;
 	if (position < roster->known_count) {
 		view_known(roster, position, ret_view);
 		return true;
@@ -769,15 +733,11 @@ bool dp_process_view_log(struct dp_process *process, qr_node node, uint32_t posi
 	return false;
 }
 
-void dp_process_view_spare(struct dp_process *process, qr_node node, struct dp_spare_view *ret_view)
+void dp_host_view_spare(const struct dp_host *host, struct dp_spare_view *ret_view)
 {
-	const struct dp_host *host = dp_process_host(process, node);
 	uint32_t places = 0;
 
-	*ret_view = (struct dp_spare_view){0};
-	if (host == NULL)
-		return;
-	for (uint8_t c = 0; c < process->config.cores; c++)
+	for (uint8_t c = 0; c < host->process->config.cores; c++)
 		places += dp_core_place_count(host->runners[c].core);
 	ret_view->total = places;
 	ret_view->free = places - host->roster->replica_count;

@@ -92,9 +92,6 @@ struct dp_replica *dp_replica_find(const struct dp_host_roster *roster, qr_group
 /** How many of them the node would host, and does not yet. */
 uint32_t dp_replicas_count_new(const struct dp_host *host, const struct store_roster_log *logs,
 			       uint32_t count);
-/** Whether there is memory for so many partitions more. Errors: QR_NO_MEMORY, with the numbers. */
-enum qr_error dp_replicas_have_memory(const struct dp_process *process, const struct dp_host *host,
-				      uint32_t more, struct dp_problem *problem);
 /** True if one flush of the whole file system is cheaper than the flushes of so many replicas. */
 bool dp_replicas_share_flush(uint32_t count);
 /** Create the folders of new logs together, if that pays. Returns true if everything is synced. */
@@ -105,15 +102,14 @@ bool dp_replicas_create(const struct dp_host *host, const struct store_roster_lo
  * @param lost  if nothing is there, it was lost, and is not new.
  * Errors: QR_NO_MEMORY  no place; those of the folder.
  */
-enum qr_error dp_replica_open(struct dp_process *process, struct dp_host *host,
-			      const struct store_roster_log *log, bool lost,
+enum qr_error dp_replica_open(struct dp_host *host, const struct store_roster_log *log, bool lost,
 			      struct dp_problem *problem);
 /** It was opened in vain: no core knows it. */
 void dp_replica_undo(struct dp_host_roster *roster, qr_group group);
 /** The next roster does not name it; its files go when the core has let go of it. */
 void dp_replica_close(struct dp_host *host, struct dp_replica *replica);
 /** Remove what was closed. @return whether some is left. */
-bool dp_replicas_tend(struct dp_process *process, struct dp_host *host);
+bool dp_replicas_tend(struct dp_host *host);
 void dp_replicas_fini(struct dp_host_roster *roster);
 
 #endif

@@ -12,13 +12,12 @@ enum qr_error dp_roster_check_names(const struct dp_config *config, qr_node node
 		if (saved->logs[l].group < DP_MADE_FIRST ||
 		    dp_config_log(config, saved->logs[l].name) == NULL)
 			continue;
-		dp_complain(
-			problem,
+		return dp_refuse(
+			problem, QR_CONFIG,
 			"node %u: [log %s] is in the configuration, and a log of this name was "
 			"created while the cluster ran: give the section another name, or, if that "
 			"log was deleted since, start this node once without the section",
 			node, saved->logs[l].name);
-		return QR_CONFIG;
 	}
 	return QR_OK;
 }

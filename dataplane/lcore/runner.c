@@ -16,7 +16,6 @@
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <sys/statvfs.h>
-#include <time.h>
 
 #define DISK_LOOK_NS 1000000000u
 #define TIGHT_BYTES ((uint64_t)2 << 30) /* what logs may write between two looks at the disk */
@@ -456,14 +455,11 @@ static void wake_main(struct dp_runner *runner, qr_ns now_ns)
 static void tick(struct dp_runner *runner, qr_ns now_ns)
 {
 	uint64_t ticks = (now_ns - runner->tick_at_ns) / DP_PORT_TICK_NS + 1;
-	struct timespec wall;
+	uint64_t wall_ns = dp_time_read(CLOCK_REALTIME);
 
 	runner->tick_at_ns = now_ns + DP_PORT_TICK_NS;
-	(void)clock_gettime(CLOCK_REALTIME, &wall);
 	/* With the turn's older `now_ns`, a preemption would put append times into the future. */
-	dp_core_set_wall_clock(runner->core,
-			       (uint64_t)wall.tv_sec * 1000000000u + (uint64_t)wall.tv_nsec,
-			       dp_clock_now());
+	dp_core_set_wall_clock(runner->core, wall_ns, dp_clock_now());
 	look_at_disk(runner, now_ns);
 	dp_runner_check_network(runner, now_ns);
 	for (uint32_t p = 0; runner->number == 0 && p < runner->host->port_count; p++)

@@ -33,15 +33,14 @@ struct dp_host_security {
 enum qr_error dp_host_load_policy(struct dp_host *host, struct dp_problem *problem)
 {
 	struct dp_host_security *security = calloc(1, sizeof(*security));
-	struct store_problem store = {""};
 	enum qr_error error;
 
 	if (security == NULL)
 		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
 	host->security = security;
-	error = store_policy_load(&host->directory, &security->stored, &store);
+	error = store_policy_load(&host->directory, &security->stored, &host->cause);
 	if (error != QR_OK)
-		return dp_refuse(problem, error, "node %u: %s", host->node, store.text);
+		return dp_host_explain(host, error, problem);
 	if (security->stored.serial != 0 &&
 	    dp_lines_read_policy(security->stored.text, &security->told) != NULL) {
 		return dp_refuse(problem, QR_VERSION,
@@ -53,52 +52,52 @@ enum qr_error dp_host_load_policy(struct dp_host *host, struct dp_problem *probl
 	return QR_OK;
 }
 
-enum seal_mode dp_host_mode(const struct dp_process *process, const struct dp_host *host)
+enum seal_mode dp_host_mode(const struct dp_host *host)
 {
 	enum seal_mode told = host->security->told.mode;
 
-	return told > process->config.security_mode ? told : process->config.security_mode;
+	return told > host->process->config.security_mode ? told
+							  : host->process->config.security_mode;
 }
 
 static enum qr_error remember(struct dp_host *host, struct dp_problem *problem)
 {
 	struct dp_host_security *security = host->security;
 	struct dp_policy_line line = dp_lines_print_policy(&security->told);
-	struct store_problem store = {""};
 	enum qr_error error;
 
 	memcpy(security->stored.text, line.text, strlen(line.text) + 1);
-	error = store_policy_save(&host->directory, &security->stored, &store);
+	error = store_policy_save(&host->directory, &security->stored, &host->cause);
 	if (error != QR_OK)
-		return dp_refuse(problem, error, "node %u: %s", host->node, store.text);
+		return dp_host_explain(host, error, problem);
 	security->remembered = security->told;
 	return QR_OK;
 }
 
-static const struct dp_security *next_version(const struct dp_process *process,
-					      struct dp_host *host)
+static const struct dp_security *next_version(struct dp_host *host)
 {
 	struct dp_security *next = &host->security->published[++host->security->version % 2];
 
 	next->version = host->security->version;
-	next->ring = process->keys.ring;
+	next->ring = host->process->keys.ring;
 	next->limiter = &host->security->limiter;
 	next->policy = host->security->told;
 	next->certificate_expiry_s = host->security->certificate_expiry_s;
-	next->policy.mode = dp_host_mode(process, host);
+	next->policy.mode = dp_host_mode(host);
 	QR_ASSERT(next->ring.count != 0 || next->policy.mode == SEAL_MODE_OFF);
 	return next;
 }
 
-void dp_host_begin_security(const struct dp_process *process, struct dp_host *host)
+void dp_host_begin_security(struct dp_host *host)
 {
 	struct dp_problem ignored; /* a full disk does not keep a node from starting */
 
-	if (process->keys.ring.count == 0)
+	if (host->process->keys.ring.count == 0)
 		return;
-	host->published->security = next_version(process, host);
+	host->published->security = next_version(host);
 	/* By this file a later start knows that a missing key is not to be made anew. */
-	if (host->security->stored.serial == 0 && process->config.security_mode != SEAL_MODE_OFF)
+	if (host->security->stored.serial == 0 &&
+	    host->process->config.security_mode != SEAL_MODE_OFF)
 		(void)remember(host, &ignored);
 }
 
@@ -112,51 +111,44 @@ void dp_host_close_security(struct dp_host *host)
 
 /* ---- while it runs ---- */
 
-void dp_host_publish_security(const struct dp_process *process, struct dp_host *host)
+void dp_host_publish_security(struct dp_host *host)
 {
 	struct dp_published next = *host->published;
 	struct dp_security *before = &host->security->published[host->security->version % 2];
 
-	next.security = next_version(process, host);
+	next.security = next_version(host);
 	dp_host_publish(host, next);
 	seal_wipe(before, sizeof(*before));
 }
 
-const struct seal_policy *dp_process_policy(const struct dp_process *process, qr_node node)
+const struct seal_policy *dp_host_policy(const struct dp_host *host)
 {
-	return &dp_process_host(process, node)->security->remembered;
+	return &host->security->remembered;
 }
 
-enum qr_error dp_process_set_policy(struct dp_process *process, qr_node node,
-				    const struct seal_policy *policy,
-				    struct dp_problem *ret_problem)
+enum qr_error dp_host_set_policy(struct dp_host *host, const struct seal_policy *policy,
+				 struct dp_problem *ret_problem)
 {
-	struct dp_host *host = dp_process_host(process, node);
-
-	QR_ASSERT(host != NULL);
-	if (policy->mode != SEAL_MODE_OFF && process->keys.ring.count == 0) {
+	if (policy->mode != SEAL_MODE_OFF && host->process->keys.ring.count == 0) {
 		return dp_refuse(ret_problem, QR_CONFIG,
-				 "node %u has no key: copy the cluster's key file to %s", node,
-				 process->config.security_key);
+				 "node %u has no key: copy the cluster's key file to %s",
+				 host->node, host->process->config.security_key);
 	}
 	if (!dp_lines_is_same_policy(policy, &host->security->told)) {
 		host->security->told = *policy;
-		dp_host_publish_security(process, host);
+		dp_host_publish_security(host);
 	}
 	if (dp_lines_is_same_policy(policy, &host->security->remembered))
 		return QR_OK;
 	return remember(host, ret_problem);
 }
 
-bool dp_process_set_certificate_expiry(struct dp_process *process, qr_node node, uint64_t expiry_s)
+void dp_host_set_certificate_expiry(struct dp_host *host, uint64_t expiry_s)
 {
-	struct dp_host *host = dp_process_host(process, node);
-
-	if (host != NULL && host->security->certificate_expiry_s != expiry_s) {
-		host->security->certificate_expiry_s = expiry_s;
-		dp_host_publish_security(process, host);
-	}
-	return host != NULL;
+	if (host->security->certificate_expiry_s == expiry_s)
+		return;
+	host->security->certificate_expiry_s = expiry_s;
+	dp_host_publish_security(host);
 }
 
 enum seal_mode dp_process_mode(const struct dp_process *process)
@@ -164,7 +156,7 @@ enum seal_mode dp_process_mode(const struct dp_process *process)
 	enum seal_mode lowest = SEAL_MODE_REQUIRED;
 
 	for (uint32_t h = 0; h < process->host_count; h++) {
-		enum seal_mode mode = dp_host_mode(process, &process->hosts[h]);
+		enum seal_mode mode = dp_host_mode(&process->hosts[h]);
 
 		lowest = mode < lowest ? mode : lowest;
 	}

@@ -23,26 +23,22 @@ QR_MUST_USE enum qr_error dp_security_found(const struct dp_config *config, qr_n
 					    struct dp_problem *ret_problem);
 /** Those in force, until the next call of this header; perhaps none. */
 const struct seal_keyring *dp_process_keys(const struct dp_process *process);
-/**
- * Follow the key file. One that is gone or damaged leaves the keys as they are.
- * @param ret_news  what an operator should read now; or empty.
- */
-void dp_process_watch_security(struct dp_process *process, struct dp_problem *ret_news);
+/** Follow the key file. One that is gone or damaged leaves the keys as they are. */
+void dp_process_watch_security(struct dp_process *process);
 
 /* ---- security.c ---- */
 
 /** What a hosted node was told last, and remembers. */
-const struct seal_policy *dp_process_policy(const struct dp_process *process, qr_node node);
+const struct seal_policy *dp_host_policy(const struct dp_host *host);
 /**
  * Durability: the node remembers it when this returns QR_OK.
  * Errors: QR_CONFIG  a mode above off, and there is no key: nothing has changed;
  *         QR_NO_SPACE, QR_IO  it is in force, and not remembered: tell it again.
  */
-QR_MUST_USE enum qr_error dp_process_set_policy(struct dp_process *process, qr_node node,
-						const struct seal_policy *policy,
-						struct dp_problem *ret_problem);
-/** Set what the node reports of its daemon's certificate. @return false: it is not hosted here. */
-bool dp_process_set_certificate_expiry(struct dp_process *process, qr_node node, uint64_t expiry_s);
+QR_MUST_USE enum qr_error dp_host_set_policy(struct dp_host *host, const struct seal_policy *policy,
+					     struct dp_problem *ret_problem);
+/** Set what the node reports of its daemon's certificate. */
+void dp_host_set_certificate_expiry(struct dp_host *host, uint64_t expiry_s);
 /** The lowest that is in force among the hosted nodes. */
 enum seal_mode dp_process_mode(const struct dp_process *process);
 /** That mode and the key in use, and below "required" who could control the cluster. */

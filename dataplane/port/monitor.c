@@ -14,6 +14,7 @@
 #define ALLOW_EXPERIMENTAL_API /* rte_dev_event_callback_register, in DPDK 22.11 */
 #include "dataplane/port/monitor.h"
 
+#include "dataplane/host/clock.h"
 #include "dataplane/port/ether.h"
 
 #include <rte_timer.h>
@@ -92,12 +93,8 @@ static void on_removal(const char *device, enum rte_dev_event_type event, void *
 /** Sleep, at most until an event. @return false if the port is closing. */
 static bool rest(struct dp_monitor *self, qr_ns pause_ns)
 {
-	struct timespec until;
+	struct timespec until = dp_time_deadline(pause_ns);
 
-	(void)clock_gettime(CLOCK_MONOTONIC, &until);
-	pause_ns += (qr_ns)until.tv_nsec;
-	until.tv_sec += (time_t)(pause_ns / QR_SECOND);
-	until.tv_nsec = (long)(pause_ns % QR_SECOND);
 	if (!__atomic_load_n(&self->is_ending, __ATOMIC_RELAXED))
 		(void)sem_clockwait(&self->wake, CLOCK_MONOTONIC, &until);
 	return !__atomic_load_n(&self->is_ending, __ATOMIC_RELAXED);

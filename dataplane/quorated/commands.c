@@ -4,6 +4,7 @@
  */
 #include "dataplane/quorated/commands.h"
 
+#include "dataplane/host/clock.h"
 #include "dataplane/lcore/observe.h"
 #include "dataplane/quorated/figures.h"
 #include "dataplane/quorated/internal.h"
@@ -12,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define SCRUB_LINE_MAX 768 /* of a log, with all that it may have lost */
 #define KNOWN                                                                                      \
@@ -38,12 +38,21 @@ void dp_say(char *answer, const char *format, ...)
 	va_end(arguments);
 }
 
+void dp_say_outcome(char *answer, enum qr_error error, const struct dp_problem *problem)
+{
+	if (error == QR_OK) {
+		dp_say(answer, "ok\n");
+	} else {
+		dp_say(answer, "error: %s\n", problem->text);
+	}
+}
+
 static void list_links(struct dp_process *process, qr_nodes hosted, char *answer)
 {
 	dp_say(answer, "ok\n");
 	while (hosted != 0) {
 		qr_node node = qr_nodes_take(&hosted);
-		qr_nodes down = dp_process_links(process, node);
+		qr_nodes down = dp_host_links(dp_process_host(process, node));
 
 		dp_say(answer, "node %u: ", node);
 		if (down == 0)
@@ -80,6 +89,7 @@ static void set_link(struct dp_process *process, qr_nodes hosted, const char *co
 	bool down = strcmp(words[1], "down") == 0;
 	qr_node node = hosted_node(hosted, words[2], answer);
 	qr_node peer = dp_node_of(words[3]);
+	struct dp_host *host = dp_process_host(process, node);
 	qr_nodes links;
 
 	if (node == 0)
@@ -88,13 +98,9 @@ static void set_link(struct dp_process *process, qr_nodes hosted, const char *co
 		dp_say(answer, "error: %.64s is not a peer of node %u\n", words[3], node);
 		return;
 	}
-	links = dp_process_links(process, node);
-	links = down ? links | qr_nodes_of(peer) : links & ~qr_nodes_of(peer);
-	if (dp_process_set_links(process, node, links) == QR_OK) {
-		dp_say(answer, "ok\n");
-	} else {
-		dp_say(answer, "error: node %u is not hosted here\n", node);
-	}
+	links = dp_host_links(host);
+	dp_host_set_links(host, down ? links | qr_nodes_of(peer) : links & ~qr_nodes_of(peer));
+	dp_say(answer, "ok\n");
 }
 
 static void list_ports(struct dp_process *process, qr_nodes hosted, char *answer)
@@ -102,9 +108,10 @@ static void list_ports(struct dp_process *process, qr_nodes hosted, char *answer
 	dp_say(answer, "ok\n");
 	while (hosted != 0) {
 		qr_node node = qr_nodes_take(&hosted);
+		const struct dp_host *host = dp_process_host(process, node);
 		struct dp_port_view view;
 
-		for (uint32_t p = 0; dp_process_view_port(process, node, p, &view); p++) {
+		for (uint32_t p = 0; dp_host_view_port(host, p, &view); p++) {
 			dp_say(answer, "node %u port %u %s %s rx %llu tx %llu", node, p, view.name,
 			       view.is_up ? "up" : "down", (unsigned long long)view.stats.rx_frames,
 			       (unsigned long long)view.stats.tx_frames);
@@ -117,17 +124,17 @@ static void list_ports(struct dp_process *process, qr_nodes hosted, char *answer
 
 /* ---- the scrub ---- */
 
-static void say_group(char *answer, const struct dp_scrub_view *view)
+static void say_group(char *answer, const struct dp_group_config *config,
+		      const struct dp_scrub_group *seen)
 {
 	static const char *const states[] = {
 		[DP_SCRUB_WAITS] = "waits",
 		[DP_SCRUB_DONE] = "done",
 		[DP_SCRUB_LEFT_OUT] = "left-out",
 	};
-	const struct dp_scrub_group *seen = &view->seen;
 
 	dp_say(answer, "group %u %s/%u state %s reason %s verified %llu passed %llu total %llu",
-	       view->group, view->name, view->partition, states[seen->state],
+	       config->group, config->name, config->partition, states[seen->state],
 	       qr_error_name(seen->reason), (unsigned long long)seen->verified_bytes,
 	       (unsigned long long)seen->passed_bytes, (unsigned long long)seen->total_bytes);
 	dp_say(answer, " damaged %llu repaired %llu lost %llu unheard %u",
@@ -143,9 +150,11 @@ static void say_group(char *answer, const struct dp_scrub_view *view)
 /** The node's logs have numbers: core by core. */
 static void say_scrub(struct dp_process *process, qr_node node, uint64_t first, char *answer)
 {
+	const struct dp_host *host = dp_process_host(process, node);
 	bool runs;
-	struct dp_scrub_request request = dp_process_scrub_of(process, node, &runs);
-	struct dp_scrub_view view;
+	struct dp_scrub_request request = dp_host_scrub_of(host, &runs);
+	const struct dp_group_config *config;
+	struct dp_group_view view;
 	struct dp_core_view core;
 	uint64_t number = 0;
 
@@ -154,13 +163,16 @@ static void say_scrub(struct dp_process *process, qr_node node, uint64_t first, 
 	       (unsigned long long)request.bytes_per_second);
 	for (unsigned s = 0; dp_process_view(process, s, &core); s++) {
 		for (uint32_t g = 0; core.node == node && g < core.place_count; g++) {
-			if (number++ < first || !dp_process_view_scrub(process, s, g, &view))
+			if (number++ < first || !dp_process_view_group(process, s, g, &view) ||
+			    (config = dp_host_group(host, view.status.group)) == NULL)
 				continue;
 			if (strlen(answer) + SCRUB_LINE_MAX > DP_COMMAND_ANSWER_MAX) {
 				dp_say(answer, "next %llu\n", (unsigned long long)(number - 1));
 				return;
 			}
-			say_group(answer, &view);
+			if (view.scrub.pass != request.pass) /* the pass has only just begun */
+				view.scrub = (struct dp_scrub_group){0};
+			say_group(answer, config, &view.scrub);
 		}
 	}
 }
@@ -176,13 +188,12 @@ static void scrub(struct dp_process *process, qr_nodes hosted, const char *const
 		return;
 	if (strcmp(words[1], "status") == 0) {
 		say_scrub(process, node, value, answer);
-	} else if (dp_process_scrub(process, node, value, &joined) == QR_OK) {
-		say_scrub(process, node, UINT64_MAX, answer);
-		if (joined)
-			dp_say(answer, "joined\n");
-	} else {
-		dp_say(answer, "error: node %u is not hosted here\n", node);
+		return;
 	}
+	joined = !dp_host_scrub(dp_process_host(process, node), value);
+	say_scrub(process, node, UINT64_MAX, answer);
+	if (joined)
+		dp_say(answer, "joined\n");
 }
 
 /* ---- all of them ---- */
@@ -190,14 +201,6 @@ static void scrub(struct dp_process *process, qr_nodes hosted, const char *const
 static bool is(const char *word, const char *wanted)
 {
 	return strcmp(word, wanted) == 0;
-}
-
-qr_ns dp_command_now(void)
-{
-	struct timespec now = {0};
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return (qr_ns)now.tv_sec * 1000000000u + (qr_ns)now.tv_nsec;
 }
 
 /** Past "before INSTANT". @return NULL: the command is not to be done, and the answer says why. */
@@ -214,7 +217,7 @@ static char *check_instant(char *command, char *answer)
 		dp_say(answer, "error: not a command: before INSTANT COMMAND\n");
 		return NULL;
 	}
-	if (dp_command_now() >= instant) {
+	if (dp_time_now() >= instant) {
 		dp_say(answer, "error: too late: quorated was busy, or did not run\n");
 		return NULL;
 	}
@@ -257,8 +260,8 @@ static void run_short(struct dp_process *process, qr_nodes hosted, const char *f
 
 static int share_cache(struct dp_process *process, char *rest, char *answer)
 {
-	qr_node node = dp_node_of(dp_lines_word(&rest));
-	int fd = dp_lines_word(&rest)[0] == '\0' ? dp_process_cache_fd(process, node) : -1;
+	const struct dp_host *host = dp_process_host(process, dp_node_of(dp_lines_word(&rest)));
+	int fd = host != NULL && dp_lines_word(&rest)[0] == '\0' ? dp_host_cache_fd(host) : -1;
 
 	dp_say(answer, fd >= 0 ? "ok\n" : "error: no such node shares its cache here\n");
 	return fd;

@@ -63,8 +63,7 @@
  * changes nothing, other HOSTS and retention take effect (a node that is no host any more removes
  * its replica), anything else is refused. While a replica is being removed it cannot come back:
  * "ask again". Of several partitions each is for itself: the answer names the first that was
- * refused. `log close` closes all of its groups or none. Both take up to DP_LINES_AT_A_TIME; a node
- * that does not know `log version` takes one.
+ * refused. `log close` closes all of its groups or none. Both take up to DP_LINES_AT_A_TIME.
  *
  * `log list` answers with a line of the node and one for each partition, in the words of `log
  * open` (dataplane/lines/lines.h prints and reads them):
@@ -97,6 +96,8 @@
 struct dp_command_server {
 	struct dp_process *process;
 	qr_nodes hosted;
+	unsigned host_count;
+	struct dp_host *hosts[QR_NODE_MAX]; /* those nodes, ascending */
 	qr_ns opened_ns; /* CLOCK_MONOTONIC: no other process of this node has the same */
 	char path[108];
 	int listener;			     /* -1: closed */

@@ -1,6 +1,7 @@
 /* Compares the [log] sections with the peers' descriptions; see comparing.h. */
 #include "dataplane/quorated/comparing.h"
 
+#include "dataplane/lcore/problem.h"
 #include "dataplane/quorated/sections.h"
 
 #include <stdio.h>
@@ -43,11 +44,9 @@ static void take_page(void *context, const struct dp_answer *answer)
 		if (partition->group >= QR_CREATED_FIRST) {
 			end = page->total; /* The file's logs come first. */
 		} else if (log != NULL) {
-			(void)fprintf(
-				stderr,
-				"quorated: node %u has %s/%u as group %u, so [log %s] would "
+			dp_warn("node %u has %s/%u as group %u, so [log %s] would "
 				"get the wrong records here: copy all [log] sections from that "
-				"node's configuration, in their order\n",
+				"node's configuration, in their order",
 				comparison->peer, partition->name, partition->partition,
 				partition->group, log->name);
 			comparison->has_failed = true;

@@ -108,15 +108,15 @@ static void put_times(struct page *page, uint8_t core, const char *name,
 static void put_group(struct page *page, struct dp_process *process, unsigned number,
 		      uint32_t group, uint8_t core)
 {
-	struct dp_group_use use;
+	struct dp_group_view view;
 
 	/* A vacant place is an item without a line. */
-	if (!begin(page) || !dp_process_view_use(process, number, group, &use))
+	if (!begin(page) || !dp_process_view_group(process, number, group, &view))
 		return;
-	dp_put(&page->out, "group %u core %u", use.group, core);
-	put_value(page, "window", use.window_bytes);
-	put_value(page, "used", use.used_bytes);
-	put_value(page, "ready", use.ready_segments);
+	dp_put(&page->out, "group %u core %u", view.use.group, core);
+	put_value(page, "window", view.use.window_bytes);
+	put_value(page, "used", view.use.used_bytes);
+	put_value(page, "ready", view.use.ready_segments);
 	end(page);
 }
 

@@ -7,6 +7,7 @@
  */
 #include "dataplane/quorated/health.h"
 
+#include "dataplane/host/clock.h"
 #include "dataplane/lcore/observe.h"
 #include "dataplane/lcore/plan.h"
 
@@ -83,16 +84,15 @@ static void print_changes(struct dp_node_health *health, uint64_t conditions, bo
 		uint64_t bit = (uint64_t)1 << troubles[t].condition;
 
 		if (((conditions ^ health->conditions) & bit) != 0) {
-			(void)fprintf(stderr, "quorated: node %u %s\n", health->node,
-				      (conditions & bit) != 0 ? troubles[t].begins
-							      : troubles[t].ends);
+			dp_warn("node %u %s", health->node,
+				(conditions & bit) != 0 ? troubles[t].begins : troubles[t].ends);
 		}
 	}
 	if (is_slow != health->is_slow) {
-		(void)fprintf(stderr, "quorated: node %u %s\n", health->node,
-			      is_slow ? "is much slower than other nodes, and hands its leaders to "
-					"them; check its disk and its CPUs ('quorate doctor')"
-				      : "keeps pace with the other nodes again");
+		dp_warn("node %u %s", health->node,
+			is_slow ? "is much slower than other nodes, and hands its leaders to "
+				  "them; check its disk and its CPUs ('quorate doctor')"
+				: "keeps pace with the other nodes again");
 	}
 	health->conditions = conditions;
 	health->is_slow = is_slow;
@@ -118,9 +118,9 @@ static void check_node(struct dp_node_health *health, struct dp_process *process
 	if (disk == health->disk)
 		return;
 	health->disk = disk;
-	dp_process_set_disk(process, health->node, (uint8_t)disk);
-	(void)fprintf(stderr, "quorated: the disk of node %u %s%s\n", health->node,
-		      wire_disk_texts[disk], disk == WIRE_DISK_WORKS ? " again" : "");
+	dp_host_set_disk(dp_process_host(process, health->node), (uint8_t)disk);
+	dp_warn("the disk of node %u %s%s", health->node, wire_disk_texts[disk],
+		disk == WIRE_DISK_WORKS ? " again" : "");
 }
 
 static void *watch(void *context)
@@ -131,7 +131,7 @@ static void *watch(void *context)
 	do {
 		for (unsigned n = 0; n < health->node_count; n++)
 			check_node(&health->nodes[n], health->process);
-		until = dp_clock_deadline(CHECK_NS);
+		until = dp_time_deadline(CHECK_NS);
 	} while (sem_clockwait(&health->stop, CLOCK_MONOTONIC, &until) != 0);
 	return NULL;
 }

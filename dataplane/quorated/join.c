@@ -4,6 +4,8 @@
  */
 #include "dataplane/quorated/join.h"
 
+#include "dataplane/lcore/problem.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -52,9 +54,8 @@ enum dp_exit dp_join(const struct dp_options *options)
 		}
 	}
 	(void)execvp(program, (char *const *)arguments);
-	(void)fprintf(stderr,
-		      "quorated: --join needs the command 'quorate', which cannot be run (%s): "
-		      "install it next to quorated\n",
-		      strerrordesc_np(errno));
+	dp_warn("--join needs the command 'quorate', which cannot be run (%s): "
+		"install it next to quorated",
+		strerrordesc_np(errno));
 	return DP_EXIT_FAILED;
 }

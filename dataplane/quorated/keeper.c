@@ -40,11 +40,9 @@ static void listen_for(struct dp_keeper *keeper, uint32_t position)
 	if (error == QR_OK || qr_nodes_has(keeper->unserved, node->node))
 		return;
 	keeper->unserved |= qr_nodes_of(node->node);
-	(void)fprintf(stderr,
-		      "quorated: node %u cannot give local programs their credential at "
-		      "@quorate/%s (%s; 'ss -xlp' shows which process has it): it keeps trying\n",
-		      node->node, qr_address_print(ip, node->host_port, address),
-		      qr_error_text(error));
+	dp_warn("node %u cannot give local programs their credential at "
+		"@quorate/%s (%s; 'ss -xlp' shows which process has it): it keeps trying",
+		node->node, qr_address_print(ip, node->host_port, address), qr_error_text(error));
 }
 
 static void let_pass(const char *path)
@@ -80,18 +78,16 @@ static void open_way(const struct dp_config *config)
 int dp_keeper_tend(struct dp_keeper *keeper)
 {
 	qr_ns now_ns = dp_clock_now();
-	struct dp_problem news;
 
 	if (keeper->mode != dp_process_mode(keeper->process)) {
 		keeper->mode = dp_process_mode(keeper->process);
 		keeper->look_at_ns = 0;
-		(void)fprintf(stderr, "quorated: security is now %s\n",
-			      dp_process_describe_security(keeper->process).text);
+		dp_warn("security is now %s", dp_process_describe_security(keeper->process).text);
 	}
 	if (now_ns < keeper->look_at_ns)
 		return (int)((keeper->look_at_ns - now_ns) / QR_MS) + 1;
 	keeper->look_at_ns = now_ns + (qr_ns)DP_SECURITY_WATCH_MS * QR_MS;
-	dp_process_watch_security(keeper->process, &news);
+	dp_process_watch_security(keeper->process);
 	/*
 	 * While the mode is off other nodes may lack the key, and a pass would be of no use there.
 	 */
@@ -102,8 +98,6 @@ int dp_keeper_tend(struct dp_keeper *keeper)
 			listen_for(keeper, i);
 		open_way(keeper->config);
 	}
-	if (news.text[0] != '\0')
-		(void)fprintf(stderr, "quorated: %s\n", news.text);
 	return DP_SECURITY_WATCH_MS;
 }
 

@@ -14,46 +14,36 @@ static void set_layout(const struct dp_command_server *server, uint64_t version,
 {
 	struct dp_lines_layout *layout = malloc(sizeof(*layout));
 	struct dp_problem problem = {"expected lines of the form: deleted FIRST LAST"};
-	enum qr_error error = QR_MALFORMED;
+	enum qr_error error = QR_OK;
 
 	if (layout == NULL) {
-		dp_say(answer, "error: out of memory\n");
-		return;
+		error = dp_refuse(&problem, QR_NO_MEMORY, "out of memory");
+	} else if (!dp_lines_read_layout(lines, layout) ||
+		   layout->log_count + layout->node_count != 0) {
+		error = QR_MALFORMED;
 	}
-	if (dp_lines_read_layout(lines, layout) && layout->log_count + layout->node_count == 0)
-		error = QR_OK;
-	for (qr_nodes left = server->hosted; left != 0 && error == QR_OK;) {
+	for (unsigned h = 0; h < server->host_count && error == QR_OK; h++) {
 		const struct store_roster_ranges deleted = {layout->deleted, layout->deleted_count};
 
-		error = dp_process_set_layout(server->process, qr_nodes_take(&left), version,
-					      &deleted, &problem);
+		error = dp_host_set_layout(server->hosts[h], version, &deleted, &problem);
 	}
-	if (error == QR_OK) {
-		dp_say(answer, "ok\n");
-	} else {
-		dp_say(answer, "error: %s\n", problem.text);
-	}
+	dp_say_outcome(answer, error, &problem);
 	free(layout);
 }
 
 static void run_archive(const struct dp_command_server *server, const char *word, char *answer)
 {
 	struct dp_problem problem = {"expected: layout archive [TIMELINE]"};
-	qr_nodes left = server->hosted;
-	uint64_t timeline = 0;
-	bool is_ok = dp_lines_number(word, UINT64_MAX, &timeline);
+	uint64_t timeline = dp_host_timeline(server->hosts[0]);
+	bool sets = word[0] != '\0';
+	enum qr_error error =
+		!sets || dp_lines_number(word, UINT64_MAX, &timeline) ? QR_OK : QR_MALFORMED;
 
-	while (is_ok && left != 0) {
-		is_ok = dp_process_set_timeline(server->process, qr_nodes_take(&left), timeline,
-						&problem) == QR_OK;
-	}
-	if (word[0] == '\0')
-		timeline = dp_process_timeline(server->process, qr_nodes_take(&left));
-	if (is_ok || word[0] == '\0') {
-		dp_say(answer, "ok\n%llu\n", (unsigned long long)timeline);
-	} else {
-		dp_say(answer, "error: %s\n", problem.text);
-	}
+	for (unsigned h = 0; sets && h < server->host_count && error == QR_OK; h++)
+		error = dp_host_set_timeline(server->hosts[h], timeline, &problem);
+	dp_say_outcome(answer, error, &problem);
+	if (error == QR_OK)
+		dp_say(answer, "%llu\n", (unsigned long long)timeline);
 }
 
 static void run_daemon(const struct dp_command_server *server, const char *word, char *answer)
@@ -71,8 +61,7 @@ static void run_daemon(const struct dp_command_server *server, const char *word,
 
 void dp_command_layout(const struct dp_command_server *server, char *rest, char *answer)
 {
-	qr_nodes hosted = server->hosted;
-	uint64_t current = dp_process_layout_version(server->process, qr_nodes_take(&hosted));
+	uint64_t current = dp_host_layout_version(server->hosts[0]);
 	const char *verb = dp_lines_word(&rest);
 	uint64_t version;
 	uint64_t seen;

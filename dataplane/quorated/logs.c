@@ -20,15 +20,6 @@
 	OPEN ", log close GROUP..., log list [FIRST], log version, log room COUNT, log capacity, " \
 	     "log own, log lost GROUP"
 
-static void say_outcome(char *answer, enum qr_error error, const struct dp_problem *problem)
-{
-	if (error == QR_OK) {
-		dp_say(answer, "ok\n");
-	} else {
-		dp_say(answer, "error: %s\n", problem->text);
-	}
-}
-
 static bool is_over(const char *rest)
 {
 	return rest[strspn(rest, " \t\r\n")] == '\0';
@@ -62,7 +53,7 @@ static uint32_t read_logs(char *rest, struct store_roster_log *logs, char *answe
 	return count;
 }
 
-static void open_logs(struct dp_process *process, qr_nodes hosted, char *rest, char *answer)
+static void open_logs(const struct dp_command_server *server, char *rest, char *answer)
 {
 	struct store_roster_log *logs = calloc(DP_LINES_AT_A_TIME, sizeof(*logs));
 	uint32_t count = logs != NULL ? read_logs(rest, logs, answer) : 0;
@@ -71,16 +62,14 @@ static void open_logs(struct dp_process *process, qr_nodes hosted, char *rest, c
 
 	if (logs == NULL)
 		dp_say(answer, "error: out of memory\n");
-	while (count != 0 && hosted != 0 && error == QR_OK) {
-		error = dp_process_open_logs(process, qr_nodes_take(&hosted), logs, count,
-					     &problem);
-	}
+	for (unsigned h = 0; count != 0 && h < server->host_count && error == QR_OK; h++)
+		error = dp_host_open_logs(server->hosts[h], logs, count, &problem);
 	if (count != 0)
-		say_outcome(answer, error, &problem);
+		dp_say_outcome(answer, error, &problem);
 	free(logs);
 }
 
-static void close_logs(struct dp_process *process, qr_nodes hosted, char *rest, char *answer)
+static void close_logs(const struct dp_command_server *server, char *rest, char *answer)
 {
 	qr_group groups[DP_LINES_AT_A_TIME];
 	struct dp_problem problem = {""};
@@ -101,35 +90,19 @@ static void close_logs(struct dp_process *process, qr_nodes hosted, char *rest, 
 		}
 		groups[count++] = (qr_group)group;
 	}
-	while (hosted != 0 && error == QR_OK) {
-		error = dp_process_close_logs(process, qr_nodes_take(&hosted), groups, count,
-					      &problem);
-	}
-	say_outcome(answer, error, &problem);
+	for (unsigned h = 0; h < server->host_count && error == QR_OK; h++)
+		error = dp_host_close_logs(server->hosts[h], groups, count, &problem);
+	dp_say_outcome(answer, error, &problem);
 }
 
-/** A command of one number: `log room`, `log lost`. */
-static void with_number(struct dp_process *process, qr_nodes hosted, uint64_t number,
-			enum qr_error (*command)(struct dp_process *, qr_node, uint32_t,
-						 struct dp_problem *),
-			char *answer)
-{
-	struct dp_problem problem = {""};
-	enum qr_error error = QR_OK;
-
-	while (hosted != 0 && error == QR_OK)
-		error = command(process, qr_nodes_take(&hosted), (uint32_t)number, &problem);
-	say_outcome(answer, error, &problem);
-}
-
-static void list_logs(struct dp_process *process, qr_node node, uint32_t first, char *answer)
+static void list_logs(const struct dp_host *host, uint32_t first, char *answer)
 {
 	struct dp_spare_view spare;
 	struct dp_log_view view;
 
-	dp_process_view_spare(process, node, &spare);
+	dp_host_view_spare(host, &spare);
 	dp_say(answer, "ok\n%s\n", dp_lines_print_spare(&spare).text);
-	for (uint32_t l = first; dp_process_view_log(process, node, l, &view); l++) {
+	for (uint32_t l = first; dp_host_view_log(host, l, &view); l++) {
 		if (strlen(answer) + sizeof(struct dp_line) + NEXT_BYTES > DP_COMMAND_ANSWER_MAX) {
 			dp_say(answer, "next %u\n", l);
 			return;
@@ -140,36 +113,41 @@ static void list_logs(struct dp_process *process, qr_node node, uint32_t first, 
 
 void dp_command_log(const struct dp_command_server *server, char *rest, char *answer)
 {
-	struct dp_process *process = server->process;
-	qr_nodes others = server->hosted;
-	qr_node first = qr_nodes_take(&others);
+	const struct dp_host *first = server->hosts[0];
 	const char *verb = dp_lines_word(&rest);
 	bool is_bare = is_over(rest);
+	struct dp_problem problem = {""};
+	enum qr_error error = QR_OK;
 	uint64_t number = 0;
 
 	if (strcmp(verb, "open") == 0 && !is_bare) {
-		open_logs(process, server->hosted, rest, answer);
+		open_logs(server, rest, answer);
 	} else if (strcmp(verb, "close") == 0 && !is_bare) {
-		close_logs(process, server->hosted, rest, answer);
+		close_logs(server, rest, answer);
 	} else if (strcmp(verb, "own") == 0 && is_bare) {
 		dp_say(answer, "ok\n" WIRE_AUDIT_LOG " " WIRE_SERVICES_LOG "\n");
 	} else if (strcmp(verb, "capacity") == 0 && is_bare) {
-		dp_say(answer, "ok\n%llu\n",
-		       (unsigned long long)dp_process_capacity(process, first));
+		dp_say(answer, "ok\n%llu\n", (unsigned long long)dp_host_capacity(first));
 	} else if (strcmp(verb, "version") == 0 && is_bare) {
 		dp_say(answer, "ok\n%llx-%llx\n", (unsigned long long)server->opened_ns,
-		       (unsigned long long)dp_process_logs_version(process, first));
+		       (unsigned long long)dp_host_logs_version(first));
 	} else {
 		bool is_number =
 			dp_lines_number(dp_lines_word(&rest), UINT32_MAX, &number) && is_over(rest);
 
 		if (strcmp(verb, "list") == 0 && (is_bare || is_number)) {
-			list_logs(process, first, (uint32_t)number, answer);
+			list_logs(first, (uint32_t)number, answer);
 		} else if (strcmp(verb, "lost") == 0 && is_number) {
-			with_number(process, server->hosted, number, dp_process_end_loss, answer);
+			for (unsigned h = 0; h < server->host_count && error == QR_OK; h++)
+				error = dp_host_end_loss(server->hosts[h], (qr_group)number,
+							 &problem);
+			dp_say_outcome(answer, error, &problem);
 		} else if (strcmp(verb, "room") == 0 && is_number && number <= UINT16_MAX) {
 			/* Of each node alone: whether a log goes to several is not known here. */
-			with_number(process, server->hosted, number, dp_process_has_room, answer);
+			for (unsigned h = 0; h < server->host_count && error == QR_OK; h++)
+				error = dp_host_has_room(server->hosts[h], (uint32_t)number,
+							 &problem);
+			dp_say_outcome(answer, error, &problem);
 		} else {
 			dp_say(answer, "error: not a command: " LOG_COMMANDS "\n");
 		}
@@ -196,26 +174,21 @@ static bool read_resolved(char *rest, struct store_node *node)
 void dp_command_node(const struct dp_command_server *server, char *rest, char *answer)
 {
 	const char *verb = dp_lines_word(&rest);
-	qr_nodes hosted = server->hosted;
 	struct dp_problem problem = {""};
 	enum qr_error error = QR_OK;
 	struct store_node node;
 
 	if (strcmp(verb, "list") == 0 && is_over(rest)) {
-		qr_node first = qr_nodes_take(&hosted);
-
 		dp_say(answer, "ok\n");
-		for (uint32_t n = 0; dp_process_view_node(server->process, first, n, &node); n++)
+		for (uint32_t n = 0; dp_host_view_node(server->hosts[0], n, &node); n++)
 			dp_say(answer, "%s\n", dp_lines_print_node(&node).text);
 	} else if (strcmp(verb, "resolved") == 0 && read_resolved(rest, &node)) {
 		dp_process_set_resolved(server->process, node.node, node.host_ip);
 		dp_say(answer, "ok\n");
 	} else if (read_node(verb, rest, &node)) {
-		while (hosted != 0 && error == QR_OK) {
-			error = dp_process_set_node(server->process, qr_nodes_take(&hosted), &node,
-						    &problem);
-		}
-		say_outcome(answer, error, &problem);
+		for (unsigned h = 0; h < server->host_count && error == QR_OK; h++)
+			error = dp_host_set_node(server->hosts[h], &node, &problem);
+		dp_say_outcome(answer, error, &problem);
 	} else {
 		dp_say(answer, "error: not a command: node set NODE IP PORT LINK_IP|-, node gone "
 			       "NODE, node list, node resolved NODE IP\n");

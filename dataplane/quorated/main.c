@@ -62,7 +62,7 @@ struct daemon {
 
 static enum dp_exit complain(const char *problem, enum qr_error error)
 {
-	(void)fprintf(stderr, "quorated: %s\n", problem);
+	dp_warn("%s", problem);
 	return (enum dp_exit)dp_notify_exit_status(error);
 }
 
@@ -72,8 +72,8 @@ static enum dp_exit refuse(const char *problem, enum qr_error error)
 	enum dp_exit result = complain(problem, error);
 
 	if (dp_notify_is_temporary(error)) {
-		(void)fprintf(stderr, "quorated: this may be temporary: start it again, as a "
-				      "service manager does automatically\n");
+		dp_warn("this may be temporary: start it again, as a "
+			"service manager does automatically");
 	}
 	return result;
 }
@@ -92,8 +92,8 @@ static enum dp_exit check(const struct daemon *daemon)
 	(void)fputs(text, stdout);
 	dp_plan_init(&plan, &daemon->config, daemon->options.nodes, 0);
 	dp_plan_budget(&plan, &budget);
-	(void)dp_budget_print(&budget, text, PRINTED_MAX);
-	(void)printf("\n; memory of this process, link %s\n%s", dp_link_name(plan.link), text);
+	(void)printf("\n; memory of this process, link %s\n", dp_link_name(plan.link));
+	dp_budget_print(&budget, stdout);
 	free(text);
 	return DP_EXIT_OK;
 }
@@ -175,34 +175,6 @@ static int earlier(int timeout_ms, int other_ms)
 	return timeout_ms < 0 || timeout_ms > other_ms ? other_ms : timeout_ms;
 }
 
-/** Whether an empty directory is new comes out while it runs. @return when to look again. */
-static int watch_founding(const struct daemon *daemon, int timeout_ms)
-{
-	struct dp_problem news;
-	bool again = dp_process_watch_founding(daemon->process, &news);
-
-	if (news.text[0] != '\0')
-		(void)fprintf(stderr, "quorated: %s\n", news.text);
-	return again ? earlier(timeout_ms, FOUNDING_POLL_MS) : timeout_ms;
-}
-
-static void watch_network(const struct daemon *daemon)
-{
-	struct dp_problem news;
-
-	while (dp_process_watch_network(daemon->process, &news))
-		(void)fprintf(stderr, "quorated: %s\n", news.text);
-}
-
-static void learn_layouts(const struct daemon *daemon)
-{
-	struct dp_problem news;
-
-	dp_process_learn_layouts(daemon->process, &news);
-	if (news.text[0] != '\0')
-		(void)fprintf(stderr, "quorated: %s\n", news.text);
-}
-
 /**
  * Serve until a signal comes, or the sections prove wrong.
  * @return false if a device or address needs a new process.
@@ -221,12 +193,13 @@ static bool run(struct daemon *daemon)
 		commands = dp_command_descriptors(&daemon->commands, fds);
 		count = commands + dp_keeper_descriptors(&daemon->keeper, fds + commands);
 		announce(daemon);
-		watch_network(daemon);
 		dp_process_print_notices(daemon->process);
 		timeout_ms = give_sign(daemon);
 		if (dp_process_tend(daemon->process))
 			timeout_ms = TEND_MS;
-		timeout_ms = earlier(watch_founding(daemon, timeout_ms), keeper_ms);
+		if (dp_process_watch_founding(daemon->process))
+			timeout_ms = earlier(timeout_ms, FOUNDING_POLL_MS);
+		timeout_ms = earlier(timeout_ms, keeper_ms);
 		for (unsigned i = 0; i < count; i++)
 			polled[i] = (struct pollfd){.fd = fds[i], .events = POLLIN};
 		polled[count] = (struct pollfd){.fd = daemon->signals, .events = POLLIN};
@@ -240,7 +213,7 @@ static bool run(struct daemon *daemon)
 		if (poll(polled, count + 3, timeout_ms) <= 0)
 			continue;
 		if (polled[count + 1].revents != 0)
-			learn_layouts(daemon);
+			dp_process_learn_layouts(daemon->process);
 		for (unsigned i = 0; i < count; i++) {
 			if (polled[i].revents != 0 && i < commands) {
 				dp_command_serve(&daemon->commands, fds[i]);
@@ -362,7 +335,7 @@ int main(int argc, char **argv)
 		return (int)dp_join(&daemon.options);
 	error = dp_options_load(&daemon.options, &daemon.config, &problem);
 	if (error != QR_OK) {
-		(void)fprintf(stderr, "quorated: %s\n", problem.text);
+		dp_warn("%s", problem.text);
 		return error == QR_NO_MEMORY ? DP_EXIT_FAILED : DP_EXIT_USAGE;
 	}
 	if (!dp_sections_check(&daemon.config, daemon.options.nodes))

@@ -41,10 +41,9 @@ enum dp_exit dp_owner_give_key(const struct dp_options *options, const struct dp
 	enum qr_error error;
 
 	if (user == NULL) {
-		(void)fprintf(stderr,
-			      "quorated: there is no user '%s': 'systemd-sysusers' creates the "
-			      "user of the units\n",
-			      options->key_for);
+		dp_warn("there is no user '%s': 'systemd-sysusers' creates the "
+			"user of the units",
+			options->key_for);
 		return DP_EXIT_USAGE;
 	}
 	if (is_roots_alone(config->source))
@@ -53,14 +52,14 @@ enum dp_exit dp_owner_give_key(const struct dp_options *options, const struct dp
 	if (!is_roots_alone(path))
 		return DP_EXIT_OK;
 	if (dp_security_found(config, options->nodes, &problem) != QR_OK) {
-		(void)fprintf(stderr, "quorated: %s\n", problem.text);
+		dp_warn("%s", problem.text);
 		return DP_EXIT_FAILED;
 	}
 	error = dp_keys_load(path, &ring, &unread); /* the start tells what is wrong with it */
 	seal_wipe(&ring, sizeof(ring));
 	if (error != QR_OK || lchown(path, user->pw_uid, user->pw_gid) == 0)
 		return DP_EXIT_OK;
-	(void)fprintf(stderr, "quorated: the owner of %s cannot be changed to '%s': %s\n", path,
-		      options->key_for, strerrordesc_np(errno));
+	dp_warn("the owner of %s cannot be changed to '%s': %s", path, options->key_for,
+		strerrordesc_np(errno));
 	return DP_EXIT_FAILED;
 }

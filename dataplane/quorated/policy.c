@@ -12,12 +12,10 @@ _Static_assert(sizeof(struct dp_policy_line) + 8 <= DP_COMMAND_ANSWER_MAX, "a po
 static void get(const struct dp_command_server *server, char *answer)
 {
 	static const struct seal_policy none;
-	qr_nodes left = server->hosted;
-	const struct seal_policy *policy = dp_process_policy(server->process, qr_nodes_take(&left));
+	const struct seal_policy *policy = dp_host_policy(server->hosts[0]);
 
-	while (left != 0) {
-		if (!dp_lines_is_same_policy(
-			    policy, dp_process_policy(server->process, qr_nodes_take(&left))))
+	for (unsigned h = 1; h < server->host_count; h++) {
+		if (!dp_lines_is_same_policy(policy, dp_host_policy(server->hosts[h])))
 			policy = &none;
 	}
 	dp_say(answer, "ok\n%s\n", dp_lines_print_policy(policy).text);
@@ -35,11 +33,10 @@ static void set(const struct dp_command_server *server, char *rest, char *answer
 		       wrong, SEAL_REVOKED_MAX);
 		return;
 	}
-	for (qr_nodes left = server->hosted; left != 0;) {
+	for (unsigned h = 0; h < server->host_count; h++) {
 		struct dp_problem problem;
 
-		if (dp_process_set_policy(server->process, qr_nodes_take(&left), &policy,
-					  &problem) != QR_OK &&
+		if (dp_host_set_policy(server->hosts[h], &policy, &problem) != QR_OK &&
 		    answer[0] == '\0')
 			dp_say(answer, "error: %s\n", problem.text);
 	}
@@ -49,13 +46,12 @@ static void set(const struct dp_command_server *server, char *rest, char *answer
 
 static void set_certificate(const struct dp_command_server *server, char *rest, char *answer)
 {
+	struct dp_host *host = dp_process_host(server->process, dp_node_of(dp_lines_word(&rest)));
 	uint64_t expiry_s;
-	uint64_t node;
 
-	if (dp_lines_number(dp_lines_word(&rest), QR_NODE_MAX, &node) &&
-	    dp_lines_number(dp_lines_word(&rest), UINT64_MAX, &expiry_s) &&
-	    dp_lines_word(&rest)[0] == '\0' &&
-	    dp_process_set_certificate_expiry(server->process, (qr_node)node, expiry_s)) {
+	if (host != NULL && dp_lines_number(dp_lines_word(&rest), UINT64_MAX, &expiry_s) &&
+	    dp_lines_word(&rest)[0] == '\0') {
+		dp_host_set_certificate_expiry(host, expiry_s);
 		dp_say(answer, "ok\n");
 	} else {
 		dp_say(answer,

@@ -34,7 +34,8 @@ struct dp_resolving {
 static qr_nodes locate(void *context, qr_group group)
 {
 	const struct dp_resolving *resolving = context;
-	qr_nodes hosts = dp_process_hosts_of(resolving->process, resolving->self, group);
+	qr_nodes hosts =
+		dp_host_replicas_of(dp_process_host(resolving->process, resolving->self), group);
 
 	return (hosts & resolving->nodes) != 0 ? hosts & resolving->nodes : resolving->nodes;
 }

@@ -8,6 +8,7 @@
  */
 #include "dataplane/quorated/sections.h"
 
+#include "dataplane/lcore/problem.h"
 #include "dataplane/quorated/witness.h"
 #include "storage/io/io.h"
 #include "storage/io/section.h"
@@ -83,20 +84,16 @@ static bool is_in_place(const struct dp_node_config *node, const struct store_se
 	if (row->first_group == log->first_group && (is_namesake || !row->is_removed))
 		return true;
 	if (is_namesake && (!row->is_removed || has_files(node, row, 0, QR_CREATED_FIRST))) {
-		(void)fprintf(
-			stderr,
-			"quorated: node %u: [log %s] has moved in the configuration, and would "
+		dp_warn("node %u: [log %s] has moved in the configuration, and would "
 			"lose its records: put the sections and their `partitions` back as "
-			"they were\n",
+			"they were",
 			node->node, log->name);
 		return false;
 	}
 	if (has_files(node, row, log->first_group, log->first_group + log->partitions)) {
-		(void)fprintf(
-			stderr,
-			"quorated: node %u: [log %s] is in the position that log %s had, and "
+		dp_warn("node %u: [log %s] is in the position that log %s had, and "
 			"would get its records (%s/group-%08x): put the sections back as they "
-			"were, and create new logs with 'quorate log create'\n",
+			"were, and create new logs with 'quorate log create'",
 			node->node, log->name, row->name, node->data,
 			MAX(row->first_group, log->first_group));
 		return false;
@@ -176,9 +173,8 @@ void dp_sections_record(const struct dp_config *config, qr_nodes nodes, qr_nodes
 		    dp_witness_save(recorded.path, text, false))
 			continue;
 		/* A node must start on a full disk. The earlier list then stays. */
-		(void)fprintf(stderr,
-			      "quorated: %s cannot be written (%s), so a later start may not "
-			      "notice that a [log] section has moved\n",
-			      recorded.path, strerrordesc_np(errno));
+		dp_warn("%s cannot be written (%s), so a later start may not "
+			"notice that a [log] section has moved",
+			recorded.path, strerrordesc_np(errno));
 	}
 }

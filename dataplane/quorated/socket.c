@@ -7,9 +7,9 @@
  */
 #include "dataplane/quorated/commands.h"
 
+#include "dataplane/host/clock.h"
 #include "dataplane/lcore/environment.h"
 #include "dataplane/lcore/observe.h"
-#include "dataplane/quorated/internal.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -58,10 +58,11 @@ enum qr_error dp_command_open(struct dp_command_server *server, struct dp_proces
 {
 	int length;
 
-	*server = (struct dp_command_server){.process = process,
-					     .hosted = hosted,
-					     .opened_ns = dp_command_now(),
-					     .listener = -1};
+	*server = (struct dp_command_server){
+		.process = process, .hosted = hosted, .opened_ns = dp_time_now(), .listener = -1};
+	while (hosted != 0)
+		server->hosts[server->host_count++] =
+			dp_process_host(process, qr_nodes_take(&hosted));
 	for (unsigned i = 0; i < DP_COMMAND_CLIENTS_MAX; i++)
 		server->clients[i] = -1;
 	length = snprintf(server->path, sizeof(server->path), "%s/admin-%s.sock", run_dir,

@@ -101,11 +101,11 @@ static void put_group(struct rte_tel_data *groups, const struct wire_status_grou
 static void put_groups(struct rte_tel_data *core, struct dp_process *process, unsigned number)
 {
 	struct rte_tel_data *groups = open_dict(core, "groups");
-	struct wire_status_group status;
+	struct dp_group_view view;
 
 	for (uint32_t g = 0; groups != NULL && g < GROUPS_MAX; g++) {
-		if (dp_process_view_group(process, number, g, &status))
-			put_group(groups, &status);
+		if (dp_process_view_group(process, number, g, &view))
+			put_group(groups, &view.status);
 	}
 }
 

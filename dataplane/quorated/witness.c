@@ -15,6 +15,8 @@
  */
 #include "dataplane/quorated/witness.h"
 
+#include "dataplane/lcore/problem.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -122,19 +124,16 @@ static bool may_start_empty(const struct dp_config *config, struct dp_node_confi
 	if (!moved && !has_state)
 		return true;
 	if (partners_of(config, node->node) == 0) {
-		(void)fprintf(stderr,
-			      "quorated: node %u has run before, but %s holds no data: the others "
-			      "fill it. If the disk was merely not mounted, stop this node now, "
-			      "mount it and start again\n",
-			      node->node, node->data);
+		dp_warn("node %u has run before, but %s holds no data: the others "
+			"fill it. If the disk was merely not mounted, stop this node now, "
+			"mount it and start again",
+			node->node, node->data);
 		node->lost_data = true;
 		return true;
 	}
-	(void)fprintf(
-		stderr,
-		"quorated: node %u has run before, but %s holds no data: %s. Mount its disk, or "
+	dp_warn("node %u has run before, but %s holds no data: %s. Mount its disk, or "
 		"restore a backup, and start again. To start afresh without the old records, "
-		"stop its control daemon, and remove %s-control%s%s\n",
+		"stop its control daemon, and remove %s-control%s%s",
 		node->node, node->data,
 		moved ? "the directory was on another file system"
 		      : "only the state of its control daemon is left",
@@ -191,10 +190,8 @@ void dp_witness_record(const struct dp_config *config, qr_nodes nodes)
 			(void)unlink(witness.path);
 		} else if (strcmp(witness.recorded, witness.current) != 0 &&
 			   !dp_witness_save(witness.path, witness.current, true)) {
-			(void)fprintf(
-				stderr,
-				"quorated: %s cannot be written (%s), so a later start may not "
-				"notice that %s is not mounted\n",
+			dp_warn("%s cannot be written (%s), so a later start may not "
+				"notice that %s is not mounted",
 				witness.path, strerrordesc_np(errno), node->data);
 		}
 	}

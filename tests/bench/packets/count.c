@@ -75,7 +75,6 @@ static void await_links(void)
 static void start_nodes(void)
 {
 	struct store_problem problem;
-	struct dp_problem news;
 
 	for (uint32_t r = 0; r < process->runner_count; r++) {
 		if (dp_runner_start(&process->runners[r], process, &problem) != QR_OK)
@@ -83,7 +82,7 @@ static void start_nodes(void)
 	}
 	for (uint32_t turn = 0; turn < SETTLE_TURNS; turn++) {
 		(void)turn_nodes(dp_runner_turn);
-		(void)dp_process_watch_founding(process, &news);
+		(void)dp_process_watch_founding(process);
 		for (uint32_t step = 0; step < SETTLE_STEPS; step++)
 			(void)dp_clock_now();
 	}

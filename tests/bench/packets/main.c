@@ -137,7 +137,7 @@ int main(int argc, char **argv)
 	if (dp_process_start(run.process, &problem) != QR_OK)
 		errx(1, "%s", problem.text);
 	for (uint32_t ms = 0; ms < START_MAX_MS + 2 * number(argv[2]); ms += TEND_MS) {
-		(void)dp_process_watch_founding(run.process, &problem);
+		(void)dp_process_watch_founding(run.process);
 		(void)usleep(TEND_MS * 1000);
 	}
 	errx(1, "only %u of %u clients have a session", run.tally->sessions, run.load.clients);

@@ -58,15 +58,13 @@ static void where_this_process_may_not_run_is_found(void **state)
 	struct dp_cpus before;
 	struct dp_cpus after;
 	struct dp_cpus wanted;
-	uint16_t refused = 0;
 
 	(void)state;
 	dp_cpus_allowed(&before);
-	assert_false(dp_cpus_refused(&before, &refused));
-	wanted = before;
-	wanted.list[wanted.count++] = DP_CPUS_MAX - 1; /* no machine here has so many */
-	assert_true(dp_cpus_refused(&wanted, &refused));
-	assert_int_equal(refused, DP_CPUS_MAX - 1);
+	dp_cpus_reachable(&wanted);
+	for (uint32_t i = 0; i < before.count; i++)
+		assert_true(dp_cpus_has(&wanted, before.list[i]));
+	assert_false(dp_cpus_has(&wanted, DP_CPUS_MAX - 1)); /* no machine here has so many */
 	dp_cpus_allowed(&after);
 	assert_int_equal(after.count, before.count);
 	assert_memory_equal(after.list, before.list, before.count * sizeof(before.list[0]));

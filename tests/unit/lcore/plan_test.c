@@ -189,11 +189,14 @@ static void a_core_without_partitions_gets_one_window(void **state)
 static void a_budget_is_printed_with_its_total(void **state)
 {
 	char text[4096];
+	FILE *stream;
 
 	(void)state;
 	make(NODES "[log a]\n", 2);
 	dp_plan_budget(&plan, &budget);
-	assert_true(dp_budget_print(&budget, text, sizeof(text)) < sizeof(text));
+	stream = fmemopen(text, sizeof(text), "w");
+	dp_budget_print(&budget, stream);
+	assert_int_equal(fclose(stream), 0);
 	assert_non_null(strstr(text, "packet buffers"));
 	assert_non_null(strstr(text, "node 1 core 0: log windows (1)"));
 	assert_non_null(strstr(text, "total"));

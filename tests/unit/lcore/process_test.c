@@ -96,15 +96,15 @@ static qr_node agreed_leader(uint8_t core)
 	qr_node leader = 0;
 
 	for (unsigned number = 0; dp_process_view(process, number, &view); number++) {
-		struct wire_status_group group;
+		struct dp_group_view group;
 
 		if (view.core != core)
 			continue;
-		if (!dp_process_view_group(process, number, 0, &group) || group.leader == 0)
+		if (!dp_process_view_group(process, number, 0, &group) || group.status.leader == 0)
 			return 0;
-		if (leader != 0 && group.leader != leader)
+		if (leader != 0 && group.status.leader != leader)
 			return 0;
-		leader = group.leader;
+		leader = group.status.leader;
 	}
 	return leader;
 }
@@ -165,12 +165,12 @@ static bool is_replaced(void)
 	struct dp_core_view view;
 
 	for (unsigned number = 0; dp_process_view(process, number, &view); number++) {
-		struct wire_status_group group;
+		struct dp_group_view group;
 
 		if (view.core != 0 || view.node == cut_off)
 			continue;
-		if (!dp_process_view_group(process, number, 0, &group) || group.leader == 0 ||
-		    group.leader == cut_off)
+		if (!dp_process_view_group(process, number, 0, &group) ||
+		    group.status.leader == 0 || group.status.leader == cut_off)
 			return false;
 	}
 	return true;
@@ -184,11 +184,10 @@ static void a_leader_whose_links_are_down_is_replaced(void **state)
 	assert_true(wait_until(is_led));
 	cut_off = agreed_leader(0);
 	others = ALL_NODES & ~qr_nodes_of(cut_off);
-	assert_int_equal(dp_process_set_links(process, 9, 0), QR_NOT_FOUND);
-	assert_int_equal(dp_process_set_links(process, cut_off, others), QR_OK);
-	assert_int_equal(dp_process_links(process, cut_off), others);
+	dp_host_set_links(dp_process_host(process, cut_off), others);
+	assert_int_equal(dp_host_links(dp_process_host(process, cut_off)), others);
 	assert_true(wait_until(is_replaced));
-	assert_int_equal(dp_process_set_links(process, cut_off, 0), QR_OK);
+	dp_host_set_links(dp_process_host(process, cut_off), 0);
 	assert_true(wait_until(is_led));
 }
 
@@ -196,8 +195,8 @@ static void publishing_often_disturbs_nobody(void **state)
 {
 	(void)state;
 	for (unsigned i = 0; i < 1000; i++)
-		assert_int_equal(dp_process_set_links(process, 1, i % 2 == 0 ? 4 : 0), QR_OK);
-	assert_int_equal(dp_process_set_links(process, 1, 0), QR_OK);
+		dp_host_set_links(dp_process_host(process, 1), i % 2 == 0 ? 4 : 0);
+	dp_host_set_links(dp_process_host(process, 1), 0);
 	assert_true(wait_until(is_led));
 }
 
@@ -205,7 +204,7 @@ static bool scrub_runs(void)
 {
 	bool runs;
 
-	(void)dp_process_scrub_of(process, 2, &runs);
+	(void)dp_host_scrub_of(dp_process_host(process, 2), &runs);
 	return runs;
 }
 
@@ -217,10 +216,10 @@ static bool scrub_has_ended(void)
 /** Whoever was cut off may know its leader before it has anything of its log. */
 static bool all_have_entries(void)
 {
-	struct wire_status_group group;
+	struct dp_group_view group;
 
 	for (unsigned number = 0; dp_process_view_group(process, number, 0, &group); number++) {
-		if (group.commit == 0)
+		if (group.status.commit == 0)
 			return false;
 	}
 	return true;
@@ -229,33 +228,32 @@ static bool all_have_entries(void)
 /* Its state crosses threads twice: the request by RCU, what was seen by sequence locks. */
 static void a_scrub_reads_all_cores_of_its_node(void **state)
 {
-	struct dp_scrub_view view;
+	struct dp_group_view view;
 	struct dp_core_view core;
 	unsigned logs = 0;
 	uint64_t pass;
-	bool joined;
 	bool runs;
 
 	(void)state;
-	assert_int_equal(dp_process_scrub(process, 9, 0, &joined), QR_NOT_FOUND);
 	assert_true(wait_until(all_have_entries));
 	for (unsigned round = 0; round < 2; round++) {
-		pass = dp_process_scrub_of(process, 2, &runs).pass;
+		pass = dp_host_scrub_of(dp_process_host(process, 2), &runs).pass;
 		assert_false(runs);
-		assert_int_equal(dp_process_scrub(process, 2, 1 << 20, &joined), QR_OK);
-		assert_false(joined);
-		assert_true(dp_process_scrub_of(process, 2, &runs).pass != pass);
+		assert_true(dp_host_scrub(dp_process_host(process, 2), 1 << 20));
+		assert_true(dp_host_scrub_of(dp_process_host(process, 2), &runs).pass != pass);
 		assert_true(wait_until(scrub_has_ended));
 	}
-	pass = dp_process_scrub_of(process, 2, &runs).pass;
+	pass = dp_host_scrub_of(dp_process_host(process, 2), &runs).pass;
 	for (unsigned number = 0; dp_process_view(process, number, &core); number++) {
-		assert_true(dp_process_view_scrub(process, number, 0, &view));
-		assert_false(dp_process_view_scrub(process, number, 1, &view));
-		assert_string_equal(view.name, "events");
-		assert_int_equal(view.seen.pass, core.node == 2 ? pass : 0);
-		assert_int_equal(view.seen.state, core.node == 2 ? DP_SCRUB_DONE : DP_SCRUB_WAITS);
-		assert_int_equal(view.seen.passed_bytes, view.seen.total_bytes);
-		logs += core.node == 2 && view.seen.verified_bytes > 0;
+		assert_true(dp_process_view_group(process, number, 0, &view));
+		assert_false(dp_process_view_group(process, number, 1, &view));
+		assert_string_equal(
+			dp_host_group(dp_process_host(process, core.node), view.status.group)->name,
+			"events");
+		assert_int_equal(view.scrub.pass, core.node == 2 ? pass : 0);
+		assert_int_equal(view.scrub.state, core.node == 2 ? DP_SCRUB_DONE : DP_SCRUB_WAITS);
+		assert_int_equal(view.scrub.passed_bytes, view.scrub.total_bytes);
+		logs += core.node == 2 && view.scrub.verified_bytes > 0;
 	}
 	assert_int_equal(logs, 2);
 }
@@ -263,18 +261,17 @@ static void a_scrub_reads_all_cores_of_its_node(void **state)
 static void links_and_scrubs_do_not_forget_each_other(void **state)
 {
 	uint64_t pass;
-	bool joined;
 	bool runs;
 
 	(void)state;
-	assert_int_equal(dp_process_scrub(process, 2, 0, &joined), QR_OK);
-	pass = dp_process_scrub_of(process, 2, &runs).pass;
-	assert_int_equal(dp_process_set_links(process, 2, qr_nodes_of(1)), QR_OK);
-	assert_int_equal(dp_process_scrub_of(process, 2, &runs).pass, pass);
+	assert_true(dp_host_scrub(dp_process_host(process, 2), 0));
+	pass = dp_host_scrub_of(dp_process_host(process, 2), &runs).pass;
+	dp_host_set_links(dp_process_host(process, 2), qr_nodes_of(1));
+	assert_int_equal(dp_host_scrub_of(dp_process_host(process, 2), &runs).pass, pass);
 	assert_true(wait_until(scrub_has_ended));
-	assert_int_equal(dp_process_scrub(process, 2, 0, &joined), QR_OK);
-	assert_int_equal(dp_process_links(process, 2), qr_nodes_of(1));
-	assert_int_equal(dp_process_set_links(process, 2, 0), QR_OK);
+	assert_true(dp_host_scrub(dp_process_host(process, 2), 0));
+	assert_int_equal(dp_host_links(dp_process_host(process, 2)), qr_nodes_of(1));
+	dp_host_set_links(dp_process_host(process, 2), 0);
 	assert_true(wait_until(scrub_has_ended));
 }
 
@@ -283,12 +280,12 @@ static void ports_are_seen(void **state)
 	struct dp_port_view view;
 
 	(void)state;
-	assert_true(dp_process_view_port(process, 2, 0, &view));
-	assert_true(dp_process_view_port(process, 2, 1, &view));
+	assert_true(dp_host_view_port(dp_process_host(process, 2), 0, &view));
+	assert_true(dp_host_view_port(dp_process_host(process, 2), 1, &view));
 	assert_true(view.is_up);
 	assert_true(view.stats.rx_frames > 0);
-	assert_false(dp_process_view_port(process, 2, 2, &view));
-	assert_false(dp_process_view_port(process, 9, 0, &view));
+	assert_false(dp_host_view_port(dp_process_host(process, 2), 2, &view));
+	assert_null(dp_process_host(process, 9));
 }
 
 static void the_loops_measure_what_they_do(void **state)
@@ -298,15 +295,15 @@ static void the_loops_measure_what_they_do(void **state)
 	(void)state;
 	for (unsigned number = 0; dp_process_view(process, number, &view); number++) {
 		const struct qr_histogram *writes = view.device_writes;
-		struct dp_group_use use;
+		struct dp_group_view group;
 
 		assert_true(view.counters.busy_ns > 0);
 		assert_true(__atomic_load_n(&writes->count, __ATOMIC_RELAXED) > 0);
 		assert_true(__atomic_load_n(&writes->max_ns, __ATOMIC_RELAXED) < PATIENCE_NS);
-		assert_true(dp_process_view_use(process, number, 0, &use));
-		assert_int_equal(use.window_bytes, 512 << 10);
-		assert_true(use.used_bytes <= use.window_bytes);
-		assert_false(dp_process_view_use(process, number, view.place_count, &use));
+		assert_true(dp_process_view_group(process, number, 0, &group));
+		assert_int_equal(group.use.window_bytes, 512 << 10);
+		assert_true(group.use.used_bytes <= group.use.window_bytes);
+		assert_false(dp_process_view_group(process, number, view.place_count, &group));
 	}
 }
 
