@@ -46,11 +46,11 @@ static bool next_seen(const struct dp_host *host, uint32_t *position, struct see
 	for (uint32_t at = 0, c = 0; c < host->process->config.cores; c++) {
 		const struct dp_runner *runner = &host->runners[c];
 
-		for (uint32_t g = 0; g < dp_runner_places(runner); g++, at++) {
+		for (uint32_t g = 0; g < dp_views_count(&runner->views); g++, at++) {
 			struct dp_group_view view;
 
-			if (at < *position || !dp_seqlock_read(&runner->views[g], &view) ||
-			    view.vacant || !is_as_configured(host, view.status.group))
+			if (at < *position || !dp_views_read(&runner->views, g, &view) ||
+			    !is_as_configured(host, view.status.group))
 				continue;
 			*position = at + 1;
 			*ret_seen = (struct seen){dp_host_group(host, view.status.group),

@@ -106,8 +106,6 @@ enum qr_error dp_host_open_layout(struct dp_host *host, struct dp_problem *probl
 	if (layout == NULL || layout->inbox == NULL || layout->text == NULL)
 		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
 	host->published->layout = &layout->published[0];
-	for (uint8_t c = 0; c < host->process->config.cores; c++)
-		host->runners[c].wake_fd = host->process->wake_fd;
 	return QR_OK;
 }
 
@@ -184,7 +182,7 @@ void dp_runner_pass_layout(struct dp_runner *runner)
 		return;
 	/* Release: the inbox and `fetched` are complete. Pairs with dp_process_learn_layouts. */
 	__atomic_store_n(&runner->layouts_fetched, fetched->count, __ATOMIC_RELEASE);
-	(void)eventfd_write(runner->wake_fd, 1);
+	(void)eventfd_write(runner->host->process->wake_fd, 1);
 }
 
 int dp_process_wake_fd(const struct dp_process *process)

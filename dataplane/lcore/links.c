@@ -10,6 +10,9 @@
  */
 #include "dataplane/lcore/internal.h"
 
+#include <rte_errno.h>
+#include <rte_ring.h>
+
 #define PROBLEM_BYTES sizeof(((struct dp_problem *)NULL)->text)
 #define MEMIF_NETWORK_BITS 30
 
@@ -26,7 +29,7 @@ static struct dp_port_common common_of(const struct dp_host *host, uint16_t udp_
 				       uint32_t datagram_bytes)
 {
 	return (struct dp_port_common){
-		.number = (uint8_t)host->port_count,
+		.number = (uint8_t)host->links.port_count,
 		.cores = host->process->config.cores,
 		.udp_base = udp_base,
 		.pool = host->process->pool,
@@ -44,10 +47,11 @@ static enum qr_error open_host(struct dp_host *host, struct dp_problem *problem)
 	};
 	enum qr_error error;
 
-	QR_ASSERT(host->port_count == DP_HOST_PORT_NUMBER);
-	error = dp_host_open(&config, &host->ports[host->port_count], problem->text, PROBLEM_BYTES);
+	QR_ASSERT(host->links.port_count == DP_HOST_PORT_NUMBER);
+	error = dp_host_open(&config, &host->links.ports[host->links.port_count], problem->text,
+			     PROBLEM_BYTES);
 
-	host->port_count += error == QR_OK;
+	host->links.port_count += error == QR_OK;
 	return error;
 }
 
@@ -56,7 +60,7 @@ static enum qr_error open_ring(struct dp_host *host, struct dp_problem *problem)
 	const struct dp_config *config = &host->process->config;
 	struct dp_port_common common = common_of(host, 0, host->process->plan.peer_datagram_bytes);
 	enum qr_error error = dp_ring_open(host->process->fabric, host->node, &common,
-					   &host->ports[host->port_count]);
+					   &host->links.ports[host->links.port_count]);
 
 	if (error != QR_OK) {
 		return dp_refuse(problem, error, "node %u: the in-process link failed: %s",
@@ -66,11 +70,11 @@ static enum qr_error open_ring(struct dp_host *host, struct dp_problem *problem)
 		qr_node peer = config->nodes[i].node;
 
 		if (!dp_plan_is_by_host(&host->process->plan, &config->nodes[i])) {
-			host->routes[peer] = (struct dp_route){.port = (uint8_t)host->port_count,
-							       .ip = qr_ip_of_v4(peer)};
+			host->links.routes[peer] = (struct dp_route){
+				.port = (uint8_t)host->links.port_count, .ip = qr_ip_of_v4(peer)};
 		}
 	}
-	host->port_count++;
+	host->links.port_count++;
 	return QR_OK;
 }
 
@@ -78,21 +82,21 @@ static enum qr_error open_ring(struct dp_host *host, struct dp_problem *problem)
 static enum qr_error open_ether(struct dp_host *host, const struct dp_vdev_config *vdev,
 				struct dp_ether_config *ether, struct dp_problem *problem)
 {
-	uint32_t at = host->port_count;
+	uint32_t at = host->links.port_count;
 	enum qr_error error = QR_OK;
 
 	if (ether->members[0] == NULL) /* a bond opens its members itself */
-		error = dp_vdev_open(vdev, &host->vdevs[at], problem->text, PROBLEM_BYTES);
+		error = dp_vdev_open(vdev, &host->links.vdevs[at], problem->text, PROBLEM_BYTES);
 	if (error != QR_OK)
 		return error;
-	ether->vdev = host->vdevs[at];
-	error = dp_ether_open(ether, &host->ports[at], problem->text, PROBLEM_BYTES);
+	ether->vdev = host->links.vdevs[at];
+	error = dp_ether_open(ether, &host->links.ports[at], problem->text, PROBLEM_BYTES);
 	if (error == QR_OK) {
-		host->port_count++;
+		host->links.port_count++;
 		return QR_OK;
 	}
-	dp_vdev_close(host->vdevs[at]);
-	host->vdevs[at] = NULL;
+	dp_vdev_close(host->links.vdevs[at]);
+	host->links.vdevs[at] = NULL;
 	return error;
 }
 
@@ -116,8 +120,8 @@ static enum qr_error open_memif(struct dp_host *host, qr_node peer, struct dp_pr
 		.peer_count = 1,
 	};
 
-	host->routes[peer] = (struct dp_route){
-		.port = (uint8_t)host->port_count,
+	host->links.routes[peer] = (struct dp_route){
+		.port = (uint8_t)host->links.port_count,
 		.udp_base = udp_base,
 		.ip = peer_ip,
 	};
@@ -150,10 +154,11 @@ static enum qr_error open_card(struct dp_host *host, struct dp_problem *problem)
 	if (card->port == host->process->config.peer_port)
 		return QR_OK; /* they share the peers' */
 	common = common_of(host, card->port, card->datagram_max);
-	QR_ASSERT(host->port_count == DP_CARD_PORT_NUMBER);
-	error = dp_ether_serve(host->ports[DP_DEVICE_PORT_NUMBER], &common,
-			       &host->ports[DP_CARD_PORT_NUMBER], problem->text, PROBLEM_BYTES);
-	host->port_count += error == QR_OK;
+	QR_ASSERT(host->links.port_count == DP_CARD_PORT_NUMBER);
+	error = dp_ether_serve(host->links.ports[DP_DEVICE_PORT_NUMBER], &common,
+			       &host->links.ports[DP_CARD_PORT_NUMBER], problem->text,
+			       PROBLEM_BYTES);
+	host->links.port_count += error == QR_OK;
 	return error;
 }
 
@@ -186,8 +191,8 @@ static enum qr_error open_device(struct dp_host *host, struct dp_problem *proble
 	};
 	enum qr_error error;
 
-	QR_ASSERT(host->port_count == DP_DEVICE_PORT_NUMBER);
-	host->card_peer_port = config->peer_port;
+	QR_ASSERT(host->links.port_count == DP_DEVICE_PORT_NUMBER);
+	host->links.card_peer_port = config->peer_port;
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		if (config->nodes[i].node != host->node)
 			peers[ether.peer_count++] = config->nodes[i].ip;
@@ -203,20 +208,46 @@ void dp_host_route(struct dp_host *host, qr_node peer)
 	if (node == NULL)
 		return;
 	if (dp_plan_is_by_host(&host->process->plan, node)) {
-		host->routes[peer] = (struct dp_route){.port = DP_HOST_PORT_NUMBER,
-						       .udp_base = node->host_port,
-						       .ip = node->host_ip};
+		host->links.routes[peer] = (struct dp_route){.port = DP_HOST_PORT_NUMBER,
+							     .udp_base = node->host_port,
+							     .ip = node->host_ip};
 	} else if (host->process->plan.link > DP_LINK_HOST) {
-		host->routes[peer] = (struct dp_route){.port = DP_DEVICE_PORT_NUMBER,
-						       .udp_base = host->process->config.peer_port,
-						       .ip = node->ip};
+		host->links.routes[peer] =
+			(struct dp_route){.port = DP_DEVICE_PORT_NUMBER,
+					  .udp_base = host->process->config.peer_port,
+					  .ip = node->ip};
 	}
+}
+
+/** One ring for each pair of cores, in each direction. */
+static enum qr_error open_inboxes(struct dp_host *host, struct dp_problem *problem)
+{
+	for (uint8_t to = 0; to < host->process->config.cores; to++) {
+		for (uint8_t from = 0; from < host->process->config.cores; from++) {
+			struct rte_ring **inbox = &host->links.inboxes[to][from];
+			char name[RTE_RING_NAMESIZE];
+
+			if (from == to)
+				continue;
+			(void)snprintf(name, sizeof(name), "over_%u_%u_%u", host->node, from, to);
+			*inbox = rte_ring_create(name, DP_HANDOVER_SIZE, SOCKET_ID_ANY,
+						 RING_F_SP_ENQ | RING_F_SC_DEQ);
+			if (*inbox == NULL) {
+				return dp_refuse(problem, QR_NO_MEMORY,
+						 "no memory for the hand-over rings (%s)",
+						 rte_strerror(rte_errno));
+			}
+		}
+	}
+	return QR_OK;
 }
 
 enum qr_error dp_host_open_ports(struct dp_host *host, struct dp_problem *problem)
 {
 	enum qr_error error = open_host(host, problem);
 
+	if (error == QR_OK)
+		error = open_inboxes(host, problem);
 	if (error != QR_OK)
 		return error;
 	for (uint32_t i = 0; i < host->process->config.node_count; i++)
@@ -236,38 +267,10 @@ enum qr_error dp_host_open_ports(struct dp_host *host, struct dp_problem *proble
 	return open_device(host, problem);
 }
 
-/** Whether a hint of a port is about the node at the end of this route. */
-static bool leads_to(const struct dp_route *route, const struct dp_address *gone, uint8_t core)
-{
-	return route->port == gone->port &&
-	       (gone->udp == 0 ||
-		(gone->udp == route->udp_base + core && qr_ip_is_same(route->ip, gone->ip)));
-}
-
-bool dp_runner_tell_gone(struct dp_runner *runner, qr_ns now_ns)
-{
-	const struct dp_host *host = runner->host;
-	struct dp_address gone;
-	bool any = false;
-
-	for (uint32_t p = 0; p < host->port_count; p++) {
-		while (dp_port_take_gone(host->ports[p], runner->number, &gone)) {
-			for (qr_nodes peers = dp_core_peers(runner->core); peers != 0;) {
-				qr_node peer = qr_nodes_take(&peers);
-
-				if (leads_to(&host->routes[peer], &gone, runner->number))
-					dp_core_peer_gone(runner->core, peer, now_ns);
-			}
-			any = true;
-		}
-	}
-	return any;
-}
-
 bool dp_process_needs_successor(const struct dp_process *process, bool is_supervised)
 {
 	for (uint32_t h = 0; h < process->host_count; h++) {
-		const struct dp_port *port = process->hosts[h].ports[DP_DEVICE_PORT_NUMBER];
+		const struct dp_port *port = process->hosts[h].links.ports[DP_DEVICE_PORT_NUMBER];
 
 		if (port != NULL && dp_port_needs_new_process(port) &&
 		    (is_supervised || dp_port_state(port) >= DP_PORT_RESETTING))
@@ -276,14 +279,15 @@ bool dp_process_needs_successor(const struct dp_process *process, bool is_superv
 	return process->has_moved;
 }
 
+/* The hand-over rings go with DPDK's memory, like the pool whose buffers they hold. */
 void dp_host_close_ports(struct dp_host *host)
 {
-	while (host->port_count > 0) {
-		uint32_t at = --host->port_count;
+	while (host->links.port_count > 0) {
+		uint32_t at = --host->links.port_count;
 
-		dp_port_close(host->ports[at]);
-		dp_vdev_close(host->vdevs[at]);
-		host->ports[at] = NULL;
-		host->vdevs[at] = NULL;
+		dp_port_close(host->links.ports[at]);
+		dp_vdev_close(host->links.vdevs[at]);
+		host->links.ports[at] = NULL;
+		host->links.vdevs[at] = NULL;
 	}
 }

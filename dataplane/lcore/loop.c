@@ -28,7 +28,7 @@ static uint32_t count_descriptors(const struct dp_lcore *lcore)
 	uint32_t count = 0;
 
 	for (uint32_t r = 0; r < lcore->runner_count; r++)
-		count += lcore->runners[r]->host->port_count + 1;
+		count += lcore->runners[r]->host->links.port_count + 1;
 	return count;
 }
 
@@ -52,12 +52,12 @@ static bool await(struct dp_lcore *lcore, bool is_wanted)
 	for (uint32_t r = 0; r < lcore->runner_count; r++) {
 		const struct dp_runner *runner = lcore->runners[r];
 
-		add_descriptor(lcore, store_io_event_fd(runner->io));
-		for (uint32_t p = 0; p < runner->host->port_count; p++) {
+		add_descriptor(lcore, store_io_event_fd(runner->disk.io));
+		for (uint32_t p = 0; p < runner->host->links.port_count; p++) {
 			int fd = -1;
 
-			if (runner->number < dp_port_queues(runner->host->ports[p])) {
-				fd = dp_port_await(runner->host->ports[p], runner->number,
+			if (runner->number < dp_port_queues(runner->host->links.ports[p])) {
+				fd = dp_port_await(runner->host->links.ports[p], runner->number,
 						   is_wanted);
 			}
 			add_descriptor(lcore, fd);
@@ -101,8 +101,7 @@ static enum qr_error start(struct dp_lcore *lcore)
 	(void)prctl(PR_SET_TIMERSLACK, TIMER_SLACK_NS);
 	dp_time_slice_shorten();
 	for (uint32_t r = 0; r < lcore->runner_count; r++) {
-		enum qr_error error =
-			dp_runner_start(lcore->runners[r], process, &lcore->start_problem);
+		enum qr_error error = dp_runner_start(lcore->runners[r], &lcore->start_problem);
 
 		if (error != QR_OK)
 			return error;
@@ -123,7 +122,7 @@ static void end(struct dp_lcore *lcore)
 
 static bool is_finished(const struct dp_runner *runner)
 {
-	return dp_core_is_stopped(runner->core) && runner->pending_count == 0;
+	return dp_core_is_stopped(runner->core) && runner->disk.pending_count == 0;
 }
 
 /** @return whether the thread can leave. */
@@ -134,11 +133,11 @@ static bool stop_runners(struct dp_lcore *lcore)
 	for (uint32_t r = 0; r < lcore->runner_count; r++) {
 		struct dp_runner *runner = lcore->runners[r];
 
-		if (!runner->told_to_stop) {
-			runner->told_to_stop = true;
+		if (runner->life == DP_RUNNER_RUNS) {
+			runner->life = DP_RUNNER_STOPS;
 			dp_core_stop(runner->core);
-		} else if (!runner->stopped && is_finished(runner)) {
-			runner->stopped = true;
+		} else if (runner->life == DP_RUNNER_STOPS && is_finished(runner)) {
+			runner->life = DP_RUNNER_STOPPED;
 			(void)__atomic_add_fetch(&process->stopped_runners, 1, __ATOMIC_RELAXED);
 		}
 	}
@@ -174,8 +173,8 @@ static void sleep_at_most(struct dp_lcore *lcore, qr_ns sleep_ns)
 		qr_ns now_ns = dp_clock_now();
 
 		for (uint32_t r = 0; r < lcore->runner_count; r++) {
-			memset(lcore->runners[r]->host_poll_at_ns, 0,
-			       sizeof(lcore->runners[r]->host_poll_at_ns));
+			memset(lcore->runners[r]->traffic.poll_at_ns, 0,
+			       sizeof(lcore->runners[r]->traffic.poll_at_ns));
 			dp_core_wake(lcore->runners[r]->core, now_ns);
 		}
 	}
@@ -188,7 +187,7 @@ static bool may_sleep(struct dp_lcore *lcore)
 	bool was_woken = lcore->idler.is_woken;
 
 	for (uint32_t r = 0; r < lcore->runner_count; r++) {
-		if (!store_io_await(lcore->runners[r]->io))
+		if (!store_io_await(lcore->runners[r]->disk.io))
 			return false;
 	}
 	if (!can_be_woken(lcore))
@@ -236,10 +235,10 @@ static void go_on(struct dp_lcore *lcore, qr_ns now_ns)
 	for (uint32_t r = 0; r < lcore->runner_count; r++) {
 		const struct dp_runner *runner = lcore->runners[r];
 
-		idler->awaits_write |= runner->durable_writes != 0;
-		idler->expects_wait |=
-			dp_core_is_paced(runner->core) ||
-			(runner->durable_writes != 0 && runner->write_ns > DP_IDLE_SLOW_WRITE_NS);
+		idler->awaits_write |= runner->disk.durable_writes != 0;
+		idler->expects_wait |= dp_core_is_paced(runner->core) ||
+				       (runner->disk.durable_writes != 0 &&
+					runner->disk.write_ns > DP_IDLE_SLOW_WRITE_NS);
 	}
 	if (idler->is_woken)
 		idler->is_woken = await(lcore, false);
@@ -259,10 +258,8 @@ static bool turn(struct dp_lcore *lcore, qr_ns now_ns)
 
 		if (dp_runner_turn(lcore->runners[r], now_ns, random)) {
 			qr_ns end_ns = dp_clock_now();
-			uint64_t *busy_ns = &lcore->runners[r]->counters.busy_ns;
 
-			/* One writer; others read it relaxed. */
-			__atomic_store_n(busy_ns, *busy_ns + end_ns - now_ns, __ATOMIC_RELAXED);
+			dp_count(&lcore->runners[r]->counters.busy_ns, end_ns - now_ns);
 			busy = true;
 			now_ns = end_ns;
 		}

@@ -1,10 +1,10 @@
 # Replication cores: poll loop, memory, idle policy.
 
 qr_lcore_sources = files(
-  'attach.c',
   'budget.c',
   'cgroup.c',
   'cpus.c',
+  'disk.c',
   'environment.c',
   'founding.c',
   'handover.c',
@@ -31,4 +31,6 @@ qr_lcore_sources = files(
   'security.c',
   'seqlock.c',
   'support.c',
+  'traffic.c',
+  'views.c',
 )

@@ -1,6 +1,6 @@
 /*
- * Tells each core the state of its node's card, passes the core's suspicion on to the port, and
- * words the changes for the node's log. A crash loses memory only.
+ * Tells each core the state of its node's card, and passes the core's suspicion on to the port.
+ * A crash loses memory only.
  */
 #include "dataplane/lcore/internal.h"
 #include "dataplane/node/cluster/contact.h"
@@ -22,7 +22,7 @@ static void check_card(struct dp_runner *runner, struct dp_port *port)
 		.queues = dp_port_queues(port),
 		.prefix_bits = host->config->prefix_bits,
 		.vlan = host->config->vlan,
-		.peer_port = host->card_peer_port,
+		.peer_port = host->links.card_peer_port,
 		.ip = host->config->ip,
 		.gateway = host->config->gateway,
 		.handed_over = runner->counters.handed_over,
@@ -36,7 +36,7 @@ static void check_card(struct dp_runner *runner, struct dp_port *port)
 	for (qr_nodes peers = dp_core_peers(runner->core); peers != 0;) {
 		qr_node peer = qr_nodes_take(&peers);
 
-		if (dp_ether_is_resolved(port, host->routes[peer].ip))
+		if (dp_ether_is_resolved(port, host->links.routes[peer].ip))
 			card.resolved |= qr_nodes_of(peer);
 	}
 	if (dp_core_check_card(runner->core, &card))
@@ -45,10 +45,10 @@ static void check_card(struct dp_runner *runner, struct dp_port *port)
 
 void dp_runner_check_network(struct dp_runner *runner, qr_ns now_ns)
 {
-	if (now_ns < runner->network_at_ns)
+	if (now_ns < runner->network.look_at_ns)
 		return;
-	runner->network_at_ns = now_ns + CHECK_NS;
-	if (runner->host->card_peer_port != 0)
-		check_card(runner, runner->host->ports[DP_DEVICE_PORT_NUMBER]);
-	__atomic_store_n(&runner->network, dp_core_network(runner->core), __ATOMIC_RELAXED);
+	runner->network.look_at_ns = now_ns + CHECK_NS;
+	if (runner->host->links.card_peer_port != 0)
+		check_card(runner, runner->host->links.ports[DP_DEVICE_PORT_NUMBER]);
+	__atomic_store_n(&runner->network.state, dp_core_network(runner->core), __ATOMIC_RELAXED);
 }

@@ -12,9 +12,6 @@
 #include "dataplane/lcore/history.h"
 #include "dataplane/lcore/support.h"
 
-#include <rte_errno.h>
-#include <rte_malloc.h>
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -102,6 +99,28 @@ static void share_caches(struct dp_host *host)
 	memcpy(qr_arena_take(arena, sizeof(id), sizeof(id)), &host->shared.id, sizeof(id));
 }
 
+/** Give each part of the runner what it may touch. Returns false without memory. */
+static bool connect_parts(struct dp_runner *runner, uint32_t places)
+{
+	const struct dp_process *process = runner->host->process;
+
+	runner->traffic = (struct dp_traffic){.core = runner->core,
+					      .links = &runner->host->links,
+					      .counters = &runner->counters,
+					      .pool = process->pool,
+					      .number = runner->number,
+					      .cores = process->config.cores,
+					      .datagram_bytes = process->plan.datagram_bytes};
+	runner->disk = (struct dp_disk){.core = runner->core,
+					.counters = &runner->counters,
+					.number = runner->number,
+					.cores = process->config.cores,
+					.attached = calloc(places + 1, sizeof(qr_group))};
+	runner->views = (struct dp_views){.core = runner->core,
+					  .groups = calloc(places, sizeof(struct dp_seqlock))};
+	return runner->disk.attached != NULL && runner->views.groups != NULL;
+}
+
 static enum qr_error build_core(struct dp_host *host, struct dp_runner *runner,
 				struct dp_problem *problem)
 {
@@ -128,7 +147,7 @@ static enum qr_error build_core(struct dp_host *host, struct dp_runner *runner,
 	/* One share is for each core that is not built yet, and one for everything else. */
 	fit_address_space(&config,
 			  (uint32_t)qr_later(expected, dp_host_count_hosted(host, runner->number)),
-			  runner->cores - runner->number + 1u);
+			  plan->config->cores - runner->number + 1u);
 	fit_address_space(&config, expected, 1);
 	bytes = dp_plan_core_bytes(&config, &sparse_bytes);
 	if (dp_memory_map(bytes, &runner->memory) != QR_OK ||
@@ -149,36 +168,13 @@ static enum qr_error build_core(struct dp_host *host, struct dp_runner *runner,
 	runner->core = dp_core_create(&runner->arena, &config, dp_clock_now());
 	seal_wipe(&config.entropy, sizeof(config.entropy));
 	qr_arena_seal(&runner->arena);
-	runner->views = calloc(config.places, sizeof(*runner->views));
-	runner->attached = calloc(config.places + 1, sizeof(*runner->attached));
-	if (runner->views == NULL || runner->attached == NULL)
+	if (!connect_parts(runner, config.places))
 		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
-	return QR_OK;
-}
-
-static enum qr_error build_inboxes(struct dp_runner *runner, struct dp_problem *problem)
-{
-	for (uint8_t from = 0; from < runner->cores; from++) {
-		char name[RTE_RING_NAMESIZE];
-
-		if (from == runner->number)
-			continue;
-		(void)snprintf(name, sizeof(name), "over_%u_%u_%u", runner->host->node, from,
-			       runner->number);
-		runner->inboxes[from] = rte_ring_create(name, DP_HANDOVER_SIZE, SOCKET_ID_ANY,
-							RING_F_SP_ENQ | RING_F_SC_DEQ);
-		if (runner->inboxes[from] == NULL) {
-			return dp_refuse(problem, QR_NO_MEMORY,
-					 "no memory for the hand-over rings (%s)",
-					 rte_strerror(rte_errno));
-		}
-	}
 	return QR_OK;
 }
 
 enum qr_error dp_host_build(struct dp_host *host, struct dp_problem *problem)
 {
-	const struct dp_plan *plan = &host->process->plan;
 	enum qr_error begun = dp_host_begin(host, 0, problem);
 
 	host->published = &host->versions[0];
@@ -197,12 +193,7 @@ enum qr_error dp_host_build(struct dp_host *host, struct dp_problem *problem)
 
 		runner->host = host;
 		runner->number = c;
-		runner->cores = host->process->config.cores;
-		runner->pool = host->process->pool;
-		runner->datagram_bytes = plan->datagram_bytes;
 		error = build_core(host, runner, problem);
-		if (error == QR_OK)
-			error = build_inboxes(runner, problem);
 		if (error != QR_OK)
 			return error;
 	}
@@ -216,29 +207,15 @@ enum qr_error dp_host_build(struct dp_host *host, struct dp_problem *problem)
 			       problem);
 }
 
-static void drain_inbox(struct rte_ring *inbox)
-{
-	void *mbuf;
-
-	while (rte_ring_sc_dequeue(inbox, &mbuf) == 0)
-		rte_pktmbuf_free(mbuf);
-}
-
 void dp_host_close(struct dp_host *host)
 {
 	for (uint8_t c = 0; host->runners != NULL && c < host->process->config.cores; c++) {
 		struct dp_runner *runner = &host->runners[c];
 
-		for (uint8_t from = 0; from < runner->cores; from++) {
-			if (runner->inboxes[from] == NULL)
-				continue;
-			drain_inbox(runner->inboxes[from]);
-			rte_ring_free(runner->inboxes[from]);
-		}
-		if (runner->journal.fd != 0)
-			(void)close(runner->journal.fd);
-		free(runner->views);
-		free(runner->attached);
+		if (runner->disk.journal.fd != 0)
+			(void)close(runner->disk.journal.fd);
+		free(runner->views.groups);
+		free(runner->disk.attached);
 		dp_memory_unmap(&runner->memory);
 		dp_memory_unmap(&runner->sparse);
 	}

@@ -33,11 +33,11 @@ static const struct {
 
 static void print_network(struct dp_runner *runner)
 {
-	uint32_t state = __atomic_load_n(&runner->network, __ATOMIC_RELAXED);
+	uint32_t state = __atomic_load_n(&runner->network.state, __ATOMIC_RELAXED);
 
-	if (state == runner->logged_network)
+	if (state == runner->network.logged)
 		return;
-	runner->logged_network = state;
+	runner->network.logged = state;
 	dp_warn("node %u (core %u) %s%s", runner->host->node, runner->number,
 		wire_network_texts[state],
 		state == WIRE_NETWORK_UP ? " any more" : "; run 'quorate doctor --network'");

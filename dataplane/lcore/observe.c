@@ -33,18 +33,18 @@ bool dp_process_view(struct dp_process *process, unsigned number, struct dp_core
 	*ret_view = (struct dp_core_view){
 		.node = runner->host->node,
 		.core = runner->number,
-		.group_count = __atomic_load_n(&runner->attached_count, __ATOMIC_RELAXED),
+		.group_count = __atomic_load_n(&runner->disk.attached_count, __ATOMIC_RELAXED),
 		.lcore = lcore_of(process, runner),
-		.place_count = dp_runner_places(runner),
+		.place_count = dp_views_count(&runner->views),
 		.recovered = __atomic_load_n(&runner->recovered, __ATOMIC_ACQUIRE),
 		.is_slow = __atomic_load_n(&runner->is_slow, __ATOMIC_RELAXED),
-		.conditions = dp_load(&runner->conditions),
-		.ready_segments = __atomic_load_n(&runner->ready_segments, __ATOMIC_RELAXED),
-		.dropped_segments = dp_load(&runner->dropped_segments),
+		.conditions = dp_load(&runner->views.conditions),
+		.ready_segments = __atomic_load_n(&runner->space.ready_segments, __ATOMIC_RELAXED),
+		.dropped_segments = dp_load(&runner->space.dropped_segments),
 		.stats = dp_core_stats(runner->core),
 		.counters = {DP_COUNTERS(DP_STATS_NO_FIELD, LOAD_COUNTER, DP_STATS_NO_FIELD)},
-		.device_writes = &runner->device_writes,
-		.device_reads = &runner->device_reads,
+		.device_writes = &runner->disk.device_writes,
+		.device_reads = &runner->disk.device_reads,
 	};
 	return true;
 }
@@ -67,9 +67,7 @@ bool dp_process_view_group(const struct dp_process *process, unsigned number, ui
 			   struct dp_group_view *ret_view)
 {
 	return number < process->runner_count &&
-	       place < dp_runner_places(&process->runners[number]) &&
-	       dp_seqlock_read(&process->runners[number].views[place], ret_view) &&
-	       !ret_view->vacant;
+	       dp_views_read(&process->runners[number].views, place, ret_view);
 }
 
 const struct dp_group_config *dp_host_group(const struct dp_host *host, qr_group group)
@@ -81,11 +79,11 @@ const struct dp_group_config *dp_host_group(const struct dp_host *host, qr_group
 
 bool dp_host_view_port(const struct dp_host *host, uint32_t number, struct dp_port_view *ret_view)
 {
-	if (number >= host->port_count)
+	if (number >= host->links.port_count)
 		return false;
-	ret_view->name = dp_port_name(host->ports[number]);
-	ret_view->is_up = dp_port_is_up(host->ports[number]);
-	dp_port_read_stats(host->ports[number], &ret_view->stats);
+	ret_view->name = dp_port_name(host->links.ports[number]);
+	ret_view->is_up = dp_port_is_up(host->links.ports[number]);
+	dp_port_read_stats(host->links.ports[number], &ret_view->stats);
 	return true;
 }
 
@@ -104,8 +102,8 @@ uint32_t dp_process_ready_segments(struct dp_process *process)
 	uint32_t fewest = UINT32_MAX;
 
 	for (uint32_t r = 0; r < process->runner_count; r++) {
-		uint32_t ready =
-			__atomic_load_n(&process->runners[r].ready_segments, __ATOMIC_RELAXED);
+		uint32_t ready = __atomic_load_n(&process->runners[r].space.ready_segments,
+						 __ATOMIC_RELAXED);
 
 		fewest = ready < fewest ? ready : fewest;
 	}
@@ -130,7 +128,7 @@ struct dp_scrub_request dp_host_scrub_of(const struct dp_host *host, bool *ret_r
 	*ret_runs = false;
 	for (uint8_t c = 0; c < host->process->config.cores; c++) {
 		/* L2: acquire. Pairs with L3 in runner.c. */
-		*ret_runs = *ret_runs || __atomic_load_n(&host->runners[c].scrub_ended,
+		*ret_runs = *ret_runs || __atomic_load_n(&host->runners[c].views.scrub_ended,
 							 __ATOMIC_ACQUIRE) != request.pass;
 	}
 	return request;

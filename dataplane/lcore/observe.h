@@ -80,6 +80,12 @@ qr_nodes dp_host_links(const struct dp_host *host);
 int dp_host_cache_fd(const struct dp_host *host);
 const char *dp_process_prefix(const struct dp_process *process);
 
+/** Add to a counter that has one writer. Others read it with dp_load. */
+static inline void dp_count(uint64_t *counter, uint64_t amount)
+{
+	__atomic_store_n(counter, *counter + amount, __ATOMIC_RELAXED);
+}
+
 /** Read a counter that a core writes. This orders nothing else. */
 static inline uint64_t dp_load(const uint64_t *counter)
 {

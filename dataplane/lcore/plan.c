@@ -197,7 +197,8 @@ void dp_plan_endpoints(struct dp_plan *plan)
 		    local_datagram_bytes(plan, node->host_ip) > plan->client_datagram_bytes)
 			plan->client_datagram_bytes = local_datagram_bytes(plan, node->host_ip);
 	}
-	plan->datagram_bytes = RTE_MAX(plan->peer_datagram_bytes, plan->client_datagram_bytes);
+	plan->datagram_bytes =
+		(uint32_t)qr_later(plan->peer_datagram_bytes, plan->client_datagram_bytes);
 }
 
 void dp_plan_init(struct dp_plan *plan, const struct dp_config *config, qr_nodes hosted,

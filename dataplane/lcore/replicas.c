@@ -1,6 +1,6 @@
 /*
  * The replicas that a node hosts. Their folders are created and examined here, since that
- * may wait; the cores get them with the roster that names them (attach.c), and have let go of them
+ * may wait; the cores get them with the roster that names them (disk.c), and have let go of them
  * when the runner has settled.
  *
  * What a crash leaves: folders that nobody wants, which the next start removes.
@@ -131,10 +131,10 @@ static const struct store_journal_file *find_journal(struct dp_host *host, qr_gr
 			(qr_ns)(config->election_timeout_ms - config->heartbeat_ms) * QR_MS / 2,
 		.cores = (uint8_t)config->cores};
 
-	if (runner->journal.fd == 0 && journal.writers_min != 0 &&
+	if (runner->disk.journal.fd == 0 && journal.writers_min != 0 &&
 	    store_journal_open(&host->directory, runner->number, &journal))
-		runner->journal = journal;
-	return runner->journal.fd != 0 ? &runner->journal : NULL;
+		runner->disk.journal = journal;
+	return runner->disk.journal.fd != 0 ? &runner->disk.journal : NULL;
 }
 
 uint32_t dp_replicas_count_new(const struct dp_host *host, const struct store_roster_log *logs,
@@ -234,8 +234,8 @@ static bool remove_closed(struct dp_host *host, struct dp_replica *replica)
 	const struct dp_runner *runner =
 		&host->runners[replica->log.group % host->process->config.cores];
 
-	/* L5: acquire. Pairs with L4 in attach.c. */
-	if (__atomic_load_n(&runner->settled, __ATOMIC_ACQUIRE) < replica->without)
+	/* L5: acquire. Pairs with L4 in disk.c. */
+	if (__atomic_load_n(&runner->disk.settled, __ATOMIC_ACQUIRE) < replica->without)
 		return false;
 	return !store_directory_discard_some(&host->directory, replica->log.group);
 }

@@ -92,8 +92,8 @@ static struct dp_port *open_end(struct dp_process *process, qr_node node, qr_nod
 		.device = "clients",
 	};
 	struct dp_ether_config ether = {
-		.common = {(uint8_t)leader->port_count, 1, leader->config->host_port, process->pool,
-			   CLIENT_DATAGRAM_MAX},
+		.common = {(uint8_t)leader->links.port_count, 1, leader->config->host_port,
+			   process->pool, CLIENT_DATAGRAM_MAX},
 		.ip = qr_ip_of_v4(RTE_IPV4(10, 99, 0, 0) + node),
 		.prefix_bits = 24,
 	};
@@ -109,13 +109,13 @@ static struct dp_port *open_end(struct dp_process *process, qr_node node, qr_nod
 struct access access_by_device(struct dp_process *process)
 {
 	struct dp_host *leader = dp_process_host(process, LEADER);
-	struct dp_port *far = leader->ports[DP_DEVICE_PORT_NUMBER];
+	struct dp_port *far = leader->links.ports[DP_DEVICE_PORT_NUMBER];
 	const struct dp_frame_local *address;
 	struct dp_port *near;
 
 	if (process->plan.link == DP_LINK_MEMIF) {
 		far = open_end(process, LEADER, CLIENTS_NODE);
-		leader->ports[leader->port_count++] = far;
+		leader->links.ports[leader->links.port_count++] = far;
 	}
 	near = open_end(process, CLIENTS_NODE, LEADER);
 	self.device = container_of(near, struct ether_port, port);

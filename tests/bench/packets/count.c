@@ -64,8 +64,8 @@ static void await_links(void)
 			errx(1, "the memif links do not come up");
 		are_up = tick_port(access_device_port(), now_ns);
 		for (uint32_t h = 0; h < process->host_count; h++) {
-			for (uint32_t p = 0; p < process->hosts[h].port_count; p++)
-				are_up &= tick_port(process->hosts[h].ports[p], now_ns);
+			for (uint32_t p = 0; p < process->hosts[h].links.port_count; p++)
+				are_up &= tick_port(process->hosts[h].links.ports[p], now_ns);
 		}
 		(void)poll(NULL, 0, 1);
 	}
@@ -77,7 +77,7 @@ static void start_nodes(void)
 	struct store_problem problem;
 
 	for (uint32_t r = 0; r < process->runner_count; r++) {
-		if (dp_runner_start(&process->runners[r], process, &problem) != QR_OK)
+		if (dp_runner_start(&process->runners[r], &problem) != QR_OK)
 			errx(1, "%s", problem.text);
 	}
 	for (uint32_t turn = 0; turn < SETTLE_TURNS; turn++) {
@@ -103,7 +103,7 @@ static void print_totals(void)
 {
 	const struct dp_runner *leader = &process->runners[LEADER - 1];
 	const struct dp_stats *stats = dp_core_stats(leader->core);
-	const struct written written = no_disk_written(leader->io);
+	const struct written written = no_disk_written(leader->disk.io);
 
 	printf("{\"records\": %" PRIu64 ", \"records_read\": %" PRIu64 ", \"turns\": %" PRIu64
 	       ", \"packets\": %" PRIu64 ", \"bytes_sent\": %" PRIu64 ", \"writes\": %" PRIu64

@@ -36,8 +36,8 @@ struct access access_by_device(struct dp_process *process)
 {
 	struct dp_host *leader = dp_process_host(process, LEADER);
 	const struct dp_ether_config far = {
-		.common = {(uint8_t)leader->port_count, 1, leader->config->host_port, process->pool,
-			   CLIENT_DATAGRAM_MAX},
+		.common = {(uint8_t)leader->links.port_count, 1, leader->config->host_port,
+			   process->pool, CLIENT_DATAGRAM_MAX},
 		.device = "net_memif_leader",
 		.ip = leader->config->host_ip,
 	};
@@ -53,8 +53,8 @@ struct access access_by_device(struct dp_process *process)
 	/* The socket's name is abstract, so it belongs to this round's network namespace. */
 	if (rte_eal_hotplug_add("vdev", far.device, "role=server,socket=library") != 0 ||
 	    rte_eal_hotplug_add("vdev", near.device, "role=client,socket=library") != 0 ||
-	    dp_ether_open(&far, &leader->ports[leader->port_count++], reason, sizeof(reason)) !=
-		    QR_OK ||
+	    dp_ether_open(&far, &leader->links.ports[leader->links.port_count++], reason,
+			  sizeof(reason)) != QR_OK ||
 	    quorate_dpdk_open(&near, &dpdk, reason, sizeof(reason)) != QUORATE_OK)
 		errx(1, "%s", reason);
 	self.transport = quorate_dpdk_transport(dpdk);
