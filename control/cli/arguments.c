@@ -4,6 +4,7 @@
 #include "control/cli/arguments.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/units.h"
+#include "control/shared/records/moment.h"
 
 #include "dataplane/config/quantity.h"
 #include "dataplane/config/text.h"
@@ -93,6 +94,17 @@ unsigned ctl_read_nodes(const char *word, const struct argp_state *state,
 	}
 	free(copy);
 	return count;
+}
+
+void ctl_read_moment(void *field, char *text, struct argp_state *state)
+{
+	qr_ns *moment = field;
+	const char *problem = ctl_moment_parse(text, ctl_moment_now(), moment);
+
+	if (problem != NULL)
+		ctl_usage_refuse(state, "--%s: '%s' %s", ctl_usage_current_item(state)->name, text,
+				 problem);
+	*moment = qr_later(*moment, 1);
 }
 
 void ctl_read_command(void *field, char *text, struct argp_state *state)

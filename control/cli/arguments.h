@@ -35,7 +35,7 @@ struct ctl_recover_choices {
 	bool accepts_damage;
 };
 
-struct ctl_thing_kind;
+struct ctl_verb;
 
 struct ctl_arguments {
 	struct ctl_options *options;
@@ -44,8 +44,8 @@ struct ctl_arguments {
 	struct ctl_log_name log; /* NULL: all */
 	qr_node node;		 /* 0: none, or all */
 	qr_node peer;
-	const char *name;		   /* of whatever the command is about */
-	const struct ctl_thing_kind *kind; /* of the struct ctl_verb */
+	const char *name; /* of whatever the command is about */
+	const struct ctl_verb *does;
 	const char *file;
 	const char *secret_file;
 	const char *provider;
@@ -71,6 +71,7 @@ struct ctl_arguments {
 	const char *directories[CTL_DIRECTORIES_MAX];
 	size_t directory_count;
 	json_t *body;	     /* of a request; NULL: nothing was said */
+	json_t *query;	     /* its parameters, likewise */
 	uint64_t number;     /* of an operation, or of a port */
 	uint64_t from;	     /* offset; UINT64_MAX: none was given */
 	uint64_t count;	     /* of records; UINT64_MAX: no bound */
@@ -131,6 +132,8 @@ extern const struct ctl_usage_item ctl_takes_run_dir[];
 
 /** Reads LOG or LOG/PARTITION. The partition may have been given by an option. */
 ctl_usage_reader ctl_read_log;
+/** Reads a time such as "yesterday" into nanoseconds since 1970, at least 1: 0 stands for none. */
+ctl_usage_reader ctl_read_moment;
 /** Reads the words after "--". */
 ctl_usage_reader ctl_read_command;
 /** A node, or several: "4,5", "1-3". Returns how many. */

@@ -1,5 +1,5 @@
 /*
- * The commands. One row each in command.c; what it does is in the file of its name.
+ * The commands. One row each in commands.inc; what it does is in the file of its name.
  */
 #ifndef CTL_CLI_COMMAND_H
 #define CTL_CLI_COMMAND_H
@@ -17,18 +17,38 @@ enum ctl_purpose {
 	CTL_TO_SET_UP
 };
 
+struct ctl_action;
+struct ctl_thing_kind;
+
 /** What a command takes, and what it does. */
 struct ctl_verb {
 	const char *doc; /* NULL: another program reads the line */
+	const struct ctl_usage_item
+		*object; /* its first words, which fill the action's path; or NULL */
 	const struct ctl_usage_item *items[CTL_USAGE_PARTS];		/* as in ctl_usage, */
 	void (*check)(void *arguments, const struct argp_state *state); /* and likewise */
-	enum ctl_exit (*run)(struct ctl_arguments *arguments);
+	enum ctl_exit (*run)(struct ctl_arguments *arguments);		/* NULL: ctl_request_run */
 	const struct ctl_thing_kind *kind; /* that `run` works on; or NULL */
 	bool lists;			   /* what it prints is rows, and can be CSV */
 	bool has_no_json;		   /* it prints only text, and warns of -o json */
 	bool watches;			   /* it has --watch, besides the options of all */
 	bool is_live;			   /* on a terminal it watches unasked, but for --once */
-	bool destroys; /* what does not come back by itself: records, a member */
+	bool destroys; /* as in struct ctl_action, for a command that has no action */
+
+	/* Of a command that wraps an action of the HTTP API (request.h). Each may be NULL. */
+	const struct ctl_action *action;
+	/** Add to the body what comes from a prompt or a file. */
+	enum ctl_exit (*prepare)(struct ctl_arguments *arguments);
+	const char
+		*question; /* asked on a terminal, after the answer to a dry run has been shown */
+	/** Ask in the command's own way. Like `question`, it gives the command --yes. */
+	enum ctl_exit (*confirm)(const struct ctl_arguments *arguments);
+	/** Print the answer for a person. With -o json the answer is printed as it is. */
+	void (*print)(const struct ctl_arguments *arguments, json_t *answer);
+	/** Instead of `print`: print the answer in every format, and choose the exit code. */
+	enum ctl_exit (*show)(const struct ctl_arguments *arguments, json_t *answer);
+	bool follows;	     /* the action begins an operation, which the command waits for */
+	bool has_no_dry_run; /* although its action has one */
 };
 
 struct ctl_command {
@@ -61,111 +81,9 @@ struct ctl_usage ctl_command_usage(const struct ctl_verb *verb);
 enum ctl_exit ctl_command_run(const struct ctl_command *command, int argc, char **argv,
 			      struct ctl_options *options);
 
-extern const struct ctl_verb ctl_append;
-extern const struct ctl_verb ctl_audit;
-extern const struct ctl_verb ctl_auth_can_i;
-extern const struct ctl_verb ctl_auth_enable;
-extern const struct ctl_verb ctl_bench;
-extern const struct ctl_verb ctl_client_alter;
-extern const struct ctl_verb ctl_client_create;
-extern const struct ctl_verb ctl_client_delete;
-extern const struct ctl_verb ctl_client_list;
-extern const struct ctl_verb ctl_cluster_autopilot;
-extern const struct ctl_verb ctl_cluster_key;
-extern const struct ctl_verb ctl_cluster_rebalance;
-extern const struct ctl_verb ctl_cluster_upgrade;
-extern const struct ctl_verb ctl_completion;
-extern const struct ctl_verb ctl_config_check;
-extern const struct ctl_verb ctl_config_init;
-extern const struct ctl_verb ctl_config_show;
-extern const struct ctl_verb ctl_consumer_group_delete;
-extern const struct ctl_verb ctl_consumer_group_describe;
-extern const struct ctl_verb ctl_consumer_group_list;
-extern const struct ctl_verb ctl_consumer_group_reset;
-extern const struct ctl_verb ctl_context_add;
-extern const struct ctl_verb ctl_context_list;
-extern const struct ctl_verb ctl_context_remove;
-extern const struct ctl_verb ctl_context_use;
-extern const struct ctl_verb ctl_dev;
-extern const struct ctl_verb ctl_doctor;
-extern const struct ctl_verb ctl_elect;
-extern const struct ctl_verb ctl_events;
-extern const struct ctl_verb ctl_group_describe;
-extern const struct ctl_verb ctl_group_list;
-extern const struct ctl_verb ctl_issuer_alter;
-extern const struct ctl_verb ctl_issuer_create;
-extern const struct ctl_verb ctl_issuer_delete;
-extern const struct ctl_verb ctl_issuer_list;
-extern const struct ctl_verb ctl_key_list;
-extern const struct ctl_verb ctl_key_rotate;
-extern const struct ctl_verb ctl_link_down;
-extern const struct ctl_verb ctl_link_list;
-extern const struct ctl_verb ctl_link_up;
-extern const struct ctl_verb ctl_log_alter;
-extern const struct ctl_verb ctl_log_continue;
-extern const struct ctl_verb ctl_log_create;
-extern const struct ctl_verb ctl_log_delete;
-extern const struct ctl_verb ctl_log_trim;
-extern const struct ctl_verb ctl_log_restore;
-extern const struct ctl_verb ctl_log_describe;
-extern const struct ctl_verb ctl_log_show_settings;
-extern const struct ctl_verb ctl_log_list;
-extern const struct ctl_verb ctl_log_tool;
-extern const struct ctl_verb ctl_login;
-extern const struct ctl_verb ctl_logout;
-extern const struct ctl_verb ctl_member_add;
-extern const struct ctl_verb ctl_member_list;
-extern const struct ctl_verb ctl_member_promote;
-extern const struct ctl_verb ctl_member_remove;
-extern const struct ctl_verb ctl_member_replace;
-extern const struct ctl_verb ctl_member_transfer;
-extern const struct ctl_verb ctl_node_add;
-extern const struct ctl_verb ctl_node_balance;
-extern const struct ctl_verb ctl_node_can_stop;
-extern const struct ctl_verb ctl_node_drain;
-extern const struct ctl_verb ctl_node_expose;
-extern const struct ctl_verb ctl_node_invite;
-extern const struct ctl_verb ctl_node_join;
-extern const struct ctl_verb ctl_node_list;
-extern const struct ctl_verb ctl_node_move;
-extern const struct ctl_verb ctl_node_remove;
-extern const struct ctl_verb ctl_node_resume;
-extern const struct ctl_verb ctl_operation_cancel;
-extern const struct ctl_verb ctl_operation_list;
-extern const struct ctl_verb ctl_operation_show;
-extern const struct ctl_verb ctl_operation_wait;
-extern const struct ctl_verb ctl_quota_list;
-extern const struct ctl_verb ctl_quota_set;
-extern const struct ctl_verb ctl_read;
-extern const struct ctl_verb ctl_recover;
-extern const struct ctl_verb ctl_role_acls;
-extern const struct ctl_verb ctl_role_alter;
-extern const struct ctl_verb ctl_role_create;
-extern const struct ctl_verb ctl_role_delete;
-extern const struct ctl_verb ctl_role_list;
-extern const struct ctl_verb ctl_scrub;
-extern const struct ctl_verb ctl_service_call;
-extern const struct ctl_verb ctl_service_delete;
-extern const struct ctl_verb ctl_service_deregister;
-extern const struct ctl_verb ctl_service_describe;
-extern const struct ctl_verb ctl_service_list;
-extern const struct ctl_verb ctl_service_register;
-extern const struct ctl_verb ctl_service_top;
-extern const struct ctl_verb ctl_service_watch;
-extern const struct ctl_verb ctl_status;
-extern const struct ctl_verb ctl_token_create;
-extern const struct ctl_verb ctl_token_inspect;
-extern const struct ctl_verb ctl_token_revoke;
-extern const struct ctl_verb ctl_top;
-extern const struct ctl_verb ctl_transaction_describe;
-extern const struct ctl_verb ctl_transaction_list;
-extern const struct ctl_verb ctl_transaction_resolve;
-extern const struct ctl_verb ctl_transaction_run;
-extern const struct ctl_verb ctl_user_alter;
-extern const struct ctl_verb ctl_user_create;
-extern const struct ctl_verb ctl_user_delete;
-extern const struct ctl_verb ctl_user_list;
-extern const struct ctl_verb ctl_whoami;
+#define COMMAND(purpose, noun, verb, does, summary) extern const struct ctl_verb ctl_##does;
+#include "control/cli/commands.inc"
+#undef COMMAND
 
 /** The address of a running node's control daemon, to free. NULL: why not has been told. */
 char *ctl_node_find_seed(struct ctl_options *options);

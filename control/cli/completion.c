@@ -325,7 +325,7 @@ static void print_next(struct ctl_options *options, char **words)
 	} else {
 		usage = ctl_command_usage(line.command->does);
 		item = ctl_usage_word(&usage, line.words);
-		if (item == ctl_takes_name && line.command->does->run != ctl_thing_create) {
+		if (item == ctl_takes_name && line.command->does->action->method != CTL_HTTP_POST) {
 			print_things(options, line.command->does->kind);
 		} else if (item != NULL && strstr(item->value, "INSTANCE") != NULL) {
 			print_services(options, line.first);

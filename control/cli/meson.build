@@ -1,6 +1,6 @@
 # quorate: the command line. All but its main is an archive, for the tests.
 #
-#   here      the table of commands, and the options that all of them take
+#   here      the table of commands, the options that all of them take, and requests from actions
 #   api       requests to control daemons through libquorate's client, and the login file
 #   cluster   commands for logs, members, nodes and operations
 #   config    commands for the configuration and for contexts
@@ -22,6 +22,7 @@ ctl_cli_sources = files(
   'launch.c',
   'options.c',
   'options_cluster.c',
+  'request.c',
   'api/addresses.c',
   'api/api.c',
   'api/api_answer.c',

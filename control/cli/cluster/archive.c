@@ -4,14 +4,13 @@
  */
 #include "control/cli/cluster/archive.h"
 
-#include "control/cli/api/api.h"
-#include "control/cli/identity/thing.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/cli/terminal/rows.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/json.h"
 
-#include "dataplane/config/quantity.h"
 #include "dataplane/keys/keys.h"
 
 #include <string.h>
@@ -82,23 +81,19 @@ static void print_table(json_t *status)
 	ctl_rows_print_table(columns, json_object_get(status, "nodes"), stdout, 0);
 }
 
-/** Print the answer of a call that has succeeded, and release it. */
-static enum ctl_exit show(const struct ctl_options *options, enum ctl_exit result, json_t *status)
+static enum ctl_exit show(const struct ctl_arguments *arguments, json_t *status)
 {
 	const json_t *problems = json_object_get(status, "problems");
 
-	if (result == CTL_EXIT_OK && options->json) {
-		ctl_rows_print_json(status, options);
-	} else if (result == CTL_EXIT_OK) {
+	if (arguments->options->json) {
+		ctl_rows_print_json(status, arguments->options);
+	} else {
 		print_table(status);
 	}
 	(void)fflush(stdout);
-	for (size_t i = 0; json_is_string(json_array_get(problems, i)); i++) {
+	for (size_t i = 0; json_is_string(json_array_get(problems, i)); i++)
 		ctl_complain("%s", json_string_value(json_array_get(problems, i)));
-		result = CTL_EXIT_UNHEALTHY;
-	}
-	json_decref(status);
-	return result;
+	return json_is_string(json_array_get(problems, 0)) ? CTL_EXIT_UNHEALTHY : CTL_EXIT_OK;
 }
 
 /** Add the file's first key to the body. Returns false after printing the reason. */
@@ -143,9 +138,7 @@ static bool is_starting(const json_t *status)
 static enum ctl_exit enable(struct ctl_arguments *arguments)
 {
 	struct ctl_options *options = arguments->options;
-	const struct ctl_api_request put = {.method = "PUT",
-					    .body = arguments->body,
-					    .timeout = ctl_options_timeout(options, CHECK_NS)};
+	const struct ctl_api_request put = {.timeout = ctl_options_timeout(options, CHECK_NS)};
 	json_t *status = NULL;
 	enum ctl_exit result = ctl_api_call(options, NULL, &status, "/v1/archive?fresh=1");
 	const char *file =
@@ -157,9 +150,7 @@ static enum ctl_exit enable(struct ctl_arguments *arguments)
 		return result;
 	if (file != NULL && !add_key(file, arguments->body))
 		return CTL_EXIT_FAILED;
-	ctl_json_set(arguments->body, "new_timeline", json_boolean(arguments->renews));
-	result = ctl_api_call(options, &put, &status, "/v1/archive%s",
-			      arguments->force ? "?force=1" : "");
+	result = ctl_request_send(arguments, &ctl_action_enable_archive, &put, &status);
 	until = ctl_clock_now() +
 		(arguments->no_wait ? 0 : ctl_options_timeout(options, FIRST_ROUNDS_NS));
 	while (result == CTL_EXIT_OK && is_starting(status) && ctl_clock_now() < until &&
@@ -171,30 +162,20 @@ static enum ctl_exit enable(struct ctl_arguments *arguments)
 		ctl_complain("not every node has finished a round yet: check later with 'quorate "
 			     "archive status'");
 	}
-	return show(options, result, status);
+	if (result == CTL_EXIT_OK)
+		result = show(arguments, status);
+	json_decref(status);
+	return result;
 }
 
-static enum ctl_exit ask(struct ctl_options *options, const char *method, bool force)
+static enum ctl_exit confirm_disable(const struct ctl_arguments *arguments)
 {
-	json_t *status = NULL;
-	enum ctl_exit result = ctl_api_call(options, &(struct ctl_api_request){.method = method},
-					    &status, "/v1/archive%s", force ? "?force=1" : "");
-
-	return show(options, result, status);
-}
-
-static enum ctl_exit disable(struct ctl_arguments *arguments)
-{
-	if (!arguments->yes && ctl_confirm_can() &&
+	(void)arguments;
+	if (ctl_confirm_can() &&
 	    !ctl_confirm("Enabling the archive again will upload everything anew. Stop archiving?",
 			 NULL))
 		return CTL_EXIT_FAILED;
-	return ask(arguments->options, "DELETE", arguments->force);
-}
-
-static enum ctl_exit get_status(struct ctl_arguments *arguments)
-{
-	return ask(arguments->options, NULL, false);
+	return CTL_EXIT_OK;
 }
 
 /* The verb takes the place of the command's name, which precedes the words. */
@@ -205,53 +186,24 @@ static enum ctl_exit run_tool(struct ctl_arguments *arguments)
 	return ctl_log_tool.run(arguments);
 }
 
-static json_t *milliseconds_of(const char *text, const struct argp_state *state)
-{
-	uint64_t span_ns = 0;
-
-	if (!dp_config_duration(text, &span_ns))
-		ctl_usage_refuse(state, "'%s' is not a duration: give one such as 30s or 7d", text);
-	return ctl_json_whole(span_ns / QR_MS);
-}
-
-static void read_url(void *body, char *text, struct argp_state *state)
-{
-	ctl_thing_set(body, "url", json_string(text), state);
-}
-
-static void read_interval(void *body, char *text, struct argp_state *state)
-{
-	ctl_thing_set(body, "interval_ms", milliseconds_of(text, state), state);
-}
-
-static void read_window(void *body, char *text, struct argp_state *state)
-{
-	ctl_thing_set(body, "window_ms", milliseconds_of(text, state), state);
-}
-
 static const struct ctl_usage_item items[] = {
-	{NULL, 0, "URL", "name a bucket or a directory", CTL_AT(body), read_url},
 	{"archive-key", 0, "FILE",
 	 "the key, which is created if the file is missing (default: the key in use, else "
 	 "archive.key)",
 	 CTL_AT(file), NULL},
-	{"interval", 0, "TIME", "between uploads (at first 30s)", CTL_AT(body), read_interval},
-	{"window", 0, "TIME", "how far back restores reach (at first 7d)", CTL_AT(body),
-	 read_window},
-	{"new-timeline", 0, NULL, "upload everything again, if the archive is damaged",
-	 CTL_AT(renews), NULL},
 	{"no-wait", 0, NULL, "do not wait for the first rounds", CTL_AT(no_wait), NULL},
 	{0}};
 
-static const struct ctl_usage_item takes_force[] = {
-	{"force", 0, NULL, "even if records are only in the current archive", CTL_AT(force), NULL},
-	{0}};
-
 const struct ctl_verb ctl_archive_tool = {.run = run_tool};
-const struct ctl_verb ctl_archive_enable = {
-	.doc = enable_doc, .items = {items, takes_force}, .run = enable};
+const struct ctl_verb ctl_archive_enable = {.doc = enable_doc,
+					    .items = {items},
+					    .run = enable,
+					    .action = &ctl_action_enable_archive,
+					    .has_no_dry_run = true};
 const struct ctl_verb ctl_archive_disable = {.doc = disable_doc,
-					     .items = {ctl_takes_yes, takes_force},
-					     .run = disable,
-					     .destroys = true};
-const struct ctl_verb ctl_archive_status = {.doc = status_doc, .run = get_status, .watches = true};
+					     .action = &ctl_action_disable_archive,
+					     .confirm = confirm_disable,
+					     .show = show,
+					     .has_no_dry_run = true};
+const struct ctl_verb ctl_archive_status = {
+	.doc = status_doc, .watches = true, .action = &ctl_action_get_archive, .show = show};

@@ -2,10 +2,7 @@
 #ifndef CTL_CLI_ARCHIVE_H
 #define CTL_CLI_ARCHIVE_H
 
-#include "control/cli/command.h"
-
-extern const struct ctl_verb ctl_archive_enable, ctl_archive_disable, ctl_archive_status,
-	ctl_archive_tool;
+#include <jansson.h>
 
 /** Print the newest restorable time from an answer of GET /v1/archive. */
 void ctl_archive_print_line(const json_t *status);

@@ -1,13 +1,9 @@
 /* `quorate cluster autopilot`: shows or changes it through a control daemon. Owns nothing. */
-#include "control/cli/api/api.h"
-#include "control/cli/command.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/rows.h"
-#include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/base/names.h"
 #include "control/shared/base/plain.h"
-
-#include "dataplane/config/quantity.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -29,10 +25,9 @@ static void print_leader(const json_t *placed)
 {
 	const json_t *partition = json_object_get(placed, "partition");
 	unsigned long long node = ctl_json_number(placed, "node");
-	char *name = ctl_names_expand(ctl_heap_print("%s", ctl_json_word(placed, "log")));
-	char *plain = ctl_plain_for(stdout, name);
 
-	printf("%-12s%s", "leader", plain);
+	printf("%-12s", "leader");
+	ctl_plain_print(stdout, ctl_names_show(ctl_json_word(placed, "log")).text);
 	if (json_is_integer(partition))
 		printf("/%lld", (long long)json_integer_value(partition));
 	if (node != 0) {
@@ -40,8 +35,6 @@ static void print_leader(const json_t *placed)
 	} else {
 		printf(" on any node\n");
 	}
-	free(plain);
-	free(name);
 }
 
 static void print(json_t *answer)
@@ -67,11 +60,11 @@ static void print(json_t *answer)
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
-	const struct ctl_api_request request = {.method = arguments->body != NULL ? "PATCH" : "GET",
-						.body = arguments->body,
-						.shows = true};
+	const struct ctl_action *action =
+		arguments->body != NULL ? &ctl_action_set_autopilot : &ctl_action_get_autopilot;
 	json_t *answer;
-	enum ctl_exit result = ctl_api_call(arguments->options, &request, &answer, "/v1/autopilot");
+	enum ctl_exit result = ctl_request_send(arguments, action,
+						&(struct ctl_api_request){.shows = true}, &answer);
 
 	if (result == CTL_EXIT_OK && !arguments->options->json)
 		print(answer);
@@ -81,33 +74,6 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 
 /* ---- the line ---- */
 
-static void set_member(json_t **body, const char *name, json_t *value)
-{
-	if (*body == NULL)
-		*body = json_object();
-	ctl_json_set(*body, name, value);
-}
-
-static json_t *read_time(const char *text, const struct argp_state *state)
-{
-	qr_ns time_ns = 0;
-
-	if (!dp_config_duration(text, &time_ns) || time_ns / QR_MS < 5000 ||
-	    time_ns / QR_MS > 30 * 86400000ull)
-		ctl_usage_refuse(state, "'%s' is not a time from 5s to 30d, such as 15m", text);
-	return ctl_json_whole(time_ns / QR_MS);
-}
-
-static void read_dead_after(void *body, char *text, struct argp_state *state)
-{
-	set_member(body, "dead_after_ms", read_time(text, state));
-}
-
-static void read_pause(void *body, char *text, struct argp_state *state)
-{
-	set_member(body, "pause_ms", read_time(text, state));
-}
-
 static void check(void *fields, const struct argp_state *state)
 {
 	struct ctl_arguments *arguments = fields;
@@ -116,24 +82,23 @@ static void check(void *fields, const struct argp_state *state)
 
 	if (strcmp(word, "pause") == 0) {
 		if (!has_time)
-			set_member(&arguments->body, "pause_ms", json_integer(PAUSE_MS));
+			ctl_request_set(&arguments->body, "pause_ms", json_integer(PAUSE_MS));
 	} else if (has_time) {
 		ctl_usage_refuse(state, "--for applies only to 'pause'");
 	} else if (strcmp(word, "on") == 0 || strcmp(word, "off") == 0) {
-		set_member(&arguments->body, "on", json_boolean(strcmp(word, "on") == 0));
-		set_member(&arguments->body, "pause_ms", json_integer(0));
+		ctl_request_set(&arguments->body, "on", json_boolean(strcmp(word, "on") == 0));
+		ctl_request_set(&arguments->body, "pause_ms", json_integer(0));
 	} else if (arguments->name != NULL) {
 		ctl_usage_refuse(state, "'%s' is not 'on', 'off' or 'pause'", word);
 	}
 }
 
-static const struct ctl_usage_item items[] = {
-	{NULL, 0, "on|off|pause", NULL, CTL_AT(name), NULL},
-	{"dead-after", 0, "TIME",
-	 "a node that is missing for this long counts as dead (15 minutes)", CTL_AT(body),
-	 read_dead_after},
-	{"for", 0, "TIME", "how long the pause lasts (4 hours)", CTL_AT(body), read_pause},
-	{0}};
+static const struct ctl_usage_item items[] = {{NULL, 0, "on|off|pause", NULL, CTL_AT(name), NULL},
+					      {0}};
 
-const struct ctl_verb ctl_cluster_autopilot = {
-	.doc = doc, .items = {items}, .check = check, .run = run};
+const struct ctl_verb ctl_cluster_autopilot = {.doc = doc,
+					       .items = {items},
+					       .check = check,
+					       .run = run,
+					       .action = &ctl_action_set_autopilot,
+					       .has_no_dry_run = true};

@@ -3,8 +3,8 @@
  * node_join.c is the new machine's side. Owns nothing.
  */
 #include "control/cli/cluster/operation.h"
-#include "control/cli/command.h"
 #include "control/cli/config/own.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
@@ -291,7 +291,7 @@ static void print_room(const json_t *plan, const struct ctl_options *options)
 	}
 }
 
-static enum ctl_exit rebalance(struct ctl_arguments *arguments)
+static enum ctl_exit show_plan(const struct ctl_arguments *arguments, json_t *answer)
 {
 	static const struct ctl_row_column columns[] = {
 		{"PARTITION", "partition", CTL_ROW_WORD, 0},
@@ -299,31 +299,12 @@ static enum ctl_exit rebalance(struct ctl_arguments *arguments)
 		{"AFTERWARDS", "target", CTL_ROW_NODES, 0},
 		{0},
 	};
-	json_t *body = json_pack("{s:I}", "replicas", (json_int_t)arguments->number);
-	const struct ctl_api_request request = {.method = "POST", .body = body};
-	json_t *answer;
-	enum ctl_exit result =
-		ctl_api_call(arguments->options, &request, &answer, "/v1/rebalance%s",
-			     arguments->dry_run ? "?dry_run=1" : "");
 
-	json_decref(body);
-	if (result != CTL_EXIT_OK)
-		return result;
-	if (!arguments->dry_run)
-		return ctl_operation_follow(answer, arguments);
 	ctl_rows_print_of(columns, json_incref(answer), "groups", arguments->options);
 	if (!arguments->options->json && !arguments->options->csv)
 		print_room(answer, arguments->options);
-	json_decref(answer);
 	return CTL_EXIT_OK;
 }
 
-static const struct ctl_usage_item rebalance_items[] = {
-	{"replicas", 0, "N", "first raise every partition to at least so many replicas",
-	 CTL_AT(number), ctl_usage_number},
-	{0}};
-
 const struct ctl_verb ctl_cluster_rebalance = {
-	.doc = rebalance_doc,
-	.items = {rebalance_items, ctl_takes_dry_run, ctl_takes_no_wait},
-	.run = rebalance};
+	.doc = rebalance_doc, .action = &ctl_action_rebalance, .show = show_plan, .follows = true};

@@ -1,8 +1,7 @@
 /*
  * `quorate log create|alter|delete`: changing logs while the cluster runs.
  */
-#include "control/cli/api/api.h"
-#include "control/cli/command.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
@@ -12,8 +11,6 @@
 #include "control/shared/base/names.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/rules.h"
-
-#include "dataplane/config/keys.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -52,6 +49,13 @@ static const char delete_doc[] =
 	"Example:\n"
 	"  quorate log delete orders";
 
+/* The read is fresh, so any daemon knows a new log. */
+static enum ctl_exit look(const struct ctl_arguments *arguments, json_t **ret_log)
+{
+	return ctl_api_call(arguments->options, NULL, ret_log, "/v1/logs/%s?fresh=1",
+			    ctl_api_quote(arguments->log.log).text);
+}
+
 /* ---- the engine and the commit quorum ---- */
 
 static bool sets_rules(const struct ctl_arguments *arguments)
@@ -76,8 +80,7 @@ static void wait_for_rules(const struct ctl_arguments *arguments, json_t **log)
 	ctl_interrupt_catch();
 	while (is_pending(*log) && ctl_clock_now() < end &&
 	       !ctl_interrupt_wait_until(ctl_clock_now() + LOOK_AGAIN / 5) &&
-	       ctl_api_call(arguments->options, NULL, &newer, "/v1/logs/%s?fresh=1",
-			    ctl_api_quote(arguments->log.log).text) == CTL_EXIT_OK) {
+	       look(arguments, &newer) == CTL_EXIT_OK) {
 		json_decref(*log);
 		*log = newer;
 	}
@@ -241,9 +244,7 @@ static enum ctl_exit wait_until_led(const struct ctl_arguments *arguments, qr_ns
 		    ctl_interrupt_wait_until(ctl_clock_now() + LOOK_AGAIN))
 			break;
 		json_decref(*log);
-		/* fresh: any daemon then knows the log */
-		result = ctl_api_call(arguments->options, NULL, log, "/v1/logs/%s?fresh=1",
-				      ctl_api_quote(arguments->log.log).text);
+		result = look(arguments, log);
 	}
 	free(told);
 	return result;
@@ -253,15 +254,11 @@ static enum ctl_exit create(struct ctl_arguments *arguments)
 {
 	const struct ctl_name shown = ctl_names_show(arguments->log.log);
 	const char *name = shown.text;
-	struct ctl_api_request request = {.method = "POST",
-					  .body = arguments->body,
-					  .wait_s = FIRST_WAIT_S,
-					  .shows = arguments->dry_run};
+	struct ctl_api_request request = {.wait_s = FIRST_WAIT_S, .shows = arguments->dry_run};
 	qr_ns begun = ctl_clock_now();
 	char *obstacle = NULL;
 	json_t *log;
-	enum ctl_exit result = ctl_api_call(arguments->options, &request, &log, "/v1/logs%s",
-					    arguments->dry_run ? "?dry_run=1" : "");
+	enum ctl_exit result = ctl_request_send(arguments, &ctl_action_create_log, &request, &log);
 
 	if (result == CTL_EXIT_OK && !arguments->dry_run) {
 		result = wait_until_led(arguments, begun, &log);
@@ -361,9 +358,7 @@ static void tell_of_record_limit(const struct ctl_arguments *arguments)
 
 static enum ctl_exit alter(struct ctl_arguments *arguments)
 {
-	const struct ctl_api_request request = {
-		.method = "PATCH", .body = arguments->body, .shows = true};
-	const struct ctl_api_name name = ctl_api_quote(arguments->log.log);
+	const struct ctl_api_request request = {.shows = true};
 	size_t wanted = (size_t)json_integer_value(json_object_get(arguments->body, "partitions"));
 	enum ctl_exit result = CTL_EXIT_OK;
 	json_t *before = NULL;
@@ -371,15 +366,10 @@ static enum ctl_exit alter(struct ctl_arguments *arguments)
 	char *obstacle;
 	char *kept;
 
-	if (wanted != 0) {
-		result = ctl_api_call(arguments->options, NULL, &before, "/v1/logs/%s?fresh=1",
-				      name.text);
-	}
-	if (result == CTL_EXIT_OK) {
-		result = ctl_api_call(arguments->options, &request, &log,
-				      "/v1/logs/%s?dry_run=%d%s", name.text, arguments->dry_run,
-				      arguments->force ? "&force=1" : "");
-	}
+	if (wanted != 0)
+		result = look(arguments, &before);
+	if (result == CTL_EXIT_OK)
+		result = ctl_request_send(arguments, &ctl_action_alter_log, &request, &log);
 	warn_of_moved_keys(arguments, log);
 	wait_for_rules(arguments, &log);
 	kept = retention_text(log);
@@ -410,7 +400,7 @@ static enum ctl_exit alter(struct ctl_arguments *arguments)
 
 static void warn_of_archive(struct ctl_options *options)
 {
-	const struct ctl_api_request request = {.may_lack = true, .quiet = true, .mute = true};
+	const struct ctl_api_request request = {.quiet = true, .mute = true};
 	json_t *status = NULL;
 
 	if (ctl_api_call(options, &request, &status, "/v1/archive") == CTL_EXIT_OK &&
@@ -452,41 +442,21 @@ static enum ctl_exit ask_for_name(const struct ctl_arguments *arguments)
 	return result;
 }
 
-static enum ctl_exit erase(struct ctl_arguments *arguments)
+static enum ctl_exit show_deleted(const struct ctl_arguments *arguments, json_t *answer)
 {
-	const struct ctl_api_request request = {.method = "DELETE", .shows = true};
-	const struct ctl_api_name name = ctl_api_quote(arguments->log.log);
-	enum ctl_exit result = CTL_EXIT_OK;
-	json_t *answer = NULL;
-	const char *warning;
-
-	if (!arguments->yes && !ctl_confirm_can()) {
-		ctl_complain("there is no terminal to confirm the name of log '%s': use --yes to "
-			     "delete it anyway",
-			     arguments->log.log);
-		return CTL_EXIT_USAGE;
-	}
-	if (!arguments->yes)
-		result = ask_for_name(arguments);
-	if (result == CTL_EXIT_OK) {
-		result = ctl_api_call(arguments->options, &request, &answer,
-				      "/v1/logs/%s?confirm=%s%s%s", name.text, name.text,
-				      arguments->force ? "&force=1" : "",
-				      arguments->is_unchecked ? "&unchecked=1" : "");
-	}
-	if (result == CTL_EXIT_OK && !arguments->options->json) {
+	if (arguments->options->json) {
+		ctl_rows_print_json(answer, arguments->options);
+	} else {
 		printf("log '%s' was deleted; its nodes are removing it\n",
 		       ctl_names_show(arguments->log.log).text);
 	}
-	warning = json_string_value(json_object_get(answer, "warning"));
-	if (result == CTL_EXIT_OK && warning != NULL)
-		ctl_complain("the deletion is not confirmed: %s", warning);
+	if (json_is_string(json_object_get(answer, "warning")))
+		ctl_complain("the deletion is not confirmed: %s", ctl_json_word(answer, "warning"));
 	if (json_is_true(json_object_get(answer, "unarchived"))) {
 		ctl_complain("the archive fails or is slow, so a restore of this log may lack its "
 			     "last records");
 	}
-	json_decref(answer);
-	return result;
+	return CTL_EXIT_OK;
 }
 
 /* ---- the line ---- */
@@ -502,132 +472,21 @@ static void read_name(void *field, char *text, struct argp_state *state)
 	*(const char **)field = text;
 }
 
-static void put(json_t **body, const char *key, json_t *value)
-{
-	if (*body == NULL)
-		*body = json_object();
-	(void)json_object_set_new(*body, key, value);
-}
-
 static void read_new_name(void *field, char *text, struct argp_state *state)
 {
 	struct ctl_arguments *arguments = field;
 
 	read_name(&arguments->log.log, text, state);
-	put(&arguments->body, "log", json_string(text));
+	ctl_request_set(&arguments->body, "log", ctl_json_string(text));
 }
 
-static void read_adopt(void *field, char *text, struct argp_state *state)
-{
-	(void)text;
-	(void)state;
-	put(field, "adopt", json_true());
-}
-
-static void read_count(json_t **body, const char *key, uint64_t max, const char *text,
-		       const struct argp_state *state)
-{
-	uint64_t count;
-
-	if (ctl_units_parse_u64(text, max, &count) != QR_OK || count == 0) {
-		ctl_usage_refuse(state, "'%s' is not a number of %s: give 1 to %llu", text, key,
-				 (unsigned long long)max);
-	}
-	put(body, key, json_integer((json_int_t)count));
-}
-
-static void read_partitions(void *field, char *text, struct argp_state *state)
-{
-	read_count(field, "partitions", dp_config_key_find("log", "partitions")->max, text, state);
-}
-
-static void read_first_group(void *field, char *text, struct argp_state *state)
-{
-	read_count(field, "first_group", UINT32_MAX, text, state);
-}
-
-static void read_replicas(void *field, char *text, struct argp_state *state)
-{
-	read_count(field, "replicas", DP_CONFIG_VOTERS_MAX, text, state);
-}
-
-static void read_nodes(void *field, char *text, struct argp_state *state)
-{
-	qr_node nodes[QR_NODE_MAX];
-	unsigned count = ctl_read_nodes(text, state, nodes);
-	json_t *array = json_array();
-
-	for (unsigned i = 0; i < count; i++)
-		(void)json_array_append_new(array, json_integer(nodes[i]));
-	put(field, "nodes", array);
-}
-
-/* As the same key of the configuration is read. */
-static void read_setting(json_t **body, unsigned row, const char *text,
-			 const struct argp_state *state)
-{
-	struct dp_config_problem problem = {.text = ""};
-	struct dp_log_config log = {0};
-
-	if (dp_config_value_parse(dp_config_key_find("log", qr_settings[row].key), &log, text,
-				  &problem) != QR_OK)
-		ctl_usage_refuse(state, "%s", problem.text);
-	put(body, qr_settings[row].name, ctl_json_setting(&log.settings, row));
-}
-
-#define READER(name, ...)                                                                          \
-	static void read_##name(void *field, char *text, struct argp_state *state)                 \
-	{                                                                                          \
-		read_setting(field, QR_ROW_##name, text, state);                                   \
-	}
-QR_LOG_SETTINGS(QR_SETTING_SKIP, READER, READER)
-
-#define VALUE_WORD(help) "WORD", help
-#define VALUE_NUMBER(help) "N", help
-#define VALUE_SIZE(help) "SIZE", help "; a size such as 10G"
-#define VALUE_DURATION(help) "TIME", help "; a time such as 7d or 12h"
-#define OPTION(name, kind, words, max, version, key, option, title, help)                          \
-	{option, 0, VALUE_##kind(help), CTL_AT(body), read_##name},
 #define OR_OPTION(name, kind, words, max, version, key, option, ...) " or --" option
 
-static const struct ctl_usage_item alter_items[] = {
-	{"partitions", 0, "N", "add partitions, so that the log has N", CTL_AT(body),
-	 read_partitions},
-	{"nodes", 0, "N,M,...", "the nodes that may host the added partitions; default all",
-	 CTL_AT(body), read_nodes},
-	{"force", 0, NULL, "add partitions despite compaction or an election", CTL_AT(force), NULL},
-	QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, OPTION){0}};
-static const struct ctl_usage_item create_items[] = {
-	{NULL, 0, "NAME", "the log needs a name", 0, read_new_name},
-	{"partitions", 0, "N", "how many; default 1, or the cluster's default_partitions",
-	 CTL_AT(body), read_partitions},
-	{"replicas", 0, "N", "of each partition; default 3, or all nodes if fewer", CTL_AT(body),
-	 read_replicas},
-	{"nodes", 0, "N,M,...",
-	 "the nodes that may host replicas; without --replicas on each of them", CTL_AT(body),
-	 read_nodes},
-	{"adopt", 0, NULL, "adopt a log that nodes have and the control log does not know",
-	 CTL_AT(body), read_adopt},
-	{"first-group", 0, "N",
-	 "use the files that 'quorate restore --log' has created for --nodes", CTL_AT(body),
-	 read_first_group},
-	QR_LOG_SETTINGS(QR_SETTING_SKIP, OPTION, OPTION){0},
-};
+static const struct ctl_usage_item name_item[] = {
+	{NULL, 0, "NAME", "the log needs a name", 0, read_new_name}, {0}};
 
 static const struct ctl_usage_item log_item[] = {
 	{NULL, 0, "LOG", "which log? 'quorate log list' names them", CTL_AT(log.log), read_name},
-	{0},
-};
-
-static const struct ctl_usage_item force_item[] = {
-	{"force", 0, NULL,
-	 "delete it even if the archive lacks its end, or partitions cannot be closed; their nodes "
-	 "may then acknowledge appends that are lost",
-	 CTL_AT(force), NULL},
-	{"unchecked", 0, NULL,
-	 "with --force: even if other logs have no leader; their undecided transactions with this "
-	 "log then wait for your verdict",
-	 CTL_AT(is_unchecked), NULL},
 	{0},
 };
 
@@ -648,13 +507,15 @@ static void check_alter(void *context, const struct argp_state *state)
 }
 
 const struct ctl_verb ctl_log_create = {
-	.doc = create_doc, .items = {create_items, ctl_takes_dry_run}, .run = create};
+	.doc = create_doc, .object = name_item, .run = create, .action = &ctl_action_create_log};
 const struct ctl_verb ctl_log_alter = {.doc = alter_doc,
-				       .items = {log_item, alter_items, ctl_takes_dry_run},
+				       .object = log_item,
 				       .check = check_alter,
 				       .run = alter,
-				       .destroys = true};
+				       .action = &ctl_action_alter_log};
 const struct ctl_verb ctl_log_delete = {.doc = delete_doc,
-					.items = {log_item, force_item, ctl_takes_yes},
-					.run = erase,
-					.destroys = true};
+					.object = log_item,
+					.action = &ctl_action_delete_log,
+					.confirm = ask_for_name,
+					.show = show_deleted,
+					.has_no_dry_run = true};

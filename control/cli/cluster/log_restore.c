@@ -1,6 +1,6 @@
 /* `quorate log restore`: bringing one log back from the archive. Owns nothing. */
 #include "control/cli/cluster/operation.h"
-#include "control/cli/command.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/clock.h"
@@ -28,35 +28,13 @@ static const char doc[] =
 	"  quorate log restore orders\n"
 	"  quorate log restore orders --at '2027-01-31 12:00' --as orders-at-noon";
 
-static void read_time(void *field, char *text, struct argp_state *state)
-{
-	const char *problem = ctl_moment_parse(text, ctl_moment_now(), field);
-
-	if (problem != NULL)
-		ctl_usage_refuse(state, "--at: '%s' %s", text, problem);
-	*(uint64_t *)field = qr_later(*(uint64_t *)field, 1); /* 0 stands for no time */
-}
-
 static void check(void *context, const struct argp_state *state)
 {
 	if (((struct ctl_arguments *)context)->log.partition != CTL_PARTITION_UNSET)
 		ctl_usage_refuse(state, "a log is restored as a whole: leave the partition out");
 }
 
-static enum ctl_exit call(const struct ctl_arguments *arguments, bool is_dry, json_t **ret_answer)
-{
-	json_t *body = json_pack("{s:I, s:o*, s:b}", "at_ns", (json_int_t)arguments->number, "as",
-				 arguments->name != NULL ? ctl_json_string(arguments->name) : NULL,
-				 "no_retention", arguments->keeps);
-	const struct ctl_api_request request = {
-		.method = "POST", .body = body, .timeout = REQUEST_NS};
-	enum ctl_exit result =
-		ctl_api_call(arguments->options, &request, ret_answer, "/v1/logs/%s/restore%s",
-			     ctl_api_quote(arguments->log.log).text, is_dry ? "?dry_run=1" : "");
-
-	json_decref(body);
-	return result;
-}
+static const struct ctl_api_request patient = {.timeout = REQUEST_NS};
 
 /** Repeat the dry run until the archive has caught up. */
 static enum ctl_exit await_plan(const struct ctl_arguments *arguments, json_t **plan)
@@ -64,8 +42,9 @@ static enum ctl_exit await_plan(const struct ctl_arguments *arguments, json_t **
 	qr_ns until_ns = ctl_clock_now() + ctl_options_timeout(arguments->options, ARCHIVE_WAIT_NS);
 	enum ctl_exit result;
 
-	for (unsigned round = 0; (result = call(arguments, true, plan)) == CTL_EXIT_OK &&
-				 !json_is_true(json_object_get(*plan, "ready"));
+	for (unsigned round = 0;
+	     (result = ctl_request_plan(arguments, &patient, plan)) == CTL_EXIT_OK &&
+	     !json_is_true(json_object_get(*plan, "ready"));
 	     round++) {
 		if (ctl_clock_now() >= until_ns) {
 			ctl_complain("the archive does not catch up: see 'quorate archive status', "
@@ -94,7 +73,9 @@ static void print_plan(const json_t *plan, const struct ctl_arguments *arguments
 	printf("log '%s' %s as %s was %s %s: %llu %s with at most %s %s, on %s %s\n",
 	       ctl_names_show(ctl_json_word(plan, "log")).text,
 	       arguments->dry_run ? "would be restored" : "is being restored",
-	       arguments->name != NULL ? ctl_names_show(arguments->log.log).text : "it",
+	       json_object_get(arguments->body, "as") != NULL
+		       ? ctl_names_show(arguments->log.log).text
+		       : "it",
 	       json_is_true(json_object_get(plan, "deleted")) ? "at its deletion, before" : "at",
 	       ctl_moment_text(ctl_json_number(plan, "at_ns"), 3, true).text,
 	       (unsigned long long)partitions, partitions == 1 ? "partition" : "partitions",
@@ -119,7 +100,8 @@ static bool has_health(const json_t *log, const char *health)
 /** The operation ends before the nodes have opened the log. Wait, so that it can be used next. */
 static void await_leaders(const struct ctl_arguments *arguments)
 {
-	const char *name = arguments->name != NULL ? arguments->name : arguments->log.log;
+	const char *as = json_string_value(json_object_get(arguments->body, "as"));
+	const char *name = as != NULL ? as : arguments->log.log;
 	qr_ns begun_ns = ctl_clock_now();
 	bool is_down;
 	bool waits;
@@ -151,7 +133,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	json_decref(answer);
 	if (result != CTL_EXIT_OK || arguments->dry_run)
 		return result;
-	result = call(arguments, false, &answer);
+	result = ctl_request_send(arguments, &ctl_action_restore_log, &patient, &answer);
 	if (result == CTL_EXIT_OK)
 		result = ctl_operation_follow(answer, arguments);
 	if (result == CTL_EXIT_OK && !arguments->no_wait)
@@ -160,15 +142,11 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 }
 
 static const struct ctl_usage_item items[] = {
-	{NULL, 0, "LOG", "which log? Give the name that it had", CTL_AT(log), ctl_read_log},
-	{"at", 0, "TIME", "the log as it was then, such as 10m or 2027-01-31T12:00Z",
-	 CTL_AT(number), read_time},
-	{"as", 0, "NEW", "restore it under this name, beside the present log", CTL_AT(name), NULL},
-	{"no-retention", 0, NULL, "leave out its limits of age and size, so that no record expires",
-	 CTL_AT(keeps), NULL},
-	{0}};
+	{NULL, 0, "LOG", "which log? Give the name that it had", CTL_AT(log), ctl_read_log}, {0}};
 
 const struct ctl_verb ctl_log_restore = {.doc = doc,
-					 .items = {items, ctl_takes_dry_run, ctl_takes_no_wait},
+					 .object = items,
 					 .check = check,
-					 .run = run};
+					 .run = run,
+					 .action = &ctl_action_restore_log,
+					 .follows = true};

@@ -1,8 +1,7 @@
 /*
  * `quorate log trim`: deleting the records before an offset or a time.
  */
-#include "control/cli/api/api.h"
-#include "control/cli/command.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/heap.h"
@@ -54,18 +53,6 @@ static void check(void *context, const struct argp_state *state)
 	}
 }
 
-static enum ctl_exit call(struct ctl_arguments *arguments, bool is_dry, bool shows,
-			  json_t **ret_answer)
-{
-	const struct ctl_api_request request = {
-		.method = "POST", .body = arguments->body, .shows = shows};
-	const struct ctl_api_name name = ctl_api_quote(arguments->log.log);
-
-	return ctl_api_call(arguments->options, &request, ret_answer,
-			    "/v1/logs/%s/trim?confirm=%s%s", name.text, name.text,
-			    is_dry ? "&dry_run=1" : "");
-}
-
 /* "1 record", "1,200 records"; to free. */
 static char *count_records(const json_t *answer)
 {
@@ -75,10 +62,10 @@ static char *count_records(const json_t *answer)
 			      count == 1 ? "record" : "records");
 }
 
-static enum ctl_exit ask_for_name(struct ctl_arguments *arguments)
+static enum ctl_exit ask_for_name(const struct ctl_arguments *arguments)
 {
 	json_t *answer = NULL;
-	enum ctl_exit result = call(arguments, true, false, &answer);
+	enum ctl_exit result = ctl_request_plan(arguments, NULL, &answer);
 	char *records = count_records(answer);
 	char *question = ctl_heap_print(
 		"log '%s' will lose %s for good. Type its name to trim it: ", arguments->log.log,
@@ -92,7 +79,7 @@ static enum ctl_exit ask_for_name(struct ctl_arguments *arguments)
 	return result;
 }
 
-static enum ctl_exit run(struct ctl_arguments *arguments)
+static void print(const struct ctl_arguments *arguments, json_t *answer)
 {
 	static const struct ctl_row_column columns[] = {
 		{"PARTITION", "partition", CTL_ROW_NUMBER, 0},
@@ -101,30 +88,13 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 		{"END", "end", CTL_ROW_COUNT, 0},
 		{0},
 	};
-	bool asks = !arguments->yes && !arguments->dry_run;
-	json_t *answer = NULL;
-	enum ctl_exit result;
+	char *records = count_records(answer);
 
-	if (asks && !ctl_confirm_can()) {
-		ctl_complain("there is no terminal to confirm the name of log '%s': use --yes to "
-			     "trim it anyway",
-			     arguments->log.log);
-		return CTL_EXIT_USAGE;
-	}
-	result = asks ? ask_for_name(arguments) : CTL_EXIT_OK;
-	if (result == CTL_EXIT_OK)
-		result = call(arguments, arguments->dry_run, true, &answer);
-	if (result == CTL_EXIT_OK && !arguments->options->json) {
-		char *records = count_records(answer);
-
-		printf("log '%s' %s %s\n", ctl_names_show(arguments->log.log).text,
-		       arguments->dry_run ? "would be trimmed by" : "was trimmed by", records);
-		ctl_rows_print(columns, json_incref(json_object_get(answer, "partitions")),
-			       arguments->options);
-		free(records);
-	}
-	json_decref(answer);
-	return result;
+	printf("log '%s' %s %s\n", ctl_names_show(arguments->log.log).text,
+	       arguments->dry_run ? "would be trimmed by" : "was trimmed by", records);
+	ctl_rows_print(columns, json_incref(json_object_get(answer, "partitions")),
+		       arguments->options);
+	free(records);
 }
 
 static const struct ctl_usage_item items[] = {
@@ -135,9 +105,10 @@ static const struct ctl_usage_item items[] = {
 	{0},
 };
 
-const struct ctl_verb ctl_log_trim = {
-	.doc = doc,
-	.items = {ctl_takes_log, items, ctl_takes_partition, ctl_takes_dry_run, ctl_takes_yes},
-	.check = check,
-	.run = run,
-	.destroys = true};
+const struct ctl_verb ctl_log_trim = {.doc = doc,
+				      .object = ctl_takes_log,
+				      .items = {items, ctl_takes_partition},
+				      .check = check,
+				      .action = &ctl_action_trim_log,
+				      .confirm = ask_for_name,
+				      .print = print};

@@ -2,9 +2,7 @@
  * `quorate node list|drain|resume|balance`. The list comes from a control daemon, and from the
  * nodes themselves where none answers: then nobody knows who is being drained.
  */
-#include "control/cli/cluster/operation.h"
-#include "control/cli/command.h"
-#include "control/cli/terminal/confirm.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/verdict.h"
@@ -126,7 +124,7 @@ static json_t *fate_of(const json_t *group)
 				   : "stays: no other node can take it now");
 }
 
-static enum ctl_exit show_plan(struct ctl_arguments *arguments)
+static void print_plan(const struct ctl_arguments *arguments, json_t *plan)
 {
 	static const struct ctl_row_column columns[] = {
 		{"PARTITION", "partition", CTL_ROW_WORD, 0},
@@ -134,17 +132,9 @@ static enum ctl_exit show_plan(struct ctl_arguments *arguments)
 		{"REPLICA", "replica", CTL_ROW_WORD, 0},
 		{0},
 	};
-	const struct ctl_api_request request = {.method = "POST", .shows = true};
-	json_t *plan;
-	enum ctl_exit result = ctl_api_call(arguments->options, &request, &plan,
-					    "/v1/nodes/%u/drain?dry_run=1", arguments->node);
 	json_t *group;
 	size_t i;
 
-	if (result != CTL_EXIT_OK || arguments->options->json) {
-		json_decref(plan);
-		return result;
-	}
 	json_array_foreach(json_object_get(plan, "groups"), i, group)
 	{
 		if (json_is_true(json_object_get(group, "leads"))) {
@@ -153,71 +143,38 @@ static enum ctl_exit show_plan(struct ctl_arguments *arguments)
 		}
 		(void)json_object_set_new(group, "replica", fate_of(group));
 	}
-	ctl_rows_print_of(columns, plan, "groups", arguments->options);
-	return CTL_EXIT_OK;
+	ctl_rows_print_of(columns, json_incref(plan), "groups", arguments->options);
 }
 
-static enum ctl_exit drain(struct ctl_arguments *arguments)
-{
-	const struct ctl_api_request request = {.method = "POST"};
-	bool asks = !arguments->yes && !arguments->options->json && ctl_confirm_can();
-	json_t *operation;
-	enum ctl_exit result = CTL_EXIT_OK;
-
-	if (arguments->dry_run || asks)
-		result = show_plan(arguments);
-	if (result != CTL_EXIT_OK || arguments->dry_run)
-		return result;
-	if (asks && !ctl_confirm("drain this node? [y/N] ", NULL))
-		return CTL_EXIT_FAILED;
-	result = ctl_api_call(arguments->options, &request, &operation, "/v1/nodes/%u/drain",
-			      arguments->node);
-	return result == CTL_EXIT_OK ? ctl_operation_follow(operation, arguments) : result;
-}
-
-const struct ctl_verb ctl_node_drain = {
-	.doc = drain_doc,
-	.items = {ctl_takes_node, ctl_takes_dry_run, ctl_takes_yes, ctl_takes_no_wait},
-	.run = drain,
-	.destroys = true};
+const struct ctl_verb ctl_node_drain = {.doc = drain_doc,
+					.object = ctl_takes_node,
+					.action = &ctl_action_drain_node,
+					.question = "drain this node? [y/N] ",
+					.print = print_plan,
+					.follows = true};
 
 /* ---- resume, balance ---- */
 
-static enum ctl_exit resume(struct ctl_arguments *arguments)
+static void print_resumed(const struct ctl_arguments *arguments, json_t *answer)
 {
-	const struct ctl_api_request request = {.method = "POST", .shows = true};
-	enum ctl_exit result = ctl_api_call(arguments->options, &request, NULL,
-					    "/v1/nodes/%u/resume", arguments->node);
-
-	if (result == CTL_EXIT_OK && !arguments->options->json)
-		printf("node %u serves again\n", arguments->node);
-	return result;
+	(void)answer;
+	printf("node %u serves again\n", arguments->node);
 }
 
-const struct ctl_verb ctl_node_resume = {
-	.doc = resume_doc, .items = {ctl_takes_node}, .run = resume};
+const struct ctl_verb ctl_node_resume = {.doc = resume_doc,
+					 .object = ctl_takes_node,
+					 .action = &ctl_action_resume_node,
+					 .print = print_resumed,
+					 .has_no_dry_run = true};
 
-static enum ctl_exit balance(struct ctl_arguments *arguments)
+static void print_balance(const struct ctl_arguments *arguments, json_t *answer)
 {
-	const struct ctl_api_request request = {
-		.method = "PUT", .body = arguments->body, .shows = true};
-	bool on = json_is_true(json_object_get(arguments->body, "on"));
-	enum ctl_exit result = ctl_api_call(arguments->options, &request, NULL, "/v1/balance");
-
-	if (result == CTL_EXIT_OK && !arguments->options->json)
-		printf("leadership is balanced by itself: %s\n", on ? "on" : "off");
-	return result;
+	(void)arguments;
+	printf("leadership is balanced by itself: %s\n",
+	       json_is_true(json_object_get(answer, "on")) ? "on" : "off");
 }
 
-static void read_switch(void *field, char *word, struct argp_state *state)
-{
-	if (strcmp(word, "on") != 0 && strcmp(word, "off") != 0)
-		ctl_usage_refuse(state, "'%s' is neither 'on' nor 'off'", word);
-	*(json_t **)field = json_pack("{s:b}", "on", strcmp(word, "on") == 0);
-}
-
-static const struct ctl_usage_item balance_items[] = {
-	{NULL, 0, "on|off", "give 'on' or 'off'", CTL_AT(body), read_switch}, {0}};
-
-const struct ctl_verb ctl_node_balance = {
-	.doc = balance_doc, .items = {balance_items}, .run = balance};
+const struct ctl_verb ctl_node_balance = {.doc = balance_doc,
+					  .action = &ctl_action_set_balance,
+					  .print = print_balance,
+					  .has_no_dry_run = true};

@@ -2,8 +2,7 @@
  * `quorate node add|move|remove`: which nodes there are, and where. The control log has them; every
  * control daemon tells its node.
  */
-#include "control/cli/api/api.h"
-#include "control/cli/command.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
@@ -65,52 +64,27 @@ char *ctl_node_find_seed(struct ctl_options *options)
 	return NULL;
 }
 
-/* Ask for the place of a node, old or new. */
-static enum ctl_exit place(struct ctl_arguments *arguments, const char *method, const char *path,
-			   json_t **ret_answer)
+static void print_added(const struct ctl_arguments *arguments, json_t *answer)
 {
-	json_t *body = json_pack("{s:s, s:s*, s:s*}", "host", arguments->host, "control",
-				 arguments->control, "link", arguments->link);
-	const struct ctl_api_request request = {.method = method, .body = body, .shows = true};
-	enum ctl_exit result = ctl_api_call(arguments->options, &request, ret_answer, "%s%s", path,
-					    arguments->dry_run ? "?dry_run=1" : "");
+	unsigned long long node = ctl_json_number(answer, "node");
+	const char *host = ctl_json_word(arguments->body, "host");
 
-	json_decref(body);
-	return result;
-}
-
-static enum ctl_exit add(struct ctl_arguments *arguments)
-{
-	json_t *answer;
-	enum ctl_exit result = place(arguments, "POST", "/v1/nodes", &answer);
-	long long node = (long long)json_integer_value(json_object_get(answer, "node"));
-
-	json_decref(answer);
-	if (result != CTL_EXIT_OK || arguments->options->json)
-		return result;
 	if (arguments->dry_run) {
-		printf("it would be node %lld\n", node);
+		printf("it would be node %llu\n", node);
 	} else {
 		char *seed = ctl_node_find_seed(arguments->options);
 
-		printf("%s is node %lld: start it there with\n  quorated --join %s --host %s\n",
-		       arguments->host, node, seed != NULL ? seed : "HOST:PORT", arguments->host);
+		printf("%s is node %llu: start it there with\n  quorated --join %s --host %s\n",
+		       host, node, seed != NULL ? seed : "HOST:PORT", host);
 		free(seed);
 	}
-	return CTL_EXIT_OK;
 }
 
-static enum ctl_exit move(struct ctl_arguments *arguments)
+static void print_moved(const struct ctl_arguments *arguments, json_t *answer)
 {
-	char *path = ctl_heap_print("/v1/nodes/%u", arguments->node);
-	enum ctl_exit result = place(arguments, "PATCH", path, NULL);
-
-	free(path);
-	if (result == CTL_EXIT_OK && !arguments->options->json) {
-		printf("node %u %s at %s\n", arguments->node,
-		       arguments->dry_run ? "would be" : "is", arguments->host);
-	}
-	return result;
+	(void)answer;
+	printf("node %u %s at %s\n", arguments->node, arguments->dry_run ? "would be" : "is",
+	       ctl_json_word(arguments->body, "host"));
 }
 
 /* It is drained, and its replicas go in a moment. */
@@ -127,14 +101,13 @@ static bool is_leaving(const struct ctl_arguments *arguments)
 
 static enum ctl_exit remove_node(struct ctl_arguments *arguments)
 {
-	struct ctl_api_request request = {.method = "DELETE", .shows = true};
+	struct ctl_api_request request = {.shows = true};
 	qr_ns until = ctl_clock_now() + SETTLES;
 	enum ctl_exit result;
 
 	do {
 		request.mute = ctl_clock_now() < until && is_leaving(arguments);
-		result = ctl_api_call(arguments->options, &request, NULL, "/v1/nodes/%u%s",
-				      arguments->node, arguments->dry_run ? "?dry_run=1" : "");
+		result = ctl_request_send(arguments, &ctl_action_remove_node, &request, NULL);
 	} while (result != CTL_EXIT_OK && request.mute &&
 		 !ctl_interrupt_wait_until(ctl_clock_now() + QR_SECOND / 2));
 	if (result == CTL_EXIT_OK && !arguments->options->json) {
@@ -146,20 +119,13 @@ static enum ctl_exit remove_node(struct ctl_arguments *arguments)
 	return result;
 }
 
-static const struct ctl_usage_item where[] = {
-	{NULL, 0, "HOST:PORT", "give the node's address and port for clients", CTL_AT(host), NULL},
-	{"control", 0, "ADDRESS:PORT", "of its control daemon, if that is not the client port + 80",
-	 CTL_AT(control), NULL},
-	{"link", 0, "IP", "on the network between the nodes, where they have one", CTL_AT(link),
-	 NULL},
-	{0},
-};
-
 const struct ctl_verb ctl_node_add = {
-	.doc = add_doc, .items = {where, ctl_takes_dry_run}, .run = add};
-const struct ctl_verb ctl_node_move = {
-	.doc = move_doc, .items = {ctl_takes_node, where, ctl_takes_dry_run}, .run = move};
+	.doc = add_doc, .action = &ctl_action_add_node, .print = print_added};
+const struct ctl_verb ctl_node_move = {.doc = move_doc,
+				       .object = ctl_takes_node,
+				       .action = &ctl_action_move_node,
+				       .print = print_moved};
 const struct ctl_verb ctl_node_remove = {.doc = remove_doc,
-					 .items = {ctl_takes_node, ctl_takes_dry_run},
+					 .object = ctl_takes_node,
 					 .run = remove_node,
-					 .destroys = true};
+					 .action = &ctl_action_remove_node};

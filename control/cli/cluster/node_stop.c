@@ -1,6 +1,5 @@
 /* `quorate node can-stop`. It asks the nodes themselves, so it works without control daemons. */
-#include "control/cli/api/api.h"
-#include "control/cli/command.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/plain.h"
@@ -26,8 +25,6 @@ static const struct ctl_usage_item items[] = {
 	{"wait", 0, NULL, "wait until it can, unless it never will", CTL_AT(follow), NULL},
 	{"max-wait", 0, "TIME", "like --wait, but for at most this long", CTL_AT(retry),
 	 ctl_options_time},
-	{"force", 0, NULL, "ignore partitions that have too few voters to spare one", CTL_AT(force),
-	 NULL},
 	{0},
 };
 
@@ -39,8 +36,8 @@ static enum ctl_exit ask(const struct ctl_arguments *arguments, json_t **ret_ans
 	enum ctl_exit result = ctl_options_judge(options);
 
 	if (ctl_options_may_lack_udp(options)) {
-		if (ctl_api_call(options, &quietly, ret_answer, "/v1/nodes/%u/can-stop?force=%d",
-				 arguments->node, arguments->force) == CTL_EXIT_OK)
+		if (ctl_request_send(arguments, &ctl_action_can_stop_node, &quietly, ret_answer) ==
+		    CTL_EXIT_OK)
 			return CTL_EXIT_OK;
 		json_decref(*ret_answer);
 	}
@@ -51,8 +48,10 @@ static enum ctl_exit ask(const struct ctl_arguments *arguments, json_t **ret_ans
 			     arguments->node);
 		return CTL_EXIT_FAILED;
 	}
-	*ret_answer = ctl_stopping_judge(options->cluster,
-					 (struct ctl_stopping){arguments->node, arguments->force});
+	*ret_answer = ctl_stopping_judge(
+		options->cluster,
+		(struct ctl_stopping){arguments->node,
+				      json_object_get(arguments->query, "force") != NULL});
 	return CTL_EXIT_OK;
 }
 
@@ -103,5 +102,8 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	return can_stop ? CTL_EXIT_OK : CTL_EXIT_UNHEALTHY;
 }
 
-const struct ctl_verb ctl_node_can_stop = {
-	.doc = doc, .items = {ctl_takes_node, items}, .run = run};
+const struct ctl_verb ctl_node_can_stop = {.doc = doc,
+					   .object = ctl_takes_node,
+					   .items = {items},
+					   .run = run,
+					   .action = &ctl_action_can_stop_node};

@@ -2,7 +2,7 @@
  * `quorate operation list|show|wait|cancel`.
  */
 #include "control/cli/cluster/operation.h"
-#include "control/cli/command.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
@@ -106,10 +106,11 @@ static void print_time(const char *title, const json_t *at_ms)
 }
 
 /* Everything about one of them, a line each. */
-static void print_one(json_t *operation)
+static void print(const struct ctl_arguments *arguments, json_t *operation)
 {
 	char *wanted = ctl_json_text(json_object_get(operation, "args"), JSON_COMPACT);
 
+	(void)arguments;
 	ctl_json_make_plain(operation, stdout);
 	printf("%-10s%lld, %s\n", "operation",
 	       (long long)json_integer_value(json_object_get(operation, "id")),
@@ -128,37 +129,31 @@ static void print_one(json_t *operation)
 	free(wanted);
 }
 
-static enum ctl_exit run(struct ctl_arguments *arguments)
+static enum ctl_exit await(const struct ctl_arguments *arguments, json_t *operation)
 {
-	bool waits = strcmp(arguments->verb, "wait") == 0;
-	const struct ctl_api_request request = {
-		.method = strcmp(arguments->verb, "cancel") == 0 ? "DELETE" : "GET",
-		.shows = !waits};
-	json_t *operation;
-	enum ctl_exit result =
-		ctl_api_call(arguments->options, &request, &operation, "/v1/operations/%llu",
-			     (unsigned long long)arguments->number);
-
-	if (result == CTL_EXIT_OK && waits)
-		return ctl_operation_follow(operation, arguments);
-	if (result == CTL_EXIT_OK && !arguments->options->json)
-		print_one(operation);
-	json_decref(operation);
-	return result;
+	return ctl_operation_follow(json_incref(operation), arguments);
 }
 
 static void read_number(void *field, char *text, struct argp_state *state)
 {
-	if (ctl_units_parse_u64(text, INT64_MAX, field) != QR_OK)
+	if (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0' ||
+	    ctl_units_parse_u64(text, INT64_MAX, &(uint64_t){0}) != QR_OK)
 		ctl_usage_refuse(state, "'%s' is not an operation: give its number", text);
+	*(const char **)field = text;
 }
 
 static const struct ctl_usage_item items[] = {
-	{NULL, 0, "NUMBER", "which operation? 'quorate operation list' names them", CTL_AT(number),
+	{NULL, 0, "NUMBER", "which operation? 'quorate operation list' names them", CTL_AT(name),
 	 read_number},
 	{0},
 };
 
-const struct ctl_verb ctl_operation_show = {.doc = show_doc, .items = {items}, .run = run};
-const struct ctl_verb ctl_operation_wait = {.doc = wait_doc, .items = {items}, .run = run};
-const struct ctl_verb ctl_operation_cancel = {.doc = cancel_doc, .items = {items}, .run = run};
+const struct ctl_verb ctl_operation_show = {
+	.doc = show_doc, .object = items, .action = &ctl_action_get_operation, .print = print};
+const struct ctl_verb ctl_operation_wait = {
+	.doc = wait_doc, .object = items, .action = &ctl_action_get_operation, .show = await};
+const struct ctl_verb ctl_operation_cancel = {.doc = cancel_doc,
+					      .object = items,
+					      .action = &ctl_action_cancel_operation,
+					      .print = print,
+					      .has_no_dry_run = true};

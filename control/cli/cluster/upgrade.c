@@ -1,8 +1,7 @@
 /* `quorate cluster upgrade`: through a control daemon, or else at the nodes. Owns nothing. */
 #include "control/shared/cluster/upgrade.h"
 
-#include "control/cli/api/api.h"
-#include "control/cli/command.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/rows.h"
 
 #include <stdlib.h>
@@ -21,7 +20,8 @@ static const char doc[] =
 static enum ctl_exit ask_nodes(const struct ctl_arguments *arguments, json_t **ret_answer)
 {
 	struct ctl_options *options = arguments->options;
-	struct ctl_upgrade_request request = {NULL, arguments->dry_run, arguments->force};
+	struct ctl_upgrade_request request = {NULL, arguments->dry_run,
+					      json_object_get(arguments->query, "force") != NULL};
 	enum ctl_exit result = ctl_options_look(options);
 	struct dp_config *config;
 	char *refusal;
@@ -54,12 +54,10 @@ static void print(const json_t *answer, bool is_dry_run)
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
-	const struct ctl_api_request request = {
-		.method = "POST", .timeout = TIMEOUT_NS, .quiet = true};
+	const struct ctl_api_request request = {.timeout = TIMEOUT_NS, .quiet = true};
 	json_t *answer = NULL;
-	enum ctl_exit result = ctl_api_call(arguments->options, &request, &answer,
-					    "/v1/upgrade?dry_run=%d&force=%d", arguments->dry_run,
-					    arguments->force);
+	enum ctl_exit result =
+		ctl_request_send(arguments, &ctl_action_confirm_upgrade, &request, &answer);
 
 	/* No daemon has answered. */
 	if (result == CTL_EXIT_UNHEALTHY)
@@ -73,10 +71,5 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	return result;
 }
 
-static const struct ctl_usage_item items[] = {
-	{"force", 0, NULL, "ignore the nodes, daemons and gateways that do not answer",
-	 CTL_AT(force), NULL},
-	{0}};
-
 const struct ctl_verb ctl_cluster_upgrade = {
-	.doc = doc, .items = {items, ctl_takes_dry_run}, .run = run, .destroys = true};
+	.doc = doc, .run = run, .action = &ctl_action_confirm_upgrade};

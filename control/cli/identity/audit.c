@@ -10,7 +10,6 @@
 #include "control/shared/base/names.h"
 #include "control/shared/base/plain.h"
 #include "control/shared/base/terminal.h"
-#include "control/shared/records/moment.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -24,23 +23,12 @@ static const char doc[] =
 	"  quorate audit --subject user:ada --since yesterday\n"
 	"  quorate audit --from 0 -o json | jq 'select(.result != \"ok\")'";
 
-/* Keeps one more than the time in milliseconds, so that 0 means none. */
-static void read_since(void *field, char *text, struct argp_state *state)
-{
-	qr_ns moment = 0;
-	const char *problem = ctl_moment_parse(text, ctl_moment_now(), &moment);
-
-	if (problem != NULL)
-		ctl_usage_refuse(state, "--since: '%s' %s", text, problem);
-	*(uint64_t *)field = moment / QR_MS + 1;
-}
-
 static const struct ctl_usage_item items[] = {
 	{"follow", 'f', NULL, "wait for new ones, until interrupted", CTL_AT(follow), NULL},
 	{"from", 0, "OFFSET", "begin with this one", CTL_AT(from), ctl_usage_number},
 	{"since", 0, "TIME",
 	 "only what happened from then on, such as 2h, yesterday or 2026-01-31T12:00Z",
-	 CTL_AT(number), read_since},
+	 CTL_AT(number), ctl_read_moment},
 	{"subject", 0, "SUBJECT",
 	 "only what this subject did, such as user:ada or uid:1000; a name alone matches any kind",
 	 CTL_AT(subject), NULL},
@@ -104,7 +92,7 @@ static bool is_wanted(const struct ctl_arguments *arguments, const json_t *recor
 	const char *subject = ctl_json_word(record, "subject");
 	const char *colon = strchr(subject, ':');
 
-	if (ctl_json_number(record, "time_ms") + 1 < arguments->number)
+	if (ctl_json_number(record, "time_ms") < arguments->number / QR_MS)
 		return false;
 	return arguments->subject == NULL || strcmp(subject, arguments->subject) == 0 ||
 	       (colon != NULL && strcmp(colon + 1, arguments->subject) == 0);
@@ -138,9 +126,10 @@ static enum ctl_exit find_start(struct ctl_arguments *arguments)
 		arguments->from = 0;
 	if (arguments->number == 0)
 		return CTL_EXIT_OK;
-	result = ctl_api_call(
-		arguments->options, NULL, &page, "/v1/audit?from=%llu&since_ms=%llu&limit=0",
-		(unsigned long long)arguments->from, (unsigned long long)arguments->number - 1);
+	result = ctl_api_call(arguments->options, NULL, &page,
+			      "/v1/audit?from=%llu&since_ms=%llu&limit=0",
+			      (unsigned long long)arguments->from,
+			      (unsigned long long)(arguments->number / QR_MS));
 	arguments->from = ctl_json_number(page, "next");
 	json_decref(page);
 	return result;

@@ -10,10 +10,8 @@
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/shared/base/clock.h"
-#include "control/shared/base/curl.h"
-#include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
-#include "control/shared/base/plain.h"
+#include "control/shared/base/rights.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -233,23 +231,15 @@ static enum ctl_exit enable(struct ctl_arguments *arguments)
 	return result;
 }
 
-static void read_mode(void *body, char *text, struct argp_state *state)
-{
-	if (strcmp(text, "both") != 0 && strcmp(text, "required") != 0)
-		ctl_usage_refuse(state, "'%s' is neither 'both' nor 'required'", text);
-	ctl_thing_set(body, "mode", json_string(text), state);
-}
-
-static const struct ctl_usage_item enable_items[] = {
-	{"mode", 0, "both|required", "how far to go; default required", CTL_AT(body), read_mode},
-	{0}};
-
-const struct ctl_verb ctl_auth_enable = {
-	.doc = enable_doc, .items = {enable_items, ctl_takes_yes}, .run = enable, .destroys = true};
+const struct ctl_verb ctl_auth_enable = {.doc = enable_doc,
+					 .items = {ctl_takes_yes},
+					 .run = enable,
+					 .action = &ctl_action_set_security,
+					 .has_no_dry_run = true};
 
 /* ---- can-i ---- */
 
-static void add_resource(char **query, const char *word)
+static void add_resource(json_t **query, const char *word)
 {
 	static const char *const others[] = {"nodes", "services", "identity", "audit"};
 	static const char logs[] = "logs:";
@@ -257,32 +247,29 @@ static void add_resource(char **query, const char *word)
 
 	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
 		if (strcmp(word, others[i]) == 0) {
-			ctl_curl_form_add(query, "resource", word);
+			ctl_request_set(query, "resource", ctl_json_string(word));
 			return;
 		}
 	}
 	if (strncmp(word, services, strlen(services)) == 0) {
-		ctl_curl_form_add(query, "service", word + strlen(services));
+		ctl_request_set(query, "service", ctl_json_string(word + strlen(services)));
 		return;
 	}
-	ctl_curl_form_add(query, "resource", "logs");
-	ctl_curl_form_add(query, "log",
-			  word + (strncmp(word, logs, strlen(logs)) == 0 ? strlen(logs) : 0));
+	ctl_request_set(query, "resource", ctl_json_string("logs"));
+	ctl_request_set(
+		query, "log",
+		ctl_json_string(word +
+				(strncmp(word, logs, strlen(logs)) == 0 ? strlen(logs) : 0)));
 }
 
 static void print_verdict(const struct ctl_arguments *arguments, const json_t *answer, bool may)
 {
 	const char *role = ctl_json_word(answer, "role");
 	const char *subject = ctl_json_word(answer, "subject");
-	char *text = ctl_heap_print("%s: %s may%s %s %s%s%s", may ? "yes" : "no",
-				    subject[0] != '\0' ? subject : "any caller", may ? "" : " not",
-				    arguments->right, arguments->name,
-				    role[0] != '\0' ? ", as " : "", role);
-	char *plain = ctl_plain_for(stdout, text);
 
-	puts(plain);
-	free(plain);
-	free(text);
+	ctl_rows_say("%s: %s may%s %s %s%s%s", may ? "yes" : "no",
+		     subject[0] != '\0' ? subject : "any caller", may ? "" : " not",
+		     arguments->right, arguments->name, role[0] != '\0' ? ", as " : "", role);
 }
 
 static enum ctl_exit can_i(struct ctl_arguments *arguments)
@@ -293,29 +280,27 @@ static enum ctl_exit can_i(struct ctl_arguments *arguments)
 		strcmp(arguments->right, "register") == 0 || strcmp(arguments->right, "call") == 0;
 	bool is_of_groups = strcmp(arguments->right, "consume") == 0;
 	enum ctl_exit result;
-	char *query = NULL;
 	json_t *answer;
 	bool may;
 
 	if (arguments->name == NULL)
 		arguments->name = is_of_groups ? "*" : is_of_services ? "services:*" : "logs:*";
-	ctl_curl_form_add(&query, "verb", arguments->right);
+	ctl_request_set(&arguments->query, "verb", ctl_json_string(arguments->right));
 	if (strncmp(arguments->name, groups, strlen(groups)) == 0) {
-		ctl_curl_form_add(&query, "consumer_group", arguments->name + strlen(groups));
+		ctl_request_set(&arguments->query, "consumer_group",
+				ctl_json_string(arguments->name + strlen(groups)));
 	} else if (is_of_groups) {
-		ctl_curl_form_add(&query, "consumer_group", arguments->name);
+		ctl_request_set(&arguments->query, "consumer_group",
+				ctl_json_string(arguments->name));
 	} else {
-		add_resource(&query, arguments->name);
+		add_resource(&arguments->query, arguments->name);
 	}
-	if (arguments->subject != NULL)
-		ctl_curl_form_add(&query, "as", arguments->subject);
-	result = ctl_api_call(arguments->options, &request, &answer, "/v1/can-i?%s", query);
+	result = ctl_request_send(arguments, &ctl_action_can_i, &request, &answer);
 	may = json_is_true(json_object_get(answer, "allowed"));
 	if (result == CTL_EXIT_OK && !arguments->options->json)
 		print_verdict(arguments, answer, may);
 	arguments->options->is_answered = result == CTL_EXIT_OK;
 	json_decref(answer);
-	free(query);
 	return result == CTL_EXIT_OK && !may ? CTL_EXIT_FAILED : result;
 }
 
@@ -324,14 +309,11 @@ static enum ctl_exit can_i(struct ctl_arguments *arguments)
 
 static void read_right(void *field, char *text, struct argp_state *state)
 {
-	static const char *const verbs[] = {"append", "read",	  "admin",    "register",
-					    "call",   "consume",  "describe", "create",
-					    "delete", "transact", "trim",     NULL};
 	size_t at = 0;
 
-	while (verbs[at] != NULL && strcmp(verbs[at], text) != 0)
+	while (ctl_identity_verbs[at] != NULL && strcmp(ctl_identity_verbs[at], text) != 0)
 		at++;
-	if (verbs[at] == NULL) {
+	if (ctl_identity_verbs[at] == NULL) {
 		ctl_usage_refuse(state, "'%s' is not a verb: give " VERBS, text);
 	}
 	*(const char **)field = text;
@@ -341,8 +323,8 @@ static const struct ctl_usage_item can_items[] = {
 	{NULL, 0, "append|read|admin|register|call|consume|describe|create|delete|transact|trim",
 	 "which verb? give " VERBS, CTL_AT(right), read_right},
 	{NULL, 0, "[LOG|RESOURCE]", NULL, CTL_AT(name), NULL},
-	{"as", 0, "SUBJECT", "for another: user:NAME, client:NAME", CTL_AT(subject), NULL},
 	{0},
 };
 
-const struct ctl_verb ctl_auth_can_i = {.doc = can_doc, .items = {can_items}, .run = can_i};
+const struct ctl_verb ctl_auth_can_i = {
+	.doc = can_doc, .items = {can_items}, .run = can_i, .action = &ctl_action_can_i};

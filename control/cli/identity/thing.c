@@ -3,73 +3,16 @@
  * with who loses what by it.
  */
 #include "control/cli/identity/thing.h"
-#include "control/cli/api/api.h"
-#include "control/cli/terminal/confirm.h"
+#include "control/cli/terminal/secrets.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
-#include "control/shared/base/plain.h"
+#include "control/shared/token/secret.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 const struct ctl_usage_item ctl_takes_name[] = {
 	{NULL, 0, "NAME", "which one? give its name", CTL_AT(name), NULL}, {0}};
-
-/* ---- the body ---- */
-
-static json_t *body_of(void *field)
-{
-	json_t **body = field;
-
-	if (*body == NULL)
-		*body = json_object();
-	return *body;
-}
-
-static json_t *list_of(void *body, const char *key)
-{
-	if (json_object_get(body_of(body), key) == NULL)
-		ctl_json_set(body_of(body), key, json_array());
-	return json_object_get(body_of(body), key);
-}
-
-void ctl_thing_set(void *body, const char *key, json_t *value, const struct argp_state *state)
-{
-	if (value == NULL)
-		ctl_usage_refuse(state, "the value of '%s' is not UTF-8", key);
-	ctl_json_set(body_of(body), key, value);
-}
-
-void ctl_thing_add(void *body, const char *key, json_t *value, const struct argp_state *state)
-{
-	if (value == NULL)
-		ctl_usage_refuse(state, "one of the %s is not UTF-8", key);
-	ctl_json_append(list_of(body, key), value);
-}
-
-void ctl_thing_read_scram(void *body, char *text, struct argp_state *state)
-{
-	if (strcmp(text, "on") != 0 && strcmp(text, "off") != 0)
-		ctl_usage_refuse(state, "--scram takes 'on' or 'off'");
-	ctl_thing_set(body, "scram", json_boolean(strcmp(text, "on") == 0), state);
-}
-
-void ctl_thing_read_certificate(void *body, char *text, struct argp_state *state)
-{
-	ctl_thing_set(body, "certificate",
-		      strcmp(text, "none") == 0 ? json_null() : json_string(text), state);
-}
-
-void ctl_thing_read_roles(void *field, char *text, struct argp_state *state)
-{
-	const char *role;
-
-	(void)list_of(field, "roles");
-	while ((role = strsep(&text, ", ")) != NULL) {
-		if (role[0] != '\0')
-			ctl_thing_add(field, "roles", json_string(role), state);
-	}
-}
 
 /* ---- looking ---- */
 
@@ -89,7 +32,7 @@ json_t *ctl_thing_fetch(struct ctl_options *options, const struct ctl_thing_kind
 
 enum ctl_exit ctl_thing_list(struct ctl_arguments *arguments)
 {
-	const struct ctl_thing_kind *kind = arguments->kind;
+	const struct ctl_thing_kind *kind = arguments->does->kind;
 	json_t *things = ctl_thing_fetch(arguments->options, kind);
 	json_t *rows;
 
@@ -110,17 +53,42 @@ enum ctl_exit ctl_thing_list(struct ctl_arguments *arguments)
 
 /* ---- changing ---- */
 
-struct change {
-	const char *method;
-	const char *done;
-};
+enum ctl_exit ctl_thing_add_secret(struct ctl_arguments *arguments, const char *file,
+				   const char *key)
+{
+	bool is_password = strcmp(key, "password") == 0;
+	char *secret = ctl_secrets_read(file, key, is_password);
+	json_t *value;
 
-static const struct change creation = {"POST", "created"};
-static const struct change alteration = {"PATCH", "changed"};
-static const struct change deletion = {"DELETE", "deleted"};
+	if (secret == NULL)
+		return CTL_EXIT_USAGE;
+	value = json_string(secret);
+	ctl_secret_free(secret);
+	if (value == NULL) {
+		ctl_complain("the %s is not UTF-8%s", key,
+			     is_password ? ", so no browser could send it: choose another"
+					 : ": give it as the provider shows it");
+		return CTL_EXIT_USAGE;
+	}
+	ctl_request_set(&arguments->body, key, value);
+	return CTL_EXIT_OK;
+}
 
-static void print_outcome(const struct ctl_arguments *arguments, const struct change *change,
-			  const json_t *answer, bool dry_run)
+enum ctl_exit ctl_thing_prepare(struct ctl_arguments *arguments)
+{
+	const struct ctl_thing_kind *kind = arguments->does->kind;
+	bool creates = arguments->does->action->method == CTL_HTTP_POST;
+	enum ctl_exit result = kind->complete(arguments, creates);
+
+	if (creates)
+		ctl_request_set(&arguments->body, "name", ctl_json_string(arguments->name));
+	if (result != CTL_EXIT_OK || arguments->body != NULL)
+		return result;
+	ctl_complain("nothing to change: 'quorate %s alter --help' lists the options", kind->noun);
+	return CTL_EXIT_USAGE;
+}
+
+static void print_outcome(const struct ctl_arguments *arguments, const json_t *answer)
 {
 	static const struct ctl_row_column columns[] = {
 		{"SUBJECT", "subject", CTL_ROW_WORD, 0},
@@ -128,83 +96,33 @@ static void print_outcome(const struct ctl_arguments *arguments, const struct ch
 		{"ON", "resource", CTL_ROW_WORD, 0},
 		{0},
 	};
+	static const char *const done[] = {[CTL_HTTP_POST] = "created",
+					   [CTL_HTTP_PATCH] = "changed",
+					   [CTL_HTTP_DELETE] = "deleted"};
+	enum ctl_http_method method = arguments->does->action->method;
 	json_t *losses = json_object_get(answer, "losses");
-	char *name = ctl_plain_for(stdout, arguments->name);
 	bool is_harmless = json_array_size(losses) == 0;
 
-	printf("%s '%s' %s %s%s\n", arguments->kind->noun, name, dry_run ? "would be" : "was",
-	       change->done,
-	       is_harmless && change != &creation &&
-			       json_object_get(arguments->body, "certificate") == NULL
-		       ? "; no subject loses a right"
-		       : "");
+	ctl_rows_say("%s '%s' %s %s%s", arguments->does->kind->noun, arguments->name,
+		     arguments->dry_run ? "would be" : "was", done[method],
+		     is_harmless && method != CTL_HTTP_POST &&
+				     json_object_get(arguments->body, "certificate") == NULL
+			     ? "; no subject loses a right"
+			     : "");
 	if (!is_harmless)
 		ctl_rows_print(columns, json_incref(losses), arguments->options);
-	free(name);
 }
 
-static enum ctl_exit carry_out(struct ctl_arguments *arguments, const struct change *change,
-			       bool dry_run)
+enum ctl_exit ctl_thing_show(const struct ctl_arguments *arguments, json_t *answer)
 {
-	const struct ctl_thing_kind *kind = arguments->kind;
-	const struct ctl_api_request request = {.method = change->method, .body = arguments->body};
-	bool is_new = change == &creation;
-	json_t *answer;
-	enum ctl_exit result =
-		ctl_api_call(arguments->options, &request, &answer, "/v1/%ss%s%s%s", kind->noun,
-			     is_new ? "" : "/", is_new ? "" : ctl_api_quote(arguments->name).text,
-			     dry_run ? "?dry_run=1" : "");
+	const struct ctl_thing_kind *kind = arguments->does->kind;
+	enum ctl_exit result = CTL_EXIT_OK;
 
-	if (result != CTL_EXIT_OK)
-		return result;
 	if (!arguments->options->json)
-		print_outcome(arguments, change, answer, dry_run);
-	if (kind->conclude != NULL && !dry_run && change != &deletion)
+		print_outcome(arguments, answer);
+	if (kind->conclude != NULL && !arguments->dry_run)
 		result = kind->conclude(arguments, answer);
 	if (arguments->options->json)
 		ctl_rows_print_json(answer, arguments->options);
-	json_decref(answer);
 	return result;
-}
-
-static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
-{
-	(void)body_of(&arguments->body);
-	return arguments->kind->complete != NULL ? arguments->kind->complete(arguments, creates)
-						 : CTL_EXIT_OK;
-}
-
-enum ctl_exit ctl_thing_create(struct ctl_arguments *arguments)
-{
-	enum ctl_exit result = complete(arguments, true);
-
-	ctl_json_set(arguments->body, "name", ctl_json_string(arguments->name));
-	return result == CTL_EXIT_OK ? carry_out(arguments, &creation, arguments->dry_run) : result;
-}
-
-enum ctl_exit ctl_thing_alter(struct ctl_arguments *arguments)
-{
-	enum ctl_exit result = complete(arguments, false);
-
-	if (result == CTL_EXIT_OK && json_object_size(arguments->body) == 0) {
-		ctl_complain("nothing to change: 'quorate %s alter --help' lists the options",
-			     arguments->kind->noun);
-		result = CTL_EXIT_USAGE;
-	}
-	return result == CTL_EXIT_OK ? carry_out(arguments, &alteration, arguments->dry_run)
-				     : result;
-}
-
-enum ctl_exit ctl_thing_delete(struct ctl_arguments *arguments)
-{
-	bool asks = !arguments->yes && !arguments->options->json && ctl_confirm_can();
-	enum ctl_exit result = CTL_EXIT_OK;
-
-	if (arguments->dry_run || asks)
-		result = carry_out(arguments, &deletion, true);
-	if (result != CTL_EXIT_OK || arguments->dry_run)
-		return result;
-	if (asks && !ctl_confirm("delete it? [y/N] ", NULL))
-		return CTL_EXIT_FAILED;
-	return carry_out(arguments, &deletion, false);
 }

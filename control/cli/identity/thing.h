@@ -5,7 +5,7 @@
 #ifndef CTL_CLI_THING_H
 #define CTL_CLI_THING_H
 
-#include "control/cli/command.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/rows.h"
 
 struct ctl_thing_kind {
@@ -13,10 +13,10 @@ struct ctl_thing_kind {
 	const struct ctl_row_column *columns;
 	/** Add the rows of one, where a table cannot show it as it is. Or NULL. */
 	void (*add_rows)(json_t *rows, json_t *thing);
-	/** Add what comes from a prompt or a file to the body. Or NULL. */
+	/** Add what comes from a prompt or a file to the body. */
 	enum ctl_exit (*complete)(struct ctl_arguments *arguments, bool creates);
-	/** Do what follows from the answer to a creation or a change. Or NULL. */
-	enum ctl_exit (*conclude)(struct ctl_arguments *arguments, json_t *answer);
+	/** Do what follows from the answer to a change. Or NULL. */
+	enum ctl_exit (*conclude)(const struct ctl_arguments *arguments, json_t *answer);
 };
 
 extern const struct ctl_thing_kind ctl_users;
@@ -26,47 +26,35 @@ extern const struct ctl_thing_kind ctl_issuers;
 
 /* What the commands do, with the kind that their struct ctl_verb names. */
 enum ctl_exit ctl_thing_list(struct ctl_arguments *arguments);
-enum ctl_exit ctl_thing_create(struct ctl_arguments *arguments);
-enum ctl_exit ctl_thing_alter(struct ctl_arguments *arguments);
-enum ctl_exit ctl_thing_delete(struct ctl_arguments *arguments);
+enum ctl_exit ctl_thing_prepare(struct ctl_arguments *arguments);
+enum ctl_exit ctl_thing_show(const struct ctl_arguments *arguments, json_t *answer);
+
+/** Read a password or a secret, as ctl_secrets_read does, into this member of the body. */
+enum ctl_exit ctl_thing_add_secret(struct ctl_arguments *arguments, const char *file,
+				   const char *key);
 
 /** All of a kind, as the daemon has them; NULL: why not has been told. A new reference. */
 json_t *ctl_thing_fetch(struct ctl_options *options, const struct ctl_thing_kind *kind);
 
-/* ---- for readers of options; `body` is the field of struct ctl_arguments ---- */
-
-/** Set a member, which is taken over. NULL is refused, as text that is not UTF-8. */
-void ctl_thing_set(void *body, const char *key, json_t *value, const struct argp_state *state);
-/** Add to a member that is a list, likewise. */
-void ctl_thing_add(void *body, const char *key, json_t *value, const struct argp_state *state);
-/** Reads "a,b" into `roles`; "" is none. */
-ctl_usage_reader ctl_thing_read_roles;
-/** Reads "on" or "off" into `scram`. */
-ctl_usage_reader ctl_thing_read_scram;
-/** Reads a distinguished name, or "none", into `certificate`. */
-ctl_usage_reader ctl_thing_read_certificate;
-
 extern const struct ctl_usage_item ctl_takes_name[];
 
+/** What every command that changes one of a kind has. */
+#define CTL_THING_CHANGE(of, name)                                                                 \
+	.object = ctl_takes_name, .kind = &(of), .action = &ctl_action_##name,                     \
+	.show = ctl_thing_show
+
 /** The four commands of a kind, of list_doc, create_doc, alter_doc, delete_doc and its options. */
-#define CTL_THING_VERBS(noun, of, ITEMS, CREATE_ITEMS, ALTER_ITEMS)                                \
+#define CTL_THING_VERBS(noun, of, ITEMS, ALTER_ITEMS)                                              \
 	const struct ctl_verb ctl_##noun##_list = {                                                \
 		.doc = list_doc, .run = ctl_thing_list, .kind = &(of), .lists = true};             \
-	const struct ctl_verb ctl_##noun##_create = {                                              \
-		.doc = create_doc,                                                                 \
-		.items = {ctl_takes_name, ITEMS, CREATE_ITEMS, ctl_takes_dry_run},                 \
-		.run = ctl_thing_create,                                                           \
-		.kind = &(of)};                                                                    \
+	const struct ctl_verb ctl_##noun##_create = {CTL_THING_CHANGE(of, create_##noun),          \
+						     .doc = create_doc, .items = {ITEMS},          \
+						     .prepare = ctl_thing_prepare};                \
 	const struct ctl_verb ctl_##noun##_alter = {                                               \
-		.doc = alter_doc,                                                                  \
-		.items = {ctl_takes_name, ITEMS, ALTER_ITEMS, ctl_takes_dry_run},                  \
-		.run = ctl_thing_alter,                                                            \
-		.kind = &(of)};                                                                    \
-	const struct ctl_verb ctl_##noun##_delete = {                                              \
-		.doc = delete_doc,                                                                 \
-		.items = {ctl_takes_name, ctl_takes_dry_run, ctl_takes_yes},                       \
-		.run = ctl_thing_delete,                                                           \
-		.kind = &(of),                                                                     \
-		.destroys = true}
+		CTL_THING_CHANGE(of, alter_##noun), .doc = alter_doc,                              \
+		.items = {ITEMS, ALTER_ITEMS}, .prepare = ctl_thing_prepare};                      \
+	const struct ctl_verb ctl_##noun##_delete = {CTL_THING_CHANGE(of, delete_##noun),          \
+						     .doc = delete_doc,                            \
+						     .question = "delete it? [y/N] "}
 
 #endif

@@ -7,7 +7,6 @@
 #include "control/cli/identity/thing.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
-#include "control/shared/base/plain.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -38,30 +37,10 @@ static const char delete_doc[] = "Delete a client. Its tokens and tickets end wi
 				 "Example:\n"
 				 "  quorate client delete shop";
 
-static void read_redirect(void *body, char *text, struct argp_state *state)
-{
-	ctl_thing_add(body, "redirects", json_string(text), state);
-}
-
 static const struct ctl_usage_item items[] = {
-	{"role", 0, "ROLE,...", "all of its roles; can be repeated", CTL_AT(body),
-	 ctl_thing_read_roles},
-	{"redirect", 0, "URI", "a redirect address for logins; can be repeated", CTL_AT(body),
-	 read_redirect},
-	{"certificate", 0, "NAME|none",
-	 "client certificates with this name identify it, such as CN=app,O=Acme", CTL_AT(body),
-	 ctl_thing_read_certificate},
-	{"scram", 0, "on|off", "Kafka's clients may use SCRAM; 'on' needs a new secret",
-	 CTL_AT(body), ctl_thing_read_scram},
 	{"write", 0, "FILE", "put its credentials there, with mode 0600", CTL_AT(file), NULL},
 	{0},
 };
-
-static const struct ctl_usage_item create_items[] = {
-	{"public", 0, NULL, "it has no secret, and only logs people in", CTL_AT(no_secret), NULL},
-	{0}};
-static const struct ctl_usage_item alter_items[] = {
-	{"new-secret", 0, NULL, "the old one stops working", CTL_AT(renews), NULL}, {0}};
 
 /* Before the secret is made: it is shown only once. */
 static bool can_write(const char *file, bool creates)
@@ -82,15 +61,18 @@ static bool can_write(const char *file, bool creates)
 	return can;
 }
 
+static bool gets_secret(const struct ctl_arguments *arguments)
+{
+	if (arguments->does->action == &ctl_action_create_client)
+		return json_object_get(arguments->body, "public") == NULL;
+	return json_object_get(arguments->body, "new_secret") != NULL;
+}
+
 static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 {
-	if (arguments->no_secret)
-		ctl_json_set(arguments->body, "public", json_true());
-	if (arguments->renews)
-		ctl_json_set(arguments->body, "new_secret", json_true());
 	if (arguments->file == NULL)
 		return CTL_EXIT_OK;
-	if (creates ? arguments->no_secret : !arguments->renews) {
+	if (!gets_secret(arguments)) {
 		ctl_complain("there is no secret to write: %s",
 			     creates ? "a public client has none" : "use --new-secret");
 		return CTL_EXIT_USAGE;
@@ -98,7 +80,7 @@ static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 	return can_write(arguments->file, creates) ? CTL_EXIT_OK : CTL_EXIT_USAGE;
 }
 
-static bool write_file(struct ctl_arguments *arguments, const char *secret)
+static bool write_file(const struct ctl_arguments *arguments, const char *secret)
 {
 	struct dp_credentials credentials = {0};
 	bool is_written = ctl_api_name_daemons(arguments->options, &credentials) &&
@@ -110,13 +92,12 @@ static bool write_file(struct ctl_arguments *arguments, const char *secret)
 	return is_written;
 }
 
-static enum ctl_exit conclude(struct ctl_arguments *arguments, json_t *answer)
+static enum ctl_exit conclude(const struct ctl_arguments *arguments, json_t *answer)
 {
 	const char *secret = ctl_json_word(answer, "secret");
 	bool has_file = arguments->file != NULL;
-	char *plain;
 
-	if (!arguments->renews && (arguments->no_secret || strcmp(arguments->verb, "create") != 0))
+	if (!gets_secret(arguments))
 		return CTL_EXIT_OK;
 	/* a daemon that repeats the answer of one that was lost does not know it */
 	if (secret[0] == '\0' || (has_file && !write_file(arguments, secret))) {
@@ -126,13 +107,11 @@ static enum ctl_exit conclude(struct ctl_arguments *arguments, json_t *answer)
 			     arguments->name);
 		return CTL_EXIT_FAILED;
 	}
-	plain = ctl_plain_for(stdout, has_file ? arguments->file : secret);
 	if (!arguments->options->json) {
-		printf(has_file ? "a program acts as this client with QUORATE_CREDENTIALS=%s\n"
-				: "its secret, which is not shown again: %s\n",
-		       plain);
+		ctl_rows_say(has_file ? "a program acts as this client with QUORATE_CREDENTIALS=%s"
+				      : "its secret, which is not shown again: %s",
+			     has_file ? arguments->file : secret);
 	}
-	free(plain);
 	if (has_file)
 		(void)json_object_del(answer, "secret");
 	return CTL_EXIT_OK;
@@ -152,4 +131,4 @@ static const struct ctl_row_column columns[] = {
 const struct ctl_thing_kind ctl_clients = {
 	.noun = "client", .columns = columns, .complete = complete, .conclude = conclude};
 
-CTL_THING_VERBS(client, ctl_clients, items, create_items, alter_items);
+CTL_THING_VERBS(client, ctl_clients, items, NULL);

@@ -2,9 +2,6 @@
  * `quorate issuer`: external identity providers whose tokens the cluster accepts.
  */
 #include "control/cli/identity/thing.h"
-#include "control/cli/terminal/secrets.h"
-#include "control/shared/base/json.h"
-#include "control/shared/token/secret.h"
 
 #include <string.h>
 
@@ -31,22 +28,6 @@ static const char delete_doc[] = "Stop trusting a provider. The tickets of its s
 				 "Example:\n"
 				 "  quorate issuer remove corp";
 
-#define TEXT_READER(key)                                                                           \
-	static void read_##key(void *body, char *text, struct argp_state *state)                   \
-	{                                                                                          \
-		ctl_thing_set(body, #key, text[0] != '\0' ? json_string(text) : json_null(),       \
-			      state);                                                              \
-	}
-TEXT_READER(url)
-TEXT_READER(audience)
-TEXT_READER(client_id)
-TEXT_READER(scope)
-TEXT_READER(claim)
-TEXT_READER(type)
-TEXT_READER(jwks_url)
-TEXT_READER(algorithm)
-TEXT_READER(ca)
-
 /* A value may hold '=' itself, as the names of a directory do. */
 static void read_mapping(void *body, char *text, struct argp_state *state)
 {
@@ -56,10 +37,10 @@ static void read_mapping(void *body, char *text, struct argp_state *state)
 		ctl_usage_refuse(state, "'%s' is not a mapping: give VALUE=ROLE", text);
 		return;
 	}
-	ctl_thing_add(body, "mappings",
-		      json_pack("{s:s%, s:s}", "value", text, (size_t)(equals - text), "role",
-				equals + 1),
-		      state);
+	json_decref(ctl_request_text(text, state));
+	ctl_json_append(ctl_request_member(body, "mappings", json_array),
+			json_pack("{s:s%, s:s}", "value", text, (size_t)(equals - text), "role",
+				  equals + 1));
 }
 
 static void read_keys(void *body, char *file, struct argp_state *state)
@@ -69,54 +50,26 @@ static void read_keys(void *body, char *file, struct argp_state *state)
 
 	if (file[0] != '\0' && !json_is_array(keys))
 		ctl_usage_refuse(state, "%s cannot be read as a JWKS: {\"keys\": [...]}", file);
-	ctl_thing_set(body, "keys", keys != NULL ? json_incref(keys) : json_null(), state);
+	ctl_request_set(body, "keys", keys != NULL ? json_incref(keys) : json_null());
 	json_decref(set);
 }
 
 static const struct ctl_usage_item items[] = {
-	{"url", 0, "URL", "the iss of its tokens", CTL_AT(body), read_url},
-	{"audience", 0, "TEXT", "what their aud must hold", CTL_AT(body), read_audience},
-	{"claim", 0, "NAME", "the claim that determines roles; default roles", CTL_AT(body),
-	 read_claim},
 	{"map", 0, "VALUE=ROLE", "map a value of that claim to a role; can be repeated",
 	 CTL_AT(body), read_mapping},
-	{"client-id", 0, "ID", "the client id of 'quorate login' and the page", CTL_AT(body),
-	 read_client_id},
-	{"scope", 0, "TEXT", "the scopes that they request", CTL_AT(body), read_scope},
-	{"type", 0, "at+jwt|JWT", "the typ of its tokens; default at+jwt", CTL_AT(body), read_type},
-	{"algorithm", 0, "RS256|PS256", "the algorithm of RSA keys that name none", CTL_AT(body),
-	 read_algorithm},
-	{"jwks-url", 0, "URL", "where its keys are, instead of discovery", CTL_AT(body),
-	 read_jwks_url},
 	{"keys", 0, "FILE", "its public keys as a JWKS, instead of fetching any", CTL_AT(body),
 	 read_keys},
 	{"secret-file", 0, "FILE", "its secret for HS256, instead of keys", CTL_AT(secret_file),
 	 NULL},
-	{"issuer-ca", 0, "FILE",
-	 "the authority that signed its certificate, on the daemons' machines", CTL_AT(body),
-	 read_ca},
 	{0},
 };
 
 static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 {
-	json_t *value;
-	char *secret;
-
 	(void)creates;
 	if (arguments->secret_file == NULL)
 		return CTL_EXIT_OK;
-	secret = ctl_secrets_read(arguments->secret_file, "secret", false);
-	if (secret == NULL)
-		return CTL_EXIT_USAGE;
-	value = json_string(secret);
-	ctl_secret_free(secret);
-	if (value == NULL) {
-		ctl_complain("the secret is not UTF-8: give it as the provider shows it");
-		return CTL_EXIT_USAGE;
-	}
-	ctl_json_set(arguments->body, "secret", value);
-	return CTL_EXIT_OK;
+	return ctl_thing_add_secret(arguments, arguments->secret_file, "secret");
 }
 
 static void add_rows(json_t *rows, json_t *issuer)
@@ -143,4 +96,4 @@ static const struct ctl_row_column columns[] = {
 const struct ctl_thing_kind ctl_issuers = {
 	.noun = "issuer", .columns = columns, .add_rows = add_rows, .complete = complete};
 
-CTL_THING_VERBS(issuer, ctl_issuers, items, NULL, NULL);
+CTL_THING_VERBS(issuer, ctl_issuers, items, NULL);

@@ -47,14 +47,16 @@ static void grant(void *field, const char *verb, const char *resource, const cha
 	{
 		if (strcmp(ctl_json_word(given, "resource"), resource) == 0 &&
 		    strcmp(ctl_json_word(given, "pattern"), pattern != NULL ? pattern : "") == 0) {
-			ctl_thing_add(&given, "verbs", json_string(verb), state);
+			ctl_json_append(json_object_get(given, "verbs"),
+					ctl_request_text(verb, state));
 			return;
 		}
 	}
-	ctl_thing_add(field, "grants",
-		      json_pack("{s:s, s:o*, s:[s]}", "resource", resource, "pattern",
-				pattern != NULL ? ctl_json_string(pattern) : NULL, "verbs", verb),
-		      state);
+	ctl_json_append(ctl_request_member(field, "grants", json_array),
+			json_pack("{s:o, s:o*, s:[o]}", "resource",
+				  ctl_request_text(resource, state), "pattern",
+				  pattern != NULL ? ctl_json_string(pattern) : NULL, "verbs",
+				  ctl_request_text(verb, state)));
 }
 
 #define READER(name, verb, resource)                                                               \
@@ -150,7 +152,7 @@ static const struct ctl_row_column columns[] = {
 const struct ctl_thing_kind ctl_roles = {
 	.noun = "role", .columns = columns, .add_rows = add_rows, .complete = complete};
 
-CTL_THING_VERBS(role, ctl_roles, items, NULL, NULL);
+CTL_THING_VERBS(role, ctl_roles, items, NULL);
 
 static bool add_acls(json_t *rows, struct ctl_arguments *arguments,
 		     const struct ctl_thing_kind *kind)

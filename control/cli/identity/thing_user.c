@@ -2,10 +2,6 @@
  * `quorate user`: people, who log in with a password or are known by their uid.
  */
 #include "control/cli/identity/thing.h"
-#include "control/cli/terminal/secrets.h"
-#include "control/shared/base/json.h"
-#include "control/shared/base/units.h"
-#include "control/shared/token/secret.h"
 
 #include <string.h>
 
@@ -34,18 +30,6 @@ static const char delete_doc[] = "Delete a user. Its logins, tokens and tickets 
 				 "Example:\n"
 				 "  quorate user delete ada";
 
-static void read_uid(void *body, char *text, struct argp_state *state)
-{
-	bool is_none = strcmp(text, "none") == 0;
-	uint64_t uid = 0;
-
-	if (!is_none && ctl_units_parse_u64(text, UINT32_MAX - 1, &uid) != QR_OK) {
-		ctl_usage_refuse(state, "'%s' is not a uid: give what 'id -u' prints, or 'none'",
-				 text);
-	}
-	ctl_thing_set(body, "uid", is_none ? json_null() : ctl_json_whole(uid), state);
-}
-
 static void read_scram_file(void *body, char *path, struct argp_state *state)
 {
 	json_error_t error;
@@ -64,22 +48,13 @@ static void read_scram_file(void *body, char *path, struct argp_state *state)
 	{
 		if (strcmp(member, "scram_sha_256") != 0 && strcmp(member, "scram_sha_512") != 0)
 			ctl_usage_refuse(state, "%s must hold only SCRAM keys", path);
-		ctl_thing_set(body, member, json_incref(value), state);
+		ctl_request_set(body, member, json_incref(value));
 	}
 	json_decref(keys);
 }
 
 static const struct ctl_usage_item items[] = {
-	{"role", 0, "ROLE,...", "all of its roles; can be repeated", CTL_AT(body),
-	 ctl_thing_read_roles},
-	{"uid", 0, "N|none", "the local user that acts as this user on a daemon's Unix socket",
-	 CTL_AT(body), read_uid},
 	{"password-file", 0, "FILE", "its first line is the password", CTL_AT(secret_file), NULL},
-	{"certificate", 0, "NAME|none",
-	 "client certificates with this name identify it, such as CN=app,O=Acme", CTL_AT(body),
-	 ctl_thing_read_certificate},
-	{"scram", 0, "on|off", "Kafka's clients may use SCRAM; 'on' needs a new password",
-	 CTL_AT(body), ctl_thing_read_scram},
 	{"scram-file", 0, "FILE", "its SCRAM keys, as Move.java exports them from Kafka",
 	 CTL_AT(body), read_scram_file},
 	{"no-password", 0, NULL, "it cannot log in", CTL_AT(no_secret), NULL},
@@ -92,29 +67,16 @@ static const struct ctl_usage_item alter_items[] = {
 static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 {
 	bool is_given = arguments->renews || arguments->secret_file != NULL;
-	json_t *value;
-	char *password;
 
 	if (arguments->no_secret && is_given) {
 		ctl_complain("the password options conflict: leave one out");
 		return CTL_EXIT_USAGE;
 	}
 	if (arguments->no_secret && !creates)
-		ctl_json_set(arguments->body, "password", json_null());
+		ctl_request_set(&arguments->body, "password", json_null());
 	if (!is_given && (!creates || arguments->no_secret || arguments->dry_run))
 		return CTL_EXIT_OK;
-	password = ctl_secrets_read(arguments->secret_file, "password", true);
-	if (password == NULL)
-		return CTL_EXIT_USAGE;
-	value = json_string(password);
-	ctl_secret_free(password);
-	if (value == NULL) {
-		ctl_complain(
-			"the password is not UTF-8, so no browser could send it: choose another");
-		return CTL_EXIT_USAGE;
-	}
-	ctl_json_set(arguments->body, "password", value);
-	return CTL_EXIT_OK;
+	return ctl_thing_add_secret(arguments, arguments->secret_file, "password");
 }
 
 static const struct ctl_row_column columns[] = {
@@ -129,4 +91,4 @@ static const struct ctl_row_column columns[] = {
 
 const struct ctl_thing_kind ctl_users = {.noun = "user", .columns = columns, .complete = complete};
 
-CTL_THING_VERBS(user, ctl_users, items, NULL, alter_items);
+CTL_THING_VERBS(user, ctl_users, items, alter_items);

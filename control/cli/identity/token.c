@@ -3,15 +3,12 @@
  * built-in provider, and the keys that sign them.
  */
 #include "control/shared/token/token.h"
-#include "control/cli/api/api.h"
-#include "control/cli/identity/thing.h"
+#include "control/cli/request.h"
+#include "control/cli/terminal/rows.h"
 #include "control/cli/terminal/secrets.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/json.h"
-#include "control/shared/base/plain.h"
 #include "control/shared/token/secret.h"
-
-#include "dataplane/config/quantity.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -61,66 +58,31 @@ static void read_subject(void *body, char *text, struct argp_state *state)
 		ctl_usage_refuse(state, "'%s' is not a subject: give user:%s or client:%s", text,
 				 text, text);
 	}
-	ctl_thing_set(body, "subject", json_string(text), state);
-}
-
-static enum ctl_exit post(struct ctl_arguments *arguments, const char *path, json_t **ret_answer)
-{
-	struct ctl_api_request request = {.method = "POST", .shows = true};
-
-	if (arguments->body == NULL)
-		arguments->body = json_object();
-	request.body = arguments->body;
-	return ctl_api_call(arguments->options, &request, ret_answer, "%s", path);
-}
-
-static void print_plain(const char *before, const char *text)
-{
-	char *plain = ctl_plain_for(stdout, text);
-
-	printf("%s%s\n", before, plain);
-	free(plain);
+	ctl_request_set(body, "subject", ctl_request_text(text, state));
 }
 
 /* ---- create ---- */
 
-static void read_life(void *body, char *text, struct argp_state *state)
+static void print_created(const struct ctl_arguments *arguments, json_t *answer)
 {
-	qr_ns life = 0;
-
-	if (!dp_config_duration(text, &life) || life < QR_SECOND) {
-		ctl_usage_refuse(state, "'%s' is not a lifetime: give a time such as 10m or 30d",
-				 text);
-	}
-	ctl_thing_set(body, "life_s", ctl_json_whole(life / QR_SECOND), state);
-}
-
-static enum ctl_exit create(struct ctl_arguments *arguments)
-{
-	json_t *answer;
-	enum ctl_exit result = post(arguments, "/v1/tokens", &answer);
-
-	if (result == CTL_EXIT_OK && !arguments->options->json) {
-		print_plain("", ctl_json_word(answer, "token"));
-		(void)fflush(stdout);
-		ctl_complain(
-			"token %s of %s is valid until %s", ctl_json_word(answer, "id"),
-			ctl_json_word(answer, "subject"),
-			ctl_rows_time(json_integer_value(json_object_get(answer, "expires_ms")))
-				.text);
-	}
-	json_decref(answer);
-	return result;
+	(void)arguments;
+	ctl_rows_say("%s", ctl_json_word(answer, "token"));
+	(void)fflush(stdout);
+	ctl_complain("token %s of %s is valid until %s", ctl_json_word(answer, "id"),
+		     ctl_json_word(answer, "subject"),
+		     ctl_rows_time((json_int_t)ctl_json_number(answer, "expires_ms")).text);
 }
 
 static const struct ctl_usage_item create_items[] = {
 	{NULL, 0, "[SUBJECT]", NULL, CTL_AT(body), read_subject},
-	{"life", 0, "TIME", "how long it is valid, such as 30d", CTL_AT(body), read_life},
 	{0},
 };
 
-const struct ctl_verb ctl_token_create = {
-	.doc = create_doc, .items = {create_items}, .run = create};
+const struct ctl_verb ctl_token_create = {.doc = create_doc,
+					  .items = {create_items},
+					  .action = &ctl_action_create_token,
+					  .print = print_created,
+					  .has_no_dry_run = true};
 
 /* ---- inspect ---- */
 
@@ -202,11 +164,6 @@ const struct ctl_verb ctl_token_inspect = {
 
 /* ---- revoke ---- */
 
-static void read_id(void *body, char *text, struct argp_state *state)
-{
-	ctl_thing_set(body, "id", json_string(text), state);
-}
-
 static void check_revoke(void *fields, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = fields;
@@ -215,28 +172,24 @@ static void check_revoke(void *fields, const struct argp_state *state)
 		ctl_usage_refuse(state, "one at a time: give a file, --id or --subject");
 }
 
-static enum ctl_exit revoke(struct ctl_arguments *arguments)
+static enum ctl_exit read_token(struct ctl_arguments *arguments)
 {
-	enum ctl_exit result;
-	json_t *answer;
+	char *text =
+		arguments->body == NULL ? ctl_secrets_read(arguments->file, "token", false) : NULL;
 
-	if (arguments->body == NULL) {
-		char *text = ctl_secrets_read(arguments->file, "token", false);
+	if (text != NULL)
+		ctl_request_set(&arguments->body, "token", ctl_json_string(text));
+	ctl_secret_free(text);
+	return arguments->body != NULL ? CTL_EXIT_OK : CTL_EXIT_USAGE;
+}
 
-		if (text == NULL)
-			return CTL_EXIT_USAGE;
-		arguments->body = json_pack("{s:o}", "token", ctl_json_string(text));
-		ctl_secret_free(text);
-	}
-	result = post(arguments, "/v1/tokens/revoke", &answer);
-	if (result == CTL_EXIT_OK && !arguments->options->json)
-		print_plain("revoked: ", ctl_json_word(answer, "revoked"));
-	json_decref(answer);
-	return result;
+static void print_revoked(const struct ctl_arguments *arguments, json_t *answer)
+{
+	(void)arguments;
+	ctl_rows_say("revoked: %s", ctl_json_word(answer, "revoked"));
 }
 
 static const struct ctl_usage_item revoke_items[] = {
-	{"id", 0, "ID", "the token with this jti", CTL_AT(body), read_id},
 	{"subject", 0, "SUBJECT", "all tokens of this subject", CTL_AT(body), read_subject},
 	{0},
 };
@@ -244,11 +197,14 @@ static const struct ctl_usage_item revoke_items[] = {
 const struct ctl_verb ctl_token_revoke = {.doc = revoke_doc,
 					  .items = {ctl_takes_file, revoke_items},
 					  .check = check_revoke,
-					  .run = revoke};
+					  .action = &ctl_action_revoke_token,
+					  .prepare = read_token,
+					  .print = print_revoked,
+					  .has_no_dry_run = true};
 
 /* ---- signing keys ---- */
 
-static enum ctl_exit keys(struct ctl_arguments *arguments)
+static enum ctl_exit show_keys(const struct ctl_arguments *arguments, json_t *answer)
 {
 	static const struct ctl_row_column columns[] = {
 		{"KEY", "id", CTL_ROW_WORD, 0},
@@ -258,25 +214,15 @@ static enum ctl_exit keys(struct ctl_arguments *arguments)
 		{"GOOD UNTIL", "until_ms", CTL_ROW_TIME, 0},
 		{0},
 	};
-	bool rotates = strcmp(arguments->verb, "rotate") == 0;
-	const struct ctl_api_request request = {.method = rotates ? "POST" : "GET"};
-	json_t *answer;
-	enum ctl_exit result =
-		ctl_api_call(arguments->options, &request, &answer, "/v1/keys%s%s",
-			     rotates ? "/rotate" : "", arguments->drops ? "?drop=1" : "");
 
-	if (result == CTL_EXIT_OK) {
-		ctl_rows_print(columns, json_incref(json_object_get(answer, "keys")),
-			       arguments->options);
-	}
-	json_decref(answer);
-	return result;
+	ctl_rows_print(columns, json_incref(json_object_get(answer, "keys")), arguments->options);
+	return CTL_EXIT_OK;
 }
 
-static const struct ctl_usage_item rotate_items[] = {
-	{"drop", 0, NULL, "forget the older keys: all their tokens end now", CTL_AT(drops), NULL},
-	{0}};
-
-const struct ctl_verb ctl_key_list = {.doc = keys_doc, .run = keys, .lists = true};
-const struct ctl_verb ctl_key_rotate = {
-	.doc = rotate_doc, .items = {rotate_items}, .run = keys, .lists = true};
+const struct ctl_verb ctl_key_list = {
+	.doc = keys_doc, .lists = true, .action = &ctl_action_get_keys, .show = show_keys};
+const struct ctl_verb ctl_key_rotate = {.doc = rotate_doc,
+					.lists = true,
+					.action = &ctl_action_rotate_keys,
+					.show = show_keys,
+					.has_no_dry_run = true};

@@ -43,7 +43,7 @@ static void read_header(void *body, char *text, struct argp_state *state)
 
 	if (refusal != NULL)
 		ctl_usage_refuse(state, "%s", refusal);
-	ctl_json_append(ctl_service_member(body, "headers", json_array), json_string_nocheck(text));
+	ctl_json_append(ctl_request_member(body, "headers", json_array), json_string_nocheck(text));
 }
 
 static const struct ctl_usage_item items[] = {

@@ -63,15 +63,14 @@ static void print_breaker(const json_t *figures, const char *indent)
 	qr_nodes nodes;
 
 	if (ctl_json_read_nodes(list, &nodes)) {
-		ctl_service_say("%sbreaker   %s since %s, at node%s %s", indent,
-				ctl_json_word(figures, "breaker"),
-				when(figures, "breaker_since_ms").text,
-				json_array_size(list) == 1 ? "" : "s", ctl_units_nodes(nodes).text);
+		ctl_rows_say("%sbreaker   %s since %s, at node%s %s", indent,
+			     ctl_json_word(figures, "breaker"),
+			     when(figures, "breaker_since_ms").text,
+			     json_array_size(list) == 1 ? "" : "s", ctl_units_nodes(nodes).text);
 	}
 	if (ctl_json_word(calls, "last_error")[0] != '\0') {
-		ctl_service_say("%sfailed    last at %s: %s", indent,
-				when(calls, "last_error_ms").text,
-				ctl_json_word(calls, "last_error"));
+		ctl_rows_say("%sfailed    last at %s: %s", indent,
+			     when(calls, "last_error_ms").text, ctl_json_word(calls, "last_error"));
 	}
 }
 
@@ -93,11 +92,11 @@ static void print_troubles(const json_t *instances)
 		if (count++ == TROUBLES_MAX)
 			break;
 		putchar('\n');
-		ctl_service_say("%s", ctl_json_word(instance, "id"));
+		ctl_rows_say("%s", ctl_json_word(instance, "id"));
 		if (is_critical) {
-			ctl_service_say("  critical  since %s: %s",
-					when(instance, "health_since_ms").text,
-					ctl_json_word(instance, "health_cause"));
+			ctl_rows_say("  critical  since %s: %s",
+				     when(instance, "health_since_ms").text,
+				     ctl_json_word(instance, "health_cause"));
 		}
 		print_breaker(instance, "  ");
 	}
@@ -124,8 +123,8 @@ static void print_service(const json_t *about, const json_t *service,
 	json_t *rows;
 	size_t i;
 
-	ctl_service_say("service   %s", ctl_json_word(about, "service"));
-	ctl_service_say("owner     %s", ctl_json_word(about, "owner"));
+	ctl_rows_say("service   %s", ctl_json_word(about, "service"));
+	ctl_rows_say("owner     %s", ctl_json_word(about, "owner"));
 	printf("health    %s passing, %s critical\n", count_of(service, "passing").text,
 	       count_of(service, "critical").text);
 	print_calls(service);
@@ -150,8 +149,8 @@ static void print_list(const char *title, const json_t *list)
 	size_t i;
 
 	json_array_foreach(list, i, item)
-		ctl_service_say("%-10s%s", i == 0 ? title : "",
-				json_is_string(item) ? json_string_value(item) : "?");
+		ctl_rows_say("%-10s%s", i == 0 ? title : "",
+			     json_is_string(item) ? json_string_value(item) : "?");
 }
 
 static void print_instance(const json_t *about, const json_t *figures)
@@ -162,16 +161,15 @@ static void print_instance(const json_t *about, const json_t *figures)
 	const json_t *step;
 	size_t i;
 
-	ctl_service_say("instance  %s of %s", ctl_json_word(row, "id"),
-			ctl_json_word(row, "service"));
-	ctl_service_say("owner     %s", ctl_json_word(row, "owner"));
-	ctl_service_say("address   %s", ctl_json_word(row, "address"));
+	ctl_rows_say("instance  %s of %s", ctl_json_word(row, "id"), ctl_json_word(row, "service"));
+	ctl_rows_say("owner     %s", ctl_json_word(row, "owner"));
+	ctl_rows_say("address   %s", ctl_json_word(row, "address"));
 	if (ctl_json_word(row, "zone")[0] != '\0')
-		ctl_service_say("zone      %s", ctl_json_word(row, "zone"));
+		ctl_rows_say("zone      %s", ctl_json_word(row, "zone"));
 	printf("weight    %s\n", count_of(row, "weight").text);
 	print_list("tags", json_object_get(row, "tags"));
 	print_list("metadata", json_object_get(row, "metadata"));
-	ctl_service_say("check     %s", check[0] != '\0' ? check : "none");
+	ctl_rows_say("check     %s", check[0] != '\0' ? check : "none");
 	if (check[0] != '\0' && remove_after_ms != 0) {
 		printf("removal   once it has been critical for %s\n",
 		       ctl_service_time(remove_after_ms).text);
@@ -180,9 +178,9 @@ static void print_instance(const json_t *about, const json_t *figures)
 	{
 		const char *cause = ctl_json_word(step, "cause");
 
-		ctl_service_say("%-10s%s %s %s%s%s", i == 0 ? "health" : "",
-				ctl_json_word(step, "health"), i == 0 ? "since" : "from",
-				when(step, "at_ms").text, cause[0] != '\0' ? ": " : "", cause);
+		ctl_rows_say("%-10s%s %s %s%s%s", i == 0 ? "health" : "",
+			     ctl_json_word(step, "health"), i == 0 ? "since" : "from",
+			     when(step, "at_ms").text, cause[0] != '\0' ? ": " : "", cause);
 	}
 	if (figures != NULL) {
 		print_calls(figures);

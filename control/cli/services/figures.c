@@ -317,6 +317,6 @@ void ctl_figures_print_sources(const json_t *sum)
 	       json_array_size(list) == 1 ? "" : "s", ctl_units_nodes(nodes).text,
 	       ctl_terminal_style(stdout, CTL_STYLE_NONE));
 	if (silent[0] != '\0')
-		ctl_service_say("No answer from %s: calls there are not counted.", silent);
+		ctl_rows_say("No answer from %s: calls there are not counted.", silent);
 	free(silent);
 }

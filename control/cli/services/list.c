@@ -18,12 +18,12 @@ static const char doc[] = "List the services, or look up the instances of one."
 
 static void read_tag(void *body, char *text, struct argp_state *state)
 {
-	ctl_json_append(ctl_service_member(body, "tag", json_array), ctl_service_text(text, state));
+	ctl_json_append(ctl_request_member(body, "tag", json_array), ctl_request_text(text, state));
 }
 
 static void read_zone(void *body, char *text, struct argp_state *state)
 {
-	ctl_service_put(body, "zone", json_pack("[o]", ctl_service_text(text, state)));
+	ctl_request_set(body, "zone", json_pack("[o]", ctl_request_text(text, state)));
 }
 
 static void read_health(void *body, char *text, struct argp_state *state)
@@ -33,7 +33,7 @@ static void read_health(void *body, char *text, struct argp_state *state)
 		ctl_usage_refuse(state, "'%s' is not a health state: give passing, critical or any",
 				 text);
 	}
-	ctl_service_put(body, "health", json_pack("[s]", text));
+	ctl_request_set(body, "health", json_pack("[s]", text));
 }
 
 static const struct ctl_usage_item items[] = {

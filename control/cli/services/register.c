@@ -1,11 +1,11 @@
 /*
  * `quorate service register`, `deregister` and `delete`.
  */
-#include "control/cli/api/api.h"
 #include "control/cli/services/keep.h"
 #include "control/cli/services/service.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/interrupt.h"
+#include "control/cli/terminal/rows.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 
@@ -60,7 +60,7 @@ static void read_address(void *body, char *text, struct argp_state *state)
 		length != 0 && (!in_brackets || *rest++ == ']') &&
 		(mark == NULL || is_secure || strncmp(text, "http://", strlen("http://")) == 0);
 
-	json_decref(ctl_service_text(text, state));
+	json_decref(ctl_request_text(text, state));
 	if (is_good && *rest == ':') {
 		char *end;
 
@@ -76,42 +76,20 @@ static void read_address(void *body, char *text, struct argp_state *state)
 				 "10.0.0.7:8080, [fd00::7]:8080 or https://orders.internal:8443",
 				 text);
 	}
-	ctl_service_put(body, "address", json_stringn(host + in_brackets, length));
-	ctl_service_put(body, "port", ctl_json_whole(port));
-	ctl_service_put(body, "scheme", json_string(is_secure ? "https" : "http"));
-}
-
-static void read_tag(void *body, char *text, struct argp_state *state)
-{
-	ctl_json_append(ctl_service_member(body, "tags", json_array),
-			ctl_service_text(text, state));
+	ctl_request_set(body, "address", json_stringn(host + in_brackets, length));
+	ctl_request_set(body, "port", ctl_json_whole(port));
+	ctl_request_set(body, "scheme", json_string(is_secure ? "https" : "http"));
 }
 
 static void read_pair(void *body, char *text, struct argp_state *state)
 {
 	size_t length = strcspn(text, "=");
 
-	json_decref(ctl_service_text(text, state));
+	json_decref(ctl_request_text(text, state));
 	if (length == 0 || text[length] != '=')
 		ctl_usage_refuse(state, "'%s' is not a pair: give KEY=VALUE", text);
-	(void)json_object_setn_new(ctl_service_member(body, "metadata", json_object), text, length,
+	(void)json_object_setn_new(ctl_request_member(body, "metadata", json_object), text, length,
 				   json_string(text + length + 1));
-}
-
-static void read_zone(void *body, char *text, struct argp_state *state)
-{
-	ctl_service_put(body, "zone", ctl_service_text(text, state));
-}
-
-static void read_weight(void *body, char *text, struct argp_state *state)
-{
-	uint64_t weight = 0;
-
-	if (ctl_units_parse_u64(text, UINT32_MAX, &weight) != QR_OK) {
-		ctl_usage_refuse(state, "'%s' is not a weight: give a number such as 1 or 10",
-				 text);
-	}
-	ctl_service_put(body, "weight", ctl_json_whole(weight));
 }
 
 /* Seconds, or a time with its unit. */
@@ -138,7 +116,7 @@ static json_t *period_of(const char *text, const struct argp_state *state)
 
 static json_t *check_of(json_t **body, const char *kind, const struct argp_state *state)
 {
-	json_t *check = ctl_service_member(body, "check", json_object);
+	json_t *check = ctl_request_member(body, "check", json_object);
 
 	if (json_object_get(check, "kind") != NULL) {
 		ctl_usage_refuse(state,
@@ -155,7 +133,7 @@ static void read_ttl(void *body, char *text, struct argp_state *state)
 
 static void read_http(void *body, char *text, struct argp_state *state)
 {
-	ctl_json_set(check_of(body, "http", state), "path", ctl_service_text(text, state));
+	ctl_json_set(check_of(body, "http", state), "path", ctl_request_text(text, state));
 }
 
 static void read_tcp(void *body, char *text, struct argp_state *state)
@@ -166,19 +144,19 @@ static void read_tcp(void *body, char *text, struct argp_state *state)
 
 static void read_interval(void *body, char *text, struct argp_state *state)
 {
-	ctl_json_set(ctl_service_member(body, "check", json_object), "interval_ms",
+	ctl_json_set(ctl_request_member(body, "check", json_object), "interval_ms",
 		     period_of(text, state));
 }
 
 static void read_check_timeout(void *body, char *text, struct argp_state *state)
 {
-	ctl_json_set(ctl_service_member(body, "check", json_object), "timeout_ms",
+	ctl_json_set(ctl_request_member(body, "check", json_object), "timeout_ms",
 		     time_of(text, state));
 }
 
 static void read_remove_after(void *body, char *text, struct argp_state *state)
 {
-	ctl_service_put(body, "remove_after_ms", time_of(text, state));
+	ctl_request_set(body, "remove_after_ms", time_of(text, state));
 }
 
 static const struct ctl_usage_item register_items[] = {
@@ -188,10 +166,7 @@ static const struct ctl_usage_item register_items[] = {
 	{NULL, 0, "[-- COMMAND...]", NULL, CTL_AT(command), ctl_read_command},
 	{"id", 0, "ID", "of the instance; default ADDRESS:PORT", CTL_AT(instance),
 	 ctl_service_read_name},
-	{"tag", 0, "TAG", "for lookups; may be repeated", CTL_AT(body), read_tag},
 	{"meta", 0, "KEY=VALUE", "metadata; may be repeated", CTL_AT(body), read_pair},
-	{"weight", 0, "N", "its share of the calls; default 1", CTL_AT(body), read_weight},
-	{"zone", 0, "ZONE", "daemons prefer instances of their own zone", CTL_AT(body), read_zone},
 	{"keep", 0, NULL, "stay until interrupted, and then deregister it", CTL_AT(keeps), NULL},
 	{.help = "Its health; without a check it always passes:"},
 	{"ttl", 0, "TIME", "it is critical after this long without a renewal", CTL_AT(body),
@@ -242,8 +217,8 @@ static void tell_registered(const struct ctl_arguments *arguments, const json_t 
 		what = ttl_ms != 0 && !arguments->dry_run ? "renewed"
 							  : "is registered like this already";
 	}
-	ctl_service_say("instance '%s' of service '%s' %s", ctl_json_word(answer, "id"),
-			arguments->name, what);
+	ctl_rows_say("instance '%s' of service '%s' %s", ctl_json_word(answer, "id"),
+		     arguments->name, what);
 	(void)fflush(stdout);
 	if (ttl_ms != 0 && !stays(arguments) && !arguments->dry_run &&
 	    strcmp(result, "unchanged") != 0) {
@@ -255,19 +230,16 @@ static void tell_registered(const struct ctl_arguments *arguments, const json_t 
 
 static enum ctl_exit run_register(struct ctl_arguments *arguments)
 {
-	const char *id = arguments->instance;
-	const struct ctl_api_request request = {
-		.method = id != NULL ? "PUT" : "POST", .body = arguments->body, .shows = true};
+	const struct ctl_action *action =
+		arguments->instance != NULL ? &ctl_action_register : &ctl_action_register_address;
+	const struct ctl_api_request request = {.shows = true};
 	bool keeps = stays(arguments) && !arguments->dry_run;
 	json_t *answer = NULL;
 	enum ctl_exit result;
 
 	if (keeps)
 		ctl_interrupt_catch();
-	result = ctl_api_call(
-		arguments->options, &request, &answer, "/v1/services/%s/instances%s%s%s",
-		ctl_api_quote(arguments->name).text, id != NULL ? "/" : "",
-		ctl_api_quote(id != NULL ? id : "").text, arguments->dry_run ? "?dry_run=1" : "");
+	result = ctl_request_send(arguments, action, &request, &answer);
 	if (result == CTL_EXIT_OK && !arguments->options->json)
 		tell_registered(arguments, answer);
 	if (result == CTL_EXIT_OK && keeps)
@@ -276,19 +248,11 @@ static enum ctl_exit run_register(struct ctl_arguments *arguments)
 	return result;
 }
 
-static enum ctl_exit run_deregister(struct ctl_arguments *arguments)
+static void print_deregistered(const struct ctl_arguments *arguments, json_t *answer)
 {
-	const struct ctl_api_request request = {.method = "DELETE", .shows = true};
-	enum ctl_exit result = ctl_api_call(
-		arguments->options, &request, NULL, "/v1/services/%s/instances/%s%s",
-		ctl_api_quote(arguments->name).text, ctl_api_quote(arguments->instance).text,
-		arguments->dry_run ? "?dry_run=1" : "");
-
-	if (result == CTL_EXIT_OK && !arguments->options->json) {
-		ctl_service_say("instance '%s' of service '%s' %sderegistered", arguments->instance,
-				arguments->name, arguments->dry_run ? "would be " : "");
-	}
-	return result;
+	(void)answer;
+	ctl_rows_say("instance '%s' of service '%s' %sderegistered", arguments->instance,
+		     arguments->name, arguments->dry_run ? "would be " : "");
 }
 
 /* A service without instances loses nothing but its owner, so that needs no question. */
@@ -316,22 +280,11 @@ static enum ctl_exit confirm_delete(const struct ctl_arguments *arguments)
 	return result;
 }
 
-static enum ctl_exit run_delete(struct ctl_arguments *arguments)
+static void print_deleted(const struct ctl_arguments *arguments, json_t *answer)
 {
-	const struct ctl_api_request request = {.method = "DELETE", .shows = true};
-	enum ctl_exit result =
-		arguments->yes || arguments->dry_run ? CTL_EXIT_OK : confirm_delete(arguments);
-
-	if (result == CTL_EXIT_OK) {
-		result = ctl_api_call(arguments->options, &request, NULL, "/v1/services/%s%s",
-				      ctl_api_quote(arguments->name).text,
-				      arguments->dry_run ? "?dry_run=1" : "");
-	}
-	if (result == CTL_EXIT_OK && !arguments->options->json) {
-		ctl_service_say("service '%s' %sdeleted", arguments->name,
-				arguments->dry_run ? "would be " : "");
-	}
-	return result;
+	(void)answer;
+	ctl_rows_say("service '%s' %sdeleted", arguments->name,
+		     arguments->dry_run ? "would be " : "");
 }
 
 static const struct ctl_usage_item instance_item[] = {
@@ -341,15 +294,17 @@ static const struct ctl_usage_item instance_item[] = {
 };
 
 const struct ctl_verb ctl_service_register = {.doc = register_doc,
-					      .items = {ctl_takes_dry_run, register_items},
+					      .items = {register_items},
 					      .check = check_register,
-					      .run = run_register};
-const struct ctl_verb ctl_service_deregister = {
-	.doc = deregister_doc,
-	.items = {ctl_takes_service, instance_item, ctl_takes_dry_run},
-	.run = run_deregister};
-const struct ctl_verb ctl_service_delete = {
-	.doc = delete_doc,
-	.items = {ctl_takes_service, ctl_takes_yes, ctl_takes_dry_run},
-	.run = run_delete,
-	.destroys = true};
+					      .run = run_register,
+					      .action = &ctl_action_register_address};
+const struct ctl_verb ctl_service_deregister = {.doc = deregister_doc,
+						.object = ctl_takes_service,
+						.items = {instance_item},
+						.action = &ctl_action_deregister,
+						.print = print_deregistered};
+const struct ctl_verb ctl_service_delete = {.doc = delete_doc,
+					    .object = ctl_takes_service,
+					    .action = &ctl_action_delete_service,
+					    .confirm = confirm_delete,
+					    .print = print_deleted};

@@ -6,7 +6,6 @@
 #include "control/cli/api/api.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
-#include "control/shared/base/plain.h"
 #include "control/shared/base/units.h"
 
 #include <stdlib.h>
@@ -14,22 +13,9 @@
 
 /* ---- words ---- */
 
-json_t *ctl_service_text(const char *text, const struct argp_state *state)
-{
-	if (!ctl_json_is_clean(text)) {
-		char *shown = ctl_plain_line(text);
-
-		ctl_usage_refuse(state,
-				 "'%s' has a control character or is not UTF-8: give plain text",
-				 shown);
-		free(shown);
-	}
-	return json_string(text);
-}
-
 void ctl_service_read_name(void *field, char *text, struct argp_state *state)
 {
-	json_decref(ctl_service_text(text, state));
+	json_decref(ctl_request_text(text, state));
 	if (text[0] == '\0' || strcmp(text, ".") == 0 || strcmp(text, "..") == 0 ||
 	    strchr(text, '/') != NULL) {
 		ctl_usage_refuse(
@@ -59,20 +45,6 @@ const struct ctl_usage_item ctl_takes_local[] = {
 	 NULL},
 	{0},
 };
-
-void ctl_service_put(json_t **body, const char *key, json_t *value)
-{
-	if (*body == NULL)
-		*body = json_object();
-	ctl_json_set(*body, key, value);
-}
-
-json_t *ctl_service_member(json_t **body, const char *key, json_t *(*make)(void))
-{
-	if (json_object_get(*body, key) == NULL)
-		ctl_service_put(body, key, make());
-	return json_object_get(*body, key);
-}
 
 /* ---- lists ---- */
 
@@ -191,17 +163,4 @@ json_t *ctl_service_row(const json_t *instance)
 			(void)json_object_del(row, may_be_empty[i]);
 	}
 	return row;
-}
-
-void ctl_service_say(const char *format, ...)
-{
-	va_list arguments;
-	char *text;
-
-	va_start(arguments, format);
-	text = ctl_heap_vprint(format, arguments);
-	va_end(arguments);
-	ctl_plain_print(stdout, text);
-	putchar('\n');
-	free(text);
 }

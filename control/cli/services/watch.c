@@ -90,10 +90,9 @@ static void print_line(const json_t *row)
 	json_int_t at_ms = json_integer_value(json_object_get(row, "time_ms"));
 	char *subject = subject_of(row);
 
-	ctl_service_say("%6llu  %-14s  %-12s  %s",
-			(unsigned long long)ctl_json_number(row, "index"),
-			at_ms > 0 ? ctl_rows_time(at_ms).text + strlen("2026-") : "",
-			ctl_json_word(row, "type"), subject);
+	ctl_rows_say("%6llu  %-14s  %-12s  %s", (unsigned long long)ctl_json_number(row, "index"),
+		     at_ms > 0 ? ctl_rows_time(at_ms).text + strlen("2026-") : "",
+		     ctl_json_word(row, "type"), subject);
 	free(subject);
 }
 

@@ -36,8 +36,6 @@ struct ctl_setup_disk_options {
 	const char *recovery_file; /* holds the recovery key of an encrypted disk, or NULL */
 };
 
-extern const struct ctl_verb ctl_setup;
-
 /**
  * @param names     a PCI address or the name of an interface; two with a comma for a bond.
  * @param no_iommu  the operator permits vfio's unsafe mode where there is no IOMMU.

@@ -498,3 +498,16 @@ void ctl_rows_print_of(const struct ctl_row_column *columns, json_t *object, con
 	}
 	json_decref(object);
 }
+
+void ctl_rows_say(const char *format, ...)
+{
+	va_list arguments;
+	char *text;
+
+	va_start(arguments, format);
+	text = ctl_heap_vprint(format, arguments);
+	va_end(arguments);
+	ctl_plain_print(stdout, text);
+	putchar('\n');
+	free(text);
+}

@@ -68,6 +68,9 @@ void ctl_rows_print_csv_line(const struct ctl_row_column *columns, const json_t 
 /** One value to stdout: indented, or on a line of its own with --watch. */
 void ctl_rows_print_json(const json_t *value, const struct ctl_options *options);
 
+/** A line to stdout, with what a terminal would obey shown instead. */
+void ctl_rows_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
 /** "2026-01-31 12:00:00", as the time of here; "?" if it is none. */
 struct ctl_text ctl_rows_time(json_int_t at_ms);
 

@@ -81,9 +81,6 @@ bool ctl_api_find_repeated(const struct ctl_http_call *call, bool *ret_repeated)
 
 /* ---- body.c ---- */
 
-/** What `nodes` has to be. */
-#define CTL_API_TYPED_NODES "a list of nodes, such as [1, 2, 3] or \"1-3\""
-
 /**
  * Read the body by the table of its members. What is absent stays as it was in `to`; sizes, times
  * and nodes may be texts as the configuration takes them, such as "10 GiB", and the body gets what

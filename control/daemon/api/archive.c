@@ -18,28 +18,6 @@
 #define CHECK_NS (50 * QR_SECOND)
 #define KEY_DIGITS 64
 
-struct settings {
-	const char *url;
-	const char *key;
-	uint64_t interval_ms;
-	uint64_t window_ms;
-	bool new_timeline;
-};
-
-#define SETTING(kind, name, ...) CTL_FIELD(kind, #name, struct settings, name, __VA_ARGS__)
-static const struct ctl_resource settings_body = {
-	.name = "ArchiveSettings",
-	.about = "While the archive is on, an absent member keeps its value",
-	.is_body = true,
-	.fields = (const struct ctl_field[]){
-		SETTING(TEXT, url, .needed = true, .about = "Of a bucket or a directory"),
-		SETTING(TEXT, key, .about = "The archive key: 64 hexadecimal digits"),
-		SETTING(WHOLE, interval_ms, .about = "Between rounds; at first 30 seconds"),
-		SETTING(WHOLE, window_ms, .about = "How far back restores reach; at first 7 days"),
-		SETTING(FLAG, new_timeline,
-			.about = "Upload everything again, as a new URL or key does"),
-		{0}}};
-
 static void get_archive(const struct ctl_http_call *call)
 {
 	if (ctl_api_catch_up(call))
@@ -174,12 +152,12 @@ bool ctl_api_may_compact(const struct ctl_http_call *call, const char *log)
 
 static void put_archive(const struct ctl_http_call *call)
 {
-	struct settings settings = {0};
+	struct ctl_archive_request settings = {0};
 	bool is_repeated;
 	json_t *args;
 
-	if (!ctl_api_body(call, &settings_body, &settings) || !check_url(call, settings.url) ||
-	    !ctl_api_find_repeated(call, &is_repeated))
+	if (!ctl_api_body(call, &ctl_api_archive_settings, &settings) ||
+	    !check_url(call, settings.url) || !ctl_api_find_repeated(call, &is_repeated))
 		return;
 	args = json_copy(call->request->body);
 	ctl_json_set(args, "cluster", json_string(call->daemon->config->cluster));
@@ -211,15 +189,14 @@ static void delete_archive(const struct ctl_http_call *call)
 /* clang-format off */
 #define CHANGED ANSWERS(OBJECT(200, "As it is now; in a dry run nothing has changed", ctl_archive_resource))
 static const struct ctl_http_route routes[] = {
-	{CTL_HTTP_GET, "/v1/archive", get_archive, CTL_RULE_NODES_READ, NULL, "fresh?",
-	 TEXT("getArchive", "cluster", "The archive, and the times that it can restore",
-	      ANSWERS(OBJECT(200, "As of this daemon's last round", ctl_archive_resource)))},
-	{CTL_HTTP_PUT, "/v1/archive", put_archive, CTL_RULE_IDENTITY_ADMIN, &settings_body, "force? dry_run?",
-	 TEXT("enableArchive", "cluster", "Enable the archive, or change its settings", CHANGED,
+	{&ctl_action_get_archive, get_archive, CTL_RULE_NODES_READ,
+	 TEXT("cluster", ANSWERS(OBJECT(200, "As of this daemon's last round", ctl_archive_resource)))},
+	{&ctl_action_enable_archive, put_archive, CTL_RULE_IDENTITY_ADMIN,
+	 TEXT("cluster", CHANGED,
 	      .about = "The daemon first writes a test object to the URL, except in a dry run.",
 	      .problems = "archive-needed archive-unusable")},
-	{CTL_HTTP_DELETE, "/v1/archive", delete_archive, CTL_RULE_IDENTITY_ADMIN, NULL, "force? dry_run?",
-	 TEXT("disableArchive", "cluster", "Stop archiving, and keep the objects", CHANGED, .problems = "archive-needed")},
+	{&ctl_action_disable_archive, delete_archive, CTL_RULE_IDENTITY_ADMIN,
+	 TEXT("cluster", CHANGED, .problems = "archive-needed")},
 };
 /* clang-format on */
 

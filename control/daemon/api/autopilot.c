@@ -31,24 +31,6 @@ static const struct ctl_resource placed_resource = CTL_RESOURCE("PlacedLeader", 
 	X(LIST, leaders, "Those that operators have placed", leaders, .of = &placed_resource)
 const struct ctl_resource ctl_api_autopilot = CTL_RESOURCE("Autopilot", AUTOPILOT);
 
-/* Read only to check the types. The body itself becomes the record. */
-struct change {
-	bool on;
-	uint64_t dead_after_ms;
-	uint64_t pause_ms;
-};
-
-#define CHANGE(kind, name, ...) CTL_FIELD(kind, #name, struct change, name, ##__VA_ARGS__)
-static const struct ctl_field change_fields[] = {
-	CHANGE(FLAG, on, .about = "Turning it off stops its running operation"),
-	CHANGE(WHOLE, dead_after_ms, .max = CTL_AUTOPILOT_TIME_MAX_MS,
-	       .about = "At least 5,000; initially 15 minutes"),
-	CHANGE(WHOLE, pause_ms, .max = CTL_AUTOPILOT_TIME_MAX_MS,
-	       .about = "Do nothing for this long, from now; 0 ends a pause"),
-	{0}};
-const struct ctl_resource ctl_api_autopilot_change = {
-	.name = "AutopilotChange", .fields = change_fields, .is_body = true};
-
 static json_t *autopilot_json(const struct ctl_autopilot *autopilot)
 {
 	bool has_text = autopilot->text[0] != '\0';
@@ -86,7 +68,7 @@ void ctl_api_get_autopilot(const struct ctl_http_call *call)
 
 void ctl_api_set_autopilot(const struct ctl_http_call *call)
 {
-	if (!ctl_api_body(call, &ctl_api_autopilot_change, &(struct change){0}))
+	if (!ctl_api_body(call, &ctl_api_autopilot_change, &(struct ctl_autopilot_request){0}))
 		return;
 	if (ctl_api_command(call, "autopilot.set", json_copy(call->request->body), NULL))
 		answer(call);

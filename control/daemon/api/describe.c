@@ -179,7 +179,7 @@ static void add_answer(struct resources *resources, json_t *responses,
 /* Whether it appends to the control log under the caller's Idempotency-Key. */
 static bool is_command(const struct ctl_http_route *route)
 {
-	return route->method != CTL_HTTP_GET && !route->text->is_routine &&
+	return route->action->method != CTL_HTTP_GET && !route->text->is_routine &&
 	       route->rule != CTL_RULE_LOGIN && route->rule != CTL_RULE_OAUTH &&
 	       route->rule != CTL_RULE_TICKET;
 }
@@ -197,13 +197,13 @@ static char *problems_of(const struct ctl_http_route *route)
 		{"from", "bad-number"},
 		{"fresh?", "not-fresh"},
 	};
-	const char *query = route->query != NULL ? route->query : "";
+	const char *query = route->action->query != NULL ? route->action->query : "";
 	const char *own = route->text->problems != NULL ? route->text->problems : "";
-	bool takes_json = route->body != NULL && !route->body->is_form;
+	bool takes_json = route->action->body != NULL && !route->action->body->is_form;
 	char *codes = ctl_heap_print(" %s %s", own, takes_json ? "bad-argument " : "");
 
 	for (size_t i = 0; i < sizeof(follow) / sizeof(follow[0]); i++) {
-		if (strstr(route->path, follow[i][0]) != NULL ||
+		if (strstr(route->action->path, follow[i][0]) != NULL ||
 		    strstr(query, follow[i][0]) != NULL)
 			ctl_heap_add(&codes, "%s ", follow[i][1]);
 	}
@@ -282,13 +282,13 @@ static json_t *parameters_json(const struct ctl_http_route *route, const json_t 
 {
 	const json_t *known = json_object_get(json_object_get(person, "components"), "parameters");
 	json_t *parameters = json_array();
-	const char *at = route->path;
+	const char *at = route->action->path;
 
 	while ((at = strchr(at, '{')) != NULL) {
 		at++;
 		ctl_json_append(parameters, reference("parameters", at, strcspn(at, "}")));
 	}
-	add_parameters(parameters, route->query, route->text->tag, known);
+	add_parameters(parameters, route->action->query, route->text->tag, known);
 	if (is_command(route))
 		ctl_json_append(parameters, reference("parameters", "key", 3));
 	add_parameters(parameters, route->text->header, route->text->tag, known);
@@ -303,19 +303,20 @@ static json_t *request_json(struct resources *resources, const struct ctl_http_r
 
 	if (intake == CTL_INTAKE_XML) {
 		content = json_pack("{s:{s:{s:s}}}", "text/xml", "schema", "type", "string");
-	} else if (intake == CTL_INTAKE_RELAY && route->method != CTL_HTTP_GET) {
+	} else if (intake == CTL_INTAKE_RELAY && route->action->method != CTL_HTTP_GET) {
 		content = json_pack("{s:{}}", "*/*");
 	} else if (intake == CTL_INTAKE_RECORDS) {
 		content = json_pack("{s:{}, s:{}, s:{}, s:{}}", "text/plain", "application/json",
 				    "application/x-ndjson", "application/octet-stream");
-	} else if (route->body != NULL) {
-		json_t *media = json_pack("{s:o}", "schema", schema_of(resources, route->body));
+	} else if (route->action->body != NULL) {
+		json_t *media =
+			json_pack("{s:o}", "schema", schema_of(resources, route->action->body));
 		bool both = intake == CTL_INTAKE_FORM_OR_JSON;
 
 		content = json_pack("{s:O*, s:O*}", "application/json",
-				    both || !route->body->is_form ? media : NULL,
+				    both || !route->action->body->is_form ? media : NULL,
 				    "application/x-www-form-urlencoded",
-				    both || route->body->is_form ? media : NULL);
+				    both || route->action->body->is_form ? media : NULL);
 		json_decref(media);
 	} else {
 		return NULL;
@@ -330,10 +331,11 @@ static json_t *route_json(struct resources *resources, const struct ctl_http_rou
 	static const char *const rules[] = {CTL_RULES(RULE_WORD)};
 	const struct ctl_api_text *text = route->text;
 
-	return json_pack("{s:s, s:s, s:[s], s:s, s:s*, s:o, s:o*, s:o}", "operationId", text->id,
-			 "x-rule", rules[route->rule], "tags", text->tag, "summary", text->summary,
-			 "description", text->about, "parameters", parameters_json(route, person),
-			 "requestBody", request_json(resources, route), "responses",
+	return json_pack("{s:s, s:s, s:[s], s:s, s:s*, s:o, s:o*, s:o}", "operationId",
+			 route->action->id, "x-rule", rules[route->rule], "tags", text->tag,
+			 "summary", route->action->summary, "description", text->about,
+			 "parameters", parameters_json(route, person), "requestBody",
+			 request_json(resources, route), "responses",
 			 responses_json(resources, route, json_object_get(person, "x-problems")));
 }
 
@@ -349,9 +351,10 @@ static json_t *paths_json(struct resources *resources, const json_t *person)
 		for (size_t i = 0; i < (*table)->count; i++) {
 			const struct ctl_http_route *route = &(*table)->routes[i];
 
-			if (json_object_get(paths, route->path) == NULL)
-				ctl_json_set(paths, route->path, json_object());
-			ctl_json_set(json_object_get(paths, route->path), methods[route->method],
+			if (json_object_get(paths, route->action->path) == NULL)
+				ctl_json_set(paths, route->action->path, json_object());
+			ctl_json_set(json_object_get(paths, route->action->path),
+				     methods[route->action->method],
 				     route_json(resources, route, person));
 		}
 	}

@@ -112,11 +112,11 @@ static void post_report(const struct ctl_http_call *call)
 
 /* clang-format off */
 static const struct ctl_http_route routes[] = {
-	{CTL_HTTP_POST, "/v1/gateway/logins", ctl_api_gateway_login, CTL_RULE_GATEWAY, &ctl_api_gateway_credentials, "",
-	 TEXT("loginAtGateway", "security", "For Kafka gateways: verify a client's credentials",
+	{ACTION(POST, "/v1/gateway/logins", &ctl_api_gateway_credentials, "", "loginAtGateway", "For Kafka gateways: verify a client's credentials"),
+	 ctl_api_gateway_login, CTL_RULE_GATEWAY, TEXT("security",
 	      ANSWERS(OBJECT(200, "The verdict", ctl_api_gateway_verdict)), .is_routine = true)},
-	{CTL_HTTP_POST, "/v1/gateway/reports", post_report, CTL_RULE_GATEWAY, &report, "",
-	 TEXT("reportGateway", "security", "For Kafka gateways: report figures and refusals, and review sessions",
+	{ACTION(POST, "/v1/gateway/reports", &report, "", "reportGateway", "For Kafka gateways: report figures and refusals, and review sessions"),
+	 post_report, CTL_RULE_GATEWAY, TEXT("security",
 	      ANSWERS(OBJECT(200, "As of now", review)), .is_routine = true)},
 };
 /* clang-format on */

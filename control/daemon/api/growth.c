@@ -195,17 +195,6 @@ void ctl_api_join(const struct ctl_http_call *call)
 
 /* ---- rebalancing ---- */
 
-const struct ctl_resource ctl_api_rebalance = {
-	.name = "Rebalance",
-	.is_body = true,
-	.fields = (const struct ctl_field[]){
-		{.name = "replicas",
-		 .kind = CTL_FIELD_WHOLE,
-		 .size_bytes = sizeof(unsigned),
-		 .max = QR_VOTERS_MAX,
-		 .about = "Raise every partition to so many voters; default: keep their number"},
-		{0}}};
-
 #define SHIFT(X)                                                                                   \
 	X(WHOLE, group, "", voters->group)                                                         \
 	X(TEXT, partition, "Such as orders/0", name)                                               \

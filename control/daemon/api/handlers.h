@@ -5,7 +5,7 @@
 #define CTL_API_HANDLERS_H
 
 #include "control/daemon/http/server.h"
-#include "control/shared/base/resource.h"
+#include "control/shared/api/actions.h"
 
 typedef void ctl_api_handler(const struct ctl_http_call *call);
 
@@ -31,13 +31,12 @@ ctl_api_handler ctl_api_get_node_config;
 /* growth.c */
 ctl_api_handler ctl_api_join;
 ctl_api_handler ctl_api_post_rebalance;
-extern const struct ctl_resource ctl_api_application, ctl_api_welcome, ctl_api_rebalance,
-	ctl_api_rebalance_plan;
+extern const struct ctl_resource ctl_api_application, ctl_api_welcome, ctl_api_rebalance_plan;
 
 /* autopilot.c */
 ctl_api_handler ctl_api_get_autopilot;
 ctl_api_handler ctl_api_set_autopilot;
-extern const struct ctl_resource ctl_api_autopilot, ctl_api_autopilot_change;
+extern const struct ctl_resource ctl_api_autopilot;
 
 /* upgrade.c */
 /** A new picture, in which all running daemons have reported their levels. To be released. */
@@ -60,11 +59,11 @@ ctl_api_handler ctl_api_delete_log;
 
 /* log_restore.c */
 ctl_api_handler ctl_api_restore_log;
-extern const struct ctl_resource ctl_api_restore, ctl_api_restore_plan;
+extern const struct ctl_resource ctl_api_restore_plan;
 
 /* log_trim.c */
 ctl_api_handler ctl_api_trim_log;
-extern const struct ctl_resource ctl_api_trim, ctl_api_trimmed_log;
+extern const struct ctl_resource ctl_api_trimmed_log;
 
 /* members.c */
 ctl_api_handler ctl_api_get_members;
@@ -94,16 +93,12 @@ ctl_api_handler ctl_api_get_metrics;
 ctl_api_handler ctl_api_get_description;
 ctl_api_handler ctl_api_get_file;
 
-/* What they take, */
-extern const struct ctl_resource ctl_api_addresses, ctl_api_balance, ctl_api_change, ctl_api_mode,
-	ctl_api_new_log, ctl_api_log_change;
-
-/* and what they answer with. */
-extern const struct ctl_resource ctl_api_audit, ctl_api_deleted_log, ctl_api_description,
-	ctl_api_drain, ctl_api_events, ctl_api_groups, ctl_api_log, ctl_api_logs, ctl_api_members,
-	ctl_api_node, ctl_api_node_config, ctl_api_node_number, ctl_api_nodes, ctl_api_operation,
-	ctl_api_operations, ctl_api_placement, ctl_api_removed_node, ctl_api_resumed,
-	ctl_api_security, ctl_api_status, ctl_api_whoami;
+/* What the other handlers take and answer with. */
+extern const struct ctl_resource ctl_api_audit, ctl_api_change, ctl_api_deleted_log,
+	ctl_api_description, ctl_api_drain, ctl_api_events, ctl_api_groups, ctl_api_log,
+	ctl_api_logs, ctl_api_members, ctl_api_node, ctl_api_node_config, ctl_api_node_number,
+	ctl_api_nodes, ctl_api_operation, ctl_api_operations, ctl_api_placement,
+	ctl_api_removed_node, ctl_api_resumed, ctl_api_security, ctl_api_status, ctl_api_whoami;
 /** A base of offloaded records might fill the disks. Returns false after answering so. */
 bool ctl_api_may_compact(const struct ctl_http_call *call, const char *log);
 

@@ -26,12 +26,10 @@ struct ctl_api_kind {
 /** The one that the route of a call is about. */
 const struct ctl_api_kind *ctl_api_kind_of(const struct ctl_http_call *call);
 
-#define CTL_API_RESOURCES_OF(kind)                                                                 \
-	ctl_api_##kind, ctl_api_##kind##s, ctl_api_new_##kind, ctl_api_##kind##_patch,             \
-		ctl_api_changed_##kind
+#define CTL_API_RESOURCES_OF(kind) ctl_api_##kind, ctl_api_##kind##s, ctl_api_changed_##kind
 extern const struct ctl_resource CTL_API_RESOURCES_OF(user), CTL_API_RESOURCES_OF(client),
-	CTL_API_RESOURCES_OF(role), CTL_API_RESOURCES_OF(issuer), ctl_api_quotas,
-	ctl_api_quota_patch, ctl_api_changed_quota, ctl_api_deleted_thing;
+	CTL_API_RESOURCES_OF(role),
+	CTL_API_RESOURCES_OF(issuer), ctl_api_quotas, ctl_api_changed_quota, ctl_api_deleted_thing;
 
 /* identity_secrets.c: their `prepare` */
 bool ctl_api_prepare_user(const struct ctl_http_call *call, json_t *args, char **ret_secret);

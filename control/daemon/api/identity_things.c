@@ -95,7 +95,7 @@ static bool read_change(const struct ctl_http_call *call, struct change *change)
 		       request->method == CTL_HTTP_POST ? "create"
 		       : has_body			? "alter"
 							: "delete");
-	if (has_body && !ctl_api_body(call, request->route->body, NULL))
+	if (has_body && !ctl_api_body(call, request->route->action->body, NULL))
 		return false;
 	if (has_body && json_object_size(request->body) == 0) {
 		ctl_http_problem(call->answer, 400, "bad-argument",
@@ -180,7 +180,7 @@ static void answer(const struct ctl_http_call *call, const struct change *change
 	if (is_done && call->request->method == CTL_HTTP_POST) {
 		to->status = 201;
 		(void)snprintf(to->location, sizeof(to->location), "%s/%s",
-			       call->request->route->path, name);
+			       call->request->route->action->path, name);
 	}
 }
 

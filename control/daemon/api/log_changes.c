@@ -32,47 +32,12 @@
 
 /* ---- what is asked for ---- */
 
-/* Every later log gets higher group numbers, so a chosen number must leave enough of them. */
-#define FIRST_GROUP_MAX 4000000000u
-
 struct log_request {
-	const char *log;
-	const char *durability; /* the state judges it */
-	uint64_t partitions;
-	uint64_t replicas;    /* 0: not given */
-	qr_nodes nodes;	      /* likewise */
-	uint64_t first_group; /* likewise */
-	bool adopt;	      /* the nodes have it, and the control log does not know it */
-	struct qr_log_settings settings;
+	struct ctl_log_request asked;
 	bool starts_degraded; /* a replica has been placed on a node that does not answer */
 	struct ctl_reservation reservation;
 	char alias[QR_NAME_MAX + 1]; /* `log` points here if the body has a full name */
 };
-
-#define TYPED_WORD NULL
-#define TYPED_NUMBER NULL
-#define TYPED_SIZE "a number of bytes, or a size such as \"10 GiB\""
-#define TYPED_DURATION "a number of milliseconds, or a time such as \"7 days\""
-/* In a merge patch (RFC 7396) null removes a member, so it restores the default. */
-#define SETTING(name, kind, choices, limit, version, key, option, label, help)                     \
-	CTL_FIELD(kind, #name, struct log_request, settings.name, .none = true,                    \
-		  .words = (choices), .max = (limit), .typed = TYPED_##kind, .title = (label),     \
-		  .about = (help)),
-#define MEMBER(kind, name, ...) CTL_FIELD(kind, #name, struct log_request, name, ##__VA_ARGS__)
-#define PROPERTIES_ABOUT "Texts by name that only read back, 4 KiB in all; null removes one"
-#define PROPERTIES "properties", CTL_FIELD_OBJECT, .about = PROPERTIES_ABOUT, .unread = true
-const struct ctl_resource ctl_api_log_change = {
-	.name = "Retention",
-	.is_body = true,
-	.fields = (const struct ctl_field[]){
-		MEMBER(WHOLE, partitions, .max = CTL_STATE_GROWN_MAX,
-		       .about = "Add partitions up to this number. Most keys then go to another "
-				"partition, and their older records stay where they are"),
-		MEMBER(NODES, nodes, .typed = CTL_API_TYPED_NODES,
-		       .about = "Where the added partitions may be; default: any node. Each has as "
-				"many replicas as partition 0 has voters"),
-		{PROPERTIES},
-		QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, SETTING){0}}};
 
 static bool is_internal(const char *log)
 {
@@ -121,31 +86,6 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 	return false;
 }
 
-static const struct ctl_field new_log[] = {
-	MEMBER(TEXT, log, .needed = true,
-	       .about = "Its name. One that begins with '-' can only be adopted"),
-	MEMBER(TEXT, durability, .words = CTL_WORDS("quorum")),
-	MEMBER(WHOLE, partitions, .max = CTL_STATE_GROWN_MAX,
-	       .about = "All logs together have at most 32768"),
-	MEMBER(WHOLE, replicas, .max = QR_VOTERS_MAX,
-	       .about = "Of each partition. Without it and 'nodes': 3, or as many as there are "
-			"nodes"),
-	MEMBER(NODES, nodes, .typed = CTL_API_TYPED_NODES,
-	       .about =
-		       "Also as a text, such as \"1-3\". Where replicas may be; without 'replicas' "
-		       "on each of them"),
-	MEMBER(FLAG, adopt,
-	       .about = "Adopt, unchanged, a log that this daemon's node has and the control log "
-			"does not know, because the control log was lost or restored from an older "
-			"backup. Use it with 'log' only"),
-	MEMBER(WHOLE, first_group, .max = FIRST_GROUP_MAX,
-	       .about =
-		       "Use the files that 'quorate restore --log' has created for all of 'nodes'. "
-		       "It needs the right to administer nodes"),
-	{PROPERTIES},
-	QR_LOG_SETTINGS(QR_SETTING_SKIP, SETTING, SETTING){0}};
-const struct ctl_resource ctl_api_new_log = {.name = "NewLog", .fields = new_log, .is_body = true};
-
 /* Whether all nodes that were named are there. */
 static bool are_known(const struct ctl_http_call *call, qr_nodes named)
 {
@@ -185,36 +125,37 @@ static bool can_be_new(const struct ctl_http_call *call, const char *name)
 
 static bool read_request(const struct ctl_http_call *call, struct log_request *request)
 {
-	if (!ctl_api_body(call, &ctl_api_new_log, request))
+	if (!ctl_api_body(call, &ctl_api_new_log, &request->asked))
 		return false;
-	request->log = ctl_names_enter(request->log, request->alias);
-	if (request->adopt && json_object_size(call->request->body) > 2) {
+	request->asked.log = ctl_names_enter(request->asked.log, request->alias);
+	if (request->asked.adopt && json_object_size(call->request->body) > 2) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "give 'log' and 'adopt' only",
 				 "an adopted log keeps its settings");
 		return false;
 	}
-	if (request->partitions == 0 ||
-	    (json_object_get(call->request->body, "replicas") != NULL && request->replicas == 0)) {
+	if (request->asked.partitions == 0 ||
+	    (json_object_get(call->request->body, "replicas") != NULL &&
+	     request->asked.replicas == 0)) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "give at least 1",
 				 "a log needs at least one partition and one replica");
 		return false;
 	}
-	if (request->first_group != 0 &&
-	    (request->nodes == 0 || request->replicas != 0 ||
+	if (request->asked.first_group != 0 &&
+	    (request->asked.nodes == 0 || request->asked.replicas != 0 ||
 	     json_object_get(call->request->body, "partitions") == NULL)) {
 		ctl_http_problem(call->answer, 400, "bad-argument",
 				 "give 'partitions' and 'nodes', and no 'replicas'",
 				 "a restored log must match its files");
 		return false;
 	}
-	if (!request->adopt && !can_be_new(call, request->log))
+	if (!request->asked.adopt && !can_be_new(call, request->asked.log))
 		return false;
-	if (dp_config_log(call->daemon->config, request->log) != NULL) {
+	if (dp_config_log(call->daemon->config, request->asked.log) != NULL) {
 		ctl_http_problem(call->answer, 409, "log-exists", "choose another name",
-				 "the configuration file has a log '%s'", request->log);
+				 "the configuration file has a log '%s'", request->asked.log);
 		return false;
 	}
-	return are_known(call, request->nodes);
+	return are_known(call, request->asked.nodes);
 }
 
 /* ---- placing ---- */
@@ -336,17 +277,18 @@ static unsigned default_replicas(const struct ctl_http_call *call, qr_nodes name
 static json_t *choose_nodes(const struct ctl_http_call *call, struct log_request *request,
 			    struct ctl_placement *placement)
 {
-	unsigned replicas = (unsigned)request->replicas;
+	unsigned replicas = (unsigned)request->asked.replicas;
 	json_t *lists = json_array();
 
-	if (request->nodes != 0)
-		placement->among = request->nodes; /* the request's own choice of nodes wins */
+	if (request->asked.nodes != 0)
+		placement->among =
+			request->asked.nodes; /* the request's own choice of nodes wins */
 	/* With a commit quorum of its own, a log may need more than a majority. */
-	if (request->nodes != 0 || request->settings.commit_quorum != 0)
+	if (request->asked.nodes != 0 || request->asked.settings.commit_quorum != 0)
 		placement->absent = 0;
 	if (replicas == 0)
-		replicas = default_replicas(call, request->nodes);
-	for (uint64_t i = 0; i < request->partitions; i++) {
+		replicas = default_replicas(call, request->asked.nodes);
+	for (uint64_t i = 0; i < request->asked.partitions; i++) {
 		qr_nodes nodes = ctl_placement_next(placement, replicas);
 
 		if (nodes == 0 || qr_nodes_count(nodes) < replicas) {
@@ -358,7 +300,7 @@ static json_t *choose_nodes(const struct ctl_http_call *call, struct log_request
 		while (nodes != 0)
 			request->reservation.replicas[qr_nodes_take(&nodes)]++;
 	}
-	request->reservation.partitions = (uint32_t)request->partitions;
+	request->reservation.partitions = (uint32_t)request->asked.partitions;
 	return lists;
 }
 
@@ -419,14 +361,14 @@ static bool answer_led(const struct ctl_http_call *call, const struct log_reques
 		if (picture == NULL)
 			picture = ctl_watch_take(call->daemon->watch);
 		json_decref(log);
-		log = ctl_api_log_json(call, picture, request->log);
+		log = ctl_api_log_json(call, picture, request->asked.log);
 		ctl_watch_release(call->daemon->watch, picture);
 		patience = has(log, "down") ? CTL_API_PATIENCE : has(log, "degraded") ? opening : 0;
 		patience = patience < wait ? patience : wait;
 	} while (ctl_clock_now() < begun + patience && !ctl_http_is_ending(call->request));
 	call->answer->json = log;
 	if (log == NULL)
-		ctl_api_no_log(call->answer, request->log);
+		ctl_api_no_log(call->answer, request->asked.log);
 	return log != NULL;
 }
 
@@ -436,7 +378,7 @@ static void answer_made(const struct ctl_http_call *call, const struct log_reque
 		return;
 	call->answer->status = has(call->answer->json, "down") ? 202 : 201;
 	(void)snprintf(call->answer->location, sizeof(call->answer->location), "/v1/logs/%s",
-		       request->log);
+		       request->asked.log);
 }
 
 /* Why a node's disk has no room for so many partitions more; NULL: it has, or does not tell. */
@@ -513,12 +455,12 @@ static uint32_t count_needed(const struct ctl_state *state, const struct log_req
 		if (ctl_state_find_log(state, own[i].name) != NULL)
 			continue;
 		reserved += own[i].partitions;
-		is_own |= strcmp(request->log, own[i].name) == 0 &&
-			  request->partitions == own[i].partitions;
+		is_own |= strcmp(request->asked.log, own[i].name) == 0 &&
+			  request->asked.partitions == own[i].partitions;
 	}
-	return (uint32_t)request->partitions +
+	return (uint32_t)request->asked.partitions +
 	       ctl_reservations_sum(state, &request->reservation).partitions +
-	       (is_own || request->adopt ? 0 : reserved);
+	       (is_own || request->asked.adopt ? 0 : reserved);
 }
 
 /* The number of partitions that the state must allow for the request; 0 if it does so already. */
@@ -532,12 +474,12 @@ static uint32_t limit_needed(struct ctl_ledger *ledger, const struct log_request
 	state = ctl_ledger_lock(ledger);
 	needed = count_needed(state, request);
 	needed = needed > ctl_state_room(state) ? needed + ctl_state_group_count(state) : 0;
-	is_refused = strcmp(request->durability, "quorum") != 0 ||
+	is_refused = strcmp(request->asked.durability, "quorum") != 0 ||
 		     (request->reservation.first == 0 &&
-		      ctl_state_find_log(state, request->log) != NULL);
+		      ctl_state_find_log(state, request->asked.log) != NULL);
 	ctl_ledger_unlock(ledger);
 	ctl_reservations_unlock(NULL);
-	return is_refused || request->partitions == 0 ? 0 : needed;
+	return is_refused || request->asked.partitions == 0 ? 0 : needed;
 }
 
 /* False: in the answer. */
@@ -605,7 +547,7 @@ static json_t *place(const struct ctl_http_call *call, struct log_request *reque
 	ctl_reservations_lock();
 	placement = look_around(call->daemon, picture, &request->reservation);
 	*ret_first = placement.next;
-	if (!is_unknown_there(call, picture, request->log))
+	if (!is_unknown_there(call, picture, request->asked.log))
 		lists = choose_nodes(call, request, &placement);
 	fits = lists != NULL &&
 	       has_capacity(call, picture->cluster, &placement, request->reservation.replicas);
@@ -633,7 +575,7 @@ static void take_default(const struct ctl_http_call *call, struct log_request *r
 	char name[WIRE_NAME_MAX + 1];
 
 	if (json_object_get(body, qr_settings[row].name) == NULL)
-		request->settings.values[row] = value;
+		request->asked.settings.values[row] = value;
 	if (value == 0)
 		return;
 	(void)snprintf(name, sizeof(name), "default.%s", qr_settings[row].name);
@@ -643,12 +585,12 @@ static void take_default(const struct ctl_http_call *call, struct log_request *r
 static void take_defaults(const struct ctl_http_call *call, struct log_request *request)
 {
 	const struct dp_config *config = call->daemon->config;
-	const struct ctl_name full = ctl_names_find(request->log);
+	const struct ctl_name full = ctl_names_find(request->asked.log);
 
-	if (request->log == request->alias || full.text[0] != '\0')
+	if (request->asked.log == request->alias || full.text[0] != '\0')
 		set_property(call->request->body, CTL_NAME_PROPERTY, json_string(full.text));
 	if (json_object_get(call->request->body, "partitions") == NULL)
-		request->partitions = config->default_partitions;
+		request->asked.partitions = config->default_partitions;
 	take_default(call, request, QR_ROW_retention_bytes, config->default_retention_bytes);
 	take_default(call, request, QR_ROW_retention_age_ms, config->default_retention_age_ms);
 }
@@ -656,37 +598,38 @@ static void take_defaults(const struct ctl_http_call *call, struct log_request *
 /* The arguments of the record; NULL: it cannot be; in the answer. */
 static json_t *make_arguments(const struct ctl_http_call *call, struct log_request *request)
 {
-	unsigned voters = request->replicas != 0 ? (unsigned)request->replicas
-						 : default_replicas(call, request->nodes);
-	uint32_t needed = strcmp(request->log, KAFKA_HOMES_LOG) == 0 ? KAFKA_HOMES : 0;
+	unsigned voters = request->asked.replicas != 0
+				  ? (unsigned)request->asked.replicas
+				  : default_replicas(call, request->asked.nodes);
+	uint32_t needed = strcmp(request->asked.log, KAFKA_HOMES_LOG) == 0 ? KAFKA_HOMES : 0;
 	qr_group first = 0;
 	json_t *placement;
 	json_t *args;
 
-	if (!is_internal(request->log))
+	if (!is_internal(request->asked.log))
 		take_defaults(call, request);
-	if (strcmp(request->log, KAFKA_GROUPS_LOG) == 0)
+	if (strcmp(request->asked.log, KAFKA_GROUPS_LOG) == 0)
 		needed = KAFKA_GROUP_HOMES;
-	if (request->partitions < needed) {
+	if (request->asked.partitions < needed) {
 		ctl_http_problem(call->answer, 400, "bad-argument",
 				 "request more, or choose another name",
 				 "the Kafka gateway needs %u partitions in the log '%s'", needed,
-				 request->log);
+				 request->asked.log);
 		return NULL;
 	}
-	if (!are_valid_settings(call, request->log, &request->settings, voters))
+	if (!are_valid_settings(call, request->asked.log, &request->asked.settings, voters))
 		return NULL;
 	placement = place(call, request, &first);
 	if (placement == NULL)
 		return NULL;
-	args = json_pack("{s:s, s:I, s:I, s:n, s:o, s:O*}", "name", request->log, "partitions",
-			 (json_int_t)request->partitions, "group", (json_int_t)first, "durability",
-			 "placement", placement, "properties",
+	args = json_pack("{s:s, s:I, s:I, s:n, s:o, s:O*}", "name", request->asked.log,
+			 "partitions", (json_int_t)request->asked.partitions, "group",
+			 (json_int_t)first, "durability", "placement", placement, "properties",
 			 json_object_get(call->request->body, "properties"));
-	ctl_json_set_settings(args, &request->settings, first);
-	ctl_json_set(args, "durability", json_string(request->durability));
-	if (request->first_group != 0) { /* the arguments of log.adopt */
-		ctl_json_set(args, "group", json_integer((json_int_t)request->first_group));
+	ctl_json_set_settings(args, &request->asked.settings, first);
+	ctl_json_set(args, "durability", json_string(request->asked.durability));
+	if (request->asked.first_group != 0) { /* the arguments of log.adopt */
+		ctl_json_set(args, "group", json_integer((json_int_t)request->asked.first_group));
 		(void)json_object_del(args, "partitions");
 	}
 	if (make_room(call, request))
@@ -698,7 +641,7 @@ static json_t *make_arguments(const struct ctl_http_call *call, struct log_reque
 /* The same of a log that the node of this daemon has, and the control log not. */
 static json_t *find_unknown(const struct ctl_http_call *call, struct log_request *request)
 {
-	const char *name = request->log;
+	const char *name = request->asked.log;
 	struct ctl_reconciler *reconciler = call->daemon->reconciler;
 	json_t *args = reconciler != NULL ? ctl_reconciler_find_unknown(reconciler, name) : NULL;
 
@@ -710,7 +653,7 @@ static json_t *find_unknown(const struct ctl_http_call *call, struct log_request
 				 call->daemon->node, name);
 		return NULL;
 	}
-	request->partitions = json_array_size(json_object_get(args, "placement"));
+	request->asked.partitions = json_array_size(json_object_get(args, "placement"));
 	if (ctl_api_would_accept(call, "log.adopt", args) && make_room(call, request))
 		return args;
 	json_decref(args);
@@ -721,17 +664,18 @@ static const struct ctl_resource nodes_resource = {.name = "Nodes"};
 
 static json_t *planned_rules(const struct log_request *request, const json_t *placement)
 {
-	const struct qr_log_settings *settings = &request->settings;
+	const struct qr_log_settings *settings = &request->asked.settings;
 	struct qr_configuration planned = {
 		.rules = {(uint8_t)settings->engine, (uint8_t)settings->commit_quorum, 0}};
 
-	if (request->adopt || !ctl_json_read_nodes(json_array_get(placement, 0), &planned.voters))
+	if (request->asked.adopt ||
+	    !ctl_json_read_nodes(json_array_get(placement, 0), &planned.voters))
 		return json_null();
 	return ctl_rules_json(&planned, qr_rules_are_default(&planned.rules));
 }
 
 #define PLACEMENT(X)                                                                               \
-	X(TEXT, log, "", request.log)                                                              \
+	X(TEXT, log, "", request.asked.log)                                                        \
 	X(LIST, placement, "One list of nodes a partition", json_incref(placement),                \
 	  .of = &nodes_resource)                                                                   \
 	X(OBJECT, rules, "Null: the log is adopted", planned_rules(&request, placement),           \
@@ -740,7 +684,7 @@ const struct ctl_resource ctl_api_placement = CTL_RESOURCE("Placement", PLACEMEN
 
 void ctl_api_create_log(const struct ctl_http_call *call)
 {
-	struct log_request request = {.durability = "quorum", .partitions = 1};
+	struct log_request request = {.asked.durability = "quorum", .asked.partitions = 1};
 	bool repeated = false;
 	json_t *placement;
 	json_t *args;
@@ -748,19 +692,19 @@ void ctl_api_create_log(const struct ctl_http_call *call)
 
 	if (!read_request(call, &request) || !ctl_api_find_repeated(call, &repeated))
 		return;
-	adopts = request.adopt || request.first_group != 0;
+	adopts = request.asked.adopt || request.asked.first_group != 0;
 	/* The verb `create` must not decide how the records of other subjects are kept. */
-	if ((adopts || is_internal(request.log)) &&
-	    !ctl_gate_require(call, CTL_RULE_LOG_ADMIN, request.log))
+	if ((adopts || is_internal(request.asked.log)) &&
+	    !ctl_gate_require(call, CTL_RULE_LOG_ADMIN, request.asked.log))
 		return;
-	if (request.first_group != 0 && !ctl_gate_require(call, CTL_RULE_NODES_ADMIN, NULL))
+	if (request.asked.first_group != 0 && !ctl_gate_require(call, CTL_RULE_NODES_ADMIN, NULL))
 		return;
-	request.reservation.log = request.log;
+	request.reservation.log = request.asked.log;
 	if (repeated) { /* the state answers with the first outcome */
-		args = json_pack("{s:s, s:[]}", "name", request.log, "placement");
+		args = json_pack("{s:s, s:[]}", "name", request.asked.log, "placement");
 	} else {
-		args = request.adopt ? find_unknown(call, &request)
-				     : make_arguments(call, &request);
+		args = request.asked.adopt ? find_unknown(call, &request)
+					   : make_arguments(call, &request);
 	}
 	placement = json_incref(json_object_get(args, "placement"));
 	if (args != NULL &&
@@ -783,13 +727,14 @@ void ctl_api_create_log(const struct ctl_http_call *call)
  */
 static unsigned voters_to_suit(const struct ctl_http_call *call, const struct log_request *request)
 {
-	const struct dp_log_config *section = dp_config_log(call->daemon->config, request->log);
+	const struct dp_log_config *section =
+		dp_config_log(call->daemon->config, request->asked.log);
 	json_t *rules;
 	unsigned voters;
 
 	if (json_object_get(call->request->body, "commit_quorum") == NULL)
 		return QR_VOTERS_MAX;
-	rules = ctl_api_rules_json(call, request->log, &request->settings);
+	rules = ctl_api_rules_json(call, request->asked.log, &request->asked.settings);
 	voters = (unsigned)ctl_json_number(rules, "voters");
 	json_decref(rules);
 	if (section != NULL && qr_nodes_count(section->replicas) < voters)
@@ -801,24 +746,24 @@ static unsigned voters_to_suit(const struct ctl_http_call *call, const struct lo
  * NULL: it cannot be; in the answer. */
 static json_t *alter_arguments(const struct ctl_http_call *call, struct log_request *request)
 {
-	const char *name = request->log;
+	const char *name = request->asked.log;
 	const struct dp_log_config *section = dp_config_log(call->daemon->config, name);
 	json_t *args;
 	bool known;
 
 	if (section != NULL)
-		request->settings = section->settings;
-	known = ctl_api_made_log(call, name, &request->settings) || section != NULL;
+		request->asked.settings = section->settings;
+	known = ctl_api_made_log(call, name, &request->asked.settings) || section != NULL;
 	/* of one that is not there the state says so */
-	if (!ctl_api_body(call, &ctl_api_log_change, request) ||
-	    (known &&
-	     !are_valid_settings(call, name, &request->settings, voters_to_suit(call, request))))
+	if (!ctl_api_body(call, &ctl_api_log_change, &request->asked) ||
+	    (known && !are_valid_settings(call, name, &request->asked.settings,
+					  voters_to_suit(call, request))))
 		return NULL;
 	args = json_pack("{s:s}", "name", name);
 	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
 		if (json_object_get(call->request->body, qr_settings[row].name) != NULL) {
 			ctl_json_set(call->request->body, qr_settings[row].name,
-				     ctl_json_setting(&request->settings, row));
+				     ctl_json_setting(&request->asked.settings, row));
 		}
 	}
 	(void)json_object_update(args, call->request->body);
@@ -852,22 +797,22 @@ static bool count_missing(const struct ctl_daemon *daemon, struct log_request *r
 {
 	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
 	const struct ctl_state_log *log =
-		ctl_state_find_log(ctl_ledger_lock(daemon->ledger), request->log);
+		ctl_state_find_log(ctl_ledger_lock(daemon->ledger), request->asked.log);
 	bool may_elect = false;
 
-	if (log != NULL && log->partition_count < request->partitions) {
+	if (log != NULL && log->partition_count < request->asked.partitions) {
 		const struct qr_configuration *members =
 			ctl_cluster_members(picture->cluster, log->partitions[0].group);
 
 		may_elect = log->partition_count == 1 &&
 			    ctl_cluster_leader(picture->cluster, log->partitions[0].group) != NULL;
 		request->reservation.first = log->partition_count;
-		request->partitions -= log->partition_count;
-		request->replicas = qr_nodes_count(members != NULL && members->voters != 0
-							   ? members->voters
-							   : log->partitions[0].founders);
+		request->asked.partitions -= log->partition_count;
+		request->asked.replicas = qr_nodes_count(members != NULL && members->voters != 0
+								 ? members->voters
+								 : log->partitions[0].founders);
 	} else {
-		request->partitions = 0;
+		request->asked.partitions = 0;
 	}
 	ctl_ledger_unlock(daemon->ledger);
 	ctl_watch_release(daemon->watch, picture);
@@ -884,7 +829,7 @@ static bool prepare_growth(const struct ctl_http_call *call, struct log_request 
 
 	(void)json_object_del(args, "nodes");
 	ctl_json_set(args, "placement", json_array());
-	if (!are_known(call, request->nodes) || !ctl_api_find_repeated(call, &repeated))
+	if (!are_known(call, request->asked.nodes) || !ctl_api_find_repeated(call, &repeated))
 		return false;
 	if (repeated) /* the state answers with the first outcome */
 		return true;
@@ -892,14 +837,15 @@ static bool prepare_growth(const struct ctl_http_call *call, struct log_request 
 	if (count_missing(call->daemon, request) && !ctl_http_flag(call->request, "force") &&
 	    !ctl_records_spares_election(call))
 		return false;
-	if (request->partitions != 0 && request->settings.compaction != QR_COMPACTION_OFF &&
+	if (request->asked.partitions != 0 &&
+	    request->asked.settings.compaction != QR_COMPACTION_OFF &&
 	    !ctl_http_flag(call->request, "force")) {
 		ctl_http_problem(call->answer, 409, "log-compacted",
 				 "copy it to a log with more partitions, or use --force (force=1) "
 				 "and append tombstones to the old partitions",
 				 "log '%s' is compacted, and a key that moves would keep its last "
 				 "record in its old partition, even after a tombstone",
-				 request->log);
+				 request->asked.log);
 		return false;
 	}
 	placement = place(call, request, &first);
@@ -934,13 +880,15 @@ void ctl_api_alter_log(const struct ctl_http_call *call)
 {
 	const char *name = call->request->parts[0];
 	bool may = ctl_api_spares_own_log(call, ctl_gate_holds_key(&call->request->caller));
-	struct log_request request = {.log = name, .durability = "quorum", .reservation.log = name};
+	struct log_request request = {
+		.asked.log = name, .asked.durability = "quorum", .reservation.log = name};
 	json_t *args = may ? alter_arguments(call, &request) : NULL;
 
 	if (args == NULL)
 		return;
 	if (json_object_get(args, "compaction") != NULL &&
-	    request.settings.compaction != QR_COMPACTION_OFF && !ctl_api_may_compact(call, name)) {
+	    request.asked.settings.compaction != QR_COMPACTION_OFF &&
+	    !ctl_api_may_compact(call, name)) {
 		json_decref(args);
 	} else if (json_object_get(args, "partitions") != NULL) {
 		grow(call, &request, args);
@@ -951,6 +899,6 @@ void ctl_api_alter_log(const struct ctl_http_call *call)
 	if (ctl_http_flag(call->request, "dry_run") &&
 	    json_object_get(call->answer->json, "rules") != NULL) {
 		ctl_json_set(call->answer->json, "rules",
-			     ctl_api_rules_json(call, name, &request.settings));
+			     ctl_api_rules_json(call, name, &request.asked.settings));
 	}
 }

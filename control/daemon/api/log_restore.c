@@ -19,10 +19,7 @@
 #include <string.h>
 
 struct restore {
-	uint64_t at_ns;
-	const char *as; /* the new log's name */
-	bool no_retention;
-
+	struct ctl_restore_request asked;
 	char alias[QR_NAME_MAX + 1];
 	json_t *timeline;
 	struct ctl_past_log past;
@@ -30,19 +27,6 @@ struct restore {
 	qr_group first;
 	json_t *warnings;
 };
-
-#define MEMBER(kind, name, ...) CTL_FIELD(kind, #name, struct restore, name, ##__VA_ARGS__)
-const struct ctl_resource ctl_api_restore = {
-	.name = "LogRestore",
-	.is_body = true,
-	.fields = (const struct ctl_field[]){
-		MEMBER(WHOLE, at_ns,
-		       .about = "The time, since 1970. Default: the deletion of the last log of "
-				"this name, or else the newest time in the archive"),
-		MEMBER(TEXT, as, .about = "The name of the restored log; default: the old name"),
-		MEMBER(FLAG, no_retention,
-		       .about = "Leave out the limits of age and size that the log had"),
-		{0}}};
 
 static bool is_users_log(const char *name)
 {
@@ -55,17 +39,20 @@ static bool check_names(const struct ctl_http_call *call, struct restore *restor
 {
 	const char *source = call->request->parts[0];
 
-	restore->as = restore->as != NULL ? ctl_names_enter(restore->as, restore->alias) : source;
-	if (strcmp(restore->as, source) != 0 &&
+	restore->asked.as = restore->asked.as != NULL
+				    ? ctl_names_enter(restore->asked.as, restore->alias)
+				    : source;
+	if (strcmp(restore->asked.as, source) != 0 &&
 	    (!ctl_gate_require(call, CTL_RULE_LOG_READ, source) ||
-	     !ctl_gate_require(call, CTL_RULE_LOG_ADMIN, restore->as)))
+	     !ctl_gate_require(call, CTL_RULE_LOG_ADMIN, restore->asked.as)))
 		return false;
-	if (!is_users_log(source) || !is_users_log(restore->as) || restore->as[0] == '-') {
+	if (!is_users_log(source) || !is_users_log(restore->asked.as) ||
+	    restore->asked.as[0] == '-') {
 		ctl_http_problem(call->answer, 400, "bad-name",
 				 "use 1 to 249 letters, digits, '.', '_' and '-', and no name of "
 				 "the cluster's own logs",
 				 "a log cannot be restored from or to '%.64s'",
-				 is_users_log(source) ? restore->as : source);
+				 is_users_log(source) ? restore->asked.as : source);
 		return false;
 	}
 	return true;
@@ -75,14 +62,14 @@ static bool check_request(const struct ctl_http_call *call, const struct restore
 {
 	if (!ctl_api_may_submit(call))
 		return false;
-	if (dp_config_log(call->daemon->config, restore->as) != NULL ||
-	    ctl_ledger_has_log(call->daemon->ledger, restore->as)) {
+	if (dp_config_log(call->daemon->config, restore->asked.as) != NULL ||
+	    ctl_ledger_has_log(call->daemon->ledger, restore->asked.as)) {
 		ctl_http_problem(call->answer, 409, "log-exists",
 				 "restore the log beside it, under another name (--as)",
-				 "log '%s' exists", restore->as);
+				 "log '%s' exists", restore->asked.as);
 		return false;
 	}
-	if (restore->at_ns / QR_MS > ctl_clock_wall_ms() + 60000) {
+	if (restore->asked.at_ns / QR_MS > ctl_clock_wall_ms() + 60000) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "check it, and its time zone",
 				 "the time is in the future");
 		return false;
@@ -103,16 +90,16 @@ static bool read_past(const struct ctl_http_call *call, struct restore *restore)
 		return false;
 	}
 	restore->timeline = json_incref(json_object_get(order, "timeline"));
-	error = ctl_past_find(call, order, restore->at_ns, &restore->past, &problem);
+	error = ctl_past_find(call, order, restore->asked.at_ns, &restore->past, &problem);
 	if (error == QR_NOT_FOUND) {
 		ctl_http_problem(
 			call->answer, 404, "no-such-log",
-			restore->at_ns != 0
+			restore->asked.at_ns != 0
 				? "choose an earlier time of the current timeline, or none for the "
 				  "log's end"
 				: "check the name, and the times in 'quorate archive status'",
 			"the archive has no log '%s'%s", call->request->parts[0],
-			restore->at_ns != 0 ? " at that time" : "");
+			restore->asked.at_ns != 0 ? " at that time" : "");
 	} else if (error != QR_OK) {
 		ctl_complain("cannot plan a restore: %s", problem);
 		ctl_api_refuse(call->answer, 409, "archive-unusable",
@@ -168,7 +155,7 @@ static void adapt_settings(struct restore *restore)
 	bool retains = settings->compaction != QR_COMPACTION_ON;
 	unsigned count = qr_nodes_count(restore->nodes);
 
-	if (restore->no_retention)
+	if (restore->asked.no_retention)
 		settings->retention_age_ms = settings->retention_bytes = 0;
 	if (retains && settings->retention_age_ms != 0) {
 		bool is_all = restore->past.time_ns / QR_MS + settings->retention_age_ms <=
@@ -203,7 +190,7 @@ static void adapt_settings(struct restore *restore)
 /** The settings and properties, as log.create takes them. */
 static json_t *settings_json(const struct restore *restore)
 {
-	const struct ctl_name full = ctl_names_find(restore->as);
+	const struct ctl_name full = ctl_names_find(restore->asked.as);
 	json_t *old = restore->past.properties;
 	json_t *properties = old != NULL ? json_deep_copy(old) : json_object();
 	json_t *settings = json_pack("{s:o}", "properties", properties);
@@ -211,7 +198,8 @@ static json_t *settings_json(const struct restore *restore)
 	ctl_json_set_settings(settings, &restore->past.settings, restore->first);
 	if (full.text[0] != '\0') {
 		ctl_json_set(properties, CTL_NAME_PROPERTY, json_string(full.text));
-	} else if (strcmp(SEAL_LOG_NAME(ctl_json_word(old, CTL_NAME_PROPERTY)), restore->as) != 0) {
+	} else if (strcmp(SEAL_LOG_NAME(ctl_json_word(old, CTL_NAME_PROPERTY)),
+			  restore->asked.as) != 0) {
 		(void)json_object_del(properties, CTL_NAME_PROPERTY);
 	}
 	return settings;
@@ -225,11 +213,11 @@ static json_t *make_arguments(const struct ctl_http_call *call, const struct res
 		json_pack("{s:s, s:O, s:I, s:I}", "log", call->request->parts[0], "timeline",
 			  restore->timeline, "source", (json_int_t)past->source, "at_ns",
 			  past->is_deleted ? 0 : (json_int_t)past->time_ns);
-	json_t *args = json_pack("{s:s, s:I, s:i, s:o, s:o, s:o, s:o}", "log", restore->as, "group",
-				 (json_int_t)restore->first, "partitions", (int)past->partitions,
-				 "nodes", ctl_json_nodes(restore->nodes), "source", source,
-				 "settings", settings_json(restore), "summary",
-				 json_sprintf("log '%s' was restored%s%s", restore->as,
+	json_t *args = json_pack("{s:s, s:I, s:i, s:o, s:o, s:o, s:o}", "log", restore->asked.as,
+				 "group", (json_int_t)restore->first, "partitions",
+				 (int)past->partitions, "nodes", ctl_json_nodes(restore->nodes),
+				 "source", source, "settings", settings_json(restore), "summary",
+				 json_sprintf("log '%s' was restored%s%s", restore->asked.as,
 					      warnings[0] != '\0' ? ". " : "", warnings));
 
 	free(warnings);
@@ -237,7 +225,7 @@ static json_t *make_arguments(const struct ctl_http_call *call, const struct res
 }
 
 #define PLAN(X)                                                                                    \
-	X(TEXT, log, "The name of the restored log", restore->as)                                  \
+	X(TEXT, log, "The name of the restored log", restore->asked.as)                            \
 	X(FLAG, ready,                                                                             \
 	  "False: the archive has not reached the time or the deletion yet, and the other "        \
 	  "members are empty. Ask again",                                                          \
@@ -300,12 +288,12 @@ void ctl_api_restore_log(const struct ctl_http_call *call)
 	struct restore restore = {0};
 	bool is_repeated;
 
-	if (!ctl_api_body(call, &ctl_api_restore, &restore) || !check_names(call, &restore) ||
+	if (!ctl_api_body(call, &ctl_api_restore, &restore.asked) || !check_names(call, &restore) ||
 	    !ctl_api_find_repeated(call, &is_repeated))
 		return;
 	restore.warnings = json_array();
 	if (is_repeated) { /* The state answers with the first outcome. */
-		begin(call, &restore, json_pack("{s:s}", "log", restore.as));
+		begin(call, &restore, json_pack("{s:s}", "log", restore.asked.as));
 	} else {
 		plan(call, &restore);
 	}

@@ -23,27 +23,12 @@
 
 struct trim {
 	const char *log;
-	uint64_t before_offset;
-	uint64_t before_ns;
-	uint64_t partition;
+	struct ctl_trim_request asked;
 	struct ctl_positions found; /* `next` is the new start */
 	uint32_t closing_count;	    /* of partitions that lose records */
 	struct ctl_closing *closings;
 	uint32_t *numbers; /* of those partitions */
 };
-
-#define MEMBER(name, limit, text)                                                                  \
-	CTL_FIELD(WHOLE, #name, struct trim, name, .max = (limit), .about = (text))
-static const struct ctl_field trim_fields[] = {
-	MEMBER(before_offset, INT64_MAX,
-	       "The first offset to keep, at most the end. A log with several partitions needs "
-	       "'partition'"),
-	MEMBER(before_ns, INT64_MAX,
-	       "Instead: the first append time to keep, in nanoseconds since 1970; not in the "
-	       "future"),
-	MEMBER(partition, CTL_STATE_GROWN_MAX - 1, "Default: all"),
-	{0}};
-const struct ctl_resource ctl_api_trim = {.name = "Trim", .fields = trim_fields, .is_body = true};
 
 static bool refuse(const struct ctl_http_call *call, const char *text)
 {
@@ -55,7 +40,7 @@ static bool read_request(const struct ctl_http_call *call, struct trim *trim)
 {
 	const char *confirmed = ctl_http_query(call->request, "confirm");
 
-	if (!ctl_api_body(call, &ctl_api_trim, trim))
+	if (!ctl_api_body(call, &ctl_api_trim, &trim->asked))
 		return false;
 	if (trim->log[0] == '_') {
 		ctl_http_problem(call->answer, 409, "log-of-the-cluster",
@@ -70,9 +55,10 @@ static bool read_request(const struct ctl_http_call *call, struct trim *trim)
 		ctl_api_no_log(call->answer, trim->log);
 		return false;
 	}
-	if ((trim->before_offset == UNSET) == (trim->before_ns == UNSET))
+	if ((trim->asked.before_offset == UNSET) == (trim->asked.before_ns == UNSET))
 		return refuse(call, "a trim needs one point: give 'before_offset' or 'before_ns'");
-	if (trim->before_ns != UNSET && trim->before_ns / QR_SECOND > (uint64_t)time(NULL) + SKEW_S)
+	if (trim->asked.before_ns != UNSET &&
+	    trim->asked.before_ns / QR_SECOND > (uint64_t)time(NULL) + SKEW_S)
 		return refuse(call, "that time is in the future: give one that has passed");
 	if (!ctl_http_flag(call->request, "dry_run") &&
 	    (confirmed == NULL || strcmp(SEAL_LOG_NAME(confirmed), trim->log) != 0)) {
@@ -94,13 +80,14 @@ static bool take_offset(const struct ctl_http_call *call, struct trim *trim)
 		return refuse(call, "each partition of this log has its own offsets: name a "
 				    "partition, or give a time");
 	}
-	if (trim->before_offset > only->end) {
+	if (trim->asked.before_offset > only->end) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "give an offset up to the end",
 				 "%s/%u ends at offset %llu", trim->log, only->partition,
 				 (unsigned long long)only->end);
 		return false;
 	}
-	only->next = trim->before_offset > only->start ? trim->before_offset : only->start;
+	only->next =
+		trim->asked.before_offset > only->start ? trim->asked.before_offset : only->start;
 	return true;
 }
 
@@ -136,7 +123,8 @@ static bool list_closings(const struct quorate_description *description, struct 
 
 static bool plan(const struct ctl_http_call *call, struct trim *trim)
 {
-	struct ctl_positions_query query = {trim->log, trim->partition, trim->before_ns, NULL};
+	struct ctl_positions_query query = {trim->log, trim->asked.partition, trim->asked.before_ns,
+					    NULL};
 	struct quorate_description description;
 	struct quorate_client *client = NULL;
 	int error = (int)ctl_ledger_connect(call->daemon->ledger, &client);
@@ -146,13 +134,13 @@ static bool plan(const struct ctl_http_call *call, struct trim *trim)
 		error = ctl_positions_find(client, query, &trim->found);
 	if (error == QUORATE_OK)
 		error = quorate_describe(client, &description);
-	if (error == QUORATE_NOT_FOUND && trim->partition != UNSET) {
+	if (error == QUORATE_NOT_FOUND && trim->asked.partition != UNSET) {
 		ctl_api_refuse(call->answer, 404, "no-such-partition", quorate_reason());
 	} else if (error != QUORATE_OK) {
 		ctl_http_problem(call->answer, 409, "not-trimmed",
 				 "resolve that, and repeat the trim", "nothing was trimmed: %s",
 				 quorate_reason());
-	} else if (trim->before_offset == UNSET || take_offset(call, trim)) {
+	} else if (trim->asked.before_offset == UNSET || take_offset(call, trim)) {
 		is_planned = list_closings(&description, trim);
 		if (!is_planned)
 			ctl_api_no_log(call->answer, trim->log);
@@ -238,9 +226,9 @@ static json_t *trimmed_json(const struct ctl_http_call *call, const struct trim 
 void ctl_api_trim_log(const struct ctl_http_call *call)
 {
 	struct trim trim = {.log = call->request->parts[0],
-			    .before_offset = UNSET,
-			    .before_ns = UNSET,
-			    .partition = UNSET};
+			    .asked.before_offset = UNSET,
+			    .asked.before_ns = UNSET,
+			    .asked.partition = UNSET};
 
 	if (read_request(call, &trim) && plan(call, &trim) &&
 	    advance(call, &trim, CTL_CLOSE_UNCHECKED) && ctl_http_may_change(call) &&

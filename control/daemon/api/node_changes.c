@@ -16,16 +16,6 @@
 
 #define CONFIG_BYTES (256u << 10)
 
-#define NODE(kind, name, ...) CTL_FIELD(kind, #name, struct ctl_state_node, name, ##__VA_ARGS__)
-static const struct ctl_field addresses[] = {
-	NODE(ADDRESS, host, .needed = true,
-	     .about = "Address and port for clients, as 10.0.0.4:7100"),
-	NODE(ADDRESS, control, .about = "Of its control daemon; by default the client port + 80"),
-	NODE(IP, link, .about = "IP address on the network between the nodes, where they have one"),
-	{0}};
-const struct ctl_resource ctl_api_addresses = {
-	.name = "NodeAddresses", .fields = addresses, .is_body = true};
-
 /* ---- what is known ---- */
 
 bool ctl_api_has_node(const struct ctl_http_call *call, qr_node node)
@@ -166,7 +156,7 @@ bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_addres
 /* What the body says, as arguments of a record; NULL: it is wrong; in the answer. */
 static json_t *read_addresses(const struct ctl_http_call *call, qr_node moving)
 {
-	struct ctl_state_node node = {0};
+	struct ctl_node_request node = {0};
 
 	if (!ctl_api_body(call, &ctl_api_addresses, &node) ||
 	    !ctl_api_can_be_at(call, &node.host, node.link, moving))

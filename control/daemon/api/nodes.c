@@ -213,14 +213,11 @@ void ctl_api_resume_node(const struct ctl_http_call *call)
 		call->answer->json = CTL_OBJECT(RESUMED);
 }
 
-#define BALANCE(X) X(FLAG, on, "", json_incref(on), .needed = true, .unread = true)
-const struct ctl_resource ctl_api_balance = CTL_RESOURCE("Balance", BALANCE, .is_body = true);
-
 void ctl_api_put_balance(const struct ctl_http_call *call)
 {
 	json_t *on = json_object_get(call->request->body, "on");
 
 	if (ctl_api_body(call, &ctl_api_balance, NULL) &&
 	    ctl_api_command(call, "balance", json_pack("{s:O}", "on", on), NULL))
-		call->answer->json = CTL_OBJECT(BALANCE);
+		call->answer->json = json_pack("{s:O}", "on", on);
 }

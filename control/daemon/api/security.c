@@ -121,36 +121,24 @@ static bool are_ready(const struct ctl_http_call *call, const struct ctl_picture
 	return false;
 }
 
-struct wish {
-	enum seal_mode mode;
-};
-
-const struct ctl_resource ctl_api_mode = {
-	.name = "Mode",
-	.is_body = true,
-	.fields = (const struct ctl_field[]){CTL_FIELD(WORD, "mode", struct wish, mode,
-						       .needed = true, .words = ctl_status_modes,
-						       .about = "It only rises"),
-					     {0}}};
-
 void ctl_api_put_security(const struct ctl_http_call *call)
 {
 	const struct ctl_daemon *daemon = call->daemon;
 	const struct ctl_picture *picture;
-	struct wish wish = {SEAL_MODE_OFF};
+	struct ctl_mode_request asked = {SEAL_MODE_OFF};
 	enum seal_mode mode;
 
 	/* With a record that it does not know, a secured daemon would admit no token ever. */
-	if (!ctl_api_body(call, &ctl_api_mode, &wish) || !ctl_gate_is_ready(call))
+	if (!ctl_api_body(call, &ctl_api_mode, &asked) || !ctl_gate_is_ready(call))
 		return;
 	mode = ctl_identity_policy(ctl_state_identity(ctl_ledger_lock(daemon->ledger)))->mode;
 	ctl_ledger_unlock(daemon->ledger);
 	picture = ctl_watch_settled(daemon->watch, CTL_API_PATIENCE);
-	if ((wish.mode <= mode || are_ready(call, picture, wish.mode)) &&
+	if ((asked.mode <= mode || are_ready(call, picture, asked.mode)) &&
 	    ctl_api_command(call, "security.mode",
-			    json_pack("{s:s}", "mode", seal_mode_name(wish.mode)), NULL)) {
+			    json_pack("{s:s}", "mode", seal_mode_name(asked.mode)), NULL)) {
 		mode = ctl_gate_mode(daemon->gate);
-		answer(call, picture, mode > wish.mode ? mode : wish.mode);
+		answer(call, picture, mode > asked.mode ? mode : asked.mode);
 	}
 	ctl_watch_release(daemon->watch, picture);
 }

@@ -10,6 +10,7 @@
 #include "control/daemon/identity/record.h"
 #include "control/daemon/oauth/provider.h"
 #include "control/daemon/oauth/signer.h"
+#include "control/shared/api/actions.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/resource.h"
 
@@ -17,19 +18,8 @@
 #include <string.h>
 
 #define LIFE_S 86400
-#define LIFE_MAX_S (CTL_IDENTITY_TOKEN_LIFE_MS / 1000)
 
 /* ---- making a token ---- */
-
-static const struct ctl_resource new_token = {
-	.name = "NewToken",
-	.is_body = true,
-	.fields = (const struct ctl_field[]){
-		CTL_FIELD(TEXT, "subject", struct ctl_oauth_access, subject,
-			  .about = "user:NAME or client:NAME; by default the caller"),
-		CTL_FIELD(WHOLE, "life_s", struct ctl_oauth_access, life_s, .max = LIFE_MAX_S,
-			  .about = "By default a day"),
-		{0}}};
 
 #define TOKEN(X)                                                                                   \
 	X(TEXT, token, "It is shown this once; not in a dry run", NULL, .optional = true)          \
@@ -78,13 +68,14 @@ static bool vouch(const struct ctl_http_call *call, struct ctl_oauth_access *acc
 
 static void create_token(const struct ctl_http_call *call)
 {
-	struct ctl_oauth_access access = {.subject = call->request->caller.subject,
-					  .client = CTL_OAUTH_CLI,
-					  .life_s = LIFE_S};
+	struct ctl_token_request asked = {call->request->caller.subject, LIFE_S};
+	struct ctl_oauth_access access = {.client = CTL_OAUTH_CLI};
 	json_t *signer;
 
-	if (!ctl_api_body(call, &new_token, &access))
+	if (!ctl_api_body(call, &ctl_api_new_token, &asked))
 		return;
+	access.subject = asked.subject;
+	access.life_s = asked.life_s;
 	if (access.life_s == 0) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "correct it",
 				 "'life_s' has to be at least 1");
@@ -111,24 +102,6 @@ static void create_token(const struct ctl_http_call *call)
 }
 
 /* ---- revoking ---- */
-
-struct target {
-	const char *id;
-	const char *token;
-	const char *subject;
-};
-
-static const struct ctl_resource revocation = {
-	.name = "Revocation",
-	.about = "One of the three",
-	.is_body = true,
-	.fields = (const struct ctl_field[]){
-		CTL_FIELD(TEXT, "id", struct target, id,
-			  .about = "The jti of a token of any issuer"),
-		CTL_FIELD(TEXT, "token", struct target, token, .about = "An access token of ours"),
-		CTL_FIELD(TEXT, "subject", struct target, subject,
-			  .about = "All tokens, logins and tickets that it has now"),
-		{0}}};
 
 #define REVOKED(X) X(TEXT, revoked, "What, in words", words)
 static const struct ctl_resource revoked = CTL_RESOURCE("Revoked", REVOKED);
@@ -179,9 +152,9 @@ static void revoke_token(const struct ctl_http_call *call)
 	const struct ctl_http_caller *caller = &call->request->caller;
 	/* Such a caller can do it once: every record is paid for with a token. */
 	bool has_token = caller->via == CTL_VIA_TOKEN || caller->via == CTL_VIA_ISSUER;
-	struct target target = {0};
+	struct ctl_revocation_request target = {0};
 
-	if (!ctl_api_body(call, &revocation, &target))
+	if (!ctl_api_body(call, &ctl_api_revocation, &target))
 		return;
 	if (json_object_size(call->request->body) != 1) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "give exactly one of them",
@@ -249,21 +222,18 @@ static void rotate_keys(const struct ctl_http_call *call)
 
 /* clang-format off */
 static const struct ctl_http_route routes[] = {
-	{CTL_HTTP_POST, "/v1/tokens", create_token, CTL_RULE_IDENTITY_ADMIN, &new_token, "dry_run?",
-	 TEXT("createToken", "oauth", "Create an access token for a user or a client",
-	      ANSWERS(OBJECT(200, "Dry run", token), OBJECT(201, "The token", token)),
+	{&ctl_action_create_token, create_token, CTL_RULE_IDENTITY_ADMIN,
+	 TEXT("oauth", ANSWERS(OBJECT(200, "Dry run", token), OBJECT(201, "The token", token)),
 	      .about = "Only an administrator may do this, even for their own subject: otherwise a stolen token could renew itself.",
 	      .problems = "no-such-subject cannot-issue")},
-	{CTL_HTTP_POST, "/v1/tokens/revoke", revoke_token, CTL_RULE_SUBJECT, &revocation, "dry_run?",
-	 TEXT("revokeToken", "oauth", "Revoke a token, or all tokens of a subject",
-	      ANSWERS(OBJECT(200, "It is refused from now on", revoked)),
+	{&ctl_action_revoke_token, revoke_token, CTL_RULE_SUBJECT,
+	 TEXT("oauth", ANSWERS(OBJECT(200, "It is refused from now on", revoked)),
 	      .about = "Every subject may revoke a token that it presents, and may use a token to revoke all of its own. Everything else requires admin on identity.",
 	      .problems = "no-such-user no-such-client")},
-	{CTL_HTTP_GET, "/v1/keys", get_keys, CTL_RULE_IDENTITY_READ, NULL, "fresh?",
-	 TEXT("getKeys", "oauth", "The keys that sign and verify tokens", ANSWERS(OBJECT(200, "Keys", keys)))},
-	{CTL_HTTP_POST, "/v1/keys/rotate", rotate_keys, CTL_RULE_IDENTITY_ADMIN, NULL, "drop? dry_run?",
-	 TEXT("rotateKeys", "oauth", "Sign with a new key",
-	      ANSWERS(OBJECT(200, "As they are now; in a dry run nothing has changed", keys)),
+	{&ctl_action_get_keys, get_keys, CTL_RULE_IDENTITY_READ,
+	 TEXT("oauth", ANSWERS(OBJECT(200, "Keys", keys)))},
+	{&ctl_action_rotate_keys, rotate_keys, CTL_RULE_IDENTITY_ADMIN,
+	 TEXT("oauth", ANSWERS(OBJECT(200, "As they are now; in a dry run nothing has changed", keys)),
 	      .problems = "cannot-issue")},
 };
 /* clang-format on */

@@ -165,8 +165,8 @@ void ctl_gate_finish(const struct ctl_http_call *call, bool handled)
 		return;
 	if (refusal != CTL_REFUSALS) {
 		count(call->daemon, refusal);
-	} else if (route->method == CTL_HTTP_GET || route->text->is_routine ||
-		   (handled && route->query != NULL && ctl_http_flag(request, "dry_run"))) {
+	} else if (route->action->method == CTL_HTTP_GET || route->text->is_routine ||
+		   (handled && route->action->query != NULL && ctl_http_flag(request, "dry_run"))) {
 		return;
 	}
 	if (request->caller.via != CTL_VIA_NONE)
@@ -176,7 +176,7 @@ void ctl_gate_finish(const struct ctl_http_call *call, bool handled)
 	    (code[0] == '\0' || strcmp(code, "undecided") == 0))
 		lane = CTL_BACKLOG_CHANGES;
 	name_object(request, object, sizeof(object));
-	entry = entry_of(call->daemon, request->caller.subject, route->text->id, object,
+	entry = entry_of(call->daemon, request->caller.subject, route->action->id, object,
 			 code[0] != '\0' ? code : "ok");
 	copy(entry.from, sizeof(entry.from), origin_of(request));
 	ctl_gate_note(call->daemon->gate, lane, &entry);

@@ -271,7 +271,7 @@ static bool admit(const struct ctl_http_call *call, struct ctl_http_caller *call
 	if (route->rule == CTL_RULE_PUBLIC)
 		return true;
 	if (route->rule == CTL_RULE_LOGIN || route->rule == CTL_RULE_OAUTH)
-		return route->method == CTL_HTTP_GET || is_confidential(call);
+		return route->action->method == CTL_HTTP_GET || is_confidential(call);
 	next = ctl_ledger_applied(call->daemon->ledger);
 	if (judge(call, caller))
 		return true;

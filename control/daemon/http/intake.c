@@ -20,7 +20,7 @@ static bool is_json(const char *type)
 
 static bool takes_form(const struct ctl_http_route *route)
 {
-	return route->body != NULL && route->body->is_form;
+	return route->action->body != NULL && route->action->body->is_form;
 }
 
 static bool is_form(const char *type)
@@ -191,7 +191,7 @@ bool ctl_http_intake_read(struct ctl_http_request *request, struct ctl_http_answ
 	}
 	if (request->raw_bytes > 0)
 		request->body = parse(request, answer);
-	if (request->route->body == NULL && json_object_size(request->body) > 0) {
+	if (request->route->action->body == NULL && json_object_size(request->body) > 0) {
 		ctl_http_problem(answer, 400, "body-unexpected",
 				 "leave the body out; options belong in the query",
 				 "this request takes no body");

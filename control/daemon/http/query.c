@@ -60,7 +60,7 @@ static enum MHD_Result check_one(void *context, enum MHD_ValueKind kind, const c
 	const struct check *check = context;
 	char mark;
 
-	if (!takes(check->route->query, name, &mark)) {
+	if (!takes(check->route->action->query, name, &mark)) {
 		ctl_http_problem(
 			check->answer, 400, "query-unknown",
 			"correct it, or leave it out; GET /openapi.json lists the parameters",
@@ -84,7 +84,7 @@ bool ctl_http_query_check(struct MHD_Connection *connection, const struct ctl_ht
 {
 	struct check check = {.route = route, .answer = answer, .connection = connection};
 
-	if (route->query != NULL) {
+	if (route->action->query != NULL) {
 		(void)MHD_get_connection_values(connection, MHD_GET_ARGUMENT_KIND, check_one,
 						&check);
 	}

@@ -81,7 +81,7 @@ static size_t measure(const char *path, unsigned count)
 static unsigned compare(const struct ctl_http_route *route, const struct segments *segments,
 			const char *text, const char *parts[CTL_HTTP_PARTS_MAX])
 {
-	const char *pattern = route->path;
+	const char *pattern = route->action->path;
 	unsigned count = 0;
 	unsigned part = 0;
 
@@ -116,13 +116,13 @@ static void search(const struct ctl_http_table *table, enum ctl_http_method meth
 
 		if (count == 0)
 			continue;
-		match->methods |= 1u << route->method;
-		if (match->route == NULL && route->method == method) {
+		match->methods |= 1u << route->action->method;
+		if (match->route == NULL && route->action->method == method) {
 			match->route = route;
 			match->prefix_bytes = measure(segments->path, count);
-			if (strstr(route->path, "/{log}") != NULL)
+			if (strstr(route->action->path, "/{log}") != NULL)
 				parts[0] = ctl_names_enter(parts[0], match->aliases[0]);
-			if (strstr(route->path, "/{consumer_group}") != NULL)
+			if (strstr(route->action->path, "/{consumer_group}") != NULL)
 				parts[1] = ctl_names_enter_group(parts[1], match->aliases[1]);
 			memcpy(match->parts, parts, sizeof(parts));
 		}

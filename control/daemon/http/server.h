@@ -10,6 +10,7 @@
 #define CTL_HTTP_SERVER_H
 
 #include "control/daemon/http/rule.h"
+#include "control/shared/base/action.h"
 #include "control/shared/tls/certificate.h"
 
 #include "consensus/base/error.h"
@@ -22,8 +23,6 @@
 #define CTL_HTTP_SUBJECT_MAX 300
 #define CTL_HTTP_BODY_MAX ((size_t)64 << 10)
 #define CTL_HTTP_RECORDS_MAX ((size_t)44 << 20) /* a body of records: holds the largest in base64 */
-
-enum ctl_http_method { CTL_HTTP_GET, CTL_HTTP_POST, CTL_HTTP_PUT, CTL_HTTP_PATCH, CTL_HTTP_DELETE };
 
 /** Who asks, as the authorisation check sees it. */
 struct ctl_http_peer {
@@ -163,22 +162,18 @@ bool ctl_http_may_change(const struct ctl_http_call *call);
 
 typedef void (*ctl_http_handler)(const struct ctl_http_call *call);
 
-struct ctl_resource;
 struct ctl_api_text;
 
-/** All but GET change something. A row that leaves a member out does not compile. */
+/** A row that leaves a member out does not compile. */
 struct ctl_http_route {
-	enum ctl_http_method method;
-	const char *path; /* "/v1/logs/{log}/members" */
+	const struct ctl_action *action;
 	ctl_http_handler handle;
 	enum ctl_http_rule rule;
-	const struct ctl_resource *body; /* NULL: one with anything in it is refused */
-	/*
-	 * What it takes: "confirm dry_run? tag*", with ? a flag, with * repeated; NULL: anything.
-	 */
-	const char *query;
 	const struct ctl_api_text *text; /* for its description; or NULL */
 };
+
+/** An action that has no command, described in its row. The others are in shared/api. */
+#define ACTION(...) &(const struct ctl_action)CTL_ACTION(__VA_ARGS__)
 
 struct ctl_http_table {
 	const struct ctl_http_route *routes;

@@ -27,9 +27,7 @@ enum ctl_http_intake {
 };
 
 struct ctl_api_text {
-	const char *id; /* also the `action` in the audit log */
 	const char *tag;
-	const char *summary;
 	struct ctl_api_answer answers[CTL_API_ANSWERS];
 	const char *about;    /* more than the summary; or NULL */
 	const char *problems; /* besides those that follow from what the route takes; or NULL */
@@ -43,10 +41,10 @@ static inline enum ctl_http_intake ctl_http_intake_of(const struct ctl_http_rout
 	return route != NULL && route->text != NULL ? route->text->intake : CTL_INTAKE_PLAIN;
 }
 
-#define TEXT(name, group, title, ...)                                                              \
+#define TEXT(group, ...)                                                                           \
 	&(const struct ctl_api_text)                                                               \
 	{                                                                                          \
-		.id = (name), .tag = (group), .summary = (title), __VA_ARGS__                      \
+		.tag = (group), __VA_ARGS__                                                        \
 	}
 #define ANSWERS(...) .answers = {__VA_ARGS__}
 #define OBJECT(code, text, resource)                                                               \

@@ -89,10 +89,6 @@ enum { CTL_IDENTITY_REGISTER = 1 << 3, CTL_IDENTITY_CALL = 1 << 4, CTL_IDENTITY_
 /** Likewise: the name is a pattern. The answer then does not depend on shared/base/names.h. */
 #define CTL_IDENTITY_OF_PATTERN (1u << 14)
 
-/** Their words, in this order; NULL at the end. Verb i is the right 1 << i. */
-extern const char *const ctl_identity_resources[];
-extern const char *const ctl_identity_verbs[];
-
 struct ctl_identity_who {
 	const char *subject;
 	const json_t *roles; /* names, besides those of the user or client that it is; or NULL */

@@ -35,11 +35,11 @@
 #define CTL_IDENTITY_RECORD_H
 
 #include "control/daemon/identity/identity.h"
+#include "control/shared/base/limits.h"
 
 #define CTL_IDENTITY_CODE_LIFE_MS 60000ull
 #define CTL_IDENTITY_FAMILY_IDLE_MS (7 * 86400000ull)  /* without a refresh */
 #define CTL_IDENTITY_FAMILY_LIFE_MS (30 * 86400000ull) /* at most */
-#define CTL_IDENTITY_TOKEN_LIFE_MS (90 * 86400000ull)  /* so long a retired key is kept */
 #define CTL_IDENTITY_DETAIL_MAX 511
 
 struct ctl_identity_record {

@@ -13,12 +13,6 @@
 
 #define PATTERN_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-*"
 
-const char *const ctl_identity_resources[] = {"logs",  "nodes",		  "services", "identity",
-					      "audit", "consumer-groups", NULL};
-const char *const ctl_identity_verbs[] = {"append", "read",	"admin",    "register",
-					  "call",   "consume",	"describe", "create",
-					  "delete", "transact", "trim",	    NULL};
-
 _Static_assert(SEAL_APPEND == 1 << 0 && SEAL_READ == 1 << 1 && SEAL_ADMIN == 1 << 2,
 	       "verbs are in the order of their rights");
 

@@ -31,7 +31,7 @@ void ctl_oauth_refuse(const struct ctl_oauth_request *request, const char *error
 	if (call->answer->status == 401) /* RFC 9110 15.5.2 */
 		ctl_http_answer_header(call->answer, "WWW-Authenticate", "Basic realm=\"quorate\"");
 	ctl_gate_audit(call, request->subject[0] != '\0' ? request->subject : NULL,
-		       call->request->route->text->id, NULL, error);
+		       call->request->route->action->id, NULL, error);
 }
 
 static bool authenticate(struct ctl_oauth_request *request, const char *name, const char *secret)

@@ -3,13 +3,13 @@
 #define CTL_STATE_AUTOPILOT_H
 
 #include "control/daemon/state/state.h"
+#include "control/shared/base/limits.h"
 
 #define CTL_STATE_VERSION_AUTOPILOT 7
 #define CTL_AUTOPILOT_TEXT_MAX 511
 #define CTL_AUTOPILOT_IDLE "nothing to do" /* begins its text while all members serve */
 #define CTL_AUTOPILOT_DEAD_AFTER_MS 900000ull
 #define CTL_AUTOPILOT_DEAD_AFTER_MIN_MS 5000ull
-#define CTL_AUTOPILOT_TIME_MAX_MS (30 * 86400000ull) /* of that setting, and of a pause */
 
 enum ctl_autopilot_action {
 	CTL_AUTOPILOT_NONE,

@@ -19,6 +19,7 @@
 #include "consensus/wire/known.h"
 #include "control/daemon/identity/identity.h"
 #include "control/shared/base/change.h"
+#include "control/shared/base/limits.h"
 #include "control/shared/base/units.h"
 
 #include <jansson.h>
@@ -37,7 +38,6 @@
 #define CTL_STATE_RECORD_MAX ((size_t)64 << 10) /* bytes */
 #define CTL_STATE_GROUPS_MAX QR_PARTITIONS_MAX	/* of all logs, after cluster.enlarge */
 #define CTL_STATE_GROUPS_SMALL 4096		/* before that record, and of one log */
-#define CTL_STATE_GROWN_MAX 1024 /* partitions of a new or grown log: what clients handle */
 #define CTL_STATE_GROUP_FIRST QR_CREATED_FIRST
 #define CTL_STATE_OPERATIONS_MAX 1024 /* kept; the oldest that has ended goes for a new one */
 #define CTL_STATE_OUTCOMES_MAX 1024   /* remembered by id */

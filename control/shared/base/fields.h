@@ -29,6 +29,32 @@ enum ctl_field_kind {
 
 struct ctl_resource;
 
+/** How a person writes a whole number on a command line. */
+enum ctl_option_unit {
+	CTL_UNIT_NONE,
+	CTL_UNIT_BYTES,	  /* 10M */
+	CTL_UNIT_MS,	  /* 15m */
+	CTL_UNIT_SECONDS, /* likewise */
+	CTL_UNIT_MOMENT,  /* yesterday, as nanoseconds since 1970 */
+	CTL_UNIT_SETTING, /* as the configuration reads this setting of a log */
+};
+
+/** The option or word that sets a field of a request; none if it has no name and no value. */
+struct ctl_option {
+	const char *name; /* NULL: it is a word */
+	/* In the help. "a|b" is a choice, "|none" allows null, ",..." splits a list. */
+	const char *value;
+	const char *help; /* NULL: the field's `about`. For a word: the message if it is missing */
+	enum ctl_option_unit unit;
+	uint64_t min;
+	const char *what; /* completes the refusal "'x' is not "; NULL: a number in the range */
+};
+#define CTL_OPTION(...)                                                                            \
+	.option = &(const struct ctl_option)                                                       \
+	{                                                                                          \
+		.name = __VA_ARGS__                                                                \
+	}
+
 struct ctl_field {
 	const char *name; /* NULL ends a table */
 	enum ctl_field_kind kind;
@@ -45,6 +71,7 @@ struct ctl_field {
 	bool needed;		       /* a request may not */
 	bool unread;		       /* in a request: whoever carries it out judges it */
 	const char *typed; /* in a request, if it may be a text for people: what it has to be */
+	const struct ctl_option *option; /* NULL: no command line sets it directly */
 };
 
 /** A description; what it may be follows, such as .max = 7. */

@@ -15,6 +15,7 @@ ctl_base_sources = files(
   'plain.c',
   'programs.c',
   'quotas.c',
+  'rights.c',
   'suggest.c',
   'surrogates.c',
   'terminal.c',

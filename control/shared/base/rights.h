@@ -21,4 +21,8 @@ enum {
 
 #define CTL_RIGHT_ACL_SHIFT 16 /* of the rights from ACLs (consensus/seal/acl.h) in a session */
 
+/** The resources and verbs of grants, with NULL at the end. Verb i is the right 1 << i. */
+extern const char *const ctl_identity_resources[];
+extern const char *const ctl_identity_verbs[];
+
 #endif

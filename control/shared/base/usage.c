@@ -7,6 +7,7 @@
 #include "control/shared/base/plain.h"
 #include "control/shared/base/units.h"
 
+#include "consensus/base/assert.h"
 #include "consensus/base/option.h"
 
 #include <stdlib.h>
@@ -20,6 +21,7 @@ struct reading {
 	void *others;
 	const struct argp_option *options;
 	struct qr_option_values values;
+	const struct ctl_usage_item *current;
 };
 
 static bool is_end(const struct ctl_usage_item *item)
@@ -39,6 +41,22 @@ const struct ctl_usage_item *ctl_usage_item_at(const struct ctl_usage *usage, si
 		}
 	}
 	return NULL;
+}
+
+void ctl_usage_add(struct ctl_usage *usage, const struct ctl_usage_item *items)
+{
+	unsigned part = 0;
+
+	while (part < CTL_USAGE_PARTS && usage->items[part] != NULL)
+		part++;
+	QR_ASSERT(part < CTL_USAGE_PARTS || items == NULL);
+	if (items != NULL)
+		usage->items[part] = items;
+}
+
+const struct ctl_usage_item *ctl_usage_current_item(const struct argp_state *state)
+{
+	return ((const struct reading *)state->input)->current;
 }
 
 static bool is_of_others(const struct ctl_usage *usage, const struct ctl_usage_item *wanted)
@@ -81,7 +99,7 @@ static const struct ctl_usage_item *find_option(const struct ctl_usage *usage, i
 	return NULL;
 }
 
-static error_t set(const struct ctl_usage_item *item, const struct reading *reading, char *text,
+static error_t set(const struct ctl_usage_item *item, struct reading *reading, char *text,
 		   struct argp_state *state)
 {
 	char *field = reading->fields;
@@ -91,6 +109,7 @@ static error_t set(const struct ctl_usage_item *item, const struct reading *read
 	if (is_of_others(reading->usage, item))
 		field = reading->others;
 	field += item->offset;
+	reading->current = item;
 	if (item->read != NULL) {
 		item->read(field, text, state);
 	} else if (item->value != NULL) {

@@ -45,6 +45,10 @@ struct ctl_usage {
  */
 void ctl_usage_read(const struct ctl_usage *usage, int argc, char **argv, void *fields,
 		    void *others);
+/** Add a part behind the others. NULL adds nothing. */
+void ctl_usage_add(struct ctl_usage *usage, const struct ctl_usage_item *items);
+/** From within a reader: the item that it reads. */
+const struct ctl_usage_item *ctl_usage_current_item(const struct argp_state *state);
 /** Its items, those of others last. NULL: there are fewer. */
 const struct ctl_usage_item *ctl_usage_item_at(const struct ctl_usage *usage, size_t number);
 /** What the word of this number on a line is. NULL: there are fewer. */

@@ -39,10 +39,10 @@ def sources(*folders):
 def routes():
     """Of the tables: (method, path): whether it takes a body, and the names of its query; None: any."""
     text = sources("api", "api/records", "oauth", "services/routes", "services/simple")
-    table = re.findall(r'\{CTL_HTTP_(\w+), "([^"]+)",\s+\w+,\s+CTL_RULE_\w+,\s+(NULL|&\w+),\s+(?:"([^"]*)"|(NULL)),$',
-                       text, re.M)
-    assert len(table) == len(re.findall(r"(?:\t|= )\{CTL_HTTP_", text)), "a table has lines that are no routes"
-    table += [(method, CALL, "NULL", "", "NULL") for method in re.findall(r"CALL\(CTL_HTTP_(\w+)", text)]
+    shared = read(f"{SOURCE}/control/shared/api/actions.inc")
+    rows = re.findall(r'(?:\{ACTION\(|^ROW\(\w+, )([A-Z]+), "([^"]+)", (NULL|&\w+), (?:"([^"]*)"|(NULL)),', text + shared, re.M)
+    assert len(rows) == len(re.findall(r"(?:\t|= )\{(?:ACTION\([A-Z]|&ctl_action_)", text)), "the tables and the actions differ"
+    table = rows + [(method, CALL, "NULL", "", "NULL") for method in re.findall(r"\bCALL\(([A-Z]+),", text)]
     return {(method.lower(), path): (body != "NULL", None if anything else set(query.replace("*", "").split()))
             for method, path, body, query, anything in table}
 

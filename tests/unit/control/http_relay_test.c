@@ -89,8 +89,9 @@ static void get_tag(const struct ctl_http_call *call)
 
 static const struct ctl_api_text text = {.intake = CTL_INTAKE_RELAY};
 static const struct ctl_http_route routes[] = {
-	{CTL_HTTP_POST, "/to/{name}/{path}", relay, CTL_RULE_SERVICE_CALL, NULL, NULL, &text},
-	{CTL_HTTP_GET, "/tags", get_tag, CTL_RULE_PUBLIC, NULL, "tag* wait?", NULL},
+	{ACTION(POST, "/to/{name}/{path}", NULL, NULL, NULL, NULL), relay, CTL_RULE_SERVICE_CALL,
+	 &text},
+	{ACTION(GET, "/tags", NULL, "tag* wait?", NULL, NULL), get_tag, CTL_RULE_PUBLIC, NULL},
 };
 static const struct ctl_http_table table = CTL_HTTP_TABLE(routes);
 static const struct ctl_http_table *const tables[] = {&table, NULL};

@@ -100,12 +100,13 @@ static void get_stream(const struct ctl_http_call *call)
 static const struct ctl_resource anything;
 
 static const struct ctl_http_route routes[] = {
-	{CTL_HTTP_GET, "/echo/{name}", get_echo, CTL_RULE_PUBLIC, &anything, NULL, NULL},
-	{CTL_HTTP_POST, "/echo", post_echo, CTL_RULE_PUBLIC, &anything, NULL, NULL},
-	{CTL_HTTP_GET, "/constant", get_constant, CTL_RULE_PUBLIC, &anything, NULL, NULL},
-	{CTL_HTTP_GET, "/large", get_large, CTL_RULE_PUBLIC, &anything, NULL, NULL},
-	{CTL_HTTP_GET, "/wait", get_wait, CTL_RULE_PUBLIC, &anything, NULL, NULL},
-	{CTL_HTTP_GET, "/stream", get_stream, CTL_RULE_PUBLIC, &anything, NULL, NULL},
+	{ACTION(GET, "/echo/{name}", &anything, NULL, NULL, NULL), get_echo, CTL_RULE_PUBLIC, NULL},
+	{ACTION(POST, "/echo", &anything, NULL, NULL, NULL), post_echo, CTL_RULE_PUBLIC, NULL},
+	{ACTION(GET, "/constant", &anything, NULL, NULL, NULL), get_constant, CTL_RULE_PUBLIC,
+	 NULL},
+	{ACTION(GET, "/large", &anything, NULL, NULL, NULL), get_large, CTL_RULE_PUBLIC, NULL},
+	{ACTION(GET, "/wait", &anything, NULL, NULL, NULL), get_wait, CTL_RULE_PUBLIC, NULL},
+	{ACTION(GET, "/stream", &anything, NULL, NULL, NULL), get_stream, CTL_RULE_PUBLIC, NULL},
 };
 static const struct ctl_http_table table = CTL_HTTP_TABLE(routes);
 static const struct ctl_http_table *const tables[] = {&table, NULL};

@@ -10,12 +10,13 @@ static void unused(const struct ctl_http_call *call)
 }
 
 static const struct ctl_http_route routes[] = {
-	{CTL_HTTP_GET, "/", unused, CTL_RULE_PUBLIC, NULL, NULL, NULL},
-	{CTL_HTTP_GET, "/v1/logs", unused, CTL_RULE_PUBLIC, NULL, NULL, NULL},
-	{CTL_HTTP_POST, "/v1/logs", unused, CTL_RULE_PUBLIC, NULL, NULL, NULL},
-	{CTL_HTTP_GET, "/v1/logs/{log}", unused, CTL_RULE_PUBLIC, NULL, NULL, NULL},
-	{CTL_HTTP_GET, "/v1/logs/{log}/members", unused, CTL_RULE_PUBLIC, NULL, NULL, NULL},
-	{CTL_HTTP_GET, "/v1/a/{b}/{c}/{d}", unused, CTL_RULE_PUBLIC, NULL, NULL, NULL},
+	{ACTION(GET, "/", NULL, NULL, NULL, NULL), unused, CTL_RULE_PUBLIC, NULL},
+	{ACTION(GET, "/v1/logs", NULL, NULL, NULL, NULL), unused, CTL_RULE_PUBLIC, NULL},
+	{ACTION(POST, "/v1/logs", NULL, NULL, NULL, NULL), unused, CTL_RULE_PUBLIC, NULL},
+	{ACTION(GET, "/v1/logs/{log}", NULL, NULL, NULL, NULL), unused, CTL_RULE_PUBLIC, NULL},
+	{ACTION(GET, "/v1/logs/{log}/members", NULL, NULL, NULL, NULL), unused, CTL_RULE_PUBLIC,
+	 NULL},
+	{ACTION(GET, "/v1/a/{b}/{c}/{d}", NULL, NULL, NULL, NULL), unused, CTL_RULE_PUBLIC, NULL},
 };
 static const struct ctl_http_table table = CTL_HTTP_TABLE(routes);
 static const struct ctl_http_table *const tables[] = {&table, NULL};

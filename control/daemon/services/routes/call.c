@@ -18,19 +18,19 @@
 	"length-required call-loop"
 #define CALL(method, name)                                                                         \
 	{                                                                                          \
-		(method), "/v1/services/{service}/call/{path}", ctl_proxy_relay,                   \
-			CTL_RULE_SERVICE_CALL, NULL, NULL,                                         \
-			TEXT(name, "services", "Call a service",                                   \
-			     ANSWERS(FILE(200, "What the instance answers", "*/*")),               \
+		ACTION(method, "/v1/services/{service}/call/{path}", NULL, NULL, name,             \
+		       "Call a service"),                                                          \
+			ctl_proxy_relay, CTL_RULE_SERVICE_CALL,                                    \
+			TEXT("services", ANSWERS(FILE(200, "What the instance answers", "*/*")),   \
 			     .about = ABOUT, .problems = PROBLEMS, .is_routine = true,             \
 			     .header = "call_timeout call_idle_timeout",                           \
 			     .intake = CTL_INTAKE_RELAY)                                           \
 	}
 
 static const struct ctl_http_route routes[] = {
-	CALL(CTL_HTTP_GET, "callServiceGet"),	    CALL(CTL_HTTP_POST, "callServicePost"),
-	CALL(CTL_HTTP_PUT, "callServicePut"),	    CALL(CTL_HTTP_PATCH, "callServicePatch"),
-	CALL(CTL_HTTP_DELETE, "callServiceDelete"),
+	CALL(GET, "callServiceGet"),	   CALL(POST, "callServicePost"),
+	CALL(PUT, "callServicePut"),	   CALL(PATCH, "callServicePatch"),
+	CALL(DELETE, "callServiceDelete"),
 };
 
 const struct ctl_http_table ctl_call_routes = CTL_HTTP_TABLE(routes);

@@ -128,9 +128,9 @@ void ctl_services_get_service(const struct ctl_http_call *call);
 void ctl_services_get_changes(const struct ctl_http_call *call);
 void ctl_services_get_targets(const struct ctl_http_call *call);
 
-extern const struct ctl_resource ctl_services_registration, ctl_services_registrations,
-	ctl_services_registered, ctl_services_deregistered, ctl_services_instances,
-	ctl_services_loaded, ctl_services_deleted, ctl_services_renewed, ctl_services_renewals,
+extern const struct ctl_resource ctl_services_registrations, ctl_services_registered,
+	ctl_services_deregistered, ctl_services_instances, ctl_services_loaded,
+	ctl_services_deleted, ctl_services_renewed, ctl_services_renewals,
 	ctl_services_renewed_many, ctl_services_instance_in_full, ctl_services_service,
 	ctl_services_services, ctl_services_changes, ctl_services_targets;
 

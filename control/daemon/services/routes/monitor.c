@@ -167,16 +167,16 @@ static void get_events(const struct ctl_http_call *call)
 
 /* clang-format off */
 static const struct ctl_http_route routes[] = {
-	{CTL_HTTP_GET, "/v1/service-monitor", get_all, CTL_RULE_SERVICE_READ, NULL, "limit",
-	 TEXT("monitorServices", "services", "How all services are doing",
+	{ACTION(GET, "/v1/service-monitor", NULL, "limit", "monitorServices", "How all services are doing"),
+	 get_all, CTL_RULE_SERVICE_READ, TEXT("services",
 	      ANSWERS(OBJECT(200, "At most 'limit' services, failing ones first", ctl_monitor_report)),
 	      .problems = "bad-number")},
-	{CTL_HTTP_GET, "/v1/services/{service}/monitor", get_one, CTL_RULE_SERVICE_READ, NULL, "limit",
-	 TEXT("monitorService", "services", "How a service and its instances are doing",
+	{ACTION(GET, "/v1/services/{service}/monitor", NULL, "limit", "monitorService", "How a service and its instances are doing"),
+	 get_one, CTL_RULE_SERVICE_READ, TEXT("services",
 	      ANSWERS(OBJECT(200, "The service with at most 'limit' instances, failing ones first", ctl_monitor_report)),
 	      .problems = "no-such-service bad-name bad-number")},
-	{CTL_HTTP_GET, "/v1/service-breaker-events", get_events, CTL_RULE_SERVICE_READ, NULL, "service from limit",
-	 TEXT("getBreakerEvents", "services", "The breakers of this daemon as they open and close",
+	{ACTION(GET, "/v1/service-breaker-events", NULL, "service from limit", "getBreakerEvents", "The breakers of this daemon as they open and close"),
+	 get_events, CTL_RULE_SERVICE_READ, TEXT("services",
 	      ANSWERS(FILE(200, "A stream: id is the offset, event the type, data a BreakerEvent. With 'Accept: "
 				"application/json' a page. The daemon keeps the newest 1,024; from=0 gives them all", "text/event-stream"),
 		      OBJECT(200, NULL, events_resource)),

@@ -326,7 +326,7 @@ const json_t *ctl_services_batch(const struct ctl_http_call *call)
 	size_t count = json_array_size(list);
 	bool good = count > 0 && count <= CTL_SERVICES_BATCH_MAX;
 
-	if (!ctl_api_body(call, call->request->route->body, NULL))
+	if (!ctl_api_body(call, call->request->route->action->body, NULL))
 		return NULL;
 	for (size_t i = 0; good && i < count; i++)
 		good = json_is_object(json_array_get(list, i));

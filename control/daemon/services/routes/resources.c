@@ -4,51 +4,15 @@
  * them.
  */
 #include "control/daemon/services/routes/internal.h"
-
-#define DURATION "a duration"
+#include "control/shared/api/actions.h"
 
 /* ---- bodies ---- */
-
-#define NEW_CHECK(X)                                                                               \
-	X(WORD, kind, "", , .needed = true, .words = CTL_WORDS("ttl", "http", "tcp"))              \
-	X(WHOLE, ttl_ms,                                                                           \
-	  "ttl: critical after this long without a renewal. Durations may be texts such as "       \
-	  "\"10s\"",                                                                               \
-	  , .typed = DURATION)                                                                     \
-	X(TEXT, ttl, "For ttl_ms, as \"10s\"", )                                                   \
-	X(TEXT, interval, "For interval_ms", )                                                     \
-	X(TEXT, timeout, "For timeout_ms", )                                                       \
-	X(TEXT, path, "http: what the daemon GETs at the instance's address; \"/\"", )             \
-	X(WHOLE, interval_ms, "http, tcp: 10 s", , .typed = DURATION)                              \
-	X(WHOLE, timeout_ms, "http, tcp: 2 s, and at most the interval", , .typed = DURATION)      \
-	X(WHOLE, failures, "http, tcp: this many in a row make the instance critical; default 3",  \
-	  , .max = CTL_CHECK_STREAK_MAX)                                                           \
-	X(WHOLE, passes, "http, tcp: this many in a row make it pass; default 1", ,                \
-	  .max = CTL_CHECK_STREAK_MAX)
-static const struct ctl_resource new_check = CTL_RESOURCE("NewCheck", NEW_CHECK, .is_body = true);
-
-#define REGISTRATION(X)                                                                            \
-	X(TEXT, address, "An IP address or a host name", , .needed = true)                         \
-	X(WHOLE, port, "", , .needed = true, .max = UINT16_MAX)                                    \
-	X(WORD, scheme, "http, if absent", , .words = ctl_instance_schemes)                        \
-	X(WHOLE, weight, "Its share of the calls, from 1; default 1", ,                            \
-	  .max = CTL_INSTANCE_WEIGHT_MAX)                                                          \
-	X(TEXT, zone, "", )                                                                        \
-	X(LIST, tags, "64 at most, of 128 bytes each", )                                           \
-	X(OBJECT, metadata, "Texts: 64 at most, of 1024 bytes each", )                             \
-	X(OBJECT, check, "Without one the instance always passes", , .of = &new_check)             \
-	X(TEXT, remove_after, "For remove_after_ms, as \"10m\"", )                                 \
-	X(WHOLE, remove_after_ms,                                                                  \
-	  "Remove it after it has been critical this long; 0: never; default one hour", ,          \
-	  .typed = DURATION)
-const struct ctl_resource ctl_services_registration =
-	CTL_RESOURCE("Registration", REGISTRATION, .is_body = true, .about = "8 KiB at most");
 
 #define NAMED(X)                                                                                   \
 	X(TEXT, service, "", , .needed = true)                                                     \
 	X(TEXT, id, "\"ADDRESS:PORT\", if absent", )
-static const struct ctl_resource named = CTL_RESOURCE("NamedRegistration", NAMED, .is_body = true,
-						      .base = &ctl_services_registration);
+static const struct ctl_resource named =
+	CTL_RESOURCE("NamedRegistration", NAMED, .is_body = true, .base = &ctl_api_registration);
 
 #define REGISTRATIONS(X)                                                                           \
 	X(LIST, instances, "1 to 1000", , .needed = true, .unread = true, .of = &named)
