@@ -35,24 +35,23 @@ static void check_address(const char *url)
 	curl_url_cleanup(parsed);
 }
 
-/** In the place of control/shared/base/curl.c. */
-bool ctl_curl_ask(const struct ctl_curl_request *request, struct ctl_curl_answer *ret_answer)
+/** In the place of the library's, by the linker's --wrap. */
+struct dp_daemons_result fake_ask(const struct dp_http_target *target,
+				  const struct dp_request *request) __asm__("__wrap_dp_http_ask");
+
+struct dp_daemons_result fake_ask(const struct dp_http_target *target,
+				  const struct dp_request *request)
 {
 	const char *line = strsep(&rest, "\n");
+	struct dp_daemons_result result = {.error = QR_IO, .code = CURLE_GOT_NOTHING};
 
-	check_address(request->url);
-	*ret_answer = (struct ctl_curl_answer){0};
+	QR_ASSERT(request->path == NULL);
+	check_address(target->url);
 	if (line != NULL) {
-		ret_answer->status = line[0] != '\0' ? 200 : 404;
-		ret_answer->text = ctl_heap_print("%s", line);
-		ret_answer->size_bytes = strlen(line);
+		result = (struct dp_daemons_result){.response.status = line[0] != '\0' ? 200 : 404};
+		QR_ASSERT(dp_bytes_add(&result.response.body, line, strlen(line)));
 	}
-	return true;
-}
-
-void ctl_curl_answer_fini(struct ctl_curl_answer *answer)
-{
-	free(answer->text);
+	return result;
 }
 
 static json_t *next_line(void)

@@ -9,7 +9,6 @@
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/clock.h"
-#include "control/shared/base/curl.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/token/secret.h"
@@ -190,29 +189,28 @@ enum ctl_exit ctl_api_gather(struct ctl_options *options, const char *path, json
 char *ctl_api_ask_unready(struct ctl_options *options, qr_node node)
 {
 	const struct ctl_api_request quietly = {.quiet = true, .mute = true};
-	struct ctl_curl_request request = {
-		.method = "GET", .accept = "text/plain", .timeout = READY_TIMEOUT};
-	struct ctl_curl_answer answer;
+	struct dp_request request = {.method = "GET",
+				     .path = &(struct dp_bytes){.data = (char *)"/readyz"},
+				     .headers = (const char *[]){"Accept: text/plain", NULL}};
+	struct dp_daemons_result result = {0};
 	struct dp_daemon_address place;
-	struct dp_reason unused;
-	char *why = NULL;
-	char *url = NULL;
+	const char *line;
+	const char *ca;
 	json_t *about;
+	char *why;
 
 	(void)ctl_api_call(options, &quietly, &about, "/v1/nodes/%u", node);
-	request.ca = ctl_options_ca(options);
-	if (dp_daemon_parse(ctl_json_word(about, "control"), request.ca != NULL, &place, &unused) ==
+	ca = ctl_options_ca(options);
+	request.until_ns = ctl_clock_now() + READY_TIMEOUT;
+	if (dp_daemon_parse(ctl_json_word(about, "control"), ca != NULL, &place, &result.reason) ==
 	    QR_OK)
-		request.url = url = ctl_heap_print("%s/readyz", place.url);
+		result =
+			dp_http_ask(&(struct dp_http_target){.url = place.url, .ca = ca}, &request);
 	json_decref(about);
-	if (url != NULL && ctl_curl_ask(&request, &answer)) {
-		const char *line = answer.status != 0 ? strstr(answer.text, "[-]") : NULL;
-
-		if (line != NULL)
-			why = ctl_heap_print("%.*s", (int)strcspn(line + 3, "\n"), line + 3);
-		ctl_curl_answer_fini(&answer);
-	}
-	free(url);
+	line = result.error == QR_OK ? strstr(quorate_response_body(&result.response, NULL), "[-]")
+				     : NULL;
+	why = line != NULL ? ctl_heap_print("%.*s", (int)strcspn(line + 3, "\n"), line + 3) : NULL;
+	dp_response_fini(&result.response);
 	return why;
 }
 

@@ -87,11 +87,7 @@ static const char *next_of(const json_t *document)
 
 static const char *cause_of(const struct dp_daemons_result *result)
 {
-	if (result->error == QR_TOO_LARGE)
-		return "its answer is too long";
-	if (result->code == CURLE_OK)
-		return result->reason.text;
-	return ctl_curl_problem((int)result->code, result->verify_result);
+	return result->code == CURLE_OK ? result->reason.text : ctl_curl_problem(result);
 }
 
 /* The credentials were unusable, so no daemon received the request. */

@@ -41,9 +41,6 @@ CURLcode ctl_api_perform(CURL *handle, const struct dp_request *request,
 	CURLMcode code;
 	int count = 1;
 
-	/* Web application firewalls refuse requests without it. A call has the user's headers. */
-	if (!request->is_call)
-		(void)dp_curl.easy_setopt(handle, CURLOPT_USERAGENT, "quorate/" QUORATE_VERSION);
 	if (transfer->begin != NULL)
 		transfer->begin(transfer->context, handle, response);
 	code = dp_curl.multi_add_handle(multi, handle);

@@ -4,13 +4,12 @@
  */
 #include "control/cli/api/provider.h"
 #include "control/cli/api/addresses.h"
+#include "control/shared/base/clock.h"
 #include "control/shared/base/curl.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/token/issuer.h"
 #include "control/shared/token/secret.h"
-
-#include "dataplane/client/internal/http.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -19,8 +18,9 @@
 #define ANSWER_MAX 65536
 
 struct posting {
-	struct ctl_curl_request request;
-	struct ctl_curl_answer answer;
+	struct dp_http_target target;
+	struct dp_request request;
+	struct dp_daemons_result result;
 	struct dp_reason *reason;
 	bool may_repeat; /* it does no harm twice */
 };
@@ -28,21 +28,20 @@ struct posting {
 /* @return false: it may go to another. */
 static bool post_to(struct posting *posting, const char *url)
 {
-	struct ctl_curl_answer *answer = &posting->answer;
+	struct dp_daemons_result *result = &posting->result;
 
-	ctl_curl_answer_fini(answer);
-	posting->request.url = url;
-	if (!ctl_curl_ask(&posting->request, answer))
-		return false;
-	if (answer->status == 0) {
-		(void)dp_reason_give(posting->reason, QR_IO, "%s: %s", url, answer->problem);
-	} else {
-		(void)dp_reason_give(posting->reason, QR_IO, "%s answers with HTTP status %u", url,
-				     answer->status);
+	dp_response_fini(&result->response);
+	posting->target.url = url;
+	posting->request.until_ns = ctl_clock_now() + (posting->may_repeat ? TIMEOUT / 2 : TIMEOUT);
+	*result = dp_http_ask(&posting->target, &posting->request);
+	if (result->error != QR_OK) {
+		(void)dp_reason_give(posting->reason, QR_IO, "%s: %s", url,
+				     ctl_curl_problem(result));
+		return result->was_sent && !posting->may_repeat;
 	}
-	if (answer->status == 0 && posting->may_repeat)
-		return false;
-	return !answer->refused && !answer->untrusted && answer->status != 503;
+	(void)dp_reason_give(posting->reason, QR_IO, "%s answers with HTTP status %d", url,
+			     result->response.status);
+	return result->response.status != 503;
 }
 
 static void post_to_daemons(struct posting *posting, const struct dp_credentials *credentials,
@@ -61,7 +60,7 @@ static void post_to_daemons(struct posting *posting, const struct dp_credentials
 					   credentials, &place, &unused) != QR_OK)
 			continue;
 		url = ctl_heap_print("%s%s", place.url, path);
-		posting->request.socket_path = place.socket_path;
+		posting->target.socket_path = place.socket_path;
 		is_done = post_to(posting, url);
 		free(url);
 	}
@@ -71,10 +70,10 @@ static void post_to_daemons(struct posting *posting, const struct dp_credentials
 /* The authority of the daemons may be that of an external provider too, or the system's may. */
 static void post_elsewhere(struct posting *posting, const char *url)
 {
-	if (!ctl_issuer_is_safe_url(url) || post_to(posting, url) || !posting->answer.untrusted ||
-	    posting->request.ca == NULL)
+	if (!ctl_issuer_is_safe_url(url) || post_to(posting, url) ||
+	    !posting->result.is_untrusted || posting->target.ca == NULL)
 		return;
-	posting->request.ca = NULL;
+	posting->target.ca = NULL;
 	(void)post_to(posting, url);
 }
 
@@ -97,19 +96,20 @@ static enum ctl_provider_outcome post(const struct dp_credentials *credentials, 
 				      struct dp_reason *ret_reason)
 {
 	char *whole = ctl_heap_print("%s", form);
-	struct posting posting = {.request = {.method = "POST",
-					      .ca = credentials->ca,
-					      .timeout = TIMEOUT,
-					      .answer_max_bytes = ANSWER_MAX},
-				  .reason = ret_reason};
-	unsigned status;
+	struct posting posting = {
+		.target.ca = credentials->ca,
+		.request = {.method = "POST",
+			    .headers = (const char *[]){"Accept: application/json", NULL},
+			    .response_max_bytes = ANSWER_MAX},
+		.reason = ret_reason,
+		.may_repeat = revokes || credentials->client_secret != NULL};
+	const struct dp_bytes *body = &posting.result.response.body;
+	int status;
 
-	posting.may_repeat = revokes || credentials->client_secret != NULL;
-	if (posting.may_repeat)
-		posting.request.timeout = TIMEOUT / 2;
 	if (credentials->client_id != NULL)
 		ctl_curl_form_add(&whole, "client_id", credentials->client_id);
-	posting.request.form = whole;
+	posting.request.body = whole; /* libcurl calls it a form by itself */
+	posting.request.body_bytes = strlen(whole);
 	(void)dp_reason_give(
 		ret_reason, QR_CONFIG,
 		"the provider has no endpoint for that with https, or on this machine");
@@ -120,10 +120,10 @@ static enum ctl_provider_outcome post(const struct dp_credentials *credentials, 
 	} else if (credentials->revocation_endpoint != NULL) {
 		post_elsewhere(&posting, credentials->revocation_endpoint);
 	}
-	status = posting.answer.status;
-	*ret_document = status != 0 ? json_loads(posting.answer.text, 0, NULL) : NULL;
+	status = posting.result.response.status;
+	*ret_document = status != 0 ? json_loadb(body->data, body->size_bytes, 0, NULL) : NULL;
 	explain(*ret_document, ret_reason);
-	ctl_curl_answer_fini(&posting.answer);
+	dp_response_fini(&posting.result.response);
 	ctl_secret_free(whole);
 	if (status == 200)
 		return CTL_PROVIDER_DONE;

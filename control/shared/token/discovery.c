@@ -27,25 +27,26 @@ static struct visit begin(const json_t *issuer)
 }
 
 static json_t *document_of(struct visit *visit, const char *url,
-			   const struct ctl_curl_answer *answer)
+			   const struct dp_daemons_result *result)
 {
+	const struct quorate_response *answer = &result->response;
 	json_t *document = NULL;
 
-	visit->status = answer->status;
-	if (answer->untrusted) {
+	visit->status = (unsigned)answer->status;
+	if (result->is_untrusted) {
 		ctl_heap_add(&visit->problem,
 			     "%s: its certificate has expired or is not trusted, or the issuer's "
 			     "ca cannot be read",
 			     url);
 	} else if (answer->status == 0) {
-		ctl_heap_add(&visit->problem, "%s: %s", url, answer->problem);
+		ctl_heap_add(&visit->problem, "%s: %s", url, ctl_curl_problem(result));
 	} else if (answer->status != 200) {
-		ctl_heap_add(&visit->problem, "%s answers with status %u%s", url, answer->status,
+		ctl_heap_add(&visit->problem, "%s answers with status %d%s", url, answer->status,
 			     answer->status / 100 == 3 ? ", and redirections are not followed"
 						       : "");
 	} else {
-		document =
-			json_loadb(answer->text, answer->size_bytes, JSON_REJECT_DUPLICATES, NULL);
+		document = json_loadb(answer->body.data, answer->body.size_bytes,
+				      JSON_REJECT_DUPLICATES, NULL);
 		if (document == NULL) {
 			ctl_heap_add(&visit->problem, "%s is not JSON, or names a member twice",
 				     url);
@@ -59,28 +60,25 @@ static json_t *get(struct visit *visit, const char *url)
 	const char *ca = ctl_json_word(visit->issuer, "ca");
 	qr_ns now = ctl_clock_now();
 	qr_ns left = visit->until > now + QR_MS ? visit->until - now : QR_MS;
-	const struct ctl_curl_request request = {
+	const struct dp_http_target target = {
+		.url = url, .ca = ca[0] != '\0' ? ca : NULL, .connect_ns = left};
+	const struct dp_request request = {
 		.method = "GET",
-		.url = url,
-		.accept = "application/json, application/jwk-set+json",
-		.ca = ca[0] != '\0' ? ca : NULL,
-		.timeout = left,
-		.connect_timeout = left,
-		.answer_max_bytes = CTL_DISCOVERY_ANSWER_MAX,
+		.headers = (const char *[]){"Accept: application/json, application/jwk-set+json",
+					    NULL},
+		.response_max_bytes = CTL_DISCOVERY_ANSWER_MAX,
+		.until_ns = now + left,
 	};
-	struct ctl_curl_answer answer;
+	struct dp_daemons_result result;
 	json_t *document;
 
 	if (!ctl_issuer_is_safe_url(url)) {
 		ctl_heap_add(&visit->problem, "its address is neither https nor on loopback");
 		return NULL;
 	}
-	if (!ctl_curl_ask(&request, &answer)) {
-		ctl_heap_add(&visit->problem, "libcurl is missing");
-		return NULL;
-	}
-	document = document_of(visit, url, &answer);
-	ctl_curl_answer_fini(&answer);
+	result = dp_http_ask(&target, &request);
+	document = document_of(visit, url, &result);
+	dp_response_fini(&result.response);
 	return document;
 }
 

@@ -6,8 +6,8 @@
 #define DP_CLIENT_AUTH_ACCESS_INTERNAL_H
 
 #include "dataplane/client/auth/access.h"
-#include "dataplane/client/auth/daemon_address.h"
 #include "dataplane/client/auth/ticket_request.h"
+#include "dataplane/client/http/address.h"
 #include "dataplane/host/clock.h"
 
 #define NODES_MAX (2 * DP_CLIENT_SEEDS_MAX)

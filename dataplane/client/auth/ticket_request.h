@@ -1,5 +1,5 @@
 /*
- * Asks one control daemon for a pass: POST /v1/tickets. Unlike http/daemons.h, a request never
+ * Asks one control daemon for a pass: POST /v1/tickets. Unlike internal/daemons.h, a request never
  * blocks and needs no Jansson. The first request loads libcurl.
  */
 #ifndef DP_CLIENT_AUTH_TICKET_REQUEST_H

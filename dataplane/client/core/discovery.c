@@ -4,7 +4,7 @@
  */
 #include "dataplane/client/core/discovery.h"
 
-#include "dataplane/client/http/daemons.h"
+#include "dataplane/client/daemons/daemons.h"
 #include "dataplane/config/choice.h"
 
 #include <stdio.h>

@@ -18,11 +18,15 @@ bool dp_bytes_add(struct dp_bytes *bytes, const void *data, size_t size_bytes)
 {
 	if (!bytes->is_short && bytes->size_bytes + size_bytes >= bytes->room_bytes) {
 		size_t room_bytes = 2 * bytes->size_bytes + size_bytes + 256;
-		char *larger = realloc(bytes->data, room_bytes);
+		char *larger = malloc(room_bytes); /* realloc would leave a copy of a secret */
 
 		bytes->is_short = larger == NULL;
 		if (larger != NULL) {
-			bytes->data = larger;
+			struct dp_bytes old = *bytes;
+
+			bytes->data = old.data != NULL ? memcpy(larger, old.data, old.size_bytes)
+						       : larger;
+			dp_bytes_fini(&old);
 			bytes->room_bytes = room_bytes;
 		}
 	}

@@ -10,12 +10,9 @@
 #include "dataplane/host/hostname.h"
 
 #include <pthread.h>
-#include <stdatomic.h>
 
 #define DP_DAEMONS_MAX 64
 #define DP_DAEMONS_IDLE_MAX 16
-
-struct dp_request;
 
 /**
  * The command line's hooks, for one thread. They also select the behaviour that suits a person:
@@ -56,43 +53,6 @@ struct dp_daemons {
 	char *token; /* that the client's secret got; or NULL */
 	qr_ns token_refresh_ns;
 	qr_ns token_expires_ns;
-};
-
-struct dp_request {
-	const char *method;
-	const struct dp_bytes *path;
-	const char *const *headers; /* ends with NULL; or NULL */
-	const void *body;	    /* NULL: none */
-	size_t body_bytes;
-	size_t response_max_bytes; /* 0: 64 MiB */
-	qr_ns until_ns;		   /* UINT64_MAX: no deadline */
-	qr_ns patience_ns; /* with one daemon; it doubles with each round. 0: all the time */
-	bool is_call;	   /* an instance answers it, and the daemon only refuses */
-	bool is_unsafe;	   /* it must not be sent twice */
-	bool is_anonymous; /* it reads no credentials, and sends none */
-	const atomic_bool *is_stopped; /* if it is there: one round at most, and none once set */
-	void *context;		       /* for `perform` */
-};
-
-/** How an attempt ended, from the most to the least informative. */
-enum dp_daemons_verdict {
-	DP_DAEMONS_DECIDED,   /* asking another daemon would not help, or is unsafe */
-	DP_DAEMONS_LATER,     /* 503 or 429 */
-	DP_DAEMONS_SILENT,    /* no answer, or a 401 while the local node is down */
-	DP_DAEMONS_ELSEWHERE, /* this daemon will never serve the request; another may */
-	DP_DAEMONS_ABSENT,    /* only with `cli`: nothing listens there */
-};
-
-struct dp_daemons_result {
-	enum dp_daemons_verdict verdict;
-	enum qr_error error; /* QR_OK: the status is 2xx, or an instance answered a call */
-	struct dp_reason reason;
-	struct quorate_response response; /* the owner calls dp_response_fini */
-	CURLcode code;			  /* CURLE_OK also if no transfer began */
-	long verify_result;
-	qr_ns retry_after_ns;
-	bool was_sent;	  /* the daemon may have acted on the request */
-	bool is_of_token; /* the request for a token failed, and the above describe that */
 };
 
 /** Errors: QR_CONFIG, QR_UNSUPPORTED, QR_NO_MEMORY; dp_daemons_fini is due after them too. */

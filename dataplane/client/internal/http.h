@@ -1,10 +1,12 @@
-/* The addresses of control daemons, and HTTP responses. Any thread. */
+/* The addresses of control daemons, and single HTTP requests with their responses. Any thread. */
 #ifndef DP_CLIENT_INTERNAL_HTTP_H
 #define DP_CLIENT_INTERNAL_HTTP_H
 
 #include "dataplane/client/internal/credentials.h"
 #include "dataplane/client/quorate_service.h"
 #include "dataplane/host/loaded.h"
+
+#include <stdatomic.h>
 
 #define DP_DAEMON_ADDRESS_MAX 256
 #define DP_DAEMON_URL_BYTES (DP_DAEMON_ADDRESS_MAX + sizeof("https://"))
@@ -55,5 +57,58 @@ void dp_response_fini(struct quorate_response *response);
 json_t *dp_response_json(const struct quorate_response *response);
 /** Whether an instance answered a call, and not the daemon. */
 bool dp_response_is_of_instance(const struct quorate_response *response);
+
+struct dp_request {
+	const char *method;
+	const struct dp_bytes *path; /* follows the target's URL verbatim; or NULL */
+	const char *const *headers;  /* ends with NULL; or NULL */
+	const void *body;	     /* NULL: none */
+	size_t body_bytes;
+	size_t response_max_bytes; /* 0: 64 MiB */
+	qr_ns until_ns;		   /* UINT64_MAX: no deadline */
+	qr_ns patience_ns; /* with one daemon; it doubles with each round. 0: all the time */
+	bool is_call;	   /* an instance answers it, and the daemon only refuses */
+	bool is_unsafe;	   /* it must not be sent twice */
+	bool is_anonymous; /* it reads no credentials, and sends none */
+	const atomic_bool *is_stopped; /* if it is there: one round at most, and none once set */
+	void *context;		       /* for `perform` */
+};
+
+/** How an attempt ended, from the most to the least informative. */
+enum dp_daemons_verdict {
+	DP_DAEMONS_DECIDED,   /* asking another daemon would not help, or is unsafe */
+	DP_DAEMONS_LATER,     /* 503 or 429 */
+	DP_DAEMONS_SILENT,    /* no answer, or a 401 while the local node is down */
+	DP_DAEMONS_ELSEWHERE, /* this daemon will never serve the request; another may */
+	DP_DAEMONS_ABSENT,    /* only with `cli`: nothing listens there */
+};
+
+struct dp_daemons_result {
+	enum dp_daemons_verdict verdict; /* only of daemons.h */
+	enum qr_error error; /* QR_OK: the status is 2xx, or an instance answered a call */
+	struct dp_reason reason;
+	struct quorate_response response; /* the owner calls dp_response_fini */
+	CURLcode code;			  /* CURLE_OK also if no transfer began */
+	long verify_result;
+	qr_ns retry_after_ns;
+	bool was_sent;	   /* the daemon may have acted on the request */
+	bool is_untrusted; /* the certificate or the file of authorities was refused */
+	bool is_of_token;  /* the request for a token failed, and the above describe that */
+};
+
+/** Where a request goes. It goes only there: no proxy applies, and no redirection is followed. */
+struct dp_http_target {
+	const char *url;
+	const char *socket_path; /* the Unix socket behind the URL; NULL: TCP */
+	const char *ca;		 /* replaces the system's authorities; or NULL */
+	qr_ns connect_ns;	 /* the limit for connecting, with TLS; 0: a second */
+};
+
+/**
+ * Send one request without credentials, and block. The first call loads libcurl.
+ * The result's error is QR_OK if there is a response, with whatever status.
+ */
+struct dp_daemons_result dp_http_ask(const struct dp_http_target *target,
+				     const struct dp_request *request);
 
 #endif

@@ -4,7 +4,7 @@
 #ifndef DP_CLIENT_SERVICES_SERVICES_H
 #define DP_CLIENT_SERVICES_SERVICES_H
 
-#include "dataplane/client/http/daemons.h"
+#include "dataplane/client/daemons/daemons.h"
 
 struct quorate_services {
 	struct dp_daemons daemons;

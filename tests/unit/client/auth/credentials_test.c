@@ -1,8 +1,8 @@
 /*
  * Credentials, their files, and where they may be sent. Nothing is sent here.
  */
-#include "dataplane/client/auth/daemon_address.h"
 #include "dataplane/client/auth/ticket_request.h"
+#include "dataplane/client/http/address.h"
 #include "dataplane/client/quorate.h"
 #include "dataplane/host/text.h"
 #include "tests/unit/unit.h"

@@ -1,15 +1,15 @@
 /*
  * The parts of the HTTP client for control daemons (internal/daemons.h).
  *
- *   daemons.c        the list, and the order in which a request tries it
- *   daemons_auth.c  the Authorization header
- *   daemons_send.c   one exchange with one daemon, and the idle connections
+ *   failover.c       the list, and the order in which a request tries it
+ *   authorization.c  the Authorization header
+ *   send.c           one exchange with one daemon, and the idle connections
  */
-#ifndef DP_CLIENT_HTTP_DAEMONS_H
-#define DP_CLIENT_HTTP_DAEMONS_H
+#ifndef DP_CLIENT_DAEMONS_DAEMONS_H
+#define DP_CLIENT_DAEMONS_DAEMONS_H
 
 #include "dataplane/client/auth/access.h"
-#include "dataplane/client/auth/daemon_address.h"
+#include "dataplane/client/http/address.h"
 #include "dataplane/client/http/response.h"
 #include "dataplane/client/internal/daemons.h"
 
@@ -36,26 +36,23 @@ struct dp_attempt {
 	qr_ns until_ns;
 	struct dp_credentials credentials;
 	struct dp_daemon_address place;
-	struct qr_ip ip;	       /* of the place's host name; none: it has no name */
-	struct dp_bytes authorization; /* the header's line; or empty */
-	bool is_authenticated;	       /* the request had that header */
-	bool is_local_node_down;       /* so it has no proof to show, and a 401 means an outage */
-	bool has_own_token;	       /* it shows the token of `struct dp_daemons` */
-	bool is_key_withheld;	       /* because no trusted process listened at the port */
+	struct qr_ip ip;	 /* of the place's host name; none: it has no name */
+	struct dp_bytes bearer;	 /* the token to show; or empty */
+	bool is_authenticated;	 /* the request had a token */
+	bool is_local_node_down; /* so it has no proof to show, and a 401 means an outage */
+	bool has_own_token;	 /* it shows the token of `struct dp_daemons` */
+	bool is_key_withheld;	 /* because no trusted process listened at the port */
 	struct dp_daemons_result result;
 };
 
 /** Find `credentials` and `place`. Errors: QR_CONFIG, QR_NO_MEMORY. */
 QR_MUST_USE enum qr_error dp_daemons_place(const struct dp_daemons *daemons,
 					   struct dp_attempt *attempt);
-/** Then `authorization`. It may ask that daemon for a token, and fail as a request does. */
+/** Then `bearer`. It may ask that daemon for a token, and fail as a request does. */
 QR_MUST_USE enum qr_error dp_daemons_prove(struct dp_daemons *daemons, struct dp_attempt *attempt);
 /** Forget a token that a daemon has refused. */
 void dp_daemons_drop_token(struct dp_daemons *daemons);
-/**
- * @return QR_OK: there is a response, with whatever status.
- * Errors: QR_TIMED_OUT, QR_IO; QR_CONFIG  its certificate; QR_TOO_LARGE; QR_NO_MEMORY.
- */
+/** Errors: those of dp_exchange_end. */
 QR_MUST_USE enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *attempt);
 
 #endif

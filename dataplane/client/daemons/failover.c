@@ -2,7 +2,7 @@
  * Owns the list of daemons, and which of them is asked first. That one stays the first until it
  * fails, since a renewal at another daemon costs a record in the log.
  */
-#include "dataplane/client/http/daemons.h"
+#include "dataplane/client/daemons/daemons.h"
 
 #include "dataplane/client/internal/call.h"
 
@@ -255,9 +255,9 @@ static enum qr_error exchange(struct dp_daemons *daemons, struct dp_attempt *att
 		error = dp_daemons_prove(daemons, attempt);
 	if (error == QR_OK)
 		error = dp_daemons_send(daemons, attempt);
-	attempt->is_authenticated = attempt->authorization.size_bytes != 0;
+	attempt->is_authenticated = attempt->bearer.size_bytes != 0;
 	dp_credentials_fini(&attempt->credentials);
-	dp_bytes_fini(&attempt->authorization);
+	dp_bytes_fini(&attempt->bearer);
 	if (error != QR_OK)
 		return error;
 	if (attempt->request->is_call ? dp_response_is_of_instance(response)

@@ -3,7 +3,7 @@
  * for each request, since tokens and keys are replaced while a program runs. No secret crosses a
  * network without TLS, unless the setting insecure allows it.
  */
-#include "dataplane/client/http/daemons.h"
+#include "dataplane/client/daemons/daemons.h"
 
 #include "consensus/base/address.h"
 #include "consensus/wire/known.h"
@@ -79,12 +79,6 @@ static void withhold(const struct dp_daemons *daemons, struct dp_attempt *attemp
 	}
 }
 
-static void show(struct dp_attempt *attempt, const char *token)
-{
-	dp_bytes_add_text(&attempt->authorization, "Authorization: Bearer ");
-	dp_bytes_add_text(&attempt->authorization, token);
-}
-
 /* ---- a client's secret ---- */
 
 static void replace_token(struct dp_daemons *daemons, char *token, qr_ns since_ns, qr_ns life_ns)
@@ -113,7 +107,7 @@ static enum qr_error take_token(struct dp_daemons *daemons, struct dp_attempt *a
 	bool is_token = token[0] != '\0' && strpbrk(token, "\r\n") == NULL && life_s > 0;
 
 	if (is_token) {
-		show(attempt, token);
+		dp_bytes_add_text(&attempt->bearer, token);
 		replace_token(daemons, strdup(token), since_ns,
 			      (qr_ns)(life_s < TOKEN_LIFE_MAX_S ? life_s : TOKEN_LIFE_MAX_S) *
 				      QR_SECOND);
@@ -169,7 +163,7 @@ static bool show_token(struct dp_daemons *daemons, struct dp_attempt *attempt, b
 	attempt->has_own_token = daemons->token != NULL && now_ns < daemons->token_expires_ns &&
 				 (may_be_old || now_ns < daemons->token_refresh_ns);
 	if (attempt->has_own_token) {
-		show(attempt, daemons->token);
+		dp_bytes_add_text(&attempt->bearer, daemons->token);
 	} else {
 		daemons->token_refresh_ns = now_ns + QR_SECOND;
 	}
@@ -284,7 +278,7 @@ static enum qr_error show_key(const struct dp_daemons *daemons, struct dp_attemp
 	is_allowed = (error == QR_OK || needs_key) && may_see_key(daemons, attempt);
 	if (error == QR_OK && is_allowed) {
 		format_key_token(&pass, token);
-		show(attempt, token);
+		dp_bytes_add_text(&attempt->bearer, token);
 	} else if (error == QR_OK) {
 		withhold(daemons, attempt);
 	}
@@ -309,7 +303,7 @@ enum qr_error dp_daemons_prove(struct dp_daemons *daemons, struct dp_attempt *at
 	if (!dp_daemon_may_show(&attempt->place, &attempt->credentials)) {
 		withhold(daemons, attempt);
 	} else if (attempt->credentials.token != NULL) {
-		show(attempt, attempt->credentials.token);
+		dp_bytes_add_text(&attempt->bearer, attempt->credentials.token);
 	} else {
 		return show_client(daemons, attempt);
 	}

@@ -1,12 +1,9 @@
-/* Parses the addresses of control daemons, and points libcurl at them. Owns no state. */
-#include "dataplane/client/auth/daemon_address.h"
+/* Parses the addresses of control daemons. Owns no state. */
+#include "dataplane/client/http/address.h"
 
 #include "consensus/base/address.h"
 
 #include <stdlib.h>
-#include <sys/socket.h>
-
-#define CONNECT_MS 1000L
 
 static bool begins(const char *text, const char *with)
 {
@@ -110,35 +107,4 @@ bool dp_daemon_hostname(const struct dp_daemon_address *place, struct dp_hostnam
 		return true;
 	*ret_host = (struct dp_hostname){0};
 	return false;
-}
-
-struct curl_slist *dp_daemon_connect_to(struct qr_ip ip)
-{
-	char address[INET6_ADDRSTRLEN];
-	char rule[sizeof(address) + sizeof("::[]:")];
-
-	(void)snprintf(rule, sizeof(rule),
-		       qr_ip_is_v4(ip) ? "::%s:" : "::[%s]:", qr_ip_print(ip, address));
-	return dp_curl.slist_append(NULL, rule);
-}
-
-/* A program that the process runs must not inherit a connection: a Unix socket is a credential. */
-static curl_socket_t open_socket(void *context, curlsocktype purpose, struct curl_sockaddr *address)
-{
-	(void)context;
-	(void)purpose;
-	return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
-}
-
-bool dp_daemon_prepare(CURL *handle, const struct dp_daemon_address *place, const char *ca)
-{
-	if (ca != NULL) /* a build without this option has no such directory */
-		(void)DP_CURL_SET(handle, CAPATH, NULL);
-	(void)DP_CURL_SET(handle, CA_CACHE_TIMEOUT,
-			  0L); /* Otherwise a replaced file takes effect after a day. */
-	return (ca == NULL || DP_CURL_SET(handle, CAINFO, ca)) &&
-	       DP_CURL_SET(handle, UNIX_SOCKET_PATH, place->socket_path) &&
-	       DP_CURL_SET(handle, PROXY, "") && DP_CURL_SET(handle, NOSIGNAL, 1L) &&
-	       DP_CURL_SET(handle, OPENSOCKETFUNCTION, open_socket) &&
-	       DP_CURL_SET(handle, CONNECTTIMEOUT_MS, CONNECT_MS);
 }
