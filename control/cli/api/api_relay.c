@@ -194,26 +194,16 @@ static void complain(const struct ctl_api *api, const struct call *call,
 	json_decref(answer);
 }
 
-/* To free. `timeouts` holds two of the lines. */
-static const char **headers_of(const struct ctl_api_relay *relay, qr_ns timeout,
-			       char timeouts[2][64])
+/* To free. `idle` holds the last line. */
+static const char **headers_of(const struct ctl_api_relay *relay, qr_ns timeout, char idle[64])
 {
-	const char **headers = ctl_heap_take(json_array_size(relay->headers) + 4, sizeof(*headers));
-	bool has_type = false;
-	size_t count;
+	size_t count = json_array_size(relay->headers);
+	const char **headers = ctl_heap_take(count + 2, sizeof(*headers));
 
-	for (count = 0; count < json_array_size(relay->headers); count++) {
-		headers[count] = json_string_value(json_array_get(relay->headers, count));
-		has_type = has_type || dp_call_header_is(headers[count], "Content-Type");
-	}
-	if (!has_type) /* or libcurl would label a text as a form */
-		headers[count++] = "Content-Type:";
-	for (int i = 0; i < 2 && timeout != 0; i++) {
-		(void)snprintf(timeouts[i], sizeof(timeouts[i]), "%s: %" PRIu64,
-			       i == 0 ? DP_CALL_DEADLINE : "Quorate-Idle-Timeout-Ms",
-			       timeout / QR_MS);
-		headers[count++] = timeouts[i];
-	}
+	for (size_t i = 0; i < count; i++)
+		headers[i] = json_string_value(json_array_get(relay->headers, i));
+	(void)snprintf(idle, 64, "Quorate-Idle-Timeout-Ms: %" PRIu64, timeout / QR_MS);
+	headers[count] = timeout != 0 ? idle : NULL;
 	return headers;
 }
 
@@ -222,7 +212,7 @@ enum ctl_exit ctl_api_relay(struct ctl_options *options, const struct ctl_api_re
 	enum ctl_exit outcome = ctl_api_open(options);
 	struct call call = {.relay = relay, .start = -1, .size_bytes = -1};
 	struct dp_daemons_result result;
-	char timeouts[2][64];
+	char idle[64];
 	struct stat file;
 
 	if (outcome != CTL_EXIT_OK)
@@ -237,10 +227,11 @@ enum ctl_exit ctl_api_relay(struct ctl_options *options, const struct ctl_api_re
 	call.request = (struct dp_request){
 		.method = relay->method,
 		.path = &(struct dp_bytes){.data = (char *)relay->path},
-		.headers = headers_of(relay, options->timeout, timeouts),
+		.headers = headers_of(relay, options->timeout, idle),
 		.body = relay->text,
 		.body_bytes = relay->text != NULL ? strlen(relay->text) : 0,
 		.is_call = true,
+		.call_timeout_ns = options->timeout,
 		.is_unsafe = !dp_call_is_idempotent(relay->method),
 		.is_stopped = &call.is_spent,
 		.context = &call.transfer,

@@ -272,6 +272,10 @@ int dp_explain(int error);
 /** Likewise, for an operation on a log: "cannot VERB 'LOG': ...". */
 int quorate_explain(const struct quorate_client *client, int error, const char *verb,
 		    const char *log);
+/** Check a structure's `size` against its first version. Errors: CONFIG. */
+int dp_check_size(size_t size, size_t least_bytes);
+/** Check that a newer program has set no member beyond `own_bytes`. Errors: UNSUPPORTED. */
+int dp_check_members(const void *given, size_t size, size_t own_bytes);
 /** Store `error` with the present quorate_reason. */
 void dp_outcome_set(struct dp_outcome *outcome, int error);
 /** Restore quorate_reason. @return the error. */

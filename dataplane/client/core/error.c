@@ -3,6 +3,7 @@
  */
 #include "dataplane/client/core/client.h"
 
+#define STRUCTURE_MAX_BYTES 4096u
 #define TEXT(number) #number
 #define VERSION_TEXT(major, minor, patch) TEXT(major) "." TEXT(minor) "." TEXT(patch)
 
@@ -161,6 +162,25 @@ int quorate_explain(const struct quorate_client *client, int error, const char *
 		"these credentials have no right to %s '%s': ask an administrator "
 		"for a role that has it",
 		verb, log != NULL ? log : "*");
+}
+
+int dp_check_size(size_t size, size_t least_bytes)
+{
+	if (size >= least_bytes && size <= STRUCTURE_MAX_BYTES && size % sizeof(size_t) == 0)
+		return QUORATE_OK;
+	return DP_REFUSE(QR_CONFIG, "the member `size` is wrong: set it to the structure's sizeof");
+}
+
+int dp_check_members(const void *given, size_t size, size_t own_bytes)
+{
+	for (size_t at = own_bytes; at < size; at++) {
+		if (((const uint8_t *)given)[at] != 0) {
+			return DP_REFUSE(QR_UNSUPPORTED,
+					 "the program sets a member that this libquorate does not "
+					 "know: install a newer one");
+		}
+	}
+	return QUORATE_OK;
 }
 
 void dp_outcome_set(struct dp_outcome *outcome, int error)

@@ -26,7 +26,7 @@ const char *dp_call_refusal(const char *method, const char *path)
 	return NULL;
 }
 
-bool dp_call_header_is(const char *line, const char *name)
+static bool is_header(const char *line, const char *name)
 {
 	return strncasecmp(line, name, strlen(name)) == 0 && line[strlen(name)] == ':';
 }
@@ -41,14 +41,13 @@ const char *dp_call_header_refusal(const char *line)
 		if ((*at < ' ' && *at != '\t') || *at == 0x7f)
 			return "a header has a control character: leave it out";
 	}
-	if (dp_call_header_is(line, "Authorization")) {
+	if (is_header(line, "Authorization")) {
 		return "the header Authorization is for the daemon, which gives the instance a "
 		       "token "
 		       "of its own: name your credentials in QUORATE_CREDENTIALS";
 	}
-	if (dp_call_header_is(line, "Content-Length") ||
-	    dp_call_header_is(line, "Transfer-Encoding") ||
-	    dp_call_header_is(line, DP_CALL_DEADLINE)) {
+	if (is_header(line, "Content-Length") || is_header(line, "Transfer-Encoding") ||
+	    is_header(line, DP_CALL_DEADLINE)) {
 		return "Content-Length, Transfer-Encoding and " DP_CALL_DEADLINE " follow from the "
 		       "body and the timeout: leave them out";
 	}

@@ -3,8 +3,10 @@
 
 #include "consensus/base/address.h"
 #include "consensus/base/verify_result.h"
+#include "dataplane/client/internal/call.h"
 #include "dataplane/host/clock.h"
 
+#include <inttypes.h>
 #include <sys/socket.h>
 
 #define RESPONSE_MAX ((size_t)64 << 20)
@@ -100,6 +102,27 @@ static bool set_target(CURL *handle, const struct dp_http_target *target,
 	       DP_CURL_SET(handle, CONNECTTIMEOUT_MS, connect_ms);
 }
 
+static void add_headers(struct dp_exchange *exchange)
+{
+	const struct dp_request *request = exchange->request;
+	char timeout_ms[24];
+
+	for (const char *const *line = request->headers; line != NULL && *line != NULL; line++)
+		dp_exchange_add_header(exchange, "", *line);
+	/* A header without a value only removes libcurl's default. */
+	dp_exchange_add_header(exchange, "Expect:", "");
+	if (request->is_call) {
+		dp_exchange_add_header(exchange, "Content-Type:", "");
+	} else { /* Web application firewalls refuse requests without it. */
+		dp_exchange_add_header(exchange, "User-Agent: quorate/", QUORATE_VERSION);
+	}
+	if (request->call_timeout_ns != 0) {
+		(void)snprintf(timeout_ms, sizeof(timeout_ms), "%" PRIu64,
+			       request->call_timeout_ns / QR_MS);
+		dp_exchange_add_header(exchange, DP_CALL_DEADLINE ": ", timeout_ms);
+	}
+}
+
 bool dp_exchange_begin(struct dp_exchange *exchange, const struct dp_http_target *target,
 		       qr_ns until_ns)
 {
@@ -108,12 +131,7 @@ bool dp_exchange_begin(struct dp_exchange *exchange, const struct dp_http_target
 	CURL *handle = exchange->handle;
 	bool is_set = true;
 
-	dp_exchange_add_header(exchange, "Expect:", "");
-	/* Web application firewalls refuse requests without it. A call has the user's headers. */
-	dp_exchange_add_header(exchange, "User-Agent: quorate/",
-			       request->is_call ? NULL : QUORATE_VERSION);
-	for (const char *const *line = request->headers; line != NULL && *line != NULL; line++)
-		dp_exchange_add_header(exchange, "", *line);
+	add_headers(exchange);
 	if (handle == NULL || exchange->is_short || !set_target(handle, target, request->path))
 		return false;
 	if (request->body != NULL) {

@@ -13,7 +13,6 @@
 const char *dp_call_refusal(const char *method, const char *path);
 /** Likewise of a header, "Name: value". */
 const char *dp_call_header_refusal(const char *line);
-bool dp_call_header_is(const char *line, const char *name);
 /** Whether sending it twice does what sending it once does. RFC 9110 section 9.2.2. */
 bool dp_call_is_idempotent(const char *method);
 /**

@@ -66,10 +66,11 @@ struct dp_request {
 	size_t body_bytes;
 	size_t response_max_bytes; /* 0: 64 MiB */
 	qr_ns until_ns;		   /* UINT64_MAX: no deadline */
-	qr_ns patience_ns; /* with one daemon; it doubles with each round. 0: all the time */
-	bool is_call;	   /* an instance answers it, and the daemon only refuses */
-	bool is_unsafe;	   /* it must not be sent twice */
-	bool is_anonymous; /* it reads no credentials, and sends none */
+	qr_ns patience_ns;     /* with one daemon; it doubles with each round. 0: all the time */
+	qr_ns call_timeout_ns; /* how long the daemon waits for an instance; 0: its default */
+	bool is_call;	       /* an instance answers it, and the daemon only refuses */
+	bool is_unsafe;	       /* it must not be sent twice */
+	bool is_anonymous;     /* it reads no credentials, and sends none */
 	const atomic_bool *is_stopped; /* if it is there: one round at most, and none once set */
 	void *context;		       /* for `perform` */
 };

@@ -481,7 +481,7 @@ int quorate_consumer_fetch(struct quorate_consumer *consumer, struct quorate_rec
 	if (max == 0)
 		return DP_REFUSE(QR_CONFIG, "max is 0: give room for at least one record");
 	size = ret_records->size;
-	error = dp_handle_check_size(size, sizeof(*ret_records));
+	error = dp_check_size(size, sizeof(*ret_records));
 	if (error == QUORATE_OK)
 		error = await_record(consumer, timeout_ms);
 	if (error != QUORATE_OK)
@@ -521,7 +521,7 @@ int quorate_consumer_position(const struct quorate_consumer *consumer, size_t in
 {
 	struct quorate_position position;
 	const struct dp_source *source;
-	int error = dp_handle_check_size(ret_position->size, sizeof(position));
+	int error = dp_check_size(ret_position->size, sizeof(position));
 
 	if (error != QUORATE_OK)
 		return error;

@@ -215,7 +215,7 @@ int quorate_election_observe(struct quorate_election *election, int timeout_ms,
 			     struct quorate_holder *ret_holder)
 {
 	const struct wire_holder *heard = &election->candidate.holder;
-	int error = dp_handle_check_size(ret_holder->size, sizeof(*ret_holder));
+	int error = dp_check_size(ret_holder->size, sizeof(*ret_holder));
 	struct quorate_holder holder;
 
 	if (error == QUORATE_OK)

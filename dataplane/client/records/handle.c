@@ -8,7 +8,6 @@
 
 #define POLICY_AGE_NS (1000 * QR_MS) /* an older description refuses no record */
 #define USUAL_MAX_BYTES (1u << 20)   /* of a record, unless the log or the nodes set a limit */
-#define STRUCTURE_MAX_BYTES 4096u
 
 int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, const char *log,
 		   const char *verb)
@@ -189,13 +188,6 @@ int dp_handle_explain(const struct dp_handle *handle, uint32_t partition, int er
 int dp_handle_lack_memory(void)
 {
 	return DP_REFUSE(QR_NO_MEMORY, "out of memory: free some, or lower buffer_bytes");
-}
-
-int dp_handle_check_size(size_t size, size_t least_bytes)
-{
-	if (size >= least_bytes && size <= STRUCTURE_MAX_BYTES && size % sizeof(size_t) == 0)
-		return QUORATE_OK;
-	return DP_REFUSE(QR_CONFIG, "the member `size` is wrong: set it to the structure's sizeof");
 }
 
 void dp_handle_put(void *array, size_t size, size_t index, const void *own, size_t own_bytes)

@@ -60,8 +60,6 @@ int dp_handle_explain_group(const struct dp_handle *handle, const char *group, u
 			    int error);
 
 int dp_handle_lack_memory(void);
-/** Check a structure's `size` against its first version. Errors: CONFIG. */
-int dp_handle_check_size(size_t size, size_t least_bytes);
 /** Write element `index` of a caller's array, whose elements have `size` bytes. */
 void dp_handle_put(void *array, size_t size, size_t index, const void *own, size_t own_bytes);
 

@@ -279,7 +279,7 @@ int quorate_machine_submit(struct quorate_machine *machine, const struct quorate
 			   int timeout_ms, uint64_t *ret_ticket)
 {
 	struct submission submission = {machine, {.kind = DP_LABEL_COMMAND}, {0}};
-	int error = dp_handle_check_size(command->size, sizeof(*command));
+	int error = dp_check_size(command->size, sizeof(*command));
 
 	if (error != QUORATE_OK)
 		return error;
@@ -374,7 +374,7 @@ int quorate_machine_emit(struct quorate_machine *machine, const char *log,
 				  "a state machine cannot emit to its own log: set its timer");
 	}
 	if (error == QUORATE_OK)
-		error = dp_handle_check_size(record->size, sizeof(*record));
+		error = dp_check_size(record->size, sizeof(*record));
 	if (error == QUORATE_OK) {
 		error = dp_record_encode(record, record->size, false, QUORATE_OUTPUT_BYTES_MAX,
 					 &encoded);
@@ -511,7 +511,7 @@ int quorate_machine_status(const struct quorate_machine *machine,
 		.left_ns = dp_candidate_left_ns(&instance->candidate, dp_time_now()),
 		.unpublished_bytes = dp_fifo_bytes(&instance->outbox.outputs),
 	};
-	int error = dp_handle_check_size(ret_status->size, sizeof(*ret_status));
+	int error = dp_check_size(ret_status->size, sizeof(*ret_status));
 
 	status.epoch = status.left_ns != 0 ? instance->candidate.epoch : 0;
 	if (error == QUORATE_OK)

@@ -282,7 +282,7 @@ void quorate_transaction_keep_outcome(struct quorate_transactor *transactor)
 int quorate_transaction_part(const struct quorate_transactor *transactor, size_t index,
 			     struct quorate_part *ret_part)
 {
-	int error = dp_handle_check_size(ret_part->size, sizeof(*ret_part));
+	int error = dp_check_size(ret_part->size, sizeof(*ret_part));
 	const struct dp_used_partition *found;
 	struct quorate_part part;
 

@@ -328,7 +328,7 @@ static int check_offset(struct quorate_transactor *transactor, uint64_t offset)
 int quorate_transaction_send(struct quorate_transactor *transactor, const char *log,
 			     const struct quorate_record *record, int timeout_ms)
 {
-	int error = dp_handle_check_size(record->size, sizeof(*record));
+	int error = dp_check_size(record->size, sizeof(*record));
 	struct addition addition = {transactor, log, .record = record};
 
 	if (error == QUORATE_OK) {

@@ -244,7 +244,7 @@ int quorate_writer_results(struct quorate_writer *writer, struct quorate_result 
 	if (max == 0)
 		return DP_REFUSE(QR_CONFIG, "max is 0: give room for at least one result");
 	size = ret_results->size;
-	error = dp_handle_check_size(size, sizeof(*ret_results));
+	error = dp_check_size(size, sizeof(*ret_results));
 	if (error == QUORATE_OK)
 		error = dp_wait(writer->handle.client, timeout_ms, check_results, writer);
 	if (error != QUORATE_OK)

@@ -23,13 +23,8 @@ static bool is_missing(const void *data, size_t size)
 
 static int check_record(const struct quorate_record *record, size_t size, uint32_t flags)
 {
-	for (size_t at = sizeof(*record); at < size; at++) {
-		if (((const uint8_t *)record)[at] != 0) {
-			return DP_REFUSE(QR_UNSUPPORTED,
-					 "the program sets a member that this "
-					 "libquorate does not know: install a newer one");
-		}
-	}
+	if (dp_check_members(record, size, sizeof(*record)) != QUORATE_OK)
+		return QUORATE_UNSUPPORTED;
 	if ((record->flags & ~flags) != 0) {
 		return DP_REFUSE(
 			QR_CONFIG,
@@ -350,7 +345,7 @@ int quorate_writer_send_many(struct quorate_writer *writer, const struct quorate
 	*ret_taken = 0;
 	if (count == 0)
 		return QUORATE_OK;
-	error = dp_handle_check_size(records->size, sizeof(*records));
+	error = dp_check_size(records->size, sizeof(*records));
 	if (error == QUORATE_OK)
 		error = check_sent(&sending); /* mostly there is room, and no clock is needed */
 	if (error == QUORATE_AGAIN && timeout_ms != 0)

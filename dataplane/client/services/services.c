@@ -9,7 +9,6 @@
 #include "dataplane/client/services/json.h"
 #include "dataplane/client/services/services.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -17,7 +16,6 @@
 #define TIMEOUT_MAX_MS 86400000u
 #define CLOSE_NS (5000 * QR_MS)
 #define VERDICT_NS (500 * QR_MS) /* after a call's deadline, for the daemon to say who was late */
-#define STRUCTURE_MAX 4096
 
 static int lack_memory(void)
 {
@@ -112,19 +110,10 @@ enum qr_error dp_services_take(const struct quorate_services *services, const vo
 		return QR_CONFIG;
 	if (given != NULL)
 		memcpy(&head.size, given, sizeof(head.size));
-	if (head.size < sizeof(head) || head.size > STRUCTURE_MAX ||
-	    head.size % sizeof(size_t) != 0) {
-		return dp_reason_give(
-			quorate_own_reason(), QR_CONFIG,
-			"the member `size` is wrong: set it to the structure's sizeof");
-	}
-	for (size_t at = own_bytes; at < head.size; at++) {
-		if (((const uint8_t *)given)[at] != 0) {
-			return dp_reason_give(quorate_own_reason(), QR_UNSUPPORTED,
-					      "the program sets a member that this libquorate does "
-					      "not know: install a newer one");
-		}
-	}
+	if (dp_check_size(head.size, sizeof(head)) != QUORATE_OK)
+		return QR_CONFIG;
+	if (dp_check_members(given, head.size, own_bytes) != QUORATE_OK)
+		return QR_UNSUPPORTED;
 	memset(ret_own, 0, own_bytes);
 	memcpy(ret_own, given, head.size < own_bytes ? head.size : own_bytes);
 	memcpy(&head, given, sizeof(head));
@@ -211,58 +200,31 @@ static enum qr_error check_call(const struct quorate_request *call)
 			       : dp_reason_give(quorate_own_reason(), QR_CONFIG, "%s", problem);
 }
 
-/* The caller's lines and two of ours; to free. Without a type libcurl would name that of a form. */
-static const char **headers_of(const struct quorate_request *call, const char *deadline)
-{
-	bool has_type = false;
-	size_t count = 0;
-	const char **all;
-
-	while (call->headers != NULL && call->headers[count] != NULL)
-		count++;
-	all = calloc(count + 3, sizeof(*all));
-	if (all == NULL)
-		return NULL;
-	for (size_t i = 0; i < count; i++) {
-		all[i] = call->headers[i];
-		has_type = has_type || dp_call_header_is(all[i], "Content-Type");
-	}
-	all[count] = deadline;
-	all[count + 1] = has_type ? NULL : "Content-Type:";
-	return all;
-}
-
 static enum qr_error send_call(struct quorate_services *services,
 			       const struct quorate_request *call,
 			       struct quorate_response *response)
 {
 	qr_ns timeout_ns = call->timeout_ms != 0 ? call->timeout_ms * QR_MS : services->timeout_ns;
 	struct dp_bytes path = {0};
-	char deadline[64] = "";
-	const char **headers = headers_of(call, deadline);
 	const struct dp_request request = {
 		.method = call->method,
 		.path = &path,
-		.headers = headers,
+		.headers = call->headers,
 		.body = call->body,
 		.body_bytes = call->body_bytes,
 		.response_max_bytes = call->response_max_bytes,
 		.until_ns = dp_time_now() + timeout_ns + VERDICT_NS,
 		.is_call = true,
+		.call_timeout_ns = timeout_ns,
 		.is_unsafe = !dp_call_is_idempotent(call->method),
 	};
 	enum qr_error error;
 
-	if (headers == NULL)
-		return (enum qr_error)lack_memory();
-	(void)snprintf(deadline, sizeof(deadline), DP_CALL_DEADLINE ": %llu",
-		       (unsigned long long)(timeout_ns / QR_MS));
 	dp_bytes_add_quoted(&path, "/v1/services/", call->service);
 	dp_bytes_add_text(&path, "/call/");
 	dp_bytes_add_text(&path, call->path + (call->path[0] == '/'));
 	error = dp_daemons_ask(&services->daemons, &request, response, quorate_own_reason());
 	dp_bytes_fini(&path);
-	free((void *)headers);
 	return error;
 }
 
