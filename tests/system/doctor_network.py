@@ -15,7 +15,6 @@ from pathlib import Path
 
 import lab
 import tap
-import upgrade
 import wire
 from cluster import wait_for
 from controld import Daemons
@@ -254,18 +253,7 @@ def no_amplification():
         equal([ask(1, 6, peer, 128)[2] for peer in (1, 9)], [0, 0], "the size towards no peer")
 
 
-def old_node():
-    """a node of 0.3.0 is named as too old, and the others are tested"""
-    with tap.small_cluster() as nodes:
-        nodes.start(1, 2)
-        nodes.build = upgrade.released_build(upgrade.COMMIT_0_3_0)
-        nodes.start(3)
-        nodes.build = tap.BUILD
-        nodes.wait_healthy()
-        equal(len(expect(nodes, {"too-old": {(3, None)}})["paths"]), 2, "paths")
-
-
 if __name__ == "__main__":
     lab.enter_network()
     tap.run([under_load, refused_frames, af_xdp, never_formed, wrong_settings, joining_card, warnings,
-             other_links, no_amplification, old_node, switch_faults], lab.bridges)
+             other_links, no_amplification, switch_faults], lab.bridges)

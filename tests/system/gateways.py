@@ -61,7 +61,7 @@ class Gateways:
 
   def command(self, *arguments):
     loops = ("--loops", str(self.loops)) if self.loops else ()
-    return [os.path.join(tap.BUILD, "control", "quorate-kafka"), "--config", self.nodes.config, "--initial-rebalance-delay=0", *loops, *self.flags, *arguments]
+    return [f"{self.nodes.build}/control/quorate-kafka", "--config", self.nodes.config, "--initial-rebalance-delay=0", *loops, *self.flags, *arguments]
 
   def output(self, node):
     with open(os.path.join(self.nodes.directory, f"kafka-{node}.out"), encoding="utf-8") as output:
@@ -148,16 +148,9 @@ class Gateways:
 
 
 @contextlib.contextmanager
-def running(logs, settings=None, founder=None, **options):
-  """`founder` is the build of a release that founds the cluster, so that the nodes can return to that release."""
+def running(logs, settings=None, **options):
   with tap.small_cluster(settings, logs=logs, **options) as nodes:
     gateways = Gateways(nodes)
-    if founder:
-      nodes.build = founder
-      nodes.start()
-      nodes.leader(logs[0].partition(":")[0])
-      nodes.stop()
-      nodes.build = tap.BUILD
     nodes.start()
     nodes.leader(logs[0].partition(":")[0])
     with gateways:

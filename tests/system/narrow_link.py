@@ -6,20 +6,20 @@ import os
 import tap
 from benchmarks import links, network_bench
 from tap import check, equal
-from upgrade import COMMIT_0_4_0, released_build
+from releases import released_build
 
 PARTITIONS = 16
 LINES = [b"%01000d" % number for number in range(5000)]
 
 
-def flood(leader_build, follower_build):
+def flood(follower_build):
   """Returns the elections, and the bytes sent for each useful one. Then a follower catches up, and all replicas must agree."""
   if os.geteuid() != 0:
     raise tap.Skip("network namespaces need root")
   options = network_bench.distant_options([f"demo:partitions={PARTITIONS}"])
   with links.link(tap.BUILD, "10", mbit="20") as far, tap.small_cluster(**options) as nodes:
     nodes.prefixes = {2: far, 3: far}
-    builds = {1: leader_build, 2: follower_build, 3: follower_build}
+    builds = {1: tap.BUILD, 2: follower_build, 3: follower_build}
 
     def start(node, build):
       nodes.build = build
@@ -27,7 +27,7 @@ def flood(leader_build, follower_build):
       nodes.build = tap.BUILD
 
     for node in builds:  # Old nodes cannot join a cluster that this build has founded.
-      start(node, leader_build if leader_build != tap.BUILD else follower_build)
+      start(node, follower_build)
     nodes.wait_healthy()
     for node, build in builds.items():
       nodes.stop(node)
@@ -52,7 +52,7 @@ def flood(leader_build, follower_build):
 
 
 def expect_no_collapse(follower_build):
-  elections, cost = flood(tap.BUILD, follower_build)
+  elections, cost = flood(follower_build)
   equal(elections, 0, "the elections")
   check(cost < 2, "the leader sends everything twice")
 
@@ -63,16 +63,11 @@ def new_followers():
 
 
 def old_followers():
-  """The same holds with followers of 0.4.0"""
-  expect_no_collapse(released_build(COMMIT_0_4_0))
-
-
-def old_leader():
-  """A leader of 0.4.0 overloads the link, but new followers get every record"""
-  flood(released_build(COMMIT_0_4_0), tap.BUILD)
+  """The same holds with followers of the previous release"""
+  expect_no_collapse(released_build())
 
 
 if __name__ == "__main__":
   if os.geteuid() == 0:
     links.enter_namespace()
-  tap.run([new_followers, old_followers, old_leader])
+  tap.run([new_followers, old_followers])

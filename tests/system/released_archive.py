@@ -15,49 +15,20 @@ The keys and the secret in it protect nothing else.
 import contextlib
 import glob
 import json
-import os
 import re
-import shutil
-import subprocess
 
 from kafka.protocol.admin import DescribeGroupsRequest
 
 import tap
 from archiving import Archive
 from cluster import wait_for
-from released_data import check_stored, fixture, records, restore
+from released_data import HAS_ARCHIVE, archive_key, check_stored, fixture, private_var_tmp, records, reset_archive, restore
 from released_journal import ALIAS, check_clients, journals_are_replayed, kcat, restart, serving, values, with_gateways
 from tap import Skip, check, equal
 
 PARTITIONS = {"events": 1, "cold": 1, "lone": 1, "large": 1, "wide": 16, ALIAS: 1}
 ARCHIVE = "/var/tmp/quorate-fixture4-archive"  # the URL in the release's control log
 TIMELINE = "052d277e2772412d"
-HAS_ARCHIVE = tap.PRIVATE in os.environ
-
-
-@contextlib.contextmanager
-def private_var_tmp(*needed):
-  """Cover /var/tmp with an empty file system, in which only the needed directories remain visible."""
-  def mount(*arguments, **options):
-    subprocess.run(["mount", "--no-canonicalize", *arguments], check=True, timeout=60, **options)
-
-  covered = {path: os.open(path, os.O_PATH) for path in map(os.path.realpath, needed) if path.startswith("/var/tmp/")}
-  mount("-t", "tmpfs", "none", "/var/tmp")
-  try:
-    for path, descriptor in covered.items():
-      os.makedirs(path, exist_ok=True)
-      mount("--rbind", f"/proc/self/fd/{descriptor}", path, pass_fds=[descriptor])
-      os.close(descriptor)
-    yield
-  finally:
-    subprocess.run(["umount", "--lazy", "/var/tmp"], check=True, timeout=60)
-
-
-def reset_archive(nodes):
-  """Give the daemons a new copy of the release's archive, because they write to it."""
-  if HAS_ARCHIVE:
-    shutil.rmtree(ARCHIVE, ignore_errors=True)
-    shutil.copytree(fixture(nodes, "archive"), ARCHIVE)
 
 
 @contextlib.contextmanager
@@ -67,12 +38,8 @@ def make():
       stack.enter_context(private_var_tmp(nodes.directory, tap.BUILD, tap.SOURCE))
     nodes.servers = stack.enter_context(contextlib.ExitStack())  # the daemons and gateways that several tests share
     nodes.gateways.flags = ("--offsets-retention", "36500d")  # by default, `audit` expires a week after the release wrote it
-    reset_archive(nodes)
+    reset_archive(nodes, ARCHIVE)
     yield nodes
-
-
-def archive_key(nodes):
-  return "--archive-key", str(fixture(nodes, "archive.key"))
 
 
 def described(nodes, group):
@@ -138,7 +105,7 @@ def logs_continue(nodes):
 def check_restore(nodes, *source):
   nodes.servers.close()
   restore(nodes, *source, *archive_key(nodes))
-  reset_archive(nodes)
+  reset_archive(nodes, ARCHIVE)
   nodes.start()
   with serving(nodes):
     for log in PARTITIONS:

@@ -14,6 +14,7 @@ from cluster import Cluster, scratch
 from tap import Skip, equal
 
 RELEASED = os.path.join(tap.SOURCE, "tests/system/released")
+HAS_ARCHIVE = tap.PRIVATE in os.environ  # a control log names its archive by a path in /var/tmp, which needs a mount namespace
 
 
 def settings_of(path):
@@ -44,6 +45,35 @@ def unpacked(commit, tools=()):
 
 def fixture(nodes, name):
   return Path(nodes.directory, "fixture", name)
+
+
+@contextlib.contextmanager
+def private_var_tmp(*needed):
+  """Cover /var/tmp with an empty file system, in which only the needed directories remain visible."""
+  def mount(*arguments, **options):
+    subprocess.run(["mount", "--no-canonicalize", *arguments], check=True, timeout=60, **options)
+
+  covered = {path: os.open(path, os.O_PATH) for path in map(os.path.realpath, needed) if path.startswith("/var/tmp/")}
+  mount("-t", "tmpfs", "none", "/var/tmp")
+  try:
+    for path, descriptor in covered.items():
+      os.makedirs(path, exist_ok=True)
+      mount("--rbind", f"/proc/self/fd/{descriptor}", path, pass_fds=[descriptor])
+      os.close(descriptor)
+    yield
+  finally:
+    subprocess.run(["umount", "--lazy", "/var/tmp"], check=True, timeout=60)
+
+
+def reset_archive(nodes, path):
+  """Give the daemons a new copy of the release's archive, because they write to it."""
+  if HAS_ARCHIVE:
+    shutil.rmtree(path, ignore_errors=True)
+    shutil.copytree(fixture(nodes, "archive"), path)
+
+
+def archive_key(nodes):
+  return "--archive-key", str(fixture(nodes, "archive.key"))
 
 
 def check_stored(nodes, part, output, name_column=1):
