@@ -4,21 +4,6 @@
 
 #include <stdio.h>
 
-#define PATH_SHOWN_BYTES 300 /* in a dp_keys_problem */
-
-/* Print the cause, without advice that is meant for the cluster's key. */
-static void complain(const char *path, struct dp_keys_problem *problem)
-{
-	char *cause = problem->text + strlen("key file ") + strnlen(path, PATH_SHOWN_BYTES);
-	char *advice = strchr(cause, strchr(cause, ';') != NULL ? ';' : ':');
-
-	if (advice != NULL &&
-	    (strstr(advice, "cluster") != NULL || strstr(advice, "node") != NULL ||
-	     strstr(advice, "[security]") != NULL))
-		*advice = '\0';
-	tool_complain(problem->text);
-}
-
 bool tool_keys_load(const char *path, struct seal_keyring *ret_ring)
 {
 	struct dp_keys_problem problem;
@@ -26,7 +11,7 @@ bool tool_keys_load(const char *path, struct seal_keyring *ret_ring)
 	dp_keys_hide();
 	if (dp_keys_load(path, ret_ring, &problem) == QR_OK)
 		return true;
-	complain(path, &problem);
+	tool_complain("%.*s", (int)problem.general_bytes, problem.text);
 	return false;
 }
 
@@ -36,7 +21,7 @@ int tool_create_key(const struct tool_options *options)
 	struct seal_keyring ring;
 
 	if (dp_keys_create(options->operands[0], &ring, &problem) != QR_OK) {
-		complain(options->operands[0], &problem);
+		tool_complain("%.*s", (int)problem.general_bytes, problem.text);
 		return TOOL_FAILED;
 	}
 	(void)printf("created key %08x in %s\n"

@@ -9,9 +9,11 @@
 #include "control/recovery/one_log.h"
 #include "control/recovery/restore/plan.h"
 #include "control/recovery/upload/round.h"
+#include "control/shared/base/usage.h"
 
 #include <argp.h>
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,86 +21,176 @@
 /* The names of the options that every command for an archive uses. */
 #define ARCHIVE_OPTIONS " archive-key credentials timeline "
 
-enum {
-	OPTION_HELP = '?',
-	OPTION_FROM = 'f',
-	OPTION_GROUP = 'g',
-	OPTION_JSON = 'j',
-	OPTION_COUNT = 'n',
-	OPTION_OUTPUT = 'o',
-	OPTION_YES = 'y',
-	OPTION_NODE = 'N',
-	OPTION_USAGE = 256,
-	OPTION_CLUSTER,
-	OPTION_CHECK,
-	OPTION_MAJORITY_LOST,
-	OPTION_MEMBERS,
-	OPTION_KNOWN,
-	OPTION_SURVIVOR,
-	OPTION_UP_TO_DAMAGE,
-	OPTION_CUT,
-	OPTION_ARCHIVE_KEY,
-	OPTION_ARCHIVE,
-	OPTION_CREDENTIALS,
-	OPTION_TIMELINE,
-	OPTION_AT,
-	OPTION_INCOMPLETE,
-	OPTION_LOG,
-	OPTION_FIRST_GROUP,
-	OPTION_FORCE,
-	OPTION_TRIAL,
-	OPTION_COPY,
-	OPTION_LOCAL_ONLY,
-};
+/* ---- options ---- */
 
-static const struct argp_option options_known[] = {
-	{"group", OPTION_GROUP, "N", 0, "only this group", 0},
-	{"from", OPTION_FROM, "INDEX", 0, "the first entry to print", 0},
-	{"count", OPTION_COUNT, "N", 0, "print at most N entries", 0},
-	{"json", OPTION_JSON, NULL, 0, "print JSON", 0},
-	{"output", OPTION_OUTPUT, "FILE", 0, "replace this file when the backup is complete", 0},
-	{"node", OPTION_NODE, "N", 0, "the node that will use the directory", 0},
-	{"cluster", OPTION_CLUSTER, "NAME", 0, "restore into a cluster with this name", 0},
-	{"majority-lost", OPTION_MAJORITY_LOST, NULL, 0,
+/* NOLINTBEGIN(concurrency-mt-unsafe): argp may exit; there is one thread */
+
+static uint64_t parse_number(const char *text, struct argp_state *state)
+{
+	char *end;
+	unsigned long long value;
+
+	errno = 0;
+	value = strtoull(text, &end, 0);
+	if (errno != 0 || end == text || *end != '\0' || *text == '-')
+		argp_error(state, "'%s' is not a number", text);
+	return value;
+}
+
+static void read_number(void *field, char *text, struct argp_state *state)
+{
+	*(uint64_t *)field = parse_number(text, state);
+}
+
+static void read_group(void *field, char *text, struct argp_state *state)
+{
+	*(qr_group *)field = (qr_group)parse_number(text, state);
+	((struct tool_options *)state->input)->group_given = true;
+}
+
+static void read_first_group(void *field, char *text, struct argp_state *state)
+{
+	uint64_t group = parse_number(text, state);
+
+	if (group < QR_CREATED_FIRST || group > TOOL_FIRST_GROUP_MAX)
+		argp_error(state, "--first-group takes %d to %u", QR_CREATED_FIRST,
+			   TOOL_FIRST_GROUP_MAX);
+	*(qr_group *)field = (qr_group)group;
+}
+
+static void read_node(void *field, char *text, struct argp_state *state)
+{
+	uint64_t node = parse_number(text, state);
+
+	if (node < 1 || node > QR_NODE_MAX)
+		argp_error(state, "a node is a number from 1 to %d", QR_NODE_MAX);
+	*(qr_node *)field = (qr_node)node;
+}
+
+static void read_nodes(void *field, char *text, struct argp_state *state)
+{
+	qr_nodes nodes = 0;
+
+	for (qr_node node; text != NULL; nodes |= qr_nodes_of(node))
+		read_node(&node, strsep(&text, ","), state);
+	*(qr_nodes *)field = nodes;
+}
+
+static void read_members(void *field, char *text, struct argp_state *state)
+{
+	read_nodes(field, text, state);
+	if (qr_nodes_count(*(qr_nodes *)field) > QR_VOTERS_MAX)
+		argp_error(state, "at most %d nodes vote", QR_VOTERS_MAX);
+}
+
+static void read_cluster(void *field, char *text, struct argp_state *state)
+{
+	if (*text == '\0')
+		argp_error(state, "--cluster needs a name");
+	*(char **)field = text;
+}
+
+static void read_cut(void *field, char *text, struct argp_state *state)
+{
+	static const char *const words[] = {[TOOL_CUT_WHOLE] = "whole",
+					    [TOOL_CUT_PARTIAL] = "partial",
+					    [TOOL_CUT_NONE] = "none"};
+	enum tool_cut cut = TOOL_CUT_NONE;
+
+	while (cut != TOOL_CUT_DEFAULT && strcmp(text, words[cut]) != 0)
+		cut--;
+	if (cut == TOOL_CUT_DEFAULT)
+		argp_error(state, "--cut takes whole, partial or none");
+	*(enum tool_cut *)field = cut;
+}
+
+/** `quorate restore` knows the forms that people write, and passes nanoseconds. */
+static void read_time(void *field, char *text, struct argp_state *state)
+{
+	if (text[strspn(text, "0123456789")] != '\0') {
+		argp_error(state,
+			   "--at takes nanoseconds here: use 'quorate restore' for other forms");
+	}
+	*(uint64_t *)field = qr_later(parse_number(text, state), 1);
+}
+
+static void read_keys(void *field, char *text, struct argp_state *state)
+{
+	(void)state;
+	if (!tool_keys_load(text, field))
+		exit(TOOL_FAILED);
+}
+
+/* NOLINTEND(concurrency-mt-unsafe) */
+
+#define AT(field) offsetof(struct tool_options, field)
+
+static const struct ctl_usage_item items[] = {
+	{"group", 'g', "N", "only this group", AT(group), read_group},
+	{"from", 'f', "INDEX", "the first entry to print", AT(from), read_number},
+	{"count", 'n', "N", "print at most N entries", AT(count), read_number},
+	{"json", 'j', NULL, "print JSON", AT(json), NULL},
+	{"output", 'o', "FILE", "replace this file when the backup is complete", AT(output), NULL},
+	{"node", 'N', "N", "the node that will use the directory", AT(node), read_node},
+	{"cluster", 0, "NAME", "restore into a cluster with this name", AT(cluster), read_cluster},
+	{"majority-lost", 0, NULL,
 	 "include entries that no remaining node can prove committed, and take each log from the "
 	 "directory that reaches furthest",
-	 0},
-	{"up-to-damage", OPTION_UP_TO_DAMAGE, NULL, 0,
-	 "with --majority-lost: end a log before an entry that is damaged in every directory", 0},
-	{"local-only", OPTION_LOCAL_ONLY, NULL, 0,
-	 "leave out offloaded records; a restore then needs the archive for them", 0},
-	{"copy", OPTION_COPY, NULL, 0,
-	 "bring offloaded records to the disks, so that the restore never reads the archive", 0},
-	{"members", OPTION_MEMBERS, "N,N,...", 0,
-	 "make these nodes the only voters, after a lost majority or with --log", 0},
-	{"known", OPTION_KNOWN, "N,N,...", 0,
-	 "refuse members besides these nodes, and logs that no backup has", 0},
-	{"survivor", OPTION_SURVIVOR, "DIR", 0,
-	 "refuse backups that are behind the archive of this data directory", 0},
-	{"cut", OPTION_CUT, "MODE", 0,
+	 AT(majority_lost), NULL},
+	{"up-to-damage", 0, NULL,
+	 "with --majority-lost: end a log before an entry that is damaged in every directory",
+	 AT(up_to_damage), NULL},
+	{"local-only", 0, NULL,
+	 "leave out offloaded records; a restore then needs the archive for them", AT(local_only),
+	 NULL},
+	{"copy", 0, NULL,
+	 "bring offloaded records to the disks, so that the restore never reads the archive",
+	 AT(copy), NULL},
+	{"members", 0, "N,N,...",
+	 "make these nodes the only voters, after a lost majority or with --log", AT(members),
+	 read_members},
+	{"known", 0, "N,N,...", "refuse members besides these nodes, and logs that no backup has",
+	 AT(known), read_nodes},
+	{"survivor", 0, "DIR", "refuse backups that are behind the archive of this data directory",
+	 AT(survivor), NULL},
+	{"cut", 0, "MODE",
 	 "'whole' discards whatever whole transactions require, 'partial' accepts those that stay "
 	 "torn, and 'none' keeps every entry",
-	 0},
-	{"check", OPTION_CHECK, NULL, 0, "check and list the contents, but write nothing", 0},
-	{"dry-run", 0, NULL, OPTION_ALIAS, NULL, 0},
-	{"archive", OPTION_ARCHIVE, "URL", 0,
-	 "the archive to restore, or the one that has a backup's offloaded records", 0},
-	{"archive-key", OPTION_ARCHIVE_KEY, "FILE", 0,
-	 "the keys of an archive or an encrypted backup; the first one encrypts", 0},
-	{"credentials", OPTION_CREDENTIALS, "FILE", 0, "for the archive's bucket", 0},
-	{"timeline", OPTION_TIMELINE, "ID", 0, "only this timeline of the archive", 0},
-	{"at", OPTION_AT, "TIME", 0, "with --archive: this time instead of the newest", 0},
-	{"incomplete", OPTION_INCOMPLETE, NULL, 0,
-	 "accept partitions that end before the time, or that lack offloaded records", 0},
-	{"log", OPTION_LOG, "NAME", 0, "only this log of the archive", 0},
-	{"first-group", OPTION_FIRST_GROUP, "N", 0, "with --log: the new group of partition 0", 0},
-	{"trial", OPTION_TRIAL, NULL, 0, "restore a copy that never uses the archive", 0},
-	{"yes", OPTION_YES, NULL, 0, "confirm the deletion", 0},
-	{"force", OPTION_FORCE, NULL, 0, "delete even if the timeline may be in use", 0},
-	{"help", OPTION_HELP, NULL, 0, "print this help", -1},
-	{"usage", OPTION_USAGE, NULL, 0, "print a short usage message", -1},
-	{0},
+	 AT(cut), read_cut},
+	{"check", 0, NULL, "check and list the contents, but write nothing", AT(check), NULL},
+	{"dry-run", 0, NULL, "the same as --check", AT(check), NULL},
+	{"archive", 0, "URL",
+	 "the archive to restore, or the one that has a backup's offloaded records", AT(archive),
+	 NULL},
+	{"archive-key", 0, "FILE",
+	 "the keys of an archive or an encrypted backup; the first one encrypts", AT(keys),
+	 read_keys},
+	{"credentials", 0, "FILE", "for the archive's bucket", AT(credentials), NULL},
+	{"timeline", 0, "ID", "only this timeline of the archive", AT(timeline), NULL},
+	{"at", 0, "TIME", "with --archive: this time instead of the newest", AT(at_ns), read_time},
+	{"incomplete", 0, NULL,
+	 "accept partitions that end before the time, or that lack offloaded records",
+	 AT(incomplete), NULL},
+	{"log", 0, "NAME", "only this log of the archive", AT(log), NULL},
+	{"first-group", 0, "N", "with --log: the new group of partition 0", AT(first_group),
+	 read_first_group},
+	{"trial", 0, NULL, "restore a copy that never uses the archive", AT(trial), NULL},
+	{"yes", 'y', NULL, "confirm the deletion", AT(yes), NULL},
+	{"force", 0, NULL, "delete even if the timeline may be in use", AT(force), NULL},
 };
+
+#define ITEMS (sizeof(items) / sizeof(items[0]))
+
+/* An option without a letter has the key KEY_FIRST plus its row's number. */
+enum { KEY_HELP = '?', KEY_USAGE = 256, KEY_FIRST };
+
+/* The first rows come from `items`. */
+static struct argp_option options_known[ITEMS + 3] = {
+	[ITEMS] = {"help", KEY_HELP, NULL, 0, "print this help", -1},
+	{"usage", KEY_USAGE, NULL, 0, "print a short usage message", -1},
+};
+
+/* ---- commands ---- */
 
 struct command {
 	const char *name;
@@ -204,17 +296,6 @@ static void print_help(const struct command *command, unsigned flags)
 }
 
 /* NOLINTBEGIN(concurrency-mt-unsafe): argp may exit; there is one thread */
-static uint64_t parse_number(const char *text, struct argp_state *state)
-{
-	char *end;
-	unsigned long long value;
-
-	errno = 0;
-	value = strtoull(text, &end, 0);
-	if (errno != 0 || end == text || *end != '\0' || *text == '-')
-		argp_error(state, "'%s' is not a number", text);
-	return value;
-}
 
 static error_t take_argument(struct tool_options *options, char *argument, struct argp_state *state)
 {
@@ -238,145 +319,23 @@ static error_t take_argument(struct tool_options *options, char *argument, struc
 	return 0;
 }
 
-static qr_node parse_node(const char *text, struct argp_state *state)
+static error_t take_option(int key, char *argument, struct argp_state *state)
 {
-	uint64_t node = parse_number(text, state);
+	for (size_t i = 0; i < ITEMS; i++) {
+		void *field = (char *)state->input + items[i].offset;
 
-	if (node < 1 || node > QR_NODE_MAX)
-		argp_error(state, "a node is a number from 1 to %d", QR_NODE_MAX);
-	return (qr_node)node;
-}
-
-static qr_nodes parse_nodes(char *text, struct argp_state *state)
-{
-	qr_nodes nodes = 0;
-	char *word;
-
-	while ((word = strsep(&text, ",")) != NULL)
-		nodes |= qr_nodes_of(parse_node(word, state));
-	return nodes;
-}
-
-static enum tool_cut parse_cut(const char *text, struct argp_state *state)
-{
-	if (strcmp(text, "whole") == 0)
-		return TOOL_CUT_WHOLE;
-	if (strcmp(text, "partial") == 0)
-		return TOOL_CUT_PARTIAL;
-	if (strcmp(text, "none") != 0)
-		argp_error(state, "--cut takes whole, partial or none");
-	return TOOL_CUT_NONE;
-}
-
-/** `quorate restore` knows the forms that people write, and passes nanoseconds. */
-static uint64_t parse_time(const char *text, struct argp_state *state)
-{
-	if (text[strspn(text, "0123456789")] != '\0') {
-		argp_error(state,
-			   "--at takes nanoseconds here: use 'quorate restore' for other forms");
-	}
-	return qr_later(parse_number(text, state), 1);
-}
-
-static error_t parse_archive_option(int key, const char *argument, struct argp_state *state)
-{
-	struct tool_options *options = state->input;
-	uint64_t group;
-
-	switch (key) {
-	case OPTION_ARCHIVE:
-		options->archive = argument;
-		return 0;
-	case OPTION_CREDENTIALS:
-		options->credentials = argument;
-		return 0;
-	case OPTION_TIMELINE:
-		options->timeline = argument;
-		return 0;
-	case OPTION_LOG:
-		options->log = argument;
-		return 0;
-	case OPTION_AT:
-		options->at_ns = parse_time(argument, state);
-		return 0;
-	case OPTION_INCOMPLETE:
-		options->incomplete = true;
-		return 0;
-	case OPTION_YES:
-		options->yes = true;
-		return 0;
-	case OPTION_FORCE:
-		options->force = true;
-		return 0;
-	case OPTION_FIRST_GROUP:
-		group = parse_number(argument, state);
-		if (group < TOOL_CREATED_FIRST || group > TOOL_FIRST_GROUP_MAX) {
-			argp_error(state, "--first-group takes %d to %u", TOOL_CREATED_FIRST,
-				   TOOL_FIRST_GROUP_MAX);
+		if (options_known[i].key != key)
+			continue;
+		if (items[i].read != NULL) {
+			items[i].read(field, argument, state);
+		} else if (items[i].value != NULL) {
+			*(char **)field = argument;
+		} else {
+			*(bool *)field = true;
 		}
-		options->first_group = (qr_group)group;
 		return 0;
-	default:
-		return ARGP_ERR_UNKNOWN;
 	}
-}
-
-/** Of `backup` and `restore`. */
-static error_t parse_backup_option(int key, char *argument, struct argp_state *state)
-{
-	struct tool_options *options = state->input;
-
-	switch (key) {
-	case OPTION_OUTPUT:
-		options->output = argument;
-		return 0;
-	case OPTION_NODE:
-		options->node = parse_node(argument, state);
-		return 0;
-	case OPTION_CLUSTER:
-		if (*argument == '\0')
-			argp_error(state, "--cluster needs a name");
-		options->cluster = argument;
-		return 0;
-	case OPTION_CUT:
-		options->cut = parse_cut(argument, state);
-		return 0;
-	case OPTION_ARCHIVE_KEY:
-		if (!tool_keys_load(argument, &options->keys))
-			exit(TOOL_FAILED);
-		return 0;
-	case OPTION_CHECK:
-		options->check = true;
-		return 0;
-	case OPTION_TRIAL:
-		options->trial = options->copy = true;
-		return 0;
-	case OPTION_COPY:
-		options->copy = true;
-		return 0;
-	case OPTION_LOCAL_ONLY:
-		options->local_only = true;
-		return 0;
-	case OPTION_MAJORITY_LOST:
-		options->majority_lost = true;
-		return 0;
-	case OPTION_UP_TO_DAMAGE:
-		options->up_to_damage = true;
-		return 0;
-	case OPTION_KNOWN:
-		options->known = parse_nodes(argument, state);
-		return 0;
-	case OPTION_SURVIVOR:
-		options->survivor = argument;
-		return 0;
-	case OPTION_MEMBERS:
-		options->members = parse_nodes(argument, state);
-		if (qr_nodes_count(options->members) > QR_VOTERS_MAX)
-			argp_error(state, "at most %d nodes vote", QR_VOTERS_MAX);
-		return 0;
-	default:
-		return parse_archive_option(key, argument, state);
-	}
+	return ARGP_ERR_UNKNOWN;
 }
 
 static error_t parse_option(int key, char *argument, struct argp_state *state)
@@ -386,41 +345,35 @@ static error_t parse_option(int key, char *argument, struct argp_state *state)
 
 	qr_option_warn_of_repeat(&values, options_known, key, argument, state);
 	switch (key) {
-	case OPTION_GROUP:
-		options->group = (qr_group)parse_number(argument, state);
-		options->group_given = true;
-		return 0;
-	case OPTION_FROM:
-		options->from = parse_number(argument, state);
-		return 0;
-	case OPTION_COUNT:
-		options->count = parse_number(argument, state);
-		return 0;
-	case OPTION_JSON:
-		options->json = true;
-		return 0;
-	case OPTION_HELP:
-	case OPTION_USAGE:
-		options->help = key == OPTION_HELP ? ARGP_HELP_STD_HELP : ARGP_HELP_USAGE;
+	case KEY_HELP:
+	case KEY_USAGE:
+		options->help = key == KEY_HELP ? ARGP_HELP_STD_HELP : ARGP_HELP_USAGE;
 		state->next = find_command(options->command) != NULL ? state->argc : state->next;
 		return 0;
 	case ARGP_KEY_ARG:
 		return take_argument(options, argument, state);
 	case ARGP_KEY_END:
+		options->copy |= options->trial;
 		if (options->command == NULL && options->help == 0)
 			argp_error(state, "which command?");
 		return 0;
 	default:
-		return parse_backup_option(key, argument, state);
+		return take_option(key, argument, state);
 	}
 }
 
 /* NOLINTEND(concurrency-mt-unsafe) */
 
-void tool_complain(const char *text)
+void tool_complain(const char *format, ...)
 {
+	va_list arguments;
+
 	tool_progress_clear();
-	(void)fprintf(stderr, "quorate-log: %s\n", text);
+	va_start(arguments, format);
+	(void)fputs("quorate-log: ", stderr);
+	(void)vfprintf(stderr, format, arguments);
+	(void)fputc('\n', stderr);
+	va_end(arguments);
 }
 
 /* In JSON, where a terminal that shows it obeys none of its characters: U+0080 to U+009F, two bytes
@@ -483,6 +436,11 @@ int main(int argc, char **argv)
 	struct tool_options options = {0};
 	int status;
 
+	for (size_t i = 0; i < ITEMS; i++) {
+		options_known[i] = (struct argp_option){
+			items[i].name, items[i].letter != 0 ? items[i].letter : KEY_FIRST + (int)i,
+			items[i].value, .doc = items[i].help};
+	}
 	argp_err_exit_status = TOOL_USAGE;
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
 	if (argp_parse(&argp, argc, argv, ARGP_NO_HELP | ARGP_IN_ORDER, NULL, &options) != 0)

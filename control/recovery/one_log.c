@@ -7,12 +7,10 @@
 #include "consensus/wire/client.h"
 #include "consensus/wire/control.h"
 #include "consensus/wire/record.h"
+#include "control/recovery/order.h"
 #include "control/recovery/restore/plan.h"
-#include "dataplane/keys/keys.h"
 
 #include <inttypes.h>
-#include <jansson.h>
-#include <nettle/base16.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -20,43 +18,20 @@ static struct store_problem problem;
 static struct tool_options options;
 static struct tool_plan plan = {&options, .problem = &problem};
 
-static const char *text_of(const json_t *order, const char *name)
-{
-	return json_string_value(json_object_get(order, name));
-}
-
-static uint64_t number_of(const json_t *order, const char *name)
-{
-	return (uint64_t)json_integer_value(json_object_get(order, name));
-}
-
 /** Read the order into `options`, and choose the log. The order lives until the program ends. */
 static enum qr_error begin(const json_t **ret_order)
 {
-	struct base16_decode_ctx decoder;
-	struct seal_secret secret;
-	size_t size_bytes = 0;
-	const json_t *order;
-	const char *key;
+	const json_t *order = *ret_order = tool_order_read();
 
-	dp_keys_hide();
-	*ret_order = order = json_loadf(stdin, 0, NULL);
-	key = text_of(order, "key");
-	options.archive = text_of(order, "url");
-	options.credentials = text_of(order, "credentials");
-	options.timeline = text_of(order, "timeline");
-	options.log = text_of(order, "log");
-	options.at_ns = number_of(order, "at_ns");
-	plan.folder = text_of(order, "directory");
-	base16_decode_init(&decoder);
+	options.archive = tool_order_text(order, "url");
+	options.credentials = tool_order_text(order, "credentials");
+	options.timeline = tool_order_text(order, "timeline");
+	options.log = tool_order_text(order, "log");
+	options.at_ns = tool_order_number(order, "at_ns");
+	plan.folder = tool_order_text(order, "directory");
 	if (options.archive == NULL || options.timeline == NULL || options.log == NULL ||
-	    plan.folder == NULL || key == NULL || strlen(key) != 2 * sizeof(secret) ||
-	    base16_decode_update(&decoder, &size_bytes, secret.bytes, strlen(key), key) == 0 ||
-	    size_bytes != sizeof(secret) || seal_keyring_add(&options.keys, &secret) != QR_OK) {
-		return store_problem_set(
-			&problem, QR_MALFORMED,
-			"standard input has no order of this release's quorate-controld");
-	}
+	    plan.folder == NULL || !tool_order_key(order, &options.keys))
+		return tool_order_refuse(&problem);
 	return tool_plan_choose(&plan);
 }
 
@@ -168,7 +143,7 @@ int tool_one_log_plan(const struct tool_options *unused)
 
 	(void)unused;
 	if (history != NULL && (error == QR_OK || error == QR_CONFIG) &&
-	    is_behind(history, (qr_group)number_of(order, "living")))
+	    is_behind(history, (qr_group)tool_order_number(order, "living")))
 		return answer(json_pack("{s:b}", "is_behind", true), QR_OK);
 	if (history != NULL && error == QR_CONFIG)
 		return answer(json_pack("{s:b}", "is_missing", true), QR_OK);
@@ -200,16 +175,16 @@ int tool_one_log_fetch(const struct tool_options *unused)
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
 	(void)dup2(STDOUT_FILENO, STDERR_FILENO); /* The daemon reports the last complaint. */
 	error = begin(&order);
-	if (error == QR_OK && first_row()->group != number_of(order, "source")) {
+	if (error == QR_OK && first_row()->group != tool_order_number(order, "source")) {
 		error = store_problem_set(&problem, QR_STALE,
 					  "another log of that name has been deleted meanwhile: "
 					  "choose a time with --at");
 	}
 	if (error != QR_OK)
 		return answer(json_object(), error);
-	options.node = (qr_node)number_of(order, "node");
-	options.members = number_of(order, "members") << 1;
-	options.first_group = (qr_group)number_of(order, "group");
+	options.node = (qr_node)tool_order_number(order, "node");
+	options.members = tool_order_number(order, "members") << 1;
+	options.first_group = (qr_group)tool_order_number(order, "group");
 	options.operands[options.operand_count++] = plan.folder;
 	return answer(json_pack("{s:b}", "is_done", tool_restore(&options) == TOOL_OK), QR_OK);
 }

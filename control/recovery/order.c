@@ -3,13 +3,14 @@
 
 #include "consensus/base/log_settings.h"
 #include "consensus/base/search.h"
+#include "consensus/seal/alias.h"
 #include "control/recovery/backup/access.h"
+#include "control/recovery/order.h"
 #include "control/recovery/serve/serve.h"
 #include "dataplane/keys/keys.h"
 
 #include <inttypes.h>
 #include <jansson.h>
-#include <nettle/base16.h>
 #include <stdio.h>
 #include <sys/resource.h>
 
@@ -17,7 +18,30 @@
 
 static struct tool_round this_round;
 
-static enum qr_error refuse_order(struct store_problem *ret_problem)
+json_t *tool_order_read(void)
+{
+	dp_keys_hide();
+	return json_loadf(stdin, 0, NULL);
+}
+
+const char *tool_order_text(const json_t *order, const char *name)
+{
+	return json_string_value(json_object_get(order, name));
+}
+
+uint64_t tool_order_number(const json_t *order, const char *name)
+{
+	return (uint64_t)json_integer_value(json_object_get(order, name));
+}
+
+bool tool_order_key(const json_t *order, struct seal_keyring *ret_ring)
+{
+	const char *key = tool_order_text(order, "key");
+
+	return key != NULL && seal_keyring_read(seal_text(key), ret_ring, &(uint32_t){0}) == QR_OK;
+}
+
+enum qr_error tool_order_refuse(struct store_problem *ret_problem)
 {
 	return store_problem_set(ret_problem, QR_MALFORMED,
 				 "standard input has no order of this release's quorate-controld");
@@ -26,12 +50,12 @@ static enum qr_error refuse_order(struct store_problem *ret_problem)
 static enum qr_error open_bucket(const json_t *order, struct archive_bucket **ret_bucket,
 				 struct store_problem *ret_problem)
 {
-	const char *url = json_string_value(json_object_get(order, "url"));
+	const char *url = tool_order_text(order, "url");
 
 	if (url == NULL)
-		return refuse_order(ret_problem);
-	return archive_bucket_create(url, json_string_value(json_object_get(order, "credentials")),
-				     ret_bucket, ret_problem);
+		return tool_order_refuse(ret_problem);
+	return archive_bucket_create(url, tool_order_text(order, "credentials"), ret_bucket,
+				     ret_problem);
 }
 
 /** Takes the result and the bucket over. */
@@ -57,21 +81,9 @@ static int answer(json_t *result, struct archive_bucket *bucket, struct store_pr
 
 /* ---- round ---- */
 
-static uint64_t number_of(const json_t *value)
+static uint64_t number_at(const json_t *row, size_t column)
 {
-	return (uint64_t)json_integer_value(value);
-}
-
-static bool read_key(const char *text, struct seal_keyring *ring)
-{
-	struct base16_decode_ctx decoder;
-	struct seal_secret secret;
-	size_t size_bytes;
-
-	base16_decode_init(&decoder);
-	return text != NULL && strlen(text) == 2 * sizeof(secret) &&
-	       base16_decode_update(&decoder, &size_bytes, secret.bytes, strlen(text), text) != 0 &&
-	       size_bytes == sizeof(secret) && seal_keyring_add(ring, &secret) == QR_OK;
+	return (uint64_t)json_integer_value(json_array_get(row, column));
 }
 
 static bool read_partitions(const json_t *order, struct tool_round *round)
@@ -86,16 +98,16 @@ static bool read_partitions(const json_t *order, struct tool_round *round)
 		const json_t *row = json_array_get(list, p);
 
 		all[p] = (struct tool_partition){
-			.group = (qr_group)number_of(json_array_get(row, 0)),
+			.group = (qr_group)number_at(row, 0),
 			.name = json_string_value(json_array_get(row, 1)),
-			.number = (uint32_t)number_of(json_array_get(row, 2)),
-			.rank = (uint32_t)number_of(json_array_get(row, 3)),
-			.local = number_of(json_array_get(row, 4)),
-			.term = number_of(json_array_get(row, 5)),
-			.commit = number_of(json_array_get(row, 6)),
-			.wanted = number_of(json_array_get(row, 7)),
-			.kept = number_of(json_array_get(row, 8)),
-			.offloaded_end = number_of(json_array_get(row, 9)),
+			.number = (uint32_t)number_at(row, 2),
+			.rank = (uint32_t)number_at(row, 3),
+			.local = number_at(row, 4),
+			.term = number_at(row, 5),
+			.commit = number_at(row, 6),
+			.wanted = number_at(row, 7),
+			.kept = number_at(row, 8),
+			.offloaded_end = number_at(row, 9),
 			.stays_local = json_is_true(json_array_get(row, 10)),
 		};
 		if (all[p].name == NULL || (p != 0 && all[p].group <= all[p - 1].group))
@@ -105,11 +117,11 @@ static bool read_partitions(const json_t *order, struct tool_round *round)
 	round->partition_count = (uint32_t)json_array_size(list);
 	for (size_t r = 0; r < json_array_size(read_back); r++) {
 		const json_t *row = json_array_get(read_back, r);
-		qr_group group = (qr_group)number_of(json_array_get(row, 0));
+		qr_group group = (qr_group)number_at(row, 0);
 		uint32_t p = QR_SEARCH(all, round->partition_count, group, group);
 
 		if (p < round->partition_count && all[p].group == group)
-			all[p].read_back = number_of(json_array_get(row, 1));
+			all[p].read_back = number_at(row, 1);
 	}
 	return round->partition_count != 0;
 }
@@ -119,15 +131,14 @@ static bool read_order(const json_t *order, struct tool_round *round)
 	static struct seal_keyring ring;
 
 	round->timeline.ring = &ring;
-	round->timeline.path = json_string_value(json_object_get(order, "timeline"));
-	round->path = json_string_value(json_object_get(order, "directory"));
-	round->time_ns = number_of(json_object_get(order, "time_ns"));
-	round->interval_ns = number_of(json_object_get(order, "interval_ms")) * QR_MS;
-	round->window_ns = number_of(json_object_get(order, "window_ms")) * QR_MS;
+	round->timeline.path = tool_order_text(order, "timeline");
+	round->path = tool_order_text(order, "directory");
+	round->time_ns = tool_order_number(order, "time_ns");
+	round->interval_ns = tool_order_number(order, "interval_ms") * QR_MS;
+	round->window_ns = tool_order_number(order, "window_ms") * QR_MS;
 	round->is_controller = json_is_true(json_object_get(order, "is_controller"));
 	return round->timeline.path != NULL && round->path != NULL && round->time_ns != 0 &&
-	       round->window_ns != 0 &&
-	       read_key(json_string_value(json_object_get(order, "key")), &ring) &&
+	       round->window_ns != 0 && tool_order_key(order, &ring) &&
 	       read_partitions(order, round);
 }
 
@@ -174,12 +185,11 @@ int tool_archive_round(const struct tool_options *options)
 	json_t *order;
 
 	(void)options;
-	dp_keys_hide();
 	(void)setpriority(PRIO_PROCESS, 0, NICENESS);
-	order = json_loadf(stdin, 0, NULL);
+	order = tool_order_read();
 	tool_access_save(order);
 	if (!read_order(order, round)) {
-		(void)refuse_order(&round->problem);
+		(void)tool_order_refuse(&round->problem);
 	} else if (open_bucket(order, &round->timeline.bucket, &round->problem) == QR_OK) {
 		tool_round_run(round);
 	}
@@ -204,16 +214,13 @@ int tool_archive_serve(const struct tool_options *options)
 	json_t *order;
 
 	(void)options;
-	dp_keys_hide();
-	order = json_loadf(stdin, 0, NULL);
-	run_dir = json_string_value(json_object_get(order, "run_dir"));
-	timeline.path = json_string_value(json_object_get(order, "timeline"));
-	if (run_dir == NULL || timeline.path == NULL ||
-	    !read_key(json_string_value(json_object_get(order, "key")), &ring)) {
-		(void)refuse_order(&problem);
+	order = tool_order_read();
+	run_dir = tool_order_text(order, "run_dir");
+	timeline.path = tool_order_text(order, "timeline");
+	if (run_dir == NULL || timeline.path == NULL || !tool_order_key(order, &ring)) {
+		(void)tool_order_refuse(&problem);
 	} else if (open_bucket(order, &timeline.bucket, &problem) == QR_OK) {
-		tool_serve(&timeline, run_dir, (qr_node)number_of(json_object_get(order, "node")),
-			   &problem);
+		tool_serve(&timeline, run_dir, (qr_node)tool_order_number(order, "node"), &problem);
 	}
 	return answer(json_object(), NULL, &problem); /* threads may still use the bucket */
 }
@@ -236,7 +243,7 @@ static enum qr_error probe(struct archive_bucket *bucket, struct store_problem *
 
 int tool_archive_check(const struct tool_options *options)
 {
-	json_t *order = json_loadf(stdin, 0, NULL);
+	json_t *order = tool_order_read();
 	struct archive_bucket *bucket = NULL;
 	struct store_problem problem;
 

@@ -2,11 +2,11 @@
 #ifndef CTL_RECOVERY_TOOL_H
 #define CTL_RECOVERY_TOOL_H
 
+#include "consensus/base/log_settings.h"
 #include "consensus/seal/keyring.h"
 #include "control/recovery/replica/replica.h"
 
 #define TOOL_DIRECTORIES_MAX 16
-#define TOOL_CREATED_FIRST 65536 /* groups of logs that were created while the cluster ran */
 #define TOOL_FIRST_GROUP_MAX 4000000000u /* the most that the API accepts for a restored log */
 /* A running node notes a commit in its slots within a second, and the journal adds another. */
 #define TOOL_LAG_NS (3 * QR_SECOND)
@@ -117,7 +117,9 @@ int tool_temporary_file(const char *folder);
 
 /** A string of JSON with its quotes. */
 void tool_print_string(const char *text);
-/** "error: ..." on standard error. */
-void tool_complain(const char *text);
+/** Print a line on standard error, after the program's name. */
+void tool_complain(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/** Complain, and give the exit status of a failed command. */
+#define TOOL_FAIL(...) (tool_complain(__VA_ARGS__), TOOL_FAILED)
 
 #endif

@@ -27,6 +27,14 @@ static inline struct timespec dp_time_deadline(qr_ns timeout_ns)
 	return (struct timespec){(time_t)(until_ns / QR_SECOND), (long)(until_ns % QR_SECOND)};
 }
 
+/** A signal may end the sleep early. */
+static inline void dp_time_sleep(qr_ns time_ns)
+{
+	(void)nanosleep(
+		&(struct timespec){(time_t)(time_ns / QR_SECOND), (long)(time_ns % QR_SECOND)},
+		NULL);
+}
+
 /** The timeout for a request that must end at `until_ns`; at least a millisecond. */
 static inline qr_ns dp_time_left(qr_ns until_ns)
 {

@@ -7,6 +7,7 @@
 #include "dataplane/keys/keys.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/seal/alias.h"
 #include "dataplane/host/text.h"
 
 #include <errno.h>
@@ -36,6 +37,14 @@ static void say(struct dp_keys_problem *problem, const char *path, const char *f
 	(void)vsnprintf(problem->text + used, sizeof(problem->text) - (size_t)used, format,
 			arguments);
 	va_end(arguments);
+	problem->general_bytes = strlen(problem->text);
+}
+
+/** Add advice that suits only the cluster's key, and not an archive's. */
+static void advise(struct dp_keys_problem *problem, const char *advice)
+{
+	(void)snprintf(problem->text + problem->general_bytes,
+		       sizeof(problem->text) - problem->general_bytes, ": %s", advice);
 }
 
 /* ---- reading ---- */
@@ -43,15 +52,14 @@ static void say(struct dp_keys_problem *problem, const char *path, const char *f
 static enum qr_error explain_unread(const char *path, int cause, struct dp_keys_problem *problem)
 {
 	if (cause == ENOENT || cause == ENOTDIR) {
-		say(problem, path,
-		    "does not exist: copy it from another machine of the cluster, or create the "
-		    "first one with 'quorate cluster key'");
+		say(problem, path, "does not exist");
+		advise(problem, "copy it from another machine of the cluster, or create the first "
+				"one with 'quorate cluster key'");
 		return QR_NOT_FOUND;
 	}
 	if (cause == EACCES || cause == EPERM) {
-		say(problem, path,
-		    "cannot be read by user %u: it has to belong to the user who runs the nodes",
-		    geteuid());
+		say(problem, path, "cannot be read by user %u", geteuid());
+		advise(problem, "it has to belong to the user who runs the nodes");
 		return QR_DENIED;
 	}
 	say(problem, path, "cannot be read: %s", strerrordesc_np(cause));
@@ -78,7 +86,8 @@ static enum qr_error check_file(int fd, const char *path, struct dp_keys_problem
 	if (fstat(fd, &status) != 0)
 		return explain_unread(path, errno, problem);
 	if (!S_ISREG(status.st_mode)) {
-		say(problem, path, "is not a regular file: name the file itself in [security] key");
+		say(problem, path, "is not a regular file");
+		advise(problem, "name the file itself in [security] key");
 		return QR_CONFIG;
 	}
 	if ((status.st_mode & (S_IRWXG | S_IRWXO)) != 0 && !is_mounted_secret(fd, &status)) {
@@ -110,15 +119,16 @@ static enum qr_error parse(const char *path, struct qr_span text, struct seal_ke
 	if (error == QR_STALE) {
 		say(problem, path, "repeats a key in line %u: remove that line", line);
 	} else if (error == QR_TOO_LARGE) {
-		say(problem, path, "has more than %d keys: remove those that no node uses",
-		    SEAL_KEYS_MAX);
+		say(problem, path, "has more than %d keys", SEAL_KEYS_MAX);
+		advise(problem, "remove those that no node uses");
 	} else if (error != QR_MALFORMED) {
 		return explain_unusable(path, error, problem);
 	} else if (line == 0) {
-		say(problem, path, "holds no key: %s", mend);
+		say(problem, path, "holds no key");
+		advise(problem, mend);
 	} else {
-		say(problem, path, "has no key of 64 hexadecimal digits in line %u: %s", line,
-		    mend);
+		say(problem, path, "has no key of 64 hexadecimal digits in line %u", line);
+		advise(problem, mend);
 	}
 	return QR_CONFIG;
 }
@@ -132,7 +142,8 @@ enum qr_error dp_keys_load(const char *path, struct seal_keyring *ret_ring,
 
 	seal_wipe(ret_ring, sizeof(*ret_ring));
 	if (path[0] == '\0') {
-		say(ret_problem, "is", "not named: give its whole path in [security] key");
+		say(ret_problem, "is", "not named");
+		advise(ret_problem, "give its whole path in [security] key");
 		return QR_NOT_FOUND;
 	}
 	/* Not to wait for the writer of a pipe. */
@@ -149,8 +160,7 @@ enum qr_error dp_keys_load(const char *path, struct seal_keyring *ret_ring,
 		say(ret_problem, path, "%s", file.problem);
 		return error;
 	}
-	error = parse(path, (struct qr_span){(const uint8_t *)file.text, strlen(file.text)},
-		      ret_ring, ret_problem);
+	error = parse(path, seal_text(file.text), ret_ring, ret_problem);
 	dp_text_fini(&file);
 	return error;
 }
@@ -241,13 +251,14 @@ static enum qr_error explain_unwritten(const char *path, int cause, struct dp_ke
 	bool is_denied = cause == EACCES || cause == EPERM || cause == EROFS;
 
 	if (cause == EEXIST) {
-		say(problem, path, "exists already: 'quorate cluster key --rotate' replaces a key");
+		say(problem, path, "exists already");
+		advise(problem, "'quorate cluster key --rotate' replaces a key");
 		return QR_STALE;
 	}
 	say(problem, path, "cannot be written: %s%s", strerrordesc_np(cause),
-	    is_denied	      ? "; run 'quorate cluster key' as a user who may write its directory"
-	    : cause == ENOENT ? "; create its directory first"
-			      : "");
+	    cause == ENOENT ? "; create its directory first" : "");
+	if (is_denied)
+		advise(problem, "run 'quorate cluster key' as a user who may write its directory");
 	return is_denied ? QR_DENIED : QR_IO;
 }
 

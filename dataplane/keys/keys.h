@@ -15,6 +15,7 @@
 /** The file, the cause and the next step; never a part of what the file holds. */
 struct dp_keys_problem {
 	char text[768];
+	size_t general_bytes; /* the rest of the text is advice for the cluster's key only */
 };
 
 /**

@@ -328,7 +328,7 @@ static enum ctl_exit unpack(struct joining *joining, const char *text)
 	const char *keys = text != NULL ? strchr(text, '\n') : NULL;
 	const char *config = keys != NULL ? strstr(keys, "\n\n") : NULL;
 	struct dp_keys_problem problem = {
-		"the answer is not from the cluster that issued the code"};
+		.text = "the answer is not from the cluster that issued the code"};
 	struct seal_keyring ring;
 	char *path = ctl_heap_print("%s/" JOIN_KEY, joining->arguments->data);
 	uint32_t line;

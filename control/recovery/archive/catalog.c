@@ -88,7 +88,7 @@ static enum qr_error load_history(struct tool_history *history, struct store_pro
 		if (error == QR_FOREIGN && ++history->foreign == 2)
 			break;
 		if (++unreadable <= TOOL_POINTS_TRIED)
-			tool_complain(problem->text);
+			tool_complain("%s", problem->text);
 	}
 	return archive_list(&history->timeline, (struct archive_object){.folder = ARCHIVE_LOSSES},
 			    SIZE_MAX, &history->losses, problem);
@@ -209,10 +209,8 @@ int tool_archive_list(const struct tool_options *options)
 	struct store_problem problem;
 	int status = TOOL_FAILED;
 
-	if (tool_catalog_load(&catalog, options->operands[0], options, &problem) != QR_OK) {
-		tool_complain(problem.text);
-		return TOOL_FAILED;
-	}
+	if (tool_catalog_load(&catalog, options->operands[0], options, &problem) != QR_OK)
+		return TOOL_FAIL("%s", problem.text);
 	if (options->json)
 		return print_json(&catalog);
 	TOOL_EACH (const struct tool_history, history, catalog.histories) {

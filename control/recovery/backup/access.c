@@ -4,12 +4,12 @@
  */
 #include "control/recovery/backup/access.h"
 
+#include "consensus/seal/alias.h"
 #include "control/recovery/archive/sealed.h"
 #include "dataplane/keys/keys.h"
 
 #include <fcntl.h>
 #include <limits.h>
-#include <nettle/base16.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -131,9 +131,6 @@ bool tool_access_may_be_archived(const char *directory)
 static bool take_access(json_t *saved, struct tool_options *options)
 {
 	const char *credentials = NULL;
-	struct base16_decode_ctx decoder;
-	struct seal_secret secret;
-	size_t size_bytes;
 	const char *key;
 
 	if (json_unpack(saved, "{s:s, s:s, s?s}", "url", &options->archive, "key", &key,
@@ -142,11 +139,7 @@ static bool take_access(json_t *saved, struct tool_options *options)
 	/* The daemon names its default file even if that does not exist. */
 	if (options->credentials == NULL && credentials != NULL && access(credentials, F_OK) == 0)
 		options->credentials = credentials;
-	options->keys.count = 0;
-	base16_decode_init(&decoder);
-	return strlen(key) == 2 * sizeof(secret) &&
-	       base16_decode_update(&decoder, &size_bytes, secret.bytes, strlen(key), key) != 0 &&
-	       seal_keyring_add(&options->keys, &secret) == QR_OK;
+	return seal_keyring_read(seal_text(key), &options->keys, &(uint32_t){0}) == QR_OK;
 }
 
 enum qr_error tool_access_load(const char *directory, struct tool_options *options,

@@ -30,11 +30,11 @@
 #include "storage/journal/journal.h"
 
 #include "consensus/base/search.h"
+#include "dataplane/host/clock.h"
 
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #define ATTEMPTS_MAX 5
 #define ROUNDS_MAX 5
@@ -99,10 +99,11 @@ static void advise(const struct tool_options *options)
 {
 	tool_complain("nothing was written. If another directory or a copy of it is left, name it "
 		      "as well: it may have what is damaged here");
-	tool_complain(options->up_to_damage ? "if none is, this log is lost: back up the others "
-					      "one by one (--group), and restore them together"
-					    : "if none is, --up-to-damage keeps the entries before "
-					      "the damage, and abandons the rest");
+	tool_complain("%s", options->up_to_damage
+				    ? "if none is, this log is lost: back up the others "
+				      "one by one (--group), and restore them together"
+				    : "if none is, --up-to-damage keeps the entries before "
+				      "the damage, and abandons the rest");
 }
 
 /** Nothing of the group can be read, and that was to be no hindrance. */
@@ -200,47 +201,27 @@ static bool back_up_group(const struct tool_options *options, struct tool_output
 		(void)fprintf(stderr, "group %u: the node has removed it meanwhile\n", group);
 		error = QR_NOT_FOUND;
 	} else if (error == QR_AGAIN) {
-		(void)fprintf(stderr,
-			      "quorate-log: group %u: its oldest segments were deleted while they "
+		tool_complain("group %u: its oldest segments were deleted while they "
 			      "were read, %d times: back up a node that is stopped, or keep more "
-			      "(retention)\n",
+			      "(retention)",
 			      group, ATTEMPTS_MAX);
 	} else if (is_left_out(options, output, before_bytes, error)) {
-		(void)fprintf(stderr,
-			      "quorate-log: %s: GROUP %u IS LOST: the backup contains none of it\n",
+		tool_complain("%s: GROUP %u IS LOST: the backup contains none of it",
 			      backup.problem.text, group);
 		error = QR_NOT_FOUND;
 	} else if (!tool_output_has_failed(output)) { /* else closing it tells */
-		tool_complain(backup.problem.text);
+		tool_complain("%s", backup.problem.text);
 		if (options->majority_lost)
 			advise(options);
 	}
 	return error == QR_NOT_FOUND;
 }
 
-/** Directories whose groups are taken. In the others is looked for what is damaged in the first. */
-static uint32_t count_whole(const struct tool_options *options)
-{
-	return options->majority_lost ? options->operand_count : 1;
-}
-
-/** The lowest group from `least` on. @return false: there is none. */
+/** Unless the majority is lost, further directories only supply what is damaged in the first. */
 static bool next_group(const struct tool_options *options, uint64_t least, qr_group *ret_group)
 {
-	bool found = false;
-
-	for (uint32_t d = 0; d < count_whole(options); d++) {
-		const struct tool_directory *directory = &directories[d];
-		uint32_t i = 0;
-
-		while (i < directory->group_count && directory->groups[i] < least)
-			i++;
-		if (i == directory->group_count || (found && directory->groups[i] >= *ret_group))
-			continue;
-		*ret_group = directory->groups[i];
-		found = true;
-	}
-	return found;
+	return tool_directories_next_group(
+		directories, options->majority_lost ? options->operand_count : 1, least, ret_group);
 }
 
 static bool back_up_round(const struct tool_options *options, struct tool_output *output)
@@ -306,12 +287,11 @@ static void await_point(void)
 {
 	/* Allow for the paced write-back of journals, in case the node's locks are invisible. */
 	uint64_t lag_ns = TOOL_LAG_NS + qr_earlier(stream.count, 4096) * STORE_WRITEBACK_PAUSE_NS;
-	struct timespec lag = {(time_t)(lag_ns / QR_SECOND), (long)(lag_ns % QR_SECOND)};
 
 	stream.point_ns = tool_wall_ns();
 	if (stream.newest_ns > stream.point_ns + QR_SECOND)
 		stream.point_ns = 0; /* this machine's clock says nothing about append times */
-	(void)nanosleep(&lag, NULL);
+	dp_time_sleep(lag_ns);
 }
 
 static void print_copies(const struct tool_options *options)
@@ -355,9 +335,8 @@ static void warn_of_absent_partitions(void)
 			first = name;
 	}
 	if (first != NULL) {
-		(void)fprintf(stderr,
-			      "quorate-log: this node has no replica of %u of the cluster's "
-			      "partitions, such as %s: back up other nodes too\n",
+		tool_complain("this node has no replica of %u of the cluster's "
+			      "partitions, such as %s: back up other nodes too",
 			      count, first->text);
 	}
 }
@@ -424,26 +403,18 @@ static int back_up(const struct tool_options *options)
 	struct tool_output output;
 	bool whole;
 
-	if (options->group_given && !has_group(options)) {
-		tool_complain("no such group in this directory");
-		return TOOL_FAILED;
-	}
+	if (options->group_given && !has_group(options))
+		return TOOL_FAIL("no such group in this directory");
 	if (running != NULL) {
-		(void)fprintf(stderr,
-			      "quorate-log: a node runs on %s, and its log may still change: stop "
-			      "all that are left, then take the backup with --majority-lost\n",
-			      running);
-		return TOOL_FAILED;
+		return TOOL_FAIL("a node runs on %s, and its log may still change: stop "
+				 "all that are left, then take the backup with --majority-lost",
+				 running);
 	}
-	if (tool_output_open(&output, options->output, &options->keys, &problem) != QR_OK) {
-		tool_complain(problem.text);
-		return TOOL_FAILED;
-	}
+	if (tool_output_open(&output, options->output, &options->keys, &problem) != QR_OK)
+		return TOOL_FAIL("%s", problem.text);
 	whole = back_up_all(options, &output);
-	if (tool_output_close(&output, whole, &problem) != QR_OK) {
-		tool_complain(problem.text);
-		return TOOL_FAILED;
-	}
+	if (tool_output_close(&output, whole, &problem) != QR_OK)
+		return TOOL_FAIL("%s", problem.text);
 	return whole ? TOOL_OK : TOOL_FAILED;
 }
 
@@ -457,7 +428,7 @@ static bool open_directories(const struct tool_options *options, uint32_t *ret_o
 
 		if (tool_directory_open(options->operands[*ret_opened], true, directory,
 					&problem) != QR_OK) {
-			tool_complain(problem.text);
+			tool_complain("%s", problem.text);
 			return false;
 		}
 		if (directory->directory.has_damaged_journal && !options->up_to_damage) {
@@ -467,9 +438,8 @@ static bool open_directories(const struct tool_options *options, uint32_t *ret_o
 			return false;
 		}
 		if (directory->identity.cluster != directories[0].identity.cluster) {
-			(void)fprintf(stderr,
-				      "quorate-log: %s belongs to another cluster than %s\n",
-				      directory->path, directories[0].path);
+			tool_complain("%s belongs to another cluster than %s", directory->path,
+				      directories[0].path);
 			(*ret_opened)++;
 			return false;
 		}

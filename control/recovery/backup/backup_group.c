@@ -26,15 +26,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HELD_BYTES_MIN ((size_t)1 << 20)
 #define OVERTAKINGS_MAX 100 /* by a node that offloads what was to be read */
-
-/** Entries that nothing has proved to be committed so far, in their order. */
-struct held {
-	uint8_t *bytes;
-	size_t used_bytes;
-	size_t room_bytes;
-};
 
 static struct tool_run run; /* empty between groups */
 
@@ -42,9 +34,8 @@ static enum qr_error complain(struct tool_backup *backup, enum qr_error error, c
 {
 	uint32_t first = backup->majority_lost ? backup->survivors.known[0].directory : 0;
 
-	(void)snprintf(backup->problem.text, sizeof(backup->problem.text), "%.120s: group %u: %s",
-		       backup->directories[first].path, backup->group, text);
-	return error;
+	return store_problem_set(&backup->problem, error, "%.120s: group %u: %s",
+				 backup->directories[first].path, backup->group, text);
 }
 
 /* ---- where it begins ---- */
@@ -279,11 +270,9 @@ static enum qr_error write_beginning(struct tool_backup *backup, const struct to
 	if (error != QR_OK)
 		return error;
 	if (kept < group->start.offset) {
-		(void)fprintf(
-			stderr,
-			"quorate-log: group %u: this backup lacks the offloaded records before "
-			"offset %" PRIu64 ": keep the archive\n",
-			group->group, group->start.offset);
+		tool_complain("group %u: this backup lacks the offloaded records before "
+			      "offset %" PRIu64 ": keep the archive",
+			      group->group, group->start.offset);
 	}
 	count = group->snapshot_count;
 	has_archived_snapshot = backup->has_offloaded && group->before.index != 0;
@@ -341,13 +330,7 @@ static void write_entry(struct tool_backup *backup, const struct store_entry *en
 	if (!backup->begin.is_packed || !tool_run_add(&run, stride_blocks, entry, bytes))
 		tool_output_write(backup->output, (struct qr_span){bytes, size_bytes});
 	backup->has_close |= entry->kind == QR_ENTRY_CLOSE;
-	end->last = (struct store_prefix){
-		.index = entry->index,
-		.term = entry->term,
-		.block = entry->block + entry->blocks,
-		.offset = entry->first_offset + entry->record_count,
-		.chain = store_entry_digest(bytes),
-	};
+	end->last = tool_prefix_with(entry, bytes);
 	end->entries++;
 	end->records += entry->record_count;
 	end->blocks += entry->blocks;
@@ -355,37 +338,21 @@ static void write_entry(struct tool_backup *backup, const struct store_entry *en
 	backup->has_transactions = backup->has_transactions || has_transactions(entry, bytes);
 }
 
-static bool hold(struct held *held, struct qr_span bytes)
-{
-	while (held->bytes == NULL || held->room_bytes - held->used_bytes < bytes.size_bytes) {
-		size_t room_bytes = held->room_bytes == 0 ? HELD_BYTES_MIN : held->room_bytes * 2;
-		uint8_t *larger = realloc(held->bytes, room_bytes);
-
-		if (larger == NULL)
-			return false;
-		held->bytes = larger;
-		held->room_bytes = room_bytes;
-	}
-	memcpy(held->bytes + held->used_bytes, bytes.data, bytes.size_bytes);
-	held->used_bytes += bytes.size_bytes;
-	return true;
-}
-
-/** Those that are known to be committed by now. */
-static void let_go(struct tool_backup *backup, struct held *held, qr_index commit)
+/** Write the held entries that are now known to be committed. */
+static void let_go(struct tool_backup *backup, struct archive_buffer *held, qr_index commit)
 {
 	size_t at_bytes = 0;
 	struct store_entry entry;
 
-	while (at_bytes < held->used_bytes &&
-	       store_entry_decode(held->bytes + at_bytes, &entry) == QR_OK &&
+	while (at_bytes < held->size_bytes &&
+	       store_entry_decode(held->data + at_bytes, &entry) == QR_OK &&
 	       entry.index <= commit) {
-		write_entry(backup, &entry, held->bytes + at_bytes);
+		write_entry(backup, &entry, held->data + at_bytes);
 		at_bytes += (size_t)entry.blocks * QR_BLOCK_BYTES;
 	}
-	held->used_bytes -= at_bytes;
-	if (at_bytes > 0 && held->used_bytes > 0)
-		memmove(held->bytes, held->bytes + at_bytes, held->used_bytes);
+	held->size_bytes -= at_bytes;
+	if (at_bytes > 0 && held->size_bytes > 0)
+		memmove(held->data, held->data + at_bytes, held->size_bytes);
 }
 
 /** A follower is never told that its removal was committed, so every entry counts here. */
@@ -413,13 +380,13 @@ static bool is_sole_voters_entry(const struct tool_backup *backup, const struct 
 }
 
 /** Count the held entries that a client may have seen acknowledged before the backup began. */
-static uint64_t count_unproven(const struct tool_backup *backup, const struct held *held)
+static uint64_t count_unproven(const struct tool_backup *backup, const struct archive_buffer *held)
 {
 	struct store_entry entry;
 	uint64_t count = 0;
 
-	for (size_t at_bytes = 0; at_bytes < held->used_bytes &&
-				  store_entry_decode(held->bytes + at_bytes, &entry) == QR_OK;
+	for (size_t at_bytes = 0; at_bytes < held->size_bytes &&
+				  store_entry_decode(held->data + at_bytes, &entry) == QR_OK;
 	     at_bytes += (size_t)entry.blocks * QR_BLOCK_BYTES) {
 		count += entry.kind != QR_ENTRY_NOOP &&
 			 (backup->begun_ns == 0 || entry.time_ns < backup->begun_ns);
@@ -428,7 +395,7 @@ static uint64_t count_unproven(const struct tool_backup *backup, const struct he
 }
 
 static enum qr_error write_entries(struct tool_backup *backup, struct tool_source *source,
-				   struct held *held)
+				   struct archive_buffer *held)
 {
 	struct store_entry entry;
 	struct qr_span bytes;
@@ -447,8 +414,8 @@ static enum qr_error write_entries(struct tool_backup *backup, struct tool_sourc
 		let_go(backup, held, source->commit);
 		if (entry.index <= source->commit) {
 			write_entry(backup, &entry, bytes.data);
-		} else if (!hold(held, bytes)) {
-			return complain(backup, QR_NO_MEMORY, qr_error_text(QR_NO_MEMORY));
+		} else {
+			archive_buffer_add(held, bytes.data, bytes.size_bytes);
 		}
 	}
 	if (error != QR_NOT_FOUND) {
@@ -560,7 +527,7 @@ static enum qr_error write_offloaded(struct tool_backup *backup, struct tool_sou
 static enum qr_error write_rest(struct tool_backup *backup, struct tool_source *source)
 {
 	enum qr_error error = backup->has_offloaded ? write_offloaded(backup, source) : QR_OK;
-	struct held held = {0};
+	struct archive_buffer held = {0}; /* the entries that nothing has proved committed yet */
 
 	if (error != QR_OK)
 		return error == QR_NOT_FOUND ? QR_OK : error;
@@ -572,7 +539,7 @@ static enum qr_error write_rest(struct tool_backup *backup, struct tool_source *
 		error = write_entries(backup, source, &held);
 	}
 	backup->unproven_count = count_unproven(backup, &held);
-	free(held.bytes);
+	archive_buffer_fini(&held);
 	return error;
 }
 

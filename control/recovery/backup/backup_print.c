@@ -1,17 +1,13 @@
 /* Prints what a backup has of a group. */
 #include "control/recovery/backup/backup.h"
 #include "control/recovery/tool.h"
-
-#include <time.h>
+#include "dataplane/host/clock.h"
 
 #define MIB (1u << 20)
 
 uint64_t tool_wall_ns(void)
 {
-	struct timespec now = {0};
-
-	(void)clock_gettime(CLOCK_REALTIME, &now);
-	return (uint64_t)now.tv_sec * QR_SECOND + (uint64_t)now.tv_nsec;
+	return dp_time_read(CLOCK_REALTIME);
 }
 
 void tool_backup_print(FILE *stream, const char *name, const struct store_backup_group *begin,

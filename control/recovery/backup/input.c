@@ -25,9 +25,8 @@ static uint64_t position_of(const struct tool_input *input)
 static enum qr_error told(const struct tool_input *input, enum qr_error error, const char *text,
 			  struct store_problem *problem)
 {
-	(void)snprintf(problem->text, sizeof(problem->text), "%.120s: byte %llu: %s", input->name,
-		       (unsigned long long)position_of(input), text);
-	return error;
+	return store_problem_set(problem, error, "%.120s: byte %llu: %s", input->name,
+				 (unsigned long long)position_of(input), text);
 }
 
 /** What a person should know about bytes that are not what they should be. */
@@ -78,12 +77,12 @@ static enum qr_error begin(struct tool_input *input, const struct seal_keyring *
 				: QR_OK;
 	}
 	if (error == QR_DENIED) {
-		(void)snprintf(problem->text, sizeof(problem->text),
-			       "%.120s is encrypted with key %08x%s: name that key's file with "
-			       "--archive-key",
-			       input->name, input->stream.key,
-			       has_keys ? ", which this key file lacks" : "");
-		return error;
+		return store_problem_set(
+			problem, error,
+			"%.120s is encrypted with key %08x%s: name that key's file with "
+			"--archive-key",
+			input->name, input->stream.key,
+			has_keys ? ", which this key file lacks" : "");
 	}
 	if (error != QR_OK)
 		return told(input, error, text_of(input, error), problem);
@@ -106,9 +105,8 @@ enum qr_error tool_input_open(struct tool_input *ret_input, const char *path,
 		input->fd = open(path, O_RDONLY | O_CLOEXEC);
 	}
 	if (input->fd < 0) {
-		(void)snprintf(ret_problem->text, sizeof(ret_problem->text), "%.200s: %s", path,
-			       strerrordesc_np(errno));
-		return QR_IO;
+		return store_problem_set(ret_problem, QR_IO, "%.200s: %s", path,
+					 strerrordesc_np(errno));
 	}
 	(void)posix_fadvise(input->fd, 0, 0,
 			    POSIX_FADV_SEQUENTIAL); /* of a pipe: an error, no loss */

@@ -37,16 +37,9 @@ static void take_volume(struct tool_stretch *stretch, const struct archive_objec
 	       entry.index <= qr_earlier(volume->valid_last, stretch->to.index)) {
 		size_t size_bytes = (size_t)entry.blocks * QR_BLOCK_BYTES;
 		uint8_t *room = archive_buffer_reserve(&padded, size_bytes);
-		const struct store_expected expected = {
-			.cluster = stretch->group->cluster,
-			.group = stretch->group->group,
-			.index = last->index + 1,
-			.term_min = last->term,
-			.block = entry.block,
-			.blocks_max = stretch->group->geometry.stride_blocks,
-			.linked = true,
-			.chain = last->chain,
-			.first_offset = last->offset};
+		const struct store_expected expected =
+			tool_successor(stretch->group->cluster, stretch->group->group,
+				       stretch->group->geometry.stride_blocks, last, entry.block);
 
 		if (entry.index <= last->index)
 			continue;
@@ -58,9 +51,7 @@ static void take_volume(struct tool_stretch *stretch, const struct archive_objec
 			stretch->to = *last;
 			return;
 		}
-		*last = (struct store_prefix){entry.index, entry.term, entry.block + entry.blocks,
-					      entry.first_offset + entry.record_count,
-					      store_entry_digest(room)};
+		*last = tool_prefix_with(&entry, room);
 	}
 }
 
@@ -111,22 +102,15 @@ static bool has_entry(const struct tool_history *history, const struct archive_o
 {
 	struct archive_buffer plain = {0};
 	struct store_problem ignored;
-	bool is_found = false;
-	struct store_entry entry;
-	struct qr_span entries;
+	bool is_found;
 
 	if (!archive_is_volume(volume) || volume->detail >= before->index ||
 	    volume->valid_last < before->index)
 		return false;
 	if (volume->rank == before->index)
 		return volume->digest == before->chain;
-	if (archive_get(&history->timeline, volume, &plain, &ignored) != QR_OK)
-		plain.size_bytes = 0;
-	entries = archive_buffer_span(&plain);
-	for (const uint8_t *bytes; (bytes = store_next_unpadded(&entries, &entry)) != NULL;) {
-		is_found |=
-			entry.index == before->index && store_entry_digest(bytes) == before->chain;
-	}
+	is_found = archive_get(&history->timeline, volume, &plain, &ignored) == QR_OK &&
+		   tool_entries_have(archive_buffer_span(&plain), before->index, before->chain);
 	archive_buffer_fini(&plain);
 	return is_found;
 }

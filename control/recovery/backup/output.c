@@ -128,9 +128,9 @@ enum qr_error tool_output_open(struct tool_output *ret_output, const char *path,
 	*output = (struct tool_output){
 		.fd = STDOUT_FILENO, .path = path, .is_sealed = keys->count != 0};
 	if (path == NULL && isatty(STDOUT_FILENO)) {
-		(void)snprintf(ret_problem->text, sizeof(ret_problem->text),
-			       "a backup is binary: send it to a file with -o FILE or > FILE");
-		return QR_CONFIG;
+		return store_problem_set(
+			ret_problem, QR_CONFIG,
+			"a backup is binary: send it to a file with -o FILE or > FILE");
 	}
 	if (path != NULL)
 		failed = open_temporary(output, path);

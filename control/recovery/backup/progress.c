@@ -1,10 +1,11 @@
 /* Owns the time of the last report (progress.h). Only the main thread calls. */
 #include "control/recovery/backup/progress.h"
 
+#include "dataplane/host/clock.h"
+
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
 #define TERMINAL_PAUSE_MS 200
@@ -19,12 +20,9 @@ void tool_progress(const char *things, uint64_t done, uint64_t total, uint64_t s
 	bool is_first = due_ms == 0;
 	char share[48] = "";
 	char size[32] = "";
-	struct timespec now;
-	uint64_t now_ms;
+	uint64_t now_ms = dp_time_read(CLOCK_MONOTONIC_COARSE) / QR_MS;
 	bool is_terminal;
 
-	(void)clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
-	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 	if (now_ms < due_ms)
 		return;
 	is_terminal = isatty(STDERR_FILENO) == 1;

@@ -7,23 +7,13 @@
 #include "control/recovery/backup/recent.h"
 
 #include "control/recovery/backup/source.h"
+#include "dataplane/host/clock.h"
 
-#include <time.h>
-
-#define PAUSE_NS 50000000
+#define PAUSE_NS (50 * QR_MS)
 #define PATIENCE_NS (2 * TOOL_LAG_NS) /* allows for a busy disk */
-
-static uint64_t monotonic_ns(void)
-{
-	struct timespec now = {0};
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * QR_SECOND + (uint64_t)now.tv_nsec;
-}
 
 static void await_group(struct tool_source *source, uint64_t deadline_ns)
 {
-	const struct timespec pause = {.tv_nsec = PAUSE_NS};
 	struct store_slot slot = source->replica.slot;
 	struct store_entry entry;
 	struct qr_span bytes;
@@ -31,10 +21,10 @@ static void await_group(struct tool_source *source, uint64_t deadline_ns)
 	/* The slots of a log in memory never note a commit. */
 	if (slot.lazy || slot.reset || tool_source_begin(source, &slot.settled) != QR_OK)
 		return;
-	while (monotonic_ns() < deadline_ns && tool_source_next(source, &entry, &bytes) == QR_OK)
+	while (dp_time_now() < deadline_ns && tool_source_next(source, &entry, &bytes) == QR_OK)
 		continue;
-	while (slot.settled.index < source->last.index && monotonic_ns() < deadline_ns) {
-		(void)nanosleep(&pause, NULL);
+	while (slot.settled.index < source->last.index && dp_time_now() < deadline_ns) {
+		dp_time_sleep(PAUSE_NS);
 		if (!store_directory_await_files(&source->directories->directory) ||
 		    tool_replica_slot(&source->replica, &slot) != QR_OK)
 			return;
@@ -43,10 +33,10 @@ static void await_group(struct tool_source *source, uint64_t deadline_ns)
 
 void tool_recent_await(const struct tool_directory *directory, const struct tool_options *options)
 {
-	uint64_t begun_ns = monotonic_ns();
+	uint64_t begun_ns = dp_time_now();
 
 	/* After TOOL_LAG_NS, the slots of all remaining groups have noted the earlier commits. */
-	for (uint32_t g = 0; g < directory->group_count && monotonic_ns() < begun_ns + TOOL_LAG_NS;
+	for (uint32_t g = 0; g < directory->group_count && dp_time_now() < begun_ns + TOOL_LAG_NS;
 	     g++) {
 		struct tool_source source;
 

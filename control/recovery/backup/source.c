@@ -12,6 +12,8 @@
  */
 #include "control/recovery/backup/source.h"
 
+#include "control/recovery/tool.h"
+
 #include <stdio.h>
 
 enum qr_error tool_source_look(struct tool_source *ret_source,
@@ -200,9 +202,8 @@ enum qr_error tool_source_next(struct tool_source *source, struct store_entry *r
 			return source->stuck_by;
 		if (ends || source->stuck_by == QR_NOT_FOUND)
 			continue;
-		(void)fprintf(stderr,
-			      "quorate-log: %s: group %u: entry %llu is damaged: it and what "
-			      "follows come from %s\n",
+		tool_complain("%s: group %u: entry %llu is damaged: it and what "
+			      "follows come from %s",
 			      path, source->group, (unsigned long long)source->last.index + 1,
 			      source->directories[source->current].path);
 	}

@@ -65,8 +65,7 @@ static enum qr_error look_at_slots(struct tool_survivors *survivors, bool up_to_
 
 void tool_survivors_tell_loss(const struct store_problem *problem)
 {
-	(void)fprintf(stderr, "quorate-log: %s: WHAT THIS DIRECTORY HAD FROM THERE ON IS LOST\n",
-		      problem->text);
+	tool_complain("%s: WHAT THIS DIRECTORY HAD FROM THERE ON IS LOST", problem->text);
 }
 
 enum qr_error tool_survivors_go_on(const struct tool_survivors *survivors,
@@ -102,11 +101,6 @@ static enum qr_error follow(struct tool_survivors *survivors, struct store_probl
 	return error;
 }
 
-static bool is_further(const struct store_prefix *end, const struct store_prefix *best)
-{
-	return end->term != best->term ? end->term > best->term : end->index > best->index;
-}
-
 enum qr_error tool_survivors_find(struct tool_survivors *survivors, bool up_to_damage,
 				  struct store_problem *ret_problem)
 {
@@ -130,7 +124,7 @@ enum qr_error tool_survivors_find(struct tool_survivors *survivors, bool up_to_d
 			tool_survivors_tell_loss(ret_problem);
 			whole = false;
 		}
-		if (is_further(&tried.end, &survivors->end))
+		if (tool_is_further(&tried.end, &survivors->end))
 			*survivors = tried;
 	}
 	if (!whole)

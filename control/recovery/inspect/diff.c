@@ -47,7 +47,7 @@ static void advance(struct comparison *comparison, uint32_t number)
 		return;
 	side->error = tool_replica_next(&side->replica, &side->entry, &side->bytes);
 	if (side->error != QR_OK && side->error != QR_NOT_FOUND) {
-		(void)fprintf(stderr, "quorate-log: %s: group %u: damaged after entry %llu: %s\n",
+		tool_complain("%s: group %u: damaged after entry %llu: %s",
 			      directories[number].path, comparison->group,
 			      (unsigned long long)side->replica.last.index,
 			      qr_error_text(side->error));
@@ -140,8 +140,7 @@ static void open_sides(struct comparison *comparison)
 		struct store_problem problem = {""};
 
 		if (!tool_directory_has(&directories[i], comparison->group)) {
-			(void)fprintf(stderr, "quorate-log: %s has no group %u\n",
-				      directories[i].path, comparison->group);
+			tool_complain("%s has no group %u", directories[i].path, comparison->group);
 			side->error = QR_IO;
 			comparison->failed = true;
 			continue;
@@ -149,7 +148,7 @@ static void open_sides(struct comparison *comparison)
 		side->error = tool_replica_open(&directories[i], comparison->group, &side->replica,
 						&problem);
 		if (side->error != QR_OK && side->error != QR_NOT_FOUND) {
-			tool_complain(problem.text);
+			tool_complain("%s", problem.text);
 			comparison->failed = true;
 		}
 		advance(comparison, i);
@@ -171,14 +170,6 @@ static unsigned long long tail_of(const struct comparison *comparison, uint32_t 
 	return last > comparison->same.index ? last - comparison->same.index : 0;
 }
 
-/** What stands in front of the first entry that was compared: who begins there, and why. */
-static void print_start(const struct comparison *comparison)
-{
-	if (comparison->before.index == 0)
-		return;
-	(void)printf(", from entry %llu on", (unsigned long long)comparison->before.index + 1);
-}
-
 static void print_text(const struct comparison *comparison)
 {
 	unsigned long long same = comparison->same.index;
@@ -191,7 +182,9 @@ static void print_text(const struct comparison *comparison)
 		(void)printf("; entry %llu differs, committed up to %llu", same + 1,
 			     (unsigned long long)comparison->commit);
 	}
-	print_start(comparison);
+	if (comparison->before.index != 0)
+		(void)printf(", from entry %llu on",
+			     (unsigned long long)comparison->before.index + 1);
 	if (comparison->apart)
 		(void)printf("; nothing was compared: one ends before another begins");
 	(void)printf("\n");
@@ -257,24 +250,6 @@ static bool diff_group(const struct tool_options *options, qr_group group, bool 
 	return is_identical(&comparison);
 }
 
-/** The lowest group of any directory that is not below `from`. */
-static bool next_group(uint32_t count, uint64_t from, qr_group *ret_group)
-{
-	bool found = false;
-
-	for (uint32_t i = 0; i < count; i++) {
-		for (uint32_t k = 0; k < directories[i].group_count; k++) {
-			qr_group group = directories[i].groups[k];
-
-			if (group < from || (found && group >= *ret_group))
-				continue;
-			*ret_group = group;
-			found = true;
-		}
-	}
-	return found;
-}
-
 static bool diff_all(const struct tool_options *options)
 {
 	bool identical = true;
@@ -284,7 +259,7 @@ static bool diff_all(const struct tool_options *options)
 
 	if (options->json)
 		(void)printf("{\"groups\":[");
-	while (next_group(options->operand_count, from, &group)) {
+	while (tool_directories_next_group(directories, options->operand_count, from, &group)) {
 		from = (uint64_t)group + 1;
 		if (options->group_given && group != options->group)
 			continue;
@@ -309,7 +284,7 @@ int tool_diff(const struct tool_options *options)
 	while (opened < options->operand_count) {
 		if (tool_directory_open(options->operands[opened], false, &directories[opened],
 					&problem) != QR_OK) {
-			tool_complain(problem.text);
+			tool_complain("%s", problem.text);
 			break;
 		}
 		opened++;

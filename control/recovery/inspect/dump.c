@@ -69,10 +69,8 @@ static void print_entry(const struct store_entry *entry, struct qr_span bytes, b
 static void tell_start(const struct tool_directory *directory, const struct tool_options *options,
 		       qr_index first)
 {
-	(void)fprintf(stderr,
-		      "quorate-log: %s: group %u begins at entry %llu: entry %llu is gone\n",
-		      directory->path, options->group, (unsigned long long)first,
-		      (unsigned long long)options->from);
+	tool_complain("%s: group %u begins at entry %llu: entry %llu is gone", directory->path,
+		      options->group, (unsigned long long)first, (unsigned long long)options->from);
 }
 
 static int dump_group(const struct tool_directory *directory, const struct tool_options *options)
@@ -86,10 +84,8 @@ static int dump_group(const struct tool_directory *directory, const struct tool_
 
 	if (error == QR_NOT_FOUND)
 		return TOOL_OK; /* created, never used */
-	if (error != QR_OK) {
-		tool_complain(problem.text);
-		return TOOL_FAILED;
-	}
+	if (error != QR_OK)
+		return TOOL_FAIL("%s", problem.text);
 	while ((options->count == 0 || printed < options->count) &&
 	       (error = tool_replica_next(&replica, &entry, &bytes)) == QR_OK) {
 		if (replica.entries == 1 && options->from != 0 && options->from < entry.index)
@@ -100,7 +96,7 @@ static int dump_group(const struct tool_directory *directory, const struct tool_
 		printed++;
 	}
 	if (error != QR_OK && error != QR_NOT_FOUND)
-		tool_complain(qr_error_text(error));
+		tool_complain("%s", qr_error_text(error));
 	tool_replica_close(&replica);
 	return error == QR_OK || error == QR_NOT_FOUND ? TOOL_OK : TOOL_FAILED;
 }
@@ -115,10 +111,8 @@ int tool_dump(const struct tool_options *options)
 		tool_complain("dump needs --group N");
 		return TOOL_USAGE;
 	}
-	if (tool_directory_open(options->operands[0], false, &directory, &problem) != QR_OK) {
-		tool_complain(problem.text);
-		return TOOL_FAILED;
-	}
+	if (tool_directory_open(options->operands[0], false, &directory, &problem) != QR_OK)
+		return TOOL_FAIL("%s", problem.text);
 	if (tool_directory_has(&directory, options->group)) {
 		status = dump_group(&directory, options);
 	} else {

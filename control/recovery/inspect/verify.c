@@ -171,12 +171,10 @@ int tool_verify(const struct tool_options *options)
 	int status = TOOL_OK;
 	bool first = true;
 
-	if (tool_directory_open(options->operands[0], false, &directory, &problem) != QR_OK) {
-		tool_complain(problem.text);
-		return TOOL_FAILED;
-	}
+	if (tool_directory_open(options->operands[0], false, &directory, &problem) != QR_OK)
+		return TOOL_FAIL("%s", problem.text);
 	if (directory.directory.has_repaired_journal)
-		tool_complain(problem.text);
+		tool_complain("%s", problem.text);
 	if (directory.directory.has_damaged_journal)
 		status = TOOL_FAILED;
 	if (options->json)

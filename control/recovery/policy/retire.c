@@ -295,10 +295,8 @@ int tool_archive_retire(const struct tool_options *options)
 			"the key file has several keys: give a file with only this timeline's");
 		return TOOL_USAGE;
 	}
-	if (tool_catalog_load(&catalog, options->operands[0], options, &problem) != QR_OK) {
-		tool_complain(problem.text);
-		return TOOL_FAILED;
-	}
+	if (tool_catalog_load(&catalog, options->operands[0], options, &problem) != QR_OK)
+		return TOOL_FAIL("%s", problem.text);
 	TOOL_EACH (const struct tool_history, history, catalog.histories)
 		tool_history_print(history);
 	(void)fflush(stdout);
@@ -309,6 +307,5 @@ int tool_archive_retire(const struct tool_options *options)
 	}
 	if (tool_retire((void *)catalog.histories.data, options, stdout, &problem))
 		return TOOL_OK;
-	tool_complain(problem.text);
-	return TOOL_FAILED;
+	return TOOL_FAIL("%s", problem.text);
 }

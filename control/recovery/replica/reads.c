@@ -42,22 +42,25 @@ struct tool_reads {
 	bool is_frame;
 };
 
+ssize_t tool_read_some(int fd, uint8_t *data, size_t size_bytes, uint64_t at_bytes)
+{
+	size_t done = 0;
+	ssize_t got = 1;
+
+	while (done < size_bytes &&
+	       (got = pread(fd, data + done, qr_earlier(size_bytes - done, PIECE_BYTES),
+			    (off_t)(at_bytes + done))) > 0)
+		done += (size_t)got;
+	return got < 0 ? -1 : (ssize_t)done;
+}
+
 enum qr_error tool_read_at(int fd, const struct store_op *op)
 {
-	uint32_t done = 0;
+	ssize_t got = tool_read_some(fd, op->data, op->size_bytes, op->offset_bytes);
 
-	while (done < op->size_bytes) {
-		uint32_t left = op->size_bytes - done;
-		ssize_t size = pread(fd, op->data + done, left < PIECE_BYTES ? left : PIECE_BYTES,
-				     (off_t)(op->offset_bytes + done));
-
-		if (size < 0)
-			return QR_IO;
-		if (size == 0)
-			return QR_NOT_FOUND;
-		done += (uint32_t)size;
-	}
-	return QR_OK;
+	if (got < 0)
+		return QR_IO;
+	return got == op->size_bytes ? QR_OK : QR_NOT_FOUND;
 }
 
 int tool_open_segment(int folder, const struct store_op *op)

@@ -6,6 +6,9 @@
  */
 #include "control/recovery/replica/replica.h"
 
+#include "consensus/base/search.h"
+#include "control/recovery/tool.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -70,7 +73,7 @@ enum qr_error tool_directory_open(const char *path, bool running,
 	if (error != QR_OK)
 		return error;
 	if (ret_directory->directory.has_damaged_journal)
-		(void)fprintf(stderr, "quorate-log: %s\n", ret_problem->text);
+		tool_complain("%s", ret_problem->text);
 	tool_directory_list(ret_directory);
 	return QR_OK;
 }
@@ -84,6 +87,22 @@ bool tool_directory_has(const struct tool_directory *directory, qr_group group)
 {
 	return bsearch(&group, directory->groups, directory->group_count, sizeof(group),
 		       by_number) != NULL;
+}
+
+bool tool_directories_next_group(const struct tool_directory *directories, uint32_t count,
+				 uint64_t least, qr_group *ret_group)
+{
+	bool is_found = false;
+
+	for (const struct tool_directory *one = directories; one != directories + count; one++) {
+		uint32_t at = QR_BISECT(g, one->group_count, one->groups[g] < least);
+
+		if (at < one->group_count && (!is_found || one->groups[at] < *ret_group)) {
+			*ret_group = one->groups[at];
+			is_found = true;
+		}
+	}
+	return is_found;
 }
 
 /* ---- serving reads ---- */
@@ -258,9 +277,8 @@ enum qr_error tool_replica_look(const struct tool_directory *directory, qr_group
 	ret_replica->folder =
 		openat(directory->directory.fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (ret_replica->folder < 0) {
-		(void)snprintf(ret_problem->text, sizeof(ret_problem->text), "%s/%s: %s",
-			       directory->path, name, strerrordesc_np(errno));
-		return QR_IO;
+		return store_problem_set(ret_problem, QR_IO, "%s/%s: %s", directory->path, name,
+					 strerrordesc_np(errno));
 	}
 	error = look(ret_replica, group);
 	if (error != QR_OK) {
@@ -342,13 +360,7 @@ enum qr_error tool_replica_next(struct tool_replica *replica, struct store_entry
 			.offset = recovered.entry.first_offset,
 		};
 	}
-	replica->last = (struct store_prefix){
-		.index = recovered.entry.index,
-		.term = recovered.entry.term,
-		.block = recovered.entry.block + recovered.entry.blocks,
-		.offset = recovered.entry.first_offset + recovered.entry.record_count,
-		.chain = store_entry_digest(ret_bytes->data),
-	};
+	replica->last = tool_prefix_with(&recovered.entry, ret_bytes->data);
 	if (replica->commit < recovered.entry.commit)
 		replica->commit = recovered.entry.commit;
 	return QR_OK;

@@ -6,6 +6,7 @@
 #ifndef CTL_RECOVERY_REPLICA_REPLICA_H
 #define CTL_RECOVERY_REPLICA_REPLICA_H
 
+#include "control/recovery/replica/entries.h"
 #include "control/recovery/replica/reads.h"
 #include "storage/engine/recover.h"
 #include "storage/io/io.h"
@@ -32,6 +33,9 @@ QR_MUST_USE enum qr_error tool_directory_open(const char *path, bool running,
 void tool_directory_list(struct tool_directory *directory);
 void tool_directory_close(struct tool_directory *directory);
 bool tool_directory_has(const struct tool_directory *directory, qr_group group);
+/** Find the lowest group from `least` on in any of the directories. Returns false without one. */
+bool tool_directories_next_group(const struct tool_directory *directories, uint32_t count,
+				 uint64_t least, qr_group *ret_group);
 
 struct tool_replica {
 	int folder;

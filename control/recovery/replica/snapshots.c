@@ -27,6 +27,7 @@
 #include "control/recovery/tool.h"
 
 #include "consensus/base/crc.h"
+#include "control/recovery/replica/reads.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -44,25 +45,6 @@ static void complain(struct tool_snapshots *snapshots, uint32_t number, enum qr_
 	snapshots->error = why;
 }
 
-/** What the file has of `size_bytes` from `at_bytes` on. Errors: QR_IO. */
-static enum qr_error read_some(int fd, uint8_t *bytes, uint64_t at_bytes, size_t size_bytes,
-			       size_t *ret_bytes)
-{
-	size_t done = 0;
-
-	while (done < size_bytes) {
-		ssize_t got = pread(fd, bytes + done, size_bytes - done, (off_t)(at_bytes + done));
-
-		if (got < 0)
-			return QR_IO;
-		if (got == 0)
-			break;
-		done += (size_t)got;
-	}
-	*ret_bytes = done;
-	return QR_OK;
-}
-
 /** Errors: QR_IO. */
 static enum qr_error check_body(int fd, const struct store_snapshot *header, bool *ret_sound)
 {
@@ -73,16 +55,15 @@ static enum qr_error check_body(int fd, const struct store_snapshot *header, boo
 
 	while (left_bytes > 0) {
 		size_t wanted = left_bytes < PIECE_BYTES ? (size_t)left_bytes : PIECE_BYTES;
-		size_t got = 0;
-		enum qr_error error = read_some(fd, piece, at_bytes, wanted, &got);
+		ssize_t got = tool_read_some(fd, piece, wanted, at_bytes);
 
-		if (error != QR_OK)
-			return error;
-		crc = qr_crc32c(crc, piece, got);
-		at_bytes += got;
-		left_bytes -= got;
-		if (got < wanted)
+		if (got < 0)
+			return QR_IO;
+		if ((size_t)got < wanted)
 			break;
+		crc = qr_crc32c(crc, piece, wanted);
+		at_bytes += wanted;
+		left_bytes -= wanted;
 	}
 	*ret_sound = left_bytes == 0 && crc == header->body_crc;
 	return QR_OK;
@@ -116,13 +97,13 @@ static enum qr_error examine_header(const struct tool_replica *replica, uint64_t
 				    struct tool_snapshot *file, const char **ret_what)
 {
 	static uint8_t block[STORE_SNAPSHOT_HEADER_BYTES];
-	size_t got = 0;
-	enum qr_error error = read_some(fd, block, 0, sizeof(block), &got);
+	ssize_t got = tool_read_some(fd, block, sizeof(block), 0);
+	enum qr_error error;
 
 	*ret_what = NULL;
-	if (error != QR_OK || got == 0)
-		return error;
-	memset(block + got, 0, sizeof(block) - got);
+	if (got <= 0)
+		return got < 0 ? QR_IO : QR_OK;
+	memset(block + got, 0, sizeof(block) - (size_t)got);
 	error = store_snapshot_decode(block, &file->header);
 	if (error == QR_NOT_FOUND ||
 	    (error == QR_OK && is_given_too_early(replica, &file->header))) {
@@ -262,17 +243,17 @@ bool tool_snapshot_load(const struct tool_replica *replica, const struct tool_sn
 	size_t used_bytes = STORE_SNAPSHOT_HEADER_BYTES + body_bytes;
 	char name[STORE_NAME_BYTES];
 	struct store_snapshot found;
-	size_t got_bytes = 0;
+	ssize_t got_bytes;
 	int fd;
 
 	store_snapshot_name(name, file->number);
 	fd = openat(replica->folder, name, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return false;
-	(void)read_some(fd, bytes, 0, used_bytes, &got_bytes);
+	got_bytes = tool_read_some(fd, bytes, used_bytes, 0);
 	(void)close(fd);
 	memset(bytes + used_bytes, 0, store_snapshot_file_bytes(&file->header) - used_bytes);
-	return got_bytes == used_bytes && store_snapshot_decode(bytes, &found) == QR_OK &&
+	return got_bytes == (ssize_t)used_bytes && store_snapshot_decode(bytes, &found) == QR_OK &&
 	       found.serial == file->header.serial &&
 	       qr_crc32c(0, bytes + STORE_SNAPSHOT_HEADER_BYTES, body_bytes) ==
 		       file->header.body_crc;

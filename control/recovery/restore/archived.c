@@ -104,7 +104,7 @@ static bool is_needed(const struct restore *restore, const struct copy *copy)
 	qr_nodes founders = copy->begin.configuration.voters;
 
 	return copy->group == 0 || restore->options->log != NULL ||
-	       (founders == 0 && copy->group < TOOL_CREATED_FIRST) ||
+	       (founders == 0 && copy->group < QR_CREATED_FIRST) ||
 	       qr_nodes_has(founders | copy->members, restore->options->node);
 }
 

@@ -4,7 +4,9 @@
  */
 #include "control/recovery/restore/choice.h"
 
+#include "consensus/base/search.h"
 #include "control/recovery/backup/members.h"
+#include "control/recovery/replica/entries.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -17,35 +19,20 @@ struct reading {
 	uint64_t session;		       /* likewise: see note_changes */
 };
 
-/** Where the group is, or belongs. */
-static uint32_t place_of(const struct tool_choice *choice, qr_group group)
-{
-	uint32_t place = 0;
-
-	while (place < choice->group_count && choice->groups[place].group < group)
-		place++;
-	return place;
-}
-
 const struct tool_chosen *tool_choice_find(const struct tool_choice *choice, qr_group group)
 {
-	uint32_t place = place_of(choice, group);
+	uint32_t place = QR_SEARCH(choice->groups, choice->group_count, group, group);
 
 	return place < choice->group_count && choice->groups[place].group == group
 		       ? &choice->groups[place]
 		       : NULL;
 }
 
-static bool is_further(const struct store_prefix *end, const struct store_prefix *best)
-{
-	return end->term != best->term ? end->term > best->term : end->index > best->index;
-}
-
 /** What one backup has of a group. Errors: QR_TOO_LARGE. */
 static enum qr_error weigh(struct tool_choice *choice, const struct reading *reading,
 			   const struct store_backup_end *end)
 {
-	uint32_t place = place_of(choice, end->group);
+	uint32_t place = QR_SEARCH(choice->groups, choice->group_count, group, end->group);
 	struct tool_chosen *chosen = &choice->groups[place];
 
 	if (tool_choice_find(choice, end->group) == NULL) {
@@ -56,8 +43,8 @@ static enum qr_error weigh(struct tool_choice *choice, const struct reading *rea
 		*chosen = (struct tool_chosen){.group = end->group, .best = reading->backup};
 	}
 	/* Of two copies with the same end, the longer one allows more cuts. */
-	if (is_further(&end->last, &chosen->end) ||
-	    (!is_further(&chosen->end, &end->last) &&
+	if (tool_is_further(&end->last, &chosen->end) ||
+	    (!tool_is_further(&chosen->end, &end->last) &&
 	     reading->group.start.before < chosen->trimmed)) {
 		chosen->trimmed = reading->group.start.before;
 		chosen->best = reading->backup;

@@ -177,7 +177,7 @@ static enum qr_error append_records(const struct appending *appending,
 	for (uint32_t i = 0; i < choice->group_count && error == QR_OK; i++) {
 		const struct tool_chosen *chosen = &choice->groups[i];
 
-		if (chosen->group < TOOL_CREATED_FIRST)
+		if (chosen->group < QR_CREATED_FIRST)
 			continue;
 		error = append_hosts(appending, voters_of(decree, chosen), chosen->group, &chunk);
 		chunk.sequence++;
@@ -226,7 +226,7 @@ void tool_decree_print(const struct tool_decree *decree, qr_group group, const c
 			     "nodes. It starts empty with its original replicas, and gets no "
 			     "leader while most of them are gone: %s\n",
 			     group, name,
-			     group < TOOL_CREATED_FIRST
+			     group < QR_CREATED_FIRST
 				     ? "name others in the configuration before the nodes start"
 				     : "then delete it, and create it again");
 		return;

@@ -3,6 +3,7 @@
 
 #include "consensus/seal/alias.h"
 #include "consensus/wire/client.h"
+#include "consensus/wire/record.h"
 #include "control/recovery/archive/catalog.h"
 
 #include <jansson.h>
@@ -38,20 +39,16 @@ void tool_events_add(struct archive_buffer *events, const struct store_entry *en
 		     struct qr_span payload)
 {
 	struct qr_reader chunks = qr_reader_over(payload.data, payload.size_bytes);
+	struct wire_record record;
 	struct store_chunk chunk;
 	struct qr_span body;
 
 	while (entry->kind == QR_ENTRY_DATA && store_chunk_next(&chunks, &chunk, &body) == QR_OK) {
 		struct qr_reader records = qr_reader_over(body.data, body.size_bytes);
 
-		while (chunk.kind == WIRE_CHUNK_RECORDS && !records.failed &&
-		       qr_reader_left(&records) != 0) {
-			struct qr_span text = {.size_bytes = qr_read_u32(&records)};
-
-			text.data = qr_read_bytes(&records, text.size_bytes);
-			if (!records.failed)
-				add_record(events, entry, text);
-		}
+		while (chunk.kind == WIRE_CHUNK_RECORDS &&
+		       wire_record_next(&records, false, &record) == QR_OK)
+			add_record(events, entry, record.value);
 	}
 }
 

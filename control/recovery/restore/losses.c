@@ -65,7 +65,7 @@ static void find_missing_created_logs(struct restore *restore)
 
 		while (found < event->count && find_copy(restore, event->first + found) != NULL)
 			found++;
-		if (found < event->count && event->first >= TOOL_CREATED_FIRST &&
+		if (found < event->count && event->first >= QR_CREATED_FIRST &&
 		    tool_event_creates_lasting_log(&restore->plan.events, event))
 			note_missing(restore, event->name);
 	}

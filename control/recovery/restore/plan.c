@@ -31,7 +31,7 @@ enum qr_error tool_plan_judge(struct tool_plan *plan, const struct tool_download
 	*plan->problem = download->problem;
 	if (!tool_is_damage(download->error))
 		return download->error;
-	tool_complain(download->problem.text);
+	tool_complain("%s", download->problem.text);
 	plan->faults++;
 	return QR_OK;
 }
@@ -81,7 +81,7 @@ static enum qr_error choose_point(struct tool_plan *plan)
 					  plan->problem);
 		if (!tool_is_damage(error))
 			break;
-		tool_complain(plan->problem->text);
+		tool_complain("%s", plan->problem->text);
 	}
 	return error;
 }
@@ -203,7 +203,7 @@ enum qr_error tool_plan_choose(struct tool_plan *plan)
 					 "no such log at that time: see 'quorate archive list'");
 	}
 	TOOL_EACH (const struct archive_row, row, plan->history->newest.rows) {
-		qr_group used = (qr_group)qr_later(row->group, TOOL_CREATED_FIRST);
+		qr_group used = (qr_group)qr_later(row->group, QR_CREATED_FIRST);
 
 		if (options->log != NULL && options->first_group == 0)
 			free_group = ((uint64_t)used / GROUP_GAP + 2) * GROUP_GAP;
@@ -375,10 +375,10 @@ int tool_archive_verify(const struct tool_options *options)
 			     plan.has_exceptions ? ", except as noted" : "");
 		return TOOL_OK;
 	}
-	tool_complain(error != QR_OK   ? problem.text
-		      : !is_restorable ? "this key can restore nothing here"
+	return TOOL_FAIL("%s", error != QR_OK ? problem.text
+			       : !is_restorable
+				       ? "this key can restore nothing here"
 				       : "the archive is damaged or incomplete: 'quorate restore "
 					 "--archive URL --at TIME --dry-run' shows whether a time "
 					 "can still be restored");
-	return TOOL_FAILED;
 }

@@ -150,14 +150,13 @@ static enum qr_error take_snapshot(struct replay *replay, struct qr_span bytes)
 /** Move the end of what the restore keeps. With --log, every partition comes back, and open. */
 static void note_entry(struct replay *replay, const struct store_entry *entry, const uint8_t *bytes)
 {
-	const struct qr_span payload = {bytes + STORE_ENTRY_HEADER_BYTES, entry->payload_bytes};
 	bool is_one_log = replay->plan->options->log != NULL;
 	struct tool_planned *log = replay->log;
 
 	if (entry->kind == QR_ENTRY_CLOSE)
 		log->closed = entry->index;
 	if (entry->group == WIRE_CONTROL_GROUP)
-		tool_events_add(&replay->plan->events, entry, payload);
+		tool_events_add(&replay->plan->events, entry, tool_payload(entry, bytes));
 	if (is_one_log && entry->index == 1) {
 		tool_bounds_begin(&log->bounds, &replay->end.last);
 	} else if (!is_one_log || log->closed == 0) {
@@ -171,21 +170,14 @@ static enum qr_error take_entry(struct replay *replay, struct store_entry entry,
 	struct tool_planned *log = replay->log;
 	struct store_prefix *last = &replay->end.last;
 	struct store_backup_item item = {.kind = STORE_BACKUP_ENTRY};
-	const struct store_expected expected = {.cluster = replay->plan->point.cluster,
-						.group = log->row.group,
-						.index = entry.index,
-						.block = entry.block,
-						.blocks_max = log->row.geometry.stride_blocks,
-						.linked = true,
-						.chain = last->chain,
-						.first_offset = last->offset};
+	const struct store_expected expected =
+		tool_successor(replay->plan->point.cluster, log->row.group,
+			       log->row.geometry.stride_blocks, last, entry.block);
 
 	if (store_entry_verify(bytes, &expected, &item.entry) != QR_OK ||
 	    (entry.index == log->row.end.index && store_entry_digest(bytes) != log->row.end.chain))
 		return QR_OK; /* as if it were missing */
-	*last = (struct store_prefix){entry.index, entry.term, entry.block + entry.blocks,
-				      entry.first_offset + entry.record_count,
-				      store_entry_digest(bytes)};
+	*last = tool_prefix_with(&entry, bytes);
 	replay->end.blocks += entry.blocks;
 	replay->end.time_ns = entry.time_ns;
 	note_entry(replay, &entry, bytes);
@@ -302,12 +294,10 @@ static void report_gap(struct tool_plan *plan, const struct archive_row *row, qr
 	tool_progress_clear();
 	if (!is_snapshot && skip != NULL && skip->detail <= index &&
 	    archive_skip_costs_times(skip)) {
-		(void)fprintf(
-			stderr,
-			"quorate-log: %s/%u: GAP from %s to %s: full nodes freed expired records "
-			"that were not archived\n",
-			row->name, row->partition, tool_time_text(skip->first).text,
-			tool_time_text(skip->digest).text);
+		tool_complain("%s/%u: GAP from %s to %s: full nodes freed expired records "
+			      "that were not archived",
+			      row->name, row->partition, tool_time_text(skip->first).text,
+			      tool_time_text(skip->digest).text);
 		plan->has_exceptions = true;
 		return;
 	}

@@ -157,8 +157,7 @@ static enum qr_error take_of_group(struct restore *restore, struct store_backup_
 	if (item->kind == STORE_BACKUP_ENTRY && copy->group == 0 &&
 	    restore->options->archive == NULL) {
 		tool_events_add(&restore->plan.events, &item->entry,
-				(struct qr_span){bytes + STORE_ENTRY_HEADER_BYTES,
-						 item->entry.payload_bytes});
+				tool_payload(&item->entry, bytes));
 	}
 	if (item->kind == STORE_BACKUP_END) {
 		copy->is_deleted |=
@@ -227,9 +226,8 @@ static enum qr_error take_all(struct restore *restore)
 			return error;
 	}
 	if (restore->count == 0 && options->group_given) {
-		(void)snprintf(restore->problem.text, sizeof(restore->problem.text),
-			       "%.120s has no group %u", restore->input.name, options->group);
-		return QR_CONFIG;
+		return store_problem_set(&restore->problem, QR_CONFIG, "%.120s has no group %u",
+					 restore->input.name, options->group);
 	}
 	return QR_OK;
 }
@@ -383,7 +381,7 @@ static enum qr_error run(struct restore *restore, const char *folder)
 	     copy++) {
 		if (error == QR_OK && restore->directory != NULL && !copy->is_discarded)
 			error = end_group(restore, copy, dp_cut_find_log(cut, copy->group));
-		tool_restored_fini(&copy->restored);
+		tool_restored_close(&copy->restored);
 	}
 	(void)fflush(stdout); /* a refusal follows its causes */
 	return error;
@@ -393,10 +391,8 @@ static enum qr_error run(struct restore *restore, const char *folder)
 
 static int check(struct restore *restore)
 {
-	if (run(restore, tool_temporary_folder()) != QR_OK) {
-		tool_complain(restore->problem.text);
-		return TOOL_FAILED;
-	}
+	if (run(restore, tool_temporary_folder()) != QR_OK)
+		return TOOL_FAIL("%s", restore->problem.text);
 	(void)printf("%s: %u groups of cluster %016llx\n",
 		     tool_losses_is_incomplete(restore) ? "INCOMPLETE" : "sound", restore->count,
 		     (unsigned long long)restore->input.parser.cluster);
@@ -512,11 +508,9 @@ static int restore_into(struct restore *restore, const char *path)
 	if (error == QR_OK) {
 		error = fill(restore, &directory, path);
 		if (error == QR_OK && !store_owner_give(directory.fd, ".")) {
-			(void)fprintf(
-				stderr,
-				"quorate-log: the files in %s still belong to root (%s): give "
-				"them to the node's user with 'chown -R'\n",
-				path, strerrordesc_np(errno));
+			tool_complain("the files in %s still belong to root (%s): give "
+				      "them to the node's user with 'chown -R'",
+				      path, strerrordesc_np(errno));
 		}
 		if (error != QR_OK && !restore->can_continue) {
 			(void)unlinkat(directory.fd, MARK_NAME, 0);
@@ -527,10 +521,8 @@ static int restore_into(struct restore *restore, const char *path)
 		}
 		store_directory_close(&directory);
 	}
-	if (error != QR_OK) {
-		tool_complain(restore->problem.text);
-		return TOOL_FAILED;
-	}
+	if (error != QR_OK)
+		return TOOL_FAIL("%s", restore->problem.text);
 	if (restore->options->log != NULL) {
 		(void)printf("fingerprint %08x. On each member, move %s/group-* into the data "
 			     "directory. Then run:\n"
@@ -565,7 +557,7 @@ static bool choose(struct restore *restore)
 	    tool_choice_make(options->operands, restore->backup_count, &options->keys,
 			     &restore->choice, &restore->problem) == QR_OK)
 		return true;
-	tool_complain(restore->problem.text);
+	tool_complain("%s", restore->problem.text);
 	return false;
 }
 
@@ -631,7 +623,7 @@ int tool_restore(const struct tool_options *options)
 	misuse = find_misuse(options);
 	restore.backup_count = options->operand_count - (options->check ? 0 : 1);
 	if (misuse != NULL) {
-		tool_complain(misuse);
+		tool_complain("%s", misuse);
 		return TOOL_USAGE;
 	}
 	if (!choose(&restore))
@@ -639,7 +631,7 @@ int tool_restore(const struct tool_options *options)
 	status = options->check ? check(&restore)
 				: restore_into(&restore, options->operands[restore.backup_count]);
 	if (restore.can_continue && restore.unfinished.is_cleared) {
-		(void)fprintf(stderr, "quorate-log: to continue, repeat the command with --at %s\n",
+		tool_complain("to continue, repeat the command with --at %s",
 			      tool_time_text(restore.plan.time_ns).text);
 	}
 	return status;

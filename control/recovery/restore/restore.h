@@ -66,7 +66,7 @@ QR_MUST_USE enum qr_error tool_restored_cut(struct tool_restored *restored, qr_i
 /** Durability: all of the group is on stable media when this returns QR_OK. */
 QR_MUST_USE enum qr_error tool_restored_end(struct tool_restored *restored,
 					    const struct store_backup_end *end);
-/** After a failure too; what was written stays for store_directory_discard. */
-void tool_restored_fini(struct tool_restored *restored);
+/** Close the open files. What was written stays, for store_directory_discard. */
+void tool_restored_close(struct tool_restored *restored);
 
 #endif

@@ -38,9 +38,9 @@ static struct tool_run run; /* of the one group that is not paused */
 
 static enum qr_error told(struct tool_restored *restored, const char *name, int number)
 {
-	(void)snprintf(restored->problem.text, sizeof(restored->problem.text), "group %u: %s: %s",
-		       restored->group.group, name, strerrordesc_np(number));
-	return number == ENOSPC || number == EDQUOT ? QR_NO_SPACE : QR_IO;
+	return store_problem_set(
+		&restored->problem, number == ENOSPC || number == EDQUOT ? QR_NO_SPACE : QR_IO,
+		"group %u: %s: %s", restored->group.group, name, strerrordesc_np(number));
 }
 
 /** @return 0 or errno. */
@@ -70,7 +70,7 @@ void tool_restored_init(struct tool_restored *ret_restored, struct store_directo
 					       .frames = -1};
 }
 
-static void close_files(struct tool_restored *restored)
+void tool_restored_close(struct tool_restored *restored)
 {
 	int *const files[] = {&restored->segment.fd, &restored->unsynced, &restored->frames,
 			      &restored->folder};
@@ -80,11 +80,6 @@ static void close_files(struct tool_restored *restored)
 			(void)close(*files[i]);
 		*files[i] = -1;
 	}
-}
-
-void tool_restored_fini(struct tool_restored *restored)
-{
-	close_files(restored);
 }
 
 /* ---- segments ---- */
@@ -212,7 +207,7 @@ static enum qr_error resume(struct tool_restored *restored)
 	struct tool_segment *segment = &restored->segment;
 	char name[STORE_NAME_BYTES];
 
-	close_files(restored);
+	tool_restored_close(restored);
 	store_group_name(name, restored->group.group);
 	restored->folder =
 		openat(restored->directory->fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -237,7 +232,7 @@ enum qr_error tool_restored_pause(struct tool_restored *restored)
 		failed = sync_and_close(&restored->segment.fd);
 	if (failed == 0 && restored->is_resumable)
 		failed = sync_and_close(&restored->folder);
-	close_files(restored);
+	tool_restored_close(restored);
 	return failed == 0 ? QR_OK : told(restored, "segments", failed);
 }
 
@@ -254,7 +249,7 @@ enum qr_error tool_restored_group(struct tool_restored *restored,
 		return resume(restored);
 	}
 	if (restored->segment_blocks != 0) { /* once more, from the beginning */
-		close_files(restored);
+		tool_restored_close(restored);
 		store_directory_discard_group(restored->directory, restored->group.group);
 	}
 	restored->group = *group;
@@ -412,11 +407,7 @@ static int seek(struct tool_restored *restored, qr_index last, struct store_back
 		}
 		if (entry.index > last)
 			break;
-		end->last = (struct store_prefix){.index = entry.index,
-						  .term = entry.term,
-						  .block = entry.block + entry.blocks,
-						  .offset = entry.first_offset + entry.record_count,
-						  .chain = store_entry_digest(header)};
+		end->last = tool_prefix_with(&entry, header);
 		end->time_ns = entry.time_ns;
 	}
 	return 0;
@@ -548,7 +539,7 @@ enum qr_error tool_restored_end(struct tool_restored *restored, const struct sto
 
 	/* Nothing was committed: it begins as a new one. */
 	if (last.index == 0) {
-		close_files(restored);
+		tool_restored_close(restored);
 		store_directory_discard_group(restored->directory, end->group);
 		return QR_OK;
 	}
@@ -569,6 +560,6 @@ enum qr_error tool_restored_end(struct tool_restored *restored, const struct sto
 	if (error == QR_OK && fsync(restored->folder) != 0)
 		error = told(restored, "its folder", errno);
 	if (error == QR_OK)
-		close_files(restored);
+		tool_restored_close(restored);
 	return error;
 }

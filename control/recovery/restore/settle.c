@@ -120,9 +120,7 @@ static enum qr_error take_state(void *context, struct store_backup_item *item, u
 								.time_ns = snapshot->time_ns});
 		}
 	} else if (item->kind == STORE_BACKUP_ENTRY && item->entry.index <= settling->log->last) {
-		settling->error = apply(settling, &item->entry,
-					(struct qr_span){bytes + STORE_ENTRY_HEADER_BYTES,
-							 item->entry.payload_bytes});
+		settling->error = apply(settling, &item->entry, tool_payload(&item->entry, bytes));
 	}
 	return QR_OK;
 }

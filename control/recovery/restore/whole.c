@@ -151,8 +151,7 @@ enum qr_error tool_whole_take(struct tool_whole *whole, const struct store_backu
 		if (entry.kind == QR_ENTRY_CLOSE && whole->options->archive != NULL)
 			entry.kind = QR_ENTRY_NOOP;
 		error = dp_cut_add_entry(cut, whole->log, &entry,
-					 (struct qr_span){bytes + STORE_ENTRY_HEADER_BYTES,
-							  item->entry.payload_bytes});
+					 tool_payload(&item->entry, bytes));
 	}
 	if (whole->failed != 0) {
 		return store_problem_set(ret_problem, error, "a temporary file in %s: %s",
@@ -217,7 +216,7 @@ static bool print_absent(const struct tool_whole *whole, const struct dp_cut_log
 		     "that group was deleted, or is in another node's backup\n",
 		     log->group, log->absent.other,
 		     seconds_between(log->absent.time_ns, whole->begun_ns));
-	return log->absent.other < TOOL_CREATED_FIRST ||
+	return log->absent.other < QR_CREATED_FIRST ||
 	       log->absent.time_ns + TOOL_RECENT_NS > whole->begun_ns;
 }
 

@@ -26,20 +26,15 @@ static enum qr_error match_volume(const struct search *search, const struct arch
 	struct archive_buffer plain = {0};
 	struct archive_table table;
 	enum qr_error error = archive_get_table(search->timeline, volume, &table, search->problem);
-	bool is_same = false;
-	struct store_entry entry;
-	struct qr_span entries;
+	bool is_same;
 
 	if (error == QR_OK) {
 		error = archive_get_part(search->timeline, volume,
 					 archive_table_find(&table, search->from.rank), &plain,
 					 search->problem);
 	}
-	entries = archive_buffer_span(&plain);
-	for (const uint8_t *bytes; (bytes = store_next_unpadded(&entries, &entry)) != NULL;) {
-		is_same |= entry.index == search->from.rank &&
-			   store_entry_digest(bytes) == search->from.digest;
-	}
+	is_same = tool_entries_have(archive_buffer_span(&plain), search->from.rank,
+				    search->from.digest);
 	archive_buffer_fini(&plain);
 	return error == QR_OK && !is_same ? QR_NOT_FOUND : error;
 }

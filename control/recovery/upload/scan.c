@@ -94,17 +94,8 @@ static bool load_frame(struct tool_scan *scan, qr_block block)
 static bool take_at(struct tool_scan *scan, qr_block block, struct qr_span *ret_bytes)
 {
 	const struct store_slot *slot = &scan->replica->slot;
-	const struct store_expected expected = {
-		.cluster = slot->cluster,
-		.group = slot->group,
-		.index = scan->last.index + 1,
-		.term_min = scan->last.term,
-		.block = block,
-		.blocks_max = slot->geometry.stride_blocks,
-		.linked = true,
-		.chain = scan->last.chain,
-		.first_offset = scan->last.offset,
-	};
+	const struct store_expected expected = tool_successor(
+		slot->cluster, slot->group, slot->geometry.stride_blocks, &scan->last, block);
 	struct store_entry entry;
 	const uint8_t *bytes;
 
@@ -120,9 +111,7 @@ static bool take_at(struct tool_scan *scan, qr_block block, struct qr_span *ret_
 	bytes = scan->memory + (block - scan->first) * QR_BLOCK_BYTES;
 	if (store_entry_check_payload(bytes, &entry) != QR_OK)
 		return false;
-	scan->last = (struct store_prefix){entry.index, entry.term, block + entry.blocks,
-					   entry.first_offset + entry.record_count,
-					   store_entry_digest(bytes)};
+	scan->last = tool_prefix_with(&entry, bytes);
 	*ret_bytes = (struct qr_span){bytes, store_entry_bytes(&entry)};
 	return true;
 }

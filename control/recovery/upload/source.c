@@ -43,11 +43,9 @@ static enum qr_error refuse(struct tool_source *source, qr_index index)
 static void pause_after_reading(const struct tool_round *round, qr_ns began_ns)
 {
 	qr_ns pause_ns = tool_round_pause_ns(round, began_ns, dp_time_now());
-	const struct timespec pause = {(time_t)(pause_ns / QR_SECOND),
-				       (long)(pause_ns % QR_SECOND)};
 
 	if (pause_ns != 0)
-		(void)nanosleep(&pause, NULL);
+		dp_time_sleep(pause_ns);
 }
 
 /* Without `out`, this only moves `last`. */

@@ -30,13 +30,10 @@ static bool refuse(struct ctl_input *input, const char *format, ...)
 static bool refuse(struct ctl_input *input, const char *format, ...)
 {
 	va_list arguments;
-	char *text;
 
 	va_start(arguments, format);
-	text = ctl_heap_vprint(format, arguments);
+	(void)vsnprintf(input->problem, sizeof(input->problem), format, arguments);
 	va_end(arguments);
-	(void)snprintf(input->problem, sizeof(input->problem), "%s", text);
-	free(text);
 	return false;
 }
 
@@ -152,8 +149,14 @@ static bool take_timestamp(struct ctl_input *input, const json_t *timestamp)
 	return problem == NULL || refuse(input, "has a bad timestamp: '%.64s' %s", text, problem);
 }
 
-/* The next step for a line that is not one JSON object. `error` is the parser's message. */
-static const char *advise(struct qr_span line, const char *error)
+static bool has_at(struct qr_span line, size_t at, const char *word)
+{
+	return at <= line.size_bytes && line.size_bytes - at >= strlen(word) &&
+	       memcmp(line.data + at, word, strlen(word)) == 0;
+}
+
+/* The next step for a line that is not one JSON object. The parser has stopped at `end`. */
+static const char *advise(struct qr_span line, size_t end)
 {
 	size_t at = 0;
 
@@ -165,8 +168,9 @@ static const char *advise(struct qr_span line, const char *error)
 		return "each line must start with '{', so remove comments and other text";
 	if (memmem(line.data, line.size_bytes, "}\r{", 3) != NULL)
 		return "end lines with a newline instead of CR, as \"tr '\\r' '\\n'\" does";
-	if (strstr(error, "'NaN'") != NULL || strstr(error, "'Infinity'") != NULL ||
-	    strstr(error, "near '-'") != NULL)
+	if (has_at(line, end - strlen("NaN"), "NaN") ||
+	    has_at(line, end - strlen("Infinity"), "Infinity") ||
+	    has_at(line, end - 1, "-Infinity"))
 		return "JSON has no NaN or Infinity, so write null or a string";
 	if (memmem(line.data, line.size_bytes, ",}", 2) != NULL)
 		return "JSON allows no comma before '}'";
@@ -187,8 +191,9 @@ static bool load_object(struct ctl_input *input, struct qr_span line, size_t fla
 			: ctl_json_load_bounded(text, flags, input->choices->key_field, &error);
 	free(copy);
 	if (input->object == NULL)
-		return refuse(input, "is not JSON (%s): %s", error.text, advise(line, error.text));
-	return json_is_object(input->object) || refuse(input, "is an array: %s", advise(line, ""));
+		return refuse(input, "is not JSON (%s): %s", error.text,
+			      advise(line, (size_t)error.position));
+	return json_is_object(input->object) || refuse(input, "is an array: %s", advise(line, 0));
 }
 
 /* A name with dots is a member of that name, or else a path through nested objects. */

@@ -7,6 +7,7 @@
 
 #include "consensus/base/assert.h"
 #include "dataplane/config/quantity.h"
+#include "dataplane/host/clock.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -279,8 +280,5 @@ struct ctl_moment_text ctl_moment_text(qr_ns moment, unsigned digits, bool is_lo
 
 qr_ns ctl_moment_now(void)
 {
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_REALTIME, &now);
-	return (qr_ns)now.tv_sec * QR_SECOND + (qr_ns)now.tv_nsec;
+	return dp_time_read(CLOCK_REALTIME);
 }

@@ -16,9 +16,9 @@ uint64_t tool_wall_ns(void)
 	return world.now_ns;
 }
 
-void tool_complain(const char *text)
+void tool_complain(const char *format, ...)
 {
-	(void)text;
+	(void)format;
 }
 
 /* The real one would bring all of storage/io into the program. */
