@@ -215,12 +215,8 @@ static struct quorate_client *start_client(const struct dp_config *config, qr_no
 	struct quorate_options options = {.cluster = config->cluster,
 					  .timeout_ms = KAFKA_TIMEOUT_MS};
 	struct quorate_client *client = NULL;
-	char *endpoints = NULL;
+	char *endpoints = dp_config_endpoints(config);
 
-	for (uint32_t n = 0; n < config->node_count; n++) {
-		ctl_heap_add(&endpoints, "%s%s", n != 0 ? "," : "",
-			     dp_config_endpoint(&config->nodes[n], "host").text);
-	}
 	options.endpoints = endpoints;
 	if (dp_connect_start(&options, is_secured ? &holder : &anonymous, &client) != QUORATE_OK)
 		ctl_complain("%s", quorate_reason());

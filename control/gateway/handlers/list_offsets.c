@@ -8,6 +8,7 @@
 #include "control/gateway/handlers/time_search.h"
 #include "control/gateway/server/fanout.h"
 #include "control/gateway/server/security/rights.h"
+#include "control/shared/base/complain.h"
 
 #define LATEST (-1)
 #define EARLIEST (-2)
@@ -236,6 +237,9 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 	if (answer->error != QR_OK) {
 		result->error = answer->error == QR_UNKNOWN_GROUP ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
 								  : KAFKA_LEADER_NOT_AVAILABLE;
+	} else if (query->scan != NULL && !answer->tail.interval.is_present) {
+		ctl_complain("a leader is too old to search by timestamp: upgrade its node");
+		result->error = KAFKA_UNSUPPORTED_VERSION;
 	} else if (query->scan != NULL) {
 		kafka_time_search_answer(&query->scan->search, &answer->tail);
 		return false;

@@ -51,9 +51,8 @@ void kafka_time_search_answer(struct kafka_time_search *search, const struct wir
 	const struct wire_interval *interval = &reply->interval;
 
 	search->end = qr_earlier(search->end, reply->end);
-	search->from =
-		qr_later(search->from, interval->is_present ? interval->first : reply->start);
-	search->until = interval->is_present ? qr_earlier(interval->end, search->end) : UINT64_MAX;
+	search->from = qr_later(search->from, interval->first);
+	search->until = qr_earlier(interval->end, search->end);
 	search->skipped_end_ms = qr_later(search->skipped_end_ms, interval->skipped_end_ms);
 	if (search->from >= qr_earlier(search->until, search->end))
 		end_pass(search);

@@ -13,9 +13,9 @@ struct kafka_time_search {
 	bool is_done;
 	int64_t offset; /* the result so far; -1 in both: none */
 	int64_t time_ms;
-	qr_offset from;	 /* the offsets to read; none: ask the leader */
-	qr_offset until; /* UINT64_MAX: all that are visible */
-	qr_offset end;	 /* of the log when the search began */
+	qr_offset from; /* the offsets to read; none: ask the leader */
+	qr_offset until;
+	qr_offset end; /* of the log when the search began */
 
 	bool undecided; /* such records count too; the caller sets it */
 	bool wants_max;
@@ -27,6 +27,7 @@ struct kafka_time_search {
 /** @param time_ms  not negative, or KAFKA_MAX_TIMESTAMP. */
 struct kafka_time_search kafka_time_search_begin(int64_t time_ms);
 struct wire_search kafka_time_search_question(const struct kafka_time_search *search);
+/** The reply must have an interval. */
 void kafka_time_search_answer(struct kafka_time_search *search,
 			      const struct wire_tail_reply *reply);
 /** True if a record would improve the result. */

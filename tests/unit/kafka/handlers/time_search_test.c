@@ -13,7 +13,6 @@ static struct {
 	bool is_aborted[RECORDS];
 	qr_offset start;
 	qr_offset indexed_from;
-	uint64_t old_percent; /* of the answers come from release 0.3.0 */
 } model;
 
 static struct wire_tail_reply answer(struct wire_search question)
@@ -21,8 +20,6 @@ static struct wire_tail_reply answer(struct wire_search question)
 	struct wire_tail_reply reply = {.start = model.start, .end = RECORDS};
 	struct wire_interval *found = &reply.interval;
 
-	if (qr_prng_below(&prng, 100) < model.old_percent)
-		return reply;
 	*found = (struct wire_interval){true, qr_later(question.from, model.start), RECORDS, 0};
 	for (; found->first < RECORDS; found->first = found->end) {
 		uint64_t end_ms = 0;
@@ -84,7 +81,6 @@ static void searches_match_the_model(void **state)
 		qr_prng_init(&prng, seed);
 		model.start = qr_prng_below(&prng, RECORDS + 1);
 		model.indexed_from = qr_prng_below(&prng, RECORDS);
-		model.old_percent = seed % 7 == 0 ? 40 : 0;
 		for (unsigned at = 0; at < RECORDS; at++) {
 			model.time_ms[at] = (int64_t)qr_prng_below(&prng, range);
 			model.is_aborted[at] = qr_prng_below(&prng, 10) < seed % 11;
