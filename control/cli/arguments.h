@@ -1,14 +1,13 @@
 /*
- * What the line of a command can say. All commands share one structure, so that a word or an option
- * means the same wherever it is taken; which of them a command takes stands in its struct ctl_verb.
+ * What the line of a command has said. struct ctl_arguments holds what many commands take, so that
+ * such a word or option means the same everywhere. A command, or a family of commands, keeps the
+ * rest in a struct own_arguments that it defines itself.
  */
 #ifndef CTL_CLI_ARGUMENTS_H
 #define CTL_CLI_ARGUMENTS_H
 
 #include "control/cli/options.h"
 #include "control/shared/base/change.h"
-#include "control/shared/cluster/consumer_groups.h"
-#include "control/shared/records/choices.h"
 
 #include <jansson.h>
 
@@ -22,102 +21,41 @@ struct ctl_log_name {
 
 #define CTL_DIRECTORIES_MAX (DP_CONFIG_NODES_MAX + 1)
 
-/** Of `quorate recover`. */
-struct ctl_recover_choices {
-	const char *archive;
-	const char *key;
-	const char *timeline;
-	const char *cut;
-	uint64_t at_ns; /* 0: the newest time */
-	qr_nodes survivors;
-	bool is_incomplete;
-	bool is_trial;
-	bool accepts_damage;
-};
-
 struct ctl_verb;
+struct own_arguments;
 
 struct ctl_arguments {
 	struct ctl_options *options;
+	const struct ctl_verb *does;
 	const char *verb;	 /* the command's last word */
 	char **words;		 /* of a line that the command reads by itself; ends with NULL */
 	struct ctl_log_name log; /* NULL: all */
 	qr_node node;		 /* 0: none, or all */
-	qr_node peer;
-	const char *name; /* of whatever the command is about */
-	const struct ctl_verb *does;
+	const char *name;	 /* of whatever the command is about */
+	const char *instance;	 /* of the service `name`; NULL: all */
 	const char *file;
-	const char *secret_file;
-	const char *provider;
-	const char *subject;
-	const char *right;
-	const char *host;
-	const char *control;
-	const char *link;
-	const char *advertise;
-	const char *advertise_control;
-	const char *address;
-	const char *device;
-	const char *bond;
-	const char *rack;
-	const char *code; /* of an invitation */
-	const char *data;
 	const char *run_dir;
-	const char *secrets;  /* a directory */
-	const char *instance; /* of the service `name`; NULL: all */
-	const char *method;
-	const char *path;
 	char **command; /* to run; ends with NULL. NULL: none */
-	const char *directories[CTL_DIRECTORIES_MAX];
-	size_t directory_count;
-	json_t *body;	     /* of a request; NULL: nothing was said */
-	json_t *query;	     /* its parameters, likewise */
-	uint64_t number;     /* of an operation, or of a port */
-	uint64_t from;	     /* offset; UINT64_MAX: none was given */
-	uint64_t count;	     /* of records; UINT64_MAX: no bound */
-	uint64_t window;     /* records unanswered; 0: as many as fit */
-	uint64_t rate;	     /* bytes a second; 0: no bound */
-	qr_ns retry;	     /* how long an outage may last; 0: as --timeout says */
-	qr_ns life;	     /* of an invitation or a lease; 0: the default */
-	qr_ns max_open;	     /* how long a transaction may stay open; 0: the default */
-	const char *verdict; /* to force on a transaction: "commit" or "abort"; or NULL */
-	bool from_end;	     /* the newest record, and not the first one */
-	bool no_iommu;
-	bool encrypts;
-	bool follow;
-	bool offsets;
-	bool null;
-	bool raw;
-	bool acks;
-	bool running;
-	bool start;
+	json_t *body;	/* of a request; NULL: nothing was said */
+	json_t *query;	/* its parameters, likewise */
+	qr_ns retry;	/* how long an outage may last; 0: as --timeout says */
 	bool dry_run;
 	bool yes;
-	bool force;
-	bool is_unchecked;
 	bool no_wait;
-	bool no_secret;
-	bool no_rebalance;
-	bool drops;
-	bool keeps;
 	bool local;
 	bool once;
-	bool is_fresh;
-	bool is_temporary;
-	bool is_open;
-	bool shows_head;
-	bool shows_steps;
-	bool tests_network;
-	bool renews; /* a password, a secret or a key */
-	struct ctl_append_choices appending;
-	struct ctl_read_choices reading;
-	struct ctl_recover_choices recovering;
-	struct ctl_groups_target reset;
-	struct ctl_change change; /* but for its partition */
+	struct own_arguments *own; /* lies directly behind this struct */
 };
 
 /** Where an item of a command keeps its value. */
 #define CTL_AT(field) offsetof(struct ctl_arguments, field)
+#define CTL_AT_OWN(field) (sizeof(struct ctl_arguments) + offsetof(struct own_arguments, field))
+/** In a struct ctl_verb: the command has a struct own_arguments, with these defaults. */
+#define CTL_OWNS(...)                                                                              \
+	.own_bytes = sizeof(struct own_arguments), .defaults = &(const struct own_arguments)       \
+	{                                                                                          \
+		__VA_ARGS__                                                                        \
+	}
 
 /* ---- what several commands take ---- */
 

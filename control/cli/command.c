@@ -184,42 +184,60 @@ static void load_names(void *context)
 	ctl_api_close(options.daemons);
 }
 
+static struct ctl_arguments *create_arguments(const struct ctl_command *command, char **words,
+					      struct ctl_options *options)
+{
+	const struct ctl_verb *verb = command->does;
+	struct ctl_arguments *arguments = ctl_heap_take(1, sizeof(*arguments) + verb->own_bytes);
+
+	*arguments = (struct ctl_arguments){
+		.options = options,
+		.does = verb,
+		.verb = command->verb != NULL ? command->verb : command->noun,
+		.words = words,
+		.log.partition = CTL_PARTITION_UNSET,
+	};
+	if (verb->defaults != NULL)
+		arguments->own = memcpy(arguments + 1, verb->defaults, verb->own_bytes);
+	return arguments;
+}
+
+static void free_arguments(struct ctl_arguments *arguments)
+{
+	json_decref(arguments->body);
+	json_decref(arguments->query);
+	free(arguments);
+}
+
 enum ctl_exit ctl_command_run(const struct ctl_command *command, int argc, char **argv,
 			      struct ctl_options *options)
 {
 	const struct ctl_verb *verb = command->does;
-	struct ctl_arguments arguments = {
-		.options = options,
-		.verb = command->verb != NULL ? command->verb : command->noun,
-		.words = argv + 1,
-		.does = verb,
-		.log.partition = CTL_PARTITION_UNSET,
-		.from = UINT64_MAX,
-		.count = UINT64_MAX,
-	};
+	struct ctl_arguments *arguments;
 	struct ctl_usage usage = ctl_command_usage(verb);
 	char alias[QR_NAME_MAX + 1];
 	enum ctl_exit result;
 
+	arguments = create_arguments(command, argv + 1, options);
 	if (verb->doc != NULL)
-		ctl_usage_read(&usage, argc, argv, &arguments, options);
+		ctl_usage_read(&usage, argc, argv, arguments, options);
 	if (options->csv && !verb->lists) {
 		ctl_complain(
 			"'%s' prints no list, so it has no CSV output: use '-o table' or '-o json'",
 			argv[0]);
+		free_arguments(arguments);
 		return CTL_EXIT_USAGE;
 	}
 	if (options->json && verb->has_no_json) /* Scripts may give the option to every command. */
 		ctl_complain("'%s' has no JSON output, so it prints text", argv[0]);
-	if (verb->is_live && !arguments.once && !options->json && !options->csv)
+	if (verb->is_live && !arguments->once && !options->json && !options->csv)
 		options->watch = options->watch || ctl_terminal_is(stdout);
-	options->destroys = !arguments.dry_run &&
+	options->destroys = !arguments->dry_run &&
 			    (verb->action != NULL ? verb->action->destroys : verb->destroys);
-	arguments.log.log = ctl_names_enter(arguments.log.log, alias);
+	arguments->log.log = ctl_names_enter(arguments->log.log, alias);
 	ctl_names_set_loader(load_names, options);
-	result = repeat(verb, &arguments);
+	result = repeat(verb, arguments);
 	ctl_names_set_loader(NULL, NULL);
-	json_decref(arguments.body);
-	json_decref(arguments.query);
+	free_arguments(arguments);
 	return result;
 }

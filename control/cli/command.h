@@ -28,6 +28,8 @@ struct ctl_verb {
 	const struct ctl_usage_item *items[CTL_USAGE_PARTS];		/* as in ctl_usage, */
 	void (*check)(void *arguments, const struct argp_state *state); /* and likewise */
 	enum ctl_exit (*run)(struct ctl_arguments *arguments);		/* NULL: ctl_request_run */
+	size_t own_bytes;						/* see CTL_OWNS */
+	const struct own_arguments *defaults;
 	const struct ctl_thing_kind *kind; /* that `run` works on; or NULL */
 	bool lists;			   /* what it prints is rows, and can be CSV */
 	bool has_no_json;		   /* it prints only text, and warns of -o json */

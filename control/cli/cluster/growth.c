@@ -88,9 +88,9 @@ static char *exposed_text(const char *before, const struct dp_node_config *node,
 
 	if (qr_ip_is_loopback(node->host_ip))
 		ctl_own_set(&text, section, "loopback", qr_ip_print(node->host_ip, ip));
-	if (arguments->device != NULL) { /* An interface's name has no colon. */
+	if (arguments->own->device != NULL) { /* An interface's name has no colon. */
 		ctl_own_set(&text, "cluster", "profile",
-			    strchr(arguments->device, ':') != NULL ? "bare-metal" : "lab");
+			    strchr(arguments->own->device, ':') != NULL ? "bare-metal" : "lab");
 	}
 	ctl_own_apply(&text, node->node, arguments);
 	free(section);
@@ -153,14 +153,14 @@ static enum ctl_exit expose(struct ctl_arguments *arguments)
 	result = CTL_EXIT_FAILED;
 	if (dp_config_read(config->source, &before, &problem) != QR_OK) {
 		ctl_complain("%s", problem.text);
-	} else if (ctl_units_parse_address(arguments->host, &host) && can_expose(config, &host) &&
-		   is_alone(arguments->options)) {
+	} else if (ctl_units_parse_address(arguments->own->host, &host) &&
+		   can_expose(config, &host) && is_alone(arguments->options)) {
 		after = exposed_text(before, &config->nodes[0], arguments);
 		result = switch_to(config, before, after) ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 	}
 	if (result == CTL_EXIT_OK) {
 		printf("node %u is at %s: 'quorate node invite' lets another machine join\n",
-		       config->nodes[0].node, arguments->host);
+		       config->nodes[0].node, arguments->own->host);
 	}
 	free(after);
 	free(before);
@@ -170,21 +170,22 @@ static enum ctl_exit expose(struct ctl_arguments *arguments)
 
 static const struct ctl_usage_item expose_items[] = {
 	{NULL, 0, "ADDRESS[:PORT]", "give the address at which other machines reach this one",
-	 CTL_AT(host), ctl_own_read_host},
+	 CTL_AT_OWN(host), ctl_own_read_host},
 	{0}};
 
 const struct ctl_verb ctl_node_expose = {.doc = expose_doc,
 					 .items = {expose_items, ctl_own_items},
 					 .check = ctl_own_check,
 					 .run = expose,
-					 .has_no_json = true};
+					 .has_no_json = true,
+					 CTL_OWNS()};
 
 /* ---- invite ---- */
 
 static void print_invitation(const struct ctl_arguments *arguments, const struct dp_config *config,
 			     const char *seed, const struct seal_key *key)
 {
-	qr_ns life = arguments->life != 0 ? arguments->life : LIFE;
+	qr_ns life = arguments->own->life != 0 ? arguments->own->life : LIFE;
 	uint64_t expiry_s = ctl_clock_wall_ms() / 1000 + (life + QR_SECOND - 1) / QR_SECOND;
 	struct ctl_invitation invitation = ctl_invitation_issue(key, expiry_s);
 	char *code = ctl_invitation_print(&invitation);
@@ -252,11 +253,12 @@ static enum ctl_exit invite(struct ctl_arguments *arguments)
 }
 
 static const struct ctl_usage_item invite_items[] = {
-	{"life", 0, "TIME", "how long the code is valid, up to a day (15 minutes)", CTL_AT(life),
-	 ctl_options_time},
+	{"life", 0, "TIME", "how long the code is valid, up to a day (15 minutes)",
+	 CTL_AT_OWN(life), ctl_options_time},
 	{0}};
 
-const struct ctl_verb ctl_node_invite = {.doc = invite_doc, .items = {invite_items}, .run = invite};
+const struct ctl_verb ctl_node_invite = {
+	.doc = invite_doc, .items = {invite_items}, .run = invite, CTL_OWNS()};
 
 /* ---- rebalance ---- */
 

@@ -16,6 +16,10 @@
 
 #define TIMEOUT 2000000000ull
 
+struct own_arguments {
+	qr_node peer;
+};
+
 static const char list_doc[] = "List the links of the nodes of this machine."
 			       "\v"
 			       "Example:\n"
@@ -76,8 +80,8 @@ static enum ctl_exit set(struct ctl_arguments *arguments)
 
 	if (result != CTL_EXIT_OK)
 		return result;
-	command =
-		ctl_heap_print("link %s %u %u", arguments->verb, arguments->node, arguments->peer);
+	command = ctl_heap_print("link %s %u %u", arguments->verb, arguments->node,
+				 arguments->own->peer);
 	answer = ctl_admin_exchange(nodes.all[0].socket, command,
 				    ctl_options_timeout(arguments->options, TIMEOUT));
 	if (answer != NULL)
@@ -86,9 +90,9 @@ static enum ctl_exit set(struct ctl_arguments *arguments)
 		ctl_complain("node %u: %s", arguments->node, error);
 	} else if (arguments->options->json) {
 		printf("{\"node\": %u, \"peer\": %u, \"up\": %s}\n", arguments->node,
-		       arguments->peer, strcmp(arguments->verb, "up") == 0 ? "true" : "false");
+		       arguments->own->peer, strcmp(arguments->verb, "up") == 0 ? "true" : "false");
 	} else {
-		printf("node %u: link to %u %s\n", arguments->node, arguments->peer,
+		printf("node %u: link to %u %s\n", arguments->node, arguments->own->peer,
 		       arguments->verb);
 	}
 	free(answer);
@@ -101,9 +105,9 @@ static void check(void *context, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = context;
 
-	if (arguments->node == 0 || arguments->peer == 0)
+	if (arguments->node == 0 || arguments->own->peer == 0)
 		ctl_usage_refuse(state, "which link? use --node N and --peer M");
-	if (arguments->node == arguments->peer)
+	if (arguments->node == arguments->own->peer)
 		ctl_usage_refuse(state, "a node has no link to itself");
 }
 
@@ -111,13 +115,19 @@ static const struct ctl_usage_item list_items[] = {
 	{"node", 0, "NODE", "only of this node", CTL_AT(node), ctl_usage_node}, {0}};
 static const struct ctl_usage_item items[] = {
 	{"node", 0, "NODE", "the node whose link it is", CTL_AT(node), ctl_usage_node},
-	{"peer", 0, "NODE", "the node at the other end", CTL_AT(peer), ctl_usage_node},
+	{"peer", 0, "NODE", "the node at the other end", CTL_AT_OWN(peer), ctl_usage_node},
 	{0},
 };
 
-const struct ctl_verb ctl_link_list = {
-	.doc = list_doc, .items = {list_items, ctl_takes_run_dir}, .run = list, .lists = true};
+const struct ctl_verb ctl_link_list = {.doc = list_doc,
+				       .items = {list_items, ctl_takes_run_dir},
+				       .run = list,
+				       .lists = true,
+				       CTL_OWNS()};
 const struct ctl_verb ctl_link_up = {
-	.doc = up_doc, .items = {items, ctl_takes_run_dir}, .check = check, .run = set};
-const struct ctl_verb ctl_link_down = {
-	.doc = down_doc, .items = {items, ctl_takes_run_dir}, .check = check, .run = set};
+	.doc = up_doc, .items = {items, ctl_takes_run_dir}, .check = check, .run = set, CTL_OWNS()};
+const struct ctl_verb ctl_link_down = {.doc = down_doc,
+				       .items = {items, ctl_takes_run_dir},
+				       .check = check,
+				       .run = set,
+				       CTL_OWNS()};

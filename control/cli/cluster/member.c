@@ -119,7 +119,7 @@ static enum ctl_exit list(struct ctl_arguments *arguments)
 
 static enum ctl_exit change(struct ctl_arguments *arguments)
 {
-	struct ctl_change *wanted = &arguments->change;
+	struct ctl_change *wanted = &arguments->own->change;
 	enum ctl_exit result = find(arguments);
 
 	while (strcmp(ctl_change_verbs[wanted->verb], arguments->verb) != 0)
@@ -180,13 +180,14 @@ static void check(void *context, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = context;
 
-	if (arguments->change.old != 0 && qr_nodes_count(arguments->change.nodes) != 1)
+	if (arguments->own->change.old != 0 && qr_nodes_count(arguments->own->change.nodes) != 1)
 		ctl_usage_refuse(state, TWO);
-	if (arguments->change.nodes == 0) {
+	if (arguments->own->change.nodes == 0) {
 		ctl_usage_refuse(state, "which node? 'quorate member list %s' lists them",
 				 arguments->log.log);
 	}
-	if (arguments->change.force != 0 && !ctl_member_plan_is_forced(&arguments->change)) {
+	if (arguments->own->change.force != 0 &&
+	    !ctl_member_plan_is_forced(&arguments->own->change)) {
 		ctl_usage_refuse(state, "--force takes the number of the node that is added or "
 					"removed; with several, give it for each of them");
 	}
@@ -196,28 +197,28 @@ static const struct ctl_usage_item force[] = {
 	{"force", 0, "NODE",
 	 "make the change without a quorum, or with a node that does not answer or lacks room: "
 	 "NODE is the one added or removed; can be repeated",
-	 CTL_AT(change.force), read_forced},
+	 CTL_AT_OWN(change.force), read_forced},
 	{0},
 };
 static const struct ctl_usage_item kept_up[] = {
 	{"kept-up", 0, "TIME",
 	 "how long it has to keep up before it votes, such as 10 or 500ms; default 3",
-	 CTL_AT(change.kept_up_ms), read_kept_up},
+	 CTL_AT_OWN(change.kept_up_ms), read_kept_up},
 	{0},
 };
 static const struct ctl_usage_item nodes[] = {
-	{NULL, 0, "NODE...", NULL, CTL_AT(change), read_nodes}, {0}};
+	{NULL, 0, "NODE...", NULL, CTL_AT_OWN(change), read_nodes}, {0}};
 static const struct ctl_usage_item any_log[] = {
 	{NULL, 0, "[LOG[/PARTITION]]", NULL, CTL_AT(log), ctl_read_log}, {0}};
 static const struct ctl_usage_item learner[] = {
-	{"learner", 0, NULL, "it stays a learner", CTL_AT(change.learner), NULL}, {0}};
+	{"learner", 0, NULL, "it stays a learner", CTL_AT_OWN(change.learner), NULL}, {0}};
 static const struct ctl_usage_item old_and_new[] = {
-	{NULL, 0, "OLD-NODE", TWO, CTL_AT(change), read_old},
-	{NULL, 0, "NEW-NODE", NULL, CTL_AT(change), read_nodes},
+	{NULL, 0, "OLD-NODE", TWO, CTL_AT_OWN(change), read_old},
+	{NULL, 0, "NEW-NODE", NULL, CTL_AT_OWN(change), read_nodes},
 	{0},
 };
 static const struct ctl_usage_item leader[] = {
-	{NULL, 0, "[NODE]", NULL, CTL_AT(change.leader), ctl_usage_node}, {0}};
+	{NULL, 0, "[NODE]", NULL, CTL_AT_OWN(change.leader), ctl_usage_node}, {0}};
 
 #define CHANGE                                                                                     \
 	ctl_takes_partition, ctl_takes_log, ctl_takes_dry_run, ctl_takes_yes, ctl_takes_no_wait
@@ -230,18 +231,24 @@ const struct ctl_verb ctl_member_list = {.doc = list_doc,
 const struct ctl_verb ctl_member_add = {.doc = add_doc,
 					.items = {CHANGE, nodes, force, kept_up, learner},
 					.check = check,
-					.run = change};
-const struct ctl_verb ctl_member_promote = {
-	.doc = promote_doc, .items = {CHANGE, nodes, force}, .check = check, .run = change};
+					.run = change,
+					CTL_OWNS()};
+const struct ctl_verb ctl_member_promote = {.doc = promote_doc,
+					    .items = {CHANGE, nodes, force},
+					    .check = check,
+					    .run = change,
+					    CTL_OWNS()};
 const struct ctl_verb ctl_member_remove = {.doc = remove_doc,
 					   .items = {CHANGE, nodes, force},
 					   .check = check,
 					   .run = change,
-					   .destroys = true};
+					   .destroys = true,
+					   CTL_OWNS()};
 const struct ctl_verb ctl_member_replace = {.doc = replace_doc,
 					    .items = {CHANGE, old_and_new, force, kept_up},
 					    .check = check,
 					    .run = change,
-					    .destroys = true};
+					    .destroys = true,
+					    CTL_OWNS()};
 const struct ctl_verb ctl_member_transfer = {
-	.doc = transfer_doc, .items = {CHANGE, leader}, .run = change};
+	.doc = transfer_doc, .items = {CHANGE, leader}, .run = change, CTL_OWNS()};

@@ -7,6 +7,10 @@
 #include "control/cli/arguments.h"
 #include "control/shared/cluster/cluster.h"
 
+struct own_arguments {
+	struct ctl_change change; /* but for its partition */
+};
+
 /** List the members, once the cluster was discovered. What went wrong has been told when not OK. */
 enum ctl_exit ctl_member_show(const struct ctl_arguments *arguments, struct ctl_cluster *cluster);
 /** Change them, or who leads. */

@@ -484,7 +484,7 @@ enum ctl_exit ctl_member_run_change(const struct ctl_arguments *arguments,
 		.arguments = arguments,
 		.cluster = cluster,
 		.order = {.log = arguments->log.log,
-			  .change = arguments->change,
+			  .change = arguments->own->change,
 			  .timeout = ctl_options_timeout(arguments->options, TIMEOUT),
 			  .no_wait = arguments->no_wait},
 	};

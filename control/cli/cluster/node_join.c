@@ -162,7 +162,7 @@ static bool choose_host(struct joining *joining, const json_t *nodes)
 
 static json_t *addresses_of(const struct joining *joining)
 {
-	const char *address = joining->arguments->address;
+	const char *address = joining->arguments->own->address;
 	json_t *link = address != NULL ? json_stringn(address, strcspn(address, "/")) : NULL;
 
 	return json_pack("{s:s, s:o*}", "host", joining->host, "link", link);
@@ -213,14 +213,14 @@ static enum ctl_exit update_file(struct joining *joining, const char *text, bool
 {
 	char *section = ctl_heap_print("node %u", joining->node);
 	char *data = joining->is_packaged ? ctl_heap_print("/var/lib/quorate/%u", joining->node)
-					  : realpath(joining->arguments->data, NULL);
+					  : realpath(joining->arguments->own->data, NULL);
 	char *edited = ctl_heap_print("%s", text);
 	/* A first join has used its code, and keeps even a faulty file for the next to correct. */
-	bool checks = !is_first &&
-		      (joining->arguments->device != NULL || joining->arguments->address != NULL);
+	bool checks = !is_first && (joining->arguments->own->device != NULL ||
+				    joining->arguments->own->address != NULL);
 	bool written;
 
-	joining->arguments->host = joining->host;
+	joining->arguments->own->host = joining->host;
 	ctl_own_set(&edited, section, "data", data);
 	ctl_own_apply(&edited, joining->node, joining->arguments);
 	ctl_inherit(&edited, text, joining->node);
@@ -303,7 +303,7 @@ static enum ctl_exit fetch(struct joining *joining)
 /* Every secured node has a key file, so the check also protects a node that ran here before. */
 static bool can_take_key(const struct joining *joining)
 {
-	const char *directory = joining->arguments->data;
+	const char *directory = joining->arguments->own->data;
 
 	if (access(joining->key_file, F_OK) == 0) {
 		ctl_complain(
@@ -330,7 +330,7 @@ static enum ctl_exit unpack(struct joining *joining, const char *text)
 	struct dp_keys_problem problem = {
 		.text = "the answer is not from the cluster that issued the code"};
 	struct seal_keyring ring;
-	char *path = ctl_heap_print("%s/" JOIN_KEY, joining->arguments->data);
+	char *path = ctl_heap_print("%s/" JOIN_KEY, joining->arguments->own->data);
 	uint32_t line;
 	bool is_stored =
 		config != NULL &&
@@ -351,7 +351,7 @@ static enum ctl_exit unpack(struct joining *joining, const char *text)
 static bool sign(const struct joining *joining, const struct ctl_invitation *invitation,
 		 json_t *body, struct seal_secret *ret_private)
 {
-	char *path = ctl_heap_print("%s/" JOIN_SECRET, joining->arguments->data);
+	char *path = ctl_heap_print("%s/" JOIN_SECRET, joining->arguments->own->data);
 	struct dp_keys_problem problem;
 	struct seal_keyring ring;
 	enum qr_error error = dp_keys_create(path, &ring, &problem);
@@ -393,13 +393,14 @@ static enum ctl_exit redeem(struct joining *joining)
 
 	if (error != QR_OK)
 		ctl_complain("%s", seal_start_problem(error));
-	if (error != QR_OK || !can_take_key(joining) || !take_code(arguments->code, &invitation) ||
+	if (error != QR_OK || !can_take_key(joining) ||
+	    !take_code(arguments->own->code, &invitation) ||
 	    (joining->host == NULL && !choose_host(joining, NULL)))
 		return CTL_EXIT_FAILED;
 	request.body = body = addresses_of(joining);
-	if (arguments->rack != NULL)
-		ctl_json_set(body, "rack", json_string(arguments->rack));
-	ctl_json_set(body, "rebalance", json_boolean(!arguments->no_rebalance));
+	if (arguments->own->rack != NULL)
+		ctl_json_set(body, "rack", json_string(arguments->own->rack));
+	ctl_json_set(body, "rebalance", json_boolean(!arguments->own->no_rebalance));
 	arguments->options->is_anonymous = true;
 	if (sign(joining, &invitation, body, &private_key)) {
 		request.key = ctl_json_word(body, "public_key");
@@ -495,12 +496,12 @@ static enum ctl_exit join(struct joining *joining)
 	char *text = read_file(joining);
 	enum ctl_exit result = CTL_EXIT_OK;
 
-	if (!has_usable_device(arguments->device)) {
+	if (!has_usable_device(arguments->own->device)) {
 		result = CTL_EXIT_FAILED;
 	} else if (joining->node == 0) {
-		result = arguments->code != NULL ? redeem(joining) : fetch(joining);
+		result = arguments->own->code != NULL ? redeem(joining) : fetch(joining);
 	} else {
-		if (arguments->code != NULL) {
+		if (arguments->own->code != NULL) {
 			ctl_complain("%s says that this machine has joined already, so the code is "
 				     "not used",
 				     joining->file);
@@ -512,7 +513,7 @@ static enum ctl_exit join(struct joining *joining)
 		return result;
 	if (!finish(joining))
 		return CTL_EXIT_FAILED;
-	if (arguments->start)
+	if (arguments->own->start)
 		return ctl_launch_node(joining->file, joining->node);
 	if (joining->is_packaged) {
 		if (!ctl_own_restart_units(joining->node)) {
@@ -544,30 +545,31 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	struct joining joining = {
 		.arguments = arguments,
 		.directory = -1,
-		.is_packaged = arguments->code != NULL && arguments->data == NULL &&
-			       !arguments->start && ctl_own_has_units(),
+		.is_packaged = arguments->own->code != NULL && arguments->own->data == NULL &&
+			       !arguments->own->start && ctl_own_has_units(),
 	};
 	char *daemons = places_of_seed(arguments->name);
 	enum ctl_exit result;
 
-	if (arguments->data == NULL)
-		arguments->data = joining.is_packaged ? "/etc/quorate" : "quorate-data";
-	if (mkdir(arguments->data, 0700) == 0 || errno == EEXIST)
-		joining.directory = open(arguments->data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (arguments->own->data == NULL)
+		arguments->own->data = joining.is_packaged ? "/etc/quorate" : "quorate-data";
+	if (mkdir(arguments->own->data, 0700) == 0 || errno == EEXIST)
+		joining.directory = open(arguments->own->data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (joining.directory < 0) {
-		ctl_complain("%s cannot be created: %s", arguments->data, strerrordesc_np(errno));
+		ctl_complain("%s cannot be created: %s", arguments->own->data,
+			     strerrordesc_np(errno));
 		free(daemons);
 		return CTL_EXIT_FAILED;
 	}
 	arguments->options->api = daemons;
-	if (arguments->host != NULL)
-		joining.host = ctl_heap_print("%s", arguments->host);
-	joining.file = ctl_heap_print("%s/quorate.ini", arguments->data);
-	joining.key_file = ctl_heap_print("%s/cluster.key", arguments->data);
+	if (arguments->own->host != NULL)
+		joining.host = ctl_heap_print("%s", arguments->own->host);
+	joining.file = ctl_heap_print("%s/quorate.ini", arguments->own->data);
+	joining.key_file = ctl_heap_print("%s/cluster.key", arguments->own->data);
 	if (access(joining.key_file, F_OK) == 0)
 		arguments->options->key_file = joining.key_file;
-	result = arguments->code == NULL || has_usable_host(&joining) ? join(&joining)
-								      : CTL_EXIT_FAILED;
+	result = arguments->own->code == NULL || has_usable_host(&joining) ? join(&joining)
+									   : CTL_EXIT_FAILED;
 	arguments->options->api = arguments->options->key_file = NULL;
 	(void)close(joining.directory);
 	free(joining.key_file);
@@ -590,22 +592,22 @@ static const struct ctl_usage_item items[] = {
 	{NULL, 0, "HOST:PORT", "which cluster? give the address of one of its nodes", CTL_AT(name),
 	 NULL},
 	{"code", 0, "CODE", "from 'quorate node invite'; '-' reads it from standard input",
-	 CTL_AT(code), read_code},
+	 CTL_AT_OWN(code), read_code},
 	{"no-rebalance", 0, NULL,
 	 "with a code: move no replicas to this node; the autopilot still does",
-	 CTL_AT(no_rebalance), NULL},
+	 CTL_AT_OWN(no_rebalance), NULL},
 	{"host", 0, "ADDRESS:PORT",
 	 "where clients and nodes find this one; otherwise the address that leads to the cluster",
-	 CTL_AT(host), ctl_own_read_host},
+	 CTL_AT_OWN(host), ctl_own_read_host},
 	{"advertise", 0, "ADDRESS:PORT", "where clients outside a NAT find this node",
-	 CTL_AT(advertise), ctl_own_read_endpoint},
+	 CTL_AT_OWN(advertise), ctl_own_read_endpoint},
 	{"advertise-control", 0, "ADDRESS:PORT",
-	 "where they find its control daemon (the advertised port + 80)", CTL_AT(advertise_control),
-	 ctl_own_read_endpoint},
+	 "where they find its control daemon (the advertised port + 80)",
+	 CTL_AT_OWN(advertise_control), ctl_own_read_endpoint},
 	{"data", 0, "DIRECTORY", "of the node (./quorate-data); its daemon uses DIRECTORY-control",
-	 CTL_AT(data), NULL},
-	{"start", 0, NULL, "start quorated here, with a control daemon beside it", CTL_AT(start),
-	 NULL},
+	 CTL_AT_OWN(data), NULL},
+	{"start", 0, NULL, "start quorated here, with a control daemon beside it",
+	 CTL_AT_OWN(start), NULL},
 	{0},
 };
 
@@ -613,4 +615,5 @@ const struct ctl_verb ctl_node_join = {.doc = doc,
 				       .items = {items, ctl_own_items},
 				       .check = ctl_own_check,
 				       .run = run,
-				       .has_no_json = true};
+				       .has_no_json = true,
+				       CTL_OWNS()};

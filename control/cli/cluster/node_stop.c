@@ -13,6 +13,10 @@
 #define DAEMON_TIMEOUT_NS 15000000000u
 #define REMINDER_LOOKS 20 /* while it waits, it repeats the reasons after so many looks */
 
+struct own_arguments {
+	bool waits;
+};
+
 static const char doc[] =
 	"Say whether a node can stop now without stopping a partition, and why not."
 	"\v"
@@ -22,7 +26,7 @@ static const char doc[] =
 	"  quorate node can-stop 3 --wait && ssh node3 reboot";
 
 static const struct ctl_usage_item items[] = {
-	{"wait", 0, NULL, "wait until it can, unless it never will", CTL_AT(follow), NULL},
+	{"wait", 0, NULL, "wait until it can, unless it never will", CTL_AT_OWN(waits), NULL},
 	{"max-wait", 0, "TIME", "like --wait, but for at most this long", CTL_AT(retry),
 	 ctl_options_time},
 	{0},
@@ -71,7 +75,7 @@ static void print_reasons(const json_t *answer, qr_node node, FILE *stream)
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
-	qr_ns until_ns = arguments->follow && arguments->retry == 0
+	qr_ns until_ns = arguments->own->waits && arguments->retry == 0
 				 ? UINT64_MAX
 				 : ctl_clock_now() + arguments->retry;
 	json_t *answer = NULL;
@@ -106,4 +110,5 @@ const struct ctl_verb ctl_node_can_stop = {.doc = doc,
 					   .object = ctl_takes_node,
 					   .items = {items},
 					   .run = run,
-					   .action = &ctl_action_can_stop_node};
+					   .action = &ctl_action_can_stop_node,
+					   CTL_OWNS()};

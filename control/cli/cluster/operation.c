@@ -13,6 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+struct own_arguments {
+	bool running;
+};
+
 static const char list_doc[] =
 	"List operations, which are changes that take a while, such as drains and changes of "
 	"members: those that run, and those that ended recently.\v"
@@ -59,7 +63,7 @@ static enum ctl_exit list(struct ctl_arguments *arguments)
 	json_t *operation;
 	json_t *answer;
 	enum ctl_exit result = ctl_api_call(arguments->options, NULL, &answer, "/v1/operations%s",
-					    arguments->running ? "?state=running" : "");
+					    arguments->own->running ? "?state=running" : "");
 	json_t *operations = json_incref(json_object_get(answer, "operations"));
 	size_t i;
 
@@ -84,10 +88,14 @@ static enum ctl_exit list(struct ctl_arguments *arguments)
 }
 
 static const struct ctl_usage_item list_items[] = {
-	{"running", 0, NULL, "only those that run", CTL_AT(running), NULL}, {0}};
+	{"running", 0, NULL, "only those that run", CTL_AT_OWN(running), NULL}, {0}};
 
-const struct ctl_verb ctl_operation_list = {
-	.doc = list_doc, .items = {list_items}, .run = list, .lists = true, .watches = true};
+const struct ctl_verb ctl_operation_list = {.doc = list_doc,
+					    .items = {list_items},
+					    .run = list,
+					    .lists = true,
+					    .watches = true,
+					    CTL_OWNS()};
 
 /* ---- one of them ---- */
 

@@ -22,6 +22,10 @@
 #define LOOK_AGAIN 200000000ull
 #define PAGES_MAX 4096 /* of an answer */
 
+struct own_arguments {
+	uint64_t rate; /* bytes a second; 0: no bound */
+};
+
 static const char doc[] =
 	"Read all logs of the nodes of this machine, and repair what is damaged.\n\n"
 	"Every entry that was committed when the pass began is verified. Damaged ones come back "
@@ -64,7 +68,7 @@ static bool ask(struct scrub *scrub, struct ctl_scrub_node *node, const char *ve
 
 static void start(struct scrub *scrub, struct ctl_scrub_node *node)
 {
-	uint64_t rate = scrub->arguments->rate;
+	uint64_t rate = scrub->arguments->own->rate;
 
 	if (ask(scrub, node, "start", rate) && node->joined && (uint64_t)node->rate != rate) {
 		ctl_complain("node %u: a pass was running already; it continues at its own rate",
@@ -214,10 +218,11 @@ static const struct ctl_usage_item items[] = {
 	{"rate", 0, "SIZE",
 	 "the limit in bytes per second for each core of a node, such as 64M; 0, the default: as "
 	 "fast as the disk gives them, one read at a time",
-	 CTL_AT(rate), read_rate},
+	 CTL_AT_OWN(rate), read_rate},
 	{"no-wait", 0, NULL, "start the pass, or show its progress, and return", CTL_AT(no_wait),
 	 NULL},
 	{0},
 };
 
-const struct ctl_verb ctl_scrub = {.doc = doc, .items = {items, ctl_takes_run_dir}, .run = run};
+const struct ctl_verb ctl_scrub = {
+	.doc = doc, .items = {items, ctl_takes_run_dir}, .run = run, CTL_OWNS()};

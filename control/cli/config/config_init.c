@@ -87,7 +87,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 			cluster, WIRE_NAME_MAX);
 		return CTL_EXIT_USAGE;
 	}
-	data = absolute(arguments->data != NULL ? arguments->data : "quorate-data");
+	data = absolute(arguments->own->data != NULL ? arguments->own->data : "quorate-data");
 	text = text_of(cluster, data);
 	if (!ctl_own_is_valid(text, file)) {
 		result = CTL_EXIT_USAGE;
@@ -103,9 +103,9 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 
 static const struct ctl_usage_item items[] = {
 	{"data", 0, "DIRECTORY", "where the nodes keep their logs; default ./quorate-data",
-	 CTL_AT(data), NULL},
+	 CTL_AT_OWN(data), NULL},
 	{0},
 };
 
 const struct ctl_verb ctl_config_init = {
-	.doc = doc, .items = {ctl_takes_file, items}, .run = run, .has_no_json = true};
+	.doc = doc, .items = {ctl_takes_file, items}, .run = run, .has_no_json = true, CTL_OWNS()};

@@ -83,11 +83,11 @@ static void read_setting(void *field, char *text, struct argp_state *state)
 
 const struct ctl_usage_item ctl_own_items[] = {
 	{"device", 0, "NAME", "the node's own network card: its PCI address, or an interface",
-	 CTL_AT(device), NULL},
+	 CTL_AT_OWN(device), NULL},
 	{"bond", 0, "active-backup|lacp", "how the two cards of --device A,B work together",
-	 CTL_AT(bond), NULL},
-	{"address", 0, "IP/BITS", "on that card", CTL_AT(address), NULL},
-	{"rack", 0, "NAME", "its rack or availability zone", CTL_AT(rack), NULL},
+	 CTL_AT_OWN(bond), NULL},
+	{"address", 0, "IP/BITS", "on that card", CTL_AT_OWN(address), NULL},
+	{"rack", 0, "NAME", "its rack or availability zone", CTL_AT_OWN(rack), NULL},
 	{"set", 0, "SECTION.KEY=VALUE",
 	 "another key of this machine's configuration; 'node' is its own section; can be repeated",
 	 CTL_AT(body), read_setting},
@@ -96,7 +96,7 @@ const struct ctl_usage_item ctl_own_items[] = {
 
 void ctl_own_check(void *arguments, const struct argp_state *state)
 {
-	const struct ctl_arguments *given = arguments;
+	const struct own_arguments *given = ((struct ctl_arguments *)arguments)->own;
 	const char *const values[][2] = {{"device", given->device},
 					 {"bond", given->bond},
 					 {"address", given->address},
@@ -165,13 +165,13 @@ void ctl_own_set(char **text, const char *section, const char *key, const char *
 void ctl_own_apply(char **text, qr_node node, const struct ctl_arguments *arguments)
 {
 	const char *const pairs[][2] = {
-		{"rack", arguments->rack},
-		{"address", arguments->address},
-		{"bond", arguments->bond},
-		{"device", arguments->device},
-		{"advertise_control", arguments->advertise_control},
-		{"advertise", arguments->advertise},
-		{"host", arguments->host},
+		{"rack", arguments->own->rack},
+		{"address", arguments->own->address},
+		{"bond", arguments->own->bond},
+		{"device", arguments->own->device},
+		{"advertise_control", arguments->own->advertise_control},
+		{"advertise", arguments->own->advertise},
+		{"host", arguments->own->host},
 	};
 	char *own = ctl_heap_print("node %u", node);
 

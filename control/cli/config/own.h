@@ -9,6 +9,22 @@
 #define CTL_OWN_CONFIG "/etc/quorate/quorate.ini" /* of the units */
 #define CTL_OWN_PORT 7100u			  /* of a node that has its machine to itself */
 
+/** Of `node expose`, `node invite`, `node join` and `config init`. */
+struct own_arguments {
+	const char *host;
+	const char *device;
+	const char *bond;
+	const char *address;
+	const char *rack;
+	const char *advertise;
+	const char *advertise_control;
+	const char *data;
+	const char *code; /* of an invitation */
+	qr_ns life;	  /* of an invitation; 0: the default */
+	bool no_rebalance;
+	bool start;
+};
+
 /** --device, --bond, --address, --rack and --set. */
 extern const struct ctl_usage_item ctl_own_items[];
 /** Reads ADDRESS:PORT, as the file takes it. */

@@ -2,6 +2,7 @@
  * `quorate dev`: a secured cluster on this machine, with control daemons and a Kafka gateway, for
  * as long as the command runs. Its directory is home.c's, and its processes are processes.c's.
  */
+#include "control/cli/dev/dev.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
 #include "control/cli/dev/home.h"
@@ -291,15 +292,15 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 
 static void check_node(const struct ctl_arguments *arguments, const struct argp_state *state)
 {
-	if (arguments->node == 0 || arguments->node > CTL_DEV_NODES || arguments->host == NULL ||
-	    !dp_config_name_is_valid(arguments->host) || arguments->secrets == NULL ||
-	    arguments->secrets[0] != '/') {
+	if (arguments->node == 0 || arguments->node > CTL_DEV_NODES ||
+	    arguments->own->hosts == NULL || !dp_config_name_is_valid(arguments->own->hosts) ||
+	    arguments->own->secrets == NULL || arguments->own->secrets[0] != '/') {
 		ctl_usage_refuse(
 			state,
 			"give all of --node 1, 2 or 3, --hosts NAME and --secrets /DIRECTORY");
 	}
 	/* A node must not forget what it has promised to the others. */
-	if (arguments->is_fresh || arguments->is_temporary || arguments->number != 0)
+	if (arguments->own->is_fresh || arguments->own->is_temporary || arguments->own->port != 0)
 		ctl_usage_refuse(state, "--node conflicts with --fresh, --temporary and --port");
 }
 
@@ -313,51 +314,55 @@ static void check(void *context, const struct argp_state *state)
 		ctl_usage_refuse(state, "this command starts a cluster of its own: name no other");
 	if (options->target.cluster != NULL && !dp_config_name_is_valid(options->target.cluster))
 		ctl_usage_refuse(state, "a cluster's name has letters, digits, '.', '_' and '-'");
-	if (arguments->is_temporary && arguments->data != NULL)
+	if (arguments->own->is_temporary && arguments->own->data != NULL)
 		ctl_usage_refuse(state, "--temporary and --data conflict: leave one out");
-	if (arguments->data != NULL && arguments->data[0] == '\0')
+	if (arguments->own->data != NULL && arguments->own->data[0] == '\0')
 		ctl_usage_refuse(state, "--data needs the name of a directory");
-	if (arguments->address != NULL && strcmp(arguments->address, CTL_DEV_LOOPBACK) != 0 &&
-	    strcmp(arguments->address, CTL_DEV_ANYWHERE) != 0 &&
-	    strcmp(arguments->address, CTL_DEV_AUTO) != 0) {
+	if (arguments->own->listen != NULL &&
+	    strcmp(arguments->own->listen, CTL_DEV_LOOPBACK) != 0 &&
+	    strcmp(arguments->own->listen, CTL_DEV_ANYWHERE) != 0 &&
+	    strcmp(arguments->own->listen, CTL_DEV_AUTO) != 0) {
 		ctl_usage_refuse(state, "--listen must be " CTL_DEV_LOOPBACK ", " CTL_DEV_ANYWHERE
 					" or " CTL_DEV_AUTO);
 	}
-	if (arguments->node != 0 || arguments->host != NULL || arguments->secrets != NULL)
+	if (arguments->node != 0 || arguments->own->hosts != NULL ||
+	    arguments->own->secrets != NULL)
 		check_node(arguments, state);
 	/* The gateway checks the rest. */
-	if (arguments->advertise != NULL && (strchr(arguments->advertise, ':') == NULL ||
-					     strpbrk(arguments->advertise, " \n\"$/") != NULL))
+	if (arguments->own->advertise != NULL &&
+	    (strchr(arguments->own->advertise, ':') == NULL ||
+	     strpbrk(arguments->own->advertise, " \n\"$/") != NULL))
 		ctl_usage_refuse(state, "--advertise needs HOST:PORT");
-	if (arguments->number != 0 &&
-	    (arguments->number < PORT_MIN || arguments->number > CTL_DEV_PORT_MAX))
+	if (arguments->own->port != 0 &&
+	    (arguments->own->port < PORT_MIN || arguments->own->port > CTL_DEV_PORT_MAX))
 		ctl_usage_refuse(state, "--port must be from %u to %u", PORT_MIN, CTL_DEV_PORT_MAX);
 }
 
 static const struct ctl_usage_item items[] = {
 	{NULL, 0, "[-- COMMAND...]", NULL, CTL_AT(command), ctl_read_command},
-	{"data", 0, "DIRECTORY", "keep the cluster there", CTL_AT(data), NULL},
+	{"data", 0, "DIRECTORY", "keep the cluster there", CTL_AT_OWN(data), NULL},
 	{"fresh", 0, NULL, "first delete the records, logs and users of earlier runs",
-	 CTL_AT(is_fresh), NULL},
+	 CTL_AT_OWN(is_fresh), NULL},
 	{"temporary", 0, NULL, "a new cluster on free ports, which is deleted at the end",
-	 CTL_AT(is_temporary), NULL},
-	{"port", 0, "N", "of node 1; default 7100, or the next free one", CTL_AT(number),
+	 CTL_AT_OWN(is_temporary), NULL},
+	{"port", 0, "N", "of node 1; default 7100, or the next free one", CTL_AT_OWN(port),
 	 ctl_usage_number},
 	{"listen", 0, "ADDRESS",
 	 "0.0.0.0: serve the page and Kafka to other hosts too, without TLS; auto: only in a "
 	 "container with its own network; default 127.0.0.1",
-	 CTL_AT(address), NULL},
+	 CTL_AT_OWN(listen), NULL},
 	{"advertise", 0, "HOST:PORT", "where Kafka's clients reach a forwarded port",
-	 CTL_AT(advertise), NULL},
+	 CTL_AT_OWN(advertise), NULL},
 	{"node", 0, "N", "run only this node, as the Compose file does", CTL_AT(node),
 	 ctl_usage_node},
 	{"hosts", 0, "NAME", "with --node: the nodes' hosts are NAME1, NAME2 and NAME3",
-	 CTL_AT(host), NULL},
+	 CTL_AT_OWN(hosts), NULL},
 	{"secrets", 0, "DIRECTORY", "with --node: where the nodes share their key and password",
-	 CTL_AT(secrets), NULL},
-	{"open", 0, NULL, "no security: any client may read and change everything", CTL_AT(is_open),
-	 NULL},
+	 CTL_AT_OWN(secrets), NULL},
+	{"open", 0, NULL, "no security: any client may read and change everything",
+	 CTL_AT_OWN(is_open), NULL},
 	{0},
 };
 
-const struct ctl_verb ctl_dev = {.doc = doc, .items = {items}, .check = check, .run = run};
+const struct ctl_verb ctl_dev = {
+	.doc = doc, .items = {items}, .check = check, .run = run, CTL_OWNS()};

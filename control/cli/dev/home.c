@@ -7,6 +7,7 @@
  */
 #include "control/cli/dev/home.h"
 
+#include "control/cli/dev/dev.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/folders.h"
@@ -75,12 +76,13 @@ static bool are_free(uint32_t first)
 /** The port of node 1; 0: none is free. Temporary clusters that start together avoid each other. */
 static uint32_t choose_port(const struct ctl_arguments *arguments)
 {
-	uint32_t port = arguments->is_temporary
+	uint32_t port = arguments->own->is_temporary
 				? TEMPORARY_PORT + arc4random_uniform(TEMPORARY_PORT)
 				: FIRST_PORT;
 
-	if (arguments->number != 0)
-		return are_free((uint32_t)arguments->number) ? (uint32_t)arguments->number : 0;
+	if (arguments->own->port != 0)
+		return are_free((uint32_t)arguments->own->port) ? (uint32_t)arguments->own->port
+								: 0;
 	for (uint32_t n = 0; n < PORT_TRIES; n++, port += NODE_PORTS) {
 		if (are_free(port))
 			return port;
@@ -166,13 +168,13 @@ static bool make_directory(struct ctl_dev_home *home, const struct ctl_arguments
 	char *path;
 	int error;
 
-	if (arguments->is_temporary) {
+	if (arguments->own->is_temporary) {
 		path = ctl_heap_print("%s/quorate-dev-XXXXXX", scratch ? scratch : "/var/tmp");
 		home->is_temporary = mkdtemp(path) != NULL;
 		error = home->is_temporary ? 0 : errno;
-	} else if (arguments->data != NULL || usual != NULL) {
-		path = arguments->data != NULL ? ctl_heap_print("%s/.", arguments->data)
-					       : ctl_heap_print("%s", usual);
+	} else if (arguments->own->data != NULL || usual != NULL) {
+		path = arguments->own->data != NULL ? ctl_heap_print("%s/.", arguments->own->data)
+						    : ctl_heap_print("%s", usual);
 		error = ctl_folders_make(path);
 		*strrchr(path, '/') = '\0';
 	} else {
@@ -300,12 +302,12 @@ static bool has_direct_io(const struct ctl_dev_home *home)
 /* Each node has the usual ports on its own host. The published ports count up from node 1's. */
 static void add_named_node(char **text, const struct ctl_arguments *arguments, uint32_t node)
 {
-	const char *outside =
-		arguments->advertise != NULL ? arguments->advertise : CTL_DEV_LOOPBACK ":9092";
+	const char *outside = arguments->own->advertise != NULL ? arguments->own->advertise
+								: CTL_DEV_LOOPBACK ":9092";
 	const char *colon = strrchr(outside, ':');
 
-	ctl_heap_add(text, "host = %s%u:%u\nkafka = %s%u:%u\n", arguments->host, node, FIRST_PORT,
-		     arguments->host, node, KAFKA_PORT);
+	ctl_heap_add(text, "host = %s%u:%u\nkafka = %s%u:%u\n", arguments->own->hosts, node,
+		     FIRST_PORT, arguments->own->hosts, node, KAFKA_PORT);
 	ctl_heap_add(text, "advertise = " CTL_DEV_LOOPBACK ":%u\nadvertise_kafka = %.*s:%lu\n",
 		     FIRST_PORT + (node - 1) * NODE_PORTS, (int)(colon - outside), outside,
 		     strtoul(colon + 1, NULL, 10) + node - 1);
@@ -324,9 +326,9 @@ static bool write_config(const struct ctl_dev_home *home, const struct ctl_argum
 				    has_direct_io(home) ? "on" : "off");
 	bool is_written;
 
-	if (!arguments->is_open)
+	if (!arguments->own->is_open)
 		ctl_heap_add(&text, "\n[security]\n");
-	if (!arguments->is_open && home->node != 0)
+	if (!arguments->own->is_open && home->node != 0)
 		ctl_heap_add(&text, "key = \"%s/cluster.key\"\n", home->secrets);
 	for (uint32_t node = 1; node <= CTL_DEV_NODES; node++) {
 		ctl_heap_add(&text, "\n[node %u]\ndata = \"%s/%u\"\n", node, home->directory, node);
@@ -337,8 +339,8 @@ static bool write_config(const struct ctl_dev_home *home, const struct ctl_argum
 		ctl_heap_add(&text, "host = 127.0.0.1:%u\n", port + (node - 1) * NODE_PORTS);
 		if (node == 1)
 			ctl_heap_add(&text, "kafka = 127.0.0.1:%u\n", kafka_port(port));
-		if (node == 1 && arguments->advertise != NULL)
-			ctl_heap_add(&text, "advertise_kafka = %s\n", arguments->advertise);
+		if (node == 1 && arguments->own->advertise != NULL)
+			ctl_heap_add(&text, "advertise_kafka = %s\n", arguments->own->advertise);
 	}
 	is_written = dprintf(home->config_fd, "%s", text) > 0 &&
 		     ftruncate(home->config_fd, (off_t)strlen(text)) == 0;
@@ -396,7 +398,7 @@ bool ctl_dev_home_open(struct ctl_dev_home *home, const struct ctl_arguments *ar
 	uint32_t port;
 
 	*home = (struct ctl_dev_home){.config_fd = -1, .output_fd = -1, .node = arguments->node};
-	home->is_exposed = is_exposed(arguments->address);
+	home->is_exposed = is_exposed(arguments->own->listen);
 	if (home->node != 0 && !home->is_exposed) {
 		ctl_complain("--node needs a container with its own network, or "
 			     "--listen " CTL_DEV_ANYWHERE);
@@ -404,7 +406,7 @@ bool ctl_dev_home_open(struct ctl_dev_home *home, const struct ctl_arguments *ar
 	}
 	if (!make_directory(home, arguments))
 		return false;
-	home->secrets = arguments->secrets != NULL ? arguments->secrets : home->directory;
+	home->secrets = arguments->own->secrets != NULL ? arguments->own->secrets : home->directory;
 	if (!fits_config(home->directory) || !fits_config(home->secrets))
 		return false;
 	home->config_path = ctl_heap_print("%s/quorate.ini", home->directory);
@@ -415,14 +417,15 @@ bool ctl_dev_home_open(struct ctl_dev_home *home, const struct ctl_arguments *ar
 		ctl_complain("the ports are in use: choose others with --port");
 		return false;
 	}
-	if ((arguments->is_fresh && !forget(home)) || !keeps_security(home, arguments->is_open))
+	if ((arguments->own->is_fresh && !forget(home)) ||
+	    !keeps_security(home, arguments->own->is_open))
 		return false;
-	if (home->node != 0 && !arguments->is_open && !keep_key(home))
+	if (home->node != 0 && !arguments->own->is_open && !keep_key(home))
 		return false;
 	if (cluster == NULL)
 		cluster = home->is_temporary ? temporary_name(home) : "dev";
 	if (write_config(home, arguments, cluster, port) &&
-	    (arguments->is_open || keep_password(home)))
+	    (arguments->own->is_open || keep_password(home)))
 		return true;
 	ctl_complain("%s cannot be written: %s", home->directory, strerrordesc_np(errno));
 	return false;

@@ -73,10 +73,10 @@ static int run_doctor(struct ctl_arguments *arguments, int count, char **words)
 {
 	bool is_network = count > 1 && strcmp(words[1], "--network") == 0;
 
-	if (is_network && !arguments->tests_network)
+	if (is_network && !arguments->own->tests_network)
 		return NOT_APPLICABLE;
 	arguments->file = NULL;
-	arguments->tests_network = is_network;
+	arguments->own->tests_network = is_network;
 	return as_answer(ctl_doctor.run(arguments));
 }
 

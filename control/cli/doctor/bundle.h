@@ -6,6 +6,12 @@
 
 #include "control/cli/arguments.h"
 
+struct own_arguments {
+	const char *directories[CTL_DIRECTORIES_MAX];
+	size_t directory_count;
+	bool tests_network;
+};
+
 /** Write the archive `arguments->file`. The options must not be resolved yet. */
 enum ctl_exit ctl_bundle_run(struct ctl_arguments *arguments);
 

@@ -50,9 +50,9 @@ static void read_directory(void *field, char *text, struct argp_state *state)
 {
 	struct ctl_arguments *arguments = field;
 
-	if (arguments->directory_count == CTL_DIRECTORIES_MAX)
+	if (arguments->own->directory_count == CTL_DIRECTORIES_MAX)
 		ctl_usage_refuse(state, "more than %d directories", CTL_DIRECTORIES_MAX);
-	arguments->directories[arguments->directory_count++] = text;
+	arguments->own->directories[arguments->own->directory_count++] = text;
 }
 
 static const struct ctl_usage_item items[] = {
@@ -60,7 +60,7 @@ static const struct ctl_usage_item items[] = {
 	{"profile", 0, "dev|lab|bare-metal", "the profile to judge by; default dev", CTL_AT(name),
 	 read_profile},
 	{"network", 0, NULL, "test the network between the running nodes instead",
-	 CTL_AT(tests_network), NULL},
+	 CTL_AT_OWN(tests_network), NULL},
 	{"bundle", 0, "FILE", "write a new .tar.gz for a request for help; '-': standard output",
 	 CTL_AT(file), NULL},
 	{0},
@@ -101,14 +101,14 @@ static void examine(struct ctl_arguments *arguments, const struct dp_config *con
 	char *areas[CTL_DIRECTORIES_MAX] = {NULL};
 	size_t count;
 
-	if (arguments->directory_count == 0 && config != NULL) {
+	if (arguments->own->directory_count == 0 && config != NULL) {
 		for (uint32_t i = 0; i < config->node_count; i++)
-			arguments->directories[i] = config->nodes[i].data;
-		arguments->directory_count = config->node_count;
+			arguments->own->directories[i] = config->nodes[i].data;
+		arguments->own->directory_count = config->node_count;
 	}
-	if (arguments->directory_count == 0)
-		arguments->directories[arguments->directory_count++] = ".";
-	count = distinct(arguments->directories, arguments->directory_count);
+	if (arguments->own->directory_count == 0)
+		arguments->own->directories[arguments->own->directory_count++] = ".";
+	count = distinct(arguments->own->directories, arguments->own->directory_count);
 
 	ctl_doctor_kernel(report);
 	ctl_doctor_memory(report);
@@ -117,9 +117,9 @@ static void examine(struct ctl_arguments *arguments, const struct dp_config *con
 	if (config != NULL && report->profile == DP_PROFILE_BARE_METAL)
 		ctl_doctor_cards(report, config);
 	for (size_t i = 0; i < count; i++) {
-		areas[i] = ctl_heap_print("storage %s", arguments->directories[i]);
+		areas[i] = ctl_heap_print("storage %s", arguments->own->directories[i]);
 		report->area = areas[i];
-		ctl_doctor_disk(report, arguments->directories[i]);
+		ctl_doctor_disk(report, arguments->own->directories[i]);
 	}
 	if (arguments->options->json) {
 		ctl_report_print_json(report, stdout);
@@ -215,8 +215,9 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 {
 	if (arguments->file != NULL)
 		return ctl_bundle_run(arguments);
-	return arguments->tests_network ? ctl_paths_run(arguments->options)
-					: check_machine(arguments);
+	return arguments->own->tests_network ? ctl_paths_run(arguments->options)
+					     : check_machine(arguments);
 }
 
-const struct ctl_verb ctl_doctor = {.doc = doc, .items = {items}, .check = check, .run = run};
+const struct ctl_verb ctl_doctor = {
+	.doc = doc, .items = {items}, .check = check, .run = run, CTL_OWNS()};

@@ -14,6 +14,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+struct own_arguments {
+	uint64_t from;	/* offset; UINT64_MAX: none was given */
+	qr_ns since_ns; /* 0: none was given */
+	const char *subject;
+	bool follow;
+};
+
 static const char doc[] =
 	"Show the audit log: changes, logins, tickets and refusals, each with its subject, time, "
 	"origin and result. It prints the newest records, or all that the options select.\v"
@@ -24,14 +31,14 @@ static const char doc[] =
 	"  quorate audit --from 0 -o json | jq 'select(.result != \"ok\")'";
 
 static const struct ctl_usage_item items[] = {
-	{"follow", 'f', NULL, "wait for new ones, until interrupted", CTL_AT(follow), NULL},
-	{"from", 0, "OFFSET", "begin with this one", CTL_AT(from), ctl_usage_number},
+	{"follow", 'f', NULL, "wait for new ones, until interrupted", CTL_AT_OWN(follow), NULL},
+	{"from", 0, "OFFSET", "begin with this one", CTL_AT_OWN(from), ctl_usage_number},
 	{"since", 0, "TIME",
 	 "only what happened from then on, such as 2h, yesterday or 2026-01-31T12:00Z",
-	 CTL_AT(number), ctl_read_moment},
+	 CTL_AT_OWN(since_ns), ctl_read_moment},
 	{"subject", 0, "SUBJECT",
 	 "only what this subject did, such as user:ada or uid:1000; a name alone matches any kind",
-	 CTL_AT(subject), NULL},
+	 CTL_AT_OWN(subject), NULL},
 	{0},
 };
 
@@ -92,10 +99,10 @@ static bool is_wanted(const struct ctl_arguments *arguments, const json_t *recor
 	const char *subject = ctl_json_word(record, "subject");
 	const char *colon = strchr(subject, ':');
 
-	if (ctl_json_number(record, "time_ms") < arguments->number / QR_MS)
+	if (ctl_json_number(record, "time_ms") < arguments->own->since_ns / QR_MS)
 		return false;
-	return arguments->subject == NULL || strcmp(subject, arguments->subject) == 0 ||
-	       (colon != NULL && strcmp(colon + 1, arguments->subject) == 0);
+	return arguments->own->subject == NULL || strcmp(subject, arguments->own->subject) == 0 ||
+	       (colon != NULL && strcmp(colon + 1, arguments->own->subject) == 0);
 }
 
 static bool show(void *context, const json_t *record)
@@ -122,15 +129,16 @@ static enum ctl_exit find_start(struct ctl_arguments *arguments)
 	json_t *page = NULL;
 	enum ctl_exit result;
 
-	if (arguments->from == UINT64_MAX && (arguments->subject != NULL || arguments->number != 0))
-		arguments->from = 0;
-	if (arguments->number == 0)
+	if (arguments->own->from == UINT64_MAX &&
+	    (arguments->own->subject != NULL || arguments->own->since_ns != 0))
+		arguments->own->from = 0;
+	if (arguments->own->since_ns == 0)
 		return CTL_EXIT_OK;
 	result = ctl_api_call(arguments->options, NULL, &page,
 			      "/v1/audit?from=%llu&since_ms=%llu&limit=0",
-			      (unsigned long long)arguments->from,
-			      (unsigned long long)(arguments->number / QR_MS));
-	arguments->from = ctl_json_number(page, "next");
+			      (unsigned long long)arguments->own->from,
+			      (unsigned long long)(arguments->own->since_ns / QR_MS));
+	arguments->own->from = ctl_json_number(page, "next");
 	json_decref(page);
 	return result;
 }
@@ -140,8 +148,8 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	enum ctl_exit result = find_start(arguments);
 	const struct ctl_api_subscription feed = {.path = "/v1/audit",
 						  .key = "records",
-						  .from = arguments->from,
-						  .follow = arguments->follow,
+						  .from = arguments->own->from,
+						  .follow = arguments->own->follow,
 						  .take = show,
 						  .context = arguments};
 
@@ -153,4 +161,5 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	return ctl_api_read(arguments->options, &feed);
 }
 
-const struct ctl_verb ctl_audit = {.doc = doc, .items = {items}, .run = run, .lists = true};
+const struct ctl_verb ctl_audit = {
+	.doc = doc, .items = {items}, .run = run, .lists = true, CTL_OWNS(.from = UINT64_MAX)};

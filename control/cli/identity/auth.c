@@ -269,23 +269,23 @@ static void print_verdict(const struct ctl_arguments *arguments, const json_t *a
 
 	ctl_rows_say("%s: %s may%s %s %s%s%s", may ? "yes" : "no",
 		     subject[0] != '\0' ? subject : "any caller", may ? "" : " not",
-		     arguments->right, arguments->name, role[0] != '\0' ? ", as " : "", role);
+		     ctl_json_word(arguments->query, "verb"), arguments->name,
+		     role[0] != '\0' ? ", as " : "", role);
 }
 
 static enum ctl_exit can_i(struct ctl_arguments *arguments)
 {
 	static const char groups[] = "consumer-groups:";
 	const struct ctl_api_request request = {.shows = true};
-	bool is_of_services =
-		strcmp(arguments->right, "register") == 0 || strcmp(arguments->right, "call") == 0;
-	bool is_of_groups = strcmp(arguments->right, "consume") == 0;
+	const char *verb = ctl_json_word(arguments->query, "verb");
+	bool is_of_services = strcmp(verb, "register") == 0 || strcmp(verb, "call") == 0;
+	bool is_of_groups = strcmp(verb, "consume") == 0;
 	enum ctl_exit result;
 	json_t *answer;
 	bool may;
 
 	if (arguments->name == NULL)
 		arguments->name = is_of_groups ? "*" : is_of_services ? "services:*" : "logs:*";
-	ctl_request_set(&arguments->query, "verb", ctl_json_string(arguments->right));
 	if (strncmp(arguments->name, groups, strlen(groups)) == 0) {
 		ctl_request_set(&arguments->query, "consumer_group",
 				ctl_json_string(arguments->name + strlen(groups)));
@@ -316,12 +316,12 @@ static void read_right(void *field, char *text, struct argp_state *state)
 	if (ctl_identity_verbs[at] == NULL) {
 		ctl_usage_refuse(state, "'%s' is not a verb: give " VERBS, text);
 	}
-	*(const char **)field = text;
+	ctl_request_set(field, "verb", json_string(text));
 }
 
 static const struct ctl_usage_item can_items[] = {
 	{NULL, 0, "append|read|admin|register|call|consume|describe|create|delete|transact|trim",
-	 "which verb? give " VERBS, CTL_AT(right), read_right},
+	 "which verb? give " VERBS, CTL_AT(query), read_right},
 	{NULL, 0, "[LOG|RESOURCE]", NULL, CTL_AT(name), NULL},
 	{0},
 };

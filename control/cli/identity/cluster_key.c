@@ -28,6 +28,10 @@
 #define NOTICE (QR_SECOND + QR_SECOND / 2) /* within that a process has read a changed file */
 #define PATIENCE (30 * QR_SECOND)	   /* for those who should have this very file */
 
+struct own_arguments {
+	bool rotates;
+};
+
 static const char doc[] =
 	"Create the cluster's key file if there is none, and show which keys the nodes have. With "
 	"--rotate, replace the key while the cluster runs.\v"
@@ -393,12 +397,12 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 {
 	struct ctl_options *options = arguments->options;
 	enum ctl_exit result;
-	struct keys *keys = open_keys(options, !arguments->renews, &result);
+	struct keys *keys = open_keys(options, !arguments->own->rotates, &result);
 
 	if (keys == NULL)
 		return result;
 	ctl_interrupt_catch();
-	if (arguments->renews) {
+	if (arguments->own->rotates) {
 		result = rotate(keys);
 	} else if (options->cluster != NULL && !ctl_cluster_is_silent(options->cluster)) {
 		result = await_nodes(keys); /* it is new */
@@ -412,8 +416,10 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	return result;
 }
 
-static const struct ctl_usage_item items[] = {
-	{"rotate", 0, NULL, "replace the key, or continue its replacement", CTL_AT(renews), NULL},
-	{0}};
+static const struct ctl_usage_item items[] = {{"rotate", 0, NULL,
+					       "replace the key, or continue its replacement",
+					       CTL_AT_OWN(rotates), NULL},
+					      {0}};
 
-const struct ctl_verb ctl_cluster_key = {.doc = doc, .items = {items}, .run = run, .lists = true};
+const struct ctl_verb ctl_cluster_key = {
+	.doc = doc, .items = {items}, .run = run, .lists = true, CTL_OWNS()};

@@ -33,6 +33,12 @@
 #define SECRET_BYTES 32
 #define BUILT_IN "quorate" /* the provider's name */
 
+struct own_arguments {
+	const char *provider;
+	const char *secret_file;
+	uint64_t port; /* 0: any */
+};
+
 static const char login_doc[] =
 	"Log in with a browser, or as a client with its secret. Later commands, and programs of "
 	"this user, then act as that subject."
@@ -250,8 +256,8 @@ static bool take_provider(const json_t *provider, struct dp_credentials *credent
 static char *ask_person(const struct ctl_arguments *arguments, const json_t *offer,
 			struct dp_credentials *credentials)
 {
-	struct flow flow = {.provider = choose_provider(offer, arguments->provider)};
-	uint16_t port = (uint16_t)arguments->number;
+	struct flow flow = {.provider = choose_provider(offer, arguments->own->provider)};
+	uint16_t port = (uint16_t)arguments->own->port;
 	json_t *parameters;
 	int listener;
 	char *form;
@@ -283,7 +289,7 @@ static char *ask_person(const struct ctl_arguments *arguments, const json_t *off
 
 static char *ask_client(const struct ctl_arguments *arguments, struct dp_credentials *credentials)
 {
-	char *secret = ctl_secrets_read(arguments->secret_file, "secret", false);
+	char *secret = ctl_secrets_read(arguments->own->secret_file, "secret", false);
 	char *form = NULL;
 
 	if (secret == NULL)
@@ -388,11 +394,12 @@ static void check(void *fields, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = fields;
 
-	if (arguments->number > UINT16_MAX)
+	if (arguments->own->port > UINT16_MAX)
 		ctl_usage_refuse(state, "a port is a number from 1 to 65535");
-	if (arguments->name == NULL && arguments->secret_file != NULL)
+	if (arguments->name == NULL && arguments->own->secret_file != NULL)
 		ctl_usage_refuse(state, "a secret needs its client: use --client NAME");
-	if (arguments->name != NULL && (arguments->provider != NULL || arguments->number != 0)) {
+	if (arguments->name != NULL &&
+	    (arguments->own->provider != NULL || arguments->own->port != 0)) {
 		ctl_usage_refuse(state,
 				 "a client needs no browser: leave out --provider and --port");
 	}
@@ -400,17 +407,17 @@ static void check(void *fields, const struct argp_state *state)
 
 static const struct ctl_usage_item items[] = {
 	{"provider", 0, "NAME", "an issuer, or '" BUILT_IN "'; default: the first issuer",
-	 CTL_AT(provider), NULL},
-	{"port", 0, "N", "the local port that the browser returns to; default: any", CTL_AT(number),
-	 ctl_usage_number},
+	 CTL_AT_OWN(provider), NULL},
+	{"port", 0, "N", "the local port that the browser returns to; default: any",
+	 CTL_AT_OWN(port), ctl_usage_number},
 	{"client", 0, "NAME", "as this client, and not as a person", CTL_AT(name), NULL},
 	{"secret-file", 0, "FILE", "its secret; otherwise a prompt, or standard input",
-	 CTL_AT(secret_file), NULL},
+	 CTL_AT_OWN(secret_file), NULL},
 	{0},
 };
 
 const struct ctl_verb ctl_login = {
-	.doc = login_doc, .items = {items}, .check = check, .run = login};
+	.doc = login_doc, .items = {items}, .check = check, .run = login, CTL_OWNS()};
 
 /* ---- logout ---- */
 

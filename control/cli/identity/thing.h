@@ -44,15 +44,15 @@ extern const struct ctl_usage_item ctl_takes_name[];
 	.show = ctl_thing_show
 
 /** The four commands of a kind, of list_doc, create_doc, alter_doc, delete_doc and its options. */
-#define CTL_THING_VERBS(noun, of, ITEMS, ALTER_ITEMS)                                              \
+#define CTL_THING_VERBS(noun, of, ITEMS, ALTER_ITEMS, ...)                                         \
 	const struct ctl_verb ctl_##noun##_list = {                                                \
 		.doc = list_doc, .run = ctl_thing_list, .kind = &(of), .lists = true};             \
 	const struct ctl_verb ctl_##noun##_create = {CTL_THING_CHANGE(of, create_##noun),          \
 						     .doc = create_doc, .items = {ITEMS},          \
-						     .prepare = ctl_thing_prepare};                \
+						     .prepare = ctl_thing_prepare, __VA_ARGS__};   \
 	const struct ctl_verb ctl_##noun##_alter = {                                               \
 		CTL_THING_CHANGE(of, alter_##noun), .doc = alter_doc,                              \
-		.items = {ITEMS, ALTER_ITEMS}, .prepare = ctl_thing_prepare};                      \
+		.items = {ITEMS, ALTER_ITEMS}, .prepare = ctl_thing_prepare, __VA_ARGS__};         \
 	const struct ctl_verb ctl_##noun##_delete = {CTL_THING_CHANGE(of, delete_##noun),          \
 						     .doc = delete_doc,                            \
 						     .question = "delete it? [y/N] "}

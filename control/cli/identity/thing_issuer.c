@@ -59,17 +59,16 @@ static const struct ctl_usage_item items[] = {
 	 CTL_AT(body), read_mapping},
 	{"keys", 0, "FILE", "its public keys as a JWKS, instead of fetching any", CTL_AT(body),
 	 read_keys},
-	{"secret-file", 0, "FILE", "its secret for HS256, instead of keys", CTL_AT(secret_file),
-	 NULL},
+	{"secret-file", 0, "FILE", "its secret for HS256, instead of keys", CTL_AT(file), NULL},
 	{0},
 };
 
 static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 {
 	(void)creates;
-	if (arguments->secret_file == NULL)
+	if (arguments->file == NULL)
 		return CTL_EXIT_OK;
-	return ctl_thing_add_secret(arguments, arguments->secret_file, "secret");
+	return ctl_thing_add_secret(arguments, arguments->file, "secret");
 }
 
 static void add_rows(json_t *rows, json_t *issuer)

@@ -5,6 +5,12 @@
 
 #include <string.h>
 
+struct own_arguments {
+	const char *password_file;
+	bool asks_password;
+	bool no_password;
+};
+
 static const char list_doc[] = "List the users of the built-in provider, and their roles."
 			       "\v"
 			       "Example:\n"
@@ -54,29 +60,30 @@ static void read_scram_file(void *body, char *path, struct argp_state *state)
 }
 
 static const struct ctl_usage_item items[] = {
-	{"password-file", 0, "FILE", "its first line is the password", CTL_AT(secret_file), NULL},
+	{"password-file", 0, "FILE", "its first line is the password", CTL_AT_OWN(password_file),
+	 NULL},
 	{"scram-file", 0, "FILE", "its SCRAM keys, as Move.java exports them from Kafka",
 	 CTL_AT(body), read_scram_file},
-	{"no-password", 0, NULL, "it cannot log in", CTL_AT(no_secret), NULL},
+	{"no-password", 0, NULL, "it cannot log in", CTL_AT_OWN(no_password), NULL},
 	{0},
 };
 
 static const struct ctl_usage_item alter_items[] = {
-	{"password", 0, NULL, "ask for a new password", CTL_AT(renews), NULL}, {0}};
+	{"password", 0, NULL, "ask for a new password", CTL_AT_OWN(asks_password), NULL}, {0}};
 
 static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 {
-	bool is_given = arguments->renews || arguments->secret_file != NULL;
+	bool is_given = arguments->own->asks_password || arguments->own->password_file != NULL;
 
-	if (arguments->no_secret && is_given) {
+	if (arguments->own->no_password && is_given) {
 		ctl_complain("the password options conflict: leave one out");
 		return CTL_EXIT_USAGE;
 	}
-	if (arguments->no_secret && !creates)
+	if (arguments->own->no_password && !creates)
 		ctl_request_set(&arguments->body, "password", json_null());
-	if (!is_given && (!creates || arguments->no_secret || arguments->dry_run))
+	if (!is_given && (!creates || arguments->own->no_password || arguments->dry_run))
 		return CTL_EXIT_OK;
-	return ctl_thing_add_secret(arguments, arguments->secret_file, "password");
+	return ctl_thing_add_secret(arguments, arguments->own->password_file, "password");
 }
 
 static const struct ctl_row_column columns[] = {
@@ -91,4 +98,4 @@ static const struct ctl_row_column columns[] = {
 
 const struct ctl_thing_kind ctl_users = {.noun = "user", .columns = columns, .complete = complete};
 
-CTL_THING_VERBS(user, ctl_users, items, alter_items);
+CTL_THING_VERBS(user, ctl_users, items, alter_items, CTL_OWNS());

@@ -7,7 +7,7 @@
  * stops the sending in all. However the loop ends, the command waits for the records in flight, up
  * to the timeout, before it reports.
  */
-#include "control/cli/records/commands.h"
+#include "control/cli/records/append.h"
 #include "control/cli/records/connection.h"
 #include "control/cli/records/lines.h"
 #include "control/cli/records/summary.h"
@@ -65,7 +65,7 @@ static void fail(struct append *append)
 static void complain_of_line(struct append *append, uint64_t line, const char *problem)
 {
 	ctl_complain("line %" PRIu64 " %s; nothing %swas sent", line, problem,
-		     append->arguments->appending.has_expected_offset ? "" : "from it on ");
+		     append->arguments->own->appending.has_expected_offset ? "" : "from it on ");
 	fail(append);
 }
 
@@ -77,7 +77,7 @@ static void complain_of_size(struct append *append, uint64_t line)
 
 static void complain_of_refusal(struct append *append, int error)
 {
-	bool is_batch = append->arguments->appending.has_expected_offset;
+	bool is_batch = append->arguments->own->appending.has_expected_offset;
 
 	append->refusal = error;
 	if (error == QUORATE_TOO_LARGE && strstr(quorate_reason(), "--record-max") != NULL) {
@@ -125,7 +125,7 @@ static bool send_batch(struct append *append)
 		return true;
 	batch->records->flags = QUORATE_RECORD_PARTITION | QUORATE_RECORD_OFFSET;
 	batch->records->partition = (uint32_t)append->connection.partition;
-	batch->records->offset = append->arguments->appending.expected_offset;
+	batch->records->offset = append->arguments->own->appending.expected_offset;
 	error = quorate_writer_send_many(append->writer, batch->records, batch->count, 0, &taken);
 	for (size_t i = 0; i < taken; i++) {
 		append->sent_bytes += batch->records[i].value_bytes;
@@ -140,11 +140,11 @@ static bool send_batch(struct append *append)
 static bool send_held(struct append *append)
 {
 	struct quorate_record *record = &append->input.record;
-	uint64_t window = append->arguments->window;
+	uint64_t window = append->arguments->own->window;
 	size_t taken;
 	int error;
 
-	if (append->arguments->appending.has_expected_offset)
+	if (append->arguments->own->appending.has_expected_offset)
 		return collect_held(append);
 	if (ctl_tracker_is_full(&append->tracker) ||
 	    (window != 0 && append->tracker.sent - append->tracker.answered >= window))
@@ -171,7 +171,7 @@ static void hold(struct append *append, struct qr_span line)
 
 	append->cut_bytes += line.size_bytes;
 	append->has_held = error == QR_OK;
-	if (append->lines.count == 1 && !append->arguments->null)
+	if (append->lines.count == 1 && !append->arguments->own->null)
 		append->has_return = line.size_bytes > 0 && line.data[line.size_bytes - 1] == '\r';
 	if (error == QR_MALFORMED) {
 		complain_of_line(append, append->lines.count, append->input.problem);
@@ -250,11 +250,11 @@ static bool turn(struct append *append, int file)
 static void follow_growth(struct append *append)
 {
 	const struct ctl_arguments *arguments = append->arguments;
-	const struct ctl_append_choices *choices = &arguments->appending;
+	const struct ctl_append_choices *choices = &arguments->own->appending;
 	uint32_t count = 0;
 
 	if (append->tracker.is_whole || arguments->log.partition != CTL_PARTITION_UNSET ||
-	    arguments->raw || arguments->acks || choices->has_expected_offset ||
+	    arguments->own->raw || arguments->own->acks || choices->has_expected_offset ||
 	    quorate_writer_partitions(append->writer, 0, &count) != QUORATE_OK || count == 1)
 		return;
 	append->connection.partition = CTL_PARTITION_UNSET;
@@ -268,7 +268,7 @@ static void wait_for_more(struct append *append, bool wants_input)
 	bool is_readable = turn(append, wants_input ? append->file : -1);
 
 	follow_growth(append);
-	if (append->arguments->acks && !append->failed && fflush(stdout) != 0) {
+	if (append->arguments->own->acks && !append->failed && fflush(stdout) != 0) {
 		ctl_complain("standard output: %s: nothing after line %" PRIu64 " was sent",
 			     strerrordesc_np(errno), append->tracker.last_line);
 		fail(append);
@@ -336,7 +336,7 @@ static bool probe(struct append *append)
 static bool change_fence(struct append *append)
 {
 	uint32_t partition = (uint32_t)append->connection.partition;
-	bool takes = append->arguments->appending.takes_fence;
+	bool takes = append->arguments->own->appending.takes_fence;
 	uint64_t end = 0;
 	int error;
 
@@ -367,7 +367,7 @@ static void compare_end(struct append *append)
 		append->connection.client, append->connection.log,
 		(uint32_t)append->connection.partition, &start, &append->tracker.conflict_end);
 	if (append->error == QR_OK &&
-	    append->tracker.conflict_end != append->arguments->appending.expected_offset)
+	    append->tracker.conflict_end != append->arguments->own->appending.expected_offset)
 		append->refusal = QUORATE_CONFLICT;
 }
 
@@ -392,7 +392,7 @@ static void print_notes(const struct append *append)
 {
 	if (append->input.note != NULL)
 		fprintf(stderr, "note: %s\n", append->input.note);
-	if (append->arguments->raw || append->arguments->appending.is_json)
+	if (append->arguments->own->raw || append->arguments->own->appending.is_json)
 		return;
 	if (append->lines.cut && !append->arguments->options->json) {
 		fputs("note: the last line has no newline; 'read' will end it with one "
@@ -440,7 +440,7 @@ static enum ctl_exit finish(struct append *append)
 			     ": nothing was stored; read up to its end, and try again",
 			     append->connection.log, append->connection.partition,
 			     append->tracker.conflict_end,
-			     append->arguments->appending.expected_offset);
+			     append->arguments->own->appending.expected_offset);
 	} else if (append->tracker.has_failed) {
 		complain_of_partition(append);
 	} else if (ctl_interrupt_is_wanted()) {
@@ -481,13 +481,14 @@ static enum ctl_exit open_input(struct append *append)
 
 static enum ctl_exit open_writer(struct append *append)
 {
-	const struct ctl_append_choices *choices = &append->arguments->appending;
+	const struct ctl_append_choices *choices = &append->arguments->own->appending;
 	const struct ctl_connection *connection = &append->connection;
 	char buffer[16];
 	int error;
 
-	if (ctl_connection_is_whole(connection) && append->arguments->raw && choices->key == NULL &&
-	    choices->key_field == NULL && choices->separator.size_bytes == 0) {
+	if (ctl_connection_is_whole(connection) && append->arguments->own->raw &&
+	    choices->key == NULL && choices->key_field == NULL &&
+	    choices->separator.size_bytes == 0) {
 		ctl_complain("log '%s' has %u partitions, and --raw needs one order for all bytes: "
 			     "use --partition 0 to %u, or --key",
 			     connection->log, connection->partition_count,
@@ -520,20 +521,21 @@ static enum ctl_exit open_writer(struct append *append)
 static enum ctl_exit append_all(struct append *append)
 {
 	const struct ctl_arguments *arguments = append->arguments;
-	bool changes_fence = arguments->appending.takes_fence || arguments->appending.lifts_fence;
+	bool changes_fence =
+		arguments->own->appending.takes_fence || arguments->own->appending.lifts_fence;
 	/* The first line may take hours. Of several partitions, the input may need only some. */
 	bool probes_first = changes_fence || (!ctl_connection_is_whole(&append->connection) &&
 					      !is_input_ready(append));
 
-	append->input.choices = &arguments->appending;
-	append->input.is_raw = arguments->raw;
-	append->tracker.acks = arguments->acks ? stdout : NULL;
+	append->input.choices = &arguments->own->appending;
+	append->input.is_raw = arguments->own->raw;
+	append->tracker.acks = arguments->own->acks ? stdout : NULL;
 	append->tracker.is_json = arguments->options->json;
 	append->tracker.is_whole = ctl_connection_is_whole(&append->connection);
 	ctl_tracker_init(&append->tracker, append->connection.partition_count);
 	ctl_lines_init(&append->lines,
-		       ctl_input_line_max(&arguments->appending, QR_RECORD_MAX_BYTES),
-		       arguments->null ? '\0' : '\n', arguments->raw);
+		       ctl_input_line_max(&arguments->own->appending, QR_RECORD_MAX_BYTES),
+		       arguments->own->null ? '\0' : '\n', arguments->own->raw);
 	ctl_interrupt_catch();
 	if (probes_first && !(changes_fence ? change_fence(append) : probe(append)))
 		return failure_of(append);
@@ -542,7 +544,7 @@ static enum ctl_exit append_all(struct append *append)
 	if (append->tracker.sent == 0 && !append->failed && append->error == QR_OK) {
 		if (!probes_first && !probe(append))
 			return failure_of(append);
-		if (arguments->appending.has_expected_offset)
+		if (arguments->own->appending.has_expected_offset)
 			compare_end(append);
 	}
 	return finish(append);
@@ -565,7 +567,7 @@ enum ctl_exit ctl_append_run(struct ctl_arguments *arguments)
 	ctl_connection_fini(&append.connection);
 	ctl_lines_fini(&append.lines);
 	ctl_input_fini(&append.input);
-	free(arguments->appending.headers);
+	free(arguments->own->appending.headers);
 	ctl_batch_fini(&append.batch);
 	ctl_tracker_fini(&append.tracker);
 	if (append.file > STDIN_FILENO)

@@ -1,5 +1,5 @@
 /* The command line and the help of `quorate append`. */
-#include "control/cli/records/commands.h"
+#include "control/cli/records/append.h"
 #include "control/cli/records/connection.h"
 #include "control/shared/records/input.h"
 #include "control/shared/records/moment.h"
@@ -96,7 +96,7 @@ static void read_expected_offset(void *field, char *text, struct argp_state *sta
 static void check(void *context, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = context;
-	const struct ctl_append_choices *choices = &arguments->appending;
+	const struct ctl_append_choices *choices = &arguments->own->appending;
 	const struct ctl_separator *separator = &choices->separator;
 
 	if (separator->size_bytes != 0 && (choices->key != NULL || choices->is_json)) {
@@ -108,9 +108,10 @@ static void check(void *context, const struct argp_state *state)
 		ctl_usage_refuse(state, "--key-field sets the key: leave out --key, "
 					"--key-separator and --input json");
 	}
-	if (memchr(separator->bytes, arguments->null ? '\0' : '\n', separator->size_bytes) != NULL)
+	if (memchr(separator->bytes, arguments->own->null ? '\0' : '\n', separator->size_bytes) !=
+	    NULL)
 		ctl_usage_refuse(state, "the key separator would end the record: give another one");
-	if (choices->is_json && arguments->raw)
+	if (choices->is_json && arguments->own->raw)
 		ctl_usage_refuse(state, "--raw keeps lines as they are: leave out --input json");
 	if (choices->takes_fence && choices->lifts_fence)
 		ctl_usage_refuse(state, "--fence and --lift-fence contradict each other: give one");
@@ -118,7 +119,7 @@ static void check(void *context, const struct argp_state *state)
 		ctl_usage_refuse(state,
 				 "--epoch keeps the fence: leave out --fence and --lift-fence");
 	}
-	if (choices->has_expected_offset && arguments->window != 0) {
+	if (choices->has_expected_offset && arguments->own->window != 0) {
 		ctl_usage_refuse(state,
 				 "--expect-offset sends all lines at once: leave out --window");
 	}
@@ -127,36 +128,38 @@ static void check(void *context, const struct argp_state *state)
 static const struct ctl_usage_item items[] = {
 	{NULL, 0, "[FILE]", NULL, CTL_AT(file), read_file},
 	{"file", 'f', "FILE", "the same as FILE; '-': standard input", CTL_AT(file), read_file},
-	{"key", 'k', "KEY", "give every record this key", CTL_AT(appending.key), NULL},
+	{"key", 'k', "KEY", "give every record this key", CTL_AT_OWN(appending.key), NULL},
 	{"key-separator", 'K', "TEXT", "each line is a key, this text, and a value; '\\t' is a tab",
-	 CTL_AT(appending.separator), read_separator},
+	 CTL_AT_OWN(appending.separator), read_separator},
 	{"key-field", 0, "NAME", "each line is a JSON object, and this member is its key",
-	 CTL_AT(appending.key_field), NULL},
+	 CTL_AT_OWN(appending.key_field), NULL},
 	{"header", 'H', "NAME=VALUE", "add this header to every record; can be repeated",
-	 CTL_AT(appending), read_header},
+	 CTL_AT_OWN(appending), read_header},
 	{"timestamp", 0, "TIME", "give every record this timestamp: now, RFC 3339 or @SECONDS",
-	 CTL_AT(appending.timestamp), read_timestamp},
+	 CTL_AT_OWN(appending.timestamp), read_timestamp},
 	{"input", 'i', "lines|json", "the format of the input; default lines",
-	 CTL_AT(appending.is_json), read_format},
+	 CTL_AT_OWN(appending.is_json), read_format},
 	{"expect-offset", 0, "N", "store the whole input at offset N, or nothing",
-	 CTL_AT(appending), read_expected_offset},
+	 CTL_AT_OWN(appending), read_expected_offset},
 	{"fence", 0, NULL, "take the partition's fence, which refuses all other writers",
-	 CTL_AT(appending.takes_fence), NULL},
+	 CTL_AT_OWN(appending.takes_fence), NULL},
 	{"lift-fence", 0, NULL, "lift the partition's fence, so that all may write again",
-	 CTL_AT(appending.lifts_fence), NULL},
+	 CTL_AT_OWN(appending.lifts_fence), NULL},
 	{"epoch", 0, "N", "append only while this epoch of an election or a fence lasts",
-	 CTL_AT(appending.epoch), NULL},
+	 CTL_AT_OWN(appending.epoch), NULL},
 	{"window", 'w', "N", "keep at most N records unacknowledged; default: as many as fit",
-	 CTL_AT(window), ctl_usage_number},
+	 CTL_AT_OWN(window), ctl_usage_number},
 	{"retry", 0, "SECONDS|forever", CTL_CONNECTION_RETRY_HELP, CTL_AT(retry),
 	 ctl_connection_read_retry},
-	{"null", '0', NULL, "records end with NUL instead of a newline", CTL_AT(null), NULL},
-	{"acks", 0, NULL, "print each acknowledgement when it arrives", CTL_AT(acks), NULL},
-	{"raw", 0, NULL, "keep each record's newline (or NUL) in the record", CTL_AT(raw), NULL},
+	{"null", '0', NULL, "records end with NUL instead of a newline", CTL_AT_OWN(null), NULL},
+	{"acks", 0, NULL, "print each acknowledgement when it arrives", CTL_AT_OWN(acks), NULL},
+	{"raw", 0, NULL, "keep each record's newline (or NUL) in the record", CTL_AT_OWN(raw),
+	 NULL},
 	{0},
 };
 
 const struct ctl_verb ctl_append = {.doc = doc,
 				    .items = {ctl_takes_log, ctl_takes_partition, items},
 				    .check = check,
-				    .run = ctl_append_run};
+				    .run = ctl_append_run,
+				    CTL_OWNS()};

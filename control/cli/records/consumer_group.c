@@ -8,6 +8,7 @@
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/names.h"
+#include "control/shared/cluster/consumer_groups.h"
 #include "control/shared/records/moment.h"
 
 #include <stdlib.h>
@@ -15,6 +16,10 @@
 #define LAG_HELP                                                                                   \
 	"LAG counts the records that wait for the group, and LAG TIME is the age of the oldest "   \
 	"one. LOST counts the records that were deleted before the group processed them.\n\n"
+
+struct own_arguments {
+	struct ctl_groups_target reset;
+};
 
 static const char list_doc[] =
 	"List the consumer groups of a log, or of all logs, with their lag.\v" LAG_HELP
@@ -207,8 +212,8 @@ static enum ctl_exit reset_group(struct ctl_arguments *arguments,
 	enum ctl_exit result;
 	json_t *plan;
 
-	arguments->reset.partition = arguments->log.partition;
-	result = exit_of(request, ctl_groups_plan(request, &arguments->reset, &plan));
+	arguments->own->reset.partition = arguments->log.partition;
+	result = exit_of(request, ctl_groups_plan(request, &arguments->own->reset, &plan));
 	if (result != CTL_EXIT_OK)
 		return result;
 	if (is_table(options) &&
@@ -314,11 +319,11 @@ static void check_reset(void *fields, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = fields;
 
-	if (arguments->reset.kind == CTL_GROUPS_TO_NOWHERE) {
+	if (arguments->own->reset.kind == CTL_GROUPS_TO_NOWHERE) {
 		ctl_usage_refuse(state,
 				 "where to? give --to-start, --to-end, --to-time or --to-offset");
 	}
-	if (arguments->reset.kind == CTL_GROUPS_TO_POSITION &&
+	if (arguments->own->reset.kind == CTL_GROUPS_TO_POSITION &&
 	    arguments->log.partition != CTL_PARTITION_UNSET)
 		ctl_usage_refuse(state, "--to-offset names the partitions: give the log alone");
 }
@@ -334,12 +339,12 @@ static const struct ctl_usage_item group_name[] = {
 	{0},
 };
 static const struct ctl_usage_item targets[] = {
-	{"to-start", 0, NULL, "to the first kept record", CTL_AT(reset), read_start},
-	{"to-end", 0, NULL, "to the end: skip all records", CTL_AT(reset), read_end},
+	{"to-start", 0, NULL, "to the first kept record", CTL_AT_OWN(reset), read_start},
+	{"to-end", 0, NULL, "to the end: skip all records", CTL_AT_OWN(reset), read_end},
 	{"to-time", 0, "TIME", "to the first record since a time: 2h, 12:00, 2026-01-31T12:00Z",
-	 CTL_AT(reset), read_time},
+	 CTL_AT_OWN(reset), read_time},
 	{"to-offset", 0, "OFFSET", "to this offset, or to one for each partition: 0:15,1:40",
-	 CTL_AT(reset), read_offset},
+	 CTL_AT_OWN(reset), read_offset},
 	{0},
 };
 
@@ -353,7 +358,7 @@ static const struct ctl_usage_item targets[] = {
 
 COMMAND(list, print_list, .items = {any_log}, .lists = true, .watches = true);
 COMMAND(describe, print_group, .items = {whole_log, group_name}, .lists = true, .watches = true);
-COMMAND(reset, reset_group, .check = check_reset, .lists = true, .destroys = true,
+COMMAND(reset, reset_group, CTL_OWNS(), .check = check_reset, .lists = true, .destroys = true,
 	.items = {ctl_takes_log, group_name, targets, ctl_takes_partition, ctl_takes_dry_run,
 		  ctl_takes_yes});
 COMMAND(delete, delete_group, .destroys = true,

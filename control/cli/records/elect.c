@@ -21,6 +21,10 @@
 #define TURN_MS 100
 #define RESIGN_MS 2000 /* then the lease expires by itself */
 
+struct own_arguments {
+	qr_ns lease; /* 0: the default */
+};
+
 static const char doc[] =
 	"Run a command on one machine at a time. The others wait, and take over when it ends."
 	"\v"
@@ -117,7 +121,7 @@ static enum ctl_exit elect(struct quorate_client *client, struct quorate_electio
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread reads the environment by now */
 	if (setenv("QUORATE_EPOCH", number, 1) != 0 ||
 	    !ctl_leased_start(arguments->command, lease_end_ns(election),
-			      arguments->life / GRACE_DIVISOR, &leased))
+			      arguments->own->lease / GRACE_DIVISOR, &leased))
 		return CTL_EXIT_FAILED;
 	hold(client, election, &leased);
 	arguments->options->is_answered = true;
@@ -131,7 +135,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	enum ctl_exit result = ctl_connection_init(&connection, arguments);
 	char lease_ms[24];
 
-	(void)snprintf(lease_ms, sizeof(lease_ms), "%" PRIu64, arguments->life / QR_MS);
+	(void)snprintf(lease_ms, sizeof(lease_ms), "%" PRIu64, arguments->own->lease / QR_MS);
 	if (result == CTL_EXIT_OK &&
 	    quorate_election_open(connection.client, connection.log,
 				  QUORATE_LIST("lease_ms", lease_ms, "name",
@@ -154,9 +158,9 @@ static void check(void *fields, const struct argp_state *state)
 {
 	struct ctl_arguments *arguments = fields;
 
-	if (arguments->life == 0)
-		arguments->life = LEASE_NS;
-	if (arguments->life < LEASE_MIN_NS || arguments->life > LEASE_MAX_NS)
+	if (arguments->own->lease == 0)
+		arguments->own->lease = LEASE_NS;
+	if (arguments->own->lease < LEASE_MIN_NS || arguments->own->lease > LEASE_MAX_NS)
 		ctl_usage_refuse(state, "--lease is out of range: give 50ms to 10m");
 	if (arguments->command == NULL) {
 		ctl_usage_refuse(state, "the command is missing: put it after '--'; 'quorate log "
@@ -166,11 +170,11 @@ static void check(void *fields, const struct argp_state *state)
 
 static const struct ctl_usage_item items[] = {
 	{NULL, 0, "[-- COMMAND...]", NULL, CTL_AT(command), ctl_read_command},
-	{"lease", 0, "SECONDS", "replace a silent holder after so long; default 5", CTL_AT(life),
-	 ctl_options_time},
+	{"lease", 0, "SECONDS", "replace a silent holder after so long; default 5",
+	 CTL_AT_OWN(lease), ctl_options_time},
 	{"name", 0, "TEXT", "how others see this candidate; default HOST:PID", CTL_AT(name), NULL},
 	{0},
 };
 
 const struct ctl_verb ctl_elect = {
-	.doc = doc, .items = {ctl_takes_log, items}, .check = check, .run = run};
+	.doc = doc, .items = {ctl_takes_log, items}, .check = check, .run = run, CTL_OWNS()};

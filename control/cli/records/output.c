@@ -30,7 +30,7 @@ void ctl_output_init(struct ctl_output *output, const struct ctl_arguments *argu
 		.arguments = arguments,
 		.buffer = ctl_heap_take(BUFFER_BYTES, 1),
 		.is_whole = is_whole,
-		.is_plain = ctl_terminal_is(stdout) && !arguments->raw,
+		.is_plain = ctl_terminal_is(stdout) && !arguments->own->raw,
 	};
 }
 
@@ -118,7 +118,7 @@ static char *position_after(const struct ctl_output *output, const struct quorat
 
 static void put_json(struct ctl_output *output, const struct quorate_record *record)
 {
-	const struct ctl_read_choices *choices = &output->arguments->reading;
+	const struct ctl_read_choices *choices = &output->arguments->own->reading;
 	json_t *object = ctl_format_object(
 		record, output->is_whole || ctl_output_shows(choices, CTL_COLUMN_PARTITION),
 		output->is_whole || ctl_output_shows(choices, CTL_COLUMN_TIME));
@@ -185,7 +185,7 @@ static void put_column(struct ctl_output *output, const struct quorate_record *r
 	if (column == CTL_COLUMN_PARTITION) {
 		(void)snprintf(text, sizeof(text), "%u", record->partition);
 	} else if (column == CTL_COLUMN_OFFSET && output->is_whole &&
-		   !ctl_output_shows(&output->arguments->reading, CTL_COLUMN_PARTITION)) {
+		   !ctl_output_shows(&output->arguments->own->reading, CTL_COLUMN_PARTITION)) {
 		(void)snprintf(text, sizeof(text), "%u:%" PRIu64, record->partition,
 			       record->offset);
 	} else if (column == CTL_COLUMN_OFFSET) {
@@ -212,13 +212,14 @@ static void put_line(struct ctl_output *output, const struct quorate_record *rec
 {
 	const struct ctl_arguments *arguments = output->arguments;
 
-	if (arguments->offsets && !ctl_output_shows(&arguments->reading, CTL_COLUMN_OFFSET))
+	if (arguments->own->offsets &&
+	    !ctl_output_shows(&arguments->own->reading, CTL_COLUMN_OFFSET))
 		put_column(output, record, CTL_COLUMN_OFFSET);
-	for (size_t i = 0; i < arguments->reading.column_count; i++)
-		put_column(output, record, arguments->reading.columns[i]);
+	for (size_t i = 0; i < arguments->own->reading.column_count; i++)
+		put_column(output, record, arguments->own->reading.columns[i]);
 	put_bytes(output, record->value, record->value_bytes);
-	if (!arguments->raw)
-		put(output, arguments->null ? "\0" : "\n", 1);
+	if (!arguments->own->raw)
+		put(output, arguments->own->null ? "\0" : "\n", 1);
 }
 
 void ctl_output_begin(struct ctl_output *output)
@@ -243,9 +244,9 @@ size_t ctl_output_records(struct ctl_output *output, const struct quorate_record
 {
 	const struct ctl_arguments *arguments = output->arguments;
 	bool is_bare = !output->is_plain && !arguments->options->json && !arguments->options->csv &&
-		       !arguments->offsets && arguments->reading.column_count == 0;
-	uint8_t ending = arguments->null ? '\0' : '\n';
-	size_t ending_bytes = arguments->raw ? 0 : 1;
+		       !arguments->own->offsets && arguments->own->reading.column_count == 0;
+	uint8_t ending = arguments->own->null ? '\0' : '\n';
+	size_t ending_bytes = arguments->own->raw ? 0 : 1;
 	size_t i;
 
 	for (i = 0; i < count && (records[i].flags & QUORATE_RECORD_OPAQUE) == 0; i++) {

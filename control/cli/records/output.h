@@ -4,7 +4,7 @@
 #ifndef CTL_CLI_OUTPUT_H
 #define CTL_CLI_OUTPUT_H
 
-#include "control/cli/arguments.h"
+#include "control/cli/records/read.h"
 
 struct ctl_output {
 	const struct ctl_arguments *arguments;

@@ -7,7 +7,7 @@
  * --last, --since and --until merge several partitions by append time. That needs an end, so with
  * --follow a second consumer continues where the first one ended.
  */
-#include "control/cli/records/commands.h"
+#include "control/cli/records/read.h"
 #include "control/cli/records/connection.h"
 #include "control/cli/records/output.h"
 #include "control/cli/records/read_member.h"
@@ -47,7 +47,7 @@ struct reading {
 
 static bool is_member(const struct reading *reading)
 {
-	return reading->arguments->reading.group != NULL;
+	return reading->arguments->own->reading.group != NULL;
 }
 
 /* ---- positions ---- */
@@ -79,7 +79,7 @@ static char *positions_of(const struct reading *reading)
 /* With one partition, --offsets shows where to continue. With several, nothing else does. */
 static void print_positions(const struct reading *reading)
 {
-	const char *partitions = reading->arguments->reading.partitions;
+	const char *partitions = reading->arguments->own->reading.partitions;
 	char *list = positions_of(reading);
 
 	if (list != NULL && ctl_connection_is_whole(&reading->connection) && !is_member(reading)) {
@@ -99,7 +99,7 @@ static void complain_of_range(const struct reading *reading, const struct quorat
 		ctl_complain("group '%s' is at offset %" PRIu64
 			     " of log '%s', partition %u, which now runs from %" PRIu64
 			     " to %" PRIu64 ": move the group with 'quorate consumer-group reset'",
-			     reading->arguments->reading.group, at->next, log, at->partition,
+			     reading->arguments->own->reading.group, at->next, log, at->partition,
 			     at->start, at->end);
 	} else if (at->next >= at->start) {
 		ctl_complain("offset %" PRIu64
@@ -149,7 +149,7 @@ static void complain(const struct reading *reading, int error)
 
 static bool wants_more(const struct reading *reading)
 {
-	return reading->output.count < reading->arguments->count && !reading->output.closed &&
+	return reading->output.count < reading->arguments->own->count && !reading->output.closed &&
 	       !reading->is_opaque && !reading->is_done && !reading->is_silent &&
 	       !ctl_interrupt_is_wanted();
 }
@@ -157,8 +157,8 @@ static bool wants_more(const struct reading *reading)
 static int open_consumer(struct reading *reading, const char *setting, const char *value,
 			 bool merges)
 {
-	bool follows = reading->arguments->follow && !merges;
-	const char *partitions = reading->arguments->reading.partitions;
+	bool follows = reading->arguments->own->follow && !merges;
+	const char *partitions = reading->arguments->own->reading.partitions;
 	char partition[24] = "";
 	char log_id[24];
 
@@ -166,7 +166,7 @@ static int open_consumer(struct reading *reading, const char *setting, const cha
 	/* A log with one partition may gain more, and --until OFFSET means the first. */
 	if (!ctl_connection_is_whole(&reading->connection) &&
 	    (!follows || reading->arguments->log.partition != CTL_PARTITION_UNSET ||
-	     reading->arguments->reading.until_kind == CTL_UNTIL_OFFSET)) {
+	     reading->arguments->own->reading.until_kind == CTL_UNTIL_OFFSET)) {
 		(void)snprintf(partition, sizeof(partition), "%" PRIu64,
 			       reading->connection.partition);
 	}
@@ -177,7 +177,8 @@ static int open_consumer(struct reading *reading, const char *setting, const cha
 		QUORATE_LIST("partitions", partitions != NULL ? partitions : partition, "follow",
 			     follows ? "yes" : "no", "order", merges ? "time" : "partition",
 			     "log_id", log_id, "isolation",
-			     ctl_choices_isolation(&reading->arguments->reading), setting, value),
+			     ctl_choices_isolation(&reading->arguments->own->reading), setting,
+			     value),
 		&reading->consumer);
 }
 
@@ -190,7 +191,7 @@ static bool has_key(const struct quorate_record *record, const char *key)
 /* The command leaves out a partition's records from `offset` on, because of --until. */
 static void note_stop(struct reading *reading, uint32_t partition, uint64_t offset)
 {
-	const struct ctl_read_choices *choices = &reading->arguments->reading;
+	const struct ctl_read_choices *choices = &reading->arguments->own->reading;
 
 	reading->may_lack_keys |= dp_admin_may_lack_keys(
 		reading->consumer, partition,
@@ -200,7 +201,7 @@ static void note_stop(struct reading *reading, uint32_t partition, uint64_t offs
 /* Apply --until and --key. Returns the number of records that are left. */
 static size_t choose(struct reading *reading, struct quorate_record *records, size_t count)
 {
-	const struct ctl_read_choices *choices = &reading->arguments->reading;
+	const struct ctl_read_choices *choices = &reading->arguments->own->reading;
 	size_t kept = 0;
 
 	if (choices->key == NULL && choices->until_kind == CTL_UNTIL_NONE)
@@ -226,10 +227,10 @@ static size_t choose(struct reading *reading, struct quorate_record *records, si
 /* Print what is ready, or else wait a turn for it. */
 static int print_some(struct reading *reading, size_t *ret_count)
 {
-	const struct ctl_read_choices *choices = &reading->arguments->reading;
+	const struct ctl_read_choices *choices = &reading->arguments->own->reading;
 	struct quorate_record records[FETCH_RECORDS];
 	struct quorate_position at;
-	uint64_t left = reading->arguments->count - reading->output.count;
+	uint64_t left = reading->arguments->own->count - reading->output.count;
 	size_t most = left < FETCH_RECORDS ? (size_t)left : FETCH_RECORDS;
 	int error;
 
@@ -267,8 +268,8 @@ static int print_some(struct reading *reading, size_t *ret_count)
 /* How long to wait for a record; 0: for ever. Without --idle and --retry, --timeout sets both. */
 static qr_ns patience_of(const struct ctl_arguments *arguments)
 {
-	if (arguments->reading.idle != 0 || arguments->retry != 0 || !arguments->follow)
-		return arguments->reading.idle;
+	if (arguments->own->reading.idle != 0 || arguments->retry != 0 || !arguments->own->follow)
+		return arguments->own->reading.idle;
 	return arguments->options->timeout;
 }
 
@@ -302,7 +303,7 @@ static int confirm_idle(const struct reading *reading, qr_ns quiet)
 			continue; /* another member's */
 		error = ask_end(reading, &at);
 		if (error == QUORATE_OK && at.next < at.end) {
-			error = quiet > reading->arguments->reading.idle +
+			error = quiet > reading->arguments->own->reading.idle +
 							reading->connection.timeout
 					? QUORATE_LOCKED
 					: QUORATE_AGAIN;
@@ -314,7 +315,7 @@ static int confirm_idle(const struct reading *reading, qr_ns quiet)
 /* A read to the end waits for undecided transactions, because it would miss their records. */
 static void tell_of_hold(struct reading *reading, qr_ns quiet)
 {
-	if (quiet < HELD_NS || reading->has_told_of_hold || reading->arguments->follow ||
+	if (quiet < HELD_NS || reading->has_told_of_hold || reading->arguments->own->follow ||
 	    !dp_admin_is_held_back(reading->consumer))
 		return;
 	reading->has_told_of_hold = true;
@@ -353,7 +354,7 @@ static int print_all(struct reading *reading)
 		quiet = quiet_since != 0 ? ctl_clock_now() - quiet_since : 0;
 		tell_of_hold(reading, quiet);
 		reading->is_silent = patience != 0 && quiet >= patience;
-		if (reading->is_silent && reading->arguments->reading.idle != 0 &&
+		if (reading->is_silent && reading->arguments->own->reading.idle != 0 &&
 		    ctl_connection_is_passing(error)) {
 			error = confirm_idle(reading, quiet);
 			reading->is_silent = error == QUORATE_OK;
@@ -366,7 +367,7 @@ static int print_all(struct reading *reading)
 static enum ctl_exit finish(const struct reading *reading, int error)
 {
 	bool is_interrupted = ctl_interrupt_is_wanted();
-	bool is_timed_out = reading->is_silent && reading->arguments->reading.idle == 0;
+	bool is_timed_out = reading->is_silent && reading->arguments->own->reading.idle == 0;
 
 	if (reading->output.failed)
 		return CTL_EXIT_FAILED;
@@ -395,13 +396,14 @@ static enum ctl_exit finish(const struct reading *reading, int error)
 	}
 	if (reading->is_silent || is_interrupted)
 		print_positions(reading);
-	return is_timed_out || (is_interrupted && !reading->arguments->follow) ? CTL_EXIT_FAILED
-									       : CTL_EXIT_OK;
+	return is_timed_out || (is_interrupted && !reading->arguments->own->follow)
+		       ? CTL_EXIT_FAILED
+		       : CTL_EXIT_OK;
 }
 
 static enum ctl_exit read_log(struct reading *reading)
 {
-	const struct ctl_read_choices *choices = &reading->arguments->reading;
+	const struct ctl_read_choices *choices = &reading->arguments->own->reading;
 	bool is_whole = ctl_connection_is_whole(&reading->connection);
 	bool is_number = choices->setting != NULL && choices->text == NULL;
 	bool is_offset = is_number && strcmp(choices->setting, "from") == 0;
@@ -435,7 +437,8 @@ static enum ctl_exit read_log(struct reading *reading)
 		return CTL_EXIT_FAILED;
 	}
 	error = print_all(reading);
-	if (error == QUORATE_OK && merges && reading->arguments->follow && wants_more(reading)) {
+	if (error == QUORATE_OK && merges && reading->arguments->own->follow &&
+	    wants_more(reading)) {
 		char *list = positions_of(reading);
 
 		reading->log_id = reading->output.log_id;
@@ -452,7 +455,7 @@ static enum ctl_exit read_log(struct reading *reading)
 
 static enum ctl_exit read_as_member(struct reading *reading)
 {
-	const struct ctl_read_choices *choices = &reading->arguments->reading;
+	const struct ctl_read_choices *choices = &reading->arguments->own->reading;
 	enum ctl_exit result;
 	char number[24];
 	int error;
@@ -481,11 +484,11 @@ static enum ctl_exit read_as_member(struct reading *reading)
 
 enum ctl_exit ctl_read_run(struct ctl_arguments *arguments)
 {
-	struct reading reading = {.arguments = arguments, .log_id = arguments->reading.log_id};
+	struct reading reading = {.arguments = arguments, .log_id = arguments->own->reading.log_id};
 	enum ctl_exit result = ctl_connection_init(&reading.connection, arguments);
 
 	if (result == CTL_EXIT_OK) {
-		if (ctl_choices_name_several(&arguments->reading))
+		if (ctl_choices_name_several(&arguments->own->reading))
 			reading.connection.partition = CTL_PARTITION_UNSET;
 		if (arguments->retry == 0) /* only --retry makes a read report its waits */
 			dp_admin_watch(reading.connection.client, NULL, NULL);
@@ -496,6 +499,6 @@ enum ctl_exit ctl_read_run(struct ctl_arguments *arguments)
 	}
 	ctl_connection_fini(&reading.connection);
 	ctl_output_fini(&reading.output);
-	free(arguments->reading.partitions);
+	free(arguments->own->reading.partitions);
 	return result;
 }

@@ -79,7 +79,7 @@ int ctl_read_member_join(struct ctl_read_member *member, const struct ctl_connec
 			 struct ctl_output *output, const char *setting, const char *value)
 {
 	const struct ctl_arguments *arguments = output->arguments;
-	const struct ctl_read_choices *choices = &arguments->reading;
+	const struct ctl_read_choices *choices = &arguments->own->reading;
 	struct stat status;
 	char lease_ms[24] = "";
 	char log_id[24];
@@ -99,9 +99,9 @@ int ctl_read_member_join(struct ctl_read_member *member, const struct ctl_connec
 	return quorate_consumer_open(connection->client, connection->log,
 				     QUORATE_LIST("group", choices->group, "commit", "explicit",
 						  "notices", "yes", "lease_ms", lease_ms, "follow",
-						  arguments->follow ? "yes" : "no", "isolation",
-						  ctl_choices_isolation(choices), "log_id", log_id,
-						  setting, value),
+						  arguments->own->follow ? "yes" : "no",
+						  "isolation", ctl_choices_isolation(choices),
+						  "log_id", log_id, setting, value),
 				     &member->consumer);
 }
 

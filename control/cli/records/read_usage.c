@@ -1,7 +1,7 @@
 /* The command line and the help of `quorate read`. */
-#include "control/cli/records/commands.h"
 #include "control/cli/records/connection.h"
 #include "control/cli/records/output.h"
+#include "control/cli/records/read.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/cluster/positions.h"
 #include "control/shared/records/moment.h"
@@ -185,7 +185,7 @@ static void read_partitions(void *field, char *text, struct argp_state *state)
 /* The first option that would make a member skip records of its group, or NULL. */
 static const char *conflict_with_group(const struct ctl_arguments *arguments)
 {
-	const struct ctl_read_choices *choices = &arguments->reading;
+	const struct ctl_read_choices *choices = &arguments->own->reading;
 	const char *start = choices->start_option != NULL ? choices->start_option : "";
 
 	if (arguments->log.partition != CTL_PARTITION_UNSET)
@@ -206,7 +206,7 @@ static void check(void *context, const struct argp_state *state)
 {
 	struct ctl_arguments *arguments = context;
 	const struct ctl_options *options = arguments->options;
-	const struct ctl_read_choices *choices = &arguments->reading;
+	const struct ctl_read_choices *choices = &arguments->own->reading;
 	struct ctl_log_name *name = &arguments->log;
 
 	if (choices->partitions != NULL) {
@@ -235,50 +235,51 @@ static void check(void *context, const struct argp_state *state)
 		ctl_usage_refuse(state,
 				 "--lease applies to a member of a group: add --consumer-group");
 	}
-	if (arguments->raw && (arguments->null || arguments->offsets || options->json ||
-			       options->csv || arguments->reading.column_count != 0)) {
+	if (arguments->own->raw &&
+	    (arguments->own->null || arguments->own->offsets || options->json || options->csv ||
+	     arguments->own->reading.column_count != 0)) {
 		ctl_usage_refuse(state,
 				 "--raw adds nothing: leave out --null, --offsets, --show and -o");
 	}
-	if (arguments->follow && choices->until_kind == CTL_UNTIL_TIME)
+	if (arguments->own->follow && choices->until_kind == CTL_UNTIL_TIME)
 		ctl_usage_refuse(state, "--follow cannot end at a time: use --idle, or an offset");
-	if (!arguments->follow && choices->idle != 0)
+	if (!arguments->own->follow && choices->idle != 0)
 		ctl_usage_refuse(state, "--idle ends a wait for new records: add --follow");
-	if (arguments->null && options->csv)
+	if (arguments->own->null && options->csv)
 		ctl_usage_refuse(state, "CSV ends its rows with newlines: leave out --null");
 }
 
 static const struct ctl_usage_item items[] = {
 	{"partition", 'p', "P,...", "only these partitions, such as 0,2 or 4-7; can be repeated",
-	 CTL_AT(reading), read_partitions},
+	 CTL_AT_OWN(reading), read_partitions},
 	{"from", 0, "OFFSET|start|end", "where to start; default start, the first record kept",
-	 CTL_AT(reading), read_from},
-	{"last", 0, "N", "start at the N newest records", CTL_AT(reading), read_last},
-	{"since", 0, "TIME", "start at the first record appended at or after TIME", CTL_AT(reading),
-	 read_since},
-	{"until", 0, "OFFSET|TIME", "stop before this offset or append time", CTL_AT(reading),
+	 CTL_AT_OWN(reading), read_from},
+	{"last", 0, "N", "start at the N newest records", CTL_AT_OWN(reading), read_last},
+	{"since", 0, "TIME", "start at the first record appended at or after TIME",
+	 CTL_AT_OWN(reading), read_since},
+	{"until", 0, "OFFSET|TIME", "stop before this offset or append time", CTL_AT_OWN(reading),
 	 read_until},
-	{"key", 'k', "KEY", "print only the records with this key", CTL_AT(reading.key), NULL},
+	{"key", 'k', "KEY", "print only the records with this key", CTL_AT_OWN(reading.key), NULL},
 	{"uncommitted", 0, NULL, "also print the records of undecided and aborted transactions",
-	 CTL_AT(reading.uncommitted), NULL},
+	 CTL_AT_OWN(reading.uncommitted), NULL},
 	{"consumer-group", 'g', "NAME",
-	 "read as a member of this group, and commit what is written out", CTL_AT(reading.group),
-	 NULL},
+	 "read as a member of this group, and commit what is written out",
+	 CTL_AT_OWN(reading.group), NULL},
 	{"lease", 0, "SECONDS",
 	 "the group replaces a member that is silent for so long; default 10",
-	 CTL_AT(reading.lease), ctl_options_time},
-	{"follow", 'f', NULL, "wait for new records, until interrupted", CTL_AT(follow), NULL},
+	 CTL_AT_OWN(reading.lease), ctl_options_time},
+	{"follow", 'f', NULL, "wait for new records, until interrupted", CTL_AT_OWN(follow), NULL},
 	{"idle", 0, "SECONDS", "with --follow: stop after so long without a record",
-	 CTL_AT(reading.idle), ctl_options_time},
+	 CTL_AT_OWN(reading.idle), ctl_options_time},
 	{"retry", 0, "SECONDS|forever", CTL_CONNECTION_RETRY_HELP, CTL_AT(retry),
 	 ctl_connection_read_retry},
-	{"count", 'n', "N", "stop after N records", CTL_AT(count), ctl_usage_number},
+	{"count", 'n', "N", "stop after N records", CTL_AT_OWN(count), ctl_usage_number},
 	{"show", 0, "COLUMNS",
-	 "print these before each value, each followed by a tab; can be repeated", CTL_AT(reading),
-	 read_columns},
-	{"offsets", 0, NULL, "the same as --show offset", CTL_AT(offsets), NULL},
-	{"null", '0', NULL, "end records with NUL instead of a newline", CTL_AT(null), NULL},
-	{"raw", 0, NULL, "print the values' bytes and nothing else", CTL_AT(raw), NULL},
+	 "print these before each value, each followed by a tab; can be repeated",
+	 CTL_AT_OWN(reading), read_columns},
+	{"offsets", 0, NULL, "the same as --show offset", CTL_AT_OWN(offsets), NULL},
+	{"null", '0', NULL, "end records with NUL instead of a newline", CTL_AT_OWN(null), NULL},
+	{"raw", 0, NULL, "print the values' bytes and nothing else", CTL_AT_OWN(raw), NULL},
 	{0},
 };
 
@@ -286,4 +287,5 @@ const struct ctl_verb ctl_read = {.doc = doc,
 				  .items = {ctl_takes_log, items},
 				  .check = check,
 				  .run = ctl_read_run,
-				  .lists = true};
+				  .lists = true,
+				  CTL_OWNS(.count = UINT64_MAX)};

@@ -18,6 +18,10 @@
 	"HELD BACK counts the records that readers cannot see until the transaction is decided, "  \
 	"including those of other writers. GROUPS are the consumer groups that read there.\n\n"
 
+struct own_arguments {
+	const char *verdict; /* to force: "commit" or "abort"; or NULL */
+};
+
 static const char list_doc[] =
 	"List the undecided transactions, oldest first, and the readers that wait for them.\v"
 	"A busy cluster always has some that are a few milliseconds old. " HELD_HELP "Examples:\n"
@@ -236,7 +240,7 @@ static enum ctl_exit force_parts(const struct ctl_arguments *arguments,
 static enum ctl_exit force(const struct ctl_arguments *arguments, struct quorate_client *client,
 			   json_t *transactions)
 {
-	bool commits = strcmp(arguments->verdict, "commit") == 0;
+	bool commits = strcmp(arguments->own->verdict, "commit") == 0;
 	int error = ctl_transactions_list(client, arguments->name, transactions);
 	const json_t *transaction = json_array_get(transactions, 0);
 	json_t *parts = json_object_get(transaction, "parts");
@@ -257,11 +261,11 @@ static enum ctl_exit force(const struct ctl_arguments *arguments, struct quorate
 		char *question =
 			ctl_heap_print("\nA partition that is not listed may end the other "
 				       "way. Type '%s' to force it on these parts: ",
-				       arguments->verdict);
+				       arguments->own->verdict);
 		bool agrees;
 
 		ctl_rows_print_table(part_columns, parts, stderr, 0);
-		agrees = ctl_confirm(question, arguments->verdict);
+		agrees = ctl_confirm(question, arguments->own->verdict);
 		free(question);
 		if (!agrees)
 			return CTL_EXIT_FAILED;
@@ -308,14 +312,14 @@ static enum ctl_exit resolve(const struct ctl_arguments *arguments, struct quora
 	if (error == QUORATE_OK && state == QUORATE_TRANSACTION_FORGOTTEN)
 		state = ask_participant(arguments->name, client, json_array_get(transactions, 0));
 	(void)json_array_clear(transactions);
-	if (error == QUORATE_OK && arguments->verdict != NULL)
+	if (error == QUORATE_OK && arguments->own->verdict != NULL)
 		ctl_complain("the nodes have decided the transaction, so nothing was forced");
 	if (error == QUORATE_OK)
 		return print_outcome(arguments, state, false);
 	if (error != QUORATE_NO_QUORUM && error != QUORATE_TIMED_OUT &&
 	    error != QUORATE_UNKNOWN_GROUP)
 		return exit_of(error);
-	if (arguments->verdict != NULL)
+	if (arguments->own->verdict != NULL)
 		return force(arguments, client, transactions);
 	if (error == QUORATE_UNKNOWN_GROUP) {
 		ctl_complain("%s", quorate_reason());
@@ -332,7 +336,7 @@ static enum ctl_exit resolve(const struct ctl_arguments *arguments, struct quora
 static void check_resolve(void *fields, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = fields;
-	const char *verdict = arguments->verdict;
+	const char *verdict = arguments->own->verdict;
 
 	if (verdict != NULL && strcmp(verdict, "commit") != 0 && strcmp(verdict, "abort") != 0)
 		ctl_usage_refuse(state, "'%s' is not a verdict: give commit or abort", verdict);
@@ -347,7 +351,7 @@ static const struct ctl_usage_item transaction_id[] = {
 };
 static const struct ctl_usage_item verdicts[] = {
 	{"force", 0, "commit|abort", "the verdict, if a lost partition keeps the nodes from one",
-	 CTL_AT(verdict), NULL},
+	 CTL_AT_OWN(verdict), NULL},
 	{0},
 };
 
@@ -361,5 +365,5 @@ static const struct ctl_usage_item verdicts[] = {
 
 COMMAND(list, print_list, .lists = true, .watches = true);
 COMMAND(describe, describe, .items = {transaction_id}, .lists = true, .watches = true);
-COMMAND(resolve, resolve, .items = {transaction_id, verdicts, ctl_takes_yes},
+COMMAND(resolve, resolve, .items = {transaction_id, verdicts, ctl_takes_yes}, CTL_OWNS(),
 	.check = check_resolve, .destroys = true);

@@ -26,6 +26,10 @@
 #define SETTLE_MS 2000 /* then the nodes finish the transaction themselves */
 #define NOTHING "; nothing was committed"
 
+struct own_arguments {
+	qr_ns max_open; /* 0: the default */
+};
+
 static const char doc[] =
 	"Append the JSON lines of a file, or of standard input, to their logs: all or none."
 	"\v"
@@ -211,7 +215,8 @@ static enum ctl_exit transact(struct running *running, const struct ctl_argument
 	const struct ctl_connection *connection = &running->connection;
 	enum ctl_exit result;
 	int error = ctl_transactions_open(connection->client,
-					  arguments->max_open != 0 ? arguments->max_open : OPEN_NS,
+					  arguments->own->max_open != 0 ? arguments->own->max_open
+									: OPEN_NS,
 					  &running->transactor);
 
 	if (error == QUORATE_OK)
@@ -264,17 +269,21 @@ static void check(void *fields, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = fields;
 
-	if (arguments->max_open > OPEN_MAX_NS ||
-	    (arguments->max_open != 0 && arguments->max_open < QR_MS))
+	if (arguments->own->max_open > OPEN_MAX_NS ||
+	    (arguments->own->max_open != 0 && arguments->own->max_open < QR_MS))
 		ctl_usage_refuse(state, "--max-open is out of range: give 1ms to 15m");
 }
 
 static const struct ctl_usage_item items[] = {
 	{"max-open", 0, "SECONDS",
 	 "the nodes abort a transaction that holds readers back for so long; default 60",
-	 CTL_AT(max_open), ctl_options_time},
+	 CTL_AT_OWN(max_open), ctl_options_time},
 	{0},
 };
 
-const struct ctl_verb ctl_transaction_run = {
-	.doc = doc, .items = {ctl_takes_file, items}, .check = check, .run = run, .lists = true};
+const struct ctl_verb ctl_transaction_run = {.doc = doc,
+					     .items = {ctl_takes_file, items},
+					     .check = check,
+					     .run = run,
+					     .lists = true,
+					     CTL_OWNS()};

@@ -30,6 +30,20 @@
 #define PATIENCE_NS 1000000000u
 #define WORDS_MAX 40
 
+struct own_arguments {
+	const char *directories[CTL_DIRECTORIES_MAX]; /* the backups */
+	size_t directory_count;
+	const char *archive;
+	const char *key;
+	const char *timeline;
+	const char *cut;
+	uint64_t at_ns; /* 0: the newest time */
+	qr_nodes survivors;
+	bool is_incomplete;
+	bool is_trial;
+	bool accepts_damage;
+};
+
 static const char doc[] =
 	"Rebuild this machine's node from an archive, from backups, or from the survivors of a "
 	"lost majority. Run the same command on each machine, and then start the services in any "
@@ -45,7 +59,7 @@ static const char doc[] =
 
 struct recovery {
 	const struct ctl_arguments *arguments;
-	const struct ctl_recover_choices *choices;
+	const struct own_arguments *choices;
 	const struct ctl_target *target;
 	const struct dp_node_config *node;
 	struct ctl_place place;
@@ -127,7 +141,7 @@ static const char *cluster_key(const struct recovery *recovery)
 /** The caller adds the source. */
 static void begin_restore(struct recovery *recovery, bool only_checks)
 {
-	const struct ctl_recover_choices *choices = recovery->choices;
+	const struct own_arguments *choices = recovery->choices;
 
 	begin_command(recovery, "restore");
 	add(recovery, "--node=%u", recovery->node->node);
@@ -141,7 +155,7 @@ static void begin_restore(struct recovery *recovery, bool only_checks)
 static bool restore(struct recovery *recovery)
 {
 	const struct ctl_arguments *arguments = recovery->arguments;
-	const struct ctl_recover_choices *choices = recovery->choices;
+	const struct own_arguments *choices = recovery->choices;
 	const struct dp_config *config = recovery->target->config;
 	char *credentials = ctl_target_bucket_credentials(config);
 	qr_nodes known = 0;
@@ -158,8 +172,8 @@ static bool restore(struct recovery *recovery)
 	add_option(recovery, "credentials", credentials);
 	free(credentials);
 	add(recovery, "--");
-	for (size_t i = 0; i < arguments->directory_count; i++)
-		add(recovery, "%s", arguments->directories[i]);
+	for (size_t i = 0; i < arguments->own->directory_count; i++)
+		add(recovery, "%s", arguments->own->directories[i]);
 	if (!arguments->dry_run)
 		add(recovery, "%s", recovery->place.fresh);
 	return run_command(recovery);
@@ -368,7 +382,7 @@ static const struct dp_node_config *choose_node(const struct dp_config *config, 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
 	struct ctl_target target;
-	struct recovery recovery = {arguments, &arguments->recovering, .target = &target};
+	struct recovery recovery = {arguments, arguments->own, .target = &target};
 	enum ctl_exit result = ctl_target_init(
 		&target, &(struct ctl_target_choice){.config = arguments->options->target.config});
 
@@ -400,9 +414,9 @@ static void read_backup(void *field, char *text, struct argp_state *state)
 {
 	struct ctl_arguments *arguments = field;
 
-	if (arguments->directory_count == DP_CONFIG_NODES_MAX - 1)
+	if (arguments->own->directory_count == DP_CONFIG_NODES_MAX - 1)
 		ctl_usage_refuse(state, "more than %d backups", DP_CONFIG_NODES_MAX - 1);
-	arguments->directories[arguments->directory_count++] = text;
+	arguments->own->directories[arguments->own->directory_count++] = text;
 }
 
 static void read_time(void *field, char *text, struct argp_state *state)
@@ -427,8 +441,8 @@ static void read_survivors(void *field, char *text, struct argp_state *state)
 static void check(void *context, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = context;
-	const struct ctl_recover_choices *choices = &arguments->recovering;
-	bool has_source = choices->archive != NULL || arguments->directory_count != 0;
+	const struct own_arguments *choices = arguments->own;
+	bool has_source = choices->archive != NULL || arguments->own->directory_count != 0;
 
 	if (has_source == (choices->survivors != 0))
 		ctl_usage_refuse(state, "name one source: --archive, backups or --survivors");
@@ -440,23 +454,23 @@ static void check(void *context, const struct argp_state *state)
 
 static const struct ctl_usage_item items[] = {
 	{NULL, 0, "BACKUP...", NULL, 0, read_backup},
-	{"archive", 0, "URL", "restore this archive", CTL_AT(recovering.archive), NULL},
+	{"archive", 0, "URL", "restore this archive", CTL_AT_OWN(archive), NULL},
 	{"archive-key", 0, "FILE", "the key of the archive, or of encrypted backups",
-	 CTL_AT(recovering.key), NULL},
+	 CTL_AT_OWN(key), NULL},
 	{"at", 0, "TIME", "the archive's state at this time; default: the newest",
-	 CTL_AT(recovering.at_ns), read_time},
-	{"timeline", 0, "ID", "this timeline of the archive, if several fit",
-	 CTL_AT(recovering.timeline), NULL},
+	 CTL_AT_OWN(at_ns), read_time},
+	{"timeline", 0, "ID", "this timeline of the archive, if several fit", CTL_AT_OWN(timeline),
+	 NULL},
 	{"incomplete", 0, NULL, "accept missing logs, and partitions that end early",
-	 CTL_AT(recovering.is_incomplete), NULL},
+	 CTL_AT_OWN(is_incomplete), NULL},
 	{"trial", 0, NULL, "make a copy that leaves its source and the bucket alone",
-	 CTL_AT(recovering.is_trial), NULL},
+	 CTL_AT_OWN(is_trial), NULL},
 	{"survivors", 0, "NODES", "the majority is lost: continue with the data of these nodes",
-	 CTL_AT(recovering.survivors), read_survivors},
+	 CTL_AT_OWN(survivors), read_survivors},
 	{"up-to-damage", 0, NULL, "with --survivors: end a log before a damaged entry",
-	 CTL_AT(recovering.accepts_damage), NULL},
+	 CTL_AT_OWN(accepts_damage), NULL},
 	{"cut", 0, "MODE", "whole, partial or none: what to do about torn transactions",
-	 CTL_AT(recovering.cut), NULL},
+	 CTL_AT_OWN(cut), NULL},
 	{"node", 0, "N", "the node to rebuild; default: the one with this machine's address",
 	 CTL_AT(node), ctl_usage_node},
 	{0},
@@ -466,4 +480,5 @@ const struct ctl_verb ctl_recover = {.doc = doc,
 				     .items = {items, ctl_takes_dry_run, ctl_takes_yes},
 				     .check = check,
 				     .run = run,
-				     .has_no_json = true};
+				     .has_no_json = true,
+				     CTL_OWNS()};

@@ -20,6 +20,13 @@
 #include <string.h>
 #include <unistd.h>
 
+struct own_arguments {
+	const char *method;
+	const char *path;
+	const char *data;
+	bool shows_head;
+};
+
 static const char doc[] =
 	"Send a request to a healthy instance of a service, through a control daemon, and print "
 	"the answer as it comes."
@@ -47,29 +54,30 @@ static void read_header(void *body, char *text, struct argp_state *state)
 }
 
 static const struct ctl_usage_item items[] = {
-	{NULL, 0, "[PATH]", NULL, CTL_AT(path), NULL},
-	{"method", 'X', "METHOD", "default GET; with a body POST", CTL_AT(method), NULL},
+	{NULL, 0, "[PATH]", NULL, CTL_AT_OWN(path), NULL},
+	{"method", 'X', "METHOD", "default GET; with a body POST", CTL_AT_OWN(method), NULL},
 	{"header", 'H', "'NAME: VALUE'", "send this header; may be repeated", CTL_AT(body),
 	 read_header},
-	{"data", 'd', "TEXT", "send this as the body", CTL_AT(data), NULL},
+	{"data", 'd', "TEXT", "send this as the body", CTL_AT_OWN(data), NULL},
 	{"file", 'f', "FILE", "send this file; '-' is standard input", CTL_AT(file), NULL},
-	{"include", 'i', NULL, "print the status and the headers first", CTL_AT(shows_head), NULL},
+	{"include", 'i', NULL, "print the status and the headers first", CTL_AT_OWN(shows_head),
+	 NULL},
 	{0},
 };
 
 static void check(void *context, const struct argp_state *state)
 {
 	struct ctl_arguments *arguments = context;
-	bool has_body = arguments->data != NULL || arguments->file != NULL;
+	bool has_body = arguments->own->data != NULL || arguments->file != NULL;
 	const char *refusal;
 
-	if (arguments->data != NULL && arguments->file != NULL)
+	if (arguments->own->data != NULL && arguments->file != NULL)
 		ctl_usage_refuse(state, "a request has one body: use --data or --file");
-	if (arguments->method == NULL)
-		arguments->method = has_body ? "POST" : "GET";
-	if (has_body && strcmp(arguments->method, "HEAD") == 0)
+	if (arguments->own->method == NULL)
+		arguments->own->method = has_body ? "POST" : "GET";
+	if (has_body && strcmp(arguments->own->method, "HEAD") == 0)
 		ctl_usage_refuse(state, "HEAD has no body: leave out --data and --file");
-	refusal = dp_call_refusal(arguments->method, "");
+	refusal = dp_call_refusal(arguments->own->method, "");
 	if (refusal != NULL)
 		ctl_usage_refuse(state, "%s", refusal);
 }
@@ -77,7 +85,7 @@ static void check(void *context, const struct argp_state *state)
 /* A person types names as they are; what is encoded already stays so. */
 static char *path_of(const struct ctl_arguments *arguments)
 {
-	const char *at = arguments->path != NULL ? arguments->path : "";
+	const char *at = arguments->own->path != NULL ? arguments->own->path : "";
 	char *path = ctl_heap_print("/v1/services/%s/call/", ctl_api_quote(arguments->name).text);
 
 	ctl_percent_add(&path, "", at + (*at == '/'), "!\"$%&'()*+,-./:;<=>?@[\\]^_`{|}~");
@@ -162,9 +170,10 @@ static bool reads_input(const struct ctl_arguments *arguments)
 {
 	if (arguments->file != NULL)
 		return strcmp(arguments->file, "-") == 0;
-	return arguments->data == NULL && !ctl_terminal_is(stdin) &&
-	       (strcmp(arguments->method, "POST") == 0 || strcmp(arguments->method, "PUT") == 0 ||
-		strcmp(arguments->method, "PATCH") == 0);
+	return arguments->own->data == NULL && !ctl_terminal_is(stdin) &&
+	       (strcmp(arguments->own->method, "POST") == 0 ||
+		strcmp(arguments->own->method, "PUT") == 0 ||
+		strcmp(arguments->own->method, "PATCH") == 0);
 }
 
 static enum ctl_exit conclude(const struct ctl_arguments *arguments, struct output *output,
@@ -189,13 +198,13 @@ static enum ctl_exit conclude(const struct ctl_arguments *arguments, struct outp
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
-	struct output output = {.shows_head = arguments->shows_head ||
-					      strcmp(arguments->method, "HEAD") == 0,
+	struct output output = {.shows_head = arguments->own->shows_head ||
+					      strcmp(arguments->own->method, "HEAD") == 0,
 				.is_terminal = ctl_terminal_is(stdout),
 				.last = '\n'};
-	struct ctl_api_relay relay = {.method = arguments->method,
+	struct ctl_api_relay relay = {.method = arguments->own->method,
 				      .headers = json_object_get(arguments->body, "headers"),
-				      .text = arguments->data,
+				      .text = arguments->own->data,
 				      .fd = reads_input(arguments) ? STDIN_FILENO : -1,
 				      .take_head = take_head,
 				      .take_body = take_body,
@@ -221,4 +230,4 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 }
 
 const struct ctl_verb ctl_service_call = {
-	.doc = doc, .items = {ctl_takes_service, items}, .check = check, .run = run};
+	.doc = doc, .items = {ctl_takes_service, items}, .check = check, .run = run, CTL_OWNS()};

@@ -17,6 +17,10 @@
 #define PERIOD_MIN_MS 100
 #define PERIOD_MAX_MS 86400000
 
+struct own_arguments {
+	bool keeps;
+};
+
 static const char register_doc[] =
 	"Register an instance of a service, or replace the one with its id. The first subject "
 	"that registers a name owns it."
@@ -167,7 +171,8 @@ static const struct ctl_usage_item register_items[] = {
 	{"id", 0, "ID", "of the instance; default ADDRESS:PORT", CTL_AT(instance),
 	 ctl_service_read_name},
 	{"meta", 0, "KEY=VALUE", "metadata; may be repeated", CTL_AT(body), read_pair},
-	{"keep", 0, NULL, "stay until interrupted, and then deregister it", CTL_AT(keeps), NULL},
+	{"keep", 0, NULL, "stay until interrupted, and then deregister it", CTL_AT_OWN(keeps),
+	 NULL},
 	{.help = "Its health; without a check it always passes:"},
 	{"ttl", 0, "TIME", "it is critical after this long without a renewal", CTL_AT(body),
 	 read_ttl},
@@ -184,7 +189,7 @@ static const struct ctl_usage_item register_items[] = {
 
 static bool stays(const struct ctl_arguments *arguments)
 {
-	return arguments->keeps || arguments->command != NULL;
+	return arguments->own->keeps || arguments->command != NULL;
 }
 
 static void check_register(void *context, const struct argp_state *state)
@@ -297,7 +302,8 @@ const struct ctl_verb ctl_service_register = {.doc = register_doc,
 					      .items = {register_items},
 					      .check = check_register,
 					      .run = run_register,
-					      .action = &ctl_action_register_address};
+					      .action = &ctl_action_register_address,
+					      CTL_OWNS()};
 const struct ctl_verb ctl_service_deregister = {.doc = deregister_doc,
 						.object = ctl_takes_service,
 						.items = {instance_item},

@@ -12,6 +12,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+struct own_arguments {
+	uint64_t from; /* index; UINT64_MAX: none was given */
+	bool from_end; /* begin with the next change */
+};
+
 static const char doc[] =
 	"Show the instances of all services, or of one, and then each change, until interrupted."
 	"\v"
@@ -32,9 +37,9 @@ static void read_from(void *field, char *text, struct argp_state *state)
 }
 
 static const struct ctl_usage_item items[] = {
-	{"from", 0, "INDEX", "begin with this change, and not with the instances", CTL_AT(from),
+	{"from", 0, "INDEX", "begin with this change, and not with the instances", CTL_AT_OWN(from),
 	 read_from},
-	{"new", 0, NULL, "show only what changes from now on", CTL_AT(from_end), NULL},
+	{"new", 0, NULL, "show only what changes from now on", CTL_AT_OWN(from_end), NULL},
 	{0},
 };
 
@@ -59,7 +64,7 @@ static void check(void *context, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = context;
 
-	if (arguments->from_end && arguments->from != UINT64_MAX)
+	if (arguments->own->from_end && arguments->own->from != UINT64_MAX)
 		ctl_usage_refuse(state, "a stream has one beginning: use --from or --new");
 }
 
@@ -120,13 +125,13 @@ static bool show(void *context, const json_t *event)
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
-	struct watching watching = {arguments->options,
-				    arguments->from == UINT64_MAX && !arguments->from_end};
+	struct watching watching = {arguments->options, arguments->own->from == UINT64_MAX &&
+								!arguments->own->from_end};
 	char *query = arguments->name != NULL
 			      ? ctl_heap_print("service=%s&", ctl_api_quote(arguments->name).text)
 			      : NULL;
 	const struct ctl_api_subscription feed = {.path = "/v1/service-events",
-						  .from = arguments->from,
+						  .from = arguments->own->from,
 						  .query = query,
 						  .afresh = "present=1",
 						  .begins_afresh = watching.expects_reset,
@@ -148,4 +153,5 @@ const struct ctl_verb ctl_service_watch = {.doc = doc,
 					   .items = {ctl_takes_any_service, items},
 					   .check = check,
 					   .run = run,
-					   .lists = true};
+					   .lists = true,
+					   CTL_OWNS(.from = UINT64_MAX)};

@@ -15,6 +15,16 @@
 #include <string.h>
 #include <unistd.h>
 
+struct own_arguments {
+	const char *device;
+	const char *cpus;
+	uint64_t pages_bytes;
+	const char *disks;
+	struct ctl_setup_disk_options disk;
+	bool no_iommu;
+	bool undoes;
+};
+
 static const char doc[] =
 	"Prepare this machine for a node: its network card, CPUs, huge pages and data disk.\v"
 	"Prints its plan, and asks before it changes anything. The changes survive reboots. Each "
@@ -39,34 +49,35 @@ static void read_size(void *field, char *text, struct argp_state *state)
 static const struct ctl_usage_item items[] = {
 	{"device", 0, "CARD",
 	 "give this card to the node: a PCI address or an interface; two with a comma for a bond",
-	 CTL_AT(device), NULL},
-	{"no-iommu", 0, NULL, "bind it even without an IOMMU; " CTL_NOIOMMU_RISK, CTL_AT(no_iommu),
-	 NULL},
-	{"cpus", 0, "LIST", "isolate these CPUs, such as 2,3", CTL_AT(subject), NULL},
+	 CTL_AT_OWN(device), NULL},
+	{"no-iommu", 0, NULL, "bind it even without an IOMMU; " CTL_NOIOMMU_RISK,
+	 CTL_AT_OWN(no_iommu), NULL},
+	{"cpus", 0, "LIST", "isolate these CPUs, such as 2,3", CTL_AT_OWN(cpus), NULL},
 	{"huge-pages", 0, "SIZE", "reserve this much memory; with --device, default 1G",
-	 CTL_AT(count), read_size},
+	 CTL_AT_OWN(pages_bytes), read_size},
 	{"disk", 0, "DISK",
 	 "format this empty disk, and mount it at /var/lib/quorate; several with commas are "
 	 "striped",
-	 CTL_AT(path), NULL},
+	 CTL_AT_OWN(disks), NULL},
 	{"erase", 0, "DISK", "format these disks of --disk even if they are not empty",
-	 CTL_AT(name), NULL},
-	{"encrypt", 0, NULL, "put that disk on LUKS2, and print its recovery key", CTL_AT(encrypts),
-	 NULL},
+	 CTL_AT_OWN(disk.erase), NULL},
+	{"encrypt", 0, NULL, "put that disk on LUKS2, and print its recovery key",
+	 CTL_AT_OWN(disk.encrypts), NULL},
 	{"unlock", 0, "HOW",
-	 "unlock it at each boot by 'tpm' or 'file'; default: tpm if there is one", CTL_AT(method),
-	 NULL},
+	 "unlock it at each boot by 'tpm' or 'file'; default: tpm if there is one",
+	 CTL_AT_OWN(disk.unlock), NULL},
 	{"recovery-key", 0, "FILE", "let this machine unlock an encrypted disk again",
-	 CTL_AT(secret_file), NULL},
+	 CTL_AT_OWN(disk.recovery_file), NULL},
 	{"undo", 0, NULL, "remove all that setup has added; the data stays on its disk",
-	 CTL_AT(drops), NULL},
+	 CTL_AT_OWN(undoes), NULL},
 	{0},
 };
 
 static bool names_a_part(const struct ctl_arguments *arguments)
 {
-	return arguments->device != NULL || arguments->subject != NULL || arguments->path != NULL ||
-	       arguments->count != CTL_SETUP_PAGES_DEFAULT;
+	return arguments->own->device != NULL || arguments->own->cpus != NULL ||
+	       arguments->own->disks != NULL ||
+	       arguments->own->pages_bytes != CTL_SETUP_PAGES_DEFAULT;
 }
 
 static void check(void *context, const struct argp_state *state)
@@ -74,20 +85,23 @@ static void check(void *context, const struct argp_state *state)
 	const struct ctl_arguments *arguments = context;
 	const struct ctl_options *options = arguments->options;
 
-	if (arguments->name != NULL && arguments->path == NULL)
+	if (arguments->own->disk.erase != NULL && arguments->own->disks == NULL)
 		ctl_usage_refuse(state, "--erase needs --disk, with the same disk");
-	if ((arguments->encrypts || arguments->secret_file != NULL) && arguments->path == NULL)
+	if ((arguments->own->disk.encrypts || arguments->own->disk.recovery_file != NULL) &&
+	    arguments->own->disks == NULL)
 		ctl_usage_refuse(state, "--encrypt and --recovery-key need --disk");
-	if (arguments->secret_file != NULL && arguments->name != NULL)
+	if (arguments->own->disk.recovery_file != NULL && arguments->own->disk.erase != NULL)
 		ctl_usage_refuse(state, "--recovery-key keeps the disk's data: leave out --erase");
-	if (arguments->method != NULL && !arguments->encrypts && arguments->secret_file == NULL)
+	if (arguments->own->disk.unlock != NULL && !arguments->own->disk.encrypts &&
+	    arguments->own->disk.recovery_file == NULL)
 		ctl_usage_refuse(state, "--unlock needs --encrypt or --recovery-key");
-	if (arguments->method != NULL && strcmp(arguments->method, "tpm") != 0 &&
-	    strcmp(arguments->method, "file") != 0)
+	if (arguments->own->disk.unlock != NULL &&
+	    strcmp(arguments->own->disk.unlock, "tpm") != 0 &&
+	    strcmp(arguments->own->disk.unlock, "file") != 0)
 		ctl_usage_refuse(state, "--unlock takes tpm or file");
-	if (arguments->no_iommu && arguments->device == NULL)
+	if (arguments->own->no_iommu && arguments->own->device == NULL)
 		ctl_usage_refuse(state, "--no-iommu needs --device");
-	if (arguments->drops && names_a_part(arguments))
+	if (arguments->own->undoes && names_a_part(arguments))
 		ctl_usage_refuse(state, "--undo removes everything: name no card, CPUs or disk");
 	if (options->target.endpoints != NULL || options->context != NULL || options->api != NULL)
 		ctl_usage_refuse(state, "this command changes only this machine: name no cluster");
@@ -191,21 +205,19 @@ static const char *configured_card(struct ctl_plan *plan, const struct dp_config
 static void plan_parts(struct ctl_plan *plan, const struct ctl_arguments *arguments,
 		       const struct dp_config *config)
 {
-	const char *card = config != NULL ? configured_card(plan, config) : arguments->device;
-	const char *cpus = arguments->subject;
-	const struct ctl_setup_disk_options disk = {arguments->name, arguments->encrypts,
-						    arguments->method, arguments->secret_file};
+	const char *card = config != NULL ? configured_card(plan, config) : arguments->own->device;
+	const char *cpus = arguments->own->cpus;
 
 	if (config != NULL && config->lcore_list[0] != '\0')
 		cpus = config->lcore_list;
 	if (cpus != NULL)
 		ctl_setup_cpus(plan, cpus);
 	if (card != NULL)
-		ctl_setup_cards(plan, card, arguments->no_iommu);
-	if (card != NULL || arguments->count != CTL_SETUP_PAGES_DEFAULT)
-		ctl_setup_pages(plan, arguments->count);
-	if (arguments->path != NULL)
-		ctl_setup_disk(plan, arguments->path, &disk);
+		ctl_setup_cards(plan, card, arguments->own->no_iommu);
+	if (card != NULL || arguments->own->pages_bytes != CTL_SETUP_PAGES_DEFAULT)
+		ctl_setup_pages(plan, arguments->own->pages_bytes);
+	if (arguments->own->disks != NULL)
+		ctl_setup_disk(plan, arguments->own->disks, &arguments->own->disk);
 }
 
 static enum ctl_exit apply(struct ctl_plan *plan, const struct ctl_arguments *arguments)
@@ -237,7 +249,7 @@ static enum ctl_exit carry_out(struct ctl_plan *plan, const struct ctl_arguments
 	}
 	if (plan->is_refused)
 		return CTL_EXIT_FAILED;
-	if (plan->text == NULL && !arguments->drops) {
+	if (plan->text == NULL && !arguments->own->undoes) {
 		ctl_complain("nothing to set up: use --device, --cpus, --huge-pages or --disk");
 		return CTL_EXIT_USAGE;
 	}
@@ -268,11 +280,11 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 			     "for the steps by hand");
 		return CTL_EXIT_FAILED;
 	}
-	if (!arguments->drops && !names_a_part(arguments))
+	if (!arguments->own->undoes && !names_a_part(arguments))
 		config = ctl_options_config(arguments->options, false, &result);
 	if (result != CTL_EXIT_OK)
 		return result;
-	if (arguments->drops) {
+	if (arguments->own->undoes) {
 		plan_undo(&plan);
 	} else {
 		plan_parts(&plan, arguments, config);
@@ -283,5 +295,8 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	return result;
 }
 
-const struct ctl_verb ctl_setup = {
-	.doc = doc, .items = {items, ctl_takes_dry_run, ctl_takes_yes}, .check = check, .run = run};
+const struct ctl_verb ctl_setup = {.doc = doc,
+				   .items = {items, ctl_takes_dry_run, ctl_takes_yes},
+				   .check = check,
+				   .run = run,
+				   CTL_OWNS(.pages_bytes = CTL_SETUP_PAGES_DEFAULT)};

@@ -15,6 +15,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+struct own_arguments {
+	uint64_t from; /* offset; UINT64_MAX: none was given */
+	bool follow;
+	bool shows_steps;
+};
+
 static const char doc[] =
 	"Show the changes to the cluster, each with its subject and outcome: the newest events, or "
 	"all from an offset on.\v"
@@ -28,9 +34,9 @@ static const char doc[] =
 #define MARGIN 42  /* columns in front of an event's arguments */
 
 static const struct ctl_usage_item items[] = {
-	{"follow", 'f', NULL, "wait for new ones, until interrupted", CTL_AT(follow), NULL},
-	{"from", 0, "OFFSET", "begin with this one", CTL_AT(from), ctl_usage_number},
-	{"steps", 0, NULL, "also show the progress of operations", CTL_AT(shows_steps), NULL},
+	{"follow", 'f', NULL, "wait for new ones, until interrupted", CTL_AT_OWN(follow), NULL},
+	{"from", 0, "OFFSET", "begin with this one", CTL_AT_OWN(from), ctl_usage_number},
+	{"steps", 0, NULL, "also show the progress of operations", CTL_AT_OWN(shows_steps), NULL},
 	{0},
 };
 
@@ -126,7 +132,8 @@ static void print_line(const json_t *row, bool accepted)
 
 static bool hides_steps(const struct ctl_arguments *arguments)
 {
-	return !arguments->shows_steps && !arguments->options->json && !arguments->options->csv;
+	return !arguments->own->shows_steps && !arguments->options->json &&
+	       !arguments->options->csv;
 }
 
 static bool is_step(const json_t *event)
@@ -193,8 +200,8 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 {
 	struct ctl_api_subscription feed = {.path = "/v1/events",
 					    .key = "events",
-					    .from = arguments->from,
-					    .follow = arguments->follow,
+					    .from = arguments->own->from,
+					    .follow = arguments->own->follow,
 					    .take = show,
 					    .context = arguments};
 	enum ctl_exit result = CTL_EXIT_OK;
@@ -207,4 +214,5 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	return result == CTL_EXIT_OK ? ctl_api_read(arguments->options, &feed) : result;
 }
 
-const struct ctl_verb ctl_events = {.doc = doc, .items = {items}, .run = run, .lists = true};
+const struct ctl_verb ctl_events = {
+	.doc = doc, .items = {items}, .run = run, .lists = true, CTL_OWNS(.from = UINT64_MAX)};

@@ -24,6 +24,10 @@
 #define UNDECIDED_LONG_MS 60000u /* as in the alert QuorateTransactionUndecided */
 #define UNDECIDED_TIMEOUT_NS (500ull * QR_MS)
 
+struct own_arguments {
+	uint64_t acked; /* records, at the previous look of --watch */
+};
+
 static const char doc[] =
 	"Show the nodes, the groups, the latency of each stage, and what was dropped.\v"
 	"Exits with 3, and says what helps, when a node is unreachable, a log has no leader, a "
@@ -275,7 +279,7 @@ static bool print_from_daemon(struct ctl_options *options, enum ctl_exit *ret_ex
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
 	const struct ctl_options *options = arguments->options;
-	uint64_t before = arguments->count; /* acknowledged, at the look before */
+	uint64_t before = arguments->own->acked; /* acknowledged, at the look before */
 	enum ctl_exit result = ctl_options_judge(arguments->options);
 
 	if (ctl_options_may_lack_udp(options) && print_from_daemon(arguments->options, &result))
@@ -283,14 +287,15 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	if (result != CTL_EXIT_OK)
 		return result;
 	result = print(options->cluster, arguments);
-	arguments->count = 0;
+	arguments->own->acked = 0;
 	for (uint32_t i = 0; i < options->cluster->member_count; i++)
-		arguments->count += ctl_status_traffic(&options->cluster->members[i]).acked;
-	if (options->watch && !options->json && before != 0 && arguments->count >= before) {
+		arguments->own->acked += ctl_status_traffic(&options->cluster->members[i]).acked;
+	if (options->watch && !options->json && before != 0 && arguments->own->acked >= before) {
 		printf("\n%s records/s acknowledged\n",
-		       ctl_units_count(arguments->count - before).text);
+		       ctl_units_count(arguments->own->acked - before).text);
 	}
 	return result;
 }
 
-const struct ctl_verb ctl_status = {.doc = doc, .run = run, .watches = true};
+const struct ctl_verb ctl_status = {
+	.doc = doc, .run = run, .watches = true, CTL_OWNS(.acked = UINT64_MAX)};

@@ -27,6 +27,7 @@ static struct ctl_cluster *cluster;
 static int terminal = -1; /* what stderr is then */
 static struct ctl_options options;
 static struct ctl_arguments arguments;
+static struct own_arguments own;
 static char said[8192];	 /* on both streams by the last command */
 static char shown[8192]; /* on the terminal by run_at_terminal; `said` is stdout alone then */
 
@@ -59,10 +60,11 @@ static int set_up(void **state)
 		.group = 1, .replicas = ONE | TWO | THREE, .name = "events"};
 	cluster->partition_count = 1;
 	options = (struct ctl_options){.timeout = PATIENCE};
+	own = (struct own_arguments){.change.kept_up_ms = 600};
 	arguments = (struct ctl_arguments){
 		.options = &options,
 		.log = {"events", CTL_CHANGE_ALL},
-		.change.kept_up_ms = 600,
+		.own = &own,
 		.yes = true,
 	};
 	return 0;
@@ -151,8 +153,7 @@ static void expect_configuration(qr_nodes voters, qr_nodes learners)
 
 static void add_two(void)
 {
-	arguments.change =
-		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_ADD, .nodes = TWO};
+	own.change = (struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_ADD, .nodes = TWO};
 	leader.members.peers = TWO;
 }
 
@@ -181,7 +182,7 @@ static void a_learner_stays_one(void **state)
 {
 	(void)state;
 	add_two();
-	arguments.change.learner = true;
+	own.change.learner = true;
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_OK);
 	expect_configuration(ONE, TWO);
 }
@@ -189,7 +190,7 @@ static void a_learner_stays_one(void **state)
 static void a_dead_voter_is_replaced(void **state)
 {
 	(void)state;
-	arguments.change = (struct ctl_change){
+	own.change = (struct ctl_change){
 		.kept_up_ms = 600, .verb = CTL_CHANGE_REPLACE, .nodes = FOUR, .old = 3};
 	other.node = 4;
 	cluster->members[1].endpoint.node = 4;
@@ -198,7 +199,7 @@ static void a_dead_voter_is_replaced(void **state)
 	leader.members.peers = THREE | FOUR;
 	leader.members.deaf = THREE;
 	leader.members.refusals = 0;
-	arguments.change.force = FOUR; /* of two, one is dead: there is no quorum */
+	own.change.force = FOUR; /* of two, one is dead: there is no quorum */
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_OK);
 	expect_configuration(ONE | FOUR, 0);
 }
@@ -206,7 +207,7 @@ static void a_dead_voter_is_replaced(void **state)
 static void a_voter_replaces_nobody(void **state)
 {
 	(void)state;
-	arguments.change = (struct ctl_change){
+	own.change = (struct ctl_change){
 		.kept_up_ms = 600, .verb = CTL_CHANGE_REPLACE, .nodes = TWO, .old = 3};
 	leader.members.peers = TWO | THREE;
 	leader.members.deaf = THREE;
@@ -221,7 +222,7 @@ static void busy_is_asked_again_and_a_lost_datagram_too(void **state)
 {
 	(void)state;
 	add_two();
-	arguments.change.learner = true;
+	own.change.learner = true;
 	leader.members.refusals = 3;
 	leader.members.refusal = QR_BUSY;
 	leader.ignored = 5;
@@ -234,7 +235,7 @@ static void it_is_computed_anew_when_others_change_something(void **state)
 {
 	(void)state;
 	add_two();
-	arguments.change.learner = true;
+	own.change.learner = true;
 	leader.members.refusals = 1;
 	leader.members.refusal = QR_STALE;
 	leader.members.intrusion = (struct qr_configuration){.voters = ONE, .learners = THREE};
@@ -311,7 +312,7 @@ static void a_dry_run_changes_nothing(void **state)
 static void a_voter_to_be_that_is_behind_is_told(void **state)
 {
 	(void)state;
-	arguments.change =
+	own.change =
 		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_PROMOTE, .nodes = TWO};
 	arguments.dry_run = true;
 	leader.members.peers = TWO;
@@ -334,7 +335,7 @@ static void who_is_filled_first_is_not_behind(void **state)
 static void json_tells_what_is_behind(void **state)
 {
 	(void)state;
-	arguments.change =
+	own.change =
 		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_PROMOTE, .nodes = TWO};
 	arguments.dry_run = true;
 	options.json = true;
@@ -360,7 +361,7 @@ static void who_is_asked_sees_what_about(void **state)
 static void without_a_quorum_it_is_refused(void **state)
 {
 	(void)state;
-	arguments.change =
+	own.change =
 		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_REMOVE, .nodes = TWO};
 	leader.members.peers = TWO | THREE;
 	leader.members.deaf = THREE;
@@ -375,9 +376,9 @@ static void without_a_quorum_it_is_refused(void **state)
 static void force_goes_on_and_a_dead_quorum_ends_at_the_timeout(void **state)
 {
 	(void)state;
-	arguments.change =
+	own.change =
 		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_REMOVE, .nodes = TWO};
-	arguments.change.force = TWO;
+	own.change.force = TWO;
 	options.timeout = IN_VAIN;
 	leader.members.peers = TWO | THREE;
 	leader.members.deaf = THREE;
@@ -393,7 +394,7 @@ static void force_goes_on_and_a_dead_quorum_ends_at_the_timeout(void **state)
 static void whom_the_leader_does_not_know_does_not_count(void **state)
 {
 	(void)state;
-	arguments.change =
+	own.change =
 		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_REMOVE, .nodes = THREE};
 	leader.members.peers = THREE; /* the configuration that it was started with lacks 2 */
 	leader.members.state.configuration.voters = ONE | TWO | THREE;
@@ -405,7 +406,7 @@ static void whom_the_leader_does_not_know_does_not_count(void **state)
 static void of_whom_the_leader_has_no_room_to_tell_its_own_word_is_taken(void **state)
 {
 	(void)state;
-	arguments.change =
+	own.change =
 		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_REMOVE, .nodes = THREE};
 	leader.members.peers = THREE | 0x7f << 4; /* eight */
 	leader.members.state.configuration.voters = ONE | TWO | THREE;
@@ -416,8 +417,7 @@ static void of_whom_the_leader_has_no_room_to_tell_its_own_word_is_taken(void **
 static void who_does_not_answer_is_not_added(void **state)
 {
 	(void)state;
-	arguments.change =
-		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_ADD, .nodes = THREE};
+	own.change = (struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_ADD, .nodes = THREE};
 	leader.members.peers = THREE;
 	leader.members.deaf = THREE;
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
@@ -451,7 +451,7 @@ static void a_leader_with_another_configuration_is_named(void **state)
 static void of_whom_the_leader_lacks_only_those_that_come_are_blamed(void **state)
 {
 	(void)state;
-	arguments.change =
+	own.change =
 		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_REMOVE, .nodes = THREE};
 	leader.members.peers = TWO | THREE;
 	leader.members.state.configuration.voters = ONE | TWO | THREE;
@@ -463,9 +463,9 @@ static void of_whom_the_leader_lacks_only_those_that_come_are_blamed(void **stat
 
 static void add_four(void)
 {
-	arguments.change = (struct ctl_change){
+	own.change = (struct ctl_change){
 		.kept_up_ms = 600, .verb = CTL_CHANGE_ADD, .nodes = FOUR, .learner = true};
-	arguments.change.force = FOUR;
+	own.change.force = FOUR;
 	add_node(&other, 4);
 	cluster->partitions[0].replicas |= FOUR;
 	leader.members.peers = TWO | FOUR;
@@ -499,8 +499,7 @@ static void a_leader_that_does_not_know_who_comes_is_not_asked(void **state)
 static void who_is_no_node_is_told(void **state)
 {
 	(void)state;
-	arguments.change =
-		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_ADD, .nodes = FOUR};
+	own.change = (struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_ADD, .nodes = FOUR};
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
 	expect_said("there is no node 4: add [node N] with its 'data' and 'host'");
 }
@@ -508,8 +507,7 @@ static void who_is_no_node_is_told(void **state)
 static void what_is_so_already_is_told(void **state)
 {
 	(void)state;
-	arguments.change =
-		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_ADD, .nodes = ONE};
+	own.change = (struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_ADD, .nodes = ONE};
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
 	expect_said("node 1 is already a voter");
 }
@@ -517,7 +515,7 @@ static void what_is_so_already_is_told(void **state)
 static void who_is_a_member_nowhere_does_not_go(void **state)
 {
 	(void)state;
-	arguments.change = (struct ctl_change){
+	own.change = (struct ctl_change){
 		.kept_up_ms = 600, .verb = CTL_CHANGE_REMOVE, .nodes = TWO | 0x200};
 	leader.members.peers = TWO;
 	leader.members.state.configuration.learners = TWO;
@@ -529,7 +527,7 @@ static void who_is_a_member_nowhere_does_not_go(void **state)
 static void several_are_spoken_of_as_such(void **state)
 {
 	(void)state;
-	arguments.change =
+	own.change =
 		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_ADD, .nodes = ONE | TWO};
 	leader.members.peers = TWO;
 	leader.members.state.configuration.voters = ONE | TWO;
@@ -549,7 +547,7 @@ static void the_only_partition_is_named(void **state)
 static void what_others_made_impossible_is_told(void **state)
 {
 	(void)state;
-	arguments.change =
+	own.change =
 		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_PROMOTE, .nodes = TWO};
 	leader.members.peers = TWO;
 	leader.members.state.configuration.learners = TWO;
@@ -699,7 +697,7 @@ static void a_group_that_is_described_twice_is_listed_once(void **state)
 static void leadership_is_handed_over(void **state)
 {
 	(void)state;
-	arguments.change = (struct ctl_change){.verb = CTL_CHANGE_TRANSFER, .leader = 2};
+	own.change = (struct ctl_change){.verb = CTL_CHANGE_TRANSFER, .leader = 2};
 	leader.members.peers = TWO;
 	leader.members.state.configuration.voters = ONE | TWO;
 	other.members.state.configuration.voters = ONE | TWO;
@@ -711,7 +709,7 @@ static void leadership_is_handed_over(void **state)
 static void who_is_asked_for_a_transfer_sees_which(void **state)
 {
 	(void)state;
-	arguments.change = (struct ctl_change){.verb = CTL_CHANGE_TRANSFER, .leader = 2};
+	own.change = (struct ctl_change){.verb = CTL_CHANGE_TRANSFER, .leader = 2};
 	leader.members.peers = TWO;
 	leader.members.state.configuration.voters = ONE | TWO;
 	options.json = true;
@@ -723,7 +721,7 @@ static void who_is_asked_for_a_transfer_sees_which(void **state)
 static void who_leads_already_is_told(void **state)
 {
 	(void)state;
-	arguments.change = (struct ctl_change){.verb = CTL_CHANGE_TRANSFER, .leader = 1};
+	own.change = (struct ctl_change){.verb = CTL_CHANGE_TRANSFER, .leader = 1};
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_OK);
 	expect_said("events/0: node 1 leads already");
 }
@@ -731,7 +729,7 @@ static void who_leads_already_is_told(void **state)
 static void only_a_voter_that_answers_can_lead(void **state)
 {
 	(void)state;
-	arguments.change = (struct ctl_change){.verb = CTL_CHANGE_TRANSFER, .leader = 2};
+	own.change = (struct ctl_change){.verb = CTL_CHANGE_TRANSFER, .leader = 2};
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
 	expect_said("node 2 is not a voter (the voters are 1)");
 }
@@ -739,7 +737,7 @@ static void only_a_voter_that_answers_can_lead(void **state)
 static void nobody_takes_over_from_the_only_voter(void **state)
 {
 	(void)state;
-	arguments.change.verb = CTL_CHANGE_TRANSFER;
+	own.change.verb = CTL_CHANGE_TRANSFER;
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
 	expect_said("no other voter of 1 answers");
 }
