@@ -153,7 +153,7 @@ def check_jobs(choice: Choice, build: Build, built: Job) -> list[Job]:
   if choice.long or choice.gate:
     jobs.append(Job("checks", "headers", ["scripts/check-headers"], background=True))
     jobs += (Job("checks", name, [f"scripts/check-{name}"], background=True, tools=(name,)) for name in LINTERS)
-  for name in ("purity", "circles"):
+  for name in ("purity", "circles", "manual"):
     jobs.append(Job("checks", name, [f"scripts/check-{name}", build.directory], background=True, after=built))
   if choice.tidy:
     jobs.append(Job("clang-tidy", "tidy", ["scripts/check-tidy", build.directory, *choice.tidy], Lane.BUILD, background=True, after=built, env=COMPILING,
