@@ -8,7 +8,6 @@
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/plain.h"
-#include "control/shared/records/moment.h"
 
 #include "consensus/base/assert.h"
 #include "dataplane/config/keys.h"
@@ -72,7 +71,7 @@ static json_t *read_setting(const struct ctl_field *field, const char *text,
 static json_t *read_whole(const struct ctl_field *field, char *text, struct argp_state *state)
 {
 	const struct ctl_option *option = field->option;
-	uint64_t max = field->max != 0 ? field->max : INT64_MAX;
+	uint64_t max = option->max != 0 ? option->max : field->max != 0 ? field->max : INT64_MAX;
 	uint64_t number = 0;
 	bool is_valid = true;
 
@@ -316,8 +315,8 @@ static enum ctl_exit confirm(struct ctl_arguments *arguments)
 		return CTL_EXIT_OK;
 	dry.dry_run = true;
 	result = send_and_show(&dry);
-	return result != CTL_EXIT_OK || ctl_confirm(verb->question, NULL) ? result
-									  : CTL_EXIT_FAILED;
+	return result != CTL_EXIT_OK || ctl_confirm(NULL, "%s", verb->question) ? result
+										: CTL_EXIT_FAILED;
 }
 
 enum ctl_exit ctl_request_run(struct ctl_arguments *arguments)

@@ -35,7 +35,8 @@ const struct ctl_resource ctl_api_rebalance = {
 		 .size_bytes = sizeof(unsigned),
 		 .max = QR_VOTERS_MAX,
 		 .about = "Raise every partition to so many voters; default: keep their number",
-		 CTL_OPTION("replicas", "N")},
+		 CTL_OPTION("replicas", "N", .max = INT64_MAX,
+			    .what = "a number: use only digits")},
 		{0}}};
 
 #define PILOT_TIME .unit = CTL_UNIT_MS, .min = 5000, .what = "a time from 5s to 30d, such as 15m"
@@ -116,7 +117,7 @@ static const struct ctl_field new_log[] = {
 	LOG(WHOLE, first_group, .max = FIRST_GROUP_MAX,
 	    .about = "Use the files that 'quorate restore --log' has created for all of 'nodes'. "
 		     "It needs the right to administer nodes",
-	    CTL_OPTION("first-group", "N", .min = 1)),
+	    CTL_OPTION("first-group", "N", .min = 1, .max = UINT32_MAX)),
 	{PROPERTIES},
 	QR_LOG_SETTINGS(QR_SETTING_SKIP, SETTING, SETTING){0}};
 const struct ctl_resource ctl_api_new_log = {.name = "NewLog", .fields = new_log, .is_body = true};
@@ -189,13 +190,11 @@ const struct ctl_resource ctl_api_new_token = {
 	.fields = (const struct ctl_field[]){
 		CTL_FIELD(TEXT, "subject", struct ctl_token_request, subject,
 			  .about = "user:NAME or client:NAME; by default the caller"),
-		CTL_FIELD(
-			WHOLE, "life_s", struct ctl_token_request, life_s,
-			.max = CTL_IDENTITY_TOKEN_LIFE_MS / 1000, .about = "By default a day",
-			CTL_OPTION(
-				"life", "TIME", "how long it is valid; default a day",
-				CTL_UNIT_SECONDS, .min = 1,
-				.what = "a lifetime: give a time such as 10m or 30d, at most 90d")),
+		CTL_FIELD(WHOLE, "life_s", struct ctl_token_request, life_s,
+			  .max = CTL_IDENTITY_TOKEN_LIFE_MS / 1000, .about = "By default a day",
+			  CTL_OPTION("life", "TIME", "how long it is valid; default a day",
+				     CTL_UNIT_SECONDS, .min = 1, .max = INT64_MAX,
+				     .what = "a lifetime: give a time such as 10m or 30d")),
 		{0}}};
 
 const struct ctl_resource ctl_api_revocation = {
@@ -235,7 +234,8 @@ static const struct ctl_resource new_check = CTL_RESOURCE("NewCheck", NEW_CHECK,
 	X(WORD, scheme, "http, if absent", , .words = ctl_instance_schemes)                        \
 	X(WHOLE, weight, "Its share of the calls, from 1; default 1", ,                            \
 	  .max = CTL_INSTANCE_WEIGHT_MAX,                                                          \
-	  CTL_OPTION("weight", "N", .min = 1, .what = "a weight: give a number such as 1 or 10"))  \
+	  CTL_OPTION("weight", "N", .max = UINT32_MAX,                                             \
+		     .what = "a weight: give a number such as 1 or 10"))                           \
 	X(TEXT, zone, "", ,                                                                        \
 	  CTL_OPTION("zone", "ZONE", "daemons prefer instances of their own zone"))                \
 	X(LIST, tags, "64 at most, of 128 bytes each", ,                                           \

@@ -28,7 +28,7 @@ extern const struct ctl_resource ctl_api_grant, ctl_api_own_grant, ctl_api_mappi
 	BOTH(X, LIST, roles, "", \
 	     CTL_OPTION("role", "ROLE,...", "all of its roles; can be repeated")) \
 	BOTH(X, WHOLE, uid, "The local user that acts as this user on the Unix socket", .none = true, \
-	     CTL_OPTION("uid", "N|none", .what = "a uid: give what 'id -u' prints, or 'none'")) \
+	     CTL_OPTION("uid", "N|none", .max = UINT32_MAX - 1, .what = "a uid: give what 'id -u' prints, or 'none'")) \
 	CERTIFICATE(X) SCRAM(X)
 #define USER_TAKEN(X, is_new) HOLDER_TAKEN(X) \
 	TAKEN(X, TEXT, scram_sha_256, "A credential to import, in hexadecimal: two bytes of iterations, SaltedPassword, and the salt. Or '=' and base64url of the iterations, StoredKey, ServerKey and the salt", .none = true) \

@@ -47,6 +47,7 @@ struct ctl_option {
 	const char *help; /* NULL: the field's `about`. For a word: the message if it is missing */
 	enum ctl_option_unit unit;
 	uint64_t min;
+	uint64_t max;	  /* 0: the field's. A higher one leaves the refusal to the daemon */
 	const char *what; /* completes the refusal "'x' is not "; NULL: a number in the range */
 };
 #define CTL_OPTION(...)                                                                            \

@@ -161,6 +161,15 @@ expect 'neither on nor off' 2 "'maybe' is neither 'on' nor 'off'" node balance m
 expect 'a user needs a password' 2 'no password came from standard input' user create ada
 expect 'a password is no argument' 2 "doesn't allow an argument" user alter ada --password=sesame
 expect 'a password, or none' 2 'the password options conflict' user create ada --password-file x --no-password
+expect 'a number beyond the range of its field' 2 "'8' is not a number of replicas: give 1 to 7" log create orders --replicas 8
+expect 'a time beyond the range of its field' 2 'from 5s to 30d' cluster autopilot pause --for 31d
+expect 'a time without its unit' 2 'is not a duration' archive enable /archive --window 30
+expect 'a moment that is none' 2 "--at: 'soon'" log restore orders --at soon
+expect 'a rate of nothing' 2 'is not a rate' quota set default --append 0
+expect 'the beginning of a choice' 2 "'bot' is neither 'both' nor 'required'" auth enable --mode bot
+expect 'an empty choice' 2 "'' is neither 'on' nor 'off'" user alter ada --scram ''
+expect 'a role that is not UTF-8' 2 'is not UTF-8' user alter ada --role $'reader,\xff'
+expect 'an option that only a new client has' 2 'unrecognized option' client alter shop --public
 expect 'a uid that is none' 2 "'ada' is not a uid" user create ada --uid ada
 expect 'a user that stays as it is' 2 'nothing to change' user alter ada
 expect 'a role that permits nothing' 2 '--register, --lookup, --call or --allow' role create idle
