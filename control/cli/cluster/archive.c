@@ -172,8 +172,8 @@ static enum ctl_exit confirm_disable(const struct ctl_arguments *arguments)
 {
 	(void)arguments;
 	if (ctl_confirm_can() &&
-	    !ctl_confirm("Enabling the archive again will upload everything anew. Stop archiving?",
-			 NULL))
+	    !ctl_confirm(NULL,
+			 "Enabling the archive again will upload everything anew. Stop archiving?"))
 		return CTL_EXIT_FAILED;
 	return CTL_EXIT_OK;
 }

@@ -2,7 +2,6 @@
  * `quorate node expose`, `node invite` and `cluster rebalance`: from one machine to several.
  * node_join.c is the new machine's side. Owns nothing.
  */
-#include "control/cli/cluster/operation.h"
 #include "control/cli/config/own.h"
 #include "control/cli/request.h"
 #include "control/cli/terminal/rows.h"

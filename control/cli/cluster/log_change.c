@@ -421,7 +421,6 @@ static enum ctl_exit ask_for_name(const struct ctl_arguments *arguments)
 	json_t *log;
 	enum ctl_exit result = ctl_api_call(arguments->options, NULL, &log, "/v1/logs/%s",
 					    ctl_api_quote(arguments->log.log).text);
-	char *question;
 	size_t i;
 
 	if (result != CTL_EXIT_OK)
@@ -432,12 +431,11 @@ static enum ctl_exit ask_for_name(const struct ctl_arguments *arguments)
 			   json_integer_value(json_object_get(partition, "start"));
 	}
 	warn_of_archive(arguments->options);
-	question = ctl_heap_print("log '%s' has %s records, which will be gone for good. Type its "
-				  "name to delete it: ",
-				  arguments->log.log, ctl_units_count((uint64_t)records).text);
-	if (!ctl_confirm(question, arguments->log.log))
+	if (!ctl_confirm(arguments->log.log,
+			 "log '%s' has %s records, which will be gone for good. Type its "
+			 "name to delete it: ",
+			 arguments->log.log, ctl_units_count((uint64_t)records).text))
 		result = CTL_EXIT_FAILED;
-	free(question);
 	json_decref(log);
 	return result;
 }

@@ -203,9 +203,9 @@ static enum ctl_exit give_up(const struct ctl_arguments *arguments, const struct
 	if (waiters->count == 0 || arguments->dry_run)
 		return CTL_EXIT_OK;
 	if (!arguments->yes &&
-	    !ctl_confirm("Acknowledged records may be lost for good, and new records take their "
-			 "offsets. Type 'continue' to abandon them: ",
-			 "continue"))
+	    !ctl_confirm("continue",
+			 "Acknowledged records may be lost for good, and new records take their "
+			 "offsets. Type 'continue' to abandon them: "))
 		return CTL_EXIT_FAILED;
 	if (!ask_all(options->cluster, waiters, true))
 		return CTL_EXIT_FAILED;

@@ -67,13 +67,12 @@ static enum ctl_exit ask_for_name(const struct ctl_arguments *arguments)
 	json_t *answer = NULL;
 	enum ctl_exit result = ctl_request_plan(arguments, NULL, &answer);
 	char *records = count_records(answer);
-	char *question = ctl_heap_print(
-		"log '%s' will lose %s for good. Type its name to trim it: ", arguments->log.log,
-		records);
 
-	if (result == CTL_EXIT_OK && !ctl_confirm(question, arguments->log.log))
+	if (result == CTL_EXIT_OK &&
+	    !ctl_confirm(arguments->log.log,
+			 "log '%s' will lose %s for good. Type its name to trim it: ",
+			 arguments->log.log, records))
 		result = CTL_EXIT_FAILED;
-	free(question);
 	free(records);
 	json_decref(answer);
 	return result;

@@ -251,7 +251,7 @@ static bool is_agreed(const struct command *command)
 		return true;
 	}
 	(void)show(command, arguments->options->json ? stderr : stdout);
-	return ctl_confirm("continue? [y/N] ", NULL);
+	return ctl_confirm(NULL, "continue? [y/N] ");
 }
 
 /* ---- carrying it out ---- */

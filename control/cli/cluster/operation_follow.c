@@ -173,10 +173,8 @@ enum ctl_exit ctl_operation_follow(json_t *operation, const struct ctl_arguments
 	} else if (!options->json && result == CTL_EXIT_OK) {
 		char *text =
 			ctl_names_expand(ctl_api_as_commands(ctl_json_word(operation, "text")));
-		char *plain = ctl_plain_for(stdout, text);
 
-		printf("%s%s\n", strstr(text, "done: ") != NULL ? "" : "done: ", plain);
-		free(plain);
+		ctl_rows_say("%s%s", strstr(text, "done: ") != NULL ? "" : "done: ", text);
 		free(text);
 	}
 	json_decref(operation);

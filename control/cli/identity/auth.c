@@ -197,8 +197,8 @@ static void advise(const struct ctl_options *options)
 static bool may_require(const struct ctl_arguments *arguments)
 {
 	return arguments->yes || arguments->options->json || !ctl_confirm_can() ||
-	       ctl_confirm("refuse every program that has no credentials, from now on? [y/N] ",
-			   NULL);
+	       ctl_confirm(NULL,
+			   "refuse every program that has no credentials, from now on? [y/N] ");
 }
 
 static enum ctl_exit enable(struct ctl_arguments *arguments)

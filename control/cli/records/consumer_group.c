@@ -6,7 +6,6 @@
 #include "control/cli/records/connection.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/rows.h"
-#include "control/shared/base/heap.h"
 #include "control/shared/base/names.h"
 #include "control/shared/cluster/consumer_groups.h"
 #include "control/shared/records/moment.h"
@@ -180,19 +179,13 @@ static enum ctl_exit print_group(struct ctl_arguments *arguments,
 static bool may_change(const struct ctl_arguments *arguments, struct ctl_groups_request *request,
 		       const json_t *group)
 {
-	char *question;
-	bool agrees;
 
 	(void)fflush(stdout);
 	if (exit_of(request, ctl_groups_check_idle(request, group)) != CTL_EXIT_OK)
 		return false;
 	if (arguments->dry_run || arguments->yes || !ctl_confirm_can())
 		return true;
-	question =
-		ctl_heap_print("%s consumer group '%s'? [y/N] ", arguments->verb, request->group);
-	agrees = ctl_confirm(question, NULL);
-	free(question);
-	return agrees;
+	return ctl_confirm(NULL, "%s consumer group '%s'? [y/N] ", arguments->verb, request->group);
 }
 
 /* A table shows the plan before the question. JSON and CSV appear only after success. */

@@ -7,7 +7,6 @@
 #include "control/cli/records/connection.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/rows.h"
-#include "control/shared/base/heap.h"
 #include "control/shared/cluster/transactions.h"
 
 #include <stdlib.h>
@@ -258,16 +257,12 @@ static enum ctl_exit force(const struct ctl_arguments *arguments, struct quorate
 		return CTL_EXIT_FAILED;
 	}
 	if (!arguments->yes) {
-		char *question =
-			ctl_heap_print("\nA partition that is not listed may end the other "
-				       "way. Type '%s' to force it on these parts: ",
-				       arguments->own->verdict);
-		bool agrees;
 
 		ctl_rows_print_table(part_columns, parts, stderr, 0);
-		agrees = ctl_confirm(question, arguments->own->verdict);
-		free(question);
-		if (!agrees)
+		if (!ctl_confirm(arguments->own->verdict,
+				 "\nA partition that is not listed may end the other "
+				 "way. Type '%s' to force it on these parts: ",
+				 arguments->own->verdict))
 			return CTL_EXIT_FAILED;
 	}
 	return force_parts(arguments, client, parts,
@@ -304,7 +299,7 @@ static enum ctl_exit resolve(const struct ctl_arguments *arguments, struct quora
 
 	if (error == QUORATE_OK && state == QUORATE_TRANSACTION_OPEN) {
 		if (!arguments->yes && ctl_confirm_can() &&
-		    !ctl_confirm("the transaction is still open. Abort it? [y/N] ", NULL))
+		    !ctl_confirm(NULL, "the transaction is still open. Abort it? [y/N] "))
 			return CTL_EXIT_FAILED;
 		(void)ctl_transactions_list(client, arguments->name, transactions);
 	}

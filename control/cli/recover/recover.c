@@ -297,8 +297,6 @@ static bool may_begin(const struct recovery *recovery)
 static bool is_confirmed(const struct recovery *recovery)
 {
 	const struct ctl_arguments *arguments = recovery->arguments;
-	char *question;
-	bool agrees;
 
 	if (arguments->yes || arguments->dry_run || !recovery->place.has_logs)
 		return true;
@@ -306,11 +304,8 @@ static bool is_confirmed(const struct recovery *recovery)
 		ctl_complain("%s has logs: use --yes to move them aside", recovery->place.data);
 		return false;
 	}
-	question = ctl_heap_print("%s has logs, which will be moved aside. Continue? [y/N] ",
-				  recovery->place.data);
-	agrees = ctl_confirm(question, NULL);
-	free(question);
-	return agrees;
+	return ctl_confirm(NULL, "%s has logs, which will be moved aside. Continue? [y/N] ",
+			   recovery->place.data);
 }
 
 static bool prepare(struct recovery *recovery)
@@ -419,14 +414,6 @@ static void read_backup(void *field, char *text, struct argp_state *state)
 	arguments->own->directories[arguments->own->directory_count++] = text;
 }
 
-static void read_time(void *field, char *text, struct argp_state *state)
-{
-	const char *problem = ctl_moment_parse(text, ctl_moment_now(), field);
-
-	if (problem != NULL)
-		ctl_usage_refuse(state, "--at '%s' %s", text, problem);
-}
-
 static void read_survivors(void *field, char *text, struct argp_state *state)
 {
 	qr_node nodes[QR_NODE_MAX];
@@ -458,7 +445,7 @@ static const struct ctl_usage_item items[] = {
 	{"archive-key", 0, "FILE", "the key of the archive, or of encrypted backups",
 	 CTL_AT_OWN(key), NULL},
 	{"at", 0, "TIME", "the archive's state at this time; default: the newest",
-	 CTL_AT_OWN(at_ns), read_time},
+	 CTL_AT_OWN(at_ns), ctl_read_moment},
 	{"timeline", 0, "ID", "this timeline of the archive, if several fit", CTL_AT_OWN(timeline),
 	 NULL},
 	{"incomplete", 0, NULL, "accept missing logs, and partitions that end early",

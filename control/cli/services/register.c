@@ -6,7 +6,6 @@
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
-#include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 
 #include "dataplane/config/quantity.h"
@@ -267,7 +266,6 @@ static enum ctl_exit confirm_delete(const struct ctl_arguments *arguments)
 	enum ctl_exit result = ctl_api_call(arguments->options, NULL, &service, "/v1/services/%s",
 					    ctl_api_quote(arguments->name).text);
 	unsigned long long count = ctl_json_number(service, "instances");
-	char *question;
 
 	json_decref(service);
 	if (result != CTL_EXIT_OK || count == 0)
@@ -278,11 +276,10 @@ static enum ctl_exit confirm_delete(const struct ctl_arguments *arguments)
 			     arguments->name, count, count == 1 ? "" : "s");
 		return CTL_EXIT_USAGE;
 	}
-	question = ctl_heap_print("Delete service '%s' and its %llu instance%s? [y/N] ",
-				  arguments->name, count, count == 1 ? "" : "s");
-	result = ctl_confirm(question, NULL) ? CTL_EXIT_OK : CTL_EXIT_FAILED;
-	free(question);
-	return result;
+	return ctl_confirm(NULL, "Delete service '%s' and its %llu instance%s? [y/N] ",
+			   arguments->name, count, count == 1 ? "" : "s")
+		       ? CTL_EXIT_OK
+		       : CTL_EXIT_FAILED;
 }
 
 static void print_deleted(const struct ctl_arguments *arguments, json_t *answer)

@@ -230,7 +230,7 @@ static enum ctl_exit apply(struct ctl_plan *plan, const struct ctl_arguments *ar
 		ctl_complain("nothing was changed: without a terminal, add --yes");
 		return CTL_EXIT_USAGE;
 	}
-	if (!arguments->yes && !ctl_confirm("Apply this plan? [y/N] ", NULL))
+	if (!arguments->yes && !ctl_confirm(NULL, "Apply this plan? [y/N] "))
 		return CTL_EXIT_FAILED;
 	if (!ctl_plan_apply(plan))
 		return CTL_EXIT_FAILED;

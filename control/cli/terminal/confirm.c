@@ -17,13 +17,18 @@ bool ctl_confirm_can(void)
 	return ctl_terminal_is(stdin) && ctl_terminal_is(stderr);
 }
 
-bool ctl_confirm(const char *question, const char *name)
+bool ctl_confirm(const char *name, const char *question, ...)
 {
-	char *expanded = ctl_names_expand(ctl_heap_print("%s", question));
-	char *plain = ctl_plain_for(stderr, expanded);
+	va_list arguments;
+	char *expanded;
+	char *plain;
 	char answer[256] = "";
 	bool agrees;
 
+	va_start(arguments, question);
+	expanded = ctl_names_expand(ctl_heap_vprint(question, arguments));
+	va_end(arguments);
+	plain = ctl_plain_for(stderr, expanded);
 	(void)fflush(stdout);
 	(void)fputs(plain, stderr);
 	(void)fflush(stderr);

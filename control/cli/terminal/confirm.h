@@ -12,6 +12,6 @@ bool ctl_confirm_can(void);
  * Whether the person agrees; if not, that nothing was changed has been told.
  * @param name  has to be typed, for what cannot be taken back; NULL: a 'y' will do.
  */
-bool ctl_confirm(const char *question, const char *name);
+bool ctl_confirm(const char *name, const char *question, ...) __attribute__((format(printf, 2, 3)));
 
 #endif
