@@ -86,13 +86,6 @@ enum qr_error store_give_end(const struct store_log *log, uint32_t *ret_bytes,
 	return log->give.result;
 }
 
-void store_give_poison(struct store_log *log)
-{
-	if (log->give.wanted)
-		log->give.result = QR_IO;
-	log->give.wanted = false;
-}
-
 unsigned store_give_poll(struct store_log *log, struct store_op *ret_op)
 {
 	struct store_give *give = &log->give;

@@ -462,6 +462,24 @@ static inline bool store_zeros_hold(const struct store_log *log, qr_block end)
 	return log->zeros.inflight && end > log->zeros.from;
 }
 
-void store_log_poison(struct store_log *log);
+/** Whether the disk still reads into the window. */
+static inline bool store_recovery_is_reading(const struct store_log *log)
+{
+	for (unsigned i = 0; i <= log->recovery.ahead; i++) {
+		if (log->recovery.reads[i].inflight)
+			return true;
+	}
+	return log->recovery.unpack_inflight;
+}
+
+/** Stop after a failed write; see log.c. A snapshot's piece that is not yet requested fails too. */
+static inline void store_log_poison(struct store_log *log)
+{
+	log->condition = QR_POISONED;
+	log->open.active = false;
+	if (log->give.wanted)
+		log->give.result = QR_IO;
+	log->give.wanted = false;
+}
 
 #endif

@@ -74,8 +74,6 @@ struct store_give_check {
 
 unsigned store_give_poll(struct store_log *log, struct store_op *ret_op);
 void store_give_complete(struct store_log *log, enum qr_error result);
-/** What was not asked of the disk yet never will be. */
-void store_give_poison(struct store_log *log);
 
 /* ---- install.c ---- */
 
@@ -263,8 +261,6 @@ void store_recovery_fill_holes(struct store_log *log, qr_block block);
 bool store_recovery_unpack(struct store_log *log, qr_block block);
 /** Up to the last segment within reach of the end: zeros may lie behind it in a cache only. */
 bool store_recovery_wants_sync(const struct store_log *log);
-/** Whether the disk still reads into the window. */
-bool store_recovery_is_reading(const struct store_log *log);
 unsigned store_recovery_poll(struct store_log *log, struct store_op *ops, unsigned max);
 void store_recovery_complete(struct store_log *log, uint32_t number, enum qr_error result);
 void store_recovery_complete_sync(struct store_log *log, enum qr_error result);

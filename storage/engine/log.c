@@ -206,13 +206,6 @@ void store_log_complete(struct store_log *log, const struct store_completion *co
 	}
 }
 
-void store_log_poison(struct store_log *log)
-{
-	log->condition = QR_POISONED;
-	log->open.active = false;
-	store_give_poison(log);
-}
-
 void store_log_retry(struct store_log *log)
 {
 	if (!is_open_for_writing(log))

@@ -56,15 +56,6 @@ uint64_t store_recovery_tail_stride(const struct store_log *log)
 	return stride < log->recovery.stride_first ? log->recovery.stride_first : stride;
 }
 
-bool store_recovery_is_reading(const struct store_log *log)
-{
-	for (unsigned i = 0; i <= log->recovery.ahead; i++) {
-		if (log->recovery.reads[i].inflight)
-			return true;
-	}
-	return log->recovery.unpack_inflight;
-}
-
 /* The block may be part of a torn tail, so the header goes to the twin slot's unused memory. */
 bool store_recovery_unpack(struct store_log *log, qr_block block)
 {
