@@ -44,9 +44,29 @@ static inline bool raft_asks_for_vote(const struct qr_message *message)
 	       message->kind == QR_MESSAGE_PREPARE;
 }
 
-/* raft.c */
-struct qr_message *raft_send(const struct raft_group *group, struct qr_effects *effects,
-			     enum qr_message_kind kind, qr_node to);
+/*
+ * A new message of this term. It may not leave before the term and vote that it speaks for are on
+ * stable media: "updated on stable storage before responding to RPCs" (figure 2, persistent state).
+ */
+static inline struct qr_message *raft_send(const struct raft_group *group,
+					   struct qr_effects *effects, enum qr_message_kind kind,
+					   qr_node to)
+{
+	struct qr_message *message = &effects->messages[effects->message_count];
+
+	QR_ASSERT(effects->message_count < QR_MESSAGES_MAX);
+	QR_ASSERT(to != group->parameters.self && to != 0);
+	effects->message_count++;
+	*message = (struct qr_message){
+		.kind = kind,
+		.from = group->parameters.self,
+		.to = to,
+		.term = group->state.term,
+		.amnesia = group->state.amnesia,
+		.requires.state_generation = group->state.generation,
+	};
+	return message;
+}
 
 /* log.c: the own log */
 void raft_log_append(struct raft_group *group, qr_term term, struct qr_effects *effects);

@@ -92,29 +92,6 @@ static void clear_effects(struct qr_effects *effects)
 	effects->read_count = 0;
 }
 
-/*
- * A new message of this term. It may not leave before the term and vote that it speaks for are on
- * stable media: "updated on stable storage before responding to RPCs" (figure 2, persistent state).
- */
-struct qr_message *raft_send(const struct raft_group *group, struct qr_effects *effects,
-			     enum qr_message_kind kind, qr_node to)
-{
-	struct qr_message *message = &effects->messages[effects->message_count];
-
-	QR_ASSERT(effects->message_count < QR_MESSAGES_MAX);
-	QR_ASSERT(to != group->parameters.self && to != 0);
-	effects->message_count++;
-	*message = (struct qr_message){
-		.kind = kind,
-		.from = group->parameters.self,
-		.to = to,
-		.term = group->state.term,
-		.amnesia = group->state.amnesia,
-		.requires.state_generation = group->state.generation,
-	};
-	return message;
-}
-
 static bool is_for_us(const struct raft_group *group, const struct qr_message *message)
 {
 	return message->to == group->parameters.self && message->from != group->parameters.self &&
@@ -302,9 +279,4 @@ void raft_step(struct raft_group *group, const struct qr_event *event, struct qr
 		raft_doubt_try(group, effects);
 	raft_membership_settle(group, effects);
 	QR_ASSERT(!effects->wants_snapshot || raft_source(group) != 0);
-}
-
-bool raft_can_propose(const struct raft_group *group)
-{
-	return group->role == QR_ROLE_LEADER && group->transfer_to == 0;
 }

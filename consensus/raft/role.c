@@ -234,3 +234,8 @@ void raft_role_fail(struct raft_group *group, struct qr_effects *effects)
 	group->failed = true;
 	effects->role_changed = true;
 }
+
+bool raft_can_propose(const struct raft_group *group)
+{
+	return group->role == QR_ROLE_LEADER && group->transfer_to == 0;
+}
