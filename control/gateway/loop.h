@@ -1,6 +1,6 @@
 /*
  * The gateway's event loop. Each folder below it includes only the folders before it in this list,
- * and the server reaches the handlers through the table in server/request.c.
+ * and the server reaches the handlers through the table in server/dispatch.c.
  *
  *   protocol/      messages, their codec and their memory
  *   coordinator/   pure state machines: the members of groups, and the choice of brokers

@@ -1,5 +1,6 @@
 ctl_gateway_sources += files(
   'connection.c',
+  'dispatch.c',
   'fanout.c',
   'gateway.c',
   'greeting.c',

@@ -14,6 +14,12 @@
 #include "control/gateway/server/gateway.h"
 #include "control/shared/kafka/protocol/messages.h"
 
+struct kafka_cleanup {
+	struct kafka_cleanup *next;
+	void (*cancel)(void *context);
+	void *context;
+};
+
 struct kafka_request {
 	STAILQ_ENTRY(kafka_request) link;
 	TAILQ_ENTRY(kafka_request) line_link;
