@@ -26,14 +26,14 @@ static enum qr_error start_dpdk(struct dp_bench_bypass *bypass,
 }
 
 bool dp_bench_bypass_open(struct dp_bench_bypass *bypass, const struct dp_bench_options *options,
-			  struct dp_bench_problem *ret_problem)
+			  struct dp_problem *ret_problem)
 {
 	struct dp_problem problem = {"--device: expected one PCI address"};
 
 	if (dp_bench_workdir_create(&bypass->workdir, P_tmpdir, ret_problem) != QR_OK)
 		return false;
 	if (start_dpdk(bypass, &options->bypass, &problem) != QR_OK) {
-		(void)snprintf(ret_problem->text, sizeof(ret_problem->text), "%s", problem.text);
+		*ret_problem = problem;
 		return false;
 	}
 	return quorate_dpdk_open(&options->bypass, &bypass->dpdk, ret_problem->text,

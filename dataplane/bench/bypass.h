@@ -15,7 +15,7 @@ struct dp_bench_bypass {
 /** Start DPDK and the device. Call dp_bench_bypass_close even after a failure. Main thread. */
 QR_MUST_USE bool dp_bench_bypass_open(struct dp_bench_bypass *bypass,
 				      const struct dp_bench_options *options,
-				      struct dp_bench_problem *ret_problem);
+				      struct dp_problem *ret_problem);
 /** Accepts zeroed memory. */
 void dp_bench_bypass_close(struct dp_bench_bypass *bypass);
 

@@ -11,6 +11,7 @@
  */
 #include "dataplane/bench/device.h"
 
+#include "dataplane/host/clock.h"
 #include "storage/io/io.h"
 #include "storage/io/queue.h"
 #include "storage/io/uring.h"
@@ -21,7 +22,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #define FILES 3
@@ -44,16 +44,8 @@ struct probe {
 	uint64_t at[FILES];
 	uint8_t *data;
 	qr_ns time_max; /* for each figure */
-	struct dp_bench_problem *problem;
+	struct dp_problem *problem;
 };
-
-static qr_ns now(void)
-{
-	struct timespec time;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &time);
-	return (qr_ns)time.tv_sec * 1000000000ull + (qr_ns)time.tv_nsec;
-}
 
 static enum qr_error refuse(struct probe *probe, const char *what, int code)
 {
@@ -70,9 +62,8 @@ static enum qr_error refuse(struct probe *probe, const char *what, int code)
 		error = QR_NOT_FOUND;
 		mend = "create it, or choose another one with --dir";
 	}
-	(void)snprintf(probe->problem->text, sizeof(probe->problem->text),
-		       "device probe: %.256s: %s: %s", what, strerrordesc_np(code), mend);
-	return error;
+	return dp_refuse(probe->problem, error, "device probe: %.256s: %s: %s", what,
+			 strerrordesc_np(code), mend);
 }
 
 /** Pre-write: a merely allocated file would measure its extents' conversion instead. */
@@ -94,7 +85,6 @@ static enum qr_error fill(struct probe *probe, int file)
 static enum qr_error open_file(struct probe *probe, const char *directory, int *ret_file)
 {
 	char path[4096];
-	enum qr_error error;
 	int file;
 
 	if (snprintf(path, sizeof(path), "%s/quorate-bench-device.XXXXXX", directory) >=
@@ -106,8 +96,7 @@ static enum qr_error open_file(struct probe *probe, const char *directory, int *
 	*ret_file = file;
 	if (unlink(path) != 0)
 		return refuse(probe, path, errno);
-	error = fill(probe, file);
-	return error;
+	return fill(probe, file);
 }
 
 static void close_rings(struct probe *probe)
@@ -171,7 +160,7 @@ static enum qr_error reap(struct probe *probe, uint32_t bytes, bool *ret_done, u
 /** Three writes at once: the time until a quorum of them is durable. Waits for all of them. */
 static enum qr_error one_quorum(struct probe *probe, qr_ns *ret_took)
 {
-	qr_ns start = now();
+	qr_ns start = dp_time_now();
 
 	for (unsigned i = 0; i < FILES; i++) {
 		int code;
@@ -191,7 +180,7 @@ static enum qr_error one_quorum(struct probe *probe, qr_ns *ret_took)
 		if (!one)
 			continue;
 		if (++done == QUORUM)
-			*ret_took = now() - start;
+			*ret_took = dp_time_now() - start;
 	}
 	return QR_OK;
 }
@@ -207,7 +196,7 @@ static int compare_ns(const void *left, const void *right)
 static enum qr_error measure_latency(struct probe *probe, struct dp_bench_device *device)
 {
 	qr_ns *took = calloc(SMALL_ITERATIONS_MAX, sizeof(*took));
-	qr_ns until = now() + (probe->time_max < SMALL_NS ? probe->time_max : SMALL_NS);
+	qr_ns until = dp_time_now() + (probe->time_max < SMALL_NS ? probe->time_max : SMALL_NS);
 	enum qr_error error = QR_OK;
 	size_t count = 0;
 	size_t median;
@@ -215,7 +204,7 @@ static enum qr_error measure_latency(struct probe *probe, struct dp_bench_device
 
 	if (took == NULL)
 		return refuse(probe, "memory", ENOMEM);
-	while (error == QR_OK && count < SMALL_ITERATIONS_MAX && now() < until)
+	while (error == QR_OK && count < SMALL_ITERATIONS_MAX && dp_time_now() < until)
 		error = one_quorum(probe, &took[count++]);
 	if (error == QR_OK) {
 		qsort(took, count, sizeof(*took), compare_ns);
@@ -254,12 +243,12 @@ static int submit_all(struct probe *probe)
 static enum qr_error measure_throughput(struct probe *probe, struct dp_bench_device *device)
 {
 	qr_ns took = probe->time_max < LARGE_NS ? probe->time_max : LARGE_NS;
-	qr_ns start = now();
+	qr_ns start = dp_time_now();
 	uint64_t written = 0;
 
 	for (unsigned i = 0; i < FILES * LARGE_DEPTH; i++)
 		queue_write(probe, i % FILES, LARGE_BYTES);
-	while (now() - start < took) {
+	while (dp_time_now() - start < took) {
 		unsigned file;
 		bool one;
 		enum qr_error error;
@@ -276,7 +265,7 @@ static enum qr_error measure_throughput(struct probe *probe, struct dp_bench_dev
 		queue_write(probe, file, LARGE_BYTES);
 	}
 	device->write_256k_qd4_mib_per_s =
-		(double)written / FILES / MIB / ((double)(now() - start) / 1e9);
+		(double)written / FILES / MIB / ((double)(dp_time_now() - start) / 1e9);
 	if (submit_all(probe) < 0)
 		return refuse(probe, "submitting", EIO);
 	return drain(probe, FILES * LARGE_DEPTH);
@@ -304,7 +293,7 @@ static enum qr_error measure(struct probe *probe, const char *directory,
 
 enum qr_error dp_bench_device_measure(const char *directory, double seconds_max,
 				      struct dp_bench_device *ret_device,
-				      struct dp_bench_problem *ret_problem)
+				      struct dp_problem *ret_problem)
 {
 	struct probe probe = {
 		.files = {-1, -1, -1},

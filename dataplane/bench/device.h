@@ -7,6 +7,7 @@
 
 #include "consensus/base/error.h"
 #include "consensus/base/types.h"
+#include "dataplane/lcore/problem.h"
 #include "storage/io/space.h"
 
 struct dp_bench_device {
@@ -18,10 +19,6 @@ struct dp_bench_device {
 	enum store_space space; /* how a log gets new space there */
 };
 
-struct dp_bench_problem {
-	char text[512]; /* the cause and the next step */
-};
-
 /**
  * Measure the file system of a directory for about two seconds, each figure for `seconds_max` at
  * most. Makes three files of 64 MiB there and removes their names before it measures, so that
@@ -31,6 +28,6 @@ struct dp_bench_problem {
  */
 QR_MUST_USE enum qr_error dp_bench_device_measure(const char *directory, double seconds_max,
 						  struct dp_bench_device *ret_device,
-						  struct dp_bench_problem *ret_problem);
+						  struct dp_problem *ret_problem);
 
 #endif

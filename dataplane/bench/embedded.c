@@ -2,22 +2,23 @@
  * The embedded cluster. It owns the process object and, through it, the nodes; their data belongs
  * to the workdir, which outlives this.
  *
- * Its host ports are on loopback addresses drawn from the process id, so that it runs beside a
- * cluster, or beside itself.
+ * Its host ports are the first free ones of a loopback address drawn from the process id, so that
+ * it runs beside a cluster, or beside itself.
  */
 #include "dataplane/bench/embedded.h"
 
+#include "consensus/base/address.h"
 #include "consensus/base/assert.h"
 #include "dataplane/bench/latency.h"
 #include "dataplane/bench/run.h"
 #include "dataplane/keys/keys.h"
 #include "dataplane/lcore/observe.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #define MIB ((uint64_t)1 << 20)
@@ -25,23 +26,34 @@
 #define START_NS_MAX                                                                               \
 	300000000000ull /* writing segments in advance can take minutes on slow disks */
 #define STOP_NS_MAX 10000000000ull
-#define LOOK_NS 10000000
+#define LOOK_US 10000
 #define STEADY_RETENTION "128M" /* the least that a log of the default geometry can have */
-#define HOST_PORT 7100u
-#define PRIORITY_FIRST 100u /* node 1 leads, so that placement is the same in every run */
+#define FIRST_PORT 7200u
+#define OWN_NETWORK 0x7f640000u /* 127.100.0.0; a process id has at most 22 bits */
+#define PRIORITY_FIRST 100u	/* node 1 leads, so that placement is the same in every run */
 
-static void look_later(void)
+/** The first of `count` free UDP ports from `first` on. Another program may hold any address. */
+static uint16_t find_ports(struct qr_ip ip, uint16_t first, uint32_t count)
 {
-	const struct timespec pause = {.tv_nsec = LOOK_NS};
+	for (uint16_t port = first; port < first + count && port < INT16_MAX; port++) {
+		union qr_socket_address address;
+		socklen_t size_bytes = qr_address_to_socket(ip, port, AF_INET, &address);
+		int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
-	(void)nanosleep(&pause, NULL);
+		if (bind(fd, &address.any, size_bytes) != 0 && errno == EADDRINUSE)
+			first = port + 1;
+		(void)close(fd);
+	}
+	return first;
 }
 
 /** The file that an operator would have written. @return false: it does not fit. */
 static bool write_config(char text[TEXT_MAX], const struct dp_bench_options *options,
 			 const struct dp_bench_place *place)
 {
-	unsigned id = (unsigned)getpid();
+	const struct qr_ip ip = qr_ip_of_v4(OWN_NETWORK + (uint32_t)getpid());
+	char address[QR_ADDRESS_BYTES];
+	uint16_t port = FIRST_PORT;
 	FILE *to = fmemopen(text, TEXT_MAX, "w");
 	bool whole;
 
@@ -59,10 +71,11 @@ static bool write_config(char text[TEXT_MAX], const struct dp_bench_options *opt
 			      (place->plan.segments_ahead + 2) * place->plan.segment_bytes / MIB);
 	}
 	for (unsigned node = 1; node <= options->replicas; node++) {
-		(void)fprintf(
-			to, "[node %u]\ndata = %s/%u\nhost = 127.%u.%u.%u:%u\npriority = %u\n",
-			node, place->workdir.path, node, 100 + (id >> 16) % 100, id >> 8 & 255,
-			id & 255, HOST_PORT + 100 * node, PRIORITY_FIRST / node);
+		port = find_ports(ip, port, options->cores);
+		(void)fprintf(to, "[node %u]\ndata = %s/%u\nhost = %s\npriority = %u\n", node,
+			      place->workdir.path, node, qr_address_print(ip, port, address),
+			      PRIORITY_FIRST / node);
+		port += (uint16_t)options->cores;
 	}
 	(void)fprintf(to, "[log %s]\npartitions = %u\ndurability = %s\n", DP_BENCH_LOG,
 		      options->groups,
@@ -82,7 +95,7 @@ static bool write_config(char text[TEXT_MAX], const struct dp_bench_options *opt
 
 static enum qr_error configure(struct dp_bench_embedded *embedded,
 			       const struct dp_bench_options *options,
-			       const struct dp_bench_place *place, struct dp_bench_problem *problem)
+			       const struct dp_bench_place *place, struct dp_problem *problem)
 {
 	struct dp_config_problem wrong = {0};
 	char text[TEXT_MAX];
@@ -96,28 +109,24 @@ static enum qr_error configure(struct dp_bench_embedded *embedded,
 		error = dp_config_environment(&embedded->config, &wrong);
 	if (error == QR_OK)
 		error = dp_config_finish(&embedded->config, &wrong);
-	if (error != QR_OK)
-		(void)snprintf(problem->text, sizeof(problem->text), "%s", wrong.text);
-	return error;
+	return error == QR_OK ? QR_OK : dp_refuse(problem, error, "%s", wrong.text);
 }
 
 static enum qr_error create_key(const struct dp_bench_embedded *embedded,
-				struct dp_bench_problem *problem)
+				struct dp_problem *problem)
 {
 	struct dp_keys_problem wrong;
 	struct seal_keyring ring;
 	enum qr_error error = dp_keys_create(embedded->config.security_key, &ring, &wrong);
 
-	if (error != QR_OK)
-		(void)snprintf(problem->text, sizeof(problem->text), "%.500s", wrong.text);
 	seal_wipe(&ring, sizeof(ring));
-	return error;
+	return error == QR_OK ? QR_OK : dp_refuse(problem, error, "%s", wrong.text);
 }
 
 enum qr_error dp_bench_embedded_create(struct dp_bench_embedded *embedded,
 				       const struct dp_bench_options *options,
 				       const struct dp_bench_place *place, uint32_t clients,
-				       struct dp_bench_problem *ret_problem)
+				       struct dp_problem *ret_problem)
 {
 	struct dp_process_options process = {
 		.config = &embedded->config, .fabric_extra = clients, .quiet = true};
@@ -125,14 +134,10 @@ enum qr_error dp_bench_embedded_create(struct dp_bench_embedded *embedded,
 	enum qr_error error;
 
 	embedded->options = options;
-	embedded->process = NULL;
-	embedded->started = false;
-	embedded->before = NULL;
 	embedded->core_count = options->replicas * options->cores;
 	error = configure(embedded, options, place, ret_problem);
-	if (error != QR_OK)
-		return error;
-	error = options->secure ? create_key(embedded, ret_problem) : QR_OK;
+	if (error == QR_OK && options->secure)
+		error = create_key(embedded, ret_problem);
 	if (error != QR_OK)
 		return error;
 	embedded->before = calloc(embedded->core_count, sizeof(*embedded->before));
@@ -142,7 +147,7 @@ enum qr_error dp_bench_embedded_create(struct dp_bench_embedded *embedded,
 		process.nodes |= qr_nodes_of(node);
 	error = dp_process_create(&process, &embedded->process, &wrong);
 	if (error != QR_OK)
-		(void)snprintf(ret_problem->text, sizeof(ret_problem->text), "%s", wrong.text);
+		*ret_problem = wrong;
 	return error;
 }
 
@@ -185,39 +190,33 @@ static bool is_ready(const struct dp_bench_embedded *embedded)
 }
 
 enum qr_error dp_bench_embedded_start(struct dp_bench_embedded *embedded,
-				      struct dp_bench_problem *ret_problem)
+				      struct dp_problem *ret_problem)
 {
 	qr_ns deadline = dp_clock_now() + START_NS_MAX;
-	struct dp_problem wrong = {0};
-	enum qr_error error = dp_process_start(embedded->process, &wrong);
+	enum qr_error error = dp_process_start(embedded->process, ret_problem);
 
-	if (error != QR_OK) {
-		(void)snprintf(ret_problem->text, sizeof(ret_problem->text), "%s", wrong.text);
+	if (error != QR_OK)
 		return error;
-	}
 	embedded->started = true;
 	while (!is_ready(embedded) || !are_rules_in_force(embedded)) {
-		if (dp_bench_run_is_interrupted()) {
-			(void)snprintf(ret_problem->text, sizeof(ret_problem->text), "interrupted");
-			return QR_AGAIN;
-		}
+		if (dp_bench_run_is_interrupted())
+			return dp_refuse(ret_problem, QR_AGAIN, "interrupted");
 		if (dp_clock_now() > deadline && is_ready(embedded)) {
-			(void)snprintf(ret_problem->text, sizeof(ret_problem->text),
-				       "the engine and the commit quorum did not come into force: "
-				       "use fewer --groups");
-			return QR_TIMED_OUT;
+			return dp_refuse(
+				ret_problem, QR_TIMED_OUT,
+				"the engine and the commit quorum did not come into force: "
+				"use fewer --groups");
 		}
 		if (dp_clock_now() > deadline) {
-			(void)snprintf(ret_problem->text, sizeof(ret_problem->text),
-				       "the disk could not prepare %u segments of %" PRIu64
-				       " MiB for each replica in %llu s: free some space, or use "
-				       "fewer --seconds",
-				       embedded->config.segments_ahead,
-				       embedded->config.segment_bytes / MIB,
-				       START_NS_MAX / 1000000000ull);
-			return QR_TIMED_OUT;
+			return dp_refuse(ret_problem, QR_TIMED_OUT,
+					 "the disk could not prepare %u segments of %" PRIu64
+					 " MiB for each replica in %llu s: free some space, or use "
+					 "fewer --seconds",
+					 embedded->config.segments_ahead,
+					 embedded->config.segment_bytes / MIB,
+					 START_NS_MAX / 1000000000ull);
 		}
-		look_later();
+		(void)usleep(LOOK_US);
 	}
 	return QR_OK;
 }
@@ -353,9 +352,6 @@ void dp_bench_embedded_destroy(struct dp_bench_embedded *embedded)
 {
 	QR_ASSERT(!embedded->started);
 
-	if (embedded->process != NULL)
-		dp_process_destroy(embedded->process);
+	dp_process_destroy(embedded->process);
 	free(embedded->before);
-	embedded->process = NULL;
-	embedded->before = NULL;
 }

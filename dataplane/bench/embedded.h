@@ -51,13 +51,13 @@ QR_MUST_USE enum qr_error dp_bench_embedded_create(struct dp_bench_embedded *emb
 						   const struct dp_bench_options *options,
 						   const struct dp_bench_place *place,
 						   uint32_t clients,
-						   struct dp_bench_problem *ret_problem);
+						   struct dp_problem *ret_problem);
 /**
  * Poll, and wait until the log's rules are in force and a prepared log has its segments.
  * Errors: QR_TIMED_OUT, QR_AGAIN (interrupted) and others.
  */
 QR_MUST_USE enum qr_error dp_bench_embedded_start(struct dp_bench_embedded *embedded,
-						  struct dp_bench_problem *ret_problem);
+						  struct dp_problem *ret_problem);
 
 /** The log's engine and commit quorum, which the environment may have overridden. */
 struct qr_rules dp_bench_embedded_rules(const struct dp_bench_embedded *embedded);

@@ -24,11 +24,6 @@ struct dp_bench_fabric {
 	struct dp_client_tx tx[DP_BURST]; /* over `empty` */
 };
 
-uint32_t dp_bench_fabric_datagram_bytes(void)
-{
-	return DP_RING_DATAGRAM_MAX;
-}
-
 static void restock(struct dp_bench_fabric *fabric)
 {
 	while (fabric->empty_count < DP_BURST) {

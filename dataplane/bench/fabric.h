@@ -10,9 +10,6 @@
 
 struct dp_bench_fabric;
 
-/** Bytes of a client's datagrams there. */
-uint32_t dp_bench_fabric_datagram_bytes(void);
-
 /**
  * Give `load` the process' extra endpoint `number`, polled by `lcore`. Before the process starts;
  * the load outlives its polling. Errors: QR_NO_MEMORY, QR_OUT_OF_RANGE.

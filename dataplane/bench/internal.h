@@ -54,6 +54,8 @@ struct dp_bench_load {
 	qr_ns due_ns;	     /* no lane has a record to append before this */
 	uint32_t group_count;
 	struct dp_bench_group *groups;
+	struct dp_bench_lane *lanes; /* of those groups, in one array */
+	struct dp_bench_lane *lanes_end;
 
 	bool describing;
 	bool described;

@@ -61,7 +61,7 @@ static bool disk_rate(struct facts *facts)
 {
 	const struct dp_bench_report *report = facts->report;
 	double can = report->device.write_256k_qd4_mib_per_s;
-	double records = facts->per_s * report->record_bytes / MIB;
+	double records = facts->per_s * report->setup.record_bytes / MIB;
 	double all = dp_bench_report_written_mib_per_s(report, facts->step);
 
 	all = all > records ? all : records;
@@ -79,7 +79,7 @@ static bool thread(struct facts *facts)
 	bool is_client = busy->client > busy->nodes;
 
 	return busy->nodes + busy->client >= THREAD_FULL &&
-	       (facts->report->embedded || !facts->keeps_up) &&
+	       (facts->report->setup.embedded || !facts->keeps_up) &&
 	       name(facts, is_client ? "client" : "core_cpu",
 		    "%s: the busiest thread worked %.0f %% of the time for nodes and %.0f %% for "
 		    "the "
@@ -106,10 +106,10 @@ static bool disk_latency(struct facts *facts)
 {
 	const struct dp_bench_report *report = facts->report;
 	const struct dp_bench_device *device = &report->device;
-	bool counts =
-		facts->step->inflight == 0
-			? facts->keeps_up
-			: facts->step->inflight <= (uint64_t)report->groups * report->sessions;
+	bool counts = facts->step->inflight == 0
+			      ? facts->keeps_up
+			      : facts->step->inflight <=
+					(uint64_t)report->setup.groups * report->setup.sessions;
 
 	if (!counts && report->has_device) {
 		double alone_us = device->quorum_write_4k_us_p50 +
@@ -151,7 +151,7 @@ static bool producer_window(struct facts *facts)
 	double inflight = facts->per_s * facts->mean_us / 1e6;
 	double asked = (double)facts->step->inflight;
 
-	return asked * report->record_bytes > WINDOW_MIN && inflight < HELD_BACK * asked &&
+	return asked * report->setup.record_bytes > WINDOW_MIN && inflight < HELD_BACK * asked &&
 	       name(facts, "window",
 		    "The window: the producers had room for %.0f records in flight, of %.0f; more "
 		    "--sessions have more.",
@@ -165,12 +165,12 @@ static bool overload(struct facts *facts)
 	       name(facts, "window",
 		    "The window: the producers had room for %.0f records/s, of %.0f; more "
 		    "--sessions have more.",
-		    facts->per_s, facts->report->rate);
+		    facts->per_s, facts->report->setup.rate);
 }
 
 static bool elsewhere(struct facts *facts)
 {
-	bool is_seen = facts->report->embedded ||
+	bool is_seen = facts->report->setup.embedded ||
 		       (facts->is_durable && facts->disk->p50_us >= MOST * MOST * facts->p50_us);
 
 	return !facts->keeps_up && (!is_seen || facts->step->inflight == 0) &&
@@ -202,15 +202,15 @@ struct dp_bench_limit dp_bench_limit_find(const struct dp_bench_report *report,
 		.report = report,
 		.step = step,
 		.disk = &step->stages[WIRE_STAGE_DISK],
-		.is_durable = report->durability != WIRE_DURABLE_MEMORY,
+		.is_durable = report->setup.durability != WIRE_DURABLE_MEMORY,
 		.per_s = dp_bench_report_per_s(report, step),
 		.p50_us = dp_bench_latency_us(&step->latency, 0.5),
 	};
 
 	if (step->latency.count != 0)
 		facts.mean_us = (double)step->latency.sum_ns / (double)step->latency.count / 1e3;
-	facts.queued_mib = facts.per_s * facts.p50_us / 1e6 * report->record_bytes / MIB;
-	facts.keeps_up = step->inflight == 0 && facts.per_s >= KEEPS_UP * report->rate;
+	facts.queued_mib = facts.per_s * facts.p50_us / 1e6 * report->setup.record_bytes / MIB;
+	facts.keeps_up = step->inflight == 0 && facts.per_s >= KEEPS_UP * report->setup.rate;
 	for (size_t i = 0; !rules[i](&facts); i++)
 		continue;
 	return facts.limit;

@@ -105,6 +105,8 @@ static void take_groups(struct dp_bench_load *load)
 	if (groups == NULL)
 		return;
 	load->groups = groups;
+	load->lanes = lane;
+	load->lanes_end = lane + lanes;
 	for (uint32_t i = 0; i < load->group_count; i++) {
 		groups[i].load = load;
 		groups[i].lanes = lane + (size_t)i * sessions;
@@ -207,10 +209,8 @@ void dp_bench_load_destroy(struct dp_bench_load *load)
 {
 	if (load == NULL)
 		return;
-	for (uint32_t i = 0; load->groups != NULL && i < load->group_count; i++) {
-		for (uint32_t s = 0; s < load->config.options->sessions; s++)
-			dp_bench_lane_fini(&load->groups[i].lanes[s]);
-	}
+	for (struct dp_bench_lane *lane = load->lanes; lane != load->lanes_end; lane++)
+		dp_bench_lane_fini(lane);
 	free(load->memory);
 	free(load->client_memory);
 	dp_access_destroy(load->access);
@@ -278,14 +278,12 @@ static void start_round(struct dp_bench_load *load)
 
 static bool generate(struct dp_bench_load *load, qr_ns now)
 {
-	struct dp_bench_lane *lanes = load->groups[0].lanes; /* of all groups, in one array */
-	uint32_t count = load->group_count * load->config.options->sessions;
 	bool any = false;
 
 	if (now < load->due_ns)
 		return false;
 	load->due_ns = UINT64_MAX;
-	for (struct dp_bench_lane *lane = lanes; lane < lanes + count; lane++) {
+	for (struct dp_bench_lane *lane = load->lanes; lane < load->lanes_end; lane++) {
 		if (lane->due_ns <= now)
 			any |= dp_bench_lane_generate(lane, now);
 		if (lane->due_ns < load->due_ns)
@@ -294,33 +292,28 @@ static bool generate(struct dp_bench_load *load, qr_ns now)
 	return any;
 }
 
-/** Open loop: what was due before the end is still sent, unless there is far too much of it. */
-static bool owes(const struct dp_bench_load *load, qr_ns now)
+static uint64_t count_unsent(const struct dp_bench_load *load)
 {
 	uint64_t unsent = 0;
 
-	if (now > load->round.times.end + GRACE_NS)
-		return false;
-	for (uint32_t i = 0; i < load->group_count; i++) {
-		for (uint32_t s = 0; s < load->config.options->sessions; s++)
-			unsent += dp_bench_lane_unsent(&load->groups[i].lanes[s]);
-	}
-	return unsent != 0;
+	for (const struct dp_bench_lane *lane = load->lanes; lane < load->lanes_end; lane++)
+		unsent += dp_bench_lane_unsent(lane);
+	return unsent;
+}
+
+/** Open loop: what was due before the end is still sent, unless there is far too much of it. */
+static bool owes(const struct dp_bench_load *load, qr_ns now)
+{
+	return now <= load->round.times.end + GRACE_NS && count_unsent(load) != 0;
 }
 
 static bool is_drained(const struct dp_bench_load *load)
 {
-	bool drained = true;
-
-	for (uint32_t i = 0; i < load->group_count; i++) {
-		for (uint32_t s = 0; s < load->config.options->sessions; s++) {
-			const struct dp_bench_lane *lane = &load->groups[i].lanes[s];
-
-			drained = drained && (dp_bench_lane_is_drained(lane) ||
-					      dp_producer_error(lane->producer) != QR_OK);
-		}
+	for (const struct dp_bench_lane *lane = load->lanes; lane < load->lanes_end; lane++) {
+		if (!dp_bench_lane_is_drained(lane) && dp_producer_error(lane->producer) == QR_OK)
+			return false;
 	}
-	return drained;
+	return true;
 }
 
 static bool find_and_open(struct dp_bench_load *load)
@@ -471,6 +464,7 @@ struct dp_bench_result dp_bench_load_result(const struct dp_bench_load *load)
 {
 	struct dp_bench_result result = {
 		.tally = &load->tally,
+		.unsent = count_unsent(load),
 		.replicas = load->replicas,
 		.durability = load->durability,
 		.cores = load->cores,
@@ -482,8 +476,6 @@ struct dp_bench_result dp_bench_load_result(const struct dp_bench_load *load)
 	for (uint32_t i = 0; i < load->group_count; i++) {
 		result.verified += load->groups[i].verify.verified;
 		result.given_up += load->groups[i].verify.given_up;
-		for (uint32_t s = 0; s < load->config.options->sessions; s++)
-			result.unsent += dp_bench_lane_unsent(&load->groups[i].lanes[s]);
 	}
 	return result;
 }

@@ -8,9 +8,9 @@
 #include "dataplane/bench/embedded.h"
 #include "dataplane/bench/fabric.h"
 #include "dataplane/bench/remote.h"
+#include "dataplane/port/vdev.h"
 
 #include <inttypes.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -23,65 +23,8 @@ struct bench {
 	struct dp_bench_place place;
 	struct dp_bench_embedded embedded;
 	struct dp_bench_fabric *fabrics[DP_BENCH_LOADS_MAX];
-	struct dp_bench_problem problem;
+	struct dp_problem problem;
 };
-
-static uint32_t cpu_count(void)
-{
-	cpu_set_t cpus;
-
-	if (sched_getaffinity(0, sizeof(cpus), &cpus) != 0)
-		return 1;
-	return (uint32_t)CPU_COUNT(&cpus);
-}
-
-/** Threads: as many as there are CPUs, and no more than there are cores to poll. */
-static void choose_lcores(struct dp_bench_options *options)
-{
-	uint32_t cores = options->replicas * options->cores;
-	uint32_t cpus = cpu_count();
-
-	if (options->lcores == 0)
-		options->lcores = cpus < cores ? cpus : cores;
-}
-
-static bool measure_device(struct bench *bench, const char *directory)
-{
-	struct dp_bench_report *report = &bench->run.report;
-
-	dp_bench_progress_say(&bench->run.progress, "measuring the disk");
-	report->has_device = dp_bench_device_measure(directory, bench->options.seconds,
-						     &report->device, &bench->problem) == QR_OK;
-	return report->has_device;
-}
-
-static void begin_embedded(void *context)
-{
-	struct bench *bench = context;
-
-	dp_bench_embedded_begin(&bench->embedded);
-}
-
-static void end_embedded(void *context, struct dp_bench_step *step)
-{
-	struct bench *bench = context;
-
-	dp_bench_embedded_end(&bench->embedded, step);
-}
-
-static bool recycles(void *context)
-{
-	const struct bench *bench = context;
-
-	return dp_bench_embedded_recycles(&bench->embedded);
-}
-
-static uint64_t lag_bytes(void *context)
-{
-	const struct bench *bench = context;
-
-	return dp_bench_embedded_lag_bytes(&bench->embedded);
-}
 
 static bool plan_embedded(struct bench *bench)
 {
@@ -136,7 +79,7 @@ static bool create_loads(struct bench *bench)
 	uint32_t count = options->lcores < options->groups ? options->lcores : options->groups;
 
 	config.client.cluster = wire_cluster_id(bench->embedded.config.cluster);
-	config.client.datagram_max = dp_bench_fabric_datagram_bytes();
+	config.client.datagram_max = DP_RING_DATAGRAM_MAX;
 	config.client.seed_count = options->replicas;
 	if (dp_bench_run_create_loads(&bench->run, count, &config, dp_clock_now()) != QR_OK)
 		return false;
@@ -156,13 +99,11 @@ static bool run_embedded(struct bench *bench)
 {
 	struct dp_bench_report *report = &bench->run.report;
 
-	choose_lcores(&bench->options);
-	report->lcores = bench->options.lcores;
-	report->replicas = bench->options.replicas;
 	if (dp_bench_workdir_create(&bench->place.workdir, bench->options.dir, &bench->problem) !=
 	    QR_OK)
 		return false;
-	if (!measure_device(bench, bench->place.workdir.path) || !plan_embedded(bench))
+	if (!dp_bench_run_measure_device(&bench->run, bench->place.workdir.path, &bench->problem) ||
+	    !plan_embedded(bench))
 		return false;
 	if (dp_bench_embedded_create(&bench->embedded, &bench->options, &bench->place,
 				     bench->options.lcores, &bench->problem) != QR_OK)
@@ -179,11 +120,7 @@ static bool run_embedded(struct bench *bench)
 	if (dp_bench_embedded_start(&bench->embedded, &bench->problem) != QR_OK)
 		return false;
 	report->rules = dp_bench_embedded_rules(&bench->embedded);
-	bench->run.on_begin = begin_embedded;
-	bench->run.on_end = end_embedded;
-	bench->run.is_aged = bench->options.log_state == DP_BENCH_STEADY ? recycles : NULL;
-	bench->run.lag_bytes = lag_bytes;
-	bench->run.context = bench;
+	bench->run.embedded = &bench->embedded;
 	return dp_bench_run_execute(&bench->run);
 }
 
@@ -199,6 +136,7 @@ static void take_down(struct bench *bench)
 
 static bool print(const struct bench *bench)
 {
+	bool is_printed;
 	char *text;
 
 	if (!bench->options.json) {
@@ -206,23 +144,24 @@ static bool print(const struct bench *bench)
 		return fflush(stdout) == 0;
 	}
 	text = dp_bench_report_json(&bench->run.report);
-	if (text == NULL || puts(text) < 0 || fflush(stdout) != 0) {
-		free(text);
-		return false;
-	}
+	is_printed = text != NULL && puts(text) >= 0 && fflush(stdout) == 0;
 	free(text);
-	return true;
+	return is_printed;
 }
 
 int main(int argc, char **argv)
 {
 	static struct bench bench;
+	struct dp_bench_options *options = &bench.options;
 	bool verified;
 
-	dp_bench_options_parse(&bench.options, argc, argv);
+	dp_bench_options_parse(options, argc, argv);
+	/* One thread for each CPU, and no more than there are cores to poll. */
+	if (options->embedded && options->lcores == 0)
+		options->lcores = dp_bench_threads_for(options->replicas * options->cores);
 	dp_bench_run_catch_signals();
-	dp_bench_run_init(&bench.run, &bench.options);
-	if (bench.options.embedded) {
+	dp_bench_run_init(&bench.run, options);
+	if (options->embedded) {
 		verified = run_embedded(&bench);
 	} else {
 		verified = dp_bench_remote_run(&bench.run, &bench.problem);

@@ -8,7 +8,6 @@
 #include "dataplane/config/hosts.h"
 #include "dataplane/config/text.h"
 
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +17,7 @@
 
 struct remote {
 	struct dp_bench_run *run;
-	struct dp_bench_problem *problem;
+	struct dp_problem *problem;
 	struct dp_config config;
 	struct dp_udp seeds;
 	const char *cluster;
@@ -39,17 +38,9 @@ static bool fail(struct remote *remote, const char *what, const char *mend)
 static bool load_config(struct remote *remote)
 {
 	struct dp_config_problem wrong = {0};
-	enum qr_error error;
 
-	dp_config_defaults(&remote->config);
-	error = dp_config_load(&remote->config, remote->run->options->config, &wrong);
-	if (error == QR_OK)
-		error = dp_config_environment(&remote->config, &wrong);
-	if (error == QR_OK)
-		error = dp_config_finish(&remote->config, &wrong);
-	if (error != QR_OK) {
-		(void)snprintf(remote->problem->text, sizeof(remote->problem->text), "%s",
-			       wrong.text);
+	if (dp_config_open(&remote->config, remote->run->options->config, &wrong) != QR_OK) {
+		(void)dp_refuse(remote->problem, QR_CONFIG, "%s", wrong.text);
 		return false;
 	}
 	dp_hosts_resolve(&remote->config, 0);
@@ -125,19 +116,6 @@ static bool find_nodes(struct remote *remote)
 
 /* ---- the loads ---- */
 
-static uint32_t load_count(const struct dp_bench_options *options)
-{
-	uint32_t count =
-		options->groups < DP_BENCH_LOADS_MAX ? options->groups : DP_BENCH_LOADS_MAX;
-	cpu_set_t cpus;
-
-	if (options->bypass.device != NULL)
-		return 1; /* a device serves one client */
-	if (sched_getaffinity(0, sizeof(cpus), &cpus) == 0 && count > (uint32_t)CPU_COUNT(&cpus))
-		count = (uint32_t)CPU_COUNT(&cpus);
-	return count;
-}
-
 static bool start_loads(struct remote *remote)
 {
 	struct dp_bench_run *run = remote->run;
@@ -162,18 +140,20 @@ static bool start_loads(struct remote *remote)
 		.shares_path = true,
 		.may_give_up = run->options->log_state == DP_BENCH_STEADY,
 	};
+	uint32_t count = dp_bench_threads_for(
+		(uint32_t)qr_earlier(run->options->groups, DP_BENCH_LOADS_MAX));
 
 	config.client.cluster = wire_cluster_id(remote->cluster);
 	config.client.datagram_max = DP_CLIENT_DATAGRAM_MAX;
 	if (run->options->bypass.device != NULL) {
 		if (!dp_bench_bypass_open(&remote->bypass, run->options, remote->problem))
 			return false;
+		count = 1; /* a device serves one client */
 		remote->seeds.transport = *quorate_dpdk_transport(remote->bypass.dpdk);
 		config.client.datagram_max = remote->seeds.transport.datagram_bytes;
 	}
 	config.client.seed_count = remote->seeds.seed_count;
-	if (dp_bench_run_create_loads(run, load_count(run->options), &config, dp_time_now()) !=
-	    QR_OK)
+	if (dp_bench_run_create_loads(run, count, &config, dp_time_now()) != QR_OK)
 		return fail(remote, "out of memory", "use fewer --groups or --sessions");
 	for (uint32_t i = 0; i < run->load_count; i++) {
 		enum qr_error error =
@@ -186,26 +166,16 @@ static bool start_loads(struct remote *remote)
 	return true;
 }
 
-static bool measure_device(struct remote *remote)
-{
-	struct dp_bench_report *report = &remote->run->report;
-
-	if (remote->disk == NULL)
-		return true;
-	dp_bench_progress_say(&remote->run->progress, "measuring the disk");
-	report->has_device = dp_bench_device_measure(remote->disk, remote->run->options->seconds,
-						     &report->device, remote->problem) == QR_OK;
-	return report->has_device;
-}
-
-bool dp_bench_remote_run(struct dp_bench_run *run, struct dp_bench_problem *ret_problem)
+bool dp_bench_remote_run(struct dp_bench_run *run, struct dp_problem *ret_problem)
 {
 	static struct remote remote; /* large, and there is one */
 	bool whole;
 
 	remote = (struct remote){.run = run, .problem = ret_problem};
-	whole = find_nodes(&remote) && measure_device(&remote) && start_loads(&remote) &&
-		dp_bench_run_execute(run);
+	whole = find_nodes(&remote) &&
+		(remote.disk == NULL ||
+		 dp_bench_run_measure_device(run, remote.disk, ret_problem)) &&
+		start_loads(&remote) && dp_bench_run_execute(run);
 	for (uint32_t i = 0; i < DP_BENCH_LOADS_MAX; i++)
 		dp_bench_socket_stop(remote.sockets[i]);
 	dp_bench_bypass_close(&remote.bypass);

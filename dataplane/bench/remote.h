@@ -8,7 +8,6 @@
 #include "dataplane/bench/run.h"
 
 /** @return whether all went well; else the problem, here or in the run's report, says what not. */
-QR_MUST_USE bool dp_bench_remote_run(struct dp_bench_run *run,
-				     struct dp_bench_problem *ret_problem);
+QR_MUST_USE bool dp_bench_remote_run(struct dp_bench_run *run, struct dp_problem *ret_problem);
 
 #endif

@@ -23,7 +23,7 @@ static const struct dp_bench_step *fastest(const struct dp_bench_report *report)
 
 static double mib_per_s(const struct dp_bench_report *report, const struct dp_bench_step *step)
 {
-	return dp_bench_report_per_s(report, step) * report->record_bytes / MIB;
+	return dp_bench_report_per_s(report, step) * report->setup.record_bytes / MIB;
 }
 
 static double latency_us(const struct dp_bench_step *step, double quantile)
@@ -48,17 +48,17 @@ static double throughput_ratio(const struct dp_bench_report *report)
 
 static const char *durability_name(const struct dp_bench_report *report)
 {
-	return report->durability == WIRE_DURABLE_MEMORY ? "memory" : "quorum";
+	return report->setup.durability == WIRE_DURABLE_MEMORY ? "memory" : "quorum";
 }
 
 static const char *mode_name(const struct dp_bench_report *report)
 {
-	return report->mode == DP_BENCH_OPEN ? "open" : "closed";
+	return report->setup.mode == DP_BENCH_OPEN ? "open" : "closed";
 }
 
 static unsigned commit_quorum(const struct dp_bench_report *report)
 {
-	return qr_quorums_of(report->replicas, report->rules.commit_quorum).commit;
+	return qr_quorums_of(report->setup.replicas, report->rules.commit_quorum).commit;
 }
 
 /* ---- JSON ---- */
@@ -119,10 +119,10 @@ static json_t *step_json(const struct dp_bench_report *report, const struct dp_b
 		"inflight", (json_int_t)step->inflight, "acked", (json_int_t)step->acked,
 		"throughput_per_s", number(dp_bench_report_per_s(report, step)), "mib_per_s",
 		number(mib_per_s(report, step)), "written_mib_per_s",
-		report->embedded ? number(written) : json_null(), "lag_mib",
-		report->embedded ? number((double)step->lag_bytes / MIB) : json_null(),
+		report->setup.embedded ? number(written) : json_null(), "lag_mib",
+		report->setup.embedded ? number((double)step->lag_bytes / MIB) : json_null(),
 		"latency_us", latency_json(&step->latency), "delivery_us",
-		report->follow ? latency_json(&step->delivery) : NULL, "stages_us",
+		report->setup.follow ? latency_json(&step->delivery) : NULL, "stages_us",
 		stages_json(step), "cpu_seconds", number(step->cpu_seconds), "busiest_thread",
 		"nodes", number(step->busiest.nodes), "client", number(step->busiest.client),
 		"limit", "stage", limit.stage, "text", limit.text);
@@ -133,7 +133,7 @@ static json_t *steps_json(const struct dp_bench_report *report)
 {
 	json_t *steps;
 
-	if (!report->saturate)
+	if (!report->setup.saturate)
 		return json_object();
 	steps = json_array();
 	for (uint32_t i = 0; i < report->step_count; i++)
@@ -168,33 +168,36 @@ static json_t *ratio_json(const struct dp_bench_report *report)
 /** What was asked for. */
 static json_t *setup_json(const struct dp_bench_report *report)
 {
-	bool open = report->mode == DP_BENCH_OPEN;
+	bool open = report->setup.mode == DP_BENCH_OPEN;
 
 	return json_pack(
 		"{s:s, s:s, s:b, s:b, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:s, s:f, s:s?, s:s?, "
 		"s:o}",
-		"git", report->git, "profile", report->profile, "embedded", report->embedded,
+		"git", report->git, "profile", report->profile, "embedded", report->setup.embedded,
 		"secure", report->secure, "durability", durability_name(report), "replicas",
-		(json_int_t)report->replicas, "groups", (json_int_t)report->groups, "sessions",
-		(json_int_t)report->sessions, "cores", (json_int_t)report->cores, "lcores",
-		(json_int_t)report->lcores, "record_bytes", (json_int_t)report->record_bytes,
-		"mode", mode_name(report), "rate", open ? report->rate : 0.0, "log_state",
-		report->embedded ? dp_bench_log_state_name(report->log_state) : NULL, "engine",
-		report->embedded ? dp_bench_engine_name(report->rules.engine) : NULL,
+		(json_int_t)report->setup.replicas, "groups", (json_int_t)report->setup.groups,
+		"sessions", (json_int_t)report->setup.sessions, "cores",
+		(json_int_t)report->setup.cores, "lcores", (json_int_t)report->setup.lcores,
+		"record_bytes", (json_int_t)report->setup.record_bytes, "mode", mode_name(report),
+		"rate", open ? report->setup.rate : 0.0, "log_state",
+		report->setup.embedded ? dp_bench_log_state_name(report->setup.log_state) : NULL,
+		"engine",
+		report->setup.embedded ? dp_bench_engine_name(report->rules.engine) : NULL,
 		"commit_quorum",
-		report->embedded ? json_integer(commit_quorum(report)) : json_null());
+		report->setup.embedded ? json_integer(commit_quorum(report)) : json_null());
 }
 
 /** What came of the whole run. */
 static json_t *outcome_json(const struct dp_bench_report *report)
 {
 	return json_pack("{s:o, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:s*}", "seconds",
-			 number(report->seconds), "acked_total", (json_int_t)report->acked_total,
-			 "errors", (json_int_t)report->errors, "unsent", (json_int_t)report->unsent,
-			 "verified", (json_int_t)report->verified, "given_up",
-			 (json_int_t)report->given_up, "device", device_json(report), "ratio",
-			 ratio_json(report), "histogram", histogram_json(fastest(report)),
-			 "problem", report->problem[0] != '\0' ? report->problem : NULL);
+			 number(report->setup.seconds), "acked_total",
+			 (json_int_t)report->acked_total, "errors", (json_int_t)report->errors,
+			 "unsent", (json_int_t)report->unsent, "verified",
+			 (json_int_t)report->verified, "given_up", (json_int_t)report->given_up,
+			 "device", device_json(report), "ratio", ratio_json(report), "histogram",
+			 histogram_json(fastest(report)), "problem",
+			 report->problem[0] != '\0' ? report->problem : NULL);
 }
 
 char *dp_bench_report_json(const struct dp_bench_report *report)
@@ -224,29 +227,32 @@ static void table_head(const struct dp_bench_report *report, FILE *to)
 	};
 
 	(void)fprintf(to, "quorate bench %s, profile %s, %s%s, durability %s\n", report->git,
-		      report->profile, report->embedded ? "embedded" : "running cluster",
+		      report->profile, report->setup.embedded ? "embedded" : "running cluster",
 		      report->secure ? ", sealed" : "", durability_name(report));
-	if (report->durability == WIRE_DURABLE_MEMORY)
+	if (report->setup.durability == WIRE_DURABLE_MEMORY)
 		(void)fprintf(to, "  NOT DURABLE: acknowledged records live in memory only\n");
 	(void)fprintf(to, ROW "%u replicas, %u groups x %u producers, %u cores a node\n", "shape",
-		      report->replicas, report->groups, report->sessions, report->cores);
-	if (report->embedded) {
+		      report->setup.replicas, report->setup.groups, report->setup.sessions,
+		      report->setup.cores);
+	if (report->setup.embedded) {
 		(void)fprintf(to, ROW "%s, commit quorum %u\n", "engine",
 			      dp_bench_engine_name(report->rules.engine), commit_quorum(report));
-		(void)fprintf(to, ROW "%s: %s\n", "log", dp_bench_log_state_name(report->log_state),
-			      states[report->log_state]);
+		(void)fprintf(to, ROW "%s: %s\n", "log",
+			      dp_bench_log_state_name(report->setup.log_state),
+			      states[report->setup.log_state]);
 	}
 }
 
 static void table_load(const struct dp_bench_report *report, FILE *to)
 {
-	if (report->mode == DP_BENCH_OPEN) {
+	if (report->setup.mode == DP_BENCH_OPEN) {
 		(void)fprintf(to, ROW "%u B records, open loop, %.0f/s, %.1f s\n", "load",
-			      report->record_bytes, report->rate, report->seconds);
+			      report->setup.record_bytes, report->setup.rate,
+			      report->setup.seconds);
 	} else {
 		(void)fprintf(to, ROW "%u B records, closed loop, %" PRIu64 " in flight, %.1f s\n",
-			      "load", report->record_bytes, fastest(report)->inflight,
-			      report->seconds);
+			      "load", report->setup.record_bytes, fastest(report)->inflight,
+			      report->setup.seconds);
 	}
 }
 
@@ -326,7 +332,7 @@ void dp_bench_report_table(const struct dp_bench_report *report, FILE *to)
 	const struct dp_bench_step *step = fastest(report);
 
 	table_head(report, to);
-	if (report->saturate)
+	if (report->setup.saturate)
 		table_steps(report, to);
 	table_load(report, to);
 	(void)fprintf(to,
@@ -345,7 +351,7 @@ void dp_bench_report_table(const struct dp_bench_report *report, FILE *to)
 			      "LAGGING", (double)step->lag_bytes / MIB);
 	}
 	table_latency("latency", &step->latency, to);
-	if (report->follow)
+	if (report->setup.follow)
 		table_latency("to a consumer", &step->delivery, to);
 	table_stages(step, to);
 	table_device(report, to);

@@ -14,22 +14,10 @@
 struct dp_bench_report {
 	const char *git;
 	const char *profile;
-	bool embedded;
-	bool secure; /* the clients' datagrams were sealed; embedded: all were */
-	enum wire_durability durability;
-	enum dp_bench_log_state log_state; /* embedded */
-	struct qr_rules rules;		   /* embedded */
-	uint32_t replicas;
-	uint32_t groups;
-	uint32_t sessions; /* per group */
-	uint32_t cores;
-	uint32_t lcores; /* embedded */
-	uint32_t record_bytes;
-	enum dp_bench_mode mode;
-	bool saturate;
-	bool follow;
-	double rate;
-	double seconds; /* measured in each step, without warm-up */
+	/* A running cluster's replicas, durability and cores replace those of the options. */
+	struct dp_bench_options setup;
+	bool secure;	       /* the clients' datagrams were sealed; embedded: all were */
+	struct qr_rules rules; /* embedded */
 
 	uint32_t step_count; /* a report that is shown has one or more, and the fastest's figures */
 	struct dp_bench_step steps[DP_BENCH_STEPS_MAX];
@@ -49,16 +37,17 @@ struct dp_bench_report {
 static inline double dp_bench_report_per_s(const struct dp_bench_report *report,
 					   const struct dp_bench_step *step)
 {
-	return (double)step->acked / report->seconds;
+	return (double)step->acked / report->setup.seconds;
 }
 
 /** What one replica wrote in a step; 0: not known. */
 static inline double dp_bench_report_written_mib_per_s(const struct dp_bench_report *report,
 						       const struct dp_bench_step *step)
 {
-	if (!report->embedded)
+	if (!report->setup.embedded)
 		return 0.0;
-	return (double)step->written_bytes / 1048576.0 / report->seconds / report->replicas;
+	return (double)step->written_bytes / 1048576.0 / report->setup.seconds /
+	       report->setup.replicas;
 }
 
 /** @return text that the caller frees; NULL: out of memory. */

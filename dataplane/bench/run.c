@@ -6,13 +6,13 @@
 
 #include "consensus/base/assert.h"
 #include "dataplane/bench/git.h"
-#include "dataplane/lcore/host.h"
+#include "dataplane/keys/keys.h"
+#include "dataplane/lcore/cpus.h"
 
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 #include <sys/resource.h>
 #include <time.h>
 
@@ -50,26 +50,26 @@ void dp_bench_run_init(struct dp_bench_run *run, const struct dp_bench_options *
 {
 	*run = (struct dp_bench_run){
 		.options = options,
-		.report =
-			{
-				.git = dp_bench_git,
-				.profile = "dev",
-				.embedded = options->embedded,
-				.durability = options->durability,
-				.log_state = options->log_state,
-				.groups = options->groups,
-				.sessions = options->sessions,
-				.cores = options->cores,
-				.lcores = options->lcores,
-				.record_bytes = options->record_bytes,
-				.mode = options->mode,
-				.saturate = options->saturate,
-				.follow = options->follow,
-				.rate = options->rate,
-				.seconds = options->seconds,
-			},
+		.report = {.git = dp_bench_git, .profile = "dev", .setup = *options},
 	};
 	dp_bench_progress_init(&run->progress);
+}
+
+uint32_t dp_bench_threads_for(uint32_t wanted)
+{
+	struct dp_cpus cpus;
+
+	dp_cpus_allowed(&cpus);
+	return (uint32_t)qr_earlier(cpus.count, wanted);
+}
+
+bool dp_bench_run_measure_device(struct dp_bench_run *run, const char *directory,
+				 struct dp_problem *ret_problem)
+{
+	dp_bench_progress_say(&run->progress, "measuring the disk");
+	run->report.has_device = dp_bench_device_measure(directory, run->options->seconds,
+							 &run->report.device, ret_problem) == QR_OK;
+	return run->report.has_device;
 }
 
 enum qr_error dp_bench_run_create_loads(struct dp_bench_run *run, uint32_t count,
@@ -78,18 +78,14 @@ enum qr_error dp_bench_run_create_loads(struct dp_bench_run *run, uint32_t count
 	struct dp_bench_load_config own = *config;
 
 	QR_ASSERT(count <= DP_BENCH_LOADS_MAX);
-	if (getrandom(&own.run, sizeof(own.run), 0) != sizeof(own.run))
-		return QR_IO;
+	dp_keys_random(&own.run, sizeof(own.run));
 	own.load_count = count;
 	for (; run->load_count < count; run->load_count++) {
 		enum qr_error error;
-		uint64_t seeds[2];
 
-		if (getrandom(seeds, sizeof(seeds), 0) != sizeof(seeds))
-			return QR_IO;
 		own.number = run->load_count;
-		own.client.random_seed = seeds[0];
-		own.client.incarnation = (uint32_t)seeds[1];
+		dp_keys_random(&own.client.random_seed, sizeof(own.client.random_seed));
+		dp_keys_random(&own.client.incarnation, sizeof(own.client.incarnation));
 		error = dp_bench_load_create(&own, now, &run->loads[run->load_count]);
 		if (error != QR_OK)
 			return error;
@@ -196,7 +192,8 @@ static void wait_for_replicas(struct dp_bench_run *run)
 {
 	qr_ns deadline = dp_clock_now() + CATCH_UP_NS;
 
-	while (run->lag_bytes != NULL && run->lag_bytes(run->context) > DP_BENCH_LAG_BYTES &&
+	while (run->embedded != NULL &&
+	       dp_bench_embedded_lag_bytes(run->embedded) > DP_BENCH_LAG_BYTES &&
 	       dp_clock_now() < deadline && !dp_bench_run_is_interrupted()) {
 		dp_bench_progress_say(&run->progress, "waiting for a replica that lags");
 		look_later(LOOK_NS);
@@ -238,7 +235,8 @@ static bool age(struct dp_bench_run *run)
 	uint64_t inflight = AGE_INFLIGHT_BYTES / options->record_bytes +
 			    (uint64_t)options->groups * options->sessions;
 
-	while (run->is_aged != NULL && !run->is_aged(run->context)) {
+	while (run->embedded != NULL && options->log_state == DP_BENCH_STEADY &&
+	       !dp_bench_embedded_recycles(run->embedded)) {
 		if (dp_clock_now() > deadline) {
 			complain(&run->report,
 				 "retention deleted too little in five minutes of full load: use "
@@ -261,11 +259,11 @@ static void collect_step(const struct dp_bench_run *run, struct dp_bench_step *s
 		qr_histogram_merge(&step->latency, &result.tally->latency);
 		qr_histogram_merge(&step->delivery, &result.tally->delivery);
 		step->acked += result.tally->acked;
-		if (!run->report.embedded)
+		if (run->embedded == NULL)
 			memcpy(step->stages, result.stages, sizeof(step->stages));
 	}
 	/* The clients of a running cluster are all that works here, a thread each. */
-	if (!run->report.embedded)
+	if (run->embedded == NULL)
 		step->busiest.client = step->cpu_seconds / run->options->seconds / run->load_count;
 }
 
@@ -285,15 +283,15 @@ static bool measure_step(struct dp_bench_run *run, uint64_t inflight)
 		(void)snprintf(what, sizeof(what), "%" PRIu64 " in flight", inflight);
 	wait_until(run, times.measure, "warming up");
 	before = used();
-	if (run->on_begin != NULL)
-		run->on_begin(run->context);
+	if (run->embedded != NULL)
+		dp_bench_embedded_begin(run->embedded);
 	wait_until(run, times.end, what);
 	after = used();
 	step->inflight = inflight;
 	step->cpu_seconds = after.cpu_seconds - before.cpu_seconds;
 	step->written_bytes = after.written_bytes - before.written_bytes;
-	if (run->on_end != NULL)
-		run->on_end(run->context, step);
+	if (run->embedded != NULL)
+		dp_bench_embedded_end(run->embedded, step);
 	is_well = end_round(run, "draining");
 	if (!dp_bench_run_is_interrupted())
 		collect_step(run, step);
@@ -327,10 +325,10 @@ static void collect(struct dp_bench_run *run)
 		report->verified += result.verified;
 		report->given_up += result.given_up;
 		report->secure |= result.is_sealed;
-		if (!report->embedded) {
-			report->replicas = result.replicas;
-			report->durability = result.durability;
-			report->cores = result.cores;
+		if (run->embedded == NULL) {
+			report->setup.replicas = result.replicas;
+			report->setup.durability = result.durability;
+			report->setup.cores = result.cores;
 		}
 		if (result.problem[0] != '\0')
 			complain(report, result.problem);

@@ -5,7 +5,7 @@
 #ifndef DP_BENCH_RUN_H
 #define DP_BENCH_RUN_H
 
-#include "dataplane/bench/load.h"
+#include "dataplane/bench/embedded.h"
 #include "dataplane/bench/progress.h"
 #include "dataplane/bench/report.h"
 
@@ -16,14 +16,7 @@ struct dp_bench_run {
 	struct dp_bench_load *loads[DP_BENCH_LOADS_MAX];
 	uint32_t load_count;
 	struct dp_bench_progress progress;
-	/* called when the measured time begins and when it has ended; NULL: nothing to do */
-	void (*on_begin)(void *context);
-	void (*on_end)(void *context, struct dp_bench_step *step);
-	/* whether the log has been filled far enough to be measured; NULL: it is not filled */
-	bool (*is_aged)(void *context);
-	/* how far the slowest replica is behind; NULL: not known */
-	uint64_t (*lag_bytes)(void *context);
-	void *context;
+	struct dp_bench_embedded *embedded; /* NULL: the cluster runs elsewhere */
 	struct dp_bench_report report;
 };
 
@@ -33,6 +26,10 @@ bool dp_bench_run_is_interrupted(void);
 
 /** Fill in what follows from the options. */
 void dp_bench_run_init(struct dp_bench_run *run, const struct dp_bench_options *options);
+/** As many threads as there are CPUs, but at most `wanted`. */
+uint32_t dp_bench_threads_for(uint32_t wanted);
+QR_MUST_USE bool dp_bench_run_measure_device(struct dp_bench_run *run, const char *directory,
+					     struct dp_problem *ret_problem);
 /** Create `count` loads of one run; `now` is of their edge's clock. Errors: QR_NO_MEMORY. */
 QR_MUST_USE enum qr_error dp_bench_run_create_loads(struct dp_bench_run *run, uint32_t count,
 						    const struct dp_bench_load_config *config,

@@ -34,35 +34,27 @@ static const char *default_parent(void)
 }
 
 enum qr_error dp_bench_workdir_create(struct dp_bench_workdir *workdir, const char *parent,
-				      struct dp_bench_problem *ret_problem)
+				      struct dp_problem *ret_problem)
 {
-	char *text = ret_problem->text;
-	const size_t size = sizeof(ret_problem->text);
-	int length;
+	struct dp_bench_workdir created;
 
-	workdir->path[0] = '\0';
 	if (parent == NULL)
 		parent = default_parent();
 	if (parent == NULL) {
-		(void)snprintf(text, size,
-			       "neither TMPDIR nor /var/tmp is on a disk: name one with --dir");
-		return QR_UNSUPPORTED;
+		return dp_refuse(ret_problem, QR_UNSUPPORTED,
+				 "neither TMPDIR nor /var/tmp is on a disk: name one with --dir");
 	}
-	length = snprintf(workdir->path, sizeof(workdir->path), "%s/quorate-bench.XXXXXX", parent);
-	if (length >= (int)sizeof(workdir->path)) {
-		(void)snprintf(text, size, "%s: too long: name a shorter directory with --dir",
-			       parent);
-		workdir->path[0] = '\0';
-		return QR_TOO_LARGE;
+	if (snprintf(created.path, sizeof(created.path), "%s/quorate-bench.XXXXXX", parent) >=
+	    (int)sizeof(created.path)) {
+		return dp_refuse(ret_problem, QR_TOO_LARGE,
+				 "%s: too long: name a shorter directory with --dir", parent);
 	}
-	if (mkdtemp(workdir->path) == NULL) {
-		int code = errno;
-
-		(void)snprintf(text, size, "%s: %s: name a directory of yours with --dir", parent,
-			       strerrordesc_np(code));
-		workdir->path[0] = '\0';
-		return code == ENOENT ? QR_NOT_FOUND : QR_IO;
+	if (mkdtemp(created.path) == NULL) {
+		return dp_refuse(ret_problem, errno == ENOENT ? QR_NOT_FOUND : QR_IO,
+				 "%s: %s: name a directory of yours with --dir", parent,
+				 strerrordesc_np(errno));
 	}
+	*workdir = created;
 	return QR_OK;
 }
 

@@ -19,7 +19,7 @@ struct dp_bench_workdir {
  */
 QR_MUST_USE enum qr_error dp_bench_workdir_create(struct dp_bench_workdir *workdir,
 						  const char *parent,
-						  struct dp_bench_problem *ret_problem);
+						  struct dp_problem *ret_problem);
 /** Bytes that may be written there; 0 when unknown. */
 uint64_t dp_bench_workdir_free_bytes(const struct dp_bench_workdir *workdir);
 /** Remove it and everything in it; a workdir that was never made is fine. */

@@ -20,12 +20,12 @@ static int setup(void **state)
 {
 	(void)state;
 	report = (struct dp_bench_report){
-		.embedded = true,
-		.replicas = 3,
-		.groups = 1,
-		.sessions = 1,
-		.record_bytes = 64,
-		.seconds = 1.0,
+		.setup.embedded = true,
+		.setup.replicas = 3,
+		.setup.groups = 1,
+		.setup.sessions = 1,
+		.setup.record_bytes = 64,
+		.setup.seconds = 1.0,
 		.has_device = true,
 		.device = {.quorum_write_4k_us_p50 = 200.0, .write_256k_qd4_mib_per_s = 400.0},
 	};
@@ -54,7 +54,7 @@ static void a_lone_record_waits_for_the_disk(void **state)
 	(void)state;
 	load(1, 250);
 	expect("disk_latency", "write took 200 us");
-	report.durability = WIRE_DURABLE_MEMORY;
+	report.setup.durability = WIRE_DURABLE_MEMORY;
 	expect("inflight", "--inflight");
 }
 
@@ -72,10 +72,10 @@ static void zeros_and_padding_use_the_disk_up_too(void **state)
 static void of_a_running_cluster_only_records_are_known_to_be_written(void **state)
 {
 	(void)state;
-	report.embedded = false;
+	report.setup.embedded = false;
 	step.written_bytes = (uint64_t)3 * 350 << 20;
 	expect("inflight", "--inflight");
-	report.record_bytes = 160;
+	report.setup.record_bytes = 160;
 	expect("disk_rate", "381 of them records");
 }
 
@@ -101,7 +101,7 @@ static void a_slow_disk_is_the_cause_of_a_full_window(void **state)
 static void a_queue_at_the_disk_is_its_rate_however_low(void **state)
 {
 	(void)state;
-	report.record_bytes = 1024;
+	report.setup.record_bytes = 1024;
 	load(4096, 16000);
 	expect("disk_rate", "writes queued, with 4.0 MiB in flight");
 }
@@ -120,7 +120,7 @@ static void a_throttled_disk_may_stall_most_appends_of_an_open_loop(void **state
 	(void)state;
 	load(200, 40000);
 	step.inflight = 0;
-	report.rate = 5000.0;
+	report.setup.rate = 5000.0;
 	step.stages[WIRE_STAGE_DISK] = (struct dp_bench_stage){650.0, 80000.0};
 	expect("disk_latency", "one write in a hundred took 80.0 ms");
 }
@@ -139,14 +139,14 @@ static void an_open_loop_is_judged_by_whether_it_keeps_up(void **state)
 {
 	(void)state;
 	step.inflight = 0;
-	report.rate = (double)step.acked;
+	report.setup.rate = (double)step.acked;
 	expect("disk_latency", "write took 320 us");
 	step.stages[WIRE_STAGE_DISK].p50_us = 100.0;
 	expect("inflight", "raise --rate");
-	report.embedded = false;
+	report.setup.embedded = false;
 	step.busiest = (struct dp_bench_thread){.client = 1.0};
 	expect("inflight", "raise --rate");
-	report.rate *= 2.0;
+	report.setup.rate *= 2.0;
 	expect("client", "100 %");
 	step.busiest.client = 0.5;
 	report.unsent = 1;
@@ -156,7 +156,7 @@ static void an_open_loop_is_judged_by_whether_it_keeps_up(void **state)
 static void what_is_not_seen_is_not_named(void **state)
 {
 	(void)state;
-	report.embedded = false;
+	report.setup.embedded = false;
 	step.stages[WIRE_STAGE_DISK] = (struct dp_bench_stage){0};
 	expect("unknown", "no thread of this process");
 	step = (struct dp_bench_step){.inflight = 1};

@@ -14,13 +14,13 @@ static int setup(void **state)
 	report = (struct dp_bench_report){
 		.git = "abc",
 		.profile = "dev",
-		.embedded = true,
-		.replicas = 3,
-		.groups = 1,
-		.sessions = 1,
-		.cores = 1,
-		.record_bytes = 1024,
-		.seconds = 2.0,
+		.setup.embedded = true,
+		.setup.replicas = 3,
+		.setup.groups = 1,
+		.setup.sessions = 1,
+		.setup.cores = 1,
+		.setup.record_bytes = 1024,
+		.setup.seconds = 2.0,
 		.step_count = 1,
 		.steps = {{.inflight = 100, .acked = 2048000, .cpu_seconds = 3.5}},
 		.acked_total = 3000000,
@@ -136,10 +136,10 @@ static void an_open_loop_has_a_rate_and_no_inflight(void **state)
 	double rate;
 
 	(void)state;
-	report.mode = DP_BENCH_OPEN;
-	report.rate = 5000.0;
+	report.setup.mode = DP_BENCH_OPEN;
+	report.setup.rate = 5000.0;
 	report.steps[0].inflight = 0;
-	report.durability = WIRE_DURABLE_MEMORY;
+	report.setup.durability = WIRE_DURABLE_MEMORY;
 	object = parse();
 	assert_int_equal(json_unpack(object, "{s:s, s:I, s:F}", "mode", &mode, "inflight",
 				     &inflight, "rate", &rate),
@@ -182,7 +182,7 @@ static void the_table_warns_of_what_is_not_durable(void **state)
 	char *text;
 
 	(void)state;
-	report.durability = WIRE_DURABLE_MEMORY;
+	report.setup.durability = WIRE_DURABLE_MEMORY;
 	text = table();
 	assert_non_null(strstr(text, "NOT DURABLE"));
 	assert_non_null(strstr(text, "1024000 records/s, 1000.0 MiB/s"));
@@ -194,7 +194,7 @@ static void the_table_says_what_was_not_verified(void **state)
 	char *text;
 
 	(void)state;
-	report.log_state = DP_BENCH_STEADY;
+	report.setup.log_state = DP_BENCH_STEADY;
 	report.given_up = 77;
 	text = table();
 	assert_non_null(strstr(text, "steady: "));
@@ -226,7 +226,7 @@ static void of_several_steps_the_fastest_stands_for_the_run(void **state)
 	(void)state;
 	assert_null(json_object_get(object, "steps"));
 	json_decref(object);
-	report.saturate = true;
+	report.setup.saturate = true;
 	report.step_count = 3;
 	report.steps[1] = report.steps[0];
 	report.steps[0] = (struct dp_bench_step){.inflight = 25, .acked = 1000};
