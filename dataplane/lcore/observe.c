@@ -12,17 +12,6 @@
 
 #define LOAD_COUNTER(name, ...) .name = dp_load(&runner->counters.name),
 
-static uint32_t lcore_of(const struct dp_process *process, const struct dp_runner *runner)
-{
-	for (uint32_t l = 0; l < process->environment.lcore_count; l++) {
-		for (uint32_t r = 0; r < process->lcores[l].runner_count; r++) {
-			if (process->lcores[l].runners[r] == runner)
-				return l;
-		}
-	}
-	return 0;
-}
-
 bool dp_process_view(struct dp_process *process, unsigned number, struct dp_core_view *ret_view)
 {
 	struct dp_runner *runner;
@@ -34,7 +23,7 @@ bool dp_process_view(struct dp_process *process, unsigned number, struct dp_core
 		.node = runner->host->node,
 		.core = runner->number,
 		.group_count = __atomic_load_n(&runner->disk.attached_count, __ATOMIC_RELAXED),
-		.lcore = lcore_of(process, runner),
+		.lcore = number % process->environment.lcore_count,
 		.place_count = dp_views_count(&runner->views),
 		.recovered = __atomic_load_n(&runner->recovered, __ATOMIC_ACQUIRE),
 		.is_slow = __atomic_load_n(&runner->is_slow, __ATOMIC_RELAXED),

@@ -210,8 +210,7 @@ void dp_process_add_poller(struct dp_process *process, unsigned lcore, dp_poller
 	polled->pollers[polled->poller_count++].context = context;
 }
 
-/** Wait for threads to end until the deadline (CLOCK_MONOTONIC). @return whether all have. */
-static bool wait_for_threads(struct dp_process *process, qr_ns timeout_ns)
+bool dp_process_has_ended(struct dp_process *process, qr_ns timeout_ns)
 {
 	struct timespec until = dp_time_deadline(timeout_ns);
 
@@ -230,7 +229,7 @@ static void abandon(struct dp_process *process)
 {
 	__atomic_store_n(&process->abandoned, 1, __ATOMIC_RELAXED);
 	__atomic_store_n(&process->stopping, 1, __ATOMIC_RELAXED);
-	(void)wait_for_threads(process, ABANDON_NS);
+	(void)dp_process_has_ended(process, ABANDON_NS);
 }
 
 static void wait_for(sem_t *semaphore)
@@ -283,14 +282,9 @@ void dp_process_request_stop(struct dp_process *process)
 	__atomic_store_n(&process->stopping, 1, __ATOMIC_RELAXED);
 }
 
-bool dp_process_has_ended(struct dp_process *process, qr_ns timeout_ns)
-{
-	return wait_for_threads(process, timeout_ns);
-}
-
 enum qr_error dp_process_join(struct dp_process *process, qr_ns timeout_ns)
 {
-	if (wait_for_threads(process, timeout_ns))
+	if (dp_process_has_ended(process, timeout_ns))
 		return QR_OK;
 	abandon(process);
 	return QR_TIMED_OUT;

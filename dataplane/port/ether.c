@@ -578,15 +578,6 @@ const struct dp_port_ops dp_ether_ops = {
 
 /* ---- clients ---- */
 
-static unsigned clients_rx(struct dp_port *port, uint8_t queue, struct dp_rx *rx, unsigned max)
-{
-	(void)port;
-	(void)queue;
-	(void)rx;
-	(void)max;
-	return 0; /* the device's port receives for both */
-}
-
 static enum dp_port_state clients_state(const struct dp_port *port)
 {
 	return ether_state(&container_of(port, const struct ether_clients, port)->device->port);
@@ -601,8 +592,8 @@ static void clients_close(struct dp_port *port)
 	rte_free(self);
 }
 
+/* It has no queue: the device's port receives for both. */
 const struct dp_port_ops dp_ether_clients_ops = {
-	.rx = clients_rx,
 	.tx = ether_tx,
 	.state = clients_state,
 	.close = clients_close,

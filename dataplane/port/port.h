@@ -156,8 +156,8 @@ uint8_t dp_port_queues(const struct dp_port *port);
 unsigned dp_port_rx(struct dp_port *port, uint8_t queue, struct dp_rx *rx, unsigned max);
 
 /**
- * Send: each mbuf's data is the datagram (with RTE_PKTMBUF_HEADROOM in front), in one segment or a
- * few; takes them all: what cannot go out is freed and counted (the transport repairs it).
+ * Send: each mbuf's data is the datagram (with RTE_PKTMBUF_HEADROOM in front), in one segment.
+ * Takes them all: what cannot go out is freed and counted (the transport repairs it).
  * @param core  the calling core's number, whatever the number of queues: also the source port.
  * @param to    where each goes: for ether and host an IP address and UDP port, for ring an
  *              endpoint (ip) and its core (udp).

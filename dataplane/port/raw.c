@@ -30,20 +30,15 @@ int dp_raw_open(uint32_t interface_index)
 
 uint16_t dp_raw_send(int fd, struct rte_mbuf **mbufs, uint16_t count)
 {
-	struct iovec spans[DP_BURST][DP_SEGMENTS_MAX];
+	struct iovec spans[DP_BURST];
 	struct mmsghdr frames[DP_BURST];
 	int sent;
 
 	QR_ASSERT(count <= DP_BURST);
 	for (uint16_t i = 0; i < count; i++) {
-		size_t used = 0;
-
-		QR_ASSERT(mbufs[i]->nb_segs <= DP_SEGMENTS_MAX);
-		for (const struct rte_mbuf *part = mbufs[i]; part != NULL; part = part->next) {
-			spans[i][used++] =
-				(struct iovec){rte_pktmbuf_mtod(part, void *), part->data_len};
-		}
-		frames[i].msg_hdr = (struct msghdr){.msg_iov = spans[i], .msg_iovlen = used};
+		QR_ASSERT(mbufs[i]->nb_segs == 1);
+		spans[i] = (struct iovec){rte_pktmbuf_mtod(mbufs[i], void *), mbufs[i]->data_len};
+		frames[i].msg_hdr = (struct msghdr){.msg_iov = &spans[i], .msg_iovlen = 1};
 	}
 	sent = sendmmsg(fd, frames, count, 0);
 	if (sent <= 0)

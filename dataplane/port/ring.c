@@ -11,9 +11,6 @@
  * A consumer that is about to sleep says so in `is_awaited`, and looks at its ring once more; a
  * producer fills the ring, looks whether somebody sleeps, and writes the eventfd. One of the two
  * sees what the other did.
- *
- * A datagram that refers to bytes of the sender (more than one segment, or an external buffer) is
- * flattened before it goes: the receiver may look at it long after the sender reused those bytes.
  */
 #include "dataplane/port/internal.h"
 
@@ -121,14 +118,6 @@ void dp_fabric_destroy(struct dp_fabric *fabric)
 	rte_free(fabric);
 }
 
-/** The owner of the queue has woken, and sleeps again: nothing of before wakes it. */
-static void quiet(const struct inbound *inbound)
-{
-	uint64_t rung;
-
-	(void)!read(inbound->event_fd, &rung, sizeof(rung));
-}
-
 static unsigned ring_rx(struct dp_port *port, uint8_t queue, struct dp_rx *rx, unsigned max)
 {
 	struct ring_port *self = ring_of(port);
@@ -137,8 +126,8 @@ static unsigned ring_rx(struct dp_port *port, uint8_t queue, struct dp_rx *rx, u
 	unsigned n;
 	unsigned i;
 
-	if (inbound->is_awaited)
-		quiet(inbound);
+	if (inbound->is_awaited) /* The owner has woken: nothing of before may wake it again. */
+		(void)eventfd_read(inbound->event_fd, &(eventfd_t){0});
 	n = rte_ring_dequeue_burst(inbound->ring, (void **)mbufs, max, NULL);
 
 	for (i = 0; i < n; i++) {
@@ -159,46 +148,22 @@ static unsigned ring_rx(struct dp_port *port, uint8_t queue, struct dp_rx *rx, u
 	return n;
 }
 
-/** A datagram in one segment of the pool's own; NULL and freed if there is no memory for that. */
-static struct rte_mbuf *flatten(struct ring_port *self, struct rte_mbuf *mbuf)
-{
-	struct rte_mbuf *copy;
-
-	if (mbuf->nb_segs == 1 && RTE_MBUF_DIRECT(mbuf))
-		return mbuf;
-	copy = rte_pktmbuf_copy(mbuf, self->port.common.pool, 0, UINT32_MAX);
-	rte_pktmbuf_free(mbuf);
-	if (copy != NULL && copy->nb_segs != 1) {
-		rte_pktmbuf_free(copy);
-		return NULL;
-	}
-	return copy;
-}
-
 /** Send a run of datagrams that go to one ring. @return how many it took. */
 static unsigned send_run(struct ring_port *self, uint8_t core, struct rte_mbuf **mbufs,
 			 const struct inbound *inbound, unsigned count)
 {
-	const uint64_t one = 1;
-	unsigned ready = 0;
 	unsigned sent;
-	unsigned i;
 
-	for (i = 0; i < count; i++) {
-		struct rte_mbuf *mbuf = flatten(self, mbufs[i]);
-
-		if (mbuf == NULL)
-			continue;
-		mbuf->port = (uint16_t)self->endpoint;
-		mbuf->hash.usr = core;
-		mbufs[ready++] = mbuf;
+	for (unsigned i = 0; i < count; i++) {
+		QR_ASSERT(mbufs[i]->nb_segs == 1);
+		mbufs[i]->port = (uint16_t)self->endpoint;
+		mbufs[i]->hash.usr = core;
 	}
-	dp_port_count(&self->port.counters[core].stats.tx_dropped, count - ready);
-	sent = rte_ring_enqueue_burst(inbound->ring, (void **)mbufs, ready, NULL);
+	sent = rte_ring_enqueue_burst(inbound->ring, (void **)mbufs, count, NULL);
 	__atomic_thread_fence(__ATOMIC_SEQ_CST); /* R0: pairs with R1 */
 	if (__atomic_load_n(&inbound->is_awaited, __ATOMIC_RELAXED) != 0)
-		(void)!write(inbound->event_fd, &one, sizeof(one));
-	dp_port_drop(&self->port, core, mbufs + sent, ready - sent);
+		(void)eventfd_write(inbound->event_fd, 1);
+	dp_port_drop(&self->port, core, mbufs + sent, count - sent);
 	return sent;
 }
 

@@ -521,7 +521,7 @@ void dp_vdev_close(struct dp_vdev *vdev)
 	if (vdev == NULL)
 		return;
 	if (vdev->is_plugged)
-		(void)rte_eal_hotplug_remove(vdev->bus, vdev->device);
+		dp_vdev_unplug(vdev);
 	dp_memif_destroy(vdev->memif);
 	rte_free(vdev);
 }

@@ -21,13 +21,6 @@
 	"layout [set], policy set|get|certificate, denials, cache NODE"
 #define WORDS_MAX 4 /* of a command that is not `log`, `node` or `policy` */
 
-qr_node dp_node_of(const char *word)
-{
-	uint64_t value;
-
-	return dp_lines_number(word, QR_NODE_MAX, &value) ? (qr_node)value : 0;
-}
-
 void dp_say(char *answer, const char *format, ...)
 {
 	size_t used = strlen(answer);
@@ -66,7 +59,7 @@ static void list_links(struct dp_process *process, qr_nodes hosted, char *answer
 /** @return 0: the word names no hosted node, and the answer says so. */
 static qr_node hosted_node(qr_nodes hosted, const char *word, char *answer)
 {
-	qr_node node = dp_node_of(word);
+	qr_node node = dp_config_node_number(word);
 
 	if (node != 0 && qr_nodes_has(hosted, node))
 		return node;
@@ -88,7 +81,7 @@ static void set_link(struct dp_process *process, qr_nodes hosted, const char *co
 {
 	bool down = strcmp(words[1], "down") == 0;
 	qr_node node = hosted_node(hosted, words[2], answer);
-	qr_node peer = dp_node_of(words[3]);
+	qr_node peer = dp_config_node_number(words[3]);
 	struct dp_host *host = dp_process_host(process, node);
 	qr_nodes links;
 
@@ -260,7 +253,8 @@ static void run_short(struct dp_process *process, qr_nodes hosted, const char *f
 
 static int share_cache(struct dp_process *process, char *rest, char *answer)
 {
-	const struct dp_host *host = dp_process_host(process, dp_node_of(dp_lines_word(&rest)));
+	const struct dp_host *host =
+		dp_process_host(process, dp_config_node_number(dp_lines_word(&rest)));
 	int fd = host != NULL && dp_lines_word(&rest)[0] == '\0' ? dp_host_cache_fd(host) : -1;
 
 	dp_say(answer, fd >= 0 ? "ok\n" : "error: no such node shares its cache here\n");

@@ -2,14 +2,13 @@
 #ifndef DP_QUORATED_INTERNAL_H
 #define DP_QUORATED_INTERNAL_H
 
+#include "dataplane/config/keys.h"
 #include "dataplane/quorated/commands.h"
 
 /** Append to the answer, as far as there is room. */
 void dp_say(char *answer, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /** Append "ok", or the problem if there was an error. */
 void dp_say_outcome(char *answer, enum qr_error error, const struct dp_problem *problem);
-/** A node's number, or 0. */
-qr_node dp_node_of(const char *word);
 
 /** `log ...` and `node ...`. @param rest  behind that word; is taken apart. */
 void dp_command_log(const struct dp_command_server *server, char *rest, char *answer);

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -19,18 +20,13 @@ static const char *find_quorate(char path[PATH_MAX])
 {
 	static const char *const places[] = {"quorate", "../control/quorate"};
 	char own[PATH_MAX];
-	ssize_t length = readlink("/proc/self/exe", own, sizeof(own) - 1);
-	const char *slash;
 
-	if (length <= 0)
+	if (realpath("/proc/self/exe", own) == NULL)
 		return "quorate";
-	own[length] = '\0';
-	slash = strrchr(own, '/');
-	for (size_t i = 0; slash != NULL && i < sizeof(places) / sizeof(places[0]); i++) {
-		int written =
-			snprintf(path, PATH_MAX, "%.*s/%s", (int)(slash - own), own, places[i]);
-
-		if (written < PATH_MAX && access(path, X_OK) == 0)
+	*strrchr(own, '/') = '\0';
+	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+		if (snprintf(path, PATH_MAX, "%s/%s", own, places[i]) < PATH_MAX &&
+		    access(path, X_OK) == 0)
 			return path;
 	}
 	return "quorate";

@@ -161,13 +161,14 @@ static bool read_node(const char *verb, char *rest, struct store_node *node)
 {
 	if (strcmp(verb, "set") == 0)
 		return dp_lines_read_node(rest, node) && (!node->is_gone || node->generation != 0);
-	*node = (struct store_node){.node = dp_node_of(dp_lines_word(&rest)), .is_gone = true};
+	*node = (struct store_node){.node = dp_config_node_number(dp_lines_word(&rest)),
+				    .is_gone = true};
 	return strcmp(verb, "gone") == 0 && node->node != 0 && is_over(rest);
 }
 
 static bool read_resolved(char *rest, struct store_node *node)
 {
-	node->node = dp_node_of(dp_lines_word(&rest));
+	node->node = dp_config_node_number(dp_lines_word(&rest));
 	return node->node != 0 && qr_ip_read(dp_lines_word(&rest), &node->host_ip) && is_over(rest);
 }
 

@@ -293,8 +293,7 @@ static enum dp_exit serve(struct daemon *daemon)
 	if (error != QR_OK) {
 		result = refuse(problem.text, error);
 	} else {
-		/* Without telemetry everything works: DPDK has said why it is not there. */
-		(void)!dp_telemetry_register(daemon->process);
+		dp_telemetry_register(daemon->process);
 		dp_keeper_init(&daemon->keeper, daemon->process, &daemon->config,
 			       daemon->options.nodes);
 		is_final = run(daemon);

@@ -46,7 +46,8 @@ static void set(const struct dp_command_server *server, char *rest, char *answer
 
 static void set_certificate(const struct dp_command_server *server, char *rest, char *answer)
 {
-	struct dp_host *host = dp_process_host(server->process, dp_node_of(dp_lines_word(&rest)));
+	struct dp_host *host =
+		dp_process_host(server->process, dp_config_node_number(dp_lines_word(&rest)));
 	uint64_t expiry_s;
 
 	if (host != NULL && dp_lines_number(dp_lines_word(&rest), UINT64_MAX, &expiry_s) &&

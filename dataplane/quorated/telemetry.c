@@ -4,13 +4,13 @@
  */
 #include "dataplane/quorated/telemetry.h"
 
+#include "dataplane/config/keys.h"
 #include "dataplane/quorated/figures.h"
 
 #include <rte_telemetry.h>
 #include <rte_version.h>
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #define GROUPS_MAX 12u
 #define CORES_WITH_GROUPS_MAX 3u
@@ -109,28 +109,17 @@ static void put_groups(struct rte_tel_data *core, struct dp_process *process, un
 	}
 }
 
-/** "" or NULL: every node (0); else its number; -1: none of ours. */
-static int wanted_node(const char *parameters)
-{
-	char *end;
-	unsigned long node;
-
-	if (parameters == NULL || parameters[0] == '\0')
-		return 0;
-	node = strtoul(parameters, &end, 10);
-	return *end == '\0' && node >= 1 && node <= QR_NODE_MAX ? (int)node : -1;
-}
-
 static int handle_stats(const char *command, const char *parameters, struct rte_tel_data *answer)
 {
 	/* T0: acquire. Pairs with T1. */
 	struct dp_process *process = __atomic_load_n(&observed, __ATOMIC_ACQUIRE);
-	int node = wanted_node(parameters);
+	bool wants_all = parameters == NULL || parameters[0] == '\0';
+	qr_node node = wants_all ? 0 : dp_config_node_number(parameters);
 	struct dp_core_view view;
 	unsigned listed = 0;
 
 	(void)command;
-	if (process == NULL || node < 0)
+	if (process == NULL || (node == 0 && !wants_all))
 		return -1;
 	(void)rte_tel_data_start_dict(answer);
 	for (unsigned number = 0; dp_process_view(process, number, &view); number++) {
@@ -152,15 +141,15 @@ static int handle_stats(const char *command, const char *parameters, struct rte_
 	return 0;
 }
 
-enum qr_error dp_telemetry_register(struct dp_process *process)
+void dp_telemetry_register(struct dp_process *process)
 {
-	int result = rte_telemetry_register_cmd(
+	/* Without telemetry everything works: DPDK has said why it is not there. */
+	(void)rte_telemetry_register_cmd(
 		"/quorate/stats", handle_stats,
 		"Counters, drops, stage times and groups of the hosted cores. Parameter: node");
 
 	/* T1: release; an answer sees a whole process. Pairs with T0. */
 	__atomic_store_n(&observed, process, __ATOMIC_RELEASE);
-	return result == 0 ? QR_OK : QR_UNSUPPORTED;
 }
 
 void dp_telemetry_forget(void)

@@ -11,7 +11,7 @@
  * Register the command. DPDK hands no context to it, so the process is remembered in a static; it
  * must outlive DPDK.
  */
-QR_MUST_USE enum qr_error dp_telemetry_register(struct dp_process *process);
+void dp_telemetry_register(struct dp_process *process);
 /** The process is about to go: answers are empty from now on. */
 void dp_telemetry_forget(void);
 

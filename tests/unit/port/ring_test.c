@@ -167,22 +167,6 @@ static void drops_what_goes_nowhere(void **state)
 	assert_int_equal(stats.tx_dropped, RTE_DIM(nowhere));
 }
 
-static void flattens_bytes_of_the_sender(void **state)
-{
-	const struct dp_address to = {.ip = qr_ip_of_v4(1)};
-	struct rte_mbuf *head = test_mbuf(pool, 100, 1);
-	struct rte_mbuf *tail = test_mbuf(pool, 50, (uint8_t)(1 + 100 * 7));
-	struct dp_rx rx[DP_BURST];
-
-	(void)state;
-	assert_int_equal(rte_pktmbuf_chain(head, tail), 0);
-	dp_port_tx(ports[0], 0, &head, &to, 1);
-	assert_int_equal(dp_port_rx(ports[1], 0, rx, DP_BURST), 1);
-	assert_int_equal(rx[0].mbuf->nb_segs, 1);
-	assert_true(test_bytes_match(rx[0].bytes, 150, 1));
-	rte_pktmbuf_free(rx[0].mbuf);
-}
-
 static void frees_what_nobody_fetched(void **state)
 {
 	const struct dp_address to = {.ip = qr_ip_of_v4(1)};
@@ -220,7 +204,6 @@ int main(void)
 		RING_TEST(wakes_who_waits_and_nobody_else),
 		RING_TEST(drops_and_counts_when_full),
 		RING_TEST(drops_what_goes_nowhere),
-		RING_TEST(flattens_bytes_of_the_sender),
 		RING_TEST(frees_what_nobody_fetched),
 		RING_TEST(refuses_what_cannot_work),
 	};
