@@ -14,7 +14,6 @@ static _Atomic uint64_t own_origin;
 static _Atomic uint64_t heard_origin;
 static atomic_bool has_heard;
 static atomic_bool has_own;
-static atomic_bool is_recent_founding;
 static _Atomic uint32_t flags;
 static atomic_bool is_blank; /* the node began empty, and has met no history yet */
 
@@ -40,7 +39,6 @@ static bool load(char *path)
 	own_origin = history.origin;
 	is_blank = qr_history_is_open(&history) && history.origin == 0;
 	has_own = !is_blank;
-	is_recent_founding = history.origin == 0 && history.id != 0;
 	return true;
 }
 
@@ -58,11 +56,6 @@ void ctl_history_hear(uint64_t origin)
 	if (origin != 0) /* A full page of a status does not tell. */
 		heard_origin = origin;
 	has_heard = true;
-}
-
-bool ctl_history_is_recent_founding(void)
-{
-	return is_recent_founding;
 }
 
 bool ctl_history_is_known(void)

@@ -17,8 +17,6 @@ const uint64_t *ctl_history_tag(void);
 /** Any thread, like the next functions. */
 uint64_t ctl_history_origin(void);
 bool ctl_history_has(enum qr_history_flag flag);
-/** True if release 0.5.0 or a later one has founded the cluster. False while that is unknown. */
-bool ctl_history_is_recent_founding(void);
 /** False until the own node has a history, or another node was heard. */
 bool ctl_history_is_known(void);
 /** True if the process may act on a control state that the restore `origin` has continued. */
