@@ -3,6 +3,7 @@
  * daemon, a list of endpoints, and a daemon's refusal. Nothing is sent.
  */
 #include "consensus/base/assert.h"
+#include "dataplane/client/auth/access.h"
 #include "dataplane/client/auth/ticket_request.h"
 #include "dataplane/client/http/address.h"
 #include "tests/fuzz/fuzz.h"

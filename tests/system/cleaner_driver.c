@@ -5,6 +5,7 @@
  * Usage: cleaner-driver CLUSTER ENDPOINTS LOG RECORD_MAX
  */
 #include "control/daemon/compaction/run.h"
+#include "dataplane/client/core/client.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -50,7 +50,7 @@ static struct dp_daemons_result run(struct ctl_api *api, struct dp_request reque
 	if (request.body != NULL)
 		headers[count++] = "Content-Type: application/json";
 	request.headers = headers;
-	return dp_daemons_run(&api->daemons, &request);
+	return dp_daemons_run(api->daemons, &request);
 }
 
 static enum ctl_exit call(struct ctl_options *options, const struct ctl_api_request *request,
@@ -124,19 +124,17 @@ enum ctl_exit ctl_api_call(struct ctl_options *options, const struct ctl_api_req
 
 void ctl_api_prefer_next(struct ctl_options *options)
 {
-	struct ctl_api *api = options->daemons;
-
-	if (api != NULL && api->daemons.count != 0)
-		api->daemons.current = (api->daemons.current + 1) % api->daemons.count;
+	if (options->daemons != NULL)
+		dp_daemons_prefer_next(options->daemons->daemons);
 }
 
 /* @param failure  keeps the result that best explains a failure. */
 static void gather_all(const struct ctl_options *options, const char *path, json_t *answers,
 		       json_t *silent, struct dp_daemons_result *failure)
 {
-	struct dp_daemons *daemons = &options->daemons->daemons;
+	const struct ctl_api *api = options->daemons;
 
-	for (uint32_t i = 0; i < daemons->count; i++) {
+	for (uint32_t i = 0; i < json_array_size(api->addresses); i++) {
 		/* With one answer in hand, a daemon that hangs is not worth a long wait. */
 		qr_ns timeout = json_array_size(answers) != 0 ? QR_SECOND : READ_TIMEOUT / 2;
 		const struct dp_request request = {
@@ -144,11 +142,12 @@ static void gather_all(const struct ctl_options *options, const char *path, json
 			.path = &(struct dp_bytes){.data = (char *)path},
 			.headers = (const char *[]){ACCEPT, NULL},
 			.until_ns = ctl_clock_now() + ctl_options_timeout(options, timeout)};
-		struct dp_daemons_result result = dp_daemons_run_at(daemons, &request, i);
+		struct dp_daemons_result result = dp_daemons_run_at(api->daemons, &request, i);
 		json_t *answer = result.error == QR_OK ? dp_response_json(&result.response) : NULL;
 
 		if (result.response.status == 0)
-			ctl_json_append(silent, ctl_json_string(daemons->all[i].address));
+			ctl_json_append(silent, ctl_json_string(json_string_value(
+							json_array_get(api->addresses, i))));
 		if (answer != NULL) {
 			ctl_json_append(answers, answer);
 			dp_response_fini(&result.response);

@@ -94,7 +94,7 @@ static const char *cause_of(const struct dp_daemons_result *result)
 static void complain_of_credentials(const struct ctl_api *api,
 				    const struct dp_daemons_result *result)
 {
-	const char *file = api->daemons.identity.credentials_file;
+	const char *file = dp_daemons_identity(api->daemons)->credentials_file;
 	struct dp_credentials credentials = {0};
 
 	if (!result->is_of_token) {
@@ -111,7 +111,7 @@ static void complain_of_credentials(const struct ctl_api *api,
 static void complain(const struct ctl_api *api, const struct dp_daemons_result *result,
 		     bool is_change, const json_t *document)
 {
-	const char *file = api->daemons.identity.credentials_file;
+	const char *file = dp_daemons_identity(api->daemons)->credentials_file;
 	const char *detail = text_of(document, "detail");
 	const char *next = next_of(document);
 	char *places = ctl_json_join(api->addresses, ", ");

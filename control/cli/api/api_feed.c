@@ -154,7 +154,7 @@ static bool follow_all(struct ctl_api *api, struct stream *stream, enum ctl_exit
 	bool waits;
 
 	stream->has_moved = false;
-	result = dp_daemons_run(&api->daemons, &request);
+	result = dp_daemons_run(api->daemons, &request);
 	/* After a stream that broke, the failures before it are old: another round decides. */
 	waits = result.verdict != DP_DAEMONS_DECIDED &&
 		(stream->has_moved || (stream->feed->outlasts && stream->has_begun));

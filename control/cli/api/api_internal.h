@@ -17,9 +17,9 @@
 #define CTL_API_PAUSE 250000000ull /* before another attempt */
 
 struct ctl_api {
-	struct dp_daemons daemons;
+	struct dp_daemons *daemons;
 	struct dp_daemons_cli cli;
-	json_t *addresses;		 /* of `daemons`, as in addresses.h */
+	json_t *addresses;		 /* of `daemons`, by number, as in addresses.h */
 	char source[DP_CONFIG_PATH_MAX]; /* the configuration that named them; or "" */
 	char cluster[WIRE_NAME_MAX + 1]; /* "": not known */
 	bool lacks_control_plane;	 /* according to that configuration */

@@ -245,15 +245,14 @@ static enum ctl_exit start_client(const struct ctl_options *options, struct ctl_
 	enum qr_error error;
 
 	identity->key_file = key_file;
-	error = dp_daemons_init(&api->daemons, identity,
-				api->cluster[0] != '\0' ? api->cluster : NULL, &reason);
-	api->daemons.cli = &api->cli;
+	error = dp_daemons_create(identity, api->cluster[0] != '\0' ? api->cluster : NULL,
+				  &api->cli, &api->daemons, &reason);
 	for (size_t i = 0; i < json_array_size(api->addresses) && error == QR_OK; i++) {
 		const char *address = json_string_value(json_array_get(api->addresses, i));
 		bool gets_key =
 			ctl_addresses_find(key_daemons, address) != NULL && !is_own_socket(address);
 
-		error = dp_daemons_add(&api->daemons, address, gets_key, &reason);
+		error = dp_daemons_add(api->daemons, address, gets_key, &reason);
 	}
 	json_decref(key_daemons);
 	free(key_file);
@@ -267,7 +266,6 @@ static struct ctl_api *create(void)
 {
 	struct ctl_api *api = ctl_heap_take(1, sizeof(*api));
 
-	api->daemons.lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 	api->cli = (struct dp_daemons_cli){.renew = ctl_credentials_renew,
 					   .perform = ctl_api_perform,
 					   .wait_until = ctl_interrupt_wait_until};
@@ -277,7 +275,6 @@ static struct ctl_api *create(void)
 enum ctl_exit ctl_api_open(struct ctl_options *options)
 {
 	struct dp_identity identity = {0};
-	bool are_beside_nodes;
 	enum ctl_exit result;
 	struct ctl_api *api;
 	char *file = NULL;
@@ -285,7 +282,7 @@ enum ctl_exit ctl_api_open(struct ctl_options *options)
 	if (options->daemons != NULL)
 		return CTL_EXIT_OK;
 	api = create();
-	result = find_daemons(options, api, &are_beside_nodes);
+	result = find_daemons(options, api, &api->cli.are_beside_nodes);
 	if (result == CTL_EXIT_OK &&
 	    dp_credentials_set(&identity.credentials, "ca", ctl_options_ca(options)) != QR_OK) {
 		ctl_complain("the name of the file in --ca has a control character: rename it");
@@ -302,7 +299,6 @@ enum ctl_exit ctl_api_open(struct ctl_options *options)
 		result = take_file(api, file, &identity);
 	if (result == CTL_EXIT_OK)
 		result = start_client(options, api, &identity);
-	api->daemons.are_beside_nodes = are_beside_nodes;
 	dp_credentials_fini(&identity.credentials);
 	free(file);
 	if (result == CTL_EXIT_OK) {
@@ -317,7 +313,7 @@ void ctl_api_close(struct ctl_api *api)
 {
 	if (api == NULL)
 		return;
-	dp_daemons_fini(&api->daemons);
+	dp_daemons_destroy(api->daemons);
 	json_decref(api->addresses);
 	free(api);
 }
@@ -365,7 +361,7 @@ static json_t *with_tls(const json_t *addresses)
 
 bool ctl_api_name_daemons(struct ctl_options *options, struct dp_credentials *credentials)
 {
-	const char *given_ca = options->daemons->daemons.identity.credentials.ca;
+	const char *given_ca = dp_daemons_identity(options->daemons->daemons)->credentials.ca;
 	char *ca = given_ca != NULL ? realpath(given_ca, NULL) : NULL;
 	bool lacks_ca = given_ca == NULL && has_unexpected_tls(options);
 	json_t *addresses = lacks_ca ? with_tls(options->daemons->addresses)

@@ -137,28 +137,29 @@ static CURLcode end_transfer(void *context, CURLcode code)
 
 /* ---- the call ---- */
 
-static struct dp_daemons_result send_call(struct call *call, struct dp_daemons *daemons,
+static struct dp_daemons_result send_call(struct call *call, const struct ctl_api *api,
 					  qr_ns timeout)
 {
 	struct dp_daemons_result best = {.verdict = DP_DAEMONS_ABSENT};
+	size_t count = json_array_size(api->addresses);
 
-	for (uint32_t i = 0;
-	     i < daemons->count && best.verdict != DP_DAEMONS_DECIDED && !call->is_spent; i++) {
+	for (uint32_t i = 0; i < count && best.verdict != DP_DAEMONS_DECIDED && !call->is_spent;
+	     i++) {
 		const struct dp_request probe = {
 			.method = "GET",
 			.path = &(struct dp_bytes){.data = (char *)"/livez"},
 			.until_ns = ctl_clock_now() + ALIVE_TIMEOUT,
 			.is_anonymous = true};
 		struct dp_daemons_result result = {0};
-		bool is_last = i + 1 == daemons->count;
+		bool is_last = i + 1 == count;
 
 		if (!is_last)
-			result = dp_daemons_run_at(daemons, &probe, i);
+			result = dp_daemons_run_at(api->daemons, &probe, i);
 		if (is_last || result.response.status != 0) {
 			dp_response_fini(&result.response);
 			call->request.until_ns =
 				timeout != 0 ? ctl_clock_now() + timeout + VERDICT : UINT64_MAX;
-			result = dp_daemons_run_at(daemons, &call->request, i);
+			result = dp_daemons_run_at(api->daemons, &call->request, i);
 		}
 		if (call->is_spent) /* earlier refusals no longer describe the call's fate */
 			best.verdict = DP_DAEMONS_ABSENT;
@@ -236,7 +237,7 @@ enum ctl_exit ctl_api_relay(struct ctl_options *options, const struct ctl_api_re
 		.is_stopped = &call.is_spent,
 		.context = &call.transfer,
 	};
-	result = send_call(&call, &options->daemons->daemons, options->timeout);
+	result = send_call(&call, options->daemons, options->timeout);
 	outcome = call.is_delivering && result.error == QR_OK ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 	if (outcome != CTL_EXIT_OK && !call.is_unwanted && !ctl_interrupt_is_wanted())
 		complain(options->daemons, &call, &result);

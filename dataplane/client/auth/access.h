@@ -27,6 +27,16 @@
 
 struct dp_access;
 
+/** Whether there is something to show to a daemon. */
+bool dp_credentials_have_secret(const struct dp_credentials *credentials);
+
+/**
+ * Set what the decoded text of a file says, and overwrite that text. After an error some are set.
+ * Errors: QR_CONFIG, with the line from 1; QR_NO_MEMORY.
+ */
+QR_MUST_USE enum qr_error dp_credentials_parse(struct dp_credentials *credentials, char *text,
+					       uint32_t *ret_line);
+
 /** Make a deep copy. Returns false without memory; call dp_identity_fini in either case. */
 bool dp_identity_copy(struct dp_identity *identity, const struct dp_identity *from);
 void dp_identity_fini(struct dp_identity *identity);

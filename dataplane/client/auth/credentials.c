@@ -5,6 +5,7 @@
 #include "dataplane/client/internal/credentials.h"
 
 #include "consensus/wire/known.h"
+#include "dataplane/client/auth/access.h"
 #include "dataplane/host/ini.h"
 #include "dataplane/host/text.h"
 

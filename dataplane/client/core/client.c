@@ -191,7 +191,7 @@ int dp_connect_through(const struct quorate_options *options, const struct dp_id
 	int error;
 
 	if (!options_are_sound(options)) {
-		return DP_REFUSE(QR_CONFIG, "endpoints need a cluster's name; and datagram_bytes "
+		return DP_REFUSE(QR_CONFIG, "endpoints need a cluster's name, and datagram_bytes "
 					    "is from 1280 to 65507");
 	}
 	if (transport != NULL && !transport_is_sound(transport)) {

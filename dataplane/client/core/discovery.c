@@ -203,7 +203,7 @@ static enum qr_error ask_daemon(struct dp_discovery *found, const struct dp_cont
 					   .path = &path,
 					   .until_ns = dp_time_now() + timeout_ns,
 					   .patience_ns = DP_DAEMONS_PATIENCE};
-	struct dp_daemons daemons;
+	struct dp_daemons *daemons = NULL;
 	enum qr_error error = take_daemons(&found->identity, api_of(choice), reason);
 
 	if (error != QR_OK)
@@ -211,14 +211,15 @@ static enum qr_error ask_daemon(struct dp_discovery *found, const struct dp_cont
 	if (!dp_daemons_are_named(&found->identity))
 		return refuse_nothing_found(reason);
 	dp_bytes_add_text(&path, "/v1/whoami");
-	error = dp_daemons_init(&daemons, &found->identity, found->demanded, reason);
+	error = dp_daemons_create(&found->identity, found->demanded, NULL, &daemons, reason);
 	if (error == QR_OK)
-		error = dp_daemons_find(&daemons, NULL, reason);
+		error = dp_daemons_find(daemons, NULL, reason);
 	if (error == QR_OK)
-		error = dp_daemons_ask(&daemons, &request, &response, reason);
+		error = dp_daemons_ask(daemons, &request, &response, reason);
 	if (error == QR_OK)
-		error = take_answer(found, &response, daemons.all[daemons.current].address, reason);
-	dp_daemons_fini(&daemons);
+		error = take_answer(found, &response, daemons->all[daemons->current].address,
+				    reason);
+	dp_daemons_destroy(daemons);
 	dp_response_fini(&response);
 	dp_bytes_fini(&path);
 	return error == QR_NOT_FOUND ? QR_CONFIG : error;

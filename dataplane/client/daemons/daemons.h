@@ -12,8 +12,35 @@
 #include "dataplane/client/http/address.h"
 #include "dataplane/client/http/response.h"
 #include "dataplane/client/internal/daemons.h"
+#include "dataplane/host/clock.h"
 
+#include <pthread.h>
+
+#define DP_DAEMONS_MAX 64
+#define DP_DAEMONS_IDLE_MAX 16
 #define DP_DAEMONS_PATIENCE (2000 * QR_MS) /* with a silent daemon, in a first round */
+
+struct dp_daemons {
+	struct dp_identity identity; /* its texts are copies */
+	const char *cluster;	     /* NULL: whichever is there */
+	struct dp_daemons_cli *cli;  /* NULL in the library */
+	bool are_beside_nodes;	     /* the addresses follow from endpoints */
+	atomic_uint current;	     /* it is asked first; only a failure moves it */
+	uint32_t count;
+	struct dp_daemons_entry {
+		char *address;
+		bool gets_key;		 /* identity.key_file is meant for this daemon */
+		struct dp_hostname host; /* zeroed if the address needs no lookup */
+		uint32_t failures;	 /* modulo host.count: the address to ask */
+	} all[DP_DAEMONS_MAX];
+
+	pthread_mutex_t lock; /* over `host`, `failures` and the rest; not held in an exchange */
+	CURL *idle[DP_DAEMONS_IDLE_MAX];
+	uint32_t idle_count;
+	char *token; /* that the client's secret got; or NULL */
+	qr_ns token_refresh_ns;
+	qr_ns token_expires_ns;
+};
 
 /** True if the credentials or $QUORATE_API name a daemon. */
 bool dp_daemons_are_named(const struct dp_identity *identity);

@@ -13,10 +13,12 @@
 
 /* ---- the list ---- */
 
-enum qr_error dp_daemons_init(struct dp_daemons *daemons, const struct dp_identity *identity,
-			      const char *cluster, struct dp_reason *ret_reason)
+enum qr_error dp_daemons_create(const struct dp_identity *identity, const char *cluster,
+				struct dp_daemons_cli *cli, struct dp_daemons **ret_daemons,
+				struct dp_reason *ret_reason)
 {
-	*daemons = (struct dp_daemons){.lock = PTHREAD_MUTEX_INITIALIZER};
+	struct dp_daemons *daemons;
+
 	if (!dp_loaded_curl() || !dp_loaded_json()) {
 		return dp_reason_give(
 			ret_reason, QR_UNSUPPORTED,
@@ -25,15 +27,27 @@ enum qr_error dp_daemons_init(struct dp_daemons *daemons, const struct dp_identi
 	}
 	if (cluster != NULL && strpbrk(cluster, "\r\n") != NULL)
 		return dp_reason_give(ret_reason, QR_CONFIG, "cluster: it has a line break");
-	daemons->cluster = cluster != NULL ? strdup(cluster) : NULL;
-	if (!dp_identity_copy(&daemons->identity, identity) ||
-	    (cluster != NULL && daemons->cluster == NULL))
+	daemons = malloc(sizeof(*daemons));
+	if (daemons != NULL) {
+		*daemons = (struct dp_daemons){.cluster = cluster != NULL ? strdup(cluster) : NULL,
+					       .cli = cli,
+					       .are_beside_nodes =
+						       cli != NULL && cli->are_beside_nodes,
+					       .lock = PTHREAD_MUTEX_INITIALIZER};
+	}
+	if (daemons == NULL || !dp_identity_copy(&daemons->identity, identity) ||
+	    (cluster != NULL && daemons->cluster == NULL)) {
+		dp_daemons_destroy(daemons);
 		return dp_reason_give(ret_reason, QR_NO_MEMORY, "no memory for the settings");
+	}
+	*ret_daemons = daemons;
 	return QR_OK;
 }
 
-void dp_daemons_fini(struct dp_daemons *daemons)
+void dp_daemons_destroy(struct dp_daemons *daemons)
 {
+	if (daemons == NULL)
+		return;
 	while (daemons->idle_count > 0)
 		dp_curl.easy_cleanup(daemons->idle[--daemons->idle_count]);
 	for (uint32_t i = 0; i < daemons->count; i++) {
@@ -43,6 +57,18 @@ void dp_daemons_fini(struct dp_daemons *daemons)
 	dp_daemons_drop_token(daemons);
 	dp_identity_fini(&daemons->identity);
 	free((void *)daemons->cluster);
+	free(daemons);
+}
+
+const struct dp_identity *dp_daemons_identity(const struct dp_daemons *daemons)
+{
+	return &daemons->identity;
+}
+
+void dp_daemons_prefer_next(struct dp_daemons *daemons)
+{
+	if (daemons->count != 0)
+		daemons->current = (daemons->current + 1) % daemons->count;
 }
 
 enum qr_error dp_daemons_add(struct dp_daemons *daemons, const char *address, bool gets_key,

@@ -4,6 +4,8 @@
  */
 #include "dataplane/client/internal/call.h"
 
+#include "dataplane/client/http/response.h"
+
 #include <string.h>
 #include <strings.h>
 

@@ -19,6 +19,12 @@ void dp_bytes_fini(struct dp_bytes *bytes);
 enum qr_error dp_response_explain(const struct quorate_response *response,
 				  struct dp_reason *ret_reason);
 
+/**
+ * Whether a call may go to the next daemon after this one has refused it.
+ * @param type  of the problem document.
+ */
+bool dp_call_may_move(const char *type, bool is_idempotent);
+
 /** Free a value that nothing else refers to. NULL is fine. */
 void dp_json_free(json_t *value);
 /** A member that is a text; else `otherwise`. */

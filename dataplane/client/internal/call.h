@@ -15,10 +15,5 @@ const char *dp_call_refusal(const char *method, const char *path);
 const char *dp_call_header_refusal(const char *line);
 /** Whether sending it twice does what sending it once does. RFC 9110 section 9.2.2. */
 bool dp_call_is_idempotent(const char *method);
-/**
- * Whether a call may go to the next daemon after this one has refused it.
- * @param type  of the problem document.
- */
-bool dp_call_may_move(const char *type, bool is_idempotent);
 
 #endif

@@ -47,17 +47,9 @@ QR_MUST_USE enum qr_error dp_credentials_merge(struct dp_credentials *credential
 					       const struct dp_credentials *from);
 /** Wipe and free all of them. */
 void dp_credentials_fini(struct dp_credentials *credentials);
-/** Whether there is something to show to a daemon. */
-bool dp_credentials_have_secret(const struct dp_credentials *credentials);
 
 /**
- * Set what the decoded text of a file says, and overwrite that text. After an error some are set.
- * Errors: QR_CONFIG, with the line from 1; QR_NO_MEMORY.
- */
-QR_MUST_USE enum qr_error dp_credentials_parse(struct dp_credentials *credentials, char *text,
-					       uint32_t *ret_line);
-/**
- * The same of a file, which must not be open to all users.
+ * Set what a file says. It must not be open to all users.
  * Errors: QR_NOT_FOUND; QR_CONFIG; QR_IO; QR_NO_MEMORY.
  */
 QR_MUST_USE enum qr_error dp_credentials_load(struct dp_credentials *credentials, const char *path,

@@ -6,13 +6,8 @@
 #define DP_CLIENT_INTERNAL_DAEMONS_H
 
 #include "dataplane/client/internal/http.h"
-#include "dataplane/host/clock.h"
-#include "dataplane/host/hostname.h"
 
-#include <pthread.h>
-
-#define DP_DAEMONS_MAX 64
-#define DP_DAEMONS_IDLE_MAX 16
+struct dp_daemons;
 
 /**
  * The command line's hooks, for one thread. They also select the behaviour that suits a person:
@@ -30,37 +25,27 @@ struct dp_daemons_cli {
 			    struct quorate_response *response);
 	/* Sleeps until then. Returns true at once if a signal has asked the command to end. */
 	bool (*wait_until)(qr_ns until_ns);
+	bool are_beside_nodes;	   /* the addresses follow from the nodes' endpoints */
 	struct dp_reason withheld; /* why a secret was not sent; or "" */
 };
 
-struct dp_daemons {
-	struct dp_identity identity; /* its texts are copies */
-	const char *cluster;	     /* NULL: whichever is there */
-	struct dp_daemons_cli *cli;  /* NULL in the library */
-	bool are_beside_nodes;	     /* the addresses follow from endpoints */
-	atomic_uint current;	     /* it is asked first; only a failure moves it */
-	uint32_t count;
-	struct dp_daemons_entry {
-		char *address;
-		bool gets_key;		 /* identity.key_file is meant for this daemon */
-		struct dp_hostname host; /* zeroed if the address needs no lookup */
-		uint32_t failures;	 /* modulo host.count: the address to ask */
-	} all[DP_DAEMONS_MAX];
-
-	pthread_mutex_t lock; /* over `host`, `failures` and the rest; not held in an exchange */
-	CURL *idle[DP_DAEMONS_IDLE_MAX];
-	uint32_t idle_count;
-	char *token; /* that the client's secret got; or NULL */
-	qr_ns token_refresh_ns;
-	qr_ns token_expires_ns;
-};
-
-/** Errors: QR_CONFIG, QR_UNSUPPORTED, QR_NO_MEMORY; dp_daemons_fini is due after them too. */
-QR_MUST_USE enum qr_error dp_daemons_init(struct dp_daemons *daemons,
-					  const struct dp_identity *identity, const char *cluster,
-					  struct dp_reason *ret_reason);
-void dp_daemons_fini(struct dp_daemons *daemons);
-/** Before the first request. Errors: QR_CONFIG, QR_NO_MEMORY. */
+/**
+ * @param cli  must outlive the client; NULL in the library.
+ * Errors: QR_CONFIG, QR_UNSUPPORTED, QR_NO_MEMORY.
+ */
+QR_MUST_USE enum qr_error dp_daemons_create(const struct dp_identity *identity, const char *cluster,
+					    struct dp_daemons_cli *cli,
+					    struct dp_daemons **ret_daemons,
+					    struct dp_reason *ret_reason);
+/** Accepts NULL. */
+void dp_daemons_destroy(struct dp_daemons *daemons);
+const struct dp_identity *dp_daemons_identity(const struct dp_daemons *daemons);
+/** Let later requests begin at the next daemon. */
+void dp_daemons_prefer_next(struct dp_daemons *daemons);
+/**
+ * Add a daemon before the first request. They are numbered from 0.
+ * Errors: QR_CONFIG, QR_NO_MEMORY.
+ */
 QR_MUST_USE enum qr_error dp_daemons_add(struct dp_daemons *daemons, const char *address,
 					 bool gets_key, struct dp_reason *ret_reason);
 

@@ -56,7 +56,7 @@ static enum qr_error change(struct quorate_registration *registration, struct dp
 		request.body = registration->body.data;
 		request.body_bytes = registration->body.size_bytes;
 	}
-	return dp_daemons_ask(&registration->services->daemons, &request, response,
+	return dp_daemons_ask(registration->services->daemons, &request, response,
 			      quorate_own_reason());
 }
 
@@ -72,7 +72,7 @@ static enum qr_error renew(struct quorate_registration *registration)
 		.patience_ns = qr_earlier(registration->ttl_ns / 6, DP_DAEMONS_PATIENCE),
 		.is_stopped = &registration->is_stopped,
 	};
-	enum qr_error error = dp_daemons_ask(&registration->services->daemons, &request, &response,
+	enum qr_error error = dp_daemons_ask(registration->services->daemons, &request, &response,
 					     quorate_own_reason());
 
 	if (error == QR_NOT_FOUND) {
@@ -91,7 +91,7 @@ static bool rest_until(struct quorate_registration *registration, qr_ns until_ns
 
 	while (!atomic_load(&registration->is_stopped)) {
 		if (pthread_cond_clockwait(&registration->stopped,
-					   &registration->services->daemons.lock, CLOCK_MONOTONIC,
+					   &registration->services->daemons->lock, CLOCK_MONOTONIC,
 					   &until) == ETIMEDOUT)
 			return true;
 	}
@@ -101,7 +101,7 @@ static bool rest_until(struct quorate_registration *registration, qr_ns until_ns
 static void *keep_renewing(void *context)
 {
 	struct quorate_registration *registration = context;
-	pthread_mutex_t *lock = &registration->services->daemons.lock;
+	pthread_mutex_t *lock = &registration->services->daemons->lock;
 	qr_ns due_ns = dp_time_now() + registration->ttl_ns / 3;
 
 	(void)pthread_setname_np(pthread_self(), "quorate-renew");
@@ -151,7 +151,7 @@ int quorate_registration_error(struct quorate_registration *registration)
 
 	if (error != QR_OK)
 		return (int)error;
-	(void)pthread_mutex_lock(&registration->services->daemons.lock);
+	(void)pthread_mutex_lock(&registration->services->daemons->lock);
 	error = registration->error;
 	if (registration->is_replaced) {
 		error = dp_reason_give(quorate_own_reason(), QR_STALE,
@@ -159,7 +159,7 @@ int quorate_registration_error(struct quorate_registration *registration)
 	} else if (error != QR_OK) {
 		*quorate_own_reason() = registration->reason;
 	}
-	(void)pthread_mutex_unlock(&registration->services->daemons.lock);
+	(void)pthread_mutex_unlock(&registration->services->daemons->lock);
 	return (int)error;
 }
 
@@ -193,12 +193,12 @@ static void retire(struct quorate_registration *registration)
 	struct quorate_services *services = registration->services;
 	struct quorate_registration **link = &services->registrations;
 
-	(void)pthread_mutex_lock(&services->daemons.lock);
+	(void)pthread_mutex_lock(&services->daemons->lock);
 	while (*link != registration)
 		link = &(*link)->next;
 	*link = registration->next;
 	stop(registration);
-	(void)pthread_mutex_unlock(&services->daemons.lock);
+	(void)pthread_mutex_unlock(&services->daemons->lock);
 	if (registration->has_thread)
 		(void)pthread_join(registration->thread, NULL);
 }
@@ -210,7 +210,7 @@ static void enlist(struct quorate_registration *registration)
 	struct quorate_registration *earlier;
 	bool is_garbage;
 
-	(void)pthread_mutex_lock(&services->daemons.lock);
+	(void)pthread_mutex_lock(&services->daemons->lock);
 	earlier = services->registrations;
 	while (earlier != NULL &&
 	       (earlier->is_replaced || strcmp(earlier->path.data, registration->path.data) != 0))
@@ -222,7 +222,7 @@ static void enlist(struct quorate_registration *registration)
 	}
 	registration->next = services->registrations;
 	services->registrations = registration;
-	(void)pthread_mutex_unlock(&services->daemons.lock);
+	(void)pthread_mutex_unlock(&services->daemons->lock);
 	if (is_garbage) {
 		retire(earlier);
 		destroy(earlier);

@@ -27,9 +27,10 @@ static enum qr_error open_daemons(struct quorate_services *services,
 				  const char *endpoints)
 {
 	struct dp_reason *reason = quorate_own_reason();
-	enum qr_error error = dp_daemons_init(&services->daemons, identity, cluster, reason);
+	enum qr_error error =
+		dp_daemons_create(identity, cluster, NULL, &services->daemons, reason);
 
-	return error == QR_OK ? dp_daemons_find(&services->daemons, endpoints, reason) : error;
+	return error == QR_OK ? dp_daemons_find(services->daemons, endpoints, reason) : error;
 }
 
 static enum qr_error find_daemons(struct quorate_services *services,
@@ -66,7 +67,7 @@ int quorate_services_open(const struct quorate_config *config,
 		(config->timeout_ms != 0 ? config->timeout_ms : TIMEOUT_DEFAULT_MS) * QR_MS;
 	error = find_daemons(services, config);
 	if (error != QR_OK) {
-		dp_daemons_fini(&services->daemons);
+		dp_daemons_destroy(services->daemons);
 		free(services);
 		return (int)error;
 	}
@@ -84,7 +85,7 @@ void quorate_services_close(struct quorate_services *services)
 					     services->timeout_ns < CLOSE_NS ? services->timeout_ns
 									     : CLOSE_NS);
 	}
-	dp_daemons_fini(&services->daemons);
+	dp_daemons_destroy(services->daemons);
 	free(services);
 }
 
@@ -144,7 +145,7 @@ static enum qr_error look_up_page(struct quorate_services *services,
 	dp_bytes_add_quoted(&path, "&after=", *after);
 	for (const char *const *tag = lookup->tags; tag != NULL && *tag != NULL; tag++)
 		dp_bytes_add_quoted(&path, "&tag=", *tag);
-	error = dp_daemons_ask(&services->daemons, &request, &response, quorate_own_reason());
+	error = dp_daemons_ask(services->daemons, &request, &response, quorate_own_reason());
 	if (error == QR_OK) {
 		error = dp_instances_add_page(instances, &response, after);
 		if (error == QR_NO_MEMORY)
@@ -223,7 +224,7 @@ static enum qr_error send_call(struct quorate_services *services,
 	dp_bytes_add_quoted(&path, "/v1/services/", call->service);
 	dp_bytes_add_text(&path, "/call/");
 	dp_bytes_add_text(&path, call->path + (call->path[0] == '/'));
-	error = dp_daemons_ask(&services->daemons, &request, response, quorate_own_reason());
+	error = dp_daemons_ask(services->daemons, &request, response, quorate_own_reason());
 	dp_bytes_fini(&path);
 	return error;
 }

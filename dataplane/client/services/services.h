@@ -7,7 +7,7 @@
 #include "dataplane/client/daemons/daemons.h"
 
 struct quorate_services {
-	struct dp_daemons daemons;
+	struct dp_daemons *daemons;
 	qr_ns timeout_ns;
 	pid_t process;				    /* that opened it */
 	struct quorate_registration *registrations; /* under the lock of `daemons` */

@@ -3,6 +3,7 @@
  */
 #include "control/cli/api/api_internal.h"
 
+#include "dataplane/client/daemons/daemons.h"
 #include "tests/unit/unit.h"
 
 #include <netinet/in.h>
@@ -85,27 +86,26 @@ static int forget(void **state)
 	return unsetenv("QUORATE_CREDENTIALS");
 }
 
-/* @param header  how it begins; NULL: nothing is shown; "": the command ends. */
-static void expect(const char *api, const char *header)
+/* @param token  how it begins; NULL: nothing is shown; "": the command ends. */
+static void expect(const char *api, const char *token)
 {
 	struct ctl_options options = {.api = api};
 	struct dp_attempt attempt = {0};
 	const char *shown;
 
 	if (ctl_api_open(&options) != CTL_EXIT_OK) {
-		assert_true(header != NULL && header[0] == '\0');
+		assert_true(token != NULL && token[0] == '\0');
 		ctl_options_fini(&options);
 		return;
 	}
-	attempt.daemon = &options.daemons->daemons.all[0];
-	assert_int_equal(dp_daemons_place(&options.daemons->daemons, &attempt), QR_OK);
-	assert_int_equal(dp_daemons_prove(&options.daemons->daemons, &attempt), QR_OK);
-	shown = attempt.authorization.data;
-	assert_int_equal(shown != NULL, header != NULL);
-	assert_true(shown == NULL || (header[0] != '\0' &&
-				      strstr(shown, header) == shown + strlen("Authorization: ")));
+	attempt.daemon = &options.daemons->daemons->all[0];
+	assert_int_equal(dp_daemons_place(options.daemons->daemons, &attempt), QR_OK);
+	assert_int_equal(dp_daemons_prove(options.daemons->daemons, &attempt), QR_OK);
+	shown = attempt.bearer.data;
+	assert_int_equal(shown != NULL, token != NULL);
+	assert_true(shown == NULL || (token[0] != '\0' && strstr(shown, token) == shown));
 	withheld = options.daemons->cli.withheld;
-	dp_bytes_fini(&attempt.authorization);
+	dp_bytes_fini(&attempt.bearer);
 	dp_credentials_fini(&attempt.credentials);
 	ctl_options_fini(&options);
 }
@@ -113,8 +113,8 @@ static void expect(const char *api, const char *header)
 static void the_key_is_for_the_daemons_of_its_configuration(void **state)
 {
 	(void)state;
-	expect(here, "Bearer qk.");
-	expect("https://" FAR, "Bearer qk.");
+	expect(here, "qk.");
+	expect("https://" FAR, "qk.");
 	expect("http://127.0.0.1:7181", NULL);
 	expect("https://192.0.2.2:7180", NULL);
 }
@@ -131,7 +131,7 @@ static void the_key_is_not_shown_at_the_port_of_a_daemon_that_is_down(void **sta
 		assert_int_equal(close(daemon_fd), 0);
 	}
 	listen_as(geteuid());
-	expect(here, "Bearer qk.");
+	expect(here, "qk.");
 }
 
 static void nothing_goes_to_another_machine_in_the_open(void **state)
@@ -143,16 +143,16 @@ static void nothing_goes_to_another_machine_in_the_open(void **state)
 	expect("http://" FAR, NULL);
 	assert_non_null(strstr(withheld.text, "unencrypted"));
 	put(LOGIN, "api = http://" FAR "\ntoken = t\ninsecure = yes\n");
-	expect("http://" FAR, "Bearer t");
+	expect("http://" FAR, "t");
 }
 
 static void a_login_goes_before_the_key_at_its_own_daemons(void **state)
 {
 	(void)state;
 	put(LOGIN, "api = https://192.0.2.2:7180,http://%s\ntoken = t\n");
-	expect(here, "Bearer t");
+	expect(here, "t");
 	expect("http://127.0.0.1:7181", NULL);
-	expect("https://" FAR, "Bearer qk.");
+	expect("https://" FAR, "qk.");
 }
 
 static void a_file_that_was_named_is_for_its_daemons_or_for_none(void **state)
@@ -160,10 +160,10 @@ static void a_file_that_was_named_is_for_its_daemons_or_for_none(void **state)
 	(void)state;
 	assert_int_equal(setenv("QUORATE_CREDENTIALS", LOGIN, 1), 0);
 	put(LOGIN, "api = http://127.0.0.1:7181\ntoken = named\n");
-	expect("http://127.0.0.1:7181", "Bearer named");
+	expect("http://127.0.0.1:7181", "named");
 	expect(here, "");
 	put(LOGIN, "token = t\n");
-	expect(here, "Bearer t");
+	expect(here, "t");
 }
 
 static void a_file_without_a_ca_does_not_take_tls_away(void **state)
@@ -173,8 +173,8 @@ static void a_file_without_a_ca_does_not_take_tls_away(void **state)
 	(void)state;
 	put(LOGIN, "api = " FAR "\ntoken = t\n");
 	assert_int_equal(ctl_api_open(&options), CTL_EXIT_OK);
-	assert_non_null(options.daemons->daemons.identity.credentials_file);
-	assert_string_equal(options.daemons->daemons.all[0].address, "https://" FAR);
+	assert_non_null(options.daemons->daemons->identity.credentials_file);
+	assert_string_equal(options.daemons->daemons->all[0].address, "https://" FAR);
 	ctl_options_fini(&options);
 }
 

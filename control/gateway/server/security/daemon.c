@@ -109,7 +109,7 @@ static struct kafka_daemon_answer run(const struct kafka_gateway *gateway,
 	struct kafka_daemon_answer answer = {
 		.refusal = {"no control daemon answers: start quorate-controld beside the gateway, "
 			    "as the same user"}};
-	struct dp_daemons *daemons = ctl_heap_take(1, sizeof(*daemons));
+	struct dp_daemons *daemons = NULL;
 	char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : NULL;
 
 	request.path = &(struct dp_bytes){.data = (char *)path, .size_bytes = strlen(path)};
@@ -117,11 +117,10 @@ static struct kafka_daemon_answer run(const struct kafka_gateway *gateway,
 	request.body_bytes = text != NULL ? strlen(text) : 0;
 	if (request.is_stopped == NULL)
 		request.is_stopped = &gateway->is_stopped;
-	if (dp_daemons_init(daemons, &identity, gateway->config->cluster, &answer.refusal) ==
-	    QR_OK) {
+	if (dp_daemons_create(&identity, gateway->config->cluster, &hooks, &daemons,
+			      &answer.refusal) == QR_OK) {
 		struct dp_daemons_result result;
 
-		daemons->cli = &hooks;
 		add_daemons(daemons, gateway);
 		result = dp_daemons_run(daemons, &request);
 		take_result(&result, &answer);
@@ -134,8 +133,7 @@ static struct kafka_daemon_answer run(const struct kafka_gateway *gateway,
 			       gateway->is_stopped ? "the gateway is stopping"
 						   : "the client has closed its connection");
 	}
-	dp_daemons_fini(daemons);
-	free(daemons);
+	dp_daemons_destroy(daemons);
 	if (text != NULL)
 		explicit_bzero(text, request.body_bytes);
 	free(text);

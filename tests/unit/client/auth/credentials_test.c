@@ -1,6 +1,7 @@
 /*
  * Credentials, their files, and where they may be sent. Nothing is sent here.
  */
+#include "dataplane/client/auth/access.h"
 #include "dataplane/client/auth/ticket_request.h"
 #include "dataplane/client/http/address.h"
 #include "dataplane/client/quorate.h"
