@@ -215,7 +215,6 @@ static void *run(void *context)
 {
 	struct ctl_cleaner *cleaner = context;
 
-	(void)pthread_setname_np(pthread_self(), "cleaner");
 	while (!cleaner->thread.is_stopping) {
 		uint32_t count;
 		qr_ns pause_ns;
@@ -235,13 +234,8 @@ enum qr_error ctl_cleaner_start(struct ctl_daemon *daemon)
 	struct ctl_cleaner *cleaner = ctl_heap_take(1, sizeof(*cleaner));
 
 	cleaner->daemon = daemon;
-	if (ctl_thread_start(&cleaner->thread, run, cleaner)) {
-		daemon->cleaner = cleaner;
-		return QR_OK;
-	}
-	ctl_complain("cannot start the thread for compaction: raise the daemon's limit of tasks");
-	free(cleaner);
-	return QR_NO_MEMORY;
+	daemon->cleaner = cleaner;
+	return ctl_thread_launch(&cleaner->thread, "cleaner", run, cleaner);
 }
 
 void ctl_cleaner_stop(struct ctl_cleaner *cleaner)

@@ -184,7 +184,6 @@ static void store_names(void)
 
 static void *run(void *context)
 {
-	(void)pthread_setname_np(pthread_self(), "mirror");
 	do {
 		for (uint32_t home = 0; home < KAFKA_GROUP_HOMES; home++) {
 			if (!follow(&mirror.of_groups[home], KAFKA_GROUPS_LOG, home, take_image))
@@ -207,11 +206,7 @@ enum qr_error ctl_mirror_start(struct ctl_daemon *daemon)
 	mirror.groups.release = free;
 	mirror.refused = json_object();
 	rebuild_table();
-	if (ctl_thread_start(&mirror.thread, run, NULL))
-		return QR_OK;
-	ctl_complain(
-		"cannot start the thread for Kafka's names: raise the daemon's limit of tasks");
-	return QR_NO_MEMORY;
+	return ctl_thread_launch(&mirror.thread, "mirror", run, NULL);
 }
 
 void ctl_mirror_stop(void)

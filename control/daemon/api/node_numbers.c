@@ -91,7 +91,6 @@ static struct survey release(const struct ctl_http_call *call, unsigned unused_m
 	json_int_t group = ctl_state_group_next(state);
 	qr_nodes wanted = ~(qr_nodes)0;
 	struct survey survey = {0};
-	char *refusal = NULL;
 
 	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
 		const struct ctl_state_node *node = ctl_state_node(state, i);
@@ -108,9 +107,8 @@ static struct survey release(const struct ctl_http_call *call, unsigned unused_m
 		(void)ctl_daemon_submit(
 			call->daemon, "node.release",
 			json_pack("{s:o, s:I}", "nodes", ctl_json_nodes(wanted), "group", group),
-			CTL_API_PATIENCE, &refusal);
+			CTL_API_PATIENCE, NULL);
 	}
-	free(refusal);
 	return survey;
 }
 

@@ -454,7 +454,6 @@ static void *run(void *context)
 	struct ctl_archiver *archiver = context;
 	qr_ns pause_ns;
 
-	(void)pthread_setname_np(pthread_self(), "archiver");
 	do {
 		bool is_on = load(archiver);
 		qr_ns now = ctl_clock_now();
@@ -523,10 +522,7 @@ enum qr_error ctl_archiver_start(struct ctl_daemon *daemon)
 	archiver->id_path = ctl_heap_print("%s/archiver", archiver->data);
 	archiver->restored_path = ctl_heap_print("%s/restored", archiver->data);
 	daemon->archiver = archiver;
-	if (ctl_thread_start(&archiver->thread, run, archiver))
-		return QR_OK;
-	ctl_complain("cannot start the thread for the archive: raise the daemon's limit of tasks");
-	return QR_NO_MEMORY;
+	return ctl_thread_launch(&archiver->thread, "archiver", run, archiver);
 }
 
 void ctl_archiver_stop(struct ctl_archiver *archiver)

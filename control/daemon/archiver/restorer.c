@@ -163,11 +163,10 @@ static void clean_all(const struct ctl_restorer *restorer)
 
 static void submit(const struct job *job, const char *type, json_t *args)
 {
-	char *refusal;
 
 	ctl_json_set(args, "operation", ctl_json_whole(job->id));
-	(void)ctl_daemon_submit(job->restorer->daemon, type, args, PATIENCE_NS, &refusal);
-	free(refusal); /* The operation has ended, or an earlier report has arrived. */
+	/* A refusal means that the operation has ended, or an earlier report has arrived. */
+	(void)ctl_daemon_submit(job->restorer->daemon, type, args, PATIENCE_NS, NULL);
 }
 
 static bool runs(const struct ctl_operation *operation)
@@ -315,11 +314,10 @@ static void run_job(struct job *job)
 		restorer->failed = job->id;
 	}
 	if (restorer->failed == job->id && restorer->failures >= ATTEMPTS_MAX && job->problem[0]) {
-		char *text =
-			ctl_heap_print("node %u cannot restore the log: %s%s", node, job->problem,
-				       strstr(job->problem, "--") != NULL
-					       ? ". 'quorate restore --log' has those options"
-					       : "");
+		char *text = ctl_heap_print(
+			"node %u cannot restore the log: %s. 'quorate restore --log' has "
+			"more options",
+			node, job->problem);
 
 		submit(job, "operation.end",
 		       json_pack("{s:s, s:o}", "result", "failed", "text", ctl_json_string(text)));
@@ -367,7 +365,6 @@ static void *run(void *context)
 	struct ctl_restorer *restorer = context;
 	struct job job;
 
-	(void)pthread_setname_np(pthread_self(), "restorer");
 	while (ctl_thread_sleep(&restorer->thread, QR_SECOND)) {
 		bool has_work = find_job(restorer, &job) || access(restorer->folder, F_OK) == 0;
 
@@ -395,10 +392,7 @@ enum qr_error ctl_restorer_start(const struct ctl_daemon *daemon,
 	restorer->data = dp_config_node(daemon->config, daemon->node)->data;
 	restorer->folder = ctl_heap_print("%s/restoring", restorer->data);
 	*ret_restorer = restorer;
-	if (ctl_thread_start(&restorer->thread, run, restorer))
-		return QR_OK;
-	ctl_complain("cannot start the thread for restores: raise the daemon's limit of tasks");
-	return QR_NO_MEMORY;
+	return ctl_thread_launch(&restorer->thread, "restorer", run, restorer);
 }
 
 void ctl_restorer_stop(struct ctl_restorer *restorer)

@@ -203,7 +203,7 @@ void *ctl_gate_envoy(void *context)
 	struct envoy envoy = {.gate = context, .daemon = ((struct ctl_gate *)context)->daemon};
 	struct ctl_ledger *ledger = envoy.daemon->ledger;
 
-	while (!ctl_gate_is_stopped(envoy.gate)) {
+	while (!envoy.gate->envoy.is_stopping) {
 		uint64_t next = ctl_ledger_applied(ledger);
 
 		follow_keys(&envoy);

@@ -210,24 +210,10 @@ struct ctl_gate *ctl_gate_create(struct ctl_daemon *daemon)
 
 enum qr_error ctl_gate_start(struct ctl_gate *gate)
 {
-	if (pthread_create(&gate->envoy, NULL, ctl_gate_envoy, gate) == 0)
-		gate->threads++;
-	if (gate->threads == 1 && pthread_create(&gate->scribe, NULL, ctl_gate_scribe, gate) == 0)
-		gate->threads++;
-	if (gate->threads == 2)
-		return QR_OK;
-	ctl_complain("no thread can be started: raise the limit of tasks (TasksMax)");
-	return QR_NO_MEMORY;
-}
+	enum qr_error error = ctl_thread_launch(&gate->envoy, "policy", ctl_gate_envoy, gate);
 
-bool ctl_gate_is_stopped(struct ctl_gate *gate)
-{
-	bool stop;
-
-	(void)pthread_mutex_lock(&gate->lock);
-	stop = gate->stop;
-	(void)pthread_mutex_unlock(&gate->lock);
-	return stop;
+	return error != QR_OK ? error
+			      : ctl_thread_launch(&gate->scribe, "audit", ctl_gate_scribe, gate);
 }
 
 void ctl_gate_destroy(struct ctl_gate *gate)
@@ -238,10 +224,8 @@ void ctl_gate_destroy(struct ctl_gate *gate)
 	gate->stop = true;
 	(void)pthread_cond_broadcast(&gate->changed);
 	(void)pthread_mutex_unlock(&gate->lock);
-	if (gate->threads > 0)
-		(void)pthread_join(gate->envoy, NULL);
-	if (gate->threads > 1)
-		(void)pthread_join(gate->scribe, NULL);
+	ctl_thread_stop(&gate->envoy);
+	ctl_thread_stop(&gate->scribe);
 	ctl_backlog_fini(&gate->backlog);
 	ctl_memo_destroy(gate->memo);
 	ctl_issuers_destroy(gate->issuers);

@@ -7,6 +7,7 @@
 
 #include "control/daemon/gate/backlog.h"
 #include "control/daemon/gate/gate.h"
+#include "control/shared/base/thread.h"
 
 #include <pthread.h>
 
@@ -18,9 +19,8 @@ struct ctl_gate {
 	struct ctl_issuers *issuers;
 	struct ctl_memo *memo;
 	uint64_t key_stamp; /* of who calls ctl_gate_notice_keys */
-	pthread_t envoy;
-	pthread_t scribe;
-	unsigned threads; /* that run, in this order */
+	struct ctl_thread envoy;
+	struct ctl_thread scribe;
 
 	pthread_mutex_t lock; /* over all that follows */
 	pthread_cond_t changed;
@@ -40,7 +40,6 @@ struct ctl_gate_standing {
 	bool is_open; /* requests without credentials have the rights of a cluster without keys */
 };
 struct ctl_gate_standing ctl_gate_standing(struct ctl_gate *gate);
-bool ctl_gate_is_stopped(struct ctl_gate *gate);
 /** Let the state catch up. @return whether it has more than `next` then. */
 bool ctl_gate_catch_up(struct ctl_gate *gate, uint64_t next);
 void ctl_gate_refuse_keyless(const struct ctl_http_call *call);

@@ -69,7 +69,6 @@ static bool reseal(struct ctl_gate *gate, const json_t *owner)
 	const char *purpose = timeline != NULL ? CTL_ARCHIVE_KEY_PURPOSE : CTL_GATE_ISSUER_SECRET;
 	char *secret = ctl_gate_unseal(gate, purpose, ctl_json_word(owner, "secret"));
 	char *sealed = secret != NULL ? ctl_gate_seal(gate, purpose, secret) : NULL;
-	char *refusal;
 	json_t *args;
 
 	ctl_secret_free(secret);
@@ -79,8 +78,7 @@ static bool reseal(struct ctl_gate *gate, const json_t *owner)
 				: json_pack("{s:s, s:s}", "name", ctl_json_word(owner, "name"),
 					    "secret", sealed);
 	(void)ctl_daemon_submit(gate->daemon, timeline != NULL ? "archive.reseal" : "issuer.alter",
-				args, CTL_GATE_PATIENCE, &refusal);
-	free(refusal);
+				args, CTL_GATE_PATIENCE, NULL);
 	free(sealed);
 	return true;
 }

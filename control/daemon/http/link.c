@@ -49,8 +49,8 @@ static void *reap(void *argument)
 {
 	struct ctl_http_links *links = argument;
 
-	(void)pthread_mutex_lock(&links->lock);
-	while (!links->ending || links->count > 0) {
+	(void)pthread_mutex_lock(&links->reaper.lock);
+	while (!links->reaper.is_stopping) {
 		qr_ns now = ctl_clock_now();
 		qr_ns wake = now + links->timeout;
 
@@ -63,22 +63,16 @@ static void *reap(void *argument)
 				wake = link->deadline;
 			}
 		}
-		(void)ctl_clock_await(&links->changed, &links->lock, wake);
+		(void)ctl_clock_await(&links->reaper.changed, &links->reaper.lock, wake);
 	}
-	(void)pthread_mutex_unlock(&links->lock);
+	(void)pthread_mutex_unlock(&links->reaper.lock);
 	return NULL;
 }
 
 enum qr_error ctl_http_links_start(struct ctl_http_links *links)
 {
 	QR_ASSERT(links->max > 0 && links->timeout > 0);
-	(void)pthread_mutex_init(&links->lock, NULL);
-	(void)pthread_cond_init(&links->changed, NULL);
-	if (pthread_create(&links->reaper, NULL, reap, links) == 0)
-		return QR_OK;
-	(void)pthread_cond_destroy(&links->changed);
-	(void)pthread_mutex_destroy(&links->lock);
-	return QR_NO_MEMORY;
+	return ctl_thread_start(&links->reaper, reap, links) ? QR_OK : QR_NO_MEMORY;
 }
 
 /* Under the lock. */
@@ -94,7 +88,7 @@ static void hurry_calls(struct ctl_http_links *links, qr_ns timeout, int how)
 	bool has_time = true;
 
 	while (links->loads[CTL_LOAD_CALL] > 0 && has_time)
-		has_time = ctl_clock_await(&links->changed, &links->lock, until);
+		has_time = ctl_clock_await(&links->reaper.changed, &links->reaper.lock, until);
 	for (struct ctl_http_link *link = links->first; link != NULL; link = link->next) {
 		if (link->load == CTL_LOAD_CALL)
 			(void)shutdown(link->descriptor, how);
@@ -103,25 +97,19 @@ static void hurry_calls(struct ctl_http_links *links, qr_ns timeout, int how)
 
 void ctl_http_links_drain(struct ctl_http_links *links)
 {
-	(void)pthread_mutex_lock(&links->lock);
+	(void)pthread_mutex_lock(&links->reaper.lock);
 	links->ending = true;
 	hurry_calls(links, 2 * QR_SECOND, SHUT_RD);
 	hurry_calls(links, QR_SECOND, SHUT_RDWR);
 	while (count_busy(links) > 0)
-		(void)pthread_cond_wait(&links->changed, &links->lock);
-	(void)pthread_mutex_unlock(&links->lock);
+		(void)pthread_cond_wait(&links->reaper.changed, &links->reaper.lock);
+	(void)pthread_mutex_unlock(&links->reaper.lock);
 }
 
 void ctl_http_links_stop(struct ctl_http_links *links)
 {
-	(void)pthread_mutex_lock(&links->lock);
 	QR_ASSERT(links->count == 0);
-	links->ending = true;
-	(void)pthread_cond_broadcast(&links->changed);
-	(void)pthread_mutex_unlock(&links->lock);
-	(void)pthread_join(links->reaper, NULL);
-	(void)pthread_cond_destroy(&links->changed);
-	(void)pthread_mutex_destroy(&links->lock);
+	ctl_thread_stop(&links->reaper);
 }
 
 /* For one more. The idle connection that waits longest has the nearest deadline of them. */
@@ -145,7 +133,7 @@ struct ctl_http_link *ctl_http_link_open(struct ctl_http_links *links, int descr
 	struct ctl_http_link *link = ctl_heap_take(1, sizeof(*link));
 
 	link->descriptor = descriptor;
-	(void)pthread_mutex_lock(&links->lock);
+	(void)pthread_mutex_lock(&links->reaper.lock);
 	if (links->count >= links->max)
 		make_room(links);
 	link->deadline = ctl_clock_now() + links->timeout;
@@ -156,7 +144,7 @@ struct ctl_http_link *ctl_http_link_open(struct ctl_http_links *links, int descr
 	links->first = link;
 	links->count++;
 	links->loads[CTL_LOAD_NONE]++;
-	(void)pthread_mutex_unlock(&links->lock);
+	(void)pthread_mutex_unlock(&links->reaper.lock);
 	return link;
 }
 
@@ -218,19 +206,19 @@ static void end(struct ctl_http_links *links, struct ctl_http_link *link)
 	link->share = NULL;
 	link->deadline = link->cut ? 0 : ctl_clock_now() + links->timeout;
 	if (links->ending)
-		(void)pthread_cond_broadcast(&links->changed);
+		(void)pthread_cond_broadcast(&links->reaper.changed);
 }
 
 void ctl_http_link_close(struct ctl_http_links *links, struct ctl_http_link *link)
 {
-	(void)pthread_mutex_lock(&links->lock);
+	(void)pthread_mutex_lock(&links->reaper.lock);
 	end(links, link);
 	*link->at = link->next;
 	if (link->next != NULL)
 		link->next->at = link->at;
 	links->count--;
 	links->loads[CTL_LOAD_NONE]--;
-	(void)pthread_mutex_unlock(&links->lock);
+	(void)pthread_mutex_unlock(&links->reaper.lock);
 	ctl_certificate_release(link->certificate);
 	free(link);
 }
@@ -245,12 +233,12 @@ enum qr_error ctl_http_link_begin(struct ctl_http_links *links, struct ctl_http_
 {
 	bool is_refused;
 
-	(void)pthread_mutex_lock(&links->lock);
+	(void)pthread_mutex_lock(&links->reaper.lock);
 	is_refused = links->ending || count_busy(links) >= links->max || !has_room(links, load);
 	set_load(links, link, is_refused ? CTL_LOAD_REQUEST : load);
 	link->begun = ctl_clock_now();
 	link->deadline = 0;
-	(void)pthread_mutex_unlock(&links->lock);
+	(void)pthread_mutex_unlock(&links->reaper.lock);
 	return is_refused ? QR_BUSY : QR_OK;
 }
 
@@ -259,12 +247,12 @@ enum qr_error ctl_http_link_turn(struct ctl_http_links *links, struct ctl_http_l
 {
 	bool is_refused;
 
-	(void)pthread_mutex_lock(&links->lock);
+	(void)pthread_mutex_lock(&links->reaper.lock);
 	is_refused = link->load == CTL_LOAD_REQUEST &&
 		     (!has_room(links, load) || (links->ending && load == CTL_LOAD_CALL));
 	if (link->load == CTL_LOAD_REQUEST && !is_refused)
 		set_load(links, link, load);
-	(void)pthread_mutex_unlock(&links->lock);
+	(void)pthread_mutex_unlock(&links->reaper.lock);
 	return is_refused ? QR_BUSY : QR_OK;
 }
 
@@ -278,12 +266,12 @@ enum qr_error ctl_http_link_share(struct ctl_http_links *links, struct ctl_http_
 	for (; *service != '\0'; service++)
 		hash = hash * 131 + (unsigned char)*service;
 	share = &links->shares[hash % CTL_HTTP_SHARES];
-	(void)pthread_mutex_lock(&links->lock);
+	(void)pthread_mutex_lock(&links->reaper.lock);
 	if (*share <= CALLS_PER_FREE * (half(links) - links->loads[CTL_LOAD_CALL])) {
 		++*share;
 		link->share = share;
 	}
-	(void)pthread_mutex_unlock(&links->lock);
+	(void)pthread_mutex_unlock(&links->reaper.lock);
 	return link->share != NULL ? QR_OK : QR_BUSY;
 }
 
@@ -293,7 +281,7 @@ enum qr_error ctl_http_link_pause(struct ctl_http_links *links, struct ctl_http_
 	uint16_t *share = &links->pauses[account % CTL_HTTP_SHARES];
 
 	QR_ASSERT(link->share == NULL);
-	(void)pthread_mutex_lock(&links->lock);
+	(void)pthread_mutex_lock(&links->reaper.lock);
 	if (*share + links->loads[CTL_LOAD_PAUSE] < links->max / 4 &&
 	    has_room(links, CTL_LOAD_PAUSE)) {
 		++*share;
@@ -302,32 +290,32 @@ enum qr_error ctl_http_link_pause(struct ctl_http_links *links, struct ctl_http_
 		link->deadline = 0;
 		set_load(links, link, CTL_LOAD_PAUSE);
 	}
-	(void)pthread_mutex_unlock(&links->lock);
+	(void)pthread_mutex_unlock(&links->reaper.lock);
 	return link->share != NULL ? QR_OK : QR_BUSY;
 }
 
 void ctl_http_link_resume(struct ctl_http_links *links, struct ctl_http_link *link)
 {
-	(void)pthread_mutex_lock(&links->lock);
+	(void)pthread_mutex_lock(&links->reaper.lock);
 	end(links, link);
 	set_load(links, link, link->resumed_load);
 	if (link->load != CTL_LOAD_NONE) /* else the body is still to come, within the deadline */
 		link->deadline = 0;
-	(void)pthread_mutex_unlock(&links->lock);
+	(void)pthread_mutex_unlock(&links->reaper.lock);
 }
 
 void ctl_http_link_cut(struct ctl_http_links *links, struct ctl_http_link *link)
 {
-	(void)pthread_mutex_lock(&links->lock);
+	(void)pthread_mutex_lock(&links->reaper.lock);
 	cut(link);
-	(void)pthread_mutex_unlock(&links->lock);
+	(void)pthread_mutex_unlock(&links->reaper.lock);
 }
 
 static void set_deadline(struct ctl_http_links *links, struct ctl_http_link *link, qr_ns deadline)
 {
-	(void)pthread_mutex_lock(&links->lock);
+	(void)pthread_mutex_lock(&links->reaper.lock);
 	link->deadline = link->cut ? 0 : deadline;
-	(void)pthread_mutex_unlock(&links->lock);
+	(void)pthread_mutex_unlock(&links->reaper.lock);
 }
 
 void ctl_http_link_send(struct ctl_http_links *links, struct ctl_http_link *link)
@@ -342,7 +330,7 @@ void ctl_http_link_rest(struct ctl_http_links *links, struct ctl_http_link *link
 
 void ctl_http_link_end(struct ctl_http_links *links, struct ctl_http_link *link)
 {
-	(void)pthread_mutex_lock(&links->lock);
+	(void)pthread_mutex_lock(&links->reaper.lock);
 	end(links, link);
-	(void)pthread_mutex_unlock(&links->lock);
+	(void)pthread_mutex_unlock(&links->reaper.lock);
 }

@@ -19,8 +19,8 @@
 
 #include "consensus/base/error.h"
 #include "consensus/base/types.h"
+#include "control/shared/base/thread.h"
 
-#include <pthread.h>
 #include <stdatomic.h>
 
 #define CTL_HTTP_SHARES 4096
@@ -39,9 +39,7 @@ enum ctl_http_load {
 };
 
 struct ctl_http_links {
-	pthread_mutex_t lock;
-	pthread_cond_t changed; /* what is below, or the end of a request */
-	pthread_t reaper;
+	struct ctl_thread reaper; /* `changed`: what is below, or the end of a request */
 	bool ending;
 	unsigned max; /* connections */
 	qr_ns timeout;

@@ -1,6 +1,6 @@
 /*
  * The cores of the own node: what quorated counts, under the names that Prometheus knows it by. A
- * figure that quorated does not tell, being older, has no sample.
+ * figure that quorated does not report has no sample.
  */
 #include "control/daemon/metrics/print.h"
 
@@ -72,10 +72,9 @@ static void put_drops(struct ctl_page *page, const struct ctl_metrics_input *inp
 
 		for (uint32_t i = 0; core != NULL && i < core->drops.count; i++) {
 			const struct ctl_figure *drop = &core->drops.figures[i];
-			struct ctl_labels labels = core_labels(input, c);
 
-			ctl_labels_add(&labels, "reason", drop->name);
-			ctl_page_sample(page, labels.text, (double)drop->value);
+			ctl_page_sample_with(page, core_labels(input, c).text, "reason", drop->name,
+					     (double)drop->value);
 		}
 	}
 }

@@ -217,7 +217,6 @@ static void *run(void *context)
 	struct ctl_lag *lag = context;
 	qr_ns next_ns = 0;
 
-	(void)pthread_setname_np(pthread_self(), "lag");
 	(void)pthread_mutex_lock(&lag->thread.lock);
 	while (!lag->thread.is_stopping) {
 		struct ctl_lag_survey survey = {0};
@@ -268,14 +267,8 @@ enum qr_error ctl_lag_start(struct ctl_daemon *daemon)
 	struct ctl_lag *lag = ctl_heap_take(1, sizeof(*lag));
 
 	lag->daemon = daemon;
-	if (ctl_thread_start(&lag->thread, run, lag)) {
-		daemon->lag = lag;
-		return QR_OK;
-	}
-	ctl_complain("cannot start the thread for the lag of consumer groups: raise the daemon's "
-		     "limit of tasks");
-	free(lag);
-	return QR_NO_MEMORY;
+	daemon->lag = lag;
+	return ctl_thread_launch(&lag->thread, "lag", run, lag);
 }
 
 void ctl_lag_stop(struct ctl_lag *lag)

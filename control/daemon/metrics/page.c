@@ -150,6 +150,29 @@ void ctl_page_sample(struct ctl_page *page, const char *labels, double value)
 	put_number(page, value);
 }
 
+void ctl_page_sample_with(struct ctl_page *page, const char *labels, const char *name,
+			  const char *word, double value)
+{
+	char *all = ctl_labels_with(labels, name, word);
+
+	ctl_page_sample(page, all, value);
+	free(all);
+}
+
+void ctl_page_gauge(struct ctl_page *page, const char *labels, const char *name, const char *help,
+		    double value)
+{
+	ctl_page_family(page, &(struct ctl_family){name, CTL_FAMILY_GAUGE, help});
+	ctl_page_sample(page, labels, value);
+}
+
+void ctl_page_counter(struct ctl_page *page, const char *labels, const char *name, const char *help,
+		      double value)
+{
+	ctl_page_family(page, &(struct ctl_family){name, CTL_FAMILY_COUNTER, help});
+	ctl_page_sample(page, labels, value);
+}
+
 static void put_bucket(struct ctl_page *page, const char *labels, uint64_t bound_ns, uint64_t count)
 {
 	put(page, "%s_bucket{%s%sle=\"%.10g\"} %llu\n", page->family, labels,

@@ -38,6 +38,14 @@ char *ctl_labels_with(const char *labels, const char *name, const char *value);
 void ctl_page_family(struct ctl_page *page, const struct ctl_family *family);
 /** @param value  NAN: not known, no sample. */
 void ctl_page_sample(struct ctl_page *page, const char *labels, double value);
+/** Likewise, with one more label. */
+void ctl_page_sample_with(struct ctl_page *page, const char *labels, const char *name,
+			  const char *word, double value);
+/** A family with a single sample, or none if `value` is NAN. */
+void ctl_page_gauge(struct ctl_page *page, const char *labels, const char *name, const char *help,
+		    double value);
+void ctl_page_counter(struct ctl_page *page, const char *labels, const char *name, const char *help,
+		      double value);
 
 /** Durations, counted by how long they were: `count` below `bound_ns` and not below the last. */
 struct ctl_times {

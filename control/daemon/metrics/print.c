@@ -4,42 +4,25 @@
 #include "control/daemon/metrics/print.h"
 #include "control/shared/base/clock.h"
 
-static void put_build(struct ctl_page *page, const struct ctl_metrics_input *input)
-{
-	static const struct ctl_family family = {
-		"quorate_build_info", CTL_FAMILY_GAUGE,
-		"Always 1; the labels describe the running build."};
-	struct ctl_labels labels = ctl_metrics_labels(input, input->node);
-
-	ctl_labels_add(&labels, "version", QUORATE_VERSION);
-	ctl_page_family(page, &family);
-	ctl_page_sample(page, labels.text, 1);
-}
-
-static void put_duration(struct ctl_page *page, const struct ctl_metrics_input *input)
-{
-	static const struct ctl_family family = {"quorate_control_metrics_seconds",
-						 CTL_FAMILY_GAUGE,
-						 "How long it took to generate this page."};
-
-	ctl_page_family(page, &family);
-	ctl_page_sample(page, ctl_metrics_labels(input, input->node).text,
-			(double)(ctl_clock_now() - input->now_ns) / 1e9);
-}
-
 char *ctl_metrics_print(const struct ctl_metrics_input *input, const struct ctl_metrics_self *self,
 			bool open_metrics)
 {
 	struct ctl_page page = {.open_metrics = open_metrics};
+	const struct ctl_labels own = ctl_metrics_labels(input, input->node);
+	struct ctl_labels build = own;
 
-	put_build(&page, input);
+	ctl_labels_add(&build, "version", QUORATE_VERSION);
+	ctl_page_gauge(&page, build.text, "quorate_build_info",
+		       "Always 1; the labels describe the running build.", 1);
 	ctl_metrics_cluster(&page, input);
 	ctl_metrics_node(&page, input);
 	ctl_metrics_replicas(&page, input);
 	ctl_metrics_cores(&page, input);
 	if (self != NULL)
 		ctl_metrics_daemon(&page, input, self);
-	put_duration(&page, input);
+	ctl_page_gauge(&page, own.text, "quorate_control_metrics_seconds",
+		       "How long it took to generate this page.",
+		       (double)(ctl_clock_now() - input->now_ns) / 1e9);
 	ctl_page_end(&page);
 	return page.text;
 }

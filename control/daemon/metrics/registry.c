@@ -9,22 +9,7 @@
 #include "control/daemon/services/health/health.h"
 #include "control/shared/base/clock.h"
 
-#include <stdlib.h>
 #include <sys/param.h>
-
-struct figure {
-	struct ctl_family family;
-	double value;
-};
-
-static void put_figures(struct ctl_page *page, const char *labels, const struct figure *figures,
-			size_t count)
-{
-	for (size_t i = 0; i < count; i++) {
-		ctl_page_family(page, &figures[i].family);
-		ctl_page_sample(page, labels, figures[i].value);
-	}
-}
 
 static void put_state(struct ctl_page *page, const char *labels, struct ctl_catalog *catalog)
 {
@@ -33,29 +18,26 @@ static void put_state(struct ctl_page *page, const char *labels, struct ctl_cata
 	double by_count = MAX((double)totals.services / CTL_REGISTRY_SERVICES_MAX,
 			      (double)totals.counts[CTL_INSTANCE_ANY] / CTL_REGISTRY_INSTANCES_MAX);
 	double used = MAX(by_count, (double)totals.size_bytes / CTL_REGISTRY_BYTES_MAX);
-	const struct figure figures[] = {
-		{{"quorate_registry_services", CTL_FAMILY_GAUGE, "Services in the registry."},
-		 totals.services},
-		{{"quorate_registry_passing_instances", CTL_FAMILY_GAUGE,
-		  "Instances of all services that pass."},
-		 totals.counts[CTL_INSTANCE_PASSING]},
-		{{"quorate_registry_critical_instances", CTL_FAMILY_GAUGE,
-		  "Instances of all services that are critical."},
-		 totals.counts[CTL_INSTANCE_CRITICAL]},
-		{{"quorate_registry_used_ratio", CTL_FAMILY_GAUGE,
-		  "How near the registry is to its limit on services, instances or bytes; at 1 it "
-		  "refuses more."},
-		 used},
-		{{"quorate_registry_changes", CTL_FAMILY_COUNTER,
-		  "Changes of the registry: its index."},
-		 (double)ctl_registry_index(registry)},
-		{{"quorate_registry_skipped_records", CTL_FAMILY_COUNTER,
-		  "Records of the log of services that the daemon does not understand."},
-		 (double)ctl_registry_skipped(registry)},
-	};
 
+	ctl_page_gauge(page, labels, "quorate_registry_services", "Services in the registry.",
+		       totals.services);
+	ctl_page_gauge(page, labels, "quorate_registry_passing_instances",
+		       "Instances of all services that pass.", totals.counts[CTL_INSTANCE_PASSING]);
+	ctl_page_gauge(page, labels, "quorate_registry_critical_instances",
+		       "Instances of all services that are critical.",
+		       totals.counts[CTL_INSTANCE_CRITICAL]);
+	ctl_page_gauge(
+		page, labels, "quorate_registry_used_ratio",
+		"How near the registry is to its limit on services, instances or bytes; at 1 it "
+		"refuses more.",
+		used);
+	ctl_page_counter(page, labels, "quorate_registry_changes",
+			 "Changes of the registry: its index.",
+			 (double)ctl_registry_index(registry));
+	ctl_page_counter(page, labels, "quorate_registry_skipped_records",
+			 "Records of the log of services that the daemon does not understand.",
+			 (double)ctl_registry_skipped(registry));
 	ctl_catalog_unlock(catalog);
-	put_figures(page, labels, figures, sizeof(figures) / sizeof(figures[0]));
 }
 
 static void put_age(struct ctl_page *page, const char *labels, const struct ctl_daemon *daemon)
@@ -78,43 +60,35 @@ static void put_age(struct ctl_page *page, const char *labels, const struct ctl_
 static void put_health(struct ctl_page *page, const char *labels,
 		       const struct ctl_health_figures *health)
 {
-	const struct figure figures[] = {
-		{{"quorate_health_leases", CTL_FAMILY_GAUGE,
-		  "Instances with a TTL whose renewals come to this daemon."},
-		 (double)health->leases},
-		{{"quorate_health_renewals", CTL_FAMILY_COUNTER,
-		  "Renewals that the daemon accepted."},
-		 (double)health->renewals},
-		{{"quorate_health_refused_renewals", CTL_FAMILY_COUNTER,
-		  "Renewals that the daemon refused."},
-		 (double)health->renewals_refused},
-		{{"quorate_health_checked_instances", CTL_FAMILY_GAUGE,
-		  "Instances that this daemon checks by HTTP or TCP."},
-		 (double)health->checks},
-		{{"quorate_health_running_checks", CTL_FAMILY_GAUGE, "Checks that are under way."},
-		 (double)health->checks_running},
-		{{"quorate_health_passed_checks", CTL_FAMILY_COUNTER, "Checks that passed."},
-		 (double)health->checks_passed},
-		{{"quorate_health_failed_checks", CTL_FAMILY_COUNTER, "Checks that failed."},
-		 (double)health->checks_failed},
-		{{"quorate_health_check_delay_seconds", CTL_FAMILY_GAUGE,
-		  "How long the most overdue check has waited for its start."},
-		 (double)health->check_delay_ms / 1e3},
-		{{"quorate_health_records", CTL_FAMILY_COUNTER,
-		  "Records about health that the daemon appended."},
-		 (double)health->records},
-		{{"quorate_health_failed_records", CTL_FAMILY_COUNTER,
-		  "Records about health that the log did not confirm in time."},
-		 (double)health->records_failed},
-		{{"quorate_health_live_daemons", CTL_FAMILY_GAUGE,
-		  "Daemons that share the checks."},
-		 (double)health->live_daemons},
-		{{"quorate_health_doubts", CTL_FAMILY_COUNTER,
-		  "Times that this daemon suspected another one of being dead."},
-		 (double)health->doubts},
-	};
 
-	put_figures(page, labels, figures, sizeof(figures) / sizeof(figures[0]));
+	ctl_page_gauge(page, labels, "quorate_health_leases",
+		       "Instances with a TTL whose renewals come to this daemon.",
+		       (double)health->leases);
+	ctl_page_counter(page, labels, "quorate_health_renewals",
+			 "Renewals that the daemon accepted.", (double)health->renewals);
+	ctl_page_counter(page, labels, "quorate_health_refused_renewals",
+			 "Renewals that the daemon refused.", (double)health->renewals_refused);
+	ctl_page_gauge(page, labels, "quorate_health_checked_instances",
+		       "Instances that this daemon checks by HTTP or TCP.", (double)health->checks);
+	ctl_page_gauge(page, labels, "quorate_health_running_checks", "Checks that are under way.",
+		       (double)health->checks_running);
+	ctl_page_counter(page, labels, "quorate_health_passed_checks", "Checks that passed.",
+			 (double)health->checks_passed);
+	ctl_page_counter(page, labels, "quorate_health_failed_checks", "Checks that failed.",
+			 (double)health->checks_failed);
+	ctl_page_gauge(page, labels, "quorate_health_check_delay_seconds",
+		       "How long the most overdue check has waited for its start.",
+		       (double)health->check_delay_ms / 1e3);
+	ctl_page_counter(page, labels, "quorate_health_records",
+			 "Records about health that the daemon appended.", (double)health->records);
+	ctl_page_counter(page, labels, "quorate_health_failed_records",
+			 "Records about health that the log did not confirm in time.",
+			 (double)health->records_failed);
+	ctl_page_gauge(page, labels, "quorate_health_live_daemons",
+		       "Daemons that share the checks.", (double)health->live_daemons);
+	ctl_page_counter(page, labels, "quorate_health_doubts",
+			 "Times that this daemon suspected another one of being dead.",
+			 (double)health->doubts);
 }
 
 static void put_dns(struct ctl_page *page, const char *labels, const struct ctl_dns *dns)
@@ -127,21 +101,13 @@ static void put_dns(struct ctl_page *page, const char *labels, const struct ctl_
 	struct ctl_dns_counts counts = ctl_dns_count(dns);
 
 	ctl_page_family(page, &family);
-	for (unsigned i = 0; dns != NULL && i < CTL_DNS_RESULT_COUNT; i++) {
-		char *all = ctl_labels_with(labels, "result", results[i]);
-
-		ctl_page_sample(page, all, (double)counts.queries[i]);
-		free(all);
-	}
+	for (unsigned i = 0; dns != NULL && i < CTL_DNS_RESULT_COUNT; i++)
+		ctl_page_sample_with(page, labels, "result", results[i], (double)counts.queries[i]);
 }
 
 void ctl_metrics_registry(struct ctl_page *page, const char *labels,
 			  const struct ctl_daemon *daemon)
 {
-	const struct figure problems = {
-		{"quorate_service_file_problems", CTL_FAMILY_GAUGE,
-		 "Problems with the daemon's directory of services; its log names each."},
-		(double)ctl_files_problems(daemon->files)};
 	struct ctl_health_figures health;
 
 	put_state(page, labels, daemon->catalog);
@@ -149,5 +115,7 @@ void ctl_metrics_registry(struct ctl_page *page, const char *labels,
 	ctl_health_count(daemon->health, &health);
 	put_health(page, labels, &health);
 	put_dns(page, labels, daemon->dns);
-	put_figures(page, labels, &problems, 1);
+	ctl_page_gauge(page, labels, "quorate_service_file_problems",
+		       "Problems with the daemon's directory of services; its log names each.",
+		       (double)ctl_files_problems(daemon->files));
 }

@@ -175,15 +175,13 @@ static void put_instances(struct ctl_page *page, const struct ctl_survey *survey
 static void put_omitted(struct ctl_page *page, const char *labels, struct ctl_catalog *catalog,
 			uint32_t shown)
 {
-	static const struct ctl_family family = {
-		"quorate_registry_omitted_services", CTL_FAMILY_GAUGE,
-		"Services without series on this page: the scraper may not look them up, or there "
-		"are too many."};
 	uint32_t total = ctl_registry_totals(ctl_catalog_lock(catalog)).services;
 
 	ctl_catalog_unlock(catalog);
-	ctl_page_family(page, &family);
-	ctl_page_sample(page, labels, total > shown ? total - shown : 0);
+	ctl_page_gauge(page, labels, "quorate_registry_omitted_services",
+		       "Services without series on this page: the scraper may not look them up, or "
+		       "there are too many.",
+		       total > shown ? total - shown : 0);
 }
 
 static bool may_read(const void *call, const char *service)

@@ -118,7 +118,6 @@ static void record_network(struct ctl_driver *driver, const struct ctl_picture *
 	const struct ctl_cluster *cluster = picture->cluster;
 	enum wire_network state = WIRE_NETWORK_STATES;
 	qr_node node = driver->daemon->node;
-	char *refusal;
 	json_t *args;
 
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
@@ -130,10 +129,8 @@ static void record_network(struct ctl_driver *driver, const struct ctl_picture *
 		return;
 	driver->network_at = ctl_clock_now() + NETWORK_AGAIN;
 	args = json_pack("{s:i, s:s}", "node", node, "state", wire_network_names[state]);
-	if (ctl_daemon_submit(driver->daemon, "node.network", args, NETWORK_AGAIN, &refusal) ==
-	    QR_OK)
+	if (ctl_daemon_submit(driver->daemon, "node.network", args, NETWORK_AGAIN, NULL) == QR_OK)
 		driver->network = state;
-	free(refusal);
 }
 
 /* One round. @return how long the next one has time. */
@@ -238,13 +235,8 @@ enum qr_error ctl_driver_start(struct ctl_daemon *daemon, struct ctl_driver **re
 	driver->daemon = daemon;
 	driver->operations = ctl_operations_create();
 	ctl_watch_add_logs(daemon->watch, add_changes, daemon);
-	if (!ctl_thread_start(&driver->thread, run, driver)) {
-		ctl_complain("no thread can be started: raise the limit of tasks (TasksMax)");
-		ctl_driver_stop(driver);
-		return QR_NO_MEMORY;
-	}
 	*ret_driver = driver;
-	return QR_OK;
+	return ctl_thread_launch(&driver->thread, "driver", run, driver);
 }
 
 void ctl_driver_stop(struct ctl_driver *driver)

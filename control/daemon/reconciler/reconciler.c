@@ -537,13 +537,8 @@ enum qr_error ctl_reconciler_start(const struct ctl_daemon *daemon,
 	struct ctl_reconciler *reconciler = ctl_heap_take(1, sizeof(*reconciler));
 
 	reconciler->daemon = daemon;
-	if (!ctl_thread_start(&reconciler->thread, run, reconciler)) {
-		ctl_complain("no thread can be started: raise the limit of tasks (TasksMax)");
-		free(reconciler);
-		return QR_NO_MEMORY;
-	}
 	*ret_reconciler = reconciler;
-	return QR_OK;
+	return ctl_thread_launch(&reconciler->thread, "reconciler", run, reconciler);
 }
 
 void ctl_reconciler_stop(struct ctl_reconciler *reconciler)

@@ -70,9 +70,11 @@ enum qr_error ctl_daemon_submit(const struct ctl_daemon *daemon, const char *typ
 
 	(void)snprintf(by, sizeof(by), "node:%u", daemon->node);
 	error = ctl_ledger_submit(daemon->ledger, &record, timeout, &result);
-	*ret_refusal = result.problem != NULL && strcmp(result.problem, "log-exists") != 0
-			       ? ctl_heap_print("%s", result.detail)
-			       : NULL;
+	if (ret_refusal != NULL) {
+		*ret_refusal = result.problem != NULL && strcmp(result.problem, "log-exists") != 0
+				       ? ctl_heap_print("%s", result.detail)
+				       : NULL;
+	}
 	ctl_ledger_result_fini(&result);
 	json_decref(args);
 	return error;

@@ -79,7 +79,7 @@ qr_group ctl_daemon_first_group(const struct ctl_daemon *daemon, const struct ct
 /**
  * Submit a record in the name of the daemon's node. Takes `args`. Errors: as ctl_ledger_submit.
  * @param ret_refusal  the state's reason, to free(). NULL if it accepted the record, or if another
- *                     daemon was faster to create the log.
+ *                     daemon was faster to create the log. Optional.
  */
 enum qr_error ctl_daemon_submit(const struct ctl_daemon *daemon, const char *type, json_t *args,
 				qr_ns timeout, char **ret_refusal);

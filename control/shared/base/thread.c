@@ -3,6 +3,7 @@
 
 #include "consensus/base/assert.h"
 #include "control/shared/base/clock.h"
+#include "control/shared/base/complain.h"
 
 bool ctl_thread_start(struct ctl_thread *thread, void *(*run)(void *context), void *context)
 {
@@ -11,6 +12,18 @@ bool ctl_thread_start(struct ctl_thread *thread, void *(*run)(void *context), vo
 				      .changed = PTHREAD_COND_INITIALIZER};
 	thread->is_started = pthread_create(&thread->id, NULL, run, context) == 0;
 	return thread->is_started;
+}
+
+enum qr_error ctl_thread_launch(struct ctl_thread *thread, const char *name,
+				void *(*run)(void *context), void *context)
+{
+	if (!ctl_thread_start(thread, run, context)) {
+		ctl_complain("cannot start the thread '%s': raise the limit of tasks (TasksMax)",
+			     name);
+		return QR_NO_MEMORY;
+	}
+	(void)pthread_setname_np(thread->id, name);
+	return QR_OK;
 }
 
 bool ctl_thread_sleep(struct ctl_thread *thread, qr_ns duration)

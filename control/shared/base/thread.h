@@ -2,6 +2,7 @@
 #ifndef CTL_BASE_THREAD_H
 #define CTL_BASE_THREAD_H
 
+#include "consensus/base/error.h"
 #include "consensus/base/types.h"
 
 #include <pthread.h>
@@ -18,6 +19,9 @@ struct ctl_thread {
 
 /** Returns false if the system refuses another thread. The caller may then try again. */
 bool ctl_thread_start(struct ctl_thread *thread, void *(*run)(void *context), void *context);
+/** Start a thread that the program needs, with a `name` of at most 15 bytes. Prints any failure. */
+QR_MUST_USE enum qr_error ctl_thread_launch(struct ctl_thread *thread, const char *name,
+					    void *(*run)(void *context), void *context);
 /** Sleep for `duration`. Returns false, at once, if the thread must stop. Takes `lock`. */
 bool ctl_thread_sleep(struct ctl_thread *thread, qr_ns duration);
 /** Wake the thread, and wait until it has returned. Does nothing if it never started. */

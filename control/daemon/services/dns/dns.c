@@ -15,6 +15,7 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/base/thread.h"
 #include "control/shared/base/units.h"
 
 #include "consensus/base/address.h"
@@ -65,8 +66,7 @@ struct ctl_dns {
 	unsigned waiting_count;
 	qr_ns next_retry; /* UINT64_MAX: no query waits */
 	uint8_t room[LENGTH_BYTES + CTL_DNS_TCP_MAX];
-	pthread_t thread;
-	bool has_thread;
+	struct ctl_thread thread;
 	_Atomic uint64_t queries[CTL_DNS_RESULT_COUNT]; /* only metrics read them: no order */
 };
 
@@ -259,7 +259,6 @@ static void *run(void *context)
 	struct pollfd waits[POLL_CLIENTS + CLIENTS_MAX];
 	struct ctl_dns *dns = context;
 
-	(void)pthread_setname_np(pthread_self(), "dns");
 	for (wait_for_work(dns, waits); waits[POLL_STOP].revents == 0; wait_for_work(dns, waits)) {
 		qr_ns now = ctl_clock_now();
 		bool retries = now >= dns->next_retry;
@@ -359,20 +358,16 @@ enum qr_error ctl_dns_start(struct ctl_daemon *daemon)
 	error = open_sockets(dns->sockets, node);
 	if (error != QR_OK)
 		return error;
-	dns->has_thread = pthread_create(&dns->thread, NULL, run, dns) == 0;
-	if (!dns->has_thread)
-		ctl_complain("cannot start the thread for DNS: raise the daemon's limit of tasks");
-	return dns->has_thread ? QR_OK : QR_NO_MEMORY;
+	return ctl_thread_launch(&dns->thread, "dns", run, dns);
 }
 
 void ctl_dns_stop(struct ctl_dns *dns)
 {
 	if (dns == NULL)
 		return;
-	if (dns->has_thread) {
+	if (dns->thread.is_started)
 		(void)eventfd_write(dns->sockets[POLL_STOP], 1);
-		(void)pthread_join(dns->thread, NULL);
-	}
+	ctl_thread_stop(&dns->thread);
 	for (unsigned i = 0; i < CLIENTS_MAX; i++)
 		drop(&dns->clients[i]);
 	for (unsigned i = 0; i < POLL_CLIENTS; i++) {

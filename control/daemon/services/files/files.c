@@ -217,7 +217,6 @@ static void *run(void *context)
 {
 	struct ctl_files *files = context;
 
-	(void)pthread_setname_np(pthread_self(), "files");
 	do {
 		turn(files);
 		atomic_store_explicit(&files->problems,
@@ -262,15 +261,8 @@ enum qr_error ctl_files_start(struct ctl_daemon *daemon)
 	};
 	if (node != NULL && !qr_ip_is_none(node->host_ip))
 		files->folder.machine.address = qr_ip_print(node->host_ip, files->address);
-	if (ctl_thread_start(&files->thread, run, files)) {
-		daemon->files = files;
-		return QR_OK;
-	}
-	ctl_complain("cannot start the thread for the directory of services: raise the daemon's "
-		     "limit of tasks");
-	json_decref(files->told);
-	free(files);
-	return QR_NO_MEMORY;
+	daemon->files = files;
+	return ctl_thread_launch(&files->thread, "files", run, files);
 }
 
 void ctl_files_stop(struct ctl_files *files)
