@@ -152,15 +152,13 @@ static bool store_name(const char *log, const char *name)
 	json_t *args =
 		json_pack("{s:s, s:{s:s}}", "name", log, "properties", CTL_NAME_PROPERTY, name);
 	const struct ctl_ledger_record record = {"log.alter", NULL, "the controller", args};
-	struct ctl_ledger_result result;
+	char *refusal;
 	enum qr_error error =
-		ctl_ledger_submit(mirror.daemon->ledger, &record, 2 * QR_SECOND, &result);
+		ctl_ledger_write(mirror.daemon->ledger, record, 2 * QR_SECOND, &refusal);
 
-	if (error == QR_OK && !result.accepted)
+	if (refusal != NULL)
 		ctl_json_set(mirror.refused, log, json_true());
-	if (error == QR_OK)
-		ctl_ledger_result_fini(&result);
-	json_decref(args);
+	free(refusal);
 	return error == QR_OK;
 }
 

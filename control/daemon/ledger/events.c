@@ -118,62 +118,24 @@ static bool take_kept(const struct ctl_ledger *ledger, uint64_t offset, uint32_t
 
 /* ---- from the log ---- */
 
-struct past {
-	json_t *events;
-	uint32_t max;
-};
-
-static void take_batch(void *context, const struct quorate_batch *batch)
+static void take_record(void *events, uint64_t offset, const void *record, size_t size_bytes)
 {
-	struct past *past = context;
-	uint64_t offset = batch->offset;
-	size_t record_bytes;
-	const void *record;
-	size_t cursor = 0;
-
-	if (batch->opaque && batch->count > 0) { /* as it was applied: follow.c */
-		(void)json_array_append_new(past->events,
-					    event_json(offset + batch->count - 1, "", 0, NULL));
-	}
-	while (json_array_size(past->events) < past->max &&
-	       quorate_batch_next(batch, &cursor, &record, &record_bytes)) {
-		(void)json_array_append_new(past->events,
-					    event_json(offset++, record, record_bytes, NULL));
-	}
+	ctl_json_append(events, event_json(offset, record, size_bytes, NULL));
 }
 
-static enum qr_error read_past(struct ctl_ledger *ledger, uint64_t offset, uint64_t until,
-			       struct past *past)
+static enum qr_error read_past(struct ctl_ledger *ledger, uint64_t from, uint64_t until,
+			       json_t *events)
 {
-	const struct quorate_reader_options options = {
-		.from = offset,
-		.until = until - offset < past->max ? until : offset + past->max,
-		.record_max_bytes = ledger->record_max_bytes,
-		.on_batch = take_batch,
-		.user = past,
-	};
-	qr_ns deadline = ctl_clock_now() + PATIENCE;
+	const struct ctl_ledger_range range = {from, until, take_record, events,
+					       ctl_clock_now() + PATIENCE};
 	struct quorate_client *client;
-	struct quorate_reader *reader;
-	int reason = QUORATE_TIMED_OUT;
 	enum qr_error error = ctl_ledger_connect(ledger, &client);
 
 	if (error != QR_OK)
 		return error;
-	error = (enum qr_error)quorate_reader_open(client, DP_CONFIG_CONTROL_LOG, 0, &options,
-						   &reader);
-	while (error == QR_OK && !quorate_reader_done(reader, &reason) &&
-	       ctl_clock_now() < deadline)
-		error = (enum qr_error)quorate_poll(client, 100);
-	if (error == QR_OK && reason == QUORATE_OUT_OF_RANGE) {
-		/* A follower can delete records a moment before the leader reports it. */
-		(void)pthread_mutex_lock(&ledger->lock);
-		if (quorate_reader_start(reader) > ledger->first)
-			ledger->first = quorate_reader_start(reader);
-		(void)pthread_mutex_unlock(&ledger->lock);
-	}
+	error = ctl_ledger_read(ledger, client, &range);
 	quorate_close(client);
-	return error != QR_OK ? error : (enum qr_error)reason;
+	return error;
 }
 
 /* Under the lock. What the log does not say: what came of its records. */
@@ -196,28 +158,28 @@ static void add_outcomes(const struct ctl_state *state, json_t *events)
 enum qr_error ctl_ledger_events(struct ctl_ledger *ledger, uint64_t offset, uint32_t max,
 				json_t **ret_events)
 {
-	struct past past = {.events = json_array(), .max = max};
+	json_t *events = json_array();
 	enum qr_error error = QR_OK;
 	uint64_t until;
 	bool kept;
 
 	(void)pthread_mutex_lock(&ledger->lock);
-	kept = take_kept(ledger, offset, max, past.events);
+	kept = take_kept(ledger, offset, max, events);
 	until = ledger->event_first == ledger->event_next
 			? ctl_state_next(ledger->state)
 			: ledger->events[ledger->event_first % CTL_LEDGER_EVENTS_MAX].offset;
 	(void)pthread_mutex_unlock(&ledger->lock);
 	if (!kept && max > 0)
-		error = read_past(ledger, offset, until, &past);
+		error = read_past(ledger, offset, qr_earlier(until, offset + max), events);
 	if (!kept && error == QR_OK) {
 		(void)pthread_mutex_lock(&ledger->lock);
-		add_outcomes(ledger->state, past.events);
+		add_outcomes(ledger->state, events);
 		(void)pthread_mutex_unlock(&ledger->lock);
 	}
 	if (error == QR_OK) {
-		*ret_events = past.events;
+		*ret_events = events;
 	} else {
-		json_decref(past.events);
+		json_decref(events);
 	}
 	return error == QR_OK || error == QR_OUT_OF_RANGE ? error : QR_TIMED_OUT;
 }

@@ -42,9 +42,9 @@ static void answer_requests(struct ctl_ledger *ledger, const void *record, size_
 
 /* The last record that the state has comes once more: a log that was lost or restored may
  * be longer than the state by now, and another. */
-static void apply(struct ctl_ledger *ledger, uint64_t offset, const void *record,
-		  size_t record_bytes)
+static void apply(void *context, uint64_t offset, const void *record, size_t record_bytes)
 {
+	struct ctl_ledger *ledger = context;
 	struct ctl_outcome outcome = {0};
 	struct wire_piece piece;
 
@@ -64,20 +64,27 @@ static void apply(struct ctl_ledger *ledger, uint64_t offset, const void *record
 		ctl_ledger_add_event(ledger, offset, record, record_bytes, &outcome);
 }
 
-static void take_batch(void *context, const struct quorate_batch *batch)
+void ctl_ledger_take_batch(void *context, const struct quorate_batch *batch)
 {
-	struct follower *follower = context;
-	struct ctl_ledger *ledger = follower->ledger;
+	const struct ctl_ledger_range *range = context;
 	uint64_t offset = batch->offset;
 	size_t record_bytes;
 	const void *record;
 	size_t cursor = 0;
 
-	(void)pthread_mutex_lock(&ledger->lock);
-	if (batch->opaque && batch->count > 0) /* nobody of us wrote that: no record is in it */
-		apply(ledger, offset + batch->count - 1, "", 0);
+	if (batch->opaque && batch->count > 0) /* No daemon wrote it, so it is one empty record. */
+		range->take(range->context, offset + batch->count - 1, "", 0);
 	while (quorate_batch_next(batch, &cursor, &record, &record_bytes))
-		apply(ledger, offset++, record, record_bytes);
+		range->take(range->context, offset++, record, record_bytes);
+}
+
+static void apply_batch(void *context, const struct quorate_batch *batch)
+{
+	struct follower *follower = context;
+	struct ctl_ledger *ledger = follower->ledger;
+
+	(void)pthread_mutex_lock(&ledger->lock);
+	ctl_ledger_take_batch(&(struct ctl_ledger_range){.take = apply, .context = ledger}, batch);
 	(void)pthread_cond_broadcast(&ledger->changed);
 	(void)pthread_mutex_unlock(&ledger->lock);
 	follower->has_news = true;
@@ -145,18 +152,6 @@ static enum qr_error recover(struct follower *follower)
 
 /* ---- reading a part ---- */
 
-static void take_part(void *context, const struct quorate_batch *batch)
-{
-	const struct ctl_ledger_range *range = context;
-	uint64_t offset = batch->offset;
-	size_t record_bytes;
-	const void *record;
-	size_t cursor = 0;
-
-	while (quorate_batch_next(batch, &cursor, &record, &record_bytes))
-		range->take(range->context, offset++, record, record_bytes);
-}
-
 enum qr_error ctl_ledger_read(struct ctl_ledger *ledger, struct quorate_client *client,
 			      const struct ctl_ledger_range *range)
 {
@@ -165,7 +160,7 @@ enum qr_error ctl_ledger_read(struct ctl_ledger *ledger, struct quorate_client *
 		.from = range->from,
 		.until = range->until,
 		.record_max_bytes = ledger->record_max_bytes,
-		.on_batch = take_part,
+		.on_batch = ctl_ledger_take_batch,
 		.user = &own,
 	};
 	struct quorate_reader *reader = NULL;
@@ -174,10 +169,17 @@ enum qr_error ctl_ledger_read(struct ctl_ledger *ledger, struct quorate_client *
 
 	QR_ASSERT(range->from < range->until);
 	while (error == QUORATE_OK && ctl_ledger_pause(ledger, 0) &&
+	       (range->deadline == 0 || ctl_clock_now() < range->deadline) &&
 	       !quorate_reader_done(reader, &reason))
 		error = quorate_poll(client, TURN_MS);
 	if (error == QUORATE_OK)
 		error = quorate_reader_done(reader, NULL) ? reason : QUORATE_TIMED_OUT;
+	if (error == QUORATE_OUT_OF_RANGE && reader != NULL) {
+		/* A follower can delete records a moment before the leader reports it. */
+		(void)pthread_mutex_lock(&ledger->lock);
+		ledger->first = qr_later(ledger->first, quorate_reader_start(reader));
+		(void)pthread_mutex_unlock(&ledger->lock);
+	}
 	quorate_reader_close(reader);
 	return error == QUORATE_OK || error == QUORATE_OUT_OF_RANGE ? (enum qr_error)error
 								    : QR_TIMED_OUT;
@@ -192,7 +194,7 @@ static enum qr_error open_reader(struct follower *follower)
 		.from = next > 0 ? next - 1 : 0,
 		.follow = true,
 		.record_max_bytes = follower->ledger->record_max_bytes,
-		.on_batch = take_batch,
+		.on_batch = apply_batch,
 		.user = follower,
 	};
 

@@ -74,6 +74,13 @@ char *ctl_ledger_text(const struct ctl_ledger_record *record);
 QR_MUST_USE enum qr_error ctl_ledger_submit(struct ctl_ledger *ledger,
 					    const struct ctl_ledger_record *record, qr_ns timeout,
 					    struct ctl_ledger_result *ret_result);
+/**
+ * Likewise, for a caller that needs no values. Takes `record.args`.
+ * @param ret_refusal  optional: the state's reason, to free(). NULL if it accepted the record, or
+ *                     if another daemon was faster to create the log.
+ */
+enum qr_error ctl_ledger_write(struct ctl_ledger *ledger, struct ctl_ledger_record record,
+			       qr_ns timeout, char **ret_refusal);
 
 /** The state, to look at; briefly. Any thread. */
 const struct ctl_state *ctl_ledger_lock(struct ctl_ledger *ledger);

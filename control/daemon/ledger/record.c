@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/random.h>
 
 #define CHECKPOINT_ID_DIGITS 13 /* hexadecimal */
@@ -27,6 +28,20 @@ void ctl_ledger_result_fini(struct ctl_ledger_result *result)
 	free(result->detail);
 	json_decref(result->values);
 	*result = (struct ctl_ledger_result){0};
+}
+
+enum qr_error ctl_ledger_write(struct ctl_ledger *ledger, struct ctl_ledger_record record,
+			       qr_ns timeout, char **ret_refusal)
+{
+	struct ctl_ledger_result result = {0};
+	enum qr_error error = ctl_ledger_submit(ledger, &record, timeout, &result);
+	bool is_refused = result.problem != NULL && strcmp(result.problem, "log-exists") != 0;
+
+	if (ret_refusal != NULL)
+		*ret_refusal = is_refused ? ctl_heap_print("%s", result.detail) : NULL;
+	ctl_ledger_result_fini(&result);
+	json_decref((json_t *)record.args);
+	return error;
 }
 
 void ctl_ledger_make_id(char ret_id[CTL_STATE_ID_MAX + 1])

@@ -38,23 +38,13 @@ static bool can_be(const struct dp_log_config *log)
 
 static bool seed(struct ctl_ledger *ledger, const struct dp_log_config *log)
 {
-	struct ctl_ledger_result result;
-	json_t *args;
-	enum qr_error error;
+	struct ctl_ledger_record record = {.type = "log.seed", .by = "the configuration"};
 
 	if (!can_be(log) || ctl_ledger_has_log(ledger, log->name))
 		return true;
-	args = arguments_of(log, 0);
-	error = ctl_ledger_submit(ledger,
-				  &(struct ctl_ledger_record){.type = "log.seed",
-							      .by = "the configuration",
-							      .args = args},
-				  TIMEOUT, &result);
-	json_decref(args);
-	if (error != QR_OK)
-		return false;
-	ctl_ledger_result_fini(&result);
-	return ctl_ledger_has_log(ledger, log->name);
+	record.args = arguments_of(log, 0);
+	return ctl_ledger_write(ledger, record, TIMEOUT, NULL) == QR_OK &&
+	       ctl_ledger_has_log(ledger, log->name);
 }
 
 bool ctl_seed_logs(struct ctl_ledger *ledger, const struct dp_config *config)

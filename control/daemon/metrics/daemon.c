@@ -24,7 +24,7 @@ static void put_answers(struct ctl_page *page, const char *labels,
 }
 
 static void put_denials(struct ctl_page *page, const char *labels,
-			const uint64_t refused[CTL_REFUSALS])
+			const _Atomic uint64_t refused[CTL_REFUSALS])
 {
 	static const struct ctl_family family = {"quorate_control_denials", CTL_FAMILY_COUNTER,
 						 "Callers that were refused, by reason."};
@@ -104,7 +104,7 @@ static void put_server(struct ctl_page *page, const char *labels,
 			 (double)self->http.seconds_ns / 1e9);
 	ctl_page_counter(page, labels, "quorate_control_http_throttled_seconds",
 			 "Time that requests and streams waited for quotas, all together.",
-			 (double)self->throttled_ns / 1e9);
+			 (double)self->tally->throttled_ns / 1e9);
 	ctl_page_gauge(page, labels, "quorate_control_certificate_expiry_time_seconds",
 		       "When the daemon's certificate expires, since 1970.",
 		       has_tls ? (double)self->certificate.expiry_s : NAN);
@@ -126,19 +126,19 @@ void ctl_metrics_daemon(struct ctl_page *page, const struct ctl_metrics_input *i
 	put_server(page, labels, self);
 	ctl_page_counter(page, labels, "quorate_control_audit_records",
 			 "Records that this daemon has written to the audit log.",
-			 (double)self->audit_written);
+			 (double)self->tally->audit_written);
 	ctl_page_gauge(page, labels, "quorate_control_audit_waiting_records",
 		       "Records that the audit log has not accepted; they are tried again.",
-		       (double)self->audit_waiting);
+		       (double)self->tally->audit_waiting);
 	ctl_page_counter(page, labels, "quorate_control_audit_lost_records",
 			 "Changes that were only counted, since too many waited.",
-			 (double)self->audit_lost);
+			 (double)self->tally->audit_lost);
 	ctl_page_counter(page, labels, "quorate_control_compactions",
 			 "Rounds of compaction that this daemon has completed.",
-			 (double)self->compactions);
+			 (double)self->tally->compactions);
 	ctl_page_counter(page, labels, "quorate_control_failed_compactions",
 			 "Rounds that failed or stopped early; the daemon prints why.",
-			 (double)self->failed_compactions);
+			 (double)self->tally->failed_compactions);
 	ctl_page_gauge(page, labels, "quorate_control_heap_allocated_bytes",
 		       "Memory that the daemon asked for.", self->allocated_bytes);
 	ctl_page_gauge(page, labels, "quorate_control_heap_active_bytes",
@@ -146,6 +146,6 @@ void ctl_metrics_daemon(struct ctl_page *page, const struct ctl_metrics_input *i
 	ctl_page_gauge(page, labels, "quorate_control_heap_resident_bytes",
 		       "Memory that the allocator keeps from the system.", self->resident_bytes);
 	put_answers(page, labels, &self->http);
-	put_denials(page, labels, self->refused);
+	put_denials(page, labels, self->tally->refused);
 	put_draining(page, input, self->draining);
 }

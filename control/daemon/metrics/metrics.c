@@ -64,19 +64,6 @@ static void look_at_state(struct ctl_ledger *ledger, struct ctl_metrics_self *se
 	ctl_ledger_unlock(ledger);
 }
 
-static void look_at_tally(const struct ctl_tally *tally, struct ctl_metrics_self *self)
-{
-	for (unsigned i = 0; i < CTL_REFUSALS; i++)
-		self->refused[i] = atomic_load_explicit(&tally->refused[i], memory_order_relaxed);
-	self->audit_written = atomic_load_explicit(&tally->audit_written, memory_order_relaxed);
-	self->audit_waiting = atomic_load_explicit(&tally->audit_waiting, memory_order_relaxed);
-	self->audit_lost = atomic_load_explicit(&tally->audit_lost, memory_order_relaxed);
-	self->compactions = atomic_load_explicit(&tally->compactions, memory_order_relaxed);
-	self->throttled_ns = atomic_load_explicit(&tally->throttled_ns, memory_order_relaxed);
-	self->failed_compactions =
-		atomic_load_explicit(&tally->failed_compactions, memory_order_relaxed);
-}
-
 static void look_at_self(const struct ctl_daemon *daemon, const struct ctl_picture *picture,
 			 struct ctl_metrics_self *self)
 {
@@ -90,7 +77,7 @@ static void look_at_self(const struct ctl_daemon *daemon, const struct ctl_pictu
 		ctl_http_count(daemon->server, &self->http);
 		self->certificate = ctl_http_certificate_dates(daemon->server);
 	}
-	look_at_tally(&daemon->tally, self);
+	self->tally = &daemon->tally;
 	look_at_memory(self);
 	(void)getrusage(RUSAGE_SELF, &used);
 	self->cpu_s = (double)(used.ru_utime.tv_sec + used.ru_stime.tv_sec) +

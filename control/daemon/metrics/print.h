@@ -25,13 +25,7 @@ struct ctl_metrics_self {
 	struct ctl_ledger_health ledger;
 	struct ctl_http_counts http;
 	struct ctl_certificate_dates certificate;
-	uint64_t refused[CTL_REFUSALS];
-	uint64_t audit_written;
-	uint64_t audit_waiting;
-	uint64_t audit_lost;
-	uint64_t compactions;
-	uint64_t failed_compactions;
-	uint64_t throttled_ns;
+	const struct ctl_tally *tally;
 	uint32_t operations_running;
 	uint32_t logs; /* made through the control plane */
 	uint64_t skipped_records;

@@ -1,7 +1,7 @@
 /*
  * A node that comes up elsewhere. The state knows where a node is only once it has joined or moved;
  * of any other node the files of its peers say it, so those are asked. No record is written where
- * nothing has moved: daemons of version 1 would not understand it.
+ * nothing has moved.
  *
  * It is decided once for each start. So a `node move` that an operator gives later stands, and a
  * copy of a node that has found the real one does not take its place when that one restarts.
@@ -128,19 +128,15 @@ static enum qr_error write_record(struct ctl_ledger *ledger, qr_node author, con
 {
 	char *by = ctl_heap_print("node %u", author);
 	const struct ctl_ledger_record record = {.type = type, .by = by, .args = args};
-	struct ctl_ledger_result result;
-	enum qr_error error = ctl_ledger_submit(ledger, &record, PATIENCE, &result);
+	char *refusal;
+	enum qr_error error = ctl_ledger_write(ledger, record, PATIENCE, &refusal);
 
-	json_decref(args);
 	free(by);
-	if (error != QR_OK)
-		return QR_TIMED_OUT;
-	if (!result.accepted) {
-		ctl_complain("%s", result.detail);
-		error = QR_DENIED;
-	}
-	ctl_ledger_result_fini(&result);
-	return error;
+	if (refusal == NULL)
+		return error == QR_OK ? QR_OK : QR_TIMED_OUT;
+	ctl_complain("%s", refusal);
+	free(refusal);
+	return QR_DENIED;
 }
 
 /* @return false: the control log did not answer. */

@@ -64,18 +64,8 @@ enum qr_error ctl_daemon_submit(const struct ctl_daemon *daemon, const char *typ
 				qr_ns timeout, char **ret_refusal)
 {
 	char by[16];
-	const struct ctl_ledger_record record = {.type = type, .by = by, .args = args};
-	struct ctl_ledger_result result = {0};
-	enum qr_error error;
 
 	(void)snprintf(by, sizeof(by), "node:%u", daemon->node);
-	error = ctl_ledger_submit(daemon->ledger, &record, timeout, &result);
-	if (ret_refusal != NULL) {
-		*ret_refusal = result.problem != NULL && strcmp(result.problem, "log-exists") != 0
-				       ? ctl_heap_print("%s", result.detail)
-				       : NULL;
-	}
-	ctl_ledger_result_fini(&result);
-	json_decref(args);
-	return error;
+	return ctl_ledger_write(daemon->ledger, (struct ctl_ledger_record){type, NULL, by, args},
+				timeout, ret_refusal);
 }

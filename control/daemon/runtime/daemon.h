@@ -76,11 +76,7 @@ struct ctl_address ctl_daemon_address_of(const struct ctl_daemon *daemon, qr_nod
  */
 qr_group ctl_daemon_first_group(const struct ctl_daemon *daemon, const struct ctl_picture *picture,
 				const struct ctl_state *state);
-/**
- * Submit a record in the name of the daemon's node. Takes `args`. Errors: as ctl_ledger_submit.
- * @param ret_refusal  the state's reason, to free(). NULL if it accepted the record, or if another
- *                     daemon was faster to create the log. Optional.
- */
+/** As ctl_ledger_write, in the name of the daemon's node. */
 enum qr_error ctl_daemon_submit(const struct ctl_daemon *daemon, const char *type, json_t *args,
 				qr_ns timeout, char **ret_refusal);
 

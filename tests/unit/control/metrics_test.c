@@ -233,6 +233,7 @@ static void the_daemon_tells_of_itself(void **state)
 		.controller = true,
 		.ledger = {.following = true, .applied = 90, .end = 100},
 		.http.answered = {[2] = 17, [4] = 3},
+		.tally = &(struct ctl_tally){0},
 		.draining = 0x8,
 	};
 
